@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/md5"
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 
@@ -19,11 +20,15 @@ const readYourWrites = 200 * time.Millisecond
 // ErrQueueGone, ErrOverLimit and ErrBusy.
 func (q *Queue) Receive(ctx context.Context, r ReceiveRequest) ([]Received, error) {
 	got, err := q.receive(ctx, r)
-	if err == nil && len(got) == 0 && !q.waits.isClosed() {
+	empty := err == nil && len(got) == 0
+	if empty && !q.waits.isClosed() {
 		err = q.readable(ctx)
 	}
 	if errors.Is(err, ErrUnavailable) && q.assignment.isDeleted(ctx) {
-		err = ErrQueueGone
+		return nil, ErrQueueGone
+	}
+	if empty && errors.Is(err, ErrUnavailable) && q.spec.Shards > 1 {
+		return nil, fmt.Errorf("%w: %w", ErrBroken, err) // The other shards may be readable.
 	}
 	return got, err
 }
@@ -37,12 +42,14 @@ func (q *Queue) Repeat(ctx context.Context, r ReceiveRequest) ([]Received, error
 	return q.repeat(ctx, owners, r)
 }
 
-// Watch returns when a receive would find a message, or after wait. It leases nothing.
+// Watch returns when a receive would find a message, or after wait. It leases nothing. Without a wait, it
+// returns as soon as the partitions are served.
 func (q *Queue) Watch(ctx context.Context, wait time.Duration) error {
-	if _, err := q.assignment.ready(ctx); err != nil {
+	_, err := q.assignment.ready(ctx)
+	if err != nil || wait <= 0 {
 		return err
 	}
-	_, err := q.longPoll(ctx, ReceiveRequest{Wait: wait}, &call{watch: true, done: make(chan struct{})})
+	_, err = q.longPoll(ctx, ReceiveRequest{Wait: wait}, &call{watch: true, done: make(chan struct{})})
 	return err
 }
 
@@ -110,6 +117,7 @@ func (q *Queue) repeat(ctx context.Context, owners []*owner, r ReceiveRequest) (
 	for _, o := range owners {
 		c := newCall(r.input(lease.Repeat, r.Max))
 		if err := o.do(ctx, c); err != nil {
+			q.returnLeases(got)
 			return nil, err
 		}
 		got = append(got, c.received...)
@@ -158,7 +166,7 @@ func (q *Queue) receiveNow(ctx context.Context, owners []*owner, r ReceiveReques
 		}
 		return nil, nil
 	case ctx.Err() != nil:
-		q.returnLeases(r, got)
+		q.returnLeases(got)
 		return nil, ErrUnavailable
 	}
 	return got, nil
@@ -219,8 +227,7 @@ func (q *Queue) longPoll(ctx context.Context, request ReceiveRequest, poll *call
 	for !completed && !left {
 		select {
 		case <-timer.C:
-			// If an owner has already leased messages for the poll, wait for them. Returning
-			// them would count a receive that did not happen.
+			// If an owner has already leased messages for the poll, wait for them.
 			if q.waits.expire(poll) {
 				return nil, nil
 			}
@@ -239,7 +246,7 @@ func (q *Queue) longPoll(ctx context.Context, request ReceiveRequest, poll *call
 	case poll.err != nil:
 		return nil, poll.err
 	case ctx.Err() != nil:
-		q.returnLeases(request, poll.received)
+		q.returnLeases(poll.received)
 		return nil, ErrUnavailable
 	}
 	return poll.received, nil
@@ -252,12 +259,11 @@ func (q *Queue) leave(c *call) bool {
 }
 
 // returnLeases ends the leases of messages that cannot be delivered to their client.
-func (q *Queue) returnLeases(r ReceiveRequest, messages []Received) {
+func (q *Queue) returnLeases(messages []Received) {
 	freeMemory(q.memory, messages)
-	kind := undo(r.AttemptID != "")
 	for _, m := range messages {
 		if o := q.assignment.of(m.Partition); o != nil {
-			o.returnLeases(kind, []lease.Delivery{{Offset: m.Offset, Receives: uint32(m.ReceiveCount)}})
+			o.returnLeases(lease.Return, []lease.Delivery{{Offset: m.Offset, Receives: uint32(m.ReceiveCount)}})
 		}
 	}
 }

@@ -3,10 +3,12 @@ package broker
 import (
 	"cmp"
 	"container/list"
+	"errors"
 	"math/rand/v2"
 	"sync"
 	"time"
 
+	"sqsgate/consumer"
 	"sqsgate/internal/retry"
 )
 
@@ -22,8 +24,8 @@ type shardPolls struct {
 	mu sync.Mutex
 	// watched shards were empty, and have a watch that ends when that changes.
 	watched shardSet
-	// stalled shards have not responded to a receive for stallTime. No other receive is sent to them.
-	stalled shardSet
+	// broken shards have responded to their last receive with consumer.ErrBroken. They count as empty.
+	broken  shardSet
 	shards  []shardHistory
 	next    int       // where the rotation continues
 	waiting list.List // of *poll, in order of arrival
@@ -32,21 +34,31 @@ type shardPolls struct {
 }
 
 type shardHistory struct {
-	responded time.Time // to a receive
-	passUntil time.Time // until when it is asked only if the other shards are empty
-	watched   time.Time // when the last watch began
-	watches   int       // since a receive last found messages
+	inFlight int       // receives and probes
+	silent   time.Time // since when none of them has ended
+	// trustUntil is until when a receive needs no probe. If late is set, the next receive needs none either: the
+	// last probe succeeded after its receive had moved on, and a distant shard would otherwise never be asked.
+	trustUntil time.Time
+	late       bool
+	passUntil  time.Time // until when it is asked only if the other shards are empty
+	watched    time.Time // when the last watch began
+	watches    int       // since a receive last found messages
+}
+
+// stalled reports whether the shard must get no further request until one of them ends.
+func (h *shardHistory) stalled(now time.Time) bool {
+	return h.inFlight > 0 && now.Sub(h.silent) >= stallTime
 }
 
 // beginWatch records a watch, and returns how long to delay it. A shard that reports messages but
 // delivers none, such as one at its in-flight limit, must not spin.
-func (h *shardHistory) beginWatch() (delay time.Duration) {
+func (h *shardHistory) beginWatch(now time.Time) (delay time.Duration) {
 	h.watches++
 	if h.watches > freeWatches {
 		gaps := retry.Backoff{First: time.Millisecond, Last: maxWatchGap}
-		delay = max(0, gaps.After(h.watches-freeWatches)-h.responded.Sub(h.watched))
+		delay = max(0, gaps.After(h.watches-freeWatches)-now.Sub(h.watched))
 	}
-	h.watched = h.responded.Add(delay)
+	h.watched = now.Add(delay)
 	return delay
 }
 
@@ -56,16 +68,36 @@ func newShardPolls(n int) *shardPolls {
 
 func (s *shardPolls) all() shardSet { return 1<<len(s.shards) - 1 }
 
+// stalled returns the stalled shards. s.mu is held.
+func (s *shardPolls) stalled(now time.Time) (set shardSet) {
+	for i := range s.shards {
+		if s.shards[i].stalled(now) {
+			set |= 1 << i
+		}
+	}
+	return set
+}
+
+// anyWatched reports whether some shard is known to be empty.
+func (s *shardPolls) anyWatched() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.watched != 0
+}
+
 // choose returns the next shard that p should ask. If there is none, p joins the waiting list.
 func (s *shardPolls) choose(p *poll) (shard int, ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	open := s.all() &^ (s.stalled | p.pending | p.failed)
+	now := time.Now()
+	open := s.all() &^ (s.stalled(now) | p.failed)
 	candidates := open &^ s.watched
-	if candidates == 0 && p.short {
+	switch {
+	case s.broken == s.all():
+		candidates = open &^ p.broken // The poll fails if that is still true.
+	case candidates == 0 && p.short:
 		candidates = open &^ p.empty // A watch may not have reported a recent send yet.
 	}
-	now := time.Now()
 	due := candidates
 	for i := range s.shards {
 		if now.Before(s.shards[i].passUntil) {
@@ -133,7 +165,7 @@ func (s *shardPolls) leave(p *poll, found bool) {
 	defer s.mu.Unlock()
 	s.unlist(p)
 	switch {
-	case s.watched|s.stalled == s.all():
+	case s.watched|s.stalled(time.Now()) == s.all():
 	case found:
 		s.wake(2)
 	default:
@@ -141,50 +173,79 @@ func (s *shardPolls) leave(p *poll, found bool) {
 	}
 }
 
-// stall marks a shard as stalled, unless it has responded within stallTime or p has a result to read. It
-// returns how long to wait before the next check, or 0.
-func (s *shardPolls) stall(p *poll, shard int) time.Duration {
+// trust reports whether a receive may be sent to a shard without a probe.
+func (s *shardPolls) trust(shard int) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if len(p.results) > 0 {
-		return stallTime
-	}
-	left := max(0, stallTime-time.Since(s.shards[shard].responded))
-	if left == 0 {
-		s.stalled |= 1 << shard
-	}
-	return left
+	h := &s.shards[shard]
+	trusted := h.late || time.Now().Before(h.trustUntil)
+	h.late = false
+	return trusted
 }
 
-// responded records the end of a receive at a shard, and passes its result on under the lock, so that
-// stall never sees a shard without a receive in flight. It reports whether the caller must start a watch,
-// and after which delay.
-func (s *shardPolls) responded(p *poll, r shardResult) (watch bool, delay time.Duration) {
+// begin records that a receive or a probe is sent to a shard. The caller then calls asked or probed.
+func (s *shardPolls) begin(shard int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	p.results <- r // It has room for every shard.
-	history := &s.shards[r.shard]
-	history.responded = time.Now()
-	history.passUntil = history.responded.Add(r.pass)
-	switch {
-	case len(r.received) > 0:
-		history.watches = 0
-	case r.err == nil && !s.watched.has(r.shard):
-		watch = true
-		delay = history.beginWatch()
-		s.watched |= 1 << r.shard
+	h := &s.shards[shard]
+	if h.inFlight == 0 {
+		h.silent = time.Now()
 	}
-	if s.stalled.has(r.shard) {
-		s.stalled &^= 1 << r.shard
+	h.inFlight++
+}
+
+// end records the end of a receive or a probe. s.mu is held.
+func (s *shardPolls) end(h *shardHistory, now time.Time, succeeded bool) {
+	if h.stalled(now) {
 		s.wake(s.waiting.Len()) // Every short poll may be waiting for this shard.
 	}
-	return watch, delay
+	h.inFlight--
+	h.silent = now
+	if succeeded {
+		h.trustUntil = now.Add(trustTime)
+	}
+}
+
+// probed records the end of a probe.
+func (s *shardPolls) probed(shard int, succeeded bool, took time.Duration) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	h := &s.shards[shard]
+	s.end(h, time.Now(), succeeded)
+	h.late = succeeded && took >= stallTime
+}
+
+// asked records the end of a receive at a shard, which other receives may then pass over for the given time.
+// It reports whether the caller must start a watch, and after which delay.
+func (s *shardPolls) asked(shard int, o *outcome, pass time.Duration) (watch bool, delay time.Duration) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	now := time.Now()
+	h := &s.shards[shard]
+	s.end(h, now, o.err == nil)
+	h.passUntil = now.Add(pass)
+	s.broken &^= 1 << shard
+	if errors.Is(o.err, consumer.ErrBroken) {
+		s.broken |= 1 << shard
+	}
+	empty := o.err == nil || s.broken.has(shard)
+	switch {
+	case len(o.received) > 0:
+		h.watches = 0
+	case empty && !s.watched.has(shard):
+		s.watched |= 1 << shard
+		return true, h.beginWatch(now)
+	}
+	return false, 0
 }
 
 // unwatch records the end of a watch. Whatever its result, the shard is worth asking again.
-func (s *shardPolls) unwatch(shard int) {
+func (s *shardPolls) unwatch(shard int, succeeded bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if succeeded {
+		s.shards[shard].trustUntil = time.Now().Add(trustTime)
+	}
 	s.watched &^= 1 << shard
 	s.wake(1)
 }

@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/bits"
 	"time"
 
 	"sqsgate/consumer"
@@ -15,8 +14,10 @@ import (
 )
 
 const (
-	// stallTime is how long a receive waits for a silent shard before it also asks the next one.
+	// A shard that has left all requests without a response for stallTime is skipped until it responds.
 	stallTime = 100 * time.Millisecond
+	// A shard that has responded within trustTime is not probed. That bounds the rate of probes.
+	trustTime = 5 * time.Millisecond
 	// Another gateway's shard whose messages are younger than freshAge is passed over for up to passTime
 	// while a local one has messages, which saves forwarding. A shard with a backlog keeps its full share.
 	freshAge, passTime = time.Second, 100 * time.Millisecond
@@ -25,10 +26,12 @@ const (
 	// After freeWatches consecutive watches without a message, they begin up to maxWatchGap apart.
 	freeWatches = 3
 	maxWatchGap = 50 * time.Millisecond
+	// brokenTime is how long the watch of a broken shard lasts.
+	brokenTime = time.Second
 )
 
-// poll is a receive on a sharded queue. It asks one shard at a time without waiting there, and takes the
-// first response that has messages.
+// poll is a receive on a sharded queue. It asks one shard at a time, without waiting there for messages, and
+// never leaves a request that may lease some. It therefore first probes whether the shard responds.
 type poll struct {
 	broker  *Broker
 	queue   *Queue
@@ -36,20 +39,12 @@ type poll struct {
 	request consumer.ReceiveRequest
 	short   bool
 
-	// pending shards have a receive in flight, empty ones had no message, and failed ones are not asked again.
-	pending, empty, failed shardSet
-	err                    error // of the first one that failed
-	results                chan shardResult
-	woken                  chan struct{}
-	place                  *list.Element // in polls.waiting, whose lock guards it
-	arrival                uint64        // its number in polls.arrivals; 0 until it has waited
-}
-
-type shardResult struct {
-	shard    int
-	received []consumer.Received
-	err      error
-	pass     time.Duration // for how long receives may prefer other shards
+	// empty shards had no message, which includes the broken ones. Failed ones are not asked again.
+	empty, broken, failed shardSet
+	err                   error // of the first one that failed
+	woken                 chan struct{}
+	place                 *list.Element // in polls.waiting, whose lock guards it
+	arrival               uint64        // its number in polls.arrivals; 0 until it has waited
 }
 
 // receive runs one receive at the owner of a queue, or at the owners of its shards.
@@ -66,32 +61,29 @@ func (b *Broker) receive(ctx context.Context, q *Queue, r consumer.ReceiveReques
 	wait := b.opts.Tracer.StartWait(ctx)
 	p := &poll{
 		broker: b, queue: q, polls: q.sharding.polls, request: r, short: r.Wait <= 0 || b.waits.Err() != nil,
-		results: make(chan shardResult, len(q.sharding.shards)), woken: make(chan struct{}, 1),
+		woken: make(chan struct{}, 1),
 	}
-	asking, cancel := context.WithCancel(context.Background()) // A receive at a shard may outlive the request.
-	o.received, o.err = p.run(ctx, asking)
+	o = p.run(ctx)
 	p.polls.leave(p, len(o.received) > 0)
-	if p.pending == 0 {
-		cancel()
-	} else {
-		go p.returnPending(asking, cancel)
-	}
 	o.trace(&wait, "consumer", opReceive.String())
 	return o
 }
 
 // repeat returns what an earlier receive with the client's attempt ID has leased. Any shard may have
-// that, so it fails unless all of them respond.
+// that, so it fails unless all of them respond or are broken.
 func (b *Broker) repeat(ctx context.Context, q *Queue, r consumer.ReceiveRequest) (found outcome) {
 	r.Wait = 0
 	var err error
 	shards := eachShard(q, func(s *Queue) outcome { return b.dispatch(ctx, s, &operation{kind: opRepeat, receive: r}) })
 	for _, o := range shards {
-		err = cmp.Or(err, o.err)
+		if !errors.Is(o.err, consumer.ErrBroken) {
+			err = cmp.Or(err, o.err)
+		}
 		if len(found.received) == 0 {
 			found.received = o.received
 		} else {
 			b.Consumer.Free(o.received)
+			b.Return(ctx, q, o.received, false)
 		}
 	}
 	if len(found.received) == 0 {
@@ -100,65 +92,63 @@ func (b *Broker) repeat(ctx context.Context, q *Queue, r consumer.ReceiveRequest
 	return found
 }
 
-// run asks the shards until one has messages, or until the poll is over and none is pending.
-func (p *poll) run(ctx, asking context.Context) ([]consumer.Received, error) {
+// run asks the shards until one has messages or the poll is over.
+func (p *poll) run(ctx context.Context) outcome {
+	// The request's trace has one wait for the whole poll, so the shards get a context without it.
+	asking, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	defer context.AfterFunc(ctx, cancel)()
+	ends := time.Now().Add(p.request.Wait)
+	for !p.exhausted() {
+		if ctx.Err() != nil {
+			return outcome{err: fmt.Errorf("%w: a shard has not responded: %w", consumer.ErrUnavailable, cmp.Or(p.err, ctx.Err()))}
+		}
+		if !p.short && p.broker.waits.Err() != nil {
+			return outcome{}
+		}
+		if !p.short && !time.Now().Before(ends) {
+			if p.empty != 0 || p.polls.anyWatched() {
+				break
+			}
+			p.short = true // No shard has responded yet, so the queue is not known to be empty.
+		}
+		shard, ok := p.polls.choose(p)
+		switch {
+		case !ok && p.err != nil:
+			return outcome{err: p.err}
+		case !ok:
+			if left := p.await(ctx, ends); left {
+				return outcome{err: consumer.ErrUnavailable}
+			}
+		case p.polls.trust(shard) || p.probe(shard):
+			if o := p.ask(asking, shard); p.take(shard, &o) {
+				return o
+			}
+		}
+	}
+	return outcome{err: p.err}
+}
+
+// await waits until a shard may be worth asking or the poll may be over. It reports whether the client has left.
+func (p *poll) await(ctx context.Context, ends time.Time) (left bool) {
 	var gone, stopping <-chan struct{}
 	var expiry <-chan time.Time
+	if p.request.Gone != nil {
+		gone = p.request.Gone()
+	}
 	if !p.short {
 		stopping = p.broker.waits.Done()
-		expiry = time.After(p.request.Wait)
+		expiry = time.After(time.Until(ends))
 	}
-	stall := time.NewTimer(stallTime)
-	defer stall.Stop()
-	const none = -1
-	current := none
-	expired := false
-	for {
-		if p.pending == 0 && (expired || p.exhausted()) {
-			return nil, p.err
-		}
-		if current == none {
-			if shard, ok := p.polls.choose(p); ok {
-				current = shard
-				p.pending |= 1 << shard
-				stall.Reset(stallTime)
-				go p.ask(asking, shard)
-			} else if p.pending == 0 && p.err != nil {
-				return nil, p.err
-			} else if gone == nil && p.request.Gone != nil {
-				gone = p.request.Gone()
-			}
-		}
-		select {
-		case r := <-p.results:
-			p.pending &^= 1 << r.shard
-			if r.shard == current {
-				current = none
-			}
-			if p.take(r) {
-				return r.received, r.err
-			}
-		case <-stall.C:
-			// Two shards must not lease messages for one attempt ID, so such a receive keeps waiting.
-			if current == none || p.request.AttemptID != "" {
-				continue
-			}
-			if left := p.polls.stall(p, current); left > 0 {
-				stall.Reset(left)
-			} else {
-				current = none
-			}
-		case <-p.woken:
-		case <-expiry:
-			expired = true
-		case <-stopping:
-			return nil, nil
-		case <-gone:
-			return nil, consumer.ErrUnavailable
-		case <-ctx.Done():
-			return nil, fmt.Errorf("%w: a shard has not responded: %w", consumer.ErrUnavailable, cmp.Or(p.err, ctx.Err()))
-		}
+	select {
+	case <-gone:
+		return true
+	case <-p.woken:
+	case <-expiry:
+	case <-stopping:
+	case <-ctx.Done():
 	}
+	return false
 }
 
 // exhausted reports whether every shard was empty or has failed, and the poll must not wait for more.
@@ -169,43 +159,78 @@ func (p *poll) exhausted() bool {
 	return p.short || p.err != nil
 }
 
-// take records the result of a shard, and reports whether it is the result of the poll.
-func (p *poll) take(r shardResult) (done bool) {
+// take records the outcome of a shard, and reports whether it is the outcome of the poll.
+func (p *poll) take(shard int, o *outcome) (done bool) {
 	switch {
-	case len(r.received) > 0, IsGone(r.err):
+	case len(o.received) > 0, IsGone(o.err):
 		return true
-	case r.err == nil:
-		p.empty |= 1 << r.shard
-	case p.request.AttemptID != "" && retryable(r.err): // The shard may have leased messages for the ID.
+	case o.err == nil:
+		p.empty |= 1 << shard
+		p.broken &^= 1 << shard
+	case errors.Is(o.err, consumer.ErrBroken):
+		p.empty |= 1 << shard
+		p.broken |= 1 << shard
+		return p.broken == p.polls.all()
+	case p.request.AttemptID != "" && retryable(o.err): // The shard may have leased messages for the ID.
 		return true
 	default:
-		p.failed |= 1 << r.shard
-		p.err = cmp.Or(p.err, r.err)
+		p.failed |= 1 << shard
+		p.err = cmp.Or(p.err, o.err)
 	}
 	return false
 }
 
+// probe reports whether a shard responds within stallTime to a watch that does not wait. An error is a response
+// too, and the receive will report it. The shard stays stalled for as long as the probe continues.
+func (p *poll) probe(shard int) bool {
+	responded := make(chan struct{})
+	p.polls.begin(shard)
+	began := time.Now()
+	go func() {
+		o := p.broker.dispatchToShard(p.broker.waits, p.queue, shard, &operation{kind: opWatch})
+		p.polls.probed(shard, o.err == nil, time.Since(began))
+		close(responded)
+	}()
+	select {
+	case <-responded:
+		return true
+	case <-time.After(stallTime):
+		return false
+	}
+}
+
 // ask runs a receive at a shard, and watches the shard if it is empty.
-func (p *poll) ask(ctx context.Context, shard int) {
+func (p *poll) ask(ctx context.Context, shard int) outcome {
 	r := p.request
 	r.Wait = 0
 	r.Gone = nil
+	p.polls.begin(shard)
 	o := p.broker.dispatchToShard(ctx, p.queue, shard, &operation{kind: opReceive, receive: r, longPoll: !p.short})
 	if !p.short && errors.Is(o.err, consumer.ErrOverLimit) {
 		o.err = nil // A long poll waits until messages are deleted.
 	}
-	result := shardResult{shard: shard, received: o.received, err: o.err}
+	var pass time.Duration
 	fresh := len(o.received) > 0 && time.Since(o.received[0].Written)-p.queue.Delay < freshAge
 	if fresh && p.broker.Clustered() && !p.broker.Homes.Here(p.queue.Shards()[shard].key) {
-		result.pass = passTime
+		pass = passTime
 	}
-	if watch, delay := p.polls.responded(p, result); watch {
-		if retry.Wait(p.broker.waits, delay, nil) {
-			p.broker.dispatchToShard(p.broker.waits, p.queue, shard, &operation{kind: opWatch, receive: consumer.ReceiveRequest{Wait: watchTime}})
-		}
-		if p.broker.waits.Err() == nil { // At shutdown every watch ends at once, and a receive would spin.
-			p.polls.unwatch(shard)
-		}
+	if watch, delay := p.polls.asked(shard, &o, pass); watch {
+		go p.broker.watch(p.queue, shard, delay)
+	}
+	return o
+}
+
+// watch waits for delay and then until a shard has messages, and wakes a receive.
+func (b *Broker) watch(q *Queue, shard int, delay time.Duration) {
+	if !retry.Wait(b.waits, delay, nil) {
+		return
+	}
+	o := b.dispatchToShard(b.waits, q, shard, &operation{kind: opWatch, receive: consumer.ReceiveRequest{Wait: watchTime}})
+	if errors.Is(o.err, consumer.ErrBroken) {
+		retry.Wait(b.waits, brokenTime, nil)
+	}
+	if b.waits.Err() == nil { // At shutdown every watch ends at once, and a receive would spin.
+		q.sharding.polls.unwatch(shard, o.err == nil)
 	}
 }
 
@@ -218,16 +243,4 @@ func (b *Broker) dispatchToShard(ctx context.Context, q *Queue, shard int, op *o
 		return outcome{err: err}
 	}
 	return b.dispatch(ctx, q.Shards()[shard], op)
-}
-
-// returnPending passes to Return what stalled shards deliver after the poll has ended. Their receives
-// are canceled only at shutdown, because only a retry recovers a FIFO group from a lost response.
-func (p *poll) returnPending(ctx context.Context, cancel context.CancelFunc) {
-	defer cancel()
-	defer context.AfterFunc(p.broker.waits, cancel)()
-	for range bits.OnesCount32(uint32(p.pending)) {
-		r := <-p.results
-		p.broker.Consumer.Free(r.received)
-		p.broker.Return(ctx, p.queue, r.received, p.request.AttemptID != "")
-	}
 }

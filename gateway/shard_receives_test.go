@@ -1,0 +1,136 @@
+package gateway_test
+
+import (
+	"fmt"
+	"slices"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"sqsgate/codec"
+	"sqsgate/consumer/journal"
+	"sqsgate/topicd"
+)
+
+// distant puts the topic server further away than a receive waits for a probe.
+func distant() parts {
+	return parts{server: func(o *topicd.Options) { o.Latency = 150 * time.Millisecond }}
+}
+
+// One consumer gets the same share from each shard, and sees every receive that counts.
+func TestSlowShardsCountOnlySeenReceives(t *testing.T) {
+	for _, name := range []string{"q", "q.fifo"} {
+		inBubble(t, distant(), func(t *testing.T, s *stack) {
+			q := s.create(name, sharded(name, 4))
+			for i := range 4 {
+				s.sendTo(q, i, 4, fmt.Sprint(i))
+			}
+			s.attributes(q) // opens the shards
+			elapse(t, 2*time.Second)
+			counts := map[string]string{}
+			for range 12 {
+				for _, m := range s.messages(q, object{"VisibilityTimeout": 0, "AttributeNames": []string{"ApproximateReceiveCount"}}) {
+					counts[text(m["Body"])] += text(member(m, "Attributes")["ApproximateReceiveCount"])
+				}
+			}
+			if got := fmt.Sprint(counts); got != "map[0:123 1:123 2:123 3:123]" {
+				t.Errorf("%s: the receive counts by shard are %s", name, got)
+			}
+		})
+	}
+}
+
+// The owner is lost after it has journaled a lease. Another shard has a message by then.
+func TestReceiveRecoversTheLeaseOfALostShard(t *testing.T) {
+	inShardFleet(t, func(t *testing.T, f *fleet) {
+		q := f.all[0].create("q.fifo", sharded("q.fifo", 3, "VisibilityTimeout", "600"))
+		at, lost := f.shardOwner("q.fifo", 0, 3), f.shardOwner("q.fifo", 1, 3)
+		at.sendTo(q, 1, 3, "first")
+		at.attributes(q)
+		queue, _ := at.catalog.Look("q.fifo")
+		release := f.control.HoldAcks(journal.FlatPath(simStateRoot, "q.fifo", queue.Consumer, queue.Incarnation))
+		ask := object{"WaitTimeSeconds": 10, "AttributeNames": []string{"ApproximateReceiveCount"}}
+		var got []object
+		var poll sync.WaitGroup
+		poll.Go(func() { got = at.messages(q, ask) })
+		elapse(t, 200*time.Millisecond)
+		thaw := f.net.way(lost.name, at.name).hold()
+		release()
+		at.sendTo(q, 0, 3, "other")
+		elapse(t, 200*time.Millisecond)
+		lost.cluster.Close()
+		elapse(t, 200*time.Millisecond)
+		thaw()
+		f.lose(lost)
+		poll.Wait()
+		var seen []string
+		for _, m := range slices.Concat(got, at.messages(q, ask)) {
+			seen = append(seen, fmt.Sprint(m["Body"], " ", member(m, "Attributes")["ApproximateReceiveCount"]))
+		}
+		if fmt.Sprint(seen) != "[first 1 other 1]" {
+			t.Errorf("received %v", seen)
+		}
+	})
+}
+
+// Every probe of one shard takes too long, and the other shards always have messages.
+func TestDistantShardDoesNotStarve(t *testing.T) {
+	inShardFleet(t, func(t *testing.T, f *fleet) {
+		q := f.all[0].create("q", sharded("q", 3))
+		at, far := f.shardOwner("q", 0, 3), f.shardOwner("q", 1, 3)
+		for i := range 45 {
+			at.sendTo(q, i%3, 3, fmt.Sprint(i%3))
+		}
+		at.attributes(q)
+		elapse(t, time.Second)
+		served := 0
+		for range 15 {
+			time.AfterFunc(150*time.Millisecond, f.net.way(far.name, at.name).hold())
+			if at.messages(q, object{"MaxNumberOfMessages": 1})[0]["Body"] == "1" {
+				served++
+			}
+			elapse(t, 200*time.Millisecond)
+		}
+		if served < 2 {
+			t.Errorf("the distant shard served %d of 15 receives", served)
+		}
+	})
+}
+
+func TestBrokenShardCountsAsEmpty(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newVirtualFleet(t, "a", "b")
+		s := f.all[0]
+		// broken creates a queue with two shards, and corrupts the journals of the given ones.
+		broken := func(name string, shards ...int64) string {
+			url := s.create(name, sharded(name, 2))
+			queue, _ := s.catalog.Look(name)
+			for _, shard := range shards {
+				path := journal.FlatPath(simStateRoot, name, queue.Consumer, queue.Incarnation)
+				s.write(path, shard, fmt.Sprintf("sc/%016x/%d", queue.Incarnation, shard), codec.Record{Codec: codec.Raw, Data: []byte("garbage")})
+			}
+			return url
+		}
+		half, whole := broken("half.fifo", 1), broken("whole.fifo", 0, 1)
+		for i, ask := range []object{{"WaitTimeSeconds": 0}, {"WaitTimeSeconds": 3}, {"ReceiveRequestAttemptId": "r"}} {
+			if got := s.messages(half, ask); len(got) != 0 {
+				t.Errorf("%v: received %v", ask, got)
+			}
+			s.sendTo(half, 0, 2, fmt.Sprint(i))
+			began := time.Now()
+			got := s.messages(half, ask)
+			if len(got) != 1 {
+				t.Fatalf("%v: received %v", ask, got)
+			}
+			s.call("DeleteMessage", object{"QueueUrl": half, "ReceiptHandle": got[0]["ReceiptHandle"]})
+			ask["QueueUrl"] = whole
+			if code := s.rejected("ReceiveMessage", ask); code != "ServiceUnavailable" {
+				t.Errorf("%v: a receive from broken shards failed with %s", ask, code)
+			}
+			if took := time.Since(began); took > time.Second {
+				t.Errorf("%v: the receives took %v", ask, took)
+			}
+		}
+	})
+}
