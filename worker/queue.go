@@ -25,6 +25,7 @@ var errAttributes = errors.New("invalid queue attribute")
 // queueState holds the queue attributes that the Worker uses.
 type queueState struct {
 	fifo        bool
+	sharded     bool // FIFO queues only
 	visibility  time.Duration
 	maxReceives int // 0 = no redrive policy
 }
@@ -53,6 +54,25 @@ func (w *Worker) attributes(ctx context.Context) (queueState, error) {
 		return queueState{}, fmt.Errorf("reading the attributes of %s: %w", w.queue, err)
 	}
 	return readAttributes(w.opts, out.Attributes)
+}
+
+// isSharded reports whether the queue is a sqsgate queue with several shards. The attribute is returned only
+// by name, and other servers reject the name.
+func (w *Worker) isSharded(ctx context.Context) (bool, error) {
+	const name = "YdbShards"
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	out, err := w.opts.Client.GetQueueAttributes(ctx, &sqs.GetQueueAttributesInput{
+		QueueUrl: &w.opts.QueueURL, AttributeNames: []types.QueueAttributeName{name},
+	})
+	switch {
+	case err == nil:
+		shards := out.Attributes[name]
+		return shards != "" && shards != "1", nil
+	case permanent(err):
+		return false, nil
+	}
+	return false, fmt.Errorf("reading the attribute %s of %s: %w", name, w.queue, err)
 }
 
 func readAttributes(o Options, values map[string]string) (queueState, error) {
@@ -97,6 +117,9 @@ func (w *Worker) loadAttributes(ctx context.Context) error {
 	var pause backoff
 	for {
 		q, err := w.attributes(ctx)
+		if err == nil && q.fifo {
+			q.sharded, err = w.isSharded(ctx)
+		}
 		switch {
 		case err == nil:
 			w.state.Store(&q)
@@ -128,6 +151,7 @@ func (w *Worker) refresh(ctx context.Context) error {
 		switch {
 		case err == nil:
 			q.fifo = w.state.Load().fifo // never changes
+			q.sharded = w.state.Load().sharded
 			w.state.Store(&q)
 		case ctx.Err() != nil:
 			return nil

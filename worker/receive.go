@@ -49,7 +49,8 @@ func (w *Worker) receive(ctx, calls context.Context) error {
 }
 
 // poll calls ReceiveMessage once. If the response is lost, a FIFO queue returns the same
-// messages to a retry with the same attempt ID.
+// messages to a retry with the same attempt ID. A sharded queue gets no ID, because such a
+// receive waits for every shard, including those of a gateway that is lost.
 func (w *Worker) poll(ctx context.Context, limit int, attempt string, requested time.Time) ([]*delivery, error) {
 	q := w.state.Load()
 	in := &sqs.ReceiveMessageInput{
@@ -60,7 +61,7 @@ func (w *Worker) poll(ctx context.Context, limit int, attempt string, requested 
 		MessageAttributeNames:       []string{"All"},
 		MessageSystemAttributeNames: []types.MessageSystemAttributeName{types.MessageSystemAttributeNameAll},
 	}
-	if q.fifo {
+	if q.fifo && !q.sharded {
 		in.ReceiveRequestAttemptId = &attempt
 	}
 	ctx, cancel := context.WithTimeout(ctx, w.opts.Wait+callTimeout)
