@@ -28,47 +28,142 @@ func (o *Overview) EditMessages(ctx context.Context, name string, e admin.Edit) 
 	if err := o.checkEdit(q, action, &e); err != nil {
 		return nil, err
 	}
-	e.BodyLimit = 1
-	var p forward.Peek
-	if action.Moves {
-		p.Share = copyShare
+	skipped, err := parseSkippedGroups(e.SkippedGroups)
+	if err != nil {
+		return nil, err
 	}
-	page, err := o.peek(ctx, q, &e.MessageQuery, p)
+	ed := &editor{overview: o, queue: q, action: action, to: e.To, ordered: action.Moves && q.FIFO, skipped: skipped, result: out}
+	entries, err := ed.search(ctx, &e)
+	if err == nil && ed.ordered {
+		ed.inFlight, err = o.firstInFlight(ctx, q, entries)
+	}
 	if err != nil {
 		return nil, adminError(err)
 	}
-	out.Matched = len(page.Entries)
-	out.Scanned = page.Scanned
-	out.Remaining = page.Remaining
-	out.NextPageToken = pageToken(q, &e.MessageQuery, page)
-
-	target := func(m *admin.Message) string { return cmp.Or(e.To, m.DeadLetterSource) }
-	var entries []broker.PageEntry
-	for i := range page.Entries {
-		m := &page.Entries[i].Message
-		switch {
-		case !action.AppliesTo(m):
-			if m.State == admin.MessageInFlight {
-				out.InFlight++
-			}
-		case action.Moves && !o.isTarget(q, target(m)):
-			out.NoSource++
-		default:
-			entries = append(entries, page.Entries[i])
+	for _, run := range ed.batches(entries) {
+		if err := ed.apply(ctx, run); err != nil {
+			return out, adminError(err)
 		}
 	}
-	out.Changed, err = o.broker.Edit(ctx, q, action, entries, target)
-	return out, adminError(err)
+	out.SkippedGroups = skipped.token()
+	return out, nil
 }
+
+// editor applies an action to one page of messages.
+type editor struct {
+	overview *Overview
+	queue    *broker.Queue
+	action   operator.Action
+	to       string
+	result   *admin.EditResult
+
+	ordered  bool // the action must keep the order of message groups
+	skipped  skippedGroups
+	inFlight map[string]operator.Position // see firstInFlight
+}
+
+// search returns the messages of the page, and describes it in the result.
+func (e *editor) search(ctx context.Context, request *admin.Edit) ([]broker.PageEntry, error) {
+	query := request.MessageQuery
+	query.BodyLimit = 1
+	var p forward.Peek
+	if e.action.Moves {
+		p.Share = copyShare
+	}
+	var page *broker.Peeked
+	var err error
+	if request.Positions == "" {
+		page, err = e.overview.peek(ctx, e.queue, &query, p)
+	} else {
+		query.Newest = false
+		page, err = e.searchPositions(ctx, query, p, request.Positions)
+	}
+	if err != nil {
+		return nil, err
+	}
+	e.result.Matched = len(page.Entries)
+	e.result.Scanned = page.Scanned
+	e.result.Remaining = page.Remaining
+	e.result.NextPageToken = pageToken(e.queue, &query, page)
+	return page.Entries, nil
+}
+
+func (e *editor) searchPositions(ctx context.Context, query admin.MessageQuery, p forward.Peek, token string) (*broker.Peeked, error) {
+	positions, err := parsePositions(e.queue, token, &query)
+	if err != nil {
+		return nil, err
+	}
+	page, rest, err := e.overview.peekAt(ctx, e.queue, query, p, positions)
+	if err != nil {
+		return nil, err
+	}
+	e.result.Gone = len(positions.List) - len(rest.List) - len(page.Entries)
+	return page, nil
+}
+
+// batches splits the entries if they must keep their order, because what is skipped in a partition decides
+// what may move in its children.
+func (e *editor) batches(entries []broker.PageEntry) (list [][]broker.PageEntry) {
+	start := 0
+	for i := 1; e.ordered && i < len(entries); i++ {
+		if entries[i].Message.Partition != entries[start].Message.Partition {
+			list = append(list, entries[start:i])
+			start = i
+		}
+	}
+	return append(list, entries[start:])
+}
+
+// apply changes a batch of entries.
+func (e *editor) apply(ctx context.Context, entries []broker.PageEntry) error {
+	var picked []broker.PageEntry
+	for i := range entries {
+		if e.pick(&entries[i].Message) {
+			picked = append(picked, entries[i])
+		}
+	}
+	changed, err := e.overview.broker.Edit(ctx, e.queue, e.action, picked, e.target)
+	e.result.Changed += changed
+	if err == nil && e.ordered && changed < len(picked) {
+		return e.skipRefused(ctx, picked)
+	}
+	return err
+}
+
+// pick reports whether a message is to be changed. Otherwise it counts the reason.
+func (e *editor) pick(m *admin.Message) bool {
+	switch {
+	case !e.action.AppliesTo(m):
+		if m.State == admin.MessageInFlight {
+			e.result.InFlight++
+		}
+		if e.ordered && !m.Moving {
+			e.skipped.add(m.Group)
+		}
+	case e.action.Moves && !e.overview.isTarget(e.queue, e.target(m)):
+		e.result.NoSource++
+	case e.ordered && e.behind(m):
+		e.result.Blocked++
+		e.skipped.add(m.Group)
+	default:
+		return true
+	}
+	return false
+}
+
+// target returns the name of the queue to which a redrive moves a message.
+func (e *editor) target(m *admin.Message) string { return cmp.Or(e.to, m.DeadLetterSource) }
 
 func (o *Overview) checkEdit(q *broker.Queue, action operator.Action, e *admin.Edit) error {
 	switch {
-	case !e.All && !e.Selective():
+	case !e.All && !e.Selective() && e.Positions == "":
 		return invalidQuery("the selection is empty; set all to %s every message", action.Name)
 	case e.State == admin.MessageDeleted:
 		return invalidQuery("deleted messages can only be replayed")
 	case action.Moves && e.Newest && q.FIFO:
 		return invalidQuery("newest would reverse the order of the message groups")
+	case e.Offset != 0 && e.Partition == nil:
+		return invalidQuery("offset requires partition")
 	case e.To == "":
 		return nil
 	case !action.Moves:

@@ -48,7 +48,9 @@ func (s *stack) wantEdit(queue, action string, want admin.EditResult) {
 	s.t.Helper()
 	var got, page admin.EditResult
 	for i := 0; i == 0 || i < 1000 && page.NextPageToken != ""; i++ {
-		s.adminChange(http.MethodPost, queue+"/messages/"+action+"&page_token="+page.NextPageToken, &page)
+		s.adminChange(http.MethodPost, queue+"/messages/"+action+"&page_token="+page.NextPageToken+"&skipped_groups="+page.SkippedGroups, &page)
+		got.Blocked += page.Blocked
+		got.Gone += page.Gone
 		got.Matched, got.Changed = got.Matched+page.Matched, got.Changed+page.Changed
 		got.InFlight, got.NoSource = got.InFlight+page.InFlight, got.NoSource+page.NoSource
 	}
@@ -137,7 +139,11 @@ func TestEditsOfShardedGroups(t *testing.T) {
 		if len(got) != 1 || got[0]["Body"] != "m1" || member(got[0], "Attributes")["ApproximateReceiveCount"] != "2" {
 			t.Errorf("received %v from the released group", got)
 		}
-		f.all[1].wantEdit("q.fifo", "redrive?all=true&to=other.fifo", admin.EditResult{Matched: 6, Changed: 4, InFlight: 2})
+		f.all[1].wantEdit("q.fifo", "redrive?all=true&to=other.fifo", admin.EditResult{Matched: 6, InFlight: 2, Blocked: 4})
+		s.wantEdit("q.fifo", "release?all=true", admin.EditResult{Matched: 6, Changed: 2})
+		s.wantEdit("q.fifo", "delete?contains=m0", admin.EditResult{Matched: 1, Changed: 1})
+		s.wantEdit("q.fifo", "delete?contains=m1", admin.EditResult{Matched: 1, Changed: 1})
+		f.all[1].wantEdit("q.fifo", "redrive?all=true&to=other.fifo", admin.EditResult{Matched: 4, Changed: 4})
 		moved := s.takeAll(other)
 		if len(moved) != 4 || slices.Index(moved, "m2") > slices.Index(moved, "m4") || slices.Index(moved, "m3") > slices.Index(moved, "m5") {
 			t.Errorf("the target has %q", moved)

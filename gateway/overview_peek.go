@@ -39,9 +39,13 @@ func (o *Overview) Messages(ctx context.Context, name string, query admin.Messag
 	if err == nil && query.State == admin.MessageDeleted && query.PageToken == "" {
 		list.Reach, err = o.broker.Reach(ctx, q)
 	}
+	if err == nil && query.PageToken == "" {
+		list.ReplayableSince, err = o.broker.ReplayableSince(ctx, q)
+	}
 	if err != nil {
 		return nil, adminError(err)
 	}
+	list.Positions = positionsOf(q, page.Entries).String()
 	list.Scanned = page.Scanned
 	list.Remaining = page.Remaining
 	list.NextPageToken = pageToken(q, &query, page)

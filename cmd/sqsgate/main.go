@@ -63,6 +63,7 @@ func run(ctx context.Context, args, env []string, stdout, stderr io.Writer) int 
 	helped := false
 	parser := newParser(&commandLine{}, settings,
 		kong.Writers(stdout, stderr),
+		kong.Bind(environment(env)),
 		kong.BindTo(ctx, (*context.Context)(nil)), // first argument of Run
 		kong.Exit(func(int) { helped = true }),    // only --help and --version exit
 	)
@@ -84,6 +85,7 @@ func run(ctx context.Context, args, env []string, stdout, stderr io.Writer) int 
 // newParser creates a parser that fills in line.
 func newParser(line *commandLine, settings *config.Resolver, options ...kong.Option) *kong.Kong {
 	line.Messages = newMessagesCommand()
+	options = append([]kong.Option{kong.Bind(environment(nil))}, options...)
 	parser, err := kong.New(line, append(append(config.Forms(), options...),
 		kong.Name("sqsgate"),
 		kong.Description("The Amazon SQS API on top of YDB topics. A flag --name can also be set with the variable SQSGATE_NAME or in the --config file; see docs/configuration.md."),

@@ -19,6 +19,7 @@ import (
 	"github.com/charmbracelet/x/term"
 
 	"sqsgate/gateway/admin"
+	"sqsgate/internal/human"
 )
 
 // messagesCommand changes the selected messages of a queue. It has a command for each action of the
@@ -67,6 +68,9 @@ type confirmedSelection struct {
 	selection
 	All bool `help:"Select every message. Required if no other flag selects any."`
 	Yes bool `short:"y" help:"Do not show a sample, and do not ask."`
+
+	yesFromVariable bool
+	previewed       admin.Preview // set by preview
 }
 
 // parse also rejects an empty selection.
@@ -83,11 +87,16 @@ func (c *confirmedSelection) parse() error {
 // sampleMessages and sampleBytes bound the sample that is shown before a change.
 const sampleMessages, sampleBytes = 5, 100
 
+// resultPage is a page of a preview.
+type resultPage = admin.MessageList
+
 // preview prints a sample of the selection, and returns its size. It passes every page to visit.
+// Afterwards, the query leaves out what has arrived since the first request.
 func (c *confirmedSelection) preview(ctx context.Context, p *process, limit int, visit func(*resultPage)) (int, error) {
 	shown := 0
-	how := pager{route: "messages", limit: limit, pin: true, extra: url.Values{"body_limit": {fmt.Sprint(sampleBytes)}}}
-	count, _, err := c.walk(ctx, p, how, func(page *resultPage) error {
+	w := &admin.Walk{Query: c.query, Limit: int64(limit), Pin: true}
+	w.Query.BodyLimit = sampleBytes
+	err := follow(p, w, admin.Pages(w, c.messages(ctx)), func(page *admin.MessageList) error {
 		var out bytes.Buffer
 		for i := range min(len(page.Messages), sampleMessages-shown) {
 			m := &page.Messages[i]
@@ -95,9 +104,13 @@ func (c *confirmedSelection) preview(ctx context.Context, p *process, limit int,
 			printLine(&out, "%s  %s  %-9s  %s", m.ID, formatMillis(m.Arrived), m.State, cmp.Or(m.Body.Text, describeBody(&m.Body)))
 		}
 		visit(page)
-		_, err := p.stdout.Write(out.Bytes())
-		return err
+		if _, err := p.stdout.Write(out.Bytes()); err != nil {
+			return err
+		}
+		return c.previewed.Add(page)
 	})
+	c.query.Until = w.Query.Until
+	count := int(w.Found)
 	if err == nil && count > shown {
 		_, err = fmt.Fprintf(p.stdout, "... and %d more\n", count-shown)
 	}
@@ -120,7 +133,7 @@ func confirm(p *process, question string) error {
 // editCommand applies an action to the selection.
 type editCommand struct {
 	confirmedSelection
-	Limit int `placeholder:"N" help:"Select at most this many messages. Default: no limit."`
+	Limit int `placeholder:"N" help:"Select at most this many messages, or 0 for all. Default: 0."`
 }
 
 // moveCommand applies an action that moves messages to another queue.
@@ -148,47 +161,68 @@ func (c *moveCommand) Run(ctx context.Context, p *process, line *kong.Context) e
 }
 
 func (c *editCommand) edit(ctx context.Context, p *process, action admin.MessageAction, to string) error {
-	if !c.Yes {
-		inFlight := 0
-		count, err := c.preview(ctx, p, c.Limit, func(page *resultPage) {
-			for i := range page.Messages {
-				if page.Messages[i].State == admin.MessageInFlight {
-					inFlight++
-				}
-			}
-		})
-		if err != nil {
+	change := &admin.Change{Action: action.Name, To: to, All: c.All}
+	if c.asks(p) {
+		if err := c.ask(ctx, p, action, to); err != nil || c.previewed.Count == 0 {
 			return err
 		}
-		_, _ = fmt.Fprintf(p.stdout, "Selected %s, with %d in flight.\n", messageCount(count), inFlight)
-		if count == 0 {
-			return nil
-		}
-		if err := confirm(p, action.Verb()+" the selection?"); err != nil {
-			return err
-		}
+		change.Query = c.query
+		change.Positions = c.previewed.Positions
+	} else {
+		change.Walk = admin.Walk{Query: c.query, Limit: int64(c.Limit), Pin: true}
+		change.Unconfirmed = true
 	}
-	var changed, inFlight, noSource int
-	how := pager{
-		method: http.MethodPost, route: action.Route(), limit: c.Limit, pin: true,
-		extra: url.Values{"all": {strconv.FormatBool(c.All)}, "to": {to}},
-	}
-	matched, _, err := c.walk(ctx, p, how, func(page *resultPage) error {
-		changed += page.Changed
-		inFlight += page.InFlight
-		noSource += page.NoSource
-		return nil
+	pages := change.Pages(func(e admin.Edit) (*admin.EditResult, error) {
+		return request[admin.EditResult](ctx, &c.selection, http.MethodPost, action.Route(), editValues(&e))
 	})
-	if err == nil || matched > 0 {
-		_, _ = fmt.Fprintf(p.stdout, "%s %s.\n", action.PastTense, messageCount(changed))
+	err := follow(p, &change.Walk, pages, func(*admin.EditResult) error { return nil })
+	if err == nil || change.Found > 0 {
+		printTally(p, action, change.Tally)
 	}
-	skipped := func(n int, reason string) {
-		if n > 0 {
-			_, _ = fmt.Fprintf(p.stdout, "Skipped %s: %s.\n", messageCount(n), reason)
+	if err == nil && change.Tally.SkippedAll() {
+		return errors.New("nothing was changed: every selected message was skipped")
+	}
+	return err
+}
+
+// ask shows the selection. Unless that is empty, it returns an error if the user does not confirm it.
+func (c *editCommand) ask(ctx context.Context, p *process, action admin.MessageAction, to string) error {
+	count, err := c.preview(ctx, p, c.Limit, func(*resultPage) {})
+	if err != nil {
+		return err
+	}
+	_, _ = fmt.Fprintf(p.stdout, "Selected %s, with %d in flight.\n", messageCount(count), c.previewed.InFlight)
+	if count == 0 {
+		return nil
+	}
+	if action.Destructive {
+		_, _ = fmt.Fprintln(p.stdout, c.previewed.ReplayWarning(formatMillis))
+	}
+	question := action.Verb() + " the selection"
+	if to != "" {
+		question += " to " + human.Line(to)
+	}
+	return confirm(p, question+"?")
+}
+
+// editValues returns the parameters of an edit.
+func editValues(e *admin.Edit) url.Values {
+	values := e.Values()
+	values.Set("all", strconv.FormatBool(e.All))
+	for name, value := range map[string]string{"to": e.To, "positions": e.Positions, "skipped_groups": e.SkippedGroups} {
+		if value != "" {
+			values.Set(name, value)
 		}
 	}
-	skipped(inFlight, "in flight")
-	skipped(noSource, "no source queue to return to; use --to")
-	skipped(matched-changed-inFlight-noSource, action.Unchanged)
-	return err
+	return values
+}
+
+func printTally(p *process, action admin.MessageAction, t admin.Tally) {
+	_, _ = fmt.Fprintf(p.stdout, "%s %s.\n", action.PastTense, messageCount(int(t.Changed)))
+	for _, skip := range t.Skips(action) {
+		if skip.Reason == admin.SkipNoSource {
+			skip.Reason += "; use --to"
+		}
+		_, _ = fmt.Fprintf(p.stdout, "Skipped %s: %s.\n", messageCount(int(skip.Count)), skip.Reason)
+	}
 }

@@ -32,7 +32,7 @@ Skipped 1 message: received or removed meanwhile.
 	}
 	const prefix = "POST /api/queues/q/messages/redrive?all=false&attribute=a%3Db%2Cc&"
 	got := []string{<-requests, <-requests}
-	if !slices.Equal(got, []string{prefix + "limit=5&to=", prefix + "limit=2&page_token=next&to=&until=1970-01-01T00%3A00%3A01.5Z"}) {
+	if !slices.Equal(got, []string{prefix + "limit=5", prefix + "limit=2&page_token=next&until=1970-01-01T00%3A00%3A01.500Z"}) {
 		t.Errorf("the requests are %q", got)
 	}
 }
@@ -40,7 +40,7 @@ Skipped 1 message: received or removed meanwhile.
 func TestInvalidSelectionsAreUsageErrors(t *testing.T) {
 	for line, want := range map[string]string{
 		"messages delete q --yes":          "the selection is empty",
-		"messages redrive q --id= --yes":   "the selection is empty",
+		"messages redrive q --id= --yes":   "--id is empty",
 		"replay q --yes":                   "the selection is empty",
 		"replay q --all --newest":          "--newest does not apply",
 		"peek q --since soon":              `--since is "soon"`,

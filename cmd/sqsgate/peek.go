@@ -4,11 +4,10 @@ import (
 	"bytes"
 	"context"
 	"encoding/hex"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
-	"net/url"
+	"net/http"
 	"slices"
 	"strconv"
 	"strings"
@@ -33,21 +32,30 @@ func (c *peekCommand) Validate() error {
 	if c.Limit < 0 {
 		return errors.New("--limit must not be negative")
 	}
+	if c.BodyLimit < 1 {
+		return errors.New("--body-limit must be at least 1")
+	}
 	return c.parse()
 }
 
 // Run prints pages until it has reached the limit or the end of the queue.
 func (c *peekCommand) Run(ctx context.Context, p *process) error {
-	how := pager{route: "messages", limit: c.Limit, extra: url.Values{"body_limit": {strconv.Itoa(c.BodyLimit)}}}
-	c.query.PageToken = c.PageToken
-	if c.Blocked {
-		how.route = "blocked-groups"
-	}
+	w := &admin.Walk{Query: c.query, Limit: int64(c.Limit)}
+	w.Query.BodyLimit = c.BodyLimit
+	w.Query.PageToken = c.PageToken
 	truncated := false
-	printed, token, err := c.walk(ctx, p, how, func(page *resultPage) error {
-		truncated = truncated || slices.ContainsFunc(page.Messages, func(m admin.Message) bool { return m.Body.Truncated })
-		return c.print(p.stdout, page)
-	})
+	var err error
+	if c.Blocked {
+		pages := admin.Pages(w, func(query admin.MessageQuery) (*admin.BlockedGroupList, error) {
+			return request[admin.BlockedGroupList](ctx, &c.selection, http.MethodGet, "blocked-groups", query.Values())
+		})
+		err = follow(p, w, pages, func(page *admin.BlockedGroupList) error { return printList(p.stdout, c.JSON, page.Groups, printGroup) })
+	} else {
+		err = follow(p, w, admin.Pages(w, c.messages(ctx)), func(page *admin.MessageList) error {
+			truncated = truncated || slices.ContainsFunc(page.Messages, func(m admin.Message) bool { return m.Body.Truncated })
+			return printList(p.stdout, c.JSON, page.Messages, printMessage)
+		})
+	}
 	if err != nil {
 		return err
 	}
@@ -55,46 +63,32 @@ func (c *peekCommand) Run(ctx context.Context, p *process) error {
 		_, _ = fmt.Fprintln(p.stderr, "Some bodies are truncated. Raise --body-limit to export them whole.")
 	}
 	switch {
-	case token != "":
-		_, _ = fmt.Fprintf(p.stderr, "More may follow. Raise --limit, or continue with --page-token %s\n", human.Line(token))
-	case printed == 0 && c.Blocked:
+	case w.Query.PageToken != "":
+		_, _ = fmt.Fprintf(p.stderr, "More may follow. Raise --limit, or continue with --page-token %s\n", human.Line(w.Query.PageToken))
+	case w.Found == 0 && c.Blocked:
 		_, _ = fmt.Fprintln(p.stderr, "No blocked groups were found.")
-	case printed == 0:
+	case w.Found == 0:
 		_, _ = fmt.Fprintln(p.stderr, "No messages were found.")
 	}
 	return nil
 }
 
-func (c *peekCommand) print(to io.Writer, page *resultPage) error {
+// printList prints the entries of a page as lines of JSON, or else with printEntry.
+func printList[T admin.Message | admin.BlockedGroup](to io.Writer, asJSON bool, list []T, printEntry func(*bytes.Buffer, *T)) error {
+	if asJSON {
+		return admin.WriteLines(to, list)
+	}
 	var out bytes.Buffer
-	if c.JSON {
-		if err := errors.Join(encodeLines(&out, page.Messages), encodeLines(&out, page.Groups)); err != nil {
-			return err
-		}
-		_, err := to.Write(human.JSON(out.Bytes()))
-		return err
-	}
-	for i := range page.Messages {
-		printMessage(&out, &page.Messages[i])
-	}
-	for i := range page.Groups {
-		g := &page.Groups[i]
-		printLine(&out, "Group %s is blocked (%s); later messages: %d", g.Group, g.Reason, g.Waiting)
-		printMessage(&out, &g.Message)
+	for i := range list {
+		printEntry(&out, &list[i])
 	}
 	_, err := to.Write(out.Bytes())
 	return err
 }
 
-func encodeLines[T any](out io.Writer, list []T) error {
-	encoder := json.NewEncoder(out)
-	encoder.SetEscapeHTML(false)
-	for i := range list {
-		if err := encoder.Encode(&list[i]); err != nil {
-			return err
-		}
-	}
-	return nil
+func printGroup(out *bytes.Buffer, g *admin.BlockedGroup) {
+	printLine(out, "Group %s is blocked (%s); later messages: %d", g.Group, g.Reason, g.Waiting)
+	printMessage(out, &g.Message)
 }
 
 // printLine prints one line that is safe for a terminal.

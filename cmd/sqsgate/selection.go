@@ -1,11 +1,10 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"io"
-	"maps"
+	"iter"
 	"net/http"
 	"net/url"
 	"os"
@@ -26,7 +25,7 @@ type selection struct {
 	Attributes []string `name:"attribute" sep:"none" placeholder:"NAME=VALUE" help:"Select messages with this message attribute; repeatable."`
 	ID         string   `name:"id" help:"Select the message with this message ID."`
 	Since      string   `placeholder:"TIME" help:"Select messages that arrived in the queue at or after this time, such as 2026-03-01T14:30:00Z, or at most this long ago, such as 10m."`
-	Until      string   `placeholder:"TIME" help:"Select messages that arrived in the queue at or before this time or age."`
+	Until      string   `placeholder:"TIME" help:"Select messages that arrived in the queue at or before this time or age. It includes the whole second or day."`
 	State      string   `placeholder:"STATE" help:"Select messages that are visible, in_flight, delayed or deleted. Default: all but the deleted ones."`
 	Group      string   `placeholder:"ID" help:"Select messages of this message group."`
 	Partition  *int64   `placeholder:"ID" help:"Select messages of this partition."`
@@ -38,14 +37,13 @@ type selection struct {
 
 // parse checks the flags, and converts ages to times, so that all pages use the same ones.
 func (c *selection) parse() (err error) {
-	c.query, err = admin.ParseMessageQuery(url.Values{
-		"contains":  {c.Contains},
-		"filter":    {c.Filter},
-		"attribute": c.Attributes,
-		"id":        {c.ID},
-		"since":     {c.Since},
-		"until":     {c.Until},
-	}, time.Now())
+	values := url.Values{"attribute": c.Attributes}
+	for name, value := range map[string]string{"contains": c.Contains, "filter": c.Filter, "id": c.ID, "since": c.Since, "until": c.Until} {
+		if value != "" {
+			values.Set(name, value)
+		}
+	}
+	c.query, err = admin.ParseMessageQuery(values, time.Now())
 	if err != nil {
 		return fmt.Errorf("--%w", err) // The text begins with the name of the parameter.
 	}
@@ -61,59 +59,38 @@ func (c *selection) path(route string) string {
 	return "/api/queues/" + url.PathEscape(c.Queue) + "/" + route
 }
 
-// resultPage holds the response to any request for a page of messages.
-type resultPage struct {
-	admin.MessageList
-	Groups   []admin.BlockedGroup `json:"groups"`
-	Matched  int                  `json:"matched"`
-	Changed  int                  `json:"changed"`
-	InFlight int                  `json:"in_flight"`
-	NoSource int                  `json:"no_source"`
+// request sends a request for a route of the queue, and decodes the response.
+func request[R any](ctx context.Context, c *selection, method, route string, values url.Values) (*R, error) {
+	response := new(R)
+	if err := c.call(ctx, method, c.path(route)+"?"+values.Encode(), response); err != nil {
+		return nil, err
+	}
+	return response, nil
 }
 
-// pager requests the pages of a selection.
-type pager struct {
-	method, route string // The default method is GET.
-	extra         url.Values
-	limit         int // of the messages on all pages; 0 = none
-	// pin leaves out of this and later walks what arrives after the first request.
-	pin bool
+// messages returns the function that requests a page of messages.
+func (c *selection) messages(ctx context.Context) func(admin.MessageQuery) (*admin.MessageList, error) {
+	return func(query admin.MessageQuery) (*admin.MessageList, error) {
+		return request[admin.MessageList](ctx, c, http.MethodGet, "messages", query.Values())
+	}
 }
 
-// walk passes the pages to visit, and shows the progress. It returns the number of messages, and the
-// token of the next page if the limit has ended the walk.
-func (c *selection) walk(ctx context.Context, p *process, how pager, visit func(*resultPage) error) (count int, token string, err error) {
+// follow passes the pages of a walk to visit, and shows the progress.
+func follow[P any](p *process, w *admin.Walk, pages iter.Seq2[P, error], visit func(P) error) error {
 	status := newStatusLine(p.stderr)
-	scanned := int64(0)
-	for query := c.query; ; {
-		query.Limit = admin.MaxMessageLimit
-		if how.limit > 0 {
-			query.Limit = min(query.Limit, how.limit-count)
-		}
-		values := query.Values()
-		maps.Copy(values, how.extra)
-		var page resultPage
-		err := c.call(ctx, cmp.Or(how.method, http.MethodGet), c.path(how.route)+"?"+values.Encode(), &page)
+	for page, err := range pages {
 		status.clear()
 		if err == nil {
-			err = visit(&page)
+			err = visit(page)
 		}
 		if err != nil {
-			return count, "", err
+			return err
 		}
-		if how.pin && (query.Until == 0 || query.Until > page.Time) {
-			query.Until = max(page.Time, query.Since)
-			c.query.Until = query.Until
+		if !w.Done {
+			status.show("Searched %d messages and found %d; at most %d are left", w.Scanned, w.Found, w.Remaining)
 		}
-		count += len(page.Messages) + len(page.Groups) + page.Matched
-		scanned += page.Scanned
-		query.PageToken = page.NextPageToken
-		limitReached := how.limit > 0 && count >= how.limit
-		if query.PageToken == "" || limitReached {
-			return count, query.PageToken, nil
-		}
-		status.show("Searched %d messages and found %d; at most %d are left", scanned, count, page.Remaining)
 	}
+	return nil
 }
 
 // statusInterval is the time between the status lines that are not written to a terminal.

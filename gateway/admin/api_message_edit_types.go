@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 
 	"sqsgate/gateway/internal/operator"
 	"sqsgate/internal/audit"
@@ -45,7 +46,12 @@ type Edit struct {
 	MessageQuery
 	Action string
 	To     string // the queue to which a redrive moves; "" = the source of each dead letter
-	All    bool   // required unless the query is Selective
+	All    bool   // required unless the query is Selective, or Positions is set
+	// Positions is that of a MessageList. If it is set, no other message is changed, and the pages are
+	// ordered by position.
+	Positions string
+	// SkippedGroups is that of the previous EditResult of the same change.
+	SkippedGroups string
 }
 
 // EditResult is the response to POST /api/queues/<name>/messages/<action>.
@@ -58,6 +64,12 @@ type EditResult struct {
 	Changed  int `json:"changed"`
 	InFlight int `json:"in_flight"`
 	NoSource int `json:"no_source"`
+	// Blocked counts those that a redrive has skipped to keep the order of their FIFO group.
+	Blocked int `json:"blocked"`
+	// Gone counts the Positions whose message is finished or no longer selected. Matched excludes them.
+	Gone int `json:"gone"`
+	// SkippedGroups names the FIFO groups in which the redrive has skipped a message so far, or is "".
+	SkippedGroups string `json:"skipped_groups"`
 	// These are as in a MessageList.
 	Scanned       int64  `json:"scanned"`
 	Remaining     int64  `json:"remaining"`
@@ -69,6 +81,9 @@ func (e *Edit) Audit(record *audit.Event, result *EditResult, err error) {
 	action, _ := operator.Find(e.Action) // An unknown action has no audit name.
 	record.Action = action.AuditName
 	record.Detail = e.audited(e.To)
+	if e.Positions != "" {
+		record.Detail = strings.TrimSuffix("listed positions; "+record.Detail, "; ")
+	}
 	if result != nil {
 		record.Detail = fmt.Sprintf("changed %d of %d; %s", result.Changed, result.Matched, record.Detail)
 	}

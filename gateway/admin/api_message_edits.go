@@ -2,6 +2,7 @@ package admin
 
 import (
 	"context"
+	"fmt"
 	"net/http"
 
 	"github.com/gorilla/mux"
@@ -48,13 +49,18 @@ func (a *queueAPI) change(editor Editor, handle changeHandler) func(context.Cont
 // edit returns the handler of an action.
 func edit(action string) changeHandler {
 	return func(ctx context.Context, editor Editor, r *http.Request, record *audit.Event) (any, error) {
-		query, p := messageQuery(r, "to", "all")
+		query, p := messageQuery(r, "to", "all", "positions", "skipped_groups")
 		e := Edit{MessageQuery: query, Action: action, To: p.values.Get("to"), All: p.bool("all")}
+		e.Positions = p.values.Get("positions")
+		e.SkippedGroups = p.values.Get("skipped_groups")
 		if p.err != nil {
 			return nil, p.err
 		}
 		result, err := editor.EditMessages(ctx, record.Resource, e)
 		e.Audit(record, result, err)
+		if err != nil && result != nil && result.Changed > 0 { // A failure has no counts.
+			err = fmt.Errorf("%w; this request has changed %d of %d messages", err, result.Changed, result.Matched)
+		}
 		return result, err
 	}
 }

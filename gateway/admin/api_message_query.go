@@ -18,9 +18,29 @@ func queryParameters(others ...string) []string {
 	}, others...)
 }
 
-// ParseMessageQuery parses the parameters of a query, and ignores empty and unknown ones. Ages count
-// back from now, and times without a zone are in its location. The errors wrap ErrInvalidQuery.
+// rejectBlank returns an error if one of the named parameters is present but blank. An unset shell variable
+// gives such a value, and ignoring it would select more messages. Empty tokens are those of a first page.
+func rejectBlank(values url.Values, names []string) error {
+	for _, name := range names {
+		if name == "page_token" || name == "skipped_groups" {
+			continue
+		}
+		for _, value := range values[name] {
+			if strings.TrimSpace(value) == "" {
+				return badRequest("%s is empty; give it a value, or leave it out", name)
+			}
+		}
+	}
+	return nil
+}
+
+// ParseMessageQuery parses the parameters of a query. It ignores unknown ones, and rejects blank ones. Ages
+// count back from now, and times without a zone are in its location. "until" includes the whole second,
+// minute or day that it names. The errors wrap ErrInvalidQuery.
 func ParseMessageQuery(values url.Values, now time.Time) (MessageQuery, error) {
+	if err := rejectBlank(values, queryParameters()); err != nil {
+		return MessageQuery{}, err
+	}
 	p := parser{values: values}
 	q := MessageQuery{
 		State: values.Get("state"), Group: values.Get("group"), PageToken: values.Get("page_token"), Newest: p.bool("newest"),
@@ -28,9 +48,10 @@ func ParseMessageQuery(values url.Values, now time.Time) (MessageQuery, error) {
 		Limit:  int(p.integer("limit", 1, MaxMessageLimit)), BodyLimit: int(p.integer("body_limit", 1, MaxBodyLimit)),
 		Selection: Selection{
 			Contains: values.Get("contains"), Filter: values.Get("filter"), ID: values.Get("id"),
-			Since: p.time("since", now), Until: p.time("until", now),
 		},
 	}
+	q.Since, _ = p.period("since", now)
+	_, q.Until = p.period("until", now)
 	if values.Get("partition") != "" {
 		q.Partition = new(p.integer("partition", 0, math.MaxInt32))
 	}
@@ -38,7 +59,7 @@ func ParseMessageQuery(values url.Values, now time.Time) (MessageQuery, error) {
 	for _, pair := range values["attribute"] {
 		if name, value, _ := strings.Cut(pair, "="); name != "" && value != "" {
 			attributes.Add(name, value)
-		} else if pair != "" {
+		} else {
 			p.err = badRequest("attribute is %s and must have the form NAME=VALUE", quoted(pair))
 		}
 	}
@@ -54,7 +75,7 @@ func (q *MessageQuery) Values() url.Values {
 	values := url.Values{}
 	for name, value := range map[string]string{
 		"state": q.State, "group": q.Group, "contains": q.Contains, "filter": q.Filter, "id": q.ID, "page_token": q.PageToken,
-		"since": formatTime(q.Since), "until": formatTime(q.Until),
+		"since": formatTime(q.Since), "until": formatUntil(q.Until),
 	} {
 		if value != "" {
 			values.Set(name, value)
@@ -98,6 +119,14 @@ func formatTime(ms int64) string {
 	return time.UnixMilli(ms).UTC().Format(time.RFC3339Nano)
 }
 
+// formatUntil always writes the milliseconds, because a time without them includes its whole second.
+func formatUntil(ms int64) string {
+	if ms == 0 {
+		return ""
+	}
+	return time.UnixMilli(ms).UTC().Format("2006-01-02T15:04:05.000Z07:00")
+}
+
 // parser reads optional parameters. It returns zero for an empty one, and keeps the last error.
 type parser struct {
 	values url.Values
@@ -123,20 +152,33 @@ func (p *parser) bool(name string) bool {
 	return text == "true"
 }
 
-// time returns a time or an age as milliseconds since 1970.
-func (p *parser) time(name string, now time.Time) int64 {
+// period returns the first and the last millisecond since 1970 that a time or an age names.
+func (p *parser) period(name string, now time.Time) (first, last int64) {
 	text := p.values.Get(name)
 	if text == "" {
-		return 0
+		return 0, 0
 	}
 	if age, err := human.ParseDuration(text); err == nil && age >= 0 {
-		return max(now.Add(-age).UnixMilli(), 1)
+		first = max(now.Add(-age).UnixMilli(), 1)
+		return first, first
 	}
-	for _, layout := range []string{time.RFC3339, "2006-01-02T15:04:05", "2006-01-02T15:04", time.DateOnly} {
-		if t, err := time.ParseInLocation(layout, strings.Replace(text, " ", "T", 1), now.Location()); err == nil {
-			return max(t.UnixMilli(), 1)
+	const minutes = "2006-01-02T15:04"
+	for _, layout := range []string{time.RFC3339, minutes + ":05", minutes, time.DateOnly} {
+		start, err := time.ParseInLocation(layout, strings.Replace(text, " ", "T", 1), now.Location())
+		if err != nil {
+			continue
 		}
+		end := start.Add(time.Second)
+		switch {
+		case layout == time.DateOnly:
+			end = start.AddDate(0, 0, 1)
+		case layout == minutes:
+			end = start.Add(time.Minute)
+		case strings.ContainsAny(text, ".,"): // It has a fraction of a second.
+			end = start.Add(time.Millisecond)
+		}
+		return max(start.UnixMilli(), 1), max(end.UnixMilli()-1, 1)
 	}
 	p.err = badRequest("%s is %s and must be an age such as 10m or 2d, or a time such as 2026-03-01T14:30:00Z", name, quoted(text))
-	return 0
+	return 0, 0
 }

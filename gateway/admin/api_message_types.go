@@ -80,6 +80,11 @@ type MessageList struct {
 	// Reach is the arrival of the oldest message that a replay can send, or 0 if there is none. It is
 	// set on the first page of a query for MessageDeleted.
 	Reach int64 `json:"reach_ms"`
+	// ReplayableSince is the arrival before which a message cannot be replayed once it is deleted. It is
+	// set on the first page.
+	ReplayableSince int64 `json:"replayable_since_ms"`
+	// Positions names exactly the messages of this page, for an Edit. It is "" if there are none.
+	Positions string `json:"positions"`
 	// Messages is ordered by partition and offset, or by arrival if Newest is set. It is never null.
 	Messages []Message `json:"messages"`
 	// NextPageToken requests the next page. It is "" on the last page. The size of a page and the

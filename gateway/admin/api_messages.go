@@ -76,7 +76,11 @@ func foreignOrigin(r *http.Request) bool {
 func messageQuery(r *http.Request, others ...string) (q MessageQuery, p *parser) {
 	p = new(parser)
 	p.values, p.err = parameters(r, queryParameters(others...)...)
-	if p.err == nil {
+	if p.err != nil {
+		return q, p
+	}
+	dropLegacyEmptyTarget(r, p.values)
+	if p.err = rejectBlank(p.values, others); p.err == nil {
 		q, p.err = ParseMessageQuery(p.values, time.Now().UTC())
 	}
 	return q, p

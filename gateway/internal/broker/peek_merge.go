@@ -236,3 +236,9 @@ func (b *Broker) Reach(ctx context.Context, q *Queue) (reach int64, err error) {
 	}
 	return reach, nil
 }
+
+// ReplayableSince returns the arrival, in ms since the epoch, before which a message cannot be replayed once it is
+// deleted. All shards have the same retention.
+func (b *Broker) ReplayableSince(ctx context.Context, q *Queue) (int64, error) {
+	return b.Consumer.ReplayableSince(ctx, q.Shards()[0].spec)
+}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"slices"
 	"time"
 
 	"sqsgate/gateway/admin"
@@ -26,7 +27,11 @@ type search struct {
 
 // parseQuery returns the selection in a request's URL, and the position in it.
 func parseQuery(r *http.Request) (admin.MessageQuery, error) {
-	query, err := admin.ParseMessageQuery(r.URL.Query(), time.Now().UTC())
+	values := r.URL.Query()
+	for name, list := range values { // A form sends its empty fields too.
+		values[name] = slices.DeleteFunc(list, func(value string) bool { return value == "" })
+	}
+	query, err := admin.ParseMessageQuery(values, time.Now().UTC())
 	query.PageToken = r.URL.Query().Get("after")
 	return query, err
 }

@@ -1,0 +1,18 @@
+package consumer
+
+import (
+	"context"
+	"time"
+)
+
+// ReplayableSince returns the write time, in ms since the epoch, before which the topic may remove a message
+// as soon as it is finished. It works at any gateway, and its errors are those of Search.
+func (c *Consumer) ReplayableSince(ctx context.Context, spec Spec) (int64, error) {
+	q := c.newStoredQueue(&spec)
+	d, err := q.client.describe(ctx)
+	if err != nil {
+		return 0, searchError(err)
+	}
+	now := time.Now().UnixMilli()
+	return max(now-d.Topic.GetRetentionPeriod().AsDuration().Milliseconds(), q.liveSince(now)), nil
+}

@@ -1,0 +1,92 @@
+package admin
+
+import "iter"
+
+// Change is the progress of an action through the pages of a selection. A caller that has stopped can
+// continue with a Change that has the same fields.
+type Change struct {
+	Walk
+	Action, To string // as in an Edit
+	All        bool
+	// Positions has the tokens of a Preview that are left. Only their messages are changed, unless
+	// Unconfirmed is set. Then the change applies to whatever Query selects.
+	Positions   []string
+	Unconfirmed bool
+	// SkippedGroups is that of the latest EditResult.
+	SkippedGroups string
+	Tally         Tally
+}
+
+// Pages sends and yields the edits that are left. c includes a result by the time it is yielded. An error
+// ends the sequence, and the page can be retried.
+func (c *Change) Pages(send func(Edit) (*EditResult, error)) iter.Seq2[*EditResult, error] {
+	fetch := func(query MessageQuery) (*EditResult, error) {
+		e := Edit{MessageQuery: query, Action: c.Action, To: c.To, All: c.All, SkippedGroups: c.SkippedGroups}
+		if !c.Unconfirmed {
+			e.Positions = c.Positions[0]
+		}
+		return send(e)
+	}
+	return func(yield func(*EditResult, error) bool) {
+		if !c.Unconfirmed && len(c.Positions) == 0 {
+			c.Done = true
+		}
+		for result, err := range Pages(&c.Walk, fetch) {
+			if err == nil {
+				c.add(result)
+			} else if result != nil { // A retry counts the skipped messages.
+				c.Tally.Changed += int64(result.Changed)
+			}
+			if !yield(result, err) {
+				return
+			}
+		}
+	}
+}
+
+func (c *Change) add(r *EditResult) {
+	c.SkippedGroups = r.SkippedGroups
+	c.Tally.Changed += int64(r.Changed)
+	c.Tally.InFlight += int64(r.InFlight)
+	c.Tally.NoSource += int64(r.NoSource)
+	c.Tally.Blocked += int64(r.Blocked)
+	c.Tally.Unchanged += int64(r.Gone + r.Matched - r.Changed - r.InFlight - r.NoSource - r.Blocked)
+	if !c.Unconfirmed && r.NextPageToken == "" {
+		c.Positions = c.Positions[1:]
+		c.Done = len(c.Positions) == 0
+	}
+}
+
+// Tally counts what a Change has done with the selected messages. The first four are the sums of an
+// EditResult's fields.
+type Tally struct {
+	Changed, InFlight, NoSource, Blocked int64
+	Unchanged                            int64 // for the reason in MessageAction.Unchanged
+}
+
+// Skip is a number of messages that an action has left as they were.
+type Skip struct {
+	Count  int64
+	Reason string // a phrase, such as "in flight"
+}
+
+// SkipNoSource is the Reason of the messages that a redrive can move only to a named queue.
+const SkipNoSource = "no source queue to return to"
+
+// Skips lists the reasons for which messages were skipped.
+func (t Tally) Skips(action MessageAction) (skips []Skip) {
+	for _, s := range []Skip{
+		{t.InFlight, "in flight"},
+		{t.Blocked, "behind a message of the same group that was in flight"},
+		{t.NoSource, SkipNoSource},
+		{t.Unchanged, action.Unchanged},
+	} {
+		if s.Count > 0 {
+			skips = append(skips, s)
+		}
+	}
+	return skips
+}
+
+// SkippedAll reports whether messages were selected, but none was changed.
+func (t Tally) SkippedAll() bool { return t.Changed == 0 && t != Tally{} }

@@ -1,0 +1,96 @@
+package admin
+
+import (
+	"errors"
+	"fmt"
+
+	"sqsgate/gateway/internal/operator"
+)
+
+// Position is the place of a message in its queue.
+type Position = operator.Position
+
+// Positions names at most MaxMessageLimit messages of one queue. Its String is the token of a MessageList
+// or an Edit.
+type Positions = operator.Positions
+
+// ParsePositions decodes MessageList.Positions.
+func ParsePositions(token string) (Positions, error) { return operator.ParsePositions(token) }
+
+const (
+	// maxPreviewBytes bounds the tokens of a Preview. A scattered message takes one to three bytes.
+	maxPreviewBytes = 32 << 20
+	tokenOverhead   = 16 // bytes of a string header
+)
+
+var (
+	errPreviewTooLarge = errors.New("the selection is too large to be confirmed at once; narrow it, or set a limit")
+	errNoPositions     = errors.New("the gateway is too old to restrict a change to the messages that were shown; upgrade it")
+)
+
+// Preview sums up the pages of a selection that the user is asked to confirm.
+type Preview struct {
+	// Positions has the token of each page that has messages. A Change touches only these.
+	Positions       []string
+	Count, InFlight int64
+	// Unreplayable counts the messages that arrived before ReplayableSince. A replay cannot send them once
+	// they are deleted. It can send all others until ReplayableUntil, which is 0 if there are none.
+	Unreplayable                     int64
+	ReplayableSince, ReplayableUntil int64
+	// Retention is for how long after its arrival a message can be replayed, in milliseconds.
+	Retention int64
+
+	bytes int
+}
+
+// Add includes the next page. It fails if the positions would take too much memory.
+func (p *Preview) Add(page *MessageList) error {
+	if page.ReplayableSince != 0 {
+		p.ReplayableSince = page.ReplayableSince
+		p.Retention = page.Time - page.ReplayableSince
+	}
+	if len(page.Messages) == 0 {
+		return nil
+	}
+	if page.Positions == "" {
+		return errNoPositions
+	}
+	p.bytes += len(page.Positions) + tokenOverhead
+	if p.bytes > maxPreviewBytes {
+		return errPreviewTooLarge
+	}
+	p.Positions = append(p.Positions, page.Positions)
+	for i := range page.Messages {
+		p.count(&page.Messages[i])
+	}
+	return nil
+}
+
+func (p *Preview) count(m *Message) {
+	p.Count++
+	if m.State == MessageInFlight {
+		p.InFlight++
+	}
+	switch until := m.Arrived + p.Retention; {
+	case m.Arrived < p.ReplayableSince:
+		p.Unreplayable++
+	case p.ReplayableUntil == 0 || until < p.ReplayableUntil:
+		p.ReplayableUntil = until
+	}
+}
+
+// ReplayWarning says in sentences which of the messages cannot be replayed once they are deleted. It
+// returns "" if there are no messages. format formats milliseconds since 1970.
+func (p *Preview) ReplayWarning(format func(int64) string) string {
+	switch p.Unreplayable {
+	case p.Count:
+		if p.Count == 0 {
+			return ""
+		}
+		return fmt.Sprintf("The selection arrived before %s, so it cannot be replayed afterwards.", format(p.ReplayableSince))
+	case 0:
+		return fmt.Sprintf("The whole selection can be replayed until %s.", format(p.ReplayableUntil))
+	}
+	return fmt.Sprintf("%d of the %d messages arrived before %s, and cannot be replayed afterwards. The rest can be replayed until %s.",
+		p.Unreplayable, p.Count, format(p.ReplayableSince), format(p.ReplayableUntil))
+}

@@ -1,0 +1,77 @@
+package admin
+
+import "iter"
+
+// Walk is the progress through the pages of a selection. A caller that has stopped can continue with a
+// Walk that has the same fields.
+type Walk struct {
+	// Query is the selection, and its PageToken is where the walk continues. Its Limit is ignored.
+	Query MessageQuery
+	Limit int64 // of the messages on all pages; 0 = none
+	// Pin lowers Query.Until to the time of the first response, which leaves out later arrivals.
+	Pin bool
+
+	// Found and Scanned are the sums of all pages so far. Remaining estimates what is left to scan.
+	Found, Scanned, Remaining int64
+	// Done reports that the last page or Limit was reached. Query.PageToken is empty after the last page.
+	Done bool
+}
+
+// Page is a response that a Walk can follow: *MessageList, *BlockedGroupList or *EditResult.
+type Page interface{ progress() progress }
+
+// progress is what a page adds to a Walk.
+type progress struct {
+	found                    int
+	time, scanned, remaining int64
+	next                     string
+}
+
+func (l *MessageList) progress() progress {
+	return progress{found: len(l.Messages), time: l.Time, scanned: l.Scanned, remaining: l.Remaining, next: l.NextPageToken}
+}
+
+func (l *BlockedGroupList) progress() progress {
+	return progress{found: len(l.Groups), time: l.Time, next: l.NextPageToken}
+}
+
+func (r *EditResult) progress() progress {
+	return progress{found: r.Matched, time: r.Time, scanned: r.Scanned, remaining: r.Remaining, next: r.NextPageToken}
+}
+
+// Pages fetches and yields the pages that are left. w includes a page by the time it is yielded. An error
+// ends the sequence and leaves w as it was, so that the page can be retried.
+func Pages[P Page](w *Walk, fetch func(MessageQuery) (P, error)) iter.Seq2[P, error] {
+	return func(yield func(P, error) bool) {
+		for !w.Done {
+			page, err := fetch(w.nextQuery())
+			if err == nil {
+				w.advance(page.progress())
+			}
+			if !yield(page, err) || err != nil {
+				return
+			}
+		}
+	}
+}
+
+func (w *Walk) nextQuery() MessageQuery {
+	query := w.Query
+	query.Limit = MaxMessageLimit
+	if w.Limit > 0 {
+		query.Limit = int(min(max(w.Limit-w.Found, 1), MaxMessageLimit))
+	}
+	return query
+}
+
+func (w *Walk) advance(p progress) {
+	if w.Pin && (w.Query.Until == 0 || w.Query.Until > p.time) {
+		w.Query.Until = max(p.time, w.Query.Since)
+	}
+	w.Found += int64(p.found)
+	w.Scanned += p.scanned
+	w.Remaining = p.remaining
+	w.Query.PageToken = p.next
+	limitReached := w.Limit > 0 && w.Found >= w.Limit
+	w.Done = p.next == "" || limitReached
+}

@@ -1,0 +1,118 @@
+package gateway
+
+import (
+	"context"
+	"encoding/base64"
+	"encoding/binary"
+	"fmt"
+	"hash/crc32"
+	"maps"
+	"slices"
+
+	"sqsgate/gateway/admin"
+	"sqsgate/gateway/forward"
+	"sqsgate/gateway/internal/broker"
+	"sqsgate/gateway/internal/operator"
+)
+
+// A redrive from a FIFO queue must not move a message past an earlier one of its group that is in flight,
+// or that it has skipped. The skipped one may be visible again by the time of a later page, so the client
+// carries the skipped groups from page to page.
+
+// maxSkippedGroups keeps the token of skippedGroups below 16 KiB.
+const maxSkippedGroups = 3000
+
+// skippedGroups has the hashes of the groups in which a redrive has left a message behind. A collision
+// only skips another group.
+type skippedGroups map[uint32]bool
+
+func (s skippedGroups) add(group string) { s[crc32.ChecksumIEEE([]byte(group))] = true }
+
+func (s skippedGroups) has(group string) bool { return s[crc32.ChecksumIEEE([]byte(group))] }
+
+// token returns the base64 of the hashes.
+func (s skippedGroups) token() string {
+	var raw []byte
+	for _, hash := range slices.Sorted(maps.Keys(s)) {
+		raw = binary.BigEndian.AppendUint32(raw, hash)
+	}
+	return base64.RawURLEncoding.EncodeToString(raw)
+}
+
+func parseSkippedGroups(token string) (skippedGroups, error) {
+	raw, err := base64.RawURLEncoding.DecodeString(token)
+	switch {
+	case err != nil || len(raw)%crc32.Size != 0:
+		return nil, invalidQuery("skipped_groups is %.64q, which is not a valid token", token)
+	case len(raw) > maxSkippedGroups*crc32.Size:
+		return nil, fmt.Errorf("%w: more than %d message groups are in flight; stop the consumers, and repeat the redrive", admin.ErrConflict, maxSkippedGroups)
+	}
+	s := skippedGroups{}
+	for hash := range slices.Chunk(raw, crc32.Size) {
+		s[binary.BigEndian.Uint32(hash)] = true
+	}
+	return s, nil
+}
+
+// firstInFlight returns, for the groups of the entries, the first message that a consumer holds. It does
+// not search beyond the last entry.
+func (o *Overview) firstInFlight(ctx context.Context, q *broker.Queue, entries []broker.PageEntry) (map[string]operator.Position, error) {
+	groups := make(map[string]bool)
+	for i := range entries {
+		groups[entries[i].Message.Group] = true
+	}
+	query := admin.MessageQuery{State: admin.MessageInFlight, Limit: admin.MaxMessageLimit, BodyLimit: 1}
+	if len(groups) == 1 {
+		query.Group = entries[0].Message.Group
+	}
+	first := make(map[string]operator.Position)
+	for more := len(entries) > 0; more; {
+		page, err := o.peek(ctx, q, &query, forward.Peek{})
+		if err != nil {
+			return nil, err
+		}
+		for i := range page.Entries {
+			if m := &page.Entries[i].Message; groups[m.Group] && !m.Moving {
+				first[m.Group] = m.Position()
+				delete(groups, m.Group)
+			}
+		}
+		last := entries[len(entries)-1].Message.Position()
+		more = len(page.Cursor) > 0 && operator.Position(page.Cursor[0]).Compare(last) < 0
+		query.PageToken = pageToken(q, &query, page)
+	}
+	return first, nil
+}
+
+// behind reports whether a message must stay in its queue for the sake of its group's order.
+func (e *editor) behind(m *admin.Message) bool {
+	first, inFlight := e.inFlight[m.Group]
+	overtakes := inFlight && first.Compare(m.Position()) < 0
+	return overtakes || e.skipped.has(m.Group)
+}
+
+// skipRefused counts the entries that the queue's owner has not moved, because a consumer has received one
+// of their group since the search.
+func (e *editor) skipRefused(ctx context.Context, entries []broker.PageEntry) error {
+	query := admin.MessageQuery{Limit: admin.MaxMessageLimit, BodyLimit: 1}
+	for rest := positionsOf(e.queue, entries); len(rest.List) > 0; {
+		page, left, err := e.overview.peekAt(ctx, e.queue, query, forward.Peek{}, rest)
+		if err != nil {
+			return err
+		}
+		for i := range page.Entries {
+			m := &page.Entries[i].Message
+			switch {
+			case m.Moving:
+				continue
+			case m.State == admin.MessageInFlight:
+				e.result.InFlight++
+			default:
+				e.result.Blocked++
+			}
+			e.skipped.add(m.Group)
+		}
+		rest = left
+	}
+	return nil
+}
