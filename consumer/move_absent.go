@@ -84,7 +84,7 @@ func (m *queueSink) find(ctx context.Context, topic string, numbers map[int64]bo
 // stopWrites fences the writes of the numbers that earlier sessions may have in flight. The server
 // rejects them once their producer has a newer session. The numbers are all on one side of firstLaneMove.
 func (m *queueSink) stopWrites(ctx context.Context, topic string, partitions []ydb.Partition, numbers map[int64]bool) error {
-	ctx, cancel := context.WithTimeout(ctx, moveTimeout*time.Duration(1+len(partitions)))
+	ctx, cancel := partition.WithTimeout(ctx, moveTimeout*time.Duration(1+len(partitions)))
 	defer cancel()
 	if slices.Max(slices.Collect(maps.Keys(numbers))) >= firstLaneMove {
 		return m.pool.Lanes(topic, m.writers.producer).Fence(ctx)

@@ -63,7 +63,7 @@ func (s *sequences) write(ctx context.Context, topic string, list []partition.Nu
 	default:
 		s.open[key] = s.pool.Sequence(topic, s.producer)
 	}
-	ctx, cancel := context.WithTimeout(ctx, moveTimeout+time.Duration(size/moveSpeed)*time.Second)
+	ctx, cancel := partition.WithTimeout(ctx, moveTimeout+time.Duration(size/moveSpeed)*time.Second)
 	defer cancel()
 	return s.open[key].Write(ctx, list)
 }

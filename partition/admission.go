@@ -38,7 +38,8 @@ type ticket struct {
 
 // gate admits messages to the producers of a partition. The producers hold only a small window
 // of bytes. The rest waits here in order of arrival, where it is certain that it has not been
-// written, so it can still be rejected. See ADR 37.
+// written, so it can still be rejected. The requests of lanes share the window, and wait in a queue
+// of their own (lane_admission.go). See ADR 37.
 type gate struct {
 	limit int64 // Options.MaxQueuedBytes
 
@@ -49,10 +50,16 @@ type gate struct {
 	fenced  atomic.Bool // nothing is admitted until the producers are empty
 	failing atomic.Bool // a session has failed, and nothing was acknowledged since
 
+	lanesWaiting atomic.Int64 // bytes of laneTickets
+
 	mu         sync.Mutex
 	tickets    deque[*ticket]
 	drain      drainRate
 	overloaded bool // the failure was OVERLOADED
+
+	laneTickets deque[*laneTicket]
+	lanesQueued int64 // the part of queued that belongs to lanes
+	lanesLead   int64 // how many bytes more than sends the lanes have got while both waited
 }
 
 // describe sets the quota of the partition.
@@ -74,9 +81,12 @@ func (g *gate) load() int64 {
 	return load
 }
 
+// contended reports whether a send or a lane waits.
+func (g *gate) contended() bool { return g.waiting.Load() > 0 || g.lanesWaiting.Load() > 0 }
+
 // pass admits size bytes if the partition is not contended. It takes no lock.
 func (g *gate) pass(size int64) bool {
-	if g.waiting.Load() != 0 || g.paced.Load() || g.fenced.Load() {
+	if g.contended() || g.paced.Load() || g.fenced.Load() {
 		return false
 	}
 	return g.reserve(size)
@@ -105,7 +115,7 @@ func (g *gate) fence() {
 // free returns bytes to the window.
 func (g *gate) free(size int64) {
 	g.queued.Add(-size)
-	if g.waiting.Load() > 0 {
+	if g.contended() {
 		g.mu.Lock()
 		g.dispatch()
 		g.mu.Unlock()
@@ -119,7 +129,7 @@ func (g *gate) enter(t *ticket) {
 	defer g.mu.Unlock()
 	ahead := g.queued.Load() + g.waiting.Load()
 	for i, p := range t.items {
-		if total := ahead + t.size; total > 0 && total+p.size > g.limit {
+		if total := ahead - g.lanesQueued + t.size; total > 0 && total+p.size > g.limit {
 			err := errQueueFull
 			if g.failing.Load() && !g.overloaded {
 				err = ErrOverloaded // an outage
@@ -152,24 +162,40 @@ func (g *gate) late(now time.Time, t *ticket, ahead int64, share int) bool {
 
 // dispatch decides on the oldest tickets while the window has room. mu is held.
 func (g *gate) dispatch() {
-	for g.tickets.len() > 0 {
-		t := g.tickets.at(0)
-		var err error
-		switch queued := g.queued.Load(); {
-		case queued > 0 && (g.fenced.Load() || queued+t.size > g.window.Load()):
-			return
-		case g.late(time.Now(), t, queued, keepShare):
-			err = errBacklog
-		case queued == 0:
-			g.fenced.Store(false)
-			g.queued.Add(t.size)
-		case !g.reserve(t.size):
-			return
+	for room := true; room; {
+		if g.lanesAreNext() {
+			room = g.dispatchLane()
+		} else {
+			room = g.tickets.len() > 0 && g.dispatchSend()
 		}
-		g.tickets.pop()
-		g.waiting.Add(-t.size)
-		t.decide(err)
 	}
+}
+
+// dispatchSend decides on the oldest ticket of a send, and reports whether the window had room for that. mu is held.
+func (g *gate) dispatchSend() bool {
+	t := g.tickets.at(0)
+	var err error
+	switch queued := g.queued.Load(); {
+	case queued > 0 && (g.fenced.Load() || queued+t.size > g.window.Load()):
+		return false
+	case g.late(time.Now(), t, queued, keepShare):
+		err = errBacklog
+	case queued == 0:
+		g.fenced.Store(false)
+		g.queued.Add(t.size)
+	case !g.reserve(t.size):
+		return false
+	}
+	g.tickets.pop()
+	g.waiting.Add(-t.size)
+	if err == nil {
+		g.lanesLead -= t.size
+	}
+	if g.laneTickets.len() == 0 {
+		g.lanesLead = max(0, g.lanesLead)
+	}
+	t.decide(err)
+	return true
 }
 
 // remove decides on the tickets for which verdict returns an error. mu is held.
@@ -203,19 +229,20 @@ func (g *gate) withdraw(c *call) {
 	}
 }
 
-// acknowledged records that a request was stored, and rejects the tickets that turn out to be late.
-func (g *gate) acknowledged(now time.Time, bytes int64, quotaWait time.Duration) {
+// acknowledged records that a request was stored, and rejects the tickets that turn out to be late. The
+// request's bytes are still in the window.
+func (g *gate) acknowledged(now time.Time, a acknowledgement) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	backlog := g.tickets.len() > 0
-	changed := g.drain.observe(now, bytes, quotaWait, backlog)
+	changed := g.drain.observe(now, a, backlog)
 	g.window.Store(g.drain.window(g.limit))
 	g.paced.Store(g.drain.paced(now))
 	g.failing.Store(false)
 	if !changed || !backlog {
 		return
 	}
-	ahead := g.queued.Load() - bytes
+	ahead := g.queued.Load() - a.bytes
 	g.remove(func(t *ticket) error {
 		if g.late(now, t, ahead, keepShare) {
 			return errBacklog

@@ -14,6 +14,15 @@ import (
 // messageOverhead is added to the size of each queued message to account for its bookkeeping.
 const messageOverhead = 256
 
+// sizeOf returns how many bytes of a window a record takes.
+func sizeOf(r *codec.Record) int64 {
+	size := len(r.Data) + messageOverhead
+	for _, item := range r.Metadata {
+		size += len(item.Key) + len(item.Value)
+	}
+	return int64(size)
+}
+
 // Message is one message to write.
 type Message struct {
 	// Group is the MessageGroupId; empty means none.
@@ -28,6 +37,9 @@ type Result struct {
 	Partition, Offset int64
 	// Depth is the split depth of the partition, see Map.Depth.
 	Depth int
+	// Located means that the server reported the message as stored without an offset. Offset may then be that of an
+	// earlier message with the same deduplication ID.
+	Located bool
 	// Err is nil when the message is durable at Offset.
 	Err error
 }
@@ -150,11 +162,9 @@ func newCall(ctx context.Context, msgs []Message) *call {
 	for i := range msgs {
 		record := &msgs[i].Record
 		n := len(record.Metadata)
-		size := int64(len(record.Data)) + messageOverhead
 		for k := range n {
 			values[k].Key, values[k].Value = record.Metadata[k].Key, record.Metadata[k].Value
 			items[k] = &values[k]
-			size += int64(len(values[k].Key) + len(values[k].Value))
 		}
 		d := &data[i]
 		d.CreatedAt = created
@@ -167,7 +177,7 @@ func newCall(ctx context.Context, msgs []Message) *call {
 		p.call = c
 		p.index = i
 		p.data = d
-		p.size = size
+		p.size = sizeOf(record)
 		p.codec = record.Codec
 		if msgs[i].Group != "" {
 			p.grouped = true

@@ -173,6 +173,7 @@ func (t *topic) describeOnce(ctx context.Context) (described, error) {
 		return described{}, fmt.Errorf("describing %s: %w", t.path, err)
 	}
 	m.lastWrites = lastWrites
+	m.topicID = ydb.TopicID(d.Topic.GetSelf())
 	return described{m, ends, quota{d.Topic.GetPartitionWriteSpeedBytesPerSecond(), d.Topic.GetPartitionWriteBurstBytes()}}, nil
 }
 

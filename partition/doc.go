@@ -27,7 +27,8 @@
 // The producers of a partition hold only a small window of bytes. Other messages wait at the
 // partition's gate (admission.go), in the goroutine of their call (place.go). The gate rejects those
 // that would not finish in time at the current drain rate (drain_rate.go). ErrThrottled is returned
-// only for a message that is certain not to be stored. Lanes and Sequences bypass the gate.
+// only for a message that is certain not to be stored. The requests of Lanes and Sequences share the
+// window (lane_admission.go). They are never rejected, and get as many bytes as the sends while both wait.
 // See ADR 37.
 //
 // # Deadlines
@@ -35,7 +36,7 @@
 // A session that stops acknowledging is cancelled (silence.go). The next session fences it and finds out
 // what it stored. An opening that has timed out gets more time in the next attempt. A read has no deadline
 // but that of package ydb. Reads, and the openings of Lanes and Sequences, outlive their callers' deadlines
-// (detached.go).
+// (detached.go). The clock of [WithTimeout] stops while a lane waits for admission or for a new producer ID.
 //
 // # Errors
 //
@@ -48,8 +49,9 @@
 // timeout. With an in-process server they do only the work that may block: callers of Write send
 // directly, and acknowledgements arrive through a callback (wire.go). Each describe call runs in its
 // own goroutine, and the pool has one sweeper. Close joins them all. Lanes write in the caller's
-// goroutine, and start others for the duration of a call that concerns several lanes. Each read and each
-// opening of a lane has a goroutine too, which its caller joins, or Close if the caller has left.
+// goroutine, and start others for the duration of a call that concerns several lanes. Each lookup and each
+// opening of a lane has a goroutine too, which its caller joins, or Close if the caller has left. The searches
+// of all lanes share one scan of a partition (mark_scan.go), whose reads Close joins.
 //
 // # Locks
 //
@@ -57,7 +59,7 @@
 // wire.sendMu is held while a request is sent and is taken before producer.mu; no goroutine waits
 // for it while holding another lock. topic.mu is read-locked while messages are placed on producers,
 // and write-locked while the map changes or a producer hands over. This makes the handover atomic
-// for every group. laneSessions.mu is taken last.
+// for every group. laneSessions.mu and markScan.mu are taken last.
 //
 // # Ownership of bytes
 //

@@ -1,6 +1,10 @@
 package partition
 
-import "time"
+import (
+	"time"
+
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
+)
 
 const (
 	// windowSpan sizes the window: this process sends a partition at most this much time's worth
@@ -31,7 +35,20 @@ func drainTime(bytes int64, rate float64) time.Duration {
 	return time.Duration(min(float64(bytes)/rate, maxDrainSeconds) * float64(time.Second))
 }
 
-// drainRate estimates how fast a partition stores what this process writes to it.
+// acknowledgement describes a request that was stored.
+type acknowledgement struct {
+	bytes     int64
+	quotaWait time.Duration // how long the server held it back
+	lane      bool          // it carried no sends
+}
+
+// quotaWaitOf returns how long the request of a response has waited for write quotas.
+func quotaWaitOf(response *Ydb_Topic.StreamWriteMessage_WriteResponse) time.Duration {
+	stats := response.GetWriteStatistics()
+	return stats.GetPartitionQuotaWaitTime().AsDuration() + stats.GetTopicQuotaWaitTime().AsDuration()
+}
+
+// drainRate estimates how fast a partition stores the sends of this process.
 //
 // The described quota is not enough: a server may not enforce it, and other writers share
 // it. So the quota only counts while acknowledgements report a wait for it, and the rate is
@@ -53,18 +70,19 @@ type drainRate struct {
 
 	sampleStart  time.Time // zero without a backlog
 	sampleBytes  int64
+	sampleSends  int64      // the part of sampleBytes that belongs to sends
 	samples      [2]float64 // bytes per second, newest first; 0 = none
 	samplesUntil time.Time
 }
 
 // observe records an acknowledgement and reports whether the estimate has changed. backlog means
 // that more messages are waiting, so the partition alone determines when the next one arrives.
-func (d *drainRate) observe(now time.Time, bytes int64, quotaWait time.Duration, backlog bool) (changed bool) {
-	d.ackedAt, d.ackedBytes = now, bytes
-	if quotaWait > 0 {
+func (d *drainRate) observe(now time.Time, a acknowledgement, backlog bool) (changed bool) {
+	d.ackedAt, d.ackedBytes = now, a.bytes
+	if a.quotaWait > 0 {
 		changed = !d.paced(now)
-		d.quotaWait = quotaWait
-		d.pacedUntil = now.Add(max(quotaWait, d.quota.duration(bytes)) + evidenceSpan)
+		d.quotaWait = a.quotaWait
+		d.pacedUntil = now.Add(max(a.quotaWait, d.quota.duration(a.bytes)) + evidenceSpan)
 	}
 	if age := now.Sub(d.periodStart); age >= windowSpan {
 		d.periodStart = now
@@ -74,26 +92,36 @@ func (d *drainRate) observe(now time.Time, bytes int64, quotaWait time.Duration,
 			d.previous = 0
 		}
 	}
-	d.period += bytes
+	d.period += a.bytes
 
 	switch {
 	case !backlog:
 		d.sampleStart = time.Time{}
 	case d.sampleStart.IsZero():
-		d.sampleStart, d.sampleBytes = now, 0
+		d.startSample(now)
 	default:
-		d.sampleBytes += bytes
+		d.sampleBytes += a.bytes
+		if !a.lane {
+			d.sampleSends += a.bytes
+		}
 		if took := now.Sub(d.sampleStart); took >= sampleSpan {
 			if d.sampleStart.After(d.samplesUntil) {
 				d.samples[0] = 0
 			}
-			d.samples = [2]float64{float64(d.sampleBytes) / took.Seconds(), d.samples[0]}
+			share := max(d.sampleSends, d.sampleBytes/2) // The gate gives sends half if they need it.
+			d.samples = [2]float64{float64(share) / took.Seconds(), d.samples[0]}
 			d.samplesUntil = now.Add(took + evidenceSpan)
-			d.sampleStart, d.sampleBytes = now, 0
+			d.startSample(now)
 			changed = true
 		}
 	}
 	return changed
+}
+
+func (d *drainRate) startSample(now time.Time) {
+	d.sampleStart = now
+	d.sampleBytes = 0
+	d.sampleSends = 0
 }
 
 // reset discards the observations.

@@ -1,30 +1,17 @@
 package partition
 
-import (
-	"math/rand/v2"
-	"time"
-
-	"golang.org/x/time/rate"
-)
+import "math/rand/v2"
 
 // numberingStep bounds the random gap between the last sequence number of a producer ID and the
 // first that a new producer uses. Sequence numbers end at 2^63.
 const numberingStep = 1 << 40
-
-// newIDLimiter limits the producer IDs per second that may be new to the server. 0 means unlimited.
-func newIDLimiter(perSecond int) *rate.Limiter {
-	if perSecond == 0 {
-		return rate.NewLimiter(rate.Inf, 0)
-	}
-	return rate.NewLimiter(rate.Limit(perSecond), perSecond)
-}
 
 // identity returns the producer ID of the next session, or "" while Options.NewIDs is exhausted. An
 // anonymous session costs the server nothing to open.
 func (pr *producer) identity() string {
 	pr.mu.Lock()
 	defer pr.mu.Unlock()
-	if pr.named || pr.upgrading || pr.w.topic.pool.newIDs.Allow() {
+	if pr.named || pr.upgrading || pr.w.topic.pool.newIDs.allow() {
 		return pr.id
 	}
 	return ""
@@ -49,8 +36,7 @@ func (pr *producer) identify(id string, last int64) {
 		return
 	}
 	if !pr.named && last > 0 {
-		// The server knew the ID, so refund its token. Reservation.Cancel cannot do that this late.
-		pool.newIDs.AllowN(time.Now(), -1)
+		pool.newIDs.refund()
 	}
 	pr.named = true
 }
@@ -67,7 +53,7 @@ func (pr *producer) sender() string {
 
 // upgrade reports whether the anonymous session should be replaced by one with an ID. mu is held.
 func (pr *producer) upgrade() bool {
-	if !pr.upgrading && pr.w.topic.pool.newIDs.Allow() {
+	if !pr.upgrading && pr.w.topic.pool.newIDs.allow() {
 		pr.upgrading = true
 		pr.wakeUp()
 	}

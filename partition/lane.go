@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -65,26 +66,33 @@ func lanePrefix(producer string, partition int64) string {
 	return producer + "/" + strconv.FormatInt(partition, 10) + "/"
 }
 
-// laneFinder returns the half to which a producer ID belongs. ok is false for the IDs of other writers.
-type laneFinder func(producerID string) (half int, ok bool)
+// halvesOf returns the names of the two lanes of a partition; see laneName.
+func halvesOf(producer string, partition int64, keys span) []string {
+	return []string{laneID{partition, keys, 0}.prefix(producer), laneID{partition, keys, 1}.prefix(producer)}
+}
 
-// halvesOf returns the laneFinder for the two lanes of a partition.
-func halvesOf(producer string, partition int64, keys span) laneFinder {
-	lower := laneID{partition, keys, 0}.prefix(producer)
-	upper := laneID{partition, keys, 1}.prefix(producer)
-	return func(id string) (int, bool) {
-		if strings.HasPrefix(id, upper) {
-			return 1, true
-		}
-		return 0, strings.HasPrefix(id, lower)
+// laneSuffix matches what follows the partition in the producer ID of a lane.
+var laneSuffix = regexp.MustCompile(`/[0-9a-f]{8}/[01]/[0-9a-z]+$`)
+
+// laneName returns what identifies the lane of a producer ID: [laneID.prefix], or the whole ID of a Sequence. partition
+// is a slash and the partition's ID. The name is "" for an ID of any other form, so that a scan need not remember it.
+func laneName(producerID, partition string) string {
+	switch {
+	case laneSuffix.MatchString(producerID):
+		return producerID[:strings.LastIndexByte(producerID, '/')+1]
+	case strings.HasSuffix(producerID, partition):
+		return producerID
 	}
+	return ""
 }
 
 // lane is the state of one lane, or of one partition of a Sequence. Only one goroutine uses it at a time.
 type lane struct {
 	laneID
-	producer string     // empty until the first session
-	finder   laneFinder // set with producer
+	producer string   // empty until the first session
+	names    []string // of the lanes of the partition; set with producer
+	counted  bool     // the ID has passed Options.NewIDs
+	named    bool     // a session has been opened, so the server knows the ID
 	// mark is the highest number known to be stored by this lane. Another writer may have stored more.
 	mark int64
 	// floor is an offset below which the lane has no number above mark.
@@ -93,14 +101,16 @@ type lane struct {
 	beyondAncestors int64
 	search          *search // for a mark that the server has evicted
 	evicted         bool    // the session began with a number below the mark, and has stored nothing yet
+	unconfirmed     bool    // its last request has failed, and may be stored
 	silences        int
 	slot            sessionSlot
 	opening         *detached[*numberedSession] // nil unless the last caller has left it
 
 	// These belong to the current attempt.
-	batch []Numbered
-	end   int64 // the offset after the last message that it stored, or 0
-	err   error
+	batch  []Numbered
+	end    int64 // the offset after the last message that it stored, or 0
+	stored int   // how many messages it stored
+	err    error
 }
 
 func newLane(id laneID) *lane { return &lane{laneID: id, beyondAncestors: math.MaxInt64} }
@@ -114,17 +124,19 @@ func (n *lane) run(ctx context.Context, d *destination, tried, write bool) (err 
 			return err
 		}
 	}
-	defer func() { d.pool.lanes.put(&n.slot, err == nil || errors.Is(err, errDetached)) }()
+	defer func() {
+		d.pool.lanes.put(&n.slot, err == nil || errors.Is(err, errDetached) || errors.Is(err, errNotAdmitted))
+	}()
 	if len(n.batch) == 0 {
 		return nil
 	}
-	tried = tried || slices.ContainsFunc(n.batch, func(m Numbered) bool { return m.Tried })
+	tried = tried || n.unconfirmed || slices.ContainsFunc(n.batch, func(m Numbered) bool { return m.Tried })
 	if n.evicted || (tried && session.last == 0) {
 		// The server evicts sequence numbers when it has too many. This session keeps other writers out.
 		if n.search == nil {
 			n.search = &search{}
 		}
-		if err := n.search.run(ctx, d, n.partition, n.finder, n.batch); err != nil {
+		if err := n.search.run(ctx, d, n.partition, n.names, n.batch); err != nil {
 			return err
 		}
 		n.mark = max(n.mark, n.search.marks[n.half])
@@ -136,9 +148,11 @@ func (n *lane) run(ctx context.Context, d *destination, tried, write bool) (err 
 	if !write || len(batch) == 0 {
 		return nil
 	}
-	before := session.end
-	err = session.writeAll(ctx, batch, d.pool.topic(d.path).knownQuota(), &n.silences)
-	if session.end > before {
+	before := session.stored
+	err = session.writeAll(ctx, d.pool.topic(d.path), n.partition, batch, &n.silences)
+	n.unconfirmed = errors.As(err, new(requestError)) || (n.unconfirmed && session.stored == before)
+	if session.stored > before {
+		n.stored = session.stored - before
 		n.mark = session.last
 		n.floor = session.end
 		n.end = session.end
@@ -152,7 +166,13 @@ func (n *lane) run(ctx context.Context, d *destination, tried, write bool) (err 
 func (n *lane) open(ctx context.Context, d *destination) (*numberedSession, error) {
 	if n.producer == "" {
 		n.producer = producerID(n.prefix(d.producer), n.keys.part(n.half, 2))
-		n.finder = halvesOf(d.producer, n.partition, n.keys)
+		n.names = halvesOf(d.producer, n.partition, n.keys)
+	}
+	if !n.counted {
+		if err := d.pool.newIDs.wait(ctx, d.pool.closing); err != nil {
+			return nil, &initError{fmt.Errorf("waiting for the limit on new producer IDs: %w", err)}
+		}
+		n.counted = true
 	}
 	if n.opening == nil {
 		n.opening = d.open(ctx, n.partition, n.producer, n.silences)
@@ -171,6 +191,10 @@ func (n *lane) open(ctx context.Context, d *destination) (*numberedSession, erro
 		return nil, err
 	}
 	session.cancel = opening.cancel
+	if !n.named && session.last > 0 {
+		d.pool.newIDs.refund()
+	}
+	n.named = true
 	// After an eviction, YDB reports 0 or the number with which an earlier session began.
 	n.evicted = session.last < n.mark
 	if n.evicted {
@@ -187,7 +211,7 @@ func (n *lane) open(ctx context.Context, d *destination) (*numberedSession, erro
 // suspend closes the lane's session, unless a search that continues depends on it. The pool closes such a
 // session once it is idle.
 func (n *lane) suspend(pool *Pool) {
-	if n.search == nil || n.search.reading == nil {
+	if n.search == nil || !n.search.waiting {
 		pool.lanes.remove(&n.slot)
 	}
 }

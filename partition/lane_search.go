@@ -5,92 +5,82 @@ import (
 	"errors"
 	"fmt"
 	"time"
-
-	"sqsgate/internal/ydb"
 )
 
 // clockSkew is how far the clocks of two nodes of a cluster may differ.
 const clockSkew = 5 * time.Second
 
-// search finds the marks of a partition's two lanes by reading it. It ignores what was written
+// search finds the marks of a partition's two lanes in the partition's scan. It may ignore what was written
 // before the Since of the messages in question, so a mark that is below all of them may be too low.
-// It outlives the deadline of its caller. After an error, it continues where it stopped.
+// After an error or the deadline of its caller, it continues where it stopped.
 type search struct {
-	marks [2]int64
-	floor int64 // there is no number above the marks before this offset
+	marks    [2]int64
+	floor    int64 // there is no number above the marks before this offset
+	inactive bool  // the partition accepts no more writes
 
 	// The search is valid for messages with at least this number, or at least this Since.
 	number, since int64
-	next          int64 // the offset at which reading continues
 	done          bool
+	waiting       bool // the last caller has left while a read was in progress
 
-	reading  *detached[findings] // nil unless the last caller has left it
-	extended bool                // reading ends at an offset that is no longer sufficient
+	// The search covers what was written before it first used the scan. The scan sets these fields.
+	scan        *markScan
+	tailsBefore int   // the scan's reads to the end that had begun by then
+	end         int64 // as a later one of those reads has found it, or toTheEnd
 }
 
-// findings are the result of a read, which is partial after an error.
-type findings struct {
-	marks [2]int64
-	next  int64 // the offset after the last message that was seen
-}
-
-// run makes the marks valid for the messages, which are in ascending order. Without an error, it has
-// read the partition to its end.
-func (s *search) run(ctx context.Context, d *destination, partition int64, finder laneFinder, messages []Numbered) error {
+// run makes the marks valid for the messages, which are in ascending order. lanes has the names of the halves.
+func (s *search) run(ctx context.Context, d *destination, partition int64, lanes []string, messages []Numbered) error {
 	s.widen(messages)
-	for !s.done {
-		if s.reading == nil {
-			s.read(ctx, ydb.SourceOf(d.pool.topics, d.path, partition), finder)
-		}
-		if err := s.await(ctx, d.pool); err != nil {
-			return fmt.Errorf("searching partition %d for written messages: %w", partition, err)
-		}
+	if s.done {
+		return nil
+	}
+	if !d.pool.enter() {
+		return errScanDropped
+	}
+	defer d.pool.wg.Done()
+	scan := d.pool.topic(d.path).joinScan(partition)
+	defer scan.leave()
+	err := s.await(ctx, scan, lanes)
+	s.done = err == nil
+	s.waiting = errors.Is(err, errDetached)
+	if staleOffsets(err) {
+		s.floor = 0
+	}
+	if err != nil {
+		return fmt.Errorf("searching partition %d for written messages: %w", partition, err)
 	}
 	return nil
 }
 
-// read starts to read the rest of the partition.
-func (s *search) read(ctx context.Context, source ydb.Source, finder laneFinder) {
-	from, start := s.next, s.start()
-	s.extended = false
-	s.reading = detach(ctx, func(ctx context.Context) (findings, error) {
-		found := findings{next: from}
-		err := source.Tail(ctx, from, start, func(m *ydb.Message) {
-			if half, ok := finder(m.ProducerID); ok {
-				found.marks[half] = max(found.marks[half], m.SeqNo)
+// await waits until the scan has read what the search needs.
+func (s *search) await(ctx context.Context, scan *markScan, lanes []string) error {
+	for {
+		read, err := scan.advance(s, lanes)
+		if read == nil {
+			return err
+		}
+		select {
+		case <-read.done:
+		case <-ctx.Done():
+			if errors.Is(context.Cause(ctx), context.DeadlineExceeded) {
+				return errDetached
 			}
-			found.next = m.Offset + 1
-		})
-		return found, err
-	})
-}
-
-// await waits for the read and applies its findings.
-func (s *search) await(ctx context.Context, pool *Pool) error {
-	found, err := s.reading.wait(ctx, pool)
-	if errors.Is(err, errDetached) {
-		return err
+			return ctx.Err()
+		}
+		if read.err != nil {
+			return read.err
+		}
 	}
-	s.reading.cancel()
-	s.reading = nil
-	for half, mark := range found.marks {
-		s.marks[half] = max(s.marks[half], mark)
-	}
-	s.next = found.next
-	s.done = err == nil && !s.extended
-	if err != nil && !retryable(err) {
-		s.floor, s.next = 0, 0 // the offsets may be those of a deleted topic
-	}
-	return err
 }
 
 // extend makes the search include what was written to the partition up to now.
 func (s *search) extend() {
 	s.done = false
-	s.extended = true
+	s.scan = nil
 }
 
-// widen restarts the search if it is not valid for the messages.
+// widen continues the search if it is not valid for the messages.
 func (s *search) widen(messages []Numbered) {
 	number, since := messages[0].Number, messages[0].Since
 	if s.number > 0 && number >= s.number {
@@ -100,19 +90,14 @@ func (s *search) widen(messages []Numbered) {
 		since = min(since, messages[i].Since)
 	}
 	if s.number == 0 || since < s.since {
-		s.reading.stop()
-		s.reading = nil
 		s.since = since
-		s.next = s.floor
 		s.done = false
 	}
 	s.number = number
 }
 
-// start returns the write time from which the partition is read.
-func (s *search) start() time.Time {
-	return time.UnixMilli(max(0, s.since-clockSkew.Milliseconds()))
-}
+// start returns the write time from which the partition is read, in Unix milliseconds.
+func (s *search) start() int64 { return max(0, s.since-clockSkew.Milliseconds()) }
 
 // ancestor is an inactive partition. It accepts no more writes, so its marks are final.
 type ancestor struct {
@@ -127,10 +112,22 @@ func (l *Lanes) ancestor(id int64) *ancestor {
 		if l.ancestors == nil {
 			l.ancestors = make(map[int64]*ancestor)
 		}
-		a = &ancestor{keys: l.current.keys(id)}
+		a = &ancestor{keys: l.current.keys(id), search: search{inactive: true}}
 		l.ancestors[id] = a
 	}
 	return a
+}
+
+// searchAncestor makes the marks of an inactive partition valid for the messages, and returns the higher one. It reads
+// nothing if the partition's last write is too old to matter.
+func (l *Lanes) searchAncestor(ctx context.Context, id int64, messages []Numbered) (int64, error) {
+	a := l.ancestor(id)
+	a.widen(messages)
+	if at, known := l.current.lastWrites[id]; known && at < a.start() {
+		a.done = true
+	}
+	err := a.run(ctx, &l.destination, id, halvesOf(l.producer, id, a.keys), messages)
+	return max(a.marks[0], a.marks[1]), err
 }
 
 // skipInAncestors removes the messages from a lane's batch that are at or below the mark of the
@@ -143,15 +140,11 @@ func (l *Lanes) skipInAncestors(ctx context.Context, n *lane) error {
 	beyond := first
 	ids := l.current.ancestors(n.partition)
 	for _, id := range ids {
-		a := l.ancestor(id)
-		a.widen(n.batch)
-		if at, known := l.current.lastWrites[id]; known && at < a.start().UnixMilli() {
-			a.done = true
-		}
-		if err := a.run(ctx, &l.destination, id, halvesOf(l.producer, id, a.keys), n.batch); err != nil {
+		mark, err := l.searchAncestor(ctx, id, n.batch)
+		if err != nil {
 			return err
 		}
-		beyond = max(beyond, a.marks[0]+1, a.marks[1]+1)
+		beyond = max(beyond, mark+1)
 	}
 	n.beyondAncestors = min(n.beyondAncestors, beyond)
 	left := n.batch[:0]

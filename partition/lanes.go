@@ -28,6 +28,7 @@ type Lanes struct {
 	ancestors map[int64]*ancestor
 	busy      []*lane    // the lanes of the current attempt
 	last      []location // what the latest Write stored
+	stored    int        // and how many messages
 }
 
 type location struct{ partition, offset int64 }
@@ -38,6 +39,10 @@ type location struct{ partition, offset int64 }
 func (p *Pool) Lanes(path, producer string) *Lanes {
 	return &Lanes{destination: destination{pool: p, path: path, producer: producer, confirmGone: true}}
 }
+
+// FailWhenDiskFull makes later calls return ErrUnavailable as soon as the server reports a full disk, instead of
+// retrying until their context ends.
+func (l *Lanes) FailWhenDiskFull() { l.failWhenFull = true }
 
 // Close ends the sessions. The writer keeps its other state and can be used again. An opening or a search
 // that has outlasted the deadline of a call continues for the next call, and writes nothing.
@@ -59,9 +64,10 @@ func (l *Lanes) disconnect() {
 // in the rejected message's lane, but other lanes may hold higher numbers.
 func (l *Lanes) Write(ctx context.Context, messages []Numbered) error {
 	l.last = l.last[:0]
+	l.stored = 0
 	return l.call(ctx, messages, func(again bool) error {
-		return l.writeNumbered(messages, again, func(messages []Numbered, tried bool) error {
-			return l.write(ctx, messages, tried)
+		return l.writeNumbered(messages, again, func(messages []Numbered, _ bool) error {
+			return l.write(ctx, messages)
 		})
 	})
 }
@@ -106,18 +112,62 @@ func (l *Lanes) Fence(ctx context.Context) error {
 	defer l.disconnect()
 	err := l.call(ctx, []Numbered{{}}, func(bool) error {
 		defer l.endAttempt()
-		l.disconnect()
-		for k, id := range l.current.targets {
-			keys := l.current.rangeAt(k)
-			l.busy = append(l.busy, l.lane(laneID{id, keys, 0}), l.lane(laneID{id, keys, 1}))
-		}
-		return l.run(ctx, false, false)
+		return l.reopenAll(ctx, nil)
 	})
 	if errors.Is(err, ErrReadOnly) {
 		return nil
 	}
 	return err
 }
+
+// Highest returns the highest mark of any lane with this producer prefix, in active and inactive partitions. It is
+// exact if it is at least from.Number, and may be too low otherwise. Highest writes nothing and uses only the Number and
+// Since of from. Like Fence, it ends the sessions of other writers, and has the same errors.
+func (l *Lanes) Highest(ctx context.Context, from Numbered) (int64, error) {
+	highest := int64(0)
+	messages := []Numbered{from}
+	err := l.call(ctx, messages, func(bool) error {
+		defer l.endAttempt()
+		if err := l.reopenAll(ctx, messages); err != nil {
+			return err
+		}
+		for _, n := range l.busy {
+			highest = max(highest, n.mark)
+		}
+		for _, info := range l.current.All() {
+			if info.Active {
+				continue
+			}
+			mark, err := l.searchAncestor(ctx, info.ID, messages)
+			if err != nil {
+				return err
+			}
+			highest = max(highest, mark)
+		}
+		return nil
+	})
+	if err != nil && !errors.Is(err, ErrReadOnly) { // such a topic has no lanes
+		return 0, err
+	}
+	return highest, nil
+}
+
+// reopenAll opens a new session for each lane of the map, and makes its mark valid for the messages, if there are any.
+func (l *Lanes) reopenAll(ctx context.Context, messages []Numbered) error {
+	l.disconnect()
+	for k, id := range l.current.targets {
+		for half := range 2 {
+			n := l.lane(laneID{id, l.current.rangeAt(k), half})
+			n.batch = messages
+			l.busy = append(l.busy, n)
+		}
+	}
+	return l.run(ctx, true, false)
+}
+
+// Stored returns how many messages the latest Write has stored. It omits those that were settled already, and those whose
+// acknowledgement was lost.
+func (l *Lanes) Stored() int { return l.stored }
 
 // Last yields each partition in which the latest Write stored messages, with the highest offset. It
 // omits messages whose acknowledgement was lost.
@@ -189,13 +239,13 @@ func (l *Lanes) lane(id laneID) *lane {
 	return n
 }
 
-// write makes one attempt.
-func (l *Lanes) write(ctx context.Context, messages []Numbered, tried bool) error {
+// write makes one attempt. A retry puts only those lanes in doubt whose own requests have failed.
+func (l *Lanes) write(ctx context.Context, messages []Numbered) error {
 	defer l.endAttempt()
 	if err := l.assign(ctx, messages); err != nil {
 		return err
 	}
-	return l.run(ctx, tried, true)
+	return l.run(ctx, false, true)
 }
 
 // assign gives each lane its messages, except those that are known to be settled.
@@ -254,8 +304,10 @@ func (l *Lanes) endAttempt() {
 			}
 			l.last[k].offset = max(l.last[k].offset, n.end-1)
 		}
+		l.stored += n.stored
 		n.batch = nil
 		n.end = 0
+		n.stored = 0
 		n.err = nil
 	}
 	clear(l.busy)

@@ -114,7 +114,7 @@ func (s *Sequence) writePart(ctx context.Context, m *Map, id int64, messages []N
 	if n == nil {
 		n = newLane(laneID{partition: id})
 		n.producer = ProducerOf(s.producer, id)
-		n.finder = s.finder(id)
+		n.names = s.names(id)
 		s.lanes[id] = n
 	}
 	n.batch = messages

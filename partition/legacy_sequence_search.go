@@ -19,10 +19,10 @@ func (s *Sequence) skipInAncestors(ctx context.Context, m *Map, id int64, messag
 		}
 		found := s.ancestors[ancestor]
 		if found == nil {
-			found = &search{}
+			found = &search{inactive: true}
 			s.ancestors[ancestor] = found
 		}
-		if err := found.run(ctx, &s.destination, ancestor, s.finder(ancestor), tried); err != nil {
+		if err := found.run(ctx, &s.destination, ancestor, s.names(ancestor), tried); err != nil {
 			return nil, err
 		}
 		keys := m.keys(ancestor)
@@ -33,8 +33,7 @@ func (s *Sequence) skipInAncestors(ctx context.Context, m *Map, id int64, messag
 	return messages, nil
 }
 
-// finder returns the laneFinder for the only producer ID that the Sequence has in a partition.
-func (s *Sequence) finder(partition int64) laneFinder {
-	producer := ProducerOf(s.producer, partition)
-	return func(id string) (int, bool) { return 0, id == producer }
+// names returns the only producer ID that the Sequence has in a partition; see laneName.
+func (s *Sequence) names(partition int64) []string {
+	return []string{ProducerOf(s.producer, partition)}
 }

@@ -97,7 +97,7 @@ func TestKnownProducerIDIsRefunded(t *testing.T) {
 			if r := p.Write(t.Context(), Topic{Path: topicNumber(0)}, []Message{message("g", "m")})[0]; r.Err != nil {
 				t.Error(r.Err)
 			}
-			if got := p.newIDs.Allow(); got != want {
+			if got := p.newIDs.allow(); got != want {
 				t.Errorf("start %d: a token is left = %v, want %v", start, got, want)
 			}
 			closePool(t, p)

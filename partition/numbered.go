@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"sqsgate/codec"
+	"sqsgate/internal/ydb"
 )
 
 // Numbered is one message of a Sequence or of Lanes.
@@ -54,6 +55,8 @@ type destination struct {
 	// confirmGone lets only a describe call establish that the topic is gone. A session that was
 	// idle may belong to an earlier topic with the same path.
 	confirmGone bool
+	// failWhenFull ends a call when the disk or database is full, instead of retrying it.
+	failWhenFull bool
 }
 
 // retry calls attempt with the current map until it succeeds, fails permanently or ctx ends. again
@@ -77,6 +80,8 @@ func (d *destination) retry(ctx context.Context, messages []Numbered, attempt fu
 		switch {
 		case errors.As(err, &rejected), errors.Is(err, ErrTopicGone):
 			return err
+		case d.failWhenFull && ydb.DiskFull(err):
+			return fmt.Errorf("writing to %s: %w: %w", d.path, ErrUnavailable, err)
 		case kind == failureGone && (isInit(err) || d.confirmGone):
 			now, describeErr := d.pool.topic(d.path).refresh(ctx, m)
 			if errors.Is(describeErr, ErrTopicGone) {

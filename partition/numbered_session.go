@@ -14,15 +14,19 @@ import (
 	"sqsgate/internal/ydb"
 )
 
+// errNotAdmitted means that a call has ended while a request waited at the gate. The session is intact.
+var errNotAdmitted = errors.New("waiting behind other writes to the partition")
+
 // numberedSession is a write session of a Sequence or of a lane.
 type numberedSession struct {
 	stream      Ydb_Topic_V1.TopicService_StreamWriteClient
 	direct      *ydb.Direct // nil for a remote server
 	cancel      context.CancelFunc
-	last        int64     // the highest number the partition has
-	end         int64     // the offset after the last message that this session stored, or 0
-	lastSize    int64     // bytes of the last request
-	respondedAt time.Time // when the server last responded
+	last        int64         // the highest number the partition has
+	end         int64         // the offset after the last message that this session stored, or 0
+	stored      int           // messages that the server has acknowledged
+	quotaWait   time.Duration // of the last request
+	respondedAt time.Time     // when the server last responded
 }
 
 // open starts to open a session, which ends any earlier one with the same producer ID. silences is as for
@@ -39,23 +43,31 @@ func (d *destination) open(ctx context.Context, partition int64, producer string
 	})
 }
 
-// writeAll writes the messages in order, with one request in flight. silences counts the caller's
-// consecutive sessions and openings that were ended as silent.
-func (n *numberedSession) writeAll(ctx context.Context, messages []Numbered, q quota, silences *int) error {
+// writeAll writes the messages in order, with one request in flight. Each request waits at the partition's
+// gate. silences counts the caller's consecutive sessions and openings that were ended as silent.
+func (n *numberedSession) writeAll(ctx context.Context, t *topic, partition int64, messages []Numbered, silences *int) error {
 	for len(messages) > 0 {
-		run, size := nextRequest(messages, q)
-		// The previous request may have overdrawn the quota. Other writers may have, too, so every
-		// silence doubles the limit: a move must get through however slow the partition is.
-		limit := ydb.TimeoutsOf(n.stream).Limit(n.respondedAt) + min(q.duration(n.lastSize), maxQuotaGrace)
+		run, size := nextRequest(messages, t.knownQuota())
+		g, err := t.admitLane(ctx, partition, size)
+		if err != nil {
+			return fmt.Errorf("%w: %w", errNotAdmitted, err)
+		}
+		// Other processes may have overdrawn the quota too, so every silence doubles the limit: a move must get
+		// through however slow the partition is.
+		limit := ydb.TimeoutsOf(n.stream).Limit(n.respondedAt) + g.laneDelay(time.Now(), size)
 		limit <<= min(*silences, maxDoublings)
-		if err := n.write(ctx, messages[:run], limit); err != nil {
-			if errors.Is(err, errSilent) {
-				*silences++
-			}
+		err = n.write(ctx, messages[:run], limit)
+		if err == nil {
+			g.acknowledged(n.respondedAt, acknowledgement{bytes: size, quotaWait: n.quotaWait, lane: true})
+		}
+		g.leaveLane(size)
+		if errors.Is(err, errSilent) {
+			*silences++
+		}
+		if err != nil {
 			return requestError{err}
 		}
 		*silences = 0
-		n.lastSize = size
 		messages = messages[run:]
 	}
 	return nil
@@ -104,6 +116,7 @@ func (n *numberedSession) exchange(messages []Numbered) error {
 		if err != nil {
 			return err
 		}
+		n.quotaWait = quotaWaitOf(response.GetWriteResponse())
 		for _, ack := range response.GetWriteResponse().GetAcks() {
 			// The server skips numbers that it already has, but this one is new. If it was
 			// deduplicated against another message, accepting the skip would lose it.
@@ -112,6 +125,7 @@ func (n *numberedSession) exchange(messages []Numbered) error {
 			}
 			n.last = max(n.last, ack.GetSeqNo())
 			n.end = max(n.end, ack.GetWritten().GetOffset()+1)
+			n.stored++
 			acked++
 		}
 	}
@@ -119,7 +133,7 @@ func (n *numberedSession) exchange(messages []Numbered) error {
 }
 
 // nextRequest returns how many of the messages at the front go into one request, and their bytes. A
-// request has one codec. It is no larger than the window of the producers, so that a move does
+// request has one codec. It is no larger than the window of the partition, so that a move does
 // not overdraw the quota by seconds, which sends would have to wait out.
 func nextRequest(messages []Numbered, q quota) (n int, size int64) {
 	limit := int64(maxRequestBytes)
@@ -127,7 +141,7 @@ func nextRequest(messages []Numbered, q quota) (n int, size int64) {
 		limit = min(limit, q.window())
 	}
 	for ; n < len(messages) && messages[n].Record.Codec == messages[0].Record.Codec; n++ {
-		next := size + int64(len(messages[n].Record.Data)) + messageOverhead
+		next := size + sizeOf(&messages[n].Record)
 		if n > 0 && next > limit {
 			break
 		}

@@ -19,7 +19,7 @@ type Options struct {
 	// register each new one. If it is empty, every start uses new IDs.
 	Name string
 	// NewIDs limits the producer IDs per second that may be new to the server. Producers above the
-	// limit write without an ID until they get one. 0 means unlimited.
+	// limit write without an ID until they get one, and lanes wait. 0 means unlimited.
 	NewIDs int
 	// Producers is the maximum number of write sessions per partition. The default is 8.
 	Producers int

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Topic_V1"
-	"golang.org/x/time/rate"
 
 	"sqsgate/internal/repeats"
 	"sqsgate/internal/retry"
@@ -32,7 +31,7 @@ type Pool struct {
 	metrics *metrics
 	// process makes producer IDs unique per gateway. It is Options.Name or a random string.
 	process string
-	newIDs  *rate.Limiter
+	newIDs  *idLimiter
 	lanes   laneSessions
 	ended   repeats.Line // the statuses with which sessions have ended
 
@@ -187,6 +186,15 @@ func (p *Pool) MapWith(ctx context.Context, path string, partition int64) (*Map,
 		_, _ = p.topic(path).refresh(ctx, m) // The outcome shows in the next map.
 		p.wg.Done()
 	}
+}
+
+// WriteSpeed returns the write quota of each partition of a topic in bytes per second, from memory. It is 0 if the pool
+// has not described the topic.
+func (p *Pool) WriteSpeed(path string) int64 {
+	if t := p.existing(path); t != nil {
+		return t.knownQuota().speed
+	}
+	return 0
 }
 
 // Forget drops the state of a topic and ends its write sessions. Pending messages get

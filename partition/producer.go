@@ -322,8 +322,7 @@ func (pr *producer) acknowledge(response *Ydb_Topic.StreamWriteMessage_WriteResp
 	for i := range min(len(response.GetAcks()), pr.inFlight.len()) {
 		size += pr.inFlight.at(i).size
 	}
-	stats := response.GetWriteStatistics()
-	pr.w.gate.acknowledged(now, size, stats.GetPartitionQuotaWaitTime().AsDuration()+stats.GetTopicQuotaWaitTime().AsDuration())
+	pr.w.gate.acknowledged(now, acknowledgement{bytes: size, quotaWait: quotaWaitOf(response)})
 	for _, ack := range response.GetAcks() {
 		if pr.inFlight.len() == 0 || pr.inFlight.at(0).seq != ack.GetSeqNo() {
 			return fmt.Errorf("%w: unexpected seqno %d", errProtocol, ack.GetSeqNo())

@@ -245,7 +245,9 @@ func (pr *producer) locateSkipped(ctx context.Context) error {
 			pr.finishLocked(p, Result{Err: fmt.Errorf("written to partition %d of %s, offset not found: %w", pr.w.id, pr.w.topic.path, ErrUnavailable)})
 			continue
 		}
-		pr.finishLocked(p, pr.result(offsets[i]))
+		result := pr.result(offsets[i])
+		result.Located = true
+		pr.finishLocked(p, result)
 	}
 	return nil
 }

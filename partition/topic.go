@@ -30,6 +30,7 @@ type topic struct {
 	line         repeats.Line    // suppresses duplicate logs of describe errors
 	writers      map[int64]*writer
 	countersByID map[int64]*counters
+	scans        map[int64]*markScan // by partition
 	// retiring holds writers of inactive partitions, oldest first, until all
 	// their producers have handed over.
 	retiring []*writer
@@ -37,6 +38,7 @@ type topic struct {
 
 func newTopic(p *Pool, path string) *topic {
 	t := &topic{pool: p, path: path, writers: make(map[int64]*writer), countersByID: make(map[int64]*counters)}
+	t.scans = make(map[int64]*markScan)
 	t.describes = rate.NewLimiter(rate.Every(describeInterval), describeBurst)
 	t.used.Store(time.Now().UnixNano())
 	return t
@@ -96,6 +98,9 @@ func (t *topic) end(err error) {
 	}
 	if t.pending != nil {
 		t.pending.cancel()
+	}
+	for _, s := range t.scans {
+		s.drop()
 	}
 	t.mu.Unlock()
 	for _, pr := range producers {

@@ -275,8 +275,10 @@ func TestRepeatedContentGetsFirstOffset(t *testing.T) {
 		first := p.Write(t.Context(), standard, withID("x"))[0]
 		s.check(t, first, "x")
 		one(t.Context(), p, standard, "g", "between")
-		if again := p.Write(t.Context(), standard, withID("y"))[0]; again != first {
-			t.Errorf("got %+v, want %+v", again, first)
+		want := first
+		want.Located = true
+		if again := p.Write(t.Context(), standard, withID("y"))[0]; again != want || first.Located {
+			t.Errorf("got %+v after %+v", again, first)
 		}
 		closePool(t, p)
 	})

@@ -84,8 +84,11 @@ func (w *writer) reject(items []*pending, err error) {
 	}
 }
 
-// idle reports whether no producer runs.
+// idle reports whether no producer runs and nothing is at the gate.
 func (w *writer) idle() bool {
+	if w.gate.queued.Load() > 0 || w.gate.contended() {
+		return false
+	}
 	for _, pr := range w.producers {
 		if pr.busy() {
 			return false

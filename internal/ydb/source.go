@@ -68,6 +68,15 @@ func (open Source) At(ctx context.Context, offset int64) (m Message, ok bool, er
 
 // Since calls visit, in order, for the messages in [from, upto) that were written at or after t.
 func (open Source) Since(ctx context.Context, from int64, t time.Time, upto int64, visit func(*Message)) error {
+	return open.since(ctx, from, t, upto, scanCredit, visit)
+}
+
+// Within is Since for a range that many messages follow. It is slower, but wastes less of the read quota on them.
+func (open Source) Within(ctx context.Context, from int64, t time.Time, upto int64, visit func(*Message)) error {
+	return open.since(ctx, from, t, upto, shortTailBytes, visit)
+}
+
+func (open Source) since(ctx context.Context, from int64, t time.Time, upto, maxCredit int64, visit func(*Message)) error {
 	if from >= upto {
 		return nil
 	}
@@ -78,7 +87,7 @@ func (open Source) Since(ctx context.Context, from int64, t time.Time, upto int6
 	// The last message must pass the server's filter, or the server would wait for a newer one.
 	since := time.UnixMilli(min(t.UnixMilli(), last.WriteTime))
 	// What the server sends beyond upto counts against the read quota as well.
-	credit := min(scanCredit, min(upto-from, scanCredit)*int64(len(last.Data)+scanOverhead))
+	credit := min(maxCredit, min(upto-from, maxCredit)*int64(len(last.Data)+scanOverhead))
 	reader, err := open(ctx, ReadRequest{Offset: from, Since: since, Credit: credit})
 	if err != nil {
 		return err
@@ -95,11 +104,17 @@ func (open Source) Since(ctx context.Context, from int64, t time.Time, upto int6
 
 // Tail is Since up to the present end of the partition. A short tail takes one session instead of three.
 func (open Source) Tail(ctx context.Context, from int64, t time.Time, visit func(*Message)) error {
+	_, err := open.ToEnd(ctx, from, t, visit)
+	return err
+}
+
+// ToEnd is Tail, and returns the end up to which it has read.
+func (open Source) ToEnd(ctx context.Context, from int64, t time.Time, visit func(*Message)) (end int64, err error) {
 	reader, err := open(ctx, ReadRequest{Offset: from})
 	if err != nil {
-		return err
+		return 0, err
 	}
-	_, end := reader.Bounds()
+	_, end = reader.Bounds()
 	if n := end - from; n > 0 && n <= shortTailBytes/scanOverhead {
 		reader.Grant(shortTailBytes)
 		left := shortTailBytes
@@ -117,7 +132,7 @@ func (open Source) Tail(ctx context.Context, from int64, t time.Time, visit func
 	}
 	reader.Close()
 	if err != nil {
-		return err
+		return 0, err
 	}
-	return open.Since(ctx, from, t, end, visit)
+	return end, open.Since(ctx, from, t, end, visit)
 }

@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	// A write may take writeTimeout, and a second more for each writeSpeed bytes.
+	// A write may take writeTimeout, and a second more for each writeSpeed bytes, apart from waiting for its turn.
 	writeTimeout, writeSpeed = 10 * time.Second, 64 << 10
 	// Publications without a group and of up to smallPublication bytes choose their lane in blocks. A
 	// block takes one request and stays in order. Both numbers are part of the stored format.
@@ -80,7 +80,7 @@ func (w *laneWriter) write(ctx context.Context, to *Target, steps []*step) (int,
 		list[i] = w.numbered(s, header.Group(&s.record, to.FIFO))
 		bytes += len(s.record.Data)
 	}
-	ctx, cancel := context.WithTimeout(ctx, writeTimeout+time.Duration(bytes/writeSpeed)*time.Second)
+	ctx, cancel := partition.WithTimeout(ctx, writeTimeout+time.Duration(bytes/writeSpeed)*time.Second)
 	defer cancel()
 	lanes := w.open(to.Topic)
 	err := lanes.Write(ctx, list)

@@ -1,0 +1,66 @@
+package partition
+
+import (
+	"math"
+	"slices"
+)
+
+// allTimes is the since of a stretch in which every message was seen.
+const allTimes = math.MinInt64
+
+// stretch says that a scan has seen the messages at the offsets [from, upto) that were written at or after since, in
+// Unix milliseconds.
+type stretch struct{ from, upto, since int64 }
+
+func (s stretch) includes(other stretch) bool {
+	return s.from <= other.from && other.upto <= s.upto && s.since <= other.since
+}
+
+// coverage is what has been read of a partition. Its stretches may overlap.
+type coverage []stretch
+
+// add records a stretch, and merges it with those that it continues or includes.
+func (c *coverage) add(s stretch) {
+	if s.from >= s.upto {
+		return
+	}
+	for _, old := range *c {
+		if old.includes(s) {
+			return
+		}
+		if old.since == s.since && old.from <= s.upto && s.from <= old.upto {
+			s.from = min(s.from, old.from)
+			s.upto = max(s.upto, old.upto)
+		}
+	}
+	*c = append(slices.DeleteFunc(*c, s.includes), s)
+}
+
+// end returns the offset after the last stretch that goes back to since, or 0.
+func (c coverage) end(since int64) (end int64) {
+	for _, s := range c {
+		if s.since <= since {
+			end = max(end, s.upto)
+		}
+	}
+	return end
+}
+
+// gap returns the first part of a stretch that is not covered. ok is false if there is none.
+func (c coverage) gap(want stretch) (_ stretch, ok bool) {
+	for advanced := true; advanced; {
+		advanced = false
+		for _, s := range c {
+			if s.since <= want.since && s.from <= want.from && want.from < s.upto {
+				want.from = s.upto
+				advanced = true
+			}
+		}
+	}
+	for _, s := range c {
+		if s.since <= want.since && s.from > want.from {
+			want.upto = min(want.upto, s.from)
+		}
+	}
+	return want, want.from < want.upto
+}

@@ -1,0 +1,163 @@
+package partition
+
+import (
+	"context"
+	"slices"
+	"time"
+)
+
+// stallSpan is how long a partition may acknowledge nothing before a lane's wait at its gate counts as an outage.
+const stallSpan = ackTimeout + maxQuotaGrace
+
+// laneTicket is the place of one request of a lane at a gate. Unlike a send, it is never rejected.
+type laneTicket struct {
+	size     int64
+	admitted chan struct{} // closed when the request has its bytes of the window
+}
+
+// admitLane waits until a request of a lane may be sent to a partition. The caller must call leaveLane on the
+// returned gate.
+func (t *topic) admitLane(ctx context.Context, partition, size int64) (*gate, error) {
+	g, ticket := t.enterLane(partition, size)
+	if ticket == nil {
+		return g, nil
+	}
+	t.renew(t.known(), min(contendedMapAge, t.pool.opts.MapAge))
+	for stalled := false; !ticket.await(ctx, stalled); {
+		if ctx.Err() != nil {
+			g.withdrawLane(ticket)
+			return nil, context.Cause(ctx)
+		}
+		stalled = !g.acknowledgedWithin(stallSpan)
+	}
+	return g, nil
+}
+
+// enterLane is gate.enterLane for the gate of a partition. It holds mu, so that the sweeper does not drop the writer.
+func (t *topic) enterLane(partition, size int64) (*gate, *laneTicket) {
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	for t.writers[partition] == nil && t.current != nil && t.active(partition) {
+		t.mu.RUnlock()
+		t.open(partition)
+		t.mu.RLock()
+	}
+	w := t.writers[partition]
+	if w == nil {
+		// The caller's map is out of date. The server's response tells it whether the partition still accepts writes.
+		g := new(gate)
+		return g, g.enterLane(size)
+	}
+	return &w.gate, w.gate.enterLane(size)
+}
+
+// enterLane admits a request and returns nil, or returns the ticket with which it waits.
+func (g *gate) enterLane(size int64) *laneTicket {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if !g.contended() && g.reserveLane(size) {
+		return nil
+	}
+	t := &laneTicket{size: size, admitted: make(chan struct{})}
+	g.laneTickets.push(t)
+	g.lanesWaiting.Add(size)
+	g.dispatch()
+	return t
+}
+
+// await waits up to stallSpan for the ticket, and reports whether it was admitted. The clock of WithTimeout runs
+// only if the partition has stalled.
+func (t *laneTicket) await(ctx context.Context, stalled bool) bool {
+	if !stalled {
+		clock := countdownOf(ctx)
+		clock.pause()
+		defer clock.resume()
+	}
+	timer := time.NewTimer(stallSpan)
+	defer timer.Stop()
+	select {
+	case <-t.admitted:
+		return true
+	case <-timer.C:
+	case <-ctx.Done():
+	}
+	return false
+}
+
+func (g *gate) acknowledgedWithin(span time.Duration) bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return time.Since(g.drain.ackedAt) < span
+}
+
+// reserveLane takes size bytes of the window. A request can be as large as the window, which a steady flow of sends
+// never leaves empty. So the only request of the lanes may exceed the room that is left. mu is held.
+func (g *gate) reserveLane(size int64) bool {
+	queued := g.queued.Load()
+	window := g.window.Load()
+	switch {
+	case queued == 0:
+		g.fenced.Store(false)
+	case g.fenced.Load(), queued >= window:
+		return false
+	case g.lanesQueued > 0 && queued+size > window:
+		return false
+	}
+	g.queued.Add(size)
+	g.lanesQueued += size
+	return true
+}
+
+// lanesAreNext reports whether the oldest ticket of a lane precedes the oldest one of a send. While both wait, they
+// get equal numbers of bytes. mu is held.
+func (g *gate) lanesAreNext() bool {
+	return g.laneTickets.len() > 0 && (g.tickets.len() == 0 || g.lanesLead <= 0)
+}
+
+// dispatchLane admits the oldest ticket of a lane, and reports whether the window had room for it. mu is held.
+func (g *gate) dispatchLane() bool {
+	t := g.laneTickets.at(0)
+	if !g.reserveLane(t.size) {
+		return false
+	}
+	g.laneTickets.pop()
+	g.lanesWaiting.Add(-t.size)
+	if g.tickets.len() == 0 {
+		g.lanesLead = 0
+	}
+	g.lanesLead += t.size
+	close(t.admitted)
+	return true
+}
+
+// withdrawLane gives up a ticket, which may have been admitted meanwhile.
+func (g *gate) withdrawLane(t *laneTicket) {
+	g.mu.Lock()
+	i := slices.Index(g.laneTickets.items(), t)
+	if i < 0 {
+		g.mu.Unlock()
+		g.leaveLane(t.size)
+		return
+	}
+	defer g.mu.Unlock()
+	g.laneTickets.remove(i)
+	g.lanesWaiting.Add(-t.size)
+	g.dispatch()
+}
+
+// leaveLane returns the bytes of an admitted request to the window.
+func (g *gate) leaveLane(size int64) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.lanesQueued -= size
+	g.queued.Add(-size)
+	g.dispatch()
+}
+
+// laneDelay returns how long the quota may plausibly hold back an admitted request of the given size. Only the
+// other requests delay it.
+func (g *gate) laneDelay(now time.Time, size int64) time.Duration {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.drain.delay(now, g.queued.Load()-size)
+}

@@ -1,0 +1,259 @@
+package partition
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"sqsgate/internal/ydb"
+)
+
+// shareSpan is how much earlier than a search needs a read may begin, for the search to wait for it. A search for the
+// last seconds thus does not wait for one that reads hours.
+const shareSpan = 30 * time.Second
+
+// toTheEnd is the upto of a read that ends where the partition ends when the read begins.
+const toTheEnd = -1
+
+var (
+	errScanDropped = fmt.Errorf("the scan was abandoned: %w", context.Canceled)
+	errBeyondEnd   = fmt.Errorf("%w: the partition ends before an offset that it had", errProtocol)
+)
+
+// markScan reads a partition for the searches of all lanes of a pool, so that they read each message once. It keeps the
+// highest number of every lane that it sees. Its reads and findings are kept for detachedTimeout after the last search
+// has left.
+type markScan struct {
+	topic     *topic
+	partition int64
+	topicID   string // see Map.topicID
+
+	mu      sync.Mutex
+	marks   map[string]int64 // by the result of laneName
+	covered coverage
+	reads   []*markRead // in progress
+	// Reads to the end are numbered as they begin. end is the result of the one with the number endOf.
+	tails, endOf int
+	end          int64
+	final        bool // end was read after the partition had become inactive
+	searches     int
+	idle         *time.Timer // drops the scan; nil before the first search has left
+	dropped      bool
+}
+
+// markRead is one read of a scan.
+type markRead struct {
+	stretch
+	cancel context.CancelFunc
+	done   chan struct{} // closed when the findings are in the scan and err is set
+	err    error
+}
+
+// joinScan returns the scan of a partition. The caller must call leave.
+func (t *topic) joinScan(partition int64) *markScan {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	topicID := ""
+	if t.current != nil {
+		topicID = t.current.topicID
+	}
+	s := t.scans[partition]
+	if s != nil && s.topicID != topicID {
+		s.drop()
+	}
+	for s == nil || !s.join() {
+		s = &markScan{topic: t, partition: partition, topicID: topicID, marks: make(map[string]int64)}
+		t.scans[partition] = s
+	}
+	return s
+}
+
+// join registers a search, unless the scan was dropped.
+func (s *markScan) join() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.dropped {
+		return false
+	}
+	s.searches++
+	return true
+}
+
+func (s *markScan) leave() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.searches--
+	switch {
+	case s.searches > 0 || s.dropped:
+	case s.idle == nil:
+		s.idle = time.AfterFunc(detachedTimeout, s.dropIfIdle)
+	default:
+		s.idle.Reset(detachedTimeout)
+	}
+}
+
+func (s *markScan) dropIfIdle() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.searches == 0 {
+		s.dropLocked()
+	}
+}
+
+// drop ends the reads and discards the findings. Later searches use a new scan.
+func (s *markScan) drop() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.dropLocked()
+}
+
+func (s *markScan) dropLocked() {
+	s.dropped = true
+	s.marks = nil
+	s.covered = nil
+	for _, r := range s.reads {
+		r.cancel()
+	}
+	if s.idle != nil {
+		s.idle.Stop()
+	}
+}
+
+// advance completes a search and returns nil, or returns the read for which the search must wait first.
+func (s *markScan) advance(q *search, lanes []string) (*markRead, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.dropped {
+		return nil, errScanDropped
+	}
+	if q.scan != s {
+		q.scan = s
+		q.tailsBefore = s.tails
+		q.end = toTheEnd
+	}
+	endIsCurrent := s.endOf > q.tailsBefore || (q.inactive && s.final)
+	if q.end == toTheEnd && endIsCurrent {
+		q.end = s.end
+	}
+	since := q.start()
+	want := stretch{max(q.floor, s.covered.end(since)), toTheEnd, since}
+	if q.end != toTheEnd {
+		gap, found := s.covered.gap(stretch{q.floor, q.end, since})
+		if !found {
+			for half, name := range lanes {
+				q.marks[half] = max(q.marks[half], s.marks[name])
+			}
+			return nil, nil
+		}
+		want = gap
+	}
+	for _, r := range s.reads {
+		if r.since >= since-shareSpan.Milliseconds() {
+			return r, nil
+		}
+	}
+	return s.begin(want, q.inactive), nil
+}
+
+// begin starts a read. inactive says that the partition is known to be inactive. mu is held, and the caller has entered
+// the pool.
+func (s *markScan) begin(want stretch, inactive bool) *markRead {
+	pool := s.topic.pool
+	ctx, cancel := context.WithCancel(context.Background())
+	r := &markRead{stretch: want, cancel: cancel, done: make(chan struct{})}
+	s.reads = append(s.reads, r)
+	if want.upto == toTheEnd {
+		s.tails++
+	}
+	tail := s.tails
+	pool.wg.Go(func() {
+		select {
+		case <-pool.closing:
+			cancel()
+		case <-r.done:
+		}
+	})
+	pool.wg.Go(func() {
+		defer close(r.done)
+		defer cancel()
+		var found findings
+		found, r.err = s.read(ctx, want)
+		s.finish(r, found, tail, inactive)
+	})
+	return r
+}
+
+// findings are the result of a read, which is partial after an error.
+type findings struct {
+	marks map[string]int64
+	upto  int64   // where the read has ended
+	run   stretch // the last messages that were seen without a gap between them
+}
+
+func (s *markScan) read(ctx context.Context, want stretch) (findings, error) {
+	found := findings{marks: make(map[string]int64), run: stretch{since: allTimes}}
+	partition := "/" + strconv.FormatInt(s.partition, 10)
+	var producer, name string // of the previous message
+	visit := func(m *ydb.Message) {
+		if m.ProducerID != producer {
+			producer = strings.Clone(m.ProducerID) // The ID shares memory with the response.
+			name = laneName(producer, partition)
+		}
+		if name != "" {
+			found.marks[name] = max(found.marks[name], m.SeqNo)
+		}
+		if m.Offset != found.run.upto {
+			found.run.from = m.Offset
+		}
+		found.run.upto = m.Offset + 1
+	}
+	source := ydb.SourceOf(s.topic.pool.topics, s.topic.path, s.partition)
+	since := time.UnixMilli(want.since)
+	var err error
+	if want.upto == toTheEnd {
+		found.upto, err = source.ToEnd(ctx, want.from, since, visit)
+	} else {
+		found.upto = want.upto
+		err = source.Within(ctx, want.from, since, want.upto, visit)
+	}
+	if err != nil {
+		found.upto = found.run.upto
+	}
+	return found, err
+}
+
+// finish applies the findings of a read. tail and inactive are as of its beginning.
+func (s *markScan) finish(r *markRead, found findings, tail int, inactive bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.reads = slices.DeleteFunc(s.reads, func(other *markRead) bool { return other == r })
+	if r.err == nil && found.upto < r.from {
+		r.err = errBeyondEnd
+	}
+	if staleOffsets(r.err) {
+		s.dropLocked()
+	}
+	if s.dropped {
+		return
+	}
+	for name, mark := range found.marks {
+		s.marks[name] = max(s.marks[name], mark)
+	}
+	s.covered.add(found.run)
+	s.covered.add(stretch{r.from, found.upto, r.since})
+	if r.err == nil && r.upto == toTheEnd && tail > s.endOf {
+		s.end = found.upto
+		s.endOf = tail
+		s.final = inactive
+	}
+}
+
+// staleOffsets reports whether a read has failed in a way that suggests that its offsets are those of a deleted topic.
+func staleOffsets(err error) bool {
+	return err != nil && (errors.Is(err, errBeyondEnd) || !retryable(err))
+}

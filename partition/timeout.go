@@ -1,0 +1,65 @@
+package partition
+
+import (
+	"context"
+	"sync"
+	"time"
+)
+
+// WithTimeout is context.WithTimeout for the calls of Lanes and Sequences. Its clock stops while one of their lanes
+// waits for its turn: for room in the window of a partition that is storing other messages, or for the limit on new
+// producer IDs. The context has no deadline; when the time is up, its cause is context.DeadlineExceeded.
+func WithTimeout(ctx context.Context, timeout time.Duration) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	c := &countdown{left: timeout, resumed: time.Now()}
+	c.timer = time.AfterFunc(timeout, func() { cancel(context.DeadlineExceeded) })
+	return context.WithValue(ctx, countdownKey{}, c), func() {
+		c.timer.Stop()
+		cancel(nil)
+	}
+}
+
+type countdownKey struct{}
+
+// countdown is the clock of WithTimeout. The methods of a nil countdown do nothing.
+type countdown struct {
+	timer *time.Timer
+
+	mu      sync.Mutex
+	left    time.Duration // as of resumed
+	resumed time.Time
+	pauses  int
+}
+
+// countdownOf returns the clock of a context from WithTimeout, or nil.
+func countdownOf(ctx context.Context) *countdown {
+	c, _ := ctx.Value(countdownKey{}).(*countdown)
+	return c
+}
+
+// pause stops the clock until each call has been matched by a call of resume.
+func (c *countdown) pause() {
+	if c == nil {
+		return
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.pauses++
+	if c.pauses == 1 {
+		c.timer.Stop()
+		c.left -= time.Since(c.resumed)
+	}
+}
+
+func (c *countdown) resume() {
+	if c == nil {
+		return
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.pauses--
+	if c.pauses == 0 {
+		c.resumed = time.Now()
+		c.timer.Reset(c.left)
+	}
+}
