@@ -69,7 +69,7 @@ func (c *Consumer) closeIfIdle(key queueKey, q *Queue, after time.Duration) {
 	q.log.Debug("queue is idle, closing it", slog.Duration("after", after))
 	ctx, cancel := context.WithTimeout(context.Background(), summaryTimeout)
 	defer cancel()
-	summed, err := q.summarize(ctx)
+	summed, err := q.summarize(ctx, nil)
 	q.stop(ErrUnavailable)
 	c.mu.Lock()
 	if err == nil && c.here(q.spec) {

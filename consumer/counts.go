@@ -3,6 +3,7 @@ package consumer
 import (
 	"cmp"
 	"context"
+	"errors"
 	"math"
 	"time"
 
@@ -43,25 +44,36 @@ func (l *inspection) wait(ctx context.Context) bool {
 // Counts returns the numbers of messages, loaded or not. Every message that is not deleted,
 // expired or moved is in exactly one count; one that waits for the target of its move counts
 // as in flight. Sends that this process acknowledged are included. The errors are
-// ErrQueueGone and ErrUnavailable.
-func (q *Queue) Counts(ctx context.Context) (Counts, error) {
-	s, err := q.summarize(ctx)
+// ErrQueueGone and ErrUnavailable. With ErrBroken, it returns an estimate.
+func (q *Queue) Counts(ctx context.Context) (Counts, error) { return q.countsAt(ctx, nil) }
+
+func (q *Queue) countsAt(ctx context.Context, described []Offsets) (Counts, error) {
+	s, err := q.summarize(ctx, described)
 	return s.counts, err
 }
 
-// summarize counts the messages of all partitions.
-func (q *Queue) summarize(ctx context.Context) (summary, error) {
-	owners, err := q.assignment.ready(ctx)
-	if err != nil {
-		return summary{}, err
+// summarize counts the messages of all partitions. It describes them if described is empty. With
+// ErrBroken, it returns an estimate.
+func (q *Queue) summarize(ctx context.Context, described []Offsets) (summary, error) {
+	owners, unserved := q.assignment.ready(ctx)
+	if unserved != nil && !errors.Is(unserved, ErrBroken) {
+		return summary{}, unserved
 	}
 	q.awaitMoves(ctx, owners)
 	awaitLoad(ctx, owners)
-	partitions, err := q.client.offsets(ctx)
+	partitions, err := q.client.offsetsOr(ctx, described)
 	if err != nil {
 		return summary{}, ErrUnavailable
 	}
-	return q.sum(ctx, owners, partitions)
+	for id, p := range partitions { // The description may be older than what this process knows.
+		placed, o, _ := q.assignment.lookup(id)
+		p.Committed = max(p.Committed, placed.committed)
+		if o != nil {
+			p.End = max(p.End, o.written.Load())
+		}
+	}
+	s, err := q.sum(ctx, owners, partitions)
+	return s, cmp.Or(err, unserved)
 }
 
 func newSummary(r *rules) summary {
@@ -150,69 +162,3 @@ func (o *owner) count(p *PartitionOverview) *tally {
 	return t
 }
 
-// Purge removes every message written before the call. The errors are
-// ErrQueueGone and ErrUnavailable; after an error some partitions may be purged.
-func (q *Queue) Purge(ctx context.Context) error {
-	owners, partitions, err := q.allOwners(ctx)
-	if err != nil {
-		return err
-	}
-	q.window.notePurge()
-	calls := make([]*call, len(owners))
-	for i, o := range owners {
-		calls[i] = newCall(lease.Input{Kind: lease.Purge, Upto: partitions[o.partition].end})
-		if !o.post(event{kind: eventCall, call: calls[i]}) {
-			return ErrUnavailable
-		}
-	}
-	for _, c := range calls {
-		if err := c.wait(ctx); err != nil {
-			return err
-		}
-	}
-	for id, p := range partitions {
-		q.window.forget(id, p.end) // a partition without an owner has only its IDs left
-	}
-	q.window.sweep()
-	return nil
-}
-
-// allOwnersAttempts bounds how often allOwners checks for owners of partitions from a recent split.
-const allOwnersAttempts = 3
-
-// allOwners returns owners that together cover all messages of the topic, and the topology as
-// described after they were ready.
-func (q *Queue) allOwners(ctx context.Context) ([]*owner, topology, error) {
-	for range allOwnersAttempts {
-		owners, err := q.assignment.ready(ctx)
-		if err != nil {
-			return nil, nil, err
-		}
-		d, err := q.client.describe(ctx)
-		if err != nil {
-			return nil, nil, ErrUnavailable
-		}
-		partitions := topologyOf(d)
-		if served(partitions, owners) {
-			return owners, partitions, nil
-		}
-		if err := q.assignment.refresh(ctx); err != nil {
-			return nil, nil, ErrUnavailable
-		}
-	}
-	return nil, nil, ErrUnavailable
-}
-
-// served reports whether every partition that holds messages has its owner.
-func served(partitions topology, owners []*owner) bool {
-	have := make(map[int64]bool, len(owners))
-	for _, o := range owners {
-		have[o.partition] = true
-	}
-	for id, p := range partitions {
-		if !have[id] && p.committed < p.end {
-			return false
-		}
-	}
-	return true
-}

@@ -41,9 +41,10 @@ func (s *summary) depth() (Depth, bool) {
 func (c *Consumer) Depth(ctx context.Context, spec Spec) (Depth, error) {
 	q, closed := c.lookUpAny(&spec)
 	if q != nil {
-		s, err := q.summarize(ctx)
+		s, err := q.summarize(ctx, nil)
 		if err != nil {
-			return Depth{}, err
+			d, _ := s.depth() // It is an estimate after ErrBroken.
+			return d, err
 		}
 		for _, o := range q.assignment.serving() {
 			o.wrote(s.extents[o.partition].end - 1) // LoadedDepth learns what others have written.

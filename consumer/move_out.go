@@ -18,7 +18,7 @@ import (
 // may have been moved.
 func (q *Queue) MoveOut(ctx context.Context, target uint64, most int) (moved int, err error) {
 	for deadline := time.Now().Add(countedWait); ; {
-		if moved, err = q.moveOut(ctx, target, most); moved > 0 || err != nil || time.Now().After(deadline) {
+		if moved, err = q.MoveLoaded(ctx, target, most); moved > 0 || err != nil || time.Now().After(deadline) {
 			return moved, err
 		}
 		// Messages may still be loading if the queue was just opened or has a long backlog.
@@ -34,7 +34,8 @@ func (q *Queue) MoveOut(ctx context.Context, target uint64, most int) (moved int
 	}
 }
 
-func (q *Queue) moveOut(ctx context.Context, target uint64, most int) (moved int, err error) {
+// MoveLoaded is MoveOut without the wait for messages that are counted but cannot be moved yet.
+func (q *Queue) MoveLoaded(ctx context.Context, target uint64, most int) (moved int, err error) {
 	owners, err := q.assignment.ready(ctx)
 	if err != nil {
 		return 0, err

@@ -37,20 +37,26 @@ type extent struct{ first, end int64 }
 // open. It opens a queue that was closed as idle only if its messages must be counted again:
 // one has expired or become visible, many have arrived, or the settings have changed.
 func (c *Consumer) Counts(ctx context.Context, spec Spec) (Counts, error) {
+	return c.CountsAt(ctx, spec, nil)
+}
+
+// CountsAt is Counts for a caller that has just got the shard's offsets from [Consumer.Offsets]. It
+// describes the topic only if there are none.
+func (c *Consumer) CountsAt(ctx context.Context, spec Spec, described []Offsets) (Counts, error) {
 	q, closed := c.lookUp(&spec)
 	if q != nil {
 		q.configure(spec.Settings)
-		return q.Counts(ctx)
+		return q.countsAt(ctx, described)
 	}
 	if closed != nil {
 		r := c.newTopicClient(&spec)
-		if partitions, err := r.offsets(ctx); err == nil { // otherwise the open queue reports the cause
+		if partitions, err := r.offsetsOr(ctx, described); err == nil { // otherwise the open queue reports the cause
 			if s, ok := c.countClosed(ctx, r, *closed, partitions); ok {
 				return s.counts, nil
 			}
 		}
 	}
-	return c.Queue(spec).Counts(ctx)
+	return c.Queue(spec).countsAt(ctx, described)
 }
 
 // lookUp returns the queue if it is open, or else its summary if this process closed it as idle.

@@ -50,6 +50,7 @@ func (o *Overview) AddDepths(ctx context.Context, list []admin.QueueEntry) {
 func (o *Overview) overview(ctx context.Context, q *catalog.Queue) (seen consumer.Overview, age *float64) {
 	ctx, cancel := context.WithTimeout(ctx, describeTimeout)
 	defer cancel()
+	o.broker.AwaitPublications(ctx, o.broker.QueueOf(q))
 	var wg sync.WaitGroup
 	wg.Go(func() { seen = o.broker.Partitions(ctx, q) })
 	d, err := o.broker.Depth(ctx, q)

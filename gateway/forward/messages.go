@@ -18,6 +18,8 @@ type Operation struct {
 	Relay       bool      `msg:"r,omitempty"` // the receiver must relay it to the queue owner
 	Repeated    bool      `msg:"d,omitempty"` // an earlier attempt may have taken effect
 	Wrote       []Written `msg:"w,omitempty"`
+	// Stamp is ignored by gateways of protocol 4, which run an attempt whenever it arrives.
+	Stamp *Stamp `msg:"st,omitempty"`
 
 	Max        int             `msg:"m,omitempty"`
 	Visibility time.Duration   `msg:"t,omitempty"`
@@ -32,9 +34,31 @@ type Operation struct {
 	Peek       *Peek           `msg:"p,omitempty"`
 	Edit       *Edit           `msg:"ed,omitempty"`
 
+	// Offsets describes the partitions for a purge or a count. NoWait makes a move return at once if no
+	// message is loaded. Gateways of protocol 4 ignore both: they describe the topic, and they wait.
+	Offsets []Offsets `msg:"of,omitempty"`
+	NoWait  bool      `msg:"nw,omitempty"`
+
 	// Depth asks for the depth of the queue. Kind and View then request position 0 of the catalog,
 	// so a gateway that does not know this field returns an empty response and raises no alert.
 	Depth bool `msg:"e,omitempty"`
+}
+
+// Stamp lets the owner reject an attempt that its retry may have overtaken.
+type Stamp struct {
+	Sender     uint64 `msg:"s"` // identifies a process
+	Operation  uint64 `msg:"o"` // is the same in all attempts
+	Generation uint64 `msg:"g"` // rises when the sender has lost a response
+	Term       uint64 `msg:"t"` // is chosen by the owner at each membership change
+}
+
+// Offsets is the wire form of consumer.Offsets, with the shard of the partition.
+type Offsets struct {
+	Shard     int   `msg:"z,omitempty"`
+	Partition int64 `msg:"p"`
+	Start     int64 `msg:"s"`
+	End       int64 `msg:"e"`
+	Committed int64 `msg:"c"`
 }
 
 // Peek is the wire form of consumer.PeekRequest, with the number of bytes to show of each body.
@@ -101,6 +125,10 @@ type Outcome struct {
 	Peeked []byte `msg:"p,omitempty,zerocopy"`
 	// Catalog is the owner's catalog position, if it found the queue gone.
 	Catalog int64 `msg:"v,omitempty"`
+	// Pending means that the wait of a report ended before the subscription had finished the publications.
+	Pending bool `msg:"pe,omitempty"`
+	// Term is the owner's Stamp.Term, if it has rejected the stamp.
+	Term uint64 `msg:"t,omitempty"`
 }
 
 // Sent is the result of one FIFO message.

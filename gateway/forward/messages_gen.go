@@ -222,11 +222,114 @@ func (z Error) Msgsize() (s int) {
 }
 
 // MarshalMsg implements msgp.Marshaler
+func (z *Offsets) MarshalMsg(b []byte) (o []byte, err error) {
+	o = msgp.Require(b, z.Msgsize())
+	// check for omitted fields
+	zb0001Len := uint32(5)
+	var zb0001Mask uint8 /* 5 bits */
+	_ = zb0001Mask
+	if z.Shard == 0 {
+		zb0001Len--
+		zb0001Mask |= 0x1
+	}
+	// variable map header, size zb0001Len
+	o = append(o, 0x80|uint8(zb0001Len))
+
+	// skip if no fields are to be emitted
+	if zb0001Len != 0 {
+		if (zb0001Mask & 0x1) == 0 { // if not omitted
+			// string "z"
+			o = append(o, 0xa1, 0x7a)
+			o = msgp.AppendInt(o, z.Shard)
+		}
+		// string "p"
+		o = append(o, 0xa1, 0x70)
+		o = msgp.AppendInt64(o, z.Partition)
+		// string "s"
+		o = append(o, 0xa1, 0x73)
+		o = msgp.AppendInt64(o, z.Start)
+		// string "e"
+		o = append(o, 0xa1, 0x65)
+		o = msgp.AppendInt64(o, z.End)
+		// string "c"
+		o = append(o, 0xa1, 0x63)
+		o = msgp.AppendInt64(o, z.Committed)
+	}
+	return
+}
+
+// UnmarshalMsg implements msgp.Unmarshaler
+func (z *Offsets) UnmarshalMsg(bts []byte) (o []byte, err error) {
+	var field []byte
+	_ = field
+	var zb0001 uint32
+	zb0001, bts, err = msgp.ReadMapHeaderBytes(bts)
+	if err != nil {
+		err = msgp.WrapError(err)
+		return
+	}
+	for zb0001 > 0 {
+		zb0001--
+		field, bts, err = msgp.ReadMapKeyZC(bts)
+		if err != nil {
+			err = msgp.WrapError(err)
+			return
+		}
+		switch msgp.UnsafeString(field) {
+		case "z":
+			z.Shard, bts, err = msgp.ReadIntBytes(bts)
+			if err != nil {
+				err = msgp.WrapError(err, "Shard")
+				return
+			}
+		case "p":
+			z.Partition, bts, err = msgp.ReadInt64Bytes(bts)
+			if err != nil {
+				err = msgp.WrapError(err, "Partition")
+				return
+			}
+		case "s":
+			z.Start, bts, err = msgp.ReadInt64Bytes(bts)
+			if err != nil {
+				err = msgp.WrapError(err, "Start")
+				return
+			}
+		case "e":
+			z.End, bts, err = msgp.ReadInt64Bytes(bts)
+			if err != nil {
+				err = msgp.WrapError(err, "End")
+				return
+			}
+		case "c":
+			z.Committed, bts, err = msgp.ReadInt64Bytes(bts)
+			if err != nil {
+				err = msgp.WrapError(err, "Committed")
+				return
+			}
+		default:
+			bts, err = msgp.Skip(bts)
+			if err != nil {
+				err = msgp.WrapError(err)
+				return
+			}
+		}
+	}
+	o = bts
+	return
+}
+
+// Msgsize returns an upper bound estimate of the number of bytes occupied by the serialized message
+func (z *Offsets) Msgsize() (s int) {
+	s = 1 + 2 + msgp.IntSize + 2 + msgp.Int64Size + 2 + msgp.Int64Size + 2 + msgp.Int64Size + 2 + msgp.Int64Size
+	return
+}
+
+// MarshalMsg implements msgp.Marshaler
 func (z *Operation) MarshalMsg(b []byte) (o []byte, err error) {
 	o = msgp.Require(b, z.Msgsize())
 	// check for omitted fields
-	zb0001Len := uint32(21)
-	var zb0001Mask uint32 /* 21 bits */
+	zb0001Len := uint32(24)
+	var zb0001Mask uint32 /* 24 bits */
 	_ = zb0001Mask
 	if z.Shard == 0 {
 		zb0001Len--
@@ -244,57 +347,69 @@ func (z *Operation) MarshalMsg(b []byte) (o []byte, err error) {
 		zb0001Len--
 		zb0001Mask |= 0x80
 	}
-	if z.Max == 0 {
+	if z.Stamp == nil {
 		zb0001Len--
 		zb0001Mask |= 0x100
 	}
-	if z.Visibility == 0 {
+	if z.Max == 0 {
 		zb0001Len--
 		zb0001Mask |= 0x200
 	}
-	if z.Wait == 0 {
+	if z.Visibility == 0 {
 		zb0001Len--
 		zb0001Mask |= 0x400
 	}
-	if z.AttemptID == "" {
+	if z.Wait == 0 {
 		zb0001Len--
 		zb0001Mask |= 0x800
 	}
-	if z.Handles == nil {
+	if z.AttemptID == "" {
 		zb0001Len--
 		zb0001Mask |= 0x1000
 	}
-	if z.Timeouts == nil {
+	if z.Handles == nil {
 		zb0001Len--
 		zb0001Mask |= 0x2000
 	}
-	if z.Seen == false {
+	if z.Timeouts == nil {
 		zb0001Len--
 		zb0001Mask |= 0x4000
 	}
-	if z.Messages == nil {
+	if z.Seen == false {
 		zb0001Len--
 		zb0001Mask |= 0x8000
 	}
-	if z.Target == 0 {
+	if z.Messages == nil {
 		zb0001Len--
 		zb0001Mask |= 0x10000
 	}
-	if z.Most == 0 {
+	if z.Target == 0 {
 		zb0001Len--
 		zb0001Mask |= 0x20000
 	}
-	if z.Peek == nil {
+	if z.Most == 0 {
 		zb0001Len--
 		zb0001Mask |= 0x40000
 	}
-	if z.Edit == nil {
+	if z.Peek == nil {
 		zb0001Len--
 		zb0001Mask |= 0x80000
 	}
-	if z.Depth == false {
+	if z.Edit == nil {
 		zb0001Len--
 		zb0001Mask |= 0x100000
+	}
+	if z.Offsets == nil {
+		zb0001Len--
+		zb0001Mask |= 0x200000
+	}
+	if z.NoWait == false {
+		zb0001Len--
+		zb0001Mask |= 0x400000
+	}
+	if z.Depth == false {
+		zb0001Len--
+		zb0001Mask |= 0x800000
 	}
 	// variable map header, size zb0001Len
 	o = msgp.AppendMapHeader(o, zb0001Len)
@@ -343,26 +458,39 @@ func (z *Operation) MarshalMsg(b []byte) (o []byte, err error) {
 			}
 		}
 		if (zb0001Mask & 0x100) == 0 { // if not omitted
+			// string "st"
+			o = append(o, 0xa2, 0x73, 0x74)
+			if z.Stamp == nil {
+				o = msgp.AppendNil(o)
+			} else {
+				o, err = z.Stamp.MarshalMsg(o)
+				if err != nil {
+					err = msgp.WrapError(err, "Stamp")
+					return
+				}
+			}
+		}
+		if (zb0001Mask & 0x200) == 0 { // if not omitted
 			// string "m"
 			o = append(o, 0xa1, 0x6d)
 			o = msgp.AppendInt(o, z.Max)
 		}
-		if (zb0001Mask & 0x200) == 0 { // if not omitted
+		if (zb0001Mask & 0x400) == 0 { // if not omitted
 			// string "t"
 			o = append(o, 0xa1, 0x74)
 			o = msgp.AppendDuration(o, z.Visibility)
 		}
-		if (zb0001Mask & 0x400) == 0 { // if not omitted
+		if (zb0001Mask & 0x800) == 0 { // if not omitted
 			// string "u"
 			o = append(o, 0xa1, 0x75)
 			o = msgp.AppendDuration(o, z.Wait)
 		}
-		if (zb0001Mask & 0x800) == 0 { // if not omitted
+		if (zb0001Mask & 0x1000) == 0 { // if not omitted
 			// string "a"
 			o = append(o, 0xa1, 0x61)
 			o = msgp.AppendString(o, z.AttemptID)
 		}
-		if (zb0001Mask & 0x1000) == 0 { // if not omitted
+		if (zb0001Mask & 0x2000) == 0 { // if not omitted
 			// string "h"
 			o = append(o, 0xa1, 0x68)
 			o = msgp.AppendArrayHeader(o, uint32(len(z.Handles)))
@@ -370,7 +498,7 @@ func (z *Operation) MarshalMsg(b []byte) (o []byte, err error) {
 				o = msgp.AppendString(o, z.Handles[za0002])
 			}
 		}
-		if (zb0001Mask & 0x2000) == 0 { // if not omitted
+		if (zb0001Mask & 0x4000) == 0 { // if not omitted
 			// string "x"
 			o = append(o, 0xa1, 0x78)
 			o = msgp.AppendArrayHeader(o, uint32(len(z.Timeouts)))
@@ -378,12 +506,12 @@ func (z *Operation) MarshalMsg(b []byte) (o []byte, err error) {
 				o = msgp.AppendDuration(o, z.Timeouts[za0003])
 			}
 		}
-		if (zb0001Mask & 0x4000) == 0 { // if not omitted
+		if (zb0001Mask & 0x8000) == 0 { // if not omitted
 			// string "s"
 			o = append(o, 0xa1, 0x73)
 			o = msgp.AppendBool(o, z.Seen)
 		}
-		if (zb0001Mask & 0x8000) == 0 { // if not omitted
+		if (zb0001Mask & 0x10000) == 0 { // if not omitted
 			// string "b"
 			o = append(o, 0xa1, 0x62)
 			o = msgp.AppendArrayHeader(o, uint32(len(z.Messages)))
@@ -395,17 +523,17 @@ func (z *Operation) MarshalMsg(b []byte) (o []byte, err error) {
 				}
 			}
 		}
-		if (zb0001Mask & 0x10000) == 0 { // if not omitted
+		if (zb0001Mask & 0x20000) == 0 { // if not omitted
 			// string "g"
 			o = append(o, 0xa1, 0x67)
 			o = msgp.AppendUint64(o, z.Target)
 		}
-		if (zb0001Mask & 0x20000) == 0 { // if not omitted
+		if (zb0001Mask & 0x40000) == 0 { // if not omitted
 			// string "n"
 			o = append(o, 0xa1, 0x6e)
 			o = msgp.AppendInt(o, z.Most)
 		}
-		if (zb0001Mask & 0x40000) == 0 { // if not omitted
+		if (zb0001Mask & 0x80000) == 0 { // if not omitted
 			// string "p"
 			o = append(o, 0xa1, 0x70)
 			if z.Peek == nil {
@@ -418,7 +546,7 @@ func (z *Operation) MarshalMsg(b []byte) (o []byte, err error) {
 				}
 			}
 		}
-		if (zb0001Mask & 0x80000) == 0 { // if not omitted
+		if (zb0001Mask & 0x100000) == 0 { // if not omitted
 			// string "ed"
 			o = append(o, 0xa2, 0x65, 0x64)
 			if z.Edit == nil {
@@ -431,7 +559,24 @@ func (z *Operation) MarshalMsg(b []byte) (o []byte, err error) {
 				}
 			}
 		}
-		if (zb0001Mask & 0x100000) == 0 { // if not omitted
+		if (zb0001Mask & 0x200000) == 0 { // if not omitted
+			// string "of"
+			o = append(o, 0xa2, 0x6f, 0x66)
+			o = msgp.AppendArrayHeader(o, uint32(len(z.Offsets)))
+			for za0005 := range z.Offsets {
+				o, err = z.Offsets[za0005].MarshalMsg(o)
+				if err != nil {
+					err = msgp.WrapError(err, "Offsets", za0005)
+					return
+				}
+			}
+		}
+		if (zb0001Mask & 0x400000) == 0 { // if not omitted
+			// string "nw"
+			o = append(o, 0xa2, 0x6e, 0x77)
+			o = msgp.AppendBool(o, z.NoWait)
+		}
+		if (zb0001Mask & 0x800000) == 0 { // if not omitted
 			// string "e"
 			o = append(o, 0xa1, 0x65)
 			o = msgp.AppendBool(o, z.Depth)
@@ -546,6 +691,23 @@ func (z *Operation) UnmarshalMsg(bts []byte) (o []byte, err error) {
 							return
 						}
 					}
+				}
+			}
+		case "st":
+			if msgp.IsNil(bts) {
+				bts, err = msgp.ReadNilBytes(bts)
+				if err != nil {
+					return
+				}
+				z.Stamp = nil
+			} else {
+				if z.Stamp == nil {
+					z.Stamp = new(Stamp)
+				}
+				bts, err = z.Stamp.UnmarshalMsg(bts)
+				if err != nil {
+					err = msgp.WrapError(err, "Stamp")
+					return
 				}
 			}
 		case "m":
@@ -681,6 +843,31 @@ func (z *Operation) UnmarshalMsg(bts []byte) (o []byte, err error) {
 					return
 				}
 			}
+		case "of":
+			var zb0007 uint32
+			zb0007, bts, err = msgp.ReadArrayHeaderBytes(bts)
+			if err != nil {
+				err = msgp.WrapError(err, "Offsets")
+				return
+			}
+			if cap(z.Offsets) >= int(zb0007) {
+				z.Offsets = (z.Offsets)[:zb0007]
+			} else {
+				z.Offsets = make([]Offsets, zb0007)
+			}
+			for za0005 := range z.Offsets {
+				bts, err = z.Offsets[za0005].UnmarshalMsg(bts)
+				if err != nil {
+					err = msgp.WrapError(err, "Offsets", za0005)
+					return
+				}
+			}
+		case "nw":
+			z.NoWait, bts, err = msgp.ReadBoolBytes(bts)
+			if err != nil {
+				err = msgp.WrapError(err, "NoWait")
+				return
+			}
 		case "e":
 			z.Depth, bts, err = msgp.ReadBoolBytes(bts)
 			if err != nil {
@@ -701,7 +888,13 @@ func (z *Operation) UnmarshalMsg(bts []byte) (o []byte, err error) {
 
 // Msgsize returns an upper bound estimate of the number of bytes occupied by the serialized message
 func (z *Operation) Msgsize() (s int) {
-	s = 3 + 2 + msgp.Uint8Size + 2 + msgp.StringPrefixSize + len(z.Queue) + 2 + msgp.Uint64Size + 2 + msgp.IntSize + 2 + msgp.Int64Size + 2 + msgp.BoolSize + 2 + msgp.BoolSize + 2 + msgp.ArrayHeaderSize + (len(z.Wrote) * (5 + msgp.Int64Size + msgp.Int64Size)) + 2 + msgp.IntSize + 2 + msgp.DurationSize + 2 + msgp.DurationSize + 2 + msgp.StringPrefixSize + len(z.AttemptID) + 2 + msgp.ArrayHeaderSize
+	s = 3 + 2 + msgp.Uint8Size + 2 + msgp.StringPrefixSize + len(z.Queue) + 2 + msgp.Uint64Size + 2 + msgp.IntSize + 2 + msgp.Int64Size + 2 + msgp.BoolSize + 2 + msgp.BoolSize + 2 + msgp.ArrayHeaderSize + (len(z.Wrote) * (5 + msgp.Int64Size + msgp.Int64Size)) + 3
+	if z.Stamp == nil {
+		s += msgp.NilSize
+	} else {
+		s += z.Stamp.Msgsize()
+	}
+	s += 2 + msgp.IntSize + 2 + msgp.DurationSize + 2 + msgp.DurationSize + 2 + msgp.StringPrefixSize + len(z.AttemptID) + 2 + msgp.ArrayHeaderSize
 	for za0002 := range z.Handles {
 		s += msgp.StringPrefixSize + len(z.Handles[za0002])
 	}
@@ -721,7 +914,11 @@ func (z *Operation) Msgsize() (s int) {
 	} else {
 		s += z.Edit.Msgsize()
 	}
-	s += 2 + msgp.BoolSize
+	s += 3 + msgp.ArrayHeaderSize
+	for za0005 := range z.Offsets {
+		s += z.Offsets[za0005].Msgsize()
+	}
+	s += 3 + msgp.BoolSize + 2 + msgp.BoolSize
 	return
 }
 
@@ -729,8 +926,8 @@ func (z *Operation) Msgsize() (s int) {
 func (z *Outcome) MarshalMsg(b []byte) (o []byte, err error) {
 	o = msgp.Require(b, z.Msgsize())
 	// check for omitted fields
-	zb0001Len := uint32(13)
-	var zb0001Mask uint16 /* 13 bits */
+	zb0001Len := uint32(15)
+	var zb0001Mask uint16 /* 15 bits */
 	_ = zb0001Mask
 	if z.Elsewhere == false {
 		zb0001Len--
@@ -783,6 +980,14 @@ func (z *Outcome) MarshalMsg(b []byte) (o []byte, err error) {
 	if z.Catalog == 0 {
 		zb0001Len--
 		zb0001Mask |= 0x1000
+	}
+	if z.Pending == false {
+		zb0001Len--
+		zb0001Mask |= 0x2000
+	}
+	if z.Term == 0 {
+		zb0001Len--
+		zb0001Mask |= 0x4000
 	}
 	// variable map header, size zb0001Len
 	o = append(o, 0x80|uint8(zb0001Len))
@@ -890,6 +1095,16 @@ func (z *Outcome) MarshalMsg(b []byte) (o []byte, err error) {
 			// string "v"
 			o = append(o, 0xa1, 0x76)
 			o = msgp.AppendInt64(o, z.Catalog)
+		}
+		if (zb0001Mask & 0x2000) == 0 { // if not omitted
+			// string "pe"
+			o = append(o, 0xa2, 0x70, 0x65)
+			o = msgp.AppendBool(o, z.Pending)
+		}
+		if (zb0001Mask & 0x4000) == 0 { // if not omitted
+			// string "t"
+			o = append(o, 0xa1, 0x74)
+			o = msgp.AppendUint64(o, z.Term)
 		}
 	}
 	return
@@ -1110,6 +1325,18 @@ func (z *Outcome) UnmarshalMsg(bts []byte) (o []byte, err error) {
 				err = msgp.WrapError(err, "Catalog")
 				return
 			}
+		case "pe":
+			z.Pending, bts, err = msgp.ReadBoolBytes(bts)
+			if err != nil {
+				err = msgp.WrapError(err, "Pending")
+				return
+			}
+		case "t":
+			z.Term, bts, err = msgp.ReadUint64Bytes(bts)
+			if err != nil {
+				err = msgp.WrapError(err, "Term")
+				return
+			}
 		default:
 			bts, err = msgp.Skip(bts)
 			if err != nil {
@@ -1146,7 +1373,7 @@ func (z *Outcome) Msgsize() (s int) {
 	for za0003 := range z.Sent {
 		s += z.Sent[za0003].Msgsize()
 	}
-	s += 2 + msgp.IntSize + 2 + msgp.BytesPrefixSize + len(z.Peeked) + 2 + msgp.Int64Size
+	s += 2 + msgp.IntSize + 2 + msgp.BytesPrefixSize + len(z.Peeked) + 2 + msgp.Int64Size + 3 + msgp.BoolSize + 2 + msgp.Uint64Size
 	return
 }
 
@@ -1809,6 +2036,85 @@ func (z *Sent) Msgsize() (s int) {
 	} else {
 		s += 1 + 2 + msgp.IntSize + 2 + msgp.StringPrefixSize + len(z.Err.Text)
 	}
+	return
+}
+
+// MarshalMsg implements msgp.Marshaler
+func (z *Stamp) MarshalMsg(b []byte) (o []byte, err error) {
+	o = msgp.Require(b, z.Msgsize())
+	// map header, size 4
+	// string "s"
+	o = append(o, 0x84, 0xa1, 0x73)
+	o = msgp.AppendUint64(o, z.Sender)
+	// string "o"
+	o = append(o, 0xa1, 0x6f)
+	o = msgp.AppendUint64(o, z.Operation)
+	// string "g"
+	o = append(o, 0xa1, 0x67)
+	o = msgp.AppendUint64(o, z.Generation)
+	// string "t"
+	o = append(o, 0xa1, 0x74)
+	o = msgp.AppendUint64(o, z.Term)
+	return
+}
+
+// UnmarshalMsg implements msgp.Unmarshaler
+func (z *Stamp) UnmarshalMsg(bts []byte) (o []byte, err error) {
+	var field []byte
+	_ = field
+	var zb0001 uint32
+	zb0001, bts, err = msgp.ReadMapHeaderBytes(bts)
+	if err != nil {
+		err = msgp.WrapError(err)
+		return
+	}
+	for zb0001 > 0 {
+		zb0001--
+		field, bts, err = msgp.ReadMapKeyZC(bts)
+		if err != nil {
+			err = msgp.WrapError(err)
+			return
+		}
+		switch msgp.UnsafeString(field) {
+		case "s":
+			z.Sender, bts, err = msgp.ReadUint64Bytes(bts)
+			if err != nil {
+				err = msgp.WrapError(err, "Sender")
+				return
+			}
+		case "o":
+			z.Operation, bts, err = msgp.ReadUint64Bytes(bts)
+			if err != nil {
+				err = msgp.WrapError(err, "Operation")
+				return
+			}
+		case "g":
+			z.Generation, bts, err = msgp.ReadUint64Bytes(bts)
+			if err != nil {
+				err = msgp.WrapError(err, "Generation")
+				return
+			}
+		case "t":
+			z.Term, bts, err = msgp.ReadUint64Bytes(bts)
+			if err != nil {
+				err = msgp.WrapError(err, "Term")
+				return
+			}
+		default:
+			bts, err = msgp.Skip(bts)
+			if err != nil {
+				err = msgp.WrapError(err)
+				return
+			}
+		}
+	}
+	o = bts
+	return
+}
+
+// Msgsize returns an upper bound estimate of the number of bytes occupied by the serialized message
+func (z *Stamp) Msgsize() (s int) {
+	s = 1 + 2 + msgp.Uint64Size + 2 + msgp.Uint64Size + 2 + msgp.Uint64Size + 2 + msgp.Uint64Size
 	return
 }
 

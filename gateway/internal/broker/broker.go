@@ -42,6 +42,9 @@ type Broker struct {
 	purged, deleted *cooldown
 	recent          recentWrites // by the path of the topic
 	published       recentWrites // by the catalog name of the SNS topic
+	subscribed      subscriptionIndex
+	stamps          stamper
+	admissions      admissions
 	returned        prometheus.Counter
 	waits           context.Context // canceled by EndWaits
 	endWaits        context.CancelFunc
@@ -55,6 +58,7 @@ func New(backend *Backend, o Options) *Broker {
 		queues:  queueCache{parsed: map[string]*Queue{}},
 		purged:  newCooldown(o.PurgeCooldown, o.Now), deleted: newCooldown(o.DeleteCooldown, o.Now),
 	}
+	b.stamps.sender = randomID()
 	b.watcher = b.QueueChanged
 	b.waits, b.endWaits = context.WithCancel(context.Background())
 	b.Topics = topics.New(topics.Options{

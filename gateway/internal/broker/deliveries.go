@@ -5,6 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"sqsgate/gateway/forward"
 	"sqsgate/gateway/internal/sns/topics"
 	"sqsgate/partition"
@@ -15,6 +17,12 @@ const (
 	unknownPartition = -1
 	// deliveriesTimeout bounds the wait of a short poll for all topics together.
 	deliveriesTimeout = 500 * time.Millisecond
+	// publicationsTimeout bounds the wait of any other operation, and awaitedTopics is how many topics it
+	// waits for at a time.
+	publicationsTimeout = time.Second
+	awaitedTopics       = 8
+	// reportWait bounds the wait of one report. It must not exceed the bound in topics.Service.Report.
+	reportWait = 200 * time.Millisecond
 )
 
 // awaitDeliveries waits briefly until what was published through this gateway has reached a queue, so
@@ -28,33 +36,89 @@ func (b *Broker) awaitDeliveries(ctx context.Context, q *Queue) (delivered bool)
 		if !ok {
 			continue
 		}
-		report, err := b.report(ctx, topic, subscription)
-		if err != nil {
-			continue // the poll is empty, as it would be without the wait
-		}
-		for id, offset := range report.Wrote {
-			b.wrote(q, &partition.Result{Partition: id, Offset: offset})
-			delivered = true
-		}
+		o := b.report(ctx, topic, &operation{kind: opReport, target: subscription})
+		delivered = b.noteDeliveries(q, &o) || delivered // After an error the poll is empty, as without the wait.
 	}
 	return delivered
+}
+
+// noteDeliveries records what a subscription has written to a queue, and reports whether there is any.
+func (b *Broker) noteDeliveries(q *Queue, o *outcome) bool {
+	if o.err != nil {
+		return false
+	}
+	for id, offset := range o.report.Wrote {
+		b.wrote(q, &partition.Result{Partition: id, Offset: offset})
+	}
+	return len(o.report.Wrote) > 0
+}
+
+// AwaitPublications waits until what has been published through any gateway has reached a queue, so that
+// the caller's next operation finds it like a message that was sent. It does not wait for a subscription
+// that is failing, or for longer than publicationsTimeout.
+func (b *Broker) AwaitPublications(ctx context.Context, q *Queue) {
+	subscribed := b.subscribed.topicsOf(b.Catalog, q.Name)
+	if len(subscribed) == 0 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, publicationsTimeout)
+	defer cancel()
+	var g errgroup.Group
+	g.SetLimit(awaitedTopics)
+	for _, topic := range subscribed {
+		if ctx.Err() != nil {
+			break
+		}
+		g.Go(func() error { return b.awaitTopic(ctx, q, topic) })
+	}
+	_ = g.Wait() // The operation runs anyway, and misses only what has not been delivered.
+}
+
+// awaitTopic waits until a queue's subscription has finished the publications that a topic has now.
+func (b *Broker) awaitTopic(ctx context.Context, q *Queue, topic string) error {
+	subscription, ok := b.Topics.CursorOf(topic, q.Name)
+	if !ok {
+		return nil
+	}
+	source, err := b.LookupTopic(ctx, topic)
+	if err != nil {
+		return err
+	}
+	described, err := b.describe(ctx, source)
+	if err != nil {
+		return err
+	}
+	op := &operation{kind: opReport, target: subscription}
+	for _, p := range described {
+		if p.End > max(p.Start, p.Committed) {
+			op.published = append(op.published, forward.Written{Partition: p.Partition, Offset: p.End - 1})
+		}
+	}
+	for len(op.published) > 0 && ctx.Err() == nil {
+		o := b.report(ctx, topic, op)
+		b.noteDeliveries(q, &o)
+		if !o.pending {
+			return o.err
+		}
+	}
+	return nil
 }
 
 // topicReport returns the statuses of an SNS topic's subscriptions.
 func (b *Broker) topicReport(ctx context.Context, topic string) (*topics.Report, error) {
 	ctx, cancel := context.WithTimeout(ctx, depthTimeout)
 	defer cancel()
-	return b.report(ctx, topic, 0)
+	o := b.report(ctx, topic, &operation{kind: opReport})
+	return o.report, o.err
 }
 
 // report runs topics.Service.Report at the owner of an SNS topic.
-func (b *Broker) report(ctx context.Context, topic string, subscription uint64) (*topics.Report, error) {
+func (b *Broker) report(ctx context.Context, topic string, op *operation) outcome {
 	q, err := b.LookupTopic(ctx, topic)
 	if err != nil {
-		return nil, err
+		return outcome{err: err}
 	}
-	o := b.dispatch(ctx, q, &operation{kind: opReport, target: subscription})
-	return o.report, o.err
+	return b.dispatch(ctx, q, op)
 }
 
 // offsets returns the highest offset of each known partition.

@@ -26,6 +26,10 @@ type operation struct {
 	most         int
 	peek         *forward.Peek
 	edit         *forward.Edit
+	offsets      []forward.Offsets // for a purge or a count; without them, the owner describes the topic
+	noWait       bool              // see forward.Operation
+	// stamp is set if another gateway has sent the operation with one.
+	stamp *forward.Stamp
 	// longPoll marks a receive that is part of a long poll, even if it does not wait at the owner.
 	longPoll bool
 	// relayed means that a third gateway has relayed the operation.
@@ -46,8 +50,10 @@ type outcome struct {
 	moved    int
 	peeked   *Page
 	report   *topics.Report
+	pending  bool // see forward.Outcome
 	err      error
-	catalog  int64 // see forward.Outcome
+	catalog  int64  // see forward.Outcome
+	term     uint64 // see forward.Outcome
 }
 
 // gone reports whether an operation found its queue gone.

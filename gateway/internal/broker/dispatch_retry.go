@@ -10,6 +10,7 @@ import (
 
 	"sqsgate/codec"
 	"sqsgate/consumer"
+	"sqsgate/gateway/forward"
 	"sqsgate/gateway/homes"
 	"sqsgate/partition"
 )
@@ -22,6 +23,11 @@ type attempt struct {
 	all    outcome
 	ends   time.Time // when the wait of a long poll ends
 	which  []int     // the original indexes of the entries that remain in op
+
+	stamped  forward.Stamp // of the last attempt
+	term     uint64        // for the next stamp, if the owner has rejected the last one
+	viaRelay bool          // the last attempt went to a relay
+	lost     bool          // an attempt got no response
 }
 
 // dispatchToOwner runs an operation at the queue owner, and retries it if necessary.
@@ -55,18 +61,14 @@ func (b *Broker) dispatchToOwner(ctx context.Context, q *Queue, op *operation) o
 	}
 	request := &homes.Request{
 		Queue: q.key, Name: op.kind.String(),
-		Lost: func() { a.op.repeated = true },
-		Here: func(ctx context.Context) error { return a.take(b.perform(ctx, q, a.remaining())) },
-		Encode: func(relayed bool) ([]byte, error) {
-			if err := b.permit(q, &a.op); err != nil {
-				return nil, err
+		Lost: a.lose,
+		Here: func(ctx context.Context) error {
+			if err := a.mayContinue(); err != nil {
+				return err
 			}
-			// The owner would wait for a deleted or re-created queue to appear in its catalog.
-			if _, err := b.lookupIncarnation(ctx, q.Name, q.Incarnation); err != nil {
-				return nil, err
-			}
-			return b.encodeOperation(q, a.remaining(), relayed && !op.relayed)
+			return a.take(b.perform(ctx, q, a.remaining()))
 		},
+		Encode: func(relayed bool) ([]byte, error) { return a.encode(ctx, relayed) },
 		Answer: func(data []byte) error {
 			o, err := a.decode(data)
 			if err != nil {
@@ -89,6 +91,43 @@ func (b *Broker) dispatchToOwner(ctx context.Context, q *Queue, op *operation) o
 	}
 	o.trace(&wait, "peer", op.kind.String())
 	return o
+}
+
+// encode encodes the next attempt for the owner, or for a relay.
+func (a *attempt) encode(ctx context.Context, viaRelay bool) ([]byte, error) {
+	b, q := a.broker, a.queue
+	if err := cmp.Or(a.mayContinue(), b.permit(q, &a.op)); err != nil {
+		return nil, err
+	}
+	// The owner would wait for a deleted or re-created queue to appear in its catalog.
+	if _, err := b.lookupIncarnation(ctx, q.Name, q.Incarnation); err != nil {
+		return nil, err
+	}
+	op := *a.remaining()
+	if !op.relayed && op.kind.describe().late == lateRejected {
+		op.stamp = a.stamp()
+	}
+	a.viaRelay = viaRelay
+	return b.encodeOperation(q, &op, viaRelay && !op.relayed)
+}
+
+// lose records that the last attempt got no response.
+func (a *attempt) lose() {
+	a.op.repeated = true
+	a.lost = true
+	a.revoke()
+}
+
+// relays reports whether this gateway relays another's stamped attempt. It must then leave all retries to
+// the sender, because only a new stamp supersedes an attempt.
+func (a *attempt) relays() bool { return a.op.stamp != nil }
+
+// mayContinue returns an error if a relay has lost the owner's response.
+func (a *attempt) mayContinue() error {
+	if a.relays() && a.lost {
+		return fmt.Errorf("%w: the queue owner did not respond to the relay", consumer.ErrUnavailable)
+	}
+	return nil
 }
 
 // result returns the outcome of the whole operation. err is the reason why it failed, if any.
@@ -135,7 +174,16 @@ func (a *attempt) remaining() *operation {
 // take records the outcome of an attempt. It returns an error if some entries must be retried, and
 // leaves only those in the operation.
 func (a *attempt) take(o outcome) error {
+	if a.relays() {
+		a.all = o
+		a.which = nil
+		return nil
+	}
+	if o.term != 0 {
+		a.learnTerm(o.term)
+	}
 	a.all.moved += o.moved // a move may fail after some messages
+	a.all.depth = o.depth  // a broken shard fails with an estimate
 	if o.err != nil {
 		a.all.err = nil
 		if retryable(o.err) {
@@ -145,9 +193,9 @@ func (a *attempt) take(o outcome) error {
 		return nil
 	}
 	a.all.received = o.received
-	a.all.depth = o.depth
 	a.all.peeked = o.peeked
 	a.all.report = o.report
+	a.all.pending = o.pending
 	var last error
 	var again []int
 	for n, i := range a.which {
@@ -223,7 +271,11 @@ func retryable(err error) bool {
 
 // requestRetry returns the error that makes package homes retry the operation.
 func (a *attempt) requestRetry(err error) error {
-	a.op.repeated = a.op.repeated || !errors.Is(err, consumer.ErrMoved)
+	inDoubt := !errors.Is(err, consumer.ErrMoved)
+	a.op.repeated = a.op.repeated || inDoubt
+	if inDoubt && a.viaRelay {
+		a.revoke() // The relay may have lost the owner's response.
+	}
 	return fmt.Errorf("%w: %w", homes.ErrAgain, err)
 }
 

@@ -76,6 +76,7 @@ func (b *Broker) encodeOperation(q *Queue, op *operation, relayed bool) ([]byte,
 		Kind: uint8(op.kind), Queue: q.Name, Incarnation: q.Incarnation, View: b.Homes.View(), Relay: relayed, Shard: q.spec.Shard,
 		Repeated: op.repeated, Handles: op.handles, Messages: op.messages, Seen: op.seen, Target: op.target, Most: op.most, Peek: op.peek, Edit: op.edit,
 		Max: op.receive.Max, Visibility: op.receive.Visibility, Wait: op.receive.Wait, AttemptID: op.receive.AttemptID,
+		Stamp: op.stamp, Offsets: op.offsets, NoWait: op.noWait,
 	}
 	w.Wrote = b.ownWrites(q, op)
 	if op.kind == opDepth { // see forward.Operation.Depth
@@ -114,6 +115,7 @@ func operationOf(w *forward.Operation) *operation {
 	op := &operation{
 		kind: kind(w.Kind), relayed: w.Relay, repeated: w.Repeated,
 		seen: w.Seen, target: w.Target, most: w.Most, peek: w.Peek, edit: w.Edit,
+		stamp: w.Stamp, offsets: w.Offsets, noWait: w.NoWait,
 	}
 	described := op.kind.describe()
 	switch described.arguments {
@@ -154,7 +156,7 @@ func decodeOperation(data []byte) (*forward.Operation, error) {
 func (o *outcome) wire() *forward.Outcome {
 	d := &o.depth
 	w := &forward.Outcome{
-		Err: encodeError(o.err), Moved: o.moved,
+		Err: encodeError(o.err), Moved: o.moved, Term: o.term, Pending: o.pending,
 		Visible: d.Visible, InFlight: d.InFlight, Delayed: d.Delayed, Oldest: d.Oldest, Written: d.Written,
 	}
 	if o.peeked != nil {
@@ -199,6 +201,8 @@ func (a *attempt) decode(data []byte) (o outcome, err error) {
 	o.err = decodeError(w.Err)
 	o.moved = w.Moved
 	o.catalog = w.Catalog
+	o.term = w.Term
+	o.pending = w.Pending
 	o.depth = consumer.Depth{Counts: consumer.Counts{Visible: w.Visible, InFlight: w.InFlight, Delayed: w.Delayed}, Oldest: w.Oldest, Written: w.Written}
 	for _, e := range w.Errs {
 		o.errs = append(o.errs, decodeError(e))

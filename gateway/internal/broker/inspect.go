@@ -2,6 +2,7 @@ package broker
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -36,8 +37,9 @@ func (b *Broker) depth(ctx context.Context, q *catalog.Queue, spec consumer.Spec
 		deadline, _ := ctx.Deadline()
 		asking, cancel := context.WithTimeout(ctx, time.Until(deadline)/2)
 		defer cancel()
-		if o := b.dispatch(asking, newQueue(*q, spec), &operation{kind: opDepth}); o.err == nil {
-			return o.depth, nil
+		o := b.dispatch(asking, newQueue(*q, spec), &operation{kind: opDepth})
+		if o.err == nil || errors.Is(o.err, consumer.ErrBroken) {
+			return o.depth, o.err
 		}
 	}
 	return b.Consumer.Depth(ctx, spec)

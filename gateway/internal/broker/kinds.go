@@ -49,6 +49,7 @@ type description struct {
 	// check, if set, validates a forwarded operation beyond the limits that apply to all kinds.
 	check          func(*forward.Operation) error
 	retry          retryRule
+	late           lateRule
 	readsOwnWrites ownWrites
 
 	// run runs the operation at the owner of a queue. It takes the operation by value, which keeps the
@@ -70,13 +71,15 @@ func (k kind) describe() description {
 			name: "receive", level: format.Peers,
 			arguments: receiveRequest, check: checkReceive,
 			retry: retryWithAttemptID, readsOwnWrites: recentSends,
-			run: (*Broker).runReceive,
+			late: lateRejected, // It would lease messages for no client.
+			run:  (*Broker).runReceive,
 		}
 	case opDelete:
 		return description{
 			name: "delete", level: format.Peers,
 			arguments: handleBatch,
 			retry:     retryUnchanged,
+			late:      lateHarmless, // The handle names one message, which the client wanted deleted.
 			run:       (*Broker).runDelete,
 		}
 	case opVisibility:
@@ -84,6 +87,7 @@ func (k kind) describe() description {
 			name: "visibility", level: format.Peers,
 			arguments: changeBatch, check: checkVisibility,
 			retry: retryMarked,
+			late:  lateRejected, // It would undo a later change.
 			run:   (*Broker).runVisibility,
 		}
 	case opReturn:
@@ -91,31 +95,36 @@ func (k kind) describe() description {
 			name: "return", level: format.Peers,
 			arguments: handleBatch,
 			retry:     retryIfSeen,
+			late:      lateRejected, // It would end a later lease with the same handle.
 			run:       (*Broker).runReturn,
 		}
 	case opPurge:
 		return description{
 			name: "purge", level: format.Peers,
 			retry: retryMarked, readsOwnWrites: recentSends,
-			run: (*Broker).runPurge,
+			late: lateRejected, // It would start the cooldown again. Its offsets protect later messages.
+			run:  (*Broker).runPurge,
 		}
 	case opCounts:
 		return description{
 			name: "counts", level: format.Peers,
 			retry: retryUnchanged, readsOwnWrites: recentSends,
-			run: (*Broker).runCounts,
+			late: lateReadOnly,
+			run:  (*Broker).runCounts,
 		}
 	case opSend:
 		return description{
 			name: "send", level: format.Peers,
 			arguments: messageBatch,
 			retry:     retryUnchanged, // Every message has a deduplication ID.
+			late:      lateRejected,   // It would store its messages again after a purge or the deduplication interval.
 			run:       (*Broker).runSend, tracesItself: true,
 		}
 	case opMove:
 		return description{
 			name: "move", level: format.Peers,
-			retry:          retryNever, // The task must learn that its count may be too low.
+			retry:          retryNever,   // The task must learn that its count may be too low.
+			late:           lateRejected, // It would move messages after its task has ended.
 			readsOwnWrites: recentSends,
 			run:            (*Broker).runMove,
 		}
@@ -123,12 +132,14 @@ func (k kind) describe() description {
 		return description{
 			name: "catalog", level: format.Peers,
 			retry:  retryUnchanged,
+			late:   lateReadOnly,
 			notify: (*Broker).readCatalog,
 		}
 	case opHandOff:
 		return description{
 			name: "release", level: format.Peers,
 			retry:  retryUnchanged,
+			late:   lateHarmless, // A gateway closes only what another owns in its current view.
 			notify: (*Broker).handOff,
 		}
 	case opPeek:
@@ -136,25 +147,29 @@ func (k kind) describe() description {
 			name: "peek", level: format.Settings, fieldLevel: peekLevel,
 			check: checkPeek,
 			retry: retryUnchanged, readsOwnWrites: recentSends,
-			run: (*Broker).runPeek, decodeJSON: decodePage,
+			late: lateReadOnly,
+			run:  (*Broker).runPeek, decodeJSON: decodePage,
 		}
 	case opDepth:
 		return description{
 			name: "depth", level: format.Cursors, optional: true,
 			retry: retryUnchanged, readsOwnWrites: recentSends,
-			run: (*Broker).runDepth,
+			late: lateReadOnly,
+			run:  (*Broker).runDepth,
 		}
 	case opReport:
 		return description{
 			name: "report", level: format.Cursors,
 			retry: retryUnchanged, readsOwnWrites: recentPublications,
-			run: (*Broker).runReport, decodeJSON: decodeReport,
+			late: lateReadOnly,
+			run:  (*Broker).runReport, decodeJSON: decodeReport,
 		}
 	case opWatch:
 		return description{
 			name: "watch", level: format.Cursors,
 			arguments: receiveRequest,
 			retry:     retryUnchanged,
+			late:      lateReadOnly,
 			run:       (*Broker).runWatch,
 		}
 	case opRepeat:
@@ -162,6 +177,7 @@ func (k kind) describe() description {
 			name: "repeat", level: format.Cursors,
 			arguments: receiveRequest, check: checkReceive,
 			retry: retryUnchanged,
+			late:  lateRejected, // It would restart visibility timeouts.
 			run:   (*Broker).runRepeat,
 		}
 	case opEdit:
@@ -169,7 +185,8 @@ func (k kind) describe() description {
 			name: "edit", level: format.Cursors, fieldLevel: editLevel,
 			check: checkEdit,
 			retry: retryUnchanged, readsOwnWrites: recentSends,
-			run: (*Broker).runEdit,
+			late: lateRejected, // It would change a message that its retry had skipped.
+			run:  (*Broker).runEdit,
 		}
 	}
 	return description{}
@@ -217,6 +234,18 @@ func (r retryRule) rejects(op *operation) bool {
 	}
 	return false
 }
+
+// lateRule says why an attempt does no harm if it reaches the owner after its retry.
+type lateRule uint8
+
+const (
+	// lateReadOnly operations change no message and no lease.
+	lateReadOnly lateRule = iota + 1
+	// lateHarmless operations have the same effect whenever they run. The row says why.
+	lateHarmless
+	// lateRejected operations carry a stamp, by which the owner rejects a late attempt; see stamps.go.
+	lateRejected
+)
 
 // ownWrites says which of the sender's recent writes the owner must learn of before it runs an operation.
 // The list grows with the partitions, so frequent operations go without it.

@@ -46,6 +46,15 @@ func TestEveryKindIsDescribed(t *testing.T) {
 		if d.retry == 0 {
 			t.Errorf("%s has no retry rule", k)
 		}
+		if d.late == 0 {
+			t.Errorf("%s has no rule for a late attempt", k)
+		}
+		if d.late != lateRejected && d.retry != retryUnchanged {
+			t.Errorf("%s is not idempotent, so a late attempt must be rejected", k)
+		}
+		if d.late == lateRejected && d.notify != nil {
+			t.Errorf("%s has no response, so it cannot carry a stamp", k)
+		}
 		if (d.run == nil) == (d.notify == nil) {
 			t.Errorf("%s must have either run or notify", k)
 		}

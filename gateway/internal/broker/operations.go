@@ -3,19 +3,14 @@ package broker
 import (
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"time"
 
 	"sqsgate/consumer"
 )
 
-const (
-	// returnTimeout bounds the return of messages whose client has disconnected.
-	returnTimeout = 5 * time.Second
-	// moveRoundTimeout bounds one round of a move task. Moves that have started continue after it.
-	moveRoundTimeout = time.Minute
-)
+// returnTimeout bounds the return of messages whose client has disconnected.
+const returnTimeout = 5 * time.Second
 
 // Receive leases messages. The caller passes them to Consumer.Free once it has encoded them.
 func (b *Broker) Receive(ctx context.Context, q *Queue, r consumer.ReceiveRequest) ([]consumer.Received, error) {
@@ -63,35 +58,4 @@ func (b *Broker) Return(ctx context.Context, q *Queue, received []consumer.Recei
 		b.opts.Logger.LogAttrs(ctx, slog.LevelDebug, "cannot return undelivered messages",
 			slog.String("queue", q.Name), slog.Any("error", err))
 	}
-}
-
-// Purge deletes all messages, or fails with ErrPurged.
-func (b *Broker) Purge(ctx context.Context, q *Queue) error {
-	return b.dispatch(ctx, q, &operation{kind: opPurge}).err
-}
-
-// Counts returns the numbers of messages. Unlike Depth, it may open the queue.
-func (b *Broker) Counts(ctx context.Context, q *Queue) (consumer.Counts, error) {
-	shards := eachShard(q, func(s *Queue) outcome { return b.dispatch(ctx, s, &operation{kind: opCounts}) })
-	d, err := total(shards)
-	return d.Counts, err
-}
-
-// Move moves up to most visible messages to a queue or, without a destination, back to their sources.
-func (b *Broker) Move(ctx context.Context, source, destination string, most int) (int, error) {
-	ctx, cancel := context.WithTimeout(ctx, moveRoundTimeout)
-	defer cancel()
-	q, err := b.Lookup(ctx, source)
-	if err != nil {
-		return 0, err
-	}
-	target := consumer.TargetSources
-	if destination != "" {
-		target = consumer.TargetOf(destination)
-	}
-	o := b.moveShards(ctx, q, &operation{kind: opMove, target: target, most: most})
-	if o.err != nil {
-		return o.moved, fmt.Errorf("moving messages of %s: %w", source, o.err)
-	}
-	return o.moved, nil
 }

@@ -9,6 +9,14 @@ import (
 
 // perform runs an operation in this process.
 func (b *Broker) perform(ctx context.Context, q *Queue, op *operation) outcome {
+	if op.stamp != nil {
+		return b.performStamped(ctx, q, op)
+	}
+	return b.run(ctx, q, op)
+}
+
+// run applies the retry rule of an operation and runs it.
+func (b *Broker) run(ctx context.Context, q *Queue, op *operation) outcome {
 	described := op.kind.describe()
 	if described.retry.rejects(op) {
 		return outcome{err: consumer.ErrInDoubt}
@@ -56,20 +64,20 @@ func (b *Broker) runReturn(ctx context.Context, q *Queue, op operation) outcome 
 // attempt may have started. The owner of the first shard keeps the cooldown, and purges the others.
 func (b *Broker) runPurge(ctx context.Context, q *Queue, op operation) outcome {
 	if q.spec.Shard > 0 {
-		return outcome{err: b.Consumer.Queue(q.spec).Purge(ctx)}
+		return outcome{err: b.purgeShard(ctx, q, op.offsets)}
 	}
 	if !b.purged.mark(q.Name) && !op.repeated {
 		return outcome{err: ErrPurged}
 	}
-	err := b.purgeShards(ctx, q)
+	err := b.purgeShards(ctx, q, op.offsets)
 	if err != nil {
 		b.purged.clear(q.Name)
 	}
 	return outcome{err: err}
 }
 
-func (b *Broker) runCounts(ctx context.Context, q *Queue, _ operation) outcome {
-	counts, err := b.Consumer.Counts(ctx, q.spec)
+func (b *Broker) runCounts(ctx context.Context, q *Queue, op operation) outcome {
+	counts, err := b.Consumer.CountsAt(ctx, q.spec, consumerOffsets(q, op.offsets))
 	return outcome{depth: consumer.Depth{Counts: counts}, err: err}
 }
 
@@ -83,7 +91,11 @@ func (b *Broker) runSend(ctx context.Context, q *Queue, op operation) outcome {
 }
 
 func (b *Broker) runMove(ctx context.Context, q *Queue, op operation) outcome {
-	moved, err := b.Consumer.Queue(q.spec).MoveOut(ctx, op.target, op.most)
+	move := b.Consumer.Queue(q.spec).MoveOut
+	if op.noWait {
+		move = b.Consumer.Queue(q.spec).MoveLoaded
+	}
+	moved, err := move(ctx, op.target, op.most)
 	return outcome{moved: moved, err: err}
 }
 
@@ -99,5 +111,11 @@ func (b *Broker) runEdit(ctx context.Context, q *Queue, op operation) outcome {
 
 func (b *Broker) runReport(ctx context.Context, q *Queue, op operation) outcome {
 	published := offsets(op.published, b.published.of(q.Name))
-	return outcome{report: b.Topics.Report(ctx, q.Name, op.target, published)}
+	if op.target == 0 {
+		return outcome{report: b.Topics.Report(ctx, q.Name, 0, published)}
+	}
+	ctx, cancel := context.WithTimeout(ctx, reportWait)
+	defer cancel()
+	report := b.Topics.Report(ctx, q.Name, op.target, published)
+	return outcome{report: report, pending: ctx.Err() != nil}
 }

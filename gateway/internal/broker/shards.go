@@ -3,6 +3,7 @@ package broker
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -13,8 +14,8 @@ import (
 	"sqsgate/partition"
 )
 
-// Each shard of a queue has an owner of its own (ADR 46). This file routes the operations other than
-// receives, which are in shard_receive.go.
+// Each shard of a queue has an owner of its own (ADR 46). This file routes batches and combines results.
+// Receives, purges, counts and moves have their own files.
 
 // sharding is what the shards of a queue share.
 type sharding struct {
@@ -62,12 +63,16 @@ func eachShard[T any](q *Queue, f func(shard *Queue) T) []T {
 	return results
 }
 
-// total adds up the depths of all shards. It fails if one of them does.
+// total adds up the depths of all shards. It fails if one of them does. A broken shard counts with its
+// estimate, unless all are broken.
 func total(outcomes []outcome) (sum consumer.Depth, err error) {
+	someServed := slices.ContainsFunc(outcomes, func(o outcome) bool { return o.err == nil })
 	for i := range outcomes {
 		d := &outcomes[i].depth
-		if outcomes[i].err != nil {
-			return consumer.Depth{}, outcomes[i].err
+		err := outcomes[i].err
+		estimated := someServed && errors.Is(err, consumer.ErrBroken)
+		if err != nil && !estimated {
+			return consumer.Depth{}, err
 		}
 		sum.Visible += d.Visible
 		sum.InFlight += d.InFlight
@@ -134,34 +139,6 @@ func (op *operation) shardOf(entry, n int) int {
 	case plainArguments, receiveRequest:
 	}
 	panic("broker: the operation " + op.kind.String() + " has no entries")
-}
-
-// purgeShards purges the whole queue at the owner of its first shard.
-func (b *Broker) purgeShards(ctx context.Context, first *Queue) error {
-	errs := eachShard(first, func(q *Queue) error {
-		if q == first {
-			return b.Consumer.Queue(q.spec).Purge(ctx)
-		}
-		return b.dispatch(ctx, q, &operation{kind: opPurge}).err
-	})
-	return cmp.Or(errs...)
-}
-
-// moveShards runs a move at one shard after another until one has moved a message or fails.
-func (b *Broker) moveShards(ctx context.Context, q *Queue, op *operation) (o outcome) {
-	if q.sharding == nil {
-		return b.dispatch(ctx, q, op)
-	}
-	shards := q.sharding.shards
-	first := int(q.sharding.moving.Load())
-	for _, s := range slices.Concat(shards[first:], shards[:first]) {
-		o = b.dispatch(ctx, s, op)
-		if o.moved > 0 || o.err != nil {
-			q.sharding.moving.Store(int64(s.spec.Shard))
-			break
-		}
-	}
-	return o
 }
 
 // mergeOverviews combines the overviews of a queue's shards. The queue counts as open if a shard is.

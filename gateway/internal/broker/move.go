@@ -1,0 +1,105 @@
+package broker
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"sqsgate/consumer"
+	"sqsgate/internal/retry"
+)
+
+const (
+	// moveRoundTimeout bounds one round of a move task. Moves that have started continue after it.
+	moveRoundTimeout = time.Minute
+	// countedWait is how long a round waits for messages that are counted as visible but cannot be moved.
+	// They may still be loading, or may wait for an in-flight message of their FIFO group.
+	countedWait = 5 * time.Second
+	// moveGrace is how long a forwarded move outlives its round. That is enough to find a connection silent
+	// and to send the retry that revokes the attempt.
+	moveGrace = 3 * time.Second
+)
+
+// Move moves up to most visible messages to a queue or, without a destination, back to their sources.
+// A result of 0 without an error means that no message can be moved.
+func (b *Broker) Move(ctx context.Context, source, destination string, most int) (int, error) {
+	ctx, cancel := context.WithTimeout(ctx, moveRoundTimeout)
+	defer cancel()
+	q, err := b.Lookup(ctx, source)
+	if err != nil {
+		return 0, err
+	}
+	target := consumer.TargetSources
+	if destination != "" {
+		target = consumer.TargetOf(destination)
+	}
+	moved, err := b.moveCounted(ctx, q, &operation{kind: opMove, target: target, most: most, noWait: true})
+	if err != nil {
+		return moved, fmt.Errorf("moving messages of %s: %w", source, err)
+	}
+	return moved, nil
+}
+
+// moveCounted repeats a move that finds nothing while the queue counts visible messages.
+func (b *Broker) moveCounted(ctx context.Context, q *Queue, op *operation) (int, error) {
+	deadline := time.Now().Add(countedWait)
+	backoff := retry.Backoff{First: 20 * time.Millisecond, Last: 200 * time.Millisecond}
+	for attempt := 0; ; attempt++ {
+		o := b.moveShards(ctx, q, op)
+		if o.moved > 0 || o.err != nil || time.Now().After(deadline) {
+			return o.moved, o.err
+		}
+		if attempt == 0 {
+			b.AwaitPublications(ctx, q)
+		}
+		counts, err := b.counts(ctx, q)
+		if err != nil || counts.Visible == 0 {
+			return 0, err
+		}
+		if !backoff.Wait(ctx, attempt) {
+			return 0, consumer.ErrUnavailable
+		}
+	}
+}
+
+// moveShards runs a move at one shard after another until one has moved a message or fails. It skips
+// broken shards.
+func (b *Broker) moveShards(ctx context.Context, q *Queue, op *operation) outcome {
+	if q.sharding == nil {
+		return b.moveShard(ctx, q, op)
+	}
+	shards := q.sharding.shards
+	first := int(q.sharding.moving.Load())
+	for _, s := range slices.Concat(shards[first:], shards[:first]) {
+		o := b.moveShard(ctx, s, op)
+		if errors.Is(o.err, consumer.ErrBroken) {
+			continue // The count that follows fails if all are broken.
+		}
+		if o.moved > 0 || o.err != nil {
+			q.sharding.moving.Store(int64(s.spec.Shard))
+			return o
+		}
+	}
+	return outcome{}
+}
+
+// moveShard runs a move at the owner of a shard. If ctx ends meanwhile, it waits up to moveGrace for
+// another gateway, so that no attempt is still on its way when the task ends.
+func (b *Broker) moveShard(ctx context.Context, q *Queue, op *operation) outcome {
+	if err := ctx.Err(); err != nil {
+		return outcome{err: fmt.Errorf("%w: %w", consumer.ErrUnavailable, err)}
+	}
+	if !b.Clustered() || b.Homes.Here(q.key) {
+		return b.dispatch(ctx, q, op)
+	}
+	extended, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	defer cancel()
+	stop := context.AfterFunc(ctx, func() {
+		retry.Wait(extended, moveGrace, nil)
+		cancel()
+	})
+	defer stop()
+	return b.dispatch(extended, q, op)
+}

@@ -1,0 +1,175 @@
+package broker
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"sync"
+	"sync/atomic"
+
+	"sqsgate/consumer"
+	"sqsgate/gateway/forward"
+)
+
+// An attempt whose response is lost may still be on its way. It must not take effect after its retry,
+// because the client has then gone on. The sender therefore stamps each attempt (ADR 16). The stamp's
+// generation shows that a retry has reached this owner, and its term that one may have reached another.
+
+// errStale rejects an attempt by its stamp. A sender that is still waiting retries with a new stamp.
+var errStale = fmt.Errorf("%w: the attempt is older than a retry or a membership change", consumer.ErrMoved)
+
+// maxStampPeers bounds the owners and the senders that a gateway keeps a number for.
+const maxStampPeers = 1024
+
+// randomID returns a number that is not 0 and that no other call in any process returns.
+func randomID() uint64 { return rand.Uint64() | 1 }
+
+// stamper makes the stamps of this gateway's attempts.
+type stamper struct {
+	sender     uint64
+	operations atomic.Uint64
+	generation atomic.Uint64
+
+	mu    sync.RWMutex
+	terms map[string]uint64 // by the name of the owner
+}
+
+// first returns the stamp of an operation's first attempt, without a term.
+func (s *stamper) first() forward.Stamp {
+	return forward.Stamp{Sender: s.sender, Operation: s.operations.Add(1)}
+}
+
+// revoke makes all later stamps supersede those of a generation.
+func (s *stamper) revoke(generation uint64) { s.generation.CompareAndSwap(generation, generation+1) }
+
+// term returns the last known term of an owner, or 0.
+func (s *stamper) term(owner string) uint64 {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	return s.terms[owner]
+}
+
+func (s *stamper) setTerm(owner string, term uint64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.terms == nil || len(s.terms) >= maxStampPeers {
+		s.terms = make(map[string]uint64)
+	}
+	s.terms[owner] = term
+}
+
+// stamp returns the stamp for the next attempt.
+func (a *attempt) stamp() *forward.Stamp {
+	stamps := &a.broker.stamps
+	if a.stamped.Sender == 0 {
+		a.stamped = stamps.first()
+	}
+	a.stamped.Generation = stamps.generation.Load()
+	a.stamped.Term = a.term
+	if a.term == 0 {
+		a.stamped.Term = stamps.term(a.broker.Homes.Home(a.queue.key))
+	}
+	a.term = 0
+	return new(a.stamped)
+}
+
+// revoke makes the owner reject the last attempt once any later stamp has reached it.
+func (a *attempt) revoke() {
+	if a.stamped.Sender != 0 {
+		a.broker.stamps.revoke(a.stamped.Generation)
+	}
+}
+
+// learnTerm records the term of an owner that has rejected a stamp. The attempt keeps it too, because a
+// relay may reach another owner than the one that this gateway knows.
+func (a *attempt) learnTerm(term uint64) {
+	a.term = term
+	a.broker.stamps.setTerm(a.broker.Homes.Home(a.queue.key), term)
+}
+
+// admissions decides which stamped attempts may run at this gateway. The zero value is ready to use.
+type admissions struct {
+	mu          sync.Mutex
+	view        <-chan struct{} // identifies the membership view of the term
+	term        uint64
+	generations map[uint64]uint64 // the highest of each sender in this term
+	running     map[operationID]*runningAttempt
+}
+
+type operationID struct{ sender, operation uint64 }
+
+type runningAttempt struct {
+	interrupt func() // may be nil
+	done      chan struct{}
+}
+
+// begin registers an attempt, unless it is stale or an earlier attempt of its operation is running. view
+// is the channel that the next membership change closes. begin returns the current term.
+func (a *admissions) begin(stamp *forward.Stamp, view <-chan struct{}, own *runningAttempt) (earlier *runningAttempt, term uint64, err error) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.term == 0 || a.view != view || len(a.generations) > maxStampPeers {
+		a.view = view
+		a.term = randomID()
+		a.generations = make(map[uint64]uint64)
+	}
+	if stamp.Term != a.term || stamp.Generation < a.generations[stamp.Sender] {
+		return nil, a.term, errStale
+	}
+	a.generations[stamp.Sender] = stamp.Generation
+	id := operationID{stamp.Sender, stamp.Operation}
+	if earlier := a.running[id]; earlier != nil {
+		return earlier, a.term, nil
+	}
+	if a.running == nil {
+		a.running = make(map[operationID]*runningAttempt)
+	}
+	a.running[id] = own
+	return nil, a.term, nil
+}
+
+// end ends the attempt that begin has registered for a stamp.
+func (a *admissions) end(stamp *forward.Stamp) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	id := operationID{stamp.Sender, stamp.Operation}
+	close(a.running[id].done)
+	delete(a.running, id)
+}
+
+// admit waits until no earlier attempt of an operation is running, and registers this one. If the outcome
+// has no error, the caller must call admissions.end. A later attempt calls interrupt, which may be nil.
+func (b *Broker) admit(ctx context.Context, stamp *forward.Stamp, interrupt func()) outcome {
+	own := &runningAttempt{interrupt: interrupt, done: make(chan struct{})}
+	for {
+		earlier, term, err := b.admissions.begin(stamp, b.Homes.Changed(), own)
+		if err != nil {
+			return outcome{err: err, term: term}
+		}
+		if earlier == nil {
+			return outcome{}
+		}
+		if earlier.interrupt != nil {
+			earlier.interrupt()
+		}
+		select {
+		case <-earlier.done:
+		case <-ctx.Done():
+			return outcome{err: fmt.Errorf("%w: an earlier attempt is still running", consumer.ErrUnavailable)}
+		}
+	}
+}
+
+// performStamped runs an attempt that another gateway has stamped, unless it is stale.
+func (b *Broker) performStamped(ctx context.Context, q *Queue, op *operation) outcome {
+	var interrupt context.CancelFunc
+	if op.receive.Wait > 0 { // Any other attempt ends as soon as its retry could.
+		ctx, interrupt = context.WithCancel(ctx)
+		defer interrupt()
+	}
+	if rejected := b.admit(ctx, op.stamp, interrupt); rejected.err != nil {
+		return rejected
+	}
+	defer b.admissions.end(op.stamp)
+	return b.run(ctx, q, op)
+}
