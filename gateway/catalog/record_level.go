@@ -36,6 +36,8 @@ func (r *record) level() format.Level {
 func (r *record) createLevel() format.Level {
 	shards, _ := strconv.Atoi(r.Set[attrShards]) // 0 if it is absent
 	switch {
+	case r.SNS != nil && r.SNS.Blocks:
+		return format.Ranges
 	case shards > 1:
 		return format.Cursors
 	case r.SNS != nil && r.SNS.Stage != snsentry.OwnConsumer:

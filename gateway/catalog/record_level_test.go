@@ -21,6 +21,7 @@ func TestEncodeNeedsTheLevel(t *testing.T) {
 		"shards":       {record{Op: opCreate, Set: map[string]string{attrShards: "2"}}, format.Cursors},
 		"own consumer": {record{Op: opCreate, SNS: &snsFacts{}}, format.Settings},
 		"cursor":       {record{Op: opCreate, SNS: &snsFacts{Stage: snsentry.Cursor}}, format.Cursors},
+		"blocks":       {record{Op: opCreate, SNS: &snsFacts{Stage: snsentry.Cursor, Blocks: true}}, format.Ranges},
 		"stage":        {record{Op: opStage}, format.Cursors},
 		"retired":      {record{Op: opRetired}, format.Cursors},
 		"move task":    {record{Op: opTask, Task: &taskRecord{}}, format.Settings},
@@ -48,7 +49,7 @@ func TestStoredFieldsHaveALevel(t *testing.T) {
 		reflect.TypeFor[record](): "v op name incarnation time fifo topic_created bound set remove own_journal flat_journal id_salt " +
 			"expired_before retention_raised changefeed final_expiry announced scope left recall tags sns stage cut deployment replaces " +
 			"protocol consumer default_consumer task upto snapshot part parts queues deleting forgotten tasks",
-		reflect.TypeFor[snsFacts]():   "topic consumer owner parent start stage cut retiring",
+		reflect.TypeFor[snsFacts]():   "topic consumer owner parent start stage cut blocks retiring",
 		reflect.TypeFor[taskRecord](): "id destination confined rate started to_move status moved reason owner was replay cursor",
 		reflect.TypeFor[Deployment](): "queue_root consumer",
 	} {

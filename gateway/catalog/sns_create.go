@@ -148,9 +148,11 @@ func (c *Catalog) placeSubscription(ctx context.Context, r *record, topic, queue
 	r.TopicCreated = parent.TopicCreated
 	r.SNS.Topic = parent.sns.Topic
 	r.SNS.Parent = parent.Incarnation
-	if c.Level() >= format.Cursors {
+	level := c.Level()
+	if level >= format.Cursors {
 		r.SNS.Stage = snsentry.Cursor
 	}
+	r.SNS.Blocks = level >= format.Ranges
 	r.SNS.Start = partitionEnds(d)
 	return nil
 }

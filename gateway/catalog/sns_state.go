@@ -29,6 +29,8 @@ type snsFacts struct {
 	// Stage and Cut of a subscription: see snsentry.Delivery.
 	Stage snsentry.Stage  `json:"stage,omitempty"`
 	Cut   map[int64]int64 `json:"cut,omitempty"`
+	// Blocks of a subscription: see snsentry.Delivery.
+	Blocks bool `json:"blocks,omitempty"`
 	// Retiring of a converted subscription means that its consumer and journal may still exist.
 	Retiring bool `json:"retiring,omitempty"`
 }
@@ -81,7 +83,7 @@ func (e *entry) convert(r *record) bool {
 }
 
 func (f *snsFacts) delivery() snsentry.Delivery {
-	return snsentry.Delivery{Stage: f.Stage, Start: f.Start, Cut: f.Cut}
+	return snsentry.Delivery{Stage: f.Stage, Start: f.Start, Cut: f.Cut, Blocks: f.Blocks}
 }
 
 // ownsTopic reports whether the entry may create and drop its topic.

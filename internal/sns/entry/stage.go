@@ -36,4 +36,7 @@ type Delivery struct {
 	// Cut holds the first offsets that the subscription's own consumer does not deliver. A converted
 	// subscription has it from the stage Cut on. Its cursor starts at the higher of Start and Cut.
 	Cut map[int64]int64
+	// Blocks means that large publications share lanes in blocks, like small ones. It is set when the subscription is
+	// created, because a retry finds an earlier write only in the same lane.
+	Blocks bool
 }

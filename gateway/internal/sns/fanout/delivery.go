@@ -68,7 +68,7 @@ type rejections struct{ queue, deadLetters error }
 // step is what happens to one publication.
 type step struct {
 	offset, millis int64
-	small          bool // see smallPublication
+	size           int // of the publication's data, which determines its block
 	outcome        outcome
 	reason         error   // why the subscribed queue does not get it
 	to             *Target // nil if nothing is written
@@ -136,7 +136,7 @@ func recordBytes(r *codec.Record) int {
 
 // decide returns what happens to a publication.
 func (d *delivery) decide(p *Publication, now time.Time) (decided step, err error) {
-	decided = step{offset: p.Offset, millis: p.Millis, small: len(p.Record.Data) <= smallPublication, outcome: dropped, reason: d.rejected[p.Offset].queue}
+	decided = step{offset: p.Offset, millis: p.Millis, size: len(p.Record.Data), outcome: dropped, reason: d.rejected[p.Offset].queue}
 	confirmed := p.Offset < d.confirmed.offset
 	switch {
 	case !d.settings.Matches(&p.Publication):

@@ -36,6 +36,8 @@ type Entry struct {
 	Start func(partition int64) int64
 	// Held means that the cursor is kept, but nothing is delivered.
 	Held bool
+	// Blocks means that large publications share lanes in blocks too. It never changes.
+	Blocks bool
 }
 
 // Options configures a Topic. All fields are required.

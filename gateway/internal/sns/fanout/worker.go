@@ -48,7 +48,7 @@ func (d *dispatcher) wake(c *cursor) {
 		o := &d.topic.opts
 		c.worker = &worker{
 			delivery: delivery{Subscription: c.Subscription, tried: d.tried, runBytes: o.Budget.runBytes()}, dispatcher: d, cursor: c, entered: !o.FIFO,
-			writer: laneWriter{pool: o.Pool, producer: fmt.Sprintf("sns/%016x/%d", c.ID, d.ID), partition: d.ID, wrote: o.Wrote},
+			writer: laneWriter{pool: o.Pool, producer: fmt.Sprintf("sns/%016x/%d", c.ID, d.ID), partition: d.ID, blocks: c.Blocks, wrote: o.Wrote},
 			memory: reservation{pool: &o.Budget.fast},
 		}
 	}

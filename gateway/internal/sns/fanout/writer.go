@@ -16,8 +16,8 @@ import (
 const (
 	// A write may take writeTimeout, and a second more for each writeSpeed bytes, apart from waiting for its turn.
 	writeTimeout, writeSpeed = 10 * time.Second, 64 << 10
-	// Publications without a group and of up to smallPublication bytes choose their lane in blocks. A
-	// block takes one request and stays in order. Both numbers are part of the stored format.
+	// Publications without a group choose their lane in blocks, which take few requests and one session. A block
+	// of up to smallPublication bytes each has blockPublications. Both numbers are part of the stored format.
 	smallPublication, blockPublications = 4 << 10, 128
 	// keptTargets bounds the queues whose sessions a writer keeps.
 	keptTargets = 2
@@ -28,6 +28,7 @@ type laneWriter struct {
 	pool      *partition.Pool
 	producer  string
 	partition int64
+	blocks    bool // see Entry.Blocks
 	wrote     func(topic string, partition, offset int64)
 	tried     int64 // see delivery.tried
 
@@ -63,13 +64,23 @@ func (w *laneWriter) takeLast() (last *partition.Lanes) {
 func (w *laneWriter) numbered(s *step, group string) partition.Numbered {
 	n := partition.Numbered{Number: s.offset + 1, Group: group, Record: s.record, Tried: s.offset < w.tried, Since: s.millis}
 	if group == "" {
-		first := s.offset
-		if s.small {
-			first -= first % blockPublications
-		}
+		first := s.offset - s.offset%w.blockLength(s.size)
 		n.Key = strconv.FormatInt(w.partition, 10) + "/" + strconv.FormatInt(first, 10)
 	}
 	return n
+}
+
+// blockLength returns how many consecutive offsets form the block of a publication with size bytes of data. A block
+// has at most 512 KiB, so that a backlog still reaches all partitions of the queue, and both lanes that a split needs.
+func (w *laneWriter) blockLength(size int) int64 {
+	if size > smallPublication && !w.blocks {
+		return 1
+	}
+	length := int64(blockPublications)
+	for limit := smallPublication; size > limit && length > 1; limit *= 2 {
+		length /= 2
+	}
+	return length
 }
 
 func (w *laneWriter) write(ctx context.Context, to *Target, steps []*step) (int, error) {

@@ -129,7 +129,7 @@ func (o *source) Entries() (list []*fanout.Entry) {
 		p, known := before[q.Incarnation]
 		same := known && maps.Equal(p.attributes, q.Attributes) && p.expiredBefore.Equal(q.ExpiredBefore)
 		if !same || p.stage != d.Stage {
-			e := &fanout.Entry{ID: q.Incarnation, Held: d.Stage != entry.Cursor, Start: startOf(d)}
+			e := &fanout.Entry{ID: q.Incarnation, Held: d.Stage != entry.Cursor, Blocks: d.Blocks, Start: startOf(d)}
 			if known {
 				e.Subscription = p.Subscription
 				e.Settings = p.Settings
