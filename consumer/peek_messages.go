@@ -141,6 +141,7 @@ type search struct {
 	horizon         int64     // see Found
 	timedOut        bool      // a read has outlasted the page
 	log             fetch.Log // of the current partition
+	drained         bool      // the current partition has split and drained, so its journal may be trimmed
 }
 
 // exhausted reports whether the search has reached one of its bounds.
@@ -238,6 +239,7 @@ func (s *search) scan(ctx context.Context, with withMachine, partition, from, en
 					return
 				}
 				c.Status = status
+				c.MaybeMoved = status.MaybeMoved || s.drained
 				listed[c.message.Group] = true
 				s.found = append(s.found, c.Peeked)
 			}
@@ -269,6 +271,7 @@ type withMachine func(ask func(m *lease.Machine, now int64)) error
 func (s *search) machineOf(ctx context.Context, p *PartitionOverview, from int64) (withMachine, error) {
 	defer s.leaveTime()
 	s.log = s.stored.client.random(p.ID)
+	s.drained = p.Finished()
 	if s.open != nil {
 		for _, o := range s.open.assignment.serving() {
 			if o.partition == p.ID {

@@ -5,19 +5,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/url"
-	"time"
 
-	"sqsgate/consumer"
 	"sqsgate/gateway/admin"
 	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/forward"
-	"sqsgate/gateway/internal/broker"
-	"sqsgate/gateway/movetask"
+	"sqsgate/internal/format"
 )
-
-// replayRoundTimeout bounds the search for a batch of a replay, and its write.
-const replayRoundTimeout = time.Minute
 
 // StartReplay implements admin.Editor.
 func (o *Overview) StartReplay(ctx context.Context, name string, r admin.ReplayRequest) (*admin.Replay, error) {
@@ -27,28 +20,26 @@ func (o *Overview) StartReplay(ctx context.Context, name string, r admin.ReplayR
 		return nil, err
 	case o.opts.MoveTasks == nil:
 		return nil, fmt.Errorf("%w: this server runs no move tasks", admin.ErrConflict)
-	case !r.All && !r.Selective():
+	case !r.All && !r.Selective() && r.Plan == "":
 		return nil, invalidQuery("the selection is empty; set all to replay every deleted message")
-	case r.State != "" && r.State != admin.MessageDeleted:
-		return nil, invalidQuery("state is %.64q, but only deleted messages can be replayed", r.State)
-	case r.Newest:
-		return nil, invalidQuery("newest does not apply to a replay, which keeps the order of the messages")
-	case r.Rate < 0 || r.Rate > admin.MaxReplayRate:
-		return nil, invalidQuery("rate is %d and must be from 0 to %d", r.Rate, admin.MaxReplayRate)
 	}
-	t := catalog.Task{ID: newRequestID(), Source: name, Destination: cmp.Or(r.To, name), Rate: r.Rate}
+	query, err := o.replayQuery(&r)
+	if err != nil {
+		return nil, err
+	}
+	t := catalog.Task{ID: newRequestID(), Source: name, Destination: cmp.Or(r.To, name), Rate: r.Rate, Plan: r.Plan}
 	if err := o.checkTarget(q, t.Destination); err != nil {
 		return nil, err
 	}
-	query := r.MessageQuery
-	now := o.opts.Now().UnixMilli()
-	query.State = admin.MessageDeleted
-	query.Limit = 0
-	query.BodyLimit = 0
-	query.PageToken = ""
-	query.Until = min(cmp.Or(query.Until, now), now)
-	if query.Since > query.Until {
-		return nil, invalidQuery("since is in the future")
+	if r.Plan != "" {
+		plan, err := parsePlan(q, &query, "plan", r.Plan)
+		if err != nil {
+			return nil, err
+		}
+		if err := o.broker.Catalog.Level().Permit("the plan of a replay", format.Ranges); err != nil {
+			return nil, fmt.Errorf("%w: %w", admin.ErrConflict, err)
+		}
+		t.ToMove = plan.Count
 	}
 	t.Replay = query.Values().Encode()
 	// The first page shows that the query is valid, and that every gateway knows replays.
@@ -61,6 +52,28 @@ func (o *Overview) StartReplay(ctx context.Context, name string, r admin.ReplayR
 		return nil, adminError(err)
 	}
 	return shownReplay(&t), nil
+}
+
+// replayQuery checks a request, and returns its query for the deleted messages that have arrived by now.
+func (o *Overview) replayQuery(r *admin.ReplayRequest) (admin.MessageQuery, error) {
+	query := r.MessageQuery
+	now := o.opts.Now().UnixMilli()
+	query.State = admin.MessageDeleted
+	query.Limit = 0
+	query.BodyLimit = 0
+	query.PageToken = ""
+	query.Until = min(cmp.Or(query.Until, now), now)
+	switch {
+	case r.State != "" && r.State != admin.MessageDeleted:
+		return query, invalidQuery("state is %.64q, but only deleted messages can be replayed", r.State)
+	case r.Newest:
+		return query, invalidQuery("newest does not apply to a replay, which keeps the order of the messages")
+	case r.Rate < 0 || r.Rate > admin.MaxReplayRate:
+		return query, invalidQuery("rate is %d and must be from 0 to %d", r.Rate, admin.MaxReplayRate)
+	case query.Since > query.Until:
+		return query, invalidQuery("since is in the future")
+	}
+	return query, nil
 }
 
 // Replays implements admin.Editor.
@@ -99,64 +112,6 @@ func (o *Overview) CancelReplay(ctx context.Context, name, id string) (*admin.Re
 func shownReplay(t *catalog.Task) *admin.Replay {
 	return &admin.Replay{
 		Version: admin.APIVersion, ID: t.ID, Status: string(t.Status), To: t.Destination, Selection: t.Replay,
-		Rate: t.Rate, Started: t.Started, Sent: t.Moved, Trouble: t.Reason,
-	}
-}
-
-// OpenReplay implements movetask.Replayer.
-func (s *Server) OpenReplay(t catalog.Task, resumed bool) movetask.Rounds {
-	return &replay{overview: s.Overview(), task: t, resumed: resumed}
-}
-
-// replay copies the pages of a query for deleted messages.
-type replay struct {
-	overview *Overview
-	task     catalog.Task
-	resumed  bool
-	copier   *broker.Copier // nil before the first round
-}
-
-func (r *replay) Next(ctx context.Context, most int) (sent int, last bool, err error) {
-	ctx, cancel := context.WithTimeout(ctx, replayRoundTimeout)
-	defer cancel()
-	b := r.overview.broker
-	q, err := b.Lookup(ctx, r.task.Source)
-	if err != nil {
-		return 0, false, err
-	}
-	to, err := b.Lookup(ctx, r.task.Destination)
-	if err != nil {
-		return 0, false, err
-	}
-	if r.copier == nil {
-		r.copier = b.NewCopier(&r.task, to, r.resumed)
-	}
-	values, _ := url.ParseQuery(r.task.Replay) // StartReplay has encoded it.
-	query, err := admin.ParseMessageQuery(values, time.Time{})
-	if err != nil {
-		return 0, false, err
-	}
-	query.Limit = most
-	query.BodyLimit = 1
-	query.PageToken = r.task.Cursor
-	page, err := r.overview.peek(ctx, q, &query, forward.Peek{Share: copyShare})
-	if err == nil {
-		sent, err = r.copier.Copy(ctx, page.Entries)
-	}
-	if broker.IsGone(err) {
-		err = consumer.ErrQueueGone
-	}
-	if err != nil {
-		return 0, false, err
-	}
-	r.task.Cursor = pageToken(q, &query, page)
-	return sent, r.task.Cursor == "", nil
-}
-
-func (r *replay) Cursor() string { return r.task.Cursor }
-
-func (r *replay) Close() {
-	if r.copier != nil {
-		r.copier.Close()
+		Rate: t.Rate, Started: t.Started, Sent: t.Moved, Total: t.ToMove, Trouble: t.Reason,
 	}
 }

@@ -1,11 +1,13 @@
 package main
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net/http"
+	"net/url"
 	"slices"
 	"strconv"
 	"time"
@@ -56,56 +58,118 @@ func (c *replayCommand) Run(ctx context.Context, p *process) (err error) {
 	if err != nil || r.ID == "" {
 		return err
 	}
+	return c.await(ctx, p, r)
+}
+
+// await shows the progress of a replay until it ends, and then its result.
+func (c *replayCommand) await(ctx context.Context, p *process, r admin.Replay) (err error) {
 	status := newStatusLine(p.stderr)
-	for catalog.TaskStatus(r.Status).Active() && err == nil && retry.Wait(ctx, replayPoll, nil) {
-		status.show("Sent %s", messageCount(int(r.Sent)))
+	trouble := ""
+	for catalog.TaskStatus(r.Status).Active() && err == nil {
+		if r.Trouble != trouble && r.Trouble != "" {
+			status.clear()
+			_, _ = fmt.Fprintln(p.stderr, human.Line(r.Trouble))
+		}
+		trouble = r.Trouble
+		status.show("Sent %s", sentCount(&r))
+		if !retry.Wait(ctx, replayPoll, nil) {
+			err = ctx.Err()
+			break
+		}
 		r, err = c.find(ctx, r.ID)
 	}
 	status.clear()
 	if err != nil {
 		return fmt.Errorf("cannot follow the replay, which continues; use --status: %w", err)
 	}
-	_, _ = fmt.Fprintf(p.stdout, "The replay is %s. It sent %s to %s.\n", human.Line(r.Status), messageCount(int(r.Sent)), human.Line(r.To))
+	_, _ = fmt.Fprintf(p.stdout, "The replay is %s. It sent %s to %s.\n", human.Line(r.Status), sentCount(&r), human.Line(r.To))
 	if r.Trouble != "" {
 		return errors.New(human.Line(r.Trouble))
 	}
 	return nil
 }
 
-// start starts the replay, unless the preview finds no messages.
+// sentCount returns the number of messages that a replay has sent, with its total if that is another.
+func sentCount(r *admin.Replay) string {
+	if r.Total == 0 || r.Sent == r.Total {
+		return messageCount(int(r.Sent))
+	}
+	return fmt.Sprintf("%d of %s", r.Sent, messageCount(int(r.Total)))
+}
+
+// start starts a replay of what the preview counts, unless that is nothing.
 func (c *replayCommand) start(ctx context.Context, p *process) (r admin.Replay, err error) {
-	var oldest admin.MessageList
-	if err := c.fetch(ctx, c.path("messages?state=deleted&limit=1&body_limit=1"), &oldest); err != nil {
+	preview, err := c.previewReplay(ctx, p)
+	if err != nil {
 		return r, err
 	}
-	if oldest.Reach == 0 {
-		_, err = fmt.Fprintln(p.stdout, "The topic has no messages left to replay.")
+	_, err = fmt.Fprintf(p.stdout, "Selected %s.\n", messageCount(int(preview.Total)))
+	if preview.Total == 0 {
 		return r, err
 	}
-	age := time.Duration(oldest.Time-oldest.Reach) * time.Millisecond
-	_, _ = fmt.Fprintf(p.stdout, "The topic reaches back to %s (%v ago).\n", formatMillis(oldest.Reach), age.Round(time.Second))
-	if !c.Yes {
-		count, err := c.preview(ctx, p, 0, func(*resultPage) {})
-		if err != nil {
-			return r, err
-		}
-		_, err = fmt.Fprintf(p.stdout, "Selected %s.\n", messageCount(count))
-		if count == 0 {
-			return r, err
-		}
+	for _, warning := range preview.Warnings {
+		_, _ = fmt.Fprintln(p.stderr, "Warning:", human.Line(warning))
+	}
+	if c.asks(p) {
 		if err := confirm(p, "Send the selection to "+human.Line(cmp.Or(c.To, c.Queue))+"?"); err != nil {
 			return r, err
 		}
 	}
-	values := c.query.Values()
-	values.Set("to", c.To)
-	values.Set("rate", strconv.Itoa(c.Rate))
-	values.Set("all", strconv.FormatBool(c.All))
+	values := c.values(c.query)
+	if preview.Plan != "" {
+		values.Set("plan", preview.Plan)
+	}
 	if err := c.call(ctx, http.MethodPost, c.path("replays?"+values.Encode()), &r); err != nil {
 		return r, err
 	}
 	_, _ = fmt.Fprintln(p.stderr, "The replay has started, and continues if this command is interrupted. Use --cancel to stop it.")
 	return r, nil
+}
+
+// previewReplay prints how far back the topic reaches and, without --yes, a sample. It returns the last page.
+func (c *replayCommand) previewReplay(ctx context.Context, p *process) (last *admin.ReplayPreview, err error) {
+	w := &admin.Walk{Query: c.query, Pin: true}
+	w.Query.BodyLimit = sampleBytes
+	fetch := func(query admin.MessageQuery) (*admin.ReplayPreview, error) {
+		return request[admin.ReplayPreview](ctx, &c.selection, http.MethodGet, "replay-preview", c.values(query))
+	}
+	err = follow(p, w, admin.Pages(w, fetch), func(page *admin.ReplayPreview) error {
+		var out bytes.Buffer
+		if last == nil {
+			printLine(&out, "%s", describeReach(page))
+		}
+		last = page
+		for i := 0; i < len(page.Sample) && !c.Yes; i++ {
+			m := &page.Sample[i]
+			printLine(&out, "%s  %s  %s", m.ID, formatMillis(m.Arrived), cmp.Or(m.Body.Text, describeBody(&m.Body)))
+		}
+		if w.Done && !c.Yes && page.Total > admin.ReplaySampleSize {
+			printLine(&out, "... and %d more", page.Total-admin.ReplaySampleSize)
+		}
+		_, err := p.stdout.Write(out.Bytes())
+		return err
+	})
+	c.query.Until = w.Query.Until
+	return last, err
+}
+
+func describeReach(first *admin.ReplayPreview) string {
+	if first.Reach == 0 {
+		return "The topic has no messages left to replay."
+	}
+	age := time.Duration(first.Time-first.Reach) * time.Millisecond
+	return fmt.Sprintf("The topic reaches back to %s (%v ago).", formatMillis(first.Reach), age.Round(time.Second))
+}
+
+// values returns the parameters of a replay of a query.
+func (c *replayCommand) values(query admin.MessageQuery) url.Values {
+	values := query.Values()
+	if c.To != "" {
+		values.Set("to", c.To)
+	}
+	values.Set("rate", strconv.Itoa(c.Rate))
+	values.Set("all", strconv.FormatBool(c.All))
+	return values
 }
 
 // find returns a replay of the queue, or the latest one if id is "".

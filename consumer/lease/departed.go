@@ -28,6 +28,13 @@ func (d *departed) has(offset int64) bool {
 	return i < len(*d) && (*d)[i].from <= offset
 }
 
+// mayHaveDropped reports whether a run that had an offset may have been dropped. A full list can have become
+// a little shorter since then, because a move can join two runs.
+func (d *departed) mayHaveDropped(offset int64) bool {
+	const nearlyFull = maxDepartedRuns - maxDepartedRuns/16
+	return len(*d) >= nearlyFull && offset < (*d)[0].from
+}
+
 func (d *departed) add(offset int64) {
 	runs := *d
 	run := span{offset, offset + 1}

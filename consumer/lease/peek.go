@@ -41,6 +41,8 @@ type Status struct {
 	VisibleAt     int64 // 0 if the message is visible or moving
 	// Waiting counts the later loaded messages of the group, if the filter is Blocking.
 	Waiting int
+	// MaybeMoved means that a message in StateDeleted may have been moved to another queue instead.
+	MaybeMoved bool
 }
 
 // candidateSteps bounds the messages that one call of Candidates checks.
@@ -106,7 +108,8 @@ func (f Filter) passes(s Status) bool {
 // in-flight message of such a group as blocking.
 func (m *Machine) Peek(now int64, msg Message, f Filter) (Status, bool) {
 	if f.State == StateDeleted {
-		return Status{State: StateDeleted}, m.deleted(msg.Offset) && !m.outlived(now, &msg)
+		s := Status{State: StateDeleted, MaybeMoved: m.departed.mayHaveDropped(msg.Offset)}
+		return s, m.deleted(msg.Offset) && !m.outlived(now, &msg)
 	}
 	if msg.Offset >= m.cursor {
 		return m.peekAhead(now, &msg, f)

@@ -9,7 +9,7 @@ import (
 	"sqsgate/internal/audit"
 )
 
-// registerReplays adds the routes that start, cancel and list replays.
+// registerReplays adds the routes that preview, start, cancel and list replays.
 func (a *queueAPI) registerReplays(r *mux.Router, editor Editor) {
 	const queue = "/api/queues/{name:.+}"
 	r.HandleFunc(queue+"/replays", a.serve(a.change(editor, startReplay))).Methods(http.MethodPost)
@@ -20,13 +20,43 @@ func (a *queueAPI) registerReplays(r *mux.Router, editor Editor) {
 		}
 		return editor.Replays(ctx, name)
 	})))
+	if previewer, ok := editor.(ReplayPreviewer); ok {
+		r.HandleFunc(queue+"/{list:replay-preview}", a.serve(a.previewReplay(previewer)))
+	}
+}
+
+// replayRequest parses a request that may have other parameters too.
+func replayRequest(r *http.Request, others ...string) (ReplayRequest, error) {
+	query, p := messageQuery(r, append(others, "to", "all", "rate")...)
+	request := ReplayRequest{
+		MessageQuery: query, To: p.values.Get("to"), Rate: int(p.integer("rate", 0, MaxReplayRate)), All: p.bool("all"),
+		Plan: p.values.Get("plan"),
+	}
+	return request, p.err
+}
+
+func (a *queueAPI) previewReplay(previewer ReplayPreviewer) func(context.Context, *http.Request) (any, error) {
+	return a.read(func(ctx context.Context, r *http.Request, name string) (any, error) {
+		request, err := replayRequest(r)
+		if err != nil {
+			return nil, err
+		}
+		page, err := previewer.PreviewReplay(ctx, name, request)
+		if err != nil {
+			return nil, err
+		}
+		record := a.opts.queueEvent(r, name)
+		record.Action = "PeekMessages"
+		record.Outcome = audit.Success
+		a.opts.Audit.Record(record)
+		return page, nil
+	})
 }
 
 func startReplay(ctx context.Context, editor Editor, r *http.Request, record *audit.Event) (any, error) {
-	query, p := messageQuery(r, "to", "all", "rate")
-	request := ReplayRequest{MessageQuery: query, To: p.values.Get("to"), Rate: int(p.integer("rate", 0, MaxReplayRate)), All: p.bool("all")}
-	if p.err != nil {
-		return nil, p.err
+	request, err := replayRequest(r, "plan")
+	if err != nil {
+		return nil, err
 	}
 	started, err := editor.StartReplay(ctx, record.Resource, request)
 	request.Audit(record, started, err)

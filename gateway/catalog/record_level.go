@@ -51,6 +51,9 @@ func (r *record) createLevel() format.Level {
 
 // level is record.level for the start of a task.
 func (t *taskRecord) level() format.Level {
+	if t.Plan != "" {
+		return format.Ranges
+	}
 	if t.Confined || t.Replay != "" {
 		return format.Cursors
 	}
@@ -59,7 +62,8 @@ func (t *taskRecord) level() format.Level {
 
 // progressLevel is record.level for a report of progress.
 func (t *taskRecord) progressLevel() format.Level {
-	if t.Status == TaskRunning && t.Reason != "" {
+	hasTrouble := t.Status == TaskRunning && t.Reason != ""
+	if hasTrouble || t.Plan != "" {
 		return format.Ranges
 	}
 	return format.Initial
@@ -73,7 +77,7 @@ func (s *state) contentLevel() format.Level {
 		level = max(level, creation.createLevel())
 	}
 	for _, t := range s.storedTasks() {
-		start := taskRecord{Confined: t.Confined, Replay: t.Replay}
+		start := taskRecord{Confined: t.Confined, Replay: t.Replay, Plan: t.Plan}
 		level = max(level, start.level())
 	}
 	return level

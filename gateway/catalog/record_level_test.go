@@ -29,6 +29,8 @@ func TestEncodeNeedsTheLevel(t *testing.T) {
 		"replay":       {record{Op: opTask, Task: &taskRecord{Replay: "all=1"}}, format.Cursors},
 		"failure":      {record{Op: opProgress, Task: &taskRecord{Status: TaskFailed, Reason: "gone"}}, format.Settings},
 		"trouble":      {record{Op: opProgress, Task: &taskRecord{Status: TaskRunning, Reason: "full"}}, format.Ranges},
+		"plan":         {record{Op: opTask, Task: &taskRecord{Replay: "all=1", Plan: "p"}}, format.Ranges},
+		"late plan":    {record{Op: opProgress, Task: &taskRecord{Status: TaskRunning, Plan: "p"}}, format.Ranges},
 		"upgrade":      {record{Op: opSettings, Protocol: format.Cursors}, format.Settings},
 		"unknown":      {record{Op: "unknown"}, format.Latest + 1},
 	} {
@@ -50,7 +52,7 @@ func TestStoredFieldsHaveALevel(t *testing.T) {
 			"expired_before retention_raised changefeed final_expiry announced scope left recall tags sns stage cut deployment replaces " +
 			"protocol consumer default_consumer task upto snapshot part parts queues deleting forgotten tasks",
 		reflect.TypeFor[snsFacts]():   "topic consumer owner parent start stage cut blocks retiring",
-		reflect.TypeFor[taskRecord](): "id destination confined rate started to_move status moved reason owner was replay cursor",
+		reflect.TypeFor[taskRecord](): "id destination confined rate started to_move status moved reason owner was replay cursor plan",
 		reflect.TypeFor[Deployment](): "queue_root consumer",
 	} {
 		for i := range stored.NumField() {

@@ -184,5 +184,5 @@ func (q *storedQueue) size() int {
 }
 
 func (t *Task) size() int {
-	return storedOverhead + len(t.ID) + len(t.Source) + len(t.Destination) + len(t.Reason) + len(t.Replay) + len(t.Cursor) + len(t.Owner)
+	return storedOverhead + len(t.ID) + len(t.Source) + len(t.Destination) + len(t.Reason) + len(t.Replay) + len(t.Cursor) + len(t.Plan) + len(t.Owner)
 }

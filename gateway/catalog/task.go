@@ -72,6 +72,8 @@ type Task struct {
 	// with the query parameters of the admin API, and Cursor is the token of the next page.
 	Replay string `json:"replay,omitempty"`
 	Cursor string `json:"cursor,omitempty"`
+	// Plan restricts an active replay to the ToMove messages that were counted for it.
+	Plan string `json:"plan,omitempty"`
 }
 
 // Progress is what the owner of a task reports.
@@ -80,6 +82,9 @@ type Progress struct {
 	Moved  int64
 	Reason string
 	Cursor string
+	// Plan and ToMove are set once, by a replay that was started without a plan.
+	Plan   string
+	ToMove int64
 	Owner  string
 	// Was is the previous owner if Owner is taking over the task, and "" otherwise.
 	Was string
@@ -100,6 +105,7 @@ type taskRecord struct {
 	Was         string     `json:"was,omitempty"`
 	Replay      string     `json:"replay,omitempty"`
 	Cursor      string     `json:"cursor,omitempty"`
+	Plan        string     `json:"plan,omitempty"`
 }
 
 // task applies a task, progress or cancel record to the queue e.
@@ -115,7 +121,7 @@ func (s *state) task(offset int64, r *record, e entry) outcome {
 		t := Task{
 			ID: r.Task.ID, Source: r.Name, Incarnation: e.Incarnation, Destination: r.Task.Destination, Rate: r.Task.Rate,
 			Started: r.Task.Started, Status: TaskRunning, ToMove: r.Task.ToMove, Owner: r.Task.Owner, Version: offset,
-			Confined: r.Task.Confined, Replay: r.Task.Replay,
+			Confined: r.Task.Confined, Replay: r.Task.Replay, Plan: r.Task.Plan,
 		}
 		s.tasks[r.Name] = append([]Task{t}, tasks[:min(len(tasks), maxTasks-1)]...)
 		return outcome{verdict: applied, task: t}
@@ -140,10 +146,17 @@ func (s *state) task(offset int64, r *record, e entry) outcome {
 		if r.Task.Cursor != "" { // A takeover has none, and continues from the last report.
 			t.Cursor = r.Task.Cursor
 		}
+		if r.Task.Plan != "" {
+			t.Plan = r.Task.Plan
+			t.ToMove = r.Task.ToMove
+		}
 		// A progress report that races with a cancellation does not undo it.
 		if r.Task.Status != TaskRunning {
 			t.Status = r.Task.Status
 		}
+	}
+	if !t.Status.Active() {
+		t.Plan = ""
 	}
 	t.Version = offset
 	tasks = slices.Clone(tasks) // callers may hold the old list
@@ -180,7 +193,7 @@ func (s *state) storedTasks() (all []Task) {
 }
 
 // StartTask creates a RUNNING task for the queue t.Source, with t's ID, Destination, Confined, Rate,
-// Started, ToMove, Replay and Owner. It returns the errors of Get, ErrTaskActive or ErrTooManyTasks.
+// Started, ToMove, Replay, Plan and Owner. It returns the errors of Get, ErrTaskActive or ErrTooManyTasks.
 func (c *Catalog) StartTask(ctx context.Context, t Task) (Task, error) {
 	e, err := c.get(ctx, t.Source)
 	if err != nil {
@@ -188,7 +201,7 @@ func (c *Catalog) StartTask(ctx context.Context, t Task) (Task, error) {
 	}
 	return c.writeTask(ctx, record{Op: opTask, Name: e.Name, Incarnation: e.Incarnation, Task: &taskRecord{
 		ID: t.ID, Destination: t.Destination, Rate: t.Rate, Started: t.Started, ToMove: t.ToMove, Owner: t.Owner,
-		Confined: t.Confined, Replay: t.Replay,
+		Confined: t.Confined, Replay: t.Replay, Plan: t.Plan,
 	}})
 }
 
@@ -197,6 +210,7 @@ func (c *Catalog) StartTask(ctx context.Context, t Task) (Task, error) {
 func (c *Catalog) ReportTask(ctx context.Context, t Task, p Progress) (Task, error) {
 	return c.writeTask(ctx, record{Op: opProgress, Name: t.Source, Incarnation: t.Incarnation, Task: &taskRecord{
 		ID: t.ID, Status: p.Status, Moved: p.Moved, Reason: p.Reason, Owner: p.Owner, Was: p.Was, Cursor: p.Cursor,
+		Plan: p.Plan, ToMove: p.ToMove,
 	}})
 }
 

@@ -22,6 +22,12 @@ type Rounds interface {
 	Close()
 }
 
+// Planner is an optional interface of Rounds that can count the task's messages before it sends them.
+type Planner interface {
+	// Plan returns the task's Plan and ToMove. The plan is "" until a round has made it.
+	Plan() (plan string, total int64)
+}
+
 // moveRounds is the Rounds of a task that moves messages. Its position is in the source's journal.
 type moveRounds struct {
 	mover Mover

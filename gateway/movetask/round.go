@@ -2,6 +2,7 @@ package movetask
 
 import (
 	"errors"
+	"fmt"
 	"strings"
 	"time"
 
@@ -20,8 +21,10 @@ const (
 	// maxAge is AWS's limit on the duration of a task.
 	maxAge = 36 * time.Hour
 
-	reasonGone  = "AWS.SimpleQueueService.NonExistentQueue"
-	reasonAge   = "The task did not end within 36 hours."
+	reasonGone = "AWS.SimpleQueueService.NonExistentQueue"
+	reasonAge  = "The task did not end within 36 hours."
+	reasonLost = "The replay could not send %d of its %d messages. They expired, or the topic removed them first " +
+		"because its retention period had ended or the disk was nearly full."
 	troubleDisk = "The server's disk is full. The task continues when space has been freed."
 )
 
@@ -42,6 +45,8 @@ type round struct {
 	failures  int           // consecutive failed rounds, including this one
 	took      time.Duration // duration of the round
 	age       time.Duration // of the task
+	// total counts the messages in the plan of a replay, and unsent those of them that were not sent so far.
+	total, unsent int64
 }
 
 // decision is what follows a round.
@@ -61,6 +66,8 @@ func decide(rate int, r round) decision {
 		return decision{status: catalog.TaskFailed, reason: reasonGone}
 	case errors.As(r.err, &unmovable):
 		return decision{status: catalog.TaskFailed, reason: clip("The destination rejected a message: " + unmovable.Reason.Error())}
+	case r.err == nil && r.last && r.unsent > 0:
+		return decision{status: catalog.TaskFailed, reason: fmt.Sprintf(reasonLost, r.unsent, r.total)}
 	case r.err == nil && r.last:
 		return decision{status: catalog.TaskCompleted}
 	case r.age > maxAge:

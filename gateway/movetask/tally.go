@@ -26,7 +26,10 @@ type tally struct {
 // moved that the source had at the start and no longer has.
 func (n tally) final(ctx context.Context, log *slog.Logger, mover Mover, t *catalog.Task) int64 {
 	counter, ok := mover.(Counter)
-	if !ok || n.unconfirmed == 0 || n.confirmed >= t.ToMove {
+	if !ok || t.Replay != "" { // A replay takes nothing from the source.
+		return n.confirmed
+	}
+	if n.unconfirmed == 0 || n.confirmed >= t.ToMove {
 		return n.confirmed
 	}
 	ctx, cancel := context.WithTimeout(ctx, reportTimeout)

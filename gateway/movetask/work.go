@@ -105,6 +105,9 @@ func (w *worker) run(ctx context.Context) (decision, bool) {
 		if !next.status.Active() {
 			return next, true
 		}
+		if !w.recordPlan(ctx) {
+			return decision{}, false
+		}
 		if time.Since(w.reported) >= reportEvery-next.pause && !w.renew(ctx) {
 			return decision{}, false
 		}
@@ -160,8 +163,29 @@ func (w *worker) record(ctx context.Context, did *round) {
 		w.trouble = describe(did.err)
 		w.log.LogAttrs(ctx, slog.LevelWarn, "moving messages failed", slog.Any("error", did.err), slog.Int("failures", w.failures))
 	}
+	if w.task.Plan != "" {
+		did.total = w.task.ToMove
+		did.unsent = w.task.ToMove - w.moved.confirmed
+	}
 	did.failures = w.failures
 	did.age = time.Since(time.UnixMilli(w.task.Started))
+}
+
+// recordPlan records a plan that the last round has made, so that the next owner sends the same messages. Its
+// result is that of report.
+func (w *worker) recordPlan(ctx context.Context) bool {
+	planner, ok := w.rounds.(Planner)
+	if !ok || w.task.Plan != "" {
+		return true
+	}
+	w.task.Plan, w.task.ToMove = planner.Plan()
+	if w.task.Plan == "" {
+		return true
+	}
+	_, ok = w.report(ctx, catalog.Progress{
+		Status: catalog.TaskRunning, Moved: w.moved.confirmed, Cursor: w.cursor, Plan: w.task.Plan, ToMove: w.task.ToMove,
+	})
+	return ok
 }
 
 // status reports whether the task was cancelled, possibly through another gateway, and whether it is active

@@ -44,6 +44,9 @@ type PageEntry struct {
 	Message  operator.Message `json:"message"`
 	Waiting  int              `json:"waiting"`  // see lease.Status
 	Receives uint32           `json:"receives"` // in this queue
+	// MaybeMoved is as in lease.Status. Replayed means that a replay has written the message.
+	MaybeMoved bool `json:"maybe_moved,omitempty"`
+	Replayed   bool `json:"replayed,omitempty"`
 
 	shard *Queue
 }
@@ -86,7 +89,9 @@ func (b *Broker) peek(ctx context.Context, q *Queue, p *forward.Peek) (*Page, er
 			break
 		}
 		decoded += cost
-		page.Entries = append(page.Entries, PageEntry{Message: shown, Waiting: got.Waiting, Receives: got.Receives})
+		page.Entries = append(page.Entries, PageEntry{
+			Message: shown, Waiting: got.Waiting, Receives: got.Receives, MaybeMoved: got.MaybeMoved, Replayed: isCopy(got.Record),
+		})
 	}
 	return page, nil
 }

@@ -17,7 +17,8 @@ import (
 // under producer IDs of its own. A later owner of the task can therefore repeat any part of it. The
 // numbers, keys and IDs are a stored format; see the catalog's FORMAT.md.
 const (
-	offsetBits = 44
+	offsetBits     = 44
+	replayProducer = "replay/"
 	// replayRun is how many consecutive messages without a group share a lane.
 	replayRun = 128
 	// replayClockLead is how far the clock that started a task may be ahead of the server's.
@@ -37,9 +38,11 @@ type Copier struct {
 // NewCopier returns the Copier of a task, which the caller closes. resumed means that the task had
 // another owner.
 func (b *Broker) NewCopier(t *catalog.Task, to *Queue, resumed bool) *Copier {
-	producer := "replay/" + t.ID
+	producer := replayProducer + t.ID
+	lanes := b.Pool.Lanes(to.Topic, producer)
+	lanes.FailWhenDiskFull()
 	return &Copier{
-		broker: b, to: to, lanes: b.Pool.Lanes(to.Topic, producer), producer: producer,
+		broker: b, to: to, lanes: lanes, producer: producer,
 		earliest: t.Started - replayClockLead.Milliseconds(), tried: resumed,
 	}
 }
@@ -92,3 +95,21 @@ func (c *Copier) numbered(id, offset int64, r codec.Record, arrived int64) parti
 
 // Close ends the write sessions.
 func (c *Copier) Close() { c.lanes.Close() }
+
+// isCopy reports whether a replay has written a record.
+func isCopy(r codec.Record) bool { return strings.HasPrefix(r.ProducerID, replayProducer) }
+
+// Committed returns the offset below which all messages are finished, by partition. It works at any gateway.
+func (b *Broker) Committed(ctx context.Context, q *Queue) (map[int64]int64, error) {
+	committed := make(map[int64]int64)
+	for _, shard := range q.Shards() {
+		spans, err := b.Consumer.Spans(ctx, shard.spec, 0)
+		if err != nil {
+			return nil, err
+		}
+		for _, s := range spans {
+			committed[s.Partition] = s.From
+		}
+	}
+	return committed, nil
+}

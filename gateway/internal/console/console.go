@@ -79,6 +79,7 @@ func (c *Console) route() {
 	}
 	c.mux.Handle("/ui/queues/{name}/messages/{partition}/{offset}", c.page(c.ofQueue(c.messageView), actions))
 	c.mux.Handle("/ui/queues/{name}/messages/{change}", c.page(c.ofQueue(c.changeView), actions))
+	c.mux.Handle("/ui/queues/{name}/messages/replay", c.page(c.ofQueue(c.confirmReplayView), actions))
 	c.mux.HandleFunc("GET /ui/queues/{name}/messages.jsonl", c.export)
 	c.mux.Handle(root, c.page(func(_ context.Context, r *http.Request, _ *page) error {
 		return c.findUnescaped(r, errNoPage)

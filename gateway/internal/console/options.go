@@ -42,6 +42,7 @@ type Gateway interface {
 	admin.Queues
 	admin.Peeker
 	admin.Editor
+	admin.ReplayPreviewer
 	counter
 	// SNS is only read.
 	SNS() *topics.Service

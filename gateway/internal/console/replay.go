@@ -2,8 +2,10 @@ package console
 
 import (
 	"context"
+	"fmt"
 	"net/http"
 	"net/url"
+	"time"
 
 	"sqsgate/gateway/admin"
 	"sqsgate/internal/audit"
@@ -30,6 +32,74 @@ func (c *Console) replayView(ctx context.Context, r *http.Request, p *page) erro
 	return err
 }
 
+// replayConfirmation is the data of the page that counts a selection, and then offers to replay it.
+type replayConfirmation struct {
+	Back      string
+	Selection url.Values
+	Search    *search
+	Preview   *admin.ReplayPreview // the last page so far
+	Shown     int64                // the size of the sample
+}
+
+func (c *Console) confirmReplayView(ctx context.Context, r *http.Request, p *page) error {
+	p.template = "replay-confirm"
+	p.Tab = "change"
+	query, err := parseQuery(r)
+	if err != nil {
+		return err
+	}
+	query.State = admin.MessageDeleted
+	if now := time.Now().UnixMilli(); !isSingle(&query) && (query.Until == 0 || query.Until > now) {
+		query.Until = now
+	}
+	shown := &replayConfirmation{Back: backLink(r), Selection: query.Values(), Shown: admin.ReplaySampleSize}
+	shown.Selection.Del("page_token")
+	p.Data = shown
+	// The form posts to this URL. Fixed times keep a reload from changing the selection.
+	fixed := with(r.URL, "since", shown.Selection.Get("since"), "until", shown.Selection.Get("until"))
+	if fixed != p.Self && p.Failed == "" {
+		return moved(fixed)
+	}
+	return c.previewReplay(ctx, r, query, shown)
+}
+
+// previewReplay runs a step of the preview. The first step has only one page.
+func (c *Console) previewReplay(ctx context.Context, r *http.Request, query admin.MessageQuery, into *replayConfirmation) error {
+	queue := queueName(r)
+	w := &admin.Walk{Query: query}
+	w.Query.BodyLimit = previewRunes
+	if isSingle(&query) {
+		w.Limit = 1
+	}
+	_, _ = fmt.Sscan(r.URL.Query().Get("scanned"), &w.Scanned) // The first step has none.
+	fetch := func(query admin.MessageQuery) (*admin.ReplayPreview, error) {
+		return c.opts.Gateway.PreviewReplay(ctx, queue, admin.ReplayRequest{MessageQuery: query})
+	}
+	s := new(search)
+	began := time.Now()
+	for page, err := range admin.Pages(w, fetch) {
+		if err != nil {
+			return err
+		}
+		into.Preview = page
+		for _, m := range page.Sample {
+			s.Messages = append(s.Messages, message{Message: m, Queue: queue, Shown: showBody(&m.Body)})
+		}
+		if query.PageToken == "" || time.Since(began) >= stepTime {
+			break
+		}
+	}
+	s.Found = into.Preview.Total
+	s.Scanned = w.Scanned
+	s.Remaining = w.Remaining
+	if !w.Done {
+		s.More = with(r.URL, "after", w.Query.PageToken, "scanned", fmt.Sprint(w.Scanned))
+	}
+	into.Search = s
+	c.opts.Audit.Record(c.event(r, "PeekMessages", queue))
+	return nil
+}
+
 func (c *Console) startReplay(r *http.Request, form url.Values) (string, error) {
 	query, err := parseQuery(r)
 	if err != nil {
@@ -39,7 +109,7 @@ func (c *Console) startReplay(r *http.Request, form url.Values) (string, error) 
 	if err != nil {
 		return "", err
 	}
-	request := admin.ReplayRequest{MessageQuery: query, To: form.Get("to"), Rate: int(rate)}
+	request := admin.ReplayRequest{MessageQuery: query, To: form.Get("to"), Rate: int(rate), Plan: form.Get("plan")}
 	started, err := c.opts.Gateway.StartReplay(r.Context(), queueName(r), request)
 	record := c.event(r, "", queueName(r))
 	request.Audit(&record, started, err)

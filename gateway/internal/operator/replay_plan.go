@@ -1,0 +1,182 @@
+package operator
+
+import (
+	"cmp"
+	"encoding/base64"
+	"encoding/binary"
+	"errors"
+	"hash/crc32"
+	"math"
+	"slices"
+)
+
+const (
+	// MaxPlanGaps bounds the gaps between the ranges of a ReplayPlan. Each partition adds one range to that.
+	MaxPlanGaps = 1000
+	// maxPlanBytes bounds the token that is accepted, which the catalog stores.
+	maxPlanBytes = 64 << 10
+	planVersion  = 1
+
+	// The flags of an encoded range.
+	flagPartition, flagFinished, flagBits = 1, 2, 2
+)
+
+var errPlan = errors.New("it does not come from the preview of a replay")
+
+// ReplayPlan has the positions of the deleted messages that a preview has counted. A replay sends a
+// message only if it matches the selection and lies in one of the ranges. See the catalog's FORMAT.md for
+// the token.
+type ReplayPlan struct {
+	// Incarnation tells the queue from an earlier one of the same name.
+	Incarnation uint64
+	// Since and Until are the times of the selection, and Conditions is a checksum of the rest of it.
+	Since, Until int64
+	Conditions   uint32
+	// Count is the number of messages. Unbound counts the other offsets that Compact had to include in the
+	// ranges, although they may hold unfinished messages.
+	Count, Unbound int64
+
+	ranges []offsetRange // ascending
+}
+
+// offsetRange is the offsets [from, to) of a partition.
+type offsetRange struct {
+	partition, from, to int64
+	// afterFinished means that all messages between the previous range and this one were finished before the
+	// search passed them. None of them can become a deleted message later.
+	afterFinished bool
+}
+
+// Add includes a message that follows all earlier ones. All messages of its partition below the offset
+// finished must have been finished before the partition's first message was found.
+func (p *ReplayPlan) Add(at Position, finished int64) {
+	p.Count++
+	if n := len(p.ranges); n > 0 && p.ranges[n-1].partition == at.Partition && p.ranges[n-1].to == at.Offset {
+		p.ranges[n-1].to++
+		return
+	}
+	p.ranges = append(p.ranges, offsetRange{at.Partition, at.Offset, at.Offset + 1, at.Offset <= finished})
+}
+
+// Compact joins ranges until MaxPlanGaps gaps are left. It first closes the gaps that have only finished
+// messages, and then the shortest ones.
+func (p *ReplayPlan) Compact() {
+	var gaps []int // indexes of the ranges that follow them
+	for i := 1; i < len(p.ranges); i++ {
+		if p.ranges[i].partition == p.ranges[i-1].partition {
+			gaps = append(gaps, i)
+		}
+	}
+	if len(gaps) <= MaxPlanGaps {
+		return
+	}
+	slices.SortStableFunc(gaps, func(a, b int) int { return cmp.Compare(p.unfinishedBefore(a), p.unfinishedBefore(b)) })
+	closed := make([]bool, len(p.ranges))
+	for _, i := range gaps[:len(gaps)-MaxPlanGaps] {
+		closed[i] = true
+		p.Unbound += p.unfinishedBefore(i)
+	}
+	var joined []offsetRange
+	for i, r := range p.ranges {
+		if closed[i] {
+			joined[len(joined)-1].to = r.to
+		} else {
+			joined = append(joined, r)
+		}
+	}
+	p.ranges = joined
+}
+
+// unfinishedBefore bounds the unfinished messages in the gap before a range.
+func (p *ReplayPlan) unfinishedBefore(i int) int64 {
+	if p.ranges[i].afterFinished {
+		return 0
+	}
+	return p.ranges[i].from - p.ranges[i-1].to
+}
+
+// Next returns the first position of the ranges that is not before at, or false if there is none.
+func (p *ReplayPlan) Next(at Position) (Position, bool) {
+	i, _ := slices.BinarySearchFunc(p.ranges, at, func(r offsetRange, at Position) int {
+		return Position{r.partition, r.to - 1}.Compare(at)
+	})
+	if i == len(p.ranges) {
+		return Position{}, false
+	}
+	if first := (Position{p.ranges[i].partition, p.ranges[i].from}); first.Compare(at) > 0 {
+		return first, true
+	}
+	return at, true
+}
+
+// Contains reports whether a position lies in one of the ranges.
+func (p *ReplayPlan) Contains(at Position) bool {
+	next, ok := p.Next(at)
+	return ok && next == at
+}
+
+// String returns the token.
+func (p *ReplayPlan) String() string {
+	raw := binary.AppendUvarint([]byte{planVersion}, p.Incarnation)
+	for _, n := range []int64{p.Since, p.Until, int64(p.Conditions), p.Count, p.Unbound} {
+		raw = binary.AppendUvarint(raw, uint64(n))
+	}
+	var last offsetRange
+	for _, r := range p.ranges {
+		var flags uint64
+		if r.afterFinished {
+			flags = flagFinished
+		}
+		if r.partition == last.partition {
+			raw = binary.AppendUvarint(raw, uint64(r.from-last.to)<<flagBits|flags)
+		} else {
+			raw = binary.AppendUvarint(raw, uint64(r.from)<<flagBits|flags|flagPartition)
+			raw = binary.AppendUvarint(raw, uint64(r.partition-last.partition-1))
+		}
+		raw = binary.AppendUvarint(raw, uint64(r.to-r.from-1))
+		last = r
+	}
+	return base64.RawURLEncoding.EncodeToString(binary.BigEndian.AppendUint32(raw, crc32.ChecksumIEEE(raw)))
+}
+
+// ParseReplayPlan decodes a token. The checksum keeps a damaged one from naming other messages.
+func ParseReplayPlan(token string) (*ReplayPlan, error) {
+	if len(token) > maxPlanBytes {
+		return nil, errPlan
+	}
+	raw, err := base64.RawURLEncoding.DecodeString(token)
+	size := len(raw) - crc32.Size
+	if err != nil || size < 1 || raw[0] != planVersion {
+		return nil, errPlan
+	}
+	if crc32.ChecksumIEEE(raw[:size]) != binary.BigEndian.Uint32(raw[size:]) {
+		return nil, errPlan
+	}
+	in := varints{rest: raw[1:size]}
+	p := &ReplayPlan{
+		Incarnation: in.next(math.MaxUint64),
+		Since:       int64(in.next(math.MaxInt64)),
+		Until:       int64(in.next(math.MaxInt64)),
+		Conditions:  uint32(in.next(math.MaxUint32)),
+		Count:       int64(in.next(maxOffset)),
+		Unbound:     int64(in.next(maxOffset)),
+	}
+	var r offsetRange
+	for len(in.rest) > 0 {
+		head := in.next(maxOffset << flagBits)
+		if head&flagPartition != 0 {
+			r = offsetRange{partition: r.partition + 1 + int64(in.next(math.MaxInt32))}
+		}
+		r.afterFinished = head&flagFinished != 0
+		r.from = r.to + int64(head>>flagBits)
+		r.to = r.from + 1 + int64(in.next(maxOffset))
+		if r.to > maxOffset {
+			return nil, errPlan
+		}
+		p.ranges = append(p.ranges, r)
+	}
+	if in.failed {
+		return nil, errPlan
+	}
+	return p, nil
+}

@@ -1,0 +1,57 @@
+package operator
+
+import (
+	"cmp"
+	"fmt"
+)
+
+const (
+	// expiryMargin is the time that is allowed for confirming and starting a replay, in milliseconds.
+	expiryMargin = 60_000
+	// assumedRate stands for the messages per second of a replay without a limit.
+	assumedRate = 1000
+)
+
+// ReplayRisks sums up what a user should know before confirming a replay.
+type ReplayRisks struct {
+	// Copies counts the messages that an earlier replay has written, and MaybeMoved those that may have been
+	// moved instead of deleted.
+	Copies, MaybeMoved int64
+	// Expiring counts the messages that retention can remove before the replay begins. MinRate is the
+	// lowest rate, in messages per second, at which the replay reaches all others in time.
+	Expiring, MinRate int64
+}
+
+// AddExpiry includes the nth message of a replay, which the topic retains for another left milliseconds.
+func (r *ReplayRisks) AddExpiry(n, left int64) {
+	left -= expiryMargin
+	if left <= 0 {
+		r.Expiring++
+		return
+	}
+	r.MinRate = max(r.MinRate, (n*1000+left-1)/left)
+}
+
+// Overtaken reports whether retention will overtake a replay at a rate; 0 = unlimited.
+func (r *ReplayRisks) Overtaken(rate int) bool { return r.MinRate > int64(cmp.Or(rate, assumedRate)) }
+
+// Warnings describes the risks of a plan in sentences. The result is never nil.
+func (r *ReplayRisks) Warnings(plan *ReplayPlan, rate int) []string {
+	warnings := []string{}
+	warn := func(applies bool, format string, args ...any) {
+		if applies {
+			warnings = append(warnings, fmt.Sprintf(format, args...))
+		}
+	}
+	warn(r.Expiring > 0, "The retention period has ended, or ends within a minute, for %d of the %d messages. "+
+		"The replay fails if they are removed before it reaches them. Raise the queue's YdbTopicRetentionSeconds first.", r.Expiring, plan.Count)
+	warn(r.Overtaken(rate), "Retention will overtake the replay unless it sends at least %d messages per second. "+
+		"Raise the rate, or the queue's YdbTopicRetentionSeconds.", r.MinRate)
+	warn(r.MaybeMoved > 0, "For %d of the %d messages, the queue no longer knows whether they were deleted or moved to another queue. "+
+		"They are sent in either case, so dead letters can be among them.", r.MaybeMoved, plan.Count)
+	warn(r.Copies > 0, "An earlier replay wrote %d of the %d messages, and these copies are sent again too. "+
+		"To leave them out, end the selection before that replay began.", r.Copies, plan.Count)
+	warn(plan.Unbound > 0, "The selection is too scattered to be recorded exactly. The replay can also send up to %d messages "+
+		"that lie between the selected ones, if they match and a consumer deletes them first. Stop the consumers, or replay shorter periods.", plan.Unbound)
+	return warnings
+}

@@ -1,0 +1,176 @@
+package gateway
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"hash/crc32"
+	"strings"
+
+	"sqsgate/gateway/admin"
+	"sqsgate/gateway/forward"
+	"sqsgate/gateway/internal/broker"
+	"sqsgate/gateway/internal/operator"
+	"sqsgate/internal/format"
+)
+
+// warningNoPlan is the warning of a preview below format.Ranges.
+const warningNoPlan = "Until every gateway is upgraded, a replay also sends the matching messages that consumers delete " +
+	"while it runs, and does not notice if retention removes some."
+
+// PreviewReplay implements admin.ReplayPreviewer.
+func (o *Overview) PreviewReplay(ctx context.Context, name string, r admin.ReplayRequest) (*admin.ReplayPreview, error) {
+	ctx, cancel := context.WithTimeout(ctx, peekTimeout)
+	defer cancel()
+	q, err := o.queue(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	query, err := o.replayQuery(&r)
+	if err == nil && r.To != "" {
+		err = o.checkTarget(q, r.To)
+	}
+	if err != nil {
+		return nil, err
+	}
+	out := &admin.ReplayPreview{Version: admin.APIVersion, Time: o.opts.Now().UnixMilli(), Sample: []admin.Message{}}
+	var count *replayCount
+	if r.PageToken == "" {
+		count = newReplayCount(q, &query)
+		out.Reach, err = o.broker.Reach(ctx, q)
+	} else {
+		count, err = parseReplayCount(q, &query, r.PageToken)
+	}
+	if err != nil {
+		return nil, adminError(err)
+	}
+	room := max(0, admin.ReplaySampleSize-count.plan.Count)
+	query.Limit = cmp.Or(r.Limit, admin.MaxMessageLimit)
+	query.BodyLimit = 1
+	if room > 0 {
+		query.BodyLimit = r.BodyLimit
+	}
+	page, err := o.countPage(ctx, q, query, count)
+	if err != nil {
+		return nil, adminError(err)
+	}
+	for i := range min(len(page.Entries), int(room)) {
+		out.Sample = append(out.Sample, page.Entries[i].Message)
+	}
+	out.Matched = len(page.Entries)
+	out.Scanned = page.Scanned
+	out.Remaining = page.Remaining
+	out.NextPageToken = count.token()
+	out.Total = count.plan.Count
+	out.MinRate = count.risks.MinRate
+	out.Warnings = count.risks.Warnings(count.plan, r.Rate)
+	if o.broker.Catalog.Level() >= format.Ranges {
+		out.Plan = count.plan.String()
+	} else {
+		out.Warnings = append(out.Warnings, warningNoPlan)
+	}
+	return out, nil
+}
+
+// replayCount is the state of a search that counts the messages of a replay.
+type replayCount struct {
+	plan  *operator.ReplayPlan
+	risks operator.ReplayRisks
+	// finished has the partition of the last match, and its committed offset before the first match in it.
+	finished operator.Position
+	next     string // token of the next page of messages
+}
+
+func newReplayCount(q *broker.Queue, query *admin.MessageQuery) *replayCount {
+	return &replayCount{
+		plan:     &operator.ReplayPlan{Incarnation: q.Incarnation, Since: query.Since, Until: query.Until, Conditions: conditionsOf(*query)},
+		finished: operator.Position{Partition: -1},
+		next:     query.PageToken,
+	}
+}
+
+// countPage adds the next page of a query to a count, and returns the page.
+func (o *Overview) countPage(ctx context.Context, q *broker.Queue, query admin.MessageQuery, c *replayCount) (*broker.Peeked, error) {
+	committed, err := o.broker.Committed(ctx, q) // It must be read before the page.
+	if err != nil {
+		return nil, err
+	}
+	retainedSince, err := o.broker.ReplayableSince(ctx, q)
+	if err != nil {
+		return nil, err
+	}
+	query.PageToken = c.next
+	page, err := o.peek(ctx, q, &query, forward.Peek{})
+	if err != nil {
+		return nil, err
+	}
+	for i := range page.Entries {
+		e := &page.Entries[i]
+		if id := e.Message.Partition; id != c.finished.Partition {
+			c.finished = operator.Position{Partition: id, Offset: committed[id]}
+		}
+		c.plan.Add(e.Message.Position(), c.finished.Offset)
+		c.risks.AddExpiry(c.plan.Count, e.Message.Arrived-retainedSince)
+		if e.Replayed {
+			c.risks.Copies++
+		}
+		if e.MaybeMoved {
+			c.risks.MaybeMoved++
+		}
+	}
+	c.plan.Compact()
+	c.next = pageToken(q, &query, page)
+	return page, nil
+}
+
+// The page token of a preview has the fields of a replayCount, separated by dots.
+const countFormat = "%s %s %d %d %d %d %d %d"
+
+// token returns the token of the preview's next page, or "".
+func (c *replayCount) token() string {
+	if c.next == "" {
+		return ""
+	}
+	text := fmt.Sprintf(countFormat, c.next, c.plan, c.finished.Partition, c.finished.Offset,
+		c.risks.Copies, c.risks.MaybeMoved, c.risks.Expiring, c.risks.MinRate)
+	return strings.ReplaceAll(text, " ", ".")
+}
+
+// parseReplayCount decodes the page token of a preview. Its effect on the query is that of parsePlan.
+func parseReplayCount(q *broker.Queue, query *admin.MessageQuery, token string) (*replayCount, error) {
+	c := new(replayCount)
+	var plan string
+	_, err := fmt.Sscanf(strings.ReplaceAll(token, ".", " "), countFormat, &c.next, &plan, &c.finished.Partition, &c.finished.Offset,
+		&c.risks.Copies, &c.risks.MaybeMoved, &c.risks.Expiring, &c.risks.MinRate)
+	if err != nil {
+		return nil, invalidQuery("page_token is %.64q, which is not a page token of a replay's preview", token)
+	}
+	c.plan, err = parsePlan(q, query, "page_token", plan)
+	return c, err
+}
+
+// parsePlan decodes the plan in a parameter, and checks that it was made for the query. It gives the query the
+// times of the plan, because an age means another time in each request.
+func parsePlan(q *broker.Queue, query *admin.MessageQuery, parameter, token string) (*operator.ReplayPlan, error) {
+	plan, err := operator.ParseReplayPlan(token)
+	switch {
+	case err != nil:
+		return nil, invalidQuery("%s is not valid: %v", parameter, err)
+	case plan.Incarnation != q.Incarnation:
+		return nil, invalidQuery("%s belongs to another queue, or to an earlier queue of this name", parameter)
+	case plan.Conditions != conditionsOf(*query):
+		return nil, invalidQuery("%s belongs to the preview of another selection", parameter)
+	}
+	query.Since = plan.Since
+	query.Until = plan.Until
+	return plan, nil
+}
+
+// conditionsOf returns a checksum of what a query selects, apart from its times.
+func conditionsOf(query admin.MessageQuery) uint32 {
+	values := query.Values()
+	for _, name := range []string{"since", "until", "limit", "body_limit", "page_token"} {
+		values.Del(name)
+	}
+	return crc32.ChecksumIEEE([]byte(values.Encode()))
+}

@@ -1,0 +1,156 @@
+package gateway
+
+import (
+	"context"
+	"fmt"
+	"net/url"
+	"slices"
+	"time"
+
+	"sqsgate/consumer"
+	"sqsgate/gateway/admin"
+	"sqsgate/gateway/catalog"
+	"sqsgate/gateway/forward"
+	"sqsgate/gateway/internal/broker"
+	"sqsgate/gateway/internal/operator"
+	"sqsgate/gateway/movetask"
+	"sqsgate/internal/format"
+	"sqsgate/partition"
+)
+
+// replayRoundTimeout bounds the search for a batch of a replay, and its write.
+const replayRoundTimeout = time.Minute
+
+// OpenReplay implements movetask.Replayer.
+func (s *Server) OpenReplay(t catalog.Task, resumed bool) movetask.Rounds {
+	return &replay{overview: s.Overview(), task: t, resumed: resumed}
+}
+
+// replay copies the pages of a query for deleted messages. If the task has no plan, its first rounds make one.
+// Below format.Ranges they cannot, and the replay copies whatever the query finds.
+type replay struct {
+	overview *Overview
+	task     catalog.Task
+	resumed  bool
+	count    *replayCount   // nil unless the replay is making its plan
+	copier   *broker.Copier // nil before the first copy
+}
+
+func (r *replay) Next(ctx context.Context, most int) (sent int, last bool, err error) {
+	ctx, cancel := partition.WithTimeout(ctx, replayRoundTimeout)
+	defer cancel()
+	b := r.overview.broker
+	q, err := b.Lookup(ctx, r.task.Source)
+	if err != nil {
+		return 0, false, err
+	}
+	values, _ := url.ParseQuery(r.task.Replay) // StartReplay has encoded it.
+	query, err := admin.ParseMessageQuery(values, time.Time{})
+	if err != nil {
+		return 0, false, err
+	}
+	if until, err := time.Parse(time.RFC3339, values.Get("until")); err == nil {
+		query.Until = until.UnixMilli() // A stored time is exact, even if it has no fraction.
+	}
+	query.BodyLimit = 1
+	query.PageToken = r.task.Cursor
+	if r.task.Plan == "" && b.Catalog.Level() >= format.Ranges {
+		err = r.countPage(ctx, q, query)
+	} else {
+		query.Limit = most
+		sent, last, err = r.copyPage(ctx, q, query)
+	}
+	if broker.IsGone(err) {
+		err = consumer.ErrQueueGone
+	}
+	return sent, last, err
+}
+
+// countPage counts a page of the messages that are left, and sets the plan after the last page.
+func (r *replay) countPage(ctx context.Context, q *broker.Queue, query admin.MessageQuery) error {
+	if r.count == nil {
+		r.count = newReplayCount(q, &query)
+	}
+	query.Limit = admin.MaxMessageLimit
+	if _, err := r.overview.countPage(ctx, q, query, r.count); err != nil {
+		return err
+	}
+	if r.count.next == "" {
+		r.task.Plan = r.count.plan.String()
+		r.task.ToMove = r.task.Moved + r.count.plan.Count
+		r.count = nil
+	}
+	return nil
+}
+
+// copyPage copies the page at the cursor, and advances the cursor.
+func (r *replay) copyPage(ctx context.Context, q *broker.Queue, query admin.MessageQuery) (sent int, last bool, err error) {
+	b := r.overview.broker
+	to, err := b.Lookup(ctx, r.task.Destination)
+	if err != nil {
+		return 0, false, err
+	}
+	if r.copier == nil {
+		r.copier = b.NewCopier(&r.task, to, r.resumed)
+	}
+	var page *broker.Peeked
+	if r.task.Plan == "" {
+		page, err = r.overview.peek(ctx, q, &query, forward.Peek{Share: copyShare})
+	} else {
+		page, err = r.plannedPage(ctx, q, query)
+	}
+	if err != nil {
+		return 0, false, err
+	}
+	sent, err = r.copier.Copy(ctx, page.Entries)
+	if err != nil {
+		return 0, false, err
+	}
+	r.task.Moved += int64(sent)
+	r.task.Cursor = pageToken(q, &query, page)
+	return sent, r.task.Cursor == "", nil
+}
+
+// plannedPage returns the query's page without the messages that are not in the plan. It skips the gaps
+// before and after the page.
+func (r *replay) plannedPage(ctx context.Context, q *broker.Queue, query admin.MessageQuery) (*broker.Peeked, error) {
+	plan, err := operator.ParseReplayPlan(r.task.Plan)
+	if err != nil {
+		return nil, fmt.Errorf("reading the plan of the replay: %w", err)
+	}
+	cursor, err := parsePageToken(q, &query)
+	if err != nil {
+		return nil, err
+	}
+	var at operator.Position
+	if len(cursor) > 0 {
+		at = operator.Position(cursor[0])
+	}
+	at, ok := plan.Next(at)
+	if !ok {
+		return new(broker.Peeked), nil
+	}
+	query.PageToken = pageToken(q, &query, &broker.Peeked{Cursor: []consumer.Position{consumer.Position(at)}})
+	page, err := r.overview.peek(ctx, q, &query, forward.Peek{Share: copyShare})
+	if err != nil {
+		return nil, err
+	}
+	page.Entries = slices.DeleteFunc(page.Entries, func(e broker.PageEntry) bool { return !plan.Contains(e.Message.Position()) })
+	if len(page.Cursor) > 0 {
+		if _, more := plan.Next(operator.Position(page.Cursor[0])); !more {
+			page.Cursor = nil
+		}
+	}
+	return page, nil
+}
+
+func (r *replay) Cursor() string { return r.task.Cursor }
+
+// Plan implements movetask.Planner.
+func (r *replay) Plan() (plan string, total int64) { return r.task.Plan, r.task.ToMove }
+
+func (r *replay) Close() {
+	if r.copier != nil {
+		r.copier.Close()
+	}
+}
