@@ -135,8 +135,9 @@ type Consumer struct {
 	journals     journal.Topics // creates the queues' journals
 	bodies       *bodyBudget
 	reads        *fetch.Pool
-	delayed      *budget // number of delayed messages
-	memory       *budget // bytes of received messages
+	describes    *sharedDescribes // for sharded queues
+	delayed      *budget          // number of delayed messages
+	memory       *budget          // bytes of received messages
 	ids          *idBudget
 	pendingMoves pendingMoves
 	skew         *skewMonitor
@@ -189,6 +190,7 @@ func New(opts Options) (*Consumer, error) {
 		confirmer:  &confirmer{source: opts.Retention, log: opts.Logger},
 		ids:        newIDBudget(opts.DeduplicationBytes, opts.Logger),
 		journals:   journal.Topics{Topics: opts.Topics, Scheme: opts.Scheme, Logger: opts.Logger},
+		describes:  &sharedDescribes{TopicServiceClient: opts.Topics},
 		bodies:     newBodyBudget(opts.BodyCacheBytes, opts.ReadQuota),
 		reads:      fetch.NewPool(opts.responseCacheBytes()),
 		delayed:    newBudget(opts.MaxDelayed),

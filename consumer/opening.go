@@ -21,6 +21,9 @@ type opening struct {
 // enter waits for a slot. The partition joins the journal scan first, so that the partitions being
 // opened collect its records too.
 func (s *session) enter(ctx context.Context, partition int64) (*opening, error) {
+	if err := s.checkJournal(ctx, partition); err != nil {
+		return nil, err
+	}
 	p := &opening{scan: s.scan(s.client.journalPartition(partition)), leave: sync.OnceFunc(func() { <-s.openings })}
 	p.scan.Join(s.client.journalKey(partition))
 	select {

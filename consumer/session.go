@@ -12,6 +12,7 @@ import (
 	"sqsgate/consumer/journal"
 	"sqsgate/internal/ondemand"
 	"sqsgate/internal/retry"
+	"sqsgate/internal/ydb"
 )
 
 // drainTimeout bounds how long a graceful stop waits for its last commits.
@@ -19,6 +20,9 @@ const drainTimeout = time.Second
 
 // errNoJournal ends a session whose journal topic was removed. The next session creates it again.
 var errNoJournal = errors.New("the journal topic does not exist")
+
+// errJournalResized ends a session whose journal topic was recreated by another shard.
+var errJournalResized = errors.New("the journal topic was recreated with another number of partitions")
 
 // session is one period of serving a queue's partitions: their owners, the topology, and the committer.
 type session struct {
@@ -50,6 +54,7 @@ type session struct {
 
 	mu             sync.Mutex
 	scans          map[int64]*journal.Scan // by journal partition
+	entered        map[int64]bool          // the partitions that have begun to open
 	refreshWaiters []chan<- error          // they wait for the next refresh that begins
 }
 
@@ -107,7 +112,7 @@ func (s *session) prepare(ctx context.Context) error {
 	s.lineage.reset()
 	var described *Ydb_Topic.DescribeTopicResult
 	var describing sync.WaitGroup
-	describing.Go(func() { described, _ = s.client.journals.Describe(ctx, s.client.journalTopic) }) // EnsureSized tries again
+	describing.Go(func() { described, _ = s.client.describeJournal(ctx) }) // EnsureSized tries again
 	err := s.loadFirstTopology(ctx)
 	if err != nil {
 		cancel()
@@ -123,6 +128,46 @@ func (s *session) prepare(ctx context.Context) error {
 	s.client.journalRetention = info.Kept
 	s.pace.setSpeed(info.Speed)
 	return s.client.setJournalPartitions(info.Partitions)
+}
+
+// checkJournal ends the session if its partitions no longer belong where it would journal them. It must
+// precede the fence, which binds a producer to its journal partition for good. Only another shard can recreate
+// the journal unnoticed, and prepare has just checked it for the partitions that the session began with.
+func (s *session) checkJournal(ctx context.Context, partition int64) error {
+	if s.spec.Shards <= 1 {
+		return nil
+	}
+	placed, _, _ := s.assignment.lookup(partition)
+	if again := s.noteEntered(partition); !again && !placed.isNew {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, prepareTimeout)
+	defer cancel()
+	described, err := s.client.describeJournal(ctx)
+	switch {
+	case err != nil:
+		return err
+	case described == nil:
+		err = errNoJournal
+	case ydb.PartitionCount(described) != s.client.journalPartitions*int64(s.spec.Shards):
+		err = errJournalResized
+	default:
+		return nil
+	}
+	s.end(err)
+	return err
+}
+
+// noteEntered records that a partition begins to open, and reports whether it has done so before.
+func (s *session) noteEntered(partition int64) (again bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.entered == nil {
+		s.entered = make(map[int64]bool)
+	}
+	again = s.entered[partition]
+	s.entered[partition] = true
+	return again
 }
 
 // startOwners starts an owner for each unfinished partition that has none.

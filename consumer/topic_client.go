@@ -37,9 +37,13 @@ type topicClient struct {
 }
 
 func (c *Consumer) newTopicClient(spec *Spec) *topicClient {
+	topics := c.opts.Topics
+	if spec.Shards > 1 {
+		topics = c.describes
+	}
 	return &topicClient{
 		Spec:         spec,
-		topics:       c.opts.Topics,
+		topics:       topics,
 		reads:        c.reads,
 		journals:     &c.journals,
 		journalTopic: c.journalPath(spec),
@@ -103,6 +107,11 @@ func (r *topicClient) describeAs(ctx context.Context, req ydb.DescribeRequest) (
 		return nil, err
 	}
 	return d, nil
+}
+
+// describeJournal describes the journal topic. It returns nil if there is none.
+func (r *topicClient) describeJournal(ctx context.Context) (*Ydb_Topic.DescribeTopicResult, error) {
+	return (&journal.Topics{Topics: r.topics}).Describe(ctx, r.journalTopic)
 }
 
 // random reads a partition of the queue's topic at arbitrary offsets.
