@@ -187,6 +187,19 @@ func (a *assignment) owner(ctx context.Context, partition int64) (*owner, error)
 	if o := a.of(partition); o != nil && o.serving.Load() {
 		return o, nil
 	}
+	o, err := a.knownOwner(ctx, partition)
+	if !errors.Is(err, ErrHandle) {
+		return o, err
+	}
+	// Another gateway may have taken the queue over, and delivered from a partition that is new.
+	if err := a.refresh(ctx); err != nil {
+		return nil, ErrUnavailable
+	}
+	return a.knownOwner(ctx, partition)
+}
+
+// knownOwner is owner for the partitions as last described.
+func (a *assignment) knownOwner(ctx context.Context, partition int64) (*owner, error) {
 	list, err := a.ready(ctx)
 	if err != nil {
 		return nil, err
