@@ -32,9 +32,10 @@ var (
 	// ErrUnavailable means that the state could not be made durable or the topic is unreachable.
 	// The outcome is unknown, and the caller may retry.
 	ErrUnavailable = errors.New("queue is not available")
-	// ErrBroken means that every partition of the queue or shard has a corrupt journal. It wraps
-	// ErrUnavailable, but the call had no effect, and a retry is useless until an operator acts.
-	ErrBroken = fmt.Errorf("%w: every partition has a corrupt journal", ErrUnavailable)
+	// ErrBroken means that every partition of the queue or shard has a corrupt journal, or that a receive
+	// cannot read any partition of a shard. It wraps ErrUnavailable, but the call had no effect, and an
+	// immediate retry is useless.
+	ErrBroken = fmt.Errorf("%w: no partition can be served", ErrUnavailable)
 	// ErrInDoubt means that an earlier attempt may have taken effect, and a retry cannot tell whether it did.
 	ErrInDoubt = errors.New("the outcome of an earlier attempt is not known")
 	// ErrMoved means that another gateway owns the queue (Options.Home). The call had no effect.

@@ -161,4 +161,3 @@ func (o *owner) count(p *PartitionOverview) *tally {
 	})
 	return t
 }
-

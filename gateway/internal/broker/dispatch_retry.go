@@ -96,7 +96,10 @@ func (b *Broker) dispatchToOwner(ctx context.Context, q *Queue, op *operation) o
 // encode encodes the next attempt for the owner, or for a relay.
 func (a *attempt) encode(ctx context.Context, viaRelay bool) ([]byte, error) {
 	b, q := a.broker, a.queue
-	if err := cmp.Or(a.mayContinue(), b.permit(q, &a.op)); err != nil {
+	if err := a.mayContinue(); err != nil {
+		return nil, err
+	}
+	if err := b.permit(q, &a.op); err != nil {
 		return nil, err
 	}
 	// The owner would wait for a deleted or re-created queue to appear in its catalog.
@@ -288,5 +291,5 @@ func (a *attempt) late(data []byte) {
 	for i := range o.received {
 		o.received[i].Record = codec.Record{}
 	}
-	a.broker.Return(context.Background(), a.queue, o.received, a.op.receive.AttemptID != "")
+	a.broker.Return(context.Background(), a.queue, o.received, false)
 }

@@ -96,6 +96,8 @@ func goldenExchanges() []exchange {
 		picks := []forward.Pick{{Offset: 2, Receives: 3, Target: target}}
 		return operation{kind: opEdit, edit: &forward.Edit{Action: action, Partition: 1, Picks: picks}}
 	}
+	stamp := &forward.Stamp{Sender: 1, Operation: 2, Generation: 3, Term: 4}
+	offsets := []forward.Offsets{{Shard: 1, Partition: 2, Start: 3, End: 5, Committed: 4}}
 	return []exchange{
 		{"receive", operation{kind: opReceive, receive: receive}, received},
 		{"long poll", operation{kind: opReceive, receive: receive, longPoll: true}, outcome{}},
@@ -112,6 +114,8 @@ func goldenExchanges() []exchange {
 		{"report", operation{kind: opReport, target: 5}, outcome{report: report}},
 		{"watch", operation{kind: opWatch, receive: consumer.ReceiveRequest{Wait: time.Second}}, outcome{}},
 		{"repeat", operation{kind: opRepeat, receive: receive}, received},
+		{"stamped purge", operation{kind: opPurge, stamp: stamp, offsets: offsets}, outcome{err: consumer.ErrMoved, term: 5}},
+		{"move without a wait", operation{kind: opMove, target: 5, most: 6, noWait: true}, outcome{}},
 		{"edit: delete", edit("delete", 0), outcome{moved: 1}},
 		{"edit: redrive", edit("redrive", 1<<40), outcome{moved: 1}},
 		{"edit: release", edit("release", 0), outcome{moved: 1}},
@@ -186,6 +190,7 @@ func TestGoldenResponses(t *testing.T) {
 		}
 	}
 	wantGolden(t, "response elsewhere", marshalOutcome(t, &forward.Outcome{Elsewhere: true}))
+	wantGolden(t, "response pending", marshalOutcome(t, (&outcome{pending: true}).wire()))
 	wantGolden(t, "response gone", marshalOutcome(t, &forward.Outcome{Err: encodeError(consumer.ErrQueueGone), Catalog: 5}))
 }
 

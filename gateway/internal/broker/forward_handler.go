@@ -72,7 +72,7 @@ func (b *Broker) performFor(ctx context.Context, w *forward.Operation, op *opera
 	case here:
 		o := b.perform(ctx, q, op)
 		if ctx.Err() != nil && len(o.received) > 0 {
-			b.Return(ctx, q, o.received, op.receive.AttemptID != "")
+			b.Return(ctx, q, o.received, false)
 			b.Consumer.Free(o.received)
 			o.received = nil
 		}
