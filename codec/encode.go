@@ -12,8 +12,11 @@ var ErrMetadataTooLarge = errors.New("metadata of the message is too large")
 // Encode converts m to a topic record. The record's data aliases m.Body, unless the
 // attributes need an [Envelope]. All other fields become metadata items, with the keys of
 // YDB's own SQS endpoint where it has one. The only error is [ErrMetadataTooLarge].
-func Encode(m *Message) (Record, error) {
-	d := newMetadata(m)
+func Encode(m *Message) (Record, error) { return EncodeChecked(m, Checked{}) }
+
+// EncodeChecked is [Encode] for a send to a FIFO queue. It also stores checked.
+func EncodeChecked(m *Message, checked Checked) (Record, error) {
+	d := newMetadata(m, checked)
 	d.text(keyGroup, m.GroupID)
 	switch {
 	case m.Deduplicated:
@@ -23,6 +26,7 @@ func Encode(m *Message) (Record, error) {
 	default:
 		d.text(keyDeduplication, m.DeduplicationID)
 	}
+	d.checked(checked)
 	if m.DelaySeconds >= 0 {
 		d.number(keyDelay, int64(m.DelaySeconds))
 	}

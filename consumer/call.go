@@ -130,14 +130,16 @@ func (c *call) awaitChoice(ctx context.Context) (messages int, ok bool) {
 }
 
 // reportsState reports whether the response may depend on a message's current state, which a newer
-// owner could have changed. A completed delete is exempt, because no owner can undo it.
+// owner could have changed. Completed deletes and purges are exempt, because no owner can undo them.
 func (c *call) reportsState() bool {
 	for i := range c.inputs {
 		kind := c.inputs[i].Kind
-		changesLease := kind == lease.Visibility || kind == lease.Return
+		isProof := kind == lease.Tick
+		changesLease := kind == lease.Visibility || kind == lease.Return || kind == lease.Abandon
 		deletedNothing := kind == lease.Delete && c.outcomes[i] != lease.Done
-		movedNothing := kind == lease.MoveOut && c.moves == 0
-		if changesLease || deletedNothing || movedNothing {
+		choosesByState := kind == lease.MoveOut || kind == lease.Discard || kind == lease.Redrive || kind == lease.ReleasePicks
+		choseNothing := choosesByState && c.moves == 0
+		if isProof || changesLease || deletedNothing || choseNothing {
 			return true
 		}
 	}

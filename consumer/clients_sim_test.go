@@ -73,33 +73,35 @@ func (p *producer) send(ctx context.Context, again *simMessage) *simMessage {
 
 // send stores a message as the gateway's SendMessage does.
 func (g *gateway) send(ctx context.Context, h *history, q *simQueue, m *simMessage, out *codec.Message) (verdict, error) {
+	var results []partition.Result
+	write := func(records []partition.Message) []partition.Result {
+		results = g.pool.Write(ctx, partition.Topic{Path: q.topic, FIFO: q.fifo}, records)
+		if r := results[0]; r.Err == nil {
+			g.consumer.Wrote(q.topic, r.Partition, r.Offset)
+		}
+		return results
+	}
 	queue := g.queue(q)
-	var reservations []consumer.Reservation
-	written := []consumer.Written{{Err: partition.ErrUnavailable}}
+	var first consumer.Written
 	if q.fifo {
-		var err error
-		reservations, err = queue.Reserve(ctx, []consumer.DeduplicationID{{ID: m.deduplication, Group: m.group}})
+		first = queue.Send(ctx, []codec.Message{*out}, write)[0]
+	} else {
+		record, err := codec.Encode(out)
 		if err != nil {
-			return refused, err // nothing was sent
+			panic(err) // the simulation sends only valid messages
 		}
-		if reservations[0].Duplicate {
-			h.stored(m, place{reservations[0].Partition, reservations[0].Offset}, true)
-			return done, nil
-		}
-		defer func() { queue.Complete(reservations, written) }()
-		out.PrivateDeduplication = queue.PrivateDeduplication()
+		r := write([]partition.Message{{Group: m.group, Record: record}})[0]
+		first = consumer.Written{Partition: r.Partition, Offset: r.Offset, Err: r.Err}
 	}
-	record, err := codec.Encode(out)
-	if err != nil {
-		panic(err) // the simulation sends only valid messages
+	switch {
+	case first.Err != nil && results == nil:
+		return refused, first.Err // nothing was sent
+	case first.Err != nil:
+		return unknown, first.Err
 	}
-	r := g.pool.Write(ctx, partition.Topic{Path: q.topic, FIFO: q.fifo}, []partition.Message{{Group: m.group, Record: record}})[0]
-	written[0] = consumer.Written{Partition: r.Partition, Offset: r.Offset, Err: r.Err}
-	if r.Err != nil {
-		return unknown, r.Err
-	}
-	h.stored(m, place{r.Partition, r.Offset}, false)
-	g.consumer.Wrote(q.topic, r.Partition, r.Offset)
+	at := place{first.Partition, first.Offset}
+	duplicate := results == nil || at != place{results[0].Partition, results[0].Offset}
+	h.stored(m, at, duplicate)
 	return done, nil
 }
 

@@ -28,17 +28,53 @@ type deduplicator struct {
 
 	mu       sync.Mutex
 	index    idIndex
-	inFlight map[lease.Hash]sendInFlight
+	inFlight map[journaledID]sendInFlight
 	marks    map[int64]int64 // by partition: the offset below which it is durably purged
 }
+
+// journaledID is the part of a hash that journals store. IDs from a journal must match reservations too.
+type journaledID [lease.IDBytes]byte
+
+func journaled(key lease.Hash) journaledID { return journaledID(key[:]) }
 
 // sendInFlight is the reservation of an ID.
 type sendInFlight struct {
 	done chan struct{} // closed when the send is completed
-	// logged is the first message with the ID that was loaded meanwhile, usually that of the send.
-	// Recording it only at the end keeps the ID from taking two entries.
-	logged    placedID
-	hasLogged bool
+	// seen holds messages with the ID that were read meanwhile, usually only that of the send: for each
+	// partition, the first that counts and the first that does not. Recording the ID only at the end keeps it
+	// from taking two entries.
+	seen []sighting
+}
+
+// sighting is a message with a reserved ID.
+type sighting struct {
+	placedID
+	counts bool // it makes later messages duplicates
+}
+
+// noteSighting reports whether the ID of a message is reserved, and if so notes the message. d.mu is held.
+func (d *deduplicator) noteSighting(id placedID, counts bool) (reserved bool) {
+	send, reserved := d.inFlight[journaled(id.key)]
+	if !reserved {
+		return false
+	}
+	// The owner's check on load corrects that of a send, which may have read the message before.
+	send.seen = slices.DeleteFunc(send.seen, func(s sighting) bool { return !counts && s.position() == id.position() })
+	i := slices.IndexFunc(send.seen, func(s sighting) bool { return s.partition == id.partition && s.counts == counts })
+	if i < 0 {
+		send.seen = append(send.seen, sighting{id, counts})
+	} else if id.offset < send.seen[i].offset {
+		send.seen[i].placedID = id
+	}
+	d.inFlight[journaled(id.key)] = send
+	return true
+}
+
+// sightings returns the messages that were read since an ID was reserved.
+func (d *deduplicator) sightings(key lease.Hash) []sighting {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return slices.Clone(d.inFlight[journaled(key)].seen)
 }
 
 // add records a message of the log. It cannot be throttled, and a failover must not lose the IDs
@@ -51,14 +87,11 @@ func (d *deduplicator) add(key lease.Hash, at, partition, offset int64) {
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if _, _, known := d.lookup(key, at); known || offset < d.marks[partition] {
-		return
-	}
+	_, _, known := d.lookup(key, at)
+	counts := !known && offset >= d.marks[partition]
+	expired := now-at >= deduplicationWindow.Milliseconds()
 	id := placedID{key, partition, at, offset}
-	if send, ok := d.inFlight[key]; ok {
-		if !send.hasLogged {
-			d.inFlight[key] = sendInFlight{send.done, id, true}
-		}
+	if d.noteSighting(id, counts && !expired) || !counts {
 		return
 	}
 	if d.tally.held(now)*int64(len(d.account.parts)) >= max(d.account.budget.capacity.Load(), minLoggedIDs) {
@@ -81,6 +114,7 @@ func (d *deduplicator) record(id placedID, now int64) {
 func (d *deduplicator) retract(key lease.Hash, at, partition, offset int64) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	d.noteSighting(placedID{key, partition, at, offset}, false)
 	if p, o, known := d.index.lookup(key, at); known && p == partition && o == offset {
 		d.index.forget(key)
 	}
@@ -135,17 +169,26 @@ func (q *Queue) PrivateDeduplication() bool {
 // duplicate must be passed to Complete. On error nothing is reserved. The errors are ErrQueueGone,
 // ErrUnavailable, and ErrThrottled if the new IDs exceed the queue's share of Options.DeduplicationBytes.
 // An ID is never evicted early.
+//
+// Reserve responds from memory, which is stale at a former owner. Send does not.
 func (q *Queue) Reserve(ctx context.Context, ids []DeduplicationID) ([]Reservation, error) {
+	if _, err := q.awaitWindow(ctx); err != nil {
+		return nil, err
+	}
+	return q.window.reserve(ctx, ids)
+}
+
+// awaitWindow waits until the queue is open and its window is complete. It returns the window's history as of
+// a moment before the window was seen to be complete.
+func (q *Queue) awaitWindow(ctx context.Context) (windowHistory, error) {
 	if !q.sent.Load() && !q.sent.Swap(true) {
 		defer q.prepareWrite(ctx)()
 	}
 	if _, err := q.assignment.ready(ctx); err != nil {
-		return nil, err
+		return windowHistory{}, err
 	}
-	if err := q.window.awaitComplete(ctx); err != nil {
-		return nil, err
-	}
-	return q.window.reserve(ctx, ids)
+	history := q.window.history()
+	return history, q.window.awaitComplete(ctx)
 }
 
 // prepareWrite lets the writers describe the topic while the first send waits for the queue to open.
@@ -205,21 +248,24 @@ func reservationOrder(reservations []Reservation) []int {
 func (d *deduplicator) end(key lease.Hash, w Written, now int64) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	send, ok := d.inFlight[key]
+	send, ok := d.inFlight[journaled(key)]
 	if ok {
 		close(send.done)
-		delete(d.inFlight, key)
+		delete(d.inFlight, journaled(key))
 	}
-	stored := w.Err == nil && w.Offset >= 0
-	first := send.logged
-	own := first.partition == w.Partition && first.offset == w.Offset
-	precedesMark := first.offset < d.marks[first.partition]
-	counts := own || !send.hasLogged || precedesMark
-	switch {
-	case stored && counts:
-		// The time of the response is on this clock, and never before the time of the write.
-		d.record(placedID{key, w.Partition, now, w.Offset}, now)
-	case send.hasLogged:
+	// The time of the response is on this clock, and never before the time of the write.
+	first := placedID{key, w.Partition, now, w.Offset}
+	found := w.Err == nil && w.Offset >= 0
+	for _, s := range send.seen {
+		if !s.counts || s.offset < d.marks[s.partition] {
+			continue
+		}
+		if !found || s.position().before(first.position()) {
+			first = s.placedID
+			found = true
+		}
+	}
+	if found {
 		d.record(first, now)
 	}
 }
@@ -247,10 +293,10 @@ func (d *deduplicator) begin(key lease.Hash, now int64) (reservation Reservation
 	if partition, offset, known := d.lookup(key, now); known {
 		return Reservation{Duplicate: true, Partition: partition, Offset: offset}, nil
 	}
-	if other, ok := d.inFlight[key]; ok {
+	if other, ok := d.inFlight[journaled(key)]; ok {
 		return Reservation{}, other.done
 	}
-	d.inFlight[key] = sendInFlight{done: make(chan struct{})}
+	d.inFlight[journaled(key)] = sendInFlight{done: make(chan struct{})}
 	return Reservation{key: key}, nil
 }
 

@@ -79,6 +79,7 @@ func (ep *epoch) noteAncestorWindows() {
 		}
 	})
 	for _, e := range ancestors {
+		ep.window.coverage.of(e.Partition).add(0, coveredToEnd)
 		ep.window.cover(e.Partition)
 	}
 }

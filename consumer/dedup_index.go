@@ -26,6 +26,8 @@ type placedID struct {
 	offset    int64
 }
 
+func (id placedID) position() position { return position{id.partition, id.offset} }
+
 // idIndex maps any number of deduplication IDs to the positions of their messages. It is a binary
 // trie of lease.Index shards, so a small queue has one shard and no shard is ever large. The trie
 // uses a seeded hash, so clients cannot choose the shard of an ID. It is not safe for concurrent use.

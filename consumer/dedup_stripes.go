@@ -29,7 +29,7 @@ func newStripes(budget *idBudget, metrics *metrics, partitions int64) *stripes {
 			tally:    &s.account.parts[i],
 			metrics:  metrics,
 			index:    newIDIndex(),
-			inFlight: make(map[lease.Hash]sendInFlight),
+			inFlight: make(map[journaledID]sendInFlight),
 			marks:    make(map[int64]int64),
 		})
 	}

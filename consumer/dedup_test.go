@@ -115,3 +115,17 @@ func TestExpiredIDsOfTheLogAreNotKept(t *testing.T) {
 		}
 	})
 }
+
+// A journal holds only a prefix of each hash.
+func TestReservationSeesIDsFromAJournal(t *testing.T) {
+	t.Parallel()
+	d := testDeduplicator(1 << 30)
+	key := lease.Hash{1, 2, 3, 4, 5, 6, 7, 8, 9, 10}
+	now := time.Now().UnixMilli()
+	d.begin(key, now)
+	d.add(lease.Hash{1, 2, 3, 4, 5, 6, 7, 8}, now, 0, 4)
+	d.end(key, Written{Offset: 5}, now)
+	if got, _ := d.begin(key, now); !got.Duplicate || got.Offset != 4 {
+		t.Errorf("got %+v, want a duplicate of offset 4", got)
+	}
+}

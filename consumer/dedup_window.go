@@ -33,6 +33,23 @@ type window struct {
 	loadedMu sync.Mutex
 	loaded   map[int64]bool // by known partition: whether its last five minutes are loaded
 	filled   atomic.Bool    // all of them are, which spares each send the lock
+
+	coverage   coverages
+	interrupts atomic.Int64 // counts the epochs that have ended
+	restores   atomic.Int64 // counts the times that IDs were taken from a journal, which omits those of duplicates
+}
+
+// windowHistory is a copy of a window's counters.
+type windowHistory struct{ interrupts, restores int64 }
+
+func (w *window) history() windowHistory {
+	return windowHistory{interrupts: w.interrupts.Load(), restores: w.restores.Load()}
+}
+
+// forget notes that the messages of a partition below upto are durably purged.
+func (w *window) forget(partition, upto int64) {
+	w.stripes.forget(partition, upto)
+	w.coverage.purged(partition, upto)
 }
 
 func (w *window) reset() {
@@ -70,6 +87,12 @@ func (w *window) uncover(partition int64) {
 		w.loaded[partition] = false
 		w.filled.Store(false)
 	}
+}
+
+// interrupt notes that the epoch of a partition has ended.
+func (w *window) interrupt(partition int64) {
+	w.uncover(partition)
+	w.interrupts.Add(1)
 }
 
 // missing returns the partitions that the window lacks. complete is false until the topic is described.
@@ -126,14 +149,23 @@ func (w *window) fill(ctx context.Context) {
 
 // loadWindow reads the last five minutes of a partition that has no working owner.
 func (w *window) loadWindow(ctx context.Context, partition int64) error {
+	placed, _, _ := w.assignment.lookup(partition)
 	end, err := w.client.source(partition).End(ctx)
-	if err != nil || end == 0 {
+	if err != nil {
 		return err
+	}
+	if end == 0 {
+		w.coverRead(partition, placed, end)
+		return nil
 	}
 	since := time.Now().Add(-deduplicationWindow)
 	last, err := w.client.random(partition).At(ctx, end-1)
-	if err != nil || last == nil || last.WriteTime <= since.Add(-ydb.TransactionSlack).UnixMilli() {
+	if err != nil {
 		return err
+	}
+	if last == nil || last.WriteTime <= since.Add(-ydb.TransactionSlack).UnixMilli() {
+		w.coverRead(partition, placed, end)
+		return nil
 	}
 	m, err := w.client.inspectJournal(ctx, partition, w.rules.config())
 	switch {
@@ -148,6 +180,7 @@ func (w *window) loadWindow(ctx context.Context, partition int64) error {
 // noteWindow adds the IDs that a partition's machine knows to the window, and returns the offset from
 // which the log must be read.
 func (w *window) noteWindow(partition int64, m *lease.Machine) (from int64) {
+	w.restores.Add(1)
 	w.noteMarks(partition, m)
 	if !m.KnowsIDs() {
 		return m.PurgeMark()
@@ -165,68 +198,62 @@ func (w *window) noteWindow(partition int64, m *lease.Machine) (from int64) {
 // order. It takes the journaled runs as they are and reads the rest from the log, skipping known
 // duplicates.
 func (w *window) readWindow(ctx context.Context, partition, from int64, runs [][]lease.BacklogID, duplicate func(offset int64) bool) error {
-	since := time.Now().Add(-deduplicationWindow)
-	add := func(id lease.BacklogID) {
-		if id.Hash != (lease.Hash{}) && id.Time > since.UnixMilli() {
-			w.add(id.Hash, id.Time, partition, id.Offset)
-		}
-	}
-	addRead := func(id lease.BacklogID) {
-		if !duplicate(id.Offset) {
-			add(id)
-		}
-	}
-	if len(runs) == 0 {
-		return w.readTail(ctx, partition, from, since, addRead)
+	placed, _, _ := w.assignment.lookup(partition)
+	end := max(from, placed.end)
+	head := w.newScan(partition, w.assignment.ancestors, duplicate)
+	tail := w.newScan(partition, w.assignment.ancestors, duplicate)
+	tailFrom := from
+	if len(runs) > 0 {
+		tailFrom = endOf(runs[len(runs)-1])
+		tail.holding = true
 	}
 	// The tail is read alongside the gaps, so that both wait for the read quota only once.
-	var tail []lease.BacklogID
-	g, ctx := errgroup.WithContext(ctx)
+	g, reading := errgroup.WithContext(ctx)
 	g.Go(func() error {
-		return w.readTail(ctx, partition, endOf(runs[len(runs)-1]), since, func(id lease.BacklogID) { tail = append(tail, id) })
+		return w.client.source(partition).Tail(reading, tailFrom, millis(tail.since), func(m *ydb.Message) {
+			tail.read(m)
+			end = max(end, m.Offset+1)
+		})
 	})
-	g.Go(func() error {
-		var headers headerReader
-		for _, run := range runs {
-			err := w.client.random(partition).Since(ctx, from, run[0].Offset, since, func(m *ydb.Message) bool {
-				addRead(w.idOf(&headers, m))
-				return true
-			})
-			if err != nil {
-				return err
-			}
-			for _, id := range run {
-				add(id)
-			}
-			from = endOf(run)
-		}
-		return nil
-	})
+	g.Go(func() error { return w.readRuns(reading, head, from, runs) })
 	if err := g.Wait(); err != nil {
 		return err
 	}
-	for _, id := range tail {
-		addRead(id)
+	if err := tail.finish(ctx); err != nil {
+		return err
 	}
+	w.coverRead(partition, placed, max(end, tailFrom))
 	return nil
 }
 
-// readTail visits the IDs of a partition's messages from an offset and a time on.
-func (w *window) readTail(ctx context.Context, partition, from int64, since time.Time, visit func(lease.BacklogID)) error {
-	var headers headerReader
-	return w.client.source(partition).Tail(ctx, from, since, func(m *ydb.Message) { visit(w.idOf(&headers, m)) })
+// coverRead covers a partition that was read to its end. placed is how it was described before the read.
+func (w *window) coverRead(partition int64, placed placement, end int64) {
+	if !placed.active {
+		end = coveredToEnd
+	}
+	w.coverage.of(partition).add(0, end)
 }
 
-// idOf returns the deduplication ID of a message. Its hash is zero if the message has none.
-func (w *window) idOf(headers *headerReader, m *ydb.Message) lease.BacklogID {
-	return lease.BacklogID{Hash: headers.deduplicationKey(w.rules, m), Offset: m.Offset, Time: m.WriteTime}
+// readRuns passes the journaled runs to a scan, and the messages from an offset on that lie between them.
+func (w *window) readRuns(ctx context.Context, scan *idScan, from int64, runs [][]lease.BacklogID) error {
+	for _, run := range runs {
+		err := w.client.random(scan.partition).Since(ctx, from, run[0].Offset, millis(scan.since), func(m *ydb.Message) bool {
+			scan.read(m)
+			return true
+		})
+		if err != nil {
+			return err
+		}
+		for _, id := range run {
+			scan.add(id)
+		}
+		from = endOf(run)
+	}
+	return scan.finish(ctx)
 }
 
 // endOf returns the offset after a run.
 func endOf(run []lease.BacklogID) int64 { return run[len(run)-1].Offset + 1 }
-
-// neverDuplicate is the duplicate test for messages that were never loaded: none is a known duplicate.
-func neverDuplicate(int64) bool { return false }
 
 // loadWindow adds the last five minutes of the partition to the queue's window. The IDs that the
 // machine knows are added immediately. The unloaded rest of the log is read in the background.

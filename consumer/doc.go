@@ -59,7 +59,10 @@
 //
 // Each queue has an in-memory deduplication window (dedup.go). A send can reserve its ID once the
 // window holds the last five minutes of all partitions (dedup_window.go), and if the memory budget
-// of all queues allows it (dedup_budget.go). A child partition holds
+// of all queues allows it (dedup_budget.go). After its write, a send (dedup_send.go) waits until the window covers
+// the messages in front of it (dedup_coverage.go), and proves ownership if another message has its ID
+// (dedup_proof.go). A write that a purge has overtaken is compared with the purged messages (dedup_late.go).
+// A child partition holds
 // the groups that its ancestors still have (split_ancestors.go), and inherits what it needs to
 // deduplicate against their logs (dedup_inherit.go). Until then it is served but loads nothing.
 //
@@ -72,8 +75,8 @@
 //     poll while they have work (package ondemand); one that fills the window of a FIFO queue; one for
 //     each owner; and one for each partition that is being handed off.
 //   - epoch: the readahead; the journal's receiver and sender; the mover while there are moves; one
-//     for each receive that waits for a reread of bodies; one for a trim; and, in a child, one that
-//     waits for its inheritance.
+//     for each receive that waits for a reread of bodies; one for a trim; one for a lookup of late
+//     copies; and, in a child, one that waits for its inheritance.
 //   - Consumer: those of its fetch.Pool.
 //
 // An owner joins its epoch's goroutines, a session joins its owners, stop joins the session, and
@@ -82,7 +85,7 @@
 // # Locks
 //
 // The lock order is Consumer.mu, assignment.mu, and then the locks of the other
-// components. Of those, only deduplicator, idBudget and idTally nest, in this order, and a broadcast
+// components. Of those, only deduplicator, idBudget and idTally nest, in this order, as do coverages and coverage. A broadcast
 // may be notified under any lock. The assignment, the window and the lineage each lock their own state,
 // and share one broadcast because their waiters depend on several of them. No lock is held during I/O.
 // Once a queue is open, requests read the assignment without its lock, and the window is striped.

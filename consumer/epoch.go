@@ -104,6 +104,7 @@ type epoch struct {
 	commits       commitProgress
 	expiry        expiry
 	sent          sentIDs
+	late          lateCheck
 	batchingSince int64 // when long polls began to be held back for a run of a FIFO group, ms
 	idling        idleTimer
 }
@@ -281,6 +282,9 @@ func (ep *epoch) want() int64 {
 
 // read grants the readahead as much as the machine wants to load.
 func (ep *epoch) read() {
+	if len(ep.late.held) > 0 {
+		return
+	}
 	if ep.feed != nil {
 		ep.readahead.request(ep.feed.signal())
 		return

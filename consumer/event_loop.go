@@ -19,8 +19,10 @@ func (ep *epoch) handle(now int64, e *event) error {
 	switch e.kind {
 	case eventCall:
 		ep.call(now, e.call)
-	case eventData:
-		ep.load(now, e)
+	case eventData, eventEnded:
+		ep.readEvent(now, e)
+	case eventLateCopies:
+		ep.resumeLoading(now, e.originals)
 	case eventReread:
 		ep.bodies.put(now, e.messages, ep.outlook)
 	case eventAck:
@@ -33,9 +35,6 @@ func (ep *epoch) handle(now int64, e *event) error {
 		ep.catchUps = append(ep.catchUps, e.catchUp)
 	case eventAbort:
 		return e.err
-	case eventEnded:
-		ep.owner.ended.Store(true)
-		ep.end(now)
 	case eventGroupsRequest:
 		ep.respondToChild(e.child)
 	case eventHeld:
@@ -121,7 +120,7 @@ func (ep *epoch) call(now int64, c *call) {
 }
 
 // undo returns the input that undoes a receive which did not reach its client. The receive does
-// not count unless a response to it may have been seen, such as an earlier one for its attempt ID.
+// not count unless the response may have been seen.
 func undo(seen bool) lease.Kind {
 	if seen {
 		return lease.Abandon
@@ -150,7 +149,7 @@ func (ep *epoch) finish(c *call, err error) {
 		c.respond(err)
 	case !c.respond(nil):
 		c.freeMemory(ep.memory)
-		ep.owner.returnLeases(undo(c.inputs[0].AttemptID != (lease.Hash{})), c.leased)
+		ep.owner.returnLeases(lease.Return, c.leased)
 	}
 }
 
@@ -210,6 +209,7 @@ func (ep *epoch) load(now int64, e *event) {
 		}
 		cursor := ep.machine.Cursor()
 		msg := ep.headers.message(ep.rules, m)
+		_, msg.LateCopy = ep.late.originals[position{ep.owner.partition, m.Offset}]
 		ep.input(now, lease.Input{Kind: lease.Load, Offset: m.Offset, Message: msg})
 		ep.feed.passed(cursor, m)
 		if ep.machine.Counted() {

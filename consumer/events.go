@@ -30,6 +30,7 @@ const (
 	eventMoved                               // the moves up to sequence are done, those in moves rejected
 	eventSent                                // sends have stored messages with these deduplication IDs: sent
 	eventCommitted                           // the server has reported an offset that the owner did not ask for
+	eventLateCopies                          // the suspects of the held messages were looked up: originals
 )
 
 type event struct {
@@ -51,6 +52,7 @@ type event struct {
 	offset         int64
 	sent           []lease.BacklogID
 	groups         []lease.Hash
+	originals      map[position]position
 	err            error
 }
 

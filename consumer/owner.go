@@ -105,7 +105,7 @@ func (o *owner) run(ctx context.Context) {
 		began := time.Now()
 		err := o.serveEpoch(ctx)
 		if o.serving.Swap(false) {
-			o.window.uncover(o.partition) // another gateway may accept sends meanwhile
+			o.window.interrupt(o.partition) // another gateway may accept sends meanwhile
 		}
 		o.hasReady.Store(false)
 		if err == nil || ctx.Err() != nil || o.handingOff() {

@@ -176,3 +176,22 @@ func TestRoundTripsOfATakeover(t *testing.T) {
 		}, used, 8)
 	})
 }
+
+// A duplicate waits for a journal append instead of the write, and a batch overlaps the two.
+func TestRoundTripsOfFIFOSends(t *testing.T) {
+	inBubble(t, parts{server: func(o *topicd.Options) { o.Latency = roundTrip }}, func(t *testing.T, s *stack) {
+		const q = coldQueue("q.fifo")
+		q.create(s)
+		send := func(ids ...string) {
+			var entries []object
+			for _, id := range ids {
+				entries = append(entries, object{"Id": id, "MessageBody": id, "MessageGroupId": "g", "MessageDeduplicationId": id})
+			}
+			s.call("SendMessageBatch", object{"QueueUrl": s.url4(string(q)), "Entries": entries})
+		}
+		send("first")
+		roundTrips(t, s.control, "a new message", 1, func() { send("second") })
+		roundTrips(t, s.control, "a duplicate", 1, func() { send("second") })
+		roundTrips(t, s.control, "a duplicate and a new message", 1, func() { send("first", "third") })
+	})
+}

@@ -54,7 +54,8 @@ const (
 	// first Load. Inherit and Forget apply only to FIFO queues.
 	Inherit
 	// Return undoes the Attempt-th receive of the message Offset, whose response no client has
-	// seen or will see. Its Answer is that of Visibility. A receive that was retried is kept.
+	// seen or will see. A receive that was retried is undone when all of its responses have been
+	// returned. A recovered lease of a FIFO queue is kept.
 	Return
 	// Abandon ends the Attempt-th lease of the message Offset, whose response failed but may
 	// have been seen, so the receive still counts. It keeps a lease that another response may
@@ -136,6 +137,9 @@ type Message struct {
 	// Deduplication is the hash of the deduplication ID (and of the group, where
 	// the queue's scope is the group); FIFO queues only.
 	Deduplication Hash
+	// LateCopy means that the message is a duplicate of a purged one, because its sender did not
+	// know of the purge.
+	LateCopy bool
 }
 
 // Config holds the queue attributes that matter to the machine.

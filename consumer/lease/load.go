@@ -131,6 +131,8 @@ func (m *Machine) duplicate(msg Message) bool {
 	duplicate := false
 	switch {
 	case msg.Deduplication == (Hash{}):
+	case msg.LateCopy && msg.Offset >= m.judged:
+		duplicate = true
 	case msg.Offset < m.judged && !m.unknownIDs:
 		// It was the first with its ID, and the index holds it or a later message.
 		m.counted = msg.Offset >= m.purged

@@ -8,7 +8,6 @@ import (
 
 	"sqsgate/codec"
 	"sqsgate/consumer"
-	"sqsgate/gateway/api"
 	"sqsgate/internal/sns/entry"
 	"sqsgate/partition"
 )
@@ -18,8 +17,6 @@ type Sent struct {
 	MessageID      string
 	SequenceNumber string // FIFO only
 	Err            error
-
-	partition, offset int64 // known only to the gateway that wrote the message
 }
 
 // Send stores messages in order, and returns one result for each. Only a FIFO queue needs its owner
@@ -35,7 +32,7 @@ func (b *Broker) Send(ctx context.Context, q *Queue, messages []codec.Message, r
 	return b.dispatchBatch(ctx, q, &operation{kind: opSend, messages: slices.Clone(messages), requestBytes: requestBytes}).sent
 }
 
-// write writes messages to the topic.
+// write writes messages to the topic, and returns their IDs.
 func (b *Broker) write(ctx context.Context, q *Queue, messages []codec.Message, requestBytes int) []Sent {
 	sent := make([]Sent, len(messages))
 	records := make([]partition.Message, 0, len(messages))
@@ -50,19 +47,31 @@ func (b *Broker) write(ctx context.Context, q *Queue, messages []codec.Message, 
 	if len(records) == 0 {
 		return sent
 	}
-	detachBodies(records, requestBytes)
-	wait := b.opts.Tracer.StartWait(ctx)
-	written := b.Pool.Write(ctx, partition.Topic{Path: q.Topic, FIFO: q.FIFO}, records)
-	var failure error
-	var last *partition.Result // the highest offset of the current partition
+	results := b.store(ctx, q, records, requestBytes)
 	for i := range sent {
 		if sent[i].Err != nil {
 			continue
 		}
-		r := &written[0]
-		written = written[1:]
+		if r := &results[0]; r.Err != nil {
+			sent[i].Err = r.Err
+		} else {
+			sent[i] = b.storedAt(q, r.Partition, r.Offset, r.Depth)
+		}
+		results = results[1:]
+	}
+	return sent
+}
+
+// store writes records to the topic, and notifies the consumer.
+func (b *Broker) store(ctx context.Context, q *Queue, records []partition.Message, requestBytes int) []partition.Result {
+	detachBodies(records, requestBytes)
+	wait := b.opts.Tracer.StartWait(ctx)
+	results := b.Pool.Write(ctx, partition.Topic{Path: q.Topic, FIFO: q.FIFO}, records)
+	var failure error
+	var last *partition.Result // the highest offset of the current partition
+	for i := range results {
+		r := &results[i]
 		if r.Err != nil {
-			sent[i] = Sent{Err: r.Err, partition: r.Partition, offset: r.Offset}
 			failure = cmp.Or(failure, r.Err)
 			continue
 		}
@@ -73,13 +82,12 @@ func (b *Broker) write(ctx context.Context, q *Queue, messages []codec.Message, 
 		if last == nil || r.Offset > last.Offset {
 			last = r
 		}
-		sent[i] = b.storedAt(q, r.Partition, r.Offset, r.Depth)
 	}
 	if last != nil {
 		b.wrote(q, last)
 	}
 	wait.End("topic", "write", failure)
-	return sent
+	return results
 }
 
 // wrote notifies the consumer of the last message written to a partition.
@@ -94,7 +102,7 @@ func (b *Broker) wrote(q *Queue, r *partition.Result) {
 
 // storedAt derives the message ID and sequence number from the position of a stored message.
 func (b *Broker) storedAt(q *Queue, partition, offset int64, depth int) Sent {
-	sent := Sent{MessageID: codec.SaltedMessageID(b.Database, q.Topic, q.IDSalt, partition, offset), partition: partition, offset: offset}
+	sent := Sent{MessageID: codec.SaltedMessageID(b.Database, q.Topic, q.IDSalt, partition, offset)}
 	if q.FIFO {
 		sent.SequenceNumber = codec.SequenceNumber(depth, offset)
 	}
@@ -104,44 +112,32 @@ func (b *Broker) storedAt(q *Queue, partition, offset int64, depth int) Sent {
 // sendFIFO writes the messages that are not in the deduplication window. A duplicate gets the IDs of
 // the original message.
 func (b *Broker) sendFIFO(ctx context.Context, q *Queue, messages []codec.Message, requestBytes int) []Sent {
-	queue := b.Consumer.Queue(q.spec)
-	ids, idOf := distinct(messages, q.spec.Settings.DeduplicationPerGroup)
-	if len(ids) == 0 { // earlier versions forward a batch whose entries are all invalid
+	unique, indexOf := distinct(messages, q.spec.Settings.DeduplicationPerGroup)
+	if len(unique) == 0 { // earlier versions forward a batch whose entries are all invalid
 		return nil
 	}
 	wait := b.opts.Tracer.StartWait(ctx)
-	claims, err := queue.Reserve(ctx, ids)
-	wait.End("consumer", "deduplicate", err)
-	if err != nil {
-		return slices.Repeat([]Sent{{Err: err}}, len(messages))
+	wrote := false
+	written := b.Consumer.Queue(q.spec).Send(ctx, unique, func(fresh []partition.Message) []partition.Result {
+		wait.End("consumer", "deduplicate", nil)
+		wrote = true
+		return b.store(ctx, q, fresh, requestBytes)
+	})
+	if !wrote {
+		wait.End("consumer", "deduplicate", written[0].Err)
 	}
-	// Every reservation is completed, even after an error or a panic.
-	written := slices.Repeat([]consumer.Written{{Err: partition.ErrUnavailable}}, len(claims))
-	defer func() { queue.Complete(claims, written) }()
-	results := make([]Sent, len(claims))
-	private := queue.PrivateDeduplication()
-	fresh := make([]codec.Message, 0, api.MaxBatchEntries)
-	for n := range claims {
-		if claims[n].Duplicate {
-			results[n] = b.duplicateOf(ctx, q, claims[n])
-			continue
-		}
-		fresh = append(fresh, messages[slices.Index(idOf, n)])
-		fresh[len(fresh)-1].PrivateDeduplication = private
+	results := make([]Sent, len(written))
+	for i, first := range written {
+		results[i] = b.sentAs(ctx, q, first)
 	}
-	sent := b.write(ctx, q, fresh, requestBytes)
-	for n := range claims {
-		if !claims[n].Duplicate {
-			results[n] = sent[0]
-			sent = sent[1:]
-			written[n] = consumer.Written{Partition: results[n].partition, Offset: results[n].offset, Err: results[n].Err}
-		}
-	}
-	return pick(results, idOf)
+	return pick(results, indexOf)
 }
 
-// duplicateOf returns the result of a duplicate of the message that holds a reservation.
-func (b *Broker) duplicateOf(ctx context.Context, q *Queue, first consumer.Reservation) Sent {
+// sentAs returns the result of a send, given the first message with its deduplication ID.
+func (b *Broker) sentAs(ctx context.Context, q *Queue, first consumer.Written) Sent {
+	if first.Err != nil {
+		return Sent{Err: first.Err}
+	}
 	m, err := b.Pool.MapWith(ctx, q.Topic, first.Partition)
 	if err != nil {
 		return Sent{Err: err}
@@ -149,21 +145,21 @@ func (b *Broker) duplicateOf(ctx context.Context, q *Queue, first consumer.Reser
 	return b.storedAt(q, first.Partition, first.Offset, m.Depth(first.Partition))
 }
 
-// distinct returns the deduplication IDs of messages without repeats, and the index of each message's ID.
-func distinct(messages []codec.Message, perGroup bool) (ids []consumer.DeduplicationID, idOf []int) {
-	ids = make([]consumer.DeduplicationID, 0, len(messages))
-	idOf = make([]int, len(messages))
+// distinct returns the first message with each deduplication ID, and the index of each message's ID among them.
+func distinct(messages []codec.Message, perGroup bool) (unique []codec.Message, indexOf []int) {
+	unique = make([]codec.Message, 0, len(messages))
+	indexOf = make([]int, len(messages))
 	for i := range messages {
-		id := consumer.DeduplicationID{ID: messages[i].DeduplicationID, Group: messages[i].GroupID}
-		idOf[i] = slices.IndexFunc(ids, func(seen consumer.DeduplicationID) bool {
-			return seen.ID == id.ID && (!perGroup || seen.Group == id.Group)
+		m := &messages[i]
+		indexOf[i] = slices.IndexFunc(unique, func(seen codec.Message) bool {
+			return seen.DeduplicationID == m.DeduplicationID && (!perGroup || seen.GroupID == m.GroupID)
 		})
-		if idOf[i] < 0 {
-			idOf[i] = len(ids)
-			ids = append(ids, id)
+		if indexOf[i] < 0 {
+			indexOf[i] = len(unique)
+			unique = append(unique, *m)
 		}
 	}
-	return ids, idOf
+	return unique, indexOf
 }
 
 // entrySlack is how many bytes of a request are expected for each message besides its body.

@@ -1,0 +1,45 @@
+package codec
+
+import (
+	"bytes"
+	"strconv"
+)
+
+// MaxCheckedOffset is the highest offset of a [Checked].
+const MaxCheckedOffset = 1 << 59
+
+// Checked says which messages the sender of a FIFO message had compared its deduplication ID with:
+// those of Partition below Offset, and those of that partition's ancestors. It is stored as the text
+// "partition:offset". The zero value is not stored.
+type Checked struct {
+	Partition, Offset int64
+	Valid             bool
+}
+
+// ParseChecked returns the Checked in a metadata item, or the zero value if the item holds none.
+func ParseChecked(key string, value []byte) Checked {
+	if key != keyChecked {
+		return Checked{}
+	}
+	before, after, _ := bytes.Cut(value, []byte{':'})
+	partition, ok := parseNumber(before, MaxCheckedOffset)
+	if !ok {
+		return Checked{}
+	}
+	offset, ok := parseNumber(after, MaxCheckedOffset)
+	if !ok {
+		return Checked{}
+	}
+	return Checked{Partition: partition, Offset: offset, Valid: true}
+}
+
+func (d *metadata) checked(c Checked) {
+	if !c.Valid {
+		return
+	}
+	mark := len(d.buf)
+	d.buf = strconv.AppendInt(d.buf, c.Partition, 10)
+	d.buf = append(d.buf, ':')
+	d.buf = strconv.AppendInt(d.buf, c.Offset, 10)
+	d.put(keyChecked, mark)
+}

@@ -1,0 +1,75 @@
+package consumer
+
+import (
+	"context"
+	"fmt"
+
+	"sqsgate/consumer/lease"
+)
+
+// proofs shows that this process still owned partitions during a send, so that no other gateway can have
+// purged them before the send began (ADR 23). It is not safe for concurrent use.
+type proofs struct {
+	assignment *assignment
+	window     *window
+	interrupts int64 // the window's, when the send began
+	calls      map[*owner]*call
+}
+
+// newProof returns a call that changes nothing, and completes after a journal append.
+func newProof() *call { return newCall(lease.Input{Kind: lease.Tick}) }
+
+// begin starts the proof for a partition, unless it has begun. It returns nil if no owner is serving.
+func (p *proofs) begin(partition int64) *call {
+	o := p.witness(partition)
+	if o == nil {
+		return nil
+	}
+	if p.calls[o] != nil {
+		return p.calls[o]
+	}
+	c := newProof()
+	if !o.post(event{kind: eventCall, call: c}) {
+		c.respond(ErrUnavailable)
+	}
+	if p.calls == nil {
+		p.calls = make(map[*owner]*call)
+	}
+	p.calls[o] = c
+	return c
+}
+
+// witness returns the owner whose append stands for a partition: its own, a descendant's, or else any. Another
+// gateway fences all partitions that it can open before it purges.
+func (p *proofs) witness(partition int64) *owner {
+	if o := p.assignment.of(partition); o != nil && o.serving.Load() {
+		return o
+	}
+	for _, o := range p.assignment.descendants(partition) {
+		if o.serving.Load() {
+			return o
+		}
+	}
+	if owners := p.assignment.serving(); len(owners) > 0 {
+		return owners[0]
+	}
+	return nil
+}
+
+// await waits for the proof for a partition. Its error is ErrUnavailable.
+func (p *proofs) await(ctx context.Context, partition int64) error {
+	c := p.begin(partition)
+	if c == nil {
+		return ErrUnavailable
+	}
+	select {
+	case <-c.done:
+	case <-ctx.Done():
+		return ErrUnavailable
+	}
+	// An append of a later epoch says nothing about the time in between.
+	if c.err != nil || p.window.interrupts.Load() != p.interrupts {
+		return fmt.Errorf("%w: another gateway may have served the queue during the send", ErrUnavailable)
+	}
+	return nil
+}

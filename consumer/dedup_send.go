@@ -1,0 +1,267 @@
+package consumer
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"sqsgate/codec"
+	"sqsgate/internal/format"
+	"sqsgate/partition"
+)
+
+var errNoWriters = errors.New("sending to a FIFO queue needs Options.Writers")
+
+// Send stores those messages of a FIFO queue whose deduplication IDs are new, and returns for each message the
+// position of the first message with its ID. The IDs must be distinct. write is called at most once, with the
+// records of the new messages, and must return one result for each.
+//
+// The errors are those of Reserve, of codec.Encode and of write. A send takes one round trip if nobody else writes to the topic.
+func (q *Queue) Send(ctx context.Context, messages []codec.Message, write func([]partition.Message) []partition.Result) []Written {
+	s, err := q.beginSend(ctx, messages)
+	if err != nil {
+		return slices.Repeat([]Written{{Err: err}}, len(messages))
+	}
+	defer q.window.complete(s.reservations, s.recorded) // even after a panic
+	for i, r := range s.reservations {
+		if r.Duplicate {
+			s.entries[i].first = position{r.Partition, r.Offset}
+			s.entries[i].contested = true
+			s.proofs.begin(r.Partition) // It overlaps with the write.
+		}
+	}
+	fresh := s.encode(messages)
+	if len(fresh) > 0 {
+		s.noteResults(write(fresh))
+		s.findFirsts(ctx)
+	}
+	return s.finish(ctx)
+}
+
+// send is the state of one call of Queue.Send. Its slices have one element for each message.
+type send struct {
+	queue        *Queue
+	window       *window
+	layout       *partition.Map
+	proofs       proofs
+	restores     int64 // the window's, when the send began
+	reservations []Reservation
+	recorded     []Written // for window.complete; an error leaves the ID to the messages that were read
+	entries      []sendEntry
+}
+
+// sendEntry is the state of one message of a send.
+type sendEntry struct {
+	checked codec.Checked
+	result  partition.Result
+	stored  bool // the write has succeeded
+	first   position
+	// repeated means that first is a message which was read, and may be older than the send.
+	repeated bool
+	// contested means that another message has the ID, or may have it. The response then depends on whether it was purged.
+	contested bool
+	err       error
+}
+
+// beginSend notes how far the window covers the partition of each message, and then reserves the IDs.
+func (q *Queue) beginSend(ctx context.Context, messages []codec.Message) (*send, error) {
+	if q.opts.Writers == nil {
+		return nil, errNoWriters
+	}
+	history, err := q.awaitWindow(ctx)
+	if err != nil {
+		return nil, err
+	}
+	s := &send{
+		queue:    q,
+		window:   q.window,
+		proofs:   proofs{assignment: q.assignment, window: q.window, interrupts: history.interrupts},
+		restores: history.restores,
+		recorded: slices.Repeat([]Written{{Err: ErrUnavailable}}, len(messages)),
+		entries:  make([]sendEntry, len(messages)),
+	}
+	// With an older layout, the purged messages of a child would count as unchecked.
+	if err := s.loadLayout(ctx, q.window.coverage.lastPurged.Load()); err != nil {
+		return nil, err
+	}
+	ids := make([]DeduplicationID, len(messages))
+	for i := range messages {
+		ids[i] = DeduplicationID{ID: messages[i].DeduplicationID, Group: messages[i].GroupID}
+		id, routed := s.layout.ForGroup(messages[i].GroupID)
+		if !routed {
+			continue
+		}
+		if err := s.window.coverAncestors(ctx, id, s.ancestors); err != nil {
+			return nil, err
+		}
+		_, upto := s.window.coverage.of(id).bounds()
+		s.entries[i].checked = codec.Checked{Partition: id, Offset: upto, Valid: true}
+	}
+	s.reservations, err = q.window.reserve(ctx, ids)
+	return s, err
+}
+
+// loadLayout gets a layout of the topic that is no older than a partition.
+func (s *send) loadLayout(ctx context.Context, id int64) (err error) {
+	writers, topic := s.queue.opts.Writers, s.queue.spec.Topic
+	layout := s.layout
+	if layout == nil {
+		layout, err = writers.Map(ctx, topic)
+	}
+	if err == nil && layout.All()[len(layout.All())-1].ID < id {
+		layout, err = writers.MapWith(ctx, topic, id)
+	}
+	if err == nil {
+		s.layout = layout
+	}
+	return err
+}
+
+// ancestors is an ancestorFunc. It uses the layout, because writers can learn of a split before the owners do.
+func (s *send) ancestors(id int64) (list []int64) {
+	info, _ := s.layout.Info(id)
+	for _, parent := range info.Parents {
+		if _, listed := s.layout.Info(parent); listed {
+			list = append(append(list, parent), s.ancestors(parent)...)
+		}
+	}
+	return list
+}
+
+// encode returns the records of the messages that are not duplicates.
+func (s *send) encode(messages []codec.Message) []partition.Message {
+	records := make([]partition.Message, 0, len(messages))
+	private := s.queue.PrivateDeduplication()
+	storeChecked := s.queue.opts.Level() >= format.Ranges
+	for i, m := range messages {
+		if s.reservations[i].Duplicate {
+			continue
+		}
+		m.PrivateDeduplication = private
+		var checked codec.Checked
+		if storeChecked {
+			checked = s.entries[i].checked
+		}
+		record, err := codec.EncodeChecked(&m, checked)
+		if err != nil {
+			s.entries[i].err = err
+			continue
+		}
+		records = append(records, partition.Message{Group: m.GroupID, Record: record})
+	}
+	return records
+}
+
+// noteResults takes the results of the write, and covers the offsets that were acknowledged.
+func (s *send) noteResults(results []partition.Result) {
+	for i := range s.entries {
+		e := &s.entries[i]
+		if s.reservations[i].Duplicate || e.err != nil {
+			continue
+		}
+		e.result = results[0]
+		results = results[1:]
+		e.err = e.result.Err
+		e.stored = e.err == nil
+		e.first = position{e.result.Partition, e.result.Offset}
+		if e.stored && !e.result.Located {
+			s.window.coverage.of(e.first.partition).wrote(e.first.offset)
+		}
+	}
+}
+
+// findFirsts finds the first message with the ID of each stored message.
+func (s *send) findFirsts(ctx context.Context) {
+	var suspects []suspect
+	for i := range s.entries {
+		e := &s.entries[i]
+		if !e.stored {
+			continue
+		}
+		e.err = s.awaitCoverage(ctx, e.first)
+		if e.err != nil {
+			continue
+		}
+		own := placedID{s.reservations[i].key, e.first.partition, time.Now().UnixMilli(), e.first.offset}
+		s.compare(e, own)
+		if spans := uncheckedSpans(e.checked, own.partition, own.offset, s.ancestors, s.window.coverage.markOf); len(spans) > 0 {
+			suspects = append(suspects, suspect{own, spans})
+		}
+	}
+	if len(suspects) > 0 {
+		s.findLateCopies(ctx, suspects)
+	}
+}
+
+// awaitCoverage returns when the window covers a position and everything in front of it.
+func (s *send) awaitCoverage(ctx context.Context, p position) error {
+	if err := s.loadLayout(ctx, p.partition); err != nil {
+		return err
+	}
+	if err := s.window.coverAncestors(ctx, p.partition, s.ancestors); err != nil {
+		return err
+	}
+	return s.window.awaitCoverage(ctx, p.partition, p.offset+1, s.ancestors, gapWait)
+}
+
+// compare checks a stored message against the messages with its ID that were read during its reservation.
+func (s *send) compare(e *sendEntry, own placedID) {
+	e.contested = e.result.Located || s.window.restores.Load() != s.restores
+	for _, seen := range s.window.of(own.key).sightings(own.key) {
+		at := seen.position()
+		itself := at == own.position() && !e.result.Located
+		if itself || own.position().before(at) {
+			continue
+		}
+		if at.partition != own.partition && !slices.Contains(s.ancestors(own.partition), at.partition) {
+			continue // Neither partition removes a duplicate of the other's message.
+		}
+		e.contested = true
+		if seen.counts && !e.first.before(at) {
+			e.first = at
+			e.repeated = true
+		}
+	}
+}
+
+// findLateCopies checks the messages whose writes have overlapped with a purge.
+func (s *send) findLateCopies(ctx context.Context, suspects []suspect) {
+	originals, err := s.window.findOriginals(ctx, suspects)
+	for _, m := range suspects {
+		e := &s.entries[slices.IndexFunc(s.reservations, func(r Reservation) bool { return r.key == m.key })]
+		if err != nil {
+			e.err = fmt.Errorf("%w: %s", ErrUnavailable, err.Error())
+		} else if original, late := originals[m.position()]; late {
+			e.first = original
+			e.repeated = true
+			e.contested = true
+		}
+	}
+}
+
+// finish proves ownership where a response needs it, and returns the responses.
+func (s *send) finish(ctx context.Context) []Written {
+	for i := range s.entries {
+		if e := &s.entries[i]; e.contested && e.err == nil {
+			s.proofs.begin(e.first.partition)
+		}
+	}
+	written := make([]Written, len(s.entries))
+	for i := range s.entries {
+		e := &s.entries[i]
+		if e.contested && e.err == nil {
+			e.err = s.proofs.await(ctx, e.first.partition)
+		}
+		written[i] = Written{Partition: e.first.partition, Offset: e.first.offset, Err: e.err}
+		switch {
+		case !e.stored:
+		case e.err != nil:
+			s.window.coverage.withdraw(e.result.Partition, e.result.Offset)
+		case !e.repeated:
+			s.recorded[i] = written[i]
+		}
+	}
+	return written
+}
