@@ -88,8 +88,9 @@ type move struct {
 
 // destination returns the target queue of a message and the record to write. A dead letter keeps
 // the attributes that SQS preserves. A message that leaves a dead-letter queue becomes a new message.
+// One that an operator moves to the queue's own dead-letter queue becomes a dead letter like any other.
 func (r *rules) destination(partition int64, v move, m *ydb.Message, s Settings) (Destination, codec.Record, error) {
-	if !v.deadLetter {
+	if !v.deadLetter && !r.setsAside(v, m, s) {
 		if r.opts.Resolve == nil {
 			return Destination{}, codec.Record{}, errNoTarget
 		}
@@ -118,6 +119,16 @@ func (r *rules) destination(partition int64, v move, m *ydb.Message, s Settings)
 		FirstReceivedMillis: v.first,
 		DeduplicationID:     r.deadLetterID(partition, m.Offset),
 	}), nil
+}
+
+// setsAside reports whether a move leads to the queue's dead-letter queue, other than back to its source.
+// Two queues can be each other's dead-letter queue.
+func (r *rules) setsAside(v move, m *ydb.Message, s Settings) bool {
+	if s.DeadLetterTopic == "" || v.target != s.DeadLetterTarget || r.opts.Resolve == nil {
+		return false
+	}
+	source, _ := r.opts.Resolve(TargetSources, codec.DeadLetterSource(record(m)))
+	return source != Destination{Topic: s.DeadLetterTopic, Consumer: s.DeadLetterConsumer}
 }
 
 // checkTarget makes sure that the target topic is a queue: without the

@@ -52,6 +52,8 @@ type Options struct {
 	// MoveTasks runs message move tasks. Without it, the three move task actions return
 	// UnsupportedOperation.
 	MoveTasks *movetask.Runner
+	// DiskFull reports whether the embedded server rejects messages for lack of space. It may be nil.
+	DiskFull func() bool
 
 	// Database is the absolute path of the database; default "/local".
 	Database string

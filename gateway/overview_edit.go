@@ -3,11 +3,14 @@ package gateway
 import (
 	"cmp"
 	"context"
+	"errors"
+	"strings"
 
 	"sqsgate/gateway/admin"
 	"sqsgate/gateway/forward"
 	"sqsgate/gateway/internal/broker"
 	"sqsgate/gateway/internal/operator"
+	"sqsgate/internal/ydb"
 )
 
 // copyShare divides the bounds of a page whose messages are written to a queue, so that the write
@@ -28,6 +31,11 @@ func (o *Overview) EditMessages(ctx context.Context, name string, e admin.Edit) 
 	if err := o.checkEdit(q, action, &e); err != nil {
 		return nil, err
 	}
+	if action.Moves { // A move that has begun would wait for space, and happen after the request has failed.
+		if err := o.checkDisk(); err != nil {
+			return nil, err
+		}
+	}
 	skipped, err := parseSkippedGroups(e.SkippedGroups)
 	if err != nil {
 		return nil, err
@@ -42,7 +50,7 @@ func (o *Overview) EditMessages(ctx context.Context, name string, e admin.Edit) 
 	}
 	for _, run := range ed.batches(entries) {
 		if err := ed.apply(ctx, run); err != nil {
-			return out, adminError(err)
+			return out, o.editError(err)
 		}
 	}
 	out.SkippedGroups = skipped.token()
@@ -153,6 +161,27 @@ func (e *editor) pick(m *admin.Message) bool {
 
 // target returns the name of the queue to which a redrive moves a message.
 func (e *editor) target(m *admin.Message) string { return cmp.Or(e.to, m.DeadLetterSource) }
+
+// checkDisk returns an error if the embedded server is known to reject messages.
+func (o *Overview) checkDisk() error {
+	if o.opts.DiskFull != nil && o.opts.DiskFull() {
+		return errDiskFull
+	}
+	return nil
+}
+
+// editError is adminError for a change that the queue's owner may have begun.
+func (o *Overview) editError(cause error) error {
+	err := adminError(cause)
+	if !errors.Is(err, admin.ErrUnavailable) {
+		return err
+	}
+	reason := strings.ReplaceAll(cause.Error(), "\n", "; ")
+	if ydb.DiskFull(cause) || o.checkDisk() != nil {
+		reason = "the server's disk is full"
+	}
+	return unavailableError("the outcome is unknown, and a change that has begun is completed later: " + reason)
+}
 
 func (o *Overview) checkEdit(q *broker.Queue, action operator.Action, e *admin.Edit) error {
 	switch {

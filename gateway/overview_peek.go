@@ -18,6 +18,7 @@ import (
 	"sqsgate/gateway/forward"
 	"sqsgate/gateway/internal/broker"
 	"sqsgate/gateway/internal/sns/filter"
+	"sqsgate/internal/ydb"
 )
 
 // peekTimeout bounds a peek, including the retries while the queue changes its owner.
@@ -115,6 +116,15 @@ func invalidQuery(format string, args ...any) error {
 	return fmt.Errorf("%w: %s", admin.ErrInvalidQuery, fmt.Sprintf(format, args...))
 }
 
+// unavailableError is an admin.ErrUnavailable with a text of its own.
+type unavailableError string
+
+func (e unavailableError) Error() string { return string(e) }
+
+func (unavailableError) Unwrap() error { return admin.ErrUnavailable }
+
+const errDiskFull = unavailableError("the server's disk is full; try again when space has been freed")
+
 // adminError converts an error of the broker or the catalog to one of the admin API.
 func adminError(err error) error {
 	switch {
@@ -122,6 +132,8 @@ func adminError(err error) error {
 		return err
 	case broker.IsGone(err), errors.Is(err, catalog.ErrNotFound):
 		return admin.ErrNoQueue
+	case ydb.DiskFull(err):
+		return errDiskFull
 	case errors.Is(err, consumer.ErrOverLimit):
 		return fmt.Errorf("%w: a partition has too many changed messages that consumers have not reached yet", admin.ErrConflict)
 	case errors.Is(err, broker.ErrNotUpgraded), errors.Is(err, catalog.ErrTaskActive), errors.Is(err, catalog.ErrTooManyTasks),

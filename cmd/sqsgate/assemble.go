@@ -100,6 +100,7 @@ func (p *gatewayProcess) serverOptions() gateway.Options {
 		Account:          p.cfg.Account,
 		StrictARNs:       p.cfg.StrictARNs,
 		Healthy:          p.healthy,
+		DiskFull:         p.diskFull,
 		PublicURL:        p.cfg.PublicURL,
 		Forwarders:       p.forwarders,
 		Origins:          p.cfg.CORS.Origins,

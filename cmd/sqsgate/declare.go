@@ -17,6 +17,13 @@ import (
 // declareRetry is the interval between attempts to create the declared queues and topics.
 const declareRetry = 2 * time.Second
 
+const (
+	// resetRetry is the interval at which a reset checks the free space, and retries the declarations.
+	resetRetry = 100 * time.Millisecond
+	// resetSpaceWait leaves time for the declarations within the timeout of the admin API.
+	resetSpaceWait = 8 * time.Second
+)
+
 // declarations validates and converts the declared queues. The error is a *config.Error.
 func declarations(queues config.Queues) ([]gateway.Declaration, error) {
 	all := make([]gateway.Declaration, len(queues))
@@ -74,7 +81,25 @@ func (p *gatewayProcess) resetter() func(context.Context) error {
 		if err := p.server.Clear(ctx); err != nil {
 			return err
 		}
-		return p.declareOnce(ctx)
+		p.awaitSpace(ctx)
+		for {
+			err := p.declareOnce(ctx)
+			if err == nil || declarationError(err) != nil || !retry.Wait(ctx, resetRetry, nil) {
+				return err
+			}
+		}
+	}
+}
+
+// awaitSpace waits until the embedded server has freed the space of deleted topics. The wait is bounded,
+// because other files may fill the disk.
+func (p *gatewayProcess) awaitSpace(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, resetSpaceWait)
+	defer cancel()
+	for p.diskFull() {
+		if !retry.Wait(ctx, resetRetry, nil) {
+			return
+		}
 	}
 }
 

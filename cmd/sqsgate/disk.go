@@ -14,6 +14,9 @@ func (p *gatewayProcess) disk() func() admin.Disk {
 	return func() admin.Disk { return admin.Disk(p.store.Disk()) }
 }
 
+// diskFull reports whether the embedded server rejects messages. It is false with YDB.
+func (p *gatewayProcess) diskFull() bool { return p.store != nil && p.store.Disk().Full }
+
 // checkpoints returns the source of the embedded server's backups, or nil with YDB.
 func (p *gatewayProcess) checkpoints() func(context.Context) (admin.Checkpoint, error) {
 	if p.store == nil {

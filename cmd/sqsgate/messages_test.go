@@ -52,3 +52,36 @@ func TestInvalidSelectionsAreUsageErrors(t *testing.T) {
 		}
 	}
 }
+
+func TestBlankValuesAreUsageErrors(t *testing.T) {
+	for _, command := range []string{"messages redrive q", "replay q"} {
+		for _, name := range []string{"id", "contains", "group", "attribute", "filter", "since", "until", "state", "to"} {
+			args := append(strings.Fields(command), "--admin", "http://127.0.0.1:0", "--all", "--yes")
+			check := func(args, env []string) {
+				var stderr bytes.Buffer
+				if status := run(t.Context(), args, env, io.Discard, &stderr); status != exitUsage || !strings.Contains(stderr.String(), "--"+name) {
+					t.Errorf("%q with %q: status %d with %q", args, env, status, &stderr)
+				}
+			}
+			check(append(args, "--"+name, " "), nil)
+			check(args, []string{"SQSGATE_" + strings.ToUpper(name) + "="})
+		}
+	}
+}
+
+func TestMessagesReportsASkippedQuestionAndASkippedSelection(t *testing.T) {
+	web := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		_, _ = io.WriteString(w, `{"version": 1, "matched": 2, "in_flight": 2}`)
+	}))
+	defer web.Close()
+	for flag, notice := range map[string]bool{"--all": true, "--yes": false} {
+		var stderr bytes.Buffer
+		status := run(t.Context(), []string{"messages", "delete", "q", "--admin", web.URL, "--id", "x", flag}, []string{"SQSGATE_YES=true"}, io.Discard, &stderr)
+		if status != exitError || !strings.Contains(stderr.String(), "every selected message was skipped") {
+			t.Errorf("%s: status %d with %q", flag, status, &stderr)
+		}
+		if strings.Contains(stderr.String(), "SQSGATE_YES is set") != notice {
+			t.Errorf("%s: the output is %q", flag, &stderr)
+		}
+	}
+}

@@ -21,6 +21,7 @@ type Pick struct {
 // edit applies a Discard, Redrive or ReleasePicks, and skips the messages whose state does not allow it.
 func (m *Machine) edit(in Input) {
 	response := Effect{Kind: Answer, Outcome: Done}
+	var order redriveOrder
 	for _, p := range in.Picks {
 		n, s, ref := m.lookup(p.Offset)
 		if s == moving || (s == 0 && m.gone(p.Offset)) {
@@ -39,6 +40,10 @@ func (m *Machine) edit(in Input) {
 			}
 			m.reveal(p, s, ref)
 		case s == leased || s == held:
+			order.skip(m, ref)
+			continue
+		case in.Kind == Redrive && order.overtakes(m, ref):
+			order.skip(m, ref)
 			continue
 		case in.Kind == Redrive:
 			response.Sequence = m.redrive(p, s, ref)
@@ -55,6 +60,44 @@ func (m *Machine) edit(in Input) {
 		response.Moves++
 	}
 	m.effects = append(m.effects, response)
+}
+
+// redriveOrder keeps a Redrive of a FIFO queue from moving a message past an earlier one of its group that is
+// in flight, or that it has skipped. The group of an unloaded message is unknown, so it counts as any group.
+type redriveOrder struct {
+	groups   map[uint32]bool // of the skipped messages that are loaded
+	unloaded bool            // an unloaded message was skipped
+}
+
+func (o *redriveOrder) skip(m *Machine, ref uint32) {
+	switch {
+	case !m.cfg.FIFO:
+	case ref == 0:
+		o.unloaded = true
+	case o.groups == nil:
+		o.groups = map[uint32]bool{m.window.at(ref).group: true}
+	default:
+		o.groups[m.window.at(ref).group] = true
+	}
+}
+
+func (o *redriveOrder) overtakes(m *Machine, ref uint32) bool {
+	switch {
+	case !m.cfg.FIFO:
+		return false
+	case ref == 0:
+		return o.unloaded || len(o.groups) > 0
+	}
+	g := m.window.at(ref).group
+	earlier := m.groups.all[g].messages.first()
+	for i := 0; i < runScanLimit && earlier != ref; i++ { // Only the first messages of a group are delivered.
+		r := m.window.at(earlier)
+		if r.status() == leased || r.status() == held {
+			return true
+		}
+		earlier = r.next
+	}
+	return o.unloaded || o.groups[g]
 }
 
 // gone reports whether a message is known to be finished.

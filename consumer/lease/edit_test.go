@@ -98,8 +98,9 @@ func (d *editDriver) edit(t *rapid.T) {
 		pick.Receives--
 	}
 	neverLoaded := e.Offset >= d.m.Judged() && !d.m.MoveWaits()
+	overtakes := kind == lease.Redrive && d.followsInFlight(e)
 	response := d.step(lease.Input{Kind: kind, Picks: []lease.Pick{pick}})
-	applies := !e.gone && e.move == 0 && !stale && (kind == lease.ReleasePicks || !e.flying)
+	applies := !e.gone && e.move == 0 && !stale && !overtakes && (kind == lease.ReleasePicks || !e.flying)
 	if response.Outcome != lease.Done || (response.Moves == 1) != applies {
 		t.Fatalf("got %+v for %+v", response, *e)
 	}
@@ -113,6 +114,42 @@ func (d *editDriver) edit(t *rapid.T) {
 		if e.move = response.Sequence; neverLoaded && !d.announced[e.move] {
 			t.Fatalf("the move of %d waits until the message is loaded", e.Offset)
 		}
+	}
+}
+
+// followsInFlight reports whether a message is loaded, and an earlier one of its FIFO group is in flight.
+func (d *editDriver) followsInFlight(e *edited) bool {
+	if !d.cfg.FIFO || e.Offset >= d.m.Cursor() {
+		return false
+	}
+	for _, earlier := range d.log[:e.Offset] {
+		if earlier.Group == e.Group && earlier.flying && !earlier.gone {
+			return true
+		}
+	}
+	return false
+}
+
+func TestRedriveDoesNotPassASkippedMessage(t *testing.T) {
+	m := lease.New(lease.Config{FIFO: true})
+	m.SkipMovesTo(lease.FirstUpgradedMove)
+	for offset, group := range []byte{1, 1, 2} {
+		message := lease.Message{Offset: int64(offset), WriteTime: editNow, Delay: -1, Group: lease.Hash{group}, Deduplication: lease.Hash{byte(1 + offset)}}
+		m.Step(editNow, lease.Input{Kind: lease.Load, Message: message})
+	}
+	m.Step(editNow, lease.Input{Kind: lease.Receive, Max: 1, Visibility: 9000})
+	var picks []lease.Pick
+	for offset := range int64(4) { // The last one is not loaded, so it may belong to the first group.
+		picks = append(picks, lease.Pick{Offset: offset, Target: 7})
+	}
+	var moved []int64
+	for _, e := range m.Step(editNow, lease.Input{Kind: lease.Redrive, Picks: picks}) {
+		if e.Kind == lease.Move {
+			moved = append(moved, e.Offset)
+		}
+	}
+	if len(moved) != 1 || moved[0] != 2 {
+		t.Errorf("moved the offsets %v, want only 2", moved)
 	}
 }
 

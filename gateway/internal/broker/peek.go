@@ -14,6 +14,7 @@ import (
 	"sqsgate/codec"
 	"sqsgate/consumer"
 	"sqsgate/consumer/lease"
+	"sqsgate/gateway/api"
 	"sqsgate/gateway/forward"
 	"sqsgate/gateway/internal/operator"
 )
@@ -117,10 +118,8 @@ func (b *Broker) shownMessage(q *Queue, got *consumer.Peeked, m *codec.Message) 
 		out.DeadLetterSubscription = origin.Subscription
 		out.DeadLetterSource = origin.Queue
 		out.DeadLetterReason = origin.Reason
-	case m.DeadLetterSource != "" && m.ReceiveCount > 0:
-		out.DeadLetterReason = fmt.Sprintf("it was not deleted within maxReceiveCount (receives: %d)", m.ReceiveCount)
-	case m.DeadLetterSource != "": // Nothing else moves a message that was never received.
-		out.DeadLetterReason = "it is too large for a ReceiveMessage response"
+	case m.DeadLetterSource != "":
+		out.DeadLetterReason = b.deadLetterReason(out.DeadLetterSource, m.ReceiveCount)
 	}
 	if q.FIFO {
 		out.DeduplicationID = ShownDeduplicationID(m)
@@ -133,6 +132,19 @@ func (b *Broker) shownMessage(q *Queue, got *consumer.Peeked, m *codec.Message) 
 		out.Attributes = append(out.Attributes, operator.MessageAttribute{Name: a.Name, Type: a.DataType, Value: shownValue(a), Truncated: truncated})
 	}
 	return out
+}
+
+// deadLetterReason infers why a message has left its source queue. Its record does not say.
+func (b *Broker) deadLetterReason(source string, receives int) string {
+	q, _ := b.Catalog.Look(source)
+	policy, err := api.ParseRedrive(q.Attributes[api.AttrRedrivePolicy])
+	switch {
+	case receives == 0:
+		return "an operator moved it, or it is too large for a ReceiveMessage response"
+	case err == nil && receives < policy.MaxReceive:
+		return fmt.Sprintf("an operator moved it, or maxReceiveCount was lower at the time (receives: %d)", receives)
+	}
+	return fmt.Sprintf("it was not deleted within maxReceiveCount (receives: %d)", receives)
 }
 
 func (b *Broker) messageID(q *Queue, at consumer.Position, m *codec.Message) string {

@@ -1,0 +1,50 @@
+package admin
+
+import (
+	"net/http"
+	"net/http/httptest"
+	"net/url"
+	"strings"
+	"testing"
+	"time"
+
+	"sqsgate/internal/testcheck"
+)
+
+func TestUntilIncludesTheUnitThatWasTyped(t *testing.T) {
+	for text, want := range map[string]string{
+		"2026-03-01":               "2026-03-01T23:59:59.999Z",
+		"2026-03-01 14:30":         "2026-03-01T14:30:59.999Z",
+		"2026-03-01T14:30:00Z":     "2026-03-01T14:30:00.999Z",
+		"2026-03-01T14:30:00.000Z": "2026-03-01T14:30:00.000Z",
+		"1s":                       "1970-01-01T00:00:09.000Z",
+	} {
+		q, err := ParseMessageQuery(url.Values{"since": {text}, "until": {text}}, time.Unix(10, 0).UTC())
+		testcheck.Must(t, err)
+		again, err := ParseMessageQuery(q.Values(), time.Time{})
+		if got := q.Values().Get("until"); got != want || err != nil || again != q {
+			t.Errorf("%s is %s, want %s; parsed again it is %+v, %v", text, got, want, again, err)
+		}
+	}
+}
+
+func TestBlankParametersAreRejected(t *testing.T) {
+	others := []string{"to", "all", "positions"}
+	for _, name := range queryParameters(others...) {
+		for _, value := range []string{"", "%20"} {
+			_, p := messageQuery(httptest.NewRequest(http.MethodPost, "/?"+name+"="+value, nil), others...)
+			rejected := p.err != nil && strings.HasPrefix(p.err.Error(), name+" is empty")
+			if rejected != (name != "page_token") {
+				t.Errorf("%s=%s: %v", name, value, p.err)
+			}
+		}
+	}
+	released := httptest.NewRequest(http.MethodPost, "/?all=true&limit=1000&to=", nil)
+	if _, p := messageQuery(released, others...); p.err == nil {
+		t.Error("any client may send an empty target")
+	}
+	released.Header.Set("User-Agent", "Go-http-client/1.1")
+	if _, p := messageQuery(released, others...); p.err != nil {
+		t.Errorf("the released command is rejected: %v", p.err)
+	}
+}
