@@ -283,7 +283,12 @@ type tailCache struct {
 	items []tailItem
 	head  int
 	size  atomic.Int64 // copy of used for other goroutines
+	// droppedTopics counts the topics that were dropped since the last sweep.
+	droppedTopics atomic.Int64
 }
+
+// sweepCost is how many items a sweep may visit for each dropped topic.
+const sweepCost = 1024
 
 type tailItem struct {
 	p      *partition
@@ -292,6 +297,10 @@ type tailItem struct {
 }
 
 func (c *tailCache) add(p *partition, n int, memory int64) {
+	if dropped := c.droppedTopics.Load(); dropped > 0 && dropped*sweepCost >= int64(len(c.items)-c.head) {
+		c.droppedTopics.Add(-dropped)
+		c.sweep()
+	}
 	if c.head > 1024 && c.head*2 >= len(c.items) {
 		rest := copy(c.items, c.items[c.head:])
 		clear(c.items[rest:])
@@ -303,12 +312,31 @@ func (c *tailCache) add(p *partition, n int, memory int64) {
 		it := c.items[c.head]
 		c.items[c.head] = tailItem{}
 		c.head++
-		c.used -= it.memory
-		it.p.mu.Lock()
-		it.p.tail.drop(it.n)
-		it.p.mu.Unlock()
+		c.evict(it)
 	}
 	c.size.Store(c.used)
+}
+
+// sweep evicts the items of dropped topics. Each would keep its whole topic in memory.
+func (c *tailCache) sweep() {
+	kept := c.items[:0]
+	for _, it := range c.items[c.head:] {
+		if it.p.topic.gone.Load() {
+			c.evict(it)
+		} else {
+			kept = append(kept, it)
+		}
+	}
+	clear(c.items[len(kept):])
+	c.items = kept
+	c.head = 0
+}
+
+func (c *tailCache) evict(it tailItem) {
+	c.used -= it.memory
+	it.p.mu.Lock()
+	it.p.tail.drop(it.n)
+	it.p.mu.Unlock()
 }
 
 // clock returns the write time of a partition's next message, in Unix milliseconds. It never decreases.

@@ -211,6 +211,7 @@ func (*dropOp) Room() store.Room { return store.RoomNone }
 
 func (o *dropOp) Apply(b *store.Batch) {
 	o.t.gone.Store(true)
+	o.t.srv.tails.droppedTopics.Add(1)
 	for _, path := range o.paths {
 		b.DeleteEntry(path)
 	}
