@@ -2,7 +2,9 @@ package movetask
 
 import (
 	"context"
+	"errors"
 
+	"sqsgate/consumer"
 	"sqsgate/gateway/catalog"
 )
 
@@ -32,10 +34,31 @@ type Planner interface {
 type moveRounds struct {
 	mover Mover
 	task  catalog.Task
+	// rejection is why a message could not return to its source. rejected estimates how many could not
+	// since the last one that could.
+	rejection error
+	rejected  int
 }
 
+// maxRejected ends a task once that many messages in a row cannot return to their sources. They become
+// visible again after a while, so the task might otherwise never end.
+const maxRejected = 1000
+
+// Next continues past the messages that cannot return to their sources, and fails when the others have returned.
 func (m *moveRounds) Next(ctx context.Context, most int) (int, bool, error) {
 	moved, err := m.mover.MoveMessages(ctx, m.task.Source, m.task.Destination, most)
+	if moved > 0 {
+		m.rejected = 0
+	}
+	rejected := errors.Is(err, consumer.ErrQueueGone) || errors.As(err, new(*consumer.UnmovableError))
+	if rejected && m.task.Destination == "" && m.rejected < maxRejected {
+		m.rejection = err
+		m.rejected += most - moved
+		return moved, false, nil
+	}
+	if moved == 0 && err == nil {
+		err = m.rejection
+	}
 	return moved, moved == 0, err
 }
 

@@ -48,7 +48,7 @@ func (r *Runner) work(ctx context.Context, mover Mover, task catalog.Task, inter
 	if resumed && !w.takeOver(ctx) {
 		return
 	}
-	w.rounds = &moveRounds{mover, w.task}
+	w.rounds = &moveRounds{mover: mover, task: w.task}
 	if task.Replay != "" {
 		w.rounds = replayer.OpenReplay(w.task, resumed)
 		if task.Rate == 0 {
