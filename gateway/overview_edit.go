@@ -19,7 +19,6 @@ const copyShare = 8
 
 // EditMessages implements admin.Editor.
 func (o *Overview) EditMessages(ctx context.Context, name string, e admin.Edit) (*admin.EditResult, error) {
-	out := &admin.EditResult{Version: admin.APIVersion, Time: o.opts.Now().UnixMilli()}
 	q, err := o.queue(ctx, name)
 	if err != nil {
 		return nil, err
@@ -40,6 +39,10 @@ func (o *Overview) EditMessages(ctx context.Context, name string, e admin.Edit) 
 	if err != nil {
 		return nil, err
 	}
+	if e.Positions == "" {
+		o.awaitPublications(ctx, q, &e.MessageQuery)
+	}
+	out := &admin.EditResult{Version: admin.APIVersion, Time: o.opts.Now().UnixMilli()}
 	ed := &editor{overview: o, queue: q, action: action, to: e.To, ordered: action.Moves && q.FIFO, skipped: skipped, result: out}
 	entries, err := ed.search(ctx, &e)
 	if err == nil && ed.ordered {

@@ -31,11 +31,12 @@ const maxSelectionBytes = 4096
 func (o *Overview) Messages(ctx context.Context, name string, query admin.MessageQuery) (*admin.MessageList, error) {
 	ctx, cancel := context.WithTimeout(ctx, peekTimeout)
 	defer cancel()
-	list := &admin.MessageList{Version: admin.APIVersion, Time: o.opts.Now().UnixMilli(), Messages: []admin.Message{}}
 	q, err := o.queue(ctx, name)
 	if err != nil {
 		return nil, err
 	}
+	o.awaitPublications(ctx, q, &query)
+	list := &admin.MessageList{Version: admin.APIVersion, Time: o.opts.Now().UnixMilli(), Messages: []admin.Message{}}
 	page, err := o.peek(ctx, q, &query, forward.Peek{})
 	if err == nil && query.State == admin.MessageDeleted && query.PageToken == "" {
 		list.Reach, err = o.broker.Reach(ctx, q)
@@ -64,6 +65,7 @@ func (o *Overview) BlockedGroups(ctx context.Context, name string, query admin.M
 	if err != nil {
 		return nil, err
 	}
+	o.awaitPublications(ctx, q, &query)
 	page, err := o.peek(ctx, q, &query, forward.Peek{Blocking: true})
 	if err != nil {
 		return nil, adminError(err)
@@ -93,6 +95,13 @@ func (o *Overview) queue(ctx context.Context, name string) (*broker.Queue, error
 		return nil, admin.ErrNoQueue
 	}
 	return o.broker.QueueOf(&found), nil
+}
+
+// awaitPublications lets the first page of a query find what was published to the queue's SNS topics before it.
+func (o *Overview) awaitPublications(ctx context.Context, q *broker.Queue, query *admin.MessageQuery) {
+	if query.PageToken == "" && query.State != admin.MessageDeleted {
+		o.broker.AwaitPublications(ctx, q)
+	}
 }
 
 // peek gets a page from the queue's owners. p has the settings that are not part of a query. The errors
