@@ -70,7 +70,6 @@ type confirmedSelection struct {
 	Yes bool `short:"y" help:"Do not show a sample, and do not ask."`
 
 	yesFromVariable bool
-	previewed       admin.Preview // set by preview
 }
 
 // parse also rejects an empty selection.
@@ -87,14 +86,11 @@ func (c *confirmedSelection) parse() error {
 // sampleMessages and sampleBytes bound the sample that is shown before a change.
 const sampleMessages, sampleBytes = 5, 100
 
-// resultPage is a page of a preview.
-type resultPage = admin.MessageList
-
-// preview prints a sample of the selection, and returns its size. It passes every page to visit.
-// Afterwards, the query leaves out what has arrived since the first request.
-func (c *confirmedSelection) preview(ctx context.Context, p *process, limit int, visit func(*resultPage)) (int, error) {
+// preview prints a sample of the selection, and counts it.
+func (c *editCommand) preview(ctx context.Context, p *process) (*admin.Preview, error) {
+	preview := new(admin.Preview)
 	shown := 0
-	w := &admin.Walk{Query: c.query, Limit: int64(limit), Pin: true}
+	w := &admin.Walk{Query: c.query, Limit: int64(c.Limit), Pin: true}
 	w.Query.BodyLimit = sampleBytes
 	err := follow(p, w, admin.Pages(w, c.messages(ctx)), func(page *admin.MessageList) error {
 		var out bytes.Buffer
@@ -103,18 +99,16 @@ func (c *confirmedSelection) preview(ctx context.Context, p *process, limit int,
 			shown++
 			printLine(&out, "%s  %s  %-9s  %s", m.ID, formatMillis(m.Arrived), m.State, cmp.Or(m.Body.Text, describeBody(&m.Body)))
 		}
-		visit(page)
 		if _, err := p.stdout.Write(out.Bytes()); err != nil {
 			return err
 		}
-		return c.previewed.Add(page)
+		return preview.Add(page)
 	})
-	c.query.Until = w.Query.Until
 	count := int(w.Found)
 	if err == nil && count > shown {
 		_, err = fmt.Fprintf(p.stdout, "... and %d more\n", count-shown)
 	}
-	return count, err
+	return preview, err
 }
 
 // confirm asks a question on the terminal, and returns an error unless the user agrees.
@@ -163,11 +157,15 @@ func (c *moveCommand) Run(ctx context.Context, p *process, line *kong.Context) e
 func (c *editCommand) edit(ctx context.Context, p *process, action admin.MessageAction, to string) error {
 	change := &admin.Change{Action: action.Name, To: to, All: c.All}
 	if c.asks(p) {
-		if err := c.ask(ctx, p, action, to); err != nil || c.previewed.Count == 0 {
+		preview, err := c.preview(ctx, p)
+		if err == nil {
+			err = ask(p, preview, action, to)
+		}
+		if err != nil || preview.Count == 0 {
 			return err
 		}
 		change.Query = c.query
-		change.Positions = c.previewed.Positions
+		change.Positions = preview.Positions
 	} else {
 		change.Walk = admin.Walk{Query: c.query, Limit: int64(c.Limit), Pin: true}
 		change.Unconfirmed = true
@@ -185,18 +183,14 @@ func (c *editCommand) edit(ctx context.Context, p *process, action admin.Message
 	return err
 }
 
-// ask shows the selection. Unless that is empty, it returns an error if the user does not confirm it.
-func (c *editCommand) ask(ctx context.Context, p *process, action admin.MessageAction, to string) error {
-	count, err := c.preview(ctx, p, c.Limit, func(*resultPage) {})
-	if err != nil {
-		return err
-	}
-	_, _ = fmt.Fprintf(p.stdout, "Selected %s, with %d in flight.\n", messageCount(count), c.previewed.InFlight)
-	if count == 0 {
+// ask describes a selection. Unless that is empty, it returns an error if the user does not confirm it.
+func ask(p *process, preview *admin.Preview, action admin.MessageAction, to string) error {
+	_, _ = fmt.Fprintf(p.stdout, "Selected %s, with %d in flight.\n", messageCount(int(preview.Count)), preview.InFlight)
+	if preview.Count == 0 {
 		return nil
 	}
 	if action.Destructive {
-		_, _ = fmt.Fprintln(p.stdout, c.previewed.ReplayWarning(formatMillis))
+		_, _ = fmt.Fprintln(p.stdout, preview.ReplayWarning(formatMillis))
 	}
 	question := action.Verb() + " the selection"
 	if to != "" {
