@@ -1,6 +1,7 @@
 package partition
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -36,6 +37,7 @@ type markScan struct {
 	mu      sync.Mutex
 	marks   map[string]int64 // by the result of laneName
 	covered coverage
+	newest  landmark    // the last message of a lane that was seen
 	reads   []*markRead // in progress
 	// Reads to the end are numbered as they begin. end is the result of the one with the number endOf.
 	tails, endOf int
@@ -45,6 +47,9 @@ type markScan struct {
 	idle         *time.Timer // drops the scan; nil before the first search has left
 	dropped      bool
 }
+
+// landmark is a message of a lane. Its write time is reliable, because lanes use no transactions. The zero value means none.
+type landmark struct{ offset, millis int64 }
 
 // markRead is one read of a scan.
 type markRead struct {
@@ -171,6 +176,7 @@ func (s *markScan) begin(want stretch, inactive bool) *markRead {
 		s.tails++
 	}
 	tail := s.tails
+	newest := s.newest
 	pool.wg.Go(func() {
 		select {
 		case <-pool.closing:
@@ -182,7 +188,7 @@ func (s *markScan) begin(want stretch, inactive bool) *markRead {
 		defer close(r.done)
 		defer cancel()
 		var found findings
-		found, r.err = s.read(ctx, want)
+		found, r.err = s.read(ctx, want, newest)
 		s.finish(r, found, tail, inactive)
 	})
 	return r
@@ -190,12 +196,14 @@ func (s *markScan) begin(want stretch, inactive bool) *markRead {
 
 // findings are the result of a read, which is partial after an error.
 type findings struct {
-	marks map[string]int64
-	upto  int64   // where the read has ended
-	run   stretch // the last messages that were seen without a gap between them
+	marks       map[string]int64
+	upto        int64   // where the read has ended
+	run         stretch // the last messages that were seen without a gap between them
+	first, last landmark
 }
 
-func (s *markScan) read(ctx context.Context, want stretch) (findings, error) {
+// read takes note of every message that the server sends, also of older ones: on a cluster it pays for whole blobs.
+func (s *markScan) read(ctx context.Context, want stretch, newest landmark) (findings, error) {
 	found := findings{marks: make(map[string]int64), run: stretch{since: allTimes}}
 	partition := "/" + strconv.FormatInt(s.partition, 10)
 	var producer, name string // of the previous message
@@ -207,6 +215,10 @@ func (s *markScan) read(ctx context.Context, want stretch) (findings, error) {
 		if name != "" {
 			found.marks[name] = max(found.marks[name], m.SeqNo)
 		}
+		if strings.HasSuffix(name, "/") { // The IDs of Sequences are too plain to tell from those of other applications.
+			found.last = landmark{m.Offset, m.WriteTime}
+			found.first = cmp.Or(found.first, found.last)
+		}
 		if m.Offset != found.run.upto {
 			found.run.from = m.Offset
 		}
@@ -215,11 +227,14 @@ func (s *markScan) read(ctx context.Context, want stretch) (findings, error) {
 	source := ydb.SourceOf(s.topic.pool.topics, s.topic.path, s.partition)
 	since := time.UnixMilli(want.since)
 	var err error
-	if want.upto == toTheEnd {
+	found.upto = want.upto
+	switch {
+	case want.upto == toTheEnd:
 		found.upto, err = source.ToEnd(ctx, want.from, since, visit)
-	} else {
-		found.upto = want.upto
-		err = source.Within(ctx, want.from, since, want.upto, visit)
+	case newest.offset >= want.upto && newest.millis >= want.since:
+		err = source.Below(ctx, want.from, since, want.upto, visit)
+	default:
+		err = source.Around(ctx, want.from, since, want.upto, visit)
 	}
 	if err != nil {
 		found.upto = found.run.upto
@@ -244,7 +259,11 @@ func (s *markScan) finish(r *markRead, found findings, tail int, inactive bool) 
 	for name, mark := range found.marks {
 		s.marks[name] = max(s.marks[name], mark)
 	}
+	if found.last.offset > s.newest.offset {
+		s.newest = found.last
+	}
 	s.covered.add(found.run)
+	s.covered.add(stretch{0, found.first.offset, found.first.millis + 1}) // What precedes a message was written before it.
 	s.covered.add(stretch{r.from, found.upto, r.since})
 	if r.err == nil && r.upto == toTheEnd && tail > s.endOf {
 		s.end = found.upto

@@ -181,3 +181,32 @@ func TestCoverage(t *testing.T) {
 		}
 	})
 }
+
+// A cluster sends the whole blob in which a search begins. A search that goes back further within it reads nothing.
+func TestScanUsesWholeBlobs(t *testing.T) {
+	withLanes(t, topicd.Options{}, Options{}, func(r laneRig) {
+		const count = 1000 // of 10 kB, which fill one blob and a part of the head
+		l := r.pool.Lanes(standard.Path, "p")
+		var all []Numbered
+		for n := 1; n <= count; n += 100 {
+			batch := sized(lowGroup, n, 100, 10_000)
+			testcheck.Must(r, l.Write(r.Context(), batch))
+			all = append(all, batch...)
+			<-time.After(3 * time.Second)
+		}
+		testcheck.Must(r, r.control.Split(standard.Path, 0))
+		pool := r.newPool(Options{})
+		reads := func(m Numbered) int {
+			before := r.control.Calls("StreamRead")
+			l := pool.Lanes(standard.Path, "p")
+			testcheck.Must(r, l.Write(r.Context(), []Numbered{m}))
+			if l.Stored() != 0 {
+				r.Errorf("message %d was stored again", m.Number)
+			}
+			return r.control.Calls("StreamRead") - before
+		}
+		if first, second := reads(all[700]), reads(all[0]); first == 0 || second != 0 {
+			r.Errorf("the searches took %d and %d sessions", first, second)
+		}
+	})
+}

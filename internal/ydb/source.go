@@ -16,6 +16,9 @@ const scanOverhead = 256
 // shortTailBytes is how much Tail reads before it lets the server skip old messages.
 const shortTailBytes = 256 << 10
 
+// A tail of up to shortTailMessages may fit into shortTailBytes, and one of tinyPartitionMessages is likely to.
+const shortTailMessages, tinyPartitionMessages = shortTailBytes / scanOverhead, 32
+
 // TransactionSlack is how much older a message can look than those before it: one that was written
 // in a transaction keeps the write time it had before the commit.
 const TransactionSlack = 10 * time.Minute
@@ -68,15 +71,20 @@ func (open Source) At(ctx context.Context, offset int64) (m Message, ok bool, er
 
 // Since calls visit, in order, for the messages in [from, upto) that were written at or after t.
 func (open Source) Since(ctx context.Context, from int64, t time.Time, upto int64, visit func(*Message)) error {
-	return open.since(ctx, from, t, upto, scanCredit, visit)
+	return open.Around(ctx, from, t, upto, notBefore(t, visit))
 }
 
-// Within is Since for a range that many messages follow. It is slower, but wastes less of the read quota on them.
-func (open Source) Within(ctx context.Context, from int64, t time.Time, upto int64, visit func(*Message)) error {
-	return open.since(ctx, from, t, upto, shortTailBytes, visit)
+// notBefore omits the older messages that the server sends when it goes back to the beginning of a blob.
+func notBefore(t time.Time, visit func(*Message)) func(*Message) {
+	return func(m *Message) {
+		if m.WriteTime >= t.UnixMilli() {
+			visit(m)
+		}
+	}
 }
 
-func (open Source) since(ctx context.Context, from int64, t time.Time, upto, maxCredit int64, visit func(*Message)) error {
+// Around is Since, but also visits the older messages in the range that the server sends.
+func (open Source) Around(ctx context.Context, from int64, t time.Time, upto int64, visit func(*Message)) error {
 	if from >= upto {
 		return nil
 	}
@@ -87,41 +95,55 @@ func (open Source) since(ctx context.Context, from int64, t time.Time, upto, max
 	// The last message must pass the server's filter, or the server would wait for a newer one.
 	since := time.UnixMilli(min(t.UnixMilli(), last.WriteTime))
 	// What the server sends beyond upto counts against the read quota as well.
-	credit := min(maxCredit, min(upto-from, maxCredit)*int64(len(last.Data)+scanOverhead))
-	reader, err := open(ctx, ReadRequest{Offset: from, Since: since, Credit: credit})
+	credit := min(scanCredit, min(upto-from, scanCredit)*int64(len(last.Data)+scanOverhead))
+	return open.each(ctx, ReadRequest{Offset: from, Since: since, Credit: credit}, upto, visit)
+}
+
+// Below is Around for a caller that has seen a message at or above upto that was written at or after t. It saves the
+// read at upto, which can cost two blobs, and asks for little beyond it.
+func (open Source) Below(ctx context.Context, from int64, t time.Time, upto int64, visit func(*Message)) error {
+	return open.each(ctx, ReadRequest{Offset: from, Since: t, Credit: shortTailBytes}, upto, visit)
+}
+
+func (open Source) each(ctx context.Context, req ReadRequest, upto int64, visit func(*Message)) error {
+	reader, err := open(ctx, req)
 	if err != nil {
 		return err
 	}
 	defer reader.Close()
 	return reader.Upto(upto, func(m *Message) bool {
-		// The server may go back to the beginning of a blob, to older messages.
-		if m.WriteTime >= t.UnixMilli() {
-			visit(m)
-		}
+		visit(m)
 		return true
 	})
 }
 
 // Tail is Since up to the present end of the partition. A short tail takes one session instead of three.
 func (open Source) Tail(ctx context.Context, from int64, t time.Time, visit func(*Message)) error {
-	_, err := open.ToEnd(ctx, from, t, visit)
+	_, err := open.toEnd(ctx, from, t, shortTailMessages, notBefore(t, visit))
 	return err
 }
 
-// ToEnd is Tail, and returns the end up to which it has read.
+// ToEnd is Around up to the present end of the partition, which it returns. Like Tail, it reads a short tail in one
+// session. But it takes a from of 0 for an unknown position, where that read may waste a blob on old messages.
 func (open Source) ToEnd(ctx context.Context, from int64, t time.Time, visit func(*Message)) (end int64, err error) {
+	if from == 0 {
+		return open.toEnd(ctx, from, t, tinyPartitionMessages, visit)
+	}
+	return open.toEnd(ctx, from, t, shortTailMessages, visit)
+}
+
+// toEnd reads at from itself if at most short messages follow.
+func (open Source) toEnd(ctx context.Context, from int64, t time.Time, short int64, visit func(*Message)) (end int64, err error) {
 	reader, err := open(ctx, ReadRequest{Offset: from})
 	if err != nil {
 		return 0, err
 	}
 	_, end = reader.Bounds()
-	if n := end - from; n > 0 && n <= shortTailBytes/scanOverhead {
+	if n := end - from; n > 0 && n <= short {
 		reader.Grant(shortTailBytes)
 		left := shortTailBytes
 		err = reader.Upto(end, func(m *Message) bool {
-			if m.WriteTime >= t.UnixMilli() {
-				visit(m)
-			}
+			visit(m)
 			from = m.Offset + 1
 			left -= len(m.Data)
 			return left > 0 || from < reader.Position() // The rest of a response is paid for.
@@ -134,5 +156,5 @@ func (open Source) ToEnd(ctx context.Context, from int64, t time.Time, visit fun
 	if err != nil {
 		return 0, err
 	}
-	return end, open.Since(ctx, from, t, end, visit)
+	return end, open.Around(ctx, from, t, end, visit)
 }
