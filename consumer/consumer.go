@@ -190,7 +190,7 @@ func New(opts Options) (*Consumer, error) {
 		confirmer:  &confirmer{source: opts.Retention, log: opts.Logger},
 		ids:        newIDBudget(opts.DeduplicationBytes, opts.Logger),
 		journals:   journal.Topics{Topics: opts.Topics, Scheme: opts.Scheme, Logger: opts.Logger},
-		describes:  &sharedDescribes{TopicServiceClient: opts.Topics},
+		describes:  new(sharedDescribes),
 		bodies:     newBodyBudget(opts.BodyCacheBytes, opts.ReadQuota),
 		reads:      fetch.NewPool(opts.responseCacheBytes()),
 		delayed:    newBudget(opts.MaxDelayed),

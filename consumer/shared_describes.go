@@ -2,86 +2,57 @@ package consumer
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
-	"github.com/ydb-platform/ydb-go-genproto/Ydb_Topic_V1"
-	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
-	"google.golang.org/grpc"
-
 	"sqsgate/internal/retry"
+	"sqsgate/internal/ydb"
 )
 
-// describeTurn bounds how long a shared call waits for the previous one, which may hang.
+// describeTurn bounds how long a shared description waits for the previous one, which may hang.
 const describeTurn = 500 * time.Millisecond
 
-// sharedDescribes is a client through which the shards of a queue share their concurrent describe calls.
-// Each call covers the whole topic, so its cost would otherwise grow with the square of the shards.
+// sharedDescribes lets the shards of a queue share descriptions, each of which covers the whole topic. The
+// callers that arrive during one share the next. An earlier one could miss a caller's own writes.
 type sharedDescribes struct {
-	Ydb_Topic_V1.TopicServiceClient
-	topics    sharedCalls[*Ydb_Topic.DescribeTopicResponse]
-	consumers sharedCalls[*Ydb_Topic.DescribeConsumerResponse]
-}
-
-// describeKey holds the fields that this package sets in a describe request.
-type describeKey struct {
-	path, consumer string
-	stats          bool
-}
-
-// DescribeTopic returns a response that is shared, and must not be changed.
-func (s *sharedDescribes) DescribeTopic(ctx context.Context, r *Ydb_Topic.DescribeTopicRequest, opts ...grpc.CallOption) (*Ydb_Topic.DescribeTopicResponse, error) {
-	key := describeKey{path: r.GetPath(), stats: r.GetIncludeStats()}
-	return s.topics.do(ctx, key, func() (*Ydb_Topic.DescribeTopicResponse, error) {
-		return s.TopicServiceClient.DescribeTopic(ctx, r, opts...)
-	})
-}
-
-// DescribeConsumer returns a response that is shared, and must not be changed.
-func (s *sharedDescribes) DescribeConsumer(ctx context.Context, r *Ydb_Topic.DescribeConsumerRequest, opts ...grpc.CallOption) (*Ydb_Topic.DescribeConsumerResponse, error) {
-	key := describeKey{path: r.GetPath(), consumer: r.GetConsumer(), stats: r.GetIncludeStats()}
-	return s.consumers.do(ctx, key, func() (*Ydb_Topic.DescribeConsumerResponse, error) {
-		return s.TopicServiceClient.DescribeConsumer(ctx, r, opts...)
-	})
-}
-
-// sharedCalls lets the callers that arrive during a call share the next one. A caller never gets the result
-// of a call that began before it arrived, because that result could miss the caller's own writes.
-type sharedCalls[T any] struct {
 	mu     sync.Mutex
-	latest map[describeKey]*sharedCall[T]
+	latest map[ydb.DescribeRequest]*sharedDescribe
 }
 
-type sharedCall[T any] struct {
-	begun    bool // sharedCalls.mu guards it
-	done     chan struct{}
-	response T
-	err      error
+type sharedDescribe struct {
+	begun  bool // sharedDescribes.mu guards it
+	done   chan struct{}
+	result *ydb.Description // nil after an error
 }
 
-// do runs call, or returns the result of another caller's. If that one fails, do runs call itself, because
-// the other caller's context may have ended.
-func (s *sharedCalls[T]) do(ctx context.Context, key describeKey, call func() (T, error)) (T, error) {
+// copyOfResult returns a description whose list of partitions the caller may change.
+func (s *sharedDescribe) copyOfResult() *ydb.Description {
+	d := *s.result
+	d.Partitions = slices.Clone(d.Partitions)
+	return &d
+}
+
+// do runs describe, or returns the result of another caller's. If that one fails, do runs describe itself,
+// because the other caller's context may have ended.
+func (s *sharedDescribes) do(ctx context.Context, req ydb.DescribeRequest, describe func() (*ydb.Description, error)) (*ydb.Description, error) {
 	s.mu.Lock()
-	latest := s.latest[key]
+	latest := s.latest[req]
 	if latest != nil && !latest.begun {
 		s.mu.Unlock()
-		select {
-		case <-latest.done:
-			if latest.err == nil {
-				return latest.response, nil
-			}
-		case <-ctx.Done():
-		case <-time.After(describeTurn + describeTimeout):
+		retry.Wait(ctx, describeTurn+describeTimeout, latest.done)
+		if isClosed(latest.done) && latest.result != nil {
+			return latest.copyOfResult(), nil
 		}
-		return call()
+		return describe()
 	}
-	own := &sharedCall[T]{done: make(chan struct{})}
+	own := &sharedDescribe{done: make(chan struct{})}
 	if s.latest == nil {
-		s.latest = make(map[describeKey]*sharedCall[T])
+		s.latest = make(map[ydb.DescribeRequest]*sharedDescribe)
 	}
-	s.latest[key] = own
+	s.latest[req] = own
 	s.mu.Unlock()
+	defer s.end(req, own)
 
 	if latest != nil {
 		retry.Wait(ctx, describeTurn, latest.done)
@@ -89,12 +60,19 @@ func (s *sharedCalls[T]) do(ctx context.Context, key describeKey, call func() (T
 	s.mu.Lock()
 	own.begun = true
 	s.mu.Unlock()
-	own.response, own.err = call()
-	s.mu.Lock()
-	if s.latest[key] == own {
-		delete(s.latest, key)
+	d, err := describe()
+	if err != nil {
+		return nil, err
 	}
-	s.mu.Unlock()
+	own.result = d
+	return own.copyOfResult(), nil
+}
+
+func (s *sharedDescribes) end(req ydb.DescribeRequest, own *sharedDescribe) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.latest[req] == own {
+		delete(s.latest, req)
+	}
 	close(own.done)
-	return own.response, own.err
 }

@@ -20,8 +20,9 @@ import (
 // topicClient accesses a queue's resources on the topic server: its topic, consumer and journal.
 type topicClient struct {
 	*Spec
-	topics Ydb_Topic_V1.TopicServiceClient
-	reads  *fetch.Pool
+	topics    Ydb_Topic_V1.TopicServiceClient
+	reads     *fetch.Pool
+	describes *sharedDescribes
 	// writeSpeed is that of a partition, as last described; bytes per second.
 	writeSpeed atomic.Int64
 	readFrom   atomic.Int64 // of the consumer, as last described; ms since the epoch
@@ -37,13 +38,10 @@ type topicClient struct {
 }
 
 func (c *Consumer) newTopicClient(spec *Spec) *topicClient {
-	topics := c.opts.Topics
-	if spec.Shards > 1 {
-		topics = c.describes
-	}
 	return &topicClient{
 		Spec:         spec,
-		topics:       topics,
+		topics:       c.opts.Topics,
+		describes:    c.describes,
 		reads:        c.reads,
 		journals:     &c.journals,
 		journalTopic: c.journalPath(spec),
@@ -95,7 +93,7 @@ func (r *topicClient) describeAs(ctx context.Context, req ydb.DescribeRequest) (
 	if known != nil {
 		req.AtLeast = *known
 	}
-	d, err := ydb.Describe(ctx, r.topics, req)
+	d, err := r.describeShared(ctx, req)
 	if err != nil {
 		return nil, err
 	}
@@ -111,7 +109,23 @@ func (r *topicClient) describeAs(ctx context.Context, req ydb.DescribeRequest) (
 
 // describeJournal describes the journal topic. It returns nil if there is none.
 func (r *topicClient) describeJournal(ctx context.Context) (*Ydb_Topic.DescribeTopicResult, error) {
-	return (&journal.Topics{Topics: r.topics}).Describe(ctx, r.journalTopic)
+	d, err := r.describeShared(ctx, ydb.DescribeRequest{Path: r.journalTopic})
+	if ydb.Missing(err) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	return d.Topic, nil
+}
+
+// describeShared is ydb.Describe. The shards of a queue share their concurrent calls.
+func (r *topicClient) describeShared(ctx context.Context, req ydb.DescribeRequest) (*ydb.Description, error) {
+	describe := func() (*ydb.Description, error) { return ydb.Describe(ctx, r.topics, req) }
+	if r.Shards <= 1 {
+		return describe()
+	}
+	return r.describes.do(ctx, req, describe)
 }
 
 // random reads a partition of the queue's topic at arbitrary offsets.
