@@ -204,7 +204,7 @@ func (ep *epoch) known(recovery journal.Recovery) int64 {
 			}
 		case lease.OpPurge, lease.OpCursor:
 			last = max(last, op.Offset)
-		case lease.OpMoved, lease.OpInherit, lease.OpAncestorDuplicate, lease.OpCursorEnd:
+		case lease.OpMoved, lease.OpInherit, lease.OpAncestorDuplicate, lease.OpCursorEnd, lease.OpCursorTime:
 		}
 	}
 	return last

@@ -166,7 +166,7 @@ func appendOps(dst []byte, ops []lease.Op, wall int64) []byte {
 			dst = binary.AppendVarint(dst, op.Time-wall)
 		case lease.OpCursor, lease.OpCursorEnd:
 			dst = binary.AppendUvarint(dst, op.Target)
-		case lease.OpInherit:
+		case lease.OpInherit, lease.OpCursorTime:
 			dst = binary.AppendUvarint(dst, op.Target)
 			dst = binary.AppendVarint(dst, op.Time-wall)
 		case lease.OpAncestorDuplicate:
@@ -281,7 +281,7 @@ func (d *decoder) ops(wall int64) []lease.Op {
 			op.Time = wall + d.varint()
 		case lease.OpCursor, lease.OpCursorEnd:
 			op.Target = d.uvarint()
-		case lease.OpInherit:
+		case lease.OpInherit, lease.OpCursorTime:
 			op.Target = d.uvarint()
 			op.Time = wall + d.varint()
 		case lease.OpAncestorDuplicate:

@@ -19,12 +19,16 @@ const spareDuplicates = 1 << 17
 type checkpoint struct {
 	head    int64
 	cursors map[uint64]int64
+	times   map[uint64]int64 // of some of the cursors
 }
 
 func (c *checkpoint) apply(op Op) {
 	switch {
 	case op.Kind == OpCursorEnd:
 		delete(c.cursors, op.Target)
+		delete(c.times, op.Target)
+	case op.Kind == OpCursorTime:
+		c.setTime(op.Target, op.Time)
 	case op.Target == 0:
 		c.head = op.Offset
 	case c.cursors == nil:
@@ -32,6 +36,17 @@ func (c *checkpoint) apply(op Op) {
 	default:
 		c.cursors[op.Target] = op.Offset
 	}
+}
+
+// setTime sets the time of a cursor, if that is listed.
+func (c *checkpoint) setTime(id uint64, at int64) {
+	if _, listed := c.cursors[id]; !listed {
+		return
+	}
+	if c.times == nil {
+		c.times = make(map[uint64]int64)
+	}
+	c.times[id] = at
 }
 
 // Checkpoint returns what SetCheckpoint recorded last. The map is a copy.
@@ -63,6 +78,22 @@ func (m *Machine) SetCheckpoint(head int64, cursors map[uint64]int64) {
 	}
 }
 
+// CursorTimes returns the times of the listed cursors that have one. The map is a copy.
+func (m *Machine) CursorTimes() map[uint64]int64 { return maps.Clone(m.checkpoint.times) }
+
+// SetCursorTimes journals, for cursors that SetCheckpoint has listed, a time before which nothing from the
+// cursor on was processed. A cursor only advances, so its time stays true until the next one is journaled.
+// The ops need format level 5.
+func (m *Machine) SetCursorTimes(times map[uint64]int64) {
+	c := &m.checkpoint
+	for _, id := range slices.Sorted(maps.Keys(times)) {
+		if _, listed := c.cursors[id]; listed && times[id] > c.times[id] {
+			m.emit(Op{Kind: OpCursorTime, Target: id, Time: times[id]})
+			c.setTime(id, times[id])
+		}
+	}
+}
+
 // FreeDuplicates lets the machine forget the duplicates below an offset once they expire.
 func (m *Machine) FreeDuplicates(below int64) { m.freeableBelow = max(m.freeableBelow, below) }
 
@@ -80,12 +111,22 @@ func (m *Machine) DuplicatesFull() bool {
 func (c *checkpoint) empty() bool { return c.head == 0 && len(c.cursors) == 0 }
 
 func (c *checkpoint) append(dst []byte) []byte {
-	dst = binary.AppendUvarint(dst, uint64(c.head))
-	dst = binary.AppendUvarint(dst, uint64(len(c.cursors)))
-	for _, id := range slices.Sorted(maps.Keys(c.cursors)) {
-		dst = binary.AppendUvarint(binary.AppendUvarint(dst, id), uint64(c.cursors[id]))
+	return appendByID(binary.AppendUvarint(dst, uint64(c.head)), c.cursors)
+}
+
+func appendByID(dst []byte, values map[uint64]int64) []byte {
+	dst = binary.AppendUvarint(dst, uint64(len(values)))
+	for _, id := range slices.Sorted(maps.Keys(values)) {
+		dst = binary.AppendUvarint(binary.AppendUvarint(dst, id), uint64(values[id]))
 	}
 	return dst
+}
+
+func (c *checkpoint) restoreTimes(d *decoder) {
+	for n := d.count(); n > 0 && !d.bad; n-- {
+		id := uint64(d.uvarint(math.MaxUint64))
+		c.setTime(id, d.uvarint(maxOffset))
+	}
 }
 
 func (c *checkpoint) restore(d *decoder) {

@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"sqsgate/consumer/lease"
+	"sqsgate/internal/format"
+	"sqsgate/internal/testcheck"
 )
 
 var passThrough = lease.Config{FIFO: true, PassThrough: true}
@@ -66,5 +68,32 @@ func TestDuplicatesStayUntilTheyAreReleased(t *testing.T) {
 	load(3, hour, 3)
 	if m.Duplicate(1) {
 		t.Error("a released duplicate is still kept")
+	}
+}
+
+func TestCursorTimeLastsAsLongAsItsCursor(t *testing.T) {
+	live, recovered := lease.New(passThrough), lease.New(passThrough)
+	for _, step := range []struct {
+		cursors, times, want map[uint64]int64
+		level                format.Level
+	}{
+		{map[uint64]int64{1: 3, 2: 4}, map[uint64]int64{1: 1000, 2: 0, 3: 1000}, map[uint64]int64{1: 1000}, format.Ranges},
+		{map[uint64]int64{1: 5, 2: 6}, map[uint64]int64{2: 2000}, map[uint64]int64{1: 1000, 2: 2000}, format.Ranges},
+		{nil, nil, nil, format.Cursors},
+	} {
+		live.SetCheckpoint(10, step.cursors)
+		live.SetCursorTimes(step.times)
+		for _, op := range live.TakeOps(nil) {
+			testcheck.Must(t, recovered.Apply(op))
+		}
+		snapshot := live.Snapshot(nil)
+		restored := lease.New(passThrough)
+		testcheck.Must(t, restored.Restore(snapshot))
+		if !maps.Equal(recovered.CursorTimes(), step.want) || !maps.Equal(restored.CursorTimes(), step.want) {
+			t.Errorf("the ops give %v and the snapshot %v, want %v", recovered.CursorTimes(), restored.CursorTimes(), step.want)
+		}
+		if level := lease.SnapshotLevel(snapshot); level != step.level {
+			t.Errorf("the snapshot with the times %v has level %d, want %d", step.want, level, step.level)
+		}
 	}
 }

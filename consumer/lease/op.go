@@ -58,6 +58,8 @@ const (
 	// OpHide: Offset, which may not be loaded, is hidden until Deadline regardless of its delay.
 	// If it was moving, the move was abandoned.
 	OpHide OpKind = 21
+	// OpCursorTime: nothing from the checkpoint's cursor Target on was processed before Time.
+	OpCursorTime OpKind = 22
 )
 
 // OpHold is OpHide. It is unrelated to the input Hold.

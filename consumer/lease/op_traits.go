@@ -24,6 +24,8 @@ func (k OpKind) traits() traits {
 		return traits{level: format.Peers, loaded: false}
 	case OpCursor, OpCursorEnd, OpDeleteAhead, OpMoveAhead, OpHide:
 		return traits{level: format.Cursors, loaded: false}
+	case OpCursorTime:
+		return traits{level: format.Ranges, loaded: false}
 	}
 	return traits{level: format.Latest + 1}
 }

@@ -100,7 +100,7 @@ func (m *Machine) Apply(op Op) error {
 		}
 	case OpBacklogID:
 		m.addBacklog(BacklogID{Hash: op.Hash, Offset: op.Offset, Time: op.Time})
-	case OpCursor, OpCursorEnd:
+	case OpCursor, OpCursorEnd, OpCursorTime:
 		m.checkpoint.apply(op)
 	case OpDelay:
 		if op.Count <= 0 || op.Count > maxLeaseRun {

@@ -81,6 +81,9 @@ func (m *Machine) restore(snapshot []byte) error {
 	if version > withoutDeparted {
 		d.runs(0, func(from, to int64) { m.departed = append(m.departed, span{from, to}) })
 	}
+	if version > withoutCursorTimes {
+		m.checkpoint.restoreTimes(&d)
+	}
 	d.check(len(d.rest) == 0)
 	if d.bad {
 		return fmt.Errorf("%w: contents", ErrSnapshot)

@@ -63,9 +63,13 @@ func (m *Machine) Snapshot(dst []byte) []byte {
 		dst[start] = byte(withoutDeparted)
 		dst = m.checkpoint.append(dst)
 	}
-	if len(m.departed) > 0 {
-		dst[start] = byte(latestSnapshot)
+	if len(m.departed) > 0 || len(m.checkpoint.times) > 0 {
+		dst[start] = byte(withoutCursorTimes)
 		dst = appendRuns(dst, m.departed, 0)
+	}
+	if len(m.checkpoint.times) > 0 {
+		dst[start] = byte(latestSnapshot)
+		dst = appendByID(dst, m.checkpoint.times)
 	}
 	return binary.LittleEndian.AppendUint32(dst, crc32.Checksum(dst[start:], crcTable()))
 }

@@ -13,9 +13,10 @@ const (
 	withoutAncestorIDs snapshotVersion = 5
 	withoutBacklog     snapshotVersion = 6
 	// withoutCheckpoint is still written if the later sections are empty, so that older gateways can take over.
-	withoutCheckpoint snapshotVersion = 7
-	withoutDeparted   snapshotVersion = 8
-	latestSnapshot    snapshotVersion = 9
+	withoutCheckpoint  snapshotVersion = 7
+	withoutDeparted    snapshotVersion = 8
+	withoutCursorTimes snapshotVersion = 9
+	latestSnapshot     snapshotVersion = 10
 )
 
 // level returns the format level that introduced the version. It has a case for each version, which the
@@ -26,8 +27,10 @@ func (v snapshotVersion) level() format.Level {
 		return format.Initial
 	case withoutDelays, withoutAncestorIDs, withoutBacklog, withoutCheckpoint:
 		return format.Peers
-	case withoutDeparted, latestSnapshot:
+	case withoutDeparted, withoutCursorTimes:
 		return format.Cursors
+	case latestSnapshot:
+		return format.Ranges
 	}
 	return format.Latest + 1
 }

@@ -234,7 +234,7 @@ func (s *story) end() string {
 		switch op.Kind {
 		case lease.OpLease:
 			fmt.Fprintf(&s.out, "op lease %d+%d %d..%d\n", op.Offset, op.Count, op.Time, op.Deadline)
-		case lease.OpCursor, lease.OpCursorEnd: // the scripts have no checkpoints
+		case lease.OpCursor, lease.OpCursorEnd, lease.OpCursorTime: // the scripts have no checkpoints
 		case lease.OpDeleteAhead, lease.OpMoveAhead, lease.OpHide: // see edit_test.go
 		case lease.OpDelete:
 			fmt.Fprintf(&s.out, "op delete %d+%d\n", op.Offset, op.Count)
