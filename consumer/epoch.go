@@ -190,7 +190,7 @@ func (ep *epoch) loop(ctx context.Context) error {
 			ep.journal.Timeouts().Note(ep.lastResponse)
 			return fmt.Errorf("journal %s: %w", ep.client.journalTopic, ydb.ErrNoResponse)
 		}
-		if handingOff && !ep.pipeline.busy() && len(ep.pending.calls) == 0 {
+		if handingOff && ep.feed.stopped() && !ep.pipeline.busy() && len(ep.pending.calls) == 0 {
 			ep.commit(now, true)
 			return nil
 		}

@@ -7,11 +7,13 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"sqsgate/consumer/internal/fetch"
 	"sqsgate/consumer/lease"
 	"sqsgate/internal/follow"
+	"sqsgate/internal/format"
 	"sqsgate/internal/ydb"
 )
 
@@ -23,9 +25,10 @@ import (
 const followCredit = 512 << 10
 
 const (
-	// A partition is opened again, at the follower's start, if that is skipDistance messages ahead.
-	// Next checks that at most every skipInterval.
+	// A partition is opened again, at the follower's start, if that is skipDistance messages or about
+	// skipSize bytes ahead. Next checks that at most every skipInterval.
 	skipDistance = 10_000
+	skipSize     = 8 << 20
 	skipInterval = time.Second
 )
 
@@ -41,12 +44,14 @@ type feed struct {
 	ready chan struct{}
 	// nextSkip is when Next checks the follower's start again. Only Next uses it.
 	nextSkip time.Time
+	returned atomic.Bool // Follow has returned
 
 	mu      sync.Mutex
 	saved   follow.Checkpoint
 	batches []follow.Batch
 	bytes   int64
 	ended   bool
+	average int64 // size of the messages, bytes
 }
 
 // skipUnfollowed finishes the messages that the follower does not need.
@@ -61,6 +66,7 @@ func (ep *epoch) skipUnfollowed() {
 
 func (ep *epoch) checkpoint() (c follow.Checkpoint) {
 	c.Head, c.Cursors = ep.machine.Checkpoint()
+	c.Times = ep.machine.CursorTimes()
 	return c
 }
 
@@ -86,6 +92,7 @@ func (f *feed) start() {
 		Saved:     f.saved,
 		Committed: f.low,
 		Next:      ep.machine.Cursor(),
+		Stopping:  ep.owner.handOffBegun,
 		Unfinished: func() []int64 {
 			unfinished := ep.assignment.unfinishedAncestors(id)
 			if slices.Contains(slices.Collect(maps.Values(unfinished)), nil) {
@@ -94,8 +101,15 @@ func (f *feed) start() {
 			return slices.Collect(maps.Keys(unfinished))
 		},
 	}
-	ep.spawn(func(ctx context.Context) { ep.spec.Follower.Follow(ctx, p) })
+	ep.spawn(func(ctx context.Context) {
+		ep.spec.Follower.Follow(ctx, p)
+		f.returned.Store(true)
+		ep.owner.mailbox.poke()
+	})
 }
+
+// stopped reports whether no follower is running. A hand-off waits for that, and so for the last checkpoint.
+func (f *feed) stopped() bool { return f == nil || f.returned.Load() }
 
 // passed notes that the machine's cursor has moved on from an offset, by loading the message m or,
 // if m is nil, by skipping messages that the topic does not have.
@@ -107,6 +121,7 @@ func (f *feed) passed(from int64, m *ydb.Message) {
 	defer f.mu.Unlock()
 	if m != nil {
 		f.bytes += fetch.Size(m)
+		f.average = f.ep.average
 	}
 	f.batches = extend(f.batches, from, f.ep.machine.Cursor(), m, m != nil && f.ep.machine.Duplicate(m.Offset))
 }
@@ -172,8 +187,8 @@ func (f *feed) Next(ctx context.Context) ([]follow.Batch, error) {
 	}
 }
 
-// farBehind reports whether the follower starts far above what has been read. That happens when
-// subscriptions are converted on a topic whose consumer has not read its backlog.
+// farBehind reports whether the follower starts far above what has been read. That happens when a
+// subscription is made or converted on a topic whose consumer has not read its backlog.
 func (f *feed) farBehind() bool {
 	if time.Now().Before(f.nextSkip) {
 		return false
@@ -181,13 +196,28 @@ func (f *feed) farBehind() bool {
 	f.nextSkip = time.Now().Add(skipInterval)
 	f.mu.Lock()
 	saved := f.saved
+	distance := min(skipDistance, skipSize/max(1, f.average))
 	f.mu.Unlock()
 	o := f.ep.owner
-	return f.ep.spec.Follower.Start(o.partition, saved) > o.cursor.Load()+skipDistance
+	return f.ep.spec.Follower.Start(o.partition, saved) > o.cursor.Load()+distance
 }
 
 // End implements follow.Log.
 func (f *feed) End(ctx context.Context) (int64, error) { return f.ep.source.End(ctx) }
+
+// Retention implements follow.Log.
+func (f *feed) Retention(ctx context.Context) (time.Duration, error) {
+	client := f.ep.client
+	topic, err := ydb.DescribeSettings(ctx, client.topics, client.Topic)
+	if err != nil {
+		return 0, err
+	}
+	own := ydb.ConsumerOf(topic, client.Consumer)
+	if own.GetImportant() || topic.GetRetentionStorageMb() > 0 { // a storage limit replaces the period
+		return 0, nil
+	}
+	return max(topic.GetRetentionPeriod().AsDuration(), own.GetAvailabilityPeriod().AsDuration()), nil
+}
 
 // onOwner runs do on the owner's goroutine, unless the epoch ends first.
 func (f *feed) onOwner(ctx context.Context, do func()) error {
@@ -211,6 +241,9 @@ func (f *feed) Save(ctx context.Context, c follow.Checkpoint, low int64) error {
 	err := f.onOwner(ctx, func() {
 		f.low = max(f.low, low)
 		ep.machine.SetCheckpoint(c.Head, c.Cursors)
+		if ep.opts.Level() >= format.Ranges {
+			ep.machine.SetCursorTimes(c.Times)
+		}
 		ep.machine.JournalFinished(0)
 		ep.pending.saved = append(ep.pending.saved, durable)
 		ep.pending.owned = true

@@ -20,20 +20,22 @@ func withDeliveryBytes(bytes int64) parts {
 // megabyte returns the bodies of a backlog of that size.
 func megabyte() []string { return slices.Repeat([]string{strings.Repeat("x", 10_000)}, 100) }
 
-func TestReadAheadCountsTheAttributesOfPublications(t *testing.T) {
+func TestCacheCountsTheAttributesOfPublications(t *testing.T) {
 	t.Parallel()
-	inBubble(t, parts{log: new(logLines)}, func(t *testing.T, s *stack) {
+	const budget = 2 << 20
+	inBubble(t, withDeliveryBytes(budget), func(t *testing.T, s *stack) {
 		s.create("q", nil)
-		topic, read := s.fanOut("t", nil), s.countPublicationReads("!")
+		topic := s.fanOut("t", nil)
 		s.subscribeRaw(topic, "q")
 		defer s.control.ThrottleWrites("/local/q", time.Hour)()
 		m := codec.Message{Body: []byte("!"), Attributes: []codec.Attribute{{Name: "a", DataType: "String", Value: []byte(strings.Repeat("x", 3000))}}}
-		for range 30 {
+		for n := 1; n <= 10; n++ {
 			s.writeTo(topic, slices.Repeat([]codec.Message{m}, 100)...)
 			elapse(t, 100*time.Millisecond)
-		}
-		if n := read.Load(); n == 0 || n > 1000 {
-			t.Errorf("%d of 3,000 publications were read for a blocked queue", n)
+			least := min(int64(n)*100*3000, budget/4)
+			if used := s.fanOuts().DeliveryBytes(); used < least || used > budget {
+				t.Fatalf("%d publications for a blocked queue count as %d bytes", n*100, used)
+			}
 		}
 	})
 }
@@ -84,7 +86,7 @@ func TestFewBlockedQueuesLeaveMemoryInASmallBudget(t *testing.T) {
 	})
 }
 
-// After one slow write, a queue shares its memory with the failing ones.
+// After one slow write, a queue counts as slow like the failing ones.
 func TestFailingQueuesLeaveMemoryForOneThatRecovers(t *testing.T) {
 	t.Parallel()
 	inBubble(t, withDeliveryBytes(32<<20), func(t *testing.T, s *stack) {

@@ -2,17 +2,20 @@ package follow
 
 import (
 	"context"
+	"time"
 
 	"sqsgate/codec"
 )
 
 // Follower processes the messages of one topic. It is called for several partitions at once.
 type Follower interface {
-	// Start returns an offset below which the follower needs no message of a partition. It must not block.
+	// Start returns an offset below which the follower needs no message of a partition from Log.Next.
+	// Log.Reread still returns such messages, but does not remove their duplicates. Start must not block.
 	Start(partition int64, saved Checkpoint) int64
 	// Busy reports whether the follower has work even without requests. It must not block.
 	Busy() bool
 	// Follow processes a partition until ctx ends, which it does when this process stops serving it.
+	// It also returns soon after Partition.Stopping is closed.
 	Follow(ctx context.Context, p Partition)
 }
 
@@ -22,6 +25,9 @@ type Checkpoint struct {
 	Head int64
 	// Cursors holds the offsets below Head, by an ID that is not 0.
 	Cursors map[uint64]int64
+	// Times holds, for some of Cursors, a time before which no message from the cursor on was processed, in Unix
+	// milliseconds by the server's clock. A checkpoint may be restored with earlier times, or without them.
+	Times map[uint64]int64
 }
 
 // Partition is one period of serving a partition.
@@ -36,6 +42,8 @@ type Partition struct {
 	Next int64
 	// Unfinished returns the ancestors of the partition that are not committed to their ends.
 	Unfinished func() []int64
+	// Stopping is closed when the partition is to be handed off. Log.Save still works until Follow returns.
+	Stopping <-chan struct{}
 }
 
 // Log reads a partition and saves checkpoints. Its errors are temporary.
@@ -47,6 +55,9 @@ type Log interface {
 	Reread(ctx context.Context, r Range) ([]Batch, error)
 	// End returns the offset after the last message, as the server reports it.
 	End(ctx context.Context) (int64, error)
+	// Retention returns how long the topic keeps a message that is not committed, as the server reports it.
+	// It returns 0 if no time limits that.
+	Retention(ctx context.Context) (time.Duration, error)
 	// Save returns once a checkpoint is durable. The partition is then committed up to low.
 	Save(ctx context.Context, c Checkpoint, low int64) error
 }

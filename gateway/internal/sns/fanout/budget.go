@@ -14,16 +14,24 @@ const (
 	// A write holds its records twice, because they are encoded, and writeOverhead bytes for its
 	// goroutines and sessions.
 	writeCopies, writeOverhead = 2, 32 << 10
-	// The largest writes are sized so that about poolWrites of them fit into a pool.
-	poolWrites = 32
+	// While memory is plentiful, a write may take one part in spareWrites of what is spare.
+	spareWrites = 32
 )
 
 // Budget bounds the memory and the CPUs that all deliveries of a gateway use. Half of the memory is
-// for publications that were read, and a quarter each for the writes to fast and to slow queues. So
-// queues that are known to be slow cannot take the memory of the others.
+// for publications that were read, and half for writes. Writes shrink as more workers compete, so that
+// a write of an ordinary size does not wait for memory.
 type Budget struct {
-	cache      cache
-	fast, slow pool
+	cache cache
+
+	writes     *semaphore.Weighted
+	writeBytes int64 // the size of writes
+	// oversized limits the part of writes that slow queues hold for records above their share. Such a
+	// write cannot shrink, and holds its memory for long.
+	oversized *semaphore.Weighted
+	reserved  atomic.Int64 // bytes of writes
+	workers   atomic.Int64 // that are running
+
 	// Publications are held outside the cache only while one of these slots is. Costly filters have
 	// their own, so that they do not delay other subscriptions.
 	converting, filtering *semaphore.Weighted
@@ -33,7 +41,7 @@ type Budget struct {
 func NewBudget(bytes int64) *Budget {
 	cpus := int64(runtime.GOMAXPROCS(0))
 	b := &Budget{
-		fast: newPool(bytes / 4), slow: newPool(bytes / 4),
+		writes: semaphore.NewWeighted(bytes / 2), writeBytes: bytes / 2, oversized: semaphore.NewWeighted(bytes / 4),
 		converting: semaphore.NewWeighted(cpus), filtering: semaphore.NewWeighted(max(1, cpus/2)),
 	}
 	b.cache.limit = bytes / 2
@@ -41,61 +49,85 @@ func NewBudget(bytes int64) *Budget {
 }
 
 // Used returns the bytes in use.
-func (b *Budget) Used() int64 { return b.cache.size() + b.fast.used.Load() + b.slow.used.Load() }
+func (b *Budget) Used() int64 { return b.cache.size() + b.reserved.Load() }
 
-// runBytes returns how many bytes of records one write may have. A few blocked queues must not fill a pool.
+// share returns an equal part of the free memory for each worker.
+func (b *Budget) share() int64 {
+	return (b.writeBytes - b.reserved.Load()) / max(1, b.workers.Load())
+}
+
+// runBytes returns how many bytes of records the next write may have. Only writes within half of their
+// share can use the last quarter of the memory, so no number of blocked queues exhausts it with long runs.
 func (b *Budget) runBytes() int {
-	return int(min(maxRunBytes, max(1, b.fast.size/poolWrites/writeCopies)))
+	spare := b.writeBytes/4*3 - b.reserved.Load()
+	fair := min(b.share()/2, b.writeBytes/spareWrites)
+	return int(max(fair, spare/spareWrites)/writeCopies + 1)
 }
 
-// pool is memory that is handed out in the order of the requests.
-type pool struct {
-	*semaphore.Weighted
-	size int64
-	used *atomic.Int64
-}
-
-func newPool(size int64) pool { return pool{semaphore.NewWeighted(size), size, new(atomic.Int64)} }
-
-// reservation is memory of a pool.
+// reservation is the memory of one write.
 type reservation struct {
-	pool  *pool
-	bytes int64
+	budget    *Budget
+	bytes     int64
+	oversized bool // the bytes also count against Budget.oversized
 }
 
-// cost returns what a write of records of the given size is charged.
-func (r *reservation) cost(size int) int64 {
-	return min(int64(writeCopies*size+writeOverhead), r.pool.size)
+// request returns the reservation that a write of records of the given size needs.
+func (b *Budget) request(size int, slow bool) reservation {
+	bytes := min(int64(writeCopies*size+writeOverhead), b.writeBytes/2)
+	return reservation{budget: b, bytes: bytes, oversized: slow && bytes > b.share()}
 }
 
-// tryCover grows the reservation to cover a write, if that is possible without waiting.
-func (r *reservation) tryCover(size int) bool {
-	more := r.cost(size) - r.bytes
-	if more > 0 && !r.pool.TryAcquire(more) {
+// tryCover makes the reservation cover a write, if that is possible without waiting.
+func (r *reservation) tryCover(size int, slow bool) bool {
+	b := r.budget
+	wanted := b.request(size, slow)
+	if wanted.bytes <= r.bytes {
+		return true
+	}
+	r.free()
+	if wanted.oversized && !b.oversized.TryAcquire(wanted.bytes) {
 		return false
 	}
-	r.add(max(more, 0))
+	if !b.writes.TryAcquire(wanted.bytes) {
+		wanted.freeOversized()
+		return false
+	}
+	b.reserved.Add(wanted.bytes)
+	*r = wanted
 	return true
 }
 
 // await frees the reservation, and waits for one that covers a write.
-func (r *reservation) await(ctx context.Context, size int) error {
+func (r *reservation) await(ctx context.Context, size int, slow bool) error {
 	r.free()
-	if err := r.pool.Acquire(ctx, r.cost(size)); err != nil {
+	b := r.budget
+	wanted := b.request(size, slow)
+	if wanted.oversized {
+		if err := b.oversized.Acquire(ctx, wanted.bytes); err != nil {
+			return err
+		}
+	}
+	if err := b.writes.Acquire(ctx, wanted.bytes); err != nil {
+		wanted.freeOversized()
 		return err
 	}
-	r.add(r.cost(size))
+	b.reserved.Add(wanted.bytes)
+	*r = wanted
 	return nil
 }
 
-func (r *reservation) add(bytes int64) {
-	r.bytes += bytes
-	r.pool.used.Add(bytes)
+func (r *reservation) free() {
+	if r.bytes == 0 {
+		return
+	}
+	r.budget.reserved.Add(-r.bytes)
+	r.budget.writes.Release(r.bytes)
+	r.freeOversized()
+	*r = reservation{budget: r.budget}
 }
 
-func (r *reservation) free() {
-	if r.bytes > 0 {
-		r.pool.Release(r.bytes)
-		r.add(-r.bytes)
+func (r *reservation) freeOversized() {
+	if r.oversized {
+		r.budget.oversized.Release(r.bytes)
 	}
 }

@@ -13,9 +13,9 @@ import (
 )
 
 const (
-	// A chunk is not evicted for minAge after it was added, so that the workers for which it was read
-	// find it. It is dropped when it has not been used for maxIdle.
-	minAge, maxIdle = time.Second, 30 * time.Second
+	// A chunk that was read again is not evicted for pinTime, unless a worker has found it. A longer pin
+	// would make the readers of all topics wait for slow queues.
+	pinTime = time.Second
 	// roomRetry is how often a reader checks for room in a full cache.
 	roomRetry = 20 * time.Millisecond
 	// windowPublications and windowBytes bound what a worker takes from the cache at once.
@@ -34,7 +34,7 @@ type chunk struct {
 	// cache.mu guards the rest.
 	shelf       *shelf
 	element     *list.Element
-	added, used time.Time
+	pinnedUntil time.Time
 }
 
 // shelf holds the cached chunks of one partition, in offset order and without overlaps. cache.mu guards it.
@@ -86,7 +86,7 @@ func (c *cache) tryReserve(bytes, limit int64) bool {
 	for e := c.order.Front(); e != nil && c.bytes >= limit; {
 		oldest, _ := e.Value.(*chunk)
 		e = e.Next()
-		if now.Sub(oldest.added) >= minAge {
+		if !now.Before(oldest.pinnedUntil) {
 			c.remove(oldest)
 		}
 	}
@@ -114,11 +114,8 @@ func (c *cache) remove(k *chunk) {
 func (c *cache) add(s *shelf, k *chunk) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	now := time.Now()
 	k.shelf = s
 	k.element = c.order.PushBack(k)
-	k.added = now
-	k.used = now
 	s.chunks = slices.Insert(s.chunks, s.find(k.from), k)
 	c.bytes += k.bytes
 }
@@ -153,7 +150,6 @@ type window struct {
 func (c *cache) get(s *shelf, offset int64) (found window, ok bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	now := time.Now()
 	bytes := int64(0)
 	found.to = offset
 	found.cheap = true
@@ -164,7 +160,7 @@ func (c *cache) get(s *shelf, offset int64) (found window, ok bool) {
 		if !adjoins || mixesRemoved || full {
 			break
 		}
-		k.used = now
+		k.pinnedUntil = time.Time{}
 		c.order.MoveToBack(k.element)
 		first, _ := slices.BinarySearchFunc(k.publications, offset, func(p Publication, offset int64) int { return cmp.Compare(p.Offset, offset) })
 		last := min(len(k.publications), first+windowPublications-len(found.publications))
@@ -179,13 +175,6 @@ func (c *cache) get(s *shelf, offset int64) (found window, ok bool) {
 		found.removed = k.removed
 		found.cheap = found.cheap && k.cheap
 		bytes += k.bytes
-	}
-	for e := c.order.Front(); e != nil; e = c.order.Front() {
-		oldest, _ := e.Value.(*chunk)
-		if now.Sub(oldest.used) < maxIdle {
-			break
-		}
-		c.remove(oldest)
 	}
 	return found, ok
 }

@@ -123,7 +123,9 @@ func (d *dispatcher) readTurn(ctx context.Context, r *reread, headIsLate bool) (
 	batches, err := d.Reread(ctx, follow.Range{From: r.offset, Upto: upto, Bytes: bytes, Yield: headIsLate})
 	next = r.offset
 	for i := range batches {
-		d.cache.add(&d.shelf, d.newChunk(&batches[i]))
+		k := d.newChunk(&batches[i])
+		k.pinnedUntil = time.Now().Add(pinTime)
+		d.cache.add(&d.shelf, k)
 		next = batches[i].To
 	}
 	return next, err

@@ -13,6 +13,8 @@ const (
 	// checkpointInterval is the shortest time between two checkpoints. It bounds what is repeated
 	// after a restart. At the end of a split partition, where its children wait, it is lastInterval.
 	checkpointInterval, lastInterval = time.Second, 50 * time.Millisecond
+	// lastConfirmTimeout bounds how long a hand-off waits for the catalog.
+	lastConfirmTimeout = time.Second
 )
 
 // confirm makes sure that the cursors have the settings that applied to the publications that were
@@ -65,7 +67,7 @@ func (d *dispatcher) saveCheckpoints(ctx context.Context) {
 			continue
 		}
 		next, lowest, ended := d.checkpoint(ctx, last.Head > 0)
-		if lowest != low || next.Head != last.Head || !maps.Equal(next.Cursors, last.Cursors) {
+		if lowest != low || !samePositions(next, last) {
 			if d.Save(ctx, next, lowest) != nil {
 				return // the partition is opened again
 			}
@@ -80,13 +82,41 @@ func (d *dispatcher) saveCheckpoints(ctx context.Context) {
 	}
 }
 
+// saveLast saves the cursors of a stopped dispatcher, so that the next owner repeats and counts only the
+// writes that were in flight. After an error, it repeats more, as after a crash.
+func (d *dispatcher) saveLast(ctx context.Context) {
+	d.mu.Lock()
+	started := d.started
+	unconfirmed := d.confirmed.offset < d.head.offset
+	last := d.durable
+	d.mu.Unlock()
+	if !started {
+		return
+	}
+	if unconfirmed {
+		confirming, cancel := context.WithTimeout(ctx, lastConfirmTimeout)
+		_ = d.confirm(confirming) // the checkpoint passes only what is confirmed
+		cancel()
+	}
+	next, lowest, _ := d.checkpoint(ctx, last.Head > 0)
+	if !samePositions(next, last) {
+		_ = d.Save(ctx, next, lowest) // the consumer logs why its journal fails
+	}
+}
+
+// samePositions compares two checkpoints. A cursor's time changes only with its offset.
+func samePositions(a, b follow.Checkpoint) bool {
+	return a.Head == b.Head && maps.Equal(a.Cursors, b.Cursors)
+}
+
 // checkpoint returns the confirmed positions and the lowest of them. A topic without subscriptions has
 // an empty checkpoint unless it had one before, because gateways of peer protocol 3 cannot read any other.
 func (d *dispatcher) checkpoint(ctx context.Context, had bool) (_ follow.Checkpoint, lowest int64, ended bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	d.dropPassed()
 	d.floor = max(d.floor, d.confirmed.offset)
-	next := follow.Checkpoint{Cursors: make(map[uint64]int64)}
+	next := follow.Checkpoint{Cursors: make(map[uint64]int64), Times: make(map[uint64]int64)}
 	lowest = d.floor
 	if had || len(d.cursors) > 0 {
 		next.Head = d.floor
@@ -97,6 +127,7 @@ func (d *dispatcher) checkpoint(ctx context.Context, had bool) (_ follow.Checkpo
 		}
 		if c.offset < d.floor {
 			next.Cursors[c.ID] = c.offset
+			next.Times[c.ID] = c.since
 			lowest = min(lowest, c.offset)
 		}
 	}

@@ -19,6 +19,7 @@ const maxRunBytes = 1 << 20
 var (
 	errNoQueue = errors.New("the queue does not exist")
 	errExpired = errors.New("it has expired by the subscription's MessageRetentionPeriod")
+	errNotKept = errors.New("it has expired early, because the topic's retention is shorter than the subscription's MessageRetentionPeriod")
 	errRemoved = errors.New("it has expired, and the topic's retention has removed it")
 )
 
@@ -48,7 +49,11 @@ type delivery struct {
 	settings  *Settings
 	confirmed confirmation
 	tried     int64 // an earlier attempt may have written the publications below this offset
-	runBytes  int   // bounds the converted records of one write, apart from the record that exceeds it
+	// since is a time before which no publication from the cursor on was written, in ms by the server's clock.
+	since int64
+	// waitLimit replaces the subscription's retention period if it is shorter and not 0.
+	waitLimit time.Duration
+	runBytes  int // bounds the converted records of one write, apart from the record that exceeds it
 	// failing names the queue whose last write failed. It gets one record at a time until that succeeds,
 	// which leaves the memory to other queues.
 	failing string
@@ -57,9 +62,10 @@ type delivery struct {
 	rejected map[int64]rejections // by offset, for the publications that a queue's topic has rejected
 
 	// The planned run. It holds no publication, so the cache can free those during the write.
-	steps []step
-	to    *Target // nil if nothing is written
-	bytes int
+	steps   []step
+	to      *Target // nil if nothing is written
+	bytes   int
+	records int // the steps that write
 }
 
 // rejections holds why the topics of the subscribed queue and the dead-letter queue rejected a publication.
@@ -67,13 +73,15 @@ type rejections struct{ queue, deadLetters error }
 
 // step is what happens to one publication.
 type step struct {
-	offset, millis int64
-	size           int // of the publication's data, which determines its block
-	outcome        outcome
-	reason         error   // why the subscribed queue does not get it
-	to             *Target // nil if nothing is written
-	record         codec.Record
-	report         func() // Access.Report of the first queue whose policy denies it, or nil
+	offset  int64
+	millis  int64 // no attempt has written it, or a later one, before this time
+	size    int   // of the publication's data, which determines its block
+	outcome outcome
+	reason  error   // why the subscribed queue does not get it
+	to      *Target // nil if nothing is written
+	record  codec.Record
+	report  func() // Access.Report of the first queue whose policy denies it, or nil
+	counted bool   // an earlier owner has counted it
 	// standardGroup and fifoGroup are its groups in either type of queue. They are set if an earlier
 	// attempt may have written it to the other one of queue and dead-letter queue.
 	standardGroup, fifoGroup string
@@ -92,7 +100,9 @@ func (d *delivery) plan(ctx context.Context, publications []*Publication) error 
 	d.steps = d.steps[:0]
 	d.to = nil
 	d.bytes = 0
+	d.records = 0
 	now := time.Now()
+	expires := false
 	for _, p := range publications {
 		if err := ctx.Err(); err != nil { // a filter can take long on each large message
 			return err
@@ -106,13 +116,20 @@ func (d *delivery) plan(ctx context.Context, publications []*Publication) error 
 		// Rejections tend to cluster, and each would discard the rest of a run.
 		case s.to != nil && d.endsRun(s.to):
 			return nil
+		// If a write fails, every publication up to its last stored one must have been part of it. Otherwise
+		// the queue's marks could not tell an expired publication from a delivered one.
+		case s.to != nil && expires, s.outcome == expired && d.to != nil:
+			return nil
+		case s.outcome == expired:
+			expires = true
 		case s.to != nil:
-			if p.Offset < d.tried && d.settings.DeadLetters != "" {
-				s.standardGroup = d.settings.Group(&p.Publication, notification.Queue{})
-				s.fifoGroup = d.settings.Group(&p.Publication, notification.Queue{FIFO: true})
-			}
 			d.to = s.to
+			d.records++
 			d.bytes += recordBytes(&s.record)
+		}
+		if d.inDoubt(&s) {
+			s.standardGroup = d.settings.Group(&p.Publication, notification.Queue{})
+			s.fifoGroup = d.settings.Group(&p.Publication, notification.Queue{FIFO: true})
 		}
 		d.steps = append(d.steps, s)
 		targetFails := d.to != nil && d.to.Name == d.failing
@@ -121,6 +138,17 @@ func (d *delivery) plan(ctx context.Context, publications []*Publication) error 
 		}
 	}
 	return nil
+}
+
+// inDoubt reports whether an earlier attempt may have given a publication another outcome than its step does.
+func (d *delivery) inDoubt(s *step) bool {
+	hasChoice := s.to != nil && d.settings.DeadLetters != ""
+	return s.offset < d.tried && (hasChoice || s.outcome == expired)
+}
+
+// outwaited reports whether a publication has exceeded waitLimit by the given time.
+func (d *delivery) outwaited(p *Publication, at time.Time) bool {
+	return d.waitLimit > 0 && at.Sub(time.UnixMilli(p.Millis)) >= d.waitLimit
 }
 
 // recordOverhead is about what a message costs in memory besides its contents, in bytes.
@@ -136,7 +164,7 @@ func recordBytes(r *codec.Record) int {
 
 // decide returns what happens to a publication.
 func (d *delivery) decide(p *Publication, now time.Time) (decided step, err error) {
-	decided = step{offset: p.Offset, millis: p.Millis, size: len(p.Record.Data), outcome: dropped, reason: d.rejected[p.Offset].queue}
+	decided = step{offset: p.Offset, millis: max(p.Millis, d.since), size: len(p.Record.Data), outcome: dropped, reason: d.rejected[p.Offset].queue}
 	confirmed := p.Offset < d.confirmed.offset
 	switch {
 	case !d.settings.Matches(&p.Publication):
@@ -144,6 +172,9 @@ func (d *delivery) decide(p *Publication, now time.Time) (decided step, err erro
 	case d.settings.expired(p, now):
 		decided.outcome, decided.reason = expired, errExpired
 		confirmed = confirmed && d.settings.expired(p, d.confirmed.at)
+	case d.outwaited(p, now):
+		decided.outcome, decided.reason = expired, errNotKept
+		confirmed = confirmed && d.outwaited(p, d.confirmed.at)
 	case decided.reason == nil:
 		to, known := d.targets[d.settings.Queue]
 		switch {
@@ -241,7 +272,9 @@ func (d *delivery) write(ctx context.Context, w writer) (done int, err error) {
 			d.reject(s, rejection)
 			break
 		}
-		d.count(ctx, s.outcome, 1, s.reason)
+		if !s.counted {
+			d.count(ctx, s.outcome, 1, s.reason)
+		}
 		if s.report != nil {
 			s.report()
 		}

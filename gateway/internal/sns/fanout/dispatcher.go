@@ -17,9 +17,6 @@ import (
 )
 
 const (
-	// The head pauses when it is aheadChunks or aheadBytes ahead of every subscription, because what
-	// it read then would only be evicted and read again.
-	aheadChunks, aheadBytes = 256, 2 << 20
 	// The dispatcher itself applies policies of up to cheapPolicy bytes to publications of up to
 	// cheapPublication bytes. Anything costlier is left to the workers.
 	cheapPolicy, cheapPublication = 2 << 10, 8 << 10
@@ -40,19 +37,18 @@ type dispatcher struct {
 	shelf   shelf
 	child   func() (context.Context, context.CancelFunc) // returns a context that ends with Follow's
 	running sync.WaitGroup                               // the goroutines that Follow waits for
-	resume  signal                                       // a cursor may have come near the head
 	dirty   signal                                       // a checkpoint is due
 
-	mu      sync.Mutex
-	started bool // workers may be started
+	mu       sync.Mutex
+	started  bool // workers may be started, unless stopping is set
+	stopping bool
 	// tried is the end of the partition when the dispatcher started. An earlier owner may have written
 	// the publications below it.
 	tried     int64
 	head      mark
-	recent    []chunkSize // the chunks that the head may be ahead by, oldest first
-	reading   bool        // the head is waiting for publications
-	lateAt    time.Time   // when the head last read a publication long after it was written
-	ended     bool        // the partition was split, and the head is at its end
+	reading   bool      // the head is waiting for publications
+	lateAt    time.Time // when the head last read a publication long after it was written
+	ended     bool      // the partition was split, and the head is at its end
 	confirmed confirmation
 	listed    *listing
 	cursors   map[uint64]*cursor
@@ -63,10 +59,12 @@ type dispatcher struct {
 	durable follow.Checkpoint
 	workers int
 	catchUp catchUp
+	// reached holds the cursors of this process's previous dispatcher of the partition, by ID. Their
+	// publications have been counted.
+	reached   map[uint64]int64
+	clock     serverClock
+	retention retention
 }
-
-// chunkSize is the start and the size of a chunk.
-type chunkSize struct{ from, bytes int64 }
 
 // cursor is the position of a subscription in a partition. dispatcher.mu guards it.
 type cursor struct {
@@ -77,6 +75,7 @@ type cursor struct {
 	signature filter.Signature
 
 	offset int64 // every publication below it has an outcome
+	since  int64 // its time in the next checkpoint; 0 = none
 	// The publications from offset up to skipped do not match the filter, which is not confirmed for
 	// them yet. base is the count of the mark at offset.
 	skipped mark
@@ -111,7 +110,7 @@ func (s signal) wait(ctx context.Context) bool {
 
 func newDispatcher(ctx context.Context, t *Topic, p follow.Partition) *dispatcher {
 	return &dispatcher{
-		Partition: p, topic: t, cache: &t.opts.Budget.cache, resume: make(signal, 1), dirty: make(signal, 1),
+		Partition: p, topic: t, cache: &t.opts.Budget.cache, dirty: make(signal, 1),
 		head: mark{offset: p.Next}, cursors: make(map[uint64]*cursor), floor: max(p.Saved.Head, p.Committed), durable: p.Saved,
 		child: func() (context.Context, context.CancelFunc) { return context.WithCancel(ctx) },
 	}
@@ -127,9 +126,8 @@ func (d *dispatcher) spawn(run func(context.Context)) context.CancelFunc {
 	return cancel
 }
 
-// run reads at the head until ctx ends.
+// run reads at the head until ctx ends. It does not wait for the subscriptions, so a new one starts at once.
 func (d *dispatcher) run(ctx context.Context) {
-	defer d.close()
 	tried, err := d.end(ctx)
 	for failures := 0; err != nil; failures++ { // the consumer logs what keeps it from reading
 		if !backoff().Wait(ctx, failures) {
@@ -144,7 +142,7 @@ func (d *dispatcher) run(ctx context.Context) {
 	d.spawn(d.saveCheckpoints)
 	d.mu.Unlock()
 	d.dirty.send()
-	for d.awaitTurn(ctx) {
+	for d.awaitRoom(ctx) {
 		batches, err := d.Log.Next(ctx)
 		if errors.Is(err, io.EOF) {
 			d.mu.Lock()
@@ -165,46 +163,41 @@ func (d *dispatcher) end(ctx context.Context) (int64, error) {
 	return d.End(ctx)
 }
 
-// close waits for the dispatcher's goroutines and frees what it holds.
-func (d *dispatcher) close() {
+// stop waits for the dispatcher's goroutines, whose context has ended.
+func (d *dispatcher) stop() {
 	d.mu.Lock()
-	d.started = false
+	d.stopping = true
 	d.mu.Unlock()
 	d.running.Wait()
+}
+
+// close frees what a stopped dispatcher holds, and returns the offsets of its cursors.
+func (d *dispatcher) close() (reached map[uint64]int64) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	if !d.started {
+		return d.reached
+	}
+	d.started = false
+	reached = make(map[uint64]int64, len(d.cursors))
 	for _, c := range d.cursors {
 		c.worker.close()
+		reached[c.ID] = c.offset
 	}
 	d.cache.dropBelow(&d.shelf, math.MaxInt64)
+	return reached
 }
 
-// awaitTurn waits until a subscription is near the head and the cache has room. It reserves none,
-// because the head may wait for ever for its next batch.
-func (d *dispatcher) awaitTurn(ctx context.Context) bool {
-	for !d.mayRead() {
-		if !d.resume.wait(ctx) {
-			return false
-		}
+// awaitRoom waits until the cache has room. It reserves none, because the head may wait for ever for its
+// next batch.
+func (d *dispatcher) awaitRoom(ctx context.Context) bool {
+	if d.cache.reserve(ctx, 0, d.cache.limit) != nil {
+		return false
 	}
-	return d.cache.reserve(ctx, 0, d.cache.limit) == nil && ctx.Err() == nil
-}
-
-func (d *dispatcher) mayRead() bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	near := d.head.offset
-	if len(d.recent) > 0 {
-		near = d.recent[0].from
-	}
-	d.reading = len(d.cursors) == 0 // a FIFO topic without subscriptions still deduplicates
-	for _, c := range d.ordered {
-		d.reading = !c.Held && c.position() >= near
-		if d.reading {
-			break
-		}
-	}
-	return d.reading
+	d.reading = true
+	return ctx.Err() == nil
 }
 
 // dispatch advances the head over a batch, and starts the workers of the subscriptions that may want
@@ -243,18 +236,27 @@ func (d *dispatcher) dispatch(b *follow.Batch) {
 	d.topic.moved()
 }
 
-// noteRead records the size and the age of the head's latest chunk. d.mu is held.
+// noteRead records the age of the head's latest chunk. d.mu is held.
 func (d *dispatcher) noteRead(k *chunk) {
-	if n := len(k.publications); n > 0 && time.Since(time.UnixMilli(k.publications[n-1].Millis)) > lateAfter {
+	if len(k.publications) == 0 {
+		return
+	}
+	written := k.publications[len(k.publications)-1].Millis
+	d.clock.observe(written)
+	if time.Since(time.UnixMilli(written)) > lateAfter {
 		d.lateAt = time.Now()
 	}
-	d.recent = append(d.recent, chunkSize{k.from, k.bytes})
-	first := len(d.recent)
-	total := int64(0)
-	for ; first > 0 && len(d.recent)-first < aheadChunks && total < aheadBytes; first-- {
-		total += d.recent[first-1].bytes
+}
+
+// dropPassed removes the chunks that every subscription has passed from the cache. d.mu is held.
+func (d *dispatcher) dropPassed() {
+	lowest := d.head.offset
+	for _, c := range d.ordered {
+		if !c.Held {
+			lowest = min(lowest, c.position())
+		}
 	}
-	d.recent = d.recent[first:]
+	d.cache.dropBelow(&d.shelf, lowest)
 }
 
 // skips reports whether it is quick to tell that the filter matches no publication of a chunk.
@@ -317,10 +319,13 @@ func (d *dispatcher) refresh() {
 			if !listed {
 				offset = d.floor
 			}
-			c = &cursor{Entry: e, offset: offset}
+			c = &cursor{Entry: e, offset: max(offset, d.reached[e.ID]), since: d.Saved.Times[e.ID]}
+			d.clock.observe(c.since)
+			d.retention = retention{} // a subscription can raise it
 		}
 		if c.Settings != e.Settings {
 			c.skipped = mark{}
+			d.retention = retention{}
 		}
 		if start := e.Start(d.ID); start > c.offset {
 			c.offset = start
@@ -342,7 +347,6 @@ func (d *dispatcher) refresh() {
 		}
 		d.dirty.send()
 	}
-	d.resume.send()
 	d.topic.moved()
 }
 

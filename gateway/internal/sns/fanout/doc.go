@@ -6,11 +6,13 @@
 // partition (dispatcher.go), which reads at the head and passes over the subscriptions whose filters
 // match nothing. A subscription with work gets a worker (worker.go). The worker takes publications from
 // a cache (cache.go) or has them read again (catch_up.go), decides the outcome of each (delivery.go)
-// and writes to its queue (writer.go). The dispatcher saves all cursors once a second (checkpoint.go).
+// and writes to its queue (writer.go), in runs that fit the queue's speed (pace.go) and the memory
+// (budget.go). A retry first checks what earlier attempts have stored (settled.go, doubt.go). The
+// dispatcher saves all cursors once a second and before a hand-off (checkpoint.go).
 //
 // # Goroutines and locks
 //
-// A dispatcher has two goroutines, one more while subscriptions catch up, and one for each subscription
+// A dispatcher has three goroutines, one more while subscriptions catch up, and one for each subscription
 // with work. Topic.Follow joins them. The lock order is dispatcher.mu, Topic.listing, then Topic.mu or
 // cache.mu. No lock is held during I/O.
 //
@@ -24,5 +26,8 @@
 //     policies are enforced.
 //   - On a FIFO topic, a subscription writes from a child partition only after its cursor is durably at
 //     the end of every ancestor.
+//   - No publication from a cursor on was written before the cursor's time in a checkpoint. A worker
+//     searches from the time that its dispatcher has loaded, and never from a later one.
+//   - The head never waits for a subscription.
 //   - A worker never waits for memory while it holds publications.
 package fanout

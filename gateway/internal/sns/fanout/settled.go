@@ -3,6 +3,7 @@ package fanout
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"sqsgate/partition"
@@ -15,20 +16,27 @@ const checkPatience = time.Minute
 type check struct{ failingSince, omittedUntil time.Time }
 
 // skipSettled keeps a retry from writing a publication to the queue if an earlier attempt has written it
-// to the dead-letter queue, and the other way round. A broken queue must not stop the deliveries to
+// to the dead-letter queue, and the other way round. It also keeps a publication that is in the queue from
+// counting as expired. A broken queue must not stop the deliveries to
 // the other one for ever, so a check that keeps failing is omitted, at the risk of a second copy.
 func (w *worker) skipSettled(ctx context.Context) error {
+	var doubted []*step
+	for i := range w.steps {
+		if w.inDoubt(&w.steps[i]) {
+			doubted = append(doubted, &w.steps[i])
+		}
+	}
 	now := time.Now()
 	switch {
-	case w.to == nil || w.settings.DeadLetters == "":
-		return nil
-	case w.steps[0].offset >= w.tried:
+	case len(w.steps) > 0 && w.steps[0].offset >= w.tried:
 		w.check = check{} // a later retry gets the full patience again
+		return nil
+	case len(doubted) == 0:
 		return nil
 	case now.Before(w.check.omittedUntil):
 		return nil
 	}
-	err := w.markSettled(ctx)
+	err := w.markSettled(ctx, doubted)
 	switch {
 	case err == nil:
 		w.check = check{}
@@ -42,37 +50,60 @@ func (w *worker) skipSettled(ctx context.Context) error {
 }
 
 // markSettled turns the steps whose publications are in the other queue into steps that write nothing.
-func (w *worker) markSettled(ctx context.Context) error {
+func (w *worker) markSettled(ctx context.Context, steps []*step) error {
 	name, outcome := w.settings.DeadLetters, deadLettered
-	if w.to.Name == name {
+	if w.to == nil || w.to.Name == name {
 		name, outcome = w.settings.Queue, delivered
 	}
 	other, err := w.lookUp(ctx, name)
-	if other == nil || other.Topic == w.to.Topic {
+	if other == nil || (w.to != nil && other.Topic == w.to.Topic) {
 		return err
 	}
-	var steps []*step
-	var list []partition.Numbered
-	for i := range w.steps {
-		if s := &w.steps[i]; s.to != nil && s.offset < w.tried {
-			group := s.standardGroup
-			if other.FIFO {
-				group = s.fifoGroup
-			}
-			steps = append(steps, s)
-			list = append(list, w.writer.numbered(s, group))
+	steps, err = w.settledIn(ctx, other, steps)
+	if err != nil {
+		return err
+	}
+	// A mark also covers the publications that went elsewhere. If the marks of both queues cover one, an
+	// earlier owner had finished it, and nothing tells which queue has it.
+	var finished []*step
+	if w.to != nil {
+		inherited := slices.DeleteFunc(slices.Clone(steps), func(s *step) bool { return s.offset >= w.dispatcher.tried })
+		finished, _ = w.settledIn(ctx, w.to, inherited) // only a count depends on it
+	}
+	for _, s := range steps {
+		*s = step{offset: s.offset, outcome: outcome}
+	}
+	for _, s := range finished {
+		s.counted = true
+	}
+	return nil
+}
+
+// settledIn returns the steps that a queue has stored, or has stored a later publication in place of.
+func (w *worker) settledIn(ctx context.Context, queue *Target, steps []*step) (found []*step, err error) {
+	list := make([]partition.Numbered, len(steps))
+	for i, s := range steps {
+		group := s.standardGroup
+		if queue.FIFO {
+			group = s.fifoGroup
 		}
+		list[i] = w.writer.numbered(s, group)
 	}
 	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
 	defer cancel()
-	settled, err := w.writer.open(other.Topic).Settled(ctx, list)
-	if errors.Is(err, partition.ErrTopicGone) || errors.As(err, new(*partition.RefusedError)) {
-		return nil // it holds no copy
+	settled, err := w.writer.open(queue.Topic).Settled(ctx, list)
+	if holdsNoCopy(err) {
+		return nil, nil
 	}
 	for i, is := range settled {
 		if is {
-			*steps[i] = step{offset: steps[i].offset, outcome: outcome}
+			found = append(found, steps[i])
 		}
 	}
-	return err
+	return found, err
+}
+
+// holdsNoCopy reports whether an error shows that a queue has none of the publications.
+func holdsNoCopy(err error) bool {
+	return errors.Is(err, partition.ErrTopicGone) || errors.As(err, new(*partition.RefusedError))
 }

@@ -62,7 +62,8 @@ type Topic struct {
 
 	mu          sync.Mutex
 	dispatchers map[int64]*dispatcher
-	finished    map[int64]bool // split partitions in which every cursor is durably at the end
+	reached     map[int64]map[uint64]int64 // see dispatcher.reached; for the partitions without a dispatcher
+	finished    map[int64]bool             // split partitions in which every cursor is durably at the end
 }
 
 // listing is the result of Source.Entries.
@@ -73,7 +74,7 @@ type listing struct {
 
 // New returns a Topic, which does nothing until a consumer calls Follow.
 func New(o Options) *Topic {
-	return &Topic{opts: o, dispatchers: make(map[int64]*dispatcher), finished: make(map[int64]bool)}
+	return &Topic{opts: o, dispatchers: make(map[int64]*dispatcher), finished: make(map[int64]bool), reached: make(map[int64]map[uint64]int64)}
 }
 
 // list returns the current subscriptions.
@@ -123,23 +124,44 @@ func (t *Topic) Start(partition int64, saved follow.Checkpoint) int64 {
 		}
 		starts[e.ID] = max(offset, e.Start(partition))
 	}
-	return slices.Min(slices.Collect(maps.Values(starts)))
+	offsets := slices.Collect(maps.Values(starts))
+	if t.opts.FIFO { // the consumer must see every publication that is delivered, to find the duplicates
+		return slices.Min(offsets)
+	}
+	return slices.Max(offsets)
 }
 
 // Follow implements follow.Follower.
 func (t *Topic) Follow(ctx context.Context, p follow.Partition) {
-	d := newDispatcher(ctx, t, p)
-	defer func() {
-		t.mu.Lock()
-		defer t.mu.Unlock()
-		if t.dispatchers[p.ID] == d {
-			delete(t.dispatchers, p.ID)
-		}
-	}()
+	working, cancel := context.WithCancel(ctx)
+	defer cancel()
+	d := newDispatcher(working, t, p)
 	t.mu.Lock()
 	t.dispatchers[p.ID] = d
+	d.reached = t.reached[p.ID]
+	delete(t.reached, p.ID)
 	t.mu.Unlock()
-	d.run(ctx)
+
+	d.running.Go(func() {
+		select {
+		case <-p.Stopping:
+			cancel()
+		case <-working.Done():
+		}
+	})
+	d.run(working)
+	d.stop()
+	if ctx.Err() == nil {
+		d.saveLast(ctx)
+	}
+	reached := d.close()
+
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.dispatchers[p.ID] == d {
+		delete(t.dispatchers, p.ID)
+		t.reached[p.ID] = reached
+	}
 }
 
 func (t *Topic) all() []*dispatcher {

@@ -12,9 +12,6 @@ import (
 	"sqsgate/internal/repeats"
 )
 
-// slowWrite is how long a write may take before its queue counts as slow.
-const slowWrite = time.Second
-
 // These end an attempt so that its worker can wait without holding publications.
 var (
 	errNotCached = errors.New("the publications are not cached")
@@ -29,27 +26,29 @@ type worker struct {
 	cursor     *cursor
 	writer     laneWriter
 	memory     reservation
+	pace       pace
 	entered    bool         // the subscription has left the partition's ancestors
 	costly     bool         // its filter was last applied to large publications
 	failures   int          // since the cursor last advanced
 	reported   bool         // it has stored a failure in the Subscription
 	oldest     atomic.Int64 // write time of the publication at the cursor, ms; 0 = not known
 	check      check
+	doubt      doubt
 	logged     repeats.Line
 }
 
 // wake starts the worker of a cursor that has work. d.mu is held.
 func (d *dispatcher) wake(c *cursor) {
-	hasWork := d.started && !c.Held && c.position() < d.head.offset
+	hasWork := d.started && !d.stopping && !c.Held && c.position() < d.head.offset
 	if c.stop != nil || !hasWork {
 		return
 	}
 	if c.worker == nil {
 		o := &d.topic.opts
 		c.worker = &worker{
-			delivery: delivery{Subscription: c.Subscription, tried: d.tried, runBytes: o.Budget.runBytes()}, dispatcher: d, cursor: c, entered: !o.FIFO,
-			writer: laneWriter{pool: o.Pool, producer: fmt.Sprintf("sns/%016x/%d", c.ID, d.ID), partition: d.ID, blocks: c.Blocks, wrote: o.Wrote},
-			memory: reservation{pool: &o.Budget.fast},
+			delivery: delivery{Subscription: c.Subscription, tried: d.tried, since: d.Saved.Times[c.ID]}, dispatcher: d, cursor: c, entered: !o.FIFO,
+			writer: laneWriter{pool: o.Pool, producer: fmt.Sprintf("sns/%016x/%d", c.ID, d.ID), partition: d.ID, wrote: o.Wrote, blocks: c.Blocks},
+			memory: reservation{budget: o.Budget},
 		}
 	}
 	d.workers++
@@ -64,6 +63,9 @@ func (w *worker) close() {
 }
 
 func (w *worker) run(ctx context.Context) {
+	budget := w.memory.budget
+	budget.workers.Add(1)
+	defer budget.workers.Add(-1)
 	for {
 		entry, offset, skipping := w.next(ctx)
 		switch {
@@ -117,6 +119,8 @@ func (w *worker) attempt(ctx context.Context, offset int64) (int64, error) {
 		return offset, w.settings.Err
 	}
 	defer func() { clear(w.steps) }()
+	w.limitWait(ctx)
+	w.narrowDoubt(ctx, offset)
 	for {
 		upto, err := w.planFrom(ctx, offset)
 		name, unknown := errors.AsType[unknownQueueError](err)
@@ -130,7 +134,7 @@ func (w *worker) attempt(ctx context.Context, offset int64) (int64, error) {
 		case errors.Is(err, errNotCached):
 			return offset, w.dispatcher.reread(ctx, offset, w.failures > 0)
 		case errors.Is(err, errNoMemory):
-			return offset, w.memory.await(ctx, w.bytes)
+			return offset, w.memory.await(ctx, w.bytes, w.pace.slow())
 		case err != nil:
 			return offset, err
 		default:
@@ -168,10 +172,13 @@ func (w *worker) planFrom(ctx context.Context, offset int64) (upto int64, err er
 	case len(window.publications) > 0:
 		w.oldest.Store(window.publications[0].Millis)
 	}
+	if w.memory.bytes == 0 { // otherwise the worker has waited for the memory of this run
+		w.runBytes = min(w.pace.runBytes(), budget.runBytes())
+	}
 	if err := w.plan(ctx, window.publications); err != nil {
 		return 0, err
 	}
-	if w.to != nil && !w.memory.tryCover(w.bytes) {
+	if w.to != nil && !w.memory.tryCover(w.bytes, w.pace.slow()) {
 		clear(w.steps)
 		return 0, errNoMemory
 	}
@@ -183,21 +190,18 @@ func (w *worker) planFrom(ctx context.Context, offset int64) (upto int64, err er
 
 // carryOut writes the planned run, which reaches upto, and returns the new offset of the cursor.
 func (w *worker) carryOut(ctx context.Context, offset, upto int64) (int64, error) {
-	began := time.Now()
 	w.writer.tried = w.tried
 	done := 0
 	err := w.skipSettled(ctx)
 	if err == nil {
+		began := time.Now()
 		done, err = w.write(ctx, &w.writer)
+		if w.to != nil {
+			w.pace.observe(w.bytes, time.Since(began), err != nil)
+		}
 	}
 	w.memory.free()
-	budget := w.dispatcher.topic.opts.Budget
-	if err != nil || time.Since(began) >= slowWrite {
-		w.memory.pool = &budget.slow
-	} else if w.to != nil {
-		w.memory.pool = &budget.fast
-	}
-	if err != nil {
+	if err != nil && w.to != nil {
 		w.failing = w.to.Name
 	} else if w.to != nil && (w.to.Name == w.failing || w.to.Name == w.settings.Queue) {
 		w.failing = ""
@@ -220,7 +224,12 @@ func (w *worker) finish(ctx context.Context, offset int64, err error) {
 	advanced := offset > c.offset
 	c.offset = max(c.offset, offset)
 	c.stalled = err != nil || (c.stalled && !advanced)
-	if last := w.writer.takeLast(); last != nil && w.to.Name == w.settings.Queue {
+	last := w.writer.takeLast()
+	if last != nil && w.leads(offset, last) {
+		d.clock.observe(w.oldest.Load()) // the head may not have read anything
+		c.since = max(c.since, d.clock.now())
+	}
+	if last != nil && w.to.Name == w.settings.Queue {
 		if c.wrote == nil {
 			c.wrote = make(map[int64]int64)
 		}
@@ -232,7 +241,6 @@ func (w *worker) finish(ctx context.Context, offset int64, err error) {
 	case ctx.Err() != nil:
 	case advanced:
 		d.dirty.send()
-		d.resume.send()
 		// Expiry also advances the cursor of a queue that still fails.
 		w.failures = 0
 		if w.failing == "" {

@@ -1,0 +1,39 @@
+package fanout
+
+import "time"
+
+const (
+	// A run is sized so that its write takes about runTime.
+	runTime = time.Second
+	// minRunBytes keeps the runs from shrinking to single records if the time is spent on round trips, or
+	// behind other writers. The size grows by at most the factor runGrowth with each write.
+	minRunBytes, runGrowth = 64 << 10, 4
+	// A queue counts as slow until quickWrites writes in a row have taken less than runTime. One would not
+	// do, because a partition accepts the first write after a pause at once.
+	quickWrites = 2
+)
+
+// pace sizes the runs of a worker by the speed of its writes. The workers of one queue each measure their
+// own part of its speed.
+type pace struct {
+	bytes   int // of the next run; 0 until the first write
+	slowFor int // quick writes that are still needed
+}
+
+func (p *pace) runBytes() int { return min(max(p.bytes, minRunBytes), maxRunBytes) }
+
+func (p *pace) slow() bool { return p.slowFor > 0 }
+
+// observe notes a write of the given bytes.
+func (p *pace) observe(bytes int, took time.Duration, failed bool) {
+	perRunTime := int(int64(bytes) * int64(runTime) / int64(max(took, runTime/runGrowth)))
+	switch {
+	case failed:
+		*p = pace{slowFor: quickWrites}
+	case took >= runTime:
+		*p = pace{bytes: perRunTime, slowFor: quickWrites}
+	default:
+		p.bytes = max(p.bytes, perRunTime)
+		p.slowFor = max(0, p.slowFor-1)
+	}
+}

@@ -1,0 +1,28 @@
+package fanout
+
+import "time"
+
+// maxDrift is the inverse of the rate at which two clocks may drift apart.
+const maxDrift = 1000
+
+// serverClock estimates the topic server's time from an earlier reading of it. Unlike the gateway's own
+// clock, it is never ahead. Times are Unix milliseconds.
+type serverClock struct {
+	reading int64
+	at      time.Time // zero without a reading
+}
+
+func (c *serverClock) now() int64 {
+	if c.at.IsZero() {
+		return 0
+	}
+	elapsed := time.Since(c.at).Milliseconds()
+	return c.reading + elapsed - elapsed/maxDrift
+}
+
+// observe notes that the server's clock has passed a time.
+func (c *serverClock) observe(passed int64) {
+	if passed > c.now() {
+		*c = serverClock{passed, time.Now()}
+	}
+}

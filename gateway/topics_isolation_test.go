@@ -1,0 +1,128 @@
+package gateway_test
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"sqsgate/gateway"
+	"sqsgate/internal/testsize"
+	"sqsgate/topicd"
+)
+
+// withQuotas enforces the write quotas, and gives deliveries the given memory.
+func withQuotas(deliveryBytes int64) parts {
+	return parts{
+		log:     new(logLines),
+		server:  func(o *topicd.Options) { o.EnforceQuota = true },
+		gateway: func(o *gateway.Options) { o.DeliveryBytes = deliveryBytes },
+	}
+}
+
+// limitedQueue creates a queue of one partition with a write speed in bytes per second.
+func (s *stack) limitedQueue(name string, speed int) {
+	s.t.Helper()
+	s.create(name, object{"YdbPartitionWriteSpeedBytes": fmt.Sprint(speed), "YdbMaxActivePartitions": "1"})
+}
+
+func (s *stack) delivered(topic, queue string) int64 {
+	s.t.Helper()
+	return s.subscriptionStatus(topic, queue).Outcomes["delivered"]
+}
+
+func bodiesOf(count, size int) []string {
+	return slices.Repeat([]string{strings.Repeat("x", size)}, count)
+}
+
+// The backlog is several times the cache, so each subscription has it read again at its own position.
+func TestLaggingQueuesEachGetTheirOwnSpeed(t *testing.T) {
+	testsize.Large(t)
+	const size, seconds = 32 << 10, 10
+	speeds := map[string]int{"a": 1536 << 10, "b": 1024 << 10, "c": 768 << 10, "d": 512 << 10}
+	inBubble(t, withQuotas(16<<20), func(t *testing.T, s *stack) {
+		topic := s.fanOut("t", settings{"YdbPartitionWriteSpeedBytes": fmt.Sprint(16 << 20), "YdbMaxActivePartitions": "1"})
+		for name, speed := range speeds {
+			s.limitedQueue(name, speed)
+			s.subscribeRaw(topic, name)
+		}
+		for range 32 {
+			s.writeBodies(topic, bodiesOf(32, size)...)
+		}
+		elapse(t, 5*time.Second)
+		before := map[string]int64{}
+		for name := range speeds {
+			before[name] = s.delivered("t", name)
+		}
+		elapse(t, seconds*time.Second)
+		for name, speed := range speeds {
+			share := float64(s.delivered("t", name)-before[name]) * size / seconds / float64(speed)
+			if share < 0.8 {
+				t.Errorf("queue %s received %.2f of its write speed", name, share)
+			}
+		}
+	})
+}
+
+func TestHealthySubscriptionIgnoresSlowOnesAfterAPause(t *testing.T) {
+	testsize.Large(t)
+	inBubble(t, withQuotas(64<<20), func(t *testing.T, s *stack) {
+		bulk := s.fanOut("bulk", settings{"YdbPartitionWriteSpeedBytes": fmt.Sprint(16 << 20)})
+		for _, n := range numbers(0, 150) {
+			s.limitedQueue(n, 16<<10)
+			s.subscribeRaw(bulk, n)
+		}
+		other := s.fanOut("other", nil)
+		s.create("healthy", nil)
+		s.subscribeRaw(other, "healthy")
+		s.writeBodies(bulk, bodiesOf(50, 25_000)...)
+		published := int64(0)
+		publish := func(when string) {
+			s.writeBodies(other, "prompt")
+			published++
+			elapse(t, 100*time.Millisecond)
+			if got := s.delivered("other", "healthy"); got != published {
+				t.Fatalf("%s, the healthy queue has %d of %d publications", when, got, published)
+			}
+		}
+		for range 3 {
+			publish("beside slow queues")
+			acknowledge := s.control.HoldAcks("/local/healthy")
+			s.writeBodies(other, "paused")
+			published++
+			elapse(t, 1300*time.Millisecond)
+			acknowledge()
+			publish("after a pause")
+		}
+	})
+}
+
+func TestNewSubscriptionIgnoresTheBacklogOfAnother(t *testing.T) {
+	t.Parallel()
+	for _, suffix := range []string{"", ".fifo"} {
+		p := withQuotas(0)
+		p.profile = topicd.ProfileCloud // reads have a quota too
+		inBubble(t, p, func(t *testing.T, s *stack) {
+			s.limitedQueue("slow", 128<<10)
+			s.create("new", nil)
+			topic := s.fanOut("t"+suffix, settings{"YdbMaxActivePartitions": "1"})
+			s.subscribeRaw(topic, "slow")
+			publish := func(id, body string) {
+				params := []string{"TopicArn", topicPrefix + topic.Name, "Message", body}
+				if topic.FIFO {
+					params = append(params, "MessageGroupId", "g", "MessageDeduplicationId", id)
+				}
+				s.sns("Publish", params...)
+			}
+			for _, n := range numbers(0, 40) {
+				publish(n, strings.Repeat("x", 250_000))
+				elapse(t, 250*time.Millisecond)
+			}
+			s.subscribeRaw(topic, "new")
+			publish("first", "first")
+			elapse(t, 200*time.Millisecond)
+			s.wantOutcomes(topic.Name, "new", 1, 0, 0, 0)
+		})
+	}
+}
