@@ -155,6 +155,12 @@ func (c *Catalog) get(ctx context.Context, name string) (entry, error) {
 	if e, ok := c.known(name); ok && e.bound {
 		return e, nil
 	}
+	// The server is not asked about a name that is being deleted, so only the log can show a later queue.
+	if _, ok := c.deleting(name); ok {
+		if err := c.sharedCatchUp(ctx); err != nil {
+			return entry{}, fmt.Errorf("getting queue %s: %w", name, err)
+		}
+	}
 	unlock, err := c.keys.lock(ctx, name)
 	if err != nil {
 		return entry{}, unavailable(err)
