@@ -52,7 +52,14 @@ type fleet struct {
 	readQuota bool
 	// protocols, if set, is the range of the next gateway, and makes the catalog record the format level.
 	protocols members.Protocols
+	// noCooldown lets purges follow each other at once, as they may by default.
+	noCooldown bool
+	// onPeer, if set, sees each request from one gateway to another.
+	onPeer atomic.Pointer[peerFilter]
 }
+
+// peerFilter can fail a request before its recipient has seen it. To the sender, it has then had no response.
+type peerFilter func(to *fleetMember, from string, request []byte) error
 
 // fleetMember is one gateway of a fleet.
 type fleetMember struct {
@@ -126,6 +133,11 @@ func (f *fleet) begin(name string) *fleetMember {
 		if m.outdated.Load() {
 			return nil, nil
 		}
+		if filter := f.onPeer.Load(); filter != nil {
+			if err := (*filter)(m, from, request); err != nil {
+				return nil, err
+			}
+		}
 		return m.server.PeerHandler(ctx, from, request)
 	})
 	testcheck.Must(t, err)
@@ -158,6 +170,9 @@ func (f *fleet) begin(name string) *fleetMember {
 		return h
 	}, gateway: func(o *gateway.Options) {
 		o.RequestTimeout, o.PurgeCooldown, o.Tracer = 10*time.Second, time.Minute, f.tracer
+		if f.noCooldown {
+			o.PurgeCooldown = 0
+		}
 		o.DeliveryBytes = f.deliveryBytes
 		if f.configure != nil {
 			f.configure(o)

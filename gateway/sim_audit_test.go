@@ -5,12 +5,9 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
-	"strconv"
-	"strings"
 	"time"
 
 	"sqsgate/codec"
-	"sqsgate/internal/testcheck"
 	"sqsgate/internal/ydb"
 )
 
@@ -19,8 +16,6 @@ type simCopy struct {
 	queue   string
 	written time.Time
 	raw     bool
-	// partition and offset are its position in the SNS topic.
-	partition, offset int64
 }
 
 // audit checks the copies of every publication in the queues of the audited subscriptions.
@@ -29,7 +24,9 @@ func (w *simulation) audit() {
 	violations := 0
 	for _, t := range w.topics {
 		byBody := make(map[string]*publication, len(t.published))
+		positions := w.offsets.firstPositions(t.Entry.Topic)
 		for _, p := range t.published {
+			p.at = positions[p.body]
 			byBody[p.body] = p
 		}
 		for _, s := range t.all {
@@ -63,9 +60,7 @@ func (w *simulation) readCopies(t *simTopic, queue string, byBody map[string]*pu
 			wrong(&publication{message: message{body: string(decoded.Body)}}, "it is a duplicate, or was never published")
 			continue
 		}
-		partition, err := strconv.ParseInt(strings.Split(m.ProducerID, "/")[2], 10, 64)
-		testcheck.Must(w.t, err)
-		copies[p] = append(copies[p], simCopy{queue, time.UnixMilli(m.WriteTime), raw, partition, m.SeqNo - 1})
+		copies[p] = append(copies[p], simCopy{queue, time.UnixMilli(m.WriteTime), raw})
 		switch before := latest[p.group]; {
 		case !t.FIFO:
 		case before != nil && p.send.verdict == done && p.send.over(before.send.from):
@@ -114,7 +109,8 @@ func (w *simulation) checkCopies(t *simTopic, s *audited, copies map[*publicatio
 	if s.uncopied == "" {
 		return
 	}
-	if n := w.counted(t.Topic, s, s.uncopied); n < uncopied {
+	n := w.counted(t.Topic, s, s.uncopied)
+	if n < uncopied {
 		w.t.Errorf("%d publications did not reach %s, but only %d are counted as %s", uncopied, s.queue, n, s.uncopied)
 	}
 	w.hit("leave a publication "+s.uncopied, int(uncopied))
@@ -130,16 +126,26 @@ func (w *simulation) checkCopy(t *simTopic, s *audited, p *publication, c simCop
 		wrong(p, "it has expired after %v", age)
 	case dead && s == t.picky && !p.crowded:
 		wrong(p, "it is a dead letter, although the queue accepts it")
-	case p.within > 0 && s != t.blocked && s != t.expiring && c.written.Sub(p.send.to.at) > p.within:
-		wrong(p, "it was delivered after %v, while other queues were blocked", c.written.Sub(p.send.to.at))
+	case mustHave && c.written.After(w.due(t, s, p)):
+		wrong(p, "it was delivered at %.3f, %v too late", c.written.Sub(w.h.began).Seconds(), c.written.Sub(w.due(t, s, p)))
 	}
 	if dead && s == t.expiring && !p.crowded {
 		w.hit("leave a publication expired", 1)
 	}
 	// A cursor is durable only after its copies are, so no commit may precede them.
-	if at, ok := w.commits.passed(t.Entry.Topic, c.partition, c.offset); mustHave && ok && at.Before(c.written) {
-		wrong(p, "its offset %d in partition %d was committed %v before it was delivered", c.offset, c.partition, c.written.Sub(at))
+	if at, ok := w.commits.passed(t.Entry.Topic, p.at.partition, p.at.offset); mustHave && ok && at.Before(c.written) {
+		wrong(p, "its offset %d in partition %d was committed %v before it was delivered", p.at.offset, p.at.partition, c.written.Sub(at))
 	}
+}
+
+// due returns by when a subscription must have delivered a publication. A healthy one does not wait for those whose
+// queues are blocked.
+func (w *simulation) due(t *simTopic, s *audited, p *publication) time.Time {
+	from := p.send.to.at
+	if s == t.blocked || s == t.expiring {
+		from = t.expiring.blockedUntil.Add(simOverdue) // a write may have begun to wait just before
+	}
+	return w.h.calmFrom(from).Add(simPromptly)
 }
 
 // wants reports whether a subscription may have a copy of a publication, and whether it must have one.

@@ -38,8 +38,7 @@ func (c *simClient) produce(ctx context.Context) {
 		for tries := 0; c.q.fifo && (response == nil && tries < 20 || response != nil && tries == 0 && c.rnd.IntN(4) == 0); tries++ {
 			var again ask
 			repeated := c.w.call(context.Background(), c.rnd, &again, "SendMessage", in)
-			// The server cannot deduplicate within a group, which is the scope of a sharded queue.
-			if firstID := c.w.firstID && (c.q.shards <= 1 || c.w.graceful); firstID && response != nil && repeated != nil && response["MessageId"] != repeated["MessageId"] {
+			if response != nil && repeated != nil && response["MessageId"] != repeated["MessageId"] {
 				c.w.t.Errorf("%s was sent twice, as %v at %s and %v at %s%s", m.body, response["MessageId"], m.send.at, repeated["MessageId"], again.at, c.w.h.story(m))
 			}
 			if response == nil && repeated != nil {
@@ -77,39 +76,57 @@ func (c *simClient) consume(ctx context.Context) {
 	}
 }
 
+// receive receives at a random gateway. Sometimes it uses an attempt ID, and then repeats a failed request.
 func (c *simClient) receive(ctx context.Context, hidden, wait time.Duration) []*delivery {
-	a := &ask{}
-	in := object{
-		"QueueUrl": c.q.url, "MaxNumberOfMessages": 1 + c.rnd.IntN(10), "VisibilityTimeout": int(hidden.Seconds()), "WaitTimeSeconds": int(wait.Seconds()),
-		"AttributeNames": []string{"ApproximateReceiveCount"},
-	}
+	in := object{"MaxNumberOfMessages": 1 + c.rnd.IntN(10), "WaitTimeSeconds": int(wait.Seconds())}
 	retries := c.q.fifo && c.rnd.IntN(3) == 0
 	if retries {
 		in["ReceiveRequestAttemptId"] = fmt.Sprint(c.rnd.Uint64())
 	}
-	response := c.w.call(ctx, c.rnd, a, "ReceiveMessage", in)
-	from := a.from
-	if retries && response == nil && ctx.Err() == nil { // at any gateway
-		response = c.w.call(ctx, c.rnd, a, "ReceiveMessage", in)
-		a.from = from // The first attempt may have leased the messages.
+	try := func() (*receive, []*delivery) {
+		m, over := c.w.pick(c.rnd)
+		defer over()
+		return c.receiveAt(ctx, m, hidden, in)
 	}
-	all, _ := response["Messages"].([]any)
+	first, list := try()
+	if retries && first.verdict != done && ctx.Err() == nil {
+		var second *receive
+		second, list = try()
+		both := second.ask
+		both.from = first.from // The first attempt may have leased the messages.
+		c.w.h.mu.Lock()
+		defer c.w.h.mu.Unlock()
+		for _, d := range list {
+			d.ask = &both
+		}
+	}
+	return list
+}
+
+// receiveAt sends one ReceiveMessage request, and records it in the history.
+func (c *simClient) receiveAt(ctx context.Context, at *fleetMember, hidden time.Duration, in object) (*receive, []*delivery) {
+	in["QueueUrl"] = c.q.url
+	in["VisibilityTimeout"] = int(hidden.Seconds())
+	in["AttributeNames"] = []string{"ApproximateReceiveCount"}
+	r := &receive{hidden: hidden}
+	all := messagesOf(c.w.callAt(ctx, at, &r.ask, "ReceiveMessage", in))
+	r.empty = r.verdict == done && len(all) == 0
 	list := make([]*delivery, 0, len(all))
 	c.w.h.mu.Lock()
 	defer c.w.h.mu.Unlock()
-	for i, one := range all {
-		got, _ := one.(object)
+	c.w.h.receives[c.q.name] = append(c.w.h.receives[c.q.name], r)
+	for i, got := range all {
 		m := c.w.h.by[c.q.name+" "+text(got["Body"])]
 		if m == nil {
 			c.w.t.Errorf("%v was received from %s", got["Body"], c.q.name)
 			continue
 		}
 		count, _ := strconv.Atoi(text(member(got, "Attributes")["ApproximateReceiveCount"]))
-		d := &delivery{ask: a, place: i, hidden: hidden, count: count, handle: text(got["ReceiptHandle"])}
+		d := &delivery{ask: &r.ask, place: i, hidden: hidden, count: count, handle: text(got["ReceiptHandle"])}
 		m.got = append(m.got, d)
 		list = append(list, d)
 	}
-	return list
+	return r, list
 }
 
 func (c *simClient) delete(ctx context.Context, d *delivery) {
@@ -133,10 +150,10 @@ func (c *simClient) change(ctx context.Context, d *delivery, hidden time.Duratio
 func (c *simClient) remake(ctx context.Context) {
 	const wait = 5 * time.Second
 	const polls = 10
-	deleted := make(map[any]bool) // by body; an isolated gateway may report that a queue does not exist
+	deleted := make(map[any]bool) // by body
 	for life := 0; c.pause(ctx); life++ {
 		var a ask
-		created := c.w.call(context.Background(), c.rnd, &a, "CreateQueue", object{"QueueName": "again"})
+		created := c.w.call(context.Background(), c.rnd, &a, "CreateQueue", object{"QueueName": "again", "Attributes": sharded("again", c.q.shards)})
 		if created == nil {
 			continue
 		}

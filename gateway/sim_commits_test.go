@@ -1,6 +1,7 @@
 package gateway_test
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -38,7 +39,7 @@ type commitChecker struct {
 	mu       sync.Mutex
 	commits  []appliedCommit
 	sessions []topicd.ReadSessionEvent
-	bodies   map[string]map[position]string // by path, for the queues that have consumers
+	bodies   map[string]map[position]string // by path, for the SNS topics and the queues that have consumers
 }
 
 func (w *simulation) newCommitChecker() *commitChecker {
@@ -49,14 +50,12 @@ func (w *simulation) newCommitChecker() *commitChecker {
 	return c
 }
 
-// follow records the positions of a queue's messages from now on.
-func (c *commitChecker) follow(q simulated) {
+// follow records the positions of a topic's messages from now on.
+func (c *commitChecker) follow(path string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.bodies[q.path()] = make(map[position]string)
+	c.bodies[path] = make(map[position]string)
 }
-
-func (q simulated) path() string { return "/local/" + q.name }
 
 func (c *commitChecker) committed(e topicd.CommitEvent) {
 	if strings.HasPrefix(e.Path, simStateRoot) {
@@ -186,6 +185,35 @@ func (c *commitChecker) checkProgress(q simulated, partitions []ydb.Partition, c
 			c.w.t.Errorf("in the end, partition %d of %s is committed to %d of %d%s", p.ID, q.name, p.Committed, p.End, c.w.h.story(&message{}))
 		}
 	}
+}
+
+// wantCommitted checks that a queue without messages is committed to its end.
+func (w *simulation) wantCommitted(q simulated) {
+	behind := func(p ydb.Partition) bool { return p.Committed < p.End }
+	for deadline := time.Now().Add(simCommitWithin); ; rest(context.Background(), time.Second) {
+		partitions := w.describeWith(ydb.DescribeRequest{Path: q.path(), Consumer: simConsumer}).Partitions
+		if !slices.ContainsFunc(partitions, behind) {
+			return
+		}
+		if time.Now().After(deadline) {
+			w.t.Errorf("in the end, %s is not committed to its end: %+v%s", q.name, partitions, w.h.story(&message{}))
+			return
+		}
+	}
+}
+
+// firstPositions returns where a topic first has each body.
+func (c *commitChecker) firstPositions(path string) map[string]position {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	first := make(map[string]position)
+	for at, body := range c.bodies[path] {
+		known, ok := first[body]
+		if !ok || cmp.Or(cmp.Compare(at.partition, known.partition), cmp.Compare(at.offset, known.offset)) < 0 {
+			first[body] = at
+		}
+	}
+	return first
 }
 
 // firstUndeleted returns the lowest offset of a partition whose message has no delete that counts.

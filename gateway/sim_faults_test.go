@@ -2,6 +2,7 @@ package gateway_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -152,6 +153,8 @@ func (w *simulation) networkFaults() []simFault {
 			back := w.net.way(other.name, m.name).holdCounting(func() { hit(1) })
 			w.later(6*time.Second, "nothing passes between "+m.name+" and "+other.name, func() { there(); back() })
 		}},
+		{"deliver peer requests late", w.delayPeerRequests},
+		{"deliver peer requests late", w.delayPeerRequests},
 		{"refuse peer connections", func(hit func(int)) {
 			m, other := w.pair()
 			before := w.net.rejected.Load()
@@ -166,6 +169,43 @@ func (w *simulation) networkFaults() []simFault {
 			}))
 		}},
 	}
+}
+
+var errWithheld = errors.New("the connection has stalled")
+
+// lateRequest returns a function that delivers a request whose sender has given up. The end of its connection
+// follows a second later.
+func (m *fleetMember) lateRequest(from string, request []byte) (arrive func()) {
+	request = slices.Clone(request)
+	return func() {
+		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+		defer cancel()
+		if !m.dead.Load() {
+			_, _ = m.server.PeerHandler(ctx, from, request) // nobody waits for the response
+		}
+	}
+}
+
+// delayPeerRequests fails every third request between gateways, of any kind, and delivers it after its retry.
+func (w *simulation) delayPeerRequests(hit func(int)) {
+	filter := new(peerFilter(func(to *fleetMember, from string, request []byte) error {
+		w.mu.Lock()
+		withheld := w.rnd.IntN(3) == 0
+		delay := time.Duration(w.rnd.IntN(5000)) * time.Millisecond
+		w.mu.Unlock()
+		if !withheld {
+			return nil
+		}
+		hit(1)
+		arrive := to.lateRequest(from, request)
+		w.background.Go(func() {
+			rest(context.Background(), delay)
+			arrive()
+		})
+		return errWithheld
+	}))
+	w.onPeer.Store(filter)
+	w.later(6*time.Second, "peer requests arrive late", func() { w.onPeer.CompareAndSwap(filter, nil) })
 }
 
 // simTargets are the kinds of topics that faults aim at.

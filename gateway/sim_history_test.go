@@ -18,6 +18,13 @@ type history struct {
 	by    map[string]*message // by queue and body
 	order []*message
 	notes []note
+
+	groups   map[string][]*message // by queue and group; check fills it
+	receives map[string][]*receive // by queue
+	counts   []*counts
+	faults   []period // in order
+	// mayWait is how much longer than simPromptly a receive may wait for a message after the faults.
+	mayWait time.Duration
 }
 
 // instant is a point in the history; n orders events with the same time.
@@ -49,7 +56,9 @@ type ask struct {
 
 type message struct {
 	queue, group, body string
-	fifo               bool
+	fifo               bool // its group's order is checked
+	published          bool // send is a Publish request, so the message reaches its queue later
+	deadLetters        bool // nobody deletes it, so it becomes a dead letter
 	send               ask
 	got                []*delivery
 }
@@ -70,7 +79,9 @@ type change struct {
 	hidden time.Duration
 }
 
-func newHistory() *history { return &history{began: time.Now(), by: make(map[string]*message)} }
+func newHistory() *history {
+	return &history{began: time.Now(), by: make(map[string]*message), receives: make(map[string][]*receive)}
+}
 
 func (h *history) now() instant {
 	h.n++
@@ -126,12 +137,17 @@ func (h *history) check(t testing.TB) {
 			t.Errorf("%s in %s: %s%s", m.body, m.queue, fmt.Sprintf(format, args...), h.story(m))
 		}
 	}
+	h.groups = make(map[string][]*message)
+	for _, m := range h.order {
+		h.groups[m.queue+" "+m.group] = append(h.groups[m.queue+" "+m.group], m)
+	}
+	h.checkCounts(wrong)
 	for _, m := range h.order {
 		if violations >= most {
 			return
 		}
 		deleted := slices.ContainsFunc(m.got, func(d *delivery) bool { return len(d.deletes) > 0 })
-		if m.send.verdict == done && !deleted {
+		if m.send.verdict == done && !deleted && !m.deadLetters {
 			wrong(m, "it was sent, and is lost") // the final drain deletes all remaining messages
 		}
 		slices.SortStableFunc(m.got, func(a, b *delivery) int { return a.count - b.count })
@@ -157,6 +173,11 @@ func (h *history) check(t testing.TB) {
 		if m.fifo {
 			h.inOrder(m, wrong)
 		}
+		if m.deadLetters {
+			h.checkDeadLetter(m, wrong)
+		}
+		h.checkReceives(m, wrong)
+		m.checkHandles(wrong)
 	}
 }
 
@@ -190,8 +211,8 @@ func (m *message) leased(i int, later *delivery) time.Time {
 
 // inOrder checks that no earlier message of the same group was skipped.
 func (h *history) inOrder(m *message, wrong func(*message, string, ...any)) {
-	for _, o := range h.order {
-		if o.group != m.group || o.queue != m.queue || o.send.verdict != done || !o.send.over(m.send.from) {
+	for _, o := range h.groups[m.queue+" "+m.group] {
+		if o.send.verdict != done || !o.send.over(m.send.from) {
 			continue
 		}
 		for _, d := range m.got {
@@ -204,6 +225,13 @@ func (h *history) inOrder(m *message, wrong func(*message, string, ...any)) {
 			}
 		}
 	}
+}
+
+// lockedStory returns the notes while clients may be adding more.
+func (h *history) lockedStory() string {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.story(&message{})
 }
 
 // story returns the events of a message, interleaved with the faults.

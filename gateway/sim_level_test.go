@@ -24,14 +24,23 @@ const (
 	hitRaise        = "raise the format level under load"
 	hitRejected     = "ask for a feature above the format level"
 	hitLagging      = "stale catalog: raise the format level"
-	hitNewCatalog   = "write a catalog record of level 4"
-	hitNewJournal   = "write a journal record of level 4"
+	hitNewCatalog   = "write a catalog record"
+	hitNewJournal   = "write a journal record"
 	hitNewProducers = "write a move in a lane"
+	hitNewMetadata  = "write a FIFO message"
 )
 
-// joinOldest starts a gateway that supports only the oldest format level. Later ones support all levels.
+// ofLevel returns the kind of hit for a format of a level.
+func ofLevel(kind string, level format.Level) string { return fmt.Sprint(kind, " of level ", level) }
+
+// simFirstLevel returns the format level at which a seed begins. Seeds with and without faults have both.
+func simFirstLevel(seed uint64) format.Level {
+	return []format.Level{format.Settings, format.Cursors}[(seed-1)/2%2]
+}
+
+// joinOldest starts a gateway that supports no level above the seed's first. Later ones support all levels.
 func (w *simulation) joinOldest() *fleetMember {
-	w.protocols = members.Protocols{Min: uint32(format.Oldest), Max: uint32(format.Oldest)}
+	w.protocols = members.Protocols{Min: uint32(format.Oldest), Max: uint32(simFirstLevel(w.seed))}
 	old := w.join()
 	w.protocols.Max = uint32(format.Latest)
 	return old
@@ -41,7 +50,9 @@ func (w *simulation) joinOldest() *fleetMember {
 // gateway stops and the others raise the level. No format of the new level may be written before that.
 // The step deletes its queues and topics in the end.
 func (w *simulation) raiseLevel(old *fleetMember, rnd *rand.Rand) {
-	watch := &levelWatch{w: w, old: old}
+	first := simFirstLevel(w.seed)
+	w.awaitLevel(first, w.all...)
+	watch := &levelWatch{w: w, old: old, level: first}
 	defer w.control.Intercept(watch.observe)()
 	queues, topics := w.createEarly()
 	poison := w.newPoisoner(source(50, rnd.Uint64()))
@@ -57,15 +68,21 @@ func (w *simulation) raiseLevel(old *fleetMember, rnd *rand.Rand) {
 		clients.Go(func() { publisher.publish(ctx, topics[i]) })
 	}
 	clients.Go(func() { poison.work(ctx) })
+	purged := simulated{name: "early-purged", url: old.create("early-purged", nil), shards: 1}
+	w.mustSend(old, purged, letter{body: "before"})
+	w.mustPurge(w.all[1], purged)
+	w.mustSend(old, purged, letter{body: "after"})
 
 	rest(ctx, time.Duration(2000+rnd.IntN(3000))*time.Millisecond)
-	w.askTooEarly(queues[0])
+	if first < format.Cursors {
+		w.askTooEarly(queues[0])
+	}
 	if w.graceful {
 		w.leave(old)
 	} else {
 		w.raiseWithFaults(old, rnd)
 	}
-	w.awaitLevel(w.all...)
+	w.awaitLevel(format.Latest, w.all...)
 	w.hit(hitRaise, 1)
 	rest(ctx, 5*time.Second) // the subscriptions are converted meanwhile
 	stopClients()
@@ -73,6 +90,7 @@ func (w *simulation) raiseLevel(old *fleetMember, rnd *rand.Rand) {
 
 	w.drainQueues(queues)
 	poison.check()
+	w.wantRest(w.all[0], purged, nil, "after")
 	for _, t := range topics {
 		w.mustDo(w.snsAt(w.all[0], "DeleteTopic", "TopicArn", topicPrefix+t.Name))
 	}
@@ -120,12 +138,13 @@ func (w *simulation) askTooEarly(q simulated) {
 // raiseWithFaults kills the oldest gateway. One of the others learns late that the level has risen, and
 // meanwhile takes over journals that have its formats.
 func (w *simulation) raiseWithFaults(old *fleetMember, rnd *rand.Rand) {
+	defer func(began time.Time) { w.h.noteFaults(began, time.Now()) }(time.Now())
 	w.kill(old)
 	order := rnd.Perm(len(w.all))
 	lagging, informed := w.all[order[0]], w.all[order[1]]
 	rest(context.Background(), 6*time.Second) // the level rises a few seconds later
 	defer lagging.freezeCatalog(func() {})()
-	w.awaitLevel(informed)
+	w.awaitLevel(format.Latest, informed)
 	rest(context.Background(), 2*time.Second)
 	w.leave(informed)
 	rest(context.Background(), 2*time.Second)
@@ -135,11 +154,11 @@ func (w *simulation) raiseWithFaults(old *fleetMember, rnd *rand.Rand) {
 	w.start(informed.name)
 }
 
-// awaitLevel waits until the gateways are at the latest level.
-func (w *simulation) awaitLevel(gateways ...*fleetMember) {
+// awaitLevel waits until the gateways have reached a level.
+func (w *simulation) awaitLevel(level format.Level, gateways ...*fleetMember) {
 	for _, m := range gateways {
 		select {
-		case <-m.catalog.LevelRecorded(format.Latest):
+		case <-m.catalog.LevelRecorded(level):
 		case <-time.After(30 * time.Second):
 			w.t.Errorf("%s stays at level %d%s", m.name, m.catalog.Level(), w.h.story(&message{}))
 		}
@@ -156,8 +175,7 @@ type poisoner struct {
 
 func (w *simulation) newPoisoner(rnd *rand.Rand) *poisoner {
 	p := &poisoner{w: w, rnd: rnd, deadURL: w.all[0].create("early-dead", nil)}
-	policy := fmt.Sprintf(`{"deadLetterTargetArn":%q,"maxReceiveCount":1}`, simQueuePrefix+"early-dead")
-	p.url = w.all[0].create("early-poison", object{"RedrivePolicy": policy, "VisibilityTimeout": "0"})
+	p.url = w.all[0].create("early-poison", object{"RedrivePolicy": redrivePolicy("early-dead", 1), "VisibilityTimeout": "0"})
 	return p
 }
 
@@ -181,10 +199,7 @@ func (p *poisoner) check() {
 		p.receive()
 		rest(context.Background(), 200*time.Millisecond)
 	}
-	copies := make(map[string]int)
-	for _, m := range p.w.readTopic("/local/early-dead") {
-		copies[string(m.Data)]++
-	}
+	copies := p.w.countBodies(simulated{name: "early-dead"})
 	for _, body := range p.sent {
 		if copies[body] != 1 {
 			p.w.t.Errorf("%s was dead-lettered %d times%s", body, copies[body], p.w.h.story(&message{}))
@@ -198,8 +213,8 @@ type levelWatch struct {
 	w   *simulation
 	old *fleetMember
 
-	mu     sync.Mutex
-	raised bool // the catalog record of level 4 was sent
+	mu    sync.Mutex
+	level format.Level // the highest whose catalog record was sent
 }
 
 func (l *levelWatch) observe(p topicd.Passing) topicd.Fault {
@@ -210,31 +225,35 @@ func (l *levelWatch) observe(p topicd.Passing) topicd.Fault {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if producer := request.GetInitRequest().GetProducerId(); isLane(producer) {
-		l.found(hitNewProducers, p.Path, []byte(producer))
+		l.found(format.Cursors, hitNewProducers, p.Path, []byte(producer))
 	}
 	for _, m := range request.GetWriteRequest().GetMessages() {
 		data := m.GetData()
 		switch {
 		case p.Path == simCatalog && bytes.Contains(data, fmt.Appendf(nil, `"protocol":%d`, format.Latest)):
-			l.raised = true
+			l.level = format.Latest
 			if !l.old.dead.Load() {
 				l.w.t.Errorf("the level was raised while %s was running", l.old.name)
 			}
-		case p.Path == simCatalog && isNewCatalogRecord(data):
-			l.found(hitNewCatalog, p.Path, data)
-		case strings.HasPrefix(p.Path, simStateRoot) && isNewJournalRecord(data):
-			l.found(hitNewJournal, p.Path, data)
+		case p.Path == simCatalog:
+			l.found(catalogLevel(data), hitNewCatalog, p.Path, data)
+		case slices.ContainsFunc(m.GetMetadataItems(), isCheckedPosition):
+			l.found(format.Ranges, hitNewMetadata, p.Path, data)
+		case strings.HasPrefix(p.Path, simStateRoot):
+			l.found(journalLevel(data), hitNewJournal, p.Path, data)
 		}
 	}
 	return topicd.Fault{}
 }
 
-// found notes a write of level 4. l.mu is held.
-func (l *levelWatch) found(kind, path string, data []byte) {
-	if !l.raised {
-		l.w.t.Errorf("before the level was raised: %s: %.200q in %s", kind, data, path)
+// found notes a write that needs a level. l.mu is held.
+func (l *levelWatch) found(needs format.Level, kind, path string, data []byte) {
+	if l.level < needs {
+		l.w.t.Errorf("at level %d: %s: %.200q in %s", l.level, ofLevel(kind, needs), data, path)
 	}
-	l.w.hit(kind, 1)
+	if needs > format.Oldest {
+		l.w.hit(ofLevel(kind, needs), 1)
+	}
 }
 
 func isLane(producer string) bool {
@@ -242,20 +261,31 @@ func isLane(producer string) bool {
 	return moveInLane || strings.HasPrefix(producer, "replay/")
 }
 
-func isNewCatalogRecord(data []byte) bool {
-	return slices.ContainsFunc([]string{`"stage"`, `"retired"`, `"YdbShards"`, `"replay"`, `"confined"`}, func(name string) bool {
-		return bytes.Contains(data, []byte(name))
-	})
+func isCheckedPosition(item *Ydb_Topic.MetadataItem) bool { return item.GetKey() == "__sqs_checked" }
+
+// catalogLevel returns the level that a catalog record needs, and at least the oldest.
+func catalogLevel(data []byte) format.Level {
+	has := func(text string) bool { return bytes.Contains(data, []byte(text)) }
+	retriesWithReason := has(`"progress"`) && has(`"RUNNING"`) && has(`"reason"`)
+	switch {
+	case has(`"plan"`), has(`"blocks"`), retriesWithReason:
+		return format.Ranges
+	case slices.ContainsFunc([]string{`"stage"`, `"retired"`, `"YdbShards"`, `"replay"`, `"confined"`}, has):
+		return format.Cursors
+	}
+	return format.Oldest
 }
 
-// isNewJournalRecord reports whether a record's version is above 3, or it begins a snapshot whose version is above 7.
-func isNewJournalRecord(data []byte) bool {
+// journalLevel returns the level that a journal record needs, and at least the oldest. That is the record's
+// version, unless it begins a snapshot with a later one.
+func journalLevel(data []byte) format.Level {
 	const headerBytes, typeSnapshot = 12, 3
 	if !bytes.HasPrefix(data, []byte{0x5A, 0x4A}) {
-		return false
+		return format.Oldest
 	}
-	if data[2] > 3 || data[3] != typeSnapshot {
-		return data[2] > 3
+	level := max(format.Oldest, format.Level(data[2]))
+	if data[3] != typeSnapshot {
+		return level
 	}
 	body := data[headerBytes:]
 	var numbers [7]uint64 // partition, epoch, lsn, wallclock, id, chunk, chunks
@@ -264,5 +294,11 @@ func isNewJournalRecord(data []byte) bool {
 		numbers[i], size = binary.Uvarint(body)
 		body = body[size:]
 	}
-	return numbers[5] == 0 && body[0] > 7
+	switch {
+	case numbers[5] > 0 || body[0] < 8:
+		return level
+	case body[0] < 10:
+		return max(level, format.Cursors)
+	}
+	return format.Ranges
 }

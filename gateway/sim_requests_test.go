@@ -5,8 +5,11 @@ import (
 	"encoding/json"
 	"math/rand/v2"
 	"net/http"
+	"slices"
+	"strings"
 	"time"
 
+	"sqsgate/gateway/api"
 	"sqsgate/internal/testcheck"
 )
 
@@ -14,6 +17,11 @@ import (
 func (w *simulation) call(ctx context.Context, rnd *rand.Rand, a *ask, action string, params object) object {
 	m, over := w.pick(rnd)
 	defer over()
+	return w.callAt(ctx, m, a, action, params)
+}
+
+// callAt is call at a given gateway.
+func (w *simulation) callAt(ctx context.Context, m *fleetMember, a *ask, action string, params object) object {
 	body := w.exchangeAt(ctx, m, a, action, m.request(action, params))
 	if a.verdict != done {
 		return nil
@@ -56,24 +64,58 @@ func (w *simulation) sendOnce(at *fleetMember, q simulated, body string) bool {
 	return m.send.verdict == done
 }
 
+// simHang is longer than any request may take: the longest wait, the request timeout, and the return of messages.
+const simHang = 36 * time.Second
+
 // exchangeAt sends a request to a gateway, records its verdict in a, and returns the response's body.
 func (w *simulation) exchangeAt(ctx context.Context, m *fleetMember, a *ask, action string, request *http.Request) []byte {
 	w.h.begin(a, m.name)
-	ctx, cancel := context.WithTimeout(ctx, 40*time.Second)
+	limited, cancel := context.WithTimeout(ctx, simHang)
 	defer cancel()
-	got, err := m.send(ctx, request)
+	got, err := m.send(limited, request)
 	v := unknown
 	switch {
 	case err == nil && got.status == http.StatusOK:
 		v = done
 	case err == nil && got.status < 500:
 		v = rejected
-	case ctx.Err() == nil:
-		w.mu.Lock()
-		w.failed++
-		w.mu.Unlock()
-		w.h.note("%s at %s: %d %.300s, %v", action, m.name, got.status, got.body, err)
 	}
 	w.h.end(a, v)
+	clientLeft := v == unknown && ctx.Err() != nil
+	code, _, _ := strings.Cut(got.header.Get("X-Amzn-Query-Error"), ";")
+	repeatsTask := action == "StartMessageMoveTask" && strings.Contains(string(got.body), api.ErrTaskActive.Message)
+	repeatsDeletion := action == "DeleteQueue" && code == "AWS.SimpleQueueService.NonExistentQueue"
+	switch {
+	case a.to.at.Sub(a.from.at) >= simHang:
+		w.fail("%s at %s hangs", action, m.name)
+	case v == done, mayTakeEffect.covers(clientLeft), v == rejected && isExpected(action, code, got.body):
+	case w.graceful:
+		w.fail("%s at %s has failed, though gateways only left and came: %d %.300s, %v", action, m.name, got.status, got.body, err)
+	case mayTakeEffect.covers(v == unknown || repeatsTask || repeatsDeletion):
+		w.h.note("%s at %s: %d %.300s, %v", action, m.name, got.status, got.body, err)
+	default:
+		w.fail("%s at %s was rejected: %d %.300s", action, m.name, got.status, got.body)
+	}
 	return got.body
+}
+
+// isExpected reports whether a rejection is one that the clients provoke. Their own checks decide if it was right.
+func isExpected(action, code string, body []byte) bool {
+	switch action {
+	case "DeleteMessage", "ChangeMessageVisibility":
+		return slices.Contains([]string{"InvalidParameterValue", "AWS.SimpleQueueService.MessageNotInflight"}, code)
+	case "PurgeQueue":
+		return code == "AWS.SimpleQueueService.PurgeQueueInProgress"
+	case "CreateQueue":
+		return strings.Contains(string(body), "Upgrade all gateways")
+	}
+	return false
+}
+
+// fail reports the first few failed requests, because one cause may have many.
+func (w *simulation) fail(format string, args ...any) {
+	const most = 5
+	if w.failed.Add(1) <= most {
+		w.t.Errorf(format+"%s", append(args, w.h.lockedStory())...)
+	}
 }

@@ -4,7 +4,14 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"sync/atomic"
 	"time"
+
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
+
+	"sqsgate/internal/testcheck"
+	"sqsgate/internal/ydb"
+	"sqsgate/topicd"
 )
 
 // simShards returns the shards of the n-th sharded queue of a seed. Every seed has each count.
@@ -23,53 +30,116 @@ func (w *simulation) splitShards(ctx context.Context, rnd *rand.Rand, queues ...
 	}
 }
 
-// purge fills every shard of a queue and purges it. A purge that succeeds removes every message that was
-// acknowledged before it, and none that is sent after it.
-func (c *simClient) purge(ctx context.Context) {
-	w := c.w
-	purged := make(map[any]bool)
-	var a ask
-	send := func(round int, stage string) (bodies []string) {
-		for s := range c.q.shards {
-			body := fmt.Sprint(stage, round, "-", s)
-			if w.call(context.Background(), c.rnd, &a, "SendMessage", object{"QueueUrl": c.q.url, "MessageBody": body, "MessageGroupId": groupIn(s, c.q.shards)}) != nil {
-				bodies = append(bodies, body)
-			}
-		}
-		return bodies
+// shardSteps check that a queue with shards behaves like one without, when no gateway fails.
+func (w *simulation) shardSteps() []step {
+	return []step{
+		{"dead-letter with a slow journal", w.poisonSlowly},
+		{"corrupt the journal of one partition", w.breakPartition},
+		{"move past blocked groups", w.moveBlocked},
+		{"count delayed messages", w.countStates},
 	}
-	for round := 0; rest(ctx, time.Duration(c.rnd.IntN(10_000))*time.Millisecond); round++ {
-		before := send(round, "before")
-		w.call(context.Background(), c.rnd, &a, "ReceiveMessage", object{"QueueUrl": c.q.url, "VisibilityTimeout": 1})
-		w.call(context.Background(), c.rnd, &a, "PurgeQueue", object{"QueueUrl": c.q.url})
-		w.h.note("the purge of round %d: %s", round, a.verdict)
-		if a.verdict == done {
-			w.hit("purge shards", 1)
-			for _, body := range before {
-				purged[body] = true
-			}
-		}
-		if a.verdict == unknown || !w.graceful {
-			rest(context.Background(), 25*time.Second) // An attempt that was given up may take effect until it times out.
-		}
-		missing := make(map[any]bool)
-		for _, body := range send(round, "after") {
-			missing[body] = true
-		}
-		for tries := 0; len(missing) > 0 && tries < 60; tries++ {
-			response := w.call(context.Background(), c.rnd, &a, "ReceiveMessage", object{"QueueUrl": c.q.url, "MaxNumberOfMessages": 10, "WaitTimeSeconds": 2, "VisibilityTimeout": 10})
-			all, _ := response["Messages"].([]any)
-			for _, one := range all {
-				got, _ := one.(object)
-				delete(missing, got["Body"])
-				if purged[got["Body"]] {
-					w.t.Errorf("%v was received after its purge%s", got["Body"], w.h.story(&message{}))
-				}
-				w.call(context.Background(), c.rnd, &a, "DeleteMessage", object{"QueueUrl": c.q.url, "ReceiptHandle": got["ReceiptHandle"]})
-			}
-		}
-		if len(missing) > 0 {
-			w.t.Errorf("%v, which followed a purge, are lost%s", missing, w.h.story(&message{}))
-		}
+}
+
+// poisonSlowly dead-letters messages while each journal append takes longer than a lease lasts.
+func (w *simulation) poisonSlowly() bool {
+	r := w.newRedriver(simulated{name: "distant", shards: simShards(w.seed, 0)}, source(60, w.faults.Uint64()))
+	for s := range 2 * r.source.shards {
+		r.send(s % r.source.shards)
 	}
+	journal := w.all[0].journalOf(r.source.name)
+	latency := time.Duration(120+w.faults.IntN(200)) * time.Millisecond
+	var delayed atomic.Bool
+	remove := w.control.Intercept(func(p topicd.Passing) (fault topicd.Fault) {
+		response, _ := p.Message.(*Ydb_Topic.StreamWriteMessage_FromServer)
+		if p.Path == journal && response.GetWriteResponse() != nil {
+			delayed.Store(true)
+			fault.Delay = latency
+		}
+		return fault
+	})
+	r.poison(3)
+	remove()
+	r.finish()
+	w.deleteQueues(r.source, r.dead, r.target)
+	return delayed.Load()
+}
+
+// breakPartition writes an invalid record to the journal of a queue's first partition, and never repairs it.
+// The other partitions must be served.
+func (w *simulation) breakPartition() bool {
+	for _, shards := range []int{1, simShards(w.seed, 1)} {
+		partitions := max(2, shards)
+		q := w.createQueue(fmt.Sprint("broken", shards, ".fifo"), shards, "YdbMinActivePartitions", fmt.Sprint(partitions))
+		m, _ := w.pair()
+		w.writeRaw(m.journalOf(q.name), fmt.Sprintf("sc/%016x/0", w.entry(q.name).Incarnation), 1<<40, "invalid")
+		began := time.Now()
+		w.mustDo(w.sqsAt(m, "SendMessage", object{"QueueUrl": q.url, "MessageBody": "healthy", "MessageGroupId": groupIn(partitions-1, partitions)}), nil)
+		var receive, empty ask
+		got := messagesOf(w.callAt(context.Background(), m, &receive, "ReceiveMessage", object{"QueueUrl": q.url, "ReceiveRequestAttemptId": "1", "WaitTimeSeconds": 2}))
+		w.callAt(context.Background(), m, &empty, "ReceiveMessage", object{"QueueUrl": q.url})
+		c := w.readCounts(m, q)
+		if len(got) != 1 || empty.verdict != done || c.inFlight != 1 || time.Since(began) > simPromptly {
+			w.t.Errorf("%s has one broken partition: a receive with an attempt ID got %d messages (%s), an empty poll is %s, and %d are counted in flight (%s), after %v%s",
+				q.name, len(got), receive.verdict, empty.verdict, c.inFlight, c.verdict, time.Since(began), w.h.story(&message{}))
+		}
+		w.deleteQueues(q)
+	}
+	return true
+}
+
+// writeRaw writes a record to the first partition of a topic.
+func (w *simulation) writeRaw(path, producer string, sequence int64, data string) {
+	ctx, cancel := context.WithCancel(w.t.Context())
+	defer cancel()
+	stream, _, err := ydb.OpenWriter(ctx, w.server.Conn.Topics(), path, 0, producer)
+	testcheck.Must(w.t, err)
+	request := &Ydb_Topic.StreamWriteMessage_WriteRequest{
+		Codec:    int32(Ydb_Topic.Codec_CODEC_RAW),
+		Messages: []*Ydb_Topic.StreamWriteMessage_WriteRequest_MessageData{{SeqNo: sequence, Data: []byte(data), UncompressedSize: int64(len(data))}},
+	}
+	testcheck.Must(w.t, ydb.SendWrite(stream, &Ydb_Topic.StreamWriteMessage_FromClient{ClientMessage: &Ydb_Topic.StreamWriteMessage_FromClient_WriteRequest{WriteRequest: request}}))
+	_, err = ydb.ReceiveWrite(stream)
+	testcheck.Must(w.t, err)
+}
+
+// moveBlocked runs a move task on a FIFO dead-letter queue that has a blocked group in each shard, and one
+// message that can be moved.
+func (w *simulation) moveBlocked() bool {
+	dead := w.createQueue("stuck.fifo", 3+w.faults.IntN(3))
+	to := w.createQueue("unstuck.fifo", 1, "RedrivePolicy", redrivePolicy(dead.name, 1))
+	m, _ := w.pair()
+	blocked := 0
+	for s := range dead.shards {
+		w.mustSend(m, dead, letter{shard: s, body: fmt.Sprint("held", s)})
+		blocked += len(m.messages(dead.url, object{"VisibilityTimeout": 600}))
+		w.mustSend(m, dead, letter{shard: s, body: fmt.Sprint("behind", s)})
+	}
+	w.mustDo(w.sqsAt(m, "SendMessage", object{"QueueUrl": dead.url, "MessageBody": "free", "MessageGroupId": "free"}), nil)
+	w.moveAll(source(61, w.faults.Uint64()), dead, to, simTaskTime)
+	w.wantCounts(dead, dead.shards, dead.shards, 0)
+	w.wantRest(m, to, nil, "free")
+	w.deleteQueues(dead)
+	return blocked == dead.shards
+}
+
+// countStates checks the counts of a queue with messages in every state, before and after an owner leaves.
+func (w *simulation) countStates() bool {
+	q := w.createQueue("counted", []int{1, simShards(w.seed, 2)}[w.faults.IntN(2)])
+	owner, m := w.shardOwner(q, 0)
+	for s := range q.shards {
+		w.mustSend(m, q, letter{shard: s, body: "first"})
+		w.mustSend(m, q, letter{shard: s, body: "second"})
+		w.mustDo(w.sqsAt(m, "SendMessage", object{"QueueUrl": q.url, "MessageBody": "delayed", "MessageGroupId": groupIn(s, q.shards), "DelaySeconds": 600}), nil)
+	}
+	held := len(m.messages(q.url, object{"MaxNumberOfMessages": 1, "VisibilityTimeout": 600}))
+	rest(context.Background(), time.Second) // until the owners have read the delays
+	w.wantCounts(q, 2*q.shards-held, held, q.shards)
+	w.leave(owner)
+	w.wantCounts(q, 2*q.shards-held, held, q.shards)
+	w.start(owner.name)
+	w.agree()
+	w.mustPurge(m, q)
+	w.wantCounts(q, 0, 0, 0)
+	w.deleteQueues(q)
+	return held == 1
 }

@@ -104,6 +104,32 @@ func (w *simulation) recreateBehind(hit func(int)) {
 	})
 }
 
+// recreateDuringDrop sends through a gateway that has seen a queue's deletion begin, but neither its end nor the
+// next queue.
+func (w *simulation) recreateDuringDrop() bool {
+	m, stale := w.pair()
+	q := w.createQueue("reborn", 1)
+	frozen := make(chan func(), 1)
+	remove := m.topics.intercept(func(ctx context.Context, _ string, msg any) error {
+		if drop, _ := msg.(*Ydb_Topic.DropTopicRequest); drop.GetPath() == q.path() && len(frozen) == 0 {
+			rest(ctx, 100*time.Millisecond) // until all gateways have read the announcement
+			frozen <- stale.freezeCatalog(func() {})
+		}
+		return nil
+	})
+	w.mustDo(w.sqsAt(m, "DeleteQueue", object{"QueueUrl": q.url}), nil)
+	remove()
+	if len(frozen) == 0 {
+		return false
+	}
+	m.create(q.name, nil)
+	time.AfterFunc(time.Second, <-frozen)
+	w.mustSend(stale, q, letter{body: "new"})
+	rest(context.Background(), time.Second)
+	w.wantRest(m, q, nil, "new")
+	return true
+}
+
 // retainBehind changes a topic's retention through a gateway that has missed a longer MessageRetentionPeriod.
 func (w *simulation) retainBehind(hit func(int)) {
 	m, stale := w.pair()

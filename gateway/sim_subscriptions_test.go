@@ -95,9 +95,10 @@ func (w *simulation) subscribeAudited(t *simTopic) {
 		t.all = append(t.all, s)
 		return s
 	}
+	spread := func(role string) string { return w.createQueue(t.nameFor(role), simShards(w.seed, 0)).name }
 	t.filtered = subscribe(&audited{queue: create("filtered")}, simKinds[:1])
 	t.rare = subscribe(&audited{queue: create("rare")}, []string{"none"})
-	t.picky = subscribe(&audited{queue: create("picky"), deadLetters: create("rejected")}, nil)
+	t.picky = subscribe(&audited{queue: create("picky"), deadLetters: spread("rejected")}, nil)
 	t.blocked = subscribe(&audited{queue: create("blocked")}, nil)
 	t.expiring = &audited{queue: create("expiring"), uncopied: "expired"}
 	if w.faults.IntN(2) == 0 {
@@ -105,7 +106,7 @@ func (w *simulation) subscribeAudited(t *simTopic) {
 	}
 	subscribe(t.expiring, nil, attrPeriod, fmt.Sprint(simExpiry.Seconds()))
 	subscribe(&audited{queue: t.nameFor("missing"), uncopied: "dropped"}, simKinds[2:])
-	t.late = &audited{queue: create("late")}
+	t.late = &audited{queue: spread("late")}
 	t.all = append(t.all, t.late)
 	w.paths["subscribed queue"] = append(w.paths["subscribed queue"], "/local/"+t.picky.queue, "/local/"+t.picky.deadLetters)
 }

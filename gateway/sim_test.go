@@ -5,7 +5,6 @@ import (
 	"flag"
 	"fmt"
 	"math/rand/v2"
-	"net/http"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -13,6 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"sqsgate/internal/format"
 	"sqsgate/internal/testfault"
 	"sqsgate/internal/testserver"
 	"sqsgate/internal/testsize"
@@ -29,7 +29,8 @@ var (
 // while settings change and partitions split. Three queues have 2, 3 and 5 shards. With an odd seed, processes stall and crash, networks fail in
 // one or both directions, catalogs are stale, and the topic server leaves calls without a response.
 // Every response must hold. With an even seed, gateways only leave and join, and no request may fail.
-// Each seed begins at the oldest format level, and raises it under load.
+// Each seed begins at format level 3 or 4, and raises it under load. Targeted steps then set up rare moments.
+// sim_exemptions_test.go lists all that the checks tolerate.
 // Each seed picks a version of YDB, and the commits are checked at the topic server.
 // A run of two or more seeds also fails if a kind of fault never took effect.
 func TestSimulation(t *testing.T) {
@@ -45,32 +46,34 @@ func TestSimulation(t *testing.T) {
 	if ran >= 2 {
 		hits.Require(t, "delay a call", "set "+attrPeriod+" under load", "set "+attrTopicRetention+" under load", "subscribe under load",
 			"change a filter under load", "write a duplicate through the Topic API", "ThrottleWrites StreamWrite", "LagWriters StreamWrite",
-			"split a shard", "purge shards", "operator: delete", "operator: redrive", "operator: release", "operator: replay",
-			hitRaise, hitRejected, hitLagging, hitNewCatalog, hitNewJournal, hitNewProducers)
+			"split a shard", "count under load", "purge a standard queue", "purge a FIFO queue",
+			"move the dead letters of a standard queue", "move the dead letters of a FIFO queue",
+			"operator: delete", "operator: redrive", "operator: release", "operator: replay",
+			hitRaise, hitLagging,
+			ofLevel(hitNewCatalog, format.Cursors), ofLevel(hitNewJournal, format.Cursors), ofLevel(hitNewProducers, format.Cursors),
+			ofLevel(hitNewMetadata, format.Ranges))
 	}
 }
 
 type simulation struct {
 	*fleet
-	h        *history
-	control  *topicd.Control
-	profile  topicd.Profile
-	graceful bool        // gateways leave and join, without other faults
-	lopsided bool        // all clients use the oldest gateway
-	faulty   atomic.Bool // calls to the topic server are delayed at random
-	// firstID is set if a repeated FIFO send must return the first message's ID. A former owner that wakes from a
-	// stall can learn that ID only from the server's deduplication. Without it, the copy gets an ID of its own;
-	// the history still checks that it is never delivered.
-	firstID bool
-	queues  []simulated // with producers and consumers
-	purged  simulated   // see purge
-	tuned   []simulated // whose settings change
-	topics  []*simTopic
-	paths   map[string][]string // by element of simTargets
-	commits commitLog
-	offsets *commitChecker
-	hits    testfault.Hits // of this seed
-	allHits *testfault.Hits
+	seed       uint64
+	h          *history
+	control    *topicd.Control
+	profile    topicd.Profile
+	graceful   bool        // gateways leave and join, without other faults
+	lopsided   bool        // all clients use the oldest gateway
+	faulty     atomic.Bool // calls to the topic server are delayed at random
+	queues     []simulated // with producers and consumers
+	tuned      []simulated // whose settings change
+	topics     []*simTopic
+	paths      map[string][]string // by element of simTargets
+	commits    commitLog
+	offsets    *commitChecker
+	hits       testfault.Hits // of this seed
+	allHits    *testfault.Hits
+	background sync.WaitGroup // late requests, and the closing of dead gateways
+	failed     atomic.Int64   // requests
 	// lastServerHit is when a fault of the topic server last took effect, in Unix nanoseconds.
 	lastServerHit atomic.Int64
 
@@ -85,15 +88,7 @@ type simulation struct {
 	rnd      *rand.Rand // used for calls to the topic server
 	busy     map[*fleetMember]int
 	lost     []*fleetMember
-	failed   int
 	promises map[string]promise // by catalog entry
-}
-
-// simulated is a queue.
-type simulated struct {
-	name, url string
-	fifo      bool
-	shards    int
 }
 
 func source(seed, n uint64) *rand.Rand { return rand.New(rand.NewPCG(seed, n)) } //nolint:gosec // not for security
@@ -114,14 +109,14 @@ func newSimulation(t *testing.T, seed uint64, hits *testfault.Hits) *simulation 
 			t.Logf("seed %d ran with the profile %s", seed, profile)
 		}
 	})
-	server := testserver.Start(t, topicd.Options{Profile: profile, RetentionEvery: 5 * time.Second, BlobBytes: 1})
+	server := testserver.Start(t, topicd.Options{Profile: profile, RetentionEvery: 5 * time.Second, BlobBytes: 1, EnforceQuota: simEnforcesQuotas(seed)})
 	control := server.Control
 	w := &simulation{
 		fleet: &fleet{t: t, server: server, net: newNetwork(), readQuota: true}, h: newHistory(), control: control, profile: profile,
 		faults: source(seed, 1), rnd: source(seed, 2), busy: make(map[*fleetMember]int), graceful: seed%2 == 0, lopsided: seed%5 == 0,
-		paths: map[string][]string{"catalog": {simCatalog}}, allHits: hits, promises: make(map[string]promise),
+		paths: map[string][]string{"catalog": {simCatalog}}, seed: seed, allHits: hits, promises: make(map[string]promise),
 	}
-	w.firstID = w.graceful || profile == topicd.ProfileNewest || profile == topicd.ProfileMain
+	w.noCooldown = !w.graceful // a cooldown would hide a purge that runs twice
 	w.h.note("profile %s", profile)
 	w.before, w.deliveryBytes = w.hesitate, simDeliveryBytes
 	w.commits.partitions = make(map[partitionSession]int64)
@@ -134,6 +129,7 @@ func newSimulation(t *testing.T, seed uint64, hits *testfault.Hits) *simulation 
 	}
 	w.agree()
 	w.raiseLevel(old, source(seed, 3))
+	w.runSteps()
 	w.agree()
 	for _, q := range []simulated{{name: "std"}, {name: "std2", shards: simShards(seed, 0)}, {name: "one.fifo", fifo: true}, {name: "two.fifo", fifo: true, shards: simShards(seed, 1)}} {
 		attributes := object{}
@@ -145,11 +141,9 @@ func newSimulation(t *testing.T, seed uint64, hits *testfault.Hits) *simulation 
 		}
 		q.url = w.all[0].create(q.name, attributes)
 		w.queues, w.tuned = append(w.queues, q), append(w.tuned, q)
-		w.offsets.follow(q)
+		w.offsets.follow(q.path())
 		w.aimAt(q.name, "queue", "queue journal")
 	}
-	w.purged = simulated{name: "purged", shards: simShards(seed, 2)}
-	w.purged.url = w.all[0].create(w.purged.name, sharded(w.purged.name, w.purged.shards))
 	if seed%4 == 3 {
 		control.CommitAncestors()
 	}
@@ -232,6 +226,18 @@ func (w *simulation) kill(m *fleetMember) {
 	w.eachWay(m.name, func(g *gate) { g.cut(); g.mend() })
 	m.cluster.Close()
 	m.stop()
+	w.background.Go(func() { w.closeDead(m) })
+}
+
+// closeDead stops the retries of a dead gateway, which would use much CPU time, once its clients have given up.
+func (w *simulation) closeDead(m *fleetMember) {
+	for !w.idle(m) {
+		rest(context.Background(), time.Second)
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+	defer cancel()
+	_ = m.consumer.Close(ctx) // it cannot reach the topic server
+	m.stopCatalog()
 }
 
 // leave stops a gateway as SIGTERM does, after a load balancer has stopped sending it clients.
@@ -268,7 +274,7 @@ func (w *simulation) run() {
 			clients.Go(func() { r.consume(ctx) })
 		}
 	}
-	remaker := &simClient{w: w, rnd: source(9, uint64(w.names))}
+	remaker := &simClient{w: w, q: simulated{shards: []int{1, simShards(w.seed, 2)}[w.seed/2%2]}, rnd: source(9, uint64(w.names))}
 	clients.Go(func() { remaker.remake(ctx) })
 	watching, stopWatching := context.WithCancel(context.Background())
 	var watcher sync.WaitGroup
@@ -288,9 +294,23 @@ func (w *simulation) run() {
 	}
 	splits := source(20, w.faults.Uint64())
 	clients.Go(func() { w.split(ctx, splits) })
-	shardSplits, purger := source(23, w.faults.Uint64()), &simClient{w: w, q: w.purged, rnd: source(24, w.faults.Uint64())}
-	clients.Go(func() { w.splitShards(ctx, shardSplits, w.queues[3], w.purged, w.queues[1], w.queues[0]) })
-	clients.Go(func() { purger.purge(ctx) })
+	var purgers []*purger
+	for _, q := range w.eitherType("purged") {
+		p := w.newPurger(w.createQueue(q.name, q.shards), source(24, w.faults.Uint64()))
+		purgers = append(purgers, p)
+		clients.Go(func() { p.work(ctx) })
+	}
+	var redrivers []*redriver
+	for _, q := range w.eitherType("poisoned") {
+		r := w.newRedriver(q, source(25, w.faults.Uint64()))
+		redrivers = append(redrivers, r)
+		clients.Go(func() { r.work(ctx) })
+	}
+	shardSplits := source(23, w.faults.Uint64())
+	clients.Go(func() { w.splitShards(ctx, shardSplits, w.queues[3], purgers[w.seed/2%2].q, w.queues[1], w.queues[0]) })
+	samples := source(26, w.faults.Uint64())
+	clients.Go(func() { w.sampleCounts(ctx, samples) })
+	began := time.Now()
 	tuner := &simClient{w: w, rnd: source(21, w.faults.Uint64())}
 	clients.Go(func() { tuner.tune(ctx) })
 	if w.graceful {
@@ -308,6 +328,7 @@ func (w *simulation) run() {
 	healed := time.Now()
 	rest(context.Background(), 5*time.Second)
 	w.served()
+	probed := time.Now()
 	w.probeDelivery()
 	rest(context.Background(), time.Until(expired))
 	for _, release := range releases {
@@ -315,6 +336,20 @@ func (w *simulation) run() {
 	}
 	calm := w.awaitCalm(healed)
 	w.drain()
+	if !w.graceful {
+		w.h.noteFaults(began, latest(probed, time.Unix(0, w.lastServerHit.Load())))
+		w.h.mayWait = simOverdue // a silent write session is found only when it is used
+	}
+	for _, p := range purgers {
+		p.drain()
+		w.wantCounts(p.q, 0, 0, 0)
+		w.wantCommitted(p.q)
+	}
+	for _, r := range redrivers {
+		r.finish()
+		w.wantCommitted(r.source)
+		w.wantCommitted(r.dead)
+	}
 	stopWatching()
 	watcher.Wait()
 	w.h.check(w.t)
@@ -326,9 +361,7 @@ func (w *simulation) run() {
 	w.checkMemoryFreed()
 	w.checkRetention()
 	w.agreed()
-	if w.graceful && w.failed > 0 {
-		w.t.Errorf("%d requests failed, though gateways only left and came", w.failed)
-	}
+	w.background.Wait()
 	for _, m := range w.lost { // they are closed in the end
 		m.topics.mend()
 	}
@@ -339,16 +372,11 @@ func (w *simulation) served() {
 	for _, q := range w.queues {
 		for _, m := range w.all {
 			began := time.Now()
-			for action, more := range map[string]object{
-				"ReceiveMessage":     {"VisibilityTimeout": 0},
-				"GetQueueAttributes": {"AttributeNames": []string{"All"}},
-				"DeleteMessage":      {"ReceiptHandle": "nonsense"},
-			} {
-				more["QueueUrl"] = q.url
-				got, err := m.send(context.Background(), m.request(action, more))
-				if want := http.StatusOK; err != nil || got.status != want && action != "DeleteMessage" || got.status >= 500 {
-					w.t.Errorf("%s of %s at %s: %d %s, %v", action, q.name, m.name, got.status, got.body, err)
-				}
+			r, _ := (&simClient{w: w, q: q}).receiveAt(context.Background(), m, 0, object{})
+			counted := w.readCounts(m, q)
+			got, err := m.send(context.Background(), m.request("DeleteMessage", object{"QueueUrl": q.url, "ReceiptHandle": "nonsense"}))
+			if r.verdict != done || counted.verdict != done || err != nil || got.status >= 500 {
+				w.t.Errorf("%s at %s: a receive is %s, a count is %s, and a delete gets %d, %v%s", q.name, m.name, r.verdict, counted.verdict, got.status, err, w.h.story(&message{}))
 			}
 			if took := time.Since(began); took > 2*time.Second {
 				w.t.Errorf("%s is served at %s after %v", q.name, m.name, took)
@@ -378,22 +406,19 @@ func (w *simulation) drainQueues(queues []simulated) {
 func (w *simulation) drain() {
 	w.drainQueues(slices.Concat(w.queues, w.unread))
 	for _, q := range w.queues {
-		for _, attribute := range []string{"ApproximateNumberOfMessages", "ApproximateNumberOfMessagesNotVisible"} {
-			if n := w.all[0].count(q.url, attribute); n != 0 {
-				w.t.Errorf("%s of %s is %d in the end", attribute, q.name, n)
-			}
-		}
+		w.wantCounts(q, 0, 0, 0)
 	}
 }
 
-// agreed checks that gateways with the same membership version agree on the queue owners.
+// agreed checks that gateways with the same membership version agree on the owner of every shard.
 func (w *simulation) agreed() {
 	w.agree()
 	for _, q := range w.queues {
-		home, _, _ := w.all[0].cluster.Home("/local/" + q.name + "@ydb-sqs-consumer")
-		for _, m := range w.all {
-			if other, _, _ := m.cluster.Home("/local/" + q.name + "@ydb-sqs-consumer"); other.ID != home.ID {
-				w.t.Errorf("the home of %s is %s for %s, and %s for %s", q.name, home.Name, w.all[0].name, other.Name, m.name)
+		for shard := range max(1, q.shards) {
+			for _, m := range w.all {
+				if home, other := w.all[0].homeOf(q, shard), m.homeOf(q, shard); other != home {
+					w.t.Errorf("the home of shard %d of %s is %s for %s, and %s for %s", shard, q.name, home, w.all[0].name, other, m.name)
+				}
 			}
 		}
 	}

@@ -38,6 +38,7 @@ func (w *simulation) subscribeQueues() {
 			created.subscriptions = append(created.subscriptions, topicPrefix+topic.name+":"+w.all[0].subscribeRaw(created.Topic, q.name).ID)
 			w.promised(entry.Subscription(topic.name, q.name), defaultPeriod, done)
 		}
+		w.offsets.follow(created.Entry.Topic)
 		w.aimAt(entry.Topic(topic.name), "SNS topic", "SNS topic journal")
 		w.subscribeAudited(created)
 		w.topics = append(w.topics, created)
@@ -48,8 +49,8 @@ func (w *simulation) subscribeQueues() {
 type publication struct {
 	message
 	shape
-	within time.Duration // if set, how long its delivery may take
-	copies []*message    // in the queues that have consumers
+	at     position   // in the SNS topic; audit sets it
+	copies []*message // in the queues that have consumers
 }
 
 // expectPublication registers a message that is about to be published, and returns the parameters of its request.
@@ -59,7 +60,7 @@ func (w *simulation) expectPublication(t *simTopic, body, group string, s shape)
 		if s.crowded {
 			break
 		}
-		m := &message{queue: q.name, fifo: q.fifo, group: group, body: body}
+		m := &message{queue: q.name, fifo: q.fifo, published: true, group: group, body: body}
 		w.h.expect(m)
 		p.copies = append(p.copies, m)
 	}
@@ -105,7 +106,7 @@ func (c *simClient) publish(ctx context.Context, t *simTopic) {
 			switch repeated := c.w.publish(c.rnd, &again, in); {
 			case id == "":
 				id, p.send.to, p.send.verdict = repeated, again.to, again.verdict
-			case c.w.firstID && repeated != "" && repeated != id:
+			case repeated != "" && repeated != id:
 				c.w.t.Errorf("%s was published twice, as %s and %s%s", p.body, id, repeated, c.w.h.story(&p.message))
 			}
 		}
@@ -178,16 +179,10 @@ func (w *simulation) splitTopic(path string) {
 	}
 }
 
-// probeDelivery publishes messages that must arrive promptly, although other queues are blocked.
+// probeDelivery publishes messages after the faults, while some subscribed queues are still blocked.
 func (w *simulation) probeDelivery() {
-	within := simOverdue // a silent write session is found only when it is used
-	if w.graceful {
-		within = time.Second
-	}
 	for _, t := range w.topics {
-		if w.publishOnce(w.all[0], t, w.fresh("probe"), shape{kind: simKinds[0]}) {
-			t.published[len(t.published)-1].within = within
-		}
+		w.publishOnce(w.all[0], t, w.fresh("probe"), shape{kind: simKinds[0]})
 	}
-	rest(context.Background(), within+time.Second)
+	rest(context.Background(), simOverdue+simPromptly)
 }

@@ -1,0 +1,89 @@
+package gateway_test
+
+import (
+	"context"
+	"math/rand/v2"
+	"slices"
+	"strconv"
+	"time"
+)
+
+// counts is a response of GetQueueAttributes.
+type counts struct {
+	ask
+	queue                      string
+	visible, inFlight, delayed int
+}
+
+func (c *counts) total() int { return c.visible + c.inFlight + c.delayed }
+
+// readCounts asks a gateway for the counts of a queue.
+func (w *simulation) readCounts(m *fleetMember, q simulated) *counts {
+	c := &counts{queue: q.name}
+	names := []string{"ApproximateNumberOfMessages", "ApproximateNumberOfMessagesNotVisible", "ApproximateNumberOfMessagesDelayed"}
+	attributes := member(w.callAt(context.Background(), m, &c.ask, "GetQueueAttributes", object{"QueueUrl": q.url, "AttributeNames": names}), "Attributes")
+	for i, n := range []*int{&c.visible, &c.inFlight, &c.delayed} {
+		*n, _ = strconv.Atoi(text(attributes[names[i]])) // 0 if the request has failed
+	}
+	return c
+}
+
+// sampleCounts records the counts of the queues that have consumers, at random gateways.
+func (w *simulation) sampleCounts(ctx context.Context, rnd *rand.Rand) {
+	for rest(ctx, time.Duration(rnd.IntN(4000))*time.Millisecond) {
+		m, over := w.pick(rnd)
+		c := w.readCounts(m, w.queues[rnd.IntN(len(w.queues))])
+		over()
+		if c.verdict != done {
+			continue
+		}
+		w.hit("count under load", 1)
+		w.h.mu.Lock()
+		w.h.counts = append(w.h.counts, c)
+		w.h.mu.Unlock()
+	}
+}
+
+// checkCounts checks that each sample includes every message that was certainly unfinished, and no other
+// than those that may have been.
+func (h *history) checkCounts(wrong func(*message, string, ...any)) {
+	for _, c := range h.counts {
+		least, most := 0, 0
+		for _, m := range h.order {
+			if m.queue != c.queue || m.send.verdict == rejected || m.send.from.n > c.to.n {
+				continue
+			}
+			if !m.hasDelete(func(a *ask) bool { return a.verdict == done && a.over(c.from) }) {
+				most++
+			}
+			if m.storedBefore(c.from) && !m.hasDelete(func(a *ask) bool { return a.verdict != rejected && a.from.n < c.to.n }) {
+				least++
+			}
+		}
+		tooHigh := c.total() > most && !estimatedCounts.covers(h.troubled(c.from.at, c.to.at))
+		if c.total() < least || tooHigh {
+			wrong(&message{queue: c.queue, body: "the count", send: c.ask}, "it is %d visible, %d not visible and %d delayed, but %d to %d messages were unfinished",
+				c.visible, c.inFlight, c.delayed, least, most)
+		}
+	}
+}
+
+// storedBefore reports whether the message had certainly been stored in its queue.
+func (m *message) storedBefore(i instant) bool {
+	if !m.published && m.send.verdict == done && m.send.over(i) {
+		return true
+	}
+	return slices.ContainsFunc(m.got, func(d *delivery) bool { return d.over(i) })
+}
+
+// wantCounts checks the counts of a queue at every gateway.
+func (w *simulation) wantCounts(q simulated, visible, inFlight, delayed int) {
+	for _, m := range w.all {
+		c := w.readCounts(m, q)
+		if c.verdict != done || c.visible != visible || c.inFlight != inFlight || c.delayed != delayed {
+			w.t.Errorf("%s at %s has %d visible, %d not visible and %d delayed messages (%s), want %d, %d and %d%s",
+				q.name, m.name, c.visible, c.inFlight, c.delayed, c.verdict, visible, inFlight, delayed, w.h.story(&message{}))
+			return
+		}
+	}
+}

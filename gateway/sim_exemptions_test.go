@@ -1,0 +1,43 @@
+package gateway_test
+
+import (
+	"os"
+	"strings"
+	"testing"
+
+	"sqsgate/internal/testcheck"
+)
+
+// exemption is something that the simulation tolerates. Its value is the sentence of docs/guarantees.md that permits
+// it. This file lists all of them, and each check that tolerates something names its exemption.
+type exemption string
+
+const (
+	// Requests may fail, but only on seeds with faults. Such a request, and one whose client has left, may or may not
+	// take effect. That holds for sends, deletes, visibility changes, purges, settings, filters, edits and replays.
+	// Repeating it can then find the queue deleted, or the move task started.
+	mayTakeEffect exemption = "The request may have taken effect."
+	// A receive count may skip, and a message may stay hidden, by one lease for each receive that failed or whose
+	// client has left.
+	lostReceive exemption = "The messages return after the visibility timeout at the latest."
+	// While there are faults, the same holds for a receive that its gateway may have repeated.
+	lostForward exemption = "A failover can also lose the response of a queue's owner to another gateway."
+	// While there are faults, the counts of a queue have only a lower bound.
+	estimatedCounts exemption = "While a partition is being reopened or cannot be served, all its uncommitted messages count as visible, even deleted ones."
+	// On seeds with faults, the numbers of dropped and expired publications have only a lower bound.
+	recountedOutcomes exemption = "After a crash or a failover, the outcome counters can count a publication again."
+)
+
+// covers returns the condition. It marks the places that tolerate something.
+func (exemption) covers(condition bool) bool { return condition }
+
+func TestExemptionsAreDocumented(t *testing.T) {
+	page, err := os.ReadFile("../docs/guarantees.md")
+	testcheck.Must(t, err)
+	text := strings.Join(strings.Fields(string(page)), " ")
+	for _, e := range []exemption{mayTakeEffect, lostReceive, lostForward, estimatedCounts, recountedOutcomes} {
+		if !strings.Contains(text, string(e)) {
+			t.Errorf("docs/guarantees.md does not say %q", e)
+		}
+	}
+}
