@@ -70,6 +70,7 @@ func (v *visitor) request(status int, path string, form url.Values, header ...st
 var markupAndSpace = regexp.MustCompile(`(<[^>]*>|\s)+`)
 
 func pageText(page string) string {
+	page = strings.NewReplacer("<mark>", "", "</mark>", "").Replace(page)
 	return html.UnescapeString(markupAndSpace.ReplaceAllString(page, " "))
 }
 
@@ -314,16 +315,19 @@ func TestConsoleChangesSelectedMessages(t *testing.T) {
 		readOnly.request(http.StatusForbidden, remove, url.Values{"do": {do}, "csrf": {v.csrf()}})
 	}
 	for _, path := range []string{remove, "/ui/queues/q/messages?contains=hush", "/ui/queues/q/messages/0/1"} {
-		if text := pageText(readOnly.see(http.StatusOK, path, "hush 2")); regexp.MustCompile(`(Delete|Redrive|Release) (\d|message |matches)`).MatchString(text) {
+		if text := pageText(readOnly.see(http.StatusOK, path, "hush 2")); regexp.MustCompile(`(Delete|Redrive|Release) (\d|message |matches|ticked)`).MatchString(text) {
 			t.Errorf("the read-only page %s offers a change: %s", path, text)
 		}
 	}
-	v.see(http.StatusOK, v.post(remove, "do", "change"), "Deleted 1 message. Skipped 1 message in flight.", "hush 1", "kept")
-	v.see(http.StatusOK, v.post(confirmation("/ui/queues/q/messages/redrive?contains=kept"), "do", "change"), "Moved 0 messages. Skipped 1 message without")
+	v.see(http.StatusOK, v.confirm(remove), "Deleted 1 message. Skipped 1 message: in flight.", "hush 1", "kept")
+	skipped := v.see(http.StatusOK, v.confirm(confirmation("/ui/queues/q/messages/redrive?contains=kept")), "Moved 0 messages. Skipped 1 message: no source queue")
+	if !strings.Contains(skipped, `class="note warn" role="status"`) {
+		t.Error("a change that has skipped every message is reported as a success")
+	}
 	v.see(http.StatusOK, "/ui/queues/q/replay", "The oldest one that the topic retains", "deleted hush 2")
 	v.see(http.StatusOK, "/ui/queues/q/messages/0/1?state=deleted", "hush 2", "Replay message")
 	v.see(http.StatusNotFound, "/ui/queues/q/messages/erase", "Page not found")
-	v.see(http.StatusBadRequest, "/ui/queues/q/messages.jsonl?filter=%7B", "filter is not a valid filter policy")
+	v.see(http.StatusBadRequest, "/ui/queues/q/messages.jsonl?filter=%7B", "Filter is not a valid filter policy")
 
 	var records string
 	for _, e := range auditRecords(t, log, path) {

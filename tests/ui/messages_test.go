@@ -28,7 +28,7 @@ func TestMessages(t *testing.T) {
 	b := s.browse()
 	b.open(200, "/ui/queues/plain/messages")
 	for i := 1; i <= 3; i++ {
-		b.click(fmt.Sprintf(".message:nth-of-type(%d) summary", i))
+		b.click(fmt.Sprintf(".row:nth-of-type(%d) summary", i))
 	}
 	b.see(".message[open]", `{ "order": 17, "items": [ "tea" ] }`)
 	b.see(".message[open]", "Message attributes note String "+markup)
@@ -36,7 +36,7 @@ func TestMessages(t *testing.T) {
 	b.inspect("messages")
 	b.click("[value=Hex]")
 	b.see(".message[open] pre", "00000000 7b 22 6f 72")
-	b.follow(200, ".message:nth-of-type(3) .more")
+	b.follow(200, ".row:nth-of-type(3) .more")
 	b.await(textOf("pre") + `.length === 100000`)
 	b.inspect("message")
 
@@ -45,7 +45,7 @@ func TestMessages(t *testing.T) {
 	b.await(textOf(".preview") + ` === "filler 22 later"`)
 	b.fill("#selection", "state", "in_flight", "since", "yesterday")
 	b.follow(400, "#selection button")
-	b.see("[role=alert]", "since")
+	b.see("[role=alert]", "Since")
 	b.inspect("invalid-search")
 	b.fill("#selection", "since", "10m")
 	b.follow(200, "#selection button")
@@ -76,6 +76,7 @@ func TestDeadLetters(t *testing.T) {
 	s := serve(t, storage(t)...)
 	s.create("failed", nil)
 	s.create("jobs", object{"RedrivePolicy": redrivePolicy("failed")})
+	s.create("missing", nil)
 	const letters = 100
 	for i := range letters {
 		s.send("jobs", fmt.Sprint("job ", i))
@@ -93,8 +94,9 @@ func TestDeadLetters(t *testing.T) {
 	b.click("[data-dialog=redrive]")
 	b.see("#redrive", "It had 100 visible")
 	b.inspect("redrive")
+	s.call("DeleteQueue", object{"QueueUrl": "missing"})
 	b.submit(400, "redrive", "destination", "missing")
-	b.see("[role=alert]", "DestinationArn")
+	b.see("[role=alert]", "The destination does not exist. Choose another queue.")
 	b.submit(200, "redrive", "destination", "", "MaxNumberOfMessagesPerSecond", "1")
 	b.await(`document.querySelector("progress").value > 0 && document.querySelector("progress").max === 100`)
 	b.click("#updates")

@@ -5,6 +5,8 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"fmt"
+	"slices"
+	"strings"
 
 	"sqsgate/gateway/admin"
 	"sqsgate/internal/human"
@@ -22,7 +24,10 @@ const (
 // shownBody holds the forms in which a body is shown. They have no control characters.
 type shownBody struct {
 	Preview string
-	Forms   []bodyForm // the most readable first
+	// PreviewMatch and Match are the text that was searched for, as the preview and the forms show it.
+	PreviewMatch, Match string
+	MatchIsCut          bool       // the match lies beyond the part that is shown
+	Forms               []bodyForm // the most readable first
 }
 
 type bodyForm struct {
@@ -30,7 +35,8 @@ type bodyForm struct {
 	Bytes         int64 // how much of the body it shows
 }
 
-func showBody(b *admin.Body) shownBody {
+// showBody returns the forms of a body that contains match, which may be "".
+func showBody(b *admin.Body, match string) shownBody {
 	raw := b.Binary
 	if raw == nil {
 		raw = []byte(b.Text)
@@ -38,14 +44,25 @@ func showBody(b *admin.Body) shownBody {
 	dumped := raw[:min(len(raw), maxHexBytes)]
 	asHex := bodyForm{"Hex", hex.Dump(dumped), int64(len(dumped))}
 	if b.Binary != nil {
-		return shownBody{fmt.Sprintf("% x", raw[:min(len(raw), previewRunes/3)]), []bodyForm{asHex, {"Text", human.Lines(string(dumped)), asHex.Bytes}}}
+		preview := fmt.Sprintf("% x", raw[:min(len(raw), previewRunes/3)])
+		asText := bodyForm{"Text", human.Lines(string(dumped)), asHex.Bytes}
+		return shownBody{Preview: preview, Match: human.Lines(match), Forms: []bodyForm{asHex, asText}}
 	}
-	shown := shownBody{Preview: human.Line(compact(fmt.Sprintf("%.*s", previewRunes, b.Text)))}
+	shown := shownBody{
+		Preview:      human.Line(compact(fmt.Sprintf("%.*s", previewRunes, fromMatch(b.Text, match)))),
+		PreviewMatch: human.Line(compact(fmt.Sprintf("%.*s", previewRunes-contextBytes-1, match))),
+		Match:        human.Lines(match),
+		MatchIsCut:   b.Truncated && !strings.Contains(b.Text, match),
+		Forms:        []bodyForm{{"Text", human.Lines(b.Text), int64(len(raw))}, asHex},
+	}
 	var indented bytes.Buffer
 	if !b.Truncated && worthIndenting(raw) && json.Indent(&indented, raw, "", "  ") == nil {
-		shown.Forms = []bodyForm{{"JSON", human.Lines(indented.String()), int64(len(raw))}}
+		at := 0
+		if !strings.Contains(indented.String(), match) { // Indentation has split the match.
+			at = 1
+		}
+		shown.Forms = slices.Insert(shown.Forms, at, bodyForm{"JSON", human.Lines(indented.String()), int64(len(raw))})
 	}
-	shown.Forms = append(shown.Forms, bodyForm{"Text", human.Lines(b.Text), int64(len(raw))}, asHex)
 	return shown
 }
 

@@ -78,8 +78,9 @@ func (c *Console) route() {
 		c.mux.Handle("/ui/queues/{name}"+tab, c.page(c.ofQueue(show), actions))
 	}
 	c.mux.Handle("/ui/queues/{name}/messages/{partition}/{offset}", c.page(c.ofQueue(c.messageView), actions))
-	c.mux.Handle("/ui/queues/{name}/messages/{change}", c.page(c.ofQueue(c.changeView), actions))
+	c.mux.Handle("/ui/queues/{name}/messages/{change}", c.page(c.ofQueue(c.confirmView), actions))
 	c.mux.Handle("/ui/queues/{name}/messages/replay", c.page(c.ofQueue(c.confirmReplayView), actions))
+	c.mux.Handle("/ui/queues/{name}/messages/purge", c.page(c.ofQueue(c.purgeView), nil))
 	c.mux.HandleFunc("GET /ui/queues/{name}/messages.jsonl", c.export)
 	c.mux.Handle(root, c.page(func(_ context.Context, r *http.Request, _ *page) error {
 		return c.findUnescaped(r, errNoPage)
@@ -156,8 +157,9 @@ func (c *Console) admit(w http.ResponseWriter, r *http.Request, slots chan struc
 	}
 	p := &page{
 		Navigation: true, SignedIn: session != "", ReadOnly: c.opts.ReadOnly, CSRF: c.sessions.csrfToken(session),
-		Self: with(r.URL), Params: r.URL.Query(), Notice: notice(r.URL.Query().Get("done")), status: http.StatusOK,
+		Self: with(r.URL), Params: r.URL.Query(), status: http.StatusOK,
 	}
+	p.Notice, p.NothingDone = notice(p.Params.Get("done"))
 	select {
 	case slots <- struct{}{}:
 		return p

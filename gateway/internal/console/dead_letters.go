@@ -11,9 +11,15 @@ import (
 type deadLetters struct {
 	// IsTarget reports that the queue is or was a dead-letter queue. List is nil otherwise, and in a
 	// live update.
-	IsTarget bool
-	List     *messageList
-	Tasks    []catalog.Task // newest first
+	IsTarget     bool
+	List         *messageList
+	Tasks        []catalog.Task // newest first
+	Destinations destinations
+}
+
+// Searching reports whether the list is the result of a search. A button for all messages would mislead then.
+func (d deadLetters) Searching() bool {
+	return d.List != nil && (d.List.Invalid != "" || d.List.Query.Selective())
 }
 
 func (c *Console) deadLettersView(ctx context.Context, r *http.Request, p *page) (err error) {
@@ -22,6 +28,7 @@ func (c *Console) deadLettersView(ctx context.Context, r *http.Request, p *page)
 	d := deadLetters{Tasks: c.opts.Catalog.MoveTasks(p.Queue.Name)}
 	d.IsTarget = len(p.Queue.DeadLetter.Sources)+len(p.Queue.DeadLetter.Subscriptions)+len(d.Tasks) > 0
 	if d.IsTarget && !isLiveUpdate(r) {
+		d.Destinations = c.destinationsOf(p.Queue)
 		d.List, err = c.listMessages(ctx, r, p, "")
 	}
 	p.Data = d

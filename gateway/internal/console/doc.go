@@ -3,7 +3,8 @@
 // Every page is a view, which fills a page from the Gateway, and a template. A form posts to the
 // page that shows it, and names an action, which becomes one SQS or SNS action, or a call of
 // admin.Editor. Long searches and changes run in steps, each of which is a request that carries the
-// progress. htmx requests the steps of a search, and polls a page to replace its live parts.
+// progress. A confirmation collects the positions that it counts in its form, and the change applies
+// only to those. htmx requests the steps of a search, and polls a page to replace its live parts.
 //
 // The Content-Security-Policy allows no inline script or style, and templates pass every text of a
 // client through the functions line or lines. All links are relative.

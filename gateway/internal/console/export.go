@@ -1,7 +1,6 @@
 package console
 
 import (
-	"encoding/json"
 	"net/http"
 	"strconv"
 	"time"
@@ -24,40 +23,29 @@ func (c *Console) export(w http.ResponseWriter, r *http.Request) {
 	}
 	defer func() { <-c.exports }()
 	query, err := parseQuery(r)
-	query.Limit = admin.MaxMessageLimit
-	query.BodyLimit = admin.MaxBodyLimit
-	var page *admin.MessageList
-	if err == nil {
-		page, err = c.opts.Gateway.Messages(r.Context(), queueName(r), query)
-	}
 	if err != nil {
 		c.fail(w, r, p, err)
 		return
 	}
-	c.opts.Audit.Record(c.event(r, "PeekMessages", queueName(r)))
-	w.Header().Set("Content-Type", "application/x-ndjson")
-	w.Header().Set("Content-Disposition", "attachment; filename="+strconv.Quote(r.PathValue("name")+".jsonl"))
-	for writeLines(w, page.Messages) == nil {
-		if page.NextPageToken == "" {
+	query.BodyLimit = admin.MaxBodyLimit
+	begun := false
+	for page, err := range admin.Pages(&admin.Walk{Query: query}, c.messagesOf(r.Context(), r)) {
+		if err != nil && !begun {
+			c.fail(w, r, p, err)
 			return
 		}
-		query.PageToken = page.NextPageToken
-		page, err = c.opts.Gateway.Messages(r.Context(), queueName(r), query)
+		if !begun {
+			begun = true
+			c.opts.Audit.Record(c.event(r, "PeekMessages", queueName(r)))
+			w.Header().Set("Content-Type", "application/x-ndjson")
+			w.Header().Set("Content-Disposition", "attachment; filename="+strconv.Quote(r.PathValue("name")+".jsonl"))
+		}
+		if err == nil {
+			_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(exportTimeout)) // fails only without a connection
+			err = admin.WriteLines(w, page.Messages)
+		}
 		if err != nil {
-			break
+			panic(http.ErrAbortHandler) // The browser must not take a part for the whole.
 		}
 	}
-	panic(http.ErrAbortHandler) // The browser must not take a part for the whole.
-}
-
-func writeLines(w http.ResponseWriter, messages []admin.Message) error {
-	_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(exportTimeout)) // fails only without a connection
-	out := json.NewEncoder(w)
-	out.SetEscapeHTML(false)
-	for i := range messages {
-		if err := out.Encode(&messages[i]); err != nil {
-			return err
-		}
-	}
-	return nil
 }

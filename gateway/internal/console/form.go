@@ -60,7 +60,7 @@ func (c *Console) act(w http.ResponseWriter, r *http.Request, p *page, actions m
 		return true
 	}
 	p.status = http.StatusBadRequest
-	p.Error = err.Error()
+	p.Error = describe(err)
 	p.Failed = name
 	p.form = form
 	p.Notice = ""
@@ -134,9 +134,9 @@ func confirmed(form url.Values, kind, name string) error {
 
 // notice returns the text that follows a successful action. The URL only names the action or has its tally, so that
 // a link cannot put words into the page.
-func notice(action string) string {
+func notice(action string) (text string, nothingDone bool) {
 	if t, ok := parseTally(action); ok {
-		return t.Summary()
+		return t.Summary(), t.Changed == 0
 	}
 	return map[string]string{
 		"create":     "The queue was created.",
@@ -158,5 +158,5 @@ func notice(action string) string {
 		"unsubscribe":  "The subscription was removed.",
 		"publish":      "The message was published.",
 		"policy":       "The policy was saved.",
-	}[action]
+	}[action], false
 }

@@ -21,6 +21,9 @@ func formats() template.FuncMap {
 		"minus":      func(a, b int64) int64 { return a - b },
 		"millis":     func(seconds int64) int64 { return seconds * 1000 },
 		"utc":        func(ms int64) string { return time.UnixMilli(ms).UTC().Format(time.RFC3339) },
+		"absolute":   formatTime,
+		"reason":     describeReason,
+		"highlight":  highlight,
 		"relative":   func(ms int64) string { return formatRelative(time.Until(time.UnixMilli(ms))) },
 		"words":      func(s string) string { return strings.ToLower(strings.ReplaceAll(s, "_", " ")) },
 		"parseQuery": url.ParseQuery,
@@ -88,6 +91,12 @@ func formatAge(seconds float64) string {
 	}
 	return fmt.Sprintf("%d s", n)
 }
+
+// formatTime formats milliseconds since 1970 in UTC, which the header of every page names. The fields
+// of a search accept the result.
+func formatTime(ms int64) string { return time.UnixMilli(ms).UTC().Format(time.DateTime) }
+
+func formatZonedTime(ms int64) string { return formatTime(ms) + " UTC" }
 
 func formatRelative(d time.Duration) string {
 	if d > 0 {

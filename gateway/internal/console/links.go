@@ -54,6 +54,14 @@ func with(u *url.URL, pairs ...string) string {
 	return strings.TrimSuffix("./"+strings.TrimPrefix(u.EscapedPath(), root)+"?"+query.Encode(), "?")
 }
 
+// withParameter adds a parameter to a link that has a query.
+func withParameter(link, name, value string) string {
+	link, query, _ := strings.Cut(link, "?")
+	values, _ := url.ParseQuery(query) // The console has encoded it.
+	values.Set(name, value)
+	return link + "?" + values.Encode()
+}
+
 // localLink returns a link that a request has supplied, or fallback if it could lead out of the console.
 func localLink(link, fallback string) string {
 	// Browsers resolve dots, also escaped ones, and read a backslash as a slash.

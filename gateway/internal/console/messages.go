@@ -8,10 +8,12 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
+	"strings"
 	"time"
 
 	"sqsgate/gateway/admin"
 	"sqsgate/gateway/internal/operator"
+	"sqsgate/internal/human"
 )
 
 const (
@@ -30,10 +32,20 @@ type messageList struct {
 	Links        pageLinks
 	Blocked      []blockedGroup
 	BlockedLinks pageLinks
+	// Tickable means that the rows have checkboxes.
+	Tickable bool
+	// earlier counts the matches on the pages before this one.
+	earlier int64
 }
 
 // Actions returns the actions that the selection has buttons for.
 func (*messageList) Actions() []operator.Action { return buttonActions() }
+
+// Matched counts the matches of the whole search so far.
+func (l *messageList) Matched() int64 { return l.earlier + l.Found }
+
+// Back returns the link to return to after a change.
+func (l *messageList) Back() string { return l.back }
 
 // Link returns the link to the export or to a change of the selection, given its path below the queue.
 func (l *messageList) Link(path string) string {
@@ -56,7 +68,7 @@ type pageLinks struct{ First, Next string }
 
 func linksOf(r *http.Request, parameter, nextToken string) (links pageLinks) {
 	if r.URL.Query().Has(parameter) && !polling(r) {
-		links.First = with(r.URL, parameter, "", "progress", "")
+		links.First = with(r.URL, parameter, "", "progress", "", "earlier", "")
 	}
 	if nextToken != "" {
 		links.Next = with(r.URL, parameter, nextToken, "progress", "")
@@ -70,6 +82,30 @@ type message struct {
 	Shown shownBody
 	// Back is the link to return to after a change of the message. "" offers no changes.
 	Back string
+	// Row is the value of its checkbox in a list, or "".
+	Row string
+	// searched has the conditions that the message was found by.
+	searched admin.MessageQuery
+}
+
+func newMessage(queue string, m admin.Message, query *admin.MessageQuery) message {
+	return message{Message: m, Queue: queue, Shown: showBody(&m.Body, query.Contains), searched: *query}
+}
+
+// MatchedID and MatchedGroup return the message's ID or group if the search has asked for it, and otherwise "".
+func (m message) MatchedID() string {
+	if m.searched.ID == "" {
+		return ""
+	}
+	return m.ID
+}
+
+func (m message) MatchedGroup() string { return human.Line(m.searched.Group) }
+
+// MatchesAttribute reports whether the search has asked for an attribute.
+func (m message) MatchesAttribute(name string) bool {
+	asked, _ := url.ParseQuery(m.searched.Attributes) // The search has accepted it.
+	return asked.Has(name)
 }
 
 // Actions returns the actions that apply to the message.
@@ -86,10 +122,14 @@ func (m message) Link(path string) string {
 // Path returns the link to the message's own page.
 func (m message) Path() string {
 	path := fmt.Sprintf("%s/messages/%d/%d", queuePath(m.Queue), m.Partition, m.Offset)
+	params := url.Values{}
 	if m.State == admin.MessageDeleted {
-		path += "?state=" + m.State
+		params.Set("state", m.State)
 	}
-	return path
+	if m.searched.Contains != "" {
+		params.Set("highlight", m.searched.Contains)
+	}
+	return strings.TrimSuffix(path+"?"+params.Encode(), "?")
 }
 
 type blockedGroup struct {
@@ -121,7 +161,7 @@ func (c *Console) messagesView(ctx context.Context, r *http.Request, p *page) er
 		blocking := admin.MessageQuery{Group: g.Group, State: g.Message.State}
 		list.Blocked = append(list.Blocked, blockedGroup{
 			BlockedGroup: g,
-			First:        message{Message: g.Message, Queue: p.Queue.Name, Shown: showBody(&g.Message.Body)},
+			First:        newMessage(p.Queue.Name, g.Message, &query),
 			Release:      selectionLink(p.Queue.Name, release.Route(), blocking, p.Self),
 		})
 	}
@@ -136,26 +176,37 @@ func (c *Console) listMessages(ctx context.Context, r *http.Request, p *page, st
 	if polling(r) { // This step extends a list that began earlier.
 		list.back = with(r.URL, "after", "", "progress", "")
 	}
+	_, _ = fmt.Sscan(p.Params.Get("earlier"), &list.earlier) // The first page has none.
+	rows := make(map[admin.Position]string)
 	query, err := parseQuery(r)
 	if err == nil {
 		query.State = cmp.Or(state, query.State)
 		query.BodyLimit = listedBodyBytes
-		list.search, err = c.search(ctx, r, query, messagesPerPage, messagesPerPage)
+		source := c.messagesOf(ctx, r).notingRows(rows)
+		list.search, err = c.search(r, admin.Walk{Query: query, Limit: messagesPerPage}, messagesPerPage, source)
 	}
 	if errors.Is(err, admin.ErrInvalidQuery) { // The form keeps what the user has entered.
 		p.status = http.StatusBadRequest
-		list.Invalid = err.Error()
+		list.Invalid = describe(err)
 		return list, nil
 	}
 	if err != nil {
 		return nil, err
 	}
-	if !p.ReadOnly {
-		for i := range list.Messages {
-			list.Messages[i].Back = list.back
+	list.Tickable = !p.ReadOnly && query.State != admin.MessageDeleted
+	for i := range list.Messages {
+		m := &list.Messages[i]
+		if !p.ReadOnly {
+			m.Back = list.back
+		}
+		if list.Tickable {
+			m.Row = rows[m.Position()]
 		}
 	}
 	list.Links = linksOf(r, "after", list.Query.PageToken)
+	if list.Links.Next != "" {
+		list.Links.Next = withParameter(list.Links.Next, "earlier", fmt.Sprint(list.Matched()))
+	}
 	return list, nil
 }
 
@@ -168,16 +219,18 @@ func (c *Console) messageView(ctx context.Context, r *http.Request, p *page) err
 		return err
 	}
 	query.BodyLimit = singleBodyBytes
-	found, err := c.search(ctx, r, query, 1, 1)
+	found, err := c.search(r, admin.Walk{Query: query, Limit: 1}, 1, c.messagesOf(ctx, r))
 	if err != nil {
 		return err
 	}
 	if len(found.Messages) == 0 || found.Messages[0].Offset != query.Offset {
 		return &failure{http.StatusNotFound, "The message is not in the queue", "It may have been deleted or moved, or it has expired."}
 	}
+	query.Contains = p.Params.Get("highlight")
+	shown := newMessage(p.Queue.Name, found.Messages[0].Message, &query)
 	if !p.ReadOnly {
-		found.Messages[0].Back = queuePath(p.Queue.Name) + "/messages"
+		shown.Back = queuePath(p.Queue.Name) + "/messages"
 	}
-	p.Data = found.Messages[0]
+	p.Data = shown
 	return nil
 }

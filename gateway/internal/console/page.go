@@ -38,6 +38,8 @@ type page struct {
 	// action's name, and form what the user entered.
 	Notice, Error, Failed string
 	form                  url.Values
+	// NothingDone means that the Notice is about a change that has skipped every message.
+	NothingDone bool
 
 	Queue *admin.Queue // nil unless the page belongs to a queue
 	Data  any          // belongs to the view
@@ -127,14 +129,14 @@ func explain(r *http.Request, err error) *failure {
 	case errors.Is(err, admin.ErrNoQueue):
 		return &failure{http.StatusNotFound, "The queue does not exist", fmt.Sprintf("There is no queue named %.512s. It may have been deleted.", queueName(r))}
 	case errors.Is(err, admin.ErrInvalidQuery):
-		err = invalid("%v", err)
+		err = invalid("%s", describe(err))
 	case errors.Is(err, admin.ErrNotReady), errors.Is(err, admin.ErrUnavailable), errors.Is(err, context.DeadlineExceeded):
 		err = unavailable(err)
 	}
 	if f, ok := errors.AsType[*failure](err); ok {
 		return f
 	}
-	return &failure{http.StatusInternalServerError, "The request failed", err.Error()}
+	return &failure{http.StatusInternalServerError, "The request failed", describe(err)}
 }
 
 // fail responds with the page of an error.

@@ -34,11 +34,12 @@ func (c *Console) replayView(ctx context.Context, r *http.Request, p *page) erro
 
 // replayConfirmation is the data of the page that counts a selection, and then offers to replay it.
 type replayConfirmation struct {
-	Back      string
-	Selection url.Values
-	Search    *search
-	Preview   *admin.ReplayPreview // the last page so far
-	Shown     int64                // the size of the sample
+	Back         string
+	Selection    url.Values
+	Search       *search
+	Preview      *admin.ReplayPreview // the last page so far
+	Shown        int64                // the size of the sample
+	Destinations destinations
 }
 
 func (c *Console) confirmReplayView(ctx context.Context, r *http.Request, p *page) error {
@@ -49,25 +50,19 @@ func (c *Console) confirmReplayView(ctx context.Context, r *http.Request, p *pag
 		return err
 	}
 	query.State = admin.MessageDeleted
-	if now := time.Now().UnixMilli(); !isSingle(&query) && (query.Until == 0 || query.Until > now) {
-		query.Until = now
-	}
-	shown := &replayConfirmation{Back: backLink(r), Selection: query.Values(), Shown: admin.ReplaySampleSize}
-	shown.Selection.Del("page_token")
+	shown := &replayConfirmation{Back: backLink(r), Shown: admin.ReplaySampleSize, Destinations: c.destinationsOf(p.Queue)}
 	p.Data = shown
-	// The form posts to this URL. Fixed times keep a reload from changing the selection.
-	fixed := with(r.URL, "since", shown.Selection.Get("since"), "until", shown.Selection.Get("until"))
-	if fixed != p.Self && p.Failed == "" {
-		return moved(fixed)
+	if shown.Selection, err = pinTimes(r, p, &query); err != nil {
+		return err
 	}
 	return c.previewReplay(ctx, r, query, shown)
 }
 
-// previewReplay runs a step of the preview. The first step has only one page.
+// previewReplay runs a step of the preview.
 func (c *Console) previewReplay(ctx context.Context, r *http.Request, query admin.MessageQuery, into *replayConfirmation) error {
 	queue := queueName(r)
 	w := &admin.Walk{Query: query}
-	w.Query.BodyLimit = previewRunes
+	w.Query.BodyLimit = listedBodyBytes
 	if isSingle(&query) {
 		w.Limit = 1
 	}
@@ -76,16 +71,16 @@ func (c *Console) previewReplay(ctx context.Context, r *http.Request, query admi
 		return c.opts.Gateway.PreviewReplay(ctx, queue, admin.ReplayRequest{MessageQuery: query})
 	}
 	s := new(search)
-	began := time.Now()
+	current := step{began: time.Now(), first: query.PageToken == ""}
 	for page, err := range admin.Pages(w, fetch) {
 		if err != nil {
 			return err
 		}
 		into.Preview = page
 		for _, m := range page.Sample {
-			s.Messages = append(s.Messages, message{Message: m, Queue: queue, Shown: showBody(&m.Body)})
+			s.Messages = append(s.Messages, newMessage(queue, m, &query))
 		}
-		if query.PageToken == "" || time.Since(began) >= stepTime {
+		if current.isOver(w) {
 			break
 		}
 	}

@@ -10,19 +10,31 @@ import (
 	"sqsgate/gateway/admin"
 )
 
-// stepTime is how long one request keeps asking for further pages of a search or a change. The first
-// step has only one page, so that the user soon sees the progress.
+// stepTime is how long one request keeps asking for further pages of a search or a change.
 const stepTime = time.Second
+
+// step decides when a request has done enough of a search or a change.
+type step struct {
+	began time.Time
+	first bool
+}
+
+// isOver reports whether the step ends. The first one is short, so that the user soon sees the progress.
+func (s step) isOver(w *admin.Walk) bool {
+	if s.first && w.Scanned >= admin.MaxMessageLimit {
+		return true
+	}
+	return time.Since(s.began) >= stepTime
+}
 
 // search is one step of a search for messages. The server keeps no state: the browser requests the
 // link More for the next step, and cancels the search by not doing so.
 type search struct {
-	Query    admin.MessageQuery
+	// The counts include the earlier steps.
+	admin.Walk
 	Messages []message // of this step
-	// Found and Scanned include the earlier steps. Remaining estimates what is left to scan.
-	Found, Scanned, Remaining int64
-	Reach                     int64  // as in admin.MessageList
-	More                      string // "" if the search has ended
+	Reach    int64     // as in admin.MessageList
+	More     string    // "" if the search has ended
 }
 
 // parseQuery returns the selection in a request's URL, and the position in it.
@@ -36,34 +48,38 @@ func parseQuery(r *http.Request) (admin.MessageQuery, error) {
 	return query, err
 }
 
-// search runs a step of a search that ends after most matches, and keeps the first shown of them.
-func (c *Console) search(ctx context.Context, r *http.Request, query admin.MessageQuery, shown, most int64) (*search, error) {
-	s := &search{Query: query}
+// pageSource returns a page of the messages of a queue.
+type pageSource func(admin.MessageQuery) (*admin.MessageList, error)
+
+// messagesOf returns the source of the messages of the queue that a request names.
+func (c *Console) messagesOf(ctx context.Context, r *http.Request) pageSource {
+	return func(query admin.MessageQuery) (*admin.MessageList, error) {
+		return c.opts.Gateway.Messages(ctx, queueName(r), query)
+	}
+}
+
+// search runs a step of a walk, and keeps the first shown matches of all steps.
+func (c *Console) search(r *http.Request, w admin.Walk, shown int64, source pageSource) (*search, error) {
+	s := &search{Walk: w}
 	queue := queueName(r)
 	read, _ := fmt.Sscan(r.URL.Query().Get("progress"), &s.Found, &s.Scanned) // The first step has none.
-	for began := time.Now(); ; {
-		s.Query.Limit = int(min(max(most-s.Found, 1), admin.MaxMessageLimit))
-		page, err := c.opts.Gateway.Messages(ctx, queue, s.Query)
+	current := step{began: time.Now(), first: read == 0}
+	for page, err := range admin.Pages(&s.Walk, source) {
 		if err != nil {
 			return nil, err
 		}
-		for _, m := range page.Messages {
-			s.Found++
-			if s.Found <= shown {
-				s.Messages = append(s.Messages, message{Message: m, Queue: queue, Shown: showBody(&m.Body)})
-			}
+		earlier := s.Found - int64(len(page.Messages))
+		room := min(max(shown-earlier, 0), int64(len(page.Messages)))
+		for _, m := range page.Messages[:room] {
+			s.Messages = append(s.Messages, newMessage(queue, m, &s.Query))
 		}
-		s.Scanned += page.Scanned
-		s.Remaining = page.Remaining
 		s.Reach = max(s.Reach, page.Reach)
-		s.Query.PageToken = page.NextPageToken
-		if s.Query.PageToken == "" || s.Found >= most {
+		if current.isOver(&s.Walk) {
 			break
 		}
-		if read == 0 || time.Since(began) >= stepTime {
-			s.More = with(r.URL, "after", s.Query.PageToken, "progress", fmt.Sprint(s.Found, s.Scanned))
-			break
-		}
+	}
+	if !s.Done {
+		s.More = with(r.URL, "after", s.Query.PageToken, "progress", fmt.Sprint(s.Found, s.Scanned))
 	}
 	c.opts.Audit.Record(c.event(r, "PeekMessages", queue))
 	return s, nil

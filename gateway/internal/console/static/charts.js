@@ -3,7 +3,7 @@
 (() => {
   const number = new Intl.NumberFormat("en", { notation: "compact", maximumSignificantDigits: 3 }).format;
   const age = (s) => s >= 172800 ? number(s / 86400) + " d" : s >= 7200 ? number(s / 3600) + " h" : s >= 120 ? number(s / 60) + " min" : number(s) + " s";
-  const clock = (s) => new Date(s * 1000).toLocaleTimeString([], { hour: "2-digit", minute: "2-digit", hourCycle: "h23" });
+  const clock = (s) => new Date(s * 1000).toLocaleTimeString([], { hour: "2-digit", minute: "2-digit", hourCycle: "h23", timeZone: "UTC" });
   const whole = [0, 1, 2, 3, 4, 5, 6, 7, 8, 9].flatMap((power) => [1, 2, 5].map((n) => n * 10 ** power));
   const durations = [1, 2, 5, 10, 30, 60, 120, 300, 600, 1800, 3600, 7200, 21600, 43200, 86400, 172800, 432000];
   // Each line is its series, its label and its color.
@@ -20,6 +20,7 @@
   function options({ format, steps, lines }) {
     const axis = { stroke: color("--faint"), font: "11px " + getComputedStyle(document.body).fontFamily, ticks: { show: false } };
     return {
+      tzDate: (s) => uPlot.tzDate(new Date(s * 1000), "Etc/UTC"),
       padding: [8, 14, 0, 0],
       scales: {
         x: { range: (u) => span(u.data[0][0], u.data[0].at(-1)) }, // uPlot's own range for one point is a day.

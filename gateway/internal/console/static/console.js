@@ -1,4 +1,4 @@
-// Dialogs, searches and changes in steps, and the rules for live updates.
+// Dialogs, ticked rows, searches and changes in steps, and the rules for live updates.
 "use strict";
 (() => {
   document.addEventListener("click", ({ target }) => {
@@ -30,6 +30,26 @@
   });
 
   document.querySelector("form[data-continue]")?.submit();
+
+  const ticked = document.getElementById("ticked");
+  if (ticked) {
+    const all = document.getElementById("tick-all");
+    const rows = () => [...document.querySelectorAll("[name=row]")];
+    const update = () => {
+      const count = rows().filter((row) => row.checked).length;
+      all.checked = count > 0 && count === rows().length;
+      all.indeterminate = count > 0 && !all.checked;
+      ticked.querySelector("output").textContent = count ? `${count} ticked` : "Tick all on this page";
+      for (const button of ticked.querySelectorAll("button")) button.disabled = count === 0;
+    };
+    document.addEventListener("change", ({ target }) => {
+      if (target === all) rows().forEach((row) => { row.checked = all.checked; });
+      update();
+    });
+    // A search adds rows, and the browser restores the ticks when the user goes back.
+    document.addEventListener("htmx:afterSettle", update);
+    addEventListener("pageshow", update);
+  }
 
   // A stopped search drops the step in flight, and repeats it when it is continued.
   const setStopped = (more, stopped, failed = false) => {

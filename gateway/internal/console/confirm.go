@@ -1,0 +1,183 @@
+package console
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+
+	"sqsgate/gateway/admin"
+	"sqsgate/gateway/catalog"
+	"sqsgate/gateway/internal/operator"
+)
+
+const (
+	sampleSize = 5
+	// maxPositionBytes bounds the positions of a confirmation, so that they fit into its form.
+	maxPositionBytes = maxFormBytes / 2
+	// maxDestinations bounds the list of destinations. With more queues, the user types a name.
+	maxDestinations = 1000
+)
+
+// confirmation is the data of the page that counts a selection and asks whether to change it. The page then
+// shows the progress of the change.
+type confirmation struct {
+	Action    operator.Action
+	Back      string
+	Selection url.Values
+	Ticked    int64   // the number of rows, if they are the selection
+	Search    *search // counts the selection; nil once the change has begun
+	Shown     int64   // the size of the sample
+	// Positions names the messages that this step has counted. The form collects those of all steps.
+	Positions    string
+	Warning      string
+	Destinations destinations
+	Tally        tally
+}
+
+// isSingle reports whether a query is the link of one message, so that the first match ends it.
+func isSingle(query *admin.MessageQuery) bool { return query.ID != "" && query.Partition != nil }
+
+func backLink(r *http.Request) string {
+	return localLink(r.URL.Query().Get("back"), queuePath(queueName(r))+"/messages")
+}
+
+// pinTimes makes the times of a selection absolute, and leaves out later arrivals. It returns the selection
+// as the page shows it. The error redirects to a URL with those times, which keeps them through further steps.
+func pinTimes(r *http.Request, p *page, query *admin.MessageQuery) (url.Values, error) {
+	now := time.Now().UnixMilli()
+	openEnded := query.Until == 0 || query.Until > now
+	if openEnded && !isSingle(query) {
+		query.Until = now
+	}
+	selection := query.Values()
+	selection.Del("page_token")
+	pinned := with(r.URL, "since", selection.Get("since"), "until", selection.Get("until"))
+	if pinned != p.Self && p.Failed == "" {
+		return nil, moved(pinned)
+	}
+	return selection, nil
+}
+
+func (c *Console) confirmView(ctx context.Context, r *http.Request, p *page) error {
+	p.template = "change"
+	p.Tab = "change"
+	query, err := parseQuery(r)
+	if err != nil {
+		return err
+	}
+	action, known := operator.Find(r.PathValue("change"))
+	if !known {
+		return c.findUnescaped(r, errNoPage)
+	}
+	shown := &confirmation{Action: action, Back: backLink(r), Shown: sampleSize}
+	p.Data = shown
+	if done, begun := parseTally(p.form.Get(fieldTally)); begun {
+		shown.Tally = done
+		return nil
+	}
+
+	source := c.messagesOf(ctx, r)
+	if p.Params.Has(paramTicked) {
+		rows, err := tickedRows(r)
+		if err != nil {
+			return err
+		}
+		source = source.only(rows)
+		shown.Ticked = int64(len(rows))
+		shown.Shown = shown.Ticked
+	} else if shown.Selection, err = pinTimes(r, p, &query); err != nil {
+		return err
+	}
+	if action.Moves {
+		shown.Destinations = c.destinationsOf(p.Queue)
+	}
+	return c.count(r, query, source, shown)
+}
+
+// count runs a step of the search that counts a selection and collects its positions.
+func (c *Console) count(r *http.Request, query admin.MessageQuery, source pageSource, into *confirmation) (err error) {
+	w := admin.Walk{Query: query}
+	w.Query.BodyLimit = listedBodyBytes
+	if isSingle(&query) {
+		w.Limit = 1
+	}
+	state := parseCounted(r.URL.Query().Get("counted"))
+	into.Search, err = c.search(r, w, into.Shown, func(query admin.MessageQuery) (*admin.MessageList, error) {
+		if state.Count >= into.Shown {
+			query.BodyLimit = 1
+		}
+		page, err := source(query)
+		if err != nil {
+			return nil, err
+		}
+		return page, state.Add(page)
+	})
+	if err != nil {
+		return err
+	}
+	into.Positions = strings.Join(state.Positions, " ")
+	state.bytes += len(into.Positions)
+	if state.bytes > maxPositionBytes {
+		return invalid("The selection is too scattered to be confirmed in the console. Narrow it, or use the command sqsgate messages.")
+	}
+	if into.Search.More != "" {
+		into.Search.More = withParameter(into.Search.More, "counted", state.String())
+	}
+	if into.Action.Destructive {
+		into.Warning = state.ReplayWarning(formatZonedTime)
+	}
+	return nil
+}
+
+// counted is what the steps of a confirmation hand on. The positions stay in the page.
+type counted struct {
+	admin.Preview
+	bytes int // of the positions of all steps
+}
+
+func (c *counted) String() string {
+	return fmt.Sprint(c.Count, c.Unreplayable, c.ReplayableSince, c.ReplayableUntil, c.Retention, c.bytes)
+}
+
+func parseCounted(text string) *counted {
+	c := new(counted)
+	_, _ = fmt.Sscan(text, &c.Count, &c.Unreplayable, &c.ReplayableSince, &c.ReplayableUntil, &c.Retention, &c.bytes) // The first step has none.
+	return c
+}
+
+// destinations are the other queues that can take the messages of a queue.
+type destinations struct {
+	Names   []string
+	TooMany bool // Names is empty then
+}
+
+func (c *Console) destinationsOf(source *admin.Queue) destinations {
+	names := c.opts.Catalog.Select("", maxDestinations+1, func(q catalog.Queue) bool {
+		return q.Name != source.Name && q.FIFO == source.FIFO && !q.Changefeed
+	})
+	if len(names) > maxDestinations {
+		return destinations{TooMany: true}
+	}
+	return destinations{Names: names}
+}
+
+// Lacks reports whether the user has chosen a queue that is no longer listed. The list must keep it, or else
+// the next attempt would use the default destination.
+func (d destinations) Lacks(name string) bool { return name != "" && !slices.Contains(d.Names, name) }
+
+// purgeView says which messages cannot be replayed after a purge. The dialog loads it when it opens.
+func (c *Console) purgeView(ctx context.Context, r *http.Request, p *page) error {
+	p.template = "purge"
+	oldest, err := c.messagesOf(ctx, r)(admin.MessageQuery{Limit: 1, BodyLimit: 1})
+	if err != nil {
+		return err
+	}
+	retention := time.Duration(oldest.Time-oldest.ReplayableSince) * time.Millisecond
+	p.Data = fmt.Sprintf("Messages that arrived before %s cannot be replayed afterwards. The others can be replayed until %s after their arrival.",
+		formatZonedTime(oldest.ReplayableSince), formatAge(retention.Round(time.Second).Seconds()))
+	return nil
+}

@@ -1,0 +1,40 @@
+package console
+
+import (
+	"fmt"
+	"strings"
+
+	"sqsgate/gateway/admin"
+	"sqsgate/gateway/internal/operator"
+)
+
+// tally is what a change has done so far. Its String is a form's field or a URL's parameter.
+type tally struct {
+	action operator.Action
+	admin.Tally
+}
+
+func (t tally) String() string {
+	return fmt.Sprint(t.action.Name, " ", t.Changed, t.InFlight, t.NoSource, t.Blocked, t.Unchanged)
+}
+
+func parseTally(text string) (t tally, ok bool) {
+	var name string
+	if _, err := fmt.Sscan(text, &name, &t.Changed, &t.InFlight, &t.NoSource, &t.Blocked, &t.Unchanged); err != nil {
+		return tally{}, false
+	}
+	t.action, ok = operator.Find(name)
+	return t, ok
+}
+
+// Summary returns the tally in sentences.
+func (t tally) Summary() string {
+	sentences := []string{t.action.PastTense + " " + formatMessages(t.Changed) + "."}
+	for _, skip := range t.Skips(t.action) {
+		sentences = append(sentences, "Skipped "+formatMessages(skip.Count)+": "+skip.Reason+".")
+		if skip.Reason == admin.SkipNoSource {
+			sentences = append(sentences, "Choose a destination to move such messages.")
+		}
+	}
+	return strings.Join(sentences, " ")
+}

@@ -1,0 +1,79 @@
+package console
+
+import (
+	"net/http"
+	"slices"
+	"strconv"
+
+	"sqsgate/gateway/admin"
+)
+
+// The parameters of the form that acts on the ticked rows of a list.
+const (
+	// paramTicked is present even if no row is ticked. Without it, the selection would be every message.
+	paramTicked = "ticked"
+	paramRow    = "row" // the positions of one message
+)
+
+// notingRows returns the same source, which also stores the value of each message's checkbox in rows.
+func (all pageSource) notingRows(rows map[admin.Position]string) pageSource {
+	return func(query admin.MessageQuery) (*admin.MessageList, error) {
+		page, err := all(query)
+		if err != nil || len(page.Messages) == 0 {
+			return page, err
+		}
+		positions, err := admin.ParsePositions(page.Positions)
+		for _, at := range positions.List {
+			rows[at] = admin.Positions{Incarnation: positions.Incarnation, List: []admin.Position{at}}.String()
+		}
+		return page, err
+	}
+}
+
+// tickedRows returns the messages that a request has ticked, in the order of their positions.
+func tickedRows(r *http.Request) ([]admin.Positions, error) {
+	tokens := r.URL.Query()[paramRow]
+	if len(tokens) == 0 {
+		return nil, invalid("No message is ticked. Go back, and tick the messages that you want to change.")
+	}
+	if len(tokens) > messagesPerPage {
+		return nil, invalid("More than %d messages are ticked. Search for them instead.", messagesPerPage)
+	}
+	var rows []admin.Positions
+	for _, token := range tokens {
+		row, err := admin.ParsePositions(token)
+		if err != nil || len(row.List) != 1 {
+			return nil, invalid("The address of this page is damaged. Go back, and tick the messages again.")
+		}
+		rows = append(rows, row)
+	}
+	slices.SortFunc(rows, func(a, b admin.Positions) int { return a.List[0].Compare(b.List[0]) })
+	return slices.CompactFunc(rows, func(a, b admin.Positions) bool { return a.List[0] == b.List[0] }), nil
+}
+
+// only returns a source that has a page for each row, because the rows may lie far apart. The page is empty if
+// its message is gone. A page token is the index of a row.
+func (all pageSource) only(rows []admin.Positions) pageSource {
+	return func(query admin.MessageQuery) (*admin.MessageList, error) {
+		index, _ := strconv.Atoi(query.PageToken) // The first page has none.
+		if index < 0 || index >= len(rows) {
+			return nil, errNoPage
+		}
+		at := rows[index].List[0]
+		page, err := all(admin.MessageQuery{Partition: &at.Partition, Offset: at.Offset, Limit: 1, BodyLimit: query.BodyLimit})
+		if err != nil {
+			return nil, err
+		}
+		if page.Positions != rows[index].String() { // It is a later message, or one of a recreated queue.
+			page.Messages = nil
+			page.Positions = ""
+		}
+		page.Scanned = 1
+		page.Remaining = int64(len(rows) - index - 1)
+		page.NextPageToken = ""
+		if page.Remaining > 0 {
+			page.NextPageToken = strconv.Itoa(index + 1)
+		}
+		return page, nil
+	}
+}
