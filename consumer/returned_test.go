@@ -139,6 +139,7 @@ func TestReceiveOfACallerThatLeftDoesNotCount(t *testing.T) {
 	}{
 		"standard, ended": {false, consumer.ReceiveRequest{Max: 1}},
 		"fifo, ended":     {true, consumer.ReceiveRequest{Max: 1}},
+		"with attempt ID": {true, consumer.ReceiveRequest{Max: 1, Visibility: time.Minute, AttemptID: "r"}},
 	} {
 		bubble(t, 1, func(t *testing.T, s *stack) {
 			q := s.c.Queue(spec(c.fifo))
