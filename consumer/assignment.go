@@ -347,6 +347,30 @@ func (a *assignment) ownerOrNote(partition, offset int64) *owner {
 	return o
 }
 
+// writtenUnknown lists the partitions that have been written to, but not described.
+func (a *assignment) writtenUnknown() (partitions []int64) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for id := range a.written {
+		if _, known := a.partitions[id]; !known {
+			partitions = append(partitions, id)
+		}
+	}
+	return partitions
+}
+
+// forgetUnknown drops the writes to those of the partitions that are still not described, so that they cause no
+// further refresh.
+func (a *assignment) forgetUnknown(partitions []int64) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for _, id := range partitions {
+		if _, known := a.partitions[id]; !known {
+			delete(a.written, id)
+		}
+	}
+}
+
 // refresh waits for a topology refresh that begins after the call.
 func (a *assignment) refresh(ctx context.Context) error {
 	a.mu.Lock()

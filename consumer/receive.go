@@ -79,6 +79,12 @@ func (q *Queue) receive(ctx context.Context, r ReceiveRequest) ([]Received, erro
 		return got, err
 	}
 	if r.Wait <= 0 {
+		current, err := q.readyForWrites(ctx)
+		if err != nil {
+			return nil, err
+		}
+		behind = behind || !slices.Equal(current, owners)
+		owners = current
 		behind = q.awaitMoves(ctx, owners) || behind
 		if !awaitLoad(ctx, owners) && !behind {
 			return nil, nil
@@ -86,6 +92,15 @@ func (q *Queue) receive(ctx context.Context, r ReceiveRequest) ([]Received, erro
 		return q.receiveLoaded(ctx, owners, r)
 	}
 	return q.longPoll(ctx, r, newCall(r.input(lease.Receive, r.Max)))
+}
+
+// readyForWrites returns the served owners, including those of new partitions that this process has written to.
+func (q *Queue) readyForWrites(ctx context.Context) ([]*owner, error) {
+	unknown := slices.DeleteFunc(q.assignment.writtenUnknown(), q.client.inOtherShard)
+	if len(unknown) > 0 && q.assignment.refresh(ctx) == nil { // After a failure, the known partitions are still served.
+		q.assignment.forgetUnknown(unknown)
+	}
+	return q.assignment.ready(ctx)
 }
 
 // recoveryWait bounds how long a short poll that would be empty waits for owners that are still

@@ -423,3 +423,23 @@ func TestShardedDeadLettersAndMoveTask(t *testing.T) {
 		}
 	})
 }
+
+// The description that reveals the children is slow, but the send to one of them has been acknowledged.
+func TestShortPollFindsASendToANewPartition(t *testing.T) {
+	t.Parallel()
+	inBubble(t, parts{}, func(t *testing.T, s *stack) {
+		q := s.create("q", nil)
+		s.takeAll(q)
+		s.control.Intercept(func(p topicd.Passing) topicd.Fault {
+			if p.Method == "DescribeConsumer" && p.Direction == topicd.FromClient {
+				return topicd.Fault{Delay: time.Second}
+			}
+			return topicd.Fault{}
+		})
+		testcheck.Must(t, s.control.Split("/local/q", 0))
+		s.call("SendMessage", object{"QueueUrl": q, "MessageBody": "child"})
+		if got := s.takeAll(q); len(got) != 1 {
+			t.Errorf("received %v", got)
+		}
+	})
+}
