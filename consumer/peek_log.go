@@ -16,6 +16,12 @@ import (
 // Span is the offsets [From, End) of a partition.
 type Span struct{ Partition, From, End int64 }
 
+// Span returns the offsets at which messages can have a state; 0 = unfinished.
+func (o Offsets) Span(state lease.State) Span {
+	p := PartitionOverview{Start: o.Start, Committed: o.Committed}
+	return Span{o.Partition, p.first(state), o.End}
+}
+
 // Spans returns, in order of partition, the offsets at which messages can have a state; 0 = unfinished.
 func (c *Consumer) Spans(ctx context.Context, spec Spec, state lease.State) ([]Span, error) {
 	partitions, err := c.newTopicClient(&spec).offsets(ctx)

@@ -84,12 +84,13 @@ func (b *Broker) spans(ctx context.Context, q *Queue, p *forward.Peek, cursor []
 	for _, at := range cursor {
 		ends[at.Partition] = at.Offset
 	}
-	for _, shard := range q.Shards() {
-		list, err := b.Consumer.Spans(ctx, shard.spec, lease.State(p.State))
-		if err != nil {
-			return nil, err
-		}
-		for _, s := range list {
+	byShard, err := b.Consumer.Offsets(ctx, q.spec)
+	if err != nil {
+		return nil, err
+	}
+	for i, shard := range q.Shards() {
+		for _, offsets := range byShard[i] {
+			s := offsets.Span(lease.State(p.State))
 			if s.Partition == p.Partition {
 				s.From = max(s.From, p.Offset)
 				known = true
@@ -224,17 +225,8 @@ func (b *Broker) peekNewest(ctx context.Context, p forward.Peek, spans []span, o
 func byArrival(a, b PageEntry) int { return cmp.Compare(a.Message.Arrived, b.Message.Arrived) }
 
 // Reach returns the time of the oldest message that a replay can send, in ms since the epoch, or 0.
-func (b *Broker) Reach(ctx context.Context, q *Queue) (reach int64, err error) {
-	for _, shard := range q.Shards() {
-		at, err := b.Consumer.Reach(ctx, shard.spec)
-		if err != nil {
-			return 0, err
-		}
-		if at != 0 && (reach == 0 || at < reach) {
-			reach = at
-		}
-	}
-	return reach, nil
+func (b *Broker) Reach(ctx context.Context, q *Queue) (int64, error) {
+	return b.Consumer.Reach(ctx, q.wholeSpec())
 }
 
 // ReplayableSince returns the arrival, in ms since the epoch, before which a message cannot be replayed once it is

@@ -101,15 +101,13 @@ func isCopy(r codec.Record) bool { return strings.HasPrefix(r.ProducerID, replay
 
 // Committed returns the offset below which all messages are finished, by partition. It works at any gateway.
 func (b *Broker) Committed(ctx context.Context, q *Queue) (map[int64]int64, error) {
+	spans, err := b.Consumer.Spans(ctx, q.wholeSpec(), 0)
+	if err != nil {
+		return nil, err
+	}
 	committed := make(map[int64]int64)
-	for _, shard := range q.Shards() {
-		spans, err := b.Consumer.Spans(ctx, shard.spec, 0)
-		if err != nil {
-			return nil, err
-		}
-		for _, s := range spans {
-			committed[s.Partition] = s.From
-		}
+	for _, s := range spans {
+		committed[s.Partition] = s.From
 	}
 	return committed, nil
 }

@@ -50,6 +50,14 @@ func (q *Queue) Shards() []*Queue {
 	return q.sharding.shards
 }
 
+// wholeSpec describes the queue as if it had one shard. It suits only calls that read the topic.
+func (q *Queue) wholeSpec() consumer.Spec {
+	spec := q.spec
+	spec.Shard = 0
+	spec.Shards = 1
+	return spec
+}
+
 // eachShard calls f for all shards of a queue concurrently, and returns the results in order.
 func eachShard[T any](q *Queue, f func(shard *Queue) T) []T {
 	shards := q.Shards()
