@@ -55,9 +55,9 @@ func TestReplaySendsOnlyWhatWasCounted(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				f := newTaskFleet(t, "a", "b")
 				doomed, s := f.all[0], f.all[1]
-				u, lost := s.alternate("q", 20)
+				u, lost := s.alternate("q", 40)
 				s.create("copies", nil)
-				start := "q/replays?since=10m&rate=5&to=copies"
+				start := "q/replays?since=10m&rate=20&to=copies"
 				if previewed {
 					preview := s.previewReplay("q", "since=10m&limit=3")
 					wantWarnings(t, preview)
@@ -71,7 +71,7 @@ func TestReplaySendsOnlyWhatWasCounted(t *testing.T) {
 				defer doomed.topics.mend()
 				f.lose(doomed)
 				s.takeAll(u)
-				if r := s.awaitReplay("q"); r.Status != "COMPLETED" || r.Sent != 20 || r.Total != 20 {
+				if r := s.awaitReplay("q"); r.Status != "COMPLETED" || r.Sent != 40 || r.Total != 40 {
 					t.Errorf("the replay is %+v", r)
 				}
 				s.wantFound("copies", "", lost...)
