@@ -1,6 +1,7 @@
 package consumer_test
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -38,6 +39,7 @@ func (c *check) run() {
 	}
 	for _, list := range ids {
 		c.deduplication(list)
+		c.oneID(list)
 	}
 	for _, m := range c.h.order {
 		c.durable(m, ids)
@@ -150,6 +152,8 @@ func (c *check) message(m *simMessage) {
 		}
 		if i > 0 {
 			c.redelivery(m.deliveries[i-1], d)
+		} else if most := 1 + c.unseen(m.send.from, d); d.count > most {
+			c.violation("I4 receive count", self, "the first count is %d, at most %d receives may have got it", d.count, most)
 		}
 	}
 	if n := len(m.dead); n > 1 && !c.h.droppedBetween(m.queue, m.dead[0].seen, m.dead[n-1].seen) {
@@ -190,7 +194,7 @@ func (c *check) redelivery(first, second *simDelivery) {
 		c.violation("I4 receive count", self, "the count went from %d to %d", first.count, second.count)
 		return
 	}
-	if most := 1 + c.unseen(first, second); second.count-first.count > most {
+	if most := 1 + c.unseen(first.call.from, second); second.count-first.count > most {
 		c.violation("I4 receive count", self, "the count went from %d to %d, at most %d receives may have got it", first.count, second.count, most)
 	}
 	if until := first.leased(second.call.to); second.call.to.at.Before(until) {
@@ -198,12 +202,12 @@ func (c *check) redelivery(first, second *simDelivery) {
 	}
 }
 
-// unseen counts the receives between two deliveries that may have leased the message without
+// unseen counts the receives between a moment and a delivery that may have leased the message without
 // delivering it.
-func (c *check) unseen(first, second *simDelivery) int {
+func (c *check) unseen(since moment, d *simDelivery) int {
 	n := 0
 	for _, r := range c.h.receives {
-		if r.queue == first.message.queue && r.from.before(second.call.to) && !r.over(first.call.from) && r.mayHaveGotMore() {
+		if r.queue == d.call.queue && r.from.before(d.call.to) && !r.over(since) && r.mayHaveGotMore() {
 			n++
 		}
 	}
@@ -320,6 +324,26 @@ func (c *check) deduplication(list []*simMessage) {
 			continue
 		}
 		c.violation("I7 deduplication", []*simMessage{a, b}, "both were delivered, written %v apart", b.written.Sub(a.written))
+	}
+}
+
+// oneID checks that all acknowledged sends of one deduplication ID report the same position, which is the
+// message ID, unless a purge or the end of the deduplication interval may lie between them.
+func (c *check) oneID(list []*simMessage) {
+	original := list[0]
+	var first *simMessage
+	for _, m := range list {
+		if m.send.verdict != done || original.queue.deleted.Load() {
+			continue
+		}
+		if m.send.to.at.Sub(original.send.from.at) >= 5*time.Minute-clockStep || c.mayBePurged(original, m.send.to) {
+			return
+		}
+		first = cmp.Or(first, m)
+		if m.reported != first.reported {
+			c.violation("I7 deduplication", []*simMessage{first, m}, "the sends have reported %v and %v", first.reported, m.reported)
+			return
+		}
 	}
 }
 

@@ -69,7 +69,8 @@ type simMessage struct {
 	deduplication string
 	delay         time.Duration // after which it may be received
 	send          request
-	duplicate     bool // the response reported a duplicate
+	duplicate     bool  // the response reported a duplicate
+	reported      place // by the response to the send
 	at            place
 	placed        bool
 	written       time.Time // known from a delivery
@@ -237,6 +238,7 @@ func (h *history) sending(m *simMessage, gateway string) {
 func (h *history) stored(m *simMessage, at place, duplicate bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	m.reported = at
 	m.at, m.placed, m.duplicate = at, !duplicate, duplicate
 }
 
