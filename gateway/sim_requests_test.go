@@ -84,14 +84,15 @@ func (w *simulation) exchangeAt(ctx context.Context, m *fleetMember, a *ask, act
 	clientLeft := v == unknown && ctx.Err() != nil
 	code, _, _ := strings.Cut(got.header.Get("X-Amzn-Query-Error"), ";")
 	repeatsTask := action == "StartMessageMoveTask" && strings.Contains(string(got.body), api.ErrTaskActive.Message)
-	repeatsDeletion := action == "DeleteQueue" && code == "AWS.SimpleQueueService.NonExistentQueue"
+	missing := code == "AWS.SimpleQueueService.NonExistentQueue"
+	repeatsDeletion := missing && action == "DeleteQueue"
 	switch {
 	case a.to.at.Sub(a.from.at) >= simHang:
 		w.fail("%s at %s hangs", action, m.name)
 	case v == done, mayTakeEffect.covers(clientLeft), v == rejected && isExpected(action, code, got.body):
 	case w.graceful:
 		w.fail("%s at %s has failed, though gateways only left and came: %d %.300s, %v", action, m.name, got.status, got.body, err)
-	case mayTakeEffect.covers(v == unknown || repeatsTask || repeatsDeletion):
+	case mayTakeEffect.covers(v == unknown || repeatsTask || repeatsDeletion), staleCatalog.covers(missing && a.remade):
 		w.h.note("%s at %s: %d %.300s, %v", action, m.name, got.status, got.body, err)
 	default:
 		w.fail("%s at %s was rejected: %d %.300s", action, m.name, got.status, got.body)
