@@ -110,7 +110,7 @@ func (w *simulation) checkCopies(t *simTopic, s *audited, copies map[*publicatio
 		return
 	}
 	n := w.counted(t.Topic, s, s.uncopied)
-	if n < uncopied {
+	if n != uncopied && !recountedOutcomes.covers(n > uncopied) {
 		w.t.Errorf("%d publications did not reach %s, but only %d are counted as %s", uncopied, s.queue, n, s.uncopied)
 	}
 	w.hit("leave a publication "+s.uncopied, int(uncopied))

@@ -24,7 +24,7 @@ const (
 	lostForward exemption = "A failover can also lose the response of a queue's owner to another gateway."
 	// While there are faults, the counts of a queue have only a lower bound.
 	estimatedCounts exemption = "While a partition is being reopened or cannot be served, all its uncommitted messages count as visible, even deleted ones."
-	// On seeds with faults, the numbers of dropped and expired publications have only a lower bound.
+	// The numbers of dropped and expired publications have only a lower bound, because owners change on every seed.
 	recountedOutcomes exemption = "After a crash or a failover, the outcome counters can count a publication again."
 	// On seeds with faults, a request may not find the queue that remake deletes and creates all the time.
 	staleCatalog exemption = "A gateway with a stale catalog can report that a recreated queue does not exist."

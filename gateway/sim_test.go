@@ -251,6 +251,9 @@ func (w *simulation) leave(m *fleetMember) {
 	for !w.idle(m) {
 		rest(context.Background(), 50*time.Millisecond)
 	}
+	closing, cancelClosing := context.WithTimeout(context.Background(), 2*time.Second)
+	defer cancelClosing()
+	_ = m.consumer.Close(closing) // a fault can keep it from saving its last checkpoints
 	w.kill(m)
 }
 
