@@ -169,7 +169,7 @@ func (n *lane) open(ctx context.Context, d *destination) (*numberedSession, erro
 		n.names = halvesOf(d.producer, n.partition, n.keys)
 	}
 	if !n.counted {
-		if err := d.pool.newIDs.wait(ctx, d.pool.closing); err != nil {
+		if err := d.pool.newIDs.wait(ctx, d.source, d.pool.closing); err != nil {
 			return nil, &initError{fmt.Errorf("waiting for the limit on new producer IDs: %w", err)}
 		}
 		n.counted = true

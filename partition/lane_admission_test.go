@@ -186,10 +186,31 @@ func TestClosingThePoolEndsTheWaitForAnID(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newIDLimiter(1)
 		closing := make(chan struct{})
-		testcheck.Must(t, l.wait(t.Context(), closing))
+		testcheck.Must(t, l.wait(t.Context(), nil, closing))
 		close(closing)
-		if err := l.wait(t.Context(), closing); !errors.Is(err, context.Canceled) {
+		if err := l.wait(t.Context(), nil, closing); !errors.Is(err, context.Canceled) {
 			t.Errorf("got %v", err)
+		}
+	})
+}
+
+func TestSourcesTakeTurnsAtNewIDs(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newIDLimiter(5)
+		crowd := NewSource()
+		var waiting sync.WaitGroup
+		for range 150 {
+			waiting.Go(func() { testcheck.Must(t, l.wait(t.Context(), crowd, nil)) })
+		}
+		synctest.Wait()
+		began := time.Now()
+		testcheck.Must(t, l.wait(t.Context(), NewSource(), nil))
+		if took := time.Since(began); took > 450*time.Millisecond {
+			t.Errorf("another source waited %s, want two tokens' time", took)
+		}
+		waiting.Wait()
+		if took := time.Since(began); took < 29*time.Second {
+			t.Errorf("151 IDs took only %s", took)
 		}
 	})
 }

@@ -40,6 +40,9 @@ func (p *Pool) Lanes(path, producer string) *Lanes {
 	return &Lanes{destination: destination{pool: p, path: path, producer: producer, confirmGone: true}}
 }
 
+// WriteFor names the source of the messages. Call it before the first write.
+func (l *Lanes) WriteFor(source *Source) { l.source = source }
+
 // FailWhenDiskFull makes later calls return ErrUnavailable as soon as the server reports a full disk, instead of
 // retrying until their context ends.
 func (l *Lanes) FailWhenDiskFull() { l.failWhenFull = true }

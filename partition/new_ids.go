@@ -27,15 +27,32 @@ func newIDLimiter(perSecond int) *idLimiter {
 // allow takes a token if there is one.
 func (l *idLimiter) allow() bool { return l.tokens.Allow() }
 
-// wait takes a token for a lane, which cannot write without its ID. Lanes get tokens in the order of their arrival. They
-// reserve none, because a refund must shorten their wait.
-func (l *idLimiter) wait(ctx context.Context, closing <-chan struct{}) error {
+// Source is what many writers write for, such as an SNS topic. Its lanes share one place in the queue for new
+// producer IDs, so that they do not delay the lanes of others.
+type Source struct {
+	place chan struct{} // full while one of its lanes is in that queue
+}
+
+// NewSource returns a Source for [Lanes.WriteFor].
+func NewSource() *Source { return &Source{place: make(chan struct{}, 1)} }
+
+// wait takes a token for a lane, which cannot write without its ID. Lanes get tokens in the order of their arrival, but
+// sources take turns. source may be nil. Lanes reserve no token, because a refund must shorten their wait.
+func (l *idLimiter) wait(ctx context.Context, source *Source, closing <-chan struct{}) error {
 	if len(l.first) == 0 && l.allow() {
 		return nil
 	}
 	clock := countdownOf(ctx)
 	clock.pause()
 	defer clock.resume()
+	if source != nil {
+		select {
+		case source.place <- struct{}{}:
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+		defer func() { <-source.place }()
+	}
 	select {
 	case l.first <- struct{}{}:
 	case <-ctx.Done():

@@ -57,6 +57,7 @@ type destination struct {
 	confirmGone bool
 	// failWhenFull ends a call when the disk or database is full, instead of retrying it.
 	failWhenFull bool
+	source       *Source // nil = none
 }
 
 // retry calls attempt with the current map until it succeeds, fails permanently or ctx ends. again

@@ -56,7 +56,8 @@ type Options struct {
 // Topic delivers the publications of one SNS topic. It is safe for concurrent use.
 type Topic struct {
 	opts     Options
-	listing  sync.Mutex // held while the source lists
+	source   *partition.Source // of all its deliveries
+	listing  sync.Mutex        // held while the source lists
 	listed   atomic.Pointer[listing]
 	progress atomic.Pointer[chan struct{}] // closed when a cursor moves; nil unless somebody waits
 
@@ -74,7 +75,7 @@ type listing struct {
 
 // New returns a Topic, which does nothing until a consumer calls Follow.
 func New(o Options) *Topic {
-	return &Topic{opts: o, dispatchers: make(map[int64]*dispatcher), finished: make(map[int64]bool), reached: make(map[int64]map[uint64]int64)}
+	return &Topic{opts: o, source: partition.NewSource(), dispatchers: make(map[int64]*dispatcher), finished: make(map[int64]bool), reached: make(map[int64]map[uint64]int64)}
 }
 
 // list returns the current subscriptions.

@@ -46,8 +46,18 @@ func (d *dispatcher) wake(c *cursor) {
 	if c.worker == nil {
 		o := &d.topic.opts
 		c.worker = &worker{
-			delivery: delivery{Subscription: c.Subscription, tried: d.tried, since: d.Saved.Times[c.ID]}, dispatcher: d, cursor: c, entered: !o.FIFO,
-			writer: laneWriter{pool: o.Pool, producer: fmt.Sprintf("sns/%016x/%d", c.ID, d.ID), partition: d.ID, wrote: o.Wrote, blocks: c.Blocks},
+			delivery:   delivery{Subscription: c.Subscription, tried: d.tried, since: d.Saved.Times[c.ID]},
+			dispatcher: d,
+			cursor:     c,
+			entered:    !o.FIFO,
+			writer: laneWriter{
+				pool:      o.Pool,
+				source:    d.topic.source,
+				producer:  fmt.Sprintf("sns/%016x/%d", c.ID, d.ID),
+				partition: d.ID,
+				wrote:     o.Wrote,
+				blocks:    c.Blocks,
+			},
 			memory: reservation{budget: o.Budget},
 		}
 	}

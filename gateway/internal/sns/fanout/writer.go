@@ -26,6 +26,7 @@ const (
 // laneWriter is the writer of a subscription in one partition of its topic.
 type laneWriter struct {
 	pool      *partition.Pool
+	source    *partition.Source
 	producer  string
 	partition int64
 	blocks    bool // see Entry.Blocks
@@ -43,6 +44,7 @@ func (w *laneWriter) open(topic string) *partition.Lanes {
 			w.lanes = make(map[string]*partition.Lanes, 1)
 		}
 		w.lanes[topic] = w.pool.Lanes(topic, w.producer)
+		w.lanes[topic].WriteFor(w.source)
 	}
 	return w.lanes[topic]
 }
