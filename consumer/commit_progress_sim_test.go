@@ -1,8 +1,10 @@
 package consumer_test
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"sqsgate/internal/ydb"
@@ -22,8 +24,9 @@ func (w *world) awaitCommits() {
 	for _, q := range w.queues {
 		q.lineage = w.describe(q.topic)
 	}
+	goals := make(map[string]int64)
 	for {
-		err := w.commitLag()
+		err := w.commitLag(goals)
 		if err == nil {
 			return
 		}
@@ -37,8 +40,9 @@ func (w *world) awaitCommits() {
 	}
 }
 
-// commitLag returns an error if a frontier partition is not committed to its durable offset.
-func (w *world) commitLag() error {
+// commitLag returns an error if a frontier partition is not committed to its durable offset. Expiry can move
+// that offset every second while commits are lazy, so goals keeps the first one seen in a queue with a short retention.
+func (w *world) commitLag(goals map[string]int64) error {
 	var lag error
 	for _, q := range w.queues {
 		durable := w.durableOffsets(q)
@@ -48,6 +52,11 @@ func (w *world) commitLag() error {
 				continue
 			}
 			offset, served := durable[p.ID]
+			if served && w.h.mayExpire(q) {
+				name := q.journalName(p.ID)
+				goals[name] = cmp.Or(goals[name], offset)
+				offset = min(offset, goals[name])
+			}
 			if !served {
 				lag = fmt.Errorf("partition %d of %s is not served", p.ID, q.name)
 			} else if committed[p.ID] < offset {
@@ -56,6 +65,13 @@ func (w *world) commitLag() error {
 		}
 	}
 	return lag
+}
+
+// mayExpire reports whether the simulation has changed the retention period of a queue.
+func (h *history) mayExpire(q *simQueue) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return slices.ContainsFunc(h.retained, func(r simRetention) bool { return r.queue == q })
 }
 
 // durableOffsets opens a queue on every gateway. It returns the offset below which each served partition is
