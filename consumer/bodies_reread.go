@@ -121,7 +121,7 @@ func (ep *epoch) returnLate(c *call) {
 	}
 	c.leased = leased
 	c.received = received
-	ep.owner.returnLeases(lease.Return, late)
+	ep.owner.returnLeases(late)
 }
 
 // dropRemoved removes the loaded messages that the topic no longer holds. They would otherwise be

@@ -145,11 +145,11 @@ func (ep *epoch) finish(c *call, err error) {
 	case err != nil:
 		// This precedes the response, so that the next receive finds the messages. The machine keeps a lease
 		// that another response with the same attempt ID has carried.
-		ep.owner.returnLeases(lease.Return, c.leased)
+		ep.owner.returnLeases(c.leased)
 		c.respond(err)
 	case !c.respond(nil):
 		c.freeMemory(ep.memory)
-		ep.owner.returnLeases(lease.Return, c.leased)
+		ep.owner.returnLeases(c.leased)
 	}
 }
 

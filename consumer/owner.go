@@ -213,12 +213,11 @@ func (o *owner) do(ctx context.Context, c *call) error {
 	return c.wait(ctx)
 }
 
-// returnLeases ends the leases of messages that did not reach a client: kind is
-// Abandon or Return.
-func (o *owner) returnLeases(kind lease.Kind, leased []lease.Delivery) {
+// returnLeases ends the leases of messages that did not reach a client.
+func (o *owner) returnLeases(leased []lease.Delivery) {
 	inputs := make([]lease.Input, len(leased))
 	for i, d := range leased {
-		inputs[i] = lease.Input{Kind: kind, Offset: d.Offset, Attempt: d.Receives}
+		inputs[i] = lease.Input{Kind: lease.Return, Offset: d.Offset, Attempt: d.Receives}
 	}
 	// If the mailbox rejects the call, the leases expire normally.
 	o.post(event{kind: eventCall, call: newCall(inputs...)})

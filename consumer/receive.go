@@ -278,7 +278,7 @@ func (q *Queue) returnLeases(messages []Received) {
 	freeMemory(q.memory, messages)
 	for _, m := range messages {
 		if o := q.assignment.of(m.Partition); o != nil {
-			o.returnLeases(lease.Return, []lease.Delivery{{Offset: m.Offset, Receives: uint32(m.ReceiveCount)}})
+			o.returnLeases([]lease.Delivery{{Offset: m.Offset, Receives: uint32(m.ReceiveCount)}})
 		}
 	}
 }

@@ -225,7 +225,7 @@ func (r *runbook) admin(method, route string) string {
 	testcheck.Must(r.t, err)
 	response, err := http.DefaultClient.Do(request)
 	testcheck.Must(r.t, err)
-	defer response.Body.Close()
+	defer func() { _ = response.Body.Close() }() // The body has been read.
 	body, err := io.ReadAll(response.Body)
 	if err != nil || response.StatusCode != http.StatusOK {
 		r.t.Fatalf("%s %s: status %d with %s: %v", method, route, response.StatusCode, body, err)

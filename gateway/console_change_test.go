@@ -91,7 +91,7 @@ func TestConsoleChangesOnlyWhatItHasCounted(t *testing.T) {
 
 func TestConsoleChangesTickedRows(t *testing.T) {
 	t.Parallel()
-	inBubble(t, parts{}, func(t *testing.T, s *stack) {
+	inBubble(t, parts{}, func(_ *testing.T, s *stack) {
 		u := s.create("q", nil)
 		s.sendBodies(u, "first", "second", "third", "fourth")
 		v := s.visit(console.Options{})
@@ -147,7 +147,7 @@ func TestConsoleExportEscapesControlCharacters(t *testing.T) {
 
 func TestConsoleOffersTheQueuesThatCanTakeTheMessages(t *testing.T) {
 	t.Parallel()
-	inBubble(t, parts{}, func(t *testing.T, s *stack) {
+	inBubble(t, parts{}, func(_ *testing.T, s *stack) {
 		s.sendBodies(s.create("q", nil), "m")
 		s.create("other", nil)
 		s.create("ordered.fifo", object{"FifoQueue": "true"})

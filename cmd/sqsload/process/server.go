@@ -13,6 +13,8 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"sqsgate/internal/retry"
 )
 
 const (
@@ -80,15 +82,15 @@ func (s *Server) Restart(ctx context.Context) error {
 }
 
 // Pause stops the server's process for a time, as a stalled machine would.
-func (s *Server) Pause(d time.Duration) error {
+func (s *Server) Pause(ctx context.Context, d time.Duration) error {
 	if err := s.cmd.Process.Signal(syscall.SIGSTOP); err != nil {
 		return fmt.Errorf("pausing the server: %w", err)
 	}
-	time.Sleep(d)
+	retry.Wait(ctx, d, nil)
 	if err := s.cmd.Process.Signal(syscall.SIGCONT); err != nil {
 		return fmt.Errorf("resuming the server: %w", err)
 	}
-	return nil
+	return ctx.Err()
 }
 
 // ReplaceFlag replaces a flag of the server, from its next restart on.

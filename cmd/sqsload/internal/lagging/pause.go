@@ -87,7 +87,7 @@ func interrupt(ctx context.Context, topics *process.Server) error {
 		if err := pause(ctx, 200*time.Millisecond); err != nil {
 			return err
 		}
-		if err := topics.Pause(1300 * time.Millisecond); err != nil {
+		if err := topics.Pause(ctx, 1300*time.Millisecond); err != nil {
 			return err
 		}
 	}
