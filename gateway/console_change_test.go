@@ -153,6 +153,23 @@ func TestConsoleOffersTheQueuesThatCanTakeTheMessages(t *testing.T) {
 		s.create("ordered.fifo", object{"FifoQueue": "true"})
 		v := s.visit(console.Options{})
 		v.see(http.StatusOK, v.pinned("/ui/queues/q/messages/redrive?contains=m"), "Destination each message's source queue other Redrive 1 message")
-		v.see(http.StatusOK, "/ui/queues/q/messages/purge", "UTC cannot be replayed afterwards. The others can be replayed until 1 d after their arrival.")
+		v.see(http.StatusOK, "/ui/queues/q/messages/purge", "UTC cannot be replayed afterwards. The others can be replayed until 1 d after their arrival, unless")
+	})
+}
+
+// The selection takes several steps to count, so the response to the failed form does not have the new form.
+func TestConsoleKeepsTheDestinationAfterAFailure(t *testing.T) {
+	t.Parallel()
+	inBubble(t, parts{}, func(t *testing.T, s *stack) {
+		s.create("q", nil)
+		s.write("/local/q", 0, "writer", slices.Repeat([]codec.Record{{Codec: codec.Raw, Data: []byte("m")}}, 1100)...)
+		v := s.visit(console.Options{})
+		path := v.pinned("/ui/queues/q/messages/redrive?contains=m")
+		form := url.Values{"do": {"change"}, "csrf": {v.csrf()}, "to": {"deleted"}, "positions": valuesOf(v.steps(path), "positions")}
+		failed := v.request(http.StatusBadRequest, path, form).Body.String()
+		next := "/ui/" + html.UnescapeString(nextStep.FindStringSubmatch(failed)[1])
+		if !strings.Contains(v.steps(next), `<option value="deleted" selected>`) {
+			t.Error("the form has lost the destination")
+		}
 	})
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"net/http"
 	"net/url"
+	"strconv"
 	"strings"
 	"time"
 
@@ -16,6 +17,7 @@ const (
 	fieldTally         = "tally"
 	fieldPositions     = "positions" // the tokens that are left, separated by spaces
 	fieldSkippedGroups = "skipped_groups"
+	fieldRepeated      = "repeated" // the messages that a failed page has changed
 )
 
 // errUnfinished is returned by an action that has more steps. The page posts its form again.
@@ -58,6 +60,9 @@ func (c *Console) changeMessages(r *http.Request, form url.Values) (string, erro
 	if len(change.Positions) == 0 {
 		return "", invalid("No message was confirmed, so nothing was changed. Check the count, and confirm again.")
 	}
+	repeated, _ := strconv.ParseInt(form.Get(fieldRepeated), 10, 64) // Most steps have none.
+	change.Tally.Unchanged -= repeated                               // The retry of their page counts them as unchanged.
+	form.Del(fieldRepeated)
 	send := func(edit admin.Edit) (*admin.EditResult, error) {
 		result, err := c.opts.Gateway.EditMessages(r.Context(), queueName(r), edit)
 		record := c.event(r, "", queueName(r))
@@ -66,7 +71,10 @@ func (c *Console) changeMessages(r *http.Request, form url.Values) (string, erro
 		return result, err
 	}
 	current := step{began: time.Now(), first: !continued}
-	for _, err := range change.Pages(send) {
+	for result, err := range change.Pages(send) {
+		if err != nil && result != nil {
+			form.Set(fieldRepeated, strconv.Itoa(result.Changed))
+		}
 		// A change that fails at once is confirmed anew, and the user can choose another destination.
 		if err == nil || change.Tally.Changed > 0 {
 			saveProgress(form, action, change)

@@ -95,7 +95,9 @@ func (c *Console) confirmView(ctx context.Context, r *http.Request, p *page) err
 	if action.Moves {
 		shown.Destinations = c.destinationsOf(p.Queue)
 	}
-	return c.count(r, query, source, shown)
+	err = c.count(r, query, source, shown)
+	p.keepChoices(shown.Search)
+	return err
 }
 
 // count runs a step of the search that counts a selection and collects its positions.
@@ -177,7 +179,7 @@ func (c *Console) purgeView(ctx context.Context, r *http.Request, p *page) error
 		return err
 	}
 	retention := time.Duration(oldest.Time-oldest.ReplayableSince) * time.Millisecond
-	p.Data = fmt.Sprintf("Messages that arrived before %s cannot be replayed afterwards. The others can be replayed until %s after their arrival.",
+	p.Data = fmt.Sprintf("Messages that arrived before %s cannot be replayed afterwards. The others can be replayed until %s after their arrival, unless they expire first.",
 		formatZonedTime(oldest.ReplayableSince), formatAge(retention.Round(time.Second).Seconds()))
 	return nil
 }

@@ -53,6 +53,21 @@ func (p *page) Entered(action, field, initial string) string {
 	return initial
 }
 
+// Chosen is Entered for the form of a confirmation, which a later step of its search may render. That step
+// has the values in its URL.
+func (p *page) Chosen(action, field string) string {
+	return p.Entered(action, field, p.Params.Get(field))
+}
+
+// keepChoices passes the fields of a confirmation that has failed on to the next step of its search.
+func (p *page) keepChoices(s *search) {
+	for _, field := range []string{"to", "rate"} {
+		if s != nil && s.More != "" && p.form.Get(field) != "" {
+			s.More = withParameter(s.More, field, p.form.Get(field))
+		}
+	}
+}
+
 // ErrorOf returns the error of the given action, or "".
 func (p *page) ErrorOf(action string) string {
 	if p.Failed == action {

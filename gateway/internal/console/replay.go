@@ -55,7 +55,9 @@ func (c *Console) confirmReplayView(ctx context.Context, r *http.Request, p *pag
 	if shown.Selection, err = pinTimes(r, p, &query); err != nil {
 		return err
 	}
-	return c.previewReplay(ctx, r, query, shown)
+	err = c.previewReplay(ctx, r, query, shown)
+	p.keepChoices(shown.Search)
+	return err
 }
 
 // previewReplay runs a step of the preview.
