@@ -86,6 +86,9 @@ func (c *replayCommand) await(ctx context.Context, p *process, r admin.Replay) (
 	if r.Trouble != "" {
 		return errors.New(human.Line(r.Trouble))
 	}
+	if catalog.TaskStatus(r.Status) != catalog.TaskCompleted && !c.Cancel {
+		return errors.New("the replay has ended before it sent all messages")
+	}
 	return nil
 }
 

@@ -39,3 +39,17 @@ func TestReplayRejectsAnEmptyTarget(t *testing.T) {
 		t.Errorf("status %d with %q", status, &stderr)
 	}
 }
+
+func TestFollowingACancelledReplayFails(t *testing.T) {
+	t.Parallel()
+	web := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", "application/json")
+		_, _ = io.WriteString(w, `{"version":1,"replays":[{"id":"r","status":"CANCELLED","to":"q","sent":3,"total":9}]}`)
+	}))
+	defer web.Close()
+	var out strings.Builder
+	status := run(t.Context(), []string{"replay", "q", "--admin", web.URL, "--status"}, nil, &out, &out)
+	if status != 1 || !strings.Contains(out.String(), "before it sent all messages") {
+		t.Errorf("status %d: %s", status, &out)
+	}
+}
