@@ -153,6 +153,9 @@ func (e *editor) pick(m *admin.Message) bool {
 		}
 	case e.action.Moves && !e.overview.isTarget(e.queue, e.target(m)):
 		e.result.NoSource++
+		if e.ordered {
+			e.skipped.add(m.Group)
+		}
 	case e.ordered && e.behind(m):
 		e.result.Blocked++
 		e.skipped.add(m.Group)

@@ -14,6 +14,7 @@ import (
 	"sqsgate/codec"
 	"sqsgate/consumer"
 	"sqsgate/gateway/admin"
+	"sqsgate/gateway/api"
 	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/forward"
 	"sqsgate/gateway/internal/broker"
@@ -47,6 +48,7 @@ func (o *Overview) Messages(ctx context.Context, name string, query admin.Messag
 	if err != nil {
 		return nil, adminError(err)
 	}
+	list.Lifetime = lifetimeOf(q)
 	list.Positions = positionsOf(q, page.Entries).String()
 	list.Scanned = page.Scanned
 	list.Remaining = page.Remaining
@@ -56,6 +58,9 @@ func (o *Overview) Messages(ctx context.Context, name string, query admin.Messag
 	}
 	return list, nil
 }
+
+// lifetimeOf returns the time from a message's SentTimestamp to its expiry, in milliseconds.
+func lifetimeOf(q *broker.Queue) int64 { return 1000 * api.QueueInt(q.Attributes, api.AttrRetention) }
 
 // BlockedGroups implements admin.Peeker.
 func (o *Overview) BlockedGroups(ctx context.Context, name string, query admin.MessageQuery) (*admin.BlockedGroupList, error) {

@@ -116,3 +116,21 @@ func TestARedriveDoesNotBeginOnAFullDisk(t *testing.T) {
 	}
 	s.wantEdit("q", "delete?all=true", admin.EditResult{Matched: 1, Changed: 1})
 }
+
+func TestARedriveDoesNotPassAMessageWithoutASource(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s := newVirtualFleet(t, "a").all[0]
+		dead := s.create("dlq.fifo", sharded("dlq.fifo", 1))
+		u := s.create("q.fifo", sharded("q.fifo", 1, "RedrivePolicy", `{"deadLetterTargetArn":"`+simQueuePrefix+`dlq.fifo","maxReceiveCount":5}`))
+		s.call("SendMessage", object{"QueueUrl": dead, "MessageBody": "a1", "MessageGroupId": "a", "MessageDeduplicationId": "a1"})
+		for _, body := range []string{"a2", "b1"} {
+			s.call("SendMessage", object{"QueueUrl": u, "MessageBody": body, "MessageGroupId": body[:1], "MessageDeduplicationId": body})
+		}
+		s.wantEdit("q.fifo", "redrive?all=true&to=dlq.fifo", admin.EditResult{Matched: 2, Changed: 2})
+		s.wantEdit("dlq.fifo", "redrive?all=true", admin.EditResult{Matched: 3, Changed: 1, NoSource: 1, Blocked: 1})
+		if got := s.takeAll(u); !slices.Equal(got, []string{"b1"}) {
+			t.Errorf("the source has %q", got)
+		}
+	})
+}

@@ -45,7 +45,7 @@ func parseSkippedGroups(token string) (skippedGroups, error) {
 	case err != nil || len(raw)%crc32.Size != 0:
 		return nil, invalidQuery("skipped_groups is %.64q, which is not a valid token", token)
 	case len(raw) > maxSkippedGroups*crc32.Size:
-		return nil, fmt.Errorf("%w: more than %d message groups are in flight; stop the consumers, and repeat the redrive", admin.ErrConflict, maxSkippedGroups)
+		return nil, fmt.Errorf("%w: more than %d message groups are in flight or have a message without a source; stop the consumers or name a destination, and repeat the redrive", admin.ErrConflict, maxSkippedGroups)
 	}
 	s := skippedGroups{}
 	for hash := range slices.Chunk(raw, crc32.Size) {

@@ -99,6 +99,7 @@ func (o *Overview) countPage(ctx context.Context, q *broker.Queue, query admin.M
 	if err != nil {
 		return nil, err
 	}
+	unexpiredSince := o.opts.Now().UnixMilli() - lifetimeOf(q)
 	query.PageToken = c.next
 	page, err := o.peek(ctx, q, &query, forward.Peek{})
 	if err != nil {
@@ -110,12 +111,13 @@ func (o *Overview) countPage(ctx context.Context, q *broker.Queue, query admin.M
 			c.finished = operator.Position{Partition: id, Offset: committed[id]}
 		}
 		c.plan.Add(e.Message.Position(), c.finished.Offset)
-		c.risks.AddExpiry(c.plan.Count, e.Message.Arrived-retainedSince)
+		c.risks.AddExpiry(c.plan.Count, min(e.Message.Arrived-retainedSince, e.Message.Sent-unexpiredSince))
 		if e.Replayed {
 			c.risks.Copies++
 		}
 		if e.MaybeMoved {
 			c.risks.MaybeMoved++
+			c.plan.Doubtful = true
 		}
 	}
 	c.plan.Compact()

@@ -135,7 +135,7 @@ func (r *replay) plannedPage(ctx context.Context, q *broker.Queue, query admin.M
 	if err != nil {
 		return nil, err
 	}
-	page.Entries = slices.DeleteFunc(page.Entries, func(e broker.PageEntry) bool { return !plan.Contains(e.Message.Position()) })
+	page.Entries = slices.DeleteFunc(page.Entries, func(e broker.PageEntry) bool { return !plan.Admits(e.Message.Position(), e.MaybeMoved) })
 	if len(page.Cursor) > 0 {
 		if _, more := plan.Next(operator.Position(page.Cursor[0])); !more {
 			page.Cursor = nil

@@ -104,7 +104,7 @@ func (q *MessageQuery) Values() url.Values {
 // Selective reports whether the query leaves out any of the unfinished or the deleted messages.
 func (q *MessageQuery) Selective() bool {
 	s := q.Selection
-	if strings.Join(strings.Fields(s.Filter), "") == "{}" { // An empty policy accepts everything.
+	if isEmptyObject(s.Filter) { // An empty policy accepts everything.
 		s.Filter = ""
 	}
 	byContents := s != Selection{} || q.Group != ""

@@ -48,3 +48,17 @@ func TestBlankParametersAreRejected(t *testing.T) {
 		t.Errorf("the released command is rejected: %v", p.err)
 	}
 }
+
+func TestChangesRejectConditionsThatWouldBeIgnored(t *testing.T) {
+	for _, c := range []struct{ query, body, want string }{
+		{"since=1h", "id=nothing", "the request has a body"},
+		{"since=1h", `{"id":"nothing"}`, "the request has a body"},
+		{"since=1h&filter=%7B+%7D", "", "filter is empty"},
+		{"since=1h", "{}\n", ""},
+	} {
+		_, p := messageQuery(httptest.NewRequest(http.MethodPost, "/?"+c.query, strings.NewReader(c.body)))
+		if (p.err == nil) != (c.want == "") || p.err != nil && !strings.HasPrefix(p.err.Error(), c.want) {
+			t.Errorf("%+v: %v", c, p.err)
+		}
+	}
+}

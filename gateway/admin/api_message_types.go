@@ -83,6 +83,9 @@ type MessageList struct {
 	// ReplayableSince is the arrival before which a message cannot be replayed once it is deleted. It is
 	// set on the first page.
 	ReplayableSince int64 `json:"replayable_since_ms"`
+	// Lifetime is the queue's MessageRetentionPeriod in milliseconds. A message cannot be replayed once that
+	// has passed since it was sent, which for a dead letter was before its arrival.
+	Lifetime int64 `json:"lifetime_ms"`
 	// Positions names exactly the messages of this page, for an Edit. It is "" if there are none.
 	Positions string `json:"positions"`
 	// Messages is ordered by partition and offset, or by arrival if Newest is set. It is never null.

@@ -2,7 +2,10 @@ package admin
 
 import (
 	"context"
+	"io"
 	"net/http"
+	"net/url"
+	"strings"
 	"time"
 
 	"github.com/gorilla/mux"
@@ -79,9 +82,29 @@ func messageQuery(r *http.Request, others ...string) (q MessageQuery, p *parser)
 	if p.err != nil {
 		return q, p
 	}
+	if r.Method == http.MethodPost {
+		if p.err = rejectIgnoredConditions(r, p.values); p.err != nil {
+			return q, p
+		}
+	}
 	dropLegacyEmptyTarget(r, p.values)
 	if p.err = rejectBlank(p.values, others); p.err == nil {
 		q, p.err = ParseMessageQuery(p.values, time.Now().UTC())
 	}
 	return q, p
 }
+
+// rejectIgnoredConditions rejects a change that would select more than its sender seems to mean.
+func rejectIgnoredConditions(r *http.Request, values url.Values) error {
+	const examinedBytes = 64
+	if isEmptyObject(values.Get("filter")) {
+		return badRequest("filter is empty; give it a condition, or leave it out")
+	}
+	body, _ := io.ReadAll(io.LimitReader(r.Body, examinedBytes)) // What can be read is enough.
+	if text := strings.TrimSpace(string(body)); text != "" && !isEmptyObject(text) {
+		return badRequest("the request has a body; pass the parameters in the URL")
+	}
+	return nil
+}
+
+func isEmptyObject(text string) bool { return strings.Join(strings.Fields(text), "") == "{}" }

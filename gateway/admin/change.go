@@ -77,7 +77,7 @@ const SkipNoSource = "no source queue to return to"
 func (t Tally) Skips(action MessageAction) (skips []Skip) {
 	for _, s := range []Skip{
 		{t.InFlight, "in flight"},
-		{t.Blocked, "behind a message of the same group that was in flight"},
+		{t.Blocked, "behind a message of the same group that was in flight or skipped"},
 		{t.NoSource, SkipNoSource},
 		{t.Unchanged, action.Unchanged},
 	} {

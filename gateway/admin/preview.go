@@ -61,17 +61,21 @@ func (p *Preview) Add(page *MessageList) error {
 	}
 	p.Positions = append(p.Positions, page.Positions)
 	for i := range page.Messages {
-		p.count(&page.Messages[i])
+		p.count(&page.Messages[i], page.Lifetime)
 	}
 	return nil
 }
 
-func (p *Preview) count(m *Message) {
+func (p *Preview) count(m *Message, lifetime int64) {
 	p.Count++
 	if m.State == MessageInFlight {
 		p.InFlight++
 	}
-	switch until := m.Arrived + p.Retention; {
+	until := m.Arrived + p.Retention
+	if lifetime > 0 {
+		until = min(until, m.Sent+lifetime)
+	}
+	switch {
 	case m.Arrived < p.ReplayableSince:
 		p.Unreplayable++
 	case p.ReplayableUntil == 0 || until < p.ReplayableUntil:

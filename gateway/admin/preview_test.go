@@ -38,3 +38,12 @@ func TestPreviewIsBoundedAndNeedsPositions(t *testing.T) {
 		t.Errorf("beyond the bound: %v", err)
 	}
 }
+
+func TestPreviewAllowsForTheExpiryOfDeadLetters(t *testing.T) {
+	var p Preview
+	deadLetter := Message{Sent: 55, Arrived: 95}
+	testcheck.Must(t, p.Add(&MessageList{Time: 100, ReplayableSince: 60, Lifetime: 50, Positions: "p", Messages: []Message{deadLetter}}))
+	if p.ReplayableUntil != 105 {
+		t.Errorf("it can be replayed until %d, want 105", p.ReplayableUntil)
+	}
+}

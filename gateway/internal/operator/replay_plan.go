@@ -17,6 +17,8 @@ const (
 	maxPlanBytes = 64 << 10
 	planVersion  = 1
 
+	// The flags of an encoded plan.
+	traitDoubtful, traitJoined = 1, 2
 	// The flags of an encoded range.
 	flagPartition, flagFinished, flagBits = 1, 2, 2
 )
@@ -35,7 +37,10 @@ type ReplayPlan struct {
 	// Count is the number of messages. Unbound counts the other offsets that Compact had to include in the
 	// ranges, although they may hold unfinished messages.
 	Count, Unbound int64
+	// Doubtful means that the preview has counted messages that may have been moved instead of deleted.
+	Doubtful bool
 
+	joined bool          // Compact has closed a gap
 	ranges []offsetRange // ascending
 }
 
@@ -85,6 +90,7 @@ func (p *ReplayPlan) Compact() {
 		}
 	}
 	p.ranges = joined
+	p.joined = true
 }
 
 // unfinishedBefore bounds the unfinished messages in the gap before a range.
@@ -115,12 +121,30 @@ func (p *ReplayPlan) Contains(at Position) bool {
 	return ok && next == at
 }
 
+// Admits reports whether a replay sends a deleted message. A closed gap can hold messages that the preview knew to
+// be moved. Once the queue has forgotten that, they cannot be told from the counted ones, and neither is sent.
+func (p *ReplayPlan) Admits(at Position, maybeMoved bool) bool {
+	forgottenSince := maybeMoved && !p.Doubtful
+	if forgottenSince && p.joined {
+		return false
+	}
+	return p.Contains(at)
+}
+
 // String returns the token.
 func (p *ReplayPlan) String() string {
 	raw := binary.AppendUvarint([]byte{planVersion}, p.Incarnation)
 	for _, n := range []int64{p.Since, p.Until, int64(p.Conditions), p.Count, p.Unbound} {
 		raw = binary.AppendUvarint(raw, uint64(n))
 	}
+	var traits uint64
+	if p.Doubtful {
+		traits |= traitDoubtful
+	}
+	if p.joined {
+		traits |= traitJoined
+	}
+	raw = binary.AppendUvarint(raw, traits)
 	var last offsetRange
 	for _, r := range p.ranges {
 		var flags uint64
@@ -161,6 +185,9 @@ func ParseReplayPlan(token string) (*ReplayPlan, error) {
 		Count:       int64(in.next(maxOffset)),
 		Unbound:     int64(in.next(maxOffset)),
 	}
+	traits := in.next(traitDoubtful | traitJoined)
+	p.Doubtful = traits&traitDoubtful != 0
+	p.joined = traits&traitJoined != 0
 	var r offsetRange
 	for len(in.rest) > 0 {
 		head := in.next(maxOffset << flagBits)

@@ -93,3 +93,20 @@ func TestRetentionOvertakesASlowReplay(t *testing.T) {
 		t.Errorf("the risks are %+v", risks)
 	}
 }
+
+func TestJoinedPlanAdmitsNoForgottenMove(t *testing.T) {
+	for _, c := range []struct {
+		messages       int64
+		doubtful, want bool
+	}{{10, false, true}, {2 * MaxPlanGaps, false, false}, {2 * MaxPlanGaps, true, true}} {
+		plan := &ReplayPlan{Doubtful: c.doubtful}
+		for i := range c.messages {
+			plan.Add(Position{Offset: 2 * i}, 2*c.messages)
+		}
+		plan.Compact()
+		parsed, err := ParseReplayPlan(plan.String())
+		if err != nil || parsed.Admits(Position{}, true) != c.want || !parsed.Admits(Position{}, false) {
+			t.Errorf("%+v: the plan is wrong, or its error is %v", c, err)
+		}
+	}
+}

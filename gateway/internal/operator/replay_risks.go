@@ -44,9 +44,9 @@ func (r *ReplayRisks) Warnings(plan *ReplayPlan, rate int) []string {
 		}
 	}
 	warn(r.Expiring > 0, "The retention period has ended, or ends within a minute, for %d of the %d messages. "+
-		"The replay fails if they are removed before it reaches them. Raise the queue's YdbTopicRetentionSeconds first.", r.Expiring, plan.Count)
+		"The replay fails if they are removed before it reaches them. First raise the queue's YdbTopicRetentionSeconds or MessageRetentionPeriod, whichever ends sooner.", r.Expiring, plan.Count)
 	warn(r.Overtaken(rate), "Retention will overtake the replay unless it sends at least %d messages per second. "+
-		"Raise the rate, or the queue's YdbTopicRetentionSeconds.", r.MinRate)
+		"Raise the rate, or the queue's YdbTopicRetentionSeconds or MessageRetentionPeriod, whichever ends sooner.", r.MinRate)
 	warn(r.MaybeMoved > 0, "For %d of the %d messages, the queue no longer knows whether they were deleted or moved to another queue. "+
 		"They are sent in either case, so dead letters can be among them.", r.MaybeMoved, plan.Count)
 	warn(r.Copies > 0, "An earlier replay wrote %d of the %d messages, and these copies are sent again too. "+
