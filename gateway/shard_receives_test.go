@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -133,4 +134,52 @@ func TestBrokenShardCountsAsEmpty(t *testing.T) {
 			}
 		}
 	})
+}
+
+// One owner loses the topic server but still responds to its peers, while consumers receive without a pause.
+func TestOwnerWithoutDatabaseDelaysOnlyItsShard(t *testing.T) {
+	const consumers = 9
+	for _, latency := range []time.Duration{5 * time.Millisecond, 150 * time.Millisecond} {
+		synctest.Test(t, func(t *testing.T) {
+			f := (&fleet{t: t, net: newNetwork(), before: func() {}, latency: latency}).open([]string{"a", "b", "c"})
+			q := f.all[0].create("q", sharded("q", 3))
+			at, cutOff := f.shardOwner("q", 0, 3), f.shardOwner("q", 1, 3)
+			for i := range 60 {
+				var entries []object
+				for id := range 10 {
+					entries = append(entries, object{"Id": fmt.Sprint(id), "MessageBody": "m", "MessageGroupId": groupIn(i%3, 3)})
+				}
+				at.call("SendMessageBatch", object{"QueueUrl": q, "Entries": entries})
+			}
+			at.attributes(q)
+			elapse(t, 2*time.Second)
+			var received atomic.Int64
+			var stop atomic.Bool
+			var running sync.WaitGroup
+			for range consumers {
+				running.Go(func() {
+					for i := 0; i < 100 && !stop.Load(); i++ {
+						got := at.messages(q, object{"MaxNumberOfMessages": 1, "WaitTimeSeconds": 5})
+						received.Add(int64(len(got)))
+					}
+				})
+			}
+			count := func(roundTrips time.Duration) int64 {
+				before := received.Load()
+				elapse(t, roundTrips*latency)
+				return received.Load() - before
+			}
+			count(8)
+			healthy := count(12)
+			reconnect := cutOff.topics.hold()
+			count(8)
+			degraded := count(12)
+			stop.Store(true)
+			reconnect()
+			running.Wait()
+			if healthy < 11*consumers || degraded < healthy*6/10 {
+				t.Errorf("at %v, 12 round trips delivered %d messages before the loss and %d after it", latency, healthy, degraded)
+			}
+		})
+	}
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"container/list"
 	"errors"
+	"math"
 	"math/rand/v2"
 	"sync"
 	"time"
@@ -34,8 +35,10 @@ type shardPolls struct {
 }
 
 type shardHistory struct {
-	inFlight int       // receives and probes
-	silent   time.Time // since when none of them has ended
+	probes   int           // in flight
+	silent   time.Time     // since when they have waited without any response from the shard
+	receives list.List     // of time.Time: when those in flight began, oldest first
+	usual    time.Duration // the moving average of how long a receive takes to return messages
 	// trustUntil is until when a receive needs no probe. If late is set, the next receive needs none either: the
 	// last probe succeeded after its receive had moved on, and a distant shard would otherwise never be asked.
 	trustUntil time.Time
@@ -45,9 +48,34 @@ type shardHistory struct {
 	watches    int       // since a receive last found messages
 }
 
-// stalled reports whether the shard must get no further request until one of them ends.
+// inFlight returns the number of requests that wait for the shard.
+func (h *shardHistory) inFlight() int { return h.probes + h.receives.Len() }
+
+// patience returns how long a receive may take before it is overdue.
+func (h *shardHistory) patience() time.Duration { return stallTime + 2*h.usual }
+
+// stalled reports whether the shard must get no further request for now. No other response excuses an
+// overdue receive: an owner that cannot write its journal still responds to probes and empty receives.
 func (h *shardHistory) stalled(now time.Time) bool {
-	return h.inFlight > 0 && now.Sub(h.silent) >= stallTime
+	if h.probes > 0 && now.Sub(h.silent) >= stallTime {
+		return true
+	}
+	oldest := h.receives.Front()
+	if oldest == nil {
+		return false
+	}
+	began, _ := oldest.Value.(time.Time) // the list holds times only
+	return now.Sub(began) >= h.patience()
+}
+
+// endReceive records the end of a receive. Only one that found messages has waited for the journal, and
+// one that waited for a failover must not hide the next stall.
+func (h *shardHistory) endReceive(receive *list.Element, now time.Time, found bool) {
+	began, _ := h.receives.Remove(receive).(time.Time)
+	if found {
+		took := min(now.Sub(began), h.patience())
+		h.usual += (took - h.usual) / 4
+	}
 }
 
 // beginWatch records a watch, and returns how long to delay it. A shard that reports messages but
@@ -104,17 +132,29 @@ func (s *shardPolls) choose(p *poll) (shard int, ok bool) {
 			due &^= 1 << i
 		}
 	}
-	candidates = cmp.Or(due, candidates)
+	if candidates == 0 {
+		s.enlist(p)
+		return 0, false
+	}
+	shard = s.leastBusy(cmp.Or(due, candidates))
+	s.next = shard + 1
+	s.unlist(p)
+	return shard, true
+}
+
+// leastBusy returns the candidate with the fewest requests in flight, and among equals the next in the rotation.
+// A shard that stops responding thus holds only its share of the receives until it counts as stalled. s.mu is held.
+func (s *shardPolls) leastBusy(candidates shardSet) (best int) {
+	fewest := math.MaxInt
 	for i := range s.shards {
-		shard = (s.next + i) % len(s.shards)
-		if candidates.has(shard) {
-			s.next = shard + 1
-			s.unlist(p)
-			return shard, true
+		shard := (s.next + i) % len(s.shards)
+		inFlight := s.shards[shard].inFlight()
+		if candidates.has(shard) && inFlight < fewest {
+			best = shard
+			fewest = inFlight
 		}
 	}
-	s.enlist(p)
-	return 0, false
+	return best
 }
 
 // enlist puts p into the waiting list. Several receives can be woken together, and come back in any order, so
@@ -183,26 +223,32 @@ func (s *shardPolls) trust(shard int) bool {
 	return trusted
 }
 
-// begin records that a receive or a probe is sent to a shard. The caller then calls asked or probed.
-func (s *shardPolls) begin(shard int) {
+// beginProbe records that a probe is sent to a shard. The caller then calls probed.
+func (s *shardPolls) beginProbe(shard int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	h := &s.shards[shard]
-	if h.inFlight == 0 {
+	if h.probes == 0 {
 		h.silent = time.Now()
 	}
-	h.inFlight++
+	h.probes++
 }
 
-// end records the end of a receive or a probe. s.mu is held.
-func (s *shardPolls) end(h *shardHistory, now time.Time, succeeded bool) {
-	if h.stalled(now) {
-		s.wake(s.waiting.Len()) // Every short poll may be waiting for this shard.
-	}
-	h.inFlight--
+// beginReceive records that a receive is sent to a shard. The caller passes the result to asked.
+func (s *shardPolls) beginReceive(shard int) *list.Element {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.shards[shard].receives.PushBack(time.Now())
+}
+
+// ended records that a receive or a probe is no longer in flight. s.mu is held.
+func (s *shardPolls) ended(h *shardHistory, now time.Time, succeeded, wasStalled bool) {
 	h.silent = now
 	if succeeded {
 		h.trustUntil = now.Add(trustTime)
+	}
+	if wasStalled && !h.stalled(now) {
+		s.wake(s.waiting.Len()) // Every short poll may be waiting for this shard.
 	}
 }
 
@@ -210,19 +256,24 @@ func (s *shardPolls) end(h *shardHistory, now time.Time, succeeded bool) {
 func (s *shardPolls) probed(shard int, succeeded bool, took time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	now := time.Now()
 	h := &s.shards[shard]
-	s.end(h, time.Now(), succeeded)
+	wasStalled := h.stalled(now)
+	h.probes--
+	s.ended(h, now, succeeded, wasStalled)
 	h.late = succeeded && took >= stallTime
 }
 
 // asked records the end of a receive at a shard, which other receives may then pass over for the given time.
 // It reports whether the caller must start a watch, and after which delay.
-func (s *shardPolls) asked(shard int, o *outcome, pass time.Duration) (watch bool, delay time.Duration) {
+func (s *shardPolls) asked(shard int, receive *list.Element, o *outcome, pass time.Duration) (watch bool, delay time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	now := time.Now()
 	h := &s.shards[shard]
-	s.end(h, now, o.err == nil)
+	wasStalled := h.stalled(now)
+	h.endReceive(receive, now, len(o.received) > 0)
+	s.ended(h, now, o.err == nil, wasStalled)
 	h.passUntil = now.Add(pass)
 	s.broken &^= 1 << shard
 	if errors.Is(o.err, consumer.ErrBroken) {

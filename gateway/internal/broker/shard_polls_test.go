@@ -1,6 +1,12 @@
 package broker
 
-import "testing"
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"sqsgate/consumer"
+)
 
 // A receive that finds messages wakes the next two, which find none and wait again.
 func TestWokenPollsKeepTheirOrder(t *testing.T) {
@@ -24,5 +30,49 @@ func TestWokenPollsKeepTheirOrder(t *testing.T) {
 				t.Errorf("after coming back in the order %v, poll %d is passed over", comeBack, i)
 			}
 		}
+	}
+}
+
+// The shard is the only one with messages, and it responds to everything that needs no journal.
+func TestOverdueReceiveStallsItsShard(t *testing.T) {
+	for _, usual := range []time.Duration{time.Millisecond, 150 * time.Millisecond} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newShardPolls(2)
+			s.watched = 1 << 1
+			p := &poll{polls: s, woken: make(chan struct{}, 1)}
+			found := &outcome{received: make([]consumer.Received, 1)}
+			pass := func(d time.Duration) { <-time.After(d) }
+			receive := func(took time.Duration) {
+				r := s.beginReceive(0)
+				pass(took)
+				s.asked(0, r, found, 0)
+			}
+			for range 20 {
+				receive(usual)
+			}
+			receive(5 * time.Second) // a failover
+
+			hanging := s.beginReceive(0)
+			pass(2 * usual)
+			if _, ok := s.choose(p); !ok {
+				t.Errorf("a shard that usually takes %v is skipped after twice that", usual)
+			}
+			pass(usual + 2*stallTime)
+			s.beginProbe(0)
+			s.probed(0, true, 0)
+			s.asked(0, s.beginReceive(0), &outcome{}, 0)
+			s.unwatch(0, true)
+			if _, ok := s.choose(p); ok {
+				t.Fatalf("a shard that usually takes %v is asked despite an overdue receive", usual)
+			}
+
+			s.asked(0, hanging, found, 0)
+			if len(p.woken) != 1 {
+				t.Error("the end of the overdue receive woke no poll")
+			}
+			if _, ok := s.choose(p); !ok {
+				t.Error("the shard is still skipped")
+			}
+		})
 	}
 }

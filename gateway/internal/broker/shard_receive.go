@@ -14,12 +14,13 @@ import (
 )
 
 const (
-	// A shard that has left all requests without a response for stallTime is skipped until it responds.
+	// A shard is skipped while it is silent for stallTime after a probe, or while a receive there is overdue
+	// by that much. See shardHistory.stalled.
 	stallTime = 100 * time.Millisecond
 	// A shard that has responded within trustTime is not probed. That bounds the rate of probes.
 	trustTime = 5 * time.Millisecond
 	// Another gateway's shard whose messages are younger than freshAge is passed over for up to passTime
-	// while a local one has messages, which saves forwarding. A shard with a backlog keeps its full share.
+	// while a local one has messages, which saves forwarding. A shard with a backlog is not passed over.
 	freshAge, passTime = time.Second, 100 * time.Millisecond
 	// watchTime bounds a watch. Only a receive that finds the shard empty starts another.
 	watchTime = api.MaxWaitSeconds * time.Second
@@ -184,7 +185,7 @@ func (p *poll) take(shard int, o *outcome) (done bool) {
 // too, and the receive will report it. The shard stays stalled for as long as the probe continues.
 func (p *poll) probe(shard int) bool {
 	responded := make(chan struct{})
-	p.polls.begin(shard)
+	p.polls.beginProbe(shard)
 	began := time.Now()
 	go func() {
 		o := p.broker.dispatchToShard(p.broker.waits, p.queue, shard, &operation{kind: opWatch})
@@ -204,7 +205,7 @@ func (p *poll) ask(ctx context.Context, shard int) outcome {
 	r := p.request
 	r.Wait = 0
 	r.Gone = nil
-	p.polls.begin(shard)
+	receive := p.polls.beginReceive(shard)
 	o := p.broker.dispatchToShard(ctx, p.queue, shard, &operation{kind: opReceive, receive: r, longPoll: !p.short})
 	if !p.short && errors.Is(o.err, consumer.ErrOverLimit) {
 		o.err = nil // A long poll waits until messages are deleted.
@@ -214,7 +215,7 @@ func (p *poll) ask(ctx context.Context, shard int) outcome {
 	if fresh && p.broker.Clustered() && !p.broker.Homes.Here(p.queue.Shards()[shard].key) {
 		pass = passTime
 	}
-	if watch, delay := p.polls.asked(shard, &o, pass); watch {
+	if watch, delay := p.polls.asked(shard, receive, &o, pass); watch {
 		go p.broker.watch(p.queue, shard, delay)
 	}
 	return o
