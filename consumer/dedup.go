@@ -181,7 +181,8 @@ func (q *Queue) Reserve(ctx context.Context, ids []DeduplicationID) ([]Reservati
 // awaitWindow waits until the queue is open and its window is complete. It returns the window's history as of
 // a moment before the window was seen to be complete.
 func (q *Queue) awaitWindow(ctx context.Context) (windowHistory, error) {
-	if !q.sent.Load() && !q.sent.Swap(true) {
+	if !q.window.sent.Load() && !q.window.sent.Swap(true) {
+		q.window.changes.notify()
 		defer q.prepareWrite(ctx)()
 	}
 	if _, err := q.assignment.ready(ctx); err != nil {

@@ -11,17 +11,22 @@ import (
 	"sqsgate/codec"
 	"sqsgate/internal/retry"
 	"sqsgate/internal/ydb"
+	"sqsgate/partition"
 )
 
 // A complete window can still lack a message: a former owner, a mover or a Topic API writer may have
 // stored it since, or a send whose outcome was unknown. A send is therefore confirmed only when the
 // window covers every offset in front of its message. Offsets are covered when the owner loads them,
-// when this process's own writes to them are acknowledged, or when a send reads them.
+// when this process's own writes to them are acknowledged, when a send reads them, or when a send has
+// shown that no other send can have stored them (dedup_foreign.go).
 
 const (
 	// gapWait is how long a send waits for other acknowledgements and for the readahead before it reads
 	// the offsets in front of its message itself.
 	gapWait = 50 * time.Millisecond
+	// ackWait is how long it waits for other acknowledgements alone. They arrive in order, so this covers
+	// only the scheduling of their goroutines.
+	ackWait = time.Millisecond
 	// coveredToEnd is the coverage of a split partition that is covered entirely.
 	coveredToEnd = codec.MaxCheckedOffset
 )
@@ -31,6 +36,8 @@ type coverages struct {
 	mu          sync.RWMutex
 	byPartition map[int64]*coverage
 	lastPurged  atomic.Int64 // the highest partition that has a purge mark
+	// doubt lasts while a send that this process does not track may have been stored, or may yet be.
+	doubt period
 }
 
 func (s *coverages) of(partition int64) *coverage {
@@ -68,12 +75,19 @@ func (s *coverages) markOf(partition int64) int64 {
 	return mark
 }
 
-// withdraw undoes coverage.wrote for a message whose ID was not recorded, so that it is read again.
-func (s *coverages) withdraw(partition, offset int64) {
-	s.of(partition).withdraw(offset)
+// withdraw makes sends read the offsets again at which a message may be stored whose ID was not recorded. Those
+// begin at an offset of one partition, and include the partitions that the sender's layout lacked.
+func (w *window) withdraw(from position, layout *partition.Map) {
+	w.beginDoubt() // first, so that no send skips these offsets again
+	s := &w.coverage
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	for _, c := range s.byPartition {
+	for id, c := range s.byPartition {
+		if _, listed := layout.Info(id); !listed {
+			c.withdraw(0)
+		} else if id == from.partition {
+			c.withdraw(from.offset)
+		}
 		c.ancestorsCovered.Store(false)
 	}
 }
@@ -82,6 +96,8 @@ func (s *coverages) withdraw(partition, offset int64) {
 type coverage struct {
 	reading          chan struct{} // held while a send reads the partition
 	ancestorsCovered atomic.Bool
+	backlogged       atomic.Bool // the owner's readahead is full, lags or has not begun
+	shared           period      // lasts while sends find messages of others in front of theirs
 
 	mu      sync.Mutex
 	upto    int64   // every offset below it is covered or purged
@@ -124,6 +140,17 @@ func (c *coverage) wrote(offset int64) {
 		return
 	}
 	c.advance(offset + 1)
+}
+
+// skip covers the offsets below upto without their IDs, and reports whether it could.
+func (c *coverage) skip(upto int64, doubt *period) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if doubt.lasts() {
+		return false
+	}
+	c.advance(upto)
+	return true
 }
 
 func (c *coverage) withdraw(offset int64) {
@@ -185,6 +212,9 @@ func (w *window) awaitCoverage(ctx context.Context, partition, upto int64, ances
 	}
 	defer c.unwatch(waiter)
 	retry.Wait(ctx, wait, waiter.passed)
+	if !isClosed(waiter.passed) {
+		c.shared.extend(sharedFor)
+	}
 	for !isClosed(waiter.passed) {
 		select {
 		case <-waiter.passed:
@@ -222,8 +252,11 @@ func (w *window) readGap(ctx context.Context, partition, upto int64, ancestorsOf
 	return err
 }
 
+// skipFunc tries to cover a partition's offsets below upto without reading them, and reports whether it has.
+type skipFunc func(ctx context.Context, partition, upto int64) bool
+
 // coverAncestors returns when the window covers the ancestors of a partition to their ends.
-func (w *window) coverAncestors(ctx context.Context, partition int64, ancestorsOf ancestorFunc) error {
+func (w *window) coverAncestors(ctx context.Context, partition int64, ancestorsOf ancestorFunc, skip skipFunc) error {
 	c := w.coverage.of(partition)
 	if c.ancestorsCovered.Load() {
 		return nil
@@ -237,8 +270,10 @@ func (w *window) coverAncestors(ctx context.Context, partition int64, ancestorsO
 		if err != nil {
 			return fmt.Errorf("%w: finding the end of partition %d: %s", ErrUnavailable, id, err.Error())
 		}
-		if err := w.awaitCoverage(ctx, id, end, ancestorsOf, 0); err != nil {
-			return err
+		if !skip(ctx, id, end) {
+			if err := w.awaitCoverage(ctx, id, end, ancestorsOf, 0); err != nil {
+				return err
+			}
 		}
 		ancestor.add(end, coveredToEnd)
 	}
@@ -256,4 +291,6 @@ func (ep *epoch) coverLoaded(upto int64) {
 	if mark, _ := c.bounds(); mark >= ep.machine.PurgeMark() {
 		c.add(0, upto)
 	}
+	lagging := ep.now()-ep.machine.Written() > followInterval.Milliseconds()
+	ep.window.noteBacklog(c, lagging || ep.want() == 0)
 }

@@ -16,6 +16,11 @@ type proofs struct {
 	calls      map[*owner]*call
 }
 
+// anew returns proofs for the same send that begin later than those of p.
+func (p *proofs) anew() proofs {
+	return proofs{assignment: p.assignment, window: p.window, interrupts: p.interrupts}
+}
+
 // newProof returns a call that changes nothing, and completes after a journal append.
 func newProof() *call { return newCall(lease.Input{Kind: lease.Tick}) }
 

@@ -1,6 +1,7 @@
 package consumer
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -18,7 +19,8 @@ var errNoWriters = errors.New("sending to a FIFO queue needs Options.Writers")
 // position of the first message with its ID. The IDs must be distinct. write is called at most once, with the
 // records of the new messages, and must return one result for each.
 //
-// The errors are those of Reserve, of codec.Encode and of write. A send takes one round trip if nobody else writes to the topic.
+// The errors are those of Reserve, of codec.Encode and of write, and ErrInDoubt for a message that must not be
+// retried, because a later message of its group is stored. At a stable owner, a send takes one round trip.
 func (q *Queue) Send(ctx context.Context, messages []codec.Message, write func([]partition.Message) []partition.Result) []Written {
 	s, err := q.beginSend(ctx, messages)
 	if err != nil {
@@ -32,8 +34,10 @@ func (q *Queue) Send(ctx context.Context, messages []codec.Message, write func([
 			s.proofs.begin(r.Partition) // It overlaps with the write.
 		}
 	}
+	s.proveBeforeWrite(ctx)
 	fresh := s.encode(messages)
 	if len(fresh) > 0 {
+		s.beginOverlap()
 		s.noteResults(write(fresh))
 		s.findFirsts(ctx)
 	}
@@ -46,6 +50,8 @@ type send struct {
 	window       *window
 	layout       *partition.Map
 	proofs       proofs
+	gapProofs    proofs // for the offsets in front of the stored messages
+	writeBegan   time.Time
 	restores     int64 // the window's, when the send began
 	reservations []Reservation
 	recorded     []Written // for window.complete; an error leaves the ID to the messages that were read
@@ -54,6 +60,7 @@ type send struct {
 
 // sendEntry is the state of one message of a send.
 type sendEntry struct {
+	group   string
 	checked codec.Checked
 	result  partition.Result
 	stored  bool // the write has succeeded
@@ -89,11 +96,12 @@ func (q *Queue) beginSend(ctx context.Context, messages []codec.Message) (*send,
 	ids := make([]DeduplicationID, len(messages))
 	for i := range messages {
 		ids[i] = DeduplicationID{ID: messages[i].DeduplicationID, Group: messages[i].GroupID}
+		s.entries[i].group = messages[i].GroupID
 		id, routed := s.layout.ForGroup(messages[i].GroupID)
 		if !routed {
 			continue
 		}
-		if err := s.window.coverAncestors(ctx, id, s.ancestors); err != nil {
+		if err := s.window.coverAncestors(ctx, id, s.ancestors, s.skipAncestor); err != nil {
 			return nil, err
 		}
 		_, upto := s.window.coverage.of(id).bounds()
@@ -130,13 +138,39 @@ func (s *send) ancestors(id int64) (list []int64) {
 	return list
 }
 
-// encode returns the records of the messages that are not duplicates.
+// proveBeforeWrite fails the new messages that must not be written. A message waits for the proofs of the duplicates
+// in front of it in its group, because a retry could store those behind it. Without a mandate it waits for a proof
+// too, so that a former owner begins no write after a takeover.
+func (s *send) proveBeforeWrite(ctx context.Context) {
+	mandated := s.mandated()
+	for i := range s.entries {
+		e := &s.entries[i]
+		if s.reservations[i].Duplicate {
+			continue
+		}
+		if !mandated {
+			e.err = s.proofs.await(ctx, e.checked.Partition)
+		}
+		for j := range i {
+			earlier := &s.entries[j]
+			if earlier.group != e.group {
+				continue
+			}
+			if s.reservations[j].Duplicate && earlier.err == nil {
+				earlier.err = s.proofs.await(ctx, earlier.first.partition)
+			}
+			e.err = cmp.Or(e.err, earlier.err)
+		}
+	}
+}
+
+// encode returns the records of the messages that are neither duplicates nor failed.
 func (s *send) encode(messages []codec.Message) []partition.Message {
 	records := make([]partition.Message, 0, len(messages))
 	private := s.queue.PrivateDeduplication()
 	storeChecked := s.queue.opts.Level() >= format.Ranges
 	for i, m := range messages {
-		if s.reservations[i].Duplicate {
+		if s.reservations[i].Duplicate || s.entries[i].err != nil {
 			continue
 		}
 		m.PrivateDeduplication = private
@@ -156,6 +190,7 @@ func (s *send) encode(messages []codec.Message) []partition.Message {
 
 // noteResults takes the results of the write, and covers the offsets that were acknowledged.
 func (s *send) noteResults(results []partition.Result) {
+	s.endOverlap()
 	for i := range s.entries {
 		e := &s.entries[i]
 		if s.reservations[i].Duplicate || e.err != nil {
@@ -168,6 +203,10 @@ func (s *send) noteResults(results []partition.Result) {
 		e.first = position{e.result.Partition, e.result.Offset}
 		if e.stored && !e.result.Located {
 			s.window.coverage.of(e.first.partition).wrote(e.first.offset)
+		}
+		rejected := errors.Is(e.err, partition.ErrThrottled) || errors.Is(e.err, partition.ErrOverloaded)
+		if !e.stored && !rejected {
+			s.window.withdraw(position{e.checked.Partition, e.checked.Offset}, s.layout)
 		}
 	}
 }
@@ -200,10 +239,17 @@ func (s *send) awaitCoverage(ctx context.Context, p position) error {
 	if err := s.loadLayout(ctx, p.partition); err != nil {
 		return err
 	}
-	if err := s.window.coverAncestors(ctx, p.partition, s.ancestors); err != nil {
+	if err := s.window.coverAncestors(ctx, p.partition, s.ancestors, s.skipAncestor); err != nil {
 		return err
 	}
-	return s.window.awaitCoverage(ctx, p.partition, p.offset+1, s.ancestors, gapWait)
+	if s.window.skipForeign(ctx, p.partition, p.offset+1, &s.gapProofs) {
+		return nil
+	}
+	wait := gapWait
+	if c := s.window.coverage.of(p.partition); c.backlogged.Load() && c.shared.lasts() {
+		wait = ackWait
+	}
+	return s.window.awaitCoverage(ctx, p.partition, p.offset+1, s.ancestors, wait)
 }
 
 // compare checks a stored message against the messages with its ID that were read during its reservation.
@@ -258,10 +304,21 @@ func (s *send) finish(ctx context.Context) []Written {
 		switch {
 		case !e.stored:
 		case e.err != nil:
-			s.window.coverage.withdraw(e.result.Partition, e.result.Offset)
+			s.window.withdraw(position{e.result.Partition, e.result.Offset}, s.layout)
+			if s.overtaken(i) {
+				written[i].Err = fmt.Errorf("%w: a later message of the group is stored: %s", ErrInDoubt, e.err.Error())
+			}
 		case !e.repeated:
 			s.recorded[i] = written[i]
 		}
 	}
 	return written
+}
+
+// overtaken reports whether a later message of an entry's group is stored. If the entry's own copy counts as a
+// duplicate of a purged message, a retry would store it behind that one.
+func (s *send) overtaken(i int) bool {
+	return slices.ContainsFunc(s.entries[i+1:], func(later sendEntry) bool {
+		return later.stored && later.group == s.entries[i].group
+	})
 }

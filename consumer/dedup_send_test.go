@@ -114,8 +114,14 @@ func (g *fifoGateway) send(id, body string) consumer.Written {
 func (g *fifoGateway) hold(id, body string) (release func() consumer.Written) {
 	released := make(chan struct{})
 	response := make(chan consumer.Written, 1)
-	go func() { response <- g.sendAfter(id, body, func() { <-released }) }()
-	synctest.Wait()
+	held := make(chan struct{})
+	go func() {
+		response <- g.sendAfter(id, body, func() {
+			close(held)
+			<-released
+		})
+	}()
+	<-held
 	return func() consumer.Written {
 		g.s.t.Helper()
 		close(released)

@@ -27,6 +27,7 @@ type window struct {
 	rules      *rules
 	client     *topicClient
 	assignment *assignment
+	ownership  *ownership
 	log        *slog.Logger
 	changes    *broadcast // the assignment's; also notified when a partition is loaded
 
@@ -35,6 +36,8 @@ type window struct {
 	filled   atomic.Bool    // all of them are, which spares each send the lock
 
 	coverage   coverages
+	opened     atomic.Bool  // an epoch has begun
+	sent       atomic.Bool  // Queue.Send or Queue.Reserve has been called
 	interrupts atomic.Int64 // counts the epochs that have ended
 	restores   atomic.Int64 // counts the times that IDs were taken from a journal, which omits those of duplicates
 }
@@ -93,6 +96,7 @@ func (w *window) uncover(partition int64) {
 func (w *window) interrupt(partition int64) {
 	w.uncover(partition)
 	w.interrupts.Add(1)
+	w.beginDoubt()
 }
 
 // missing returns the partitions that the window lacks. complete is false until the topic is described.
@@ -259,6 +263,8 @@ func endOf(run []lease.BacklogID) int64 { return run[len(run)-1].Offset + 1 }
 // machine knows are added immediately. The unloaded rest of the log is read in the background.
 func (ep *epoch) loadWindow() {
 	o := ep.owner
+	ep.noteFormerOwner()
+	ep.window.noteBacklog(ep.window.coverage.of(o.partition), ep.waiting)
 	from := ep.window.noteWindow(o.partition, ep.machine)
 	runs := backlogRuns(ep.machine)
 	ep.noteAncestorWindows()
@@ -268,6 +274,7 @@ func (ep *epoch) loadWindow() {
 			err := ep.window.readWindow(ctx, o.partition, from, runs, neverDuplicate)
 			if err == nil {
 				ep.window.cover(o.partition)
+				ep.window.follow(ctx, o.partition)
 				return
 			}
 			if !retries.failed(ctx, err, nil) {

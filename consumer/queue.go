@@ -49,7 +49,6 @@ type Queue struct {
 
 	used   atomic.Int64 // time of the last request, ns since the epoch
 	rotate atomic.Uint32
-	sent   atomic.Bool // Send or Reserve has been called
 }
 
 // start runs the queue until stop. If after is not nil, it first waits for it to be closed.

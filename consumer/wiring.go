@@ -37,6 +37,7 @@ func newQueue(c *Consumer, spec Spec) *Queue {
 		queue.log = queue.log.With(slog.Int("shard", spec.Shard))
 	}
 	queue.window = &window{
+		ownership:  ownership,
 		stripes:    newStripes(c.ids, c.metrics, spec.MaxPartitions/int64(spec.shards())),
 		rules:      queue.rules,
 		client:     queue.client,

@@ -177,7 +177,8 @@ func TestRoundTripsOfATakeover(t *testing.T) {
 	})
 }
 
-// A duplicate waits for a journal append instead of the write, and a batch overlaps the two.
+// A duplicate waits for a journal append instead of the write, and a batch overlaps the two unless that could
+// reorder a group.
 func TestRoundTripsOfFIFOSends(t *testing.T) {
 	inBubble(t, parts{server: func(o *topicd.Options) { o.Latency = roundTrip }}, func(t *testing.T, s *stack) {
 		const q = coldQueue("q.fifo")
@@ -192,6 +193,7 @@ func TestRoundTripsOfFIFOSends(t *testing.T) {
 		send("first")
 		roundTrips(t, s.control, "a new message", 1, func() { send("second") })
 		roundTrips(t, s.control, "a duplicate", 1, func() { send("second") })
-		roundTrips(t, s.control, "a duplicate and a new message", 1, func() { send("first", "third") })
+		roundTrips(t, s.control, "a new message and a duplicate", 1, func() { send("third", "first") })
+		roundTrips(t, s.control, "a duplicate and a new message of its group", 2, func() { send("first", "fourth") })
 	})
 }
