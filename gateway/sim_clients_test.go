@@ -152,7 +152,7 @@ func (c *simClient) remake(ctx context.Context) {
 	const polls = 10
 	deleted := make(map[any]bool) // by body
 	for life := 0; c.pause(ctx); life++ {
-		a := ask{remade: true}
+		var a ask
 		created := c.w.call(context.Background(), c.rnd, &a, "CreateQueue", object{"QueueName": "again", "Attributes": sharded("again", c.q.shards)})
 		if created == nil {
 			continue

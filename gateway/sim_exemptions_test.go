@@ -26,8 +26,6 @@ const (
 	estimatedCounts exemption = "While a partition is being reopened or cannot be served, all its uncommitted messages count as visible, even deleted ones."
 	// The numbers of dropped and expired publications have only a lower bound, because owners change on every seed.
 	recountedOutcomes exemption = "After a crash or a failover, the outcome counters can count a publication again."
-	// On seeds with faults, a request may not find the queue that remake deletes and creates all the time.
-	staleCatalog exemption = "A gateway with a stale catalog can report that a recreated queue does not exist."
 )
 
 // covers returns the condition. It marks the places that tolerate something.
@@ -37,7 +35,7 @@ func TestExemptionsAreDocumented(t *testing.T) {
 	page, err := os.ReadFile("../docs/guarantees.md")
 	testcheck.Must(t, err)
 	text := strings.Join(strings.Fields(string(page)), " ")
-	for _, e := range []exemption{mayTakeEffect, lostReceive, lostForward, estimatedCounts, recountedOutcomes, staleCatalog} {
+	for _, e := range []exemption{mayTakeEffect, lostReceive, lostForward, estimatedCounts, recountedOutcomes} {
 		if !strings.Contains(text, string(e)) {
 			t.Errorf("docs/guarantees.md does not say %q", e)
 		}

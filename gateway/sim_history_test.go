@@ -52,7 +52,6 @@ type ask struct {
 	at       string // the gateway
 	from, to instant
 	verdict  verdict
-	remade   bool // its queue is deleted and created all the time
 }
 
 type message struct {

@@ -92,7 +92,7 @@ func (w *simulation) exchangeAt(ctx context.Context, m *fleetMember, a *ask, act
 	case v == done, mayTakeEffect.covers(clientLeft), v == rejected && isExpected(action, code, got.body):
 	case w.graceful:
 		w.fail("%s at %s has failed, though gateways only left and came: %d %.300s, %v", action, m.name, got.status, got.body, err)
-	case mayTakeEffect.covers(v == unknown || repeatsTask || repeatsDeletion), staleCatalog.covers(missing && a.remade):
+	case mayTakeEffect.covers(v == unknown || repeatsTask || repeatsDeletion):
 		w.h.note("%s at %s: %d %.300s, %v", action, m.name, got.status, got.body, err)
 	default:
 		w.fail("%s at %s was rejected: %d %.300s", action, m.name, got.status, got.body)

@@ -123,9 +123,9 @@ func (c *Catalog) Ready() error {
 	return c.down
 }
 
-// Get returns the queue. If the name is not in the catalog, Get checks the server immediately and
-// adopts a topic that has the consumer. It returns ErrNotFound, ErrInvalidName,
-// *SharedConsumerError, ErrUnavailable if ctx ends before the catalog has been read, or an error
+// Get returns the queue. If the name is not in the catalog, Get reads the log to its end, and then checks
+// the server and adopts a topic that has the consumer. It returns ErrNotFound, ErrInvalidName,
+// *SharedConsumerError, ErrUnavailable if ctx ends before the log has been read, or an error
 // from the server.
 func (c *Catalog) Get(ctx context.Context, name string) (Queue, error) {
 	if snsentry.Is(name) {
@@ -155,11 +155,9 @@ func (c *Catalog) get(ctx context.Context, name string) (entry, error) {
 	if e, ok := c.known(name); ok && e.bound {
 		return e, nil
 	}
-	// The server is not asked about a name that is being deleted, so only the log can show a later queue.
-	if _, ok := c.deleting(name); ok {
-		if err := c.sharedCatchUp(ctx); err != nil {
-			return entry{}, fmt.Errorf("getting queue %s: %w", name, err)
-		}
+	// What is known of the name may concern an earlier queue, and only the log can show a later one.
+	if err := c.sharedCatchUp(ctx); err != nil {
+		return entry{}, fmt.Errorf("getting queue %s: %w", name, err)
 	}
 	unlock, err := c.keys.lock(ctx, name)
 	if err != nil {

@@ -186,7 +186,7 @@ func (c *Catalog) syncTopic(ctx context.Context, e entry, had, want map[string]s
 
 // SetTags sets and removes tags of the queue. It returns the same errors as Get.
 func (c *Catalog) SetTags(ctx context.Context, name string, set map[string]string, remove []string) (Queue, error) {
-	e, err := c.get(ctx, name)
+	e, err := c.latest(ctx, name)
 	if err != nil {
 		return Queue{}, err
 	}

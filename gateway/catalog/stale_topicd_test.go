@@ -148,6 +148,46 @@ func TestStaleGatewayChangesTheCurrentQueue(t *testing.T) {
 	})
 }
 
+func TestStaleGatewayFindsARecreatedQueue(t *testing.T) {
+	inBubble(t, func(t *testing.T, s *server) {
+		a, _ := s.gateway(nil)
+		b, link := s.linkedGateway()
+		// The second gateway reads the create record of the first queue, and nothing after it.
+		s.once("CreateTopic", "/local/q", topicd.Fault{Delay: time.Second})
+		time.AfterFunc(time.Second/2, func() { link.lag(2 * time.Second) })
+		s.createWith(a, "q", nil)
+		s.delete(a, "q")
+		want := s.createWith(a, "q", nil)
+		if got, err := b.Get(s.ctx(), "q"); err != nil || got.Incarnation != want.Incarnation {
+			t.Errorf("got incarnation %d and error %v, want incarnation %d", got.Incarnation, err, want.Incarnation)
+		}
+	})
+}
+
+func TestStaleGatewayWritesToARecreatedQueue(t *testing.T) {
+	inBubble(t, func(t *testing.T, s *server) {
+		a, _ := s.gateway(nil)
+		s.createWith(a, "q", nil)
+		b, link := s.linkedGateway()
+		recreate := func() {
+			link.lag(time.Second)
+			s.delete(a, "q")
+			s.createWith(a, "q", nil)
+		}
+		recreate()
+		_, err := b.SetTags(s.ctx(), "q", map[string]string{"key": "value"}, nil)
+		testcheck.Must(t, err)
+		recreate()
+		_, err = b.StartTask(s.ctx(), catalog.Task{Source: "q", ID: "first"})
+		testcheck.Must(t, err)
+		recreate()
+		_, err = a.StartTask(s.ctx(), catalog.Task{Source: "q", ID: "second"})
+		testcheck.Must(t, err)
+		_, err = b.CancelTask(s.ctx(), "q", "second")
+		testcheck.Must(t, err)
+	})
+}
+
 // A gateway that cannot write to the log sends a slow request, while another one reuses the topic's path.
 func TestBlockedGatewaySparesLaterQueues(t *testing.T) {
 	for name, c := range map[string]struct {
