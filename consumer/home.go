@@ -2,6 +2,8 @@ package consumer
 
 import (
 	"context"
+	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -48,10 +50,22 @@ func SplitKey(key string) (topic, consumer string, ok bool) {
 // until they are closed.
 func (c *Consumer) Move(topic, consumer string) {
 	for key := range allShards(topic, consumer) {
-		c.mu.Lock()
-		c.awaitDrop(key)
-		c.mu.Unlock()
 		c.handOff(key)
+	}
+}
+
+// MoveAll is Move for all queues. It stops waiting soon after ctx ends. A gateway that leaves calls it while the
+// new owners can still wait for it in Home.Release. Otherwise they would fence its last journal records.
+func (c *Consumer) MoveAll(ctx context.Context) {
+	c.handOffMoved(ctx)
+	c.mu.RLock()
+	stopping := slices.Collect(maps.Values(c.dropping))
+	c.mu.RUnlock()
+	for _, done := range stopping {
+		select {
+		case <-done:
+		case <-ctx.Done():
+		}
 	}
 }
 
@@ -59,9 +73,7 @@ func (c *Consumer) Move(topic, consumer string) {
 // snapshot, and waiting calls fail with ErrMoved.
 func (c *Consumer) handOff(key queueKey) {
 	c.mu.Lock()
-	if c.queues[key] != nil {
-		c.awaitDrop(key) // it was reopened while closing, and has not started yet
-	}
+	c.awaitDrop(key) // another caller may be closing it, and it may have been reopened meanwhile
 	q := c.queues[key]
 	if q == nil || c.closed || c.here(q.spec) {
 		c.mu.Unlock()
@@ -81,7 +93,7 @@ func (c *Consumer) here(spec *Spec) bool { return c.opts.Home == nil || c.opts.H
 func (c *Consumer) watchHome() {
 	for {
 		changed := c.opts.Home.Changed()
-		c.handOffMoved()
+		c.handOffMoved(context.Background())
 		select {
 		case <-changed:
 		case <-c.closing:
@@ -91,8 +103,8 @@ func (c *Consumer) watchHome() {
 }
 
 // handOffMoved closes the queues that this process no longer owns, maxHandOffs at a time. A queue
-// whose ownership returns before its turn stays open.
-func (c *Consumer) handOffMoved() {
+// whose ownership returns before its turn stays open, and so does one whose turn comes after ctx has ended.
+func (c *Consumer) handOffMoved(ctx context.Context) {
 	var list []queueKey
 	c.mu.Lock()
 	for key, s := range c.closedQueues {
@@ -110,7 +122,9 @@ func (c *Consumer) handOffMoved() {
 	leaving.SetLimit(maxHandOffs)
 	for _, key := range list {
 		leaving.Go(func() error {
-			c.handOff(key)
+			if ctx.Err() == nil {
+				c.handOff(key)
+			}
 			return nil
 		})
 	}

@@ -182,6 +182,25 @@ func TestReopenedQueueMoves(t *testing.T) {
 	})
 }
 
+// A gateway that leaves waits for the last snapshot of a queue, whichever caller has begun to close it.
+func TestMoveAllWaitsForTheLastSnapshot(t *testing.T) {
+	const slow = 500 * time.Millisecond
+	for _, head := range []time.Duration{0, slow / 2} {
+		twoGateways(t, 1, func(t *testing.T, s *stack, w *routing, a, _ *consumer.Consumer, _ map[string]*gatewayHome) {
+			s.write(0, plain("one")...)
+			s.want(a.Queue(spec(false)), "one")
+			began := time.Now()
+			time.AfterFunc(slow, s.control.HoldAcks(journalPath()))
+			w.move("b")
+			after(t, head)
+			a.MoveAll(t.Context())
+			if took := time.Since(began); took != slow {
+				t.Errorf("MoveAll has returned after %v, want %v", took, slow)
+			}
+		})
+	}
+}
+
 // Without an ownership lease nothing is fenced, and calls wait for the lease.
 func TestNoMandateNoFence(t *testing.T) {
 	twoGateways(t, 1, func(t *testing.T, s *stack, w *routing, a, _ *consumer.Consumer, at map[string]*gatewayHome) {

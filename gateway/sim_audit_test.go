@@ -86,11 +86,14 @@ func (w *simulation) readTopic(path string) (all []ydb.Message) {
 
 // checkCopies checks how many copies a subscription has made of each publication, where and when.
 func (w *simulation) checkCopies(t *simTopic, s *audited, copies map[*publication][]simCopy, wrong func(*publication, string, ...any)) {
-	var uncopied int64
+	var uncopied, possible int64 // the publications that must and may count as s.uncopied
 	for _, p := range t.published {
 		list := copies[p]
 		mayHave, mustHave := s.wants(p)
 		mayExpire := s.blockedUntil.Add(simOverdue).Sub(p.send.from.at) >= simExpiry
+		if mayHave && len(list) == 0 {
+			possible++
+		}
 		switch {
 		case len(list) > 1:
 			wrong(p, "it has %d copies: %v", len(list), list)
@@ -110,8 +113,11 @@ func (w *simulation) checkCopies(t *simTopic, s *audited, copies map[*publicatio
 		return
 	}
 	n := w.counted(t.Topic, s, s.uncopied)
-	if n != uncopied && !recountedOutcomes.covers(n > uncopied) {
+	if n < uncopied {
 		w.t.Errorf("%d publications did not reach %s, but only %d are counted as %s", uncopied, s.queue, n, s.uncopied)
+	}
+	if n > possible && !recountedOutcomes.covers(!w.graceful) {
+		w.t.Errorf("%d publications did not reach %s, but %d are counted as %s", possible, s.queue, n, s.uncopied)
 	}
 	w.hit("leave a publication "+s.uncopied, int(uncopied))
 }

@@ -24,7 +24,7 @@ const (
 	lostForward exemption = "A failover can also lose the response of a queue's owner to another gateway."
 	// While there are faults, the counts of a queue have only a lower bound.
 	estimatedCounts exemption = "While a partition is being reopened or cannot be served, all its uncommitted messages count as visible, even deleted ones."
-	// The numbers of dropped and expired publications have only a lower bound, because owners change on every seed.
+	// On seeds with faults, the numbers of dropped and expired publications have only a lower bound.
 	recountedOutcomes exemption = "After a crash or a failover, the outcome counters can count a publication again."
 )
 

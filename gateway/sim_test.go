@@ -253,6 +253,7 @@ func (w *simulation) leave(m *fleetMember) {
 	}
 	closing, cancelClosing := context.WithTimeout(context.Background(), 2*time.Second)
 	defer cancelClosing()
+	m.consumer.MoveAll(closing)
 	_ = m.consumer.Close(closing) // a fault can keep it from saving its last checkpoints
 	w.kill(m)
 }

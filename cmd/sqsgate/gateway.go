@@ -337,7 +337,7 @@ func (p *gatewayProcess) stop() error {
 	if p.stopDeclare != nil {
 		p.stopDeclare()
 	}
-	p.membership.leave(p.log)
+	left := p.membership.leave(p.log)
 	if p.consumer != nil {
 		p.consumer.EndWaits()
 	}
@@ -351,6 +351,11 @@ func (p *gatewayProcess) stop() error {
 	}
 	if p.stopMoves != nil {
 		p.stopMoves()
+	}
+	if left && p.consumer != nil {
+		moving, cancelMoving := context.WithTimeout(ctx, leaveWait)
+		p.consumer.MoveAll(moving)
+		cancelMoving()
 	}
 	p.membership.endServing(ctx)
 	if p.pool != nil {

@@ -29,7 +29,7 @@ import (
 const (
 	// peerConnections bounds the connections from other gateways, which open one each.
 	peerConnections = 1000
-	// leaveWait bounds how long a stopping gateway waits to leave the membership.
+	// leaveWait bounds how long a stopping gateway waits to leave the membership, and again for its hand-offs.
 	leaveWait = 2 * time.Second
 	// upgradeWait bounds how long a starting gateway waits for an upgrade that is about to be recorded.
 	upgradeWait = time.Second
