@@ -7,12 +7,28 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"sqsgate/internal/ondemand"
 )
+
+// unchangingSession returns a session whose refreshes find no new partition.
+func unchangingSession() *session {
+	s := new(session)
+	s.refreshes = ondemand.New(func() {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		for _, result := range s.refreshWaiters {
+			result <- nil
+		}
+		s.refreshWaiters = nil
+	})
+	return s
+}
 
 // owned returns an assignment with owners for some partitions. Those in served are serving.
 func owned(t topology, owners, served []int64) *assignment {
 	a := newAssignment(new(broadcast))
-	a.partitions, a.children, a.current = t, t.children(), new(session)
+	a.partitions, a.children, a.current = t, t.children(), unchangingSession()
 	for _, id := range owners {
 		o := &owner{partition: id}
 		o.serving.Store(slices.Contains(served, id))
