@@ -120,7 +120,7 @@ func newLane(id laneID) *lane { return &lane{laneID: id, beyondAncestors: math.M
 func (n *lane) run(ctx context.Context, d *destination, tried, write bool) (err error) {
 	session := d.pool.lanes.take(&n.slot)
 	if session == nil {
-		if session, err = n.open(ctx, d); err != nil {
+		if session, err = n.open(ctx, d, write); err != nil {
 			return err
 		}
 	}
@@ -162,8 +162,9 @@ func (n *lane) run(ctx context.Context, d *destination, tried, write bool) (err 
 	return err
 }
 
-// open opens the lane's session, or continues to wait for the opening that an earlier call has left.
-func (n *lane) open(ctx context.Context, d *destination) (*numberedSession, error) {
+// open opens the lane's session, or continues to wait for the opening that an earlier call has left. write is
+// false if the caller only asks what the lane has stored.
+func (n *lane) open(ctx context.Context, d *destination, write bool) (*numberedSession, error) {
 	if n.producer == "" {
 		n.producer = producerID(n.prefix(d.producer), n.keys.part(n.half, 2))
 		n.names = halvesOf(d.producer, n.partition, n.keys)
@@ -191,7 +192,10 @@ func (n *lane) open(ctx context.Context, d *destination) (*numberedSession, erro
 		return nil, err
 	}
 	session.cancel = opening.cancel
-	if !n.named && session.last > 0 {
+	// A lane that has never written looks new at every restart. If such questions kept their tokens, the lanes
+	// with a backlog would wait behind them each time.
+	mayBeKnown := session.last > 0 || !write
+	if !n.named && mayBeKnown {
 		d.pool.newIDs.refund()
 	}
 	n.named = true

@@ -77,8 +77,10 @@ func TestManyLanesSplitAPartitionBesideSends(t *testing.T) {
 			}
 			began := time.Now()
 			testcheck.Must(r, r.send(10_000))
-			if took := time.Since(began); took > 2*time.Second {
-				r.Errorf("a send took %v", took)
+			took := time.Since(began)
+			// The send that meets the split also waits until the parent's writes are resolved. It must only succeed.
+			if metSplit := len(r.described().Active()) > 1; !metSplit && took > 2*time.Second {
+				r.Errorf("a send took %v, %v after the start", took, began.Sub(start))
 			}
 			<-time.After(100 * time.Millisecond)
 		}
@@ -211,6 +213,20 @@ func TestSourcesTakeTurnsAtNewIDs(t *testing.T) {
 		waiting.Wait()
 		if took := time.Since(began); took < 29*time.Second {
 			t.Errorf("151 IDs took only %s", took)
+		}
+	})
+}
+
+func TestQuestionsToUnusedLanesKeepNoToken(t *testing.T) {
+	withLanes(t, topicd.Options{Latency: 5 * time.Millisecond}, Options{}, func(r laneRig) {
+		pool := r.newPool(Options{NewIDs: 5})
+		began := time.Now()
+		for i := range 50 {
+			_, err := pool.Lanes(standard.Path, fmt.Sprint("p", i)).Settled(r.Context(), inGroup(lowGroup, 1))
+			testcheck.Must(r, err)
+		}
+		if took := time.Since(began); took > 2*time.Second {
+			r.Errorf("the questions took %v", took)
 		}
 	})
 }

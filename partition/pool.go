@@ -188,15 +188,6 @@ func (p *Pool) MapWith(ctx context.Context, path string, partition int64) (*Map,
 	}
 }
 
-// WriteSpeed returns the write quota of each partition of a topic in bytes per second, from memory. It is 0 if the pool
-// has not described the topic.
-func (p *Pool) WriteSpeed(path string) int64 {
-	if t := p.existing(path); t != nil {
-		return t.knownQuota().speed
-	}
-	return 0
-}
-
 // Forget drops the state of a topic and ends its write sessions. Pending messages get
 // ErrTopicGone.
 func (p *Pool) Forget(path string) {

@@ -89,7 +89,7 @@ func (w *worker) settledIn(ctx context.Context, queue *Target, steps []*step) (f
 		}
 		list[i] = w.writer.numbered(s, group)
 	}
-	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
+	ctx, cancel := partition.WithTimeout(ctx, writeTimeout) // waiting for a producer ID is no failure of the queue
 	defer cancel()
 	settled, err := w.writer.open(queue.Topic).Settled(ctx, list)
 	if holdsNoCopy(err) {
