@@ -126,3 +126,43 @@ func TestNewSubscriptionIgnoresTheBacklogOfAnother(t *testing.T) {
 		})
 	}
 }
+
+// Each of the large publications takes its queue 16 s, and together they exceed the memory for writes.
+func TestHealthySubscriptionIgnoresQueuesThatTurnSlow(t *testing.T) {
+	t.Parallel()
+	inBubble(t, withQuotas(8<<20), func(t *testing.T, s *stack) {
+		bulk := s.fanOut("bulk", settings{"YdbPartitionWriteSpeedBytes": fmt.Sprint(16 << 20)})
+		for _, n := range numbers(0, 16) {
+			s.limitedQueue(n, 16<<10)
+			s.subscribeRaw(bulk, n)
+		}
+		other := s.fanOut("other", nil)
+		s.create("healthy", nil)
+		s.subscribeRaw(other, "healthy")
+		s.writeBodies(bulk, bodiesOf(3, 250_000)...)
+		for n := range int64(3) {
+			elapse(t, time.Second)
+			s.writeBodies(other, "prompt")
+			elapse(t, 100*time.Millisecond)
+			if got := s.delivered("other", "healthy"); got != n+1 {
+				t.Fatalf("the healthy queue has %d of %d publications", got, n+1)
+			}
+		}
+	})
+}
+
+func TestCountsDoNotWaitForALaggingSubscription(t *testing.T) {
+	t.Parallel()
+	inBubble(t, withQuotas(0), func(t *testing.T, s *stack) {
+		s.limitedQueue("slow", 64<<10)
+		topic := s.fanOut("t", nil)
+		s.subscribeRaw(topic, "slow")
+		s.writeBodies(topic, bodiesOf(40, 20_000)...)
+		elapse(t, 5*time.Second)
+		began := time.Now()
+		s.call("GetQueueAttributes", object{"QueueUrl": s.url4("slow"), "AttributeNames": []string{"All"}})
+		if took := time.Since(began); took > 100*time.Millisecond {
+			t.Errorf("the count took %s", took)
+		}
+	})
+}

@@ -59,7 +59,7 @@ func (d *dispatcher) reread(ctx context.Context, offset int64, failing bool) err
 // readBehind serves the requests until there are none for a while.
 func (d *dispatcher) readBehind(ctx context.Context) {
 	for turn := 1; ; turn++ {
-		r, late := d.nextReread(ctx, turn%failingTurn == 0)
+		r, late := d.nextReread(ctx, turn)
 		if r == nil {
 			return
 		}
@@ -85,7 +85,7 @@ func (d *dispatcher) readBehind(ctx context.Context) {
 }
 
 // nextReread waits for the next request and takes it. It returns nil if the reader is to stop.
-func (d *dispatcher) nextReread(ctx context.Context, inOrder bool) (r *reread, headIsLate bool) {
+func (d *dispatcher) nextReread(ctx context.Context, turn int) (r *reread, headIsLate bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	c := &d.catchUp
@@ -99,10 +99,28 @@ func (d *dispatcher) nextReread(ctx context.Context, inOrder bool) (r *reread, h
 		retry.Wait(ctx, time.Until(until), added)
 		d.mu.Lock()
 	}
-	i := max(0, slices.IndexFunc(c.requests, func(r *reread) bool { return inOrder || !r.failing }))
+	i := c.choose(turn)
 	r = c.requests[i]
 	c.requests = slices.Delete(c.requests, i, i+1)
 	return r, time.Since(d.lateAt) < lateAfter
+}
+
+// choose returns the index of the request that gets a turn. Every other turn goes to the request that is nearest
+// to the head, so that a subscription which is slightly behind does not wait for those that are far behind.
+func (c *catchUp) choose(turn int) int {
+	if turn%failingTurn == 0 {
+		return 0
+	}
+	chosen := max(0, slices.IndexFunc(c.requests, func(r *reread) bool { return !r.failing }))
+	if turn%2 == 0 {
+		return chosen
+	}
+	for i, r := range c.requests {
+		if !r.failing && r.offset > c.requests[chosen].offset {
+			chosen = i
+		}
+	}
+	return chosen
 }
 
 // readTurn adds the publications from the offset of a request on to the cache, and returns the

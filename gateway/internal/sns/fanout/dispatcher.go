@@ -363,7 +363,7 @@ func (d *dispatcher) passed(id uint64, offset int64, wrote map[int64]int64) bool
 	for partition, last := range c.wrote {
 		wrote[partition] = max(wrote[partition], last)
 	}
-	return c.position() > offset || c.stalled || c.Held
+	return c.position() > offset || c.stalled || c.Held || c.worker.lags()
 }
 
 // addLags adds the partition's part to the lags of the subscriptions.

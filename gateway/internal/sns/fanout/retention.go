@@ -47,11 +47,19 @@ func (d *dispatcher) waitLimit(ctx context.Context) time.Duration {
 }
 
 // limitWait makes the publications of a subscription with a dead-letter queue expire before the topic removes
-// them. Without such a queue, they are better retried for as long as they exist.
+// them. Without such a queue that takes them, they are better retried for as long as they exist.
 func (w *worker) limitWait(ctx context.Context) {
 	w.waitLimit = 0
 	oldest := w.oldest.Load()
-	if w.settings.DeadLetters != "" && oldest > 0 && time.Since(time.UnixMilli(oldest)) >= retentionAge {
+	waiting := oldest > 0 && time.Since(time.UnixMilli(oldest)) >= retentionAge
+	if w.settings.DeadLetters == "" || !waiting {
+		return
+	}
+	queue, err := w.lookUp(ctx, w.settings.DeadLetters)
+	if err != nil || queue == nil {
+		return
+	}
+	if denied := queue.Enforced && queue.Denial != nil; !denied {
 		w.waitLimit = w.dispatcher.waitLimit(ctx)
 	}
 }

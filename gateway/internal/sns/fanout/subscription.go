@@ -37,6 +37,7 @@ type Queues interface {
 type Target struct {
 	notification.Queue
 	Name, Topic string
+	WriteSpeed  int // of a partition, in bytes per second; 0 = not known
 	Access
 }
 

@@ -65,6 +65,16 @@ func (d *dispatcher) wake(c *cursor) {
 	c.stop = d.spawn(c.worker.run)
 }
 
+// lags reports whether the publication at the cursor is so old that the subscription is not about to catch up.
+// w may be nil.
+func (w *worker) lags() bool {
+	if w == nil {
+		return false
+	}
+	oldest := w.oldest.Load()
+	return oldest > 0 && time.Since(time.UnixMilli(oldest)) > lateAfter
+}
+
 // close closes the sessions of a worker whose goroutine is not running. w may be nil.
 func (w *worker) close() {
 	if w != nil {
@@ -144,7 +154,7 @@ func (w *worker) attempt(ctx context.Context, offset int64) (int64, error) {
 		case errors.Is(err, errNotCached):
 			return offset, w.dispatcher.reread(ctx, offset, w.failures > 0)
 		case errors.Is(err, errNoMemory):
-			return offset, w.memory.await(ctx, w.bytes, w.pace.slow())
+			return offset, w.memory.await(ctx, w.bytes, w.slow())
 		case err != nil:
 			return offset, err
 		default:
@@ -188,7 +198,7 @@ func (w *worker) planFrom(ctx context.Context, offset int64) (upto int64, err er
 	if err := w.plan(ctx, window.publications); err != nil {
 		return 0, err
 	}
-	if w.to != nil && !w.memory.tryCover(w.bytes, w.pace.slow()) {
+	if w.to != nil && !w.memory.tryCover(w.bytes, w.slow()) {
 		clear(w.steps)
 		return 0, errNoMemory
 	}
@@ -196,6 +206,12 @@ func (w *worker) planFrom(ctx context.Context, offset int64) (upto int64, err er
 		return window.publications[n].Offset, nil
 	}
 	return window.to, nil
+}
+
+// slow reports whether the planned write is likely to take long. The queue's quota shows that before any write has.
+func (w *worker) slow() bool {
+	exceedsQuota := w.to != nil && w.to.WriteSpeed > 0 && w.bytes > w.to.WriteSpeed
+	return exceedsQuota || w.pace.slow()
 }
 
 // carryOut writes the planned run, which reaches upto, and returns the new offset of the cursor.

@@ -53,9 +53,10 @@ func (c *queues) Lookup(ctx context.Context, name string) (*fanout.Target, error
 		return nil, err
 	}
 	return &fanout.Target{
-		Name:   q.Name,
-		Topic:  q.Topic,
-		Access: c.access(c.topicARN, &q),
+		Name:       q.Name,
+		Topic:      q.Topic,
+		WriteSpeed: int(api.QueueInt(q.Attributes, api.AttrPartitionWriteSpeedBytes)),
+		Access:     c.access(c.topicARN, &q),
 		Queue: notification.Queue{
 			FIFO:         q.FIFO,
 			DelaySeconds: int(api.QueueInt(q.Attributes, api.AttrDelaySeconds)),
