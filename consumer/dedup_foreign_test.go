@@ -83,8 +83,10 @@ func TestFormerOwnerDoesNotSkipItsSuccessorsSend(t *testing.T) {
 		former := f.takeOver()
 		f.fillReadahead()
 		former.send("finds the others", "m")
+		after(t, 2*time.Second) // Its ID is journaled, so no append reveals the takeover.
 		wantRejected(t, former.sendAfter("x", "X", func() {
 			after(t, 10*time.Millisecond)
+			f.control.Silence("StreamWrite", journalPath()) // The former owner does not notice the fence.
 			f.takeOver().send("x", "X")
 		}))
 	})
@@ -128,8 +130,9 @@ func TestGatewayWithoutAMandateWritesOnlyAfterAProof(t *testing.T) {
 		former := f.takeOver()
 		f.routing.with(func() { former.home.without = true })
 		former.send("owned", "owned")
+		after(t, 2*time.Second) // Its ID is journaled, so no append reveals the takeover.
 		next := f.takeOver()
-		wantRejected(t, former.sendAfter("lost", "lost", func() {}))
+		wantRejected(t, former.sendAfter("lost", "lost", func() { t.Error("the former owner began a write") }))
 		next.drain("owned")
 	})
 }
