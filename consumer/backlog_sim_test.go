@@ -40,7 +40,7 @@ func (w *world) backlog(q *simQueue) {
 			if r.Err != nil {
 				w.t.Fatalf("seed %d: writing the backlog: %v", w.seed, r.Err)
 			}
-			w.h.stored(messages[i], place{r.Partition, r.Offset}, false)
+			w.h.stored(messages[i], place{r.Partition, r.Offset}, false, r.Located)
 			w.h.end(&messages[i].send, done, nil)
 			g.consumer.Wrote(q.topic, r.Partition, r.Offset)
 		}

@@ -9,7 +9,7 @@ import (
 
 // check verifies a history against the invariants of a queue. A request that got no response or an
 // error, or is still in flight, may have taken effect at any time after it began. A reported violation
-// holds for every outcome of those requests.
+// holds for every outcome of those requests. exemptions_sim_test.go lists all that the checks tolerate.
 type check struct {
 	w *world
 	h *history
@@ -207,20 +207,23 @@ func (c *check) redelivery(first, second *simDelivery) {
 func (c *check) unseen(since moment, d *simDelivery) int {
 	n := 0
 	for _, r := range c.h.receives {
-		if r.queue == d.call.queue && r.from.before(d.call.to) && !r.over(since) && r.mayHaveGotMore() {
+		if r.queue == d.call.queue && r.from.before(d.call.to) && !r.over(since) && r.mayHaveLost(c.h, d.message, d.call.to) {
 			n++
 		}
 	}
 	return n
 }
 
-// mayHaveGotMore reports whether a receive may have leased messages that were not in its response: it
-// failed in some or all partitions, or it was a long poll that timed out just then.
-func (r *simReceive) mayHaveGotMore() bool {
-	if len(r.got) == 0 {
-		return r.long || r.verdict == unknown
+// mayHaveLost reports whether a receive may have counted for a message that was not in its response, as seen
+// at a later moment. One that has succeeded can do that only if the message's partition has failed.
+func (r *simReceive) mayHaveLost(h *history, m *simMessage, seen moment) bool {
+	if lostReceive.covers(r.verdict == unknown) {
+		return true
 	}
-	return len(r.got) < r.max
+	if len(r.got) == r.max || len(r.got) == 0 && !r.long {
+		return false
+	}
+	return reopenedPartition.covers(!m.placed || h.openedBetween(r.queue.journalName(m.at.partition), r.from, seen))
 }
 
 // mayHaveCount reports whether the message may have been received n times.
@@ -232,7 +235,7 @@ func (m *simMessage) mayHaveCount(h *history, n int) bool {
 		if n <= 0 {
 			break
 		}
-		if r.mayHaveGotMore() && m.mayBeStoredIn(r.queue) && m.send.from.before(r.to) {
+		if m.mayBeStoredIn(r.queue) && m.send.from.before(r.to) && r.mayHaveLost(h, m, never) {
 			n--
 		}
 	}
@@ -242,16 +245,23 @@ func (m *simMessage) mayHaveCount(h *history, n int) bool {
 // mayBePurged reports whether a purge that began before m may have removed it.
 func (c *check) mayBePurged(msg *simMessage, m moment) bool {
 	return slices.ContainsFunc(c.h.purges, func(p *simPurge) bool {
-		return p.queue == msg.queue && p.verdict != refused && p.from.before(m) && msg.send.from.before(p.to)
+		return p.queue == msg.queue && mayTakeEffect.covers(p.verdict != refused) && p.from.before(m) && msg.send.from.before(p.to)
 	})
 }
 
-// mayBeExpired reports whether the retention of the queue may have removed a
-// message before m.
+// mayBeExpired reports whether a message may have outlived a retention period before m, while that was in force.
 func (c *check) mayBeExpired(msg *simMessage, m moment) bool {
-	return slices.ContainsFunc(c.h.retained, func(r simRetention) bool {
-		return r.queue == msg.queue && r.before(m) && m.at.Sub(msg.send.from.at) >= r.d-clockStep
-	})
+	until := m.at
+	for _, r := range slices.Backward(c.h.retained) {
+		if r.queue != msg.queue || !r.before(m) {
+			continue
+		}
+		if expiry.covers(until.Sub(msg.send.from.at) >= r.d-clockStep) {
+			return true
+		}
+		until = r.at.Add(clockStep)
+	}
+	return false
 }
 
 // surelyExpired reports whether a message had expired when it was delivered, under a retention period
@@ -272,16 +282,19 @@ func (c *check) surelyExpired(msg *simMessage, d *simDelivery) bool {
 // mayBeDeleted reports whether a delete that began before m may have removed it.
 func (m *simMessage) mayBeDeleted(at moment) bool {
 	return slices.ContainsFunc(m.deliveries, func(d *simDelivery) bool {
-		return slices.ContainsFunc(d.deletes, func(r *request) bool { return r.verdict != refused && r.from.before(at) })
+		return slices.ContainsFunc(d.deletes, func(r *request) bool { return mayTakeEffect.covers(r.verdict != refused) && r.from.before(at) })
 	})
 }
 
 // mayBeRepeated reports whether the message may be a duplicate of an earlier one within the
-// deduplication window, and so is never delivered.
+// deduplication window, and so is never delivered. A send that knows its own offset decides that.
 func (m *simMessage) mayBeRepeated(ids map[string][]*simMessage) bool {
+	if m.send.verdict == done && !m.located {
+		return m.duplicate
+	}
 	return slices.ContainsFunc(ids[m.id()], func(o *simMessage) bool {
 		return o != m && !o.duplicate && o.send.verdict != refused && o.send.from.before(m.send.to) &&
-			m.send.from.at.Sub(o.send.to.at) < 5*time.Minute
+			repeatedSend.covers(m.send.from.at.Sub(o.send.to.at) < 5*time.Minute)
 	})
 }
 
@@ -303,7 +316,11 @@ func (c *check) durable(m *simMessage, ids map[string][]*simMessage) {
 		return
 	}
 	if len(m.deliveries) == 0 {
-		c.violation("I1 durability", []*simMessage{m}, "never delivered")
+		sameID := ids[m.id()]
+		if !m.queue.fifo {
+			sameID = []*simMessage{m}
+		}
+		c.violation("I1 durability", sameID, "%s was never delivered", m.body)
 		return
 	}
 	c.violation("I1 durability", []*simMessage{m}, "not delivered any more, though nobody deleted it")

@@ -101,7 +101,7 @@ func (g *gateway) send(ctx context.Context, h *history, q *simQueue, m *simMessa
 	}
 	at := place{first.Partition, first.Offset}
 	duplicate := results == nil || at != place{results[0].Partition, results[0].Offset}
-	h.stored(m, at, duplicate)
+	h.stored(m, at, duplicate, !duplicate && results[0].Located)
 	return done, nil
 }
 

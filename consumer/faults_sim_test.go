@@ -235,13 +235,11 @@ func (f *faults) one(ctx context.Context) {
 			q := w.queues[rnd.IntN(len(w.queues))]
 			d := time.Duration(1+rnd.IntN(60)) * time.Second
 			w.h.note("retention of %s: %v", q.name, d)
-			w.h.retain(q, d)
-			q.retention.Store(int64(d))
+			w.retain(q, d)
 		case 3:
 			q := w.queues[rnd.IntN(len(w.queues))]
 			w.h.note("retention of %s: for long", q.name)
-			w.h.retain(q, time.Hour)
-			q.retention.Store(int64(time.Hour))
+			w.retain(q, time.Hour)
 		}
 	}
 }

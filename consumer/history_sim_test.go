@@ -2,6 +2,7 @@ package consumer_test
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"sync"
@@ -35,6 +36,9 @@ type moment struct {
 	n  int64
 	at time.Time
 }
+
+// never is after every moment.
+var never = moment{n: math.MaxInt64}
 
 func (m moment) before(o moment) bool { return m.n < o.n }
 
@@ -70,6 +74,7 @@ type simMessage struct {
 	delay         time.Duration // after which it may be received
 	send          request
 	duplicate     bool  // the response reported a duplicate
+	located       bool  // its offset was searched by its ID, so it may be that of an earlier message
 	reported      place // by the response to the send
 	at            place
 	placed        bool
@@ -170,14 +175,14 @@ func (h *history) movingOut(p *simPurge, gateway string) {
 // mayBeMovedOut reports whether a task may have moved the message.
 func (h *history) mayBeMovedOut(m *simMessage) bool {
 	return slices.ContainsFunc(h.tasks, func(p *simPurge) bool {
-		return m.mayBeStoredIn(p.queue) && (p.to.n == 0 || m.send.from.before(p.to) || p.verdict != done)
+		return m.mayBeStoredIn(p.queue) && (p.to.n == 0 || m.send.from.before(p.to) || mayTakeEffect.covers(p.verdict != done))
 	})
 }
 
 // mayBeStoredIn reports whether the message may belong to q. A message that was sent while its queue was
 // being recreated may be in the new topic.
 func (m *simMessage) mayBeStoredIn(q *simQueue) bool {
-	return q == m.queue || m.queue.deleted.Load() && q.name == m.queue.name && (m.send.verdict == unknown || !m.send.over(q.born))
+	return q == m.queue || m.queue.deleted.Load() && q.name == m.queue.name && (mayTakeEffect.covers(m.send.verdict == unknown) || !m.send.over(q.born))
 }
 
 // dropping records that a dead-letter topic is about to be dropped.
@@ -190,7 +195,7 @@ func (h *history) dropping(dead string) {
 // droppedBetween reports whether the dead-letter topic of a queue was dropped.
 func (h *history) droppedBetween(q *simQueue, from, to moment) bool {
 	return slices.ContainsFunc(h.drops, func(d simDrop) bool {
-		return d.dead == q.dead && from.before(d.moment) && d.before(to)
+		return deletedTarget.covers(d.dead == q.dead && from.before(d.moment) && d.before(to))
 	})
 }
 
@@ -235,10 +240,11 @@ func (h *history) sending(m *simMessage, gateway string) {
 }
 
 // stored records the position of a message. A duplicate has the position of the original.
-func (h *history) stored(m *simMessage, at place, duplicate bool) {
+func (h *history) stored(m *simMessage, at place, duplicate, located bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	m.reported = at
+	m.located = located
 	m.at, m.placed, m.duplicate = at, !duplicate, duplicate
 }
 
@@ -318,7 +324,7 @@ func (h *history) timeline(messages ...*simMessage) string {
 		name := m.body
 		about(&m.send, "send %s id %q delay %v", name, m.deduplication, m.delay)
 		if m.placed {
-			lines = append(lines, line{m.send.to, fmt.Sprintf("   %s lies at %d/%d, duplicate: %v", name, m.at.partition, m.at.offset, m.duplicate)})
+			lines = append(lines, line{m.send.to, fmt.Sprintf("   %s lies at %d/%d, duplicate: %v, located: %v", name, m.at.partition, m.at.offset, m.duplicate, m.located)})
 		}
 		for _, d := range m.deliveries {
 			lines = append(lines, line{d.call.from, fmt.Sprintf("%s> receive for %v attempt %q", d.call.gateway, d.call.visibility, d.call.attempt)})

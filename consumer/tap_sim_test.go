@@ -31,6 +31,7 @@ type journalOf struct {
 	last    int64 // the highest sequence number that was sent
 	durable bool  // a record other than an Epoch record is durable
 	appends []*simAppend
+	opened  []moment // when each Epoch record was acknowledged
 }
 
 // tappedWrite is a write session, to a journal or anything else.
@@ -128,6 +129,16 @@ func (h *history) appended(name string, a *simAppend, written, state bool) {
 	a.to = h.now()
 	of := h.journal(name)
 	of.durable = of.durable || state
+	if !state {
+		of.opened = append(of.opened, a.to)
+	}
+}
+
+// openedBetween reports whether any gateway opened the partition of a journal between two moments.
+func (h *history) openedBetween(name string, from, to moment) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return slices.ContainsFunc(h.journal(name).opened, func(m moment) bool { return from.before(m) && m.before(to) })
 }
 
 // lastSent returns the highest sequence number that was sent to a journal, and whether the journal

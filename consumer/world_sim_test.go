@@ -167,6 +167,18 @@ func (w *world) life(q *simQueue) *simQueue {
 	return q
 }
 
+// retain changes the retention period of a queue. The gateways apply a raise at once, because they have no
+// catalog to confirm an expiry with. They learn of a shorter period with the next request.
+func (w *world) retain(q *simQueue, period time.Duration) {
+	w.h.retain(q, period)
+	if before := q.retention.Swap(int64(period)); before >= int64(period) {
+		return
+	}
+	for _, g := range w.gateways {
+		g.consumer.Configure(q.current())
+	}
+}
+
 // recreate deletes a queue as gateways do, and creates it again.
 func (w *world) recreate(ctx context.Context, q *simQueue, rnd *rand.Rand) {
 	q.lineage = w.describe(q.topic)
