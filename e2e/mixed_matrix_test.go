@@ -10,6 +10,7 @@ import (
 	"encoding/hex"
 	"fmt"
 	"io"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -252,6 +253,9 @@ func sqsToTopic(t *testing.T, db *ydb.Driver, q *Queue, c coding) {
 	}
 }
 
+// checkedPosition matches how far a FIFO send had checked the log: a partition and an offset.
+var checkedPosition = regexp.MustCompile(`^\d+:\d+$`)
+
 // checkRead compares what a Topic API reader got with the message at this position of its group.
 func checkRead(t *testing.T, q *Queue, m *topicreader.Message, c coding, id string, at int) {
 	t.Helper()
@@ -262,6 +266,7 @@ func checkRead(t *testing.T, q *Queue, m *topicreader.Message, c coding, id stri
 	want := map[string]string{"__key": id[:1], "__message_attributes": ""}
 	if q.isFIFO() {
 		want["message_deduplication_id"] = id
+		want["__sqs_checked"] = checkedPosition.FindString(string(m.Metadata["__sqs_checked"]))
 	} else {
 		want["__delay_seconds"] = fmt.Sprint(at)
 	}
