@@ -27,7 +27,7 @@ func NewSubscription(queues Queues, log *slog.Logger) *Subscription {
 
 // Queues finds the queues that publications are written to.
 type Queues interface {
-	// Lookup returns a queue, or nil if no gateway has acknowledged its creation.
+	// Lookup returns a queue, or nil if it does not exist. It knows every creation that preceded the last Source.Confirm.
 	Lookup(ctx context.Context, name string) (*Target, error)
 	// Missing reports that a write did not find the topic of a queue.
 	Missing(ctx context.Context, name string)

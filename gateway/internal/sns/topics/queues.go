@@ -30,20 +30,14 @@ type queues struct {
 	absent map[string]time.Time
 }
 
-// Lookup returns a queue, or nil if it does not exist. A message may be dropped for that reason, so
-// the result reflects every creation that any gateway has acknowledged.
+// Lookup returns a queue, or nil if it does not exist. The catalog need not catch up for each call, because no
+// publication is dropped before a catch-up that began after it was read.
 func (c *queues) Lookup(ctx context.Context, name string) (*fanout.Target, error) {
+	if !c.catalog.SNS().HasQueue(name) && c.wasAbsent(name) {
+		return nil, nil
+	}
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
-	entries := c.catalog.SNS()
-	if !entries.HasQueue(name) {
-		if err := entries.CatchUp(ctx); err != nil {
-			return nil, err
-		}
-		if !entries.HasQueue(name) && c.wasAbsent(name) {
-			return nil, nil
-		}
-	}
 	q, err := c.catalog.Get(ctx, name)
 	if errors.Is(err, catalog.ErrNotFound) || errors.Is(err, catalog.ErrInvalidName) || errors.Is(err, catalog.ErrRejected) {
 		c.noteAbsent(name)
