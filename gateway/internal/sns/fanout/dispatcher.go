@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"math"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -32,12 +33,13 @@ func backoff() retry.Backoff {
 // dispatcher delivers one partition of a topic while this gateway serves it.
 type dispatcher struct {
 	follow.Partition
-	topic   *Topic
-	cache   *cache
-	shelf   shelf
-	child   func() (context.Context, context.CancelFunc) // returns a context that ends with Follow's
-	running sync.WaitGroup                               // the goroutines that Follow waits for
-	dirty   signal                                       // a checkpoint is due
+	topic    *Topic
+	cache    *cache
+	shelf    shelf
+	child    func() (context.Context, context.CancelFunc) // returns a context that ends with Follow's
+	running  sync.WaitGroup                               // the goroutines that Follow waits for
+	dirty    signal                                       // a checkpoint is due
+	relisted signal                                       // the subscriptions have changed
 
 	mu       sync.Mutex
 	started  bool // workers may be started, unless stopping is set
@@ -110,7 +112,7 @@ func (s signal) wait(ctx context.Context) bool {
 
 func newDispatcher(ctx context.Context, t *Topic, p follow.Partition) *dispatcher {
 	return &dispatcher{
-		Partition: p, topic: t, cache: &t.opts.Budget.cache, dirty: make(signal, 1),
+		Partition: p, topic: t, cache: &t.opts.Budget.cache, dirty: make(signal, 1), relisted: make(signal, 1),
 		head: mark{offset: p.Next}, cursors: make(map[uint64]*cursor), floor: max(p.Saved.Head, p.Committed), durable: p.Saved,
 		child: func() (context.Context, context.CancelFunc) { return context.WithCancel(ctx) },
 	}
@@ -142,7 +144,7 @@ func (d *dispatcher) run(ctx context.Context) {
 	d.spawn(d.saveCheckpoints)
 	d.mu.Unlock()
 	d.dirty.send()
-	for d.awaitRoom(ctx) {
+	for d.awaitSubscription(ctx) && d.awaitRoom(ctx) {
 		batches, err := d.Log.Next(ctx)
 		if errors.Is(err, io.EOF) {
 			d.mu.Lock()
@@ -186,6 +188,26 @@ func (d *dispatcher) close() (reached map[uint64]int64) {
 	}
 	d.cache.dropBelow(&d.shelf, math.MaxInt64)
 	return reached
+}
+
+// awaitSubscription waits while every subscription is held. Their starts can still grow, so the head might read
+// only what none of them needs.
+func (d *dispatcher) awaitSubscription(ctx context.Context) bool {
+	for d.allHeld() {
+		select {
+		case <-d.relisted:
+		case <-ctx.Done():
+			return false
+		}
+	}
+	return true
+}
+
+func (d *dispatcher) allHeld() bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	delivers := func(c *cursor) bool { return !c.Held }
+	return len(d.ordered) > 0 && !slices.ContainsFunc(d.ordered, delivers)
 }
 
 // awaitRoom waits until the cache has room. It reserves none, because the head may wait for ever for its
@@ -309,6 +331,7 @@ func (d *dispatcher) refresh() {
 	}
 	before := d.cursors
 	d.listed = l
+	d.relisted.send()
 	d.cursors = make(map[uint64]*cursor, len(l.entries))
 	d.ordered = make([]*cursor, 0, len(l.entries))
 	for _, e := range l.entries {
