@@ -188,8 +188,15 @@ func (q *Queue) awaitWindow(ctx context.Context) (windowHistory, error) {
 	if _, err := q.assignment.ready(ctx); err != nil {
 		return windowHistory{}, err
 	}
-	history := q.window.history()
-	return history, q.window.awaitComplete(ctx)
+	for {
+		history := q.window.history()
+		if err := q.window.awaitComplete(ctx); err != nil {
+			return windowHistory{}, err
+		}
+		if q.window.interrupts.Load() == history.interrupts { // Loading the window can restore purge marks.
+			return history, nil
+		}
+	}
 }
 
 // prepareWrite lets the writers describe the topic while the first send waits for the queue to open.

@@ -42,7 +42,7 @@ type lineage struct {
 	assignment *assignment
 	window     *window
 	reading    chan struct{} // held while purge marks are read from the journal
-	changes    *broadcast    // the assignment's; also notified when a purge mark becomes known
+	changes    *broadcast    // the assignment's; also notified when a purge mark becomes known or a partition has inherited
 
 	mu     sync.Mutex         // guards both maps, which are by partition
 	purged map[int64]int64    // purge marks
@@ -95,6 +95,7 @@ func (ep *epoch) beginInheriting(ctx context.Context) error {
 // noteInherited records that the inheritance is durable, or that there is none.
 func (ep *epoch) noteInherited() {
 	ep.owner.inherited.Store(true)
+	ep.lineage.changes.notify()
 	ep.lineage.dropInherited(ep.owner.partition)
 	ep.watermarks.set(ep.owner.partition, ep.begin)
 }
@@ -264,7 +265,7 @@ func (l *lineage) readPurgeMarks(ctx context.Context, partition int64) error {
 
 // notePurge records the durable purge mark of a partition.
 func (l *lineage) notePurge(partition, upto int64) {
-	l.window.forget(partition, upto)
+	l.window.restoreMark(partition, upto)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.purged[partition] = max(l.purged[partition], upto)
@@ -359,6 +360,7 @@ func (ep *epoch) announcePurge(upto int64) {
 	if !ep.spec.FIFO {
 		return
 	}
+	ep.window.forget(ep.owner.partition, upto) // first, because this owner's own purge interrupts no send
 	ep.lineage.notePurge(ep.owner.partition, upto)
 	for _, child := range ep.assignment.descendants(ep.owner.partition) {
 		child.post(event{kind: eventAncestorPurged, ancestor: ep.owner.partition, offset: upto})

@@ -37,6 +37,10 @@ type suspect struct {
 	spans []span
 }
 
+func (s suspect) equal(o suspect) bool {
+	return s.placedID == o.placedID && slices.Equal(s.spans, o.spans)
+}
+
 // ancestorFunc returns the ancestors of a partition.
 type ancestorFunc func(partition int64) []int64
 
@@ -162,10 +166,9 @@ func (ep *epoch) tryReadEvent(now int64, e *event) bool {
 		return true
 	}
 	suspects := ep.suspects(e.messages)
-	same := func(a, b suspect) bool { return a.placedID == b.placedID && slices.Equal(a.spans, b.spans) }
 	if len(suspects) == 0 {
 		ep.late.originals = nil
-	} else if !slices.EqualFunc(suspects, ep.late.suspects, same) { // A purge during the lookup changes them.
+	} else if !slices.EqualFunc(suspects, ep.late.suspects, suspect.equal) { // A purge during the lookup changes them.
 		ep.late.suspects = suspects
 		ep.spawn(func(ctx context.Context) { ep.lookUpSuspects(ctx, suspects) })
 		return false

@@ -2,8 +2,10 @@ package consumer
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
+	"sqsgate/consumer/journal"
 	"sqsgate/consumer/lease"
 )
 
@@ -59,6 +61,34 @@ func (p *proofs) witness(partition int64) *owner {
 		return owners[0]
 	}
 	return nil
+}
+
+// confirm is await for a response that depends on a partition's purge mark. A mark that was read without a fence
+// may be older than the witness's epoch, so the owners whose journals hold the mark must be serving.
+func (p *proofs) confirm(ctx context.Context, partition int64) error {
+	if _, err := p.assignment.owner(ctx, partition); err != nil && !p.marksSettled(partition) {
+		return fmt.Errorf("%w: partition %d may have been purged while it was not served here", ErrUnavailable, partition)
+	}
+	return p.await(ctx, partition)
+}
+
+// marksSettled reports whether the window has the purge mark of a partition that is not served. That of a finished
+// partition is journaled by its descendants. No gateway can journal a purge in a damaged journal.
+func (p *proofs) marksSettled(partition int64) bool {
+	damaged := func(o *owner) bool { return errors.Is(o.broken(), journal.ErrDamaged) }
+	placed, own, known := p.assignment.lookup(partition)
+	if own != nil && damaged(own) {
+		return true
+	}
+	if !known || !placed.finished() {
+		return false
+	}
+	for _, o := range p.assignment.descendants(partition) {
+		if !o.serving.Load() && !damaged(o) {
+			return false
+		}
+	}
+	return true
 }
 
 // await waits for the proof for a partition. Its error is ErrUnavailable.

@@ -157,7 +157,7 @@ func (s *send) proveBeforeWrite(ctx context.Context) {
 				continue
 			}
 			if s.reservations[j].Duplicate && earlier.err == nil {
-				earlier.err = s.proofs.await(ctx, earlier.first.partition)
+				earlier.err = s.proofs.confirm(ctx, earlier.first.partition)
 			}
 			e.err = cmp.Or(e.err, earlier.err)
 		}
@@ -298,7 +298,7 @@ func (s *send) finish(ctx context.Context) []Written {
 	for i := range s.entries {
 		e := &s.entries[i]
 		if e.contested && e.err == nil {
-			e.err = s.proofs.await(ctx, e.first.partition)
+			e.err = s.proofs.confirm(ctx, e.first.partition)
 		}
 		written[i] = Written{Partition: e.first.partition, Offset: e.first.offset, Err: e.err}
 		switch {

@@ -35,10 +35,13 @@ type window struct {
 	loaded   map[int64]bool // by known partition: whether its last five minutes are loaded
 	filled   atomic.Bool    // all of them are, which spares each send the lock
 
+	// marksMu is held to change purge marks. A scan shares it between judging a message and adding its ID.
+	marksMu sync.RWMutex
+
 	coverage   coverages
 	opened     atomic.Bool  // an epoch has begun
 	sent       atomic.Bool  // Queue.Send or Queue.Reserve has been called
-	interrupts atomic.Int64 // counts the epochs that have ended
+	interrupts atomic.Int64 // counts the epochs that have ended, and the purges that were learned from a journal
 	restores   atomic.Int64 // counts the times that IDs were taken from a journal, which omits those of duplicates
 }
 
@@ -51,8 +54,23 @@ func (w *window) history() windowHistory {
 
 // forget notes that the messages of a partition below upto are durably purged.
 func (w *window) forget(partition, upto int64) {
+	w.marksMu.Lock()
+	defer w.marksMu.Unlock()
 	w.stripes.forget(partition, upto)
 	w.coverage.purged(partition, upto)
+}
+
+// restoreMark is forget for a mark from a journal. If the mark is new, the sends in flight may have begun after
+// the purge without knowing of it, so their proofs no longer count.
+func (w *window) restoreMark(partition, upto int64) {
+	w.marksMu.Lock()
+	defer w.marksMu.Unlock()
+	known := w.coverage.markOf(partition)
+	w.stripes.forget(partition, upto)
+	w.coverage.purged(partition, upto)
+	if w.coverage.markOf(partition) > known {
+		w.interrupts.Add(1)
+	}
 }
 
 func (w *window) reset() {
@@ -288,12 +306,12 @@ func (ep *epoch) loadWindow() {
 func (w *window) noteMarks(partition int64, m *lease.Machine) {
 	now := time.Now().UnixMilli()
 	if mark := m.PurgeMark(); mark > 0 {
-		w.forget(partition, mark)
+		w.restoreMark(partition, mark)
 		w.purgedBefore(now)
 	}
 	for _, e := range m.Ancestors() {
 		if e.Purged > 0 {
-			w.forget(e.Partition, e.Purged)
+			w.restoreMark(e.Partition, e.Purged)
 			w.purgedBefore(now)
 		}
 	}

@@ -25,6 +25,9 @@ func (q *Queue) PurgeTo(ctx context.Context, described []Offsets) error {
 			return err
 		}
 	}
+	if err := q.awaitInheritances(ctx, owners); err != nil {
+		return err
+	}
 	q.window.notePurge()
 	calls := make([]*call, len(owners))
 	for i, o := range owners {
@@ -42,6 +45,24 @@ func (q *Queue) PurgeTo(ctx context.Context, described []Offsets) error {
 		q.window.forget(id, p.end) // a partition without an owner has only its IDs left
 	}
 	q.window.sweep()
+	return nil
+}
+
+// awaitInheritances waits until the children of finished partitions have inherited. Only they can journal that
+// a purge has cleared the deduplication IDs of those partitions.
+func (q *Queue) awaitInheritances(ctx context.Context, owners []*owner) error {
+	if !q.spec.FIFO {
+		return nil
+	}
+	for _, o := range owners {
+		if len(q.assignment.unfinishedAncestors(o.partition)) > 0 {
+			continue // The ancestor's owner journals the purge.
+		}
+		q.window.changes.await(ctx, func() bool { return o.inherited.Load() || !o.serving.Load() })
+		if !o.inherited.Load() {
+			return fmt.Errorf("%w: partition %d is still reading the deduplication IDs of its ancestors", ErrUnavailable, o.partition)
+		}
+	}
 	return nil
 }
 
