@@ -54,6 +54,10 @@ func (h *shardHistory) inFlight() int { return h.probes + h.receives.Len() }
 // patience returns how long a receive may take before it is overdue.
 func (h *shardHistory) patience() time.Duration { return stallTime + 2*h.usual }
 
+// trust returns how long after a response the shard is not probed. Busy consumers return about once per response
+// time, so a fixed time would make a loaded gateway probe before every receive.
+func (h *shardHistory) trust() time.Duration { return min(max(trustTime, h.usual), stallTime) }
+
 // stalled reports whether the shard must get no further request for now. No other response excuses an
 // overdue receive: an owner that cannot write its journal still responds to probes and empty receives.
 func (h *shardHistory) stalled(now time.Time) bool {
@@ -245,7 +249,7 @@ func (s *shardPolls) beginReceive(shard int) *list.Element {
 func (s *shardPolls) ended(h *shardHistory, now time.Time, succeeded, wasStalled bool) {
 	h.silent = now
 	if succeeded {
-		h.trustUntil = now.Add(trustTime)
+		h.trustUntil = now.Add(h.trust())
 	}
 	if wasStalled && !h.stalled(now) {
 		s.wake(s.waiting.Len()) // Every short poll may be waiting for this shard.
@@ -295,7 +299,7 @@ func (s *shardPolls) unwatch(shard int, succeeded bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if succeeded {
-		s.shards[shard].trustUntil = time.Now().Add(trustTime)
+		s.shards[shard].trustUntil = time.Now().Add(s.shards[shard].trust())
 	}
 	s.watched &^= 1 << shard
 	s.wake(1)

@@ -17,7 +17,7 @@ const (
 	// A shard is skipped while it is silent for stallTime after a probe, or while a receive there is overdue
 	// by that much. See shardHistory.stalled.
 	stallTime = 100 * time.Millisecond
-	// A shard that has responded within trustTime is not probed. That bounds the rate of probes.
+	// A shard that has responded within trustTime is never probed. See shardHistory.trust.
 	trustTime = 5 * time.Millisecond
 	// Another gateway's shard whose messages are younger than freshAge is passed over for up to passTime
 	// while a local one has messages, which saves forwarding. A shard with a backlog is not passed over.
