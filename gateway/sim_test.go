@@ -40,6 +40,9 @@ func TestSimulation(t *testing.T) {
 	for seed := *simFirst; seed < *simFirst+uint64(*simSeeds); seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			ran++
+			if simFirstLevel(seed) < format.Cursors {
+				hits.Add(hitRejected, 0)
+			}
 			synctest.Test(t, func(t *testing.T) { newSimulation(t, seed, &hits).run() })
 		})
 	}
