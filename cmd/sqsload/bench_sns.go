@@ -3,17 +3,13 @@ package main
 import (
 	"bytes"
 	"context"
-	"crypto/rand"
-	"encoding/base32"
 	"fmt"
-	mathrand "math/rand/v2"
 	"slices"
 	"strconv"
 	"sync/atomic"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
+	"sqsgate/cmd/sqsload/internal/traffic"
 	"sqsgate/cmd/sqsload/process"
 	"sqsgate/cmd/sqsload/report"
 	"sqsgate/cmd/sqsload/sqs"
@@ -53,15 +49,15 @@ func (c *benchCommand) fanOut(ctx context.Context, _ *streams, b *report.Bench) 
 
 // fanOutRun is a server with the topic and the queues of one row.
 type fanOutRun struct {
-	row      *report.FanOut
-	server   *process.Server
-	endpoint sqs.Endpoint
-	topic    sqs.Topic
-	queues   []sqs.Queue
-	send     func(conn *sqs.Conn, body []byte) error
-	text     []byte // random letters and digits, which bodies are cut from
-	size     int    // of a body
-	sent     atomic.Int64
+	row     *report.FanOut
+	server  *process.Server
+	clients traffic.Clients
+	topic   sqs.Topic
+	queues  []sqs.Queue
+	send    func(conn *sqs.Conn, body []byte) error
+	text    traffic.Text
+	size    int // of a body
+	sent    atomic.Int64
 }
 
 func (c *benchCommand) withFanOut(ctx context.Context, row *report.FanOut, measure func(context.Context, *fanOutRun) error, flags ...string) error {
@@ -70,11 +66,9 @@ func (c *benchCommand) withFanOut(ctx context.Context, row *report.FanOut, measu
 		if err != nil {
 			return err
 		}
-		random := make([]byte, 1<<20+o.BodyBytes)
-		_, _ = rand.Read(random) // it never fails
-		text := base32.StdEncoding.WithPadding(base32.NoPadding).AppendEncode(nil, random)
-		r := &fanOutRun{row: row, server: server, endpoint: o.Endpoint, text: text, size: o.BodyBytes}
-		if err := r.each(ctx, 1, func(_ context.Context, conn *sqs.Conn, _ int) error { return r.create(conn) }); err != nil {
+		clients := traffic.Clients{Endpoint: o.Endpoint, Timeout: deliveryTimeout}
+		r := &fanOutRun{row: row, server: server, clients: clients, text: traffic.NewText(1<<20 + o.BodyBytes), size: o.BodyBytes}
+		if err := r.clients.Each(ctx, 1, func(_ context.Context, conn *sqs.Conn, _ int) error { return r.create(conn) }); err != nil {
 			return err
 		}
 		return measure(ctx, r)
@@ -106,21 +100,7 @@ func (r *fanOutRun) create(conn *sqs.Conn) error {
 	return err
 }
 
-// each calls use concurrently on n new connections. The first error interrupts the others.
-func (r *fanOutRun) each(ctx context.Context, n int, use func(ctx context.Context, conn *sqs.Conn, i int) error) error {
-	group, ctx := errgroup.WithContext(ctx)
-	for i := range n {
-		group.Go(func() error {
-			conn := sqs.NewConn(r.endpoint, deliveryTimeout, nil)
-			defer func() { _ = conn.Close() }() // no request is in flight
-			defer context.AfterFunc(ctx, conn.Interrupt)()
-			return use(ctx, conn, i)
-		})
-	}
-	return group.Wait()
-}
-
-func (r *fanOutRun) body() []byte { return r.text[mathrand.IntN(len(r.text)-r.size):][:r.size] }
+func (r *fanOutRun) body() []byte { return r.text.Body(r.size) }
 
 // fanOutCPU measures the server's CPU time per call, including delivery, and keeps the row's best run.
 func (c *benchCommand) fanOutCPU(ctx context.Context, r *fanOutRun) error {
@@ -145,7 +125,7 @@ func (c *benchCommand) fanOutCPU(ctx context.Context, r *fanOutRun) error {
 // load sends for a time, and then waits until every queue has every message.
 func (r *fanOutRun) load(ctx context.Context, connections int, duration time.Duration) error {
 	end := time.Now().Add(duration)
-	err := r.each(ctx, connections, func(_ context.Context, conn *sqs.Conn, _ int) error {
+	err := r.clients.Each(ctx, connections, func(_ context.Context, conn *sqs.Conn, _ int) error {
 		for more := true; more; more = time.Now().Before(end) {
 			if err := r.send(conn, r.body()); err != nil {
 				return err
@@ -155,7 +135,7 @@ func (r *fanOutRun) load(ctx context.Context, connections int, duration time.Dur
 		return nil
 	})
 	for i := 0; err == nil && i < len(r.queues); i++ {
-		err = r.each(ctx, 1, func(ctx context.Context, conn *sqs.Conn, _ int) error { return r.awaitAll(ctx, conn, r.queues[i]) })
+		err = r.clients.Each(ctx, 1, func(ctx context.Context, conn *sqs.Conn, _ int) error { return r.awaitAll(ctx, conn, r.queues[i]) })
 	}
 	return err
 }
@@ -191,7 +171,7 @@ func deliveryRoundTrips(ctx context.Context, r *fanOutRun) error {
 		body := r.body()
 		var sent time.Time
 		received := make([]time.Time, len(r.queues))
-		err := r.each(ctx, len(r.queues)+1, func(ctx context.Context, conn *sqs.Conn, n int) (err error) {
+		err := r.clients.Each(ctx, len(r.queues)+1, func(ctx context.Context, conn *sqs.Conn, n int) (err error) {
 			if n < len(r.queues) {
 				received[n], err = awaitOne(conn, r.queues[n], body)
 				return err

@@ -47,7 +47,7 @@ func (c *benchCommand) filters(ctx context.Context, _ *streams, b *report.Bench)
 func (r *fanOutRun) addIdleSubscriptions(ctx context.Context, filters *report.Filters) error {
 	queues := make([]sqs.Queue, filteredSubscriptions)
 	forAll := func(use func(conn *sqs.Conn, i int) error) error {
-		return r.each(ctx, setupConnections, func(_ context.Context, conn *sqs.Conn, i int) (err error) {
+		return r.clients.Each(ctx, setupConnections, func(_ context.Context, conn *sqs.Conn, i int) (err error) {
 			for ; err == nil && i < len(queues); i += setupConnections {
 				err = use(conn, i)
 			}
@@ -96,7 +96,7 @@ func (r *fanOutRun) addIdleSubscriptions(ctx context.Context, filters *report.Fi
 // paced sends count messages at a rate per second. It then waits until they are delivered and the
 // server is idle, because subscriptions that do not match can still be working.
 func (r *fanOutRun) paced(ctx context.Context, count, rate int) error {
-	return r.each(ctx, 1, func(ctx context.Context, conn *sqs.Conn, _ int) error {
+	return r.clients.Each(ctx, 1, func(ctx context.Context, conn *sqs.Conn, _ int) error {
 		began := time.Now()
 		for i := range count {
 			if !retry.Wait(ctx, time.Until(began.Add(time.Duration(i)*time.Second/time.Duration(rate))), nil) {

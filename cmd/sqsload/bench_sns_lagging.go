@@ -33,15 +33,6 @@ func (c *benchCommand) lagging(ctx context.Context, b *report.Bench) error {
 	return nil
 }
 
-// withQuota calls use with a new server that enforces write quotas.
-func (c *benchCommand) withQuota(ctx context.Context, use func(*process.Server) error, flags ...string) error {
-	server, err := c.start(ctx, append(flags, quotaEnforced)...)
-	if err != nil {
-		return err
-	}
-	return errors.Join(use(server), server.Close())
-}
-
 func (c *benchCommand) laggingSpeeds(ctx context.Context, b *report.Bench) error {
 	// With the smallest budget, the cache cannot hold the backlog.
 	return c.withQuota(ctx, func(server *process.Server) error {

@@ -214,7 +214,16 @@ func (c *benchCommand) memory(ctx context.Context, s *streams, b *report.Bench) 
 
 // withServer calls use with a new server that has these additional flags.
 func (c *benchCommand) withServer(ctx context.Context, use func(*process.Server) error, flags ...string) error {
-	server, err := c.start(ctx, append(flags, quotaOff)...)
+	return c.withFlags(ctx, use, append(flags, quotaOff))
+}
+
+// withQuota is withServer for a server that enforces write quotas.
+func (c *benchCommand) withQuota(ctx context.Context, use func(*process.Server) error, flags ...string) error {
+	return c.withFlags(ctx, use, append(flags, quotaEnforced))
+}
+
+func (c *benchCommand) withFlags(ctx context.Context, use func(*process.Server) error, flags []string) error {
+	server, err := c.start(ctx, flags...)
 	if err != nil {
 		return err
 	}

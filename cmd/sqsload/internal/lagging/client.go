@@ -2,16 +2,12 @@ package lagging
 
 import (
 	"context"
-	"crypto/rand"
-	"encoding/base32"
 	"errors"
 	"fmt"
-	mathrand "math/rand/v2"
 	"strconv"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
+	"sqsgate/cmd/sqsload/internal/traffic"
 	"sqsgate/cmd/sqsload/process"
 	"sqsgate/cmd/sqsload/sqs"
 	"sqsgate/internal/retry"
@@ -27,9 +23,9 @@ const (
 
 // client creates queues and topics on one server, and reads its metrics.
 type client struct {
-	server   *process.Server
-	endpoint sqs.Endpoint
-	text     []byte // random letters and digits, which bodies are cut from
+	traffic.Clients
+	server *process.Server
+	text   traffic.Text
 }
 
 func newClient(server *process.Server) (*client, error) {
@@ -37,28 +33,8 @@ func newClient(server *process.Server) (*client, error) {
 	if err != nil {
 		return nil, err
 	}
-	random := make([]byte, mib)
-	_, _ = rand.Read(random) // it never fails
-	text := base32.StdEncoding.WithPadding(base32.NoPadding).AppendEncode(nil, random)
-	return &client{server: server, endpoint: endpoint, text: text}, nil
-}
-
-func (c *client) body(size int) []byte {
-	return c.text[mathrand.IntN(len(c.text)-size):][:size]
-}
-
-// each calls use concurrently on n new connections. The first error interrupts the others.
-func (c *client) each(ctx context.Context, n int, use func(conn *sqs.Conn, i int) error) error {
-	group, ctx := errgroup.WithContext(ctx)
-	for i := range n {
-		group.Go(func() error {
-			conn := sqs.NewConn(c.endpoint, requestTimeout, nil)
-			defer func() { _ = conn.Close() }() // no request is in flight
-			defer context.AfterFunc(ctx, conn.Interrupt)()
-			return use(conn, i)
-		})
-	}
-	return group.Wait()
+	clients := traffic.Clients{Endpoint: endpoint, Timeout: requestTimeout}
+	return &client{Clients: clients, server: server, text: traffic.NewText(mib)}, nil
 }
 
 // target is a queue to create.
@@ -74,7 +50,7 @@ func onePartition(speed int) map[string]string {
 
 // fanOut creates a topic and the queues, and subscribes them.
 func (c *client) fanOut(ctx context.Context, name string, attributes map[string]string, targets ...target) (topic sqs.Topic, err error) {
-	err = c.each(ctx, 1, func(conn *sqs.Conn, _ int) error {
+	err = c.Each(ctx, 1, func(_ context.Context, conn *sqs.Conn, _ int) error {
 		topic, err = conn.CreateTopicWith(name, attributes)
 		if err != nil {
 			return err
@@ -96,9 +72,9 @@ func (c *client) fanOut(ctx context.Context, name string, attributes map[string]
 // publish publishes a number of messages as fast as the topic accepts them.
 func (c *client) publish(ctx context.Context, topic sqs.Topic, messages, size int) error {
 	const connections = 4
-	return c.each(ctx, connections, func(conn *sqs.Conn, i int) error {
+	return c.Each(ctx, connections, func(_ context.Context, conn *sqs.Conn, i int) error {
 		for n := i; n < messages; n += connections {
-			if err := conn.Publish(topic, c.body(size)); err != nil {
+			if err := conn.Publish(topic, c.text.Body(size)); err != nil {
 				return err
 			}
 		}

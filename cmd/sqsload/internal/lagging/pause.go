@@ -40,7 +40,7 @@ func BehindAfterPauses(ctx context.Context, topics, gateway *process.Server) (ti
 	var finished atomic.Bool
 	var load errgroup.Group
 	load.Go(func() error {
-		return c.each(ctx, 4, func(conn *sqs.Conn, _ int) error {
+		return c.Each(ctx, 4, func(_ context.Context, conn *sqs.Conn, _ int) error {
 			for !finished.Load() {
 				if err := conn.Publish(busy, []byte("busy")); err != nil {
 					return err

@@ -45,7 +45,7 @@ func SplitBySends(ctx context.Context, server *process.Server) (time.Duration, e
 		return 0, err
 	}
 	return c.overload(ctx, func(conn *sqs.Conn) error {
-		_ = conn.Send(queue, sqs.Outgoing{Body: c.body(overloadBodyBytes)}) // an overloaded queue rejects some
+		_ = conn.Send(queue, sqs.Outgoing{Body: c.text.Body(overloadBodyBytes)}) // an overloaded queue rejects some
 		return nil
 	})
 }
@@ -68,7 +68,7 @@ func SplitByDeliveries(ctx context.Context, server *process.Server) (Split, erro
 	probing, stop := context.WithCancel(ctx)
 	var probe errgroup.Group
 	probe.Go(func() error {
-		return c.each(probing, 1, func(conn *sqs.Conn, _ int) error {
+		return c.Each(probing, 1, func(_ context.Context, conn *sqs.Conn, _ int) error {
 			for pause(probing, time.Second) == nil {
 				err := conn.Send(queue, sqs.Outgoing{Body: []byte("direct")})
 				if err != nil && probing.Err() == nil {
@@ -78,7 +78,7 @@ func SplitByDeliveries(ctx context.Context, server *process.Server) (Split, erro
 			return nil
 		})
 	})
-	after, err := c.overload(ctx, func(conn *sqs.Conn) error { return conn.Publish(topic, c.body(overloadBodyBytes)) })
+	after, err := c.overload(ctx, func(conn *sqs.Conn) error { return conn.Publish(topic, c.text.Body(overloadBodyBytes)) })
 	stop()
 	err = errors.Join(err, probe.Wait())
 	return Split{After: after, FailedSends: failed.Load()}, err
@@ -95,7 +95,7 @@ func FirstDeliveryAfterRestart(ctx context.Context, server *process.Server) (tim
 	if err != nil {
 		return 0, err
 	}
-	if _, err := c.overload(ctx, func(conn *sqs.Conn) error { return conn.Publish(topic, c.body(overloadBodyBytes)) }); err != nil {
+	if _, err := c.overload(ctx, func(conn *sqs.Conn) error { return conn.Publish(topic, c.text.Body(overloadBodyBytes)) }); err != nil {
 		return 0, err
 	}
 	if err := pause(ctx, 2*time.Second); err != nil { // so that the queue's new partitions have deliveries
@@ -114,7 +114,7 @@ func FirstDeliveryAfterRestart(ctx context.Context, server *process.Server) (tim
 
 // defaultQueue returns the overloaded queue, which it creates if necessary.
 func (c *client) defaultQueue(ctx context.Context) (queue sqs.Queue, err error) {
-	err = c.each(ctx, 1, func(conn *sqs.Conn, _ int) error {
+	err = c.Each(ctx, 1, func(_ context.Context, conn *sqs.Conn, _ int) error {
 		queue, err = conn.CreateQueue(overloadedQueue, nil)
 		return err
 	})
@@ -128,7 +128,7 @@ func (c *client) overload(ctx context.Context, send func(*sqs.Conn) error) (time
 	sending, stop := context.WithCancel(ctx)
 	began := time.Now()
 	group.Go(func() error {
-		return c.each(sending, overloadConnections, func(conn *sqs.Conn, i int) error {
+		return c.Each(sending, overloadConnections, func(_ context.Context, conn *sqs.Conn, i int) error {
 			for n := i; sending.Err() == nil; n += overloadConnections {
 				due := began.Add(time.Duration(n) * interval)
 				if pause(sending, time.Until(due)) != nil {
