@@ -2,10 +2,8 @@ package operator
 
 import (
 	"cmp"
-	"encoding/base64"
 	"encoding/binary"
 	"errors"
-	"hash/crc32"
 	"math"
 	"slices"
 )
@@ -66,7 +64,7 @@ func (p Positions) String() string {
 		same, p = p.Split(Position{Partition: p.List[0].Partition + 1})
 		raw = appendPartition(raw, same.List)
 	}
-	return base64.RawURLEncoding.EncodeToString(binary.BigEndian.AppendUint32(raw, crc32.ChecksumIEEE(raw)))
+	return encodeToken(raw)
 }
 
 // appendPartition encodes positions of one partition.
@@ -94,12 +92,11 @@ func appendPartition(raw []byte, list []Position) []byte {
 
 // ParsePositions decodes a token. The checksum keeps a damaged one from naming other messages.
 func ParsePositions(token string) (Positions, error) {
-	raw, err := base64.RawURLEncoding.DecodeString(token)
-	size := len(raw) - crc32.Size
-	if err != nil || size < 0 || crc32.ChecksumIEEE(raw[:size]) != binary.BigEndian.Uint32(raw[size:]) {
+	raw, ok := decodeToken(token)
+	if !ok {
 		return Positions{}, errPositions
 	}
-	r := varints{rest: raw[:size]}
+	r := varints{rest: raw}
 	p := Positions{Incarnation: r.next(math.MaxUint64)}
 	for len(r.rest) > 0 {
 		at := Position{Partition: int64(r.next(math.MaxInt32))}
@@ -123,20 +120,4 @@ func ParsePositions(token string) (Positions, error) {
 		return Positions{}, errPositions
 	}
 	return NewPositions(p.Incarnation, p.List), nil
-}
-
-// varints reads numbers. After a failure, it has no bytes left.
-type varints struct {
-	rest   []byte
-	failed bool
-}
-
-func (r *varints) next(most uint64) uint64 {
-	value, size := binary.Uvarint(r.rest)
-	if size <= 0 || value > most {
-		*r = varints{failed: true}
-		return 0
-	}
-	r.rest = r.rest[size:]
-	return value
 }

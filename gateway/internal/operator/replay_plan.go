@@ -2,10 +2,8 @@ package operator
 
 import (
 	"cmp"
-	"encoding/base64"
 	"encoding/binary"
 	"errors"
-	"hash/crc32"
 	"math"
 	"slices"
 )
@@ -160,7 +158,7 @@ func (p *ReplayPlan) String() string {
 		raw = binary.AppendUvarint(raw, uint64(r.to-r.from-1))
 		last = r
 	}
-	return base64.RawURLEncoding.EncodeToString(binary.BigEndian.AppendUint32(raw, crc32.ChecksumIEEE(raw)))
+	return encodeToken(raw)
 }
 
 // ParseReplayPlan decodes a token. The checksum keeps a damaged one from naming other messages.
@@ -168,15 +166,11 @@ func ParseReplayPlan(token string) (*ReplayPlan, error) {
 	if len(token) > maxPlanBytes {
 		return nil, errPlan
 	}
-	raw, err := base64.RawURLEncoding.DecodeString(token)
-	size := len(raw) - crc32.Size
-	if err != nil || size < 1 || raw[0] != planVersion {
+	raw, ok := decodeToken(token)
+	if !ok || len(raw) == 0 || raw[0] != planVersion {
 		return nil, errPlan
 	}
-	if crc32.ChecksumIEEE(raw[:size]) != binary.BigEndian.Uint32(raw[size:]) {
-		return nil, errPlan
-	}
-	in := varints{rest: raw[1:size]}
+	in := varints{rest: raw[1:]}
 	p := &ReplayPlan{
 		Incarnation: in.next(math.MaxUint64),
 		Since:       int64(in.next(math.MaxInt64)),
