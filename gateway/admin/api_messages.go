@@ -26,13 +26,18 @@ func (a *queueAPI) peek(peeker Peeker) func(context.Context, *http.Request) (any
 			page, err = peeker.BlockedGroups(ctx, name, query)
 		}
 		if err == nil {
-			record := a.opts.queueEvent(r, name)
-			record.Action = "PeekMessages"
-			record.Outcome = audit.Success
-			a.opts.Audit.Record(record)
+			a.recordPeek(r, name)
 		}
 		return page, err
 	})
+}
+
+// recordPeek records in the audit log that a request has seen the messages of a queue.
+func (a *queueAPI) recordPeek(r *http.Request, queue string) {
+	record := a.opts.queueEvent(r, queue)
+	record.Action = "PeekMessages"
+	record.Outcome = audit.Success
+	a.opts.Audit.Record(record)
 }
 
 // read serves a list below /api/queues/NAME that may show the contents of messages.

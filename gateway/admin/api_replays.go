@@ -45,10 +45,7 @@ func (a *queueAPI) previewReplay(previewer ReplayPreviewer) func(context.Context
 		if err != nil {
 			return nil, err
 		}
-		record := a.opts.queueEvent(r, name)
-		record.Action = "PeekMessages"
-		record.Outcome = audit.Success
-		a.opts.Audit.Record(record)
+		a.recordPeek(r, name)
 		return page, nil
 	})
 }

@@ -17,7 +17,7 @@ type Walk struct {
 	Done bool
 }
 
-// Page is a response that a Walk can follow: *MessageList, *BlockedGroupList or *EditResult.
+// Page is a response that a Walk can follow: *MessageList, *BlockedGroupList, *ReplayPreview or *EditResult.
 type Page interface{ progress() progress }
 
 // progress is what a page adds to a Walk.
