@@ -25,9 +25,13 @@ func (q *Queue) Delete(ctx context.Context, handles []string) []error {
 // may have reached a client.
 // It returns one error (or nil) per handle, as ChangeVisibility does.
 func (q *Queue) Return(ctx context.Context, handles []string, seen bool) []error {
+	kind := lease.Return
+	if seen {
+		kind = lease.Abandon
+	}
 	inputs := make([]lease.Input, len(handles))
 	for i := range inputs {
-		inputs[i].Kind = undo(seen)
+		inputs[i].Kind = kind
 	}
 	return q.apply(ctx, handles, inputs)
 }

@@ -119,15 +119,6 @@ func (ep *epoch) call(now int64, c *call) {
 	ep.pending.calls = append(ep.pending.calls, c)
 }
 
-// undo returns the input that undoes a receive which did not reach its client. The receive does
-// not count unless the response may have been seen.
-func undo(seen bool) lease.Kind {
-	if seen {
-		return lease.Abandon
-	}
-	return lease.Return
-}
-
 // finish completes a call. Messages that do not reach their client are returned.
 func (ep *epoch) finish(c *call, err error) {
 	if err != nil || len(c.received) == 0 {

@@ -2,7 +2,6 @@ package consumer
 
 import (
 	"context"
-	"fmt"
 
 	"sqsgate/internal/shard"
 )
@@ -25,11 +24,8 @@ func (c *Consumer) Offsets(ctx context.Context, spec Spec) ([][]Offsets, error) 
 	if err == nil {
 		err = checkIdentity(spec.TopicCreated, d.Topic)
 	}
-	if isGone(err) {
-		return nil, ErrQueueGone
-	}
 	if err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrUnavailable, err)
+		return nil, searchError(err)
 	}
 	byShard := make([][]Offsets, shards)
 	for i := range d.Partitions {
