@@ -357,9 +357,7 @@ func TestSoleWriterNeitherReadsNorWaits(t *testing.T) {
 		for _, id := range numbered("d", 200) {
 			sends.Go(func() {
 				messages := []codec.Message{{Body: []byte(id), GroupID: id, DeduplicationID: id, DelaySeconds: -1}}
-				written := g.q.Send(t.Context(), messages, func(records []partition.Message) []partition.Result {
-					return g.pool.Write(t.Context(), partition.Topic{Path: topic, FIFO: true}, records)
-				})
+				written := g.sendBatch(messages, func() {})
 				if err := written[0].Err; err != nil {
 					t.Error(err)
 				}

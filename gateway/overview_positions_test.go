@@ -97,7 +97,7 @@ func TestAMessageThatIsSetAsideBecomesADeadLetter(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newVirtualFleet(t, "a").all[0]
 		s.create("dlq", nil)
-		u := s.create("q", object{"RedrivePolicy": `{"deadLetterTargetArn":"arn:aws:sqs:us-east-1:000000000000:dlq","maxReceiveCount":5}`})
+		u := s.create("q", object{"RedrivePolicy": redrivePolicy("dlq", 5)})
 		id := text(s.call("SendMessage", object{"QueueUrl": u, "MessageBody": "poison"})["MessageId"])
 		s.wantEdit("q", "redrive?to=dlq&id="+id, admin.EditResult{Matched: 1, Changed: 1})
 		s.wantEdit("dlq", "redrive?id="+id, admin.EditResult{Matched: 1, Changed: 1})
@@ -122,7 +122,7 @@ func TestARedriveDoesNotPassAMessageWithoutASource(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newVirtualFleet(t, "a").all[0]
 		dead := s.create("dlq.fifo", sharded("dlq.fifo", 1))
-		u := s.create("q.fifo", sharded("q.fifo", 1, "RedrivePolicy", `{"deadLetterTargetArn":"`+simQueuePrefix+`dlq.fifo","maxReceiveCount":5}`))
+		u := s.create("q.fifo", sharded("q.fifo", 1, "RedrivePolicy", redrivePolicy("dlq.fifo", 5)))
 		s.call("SendMessage", object{"QueueUrl": dead, "MessageBody": "a1", "MessageGroupId": "a", "MessageDeduplicationId": "a1"})
 		for _, body := range []string{"a2", "b1"} {
 			s.call("SendMessage", object{"QueueUrl": u, "MessageBody": body, "MessageGroupId": body[:1], "MessageDeduplicationId": body})

@@ -9,7 +9,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"sqsgate/codec"
 	"sqsgate/consumer/journal"
 	"sqsgate/topicd"
 )
@@ -106,10 +105,8 @@ func TestBrokenShardCountsAsEmpty(t *testing.T) {
 		// broken creates a queue with two shards, and corrupts the journals of the given ones.
 		broken := func(name string, shards ...int64) string {
 			url := s.create(name, sharded(name, 2))
-			queue, _ := s.catalog.Look(name)
 			for _, shard := range shards {
-				path := journal.FlatPath(simStateRoot, name, queue.Consumer, queue.Incarnation)
-				s.write(path, shard, fmt.Sprintf("sc/%016x/%d", queue.Incarnation, shard), codec.Record{Codec: codec.Raw, Data: []byte("garbage")})
+				s.corruptShard(name, shard)
 			}
 			return url
 		}

@@ -92,7 +92,7 @@ func TestQueueSizeLimitDoesNotApplyToDeliveries(t *testing.T) {
 	inBubble(t, parts{log: new(logLines)}, func(t *testing.T, s *stack) {
 		s.create("dead", object{"MaximumMessageSize": "1024"})
 		s.create("undeliverable", object{"MaximumMessageSize": "1024"})
-		redrive := fmt.Sprintf(`{"deadLetterTargetArn":%q,"maxReceiveCount":1}`, simQueuePrefix+"dead")
+		redrive := redrivePolicy("dead", 1)
 		url := s.create("q", object{"MaximumMessageSize": "1024", "RedrivePolicy": redrive, "VisibilityTimeout": "1"})
 		topic := s.fanOut("t", nil)
 		s.subscribeRaw(topic, "q", "RawMessageDelivery", "false")

@@ -12,7 +12,6 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 	"google.golang.org/protobuf/types/known/durationpb"
 
-	"sqsgate/codec"
 	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testserver"
 	"sqsgate/topicd"
@@ -36,15 +35,6 @@ func (s *stack) restartOn(t *testing.T, server *testserver.Server) *stack {
 	return startOn(t, server)
 }
 
-// unacceptable returns a message with more attributes than a raw delivery allows.
-func unacceptable() codec.Message {
-	m := codec.Message{Body: []byte("unacceptable")}
-	for _, n := range numbers(0, 11) {
-		m.Attributes = append(m.Attributes, codec.Attribute{Name: "a" + n, DataType: "String", Value: []byte(n)})
-	}
-	return m
-}
-
 // publishWithADeadLetter leaves nine deliveries and then a dead letter that no checkpoint has passed yet.
 func (s *stack) publishWithADeadLetter(t *testing.T) {
 	t.Helper()
@@ -52,7 +42,7 @@ func (s *stack) publishWithADeadLetter(t *testing.T) {
 	s.writeBodies(topic, "first")
 	elapse(t, 200*time.Millisecond) // a checkpoint is saved, and the next one is due in a second
 	s.writeBodies(topic, numbers(0, 9)...)
-	s.writeTo(topic, unacceptable())
+	s.writeTo(topic, attributed("unacceptable", 11)) // A raw delivery allows ten attributes.
 	elapse(t, 100*time.Millisecond)
 	s.wantOutcomes("t", "q", 10, 0, 1, 0)
 }
