@@ -62,9 +62,9 @@
 // of all queues allows it (dedup_budget.go). After its write, a send (dedup_send.go) waits until the window covers
 // the messages in front of it (dedup_coverage.go), and proves ownership if another message has its ID
 // (dedup_proof.go). A write that a purge has overtaken is compared with the purged messages (dedup_late.go).
-// A child partition holds
-// the groups that its ancestors still have (split_ancestors.go), and inherits what it needs to
-// deduplicate against their logs (dedup_inherit.go). Until then it is served but loads nothing.
+//
+// A child partition holds the groups that its ancestors still have (split_ancestors.go), and inherits what
+// it needs to deduplicate against their logs (dedup_inherit.go). Until then it is served but loads nothing.
 //
 // # Goroutines
 //
@@ -85,8 +85,9 @@
 // # Locks
 //
 // The lock order is Consumer.mu, assignment.mu, and then the locks of the other
-// components. Of those, only deduplicator, idBudget and idTally nest, in this order, as do coverages and coverage. A broadcast
-// may be notified under any lock. The assignment, the window and the lineage each lock their own state,
+// components. Of those, deduplicator, idBudget and idTally nest, in this order, as do coverages and coverage.
+// window.marksMu is taken before both groups. A broadcast may be notified under any lock.
+// The assignment, the window and the lineage each lock their own state,
 // and share one broadcast because their waiters depend on several of them. No lock is held during I/O.
 // Once a queue is open, requests read the assignment without its lock, and the window is striped.
 // The fields of an epoch belong to its owner's goroutine; what others read is in atomic fields of the owner.

@@ -39,7 +39,7 @@ func (b *Broker) ChangeVisibility(ctx context.Context, q *Queue, changes []consu
 }
 
 // Return makes messages visible again after their client has disconnected. seen means that the
-// client may have seen them, in this response; otherwise the response is not
+// client may have seen them in this response; otherwise the response is not
 // counted. It runs even if ctx is already canceled.
 func (b *Broker) Return(ctx context.Context, q *Queue, received []consumer.Received, seen bool) {
 	if len(received) == 0 {
