@@ -4,7 +4,6 @@ package e2e
 
 import (
 	"context"
-	"io"
 	"net"
 	"net/http"
 	"testing"
@@ -23,7 +22,7 @@ func (d *Deployment) SQS(t testing.TB, options ...func(*sqs.Options)) *sqs.Clien
 		Region:       "us-east-1",
 		BaseEndpoint: aws.String(d.Endpoint()),
 		Credentials:  credentials.NewStaticCredentialsProvider("test", "test", ""),
-		HTTPClient:   plainBodies{d.HTTPClient(t)},
+		HTTPClient:   d.HTTPClient(t),
 	}, options...)
 }
 
@@ -43,19 +42,6 @@ func (d *Deployment) HTTPClient(t testing.TB) *http.Client {
 	}
 	t.Cleanup(transport.CloseIdleConnections)
 	return &http.Client{Transport: transport}
-}
-
-// plainBodies hides the WriteTo of request bodies. The AWS SDK closes a body as soon as the response header
-// arrives, and its WriteTo then returns io.EOF as an error. If the response arrives before net/http checks
-// for bytes after the body, the client closes the connection that it is reading from.
-type plainBodies struct{ *http.Client }
-
-func (p plainBodies) Do(r *http.Request) (*http.Response, error) {
-	if r.Body != nil && r.Body != http.NoBody {
-		r = r.Clone(r.Context())
-		r.Body = struct{ io.ReadCloser }{r.Body}
-	}
-	return p.Client.Do(r)
 }
 
 // YDB returns the driver of the YDB SDK, connected to the Topic API.

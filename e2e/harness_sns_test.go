@@ -19,7 +19,7 @@ func (d *Deployment) SNS(t testing.TB) *sns.Client {
 		Region:       "us-east-1",
 		BaseEndpoint: aws.String(d.Endpoint()),
 		Credentials:  credentials.NewStaticCredentialsProvider("test", "test", ""),
-		HTTPClient:   plainBodies{d.HTTPClient(t)},
+		HTTPClient:   d.HTTPClient(t),
 	})
 }
 

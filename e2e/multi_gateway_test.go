@@ -151,7 +151,7 @@ func (f *fleet) client(endpoint string, transport *http.Transport) *sqs.Client {
 	return sqs.New(sqs.Options{
 		Region: "us-east-1", BaseEndpoint: aws.String("http://" + endpoint),
 		Credentials: credentials.NewStaticCredentialsProvider("test", "test", ""),
-		HTTPClient:  plainBodies{&http.Client{Transport: transport, Timeout: 30 * time.Second}}, Retryer: aws.NopRetryer{},
+		HTTPClient:  &http.Client{Transport: transport, Timeout: 30 * time.Second}, Retryer: aws.NopRetryer{},
 	})
 }
 

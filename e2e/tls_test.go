@@ -116,7 +116,7 @@ func (g *secureGateway) httpClient(reconnect bool, certificate ...testca.Pair) *
 // sqs returns a client without retries, so that the test sees every error.
 func (g *secureGateway) sqs(client *http.Client, key aws.Credentials) *sqs.Client {
 	return sqs.New(sqs.Options{
-		Region: "us-east-1", BaseEndpoint: aws.String("https://" + g.addr.SQS), HTTPClient: plainBodies{client},
+		Region: "us-east-1", BaseEndpoint: aws.String("https://" + g.addr.SQS), HTTPClient: client,
 		Credentials: aws.CredentialsProviderFunc(func(context.Context) (aws.Credentials, error) { return key, nil }),
 	}, NoRetries)
 }
@@ -294,7 +294,7 @@ func TestTLSDisconnectReleasesUnsentMessages(t *testing.T) {
 	leased := ""
 	_, err := client.ReceiveMessage(t.Context(), &sqs.ReceiveMessageInput{QueueUrl: queue, MaxNumberOfMessages: 10, WaitTimeSeconds: 5}, func(o *sqs.Options) {
 		o.HTTPClient = smithyhttp.ClientDoFunc(func(r *http.Request) (*http.Response, error) {
-			res, err := plainBodies{web}.Do(r)
+			res, err := web.Do(r)
 			testcheck.Must(g.t, err)
 			leased = count(types.QueueAttributeNameApproximateNumberOfMessagesNotVisible)
 			return nil, errors.Join(io.ErrClosedPipe, res.Body.Close())

@@ -129,7 +129,8 @@ func wokenInOrder(t *testing.T, d *Deployment) {
 	a := d.Actions(t, jsonProtocol)
 	if d.shards > 0 { // A sharded queue keeps that order only within a gateway.
 		a.json = d.SQS(t, NoRetries, func(o *sqs.Options) {
-			o.BaseEndpoint, o.HTTPClient = aws.String("http://"+d.anyGateway()), plainBodies{&http.Client{Transport: &http.Transport{DisableKeepAlives: true}}}
+			o.BaseEndpoint = aws.String("http://" + d.anyGateway())
+			o.HTTPClient = &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
 		})
 	}
 	q := a.Create(t, "woken-in-order")
