@@ -57,6 +57,7 @@ type parts struct {
 	gateway  func(*gateway.Options)
 	consumer func(*consumer.Options)
 	catalog  func(*catalog.Options)
+	pool     func(*partition.Options)
 	server   func(*topicd.Options)
 	control  func(*topicd.Control) // called before the first request
 	profile  topicd.Profile
@@ -131,6 +132,9 @@ func (p parts) assemble(t testing.TB) *stack {
 	}
 	if p.consumer != nil {
 		p.consumer(&backend.Consumer)
+	}
+	if p.pool != nil {
+		p.pool(&backend.Pool)
 	}
 	o := gateway.Options{Logger: log}
 	testcheck.Must(t, o.Connect(backend))

@@ -9,6 +9,7 @@ import (
 
 	"sqsgate/gateway"
 	"sqsgate/internal/testsize"
+	"sqsgate/partition"
 	"sqsgate/topicd"
 )
 
@@ -147,6 +148,61 @@ func TestHealthySubscriptionIgnoresQueuesThatTurnSlow(t *testing.T) {
 			if got := s.delivered("other", "healthy"); got != n+1 {
 				t.Fatalf("the healthy queue has %d of %d publications", got, n+1)
 			}
+		}
+	})
+}
+
+// The slow queues hold all the memory that writes above their share may take. The healthy queue counts as slow
+// after its pause, so its writes must stay within its share.
+func TestBacklogOfAPauseDoesNotWaitForSlowQueues(t *testing.T) {
+	t.Parallel()
+	inBubble(t, withQuotas(64<<20), func(t *testing.T, s *stack) {
+		bulk := s.fanOut("bulk", settings{"YdbPartitionWriteSpeedBytes": fmt.Sprint(16 << 20)})
+		for _, n := range numbers(0, 80) {
+			s.limitedQueue(n, 16<<10)
+			s.subscribeRaw(bulk, n)
+		}
+		other := s.fanOut("other", nil)
+		s.create("healthy", nil)
+		s.subscribeRaw(other, "healthy")
+		s.writeBodies(bulk, bodiesOf(2, 250_000)...)
+		elapse(t, time.Second)
+		acknowledge := s.control.HoldAcks("/local/healthy")
+		s.writeBodies(other, "paused")
+		elapse(t, 1300*time.Millisecond)
+		s.writeBodies(other, bodiesOf(800, 10)...)
+		elapse(t, 100*time.Millisecond)
+		acknowledge()
+		elapse(t, 200*time.Millisecond)
+		s.wantOutcomes("other", "healthy", 801, 0, 0, 0)
+	})
+}
+
+// The first writes of the new subscriptions exceed the memory for writes, and their producer IDs take 40 s.
+func TestSubscriptionsWaitForProducerIDsWithoutMemory(t *testing.T) {
+	t.Parallel()
+	p := withQuotas(8 << 20)
+	p.pool = func(o *partition.Options) { o.NewIDs = 1 }
+	inBubble(t, p, func(t *testing.T, s *stack) {
+		const crowd = 40
+		other := s.fanOut("other", nil)
+		s.create("healthy", nil)
+		s.subscribeRaw(other, "healthy")
+		s.writeBodies(other, "first")
+		bulk := s.fanOut("bulk", nil)
+		for _, n := range numbers(0, crowd) {
+			s.create(n, nil)
+			s.subscribeRaw(bulk, n)
+		}
+		elapse(t, 5*time.Second)
+		s.writeBodies(bulk, bodiesOf(1, 100_000)...)
+		elapse(t, time.Second)
+		s.writeBodies(other, "prompt")
+		elapse(t, 100*time.Millisecond)
+		s.wantOutcomes("other", "healthy", 2, 0, 0, 0)
+		elapse(t, (crowd+2)*time.Second)
+		for _, n := range numbers(0, crowd) {
+			s.wantOutcomes("bulk", n, 1, 0, 0, 0)
 		}
 	})
 }

@@ -75,6 +75,37 @@ func (l *Lanes) Write(ctx context.Context, messages []Numbered) error {
 	})
 }
 
+// HasIDs reports whether the lanes of the messages have passed Options.NewIDs, according to the latest map that the
+// pool has. It does no I/O.
+func (l *Lanes) HasIDs(messages []Numbered) bool {
+	m := l.pool.topic(l.path).known()
+	if m == nil {
+		return false
+	}
+	for i := range messages {
+		n := l.lanes[m.laneOf(messages[i].key())]
+		if n == nil || !n.counted {
+			return false
+		}
+	}
+	return true
+}
+
+// Open opens those lanes of the messages that have not passed Options.NewIDs, so that a later Write does not wait for
+// that limit. It writes nothing and ignores Record. Its errors are those of Write.
+func (l *Lanes) Open(ctx context.Context, messages []Numbered) error {
+	return l.call(ctx, messages, func(bool) error {
+		defer l.endAttempt()
+		for i := range messages {
+			n := l.lane(l.current.laneOf(messages[i].key()))
+			if !n.counted && !slices.Contains(l.busy, n) {
+				l.busy = append(l.busy, n)
+			}
+		}
+		return l.run(ctx, false, true)
+	})
+}
+
 // Settled reports for each message whether its number is at or below the mark of its lane. It writes
 // nothing and ignores Record and Tried. It opens new sessions for the lanes in doubt, so no earlier
 // request can store a message after it was reported as not settled.

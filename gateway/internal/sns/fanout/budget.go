@@ -56,12 +56,16 @@ func (b *Budget) share() int64 {
 	return (b.writeBytes - b.reserved.Load()) / max(1, b.workers.Load())
 }
 
-// runBytes returns how many bytes of records the next write may have. Only writes within half of their
-// share can use the last quarter of the memory, so no number of blocked queues exhausts it with long runs.
-func (b *Budget) runBytes() int {
+// fairRunBytes returns how many bytes of records a write within half of its share has.
+func (b *Budget) fairRunBytes() int {
+	return int(min(b.share()/2, b.writeBytes/spareWrites)/writeCopies + 1)
+}
+
+// spareRunBytes returns how many bytes of records a quick write may have beyond its share. It leaves out the last
+// quarter of the memory, so no number of queues that turn slow exhausts it with long runs.
+func (b *Budget) spareRunBytes() int {
 	spare := b.writeBytes/4*3 - b.reserved.Load()
-	fair := min(b.share()/2, b.writeBytes/spareWrites)
-	return int(max(fair, spare/spareWrites)/writeCopies + 1)
+	return int(spare / spareWrites / writeCopies)
 }
 
 // reservation is the memory of one write.

@@ -30,4 +30,5 @@
 //     searches from the time that its dispatcher has loaded, and never from a later one.
 //   - The head never waits for a subscription.
 //   - A worker never waits for memory while it holds publications.
+//   - A worker waits for the producer IDs of a run before it holds the run's memory, unless the queue splits during the write.
 package fanout

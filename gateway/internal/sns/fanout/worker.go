@@ -193,7 +193,7 @@ func (w *worker) planFrom(ctx context.Context, offset int64) (upto int64, err er
 		w.oldest.Store(window.publications[0].Millis)
 	}
 	if w.memory.bytes == 0 { // otherwise the worker has waited for the memory of this run
-		w.runBytes = min(w.pace.runBytes(), budget.runBytes())
+		w.runBytes = w.nextRunBytes()
 	}
 	if err := w.plan(ctx, window.publications); err != nil {
 		return 0, err
@@ -206,6 +206,20 @@ func (w *worker) planFrom(ctx context.Context, offset int64) (upto int64, err er
 		return window.publications[n].Offset, nil
 	}
 	return window.to, nil
+}
+
+// nextRunBytes returns how many bytes of records the next run may have. A run that would count as slow stays within
+// its share, because it would otherwise wait behind the slow writes that cannot shrink.
+func (w *worker) nextRunBytes() int {
+	budget := w.memory.budget
+	spare := budget.spareRunBytes()
+	if w.pace.slow() {
+		spare = 0
+	}
+	if queue := w.targets[w.settings.Queue]; queue != nil && queue.WriteSpeed > 0 {
+		spare = min(spare, queue.WriteSpeed/2)
+	}
+	return min(w.pace.runBytes(), max(budget.fairRunBytes(), spare))
 }
 
 // slow reports whether the planned write is likely to take long. The queue's quota shows that before any write has.
@@ -222,6 +236,12 @@ func (w *worker) carryOut(ctx context.Context, offset, upto int64) (int64, error
 	if err == nil {
 		began := time.Now()
 		done, err = w.write(ctx, &w.writer)
+		if errors.Is(err, errNewLanes) { // Nothing was written, and the next attempt plans the run again.
+			clear(w.steps)
+			w.memory.free()
+			w.writer.openNewLanes(ctx)
+			return offset, nil
+		}
 		if w.to != nil {
 			w.pace.observe(w.bytes, time.Since(began), err != nil)
 		}

@@ -21,7 +21,12 @@ const (
 	smallPublication, blockPublications = 4 << 10, 128
 	// keptTargets bounds the queues whose sessions a writer keeps.
 	keptTargets = 2
+	// openPatience is how long new lanes are opened ahead of their write, apart from the wait for their producer IDs.
+	openPatience = time.Second
 )
+
+// errNewLanes ends a write before it begins, so that its worker can wait for producer IDs without holding memory.
+var errNewLanes = errors.New("the write needs new lanes")
 
 // laneWriter is the writer of a subscription in one partition of its topic.
 type laneWriter struct {
@@ -35,6 +40,14 @@ type laneWriter struct {
 
 	lanes map[string]*partition.Lanes // by topic
 	last  *partition.Lanes            // of the last successful write
+	// postponed is set from a write that returns errNewLanes until the next one, which is never postponed.
+	postponed *postponedWrite
+}
+
+// postponedWrite is a write that needs new lanes. Its messages have no records.
+type postponedWrite struct {
+	topic    string
+	messages []partition.Numbered
 }
 
 func (w *laneWriter) open(topic string) *partition.Lanes {
@@ -93,9 +106,17 @@ func (w *laneWriter) write(ctx context.Context, to *Target, steps []*step) (int,
 		list[i] = w.numbered(s, header.Group(&s.record, to.FIFO))
 		bytes += len(s.record.Data)
 	}
+	lanes := w.open(to.Topic)
+	if w.postponed == nil && !lanes.HasIDs(list) {
+		for i := range list {
+			list[i].Record = codec.Record{}
+		}
+		w.postponed = &postponedWrite{to.Topic, list}
+		return 0, errNewLanes
+	}
+	w.postponed = nil
 	ctx, cancel := partition.WithTimeout(ctx, writeTimeout+time.Duration(bytes/writeSpeed)*time.Second)
 	defer cancel()
-	lanes := w.open(to.Topic)
 	err := lanes.Write(ctx, list)
 	// A permission may be granted later, so only the verdict on a record or on the topic is final.
 	if no, ok := errors.AsType[*partition.RefusedError](err); ok && (ydb.SettingsRefused(no.Err) || errors.Is(no.Err, partition.ErrRejected)) {
@@ -112,4 +133,12 @@ func (w *laneWriter) write(ctx context.Context, to *Target, steps []*step) (int,
 		w.wrote(to.Topic, id, offset)
 	}
 	return len(list), nil
+}
+
+// openNewLanes waits for the producer IDs of the postponed write.
+func (w *laneWriter) openNewLanes(ctx context.Context) {
+	ctx, cancel := partition.WithTimeout(ctx, openPatience)
+	defer cancel()
+	_ = w.open(w.postponed.topic).Open(ctx, w.postponed.messages) // The write continues the openings, and reports their errors.
+	w.postponed.messages = nil
 }
