@@ -72,6 +72,26 @@ func (p *proofs) confirm(ctx context.Context, partition int64) error {
 	return p.await(ctx, partition)
 }
 
+// dropped reports whether the owner of a message has dropped it as a duplicate. Its error is ErrUnavailable.
+func (p *proofs) dropped(ctx context.Context, at position) (bool, error) {
+	o := p.witness(at.partition)
+	if o == nil {
+		return false, ErrUnavailable
+	}
+	var duplicate bool
+	asked := o.inspect(func(ep *epoch) {
+		if o.partition == at.partition {
+			duplicate = ep.machine.Duplicate(at.offset)
+		} else {
+			duplicate = ep.machine.AncestorDuplicate(at.partition, at.offset)
+		}
+	})
+	if !asked.wait(ctx) {
+		return false, ErrUnavailable
+	}
+	return duplicate, nil
+}
+
 // marksSettled reports whether the window has the purge mark of a partition that is not served. That of a finished
 // partition is journaled by its descendants. No gateway can journal a purge in a damaged journal.
 func (p *proofs) marksSettled(partition int64) bool {

@@ -60,7 +60,7 @@ type send struct {
 
 // sendEntry is the state of one message of a send.
 type sendEntry struct {
-	group   string
+	id      DeduplicationID
 	checked codec.Checked
 	result  partition.Result
 	stored  bool // the write has succeeded
@@ -96,7 +96,7 @@ func (q *Queue) beginSend(ctx context.Context, messages []codec.Message) (*send,
 	ids := make([]DeduplicationID, len(messages))
 	for i := range messages {
 		ids[i] = DeduplicationID{ID: messages[i].DeduplicationID, Group: messages[i].GroupID}
-		s.entries[i].group = messages[i].GroupID
+		s.entries[i].id = ids[i]
 		id, routed := s.layout.ForGroup(messages[i].GroupID)
 		if !routed {
 			continue
@@ -153,11 +153,11 @@ func (s *send) proveBeforeWrite(ctx context.Context) {
 		}
 		for j := range i {
 			earlier := &s.entries[j]
-			if earlier.group != e.group {
+			if earlier.id.Group != e.id.Group {
 				continue
 			}
 			if s.reservations[j].Duplicate && earlier.err == nil {
-				earlier.err = s.proofs.confirm(ctx, earlier.first.partition)
+				earlier.err = s.confirmFirst(ctx, earlier)
 			}
 			e.err = cmp.Or(e.err, earlier.err)
 		}
@@ -298,7 +298,7 @@ func (s *send) finish(ctx context.Context) []Written {
 	for i := range s.entries {
 		e := &s.entries[i]
 		if e.contested && e.err == nil {
-			e.err = s.proofs.confirm(ctx, e.first.partition)
+			e.err = s.confirmFirst(ctx, e)
 		}
 		written[i] = Written{Partition: e.first.partition, Offset: e.first.offset, Err: e.err}
 		switch {
@@ -315,10 +315,28 @@ func (s *send) finish(ctx context.Context) []Written {
 	return written
 }
 
+// confirmFirst confirms that the first message of a contested entry counts. A read of IDs cannot see that a message was
+// dropped as the duplicate of one that has been purged or has expired since, so the owner is asked.
+func (s *send) confirmFirst(ctx context.Context, e *sendEntry) error {
+	if err := s.proofs.confirm(ctx, e.first.partition); err != nil {
+		return err
+	}
+	if e.stored && !e.repeated {
+		return nil // The first message is the entry's own.
+	}
+	dropped, err := s.proofs.dropped(ctx, e.first)
+	if err != nil || !dropped {
+		return err
+	}
+	key := s.window.rules.deduplicationKey(e.id)
+	s.window.of(key).retract(key, time.Now().UnixMilli(), e.first.partition, e.first.offset)
+	return fmt.Errorf("%w: the earlier message with this deduplication ID was not delivered", ErrUnavailable)
+}
+
 // overtaken reports whether a later message of an entry's group is stored. If the entry's own copy counts as a
 // duplicate of a purged message, a retry would store it behind that one.
 func (s *send) overtaken(i int) bool {
 	return slices.ContainsFunc(s.entries[i+1:], func(later sendEntry) bool {
-		return later.stored && later.group == s.entries[i].group
+		return later.stored && later.id.Group == s.entries[i].id.Group
 	})
 }

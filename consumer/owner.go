@@ -104,8 +104,11 @@ func (o *owner) run(ctx context.Context) {
 	for attempt := 0; ; attempt++ {
 		began := time.Now()
 		err := o.serveEpoch(ctx)
-		if o.serving.Swap(false) {
-			o.window.interrupt(o.partition) // another gateway may accept sends meanwhile
+		if o.serving.Load() {
+			// Another gateway may accept sends meanwhile. This comes first, so that no send sees a complete
+			// window for a partition that is not served.
+			o.window.interrupt(o.partition)
+			o.serving.Store(false)
 		}
 		o.hasReady.Store(false)
 		if err == nil || ctx.Err() != nil || o.handingOff() {

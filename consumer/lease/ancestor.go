@@ -98,6 +98,12 @@ func (m *Machine) Ancestors() []Ancestor {
 // Duplicate reports whether a message of this partition is known as a duplicate.
 func (m *Machine) Duplicate(offset int64) bool { return m.dups.has(offset) }
 
+// AncestorDuplicate is Duplicate for a message of an ancestor.
+func (m *Machine) AncestorDuplicate(partition, offset int64) bool {
+	e := m.ancestors.find(partition)
+	return e != nil && e.dups.has(offset)
+}
+
 // Inheritance returns what the children of this partition inherit. It is complete once the
 // whole partition is loaded. The caller fills in Last of the final entry.
 func (m *Machine) Inheritance(partition int64) []Ancestor {
