@@ -115,7 +115,7 @@ func (c *Catalog) tryCreate(ctx context.Context, asked settings, r record, topic
 	} else if err := c.checkRanges(ctx, asked, topic); err != nil {
 		return entry{}, false, false, err
 	}
-	unreserve, err := c.reserve(1, asked.minPartitions)
+	unreserve, err := c.reserve(ctx, 1, asked.minPartitions)
 	if err != nil {
 		return entry{}, false, false, err
 	}
@@ -180,7 +180,7 @@ func (c *Catalog) adopt(ctx context.Context, name, topic, consumer string) (e en
 	if millis := described.GetSelf().GetCreatedAt().GetPlanStep(); millis > 0 {
 		now = min(now, int64(millis/1000))
 	}
-	unreserve, err := c.reserve(1, defaultMinPartitions)
+	unreserve, err := c.reserve(ctx, 1, defaultMinPartitions)
 	if err != nil {
 		return entry{}, false, err
 	}

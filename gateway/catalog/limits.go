@@ -2,11 +2,12 @@ package catalog
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"strconv"
 	"strings"
-	"sync/atomic"
+	"sync"
 
 	"sqsgate/gateway/api"
 )
@@ -66,34 +67,85 @@ func (l *Limits) checkDepth(name string) error {
 	return nil
 }
 
+// usage is an amount of what Limits.Queues and Limits.Partitions bound.
+type usage struct{ queues, partitions int64 }
+
+func (u usage) plus(o usage) usage { return usage{u.queues + o.queues, u.partitions + o.partitions} }
+
+// checkGrowth checks an addition to what is used against the limits.
+func (l *Limits) checkGrowth(used, more usage) error {
+	all := used.plus(more)
+	if more.queues > 0 && exceeds(all.queues, int64(l.Queues)) {
+		return &LimitError{Limit: "queues", Value: l.Queues}
+	}
+	if more.partitions > 0 && exceeds(all.partitions, int64(l.Partitions)) {
+		return &LimitError{Limit: "partitions", Value: l.Partitions}
+	}
+	return nil
+}
+
 // reserved counts what in-flight requests will add, so that concurrent requests cannot
 // exceed a limit together.
-type reserved struct{ queues, partitions atomic.Int64 }
+type reserved struct {
+	mu sync.Mutex // taken before Catalog.mu
+	usage
+	ended chan struct{} // closed when a reservation ends; nil if nobody waits for that
+}
 
 // reserve reserves queues and partitions that are about to be recorded. Call unreserve after the
-// record has been applied or has failed.
-func (c *Catalog) reserve(queues, partitions int64) (unreserve func(), err error) {
-	allQueues := c.reserved.queues.Add(queues)
-	allPartitions := c.reserved.partitions.Add(partitions)
-	unreserve = func() {
-		c.reserved.queues.Add(-queues)
-		c.reserved.partitions.Add(-partitions)
+// record has been applied or has failed. If only the reservations of other requests are in the way, it waits
+// for them: they may fail, or be recorded already.
+func (c *Catalog) reserve(ctx context.Context, queues, partitions int64) (unreserve func(), err error) {
+	more := usage{queues, partitions}
+	for {
+		ended, err := c.tryReserve(more)
+		if err != nil {
+			return nil, err
+		}
+		if ended == nil {
+			return func() { c.reserved.end(more) }, nil
+		}
+		select {
+		case <-ended:
+		case <-ctx.Done():
+			return nil, fmt.Errorf("%w: waiting for other requests near a limit: %w", ErrUnavailable, ctx.Err())
+		}
 	}
+}
+
+// tryReserve makes a reservation, or returns a channel that is closed when another one has ended.
+func (c *Catalog) tryReserve(more usage) (ended <-chan struct{}, err error) {
+	r := &c.reserved
+	r.mu.Lock()
+	defer r.mu.Unlock()
 	c.mu.RLock()
-	allQueues += int64(len(c.state.queues))
-	allPartitions += c.state.partitions
+	recorded := usage{int64(len(c.state.queues)), c.state.partitions}
 	c.mu.RUnlock()
 	limits := c.limits.Load()
-	switch {
-	case queues > 0 && exceeds(allQueues, int64(limits.Queues)):
-		err = &LimitError{Limit: "queues", Value: limits.Queues}
-	case partitions > 0 && exceeds(allPartitions, int64(limits.Partitions)):
-		err = &LimitError{Limit: "partitions", Value: limits.Partitions}
-	default:
-		return unreserve, nil
+	if err := limits.checkGrowth(recorded, more); err != nil {
+		return nil, err
 	}
-	unreserve()
-	return nil, err
+	fits := limits.checkGrowth(recorded.plus(r.usage), more) == nil
+	if fits {
+		r.usage = r.plus(more)
+		return nil, nil
+	}
+	if r.ended == nil {
+		r.ended = make(chan struct{})
+	}
+	return r.ended, nil
+}
+
+// end ends a reservation.
+func (r *reserved) end(u usage) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.queues -= u.queues
+	r.partitions -= u.partitions
+	if r.ended != nil {
+		close(r.ended)
+		r.ended = nil
+	}
 }
 
 // minPartitions returns how much a queue with these attributes counts toward Limits.Partitions.

@@ -6,8 +6,12 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
+
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 
 	"sqsgate/gateway/catalog"
+	"sqsgate/topicd"
 )
 
 func TestLimits(t *testing.T) {
@@ -86,4 +90,33 @@ func TestLimits(t *testing.T) {
 	want(create("five", highest, "8"), "partitions_per_queue")
 	want(create("five", lowest, "7", highest, "7"), "")
 	want(create("six", highest, "7"), "queues")
+}
+
+// A request keeps its reservation while it alters its topic, and may then fail.
+func TestRequestWaitsForTheReservationsInItsWay(t *testing.T) {
+	const lowest = "YdbMinActivePartitions"
+	s := newServer(t)
+	c, _ := s.gateway(func(o *catalog.Options) { o.Limits = catalog.Limits{Partitions: 2} })
+	s.create(c, "first")
+	altering := make(chan struct{})
+	signal := sync.OnceFunc(func() { close(altering) })
+	s.control.Intercept(func(p topicd.Passing) topicd.Fault {
+		if p.Method != "AlterTopic" || p.Path != "/local/first" {
+			return topicd.Fault{}
+		}
+		signal()
+		return topicd.Fault{Delay: 200 * time.Millisecond, Status: Ydb.StatusIds_BAD_REQUEST}
+	})
+	raised := make(chan error)
+	go func() {
+		_, err := c.SetAttributes(s.ctx(), "first", map[string]string{lowest: "2"})
+		raised <- err
+	}()
+	<-altering
+	if _, _, err := c.Create(s.ctx(), catalog.CreateRequest{Name: "second"}); err != nil {
+		t.Errorf("creating the second of two partitions: %v", err)
+	}
+	if err := <-raised; !errors.Is(err, catalog.ErrRejected) {
+		t.Errorf("raising the partitions: %v, want a rejection", err)
+	}
 }

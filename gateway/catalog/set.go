@@ -61,7 +61,7 @@ func (c *Catalog) setAttributes(ctx context.Context, e entry, set map[string]str
 	}
 	slices.Sort(remove)
 	wanted := merged(e.Attributes, values, remove)
-	unreserve, err := c.checkLimits(e.Attributes, wanted)
+	unreserve, err := c.checkLimits(ctx, e.Attributes, wanted)
 	if err != nil {
 		return entry{}, err
 	}
@@ -137,7 +137,7 @@ func (c *Catalog) retainAfterSet(ctx context.Context, e *entry, setsAll bool) er
 
 // checkLimits checks what a change increases against the limits. Values that it does not increase
 // may already exceed them.
-func (c *Catalog) checkLimits(had, want map[string]string) (unreserve func(), err error) {
+func (c *Catalog) checkLimits(ctx context.Context, had, want map[string]string) (unreserve func(), err error) {
 	before, err := settingsOf(had, c.opts.TopicRetention)
 	if err != nil {
 		return nil, err
@@ -151,7 +151,7 @@ func (c *Catalog) checkLimits(had, want map[string]string) (unreserve func(), er
 			return nil, err
 		}
 	}
-	return c.reserve(0, max(0, after.minPartitions-before.minPartitions))
+	return c.reserve(ctx, 0, max(0, after.minPartitions-before.minPartitions))
 }
 
 // syncTopic alters the partition counts and the write speed of the queue's topic from the settings for

@@ -77,7 +77,7 @@ func (c *Catalog) createSNS(ctx context.Context, source string, r record) (e ent
 	if err != nil {
 		return entry{}, false, err
 	}
-	unreserve, err := c.reserve(1, asked.minPartitions)
+	unreserve, err := c.reserve(ctx, 1, asked.minPartitions)
 	if err != nil {
 		return entry{}, false, err
 	}
