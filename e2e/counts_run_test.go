@@ -41,9 +41,14 @@ type countRun struct {
 }
 
 // startCountRun starts a deployment and its small queue. Any error of that queue fails the test.
-func startCountRun(t *testing.T) *countRun {
+func startCountRun(t *testing.T, deploy func(testing.TB) *Deployment) *countRun {
 	t.Helper()
-	r := &countRun{T: t, d: newDeployment(t, separate)}
+	r := &countRun{T: t}
+	if deploy == nil {
+		r.d = newDeployment(t, separate)
+	} else {
+		r.d = deploy(t)
+	}
 	var err error
 	r.endpoint, err = sqs.ParseEndpoint(r.d.Endpoint(), false)
 	testcheck.Must(r, err)
@@ -72,6 +77,19 @@ func startCountRun(t *testing.T) *countRun {
 	}()
 	t.Cleanup(func() { <-done })
 	return r
+}
+
+// withoutDatabaseQuotas starts a separate topicd without a profile, for a count that a YDB database allows only after
+// its administrator has raised its quotas.
+func withoutDatabaseQuotas(t testing.TB) *Deployment {
+	t.Helper()
+	return startDeployment(t, &Deployment{split: true, topics: []string{}})
+}
+
+// withoutLimitOnNewIDs starts the embedded server, for a count whose producer IDs take hours on a cluster.
+func withoutLimitOnNewIDs(t testing.TB) *Deployment {
+	t.Helper()
+	return newDeployment(t, embedded)
 }
 
 // smallQueueWorks waits for a whole cycle of the small queue, for limits that are reached only briefly.

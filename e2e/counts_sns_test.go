@@ -5,14 +5,17 @@ package e2e
 import (
 	"encoding/json"
 	"fmt"
+	"regexp"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/sns"
 	"github.com/aws/aws-sdk-go-v2/service/sns/types"
 
 	"sqsgate/cmd/sqsload/sqs"
+	"sqsgate/internal/retry"
 	"sqsgate/internal/testcheck"
 )
 
@@ -73,10 +76,9 @@ func countRawAttributes(r *countRun, values []int) {
 	q.WantNone(0)
 }
 
-// countSubscriptions delivers from every partition of the widest topic to every subscription.
-func countSubscriptions(r *countRun, values []int) {
-	partitions := statedValues(r, "limits.partitions_per_queue:")[0]
-	p := createSNSTopic(r, r.d.SNS(r), "wide", withPartitions(partitions))
+// subscribeQueues subscribes as many new queues as a topic allows.
+func (r *countRun) subscribeQueues(p *snsTopic, n int) []sqs.Queue {
+	r.Helper()
 	prefix := strings.TrimSuffix(r.attribute(r.create("one-more", nil), "QueueArn"), "one-more")
 	subscribe := func(name string) error {
 		_, err := p.client.Subscribe(r.Context(), &sns.SubscribeInput{
@@ -84,7 +86,7 @@ func countSubscriptions(r *countRun, values []int) {
 		})
 		return err
 	}
-	queues := make([]sqs.Queue, values[0])
+	queues := make([]sqs.Queue, n)
 	r.each("queues subscribed", len(queues), func(conn *sqs.Conn, i int) (err error) {
 		if queues[i], err = conn.CreateQueue(fmt.Sprint("q", i), nil); err != nil {
 			return err
@@ -92,7 +94,14 @@ func countSubscriptions(r *countRun, values []int) {
 		return subscribe(fmt.Sprint("q", i))
 	})
 	wantCode(r, "one more subscription", subscribe("one-more"), "SubscriptionLimitExceeded")
+	return queues
+}
 
+// countSubscriptions delivers from every partition of the widest topic to every subscription.
+func countSubscriptions(r *countRun, values []int) {
+	partitions := statedValues(r, "limits.partitions_per_queue:")[0]
+	p := createSNSTopic(r, r.d.SNS(r), "wide", withPartitions(partitions))
+	queues := r.subscribeQueues(p, values[0])
 	var sent []string
 	for written := r.written("sqsgate/sns/wide", partitions); !written(); {
 		if len(sent) > 100*partitions {
@@ -104,6 +113,25 @@ func countSubscriptions(r *countRun, values []int) {
 	r.each(fmt.Sprintf("queues with %d publications drained", len(sent)), len(queues), func(conn *sqs.Conn, i int) error {
 		return drain(conn, queues[i], sent)
 	})
+}
+
+// countNewProducerIDs delivers to every subscription of a topic with one partition, as fast as the limit on new
+// producer IDs allows.
+func countNewProducerIDs(r *countRun, values []int) {
+	p := createSNSTopic(r, r.d.SNS(r), "new", withPartitions(1))
+	queues := r.subscribeQueues(p, statedValues(r, "Subscriptions:")[0])
+	p.publish(sns.PublishInput{Message: aws.String("first")})
+	idsTime := time.Duration(len(queues)/values[0]) * time.Second
+	delivered := regexp.MustCompile(`(?m)^sqsgate_subscription_messages_total\{outcome="delivered",.*\} 1$`)
+	deadline := time.Now().Add(idsTime + countTimeout)
+	for done := 0; done < len(queues); {
+		if time.Now().After(deadline) || !retry.Wait(r.Context(), time.Second, nil) {
+			r.Fatalf("%d of %d subscriptions have delivered after %v", done, len(queues), idsTime+countTimeout)
+		}
+		_, page := r.d.admin(r, "/metrics")
+		done = len(delivered.FindAllString(page, -1))
+	}
+	r.each("queues drained", len(queues), func(conn *sqs.Conn, i int) error { return drain(conn, queues[i], []string{"first"}) })
 }
 
 func countFilterPolicy(r *countRun, values []int) {

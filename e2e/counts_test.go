@@ -17,12 +17,13 @@ type countCheck struct {
 	subtest string
 	run     func(r *countRun, values []int) // values are the numbers in the row's default
 	reason  string                          // the tests that it names must exist
+	deploy  func(testing.TB) *Deployment    // nil = a separate topicd that imitates a cluster
 }
 
 func countChecks() []countCheck {
 	const budget, topicAPI = "a byte budget: ", "a limit of the Topic API: "
 	return []countCheck{
-		{row: "limits.queues:", subtest: "queues", run: countQueues},
+		{row: "limits.queues:", subtest: "queues", run: countQueues, deploy: withoutDatabaseQuotas},
 		{row: "limits.partitions_per_queue:", subtest: "partitions_per_queue", run: countPartitionsPerQueue},
 		{row: "limits.partitions:", subtest: "partitions", run: countPartitions},
 		{row: "limits.name_depth:", subtest: "name_depth", run: countNameDepth},
@@ -37,7 +38,8 @@ func countChecks() []countCheck {
 		{row: "Publication size:", subtest: "publication_size", run: countPublicationBytes},
 		{row: "Message attributes: A message |", subtest: "message_attributes", run: countAttributes},
 		{row: "Message attributes: A message with raw", subtest: "raw_message_attributes", run: countRawAttributes},
-		{row: "Subscriptions:", subtest: "subscriptions", run: countSubscriptions},
+		{row: "Subscriptions:", subtest: "subscriptions", run: countSubscriptions, deploy: withoutLimitOnNewIDs},
+		{row: "New producer IDs:", subtest: "new_producer_ids", run: countNewProducerIDs},
 		{row: "limits.delivery_bytes:", reason: budget + "TestStalledQueuesStayWithinTheDeliveryBudget"},
 		{row: "Filter policy:", subtest: "filter_policy", run: countFilterPolicy},
 		{row: "Tags:", subtest: "tags", run: countTags},
@@ -79,7 +81,7 @@ func TestCounts(t *testing.T) {
 	}
 	for _, c := range countChecks() {
 		if c.run != nil {
-			t.Run(c.subtest, func(t *testing.T) { c.run(startCountRun(t), statedValues(t, c.row)) })
+			t.Run(c.subtest, func(t *testing.T) { c.run(startCountRun(t, c.deploy), statedValues(t, c.row)) })
 		}
 	}
 }
