@@ -49,12 +49,14 @@ func (w *world) backlog(q *simQueue) {
 
 // counted checks the counts of an unused queue against the history.
 func (w *world) counted(q *simQueue) {
+	counting := &request{from: w.h.moment()}
 	counts, err := consumer.Counts{}, errors.New("not asked")
 	for try := 0; err != nil && try < 5; try++ { // an injected fault may still be pending
 		counts, err = w.gateways[0].queue(q).Counts(context.Background())
 	}
 	c := &check{w: w, h: w.h}
 	now := w.h.moment()
+	counting.to = now
 	ids := make(map[string][]*simMessage)
 	for _, m := range w.h.order {
 		if m.queue == q && q.fifo {
@@ -72,7 +74,8 @@ func (w *world) counted(q *simQueue) {
 			}
 			continue
 		}
-		if !m.surelyDeleted() {
+		expired := !m.written.IsZero() && c.surelyExpired(m, counting)
+		if !m.surelyDeleted() && !c.surelyPurged(m, counting.from) && !expired {
 			most++
 		}
 		if m.send.verdict != done || m.mayBeDeleted(now) || c.mayBePurged(m, now) || c.mayBeExpired(m, now) || m.mayHaveMoved(w.h) || q.fifo && m.mayBeRepeated(ids) {

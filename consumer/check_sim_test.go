@@ -136,10 +136,8 @@ func (c *check) message(m *simMessage) {
 				}
 			}
 		}
-		for _, p := range c.h.purges {
-			if p.queue == m.queue && p.verdict == done && m.send.verdict == done && m.send.over(p.from) && p.over(d.call.from) {
-				c.violation("I15 purge", self, "delivered (count %d) after a purge", d.count)
-			}
+		if c.surelyPurged(m, d.call.from) {
+			c.violation("I15 purge", self, "delivered (count %d) after a purge", d.count)
 		}
 		for _, dead := range m.dead {
 			if d.call.from.at.After(dead.written.Add(clockStep)) && !c.h.droppedBetween(m.queue, dead.seen, d.call.to) {
@@ -147,7 +145,7 @@ func (c *check) message(m *simMessage) {
 			}
 		}
 		c.delivered(m, d)
-		if c.surelyExpired(m, d) {
+		if c.surelyExpired(m, &d.call.request) {
 			c.violation("retention", self, "delivered (count %d) though it had expired", d.count)
 		}
 		if i > 0 {
@@ -215,15 +213,17 @@ func (c *check) unseen(since moment, d *simDelivery) int {
 }
 
 // mayHaveLost reports whether a receive may have counted for a message that was not in its response, as seen
-// at a later moment. One that has succeeded can do that only if the message's partition has failed.
+// at a later moment.
 func (r *simReceive) mayHaveLost(h *history, m *simMessage, seen moment) bool {
-	if lostReceive.covers(r.verdict == unknown) {
-		return true
-	}
-	if len(r.got) == r.max || len(r.got) == 0 && !r.long {
+	failed := r.verdict == unknown
+	if !failed && (len(r.got) == r.max || len(r.got) == 0 && !r.long) {
 		return false
 	}
-	return reopenedPartition.covers(!m.placed || h.openedBetween(r.queue.journalName(m.at.partition), r.from, seen))
+	journal := r.queue.journalName(m.at.partition)
+	if reopenedPartition.covers(!m.placed || h.openedBetween(journal, r.from, seen)) {
+		return true
+	}
+	return failed && lateReturn.covers(h.stalledBetween(journal, r.from, r.to, r.visibility))
 }
 
 // mayHaveCount reports whether the message may have been received n times.
@@ -249,6 +249,13 @@ func (c *check) mayBePurged(msg *simMessage, m moment) bool {
 	})
 }
 
+// surelyPurged reports whether a purge began after a message was stored, and succeeded before m.
+func (c *check) surelyPurged(msg *simMessage, m moment) bool {
+	return msg.send.verdict == done && slices.ContainsFunc(c.h.purges, func(p *simPurge) bool {
+		return p.queue == msg.queue && p.verdict == done && msg.send.over(p.from) && p.over(m)
+	})
+}
+
 // mayBeExpired reports whether a message may have outlived a retention period before m, while that was in force.
 func (c *check) mayBeExpired(msg *simMessage, m moment) bool {
 	until := m.at
@@ -264,19 +271,19 @@ func (c *check) mayBeExpired(msg *simMessage, m moment) bool {
 	return false
 }
 
-// surelyExpired reports whether a message had expired when it was delivered, under a retention period
+// surelyExpired reports whether a message had expired during a request, under a retention period
 // that had been in force for a while or had been raised since.
-func (c *check) surelyExpired(msg *simMessage, d *simDelivery) bool {
-	if r := msg.queue.raise.Load(); r != nil && d.call.from.at.Sub(r.at) > time.Second && r.expiredBefore.Sub(msg.written) > clockStep {
+func (c *check) surelyExpired(msg *simMessage, during *request) bool {
+	if r := msg.queue.raise.Load(); r != nil && during.from.at.Sub(r.at) > time.Second && r.expiredBefore.Sub(msg.written) > clockStep {
 		return true
 	}
 	var last *simRetention
 	for i := range c.h.retained {
-		if r := &c.h.retained[i]; r.queue == msg.queue && r.before(d.call.to) {
+		if r := &c.h.retained[i]; r.queue == msg.queue && r.before(during.to) {
 			last = r
 		}
 	}
-	return last != nil && d.call.from.at.Sub(last.at) > time.Second && d.call.from.at.Sub(msg.written) > last.d+clockStep
+	return last != nil && during.from.at.Sub(last.at) > time.Second && during.from.at.Sub(msg.written) > last.d+clockStep
 }
 
 // mayBeDeleted reports whether a delete that began before m may have removed it.

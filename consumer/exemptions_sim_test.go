@@ -17,11 +17,11 @@ const (
 	// A request that failed or is in flight may or may not take effect (mayBeDeleted, mayBePurged, mayBeMovedOut).
 	// Such a send may reach the next queue of the name (mayBeStoredIn).
 	mayTakeEffect exemption = "The request may have taken effect."
-	// A receive count may skip by one for each receive that failed (mayHaveLost).
-	lostReceive exemption = "The messages return after the visibility timeout at the latest."
-	// The same holds for a successful receive with room for more messages, if the message's partition was
-	// opened again afterwards (mayHaveLost).
+	// A receive count may skip by one for each receive that failed, or had room for more messages, if the message's
+	// partition was opened again afterwards (mayHaveLost).
 	reopenedPartition exemption = "A response is lost on its way to the client or between gateways, or the partition is reopened before the message is returned."
+	// The same holds for a failed receive if the journal was so slow that its lease may have ended (mayHaveLost).
+	lateReturn exemption = "A receive also stays counted if its lease ends, and another receive or a move takes the message before it is returned."
 	// The copy of a send that failed, or that had to search for its offset, need not be delivered if an earlier send
 	// had its ID (mayBeRepeated).
 	repeatedSend exemption = "A FIFO queue delivers only the first message with a deduplication ID within five minutes."
@@ -39,7 +39,7 @@ func TestExemptionsAreDocumented(t *testing.T) {
 	page, err := os.ReadFile("../docs/guarantees.md")
 	testcheck.Must(t, err)
 	text := strings.Join(strings.Fields(string(page)), " ")
-	for _, e := range []exemption{mayTakeEffect, lostReceive, reopenedPartition, repeatedSend, expiry, deletedTarget} {
+	for _, e := range []exemption{mayTakeEffect, reopenedPartition, lateReturn, repeatedSend, expiry, deletedTarget} {
 		if !strings.Contains(text, string(e)) {
 			t.Errorf("docs/guarantees.md does not say %q", e)
 		}

@@ -5,6 +5,7 @@ import (
 	"sort"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Topic_V1"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
@@ -139,6 +140,18 @@ func (h *history) openedBetween(name string, from, to moment) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return slices.ContainsFunc(h.journal(name).opened, func(m moment) bool { return from.before(m) && m.before(to) })
+}
+
+// stalledBetween reports whether a journal may have taken d or longer to make a change durable that was made between two
+// moments. A change can wait for the appends in flight, and then for its own.
+func (h *history) stalledBetween(name string, from, to moment, d time.Duration) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return slices.ContainsFunc(h.journal(name).appends, func(a *simAppend) bool {
+		acknowledged := a.to.n > 0
+		overlaps := acknowledged && a.from.at.Before(to.at.Add(d)) && from.before(a.to)
+		return overlaps && a.to.at.Sub(a.from.at) >= d/2
+	})
 }
 
 // lastSent returns the highest sequence number that was sent to a journal, and whether the journal
