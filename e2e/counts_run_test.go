@@ -138,7 +138,10 @@ func (r *countRun) each(what string, n int, do func(conn *sqs.Conn, i int) error
 		})
 	}
 	err := group.Wait()
-	r.Logf("%s: %d in %v, then %d streams", what, n, time.Since(began).Round(time.Millisecond), r.gauge("sqsgate_ydb_streams"))
+	r.Logf("%s: %d in %v", what, n, time.Since(began).Round(time.Millisecond))
+	if r.d.split {
+		r.Logf("the gateway has %d streams", r.gauge("sqsgate_ydb_streams"))
+	}
 	testcheck.Must(r, err)
 }
 
