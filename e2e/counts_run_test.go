@@ -30,6 +30,8 @@ const (
 	smallQueuePause  = 50 * time.Millisecond
 )
 
+var errLacksMessages = errors.New("messages are missing")
+
 // countRun is the deployment of one subtest of TestCounts. Its small queue takes one queue, one partition and
 // one connection of the limits. The client is that of sqsload, which needs little CPU time and never retries.
 type countRun struct {
@@ -194,7 +196,7 @@ func drain(conn *sqs.Conn, q sqs.Queue, want []string) error {
 			return err
 		}
 		if len(got) == 0 {
-			return fmt.Errorf("%s lacks %d of %d messages", q.URL, len(missing), len(want))
+			return fmt.Errorf("%w: %d of %d in %s", errLacksMessages, len(missing), len(want), q.URL)
 		}
 		for i, m := range got {
 			at := slices.Index(missing, string(m.Body))

@@ -4,8 +4,8 @@ package e2e
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
-	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -15,7 +15,6 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sns/types"
 
 	"sqsgate/cmd/sqsload/sqs"
-	"sqsgate/internal/retry"
 	"sqsgate/internal/testcheck"
 )
 
@@ -122,16 +121,14 @@ func countNewProducerIDs(r *countRun, values []int) {
 	queues := r.subscribeQueues(p, statedValues(r, "Subscriptions:")[0])
 	p.publish(sns.PublishInput{Message: aws.String("first")})
 	idsTime := time.Duration(len(queues)/values[0]) * time.Second
-	delivered := regexp.MustCompile(`(?m)^sqsgate_subscription_messages_total\{outcome="delivered",.*\} 1$`)
 	deadline := time.Now().Add(idsTime + countTimeout)
-	for done := 0; done < len(queues); {
-		if time.Now().After(deadline) || !retry.Wait(r.Context(), time.Second, nil) {
-			r.Fatalf("%d of %d subscriptions have delivered after %v", done, len(queues), idsTime+countTimeout)
+	r.each("queues drained", len(queues), func(conn *sqs.Conn, i int) error {
+		err := drain(conn, queues[i], []string{"first"})
+		for errors.Is(err, errLacksMessages) && time.Now().Before(deadline) {
+			err = drain(conn, queues[i], []string{"first"})
 		}
-		_, page := r.d.admin(r, "/metrics")
-		done = len(delivered.FindAllString(page, -1))
-	}
-	r.each("queues drained", len(queues), func(conn *sqs.Conn, i int) error { return drain(conn, queues[i], []string{"first"}) })
+		return err
+	})
 }
 
 func countFilterPolicy(r *countRun, values []int) {
