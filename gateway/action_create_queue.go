@@ -27,7 +27,9 @@ func (s *Server) createQueue(ctx context.Context, c *call, r *api.CreateQueueReq
 	if err := s.checkRedrive(ctx, c, r.QueueName, fifo, r.Attributes[api.AttrRedrivePolicy]); err != nil {
 		return nil, err
 	}
-	s.guard.warnOfDeny("sqs", r.QueueName, stored[api.AttrPolicy])
+	if err := s.guard.policies.check(sqsService, r.QueueName, stored[api.AttrPolicy]); err != nil {
+		return nil, err
+	}
 	if s.broker.DeletedRecently(r.QueueName) {
 		return nil, api.Errorf(api.QueueDeletedRecently, "You must wait 60 seconds after deleting a queue before you can create another with the same name.")
 	}

@@ -32,7 +32,9 @@ func (s *Server) setAttributes(ctx context.Context, c *call, q *broker.Queue, at
 	if err := s.checkRedrive(ctx, c, q.Name, q.FIFO, attributes[api.AttrRedrivePolicy]); err != nil {
 		return err
 	}
-	s.guard.warnOfDeny("sqs", q.Name, set[api.AttrPolicy])
+	if err := s.guard.policies.check(sqsService, q.Name, set[api.AttrPolicy]); err != nil {
+		return err
+	}
 	delete(set, api.AttrFifoQueue)
 	delete(set, api.AttrShards)
 	if len(set) == 0 {

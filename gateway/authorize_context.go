@@ -17,6 +17,7 @@ import (
 type decisionKey struct {
 	action           string // the call's own, or one that it needs in addition
 	name, user       string
+	source           string // the queue that acts for the caller, if any
 	own, secure      bool
 	client           netip.Addr
 	second, position int64 // of the clock and of the catalog
@@ -30,6 +31,9 @@ func (g *guard) requestOf(c *call, key *decisionKey) *policy.Request {
 	}
 	if !strings.HasPrefix(r.Action, sns.ActionPrefix) {
 		r.Action = "sqs:" + r.Action
+	}
+	if key.source != "" {
+		r.SourceARN = g.names.ARN(key.source)
 	}
 	if c.event.action == "StartMessageMoveTask" && key.action != c.event.action {
 		r.Via = "sqs.amazonaws.com"

@@ -5,9 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"maps"
-	"regexp"
-	"slices"
 	"strings"
 	"sync"
 
@@ -32,26 +29,19 @@ const maxGrants = 8192
 type guard struct {
 	opts      *Options
 	names     broker.Names
-	deadlines *deadlines     // of its waits for the catalog
-	regions   *regexp.Regexp // matches the ARN of a queue or topic up to its region
+	deadlines *deadlines // of its waits for the catalog
+	policies  *policies
 	decisions *prometheus.CounterVec
 	logged    repeats.Line
 
-	mu       sync.RWMutex
-	granted  map[decisionKey]string    // the reasons of recent grants
-	compiled map[string]compiledPolicy // by the name of the catalog entry
-	pruneAt  int                       // size of compiled at which deleted entries are removed
-}
-
-type compiledPolicy struct {
-	text string
-	*policy.Policy
+	mu      sync.RWMutex
+	granted map[decisionKey]string // the reasons of recent grants
 }
 
 func newGuard(o *Options, d *deadlines) *guard {
 	g := &guard{
 		opts: o, names: broker.Names{Region: o.Region, Account: o.Account}, deadlines: d,
-		regions: regexp.MustCompile(`(arn:aws:s[qn]s:)[a-z0-9-]+:`), granted: map[decisionKey]string{}, compiled: map[string]compiledPolicy{},
+		policies: newPolicies(o), granted: map[decisionKey]string{},
 	}
 	g.decisions = promauto.With(o.Registerer).NewCounterVec(prometheus.CounterOpts{
 		Name: "sqsgate_policy_decisions_total", Help: "Requests and SNS deliveries that a policy denies, or allows beyond the access key's rights.",
@@ -74,6 +64,12 @@ func (g *guard) enforced() bool { return g.opts.Policies == policiesEnforce }
 // topic. Work that the server does on a caller's behalf needs the same permissions as a direct call. A nil
 // call may do everything.
 func (g *guard) authorize(c *call, action, name string) error {
+	return g.authorizeFrom(c, action, name, "")
+}
+
+// authorizeFrom is authorize for work that the queue source will do on the caller's behalf. Policies see
+// that queue as aws:SourceArn. An empty source means the caller's own request.
+func (g *guard) authorizeFrom(c *call, action, name, source string) error {
 	onTopic := strings.HasPrefix(action, sns.ActionPrefix)
 	var own bool // whether the caller's own rights suffice
 	switch {
@@ -86,7 +82,7 @@ func (g *guard) authorize(c *call, action, name string) error {
 	}
 	allowed := own
 	if g.applies(c) {
-		key := decisionKey{action: action, name: name, user: c.sender(), own: own, second: c.event.start.Unix(), position: g.opts.Catalog.Position()}
+		key := decisionKey{action: action, name: name, source: source, user: c.sender(), own: own, second: c.event.start.Unix(), position: g.opts.Catalog.Position()}
 		key.client, key.secure = g.opts.clientOf(c.request)
 		decision, reason, err := g.decideCached(c, &key, onTopic)
 		if err == nil && decision != own {
@@ -171,7 +167,7 @@ func (g *guard) decide(r *policy.Request, q *catalog.Queue, own bool) (allowed b
 	explain := func(r *policy.Request, subject, verb string) string {
 		return fmt.Sprintf("%s in the policy of %s %s %s to %s", subject, r.Resource, verb, r.Action, cmp.Or(r.PrincipalARN, r.SourceARN))
 	}
-	p := g.policyFor(r, q)
+	p := g.policies.policyFor(r, q)
 	if s := p.Denies(r); s != nil {
 		return false, explain(r, s.Name, "denies")
 	}
@@ -179,7 +175,7 @@ func (g *guard) decide(r *policy.Request, q *catalog.Queue, own bool) (allowed b
 		if other, ok := g.opts.Catalog.Look(name); ok {
 			indirect := *r
 			indirect.Action = action
-			if s := g.policyFor(&indirect, &other).Denies(&indirect); s != nil {
+			if s := g.policies.policyFor(&indirect, &other).Denies(&indirect); s != nil {
 				return false, explain(&indirect, s.Name, "denies")
 			}
 		}
@@ -206,48 +202,6 @@ func underlying(q *catalog.Queue, action string) (queue, equivalent string) {
 		return topic, action
 	}
 	return "", ""
-}
-
-// policyFor makes a queue or topic the resource of a request, and returns its policy.
-func (g *guard) policyFor(r *policy.Request, q *catalog.Queue) *policy.Policy {
-	service := "sqs"
-	text := q.Attributes[api.AttrPolicy]
-	r.Resource = g.names.ARN(q.Name)
-	r.ResourceTags = q.Tags
-	if topic, _ := entry.Split(q.Name); topic != "" {
-		service = sns.Service
-		r.Resource = sns.TopicARN(r.Region, r.Account, topic)
-	}
-	if text == "" {
-		return new(policy.Policy)
-	}
-	g.mu.RLock()
-	cached := g.compiled[q.Name]
-	g.mu.RUnlock()
-	if cached.text == text {
-		return cached.Policy
-	}
-
-	cached.text = text
-	if !g.opts.StrictARNs { // as elsewhere, an ARN of the client's region names this server's resource
-		text = g.regions.ReplaceAllString(text, "${1}"+g.opts.Region+":")
-	}
-	var err error
-	if cached.Policy, err = policy.Compile(service, text); err != nil && len(cached.Statements) > 0 {
-		g.opts.Logger.Warn("stored policy is invalid; the invalid part matches in a Deny, and never in an Allow",
-			slog.String("resource", r.Resource), slog.Any("error", err))
-	}
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	g.compiled[q.Name] = cached
-	if len(g.compiled) >= g.pruneAt {
-		maps.DeleteFunc(g.compiled, func(name string, _ compiledPolicy) bool {
-			_, _, isTopic := g.opts.Catalog.SNS().Look(name)
-			return !isTopic && !g.opts.Catalog.Has(name)
-		})
-		g.pruneAt = 2 * len(g.compiled)
-	}
-	return cached.Policy
 }
 
 // delivery decides whether an SNS topic may deliver to a queue. SNS has no rights of its own.
@@ -288,24 +242,4 @@ func (g *guard) report(kind string, allowed bool, reason string) (logged bool) {
 		log.Warn("policy would change the decision if it were enforced")
 	}
 	return true
-}
-
-// reviewTopic checks the Policy that is about to be set on a topic. It may be any JSON object unless
-// policies are enforced, when a defect could lock out every caller.
-func (g *guard) reviewTopic(name, text string) error {
-	if _, err := policy.Compile(sns.Service, text); err != nil && text != "" && g.enforced() {
-		return sns.Invalid("Policy: %s.", err)
-	}
-	g.warnOfDeny(sns.Service, name, text)
-	return nil
-}
-
-// warnOfDeny logs a warning if a Policy that is being set has a Deny that protects nothing.
-func (g *guard) warnOfDeny(service, name, text string) {
-	if g.opts.Policies != policiesOff || g.opts.Auth == nil || text == "" {
-		return
-	}
-	if p, _ := policy.Compile(service, text); slices.ContainsFunc(p.Statements, func(s policy.Statement) bool { return s.Deny }) {
-		g.opts.Logger.Warn("policy has a Deny that is not enforced; set --auth-policies enforce", slog.String("service", service), slog.String("name", name))
-	}
 }

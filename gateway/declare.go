@@ -99,11 +99,11 @@ func (s *Server) declare(ctx context.Context, d *Declaration, policies bool) err
 		if err != nil {
 			return err
 		}
+		if err := s.guard.policies.check(sqsService, d.Name, initial[api.AttrPolicy]); err != nil {
+			return err
+		}
 		delete(initial, api.AttrRedrivePolicy)
 		q, created, err := s.broker.Create(ctx, d.Name, fifo, initial, d.Tags)
-		if created {
-			s.guard.warnOfDeny("sqs", d.Name, initial[api.AttrPolicy])
-		}
 		if err != nil || created {
 			return err
 		}

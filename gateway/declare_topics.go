@@ -44,7 +44,7 @@ func (h *snsHandler) declareTopic(ctx context.Context, d *declared.Topic) error 
 	if err != nil {
 		return err
 	}
-	if err := h.guard.reviewTopic(d.Name, stored[sns.AttrPolicy]); err != nil {
+	if err := h.guard.policies.check(sns.Service, d.Name, stored[sns.AttrPolicy]); err != nil {
 		return err
 	}
 	t, created, err := h.topics.CreateTopic(ctx, d.Name, sns.IsFIFO(d.Name), stored, d.Tags)

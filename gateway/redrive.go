@@ -29,7 +29,7 @@ func (s *Server) checkRedrive(ctx context.Context, c *call, source string, fifo 
 	if reason := s.opts.foreignARN(c, policy.TargetARN); reason != "" {
 		return api.InvalidValue(api.AttrRedrivePolicy, value, "Dead letter target does not exist. "+reason)
 	}
-	if err := s.guard.authorize(c, "SendMessage", name); err != nil {
+	if err := s.guard.authorizeFrom(c, "SendMessage", name, source); err != nil {
 		return err
 	}
 	target, err := s.broker.Lookup(ctx, name)

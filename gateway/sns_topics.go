@@ -22,7 +22,7 @@ func (h *snsHandler) createTopic(ctx context.Context, c *call, r *sns.CreateTopi
 	if err := cmp.Or(h.mayCreateTopic(c, r), sns.CheckTags(r.Tags, nil)); err != nil {
 		return nil, err
 	}
-	if err := h.guard.reviewTopic(r.Name, stored[sns.AttrPolicy]); err != nil {
+	if err := h.guard.policies.check(sns.Service, r.Name, stored[sns.AttrPolicy]); err != nil {
 		return nil, err
 	}
 	if r.DataProtectionPolicy != "" {
@@ -111,7 +111,7 @@ func (h *snsHandler) setTopicAttributes(ctx context.Context, c *call, r *sns.Set
 		set := map[string]string{r.Name: r.Value}
 		stored, err := sns.CheckTopicAttributes(name, set, t.Attributes)
 		if err == nil {
-			err = h.guard.reviewTopic(name, set[sns.AttrPolicy])
+			err = h.guard.policies.check(sns.Service, name, set[sns.AttrPolicy])
 		}
 		return map[string]string{r.Name: stored[r.Name]}, cmp.Or(h.mayAlterSource(c, t.Attributes[sns.AttrYdbTopic], set), err)
 	})
