@@ -151,6 +151,7 @@ func TestConsoleGuardsAndAuditsChanges(t *testing.T) {
 	v.request(http.StatusBadRequest, "/ui/queues/q", url.Values{"do": {"send"}, "body": {"\xff"}, "csrf": create["csrf"]})
 	v.request(http.StatusBadRequest, "/ui/queues/q", url.Values{"do": {"attributes"}, "DelaySeconds": {"hush"}, "csrf": create["csrf"]})
 	v.see(http.StatusOK, "/ui/queues/q/messages", "hush")
+	v.see(http.StatusOK, "/ui/queues/q/messages.jsonl?contains=hush", "hush")
 	v.request(http.StatusSeeOther, "/ui/topics", url.Values{"do": {"create-topic"}, "name": {"t"}, "csrf": create["csrf"]})
 	v.request(http.StatusSeeOther, "/ui/topics/t", url.Values{"do": {"publish"}, "body": {"hush"}, "csrf": create["csrf"]})
 	v.request(http.StatusBadRequest, "/ui/topics/t", url.Values{"do": {"policy"}, "Policy": {"hush"}, "csrf": create["csrf"]})
@@ -171,7 +172,8 @@ func TestConsoleGuardsAndAuditsChanges(t *testing.T) {
 		"admin admin-token CreateQueue q success",
 		"admin admin-token SendMessage q success",
 		"admin admin-token SetQueueAttributes q DelaySeconds failure InvalidAttributeValue",
-		"admin admin-token PeekMessages q success",
+		"admin admin-token PeekMessages q shown 1 success",
+		"admin admin-token PeekMessages q shown 1; contains=REDACTED success",
 		"admin admin-token sns:CreateTopic t success",
 		"admin admin-token sns:Publish t success",
 		"admin admin-token sns:SetTopicAttributes t arn:aws:sns:us-east-1:000000000000:t Policy failure InvalidParameter",

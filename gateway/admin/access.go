@@ -62,11 +62,23 @@ func (a *access) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if !probe && !a.admitToken(w, r) {
 		return
 	}
+	if strings.HasPrefix(r.URL.Path, "/api/") && foreignOrigin(r) {
+		a.audit.Record(auditEvent(r, audit.Denied, "foreign origin"))
+		writeJSON(w, http.StatusForbidden, Failure{Version: APIVersion, Error: "requests with a foreign Origin header are rejected"})
+		return
+	}
 	if a.audit != nil && r.Method != http.MethodGet && r.Method != http.MethodHead {
 		a.serveAudited(w, r)
 		return
 	}
 	a.next.ServeHTTP(w, r)
+}
+
+// foreignOrigin reports whether a page of another origin sent the request. Browsers send no
+// Sec-Fetch-Site header to a plain HTTP address other than loopback.
+func foreignOrigin(r *http.Request) bool {
+	origin := r.Header.Get("Origin")
+	return origin != "" && origin != "http://"+r.Host && origin != "https://"+r.Host
 }
 
 // authenticated reports whether a request has all the credentials that the port requires.

@@ -110,16 +110,20 @@ func (a *queueAPI) serve(handle func(context.Context, *http.Request) (any, error
 		if status == http.StatusMethodNotAllowed {
 			w.Header().Set("Allow", "GET, HEAD")
 		}
-		body, err := json.MarshalIndent(out, "", "  ")
-		if err != nil {
-			panic("admin: cannot encode a response: " + err.Error())
-		}
-		w.Header().Set("Content-Type", "application/json")
-		w.Header().Set("Cache-Control", "no-store")
-		w.Header().Set("X-Content-Type-Options", "nosniff")
-		w.WriteHeader(status)
-		_, _ = w.Write(append(human.JSON(body), '\n')) // fails only if the client has disconnected
+		writeJSON(w, status, out)
 	}
+}
+
+func writeJSON(w http.ResponseWriter, status int, out any) {
+	body, err := json.MarshalIndent(out, "", "  ")
+	if err != nil {
+		panic("admin: cannot encode a response: " + err.Error())
+	}
+	w.Header().Set("Content-Type", "application/json")
+	w.Header().Set("Cache-Control", "no-store")
+	w.Header().Set("X-Content-Type-Options", "nosniff")
+	w.WriteHeader(status)
+	_, _ = w.Write(append(human.JSON(body), '\n')) // fails only if the client has disconnected
 }
 
 func (a *queueAPI) call(ctx context.Context, r *http.Request, handle func(context.Context, *http.Request) (any, error)) (any, error) {

@@ -31,14 +31,15 @@ func TestBackupNeedsTheAccessOfAPeek(t *testing.T) {
 		status   int
 		response string
 	}{
-		"loopback":      {Options{Local: true, Checkpoint: checkpoint}, "", 200, "secret"},
-		"read-only":     {Options{Local: true, ReadOnly: true, Checkpoint: checkpoint}, "", 200, "secret"},
-		"proxy":         {Options{Local: true, Checkpoint: checkpoint}, "X-Forwarded-For", 403, "--admin-token-file"},
-		"any address":   {Options{Checkpoint: checkpoint}, "", 403, "--admin-token-file"},
-		"missing token": {Options{Token: token, Local: true, Checkpoint: checkpoint}, "", 401, "Bearer"},
-		"token":         {Options{Token: token, Checkpoint: checkpoint}, "Authorization", 200, "secret"},
-		"busy":          {Options{Local: true, Checkpoint: busy}, "", 503, "another backup"},
-		"YDB":           {Options{Local: true}, "", 501, "back up the database"},
+		"loopback":       {Options{Local: true, Checkpoint: checkpoint}, "", 200, "secret"},
+		"read-only":      {Options{Local: true, ReadOnly: true, Checkpoint: checkpoint}, "", 200, "secret"},
+		"proxy":          {Options{Local: true, Checkpoint: checkpoint}, "X-Forwarded-For", 403, "--admin-token-file"},
+		"foreign origin": {Options{Local: true, Checkpoint: checkpoint}, "Origin", 403, `"error": "requests with a foreign Origin`},
+		"any address":    {Options{Checkpoint: checkpoint}, "", 403, "--admin-token-file"},
+		"missing token":  {Options{Token: token, Local: true, Checkpoint: checkpoint}, "", 401, "Bearer"},
+		"token":          {Options{Token: token, Checkpoint: checkpoint}, "Authorization", 200, "secret"},
+		"busy":           {Options{Local: true, Checkpoint: busy}, "", 503, "another backup"},
+		"YDB":            {Options{Local: true}, "", 501, "back up the database"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			closed, c.options.API = false, secretQueues{}

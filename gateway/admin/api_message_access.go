@@ -23,7 +23,7 @@ func (o *Options) requireTokenBeyondLoopback(r *http.Request) error {
 	if o.Token != "" || direct {
 		return nil
 	}
-	o.Audit.Record(auditEvent(r, audit.Denied, "no admin token is configured"))
+	o.record(r, auditEvent(r, audit.Denied, "no admin token is configured"))
 	return errTokenNotSet
 }
 

@@ -90,6 +90,16 @@ func (e *Edit) Audit(record *audit.Event, result *EditResult, err error) {
 	auditOutcome(record, err)
 }
 
+// AuditPeek sets the action, outcome and detail of the audit record of a request that has shown messages
+// of this selection.
+func (q *MessageQuery) AuditPeek(record *audit.Event, shown int) {
+	selection := *q
+	selection.BodyLimit = 0
+	record.Action = "PeekMessages"
+	record.Outcome = audit.Success
+	record.Detail = strings.TrimSuffix(fmt.Sprintf("shown %d; %s", shown, selection.audited("")), "; ")
+}
+
 // audited describes a selection and its target, without the values that may quote a message.
 func (q *MessageQuery) audited(to string) string {
 	values := q.Values()

@@ -40,7 +40,7 @@ func (a *queueAPI) change(editor Editor, handle changeHandler) func(context.Cont
 		record := a.opts.queueEvent(r, name)
 		out, err := handle(ctx, editor, r, &record)
 		if record.Action != "" {
-			a.opts.Audit.Record(record)
+			a.opts.record(r, record)
 		}
 		return out, withName(err, name)
 	}

@@ -9,35 +9,35 @@ import (
 	"time"
 
 	"github.com/gorilla/mux"
-
-	"sqsgate/internal/audit"
 )
 
 // peek serves /api/queues/NAME/messages and /api/queues/NAME/blocked-groups.
 func (a *queueAPI) peek(peeker Peeker) func(context.Context, *http.Request) (any, error) {
-	return a.read(func(ctx context.Context, r *http.Request, name string) (page any, err error) {
+	return a.read(func(ctx context.Context, r *http.Request, name string) (any, error) {
 		query, p := messageQuery(r)
-		switch {
-		case p.err != nil:
+		if p.err != nil {
 			return nil, p.err
-		case mux.Vars(r)["list"] == "messages":
-			page, err = peeker.Messages(ctx, name, query)
-		default:
-			page, err = peeker.BlockedGroups(ctx, name, query)
 		}
+		if mux.Vars(r)["list"] == "messages" {
+			page, err := peeker.Messages(ctx, name, query)
+			if err == nil {
+				a.recordPeek(r, name, &query, len(page.Messages))
+			}
+			return page, err
+		}
+		page, err := peeker.BlockedGroups(ctx, name, query)
 		if err == nil {
-			a.recordPeek(r, name)
+			a.recordPeek(r, name, &query, len(page.Groups))
 		}
 		return page, err
 	})
 }
 
-// recordPeek records in the audit log that a request has seen the messages of a queue.
-func (a *queueAPI) recordPeek(r *http.Request, queue string) {
+// recordPeek records in the audit log that a request has seen messages of a queue.
+func (a *queueAPI) recordPeek(r *http.Request, queue string, query *MessageQuery, shown int) {
 	record := a.opts.queueEvent(r, queue)
-	record.Action = "PeekMessages"
-	record.Outcome = audit.Success
-	a.opts.Audit.Record(record)
+	query.AuditPeek(&record, shown)
+	a.opts.record(r, record)
 }
 
 // read serves a list below /api/queues/NAME that may show the contents of messages.
@@ -66,18 +66,7 @@ func (a *queueAPI) mayUseMessages(r *http.Request) error {
 	if err := a.opts.requireTokenBeyondLoopback(r); err != nil {
 		return &statusError{http.StatusForbidden, err.Error()}
 	}
-	if foreignOrigin(r) {
-		a.opts.Audit.Record(auditEvent(r, audit.Denied, "foreign origin"))
-		return &statusError{http.StatusForbidden, "requests with a foreign Origin header are rejected"}
-	}
 	return nil
-}
-
-// foreignOrigin reports whether a page of another origin sent the request. Browsers send no
-// Sec-Fetch-Site header to a plain HTTP address other than loopback.
-func foreignOrigin(r *http.Request) bool {
-	origin := r.Header.Get("Origin")
-	return origin != "" && origin != "http://"+r.Host && origin != "https://"+r.Host
 }
 
 // messageQuery parses the query of a request that may have other parameters too. The parser has the error.

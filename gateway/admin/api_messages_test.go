@@ -29,7 +29,7 @@ func (secretQueues) Messages(context.Context, string, MessageQuery) (*MessageLis
 func TestMessagesNeedATokenBeyondLoopback(t *testing.T) {
 	const (
 		token  = "0123456789abcdef"
-		read   = `"action":"PeekMessages","outcome":"success","resource":"q"`
+		read   = `"action":"PeekMessages","outcome":"success","resource":"q","detail":"shown 1; contains=REDACTED\u0026group=blue"`
 		denied = `"outcome":"denied"`
 	)
 	for name, c := range map[string]struct {
@@ -57,7 +57,7 @@ func TestMessagesNeedATokenBeyondLoopback(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			w, r := httptest.NewRecorder(), httptest.NewRequest(http.MethodGet, "http://"+c.host+"/api/queues/q/messages", nil)
+			w, r := httptest.NewRecorder(), httptest.NewRequest(http.MethodGet, "http://"+c.host+"/api/queues/q/messages?group=blue&contains=secret", nil)
 			r.RemoteAddr = "127.0.0.1:1"
 			if c.header != "" {
 				r.Header.Set(c.header, "Bearer "+token)

@@ -45,7 +45,7 @@ func (a *queueAPI) previewReplay(previewer ReplayPreviewer) func(context.Context
 		if err != nil {
 			return nil, err
 		}
-		a.recordPeek(r, name)
+		a.recordPeek(r, name, &request.MessageQuery, len(page.Sample))
 		return page, nil
 	})
 }

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"context"
 	"net/http"
 	"strconv"
 
@@ -29,10 +30,27 @@ func auditEvent(r *http.Request, outcome audit.Outcome, reason string) audit.Eve
 	return e
 }
 
-// serveAudited serves a request whose method can change something, and records its outcome.
+// recordedKey is the key under which the context of a request in serveAudited holds a *bool, which says
+// whether the request has an audit record.
+type recordedKey struct{}
+
+// record writes the audit record of a request, which replaces the generic one of serveAudited.
+func (o *Options) record(r *http.Request, e audit.Event) {
+	if recorded, ok := r.Context().Value(recordedKey{}).(*bool); ok {
+		*recorded = true
+	}
+	o.Audit.Record(e)
+}
+
+// serveAudited serves a request whose method can change something, and records its outcome unless the
+// handler has done so.
 func (a *access) serveAudited(w http.ResponseWriter, r *http.Request) {
 	recorder := &statusRecorder{ResponseWriter: w, status: http.StatusOK}
-	a.next.ServeHTTP(recorder, r)
+	var recorded bool
+	a.next.ServeHTTP(recorder, r.WithContext(context.WithValue(r.Context(), recordedKey{}, &recorded)))
+	if recorded {
+		return
+	}
 	e := auditEvent(r, audit.Success, "")
 	if recorder.status >= http.StatusBadRequest {
 		e.Outcome, e.Reason = audit.Failure, "status "+strconv.Itoa(recorder.status)

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"net/http"
@@ -12,6 +13,7 @@ import (
 	"testing"
 
 	"sqsgate/internal/audit"
+	"sqsgate/internal/testcheck"
 )
 
 func TestCredentialsAndAudit(t *testing.T) {
@@ -51,6 +53,34 @@ func TestCredentialsAndAudit(t *testing.T) {
 		}
 		if got := string(raw); w.Code != c.status || !strings.Contains(got, c.record) || (got == "") != (c.record == "") || strings.Contains(got, "hush") {
 			t.Errorf("status %d and log %q, want %d and %q", w.Code, got, c.status, c.record)
+		}
+	}
+}
+
+// editedQueues changes one message in every queue.
+type editedQueues struct {
+	Queues
+	Editor
+}
+
+func (editedQueues) EditMessages(context.Context, string, Edit) (*EditResult, error) {
+	return &EditResult{Matched: 1, Changed: 1}, nil
+}
+
+func TestAChangeHasOneAuditRecord(t *testing.T) {
+	for url, want := range map[string]string{
+		"http://localhost/api/queues/q/messages/delete?all=true":  `"action":"DeleteMessages","outcome":"success"`,
+		"http://localhost/api/queues/q/messages/delete?all=maybe": `"action":"POST","outcome":"failure","reason":"status 400"`,
+	} {
+		path := filepath.Join(t.TempDir(), "audit.log")
+		log, err := audit.Open(audit.Options{Path: path})
+		testcheck.Must(t, err)
+		h, err := New(Options{Local: true, API: editedQueues{}, Audit: log})
+		testcheck.Must(t, err)
+		h.ServeHTTP(httptest.NewRecorder(), httptest.NewRequest(http.MethodPost, url, nil))
+		testcheck.Must(t, log.Close())
+		if raw, _ := os.ReadFile(path); strings.Count(string(raw), "\n") != 1 || !strings.Contains(string(raw), want) {
+			t.Errorf("%s: the audit log is %s", url, raw)
 		}
 	}
 }

@@ -191,6 +191,13 @@ func (c *Console) event(r *http.Request, action, resource string) audit.Event {
 	return e
 }
 
+// recordPeek records that a request has seen messages of the queue that it names.
+func (c *Console) recordPeek(r *http.Request, query *admin.MessageQuery, shown int) {
+	e := c.event(r, "", queueName(r))
+	query.AuditPeek(&e, shown)
+	c.opts.Audit.Record(e)
+}
+
 func (c *Console) recordDenial(r *http.Request, reason string) {
 	e := c.event(r, r.Method, r.URL.Path)
 	e.Outcome = audit.Denied

@@ -29,6 +29,12 @@ func (c *Console) export(w http.ResponseWriter, r *http.Request) {
 	}
 	query.BodyLimit = admin.MaxBodyLimit
 	begun := false
+	shown := 0
+	defer func() { // An export that is cut short has shown messages too.
+		if begun {
+			c.recordPeek(r, &query, shown)
+		}
+	}()
 	for page, err := range admin.Pages(&admin.Walk{Query: query}, c.messagesOf(r.Context(), r)) {
 		if err != nil && !begun {
 			c.fail(w, r, p, err)
@@ -36,12 +42,12 @@ func (c *Console) export(w http.ResponseWriter, r *http.Request) {
 		}
 		if !begun {
 			begun = true
-			c.opts.Audit.Record(c.event(r, "PeekMessages", queueName(r)))
 			w.Header().Set("Content-Type", "application/x-ndjson")
 			w.Header().Set("Content-Disposition", "attachment; filename="+strconv.Quote(r.PathValue("name")+".jsonl"))
 		}
 		if err == nil {
 			_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(exportTimeout)) // fails only without a connection
+			shown += len(page.Messages)
 			err = admin.WriteLines(w, page.Messages)
 		}
 		if err != nil {

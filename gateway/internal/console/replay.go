@@ -93,7 +93,7 @@ func (c *Console) previewReplay(ctx context.Context, r *http.Request, query admi
 		s.More = with(r.URL, "after", w.Query.PageToken, "scanned", fmt.Sprint(w.Scanned))
 	}
 	into.Search = s
-	c.opts.Audit.Record(c.event(r, "PeekMessages", queue))
+	c.recordPeek(r, &query, len(s.Messages))
 	return nil
 }
 

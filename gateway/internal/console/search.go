@@ -81,6 +81,6 @@ func (c *Console) search(r *http.Request, w admin.Walk, shown int64, source page
 	if !s.Done {
 		s.More = with(r.URL, "after", s.Query.PageToken, "progress", fmt.Sprint(s.Found, s.Scanned))
 	}
-	c.opts.Audit.Record(c.event(r, "PeekMessages", queue))
+	c.recordPeek(r, &w.Query, len(s.Messages))
 	return s, nil
 }
