@@ -1,9 +1,11 @@
 package main
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"crypto/x509"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -174,7 +176,8 @@ func (e *endpoint) readQueue(ctx context.Context, plan *migrate.Plan, queueURL s
 }
 
 // createQueues creates the queues of a plan that do not exist. Existing queues keep their settings,
-// except that one without a redrive policy gets the plan's, which completes an interrupted run.
+// with two exceptions that complete an interrupted run: a queue without a redrive policy gets the plan's,
+// and one that has the source's Policy gets it with this server's ARNs.
 func (e *endpoint) createQueues(ctx context.Context, plan *migrate.Plan) error {
 	for _, q := range plan.Queues {
 		if err := e.ensureQueue(ctx, q); err != nil {
@@ -182,14 +185,14 @@ func (e *endpoint) createQueues(ctx context.Context, plan *migrate.Plan) error {
 		}
 	}
 	for _, q := range plan.Queues { // policies come last, because they name other queues
-		if err := e.setPolicies(ctx, q); err != nil {
+		if err := e.setPolicies(ctx, plan, q); err != nil {
 			return fmt.Errorf("queue %s: %w", q.Name, err)
 		}
 	}
 	return nil
 }
 
-func isPolicy(key string) bool {
+func isRedrive(key string) bool {
 	return key == api.AttrRedrivePolicy || key == api.AttrRedriveAllowPolicy
 }
 
@@ -204,7 +207,7 @@ func (e *endpoint) ensureQueue(ctx context.Context, q *migrate.Queue) error {
 	}
 	attributes := map[string]string{}
 	for key, value := range q.Attributes {
-		if !isPolicy(key) {
+		if !isRedrive(key) {
 			attributes[key] = value
 		}
 	}
@@ -218,7 +221,7 @@ func (e *endpoint) ensureQueue(ctx context.Context, q *migrate.Queue) error {
 	return err
 }
 
-func (e *endpoint) setPolicies(ctx context.Context, q *migrate.Queue) error {
+func (e *endpoint) setPolicies(ctx context.Context, plan *migrate.Plan, q *migrate.Queue) error {
 	current, err := e.attributes(ctx, e.urls[q.Name])
 	if err != nil {
 		return err
@@ -226,12 +229,25 @@ func (e *endpoint) setPolicies(ctx context.Context, q *migrate.Queue) error {
 	prefix := strings.TrimSuffix(current[api.AttrArn], q.Name)
 	set := map[string]string{}
 	for key, value := range migrate.WithARNs(q.Attributes, func(name string) string { return prefix + name }) {
-		if isPolicy(key) && current[key] == "" {
+		if isRedrive(key) && current[key] == "" {
 			set[key] = value
+		}
+	}
+	// A queue is created with the source's Policy, because its ARN is unknown until then.
+	if policy := current[api.AttrPolicy]; sameJSON(policy, q.Attributes[api.AttrPolicy]) {
+		if moved := plan.MovePolicy(policy, current[api.AttrArn]); moved != policy {
+			set[api.AttrPolicy] = moved
 		}
 	}
 	if len(set) > 0 {
 		_, err = e.SetQueueAttributes(ctx, &sqs.SetQueueAttributesInput{QueueUrl: e.urls[q.Name], Attributes: set})
 	}
 	return err
+}
+
+// sameJSON reports whether two texts are JSON that differs at most in white space.
+func sameJSON(a, b string) bool {
+	var compactA, compactB bytes.Buffer
+	err := errors.Join(json.Compact(&compactA, []byte(a)), json.Compact(&compactB, []byte(b)))
+	return err == nil && compactA.String() == compactB.String()
 }
