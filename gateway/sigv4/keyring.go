@@ -117,6 +117,8 @@ func (i Identity) AllowsAction(action string) bool {
 }
 
 // Unlimited reports whether the holder may call all actions on all queues.
+//
+// Deprecated: It ignores topics and policies. Use Allows or AllowsTopic.
 func (i Identity) Unlimited() bool {
 	return i.key != nil && i.key.Actions == nil && i.key.Queues == nil
 }
