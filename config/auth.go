@@ -12,6 +12,7 @@ import (
 	"github.com/alecthomas/kong"
 	"go.yaml.in/yaml/v3"
 
+	"sqsgate/gateway/api"
 	"sqsgate/gateway/sns"
 )
 
@@ -193,6 +194,9 @@ const keysPath = "auth.keys"
 func (a Auth) validate() error {
 	if !slices.Contains([]string{"", "off", "audit", "enforce"}, a.Policies) {
 		return invalid("auth-policies", a.Policies, "want off, audit or enforce")
+	}
+	if err := api.CheckConditionKeys(a.ConditionKeys); err != nil {
+		return &Error{Key: "auth-condition-keys", Err: err}
 	}
 	switch a.Mode {
 	case AuthNone:

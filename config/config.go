@@ -67,7 +67,7 @@ type Gateway struct {
 	AdminToken     Secret `name:"admin-token" placeholder:"TOKEN" group:"admin" help:"Bearer token required on the admin port, except for /healthz and /readyz (at least 16 printable characters). Default: none."`
 	AdminTokenFile string `name:"admin-token-file" placeholder:"FILE" group:"admin" help:"File that contains the admin token."`
 	AdminProfiles  bool   `name:"admin-profiles" group:"admin" help:"Serve Go profiles at /debug/pprof/; they do not include settings. Requires an admin token on a non-loopback address."`
-	TrustedProxies List   `name:"trusted-proxies" placeholder:"ADDRESS,..." group:"sqs" help:"Addresses or networks (10.0.0.0/8) of reverse proxies. Their X-Forwarded headers are trusted, the per-address connection limit does not apply, and chunked requests keep their connection. Default: none, but these headers are trusted from loopback."`
+	TrustedProxies List   `name:"trusted-proxies" placeholder:"ADDRESS,..." group:"sqs" help:"Addresses or networks (10.0.0.0/8) of reverse proxies. Their X-Forwarded headers are trusted, the per-address connection limit does not apply, and chunked requests keep their connection. Default: none, but from loopback these headers set queue URLs."`
 	PublicURL      string `name:"public-url" placeholder:"URL" group:"sqs" help:"Base of the queue URLs in responses. Default: the request's scheme and Host header, or the X-Forwarded headers of a trusted proxy."`
 	Region         string `name:"region" default:"us-east-1" group:"sqs" help:"AWS region in ARNs."`
 	Account        string `name:"account" default:"000000000000" group:"sqs" help:"AWS account ID in ARNs and queue URLs (12 digits)."`
@@ -156,11 +156,12 @@ type FIFO struct {
 
 // Auth configures the authentication of callers.
 type Auth struct {
-	Mode         string `name:"mode" form:"choice" placeholder:"none|sigv4" help:"Authentication of SQS requests. sigv4 verifies signatures with auth.keys and --auth-keys-file. Default: none, but required if keys are configured."`
-	StrictRegion bool   `name:"strict-region" help:"Reject requests signed for a region other than --region."`
-	Keys         Keys   `name:"keys" yaml:"only" hidden:"" help:"Access keys of SQS clients; see Access keys."`
-	Policies     string `name:"policies" form:"choice" default:"off" placeholder:"off|audit|enforce" help:"Effect of queue and topic policies. off only stores them. audit logs and counts what enforce would decide differently. enforce applies them to requests and SNS deliveries."`
-	KeysFile     string `name:"keys-file" placeholder:"FILE" help:"File with access keys in addition to auth.keys, reloaded when it changes. Manage it with sqsgate keys."`
+	Mode          string `name:"mode" form:"choice" placeholder:"none|sigv4" help:"Authentication of SQS requests. sigv4 verifies signatures with auth.keys and --auth-keys-file. Default: none, but required if keys are configured."`
+	StrictRegion  bool   `name:"strict-region" help:"Reject requests signed for a region other than --region."`
+	Keys          Keys   `name:"keys" yaml:"only" hidden:"" help:"Access keys of SQS clients; see Access keys."`
+	Policies      string `name:"policies" form:"choice" default:"off" placeholder:"off|audit|enforce" help:"Effect of queue and topic policies. off only stores them. audit logs and counts what enforce would decide differently. enforce applies them to requests and SNS deliveries."`
+	ConditionKeys List   `name:"condition-keys" placeholder:"KEY=VALUE,..." help:"Constant condition keys for policies, such as aws:PrincipalOrgID=o-a1b2c3d4e5. Repeat a key to give it several values."`
+	KeysFile      string `name:"keys-file" placeholder:"FILE" help:"File with access keys in addition to auth.keys, reloaded when it changes. Manage it with sqsgate keys."`
 }
 
 // Embedded reports whether this process stores the topics.

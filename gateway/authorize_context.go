@@ -33,7 +33,7 @@ func (g *guard) requestOf(c *call, key *decisionKey) *policy.Request {
 		r.Action = "sqs:" + r.Action
 	}
 	if key.source != "" {
-		r.SourceARN = g.names.ARN(key.source)
+		r.SourceARN = g.policies.queueARN(key.source)
 	}
 	if c.event.action == "StartMessageMoveTask" && key.action != c.event.action {
 		r.Via = "sqs.amazonaws.com"
@@ -53,7 +53,7 @@ func (g *guard) requestOf(c *call, key *decisionKey) *policy.Request {
 		r.TagKeys = change.Keys
 	case *sns.SubscribeRequest:
 		r.Protocol = change.Protocol
-		r.Endpoint = change.Endpoint
+		r.Endpoint = g.policies.canonicalEndpoint(change.Endpoint)
 	}
 	if r.RequestTags != nil {
 		r.TagKeys = slices.Sorted(maps.Keys(r.RequestTags))
@@ -62,11 +62,11 @@ func (g *guard) requestOf(c *call, key *decisionKey) *policy.Request {
 }
 
 // clientOf returns the address of a request's client, which is invalid if it is unknown, and whether the
-// client used TLS. Of the X-Forwarded headers, only the values that a trusted proxy has appended count.
+// client used TLS. Of the X-Forwarded headers, only the values that a listed proxy has appended count.
 func (o *Options) clientOf(r *http.Request) (client netip.Addr, secure bool) {
 	client = peer.RemoteAddress(r)
 	secure = r.TLS != nil
-	if peer.FromProxy(r, o.Forwarders) {
+	if !o.ImplicitForwarders && peer.FromProxy(r, o.Forwarders) {
 		if schemes := strings.Join(r.Header["X-Forwarded-Proto"], ","); schemes != "" {
 			secure = strings.EqualFold(strings.TrimSpace(schemes[strings.LastIndexByte(schemes, ',')+1:]), "https")
 		}

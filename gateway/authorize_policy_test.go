@@ -270,7 +270,7 @@ func TestPolicyConditionsSeeTheRequest(t *testing.T) {
 		s.wantAs("ADMIN", "SendMessage", sendTo("regional"), "403")
 		s.store("stored")
 		s.wantAs("ADMIN", "SendMessage", sendTo("stored"), "200") // this grant must not outlive the policy
-		s.store("stored", statementOf("Deny", anyone, "sqs:SendMessage", `"Condition":{"BinaryEquals":{"k":"AA=="}}`))
+		s.store("stored", statementOf("Deny", anyone, "sqs:SendMessage", `"Condition":{"DateAfter":{"k":1}}`))
 		s.wantAs("ADMIN", "SendMessage", sendTo("stored"), "403")
 	})
 }

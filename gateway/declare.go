@@ -7,6 +7,8 @@ import (
 	"maps"
 
 	"sqsgate/gateway/api"
+	"sqsgate/gateway/sns"
+	"sqsgate/gateway/sns/declared"
 )
 
 // Declaration describes a queue that must exist with at least these attributes and
@@ -40,6 +42,22 @@ func CheckDeclarations(all []Declaration) error {
 			return &DeclarationError{d.Name, api.Errorf(api.QueueNameExists, "It is declared twice.")}
 		}
 		names[d.Name] = true
+	}
+	return nil
+}
+
+// CheckDeclaredPolicies rejects the declared policies that a server rejects only if it enforces policies.
+// It is meant for the sqsgate command, and returns the errors of Declare and DeclareTopics.
+func CheckDeclaredPolicies(queues []Declaration, topics []declared.Topic) error {
+	for _, q := range queues {
+		if err := checkEnforceable(sqsService, q.Attributes[api.AttrPolicy]); err != nil {
+			return &DeclarationError{q.Name, err}
+		}
+	}
+	for _, t := range topics {
+		if err := checkEnforceable(sns.Service, t.Attributes[sns.AttrPolicy]); err != nil {
+			return &declared.Error{Topic: t.Name, Err: err}
+		}
 	}
 	return nil
 }

@@ -46,6 +46,9 @@ type Options struct {
 	KeyLimits map[string]KeyLimits
 	// Policies is the effect of queue and topic policies: "off" (the default), "audit" or "enforce".
 	Policies string
+	// ConditionKeys gives policies constant condition keys. Each item has the form KEY=VALUE, such as
+	// aws:PrincipalOrgID=o-a1b2c3d4e5.
+	ConditionKeys []string
 	// Encodings names the codecs of message bodies.
 	Encodings codec.Encodings
 
@@ -75,6 +78,9 @@ type Options struct {
 	PublicURL string
 	// Forwarders are the proxies whose X-Forwarded headers are trusted; nil trusts none.
 	Forwarders []netip.Prefix
+	// ImplicitForwarders says that Forwarders is a default, and not a list of known proxies. Their headers
+	// then affect queue URLs and audit records, but not policies.
+	ImplicitForwarders bool
 
 	// Origins are the allowed CORS origins, such as https://app.example.com, or * for all;
 	// nil allows none.
@@ -154,6 +160,9 @@ func (o Options) validate() error {
 	if o.Policies != policiesOff && o.Policies != policiesAudit && o.Policies != policiesEnforce {
 		return fmt.Errorf("gateway: policies %q is not off, audit or enforce", o.Policies)
 	}
+	if err := api.CheckConditionKeys(o.ConditionKeys); err != nil {
+		return fmt.Errorf("gateway: condition keys: %w", err)
+	}
 	if o.PublicURL != "" {
 		u, err := url.Parse(o.PublicURL)
 		if err != nil || !isBaseURL(u) {
@@ -166,6 +175,10 @@ func (o Options) validate() error {
 		return fmt.Errorf("gateway: a timeout or limit is out of range (in-flight bytes are at least %d)", maxBody)
 	}
 	return nil
+}
+
+func (o Options) names() broker.Names {
+	return broker.Names{Database: o.Database, QueueRoot: o.QueueRoot, DefaultConsumer: o.DefaultConsumer, Region: o.Region, Account: o.Account}
 }
 
 // isBaseURL reports whether u has the form http[s]://host[:port][/path].

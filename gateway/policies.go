@@ -3,7 +3,6 @@ package gateway
 import (
 	"log/slog"
 	"maps"
-	"regexp"
 	"sync"
 
 	"sqsgate/gateway/api"
@@ -11,14 +10,16 @@ import (
 	"sqsgate/gateway/internal/broker"
 	"sqsgate/gateway/internal/policy"
 	"sqsgate/gateway/sns"
+	"sqsgate/internal/repeats"
 	"sqsgate/internal/sns/entry"
 )
 
 // policies checks the policies of queues and SNS topics when they are set, and compiles the stored ones.
 type policies struct {
-	opts    *Options
-	names   broker.Names
-	regions *regexp.Regexp // matches the ARN of a queue or topic up to its region
+	opts      *Options
+	names     broker.Names
+	constants policy.Constants
+	warned    repeats.Line // a client may repeat its CreateQueue for every message
 
 	mu       sync.RWMutex
 	compiled map[string]compiledPolicy // by the name of the catalog entry
@@ -31,18 +32,18 @@ type compiledPolicy struct {
 }
 
 func newPolicies(o *Options) *policies {
-	return &policies{
-		opts: o, names: broker.Names{Region: o.Region, Account: o.Account},
-		regions: regexp.MustCompile(`(arn:aws:s[qn]s:)[a-z0-9-]+:`), compiled: map[string]compiledPolicy{},
-	}
+	constants, _ := policy.ParseConstants(o.ConditionKeys) // Options.validate has checked them
+	return &policies{opts: o, names: o.names(), constants: constants, compiled: map[string]compiledPolicy{}}
 }
 
-// policyFor makes a queue or topic the resource of a request, and returns its policy.
+// policyFor completes a request with the constant keys and with a queue or topic as its resource, and
+// returns the resource's policy.
 func (p *policies) policyFor(r *policy.Request, q *catalog.Queue) *policy.Policy {
-	service := "sqs"
+	service := sqsService
 	text := q.Attributes[api.AttrPolicy]
 	r.Resource = p.names.ARN(q.Name)
 	r.ResourceTags = q.Tags
+	r.Constants = p.constants
 	if topic, _ := entry.Split(q.Name); topic != "" {
 		service = sns.Service
 		r.Resource = sns.TopicARN(r.Region, r.Account, topic)
@@ -58,12 +59,9 @@ func (p *policies) policyFor(r *policy.Request, q *catalog.Queue) *policy.Policy
 	}
 
 	cached.text = text
-	if !p.opts.StrictARNs { // as elsewhere, an ARN of the client's region names this server's resource
-		text = p.regions.ReplaceAllString(text, "${1}"+p.opts.Region+":")
-	}
 	var err error
-	if cached.Policy, err = policy.Compile(service, text); err != nil && len(cached.Statements) > 0 {
-		p.opts.Logger.Warn("stored policy is invalid; the invalid part matches in a Deny, and never in an Allow",
+	if cached.Policy, err = policy.CompileWith(service, text, p.canonicalARN); err != nil && len(cached.Statements) > 0 {
+		p.opts.Logger.Warn("stored policy is invalid; the invalid part can deny access, but never grants it",
 			slog.String("resource", r.Resource), slog.Any("error", err))
 	}
 	p.mu.Lock()

@@ -76,7 +76,7 @@ func New(opts Options) (*Server, error) {
 	}
 	s.guard = newGuard(&s.opts, &s.deadlines[0])
 	s.broker = broker.New(opts.backend, broker.Options{
-		Names:     broker.Names{Database: opts.Database, QueueRoot: opts.QueueRoot, DefaultConsumer: opts.DefaultConsumer, Region: opts.Region, Account: opts.Account},
+		Names:     opts.names(),
 		PublicURL: opts.PublicURL, Encodings: opts.Encodings,
 		RequestTimeout: opts.RequestTimeout, PurgeCooldown: opts.PurgeCooldown, DeleteCooldown: opts.DeleteCooldown,
 		DeliveryBytes: opts.DeliveryBytes, DeliveryAccess: s.guard.delivery,

@@ -34,7 +34,7 @@ func (p *gatewayProcess) assemble(context.Context) (err error) {
 	p.catalog = opts.Catalog
 	p.pool = opts.Pool
 	p.consumer = opts.Consumer
-	if p.declared, err = declarations(p.cfg.Queues); err != nil {
+	if p.declared, err = declarations(p.cfg); err != nil {
 		return err
 	}
 	if p.moves, err = movetask.New(movetask.Options{Catalog: p.catalog, Logger: p.log, Registerer: p.reg}); err != nil {
@@ -91,29 +91,31 @@ func (p *gatewayProcess) backendOptions() gateway.BackendOptions {
 
 func (p *gatewayProcess) serverOptions() gateway.Options {
 	return gateway.Options{
-		Auth:             p.keys.current.verifier,
-		KeyLimits:        p.keys.current.limits,
-		Policies:         p.cfg.Auth.Policies,
-		Audit:            p.audit,
-		Tracer:           p.tracer,
-		Region:           p.cfg.Region,
-		Account:          p.cfg.Account,
-		StrictARNs:       p.cfg.StrictARNs,
-		Healthy:          p.healthy,
-		DiskFull:         p.diskFull,
-		PublicURL:        p.cfg.PublicURL,
-		Forwarders:       p.forwarders,
-		Origins:          p.cfg.CORS.Origins,
-		RequestTimeout:   p.cfg.RequestTimeout,
-		PurgeCooldown:    cooldown(p.cfg),
-		DeliveryBytes:    int64(p.cfg.Limits.DeliveryBytes),
-		DeleteCooldown:   cooldown(p.cfg),
-		AutoCreateQueues: p.cfg.AutoCreateQueues,
-		MaxInFlight:      p.cfg.Limits.Requests,
-		MaxInFlightBytes: int64(p.cfg.Limits.RequestBytes),
-		MaxAnswerBytes:   int64(p.cfg.Limits.AnswerBytes),
-		Logger:           p.log,
-		Registerer:       p.reg,
+		Auth:               p.keys.current.verifier,
+		KeyLimits:          p.keys.current.limits,
+		Policies:           p.cfg.Auth.Policies,
+		ConditionKeys:      p.cfg.Auth.ConditionKeys,
+		Audit:              p.audit,
+		Tracer:             p.tracer,
+		Region:             p.cfg.Region,
+		Account:            p.cfg.Account,
+		StrictARNs:         p.cfg.StrictARNs,
+		Healthy:            p.healthy,
+		DiskFull:           p.diskFull,
+		PublicURL:          p.cfg.PublicURL,
+		Forwarders:         p.forwarders,
+		ImplicitForwarders: len(p.cfg.TrustedProxies) == 0,
+		Origins:            p.cfg.CORS.Origins,
+		RequestTimeout:     p.cfg.RequestTimeout,
+		PurgeCooldown:      cooldown(p.cfg),
+		DeliveryBytes:      int64(p.cfg.Limits.DeliveryBytes),
+		DeleteCooldown:     cooldown(p.cfg),
+		AutoCreateQueues:   p.cfg.AutoCreateQueues,
+		MaxInFlight:        p.cfg.Limits.Requests,
+		MaxInFlightBytes:   int64(p.cfg.Limits.RequestBytes),
+		MaxAnswerBytes:     int64(p.cfg.Limits.AnswerBytes),
+		Logger:             p.log,
+		Registerer:         p.reg,
 	}
 }
 

@@ -24,13 +24,18 @@ const (
 	resetSpaceWait = 8 * time.Second
 )
 
-// declarations validates and converts the declared queues. The error is a *config.Error.
-func declarations(queues config.Queues) ([]gateway.Declaration, error) {
-	all := make([]gateway.Declaration, len(queues))
-	for i, q := range queues {
+// declarations validates and converts the declared queues. If policies are enforced, it also checks those
+// of the declared topics. The error is a *config.Error.
+func declarations(cfg config.Config) ([]gateway.Declaration, error) {
+	all := make([]gateway.Declaration, len(cfg.Queues))
+	for i, q := range cfg.Queues {
 		all[i] = gateway.Declaration{Name: q.Name, Attributes: q.Attributes, Tags: q.Tags}
 	}
-	if err := gateway.CheckDeclarations(all); err != nil {
+	err := gateway.CheckDeclarations(all)
+	if err == nil && cfg.Auth.Policies == "enforce" {
+		err = gateway.CheckDeclaredPolicies(all, cfg.SNSTopics)
+	}
+	if err != nil {
 		return nil, declarationError(err)
 	}
 	return all, nil

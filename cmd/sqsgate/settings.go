@@ -10,7 +10,7 @@ import (
 // access keys, codec names and referenced files. It does not touch the listen addresses, the data
 // directory or the database. An invalid setting is a *config.Error.
 func checkSettings(cfg config.Config) error {
-	if _, err := declarations(cfg.Queues); err != nil {
+	if _, err := declarations(cfg); err != nil {
 		return err
 	}
 	if _, err := changeFrom(cfg); err != nil {

@@ -18,15 +18,24 @@ const (
 	MaxLabelLength      = 80
 )
 
-// checkAccessPolicy checks the syntax and the limits of a Policy.
+// checkAccessPolicy checks a Policy as far as it is checked whether or not policies are enforced.
 func checkAccessPolicy(text string) error {
+	err := checkSyntaxAndLimits(text)
+	if err != nil && isLegacyPolicy(text) {
+		return nil
+	}
+	return err
+}
+
+func checkSyntaxAndLimits(text string) error {
 	p, err := policy.Compile("sqs", text)
+	_, onlyAmbiguous := errors.AsType[policy.AmbiguityError](err)
 	switch n := len(p.Statements); {
 	case errors.Is(err, policy.ErrDocument):
 		return Errorf(InvalidAttributeValue, "Invalid value for the parameter %s.", AttrPolicy)
 	case n > MaxPolicyStatements:
 		return Errorf(OverLimit, "%d statements were found in the submitted policy, max allowed is %d", n, MaxPolicyStatements)
-	case err != nil:
+	case err != nil && !onlyAmbiguous:
 		return Errorf(InvalidAttributeValue, "Invalid value for the parameter %s. Reason: %s.", AttrPolicy, err)
 	}
 	const over = "%d %s were found in a statement from the submitted policy, max allowed is %d"
@@ -41,6 +50,12 @@ func checkAccessPolicy(text string) error {
 		}
 	}
 	return nil
+}
+
+// CheckConditionKeys checks a list of constant condition keys, each of the form KEY=VALUE.
+func CheckConditionKeys(items []string) error {
+	_, err := policy.ParseConstants(items)
+	return err
 }
 
 // CheckPermission checks the parameters of an AddPermission.

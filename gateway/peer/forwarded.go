@@ -8,7 +8,8 @@ import (
 )
 
 // ForwardedFor returns the client address in the X-Forwarded-For header of a request. It returns
-// false if there is none, or if the request does not come from one of the proxies.
+// false if there is none that can be read, or if the request does not come from one of the proxies.
+// The address may have a port.
 func ForwardedFor(r *http.Request, proxies []netip.Prefix) (netip.Addr, bool) {
 	values := r.Header["X-Forwarded-For"]
 	if len(values) == 0 || !FromProxy(r, proxies) {
@@ -16,7 +17,11 @@ func ForwardedFor(r *http.Request, proxies []netip.Prefix) (netip.Addr, bool) {
 	}
 	// The proxy appends the last address. The client controls the others.
 	last := values[len(values)-1]
-	address, err := netip.ParseAddr(strings.TrimSpace(last[strings.LastIndexByte(last, ',')+1:]))
+	last = strings.TrimSpace(last[strings.LastIndexByte(last, ',')+1:])
+	if withPort, err := netip.ParseAddrPort(last); err == nil {
+		return withPort.Addr().WithZone(""), true
+	}
+	address, err := netip.ParseAddr(last)
 	return address.WithZone(""), err == nil
 }
 

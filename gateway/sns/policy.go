@@ -2,7 +2,6 @@ package sns
 
 import (
 	"cmp"
-	"errors"
 	"slices"
 	"strconv"
 	"strings"
@@ -19,15 +18,6 @@ func (t *Topic) defaultPolicy() string {
 		`"Action":["SNS:GetTopicAttributes","SNS:SetTopicAttributes","SNS:AddPermission","SNS:RemovePermission","SNS:DeleteTopic","SNS:Subscribe",` +
 		`"SNS:ListSubscriptionsByTopic","SNS:Publish"],"Resource":` + strconv.Quote(t.ARN) +
 		`,"Condition":{"StringEquals":{"AWS:SourceOwner":` + strconv.Quote(t.Owner) + `}}}]}`
-}
-
-// checkPolicy accepts any JSON object as a topic's Policy, unless one of its conditions cannot be evaluated.
-func checkPolicy(text string) (string, error) {
-	text, err := checkDocument(AttrPolicy, text, maxPolicyBytes)
-	if _, defect := policy.Compile(Service, text); errors.Is(defect, policy.ErrCondition) {
-		return "", Invalid("Policy: %s.", defect)
-	}
-	return text, err
 }
 
 // AddPermission returns the topic's Policy with a statement for r appended.

@@ -97,7 +97,7 @@ func checkTopicAttribute(name, value string, fifo bool) (string, error) {
 		}
 		return checkText(name, value, maxTextBytes)
 	case AttrPolicy:
-		return checkPolicy(value)
+		return checkDocument(name, value, maxPolicyBytes)
 	case AttrDeliveryPolicy:
 		return checkDocument(name, value, maxTextBytes)
 	case "KmsMasterKeyId":

@@ -2,8 +2,8 @@ package policy
 
 import (
 	"cmp"
+	"encoding/base64"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -14,9 +14,6 @@ import (
 
 // These bound the work of a condition. No valid request has more or longer values for a key.
 const maxValues, maxValueBytes = 50, 2048
-
-// ErrCondition marks a condition with an unsupported operator, or with a value that its operator cannot take.
-var ErrCondition = errors.New("invalid condition")
 
 // test reports whether a value of the request matches one value of a condition.
 type test func(value string, r *Request) bool
@@ -29,10 +26,11 @@ type condition struct {
 	negated, every bool
 	ifAbsent       bool // the result if the request lacks the key
 	null           bool // the tests get "true" or "false" for the absence of the key, instead of its value
+	needsAddress   bool // its key or one of its variables is aws:SourceIp
 	invalid        bool
 }
 
-func newCondition(operator, key string, values []json.RawMessage, variables bool) (condition, error) {
+func (sc *statementCompiler) newCondition(operator, key string, values []json.RawMessage) (condition, error) {
 	name, forAll := strings.CutPrefix(operator, "ForAllValues:")
 	name, forAny := strings.CutPrefix(name, "ForAnyValue:")
 	name, ifExists := strings.CutSuffix(name, "IfExists")
@@ -40,27 +38,43 @@ func newCondition(operator, key string, values []json.RawMessage, variables bool
 	bothQuantifiers := forAll && forAny
 	nullIfExists := name == "Null" && ifExists
 	if compile == nil || bothQuantifiers || nullIfExists {
-		return condition{invalid: true}, fmt.Errorf("%w: the operator %.100q is not supported", ErrCondition, operator)
+		return condition{invalid: true}, fmt.Errorf("invalid condition: the operator %.100q is not supported", operator)
 	}
 	c := condition{key: strings.ToLower(key), negated: negated, null: name == "Null"}
 	c.every = forAll || (negated && !forAny)
 	c.ifAbsent = c.every || (ifExists && !forAny)
+	keys := []string{key}
 	for _, raw := range values {
 		want := string(raw) // a number or a Boolean
 		_ = json.Unmarshal(raw, &want)
-		t, ok := compile(want, variables)
+		if holdsARN(c.key) {
+			want = sc.canonical(want)
+		}
+		t, ok := compile(want, sc.variables)
 		if !ok || strings.ContainsRune("[{n", rune(raw[0])) {
-			return condition{invalid: true}, fmt.Errorf("%w: %s cannot take the value %.100s", ErrCondition, operator, raw)
+			return condition{invalid: true}, fmt.Errorf("invalid condition: %s cannot take the value %.100s", operator, raw)
+		}
+		p := newPattern(want, true, sc.variables)
+		keys = append(keys, p.keys()...)
+		if strings.HasPrefix(name, "Arn") && p.spansFields() {
+			sc.noteAmbiguity("a wildcard cannot span the fields of an ARN, so %s needs all six in %.100s", operator, raw)
+			if sc.matchGivesAccess(negated) {
+				continue
+			}
+			t = p.match
 		}
 		c.tests = append(c.tests, t)
 	}
+	c.needsAddress = slices.ContainsFunc(keys, func(key string) bool { return strings.EqualFold(key, "aws:SourceIp") })
+	sc.keys = append(sc.keys, keys...)
 	return c, nil
 }
 
 // holds evaluates the condition. It returns unknown if that is impossible.
 func (c *condition) holds(r *Request, unknown bool) bool {
 	tooManyTags := len(r.TagKeys) > maxValues && strings.Contains(c.key, "tag")
-	if c.invalid || tooManyTags {
+	unknownAddress := c.needsAddress && r.Service == "" && !r.SourceIP.IsValid()
+	if c.invalid || tooManyTags || unknownAddress {
 		return unknown
 	}
 	values := r.values(c.key, make([]string, 0, 1))
@@ -89,16 +103,20 @@ func operatorOf(name string) (compile compiler, negated bool) {
 	switch name {
 	case "StringEquals", "StringNotEquals":
 		compile = func(want string, variables bool) (test, bool) { return newPattern(want, false, variables).match, true }
-	// A wildcard cannot span the fields of an ARN, because the pattern's own colons must match all of its colons.
-	case "StringLike", "StringNotLike", "ArnEquals", "ArnNotEquals", "ArnLike", "ArnNotLike":
+	case "StringLike", "StringNotLike":
 		compile = func(want string, variables bool) (test, bool) { return newPattern(want, true, variables).match, true }
+	case "ArnEquals", "ArnNotEquals", "ArnLike", "ArnNotLike":
+		compile = func(want string, variables bool) (test, bool) {
+			return newPattern(want, true, variables).matchARN, true
+		}
 	case "StringEqualsIgnoreCase", "StringNotEqualsIgnoreCase":
 		compile = equalFold
-	case "Bool", "Null":
-		compile = func(want string, _ bool) (test, bool) {
-			t, _ := equalFold(want, false)
-			return t, t("true", nil) || t("false", nil)
-		}
+	case "Bool":
+		compile = equalBool
+	case "Null":
+		compile = func(want string, _ bool) (test, bool) { return equalBool(want, false) }
+	case "BinaryEquals":
+		compile = equalBinary
 	case "IpAddress", "NotIpAddress":
 		compile = inNetwork
 	default:
@@ -117,6 +135,21 @@ func equalFold(want string, variables bool) (test, bool) {
 		want, ok := p.expand(r)
 		return ok && strings.EqualFold(value, want)
 	}, true
+}
+
+func equalBool(want string, variables bool) (test, bool) {
+	t, _ := equalFold(want, variables)
+	isBool := strings.EqualFold(want, "true") || strings.EqualFold(want, "false")
+	return t, isBool || len(newPattern(want, false, variables).keys()) > 0
+}
+
+// equalBinary compares bytes. The policy and the request both have them in base64.
+func equalBinary(want string, _ bool) (test, bool) {
+	wanted, err := base64.StdEncoding.DecodeString(want)
+	return func(value string, _ *Request) bool {
+		got, err := base64.StdEncoding.DecodeString(value)
+		return err == nil && slices.Equal(got, wanted)
+	}, err == nil
 }
 
 func inNetwork(want string, _ bool) (test, bool) {
@@ -152,9 +185,15 @@ func parseNumber(text string) (float64, bool) {
 	return n, err == nil
 }
 
-// parseDate returns the seconds since the epoch of a W3C date, or of a number of such seconds.
+// parseDate returns the seconds since the epoch of an ISO 8601 date, or of a number of such seconds. A date
+// without a zone is in UTC.
 func parseDate(text string) (float64, bool) {
-	for _, layout := range []string{time.RFC3339, "2006-01-02T15:04Z07:00", time.DateOnly, "2006-01", "2006"} {
+	layouts := []string{
+		time.RFC3339, "2006-01-02T15:04:05Z0700", "2006-01-02T15:04:05",
+		"2006-01-02T15:04Z07:00", "2006-01-02T15:04Z0700", "2006-01-02T15:04",
+		time.DateOnly, "2006-01", "2006",
+	}
+	for _, layout := range layouts {
 		if t, err := time.Parse(layout, text); err == nil {
 			return float64(t.Unix()), true
 		}

@@ -5,5 +5,6 @@
 // The package is pure: it has no I/O, clock or goroutines, and a Policy is immutable.
 //
 // Evaluation fails closed. Whatever part of a statement cannot be compiled or evaluated matches in a
-// Deny, and does not match in an Allow.
+// Deny, and does not match in an Allow. A wildcard or a variable where IAM has none counts only where a
+// match takes access away.
 package policy

@@ -9,6 +9,9 @@ import (
 // variables stay literal.
 const anyText, anyByte = "\xff", "\xfe"
 
+// arnColons is the number of colons that separate the fields of an ARN. The last field may have more.
+const arnColons = 5
+
 // pattern is a text that may have wildcards and variables.
 type pattern struct {
 	text      string
@@ -20,6 +23,71 @@ func newPattern(text string, wildcards, variables bool) pattern {
 		text = strings.ReplaceAll(strings.ReplaceAll(text, "*", anyText), "?", anyByte)
 	}
 	return pattern{text, variables && strings.Contains(text, "${")}
+}
+
+func hasWildcard(text string) bool { return strings.ContainsAny(text, "*?") }
+
+// split returns the text around the variables, and the text between the braces of each variable.
+func (p pattern) split() (literals, variables []string) {
+	rest := p.text
+	for p.variables {
+		before, variable, _ := strings.Cut(rest, "${")
+		variable, after, found := strings.Cut(variable, "}")
+		if !found {
+			break
+		}
+		literals = append(literals, before)
+		variables = append(variables, variable)
+		rest = after
+	}
+	return append(literals, rest), variables
+}
+
+// keys returns the condition keys that the variables name.
+func (p pattern) keys() (keys []string) {
+	_, variables := p.split()
+	for _, variable := range variables {
+		key, _, _ := strings.Cut(withoutWildcards(variable), ",")
+		if key != "*" && key != "?" && key != "$" {
+			keys = append(keys, strings.TrimSpace(key))
+		}
+	}
+	return keys
+}
+
+// withoutWildcards restores the characters that newPattern has replaced.
+func withoutWildcards(text string) string {
+	return strings.ReplaceAll(strings.ReplaceAll(text, anyText, "*"), anyByte, "?")
+}
+
+// spansFields reports whether the pattern could match an ARN only with a wildcard that stands for a colon.
+// A single asterisk is the usual way to match every ARN, and a leading variable may supply the fields.
+func (p pattern) spansFields() bool {
+	literals, _ := p.split()
+	startsWithVariable := len(literals) > 1 && literals[0] == ""
+	if p.text == anyText || startsWithVariable {
+		return false
+	}
+	text := strings.Join(literals, "")
+	return withoutWildcards(text) != text && strings.Count(text, ":") < arnColons
+}
+
+// matchARN matches each field of an ARN separately.
+func (p pattern) matchARN(s string, r *Request) bool {
+	text, ok := p.expand(r)
+	if !ok || text == anyText {
+		return ok
+	}
+	for range arnColons {
+		want, restOfText, wantsMore := strings.Cut(text, ":")
+		field, restOfARN, hasMore := strings.Cut(s, ":")
+		if wantsMore != hasMore || !(pattern{text: want}).match(field, r) {
+			return false
+		}
+		text = restOfText
+		s = restOfARN
+	}
+	return pattern{text: text}.match(s, r)
 }
 
 // expand replaces ${key} and ${key, 'default'}, and the escapes ${*}, ${?} and ${$}. It returns false
@@ -35,7 +103,7 @@ func (p pattern) expand(r *Request) (string, bool) {
 		if !found {
 			return out.String() + rest, true
 		}
-		key, value, hasDefault := strings.Cut(strings.NewReplacer(anyText, "*", anyByte, "?").Replace(variable), ",")
+		key, value, hasDefault := strings.Cut(withoutWildcards(variable), ",")
 		switch values := r.values(strings.ToLower(strings.TrimSpace(key)), nil); {
 		case key == "*" || key == "?" || key == "$":
 			value = key

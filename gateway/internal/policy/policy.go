@@ -1,12 +1,10 @@
 package policy
 
 import (
-	"bytes"
 	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 )
@@ -19,6 +17,12 @@ const (
 
 // ErrDocument means that a text is not a JSON object with statements and a known version.
 var ErrDocument = errors.New("the policy needs a Statement, and its Version must be " + Version2012 + " or " + Version2008)
+
+// AmbiguityError describes a form that could grant more than IAM's rules do: a repeated name, or a wildcard
+// or a variable where IAM has none. Such a form counts only where it takes access away.
+type AmbiguityError string
+
+func (e AmbiguityError) Error() string { return string(e) }
 
 // Policy is a compiled policy. The zero Policy has no statements.
 type Policy struct {
@@ -36,11 +40,19 @@ type Statement struct {
 	users, services, actions, resources  patterns
 	notPrincipal, notAction, notResource bool
 	conditions                           []condition
+	keys                                 []string // of its conditions and variables, as they are written
 }
 
 // Compile compiles the policy of a resource of a service, "sqs" or "sns". The error describes the first
-// defect. The Policy is usable even then, because an earlier version may have stored the text.
+// defect, and is an [AmbiguityError] only if there is no other. The Policy is usable even then, because
+// the text may have been stored while policies were not enforced.
 func Compile(service, text string) (*Policy, error) {
+	return CompileWith(service, text, func(arn string) string { return arn })
+}
+
+// CompileWith is Compile for a server that accepts several spellings of an ARN. canonical converts an ARN,
+// or a pattern for ARNs, to the spelling that requests have. It must return any other text unchanged.
+func CompileWith(service, text string, canonical func(string) string) (*Policy, error) {
 	d, err := Decode(text)
 	if err != nil {
 		d.Statements = append(d.Statements[:0], json.RawMessage("{}")) // denies everything
@@ -49,10 +61,12 @@ func Compile(service, text string) (*Policy, error) {
 		err = ErrDocument
 	}
 	p := &Policy{Statements: make([]Statement, len(d.Statements))}
+	var ambiguity error
 	sids := make(map[string]bool)
 	for i, raw := range d.Statements {
 		s := &p.Statements[i]
-		sid, defect := s.compile(raw, service, d.Version == Version2012)
+		c := statementCompiler{Statement: s, service: service, variables: d.Version == Version2012, canonical: canonical}
+		sid, defect := c.compile(raw)
 		s.Name = fmt.Sprintf("statement %.100q", sid)
 		if sid == "" {
 			s.Name = fmt.Sprint("statement ", i+1)
@@ -63,114 +77,19 @@ func Compile(service, text string) (*Policy, error) {
 		if err == nil && defect != nil {
 			err = fmt.Errorf("%s: %w", s.Name, defect)
 		}
-	}
-	return p, err
-}
-
-// source is a statement as it is written.
-type source struct {
-	Sid, Effect                              string
-	Principal, NotPrincipal                  principals
-	Action, NotAction, Resource, NotResource list[string]
-	Condition                                map[string]map[string]list[json.RawMessage]
-}
-
-// principals lists the principals of each kind.
-type principals map[string]list[string]
-
-// UnmarshalJSON also accepts "*".
-func (p *principals) UnmarshalJSON(b []byte) error {
-	if bytes.Equal(b, []byte(`"*"`)) {
-		b = []byte(`{"AWS":"*"}`)
-	}
-	return json.Unmarshal(b, (*map[string]list[string])(p))
-}
-
-func (s *Statement) compile(raw json.RawMessage, service string, variables bool) (sid string, err error) {
-	var src source
-	decoder := json.NewDecoder(bytes.NewReader(raw))
-	decoder.DisallowUnknownFields() // to ignore a misspelled Condition would widen an Allow
-	if err = decoder.Decode(&src); err == nil {
-		err = src.check()
-	} else if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
-		err = fmt.Errorf("%.100s cannot be a JSON %s", cmp.Or(wrong.Field, "it"), wrong.Value)
-	} else {
-		err = fmt.Errorf("%.100s", strings.TrimPrefix(err.Error(), "json: "))
-	}
-	s.Deny = src.Effect != "Allow"
-	if err != nil {
-		// The statement matches every request, or none.
-		s.notPrincipal = s.Deny
-		s.notAction = true
-		s.notResource = true
-		return src.Sid, err
-	}
-
-	s.notPrincipal = src.Principal == nil
-	s.notAction = src.Action == nil
-	s.notResource = src.Resource == nil // without either element, it applies to the policy's own resource
-	for _, kinds := range []principals{src.Principal, src.NotPrincipal} {
-		for kind, names := range kinds {
-			s.addPrincipals(strings.ToLower(kind), names)
+		if ambiguity == nil && c.ambiguity != "" {
+			ambiguity = AmbiguityError(s.Name + ": " + c.ambiguity)
 		}
 	}
-	for _, action := range slices.Concat(src.Action, src.NotAction) {
-		if action != "*" && !strings.HasPrefix(strings.ToLower(action), service+":") {
-			err = fmt.Errorf("%.100q is not an action of %s", action, service)
+	if name := repeatedElement([]byte(text), "Version", "Statement"); name != "" {
+		if len(p.Statements) == 0 {
+			p.Statements = []Statement{{Name: "statement 1"}}
 		}
-		s.actions = append(s.actions, newPattern(strings.ToLower(action), true, false))
+		p.Statements[0].Deny = true
+		p.Statements[0].invalidate()
+		ambiguity = AmbiguityError("the policy has more than one " + name)
 	}
-	for _, resource := range slices.Concat(src.Resource, src.NotResource) {
-		s.resources = append(s.resources, newPattern(resource, true, variables))
-	}
-	for _, operator := range slices.Sorted(maps.Keys(src.Condition)) {
-		for _, key := range slices.Sorted(maps.Keys(src.Condition[operator])) {
-			c, defect := newCondition(operator, key, src.Condition[operator][key], variables)
-			s.conditions = append(s.conditions, c)
-			err = cmp.Or(err, defect)
-		}
-	}
-	s.Actions = len(s.actions)
-	s.Conditions = len(s.conditions)
-	return src.Sid, err
-}
-
-func (s *source) check() error {
-	principals := 0
-	for _, kinds := range []map[string]list[string]{s.Principal, s.NotPrincipal} {
-		for kind, names := range kinds {
-			principals += len(names)
-			if !slices.Contains([]string{"aws", "service", "federated", "canonicaluser"}, strings.ToLower(kind)) {
-				return fmt.Errorf("%.100q is not a kind of principal", kind)
-			}
-		}
-	}
-	switch {
-	case s.Effect != "Allow" && s.Effect != "Deny":
-		return errors.New("its Effect must be Allow or Deny")
-	case (s.Principal == nil) == (s.NotPrincipal == nil) || principals == 0:
-		return errors.New("it needs either Principal or NotPrincipal")
-	case (s.Action == nil) == (s.NotAction == nil):
-		return errors.New("it needs either Action or NotAction")
-	case s.Resource != nil && s.NotResource != nil:
-		return errors.New("it has both Resource and NotResource")
-	}
-	return nil
-}
-
-func (s *Statement) addPrincipals(kind string, names []string) {
-	s.Principals += len(names)
-	for _, name := range names {
-		if len(name) == 12 && strings.Trim(name, "0123456789") == "" {
-			name = rootARN(name)
-		}
-		if kind == "aws" {
-			s.users = append(s.users, newPattern(name, true, false))
-		}
-		if kind == "service" || (kind == "aws" && name == "*") {
-			s.services = append(s.services, newPattern(name, true, false))
-		}
-	}
+	return p, cmp.Or(err, ambiguity)
 }
 
 // Denies returns the first Deny statement that applies to a request, or nil.

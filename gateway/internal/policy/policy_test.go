@@ -80,7 +80,7 @@ func TestElements(t *testing.T) {
 		{anyone + `"Resource":"` + queue + `"` + all, send(), true, true},
 		{anyone + `"Resource":"arn:aws:sqs:*:111122223333:queue?"` + all, send(), true, true},
 		{anyone + `"Resource":"arn:aws:sqs:*:111122223333:Queue1"` + all, send(), false, false},
-		{anyone + `"Resource":"arn:aws:sqs:*:${aws:PrincipalAccount}:*"` + all, send(), true, true},
+		{anyone + `"Resource":"arn:aws:sqs:*:*:${aws:ResourceTag/name, 'queue1'}"` + all, send(), true, true},
 		{anyone + `"NotResource":"` + queue + `"` + all, send(), false, false},
 		{anyone + `"NotResource":"` + queue + `2"` + all, send(), true, true},
 	} {
@@ -94,6 +94,9 @@ func TestElements(t *testing.T) {
 func TestConditions(t *testing.T) {
 	user, sns := send(), send(bySNS)
 	subscribe := send(func(r *Request) { r.Protocol, r.Endpoint = "sqs", queue })
+	tagged := send(func(r *Request) {
+		r.ResourceTags = map[string]string{"arn": "arn:aws:s3:::a:b", "tls": "False", "seal": "QQ=="}
+	})
 	tagging := send(func(r *Request) {
 		r.RequestTags, r.TagKeys = map[string]string{"env": "prod", "b": "1"}, []string{"b", "env"}
 	})
@@ -107,6 +110,10 @@ func TestConditions(t *testing.T) {
 		{"ArnLike", "aws:SourceArn", `"arn:aws:s3:*:*:bucket"`, sns, false},
 		{"ArnLike", "AWS:SourceARN", `["x","arn:aws:sns:*:111122223333:ord*"]`, sns, true},
 		{"ArnLike", "aws:SourceArn", `"arn:aws:sns:*:orders:*"`, sns, false},
+		{"ArnLike", "aws:SourceArn", `"*"`, sns, true},
+		{"ArnLike", "aws:PrincipalArn", `"${aws:PrincipalArn}*"`, user, true},
+		{"ArnLike", "aws:ResourceTag/arn", `"arn:aws:s3:*:*:b"`, tagged, false},
+		{"ArnLike", "aws:ResourceTag/arn", `"arn:aws:s3:*:*:a*"`, tagged, true},
 		{"ArnNotEquals", "aws:SourceArn", `["x","` + topic + `"]`, sns, false},
 		{"ArnNotLike", "aws:SourceArn", `"` + topic + `"`, user, true},
 		{"ArnLikeIfExists", "aws:SourceArn", `"x"`, user, true},
@@ -155,6 +162,10 @@ func TestConditions(t *testing.T) {
 		{"Bool", "aws:SecureTransport", `false`, sns, false},
 		{"BoolIfExists", "aws:PrincipalIsAWSService", `"false"`, sns, false},
 		{"Bool", "aws:MultiFactorAuthPresent", `"false"`, user, false},
+		{"Bool", "aws:SecureTransport", `"${aws:ResourceTag/tls}"`, tagged, true},
+		{"Bool", "aws:ViaAWSService", `"${aws:ResourceTag/tls}"`, user, false},
+		{"BinaryEquals", "aws:ResourceTag/seal", `"QQ=="`, tagged, true},
+		{"BinaryEquals", "aws:ResourceTag/seal", `"Qg=="`, tagged, false},
 		{"Null", "aws:SourceArn", `"true"`, user, true},
 		{"Null", "aws:SourceArn", `true`, sns, false},
 		{"Null", "aws:ResourceTag/empty", `"false"`, user, true},
@@ -162,6 +173,8 @@ func TestConditions(t *testing.T) {
 		{"DateLessThan", "AWS:CurrentTime", `"2009-06-30T12:00Z"`, user, true},
 		{"DateGreaterThan", "aws:CurrentTime", `"2009-06-30T12:00Z"`, user, false},
 		{"DateEquals", "aws:CurrentTime", `"2009-06-30T13:00:00+02:00"`, user, true},
+		{"DateEquals", "aws:CurrentTime", `"2009-06-30T13:00:00.000+0200"`, user, true},
+		{"DateEquals", "aws:CurrentTime", `"2009-06-30T11:00:00"`, user, true},
 		{"DateNotEquals", "aws:EpochTime", `"2009-06-30T11:00:00Z"`, user, false},
 		{"DateGreaterThanEquals", "aws:CurrentTime", `1246359600`, user, true},
 		{"DateLessThanEquals", "aws:CurrentTime", `"2009-06-30"`, user, false},
@@ -193,7 +206,8 @@ func TestEveryConditionMustHold(t *testing.T) {
 func TestDefectsFailClosed(t *testing.T) {
 	const valid = `"Principal":"*","Action":"sqs:SendMessage",`
 	for statement, want := range map[string]string{
-		valid + `"Condition":{"BinaryEquals":{"k":"AA=="}}`:         `the operator "BinaryEquals" is not supported`,
+		valid + `"Condition":{"BinaryEquals":{"k":"!"}}`:            `BinaryEquals cannot take the value "!"`,
+		valid + `"Condition":{"Null":{"k":"${aws:username}"}}`:      `Null cannot take the value`,
 		valid + `"Condition":{"NullIfExists":{"k":true}}`:           `the operator "NullIfExists" is not supported`,
 		valid + `"Condition":{"DateAfter":{"k":1}}`:                 `the operator "DateAfter" is not supported`,
 		valid + `"Condition":{"NotIpAddress":{"aws:SourceIp":"x"}}`: `NotIpAddress cannot take the value "x"`,
@@ -212,7 +226,7 @@ func TestDefectsFailClosed(t *testing.T) {
 			t.Errorf("%s: allows %t, denies %t, %v", statement, allow, deny, err)
 		}
 	}
-	if _, deny, _ := applies(`"Principal":"*","Action":"sqs:PurgeQueue","Condition":{"BinaryEquals":{"k":"AA=="}}`, send()); deny {
+	if _, deny, _ := applies(`"Principal":"*","Action":"sqs:PurgeQueue","Condition":{"DateAfter":{"k":1}}`, send()); deny {
 		t.Error("an unsupported operator widens a Deny to other actions")
 	}
 	if p, err := Compile("sqs", `{"Version":5}`); !errors.Is(err, ErrDocument) || p.Denies(send()) == nil {
@@ -289,6 +303,9 @@ func FuzzCompile(f *testing.F) {
 		edited, _ := Compile("sqs", d.String())
 		for _, r := range []*Request{send(), send(bySNS)} {
 			allows, denies := p.Allows(r) != nil, p.Denies(r) != nil
+			if repeatedElement([]byte(text), "Version", "Statement") != "" && denies {
+				continue // editing keeps only the last of them
+			}
 			if err != nil && !denies || err == nil && (allows != (edited.Allows(r) != nil) || denies != (edited.Denies(r) != nil)) {
 				t.Errorf("allows %t, denies %t, %v; after a grant to the account: %s", allows, denies, err, d.String())
 			}

@@ -19,19 +19,26 @@ type Request struct {
 	// PrincipalARN is the caller, and User is its name unless it is the account's root. Via is the
 	// service that acts for the caller.
 	PrincipalARN, User, Via string
-	SourceIP                netip.Addr
-	// Service is the principal instead if a service acts on its own, for the resource SourceARN.
+	// SourceIP is invalid if the caller's address is unknown. A condition on it then cannot be evaluated.
+	SourceIP netip.Addr
+	// Service is the principal instead if a service acts on its own, for the resource SourceARN. A caller has a
+	// SourceARN if that resource will act for it.
 	Service, SourceARN string
 
 	Protocol, Endpoint        string // of a Subscribe
 	ResourceTags, RequestTags map[string]string
 	TagKeys                   []string // that the request sets or removes
+
+	Constants Constants
 }
 
 // values appends the values of a condition key, given in lower case, to an empty slice.
 func (r *Request) values(key string, to []string) []string {
 	if key == "aws:tagkeys" {
 		return r.TagKeys
+	}
+	if values := r.Constants.of(key, r); values != nil {
+		return values
 	}
 	tags := r.ResourceTags
 	prefix, tag, isTag := strings.Cut(key, "/")
@@ -99,6 +106,24 @@ func (r *Request) value(key string) string {
 		return r.Endpoint
 	}
 	return ""
+}
+
+// isBuiltIn reports whether values can find a key, given in lower case, in a request without Constants.
+func isBuiltIn(key string) bool {
+	const set = "set"
+	_, tag, _ := strings.Cut(key, "/")
+	tags := map[string]string{tag: set}
+	byCaller := Request{
+		Account: set, Region: set, PrincipalARN: set, User: set, Via: set, SourceIP: netip.IPv6Loopback(),
+		Protocol: set, Endpoint: set, ResourceTags: tags, RequestTags: tags, TagKeys: []string{set},
+	}
+	byService := Request{Account: set, Service: set, SourceARN: set}
+	return len(byCaller.values(key, nil)) > 0 || len(byService.values(key, nil)) > 0
+}
+
+// holdsARN reports whether requests have the canonical spelling of an ARN for a key, given in lower case.
+func holdsARN(key string) bool {
+	return key == "aws:sourcearn" || key == "aws:principalarn" || key == "sns:endpoint"
 }
 
 func when(present bool, value string) string {

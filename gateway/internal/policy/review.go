@@ -1,0 +1,43 @@
+package policy
+
+import (
+	"slices"
+	"strings"
+)
+
+// AbsentKeys returns the keys in the policy's conditions and variables that no request has.
+func (p *Policy) AbsentKeys(constants Constants) []string {
+	var absent []string
+	for i := range p.Statements {
+		for _, name := range p.Statements[i].keys {
+			key := strings.ToLower(name)
+			if !isBuiltIn(key) && constants[key] == nil {
+				absent = append(absent, name)
+			}
+		}
+	}
+	slices.Sort(absent)
+	return slices.Compact(absent)
+}
+
+// Inapplicable returns the names of the statements whose Resource or NotResource rules out an ARN,
+// whatever values their variables have.
+func (p *Policy) Inapplicable(arn string) (names []string) {
+	for i := range p.Statements {
+		s := &p.Statements[i]
+		if !s.mayCover(arn) {
+			names = append(names, s.Name)
+		}
+	}
+	return names
+}
+
+func (s *Statement) mayCover(arn string) bool {
+	if s.notResource {
+		return !slices.ContainsFunc(s.resources, func(p pattern) bool { return !p.variables && p.match(arn, nil) })
+	}
+	return slices.ContainsFunc(s.resources, func(p pattern) bool {
+		literals, _ := p.split()
+		return pattern{text: strings.Join(literals, anyText)}.match(arn, nil)
+	})
+}

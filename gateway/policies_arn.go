@@ -1,0 +1,84 @@
+package gateway
+
+import (
+	"strings"
+
+	"sqsgate/gateway/internal/broker"
+	"sqsgate/gateway/sns"
+)
+
+// The server accepts several spellings of an ARN. Requests and policies are both converted to the one that
+// the server itself uses, so that a client's choice of spelling cannot change a decision.
+
+// The fields of an ARN.
+const (
+	arnPartition = iota + 1
+	arnService
+	arnRegion
+	_ // the account, which has one spelling
+	arnName
+	arnFields
+)
+
+// queueARN returns the canonical ARN of the queue with any of its names.
+func (p *policies) queueARN(name string) string { return p.names.ARN(p.canonicalName(name)) }
+
+// canonicalName removes the default consumer from a queue's name. It leaves a pattern unchanged, which
+// would otherwise match the queues of other consumers too.
+func (p *policies) canonicalName(name string) string {
+	if strings.ContainsAny(name, "*?$") {
+		return name
+	}
+	return strings.TrimSuffix(name, "@"+p.opts.DefaultConsumer)
+}
+
+// canonicalEndpoint returns the canonical ARN of the queue that a Subscribe would deliver to. It returns
+// any other endpoint unchanged.
+func (p *policies) canonicalEndpoint(endpoint string) string {
+	if name := p.names.NameOfARN(endpoint); name != "" {
+		return p.queueARN(name)
+	}
+	return endpoint
+}
+
+// canonicalARN converts an ARN in a policy, which may have wildcards and variables and may lack its last
+// fields. It returns any other text unchanged.
+func (p *policies) canonicalARN(text string) string {
+	if a, ok := broker.ParseARN(text); ok && a.Yandex {
+		if !p.opts.StrictARNs {
+			return p.canonicalEndpoint(text)
+		}
+		text = "arn:aws:sqs:" + a.Region + ":" + a.Account + ":" + p.names.NameOfARN(text)
+	}
+	fields := strings.SplitN(text, ":", arnFields)
+	if fields[0] != "arn" || len(fields) <= arnService {
+		return text
+	}
+	// In an incomplete ARN, a wildcard stands for several fields, so the position of the later ones is unknown.
+	complete := len(fields) == arnFields && !strings.Contains(strings.Join(fields[:arnName], ":"), "${")
+	service := fields[arnService]
+	regional := service == sqsService || service == sns.Service || (complete && strings.ContainsAny(service, "*?"))
+	fields[arnPartition] = ignoredField(fields[arnPartition], "aws", complete)
+	if regional && len(fields) > arnRegion && !p.opts.StrictARNs {
+		fields[arnRegion] = ignoredField(fields[arnRegion], p.opts.Region, complete)
+	}
+	if complete && service == sqsService {
+		fields[arnName] = p.canonicalName(fields[arnName])
+	}
+	return strings.Join(fields, ":")
+}
+
+// ignoredField returns what replaces a field whose value does not matter. A wildcard stays one, because an
+// operator such as StringEquals must still not match it.
+func ignoredField(field, own string, complete bool) string {
+	hasWildcard := strings.ContainsAny(field, "*?")
+	switch {
+	case field == "" || strings.Contains(field, "${"):
+		return field
+	case !hasWildcard:
+		return own
+	case complete || strings.HasSuffix(field, "*"):
+		return "*"
+	}
+	return field
+}
