@@ -28,14 +28,15 @@ func (p *policies) check(service, name, text string) error {
 	if defect != nil && p.opts.Policies == policiesEnforce {
 		return policyError(service, defect)
 	}
-	if defect != nil {
-		p.warn("policy is invalid, and --auth-policies enforce would reject it", arn, "error", defect.Error())
+	log := p.opts.Logger.With(slog.String("resource", arn))
+	if defect != nil && p.shouldWarn(arn, defect.Error()) {
+		log.Warn("policy is invalid, and --auth-policies enforce would reject it", slog.Any("error", defect))
 	}
-	if keys := compiled.AbsentKeys(p.constants); len(keys) > 0 {
-		p.warn("policy has condition keys that no request has; correct them, or set --auth-condition-keys", arn, "keys", strings.Join(keys, ", "))
+	if keys := joinClipped(compiled.AbsentKeys(p.constants)); p.shouldWarn(arn, keys) {
+		log.Warn("policy has condition keys that no request has; correct them, or set --auth-condition-keys", slog.String("keys", keys))
 	}
-	if names := compiled.Inapplicable(arn); len(names) > 0 {
-		p.warn("policy has statements whose Resource cannot match its own queue or topic", arn, "statements", strings.Join(names, ", "))
+	if names := joinClipped(compiled.Inapplicable(arn)); p.shouldWarn(arn, names) {
+		log.Warn("policy has statements whose Resource cannot match its own queue or topic", slog.String("statements", names))
 	}
 	hasDeny := slices.ContainsFunc(compiled.Statements, func(s policy.Statement) bool { return s.Deny })
 	if hasDeny && p.opts.Policies == policiesOff && p.opts.Auth != nil {
@@ -44,13 +45,13 @@ func (p *policies) check(service, name, text string) error {
 	return nil
 }
 
-// warn logs a finding in the policy of a resource, unless it was logged recently.
-func (p *policies) warn(message, arn, key, value string) {
-	value = fmt.Sprintf("%.1000s", value)
-	if p.warned.ShouldLog(fmt.Errorf("%s %s %s", arn, key, value)) {
-		p.opts.Logger.Warn(message, slog.String("resource", arn), slog.String(key, value))
-	}
+// shouldWarn reports whether there is a finding in the policy of a resource that was not logged recently.
+func (p *policies) shouldWarn(arn, finding string) bool {
+	return finding != "" && p.warned.ShouldLog(fmt.Errorf("%s: %s", arn, finding))
 }
+
+// joinClipped joins names from a policy to a text of bounded length.
+func joinClipped(names []string) string { return fmt.Sprintf("%.1000s", strings.Join(names, ", ")) }
 
 // checkEnforceable rejects a Policy that has a defect. An empty text means none.
 func checkEnforceable(service, text string) error {

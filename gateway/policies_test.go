@@ -65,7 +65,7 @@ func TestOnlyEnforceRejectsDefectivePolicies(t *testing.T) {
 
 func TestDeadLetterQueueMayAcceptOnlyQueues(t *testing.T) {
 	t.Parallel()
-	inBubble(t, withPolicies(t, "enforce"), func(t *testing.T, s *stack) {
+	inBubble(t, withPolicies(t, "enforce"), func(_ *testing.T, s *stack) {
 		s.store("shop-dead",
 			statementOf("Deny", anyone, "sqs:SendMessage", onCondition("ArnNotLike", "aws:SourceArn", queuePrefix+"shop-j*s")),
 			statementOf("Deny", `{"AWS":"arn:aws:iam::000000000000:user/SHOP"}`, "sqs:SendMessage"))
@@ -89,7 +89,7 @@ func TestEverySpellingOfAnARNIsDecidedAlike(t *testing.T) {
 		"yrn:yc:ymq:ru-central1:folder:jobs",
 	}
 	patterns := []string{"arn:aws-us-gov:sqs:us-gov-*:*:j*", "arn:aws:*:eu-west-3:000000000000:jobs"}
-	inBubble(t, withPolicies(t, "enforce"), func(t *testing.T, s *stack) {
+	inBubble(t, withPolicies(t, "enforce"), func(_ *testing.T, s *stack) {
 		for i, listed := range append(patterns, spellings...) {
 			for operator, want := range map[string]string{"ArnLike": "403", "ArnNotLike": "200"} {
 				topic := operator + string(rune('a'+i))
@@ -107,7 +107,7 @@ func TestEverySpellingOfAnARNIsDecidedAlike(t *testing.T) {
 		s.store("jobs", statementOf("Deny", anyone, "*", `"Resource":"arn:aws:*:000000000000:jobs"`, onCondition("ArnLike", "aws:PrincipalArn", "arn:aws:*:user/ADMIN")))
 		s.wantAs("ADMIN", "SendMessage", sendTo("jobs"), "403 explicit deny")
 	})
-	inBubble(t, withPolicies(t, "enforce", func(o *gateway.Options) { o.StrictARNs = true }), func(t *testing.T, s *stack) {
+	inBubble(t, withPolicies(t, "enforce", func(o *gateway.Options) { o.StrictARNs = true }), func(_ *testing.T, s *stack) {
 		for resource, want := range map[string]string{"arn:aws-cn:sqs:us-east-1:000000000000:jobs": "403", "arn:aws:sqs:eu-west-3:000000000000:jobs": "200"} {
 			s.store("jobs", statementOf("Deny", anyone, "sqs:SendMessage", `"Resource":"`+resource+`"`))
 			s.wantAs("ADMIN", "SendMessage", sendTo("jobs"), want)
@@ -167,7 +167,7 @@ func TestConstantKeysAndWarnings(t *testing.T) {
 		{"aws:PrincipalOrgID=o-2", "403", 0},
 	} {
 		p := withPolicies(t, "enforce", func(o *gateway.Options) { o.ConditionKeys = strings.Fields(tt.keys) })
-		inBubble(t, p, func(t *testing.T, s *stack) {
+		inBubble(t, p, func(_ *testing.T, s *stack) {
 			s.wantAs("ADMIN", "CreateQueue", object{"QueueName": "q", "Attributes": object{"Policy": policy}}, "200")
 			s.wantAs("ADMIN", "SendMessage", sendTo("q"), tt.want)
 		})
