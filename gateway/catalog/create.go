@@ -26,12 +26,15 @@ type CreateRequest struct {
 	FIFO       bool
 	Attributes map[string]string
 	Tags       map[string]string
+	// Check, if set, is called by Catalog.Create before it changes anything for a queue that does not exist.
+	// joins means that the queue would become a further consumer of an existing topic. An error ends the call.
+	Check func(joins bool) error
 }
 
 // Create creates the queue. If it already exists, Create returns it with created set to false, and
 // the caller compares the attributes. Among concurrent requests for one name, on any gateways, one
 // creates the queue and all return it. Create returns ErrInvalidName, ErrRejected, ErrDatabaseLimit,
-// *LimitError, ErrUnavailable, or an error from the server.
+// *LimitError, ErrUnavailable, or an error from the server or from req.Check.
 func (c *Catalog) Create(ctx context.Context, req CreateRequest) (q Queue, created bool, err error) {
 	name, topic, consumer, err := c.names.parse(req.Name)
 	if err != nil {
@@ -56,7 +59,7 @@ func (c *Catalog) Create(ctx context.Context, req CreateRequest) (q Queue, creat
 		e, created, done, err := c.tryCreate(ctx, asked, record{
 			Op: opCreate, Name: name, Incarnation: newIncarnation(), Time: time.Now().Unix(),
 			FIFO: req.FIFO, OwnJournal: true, FlatJournal: true, Set: attributes, Tags: maps.Clone(req.Tags),
-		}, topic, consumer, noTopic)
+		}, topic, consumer, noTopic, req.Check)
 		if err != nil {
 			return Queue{}, false, fmt.Errorf("creating queue %s: %w", name, err)
 		}
@@ -86,13 +89,20 @@ func (c *Catalog) catchUpAndDescribe(ctx context.Context, name, topic string) (n
 
 // tryCreate takes one step toward creating the queue of the record r. done reports whether it was
 // the last step. noTopic means that the topic has just been found not to exist.
-func (c *Catalog) tryCreate(ctx context.Context, asked settings, r record, topic, consumer string, noTopic bool) (e entry, created, done bool, err error) {
+func (c *Catalog) tryCreate(ctx context.Context, asked settings, r record, topic, consumer string, noTopic bool,
+	check func(joins bool) error,
+) (e entry, created, done bool, err error) {
 	if e, taken, done, err := c.finishPending(ctx, r.Name); taken {
 		return e, false, done, err
 	}
 	var t *Ydb_Topic.DescribeTopicResult
 	if !noTopic {
 		if t, err = c.server.describe(ctx, topic); err != nil {
+			return entry{}, false, false, err
+		}
+	}
+	if check != nil && ydb.ConsumerOf(t, consumer) == nil {
+		if err := check(t != nil); err != nil {
 			return entry{}, false, false, err
 		}
 	}

@@ -29,6 +29,8 @@ type state struct {
 	// the former and of the latter.
 	queues      map[string]entry
 	sorted, sns []string
+	// guests holds, by the absolute path of a topic, the sorted names of the SNS topics that have it as their YdbTopic.
+	guests map[string][]string
 	// targets maps a move target number (consumer.TargetOf) to the queue name.
 	targets map[uint64]string
 	// partitions is the sum of minPartitions over queues.
@@ -88,7 +90,10 @@ type change struct {
 }
 
 func newState(n names) *state {
-	return &state{names: n, assumed: n, queues: map[string]entry{}, targets: map[uint64]string{}, deleting: map[string]entry{}, forgotten: map[uint64]forgotten{}, tasks: map[string][]Task{}}
+	return &state{
+		names: n, assumed: n, queues: map[string]entry{}, guests: map[string][]string{}, targets: map[uint64]string{},
+		deleting: map[string]entry{}, forgotten: map[uint64]forgotten{}, tasks: map[string][]Task{},
+	}
 }
 
 // apply applies the record at offset. Records are applied once each, in log order.
@@ -205,6 +210,7 @@ func (s *state) create(r *record) (outcome, []change) {
 	index := s.index(r.Name)
 	at, _ := slices.BinarySearch(*index, r.Name)
 	*index = slices.Insert(*index, at, r.Name)
+	s.addGuest(r.Name)
 	if e.sns == nil {
 		s.targets[consumer.TargetOf(r.Name)] = r.Name
 	}
@@ -273,6 +279,7 @@ func (s *state) delete(offset int64, e *entry) {
 
 func (s *state) remove(name string) {
 	s.partitions -= minPartitions(s.queues[name].Attributes)
+	s.removeGuest(name)
 	delete(s.queues, name)
 	delete(s.tasks, name)
 	delete(s.targets, consumer.TargetOf(name))
@@ -315,11 +322,13 @@ func (s *state) restore(r *record) []change {
 	s.sorted = make([]string, 0, len(s.queues))
 	s.sns = nil
 	s.partitions = 0
+	clear(s.guests)
 	clear(s.targets)
 	for _, name := range slices.Sorted(maps.Keys(s.queues)) {
 		s.partitions += minPartitions(s.queues[name].Attributes)
 		if snsentry.Is(name) {
 			s.sns = append(s.sns, name)
+			s.addGuest(name)
 			continue
 		}
 		s.sorted = append(s.sorted, name)

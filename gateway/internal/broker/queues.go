@@ -158,9 +158,14 @@ func identities(q *catalog.Queue) iter.Seq[*consumer.Spec] {
 
 // Create creates a queue from validated attributes, or returns the existing one with created set to false.
 func (b *Broker) Create(ctx context.Context, name string, fifo bool, attributes, tags map[string]string) (q catalog.Queue, created bool, err error) {
-	attributes = maps.Clone(attributes)
-	delete(attributes, api.AttrFifoQueue) // the catalog records it separately
-	return b.Catalog.Create(ctx, catalog.CreateRequest{Name: name, FIFO: fifo, Attributes: attributes, Tags: tags})
+	return b.CreateChecked(ctx, catalog.CreateRequest{Name: name, FIFO: fifo, Attributes: attributes, Tags: tags})
+}
+
+// CreateChecked is Create for a request that can have a Check.
+func (b *Broker) CreateChecked(ctx context.Context, req catalog.CreateRequest) (q catalog.Queue, created bool, err error) {
+	req.Attributes = maps.Clone(req.Attributes)
+	delete(req.Attributes, api.AttrFifoQueue) // the catalog records it separately
+	return b.Catalog.Create(ctx, req)
 }
 
 // SetAttributes stores validated attributes, and applies them to the open queue now instead of
