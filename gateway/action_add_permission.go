@@ -28,6 +28,9 @@ func (s *Server) changePolicy(ctx context.Context, c *call, queueURL string, cha
 	if err != nil {
 		return nil, err
 	}
+	if err := s.guard.mayChangePolicy(c, &q.Queue); err != nil {
+		return nil, err
+	}
 	_, err = s.opts.Catalog.Update(ctx, q.Name, func(now catalog.Queue) (map[string]string, error) {
 		policy, err := change(now.Attributes[api.AttrPolicy], s.broker.ARN(now.Name))
 		if err != nil {

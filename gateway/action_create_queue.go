@@ -13,7 +13,8 @@ import (
 // It also succeeds for an existing queue if the attributes in the request match the queue's.
 // Tags are not compared. Errors: InvalidParameterValue for the name, InvalidAttributeName,
 // InvalidAttributeValue, QueueNameExists, QueueDeletedRecently (with a DeleteCooldown), and
-// OverLimit if the access key has reached its queue limit. Divergence: names may contain / and @.
+// OverLimit if the access key has reached its queue limit. Divergence: names may contain / and @, and a
+// queue on a shared YDB topic needs more permissions; see guard.mayAddQueue.
 func (s *Server) createQueue(ctx context.Context, c *call, r *api.CreateQueueRequest) (*api.QueueURLResult, error) {
 	c.event.queue = r.QueueName
 	if err := s.mayUse(c, r.QueueName); err != nil {
@@ -42,7 +43,10 @@ func (s *Server) createQueue(ctx context.Context, c *call, r *api.CreateQueueReq
 	for name := range r.Attributes {
 		asked[name] = stored[name]
 	}
-	q, created, err := s.broker.Create(ctx, r.QueueName, fifo, stored, r.Tags)
+	q, created, err := s.broker.CreateChecked(ctx, catalog.CreateRequest{
+		Name: r.QueueName, FIFO: fifo, Attributes: stored, Tags: r.Tags,
+		Check: func(joins bool) error { return s.guard.mayAddQueue(c, r.QueueName, stored, joins) },
+	})
 	if err == nil && !created {
 		err = checkExisting(&q, fifo, asked)
 	}

@@ -13,6 +13,9 @@ func (s *Server) deleteQueue(ctx context.Context, c *call, r *api.QueueRequest) 
 	if err != nil {
 		return nil, err
 	}
+	if err := s.guard.mayDelete(c, &q.Queue); err != nil {
+		return nil, err
+	}
 	_, err = s.opts.Catalog.Delete(ctx, q.Name)
 	return &api.Nothing{}, err
 }

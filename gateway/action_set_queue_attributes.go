@@ -29,6 +29,9 @@ func (s *Server) setAttributes(ctx context.Context, c *call, q *broker.Queue, at
 	if err := api.CheckSameShards(set, q.Attributes); err != nil {
 		return err
 	}
+	if err := s.guard.mayConfigure(c, &q.Queue, set); err != nil {
+		return err
+	}
 	if err := s.checkRedrive(ctx, c, q.Name, q.FIFO, attributes[api.AttrRedrivePolicy]); err != nil {
 		return err
 	}

@@ -11,12 +11,11 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
-	"sqsgate/gateway/api"
 	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/internal/broker"
 	"sqsgate/gateway/internal/policy"
 	"sqsgate/gateway/internal/sns/fanout"
-	"sqsgate/gateway/sns"
+	"sqsgate/gateway/sigv4"
 	"sqsgate/internal/audit"
 	"sqsgate/internal/repeats"
 	"sqsgate/internal/sns/entry"
@@ -25,7 +24,8 @@ import (
 // maxGrants bounds guard.granted.
 const maxGrants = 8192
 
-// guard applies the policies of queues and SNS topics according to Options.Policies. See ADR 47.
+// guard decides on access from the caller's access key and, according to Options.Policies, from the policies
+// of queues and SNS topics. See ADR 47.
 type guard struct {
 	opts      *Options
 	names     broker.Names
@@ -35,13 +35,20 @@ type guard struct {
 	logged    repeats.Line
 
 	mu      sync.RWMutex
-	granted map[decisionKey]string // the reasons of recent grants
+	granted map[grantKey]string // the reasons of recent grants
+}
+
+// grantKey identifies a cached grant. Access keys of one principal can have different rights on the other
+// queues of a YDB topic, so it includes the key.
+type grantKey struct {
+	decisionKey
+	caller sigv4.Identity
 }
 
 func newGuard(o *Options, d *deadlines) *guard {
 	g := &guard{
 		opts: o, names: broker.Names{Region: o.Region, Account: o.Account}, deadlines: d,
-		policies: newPolicies(o), granted: map[decisionKey]string{},
+		policies: newPolicies(o), granted: map[grantKey]string{},
 	}
 	g.decisions = promauto.With(o.Registerer).NewCounterVec(prometheus.CounterOpts{
 		Name: "sqsgate_policy_decisions_total", Help: "Requests and SNS deliveries that a policy denies, or allows beyond the access key's rights.",
@@ -60,72 +67,32 @@ func (g *guard) applies(c *call) bool { return c != nil && c.public && g.opts.Po
 
 func (g *guard) enforced() bool { return g.opts.Policies == policiesEnforce }
 
-// authorize rejects a caller who may not call an action, such as SendMessage or sns:Publish, on a queue or
-// topic. Work that the server does on a caller's behalf needs the same permissions as a direct call. A nil
-// call may do everything.
-func (g *guard) authorize(c *call, action, name string) error {
-	return g.authorizeFrom(c, action, name, "")
-}
-
-// authorizeFrom is authorize for work that the queue source will do on the caller's behalf. Policies see
-// that queue as aws:SourceArn. An empty source means the caller's own request.
-func (g *guard) authorizeFrom(c *call, action, name, source string) error {
-	onTopic := strings.HasPrefix(action, sns.ActionPrefix)
-	var own bool // whether the caller's own rights suffice
-	switch {
-	case c == nil || c.caller == nil:
-		own = true
-	case onTopic:
-		own = c.caller.AllowsTopic(action, name)
-	default:
-		own = c.caller.Allows(action, name)
-	}
-	allowed := own
-	if g.applies(c) {
-		key := decisionKey{action: action, name: name, source: source, user: c.sender(), own: own, second: c.event.start.Unix(), position: g.opts.Catalog.Position()}
-		key.client, key.secure = g.opts.clientOf(c.request)
-		decision, reason, err := g.decideCached(c, &key, onTopic)
-		if err == nil && decision != own {
-			g.report("request", decision, reason)
-		}
-		if g.enforced() {
-			allowed = decision
-			c.event.policy = reason
-			if err != nil {
-				return err
-			}
-		}
-	}
-	if allowed {
-		return nil
-	}
-	arn := sns.TopicARN(g.opts.Region, g.opts.Account, name)
-	if !onTopic {
-		action = "sqs:" + action
-		arn = g.names.ARN(name)
-	}
-	switch {
-	case own: // other callers must not learn that the resource exists
-		return g.opts.notAuthorized(c, action, arn+" with an explicit deny in a resource-based policy")
-	case c.event.sns:
-		return g.opts.notAuthorized(c, action, arn)
-	}
-	return denied(arn)
-}
-
 // decideCached is decide for a call. It caches a grant, so that a busy queue's policy is evaluated once a second.
-func (g *guard) decideCached(c *call, key *decisionKey, onTopic bool) (allowed bool, reason string, err error) {
+func (g *guard) decideCached(c *call, d *demand, named bool) (allowed bool, reason string, err error) {
+	key := grantKey{decisionKey: decisionKey{
+		action: d.action, name: d.name, source: d.source, user: c.sender(), own: named,
+		second: c.event.start.Unix(), position: g.opts.Catalog.Position(),
+	}}
+	key.client, key.secure = g.opts.clientOf(c.request)
+	if c.caller != nil {
+		key.caller = *c.caller
+	}
 	g.mu.RLock()
-	reason, allowed = g.granted[*key]
+	reason, allowed = g.granted[key]
 	g.mu.RUnlock()
 	if allowed && c.event.change == nil {
 		return true, reason, nil
 	}
-	q, err := g.entry(key.name, onTopic)
+	q, err := g.entry(d.name, d.onTopic())
 	if err != nil {
 		return false, "", err
 	}
-	allowed, reason = g.decide(g.requestOf(c, key), &q, key.own)
+	r := g.requestOf(c, &key.decisionKey)
+	if d.endpoint != "" {
+		r.Protocol = sqsService
+		r.Endpoint = g.names.ARN(d.endpoint)
+	}
+	allowed, reason = g.decide(c, r, &q, named, d.wholeTopic)
 	if exists := q.Topic != ""; allowed && exists && c.event.change == nil {
 		g.mu.Lock()
 		defer g.mu.Unlock()
@@ -135,7 +102,7 @@ func (g *guard) decideCached(c *call, key *decisionKey, onTopic bool) (allowed b
 		// The strings may be part of a request body.
 		key.action = strings.Clone(key.action)
 		key.name = strings.Clone(key.name)
-		g.granted[*key] = reason
+		g.granted[key] = reason
 	}
 	return allowed, reason, nil
 }
@@ -157,51 +124,34 @@ func (g *guard) entry(name string, isTopic bool) (catalog.Queue, error) {
 		err = queues.SNS().CatchUp(ctx)
 		q, _ = queues.Look(name)
 	}
-	q.Name = cmp.Or(q.Name, name)
+	q.Name = cmp.Or(q.Name, g.canonical(name))
 	return q, err
 }
 
-// decide evaluates a request for a queue or topic. own is the decision of the caller's own rights.
-// The reason is empty if those allow the request.
-func (g *guard) decide(r *policy.Request, q *catalog.Queue, own bool) (allowed bool, reason string) {
-	explain := func(r *policy.Request, subject, verb string) string {
-		return fmt.Sprintf("%s in the policy of %s %s %s to %s", subject, r.Resource, verb, r.Action, cmp.Or(r.PrincipalARN, r.SourceARN))
-	}
+// decide evaluates a request for a queue or topic. named means that the caller's own rights cover q itself.
+// c is nil for an SNS delivery. The reason is empty if the caller's own rights allow the request.
+func (g *guard) decide(c *call, r *policy.Request, q *catalog.Queue, named, wholeTopic bool) (allowed bool, reason string) {
 	p := g.policies.policyFor(r, q)
 	if s := p.Denies(r); s != nil {
 		return false, explain(r, s.Name, "denies")
 	}
-	if name, action := underlying(q, r.Action); name != "" {
-		if other, ok := g.opts.Catalog.Look(name); ok {
-			indirect := *r
-			indirect.Action = action
-			if s := g.policies.policyFor(&indirect, &other).Denies(&indirect); s != nil {
-				return false, explain(&indirect, s.Name, "denies")
-			}
+	if denial := g.deniedByOthers(r, q, wholeTopic); denial != "" {
+		return false, denial
+	}
+	if !named {
+		s := p.Allows(r)
+		if s == nil || r.Action == "sqs:CreateQueue" || r.Action == "sns:CreateTopic" {
+			return false, explain(r, "no statement", "allows")
 		}
+		reason = explain(r, s.Name, "allows")
 	}
-	if own {
-		return true, ""
-	}
-	if s := p.Allows(r); s != nil && r.Action != "sqs:CreateQueue" && r.Action != "sns:CreateTopic" {
-		return true, explain(r, s.Name, "allows")
-	}
-	return false, explain(r, "no statement", "allows")
+	allowed, othersReason := g.grantedByOthers(c, r, q)
+	return allowed, cmp.Or(othersReason, reason)
 }
 
-// underlying returns the queue whose messages an action on another queue or on a topic reaches, if there
-// is one, and the equivalent action on that queue.
-func underlying(q *catalog.Queue, action string) (queue, equivalent string) {
-	switch action {
-	case "sns:Publish", "sns:PublishBatch":
-		return q.Attributes[sns.AttrYdbTopic], "sqs:SendMessage"
-	case "sns:Subscribe":
-		return q.Attributes[sns.AttrYdbTopic], "sqs:ReceiveMessage"
-	}
-	if topic, consumer := api.SplitName(q.Name); consumer != "" && !entry.Is(q.Name) {
-		return topic, action
-	}
-	return "", ""
+// explain words the reason of a decision.
+func explain(r *policy.Request, subject, verb string) string {
+	return fmt.Sprintf("%s in the policy of %s %s %s to %s", subject, r.Resource, verb, r.Action, cmp.Or(r.PrincipalARN, r.SourceARN))
 }
 
 // delivery decides whether an SNS topic may deliver to a queue. SNS has no rights of its own.
@@ -209,10 +159,10 @@ func (g *guard) delivery(topicARN string, q *catalog.Queue) fanout.Access {
 	if g.opts.Policies == policiesOff {
 		return fanout.Access{}
 	}
-	allowed, reason := g.decide(&policy.Request{
+	allowed, reason := g.decide(nil, &policy.Request{
 		Action: "sqs:SendMessage", Service: "sns.amazonaws.com", SourceARN: topicARN,
 		Account: g.opts.Account, Region: g.opts.Region, Time: g.opts.Now(), Secure: true,
-	}, q, false)
+	}, q, false, false)
 	if allowed {
 		return fanout.Access{Enforced: g.enforced()}
 	}

@@ -28,7 +28,7 @@ type event struct {
 	principal string // the signer; "" without authentication, or until the signature is verified
 	target    string // for the audit log: the queue that was asked for, which may not exist
 	change    any    // for the audit log: the decoded request of an action that changes the catalog
-	policy    string // for the audit log: the reason of the last decision by a policy
+	policy    string // for the audit log: the reason of the first denial by a policy
 	status    int
 	code      string // the error code; "" on success
 	cause     error

@@ -1,6 +1,8 @@
 package gateway
 
 import (
+	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -51,10 +53,11 @@ func newCallers(v *sigv4.Verifier, limits map[string]KeyLimits, before *callers)
 
 // keyUse is the current usage of one access key. A nil keyUse has no limits.
 type keyUse struct {
-	limits   KeyLimits
-	rate     *rate.Limiter // nil = no limit
-	bytes    atomic.Int64
-	creating atomic.Int64 // queues being created
+	limits KeyLimits
+	rate   *rate.Limiter // nil = no limit
+	bytes  atomic.Int64
+
+	queues, topics creations // topics includes subscriptions
 }
 
 // admit counts a request with a body of n bytes, or returns the limit that it exceeds. The caller
@@ -79,17 +82,44 @@ func (u *keyUse) leave(n int64) {
 	}
 }
 
+// creations holds the catalog names that the requests of a key are creating. The catalog shows a name before
+// its request ends, so limits count names instead of requests.
+type creations struct {
+	mu    sync.Mutex
+	names []string // one for each request in flight
+}
+
+// begin adds a name until done is called, and returns the set of all names. The caller must read the catalog
+// afterwards, so that it misses no creation that ends meanwhile.
+func (c *creations) begin(name string) (all map[string]bool, done func()) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.names = append(c.names, name)
+	all = make(map[string]bool, len(c.names))
+	for _, other := range c.names {
+		all[other] = true
+	}
+	return all, func() {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		i := slices.Index(c.names, name)
+		c.names = slices.Delete(c.names, i, i+1)
+	}
+}
+
 // reserveQueue counts a queue that is being created against the key's queue limit until done is
 // called. It fails if the limit is reached. An existing queue needs no reservation.
 func (s *Server) reserveQueue(c *call, name string) (done func(), err error) {
+	name = s.guard.canonical(name)
 	if c.use == nil || c.use.limits.Queues == 0 || s.opts.Catalog.Has(name) {
 		return func() {}, nil
 	}
 	limit := c.use.limits.Queues
-	creating := c.use.creating.Add(1)
-	done = func() { c.use.creating.Add(-1) }
-	existing := s.opts.Catalog.Select("", limit, func(q catalog.Queue) bool { return c.caller.Allows("CreateQueue", q.Name) })
-	if len(existing)+int(creating) > limit {
+	counted, done := c.use.queues.begin(name)
+	for _, existing := range s.opts.Catalog.Select("", limit+1, func(q catalog.Queue) bool { return c.caller.Allows("CreateQueue", q.Name) }) {
+		counted[existing] = true
+	}
+	if len(counted) > limit {
 		done()
 		return nil, api.Errorf(api.OverLimit, "Queue limit (%d) reached for this access key.", limit)
 	}

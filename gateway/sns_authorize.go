@@ -1,7 +1,6 @@
 package gateway
 
 import (
-	"cmp"
 	"context"
 	"math"
 	"slices"
@@ -9,6 +8,7 @@ import (
 	"sqsgate/gateway/api"
 	"sqsgate/gateway/internal/sns/topics"
 	"sqsgate/gateway/sns"
+	"sqsgate/internal/sns/entry"
 )
 
 // The bodies of the SNS actions also apply declarations of the configuration. Their call is then
@@ -84,19 +84,18 @@ func (c *call) mayTopic(name string) bool {
 
 // reserve is reserveQueue for a new topic or, if queue is not empty, a new subscription. The
 // key's queue limit separately bounds the sum of its topics and their subscriptions, because each
-// of them counts toward the server's queue limit.
+// of them counts toward the server's queue limit. Its principal's subscriptions to other topics count too.
 func (h *snsHandler) reserve(ctx context.Context, c *call, topic, queue string) (done func(), err error) {
 	if c == nil || c.use == nil || c.use.limits.Queues == 0 {
 		return func() {}, nil
 	}
-	limit := c.use.limits.Queues
-	used := int(c.use.creating.Add(1))
-	done = func() { c.use.creating.Add(-1) }
-	existing, topicsErr := h.visibleTopics(ctx, c, "")
-	subscriptions, err := h.visibleSubscriptions(ctx, c, "", "")
-	repeated := slices.ContainsFunc(existing, func(t topics.Topic) bool { return t.Name == topic && queue == "" }) ||
-		slices.ContainsFunc(subscriptions, func(sub topics.Subscription) bool { return sub.Topic == topic && sub.Queue == queue })
-	if err = cmp.Or(topicsErr, err); err == nil && !repeated && used+len(existing)+len(subscriptions) > limit {
+	name := entry.Topic(topic)
+	if queue != "" {
+		name = entry.Subscription(topic, queue)
+	}
+	counted, done := c.use.topics.begin(name)
+	exists, err := h.countEntries(ctx, c, name, counted)
+	if limit := c.use.limits.Queues; err == nil && !exists && len(counted) > limit {
 		err = api.Errorf(api.OverLimit, "Limit on topics and subscriptions (%d) reached for this access key.", limit)
 	}
 	if err != nil {
@@ -104,4 +103,24 @@ func (h *snsHandler) reserve(ctx context.Context, c *call, topic, queue string) 
 		return nil, err
 	}
 	return done, nil
+}
+
+// countEntries adds the names of the topics and subscriptions that count toward the caller's limit to
+// counted. It also reports whether the entry of the given name exists.
+func (h *snsHandler) countEntries(ctx context.Context, c *call, name string, counted map[string]bool) (exists bool, err error) {
+	if err := h.opts.Catalog.Await(ctx); err != nil {
+		return false, err
+	}
+	principal := h.opts.callerARN(c)
+	for _, prefix := range []string{entry.Topics, entry.Subscriptions} {
+		for _, q := range h.opts.Catalog.SNS().List(prefix, "", math.MaxInt) {
+			topic, _ := entry.Split(q.Name)
+			inPrefixes := c.caller.AllowsTopic("sns:CreateTopic", topic) || c.caller.AllowsTopic("sns:Subscribe", topic)
+			if inPrefixes || q.Attributes[sns.AttrPrincipal] == principal {
+				counted[q.Name] = true
+			}
+			exists = exists || q.Name == name
+		}
+	}
+	return exists, nil
 }

@@ -66,12 +66,7 @@ func (h *snsHandler) deliveryTarget(c *call, what, arn string) (string, error) {
 	if reason := h.opts.foreignARN(c, arn); reason != "" {
 		return "", sns.Invalid("%s Reason: %s", what, reason)
 	}
-	// A Deny does not apply here, because a queue that accepts only its topics denies every subscriber.
-	var err error
-	if c != nil && c.caller != nil && !c.caller.Allows("SendMessage", name) {
-		err = h.guard.authorize(c, "SendMessage", name)
-	}
-	return strings.TrimSuffix(name, "@"+h.opts.DefaultConsumer), err
+	return h.guard.canonical(name), h.guard.mayAskDelivery(c, name)
 }
 
 // nameInURL returns the name in what looks like a queue URL, or "".
@@ -140,7 +135,16 @@ func (h *snsHandler) setSubscriptionAttributes(ctx context.Context, c *call, r *
 	if err != nil {
 		return nil, err
 	}
+	t, err := h.topics.Topic(ctx, arn.Topic)
+	if err != nil {
+		return nil, ifMissing(err, errNoSubscription)
+	}
 	_, err = h.topics.UpdateSubscription(ctx, arn.Topic, arn.Subscription, func(sub topics.Subscription) (map[string]string, error) {
+		if r.Name == api.AttrRedrivePolicy && r.Value != "" {
+			if err := h.guard.mayRedriveSubscription(c, &t.Entry, sub.Queue); err != nil {
+				return nil, err
+			}
+		}
 		stored, err := h.checkSubscription(c, sub.Topic, sub.Queue, map[string]string{r.Name: r.Value}, sub.Attributes)
 		return map[string]string{r.Name: stored[r.Name]}, err
 	})

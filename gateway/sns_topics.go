@@ -44,28 +44,17 @@ func (h *snsHandler) createTopic(ctx context.Context, c *call, r *sns.CreateTopi
 	return &described.ARN, err
 }
 
-// mayCreateTopic checks the permissions of CreateTopic. Tags need TagResource, as at AWS. A topic on
-// an existing YDB topic lets its users read and write that data, so its creator must be allowed to.
+// mayCreateTopic checks the permissions of CreateTopic. Tags need TagResource, as at AWS.
 func (h *snsHandler) mayCreateTopic(c *call, r *sns.CreateTopicRequest) error {
-	err := h.mayUseTopic(c, r.Name)
+	if err := h.mayUseTopic(c, r.Name); err != nil {
+		return err
+	}
 	if len(r.Tags) > 0 {
-		err = cmp.Or(err, h.guard.authorize(c, "sns:TagResource", r.Name))
-	}
-	if path := r.Attributes[sns.AttrYdbTopic]; path != "" {
-		err = cmp.Or(err, h.guard.authorize(c, "ReceiveMessage", path), h.guard.authorize(c, "SendMessage", path), h.mayAlterSource(c, path, r.Attributes))
-	}
-	return err
-}
-
-// mayAlterSource rejects attributes that alter the existing YDB topic at path, unless the caller may set
-// them on the queue of that path. path is "" for a topic without the attribute YdbTopic.
-func (h *snsHandler) mayAlterSource(c *call, path string, set map[string]string) error {
-	for name := range set {
-		if path != "" && sns.AltersYdbTopic(name) {
-			return h.guard.authorize(c, "SetQueueAttributes", path)
+		if err := h.guard.authorize(c, "sns:TagResource", r.Name); err != nil {
+			return err
 		}
 	}
-	return nil
+	return h.guard.mayAddTopic(c, r.Name, r.Attributes)
 }
 
 func (h *snsHandler) describeTopic(t *topics.Topic) *sns.Topic {
@@ -79,7 +68,14 @@ func (h *snsHandler) deleteTopic(ctx context.Context, c *call, r *sns.ResourceRe
 	if err != nil {
 		return nil, err
 	}
-	return &api.Nothing{}, ifMissing(h.topics.DeleteTopic(ctx, name), nil)
+	t, err := h.topics.Topic(ctx, name)
+	if err == nil {
+		err = h.guard.mayDelete(c, &t.Entry)
+	}
+	if err == nil {
+		err = h.topics.DeleteTopic(ctx, name)
+	}
+	return &api.Nothing{}, ifMissing(err, nil)
 }
 
 // getTopicAttributes serves GetTopicAttributes.
@@ -109,11 +105,14 @@ func (h *snsHandler) setTopicAttributes(ctx context.Context, c *call, r *sns.Set
 	}
 	_, err = h.topics.UpdateTopic(ctx, name, func(t topics.Topic) (map[string]string, error) {
 		set := map[string]string{r.Name: r.Value}
+		if err := h.guard.mayConfigure(c, &t.Entry, set); err != nil {
+			return nil, err
+		}
 		stored, err := sns.CheckTopicAttributes(name, set, t.Attributes)
 		if err == nil {
 			err = h.guard.policies.check(sns.Service, name, set[sns.AttrPolicy])
 		}
-		return map[string]string{r.Name: stored[r.Name]}, cmp.Or(h.mayAlterSource(c, t.Attributes[sns.AttrYdbTopic], set), err)
+		return map[string]string{r.Name: stored[r.Name]}, err
 	})
 	return &api.Nothing{}, err
 }
@@ -136,6 +135,9 @@ func (h *snsHandler) changePolicy(ctx context.Context, c *call, arn string, chan
 		return nil, err
 	}
 	_, err = h.topics.UpdateTopic(ctx, name, func(t topics.Topic) (map[string]string, error) {
+		if err := h.guard.mayChangePolicy(c, &t.Entry); err != nil {
+			return nil, err
+		}
 		policy, err := change(h.describeTopic(&t))
 		if err != nil || policy == t.Attributes[sns.AttrPolicy] {
 			return nil, err

@@ -1,0 +1,126 @@
+package gateway
+
+import (
+	"cmp"
+	"strings"
+
+	"sqsgate/gateway/api"
+	"sqsgate/gateway/sns"
+)
+
+// demand is a permission that a call needs.
+type demand struct {
+	action, name string
+	source       string // the queue that acts for the caller, if any
+	endpoint     string // the subscribed queue, if the action is sns:Subscribe and the call is not
+	wholeTopic   bool   // the action configures all queues and SNS topics on the YDB topic
+}
+
+func (d *demand) onTopic() bool { return strings.HasPrefix(d.action, sns.ActionPrefix) }
+
+// qualified returns an action as policies name it.
+func qualified(action string) string {
+	if strings.HasPrefix(action, sns.ActionPrefix) {
+		return action
+	}
+	return "sqs:" + action
+}
+
+// authorize rejects a caller who may not call an action, such as SendMessage or sns:Publish, on a queue or
+// topic. Work that the server does on a caller's behalf needs the same permissions as a direct call. A nil
+// call may do everything.
+func (g *guard) authorize(c *call, action, name string) error {
+	return g.authorizeFrom(c, action, name, "")
+}
+
+// authorizeFrom is authorize for work that the queue source will do on the caller's behalf. Policies see
+// that queue as aws:SourceArn. An empty source means the caller's own request.
+func (g *guard) authorizeFrom(c *call, action, name, source string) error {
+	return g.check(c, demand{action: action, name: name, source: source})
+}
+
+// check makes every decision on a call.
+func (g *guard) check(c *call, d demand) error {
+	named, own, err := g.keyRights(c, d.action, d.name)
+	if err != nil {
+		return err
+	}
+	allowed := own
+	if g.applies(c) {
+		decision, reason, err := g.decideCached(c, &d, named)
+		if err == nil && decision != own {
+			g.report("request", decision, reason)
+		}
+		if g.enforced() {
+			if err != nil {
+				return err
+			}
+			allowed = decision
+			if !allowed {
+				c.event.policy = cmp.Or(c.event.policy, reason)
+			}
+		}
+	}
+	switch {
+	case allowed:
+		return nil
+	case own: // other callers must not learn that the resource exists
+		return g.opts.notAuthorized(c, qualified(d.action), g.arn(d)+" with an explicit deny in a resource-based policy")
+	case named:
+		return g.opts.notAuthorized(c, qualified(d.action), g.arn(d)+" and on the other queues and topics that share its YDB topic")
+	case c.event.sns:
+		return g.opts.notAuthorized(c, qualified(d.action), g.arn(d))
+	}
+	return denied(g.arn(d))
+}
+
+// mayAskDelivery rejects a caller who may not have SNS deliver to a queue. A Deny does not apply to a caller
+// whose own rights suffice, because a queue that accepts only its topics denies every subscriber.
+func (g *guard) mayAskDelivery(c *call, queue string) error {
+	if _, own, err := g.keyRights(c, "SendMessage", queue); own || err != nil {
+		return err
+	}
+	return g.authorize(c, "SendMessage", queue)
+}
+
+// keyRights reports whether the caller's own rights cover an action on the named queue or topic, and whether
+// they cover all that the action reaches.
+func (g *guard) keyRights(c *call, action, name string) (named, all bool, err error) {
+	if !g.keyAllows(c, action, name) {
+		return false, false, nil
+	}
+	all, err = g.keyCoversOthers(c, action, name)
+	return true, all, err
+}
+
+// arn returns the ARN of the queue or topic of a demand.
+func (g *guard) arn(d demand) string {
+	if d.onTopic() {
+		return sns.TopicARN(g.opts.Region, g.opts.Account, d.name)
+	}
+	return g.names.ARN(d.name)
+}
+
+// keyAllows reports whether the caller's own rights cover an action on the queue or topic of that name.
+func (g *guard) keyAllows(c *call, action, name string) bool {
+	switch {
+	case c == nil || c.caller == nil:
+		return true
+	case strings.HasPrefix(action, sns.ActionPrefix):
+		return c.caller.AllowsTopic(action, name)
+	}
+	canonical := g.canonical(name)
+	if c.caller.Allows(action, canonical) {
+		return true
+	}
+	// Only a prefix that spells out the default consumer names its queue. "orders@" does not cover orders.
+	return canonical != name && c.caller.Allows(action, name) && !c.caller.Allows(action, name[:len(name)-1])
+}
+
+// canonical returns the name of a queue without the default consumer.
+func (g *guard) canonical(name string) string {
+	if path, consumer := api.SplitName(name); consumer == g.opts.DefaultConsumer {
+		return path
+	}
+	return name
+}

@@ -1,0 +1,271 @@
+package gateway
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"sqsgate/gateway/api"
+	"sqsgate/gateway/catalog"
+	"sqsgate/gateway/internal/policy"
+	"sqsgate/gateway/sns"
+	"sqsgate/internal/sns/entry"
+)
+
+// This file has all rules for queues and SNS topics that share a YDB topic. They hold in every policy mode.
+// The path of the YDB topic is also a queue name, and a right on that name stands for the whole topic,
+// whether or not the queue exists. See ADR 52.
+
+// use is a way of using a YDB topic.
+type use uint8
+
+const (
+	private use = iota // it concerns only one queue or SNS topic
+	reading
+	writing
+	configuring
+)
+
+// useOf returns how an action, with or without the prefix "sqs:", uses the messages of a YDB topic.
+func useOf(action string) use {
+	switch strings.TrimPrefix(action, "sqs:") {
+	case "SendMessage", "SendMessageBatch", "sns:Publish", "sns:PublishBatch":
+		return writing
+	case "ReceiveMessage", "sns:Subscribe":
+		return reading
+	}
+	return private
+}
+
+// on returns the action of the use on a queue or SNS topic, and the name that access keys know it by.
+func (u use) on(q *catalog.Queue) (action, name string) {
+	if topic, _ := entry.Split(q.Name); topic != "" {
+		return [...]string{reading: "sns:Subscribe", writing: "sns:Publish", configuring: "sns:SetTopicAttributes"}[u], topic
+	}
+	return [...]string{reading: "ReceiveMessage", writing: "SendMessage", configuring: "SetQueueAttributes"}[u], q.Name
+}
+
+// topicPath returns the path of q's YDB topic below the queue root. It is "" for an SNS topic without
+// YdbTopic, whose YDB topic nothing else can use.
+func topicPath(q *catalog.Queue) string {
+	if entry.Is(q.Name) {
+		return q.Attributes[sns.AttrYdbTopic]
+	}
+	path, _ := api.SplitName(q.Name)
+	return path
+}
+
+// sharing returns the other queues and SNS topics on the YDB topic of q, which need not exist.
+func (g *guard) sharing(q *catalog.Queue) []catalog.Queue {
+	path := topicPath(q)
+	if path == "" {
+		return nil
+	}
+	return slices.DeleteFunc(g.opts.Catalog.SNS().Sharing(path), func(other catalog.Queue) bool { return other.Name == q.Name })
+}
+
+// isShared reports whether others use the YDB topic of q. That is assumed unless q is the queue that is
+// named as the topic, because that queue can be created later, and other applications are not known.
+func (g *guard) isShared(q *catalog.Queue) bool {
+	path := topicPath(q)
+	return path != "" && (path != q.Name || len(g.sharing(q)) > 0)
+}
+
+// coversOthers reports whether granted holds for all else that gets what is written to q: either for the path
+// of the YDB topic, or for each other queue and SNS topic on it.
+func (g *guard) coversOthers(q *catalog.Queue, granted func(*catalog.Queue) bool) bool {
+	path := topicPath(q)
+	if path == "" || path == q.Name {
+		return true
+	}
+	whole, _ := g.opts.Catalog.Look(path)
+	whole.Name = path
+	return granted(&whole) || !slices.ContainsFunc(g.sharing(q), func(other catalog.Queue) bool { return !granted(&other) })
+}
+
+// keyCoversOthers reports whether the caller's own rights cover the other queues and SNS topics that an
+// action writes to.
+func (g *guard) keyCoversOthers(c *call, action, name string) (bool, error) {
+	onTopic := strings.HasPrefix(action, sns.ActionPrefix)
+	if c == nil || c.caller == nil || useOf(action) != writing {
+		return true, nil
+	}
+	if path, _ := api.SplitName(name); !onTopic && (path == name || c.caller.Allows(action, path)) {
+		return true, nil // most sends end here, without a look at the catalog
+	}
+	q, err := g.entry(name, onTopic)
+	if err != nil {
+		return false, err
+	}
+	return g.coversOthers(&q, func(other *catalog.Queue) bool {
+		action, name := writing.on(other)
+		return g.keyAllows(c, action, name)
+	}), nil
+}
+
+// deniedByOthers returns the reason if another queue or SNS topic on the YDB topic of q denies the request.
+// Each of them can deny reading, writing and, if wholeTopic is set, configuring. The queue that is named as
+// the topic can also deny every other action on a queue.
+func (g *guard) deniedByOthers(r *policy.Request, q *catalog.Queue, wholeTopic bool) (reason string) {
+	u := useOf(r.Action)
+	if wholeTopic {
+		u = configuring
+	}
+	others := g.sharing(q)
+	for i := range others {
+		other := &others[i]
+		indirect := *r
+		if u != private {
+			indirect = g.restate(r, u, q, other)
+		} else if entry.Is(q.Name) || other.Name != topicPath(q) {
+			continue
+		}
+		if s := g.policies.policyFor(&indirect, other).Denies(&indirect); s != nil {
+			return explain(&indirect, s.Name, "denies")
+		}
+	}
+	return ""
+}
+
+// grantedByOthers reports whether the caller's own rights or policies allow a request on the other queues and
+// SNS topics that it writes to. c is nil for an SNS delivery. The reason is empty if no policy was needed.
+func (g *guard) grantedByOthers(c *call, r *policy.Request, q *catalog.Queue) (allowed bool, reason string) {
+	if useOf(r.Action) != writing {
+		return true, ""
+	}
+	var grant, denial string
+	allowed = g.coversOthers(q, func(other *catalog.Queue) bool {
+		if action, name := writing.on(other); c != nil && g.keyAllows(c, action, name) {
+			return true
+		}
+		indirect := g.restate(r, writing, q, other)
+		s := g.policies.policyFor(&indirect, other).Allows(&indirect)
+		if s == nil {
+			denial = explain(&indirect, "no statement", "allows")
+			return false
+		}
+		grant = explain(&indirect, s.Name, "allows")
+		return true
+	})
+	if !allowed {
+		return false, denial
+	}
+	return true, grant
+}
+
+// restate returns the request for q as the same use of another queue or SNS topic. To an SNS topic, a
+// queue on its YDB topic is a subscribed queue.
+func (g *guard) restate(r *policy.Request, u use, q, other *catalog.Queue) policy.Request {
+	indirect := *r
+	action, _ := u.on(other)
+	indirect.Action = qualified(action)
+	if action == "sns:Subscribe" && !entry.Is(q.Name) {
+		indirect.Protocol = sqsService
+		indirect.Endpoint = g.names.ARN(q.Name)
+	}
+	return indirect
+}
+
+// mayAddQueue checks what a new queue needs beyond CreateQueue. joins means that its YDB topic exists.
+func (g *guard) mayAddQueue(c *call, name string, attributes map[string]string, joins bool) error {
+	if joins {
+		if err := g.require(c, demand{action: "ReceiveMessage", name: name}, "the YDB topic exists"); err != nil {
+			return err
+		}
+	}
+	q := &catalog.Queue{Name: g.canonical(name)}
+	if !joins && !g.isShared(q) {
+		return nil
+	}
+	return g.mayConfigureShared(c, q, withValues(attributes))
+}
+
+// mayAddTopic checks what a new SNS topic needs beyond CreateTopic.
+func (g *guard) mayAddTopic(c *call, name string, attributes map[string]string) error {
+	q := &catalog.Queue{Name: entry.Topic(name), Attributes: attributes}
+	path := topicPath(q)
+	if path == "" {
+		return nil
+	}
+	for _, action := range []string{"ReceiveMessage", "SendMessage"} {
+		if err := g.require(c, demand{action: action, name: path}, "it is the YdbTopic"); err != nil {
+			return err
+		}
+	}
+	return g.mayConfigureShared(c, q, withValues(attributes))
+}
+
+// withValues returns the attributes that are not empty.
+func withValues(attributes map[string]string) map[string]string {
+	set := maps.Clone(attributes)
+	maps.DeleteFunc(set, func(_, value string) bool { return value == "" })
+	return set
+}
+
+// mayConfigure checks what a change of a queue or SNS topic needs beyond its own action. An empty value
+// removes an attribute.
+func (g *guard) mayConfigure(c *call, q *catalog.Queue, set map[string]string) error {
+	if !g.isShared(q) {
+		return nil
+	}
+	return g.mayConfigureShared(c, q, set)
+}
+
+func (g *guard) mayConfigureShared(c *call, q *catalog.Queue, set map[string]string) error {
+	for _, name := range slices.Sorted(maps.Keys(set)) {
+		var err error
+		switch {
+		case name == api.AttrPolicy, sns.AltersYdbTopic(name):
+			err = g.mayAdminister(c, q, name+" applies to all users of the YDB topic")
+		case name == api.AttrRedrivePolicy && set[name] != "" && !entry.Is(q.Name):
+			err = g.require(c, demand{action: "ReceiveMessage", name: q.Name}, copiesShared)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+const copiesShared = "a RedrivePolicy copies the messages of a shared YDB topic"
+
+// mayChangePolicy is mayConfigure for a change of the Policy.
+func (g *guard) mayChangePolicy(c *call, q *catalog.Queue) error {
+	return g.mayConfigure(c, q, map[string]string{api.AttrPolicy: ""})
+}
+
+// mayRedriveSubscription checks what a new RedrivePolicy of the subscription of a queue needs on its SNS topic.
+func (g *guard) mayRedriveSubscription(c *call, topic *catalog.Queue, queue string) error {
+	if !g.isShared(topic) {
+		return nil
+	}
+	name, _ := entry.Split(topic.Name)
+	return g.require(c, demand{action: "sns:Subscribe", name: name, endpoint: queue}, copiesShared)
+}
+
+// mayDelete checks what the deletion of a queue or SNS topic needs beyond its own action. The messages of a
+// shared YDB topic stay, and a Deny that protects them does not.
+func (g *guard) mayDelete(c *call, q *catalog.Queue) error {
+	if !g.isShared(q) {
+		return nil
+	}
+	p := g.policies.policyFor(&policy.Request{Account: g.opts.Account, Region: g.opts.Region}, q)
+	if !slices.ContainsFunc(p.Statements, func(s policy.Statement) bool { return s.Deny }) {
+		return nil
+	}
+	return g.mayAdminister(c, q, "the deletion removes a Deny from a shared YDB topic")
+}
+
+// mayAdminister rejects a caller who may not configure the whole YDB topic of q.
+func (g *guard) mayAdminister(c *call, q *catalog.Queue, because string) error {
+	return g.require(c, demand{action: "SetQueueAttributes", name: topicPath(q), wholeTopic: true}, because)
+}
+
+// require is check for a permission that a request needs only because of a shared YDB topic. A denial says so.
+func (g *guard) require(c *call, d demand, because string) error {
+	err := g.check(c, d)
+	if !isDenial(err) {
+		return err
+	}
+	return g.opts.notAuthorized(c, qualified(d.action), g.arn(d)+", which is needed because "+because)
+}
