@@ -129,8 +129,10 @@ func (w *sharingRun) generateKeys() (keys []sigv4.Key) {
 		a.queues = oneOf(w, nil, []string{"a", "c"}, []string{"a@x", "c"}, []string{"a@", "b"}, []string{"a@y", "b@x", "c"})
 		a.topics = oneOf(w, nil, nil, []string{"t"})
 		if w.chance(65) {
-			a.actions = []string{"CreateQueue", "DeleteQueue", "DeleteMessage", "StartMessageMoveTask", "AddPermission", "RemovePermission",
-				"sns:CreateTopic", "sns:DeleteTopic", "sns:SetSubscriptionAttributes", "sns:AddPermission", "sns:RemovePermission"}
+			a.actions = []string{
+				"CreateQueue", "DeleteQueue", "DeleteMessage", "StartMessageMoveTask", "AddPermission", "RemovePermission",
+				"sns:CreateTopic", "sns:DeleteTopic", "sns:SetSubscriptionAttributes", "sns:AddPermission", "sns:RemovePermission",
+			}
 			for _, action := range slices.Concat(queueActions[:everyPower], topicActions[:everyPower]) {
 				if w.chance(60) {
 					a.actions = append(a.actions, action)
