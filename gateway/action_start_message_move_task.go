@@ -49,6 +49,9 @@ func (s *Server) startMessageMoveTask(ctx context.Context, c *call, r *api.Start
 	if err := s.rejectChangefeedTarget(source.Name, task.Destination); err != nil {
 		return nil, err
 	}
+	if err := s.rejectTargetOnOwnTopic(source, task.Destination); err != nil {
+		return nil, err
+	}
 	counts, err := s.broker.Counts(ctx, source)
 	if err != nil {
 		return nil, err
@@ -139,6 +142,21 @@ func (s *Server) rejectChangefeedTarget(source, destination string) error {
 	if len(feeds) > 0 {
 		return api.Errorf(api.InvalidParameterValue,
 			"Messages cannot return to %s, because it is a changefeed, which only its table can write to. Specify a DestinationArn.", feeds[0])
+	}
+	return nil
+}
+
+// rejectTargetOnOwnTopic fails if a move task would write to the YDB topic of its source. The source would get
+// each message again, and the task would never end.
+func (s *Server) rejectTargetOnOwnTopic(source *broker.Queue, destination string) error {
+	isTarget := s.broker.RedrivesTo(source.Name)
+	if destination != "" {
+		isTarget = func(q catalog.Queue) bool { return q.Name == destination }
+	}
+	looping := s.opts.Catalog.Select("", 1, func(q catalog.Queue) bool { return q.Topic == source.Topic && isTarget(q) })
+	if len(looping) > 0 {
+		return api.Errorf(api.InvalidParameterValue,
+			"Messages cannot move to %s, because it shares the YDB topic of %s. Specify a DestinationArn on another topic.", looping[0], source.Name)
 	}
 	return nil
 }

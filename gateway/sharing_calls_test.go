@@ -356,7 +356,7 @@ func (w *sharingRun) move(a *actor) {
 		w.addRoute("task to "+target.name, route{kind: "move task", from: source.path, to: target.path}, a, w.mayRead(a, source), w.mayWrite(a, target))
 	}
 	w.ended = append(w.ended, "task ")
-	// A task whose messages come back to its source would never end.
+	// Dead letters or deliveries can keep feeding the source of a task.
 	elapse(w.t, time.Second)
 	w.callSQS(w.keys[0], "CancelMessageMoveTask", object{"TaskHandle": res.handle})
 	elapse(w.t, 2*time.Second)
