@@ -178,33 +178,43 @@ func TestBacklogOfAPauseDoesNotWaitForSlowQueues(t *testing.T) {
 	})
 }
 
-// The first writes of the new subscriptions exceed the memory for writes, and their producer IDs take 40 s.
+// The first writes of the new subscriptions exceed the memory for writes, and each of their lanes waits up to 40 s for
+// its producer ID. After four small publications, a large one needs the second lane.
 func TestSubscriptionsWaitForProducerIDsWithoutMemory(t *testing.T) {
 	t.Parallel()
-	p := withQuotas(8 << 20)
-	p.pool = func(o *partition.Options) { o.NewIDs = 1 }
-	inBubble(t, p, func(t *testing.T, s *stack) {
-		const crowd = 40
-		other := s.fanOut("other", nil)
-		s.create("healthy", nil)
-		s.subscribeRaw(other, "healthy")
-		s.writeBodies(other, "first")
-		bulk := s.fanOut("bulk", nil)
-		for _, n := range numbers(0, crowd) {
-			s.create(n, nil)
-			s.subscribeRaw(bulk, n)
-		}
-		elapse(t, 5*time.Second)
-		s.writeBodies(bulk, bodiesOf(1, 100_000)...)
-		elapse(t, time.Second)
-		s.writeBodies(other, "prompt")
-		elapse(t, 100*time.Millisecond)
-		s.wantOutcomes("other", "healthy", 2, 0, 0, 0)
-		elapse(t, (crowd+2)*time.Second)
-		for _, n := range numbers(0, crowd) {
-			s.wantOutcomes("bulk", n, 1, 0, 0, 0)
-		}
-	})
+	for _, small := range []int{0, 4} {
+		p := withQuotas(8 << 20)
+		p.pool = func(o *partition.Options) { o.NewIDs = 1 }
+		inBubble(t, p, func(t *testing.T, s *stack) {
+			const crowd = 40
+			other := s.fanOut("other", nil)
+			s.create("healthy", nil)
+			s.subscribeRaw(other, "healthy")
+			s.writeBodies(other, "first")
+			bulk := s.fanOut("bulk", nil)
+			for _, n := range numbers(0, crowd) {
+				s.create(n, nil)
+				s.subscribeRaw(bulk, n)
+			}
+			elapse(t, 5*time.Second)
+			for range small {
+				s.writeBodies(bulk, "small")
+			}
+			elapse(t, 100*time.Millisecond)
+			s.writeBodies(bulk, bodiesOf(1, 100_000)...)
+			for n := range int64(crowd + 2) {
+				elapse(t, 2*time.Second)
+				s.writeBodies(other, "prompt")
+				elapse(t, 100*time.Millisecond)
+				if got := s.delivered("other", "healthy"); got != n+2 {
+					t.Fatalf("after %d small publications, the healthy queue has %d of %d", small, got, n+2)
+				}
+			}
+			for _, n := range numbers(0, crowd) {
+				s.wantOutcomes("bulk", n, int64(small+1), 0, 0, 0)
+			}
+		})
+	}
 }
 
 func TestCountsDoNotWaitForALaggingSubscription(t *testing.T) {

@@ -30,5 +30,6 @@
 //     searches from the time that its dispatcher has loaded, and never from a later one.
 //   - The head never waits for a subscription.
 //   - A worker never waits for memory while it holds publications.
-//   - A worker waits for the producer IDs of a run before it holds the run's memory, unless the queue splits during the write.
+//   - A worker waits for the producer IDs of a run before it holds the run's memory, unless the queue splits
+//     or fails meanwhile, or a retry must ask the other queue first.
 package fanout

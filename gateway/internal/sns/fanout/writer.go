@@ -40,8 +40,10 @@ type laneWriter struct {
 
 	lanes map[string]*partition.Lanes // by topic
 	last  *partition.Lanes            // of the last successful write
-	// postponed is set from a write that returns errNewLanes until the next one, which is never postponed.
-	postponed *postponedWrite
+	// postponed is the write that has returned errNewLanes, until openNewLanes.
+	postponed postponedWrite
+	// openFailed keeps the next write from being postponed, so that it reports the failure.
+	openFailed bool
 }
 
 // postponedWrite is a write that needs new lanes. Its messages have no records.
@@ -107,14 +109,14 @@ func (w *laneWriter) write(ctx context.Context, to *Target, steps []*step) (int,
 		bytes += len(s.record.Data)
 	}
 	lanes := w.open(to.Topic)
-	if w.postponed == nil && !lanes.HasIDs(list) {
+	if !w.openFailed && !lanes.HasIDs(list) {
 		for i := range list {
 			list[i].Record = codec.Record{}
 		}
-		w.postponed = &postponedWrite{to.Topic, list}
+		w.postponed = postponedWrite{to.Topic, list}
 		return 0, errNewLanes
 	}
-	w.postponed = nil
+	w.openFailed = false
 	ctx, cancel := partition.WithTimeout(ctx, writeTimeout+time.Duration(bytes/writeSpeed)*time.Second)
 	defer cancel()
 	err := lanes.Write(ctx, list)
@@ -139,6 +141,7 @@ func (w *laneWriter) write(ctx context.Context, to *Target, steps []*step) (int,
 func (w *laneWriter) openNewLanes(ctx context.Context) {
 	ctx, cancel := partition.WithTimeout(ctx, openPatience)
 	defer cancel()
-	_ = w.open(w.postponed.topic).Open(ctx, w.postponed.messages) // The write continues the openings, and reports their errors.
-	w.postponed.messages = nil
+	err := w.open(w.postponed.topic).Open(ctx, w.postponed.messages)
+	w.openFailed = err != nil
+	w.postponed = postponedWrite{}
 }
