@@ -104,6 +104,25 @@ type coverage struct {
 	mark    int64   // every offset below it is durably purged
 	own     []int64 // the acknowledged offsets above upto, ascending
 	waiters []*catchUp
+	// The offsets of all IDs that scans have read from the log lie in [scannedFrom, scannedTo).
+	scannedFrom, scannedTo int64
+}
+
+// noteScanned records that a scan has read the ID at an offset.
+func (c *coverage) noteScanned(offset int64) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.scannedTo == 0 || offset < c.scannedFrom {
+		c.scannedFrom = offset
+	}
+	c.scannedTo = max(c.scannedTo, offset+1)
+}
+
+// mayBeScanned reports whether the window may have the ID at an offset from a scan.
+func (c *coverage) mayBeScanned(offset int64) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.scannedFrom <= offset && offset < c.scannedTo
 }
 
 // bounds returns the purge mark, and the offset below which everything is covered.

@@ -132,29 +132,3 @@ func TestPurgeClearsIDsThatAChildHasYetToInherit(t *testing.T) {
 		})
 	}
 }
-
-// The owner drops a duplicate that is stored between the description of a purge and the purge. A later read of IDs no
-// longer finds its original, and takes it for the first message with the ID.
-func TestSendIsNoDuplicateOfADroppedMessage(t *testing.T) {
-	inFailover(t, testserver.NoProfile, "messageGroup", func(t *testing.T, f *succession) {
-		g := f.takeOver()
-		original := g.send("x", "original")
-		g.drain("original")
-		unknownOutcome := func([]partition.Message) []partition.Result {
-			record, err := codec.Encode(&codec.Message{Body: []byte("copy"), GroupID: "g", DeduplicationID: "x", DelaySeconds: -1, PrivateDeduplication: true})
-			testcheck.Must(t, err)
-			testcheck.Must(t, g.pool.Write(t.Context(), partition.Topic{Path: topic, FIFO: true}, []partition.Message{{Group: "g", Record: record}})[0].Err)
-			f.fillReadahead()
-			testcheck.Must(t, g.q.PurgeTo(t.Context(), []consumer.Offsets{{End: original.Offset + 1}}))
-			return []partition.Result{{Err: partition.ErrUnavailable}}
-		}
-		g.q.Send(t.Context(), batchOf("makes sends read again"), unknownOutcome)
-		before := g.send("reads the copy", "m")
-		written := g.sendAfter("x", "new X", func() {})
-		if written.Err != nil {
-			wantRejected(t, written)
-			written = g.send("x", "new X")
-		}
-		wantSame(t, written, consumer.Written{Offset: before.Offset + 1})
-	})
-}

@@ -49,6 +49,7 @@ func neverDuplicate(int64) bool { return false }
 func (s *idScan) read(m *ydb.Message) {
 	key := s.headers.deduplicationKey(s.window.rules, m)
 	if key != (lease.Hash{}) && !s.duplicate(m.Offset) {
+		s.window.coverage.of(s.partition).noteScanned(m.Offset)
 		s.take(scannedID{placedID{key, s.partition, m.WriteTime, m.Offset}, checkedOf(m)})
 	}
 }

@@ -17,7 +17,7 @@ var errNoWriters = errors.New("sending to a FIFO queue needs Options.Writers")
 
 // Send stores those messages of a FIFO queue whose deduplication IDs are new, and returns for each message the
 // position of the first message with its ID. The IDs must be distinct. write is called at most once, with the
-// records of the new messages, and must return one result for each.
+// records to store, and must return one result for each.
 //
 // The errors are those of Reserve, of codec.Encode and of write, and ErrInDoubt for a message that must not be
 // retried, because a later message of its group is stored. At a stable owner, a send takes one round trip.
@@ -29,9 +29,7 @@ func (q *Queue) Send(ctx context.Context, messages []codec.Message, write func([
 	defer q.window.complete(s.reservations, s.recorded) // even after a panic
 	for i, r := range s.reservations {
 		if r.Duplicate {
-			s.entries[i].first = position{r.Partition, r.Offset}
-			s.entries[i].contested = true
-			s.proofs.begin(r.Partition) // It overlaps with the write.
+			s.noteDuplicate(&s.entries[i], position{r.Partition, r.Offset})
 		}
 	}
 	s.proveBeforeWrite(ctx)
@@ -69,7 +67,10 @@ type sendEntry struct {
 	repeated bool
 	// contested means that another message has the ID, or may have it. The response then depends on whether it was purged.
 	contested bool
-	err       error
+	// skipped means that the message is a duplicate, and is not written. A duplicate is written as a spare if the
+	// owner may yet drop the first message. The owner then delivers exactly one of the two.
+	skipped, spare bool
+	err            error
 }
 
 // beginSend notes how far the window covers the partition of each message, and then reserves the IDs.
@@ -111,6 +112,31 @@ func (q *Queue) beginSend(ctx context.Context, messages []codec.Message) (*send,
 	return s, err
 }
 
+// noteDuplicate prepares the entry of a message whose ID is in the window.
+func (s *send) noteDuplicate(e *sendEntry, first position) {
+	e.first = first
+	e.repeated = true
+	e.contested = true
+	s.proofs.begin(first.partition) // It overlaps with the write.
+	own := e.checked.Partition
+	compared := first.partition == own || slices.Contains(s.ancestors(own), first.partition)
+	e.spare = e.checked.Valid && compared && s.mayYetBeDropped(first)
+	e.skipped = !e.spare
+	if e.spare {
+		e.checked = codec.Checked{Partition: first.partition, Offset: first.offset, Valid: true} // A purge of the first message covers it too.
+	}
+}
+
+// mayYetBeDropped reports whether a message may be the duplicate of one that is too old for the window. Only its owner
+// can tell, once it has loaded the message.
+func (s *send) mayYetBeDropped(at position) bool {
+	if !s.window.coverage.of(at.partition).mayBeScanned(at.offset) {
+		return false
+	}
+	o := s.window.assignment.of(at.partition)
+	return o == nil || o.cursor.Load() <= at.offset
+}
+
 // loadLayout gets a layout of the topic that is no older than a partition.
 func (s *send) loadLayout(ctx context.Context, id int64) (err error) {
 	writers, topic := s.queue.opts.Writers, s.queue.spec.Topic
@@ -145,7 +171,7 @@ func (s *send) proveBeforeWrite(ctx context.Context) {
 	mandated := s.mandated()
 	for i := range s.entries {
 		e := &s.entries[i]
-		if s.reservations[i].Duplicate {
+		if e.skipped {
 			continue
 		}
 		if !mandated {
@@ -164,16 +190,16 @@ func (s *send) proveBeforeWrite(ctx context.Context) {
 	}
 }
 
-// encode returns the records of the messages that are neither duplicates nor failed.
+// encode returns the records of the messages that are neither skipped nor failed.
 func (s *send) encode(messages []codec.Message) []partition.Message {
 	records := make([]partition.Message, 0, len(messages))
 	private := s.queue.PrivateDeduplication()
 	storeChecked := s.queue.opts.Level() >= format.Ranges
 	for i, m := range messages {
-		if s.reservations[i].Duplicate || s.entries[i].err != nil {
+		if s.entries[i].skipped || s.entries[i].err != nil {
 			continue
 		}
-		m.PrivateDeduplication = private
+		m.PrivateDeduplication = private || s.entries[i].spare
 		var checked codec.Checked
 		if storeChecked {
 			checked = s.entries[i].checked
@@ -193,16 +219,18 @@ func (s *send) noteResults(results []partition.Result) {
 	s.endOverlap()
 	for i := range s.entries {
 		e := &s.entries[i]
-		if s.reservations[i].Duplicate || e.err != nil {
+		if e.skipped || e.err != nil {
 			continue
 		}
 		e.result = results[0]
 		results = results[1:]
 		e.err = e.result.Err
 		e.stored = e.err == nil
-		e.first = position{e.result.Partition, e.result.Offset}
+		if !e.spare {
+			e.first = position{e.result.Partition, e.result.Offset}
+		}
 		if e.stored && !e.result.Located {
-			s.window.coverage.of(e.first.partition).wrote(e.first.offset)
+			s.window.coverage.of(e.result.Partition).wrote(e.result.Offset)
 		}
 		rejected := errors.Is(e.err, partition.ErrThrottled) || errors.Is(e.err, partition.ErrOverloaded)
 		if !e.stored && !rejected {
@@ -216,7 +244,7 @@ func (s *send) findFirsts(ctx context.Context) {
 	var suspects []suspect
 	for i := range s.entries {
 		e := &s.entries[i]
-		if !e.stored {
+		if !e.stored || e.spare {
 			continue
 		}
 		e.err = s.awaitCoverage(ctx, e.first)
@@ -321,7 +349,7 @@ func (s *send) confirmFirst(ctx context.Context, e *sendEntry) error {
 	if err := s.proofs.confirm(ctx, e.first.partition); err != nil {
 		return err
 	}
-	if e.stored && !e.repeated {
+	if !e.repeated {
 		return nil // The first message is the entry's own.
 	}
 	dropped, err := s.proofs.dropped(ctx, e.first)
@@ -330,6 +358,7 @@ func (s *send) confirmFirst(ctx context.Context, e *sendEntry) error {
 	}
 	key := s.window.rules.deduplicationKey(e.id)
 	s.window.of(key).retract(key, time.Now().UnixMilli(), e.first.partition, e.first.offset)
+	s.window.withdraw(position{e.first.partition, e.first.offset + 1}, s.layout) // It may have hidden a later message.
 	return fmt.Errorf("%w: the earlier message with this deduplication ID was not delivered", ErrUnavailable)
 }
 

@@ -1,0 +1,97 @@
+package consumer_test
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"sqsgate/codec"
+	"sqsgate/consumer"
+	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testserver"
+	"sqsgate/partition"
+)
+
+// These tests store a copy that the owner drops. A read of IDs no longer finds its original, and takes it for the first
+// message with the ID.
+
+// writeUnchecked stores a message as another writer does, and returns its offset.
+func (g *fifoGateway) writeUnchecked(id, body string) int64 {
+	t := g.s.t
+	t.Helper()
+	record, err := codec.Encode(&codec.Message{Body: []byte(body), GroupID: "g", DeduplicationID: id, DelaySeconds: -1, PrivateDeduplication: true})
+	testcheck.Must(t, err)
+	result := g.pool.Write(t.Context(), partition.Topic{Path: topic, FIFO: true}, []partition.Message{{Group: "g", Record: record}})[0]
+	testcheck.Must(t, result.Err)
+	return result.Offset
+}
+
+// sendInVain makes a send with an unknown outcome, after which sends read IDs again. meanwhile replaces its write.
+func (g *fifoGateway) sendInVain(meanwhile func()) {
+	g.q.Send(g.s.t.Context(), batchOf("in vain"), func([]partition.Message) []partition.Result {
+		meanwhile()
+		return []partition.Result{{Err: partition.ErrUnavailable}}
+	})
+}
+
+// drainBehindBacklog is drain for a queue that also has the messages of fillReadahead.
+func (g *fifoGateway) drainBehindBacklog(want ...string) {
+	g.s.t.Helper()
+	var got []string
+	for range 5000 {
+		received := g.s.receive(g.q, 3*time.Second)
+		if len(received) == 0 {
+			break
+		}
+		got = append(got, slices.DeleteFunc(bodies(received), func(body string) bool { return strings.HasPrefix(body, "bbb") })...)
+		g.s.delete(g.q, received...)
+	}
+	if !slices.Equal(got, want) {
+		g.s.t.Errorf("received %q, want %q", got, want)
+	}
+}
+
+// The copy is stored between the description of a purge and the purge.
+func TestSendIsNoDuplicateOfADroppedMessage(t *testing.T) {
+	for _, hidesAnother := range []bool{false, true} {
+		inFailover(t, testserver.NoProfile, "messageGroup", func(t *testing.T, f *succession) {
+			g := f.takeOver()
+			original := g.send("x", "original")
+			g.drain("original")
+			var first int64
+			g.sendInVain(func() {
+				g.writeUnchecked("x", "copy")
+				f.fillReadahead()
+				testcheck.Must(t, g.q.PurgeTo(t.Context(), []consumer.Offsets{{End: original.Offset + 1}}))
+				if hidesAnother {
+					first = g.writeUnchecked("x", "first after the purge")
+				}
+			})
+			before := g.send("reads the copy", "m")
+			if !hidesAnother {
+				first = before.Offset + 1
+			}
+			wantRejected(t, g.sendAfter("x", "new X", func() {}))
+			wantSame(t, g.send("x", "new X"), consumer.Written{Offset: first})
+		})
+	}
+}
+
+// The copy lies behind a backlog, so the owner has not judged it when the ID is sent again.
+func TestSpareReplacesAnUnloadedCopyOfAnExpiredID(t *testing.T) {
+	inFailover(t, testserver.NoProfile, "messageGroup", func(t *testing.T, f *succession) {
+		g := f.takeOver()
+		f.fillReadahead()
+		g.send("x", "original")
+		after(t, 4*time.Minute)
+		g.writeUnchecked("x", "copy")
+		counted := g.writeUnchecked("y", "only Y")
+		after(t, 70*time.Second)
+		g = f.takeOver()
+		g.send("x", "new X")
+		g.send("x", "repeated X")
+		wantSame(t, g.send("y", "repeated Y"), consumer.Written{Offset: counted})
+		g.drainBehindBacklog("original", "only Y", "new X")
+	})
+}
