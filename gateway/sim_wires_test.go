@@ -104,6 +104,13 @@ func (g *gate) sessions(method string) map[string]int {
 	return counts
 }
 
+// isClear reports whether the gate has no fault, so that a message may take the direct path around it.
+func (g *gate) isClear(life context.Context) bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return life.Err() == nil && g.shut == nil && g.lag.Load() == 0 && g.filter.Load() == nil
+}
+
 var errGateCut = status.Error(codes.Unavailable, "the wire is cut")
 
 // pass waits until the gate lets through a message that was sent in the given life of the gate.
@@ -168,6 +175,9 @@ func (b behindGate) RegisterService(of *grpc.ServiceDesc, impl any) {
 			defer cancel()
 			gated := &gatedStream{ServerStream: stream, g: b.g, ctx: ctx, life: life, sending: make(chan struct{}, 1)}
 			defer b.g.track(gated, of.Streams[i].StreamName)()
+			if direct, ok := grpc.ServerTransportStreamFromContext(ctx).(interface{ Filter(func(any) bool) }); ok {
+				direct.Filter(func(any) bool { return b.g.isClear(life) })
+			}
 			go func() { served <- serve(srv, gated) }()
 			select {
 			case err := <-served:
