@@ -13,7 +13,7 @@ func (s *Server) deleteQueue(ctx context.Context, c *call, r *api.QueueRequest) 
 	if err != nil {
 		return nil, err
 	}
-	if err := s.guard.mayDelete(c, &q.Queue); err != nil {
+	if err := s.guard.mayDelete(ctx, c, &q.Queue); err != nil {
 		return nil, err
 	}
 	_, err = s.opts.Catalog.Delete(ctx, q.Name)

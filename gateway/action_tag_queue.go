@@ -19,6 +19,9 @@ func (s *Server) tagQueue(ctx context.Context, c *call, r *api.TagQueueRequest) 
 	if err := api.CheckTags(r.Tags, q.Tags); err != nil {
 		return nil, err
 	}
+	if err := s.guard.mayChangeTags(c, &q.Queue); err != nil {
+		return nil, err
+	}
 	_, err = s.opts.Catalog.SetTags(ctx, q.Name, r.Tags, nil)
 	return &api.Nothing{}, err
 }

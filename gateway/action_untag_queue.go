@@ -15,6 +15,9 @@ func (s *Server) untagQueue(ctx context.Context, c *call, r *api.UntagQueueReque
 	if len(r.Keys) == 0 {
 		return nil, api.Missing("TagKeys")
 	}
+	if err := s.guard.mayChangeTags(c, &q.Queue); err != nil {
+		return nil, err
+	}
 	_, err = s.opts.Catalog.SetTags(ctx, q.Name, nil, r.Keys)
 	return &api.Nothing{}, err
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"sqsgate/gateway/api"
+	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/sns"
 )
 
@@ -14,6 +15,7 @@ type demand struct {
 	source       string // the queue that acts for the caller, if any
 	endpoint     string // the subscribed queue, if the action is sns:Subscribe and the call is not
 	wholeTopic   bool   // the action configures all queues and SNS topics on the YDB topic
+	because      string // why a shared YDB topic makes the call need it; "" for other demands
 }
 
 func (d *demand) onTopic() bool { return strings.HasPrefix(d.action, sns.ActionPrefix) }
@@ -61,17 +63,30 @@ func (g *guard) check(c *call, d demand) error {
 			}
 		}
 	}
-	switch {
-	case allowed:
+	if allowed {
 		return nil
-	case own: // other callers must not learn that the resource exists
-		return g.opts.notAuthorized(c, qualified(d.action), g.arn(d)+" with an explicit deny in a resource-based policy")
-	case named:
-		return g.opts.notAuthorized(c, qualified(d.action), g.arn(d)+" and on the other queues and topics that share its YDB topic")
-	case c.event.sns:
-		return g.opts.notAuthorized(c, qualified(d.action), g.arn(d))
 	}
-	return denied(g.arn(d))
+	return g.denial(c, d, named, own)
+}
+
+// denial returns the error for a demand that is not met. named and own are the results of keyRights.
+func (g *guard) denial(c *call, d demand, named, own bool) error {
+	resource := g.arn(d)
+	switch {
+	case own: // other callers must not learn that the resource exists
+		resource += " with an explicit deny in a resource-based policy"
+		if !d.onTopic() && g.isShared(&catalog.Queue{Name: g.canonical(d.name)}) {
+			resource += " on its YDB topic"
+		}
+	case named:
+		resource += " and on the other queues and topics that share its YDB topic"
+	case !c.event.sns && d.because == "":
+		return denied(resource)
+	}
+	if d.because != "" {
+		resource += ", which is needed because " + d.because
+	}
+	return g.opts.notAuthorized(c, qualified(d.action), resource)
 }
 
 // mayAskDelivery rejects a caller who may not have SNS deliver to a queue. A Deny does not apply to a caller
@@ -114,7 +129,7 @@ func (g *guard) keyAllows(c *call, action, name string) bool {
 		return true
 	}
 	// Only a prefix that spells out the default consumer names its queue. "orders@" does not cover orders.
-	return canonical != name && c.caller.Allows(action, name) && !c.caller.Allows(action, name[:len(name)-1])
+	return c.caller.AllowsAction(action) && c.caller.HasQueuePrefix(canonical+"@"+g.opts.DefaultConsumer)
 }
 
 // canonical returns the name of a queue without the default consumer.

@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"context"
 	"maps"
 	"slices"
 	"strings"
@@ -128,14 +129,17 @@ func (g *guard) deniedByOthers(r *policy.Request, q *catalog.Queue, wholeTopic b
 }
 
 // grantedByOthers reports whether the caller's own rights or policies allow a request on the other queues and
-// SNS topics that it writes to. c is nil for an SNS delivery. The reason is empty if no policy was needed.
+// SNS topics that it writes to. The reason is empty if no policy was needed.
 func (g *guard) grantedByOthers(c *call, r *policy.Request, q *catalog.Queue) (allowed bool, reason string) {
-	if useOf(r.Action) != writing {
+	// Only an administrator of the YDB topic can have set the Allow of an SNS delivery. If the delivery needed
+	// more, whoever adds a consumer would make SNS drop the publications for all others.
+	isDelivery := c == nil
+	if useOf(r.Action) != writing || isDelivery {
 		return true, ""
 	}
 	var grant, denial string
 	allowed = g.coversOthers(q, func(other *catalog.Queue) bool {
-		if action, name := writing.on(other); c != nil && g.keyAllows(c, action, name) {
+		if action, name := writing.on(other); g.keyAllows(c, action, name) {
 			return true
 		}
 		indirect := g.restate(r, writing, q, other)
@@ -243,17 +247,30 @@ func (g *guard) mayRedriveSubscription(c *call, topic *catalog.Queue, queue stri
 	return g.require(c, demand{action: "sns:Subscribe", name: name, endpoint: queue}, copiesShared)
 }
 
-// mayDelete checks what the deletion of a queue or SNS topic needs beyond its own action. The messages of a
-// shared YDB topic stay, and a Deny that protects them does not.
-func (g *guard) mayDelete(c *call, q *catalog.Queue) error {
-	if !g.isShared(q) {
+// mayChangeTags checks what a change of tags needs beyond its own action.
+func (g *guard) mayChangeTags(c *call, q *catalog.Queue) error {
+	if !g.isShared(q) || !g.policyOf(q).UsesResourceTags() {
 		return nil
 	}
-	p := g.policies.policyFor(&policy.Request{Account: g.opts.Account, Region: g.opts.Region}, q)
-	if !slices.ContainsFunc(p.Statements, func(s policy.Statement) bool { return s.Deny }) {
+	return g.mayAdminister(c, q, "a Policy on a shared YDB topic depends on the tags")
+}
+
+// mayDelete checks what the deletion of a queue or SNS topic needs beyond its own action. The messages of a
+// shared YDB topic stay, and a Deny that protects them does not. That also holds if only other applications share it.
+func (g *guard) mayDelete(ctx context.Context, c *call, q *catalog.Queue) error {
+	if topicPath(q) == "" || !g.policyOf(q).HasDeny() {
 		return nil
+	}
+	if !g.isShared(q) {
+		if stays, err := g.opts.Catalog.OutlivedByTopic(ctx, q.Name); err != nil || !stays {
+			return err
+		}
 	}
 	return g.mayAdminister(c, q, "the deletion removes a Deny from a shared YDB topic")
+}
+
+func (g *guard) policyOf(q *catalog.Queue) *policy.Policy {
+	return g.policies.policyFor(&policy.Request{Account: g.opts.Account, Region: g.opts.Region}, q)
 }
 
 // mayAdminister rejects a caller who may not configure the whole YDB topic of q.
@@ -263,9 +280,6 @@ func (g *guard) mayAdminister(c *call, q *catalog.Queue, because string) error {
 
 // require is check for a permission that a request needs only because of a shared YDB topic. A denial says so.
 func (g *guard) require(c *call, d demand, because string) error {
-	err := g.check(c, d)
-	if !isDenial(err) {
-		return err
-	}
-	return g.opts.notAuthorized(c, qualified(d.action), g.arn(d)+", which is needed because "+because)
+	d.because = because
+	return g.check(c, d)
 }

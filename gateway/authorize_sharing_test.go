@@ -105,11 +105,11 @@ func TestCachedGrantsBelongToOneKey(t *testing.T) {
 	})
 }
 
-func TestDeliveryNeedsAGrantForTheWholeTopic(t *testing.T) {
+func TestOnlyADenyOfAnotherQueueStopsADelivery(t *testing.T) {
 	t.Parallel()
 	inBubble(t, parts{gateway: enforcePolicies}, func(t *testing.T, s *stack) {
-		s.store("orders")
-		s.store("orders@billing", grantToTopic("t"))
+		s.store("orders", grantToTopic("t"))
+		s.store("orders@billing")
 		topic := s.fanOut("t", nil)
 		s.subscribeRaw(topic, "orders@billing")
 		publish := func(body string) {
@@ -117,11 +117,77 @@ func TestDeliveryNeedsAGrantForTheWholeTopic(t *testing.T) {
 			elapse(t, 5*time.Second)
 		}
 		publish("ungranted")
-		s.store("orders", grantToTopic("t"))
+		s.store("orders", statementOf("Allow", shopUser, "sqs:ReceiveMessage"))
+		s.store("orders@billing", grantToTopic("t"))
+		s.store("orders@reader")
 		publish("granted")
 		s.store("orders@audit", statementOf("Deny", service, "sqs:SendMessage"))
 		publish("denied")
-		s.wantBodies("orders", "granted")
+		s.wantBodies("orders@billing", "granted")
+	})
+}
+
+func TestDeletionLiftsNoDenyFromMessagesThatStay(t *testing.T) {
+	t.Parallel()
+	inBubble(t, withKeys(t, "enforce", sigv4.Key{AccessKeyID: "SHOP"}), func(t *testing.T, s *stack) {
+		deny := []string{statementOf("Deny", shopUser, "sqs:ReceiveMessage"), statementOf("Deny", shopUser, "sqs:SetQueueAttributes")}
+		s.makeTopic("/local/theirs", 1, "ydb-sqs-consumer", "analytics")
+		s.store("theirs", deny...)
+		s.wantAs("SHOP", "DeleteQueue", object{"QueueUrl": "theirs"}, "403 explicit deny in a resource-based policy, which is needed because the deletion removes a Deny")
+		s.wantAs("ADMIN", "DeleteQueue", object{"QueueUrl": "theirs"}, "200")
+
+		// A consumer that is added before the topic is dropped would keep the topic.
+		s.store("pay", deny...)
+		s.control.Delay("DropTopic", 1, time.Second)
+		var deleting sync.WaitGroup
+		deleting.Go(func() { s.wantAs("SHOP", "DeleteQueue", object{"QueueUrl": "pay"}, "200") })
+		elapse(t, 500*time.Millisecond)
+		if s.catalog.Has("pay") || s.describe("/local/pay") == nil {
+			t.Error("the deletion is not between its record and the drop")
+		}
+		s.wantAs("SHOP", "CreateQueue", queueWith("pay@shop", nil), "403 explicit deny in a resource-based policy on its YDB topic")
+		deleting.Wait()
+		s.wantAs("SHOP", "CreateQueue", queueWith("pay@shop", nil), "200")
+	})
+}
+
+func TestTagsThatASharedPolicyUsesNeedItsAdministrator(t *testing.T) {
+	t.Parallel()
+	p := withKeys(t, "enforce", sigv4.Key{AccessKeyID: "BILLING", Queues: []string{"orders@billing"}, Topics: []string{"feed"}})
+	inBubble(t, p, func(_ *testing.T, s *stack) {
+		const ifTagged = `"Condition":{"StringEquals":{"aws:ResourceTag/pii":"yes"}}`
+		tag := object{"QueueUrl": "orders@billing", "Tags": object{"pii": "yes"}}
+		untag := object{"QueueUrl": "orders@billing", "TagKeys": []string{"pii"}}
+		s.store("orders@billing", statementOf("Deny", shopUser, "sqs:ReceiveMessage"))
+		s.wantAs("BILLING", "TagQueue", tag, "200")
+		s.store("orders@billing", statementOf("Deny", shopUser, "sqs:ReceiveMessage", ifTagged))
+		s.wantAs("BILLING", "TagQueue", tag, "403 depends on the tags")
+		s.wantAs("BILLING", "UntagQueue", untag, "403 depends on the tags")
+		s.wantAs("ADMIN", "UntagQueue", untag, "200")
+
+		topicPolicy := accessPolicy(statementOf("Deny", shopUser, "sns:Subscribe", ifTagged))
+		s.wantOutcome(s.snsAs("ADMIN", "CreateTopic", newTopic("feed", "YdbTopic", "orders", "Policy", topicPolicy)...), "200")
+		s.wantOutcome(s.snsAs("BILLING", "TagResource", "ResourceArn", topicPrefix+"feed", "Tags.member.1.Key", "pii", "Tags.member.1.Value", "yes"), "403")
+		s.wantOutcome(s.snsAs("BILLING", "UntagResource", "ResourceArn", topicPrefix+"feed", "TagKeys.member.1", "pii"), "403")
+		s.wantOutcome(s.snsAs("ADMIN", "UntagResource", "ResourceArn", topicPrefix+"feed", "TagKeys.member.1", "pii"), "200")
+	})
+}
+
+func TestPrefixWithTheDefaultConsumerNamesItsQueue(t *testing.T) {
+	t.Parallel()
+	const full = "orders@ydb-sqs-consumer"
+	p := withKeys(t, "off",
+		sigv4.Key{AccessKeyID: "BOTH", Queues: []string{"orders@", full, "dead"}},
+		sigv4.Key{AccessKeyID: "EXACT", Queues: []string{full, "dead"}})
+	inBubble(t, p, func(_ *testing.T, s *stack) {
+		for _, name := range []string{"orders", "orders@billing", "dead"} {
+			s.store(name)
+		}
+		for _, key := range []string{"BOTH", "EXACT"} {
+			s.wantAs(key, "SendMessage", sendTo(full), "200")
+			s.wantAs(key, "SetQueueAttributes", changeOf(full, redriveTo("dead")), "200")
+		}
+		s.wantAs("EXACT", "ReceiveMessage", object{"QueueUrl": "orders@billing"}, "403")
 	})
 }
 

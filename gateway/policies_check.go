@@ -3,7 +3,6 @@ package gateway
 import (
 	"fmt"
 	"log/slog"
-	"slices"
 	"strings"
 
 	"sqsgate/gateway/api"
@@ -38,8 +37,7 @@ func (p *policies) check(service, name, text string) error {
 	if names := joinClipped(compiled.Inapplicable(arn)); p.shouldWarn(arn, names) {
 		log.Warn("policy has statements whose Resource cannot match its own queue or topic", slog.String("statements", names))
 	}
-	hasDeny := slices.ContainsFunc(compiled.Statements, func(s policy.Statement) bool { return s.Deny })
-	if hasDeny && p.opts.Policies == policiesOff && p.opts.Auth != nil {
+	if compiled.HasDeny() && p.opts.Policies == policiesOff && p.opts.Auth != nil {
 		p.opts.Logger.Warn("policy has a Deny that is not enforced; set --auth-policies enforce", slog.String("service", service), slog.String("name", name))
 	}
 	return nil

@@ -165,7 +165,12 @@ func (m *sharingModel) mayAskDelivery(a *actor, queue string) bool {
 	return withoutPolicies.reachesAll(a, m.queue(queue)) || m.mayWrite(a, m.queue(queue))
 }
 
-// permits reports whether a message may take a route now.
+// permits reports whether a message may take a route now. The Allow of an SNS delivery stands for the whole YDB topic,
+// because only its administrator can set one.
 func (m *sharingModel) permits(r route) bool {
-	return r.target == "" || !m.enforced || m.mayWrite(deliverer, m.queue(r.target))
+	if r.target == "" || !m.enforced {
+		return true
+	}
+	q := m.queue(r.target)
+	return m.granted(deliverer, writing, q) && !m.barred(deliverer, writing, q.path)
 }

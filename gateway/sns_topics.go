@@ -70,7 +70,7 @@ func (h *snsHandler) deleteTopic(ctx context.Context, c *call, r *sns.ResourceRe
 	}
 	t, err := h.topics.Topic(ctx, name)
 	if err == nil {
-		err = h.guard.mayDelete(c, &t.Entry)
+		err = h.guard.mayDelete(ctx, c, &t.Entry)
 	}
 	if err == nil {
 		err = h.topics.DeleteTopic(ctx, name)
@@ -181,6 +181,9 @@ func (h *snsHandler) tagResource(ctx context.Context, c *call, r *sns.TagRequest
 		err = sns.CheckTags(r.Tags, t.Tags)
 	}
 	if err == nil {
+		err = h.guard.mayChangeTags(c, &t.Entry)
+	}
+	if err == nil {
 		err = h.topics.TagTopic(ctx, t.Name, r.Tags, nil)
 	}
 	return &api.Nothing{}, ifMissing(err, errNoResource)
@@ -189,6 +192,9 @@ func (h *snsHandler) tagResource(ctx context.Context, c *call, r *sns.TagRequest
 // untagResource serves UntagResource. Unknown keys are ignored.
 func (h *snsHandler) untagResource(ctx context.Context, c *call, r *sns.UntagRequest) (*api.Nothing, error) {
 	t, err := h.topic(ctx, c, "ResourceArn", r.ARN)
+	if err == nil {
+		err = h.guard.mayChangeTags(c, &t.Entry)
+	}
 	if err == nil {
 		err = h.topics.TagTopic(ctx, t.Name, nil, r.Keys)
 	}

@@ -1,12 +1,13 @@
 package catalog
 
 import (
+	"context"
 	"math"
 	"slices"
 )
 
 // Sharing returns the queues and the SNS topics that use the topic at a path below the queue root, including
-// those whose creation is incomplete. It reads only memory, and its cost depends only on their number.
+// those whose creation or deletion is incomplete. It reads only memory.
 func (s SNS) Sharing(path string) (list []Queue) {
 	_, topic, _, err := s.c.names.parse(path)
 	if err != nil {
@@ -22,7 +23,26 @@ func (s SNS) Sharing(path string) (list []Queue) {
 			}
 		}
 	}
+	for _, e := range state.deleting {
+		if e.Topic == topic && !e.isSubscription() {
+			list = append(list, e.Queue)
+		}
+	}
 	return list
+}
+
+// OutlivedByTopic reports whether the topic of a queue would stay if the queue were deleted now, because it is a
+// changefeed or has other consumers. It returns the errors of Get.
+func (c *Catalog) OutlivedByTopic(ctx context.Context, name string) (bool, error) {
+	e, err := c.get(ctx, name)
+	if err != nil {
+		return false, err
+	}
+	t, err := c.server.describe(ctx, e.Topic)
+	if err != nil {
+		return false, asUnavailable(err)
+	}
+	return e.Changefeed || e.sharesTopic(t), nil
 }
 
 // addGuest adds an entry of s.queues to s.guests, if it is an SNS topic on a topic that it has not created.

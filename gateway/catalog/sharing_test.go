@@ -22,8 +22,12 @@ func TestSharing(t *testing.T) {
 		for _, q := range (&Catalog{names: state.names, state: state}).SNS().Sharing("a") {
 			got = append(got, q.Name)
 		}
-		if want := []string{"a", "a@x", "sns:topic:u", "sns:topic:v"}; !slices.Equal(got, want) {
+		if want := []string{"a", "a@x", "sns:topic:u", "sns:topic:v", "sns:topic:gone"}; !slices.Equal(got, want) {
 			t.Errorf("got %q, want %q", got, want)
+		}
+		state.apply(30, &record{Op: opDeleted, Name: "sns:topic:gone", Incarnation: 1})
+		if list := (&Catalog{names: state.names, state: state}).SNS().Sharing("a"); len(list) != 4 {
+			t.Errorf("%d entries share the topic after a completed deletion, want 4", len(list))
 		}
 	}
 }

@@ -128,6 +128,11 @@ func (i Identity) Allows(action, queueName string) bool {
 	return i.AllowsAction(action) && matchesPrefix(i.key.Queues, queueName)
 }
 
+// HasQueuePrefix reports whether the key lists exactly this prefix for queues.
+func (i Identity) HasQueuePrefix(prefix string) bool {
+	return i.key != nil && slices.Contains(i.key.Queues, prefix)
+}
+
 // AllowsTopic reports whether the holder may call an SNS action, such as "sns:Publish", on a topic.
 func (i Identity) AllowsTopic(action, topicName string) bool {
 	return i.AllowsAction(action) && matchesPrefix(i.key.Topics, topicName)

@@ -41,3 +41,14 @@ func (s *Statement) mayCover(arn string) bool {
 		return pattern{text: strings.Join(literals, anyText)}.match(arn, nil)
 	})
 }
+
+// HasDeny reports whether the policy has a Deny statement.
+func (p *Policy) HasDeny() bool {
+	return slices.ContainsFunc(p.Statements, func(s Statement) bool { return s.Deny })
+}
+
+// UsesResourceTags reports whether a decision can depend on the tags of the policy's resource.
+func (p *Policy) UsesResourceTags() bool {
+	isTag := func(key string) bool { return strings.HasPrefix(strings.ToLower(key), "aws:resourcetag/") }
+	return slices.ContainsFunc(p.Statements, func(s Statement) bool { return slices.ContainsFunc(s.keys, isTag) })
+}
