@@ -17,21 +17,19 @@ import (
 func (c *benchCommand) shards(ctx context.Context, s *streams, b *report.Bench) error {
 	for _, fifo := range []bool{false, true} {
 		rows := []report.Sharded{{Gateways: 1, Shards: 1}, {Gateways: 4, Shards: 1}, {Gateways: 4, Shards: 4}}
+		runs := make([][]report.Sharded, len(rows))
 		for range c.Repeat {
 			for i, row := range rows {
 				row.FIFO = fifo
 				if err := c.measureGateways(ctx, s, &row); err != nil {
 					return err
 				}
-				switch best := rows[i]; {
-				case best.Run == nil, row.Run.Broken() > 0: // A broken run is never hidden by a faster one.
-					rows[i] = row
-				case best.Run.Broken() == 0 && row.Busiest() < best.Busiest():
-					rows[i] = row
-				}
+				runs[i] = append(runs[i], row)
 			}
 		}
-		b.Sharded = append(b.Sharded, rows...)
+		for _, repeats := range runs {
+			b.Sharded = append(b.Sharded, report.MedianSharded(repeats))
+		}
 	}
 	return nil
 }

@@ -28,14 +28,17 @@ const (
 // the compactions of another, and the rows take turns.
 func (c *benchCommand) fanOut(ctx context.Context, _ *streams, b *report.Bench) error {
 	rows := []report.FanOut{{Action: "SendMessage", Queues: 1}, {Action: "Publish"}, {Action: "Publish", Queues: 1}, {Action: "Publish", Queues: 10}}
+	runs := make([][]report.FanOut, len(rows))
 	for range c.Repeat {
-		for i := range rows {
-			if err := c.withFanOut(ctx, &rows[i], c.fanOutCPU); err != nil {
+		for i, row := range rows {
+			if err := c.withFanOut(ctx, &row, c.fanOutCPU); err != nil {
 				return err
 			}
+			runs[i] = append(runs[i], row)
 		}
 	}
 	for i := range rows {
+		rows[i] = report.MedianFanOut(runs[i])
 		if rows[i].Queues == 0 {
 			continue
 		}
@@ -102,7 +105,7 @@ func (r *fanOutRun) create(conn *sqs.Conn) error {
 
 func (r *fanOutRun) body() []byte { return r.text.Body(r.size) }
 
-// fanOutCPU measures the server's CPU time per call, including delivery, and keeps the row's best run.
+// fanOutCPU measures the server's CPU time per call, including delivery.
 func (c *benchCommand) fanOutCPU(ctx context.Context, r *fanOutRun) error {
 	if err := r.load(ctx, c.Connections, c.Warmup/8); err != nil {
 		return err
@@ -115,10 +118,8 @@ func (c *benchCommand) fanOutCPU(ctx context.Context, r *fanOutRun) error {
 	}
 	cpu, _ := process.CPU(r.server.PID())
 	calls := float64(r.sent.Load() - sentBefore)
-	if micros := float64((cpu - cpuBefore).Microseconds()) / calls; r.row.PerSecond == 0 || micros < r.row.ServerMicros {
-		r.row.ServerMicros = micros
-		r.row.PerSecond = calls / time.Since(began).Seconds()
-	}
+	r.row.ServerMicros = float64((cpu - cpuBefore).Microseconds()) / calls
+	r.row.PerSecond = calls / time.Since(began).Seconds()
 	return nil
 }
 

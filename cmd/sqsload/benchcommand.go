@@ -12,7 +12,6 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"sqsgate/cmd/sqsload/limits"
 	"sqsgate/cmd/sqsload/load"
 	"sqsgate/cmd/sqsload/process"
 	"sqsgate/cmd/sqsload/report"
@@ -23,9 +22,9 @@ type benchCommand struct {
 	serverFlags
 	Duration time.Duration `group:"load" default:"8s" help:"Duration of the measurement in each run. Runs with a distant topic server take a quarter of it."`
 	Warmup   time.Duration `group:"load" default:"2s" help:"Duration of the warm-up before each measurement."`
-	Repeat   int           `group:"load" default:"3" help:"Number of runs of each benchmark. The best counts, because the machine may be shared."`
+	Repeat   int           `group:"load" default:"3" help:"Number of runs of each benchmark. The tables show the median run."`
 	Messages int           `group:"load" default:"1000000" help:"Backlog size for the memory benchmark, which follows the send and cycle benchmarks; 0 skips it."`
-	Only     []string      `group:"load" placeholder:"NAME" help:"Run only these benchmarks: send, send-batch, cycle (or life), cycle-batch (or life-batch), single, round-trips, distance, sns, sns-filters, shards, quota."`
+	Only     []string      `group:"load" placeholder:"NAME" help:"Run only these benchmarks: send, send-batch, cycle (or life), cycle-batch (or life-batch), ydb (those four with a separate topic server), single, round-trips, distance, sns, sns-filters, shards, quota."`
 	Profiles string        `group:"output" type:"path" placeholder:"DIR" help:"Write the server's CPU and heap profiles to this directory. They come from an extra run that does not count."`
 }
 
@@ -45,11 +44,15 @@ type benchmark struct {
 	run  func(context.Context, *streams, *report.Bench) error
 }
 
-// benchmarks returns all benchmarks, in the order in which they run.
+// benchmarks returns all benchmarks, in the order in which they run. Each workload runs with --ydb
+// right after it ran with the embedded server, because the machine's speed varies.
 func (c *benchCommand) benchmarks() (all []benchmark) {
 	for _, aim := range aims() {
 		all = append(all, benchmark{aim.Scenario, func(ctx context.Context, s *streams, b *report.Bench) error {
-			return c.figure(ctx, s, aim, b)
+			return c.embeddedFigure(ctx, s, aim, b)
+		}})
+		all = append(all, benchmark{"ydb", func(ctx context.Context, s *streams, b *report.Bench) error {
+			return c.ydbFigure(ctx, s, aim, b)
 		}})
 	}
 	return append(all,
@@ -67,7 +70,9 @@ func (c *benchCommand) benchmarks() (all []benchmark) {
 func (c *benchCommand) checkOnly() error {
 	var names []string
 	for _, b := range c.benchmarks() {
-		names = append(names, b.name)
+		if !slices.Contains(names, b.name) {
+			names = append(names, b.name)
+		}
 	}
 	for _, only := range c.Only {
 		if !slices.Contains(names, string(canonicalScenario(only))) {
@@ -131,34 +136,6 @@ func (c *benchCommand) wants(scenario string) bool {
 		}
 	}
 	return false
-}
-
-// figure measures one scenario on a fresh server, each run on a new queue. It measures the
-// machine first, because the machine's capacity varies from minute to minute.
-func (c *benchCommand) figure(ctx context.Context, s *streams, aim report.Aim, b *report.Bench) error {
-	machine, err := limits.Measure(ctx, limits.Options{Dir: c.dataRoot(), Body: int(c.Body), Connections: c.Connections, Echo: echo()})
-	if err != nil {
-		return err
-	}
-	return c.withServer(ctx, func(server *process.Server) error {
-		o, err := c.options(server)
-		if err != nil {
-			return err
-		}
-		o.Scenario = load.Scenario(aim.Scenario)
-		o.Warmup = c.Warmup
-		o.Duration = c.Duration
-		f := report.Figure{Aim: aim, Limits: &machine}
-		for range c.Repeat {
-			r, err := c.load(ctx, s, o)
-			if err != nil {
-				return err
-			}
-			f.Runs = append(f.Runs, r)
-		}
-		b.Figures = append(b.Figures, f)
-		return c.profile(ctx, s, server, o, aim.Scenario)
-	})
 }
 
 // profile takes the server's CPU profile over the measured time of one more run, if --profiles is set.

@@ -93,6 +93,7 @@ Examples:
 
 	sqsload bench --server bin/sqsgate
 	sqsload bench --server bin/sqsgate --only send --messages 0
+	sqsload bench --server bin/sqsgate --only ydb
 	sqsload bench --server bin/sqsgate --only round-trips,distance
 	sqsload bench --server bin/sqsgate --only quota`
 }

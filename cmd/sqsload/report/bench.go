@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"runtime"
+	"slices"
 	"strings"
 )
 
@@ -43,6 +44,11 @@ func (f Figure) Best() *Run {
 	return best
 }
 
+// Median is the run with the median rate. The tables show it.
+func (f Figure) Median() *Run {
+	return medianBy(f.Runs, (*Run).Figure)
+}
+
 // Bench is a whole benchmark.
 type Bench struct {
 	Connections   int      `json:"connections"`
@@ -53,6 +59,10 @@ type Bench struct {
 	ResidentBytes int64    `json:"resident_bytes,omitempty"`
 	PeakBytes     int64    `json:"peak_resident_bytes,omitempty"`
 	MemoryAim     int64    `json:"resident_bytes_aim"`
+
+	// YDB has the benchmarks of Figures for a gateway that reaches a separate topic server with --ydb.
+	// They have no target, and the server's CPU time is the gateway's alone.
+	YDB []Figure `json:"ydb_figures,omitempty"`
 
 	RoundTrips []RoundTrips `json:"round_trips,omitempty"`
 	Distant    []Distant    `json:"distant,omitempty"`
@@ -72,7 +82,7 @@ func (b *Bench) Broken() int64 {
 
 func (b *Bench) broken() (total int64, checked bool) {
 	var runs []*Run
-	for _, f := range b.Figures {
+	for _, f := range slices.Concat(b.Figures, b.YDB) {
 		runs = append(runs, f.Runs...)
 	}
 	for _, d := range b.Distant {
@@ -115,29 +125,47 @@ func (b *Bench) Text(w io.Writer) error {
 	return printText(w, text.String())
 }
 
+// labeledFigures yields the throughput results with their names in the tables.
+func (b *Bench) labeledFigures(yield func(string, Figure) bool) {
+	for _, f := range b.Figures {
+		if !yield(f.label(), f) {
+			return
+		}
+	}
+	for _, f := range b.YDB {
+		if !yield("--ydb: "+f.label(), f) {
+			return
+		}
+	}
+}
+
 // throughput formats the results with a local topic server, if there are any.
 func (b *Bench) throughput() string {
-	if len(b.Figures) == 0 {
+	if len(b.Figures)+len(b.YDB) == 0 {
 		return ""
 	}
 	t := new(strings.Builder)
-	fmt.Fprintf(t, "%d connections, %d byte bodies, durable; client and server on the same %d cores; best of %d\n\n",
+	fmt.Fprintf(t, "%d connections, %d byte bodies, durable; client and server on the same %d cores; median of %d\n\n",
 		b.Connections, b.Body, runtime.NumCPU(), b.Repeat)
 	fmt.Fprintln(t, "benchmark\tmessages/s\ttarget\tall runs\tp50 ms\tp99 ms\tserver us/call\tclient us/call\terrors\tload average\t")
-	for _, f := range b.Figures {
-		best := f.Best()
+	for label, f := range b.labeledFigures {
+		median := f.Median()
 		all := make([]string, 0, len(f.Runs))
 		for _, r := range f.Runs {
 			all = append(all, fmt.Sprintf("%.0f", r.Figure()))
 		}
-		server := 0.0
-		if best.Server != nil {
-			server = best.Server.CPUMicrosPerCall
+		target := "-"
+		if f.Want > 0 {
+			target = fmt.Sprintf("%.0f", f.Want)
 		}
-		call := best.Operation()
-		fmt.Fprintf(t, "%s\t%.0f\t%.0f\t%s\t%.2f\t%.2f\t%.1f\t%.1f\t%d\t%.1f\t\n",
-			f.label(), best.Figure(), f.Want, strings.Join(all, " "), call.P50MS, call.P99MS,
-			server, best.Client.CPUMicrosPerCall, best.TotalErrors(), best.Machine.LoadAfter)
+		server := 0.0
+		if median.Server != nil {
+			server = median.Server.CPUMicrosPerCall
+		}
+		call := median.Operation()
+		fmt.Fprintf(t, "%s\t%.0f\t%s\t%s\t%.2f\t%.2f\t%.1f\t%.1f\t%d\t%.1f\t\n",
+			label, median.Figure(), target, strings.Join(all, " "), call.P50MS, call.P99MS,
+			server, median.Client.CPUMicrosPerCall, median.TotalErrors(), median.Machine.LoadAfter)
 	}
 	return align(t.String()) + b.ratios()
 }
@@ -146,21 +174,21 @@ func (b *Bench) throughput() string {
 func (b *Bench) ratios() string {
 	t := new(strings.Builder)
 	fmt.Fprintln(t, "\nratio to this machine\tcalls / bare HTTP\tserver CPU / bare HTTP\tmessages / group commit\tbare HTTP/s\tbare HTTP us\tfdatasync/s\tgroup commit/s\t")
-	for _, f := range b.Figures {
+	for label, f := range b.labeledFigures {
 		if f.Limits == nil {
 			continue
 		}
-		best := f.Best()
+		median := f.Median()
 		l := f.Limits
 		calls, server := 0.0, 0.0
-		if best.Seconds > 0 {
-			calls = float64(best.TotalCalls) / best.Seconds
+		if median.Seconds > 0 {
+			calls = float64(median.TotalCalls) / median.Seconds
 		}
-		if best.Server != nil {
-			server = best.Server.CPUMicrosPerCall
+		if median.Server != nil {
+			server = median.Server.CPUMicrosPerCall
 		}
-		fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%.0f\t%.1f\t%.0f\t%.0f\t\n", f.label(),
-			multiple(calls, l.Echo.PerSecond), multiple(server, l.Echo.ServerMicros), multiple(best.Figure(), l.Group.PerSecond),
+		fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%.0f\t%.1f\t%.0f\t%.0f\t\n", label,
+			multiple(calls, l.Echo.PerSecond), multiple(server, l.Echo.ServerMicros), multiple(median.Figure(), l.Group.PerSecond),
 			l.Echo.PerSecond, l.Echo.ServerMicros, l.Sync.PerSecond, l.Group.PerSecond)
 	}
 	return align(t.String())

@@ -29,6 +29,11 @@ type FanOut struct {
 	LatencyMS  float64 `json:"latency_ms,omitempty"` // of one round trip
 }
 
+// MedianFanOut returns the run of a row with the server's median CPU time.
+func MedianFanOut(runs []FanOut) FanOut {
+	return medianBy(runs, func(f FanOut) float64 { return f.ServerMicros })
+}
+
 // fanOut formats the fan-out benchmark, if it has run.
 func (b *Bench) fanOut() string {
 	if len(b.FanOut) == 0 {

@@ -70,7 +70,7 @@ func TestBench(t *testing.T) {
 	if err := b.Text(&out); err != nil {
 		t.Fatal(err)
 	}
-	for _, want := range []string{"send, receive, delete               0.25                    3.50                     0.50        20000          20.0          777           10000", "3000 5000 4000", "1000 queued messages: 5 MiB (peak 6 MiB), target below 1024 MiB", "check: nothing lost"} {
+	for _, want := range []string{"median of", "send, receive, delete               0.25                    3.50                     0.40        20000          20.0          777           10000", "3000 5000 4000", "1000 queued messages: 5 MiB (peak 6 MiB), target below 1024 MiB", "check: nothing lost"} {
 		if !strings.Contains(out.String(), want) {
 			t.Errorf("no %q in\n%s", want, out.String())
 		}

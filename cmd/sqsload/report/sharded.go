@@ -22,6 +22,17 @@ type Sharded struct {
 // Busiest returns the highest of Micros.
 func (s *Sharded) Busiest() float64 { return slices.Max(s.Micros) }
 
+// MedianSharded returns the run of a row in which the busiest gateway had the median CPU time.
+// It returns a run with violations instead if there is one, so that none is hidden.
+func MedianSharded(runs []Sharded) Sharded {
+	for _, s := range runs {
+		if s.Run.Broken() > 0 {
+			return s
+		}
+	}
+	return medianBy(runs, func(s Sharded) float64 { return s.Busiest() })
+}
+
 // sharded formats the benchmark of shards, if it has run.
 func (b *Bench) sharded() string {
 	if len(b.Sharded) == 0 {

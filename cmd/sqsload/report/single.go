@@ -9,10 +9,12 @@ import (
 type Single struct {
 	Scenario string `json:"scenario"`
 	InMemory bool   `json:"in_memory"`
-	// BareHTTP and Syncs are the best rates of a bare HTTP server and of the disk, with one client.
+	// BareHTTP and Syncs are the median rates of a bare HTTP server and of the disk, with one client.
 	BareHTTP float64 `json:"bare_http_per_second"`
 	Syncs    float64 `json:"fdatasync_per_second"`
 	Runs     []*Run  `json:"runs"`
+
+	machines []Limits // one for each run
 }
 
 // Name returns a name of the row that suits a file.
@@ -26,8 +28,9 @@ func (s *Single) Name() string {
 // Add adds a run and the measurement of the machine that preceded it.
 func (s *Single) Add(run *Run, machine Limits) {
 	s.Runs = append(s.Runs, run)
-	s.BareHTTP = max(s.BareHTTP, machine.Echo.PerSecond)
-	s.Syncs = max(s.Syncs, machine.Sync.PerSecond)
+	s.machines = append(s.machines, machine)
+	s.BareHTTP = medianBy(s.machines, func(l Limits) float64 { return l.Echo.PerSecond }).Echo.PerSecond
+	s.Syncs = medianBy(s.machines, func(l Limits) float64 { return l.Sync.PerSecond }).Sync.PerSecond
 }
 
 // single formats the benchmark with one connection, if it has run.
@@ -38,11 +41,11 @@ func (b *Bench) single() string {
 	t := new(strings.Builder)
 	fmt.Fprintln(t, "\none connection\tcalls/s\tserver us/call\tbare HTTP/s\tfdatasync/s\tcalls / bare HTTP\ttarget\tus/call above bare HTTP and a sync\ttarget\t")
 	for _, s := range b.Single {
-		best := Figure{Runs: s.Runs}.Best()
-		calls := float64(best.TotalCalls) / best.Seconds
+		median := Figure{Runs: s.Runs}.Median()
+		calls := float64(median.TotalCalls) / median.Seconds
 		server := 0.0
-		if best.Server != nil {
-			server = best.Server.CPUMicrosPerCall
+		if median.Server != nil {
+			server = median.Server.CPUMicrosPerCall
 		}
 		var ratioTarget, added, addedTarget string
 		if !s.InMemory {

@@ -1,0 +1,70 @@
+package main
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+
+	"sqsgate/cmd/sqsload/limits"
+	"sqsgate/cmd/sqsload/load"
+	"sqsgate/cmd/sqsload/process"
+	"sqsgate/cmd/sqsload/report"
+)
+
+// embeddedFigure measures one scenario on a fresh server with the embedded topic server.
+func (c *benchCommand) embeddedFigure(ctx context.Context, s *streams, aim report.Aim, b *report.Bench) error {
+	return c.withServer(ctx, func(server *process.Server) error {
+		f, err := c.figure(ctx, s, server, aim, aim.Scenario)
+		if err != nil {
+			return err
+		}
+		b.Figures = append(b.Figures, f)
+		return nil
+	})
+}
+
+// ydbFigure measures one scenario on a fresh gateway that reaches a separate topic server over gRPC.
+func (c *benchCommand) ydbFigure(ctx context.Context, s *streams, aim report.Aim, b *report.Bench) (err error) {
+	topics, err := process.StartTopicd(ctx, c.Server, c.dataRoot(), quotaOff)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, topics.Close()) }()
+	gateway, err := topics.StartGateway(ctx, "--peer-secret="+rand.Text())
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, gateway.Close()) }()
+	aim.Want = 0 // The targets are for the embedded server.
+	f, err := c.figure(ctx, s, gateway, aim, "ydb-"+aim.Scenario)
+	if err != nil {
+		return err
+	}
+	b.YDB = append(b.YDB, f)
+	return nil
+}
+
+// figure measures one scenario on server, each run on a new queue. It measures the machine first,
+// because the machine's capacity varies from minute to minute.
+func (c *benchCommand) figure(ctx context.Context, s *streams, server *process.Server, aim report.Aim, profileName string) (report.Figure, error) {
+	machine, err := limits.Measure(ctx, limits.Options{Dir: c.dataRoot(), Body: int(c.Body), Connections: c.Connections, Echo: echo()})
+	if err != nil {
+		return report.Figure{}, err
+	}
+	o, err := c.options(server)
+	if err != nil {
+		return report.Figure{}, err
+	}
+	o.Scenario = load.Scenario(aim.Scenario)
+	o.Warmup = c.Warmup
+	o.Duration = c.Duration
+	f := report.Figure{Aim: aim, Limits: &machine}
+	for range c.Repeat {
+		r, err := c.load(ctx, s, o)
+		if err != nil {
+			return report.Figure{}, err
+		}
+		f.Runs = append(f.Runs, r)
+	}
+	return f, c.profile(ctx, s, server, o, profileName)
+}
