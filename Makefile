@@ -27,9 +27,13 @@ export CGO_ENABLED := 0
 
 .DEFAULT_GOAL := help
 
+##@ Build and run
+
 .PHONY: help
 help: ## show this list
-	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## /{printf "  make %-13s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
+	@awk -F ':.*## ' ' \
+		/^##@ / { printf "%s%s\n", gap, substr($$0, 5); gap = "\n" } \
+		/^[a-z0-9-]+:.*## / { printf "  make %-14s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
 .PHONY: build
 build: ## build bin/sqsgate, bin/sqsload and bin/sqsimport
@@ -38,6 +42,12 @@ build: ## build bin/sqsgate, bin/sqsload and bin/sqsimport
 .PHONY: run
 run: build ## build and start the gateway with the embedded topic server
 	bin/sqsgate serve
+
+.PHONY: clean
+clean: ## remove binaries and tools
+	rm -rf bin .tools
+
+##@ Unit tests
 
 # VIRTUAL prints the packages with tests in virtual time. Under the race detector they run on one CPU: timers of
 # one bubble that fire on two CPUs at once share a race context, which crashes the detector (golang/go#78156).
@@ -76,21 +86,25 @@ test-bulk: ## run the slow unit tests: simulations and large backlogs; then the 
 test-race: ## run the unit tests under the race detector, including the slow ones that are not too large
 	$(call race,-timeout 30m)
 
-.PHONY: check
-check: check-source test-race ## run check-source and test-race
+.PHONY: sim
+SIM_FIRST ?= 1
+SIM_SEEDS ?= 1000
+SIM_FLEETS ?= 100
+SIM = $(if $(RACE),$(RACE_TEST) -cpu 1,go test) -run '^TestSimulation$$' -timeout 120m
+sim: ## run the simulations from seed SIM_FIRST: SIM_SEEDS seeds of the consumer, SIM_FLEETS of catalogs and whole gateways; RACE=1
+	$(if $(filter-out 0,$(SIM_SEEDS)),$(SIM) ./consumer -sim.first=$(SIM_FIRST) -sim.seeds=$(SIM_SEEDS))
+	$(if $(filter-out 0,$(SIM_FLEETS)),$(SIM) ./gateway/catalog ./gateway -sim.first=$(SIM_FIRST) -sim.seeds=$(SIM_FLEETS))
 
-.PHONY: check-source
-check-source: fmt-check lint compat ## check formatting, vet, lint, compatibility, the examples and the profile
-	go tool preprofile -i $(PROFILE) -o /dev/null
-	cd examples && go vet ./... && go build -o /dev/null ./...
+.PHONY: fuzz-short
+fuzz-short: ## run every fuzz test for FUZZTIME (5s)
+	@set -eu; grep -rl --include='*_test.go' '^func Fuzz' . | while read -r file; do \
+		for name in $$(sed -n 's/^func \(Fuzz[A-Za-z0-9_]*\)(.*/\1/p' "$$file"); do \
+			echo "== $$(dirname "$$file") $$name"; \
+			go test -run '^$$' -fuzz "^$$name\$$" -fuzztime $(FUZZTIME) -fuzzminimizetime 10x "$$(dirname "$$file")" < /dev/null; \
+		done; \
+	done
 
-.PHONY: vulncheck
-vulncheck: ## report known vulnerabilities in reachable code; queries the Go vulnerability database
-	go run golang.org/x/vuln/cmd/govulncheck@$(GOVULNCHECK_VERSION) ./...
-
-.PHONY: compat
-compat: build $(APIDIFF)-$(APIDIFF_VERSION) ## check that the release's Go API, flags, metrics and JSON fields still exist
-	tests/compat/run.sh $(APIDIFF) $(if $(RECORD),record)
+##@ Tests of the built binary
 
 .PHONY: e2e
 GATEWAYS ?= 1
@@ -100,6 +114,10 @@ e2e: build ## test the built binary in every deployment; GATEWAYS=3 spreads the 
 .PHONY: ui-test
 ui-test: build ## test the web console in headless Chromium; SCREENSHOTS=dir saves every page
 	cd tests/ui && SCREENSHOTS="$(abspath $(SCREENSHOTS))" SQSGATE_BIN=$(CURDIR)/bin/sqsgate go test -count=1 -parallel 3 -timeout 5m .
+
+.PHONY: hostile
+hostile: build ## run the end-to-end tests with malformed and abusive clients
+	SQSGATE_BIN=$(CURDIR)/bin/sqsgate go test -tags e2e -count=1 -timeout 5m -run '^TestHostile' -v ./e2e/
 
 .PHONY: faults
 faults: build ## run a load through stalled, throttled and cut sessions for DURATION (2m), chosen by SEED (1)
@@ -112,19 +130,6 @@ limits: build ## run each count in docs/limits.md at its stated value; ONLY=rege
 .PHONY: cluster-test
 cluster-test: build ## test the cluster YDB=grpc://host:port/database, with loads of DURATION (2m); report in bin/cluster-report.txt
 	YDB="$(YDB)" DURATION="$(DURATION)" e2e/cluster.sh
-
-.PHONY: hostile
-hostile: build ## run the end-to-end tests with malformed and abusive clients
-	SQSGATE_BIN=$(CURDIR)/bin/sqsgate go test -tags e2e -count=1 -timeout 5m -run '^TestHostile' -v ./e2e/
-
-.PHONY: sim
-SIM_FIRST ?= 1
-SIM_SEEDS ?= 1000
-SIM_FLEETS ?= 100
-SIM = $(if $(RACE),$(RACE_TEST) -cpu 1,go test) -run '^TestSimulation$$' -timeout 120m
-sim: ## run the simulations from seed SIM_FIRST: SIM_SEEDS seeds of the consumer, SIM_FLEETS of catalogs and whole gateways; RACE=1
-	$(if $(filter-out 0,$(SIM_SEEDS)),$(SIM) ./consumer -sim.first=$(SIM_FIRST) -sim.seeds=$(SIM_SEEDS))
-	$(if $(filter-out 0,$(SIM_FLEETS)),$(SIM) ./gateway/catalog ./gateway -sim.first=$(SIM_FIRST) -sim.seeds=$(SIM_FLEETS))
 
 .PHONY: sdk-suite
 sdk-suite: build ## run the topic and coordination tests of ydb-go-sdk against `sqsgate topicd`
@@ -143,16 +148,58 @@ npm-suite: build ## run @aws-sdk/client-sqs, sqs-consumer and ydb-sdk against th
 		echo "npm-suite skipped: npm is not installed"; \
 	fi
 
-.PHONY: bench
-bench: build ## measure throughput and round trips over HTTP (BENCHFLAGS="--repeat=1"), then run the Go benchmarks (BENCH=regexp BENCHTIME=1s)
-	bin/sqsload bench --server bin/sqsgate $(BENCHFLAGS)
-	go test -run '^$$' -bench '$(BENCH)' -benchtime $(BENCHTIME) -benchmem $(BENCHED)
+##@ Checks of the source
+
+.PHONY: check
+check: check-source test-race ## run check-source and test-race
+
+.PHONY: check-source
+check-source: fmt-check lint compat ## check formatting, vet, lint, compatibility, the examples and the profile
+	go tool preprofile -i $(PROFILE) -o /dev/null
+	cd examples && go vet ./... && go build -o /dev/null ./...
+
+.PHONY: lint
+lint: $(GOLANGCI)-$(GOLANGCI_VERSION) ## run golangci-lint
+	$(GOLANGCI) run ./...
+
+.PHONY: fmt-check
+fmt-check: $(GOLANGCI)-$(GOLANGCI_VERSION)
+	$(GOLANGCI) fmt --diff ./...
+
+.PHONY: compat
+compat: build $(APIDIFF)-$(APIDIFF_VERSION) ## check that the release's Go API, flags, metrics and JSON fields still exist
+	tests/compat/run.sh $(APIDIFF) $(if $(RECORD),record)
+
+.PHONY: vulncheck
+vulncheck: ## report known vulnerabilities in reachable code; queries the Go vulnerability database
+	go run golang.org/x/vuln/cmd/govulncheck@$(GOVULNCHECK_VERSION) ./...
+
+##@ Changes to the source
+
+.PHONY: fmt
+fmt: $(GOLANGCI)-$(GOLANGCI_VERSION) ## format all Go files
+	$(GOLANGCI) fmt ./...
+
+.PHONY: gen
+gen: ## regenerate generated files, such as docs/configuration.md
+	go generate ./...
 
 .PHONY: pgo
 pgo: build ## record a new profile for profile-guided optimization
 	rm -rf bin/profiles
 	bin/sqsload bench --server bin/sqsgate --only=send,send-batch,cycle,cycle-batch --repeat=1 --messages=0 --profiles bin/profiles
 	go tool pprof -proto -output $(PROFILE) bin/sqsgate bin/profiles/*.cpu.pprof
+
+.PHONY: rename-module
+rename-module: ## change the module path to the one it is hosted at: MODULE=example.org/team/sqsgate
+	go run ./internal/rename "$(MODULE)"
+
+##@ Benchmarks
+
+.PHONY: bench
+bench: build ## measure throughput and round trips over HTTP (BENCHFLAGS="--repeat=1"), then run the Go benchmarks (BENCH=regexp BENCHTIME=1s)
+	bin/sqsload bench --server bin/sqsgate $(BENCHFLAGS)
+	go test -run '^$$' -bench '$(BENCH)' -benchtime $(BENCHTIME) -benchmem $(BENCHED)
 
 # The two versions take turns, so that noise on a shared machine affects both.
 .PHONY: bench-compare
@@ -167,44 +214,15 @@ bench-compare: build ## compare this tree with BASE=revision side by side (SCENA
 	@for scenario in $(SCENARIOS); do echo "== $$scenario"; \
 		bin/sqsload compare --quiet --scenario $$scenario --server "base=bin/sqsgate-base" --server "new=bin/sqsgate" $(COMPAREFLAGS) || exit 1; done
 
-.PHONY: scaling
-scaling: build ## split a queue from 1 to 8 partitions under load, in about two minutes; charts in bin/scaling.html
-	bin/sqsload scaling --server bin/sqsgate --report bin/scaling.json --html bin/scaling.html $(SCALINGFLAGS)
-
 .PHONY: bench-consumer
 bench-consumer: ## benchmark the shared consumer: steps, memory, opening, and throughput with a backlog
 	go test ./consumer/lease -run '^$$' -bench 'Add|IDs|Life/.*/all' -benchtime 1000000x -count 3
 	go test ./consumer -run '^$$' -bench Open -benchtime 3x -count 3
 	go test ./consumer -run '^$$' -bench Lives -benchtime 30000x -count 3 -timeout 30m
 
-.PHONY: fuzz-short
-fuzz-short: ## run every fuzz test for FUZZTIME (5s)
-	@set -eu; grep -rl --include='*_test.go' '^func Fuzz' . | while read -r file; do \
-		for name in $$(sed -n 's/^func \(Fuzz[A-Za-z0-9_]*\)(.*/\1/p' "$$file"); do \
-			echo "== $$(dirname "$$file") $$name"; \
-			go test -run '^$$' -fuzz "^$$name\$$" -fuzztime $(FUZZTIME) -fuzzminimizetime 10x "$$(dirname "$$file")" < /dev/null; \
-		done; \
-	done
-
-.PHONY: gen
-gen: ## regenerate generated files, such as docs/configuration.md
-	go generate ./...
-
-.PHONY: rename-module
-rename-module: ## change the module path to the one it is hosted at: MODULE=example.org/team/sqsgate
-	go run ./internal/rename "$(MODULE)"
-
-.PHONY: fmt
-fmt: $(GOLANGCI)-$(GOLANGCI_VERSION) ## format all Go files
-	$(GOLANGCI) fmt ./...
-
-.PHONY: fmt-check
-fmt-check: $(GOLANGCI)-$(GOLANGCI_VERSION)
-	$(GOLANGCI) fmt --diff ./...
-
-.PHONY: lint
-lint: $(GOLANGCI)-$(GOLANGCI_VERSION) ## run golangci-lint
-	$(GOLANGCI) run ./...
+.PHONY: scaling
+scaling: build ## split a queue from 1 to 8 partitions under load, in about two minutes; charts in bin/scaling.html
+	bin/sqsload scaling --server bin/sqsgate --report bin/scaling.json --html bin/scaling.html $(SCALINGFLAGS)
 
 # The marker file next to a tool names its installed version.
 $(GOLANGCI)-$(GOLANGCI_VERSION):
@@ -218,9 +236,5 @@ $(APIDIFF)-$(APIDIFF_VERSION):
 	GOBIN=$(TOOLS) go install golang.org/x/exp/cmd/apidiff@$(APIDIFF_VERSION)
 	@rm -f $(APIDIFF)-v*
 	@touch $@
-
-.PHONY: clean
-clean: ## remove binaries and tools
-	rm -rf bin .tools
 
 include deploy/deploy.mk
