@@ -29,9 +29,7 @@ var (
 func TestGettingStarted(t *testing.T) {
 	t.Parallel()
 	clients := map[string]string{"stand-in": filepath.Join(t.TempDir(), "aws")}
-	if out, err := exec.Command("go", "build", "-o", clients["stand-in"], "./testdata/aws").CombinedOutput(); err != nil {
-		t.Fatalf("building the stand-in for the AWS CLI: %v\n%s", err, out)
-	}
+	buildStandIn(t, clients["stand-in"])
 	if cli, err := exec.LookPath("aws"); err == nil {
 		clients["cli"] = cli
 	}
@@ -55,6 +53,14 @@ func TestGettingStarted(t *testing.T) {
 				t.Error("the README has no example that promises output")
 			}
 		})
+	}
+}
+
+// buildStandIn builds the stand-in for the AWS CLI as the program at path.
+func buildStandIn(t *testing.T, path string) {
+	t.Helper()
+	if out, err := exec.Command("go", "build", "-o", path, "./testdata/aws").CombinedOutput(); err != nil {
+		t.Fatalf("building the stand-in for the AWS CLI: %v\n%s", err, out)
 	}
 }
 

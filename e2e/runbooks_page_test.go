@@ -59,7 +59,7 @@ func (r *runbook) run(block int, id, want string) string {
 	script := strings.ReplaceAll(r.blocks[block], "MESSAGE_ID", id)
 	cmd := exec.CommandContext(r.t.Context(), "sh", "-aec", ". ./variables\n"+script+"\nstatus=$?\nexport -p > variables.$$\nmv variables.$$ variables\nexit $status")
 	cmd.Dir = r.dir
-	cmd.Env = []string{"PATH=" + r.dir + ":" + os.Getenv("PATH"), "SQSGATE_ADMIN=" + r.d.AdminURL(), "SQSGATE_YES=true"}
+	cmd.Env = []string{"PATH=" + r.dir + ":" + os.Getenv("PATH"), "SQSGATE_ADMIN=" + r.d.AdminURL(), "SQSGATE_YES=true", "AWS_ENDPOINT_URL=" + r.d.Endpoint()}
 	out, err := cmd.CombinedOutput()
 	if err != nil || !strings.Contains(string(out), want) {
 		r.t.Errorf("%s\nended with %v, and printed\n%s\nwant %q", script, err, out, want)
@@ -171,7 +171,8 @@ func TestRunbookForAPoisonMessage(t *testing.T) {
 
 func TestRunbookForMistakenDeletions(t *testing.T) {
 	t.Parallel()
-	r := openRunbook(t, "A consumer deleted messages by mistake", 4)
+	r := openRunbook(t, "A consumer deleted messages by mistake", 5)
+	buildStandIn(t, filepath.Join(r.dir, "aws"))
 	q := r.create("orders", attributes{"VisibilityTimeout": "600"})
 	want := map[string]int{}
 	for batch := range 20 {
@@ -192,18 +193,22 @@ func TestRunbookForMistakenDeletions(t *testing.T) {
 			q.Hide(m, 0)
 		}
 	}
-	_, err := r.client.SetQueueAttributes(t.Context(), &sqs.SetQueueAttributesInput{QueueUrl: q.URL, Attributes: attributes{"YdbTopicRetentionSeconds": "86400"}})
+	r.run(0, "", "")
+	retention, err := r.client.GetQueueAttributes(t.Context(), &sqs.GetQueueAttributesInput{QueueUrl: q.URL, AttributeNames: []types.QueueAttributeName{"YdbTopicRetentionSeconds"}})
 	testcheck.Must(t, err)
+	if got := retention.Attributes["YdbTopicRetentionSeconds"]; got != "86400" {
+		t.Errorf("the topic's retention is %q seconds, want 86400", got)
+	}
 
-	r.run(0, "", "| lost-0-0")
+	r.run(1, "", "| lost-0-0")
 	const completed = "The replay is COMPLETED. It sent 100 messages to orders."
 	var replaying sync.WaitGroup
 	defer replaying.Wait()
-	replaying.Go(func() { r.run(1, "", completed) })
+	replaying.Go(func() { r.run(2, "", completed) })
 	testcheck.Eventually(t, 30*time.Second, "the replay has started", func() bool { return strings.Contains(r.admin(http.MethodGet, "replays"), `"status"`) })
 	ledger := new(runbookLedger)
 	stop := r.consume(q, ledger, "nothing")
-	r.run(2, "", completed)
+	r.run(3, "", completed)
 	testcheck.Eventually(t, 30*time.Second, "the queue is empty", func() bool { return isEmpty(q) })
 	stop()
 	got := map[string]int{}
@@ -215,7 +220,7 @@ func TestRunbookForMistakenDeletions(t *testing.T) {
 	}
 
 	r.admin(http.MethodPost, "replays?all=true&rate=1")
-	r.run(3, "", "The replay is CANCELLED.")
+	r.run(4, "", "The replay is CANCELLED.")
 }
 
 // admin calls a route of the queue "orders", and returns the response.

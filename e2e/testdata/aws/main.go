@@ -1,4 +1,4 @@
-// Command aws stands in for the AWS CLI in TestGettingStarted, so that the test runs on machines
+// Command aws stands in for the AWS CLI in the tests of the manual, so that they run on machines
 // without the CLI. It translates `aws sqs` command lines into requests of the JSON protocol, and
 // supports only the syntax that the manual uses.
 package main
