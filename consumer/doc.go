@@ -25,7 +25,7 @@
 // owners. newQueue (wiring.go) gives each of them the components that it uses: the settings (rules.go),
 // the topic and journal (topic_client.go), the partitions and their owners (assignment.go), the
 // deduplication window (dedup_window.go), what partitions inherit (dedup_inherit.go), the journal's
-// trim watermarks (progress.go) and the long polls (waits.go). Peek and Depth read a queue that is not
+// trim watermarks (progress.go) and the long polls (waits.go). Search and Depth read a queue that is not
 // open through storedQueue (stored.go), which has none of this and writes nothing.
 //
 // Each attempt of an owner to serve its partition is an epoch (epoch.go). An epoch fences and

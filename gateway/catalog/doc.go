@@ -25,8 +25,16 @@
 // The log also records the queue root and the default consumer. Nothing is served or changed
 // until they match the gateway's own (admission.go).
 //
-// Run starts seven goroutines: the settings check; the tail, which is the only writer of the state;
-// the watcher of the tail's progress; the appender, which owns the write session; the periodic scan;
-// the snapshot writer; and the write probe. Catalog.mu guards the state, and the appender has its own
-// mutex. Neither is held during I/O. The per-name lock is held during I/O, and only avoids duplicate work.
+// Run starts these goroutines, and returns when they have ended:
+//
+//   - the settings check;
+//   - the tail, which is the only writer of the state, and starts a watcher of its own progress;
+//   - the appender, which owns the write session;
+//   - the periodic scan;
+//   - the snapshot writer;
+//   - the write probe;
+//   - the recorder of an upgrade, which records each format level that the membership allows (upgrade.go).
+//
+// Catalog.mu guards the state, and the appender has its own mutex. Neither is held during I/O.
+// The per-name lock is held during I/O, and only avoids duplicate work.
 package catalog
