@@ -3,9 +3,10 @@
 PREFIX ?= /usr/local
 DEST    = $(DESTDIR)$(PREFIX)
 
-# The commit's tag without the v, or else 0.0.0 with the commit's date and hash, which package managers sort by age.
+# The commit's tag without the v, or else the development version with the commit's date and hash, which package managers sort by age.
+DEVELOPMENT = 0.5.0-dev
 VERSION ?= $(or $(patsubst v%,%,$(shell git describe --tags --exact-match --match 'v[0-9]*' 2>/dev/null)),$(UNTAGGED))
-UNTAGGED = 0.0.0-$(shell TZ=UTC git log -1 --abbrev=7 --date=format-local:%Y%m%d%H%M%S --format=%cd.g%h)
+UNTAGGED = $(DEVELOPMENT).$(shell TZ=UTC git log -1 --abbrev=7 --date=format-local:%Y%m%d%H%M%S --format=%cd.g%h)
 
 # A tool that is not on the PATH is installed into .tools.
 GORELEASER ?= $(or $(shell command -v goreleaser),$(TOOLS)/goreleaser/bin/goreleaser)

@@ -2,8 +2,8 @@ package main
 
 import (
 	"fmt"
-	"runtime"
-	"runtime/debug"
+
+	"sqsgate/internal/version"
 )
 
 // versionCommand prints the version of this build.
@@ -15,21 +15,4 @@ func (versionCommand) Run(p *process) error {
 	return err
 }
 
-// versionLine formats the build information that Go stamped into the binary.
-func versionLine() string {
-	version, commit := "unknown", "unknown"
-	if info, ok := debug.ReadBuildInfo(); ok {
-		if info.Main.Version != "" {
-			version = info.Main.Version
-		}
-		for _, s := range info.Settings {
-			switch {
-			case s.Key == "vcs.revision":
-				commit = s.Value
-			case s.Key == "vcs.modified" && s.Value == "true":
-				commit += " with changes"
-			}
-		}
-	}
-	return fmt.Sprintf("sqsgate %s, commit %s, %s %s/%s", version, commit, runtime.Version(), runtime.GOOS, runtime.GOARCH)
-}
+func versionLine() string { return version.Line("sqsgate") }

@@ -1,13 +1,6 @@
 package main
 
-import (
-	"cmp"
-	"fmt"
-	"runtime"
-	"runtime/debug"
-
-	"github.com/alecthomas/kong"
-)
+import "github.com/alecthomas/kong"
 
 // flagGroups returns the headings of --help. The keys are the values of the group tags.
 func flagGroups() []kong.Group {
@@ -23,24 +16,6 @@ func flagGroups() []kong.Group {
 		{Key: "ramp", Title: "Ramp:"},
 		{Key: "sides", Title: "Comparison:"},
 	}
-}
-
-// version returns the output of --version.
-func version() string {
-	var module, commit, modified string
-	if info, ok := debug.ReadBuildInfo(); ok {
-		module = info.Main.Version
-		for _, s := range info.Settings {
-			switch {
-			case s.Key == "vcs.revision":
-				commit = s.Value
-			case s.Key == "vcs.modified" && s.Value == "true":
-				modified = " with changes"
-			}
-		}
-	}
-	return fmt.Sprintf("sqsload %s, commit %s%s, %s %s/%s",
-		cmp.Or(module, "unknown"), cmp.Or(commit, "unknown"), modified, runtime.Version(), runtime.GOOS, runtime.GOARCH)
 }
 
 const scenarioHelp = `Scenarios:

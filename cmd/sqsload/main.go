@@ -12,6 +12,8 @@ import (
 
 	"github.com/alecthomas/kong"
 	"github.com/charmbracelet/x/ansi"
+
+	"sqsgate/internal/version"
 )
 
 func main() {
@@ -70,7 +72,7 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 		kong.Name("sqsload"),
 		kong.Description("Generate load on an SQS endpoint, measure throughput and latency, and verify delivery."),
 		kong.ExplicitGroups(flagGroups()),
-		kong.Vars{"version": version()},
+		kong.Vars{"version": version.Line("sqsload")},
 		kong.Writers(stdout, stderr),
 		kong.BindTo(ctx, (*context.Context)(nil)), // first argument of Run
 		kong.Exit(func(int) { helped = true }),    // only --help and --version exit
