@@ -46,12 +46,19 @@ func NewResolver(environ []string) *Resolver {
 // Validate has nothing to check: the file is not known yet.
 func (r *Resolver) Validate(*kong.Application) error { return nil }
 
+// Load reads the configuration file, unless it has been read. Pass it to kong.WithBeforeResolve.
+// Otherwise Resolve reads the file, and the parser attributes its errors to the first flag, --help.
+func (r *Resolver) Load(ctx *kong.Context) error {
+	if r.values != nil {
+		return nil
+	}
+	return r.readFile(ctx)
+}
+
 // Resolve is called once for every flag that was not given.
 func (r *Resolver) Resolve(ctx *kong.Context, _ *kong.Path, flag *kong.Flag) (any, error) {
-	if r.values == nil {
-		if err := r.readFile(ctx); err != nil {
-			return nil, err
-		}
+	if err := r.Load(ctx); err != nil {
+		return nil, err
 	}
 	if isAction(flag) {
 		return nil, nil

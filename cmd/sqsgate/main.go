@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"strings"
 
 	"github.com/alecthomas/kong"
 
@@ -92,6 +91,7 @@ func newParser(line *commandLine, settings *config.Resolver, options ...kong.Opt
 		kong.Vars{"version": versionLine(), "message_verbs": messageVerbs()},
 		kong.Help(printHelp),
 		kong.ConfigureHelp(kong.HelpOptions{Compact: true, WrapUpperBound: 120}),
+		kong.WithBeforeResolve(settings.Load),
 		kong.Resolvers(settings),
 	)...)
 	if err != nil {
@@ -122,8 +122,7 @@ func fail(stderr io.Writer, settings *config.Resolver, err error, status int) in
 		}
 	}
 	last := newAsyncLog(stderr) // stderr may be a full pipe.
-	// The parser names the first flag when the file of --config is at fault.
-	_, _ = fmt.Fprintf(last, "sqsgate: %s%s\n", strings.TrimPrefix(err.Error(), "--help: "), where)
+	_, _ = fmt.Fprintf(last, "sqsgate: %s%s\n", err, where)
 	last.close()
 	return status
 }

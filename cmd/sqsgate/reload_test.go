@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"fmt"
 	"log/slog"
 	"net/http"
 	"os"
@@ -117,5 +118,27 @@ func TestReloadLimits(t *testing.T) {
 	stop()
 	if err := <-done; err != nil {
 		t.Error(err)
+	}
+}
+
+// A reload attributes an error in the configuration file to --config, as the start does.
+func TestReloadErrorNamesTheFile(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	missing := filepath.Join(dir, "missing.yaml")
+	invalid := filepath.Join(dir, "invalid.yaml")
+	testcheck.Must(t, os.WriteFile(invalid, []byte("no_such_key: 1\n"), 0o600))
+	for _, file := range []string{missing, invalid} {
+		want := fmt.Sprintf("--config %q: ", file)
+		for _, start := range []struct{ args, env []string }{
+			{args: []string{"serve", "--config", file}},
+			{args: []string{"topicd", "--config", file}},
+			{args: []string{"serve"}, env: []string{"SQSGATE_CONFIG=" + file}},
+		} {
+			_, err := parseAgain(start.args, start.env)
+			if err == nil || !strings.HasPrefix(err.Error(), want) {
+				t.Errorf("%v: error %v, want one that begins with %s", start, err, want)
+			}
+		}
 	}
 }
