@@ -3,8 +3,10 @@
 PREFIX ?= /usr/local
 DEST    = $(DESTDIR)$(PREFIX)
 
-# The commit's tag without the v, or else the development version with the commit's date and hash, which package managers sort by age.
+# The version of a commit without a tag, as in internal/version.
 DEVELOPMENT = 0.5.0-dev
+
+# The commit's tag without the v, or else DEVELOPMENT with the commit's date and hash, which package managers sort by age.
 VERSION ?= $(or $(patsubst v%,%,$(shell git describe --tags --exact-match --match 'v[0-9]*' 2>/dev/null)),$(UNTAGGED))
 UNTAGGED = $(DEVELOPMENT).$(shell TZ=UTC git log -1 --abbrev=7 --date=format-local:%Y%m%d%H%M%S --format=%cd.g%h)
 
@@ -13,6 +15,8 @@ GORELEASER ?= $(or $(shell command -v goreleaser),$(TOOLS)/goreleaser/bin/gorele
 HELM       ?= $(or $(shell command -v helm),$(TOOLS)/helm/bin/helm)
 PROMTOOL   ?= $(or $(shell command -v promtool),$(TOOLS)/promtool/usr/bin/promtool)
 ACTIONLINT ?= $(or $(shell command -v actionlint),$(TOOLS)/actionlint)
+
+##@ Packaging and deployment
 
 .PHONY: install
 install: build ## install the three programs and shell completion under PREFIX (/usr/local), staged in DESTDIR
@@ -35,6 +39,11 @@ deploy-check: $(filter $(TOOLS)/%,$(HELM) $(PROMTOOL) $(ACTIONLINT)) ## lint the
 	$(PROMTOOL) check rules deploy/monitoring/alerts.yaml
 	$(PROMTOOL) test rules deploy/monitoring/alerts_test.yaml
 	HELM=$(HELM) PROMTOOL=$(PROMTOOL) go test -tags e2e -count=1 -run '^TestDeploy' ./cmd/sqsgate
+
+.PHONY: image-test
+CONTAINER_ENGINE ?= $(or $(shell command -v docker),$(shell command -v podman))
+image-test: ## build the container image, then start, use, restart and stop it; CONTAINER_ENGINE is docker or podman
+	CONTAINER_ENGINE="$(CONTAINER_ENGINE)" deploy/image-test.sh
 
 missing = { echo "$(1) is not on the PATH; install it first, or $(2)" >&2; exit 1; }
 

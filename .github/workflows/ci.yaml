@@ -1,4 +1,5 @@
-# The targets of .ci/run as parallel jobs, and `make test` as a user without a C compiler runs it.
+# The targets of .ci/run as parallel jobs, `make test` as a user without a C compiler runs it,
+# and `make image-test`, which needs a container engine.
 name: CI
 
 on:
@@ -16,7 +17,7 @@ concurrency:
 jobs:
   make:
     name: ${{ matrix.target }}
-    runs-on: ubuntu-24.04 # includes Chrome for ui-test and Helm for deploy-check
+    runs-on: ubuntu-24.04 # includes Chrome for ui-test, Helm for deploy-check and Docker for image-test
     timeout-minutes: 30
     strategy:
       fail-fast: false
@@ -32,6 +33,7 @@ jobs:
           - sdk-suite
           - gocloud-suite
           - deploy-check
+          - image-test
     steps:
       - uses: actions/checkout@v5
         with:
