@@ -62,12 +62,22 @@ const referenceIntro = `<!-- Generated from package config by make gen. Do not e
 
 # Configuration
 
-Every setting is a YAML key, a flag and an environment variable: ´fifo.throttle_wait´ is also ´--fifo-throttle-wait´ and
-´SQSGATE_FIFO_THROTTLE_WAIT´. Flags override variables, and variables override the file. In YAML, a dot stands for
-nesting, and dashes may replace underscores.
+This page lists every setting of ´sqsgate serve´. You can give a setting as a flag, as an environment variable, or as a key in the
+YAML file that ´--config´ names. These three commands do the same:
 
-An unknown flag or key, an invalid value or an address in use stops sqsgate with exit status 2. Unknown ´SQSGATE_*´
-variables are ignored. ´sqsgate check´ validates the settings and prints them with secrets masked.
+´´´sh
+sqsgate serve --fifo-throttle-wait 2s
+SQSGATE_FIFO_THROTTLE_WAIT=2s sqsgate serve
+echo 'fifo: {throttle_wait: 2s}' > sqsgate.yaml && sqsgate serve --config sqsgate.yaml
+´´´
+
+A flag overrides a variable, and a variable overrides the file. The tables give the YAML key, here ´fifo.throttle_wait´. A dot in a key
+stands for nesting, and you may write dashes instead of underscores. The page ends with a [complete example](#example).
+
+To validate the settings and print them with secrets masked, run ´sqsgate check --config sqsgate.yaml´. An unknown flag or key, an invalid
+value or an address in use stops sqsgate with exit status 2. Unknown and empty ´SQSGATE_*´ variables are ignored.
+
+Values are written as follows:
 
 | Type | Accepted values |
 |---|---|
@@ -105,7 +115,7 @@ and tags, and keeps its other ones and its messages. If a queue cannot be create
 ## Declared topics
 
 ´topics´ can be set only in the file. Each [SNS topic](sns.md) has a ´name´, ´attributes´ as in CreateTopic, ´tags´ and
-´subscriptions´. FifoTopic may be omitted. Each subscription has a ´queue´, which is a name, and ´attributes´ as in Subscribe.
+´subscriptions´. FifoTopic may be omitted. Each subscription has the name of a ´queue´, and ´attributes´ as in Subscribe.
 Policies may be written as JSON strings or as mappings, in which operators such as ´">"´ need quotes.
 
 ´´´yaml
@@ -126,8 +136,10 @@ topics:
 ´´´
 
 Topics are applied at startup, after the queues and by the same rules. Subscribed queues and dead-letter queues must be declared
-or exist already. Whatever you remove from the file is kept: set an
-attribute to ´""´ to reset it, and call Unsubscribe or DeleteTopic for the rest.
+or exist already.
+
+Removing something from the file does not remove it from the server. To reset an attribute, set it to ´""´. To remove a subscription
+or a topic, call Unsubscribe or DeleteTopic.
 
 ## Example
 
