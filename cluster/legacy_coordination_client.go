@@ -8,7 +8,7 @@ import (
 	"google.golang.org/grpc"
 )
 
-// This file is needed by Go programs written for the release 14ebcc1, which had no Options.Coordination.
+// This file is needed by Go programs written for release 0.2, which had no Options.Coordination.
 
 // coordinationOf returns a coordination client on the connection of a generated topic client, or
 // nil for any other client. It keeps programs working that do not set Options.Coordination. The

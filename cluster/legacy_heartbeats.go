@@ -12,7 +12,7 @@ import (
 	"sqsgate/members"
 )
 
-// This file is needed while gateways of the release 14ebcc1 may be running.
+// This file is needed while gateways of release 0.2 may be running.
 //
 // They keep their membership in a topic, the heartbeat log, and do not see the coordination node.
 // A gateway does not register while they run, because both would own every queue.

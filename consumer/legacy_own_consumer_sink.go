@@ -1,7 +1,7 @@
-// Release 42b783e needs this file. It serves an SNS subscription that was created at format level 3
+// Release 0.3 needs this file. It serves an SNS subscription that was created at format level 3
 // (Spec.Relay), until the subscription is converted to a cursor. The consumer of such a subscription has no
 // receivers: a move begins for every visible message, and the relay chooses its target and record.
-// Ownership can return to a gateway of 42b783e, so the journal records and the producer IDs must stay as they are.
+// Ownership can return to a gateway of release 0.3, so the journal records and the producer IDs must stay as they are.
 
 package consumer
 

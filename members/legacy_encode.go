@@ -5,7 +5,7 @@ import (
 	"fmt"
 )
 
-// This file is needed only to read the heartbeat log of the release 14ebcc1.
+// This file is needed only to read the heartbeat log of release 0.2.
 
 // format is the version of the bytes of a record (FORMAT.md).
 const format = 1

@@ -1,6 +1,6 @@
 package members
 
-// This file is needed only to read the heartbeat log of the release 14ebcc1.
+// This file is needed only to read the heartbeat log of release 0.2.
 
 // Kind is the type of a [Record].
 type Kind uint8

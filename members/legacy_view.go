@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// This file is needed only to read the heartbeat log of the release 14ebcc1.
+// This file is needed only to read the heartbeat log of release 0.2.
 
 // Outcome is the effect of a record on a view.
 type Outcome uint8

@@ -1,4 +1,4 @@
-// Release 42b783e and the earlier ones need this file. They write moves under one producer ID for each
+// Release 0.3 and the earlier ones need this file. They write moves under one producer ID for each
 // partition. A move that one of them has begun, or may repeat, is recognized only under that ID.
 
 package partition

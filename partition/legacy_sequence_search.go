@@ -1,4 +1,4 @@
-// Release 42b783e and the earlier ones need this file. After a split, it finds the messages that were
+// Release 0.3 and the earlier ones need this file. After a split, it finds the messages that were
 // written under their producer IDs; see legacy_sequence.go.
 
 package partition

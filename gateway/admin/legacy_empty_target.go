@@ -1,4 +1,4 @@
-// The commands "sqsgate messages" and "sqsgate replay" of 28a8a19 send an empty "to" if --to is not
+// The commands "sqsgate messages" and "sqsgate replay" of release 0.4 send an empty "to" if --to is not
 // given. They must keep working with this gateway, which rejects an empty value from other clients.
 
 package admin

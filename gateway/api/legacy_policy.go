@@ -1,4 +1,4 @@
-// Release 42b783e checked only the outline of a queue's Policy. Its clients and configuration files may
+// Release 0.3 checked only the outline of a queue's Policy. Its clients and configuration files may
 // therefore set policies that cannot be evaluated in full. They stay accepted unless policies are enforced.
 
 package api

@@ -6,7 +6,7 @@ import (
 	"sqsgate/internal/format"
 )
 
-// This file is needed while gateways of the releases 42b783e and 28a8a19 may be started.
+// This file is needed while gateways of releases 0.3 and 0.4 may be started.
 //
 // They do not check the level in the log, and the only record that stops them is one with other settings.
 // Once a level is recorded, the stored settings therefore name a placeholder as their consumer. Another
@@ -21,7 +21,7 @@ func (r record) disguised() record {
 		return r
 	}
 	if r.Protocol <= format.Cursors {
-		r.Consumer = r.Deployment.Consumer // 28a8a19 reads it
+		r.Consumer = r.Deployment.Consumer // release 0.4 reads it
 	} else {
 		r.DefaultConsumer = r.Deployment.Consumer
 	}

@@ -10,7 +10,7 @@ import (
 	"sqsgate/internal/ydb"
 )
 
-// This file is needed for subscriptions from the release 42b783e, which have a consumer of their own.
+// This file is needed for subscriptions from release 0.3, which have a consumer of their own.
 // It records the stages of their conversion to cursors.
 
 // Freeze moves the subscription q from the stage OwnConsumer to Frozen, after it has made the topic's

@@ -66,7 +66,7 @@ func TestStoredFieldsHaveALevel(t *testing.T) {
 
 // A release finds its own settings only in the records of the levels that it supports.
 func TestLockout(t *testing.T) {
-	for level, wantIn28a8a19 := range map[format.Level]string{format.Cursors: "real", format.Cursors + 1: ""} {
+	for level, wantInLevel4 := range map[format.Level]string{format.Cursors: "real", format.Cursors + 1: ""} {
 		data, err := (&record{Op: opSettings, Deployment: &Deployment{Consumer: "real"}, Protocol: level}).encode()
 		if err != nil {
 			t.Fatal(err)
@@ -75,7 +75,7 @@ func TestLockout(t *testing.T) {
 			Deployment Deployment
 			Consumer   string
 		}
-		if err := json.Unmarshal(data, &old); err != nil || old.Deployment.Consumer != upgradedConsumer || old.Consumer != wantIn28a8a19 {
+		if err := json.Unmarshal(data, &old); err != nil || old.Deployment.Consumer != upgradedConsumer || old.Consumer != wantInLevel4 {
 			t.Errorf("level %d is stored as %s: %v", level, data, err)
 		}
 		if r, err := decodeRecord(data); err != nil || r.Deployment.Consumer != "real" {

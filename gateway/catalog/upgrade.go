@@ -60,7 +60,7 @@ func (c *Catalog) Level() format.Level { return c.opts.Level() }
 func (c *Catalog) RecordedLevel() format.Level { return c.level.get() }
 
 // UsableLevel is RecordedLevel, unless the log has entries of a higher level that all gateways support. The
-// embedded server of 28a8a19 wrote those without a record, and an active move task delays the record.
+// embedded server of release 0.4 wrote those without a record, and an active move task delays the record.
 func (c *Catalog) UsableLevel() format.Level {
 	return max(c.level.get(), format.Level(c.level.inUse.Load()))
 }

@@ -85,7 +85,7 @@ func TestHigherLevelIsRejected(t *testing.T) {
 	})
 }
 
-// The embedded server of 28a8a19 created sharded queues without recording their level.
+// The embedded server of release 0.4 created sharded queues without recording their level.
 func TestLevelInUseDoesNotWaitForATask(t *testing.T) {
 	for shards, want := range map[string]format.Level{"1": format.Settings, "4": format.Cursors} {
 		inBubble(t, func(t *testing.T, s *server) {

@@ -36,7 +36,7 @@ func (h *Homes) requiredLevel() format.Level {
 	return min(format.Level(protocol), format.Latest)
 }
 
-// levelOfEarlierCluster is requiredLevel for a Cluster that was written for 28a8a19.
+// levelOfEarlierCluster is requiredLevel for a Cluster that was written for release 0.4.
 func (h *Homes) levelOfEarlierCluster() format.Level {
 	versioned, ok := h.cluster.(interface{ OnLatestProtocol() bool })
 	if ok && versioned.OnLatestProtocol() {

@@ -8,14 +8,14 @@ type Level uint32
 
 // The levels, each with the first release that supports it.
 const (
-	// Initial (83272d2) has queues, leases, moves and move tasks.
+	// Initial (release 0.1) has queues, leases, moves and move tasks.
 	Initial Level = 1
-	// Peers (14ebcc1) adds operations between gateways, and journals deduplication IDs and delays.
+	// Peers (release 0.2) adds operations between gateways, and journals deduplication IDs and delays.
 	Peers Level = 2
-	// Settings (42b783e) adds the settings of the deployment to the catalog, and SNS subscriptions
+	// Settings (release 0.3) adds the settings of the deployment to the catalog, and SNS subscriptions
 	// that have their own consumer.
 	Settings Level = 3
-	// Cursors (28a8a19) adds subscriptions that are cursors, shards, moves that are written in
+	// Cursors (release 0.4) adds subscriptions that are cursors, shards, moves that are written in
 	// lanes, replays, and actions on single messages.
 	Cursors Level = 4
 	// Ranges adds the ranges of offsets that a purge, a replay or a block of deliveries covers.

@@ -1,4 +1,4 @@
-// Release 42b783e needs this file. Each SNS subscription that it created has a consumer of its own, which
+// Release 0.3 needs this file. Each SNS subscription that it created has a consumer of its own, which
 // delivers through a Router until the subscription is converted to a cursor.
 
 package relay

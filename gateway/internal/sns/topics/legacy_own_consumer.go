@@ -9,7 +9,7 @@ import (
 	"sqsgate/internal/sns/entry"
 )
 
-// This file is needed for subscriptions that the release 42b783e created, or that were created while it was
+// This file is needed for subscriptions that release 0.3 created, or that were created while it was
 // running. Each has a consumer of its own until it is converted to a cursor.
 
 // ownConsumers returns the subscriptions whose names have the prefix and that are not cursors yet.

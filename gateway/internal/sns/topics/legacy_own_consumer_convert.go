@@ -20,7 +20,7 @@ import (
 	"sqsgate/internal/sns/entry"
 )
 
-// This file is needed for subscriptions from the release 42b783e, which have a consumer of their own.
+// This file is needed for subscriptions from release 0.3, which have a consumer of their own.
 // It converts them to cursors.
 
 const (

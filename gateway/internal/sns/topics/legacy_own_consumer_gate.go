@@ -14,7 +14,7 @@ import (
 	"sqsgate/internal/sns/relay"
 )
 
-// This file is needed for subscriptions from the release 42b783e, which have a consumer of their own.
+// This file is needed for subscriptions from release 0.3, which have a consumer of their own.
 // It stops that consumer at the cut of a conversion.
 
 // frozenPoll is how often a batch that waits for the cut looks at the catalog, in memory.

@@ -16,7 +16,7 @@ import (
 	"sqsgate/internal/sns/relay"
 )
 
-// This file is needed for subscriptions from the release 42b783e, which have a consumer of their own.
+// This file is needed for subscriptions from release 0.3, which have a consumer of their own.
 // It passes the batches of that consumer to package fanout.
 
 // router implements relay.Router for a subscription that still has a consumer of its own.
