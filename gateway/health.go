@@ -6,16 +6,29 @@ import (
 )
 
 // healthBodies returns the response bodies of a health path for a ready and an unready server.
-// The paths are those that compose files use for ElasticMQ, GoAWS and LocalStack, whose checks
-// often search the body.
+// The paths are those that scripts poll on ElasticMQ, GoAWS and LocalStack.
+//
+// Many scripts ignore the status and search the body with grep, so the spaces and commas matter:
+//   - LocalStack calls a service "available" until its first use, and then "running". A ready body
+//     has both words.
+//   - Some scripts search only for a key, such as "services" or "sqs". An unready body escapes the
+//     first letter of each key, so that a JSON parser finds the key and grep does not.
 func healthBodies(path string) (ready, unready string, ok bool) {
 	switch path {
 	case "/health", "/_localstack/health":
-		return `{"services": {"sqs": "running"}}`, `{"services": {"sqs": "unavailable"}}`, true
+		ready = `{"services": {"sqs": "running", "sns": "running"}, "apis": {"sqs": "available", "sns": "available"}, ` +
+			`"features": {"initScripts": "initialized"}}`
+		unready = `{"\u0073ervices": {"\u0073qs": "down", "\u0073ns": "down"}}`
+	case "/_localstack/init":
+		ready = `{"completed": {"BOOT": true, "START": true, "READY": true, "SHUTDOWN": false}, "scripts": []}`
+		unready = `{"\u0063ompleted": {"\u0052EADY": false}}`
 	case "/_localstack/init/ready":
-		return `{"completed": true}`, `{"completed": false}`, true
+		ready = `{"completed": true, "scripts": []}`
+		unready = `{"\u0063ompleted": false}`
+	default:
+		return "", "", false
 	}
-	return "", "", false
+	return ready, unready, true
 }
 
 // health serves GET and HEAD of the health paths without authentication, and so without reasons.

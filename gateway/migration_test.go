@@ -172,7 +172,7 @@ func TestHealthPaths(t *testing.T) {
 			t.Errorf("%s %s: %d %s, %v; want %d %s", method, path, got.status, got.body, err, status, body)
 		}
 	}
-	want(http.MethodGet, "/health", http.StatusServiceUnavailable, "unavailable")
+	want(http.MethodGet, "/health", http.StatusServiceUnavailable, `"down"`)
 	healthy.Store(true)
 	want(http.MethodGet, "/health", http.StatusOK, "")
 	want(http.MethodHead, "/health", http.StatusOK, "")

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"sync"
 	"time"
 
 	"golang.org/x/sync/semaphore"
@@ -53,10 +54,21 @@ func declarationError(err error) error {
 	return nil
 }
 
+// holdClients leaves the connections to the SQS port in the listen queue until admit is called, because
+// many scripts take any response as a sign that the declared queues exist. A gateway in front of a
+// cluster holds none: its startup can be slow, and its clients can try another gateway.
+func (p *gatewayProcess) holdClients() (admit func()) {
+	if !p.cfg.Embedded() {
+		return func() {}
+	}
+	p.starting.Add(1)
+	return sync.OnceFunc(p.starting.Done)
+}
+
 // declare creates or updates the declared queues and topics. If the topic server is unreachable, it
 // retries in the background.
 func (p *gatewayProcess) declare(ctx context.Context) error {
-	if len(p.declared)+len(p.cfg.SNSTopics) == 0 {
+	if !p.hasDeclarations() {
 		p.declaredAll.Store(true)
 		return nil
 	}
@@ -71,6 +83,10 @@ func (p *gatewayProcess) declare(ctx context.Context) error {
 	return nil
 }
 
+func (p *gatewayProcess) hasDeclarations() bool {
+	return len(p.declared)+len(p.cfg.SNSTopics) > 0
+}
+
 // resetter returns the function that deletes everything and applies the declarations again, or nil if
 // the settings do not allow that.
 func (p *gatewayProcess) resetter() func(context.Context) error {
@@ -83,13 +99,20 @@ func (p *gatewayProcess) resetter() func(context.Context) error {
 			return err
 		}
 		defer turn.Release(1)
+		if p.hasDeclarations() {
+			p.declaredAll.Store(false)
+		}
 		if err := p.server.Clear(ctx); err != nil {
 			return err
 		}
 		p.awaitSpace(ctx)
 		for {
 			err := p.declareOnce(ctx)
-			if err == nil || declarationError(err) != nil || !retry.Wait(ctx, resetRetry, nil) {
+			if err == nil {
+				p.declaredAll.Store(true)
+				return nil
+			}
+			if declarationError(err) != nil || !retry.Wait(ctx, resetRetry, nil) {
 				return err
 			}
 		}

@@ -72,8 +72,10 @@ type gatewayProcess struct {
 	tracer     *tracing.Tracer
 	membership *membership // nil with the embedded server
 	declared   []gateway.Declaration
-	// declaredAll is set once the declared queues exist.
+	// declaredAll is set while the declared queues and topics exist.
 	declaredAll atomic.Bool
+	// starting delays the first accept on the SQS port; see holdClients.
+	starting sync.WaitGroup
 
 	security
 
@@ -97,6 +99,8 @@ func runServe(ctx context.Context, cfg config.Config, log *slog.Logger, reloads 
 			err = stopErr
 		}
 	}()
+	admitClients := p.holdClients()
+	defer admitClients()
 	steps := []func(context.Context) error{
 		p.loadSecurity,
 		p.listen,
@@ -121,6 +125,7 @@ func runServe(ctx context.Context, cfg config.Config, log *slog.Logger, reloads 
 	if err := p.declare(ctx); err != nil {
 		return err
 	}
+	admitClients()
 	p.announceConsole()
 	if err := ready.announce(log, p.addresses()); err != nil {
 		return err
@@ -261,7 +266,10 @@ func (p *gatewayProcess) serve(context.Context) error {
 	if p.store != nil {
 		go p.run("Topic API", func() error { return p.store.Serve(p.topic) })
 	}
-	go p.run("SQS API", func() error { return p.sqsServer.Serve(p.sqsListener()) })
+	go p.run("SQS API", func() error {
+		p.starting.Wait()
+		return p.sqsServer.Serve(p.sqsListener())
+	})
 	go p.run("admin", func() error { return p.adminServer.Serve(p.adminListener()) })
 	return nil
 }
