@@ -41,7 +41,7 @@ type commandLine struct {
 	Keys     keysCommand     `cmd:"" help:"Add, list and revoke the access keys of a keys file."`
 	Backup   backupCommand   `cmd:"" help:"Copy the data of a running embedded server into a directory, and verify the copy."`
 	Store    storeCommand    `cmd:"" help:"Inspect the data directory of a stopped server."`
-	Import   importCommand   `cmd:"" help:"Convert the queues of an ElasticMQ or GoAWS file, or of an SQS endpoint, into a configuration file."`
+	Import   importCommand   `cmd:"" help:"Convert the queues and topics of an ElasticMQ or GoAWS file, or of an endpoint, into a configuration file."`
 	Version  versionCommand  `cmd:"" help:"Print the version, commit and Go version."`
 
 	ShowVersion kong.VersionFlag `name:"version" help:"Print the version and exit."`

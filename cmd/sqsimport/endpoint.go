@@ -58,18 +58,29 @@ func placeholderCredentials() aws.CredentialsProvider {
 	return credentials.NewStaticCredentialsProvider("test", "test", "")
 }
 
+// parseAmazon returns the region of one of Amazon's SQS hosts, or "" for any other address.
+func parseAmazon(address string) (u *url.URL, region string) {
+	u, err := url.Parse(address)
+	if err != nil {
+		return nil, ""
+	}
+	match := regexp.MustCompile(`^sqs(?:-fips)?\.([a-z0-9-]+)\.amazonaws\.com(?:\.cn)?$`).FindStringSubmatch(u.Hostname())
+	if match == nil {
+		return nil, ""
+	}
+	return u, match[1]
+}
+
 // connectSource uses the AWS configuration. Only for Amazon's own hosts does it ask the instance
 // metadata service; other servers get placeholder credentials if none are configured.
 func connectSource(ctx context.Context, flags *migrate.Flags) (*endpoint, error) {
-	u, err := url.Parse(flags.Source)
-	if err != nil {
+	if _, err := url.Parse(flags.Source); err != nil {
 		return nil, err
 	}
-	region := flags.FromRegion
+	_, amazonRegion := parseAmazon(flags.Source)
+	region := cmp.Or(flags.FromRegion, amazonRegion)
 	metadata := imds.ClientDisabled
-	amazon := regexp.MustCompile(`^sqs(?:-fips)?\.([a-z0-9-]+)\.amazonaws\.com(?:\.cn)?$`).FindStringSubmatch(u.Hostname())
-	if amazon != nil {
-		region = cmp.Or(region, amazon[1])
+	if amazonRegion != "" {
 		metadata = imds.ClientDefaultEnableState
 	}
 	cfg, err := awsconfig.LoadDefaultConfig(ctx,
@@ -77,7 +88,7 @@ func connectSource(ctx context.Context, flags *migrate.Flags) (*endpoint, error)
 	if err != nil {
 		return nil, fmt.Errorf("loading the AWS configuration of the source: %w", err)
 	}
-	if amazon == nil && flags.FromProfile == "" {
+	if amazonRegion == "" && flags.FromProfile == "" {
 		if _, err := cfg.Credentials.Retrieve(ctx); err != nil {
 			cfg.Credentials = placeholderCredentials()
 		}
@@ -139,8 +150,24 @@ func (e *endpoint) readQueues(ctx context.Context, prefix string) (*migrate.Plan
 			}
 		}
 	}
+	if len(e.urls) == 0 {
+		e.noteNoQueues(plan, prefix)
+	}
 	plan.Link(false)
 	return plan, nil
+}
+
+// noteNoQueues names the region that was asked, because Amazon and LocalStack keep queues per region.
+func (e *endpoint) noteNoQueues(plan *migrate.Plan, prefix string) {
+	queues := "queues"
+	if prefix != "" {
+		queues = fmt.Sprintf("queues that start with %q", prefix)
+	}
+	selector := "--from-region"
+	if _, region := parseAmazon(*e.Options().BaseEndpoint); region != "" {
+		selector = "the host in the URL"
+	}
+	plan.Notef("the source has no %s in the region %q; %s selects another region", queues, e.Options().Region, selector)
 }
 
 func (e *endpoint) readQueue(ctx context.Context, plan *migrate.Plan, queueURL string) error {
@@ -153,10 +180,8 @@ func (e *endpoint) readQueue(ctx context.Context, plan *migrate.Plan, queueURL s
 	name := queueURL[strings.LastIndexByte(queueURL, '/')+1:]
 	if arn := strings.Split(attributes[api.AttrArn], ":"); len(arn) == 6 {
 		name = arn[5]
-		if len(e.urls) == 0 {
-			plan.SetLocation(arn[3], arn[4])
-		}
 	}
+	plan.LocateByARN(attributes[api.AttrArn])
 	tags, err := e.ListQueueTags(ctx, &sqs.ListQueueTagsInput{QueueUrl: &queueURL})
 	if err != nil {
 		plan.Notef("queue %q: its tags cannot be read: %q", name, err.Error())

@@ -18,7 +18,7 @@ import (
 func main() {
 	var flags migrate.Flags
 	kong.Parse(&flags, kong.Name("sqsimport"),
-		kong.Description("Print the queues of an SQS endpoint as a file for `sqsgate serve --config`, or move them with their messages."))
+		kong.Description("Print the queues and SNS topics of an endpoint as a file for `sqsgate serve --config`, or move the queues with their messages."))
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	context.AfterFunc(ctx, stop) // a second signal ends the process at once
 	if err := run(ctx, &flags, os.Stdout, os.Stderr); err != nil {
@@ -42,6 +42,13 @@ func run(ctx context.Context, flags *migrate.Flags, stdout, stderr io.Writer) er
 	plan, err := source.readQueues(ctx, flags.Prefix)
 	if err != nil {
 		return fmt.Errorf("reading the queues of %s: %w", flags.Source, err)
+	}
+	topics := topicReader{client: source.snsClient(), plan: plan}
+	if err := topics.read(ctx, flags.Prefix); err != nil {
+		return fmt.Errorf("reading the SNS topics of %s: %w", flags.Source, err)
+	}
+	if flags.Messages && len(plan.Topics) > 0 {
+		plan.Notef("--messages creates only queues at --to; to create the topics, start sqsgate with the printed configuration")
 	}
 	if err := plan.WriteYAML(stdout, stderr); err != nil || !flags.Messages {
 		return err

@@ -30,8 +30,9 @@ import (
 // server is a gateway in memory behind HTTP.
 type server struct {
 	*endpoint
-	t   *testing.T
-	url string
+	t     *testing.T
+	url   string
+	front *gateway.Server
 	// before is called before each action. If it returns false, the action is denied.
 	before atomic.Pointer[func(action string) bool]
 }
@@ -55,7 +56,7 @@ func newServer(t *testing.T, region string) *server {
 	ctx, stop := context.WithCancel(context.Background())
 	done := make(chan error, 1)
 	go func() { done <- o.Catalog.Run(ctx) }()
-	s := &server{t: t}
+	s := &server{t: t, front: front}
 	web := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if hook := s.before.Load(); hook != nil && !(*hook)(strings.TrimPrefix(r.Header.Get("X-Amz-Target"), "AmazonSQS.")) {
 			http.Error(w, `{"__type":"AccessDenied"}`, http.StatusForbidden)

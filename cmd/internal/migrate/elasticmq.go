@@ -2,6 +2,7 @@ package migrate
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"regexp"
 	"slices"
@@ -17,7 +18,7 @@ import (
 func readElasticMQ(text string) (*Plan, error) {
 	root, notes, err := parseHOCON(text)
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("not an ElasticMQ configuration: %w", err)
 	}
 	p := &Plan{Notes: notes}
 	aws := root.section("aws")
@@ -110,14 +111,23 @@ func (p *Plan) addElasticMQ(name string, keys object) {
 				p.Notef("queue %q: %q is left out: sqsgate does not pass messages on to %q", name, key, keys.text(key))
 			}
 		default:
-			if keys.section(key) != nil {
-				p.Notef("queue %q: %q is left out: ElasticMQ has no such section; a queue name with a dot must be in quotes", name, key)
+			if section := keys.section(key); section != nil {
+				p.Notef("queue %q: %q is left out: ElasticMQ has no such section; %s", name, key, sectionAdvice(key, section))
 			} else if key != "fifo" {
 				p.Notef("queue %q: %q is left out: ElasticMQ has no such key", name, key)
 			}
 		}
 	}
 	p.add(name, attributes, sources, tags)
+}
+
+// sectionAdvice names the likely cause of an unknown section in a queue.
+func sectionAdvice(key string, section object) string {
+	hasCount := section.text("maxReceiveCount") != "" || section.text("max-receive-count") != ""
+	if hasCount || regexp.MustCompile(`(?i)^dead.?letters?.?queue$`).MatchString(key) {
+		return "the section for a dead-letter queue is spelled deadLettersQueue"
+	}
+	return "a queue name with a dot must be in quotes"
 }
 
 // deadLetters returns the redrive policy for the dead-letter section at a key of a queue.

@@ -42,8 +42,14 @@ func readFile(path, environment string) (*Plan, error) {
 	}
 	// ElasticMQ replaces invalid UTF-8 too, such as that of a comment in Latin-1.
 	text := strings.NewReplacer("\ufeff", "", "\r\n", "\n", "\r", "\n").Replace(strings.ToValidUTF8(string(raw), "\ufffd"))
-	if ext := strings.ToLower(filepath.Ext(path)); ext == ".yaml" || ext == ".yml" || regexp.MustCompile(`(?m)^\s+"?(Queues|Topics)"?:`).MatchString(text) {
+	ext := strings.ToLower(filepath.Ext(path))
+	if ext == ".yaml" || ext == ".yml" || regexp.MustCompile(`(?m)^\s+"?(Queues|Topics)"?:`).MatchString(text) {
 		return readGoAWS(text, environment)
 	}
-	return readElasticMQ(text)
+	plan, err := readElasticMQ(text)
+	isScript := strings.HasPrefix(text, "#!") || ext == ".sh" || ext == ".py"
+	if err != nil && isScript {
+		return nil, errors.New("not an ElasticMQ configuration, but a script: run it against sqsgate, or import the URL of a server on which it has run")
+	}
+	return plan, err
 }

@@ -60,6 +60,9 @@ func TestFiles(t *testing.T) {
 		{"no-region.conf", "queues.a {}", "a", "instead of elasticmq"},
 		{"milliseconds.conf", region + "queues.a.defaultVisibilityTimeout = 30", "r a [VisibilityTimeout:0]", "is 30ms, which is rounded down"},
 		{"misspelled.conf", region + "queues.a.deadLetterQueue.name = b", "r a", `"deadLetterQueue" is left out: ElasticMQ has no such section`},
+		{"misspelled-count.conf", region + "queues.a.dlq { name = b, max-receive-count = 2 }", "r a", "is spelled deadLettersQueue"},
+		{"misspelled-name.conf", region + "queues.a.dead_letter_queue.name = b", "r a", "is spelled deadLettersQueue"},
+		{"dot.conf", region + "queues.a.dead { delay = 1s }", "r a", "a queue name with a dot must be in quotes"},
 		{"not-fifo.conf", region + `queues { "a.fifo" {} }`, "r a.fifo", "its name makes it a FIFO queue"},
 		{"on-demand.conf", region + "queues.a {}, auto-create-queues { enabled = true, template.delay = 1s }", "r auto a", "template is left out"},
 		{"relaxed.conf", region + "queues.a {}, rest-sqs.sqs-limits = relaxed", "r a", "sqs-limits is relaxed"},
@@ -83,6 +86,19 @@ func TestFiles(t *testing.T) {
 		queues, notes, err := translate(t, c.name, c.text)
 		if err != nil || queues != c.queues || !strings.Contains(notes, c.note) || c.note == "" && notes != "" {
 			t.Errorf("%s: got %q, notes %q, error %v\nwant %q, note %q", c.name, queues, notes, err, c.queues, c.note)
+		}
+	}
+}
+
+func TestOtherFilesNameTheExpectedFormat(t *testing.T) {
+	const command = "awslocal sqs create-queue --queue-name jobs\n"
+	for _, c := range []struct{ name, text, want string }{
+		{"init", "#!/bin/bash\n" + command, "init: not an ElasticMQ configuration, but a script: run it against sqsgate"},
+		{"init.sh", command, "init.sh: not an ElasticMQ configuration, but a script"},
+		{"notes.txt", command, "notes.txt: not an ElasticMQ configuration: line "},
+	} {
+		if _, _, err := translate(t, c.name, c.text); err == nil || !strings.Contains(err.Error(), c.want) {
+			t.Errorf("got %v, want %q", err, c.want)
 		}
 	}
 }

@@ -11,8 +11,8 @@ type Flags struct {
 	Source      string `arg:"" help:"ElasticMQ .conf file, GoAWS .yaml file, or the URL of an SQS endpoint."`
 	Environment string `placeholder:"NAME" help:"Section of a GoAWS file to import. Default: the only one, or Local."`
 
-	Prefix      string `placeholder:"TEXT" help:"Import only the endpoint's queues whose names start with this text."`
-	FromRegion  string `placeholder:"REGION" help:"Region to sign the source's requests for. Default: the one in an AWS URL, the AWS configuration, or us-east-1."`
+	Prefix      string `placeholder:"TEXT" help:"Import only the endpoint's queues and topics whose names start with this text."`
+	FromRegion  string `placeholder:"REGION" help:"Region of the source's queues and topics. Default: the one in an AWS URL, the AWS configuration, or us-east-1."`
 	FromProfile string `placeholder:"NAME" help:"AWS profile with the source's credentials. Default: the usual AWS variables and files."`
 
 	Messages  bool   `help:"Create the endpoint's queues at --to and move their messages there. Each message is deleted at the source once it is stored."`

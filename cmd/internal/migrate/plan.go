@@ -29,6 +29,9 @@ type Plan struct {
 	Topics []declared.Topic `yaml:"topics,omitempty"`
 	// Notes name what was left out or renamed, or will behave differently. Text from the source is quoted in them.
 	Notes []string `yaml:"-"`
+
+	// sourceRegion and sourceAccount are those in the source's ARNs, even if sqsgate rejects them.
+	sourceRegion, sourceAccount string
 }
 
 // Queue is one queue of a Plan.
@@ -53,8 +56,18 @@ func (p *Plan) Find(name string) *Queue {
 	return nil
 }
 
+// LocateByARN takes the region and account from an ARN of the source, unless the plan has them already.
+func (p *Plan) LocateByARN(arn string) {
+	fields := strings.Split(arn, ":")
+	if len(fields) == 6 && p.sourceRegion == "" && p.sourceAccount == "" {
+		p.SetLocation(fields[3], fields[4])
+	}
+}
+
 // SetLocation sets the region and account, as far as sqsgate accepts them.
 func (p *Plan) SetLocation(region, account string) {
+	p.sourceRegion = region
+	p.sourceAccount = account
 	if regexp.MustCompile(`^[a-z0-9-]{1,64}$`).MatchString(region) {
 		p.Region = region
 	} else if region != "" {

@@ -1,0 +1,200 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"strings"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/aws/retry"
+	awshttp "github.com/aws/aws-sdk-go-v2/aws/transport/http"
+	"github.com/aws/aws-sdk-go-v2/service/sns"
+	"github.com/aws/aws-sdk-go-v2/service/sns/types"
+
+	"sqsgate/cmd/internal/migrate"
+)
+
+// maxListed bounds a list of topics or subscriptions, and its pages.
+const maxListed = 100_000
+
+// topicReader adds the SNS topics of a source to a plan that has its queues.
+//
+// What the source rejects gets a note, because emulators lack some actions and credentials lack some
+// permissions. Any other failure is an error, because another run could read what is missing.
+type topicReader struct {
+	client *sns.Client
+	plan   *migrate.Plan
+}
+
+// snsClient returns a client for the SNS API that belongs to the endpoint, with the same credentials.
+func (e *endpoint) snsClient() *sns.Client {
+	o := e.Options()
+	return sns.New(sns.Options{
+		BaseEndpoint:     aws.String(snsAddress(*o.BaseEndpoint)),
+		Region:           o.Region,
+		Credentials:      o.Credentials,
+		HTTPClient:       o.HTTPClient,
+		RetryMaxAttempts: o.RetryMaxAttempts,
+	})
+}
+
+// snsAddress returns the address of SNS for that of SQS. Amazon has a host for each service, and
+// other servers have one for both.
+func snsAddress(address string) string {
+	u, region := parseAmazon(address)
+	if region == "" {
+		return address
+	}
+	return u.Scheme + "://sns" + strings.TrimPrefix(u.Host, "sqs")
+}
+
+// read adds the topics whose names start with prefix.
+func (r topicReader) read(ctx context.Context, prefix string) error {
+	served := false
+	topics, err := listAll(func(token *string) ([]types.Topic, *string, error) {
+		// Where SNS is unreachable, retries would delay the import of the queues by minutes.
+		ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+		defer cancel()
+		page, err := r.client.ListTopics(ctx, &sns.ListTopicsInput{NextToken: token})
+		if err != nil {
+			return nil, nil, err
+		}
+		served = true
+		return page.Topics, page.NextToken, nil
+	})
+	if err != nil && !served && ctx.Err() == nil {
+		// Servers without SNS fail in many ways, including status 500.
+		r.plan.Notef("SNS topics are not imported, because the source does not list them: %.400q", err.Error())
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	skipped := 0
+	for _, topic := range topics {
+		arn := aws.ToString(topic.TopicArn)
+		if !strings.HasPrefix(migrate.TopicName(arn), prefix) {
+			skipped++
+			continue
+		}
+		if err := r.readTopic(ctx, arn); err != nil {
+			return fmt.Errorf("%.400q: %w", arn, err)
+		}
+	}
+	if skipped > 0 {
+		r.plan.Notef("%d of %d topics are left out with their subscriptions: their names do not start with %q", skipped, len(topics), prefix)
+	}
+	return nil
+}
+
+func (r topicReader) readTopic(ctx context.Context, arn string) error {
+	if !r.plan.AdmitTopic(migrate.TopicName(arn)) {
+		return nil
+	}
+	topic := migrate.Topic{ARN: arn}
+	described, err := r.client.GetTopicAttributes(ctx, &sns.GetTopicAttributesInput{TopicArn: &arn})
+	if _, deleted := errors.AsType[*types.NotFoundException](err); deleted {
+		r.plan.Notef("topic %.300q is left out: it is listed, but does not exist", migrate.TopicName(arn))
+		return nil
+	}
+	if err == nil {
+		topic.Attributes = described.Attributes
+	}
+	if err := r.noteRejection(err, arn, "its attributes are left out"); err != nil {
+		return err
+	}
+	topic.Tags, err = r.readTags(ctx, arn)
+	if err := r.noteRejection(err, arn, "its tags are left out"); err != nil {
+		return err
+	}
+	topic.Subscriptions, err = r.readSubscriptions(ctx, arn)
+	if err != nil {
+		return err
+	}
+	r.plan.LocateByARN(arn)
+	r.plan.AddTopic(topic)
+	return nil
+}
+
+func (r topicReader) readTags(ctx context.Context, arn string) (map[string]string, error) {
+	out, err := r.client.ListTagsForResource(ctx, &sns.ListTagsForResourceInput{ResourceArn: &arn})
+	if err != nil {
+		return nil, err
+	}
+	tags := map[string]string{}
+	for _, tag := range out.Tags {
+		tags[aws.ToString(tag.Key)] = aws.ToString(tag.Value)
+	}
+	return tags, nil
+}
+
+// readSubscriptions leaves out a subscription whose attributes cannot be read, because it may have a filter policy.
+func (r topicReader) readSubscriptions(ctx context.Context, arn string) ([]migrate.Subscription, error) {
+	listed, err := listAll(func(token *string) ([]types.Subscription, *string, error) {
+		page, err := r.client.ListSubscriptionsByTopic(ctx, &sns.ListSubscriptionsByTopicInput{TopicArn: &arn, NextToken: token})
+		if err != nil {
+			return nil, nil, err
+		}
+		return page.Subscriptions, page.NextToken, nil
+	})
+	if err != nil {
+		return nil, r.noteRejection(err, arn, "its subscriptions are left out")
+	}
+	var all []migrate.Subscription
+	for _, item := range listed {
+		s := migrate.Subscription{Protocol: aws.ToString(item.Protocol), Endpoint: aws.ToString(item.Endpoint)}
+		if s.Protocol != "sqs" {
+			all = append(all, s) // the plan notes it
+			continue
+		}
+		out, err := r.client.GetSubscriptionAttributes(ctx, &sns.GetSubscriptionAttributesInput{SubscriptionArn: aws.String(aws.ToString(item.SubscriptionArn))})
+		if err == nil {
+			s.Attributes = out.Attributes
+			all = append(all, s)
+		}
+		if err := r.noteRejection(err, arn, fmt.Sprintf("the subscription of %.300q is left out", s.Endpoint)); err != nil {
+			return nil, err
+		}
+	}
+	return all, nil
+}
+
+// noteRejection turns an error that another attempt would get too into a note. It returns other errors.
+func (r topicReader) noteRejection(err error, arn, effect string) error {
+	response, ok := errors.AsType[*awshttp.ResponseError](err)
+	if !ok {
+		return err
+	}
+	status := response.HTTPStatusCode()
+	rejected := status/100 == 4 || status == http.StatusNotImplemented
+	throttled := status == http.StatusTooManyRequests || retry.IsErrorThrottles(retry.DefaultThrottles).IsErrorThrottle(err).Bool()
+	if !rejected || throttled {
+		return err
+	}
+	r.plan.Notef("topic %.300q: %s: %.400q", migrate.TopicName(arn), effect, err.Error())
+	return nil
+}
+
+// listAll returns the items of all pages. page is called with the token that the previous call returned.
+func listAll[T any](page func(token *string) ([]T, *string, error)) ([]T, error) {
+	var all []T
+	var token *string
+	for listed := 0; listed <= maxListed; {
+		items, next, err := page(token)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, items...)
+		if aws.ToString(next) == "" {
+			return all, nil
+		}
+		if *next == aws.ToString(token) {
+			return nil, errors.New("the list does not end: the source repeats its NextToken")
+		}
+		token = next
+		listed += max(len(items), 1)
+	}
+	return nil, fmt.Errorf("the list has more than %d items or pages", maxListed)
+}
