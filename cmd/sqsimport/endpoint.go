@@ -132,7 +132,7 @@ func (e *endpoint) counts(ctx context.Context, name string) (visible, inFlight, 
 
 // readQueues translates the endpoint's queues.
 func (e *endpoint) readQueues(ctx context.Context, prefix string) (*migrate.Plan, error) {
-	plan := new(migrate.Plan)
+	plan := &migrate.Plan{RequestedRegion: e.Options().Region}
 	pages := sqs.NewListQueuesPaginator(e, &sqs.ListQueuesInput{QueueNamePrefix: &prefix, MaxResults: aws.Int32(1000)},
 		func(o *sqs.ListQueuesPaginatorOptions) { o.StopOnDuplicateToken = true })
 	for listed := 0; pages.HasMorePages(); {
@@ -183,6 +183,9 @@ func (e *endpoint) readQueue(ctx context.Context, plan *migrate.Plan, queueURL s
 	}
 	plan.LocateByARN(attributes[api.AttrArn])
 	tags, err := e.ListQueueTags(ctx, &sqs.ListQueueTagsInput{QueueUrl: &queueURL})
+	if isTransient(err) {
+		return err
+	}
 	if err != nil {
 		plan.Notef("queue %q: its tags cannot be read: %q", name, err.Error())
 		tags = new(sqs.ListQueueTagsOutput)

@@ -45,7 +45,12 @@ func run(ctx context.Context, flags *migrate.Flags, stdout, stderr io.Writer) er
 	}
 	topics := topicReader{client: source.snsClient(), plan: plan}
 	if err := topics.read(ctx, flags.Prefix); err != nil {
-		return fmt.Errorf("reading the SNS topics of %s: %w", flags.Source, err)
+		if !flags.Messages || ctx.Err() != nil {
+			return fmt.Errorf("reading the SNS topics of %s: %w", flags.Source, err)
+		}
+		// A move needs no topics.
+		plan.Topics = nil
+		plan.Notef("SNS topics are not imported, because they cannot be read: %.400q", err.Error())
 	}
 	if flags.Messages && len(plan.Topics) > 0 {
 		plan.Notef("--messages creates only queues at --to; to create the topics, start sqsgate with the printed configuration")

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
-	"github.com/aws/aws-sdk-go-v2/aws/retry"
 	awshttp "github.com/aws/aws-sdk-go-v2/aws/transport/http"
 	"github.com/aws/aws-sdk-go-v2/service/sns"
 	"github.com/aws/aws-sdk-go-v2/service/sns/types"
@@ -64,7 +63,7 @@ func (r topicReader) read(ctx context.Context, prefix string) error {
 		served = true
 		return page.Topics, page.NextToken, nil
 	})
-	if err != nil && !served && ctx.Err() == nil {
+	if err != nil && !served && !isTransient(err) && ctx.Err() == nil {
 		// Servers without SNS fail in many ways, including status 500.
 		r.plan.Notef("SNS topics are not imported, because the source does not list them: %.400q", err.Error())
 		return nil
@@ -169,8 +168,7 @@ func (r topicReader) noteRejection(err error, arn, effect string) error {
 	}
 	status := response.HTTPStatusCode()
 	rejected := status/100 == 4 || status == http.StatusNotImplemented
-	throttled := status == http.StatusTooManyRequests || retry.IsErrorThrottles(retry.DefaultThrottles).IsErrorThrottle(err).Bool()
-	if !rejected || throttled {
+	if !rejected || isTransient(err) {
 		return err
 	}
 	r.plan.Notef("topic %.300q: %s: %.400q", migrate.TopicName(arn), effect, err.Error())

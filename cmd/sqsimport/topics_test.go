@@ -163,6 +163,43 @@ func TestMoveNotesThatTopicsAreNotCreated(t *testing.T) {
 	}
 }
 
+func TestMoveNeedsNoTopics(t *testing.T) {
+	from, to := newServer(t, ""), newServer(t, "")
+	from.create("jobs", nil)
+	from.createTopic("news", nil)
+	from.url = from.intercepted(func(form url.Values) (int, string) {
+		if form.Get("Action") != "ListTagsForResource" {
+			return 0, ""
+		}
+		return 403, "<ErrorResponse><Error><Code>ExpiredToken</Code></Error></ErrorResponse>"
+	})
+	stdout, stderr, err := moveMessages(t.Context(), from, to)
+	if err != nil || !strings.Contains(stdout, "name: jobs") || strings.Contains(stdout, "news") || !strings.Contains(stderr, "SNS topics are not imported") {
+		t.Errorf("got %q, %q, %v", stdout, stderr, err)
+	}
+}
+
+// A server with one region accepts the ARNs of the region that a request is signed for.
+func TestSubscriptionInTheRequestedRegion(t *testing.T) {
+	from := newServer(t, "us-east-1")
+	from.create("jobs", nil)
+	options := from.snsClient().Options()
+	options.Region = "eu-west-2"
+	_, err := sns.New(options).Subscribe(t.Context(), &sns.SubscribeInput{
+		TopicArn: from.createTopic("news", nil), Protocol: aws.String("sqs"), Endpoint: aws.String(queueARN + "jobs"),
+	})
+	testcheck.Must(t, err)
+
+	stdout, stderr, err := runImport(t, migrate.Flags{Source: from.url, FromRegion: "eu-west-2"})
+	if err != nil || !strings.Contains(stdout, "- queue: jobs") || stderr != "" {
+		t.Errorf("in the subscription's region: got %q, %q, %v", stdout, stderr, err)
+	}
+	stdout, stderr, err = runImport(t, migrate.Flags{Source: from.url, FromRegion: "us-east-1"})
+	if err != nil || strings.Contains(stdout, "- queue: jobs") || !strings.Contains(stderr, "in another region; --from-region") {
+		t.Errorf("in another region: got %q, %q, %v", stdout, stderr, err)
+	}
+}
+
 // page returns the response of a list action.
 func page(action, list, member, token string) string {
 	return fmt.Sprintf("<%[1]sResponse><%[1]sResult><%[2]s><member>%[3]s</member></%[2]s><NextToken>%[4]s</NextToken></%[1]sResult></%[1]sResponse>",
@@ -222,6 +259,8 @@ func TestSourcesThatPageOrFail(t *testing.T) {
 		{"server error", "GetSubscriptionAttributes", 500, failure("InternalError"), "InternalError"},
 		{"throttled", "ListTagsForResource", 400, failure("Throttling"), "Throttling"},
 		{"throttled with 429", "GetTopicAttributes", 429, failure("Throttled"), "Throttled"},
+		{"first list throttled", "ListTopics", 400, failure("Throttling"), "Throttling"},
+		{"credentials expired", "ListSubscriptionsByTopic", 403, failure("ExpiredToken"), "ExpiredToken"},
 		{"endless topics", "ListTopics", 200, topics, "repeats its NextToken"},
 		{"endless subscriptions", "ListSubscriptionsByTopic", 200, subscriptions, "repeats its NextToken"},
 	} {

@@ -4,13 +4,10 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
-	"io"
 	"maps"
 	"regexp"
 	"slices"
 	"strings"
-
-	"go.yaml.in/yaml/v3"
 
 	"sqsgate/gateway/api"
 	"sqsgate/gateway/sns/declared"
@@ -29,6 +26,9 @@ type Plan struct {
 	Topics []declared.Topic `yaml:"topics,omitempty"`
 	// Notes name what was left out or renamed, or will behave differently. Text from the source is quoted in them.
 	Notes []string `yaml:"-"`
+	// RequestedRegion is the region that requests to the source were signed for. A source with only one
+	// region accepts ARNs of that region too.
+	RequestedRegion string `yaml:"-"`
 
 	// sourceRegion and sourceAccount are those in the source's ARNs, even if sqsgate rejects them.
 	sourceRegion, sourceAccount string
@@ -191,19 +191,4 @@ func WithARNs(attributes map[string]string, arn func(name string) string) map[st
 func RedrivePolicy(arn string, maxReceives any) string {
 	text, _ := json.Marshal(map[string]any{"deadLetterTargetArn": arn, "maxReceiveCount": maxReceives}) // strings and numbers always encode
 	return string(text)
-}
-
-// WriteYAML prints the plan as a file for --config to out, and its notes to notes.
-func (p *Plan) WriteYAML(out, notes io.Writer) error {
-	for _, note := range p.Notes {
-		if _, err := fmt.Fprintln(notes, "note:", note); err != nil {
-			return err
-		}
-	}
-	enc := yaml.NewEncoder(out)
-	enc.SetIndent(2)
-	if err := enc.Encode(p); err != nil {
-		return fmt.Errorf("writing the configuration: %w", err)
-	}
-	return enc.Close()
 }

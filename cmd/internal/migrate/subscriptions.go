@@ -28,7 +28,7 @@ func (p *Plan) translateSubscription(topic string, source Subscription) (declare
 	}
 	queue := p.findSource(source.Endpoint)
 	if queue == nil {
-		p.Notef("topic %q: the subscription of %.300q is left out: that queue is not among the imported queues", topic, source.Endpoint)
+		p.Notef("topic %q: the subscription of %.300q is left out: %s", topic, source.Endpoint, p.whyMissing(source.Endpoint))
 		return declared.Subscription{}, false
 	}
 	s := declared.Subscription{Queue: queue.Name, Attributes: map[string]string{}}
@@ -66,8 +66,8 @@ func (p *Plan) setSubscriptionRedrive(topic string, s declared.Subscription, pol
 	arn := sns.DeadLetterARN(map[string]string{sns.AttrRedrivePolicy: policy})
 	target := p.findSource(arn)
 	if target == nil {
-		p.Notef("topic %q: the redrive policy of queue %q's subscription is left out: the dead-letter queue %.300q is not among the imported queues",
-			topic, s.Queue, arn)
+		p.Notef("topic %q: the redrive policy of queue %q's subscription is left out: its dead-letter queue is %.300q, and %s",
+			topic, s.Queue, arn, p.whyMissing(arn))
 		return
 	}
 	text, _ := json.Marshal(map[string]string{"deadLetterTargetArn": p.arn(target.Name)}) // strings always encode
@@ -91,10 +91,26 @@ func (p *Plan) findSource(address string) *Queue {
 		return p.Find(address[strings.LastIndexByte(address, '/')+1:])
 	}
 	fields := strings.Split(address, ":")
-	if len(fields) != 6 || fields[3] != p.sourceRegion || fields[4] != p.sourceAccount {
+	if len(fields) != 6 || !p.isSourceRegion(fields[3]) || fields[4] != p.sourceAccount {
 		return nil
 	}
 	return p.Find(fields[5])
+}
+
+func (p *Plan) isSourceRegion(region string) bool {
+	return region == p.sourceRegion || region == p.RequestedRegion || region == "elasticmq"
+}
+
+// whyMissing says why findSource finds no queue at an address.
+func (p *Plan) whyMissing(address string) string {
+	fields := strings.Split(address, ":")
+	switch {
+	case len(fields) != 6 || p.Find(fields[5]) == nil:
+		return "that queue is not among the imported queues"
+	case fields[4] != p.sourceAccount:
+		return "that queue belongs to another account"
+	}
+	return "that queue is in another region; --from-region selects the region"
 }
 
 // acceptedSubscriptions returns the subscriptions that sqsgate accepts. One with an invalid filter

@@ -43,8 +43,8 @@ func TestAddTopic(t *testing.T) {
 
 		"defaults":              {subscribed(queue+"a", values{"FilterPolicy": "null", "RawMessageDelivery": "False", "Owner": "x"}), plain, ""},
 		"URL":                   {subscribed("http://localhost:4566/111122223333/a", nil), plain, ""},
-		"other account":         {subscribed("arn:aws:sqs:r:444455556666:a", nil), bare, "not among the imported queues"},
-		"other region":          {subscribed("arn:aws:sqs:s:111122223333:a", nil), bare, "not among the imported queues"},
+		"other account":         {subscribed("arn:aws:sqs:r:444455556666:a", nil), bare, "belongs to another account"},
+		"other region":          {subscribed("arn:aws:sqs:s:111122223333:a", nil), bare, "is in another region"},
 		"invalid filter":        {subscribed(queue+"a", values{"FilterPolicy": `{"a":{"b":[1]}}`}), bare, `the subscription of queue "a" is left out`},
 		"replay":                {subscribed(queue+"a", values{"ReplayPolicy": `{"PointType":"Timestamp"}`}), plain, `"ReplayPolicy" of queue "a"`},
 		"missing dead letters":  {subscribed(queue+"a", redrive(queue+"b")), plain, "the redrive policy"},
