@@ -11,8 +11,8 @@ import (
 // Many scripts ignore the status and search the body with grep, so the spaces and commas matter:
 //   - LocalStack calls a service "available" until its first use, and then "running". A ready body
 //     has both words.
-//   - Some scripts search only for a key, such as "services" or "sqs". An unready body escapes the
-//     first letter of each key, so that a JSON parser finds the key and grep does not.
+//   - Some scripts search only for a key, such as "sqs" or "READY". An unready body escapes the
+//     first letter of such a key, so that a JSON parser finds the key and grep does not.
 func healthBodies(path string) (ready, unready string, ok bool) {
 	switch path {
 	case "/health", "/_localstack/health":
@@ -21,10 +21,10 @@ func healthBodies(path string) (ready, unready string, ok bool) {
 		unready = `{"\u0073ervices": {"\u0073qs": "down", "\u0073ns": "down"}}`
 	case "/_localstack/init":
 		ready = `{"completed": {"BOOT": true, "START": true, "READY": true, "SHUTDOWN": false}, "scripts": []}`
-		unready = `{"\u0063ompleted": {"\u0052EADY": false}}`
+		unready = `{"completed": {"\u0052EADY": false}}`
 	case "/_localstack/init/ready":
 		ready = `{"completed": true, "scripts": []}`
-		unready = `{"\u0063ompleted": false}`
+		unready = `{"completed": false}`
 	default:
 		return "", "", false
 	}

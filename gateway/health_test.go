@@ -1,6 +1,7 @@
 package gateway_test
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"net/http"
@@ -22,8 +23,8 @@ func TestWaitLoopsEndOnlyWhenReady(t *testing.T) {
 	patterns := map[string][]string{
 		"/health":                 services,
 		"/_localstack/health":     services,
-		"/_localstack/init":       {`"READY": true`, `READY`, `completed`, `true`},
-		"/_localstack/init/ready": {`"completed": true`, `"completed": true,`, `completed`, `true`, `scripts`},
+		"/_localstack/init":       {`"READY": true`, `READY`, `true`},
+		"/_localstack/init/ready": {`"completed": true`, `"completed": true,`, `true`, `scripts`},
 	}
 	// Other scripts parse the body.
 	fields := map[string]struct{ key, unready, ready string }{
@@ -51,6 +52,10 @@ func TestWaitLoopsEndOnlyWhenReady(t *testing.T) {
 			testcheck.Must(t, err)
 			if got.status != wantStatus || string(value) != wantValue {
 				t.Errorf("%s: status %d and %s, want %d and %s", path, got.status, value, wantStatus, wantValue)
+			}
+			// Other scripts wait while they find this text.
+			if path == "/_localstack/init/ready" && !ready && !bytes.Contains(got.body, []byte(`"completed": false`)) {
+				t.Errorf("%s: the body is %s", path, got.body)
 			}
 			for _, pattern := range patterns[path] {
 				if found := regexp.MustCompile(pattern).Match(got.body); found != ready {

@@ -18,6 +18,10 @@ import (
 // declareRetry is the interval between attempts to create the declared queues and topics.
 const declareRetry = 2 * time.Second
 
+// embeddedDeclareWait bounds the first attempt with the embedded server. That server is reachable, so the
+// attempt is slow only if there are thousands of declarations.
+const embeddedDeclareWait = time.Minute
+
 const (
 	// resetRetry is the interval at which a reset checks the free space, and retries the declarations.
 	resetRetry = 100 * time.Millisecond
@@ -72,7 +76,11 @@ func (p *gatewayProcess) declare(ctx context.Context) error {
 		p.declaredAll.Store(true)
 		return nil
 	}
-	first, cancel := context.WithTimeout(ctx, startWait)
+	wait := startWait
+	if p.cfg.Embedded() {
+		wait = embeddedDeclareWait
+	}
+	first, cancel := context.WithTimeout(ctx, wait)
 	err := p.declareOnce(first)
 	cancel()
 	p.declaredAll.Store(err == nil)
@@ -99,22 +107,42 @@ func (p *gatewayProcess) resetter() func(context.Context) error {
 			return err
 		}
 		defer turn.Release(1)
-		if p.hasDeclarations() {
-			p.declaredAll.Store(false)
+		ctx, cancel := withDeadlineOnly(ctx) // A client that disconnects must not leave half a reset.
+		defer cancel()
+		err := p.reset(ctx)
+		if err != nil {
+			p.log.LogAttrs(ctx, slog.LevelWarn, "the reset is incomplete; retry it", slog.Any("error", err))
 		}
-		if err := p.server.Clear(ctx); err != nil {
+		return err
+	}
+}
+
+// withDeadlineOnly returns a context that ends at the deadline of ctx, but not if ctx is canceled.
+func withDeadlineOnly(ctx context.Context) (context.Context, context.CancelFunc) {
+	deadline, ok := ctx.Deadline()
+	if !ok {
+		deadline = time.Now().Add(embeddedDeclareWait)
+	}
+	return context.WithDeadline(context.WithoutCancel(ctx), deadline)
+}
+
+// reset leaves the server unready until it has applied the declarations again.
+func (p *gatewayProcess) reset(ctx context.Context) error {
+	if p.hasDeclarations() {
+		p.declaredAll.Store(false)
+	}
+	if err := p.server.Clear(ctx); err != nil {
+		return err
+	}
+	p.awaitSpace(ctx)
+	for {
+		err := p.declareOnce(ctx)
+		if err == nil {
+			p.declaredAll.Store(true)
+			return nil
+		}
+		if declarationError(err) != nil || !retry.Wait(ctx, resetRetry, nil) {
 			return err
-		}
-		p.awaitSpace(ctx)
-		for {
-			err := p.declareOnce(ctx)
-			if err == nil {
-				p.declaredAll.Store(true)
-				return nil
-			}
-			if declarationError(err) != nil || !retry.Wait(ctx, resetRetry, nil) {
-				return err
-			}
 		}
 	}
 }

@@ -66,3 +66,18 @@ func TestResetIsNotReady(t *testing.T) {
 		t.Errorf("the server is not ready after a complete reset: %v", err)
 	}
 }
+
+func TestResetOutlivesItsClient(t *testing.T) {
+	t.Parallel()
+	p := startProcess(t, "--in-memory", "--topicd-latency=10ms")
+	p.cfg.SNSTopics = []declared.Topic{{Name: "orders"}}
+	testcheck.Must(t, p.declare(t.Context()))
+	client, disconnect := context.WithCancel(t.Context())
+	ended := make(chan error, 1)
+	go func() { ended <- p.resetter()(client) }()
+	testcheck.Eventually(t, 20*time.Second, "the reset has begun", func() bool { return !p.declaredAll.Load() || len(ended) > 0 })
+	disconnect()
+	if err := <-ended; err != nil || !p.declaredAll.Load() {
+		t.Errorf("the reset did not apply the declarations: %v", err)
+	}
+}
