@@ -37,7 +37,7 @@ func (c *gatewaysCommand) Run(ctx context.Context, p *process) error {
 		return err
 	}
 	if list.Trouble != "" {
-		_, err = fmt.Fprintf(p.stdout, "this gateway is not currently a member: %s\n", quoted(list.Trouble))
+		_, err = fmt.Fprintf(p.stdout, "warning: %s\n", quoted(list.Trouble))
 	}
 	return err
 }
