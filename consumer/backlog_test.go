@@ -288,11 +288,21 @@ func TestJournalIsTrimmedWhileChildrenWait(t *testing.T) {
 				after(t, time.Second)
 				testcheck.Must(s.t, s.control.Split(topic, 0))
 				after(t, time.Second)
-				for range 5_000 / slowness {
-					s.releaseAll(q, s.receive(q, time.Second))
+				// Extensions write to the journal without reading the backlog's large blobs again.
+				var changes []consumer.VisibilityChange
+				for _, m := range s.receive(q, time.Second) {
+					changes = append(changes, consumer.VisibilityChange{Handle: m.Handle, Timeout: time.Hour})
+				}
+				records := 10_000 / slowness
+				for range records {
+					testcheck.Must(t, errors.Join(q.ChangeVisibility(t.Context(), changes)...))
+					after(t, time.Millisecond)
 				}
 				after(t, 10*time.Minute)
 				_, end := s.bounds(journalPath(), 0)
+				if end < int64(records) {
+					t.Fatalf("the journal got %d records, want at least %d", end, records)
+				}
 				if kept := end - s.committed(journalPath(), "journal", 0); kept > 3000 {
 					t.Errorf("%d of %d records of the journal are kept", kept, end)
 				}

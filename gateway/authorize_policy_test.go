@@ -256,14 +256,14 @@ func TestPolicyConditionsSeeTheRequest(t *testing.T) {
 			}
 		}
 
-		s.store("timed", statementOf("Allow", guest, "sqs:*", `"Condition":{"DateLessThan":{"aws:CurrentTime":"2000-01-02"},"StringNotEquals":{"aws:ResourceTag/env":"prod"},`+
+		s.store("timed", statementOf("Allow", guest, "sqs:*", `"Condition":{"DateLessThan":{"aws:CurrentTime":"2000-01-01T00:01:00Z"},"StringNotEquals":{"aws:ResourceTag/env":"prod"},`+
 			`"ForAllValues:StringEquals":{"aws:TagKeys":"env"}}`))
 		s.wantAs("GUEST", "TagQueue", object{"QueueUrl": "timed", "Tags": object{"owner": "guest"}}, "403")
 		s.wantAs("GUEST", "TagQueue", object{"QueueUrl": "timed", "Tags": object{"env": "prod"}}, "200")
 		s.wantAs("GUEST", "SendMessage", sendTo("timed"), "403")
 		s.wantAs("ADMIN", "UntagQueue", object{"QueueUrl": "timed", "TagKeys": []string{"env"}}, "200")
 		s.wantAs("GUEST", "SendMessage", sendTo("timed"), "200")
-		elapse(t, 24*time.Hour)
+		elapse(t, time.Minute)
 		s.wantAs("GUEST", "SendMessage", sendTo("timed"), "403")
 
 		s.store("regional", statementOf("Deny", anyone, "sqs:*", `"Resource":"arn:aws:sqs:eu-west-3:000000000000:regional"`))
