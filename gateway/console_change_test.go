@@ -13,6 +13,7 @@ import (
 
 	"sqsgate/codec"
 	"sqsgate/gateway/internal/console"
+	"sqsgate/internal/testsize"
 )
 
 // valuesOf returns the values of the inputs that have a name.
@@ -114,6 +115,7 @@ func TestConsoleChangesTickedRows(t *testing.T) {
 }
 
 func TestConsoleCountsAndHighlightsMatches(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	inBubble(t, parts{}, func(t *testing.T, s *stack) {
 		s.create("q", nil)

@@ -27,6 +27,7 @@ import (
 	"sqsgate/gateway/internal/console"
 	"sqsgate/internal/audit"
 	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testsize"
 	"sqsgate/topicd"
 )
 
@@ -211,6 +212,7 @@ func TestConsoleSessions(t *testing.T) {
 }
 
 func TestConsoleShowsHostileMessagesHarmlessly(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	s := newStack(t, nil)
 	s.create("dir/messages", nil)

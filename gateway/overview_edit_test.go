@@ -21,6 +21,7 @@ import (
 	"sqsgate/gateway/movetask"
 	"sqsgate/internal/audit"
 	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testsize"
 )
 
 // adminCall sends a request for a path below /api/queues/ to a loopback admin port.
@@ -90,6 +91,7 @@ func newTaskFleet(t *testing.T, names ...string) *fleet {
 }
 
 func TestEditsReachBeyondTheReadaheadAndSurviveAFailover(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		f := newVirtualFleet(t, "a", "b")
@@ -306,6 +308,7 @@ func TestReplayOfAPurgeCanBeCancelled(t *testing.T) {
 }
 
 func TestReplaySkipsDeadLettersAndCoversSplitPartitions(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		f := (&fleet{t: t, net: newNetwork(), before: func() {}}).open(nil)
@@ -333,6 +336,7 @@ func TestReplaySkipsDeadLettersAndCoversSplitPartitions(t *testing.T) {
 
 // The child of a split loads nothing until its parent is loaded, which a long backlog prevents.
 func TestEditsOfAFIFOBacklogAcrossASplit(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		f := (&fleet{t: t, net: newNetwork(), before: func() {}}).open([]string{"a", "b"})

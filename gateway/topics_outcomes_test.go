@@ -12,6 +12,7 @@ import (
 	"sqsgate/codec"
 	"sqsgate/gateway/internal/sns/topics"
 	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testsize"
 )
 
 // topicOwner returns the gateway that delivers the subscription of a queue, and another one.
@@ -109,6 +110,7 @@ func TestStaleOwnerDiscardsNoPublication(t *testing.T) {
 // The next owner reads an hour-old backlog again, long after the originals of its duplicates have left the
 // deduplication window.
 func TestLaggingSubscriptionGetsNoDuplicates(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		f := controlledFleet(t)

@@ -14,6 +14,8 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 	"google.golang.org/protobuf/types/known/durationpb"
+
+	"sqsgate/internal/testsize"
 )
 
 // smallDisk is an in-memory file system whose free space follows the size of the store's files.
@@ -67,6 +69,7 @@ func (ts *testServer) wantStarts(t *testing.T, want map[string]int64) {
 
 // A consumer that keeps up, but commits late as a gateway does, lets a writer exceed the disk many times.
 func TestFinishedMessagesMakeRoom(t *testing.T) {
+	testsize.Slow(t)
 	const size, n = 16 << 20, 5 * (16 << 20) / piece
 	_, o := onDisk(size)
 	var log bytes.Buffer

@@ -15,6 +15,8 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/protobuf/proto"
+
+	"sqsgate/internal/testsize"
 )
 
 // fuzzServer has a topic that may split, with messages, and a consumer.
@@ -245,6 +247,7 @@ func decoded[M any, P interface {
 // A client that grants huge credit and never reads costs the server no more memory than the transport
 // buffers.
 func TestHostileReaderNeverReads(t *testing.T) {
+	testsize.Slow(t)
 	ts := start(t, Options{DataDir: t.TempDir(), TailBytes: 1 << 20, CacheBytes: 1 << 20, MemTableBytes: 1 << 20})
 	ts.createTopic(t, "t", 1, "c")
 	w := ts.mustWriter(t, "t", "p", 0)
