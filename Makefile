@@ -59,7 +59,8 @@ VIRTUAL   = go list -f '{{range .TestImports}}$(SYNCTEST){{end}}{{range .XTestIm
 PURE := /(consumer/lease|members|cmd/sqsload/page|internal/archtest)$$
 
 # `make lint` runs vet; running it with the tests would analyze all dependencies again.
-RACE_TEST := CGO_ENABLED=1 go test -race -vet=off
+# By default, the race detector makes every process sleep for a second before it exits.
+RACE_TEST := CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 go test -race -vet=off
 
 # race runs the tests of every package once, with the flags $(1).
 define race
