@@ -99,8 +99,11 @@ func (t *topic) describe(seen *Map) (*description, *Map, error) {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), ydb.ResponseTimeout)
 	d := &description{done: make(chan struct{}), cancel: cancel}
-	t.pending = d
-	t.pool.wg.Go(func() { t.runDescribe(ctx, d) })
+	if !t.pool.running.tryGo(func() { t.runDescribe(ctx, d) }) {
+		cancel()
+		return nil, nil, fmt.Errorf("pool is closed: %w", ErrUnavailable)
+	}
+	t.pending = d // runDescribe needs mu to clear it
 	return d, nil, nil
 }
 

@@ -1,9 +1,11 @@
 package partition
 
 import (
+	"errors"
 	"testing"
 	"time"
 
+	"sqsgate/internal/testcheck"
 	"sqsgate/topicd"
 )
 
@@ -19,4 +21,16 @@ func TestFirstSendOutlastsFaultyDescriptions(t *testing.T) {
 			})
 		})
 	}
+}
+
+// The writer of a lane is no call that Close waits for, so it can ask for a description afterwards.
+func TestNoDescriptionAfterClose(t *testing.T) {
+	withLanes(t, topicd.Options{}, Options{}, func(r laneRig) {
+		seen, err := r.pool.Map(r.Context(), standard.Path)
+		testcheck.Must(r, err)
+		testcheck.Must(r, r.pool.Close(r.Context()))
+		if _, err := r.pool.topic(standard.Path).refresh(r.Context(), seen); !errors.Is(err, ErrUnavailable) {
+			r.Errorf("got %v, want ErrUnavailable", err)
+		}
+	})
 }

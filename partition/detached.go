@@ -56,7 +56,7 @@ func (d *detached[T]) wait(ctx context.Context, pool *Pool) (T, error) {
 	resumed := make(chan struct{})
 	d.resumed = resumed
 	go func() {
-		defer pool.wg.Done()
+		defer pool.running.leave()
 		select {
 		case <-resumed:
 			return

@@ -38,7 +38,7 @@ func (s *search) run(ctx context.Context, d *destination, partition int64, lanes
 	if !d.pool.enter() {
 		return errScanDropped
 	}
-	defer d.pool.wg.Done()
+	defer d.pool.running.leave()
 	scan := d.pool.topic(d.path).joinScan(partition)
 	defer scan.leave()
 	err := s.await(ctx, scan, lanes)

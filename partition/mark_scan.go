@@ -177,14 +177,14 @@ func (s *markScan) begin(want stretch, inactive bool) *markRead {
 	}
 	tail := s.tails
 	newest := s.newest
-	pool.wg.Go(func() {
+	pool.running.spawn(func() {
 		select {
 		case <-pool.closing:
 			cancel()
 		case <-r.done:
 		}
 	})
-	pool.wg.Go(func() {
+	pool.running.spawn(func() {
 		defer close(r.done)
 		defer cancel()
 		var found findings

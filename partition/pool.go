@@ -37,8 +37,7 @@ type Pool struct {
 
 	closing chan struct{} // closed when Close begins: finish what is queued
 	abort   chan struct{} // closed when the context of Close ends: give up
-	stopped chan struct{} // closed when every goroutine has ended
-	wg      sync.WaitGroup
+	running *activity     // ends once Close has been called and every call and goroutine has ended
 
 	mu     sync.RWMutex
 	closed bool
@@ -58,7 +57,7 @@ func New(opts Options) (*Pool, error) {
 		process: cmp.Or(opts.Name, rand.Text()),
 		closing: make(chan struct{}),
 		abort:   make(chan struct{}),
-		stopped: make(chan struct{}),
+		running: newActivity(),
 		byPath:  make(map[string]*topic),
 		newIDs:  newIDLimiter(opts.NewIDs),
 		lanes:   laneSessions{limit: opts.LaneSessions, idleTimeout: opts.IdleTimeout},
@@ -68,7 +67,7 @@ func New(opts Options) (*Pool, error) {
 			return nil, fmt.Errorf("partition: registering metrics: %w", err)
 		}
 	}
-	p.wg.Go(p.sweep)
+	p.running.spawn(p.sweep)
 	return p, nil
 }
 
@@ -90,7 +89,7 @@ func (p *Pool) Write(ctx context.Context, target Topic, msgs []Message) []Result
 		c.fail(fmt.Errorf("pool is closed: %w", ErrUnavailable))
 		return c.results
 	}
-	defer p.wg.Done()
+	defer p.running.leave()
 	if ctx.Err() != nil {
 		c.fail(ErrUnavailable)
 	} else if err := p.submit(ctx, target, c); err != nil {
@@ -152,7 +151,7 @@ func (p *Pool) Map(ctx context.Context, path string) (*Map, error) {
 	if !p.enter() {
 		return nil, fmt.Errorf("pool is closed: %w", ErrUnavailable)
 	}
-	defer p.wg.Done()
+	defer p.running.leave()
 	for {
 		t := p.topic(path)
 		m, err := t.fetch(ctx, nil)
@@ -184,7 +183,7 @@ func (p *Pool) MapWith(ctx context.Context, path string, partition int64) (*Map,
 			return nil, fmt.Errorf("%w: the description of %s lacks partition %d", ErrUnavailable, path, partition)
 		}
 		_, _ = p.topic(path).refresh(ctx, m) // The outcome shows in the next map.
-		p.wg.Done()
+		p.running.leave()
 	}
 }
 
@@ -205,14 +204,11 @@ func (p *Pool) Close(ctx context.Context) error {
 		p.closed = true
 		close(p.closing)
 		p.lanes.close()
-		go func() {
-			p.wg.Wait()
-			close(p.stopped)
-		}()
+		p.running.leave()
 	}
 	p.mu.Unlock()
 	select {
-	case <-p.stopped:
+	case <-p.running.ended:
 		return nil
 	case <-ctx.Done():
 	}
@@ -230,7 +226,7 @@ func (p *Pool) Close(ctx context.Context) error {
 	for _, t := range topics {
 		t.end(ErrUnavailable)
 	}
-	<-p.stopped
+	<-p.running.ended
 	return ctx.Err()
 }
 
@@ -238,11 +234,7 @@ func (p *Pool) Close(ctx context.Context) error {
 func (p *Pool) enter() bool {
 	p.mu.RLock()
 	defer p.mu.RUnlock()
-	if p.closed {
-		return false
-	}
-	p.wg.Add(1)
-	return true
+	return !p.closed && p.running.join()
 }
 
 // existing returns the state of a topic, or nil if there is none.

@@ -82,7 +82,7 @@ func (pr *producer) push(items []*pending) {
 		pr.running = true
 		ctx, cancel := context.WithCancelCause(context.Background())
 		pr.cancel = cancel
-		pr.w.topic.pool.wg.Go(func() { pr.run(ctx, cancel) })
+		pr.w.topic.pool.running.spawn(func() { pr.run(ctx, cancel) })
 	}
 	pr.mu.Unlock()
 }

@@ -1,0 +1,55 @@
+package partition
+
+import "sync/atomic"
+
+// activity counts the calls and goroutines that Close waits for. Unlike a sync.WaitGroup, it may be
+// joined while Close is waiting, which the writers of lanes and sequences do: Close does not wait for them.
+type activity struct {
+	count atomic.Int64
+	ended chan struct{} // closed when count reaches 0, which is final
+}
+
+// newActivity returns an activity that its owner has joined.
+func newActivity() *activity {
+	a := &activity{ended: make(chan struct{})}
+	a.count.Store(1)
+	return a
+}
+
+// join returns false if the activity has ended. Otherwise the caller must call leave.
+func (a *activity) join() bool {
+	for {
+		n := a.count.Load()
+		if n == 0 {
+			return false
+		}
+		if a.count.CompareAndSwap(n, n+1) {
+			return true
+		}
+	}
+}
+
+func (a *activity) leave() {
+	if a.count.Add(-1) == 0 {
+		close(a.ended)
+	}
+}
+
+// tryGo runs work in a goroutine that belongs to the activity. It returns false if the activity has ended.
+func (a *activity) tryGo(work func()) bool {
+	if !a.join() {
+		return false
+	}
+	go func() {
+		defer a.leave()
+		work()
+	}()
+	return true
+}
+
+// spawn is tryGo for a caller that has joined the activity.
+func (a *activity) spawn(work func()) {
+	if !a.tryGo(work) {
+		panic("partition: a goroutine was started after the pool had stopped")
+	}
+}
