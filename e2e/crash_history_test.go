@@ -96,9 +96,12 @@ func (h *history) checkReceive(body string, now event) {
 		case received:
 			lease, before = h.mayEnd(body, e), max(before, e.count)
 		case hidden:
-			until := e.began.Add(e.visible)
-			if e.ended.IsZero() || e.err != nil {
-				until = earlier(until, lease) // it may have happened or not
+			until := h.mayEnd(body, e)
+			uncertain := e.ended.IsZero() || e.err != nil
+			// On a standard queue, a change also succeeds if this receive has overtaken it.
+			overtaken := !h.fifo && e.mayActAfter(now.began) && e.mayActAfter(lease.Add(-slack))
+			if uncertain || overtaken {
+				until = earlier(until, lease)
 			}
 			lease = until
 		case deleted:
@@ -133,14 +136,14 @@ func (h *history) late(body string, now event) bool {
 	return late
 }
 
-// mayEnd returns the earliest end of a receive's lease, given the visibility changes that began before the
-// receive. On a standard queue, the handle of an earlier receive acts on whichever lease is current when the
-// change is applied.
-func (h *history) mayEnd(body string, receive event) time.Time {
-	lease := receive.began.Add(receive.visible)
+// mayEnd returns the earliest end of the lease that a receive or a visibility change has set, given the changes
+// that began before its response. On a standard queue, the handle of an earlier receive acts on whichever lease
+// is current when the change is applied.
+func (h *history) mayEnd(body string, set event) time.Time {
+	lease := set.began.Add(set.visible)
 	for _, e := range h.events[body] {
-		if !h.fifo && e.kind == hidden && e.began.Before(receive.ended) && e.mayActAfter(receive.began) {
-			lease = earlier(lease, receive.began.Add(e.visible))
+		if !h.fifo && e.kind == hidden && e.began.Before(set.ended) && e.mayActAfter(set.began) {
+			lease = earlier(lease, set.began.Add(e.visible))
 		}
 	}
 	return lease

@@ -60,6 +60,26 @@ func TestHistoryFindsViolations(t *testing.T) {
 			{body: "g/0", kind: hidden, began: 500, ended: 510, visible: 2000, err: failed},
 			{body: "g/0", kind: received, began: 1900, ended: 2000, count: 2, visible: 1000},
 		}},
+		"a failed change lands after an extension": {steps: []step{
+			{body: "g/0", kind: sent, began: 0, ended: 10},
+			{body: "g/0", kind: received, began: 20, ended: 30, count: 1, visible: 1000},
+			{body: "g/0", kind: hidden, began: 40, ended: 900, err: failed},
+			{body: "g/0", kind: received, began: 1100, ended: 1110, count: 2, visible: 1000},
+			{body: "g/0", kind: hidden, began: 1120, ended: 1130, visible: 2000},
+			{body: "g/0", kind: received, began: 1140, ended: 1150, count: 3, visible: 1000},
+		}},
+		"an extension is overtaken when the lease ends": {steps: []step{
+			{body: "g/0", kind: sent, began: 0, ended: 10},
+			{body: "g/0", kind: received, began: 20, ended: 30, count: 1, visible: 1000},
+			{body: "g/0", kind: hidden, began: 500, ended: 1100, visible: 2000},
+			{body: "g/0", kind: received, began: 400, ended: 1110, count: 2, visible: 1000},
+		}},
+		"extended in time during a long poll": {steps: []step{
+			{body: "g/0", kind: sent, began: 0, ended: 10},
+			{body: "g/0", kind: received, began: 20, ended: 30, count: 1, visible: 1000},
+			{body: "g/0", kind: hidden, began: 500, ended: 510, visible: 2000},
+			{body: "g/0", kind: received, began: 400, ended: 1110, count: 2, visible: 1000},
+		}, want: "its lease was to last until"},
 		"back from the dead": {steps: []step{
 			{body: "g/0", kind: sent, began: 0, ended: 10},
 			{body: "g/0", kind: received, began: 20, ended: 30, count: 1, visible: 1000},
