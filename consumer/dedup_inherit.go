@@ -156,7 +156,7 @@ func (ep *epoch) inherit(now int64, e *event) error {
 		for _, ancestor := range e.from.ancestors {
 			// A purge may have been announced before the machine knew this ancestor.
 			upto, _ := ep.lineage.knownPurge(ancestor.Partition)
-			ep.input(now, lease.Input{Kind: lease.Forget, Partition: ancestor.Partition, Upto: upto})
+			ep.forgetPurged(now, ancestor.Partition, upto)
 		}
 		if len(e.from.ancestors) == 0 {
 			ep.noteInherited()
@@ -171,6 +171,22 @@ func (ep *epoch) inherit(now int64, e *event) error {
 	ep.waiting = false
 	ep.startReadahead()
 	return nil
+}
+
+// forgetPurged passes the purge mark of an ancestor to the machine, if it has one.
+func (ep *epoch) forgetPurged(now, ancestor, upto int64) {
+	if upto > 0 {
+		ep.ancestorPurged(now, ancestor, upto)
+	}
+}
+
+// ancestorPurged passes the purge of an ancestor to the machine. It also clears the IDs of that ancestor's own
+// ancestors. Their messages precede the purged ones, and a finished partition has no owner to announce a purge.
+func (ep *epoch) ancestorPurged(now, ancestor, upto int64) {
+	for _, earlier := range ep.assignment.ancestors(ancestor) {
+		ep.input(now, lease.Input{Kind: lease.Forget, Partition: earlier, Upto: lease.Forgotten})
+	}
+	ep.input(now, lease.Input{Kind: lease.Forget, Partition: ancestor, Upto: upto})
 }
 
 // seen feeds the ancestors' IDs to the machine.
@@ -201,7 +217,7 @@ func (ep *epoch) restorePurges(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		ep.input(now, lease.Input{Kind: lease.Forget, Partition: e.Partition, Upto: upto})
+		ep.forgetPurged(now, e.Partition, max(upto, e.Purged))
 	}
 	return nil
 }

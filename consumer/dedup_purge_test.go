@@ -1,6 +1,7 @@
 package consumer_test
 
 import (
+	"fmt"
 	"sync"
 	"testing"
 	"time"
@@ -130,5 +131,40 @@ func TestPurgeClearsIDsThatAChildHasYetToInherit(t *testing.T) {
 				g.drain("after")
 			})
 		})
+	}
+}
+
+// A partition splits while a purge describes the topic. Its children inherit the IDs of a finished
+// grandparent, which has no owner that could announce the purge.
+func TestPurgeClearsIDsThatNewChildrenHaveInherited(t *testing.T) {
+	for name, goOn := range goOnWith {
+		for _, backlog := range []bool{false, true} {
+			t.Run(fmt.Sprintf("%s, backlog: %v", name, backlog), func(t *testing.T) {
+				splitting(t, func(t *testing.T, s *stack) {
+					s.write(0, hidden("done", "g"))
+					q := s.perGroup()
+					s.delete(q, s.want(q, "done")["done"])
+					testcheck.Must(t, s.control.Split(topic, 0))
+					after(t, 20*time.Second)
+					s.restart()
+					q = s.perGroup()
+					s.wantNone(q, 2*time.Second)
+					if backlog {
+						s.write(1, grouped("h", "purged")...)
+						s.want(q, "purged")
+					}
+					s.control.Delay("DescribeConsumer", 1, 3*time.Second)
+					purged := make(chan error)
+					go func() { purged <- q.Purge(t.Context()) }()
+					after(t, time.Millisecond)
+					testcheck.Must(t, s.control.Split(topic, 1))
+					testcheck.Must(t, <-purged)
+					goOn(s)
+					q = s.perGroup()
+					s.write(3, hidden("new", "g"))
+					s.want(q, "new")
+				})
+			})
+		}
 	}
 }

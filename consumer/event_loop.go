@@ -46,7 +46,7 @@ func (ep *epoch) handle(now int64, e *event) error {
 	case eventInheritRequest:
 		ep.respondToInheritRequest(e.inheritRequest)
 	case eventAncestorPurged:
-		ep.input(now, lease.Input{Kind: lease.Forget, Partition: e.ancestor, Upto: e.offset})
+		ep.ancestorPurged(now, e.ancestor, e.offset)
 	case eventSent:
 		ep.sent.add(now, e.sent)
 	case eventMoved:

@@ -100,7 +100,9 @@ func (q *Queue) allOwners(ctx context.Context) ([]*owner, topology, error) {
 			return nil, nil, ErrUnavailable
 		}
 		partitions := topologyOf(d)
-		if served(partitions, owners) {
+		// A FIFO partition that was created by a split has its ancestors' IDs, even if it is empty.
+		needsChildren := q.spec.FIFO && !brokenShard
+		if served(partitions, owners, needsChildren) {
 			return owners, partitions, nil
 		}
 		if brokenShard {
@@ -113,14 +115,17 @@ func (q *Queue) allOwners(ctx context.Context) ([]*owner, topology, error) {
 	return nil, nil, ErrUnavailable
 }
 
-// served reports whether every partition that holds messages has its owner.
-func served(partitions topology, owners []*owner) bool {
+// served reports whether every partition that holds messages has its owner. With needsChildren, so must
+// every active partition that has a parent.
+func served(partitions topology, owners []*owner, needsChildren bool) bool {
 	have := make(map[int64]bool, len(owners))
 	for _, o := range owners {
 		have[o.partition] = true
 	}
 	for id, p := range partitions {
-		if !have[id] && p.committed < p.end {
+		isChild := p.active && len(p.parents) > 0
+		needed := p.committed < p.end || needsChildren && isChild
+		if needed && !have[id] {
 			return false
 		}
 	}

@@ -40,8 +40,8 @@ type ancestor struct {
 	dups      duplicates
 }
 
-// forgotten is the purge mark of an ancestor none of whose IDs count.
-const forgotten = maxOffset
+// Forgotten is the purge mark of an ancestor none of whose IDs count.
+const Forgotten = maxOffset
 
 func (s *ancestors) find(partition int64) *ancestor {
 	i, ok := slices.BinarySearchFunc(s.list, partition, func(e ancestor, p int64) int { return int(e.partition - p) })
@@ -173,7 +173,7 @@ func (m *Machine) inherit(list []Ancestor) {
 	}
 	for _, e := range list {
 		if m.purged > 0 {
-			e.Purged = forgotten // all messages of the ancestors precede those purged here
+			e.Purged = Forgotten // all messages of the ancestors precede those purged here
 		}
 		m.noteAncestor(e.Partition, e.Purged, e.Last)
 	}
@@ -195,7 +195,7 @@ func (m *Machine) forgetAncestor(partition, upto int64) {
 // forgetAncestors clears the ancestors' IDs on a purge: all their messages precede the purged ones.
 func (m *Machine) forgetAncestors() {
 	for i := range m.ancestors.list {
-		m.forgetAncestor(m.ancestors.list[i].partition, forgotten)
+		m.forgetAncestor(m.ancestors.list[i].partition, Forgotten)
 	}
 }
 
