@@ -232,7 +232,15 @@ func (w *window) reserve(ctx context.Context, ids []DeduplicationID) ([]Reservat
 			held = append(held, reservation.key)
 		}
 	}
-	if len(held) > 0 && !w.account.admit(len(held), time.Now().UnixMilli()) {
+	if len(held) == 0 {
+		return reservations, nil
+	}
+	// This follows the lookups, so that it covers every mark that they have used.
+	if err := w.spreadNewMarks(ctx); err != nil {
+		w.unreserve(held)
+		return nil, err
+	}
+	if !w.account.admit(len(held), time.Now().UnixMilli()) {
 		w.metrics.idsThrottled.Add(float64(len(held)))
 		w.unreserve(held)
 		return nil, ErrThrottled

@@ -95,3 +95,26 @@ func TestSpareReplacesAnUnloadedCopyOfAnExpiredID(t *testing.T) {
 		g.drainBehindBacklog("original", "only Y", "new X")
 	})
 }
+
+// No owner compares two unrelated partitions, so a spare cannot replace the copy.
+func TestSendIsNoDuplicateOfAnUnloadedCopyInAnUnrelatedPartition(t *testing.T) {
+	inFailover(t, testserver.NoProfile, "queue", func(t *testing.T, f *succession) {
+		f.dropTopic(topic)
+		f.createSplittingWith(topic, 2)
+		g := f.takeOver()
+		own := g.send("finds the partition", "m").Partition
+		other := 1 - own
+		for range 3 {
+			f.write(other, slices.Repeat([]message{{body: strings.Repeat("b", 200), group: "backlog"}}, 1500)...)
+		}
+		f.write(other, message{body: "original", group: "h", deduplication: "x", private: true})
+		after(t, 4*time.Minute)
+		f.write(other, message{body: "copy", group: "h", deduplication: "x", private: true})
+		counted := f.write(other, message{body: "only Y", group: "h", deduplication: "y", private: true})
+		after(t, 70*time.Second)
+		g = f.takeOver()
+		wantSame(t, g.send("y", "repeated Y"), consumer.Written{Partition: other, Offset: counted})
+		wantRejected(t, g.sendAfter("x", "new X", func() {}))
+		wantSame(t, g.send("x", "new X"), consumer.Written{Partition: own, Offset: 1})
+	})
+}

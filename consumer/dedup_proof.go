@@ -66,7 +66,7 @@ func (p *proofs) witness(partition int64) *owner {
 // confirm is await for a response that depends on a partition's purge mark. A mark that was read without a fence
 // may be older than the witness's epoch, so the owners whose journals hold the mark must be serving.
 func (p *proofs) confirm(ctx context.Context, partition int64) error {
-	if _, err := p.assignment.owner(ctx, partition); err != nil && !p.marksSettled(partition) {
+	if _, err := p.assignment.owner(ctx, partition); err != nil && !p.marksSettled(ctx, partition) {
 		return fmt.Errorf("%w: partition %d may have been purged while it was not served here", ErrUnavailable, partition)
 	}
 	return p.await(ctx, partition)
@@ -94,7 +94,7 @@ func (p *proofs) dropped(ctx context.Context, at position) (bool, error) {
 
 // marksSettled reports whether the window has the purge mark of a partition that is not served. That of a finished
 // partition is journaled by its descendants. No gateway can journal a purge in a damaged journal.
-func (p *proofs) marksSettled(partition int64) bool {
+func (p *proofs) marksSettled(ctx context.Context, partition int64) bool {
 	damaged := func(o *owner) bool { return errors.Is(o.broken(), journal.ErrDamaged) }
 	placed, own, known := p.assignment.lookup(partition)
 	if own != nil && damaged(own) {
@@ -104,7 +104,7 @@ func (p *proofs) marksSettled(partition int64) bool {
 		return false
 	}
 	for _, o := range p.assignment.descendants(partition) {
-		if !o.serving.Load() && !damaged(o) {
+		if !damaged(o) && p.window.awaitInherited(ctx, o) != nil {
 			return false
 		}
 	}

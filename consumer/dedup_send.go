@@ -70,7 +70,9 @@ type sendEntry struct {
 	// skipped means that the message is a duplicate, and is not written. A duplicate is written as a spare if the
 	// owner may yet drop the first message. The owner then delivers exactly one of the two.
 	skipped, spare bool
-	err            error
+	// unjudged means that the owner may yet drop the first message, and that no spare can replace it.
+	unjudged bool
+	err      error
 }
 
 // beginSend notes how far the window covers the partition of each message, and then reserves the IDs.
@@ -120,7 +122,9 @@ func (s *send) noteDuplicate(e *sendEntry, first position) {
 	s.proofs.begin(first.partition) // It overlaps with the write.
 	own := e.checked.Partition
 	compared := first.partition == own || slices.Contains(s.ancestors(own), first.partition)
-	e.spare = e.checked.Valid && compared && s.mayYetBeDropped(first)
+	doubtful := s.mayYetBeDropped(first)
+	e.spare = e.checked.Valid && compared && doubtful
+	e.unjudged = doubtful && !e.spare
 	e.skipped = !e.spare
 	if e.spare {
 		e.checked = codec.Checked{Partition: first.partition, Offset: first.offset, Valid: true} // A purge of the first message covers it too.
@@ -352,11 +356,14 @@ func (s *send) confirmFirst(ctx context.Context, e *sendEntry) error {
 	if !e.repeated {
 		return nil // The first message is the entry's own.
 	}
+	key := s.window.rules.deduplicationKey(e.id)
 	dropped, err := s.proofs.dropped(ctx, e.first)
+	if err == nil && !dropped && e.unjudged {
+		dropped, err = s.window.repeatsExpiredID(ctx, key, e.first)
+	}
 	if err != nil || !dropped {
 		return err
 	}
-	key := s.window.rules.deduplicationKey(e.id)
 	s.window.of(key).retract(key, time.Now().UnixMilli(), e.first.partition, e.first.offset)
 	s.window.withdraw(position{e.first.partition, e.first.offset + 1}, s.layout) // It may have hidden a later message.
 	return fmt.Errorf("%w: the earlier message with this deduplication ID was not delivered", ErrUnavailable)

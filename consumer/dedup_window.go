@@ -36,7 +36,9 @@ type window struct {
 	filled   atomic.Bool    // all of them are, which spares each send the lock
 
 	// marksMu is held to change purge marks. A scan shares it between judging a message and adding its ID.
-	marksMu sync.RWMutex
+	marksMu     sync.RWMutex
+	marksRaised atomic.Int64 // counts the times that a purge mark was raised
+	marksSpread atomic.Int64 // marksRaised as of the start of the last successful spreadMarks
 
 	coverage   coverages
 	opened     atomic.Bool  // an epoch has begun
@@ -50,27 +52,6 @@ type windowHistory struct{ interrupts, restores int64 }
 
 func (w *window) history() windowHistory {
 	return windowHistory{interrupts: w.interrupts.Load(), restores: w.restores.Load()}
-}
-
-// forget notes that the messages of a partition below upto are durably purged.
-func (w *window) forget(partition, upto int64) {
-	w.marksMu.Lock()
-	defer w.marksMu.Unlock()
-	w.stripes.forget(partition, upto)
-	w.coverage.purged(partition, upto)
-}
-
-// restoreMark is forget for a mark from a journal. If the mark is new, the sends in flight may have begun after
-// the purge without knowing of it, so their proofs no longer count.
-func (w *window) restoreMark(partition, upto int64) {
-	w.marksMu.Lock()
-	defer w.marksMu.Unlock()
-	known := w.coverage.markOf(partition)
-	w.stripes.forget(partition, upto)
-	w.coverage.purged(partition, upto)
-	if w.coverage.markOf(partition) > known {
-		w.interrupts.Add(1)
-	}
 }
 
 func (w *window) reset() {
@@ -300,19 +281,4 @@ func (ep *epoch) loadWindow() {
 			}
 		}
 	})
-}
-
-// noteMarks passes the purge marks of a partition and its ancestors to the window.
-func (w *window) noteMarks(partition int64, m *lease.Machine) {
-	now := time.Now().UnixMilli()
-	if mark := m.PurgeMark(); mark > 0 {
-		w.restoreMark(partition, mark)
-		w.purgedBefore(now)
-	}
-	for _, e := range m.Ancestors() {
-		if e.Purged > 0 {
-			w.restoreMark(e.Partition, e.Purged)
-			w.purgedBefore(now)
-		}
-	}
 }

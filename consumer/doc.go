@@ -40,7 +40,7 @@
 // # Calls
 //
 // A call (call.go) is one request to an owner: a receive (receive.go), deletes or visibility changes
-// (acknowledge.go), a purge (counts.go) or moves (move.go). The owner steps the machine and adds the
+// (acknowledge.go), a purge (purge.go) or moves (move.go). The owner steps the machine and adds the
 // call to the pending batch. The next append seals that batch, and its calls complete when the
 // append is acknowledged. In front of a distant server, several appends are in flight (pipeline.go).
 // An empty receive completes immediately. A caller that gives up marks its call abandoned, and the
@@ -62,6 +62,7 @@
 // of all queues allows it (dedup_budget.go). After its write, a send (dedup_send.go) waits until the window covers
 // the messages in front of it (dedup_coverage.go), and proves ownership if another message has its ID
 // (dedup_proof.go). A write that a purge has overtaken is compared with the purged messages (dedup_late.go).
+// The window spreads its purge marks to the journals of all descendants (dedup_marks.go).
 //
 // A child partition holds the groups that its ancestors still have (split_ancestors.go), and inherits what
 // it needs to deduplicate against their logs (dedup_inherit.go). Until then it is served but loads nothing.

@@ -54,7 +54,6 @@ func (ep *epoch) open(ctx context.Context) error {
 	if err := ep.checkAhead(ctx, recovery); err != nil {
 		return err
 	}
-	ep.lineage.notePurge(owner.partition, ep.machine.PurgeMark())
 	if committed := owner.committed.Load(); committed > ep.machine.Cursor() {
 		// Another reader finished these, or the journal is new to an old topic.
 		ep.input(ep.now(), lease.Input{Kind: lease.Committed, Upto: committed})
@@ -66,9 +65,7 @@ func (ep *epoch) open(ctx context.Context) error {
 	}
 	ep.skipRemoved()
 	ep.begin = recovery.SnapshotOffset
-	if err := ep.beginInheriting(ctx); err != nil {
-		return fmt.Errorf("inheriting deduplication IDs: %w", err)
-	}
+	ep.beginInheriting()
 	ep.snapshots.retention = ep.client.journalRetention
 	if ep.snapshots.retention > 0 {
 		ep.snapshots.need() // the age of the last snapshot is unknown

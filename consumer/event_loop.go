@@ -45,8 +45,6 @@ func (ep *epoch) handle(now int64, e *event) error {
 		return ep.inherit(now, e)
 	case eventInheritRequest:
 		ep.respondToInheritRequest(e.inheritRequest)
-	case eventAncestorPurged:
-		ep.ancestorPurged(now, e.ancestor, e.offset)
 	case eventSent:
 		ep.sent.add(now, e.sent)
 	case eventMoved:
@@ -293,8 +291,8 @@ func (ep *epoch) publishBatch(b *batch) {
 		close(durable)
 	}
 	for _, c := range b.calls {
-		if in := &c.inputs[0]; in.Kind == lease.Purge {
-			ep.announcePurge(in.Upto) // before the response, so that later sends are loaded after it
+		if in := &c.inputs[0]; in.Kind == lease.Purge && ep.spec.FIFO {
+			ep.window.forget(ep.owner.partition, in.Upto) // even if the caller has given up
 		}
 		switch {
 		case len(c.leased) > 0:

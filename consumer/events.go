@@ -26,7 +26,6 @@ const (
 	eventEnded                               // the readahead has read the last message of a split partition
 	eventInherited                           // what the partition inherits is known: from, or err
 	eventInheritRequest                      // a child that begins wants its inheritance: inheritRequest
-	eventAncestorPurged                      // an ancestor was purged up to offset
 	eventMoved                               // the moves up to sequence are done, those in moves rejected
 	eventSent                                // sends have stored messages with these deduplication IDs: sent
 	eventCommitted                           // the server has reported an offset that the owner did not ask for

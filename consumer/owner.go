@@ -53,6 +53,8 @@ type owner struct {
 	cursor atomic.Int64
 	// inherited: the partition needs nothing of its ancestors' journals any more.
 	inherited atomic.Bool
+	// awaitsAncestor: the partition waits for an ancestor's owner to respond with its inheritance.
+	awaitsAncestor atomic.Bool
 	// busy: messages are in flight or moving.
 	busy atomic.Bool
 	// recovering: the owner is still loading messages that were there when its epoch began.

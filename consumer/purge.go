@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"sqsgate/consumer/journal"
 	"sqsgate/consumer/lease"
 )
 
@@ -25,9 +26,6 @@ func (q *Queue) PurgeTo(ctx context.Context, described []Offsets) error {
 			return err
 		}
 	}
-	if err := q.awaitInheritances(ctx, owners); err != nil {
-		return err
-	}
 	q.window.notePurge()
 	calls := make([]*call, len(owners))
 	for i, o := range owners {
@@ -41,29 +39,32 @@ func (q *Queue) PurgeTo(ctx context.Context, described []Offsets) error {
 			return err
 		}
 	}
-	for id, p := range partitions {
-		q.window.forget(id, p.end) // a partition without an owner has only its IDs left
-	}
-	q.window.sweep()
-	return nil
-}
-
-// awaitInheritances waits until the children of finished partitions have inherited. Only they can journal that
-// a purge has cleared the deduplication IDs of those partitions.
-func (q *Queue) awaitInheritances(ctx context.Context, owners []*owner) error {
 	if !q.spec.FIFO {
 		return nil
 	}
-	for _, o := range owners {
-		if len(q.assignment.unfinishedAncestors(o.partition)) > 0 {
-			continue // The ancestor's owner journals the purge.
-		}
-		q.window.changes.await(ctx, func() bool { return o.inherited.Load() || !o.serving.Load() })
-		if !o.inherited.Load() {
-			return fmt.Errorf("%w: partition %d is still reading the deduplication IDs of its ancestors", ErrUnavailable, o.partition)
+	return q.forgetIDs(ctx, partitions)
+}
+
+// forgetIDs clears the deduplication IDs of the purged partitions, in the window and in all their descendants.
+// Only the descendants can journal that for a finished partition.
+func (q *Queue) forgetIDs(ctx context.Context, purged topology) error {
+	children := purged.children()
+	for id, p := range purged {
+		if len(children[id]) > 0 {
+			q.window.forget(id, lease.Forgotten)
+		} else {
+			q.window.forget(id, p.end)
 		}
 	}
-	return nil
+	q.window.sweep()
+	// A partition may have split since its description, and another gateway may serve the children.
+	if err := q.assignment.refresh(ctx); err != nil {
+		return ErrUnavailable
+	}
+	if err := q.window.spreadMarks(ctx); !errors.Is(err, ErrBroken) {
+		return err
+	}
+	return nil // A corrupt journal holds no IDs that count.
 }
 
 // lowerEnds lowers the end of each partition to the described one.
@@ -100,9 +101,7 @@ func (q *Queue) allOwners(ctx context.Context) ([]*owner, topology, error) {
 			return nil, nil, ErrUnavailable
 		}
 		partitions := topologyOf(d)
-		// A FIFO partition that was created by a split has its ancestors' IDs, even if it is empty.
-		needsChildren := q.spec.FIFO && !brokenShard
-		if served(partitions, owners, needsChildren) {
+		if q.served(partitions, owners) {
 			return owners, partitions, nil
 		}
 		if brokenShard {
@@ -115,19 +114,25 @@ func (q *Queue) allOwners(ctx context.Context) ([]*owner, topology, error) {
 	return nil, nil, ErrUnavailable
 }
 
-// served reports whether every partition that holds messages has its owner. With needsChildren, so must
-// every active partition that has a parent.
-func served(partitions topology, owners []*owner, needsChildren bool) bool {
+// served reports whether every partition that a purge changes is among those of the owners.
+func (q *Queue) served(partitions topology, owners []*owner) bool {
 	have := make(map[int64]bool, len(owners))
 	for _, o := range owners {
 		have[o.partition] = true
 	}
 	for id, p := range partitions {
-		isChild := p.active && len(p.parents) > 0
-		needed := p.committed < p.end || needsChildren && isChild
-		if needed && !have[id] {
+		if !have[id] && (p.committed < p.end || q.journalsIDs(id, p)) {
 			return false
 		}
 	}
 	return true
+}
+
+// journalsIDs reports whether a partition may have deduplication IDs that only its own journal can clear.
+func (q *Queue) journalsIDs(id int64, p placement) bool {
+	if !q.spec.FIFO || !p.active || p.end == 0 {
+		return false
+	}
+	o := q.assignment.of(id)
+	return o == nil || !errors.Is(o.broken(), journal.ErrDamaged)
 }

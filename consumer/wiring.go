@@ -50,10 +50,7 @@ func newQueue(c *Consumer, spec Spec) *Queue {
 		rules:      queue.rules,
 		client:     queue.client,
 		assignment: queue.assignment,
-		window:     queue.window,
 		changes:    changes,
-		reading:    make(chan struct{}, 1),
-		purged:     make(map[int64]int64),
 		ids:        make(map[int64]knownIDs),
 	}
 	watermarks := newWatermarks()

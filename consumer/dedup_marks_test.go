@@ -1,0 +1,212 @@
+package consumer_test
+
+import (
+	"context"
+	"errors"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
+
+	"sqsgate/consumer"
+	"sqsgate/consumer/journal"
+	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testserver"
+	"sqsgate/topicd"
+)
+
+// failFences keeps the next epochs of a partition from opening, until mend is called.
+func (f *succession) failFences(id int64) (mend func()) {
+	producer := journal.Key{Incarnation: f.spec.Incarnation, Partition: id}.Producer()
+	return f.control.Intercept(func(p topicd.Passing) topicd.Fault {
+		m, _ := p.Message.(*Ydb_Topic.StreamWriteMessage_FromClient)
+		if m.GetInitRequest().GetProducerId() != producer {
+			return topicd.Fault{}
+		}
+		return topicd.Fault{Status: Ydb.StatusIds_BAD_REQUEST}
+	})
+}
+
+// finishRoot delivers a message with the ID "d" from partition 0, and splits that partition. It returns the
+// next owner, for which partition 0 is finished, and the child that takes the message's group.
+func (f *succession) finishRoot(t *testing.T) (next *fifoGateway, own int64) {
+	t.Helper()
+	g := f.takeOver()
+	g.send("d", "before")
+	g.drain("before")
+	testcheck.Must(t, f.control.Split(topic, 0))
+	after(t, 20*time.Second)
+	layout, err := g.pool.MapWith(t.Context(), topic, 2)
+	testcheck.Must(t, err)
+	own, _ = layout.ForGroup("g")
+	return f.takeOver(), own
+}
+
+// delayDescription holds back the response to the next description of the consumer, which is then outdated.
+func (s *stack) delayDescription(delay time.Duration) {
+	var used atomic.Bool
+	s.control.Intercept(func(p topicd.Passing) topicd.Fault {
+		if p.Method != "DescribeConsumer" || p.Direction != topicd.FromServer || used.Swap(true) {
+			return topicd.Fault{}
+		}
+		return topicd.Fault{Delay: delay}
+	})
+}
+
+// purgeSlowly begins a purge whose description takes three seconds, and returns its result.
+func (g *fifoGateway) purgeSlowly(t *testing.T) <-chan error {
+	t.Helper()
+	g.s.delayDescription(3 * time.Second)
+	result := make(chan error, 1)
+	go func() {
+		ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+		defer cancel()
+		result <- g.q.Purge(ctx)
+	}()
+	after(t, time.Millisecond)
+	return result
+}
+
+// wantNewUnlessFailed expects a send with the ID "d" to be delivered after a purge. A purge that has failed is
+// repeated first.
+func (g *fifoGateway) wantNewUnlessFailed(purged error) {
+	g.s.t.Helper()
+	if purged != nil {
+		if !errors.Is(purged, consumer.ErrUnavailable) {
+			g.s.t.Fatal(purged)
+		}
+		g.purge()
+	}
+	g.send("d", "after")
+	g.drain("after")
+}
+
+func TestPurgeNeedsAnEmptiedPartitionThatIsNotServed(t *testing.T) {
+	inFailover(t, testserver.NoProfile, "messageGroup", func(t *testing.T, f *succession) {
+		f.dropTopic(topic)
+		f.createSplittingWith(topic, 2)
+		g := f.takeOver()
+		own := g.send("d", "before").Partition
+		g.drain("before")
+		after(t, 5*time.Second)
+		mend := f.failFences(own)
+		g = f.takeOver()
+		purged := g.q.Purge(t.Context())
+		mend()
+		after(t, time.Minute)
+		g.wantNewUnlessFailed(purged)
+	})
+}
+
+// A purge that fails may have reached one child of a finished partition, but not the other.
+func TestSendFollowsAPurgeThatOnlyASiblingHasJournaled(t *testing.T) {
+	inFailover(t, testserver.NoProfile, "messageGroup", func(t *testing.T, f *succession) {
+		g, own := f.finishRoot(t)
+		purged := g.purgeSlowly(t)
+		f.fence(own)
+		mend := f.failFences(own)
+		if err := <-purged; !errors.Is(err, consumer.ErrUnavailable) {
+			t.Fatalf("the purge returned %v, want ErrUnavailable", err)
+		}
+		mend()
+		g = f.takeOver()
+		wantSame(t, g.send("d", "after"), consumer.Written{Partition: own})
+		g.drain("after")
+	})
+}
+
+// The successor does not fence a finished partition, so the former owner's purge of it succeeds.
+func TestPurgeAtAFormerOwnerMissesNoChildOfTheSuccessor(t *testing.T) {
+	inFailover(t, testserver.NoProfile, "messageGroup", func(t *testing.T, f *succession) {
+		former := f.takeOver()
+		former.send("d", "before")
+		former.drain("before")
+		after(t, 5*time.Second)
+		purged := former.purgeSlowly(t)
+		f.delayDescription(10 * time.Second) // The former owner learns of the split late.
+		testcheck.Must(t, f.control.Split(topic, 0))
+		after(t, 100*time.Millisecond)
+		next := f.takeOver()
+		next.wantNewUnlessFailed(<-purged)
+	})
+}
+
+// An empty partition has no purge mark of its own from which its children could learn of the purge.
+func TestPurgeReachesTheChildrenOfAnEmptyPartition(t *testing.T) {
+	for _, sender := range []string{"the same owner", "the next owner"} {
+		t.Run("sent to "+sender, func(t *testing.T) {
+			inFailover(t, testserver.NoProfile, "messageGroup", func(t *testing.T, f *succession) {
+				g, own := f.finishRoot(t)
+				purged := g.purgeSlowly(t)
+				stop := f.delayReads(5 * time.Second) // The children are still inheriting when the purge is applied.
+				testcheck.Must(t, f.control.Split(topic, own))
+				result := <-purged
+				stop()
+				after(t, 10*time.Second)
+				if sender == "the next owner" {
+					g = f.takeOver()
+				}
+				g.wantNewUnlessFailed(result)
+			})
+		})
+	}
+}
+
+// Only the children of partition 1 can journal its purge, although partition 0 still has an owner. YDB 24.4
+// lets a partition finish before its parent.
+func TestPurgeReachesAFinishedPartitionBelowAnUnfinishedOne(t *testing.T) {
+	for name, goOn := range goOnWith {
+		t.Run(name, func(t *testing.T) {
+			splittingAs(t, topicd.Profile244, func(t *testing.T, s *stack) {
+				s.write(0, grouped("h", "in flight")...)
+				q := s.perGroup()
+				s.want(q, "in flight")
+				testcheck.Must(t, s.control.Split(topic, 0))
+				s.write(1, hidden("done", "g"))
+				s.delete(q, s.want(q, "done")["done"])
+				s.closeConsumer(s.c)
+				s.commit(t, 1, 1)
+				testcheck.Must(t, s.control.Split(topic, 1))
+				s.c = s.another("next")
+				stop := s.delayReads(time.Second)
+				q = s.perGroup()
+				testcheck.Must(t, q.Purge(t.Context()))
+				stop()
+				goOn(s)
+				q = s.perGroup()
+				s.write(3, hidden("new", "g"))
+				s.want(q, "new")
+			})
+		})
+	}
+}
+
+// The purge is known only to the journals of finished, empty partitions, which their children read.
+func TestDuplicateSendWaitsForChildrenThatInheritAPurge(t *testing.T) {
+	inFailover(t, testserver.NoProfile, "messageGroup", func(t *testing.T, f *succession) {
+		g, _ := f.finishRoot(t)
+		g.purge()
+		f.routing.move("nobody")
+		after(t, time.Second)
+		testcheck.Must(t, f.control.Split(topic, 1))
+		testcheck.Must(t, f.control.Split(topic, 2))
+		const children = 4
+		var reads atomic.Int32 // Each child reads the last message of partition 0 before the window does.
+		f.control.Intercept(func(p topicd.Passing) topicd.Fault {
+			m, _ := p.Message.(*Ydb_Topic.StreamReadMessage_FromServer)
+			if p.Path != topic || m.GetReadResponse() == nil || reads.Add(1) > children {
+				return topicd.Fault{}
+			}
+			return topicd.Fault{Delay: 3 * time.Second}
+		})
+		g = f.takeOver()
+		if written := g.sendAfter("d", "after", func() {}); written.Err != nil {
+			wantRejected(t, written)
+			g.send("d", "after")
+		}
+		after(t, 10*time.Second)
+		g.drain("after")
+	})
+}
