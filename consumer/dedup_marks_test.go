@@ -183,6 +183,25 @@ func TestPurgeReachesAFinishedPartitionBelowAnUnfinishedOne(t *testing.T) {
 	}
 }
 
+// delayInheritances makes the second read of each of these empty partitions take three seconds. The first one
+// fills the window, and the second is the last step before the partition inherits.
+func (f *succession) delayInheritances(children ...int64) {
+	reads := make(map[int64]*atomic.Int32)
+	for _, id := range children {
+		reads[id] = new(atomic.Int32)
+	}
+	f.control.Intercept(func(p topicd.Passing) topicd.Fault {
+		m, _ := p.Message.(*Ydb_Topic.StreamReadMessage_FromClient)
+		for _, settings := range m.GetInitRequest().GetTopicsReadSettings() {
+			ids := settings.GetPartitionIds()
+			if p.Path == topic && len(ids) == 1 && reads[ids[0]] != nil && reads[ids[0]].Add(1) == 2 {
+				return topicd.Fault{Delay: 3 * time.Second}
+			}
+		}
+		return topicd.Fault{}
+	})
+}
+
 // The purge is known only to the journals of finished, empty partitions, which their children read.
 func TestDuplicateSendWaitsForChildrenThatInheritAPurge(t *testing.T) {
 	inFailover(t, testserver.NoProfile, "messageGroup", func(t *testing.T, f *succession) {
@@ -192,15 +211,7 @@ func TestDuplicateSendWaitsForChildrenThatInheritAPurge(t *testing.T) {
 		after(t, time.Second)
 		testcheck.Must(t, f.control.Split(topic, 1))
 		testcheck.Must(t, f.control.Split(topic, 2))
-		const children = 4
-		var reads atomic.Int32 // Each child reads the last message of partition 0 before the window does.
-		f.control.Intercept(func(p topicd.Passing) topicd.Fault {
-			m, _ := p.Message.(*Ydb_Topic.StreamReadMessage_FromServer)
-			if p.Path != topic || m.GetReadResponse() == nil || reads.Add(1) > children {
-				return topicd.Fault{}
-			}
-			return topicd.Fault{Delay: 3 * time.Second}
-		})
+		f.delayInheritances(3, 4, 5, 6)
 		g = f.takeOver()
 		if written := g.sendAfter("d", "after", func() {}); written.Err != nil {
 			wantRejected(t, written)
