@@ -59,19 +59,55 @@ func (f *succession) atAnyGateway(rnd *sharedRand, what string, succeeds func(*f
 	f.t.Fatalf("%s never succeeded", what)
 }
 
-// reuseID sends a message, purges it, and expects the delivery of another message with its ID.
-func (f *succession) reuseID(rnd *sharedRand, id string) {
-	f.t.Helper()
-	send := func(body string) {
-		f.atAnyGateway(rnd, "sending "+body, func(g *fifoGateway) bool { return g.sendAfter(id, body, func() {}).Err == nil })
+// disturb starts two gateways, lets them alternate as owners, and delays some of their messages, until stop is called.
+func (f *succession) disturb(rnd *sharedRand) (stop func()) {
+	f.takeOver()
+	f.takeOver()
+	stopDelays := f.control.Intercept(func(topicd.Passing) topicd.Fault {
+		if rnd.below(8) > 0 {
+			return topicd.Fault{}
+		}
+		return topicd.Fault{Delay: rnd.millis(60)}
+	})
+	ctx, cancel := context.WithCancel(f.t.Context())
+	var alternating sync.WaitGroup
+	alternating.Go(func() { f.alternate(ctx, rnd) })
+	return func() {
+		cancel()
+		alternating.Wait()
+		stopDelays()
 	}
-	send(id + " before")
+}
+
+func (f *succession) sendAnywhere(rnd *sharedRand, id, body string) {
+	f.t.Helper()
+	f.atAnyGateway(rnd, "sending "+body, func(g *fifoGateway) bool { return g.sendAfter(id, body, func() {}).Err == nil })
+}
+
+// finishAnywhere receives a message and deletes it.
+func (f *succession) finishAnywhere(rnd *sharedRand, body string) {
+	f.t.Helper()
+	var received []consumer.Received
+	f.atAnyGateway(rnd, "finishing "+body, func(g *fifoGateway) bool {
+		ctx, cancel := context.WithTimeout(f.t.Context(), 5*time.Second)
+		defer cancel()
+		if !slices.Contains(bodies(received), body) {
+			received, _ = g.q.Receive(ctx, consumer.ReceiveRequest{Max: 10, Visibility: time.Second})
+		}
+		i := slices.Index(bodies(received), body)
+		return i >= 0 && g.q.Delete(ctx, []string{received[i].Handle})[0] == nil
+	})
+}
+
+// purgeAndReuse purges the queue, and expects the delivery of a new message with an ID that was sent before.
+func (f *succession) purgeAndReuse(rnd *sharedRand, id string) {
+	f.t.Helper()
 	f.atAnyGateway(rnd, "purging "+id, func(g *fifoGateway) bool {
 		ctx, cancel := context.WithTimeout(f.t.Context(), 30*time.Second)
 		defer cancel()
 		return g.q.Purge(ctx) == nil
 	})
-	send(id + " after")
+	f.sendAnywhere(rnd, id, id+" after")
 	f.atAnyGateway(rnd, "receiving "+id, func(g *fifoGateway) bool {
 		ctx, cancel := context.WithTimeout(f.t.Context(), 5*time.Second)
 		defer cancel()
@@ -88,19 +124,7 @@ func TestPurgedIDIsReusableWhileOwnersAlternate(t *testing.T) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			inFailover(t, testserver.NoProfile, "messageGroup", func(t *testing.T, f *succession) {
 				rnd := &sharedRand{rnd: rand.New(rand.NewPCG(seed, 0))}
-				f.takeOver()
-				f.takeOver()
-				defer f.control.Intercept(func(topicd.Passing) topicd.Fault {
-					if rnd.below(8) > 0 {
-						return topicd.Fault{}
-					}
-					return topicd.Fault{Delay: rnd.millis(60)}
-				})()
-				ctx, cancel := context.WithCancel(t.Context())
-				var alternating sync.WaitGroup
-				defer alternating.Wait()
-				defer cancel()
-				alternating.Go(func() { f.alternate(ctx, rnd) })
+				defer f.disturb(rnd)()
 				for round := range 20 {
 					switch round {
 					case 2:
@@ -108,7 +132,45 @@ func TestPurgedIDIsReusableWhileOwnersAlternate(t *testing.T) {
 					case 10:
 						testcheck.Must(t, f.control.Split(topic, 2))
 					}
-					f.reuseID(rnd, fmt.Sprint("d", round))
+					id := fmt.Sprint("d", round)
+					f.sendAnywhere(rnd, id, id+" before")
+					f.purgeAndReuse(rnd, id)
+				}
+			})
+		})
+	}
+}
+
+// splitSoon splits a random active partition after a random delay, and returns the partitions that are then active.
+func (f *succession) splitSoon(rnd *sharedRand, active []int64) []int64 {
+	retry.Wait(f.t.Context(), rnd.millis(150), nil)
+	last := slices.Max(active)
+	i := rnd.below(len(active))
+	if err := f.control.Split(topic, active[i]); err != nil {
+		f.t.Error(err)
+	}
+	return append(slices.Delete(active, i, i+1), last+1, last+2)
+}
+
+// Most of the partitions are empty, and the first message with the ID often lies in a finished one.
+func TestPurgedIDIsReusableWhilePartitionsSplit(t *testing.T) {
+	for seed := range *reuseSeeds {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			inFailover(t, testserver.NoProfile, "messageGroup", func(t *testing.T, f *succession) {
+				rnd := &sharedRand{rnd: rand.New(rand.NewPCG(seed, 1))}
+				defer f.disturb(rnd)()
+				active := []int64{0}
+				for round := range 3 {
+					id := fmt.Sprint("d", round)
+					f.sendAnywhere(rnd, id, id+" before")
+					f.finishAnywhere(rnd, id+" before")
+					active = f.splitSoon(rnd, active)
+					retry.Wait(t.Context(), rnd.millis(3000), nil)
+					var splitting sync.WaitGroup
+					splitting.Go(func() { active = f.splitSoon(rnd, active) })
+					f.purgeAndReuse(rnd, id)
+					splitting.Wait()
+					f.finishAnywhere(rnd, id+" after")
 				}
 			})
 		})
