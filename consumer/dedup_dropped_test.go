@@ -107,13 +107,18 @@ func TestSendIsNoDuplicateOfAnUnloadedCopyInAnUnrelatedPartition(t *testing.T) {
 		for range 3 {
 			f.write(other, slices.Repeat([]message{{body: strings.Repeat("b", 200), group: "backlog"}}, 1500)...)
 		}
+		f.write(other, message{body: "first Z", group: "h", deduplication: "z", private: true})
+		after(t, 2*time.Minute)
 		f.write(other, message{body: "original", group: "h", deduplication: "x", private: true})
+		f.write(other, message{body: "copy of Z", group: "h", deduplication: "z", private: true})
 		after(t, 4*time.Minute)
+		second := f.write(other, message{body: "second Z", group: "h", deduplication: "z", private: true})
 		f.write(other, message{body: "copy", group: "h", deduplication: "x", private: true})
 		counted := f.write(other, message{body: "only Y", group: "h", deduplication: "y", private: true})
 		after(t, 70*time.Second)
 		g = f.takeOver()
 		wantSame(t, g.send("y", "repeated Y"), consumer.Written{Partition: other, Offset: counted})
+		wantSame(t, g.send("z", "repeated Z"), consumer.Written{Partition: other, Offset: second})
 		wantRejected(t, g.sendAfter("x", "new X", func() {}))
 		wantSame(t, g.send("x", "new X"), consumer.Written{Partition: own, Offset: 1})
 	})

@@ -3,17 +3,26 @@ package consumer
 import (
 	"context"
 	"fmt"
-	"time"
+	"slices"
 
 	"sqsgate/codec"
 	"sqsgate/consumer/lease"
 	"sqsgate/internal/ydb"
 )
 
-// repeatsExpiredID reports whether a message follows one with the same ID that has since left the window. Its owner
-// will drop it. Only the part of the log that neither its sender nor the window has checked is read. The error is
-// ErrUnavailable.
-func (w *window) repeatsExpiredID(ctx context.Context, key lease.Hash, at position) (found bool, err error) {
+// maxSearchSteps bounds the search for the first of a series of messages with one ID. A step reads up to five minutes of the log.
+const maxSearchSteps = 4
+
+// loggedID is a message of the log with the ID that is searched for.
+type loggedID struct {
+	position
+	at      int64 // write time, ms
+	checked codec.Checked
+}
+
+// repeatsExpiredID reports whether the owner of a message will drop it, as the duplicate of one that has left the
+// window. If the series of copies is too long to tell, it reports true, so that no send is lost. The error is ErrUnavailable.
+func (w *window) repeatsExpiredID(ctx context.Context, key lease.Hash, at position) (bool, error) {
 	m, err := w.client.random(at.partition).At(ctx, at.offset)
 	if err != nil {
 		return false, fmt.Errorf("%w: reading the earlier message with this deduplication ID: %s", ErrUnavailable, err.Error())
@@ -21,27 +30,54 @@ func (w *window) repeatsExpiredID(ctx context.Context, key lease.Hash, at positi
 	if m == nil || m.Offset != at.offset {
 		return false, nil
 	}
-	since := m.WriteTime - deduplicationWindow.Milliseconds() + 1
-	until := time.Now().Add(ydb.TransactionSlack - deduplicationWindow).UnixMilli()
-	var headers headerReader
-	for _, s := range w.spansBefore(at, checkedOf(m)) {
-		err := w.readSpan(ctx, s, since, func(earlier *ydb.Message) bool {
-			found = earlier.WriteTime >= since && headers.deduplicationKey(w.rules, earlier) == key
-			return !found && earlier.WriteTime <= until
-		})
+	series := []loggedID{{at, m.WriteTime, checkedOf(m)}}
+	for range maxSearchSteps {
+		earlier, err := w.copiesBefore(ctx, key, series[0])
 		if err != nil {
-			return false, fmt.Errorf("%w: reading expired deduplication IDs of partition %d: %s", ErrUnavailable, s.partition, err.Error())
+			return false, fmt.Errorf("%w: reading expired deduplication IDs: %s", ErrUnavailable, err.Error())
 		}
-		if found {
-			return true, nil
+		if len(earlier) == 0 {
+			return lastCounted(series).position != at, nil
+		}
+		series = append(earlier, series...)
+	}
+	return true, nil
+}
+
+// lastCounted returns the last message of a series that is no duplicate, given that the first is none.
+func lastCounted(series []loggedID) loggedID {
+	counted := series[0]
+	for _, id := range series[1:] {
+		if id.at-counted.at >= deduplicationWindow.Milliseconds() {
+			counted = id
 		}
 	}
-	return false, nil
+	return counted
+}
+
+// copiesBefore returns the messages with an ID that were written in the five minutes before one with that ID, in order.
+func (w *window) copiesBefore(ctx context.Context, key lease.Hash, id loggedID) (copies []loggedID, err error) {
+	since := id.at - deduplicationWindow.Milliseconds() + 1
+	var headers headerReader
+	for _, s := range w.spansBefore(id.position, id.checked) {
+		err := w.readSpan(ctx, s, since, func(m *ydb.Message) bool {
+			if m.WriteTime >= since && headers.deduplicationKey(w.rules, m) == key {
+				copies = append(copies, loggedID{position{s.partition, m.Offset}, m.WriteTime, checkedOf(m)})
+			}
+			return true
+		})
+		if err != nil {
+			return nil, err
+		}
+	}
+	return copies, nil
 }
 
 // spansBefore returns the messages in front of a position that are not purged, and that its sender had not checked.
 func (w *window) spansBefore(at position, checked codec.Checked) (spans []span) {
-	for _, id := range append(w.assignment.ancestors(at.partition), at.partition) {
+	lineage := append(w.assignment.ancestors(at.partition), at.partition)
+	slices.Sort(lineage)
+	for _, id := range lineage {
 		if checked.Valid && id < checked.Partition {
 			continue
 		}
