@@ -175,7 +175,7 @@ func (q *Queue) Reserve(ctx context.Context, ids []DeduplicationID) ([]Reservati
 	if _, err := q.awaitWindow(ctx); err != nil {
 		return nil, err
 	}
-	return q.window.reserve(ctx, ids)
+	return q.window.reserveFor(ctx, ids, everyPartition)
 }
 
 // awaitWindow waits until the queue is open and its window is complete. It returns the window's history as of
@@ -213,7 +213,24 @@ func (q *Queue) prepareWrite(ctx context.Context) (stop func()) {
 	}
 }
 
-// reserve is Reserve, once the window is complete.
+// reserveFor is Reserve, once the window is complete. judges tells which partitions may check the new messages on load.
+func (w *window) reserveFor(ctx context.Context, ids []DeduplicationID, judges func(partition int64) bool) ([]Reservation, error) {
+	reservations, err := w.reserve(ctx, ids)
+	if err != nil {
+		return nil, err
+	}
+	// This follows the lookups, so that it covers every mark that they have used.
+	if !w.hasNewMarks() || !slices.ContainsFunc(reservations, func(r Reservation) bool { return !r.Duplicate }) {
+		return reservations, nil
+	}
+	if err := w.spreadMarks(ctx, judges); err != nil {
+		w.complete(reservations, slices.Repeat([]Written{{Err: err}}, len(reservations)))
+		return nil, err
+	}
+	return reservations, nil
+}
+
+// reserve looks the IDs up, and reserves the new ones.
 func (w *window) reserve(ctx context.Context, ids []DeduplicationID) ([]Reservation, error) {
 	reservations := make([]Reservation, len(ids))
 	for i, id := range ids {
@@ -232,15 +249,7 @@ func (w *window) reserve(ctx context.Context, ids []DeduplicationID) ([]Reservat
 			held = append(held, reservation.key)
 		}
 	}
-	if len(held) == 0 {
-		return reservations, nil
-	}
-	// This follows the lookups, so that it covers every mark that they have used.
-	if err := w.spreadNewMarks(ctx); err != nil {
-		w.unreserve(held)
-		return nil, err
-	}
-	if !w.account.admit(len(held), time.Now().UnixMilli()) {
+	if len(held) > 0 && !w.account.admit(len(held), time.Now().UnixMilli()) {
 		w.metrics.idsThrottled.Add(float64(len(held)))
 		w.unreserve(held)
 		return nil, ErrThrottled

@@ -39,13 +39,19 @@ type lineage struct {
 	rules      *rules
 	client     *topicClient
 	assignment *assignment
+	window     *window
 	changes    *broadcast // the assignment's; also notified when a partition has inherited or waits for an ancestor
+
+	reading   chan struct{}  // held while purge marks are read from the journal; guards marksRead
+	marksRead map[int64]bool // the finished partitions whose purge marks were read
 
 	mu  sync.Mutex
 	ids map[int64]knownIDs // by fully loaded partition whose descendants have not inherited
 }
 
+// reset must not be called while the queue has owners.
 func (l *lineage) reset() {
+	clear(l.marksRead)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	clear(l.ids)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"sqsgate/consumer/journal"
 	"sqsgate/consumer/lease"
@@ -28,6 +29,14 @@ func (w *window) restoreMark(partition, upto int64) {
 	defer w.marksMu.Unlock()
 	if w.raiseMark(partition, upto) {
 		w.interrupts.Add(1)
+	}
+}
+
+// restoreNewMark is restoreMark for a mark that the window may have already. The server may know the IDs below a new one.
+func (w *window) restoreNewMark(partition, upto int64) {
+	if min(upto, coveredToEnd) > w.markOf(partition) {
+		w.notePurge()
+		w.restoreMark(partition, upto)
 	}
 }
 
@@ -63,40 +72,44 @@ func (w *window) noteMarks(partition int64, m *lease.Machine) {
 func (w *window) exchangeMarks(ancestors []lease.Ancestor) {
 	for i := range ancestors {
 		e := &ancestors[i]
-		if e.Purged > w.markOf(e.Partition) {
-			w.notePurge()
-			w.restoreMark(e.Partition, e.Purged)
-		}
+		w.restoreNewMark(e.Partition, e.Purged)
 		e.Purged = max(e.Purged, w.markOf(e.Partition))
 	}
 }
 
-// spreadNewMarks is spreadMarks, unless that has succeeded since a mark was last raised.
-func (w *window) spreadNewMarks(ctx context.Context) error {
-	if w.marksSpread.Load() == w.marksRaised.Load() {
-		return nil
-	}
-	return w.spreadMarks(ctx)
-}
+// everyPartition makes spreadMarks need all partitions.
+func everyPartition(int64) bool { return true }
 
-// spreadMarks returns when each partition has the window's marks of its ancestors in its journal, or will inherit
-// them from a journal that has them. It needs no append for a partition that had them already.
-func (w *window) spreadMarks(ctx context.Context) error {
+// hasNewMarks reports whether an owner may lack a mark.
+func (w *window) hasNewMarks() bool { return w.marksSpread.Load() != w.marksRaised.Load() }
+
+// spreadMarks returns when each needed partition has the window's marks of its ancestors in its journal, or will
+// inherit them from a journal that has them. Other partitions get them too if they are ready, so that later calls
+// have nothing to do. A partition that had the marks already needs no append.
+func (w *window) spreadMarks(ctx context.Context, needed func(partition int64) bool) error {
 	raised := w.marksRaised.Load()
 	if _, err := w.assignment.ready(ctx); err != nil {
 		return err
 	}
-	// An owner that is added later finds the marks when it inherits.
+	complete := true
 	calls := make(map[*owner]*call)
-	for _, o := range w.assignment.all() {
-		inputs := w.forgetInputs(o.partition)
-		if len(inputs) == 0 || errors.Is(o.broken(), journal.ErrDamaged) {
+	for _, o := range w.assignment.all() { // An owner that is added later finds the marks when it inherits.
+		if o.marksSpread.Load() == raised {
 			continue
 		}
-		if err := w.awaitInherited(ctx, o); err != nil {
-			return err
+		inputs := w.forgetInputs(o.partition)
+		ready := o.serving.Load() && o.inherited.Load()
+		switch {
+		case len(inputs) == 0:
+			o.marksSpread.Store(raised)
+		case errors.Is(o.broken(), journal.ErrDamaged), !ready && !needed(o.partition):
+			complete = false
+		default:
+			if err := w.awaitInherited(ctx, o); err != nil {
+				return err
+			}
+			calls[o] = newCall(inputs...)
 		}
-		calls[o] = newCall(inputs...)
 	}
 	for o, c := range calls {
 		if !o.post(event{kind: eventCall, call: c}) {
@@ -108,8 +121,24 @@ func (w *window) spreadMarks(ctx context.Context) error {
 			return err
 		}
 	}
-	w.marksSpread.Store(raised)
+	for o := range calls {
+		o.marksSpread.Store(raised)
+	}
+	if complete {
+		w.marksSpread.Store(raised)
+	}
 	return nil
+}
+
+// announcePurge passes a durable purge to the window and to the descendants, without waiting for them. It covers a
+// purge whose caller has given up.
+func (ep *epoch) announcePurge(upto int64) {
+	ep.window.forget(ep.owner.partition, upto)
+	for _, child := range ep.assignment.descendants(ep.owner.partition) {
+		if inputs := ep.window.forgetInputs(child.partition); len(inputs) > 0 {
+			child.post(event{kind: eventCall, call: newCall(inputs...)})
+		}
+	}
 }
 
 // forgetInputs returns the inputs that pass the marks of a partition's ancestors to its machine.
@@ -135,4 +164,50 @@ func (w *window) awaitInherited(ctx context.Context, o *owner) error {
 		return fmt.Errorf("%w: partition %d is not served, or is still reading the deduplication IDs of its ancestors", ErrUnavailable, o.partition)
 	}
 	return nil
+}
+
+// readFinishedMarks passes the marks of finished ancestors from their journals to the window, if their IDs can still
+// matter. A purge that has failed may have reached no other journal.
+func (l *lineage) readFinishedMarks(ctx context.Context, ancestors []lease.Ancestor) error {
+	since := time.Now().Add(-deduplicationWindow).UnixMilli()
+	for _, e := range ancestors {
+		placed, _, _ := l.assignment.lookup(e.Partition)
+		if e.Last <= since || e.Purged >= placed.end || !placed.finished() {
+			continue
+		}
+		if err := l.readMarks(ctx, e.Partition); err != nil {
+			return fmt.Errorf("reading the purge mark of partition %d: %w", e.Partition, err)
+		}
+	}
+	return nil
+}
+
+// readMarks reads the mark of a finished partition, once. The same read covers all other finished partitions,
+// because each descendant asks for each of its ancestors.
+func (l *lineage) readMarks(ctx context.Context, partition int64) error {
+	select {
+	case l.reading <- struct{}{}:
+		defer func() { <-l.reading }()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	if l.marksRead[partition] {
+		return nil
+	}
+	r := l.client
+	var keys []journal.Key
+	for _, id := range l.assignment.finished() {
+		if !l.marksRead[id] && r.journalPartition(id) == r.journalPartition(partition) {
+			keys = append(keys, r.journalKey(id))
+		}
+	}
+	all, err := journal.InspectAll(ctx, r.topics, r.journalTopic, r.journalPartition(partition), keys)
+	for i, found := range all {
+		l.marksRead[keys[i].Partition] = true
+		// The start of the journal may have been trimmed.
+		if m := lease.New(l.rules.config()); found.Err == nil && recoverInto(m, found.Replay) == nil {
+			l.window.restoreNewMark(keys[i].Partition, m.PurgeMark())
+		}
+	}
+	return err
 }

@@ -221,3 +221,53 @@ func TestDuplicateSendWaitsForChildrenThatInheritAPurge(t *testing.T) {
 		g.drain("after")
 	})
 }
+
+func TestChildThatIsNotServedBlocksNoSendToItsSibling(t *testing.T) {
+	for _, purge := range []string{"succeeded", "failed"} {
+		t.Run("the purge has "+purge, func(t *testing.T) {
+			inFailover(t, testserver.NoProfile, "messageGroup", func(t *testing.T, f *succession) {
+				g, own := f.finishRoot(t)
+				if purge == "succeeded" {
+					g.purge()
+				}
+				sibling := 3 - own
+				f.failFences(sibling)
+				g = f.takeOver()
+				if purge == "failed" {
+					if err := g.q.Purge(t.Context()); !errors.Is(err, consumer.ErrUnavailable) {
+						t.Fatalf("the purge returned %v, want ErrUnavailable", err)
+					}
+				}
+				wantSame(t, g.send("d", "after"), consumer.Written{Partition: own})
+				g.drain("after")
+			})
+		})
+	}
+}
+
+// The purge removes the parent's last message, and the parent finishes before a child has journaled the mark.
+func TestSendFollowsAPurgeThatOnlyAFinishedParentHasJournaled(t *testing.T) {
+	inFailover(t, testserver.NoProfile, "messageGroup", func(t *testing.T, f *succession) {
+		g := f.takeOver()
+		g.send("d", "before")
+		testcheck.Must(t, f.control.Split(topic, 0))
+		after(t, 20*time.Second)
+		purged := g.purgeSlowly(t)
+		f.fence(1)
+		f.fence(2)
+		mendFirst := f.failFences(1)
+		mendSecond := f.failFences(2)
+		if err := <-purged; !errors.Is(err, consumer.ErrUnavailable) {
+			t.Fatalf("the purge returned %v, want ErrUnavailable", err)
+		}
+		after(t, 5*time.Second)
+		f.routing.move("nobody")
+		after(t, 10*time.Second)
+		mendFirst()
+		mendSecond()
+		g = f.takeOver()
+		g.drain()
+		g.send("d", "after")
+		g.drain("after")
+	})
+}

@@ -110,8 +110,26 @@ func (q *Queue) beginSend(ctx context.Context, messages []codec.Message) (*send,
 		_, upto := s.window.coverage.of(id).bounds()
 		s.entries[i].checked = codec.Checked{Partition: id, Offset: upto, Valid: true}
 	}
-	s.reservations, err = q.window.reserve(ctx, ids)
+	s.reservations, err = q.window.reserveFor(ctx, ids, s.judgedBy)
 	return s, err
+}
+
+// judgedBy reports whether the purge marks of a partition can decide if one of the messages is a duplicate. Those are
+// the marks of its own partition, of the descendants if that has split, and of the ancestors until it has inherited.
+func (s *send) judgedBy(partition int64) bool {
+	assignment := s.window.assignment
+	for i := range s.entries {
+		checked := s.entries[i].checked
+		if !checked.Valid || checked.Partition == partition || slices.Contains(assignment.ancestors(partition), checked.Partition) {
+			return true
+		}
+		o := assignment.of(checked.Partition)
+		inherited := o != nil && o.inherited.Load()
+		if !inherited && slices.Contains(s.ancestors(checked.Partition), partition) {
+			return true
+		}
+	}
+	return false
 }
 
 // noteDuplicate prepares the entry of a message whose ID is in the window.

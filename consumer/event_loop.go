@@ -292,7 +292,7 @@ func (ep *epoch) publishBatch(b *batch) {
 	}
 	for _, c := range b.calls {
 		if in := &c.inputs[0]; in.Kind == lease.Purge && ep.spec.FIFO {
-			ep.window.forget(ep.owner.partition, in.Upto) // even if the caller has given up
+			ep.announcePurge(in.Upto)
 		}
 		switch {
 		case len(c.leased) > 0:

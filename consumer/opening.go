@@ -14,7 +14,7 @@ const maxOpenings = 32
 // opening is one of the maxOpenings slots.
 type opening struct {
 	scan *journal.Scan
-	// leave frees the slot when the partition is open or waits for another one to open. It is idempotent.
+	// leave frees the slot when the partition is open. It is idempotent.
 	leave func()
 }
 

@@ -55,6 +55,8 @@ type owner struct {
 	inherited atomic.Bool
 	// awaitsAncestor: the partition waits for an ancestor's owner to respond with its inheritance.
 	awaitsAncestor atomic.Bool
+	// marksSpread is the window's marksRaised as of the last time that the partition got its ancestors' purge marks.
+	marksSpread atomic.Int64
 	// busy: messages are in flight or moving.
 	busy atomic.Bool
 	// recovering: the owner is still loading messages that were there when its epoch began.

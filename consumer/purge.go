@@ -61,7 +61,7 @@ func (q *Queue) forgetIDs(ctx context.Context, purged topology) error {
 	if err := q.assignment.refresh(ctx); err != nil {
 		return ErrUnavailable
 	}
-	if err := q.window.spreadMarks(ctx); !errors.Is(err, ErrBroken) {
+	if err := q.window.spreadMarks(ctx, everyPartition); !errors.Is(err, ErrBroken) {
 		return err
 	}
 	return nil // A corrupt journal holds no IDs that count.

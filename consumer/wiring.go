@@ -50,7 +50,10 @@ func newQueue(c *Consumer, spec Spec) *Queue {
 		rules:      queue.rules,
 		client:     queue.client,
 		assignment: queue.assignment,
+		window:     queue.window,
 		changes:    changes,
+		reading:    make(chan struct{}, 1),
+		marksRead:  make(map[int64]bool),
 		ids:        make(map[int64]knownIDs),
 	}
 	watermarks := newWatermarks()
