@@ -23,13 +23,19 @@ import (
 // than any used so far.
 func (s *stack) forge(data []byte) {
 	s.t.Helper()
+	s.forgeFor(0, data)
+}
+
+// forgeFor is forge for any partition.
+func (s *stack) forgeFor(partition int64, data []byte) {
+	s.t.Helper()
 	ctx, cancel := context.WithCancel(s.t.Context())
 	defer cancel()
 	stream, err := s.conn.Topics().StreamWrite(ctx)
 	testcheck.Must(s.t, err)
 	for _, m := range []*Ydb_Topic.StreamWriteMessage_FromClient{
 		{ClientMessage: &Ydb_Topic.StreamWriteMessage_FromClient_InitRequest{InitRequest: &Ydb_Topic.StreamWriteMessage_InitRequest{
-			Path: journalPath(), ProducerId: journal.Key{Incarnation: 7, Partition: 0}.Producer(),
+			Path: journalPath(), ProducerId: journal.Key{Incarnation: 7, Partition: partition}.Producer(),
 			Partitioning: &Ydb_Topic.StreamWriteMessage_InitRequest_PartitionId{PartitionId: 0},
 		}}},
 		{ClientMessage: &Ydb_Topic.StreamWriteMessage_FromClient_WriteRequest{WriteRequest: &Ydb_Topic.StreamWriteMessage_WriteRequest{

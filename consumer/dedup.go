@@ -220,9 +220,6 @@ func (w *window) reserveFor(ctx context.Context, ids []DeduplicationID, judges f
 		return nil, err
 	}
 	// This follows the lookups, so that it covers every mark that they have used.
-	if !w.hasNewMarks() || !slices.ContainsFunc(reservations, func(r Reservation) bool { return !r.Duplicate }) {
-		return reservations, nil
-	}
 	if err := w.spreadMarks(ctx, judges); err != nil {
 		w.complete(reservations, slices.Repeat([]Written{{Err: err}}, len(reservations)))
 		return nil, err

@@ -62,14 +62,17 @@ var errAncestorAbsent = errors.New("a parent partition is not served here")
 
 // beginInheriting starts to fetch the ancestors' state for an epoch. A partition that has not
 // inherited waits until its ancestors are loaded. One that has inherited may have to reread their IDs.
-func (ep *epoch) beginInheriting() {
+func (ep *epoch) beginInheriting(ctx context.Context) error {
 	if !ep.spec.FIFO || len(ep.assignment.parents(ep.owner.partition)) == 0 {
 		ep.noteInherited()
-		return
+		return nil
 	}
 	checked := ep.machine.Judged()
 	if ep.machine.Inherited() {
 		ep.noteInherited()
+		if err := ep.restoreMarks(ctx); err != nil {
+			return err
+		}
 		if !ep.machine.KnowsAncestorIDs() {
 			ancestors := ep.machine.Ancestors()
 			ep.waiting = true
@@ -78,7 +81,7 @@ func (ep *epoch) beginInheriting() {
 				ep.post(event{kind: eventInherited, from: &ancestry{ids: ids}, err: err})
 			})
 		}
-		return
+		return nil
 	}
 	ep.waiting = true
 	if len(ep.assignment.unfinishedAncestors(ep.owner.partition)) > 0 {
@@ -87,6 +90,7 @@ func (ep *epoch) beginInheriting() {
 		ep.watermarks.set(ep.owner.partition, ep.begin)
 	}
 	ep.spawn(func(ctx context.Context) { ep.awaitInheritance(ctx, checked) })
+	return nil
 }
 
 // noteInherited records that the inheritance is durable, or that there is none.

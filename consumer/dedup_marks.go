@@ -60,19 +60,30 @@ func (w *window) markOf(partition int64) int64 {
 
 // noteMarks passes the marks of a partition and its ancestors to the window.
 func (w *window) noteMarks(partition int64, m *lease.Machine) {
-	for _, e := range append(m.Ancestors(), lease.Ancestor{Partition: partition, Purged: m.PurgeMark()}) {
-		if e.Purged > 0 {
+	if mark := m.PurgeMark(); mark > 0 {
+		w.notePurge()
+		w.restoreMark(partition, mark)
+	}
+	for _, e := range m.Ancestors() {
+		if e.Purged > 0 && mattersToSends(e) {
 			w.notePurge()
 			w.restoreMark(e.Partition, e.Purged)
 		}
 	}
 }
 
+// mattersToSends reports whether an ancestor can have the original of a message in the window.
+func mattersToSends(e lease.Ancestor) bool {
+	return time.Since(time.UnixMilli(e.Last)) < 2*deduplicationWindow
+}
+
 // exchangeMarks gives an inheritance the marks that the window has, and the window those of the inheritance.
 func (w *window) exchangeMarks(ancestors []lease.Ancestor) {
 	for i := range ancestors {
 		e := &ancestors[i]
-		w.restoreNewMark(e.Partition, e.Purged)
+		if mattersToSends(*e) {
+			w.restoreNewMark(e.Partition, e.Purged)
+		}
 		e.Purged = max(e.Purged, w.markOf(e.Partition))
 	}
 }
@@ -80,52 +91,87 @@ func (w *window) exchangeMarks(ancestors []lease.Ancestor) {
 // everyPartition makes spreadMarks need all partitions.
 func everyPartition(int64) bool { return true }
 
-// hasNewMarks reports whether an owner may lack a mark.
-func (w *window) hasNewMarks() bool { return w.marksSpread.Load() != w.marksRaised.Load() }
+// marksVersion grows whenever an owner may come to lack a mark.
+func (w *window) marksVersion() int64 { return w.marksRaised.Load() + w.ownersAdded.Load() }
+
+// marksCall passes the marks of its ancestors to an owner. All who wait for them share it, so none may abandon it.
+type marksCall struct {
+	*call
+	raised int64 // the window's marksRaised before the marks were read
+}
 
 // spreadMarks returns when each needed partition has the window's marks of its ancestors in its journal, or will
-// inherit them from a journal that has them. Other partitions get them too if they are ready, so that later calls
-// have nothing to do. A partition that had the marks already needs no append.
+// inherit them from a journal that has them. Other partitions get them in the background if they are ready, so that
+// later calls have nothing to do. A partition that had the marks already needs no append.
 func (w *window) spreadMarks(ctx context.Context, needed func(partition int64) bool) error {
+	version := w.marksVersion()
+	if version == w.marksSpread.Load() {
+		return nil
+	}
 	raised := w.marksRaised.Load()
 	if _, err := w.assignment.ready(ctx); err != nil {
 		return err
 	}
 	complete := true
-	calls := make(map[*owner]*call)
-	for _, o := range w.assignment.all() { // An owner that is added later finds the marks when it inherits.
-		if o.marksSpread.Load() == raised {
+	var awaited []*marksCall
+	for _, o := range w.assignment.all() {
+		if c := o.marks.Load(); c != nil && c.raised >= raised && c.succeeded() {
 			continue
 		}
 		inputs := w.forgetInputs(o.partition)
-		ready := o.serving.Load() && o.inherited.Load()
 		switch {
 		case len(inputs) == 0:
-			o.marksSpread.Store(raised)
-		case errors.Is(o.broken(), journal.ErrDamaged), !ready && !needed(o.partition):
+		case errors.Is(o.broken(), journal.ErrDamaged):
 			complete = false
-		default:
+		case needed(o.partition):
 			if err := w.awaitInherited(ctx, o); err != nil {
 				return err
 			}
-			calls[o] = newCall(inputs...)
+			awaited = append(awaited, o.passMarks(raised, inputs))
+		default:
+			complete = false
+			if o.serving.Load() && o.inherited.Load() {
+				o.passMarks(raised, inputs)
+			}
 		}
 	}
-	for o, c := range calls {
-		if !o.post(event{kind: eventCall, call: c}) {
-			return ErrUnavailable
+	for _, c := range awaited {
+		select {
+		case <-c.done:
+		case <-ctx.Done():
 		}
-	}
-	for _, c := range calls {
-		if err := c.wait(ctx); err != nil {
-			return err
+		if !c.succeeded() {
+			return fmt.Errorf("%w: a partition has not journaled a purge of its ancestors", ErrUnavailable)
 		}
-	}
-	for o := range calls {
-		o.marksSpread.Store(raised)
 	}
 	if complete {
-		w.marksSpread.Store(raised)
+		w.marksSpread.Store(version)
+	}
+	return nil
+}
+
+func (c *marksCall) succeeded() bool { return isClosed(c.done) && c.err == nil }
+
+// passMarks sends marks to the owner, unless a call with those marks is in flight.
+func (o *owner) passMarks(raised int64, inputs []lease.Input) *marksCall {
+	if c := o.marks.Load(); c != nil && c.raised >= raised && !isClosed(c.done) {
+		return c
+	}
+	c := &marksCall{call: newCall(inputs...), raised: raised}
+	o.marks.Store(c)
+	if !o.post(event{kind: eventCall, call: c.call}) {
+		c.respond(ErrUnavailable)
+	}
+	return c
+}
+
+// restoreMarks passes the known marks of its ancestors to a machine that has inherited, before it loads a message.
+func (ep *epoch) restoreMarks(ctx context.Context) error {
+	if err := ep.lineage.readFinishedMarks(ctx, ep.machine.Ancestors()); err != nil {
+		return err
+	}
+	for _, in := range ep.window.forgetInputs(ep.owner.partition) {
+		ep.input(ep.now(), in)
 	}
 	return nil
 }
@@ -169,10 +215,9 @@ func (w *window) awaitInherited(ctx context.Context, o *owner) error {
 // readFinishedMarks passes the marks of finished ancestors from their journals to the window, if their IDs can still
 // matter. A purge that has failed may have reached no other journal.
 func (l *lineage) readFinishedMarks(ctx context.Context, ancestors []lease.Ancestor) error {
-	since := time.Now().Add(-deduplicationWindow).UnixMilli()
 	for _, e := range ancestors {
 		placed, _, _ := l.assignment.lookup(e.Partition)
-		if e.Last <= since || e.Purged >= placed.end || !placed.finished() {
+		if !mattersToSends(e) || e.Purged >= placed.end || !placed.finished() {
 			continue
 		}
 		if err := l.readMarks(ctx, e.Partition); err != nil {

@@ -3,6 +3,7 @@ package consumer_test
 import (
 	"context"
 	"errors"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -269,5 +270,133 @@ func TestSendFollowsAPurgeThatOnlyAFinishedParentHasJournaled(t *testing.T) {
 		g.drain()
 		g.send("d", "after")
 		g.drain("after")
+	})
+}
+
+// delayAppends delays the appends of a partition's next epochs, from the call of begin on.
+func (f *succession) delayAppends(id int64, delay time.Duration) (begin func()) {
+	producer := journal.Key{Incarnation: f.spec.Incarnation, Partition: id}.Producer()
+	var streams sync.Map
+	var begun atomic.Bool
+	f.control.Intercept(func(p topicd.Passing) topicd.Fault {
+		m, _ := p.Message.(*Ydb_Topic.StreamWriteMessage_FromClient)
+		if m.GetInitRequest().GetProducerId() == producer {
+			streams.Store(p.Stream, true)
+		}
+		if _, ours := streams.Load(p.Stream); ours && begun.Load() && m.GetWriteRequest() != nil {
+			return topicd.Fault{Delay: delay}
+		}
+		return topicd.Fault{}
+	})
+	return func() { begun.Store(true) }
+}
+
+func TestChildWithASlowJournalDelaysNoSendToItsSibling(t *testing.T) {
+	inFailover(t, testserver.NoProfile, "messageGroup", func(t *testing.T, f *succession) {
+		g, own := f.finishRoot(t)
+		g.purge()
+		sibling := 3 - own
+		f.write(sibling, grouped("h", "m")...)
+		stall := f.delayAppends(sibling, 4*time.Second)
+		g = f.takeOver()
+		after(t, 3*time.Second)
+		stall()
+		ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
+		defer cancel()
+		_, _ = g.q.Receive(ctx, consumer.ReceiveRequest{Max: 1, Visibility: time.Minute}) // It leaves an append in flight.
+		began := time.Now()
+		g.send("new", "m")
+		if took := time.Since(began); took > time.Second {
+			t.Errorf("the send took %v", took)
+		}
+		after(t, time.Minute)
+	})
+}
+
+func TestOldPurgeBlocksNoSendToAChildThatIsNotServed(t *testing.T) {
+	inFailover(t, testserver.NoProfile, "messageGroup", func(t *testing.T, f *succession) {
+		g, own := f.finishRoot(t)
+		g.purge()
+		after(t, time.Hour)
+		f.failFences(own)
+		wantSame(t, f.takeOver().send("d", "after"), consumer.Written{Partition: own})
+	})
+}
+
+// The next owner would read the partition's IDs from its log again.
+func TestPurgeFailsUntilTheIDsOfACorruptJournalHaveExpired(t *testing.T) {
+	inFailover(t, testserver.NoProfile, "queue", func(t *testing.T, f *succession) {
+		g, own := f.finishRoot(t)
+		g.send("x", "old")
+		g.drain("old")
+		after(t, 10*time.Second)
+		f.routing.move("nobody")
+		after(t, time.Second)
+		f.forgeFor(own, []byte("garbage"))
+		g = f.takeOver()
+		if err := g.q.Purge(t.Context()); !errors.Is(err, consumer.ErrUnavailable) {
+			t.Errorf("the purge returned %v, want ErrUnavailable", err)
+		}
+		after(t, 5*time.Minute)
+		g.purge()
+	})
+}
+
+// ErrMoved would say that the purge has had no effect.
+func TestPurgeDuringAHandOffDoesNotReturnErrMoved(t *testing.T) {
+	inFailover(t, testserver.NoProfile, "messageGroup", func(t *testing.T, f *succession) {
+		stall := f.delayAppends(0, 50*time.Millisecond)
+		g := f.takeOver()
+		g.send("d", "before")
+		after(t, 3*time.Second)
+		stall()
+		purged := make(chan error, 1)
+		go func() { purged <- g.q.Purge(t.Context()) }()
+		after(t, 10*time.Millisecond)
+		f.routing.move("nobody")
+		if err := <-purged; errors.Is(err, consumer.ErrMoved) {
+			t.Errorf("the purge returned %v", err)
+		}
+		f.takeOver().drain()
+	})
+}
+
+// A former owner purges a partition whose children it cannot describe. They inherit at the successor, without the
+// mark, and the former owner then gets the queue back.
+func TestReturningOwnerPassesItsPurgeToChildrenThatHaveInherited(t *testing.T) {
+	inFailover(t, testserver.NoProfile, "messageGroup", func(t *testing.T, f *succession) {
+		former := f.takeOver()
+		former.send("d", "before")
+		former.drain("before")
+		after(t, 5*time.Second)
+		purged := former.purgeSlowly(t)
+		var hidden atomic.Bool
+		var descriptions atomic.Int32
+		f.control.Intercept(func(p topicd.Passing) topicd.Fault {
+			switch {
+			case p.Method != "DescribeConsumer" || p.Direction != topicd.FromServer:
+			case descriptions.Add(1) == 1: // The former owner looks for the children.
+				return topicd.Fault{Delay: 8 * time.Second, Status: Ydb.StatusIds_UNAVAILABLE}
+			case hidden.Load():
+				return topicd.Fault{Status: Ydb.StatusIds_UNAVAILABLE}
+			}
+			return topicd.Fault{}
+		})
+		testcheck.Must(t, f.control.Split(topic, 0))
+		after(t, 100*time.Millisecond)
+		f.takeOver()
+		after(t, time.Second)
+		hidden.Store(true)
+		after(t, 3*time.Second)
+		former.send("other", "other")
+		if err := <-purged; !errors.Is(err, consumer.ErrUnavailable) {
+			t.Fatalf("the purge returned %v, want ErrUnavailable", err)
+		}
+		f.routing.with(func() { former.home.frozen = "" })
+		f.routing.move(former.home.name)
+		hidden.Store(false)
+		after(t, 40*time.Second)
+		former.send("d", "after")
+		former.drain("other", "after")
 	})
 }

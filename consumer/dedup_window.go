@@ -38,7 +38,8 @@ type window struct {
 	// marksMu is held to change purge marks. A scan shares it between judging a message and adding its ID.
 	marksMu     sync.RWMutex
 	marksRaised atomic.Int64 // counts the times that a purge mark was raised
-	marksSpread atomic.Int64 // marksRaised as of the last time that all owners got the marks
+	ownersAdded atomic.Int64 // counts the owners that were created
+	marksSpread atomic.Int64 // the last marksVersion for which all owners had the marks
 
 	coverage   coverages
 	opened     atomic.Bool  // an epoch has begun
@@ -267,14 +268,10 @@ func (ep *epoch) loadWindow() {
 	from := ep.window.noteWindow(o.partition, ep.machine)
 	runs := backlogRuns(ep.machine)
 	ep.noteAncestorWindows()
-	ancestors := ep.machine.Ancestors()
 	ep.spawn(func(ctx context.Context) {
 		retries := retrier{log: ep.log, message: "failed to read deduplication IDs"}
 		for {
-			err := ep.lineage.readFinishedMarks(ctx, ancestors)
-			if err == nil {
-				err = ep.window.readWindow(ctx, o.partition, from, runs, neverDuplicate)
-			}
+			err := ep.window.readWindow(ctx, o.partition, from, runs, neverDuplicate)
 			if err == nil {
 				ep.window.cover(o.partition)
 				ep.window.follow(ctx, o.partition)

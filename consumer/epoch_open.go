@@ -65,7 +65,9 @@ func (ep *epoch) open(ctx context.Context) error {
 	}
 	ep.skipRemoved()
 	ep.begin = recovery.SnapshotOffset
-	ep.beginInheriting()
+	if err := ep.beginInheriting(ctx); err != nil {
+		return fmt.Errorf("inheriting deduplication IDs: %w", err)
+	}
 	ep.snapshots.retention = ep.client.journalRetention
 	if ep.snapshots.retention > 0 {
 		ep.snapshots.need() // the age of the last snapshot is unknown

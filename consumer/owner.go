@@ -55,8 +55,8 @@ type owner struct {
 	inherited atomic.Bool
 	// awaitsAncestor: the partition waits for an ancestor's owner to respond with its inheritance.
 	awaitsAncestor atomic.Bool
-	// marksSpread is the window's marksRaised as of the last time that the partition got its ancestors' purge marks.
-	marksSpread atomic.Int64
+	// marks is the last call that passed the purge marks of its ancestors to the partition.
+	marks atomic.Pointer[marksCall]
 	// busy: messages are in flight or moving.
 	busy atomic.Bool
 	// recovering: the owner is still loading messages that were there when its epoch began.
@@ -92,6 +92,7 @@ func (s *session) newOwner(ctx context.Context, partition int64) *owner {
 	}
 	s.watermarks.begin(partition)
 	s.window.uncover(partition)
+	s.window.ownersAdded.Add(1)
 	o.start = func() {
 		s.spawn(func(context.Context) {
 			defer close(o.done)

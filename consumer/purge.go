@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"sqsgate/consumer/journal"
 	"sqsgate/consumer/lease"
@@ -61,10 +62,14 @@ func (q *Queue) forgetIDs(ctx context.Context, purged topology) error {
 	if err := q.assignment.refresh(ctx); err != nil {
 		return ErrUnavailable
 	}
-	if err := q.window.spreadMarks(ctx, everyPartition); !errors.Is(err, ErrBroken) {
-		return err
+	err := q.window.spreadMarks(ctx, everyPartition)
+	switch {
+	case errors.Is(err, ErrBroken):
+		return nil // allOwners has found no IDs in these partitions.
+	case errors.Is(err, ErrMoved):
+		return ErrUnavailable // The purge has had an effect.
 	}
-	return nil // A corrupt journal holds no IDs that count.
+	return err
 }
 
 // lowerEnds lowers the end of each partition to the described one.
@@ -101,7 +106,7 @@ func (q *Queue) allOwners(ctx context.Context) ([]*owner, topology, error) {
 			return nil, nil, ErrUnavailable
 		}
 		partitions := topologyOf(d)
-		if q.served(partitions, owners) {
+		if q.served(ctx, partitions, owners) {
 			return owners, partitions, nil
 		}
 		if brokenShard {
@@ -115,24 +120,28 @@ func (q *Queue) allOwners(ctx context.Context) ([]*owner, topology, error) {
 }
 
 // served reports whether every partition that a purge changes is among those of the owners.
-func (q *Queue) served(partitions topology, owners []*owner) bool {
+func (q *Queue) served(ctx context.Context, partitions topology, owners []*owner) bool {
 	have := make(map[int64]bool, len(owners))
 	for _, o := range owners {
 		have[o.partition] = true
 	}
 	for id, p := range partitions {
-		if !have[id] && (p.committed < p.end || q.journalsIDs(id, p)) {
+		if !have[id] && (p.committed < p.end || q.mayHaveIDs(ctx, id, p)) {
 			return false
 		}
 	}
 	return true
 }
 
-// journalsIDs reports whether a partition may have deduplication IDs that only its own journal can clear.
-func (q *Queue) journalsIDs(id int64, p placement) bool {
+// mayHaveIDs reports whether a partition may have deduplication IDs that only its own journal can clear. If that
+// journal is corrupt, they are read from the log until they expire.
+func (q *Queue) mayHaveIDs(ctx context.Context, id int64, p placement) bool {
 	if !q.spec.FIFO || !p.active || p.end == 0 {
 		return false
 	}
-	o := q.assignment.of(id)
-	return o == nil || !errors.Is(o.broken(), journal.ErrDamaged)
+	if o := q.assignment.of(id); o == nil || !errors.Is(o.broken(), journal.ErrDamaged) {
+		return true
+	}
+	last, err := q.client.random(id).At(ctx, p.end-1)
+	return err != nil || last != nil && time.Since(millis(last.WriteTime)) < deduplicationWindow
 }
