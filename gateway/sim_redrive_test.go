@@ -61,6 +61,8 @@ func (r *redriver) work(ctx context.Context) {
 			r.w.hit(r.dead.describe("move the dead letters of"), 1)
 		}
 	}
+	// A receive that has failed may have left a shard unused, and an unused shard does not check its silent sessions.
+	r.poison(5)
 }
 
 // startTask reports whether a move task has started.
