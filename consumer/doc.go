@@ -62,7 +62,7 @@
 // of all queues allows it (dedup_budget.go). After its write, a send (dedup_send.go) waits until the window covers
 // the messages in front of it (dedup_coverage.go), and proves ownership if another message has its ID
 // (dedup_proof.go). A write that a purge has overtaken is compared with the purged messages (dedup_late.go).
-// The window spreads its purge marks to the journals of all descendants (dedup_marks.go).
+// The window spreads its purge marks to the journals of all descendants (dedup_marks_spread.go).
 //
 // A child partition holds the groups that its ancestors still have (split_ancestors.go), and inherits what
 // it needs to deduplicate against their logs (dedup_inherit.go). Until then it is served but loads nothing.

@@ -1,0 +1,138 @@
+package consumer
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"sqsgate/consumer/journal"
+	"sqsgate/consumer/lease"
+)
+
+// Each owner drops duplicates by the purge marks in its own journal. An owner with a lower mark than the window would
+// drop a message that a send has taken for new. The window's marks are therefore spread to the descendants' journals
+// before a purge responds, and before a send writes.
+
+// everyPartition makes spreadMarks need all partitions.
+func everyPartition(int64) bool { return true }
+
+// marksVersion grows whenever an owner may come to lack a mark.
+func (w *window) marksVersion() int64 { return w.marksRaised.Load() + w.ownersAdded.Load() }
+
+// marksCall passes the marks of its ancestors to an owner. All who wait for them share it, so none may abandon it.
+type marksCall struct {
+	*call
+	raised int64 // the window's marksRaised before the marks were read
+}
+
+// spreadMarks returns when each needed partition has the window's marks of its ancestors in its journal, or will
+// inherit them from a journal that has them. Other partitions get them in the background if they are ready, so that
+// later calls have nothing to do. A partition that had the marks already needs no append.
+func (w *window) spreadMarks(ctx context.Context, needed func(partition int64) bool) error {
+	version := w.marksVersion()
+	if version == w.marksSpread.Load() {
+		return nil
+	}
+	raised := w.marksRaised.Load()
+	if _, err := w.assignment.ready(ctx); err != nil {
+		return err
+	}
+	complete := true
+	var awaited []*marksCall
+	for _, o := range w.assignment.all() {
+		if c := o.marks.Load(); c != nil && c.raised >= raised && c.succeeded() {
+			continue
+		}
+		inputs := w.forgetInputs(o.partition)
+		switch {
+		case len(inputs) == 0:
+		case errors.Is(o.broken(), journal.ErrDamaged):
+			complete = false
+		case needed(o.partition):
+			if err := w.awaitInherited(ctx, o); err != nil {
+				return err
+			}
+			awaited = append(awaited, o.passMarks(raised, inputs))
+		default:
+			complete = false
+			if o.serving.Load() && o.inherited.Load() {
+				o.passMarks(raised, inputs)
+			}
+		}
+	}
+	for _, c := range awaited {
+		select {
+		case <-c.done:
+		case <-ctx.Done():
+		}
+		if !c.succeeded() {
+			return fmt.Errorf("%w: a partition has not journaled a purge of its ancestors", ErrUnavailable)
+		}
+	}
+	if complete {
+		w.marksSpread.Store(version)
+	}
+	return nil
+}
+
+func (c *marksCall) succeeded() bool { return isClosed(c.done) && c.err == nil }
+
+// passMarks sends marks to the owner, unless a call with those marks is in flight.
+func (o *owner) passMarks(raised int64, inputs []lease.Input) *marksCall {
+	if c := o.marks.Load(); c != nil && c.raised >= raised && !isClosed(c.done) {
+		return c
+	}
+	c := &marksCall{call: newCall(inputs...), raised: raised}
+	o.marks.Store(c)
+	if !o.post(event{kind: eventCall, call: c.call}) {
+		c.respond(ErrUnavailable)
+	}
+	return c
+}
+
+// restoreMarks passes the known marks of its ancestors to a machine that has inherited, before it loads a message.
+func (ep *epoch) restoreMarks(ctx context.Context) error {
+	if err := ep.lineage.readFinishedMarks(ctx, ep.machine.Ancestors()); err != nil {
+		return err
+	}
+	for _, in := range ep.window.forgetInputs(ep.owner.partition) {
+		ep.input(ep.now(), in)
+	}
+	return nil
+}
+
+// announcePurge passes a durable purge to the window and to the descendants, without waiting for them. It covers a
+// purge whose caller has given up.
+func (ep *epoch) announcePurge(upto int64) {
+	ep.window.forget(ep.owner.partition, upto)
+	for _, child := range ep.assignment.descendants(ep.owner.partition) {
+		if inputs := ep.window.forgetInputs(child.partition); len(inputs) > 0 {
+			child.post(event{kind: eventCall, call: newCall(inputs...)})
+		}
+	}
+}
+
+// forgetInputs returns the inputs that pass the marks of a partition's ancestors to its machine.
+func (w *window) forgetInputs(partition int64) (inputs []lease.Input) {
+	for _, ancestor := range w.assignment.ancestors(partition) {
+		if mark := w.markOf(ancestor); mark > 0 {
+			inputs = append(inputs, lease.Input{Kind: lease.Forget, Partition: ancestor, Upto: mark})
+		}
+	}
+	return inputs
+}
+
+// awaitInherited waits while a partition reads its inheritance from journals and logs, because it can neither journal
+// nor show a mark until then. It does not wait for an ancestor's backlog: that ancestor's owner has the marks.
+func (w *window) awaitInherited(ctx context.Context, o *owner) error {
+	var settled bool
+	w.changes.await(ctx, func() bool {
+		serving := o.serving.Load()
+		settled = serving && (o.inherited.Load() || o.awaitsAncestor.Load())
+		return settled || o.broken() != nil || w.assignment.of(o.partition) != o || w.assignment.stopped() != nil
+	})
+	if !settled {
+		return fmt.Errorf("%w: partition %d is not served, or is still reading the deduplication IDs of its ancestors", ErrUnavailable, o.partition)
+	}
+	return nil
+}
