@@ -61,8 +61,22 @@ func (r *redriver) work(ctx context.Context) {
 			r.w.hit(r.dead.describe("move the dead letters of"), 1)
 		}
 	}
-	// A receive that has failed may have left a shard unused, and an unused shard does not check its silent sessions.
-	r.poison(5)
+	r.useEveryShard()
+}
+
+// useEveryShard receives until a response is empty, which means that every shard was asked. A receive that fails can
+// leave a shard unused, and an unused shard does not probe its silent sessions.
+func (r *redriver) useEveryShard() {
+	for range 200 {
+		m, over := r.w.pick(r.rnd)
+		response, _ := r.receiver.receiveAt(context.Background(), m, 0, object{})
+		over()
+		if response.empty {
+			return
+		}
+		rest(context.Background(), 200*time.Millisecond)
+	}
+	r.w.t.Errorf("no receive from %s is empty%s", r.source.name, r.w.h.story(&message{}))
 }
 
 // startTask reports whether a move task has started.
