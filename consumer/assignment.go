@@ -9,7 +9,6 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"sqsgate/consumer/journal"
 	"sqsgate/consumer/lease"
 	"sqsgate/internal/ydb"
 )
@@ -306,7 +305,7 @@ func (a *assignment) allServed() bool {
 // do not count, because the owner's next attempt may succeed. a.mu is held.
 func (a *assignment) allCorrupt() bool {
 	for _, o := range a.owners {
-		if !errors.Is(o.broken(), journal.ErrDamaged) {
+		if !o.corrupt() {
 			return false
 		}
 	}

@@ -62,7 +62,7 @@ func TestSendIsNoDuplicateOfADroppedMessage(t *testing.T) {
 			var first int64
 			g.sendInVain(func() {
 				g.writeUnchecked("x", "copy")
-				f.fillReadahead()
+				f.fillReadahead(0)
 				testcheck.Must(t, g.q.PurgeTo(t.Context(), []consumer.Offsets{{End: original.Offset + 1}}))
 				if hidesAnother {
 					first = g.writeUnchecked("x", "first after the purge")
@@ -82,7 +82,7 @@ func TestSendIsNoDuplicateOfADroppedMessage(t *testing.T) {
 func TestSpareReplacesAnUnloadedCopyOfAnExpiredID(t *testing.T) {
 	inFailover(t, testserver.NoProfile, "messageGroup", func(t *testing.T, f *succession) {
 		g := f.takeOver()
-		f.fillReadahead()
+		f.fillReadahead(0)
 		g.send("x", "original")
 		after(t, 4*time.Minute)
 		g.writeUnchecked("x", "copy")
@@ -99,14 +99,11 @@ func TestSpareReplacesAnUnloadedCopyOfAnExpiredID(t *testing.T) {
 // No owner compares two unrelated partitions, so a spare cannot replace the copy.
 func TestSendIsNoDuplicateOfAnUnloadedCopyInAnUnrelatedPartition(t *testing.T) {
 	inFailover(t, testserver.NoProfile, "queue", func(t *testing.T, f *succession) {
-		f.dropTopic(topic)
-		f.createSplittingWith(topic, 2)
+		f.recreateWithTwoPartitions()
 		g := f.takeOver()
 		own := g.send("finds the partition", "m").Partition
 		other := 1 - own
-		for range 3 {
-			f.write(other, slices.Repeat([]message{{body: strings.Repeat("b", 200), group: "backlog"}}, 1500)...)
-		}
+		f.fillReadahead(other)
 		f.write(other, message{body: "first Z", group: "h", deduplication: "z", private: true})
 		after(t, 2*time.Minute)
 		f.write(other, message{body: "original", group: "h", deduplication: "x", private: true})

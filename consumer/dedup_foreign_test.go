@@ -37,7 +37,7 @@ func TestStableOwnerDoesNotReadTheMessagesOfOthers(t *testing.T) {
 					after(t, 5*time.Minute)
 				}
 				g.send("first", "first")
-				f.fillReadahead()
+				f.fillReadahead(0)
 				g.wantNoRead("behind the backlog")
 				f.writeForeign()
 				g.wantNoRead("behind one message")
@@ -49,7 +49,7 @@ func TestStableOwnerDoesNotReadTheMessagesOfOthers(t *testing.T) {
 func TestSendBehindOthersTakesOneRoundTrip(t *testing.T) {
 	inFailover(t, testserver.NoProfile, "queue", func(t *testing.T, f *succession) {
 		g := f.takeOver()
-		f.fillReadahead()
+		f.fillReadahead(0)
 		g.send("finds the others", "m")
 		after(t, 2*time.Second)
 		f.writeForeign()
@@ -71,7 +71,7 @@ func TestSuccessorReadsTheBacklogInTheBackground(t *testing.T) {
 		f.takeOver()
 		g := f.takeOver()
 		g.send("first", "first")
-		f.fillReadahead()
+		f.fillReadahead(0)
 		after(t, 2*time.Second)
 		g.wantNoRead("behind the backlog")
 	})
@@ -81,7 +81,7 @@ func TestSuccessorReadsTheBacklogInTheBackground(t *testing.T) {
 func TestFormerOwnerDoesNotSkipItsSuccessorsSend(t *testing.T) {
 	inFailover(t, testserver.NoProfile, "messageGroup", func(t *testing.T, f *succession) {
 		former := f.takeOver()
-		f.fillReadahead()
+		f.fillReadahead(0)
 		former.send("finds the others", "m")
 		after(t, 2*time.Second) // Its ID is journaled, so no append reveals the takeover.
 		wantRejected(t, former.sendAfter("x", "X", func() {
@@ -95,7 +95,7 @@ func TestFormerOwnerDoesNotSkipItsSuccessorsSend(t *testing.T) {
 func TestRetryFindsAFailedWriteAmongTheMessagesOfOthers(t *testing.T) {
 	inFailover(t, testserver.NoProfile, "messageGroup", func(t *testing.T, f *succession) {
 		g := f.takeOver()
-		f.fillReadahead()
+		f.fillReadahead(0)
 		var first consumer.Written
 		g.q.Send(t.Context(), batchOf("x"), func(records []partition.Message) []partition.Result {
 			stored := g.pool.Write(t.Context(), partition.Topic{Path: topic, FIFO: true}, records)[0]

@@ -2,10 +2,8 @@ package consumer
 
 import (
 	"context"
-	"errors"
 	"fmt"
 
-	"sqsgate/consumer/journal"
 	"sqsgate/consumer/lease"
 )
 
@@ -46,7 +44,7 @@ func (w *window) spreadMarks(ctx context.Context, needed func(partition int64) b
 		inputs := w.forgetInputs(o.partition)
 		switch {
 		case len(inputs) == 0:
-		case errors.Is(o.broken(), journal.ErrDamaged):
+		case o.corrupt():
 			complete = false
 		case needed(o.partition):
 			if err := w.awaitInherited(ctx, o); err != nil {
@@ -102,7 +100,8 @@ func (ep *epoch) restoreMarks(ctx context.Context) error {
 }
 
 // announcePurge passes a durable purge to the window and to the descendants, without waiting for them. It covers a
-// purge whose caller has given up.
+// purge whose caller has given up. It does not use passMarks, because a child that has not inherited completes the
+// call without journaling the marks.
 func (ep *epoch) announcePurge(upto int64) {
 	ep.window.forget(ep.owner.partition, upto)
 	for _, child := range ep.assignment.descendants(ep.owner.partition) {

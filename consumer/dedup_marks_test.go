@@ -20,14 +20,14 @@ import (
 
 // failFences keeps the next epochs of a partition from opening, until mend is called.
 func (f *succession) failFences(id int64) (mend func()) {
-	producer := journal.Key{Incarnation: f.spec.Incarnation, Partition: id}.Producer()
-	return f.control.Intercept(func(p topicd.Passing) topicd.Fault {
-		m, _ := p.Message.(*Ydb_Topic.StreamWriteMessage_FromClient)
-		if m.GetInitRequest().GetProducerId() != producer {
-			return topicd.Fault{}
-		}
-		return topicd.Fault{Status: Ydb.StatusIds_BAD_REQUEST}
-	})
+	return f.disturbFences(id, topicd.Fault{Status: Ydb.StatusIds_BAD_REQUEST})
+}
+
+func wantFailedPurge(t testing.TB, purged error) {
+	t.Helper()
+	if !errors.Is(purged, consumer.ErrUnavailable) {
+		t.Fatalf("the purge returned %v, want ErrUnavailable", purged)
+	}
 }
 
 // finishRoot delivers a message with the ID "d" from partition 0, and splits that partition. It returns the
@@ -75,9 +75,7 @@ func (g *fifoGateway) purgeSlowly(t *testing.T) <-chan error {
 func (g *fifoGateway) wantNewUnlessFailed(purged error) {
 	g.s.t.Helper()
 	if purged != nil {
-		if !errors.Is(purged, consumer.ErrUnavailable) {
-			g.s.t.Fatal(purged)
-		}
+		wantFailedPurge(g.s.t, purged)
 		g.purge()
 	}
 	g.send("d", "after")
@@ -86,8 +84,7 @@ func (g *fifoGateway) wantNewUnlessFailed(purged error) {
 
 func TestPurgeNeedsAnEmptiedPartitionThatIsNotServed(t *testing.T) {
 	inFailover(t, testserver.NoProfile, "messageGroup", func(t *testing.T, f *succession) {
-		f.dropTopic(topic)
-		f.createSplittingWith(topic, 2)
+		f.recreateWithTwoPartitions()
 		g := f.takeOver()
 		own := g.send("d", "before").Partition
 		g.drain("before")
@@ -108,9 +105,7 @@ func TestSendFollowsAPurgeThatOnlyASiblingHasJournaled(t *testing.T) {
 		purged := g.purgeSlowly(t)
 		f.fence(own)
 		mend := f.failFences(own)
-		if err := <-purged; !errors.Is(err, consumer.ErrUnavailable) {
-			t.Fatalf("the purge returned %v, want ErrUnavailable", err)
-		}
+		wantFailedPurge(t, <-purged)
 		mend()
 		g = f.takeOver()
 		wantSame(t, g.send("d", "after"), consumer.Written{Partition: own})
@@ -235,9 +230,7 @@ func TestChildThatIsNotServedBlocksNoSendToItsSibling(t *testing.T) {
 				f.failFences(sibling)
 				g = f.takeOver()
 				if purge == "failed" {
-					if err := g.q.Purge(t.Context()); !errors.Is(err, consumer.ErrUnavailable) {
-						t.Fatalf("the purge returned %v, want ErrUnavailable", err)
-					}
+					wantFailedPurge(t, g.q.Purge(t.Context()))
 				}
 				wantSame(t, g.send("d", "after"), consumer.Written{Partition: own})
 				g.drain("after")
@@ -258,9 +251,7 @@ func TestSendFollowsAPurgeThatOnlyAFinishedParentHasJournaled(t *testing.T) {
 		f.fence(2)
 		mendFirst := f.failFences(1)
 		mendSecond := f.failFences(2)
-		if err := <-purged; !errors.Is(err, consumer.ErrUnavailable) {
-			t.Fatalf("the purge returned %v, want ErrUnavailable", err)
-		}
+		wantFailedPurge(t, <-purged)
 		after(t, 5*time.Second)
 		f.routing.move("nobody")
 		after(t, 10*time.Second)
@@ -334,9 +325,7 @@ func TestPurgeFailsUntilTheIDsOfACorruptJournalHaveExpired(t *testing.T) {
 		after(t, time.Second)
 		f.forgeFor(own, []byte("garbage"))
 		g = f.takeOver()
-		if err := g.q.Purge(t.Context()); !errors.Is(err, consumer.ErrUnavailable) {
-			t.Errorf("the purge returned %v, want ErrUnavailable", err)
-		}
+		wantFailedPurge(t, g.q.Purge(t.Context()))
 		after(t, 5*time.Minute)
 		g.purge()
 	})
@@ -389,9 +378,7 @@ func TestReturningOwnerPassesItsPurgeToChildrenThatHaveInherited(t *testing.T) {
 		hidden.Store(true)
 		after(t, 3*time.Second)
 		former.send("other", "other")
-		if err := <-purged; !errors.Is(err, consumer.ErrUnavailable) {
-			t.Fatalf("the purge returned %v, want ErrUnavailable", err)
-		}
+		wantFailedPurge(t, <-purged)
 		f.routing.with(func() { former.home.frozen = "" })
 		f.routing.move(former.home.name)
 		hidden.Store(false)

@@ -2,10 +2,8 @@ package consumer
 
 import (
 	"context"
-	"errors"
 	"fmt"
 
-	"sqsgate/consumer/journal"
 	"sqsgate/consumer/lease"
 )
 
@@ -93,18 +91,17 @@ func (p *proofs) dropped(ctx context.Context, at position) (bool, error) {
 }
 
 // marksSettled reports whether the window has the purge mark of a partition that is not served. That of a finished
-// partition is journaled by its descendants. No gateway can journal a purge in a damaged journal.
+// partition is journaled by its descendants. No gateway can journal a purge in a corrupt journal.
 func (p *proofs) marksSettled(ctx context.Context, partition int64) bool {
-	damaged := func(o *owner) bool { return errors.Is(o.broken(), journal.ErrDamaged) }
 	placed, own, known := p.assignment.lookup(partition)
-	if own != nil && damaged(own) {
+	if own != nil && own.corrupt() {
 		return true
 	}
 	if !known || !placed.finished() {
 		return false
 	}
 	for _, o := range p.assignment.descendants(partition) {
-		if !damaged(o) && p.window.awaitInherited(ctx, o) != nil {
+		if !o.corrupt() && p.window.awaitInherited(ctx, o) != nil {
 			return false
 		}
 	}

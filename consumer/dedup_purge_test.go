@@ -17,15 +17,15 @@ import (
 	"sqsgate/topicd"
 )
 
-// delayFence makes the next epochs of a partition open a second late.
-func (f *succession) delayFence(id int64) {
+// disturbFences applies a fault to the fence of each next epoch of a partition, until mend is called.
+func (f *succession) disturbFences(id int64, fault topicd.Fault) (mend func()) {
 	producer := journal.Key{Incarnation: f.spec.Incarnation, Partition: id}.Producer()
-	f.control.Intercept(func(p topicd.Passing) topicd.Fault {
+	return f.control.Intercept(func(p topicd.Passing) topicd.Fault {
 		m, _ := p.Message.(*Ydb_Topic.StreamWriteMessage_FromClient)
 		if m.GetInitRequest().GetProducerId() != producer {
 			return topicd.Fault{}
 		}
-		return topicd.Fault{Delay: time.Second}
+		return fault
 	})
 }
 
@@ -66,7 +66,7 @@ func TestReturningOwnerDoesNotAcknowledgeAPurgedID(t *testing.T) {
 				after(t, time.Second)
 				next.send("d", "before")
 				next.purge()
-				f.delayFence(own)
+				f.disturbFences(own, topicd.Fault{Delay: time.Second})
 				f.routing.with(func() { former.home.frozen = "" })
 				f.routing.move(former.home.name)
 				after(t, 200*time.Millisecond) // The other partition is served again.
@@ -97,10 +97,10 @@ func TestPurgeDuringAReadOfIDsLeavesNoIDOfALateCopy(t *testing.T) {
 			testcheck.Must(t, result.Err)
 			return result.Offset
 		}
-		f.fillReadahead()
+		f.fillReadahead(0)
 		writeUnchecked("old") // It makes the read look up purged messages.
 		original := writeUnchecked("x")
-		f.fillReadahead()
+		f.fillReadahead(0)
 		late := writeUnchecked("x")
 		<-f.delayFirstMessage()
 		testcheck.Must(t, g.q.PurgeTo(t.Context(), []consumer.Offsets{{End: original + 1}}))
@@ -153,7 +153,7 @@ func TestPurgeClearsIDsThatNewChildrenHaveInherited(t *testing.T) {
 						s.write(1, grouped("h", "purged")...)
 						s.want(q, "purged")
 					}
-					s.control.Delay("DescribeConsumer", 1, 3*time.Second)
+					s.delayDescription(3 * time.Second)
 					purged := make(chan error)
 					go func() { purged <- q.Purge(t.Context()) }()
 					after(t, time.Millisecond)

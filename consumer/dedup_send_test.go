@@ -151,10 +151,10 @@ func (g *fifoGateway) purge() {
 }
 
 // fillReadahead writes more messages than an owner loads while it has one to deliver.
-func (f *succession) fillReadahead() {
+func (f *succession) fillReadahead(id int64) {
 	f.t.Helper()
 	for range 3 {
-		f.write(0, slices.Repeat([]message{{body: strings.Repeat("b", 200), group: "backlog"}}, 1500)...)
+		f.write(id, slices.Repeat([]message{{body: strings.Repeat("b", 200), group: "backlog"}}, 1500)...)
 		synctest.Wait()
 	}
 }
@@ -256,7 +256,7 @@ func TestUnloadedLateCopyDoesNotHoldItsID(t *testing.T) {
 					next = f.takeOver()
 					next.send("x", "X")
 					next.purge()
-					f.fillReadahead()
+					f.fillReadahead(0)
 				})
 				if reader == "a new owner" {
 					next = f.takeOver()
@@ -306,7 +306,7 @@ func TestRetryFindsAWriteThatIsNotLoaded(t *testing.T) {
 			inFailover(t, testserver.NoProfile, "messageGroup", func(t *testing.T, f *succession) {
 				release := f.takeOver().hold("x", "X")
 				next := f.takeOver()
-				f.fillReadahead()
+				f.fillReadahead(0)
 				first := release()
 				if then == "a split" {
 					testcheck.Must(t, f.control.Split(topic, 0))
@@ -349,7 +349,7 @@ func TestSendDoesNotOutliveItsEpoch(t *testing.T) {
 func TestSoleWriterNeitherReadsNorWaits(t *testing.T) {
 	inFailover(t, testserver.NoProfile, "queue", func(t *testing.T, f *succession) {
 		g := f.takeOver()
-		f.fillReadahead()
+		f.fillReadahead(0)
 		g.send("reads the backlog", "m")
 		began := time.Now()
 		reads := f.control.Calls("StreamRead")

@@ -211,6 +211,9 @@ func (o *owner) broken() error {
 	return nil
 }
 
+// corrupt reports whether the partition is not served because its journal is corrupt.
+func (o *owner) corrupt() bool { return errors.Is(o.broken(), journal.ErrDamaged) }
+
 func (o *owner) post(e event) bool { return o.mailbox.put(e) }
 
 // do sends a call and waits for its response.

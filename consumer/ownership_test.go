@@ -28,8 +28,7 @@ func wantUnavailable(t *testing.T, q *consumer.Queue, text string) {
 func TestQueueOfAProcessWithoutHomeIsRejected(t *testing.T) {
 	for _, shards := range []int{1, 2} {
 		bubbleIn(t, soleMode, 1, func(t *testing.T, s *stack) {
-			s.dropTopic(topic)
-			s.createSplittingWith(topic, 2)
+			s.recreateWithTwoPartitions()
 			of := spec(false)
 			of.Shards = shards
 			s.write(0, plain("once")...)

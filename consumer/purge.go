@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"time"
 
-	"sqsgate/consumer/journal"
 	"sqsgate/consumer/lease"
 )
 
@@ -139,7 +138,7 @@ func (q *Queue) mayHaveIDs(ctx context.Context, id int64, p placement) bool {
 	if !q.spec.FIFO || !p.active || p.end == 0 {
 		return false
 	}
-	if o := q.assignment.of(id); o == nil || !errors.Is(o.broken(), journal.ErrDamaged) {
+	if o := q.assignment.of(id); o == nil || !o.corrupt() {
 		return true
 	}
 	last, err := q.client.random(id).At(ctx, p.end-1)

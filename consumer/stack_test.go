@@ -184,6 +184,12 @@ func (s *stack) createSplittingWith(path string, partitions int64) {
 	})
 }
 
+// recreateWithTwoPartitions replaces the topic with one that has two unrelated partitions.
+func (s *stack) recreateWithTwoPartitions() {
+	s.dropTopic(topic)
+	s.createSplittingWith(topic, 2)
+}
+
 func (s *stack) create(path string, partitioning *Ydb_Topic.PartitioningSettings) {
 	s.t.Helper()
 	resp, err := s.conn.Topics().CreateTopic(s.t.Context(), &Ydb_Topic.CreateTopicRequest{
