@@ -192,7 +192,7 @@ func (a *assignment) owner(ctx context.Context, partition int64) (*owner, error)
 	}
 	// Another gateway may have taken the queue over, and delivered from a partition that is new.
 	if err := a.refresh(ctx); err != nil {
-		return nil, ErrUnavailable
+		return nil, a.rejection()
 	}
 	return a.knownOwner(ctx, partition)
 }

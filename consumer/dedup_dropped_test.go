@@ -11,6 +11,7 @@ import (
 	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testserver"
 	"sqsgate/partition"
+	"sqsgate/topicd"
 )
 
 // These tests store a copy that the owner drops. A read of IDs no longer finds its original, and takes it for the first
@@ -118,5 +119,70 @@ func TestSendIsNoDuplicateOfAnUnloadedCopyInAnUnrelatedPartition(t *testing.T) {
 		wantSame(t, g.send("z", "repeated Z"), consumer.Written{Partition: other, Offset: second})
 		wantRejected(t, g.sendAfter("x", "new X", func() {}))
 		wantSame(t, g.send("x", "new X"), consumer.Written{Partition: own, Offset: 1})
+	})
+}
+
+// The next owner no longer takes the mark of the parent from a journal, because it is too old for the window.
+func TestSearchForAnExpiredIDCountsNoPurgedMessage(t *testing.T) {
+	inFailover(t, testserver.NoProfile, "queue", func(t *testing.T, f *succession) {
+		f.recreateWithTwoPartitions()
+		g := f.takeOver()
+		f.write(0, message{body: "purged", group: "h", deduplication: "x", private: true})
+		after(t, time.Second)
+		g.purge()
+		testcheck.Must(t, f.control.Split(topic, 0))
+		after(t, 20*time.Second)
+		f.fillReadahead(2)
+		after(t, 220*time.Second)
+		f.write(2, message{body: "original", group: "h", deduplication: "x", private: true})
+		after(t, 4*time.Minute)
+		f.write(2, message{body: "copy", group: "h", deduplication: "x", private: true})
+		after(t, 3*time.Minute)
+		g = f.takeOver()
+		wantRejected(t, g.sendTo(1, "x", "new X"))
+		wantSame(t, g.sendTo(1, "x", "new X"), consumer.Written{Partition: 1})
+	})
+}
+
+// To read the log in front of the messages takes longer than a send may.
+func TestSearchForAnExpiredIDKeepsWhatItHasRead(t *testing.T) {
+	inFailover(t, topicd.ProfileCloud, "queue", func(t *testing.T, f *succession) {
+		f.recreateWithTwoPartitions()
+		f.takeOver()
+		f.fillReadahead(0)
+		large := message{body: strings.Repeat("b", 200<<10), group: "backlog"}
+		for range 180 {
+			f.write(0, large, large)
+			after(t, time.Second)
+		}
+		x := f.write(0, message{body: "only X", group: "h", deduplication: "x", private: true})
+		y := f.write(0, message{body: "only Y", group: "h", deduplication: "y", private: true})
+		g := f.takeOver()
+		after(t, 90*time.Second) // The window is loaded.
+		wantRejected(t, g.sendTo(1, "x", "repeated X"))
+		wantSame(t, g.sendTo(1, "x", "repeated X"), consumer.Written{Offset: x})
+		began := time.Now()
+		wantSame(t, g.sendTo(1, "y", "repeated Y"), consumer.Written{Offset: y})
+		if took := time.Since(began); took > 5*time.Second {
+			t.Errorf("the send of another ID took %v", took)
+		}
+	})
+}
+
+// The search for the second ID begins earlier than that for the first one.
+func TestSearchForAnExpiredIDReadsInFrontOfAnEarlierSearch(t *testing.T) {
+	inFailover(t, testserver.NoProfile, "queue", func(t *testing.T, f *succession) {
+		f.recreateWithTwoPartitions()
+		f.takeOver()
+		f.fillReadahead(0)
+		f.write(0, message{body: "original", group: "h", deduplication: "x", private: true})
+		after(t, 4*time.Minute)
+		f.write(0, message{body: "copy", group: "h", deduplication: "x", private: true})
+		after(t, 2*time.Minute)
+		y := f.write(0, message{body: "only Y", group: "h", deduplication: "y", private: true})
+		g := f.takeOver()
+		wantSame(t, g.sendTo(1, "y", "repeated Y"), consumer.Written{Offset: y})
+		wantRejected(t, g.sendTo(1, "x", "new X"))
+		wantSame(t, g.sendTo(1, "x", "new X"), consumer.Written{Partition: 1})
 	})
 }

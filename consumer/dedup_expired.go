@@ -20,6 +20,9 @@ type loggedID struct {
 	checked codec.Checked
 }
 
+// windowStart returns the write time from which an earlier message with the ID can make this one a duplicate.
+func (id loggedID) windowStart() int64 { return id.at - deduplicationWindow.Milliseconds() + 1 }
+
 // repeatsExpiredID reports whether the owner of a message will drop it, as the duplicate of one that has left the
 // window. If the series of copies is too long to tell, it reports true, so that no send is lost. The error is ErrUnavailable.
 func (w *window) repeatsExpiredID(ctx context.Context, key lease.Hash, at position) (bool, error) {
@@ -31,17 +34,44 @@ func (w *window) repeatsExpiredID(ctx context.Context, key lease.Hash, at positi
 		return false, nil
 	}
 	series := []loggedID{{at, m.WriteTime, checkedOf(m)}}
+	suspected, err := w.mayRepeat(ctx, key, series[0])
+	if err != nil {
+		return false, expiredIDsError(err)
+	}
+	if !suspected {
+		return false, nil
+	}
 	for range maxSearchSteps {
 		earlier, err := w.copiesBefore(ctx, key, series[0])
 		if err != nil {
-			return false, fmt.Errorf("%w: reading expired deduplication IDs: %s", ErrUnavailable, err.Error())
+			return false, expiredIDsError(err)
 		}
 		if len(earlier) == 0 {
 			return lastCounted(series).position != at, nil
 		}
+		if oldest := earlier[0]; oldest.partition != at.partition && !marksMatter(oldest.at) {
+			break // The window may lack the purge mark of that ancestor.
+		}
 		series = append(earlier, series...)
 	}
 	return true, nil
+}
+
+func expiredIDsError(err error) error {
+	return fmt.Errorf("%w: reading expired deduplication IDs: %s", ErrUnavailable, err.Error())
+}
+
+// mayRepeat reports whether copiesBefore may find a copy. It rules that out for most messages that no sender has checked.
+func (w *window) mayRepeat(ctx context.Context, key lease.Hash, id loggedID) (bool, error) {
+	if id.checked.Valid {
+		return true, nil // Little lies in front of it that its sender had not checked.
+	}
+	for _, s := range w.spansBefore(id.position, id.checked) {
+		if found, err := w.mayHaveCopy(ctx, key, s, id.windowStart()); err != nil || found {
+			return found, err
+		}
+	}
+	return false, nil
 }
 
 // lastCounted returns the last message of a series that is no duplicate, given that the first is none.
@@ -57,7 +87,7 @@ func lastCounted(series []loggedID) loggedID {
 
 // copiesBefore returns the messages with an ID that were written in the five minutes before one with that ID, in order.
 func (w *window) copiesBefore(ctx context.Context, key lease.Hash, id loggedID) (copies []loggedID, err error) {
-	since := id.at - deduplicationWindow.Milliseconds() + 1
+	since := id.windowStart()
 	var headers headerReader
 	for _, s := range w.spansBefore(id.position, id.checked) {
 		err := w.readSpan(ctx, s, since, func(m *ydb.Message) bool {

@@ -12,10 +12,11 @@ import (
 // A purge mark is the offset below which the deduplication IDs of a partition no longer count. The window has
 // the highest mark that any journal has shown.
 
-// forget notes that the messages of a partition below upto are purged.
+// forget notes that this process has purged the messages of a partition below upto.
 func (w *window) forget(partition, upto int64) {
 	w.marksMu.Lock()
 	defer w.marksMu.Unlock()
+	w.purges.Add(1)
 	w.raiseMark(partition, upto)
 }
 
@@ -62,23 +63,24 @@ func (w *window) noteMarks(partition int64, m *lease.Machine) {
 		w.restoreMark(partition, mark)
 	}
 	for _, e := range m.Ancestors() {
-		if e.Purged > 0 && mattersToSends(e) {
+		if e.Purged > 0 && marksMatter(e.Last) {
 			w.notePurge()
 			w.restoreMark(e.Partition, e.Purged)
 		}
 	}
 }
 
-// mattersToSends reports whether an ancestor can have the original of a message in the window.
-func mattersToSends(e lease.Ancestor) bool {
-	return time.Since(time.UnixMilli(e.Last)) < 2*deduplicationWindow
+// marksMatter reports whether a message with this write time can be the original of one in the window. The window
+// takes the mark of an ancestor from a journal only if its last message can.
+func marksMatter(written int64) bool {
+	return time.Since(millis(written)) < 2*deduplicationWindow
 }
 
 // exchangeMarks gives an inheritance the marks that the window has, and the window those of the inheritance.
 func (w *window) exchangeMarks(ancestors []lease.Ancestor) {
 	for i := range ancestors {
 		e := &ancestors[i]
-		if mattersToSends(*e) {
+		if marksMatter(e.Last) {
 			w.restoreNewMark(e.Partition, e.Purged)
 		}
 		e.Purged = max(e.Purged, w.markOf(e.Partition))
@@ -90,7 +92,7 @@ func (w *window) exchangeMarks(ancestors []lease.Ancestor) {
 func (l *lineage) readFinishedMarks(ctx context.Context, ancestors []lease.Ancestor) error {
 	for _, e := range ancestors {
 		placed, _, _ := l.assignment.lookup(e.Partition)
-		if !mattersToSends(e) || e.Purged >= placed.end || !placed.finished() {
+		if !marksMatter(e.Last) || e.Purged >= placed.end || !placed.finished() {
 			continue
 		}
 		if err := l.readMarks(ctx, e.Partition); err != nil {

@@ -2,6 +2,7 @@ package consumer
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"sqsgate/consumer/lease"
@@ -27,13 +28,23 @@ type marksCall struct {
 // inherit them from a journal that has them. Other partitions get them in the background if they are ready, so that
 // later calls have nothing to do. A partition that had the marks already needs no append.
 func (w *window) spreadMarks(ctx context.Context, needed func(partition int64) bool) error {
-	version := w.marksVersion()
-	if version == w.marksSpread.Load() {
+	if w.marksVersion() == w.marksSpread.Load() {
 		return nil
 	}
+	_, err := w.spreadMarksAnew(ctx, needed)
+	return err
+}
+
+// spreadMarksAnew is spreadMarks without its shortcut. It also returns the partitions that it has skipped, because
+// their journals are corrupt.
+func (w *window) spreadMarksAnew(ctx context.Context, needed func(partition int64) bool) (skipped []int64, err error) {
+	version := w.marksVersion()
 	raised := w.marksRaised.Load()
-	if _, err := w.assignment.ready(ctx); err != nil {
-		return err
+	if err := w.describeAfterPurges(ctx); err != nil {
+		return nil, err
+	}
+	if _, err := w.assignment.ready(ctx); err != nil && !errors.Is(err, ErrBroken) {
+		return nil, err
 	}
 	complete := true
 	var awaited []*marksCall
@@ -45,10 +56,10 @@ func (w *window) spreadMarks(ctx context.Context, needed func(partition int64) b
 		switch {
 		case len(inputs) == 0:
 		case o.corrupt():
-			complete = false
+			skipped = append(skipped, o.partition)
 		case needed(o.partition):
 			if err := w.awaitInherited(ctx, o); err != nil {
-				return err
+				return nil, err
 			}
 			awaited = append(awaited, o.passMarks(raised, inputs))
 		default:
@@ -64,12 +75,26 @@ func (w *window) spreadMarks(ctx context.Context, needed func(partition int64) b
 		case <-ctx.Done():
 		}
 		if !c.succeeded() {
-			return fmt.Errorf("%w: a partition has not journaled a purge of its ancestors", ErrUnavailable)
+			return nil, fmt.Errorf("%w: a partition has not journaled a purge of its ancestors", ErrUnavailable)
 		}
 	}
 	if complete {
 		w.marksSpread.Store(version)
 	}
+	return skipped, nil
+}
+
+// describeAfterPurges returns when the topic has been described since the last purge. A partition may have split
+// before its purge was durable, and the children may have inherited at another gateway.
+func (w *window) describeAfterPurges(ctx context.Context) error {
+	purges := w.purges.Load()
+	if w.purgesDescribed.Load() >= purges {
+		return nil
+	}
+	if err := w.assignment.refresh(ctx); err != nil {
+		return fmt.Errorf("%w: describing the topic after a purge: %s", w.assignment.rejection(), err.Error())
+	}
+	w.purgesDescribed.Store(purges)
 	return nil
 }
 
@@ -122,16 +147,28 @@ func (w *window) forgetInputs(partition int64) (inputs []lease.Input) {
 }
 
 // awaitInherited waits while a partition reads its inheritance from journals and logs, because it can neither journal
-// nor show a mark until then. It does not wait for an ancestor's backlog: that ancestor's owner has the marks.
+// nor show a mark until then. It does not wait for the backlog of an ancestor whose owner has the marks.
 func (w *window) awaitInherited(ctx context.Context, o *owner) error {
 	var settled bool
 	w.changes.await(ctx, func() bool {
 		serving := o.serving.Load()
-		settled = serving && (o.inherited.Load() || o.awaitsAncestor.Load())
+		settled = serving && (o.inherited.Load() || o.awaitsAncestor.Load() && w.ownersHoldMarks(o.partition))
 		return settled || o.broken() != nil || w.assignment.of(o.partition) != o || w.assignment.stopped() != nil
 	})
 	if !settled {
 		return fmt.Errorf("%w: partition %d is not served, or is still reading the deduplication IDs of its ancestors", ErrUnavailable, o.partition)
 	}
 	return nil
+}
+
+// ownersHoldMarks reports whether a partition can inherit all marks from its nearest unfinished ancestors. They cannot
+// journal the mark of a finished partition below them.
+func (w *window) ownersHoldMarks(partition int64) bool {
+	for _, parent := range w.assignment.parents(partition) {
+		placed, _, _ := w.assignment.lookup(parent)
+		if placed.finished() && (w.markOf(parent) > 0 || !w.ownersHoldMarks(parent)) {
+			return false
+		}
+	}
+	return true
 }

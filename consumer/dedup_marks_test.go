@@ -3,6 +3,7 @@ package consumer_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -377,13 +378,97 @@ func TestReturningOwnerPassesItsPurgeToChildrenThatHaveInherited(t *testing.T) {
 		after(t, time.Second)
 		hidden.Store(true)
 		after(t, 3*time.Second)
-		former.send("other", "other")
 		wantFailedPurge(t, <-purged)
+		wantRejected(t, former.sendAfter("d", "the successor would drop it", func() {}))
 		f.routing.with(func() { former.home.frozen = "" })
 		f.routing.move(former.home.name)
 		hidden.Store(false)
 		after(t, 40*time.Second)
 		former.send("d", "after")
-		former.drain("other", "after")
+		former.drain("after")
+	})
+}
+
+// The owner of partition 0 cannot journal the mark of partition 1, whose children still wait for their inheritance.
+func TestPurgeWaitsForTheChildrenOfAFinishedPartitionThatNeverInherited(t *testing.T) {
+	inFailover(t, topicd.Profile244, "queue", func(t *testing.T, f *succession) {
+		f.write(0, grouped("h", "waits")...)
+		testcheck.Must(t, f.control.Split(topic, 0))
+		f.write(1, message{body: "done", group: "g", deduplication: "d", private: true})
+		f.commit(t, 1, 1)
+		testcheck.Must(t, f.control.Split(topic, 1))
+		stop := f.delayReads(4 * time.Second)
+		g := f.takeOver()
+		after(t, time.Second)
+		g.purge()
+		f.routing.move("nobody")
+		after(t, 10*time.Second)
+		stop()
+		g = f.takeOver()
+		after(t, 10*time.Second)
+		wantSame(t, g.sendTo(2, "d", "after"), consumer.Written{Partition: 2})
+		g.drain("after")
+	})
+}
+
+// No journal could record the mark of the finished partition, so the next owner would apply its IDs again.
+func TestPurgeFailsUntilTheIDsAboveACorruptJournalHaveExpired(t *testing.T) {
+	for _, corrupt := range []string{"parent", "children"} {
+		for _, shards := range []int{1, 2} {
+			t.Run(fmt.Sprintf("corrupt %s, %d shards", corrupt, shards), func(t *testing.T) {
+				inFailover(t, testserver.NoProfile, "messageGroup", func(t *testing.T, f *succession) {
+					f.recreateWithTwoPartitions()
+					f.spec.Shards = shards
+					g := f.takeOver()
+					testcheck.Must(t, g.sendTo(0, "d", "before").Err)
+					g.drain("before")
+					after(t, 10*time.Second)
+					f.routing.move("nobody")
+					after(t, time.Second)
+					testcheck.Must(t, f.control.Split(topic, 0))
+					if corrupt == "parent" {
+						f.forgeFor(0, []byte("garbage"))
+					} else {
+						f.forgeFor(2, []byte("garbage"))
+						f.forgeFor(3, []byte("garbage"))
+					}
+					q := f.beginTakeOver().q
+					after(t, 5*time.Second)
+					wantFailedPurge(t, q.Purge(t.Context()))
+					after(t, 5*time.Minute)
+					testcheck.Must(t, q.Purge(t.Context()))
+				})
+			})
+		}
+	}
+}
+
+// The description that the second purge waits for never begins.
+func TestPurgeEndsWithAHandOff(t *testing.T) {
+	inFailover(t, testserver.NoProfile, "messageGroup", func(t *testing.T, f *succession) {
+		g := f.takeOver()
+		g.send("d", "before")
+		after(t, 3*time.Second)
+		var descriptions atomic.Int32
+		f.control.Intercept(func(p topicd.Passing) topicd.Fault {
+			if p.Method == "DescribeConsumer" && p.Direction == topicd.FromServer && descriptions.Add(1) == 2 {
+				return topicd.Fault{Delay: 2 * time.Second} // The first purge looks for children.
+			}
+			return topicd.Fault{}
+		})
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		purged := make(chan error, 2)
+		for range 2 {
+			go func() { purged <- g.q.Purge(ctx) }()
+			after(t, 100*time.Millisecond)
+		}
+		f.routing.move("nobody")
+		after(t, 5*time.Second)
+		if len(purged) != 2 {
+			t.Fatalf("%d of 2 purges have returned", len(purged))
+		}
+		wantFailedPurge(t, <-purged)
+		wantFailedPurge(t, <-purged)
 	})
 }

@@ -3,6 +3,7 @@ package consumer_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"sync"
@@ -67,6 +68,15 @@ func inFailover(t *testing.T, profile topicd.Profile, scope string, test func(*t
 // takeOver opens the queue on a new gateway. The earlier ones go on believing that they own it.
 func (f *succession) takeOver() *fifoGateway {
 	f.t.Helper()
+	g := f.beginTakeOver()
+	_, err := g.q.Counts(f.t.Context())
+	testcheck.Must(f.t, err)
+	return g
+}
+
+// beginTakeOver is takeOver, but does not wait until the queue is served.
+func (f *succession) beginTakeOver() *fifoGateway {
+	f.t.Helper()
 	name := strings.Repeat("g", len(f.gateways)+1)
 	f.routing.with(func() {
 		for _, g := range f.gateways {
@@ -85,17 +95,35 @@ func (f *succession) takeOver() *fifoGateway {
 		testcheck.Must(f.t, pool.Close(context.Background()))
 	})
 	g.q = c.Queue(f.spec)
-	_, err = g.q.Counts(f.t.Context())
-	testcheck.Must(f.t, err)
 	f.gateways = append(f.gateways, g)
 	return g
 }
 
 // sendAfter sends a message, and calls meanwhile between the check of its ID and its write.
 func (g *fifoGateway) sendAfter(id, body string, meanwhile func()) consumer.Written {
+	return g.sendInGroup("g", id, body, meanwhile)
+}
+
+// sendTo sends a message with a group that belongs to a partition.
+func (g *fifoGateway) sendTo(target int64, id, body string) consumer.Written {
+	t := g.s.t
+	t.Helper()
+	layout, err := g.pool.MapWith(t.Context(), topic, target)
+	testcheck.Must(t, err)
+	for i := range 1000 {
+		group := fmt.Sprint("g", i)
+		if routed, _ := layout.ForGroup(group); routed == target {
+			return g.sendInGroup(group, id, body, func() {})
+		}
+	}
+	t.Fatalf("no group belongs to partition %d", target)
+	return consumer.Written{}
+}
+
+func (g *fifoGateway) sendInGroup(group, id, body string, meanwhile func()) consumer.Written {
 	ctx, cancel := context.WithTimeout(g.s.t.Context(), 30*time.Second)
 	defer cancel()
-	messages := []codec.Message{{Body: []byte(body), GroupID: "g", DeduplicationID: id, DelaySeconds: -1}}
+	messages := []codec.Message{{Body: []byte(body), GroupID: group, DeduplicationID: id, DelaySeconds: -1}}
 	return g.q.Send(ctx, messages, func(records []partition.Message) []partition.Result {
 		meanwhile()
 		return g.pool.Write(ctx, partition.Topic{Path: topic, FIFO: true}, records)

@@ -151,8 +151,12 @@ func (o *owner) serveEpoch(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	recovered := o.corrupt()
 	o.failure.Store(nil)
 	o.serving.Store(true)
+	if recovered {
+		ep.window.ownersAdded.Add(1) // spreadMarks has skipped it.
+	}
 	// Settings may have changed since the machine was created, and only serving owners are notified.
 	ep.machine.Configure(ep.now(), ep.rules.config())
 	ep.assignment.ownerChanged()

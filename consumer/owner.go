@@ -162,7 +162,7 @@ func (o *owner) mayRetry(ctx context.Context) bool {
 	if o.session.ownership.holdsSession() {
 		_ = o.session.refresh(ctx) // After another error, the fence still keeps the queue consistent.
 	}
-	return ctx.Err() == nil
+	return ctx.Err() == nil && !isClosed(o.session.ended)
 }
 
 // failCalls fails the calls among events with err, and wakes the other waiters.

@@ -57,18 +57,29 @@ func (q *Queue) forgetIDs(ctx context.Context, purged topology) error {
 		}
 	}
 	q.window.sweep()
-	// A partition may have split since its description, and another gateway may serve the children.
-	if err := q.assignment.refresh(ctx); err != nil {
-		return ErrUnavailable
-	}
-	err := q.window.spreadMarks(ctx, everyPartition)
-	switch {
-	case errors.Is(err, ErrBroken):
-		return nil // allOwners has found no IDs in these partitions.
-	case errors.Is(err, ErrMoved):
+	corrupt, err := q.window.spreadMarksAnew(ctx, everyPartition)
+	if errors.Is(err, ErrMoved) {
 		return ErrUnavailable // The purge has had an effect.
 	}
-	return err
+	if err != nil {
+		return err
+	}
+	return q.checkAncestorsExpired(ctx, corrupt, purged)
+}
+
+// checkAncestorsExpired fails if partitions with a corrupt journal would have to journal that the IDs of an ancestor
+// are cleared.
+func (q *Queue) checkAncestorsExpired(ctx context.Context, corrupt []int64, purged topology) error {
+	checked := make(map[int64]bool)
+	for _, id := range corrupt {
+		for _, ancestor := range q.assignment.ancestors(id) {
+			if !checked[ancestor] && q.mayHaveRecentMessage(ctx, ancestor, purged[ancestor]) {
+				return fmt.Errorf("%w: partition %d cannot clear the deduplication IDs of partition %d, because its journal is corrupt", ErrUnavailable, id, ancestor)
+			}
+			checked[ancestor] = true
+		}
+	}
+	return nil
 }
 
 // lowerEnds lowers the end of each partition to the described one.
@@ -112,7 +123,7 @@ func (q *Queue) allOwners(ctx context.Context) ([]*owner, topology, error) {
 			return nil, nil, unserved
 		}
 		if err := q.assignment.refresh(ctx); err != nil {
-			return nil, nil, ErrUnavailable
+			return nil, nil, q.assignment.rejection()
 		}
 	}
 	return nil, nil, ErrUnavailable
@@ -140,6 +151,14 @@ func (q *Queue) mayHaveIDs(ctx context.Context, id int64, p placement) bool {
 	}
 	if o := q.assignment.of(id); o == nil || !o.corrupt() {
 		return true
+	}
+	return q.mayHaveRecentMessage(ctx, id, p)
+}
+
+// mayHaveRecentMessage reports whether the last message of a partition may be less than five minutes old.
+func (q *Queue) mayHaveRecentMessage(ctx context.Context, id int64, p placement) bool {
+	if p.end == 0 {
+		return false
 	}
 	last, err := q.client.random(id).At(ctx, p.end-1)
 	return err != nil || last != nil && time.Since(millis(last.WriteTime)) < deduplicationWindow

@@ -41,6 +41,7 @@ type session struct {
 	stopping   <-chan struct{} // the queue's
 
 	end       context.CancelCauseFunc     // ends the session without a graceful stop
+	ended     <-chan struct{}             // closed when the session ends
 	spawn     func(func(context.Context)) // starts a goroutine that ends with the session
 	wait      func()                      // waits for those goroutines
 	openings  chan struct{}               // bounds how many partitions are opened at a time

@@ -99,6 +99,8 @@ func (s *session) refresh(ctx context.Context) error {
 	select {
 	case err := <-result:
 		return err
+	case <-s.ended:
+		return ErrUnavailable
 	case <-ctx.Done():
 		return ctx.Err()
 	}

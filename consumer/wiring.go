@@ -45,6 +45,7 @@ func newQueue(c *Consumer, spec Spec) *Queue {
 		log:        queue.log,
 		changes:    changes,
 		loaded:     make(map[int64]bool),
+		searched:   newSearchedLogs(),
 	}
 	lineage := &lineage{
 		rules:      queue.rules,
@@ -144,6 +145,7 @@ func newQueue(c *Consumer, spec Spec) *Queue {
 			reported:   make(map[int64]int64),
 		}
 		ctx, s.end = context.WithCancelCause(ctx)
+		s.ended = ctx.Done()
 		s.spawn, s.wait = spawner(ctx)
 		s.refreshes = ondemand.New(func() { s.updateTopology(ctx) })
 		s.polls = ondemand.New(func() { s.poll(ctx) })
