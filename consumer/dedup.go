@@ -94,29 +94,11 @@ func (d *deduplicator) add(key lease.Hash, at, partition, offset int64) {
 	if d.noteSighting(id, counts && !expired) || !counts {
 		return
 	}
-	if d.full(now) {
+	if d.tally.held(now)*int64(len(d.account.parts)) >= max(d.account.budget.capacity.Load(), minLoggedIDs) {
 		d.metrics.idsDropped.Inc()
 		return
 	}
 	d.record(id, now)
-}
-
-// full reports whether this queue alone exceeds the whole budget. d.mu is held.
-func (d *deduplicator) full(now int64) bool {
-	return d.tally.held(now)*int64(len(d.account.parts)) >= max(d.account.budget.capacity.Load(), minLoggedIDs)
-}
-
-// charge counts an ID of the log that is kept outside the index for five minutes. It reports false if there is no room.
-func (d *deduplicator) charge() bool {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	now := time.Now().UnixMilli()
-	if d.full(now) {
-		return false
-	}
-	d.account.list()
-	d.tally.count(now, now)
-	return true
 }
 
 // record adds an ID to the index and charges it, unless its message was purged. d.mu is held.

@@ -1,6 +1,7 @@
 package consumer_test
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -144,45 +145,89 @@ func TestSearchForAnExpiredIDCountsNoPurgedMessage(t *testing.T) {
 	})
 }
 
-// To read the log in front of the messages takes longer than a send may.
-func TestSearchForAnExpiredIDKeepsWhatItHasRead(t *testing.T) {
+// writeSlowBacklog writes more to partition 0 than a send can read under the quota of the cloud profile.
+func (f *succession) writeSlowBacklog(t *testing.T) {
+	t.Helper()
+	large := message{body: strings.Repeat("b", 200<<10), group: "backlog"}
+	for range 240 {
+		f.write(0, large, large)
+		after(t, time.Second)
+	}
+}
+
+func TestSearchForAnExpiredIDReadsOnlyWhatHasExpired(t *testing.T) {
 	inFailover(t, topicd.ProfileCloud, "queue", func(t *testing.T, f *succession) {
 		f.recreateWithTwoPartitions()
 		f.takeOver()
 		f.fillReadahead(0)
-		large := message{body: strings.Repeat("b", 200<<10), group: "backlog"}
-		for range 180 {
-			f.write(0, large, large)
-			after(t, time.Second)
-		}
+		f.writeSlowBacklog(t)
 		x := f.write(0, message{body: "only X", group: "h", deduplication: "x", private: true})
-		y := f.write(0, message{body: "only Y", group: "h", deduplication: "y", private: true})
 		g := f.takeOver()
-		after(t, 90*time.Second) // The window is loaded.
-		wantRejected(t, g.sendTo(1, "x", "repeated X"))
+		after(t, 100*time.Second) // The window is loaded.
 		wantSame(t, g.sendTo(1, "x", "repeated X"), consumer.Written{Offset: x})
-		began := time.Now()
-		wantSame(t, g.sendTo(1, "y", "repeated Y"), consumer.Written{Offset: y})
-		if took := time.Since(began); took > 5*time.Second {
-			t.Errorf("the send of another ID took %v", took)
-		}
 	})
 }
 
-// The search for the second ID begins earlier than that for the first one.
-func TestSearchForAnExpiredIDReadsInFrontOfAnEarlierSearch(t *testing.T) {
-	inFailover(t, testserver.NoProfile, "queue", func(t *testing.T, f *succession) {
+func TestSearchForTheStartOfASeriesEndsBeforeTheSend(t *testing.T) {
+	inFailover(t, topicd.ProfileCloud, "queue", func(t *testing.T, f *succession) {
 		f.recreateWithTwoPartitions()
 		f.takeOver()
-		f.fillReadahead(0)
+		for range 3 {
+			f.fillReadahead(0)
+		}
 		f.write(0, message{body: "original", group: "h", deduplication: "x", private: true})
-		after(t, 4*time.Minute)
+		after(t, 55*time.Second)
+		f.writeSlowBacklog(t)
 		f.write(0, message{body: "copy", group: "h", deduplication: "x", private: true})
-		after(t, 2*time.Minute)
-		y := f.write(0, message{body: "only Y", group: "h", deduplication: "y", private: true})
+		after(t, 10*time.Second)
 		g := f.takeOver()
-		wantSame(t, g.sendTo(1, "y", "repeated Y"), consumer.Written{Offset: y})
+		after(t, 100*time.Second) // The window is loaded.
+		began := time.Now()
 		wantRejected(t, g.sendTo(1, "x", "new X"))
+		if took := time.Since(began); took > 25*time.Second {
+			t.Errorf("the send took %v", took)
+		}
 		wantSame(t, g.sendTo(1, "x", "new X"), consumer.Written{Partition: 1})
 	})
+}
+
+// A stable owner does not read the backlog of another writer, so it takes the first send for a new message.
+func TestSendIsNoDuplicateOfASendWhoseOriginalWasSkipped(t *testing.T) {
+	for target := range int64(2) {
+		for _, failover := range []bool{false, true} {
+			t.Run(fmt.Sprintf("partition %d, failover: %v", target, failover), func(t *testing.T) {
+				inFailover(t, testserver.NoProfile, "queue", func(t *testing.T, f *succession) {
+					f.recreateWithTwoPartitions()
+					g := f.takeOver()
+					f.fillReadahead(0)
+					f.write(0, message{body: "original", group: "h", deduplication: "x", private: true})
+					g.keepInUse(t, 4*time.Minute)
+					copied := g.sendTo(0, "x", "copy")
+					wantSame(t, copied, consumer.Written{Offset: 4501})
+					g.keepInUse(t, 2*time.Minute)
+					if failover {
+						g = f.takeOver()
+					}
+					if target == 0 {
+						wantSame(t, g.sendTo(0, "x", "new X"), copied)
+						g.drainBehindBacklog("original", "new X")
+						return
+					}
+					wantRejected(t, g.sendTo(1, "x", "new X"))
+					wantSame(t, g.sendTo(1, "x", "new X"), consumer.Written{Partition: 1})
+				})
+			})
+		}
+	}
+}
+
+// keepInUse lets time pass, but keeps the queue from being closed as idle.
+func (g *fifoGateway) keepInUse(t *testing.T, d time.Duration) {
+	t.Helper()
+	const interval = 30 * time.Second
+	for range d / interval {
+		after(t, interval)
+		_, err := g.q.Counts(t.Context())
+		testcheck.Must(t, err)
+	}
 }

@@ -16,7 +16,7 @@ import (
 func (w *window) forget(partition, upto int64) {
 	w.marksMu.Lock()
 	defer w.marksMu.Unlock()
-	w.purges.Add(1)
+	w.marksRaised.Add(1) // Even a purge that raises no mark must look for new descendants.
 	w.raiseMark(partition, upto)
 }
 

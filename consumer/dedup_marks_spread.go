@@ -40,7 +40,7 @@ func (w *window) spreadMarks(ctx context.Context, needed func(partition int64) b
 func (w *window) spreadMarksAnew(ctx context.Context, needed func(partition int64) bool) (skipped []int64, err error) {
 	version := w.marksVersion()
 	raised := w.marksRaised.Load()
-	if err := w.describeAfterPurges(ctx); err != nil {
+	if err := w.describeAfterMarks(ctx, raised); err != nil {
 		return nil, err
 	}
 	if _, err := w.assignment.ready(ctx); err != nil && !errors.Is(err, ErrBroken) {
@@ -84,17 +84,16 @@ func (w *window) spreadMarksAnew(ctx context.Context, needed func(partition int6
 	return skipped, nil
 }
 
-// describeAfterPurges returns when the topic has been described since the last purge. A partition may have split
-// before its purge was durable, and the children may have inherited at another gateway.
-func (w *window) describeAfterPurges(ctx context.Context) error {
-	purges := w.purges.Load()
-	if w.purgesDescribed.Load() >= purges {
+// describeAfterMarks returns when the topic has been described since marksRaised had a value. A partition may have
+// split before its purge was durable, and the children may have inherited at another gateway.
+func (w *window) describeAfterMarks(ctx context.Context, raised int64) error {
+	if w.marksDescribed.Load() >= raised {
 		return nil
 	}
 	if err := w.assignment.refresh(ctx); err != nil {
 		return fmt.Errorf("%w: describing the topic after a purge: %s", w.assignment.rejection(), err.Error())
 	}
-	w.purgesDescribed.Store(purges)
+	w.marksDescribed.Store(raised)
 	return nil
 }
 

@@ -265,20 +265,32 @@ func TestSendFollowsAPurgeThatOnlyAFinishedParentHasJournaled(t *testing.T) {
 	})
 }
 
-// delayAppends delays the appends of a partition's next epochs, from the call of begin on.
-func (f *succession) delayAppends(id int64, delay time.Duration) (begin func()) {
+// disturbAppends applies a fault to the appends of a partition's next epochs, or to their acknowledgements.
+func (f *succession) disturbAppends(id int64, fault func(acknowledgement bool) topicd.Fault) {
 	producer := journal.Key{Incarnation: f.spec.Incarnation, Partition: id}.Producer()
 	var streams sync.Map
-	var begun atomic.Bool
 	f.control.Intercept(func(p topicd.Passing) topicd.Fault {
-		m, _ := p.Message.(*Ydb_Topic.StreamWriteMessage_FromClient)
-		if m.GetInitRequest().GetProducerId() == producer {
+		request, _ := p.Message.(*Ydb_Topic.StreamWriteMessage_FromClient)
+		response, _ := p.Message.(*Ydb_Topic.StreamWriteMessage_FromServer)
+		if request.GetInitRequest().GetProducerId() == producer {
 			streams.Store(p.Stream, true)
 		}
-		if _, ours := streams.Load(p.Stream); ours && begun.Load() && m.GetWriteRequest() != nil {
-			return topicd.Fault{Delay: delay}
+		_, ours := streams.Load(p.Stream)
+		if !ours || request.GetWriteRequest() == nil && response.GetWriteResponse() == nil {
+			return topicd.Fault{}
 		}
-		return topicd.Fault{}
+		return fault(response != nil)
+	})
+}
+
+// delayAppends delays the appends of a partition's next epochs, from the call of begin on.
+func (f *succession) delayAppends(id int64, delay time.Duration) (begin func()) {
+	var begun atomic.Bool
+	f.disturbAppends(id, func(acknowledgement bool) topicd.Fault {
+		if acknowledgement || !begun.Load() {
+			return topicd.Fault{}
+		}
+		return topicd.Fault{Delay: delay}
 	})
 	return func() { begun.Store(true) }
 }
@@ -470,5 +482,48 @@ func TestPurgeEndsWithAHandOff(t *testing.T) {
 		}
 		wantFailedPurge(t, <-purged)
 		wantFailedPurge(t, <-purged)
+	})
+}
+
+// The former owner learns of its own purge from the journal, while it cannot describe the successor's children.
+func TestSendNeedsADescriptionAfterAMarkFromTheJournal(t *testing.T) {
+	inFailover(t, testserver.NoProfile, "messageGroup", func(t *testing.T, f *succession) {
+		var losing, hidden atomic.Bool
+		f.disturbAppends(0, func(acknowledgement bool) topicd.Fault {
+			if acknowledgement && losing.Swap(false) {
+				return topicd.Fault{Status: Ydb.StatusIds_UNAVAILABLE}
+			}
+			return topicd.Fault{}
+		})
+		f.write(0, message{body: "before", group: "g", deduplication: "d", private: true})
+		former := f.takeOver()
+		former.drain("before")
+		after(t, 5*time.Second)
+		purged := former.purgeSlowly(t)
+		f.control.Intercept(func(p topicd.Passing) topicd.Fault {
+			trims := p.Method == "CommitOffset" && p.Path != topic
+			describes := p.Method == "DescribeConsumer" && p.Path == topic && p.Direction == topicd.FromServer
+			if trims || describes && hidden.Load() {
+				return topicd.Fault{Status: Ydb.StatusIds_UNAVAILABLE}
+			}
+			return topicd.Fault{}
+		})
+		hidden.Store(true)
+		testcheck.Must(t, f.control.Split(topic, 0))
+		after(t, 2*time.Second)
+		hidden.Store(false)
+		next := f.takeOver()
+		after(t, 100*time.Millisecond)
+		hidden.Store(true)
+		losing.Store(true)
+		after(t, 2*time.Second)
+		wantFailedPurge(t, <-purged)
+		f.routing.with(func() {
+			former.home.frozen = ""
+			next.home.frozen = next.home.name
+		})
+		f.routing.move(former.home.name)
+		after(t, 2*time.Second)
+		wantRejected(t, former.sendAfter("d", "the successor would drop it", func() {}))
 	})
 }

@@ -36,16 +36,13 @@ type window struct {
 	filled   atomic.Bool    // all of them are, which spares each send the lock
 
 	// marksMu is held to change purge marks. A scan shares it between judging a message and adding its ID.
-	marksMu     sync.RWMutex
-	marksRaised atomic.Int64 // counts the times that a purge mark was raised
-	ownersAdded atomic.Int64 // counts the owners that were created or have recovered from a corrupt journal
-	marksSpread atomic.Int64 // the last marksVersion for which all owners had the marks
-
-	purges          atomic.Int64 // counts the times that a purge of this process has passed a mark to the window
-	purgesDescribed atomic.Int64 // a value of purges after which the topic was described
+	marksMu        sync.RWMutex
+	marksRaised    atomic.Int64 // grows with each purge, and whenever a purge mark is raised
+	ownersAdded    atomic.Int64 // counts the owners that were created or have recovered from a failure
+	marksSpread    atomic.Int64 // the last marksVersion for which all owners had the marks
+	marksDescribed atomic.Int64 // a value of marksRaised after which the topic was described
 
 	coverage   coverages
-	searched   searchedLogs
 	opened     atomic.Bool  // an epoch has begun
 	sent       atomic.Bool  // Queue.Send or Queue.Reserve has been called
 	interrupts atomic.Int64 // counts the epochs that have ended, and the purges that were learned from a journal

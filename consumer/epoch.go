@@ -151,11 +151,10 @@ func (o *owner) serveEpoch(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	recovered := o.corrupt()
-	o.failure.Store(nil)
+	recovered := o.failure.Swap(nil) != nil
 	o.serving.Store(true)
 	if recovered {
-		ep.window.ownersAdded.Add(1) // spreadMarks has skipped it.
+		ep.window.ownersAdded.Add(1) // spreadMarks skips an owner while its journal is corrupt.
 	}
 	// Settings may have changed since the machine was created, and only serving owners are notified.
 	ep.machine.Configure(ep.now(), ep.rules.config())

@@ -45,7 +45,6 @@ func newQueue(c *Consumer, spec Spec) *Queue {
 		log:        queue.log,
 		changes:    changes,
 		loaded:     make(map[int64]bool),
-		searched:   newSearchedLogs(),
 	}
 	lineage := &lineage{
 		rules:      queue.rules,
