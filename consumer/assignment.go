@@ -372,21 +372,30 @@ func (a *assignment) forgetUnknown(partitions []int64) {
 
 // refresh waits for a topology refresh that begins after the call.
 func (a *assignment) refresh(ctx context.Context) error {
-	a.mu.Lock()
-	s := a.current
-	a.mu.Unlock()
+	s := a.session()
 	if s == nil {
 		return ErrUnavailable
 	}
 	return s.refresh(ctx)
 }
 
+// beginRefresh is refresh without waiting.
+func (a *assignment) beginRefresh() {
+	if s := a.session(); s != nil {
+		s.refreshTopology()
+	}
+}
+
+// session returns the current session, or nil.
+func (a *assignment) session() *session {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.current
+}
+
 // poll makes the session, if there is one, check the topic for changes. It does not wait.
 func (a *assignment) poll() {
-	a.mu.Lock()
-	s := a.current
-	a.mu.Unlock()
-	if s != nil {
+	if s := a.session(); s != nil {
 		s.polls.Wake()
 	}
 }

@@ -38,8 +38,6 @@ type coverages struct {
 	lastPurged  atomic.Int64 // the highest partition that has a purge mark
 	// doubt lasts while a send that this process does not track may have been stored, or may yet be.
 	doubt period
-	// skipped lasts while the window may have the ID of a send whose original was skipped.
-	skipped period
 }
 
 func (s *coverages) of(partition int64) *coverage {
@@ -106,11 +104,11 @@ type coverage struct {
 	mark    int64   // every offset below it is durably purged
 	own     []int64 // the acknowledged offsets above upto, ascending
 	waiters []*catchUp
-	// The offsets of all IDs that scans have taken from the log or the journal lie in [scannedFrom, scannedTo).
+	// The offsets of all IDs that scans have read from the log lie in [scannedFrom, scannedTo).
 	scannedFrom, scannedTo int64
 }
 
-// noteScanned records that a scan has taken the ID at an offset.
+// noteScanned records that a scan has read the ID at an offset.
 func (c *coverage) noteScanned(offset int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

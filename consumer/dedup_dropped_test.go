@@ -1,7 +1,6 @@
 package consumer_test
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -191,34 +190,33 @@ func TestSearchForTheStartOfASeriesEndsBeforeTheSend(t *testing.T) {
 	})
 }
 
-// A stable owner does not read the backlog of another writer, so it takes the first send for a new message.
-func TestSendIsNoDuplicateOfASendWhoseOriginalWasSkipped(t *testing.T) {
-	for target := range int64(2) {
-		for _, failover := range []bool{false, true} {
-			t.Run(fmt.Sprintf("partition %d, failover: %v", target, failover), func(t *testing.T) {
-				inFailover(t, testserver.NoProfile, "queue", func(t *testing.T, f *succession) {
-					f.recreateWithTwoPartitions()
-					g := f.takeOver()
-					f.fillReadahead(0)
-					f.write(0, message{body: "original", group: "h", deduplication: "x", private: true})
-					g.keepInUse(t, 4*time.Minute)
-					copied := g.sendTo(0, "x", "copy")
-					wantSame(t, copied, consumer.Written{Offset: 4501})
-					g.keepInUse(t, 2*time.Minute)
-					if failover {
-						g = f.takeOver()
-					}
-					if target == 0 {
-						wantSame(t, g.sendTo(0, "x", "new X"), copied)
-						g.drainBehindBacklog("original", "new X")
-						return
-					}
-					wantRejected(t, g.sendTo(1, "x", "new X"))
-					wantSame(t, g.sendTo(1, "x", "new X"), consumer.Written{Partition: 1})
-				})
-			})
-		}
-	}
+// A stable owner does not read the backlog of another writer, so it cannot know when the ID was first used.
+func TestSendThatRepeatsASkippedIDBeginsItsFiveMinutesAnew(t *testing.T) {
+	inFailover(t, testserver.NoProfile, "queue", func(t *testing.T, f *succession) {
+		g := f.takeOver()
+		f.fillReadahead(0)
+		f.write(0, message{body: "original", group: "h", deduplication: "x", private: true})
+		g.keepInUse(t, 4*time.Minute)
+		copied := g.send("x", "copy")
+		g.keepInUse(t, 2*time.Minute)
+		wantSame(t, g.send("x", "copy of the copy"), copied)
+		g.keepInUse(t, 4*time.Minute)
+		g.send("x", "new")
+		g.drainBehindBacklog("original", "new")
+	})
+}
+
+// A spare would count as a message until it is loaded, and be delivered if its write ended after the five minutes.
+func TestDuplicateOfAJournaledIDIsNotStored(t *testing.T) {
+	inFailover(t, testserver.NoProfile, "queue", func(t *testing.T, f *succession) {
+		g := f.takeOver()
+		f.fillReadahead(0)
+		first := g.send("x", "first")
+		after(t, 10*time.Second)
+		g = f.takeOver()
+		wantSame(t, g.send("x", "duplicate"), first)
+		wantSame(t, g.send("y", "next"), consumer.Written{Offset: first.Offset + 1})
+	})
 }
 
 // keepInUse lets time pass, but keeps the queue from being closed as idle.

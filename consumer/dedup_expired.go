@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"sqsgate/codec"
 	"sqsgate/consumer/lease"
 	"sqsgate/internal/ydb"
 )
@@ -20,7 +21,8 @@ const (
 // loggedID is a message of the log with the ID that is searched for.
 type loggedID struct {
 	position
-	at int64 // write time, ms
+	at      int64 // write time, ms
+	checked codec.Checked
 }
 
 // repeatsExpiredID reports whether the owner of a message will drop it, as the duplicate of one that has left the
@@ -33,7 +35,7 @@ func (w *window) repeatsExpiredID(ctx context.Context, key lease.Hash, at positi
 	if m == nil || m.Offset != at.offset {
 		return false, nil
 	}
-	id := loggedID{at, m.WriteTime}
+	id := loggedID{at, m.WriteTime, checkedOf(m)}
 	// A send is a duplicate of any copy that has not expired, so this read covers only as much time as the message is old.
 	expired, err := w.copiesBefore(ctx, key, id, time.Now().Add(-deduplicationWindow).UnixMilli())
 	if err != nil {
@@ -53,7 +55,7 @@ func (w *window) countsInSeries(ctx context.Context, key lease.Hash, id loggedID
 			return false
 		}
 		if len(earlier) == 0 {
-			return lastCounted(series) == id
+			return lastCounted(series).position == id.position
 		}
 		if oldest := earlier[0]; oldest.partition != id.partition && !marksMatter(oldest.at) {
 			return false // The window may lack the purge mark of that ancestor.
@@ -79,13 +81,13 @@ func lastCounted(series []loggedID) loggedID {
 func (w *window) copiesBefore(ctx context.Context, key lease.Hash, id loggedID, until int64) (copies []loggedID, err error) {
 	since := id.at - deduplicationWindow.Milliseconds() + 1
 	var headers headerReader
-	for _, s := range w.spansBefore(id.position) {
+	for _, s := range w.spansBefore(id.position, id.checked) {
 		err := w.readSpan(ctx, s, since, func(m *ydb.Message) bool {
 			if m.WriteTime > until {
 				return false
 			}
 			if headers.deduplicationKey(w.rules, m) == key {
-				copies = append(copies, loggedID{position{s.partition, m.Offset}, m.WriteTime})
+				copies = append(copies, loggedID{position{s.partition, m.Offset}, m.WriteTime, checkedOf(m)})
 			}
 			return true
 		})
@@ -96,12 +98,18 @@ func (w *window) copiesBefore(ctx context.Context, key lease.Hash, id loggedID, 
 	return copies, nil
 }
 
-// spansBefore returns the messages in front of a position that are not purged.
-func (w *window) spansBefore(at position) (spans []span) {
+// spansBefore returns the messages in front of a position that are not purged, and that its sender had not checked.
+func (w *window) spansBefore(at position, checked codec.Checked) (spans []span) {
 	lineage := append(w.assignment.ancestors(at.partition), at.partition)
 	slices.Sort(lineage)
 	for _, id := range lineage {
+		if checked.Valid && id < checked.Partition {
+			continue
+		}
 		s := span{partition: id, from: w.markOf(id), to: coveredToEnd}
+		if checked.Valid && id == checked.Partition {
+			s.from = max(s.from, checked.Offset)
+		}
 		if id == at.partition {
 			s.to = at.offset
 		}

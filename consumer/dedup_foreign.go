@@ -135,7 +135,6 @@ func (w *window) skipForeign(ctx context.Context, partition, upto int64, proofs 
 		return false
 	}
 	c.shared.extend(sharedFor)
-	w.coverage.skipped.extend(2 * deduplicationWindow)
 	return c.skip(upto, doubt)
 }
 

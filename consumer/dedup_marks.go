@@ -27,6 +27,7 @@ func (w *window) restoreMark(partition, upto int64) {
 	defer w.marksMu.Unlock()
 	if w.raiseMark(partition, upto) {
 		w.interrupts.Add(1)
+		w.assignment.beginRefresh() // The next send would otherwise have to wait for it.
 	}
 }
 

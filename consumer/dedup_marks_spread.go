@@ -93,7 +93,6 @@ func (w *window) describeAfterMarks(ctx context.Context, raised int64) error {
 	if err := w.assignment.refresh(ctx); err != nil {
 		return fmt.Errorf("%w: describing the topic after a purge: %s", w.assignment.rejection(), err.Error())
 	}
-	w.marksDescribed.Store(raised)
 	return nil
 }
 

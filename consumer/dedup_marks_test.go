@@ -527,3 +527,20 @@ func TestSendNeedsADescriptionAfterAMarkFromTheJournal(t *testing.T) {
 		wantRejected(t, former.sendAfter("d", "the successor would drop it", func() {}))
 	})
 }
+
+func TestOldPurgeMakesNoSendWaitForADescription(t *testing.T) {
+	inFailover(t, testserver.NoProfile, "messageGroup", func(t *testing.T, f *succession) {
+		g := f.takeOver()
+		g.send("d", "before")
+		g.purge()
+		g = f.takeOver()
+		after(t, time.Second)
+		f.control.Intercept(func(p topicd.Passing) topicd.Fault {
+			if p.Method != "DescribeConsumer" {
+				return topicd.Fault{}
+			}
+			return topicd.Fault{Status: Ydb.StatusIds_UNAVAILABLE}
+		})
+		wantSame(t, g.send("d", "after"), consumer.Written{Offset: 1})
+	})
+}

@@ -56,7 +56,6 @@ func (s *idScan) read(m *ydb.Message) {
 
 // add takes a journaled ID, which is never that of a late copy.
 func (s *idScan) add(id lease.BacklogID) {
-	s.window.coverage.of(s.partition).noteScanned(id.Offset) // The former owner may have skipped its original.
 	s.take(scannedID{placedID: placedID{id.Hash, s.partition, id.Time, id.Offset}})
 }
 

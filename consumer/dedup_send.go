@@ -152,8 +152,7 @@ func (s *send) noteDuplicate(e *sendEntry, first position) {
 // mayYetBeDropped reports whether a message may be the duplicate of one that is too old for the window. Only its owner
 // can tell, once it has loaded the message.
 func (s *send) mayYetBeDropped(at position) bool {
-	coverage := &s.window.coverage
-	if !coverage.skipped.lasts() && !coverage.of(at.partition).mayBeScanned(at.offset) {
+	if !s.window.coverage.of(at.partition).mayBeScanned(at.offset) {
 		return false
 	}
 	o := s.window.assignment.of(at.partition)

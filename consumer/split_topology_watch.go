@@ -69,9 +69,11 @@ func (s *session) updateTopology(ctx context.Context) {
 	waiters := s.refreshWaiters
 	s.refreshWaiters = nil
 	s.mu.Unlock()
+	raised := s.window.marksRaised.Load()
 	err := s.loadTopology(ctx)
 	if err == nil {
 		s.startOwners(ctx)
+		s.window.marksDescribed.Store(raised)
 	}
 	if isGone(err) || errors.Is(err, errStandby) {
 		s.end(err)
