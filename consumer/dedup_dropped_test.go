@@ -28,6 +28,12 @@ func (g *fifoGateway) writeUnchecked(id, body string) int64 {
 	return result.Offset
 }
 
+// writeID stores a message of the group "h" in a partition as a Topic API writer does, and returns its offset.
+func (f *succession) writeID(target int64, id, body string) int64 {
+	f.t.Helper()
+	return f.write(target, message{body: body, group: "h", deduplication: id, private: true})
+}
+
 // sendInVain makes a send with an unknown outcome, after which sends read IDs again. meanwhile replaces its write.
 func (g *fifoGateway) sendInVain(meanwhile func()) {
 	g.q.Send(g.s.t.Context(), batchOf("in vain"), func([]partition.Message) []partition.Result {
@@ -105,14 +111,14 @@ func TestSendIsNoDuplicateOfAnUnloadedCopyInAnUnrelatedPartition(t *testing.T) {
 		own := g.send("finds the partition", "m").Partition
 		other := 1 - own
 		f.fillReadahead(other)
-		f.write(other, message{body: "first Z", group: "h", deduplication: "z", private: true})
+		f.writeID(other, "z", "first Z")
 		after(t, 2*time.Minute)
-		f.write(other, message{body: "original", group: "h", deduplication: "x", private: true})
-		f.write(other, message{body: "copy of Z", group: "h", deduplication: "z", private: true})
+		f.writeID(other, "x", "original")
+		f.writeID(other, "z", "copy of Z")
 		after(t, 4*time.Minute)
-		second := f.write(other, message{body: "second Z", group: "h", deduplication: "z", private: true})
-		f.write(other, message{body: "copy", group: "h", deduplication: "x", private: true})
-		counted := f.write(other, message{body: "only Y", group: "h", deduplication: "y", private: true})
+		second := f.writeID(other, "z", "second Z")
+		f.writeID(other, "x", "copy")
+		counted := f.writeID(other, "y", "only Y")
 		after(t, 70*time.Second)
 		g = f.takeOver()
 		wantSame(t, g.send("y", "repeated Y"), consumer.Written{Partition: other, Offset: counted})
@@ -127,16 +133,16 @@ func TestSearchForAnExpiredIDCountsNoPurgedMessage(t *testing.T) {
 	inFailover(t, testserver.NoProfile, "queue", func(t *testing.T, f *succession) {
 		f.recreateWithTwoPartitions()
 		g := f.takeOver()
-		f.write(0, message{body: "purged", group: "h", deduplication: "x", private: true})
+		f.writeID(0, "x", "purged")
 		after(t, time.Second)
 		g.purge()
 		testcheck.Must(t, f.control.Split(topic, 0))
 		after(t, 20*time.Second)
 		f.fillReadahead(2)
 		after(t, 220*time.Second)
-		f.write(2, message{body: "original", group: "h", deduplication: "x", private: true})
+		f.writeID(2, "x", "original")
 		after(t, 4*time.Minute)
-		f.write(2, message{body: "copy", group: "h", deduplication: "x", private: true})
+		f.writeID(2, "x", "copy")
 		after(t, 3*time.Minute)
 		g = f.takeOver()
 		wantRejected(t, g.sendTo(1, "x", "new X"))
@@ -160,7 +166,7 @@ func TestSearchForAnExpiredIDReadsOnlyWhatHasExpired(t *testing.T) {
 		f.takeOver()
 		f.fillReadahead(0)
 		f.writeSlowBacklog(t)
-		x := f.write(0, message{body: "only X", group: "h", deduplication: "x", private: true})
+		x := f.writeID(0, "x", "only X")
 		g := f.takeOver()
 		after(t, 100*time.Second) // The window is loaded.
 		wantSame(t, g.sendTo(1, "x", "repeated X"), consumer.Written{Offset: x})
@@ -174,10 +180,10 @@ func TestSearchForTheStartOfASeriesEndsBeforeTheSend(t *testing.T) {
 		for range 3 {
 			f.fillReadahead(0)
 		}
-		f.write(0, message{body: "original", group: "h", deduplication: "x", private: true})
+		f.writeID(0, "x", "original")
 		after(t, 55*time.Second)
 		f.writeSlowBacklog(t)
-		f.write(0, message{body: "copy", group: "h", deduplication: "x", private: true})
+		f.writeID(0, "x", "copy")
 		after(t, 10*time.Second)
 		g := f.takeOver()
 		after(t, 100*time.Second) // The window is loaded.
@@ -195,7 +201,7 @@ func TestSendThatRepeatsASkippedIDBeginsItsFiveMinutesAnew(t *testing.T) {
 	inFailover(t, testserver.NoProfile, "queue", func(t *testing.T, f *succession) {
 		g := f.takeOver()
 		f.fillReadahead(0)
-		f.write(0, message{body: "original", group: "h", deduplication: "x", private: true})
+		f.writeID(0, "x", "original")
 		g.keepInUse(t, 4*time.Minute)
 		copied := g.send("x", "copy")
 		g.keepInUse(t, 2*time.Minute)

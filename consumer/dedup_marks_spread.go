@@ -105,9 +105,7 @@ func (o *owner) passMarks(raised int64, inputs []lease.Input) *marksCall {
 	}
 	c := &marksCall{call: newCall(inputs...), raised: raised}
 	o.marks.Store(c)
-	if !o.post(event{kind: eventCall, call: c.call}) {
-		c.respond(ErrUnavailable)
-	}
+	o.submit(c.call)
 	return c
 }
 
@@ -129,7 +127,7 @@ func (ep *epoch) announcePurge(upto int64) {
 	ep.window.forget(ep.owner.partition, upto)
 	for _, child := range ep.assignment.descendants(ep.owner.partition) {
 		if inputs := ep.window.forgetInputs(child.partition); len(inputs) > 0 {
-			child.post(event{kind: eventCall, call: newCall(inputs...)})
+			child.submit(newCall(inputs...))
 		}
 	}
 }

@@ -406,7 +406,7 @@ func TestPurgeWaitsForTheChildrenOfAFinishedPartitionThatNeverInherited(t *testi
 	inFailover(t, topicd.Profile244, "queue", func(t *testing.T, f *succession) {
 		f.write(0, grouped("h", "waits")...)
 		testcheck.Must(t, f.control.Split(topic, 0))
-		f.write(1, message{body: "done", group: "g", deduplication: "d", private: true})
+		f.write(1, hidden("done", "g"))
 		f.commit(t, 1, 1)
 		testcheck.Must(t, f.control.Split(topic, 1))
 		stop := f.delayReads(4 * time.Second)
@@ -488,14 +488,14 @@ func TestPurgeEndsWithAHandOff(t *testing.T) {
 // The former owner learns of its own purge from the journal, while it cannot describe the successor's children.
 func TestSendNeedsADescriptionAfterAMarkFromTheJournal(t *testing.T) {
 	inFailover(t, testserver.NoProfile, "messageGroup", func(t *testing.T, f *succession) {
-		var losing, hidden atomic.Bool
+		var losing, outage atomic.Bool
 		f.disturbAppends(0, func(acknowledgement bool) topicd.Fault {
 			if acknowledgement && losing.Swap(false) {
 				return topicd.Fault{Status: Ydb.StatusIds_UNAVAILABLE}
 			}
 			return topicd.Fault{}
 		})
-		f.write(0, message{body: "before", group: "g", deduplication: "d", private: true})
+		f.write(0, hidden("before", "g"))
 		former := f.takeOver()
 		former.drain("before")
 		after(t, 5*time.Second)
@@ -503,18 +503,18 @@ func TestSendNeedsADescriptionAfterAMarkFromTheJournal(t *testing.T) {
 		f.control.Intercept(func(p topicd.Passing) topicd.Fault {
 			trims := p.Method == "CommitOffset" && p.Path != topic
 			describes := p.Method == "DescribeConsumer" && p.Path == topic && p.Direction == topicd.FromServer
-			if trims || describes && hidden.Load() {
+			if trims || describes && outage.Load() {
 				return topicd.Fault{Status: Ydb.StatusIds_UNAVAILABLE}
 			}
 			return topicd.Fault{}
 		})
-		hidden.Store(true)
+		outage.Store(true)
 		testcheck.Must(t, f.control.Split(topic, 0))
 		after(t, 2*time.Second)
-		hidden.Store(false)
+		outage.Store(false)
 		next := f.takeOver()
 		after(t, 100*time.Millisecond)
-		hidden.Store(true)
+		outage.Store(true)
 		losing.Store(true)
 		after(t, 2*time.Second)
 		wantFailedPurge(t, <-purged)

@@ -34,9 +34,7 @@ func (p *proofs) begin(partition int64) *call {
 		return p.calls[o]
 	}
 	c := newProof()
-	if !o.post(event{kind: eventCall, call: c}) {
-		c.respond(ErrUnavailable)
-	}
+	o.submit(c)
 	if p.calls == nil {
 		p.calls = make(map[*owner]*call)
 	}

@@ -79,6 +79,20 @@ func (f *succession) disturb(rnd *sharedRand) (stop func()) {
 	}
 }
 
+// inDisturbedFailovers runs a test for each seed, with two gateways that are disturbed. stream selects the random numbers.
+func inDisturbedFailovers(t *testing.T, stream uint64, test func(*testing.T, *succession, *sharedRand)) {
+	t.Helper()
+	for seed := range *reuseSeeds {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			inFailover(t, testserver.NoProfile, "messageGroup", func(t *testing.T, f *succession) {
+				rnd := &sharedRand{rnd: rand.New(rand.NewPCG(seed, stream))}
+				defer f.disturb(rnd)()
+				test(t, f, rnd)
+			})
+		})
+	}
+}
+
 func (f *succession) sendAnywhere(rnd *sharedRand, id, body string) {
 	f.t.Helper()
 	f.atAnyGateway(rnd, "sending "+body, func(g *fifoGateway) bool { return g.sendAfter(id, body, func() {}).Err == nil })
@@ -120,25 +134,19 @@ func (f *succession) purgeAndReuse(rnd *sharedRand, id string) {
 }
 
 func TestPurgedIDIsReusableWhileOwnersAlternate(t *testing.T) {
-	for seed := range *reuseSeeds {
-		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			inFailover(t, testserver.NoProfile, "messageGroup", func(t *testing.T, f *succession) {
-				rnd := &sharedRand{rnd: rand.New(rand.NewPCG(seed, 0))}
-				defer f.disturb(rnd)()
-				for round := range 20 {
-					switch round {
-					case 2:
-						testcheck.Must(t, f.control.Split(topic, 0))
-					case 10:
-						testcheck.Must(t, f.control.Split(topic, 2))
-					}
-					id := fmt.Sprint("d", round)
-					f.sendAnywhere(rnd, id, id+" before")
-					f.purgeAndReuse(rnd, id)
-				}
-			})
-		})
-	}
+	inDisturbedFailovers(t, 0, func(t *testing.T, f *succession, rnd *sharedRand) {
+		for round := range 20 {
+			switch round {
+			case 2:
+				testcheck.Must(t, f.control.Split(topic, 0))
+			case 10:
+				testcheck.Must(t, f.control.Split(topic, 2))
+			}
+			id := fmt.Sprint("d", round)
+			f.sendAnywhere(rnd, id, id+" before")
+			f.purgeAndReuse(rnd, id)
+		}
+	})
 }
 
 // splitSoon splits a random active partition after a random delay, and returns the partitions that are then active.
@@ -154,25 +162,19 @@ func (f *succession) splitSoon(rnd *sharedRand, active []int64) []int64 {
 
 // Most of the partitions are empty, and the first message with the ID often lies in a finished one.
 func TestPurgedIDIsReusableWhilePartitionsSplit(t *testing.T) {
-	for seed := range *reuseSeeds {
-		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			inFailover(t, testserver.NoProfile, "messageGroup", func(t *testing.T, f *succession) {
-				rnd := &sharedRand{rnd: rand.New(rand.NewPCG(seed, 1))}
-				defer f.disturb(rnd)()
-				active := []int64{0}
-				for round := range 3 {
-					id := fmt.Sprint("d", round)
-					f.sendAnywhere(rnd, id, id+" before")
-					f.finishAnywhere(rnd, id+" before")
-					active = f.splitSoon(rnd, active)
-					retry.Wait(t.Context(), rnd.millis(3000), nil)
-					var splitting sync.WaitGroup
-					splitting.Go(func() { active = f.splitSoon(rnd, active) })
-					f.purgeAndReuse(rnd, id)
-					splitting.Wait()
-					f.finishAnywhere(rnd, id+" after")
-				}
-			})
-		})
-	}
+	inDisturbedFailovers(t, 1, func(t *testing.T, f *succession, rnd *sharedRand) {
+		active := []int64{0}
+		for round := range 3 {
+			id := fmt.Sprint("d", round)
+			f.sendAnywhere(rnd, id, id+" before")
+			f.finishAnywhere(rnd, id+" before")
+			active = f.splitSoon(rnd, active)
+			retry.Wait(t.Context(), rnd.millis(3000), nil)
+			var splitting sync.WaitGroup
+			splitting.Go(func() { active = f.splitSoon(rnd, active) })
+			f.purgeAndReuse(rnd, id)
+			splitting.Wait()
+			f.finishAnywhere(rnd, id+" after")
+		}
+	})
 }

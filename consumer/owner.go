@@ -216,6 +216,13 @@ func (o *owner) corrupt() bool { return errors.Is(o.broken(), journal.ErrDamaged
 
 func (o *owner) post(e event) bool { return o.mailbox.put(e) }
 
+// submit sends a call without waiting. If the owner has stopped, the call fails with ErrUnavailable.
+func (o *owner) submit(c *call) {
+	if !o.post(event{kind: eventCall, call: c}) {
+		c.respond(ErrUnavailable)
+	}
+}
+
 // do sends a call and waits for its response.
 func (o *owner) do(ctx context.Context, c *call) error {
 	if !o.post(event{kind: eventCall, call: c}) {
