@@ -9,6 +9,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"sqsgate/consumer/internal/topology"
 	"sqsgate/consumer/lease"
 	"sqsgate/internal/ydb"
 )
@@ -19,7 +20,7 @@ type assignment struct {
 	changes *broadcast // notified of every change
 
 	mu         sync.Mutex
-	partitions topology          // of the topic; nil before the first describe
+	partitions topology.Map      // of the topic; nil before the first describe
 	children   map[int64][]int64 // of the partitions that were split
 	owners     map[int64]*owner
 	written    map[int64]int64 // offset after the last message acknowledged while the partition had no owner
@@ -211,7 +212,7 @@ func (a *assignment) knownOwner(ctx context.Context, partition int64) (*owner, e
 	switch p, _, known := a.lookup(partition); {
 	case !known:
 		return nil, ErrHandle
-	case p.finished():
+	case p.Finished():
 		return nil, ErrGone
 	}
 	return nil, ErrUnavailable
@@ -291,7 +292,7 @@ func (a *assignment) allServed() bool {
 	}
 	for id, p := range a.partitions {
 		o := a.owners[id]
-		if o == nil && !p.finished() {
+		if o == nil && !p.Finished() {
 			return false
 		}
 		if o != nil && !o.serving.Load() && o.broken() == nil {

@@ -13,11 +13,11 @@ func (a *assignment) addOwners(s *session, create func(partition int64) *owner) 
 		return nil
 	}
 	for id, p := range a.partitions {
-		if a.owners[id] != nil || p.finished() {
+		if a.owners[id] != nil || p.Finished() {
 			continue
 		}
 		o := create(id)
-		o.committed.Store(p.committed)
+		o.committed.Store(p.Committed)
 		o.written.Store(a.written[id])
 		delete(a.written, id)
 		a.owners[id] = o

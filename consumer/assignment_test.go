@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"sqsgate/consumer/internal/topology"
 	"sqsgate/internal/ondemand"
 )
 
@@ -26,9 +27,9 @@ func unchangingSession() *session {
 }
 
 // owned returns an assignment with owners for some partitions. Those in served are serving.
-func owned(t topology, owners, served []int64) *assignment {
+func owned(t topology.Map, owners, served []int64) *assignment {
 	a := newAssignment(new(broadcast))
-	a.partitions, a.children, a.current = t, t.children(), unchangingSession()
+	a.partitions, a.children, a.current = t, t.Children(), unchangingSession()
 	for _, id := range owners {
 		o := &owner{partition: id}
 		o.serving.Store(slices.Contains(served, id))
@@ -38,35 +39,12 @@ func owned(t topology, owners, served []int64) *assignment {
 }
 
 // split returns a topology in which partition 0 has the children 1 and 2, and 1 has the child 3.
-func split() topology {
-	return topology{
-		0: {end: 10, committed: 5},
-		1: {end: 10, parents: []int64{0}},
-		2: {end: 10, parents: []int64{0}, active: true},
-		3: {end: 0, parents: []int64{1}, active: true},
-	}
-}
-
-func TestFrontier(t *testing.T) {
-	for name, c := range map[string]struct{ finished, want []int64 }{
-		"only the root":                         {nil, []int64{0}},
-		"then its children":                     {[]int64{0}, []int64{1, 2}},
-		"then a grandchild":                     {[]int64{0, 1}, []int64{2, 3}},
-		"a child committed ahead of its parent": {[]int64{1}, []int64{0}},
-		"an active partition is never finished": {[]int64{0, 1, 2}, []int64{2, 3}},
-	} {
-		partitions := split()
-		for _, id := range c.finished {
-			partitions.raiseCommitted(id, partitions[id].end)
-		}
-		if got := partitions.frontier(); !slices.Equal(got, c.want) {
-			t.Errorf("%s: the frontier is %v, want %v", name, got, c.want)
-		}
-	}
-	partitions := split()
-	delete(partitions, 0)
-	if got := partitions.frontier(); !slices.Equal(got, []int64{1, 2}) {
-		t.Errorf("the frontier below a removed partition is %v, want 1 and 2", got)
+func split() topology.Map {
+	return topology.Map{
+		0: {End: 10, Committed: 5},
+		1: {End: 10, Parents: []int64{0}},
+		2: {End: 10, Parents: []int64{0}, Active: true},
+		3: {End: 0, Parents: []int64{1}, Active: true},
 	}
 }
 
@@ -106,7 +84,7 @@ func TestReadyWaitsForEveryPartition(t *testing.T) {
 
 func TestWindowIsCompleteWithAllPartitions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		a := owned(topology{0: {end: 1, committed: 1}, 1: {end: 1, committed: 1}}, []int64{0, 1}, []int64{0, 1})
+		a := owned(topology.Map{0: {End: 1, Committed: 1}, 1: {End: 1, Committed: 1}}, []int64{0, 1}, []int64{0, 1})
 		w := &window{rules: &rules{Spec: &Spec{FIFO: true}}, assignment: a, changes: a.changes, loaded: make(map[int64]bool)}
 		if _, complete := w.missing(); complete {
 			t.Fatal("the window is complete before the topic is described")

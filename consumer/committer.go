@@ -12,6 +12,7 @@ import (
 
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Topic_V1"
 
+	"sqsgate/consumer/internal/topology"
 	"sqsgate/internal/retry"
 	"sqsgate/internal/ydb"
 )
@@ -35,7 +36,7 @@ type committer struct {
 	spec       *Spec
 	ownership  *ownership
 	assignment *assignment
-	frontierOf func(topology) []int64
+	frontierOf func(topology.Map) []int64
 	// refresh describes the topic and passes the result to setTopology. checkTopic verifies its identity.
 	refresh, checkTopic func(context.Context) error
 
@@ -45,11 +46,11 @@ type committer struct {
 
 	mu        sync.Mutex
 	requested map[int64]int64 // the inbox: offsets by partition
-	described topology        // the inbox: a newer description, or nil
+	described topology.Map    // the inbox: a newer description, or nil
 	failure   error           // why the last commit session failed, until a commit is confirmed
 
 	// Only run uses the rest.
-	partitions topology // as last described, with the offsets that the server has reported since
+	partitions topology.Map // as last described, with the offsets that the server has reported since
 	frontier   []int64
 	durable    map[int64]int64
 	behind     map[int64]bool  // partitions whose durable offset is not committed
@@ -67,7 +68,7 @@ func (c *committer) request(partition, offset int64) {
 
 // setTopology passes a new description of the topic, which the committer keeps. Its committed offsets may be
 // lower than earlier ones, if another client has rewound them.
-func (c *committer) setTopology(partitions topology) {
+func (c *committer) setTopology(partitions topology.Map) {
 	c.mu.Lock()
 	c.described = partitions
 	c.mu.Unlock()
@@ -242,7 +243,7 @@ func (c *committer) takeInbox() {
 	if described != nil {
 		c.partitions = described
 		for partition, offset := range c.reported {
-			c.partitions.raiseCommitted(partition, offset) // The description may be older than the report.
+			c.partitions.RaiseCommitted(partition, offset) // The description may be older than the report.
 		}
 		for partition := range c.durable {
 			c.compare(partition)
@@ -267,9 +268,9 @@ func (c *committer) takeProgress(session *ydb.CommitSession, waits *commitWaits)
 		waits.progressed(partition)
 		c.assignment.noteCommitted(partition, offset)
 		if p, known := c.partitions[partition]; known {
-			p.committed = offset
+			p.Committed = offset
 			c.partitions[partition] = p
-			finished = finished || p.finished()
+			finished = finished || p.Finished()
 		}
 		c.compare(partition)
 	}
@@ -281,7 +282,7 @@ func (c *committer) takeProgress(session *ydb.CommitSession, waits *commitWaits)
 
 // compare updates whether a partition is behind.
 func (c *committer) compare(partition int64) {
-	if c.durable[partition] > c.partitions[partition].committed {
+	if c.durable[partition] > c.partitions[partition].Committed {
 		c.behind[partition] = true
 	} else {
 		delete(c.behind, partition)

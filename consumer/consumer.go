@@ -19,6 +19,7 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Topic_V1"
 
 	"sqsgate/consumer/internal/fetch"
+	"sqsgate/consumer/internal/topology"
 	"sqsgate/consumer/journal"
 	"sqsgate/internal/format"
 	"sqsgate/internal/shard"
@@ -143,8 +144,8 @@ type Consumer struct {
 	skew         *skewMonitor
 	confirmer    *confirmer
 	readerName   string
-	frontier     func(topology) []int64 // topology.frontier, unless a simulation disables that rule
-	closing      chan struct{}          // closed by Close
+	frontier     func(topology.Map) []int64 // topology.Map.Frontier, unless a simulation disables that rule
+	closing      chan struct{}              // closed by Close
 
 	mu     sync.RWMutex
 	queues map[queueKey]*Queue
@@ -185,7 +186,7 @@ func New(opts Options) (*Consumer, error) {
 	c := &Consumer{
 		opts:       opts,
 		readerName: newReaderName(&opts),
-		frontier:   topology.frontier,
+		frontier:   topology.Map.Frontier,
 		skew:       newSkewMonitor(&opts),
 		confirmer:  &confirmer{source: opts.Retention, log: opts.Logger},
 		ids:        newIDBudget(opts.DeduplicationBytes, opts.Logger),

@@ -67,7 +67,7 @@ func (q *Queue) summarize(ctx context.Context, described []Offsets) (summary, er
 	}
 	for id, p := range partitions { // The description may be older than what this process knows.
 		placed, o, _ := q.assignment.lookup(id)
-		p.Committed = max(p.Committed, placed.committed)
+		p.Committed = max(p.Committed, placed.Committed)
 		if o != nil {
 			p.End = max(p.End, o.written.Load())
 		}

@@ -56,7 +56,7 @@ func (w *window) beginDoubt() {
 func (ep *epoch) noteFormerOwner() {
 	placed, _, _ := ep.assignment.lookup(ep.owner.partition)
 	first := !ep.window.opened.Swap(true)
-	beginsWithChild := first && len(placed.parents) > 0
+	beginsWithChild := first && len(placed.Parents) > 0
 	if ep.journal.Epoch() > 1 || beginsWithChild {
 		ep.window.beginDoubt()
 	}

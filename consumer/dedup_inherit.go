@@ -207,9 +207,9 @@ func (l *lineage) inheritedFrom(ctx context.Context, heir *owner, partition int6
 	known, shared := l.sharedIDs(partition)
 	// An owner that has finished the partition itself is about to see its end.
 	serving := o != nil && o.serving.Load()
-	atEnd := serving && placed.end > 0 && min(o.cursor.Load(), o.committed.Load()) >= placed.end
+	atEnd := serving && placed.End > 0 && min(o.cursor.Load(), o.committed.Load()) >= placed.End
 	loaded := serving && (shared || atEnd)
-	if !placed.finished() || loaded {
+	if !placed.Finished() || loaded {
 		if o == nil {
 			return inheritance{}, errAncestorAbsent
 		}

@@ -93,7 +93,7 @@ func (w *window) exchangeMarks(ancestors []lease.Ancestor) {
 func (l *lineage) readFinishedMarks(ctx context.Context, ancestors []lease.Ancestor) error {
 	for _, e := range ancestors {
 		placed, _, _ := l.assignment.lookup(e.Partition)
-		if !marksMatter(e.Last) || e.Purged >= placed.end || !placed.finished() {
+		if !marksMatter(e.Last) || e.Purged >= placed.End || !placed.Finished() {
 			continue
 		}
 		if err := l.readMarks(ctx, e.Partition); err != nil {

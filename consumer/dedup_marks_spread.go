@@ -162,7 +162,7 @@ func (w *window) awaitInherited(ctx context.Context, o *owner) error {
 func (w *window) ownersHoldMarks(partition int64) bool {
 	for _, parent := range w.assignment.parents(partition) {
 		placed, _, _ := w.assignment.lookup(parent)
-		if placed.finished() && (w.markOf(parent) > 0 || !w.ownersHoldMarks(parent)) {
+		if placed.Finished() && (w.markOf(parent) > 0 || !w.ownersHoldMarks(parent)) {
 			return false
 		}
 	}

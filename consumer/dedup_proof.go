@@ -95,7 +95,7 @@ func (p *proofs) marksSettled(ctx context.Context, partition int64) bool {
 	if own != nil && own.corrupt() {
 		return true
 	}
-	if !known || !placed.finished() {
+	if !known || !placed.Finished() {
 		return false
 	}
 	for _, o := range p.assignment.descendants(partition) {

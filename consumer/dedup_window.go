@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"sqsgate/consumer/internal/topology"
 	"sqsgate/consumer/journal"
 	"sqsgate/consumer/lease"
 	"sqsgate/internal/ydb"
@@ -64,12 +65,12 @@ func (w *window) reset() {
 }
 
 // expect registers the topic's partitions. An empty one has nothing to load.
-func (w *window) expect(partitions topology) {
+func (w *window) expect(partitions topology.Map) {
 	w.loadedMu.Lock()
 	defer w.loadedMu.Unlock()
 	for id, p := range partitions {
 		if _, known := w.loaded[id]; !known {
-			w.loaded[id] = p.end == 0 || !w.rules.FIFO
+			w.loaded[id] = p.End == 0 || !w.rules.FIFO
 			w.filled.Store(false)
 		}
 	}
@@ -204,7 +205,7 @@ func (w *window) noteWindow(partition int64, m *lease.Machine) (from int64) {
 // duplicates.
 func (w *window) readWindow(ctx context.Context, partition, from int64, runs [][]lease.BacklogID, duplicate func(offset int64) bool) error {
 	placed, _, _ := w.assignment.lookup(partition)
-	end := max(from, placed.end)
+	end := max(from, placed.End)
 	head := w.newScan(partition, w.assignment.ancestors, duplicate)
 	tail := w.newScan(partition, w.assignment.ancestors, duplicate)
 	tailFrom := from
@@ -232,8 +233,8 @@ func (w *window) readWindow(ctx context.Context, partition, from int64, runs [][
 }
 
 // coverRead covers a partition that was read to its end. placed is how it was described before the read.
-func (w *window) coverRead(partition int64, placed placement, end int64) {
-	if !placed.active {
+func (w *window) coverRead(partition int64, placed topology.Partition, end int64) {
+	if !placed.Active {
 		end = coveredToEnd
 	}
 	w.coverage.of(partition).add(0, end)

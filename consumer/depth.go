@@ -112,9 +112,9 @@ func (a *assignment) knownEnds() ([]*owner, map[int64]*PartitionOverview) {
 		switch o := a.owners[id]; {
 		case o != nil && o.serving.Load() && o.readError() == nil:
 			owners = append(owners, o)
-			ends[id] = &PartitionOverview{End: max(p.end, o.written.Load())}
-		case p.finished():
-			ends[id] = &PartitionOverview{End: p.end, Committed: p.end}
+			ends[id] = &PartitionOverview{End: max(p.End, o.written.Load())}
+		case p.Finished():
+			ends[id] = &PartitionOverview{End: p.End, Committed: p.End}
 		default:
 			return nil, nil
 		}

@@ -110,8 +110,8 @@ func (ep *epoch) prepareReadahead() {
 	}
 	placed, _, known := ep.assignment.lookup(o.partition)
 	committed := o.committed.Load()
-	mayWait := ep.spec.FIFO && len(placed.parents) > 0
-	short := known && placed.end-committed <= shortBacklog
+	mayWait := ep.spec.FIFO && len(placed.Parents) > 0
+	short := known && placed.End-committed <= shortBacklog
 	if short && ep.id == 1 && !mayWait {
 		ep.readahead.start(ep.spawn, committed, skipBytes)
 		ep.readahead.request(skipBytes)
@@ -134,7 +134,7 @@ func (ep *epoch) startReadahead() {
 func (ep *epoch) skipRemoved() {
 	if ep.machine.HasRecorded() {
 		placed, _, _ := ep.assignment.lookup(ep.owner.partition)
-		ep.input(ep.now(), lease.Input{Kind: lease.Gap, Upto: placed.start})
+		ep.input(ep.now(), lease.Input{Kind: lease.Gap, Upto: placed.Start})
 	}
 }
 

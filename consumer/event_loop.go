@@ -338,7 +338,7 @@ func (ep *epoch) requestSnapshots(offset int64) {
 		case o != nil:
 			o.lag.Store(lag)
 			o.mailbox.poke()
-		case known && placed.finished() && !ep.assignment.journalNeeded(p):
+		case known && placed.Finished() && !ep.assignment.journalNeeded(p):
 			ep.watermarks.forget(p)
 		}
 	}

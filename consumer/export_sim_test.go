@@ -8,6 +8,7 @@ import (
 	"slices"
 	"sync/atomic"
 
+	"sqsgate/consumer/internal/topology"
 	"sqsgate/consumer/journal"
 	"sqsgate/consumer/lease"
 	"sqsgate/internal/format"
@@ -17,8 +18,8 @@ import (
 // NameAllPartitions disables the frontier rule: the read sessions of queues that are opened later name
 // every unfinished partition, whatever the state of its ancestors.
 func (c *Consumer) NameAllPartitions() {
-	c.frontier = func(t topology) []int64 {
-		return slices.DeleteFunc(slices.Sorted(maps.Keys(t)), func(id int64) bool { return t[id].finished() })
+	c.frontier = func(t topology.Map) []int64 {
+		return slices.DeleteFunc(slices.Sorted(maps.Keys(t)), func(id int64) bool { return t[id].Finished() })
 	}
 }
 

@@ -5,6 +5,8 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"sqsgate/consumer/internal/topology"
 )
 
 const (
@@ -52,7 +54,7 @@ type PartitionOverview struct {
 
 // Finished reports whether the partition is closed for writes and all its messages are finished.
 func (p *PartitionOverview) Finished() bool {
-	return placement{active: p.Active, end: p.End, committed: p.Committed}.finished()
+	return topology.Partition{Active: p.Active, End: p.End, Committed: p.Committed}.Finished()
 }
 
 // uncommitted is the number of stored messages from the committed offset on.
@@ -115,11 +117,11 @@ func (a *assignment) overview() (view Overview, owners map[int64]*owner, last ma
 	for id, p := range a.partitions {
 		last[id] = &PartitionOverview{
 			ID:        id,
-			Active:    p.active,
-			Parents:   p.parents,
+			Active:    p.Active,
+			Parents:   p.Parents,
 			Children:  slices.Clone(a.children[id]),
-			End:       p.end,
-			Committed: p.committed,
+			End:       p.End,
+			Committed: p.Committed,
 		}
 	}
 	return view, maps.Clone(a.owners), last

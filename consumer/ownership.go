@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"sqsgate/consumer/internal/topology"
 	"sqsgate/internal/retry"
 )
 
@@ -63,27 +64,27 @@ func (m *ownership) holdsSession() bool { return strings.HasPrefix(m.readerName,
 
 // checkReaders fails if a reader of the queue's consumer may be delivering its messages. Gateways with a Home
 // ignore each other's sessions, because a former owner's session may outlast its ownership.
-func (m *ownership) checkReaders(partitions topology) error {
+func (m *ownership) checkReaders(partitions topology.Map) error {
 	if err := m.checkStandby(partitions); err != nil {
 		return err
 	}
 	for _, p := range partitions {
-		formerOwner := !m.holdsSession() && strings.HasPrefix(p.reader, homeReader)
-		if p.reader != "" && p.reader != m.readerName && !formerOwner {
-			return fmt.Errorf("reader %q, which is another server or a Topic API client, uses the queue's consumer; stop it first", p.reader)
+		formerOwner := !m.holdsSession() && strings.HasPrefix(p.Reader, homeReader)
+		if p.Reader != "" && p.Reader != m.readerName && !formerOwner {
+			return fmt.Errorf("reader %q, which is another server or a Topic API client, uses the queue's consumer; stop it first", p.Reader)
 		}
 	}
 	return nil
 }
 
 // checkStandby returns errStandby if this process has no Home and another such process holds a partition.
-func (m *ownership) checkStandby(partitions topology) error {
+func (m *ownership) checkStandby(partitions topology.Map) error {
 	if !m.holdsSession() {
 		return nil
 	}
 	for _, p := range partitions {
-		if p.reader != m.readerName && strings.HasPrefix(p.reader, soleReader) {
-			return fmt.Errorf("%w: reader %q", errStandby, p.reader)
+		if p.Reader != m.readerName && strings.HasPrefix(p.Reader, soleReader) {
+			return fmt.Errorf("%w: reader %q", errStandby, p.Reader)
 		}
 	}
 	return nil

@@ -4,6 +4,7 @@ import (
 	"sync"
 	"time"
 
+	"sqsgate/consumer/internal/topology"
 	"sqsgate/consumer/journal"
 	"sqsgate/internal/ydb"
 )
@@ -147,11 +148,11 @@ func newWatermarks() *watermarks {
 
 // expect registers the topic's unfinished partitions. Nothing is trimmed until all their watermarks
 // are known.
-func (t *watermarks) expect(partitions topology) {
+func (t *watermarks) expect(partitions topology.Map) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for p, placed := range partitions {
-		if _, ok := t.needed[p]; !ok && !placed.finished() {
+		if _, ok := t.needed[p]; !ok && !placed.Finished() {
 			t.needed[p] = -1
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"sqsgate/consumer/internal/topology"
 	"sqsgate/consumer/lease"
 )
 
@@ -22,14 +23,14 @@ func (q *Queue) PurgeTo(ctx context.Context, described []Offsets) error {
 		return err
 	}
 	if len(described) > 0 {
-		if err := partitions.lowerEnds(described); err != nil {
+		if err := lowerEnds(partitions, described); err != nil {
 			return err
 		}
 	}
 	q.window.notePurge()
 	calls := make([]*call, len(owners))
 	for i, o := range owners {
-		calls[i] = newCall(lease.Input{Kind: lease.Purge, Upto: partitions[o.partition].end})
+		calls[i] = newCall(lease.Input{Kind: lease.Purge, Upto: partitions[o.partition].End})
 		if !o.post(event{kind: eventCall, call: calls[i]}) {
 			return ErrUnavailable
 		}
@@ -47,13 +48,13 @@ func (q *Queue) PurgeTo(ctx context.Context, described []Offsets) error {
 
 // forgetIDs clears the deduplication IDs of the purged partitions, in the window and in all their descendants.
 // Only the descendants can journal that for a finished partition.
-func (q *Queue) forgetIDs(ctx context.Context, purged topology) error {
-	children := purged.children()
+func (q *Queue) forgetIDs(ctx context.Context, purged topology.Map) error {
+	children := purged.Children()
 	for id, p := range purged {
 		if len(children[id]) > 0 {
 			q.window.forget(id, lease.Forgotten)
 		} else {
-			q.window.forget(id, p.end)
+			q.window.forget(id, p.End)
 		}
 	}
 	q.window.sweep()
@@ -69,7 +70,7 @@ func (q *Queue) forgetIDs(ctx context.Context, purged topology) error {
 
 // checkAncestorsExpired fails if partitions with a corrupt journal would have to journal that the IDs of an ancestor
 // are cleared.
-func (q *Queue) checkAncestorsExpired(ctx context.Context, corrupt []int64, purged topology) error {
+func (q *Queue) checkAncestorsExpired(ctx context.Context, corrupt []int64, purged topology.Map) error {
 	checked := make(map[int64]bool)
 	for _, id := range corrupt {
 		for _, ancestor := range q.assignment.ancestors(id) {
@@ -83,7 +84,7 @@ func (q *Queue) checkAncestorsExpired(ctx context.Context, corrupt []int64, purg
 }
 
 // lowerEnds lowers the end of each partition to the described one.
-func (t topology) lowerEnds(described []Offsets) error {
+func lowerEnds(t topology.Map, described []Offsets) error {
 	ends := make(map[int64]int64, len(described))
 	for _, p := range described {
 		ends[p.Partition] = p.End
@@ -93,7 +94,7 @@ func (t topology) lowerEnds(described []Offsets) error {
 		if !ok {
 			return fmt.Errorf("%w: the offsets of a purge lack partition %d", ErrNoPartition, id)
 		}
-		p.end = min(p.end, end)
+		p.End = min(p.End, end)
 		t[id] = p
 	}
 	return nil
@@ -104,7 +105,7 @@ const allOwnersAttempts = 3
 
 // allOwners returns owners that together cover all messages of the topic, and the topology as
 // described after they were ready.
-func (q *Queue) allOwners(ctx context.Context) ([]*owner, topology, error) {
+func (q *Queue) allOwners(ctx context.Context) ([]*owner, topology.Map, error) {
 	for range allOwnersAttempts {
 		owners, unserved := q.assignment.ready(ctx)
 		brokenShard := q.spec.Shards > 1 && errors.Is(unserved, ErrBroken) // It is no obstacle if it is empty.
@@ -130,13 +131,13 @@ func (q *Queue) allOwners(ctx context.Context) ([]*owner, topology, error) {
 }
 
 // served reports whether every partition that a purge changes is among those of the owners.
-func (q *Queue) served(ctx context.Context, partitions topology, owners []*owner) bool {
+func (q *Queue) served(ctx context.Context, partitions topology.Map, owners []*owner) bool {
 	have := make(map[int64]bool, len(owners))
 	for _, o := range owners {
 		have[o.partition] = true
 	}
 	for id, p := range partitions {
-		if !have[id] && (p.committed < p.end || q.mayHaveIDs(ctx, id, p)) {
+		if !have[id] && (p.Committed < p.End || q.mayHaveIDs(ctx, id, p)) {
 			return false
 		}
 	}
@@ -145,8 +146,8 @@ func (q *Queue) served(ctx context.Context, partitions topology, owners []*owner
 
 // mayHaveIDs reports whether a partition may have deduplication IDs that only its own journal can clear. If that
 // journal is corrupt, they are read from the log until they expire.
-func (q *Queue) mayHaveIDs(ctx context.Context, id int64, p placement) bool {
-	if !q.spec.FIFO || !p.active || p.end == 0 {
+func (q *Queue) mayHaveIDs(ctx context.Context, id int64, p topology.Partition) bool {
+	if !q.spec.FIFO || !p.Active || p.End == 0 {
 		return false
 	}
 	if o := q.assignment.of(id); o == nil || !o.corrupt() {
@@ -156,10 +157,10 @@ func (q *Queue) mayHaveIDs(ctx context.Context, id int64, p placement) bool {
 }
 
 // mayHaveRecentMessage reports whether the last message of a partition may be less than five minutes old.
-func (q *Queue) mayHaveRecentMessage(ctx context.Context, id int64, p placement) bool {
-	if p.end == 0 {
+func (q *Queue) mayHaveRecentMessage(ctx context.Context, id int64, p topology.Partition) bool {
+	if p.End == 0 {
 		return false
 	}
-	last, err := q.client.random(id).At(ctx, p.end-1)
+	last, err := q.client.random(id).At(ctx, p.End-1)
 	return err != nil || last != nil && time.Since(millis(last.WriteTime)) < deduplicationWindow
 }

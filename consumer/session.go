@@ -139,7 +139,7 @@ func (s *session) checkJournal(ctx context.Context, partition int64) error {
 		return nil
 	}
 	placed, _, _ := s.assignment.lookup(partition)
-	if again := s.noteEntered(partition); !again && !placed.isNew {
+	if again := s.noteEntered(partition); !again && !placed.IsNew {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, prepareTimeout)

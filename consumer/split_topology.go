@@ -1,133 +1,47 @@
 package consumer
 
 import (
-	"maps"
 	"slices"
 
+	"sqsgate/consumer/internal/topology"
 	"sqsgate/internal/ydb"
 )
 
-// placement is the server's description of one partition and the consumer's position in it.
-type placement struct {
-	active    bool
-	parents   []int64
-	start     int64 // offset of the first retained message; a read session without a consumer reports 0
-	end       int64 // offset after the last message
-	committed int64
-	reader    string // of its read session, as last described
-	isNew     bool   // created after the session began, and not yet opened by this process
-}
-
-// finished reports whether the partition is closed for writes and all its messages are committed.
-func (p placement) finished() bool { return !p.active && p.committed >= p.end }
-
-// topology holds the partitions of a queue's topic, by ID.
-type topology map[int64]placement
-
-func topologyOf(d *ydb.Description) topology {
-	t := make(topology, len(d.Partitions))
+// topologyOf returns the partitions of a description.
+func topologyOf(d *ydb.Description) topology.Map {
+	t := make(topology.Map, len(d.Partitions))
 	for i := range d.Partitions {
 		p := &d.Partitions[i]
-		t[p.ID] = placement{
-			active:    p.Active,
-			parents:   p.Parents,
-			start:     p.Start,
-			end:       p.End,
-			committed: p.Committed,
-			reader:    p.Reader,
+		t[p.ID] = topology.Partition{
+			Active:    p.Active,
+			Parents:   p.Parents,
+			Start:     p.Start,
+			End:       p.End,
+			Committed: p.Committed,
+			Reader:    p.Reader,
 		}
 	}
 	return t
 }
 
-// frontier returns, in ascending order, the unfinished partitions whose ancestors are all finished. Only those
-// may be committed: depending on its version, YDB rejects or holds a commit on any other, or commits the
-// ancestors to their ends. A finished partition may still have an unfinished ancestor, because 24.4 does not check.
-func (t topology) frontier() []int64 {
-	unfinished := func(id int64) bool { return !t[id].finished() }
-	var list []int64
-	for id := range t {
-		if unfinished(id) && !slices.ContainsFunc(t.ancestors(id), unfinished) {
-			list = append(list, id)
-		}
-	}
-	slices.Sort(list)
-	return list
-}
-
-// raiseCommitted raises the committed offset of a partition, if the partition is known.
-func (t topology) raiseCommitted(id, offset int64) {
-	if p, known := t[id]; known && p.committed < offset {
-		p.committed = offset
-		t[id] = p
-	}
-}
-
-// ancestors returns the known partitions that a partition descends from by splits.
-func (t topology) ancestors(id int64) []int64 {
-	var list []int64
-	next := t[id].parents
-	for len(next) > 0 {
-		parent := next[0]
-		next = next[1:]
-		if p, known := t[parent]; known && !slices.Contains(list, parent) {
-			list = append(list, parent)
-			next = append(slices.Clone(next), p.parents...)
-		}
-	}
-	return list
-}
-
-// children maps each split partition to its children.
-func (t topology) children() map[int64][]int64 {
-	children := make(map[int64][]int64)
-	for _, id := range slices.Sorted(maps.Keys(t)) {
-		for _, parent := range t[id].parents {
-			children[parent] = append(children[parent], id)
-		}
-	}
-	return children
-}
-
-// merge combines t with an earlier topology. Refreshes may complete out of order, but the state of a
-// partition never goes back.
-func (t topology) merge(before topology) {
-	for id, p := range t {
-		old, known := before[id]
-		appeared := !known && before != nil
-		p.isNew = old.isNew || appeared
-		t[id] = p
-	}
-	for id, old := range before {
-		p, known := t[id]
-		if !known {
-			t[id] = old
-			continue
-		}
-		p.active = p.active && old.active
-		p.end, p.committed = max(p.end, old.end), max(p.committed, old.committed)
-		t[id] = p
-	}
-}
-
 // update merges a new description of the topic into the assignment, which keeps it.
-func (a *assignment) update(partitions topology) {
+func (a *assignment) update(partitions topology.Map) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for id, o := range a.owners {
 		// No commit session reports the offset if its confirmation was lost, or if another client has finished the partition.
-		if committed := partitions[id].committed; committed > o.committed.Load() {
+		if committed := partitions[id].Committed; committed > o.committed.Load() {
 			o.noteCommitted(committed)
 		}
 	}
-	partitions.merge(a.partitions)
+	partitions.Merge(a.partitions)
 	a.partitions = partitions
-	a.children = partitions.children()
+	a.children = partitions.Children()
 	a.notify()
 }
 
 // lookup returns a partition as last described, and its owner, or nil if it has none in this process.
-func (a *assignment) lookup(partition int64) (p placement, o *owner, known bool) {
+func (a *assignment) lookup(partition int64) (p topology.Partition, o *owner, known bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	p, known = a.partitions[partition]
@@ -137,7 +51,7 @@ func (a *assignment) lookup(partition int64) (p placement, o *owner, known bool)
 // end returns the offset after the last message of a partition, as last described.
 func (a *assignment) end(partition int64) int64 {
 	p, _, _ := a.lookup(partition)
-	return p.end
+	return p.End
 }
 
 // takeNew reports, once, whether a partition was created during the session.
@@ -145,8 +59,8 @@ func (a *assignment) takeNew(partition int64) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	p := a.partitions[partition]
-	was := p.isNew
-	p.isNew = false
+	was := p.IsNew
+	p.IsNew = false
 	a.partitions[partition] = p
 	return was
 }
@@ -158,8 +72,8 @@ func (a *assignment) noteCommitted(partition, offset int64) {
 	if o := a.owners[partition]; o != nil {
 		o.noteCommitted(offset)
 	}
-	a.partitions.raiseCommitted(partition, offset)
-	if a.partitions[partition].finished() {
+	a.partitions.RaiseCommitted(partition, offset)
+	if a.partitions[partition].Finished() {
 		a.notify()
 	}
 }
@@ -170,7 +84,7 @@ func (a *assignment) knows(partitions []ydb.Partition) bool {
 	defer a.mu.Unlock()
 	for i := range partitions {
 		p, known := a.partitions[partitions[i].ID]
-		becameInactive := p.active && !partitions[i].Active
+		becameInactive := p.Active && !partitions[i].Active
 		if !known || becameInactive {
 			return false
 		}
@@ -183,7 +97,7 @@ func (a *assignment) lacksSplit() bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for id, o := range a.owners {
-		if o.ended.Load() && a.partitions[id].active {
+		if o.ended.Load() && a.partitions[id].Active {
 			return true
 		}
 	}
@@ -200,7 +114,7 @@ func (a *assignment) outdated(partition int64) bool {
 func (a *assignment) ancestors(partition int64) []int64 {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return a.partitions.ancestors(partition)
+	return a.partitions.Ancestors(partition)
 }
 
 // finished returns the finished partitions.
@@ -208,7 +122,7 @@ func (a *assignment) finished() (list []int64) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for id, p := range a.partitions {
-		if p.finished() {
+		if p.Finished() {
 			list = append(list, id)
 		}
 	}
@@ -219,7 +133,7 @@ func (a *assignment) finished() (list []int64) {
 func (a *assignment) parents(partition int64) (parents []int64) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	for _, p := range a.partitions[partition].parents {
+	for _, p := range a.partitions[partition].Parents {
 		if _, known := a.partitions[p]; known {
 			parents = append(parents, p)
 		}
@@ -233,8 +147,8 @@ func (a *assignment) unfinishedAncestors(partition int64) map[int64]*owner {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	unfinished := make(map[int64]*owner)
-	for _, id := range a.partitions.ancestors(partition) {
-		if !a.partitions[id].finished() {
+	for _, id := range a.partitions.Ancestors(partition) {
+		if !a.partitions[id].Finished() {
 			unfinished[id] = a.owners[id]
 		}
 	}
@@ -283,7 +197,7 @@ func (a *assignment) journalNeeded(partition int64) bool {
 		if o := a.owners[id]; o != nil {
 			found = !o.inherited.Load()
 		} else {
-			found = !a.partitions[id].finished()
+			found = !a.partitions[id].Finished()
 		}
 		return !found
 	})
@@ -296,7 +210,7 @@ func (a *assignment) partitionCounts() (active, closed, split int, known bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for _, p := range a.partitions {
-		if p.active {
+		if p.Active {
 			active++
 		} else {
 			closed++

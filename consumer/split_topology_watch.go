@@ -6,6 +6,7 @@ import (
 	"maps"
 	"time"
 
+	"sqsgate/consumer/internal/topology"
 	"sqsgate/internal/ydb"
 )
 
@@ -49,7 +50,7 @@ func (s *session) loadTopology(ctx context.Context) error {
 
 // setTopology passes a description to the components. The assignment gets it last, because that lets
 // owners start and sends proceed.
-func (s *session) setTopology(partitions topology) {
+func (s *session) setTopology(partitions topology.Map) {
 	s.committer.setTopology(maps.Clone(partitions))
 	s.watermarks.expect(partitions)
 	s.window.expect(partitions)

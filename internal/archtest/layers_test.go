@@ -24,6 +24,7 @@ var layers = []layer{
 	{"gateway", []string{"gateway", "consumer", "partition", "codec", "members", "peers", "internal"}, "the SQS API; it is given its settings as Options, and the topic server as stubs"},
 	{"gateway/internal/broker", []string{"gateway/api", "gateway/catalog", "gateway/forward", "gateway/homes", "gateway/internal/operator", "gateway/internal/sns", "gateway/sns", "consumer", "partition", "codec", "internal"}, "the queue operations that all APIs share"},
 	{"consumer", []string{"consumer", "partition", "codec", "internal"}, "the shared consumer; the gateway calls it, never the other way"},
+	{"consumer/internal/topology", nil, "the pure description of a topic's partitions"},
 	{"consumer/journal", []string{"consumer/lease", "internal"}, "the log of a queue's state"},
 	{"consumer/lease", []string{"internal/format"}, "the pure state machine of a partition"},
 	{"partition", []string{"partition", "codec", "internal"}, "writing to the partitions of a topic"},
@@ -198,7 +199,8 @@ func TestPureCore(t *testing.T) {
 	}
 	found := 0
 	for _, s := range tree(t) {
-		pure := within(s.pkg, "consumer/lease") || s.pkg == "internal/format" || s.path == "partition/map.go" || s.path == "partition/hash.go"
+		purePackage := slices.Contains([]string{"consumer/lease", "consumer/internal/topology", "internal/format"}, s.pkg)
+		pure := purePackage || s.path == "partition/map.go" || s.path == "partition/hash.go"
 		if s.test || !pure {
 			continue
 		}
