@@ -22,8 +22,10 @@ func TestRename(t *testing.T) {
 	}
 	list := exec.Command("go", "list", "-e", "-test", "-f", `{{range .DepsErrors}}{{$.ImportPath}}: {{.}}{{"\n"}}{{end}}`, "./...")
 	list.Dir = root
-	if out, err := list.CombinedOutput(); err != nil || len(strings.TrimSpace(string(out))) > 0 {
-		t.Errorf("not every import is found: %v\n%s", err, out)
+	var diagnostics strings.Builder // The go command also reports its downloads there.
+	list.Stderr = &diagnostics
+	if out, err := list.Output(); err != nil || len(strings.TrimSpace(string(out))) > 0 {
+		t.Errorf("not every import is found: %v\n%s%s", err, out, diagnostics.String())
 	}
 	for file, lines := range map[string][]string{
 		".golangci.yml":              {"prefix(" + hosted + ")", "module-path: " + hosted + "}"},
