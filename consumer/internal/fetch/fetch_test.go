@@ -44,12 +44,18 @@ type fixture struct {
 
 func withBacklog(t *testing.T, cacheBytes int64, test func(t *testing.T, f *fixture)) {
 	t.Helper()
+	withBacklogAt(t, writeSpeed, cacheBytes, test)
+}
+
+// withBacklogAt is withBacklog for a topic with the given write speed, which also sets its read quota.
+func withBacklogAt(t *testing.T, speed, cacheBytes int64, test func(t *testing.T, f *fixture)) {
+	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		server := testserver.Start(t, topicd.Options{Profile: topicd.ProfileStrict, BlobBytes: blobBytes})
 		f := &fixture{t: t, control: server.Control, began: time.Now()}
 		topics := server.Conn.Topics()
 		created, err := topics.CreateTopic(t.Context(), &Ydb_Topic.CreateTopicRequest{
-			Path: topic, PartitionWriteSpeedBytesPerSecond: writeSpeed, PartitionWriteBurstBytes: writeSpeed,
+			Path: topic, PartitionWriteSpeedBytesPerSecond: speed, PartitionWriteBurstBytes: speed,
 		})
 		testcheck.Must(f.t, ydb.Operation(created.GetOperation(), err, nil))
 		writing, endWriting := context.WithCancel(t.Context())
@@ -191,19 +197,20 @@ func TestReadingBackwardsIsNotQuadratic(t *testing.T) {
 	})
 }
 
-// The searches have a blob each to read, and half a blob of cache each.
+// The searches have a blob each to read, and a quarter of a blob of cache each. They stand for searches of different
+// partitions, so the quota is high: a search that waited for the others' reads would find its responses expired.
 func TestBackwardSearchesShareTheCache(t *testing.T) {
 	testsize.Large(t)
 	const searches = 4
-	withBacklog(t, searches*blobBytes/2, func(_ *testing.T, f *fixture) {
+	withBacklogAt(t, 8*writeSpeed, searches*blobBytes/4, func(_ *testing.T, f *fixture) {
 		for step := range int64(128) {
 			for search := range int64(searches) {
 				offset := (search+1)*count/searches - 1 - step
 				f.at(f.log.Backwards(offset+1, searches), offset)
 			}
 		}
-		// Five reads grow to a quarter of a blob, and at most five more follow. Each returns up to two blobs.
-		f.wantBlobs(searches, 20*searches)
+		// Four reads grow to an eighth of a blob, and eight more follow. On average, each returns at most 1.25 blobs.
+		f.wantBlobs(searches, 15*searches)
 	})
 }
 
