@@ -12,11 +12,11 @@ var ErrMetadataTooLarge = errors.New("metadata of the message is too large")
 // Encode converts m to a topic record. The record's data aliases m.Body, unless the
 // attributes need an [Envelope]. All other fields become metadata items, with the keys of
 // YDB's own SQS endpoint where it has one. The only error is [ErrMetadataTooLarge].
-func Encode(m *Message) (Record, error) { return EncodeChecked(m, Checked{}) }
+func Encode(m *Message) (Record, error) { return encode(m, Checked{}, nil) }
 
-// EncodeChecked is [Encode] for a send to a FIFO queue. It also stores checked.
-func EncodeChecked(m *Message, checked Checked) (Record, error) {
-	d := newMetadata(m, checked)
+// encode is Encode with the item that marks a FIFO send, if there is one.
+func encode(m *Message, checked Checked, stamp *Stamp) (Record, error) {
+	d := newMetadata(m, checked.Valid || stamp != nil)
 	d.text(keyGroup, m.GroupID)
 	switch {
 	case m.Deduplicated:
@@ -27,6 +27,7 @@ func EncodeChecked(m *Message, checked Checked) (Record, error) {
 		d.text(keyDeduplication, m.DeduplicationID)
 	}
 	d.checked(checked)
+	d.stamp(stamp)
 	if m.DelaySeconds >= 0 {
 		d.number(keyDelay, int64(m.DelaySeconds))
 	}

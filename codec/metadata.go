@@ -13,6 +13,7 @@ const (
 	keyPrivateDeduplication = "__sqs_deduplication_id"
 	keyAppliedDeduplication = "__sqs_applied_dedup_id"
 	keyChecked              = "__sqs_checked"
+	keyStamp                = "__sqs_stamp"
 	keyTraceHeader          = "__aws_trace_header"
 	keySenderID             = "__sqs_sender_id"
 	keySentMillis           = "__sqs_sent_ms"
@@ -43,7 +44,7 @@ type metadata struct {
 	size  int // keys and values, bytes
 }
 
-func newMetadata(m *Message, checked Checked) metadata {
+func newMetadata(m *Message, marked bool) metadata {
 	count, size := 0, 0
 	for _, text := range [...]string{m.GroupID, m.DeduplicationID, m.TraceHeader, m.SenderID, m.MessageID, m.DeadLetterSource} {
 		if text != "" {
@@ -51,11 +52,15 @@ func newMetadata(m *Message, checked Checked) metadata {
 			size += len(text)
 		}
 	}
-	for _, number := range [...]bool{m.DelaySeconds >= 0, m.SentMillis > 0, m.ReceiveCount > 0, m.FirstReceivedMillis > 0, checked.Valid} {
+	for _, number := range [...]bool{m.DelaySeconds >= 0, m.SentMillis > 0, m.ReceiveCount > 0, m.FirstReceivedMillis > 0} {
 		if number {
 			count++
 			size += 16 // digits; more would only grow the buffer
 		}
+	}
+	if marked {
+		count++
+		size += maxStampBytes
 	}
 	if len(m.Attributes) > 0 {
 		count++

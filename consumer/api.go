@@ -36,6 +36,9 @@ var (
 	// cannot read any partition of a shard. It wraps ErrUnavailable, but the call had no effect, and an
 	// immediate retry is useless.
 	ErrBroken = fmt.Errorf("%w: no partition can be served", ErrUnavailable)
+	// ErrPurgeNeedsUpgrade means that a FIFO queue has deduplication IDs that no purge can clear below format level 6.
+	// It wraps ErrUnavailable, but a retry is useless until the level has risen or the IDs have expired.
+	ErrPurgeNeedsUpgrade = fmt.Errorf("%w: below format level 6, a FIFO queue with recent messages cannot be purged", ErrUnavailable)
 	// ErrInDoubt means that an earlier attempt may have taken effect, and a retry cannot tell whether it did.
 	ErrInDoubt = errors.New("the outcome of an earlier attempt is not known")
 	// ErrMoved means that another gateway owns the queue (Options.Home). The call had no effect.
@@ -67,6 +70,9 @@ type Spec struct {
 	// MaxPartitions is how many active partitions the topic may get, or 0. It sizes a new journal.
 	MaxPartitions int64
 	Settings      Settings
+	// Generations holds the purge generations of a FIFO queue. It must be set in every Spec of the queue, or in none.
+	// Without it, a purge fails with ErrPurgeNeedsUpgrade for six minutes after a partition with messages has split.
+	Generations Generations
 	// Relay, if set, makes the queue an SNS subscription: while it is open, every message moves
 	// to where Relay says. It is for the server's own use.
 	Relay relay.Router

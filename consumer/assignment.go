@@ -266,24 +266,6 @@ func (a *assignment) updateCache() {
 	sortOwners(a.served)
 }
 
-// unattended returns one of the candidates that no owner is about to open: its owner has failed, or it
-// has none although all others are open.
-func (a *assignment) unattended(candidates []int64) (partition int64, found bool) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.updateCache()
-	for _, id := range candidates {
-		_, known := a.partitions[id]
-		o := a.owners[id]
-		absent := o == nil && a.complete
-		broken := o != nil && o.broken() != nil
-		if known && (absent || broken) {
-			return id, true
-		}
-	}
-	return 0, false
-}
-
 // allServed reports whether every unfinished partition is either served or known to
 // have failed. a.mu is held.
 func (a *assignment) allServed() bool {
@@ -378,13 +360,6 @@ func (a *assignment) refresh(ctx context.Context) error {
 		return ErrUnavailable
 	}
 	return s.refresh(ctx)
-}
-
-// beginRefresh is refresh without waiting.
-func (a *assignment) beginRefresh() {
-	if s := a.session(); s != nil {
-		s.refreshTopology()
-	}
 }
 
 // session returns the current session, or nil.

@@ -82,49 +82,6 @@ func TestReadyWaitsForEveryPartition(t *testing.T) {
 	})
 }
 
-func TestWindowIsCompleteWithAllPartitions(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		a := owned(topology.Map{0: {End: 1, Committed: 1}, 1: {End: 1, Committed: 1}}, []int64{0, 1}, []int64{0, 1})
-		w := &window{rules: &rules{Spec: &Spec{FIFO: true}}, assignment: a, changes: a.changes, loaded: make(map[int64]bool)}
-		if _, complete := w.missing(); complete {
-			t.Fatal("the window is complete before the topic is described")
-		}
-		w.expect(a.partitions)
-		w.cover(0)
-		complete := false
-		go func() { complete = w.awaitComplete(t.Context()) == nil }()
-		synctest.Wait()
-		if complete {
-			t.Fatal("the window is complete without partition 1")
-		}
-		w.cover(1)
-		synctest.Wait()
-		if !complete {
-			t.Error("the window is not complete with both partitions")
-		}
-		w.uncover(0)
-		missing, _ := w.missing()
-		if id, found := a.unattended(missing); found {
-			t.Errorf("partition %d is to be loaded although its owner loads it", id)
-		}
-		a.owners = nil
-		a.ownerChanged()
-		if id, found := a.unattended(missing); !found || id != 0 {
-			t.Errorf("to be loaded: partition %d, %t", id, found)
-		}
-
-		var err error
-		go func() { err = w.awaitComplete(t.Context()) }()
-		synctest.Wait()
-		a.fail(ErrMoved)
-		synctest.Wait()
-		if !errors.Is(err, ErrMoved) {
-			t.Errorf("a send that waits for the window of a stopped queue gets %v", err)
-		}
-	})
-}
-
-// A change between a waiter's check and its wait must wake it.
 func TestBroadcastMissesNoChange(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)

@@ -229,7 +229,7 @@ func (a *audit) slowTarget() {
 // dropMoved forgets the messages that the dead-letter queue holds.
 func (a *audit) dropMoved() {
 	a.retry("reading the dead letters", func(context.Context) error {
-		return a.w.eachDead(a.q, func(_ int64, m *ydb.Message) { delete(a.unfinished, string(m.Data)) })
+		return a.w.eachMessage(a.q.dead, nil, func(_ int64, m *ydb.Message) { delete(a.unfinished, string(m.Data)) })
 	})
 }
 
@@ -238,9 +238,9 @@ func (a *audit) check() {
 	sleep(context.Background(), time.Second)
 	c := a.gateway().consumer
 	sources := []func(context.Context) (consumer.Counts, error){
-		func(ctx context.Context) (consumer.Counts, error) { return c.Counts(ctx, a.q.current()) },
+		func(ctx context.Context) (consumer.Counts, error) { return c.Counts(ctx, a.gateway().spec(a.q)) },
 		func(ctx context.Context) (consumer.Counts, error) {
-			o := c.Overview(ctx, a.q.current())
+			o := c.Overview(ctx, a.gateway().spec(a.q))
 			if !o.Complete {
 				return o.Counts, errors.Join(append(o.Troubles, errors.New("the overview is incomplete"))...)
 			}

@@ -12,22 +12,25 @@ import (
 	"sqsgate/partition"
 )
 
-// backlogGroups is the number of groups in the backlog of a FIFO queue.
-const backlogGroups = 40
+const (
+	// backlogGroups is the number of groups in the backlog of a FIFO queue.
+	backlogGroups = 40
+	// backlogPadding makes a plan's initial messages so large that only a part is read ahead.
+	backlogPadding = 400
+)
 
-// backlog stores a plan's initial messages before the clients start. They are large enough that only a
-// part is read ahead.
-func (w *world) backlog(q *simQueue) {
+// fill stores a backlog while no fault is active. Its bodies and IDs begin with name.
+func (w *world) fill(q *simQueue, name string, count, padding int) {
 	g := w.gateways[0]
-	pad := strings.Repeat(".", 400)
-	for from := 0; from < w.plan.backlog; from += 1000 {
+	pad := strings.Repeat(".", padding)
+	for from := 0; from < count; from += 1000 {
 		sleep(context.Background(), 2*time.Second) // stays within the partition's write quota
 		var messages []*simMessage
 		var list []partition.Message
-		for i := from; i < min(from+1000, w.plan.backlog); i++ {
-			m := &simMessage{queue: q, body: fmt.Sprintf("%s-backlog-%d%s", q.name, i, pad), delay: q.spec.Settings.Delay}
+		for i := from; i < min(from+1000, count); i++ {
+			m := &simMessage{queue: q, via: g, body: fmt.Sprintf("%s-backlog-%d%s", name, i, pad), delay: q.spec.Settings.Delay}
 			if q.fifo {
-				m.group, m.deduplication = fmt.Sprint("b", i%backlogGroups), fmt.Sprint(q.name, "-backlog-", i)
+				m.group, m.deduplication = fmt.Sprint("b", i%backlogGroups), fmt.Sprint(name, "-backlog-", i)
 			}
 			w.h.sending(m, g.name)
 			record, err := codec.Encode(&codec.Message{Body: []byte(m.body), GroupID: m.group, DeduplicationID: m.deduplication, DelaySeconds: -1})
@@ -40,7 +43,7 @@ func (w *world) backlog(q *simQueue) {
 			if r.Err != nil {
 				w.t.Fatalf("seed %d: writing the backlog: %v", w.seed, r.Err)
 			}
-			w.h.stored(messages[i], place{r.Partition, r.Offset}, false, r.Located)
+			w.h.stored(messages[i], place{r.Partition, r.Offset}, false)
 			w.h.end(&messages[i].send, done, nil)
 			g.consumer.Wrote(q.topic, r.Partition, r.Offset)
 		}

@@ -24,6 +24,10 @@ type call struct {
 	place *list.Element
 	// expired means that the poll timed out while an owner had it. It is guarded like place.
 	expired bool
+	// byMarks marks the purge of a FIFO partition without a generation.
+	byMarks bool
+	// beforeSplit makes the call fail if the partition's children can have inherited from it.
+	beforeSplit bool
 	// watch marks a long poll that leases nothing; see Queue.Watch.
 	watch bool
 	// leased holds the deliveries of a receive. The owner converts them to received once they

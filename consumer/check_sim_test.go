@@ -1,7 +1,6 @@
 package consumer_test
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -37,12 +36,9 @@ func (c *check) run() {
 			ids[m.id()] = append(ids[m.id()], m)
 		}
 	}
-	for _, list := range ids {
-		c.deduplication(list)
-		c.oneID(list)
-	}
+	c.deduplication(c.w.queues[1], c.h.order)
 	for _, m := range c.h.order {
-		c.durable(m, ids)
+		c.durable(m)
 	}
 	for _, list := range groups {
 		c.group(list, ids)
@@ -223,7 +219,7 @@ func (r *simReceive) mayHaveLost(h *history, m *simMessage, seen moment) bool {
 	if reopenedPartition.covers(!m.placed || h.openedBetween(journal, r.from, seen)) {
 		return true
 	}
-	return failed && lateReturn.covers(h.stalledBetween(journal, r.from, r.to, r.visibility))
+	return failed && lateReturn.covers(h.stalledBetween(journal, r.from, r.to, r.visibility) || h.rereadMayOutlastLease(r))
 }
 
 // mayHaveCount reports whether the message may have been received n times.
@@ -293,82 +289,35 @@ func (m *simMessage) mayBeDeleted(at moment) bool {
 	})
 }
 
-// mayBeRepeated reports whether the message may be a duplicate of an earlier one within the
-// deduplication window, and so is never delivered. A send that knows its own offset decides that.
+// mayBeRepeated reports whether the message may be a duplicate of another one, and so is never delivered. A write with an
+// unknown outcome may be stored at any time. Whether a duplicate is dropped rightly is for idCheck to decide.
 func (m *simMessage) mayBeRepeated(ids map[string][]*simMessage) bool {
-	if m.send.verdict == done && !m.located {
-		return m.duplicate
-	}
-	return slices.ContainsFunc(ids[m.id()], func(o *simMessage) bool {
-		return o != m && !o.duplicate && o.send.verdict != refused && o.send.from.before(m.send.to) &&
-			repeatedSend.covers(m.send.from.at.Sub(o.send.to.at) < 5*time.Minute)
+	return m.duplicate || slices.ContainsFunc(ids[m.id()], func(o *simMessage) bool {
+		recent := o.send.verdict == unknown || m.send.from.at.Sub(o.send.to.at) < idLifetime
+		return o != m && o.foreign == m.foreign && !o.duplicate && o.send.verdict != refused && o.send.from.before(m.send.to) && repeatedSend.covers(recent)
 	})
 }
 
-// durable checks I1 and that everything is drained in the end.
-func (c *check) durable(m *simMessage, ids map[string][]*simMessage) {
+// mayBeInDroppedTarget reports whether a message may have moved to a dead-letter topic that was dropped before a moment.
+func (c *check) mayBeInDroppedTarget(m *simMessage, at moment) bool {
+	return m.mayHaveMoved(c.h) && c.h.droppedBetween(m.queue, m.send.from, at)
+}
+
+// durable checks I1 and that everything is drained in the end. idCheck.noneLost checks the messages of the FIFO queue
+// that were never delivered.
+func (c *check) durable(m *simMessage) {
 	end := moment{c.h.moments + 1, time.Now()}
-	if m.queue.deleted.Load() || m.mayHaveMoved(c.h) && c.h.droppedBetween(m.queue, m.send.from, end) {
+	if m.queue.deleted.Load() || c.mayBeInDroppedTarget(m, end) || m.queue.fifo && len(m.deliveries) == 0 {
 		return
 	}
 	if m.duplicate || m.send.verdict != done || len(m.dead) > 0 || m.mayBeDeleted(end) || c.mayBePurged(m, end) || c.mayBeExpired(m, end) {
 		return
 	}
-	if m.queue.fifo && len(m.deliveries) == 0 && m.mayBeRepeated(ids) {
-		if !slices.ContainsFunc(ids[m.id()], func(o *simMessage) bool {
-			return len(o.deliveries) > 0 || len(o.dead) > 0 || c.mayBePurged(o, end) || c.mayBeExpired(o, end)
-		}) {
-			c.violation("I1 durability", ids[m.id()], "none of the messages with the id was delivered")
-		}
-		return
-	}
 	if len(m.deliveries) == 0 {
-		sameID := ids[m.id()]
-		if !m.queue.fifo {
-			sameID = []*simMessage{m}
-		}
-		c.violation("I1 durability", sameID, "%s was never delivered", m.body)
+		c.violation("I1 durability", []*simMessage{m}, "%s was never delivered", m.body)
 		return
 	}
 	c.violation("I1 durability", []*simMessage{m}, "not delivered any more, though nobody deleted it")
-}
-
-// deduplication checks I7 for the messages with one deduplication ID.
-func (c *check) deduplication(list []*simMessage) {
-	var delivered []*simMessage
-	for _, m := range list {
-		if len(m.deliveries) > 0 {
-			delivered = append(delivered, m)
-		}
-	}
-	slices.SortFunc(delivered, func(a, b *simMessage) int { return a.written.Compare(b.written) })
-	for i := 1; i < len(delivered); i++ {
-		a, b := delivered[i-1], delivered[i]
-		if b.written.Sub(a.written) >= 5*time.Minute-clockStep || c.mayBePurged(a, b.send.to) {
-			continue
-		}
-		c.violation("I7 deduplication", []*simMessage{a, b}, "both were delivered, written %v apart", b.written.Sub(a.written))
-	}
-}
-
-// oneID checks that all acknowledged sends of one deduplication ID report the same position, which is the
-// message ID, unless a purge or the end of the deduplication interval may lie between them.
-func (c *check) oneID(list []*simMessage) {
-	original := list[0]
-	var first *simMessage
-	for _, m := range list {
-		if m.send.verdict != done || original.queue.deleted.Load() {
-			continue
-		}
-		if m.send.to.at.Sub(original.send.from.at) >= 5*time.Minute-clockStep || c.mayBePurged(original, m.send.to) {
-			return
-		}
-		first = cmp.Or(first, m)
-		if m.reported != first.reported {
-			c.violation("I7 deduplication", []*simMessage{first, m}, "the sends have reported %v and %v", first.reported, m.reported)
-			return
-		}
-	}
 }
 
 // depth returns how many splits led to the partition of a placed message.

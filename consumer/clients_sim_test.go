@@ -32,7 +32,20 @@ func (p *producer) run(ctx context.Context) {
 		if p.q.fifo && len(p.recent) > 0 && p.rnd.IntN(12) == 0 {
 			p.send(ctx, p.recent[p.rnd.IntN(len(p.recent))])
 		}
+		if m := p.expiring(); m != nil {
+			p.send(ctx, m)
+		}
 	}
+}
+
+// expiring returns an earlier message whose ID is about to expire or has just expired, or nil.
+func (p *producer) expiring() *simMessage {
+	for _, m := range p.recent {
+		if (time.Since(m.send.from.at)-idLifetime).Abs() < nearExpiry && p.rnd.IntN(3) == 0 {
+			return m
+		}
+	}
+	return nil
 }
 
 // send sends a new message or retries an old one. It returns the message if the outcome is unknown.
@@ -58,10 +71,8 @@ func (p *producer) send(ctx context.Context, again *simMessage) *simMessage {
 	if p.q.fifo {
 		g = p.w.pickFor(p.q, p.rnd)
 	}
-	p.w.h.sending(m, g.name)
-	out := codec.Message{Body: []byte(m.body), GroupID: m.group, DeduplicationID: m.deduplication, DelaySeconds: own}
-	verdict, err := g.send(ctx, p.w.h, p.q, m, &out)
-	p.w.h.end(&m.send, verdict, err)
+	m.foreign = p.q.fifo && p.rnd.IntN(10) == 0
+	verdict := g.submit(ctx, m, own, m.foreign && p.rnd.IntN(2) == 0)
 	if p.q.fifo && again == nil {
 		p.recent = append(p.recent, m)
 	}
@@ -71,13 +82,40 @@ func (p *producer) send(ctx context.Context, again *simMessage) *simMessage {
 	return nil
 }
 
+// submit sends a message with its own delay in seconds, or -1, and records that. With private, a Topic API writer hides
+// its ID from the server.
+func (g *gateway) submit(ctx context.Context, m *simMessage, delay int, private bool) verdict {
+	q := m.queue
+	out := codec.Message{Body: []byte(m.body), GroupID: m.group, DeduplicationID: m.deduplication, DelaySeconds: delay}
+	send := g.send
+	if m.foreign {
+		out.PrivateDeduplication = private
+		send = g.writeAsTopicClient
+	}
+	m.via = g
+	g.w.h.sending(m, g.name)
+	verdict, err := send(ctx, q, m, &out)
+	g.w.h.end(&m.send, verdict, err)
+	return verdict
+}
+
 // send stores a message as the gateway's SendMessage does.
-func (g *gateway) send(ctx context.Context, h *history, q *simQueue, m *simMessage, out *codec.Message) (verdict, error) {
+func (g *gateway) send(ctx context.Context, q *simQueue, m *simMessage, out *codec.Message) (verdict, error) {
 	var results []partition.Result
+	beganOutdated := q.fifo && g.outdated(q) // The send keeps its generation while it waits for another with its ID.
 	write := func(records []partition.Message) []partition.Result {
+		if beganOutdated || q.fifo && g.outdated(q) {
+			m.outdated = true
+			g.w.hits.Add(staleGeneration, 1)
+		}
 		results = g.pool.Write(ctx, partition.Topic{Path: q.topic, FIFO: q.fifo}, records)
-		if r := results[0]; r.Err == nil {
+		r := &results[0]
+		if r.Err == nil {
+			g.w.h.acknowledge(m)
 			g.consumer.Wrote(q.topic, r.Partition, r.Offset)
+		}
+		if r.Pending != nil {
+			r.Pending = g.watch(m, r.Pending)
 		}
 		return results
 	}
@@ -101,8 +139,22 @@ func (g *gateway) send(ctx context.Context, h *history, q *simQueue, m *simMessa
 	}
 	at := place{first.Partition, first.Offset}
 	duplicate := results == nil || at != place{results[0].Partition, results[0].Offset}
-	h.stored(m, at, duplicate, !duplicate && results[0].Located)
+	g.w.h.stored(m, at, duplicate)
 	return done, nil
+}
+
+// watch passes on the outcome of a write that has outlived its request, and records it.
+func (g *gateway) watch(m *simMessage, pending <-chan partition.Result) <-chan partition.Result {
+	abandoned := time.Now()
+	outcome := make(chan partition.Result, 1)
+	go func() {
+		r := <-pending
+		if r.Err == nil && time.Since(abandoned) < time.Minute { // The consumer waits no longer.
+			g.w.h.acknowledge(m)
+		}
+		outcome <- r
+	}()
+	return outcome
 }
 
 // receiver is a client that receives and settles.
@@ -269,12 +321,16 @@ func outcomeOf(err error) verdict {
 }
 
 // purge empties a queue.
-func (w *world) purge(ctx context.Context, q *simQueue, rnd *rand.Rand) {
+func (w *world) purge(ctx context.Context, q *simQueue, rnd *rand.Rand) verdict {
+	return w.purgeAt(ctx, q, w.pickFor(q, rnd))
+}
+
+func (w *world) purgeAt(ctx context.Context, q *simQueue, g *gateway) verdict {
 	p := &simPurge{queue: q}
-	g := w.pickFor(q, rnd)
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
 	w.h.purging(p, g.name)
 	err := g.queue(q).Purge(ctx)
 	w.h.end(&p.request, outcomeOf(err), err)
+	return outcomeOf(err)
 }

@@ -147,7 +147,7 @@ func (c *check) mayBeInDeadLetters(m *simMessage, at moment) bool {
 	}
 	// The dead letters of a topic that was dropped are not all known.
 	end := moment{c.h.moments + 1, time.Now()}
-	return m.mayHaveMoved(c.h) && c.h.droppedBetween(m.queue, m.send.from, end)
+	return c.mayBeInDroppedTarget(m, end)
 }
 
 // sessionsNameFrontier checks I20: every read session names its partitions, and none of them has an

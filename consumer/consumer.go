@@ -18,6 +18,7 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Scheme_V1"
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Topic_V1"
 
+	"sqsgate/consumer/internal/dedup"
 	"sqsgate/consumer/internal/fetch"
 	"sqsgate/consumer/internal/topology"
 	"sqsgate/consumer/journal"
@@ -72,6 +73,9 @@ type Options struct {
 	// record of a higher level. Below level 4, moves use the producer IDs that earlier gateways know,
 	// and their targets do not split. The default is the latest level.
 	Level func() format.Level
+	// LevelIsFixed means that Level never reaches 6, because the program was written for release 0.4 or an earlier one.
+	// Upgraded implies it. A FIFO queue is then purged as if it had no Spec.Generations.
+	LevelIsFixed bool
 	// Upgraded, if set, reports whether the format level is 4 rather than 3.
 	//
 	// Deprecated: Use Level, which overrides it.
@@ -100,6 +104,7 @@ func (o Options) withDefaults() Options {
 	o.MaxAnswerBytes = cmp.Or(o.MaxAnswerBytes, 16<<20)
 	if o.Level == nil {
 		o.Level = format.FromUpgraded(o.Upgraded)
+		o.LevelIsFixed = o.Upgraded != nil
 	}
 	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
 	return o
@@ -139,7 +144,7 @@ type Consumer struct {
 	describes    *sharedDescribes // for sharded queues
 	delayed      *budget          // number of delayed messages
 	memory       *budget          // bytes of received messages
-	ids          *idBudget
+	ids          *dedup.Budget
 	pendingMoves pendingMoves
 	skew         *skewMonitor
 	confirmer    *confirmer
@@ -189,7 +194,7 @@ func New(opts Options) (*Consumer, error) {
 		frontier:   topology.Map.Frontier,
 		skew:       newSkewMonitor(&opts),
 		confirmer:  &confirmer{source: opts.Retention, log: opts.Logger},
-		ids:        newIDBudget(opts.DeduplicationBytes, opts.Logger),
+		ids:        dedup.NewBudget(opts.DeduplicationBytes, opts.Logger),
 		journals:   journal.Topics{Topics: opts.Topics, Scheme: opts.Scheme, Logger: opts.Logger},
 		describes:  new(sharedDescribes),
 		bodies:     newBodyBudget(opts.BodyCacheBytes, opts.ReadQuota),

@@ -1,16 +1,12 @@
 package consumer_test
 
 import (
-	"errors"
-	"strings"
 	"testing"
 	"time"
 
-	"sqsgate/codec"
-	"sqsgate/consumer"
 	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testserver"
-	"sqsgate/partition"
+	"sqsgate/topicd"
 )
 
 // wantNoRead sends a message, and checks that the send neither reads nor waits for the readahead.
@@ -27,14 +23,13 @@ func (g *fifoGateway) wantNoRead(id string) {
 // writeForeign stores a message of another writer.
 func (f *succession) writeForeign() { f.write(0, message{body: "foreign", group: "backlog"}) }
 
-func TestStableOwnerDoesNotReadTheMessagesOfOthers(t *testing.T) {
+func TestSendDoesNotReadTheMessagesOfOthers(t *testing.T) {
 	for _, owner := range []string{"the first owner", "a successor"} {
 		t.Run(owner, func(t *testing.T) {
-			inFailover(t, testserver.NoProfile, "queue", func(t *testing.T, f *succession) {
+			inFailover(t, testserver.NoProfile, "queue", func(_ *testing.T, f *succession) {
 				g := f.takeOver()
 				if owner == "a successor" {
 					g = f.takeOver()
-					after(t, 5*time.Minute)
 				}
 				g.send("first", "first")
 				f.fillReadahead(0)
@@ -66,100 +61,82 @@ func TestSendBehindOthersTakesOneRoundTrip(t *testing.T) {
 	})
 }
 
-func TestSuccessorReadsTheBacklogInTheBackground(t *testing.T) {
-	inFailover(t, testserver.NoProfile, "queue", func(t *testing.T, f *succession) {
-		f.takeOver()
-		g := f.takeOver()
-		g.send("first", "first")
-		f.fillReadahead(0)
-		after(t, 2*time.Second)
-		g.wantNoRead("behind the backlog")
-	})
+// foreign returns a message of a Topic API writer with the ID "d". The server does not check a private one.
+func foreign(body string, private bool) message {
+	return message{body: body, group: "g", deduplication: "d", private: private, foreign: true}
 }
 
-// The proof that began with the write has succeeded before the takeover.
-func TestFormerOwnerDoesNotSkipItsSuccessorsSend(t *testing.T) {
-	inFailover(t, testserver.NoProfile, "messageGroup", func(t *testing.T, f *succession) {
-		former := f.takeOver()
-		f.fillReadahead(0)
-		former.send("finds the others", "m")
-		after(t, 2*time.Second) // Its ID is journaled, so no append reveals the takeover.
-		wantRejected(t, former.sendAfter("x", "X", func() {
-			after(t, 10*time.Millisecond)
-			f.control.Silence("StreamWrite", journalPath()) // The former owner does not notice the fence.
-			f.takeOver().send("x", "X")
-		}))
-	})
-}
-
-func TestRetryFindsAFailedWriteAmongTheMessagesOfOthers(t *testing.T) {
-	inFailover(t, testserver.NoProfile, "messageGroup", func(t *testing.T, f *succession) {
-		g := f.takeOver()
-		f.fillReadahead(0)
-		var first consumer.Written
-		g.q.Send(t.Context(), batchOf("x"), func(records []partition.Message) []partition.Result {
-			stored := g.pool.Write(t.Context(), partition.Topic{Path: topic, FIFO: true}, records)[0]
-			testcheck.Must(t, stored.Err)
-			first = consumer.Written{Offset: stored.Offset}
-			g.send("skips the message", "m")
-			return []partition.Result{{Err: partition.ErrUnavailable}}
+func TestOtherWritersMessageSuppressesNoSend(t *testing.T) {
+	for _, then := range []string{"nothing", "a takeover", "a split"} {
+		t.Run("followed by "+then, func(t *testing.T) {
+			inEachFailover(t, func(t *testing.T, f *succession) {
+				g := f.takeOver()
+				f.write(0, foreign("foreign", false))
+				after(t, time.Second)
+				if then == "a split" {
+					testcheck.Must(t, f.control.Split(topic, 0))
+				}
+				if then != "nothing" {
+					g = f.takeOver()
+				}
+				first := g.send("d", "send")
+				wantSame(t, g.send("d", "again"), first)
+				g.drain("foreign", "send")
+			})
 		})
-		wantSame(t, g.send("x", "retry"), first)
-	})
-}
-
-// batchOf returns messages of one group whose bodies are their IDs in upper case.
-func batchOf(ids ...string) (messages []codec.Message) {
-	for _, id := range ids {
-		messages = append(messages, codec.Message{Body: []byte(strings.ToUpper(id)), GroupID: "g", DeduplicationID: id, DelaySeconds: -1})
 	}
-	return messages
 }
 
-// sendBatch sends messages, and calls meanwhile between the check of their IDs and their write.
-func (g *fifoGateway) sendBatch(messages []codec.Message, meanwhile func()) []consumer.Written {
-	ctx := g.s.t.Context()
-	return g.q.Send(ctx, messages, func(records []partition.Message) []partition.Result {
-		meanwhile()
-		return g.pool.Write(ctx, partition.Topic{Path: topic, FIFO: true}, records)
-	})
-}
-
-func TestGatewayWithoutAMandateWritesOnlyAfterAProof(t *testing.T) {
-	inFailover(t, testserver.NoProfile, "queue", func(t *testing.T, f *succession) {
-		former := f.takeOver()
-		f.routing.with(func() { former.home.without = true })
-		former.send("owned", "owned")
-		after(t, 2*time.Second) // Its ID is journaled, so no append reveals the takeover.
-		next := f.takeOver()
-		wantRejected(t, former.sendAfter("lost", "lost", func() { t.Error("the former owner began a write") }))
-		next.drain("owned")
-	})
-}
-
-func TestBatchWritesNothingBehindAnUnprovenDuplicate(t *testing.T) {
-	inFailover(t, testserver.NoProfile, "messageGroup", func(t *testing.T, f *succession) {
+func TestSendSuppressesNoMessageOfAnotherWriter(t *testing.T) {
+	inFailover(t, topicd.Profile251, "queue", func(_ *testing.T, f *succession) {
 		g := f.takeOver()
-		g.send("x", "old")
-		undo := f.control.HoldAcks(journalPath())
-		written := g.sendBatch(batchOf("x", "y"), func() { t.Error("y was written before x was known to be a duplicate") })
-		undo()
-		wantRejected(t, written[0])
-		wantRejected(t, written[1])
+		g.send("d", "send")
+		f.write(0, foreign("foreign", false))
+		g.drain("send", "foreign")
 	})
 }
 
-func TestOvertakenEntryIsNotRetryable(t *testing.T) {
-	inFailover(t, testserver.NoProfile, "messageGroup", func(t *testing.T, f *succession) {
-		var next *fifoGateway
-		written := f.takeOver().sendBatch(batchOf("x", "y"), func() {
-			next = f.takeOver()
-			next.send("x", "old")
-			next.purge()
-		})
-		if err := written[0].Err; !errors.Is(err, consumer.ErrInDoubt) || errors.Is(err, consumer.ErrUnavailable) {
-			t.Errorf("the first entry got %v, want only ErrInDoubt", err)
-		}
-		next.drain("Y")
+func TestOtherWritersAreComparedWithinTheirPartition(t *testing.T) {
+	inFailover(t, testserver.NoProfile, "queue", func(t *testing.T, f *succession) {
+		g := f.takeOver()
+		f.write(0, foreign("first", true), foreign("copy", true))
+		g.drain("first")
+		g = f.takeOver()
+		f.write(0, foreign("copy after a takeover", true))
+		g.drain()
+		g.purge()
+		f.write(0, foreign("after the purge", true))
+		g.drain("after the purge")
+		testcheck.Must(t, f.control.Split(topic, 0))
+		f.write(1, foreign("in the child", true))
+		g.drain("in the child")
+	})
+}
+
+// The owner drops a message of another writer. That message must not make a send a duplicate after its original has expired.
+func TestSendRepeatsTheIDOfAnotherWritersDroppedCopy(t *testing.T) {
+	inFailover(t, topicd.ProfileNewest, "queue", func(t *testing.T, f *succession) {
+		g := f.takeOver()
+		f.write(0, foreign("original", true))
+		g.keepInUse(t, 4*time.Minute)
+		f.write(0, foreign("copy", false))
+		g.drain("original")
+		g.keepInUse(t, 90*time.Second)
+		g.send("d", "send")
+		g.drain("send")
+	})
+}
+
+// The purged message comes back, because its offset was not committed. Its ID must stay cleared.
+func TestPurgedMessageOfAnotherWriterIsNoOriginalAfterADroppedJournal(t *testing.T) {
+	inFailover(t, testserver.NoProfile, "queue", func(t *testing.T, f *succession) {
+		g := f.takeOver()
+		f.write(0, foreign("purged", true))
+		g.purge()
+		f.dropTopic(journalPath())
+		g = f.takeOver()
+		after(t, time.Millisecond)
+		f.write(0, foreign("new", true))
+		g.drain("purged", "new")
 	})
 }

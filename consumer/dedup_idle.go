@@ -3,12 +3,14 @@ package consumer
 import (
 	"context"
 	"time"
+
+	"sqsgate/consumer/internal/dedup"
 )
 
 const (
 	// idleAfter is how long after the last message of a FIFO partition its deduplication
 	// IDs are freed.
-	idleAfter = deduplicationWindow + time.Minute
+	idleAfter = dedup.Interval + time.Minute
 	// clockSlack is how far the server's clock may be behind.
 	clockSlack = time.Minute
 	// A partition with manyIDs frees the expired ones every idleStep until then, because the budget
@@ -46,7 +48,7 @@ func (ep *epoch) idle(now int64) {
 		return
 	}
 	ep.scheduleIdle(now)
-	ep.window.expire(now)
+	ep.window.Expire()
 	ep.spawn(func(ctx context.Context) {
 		end, err := ep.source.End(ctx)
 		if err != nil {

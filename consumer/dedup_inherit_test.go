@@ -10,6 +10,7 @@ import (
 
 	"sqsgate/consumer"
 	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testserver"
 	"sqsgate/internal/testsize"
 	"sqsgate/topicd"
 )
@@ -21,7 +22,7 @@ func hidden(body, group string) message {
 }
 
 func (s *stack) perGroup() *consumer.Queue {
-	of := spec(true)
+	of := s.fifoSpec()
 	of.Settings.DeduplicationPerGroup = true
 	return s.c.Queue(of)
 }
@@ -316,4 +317,24 @@ func TestPurgeInTheMiddleOfAParent(t *testing.T) {
 			})
 		}
 	}
+}
+
+// Child 2 shares a journal partition with its finished parent, and writes a snapshot before child 1 has opened.
+func TestSiblingDoesNotTrimTheIDsOfTheParent(t *testing.T) {
+	inFailover(t, testserver.NoProfile, "messageGroup", func(t *testing.T, f *succession) {
+		f.spec.MaxPartitions = 32 // two journal partitions
+		g := f.takeOver()
+		g.send("d", "first")
+		g.drain("first")
+		f.routing.move("nobody")
+		after(t, 2*time.Second)
+		testcheck.Must(t, f.control.Split(topic, 0))
+		allowFences := f.failFences(1)
+		g = f.takeOver()
+		after(t, 5*time.Second)
+		allowFences()
+		f.write(1, hidden("copy", "g"), message{body: "next", group: "g", deduplication: "e"})
+		after(t, 30*time.Second)
+		g.drain("next")
+	})
 }

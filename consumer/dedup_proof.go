@@ -3,123 +3,132 @@ package consumer
 import (
 	"context"
 	"fmt"
+	"slices"
 
+	"sqsgate/consumer/internal/dedup"
 	"sqsgate/consumer/lease"
 )
 
-// proofs shows that this process still owned partitions during a send, so that no other gateway can have
-// purged them before the send began (ADR 23). It is not safe for concurrent use.
-type proofs struct {
-	assignment *assignment
-	window     *window
-	interrupts int64 // the window's, when the send began
-	calls      map[*owner]*call
-}
+var (
+	// errPurged means that a purge has cleared an entry since it was looked up.
+	errPurged   = fmt.Errorf("%w: the queue was purged during the send", ErrUnavailable)
+	errNotOwner = fmt.Errorf("%w: another gateway may have taken the queue over", ErrUnavailable)
+)
 
-// anew returns proofs for the same send that begin later than those of p.
-func (p *proofs) anew() proofs {
-	return proofs{assignment: p.assignment, window: p.window, interrupts: p.interrupts}
-}
-
-// newProof returns a call that changes nothing, and completes after a journal append.
-func newProof() *call { return newCall(lease.Input{Kind: lease.Tick}) }
-
-// begin starts the proof for a partition, unless it has begun. It returns nil if no owner is serving.
-func (p *proofs) begin(partition int64) *call {
-	o := p.witness(partition)
-	if o == nil {
-		return nil
-	}
-	if p.calls[o] != nil {
-		return p.calls[o]
-	}
-	c := newProof()
-	o.submit(c)
-	if p.calls == nil {
-		p.calls = make(map[*owner]*call)
-	}
-	p.calls[o] = c
-	return c
-}
-
-// witness returns the owner whose append stands for a partition: its own, a descendant's, or else any. Another
-// gateway fences all partitions that it can open before it purges.
-func (p *proofs) witness(partition int64) *owner {
-	if o := p.assignment.of(partition); o != nil && o.serving.Load() {
-		return o
-	}
-	for _, o := range p.assignment.descendants(partition) {
-		if o.serving.Load() {
-			return o
+// confirm returns nil if the send may respond with its duplicates and write its new messages. Without a mandate it
+// needs a proof even if there is no duplicate, so that a former owner begins no write after a takeover.
+func (s *send) confirm(ctx context.Context) error {
+	var firsts []dedup.Position
+	for _, r := range s.reservations {
+		if r.Duplicate {
+			firsts = append(firsts, r.First)
 		}
 	}
-	if owners := p.assignment.serving(); len(owners) > 0 {
-		return owners[0]
+	if len(firsts) > 0 {
+		return s.queue.confirmDuplicates(ctx, s.generation, firsts)
+	}
+	if s.queue.ownership.mandated() {
+		return nil
+	}
+	return s.queue.proveOwnership(ctx)
+}
+
+// confirmDuplicates shows that no gateway had purged the first messages of duplicates when their send began. Only the
+// stored generation can show that, because a purge does not fence a finished partition. A purge without a generation
+// leaves its marks in the journals, so the owners of those must be serving.
+func (q *Queue) confirmDuplicates(ctx context.Context, generation uint64, firsts []dedup.Position) error {
+	var provers []*owner
+	for _, first := range firsts {
+		if err := q.awaitPartition(ctx, first.Partition); err != nil {
+			return err
+		}
+		for _, o := range q.assignment.provers(first.Partition) {
+			if o == nil || !o.serving.Load() {
+				return fmt.Errorf("%w: partition %d has the earlier message with this deduplication ID, and is not served", ErrUnavailable, first.Partition)
+			}
+			if !slices.Contains(provers, o) {
+				provers = append(provers, o)
+			}
+		}
+	}
+	proofs := beginProofs(provers)
+	if err := q.rules.generation.catchUp(ctx); err != nil {
+		return err
+	}
+	if err := awaitProofs(ctx, proofs); err != nil {
+		return err
+	}
+	if err := q.awaitWindow(ctx); err != nil { // A partition that was reopened meanwhile brings its marks.
+		return err
+	}
+	if q.rules.generation.known() != generation || slices.ContainsFunc(firsts, q.window.Purged) {
+		return errPurged
 	}
 	return nil
 }
 
-// confirm is await for a response that depends on a partition's purge mark. A mark that was read without a fence
-// may be older than the witness's epoch, so the owners whose journals hold the mark must be serving.
-func (p *proofs) confirm(ctx context.Context, partition int64) error {
-	if _, err := p.assignment.owner(ctx, partition); err != nil && !p.marksSettled(ctx, partition) {
-		return fmt.Errorf("%w: partition %d may have been purged while it was not served here", ErrUnavailable, partition)
+// awaitPartition opens a partition that a send has reached before the session has described it.
+func (q *Queue) awaitPartition(ctx context.Context, partition int64) error {
+	if _, _, known := q.assignment.lookup(partition); known {
+		return nil
 	}
-	return p.await(ctx, partition)
+	if err := q.assignment.refresh(ctx); err != nil {
+		return q.assignment.rejection()
+	}
+	return q.awaitWindow(ctx)
 }
 
-// dropped reports whether the owner of a message has dropped it as a duplicate. Its error is ErrUnavailable.
-func (p *proofs) dropped(ctx context.Context, at position) (bool, error) {
-	o := p.witness(at.partition)
-	if o == nil {
-		return false, ErrUnavailable
+// provers returns the owners whose journals would show a purge of a partition. One of them has an active partition,
+// because a successor fences no finished one. That element is nil if there is no such owner.
+func (a *assignment) provers(partition int64) []*owner {
+	placed, own, known := a.lookup(partition)
+	switch {
+	case !known:
+		return []*owner{nil}
+	case own == nil || own.corrupt():
+		return []*owner{a.activeOwnerNear(partition)}
+	case placed.Active:
+		return []*owner{own}
+	default:
+		return []*owner{own, a.activeOwnerNear(partition)}
 	}
-	var duplicate bool
-	asked := o.inspect(func(ep *epoch) {
-		if o.partition == at.partition {
-			duplicate = ep.machine.Duplicate(at.offset)
-		} else {
-			duplicate = ep.machine.AncestorDuplicate(at.partition, at.offset)
-		}
-	})
-	if !asked.wait(ctx) {
-		return false, ErrUnavailable
-	}
-	return duplicate, nil
 }
 
-// marksSettled reports whether the window has the purge mark of a partition that is not served. That of a finished
-// partition is journaled by its descendants. No gateway can journal a purge in a corrupt journal.
-func (p *proofs) marksSettled(ctx context.Context, partition int64) bool {
-	placed, own, known := p.assignment.lookup(partition)
-	if own != nil && own.corrupt() {
-		return true
-	}
-	if !known || !placed.Finished() {
-		return false
-	}
-	for _, o := range p.assignment.descendants(partition) {
-		if !o.corrupt() && p.window.awaitInherited(ctx, o) != nil {
-			return false
+// activeOwnerNear returns an owner that serves an active partition, or nil. It prefers the descendants of a partition.
+func (a *assignment) activeOwnerNear(partition int64) *owner {
+	for _, o := range slices.Concat(a.descendants(partition), a.serving()) {
+		if placed, _, _ := a.lookup(o.partition); placed.Active && o.serving.Load() {
+			return o
 		}
 	}
-	return true
+	return nil
 }
 
-// await waits for the proof for a partition. Its error is ErrUnavailable.
-func (p *proofs) await(ctx context.Context, partition int64) error {
-	c := p.begin(partition)
-	if c == nil {
-		return ErrUnavailable
+// proveOwnership returns nil if this process still owns a partition of the queue (ADR 23). The error is ErrUnavailable.
+func (q *Queue) proveOwnership(ctx context.Context) error {
+	owners := q.assignment.serving()
+	if len(owners) == 0 {
+		return errNotOwner
 	}
-	select {
-	case <-c.done:
-	case <-ctx.Done():
-		return ErrUnavailable
+	return awaitProofs(ctx, beginProofs(owners[:1]))
+}
+
+// beginProofs sends each owner a call that changes nothing, and completes after a journal append.
+func beginProofs(owners []*owner) []*call {
+	proofs := make([]*call, len(owners))
+	for i, o := range owners {
+		proofs[i] = newCall(lease.Input{Kind: lease.Tick})
+		o.submit(proofs[i])
 	}
-	// An append of a later epoch says nothing about the time in between.
-	if c.err != nil || p.window.interrupts.Load() != p.interrupts {
-		return fmt.Errorf("%w: another gateway may have served the queue during the send", ErrUnavailable)
+	return proofs
+}
+
+// awaitProofs waits for the calls of beginProofs. The error is ErrUnavailable.
+func awaitProofs(ctx context.Context, proofs []*call) error {
+	for _, c := range proofs {
+		if c.wait(ctx) != nil {
+			return errNotOwner
+		}
 	}
 	return nil
 }

@@ -2,18 +2,14 @@ package consumer_test
 
 import (
 	"fmt"
-	"sync"
 	"testing"
 	"time"
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
-	"sqsgate/codec"
-	"sqsgate/consumer"
 	"sqsgate/consumer/journal"
 	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testserver"
-	"sqsgate/partition"
 	"sqsgate/topicd"
 )
 
@@ -27,22 +23,6 @@ func (f *succession) disturbFences(id int64, fault topicd.Fault) (mend func()) {
 		}
 		return fault
 	})
-}
-
-// delayFirstMessage makes reads of the topic's offset 0 take a second. begun is closed at the first one.
-func (f *succession) delayFirstMessage() (begun <-chan struct{}) {
-	reading := make(chan struct{})
-	signal := sync.OnceFunc(func() { close(reading) })
-	f.control.Intercept(func(p topicd.Passing) topicd.Fault {
-		m, _ := p.Message.(*Ydb_Topic.StreamReadMessage_FromServer)
-		data := m.GetReadResponse().GetPartitionData()
-		if p.Path != topic || len(data) == 0 || data[0].GetBatches()[0].GetMessageData()[0].GetOffset() != 0 {
-			return topicd.Fault{}
-		}
-		signal()
-		return topicd.Fault{Delay: time.Second}
-	})
-	return reading
 }
 
 // A gateway that has lost its epochs fills its window without a fence, and a successor can purge afterwards.
@@ -82,34 +62,6 @@ func TestReturningOwnerDoesNotAcknowledgeAPurgedID(t *testing.T) {
 	}
 }
 
-// A purge can turn a message into a late copy after it was read for its ID, and before that is in the window.
-func TestPurgeDuringAReadOfIDsLeavesNoIDOfALateCopy(t *testing.T) {
-	inFailover(t, testserver.NoProfile, "messageGroup", func(t *testing.T, f *succession) {
-		f.takeOver()
-		g := f.takeOver()
-		g.send("old", "old")
-		g.purge()
-		writeUnchecked := func(id string) (offset int64) {
-			m := codec.Message{Body: []byte(id), GroupID: "g", DeduplicationID: id, DelaySeconds: -1, PrivateDeduplication: true}
-			record, err := codec.EncodeChecked(&m, codec.Checked{Valid: true})
-			testcheck.Must(t, err)
-			result := g.pool.Write(t.Context(), partition.Topic{Path: topic, FIFO: true}, []partition.Message{{Group: "g", Record: record}})[0]
-			testcheck.Must(t, result.Err)
-			return result.Offset
-		}
-		f.fillReadahead(0)
-		writeUnchecked("old") // It makes the read look up purged messages.
-		original := writeUnchecked("x")
-		f.fillReadahead(0)
-		late := writeUnchecked("x")
-		<-f.delayFirstMessage()
-		testcheck.Must(t, g.q.PurgeTo(t.Context(), []consumer.Offsets{{End: original + 1}}))
-		after(t, 10*time.Second)
-		wantSame(t, g.send("x", "new X"), consumer.Written{Offset: late + 1})
-	})
-}
-
-// The purge of a finished partition is journaled only by its children.
 func TestPurgeClearsIDsThatAChildHasYetToInherit(t *testing.T) {
 	for _, sender := range []string{"the same owner", "the next owner"} {
 		t.Run("sent to "+sender, func(t *testing.T) {
@@ -120,7 +72,7 @@ func TestPurgeClearsIDsThatAChildHasYetToInherit(t *testing.T) {
 				f.routing.move("nobody")
 				after(t, time.Second)
 				testcheck.Must(t, f.control.Split(topic, 0))
-				f.delayFirstMessage()
+				f.delayReads(time.Second)
 				g = f.takeOver()
 				g.purge()
 				if sender == "the next owner" {
@@ -134,8 +86,7 @@ func TestPurgeClearsIDsThatAChildHasYetToInherit(t *testing.T) {
 	}
 }
 
-// A partition splits while a purge describes the topic. Its children inherit the IDs of a finished
-// grandparent, which has no owner that could announce the purge.
+// A partition splits while a purge describes the topic. Its children inherit the IDs of a finished grandparent.
 func TestPurgeClearsIDsThatNewChildrenHaveInherited(t *testing.T) {
 	for name, goOn := range goOnWith {
 		for _, backlog := range []bool{false, true} {
@@ -166,5 +117,95 @@ func TestPurgeClearsIDsThatNewChildrenHaveInherited(t *testing.T) {
 				})
 			})
 		}
+	}
+}
+
+// A former owner knows of no purge. It may store the message, but must not take it for a duplicate.
+func TestFormerOwnerLosesNoSendOfAPurgedID(t *testing.T) {
+	for _, firstAt := range []string{"former owner", "successor"} {
+		t.Run("first sent at the "+firstAt, func(t *testing.T) {
+			inEachFailover(t, func(t *testing.T, f *succession) {
+				former := f.takeOver()
+				if firstAt == "former owner" {
+					former.send("d", "before")
+				}
+				next := f.takeOver()
+				next.send("d", "before")
+				next.purge()
+				if written := former.sendAfter("d", "after", func() {}); written.Err != nil {
+					wantRejected(t, written)
+					next.send("d", "after")
+				}
+				next.drain("after")
+			})
+		})
+	}
+}
+
+// The successor does not fence a finished partition, so the former owner can still append to its journal.
+func TestFormerOwnerOfAFinishedPartitionLearnsOfAPurge(t *testing.T) {
+	inFailover(t, testserver.NoProfile, "messageGroup", func(t *testing.T, f *succession) {
+		former := f.takeOver()
+		former.send("d", "before")
+		former.drain("before")
+		after(t, 5*time.Second)
+		f.control.Silence("StreamRead", topic) // The former owner does not notice the split.
+		testcheck.Must(t, f.control.Split(topic, 0))
+		next := f.takeOver()
+		next.purge()
+		former.send("d", "after")
+		next.drain("after")
+	})
+}
+
+// The copy cannot be told from a former owner's new send, so it is delivered. It holds no ID.
+func TestLateCopyIsKeptAfterAPurge(t *testing.T) {
+	for _, then := range []string{"nothing", "a takeover"} {
+		t.Run("followed by "+then, func(t *testing.T) {
+			inFailover(t, testserver.NoProfile, "messageGroup", func(_ *testing.T, f *succession) {
+				release := f.takeOver().hold("x", "late X")
+				next := f.takeOver()
+				next.send("x", "X")
+				next.drain("X")
+				next.purge()
+				release()
+				if then == "a takeover" {
+					next = f.takeOver()
+				}
+				next.send("x", "new X")
+				next.drain("late X", "new X")
+			})
+		})
+	}
+}
+
+// The send overlaps with the purge, and may be removed. A later one may not be taken for its duplicate.
+func TestSendDuringAPurgeHoldsNoID(t *testing.T) {
+	inEachFailover(t, func(t *testing.T, f *succession) {
+		g := f.takeOver()
+		purged := g.purgeSlowly(t)
+		g.send("d", "during")
+		testcheck.Must(t, <-purged)
+		g.send("d", "after")
+		g.drain("during", "after")
+	})
+}
+
+func TestDroppedJournalBringsBackNoPurgedID(t *testing.T) {
+	for _, reused := range []string{"before", "after"} {
+		t.Run("the ID is reused "+reused+" the drop", func(t *testing.T) {
+			inEachFailover(t, func(t *testing.T, f *succession) {
+				g := f.takeOver()
+				g.send("d", "purged")
+				g.purge()
+				after(t, 5*time.Second)
+				if reused == "before" {
+					g.send("d", "new")
+				}
+				g = f.dropJournal(t)
+				g.send("d", "new")
+				g.drain("new")
+			})
+		})
 	}
 }

@@ -2,376 +2,17 @@ package consumer_test
 
 import (
 	"context"
-	"errors"
-	"fmt"
-	"slices"
-	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
-
-	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"sqsgate/codec"
 	"sqsgate/consumer"
-	"sqsgate/consumer/lease"
 	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testserver"
 	"sqsgate/partition"
 	"sqsgate/topicd"
 )
-
-// fifoGateway is a consumer with its own writers.
-type fifoGateway struct {
-	s    *stack
-	home *gatewayHome
-	pool *partition.Pool
-	q    *consumer.Queue
-}
-
-// succession is a FIFO queue whose owner can be replaced without noticing.
-type succession struct {
-	*stack
-	spec     consumer.Spec
-	routing  *routing
-	gateways []*fifoGateway
-	closers  []func()
-}
-
-// inEachFailover runs test for both scopes, on servers with and without deduplication of their own.
-func inEachFailover(t *testing.T, test func(*testing.T, *succession)) {
-	t.Helper()
-	for _, profile := range []topicd.Profile{topicd.ProfileNewest, topicd.Profile251} {
-		for _, scope := range []string{"queue", "messageGroup"} {
-			t.Run(string(profile)+"/"+scope, func(t *testing.T) { inFailover(t, profile, scope, test) })
-		}
-	}
-}
-
-func inFailover(t *testing.T, profile topicd.Profile, scope string, test func(*testing.T, *succession)) {
-	t.Helper()
-	synctest.Test(t, func(t *testing.T) {
-		f := &succession{stack: openAs(t, vfs.NewCrashableMem(), profile), spec: spec(true), routing: newRouting("")}
-		defer f.close()
-		f.spec.Settings.DeduplicationPerGroup = scope == "messageGroup"
-		f.createSplitting(topic)
-		defer func() {
-			for _, closeGateway := range f.closers {
-				closeGateway()
-			}
-		}()
-		test(t, f)
-	})
-}
-
-// takeOver opens the queue on a new gateway. The earlier ones go on believing that they own it.
-func (f *succession) takeOver() *fifoGateway {
-	f.t.Helper()
-	g := f.beginTakeOver()
-	_, err := g.q.Counts(f.t.Context())
-	testcheck.Must(f.t, err)
-	return g
-}
-
-// beginTakeOver is takeOver, but does not wait until the queue is served.
-func (f *succession) beginTakeOver() *fifoGateway {
-	f.t.Helper()
-	name := strings.Repeat("g", len(f.gateways)+1)
-	f.routing.with(func() {
-		for _, g := range f.gateways {
-			g.home.frozen = g.home.name
-		}
-	})
-	f.routing.move(name)
-	pool, err := partition.New(partition.Options{Topics: f.conn.Topics()})
-	testcheck.Must(f.t, err)
-	g := &fifoGateway{s: f.stack, home: &gatewayHome{w: f.routing, name: name}, pool: pool}
-	f.options.Home = g.home
-	f.options.Writers = pool
-	c := f.another(name)
-	f.closers = append(f.closers, func() {
-		f.closeConsumer(c)
-		testcheck.Must(f.t, pool.Close(context.Background()))
-	})
-	g.q = c.Queue(f.spec)
-	f.gateways = append(f.gateways, g)
-	return g
-}
-
-// sendAfter sends a message, and calls meanwhile between the check of its ID and its write.
-func (g *fifoGateway) sendAfter(id, body string, meanwhile func()) consumer.Written {
-	return g.sendInGroup("g", id, body, meanwhile)
-}
-
-// sendTo sends a message with a group that belongs to a partition.
-func (g *fifoGateway) sendTo(target int64, id, body string) consumer.Written {
-	t := g.s.t
-	t.Helper()
-	layout, err := g.pool.MapWith(t.Context(), topic, target)
-	testcheck.Must(t, err)
-	for i := range 1000 {
-		group := fmt.Sprint("g", i)
-		if routed, _ := layout.ForGroup(group); routed == target {
-			return g.sendInGroup(group, id, body, func() {})
-		}
-	}
-	t.Fatalf("no group belongs to partition %d", target)
-	return consumer.Written{}
-}
-
-func (g *fifoGateway) sendInGroup(group, id, body string, meanwhile func()) consumer.Written {
-	ctx, cancel := context.WithTimeout(g.s.t.Context(), 30*time.Second)
-	defer cancel()
-	messages := []codec.Message{{Body: []byte(body), GroupID: group, DeduplicationID: id, DelaySeconds: -1}}
-	return g.q.Send(ctx, messages, func(records []partition.Message) []partition.Result {
-		meanwhile()
-		return g.pool.Write(ctx, partition.Topic{Path: topic, FIFO: true}, records)
-	})[0]
-}
-
-// send sends a message that must be acknowledged.
-func (g *fifoGateway) send(id, body string) consumer.Written {
-	g.s.t.Helper()
-	written := g.sendAfter(id, body, func() {})
-	testcheck.Must(g.s.t, written.Err)
-	return written
-}
-
-// hold begins a send, and holds its write back until release, which returns the response.
-func (g *fifoGateway) hold(id, body string) (release func() consumer.Written) {
-	released := make(chan struct{})
-	response := make(chan consumer.Written, 1)
-	held := make(chan struct{})
-	go func() {
-		response <- g.sendAfter(id, body, func() {
-			close(held)
-			<-released
-		})
-	}()
-	<-held
-	return func() consumer.Written {
-		g.s.t.Helper()
-		close(released)
-		written := <-response
-		testcheck.Must(g.s.t, written.Err)
-		return written
-	}
-}
-
-// drain receives and deletes all messages, and checks their bodies and order.
-func (g *fifoGateway) drain(want ...string) {
-	g.s.t.Helper()
-	var got []string
-	for range len(want) + 1 {
-		received := g.s.receive(g.q, 2*time.Second)
-		got = append(got, bodies(received)...)
-		g.s.delete(g.q, received...)
-	}
-	if !slices.Equal(got, want) {
-		g.s.t.Errorf("received %q, want %q", got, want)
-	}
-}
-
-func (g *fifoGateway) purge() {
-	g.s.t.Helper()
-	testcheck.Must(g.s.t, g.q.Purge(g.s.t.Context()))
-}
-
-// fillReadahead writes more messages than an owner loads while it has one to deliver.
-func (f *succession) fillReadahead(id int64) {
-	f.t.Helper()
-	for range 3 {
-		f.write(id, slices.Repeat([]message{{body: strings.Repeat("b", 200), group: "backlog"}}, 1500)...)
-		synctest.Wait()
-	}
-}
-
-func wantRejected(t *testing.T, written consumer.Written) {
-	t.Helper()
-	if !errors.Is(written.Err, consumer.ErrUnavailable) && !errors.Is(written.Err, partition.ErrUnavailable) {
-		t.Errorf("the former owner responded with %+v, want ErrUnavailable", written)
-	}
-}
-
-func wantSame(t *testing.T, got, first consumer.Written) {
-	t.Helper()
-	if got != first {
-		t.Errorf("a repeated send got %+v, and the first one %+v", got, first)
-	}
-}
-
-func TestFormerOwnerDoesNotAcknowledgeAPurgedID(t *testing.T) {
-	for _, firstAt := range []string{"former owner", "successor"} {
-		t.Run("first sent at the "+firstAt, func(t *testing.T) {
-			inEachFailover(t, func(t *testing.T, f *succession) {
-				former := f.takeOver()
-				if firstAt == "former owner" {
-					former.send("d", "before")
-				}
-				next := f.takeOver()
-				next.send("d", "before")
-				next.purge()
-				written := former.sendAfter("d", "after", func() {})
-				retry := next.send("d", "after")
-				// It may store the message if it has read the purge from the journal after losing its epoch.
-				if written != retry {
-					wantRejected(t, written)
-				}
-				next.drain("after")
-			})
-		})
-	}
-}
-
-// A new message that a former owner stores after a purge is not mistaken for a late copy.
-func TestFormerOwnerStoresANewIDAfterAPurge(t *testing.T) {
-	inEachFailover(t, func(t *testing.T, f *succession) {
-		former := f.takeOver()
-		var next *fifoGateway
-		first := former.sendAfter("new", "new", func() {
-			next = f.takeOver()
-			next.send("old", "old")
-			next.purge()
-		})
-		stored := consumer.Written{Offset: 1}
-		if first != stored {
-			wantRejected(t, first) // Its epoch has ended.
-		}
-		wantSame(t, next.send("new", "again"), stored)
-		next.drain("new")
-	})
-}
-
-func TestLateCopyIsNotDeliveredAfterAPurge(t *testing.T) {
-	for _, split := range []string{"never", "before the retry", "before the purge", "after the purge"} {
-		t.Run("split "+split, func(t *testing.T) {
-			inEachFailover(t, func(t *testing.T, f *succession) {
-				splitIf := func(when string) {
-					if split == when {
-						testcheck.Must(t, f.control.Split(topic, 0))
-						after(t, time.Second)
-					}
-				}
-				var next *fifoGateway
-				late := f.takeOver().sendAfter("x", "X", func() {
-					next = f.takeOver()
-					splitIf("before the retry")
-					next.send("x", "X")
-					next.drain("X")
-					splitIf("before the purge")
-					next.purge()
-					splitIf("after the purge")
-					next.send("y", "Y")
-				})
-				wantRejected(t, late)
-				next.drain("Y")
-				// The copy does not hold the ID, also for a later owner.
-				last := f.takeOver()
-				last.send("x", "new X")
-				last.drain("new X")
-			})
-		})
-	}
-}
-
-func TestUnloadedLateCopyDoesNotHoldItsID(t *testing.T) {
-	for _, reader := range []string{"a send", "a new owner"} {
-		t.Run("read by "+reader, func(t *testing.T) {
-			inFailover(t, testserver.NoProfile, "messageGroup", func(t *testing.T, f *succession) {
-				var next *fifoGateway
-				f.takeOver().sendAfter("x", "X", func() {
-					next = f.takeOver()
-					next.send("x", "X")
-					next.purge()
-					f.fillReadahead(0)
-				})
-				if reader == "a new owner" {
-					next = f.takeOver()
-				}
-				const afterTheCopy = 1 + 4500 + 1
-				wantSame(t, next.send("x", "new X"), consumer.Written{Offset: afterTheCopy})
-			})
-		})
-	}
-}
-
-// The successor's window is complete before the former owner's write arrives.
-func TestRetryGetsThePositionOfTheFormerOwnersWrite(t *testing.T) {
-	for _, then := range []string{"nothing", "a split", "a purge"} {
-		t.Run("followed by "+then, func(t *testing.T) {
-			inEachFailover(t, func(t *testing.T, f *succession) {
-				release := f.takeOver().hold("x", "X")
-				next := f.takeOver()
-				var first consumer.Written
-				retry := next.sendAfter("x", "retry", func() {
-					first = release()
-					switch then {
-					case "a split":
-						testcheck.Must(t, f.control.Split(topic, 0))
-					case "a purge":
-						next.purge()
-					}
-				})
-				if then == "a split" && errors.Is(retry.Err, partition.ErrUnavailable) {
-					retry = next.send("x", "retry") // A child that finds the ID in its parent reports no offset.
-				}
-				wantSame(t, retry, first)
-				if then == "a purge" {
-					next.drain()
-					return
-				}
-				wantSame(t, next.send("x", "again"), first)
-				next.drain("X")
-			})
-		})
-	}
-}
-
-func TestRetryFindsAWriteThatIsNotLoaded(t *testing.T) {
-	for _, then := range []string{"nothing", "a split", "a purge"} {
-		t.Run("followed by "+then, func(t *testing.T) {
-			inFailover(t, testserver.NoProfile, "messageGroup", func(t *testing.T, f *succession) {
-				release := f.takeOver().hold("x", "X")
-				next := f.takeOver()
-				f.fillReadahead(0)
-				first := release()
-				if then == "a split" {
-					testcheck.Must(t, f.control.Split(topic, 0))
-				}
-				retry := next.sendAfter("x", "retry", func() {
-					if then == "a purge" {
-						next.purge()
-					}
-				})
-				wantSame(t, retry, first)
-				if then != "a purge" {
-					wantSame(t, next.send("x", "again"), first)
-				}
-			})
-		})
-	}
-}
-
-// A send that began before its gateway had lost and regained the queue may have been checked against purged IDs.
-func TestSendDoesNotOutliveItsEpoch(t *testing.T) {
-	inEachFailover(t, func(t *testing.T, f *succession) {
-		former := f.takeOver()
-		written := former.sendAfter("x", "X", func() {
-			next := f.takeOver()
-			next.send("x", "X")
-			next.purge()
-			f.routing.with(func() { former.home.frozen = "" })
-			f.routing.move(former.home.name)
-			_, err := former.q.Edit(t.Context(), lease.Discard, 0, nil)
-			wantRejected(t, consumer.Written{Err: err}) // Changing nothing needs an append too.
-			after(t, time.Second)
-		})
-		wantRejected(t, written)
-		former.send("x", "new X")
-		former.drain("new X")
-	})
-}
 
 // Acknowledgements arrive in any order, and the owner loads none of these messages.
 func TestSoleWriterNeitherReadsNorWaits(t *testing.T) {
@@ -396,4 +37,203 @@ func TestSoleWriterNeitherReadsNorWaits(t *testing.T) {
 			t.Errorf("the sends took %v and opened %d read sessions", took, n)
 		}
 	})
+}
+
+func TestGatewayWithoutAMandateWritesOnlyAfterAProof(t *testing.T) {
+	inFailover(t, testserver.NoProfile, "queue", func(t *testing.T, f *succession) {
+		former := f.takeOver()
+		f.routing.with(func() { former.home.without = true })
+		former.send("owned", "owned")
+		after(t, 2*time.Second) // Its ID is journaled, so no append reveals the takeover.
+		next := f.takeOver()
+		wantRejected(t, former.sendAfter("lost", "lost", func() { t.Error("the former owner began a write") }))
+		next.drain("owned")
+	})
+}
+
+func TestBatchWritesNothingBehindAnUnprovenDuplicate(t *testing.T) {
+	inFailover(t, testserver.NoProfile, "messageGroup", func(t *testing.T, f *succession) {
+		g := f.takeOver()
+		g.send("x", "old")
+		undo := f.control.HoldAcks(journalPath())
+		written := g.sendBatch(batchOf("x", "y"), func() { t.Error("y was written before x was known to be a duplicate") })
+		undo()
+		wantRejected(t, written[0])
+		wantRejected(t, written[1])
+	})
+}
+
+func TestDuplicateOfAJournaledIDIsNotStored(t *testing.T) {
+	inFailover(t, testserver.NoProfile, "queue", func(t *testing.T, f *succession) {
+		g := f.takeOver()
+		f.fillReadahead(0)
+		first := g.send("x", "first")
+		after(t, 10*time.Second)
+		g = f.takeOver()
+		wantSame(t, g.send("x", "duplicate"), first)
+		wantSame(t, g.send("y", "next"), consumer.Written{Offset: first.Offset + 1})
+	})
+}
+
+func TestLateCopyIsDropped(t *testing.T) {
+	for _, split := range []string{"never", "before the retry", "after the retry"} {
+		t.Run("split "+split, func(t *testing.T) {
+			inEachFailover(t, func(t *testing.T, f *succession) {
+				splitIf := func(when string) {
+					if split == when {
+						testcheck.Must(t, f.control.Split(topic, 0))
+						after(t, time.Second)
+					}
+				}
+				var next *fifoGateway
+				var retry consumer.Written
+				f.takeOver().sendAfter("x", "late X", func() {
+					next = f.takeOver()
+					splitIf("before the retry")
+					retry = next.send("x", "X")
+					next.drain("X")
+					splitIf("after the retry")
+				})
+				next.send("y", "Y")
+				next.drain("Y")
+				wantSame(t, next.send("x", "again"), retry)
+				wantSame(t, f.takeOver().send("x", "again"), retry)
+			})
+		})
+	}
+}
+
+// The successor's window is complete before the former owner's write arrives.
+func TestRetryBehindTheFormerOwnersWriteIsDropped(t *testing.T) {
+	for _, then := range []string{"nothing", "a split"} {
+		t.Run("followed by "+then, func(t *testing.T) {
+			inEachFailover(t, func(t *testing.T, f *succession) {
+				release := f.takeOver().hold("x", "X")
+				next := f.takeOver()
+				retry := next.sendAfter("x", "retry", func() {
+					release()
+					if then == "a split" {
+						testcheck.Must(t, f.control.Split(topic, 0))
+					}
+				})
+				if retry.Err != nil {
+					wantRejected(t, retry)
+					retry = next.send("x", "retry")
+				}
+				wantSame(t, next.send("x", "again"), retry)
+				next.drain("X")
+			})
+		})
+	}
+}
+
+func TestRetryAfterAnUnknownOutcome(t *testing.T) {
+	t.Run("gets the position of a loaded message", func(t *testing.T) {
+		inEachFailover(t, func(t *testing.T, f *succession) {
+			g := f.takeOver()
+			first := g.loseResponse("x", "X")
+			after(t, time.Second)
+			wantSame(t, g.send("x", "retry"), first)
+			g.drain("X")
+		})
+	})
+	t.Run("gets the position from the log at the next owner", func(t *testing.T) {
+		inFailover(t, testserver.NoProfile, "queue", func(t *testing.T, f *succession) {
+			g := f.takeOver()
+			f.fillReadahead(0)
+			first := g.loseResponse("x", "X")
+			wantSame(t, f.takeOver().send("x", "retry"), first)
+		})
+	})
+	t.Run("is dropped behind a backlog", func(t *testing.T) {
+		inFailover(t, topicd.ProfileNewest, "queue", func(_ *testing.T, f *succession) {
+			g := f.takeOver()
+			f.fillReadahead(0)
+			g.loseResponse("x", "X")
+			g.send("x", "retry")
+			g.drainBehindBacklog("X")
+		})
+	})
+	t.Run("is delivered if nothing was stored", func(t *testing.T) {
+		inEachFailover(t, func(t *testing.T, f *succession) {
+			g := f.takeOver()
+			g.q.Send(t.Context(), batchOf("x"), func([]partition.Message) []partition.Result {
+				return []partition.Result{{Err: partition.ErrUnavailable}}
+			})
+			g.send("x", "retry")
+			g.drain("retry")
+		})
+	})
+}
+
+// The first message lies behind a backlog, so only its reservation can tell the retry of it.
+func TestRetryGetsThePositionOfAWriteThatOutlivesItsRequest(t *testing.T) {
+	inFailover(t, testserver.NoProfile, "messageGroup", func(t *testing.T, f *succession) {
+		g := f.takeOver()
+		f.fillReadahead(0)
+		before := g.send("opens the session", "m")
+		undo := f.control.HoldAcks(topic)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		wantRejected(t, g.q.Send(ctx, batchOf("x"), g.writer(ctx, func() {}))[0])
+		time.AfterFunc(time.Second, undo)
+		wantSame(t, g.send("x", "retry"), consumer.Written{Offset: before.Offset + 1})
+		wantSame(t, g.send("y", "next"), consumer.Written{Offset: before.Offset + 2})
+	})
+}
+
+func TestWriteThatStaysPendingFreesItsID(t *testing.T) {
+	inFailover(t, testserver.NoProfile, "queue", func(t *testing.T, f *succession) {
+		g := f.takeOver()
+		g.q.Send(t.Context(), batchOf("x"), func([]partition.Message) []partition.Result {
+			return []partition.Result{{Err: partition.ErrUnavailable, Pending: make(chan partition.Result)}}
+		})
+		wantRejected(t, g.sendAfter("x", "waits for 30 s", func() {}))
+		after(t, 30*time.Second)
+		g.send("x", "retry")
+		g.drain("retry")
+	})
+}
+
+// An original is kept, and its copy is dropped. The copy must not count after the original has expired.
+func TestDroppedCopyIsNoOriginal(t *testing.T) {
+	for _, then := range []string{"nothing", "a takeover", "a split", "a dropped journal"} {
+		t.Run("followed by "+then, func(t *testing.T) {
+			inFailover(t, testserver.NoProfile, "messageGroup", func(t *testing.T, f *succession) {
+				g := f.takeOver()
+				g.send("d", "original")
+				g.keepInUse(t, 4*time.Minute)
+				f.write(0, hidden("copy", "g"))
+				g.drain("original")
+				g.keepInUse(t, 90*time.Second)
+				switch then {
+				case "a takeover":
+					g = f.takeOver()
+				case "a split":
+					testcheck.Must(t, f.control.Split(topic, 0))
+					g = f.takeOver()
+				case "a dropped journal":
+					g = f.dropJournal(t)
+				}
+				g.send("d", "new")
+				g.drain("new")
+			})
+		})
+	}
+}
+
+// The server knows an ID, but its message is no send.
+func TestBatchKeepsItsOrderIfTheServerKnowsAnID(t *testing.T) {
+	for _, known := range []string{"x", "y", "z"} {
+		t.Run(known, func(t *testing.T) {
+			inFailover(t, topicd.ProfileNewest, "queue", func(t *testing.T, f *succession) {
+				g := f.takeOver()
+				f.write(0, message{body: "foreign", group: "g", deduplication: known, foreign: true})
+				for _, written := range g.sendBatch(batchOf("x", "y", "z"), func() {}) {
+					testcheck.Must(t, written.Err)
+				}
+				g.drain("foreign", "X", "Y", "Z")
+			})
+		})
+	}
 }

@@ -3,285 +3,187 @@ package consumer
 import (
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
-	"sync"
-	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
-	"sqsgate/consumer/internal/topology"
+	"sqsgate/consumer/internal/dedup"
 	"sqsgate/consumer/journal"
 	"sqsgate/consumer/lease"
 	"sqsgate/internal/ydb"
 )
 
-// A queue has one deduplication window for sends. It is complete when it holds the last five minutes
-// of every partition, including partitions that are finished, that wait for a parent, or whose journal
-// cannot be opened. Reservations wait until then. An owner loads its own partition when it starts.
-// The session loads the partitions that have no owner or a failed one.
+// The window of a FIFO queue gets the journaled keys of each unfinished partition and its ancestors, and the keys of the
+// sends that the partition has not loaded. An owner adds them when it opens its partition. The session adds those of
+// partitions whose owner has failed. Sends wait until then.
 
-// window is the deduplication window of a FIFO queue and the means to fill it.
-type window struct {
-	*stripes
-	rules      *rules
-	client     *topicClient
-	assignment *assignment
-	ownership  *ownership
-	log        *slog.Logger
-	changes    *broadcast // the assignment's; also notified when a partition is loaded
-
-	loadedMu sync.Mutex
-	loaded   map[int64]bool // by known partition: whether its last five minutes are loaded
-	filled   atomic.Bool    // all of them are, which spares each send the lock
-
-	// marksMu is held to change purge marks. A scan shares it between judging a message and adding its ID.
-	marksMu        sync.RWMutex
-	marksRaised    atomic.Int64 // grows with each purge, and whenever a purge mark is raised
-	ownersAdded    atomic.Int64 // counts the owners that were created or have recovered from a failure
-	marksSpread    atomic.Int64 // the last marksVersion for which all owners had the marks
-	marksDescribed atomic.Int64 // a value of marksRaised after which the topic was described
-
-	coverage   coverages
-	opened     atomic.Bool  // an epoch has begun
-	sent       atomic.Bool  // Queue.Send or Queue.Reserve has been called
-	interrupts atomic.Int64 // counts the epochs that have ended, and the purges that were learned from a journal
-	restores   atomic.Int64 // counts the times that IDs were taken from a journal, which omits those of duplicates
-}
-
-// windowHistory is a copy of a window's counters.
-type windowHistory struct{ interrupts, restores int64 }
-
-func (w *window) history() windowHistory {
-	return windowHistory{interrupts: w.interrupts.Load(), restores: w.restores.Load()}
-}
-
-func (w *window) reset() {
-	w.loadedMu.Lock()
-	defer w.loadedMu.Unlock()
-	clear(w.loaded)
-	w.filled.Store(false)
-}
-
-// expect registers the topic's partitions. An empty one has nothing to load.
-func (w *window) expect(partitions topology.Map) {
-	w.loadedMu.Lock()
-	defer w.loadedMu.Unlock()
-	for id, p := range partitions {
-		if _, known := w.loaded[id]; !known {
-			w.loaded[id] = p.End == 0 || !w.rules.FIFO
-			w.filled.Store(false)
+// loadWindow adds the partition to the window. What the journal lacks is read in the background.
+func (ep *epoch) loadWindow() {
+	eachKept(ep.owner.partition, ep.machine, ep.window.Add)
+	unloaded := newUnloadedSends(ep.rules, ep.client, ep.window, ep.owner.partition, ep.machine)
+	// The keys of finished ancestors arrive with the inheritance, which then needs no ancestor's backlog.
+	inheritsAtOnce := ep.waiting && len(ep.assignment.unfinishedAncestors(ep.owner.partition)) == 0
+	ep.spawn(func(ctx context.Context) {
+		retries := retrier{log: ep.log, message: "failed to read deduplication IDs"}
+		for err := unloaded.add(ctx); err != nil; err = unloaded.add(ctx) {
+			if !retries.failed(ctx, err, nil) {
+				return
+			}
 		}
-	}
-}
-
-// cover notes that the window holds a partition's last five minutes.
-func (w *window) cover(partition int64) {
-	w.loadedMu.Lock()
-	defer w.loadedMu.Unlock()
-	w.loaded[partition] = true
-	w.changes.notify()
-}
-
-// uncover notes that others may have written to a partition meanwhile.
-func (w *window) uncover(partition int64) {
-	w.loadedMu.Lock()
-	defer w.loadedMu.Unlock()
-	if w.loaded[partition] {
-		w.loaded[partition] = false
-		w.filled.Store(false)
-	}
-}
-
-// interrupt notes that the epoch of a partition has ended.
-func (w *window) interrupt(partition int64) {
-	w.uncover(partition)
-	w.interrupts.Add(1)
-	w.beginDoubt()
-}
-
-// missing returns the partitions that the window lacks. complete is false until the topic is described.
-func (w *window) missing() (partitions []int64, complete bool) {
-	w.loadedMu.Lock()
-	defer w.loadedMu.Unlock()
-	for id, loaded := range w.loaded {
-		if !loaded {
-			partitions = append(partitions, id)
+		if inheritsAtOnce {
+			select {
+			case <-ep.inherited:
+			case <-ctx.Done():
+				return
+			}
 		}
-	}
-	complete = len(partitions) == 0 && len(w.loaded) > 0
-	w.filled.Store(complete)
-	return partitions, complete
-}
-
-// awaitComplete waits until the window is complete or the queue is stopped.
-func (w *window) awaitComplete(ctx context.Context) (err error) {
-	if w.filled.Load() {
-		return nil
-	}
-	decided := w.changes.await(ctx, func() bool {
-		if _, complete := w.missing(); complete {
-			return true
-		}
-		err = w.assignment.stopped()
-		return err != nil
+		ep.window.Loaded(ep.owner.partition)
 	})
-	if !decided {
-		return fmt.Errorf("%w: the deduplication window is still loading", ErrUnavailable)
-	}
-	return err
 }
 
-// fill loads the window of partitions that no owner loads, until ctx ends. Owners bring the IDs of
-// their ancestors, so finished partitions wait until all others are open.
-func (w *window) fill(ctx context.Context) {
-	retries := retrier{log: w.log, message: "failed to read deduplication IDs"}
-	var partition int64
-	find := func() (found bool) {
-		missing, _ := w.missing()
-		partition, found = w.assignment.unattended(missing)
-		return found
+// fillWindow adds the partitions whose owners have failed to the window, until ctx ends.
+func (s *session) fillWindow(ctx context.Context) {
+	retries := retrier{log: s.log, message: "failed to read deduplication IDs"}
+	var failed *owner
+	find := func() bool {
+		for _, partition := range s.window.Missing() {
+			failed = s.assignment.of(partition)
+			if failed != nil && failed.broken() != nil {
+				return true
+			}
+		}
+		return false
 	}
-	for w.changes.await(ctx, find) {
-		if err := w.loadWindow(ctx, partition); err == nil {
-			w.cover(partition)
+	for s.assignment.changes.await(ctx, find) {
+		if err := s.loadUnserved(ctx, failed); err == nil {
+			s.window.Loaded(failed.partition)
 			retries.succeeded()
-		} else if !retries.failed(ctx, err, nil, slog.Int64("partition", partition)) {
+		} else if !retries.failed(ctx, err, nil, slog.Int64("partition", failed.partition)) {
 			return
 		}
 	}
 }
 
-// loadWindow reads the last five minutes of a partition that has no working owner.
-func (w *window) loadWindow(ctx context.Context, partition int64) error {
-	placed, _, _ := w.assignment.lookup(partition)
-	end, err := w.client.source(partition).End(ctx)
+// loadUnserved adds a partition to the window without fencing its journal.
+func (s *session) loadUnserved(ctx context.Context, o *owner) error {
+	end, err := s.client.source(o.partition).End(ctx)
 	if err != nil {
 		return err
 	}
+	recent, err := s.client.hasRecentMessage(ctx, o.partition, end, dedup.Interval+ydb.TransactionSlack)
+	if err != nil || !recent {
+		return err
+	}
+	m, err := s.lineage.inspectKeys(ctx, o.partition)
+	if err != nil {
+		return err
+	}
+	m.Step(time.Now().UnixMilli(), lease.Input{Kind: lease.Committed, Upto: o.committed.Load()})
+	notePurgeMarks(s.rules, s.window, o.partition, m)
+	eachKept(o.partition, m, s.window.Add)
+	return newUnloadedSends(s.rules, s.client, s.window, o.partition, m).add(ctx)
+}
+
+// inspectKeys returns the machine in a partition's journal. A corrupt journal has no keys.
+func (l *lineage) inspectKeys(ctx context.Context, partition int64) (*lease.Machine, error) {
+	m, err := l.client.inspectJournal(ctx, partition, l.rules.config())
+	if errors.Is(err, journal.ErrDamaged) {
+		return lease.New(l.rules.config()), nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	return m, readUnjournaledKeys(ctx, l.rules, l.client, partition, m)
+}
+
+// hasRecentMessage reports whether the last message below an offset is younger than age.
+func (r *topicClient) hasRecentMessage(ctx context.Context, partition, end int64, age time.Duration) (bool, error) {
 	if end == 0 {
-		w.coverRead(partition, placed, end)
-		return nil
+		return false, nil
 	}
-	since := time.Now().Add(-deduplicationWindow)
-	last, err := w.client.random(partition).At(ctx, end-1)
-	if err != nil {
-		return err
-	}
-	if last == nil || last.WriteTime <= since.Add(-ydb.TransactionSlack).UnixMilli() {
-		w.coverRead(partition, placed, end)
-		return nil
-	}
-	m, err := w.client.inspectJournal(ctx, partition, w.rules.config())
-	switch {
-	case errors.Is(err, journal.ErrDamaged):
-		m = lease.New(w.rules.config()) // rely on the log alone
-	case err != nil:
-		return err
-	}
-	return w.readWindow(ctx, partition, w.noteWindow(partition, m), backlogRuns(m), m.Duplicate)
+	last, err := r.random(partition).At(ctx, end-1)
+	return last != nil && time.Since(millis(last.WriteTime)) < age, err
 }
 
-// noteWindow adds the IDs that a partition's machine knows to the window, and returns the offset from
-// which the log must be read.
-func (w *window) noteWindow(partition int64, m *lease.Machine) (from int64) {
-	w.restores.Add(1)
-	w.noteMarks(partition, m)
-	if !m.KnowsIDs() {
-		return m.PurgeMark()
-	}
-	since := time.Now().Add(-deduplicationWindow).UnixMilli()
-	m.EachID(func(key lease.Hash, at, offset int64) {
-		if at > since {
-			w.add(key, at, partition, offset)
-		}
-	})
-	return m.Judged()
+// eachKept calls visit for the keys that the machine of a partition has kept or inherited. They include those of other
+// messages than sends, which match no send.
+func eachKept(partition int64, m *lease.Machine, visit func(dedup.Entry)) {
+	m.EachAncestorID(func(key lease.Hash, ancestor, at, offset int64) { visit(entryOf(key, ancestor, offset, at)) })
+	m.EachID(func(key lease.Hash, at, offset int64) { visit(entryOf(key, partition, offset, at)) })
 }
 
-// readWindow adds the last five minutes of a partition's messages from an offset on to the window, in
-// order. It takes the journaled runs as they are and reads the rest from the log, skipping known
-// duplicates.
-func (w *window) readWindow(ctx context.Context, partition, from int64, runs [][]lease.BacklogID, duplicate func(offset int64) bool) error {
-	placed, _, _ := w.assignment.lookup(partition)
-	end := max(from, placed.End)
-	head := w.newScan(partition, w.assignment.ancestors, duplicate)
-	tail := w.newScan(partition, w.assignment.ancestors, duplicate)
-	tailFrom := from
-	if len(runs) > 0 {
-		tailFrom = endOf(runs[len(runs)-1])
-		tail.holding = true
+func entryOf(key dedup.Key, partition, offset, at int64) dedup.Entry {
+	return dedup.Entry{Key: key, Position: dedup.Position{Partition: partition, Offset: offset}, Time: at}
+}
+
+// unloadedSends finds the sends of the last five minutes that a partition has not checked on load.
+type unloadedSends struct {
+	rules     *rules
+	client    *topicClient
+	window    *dedup.Window
+	partition int64
+	from      int64               // the first offset that is not checked
+	runs      [][]lease.BacklogID // the journaled keys from there on
+}
+
+func newUnloadedSends(r *rules, c *topicClient, w *dedup.Window, partition int64, m *lease.Machine) *unloadedSends {
+	return &unloadedSends{rules: r, client: c, window: w, partition: partition, from: m.Judged(), runs: backlogRuns(m)}
+}
+
+// add adds the sends to the window in offset order, so that a key gets its first message. It reads the messages between
+// the runs alongside those after them, so that both wait for the read quota only once.
+func (u *unloadedSends) add(ctx context.Context) error {
+	since := millis(max(time.Now().Add(-dedup.Interval).UnixMilli(), u.client.readFrom.Load()))
+	tailFrom := u.from
+	addTail := u.window.Add
+	var tail []dedup.Entry
+	if len(u.runs) > 0 {
+		tailFrom = endOf(u.runs[len(u.runs)-1])
+		addTail = func(e dedup.Entry) { tail = append(tail, e) }
 	}
-	// The tail is read alongside the gaps, so that both wait for the read quota only once.
-	g, reading := errgroup.WithContext(ctx)
-	g.Go(func() error {
-		return w.client.source(partition).Tail(reading, tailFrom, millis(tail.since), func(m *ydb.Message) {
-			tail.read(m)
-			end = max(end, m.Offset+1)
-		})
-	})
-	g.Go(func() error { return w.readRuns(reading, head, from, runs) })
+	g, ctx := errgroup.WithContext(ctx)
+	g.Go(func() error { return u.client.source(u.partition).Tail(ctx, tailFrom, since, u.reader(addTail)) })
+	g.Go(func() error { return u.addRuns(ctx, since) })
 	if err := g.Wait(); err != nil {
 		return err
 	}
-	if err := tail.finish(ctx); err != nil {
-		return err
+	for _, e := range tail {
+		u.window.Add(e)
 	}
-	w.coverRead(partition, placed, max(end, tailFrom))
 	return nil
 }
 
-// coverRead covers a partition that was read to its end. placed is how it was described before the read.
-func (w *window) coverRead(partition int64, placed topology.Partition, end int64) {
-	if !placed.Active {
-		end = coveredToEnd
-	}
-	w.coverage.of(partition).add(0, end)
-}
-
-// readRuns passes the journaled runs to a scan, and the messages from an offset on that lie between them.
-func (w *window) readRuns(ctx context.Context, scan *idScan, from int64, runs [][]lease.BacklogID) error {
-	for _, run := range runs {
-		err := w.client.random(scan.partition).Since(ctx, from, run[0].Offset, millis(scan.since), func(m *ydb.Message) bool {
-			scan.read(m)
+// addRuns adds the runs, and the sends in front of each.
+func (u *unloadedSends) addRuns(ctx context.Context, since time.Time) error {
+	from := u.from
+	read := u.reader(u.window.Add)
+	for _, run := range u.runs {
+		err := u.client.random(u.partition).Since(ctx, from, run[0].Offset, since, func(m *ydb.Message) bool {
+			read(m)
 			return true
 		})
 		if err != nil {
 			return err
 		}
 		for _, id := range run {
-			scan.add(id)
+			u.window.Add(entryOf(id.Hash, u.partition, id.Offset, id.Time))
 		}
 		from = endOf(run)
 	}
-	return scan.finish(ctx)
+	return nil
+}
+
+// reader returns a function that passes the entry of a message to add, if it is a send with a key.
+func (u *unloadedSends) reader(add func(dedup.Entry)) func(*ydb.Message) {
+	var headers headerReader
+	return func(m *ydb.Message) {
+		key, isSend := headers.deduplicationKey(u.rules, u.partition, m)
+		if isSend && key != (dedup.Key{}) {
+			add(entryOf(key, u.partition, m.Offset, m.WriteTime))
+		}
+	}
 }
 
 // endOf returns the offset after a run.
 func endOf(run []lease.BacklogID) int64 { return run[len(run)-1].Offset + 1 }
-
-// loadWindow adds the last five minutes of the partition to the queue's window. The IDs that the
-// machine knows are added immediately. The unloaded rest of the log is read in the background.
-func (ep *epoch) loadWindow() {
-	o := ep.owner
-	ep.noteFormerOwner()
-	ep.window.noteBacklog(ep.window.coverage.of(o.partition), ep.waiting)
-	from := ep.window.noteWindow(o.partition, ep.machine)
-	runs := backlogRuns(ep.machine)
-	ep.noteAncestorWindows()
-	ep.spawn(func(ctx context.Context) {
-		retries := retrier{log: ep.log, message: "failed to read deduplication IDs"}
-		for {
-			err := ep.window.readWindow(ctx, o.partition, from, runs, neverDuplicate)
-			if err == nil {
-				ep.window.cover(o.partition)
-				ep.window.follow(ctx, o.partition)
-				return
-			}
-			if !retries.failed(ctx, err, nil) {
-				return
-			}
-		}
-	})
-}

@@ -86,35 +86,9 @@ func TestIDsOfAnIdleQueueAreFreed(t *testing.T) {
 	}
 }
 
-// If the journal has no IDs, such as a new journal on an old topic, they are read from the log once.
-func TestIDsMissingFromTheJournalAreReadFromTheLog(t *testing.T) {
-	bubble(t, 1, func(t *testing.T, s *stack) {
-		s.write(0, hidden("first", "g"))
-		q := s.fifo()
-		s.delete(q, s.want(q, "first")["first"])
-		after(t, 2*time.Second) // committed
-		s.closeConsumer(s.c)
-		after(t, time.Second) // a trim in progress must not hit the next journal
-		s.dropTopic(journalPath())
-		s.c = s.another("second")
-		q = s.fifo()
-		if _, duplicate := s.reservation(q, "d", "g"); !duplicate {
-			t.Error("the id is free")
-		}
-		s.write(0, hidden("copy", "g"))
-		s.wantNone(q, time.Second)
-		for _, goOn := range restarts {
-			goOn(s)
-			q = s.fifo()
-			s.write(0, hidden("another copy", "g"))
-			s.wantNone(q, time.Second)
-		}
-	})
-}
-
-// A copy that is loaded after its original has left the window is still a duplicate, and does not
-// block a send.
-func TestLateCopyDoesNotCountForSends(t *testing.T) {
+// A copy that is loaded after its original has left the window is still a duplicate. If a takeover has found it
+// unloaded, the five minutes count from the copy.
+func TestLateCopyCountsForSendsUntilItExpires(t *testing.T) {
 	bubble(t, 1, func(t *testing.T, s *stack) {
 		s.write(0, hidden("first", "g"))
 		after(t, 250*time.Second)
@@ -129,8 +103,12 @@ func TestLateCopyDoesNotCountForSends(t *testing.T) {
 			left -= len(got)
 		}
 		s.wantNone(q, time.Second)
-		if _, duplicate := s.reservation(q, "d", "g"); duplicate {
-			t.Error("323 s after the first a send is answered as a duplicate of its copy, which nobody gets")
+		if _, duplicate := s.reservation(q, "d", "g"); !duplicate {
+			t.Fatal("a send is no duplicate 73 s after the copy")
+		}
+		after(t, 230*time.Second)
+		if _, duplicate := s.reservation(s.fifo(), "d", "g"); duplicate {
+			t.Error("a send is a duplicate five minutes after the copy")
 		}
 	})
 }
@@ -244,7 +222,7 @@ func TestPurgeClearsTheIDOfASendInFlight(t *testing.T) {
 	})
 }
 
-// At the budget, new IDs are throttled but duplicates are not, and a purge gives the memory back.
+// At the budget, new IDs are throttled but duplicates are not. The memory is free again when they expire.
 func TestSendsAtTheDeduplicationBudget(t *testing.T) {
 	bubble(t, 1, func(t *testing.T, s *stack) {
 		q := s.fifo()
@@ -277,10 +255,10 @@ func TestSendsAtTheDeduplicationBudget(t *testing.T) {
 		if err := send("a999"); err != nil {
 			t.Errorf("a throttled send fails again two seconds later: %v", err)
 		}
-		testcheck.Must(s.t, q.Purge(t.Context()))
-		after(t, 2*time.Second)
+		after(t, 5*time.Minute+2*time.Second)
+		q = s.fifo()
 		if n := burst("b"); n < 300 {
-			t.Errorf("%d sends were accepted after a purge, want at least 300", n)
+			t.Errorf("%d sends were accepted after five minutes, want at least 300", n)
 		}
 	}, func(o *consumer.Options) { o.DeduplicationBytes = 600 * 64 })
 }

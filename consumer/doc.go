@@ -24,7 +24,7 @@
 // Consumer holds the open queues. A Queue runs one session (session.go) at a time, which starts the
 // owners. newQueue (wiring.go) gives each of them the components that it uses: the settings (rules.go),
 // the topic and journal (topic_client.go), the partitions and their owners (assignment.go), the
-// deduplication window (dedup_window.go), what partitions inherit (dedup_inherit.go), the journal's
+// deduplication window (package dedup), what partitions inherit (dedup_inherit.go), the journal's
 // trim watermarks (progress.go) and the long polls (waits.go). Search and Depth read a queue that is not
 // open through storedQueue (stored.go), which has none of this and writes nothing.
 //
@@ -57,27 +57,25 @@
 //
 // # FIFO queues
 //
-// Each queue has an in-memory deduplication window (dedup.go). A send can reserve its ID once the
-// window holds the last five minutes of all partitions (dedup_window.go), and if the memory budget
-// of all queues allows it (dedup_budget.go). After its write, a send (dedup_send.go) waits until the window covers
-// the messages in front of it (dedup_coverage.go), and proves ownership if another message has its ID
-// (dedup_proof.go). A write that a purge has overtaken is compared with the purged messages (dedup_late.go).
-// The window spreads its purge marks to the journals of all descendants (dedup_marks_spread.go).
+// ADR 7 has the rules of deduplication. A send (dedup_send.go) reserves its key in the queue's window, which the owners
+// fill when they open (dedup_window.go). A duplicate is confirmed before it is acknowledged (dedup_proof.go). Keys
+// contain the purge generation (generation.go), which a purge raises.
 //
-// A child partition holds the groups that its ancestors still have (split_ancestors.go), and inherits what
-// it needs to deduplicate against their logs (dedup_inherit.go). Until then it is served but loads nothing.
+// A child partition holds the groups that its ancestors still have (split_ancestors.go), and inherits the keys
+// that they have kept (dedup_inherit.go). Until then it is served but loads nothing.
 //
 // # Goroutines
 //
 // A session and an epoch start goroutines with spawn, which passes the context that ends them.
 //
-//   - Queue: run, until stop. Forget and Close start one for each queue that they stop.
+//   - Queue: run, until stop, and one for each write that has outlived its send.
+//     Forget and Close start one for each queue that they stop.
 //   - session: the committer, and the receiver of its commit session; the topology refresher and the
 //     poll while they have work (package ondemand); one that fills the window of a FIFO queue; one for
 //     each owner; and one for each partition that is being handed off.
 //   - epoch: the readahead; the journal's receiver and sender; the mover while there are moves; one
-//     for each receive that waits for a reread of bodies; one for a trim; one for a lookup of late
-//     copies; and, in a child, one that waits for its inheritance.
+//     for each receive that waits for a reread of bodies; one for a trim; one that reads
+//     unloaded sends; and, in a child, one that waits for its inheritance.
 //   - Consumer: those of its fetch.Pool.
 //
 // An owner joins its epoch's goroutines, a session joins its owners, stop joins the session, and
@@ -86,10 +84,7 @@
 // # Locks
 //
 // The lock order is Consumer.mu, assignment.mu, and then the locks of the other
-// components. Of those, deduplicator, idBudget and idTally nest, in this order, as do coverages and coverage.
-// window.marksMu is taken before both groups. A broadcast may be notified under any lock.
-// The assignment, the window and the lineage each lock their own state,
-// and share one broadcast because their waiters depend on several of them. No lock is held during I/O.
+// components. A broadcast may be notified under any lock. No lock is held during I/O.
 // Once a queue is open, requests read the assignment without its lock, and the window is striped.
 // The fields of an epoch belong to its owner's goroutine; what others read is in atomic fields of the owner.
 //
@@ -101,8 +96,8 @@
 //     is durable in the journal. It leaves the queue after that write, and returns to the queue
 //     only if it is not in the target (move_absent.go).
 //   - A parent reports only durable state about its groups to a child.
-//   - Which messages are duplicates depends only on the logs of a partition and its ancestors, and
-//     on the ancestors' journals at the time the partition started.
+//   - A message is dropped as a duplicate only of one that its partition or an ancestor has kept.
+//   - A purge removes no send of the generation that it has raised.
 //   - The committed offset always follows from durable state. A partition is committed only after
 //     all its ancestors, and never in a session that names one of them.
 //   - The journal is trimmed only below the snapshots of all partitions that share it, except

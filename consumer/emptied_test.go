@@ -60,7 +60,12 @@ func TestEmptiedParent(t *testing.T) {
 				s.restart()
 				testcheck.Must(s.t, s.control.Split(topic, 0))
 				testcheck.Must(s.t, s.control.Expire(topic))
-				s.write(1, hidden("new", "g"))
+				child := hidden("new", "g") // An original that was never loaded does not count.
+				if finished {
+					s.write(1, hidden("copy of a delivered message", "g"))
+					child.deduplication = "e"
+				}
+				last := s.write(1, child)
 				got := s.receive(s.fifo(), time.Second)
 				if len(got) != 1 || bodies(got)[0] != "new" {
 					t.Fatalf("received %v, want the child's message", bodies(got))
@@ -71,7 +76,7 @@ func TestEmptiedParent(t *testing.T) {
 				}
 				s.wantCounts(s.fifo(), 0, 0, 0)
 				s.commits(0, 1)
-				s.commits(1, 1)
+				s.commits(1, last+1)
 			})
 		})
 	}

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"time"
 
+	"sqsgate/consumer/internal/dedup"
 	"sqsgate/consumer/internal/fetch"
 	"sqsgate/consumer/journal"
 	"sqsgate/consumer/lease"
@@ -31,8 +32,6 @@ const (
 	firstAverage = 128
 	// searchMessages is how many messages a FIFO partition without a ready group asks for at least.
 	searchMessages = 2000
-
-	deduplicationWindow = 5 * time.Minute
 )
 
 // epoch is one period of serving a partition, with its state machine, journal and readahead. Only
@@ -45,7 +44,7 @@ type epoch struct {
 	client        *topicClient
 	ownership     *ownership
 	assignment    *assignment
-	window        *window
+	window        *dedup.Window
 	lineage       *lineage
 	watermarks    *watermarks
 	pace          *snapshotPace
@@ -91,8 +90,8 @@ type epoch struct {
 	inheritRequests []*inheritRequest
 	// waiting means that the partition was created by a split and has not inherited yet, so it
 	// loads nothing.
-	waiting bool
-	begin   int64 // journal offset at which this epoch's recovery began
+	waiting   bool
+	inherited chan struct{} // closed when it stops waiting
 	// backlogEnd is the end of the partition when the epoch began.
 	backlogEnd int64
 	// first is the offset below which the messages are not meant for this consumer.
@@ -104,7 +103,6 @@ type epoch struct {
 	commits       commitProgress
 	expiry        expiry
 	sent          sentIDs
-	late          lateCheck
 	batchingSince int64 // when long polls began to be held back for a run of a FIFO group, ms
 	idling        idleTimer
 }
@@ -116,6 +114,7 @@ func (o *owner) serveEpoch(ctx context.Context) error {
 	spawn, wait := spawner(ctx)
 	ep := o.newEpoch(o)
 	ep.id = o.epochs
+	ep.watermarks.set(o.partition, unknownWatermark) // The journal may have been recreated.
 	ep.spawn = spawn
 	ep.over = func() bool { return ctx.Err() != nil }
 	ep.mover.spawn = spawn
@@ -151,11 +150,8 @@ func (o *owner) serveEpoch(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	recovered := o.failure.Swap(nil) != nil
+	o.failure.Store(nil)
 	o.serving.Store(true)
-	if recovered {
-		ep.window.ownersAdded.Add(1) // spreadMarks skips an owner while its journal is corrupt.
-	}
 	// Settings may have changed since the machine was created, and only serving owners are notified.
 	ep.machine.Configure(ep.now(), ep.rules.config())
 	ep.assignment.ownerChanged()
@@ -215,6 +211,7 @@ func (ep *epoch) step(now int64) error {
 	ep.events = events
 	ep.confirmExpiry(now)
 	ep.input(now, lease.Input{Kind: lease.Tick})
+	ep.adoptPurgeMarks(now)
 	ep.journalBacklog(now)
 	ep.idle(now)
 	ep.publish()
@@ -285,9 +282,6 @@ func (ep *epoch) want() int64 {
 
 // read grants the readahead as much as the machine wants to load.
 func (ep *epoch) read() {
-	if len(ep.late.held) > 0 {
-		return
-	}
 	if ep.feed != nil {
 		ep.readahead.request(ep.feed.signal())
 		return

@@ -54,6 +54,9 @@ func (ep *epoch) open(ctx context.Context) error {
 	if err := ep.checkAhead(ctx, recovery); err != nil {
 		return err
 	}
+	if err := ep.restoreDeduplication(ctx); err != nil {
+		return err
+	}
 	if committed := owner.committed.Load(); committed > ep.machine.Cursor() {
 		// Another reader finished these, or the journal is new to an old topic.
 		ep.input(ep.now(), lease.Input{Kind: lease.Committed, Upto: committed})
@@ -64,10 +67,8 @@ func (ep *epoch) open(ctx context.Context) error {
 		return err
 	}
 	ep.skipRemoved()
-	ep.begin = recovery.SnapshotOffset
-	if err := ep.beginInheriting(ctx); err != nil {
-		return fmt.Errorf("inheriting deduplication IDs: %w", err)
-	}
+	ep.watermarks.set(owner.partition, recovery.SnapshotOffset)
+	ep.beginInheriting()
 	ep.snapshots.retention = ep.client.journalRetention
 	if ep.snapshots.retention > 0 {
 		ep.snapshots.need() // the age of the last snapshot is unknown
@@ -76,11 +77,10 @@ func (ep *epoch) open(ctx context.Context) error {
 	ep.watermarks.setSize(owner.partition, int64(len(recovery.Snapshot)))
 	ep.commits.begin(ep.finished(), ep.now())
 	if ep.spec.FIFO {
-		if err := ep.loadDeduplication(ctx); err != nil {
-			return err
-		}
 		ep.loadWindow()
 		ep.gotIDs(ep.now())
+	} else {
+		ep.window.Loaded(owner.partition)
 	}
 	ep.backlogEnd = ep.assignment.end(owner.partition)
 	if !ep.waiting {
@@ -88,6 +88,24 @@ func (ep *epoch) open(ctx context.Context) error {
 	}
 	ep.publish()
 	return nil
+}
+
+// restoreDeduplication prepares a FIFO partition for checking messages. It follows the fence, so a purge that the
+// generation lacks has yet to fence this epoch.
+func (ep *epoch) restoreDeduplication(ctx context.Context) error {
+	if !ep.spec.FIFO {
+		return nil
+	}
+	if err := ep.rules.generation.catchUp(ctx); err != nil {
+		return err
+	}
+	notePurgeMarks(ep.rules, ep.window, ep.owner.partition, ep.machine)
+	ep.noteLostMarks()
+	if ep.machine.KnowsIDs() {
+		return nil
+	}
+	ep.snapshots.need()
+	return readUnjournaledKeys(ctx, ep.rules, ep.client, ep.owner.partition, ep.machine)
 }
 
 // prepareReadahead creates the readahead. A short backlog is read while the journal is recovered, and

@@ -19,10 +19,10 @@ func (ep *epoch) handle(now int64, e *event) error {
 	switch e.kind {
 	case eventCall:
 		ep.call(now, e.call)
-	case eventData, eventEnded:
-		ep.readEvent(now, e)
-	case eventLateCopies:
-		ep.resumeLoading(now, e.originals)
+	case eventData:
+		ep.load(now, e)
+	case eventEnded:
+		ep.end(now)
 	case eventReread:
 		ep.bodies.put(now, e.messages, ep.outlook)
 	case eventAck:
@@ -93,6 +93,10 @@ func (ep *epoch) call(now int64, c *call) {
 	if c.abandoned() {
 		return
 	}
+	if c.beforeSplit && ep.owner.ended.Load() {
+		c.respond(errPurgeNeedsUpgrade(ep.owner.partition))
+		return
+	}
 	for i, in := range c.inputs {
 		if response := ep.input(now, in); response != nil {
 			c.take(i, response)
@@ -103,6 +107,9 @@ func (ep *epoch) call(now int64, c *call) {
 		if in.Kind == lease.Purge {
 			ep.bodies.below(in.Upto)
 			ep.readahead.skip(ep.machine.Cursor())
+			if c.byMarks {
+				ep.noteOwnPurge()
+			}
 		}
 	}
 	if kind := c.inputs[0].Kind; (kind == lease.Receive || kind == lease.Repeat) && len(c.leased) == 0 {
@@ -184,6 +191,7 @@ func (ep *epoch) load(now int64, e *event) {
 		ep.average = max(1, (7*ep.average+e.cost)/(7+n)) // the past weighs as much as seven messages
 	}
 	if ep.spec.FIFO {
+		ep.adoptPurgeMarks(now)
 		defer ep.gotIDs(now)
 	}
 	for i := range e.messages {
@@ -197,14 +205,11 @@ func (ep *epoch) load(now int64, e *event) {
 			continue
 		}
 		cursor := ep.machine.Cursor()
-		msg := ep.headers.message(ep.rules, m)
-		_, msg.LateCopy = ep.late.originals[position{ep.owner.partition, m.Offset}]
+		msg, isSend := ep.headers.message(ep.rules, ep.owner.partition, m)
 		ep.input(now, lease.Input{Kind: lease.Load, Offset: m.Offset, Message: msg})
 		ep.feed.passed(cursor, m)
-		if ep.machine.Counted() {
-			ep.window.add(msg.Deduplication, m.WriteTime, ep.owner.partition, m.Offset)
-		} else if msg.Deduplication != (lease.Hash{}) {
-			ep.window.of(msg.Deduplication).retract(msg.Deduplication, m.WriteTime, ep.owner.partition, m.Offset)
+		if isSend && ep.machine.Counted() {
+			ep.window.Add(entryOf(msg.Deduplication, ep.owner.partition, m.Offset, m.WriteTime))
 		}
 	}
 	if n := int64(len(e.messages)); n > 0 {
@@ -245,6 +250,7 @@ func (ep *epoch) flush(now int64) error {
 	ep.pending.sent = time.Now()
 	ep.pending.skewSent = ep.skew.begin()
 	ep.pending.finished = ep.commits.sealed
+	ep.pending.inherited = snapshot != nil && !ep.waiting
 	if err := ep.journal.AppendAt(ep.opts.Level(), now, ep.ops, snapshot); err != nil {
 		return err
 	}
@@ -285,15 +291,12 @@ func (ep *epoch) acked(now int64, ack journal.Ack) error {
 // publishBatch carries out a batch that has become durable.
 func (ep *epoch) publishBatch(b *batch) {
 	if b.inherited {
-		ep.noteInherited()
+		ep.owner.inherited.Store(true)
 	}
 	for _, durable := range b.saved {
 		close(durable)
 	}
 	for _, c := range b.calls {
-		if in := &c.inputs[0]; in.Kind == lease.Purge && ep.spec.FIFO {
-			ep.announcePurge(in.Upto)
-		}
 		switch {
 		case len(c.leased) > 0:
 			ep.deliver(c)

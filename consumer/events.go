@@ -29,7 +29,6 @@ const (
 	eventMoved                               // the moves up to sequence are done, those in moves rejected
 	eventSent                                // sends have stored messages with these deduplication IDs: sent
 	eventCommitted                           // the server has reported an offset that the owner did not ask for
-	eventLateCopies                          // the suspects of the held messages were looked up: originals
 )
 
 type event struct {
@@ -46,12 +45,11 @@ type event struct {
 	moves          []move
 	child          *owner
 	inheritRequest *inheritRequest
-	from           *ancestry
+	from           *inheritance
 	ancestor       int64 // the reporting partition
 	offset         int64
 	sent           []lease.BacklogID
 	groups         []lease.Hash
-	originals      map[position]position
 	err            error
 }
 

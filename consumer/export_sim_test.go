@@ -43,12 +43,7 @@ func (q *Queue) DurableOffsets(ctx context.Context) map[int64]int64 {
 
 // IDs counts the deduplication IDs in memory: in the deduplication window and in the machines.
 func (q *Queue) IDs() int {
-	n := 0
-	for _, d := range q.window.all {
-		d.mu.Lock()
-		n += d.index.size()
-		d.mu.Unlock()
-	}
+	n := q.window.Len()
 	for _, o := range q.assignment.serving() {
 		<-o.inspect(func(ep *epoch) { ep.machine.EachID(func(lease.Hash, int64, int64) { n++ }) }).done
 	}
@@ -183,14 +178,9 @@ func (s EpochProbe) Rebuilt(ctx context.Context, f Frozen) (held, rebuilt Frozen
 		ep.input(f.now, lease.Input{Kind: lease.Committed, Upto: f.committed})
 	}
 	if q.spec.FIFO {
-		if err := ep.loadDeduplication(ctx); err != nil {
+		if err := readUnjournaledKeys(ctx, q.rules, q.client, s.Partition(), ep.machine); err != nil {
 			return f, rebuilt, fmt.Errorf("%w: %w", ErrNotRebuilt, err)
 		}
-		ids, err := q.lineage.ancestorIDs(ctx, s.Partition(), ep.machine.Judged(), inheritance{ancestors: ep.machine.Ancestors()})
-		if err != nil {
-			return f, rebuilt, fmt.Errorf("%w: %w", ErrNotRebuilt, err)
-		}
-		ep.seen(ids)
 	}
 	if err := ep.loadUpto(ctx, f); err != nil {
 		return f, rebuilt, fmt.Errorf("%w: %w", ErrNotRebuilt, err)

@@ -60,6 +60,12 @@ func (f *faults) run(ctx context.Context) {
 		if f.rnd.IntN(6) == 0 {
 			f.misdescribe(ctx)
 		}
+		if f.rnd.IntN(12) == 0 {
+			f.failGenerations()
+		}
+		if f.w.plan.purges && f.rnd.IntN(6) == 0 {
+			f.purgeDuringChange(ctx, f.w.queues[1])
+		}
 		f.one(ctx)
 	}
 }
@@ -254,6 +260,9 @@ func (f *faults) silence() {
 		scope = stateRoot
 	}
 	stream := []string{"StreamRead", "StreamWrite"}[f.rnd.IntN(2)]
+	if stream == "StreamRead" {
+		w.h.silenceReads()
+	}
 	switch f.rnd.IntN(4) {
 	case 0:
 		w.h.note("%d %s of %s go silent", w.hit("Silence", scope, w.control.Silence(stream, scope)), stream, scope)
@@ -261,6 +270,9 @@ func (f *faults) silence() {
 	case 1:
 		methods := []string{"StreamRead", "StreamWrite", "DescribeConsumer", "DescribeTopic", "CommitOffset"}
 		method, n := methods[f.rnd.IntN(len(methods))], 1+f.rnd.IntN(2)
+		if method == "StreamRead" {
+			w.h.silenceReads()
+		}
 		f.later(20*time.Second, fmt.Sprintf("no response to %d %s of %s", n, method, scope), true, w.control.Stall(method, scope, n))
 	default:
 		n := 2 + f.rnd.IntN(3) // after the init request and its response
@@ -309,9 +321,10 @@ func (f *faults) release(g *gateway) {
 }
 
 // replace stops a gateway and starts another one.
-func (f *faults) replace(graceful bool) {
+func (f *faults) replace(graceful bool) { f.replaceGateway(f.gateway(), graceful) }
+
+func (f *faults) replaceGateway(i int, graceful bool) {
 	w := f.w
-	i := f.gateway()
 	if f.rnd.IntN(2) == 0 { // the new one first
 		w.addGateway()
 		g := w.take(i)

@@ -33,7 +33,7 @@ const (
 )
 
 // errSkipping ends an epoch whose next messages are not needed: its follower is far ahead, or another client
-// has committed them. The next epoch skips them, and reads only the deduplication IDs that still matter.
+// has committed them. The next epoch skips them.
 var errSkipping = errors.New("the next messages are not needed")
 
 // feed is the follow.Log of an epoch. The methods of that interface run on the follower's
@@ -54,13 +54,17 @@ type feed struct {
 	average int64 // size of the messages, bytes
 }
 
-// skipUnfollowed finishes the messages that the follower does not need.
+// skipUnfollowed finishes the messages that the follower does not need. The deduplication IDs of skipped messages
+// do not count, so a FIFO partition loads them instead, unless its last epoch has found the follower far ahead.
 func (ep *epoch) skipUnfollowed() {
 	if ep.spec.Follower == nil {
 		return
 	}
 	ep.feed = &feed{ep: ep, low: ep.owner.committed.Load(), ready: make(chan struct{}, 1), saved: ep.checkpoint()}
 	ep.machine.FreeDuplicates(ep.feed.low)
+	if ep.spec.FIFO && !ep.owner.skipping {
+		return
+	}
 	ep.input(ep.now(), lease.Input{Kind: lease.Committed, Upto: ep.spec.Follower.Start(ep.owner.partition, ep.feed.saved)})
 }
 

@@ -4,6 +4,7 @@ import (
 	"crypto/md5"
 
 	"sqsgate/codec"
+	"sqsgate/consumer/internal/dedup"
 	"sqsgate/consumer/lease"
 	"sqsgate/internal/ydb"
 )
@@ -26,16 +27,16 @@ func (p *headerReader) peek(m *ydb.Message, fifo bool) (r codec.Record, h codec.
 // free drops the references to peeked messages, which would keep their responses alive.
 func (p *headerReader) free() { clear(p.items[:cap(p.items)]) }
 
-// deduplicationKey returns the deduplication key of a message of a FIFO queue.
-func (p *headerReader) deduplicationKey(r *rules, m *ydb.Message) lease.Hash {
-	_, h, group := p.peek(m, true)
-	return r.deduplicationKey(DeduplicationID{ID: h.DeduplicationID, Group: group})
+// deduplicationKey is rules.deduplicationKey for a message of a FIFO queue.
+func (p *headerReader) deduplicationKey(rules *rules, partition int64, m *ydb.Message) (key dedup.Key, isSend bool) {
+	r, h, group := p.peek(m, true)
+	return rules.deduplicationKey(partition, m.WriteTime, r, h.DeduplicationID, group)
 }
 
-// message extracts the fields of m that the machine needs.
-func (p *headerReader) message(rules *rules, m *ydb.Message) lease.Message {
+// message extracts the fields of m that the machine needs, and reports whether it is a send to a FIFO queue.
+func (p *headerReader) message(rules *rules, partition int64, m *ydb.Message) (msg lease.Message, isSend bool) {
 	r, h, group := p.peek(m, rules.FIFO)
-	msg := lease.Message{
+	msg = lease.Message{
 		Offset:    m.Offset,
 		WriteTime: m.WriteTime,
 		SentTime:  h.SentMillis,
@@ -53,7 +54,7 @@ func (p *headerReader) message(rules *rules, m *ydb.Message) lease.Message {
 		msg.Group = md5.Sum([]byte(group))
 	}
 	if rules.FIFO {
-		msg.Deduplication = rules.deduplicationKey(DeduplicationID{ID: h.DeduplicationID, Group: group})
+		msg.Deduplication, isSend = rules.deduplicationKey(partition, m.WriteTime, r, h.DeduplicationID, group)
 	}
-	return msg
+	return msg, isSend
 }

@@ -23,10 +23,12 @@ type history struct {
 	purges   []*simPurge
 	tasks    []*simPurge // move tasks
 	drops    []simDrop
+	forgets  []simForget
 	retained []simRetention
 	commits  []simCommit
 	sessions []simSession
 	journals map[string]*journalOf // by journalName
+	silences []moment              // when reads of a topic began to get no response
 	notes    []simNote
 	foreign  []string // messages and handles of deleted queues that were delivered or accepted
 }
@@ -73,9 +75,13 @@ type simMessage struct {
 	deduplication string
 	delay         time.Duration // after which it may be received
 	send          request
-	duplicate     bool  // the response reported a duplicate
-	located       bool  // its offset was searched by its ID, so it may be that of an earlier message
-	reported      place // by the response to the send
+	via           *gateway
+	foreign       bool      // a Topic API writer has written it
+	stray         bool      // it was sent while its queue was being recreated, and is in the new topic
+	outdated      bool      // its gateway had not read the latest generation
+	acknowledged  time.Time // when the gateway learned that it is stored, possibly after the response
+	duplicate     bool      // the response reported a duplicate
+	reported      place     // by the response to the send
 	at            place
 	placed        bool
 	written       time.Time // known from a delivery
@@ -98,6 +104,7 @@ type simReceive struct {
 type simDelivery struct {
 	message *simMessage
 	call    *simReceive
+	at      place
 	handle  string
 	count   int
 	deletes []*request
@@ -118,6 +125,12 @@ type simPurge struct {
 type simDrop struct {
 	moment
 	dead string
+}
+
+// simForget is the deletion of a queue's journal.
+type simForget struct {
+	moment
+	queue *simQueue
 }
 
 // simRetention is a change of a queue's retention.
@@ -149,8 +162,23 @@ func newHistory() *history {
 // of qualifies a name with one incarnation of a queue.
 func (q *simQueue) of(name string) string { return fmt.Sprintf("%d/%s", q.spec.Incarnation, name) }
 
-// id returns the deduplication ID, qualified with the queue's incarnation.
-func (m *simMessage) id() string { return m.queue.of(m.deduplication) }
+// id returns the deduplication key, qualified with the queue's incarnation.
+func (m *simMessage) id() string { return m.keyIn(m.queue) }
+
+// keyIn returns the deduplication key that the message has in q.
+func (m *simMessage) keyIn(q *simQueue) string {
+	if q.spec.Settings.DeduplicationPerGroup {
+		return q.of(m.group + "/" + m.deduplication)
+	}
+	return q.of(m.deduplication)
+}
+
+// message returns the message with a body.
+func (h *history) message(body string) *simMessage {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.messages[body]
+}
 
 func (h *history) moment() moment {
 	h.mu.Lock()
@@ -199,6 +227,20 @@ func (h *history) droppedBetween(q *simQueue, from, to moment) bool {
 	})
 }
 
+// droppingJournal records that the journal of a queue is about to be dropped.
+func (h *history) droppingJournal(q *simQueue) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.forgets = append(h.forgets, simForget{h.now(), q})
+}
+
+// journalDroppedBetween reports whether the journal of a queue was dropped.
+func (h *history) journalDroppedBetween(q *simQueue, from, to moment) bool {
+	return slices.ContainsFunc(h.forgets, func(f simForget) bool {
+		return forgottenIDs.covers(f.queue == q && from.before(f.moment) && f.before(to))
+	})
+}
+
 // now returns the next moment. h.mu is held.
 func (h *history) now() moment {
 	h.moments++
@@ -209,6 +251,20 @@ func (h *history) note(format string, args ...any) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.notes = append(h.notes, simNote{h.now(), fmt.Sprintf(format, args...)})
+}
+
+// silenceReads records the beginning of a fault that leaves reads without a response.
+func (h *history) silenceReads() {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.silences = append(h.silences, h.now())
+}
+
+// rereadMayOutlastLease reports whether a receive has lasted longer than its lease while reads got no response.
+func (h *history) rereadMayOutlastLease(r *simReceive) bool {
+	return r.to.at.Sub(r.from.at) >= r.visibility && slices.ContainsFunc(h.silences, func(began moment) bool {
+		return began.before(r.to) && r.from.at.Sub(began.at) < overdue
+	})
 }
 
 // retain records the retention period that a queue is about to get.
@@ -240,12 +296,18 @@ func (h *history) sending(m *simMessage, gateway string) {
 }
 
 // stored records the position of a message. A duplicate has the position of the original.
-func (h *history) stored(m *simMessage, at place, duplicate, located bool) {
+func (h *history) stored(m *simMessage, at place, duplicate bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	m.reported = at
-	m.located = located
 	m.at, m.placed, m.duplicate = at, !duplicate, duplicate
+}
+
+// acknowledge records that a gateway has learned that its write of a message is stored.
+func (h *history) acknowledge(m *simMessage) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	m.acknowledged = time.Now()
 }
 
 // receiving records a receive that is about to begin.
@@ -281,10 +343,11 @@ func (h *history) received(r *simReceive, got []consumer.Received) []*simDeliver
 			if m.send.verdict == done && m.send.over(r.queue.born) {
 				h.foreign = append(h.foreign, fmt.Sprintf("%s of incarnation %d was received from %d", m.body, m.queue.spec.Incarnation, r.queue.spec.Incarnation))
 			}
+			m.stray = true
 			m.queue, m.at = r.queue, place{g.Partition, g.Offset} // sent while the queue was being recreated
 		}
 		m.written = g.Written
-		d := &simDelivery{message: m, call: r, handle: g.Handle, count: g.ReceiveCount}
+		d := &simDelivery{message: m, call: r, at: at, handle: g.Handle, count: g.ReceiveCount}
 		r.got = append(r.got, d)
 		m.deliveries = append(m.deliveries, d)
 	}
@@ -322,9 +385,9 @@ func (h *history) timeline(messages ...*simMessage) string {
 	queue := messages[0].queue
 	for _, m := range messages {
 		name := m.body
-		about(&m.send, "send %s id %q delay %v", name, m.deduplication, m.delay)
-		if m.placed {
-			lines = append(lines, line{m.send.to, fmt.Sprintf("   %s lies at %d/%d, duplicate: %v, located: %v", name, m.at.partition, m.at.offset, m.duplicate, m.located)})
+		about(&m.send, "send %s group %q id %q delay %v, by Topic API: %v", name, m.group, m.deduplication, m.delay, m.foreign)
+		if m.placed || m.duplicate {
+			lines = append(lines, line{m.send.to, fmt.Sprintf("   %s lies at %d/%d, duplicate: %v, outdated: %v", name, m.at.partition, m.at.offset, m.duplicate, m.outdated)})
 		}
 		for _, d := range m.deliveries {
 			lines = append(lines, line{d.call.from, fmt.Sprintf("%s> receive for %v attempt %q", d.call.gateway, d.call.visibility, d.call.attempt)})

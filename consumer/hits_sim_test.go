@@ -18,6 +18,8 @@ func simFaults() []string {
 		"cut a link", "stall a gateway", "kill a gateway", "power failure", "close idle queues",
 		"recreate a queue", "DropTopic dead-letter queue", "DropConsumers dead-letter queue", "SetSupportedCodecs dead-letter queue",
 		"IncompleteDescriptions queue", "StaleDescriptions queue", splitInDescription, namedEarly, failover,
+		staleGeneration, failedCatchUp, failedRaise, lostRaise, dropJournal, purgeInSplit, purgeInFailover, sendAtFormerOwner, reuseInBacklog,
+		sendAfterWriter, writerAfterSend, writerAfterWriter, reuseBeforeExpiry, reuseAfterExpiry, reuseAfterPurge, droppedOnLoad,
 	}
 	for _, profile := range simProfiles() {
 		kinds = append(kinds, orderAcrossSplit(profile))

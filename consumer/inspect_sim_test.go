@@ -96,6 +96,12 @@ func (i *inspector) compare(ctx context.Context, s *seen) {
 	if last, _ := i.w.h.lastSent(s.journal); last != s.sent || errors.Is(err, consumer.ErrNotRebuilt) && !errors.Is(err, journal.ErrDamaged) {
 		return // the state has changed in the meantime
 	}
+	if raised := time.UnixMilli(int64(s.queue.generations.current(0))); !i.w.h.openedAfter(s.journal, raised) {
+		return // the sends that it has loaded since its last append may have no keys in the new generation
+	}
+	if errors.Is(err, journal.ErrDamaged) && i.mayBeFinished(ctx, s) {
+		return // a successor does not open such a partition, and trims its records
+	}
 	if err != nil {
 		i.violation(s, "I11 replay", "%v", err)
 		return
@@ -104,6 +110,16 @@ func (i *inspector) compare(ctx context.Context, s *seen) {
 	if !rebuilt.Same(held) {
 		i.violation(s, "I11 replay", "\n     held %v\n rebuilt %v", held, rebuilt)
 	}
+}
+
+// mayBeFinished reports whether the partition of an epoch has split and is fully committed, or cannot be described.
+func (i *inspector) mayBeFinished(ctx context.Context, s *seen) bool {
+	d, err := i.w.tryDescribe(ctx, ydb.DescribeRequest{Path: s.queue.topic, Consumer: shared})
+	if err != nil {
+		return true
+	}
+	p := d.Partition(s.Partition())
+	return p != nil && !p.Active && p.Committed >= p.End
 }
 
 // ends checks I13: no owner knows of messages beyond the end of the topic.

@@ -1,10 +1,10 @@
 package consumer
 
 import (
-	"time"
-
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promauto"
+
+	"sqsgate/consumer/internal/dedup"
 )
 
 type metrics struct {
@@ -26,7 +26,7 @@ type metrics struct {
 
 // newMetrics registers the metrics. unserved counts the failed partitions, and delayed counts the
 // delayed messages in memory.
-func newMetrics(r prometheus.Registerer, unserved, delayed func() float64, ids *idBudget) *metrics {
+func newMetrics(r prometheus.Registerer, unserved, delayed func() float64, ids *dedup.Budget) *metrics {
 	auto := promauto.With(r)
 	auto.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "sqsgate_consumer_partitions_unserved", Help: "Partitions that this process cannot serve because of a failure, including a corrupt journal.",
@@ -36,10 +36,10 @@ func newMetrics(r prometheus.Registerer, unserved, delayed func() float64, ids *
 	}, delayed)
 	auto.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "sqsgate_consumer_deduplication_bytes", Help: "Memory charged for the deduplication IDs of the last five minutes.",
-	}, func() float64 { return float64(ids.used(time.Now().UnixMilli()) * bytesPerID) })
+	}, func() float64 { return float64(ids.Used()) })
 	auto.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "sqsgate_consumer_deduplication_limit_bytes", Help: "The value of limits.deduplication_bytes in effect.",
-	}, func() float64 { return float64(ids.capacity.Load() * bytesPerID) })
+	}, func() float64 { return float64(ids.Limit()) })
 	return &metrics{
 		idsThrottled: auto.NewCounter(prometheus.CounterOpts{
 			Name: "sqsgate_consumer_deduplication_throttled_total", Help: "FIFO messages rejected because their IDs would exceed limits.deduplication_bytes.",

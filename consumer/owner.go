@@ -26,7 +26,6 @@ const (
 type owner struct {
 	log        *slog.Logger
 	assignment *assignment
-	window     *window
 	metrics    *metrics
 	newEpoch   func(*owner) *epoch
 	session    *session
@@ -40,6 +39,7 @@ type owner struct {
 	handOffOnce  sync.Once
 	done         chan struct{}
 	epochs       int64
+	skipping     bool // the last epoch ended with errSkipping
 
 	serving atomic.Bool
 	failure atomic.Pointer[error]
@@ -53,10 +53,6 @@ type owner struct {
 	cursor atomic.Int64
 	// inherited: the partition needs nothing of its ancestors' journals any more.
 	inherited atomic.Bool
-	// awaitsAncestor: the partition waits for an ancestor's owner to respond with its inheritance.
-	awaitsAncestor atomic.Bool
-	// marks is the last call that passed the purge marks of its ancestors to the partition.
-	marks atomic.Pointer[marksCall]
 	// busy: messages are in flight or moving.
 	busy atomic.Bool
 	// recovering: the owner is still loading messages that were there when its epoch began.
@@ -80,7 +76,6 @@ func (s *session) newOwner(ctx context.Context, partition int64) *owner {
 	o := &owner{
 		log:          s.log.With(slog.Int64("partition", partition)),
 		assignment:   s.assignment,
-		window:       s.window,
 		metrics:      s.metrics,
 		newEpoch:     s.newEpoch,
 		session:      s,
@@ -90,9 +85,7 @@ func (s *session) newOwner(ctx context.Context, partition int64) *owner {
 		handOffBegun: make(chan struct{}),
 		done:         make(chan struct{}),
 	}
-	s.watermarks.begin(partition)
-	s.window.uncover(partition)
-	s.window.ownersAdded.Add(1)
+	s.window.Expect(partition)
 	o.start = func() {
 		s.spawn(func(context.Context) {
 			defer close(o.done)
@@ -112,14 +105,15 @@ func (o *owner) run(ctx context.Context) {
 		if o.serving.Load() {
 			// Another gateway may accept sends meanwhile. This comes first, so that no send sees a complete
 			// window for a partition that is not served.
-			o.window.interrupt(o.partition)
+			o.session.window.Expect(o.partition)
 			o.serving.Store(false)
 		}
 		o.hasReady.Store(false)
 		if err == nil || ctx.Err() != nil || o.handingOff() {
 			break
 		}
-		if errors.Is(err, errSkipping) {
+		o.skipping = errors.Is(err, errSkipping)
+		if o.skipping {
 			continue
 		}
 		if errors.Is(err, ErrMoved) { // the queue is about to be closed on this gateway

@@ -90,10 +90,13 @@ func (m *ownership) checkStandby(partitions topology.Map) error {
 	return nil
 }
 
+// mandated reports whether this gateway's lease says that no other gateway can have taken the queue over.
+func (m *ownership) mandated() bool { return m.home.Mandate(m.queue) }
+
 // awaitMandate waits until the queue's journal may be fenced or served from. It polls, because failing and
 // reopening the partition would add load to a process that is probably overloaded.
 func (m *ownership) awaitMandate(ctx context.Context) error {
-	for !m.home.Mandate(m.queue) {
+	for !m.mandated() {
 		if !m.home.Here(m.queue) {
 			return ErrMoved
 		}

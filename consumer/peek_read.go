@@ -92,7 +92,7 @@ func (s *search) examine(partition int64, m *ydb.Message, headers *headerReader)
 	s.messages++
 	s.bytes += storedSize(m)
 	s.horizon = min(s.horizon, m.WriteTime)
-	msg := headers.message(s.stored.rules, m)
+	msg, _ := headers.message(s.stored.rules, partition, m)
 	if s.Group != "" && msg.Group != s.filter.Group {
 		return candidate{}, false
 	}

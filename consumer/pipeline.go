@@ -26,7 +26,7 @@ type batch struct {
 	asked           []asked           // children that asked which groups they must hold
 	inheritRequests []*inheritRequest // children that asked what they inherit
 	saved           []chan struct{}   // of the follower's checkpoints, to close
-	inherited       bool              // the partition has inherited
+	inherited       bool              // its snapshot has what the partition inherits
 	// owned means that a response reports a message's state without changing it. That state is
 	// valid only if this process still owns the partition, which an append proves.
 	owned bool

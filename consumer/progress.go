@@ -133,42 +133,46 @@ func (c *commitProgress) ready(now int64, force bool) bool {
 	return behind && (force || now >= at || fullBatch)
 }
 
-// watermarks tracks, for each data partition, the offset of the first journal record that it
-// still needs.
+// watermarks tracks, for each data partition of a session, the offset of the first journal record that it still needs.
 type watermarks struct {
 	mu     sync.Mutex
-	needed map[int64]int64 // -1 = not known yet
+	needed map[int64]int64 // or unknownWatermark
 	sent   map[int64]int64 // by journal partition
 	sizes  map[int64]int64 // of the last snapshots, bytes
 }
+
+// unknownWatermark prevents all trimming of a journal partition.
+const unknownWatermark = -1
 
 func newWatermarks() *watermarks {
 	return &watermarks{needed: make(map[int64]int64), sent: make(map[int64]int64), sizes: make(map[int64]int64)}
 }
 
-// expect registers the topic's unfinished partitions. Nothing is trimmed until all their watermarks
-// are known.
-func (t *watermarks) expect(partitions topology.Map) {
+// expect registers the topic's unfinished partitions. If they inherit, it also registers their ancestors, whose records
+// can lie in another journal partition.
+func (t *watermarks) expect(partitions topology.Map, inherit bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for p, placed := range partitions {
-		if _, ok := t.needed[p]; !ok && !placed.Finished() {
-			t.needed[p] = -1
+		if placed.Finished() || !t.register(p) || !inherit {
+			continue
+		}
+		for _, ancestor := range partitions.Ancestors(p) {
+			t.register(ancestor)
 		}
 	}
 }
 
-// begin registers a partition that is about to be served, even if it is finished.
-func (t *watermarks) begin(partition int64) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if _, ok := t.needed[partition]; !ok {
-		t.needed[partition] = -1
+// register reports whether a partition is new. t.mu is held.
+func (t *watermarks) register(partition int64) bool {
+	_, known := t.needed[partition]
+	if !known {
+		t.needed[partition] = unknownWatermark
 	}
+	return !known
 }
 
-// forget unregisters a partition that is finished and no longer served. Only its children need its
-// journal records, and they have their own watermarks.
+// forget unregisters a partition that is finished and not served, once its descendants have inherited.
 func (t *watermarks) forget(partition int64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -221,7 +225,7 @@ func (t *watermarks) due(partition, journalPartitions int64) (int64, bool) {
 		if p%journalPartitions != of {
 			continue
 		}
-		if offset < 0 {
+		if offset < 0 { // unknownWatermark, or no snapshot yet
 			return 0, false
 		}
 		if least < 0 || offset < least {

@@ -4,14 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
+	"slices"
 
 	"sqsgate/consumer/internal/topology"
 	"sqsgate/consumer/lease"
 )
 
-// Purge removes every message written before the call. The errors are
-// ErrQueueGone and ErrUnavailable; after an error some partitions may be purged.
+// Purge removes every message written before the call. On a FIFO queue, it also clears the deduplication IDs. The errors
+// are ErrQueueGone and ErrUnavailable; after an error the IDs may be cleared, and some partitions may be purged.
 func (q *Queue) Purge(ctx context.Context) error { return q.PurgeTo(ctx, nil) }
 
 // PurgeTo is Purge for the messages below the ends that [Consumer.Offsets] has returned for the shard,
@@ -22,65 +22,78 @@ func (q *Queue) PurgeTo(ctx context.Context, described []Offsets) error {
 	if err != nil {
 		return err
 	}
+	byGeneration, err := q.purgesByGeneration(ctx)
+	if err != nil {
+		return err
+	}
+	byMarks := q.spec.FIFO && !byGeneration
+	var marked []int64
+	if byMarks { // A copy above the described ends counts too.
+		marked, err = q.checkPurgeByMarks(ctx, partitions, owners)
+		if err != nil {
+			return err
+		}
+	}
 	if len(described) > 0 {
 		if err := lowerEnds(partitions, described); err != nil {
 			return err
 		}
 	}
-	q.window.notePurge()
-	calls := make([]*call, len(owners))
-	for i, o := range owners {
-		calls[i] = newCall(lease.Input{Kind: lease.Purge, Upto: partitions[o.partition].End})
-		if !o.post(event{kind: eventCall, call: calls[i]}) {
-			return ErrUnavailable
-		}
-	}
-	for _, c := range calls {
-		if err := c.wait(ctx); err != nil {
+	if byGeneration {
+		owners, err = q.clearIDs(ctx)
+		if err != nil {
 			return err
 		}
 	}
-	if !q.spec.FIFO {
-		return nil
+	calls := make([]*call, len(owners))
+	for i, o := range owners {
+		p := partitions[o.partition] // One that is newer than the ends keeps its messages.
+		calls[i] = newCall(lease.Input{Kind: lease.Purge, Upto: p.End})
+		calls[i].byMarks = byMarks
+		calls[i].beforeSplit = slices.Contains(marked, o.partition)
+		o.submit(calls[i])
 	}
-	return q.forgetIDs(ctx, partitions)
-}
-
-// forgetIDs clears the deduplication IDs of the purged partitions, in the window and in all their descendants.
-// Only the descendants can journal that for a finished partition.
-func (q *Queue) forgetIDs(ctx context.Context, purged topology.Map) error {
-	children := purged.Children()
-	for id, p := range purged {
-		if len(children[id]) > 0 {
-			q.window.forget(id, lease.Forgotten)
-		} else {
-			q.window.forget(id, p.End)
+	for _, c := range calls {
+		if err := c.wait(ctx); errors.Is(err, ErrMoved) {
+			return ErrUnavailable // The purge may have had an effect.
+		} else if err != nil {
+			return err
 		}
 	}
-	q.window.sweep()
-	corrupt, err := q.window.spreadMarksAnew(ctx, everyPartition)
+	return q.checkStillActive(ctx, marked)
+}
+
+// purgesByGeneration reports whether a purge whose ends are described raises the generation. Another gateway can have
+// done so before this one has seen the level rise.
+func (q *Queue) purgesByGeneration(ctx context.Context) (bool, error) {
+	if !q.spec.FIFO || q.spec.Generations == nil {
+		return false, nil
+	}
+	if !q.rules.usesGenerations() {
+		if err := q.rules.generation.catchUp(ctx); err != nil {
+			return false, err
+		}
+	}
+	return q.rules.usesGenerations(), nil
+}
+
+// clearIDs raises the generation, and returns the owners of the partitions that exist afterwards. The ends of the purge
+// must be described already, so that it removes no send of the new generation.
+//
+// Each owner then appends to its journal. Any other gateway that serves one of the partitions must therefore open it
+// later, and learn of the generation, before a message is removed.
+func (q *Queue) clearIDs(ctx context.Context) ([]*owner, error) {
+	if err := q.rules.generation.raise(ctx); err != nil {
+		return nil, err
+	}
+	owners, _, err := q.allOwners(ctx)
 	if errors.Is(err, ErrMoved) {
-		return ErrUnavailable // The purge has had an effect.
+		return nil, ErrUnavailable // The purge has had an effect.
 	}
 	if err != nil {
-		return err
+		return nil, err
 	}
-	return q.checkAncestorsExpired(ctx, corrupt, purged)
-}
-
-// checkAncestorsExpired fails if partitions with a corrupt journal would have to journal that the IDs of an ancestor
-// are cleared.
-func (q *Queue) checkAncestorsExpired(ctx context.Context, corrupt []int64, purged topology.Map) error {
-	checked := make(map[int64]bool)
-	for _, id := range corrupt {
-		for _, ancestor := range q.assignment.ancestors(id) {
-			if !checked[ancestor] && q.mayHaveRecentMessage(ctx, ancestor, purged[ancestor]) {
-				return fmt.Errorf("%w: partition %d cannot clear the deduplication IDs of partition %d, because its journal is corrupt", ErrUnavailable, id, ancestor)
-			}
-			checked[ancestor] = true
-		}
-	}
-	return nil
+	return owners, awaitProofs(ctx, beginProofs(owners))
 }
 
 // lowerEnds lowers the end of each partition to the described one.
@@ -117,7 +130,7 @@ func (q *Queue) allOwners(ctx context.Context) ([]*owner, topology.Map, error) {
 			return nil, nil, ErrUnavailable
 		}
 		partitions := topologyOf(d)
-		if q.served(ctx, partitions, owners) {
+		if q.served(partitions, owners) {
 			return owners, partitions, nil
 		}
 		if brokenShard {
@@ -130,37 +143,29 @@ func (q *Queue) allOwners(ctx context.Context) ([]*owner, topology.Map, error) {
 	return nil, nil, ErrUnavailable
 }
 
-// served reports whether every partition that a purge changes is among those of the owners.
-func (q *Queue) served(ctx context.Context, partitions topology.Map, owners []*owner) bool {
-	have := make(map[int64]bool, len(owners))
-	for _, o := range owners {
-		have[o.partition] = true
-	}
+// served reports whether every partition that a purge needs is among those of the owners. A purge of a FIFO queue also
+// needs the empty active partitions, unless their journals are corrupt, because another gateway may be serving them.
+func (q *Queue) served(partitions topology.Map, owners []*owner) bool {
+	have := partitionsOf(owners)
 	for id, p := range partitions {
-		if !have[id] && (p.Committed < p.End || q.mayHaveIDs(ctx, id, p)) {
+		if have[id] {
+			continue
+		}
+		o := q.assignment.of(id)
+		corrupt := o != nil && o.corrupt()
+		mayDropSends := q.spec.FIFO && p.Active && !corrupt
+		if p.Committed < p.End || mayDropSends {
 			return false
 		}
 	}
 	return true
 }
 
-// mayHaveIDs reports whether a partition may have deduplication IDs that only its own journal can clear. If that
-// journal is corrupt, they are read from the log until they expire.
-func (q *Queue) mayHaveIDs(ctx context.Context, id int64, p topology.Partition) bool {
-	if !q.spec.FIFO || !p.Active || p.End == 0 {
-		return false
+// partitionsOf returns the set of the owners' partitions.
+func partitionsOf(owners []*owner) map[int64]bool {
+	set := make(map[int64]bool, len(owners))
+	for _, o := range owners {
+		set[o.partition] = true
 	}
-	if o := q.assignment.of(id); o == nil || !o.corrupt() {
-		return true
-	}
-	return q.mayHaveRecentMessage(ctx, id, p)
-}
-
-// mayHaveRecentMessage reports whether the last message of a partition may be less than five minutes old.
-func (q *Queue) mayHaveRecentMessage(ctx context.Context, id int64, p topology.Partition) bool {
-	if p.End == 0 {
-		return false
-	}
-	last, err := q.client.random(id).At(ctx, p.End-1)
-	return err != nil || last != nil && time.Since(millis(last.WriteTime)) < deduplicationWindow
+	return set
 }

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"sqsgate/consumer/internal/dedup"
 	"sqsgate/internal/retry"
 	"sqsgate/internal/ydb"
 )
@@ -32,7 +33,8 @@ type Queue struct {
 	rules         *rules
 	client        *topicClient
 	assignment    *assignment
-	window        *window // used by FIFO queues only
+	ownership     *ownership
+	window        *dedup.Window // used by FIFO queues only
 	waits         *waitList
 	pendingMoves  *pendingMoves
 	memory        *budget
@@ -47,6 +49,9 @@ type Queue struct {
 	done        chan struct{} // closed when everything has ended
 	stopOnce    sync.Once
 
+	sent          atomic.Bool // Send or Reserve has been called
+	pendingWrites tasks       // they wait for the writes that have outlived their sends
+
 	used   atomic.Int64 // time of the last request, ns since the epoch
 	rotate atomic.Uint32
 }
@@ -58,7 +63,6 @@ func (q *Queue) start(after <-chan struct{}) {
 	go func() {
 		defer close(q.done)
 		defer cancel()
-		defer q.window.account.close()
 		if after != nil {
 			<-after
 		}
@@ -79,12 +83,14 @@ func (q *Queue) stopWithin(final error, most time.Duration) {
 	retry.Wait(context.Background(), most, q.done)
 	q.cancel()
 	<-q.done
+	q.pendingWrites.join()
 }
 
 // fail makes all waiting and future calls return final.
 func (q *Queue) fail(final error) {
 	q.assignment.fail(final)
 	q.waits.close(final)
+	q.window.Close()
 }
 
 // run starts one session after another until the queue is stopped.

@@ -1,24 +1,27 @@
 package consumer
 
 import (
-	"crypto/md5"
-	"encoding/binary"
 	"fmt"
 	"sync/atomic"
 
 	"sqsgate/codec"
+	"sqsgate/consumer/internal/dedup"
 	"sqsgate/consumer/lease"
 )
 
 // rules holds a queue's type, its current settings and the limits of the process.
 type rules struct {
-	*Spec    // its Settings may be stale; use settings
-	opts     *Options
-	settings atomic.Pointer[Settings]
+	*Spec      // its Settings may be stale; use settings
+	opts       *Options
+	settings   atomic.Pointer[Settings]
+	generation *generation
+	// beganWithMarks means that the queue was opened below format.Generations, so its window can witness a purge by marks.
+	beganWithMarks bool
 }
 
 func newRules(spec *Spec, opts *Options) *rules {
-	r := &rules{Spec: spec, opts: opts}
+	r := &rules{Spec: spec, opts: opts, generation: newGeneration(spec)}
+	r.beganWithMarks = spec.Generations == nil || !r.usesGenerations()
 	settings := spec.Settings
 	r.settings.Store(&settings)
 	return r
@@ -52,7 +55,7 @@ func (r *rules) config() lease.Config {
 		RetentionRaised:     max(0, settings.RetentionRaised.UnixMilli()),
 		MaxReceives:         r.maxReceives(settings),
 		DeadLetters:         settings.DeadLetterTarget,
-		DeduplicationWindow: deduplicationWindow.Milliseconds(),
+		DeduplicationWindow: dedup.Interval.Milliseconds(),
 		MaxBytes:            r.opts.MaxAnswerBytes,
 		MoveOversize:        !r.opts.SkipOversized,
 	}
@@ -65,18 +68,35 @@ func (r *rules) maxReceives(s *Settings) uint32 {
 	return uint32(s.MaxReceiveCount)
 }
 
-// deduplicationKey returns the hash that duplicates share: that of the ID, plus the group if the
-// scope is the message group. The zero Hash means that there is no ID.
-func (r *rules) deduplicationKey(id DeduplicationID) lease.Hash {
-	if id.ID == "" {
-		return lease.Hash{}
-	}
-	var stack [2*128 + binary.MaxVarintLen64]byte // fits the longest ID and group that AWS allows
-	b := append(binary.AppendUvarint(stack[:0], uint64(len(id.ID))), id.ID...)
+// keyGroup returns the part of a message group that belongs in a deduplication key.
+func (r *rules) keyGroup(group string) string {
 	if r.settings.Load().DeduplicationPerGroup {
-		b = append(b, id.Group...)
+		return group
 	}
-	return md5.Sum(b)
+	return ""
+}
+
+// deduplicationKey returns the key of a stored message, and whether it is a send to this queue. A message of an old
+// generation has no key. It is always kept and is no original, because it or the message that it repeats may have been
+// purged. A message that is no send has no stamp, so its write time decides.
+func (r *rules) deduplicationKey(partition, writeTime int64, record codec.Record, id, group string) (key dedup.Key, isSend bool) {
+	stamp, stamped := codec.StampOf(record)
+	if stamped {
+		isSend = stamp.Incarnation == r.Incarnation || r.Relay != nil // A subscription reads the sends to its SNS topic.
+	} else {
+		isSend = codec.IsUnstampedSend(record)
+	}
+	generation := r.generation.known()
+	switch {
+	case !isSend && generation > 0 && writeTime <= int64(generation):
+		return dedup.Key{}, false
+	case !isSend:
+		return dedup.OtherKey(partition, id, r.keyGroup(group)), false
+	case stamp.Generation < generation:
+		return dedup.Key{}, true
+	default:
+		return dedup.SendKey(stamp.Generation, id, r.keyGroup(group)), true
+	}
 }
 
 // deadLetterID returns the deduplication ID of a dead letter. The message ID is not suitable: without

@@ -4,7 +4,9 @@ import (
 	"testing"
 	"time"
 
+	"sqsgate/codec"
 	"sqsgate/consumer/lease"
+	"sqsgate/internal/sns/relay"
 	"sqsgate/partition"
 )
 
@@ -15,11 +17,14 @@ func TestRules(t *testing.T) {
 	if got := r.config().MaxReceives; got != 3 {
 		t.Errorf("messages move after %d receives, want 3", got)
 	}
-	a, b := DeduplicationID{ID: "id", Group: "a"}, DeduplicationID{ID: "id", Group: "b"}
-	if r.deduplicationKey(a) != r.deduplicationKey(b) {
+	keyOf := func(id, group string) lease.Hash {
+		key, _ := r.deduplicationKey(0, 0, codec.Record{ProducerID: "sqsgate/a"}, id, group)
+		return key
+	}
+	if keyOf("id", "a") != keyOf("id", "b") {
 		t.Error("scope queue: the id is another one in another group")
 	}
-	if r.deduplicationKey(DeduplicationID{Group: "a"}) != (lease.Hash{}) {
+	if keyOf("", "a") != (lease.Hash{}) {
 		t.Error("a message without an id has a key")
 	}
 	for _, target := range []uint64{toDeadLetters, 77} {
@@ -38,7 +43,20 @@ func TestRules(t *testing.T) {
 	if got := r.config(); got.MaxReceives != 0 || got.Delay != 1000 {
 		t.Errorf("the machines obey %+v", got)
 	}
-	if r.deduplicationKey(a) == r.deduplicationKey(b) {
+	if keyOf("id", "a") == keyOf("id", "b") {
 		t.Error("scope message group: the id is the same in another group")
+	}
+}
+
+// A subscription with its own consumer has another incarnation than the SNS topic that stamps its messages.
+func TestSubscriptionComparesStampedAndUnstampedSends(t *testing.T) {
+	r := newRules(&Spec{FIFO: true, Incarnation: 1, Relay: struct{ relay.Router }{}}, &Options{})
+	stamped, err := codec.EncodeStamped(&codec.Message{}, codec.Stamp{Incarnation: 2})
+	if err != nil {
+		t.Fatal(err)
+	}
+	original, _ := r.deduplicationKey(0, 0, codec.Record{ProducerID: "sqsgate/a"}, "id", "g")
+	if again, _ := r.deduplicationKey(1, 0, stamped, "id", "g"); again != original {
+		t.Error("a stamped copy has another key than its original")
 	}
 }

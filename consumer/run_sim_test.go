@@ -63,7 +63,7 @@ func simulate(t *testing.T, seed uint64, hits *testfault.Hits) int {
 	var clients sync.WaitGroup
 	next := uint64(1)
 	for _, q := range w.queues {
-		w.backlog(q)
+		w.fill(q, q.name, w.plan.backlog, backlogPadding)
 	}
 	for _, q := range w.queues {
 		for i := range 3 {
@@ -104,6 +104,7 @@ func simulate(t *testing.T, seed uint64, hits *testfault.Hits) int {
 	}
 	c := &check{w: w, h: w.h}
 	c.run()
+	w.tellStories(source(1 << 36))
 	w.audit(w.queues[seed/2%2], source(1<<34))
 	for len(w.gateways) > 0 {
 		w.take(0).stop(true)
@@ -195,15 +196,16 @@ func (w *world) readDead(q *simQueue) {
 	seen := w.h.moment()
 	for {
 		found := make(map[*simMessage][]simDead)
-		err := w.eachDead(q, func(partition int64, m *ydb.Message) {
-			w.h.mu.Lock()
-			of := w.h.messages[string(m.Data)]
-			w.h.mu.Unlock()
+		err := w.eachMessage(q.dead, nil, func(partition int64, m *ydb.Message) {
+			of := w.h.message(string(m.Data))
 			found[of] = append(found[of], simDead{place{partition, m.Offset}, time.UnixMilli(m.WriteTime), seen})
 		})
 		if err == nil {
 			for m, list := range found {
-				m.dead = append(m.dead, list...)
+				known := func(d simDead) bool {
+					return slices.ContainsFunc(m.dead, func(o simDead) bool { return o.at == d.at && o.written.Equal(d.written) })
+				}
+				m.dead = append(m.dead, slices.DeleteFunc(list, known)...)
 			}
 			return
 		}
@@ -212,13 +214,14 @@ func (w *world) readDead(q *simQueue) {
 	}
 }
 
-func (w *world) eachDead(q *simQueue, visit func(partition int64, m *ydb.Message)) error {
-	for _, p := range w.describe(q.dead) {
-		if p.End == 0 {
+// eachMessage reads each partition of a topic from its offset in from, or from its beginning.
+func (w *world) eachMessage(path string, from map[int64]int64, visit func(partition int64, m *ydb.Message)) error {
+	for _, p := range w.describe(path) {
+		if p.End <= from[p.ID] {
 			continue
 		}
 		reader, err := ydb.OpenReader(context.Background(), w.conn.Load().Topics(), ydb.ReadRequest{
-			Path: q.dead, Partition: p.ID, Credit: 1 << 20,
+			Path: path, Partition: p.ID, Offset: from[p.ID], Credit: 1 << 20,
 		})
 		if err != nil {
 			return err

@@ -9,6 +9,7 @@ import (
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
+	"sqsgate/consumer/internal/dedup"
 	"sqsgate/consumer/journal"
 	"sqsgate/internal/ondemand"
 	"sqsgate/internal/retry"
@@ -28,10 +29,11 @@ var errJournalResized = errors.New("the journal topic was recreated with another
 type session struct {
 	log        *slog.Logger
 	spec       *Spec
+	rules      *rules
 	client     *topicClient
 	ownership  *ownership
 	assignment *assignment
-	window     *window
+	window     *dedup.Window
 	lineage    *lineage
 	watermarks *watermarks
 	pace       *snapshotPace
@@ -78,7 +80,7 @@ func (s *session) serve(ctx context.Context) (opened bool, err error) {
 	s.ownership.home.Release(ctx, s.ownership.queue)
 	s.spawn(s.committer.run)
 	if s.spec.FIFO {
-		s.spawn(s.window.fill)
+		s.spawn(s.fillWindow)
 	}
 	s.assignment.opened(s)
 	s.startOwners(ctx)
@@ -109,8 +111,7 @@ func (s *session) prepare(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, prepareTimeout)
 	defer cancel()
 	s.assignment.reset()
-	s.window.reset()
-	s.lineage.reset()
+	s.window.Loaded(s.window.Missing()...) // The new owners are expected again.
 	var described *Ydb_Topic.DescribeTopicResult
 	var describing sync.WaitGroup
 	describing.Go(func() { described, _ = s.client.describeJournal(ctx) }) // EnsureSized tries again

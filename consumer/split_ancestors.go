@@ -106,9 +106,7 @@ func (ep *epoch) freed(now, ancestor int64, groups []lease.Hash) {
 func (ep *epoch) end(now int64) {
 	ep.input(now, lease.Input{Kind: lease.Ended})
 	ep.ended = true
-	if ep.spec.FIFO {
-		ep.lineage.shareIDs(ep.owner.partition, idsOf(ep.machine, ep.owner.partition))
-	}
+	ep.owner.ended.Store(true)
 	for _, h := range ep.inheritRequests {
 		ep.respondToInheritRequest(h)
 	}

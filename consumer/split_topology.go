@@ -117,18 +117,6 @@ func (a *assignment) ancestors(partition int64) []int64 {
 	return a.partitions.Ancestors(partition)
 }
 
-// finished returns the finished partitions.
-func (a *assignment) finished() (list []int64) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	for id, p := range a.partitions {
-		if p.Finished() {
-			list = append(list, id)
-		}
-	}
-	return list
-}
-
 // parents returns the known parents of a partition.
 func (a *assignment) parents(partition int64) (parents []int64) {
 	a.mu.Lock()

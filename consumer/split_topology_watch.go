@@ -52,8 +52,7 @@ func (s *session) loadTopology(ctx context.Context) error {
 // owners start and sends proceed.
 func (s *session) setTopology(partitions topology.Map) {
 	s.committer.setTopology(maps.Clone(partitions))
-	s.watermarks.expect(partitions)
-	s.window.expect(partitions)
+	s.watermarks.expect(partitions, s.spec.FIFO)
 	s.assignment.update(partitions)
 }
 
@@ -70,11 +69,9 @@ func (s *session) updateTopology(ctx context.Context) {
 	waiters := s.refreshWaiters
 	s.refreshWaiters = nil
 	s.mu.Unlock()
-	raised := s.window.marksRaised.Load()
 	err := s.loadTopology(ctx)
 	if err == nil {
 		s.startOwners(ctx)
-		s.window.marksDescribed.Store(raised)
 	}
 	if isGone(err) || errors.Is(err, errStandby) {
 		s.end(err)

@@ -41,6 +41,8 @@ type stack struct {
 	profile topicd.Profile
 	options consumer.Options
 	c       *consumer.Consumer
+
+	generations *generationStore // of the FIFO queue
 }
 
 // bubble runs test with and without a Home, in virtual time, with a stack whose topic has some
@@ -100,6 +102,7 @@ func openWith(t testing.TB, options topicd.Options, change ...func(*consumer.Opt
 	options.Control = topicd.NewControl() // in benchmarks too
 	server := testserver.Start(t, options)
 	s := &stack{t: t, fs: options.FS, profile: options.Profile, server: server, control: server.Control, conn: server.Conn}
+	s.generations = new(generationStore)
 	s.options = consumer.Options{Topics: s.conn.Topics(), Scheme: s.conn.Scheme(), Database: "/local", StateRoot: "sqsgate"}
 	s.options.ReadQuota = options.Profile == topicd.ProfileCloud
 	for _, c := range change {
@@ -160,6 +163,7 @@ func (s *stack) goOn(after *vfs.MemFS) {
 	s.close()
 	next := openAs(s.t, after, s.profile, func(o *consumer.Options) { o.Home = s.options.Home })
 	next.options.BodyCacheBytes = s.options.BodyCacheBytes
+	next.generations = s.generations
 	*s = *next
 }
 
@@ -209,7 +213,23 @@ type message struct {
 	body, group, deduplication string
 	delay                      int  // seconds, with or without a group
 	private                    bool // the server does not see the deduplication ID
+	foreign                    bool // its deduplication ID is that of a Topic API writer, and not that of a send
 	codec                      int32
+}
+
+// record encodes a message. One with a deduplication ID is a send of the current generation, unless it is foreign.
+func (s *stack) record(m message) codec.Record {
+	s.t.Helper()
+	out := codec.Message{Body: []byte(m.body), GroupID: m.group, DeduplicationID: m.deduplication, DelaySeconds: -1, PrivateDeduplication: m.private}
+	if m.delay > 0 {
+		out.DelaySeconds = m.delay
+	}
+	record, err := codec.Encode(&out)
+	if m.deduplication != "" && !m.foreign {
+		record, err = codec.EncodeStamped(&out, codec.Stamp{Incarnation: spec(true).Incarnation, Generation: s.generations.current(0)})
+	}
+	testcheck.Must(s.t, err)
+	return record
 }
 
 // write stores messages in a partition and notifies the consumer, as the gateway does. It returns the
@@ -239,12 +259,7 @@ func (s *stack) write(partition int64, messages ...message) int64 {
 	answer()
 	request := &Ydb_Topic.StreamWriteMessage_WriteRequest{Codec: max(messages[0].codec, int32(Ydb_Topic.Codec_CODEC_RAW))}
 	for i, m := range messages {
-		out := codec.Message{Body: []byte(m.body), GroupID: m.group, DeduplicationID: m.deduplication, DelaySeconds: -1, PrivateDeduplication: m.private}
-		if m.delay > 0 {
-			out.DelaySeconds = m.delay
-		}
-		record, err := codec.Encode(&out)
-		testcheck.Must(s.t, err)
+		record := s.record(m)
 		data := &Ydb_Topic.StreamWriteMessage_WriteRequest_MessageData{
 			SeqNo: int64(i + 1), CreatedAt: timestamppb.Now(), Data: record.Data, UncompressedSize: int64(len(record.Data)),
 		}
@@ -289,8 +304,15 @@ func spec(fifo bool) consumer.Spec {
 	}
 }
 
+// fifoSpec returns the Spec of a FIFO queue with purge generations.
+func (s *stack) fifoSpec() consumer.Spec {
+	of := spec(true)
+	of.Generations = s.generations.view()
+	return of
+}
+
 func (s *stack) standard() *consumer.Queue { return s.c.Queue(spec(false)) }
-func (s *stack) fifo() *consumer.Queue     { return s.c.Queue(spec(true)) }
+func (s *stack) fifo() *consumer.Queue     { return s.c.Queue(s.fifoSpec()) }
 
 // receive requests up to 10 messages with a visibility timeout of a minute and the given wait time.
 func (s *stack) receive(q *consumer.Queue, wait time.Duration) []consumer.Received {

@@ -171,7 +171,8 @@ func (p *storedPartition) loadOne(m *ydb.Message) {
 	p.machine.Step(now, lease.Input{Kind: lease.Gap, Upto: m.Offset})
 	delayed := p.machine.Counts().Delayed
 	if m.Offset == p.machine.Cursor() {
-		p.machine.Step(now, lease.Input{Kind: lease.Load, Offset: m.Offset, Message: p.headers.message(p.queue.rules, m)})
+		msg, _ := p.headers.message(p.queue.rules, p.id, m)
+		p.machine.Step(now, lease.Input{Kind: lease.Load, Offset: m.Offset, Message: msg})
 	}
 	if p.machine.Counts().Delayed > delayed {
 		p.delayedBytes += len(m.Data)

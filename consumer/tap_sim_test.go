@@ -142,6 +142,13 @@ func (h *history) openedBetween(name string, from, to moment) bool {
 	return slices.ContainsFunc(h.journal(name).opened, func(m moment) bool { return from.before(m) && m.before(to) })
 }
 
+// openedAfter reports whether any gateway opened the partition of a journal after a time.
+func (h *history) openedAfter(name string, at time.Time) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return slices.ContainsFunc(h.journal(name).opened, func(m moment) bool { return m.at.Sub(at) > clockStep })
+}
+
 // stalledBetween reports whether a journal may have taken d or longer to make a change durable that was made between two
 // moments. A change can wait for the appends in flight, and then for its own.
 func (h *history) stalledBetween(name string, from, to moment, d time.Duration) bool {

@@ -74,6 +74,13 @@ func (w *wire) stall() (goOn func()) {
 	})
 }
 
+// clear reports whether messages pass at once.
+func (w *wire) clear() bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return !w.down && w.stalled == nil
+}
+
 var errCut = status.Error(codes.Unavailable, "the wire is cut")
 
 // pass waits until a message of the connection that life belongs to may pass.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 
+	"sqsgate/consumer/internal/dedup"
 	"sqsgate/consumer/journal"
 	"sqsgate/internal/ondemand"
 )
@@ -11,14 +12,13 @@ import (
 // newQueue creates the components of a queue and gives each its dependencies. Sessions and epochs are
 // replaced after failures, so their parents get functions that create them.
 func newQueue(c *Consumer, spec Spec) *Queue {
-	changes := new(broadcast)
 	queue := &Queue{
 		log:           c.opts.Logger.With(slog.String("topic", spec.Topic), slog.String("consumer", spec.Consumer)),
 		spec:          &spec,
 		opts:          &c.opts,
 		rules:         newRules(&spec, &c.opts),
 		client:        c.newTopicClient(&spec),
-		assignment:    newAssignment(changes),
+		assignment:    newAssignment(new(broadcast)),
 		waits:         new(waitList),
 		pendingMoves:  &c.pendingMoves,
 		memory:        c.memory,
@@ -36,27 +36,14 @@ func newQueue(c *Consumer, spec Spec) *Queue {
 	if spec.Shards > 1 {
 		queue.log = queue.log.With(slog.Int("shard", spec.Shard))
 	}
-	queue.window = &window{
-		ownership:  ownership,
-		stripes:    newStripes(c.ids, c.metrics, spec.MaxPartitions/int64(spec.shards())),
-		rules:      queue.rules,
-		client:     queue.client,
-		assignment: queue.assignment,
-		log:        queue.log,
-		changes:    changes,
-		loaded:     make(map[int64]bool),
-	}
-	lineage := &lineage{
-		rules:      queue.rules,
-		client:     queue.client,
-		assignment: queue.assignment,
-		window:     queue.window,
-		changes:    changes,
-		reading:    make(chan struct{}, 1),
-		marksRead:  make(map[int64]bool),
-		ids:        make(map[int64]knownIDs),
-	}
-	watermarks := newWatermarks()
+	queue.ownership = ownership
+	queue.window = dedup.NewWindow(dedup.Options{
+		Budget:     c.ids,
+		Partitions: spec.MaxPartitions / int64(spec.shards()),
+		Throttled:  c.metrics.idsThrottled,
+		Dropped:    c.metrics.idsDropped,
+	})
+	lineage := &lineage{rules: queue.rules, client: queue.client, assignment: queue.assignment}
 	pace := new(snapshotPace)
 	frontier := c.frontier
 
@@ -71,7 +58,7 @@ func newQueue(c *Consumer, spec Spec) *Queue {
 			assignment:    queue.assignment,
 			window:        queue.window,
 			lineage:       lineage,
-			watermarks:    watermarks,
+			watermarks:    o.session.watermarks,
 			pace:          pace,
 			waits:         queue.waits,
 			unused:        queue.unused,
@@ -111,12 +98,13 @@ func newQueue(c *Consumer, spec Spec) *Queue {
 		s := &session{
 			log:        queue.log,
 			spec:       queue.spec,
+			rules:      queue.rules,
 			client:     queue.client,
 			ownership:  ownership,
 			assignment: queue.assignment,
 			window:     queue.window,
 			lineage:    lineage,
-			watermarks: watermarks,
+			watermarks: newWatermarks(),
 			pace:       pace,
 			metrics:    c.metrics,
 			newEpoch:   newEpoch,

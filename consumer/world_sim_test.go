@@ -41,7 +41,9 @@ type world struct {
 	profile topicd.Profile
 	conn    atomic.Pointer[ydb.Conn]
 
-	upgradeAt time.Time // when moves may switch to lanes
+	upgradeAt time.Time // when the deployment reaches the latest format level
+
+	failedGenerationCalls, lostRaises countdown
 
 	queues     []*simQueue
 	mu         sync.Mutex
@@ -72,8 +74,12 @@ type plan struct {
 	namesAll   bool          // the frontier rule is disabled: read sessions name all unfinished partitions
 	keepsOrder bool          // no message leaves the FIFO queue by a move, so nothing excuses a skipped message
 	purged     bool          // in the end the queues are purged rather than drained
+	purges     bool          // the FIFO queue is often purged during splits and failovers
 	newIDs     int           // new producer IDs allowed per second
 	latency    time.Duration // of the topic server; with it, appends overlap
+
+	// generationLag is how often a gateway reads the generations without being asked to.
+	generationLag time.Duration
 }
 
 func newPlan(rnd, more *rand.Rand) plan {
@@ -113,8 +119,10 @@ func (p *plan) addTraits(seed uint64) {
 	p.readQuota = seed%3 != 0
 	p.namesAll = seed%5 == 0
 	p.keepsOrder = seed%4 == 2
-	p.splits = p.splits || p.namesAll || p.keepsOrder
+	p.purges = seed%4 == 3
+	p.splits = p.splits || p.namesAll || p.keepsOrder || p.purges
 	p.tasks = p.tasks && !p.keepsOrder
+	p.generationLag = []time.Duration{time.Hour, time.Hour, time.Second}[seed/3%3]
 }
 
 // simQueue is one incarnation of a queue, with its dead-letter queue. A recreated queue is a new
@@ -134,6 +142,9 @@ type simQueue struct {
 	deleted atomic.Bool
 	dropped moment  // when deleted was set
 	lineage lineage // set after the last split
+
+	generations generationStore
+	checked     map[int64]int64 // by partition: the offset up to which readLog has read
 }
 
 func (w *world) newQueue(name string, fifo bool, rnd *rand.Rand) *simQueue {
@@ -175,7 +186,7 @@ func (w *world) retain(q *simQueue, period time.Duration) {
 		return
 	}
 	for _, g := range w.gateways {
-		g.consumer.Configure(q.current())
+		g.consumer.Configure(g.spec(q))
 	}
 }
 
@@ -237,10 +248,21 @@ type gateway struct {
 	consumer *consumer.Consumer
 	pool     *partition.Pool
 	cluster  *cluster.Cluster // nil unless plan.homes is set
+
+	w                *world
+	started, stopped moment // stopped is never while it runs
+
+	mu          sync.Mutex
+	generations map[*simQueue]*wiredGenerations
+}
+
+// ranBeside reports whether another gateway has run at the same time, so that either may have been a former owner.
+func (g *gateway) ranBeside(other *gateway) bool {
+	return g != other && g.started.before(other.stopped) && other.started.before(g.stopped)
 }
 
 func (g *gateway) queue(q *simQueue) *consumer.Queue {
-	return g.consumer.Queue(q.current())
+	return g.consumer.Queue(g.spec(q))
 }
 
 // current returns the queue's spec with its current retention settings.
@@ -304,7 +326,8 @@ func (w *world) attach() {
 
 func (w *world) addGateway() {
 	w.started++
-	g := &gateway{name: fmt.Sprintf("gw%d", w.started)}
+	g := &gateway{name: fmt.Sprintf("gw%d", w.started), w: w, started: w.h.moment(), stopped: never}
+	g.generations = make(map[*simQueue]*wiredGenerations)
 	g.wire = newWire(w.conn.Load, tap{w.h, g.name})
 	g.wire.hit, g.wire.uses = func(fault string) { w.hit(fault, "", 1) }, w.used
 	var err error
@@ -315,7 +338,7 @@ func (w *world) addGateway() {
 		Topics: g.wire.topics(), Scheme: g.wire.scheme(), Database: "/local", StateRoot: "sqsgate",
 		Address: g.name, BodyCacheBytes: w.plan.bodyCache, Logger: w.logger(g.name), Resolve: w.resolve,
 		ReadQuota: w.plan.readQuota, Writers: g.pool, Home: w.join(g),
-		Upgraded: func() bool { return !time.Now().Before(w.upgradeAt) },
+		Level: w.level,
 	})
 	if err != nil {
 		w.t.Fatal(err)
@@ -395,6 +418,7 @@ func (g *gateway) stop(graceful bool) {
 	if g.cluster != nil {
 		g.cluster.Close()
 	}
+	g.stopped = g.w.h.moment()
 }
 
 // crash cuts the power of the topic server. The gateways either crash with it or only lose their

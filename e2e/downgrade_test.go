@@ -17,19 +17,25 @@ func TestDowngradeIsRejected(t *testing.T) {
 	if cluster() != "" {
 		t.Skip("the test needs the embedded server")
 	}
-	releases := []string{releasedBinary(t, protocol3Release), releasedBinary(t, latestRelease)}
+	reasons := map[string]string{
+		releasedBinary(t, protocol3Release): "unknown format version",
+		releasedBinary(t, latestRelease):    "format level",
+	}
+	if testsProtocol4() {
+		reasons[releasedBinary(t, protocol4Release)] = "unknown format version"
+	}
 	t.Parallel()
 	d := newDeployment(t, embedded)
 	d.Actions(t, jsonProtocol).Create(t, "kept").Send("kept")
 	d.Kill() // the mark is only in the write-ahead log
 
 	before := filesOf(t, d.dataDir)
-	for _, released := range releases {
+	for released, reason := range reasons {
 		ctx, cancel := context.WithTimeout(t.Context(), readyTimeout)
 		cmd := exec.CommandContext(ctx, released, d.command()...)
 		out, err := cmd.CombinedOutput()
 		cancel()
-		if cmd.ProcessState.ExitCode() != exitUsage || !strings.Contains(string(out), "unknown format version") {
+		if cmd.ProcessState.ExitCode() != exitUsage || !strings.Contains(string(out), reason) {
 			t.Errorf("%s: %v\n%s", released, err, out)
 		}
 	}

@@ -12,9 +12,14 @@ import (
 
 // This version must replace the gateways of these releases one at a time.
 const (
-	latestRelease    = "28a8a19"
+	latestRelease    = "f51f5a36"
+	protocol4Release = "28a8a19"
 	protocol3Release = "42b783e" // has peer protocol 3, and neither shards nor cursors
 )
+
+// testsProtocol4 reports whether the tests build and run protocol4Release. That takes about a minute, so only the
+// longer run with several gateways does it.
+func testsProtocol4() bool { return gateways() > 1 }
 
 // releasedBinary returns the sqsgate of a released commit. It is built from the git history once, and kept
 // as bin/sqsgate-COMMIT. Call it before t.Parallel, so that the build slows no other test.

@@ -253,8 +253,8 @@ func sqsToTopic(t *testing.T, db *ydb.Driver, q *Queue, c coding) {
 	}
 }
 
-// checkedPosition matches how far a FIFO send had checked the log: a partition and an offset.
-var checkedPosition = regexp.MustCompile(`^\d+:\d+$`)
+// firstStamp matches the stamp of a send to a FIFO queue that was never purged.
+var firstStamp = regexp.MustCompile(`^[0-9a-f]+:0$`)
 
 // checkRead compares what a Topic API reader got with the message at this position of its group.
 func checkRead(t *testing.T, q *Queue, m *topicreader.Message, c coding, id string, at int) {
@@ -266,7 +266,7 @@ func checkRead(t *testing.T, q *Queue, m *topicreader.Message, c coding, id stri
 	want := map[string]string{"__key": id[:1], "__message_attributes": ""}
 	if q.isFIFO() {
 		want["message_deduplication_id"] = id
-		want["__sqs_checked"] = checkedPosition.FindString(string(m.Metadata["__sqs_checked"]))
+		want["__sqs_stamp"] = firstStamp.FindString(string(m.Metadata["__sqs_stamp"]))
 	} else {
 		want["__delay_seconds"] = fmt.Sprint(at)
 	}

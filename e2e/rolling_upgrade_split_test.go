@@ -20,6 +20,9 @@ import (
 // splitQueueGroups is the number of groups in a splitQueue. A partition splits only if its groups use several producers.
 const splitQueueGroups = 12
 
+// splittable lets a low rate split a queue after splitEarly.
+var splittable = attributes{"YdbPartitionWriteSpeedBytes": "32768", "YdbMaxActivePartitions": "96"}
+
 // splitQueue is a FIFO queue whose partitions split while the first message of every group is in flight.
 type splitQueue struct {
 	*Queue
@@ -28,12 +31,14 @@ type splitQueue struct {
 	topic  string
 	held   []types.Message // the first message of each group
 	rounds int             // messages sent to each group after the first
+	// The MessageIds of recent sends and of those that the last purge removed, by deduplication ID.
+	sent, purged map[string]string
 }
 
 func newSplitQueue(t *testing.T, db *ydb.Driver, a *Actions, name string, extra ...attributes) *splitQueue {
 	t.Helper()
-	settings := attributes{"VisibilityTimeout": "600", "YdbPartitionWriteSpeedBytes": "32768", "YdbMaxActivePartitions": "96"}
-	q := &splitQueue{Queue: a.Create(t, name, append(extra, settings)...), t: t, db: db, topic: name}
+	settings := append(extra, splittable, attributes{"VisibilityTimeout": "600"})
+	q := &splitQueue{Queue: a.Create(t, name, settings...), t: t, db: db, topic: name, sent: map[string]string{}}
 	q.sendToGroups("held")
 	q.held = q.ReceiveAll(splitQueueGroups)
 	splitEarly(t, db, name)
@@ -57,13 +62,12 @@ func splitAll(t *testing.T, queues []*splitQueue) {
 	sendRounds()
 }
 
-// sendToGroups sends a message of 1 KiB to each group. Its body starts with GROUP/LABEL, as wantPublished expects.
+// sendToGroups sends a message to each group. Its deduplication ID is GROUP/LABEL.
 func (q *splitQueue) sendToGroups(label string) {
 	q.t.Helper()
 	for n := range splitQueueGroups {
-		group := strconv.Itoa(n)
-		id := group + "/" + label
-		q.Send(fmt.Sprintf("%-1024s", id), inGroup(group, id))
+		id := fmt.Sprint(n, "/", label)
+		q.sent[id] = q.sendID(id)
 	}
 }
 

@@ -6,6 +6,8 @@ import (
 	"context"
 	"fmt"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -16,17 +18,35 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sns"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 
+	"sqsgate/internal/format"
 	"sqsgate/internal/testcheck"
 )
 
+// needsNewer is in the error of a gateway of protocol 3 or 4 that finds a higher format level.
+const needsNewer = "NEEDS-A-NEWER-SQSGATE"
+
 // TestRollingUpgrade replaces three gateways of the latest release one at a time, while cursors deliver to
 // sharded queues and one subscription lags. Before each replacement, FIFO queues split with a message of every
-// group in flight. Every queue must get each message once, and every FIFO group must stay in order.
+// group in flight. Every queue must get each message once, and every FIFO group must stay in order. Deduplication
+// IDs must last across a replacement, unless a purge has cleared them.
 func TestRollingUpgrade(t *testing.T) {
+	testRollingUpgrade(t, latestRelease, "format level")
+}
+
+// TestRollingUpgradeFromProtocol4 is TestRollingUpgrade for gateways of peer protocol 4.
+func TestRollingUpgradeFromProtocol4(t *testing.T) {
+	if !testsProtocol4() {
+		t.Skip("make e2e GATEWAYS=3 runs the test")
+	}
+	testRollingUpgrade(t, protocol4Release, needsNewer)
+}
+
+// testRollingUpgrade upgrades from a commit, whose gateways must afterwards exit with the given reason.
+func testRollingUpgrade(t *testing.T, commit, reason string) {
 	if cluster() != "" {
 		t.Skip("the test needs a topic server of its own")
 	}
-	released := releasedBinary(t, latestRelease)
+	released := releasedBinary(t, commit)
 	t.Parallel()
 	d := newGatewaysOf(t, released)
 	db := d.YDB(t)
@@ -52,24 +72,63 @@ func TestRollingUpgrade(t *testing.T) {
 
 	stopLedger := publishGroups(ledger, 2)
 	stopEvents := publishEvents(events)
+	retried := a.Create(t, "retried.fifo", hidden, shards, groupScope, splittable)
+	stopRetries := sendTwice(t, retried)
+	stopPurges := func() {}
+	if commit == latestRelease { // In earlier releases, a purge during a failover can lose a send.
+		stopPurges = purgeAndReuse(t, a.Create(t, "reused.fifo", attributes{"VisibilityTimeout": "1"}, shards, groupScope))
+	}
+	newSplitQueues := func(prefix string) []*splitQueue {
+		return []*splitQueue{
+			newSplitQueue(t, db, a, prefix+".fifo"),
+			newSplitQueue(t, db, a, prefix+"-sharded.fifo", shards, groupScope),
+		}
+	}
+
+	purged := newSplitQueues("purged")
 	var drained []*splitQueue
 	for i := range 3 {
-		queues := []*splitQueue{
-			newSplitQueue(t, db, a, fmt.Sprintf("split-%d.fifo", i)),
-			newSplitQueue(t, db, a, fmt.Sprintf("split-sharded-%d.fifo", i), shards, groupScope),
+		queues := newSplitQueues(fmt.Sprint("split-", i))
+		if i == 0 {
+			splitAll(t, slices.Concat(queues, purged))
+			for _, q := range purged {
+				q.purge()
+			}
+		} else {
+			splitAll(t, queues)
 		}
-		splitAll(t, queues)
 		for _, q := range queues {
 			q.wantBlocked()
 		}
 		d.upgradeMember(t, i)
 		for _, q := range queues {
 			q.wantBlocked()
+			q.wantDeduplicated()
 			q.drain()
+		}
+		for _, q := range purged {
+			q.wantDeduplicated()
+			q.wantCleared(i)
+		}
+		if i == 0 {
+			splitEarly(t, db, "retried.fifo")
+		}
+		if i == 1 {
+			queues[1].wantPurgeRejected(d.member(i)) // Two of its shards have new owners.
 		}
 		drained = append(drained, queues...)
 	}
 
+	d.awaitLatestLevel(t)
+	for _, q := range slices.Concat(purged, drained[len(drained)-2:]) {
+		q.wantDeduplicated()
+		q.purge()
+		q.wantCleared(2) // the quarter that was reused last
+		q.wantDeduplicated()
+	}
+
+	stopPurges()
+	sent := stopRetries()
 	published := stopLedger()
 	acknowledged := stopEvents()
 	t.Logf("published %v to the FIFO topic and %d to the standard topic", published, len(acknowledged))
@@ -83,16 +142,22 @@ func TestRollingUpgrade(t *testing.T) {
 		wantPublished(t, q, published, 1)
 		q.WantNone(0)
 	}
+	wantPublished(t, retried, sent, 1)
+	retried.WantNone(0)
+	if got := partitions(t.Context(), t, db, "retried.fifo"); got == 3 {
+		t.Error("retried.fifo has not split")
+	}
 	wantEvents(t, fast, acknowledged)
 	wantEvents(t, slow, acknowledged)
 	for _, q := range drained {
 		testcheck.Eventually(t, time.Minute, "the commits of all partitions of "+q.topic, q.isCommitted)
 	}
+	d.wantRejected(t, released, reason, "beside the new ones")
 }
 
 // TestRollingUpgradeFromProtocol3 replaces three gateways of peer protocol 3 one at a time, while topics fan out,
 // one subscription lags, and dead letters move. Every subscription must end as a cursor, and every queue must
-// get each publication once.
+// get each publication once. Deduplication IDs must last across a replacement, unless a purge has cleared them.
 func TestRollingUpgradeFromProtocol3(t *testing.T) {
 	if cluster() != "" {
 		t.Skip("the test needs a topic server of its own")
@@ -135,8 +200,14 @@ func TestRollingUpgradeFromProtocol3(t *testing.T) {
 		}
 	})
 
+	purged := newSplitQueue(t, d.YDB(t), a, "purged.fifo")
+	splitAll(t, []*splitQueue{purged})
+	purged.purge()
+
 	for i := range 3 {
 		pass(t, 1500*time.Millisecond)
+		purged.wantDeduplicated()
+		purged.wantCleared(i)
 		wantEqual(t, "consumers while a gateway of the release runs", consumersOf(t, d, "ledger.fifo")+consumersOf(t, d, "events"), 2+7)
 		d.upgradeMember(t, i)
 	}
@@ -149,6 +220,8 @@ func TestRollingUpgradeFromProtocol3(t *testing.T) {
 	}))(t)
 	testcheck.Eventually(t, time.Minute, "the subscription with a backlog is a cursor", func() bool { return consumersOf(t, d, "events") == 1 })
 	pass(t, 500*time.Millisecond)
+	purged.wantDeduplicated()
+	purged.wantCleared(3)
 
 	published, acknowledged := stopLedger(), stopEvents()
 	t.Logf("published %v to the FIFO topic and %d to the standard topic", published, len(acknowledged))
@@ -162,19 +235,28 @@ func TestRollingUpgradeFromProtocol3(t *testing.T) {
 		q.WantNone(0)
 	}
 
-	wantRejected := func(when string) {
-		t.Helper()
-		before := strings.Count(d.GatewayLog(), "NEEDS-A-NEWER-SQSGATE")
-		if p, err := d.launchMember(released, 0); err == nil {
-			p.kill()
-			t.Errorf("a gateway of the release has started %s", when)
-		} else if strings.Count(d.GatewayLog(), "NEEDS-A-NEWER-SQSGATE") == before {
-			t.Errorf("a gateway of the release has failed %s without naming the upgrade: %v", when, err)
-		}
-	}
-	wantRejected("beside the new ones")
+	d.wantRejected(t, released, needsNewer, "beside the new ones")
 	d.KillGateway()
-	wantRejected("alone")
+	d.wantRejected(t, released, needsNewer, "alone")
+}
+
+// awaitLatestLevel waits until the deployment has reached the format level of the binary under test.
+func (d *Deployment) awaitLatestLevel(t *testing.T) {
+	t.Helper()
+	upgraded := regexp.MustCompile(fmt.Sprintf(`deployment upgraded.* peer_protocol=%d\b`, format.Latest))
+	testcheck.Eventually(t, time.Minute, "the latest format level", func() bool { return upgraded.MatchString(d.GatewayLog()) })
+}
+
+// wantRejected checks that a released gateway does not start, and logs the reason.
+func (d *Deployment) wantRejected(t *testing.T, released, reason, when string) {
+	t.Helper()
+	before := strings.Count(d.GatewayLog(), reason)
+	if p, err := d.launchMember(released, 0); err == nil {
+		p.kill()
+		t.Errorf("a gateway of the release has started %s", when)
+	} else if strings.Count(d.GatewayLog(), reason) == before {
+		t.Errorf("a gateway of the release has failed %s without naming the upgrade: %v", when, err)
+	}
 }
 
 // newGatewaysOf starts a topic server, and three gateways of the given binary. The topic server has no profile,

@@ -93,6 +93,7 @@ func sqsWording(class broker.Class) wording {
 		broker.EntryRejected:      {api.InvalidParameterValue, "The topic server rejects these settings, or the name is in use by an object that is not a queue."},
 		broker.ShardsRejected:     {api.InvalidAttributeValue, "Invalid value for the parameter YdbShards. Reason: %s"},
 		broker.InvalidName:        {api.InvalidParameterValue, "Invalid queue name."},
+		broker.PurgeNeedsUpgrade:  {api.ServiceUnavailable, "Until every gateway is upgraded to format level 6, a FIFO queue can be purged only when its last message is six minutes old. Try again later."},
 		broker.Unavailable:        {api.ServiceUnavailable, "The queue is temporarily unavailable. Try again later."},
 		broker.Internal:           {api.InternalFailure, "The request processing has failed because of an unknown error."},
 	}[class]

@@ -97,10 +97,10 @@ func checkFirstUses(t *testing.T, control *topicd.Control, owner func(coldQueue)
 	for _, q := range used {
 		q.use(owner(q))
 	}
-	for _, q := range []coldQueue{"new", "new.fifo"} {
+	for i, q := range []coldQueue{"new", "new.fifo"} { // A FIFO partition reads the catalog after its fence.
 		s := owner(q)
 		s.call("TagQueue", object{"QueueUrl": s.url4(string(used[0])), "Tags": object{"opens": "the catalog write session"}})
-		roundTrips(t, control, "CreateQueue, send and receive on "+string(q), 14, func() {
+		roundTrips(t, control, "CreateQueue, send and receive on "+string(q), 14+i, func() {
 			q.create(s)
 			q.send(s, "first")
 			q.receive(s, "first")
@@ -108,7 +108,7 @@ func checkFirstUses(t *testing.T, control *topicd.Control, owner func(coldQueue)
 	}
 	s := unload()
 	roundTrips(t, control, "the first receive", 7, func() { used[0].receive(s, "waiting") })
-	roundTrips(t, control, "the first FIFO receive", 7, func() { used[1].receive(s, "waiting") })
+	roundTrips(t, control, "the first FIFO receive", 8, func() { used[1].receive(s, "waiting") })
 	roundTrips(t, control, "the first FIFO send", fifoSend, func() { used[2].send(s, "next") })
 }
 
@@ -131,7 +131,7 @@ func TestRoundTripsStandalone(t *testing.T) {
 					}
 					testcheck.Must(t, s.consumer.Close(t.Context()))
 					return start()
-				}, [3]coldQueue{"a", "b.fifo", "c.fifo"}, 7)
+				}, [3]coldQueue{"a", "b.fifo", "c.fifo"}, 8)
 			})
 		})
 	}
@@ -173,12 +173,11 @@ func TestRoundTripsOfATakeover(t *testing.T) {
 			f.agree()
 			elapse(t, time.Second)
 			return f.all[0].stack
-		}, used, 8)
+		}, used, 9)
 	})
 }
 
-// A duplicate waits for a journal append instead of the write, and a batch overlaps the two unless that could
-// reorder a group.
+// A duplicate waits for a journal append and a read of the catalog instead of the write. A batch writes only after that.
 func TestRoundTripsOfFIFOSends(t *testing.T) {
 	inBubble(t, parts{server: func(o *topicd.Options) { o.Latency = roundTrip }}, func(t *testing.T, s *stack) {
 		const q = coldQueue("q.fifo")
@@ -193,7 +192,7 @@ func TestRoundTripsOfFIFOSends(t *testing.T) {
 		send("first")
 		roundTrips(t, s.control, "a new message", 1, func() { send("second") })
 		roundTrips(t, s.control, "a duplicate", 1, func() { send("second") })
-		roundTrips(t, s.control, "a new message and a duplicate", 1, func() { send("third", "first") })
+		roundTrips(t, s.control, "a new message and a duplicate", 2, func() { send("third", "first") })
 		roundTrips(t, s.control, "a duplicate and a new message of its group", 2, func() { send("first", "fourth") })
 	})
 }

@@ -38,9 +38,7 @@ func (c *simClient) produce(ctx context.Context) {
 		for tries := 0; c.q.fifo && (response == nil && tries < 20 || response != nil && tries == 0 && c.rnd.IntN(4) == 0); tries++ {
 			var again ask
 			repeated := c.w.call(context.Background(), c.rnd, &again, "SendMessage", in)
-			if response != nil && repeated != nil && response["MessageId"] != repeated["MessageId"] {
-				c.w.t.Errorf("%s was sent twice, as %v at %s and %v at %s%s", m.body, response["MessageId"], m.send.at, repeated["MessageId"], again.at, c.w.h.story(m))
-			}
+			c.w.h.repeated(m, again, text(response["MessageId"]), text(repeated["MessageId"]))
 			if response == nil && repeated != nil {
 				response, m.send.to, m.send.verdict = repeated, again.to, done
 			}

@@ -26,6 +26,18 @@ const (
 	estimatedCounts exemption = "While a partition is being reopened or cannot be served, all its uncommitted messages count as visible, even deleted ones."
 	// On seeds with faults, the numbers of dropped and expired publications have only a lower bound.
 	recountedOutcomes exemption = "After a crash or a failover, the outcome counters can count a publication again."
+	// While there are faults, two responses to one deduplication ID may differ.
+	ownMessageID exemption = "After a failover or a lost session, a retry can get its own `MessageId` and `SequenceNumber` while the earlier copy is delivered, once."
+	// A copy may be delivered if a purge was in progress at some time between the first send and that delivery.
+	stalledAcrossPurge exemption = "A write that stalls across both its own retry and a purge can be delivered again."
+	// The same holds in the five minutes after a purge, if that has failed or a fault has disturbed one of the two sends.
+	missedPurge exemption = "A send that overlaps with a purge, follows a failed one, or reaches a former owner after one can likewise be delivered again by its retry."
+	// While there are faults, two partitions may each deliver a message with one ID.
+	twoGroups exemption = "With the scope `queue`, an ID that is sent in two groups during a failover or a lost session can be delivered in both."
+	// A retry may be a new message if the journal was dropped after the first send began.
+	forgottenIDs exemption = "Dropping a journal forgets the IDs of its partition, so their retries can be delivered again."
+	// A delete may be rejected if a journal was dropped during the request or just before it.
+	forgottenHandles exemption = "Its receipt handles become invalid too."
 )
 
 // covers returns the condition. It marks the places that tolerate something.
@@ -35,7 +47,7 @@ func TestExemptionsAreDocumented(t *testing.T) {
 	page, err := os.ReadFile("../docs/guarantees.md")
 	testcheck.Must(t, err)
 	text := strings.Join(strings.Fields(string(page)), " ")
-	for _, e := range []exemption{mayTakeEffect, lostReceive, lostForward, estimatedCounts, recountedOutcomes} {
+	for _, e := range []exemption{mayTakeEffect, lostReceive, lostForward, estimatedCounts, recountedOutcomes, ownMessageID, stalledAcrossPurge, missedPurge, twoGroups, forgottenIDs, forgottenHandles} {
 		if !strings.Contains(text, string(e)) {
 			t.Errorf("docs/guarantees.md does not say %q", e)
 		}

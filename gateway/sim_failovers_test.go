@@ -36,6 +36,7 @@ func (w *simulation) failoverSteps() []step {
 			step{"deliver a forwarded purge late", func() bool { return w.purgeLate(shards) }},
 			step{"send a purged ID to a former owner", on("forgotten", w.sendToFormerOwner)},
 			step{"deliver a former owner's write late", on("doubled", w.writeLate)},
+			step{"deliver a former owner's write after a purge", on("outdated", w.writeAfterPurge)},
 			step{"repeat a send at an owner's successor", on("repeated", w.sendToBothOwners)},
 		)
 	}
@@ -131,16 +132,21 @@ func (w *simulation) take(m *fleetMember, q simulated, wait time.Duration) (bodi
 	return bodies
 }
 
-// wantRest takes messages until none comes for simPromptly, and deletes the queue. Together with those in got, they
-// must be the wanted ones.
-func (w *simulation) wantRest(m *fleetMember, q simulated, got []string, want ...string) {
+// takeRest takes messages until none comes for simPromptly.
+func (w *simulation) takeRest(m *fleetMember, q simulated) (bodies []string) {
 	for range 20 {
 		more := w.take(m, q, simPromptly)
 		if len(more) == 0 {
 			break
 		}
-		got = append(got, more...)
+		bodies = append(bodies, more...)
 	}
+	return bodies
+}
+
+// wantRest takes the remaining messages, and deletes the queue. Together with those in got, they must be the wanted ones.
+func (w *simulation) wantRest(m *fleetMember, q simulated, got []string, want ...string) {
+	got = append(got, w.takeRest(m, q)...)
 	if !slices.Equal(slices.Sorted(slices.Values(got)), slices.Sorted(slices.Values(want))) {
 		w.t.Errorf("%s has delivered %q, want %q%s", q.name, got, want, w.h.story(&message{}))
 	}
@@ -256,26 +262,52 @@ func (w *simulation) sendToFormerOwner(q simulated) bool {
 	return replaced
 }
 
-// writeLate holds an owner's write until its successor has stored the same message, which a client then receives.
-// The late copy must not be delivered, even after a purge.
-func (w *simulation) writeLate(q simulated) bool {
+// stallWrite holds an owner's write of X until resume is called. Meanwhile its successor m stores X, and a client
+// receives the messages in got.
+func (w *simulation) stallWrite(q simulated) (m *fleetMember, got []string, resume func() (replaced bool)) {
 	owner, m := w.shardOwner(q, 0)
 	w.mustSend(m, q, letter{body: "opening"})
-	got := w.take(m, q, simPromptly)
+	got = w.take(m, q, simPromptly)
 	open := owner.topics.hold()
 	w.mustSend(m, q, letter{body: "X"})
 	replaced := m.homeOf(q, 0) != owner.name
 	got = append(got, w.take(m, q, simPromptly)...)
-	w.mustPurge(m, q)
-	w.mustSend(m, q, letter{body: "Y"})
-	open()
-	w.agree()
-	w.wantRest(m, q, got, "opening", "X", "Y")
-	return replaced
+	return m, got, func() bool {
+		open()
+		w.agree()
+		rest(context.Background(), time.Second)
+		return replaced
+	}
 }
 
-// sendToBothOwners sends a message to an owner whose write is held, and again to its successor. Both sends must
-// return one ID.
+// writeLate lets a former owner store a copy of a message that a client has received. The copy must not be delivered.
+func (w *simulation) writeLate(q simulated) bool {
+	m, got, resume := w.stallWrite(q)
+	w.mustSend(m, q, letter{body: "Y"})
+	replaced := resume()
+	copied := w.countBodies(q)["X"] > 1
+	w.wantRest(m, q, got, "opening", "X", "Y")
+	return replaced && copied
+}
+
+// writeAfterPurge is writeLate with a purge before the copy is stored. The copy must not suppress a new message with its ID.
+func (w *simulation) writeAfterPurge(q simulated) bool {
+	m, got, resume := w.stallWrite(q)
+	w.mustPurge(m, q)
+	w.mustSend(m, q, letter{body: "Y"})
+	replaced := resume()
+	copied := w.countBodies(q)["X"] > 1
+	w.mustSend(m, q, letter{body: "Z", id: "X"})
+	later := w.takeRest(m, q)
+	want := []string{"opening", "X", "Y", "Z"}
+	if stalledAcrossPurge.covers(slices.Contains(later, "X")) {
+		want = append(want, "X")
+	}
+	w.wantRest(m, q, slices.Concat(got, later), want...)
+	return replaced && copied
+}
+
+// sendToBothOwners sends a message to an owner whose write is held, and again to its successor. It must be delivered once.
 func (w *simulation) sendToBothOwners(q simulated) bool {
 	owner, m := w.shardOwner(q, 0)
 	w.mustSend(m, q, letter{body: "opening"})
@@ -285,9 +317,10 @@ func (w *simulation) sendToBothOwners(q simulated) bool {
 	first.Go(func() { late = w.trySend(owner, q, letter{body: "X"}) })
 	rest(context.Background(), 10*time.Millisecond)
 	id := w.mustSend(m, q, letter{body: "X"})
+	replaced := m.homeOf(q, 0) != owner.name
 	open()
 	first.Wait()
-	if late != "" && late != id {
+	if late != "" && late != id && !ownMessageID.covers(replaced) {
 		w.t.Errorf("X was sent twice to %s, as %s and %s%s", q.name, id, late, w.h.story(&message{}))
 	}
 	w.agree()

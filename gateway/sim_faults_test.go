@@ -239,6 +239,9 @@ func (w *simulation) targetOf(path string) string {
 // seed fails if the gateway does not.
 func (w *simulation) topicFaults() (list []simFault) {
 	for _, target := range simTargets {
+		if len(w.paths[target]) == 0 {
+			continue
+		}
 		add := func(fault string, inject func(path string, hit func(int))) {
 			list = append(list, simFault{fault + " " + target, func(hit func(int)) {
 				path := w.paths[target][w.faults.IntN(len(w.paths[target]))]

@@ -22,6 +22,7 @@ type history struct {
 	groups   map[string][]*message // by queue and group; check fills it
 	receives map[string][]*receive // by queue
 	counts   []*counts
+	renamed  []renaming
 	faults   []period // in order
 	// mayWait is how much longer than simPromptly a receive may wait for a message after the faults.
 	mayWait time.Duration
@@ -74,6 +75,13 @@ type delivery struct {
 	changes []*change
 }
 
+// renaming is a repeated send that got another message ID than the first.
+type renaming struct {
+	m        *message
+	again    ask
+	from, to string
+}
+
 type change struct {
 	ask
 	hidden time.Duration
@@ -101,6 +109,16 @@ func (h *history) expect(m *message) {
 	defer h.mu.Unlock()
 	h.by[m.queue+" "+m.body] = m
 	h.order = append(h.order, m)
+}
+
+// repeated records the message IDs of a send and of its repetition. An ID is "" if its request has failed.
+func (h *history) repeated(m *message, again ask, first, second string) {
+	if first == "" || second == "" || first == second {
+		return
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.renamed = append(h.renamed, renaming{m, again, first, second})
 }
 
 func (h *history) note(format string, args ...any) {
@@ -142,6 +160,11 @@ func (h *history) check(t testing.TB) {
 		h.groups[m.queue+" "+m.group] = append(h.groups[m.queue+" "+m.group], m)
 	}
 	h.checkCounts(wrong)
+	for _, r := range h.renamed {
+		if !ownMessageID.covers(h.troubled(r.m.send.from.at, r.again.to.at)) {
+			wrong(r.m, "it was sent twice, as %s at %s and %s at %s", r.from, r.m.send.at, r.to, r.again.at)
+		}
+	}
 	for _, m := range h.order {
 		if violations >= most {
 			return

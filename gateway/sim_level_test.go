@@ -33,9 +33,9 @@ const (
 // ofLevel returns the kind of hit for a format of a level.
 func ofLevel(kind string, level format.Level) string { return fmt.Sprint(kind, " of level ", level) }
 
-// simFirstLevel returns the format level at which a seed begins. Seeds with and without faults have both.
+// simFirstLevel returns the format level at which a seed begins. Seeds with and without faults have each.
 func simFirstLevel(seed uint64) format.Level {
-	return []format.Level{format.Settings, format.Cursors}[(seed-1)/2%2]
+	return []format.Level{format.Settings, format.Cursors, format.Ranges}[(seed-1)/2%3]
 }
 
 // joinOldest starts a gateway that supports no level above the seed's first. Later ones support all levels.
@@ -72,6 +72,8 @@ func (w *simulation) raiseLevel(old *fleetMember, rnd *rand.Rand) {
 	w.mustSend(old, purged, letter{body: "before"})
 	w.mustPurge(w.all[1], purged)
 	w.mustSend(old, purged, letter{body: "after"})
+	cleared := simulated{name: "early-purged.fifo", url: old.create("early-purged.fifo", object{"FifoQueue": "true"}), fifo: true, shards: 1}
+	w.mustSend(old, cleared, letter{body: "early", id: "job"})
 
 	rest(ctx, time.Duration(2000+rnd.IntN(3000))*time.Millisecond)
 	if first < format.Cursors {
@@ -91,12 +93,26 @@ func (w *simulation) raiseLevel(old *fleetMember, rnd *rand.Rand) {
 	w.drainQueues(queues)
 	poison.check()
 	w.wantRest(w.all[0], purged, nil, "after")
+	w.purgeAtLatestLevel(cleared)
 	for _, t := range topics {
 		w.mustDo(w.snsAt(w.all[0], "DeleteTopic", "TopicArn", topicPrefix+t.Name))
 	}
 	for _, url := range []string{queues[0].url, queues[1].url, poison.url, poison.deadURL} {
 		w.mustDo(w.sqsAt(w.all[0], "DeleteQueue", object{"QueueUrl": url}), nil)
 	}
+}
+
+// purgeAtLatestLevel checks that an ID from before the level rose lasts until the next purge.
+func (w *simulation) purgeAtLatestLevel(q simulated) {
+	m := w.all[0]
+	w.mustSend(m, q, letter{body: "repeated", id: "job"})
+	got := w.takeRest(m, q)
+	if !w.noCooldown {
+		rest(context.Background(), time.Minute)
+	}
+	w.mustPurge(m, q)
+	w.mustSend(m, q, letter{body: "anew", id: "job"})
+	w.wantRest(m, q, got, "early", "anew")
 }
 
 func (w *simulation) mustDo(v verdict, body []byte) {
@@ -237,8 +253,8 @@ func (l *levelWatch) observe(p topicd.Passing) topicd.Fault {
 			}
 		case p.Path == simCatalog:
 			l.found(catalogLevel(data), hitNewCatalog, p.Path, data)
-		case slices.ContainsFunc(m.GetMetadataItems(), isCheckedPosition):
-			l.found(format.Ranges, hitNewMetadata, p.Path, data)
+		case hasItem(m, "__sqs_stamp"):
+			l.found(format.Generations, hitNewMetadata, p.Path, data)
 		case strings.HasPrefix(p.Path, simStateRoot):
 			l.found(journalLevel(data), hitNewJournal, p.Path, data)
 		}
@@ -261,13 +277,17 @@ func isLane(producer string) bool {
 	return moveInLane || strings.HasPrefix(producer, "replay/")
 }
 
-func isCheckedPosition(item *Ydb_Topic.MetadataItem) bool { return item.GetKey() == "__sqs_checked" }
+func hasItem(m *Ydb_Topic.StreamWriteMessage_WriteRequest_MessageData, key string) bool {
+	return slices.ContainsFunc(m.GetMetadataItems(), func(item *Ydb_Topic.MetadataItem) bool { return item.GetKey() == key })
+}
 
 // catalogLevel returns the level that a catalog record needs, and at least the oldest.
 func catalogLevel(data []byte) format.Level {
 	has := func(text string) bool { return bytes.Contains(data, []byte(text)) }
 	retriesWithReason := has(`"progress"`) && has(`"RUNNING"`) && has(`"reason"`)
 	switch {
+	case has(`"op":"purge"`), has(`"generations"`):
+		return format.Generations
 	case has(`"plan"`), has(`"blocks"`), retriesWithReason:
 		return format.Ranges
 	case slices.ContainsFunc([]string{`"stage"`, `"retired"`, `"YdbShards"`, `"replay"`, `"confined"`}, has):

@@ -86,10 +86,12 @@ func (w *simulation) exchangeAt(ctx context.Context, m *fleetMember, a *ask, act
 	repeatsTask := action == "StartMessageMoveTask" && strings.Contains(string(got.body), api.ErrTaskActive.Message)
 	missing := code == "AWS.SimpleQueueService.NonExistentQueue"
 	repeatsDeletion := missing && action == "DeleteQueue"
+	followsDrop := time.Since(time.UnixMilli(w.lastDrop.Load())) < simHang
 	switch {
 	case a.to.at.Sub(a.from.at) >= simHang:
 		w.fail("%s at %s hangs", action, m.name)
 	case v == done, mayTakeEffect.covers(clientLeft), v == rejected && isExpected(action, code, got.body):
+	case forgottenHandles.covers(followsDrop && code == "ReceiptHandleIsInvalid"):
 	case w.graceful:
 		w.fail("%s at %s has failed, though gateways only left and came: %d %.300s, %v", action, m.name, got.status, got.body, err)
 	case mayTakeEffect.covers(v == unknown || repeatsTask || repeatsDeletion):

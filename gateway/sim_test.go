@@ -19,9 +19,11 @@ import (
 	"sqsgate/topicd"
 )
 
+const simDefaultSeeds = 5
+
 var (
 	simFirst = flag.Uint64("sim.first", 1, "first seed of the simulation")
-	simSeeds = flag.Int("sim.seeds", 5, "number of seeds of the simulation")
+	simSeeds = flag.Int("sim.seeds", simDefaultSeeds, "number of seeds of the simulation")
 )
 
 // TestSimulation runs two to four complete gateways against one topic server in virtual time, with
@@ -29,22 +31,32 @@ var (
 // while settings change and partitions split. Three queues have 2, 3 and 5 shards. With an odd seed, processes stall and crash, networks fail in
 // one or both directions, catalogs are stale, and the topic server leaves calls without a response.
 // Every response must hold. With an even seed, gateways only leave and join, and no request may fail.
-// Each seed begins at format level 3 or 4, and raises it under load. Targeted steps then set up rare moments.
+// Each seed begins at format level 3, 4 or 5, and raises it under load. Targeted steps then set up rare moments.
 // sim_exemptions_test.go lists all that the checks tolerate.
 // Each seed picks a version of YDB, and the commits are checked at the topic server.
+// A second part of each seed reuses deduplication IDs; see dedupRun. To run it alone, use -run TestSimulation//deduplication.
 // A run of two or more seeds also fails if a kind of fault never took effect.
 func TestSimulation(t *testing.T) {
 	testsize.Slow(t)
-	var hits testfault.Hits
-	ran := 0
+	var hits, dedupHits testfault.Hits
+	ran, dedupRan := 0, 0
 	for seed := *simFirst; seed < *simFirst+uint64(*simSeeds); seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			ran++
-			if simFirstLevel(seed) < format.Cursors {
-				hits.Add(hitRejected, 0)
-			}
-			synctest.Test(t, func(t *testing.T) { newSimulation(t, seed, &hits).run() })
+			t.Run("all features", func(t *testing.T) {
+				ran++
+				if simFirstLevel(seed) < format.Cursors {
+					hits.Add(hitRejected, 0)
+				}
+				synctest.Test(t, func(t *testing.T) { newSimulation(t, seed, &hits).run() })
+			})
+			t.Run("deduplication", func(t *testing.T) {
+				dedupRan++
+				synctest.Test(t, func(t *testing.T) { newDedupRun(t, seed, &dedupHits).run() })
+			})
 		})
+	}
+	if dedupRan >= simDefaultSeeds { // A seed has time for only some of its faults.
+		dedupHits.Require(t)
 	}
 	if ran >= 2 {
 		hits.Require(t, "delay a call", "set "+attrPeriod+" under load", "set "+attrTopicRetention+" under load", "subscribe under load",
@@ -54,7 +66,7 @@ func TestSimulation(t *testing.T) {
 			"operator: delete", "operator: redrive", "operator: release", "operator: replay",
 			hitRaise, hitLagging,
 			ofLevel(hitNewCatalog, format.Cursors), ofLevel(hitNewJournal, format.Cursors), ofLevel(hitNewProducers, format.Cursors),
-			ofLevel(hitNewMetadata, format.Ranges))
+			ofLevel(hitNewCatalog, format.Generations), ofLevel(hitNewMetadata, format.Generations))
 	}
 }
 
@@ -64,11 +76,12 @@ type simulation struct {
 	h          *history
 	control    *topicd.Control
 	profile    topicd.Profile
-	graceful   bool        // gateways leave and join, without other faults
-	lopsided   bool        // all clients use the oldest gateway
-	faulty     atomic.Bool // calls to the topic server are delayed at random
-	queues     []simulated // with producers and consumers
-	tuned      []simulated // whose settings change
+	graceful   bool         // gateways leave and join, without other faults
+	lopsided   bool         // all clients use the oldest gateway
+	faulty     atomic.Bool  // calls to the topic server are delayed at random
+	lastDrop   atomic.Int64 // when a journal was last dropped, ms since the epoch
+	queues     []simulated  // with producers and consumers
+	tuned      []simulated  // whose settings change
 	topics     []*simTopic
 	paths      map[string][]string // by element of simTargets
 	commits    commitLog
@@ -105,7 +118,8 @@ func simProfile(seed uint64) topicd.Profile {
 	return profiles[((seed-1)+(seed-1)/n*2)%n]
 }
 
-func newSimulation(t *testing.T, seed uint64, hits *testfault.Hits) *simulation {
+// newEmptySimulation starts the topic server of a seed, without gateways.
+func newEmptySimulation(t *testing.T, seed uint64, hits *testfault.Hits) *simulation {
 	profile := simProfile(seed)
 	t.Cleanup(func() {
 		if t.Failed() {
@@ -122,10 +136,15 @@ func newSimulation(t *testing.T, seed uint64, hits *testfault.Hits) *simulation 
 	w.noCooldown = !w.graceful // a cooldown would hide a purge that runs twice
 	w.h.note("profile %s", profile)
 	w.before, w.deliveryBytes = w.hesitate, simDeliveryBytes
-	w.commits.partitions = make(map[partitionSession]int64)
-	control.Intercept(w.commits.observe)
-	w.offsets = w.newCommitChecker()
 	control.OnHit(w.serverHit)
+	return w
+}
+
+func newSimulation(t *testing.T, seed uint64, hits *testfault.Hits) *simulation {
+	w := newEmptySimulation(t, seed, hits)
+	w.commits.partitions = make(map[partitionSession]int64)
+	w.control.Intercept(w.commits.observe)
+	w.offsets = w.newCommitChecker()
 	old := w.joinOldest()
 	for range 2 + w.faults.IntN(3) {
 		w.join()
@@ -148,7 +167,7 @@ func newSimulation(t *testing.T, seed uint64, hits *testfault.Hits) *simulation 
 		w.aimAt(q.name, "queue", "queue journal")
 	}
 	if seed%4 == 3 {
-		control.CommitAncestors()
+		w.control.CommitAncestors()
 	}
 	w.subscribeQueues()
 	w.keepUnread()

@@ -103,11 +103,10 @@ func (c *simClient) publish(ctx context.Context, t *simTopic) {
 		id := c.w.publish(c.rnd, &p.send, in)
 		for tries := 0; t.FIFO && (id == "" && tries < 20 || tries == 0 && c.rnd.IntN(4) == 0); tries++ {
 			var again ask
-			switch repeated := c.w.publish(c.rnd, &again, in); {
-			case id == "":
+			repeated := c.w.publish(c.rnd, &again, in)
+			c.w.h.repeated(&p.message, again, id, repeated)
+			if id == "" {
 				id, p.send.to, p.send.verdict = repeated, again.to, again.verdict
-			case repeated != "" && repeated != id:
-				c.w.t.Errorf("%s was published twice, as %s and %s%s", p.body, id, repeated, c.w.h.story(&p.message))
 			}
 		}
 		c.w.sent(p)
@@ -118,7 +117,7 @@ func (c *simClient) publish(ctx context.Context, t *simTopic) {
 }
 
 // writeDuplicate repeats the deduplication ID of a publication through the Topic API, where only the
-// topic's consumer can detect it. No queue expects its body.
+// topic's consumer can detect it. It has a gateway's producer ID, like a late copy. No queue expects its body.
 func (w *simulation) writeDuplicate(rnd *rand.Rand, t *simTopic, p *publication) {
 	record, err := codec.Encode(&codec.Message{Body: []byte(p.body + " again"), GroupID: p.group, DeduplicationID: p.body, PrivateDeduplication: true})
 	testcheck.Must(w.t, err)

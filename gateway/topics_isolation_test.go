@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"sqsgate/codec"
 	"sqsgate/gateway"
 	"sqsgate/internal/testsize"
 	"sqsgate/partition"
@@ -230,5 +231,42 @@ func TestCountsDoNotWaitForALaggingSubscription(t *testing.T) {
 		if took := time.Since(began); took > 100*time.Millisecond {
 			t.Errorf("the count took %s", took)
 		}
+	})
+}
+
+// Nothing reads a topic without subscriptions, unless it gets a Publish.
+func TestNewSubscriptionSkipsAnUnreadBacklog(t *testing.T) {
+	t.Parallel()
+	inBubble(t, parts{}, func(t *testing.T, s *stack) {
+		s.create("q", nil)
+		topic := s.fanOut("t.fifo", settings{"YdbMaxActivePartitions": "1"})
+		for range 60 {
+			s.writeTo(topic, slices.Repeat([]codec.Message{{Body: []byte("old"), GroupID: "g"}}, 500)...)
+			elapse(t, time.Second)
+		}
+		s.subscribeRaw(topic, "q")
+		s.sns("Publish", "TopicArn", topicPrefix+topic.Name, "Message", "new", "MessageGroupId", "g", "MessageDeduplicationId", "new")
+		s.wantBodies("q", "new")
+	})
+}
+
+// The second message is a duplicate. The third is none, although it follows the second within five minutes.
+func TestNewSubscriptionTakesNoEarlierCopyForAnOriginal(t *testing.T) {
+	t.Parallel()
+	inBubble(t, parts{profile: topicd.Profile253}, func(t *testing.T, s *stack) {
+		s.create("q", nil)
+		topic := s.fanOut("t.fifo", nil)
+		write := func(body, id string) {
+			s.writeTo(topic, codec.Message{Body: []byte(body), GroupID: "g", DeduplicationID: id})
+		}
+		write("first", "x")
+		elapse(t, 20*time.Second)
+		write("second", "x")
+		elapse(t, 285*time.Second)
+		write("last before the subscription", "y")
+		s.subscribeRaw(topic, "q")
+		elapse(t, 2*time.Second)
+		write("third", "x")
+		s.wantBodies("q", "third")
 	})
 }

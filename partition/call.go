@@ -30,6 +30,9 @@ type Message struct {
 	// Record is what is stored. ProducerID is ignored. The bytes must not change
 	// after the call.
 	Record codec.Record
+	// Exact asks for the outcome of this very message. If the server skips it as a duplicate, the error is
+	// ErrSkipped, and the earlier message is not searched. If the caller gives up, the Result can have a Pending.
+	Exact bool
 }
 
 // Result is the outcome of one message.
@@ -38,10 +41,13 @@ type Result struct {
 	// Depth is the split depth of the partition, see Map.Depth.
 	Depth int
 	// Located means that the server reported the message as stored without an offset. Offset may then be that of an
-	// earlier message with the same deduplication ID.
+	// earlier message with the same deduplication ID, unless the message is Exact.
 	Located bool
 	// Err is nil when the message is durable at Offset.
 	Err error
+	// Pending is set if the caller has given up on an Exact message that may have been sent. It yields one more
+	// Result when the producer has learned the outcome or has given up too.
+	Pending <-chan Result
 }
 
 type messageData = Ydb_Topic.StreamWriteMessage_WriteRequest_MessageData
@@ -54,11 +60,16 @@ const (
 	stateAbandoned // the caller has given up
 )
 
-// pending is a message that has no result yet. Its producer owns every field except state.
+// pending is a message that has no result yet. Its producer owns every field except state, taken and late.
 type pending struct {
-	call    *call
-	index   int
-	state   atomic.Int32
+	call  *call
+	index int
+	state atomic.Int32
+	// taken is set before the producer checks the state in order to send the message.
+	taken atomic.Bool
+	// late is the Pending of an Exact message. The caller sets it before it changes the state to stateAbandoned.
+	late    chan Result
+	exact   bool
 	grouped bool
 	// inDoubt is set if the message was sent and then not found in the log. Unlike a check of
 	// the sequence number, that does not prove that it will never be written.
@@ -76,12 +87,35 @@ type pending struct {
 	sent  time.Time // when it was first sent
 }
 
-// finish gives the message its result, unless the caller has given up.
+// finish gives the message its result. If the caller has given up, the result goes to Result.Pending.
 func (p *pending) finish(r Result) {
 	if p.state.CompareAndSwap(stateWaiting, stateFinished) {
 		p.call.results[p.index] = r
 		p.call.finishOne()
+		return
 	}
+	if p.state.Load() == stateAbandoned {
+		select {
+		case p.late <- r:
+		default: // The message is not Exact, or has a result already.
+		}
+	}
+}
+
+// abandon gives the message the result of a caller that has given up, unless it has another.
+func (p *pending) abandon() {
+	if p.exact {
+		p.late = make(chan Result, 1)
+	}
+	if !p.state.CompareAndSwap(stateWaiting, stateAbandoned) {
+		return
+	}
+	result := Result{Err: ErrUnavailable}
+	if p.taken.Load() {
+		result.Pending = p.late
+	}
+	p.call.results[p.index] = result
+	p.call.finishOne()
 }
 
 func (p *pending) waiting() bool { return p.state.Load() == stateWaiting }
@@ -179,6 +213,7 @@ func newCall(ctx context.Context, msgs []Message) *call {
 		p.data = d
 		p.size = sizeOf(record)
 		p.codec = record.Codec
+		p.exact = msgs[i].Exact
 		if msgs[i].Group != "" {
 			p.grouped = true
 			p.key = positionOf(GroupHash(msgs[i].Group))
@@ -210,10 +245,7 @@ func (c *call) wait(ctx context.Context) {
 	case <-ctx.Done():
 	}
 	for i := range c.items {
-		if c.items[i].state.CompareAndSwap(stateWaiting, stateAbandoned) {
-			c.results[i] = Result{Err: ErrUnavailable}
-			c.finishOne()
-		}
+		c.items[i].abandon()
 	}
 	// What is left is being finished at this moment.
 	<-c.done

@@ -23,6 +23,9 @@ var (
 	// ErrUnavailable means that the caller's deadline passed, or the pool was stopped, before
 	// a response arrived. The message may or may not be written.
 	ErrUnavailable = errors.New("partition did not respond in time")
+	// ErrSkipped means that the server has reported an Exact message as stored, but the partition does not have it.
+	// Usually another message has its deduplication ID. It wraps ErrUnavailable.
+	ErrSkipped = fmt.Errorf("%w: the server skipped the message as a duplicate", ErrUnavailable)
 	// ErrDenied means that the YDB user lacks a permission on the topic, which may be granted
 	// again later. The message may or may not be written.
 	ErrDenied = errors.New("permission denied on the topic")

@@ -26,7 +26,7 @@ const (
 // find reads the partition without a consumer to learn the offsets of messages that the server
 // has or may have written. It matches them by producer ID and sequence number, and returns -1 for
 // those not found. With duplicates set, the server has reported the messages as stored, so a
-// missing one was deduplicated, and find searches for its deduplication ID instead.
+// missing one was deduplicated, and find searches for its deduplication ID instead, unless it is exact.
 //
 // A read may wait long for the read quota, so find has no deadline of its own. Once all senders have given
 // up, it returns -1 for their messages, which are never sent again. The read then ends with its next
@@ -124,7 +124,7 @@ func newScan(w *writer, producer string, items []*pending, duplicates bool) *sca
 		if p.sent.Before(sent) {
 			sent = p.sent
 		}
-		if id, ok := content(p.data.GetMetadataItems()); ok && duplicates {
+		if id, ok := content(p.data.GetMetadataItems()); ok && duplicates && !p.exact {
 			s.byContent[id] = append(s.byContent[id], i)
 		}
 	}

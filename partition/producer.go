@@ -253,8 +253,9 @@ func (pr *producer) take(inProcess bool) *Ydb_Topic.StreamWriteMessage_WriteRequ
 	bytes := int64(0)
 	for pr.queue.len() > 0 {
 		p := pr.queue.at(0)
+		p.taken.Store(true)
 		if !p.waiting() {
-			pr.w.gate.free(pr.queue.pop().size)
+			pr.finishLocked(pr.queue.pop(), Result{Err: ErrUnavailable})
 			continue
 		}
 		switch {

@@ -119,6 +119,7 @@ func (t *topic) handOver(pr *producer) error {
 	for _, p := range items {
 		pr.w.gate.free(p.size)
 		if !p.waiting() {
+			p.finish(Result{Err: ErrUnavailable})
 			continue
 		}
 		w, target, err := t.successor(p)

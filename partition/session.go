@@ -182,7 +182,7 @@ func (pr *producer) dropAbandoned() bool {
 			if p.waiting() || (fifo && p.call.fifo) {
 				kept = append(kept, p)
 			} else {
-				pr.w.gate.free(p.size)
+				pr.finishLocked(p, Result{Err: ErrUnavailable})
 			}
 		}
 		return kept
@@ -241,6 +241,10 @@ func (pr *producer) locateSkipped(ctx context.Context) error {
 	// Acknowledgements only ever append.
 	pr.skipped = pr.skipped[len(items):]
 	for i, p := range items {
+		if p.exact && err == nil && offsets[i] < 0 {
+			pr.finishLocked(p, Result{Err: ErrSkipped})
+			continue
+		}
 		if err != nil || offsets[i] < 0 {
 			pr.finishLocked(p, Result{Err: fmt.Errorf("written to partition %d of %s, offset not found: %w", pr.w.id, pr.w.topic.path, ErrUnavailable)})
 			continue

@@ -51,7 +51,7 @@ func newWriter(t *topic, id int64, keys span, depth int, end int64) *writer {
 	w.acked.Store(end)
 	for i := range o.Producers {
 		part := keys.part(i, o.Producers)
-		prefix := fmt.Sprintf("sqsgate/%s/%d/%d/", t.pool.process, id, i)
+		prefix := fmt.Sprintf("sqsgate/%s/%d/%d/", t.pool.process, id, i) // see codec.IsUnstampedSend
 		w.cuts = append(w.cuts, part.first)
 		w.producers = append(w.producers, newProducer(w, prefix, part))
 	}

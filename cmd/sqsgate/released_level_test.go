@@ -18,7 +18,7 @@ import (
 
 // serve marks a directory of the latest release, and records its level in the catalog as well.
 func TestServeMarksItsLevel(t *testing.T) {
-	dir, want := unpackRelease(t, "28a8a19")
+	dir, want := unpackRelease(t, releases[len(releases)-1].commit)
 	older := store.Options{Dir: dir, MaxLevel: uint32(format.Latest) - 1}
 	if _, err := store.Verify(t.Context(), older); err != nil {
 		t.Fatalf("before the start: %v", err)

@@ -50,19 +50,23 @@ type (
 	}
 )
 
+// releases lists the archives in testdata/released, oldest first.
+var releases = []struct {
+	commit       string
+	validHandles bool // the format of its receipt handles is still accepted
+	cursors      bool // its SNS subscriptions need no conversion
+}{
+	{commit: "83272d2"},
+	{commit: "14ebcc1", validHandles: true},
+	{commit: "42b783e", validHandles: true},
+	{commit: "28a8a19", validHandles: true, cursors: true},
+	{commit: "f51f5a36", validHandles: true, cursors: true},
+}
+
 // TestReleasedData serves a data directory that a released binary wrote. Virtual time starts when it
-// was written, so its messages and leases never age.
+// was written, so its messages, leases and deduplication IDs never age.
 func TestReleasedData(t *testing.T) {
-	for _, release := range []struct {
-		commit       string
-		validHandles bool // the format of its receipt handles is still accepted
-		cursors      bool // its SNS subscriptions need no conversion
-	}{
-		{commit: "83272d2"},
-		{commit: "14ebcc1", validHandles: true},
-		{commit: "42b783e", validHandles: true},
-		{commit: "28a8a19", validHandles: true, cursors: true},
-	} {
+	for _, release := range releases {
 		t.Run(release.commit, func(t *testing.T) {
 			dir, want := unpackRelease(t, release.commit)
 			if _, err := topicd.VerifyStore(t.Context(), dir, nil); err != nil {
@@ -90,9 +94,17 @@ func TestReleasedData(t *testing.T) {
 					g.checkDeduplication(name, q)
 				}
 				g.checkReceives(want, "visible")
+				// Half of the purged IDs are reused now, and the others after the restart.
+				for name, q := range want.Queues {
+					g.checkClearedIDs(name, everyOther(q.inState("purged"), 0))
+				}
 				g.stop()
 
 				g = startEmbedded(t, dir)
+				for name, q := range want.Queues {
+					g.checkDeduplication(name, q)
+					g.checkClearedIDs(name, everyOther(q.inState("purged"), 1))
+				}
 				g.checkReceives(want)
 				<-time.After(time.Until(want.Written.Add(400 * time.Second)))
 				g.checkReceives(want, "delayed")
@@ -234,22 +246,6 @@ func (g *embeddedGateway) checkQueues(want releasedData) {
 		maps.DeleteFunc(got.Attributes, func(key, _ string) bool { _, known := q.Attributes[key]; return !known })
 		if diff := cmp.Diff(q, got); diff != "" {
 			g.t.Errorf("queue %s (-want +got):\n%s", name, diff)
-		}
-	}
-}
-
-// checkDeduplication retries the sends to a FIFO queue. checkReceives verifies that none is stored
-// again.
-func (g *embeddedGateway) checkDeduplication(name string, q releasedQueue) {
-	g.t.Helper()
-	for _, m := range q.Messages {
-		if m.Sequence == "" {
-			continue
-		}
-		var got struct{ MessageID, SequenceNumber string }
-		g.call("SendMessage", name, m.Send, &got)
-		if got.MessageID != m.MessageID || got.SequenceNumber != m.Sequence {
-			g.t.Errorf("repeated send to %s: %+v, want ID %s and sequence number %s", name, got, m.MessageID, m.Sequence)
 		}
 	}
 }

@@ -2,11 +2,11 @@ package lease
 
 import "slices"
 
-// A partition that was created by a split continues the groups of its ancestors, so their
-// deduplication IDs apply to it too. The IDs are in the ancestors' logs, but only the ancestors
-// know which of them count: a purge clears IDs, and a duplicate was never the first with its ID.
-// The partition inherits that knowledge once, when it starts, and journals it, because the
-// ancestors' journals end with them. A later purge of an ancestor is reported with Forget.
+// A partition that was created by a split continues the groups of its ancestors, so the deduplication IDs that they
+// have kept apply to it too. The partition inherits those IDs once, when it starts, and stores them in a snapshot,
+// because the ancestors' journals end with them. A later purge of an ancestor is reported with Forget.
+//
+// Release 0.5 and earlier ones read the IDs from the ancestors' logs, and therefore also inherit their duplicates.
 
 // Ancestor is what a partition inherits from a partition that it was split from.
 type Ancestor struct {
@@ -15,8 +15,8 @@ type Ancestor struct {
 	Purged int64
 	// Last is when its last message was written, ms; 0 = it has none.
 	Last int64
-	// Duplicates lists its messages whose IDs do not count, in offset order. It covers at
-	// least the deduplication window before Last.
+	// Duplicates lists its messages whose IDs do not count, in offset order. It is needed only if
+	// SeenAncestor gets the IDs of such messages.
 	Duplicates []Duplicates
 }
 
@@ -131,8 +131,7 @@ func (m *Machine) KnowsAncestorIDs() bool { return !m.ancestors.unread || len(m.
 func (m *Machine) AncestorIDsRead() { m.ancestors.unread = false }
 
 // SeenAncestor feeds the deduplication ID of an ancestor's message and reports whether the ID
-// counts. Call it in order of partition and offset, before Seen and Load. If the IDs are unknown
-// after a restart, the shell feeds the deduplication window before the first message to load.
+// counts. Call it in order of partition and offset, before Seen and Load.
 func (m *Machine) SeenAncestor(partition int64, h Hash, writeTime, offset int64) bool {
 	if h == (Hash{}) || !m.ancestors.counts(partition, offset) {
 		return false

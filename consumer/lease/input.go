@@ -139,6 +139,8 @@ type Message struct {
 	Deduplication Hash
 	// LateCopy means that the message is a duplicate of a purged one, because its sender did not
 	// know of the purge.
+	//
+	// Deprecated: Leave it false. Such a copy cannot be told from a new message with certainty.
 	LateCopy bool
 }
 

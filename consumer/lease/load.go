@@ -250,10 +250,6 @@ func (m *Machine) committed(upto int64) {
 	if upto <= m.cursor {
 		return
 	}
-	if m.cfg.FIFO && upto > m.judged {
-		m.unknownIDs = true
-		m.emit(Op{Kind: OpID, Offset: m.cursor})
-	}
 	m.emit(Op{Kind: OpDelete, Offset: m.cursor, Count: upto - m.cursor})
 	m.gap(upto)
 }

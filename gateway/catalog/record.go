@@ -21,6 +21,7 @@ const (
 	opBind     op = "bind"      // its topic exists
 	opSet      op = "set"       // attributes change
 	opTag      op = "tag"       // tags change
+	opPurge    op = "purge"     // the purge generation of a shard rises
 	opDelete   op = "delete"    // a queue is deleted; its topic will be dropped
 	opDiscard  op = "discard"   // a topic that was created for a deleted queue will be dropped
 	opDropping op = "dropping"  // a gateway announces that it will drop a deleted queue's topic
@@ -84,6 +85,10 @@ type record struct {
 	Stage snsentry.Stage  `json:"stage,omitempty"`
 	Cut   map[int64]int64 `json:"cut,omitempty"`
 
+	// Shard and After of purge: the record has no effect unless the generation of the shard is After.
+	Shard int    `json:"shard,omitempty"`
+	After uint64 `json:"after,omitempty"`
+
 	// Deployment of settings and snapshot. Replaces of settings is set if the record changes them.
 	Deployment *Deployment `json:"deployment,omitempty"`
 	Replaces   *Deployment `json:"replaces,omitempty"`
@@ -135,6 +140,7 @@ type storedQueue struct {
 	Attributes      map[string]string `json:"attributes,omitempty"`
 	Tags            map[string]string `json:"tags,omitempty"`
 	SNS             *snsFacts         `json:"sns,omitempty"`
+	Generations     map[int]uint64    `json:"generations,omitempty"` // by shard
 }
 
 var errUnknownRecord = errors.New("unknown record kind or version")
@@ -172,7 +178,7 @@ func decodeRecord(b []byte) (record, error) {
 		if r.Upto < 0 || !validParts || !isPart {
 			return record{}, fmt.Errorf("%w: part %d of %d of a snapshot", errUnknownRecord, r.Part, r.Parts)
 		}
-	case opCreate, opBind, opSet, opTag, opDelete, opDiscard, opDropping, opDeleted, opForget, opFreeing, opFreed, opStage, opRetired:
+	case opCreate, opBind, opSet, opTag, opPurge, opDelete, opDiscard, opDropping, opDeleted, opForget, opFreeing, opFreed, opStage, opRetired:
 		if r.Name == "" || r.Incarnation == 0 {
 			return record{}, fmt.Errorf("%w: %s without a queue", errUnknownRecord, r.Op)
 		}

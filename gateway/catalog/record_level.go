@@ -28,6 +28,8 @@ func (r *record) level() format.Level {
 		return format.Settings
 	case opStage, opRetired:
 		return format.Cursors
+	case opPurge:
+		return format.Generations
 	}
 	return format.Latest + 1
 }
@@ -75,6 +77,9 @@ func (s *state) contentLevel() format.Level {
 	for _, e := range s.queues {
 		creation := record{Set: e.Attributes, SNS: e.sns}
 		level = max(level, creation.createLevel())
+		if len(e.generations) > 0 {
+			level = max(level, format.Generations)
+		}
 	}
 	for _, t := range s.storedTasks() {
 		start := taskRecord{Confined: t.Confined, Replay: t.Replay, Plan: t.Plan}

@@ -31,6 +31,7 @@ func TestEncodeNeedsTheLevel(t *testing.T) {
 		"trouble":      {record{Op: opProgress, Task: &taskRecord{Status: TaskRunning, Reason: "full"}}, format.Ranges},
 		"plan":         {record{Op: opTask, Task: &taskRecord{Replay: "all=1", Plan: "p"}}, format.Ranges},
 		"late plan":    {record{Op: opProgress, Task: &taskRecord{Status: TaskRunning, Plan: "p"}}, format.Ranges},
+		"purge":        {record{Op: opPurge}, format.Generations},
 		"upgrade":      {record{Op: opSettings, Protocol: format.Cursors}, format.Settings},
 		"unknown":      {record{Op: "unknown"}, format.Latest + 1},
 	} {
@@ -49,7 +50,7 @@ func TestEncodeNeedsTheLevel(t *testing.T) {
 func TestStoredFieldsHaveALevel(t *testing.T) {
 	for stored, known := range map[reflect.Type]string{
 		reflect.TypeFor[record](): "v op name incarnation time fifo topic_created bound set remove own_journal flat_journal id_salt " +
-			"expired_before retention_raised changefeed final_expiry announced scope left recall tags sns stage cut deployment replaces " +
+			"expired_before retention_raised changefeed final_expiry announced scope left recall tags sns stage cut shard after deployment replaces " +
 			"protocol consumer default_consumer task upto snapshot part parts queues deleting forgotten tasks",
 		reflect.TypeFor[snsFacts]():   "topic consumer owner parent start stage cut blocks retiring",
 		reflect.TypeFor[taskRecord](): "id destination confined rate started to_move status moved reason owner was replay cursor plan",

@@ -53,6 +53,8 @@ type entry struct {
 	// drop the topic.
 	announced int64
 	sns       *snsFacts // nil for a queue
+	// generations holds the purge generations by shard. The map is shared and must not be modified.
+	generations map[int]uint64
 }
 
 // forgotten is a queue that left the catalog without being deleted, and still has a journal.
@@ -73,7 +75,7 @@ const (
 	exists                      // create: an earlier record created the queue; task: a task is active
 	absent                      // the queue, the incarnation or the task does not exist
 	busy                        // create: the previous queue of this name is being deleted; task: too many are active
-	outdated                    // progress, dropping, stage: another gateway's record came first
+	outdated                    // progress, dropping, stage, purge: another gateway's record came first
 )
 
 // outcome is returned to the caller that wrote the record.
@@ -125,7 +127,7 @@ func (s *state) apply(offset int64, r *record) (outcome, []change) {
 		return s.advanceDeletion(offset, r), nil
 	case opFreeing, opFreed:
 		return s.free(r), nil
-	case opBind, opSet, opTag, opDelete, opStage, opRetired, opForget, opTask, opProgress, opCancel, opSettings, opSnapshot:
+	case opBind, opSet, opTag, opPurge, opDelete, opStage, opRetired, opForget, opTask, opProgress, opCancel, opSettings, opSnapshot:
 	}
 	e, ok := s.queues[r.Name]
 	if !ok || e.Incarnation != r.Incarnation {
@@ -144,6 +146,8 @@ func (s *state) apply(offset int64, r *record) (outcome, []change) {
 		s.set(&e, r)
 	case opTag:
 		e.Tags = merged(e.Tags, r.Set, r.Remove)
+	case opPurge:
+		return s.raiseGeneration(e, r), nil
 	case opDelete:
 		s.delete(offset, &e)
 		return outcome{verdict: applied, entry: e}, append(s.deleteSubscriptions(offset, &e), change{queue: e.Queue, deleted: true})
@@ -196,7 +200,7 @@ func (s *state) create(r *record) (outcome, []change) {
 		Name: r.Name, Incarnation: r.Incarnation, FIFO: r.FIFO, Created: r.Time, Modified: r.Time,
 		TopicCreated: r.TopicCreated, Bound: r.Bound, OwnJournal: r.OwnJournal, Scope: r.Scope, Attributes: r.Set, Tags: r.Tags,
 		FlatJournal: r.FlatJournal, IDSalt: r.IDSalt, ExpiredBefore: r.ExpiredBefore, RetentionRaised: r.RetentionRaised, Changefeed: r.Changefeed,
-		SNS: r.SNS,
+		SNS: r.SNS, Generations: s.forgotten[r.Incarnation].generations,
 	})
 	if err != nil {
 		return outcome{verdict: absent}, nil
@@ -429,7 +433,7 @@ func (s *state) entry(q *storedQueue) (entry, error) {
 			TopicCreated: q.TopicCreated, OwnJournal: q.OwnJournal, FlatJournal: q.FlatJournal,
 			IDSalt: q.IDSalt, ExpiredBefore: fromEpochMillis(q.ExpiredBefore), RetentionRaised: fromEpochMillis(q.RetentionRaised), Changefeed: q.Changefeed,
 		},
-		bound: q.Bound, announced: q.Announced, sns: q.SNS,
+		bound: q.Bound, announced: q.Announced, sns: q.SNS, generations: q.Generations,
 	}, nil
 }
 
@@ -438,7 +442,7 @@ func stored(e entry) storedQueue {
 		Name: e.Name, Incarnation: e.Incarnation, FIFO: e.FIFO, Scope: e.DeduplicationScope, Created: e.Created, Modified: e.Modified,
 		TopicCreated: e.TopicCreated, Bound: e.bound, OwnJournal: e.OwnJournal, Announced: e.announced, Attributes: e.Attributes, Tags: e.Tags,
 		FlatJournal: e.FlatJournal, IDSalt: e.IDSalt, ExpiredBefore: epochMillis(e.ExpiredBefore), RetentionRaised: epochMillis(e.RetentionRaised),
-		Changefeed: e.Changefeed, SNS: e.sns,
+		Changefeed: e.Changefeed, SNS: e.sns, Generations: e.generations,
 	}
 }
 

@@ -23,9 +23,18 @@ func (h *Homes) AwaitLevel(ctx context.Context, above format.Level) (format.Leve
 	return 0, false
 }
 
+// versionedCluster is a Cluster that was written for release 0.5 or a later one.
+type versionedCluster interface{ RequiredProtocol() (uint32, bool) }
+
+// LevelIsFixed reports whether AwaitLevel never returns a level above 4, because the Cluster lacks the method RequiredProtocol.
+func (h *Homes) LevelIsFixed() bool {
+	_, ok := h.cluster.(versionedCluster)
+	return !ok
+}
+
 // requiredLevel returns the level that the membership requires, or 0 if that is unknown.
 func (h *Homes) requiredLevel() format.Level {
-	versioned, ok := h.cluster.(interface{ RequiredProtocol() (uint32, bool) })
+	versioned, ok := h.cluster.(versionedCluster)
 	if !ok {
 		return h.levelOfEarlierCluster()
 	}

@@ -24,6 +24,7 @@ var layers = []layer{
 	{"gateway", []string{"gateway", "consumer", "partition", "codec", "members", "peers", "internal"}, "the SQS API; it is given its settings as Options, and the topic server as stubs"},
 	{"gateway/internal/broker", []string{"gateway/api", "gateway/catalog", "gateway/forward", "gateway/homes", "gateway/internal/operator", "gateway/internal/sns", "gateway/sns", "consumer", "partition", "codec", "internal"}, "the queue operations that all APIs share"},
 	{"consumer", []string{"consumer", "partition", "codec", "internal"}, "the shared consumer; the gateway calls it, never the other way"},
+	{"consumer/internal/dedup", []string{"consumer/lease"}, "the keys and the window of FIFO sends; it knows no owner, log or journal"},
 	{"consumer/internal/topology", nil, "the pure description of a topic's partitions"},
 	{"consumer/journal", []string{"consumer/lease", "internal"}, "the log of a queue's state"},
 	{"consumer/lease", []string{"internal/format"}, "the pure state machine of a partition"},

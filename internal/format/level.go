@@ -18,8 +18,10 @@ const (
 	// Cursors (release 0.4) adds subscriptions that are cursors, shards, moves that are written in
 	// lanes, replays, and actions on single messages.
 	Cursors Level = 4
-	// Ranges adds the ranges of offsets that a purge, a replay or a block of deliveries covers.
+	// Ranges (release 0.5) adds the ranges of offsets that a purge, a replay or a block of deliveries covers.
 	Ranges Level = 5
+	// Generations (release 0.6) adds the purge generations of FIFO queues to the catalog and to the stamps of their sends.
+	Generations Level = 6
 )
 
 const (
@@ -29,7 +31,7 @@ const (
 	// Latest is the highest level that this build supports.
 	Latest Level = LatestNumber
 	// LatestNumber is Latest as an untyped constant.
-	LatestNumber = 5
+	LatestNumber = 6
 )
 
 // Permit returns a *TooLowError unless a deployment at level l may use something that needs the

@@ -102,6 +102,8 @@ func (b *Backend) consumerOptions(o *BackendOptions, log *slog.Logger, reg prome
 	opts.Database = o.Catalog.Database
 	opts.StateRoot = cmp.Or(o.Catalog.StateRoot, api.DefaultStateRoot)
 	opts.Level = b.Catalog.Level
+	upgradedDecides := o.Catalog.Level == nil && o.Catalog.Upgraded != nil
+	opts.LevelIsFixed = upgradedDecides || (b.Homes != nil && b.Homes.LevelIsFixed())
 	opts.Writers = b.Pool
 	opts.Resolve = b.resolver(Names{
 		Database:        o.Catalog.Database,

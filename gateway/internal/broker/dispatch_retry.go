@@ -266,7 +266,7 @@ func throttledToUnavailable(sent []Sent) {
 // retryable reports whether err means that the queue has another owner or is temporarily unavailable.
 // The operation is then sent again, whatever its effect was, and its retryRule applies.
 func retryable(err error) bool {
-	if errors.Is(err, consumer.ErrBroken) {
+	if errors.Is(err, consumer.ErrBroken) || errors.Is(err, consumer.ErrPurgeNeedsUpgrade) {
 		return false
 	}
 	return errors.Is(err, consumer.ErrMoved) || errors.Is(err, consumer.ErrUnavailable) || errors.Is(err, partition.ErrUnavailable)

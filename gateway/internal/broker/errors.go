@@ -46,6 +46,7 @@ const (
 	EntryRejected                   // the catalog cannot create or change the queue
 	ShardsRejected                  // the reason
 	InvalidName                     // of a queue
+	PurgeNeedsUpgrade               // the FIFO queue has recent messages
 	Classes                         // the number of classes
 )
 
@@ -94,6 +95,8 @@ func Classify(err error) (class Class, details []any) {
 		return EntryRejected, nil
 	case is(catalog.ErrInvalidName):
 		return InvalidName, nil
+	case is(consumer.ErrPurgeNeedsUpgrade):
+		return PurgeNeedsUpgrade, nil
 	case retryable(err), is(catalog.ErrUnavailable, partition.ErrDenied, consumer.ErrBroken, consumer.ErrInDoubt, ErrNotUpgraded, context.DeadlineExceeded, context.Canceled):
 		return Unavailable, nil
 	}

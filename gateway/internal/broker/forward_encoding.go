@@ -27,7 +27,7 @@ func sentinels() []error {
 		consumer.ErrThrottled, consumer.ErrBusy, consumer.ErrQueueGone, consumer.ErrMoved,
 		partition.ErrUnavailable, partition.ErrThrottled, partition.ErrOverloaded, partition.ErrDenied, partition.ErrTopicGone, partition.ErrRejected,
 		codec.ErrMetadataTooLarge, ErrPurged, consumer.ErrOtherQueue, consumer.ErrInDoubt, consumer.ErrNoPartition,
-		consumer.ErrBroken,
+		consumer.ErrBroken, consumer.ErrPurgeNeedsUpgrade,
 	}
 }
 

@@ -109,6 +109,9 @@ func (b *Broker) parse(found catalog.Queue) *Queue {
 		ContentBased: api.QueueValue(found.Attributes, api.AttrContentBased) == "true",
 		MaxBytes:     int(api.QueueInt(found.Attributes, api.AttrMaximumMessageSize)),
 	}
+	if found.FIFO {
+		q.spec.Generations = b.Catalog.Generations(&found)
+	}
 	q.Delay = seconds(api.AttrDelaySeconds)
 	q.Visibility = seconds(api.AttrVisibilityTimeout)
 	q.Wait = seconds(api.AttrWait)

@@ -105,6 +105,7 @@ func (w *writer) session(dir, prefix string, end syscall.Signal) {
 	w.send(prefix+"-purged", "deleted", object{})
 	w.call("PurgeQueue", prefix+"-purged", object{}, nil)
 	w.send(prefix+"-purged", "visible", object{})
+	w.fillPurges(prefix)
 	w.create(prefix+"-gone", object{})
 	w.send(prefix+"-gone", "deleted", object{})
 	w.call("DeleteQueue", prefix+"-gone", object{}, nil)
@@ -174,7 +175,9 @@ func (w *writer) send(name, state string, request object) *message {
 		"bytes":  object{"DataType": "Binary", "BinaryValue": []byte{0, 1, 255}},
 	}
 	if filepath.Ext(name) == ".fifo" {
-		request["MessageDeduplicationId"] = "id-" + n
+		if request["MessageDeduplicationId"] == nil {
+			request["MessageDeduplicationId"] = "id-" + n
+		}
 		if request["MessageGroupId"] == nil {
 			request["MessageGroupId"] = "group-" + n
 		}

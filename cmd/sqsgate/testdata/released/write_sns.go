@@ -53,6 +53,9 @@ func (w *writer) fillTopic(prefix, suffix string) (slow string) {
 
 	for n, color := range []string{"red", "blue", "red", "red", "blue", "red"} {
 		body := fmt.Sprintf(`{"color":%q,"n":%d,"topic":%q}`, color, n, topic)
+		if n == 3 || n == 4 { // Large publications are delivered in blocks.
+			body += strings.Repeat(" ", 5<<10)
+		}
 		const entry = "MessageAttributes.entry.1."
 		params := []string{"TopicArn", topic, "Message", body, entry + "Name", "color", entry + "Value.DataType", "String", entry + "Value.StringValue", color}
 		if suffix != "" {

@@ -1,4 +1,4 @@
-package consumer
+package dedup
 
 import (
 	"cmp"
@@ -18,12 +18,12 @@ const (
 	// bytesPerID is what the budget charges for an ID: its entries in the queue's window, in the
 	// partition's machine and in the embedded server.
 	bytesPerID = 64
-	// defaultDeduplicationBytes sustains 111,000 messages/s, which covers 100 partitions.
-	defaultDeduplicationBytes = 2 << 30
+	// defaultBytes sustains 111,000 messages/s, which covers 100 partitions.
+	defaultBytes = 2 << 30
 
 	// The IDs are counted by the period in which they were accepted.
 	periodMs = 2000
-	periods  = int64(deduplicationWindow/time.Millisecond) / periodMs
+	periods  = int64(Interval/time.Millisecond) / periodMs
 	// updateMs is the interval at which the rates are computed.
 	updateMs = 1000
 	// repaySeconds is the shortest time over which an excess is made up for. A shorter one would turn
@@ -36,15 +36,15 @@ const (
 	guardSeconds, guardRate = 3, 1.05
 )
 
-// idCounts holds the number of IDs that were accepted in each period of the last five minutes.
-type idCounts struct {
+// periodCounts holds the number of IDs that were accepted in each period of the last five minutes.
+type periodCounts struct {
 	latest int64 // the number of the newest period
 	ring   [periods]int32
 	total  int64
 }
 
 // advance forgets the periods that have expired at now.
-func (c *idCounts) advance(now int64) {
+func (c *periodCounts) advance(now int64) {
 	period := now / periodMs
 	for p := max(c.latest, period-periods) + 1; p <= period; p++ {
 		c.total -= int64(c.ring[p%periods])
@@ -54,7 +54,7 @@ func (c *idCounts) advance(now int64) {
 }
 
 // add counts an ID that was accepted at the given time, which may be ahead of now.
-func (c *idCounts) add(at, now int64) {
+func (c *periodCounts) add(at, now int64) {
 	c.advance(now)
 	if period := min(at/periodMs, c.latest); period > c.latest-periods && period >= 0 {
 		c.ring[period%periods]++
@@ -75,30 +75,30 @@ func (b *tokenBucket) has(n, perSecond, burst float64, now int64) bool {
 	return b.spent+n <= burst
 }
 
-// idAccount is one queue's use of the budget.
-type idAccount struct {
-	budget *idBudget
+// account is one queue's use of the budget.
+type account struct {
+	budget *Budget
 	listed atomic.Bool  // it is in budget.accounts
 	wanted atomic.Int64 // IDs that sends have asked for since the last update
 	bucket tokenBucket  // budget.mu guards it
-	parts  []idTally    // one for each stripe of the queue's window
+	parts  []tally      // one for each stripe of the queue's window
 }
 
-// idTally counts some of a queue's IDs.
-type idTally struct {
+// tally counts some of a queue's IDs.
+type tally struct {
 	mu     sync.Mutex
-	counts *idCounts // nil while there are none
+	counts *periodCounts // nil while there are none
 }
 
-// idBudget bounds the deduplication IDs of all queues. Its lock comes before that of a tally.
-type idBudget struct {
+// Budget bounds the deduplication IDs of all queues. It is safe for concurrent use. Its lock comes before that of a tally.
+type Budget struct {
 	log        *slog.Logger
 	capacity   atomic.Int64 // in IDs
 	free       atomic.Int64 // IDs that may be accepted without throttling until the next update
 	nextUpdate atomic.Int64 // ms
 
 	mu       sync.Mutex
-	accounts map[*idAccount]struct{}
+	accounts map[*account]struct{}
 	held     int64 // IDs at the last update
 	updated  int64 // ms
 	// rate limits all queues together and share limits each, in IDs/s, once free is used up.
@@ -107,22 +107,27 @@ type idBudget struct {
 	warned      int64 // ms
 }
 
-func newIDBudget(bytes int64, log *slog.Logger) *idBudget {
-	b := &idBudget{log: log, accounts: make(map[*idAccount]struct{})}
-	b.setLimit(bytes)
+// NewBudget returns a budget of the given bytes, or of 2 GiB for 0. It logs when it throttles.
+func NewBudget(bytes int64, log *slog.Logger) *Budget {
+	b := &Budget{log: log, accounts: make(map[*account]struct{})}
+	b.SetLimit(bytes)
 	return b
 }
 
-func (b *idBudget) setLimit(bytes int64) {
-	b.capacity.Store(max(1, cmp.Or(bytes, defaultDeduplicationBytes)/bytesPerID))
+// SetLimit replaces the limit, as NewBudget sets it. Lowering it evicts nothing.
+func (b *Budget) SetLimit(bytes int64) {
+	b.capacity.Store(max(1, cmp.Or(bytes, defaultBytes)/bytesPerID))
 	b.nextUpdate.Store(0)
 }
 
-// SetDeduplicationBytes replaces Options.DeduplicationBytes. Lowering it evicts nothing.
-func (c *Consumer) SetDeduplicationBytes(n int64) { c.ids.setLimit(n) }
+// Limit returns the limit in effect, in bytes.
+func (b *Budget) Limit() int64 { return b.capacity.Load() * bytesPerID }
+
+// Used returns the bytes that are charged for unexpired IDs.
+func (b *Budget) Used() int64 { return b.used(time.Now().UnixMilli()) * bytesPerID }
 
 // used returns the number of unexpired IDs.
-func (b *idBudget) used(now int64) int64 {
+func (b *Budget) used(now int64) int64 {
 	b.updateRates(now)
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -130,7 +135,7 @@ func (b *idBudget) used(now int64) int64 {
 }
 
 // updateRates computes the rates from the accounts, if that is due.
-func (b *idBudget) updateRates(now int64) {
+func (b *Budget) updateRates(now int64) {
 	due := func() bool { next := b.nextUpdate.Load(); return now >= next || now < next-2*updateMs } // the clock may be set back
 	if !due() {
 		return
@@ -145,7 +150,7 @@ func (b *idBudget) updateRates(now int64) {
 	b.held = 0
 	for a := range b.accounts {
 		for i := range a.parts {
-			b.held += a.parts[i].tally(&byAge, now)
+			b.held += a.parts[i].addTo(&byAge, now)
 		}
 		if wanted := a.wanted.Swap(0); wanted > 0 {
 			demands = append(demands, float64(wanted)*1000/float64(max(now-b.updated, updateMs)))
@@ -164,7 +169,7 @@ func (b *idBudget) updateRates(now int64) {
 // half of what an empty budget sustains. Sends alone cannot push it below that, but IDs from the log
 // can, and they must not stop the other queues.
 func sustainableRate(byAge *[periods]int64, held, capacity int64) float64 {
-	full := float64(capacity) / deduplicationWindow.Seconds()
+	full := float64(capacity) / Interval.Seconds()
 	rate := full
 	for i := range periods {
 		held -= byAge[periods-1-i]
@@ -189,7 +194,7 @@ func fairShare(demands []float64, total float64) float64 {
 }
 
 // list makes sure that the budget includes the account.
-func (a *idAccount) list() {
+func (a *account) list() {
 	if !a.listed.Load() {
 		a.budget.mu.Lock()
 		defer a.budget.mu.Unlock()
@@ -200,15 +205,15 @@ func (a *idAccount) list() {
 }
 
 // close takes the IDs of a queue that has stopped out of the budget, for good.
-func (a *idAccount) close() {
+func (a *account) close() {
 	a.budget.mu.Lock()
 	defer a.budget.mu.Unlock()
 	a.listed.Store(true)
 	delete(a.budget.accounts, a)
 }
 
-// tally adds the IDs to byAge and returns their number.
-func (t *idTally) tally(byAge *[periods]int64, now int64) int64 {
+// addTo adds the IDs to byAge and returns their number.
+func (t *tally) addTo(byAge *[periods]int64, now int64) int64 {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	c := t.counts
@@ -227,7 +232,7 @@ func (t *idTally) tally(byAge *[periods]int64, now int64) int64 {
 }
 
 // held returns the number of unexpired IDs.
-func (t *idTally) held(now int64) int64 {
+func (t *tally) held(now int64) int64 {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.counts == nil {
@@ -238,24 +243,17 @@ func (t *idTally) held(now int64) int64 {
 }
 
 // count charges an ID that was accepted at the given time.
-func (t *idTally) count(at, now int64) {
+func (t *tally) count(at, now int64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.counts == nil {
-		t.counts = new(idCounts)
+		t.counts = new(periodCounts)
 	}
 	t.counts.add(at, now)
 }
 
-// reset forgets the IDs that were charged.
-func (t *idTally) reset() {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.counts = nil
-}
-
 // admit reports whether the queue may accept n new IDs now.
-func (a *idAccount) admit(n int, now int64) bool {
+func (a *account) admit(n int, now int64) bool {
 	b := a.budget
 	a.list()
 	b.updateRates(now)
@@ -275,14 +273,14 @@ func (a *idAccount) admit(n int, now int64) bool {
 	if now-b.warned >= time.Minute.Milliseconds() {
 		b.warned = now
 		b.log.Warn("FIFO sends are throttled because their deduplication IDs would exceed limits.deduplication_bytes",
-			slog.Int64("limit_bytes", b.capacity.Load()*bytesPerID), slog.Int("messages_per_second", int(b.rate)))
+			slog.Int64("limit_bytes", b.Limit()), slog.Int("messages_per_second", int(b.rate)))
 	}
 	return false
 }
 
 // refund takes back the admission of n IDs whose messages were rejected, for example by the rate
 // limit of their partition.
-func (a *idAccount) refund(n int) {
+func (a *account) refund(n int) {
 	a.wanted.Add(int64(-n))
 	if b := a.budget; b.free.Load() >= 0 {
 		b.free.Add(int64(n))

@@ -1,4 +1,4 @@
-package consumer
+package dedup
 
 import (
 	"log/slog"
@@ -10,15 +10,15 @@ type sender struct {
 	rate, from int
 	// fails is the number of IDs in each admitted batch that the partition rejects.
 	fails    int
-	account  *idAccount
+	account  *account
 	accepted []int // by second
 }
 
 // runSenders simulates the senders for some seconds, and returns the most IDs that they ever held.
-func runSenders(b *idBudget, seconds int, senders ...*sender) (peak int64) {
+func runSenders(b *Budget, seconds int, senders ...*sender) (peak int64) {
 	const start, ticks = 1_000_000_000, 10
 	for _, s := range senders {
-		s.account, s.accepted = &idAccount{budget: b, parts: make([]idTally, 1)}, make([]int, seconds)
+		s.account, s.accepted = &account{budget: b, parts: make([]tally, 1)}, make([]int, seconds)
 	}
 	var held int64
 	for second := range seconds {
@@ -65,12 +65,12 @@ func (s *sender) within(t *testing.T, from, low, high int) {
 }
 
 // budgetFor returns a budget that sustains the given rate.
-func budgetFor(rate int64) *idBudget {
-	return newIDBudget(rate*300*bytesPerID, slog.New(slog.DiscardHandler))
+func budgetFor(rate int64) *Budget {
+	return NewBudget(rate*300*bytesPerID, slog.New(slog.DiscardHandler))
 }
 
 func TestDefaultBudgetCoversAHundredPartitions(t *testing.T) {
-	b := newIDBudget(0, slog.New(slog.DiscardHandler))
+	b := NewBudget(0, slog.New(slog.DiscardHandler))
 	b.capacity.Store(b.capacity.Load() / 100) // a hundredth of the budget, for one partition
 	s := &sender{rate: 1000}
 	runSenders(b, 1000, s)
@@ -117,7 +117,7 @@ func TestRejectedSendsAreRefunded(t *testing.T) {
 func TestLoggedIDsDoNotStopOtherQueues(t *testing.T) {
 	const now = 1_000_000_000
 	b := budgetFor(1000)
-	flooded := &idAccount{budget: b, parts: make([]idTally, 1)}
+	flooded := &account{budget: b, parts: make([]tally, 1)}
 	for range 2 * b.capacity.Load() {
 		flooded.parts[0].count(now, now)
 	}

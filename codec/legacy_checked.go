@@ -1,8 +1,12 @@
+// Release 0.5 marks its FIFO sends with a Checked, and earlier releases do not mark them at all.
+
 package codec
 
 import (
 	"bytes"
+	"slices"
 	"strconv"
+	"strings"
 )
 
 // MaxCheckedOffset is the highest offset of a [Checked].
@@ -10,10 +14,22 @@ const MaxCheckedOffset = 1 << 59
 
 // Checked says which messages the sender of a FIFO message had compared its deduplication ID with:
 // those of Partition below Offset, and those of that partition's ancestors. It is stored as the text
-// "partition:offset". The zero value is not stored.
+// "partition:offset". The zero value is not stored. A [Stamp] replaces it from format level 6 on.
 type Checked struct {
 	Partition, Offset int64
 	Valid             bool
+}
+
+// EncodeChecked is [Encode] for a send to a FIFO queue below format level 6. It also stores checked.
+func EncodeChecked(m *Message, checked Checked) (Record, error) { return encode(m, checked, nil) }
+
+// senderPrefix begins the producer IDs under which every release writes its sends.
+const senderPrefix = "sqsgate/"
+
+// IsUnstampedSend reports whether a gateway wrote a record for a send, given that the record has no [Stamp].
+func IsUnstampedSend(r Record) bool {
+	checked := slices.ContainsFunc(r.Metadata, func(item Item) bool { return item.Key == keyChecked })
+	return checked || strings.HasPrefix(r.ProducerID, senderPrefix)
 }
 
 // ParseChecked returns the Checked in a metadata item, or the zero value if the item holds none.

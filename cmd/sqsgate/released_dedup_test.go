@@ -1,0 +1,84 @@
+package main
+
+import (
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+)
+
+// TestPurgeClearsReleasedIDs purges the FIFO queues of a released data directory while their deduplication IDs last.
+func TestPurgeClearsReleasedIDs(t *testing.T) {
+	for _, release := range releases {
+		t.Run(release.commit, func(t *testing.T) {
+			dir, want := unpackRelease(t, release.commit)
+			synctest.Test(t, func(t *testing.T) {
+				<-time.After(time.Until(want.Written))
+				g := startEmbedded(t, dir)
+				for name, q := range want.Queues {
+					sends := q.deduplicated()
+					if len(sends) == 0 {
+						continue
+					}
+					g.call("SetQueueAttributes", name, map[string]any{"Attributes": map[string]string{"DelaySeconds": "0"}}, nil)
+					g.call("PurgeQueue", name, nil, nil)
+					g.checkClearedIDs(name, sends)
+				}
+			})
+		})
+	}
+}
+
+// deduplicated returns the sends to a FIFO queue since its last purge.
+func (q releasedQueue) deduplicated() []releasedMessage {
+	return slices.DeleteFunc(slices.Clone(q.Messages), func(m releasedMessage) bool {
+		return m.Sequence == "" || m.State == "purged" || m.State == "purged, ID reused"
+	})
+}
+
+// everyOther returns every other message, beginning at the index first.
+func everyOther(messages []releasedMessage, first int) (some []releasedMessage) {
+	for i := first; i < len(messages); i += 2 {
+		some = append(some, messages[i])
+	}
+	return some
+}
+
+// checkDeduplication retries the sends to a FIFO queue. checkReceives verifies that none is stored again.
+func (g *embeddedGateway) checkDeduplication(name string, q releasedQueue) {
+	g.t.Helper()
+	for _, m := range q.deduplicated() {
+		var got struct{ MessageID, SequenceNumber string }
+		g.call("SendMessage", name, m.Send, &got)
+		if got.MessageID != m.MessageID || got.SequenceNumber != m.Sequence {
+			g.t.Errorf("repeated send to %s: %+v, want ID %s and sequence number %s", name, got, m.MessageID, m.Sequence)
+		}
+	}
+}
+
+// checkClearedIDs repeats purged sends to a queue without visible messages. Each must be delivered as a new message.
+func (g *embeddedGateway) checkClearedIDs(name string, purged []releasedMessage) {
+	g.t.Helper()
+	if len(purged) == 0 {
+		return
+	}
+	var want, got []string
+	for _, m := range purged {
+		var sent struct{ MessageID string }
+		g.call("SendMessage", name, m.Send, &sent)
+		if sent.MessageID == m.MessageID {
+			g.t.Errorf("a send to %s got the ID of the purged message %s", name, m.MessageID)
+		}
+		want = append(want, sent.MessageID)
+	}
+	for _, m := range g.drain(name) {
+		got = append(got, m.MessageID)
+	}
+	slices.Sort(want)
+	slices.Sort(got)
+	if diff := cmp.Diff(want, got); diff != "" {
+		g.t.Errorf("messages of %s with purged IDs (-want +got):\n%s", name, diff)
+	}
+}

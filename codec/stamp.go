@@ -1,0 +1,58 @@
+package codec
+
+import (
+	"bytes"
+	"strconv"
+)
+
+// maxStampBytes is the length of the longest stored stamp.
+const maxStampBytes = 16 + 1 + 16
+
+// Stamp marks a record as a send to one FIFO queue. It is stored as the text "incarnation:generation", with
+// hexadecimal numbers.
+type Stamp struct {
+	// Incarnation identifies the queue among those that share the topic or have had its name.
+	Incarnation uint64
+	// Generation is the purge generation that the sender knew.
+	Generation uint64
+}
+
+// EncodeStamped is [Encode] for a send to a FIFO queue. It also stores stamp.
+func EncodeStamped(m *Message, stamp Stamp) (Record, error) { return encode(m, Checked{}, &stamp) }
+
+// StampOf returns the stamp of a record, or false if it has no valid one.
+func StampOf(r Record) (Stamp, bool) {
+	for i := range r.Metadata {
+		if r.Metadata[i].Key == keyStamp {
+			return parseStamp(r.Metadata[i].Value)
+		}
+	}
+	return Stamp{}, false
+}
+
+func parseStamp(value []byte) (Stamp, bool) {
+	if len(value) > maxStampBytes {
+		return Stamp{}, false
+	}
+	before, after, _ := bytes.Cut(value, []byte{':'})
+	incarnation, err := strconv.ParseUint(string(before), 16, 64)
+	if err != nil {
+		return Stamp{}, false
+	}
+	generation, err := strconv.ParseUint(string(after), 16, 64)
+	if err != nil {
+		return Stamp{}, false
+	}
+	return Stamp{Incarnation: incarnation, Generation: generation}, true
+}
+
+func (d *metadata) stamp(s *Stamp) {
+	if s == nil {
+		return
+	}
+	mark := len(d.buf)
+	d.buf = strconv.AppendUint(d.buf, s.Incarnation, 16)
+	d.buf = append(d.buf, ':')
+	d.buf = strconv.AppendUint(d.buf, s.Generation, 16)
+	d.put(keyStamp, mark)
+}

@@ -1,0 +1,116 @@
+package dedup
+
+import (
+	"cmp"
+	"hash/maphash"
+	"slices"
+
+	"sqsgate/consumer/lease"
+)
+
+const (
+	// leafIDs is the size at which a leaf splits. Its table is as full then as it may get, and
+	// rebuilding it blocks the queue's sends for only some milliseconds.
+	leafIDs = 3 << 16
+	// An ID that is added lateAfter ms after its time is out of order, and keeps its memory until the
+	// IDs in front of it expire. Its leaf is sorted sortAfter ms later, once the rest of a restored
+	// window has arrived. Leaves are sorted at least sortEvery ms apart.
+	lateAfter, sortAfter, sortEvery = 30_000, 30_000, 250
+)
+
+// index maps any number of deduplication IDs to the positions of their messages. It is a binary
+// trie of lease.Index values, so a small queue has one leaf and no leaf is ever large. The trie
+// uses a seeded hash, so clients cannot choose the leaf of an ID. It is not safe for concurrent use.
+type index struct {
+	seed     maphash.Seed
+	root     *node
+	nextSort int64 // ms
+}
+
+// node is a node of the trie. Either index or children is set.
+type node struct {
+	index    *lease.Index
+	children [2]*node
+	sortAt   int64 // ms; 0 = the IDs are in order
+}
+
+func newIndex() index { return index{seed: maphash.MakeSeed(), root: newNode()} }
+
+func newNode() *node {
+	return &node{index: lease.NewIndex(Interval.Milliseconds(), lease.MaxIndex)}
+}
+
+// leaf returns the leaf of an ID, chosen by the journaled part of its hash.
+func (x *index) leaf(key Key) *node {
+	s := x.root
+	if s.index == nil {
+		path := maphash.Bytes(x.seed, key[:lease.IDBytes])
+		for s.index == nil {
+			s = s.children[path&1]
+			path >>= 1
+		}
+	}
+	return s
+}
+
+func (x *index) lookup(key Key, at int64) (partition, offset int64, known bool) {
+	return x.leaf(key).index.Lookup(key, at)
+}
+
+// add records an ID. now is the present, in ms.
+func (x *index) add(e Entry, now int64) {
+	s := x.leaf(e.Key)
+	s.index.Add(e.Key, e.Time, e.Partition, e.Offset)
+	switch {
+	case s.index.Len() >= leafIDs:
+		old := s.index
+		s.index = nil
+		for i := range s.children {
+			s.children[i] = newNode()
+			s.children[i].sortAt = s.sortAt
+		}
+		old.Each(func(key Key, at, partition, offset int64) { x.leaf(key).index.Add(key, at, partition, offset) })
+	case now-e.Time >= lateAfter && s.sortAt == 0:
+		s.sortAt = now + sortAfter
+	case s.sortAt != 0 && now >= max(s.sortAt, x.nextSort):
+		s.sort()
+		x.nextSort = now + sortEvery
+	}
+}
+
+// sort rebuilds a leaf in the order of time, in which IDs expire.
+func (s *node) sort() {
+	entries := make([]Entry, 0, s.index.Len())
+	s.index.Each(func(key Key, at, partition, offset int64) {
+		entries = append(entries, Entry{key, Position{partition, offset}, at})
+	})
+	slices.SortFunc(entries, func(a, b Entry) int { return cmp.Compare(a.Time, b.Time) })
+	*s = *newNode()
+	for _, e := range entries {
+		s.index.Add(e.Key, e.Time, e.Partition, e.Offset)
+	}
+}
+
+// each calls visit for the index of each leaf.
+func (s *node) each(visit func(*lease.Index)) {
+	if s.index != nil {
+		visit(s.index)
+		return
+	}
+	s.children[0].each(visit)
+	s.children[1].each(visit)
+}
+
+// size counts the IDs in memory, including expired ones that have not been freed.
+func (x *index) size() (n int) {
+	x.root.each(func(ids *lease.Index) { n += ids.Len() })
+	return n
+}
+
+// expire frees the IDs that have expired at now, and the leaves if no ID is left.
+func (x *index) expire(now int64) {
+	x.root.each(func(ids *lease.Index) { ids.Purge(now) })
+	if x.root.index == nil && x.size() == 0 {
+		x.root = newNode()
+	}
+}

@@ -1,0 +1,62 @@
+package dedup
+
+import (
+	"crypto/md5"
+	"encoding/binary"
+	"time"
+
+	"sqsgate/consumer/lease"
+)
+
+// Interval is how long a key makes later messages duplicates.
+const Interval = 5 * time.Minute
+
+// Key is the hash that duplicates share. The zero Key belongs to a message that is never a duplicate.
+type Key = lease.Hash
+
+// Position is the place of a message in the topic.
+type Position struct{ Partition, Offset int64 }
+
+// Entry is the key of a stored message.
+type Entry struct {
+	Key Key
+	Position
+	Time int64 // from which the Interval counts, ms since the epoch
+}
+
+// Journals store keys, so the bytes that are hashed must not change. Those of a send of generation 0 begin with the
+// length of the ID, which is not 0. All others begin with 0 and one of these tags.
+const (
+	tagGeneration = 1
+	tagPartition  = 2
+)
+
+// keyInputBytes fits the longest ID and group that AWS allows.
+const keyInputBytes = 2*128 + 2 + 2*binary.MaxVarintLen64
+
+// SendKey returns the key of a send. group is "" unless the queue's scope is the message group.
+func SendKey(generation uint64, id, group string) Key {
+	var input [keyInputBytes]byte
+	if generation == 0 {
+		return hash(input[:0], id, group)
+	}
+	prefix := append(input[:0], 0, tagGeneration)
+	return hash(binary.AppendUvarint(prefix, generation), id, group)
+}
+
+// OtherKey returns the key of a message that is no send to the queue. It equals no key of a send or of another partition.
+func OtherKey(partition int64, id, group string) Key {
+	var input [keyInputBytes]byte
+	prefix := append(input[:0], 0, tagPartition)
+	return hash(binary.AppendVarint(prefix, partition), id, group)
+}
+
+func hash(input []byte, id, group string) Key {
+	if id == "" {
+		return Key{}
+	}
+	input = binary.AppendUvarint(input, uint64(len(id)))
+	input = append(input, id...)
+	input = append(input, group...)
+	return md5.Sum(input)
+}

@@ -1,0 +1,65 @@
+// Release 0.5 and earlier ones have no purge generations, and neither has a deployment in which they run. A purge then
+// clears keys by the offset below which it has removed the messages of a partition.
+
+package dedup
+
+import (
+	"maps"
+	"sync/atomic"
+	"time"
+)
+
+// purgeMarks holds those offsets by partition. The map is replaced, and never modified.
+type purgeMarks struct {
+	byPartition atomic.Pointer[map[int64]int64]
+	used        atomic.Bool  // Reserve has been called
+	resumeAt    atomic.Int64 // when the last Suspend ends, ms; 0 = there was none
+}
+
+// Mark returns the offset below which the entries of a partition do not count.
+func (w *Window) Mark(partition int64) int64 {
+	marks := w.marks.byPartition.Load()
+	if marks == nil {
+		return 0
+	}
+	return (*marks)[partition]
+}
+
+// Purged reports whether an entry does not count, because it lies below the Mark of its partition or the window is suspended.
+func (w *Window) Purged(p Position) bool {
+	if resumeAt := w.marks.resumeAt.Load(); resumeAt > 0 && time.Now().UnixMilli() < resumeAt {
+		return true
+	}
+	return p.Offset < w.Mark(p.Partition)
+}
+
+// Suspend makes a window that sends have used report no duplicates until its entries have expired. It is for a purge
+// by another gateway, after which even an entry above the mark can name the dropped copy of a purged message.
+func (w *Window) Suspend() {
+	if w.marks.used.Load() {
+		w.marks.resumeAt.Store(time.Now().Add(2 * Interval).UnixMilli())
+	}
+}
+
+// Resume ends a Suspend. The caller must no longer rely on keys of generation 0.
+func (w *Window) Resume() {
+	if w.marks.resumeAt.Load() > 0 {
+		w.marks.resumeAt.Store(0)
+	}
+}
+
+// RaiseMark raises the Mark of a partition, and reports whether it was lower.
+func (w *Window) RaiseMark(partition, offset int64) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if offset <= w.Mark(partition) {
+		return false
+	}
+	raised := make(map[int64]int64)
+	if marks := w.marks.byPartition.Load(); marks != nil {
+		maps.Copy(raised, *marks)
+	}
+	raised[partition] = offset
+	w.marks.byPartition.Store(&raised)
+	return true
+}

@@ -1,0 +1,92 @@
+package dedup
+
+import (
+	"bytes"
+	"context"
+	"slices"
+	"time"
+)
+
+// Reservation is the result of looking a key up.
+type Reservation struct {
+	Key Key
+	// Duplicate means that the key has an entry, which names First. Otherwise the key is reserved, and the caller
+	// must pass it to either Complete or Cancel.
+	Duplicate bool
+	First     Position
+}
+
+// Reserve looks distinct keys up, and reserves those that have no entry. It waits for a complete window, and for other
+// reservations of the keys. After an error, which is one of the package's, nothing is reserved.
+func (w *Window) Reserve(ctx context.Context, keys []Key) ([]Reservation, error) {
+	if err := w.AwaitComplete(ctx); err != nil {
+		return nil, err
+	}
+	if !w.marks.used.Load() {
+		w.marks.used.Store(true)
+	}
+	reservations := make([]Reservation, len(keys))
+	var few [10]Key
+	reserved := few[:0]
+	for _, i := range reservationOrder(keys) {
+		r, err := w.reserveOne(ctx, keys[i])
+		if err != nil {
+			w.unreserve(reserved)
+			return nil, err
+		}
+		reservations[i] = r
+		if !r.Duplicate {
+			reserved = append(reserved, r.Key)
+		}
+	}
+	if len(reserved) > 0 && !w.account.admit(len(reserved), time.Now().UnixMilli()) {
+		w.opts.Throttled.Add(float64(len(reserved)))
+		w.unreserve(reserved)
+		return nil, ErrThrottled
+	}
+	return reservations, nil
+}
+
+// reservationOrder returns the indexes of keys in byte order, so that two callers cannot wait for each other.
+func reservationOrder(keys []Key) []int {
+	order := make([]int, len(keys))
+	for i := range order {
+		order[i] = i
+	}
+	slices.SortFunc(order, func(a, b int) int { return bytes.Compare(keys[a][:], keys[b][:]) })
+	return order
+}
+
+func (w *Window) reserveOne(ctx context.Context, key Key) (Reservation, error) {
+	for {
+		r, other := w.stripeOf(key).reserve(key, time.Now().UnixMilli())
+		if other == nil {
+			return r, nil
+		}
+		if err := w.await(ctx, other, ErrReserved); err != nil {
+			return Reservation{}, err
+		}
+	}
+}
+
+// unreserve ends reservations that the Budget has not admitted.
+func (w *Window) unreserve(keys []Key) {
+	now := time.Now().UnixMilli()
+	for _, key := range keys {
+		w.stripeOf(key).cancel(key, now)
+	}
+}
+
+// Complete ends a reservation whose message is stored, and returns its entry. The Interval counts from now, which is
+// never before the write, so a send that misses the entry is no duplicate on load either.
+func (w *Window) Complete(key Key, stored Position) Entry {
+	e := Entry{Key: key, Position: stored, Time: time.Now().UnixMilli()}
+	w.stripeOf(key).complete(e)
+	return e
+}
+
+// Cancel ends a reservation whose message is not known to be stored.
+func (w *Window) Cancel(key Key) {
+	w.stripeOf(key).cancel(key, time.Now().UnixMilli())
+	w.account.refund(1)
+}

@@ -1,0 +1,161 @@
+package dedup
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+// A window has one stripe for every partitionsPerStripe partitions that its queue may get, up to maxStripes.
+const partitionsPerStripe, maxStripes = 4, 16
+
+// The errors of a Window.
+var (
+	// ErrClosed means that the window was closed.
+	ErrClosed = errors.New("the deduplication window is closed")
+	// ErrIncomplete means that the context ended while partitions were missing.
+	ErrIncomplete = errors.New("the deduplication window is still loading")
+	// ErrReserved means that the context ended while another send had reserved a key.
+	ErrReserved = errors.New("another send with this deduplication ID is in flight")
+	// ErrThrottled means that the new keys exceed the window's share of the Budget.
+	ErrThrottled = errors.New("the deduplication budget is exhausted")
+)
+
+// Counter is a metric.
+type Counter interface{ Add(float64) }
+
+// Options configures a Window. All fields except Partitions are required.
+type Options struct {
+	Budget *Budget
+	// Partitions is how many active partitions the queue may get.
+	Partitions int64
+	// Throttled counts the keys that Reserve has rejected with ErrThrottled.
+	Throttled Counter
+	// Dropped counts the entries that Add has ignored, because the window alone exceeds the Budget.
+	Dropped Counter
+}
+
+// Window holds the keys of one queue's sends of the last five minutes. It is safe for concurrent use.
+type Window struct {
+	opts    Options
+	account account
+	stripes []*stripe
+	marks   purgeMarks
+
+	closeOnce sync.Once
+	closed    chan struct{}
+
+	mu      sync.Mutex
+	missing map[int64]struct{}
+	// loading is closed when no partition is missing any more. It is nil while none is.
+	loading atomic.Pointer[chan struct{}]
+}
+
+// NewWindow returns an empty window that misses no partition. The caller must Close it.
+func NewWindow(opts Options) *Window {
+	n := min(max(1, opts.Partitions/partitionsPerStripe), maxStripes)
+	w := &Window{
+		opts:    opts,
+		account: account{budget: opts.Budget, parts: make([]tally, n)},
+		closed:  make(chan struct{}),
+		missing: make(map[int64]struct{}),
+	}
+	for i := range n {
+		w.stripes = append(w.stripes, newStripe(w, &w.account.parts[i]))
+	}
+	return w
+}
+
+// Close fails the calls that wait, and returns the window's share of the Budget. It is idempotent.
+func (w *Window) Close() {
+	w.closeOnce.Do(func() {
+		close(w.closed)
+		w.account.close()
+	})
+}
+
+// Expect notes that the window may lack recent sends to a partition, until Loaded is called for it.
+func (w *Window) Expect(partition int64) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if len(w.missing) == 0 {
+		loading := make(chan struct{})
+		w.loading.Store(&loading)
+	}
+	w.missing[partition] = struct{}{}
+}
+
+// Loaded notes that the recent sends to partitions have been added, or are no longer expected.
+func (w *Window) Loaded(partitions ...int64) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, partition := range partitions {
+		delete(w.missing, partition)
+	}
+	if len(w.missing) > 0 {
+		return
+	}
+	if loading := w.loading.Swap(nil); loading != nil {
+		close(*loading)
+	}
+}
+
+// Missing returns the partitions that are expected and not loaded.
+func (w *Window) Missing() []int64 {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return slices.Sorted(maps.Keys(w.missing))
+}
+
+// AwaitComplete waits until no partition is missing. The errors are ErrIncomplete and ErrClosed.
+func (w *Window) AwaitComplete(ctx context.Context) error {
+	loading := w.loading.Load()
+	if loading == nil {
+		return nil
+	}
+	return w.await(ctx, *loading, ErrIncomplete)
+}
+
+// await waits until done is closed. It returns timedOut if ctx ends first.
+func (w *Window) await(ctx context.Context, done <-chan struct{}, timedOut error) error {
+	select {
+	case <-done:
+		return nil
+	case <-w.closed:
+		return ErrClosed
+	case <-ctx.Done():
+		return timedOut
+	}
+}
+
+// Add records a stored message, unless its entry has expired or its key has another. Stored messages cannot be
+// throttled, so they are recorded beyond the Budget, until this window alone exceeds all of it.
+func (w *Window) Add(e Entry) {
+	now := time.Now().UnixMilli()
+	if now-e.Time < Interval.Milliseconds() {
+		w.stripeOf(e.Key).add(e, now)
+	}
+}
+
+// Expire frees the expired entries. Adding entries does so too.
+func (w *Window) Expire() {
+	now := time.Now().UnixMilli()
+	for _, s := range w.stripes {
+		s.expire(now)
+	}
+}
+
+// Len counts the entries in memory, including expired ones that have not been freed.
+func (w *Window) Len() (n int) {
+	for _, s := range w.stripes {
+		n += s.size()
+	}
+	return n
+}
+
+// stripeOf returns the stripe of a key, chosen by its journaled part.
+func (w *Window) stripeOf(key Key) *stripe { return w.stripes[int(key[0])%len(w.stripes)] }

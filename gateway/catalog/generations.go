@@ -1,0 +1,77 @@
+package catalog
+
+import (
+	"context"
+	"fmt"
+	"maps"
+
+	"sqsgate/consumer"
+)
+
+// Generations returns the purge generations of one incarnation of a FIFO queue.
+func (c *Catalog) Generations(q *Queue) consumer.Generations {
+	return generations{c: c, name: q.Name, incarnation: q.Incarnation}
+}
+
+type generations struct {
+	c           *Catalog
+	name        string
+	incarnation uint64
+}
+
+// entry returns the queue as last read, or false if it has left the catalog.
+func (g generations) entry() (entry, bool) {
+	e, ok := g.c.known(g.name)
+	return e, ok && e.Incarnation == g.incarnation
+}
+
+func (g generations) Current(shard int) uint64 {
+	e, ok := g.entry()
+	if !ok {
+		return 0
+	}
+	return e.generations[shard]
+}
+
+// latest returns the queue after a catch-up.
+func (g generations) latest(ctx context.Context) (entry, error) {
+	if err := g.c.sharedCatchUp(ctx); err != nil {
+		return entry{}, err
+	}
+	e, ok := g.entry()
+	if !ok {
+		return entry{}, fmt.Errorf("queue %s: %w", g.name, ErrNotFound)
+	}
+	return e, nil
+}
+
+func (g generations) CatchUp(ctx context.Context) error {
+	_, err := g.latest(ctx)
+	return err
+}
+
+// Raise also succeeds if another gateway's record comes first, because that one has followed the catch-up too.
+func (g generations) Raise(ctx context.Context, shard int) error {
+	e, err := g.latest(ctx)
+	if err != nil {
+		return err
+	}
+	o, err := g.c.write(ctx, record{Op: opPurge, Name: g.name, Incarnation: g.incarnation, Shard: shard, After: e.generations[shard]})
+	if err == nil && o.verdict == absent {
+		return fmt.Errorf("queue %s: %w", g.name, ErrNotFound)
+	}
+	return err
+}
+
+// raiseGeneration applies a purge record to e. A record that arrives after that of its own retry has no effect.
+func (s *state) raiseGeneration(e entry, r *record) outcome {
+	if e.generations[r.Shard] != r.After {
+		return outcome{verdict: outdated, entry: e}
+	}
+	raised := make(map[int]uint64, len(e.generations)+1)
+	maps.Copy(raised, e.generations)
+	raised[r.Shard] = max(r.After+1, uint64(max(0, r.written)))
+	e.generations = raised
+	s.queues[e.Name] = e
+	return outcome{verdict: applied, entry: e}
+}
