@@ -272,14 +272,10 @@ func (s *search) machineOf(ctx context.Context, p *PartitionOverview, from int64
 	defer s.leaveTime()
 	s.log = s.stored.client.random(p.ID)
 	s.drained = p.Finished()
-	if s.open != nil {
-		for _, o := range s.open.assignment.serving() {
-			if o.partition == p.ID {
-				s.log = s.log.Paced(s.pace(p))
-				awaitLoad(ctx, []*owner{o})
-				return func(ask func(*lease.Machine, int64)) error { return o.ask(ctx, ask) }, nil
-			}
-		}
+	if o := s.ownerOf(ctx, p.ID); o != nil {
+		s.log = s.log.Paced(s.pace(p))
+		awaitLoad(ctx, []*owner{o})
+		return func(ask func(*lease.Machine, int64)) error { return o.ask(ctx, ask) }, nil
 	}
 	if s.stored.client.journalPartitions == 0 {
 		if err := s.stored.describeJournal(ctx); err != nil {
@@ -308,6 +304,22 @@ func (s *search) machineOf(ctx context.Context, p *PartitionOverview, from int64
 		ask(head.machine, head.now())
 		return nil
 	}, err
+}
+
+// ownerOf returns the owner that serves a partition here, or nil. A replay relies on a search for deleted messages, so
+// that search needs a proof of ownership: a former owner does not know what its successor has deleted.
+func (s *search) ownerOf(ctx context.Context, partition int64) *owner {
+	if s.open == nil {
+		return nil
+	}
+	o := s.open.assignment.of(partition)
+	if o == nil || !o.serving.Load() {
+		return nil
+	}
+	if s.State == lease.StateDeleted && awaitProofs(ctx, beginProofs([]*owner{o})) != nil {
+		return nil
+	}
+	return o
 }
 
 // pace returns the bytes per second at which the search may read a partition that has receivers, or 0

@@ -11,6 +11,7 @@ import (
 	"sqsgate/consumer"
 	"sqsgate/consumer/lease"
 	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testserver"
 	"sqsgate/internal/ydb"
 )
 
@@ -249,6 +250,22 @@ func BenchmarkPeek(b *testing.B) {
 				})
 			}
 			l.restart()
+		}
+	})
+}
+
+func TestFormerOwnerFindsWhatItsSuccessorHasDeleted(t *testing.T) {
+	inFailover(t, testserver.NoProfile, "queue", func(t *testing.T, f *succession) {
+		former := f.takeOver()
+		testcheck.Must(t, former.sendInGroup("h", "e", "holds the commit back", func() {}).Err)
+		former.send("d", "deleted")
+		after(t, 5*time.Second)
+		f.control.Silence("StreamWrite", journalPath()) // The former owner does not notice the fence.
+		next := f.takeOver()
+		f.delete(next.q, f.want(next.q, "holds the commit back", "deleted")["deleted"])
+		found, err := former.c.Search(t.Context(), f.spec, consumer.PeekRequest{State: lease.StateDeleted, Max: 10})
+		if err != nil || len(found.Messages) != 1 {
+			t.Errorf("found %d deleted messages, %v; want 1", len(found.Messages), err)
 		}
 	})
 }
