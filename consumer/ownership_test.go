@@ -47,6 +47,7 @@ func TestStandbyWaitsAndTakesOver(t *testing.T) {
 	bubbleIn(t, soleMode, 2, func(t *testing.T, s *stack) {
 		s.write(0, plain("a")...)
 		got := s.want(s.standard(), "a")
+		after(t, time.Second)         // Only the commit session shows that the queue is served, and a receive does not wait for it.
 		standby := s.another("first") // The address does not tell them apart.
 		defer s.closeConsumer(standby)
 		fences := s.control.Calls("StreamWrite")
