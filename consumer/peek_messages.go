@@ -87,7 +87,7 @@ func (c *Consumer) Peek(ctx context.Context, spec Spec, r PeekRequest) ([]Peeked
 }
 
 // Search returns messages in order of position. It is bounded, so it may find few messages or none
-// before the end. Like Counts, it may show a change whose journal append is still in flight.
+// before the end. It may show a concurrent change whose journal append is still in flight.
 //
 // Search changes nothing, and neither opens the queue nor keeps it open. It asks the owners of the
 // partitions that are served here, and recovers the others from their journals. The errors are
@@ -306,8 +306,9 @@ func (s *search) machineOf(ctx context.Context, p *PartitionOverview, from int64
 	}, err
 }
 
-// ownerOf returns the owner that serves a partition here, or nil. A replay relies on a search for deleted messages, so
-// that search needs a proof of ownership: a former owner does not know what its successor has deleted.
+// ownerOf returns the owner that serves a partition here, or nil. Edits and replays rely on what a search does not find,
+// so two cases need a journal append first. An earlier change may never become durable, and a former owner does not know
+// what its successor has deleted.
 func (s *search) ownerOf(ctx context.Context, partition int64) *owner {
 	if s.open == nil {
 		return nil
@@ -316,10 +317,18 @@ func (s *search) ownerOf(ctx context.Context, partition int64) *owner {
 	if o == nil || !o.serving.Load() {
 		return nil
 	}
-	if s.State == lease.StateDeleted && awaitProofs(ctx, beginProofs([]*owner{o})) != nil {
+	needsProof := s.State == lease.StateDeleted || !o.isDurable(ctx)
+	if needsProof && awaitProofs(ctx, beginProofs([]*owner{o})) != nil {
 		return nil
 	}
 	return o
+}
+
+// isDurable reports whether the owner's journal has acknowledged the changes of all calls.
+func (o *owner) isDurable(ctx context.Context) bool {
+	durable := false
+	asked := o.inspect(func(ep *epoch) { durable = !ep.pipeline.busy() && len(ep.pending.calls) == 0 })
+	return asked.wait(ctx) && durable
 }
 
 // pace returns the bytes per second at which the search may read a partition that has receivers, or 0

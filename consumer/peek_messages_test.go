@@ -1,6 +1,7 @@
 package consumer_test
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -266,6 +267,25 @@ func TestFormerOwnerFindsWhatItsSuccessorHasDeleted(t *testing.T) {
 		found, err := former.c.Search(t.Context(), f.spec, consumer.PeekRequest{State: lease.StateDeleted, Max: 10})
 		if err != nil || len(found.Messages) != 1 {
 			t.Errorf("found %d deleted messages, %v; want 1", len(found.Messages), err)
+		}
+	})
+}
+
+// An operator repeats a delete that has timed out. The search must find the message, because the delete is never stored.
+func TestSearchShowsNoEarlierChangeThatIsNotDurable(t *testing.T) {
+	inFailover(t, testserver.NoProfile, "queue", func(t *testing.T, f *succession) {
+		g := f.takeOver()
+		g.send("d", "stays")
+		after(t, 5*time.Second)
+		f.control.Silence("StreamWrite", journalPath())
+		ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
+		defer cancel()
+		if _, err := g.q.Edit(ctx, lease.Discard, 0, []lease.Pick{{Offset: 0}}); err == nil {
+			t.Fatal("the delete has succeeded")
+		}
+		found, err := g.c.Search(t.Context(), f.spec, consumer.PeekRequest{Max: 10})
+		if err != nil || len(found.Messages) != 1 {
+			t.Errorf("found %d messages, %v; want 1", len(found.Messages), err)
 		}
 	})
 }
