@@ -219,7 +219,20 @@ func (r *simReceive) mayHaveLost(h *history, m *simMessage, seen moment) bool {
 	if reopenedPartition.covers(!m.placed || h.openedBetween(journal, r.from, seen)) {
 		return true
 	}
-	return failed && lateReturn.covers(h.stalledBetween(journal, r.from, r.to, r.visibility) || h.rereadMayOutlastLease(r))
+	leaseMayEnd := h.stalledBetween(journal, r.from, r.to, r.visibility) || h.rereadMayOutlastLease(r) || m.releasedDuring(&r.request)
+	return failed && lateReturn.covers(leaseMayEnd)
+}
+
+// releasedDuring reports whether a visibility change may have ended the message's lease during a request.
+func (m *simMessage) releasedDuring(r *request) bool {
+	for _, d := range m.deliveries {
+		for _, c := range d.changes {
+			if c.visibility == 0 && c.verdict != refused && c.from.before(r.to) && !c.over(r.from) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // mayHaveCount reports whether the message may have been received n times.

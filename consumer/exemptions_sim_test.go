@@ -20,7 +20,8 @@ const (
 	// A receive count may skip by one for each receive that failed, or had room for more messages, if the message's
 	// partition was opened again afterwards (mayHaveLost).
 	reopenedPartition exemption = "A response is lost on its way to the client or between gateways, or the partition is reopened before the message is returned."
-	// The same holds for a failed receive if the journal or the reread of a body was so slow that its lease may have ended (mayHaveLost).
+	// The same holds for a failed receive if the journal or the reread of a body was so slow that its lease may have ended,
+	// or if a visibility change may have ended it (mayHaveLost).
 	lateReturn exemption = "A receive also stays counted if its lease ends, and another receive or a move takes the message before it is returned."
 	// A stored message need not be delivered if an earlier one had its ID (mayBeRepeated).
 	repeatedSend exemption = "A FIFO queue delivers only the first message with a deduplication ID within five minutes."

@@ -99,7 +99,8 @@ func (i *inspector) compare(ctx context.Context, s *seen) {
 	if raised := time.UnixMilli(int64(s.queue.generations.current(0))); !i.w.h.openedAfter(s.journal, raised) {
 		return // the sends that it has loaded since its last append may have no keys in the new generation
 	}
-	if errors.Is(err, journal.ErrDamaged) && i.mayBeFinished(ctx, s) {
+	differs := err != nil || !rebuilt.Same(held)
+	if differs && i.mayBeFinished(ctx, s) {
 		return // a successor does not open such a partition, and trims its records
 	}
 	if err != nil {

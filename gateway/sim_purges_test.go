@@ -14,12 +14,14 @@ type purger struct {
 	q      simulated
 	rnd    *rand.Rand
 	purged map[string]bool // by body
+	// retried has the message IDs of the FIFO sends that took long enough for a retry inside the gateways, by body.
+	retried map[string]string
 	// cooling is until when a purge may be rejected, because an earlier one has begun its cooldown.
 	cooling time.Time
 }
 
 func (w *simulation) newPurger(q simulated, rnd *rand.Rand) *purger {
-	return &purger{w: w, q: q, rnd: rnd, purged: make(map[string]bool)}
+	return &purger{w: w, q: q, rnd: rnd, purged: make(map[string]bool), retried: make(map[string]string)}
 }
 
 func (p *purger) call(action string, params object) (object, verdict) {
@@ -31,12 +33,22 @@ func (p *purger) call(action string, params object) (object, verdict) {
 
 // send reports whether a message was acknowledged. On a FIFO queue, id is its deduplication ID.
 func (p *purger) send(shard int, body, id string) bool {
-	in := object{"MessageBody": body, "MessageGroupId": groupIn(shard, p.q.shards)}
+	in := object{"QueueUrl": p.q.url, "MessageBody": body, "MessageGroupId": groupIn(shard, p.q.shards)}
 	if p.q.fifo {
 		in["MessageDeduplicationId"] = id
 	}
-	_, v := p.call("SendMessage", in)
-	return v == done
+	var a ask
+	response := p.w.call(context.Background(), p.rnd, &a, "SendMessage", in)
+	if p.q.fifo && !p.w.graceful && a.verdict == done && !a.prompt() {
+		p.retried[body] = text(response["MessageId"])
+	}
+	return a.verdict == done
+}
+
+// isLateCopy reports whether a message is another copy than the one that a retried send was acknowledged with.
+func (p *purger) isLateCopy(body, messageID string) bool {
+	acknowledged, retried := p.retried[body]
+	return retried && messageID != acknowledged
 }
 
 func (p *purger) work(ctx context.Context) {
@@ -92,7 +104,7 @@ func (p *purger) take() (bodies []string) {
 	response, _ := p.call("ReceiveMessage", object{"MaxNumberOfMessages": 10, "WaitTimeSeconds": 2, "VisibilityTimeout": 10})
 	for _, got := range messagesOf(response) {
 		body := text(got["Body"])
-		if p.purged[body] {
+		if p.purged[body] && !stalledAcrossPurge.covers(p.isLateCopy(body, text(got["MessageId"]))) {
 			p.w.t.Errorf("%s was received after the purge of %s%s", body, p.q.name, p.w.h.story(&message{}))
 		}
 		p.call("DeleteMessage", object{"ReceiptHandle": got["ReceiptHandle"]})

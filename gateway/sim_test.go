@@ -16,6 +16,7 @@ import (
 	"sqsgate/internal/testfault"
 	"sqsgate/internal/testserver"
 	"sqsgate/internal/testsize"
+	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
 )
 
@@ -404,7 +405,11 @@ func (w *simulation) served() {
 			if r.verdict != done || counted.verdict != done || err != nil || got.status >= 500 {
 				w.t.Errorf("%s at %s: a receive is %s, a count is %s, and a delete gets %d, %v%s", q.name, m.name, r.verdict, counted.verdict, got.status, err, w.h.story(&message{}))
 			}
-			if took := time.Since(began); took > 2*time.Second {
+			limit := 2 * time.Second
+			if !w.graceful && m == w.all[0] { // The first use of an idle journal finds that its session is silent.
+				limit += ydb.ResponseTimeout
+			}
+			if took := time.Since(began); took > limit {
 				w.t.Errorf("%s is served at %s after %v", q.name, m.name, took)
 			}
 		}
