@@ -77,7 +77,7 @@ func errPurgeNeedsUpgrade(partition int64) error {
 
 // notePurgeMarks passes the marks in the journal of a partition to the window, while keys have generation 0.
 func notePurgeMarks(r *rules, w *dedup.Window, partition int64, m *lease.Machine) {
-	if !r.FIFO || r.generation.known() > 0 {
+	if r.generation.known() > 0 {
 		return
 	}
 	raised := w.RaiseMark(partition, m.PurgeMark())
@@ -123,6 +123,9 @@ func (ep *epoch) noteLostMarks() {
 // adoptPurgeMarks passes the window's marks of its ancestors to the machine. An earlier release can have stopped in the
 // middle of a purge, after it had reached only the parent or a sibling.
 func (ep *epoch) adoptPurgeMarks(now int64) {
+	if !ep.window.HasMarks() { // Ancestors allocates, and every step of an owner comes here.
+		return
+	}
 	for _, a := range ep.machine.Ancestors() {
 		if mark := ep.window.Mark(a.Partition); mark > a.Purged {
 			ep.input(now, lease.Input{Kind: lease.Forget, Partition: a.Partition, Upto: mark})

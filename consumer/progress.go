@@ -225,7 +225,7 @@ func (t *watermarks) due(partition, journalPartitions int64) (int64, bool) {
 		if p%journalPartitions != of {
 			continue
 		}
-		if offset < 0 { // unknownWatermark, or no snapshot yet
+		if offset <= unknownWatermark {
 			return 0, false
 		}
 		if least < 0 || offset < least {

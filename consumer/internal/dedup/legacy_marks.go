@@ -16,6 +16,9 @@ type purgeMarks struct {
 	resumeAt    atomic.Int64 // when the last Suspend ends, ms; 0 = there was none
 }
 
+// HasMarks reports whether any partition has a Mark above 0.
+func (w *Window) HasMarks() bool { return w.marks.byPartition.Load() != nil }
+
 // Mark returns the offset below which the entries of a partition do not count.
 func (w *Window) Mark(partition int64) int64 {
 	marks := w.marks.byPartition.Load()
