@@ -21,6 +21,16 @@ const (
 
 // fill stores a backlog while no fault is active. Its bodies and IDs begin with name.
 func (w *world) fill(q *simQueue, name string, count, padding int) {
+	w.fillGroups(q, name, count, padding, func(i int) string {
+		if !q.fifo {
+			return ""
+		}
+		return fmt.Sprint("b", i%backlogGroups)
+	})
+}
+
+// fillGroups is fill with the given group for each message.
+func (w *world) fillGroups(q *simQueue, name string, count, padding int, group func(i int) string) {
 	g := w.gateways[0]
 	pad := strings.Repeat(".", padding)
 	for from := 0; from < count; from += 1000 {
@@ -29,8 +39,9 @@ func (w *world) fill(q *simQueue, name string, count, padding int) {
 		var list []partition.Message
 		for i := from; i < min(from+1000, count); i++ {
 			m := &simMessage{queue: q, via: g, body: fmt.Sprintf("%s-backlog-%d%s", name, i, pad), delay: q.spec.Settings.Delay}
+			m.group = group(i)
 			if q.fifo {
-				m.group, m.deduplication = fmt.Sprint("b", i%backlogGroups), fmt.Sprint(name, "-backlog-", i)
+				m.deduplication = fmt.Sprint(name, "-backlog-", i)
 			}
 			w.h.sending(m, g.name)
 			record, err := codec.Encode(&codec.Message{Body: []byte(m.body), GroupID: m.group, DeduplicationID: m.deduplication, DelaySeconds: -1})

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"sqsgate/codec"
-	"sqsgate/consumer/lease"
+	"sqsgate/consumer/internal/bodies"
 	"sqsgate/internal/ydb"
 )
 
@@ -18,25 +18,67 @@ func record(m *ydb.Message) codec.Record {
 	return codec.Record{Codec: m.Codec, Data: m.Data, Metadata: items, ProducerID: m.ProducerID}
 }
 
-// outlook tells the body cache when a message will be needed.
-func (ep *epoch) outlook(offset int64) lease.Outlook {
-	o := ep.machine.Outlook(offset)
-	if o != lease.Unlikely || !ep.bodies.budget.keepInFlight {
-		return o
+// keep caches the bodies of a response that belong to loaded messages. The machine may be waiting for
+// those below the offset awaited.
+func (ep *epoch) keep(now int64, response bodies.Response, awaited int64) {
+	ep.bodies.Put(now, response, ep.machine.Loaded)
+	ep.trimBodies(now)
+	for i := range response.Messages {
+		offset := response.Messages[i].Offset
+		if offset >= awaited {
+			return
+		}
+		if _, kept := ep.bodies.Get(offset); kept {
+			ep.machine.BodyRead(offset)
+		}
 	}
-	if receives, _ := ep.machine.Lease(offset); receives > 0 {
-		return inFlight
-	}
-	return o
 }
 
-// deliver responds to a receive whose lease is durable. If some bodies are not cached, a
-// goroutine reads them again and responds.
+// trimBodies evicts the bodies that exceed the partition's share of the cache.
+func (ep *epoch) trimBodies(now int64) {
+	for _, offset := range ep.bodies.Trim(now, ep.bodyOrder) {
+		ep.machine.BodyEvicted(offset)
+		ep.rereader.evicted = true
+	}
+}
+
+// bodyOrder is the order of the machine. Two kinds of bodies are pinned, so that every read leads to a delivery: those
+// whose leases are being journaled, and the one that was just read again.
+func (ep *epoch) bodyOrder() bodies.Order {
+	pinned := make(map[int64]bool)
+	for _, b := range append(ep.pipeline.sealed, ep.pending) {
+		for _, c := range b.calls {
+			for _, d := range c.leased {
+				pinned[d.Offset] = true
+			}
+		}
+	}
+	order := ep.machine.Order()
+	return func(offset int64) (int64, bool) {
+		wait, live := order(offset)
+		if pinned[offset] || ep.rereader.pins(int64(ep.clock), offset) {
+			return bodies.Pinned, live
+		}
+		return wait, live
+	}
+}
+
+// deliveredBody returns the body of a message that is being delivered. Under a read quota it stays cached, because
+// one redelivery in each blob would double the bytes read.
+func (ep *epoch) deliveredBody(offset int64) (ydb.Message, bool) {
+	if ep.opts.ReadQuota {
+		return ep.bodies.Get(offset)
+	}
+	return ep.bodies.Take(offset)
+}
+
+// deliver responds to a receive whose lease is durable. If some bodies are not cached, a goroutine reads them
+// again and responds. Under a read quota, that happens only to a retry by attempt ID.
 func (ep *epoch) deliver(c *call) {
 	c.received = make([]Received, len(c.leased))
 	var missing []int64
 	for i, d := range c.leased {
-		m, ok := ep.bodies.deliver(int64(ep.clock), d.Offset, ep.outlook)
+		m, ok := ep.deliveredBody(d.Offset)
 		switch {
 		case !ok:
 			missing = append(missing, d.Offset)

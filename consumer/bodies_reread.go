@@ -4,31 +4,22 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"math"
 	"slices"
-	"time"
 
+	"sqsgate/consumer/internal/bodies"
+	"sqsgate/consumer/internal/fetch"
 	"sqsgate/consumer/lease"
 	"sqsgate/internal/ydb"
 )
 
-// maxRereadWait bounds how long a receive waits for the read quota. It is less than a request's deadline.
-const maxRereadWait = 5 * time.Second
-
-// errBodiesLate means that a receive has stopped waiting for the bodies of its messages.
-var errBodiesLate = errors.New("the bodies were not read in time")
-
 // reread fills in the bodies at the given ascending offsets. Messages that retention has removed meanwhile
-// are left out of the response, and so are those that the read quota delays for too long.
+// are left out of the response.
 func (ep *epoch) reread(ctx context.Context, c *call, offsets []int64) error {
 	// The wait ends when the caller leaves, but the read continues.
 	ctx, cancel := c.whileWanted(ctx)
 	defer cancel()
 	err := ep.readBodies(ctx, c, offsets)
 	switch {
-	case errors.Is(err, errBodiesLate):
-		ep.returnLate(c)
-		return nil
 	case errors.Is(err, ErrBusy):
 		return err
 	case err != nil:
@@ -44,36 +35,22 @@ func (ep *epoch) reread(ctx context.Context, c *call, offsets []int64) error {
 	return nil
 }
 
-// readBodies is the reading of reread. Its errors include ErrBusy and errBodiesLate.
+// keptByOwner returns a log whose responses go to the owner's cache.
+func (ep *epoch) keptByOwner() fetch.Log {
+	return ep.random.KeptBy(func(messages []ydb.Message) {
+		ep.post(event{kind: eventReread, response: ep.bodies.Arrived(messages)})
+	})
+}
+
+// readBodies is the reading of reread. Its errors include ErrBusy.
 func (ep *epoch) readBodies(ctx context.Context, c *call, offsets []int64) error {
-	if wait := ep.rereadWait(c); wait > 0 {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeoutCause(ctx, wait, errBodiesLate)
-		defer cancel()
-	}
-	var unread []int64
-	for _, offset := range offsets { // What is cached must not wait behind a read.
-		m := ep.random.Cached(offset)
-		if m == nil {
-			unread = append(unread, offset)
-		} else if !ep.addBody(c, m) {
-			return ErrBusy
-		}
-	}
-	log := ep.random
-	if ep.opts.ReadQuota {
-		log = log.Sharing(func(response []ydb.Message) { ep.post(event{kind: eventReread, messages: response}) })
-	}
 	room := true
-	err := log.Each(ctx, unread, func(m *ydb.Message) bool {
+	err := ep.keptByOwner().Each(ctx, offsets, func(m *ydb.Message) bool {
 		room = ep.addBody(c, m)
 		return room
 	})
-	switch {
-	case !room:
+	if !room {
 		return ErrBusy
-	case err != nil && ctx.Err() != nil:
-		return context.Cause(ctx)
 	}
 	return err
 }
@@ -84,44 +61,9 @@ func (ep *epoch) addBody(c *call, m *ydb.Message) bool {
 		return false
 	}
 	i := slices.IndexFunc(c.leased, func(d lease.Delivery) bool { return d.Offset == m.Offset })
-	own := detach(m) // Only this message is charged, not the response it came in.
+	own := bodies.Detach(m) // Only this message is charged, not the response it came in.
 	c.received[i] = ep.received(c.leased[i], &own)
 	return true
-}
-
-// rereadWait returns how long a receive may wait for its bodies; 0 = as long as its caller. Only a lease that has
-// not expired can be returned uncounted, so the wait ends halfway through it. Without a read quota the response
-// is not cached, and the next receive would have to wait just as long.
-func (ep *epoch) rereadWait(c *call) time.Duration {
-	in := &c.inputs[0]
-	if !ep.opts.ReadQuota || in.Kind != lease.Receive {
-		return 0
-	}
-	return min(maxRereadWait, time.Duration(in.Visibility)*time.Millisecond/2)
-}
-
-// returnLate returns the messages that have no body yet to the queue, and removes them from the call. On a FIFO
-// queue, all later messages go with them, because they may be of the same groups.
-func (ep *epoch) returnLate(c *call) {
-	firstLate := int64(math.MaxInt64)
-	for i, d := range c.leased {
-		if ep.spec.FIFO && c.received[i].Handle == "" {
-			firstLate = min(firstLate, d.Offset)
-		}
-	}
-	var late, leased []lease.Delivery
-	var received []Received
-	for i, d := range c.leased {
-		if c.received[i].Handle == "" || d.Offset > firstLate {
-			late = append(late, d)
-			continue
-		}
-		leased = append(leased, d)
-		received = append(received, c.received[i])
-	}
-	c.leased = leased
-	c.received = received
-	ep.owner.returnLeases(late)
 }
 
 // dropRemoved removes the loaded messages that the topic no longer holds. They would otherwise be

@@ -28,15 +28,11 @@ func (b *budget) give(n int64) { b.used.Add(-n) }
 // charge reserves n bytes whether there is room or not.
 func (b *budget) charge(n int64) { b.used.Add(n) }
 
-// takeSpare reserves n bytes unless that would leave less than half of the budget for more
-// urgent uses.
-func (b *budget) takeSpare(n int64) bool { return b.used.Load()+n <= b.limit.Load()/2 && b.take(n) }
-
 func (b *budget) spare() int64 { return max(0, b.limit.Load()-b.used.Load()) }
 
 // SetLimits replaces Options.MaxReceivedBytes and MaxDelayed. Lowering a limit evicts nothing:
 // usage falls as messages leave.
 func (c *Consumer) SetLimits(maxReceivedBytes, maxDelayed int64) {
 	c.memory.limit.Store(maxReceivedBytes)
-	c.delayed.limit.Store(maxDelayed)
+	c.aside.limit.Store(maxDelayed)
 }

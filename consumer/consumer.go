@@ -18,6 +18,7 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Scheme_V1"
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Topic_V1"
 
+	"sqsgate/consumer/internal/bodies"
 	"sqsgate/consumer/internal/dedup"
 	"sqsgate/consumer/internal/fetch"
 	"sqsgate/consumer/internal/topology"
@@ -54,8 +55,8 @@ type Options struct {
 	// SkipOversized deletes messages that exceed MaxAnswerBytes on their own. Otherwise they
 	// move to the dead-letter queue, if there is one.
 	SkipOversized bool
-	// MaxDelayed bounds the delayed messages of standard queues in memory, over all
-	// queues, at 24 bytes and more each; default 5,000,000.
+	// MaxDelayed bounds the messages that are set aside, over all queues, at 24 bytes and more each; default
+	// 5,000,000. They are delayed, wait in a FIFO group, have a noisy tenant or wait for a read of their bodies.
 	MaxDelayed int64
 	// DeduplicationBytes bounds the memory for the deduplication IDs of all FIFO queues, at 64 bytes
 	// each; default 2 GiB. Sends are throttled to the rate that it sustains.
@@ -85,7 +86,7 @@ type Options struct {
 	CheckClock bool
 	// ReadQuota means that the server reads whole blobs and limits reads to twice a partition's write
 	// speed, as YDB does. Searches of an open queue then use at most half of that. The bodies of messages in
-	// flight stay cached, and the responses of random reads may use another half of BodyCacheBytes.
+	// flight and the responses of searches stay cached, and a receive passes over messages whose bodies are not.
 	ReadQuota bool
 	// Logger; nil discards.
 	Logger *slog.Logger
@@ -110,14 +111,6 @@ func (o Options) withDefaults() Options {
 	return o
 }
 
-// responseCacheBytes bounds the cached responses of random reads. Without a quota, reading again is cheap.
-func (o Options) responseCacheBytes() int64 {
-	if !o.ReadQuota {
-		return 0
-	}
-	return max(1, o.BodyCacheBytes/2)
-}
-
 func (o Options) validate() error {
 	if o.Topics == nil || o.Scheme == nil {
 		return errors.New("consumer: Topics and Scheme are required")
@@ -139,11 +132,11 @@ type Consumer struct {
 	opts         Options
 	metrics      *metrics
 	journals     journal.Topics // creates the queues' journals
-	bodies       *bodyBudget
+	bodies       *bodies.Cache
 	reads        *fetch.Pool
 	describes    *sharedDescribes // for sharded queues
-	delayed      *budget          // number of delayed messages
-	memory       *budget          // bytes of received messages
+	aside        *asideBudget
+	memory       *budget // bytes of received messages
 	ids          *dedup.Budget
 	pendingMoves pendingMoves
 	skew         *skewMonitor
@@ -197,9 +190,8 @@ func New(opts Options) (*Consumer, error) {
 		ids:        dedup.NewBudget(opts.DeduplicationBytes, opts.Logger),
 		journals:   journal.Topics{Topics: opts.Topics, Scheme: opts.Scheme, Logger: opts.Logger},
 		describes:  new(sharedDescribes),
-		bodies:     newBodyBudget(opts.BodyCacheBytes, opts.ReadQuota),
-		reads:      fetch.NewPool(opts.responseCacheBytes()),
-		delayed:    newBudget(opts.MaxDelayed),
+		bodies:     bodies.New(opts.BodyCacheBytes),
+		aside:      &asideBudget{budget: newBudget(opts.MaxDelayed)},
 		memory:     newBudget(opts.MaxReceivedBytes),
 		queues:     make(map[queueKey]*Queue),
 		topics:     make(map[string][]*Queue),
@@ -209,7 +201,12 @@ func New(opts Options) (*Consumer, error) {
 
 		closedQueues: make(map[queueKey]summary),
 	}
-	c.metrics = newMetrics(opts.Registerer, c.unserved, func() float64 { return float64(c.delayed.used.Load()) }, c.ids)
+	var randomReads *bodies.Cache // Without a quota, reading again is cheap.
+	if opts.ReadQuota {
+		randomReads = c.bodies
+	}
+	c.reads = fetch.NewPool(randomReads)
+	c.metrics = newMetrics(opts.Registerer, c.unserved, c.aside, c.bodies, c.ids)
 	if opts.Registerer != nil {
 		opts.Registerer.MustRegister(newQueueMetrics(c))
 	}
@@ -419,8 +416,8 @@ func (c *Consumer) Wrote(topic string, partition, offset int64) {
 }
 
 // Ready returns the errors of all open queues, or nil if there are none: partitions that are not
-// served, and visible messages that may be blocked by delayed ones (CrowdedError). Standing by for
-// another process is not an error.
+// served, and visible messages that may be blocked by those that are set aside (CrowdedError).
+// Standing by for another process is not an error.
 func (c *Consumer) Ready() error {
 	c.mu.RLock()
 	queues := slices.Collect(maps.Values(c.queues))
@@ -430,7 +427,7 @@ func (c *Consumer) Ready() error {
 		if err := q.assignment.failure(); err != nil && !errors.Is(err, errStandby) {
 			errs = append(errs, fmt.Errorf("queue %s consumer %s: %w", q.spec.Topic, q.spec.Consumer, err))
 		}
-		if err := q.delayLimitError(); err != nil {
+		if err := q.crowdedError(); err != nil {
 			errs = append(errs, fmt.Errorf("queue %s consumer %s: %w", q.spec.Topic, q.spec.Consumer, err))
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"time"
 
+	"sqsgate/consumer/internal/bodies"
 	"sqsgate/consumer/internal/dedup"
 	"sqsgate/consumer/internal/fetch"
 	"sqsgate/consumer/journal"
@@ -24,9 +25,6 @@ const (
 	// messages. The larger limit applies.
 	aheadBytes    = 64 << 20
 	aheadMessages = 32
-	// tightAheadBytes replaces aheadBytes under a read quota while the body cache is nearly full.
-	// A body that does not fit would use the quota twice.
-	tightAheadBytes = 1 << 20
 	// firstAverage is the assumed size of messages until the first is read. Read credit cannot be
 	// taken back, so a higher guess would load and cache many times the small messages that are wanted.
 	firstAverage = 128
@@ -38,24 +36,24 @@ const (
 // the owner's goroutine changes its fields.
 type epoch struct {
 	// These belong to the queue or the Consumer, and are safe for concurrent use.
-	spec          *Spec
-	opts          *Options
-	rules         *rules
-	client        *topicClient
-	ownership     *ownership
-	assignment    *assignment
-	window        *dedup.Window
-	lineage       *lineage
-	watermarks    *watermarks
-	pace          *snapshotPace
-	waits         *waitList
-	unused        func() bool // Queue.unused
-	pendingMoves  *pendingMoves
-	memory        *budget
-	delayedBudget *budget
-	skew          *skewMonitor
-	confirmer     *confirmer
-	metrics       *metrics
+	spec         *Spec
+	opts         *Options
+	rules        *rules
+	client       *topicClient
+	ownership    *ownership
+	assignment   *assignment
+	window       *dedup.Window
+	lineage      *lineage
+	watermarks   *watermarks
+	pace         *snapshotPace
+	waits        *waitList
+	unused       func() bool // Queue.unused
+	pendingMoves *pendingMoves
+	memory       *budget
+	aside        *asideBudget
+	skew         *skewMonitor
+	confirmer    *confirmer
+	metrics      *metrics
 
 	clock
 	log       *slog.Logger
@@ -69,9 +67,10 @@ type epoch struct {
 	random    fetch.Log  // for all other reads
 	readahead *readahead
 	feed      *feed // nil without a follower
-	bodies    bodies
-	average   int64 // average message size, bytes
-	delayed   int   // delayed messages charged to the process's budget
+	bodies    *bodies.Share
+	rereader  rereader
+	average   int64      // average message size, bytes
+	charged   asideCount // to the process's budget
 	headers   headerReader
 	events    []event
 	opening   *opening
@@ -119,17 +118,17 @@ func (o *owner) serveEpoch(ctx context.Context) error {
 	ep.over = func() bool { return ctx.Err() != nil }
 	ep.mover.spawn = spawn
 	ep.mover.post = ep.post
-	ep.mover.cache = &ep.bodies
+	ep.mover.cache = ep.bodies
 	defer func() {
 		cancel()
 		if ep.journal != nil {
 			ep.journal.Close()
 		}
 		wait()
-		ep.mover.dropBodies()
-		ep.bodies.clear()
-		ep.countDelayed(0)
-		ep.owner.delayLimited.Store(false)
+		ep.bodies.Close()
+		ep.chargeSetAside(asideCount{})
+		ep.owner.awaitsBodies.Store(false)
+		ep.owner.crowded.Store(false)
 		ep.owner.busy.Store(false)
 		ep.owner.recovering.Store(false)
 		ep.failAll()
@@ -226,8 +225,9 @@ func (ep *epoch) step(now int64) error {
 		return err
 	}
 	ep.commit(now, false)
-	ep.bodies.settle(now, ep.outlook)
+	ep.trimBodies(now)
 	ep.read()
+	ep.rereadBodies()
 	ep.publish()
 	return nil
 }
@@ -236,12 +236,12 @@ func (ep *epoch) step(now int64) error {
 func (ep *epoch) publish() {
 	cursor := ep.machine.Cursor()
 	ep.owner.cursor.Store(cursor)
-	ep.owner.hasReady.Store(ep.machine.Ready())
+	awaitsBodies := ep.machine.AwaitsBodies()
+	ep.owner.awaitsBodies.Store(awaitsBodies)
+	ep.owner.hasReady.Store(awaitsBodies || ep.machine.Ready())
 	counts := ep.machine.Counts()
 	ep.owner.busy.Store(counts.InFlight > 0 || counts.Moving > 0 || len(ep.moving) > 0)
-	if !ep.spec.FIFO {
-		ep.countDelayed(counts.Delayed)
-	}
+	ep.chargeSetAside(ep.countSetAside())
 	ep.owner.recovering.Store(cursor < ep.backlogEnd && ep.want() > 0)
 	if len(ep.catchUps) == 0 {
 		return
@@ -264,20 +264,26 @@ func (ep *epoch) want() int64 {
 	if ep.waiting {
 		return 0
 	}
-	want := int64(ep.machine.Want(ep.spareDelayed()))
-	if want == 0 || !ep.machine.Ready() || ep.machine.MoveWaits() {
+	want := int64(ep.machine.Want(ep.spareSetAside()))
+	if want == 0 || ep.machine.MoveWaits() {
 		return want
 	}
-	bytes := int64(aheadBytes)
-	if ep.opts.ReadQuota && ep.bodies.budget.tight() {
-		bytes = tightAheadBytes
-	}
-	ahead := max(aheadMessages, bytes/ep.average)
-	visible := int64(ep.machine.Counts().Visible)
-	if visible > ahead/2 {
+	queued := int64(ep.machine.Queued())
+	ahead := ep.ahead(ep.average)
+	if queued > ahead/2 {
 		return 0
 	}
-	return min(want, ahead-visible)
+	return min(want, ahead-queued)
+}
+
+// ahead returns how many deliverable messages of the given size the cache should hold. Under a read quota, a body
+// that does not fit uses the quota twice.
+func (ep *epoch) ahead(size int64) int64 {
+	messages := aheadBytes / size
+	if ep.opts.ReadQuota {
+		messages = min(messages, ep.bodies.Room()/2/(size+bodies.MessageOverhead))
+	}
+	return max(aheadMessages, messages)
 }
 
 // read grants the readahead as much as the machine wants to load.
@@ -320,7 +326,7 @@ func (ep *epoch) wait(now int64) time.Duration {
 	if len(ep.sent.ids) > 0 {
 		next = min(next, ep.sent.due)
 	}
-	if at, ok := ep.bodies.due(); ok {
+	if at, ok := ep.bodies.Due(); ok {
 		next = min(next, at)
 	}
 	if ep.idling.at > 0 {

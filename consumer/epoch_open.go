@@ -123,6 +123,7 @@ func (ep *epoch) prepareReadahead() {
 			return reader, err
 		},
 		post:  ep.post,
+		cache: ep.bodies,
 		quota: ep.opts.ReadQuota,
 		log:   ep.log,
 	}
@@ -140,6 +141,7 @@ func (ep *epoch) prepareReadahead() {
 func (ep *epoch) startReadahead() {
 	ep.holdForAncestors()
 	ep.machine.StartLoading()
+	ep.snapshots.recorded = ep.unjournaled()
 	limit := int64(readaheadCredit)
 	if ep.machine.Cursor() < ep.machine.Known() {
 		limit = skipBytes // Finished messages may follow the first ones.
@@ -160,6 +162,9 @@ func (ep *epoch) skipRemoved() {
 func (ep *epoch) restore(recovery journal.Recovery) error {
 	ep.machine = lease.New(ep.rules.config())
 	ep.requireConfirmation()
+	if ep.opts.ReadQuota && ep.spec.Relay == nil { // A relay has no receives.
+		ep.machine.RequireBodies()
+	}
 	if err := recoverInto(ep.machine, recovery); err != nil {
 		return err
 	}

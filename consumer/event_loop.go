@@ -24,7 +24,9 @@ func (ep *epoch) handle(now int64, e *event) error {
 	case eventEnded:
 		ep.end(now)
 	case eventReread:
-		ep.bodies.put(now, e.messages, ep.outlook)
+		ep.keep(now, e.response, ep.machine.Cursor())
+	case eventRereadDone:
+		ep.rereadDone(now, e.cost)
 	case eventAck:
 		return ep.acked(now, e.ack)
 	case eventConfigure:
@@ -101,11 +103,14 @@ func (ep *epoch) call(now int64, c *call) {
 		if response := ep.input(now, in); response != nil {
 			c.take(i, response)
 		}
+		if in.Kind == lease.Receive {
+			ep.rereader.asked = true
+		}
 		if in.Kind == lease.Delete && c.outcomes[i] == lease.Done {
-			ep.bodies.deleted(in.Offset)
+			ep.bodies.Take(in.Offset)
 		}
 		if in.Kind == lease.Purge {
-			ep.bodies.below(in.Upto)
+			ep.bodies.DropBelow(in.Upto)
 			ep.readahead.skip(ep.machine.Cursor())
 			if c.byMarks {
 				ep.noteOwnPurge()
@@ -186,18 +191,21 @@ func (ep *epoch) serveWaits(now int64) {
 
 // load passes messages from the readahead to the machine.
 func (ep *epoch) load(now int64, e *event) {
+	messages := e.response.Messages
+	var passed int64 // the offset after the last message that was loaded from the journal instead
 	ep.skipGap(now, e.start)
-	if n := int64(len(e.messages)); n > 0 {
+	if n := int64(len(messages)); n > 0 {
 		ep.average = max(1, (7*ep.average+e.cost)/(7+n)) // the past weighs as much as seven messages
 	}
 	if ep.spec.FIFO {
 		ep.adoptPurgeMarks(now)
 		defer ep.gotIDs(now)
 	}
-	for i := range e.messages {
-		m := &e.messages[i]
+	for i := range messages {
+		m := &messages[i]
 		if m.Offset < ep.machine.Cursor() {
-			continue // finished
+			passed = m.Offset + 1
+			continue // It is finished, or loaded already.
 		}
 		ep.skipGap(now, m.Offset)
 		if m.WriteTime < ep.client.readFrom.Load() {
@@ -212,11 +220,9 @@ func (ep *epoch) load(now int64, e *event) {
 			ep.window.Add(entryOf(msg.Deduplication, ep.owner.partition, m.Offset, m.WriteTime))
 		}
 	}
-	if n := int64(len(e.messages)); n > 0 {
+	if n := int64(len(messages)); n > 0 {
 		ep.headers.free()
-		if ep.feed == nil {
-			ep.bodies.put(now, e.messages, ep.outlook)
-		}
+		ep.keep(now, e.response, passed)
 		ep.readahead.advance(ep.machine.Cursor(), e.cost/n)
 	}
 }
@@ -237,6 +243,7 @@ func (ep *epoch) flush(now int64) error {
 		return nil
 	}
 	ep.snapshots.lag(ep.owner.lag.Swap(0))
+	ep.recordSetAside()
 	var snapshot []byte
 	if ep.snapshots.take(now, due, due > 0 || ep.pending.owned) {
 		snapshot = ep.snapshot(now)

@@ -3,9 +3,9 @@ package consumer
 import (
 	"sync"
 
+	"sqsgate/consumer/internal/bodies"
 	"sqsgate/consumer/journal"
 	"sqsgate/consumer/lease"
-	"sqsgate/internal/ydb"
 )
 
 // eventKind is the type of an event for an owner.
@@ -13,8 +13,9 @@ type eventKind uint8
 
 const (
 	eventCall           eventKind = iota + 1 // a request: call
-	eventData                                // messages of the readahead
-	eventReread                              // messages that were read for a redelivery
+	eventData                                // a response of the readahead
+	eventReread                              // a response with bodies that were missing
+	eventRereadDone                          // the rereader's read has ended; cost is the average size of its messages
 	eventAck                                 // the journal acknowledged an append, or failed: ack
 	eventConfigure                           // the queue's settings changed
 	eventInspect                             // a function to run: inspection
@@ -35,7 +36,7 @@ type event struct {
 	kind           eventKind
 	epoch          int64 // set by an epoch's own goroutines; 0 for events from outside
 	call           *call
-	messages       []ydb.Message
+	response       bodies.Response
 	cost           int64
 	start          int64 // eventData: the first retained offset, or -1
 	ack            journal.Ack

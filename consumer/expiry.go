@@ -51,7 +51,7 @@ func (ep *epoch) recordExpiry(now int64) {
 		return
 	}
 	ep.machine.JournalFinished(ep.commits.sealed)
-	ep.bodies.sweep(finished)
+	ep.bodies.Sweep(finished)
 	e.unrecorded = false
 	e.nextRecord = now + expiryInterval.Milliseconds()
 }

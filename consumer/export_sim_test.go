@@ -97,6 +97,12 @@ func (s EpochProbe) Known() int64 { return s.ep.machine.Known() }
 // Recount checks the machine's counters and lists.
 func (s EpochProbe) Recount() error { return s.ep.machine.Check() }
 
+// Waiting returns how many messages are set aside, apart from delayed ones.
+func (s EpochProbe) Waiting() int { return s.ep.unjournaled() }
+
+// AwaitsBodies reports whether receives pass over messages whose bodies are not cached.
+func (s EpochProbe) AwaitsBodies() bool { return s.ep.machine.AwaitsBodies() }
+
 // CheckResponses checks the pending calls: a call must be complete if and only if its state is durable.
 func (s EpochProbe) CheckResponses() error {
 	ep := s.ep
@@ -144,7 +150,7 @@ func (s EpochProbe) Freeze() (Frozen, bool) {
 func freeze(m *lease.Machine, now, committed int64) Frozen {
 	counts := m.Counts()
 	counts.Unchecked = 0 // it counts from the beginning of an epoch
-	return Frozen{digest: m.Snapshot(nil), counts: counts, now: now, cursor: m.Cursor(), committed: committed, lastMove: m.LastMove(), written: m.Written()}
+	return Frozen{digest: m.Digest(), counts: counts, now: now, cursor: m.Cursor(), committed: committed, lastMove: m.LastMove(), written: m.Written()}
 }
 
 // ErrNotRebuilt means that the machine could not be rebuilt at this moment.
@@ -160,8 +166,8 @@ func (s EpochProbe) Rebuilt(ctx context.Context, f Frozen) (held, rebuilt Frozen
 	}
 	ep := q.owner.newEpoch(q.owner)
 	ep.over, ep.clock, ep.average = func() bool { return false }, clock(f.now), 1024
-	ep.bodies, ep.readahead, ep.machine = newBodies(newBodyBudget(0, false)), &readahead{}, lease.New(q.rules.config())
-	defer ep.bodies.clear()
+	ep.bodies.Close() // The probe caches nothing.
+	ep.readahead, ep.machine = &readahead{}, lease.New(q.rules.config())
 	if err := recoverInto(ep.machine, replay); err != nil {
 		return f, rebuilt, err
 	}
@@ -209,7 +215,7 @@ func (f *Frozen) forget(cfg lease.Config, writeTime int64) error {
 		return err
 	}
 	m.Seen(lease.Hash{}, writeTime, 0)
-	f.digest = m.Snapshot(nil)
+	f.digest = m.Digest()
 	return nil
 }
 
@@ -232,7 +238,7 @@ func (ep *epoch) loadUpto(ctx context.Context, f Frozen) error {
 		}
 		reader.Grant(cost)
 		messages = slices.DeleteFunc(messages, func(m ydb.Message) bool { return m.Offset >= f.cursor })
-		ep.load(f.now, &event{start: -1, messages: messages, cost: cost})
+		ep.load(f.now, &event{start: -1, response: ep.bodies.Arrived(messages), cost: cost})
 	}
 	return nil
 }
@@ -260,7 +266,5 @@ func (c *Consumer) CloseIdle() (idle int) {
 // HeldBytes returns the memory held by received messages.
 func (c *Consumer) HeldBytes() int64 { return c.memory.used.Load() }
 
-// CachedBodyBytes returns what the body cache holds, and how much of that is for messages in flight and moves.
-func (c *Consumer) CachedBodyBytes() (all, kept int64) {
-	return c.bodies.all.used.Load(), c.bodies.kept.used.Load()
-}
+// CachedBodyBytes returns what the body cache holds.
+func (c *Consumer) CachedBodyBytes() int64 { return c.bodies.Used() }

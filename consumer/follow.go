@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"sqsgate/consumer/internal/fetch"
+	"sqsgate/consumer/internal/bodies"
 	"sqsgate/consumer/lease"
 	"sqsgate/internal/follow"
 	"sqsgate/internal/format"
@@ -124,7 +124,7 @@ func (f *feed) passed(from int64, m *ydb.Message) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if m != nil {
-		f.bytes += fetch.Size(m)
+		f.bytes += bodies.Size(m)
 		f.average = f.ep.average
 	}
 	f.batches = extend(f.batches, from, f.ep.machine.Cursor(), m, m != nil && f.ep.machine.Duplicate(m.Offset))

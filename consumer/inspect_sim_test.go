@@ -69,6 +69,7 @@ func (i *inspector) inspect(ctx context.Context) {
 		if err := s.CheckResponses(); err != nil {
 			i.violation(&s, "I18 answers", "%v", err)
 		}
+		i.w.noteCrowds(&s)
 		s.frozen, s.whole = s.Freeze()
 		whole = append(whole, s)
 	}

@@ -57,12 +57,7 @@ func (ep *epoch) relayVisible(now int64) {
 func (*ownConsumerSink) began(*lease.Effect) {}
 func (*ownConsumerSink) ended(uint64, int)   {}
 
-func (m *ownConsumerSink) close(stalled bool) {
-	m.writers.close()
-	if stalled { // leave this subscription's share of the cache to the others
-		m.post(event{kind: eventInspect, inspection: &inspection{ask: func(ep *epoch) { ep.bodies.clear() }, done: make(chan struct{})}})
-	}
-}
+func (m *ownConsumerSink) close() { m.writers.close() }
 
 func (m *ownConsumerSink) write(ctx context.Context, batch []move, records map[int64]ydb.Message, _ int64) (done int, _ []move, err error) {
 	w := relayWriter{m: m, tried: m.begun}

@@ -4,6 +4,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
+	"sqsgate/consumer/internal/bodies"
 	"sqsgate/consumer/internal/dedup"
 )
 
@@ -24,16 +25,21 @@ type metrics struct {
 	idsDropped   prometheus.Counter
 }
 
-// newMetrics registers the metrics. unserved counts the failed partitions, and delayed counts the
-// delayed messages in memory.
-func newMetrics(r prometheus.Registerer, unserved, delayed func() float64, ids *dedup.Budget) *metrics {
+// newMetrics registers the metrics. unserved counts the failed partitions.
+func newMetrics(r prometheus.Registerer, unserved func() float64, aside *asideBudget, cache *bodies.Cache, ids *dedup.Budget) *metrics {
 	auto := promauto.With(r)
 	auto.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "sqsgate_consumer_partitions_unserved", Help: "Partitions that this process cannot serve because of a failure, including a corrupt journal.",
 	}, unserved)
 	auto.NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "sqsgate_consumer_delayed_messages", Help: "Delayed messages of standard queues in memory, bounded by limits.delayed_messages.",
-	}, delayed)
+		Name: "sqsgate_consumer_delayed_messages", Help: "Delayed messages of standard queues in memory.",
+	}, func() float64 { return float64(aside.delayed.Load()) })
+	auto.NewGaugeFunc(prometheus.GaugeOpts{
+		Name: "sqsgate_consumer_set_aside_messages", Help: "Messages that the readahead has passed over, including delayed ones, bounded by limits.delayed_messages.",
+	}, func() float64 { return float64(aside.used.Load()) })
+	auto.NewGaugeFunc(prometheus.GaugeOpts{
+		Name: "sqsgate_consumer_body_cache_bytes", Help: "Memory of the cached message bodies and of the read responses that wait to be processed.",
+	}, func() float64 { return float64(cache.Used()) })
 	auto.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "sqsgate_consumer_deduplication_bytes", Help: "Memory charged for the deduplication IDs of the last five minutes.",
 	}, func() float64 { return float64(ids.Used()) })

@@ -83,7 +83,6 @@ type move struct {
 	// rejection is why the target rejected the message, or nil if it has not. It wraps errNoTarget
 	// if the target does not exist.
 	rejection error
-	body      *ydb.Message // nil = it must be read again
 }
 
 // destination returns the target queue of a message and the record to write. A dead letter keeps

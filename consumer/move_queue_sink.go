@@ -30,7 +30,7 @@ func (m *queueSink) ended(last uint64, written int) {
 	m.pendingMoves.end(m.mover, last)
 }
 
-func (m *queueSink) close(bool) { m.writers.close() }
+func (m *queueSink) close() { m.writers.close() }
 
 // maxClockLead is how far this gateway's clock may be ahead of the server's without risk of a
 // duplicate move. A higher value makes lanes read more of a target's ancestors.

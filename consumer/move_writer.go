@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"sqsgate/codec"
+	"sqsgate/consumer/internal/bodies"
 	"sqsgate/consumer/internal/fetch"
 	"sqsgate/consumer/lease"
 	"sqsgate/internal/ydb"
@@ -27,8 +28,8 @@ type sink interface {
 	write(ctx context.Context, batch []move, records map[int64]ydb.Message, size int64) (done int, rejected []move, err error)
 	// ended follows a write, once the owner has been told that the moves up to last are finished.
 	ended(last uint64, written int)
-	// close ends the write sessions; a later write opens new ones. stalled means that a batch has failed.
-	close(stalled bool)
+	// close ends the write sessions; a later write opens new ones.
+	close()
 }
 
 // mover carries out the moves of one epoch in sequence order. Its goroutine runs only while there
@@ -49,10 +50,9 @@ type mover struct {
 
 	partition int64
 	random    fetch.Log
-	budget    *bodyBudget // covers the bodies of the waiting moves
 	spawn     func(func(context.Context))
-	post      func(event) // to the owner
-	cache     *bodies     // used only on the owner's goroutine
+	post      func(event)   // to the owner
+	cache     *bodies.Share // of the owner
 
 	sink   sink
 	linger time.Duration // how long an idle mover keeps the sink's sessions open
@@ -68,21 +68,13 @@ type mover struct {
 	progress broadcast     // notified when recorded grows
 }
 
-// add queues moves that are durable in the journal, with the bodies that are cached.
+// add queues moves that are durable in the journal.
 func (m *mover) add(moves []move) {
 	if len(moves) == 0 {
 		return
 	}
 	m.mu.Lock()
-	for _, v := range moves {
-		if body, ok := m.cache.take(v.offset); ok {
-			v.size = max(v.size, int64(len(body.Data)))
-			if m.budget.keep(fetch.Size(&body)) {
-				v.body = &body
-			}
-		}
-		m.queue = append(m.queue, v)
-	}
+	m.queue = append(m.queue, moves...)
 	start := !m.running
 	m.running = true
 	m.mu.Unlock()
@@ -129,18 +121,18 @@ func (m *mover) run(ctx context.Context) {
 		}
 		done, rejected, err := m.move(ctx, batch, size)
 		if ctx.Err() != nil {
-			m.sink.close(false)
+			m.sink.close()
 			return // the next epoch resumes the moves
 		}
 		if err != nil {
-			m.sink.close(true)
-			m.dropBodies()
+			m.sink.close()
 			if !retries.failed(ctx, err, nil) {
 				return
 			}
 			continue
 		}
 		retries.succeeded()
+		m.dropBodies(batch[:done], rejected)
 		last := batch[done-1].sequence
 		m.post(event{kind: eventMoved, moves: rejected, sequence: last})
 		m.sink.ended(last, done-len(rejected))
@@ -149,12 +141,11 @@ func (m *mover) run(ctx context.Context) {
 			m.log.Warn("cannot move message; it stays in its queue", slog.Int64("offset", v.offset), slog.Any("error", v.rejection))
 		}
 		m.mu.Lock()
-		m.freeBodies(m.queue[:done])
 		clear(m.queue[:done])
 		m.queue = m.queue[done:]
 		m.mu.Unlock()
 		if len(rejected) > 0 && !m.awaitRecord(ctx, last) {
-			m.sink.close(false)
+			m.sink.close()
 			return
 		}
 	}
@@ -166,11 +157,13 @@ func (m *mover) next() (batch []move, size int64) {
 	defer m.mu.Unlock()
 	n, rereads := 0, 0
 	for n < min(len(m.queue), moveBatch) && rereads < moveRereads {
-		if n > 0 && size+m.queue[n].size > moveBatchBytes {
+		body, cached := m.cache.Get(m.queue[n].offset)
+		bytes := max(m.queue[n].size, int64(len(body.Data)))
+		if n > 0 && size+bytes > moveBatchBytes {
 			break
 		}
-		size += m.queue[n].size
-		if m.queue[n].body == nil {
+		size += bytes
+		if !cached {
 			rereads++
 		}
 		n++
@@ -178,20 +171,11 @@ func (m *mover) next() (batch []move, size int64) {
 	return m.queue[:n], size
 }
 
-// dropBodies frees the bodies of the waiting moves. While a target is down, other queues have better use
-// for the memory.
-func (m *mover) dropBodies() {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.freeBodies(m.queue)
-}
-
-// freeBodies returns the bodies of moves to the budget. m.mu is held.
-func (m *mover) freeBodies(moves []move) {
-	for i := range moves {
-		if v := &moves[i]; v.body != nil {
-			m.budget.free(fetch.Size(v.body))
-			v.body = nil
+// dropBodies frees the bodies of finished moves. A rejected message stays in its queue, and keeps its body.
+func (m *mover) dropBodies(finished, rejected []move) {
+	for _, v := range finished {
+		if !slices.ContainsFunc(rejected, func(r move) bool { return r.offset == v.offset }) {
+			m.cache.Take(v.offset)
 		}
 	}
 }
@@ -215,7 +199,7 @@ func (m *mover) awaitMoves(ctx context.Context) bool {
 // idle reports whether the goroutine should exit because no moves are left. It closes the writers
 // first, before the next goroutine can open its own.
 func (m *mover) idle() bool {
-	m.sink.close(false)
+	m.sink.close()
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.running = len(m.queue) > 0
@@ -237,8 +221,8 @@ func (m *mover) read(ctx context.Context, batch []move) (map[int64]ydb.Message, 
 	found := make(map[int64]ydb.Message, len(batch))
 	var offsets []int64
 	for _, v := range batch {
-		if v.body != nil {
-			found[v.offset] = *v.body
+		if body, ok := m.cache.Get(v.offset); ok {
+			found[v.offset] = body
 		} else {
 			offsets = append(offsets, v.offset)
 		}
@@ -250,7 +234,7 @@ func (m *mover) read(ctx context.Context, batch []move) (map[int64]ydb.Message, 
 	// offsets.
 	slices.Sort(offsets)
 	err := m.random.Each(ctx, offsets, func(msg *ydb.Message) bool {
-		found[msg.Offset] = detach(msg)
+		found[msg.Offset] = bodies.Detach(msg)
 		return true
 	})
 	return found, err

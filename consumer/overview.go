@@ -130,7 +130,7 @@ func (a *assignment) overview() (view Overview, owners map[int64]*owner, last ma
 // overview describes an open queue.
 func (q *Queue) overview(ctx context.Context) Overview {
 	view, owners, last := q.assignment.overview()
-	if err := q.delayLimitError(); err != nil {
+	if err := q.crowdedError(); err != nil {
 		view.Troubles = append(view.Troubles, err)
 	}
 	known, err := q.client.describePartitions(ctx)

@@ -57,9 +57,11 @@ type owner struct {
 	busy atomic.Bool
 	// recovering: the owner is still loading messages that were there when its epoch began.
 	recovering atomic.Bool
-	// delayLimited: visible messages may be blocked by delayed ones.
-	delayLimited atomic.Bool
-	// hasReady: a receive would find a message now.
+	// crowded: visible messages may be blocked by those that are set aside.
+	crowded atomic.Bool
+	// awaitsBodies: there are messages that a receive could deliver if their bodies were cached.
+	awaitsBodies atomic.Bool
+	// hasReady: a receive would find a message now, or would cause bodies to be read.
 	hasReady atomic.Bool
 	// undelivered holds the leases of receives that failed when an epoch ended.
 	undelivered undelivered

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"sqsgate/codec"
+	"sqsgate/consumer/internal/bodies"
 	"sqsgate/consumer/lease"
 	"sqsgate/internal/ydb"
 )
@@ -63,7 +64,7 @@ func (c *Consumer) Reach(ctx context.Context, spec Spec) (int64, error) {
 // Records calls visit for the records at the ascending offsets of a partition that the topic still has.
 func (c *Consumer) Records(ctx context.Context, spec Spec, partition int64, offsets []int64, visit func(offset int64, r codec.Record)) error {
 	return searchError(c.newTopicClient(&spec).random(partition).Each(ctx, offsets, func(m *ydb.Message) bool {
-		own := detach(m)
+		own := bodies.Detach(m)
 		visit(m.Offset, record(&own))
 		return true
 	}))

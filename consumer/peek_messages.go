@@ -98,9 +98,9 @@ func (c *Consumer) Search(ctx context.Context, spec Spec, r PeekRequest) (Found,
 	s.period = peekTime / time.Duration(max(1, r.Share/ConcurrentSearches))
 	s.ends = time.Now().Add(s.period)
 	s.maxBytes = peekBytes
-	if cache := c.opts.responseCacheBytes(); cache > 0 {
+	if c.opts.ReadQuota {
 		// The next page reads again what this one finds beyond its limit, so that must stay cached.
-		s.maxBytes = int(min(peekBytes, cache/4+1))
+		s.maxBytes = int(min(peekBytes, c.opts.BodyCacheBytes/8+1))
 	}
 	s.open, _ = c.lookUp(&spec)
 	s.filter = lease.Filter{State: r.State, Blocking: r.Blocking}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"sqsgate/consumer/internal/bodies"
 	"sqsgate/consumer/lease"
 	"sqsgate/internal/ydb"
 )
@@ -99,7 +100,7 @@ func (s *search) examine(partition int64, m *ydb.Message, headers *headerReader)
 	if !s.matches(partition, m, headers) {
 		return candidate{}, false
 	}
-	own := detach(m) // The response that it came in may be much larger.
+	own := bodies.Detach(m) // The response that it came in may be much larger.
 	peeked := Peeked{Position: Position{partition, m.Offset}, Written: millis(m.WriteTime), Record: record(&own)}
 	return candidate{peeked, msg}, true
 }

@@ -26,6 +26,7 @@ const (
 //   - after 256 records, if they are twice the size of the last snapshot, so that a large snapshot
 //     is not rewritten for a few changes;
 //   - after enough bytes to make recovery slow;
+//   - after enough messages were set aside (recordSetAside);
 //   - when the last snapshot is old;
 //   - when the partition is handed off.
 type snapshotPolicy struct {
@@ -36,6 +37,8 @@ type snapshotPolicy struct {
 	forced  bool
 	lags    bool
 	turn    int64 // when a due snapshot may be sent (snapshotPace); 0 = none is waiting
+	// recorded is epoch.unjournaled at the last snapshot, or the lowest value since.
+	recorded int
 	// retention is how long the server keeps the last snapshot; 0 = forever.
 	retention time.Duration
 }

@@ -27,20 +27,20 @@ func (q *Queue) unused() bool {
 // Queue is the consumer of one queue: its committer, the owners of its partitions and
 // its long polls.
 type Queue struct {
-	log           *slog.Logger
-	spec          *Spec
-	opts          *Options
-	rules         *rules
-	client        *topicClient
-	assignment    *assignment
-	ownership     *ownership
-	window        *dedup.Window // used by FIFO queues only
-	waits         *waitList
-	pendingMoves  *pendingMoves
-	memory        *budget
-	delayedBudget *budget
-	newSession    func(context.Context) (*session, context.Context)
-	forget        func() // takes the queue out of its Consumer
+	log          *slog.Logger
+	spec         *Spec
+	opts         *Options
+	rules        *rules
+	client       *topicClient
+	assignment   *assignment
+	ownership    *ownership
+	window       *dedup.Window // used by FIFO queues only
+	waits        *waitList
+	pendingMoves *pendingMoves
+	memory       *budget
+	aside        *asideBudget
+	newSession   func(context.Context) (*session, context.Context)
+	forget       func() // takes the queue out of its Consumer
 
 	// closingIdle is set while closeIfIdle runs for the queue.
 	closingIdle atomic.Bool

@@ -31,24 +31,37 @@ const (
 func underQuota(t *testing.T, test func(t *testing.T, s *stack), change ...func(*consumer.Options)) {
 	t.Helper()
 	inEachMode(t, func(t *testing.T, m mode) {
-		options := topicd.Options{Profile: topicd.ProfileStrict, BlobBytes: quotaBlob}
-		quota := func(o *consumer.Options) { o.ReadQuota = true }
-		s := openWith(t, options, append([]func(*consumer.Options){m.apply, quota}, change...)...)
+		s := openUnderQuota(t, 1, append(change, m.apply)...)
 		defer s.close()
-		s.createTopic(topic, 1)
-		s.alter(&Ydb_Topic.AlterTopicRequest{
-			Path: topic, SetPartitionWriteSpeedBytesPerSecond: proto.Int64(quotaSpeed), SetPartitionWriteBurstBytes: proto.Int64(quotaSpeed),
-		})
-		batch := make([]message, 16)
-		for i := range batch {
-			batch[i].body = strings.Repeat("m", quotaBody)
-		}
-		for range quotaMessages / len(batch) {
-			s.write(0, batch...)
-			after(t, time.Second)
-		}
+		s.writeAtQuota(0, quotaMessages, func(*message, int) {})
 		test(t, s)
 	})
+}
+
+// openUnderQuota returns a stack with an empty topic.
+func openUnderQuota(t *testing.T, partitions int64, change ...func(*consumer.Options)) *stack {
+	t.Helper()
+	options := topicd.Options{Profile: topicd.ProfileStrict, BlobBytes: quotaBlob}
+	s := openWith(t, options, append(change, func(o *consumer.Options) { o.ReadQuota = true })...)
+	s.createTopic(topic, partitions)
+	s.alter(&Ydb_Topic.AlterTopicRequest{
+		Path: topic, SetPartitionWriteSpeedBytesPerSecond: proto.Int64(quotaSpeed), SetPartitionWriteBurstBytes: proto.Int64(quotaSpeed),
+	})
+	return s
+}
+
+// writeAtQuota writes count messages of quotaBody bytes, 16 in a second. shape sets the other fields of the i-th.
+func (s *stack) writeAtQuota(partition int64, count int, shape func(m *message, i int)) {
+	s.t.Helper()
+	batch := make([]message, 16)
+	for from := 0; from < count; from += len(batch) {
+		for i := range batch {
+			batch[i] = message{body: strings.Repeat("m", quotaBody)}
+			shape(&batch[i], from+i)
+		}
+		s.write(partition, batch...)
+		<-time.After(time.Second)
+	}
 }
 
 // drain deletes the backlog, and lets every n-th message be delivered twice. It returns how long that took.
@@ -82,19 +95,24 @@ func (s *stack) wantRead(most float64) {
 	}
 }
 
+func (s *stack) wantEmptyCache() {
+	s.t.Helper()
+	if used := s.c.CachedBodyBytes(); used != 0 {
+		s.t.Errorf("the cache still holds %d bytes", used)
+	}
+}
+
 func TestRedeliveriesCostNoQuota(t *testing.T) {
 	underQuota(t, func(t *testing.T, s *stack) {
 		if took := s.drain(s.standard(), 20); took > quotaDrain*11/10 {
 			t.Errorf("the backlog took %v, but the quota allows it in %v", took, quotaDrain)
 		}
 		s.wantRead(1.05)
-		if all, kept := s.c.CachedBodyBytes(); all != 0 || kept != 0 {
-			t.Errorf("the cache still holds %d bytes, %d of them for messages in flight", all, kept)
-		}
+		s.wantEmptyCache()
 	})
 }
 
-func TestMessagesInFlightLeaveHalfOfTheCache(t *testing.T) {
+func TestMessagesInFlightMakeRoomForTheBacklog(t *testing.T) {
 	testsize.Large(t)
 	const cache = quotaBacklog / 2
 	underQuota(t, func(t *testing.T, s *stack) {
@@ -103,24 +121,22 @@ func TestMessagesInFlightLeaveHalfOfTheCache(t *testing.T) {
 			s.c.Free(s.receiveFor(q, 5*time.Second, time.Hour))
 		}
 		s.wantCounts(q, 0, quotaMessages, 0)
-		s.wantRead(1.5)
-		if all, kept := s.c.CachedBodyBytes(); all != kept || kept > cache/2 || kept < cache/3 {
-			t.Errorf("the cache holds %d bytes, %d of them for messages in flight, want about %d", all, kept, cache/2)
+		s.wantRead(1.05)
+		if used := s.c.CachedBodyBytes(); used > cache || used < cache*3/4 {
+			t.Errorf("the cache holds %d bytes, want about %d", used, cache)
 		}
 		s.closeConsumer(s.c)
-		if all, kept := s.c.CachedBodyBytes(); all != 0 || kept != 0 {
-			t.Errorf("a closed consumer holds %d and %d bytes", all, kept)
-		}
+		s.wantEmptyCache()
 	}, func(o *consumer.Options) { o.BodyCacheBytes = cache })
 }
 
-// Without room for bodies, every message is read twice, but not once per receive.
-func TestRereadsUseTheWholeResponse(t *testing.T) {
+// A cache with room for the largest response reads nothing twice, although the backlog is much larger.
+func TestBacklogBeyondTheCacheIsReadOnce(t *testing.T) {
 	testsize.Large(t)
 	underQuota(t, func(_ *testing.T, s *stack) {
 		s.drain(s.standard(), quotaMessages)
-		s.wantRead(2.5)
-	}, func(o *consumer.Options) { o.BodyCacheBytes = 1 })
+		s.wantRead(1.05)
+	}, func(o *consumer.Options) { o.BodyCacheBytes = 3 * quotaBlob })
 }
 
 // No body is cached, and each read waits about 4 s for the quota.
@@ -168,9 +184,7 @@ func TestDeadLettersCostNoQuota(t *testing.T) {
 			t.Errorf("%d of %d messages were moved", end, quotaMessages)
 		}
 		s.wantRead(1.05)
-		if all, kept := s.c.CachedBodyBytes(); all != 0 || kept != 0 {
-			t.Errorf("the cache still holds %d and %d bytes", all, kept)
-		}
+		s.wantEmptyCache()
 	})
 }
 

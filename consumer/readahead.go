@@ -8,6 +8,7 @@ import (
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 
+	"sqsgate/consumer/internal/bodies"
 	"sqsgate/internal/repeats"
 	"sqsgate/internal/retry"
 	"sqsgate/internal/ydb"
@@ -23,9 +24,10 @@ var errReadaheadMoved = errors.New("the readahead was moved")
 // reconnects automatically. It never repeats a message, and omits only messages that the owner skips
 // or that retention has removed.
 type readahead struct {
-	open func(ctx context.Context, offset int64) (*ydb.Reader, error)
-	post func(event)
-	log  *slog.Logger
+	open  func(ctx context.Context, offset int64) (*ydb.Reader, error)
+	post  func(event)
+	cache *bodies.Share // is charged for each response
+	log   *slog.Logger
 	// quota means that the server charges a read even if its session ends, so a skip waits for its response.
 	quota bool
 
@@ -142,7 +144,7 @@ func (f *readahead) session(ctx context.Context) (read bool, err error) {
 			f.move(f.skipTo)
 		}
 		f.mu.Unlock()
-		f.post(event{kind: eventData, messages: messages, cost: cost, start: start})
+		f.post(event{kind: eventData, response: f.cache.Arrived(messages), cost: cost, start: start})
 	}
 }
 

@@ -73,7 +73,7 @@ func (q *Queue) receive(ctx context.Context, r ReceiveRequest) ([]Received, erro
 		awaitLoad(ctx, owners)
 	}
 	// Messages may be loaded after receiveNow has checked and before awaitLoad does.
-	behind := slices.ContainsFunc(owners, (*owner).behind)
+	behind := slices.ContainsFunc(owners, (*owner).behind) || anyAwaitsBodies(owners)
 	got, err := q.receiveNow(ctx, owners, r)
 	if err != nil || len(got) > 0 {
 		return got, err
@@ -86,7 +86,7 @@ func (q *Queue) receive(ctx context.Context, r ReceiveRequest) ([]Received, erro
 		behind = behind || !slices.Equal(current, owners)
 		owners = current
 		behind = q.awaitMoves(ctx, owners) || behind
-		if !awaitLoad(ctx, owners) && !behind {
+		if !awaitLoad(ctx, owners) && !behind && !anyAwaitsBodies(owners) {
 			return nil, nil
 		}
 		return q.receiveLoaded(ctx, owners, r)
@@ -104,11 +104,11 @@ func (q *Queue) readyForWrites(ctx context.Context) ([]*owner, error) {
 }
 
 // recoveryWait bounds how long a short poll that would be empty waits for owners that are still
-// loading the messages they found at their start.
+// loading the messages they found at their start, or reading bodies again.
 const recoveryWait = 5 * time.Second
 
-// receiveLoaded is receiveNow, repeated while it finds nothing and an owner is recovering. It
-// leaves half of the time until the deadline of ctx for the response.
+// receiveLoaded is receiveNow, repeated while it finds nothing and an owner is recovering or awaits
+// bodies. It leaves half of the time until the deadline of ctx for the response.
 func (q *Queue) receiveLoaded(ctx context.Context, owners []*owner, r ReceiveRequest) ([]Received, error) {
 	wait := recoveryWait
 	if deadline, ok := ctx.Deadline(); ok {
@@ -116,13 +116,25 @@ func (q *Queue) receiveLoaded(ctx context.Context, owners []*owner, r ReceiveReq
 	}
 	for rounds := wait / readYourWrites; ; rounds-- {
 		recovering := slices.ContainsFunc(owners, func(o *owner) bool { return o.recovering.Load() })
+		rereading := anyAwaitsBodies(owners)
 		got, err := q.receiveNow(ctx, owners, r)
-		mayRetry := recovering && rounds > 0
+		mayRetry := (recovering || rereading) && rounds > 0
 		if err != nil || len(got) > 0 || !mayRetry {
 			return got, err
 		}
-		awaitLoad(ctx, owners)
+		if !rereading {
+			awaitLoad(ctx, owners)
+			continue
+		}
+		got, err = q.longPoll(ctx, ReceiveRequest{Wait: readYourWrites, Gone: r.Gone}, newCall(r.input(lease.Receive, r.Max)))
+		if err != nil || len(got) > 0 {
+			return got, err
+		}
 	}
+}
+
+func anyAwaitsBodies(owners []*owner) bool {
+	return slices.ContainsFunc(owners, func(o *owner) bool { return o.awaitsBodies.Load() })
 }
 
 // repeat returns the messages of an earlier receive with the same attempt ID, from every owner that

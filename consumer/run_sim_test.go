@@ -64,6 +64,9 @@ func simulate(t *testing.T, seed uint64, hits *testfault.Hits) int {
 	next := uint64(1)
 	for _, q := range w.queues {
 		w.fill(q, q.name, w.plan.backlog, backlogPadding)
+		if w.plan.crowds {
+			w.crowd(q)
+		}
 	}
 	for _, q := range w.queues {
 		for i := range 3 {
@@ -75,6 +78,10 @@ func simulate(t *testing.T, seed uint64, hits *testfault.Hits) int {
 			next += 2
 			clients.Go(func() { p.run(ctx) })
 			clients.Go(func() { r.run(ctx) })
+		}
+		if w.plan.crowds {
+			r := w.newPutOff(q, source(1<<37+next))
+			clients.Go(func() { r.putOff(ctx) })
 		}
 	}
 	if w.plan.tasks {

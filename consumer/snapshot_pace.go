@@ -68,7 +68,7 @@ func (p *snapshotPace) timeout() time.Duration {
 
 // snapshot returns the snapshot that is due, or nil if it has to wait for its turn.
 func (ep *epoch) snapshot(now int64) []byte {
-	snapshot := ep.machine.Snapshot(nil)
+	snapshot := ep.machine.SnapshotAt(nil, ep.opts.Level())
 	size := int64(len(snapshot))
 	if ep.snapshots.turn == 0 {
 		ep.snapshots.turn = ep.pace.reserve(now, size)
@@ -78,7 +78,8 @@ func (ep *epoch) snapshot(now int64) []byte {
 	}
 	ep.pace.sent(now, size)
 	ep.snapshots.taken(size, now)
+	ep.snapshots.recorded = ep.unjournaled()
 	ep.watermarks.setSize(ep.owner.partition, size)
-	ep.bodies.sweep(ep.machine.CommitOffset())
+	ep.bodies.Sweep(ep.machine.CommitOffset())
 	return snapshot
 }

@@ -74,6 +74,7 @@ type plan struct {
 	namesAll   bool          // the frontier rule is disabled: read sessions name all unfinished partitions
 	keepsOrder bool          // no message leaves the FIFO queue by a move, so nothing excuses a skipped message
 	purged     bool          // in the end the queues are purged rather than drained
+	crowds     bool          // each queue has a large group, and a client that backs off
 	purges     bool          // the FIFO queue is often purged during splits and failovers
 	newIDs     int           // new producer IDs allowed per second
 	latency    time.Duration // of the topic server; with it, appends overlap
@@ -120,6 +121,10 @@ func (p *plan) addTraits(seed uint64) {
 	p.namesAll = seed%5 == 0
 	p.keepsOrder = seed%4 == 2
 	p.purges = seed%4 == 3
+	p.crowds = seed%4 == 1
+	if p.readQuota && p.backlog > 0 {
+		p.bodyCache = max(p.bodyCache, 8<<20) // A smaller cache would read a blob for each few messages.
+	}
 	p.splits = p.splits || p.namesAll || p.keepsOrder || p.purges
 	p.tasks = p.tasks && !p.keepsOrder
 	p.generationLag = []time.Duration{time.Hour, time.Hour, time.Second}[seed/3%3]

@@ -49,6 +49,7 @@ func (w *simulation) runSteps() {
 	if !w.graceful {
 		steps = w.failoverSteps()
 	}
+	steps = append(steps, step{"take over a noisy tenant and a blocked group", w.takeOverCrowds})
 	if simEnforcesQuotas(w.seed) {
 		steps = append(steps, step{"exceed the write quota of a subscribed queue", w.exceedQuota})
 	}

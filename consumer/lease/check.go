@@ -72,7 +72,52 @@ func (m *Machine) Check() error {
 	if err := m.checkGroups(inGroup); err != nil {
 		return err
 	}
+	if err := m.checkUnread(); err != nil {
+		return err
+	}
 	return m.checkNodes()
+}
+
+// checkUnread recounts the unread messages, and compares them with their lists.
+func (m *Machine) checkUnread() error {
+	var unread, overflowed, offered int
+	m.window.each(func(_ int64, ref uint32) {
+		r := m.window.at(ref)
+		if !r.is(missing) {
+			return
+		}
+		waits := r.status() == parked
+		if m.cfg.FIFO {
+			waits = r.status() == visible && !m.waitsInGroup(ref) && !m.groups.all[r.group].held
+		} else if r.status() == visible {
+			offered++
+		}
+		if waits {
+			unread++
+		}
+		if waits && r.is(direct) {
+			overflowed++
+		}
+	})
+	listed := 0
+	for g := m.groups.unread.first(); g != 0; g = m.groups.all[g].next {
+		listed++
+	}
+	s := &m.tenants
+	ofTenants := 0
+	for id := s.turns.first(); id != 0; id = s.all[id-1].turn.next {
+		ofTenants += int(s.all[id-1].overflowed)
+		for ref := s.all[id-1].unread.first(); ref != 0; ref = m.window.at(ref).next {
+			listed++
+		}
+	}
+	if offered > 0 || listed != unread || (!m.cfg.FIFO && s.unread != unread) {
+		return fmt.Errorf("%d unread messages, %d listed, %d offered without a body", unread, listed, offered)
+	}
+	if s.overflowed != ofTenants || s.overflowed+m.groups.overflowed != overflowed {
+		return fmt.Errorf("%d messages have overflowed, counted %d and %d", overflowed, s.overflowed, m.groups.overflowed)
+	}
+	return nil
 }
 
 // checkTenants recounts the tenants of a standard queue and walks their subqueues.
@@ -88,7 +133,7 @@ func (m *Machine) checkTenants() error {
 			x.messages++
 			if s := r.status(); s == leased || s == held {
 				x.flight++
-			} else if s == parked {
+			} else if s == parked && !r.is(missing) {
 				x.parked++
 			}
 			want[r.group] = x
@@ -140,7 +185,7 @@ func (m *Machine) checkGroups(want int) error {
 	for h, g := range m.groups.byHash {
 		x := &m.groups.all[g]
 		onlyMoves := x.messages.first() == 0 && x.moves > 0
-		consistent := x.hash == h && !x.ready && x.held == m.groups.holds.has(h)
+		consistent := x.hash == h && x.state == groupBlocked && x.held == m.groups.holds.has(h)
 		if onlyMoves && consistent {
 			continue
 		}
@@ -158,10 +203,10 @@ func (m *Machine) checkGroups(want int) error {
 			prev = ref
 			n++
 		}
-		if x.messages.last() != prev || x.ready != (!x.held && m.window.at(x.messages.first()).status() == visible) {
-			return fmt.Errorf("group %x: tail %d, ready %v", h, x.messages.last(), x.ready)
+		if x.messages.last() != prev || x.state != m.stateOf(x) {
+			return fmt.Errorf("group %x: tail %d, state %d", h, x.messages.last(), x.state)
 		}
-		if x.ready {
+		if x.state == groupReady {
 			ready++
 		}
 	}

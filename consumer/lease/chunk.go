@@ -34,21 +34,41 @@ const (
 	held
 	// moving: on its way to the dead-letter queue; the node's at is the sequence.
 	moving
-	// parked: visible, in the subqueue of a tenant; standard queues only.
+	// parked: visible, in the subqueue of a tenant or among its unread messages; standard queues only.
 	parked
 	statuses
+)
+
+// flag is a property of a loaded message. The flags share a byte with the status.
+type flag uint8
+
+const (
+	statusMask = 0x0f
+	// direct: the message has been deliverable since it was read from the log, apart from its body.
+	direct flag = 0x40
+	// missing: the caller lacks the body (unread.go).
+	missing flag = 0x80
 )
 
 // record is the state of one loaded message. What most messages never need
 // (deadlines, receive counts) is in a node.
 type record struct {
-	time  uint64 // when it was sent, ms << 8 | status
+	time  uint64 // when it was sent, ms << 8 | flags | status
 	group uint32 // on standard queues the tenant; 0 = none
 	links        // refs of the neighbours in the group or subqueue, or the two halves of due
 	node  uint32 // 0 = none
 }
 
-func (r *record) status() status { return status(r.time & 0xff) }
+func (r *record) status() status { return status(r.time & statusMask) }
+
+func (r *record) is(f flag) bool { return r.time&uint64(f) != 0 }
+
+func (r *record) set(f flag, on bool) {
+	r.time &^= uint64(f)
+	if on {
+		r.time |= uint64(f)
+	}
+}
 
 // due is when a delayed message of a standard queue can be delivered, ms since the epoch.
 func (r *record) due() int64 { return int64(r.next) | int64(r.prev)<<32 }

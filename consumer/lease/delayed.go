@@ -3,9 +3,8 @@ package lease
 import "math/bits"
 
 // A delayed message of a standard queue has only a record. Each chunk with such messages has
-// one timer, for the first that is due. They do not count towards Config.Window, because later
-// messages may be deliverable. They are journaled (OpDelay) so that a restart need not read them:
-// the cursor skips the journaled messages that are not due yet.
+// one timer, for the first that is due. They are set aside (aside.go), and journaled (OpDelay) so that
+// a restart need not read them: the cursor skips the journaled messages.
 
 // delay makes a message that is being loaded delayed until due, ms.
 func (m *Machine) delay(ref uint32, due int64) {
@@ -74,8 +73,8 @@ func (m *Machine) surfaceDelayed(n uint32) {
 	})
 }
 
-// noteDelay journals that the message which was just loaded is delayed. A large one is
-// loaded again after a restart, because its size counts.
+// noteDelay journals that the message which was just loaded is delayed. The op has no size, so a
+// large message is read again after a restart unless a snapshot has recorded it.
 func (m *Machine) noteDelay(msg Message, sent, due int64) {
 	if m.sizes.isLarge(msg.Offset) {
 		return
@@ -205,24 +204,25 @@ func (m *Machine) StartLoading() {
 	m.skip(m.cursor)
 }
 
-// pass moves the cursor over one message that need not be loaded because it is known to
-// be delayed, or to have expired meanwhile, or because it was recorded (recorded.go).
+// pass moves the cursor over one message that need not be read, because the journal has it as
+// delayed or recorded (recorded.go).
 func (m *Machine) pass() bool {
 	run, ok := m.ahead.delays.at(m.cursor)
 	if !ok {
 		return false
 	}
-	if run.due == 0 || m.ahead.states[m.cursor] != 0 {
+	if run.due <= m.now || m.ahead.states[m.cursor] != 0 {
 		return m.loadRecorded(run)
 	}
 	if !m.expired(run.sent) {
-		if run.due <= m.now || run.sent < m.cfg.ExpiredBefore {
+		if run.sent < m.cfg.ExpiredBefore {
 			return false // whether it expired earlier depends on its write time
 		}
 		m.expiry.note(run.sent)
 		ref := m.window.add(m.cursor)
 		r := m.window.at(ref)
 		r.time = uint64(run.sent)<<8 | uint64(delayed)
+		r.set(missing, m.requiresBodies)
 		r.group = m.tenants.enter(m.ahead.delays.groups[run.group])
 		m.tally(r, delayed, 1)
 		m.delay(ref, run.due)
@@ -233,11 +233,11 @@ func (m *Machine) pass() bool {
 
 // eachDelayed calls visit, in offset order, for each message that a snapshot lists among the
 // delays: the delayed ones of a standard queue and the recorded ones.
-func (m *Machine) eachDelayed(visit func(offset, sent, due int64, group Hash)) {
-	m.eachRecorded(visit)
+func (m *Machine) eachDelayed(what recording, visit func(offset, sent, due int64, group Hash)) {
+	m.eachRecorded(what, visit)
 	for _, r := range m.ahead.delays.runs[m.ahead.delays.head:] {
 		for offset := max(r.offset, m.cursor); offset < r.offset+int64(r.count); offset++ {
-			if !m.ahead.dead.has(offset) {
+			if !m.ahead.dead.has(offset) && (what.latest || !m.sizes.isLarge(offset)) {
 				visit(offset, r.sent, r.due, m.ahead.delays.groups[r.group])
 			}
 		}

@@ -7,55 +7,116 @@ const (
 	delayNoGroup = iota // there is none
 	delayNamed          // its hash follows
 	delaySame           // same as in the previous run
+	// delayNumbered + i is the i-th group that was named, counted from 0. It needs the latest version.
+	delayNumbered
 )
 
-// appendDelays encodes the delayed messages. The count is 0 if they are unknown, and otherwise
+// delayEncoder encodes the runs of delayed and recorded messages.
+type delayEncoder struct {
+	recording
+
+	body  []byte
+	runs  uint64
+	named map[Hash]uint64 // the numbers of the groups, if the latest version may be used
+	// These describe the previous run.
+	end, sent, delay int64
+	group            Hash
+
+	// These need the latest version.
+	numbered bool    // a run refers to a group by its number
+	large    []int64 // the offsets of the large messages
+}
+
+func (e *delayEncoder) put(run Op) {
+	if run.Count == 0 {
+		return
+	}
+	e.runs++
+	e.body = binary.AppendUvarint(e.body, uint64(run.Offset-e.end))
+	e.body = binary.AppendUvarint(e.body, uint64(run.Count))
+	e.putGroup(run.Hash)
+	e.body = binary.AppendVarint(e.body, run.Time-e.sent)
+	e.body = binary.AppendVarint(e.body, run.Deadline-run.Time-e.delay)
+	e.end = run.Offset + run.Count
+	e.sent = run.Time
+	e.delay = run.Deadline - run.Time
+	e.group = run.Hash
+}
+
+func (e *delayEncoder) putGroup(group Hash) {
+	switch group {
+	case Hash{}:
+		e.body = append(e.body, delayNoGroup)
+		return
+	case e.group:
+		e.body = append(e.body, delaySame)
+		return
+	}
+	if number, ok := e.named[group]; ok {
+		e.body = binary.AppendUvarint(e.body, delayNumbered+number)
+		e.numbered = true
+		return
+	}
+	e.body = append(e.body, delayNamed)
+	e.body = append(e.body, group[:]...)
+	if e.latest {
+		e.named[group] = uint64(len(e.named))
+	}
+}
+
+// appendDelays encodes the delayed and recorded messages. The count is 0 if they are unknown, and otherwise
 // the number of runs plus one.
-func (m *Machine) appendDelays(dst []byte, base int64) []byte {
+func (m *Machine) appendDelays(dst []byte, e *delayEncoder) []byte {
 	if m.unknownDelays {
 		return binary.AppendUvarint(dst, 0)
 	}
-	runs := uint64(1)
-	var body []byte
-	end := base
-	var sent, delay int64
-	var group Hash
+	e.named = make(map[Hash]uint64)
 	var run Op
-	put := func() {
-		if run.Count == 0 {
-			return
+	m.eachDelayed(e.recording, func(offset, sent, due int64, group Hash) {
+		if m.sizes.isLarge(offset) {
+			e.large = append(e.large, offset)
 		}
-		runs++
-		body = binary.AppendUvarint(body, uint64(run.Offset-end))
-		body = binary.AppendUvarint(body, uint64(run.Count))
-		switch run.Hash {
-		case Hash{}:
-			body = append(body, delayNoGroup)
-		case group:
-			body = append(body, delaySame)
-		default:
-			body = append(body, delayNamed)
-			body = append(body, run.Hash[:]...)
-		}
-		body = binary.AppendVarint(body, run.Time-sent)
-		body = binary.AppendVarint(body, run.Deadline-run.Time-delay)
-		end = run.Offset + run.Count
-		sent = run.Time
-		delay = run.Deadline - run.Time
-		group = run.Hash
-	}
-	m.eachDelayed(func(offset, sent, due int64, group Hash) {
 		next := Op{Kind: OpDelay, Offset: offset, Count: 1, Time: sent, Deadline: due, Hash: group}
 		if run.Count == 0 || !run.absorb(next) {
-			put()
+			e.put(run)
 			run = next
 		}
 	})
-	put()
-	return append(binary.AppendUvarint(dst, runs), body...)
+	e.put(run)
+	return append(binary.AppendUvarint(dst, e.runs+1), e.body...)
 }
 
-func (m *Machine) restoreDelays(d *decoder, base int64) {
+// appendSizes encodes the sizes of the large messages at the ascending offsets.
+func (m *Machine) appendSizes(dst []byte, offsets []int64) []byte {
+	dst = binary.AppendUvarint(dst, uint64(len(offsets)))
+	var end int64
+	for _, offset := range offsets {
+		known := m.sizes.large[offset]
+		size := uint64(known.bytes) << 1
+		if known.immovable {
+			size |= 1
+		}
+		dst = binary.AppendUvarint(dst, uint64(offset-end))
+		dst = binary.AppendUvarint(dst, size)
+		end = offset + 1
+	}
+	return dst
+}
+
+func (m *Machine) restoreSizes(d *decoder) {
+	var end int64
+	for n := d.count(); n > 0 && !d.bad; n-- {
+		offset := end + d.uvarint(maxOffset)
+		size := d.uvarint(maxOffset)
+		end = offset + 1
+		if d.check(validOffset(offset)) {
+			m.sizes.note(Message{Offset: offset, Size: size >> 1, Immovable: size&1 != 0}, m.cfg.MaxBytes)
+		}
+	}
+}
+
+func (m *Machine) restoreDelays(d *decoder, base int64, version snapshotVersion) {
+	var named []Hash // stays empty in the versions without numbers
 	end := base
 	var sent, delay int64
 	var group Hash
@@ -69,14 +130,19 @@ func (m *Machine) restoreDelays(d *decoder, base int64) {
 		offset := end + d.uvarint(maxOffset)
 		count := d.uvarint(maxDelays)
 		total += count
-		switch d.uvarint(delaySame) {
+		switch code := d.uvarint(delaySame + uint64(len(named))); code {
 		case delayNoGroup:
 			group = Hash{}
 		case delayNamed:
 			group = d.hash()
 			d.check(group != Hash{})
+			if version > withoutSizes {
+				named = append(named, group)
+			}
 		case delaySame:
 			d.check(group != Hash{})
+		default:
+			group = named[code-delayNumbered]
 		}
 		sent += d.varint()
 		delay += d.varint()

@@ -198,7 +198,7 @@ func TestFair(t *testing.T) {
 	})
 }
 
-// A queue reads past the messages of a noisy tenant in search of other tenants, up to a limit.
+// A queue reads past the messages of a noisy tenant in search of other tenants, as far as it has memory.
 func TestSearchAhead(t *testing.T) {
 	m := lease.New(lease.Config{})
 	load := func(n int) {
@@ -214,15 +214,16 @@ func TestSearchAhead(t *testing.T) {
 	if got := m.Want(0); got != 2000 {
 		t.Errorf("noisy, with all the others parked: wants %d, want 2000", got)
 	}
-	for m.Want(0) > 0 && m.Cursor() < 20_000 {
+	const budget = 200_000
+	for m.Want(budget-m.SetAside()) > 0 && m.Cursor() < 2*budget {
 		load(1)
 	}
-	if got := m.Counts().Visible; got != 10_000 {
+	if got := m.Counts().Visible; got != budget {
 		t.Errorf("%d messages of the noisy tenant were loaded ahead", got)
 	}
 	m.Step(0, lease.Input{Kind: lease.Receive, Max: 1, Visibility: 1000})
-	if got := m.Want(0); got != 2000 {
-		t.Errorf("wants %d after a hand-out, want 2000", got)
+	if got := m.Want(budget - m.SetAside()); got != 1 {
+		t.Errorf("wants %d after a delivery, want 1", got)
 	}
 }
 

@@ -6,20 +6,35 @@ package lease
 type group struct {
 	hash     Hash
 	messages list
-	links           // in the ready list
+	links           // in the list of its state
 	moves    uint32 // its messages that are on their way to the dead-letter queue
-	ready    bool
+	state    groupState
 	held     bool // a parent partition has messages of it
 }
 
-// groups holds the message groups that have messages, and the list of ready groups in the order
-// in which they became ready. A group is ready if its first message is visible and it is not held.
+// groupState says whether the first message of a group can be delivered.
+type groupState uint8
+
+const (
+	// groupBlocked: the message is invisible, or the group is held or has none.
+	groupBlocked groupState = iota
+	groupReady
+	// groupUnread: the group would be ready if the caller had the body (unread.go).
+	groupUnread
+	// groupOverflowed: like groupUnread, and the message is direct.
+	groupOverflowed
+)
+
+// groups holds the message groups that have messages. The ready groups and the unread ones are in two lists, in the
+// order in which they entered them.
 type groups struct {
-	all    []group // [0] has the ends of the ready list
-	free   uint32  // chained by next
-	byHash map[Hash]uint32
-	ready  int
-	holds  holds
+	all               []group // [0] is unused
+	free              uint32  // chained by next
+	byHash            map[Hash]uint32
+	readyList, unread list
+	// ready and overflowed count the groups in those states.
+	ready, overflowed int
+	holds             holds
 }
 
 func newGroups() groups {
@@ -43,34 +58,70 @@ func (s *groups) get(h Hash) uint32 {
 	return g
 }
 
-func (s *groups) setReady(g uint32) {
+// setState moves a group to the end of the list of a state.
+func (s *groups) setState(g uint32, state groupState) {
 	x := &s.all[g]
-	x.ready = true
-	x.insert(g, &s.all[s.all[0].prev].links, &s.all[0].links)
-	s.ready++
+	if l := s.tally(x.state, -1); l != nil {
+		x.remove(s.neighbour(l, x.prev), s.neighbour(l, x.next))
+	}
+	x.state = state
+	if l := s.tally(state, 1); l != nil {
+		x.insert(g, s.neighbour(l, l.last()), &l.ends)
+	}
 }
 
-func (s *groups) clearReady(g uint32) {
-	x := &s.all[g]
-	x.ready = false
-	x.remove(&s.all[x.prev].links, &s.all[x.next].links)
-	s.ready--
+// requeue moves a group to the end of its list.
+func (s *groups) requeue(g uint32) { s.setState(g, s.all[g].state) }
+
+// tally counts a group in a state, and returns the list of that state or nil.
+func (s *groups) tally(state groupState, by int) *list {
+	switch state {
+	case groupReady:
+		s.ready += by
+		return &s.readyList
+	case groupOverflowed:
+		s.overflowed += by
+		return &s.unread
+	case groupUnread:
+		return &s.unread
+	case groupBlocked:
+	}
+	return nil
+}
+
+func (s *groups) neighbour(l *list, g uint32) *links {
+	if g == 0 {
+		return &l.ends
+	}
+	return &s.all[g].links
 }
 
 // firstReady returns the group that became ready first, 0 if there is none.
-func (s *groups) firstReady() uint32 { return s.all[0].next }
+func (s *groups) firstReady() uint32 { return s.readyList.first() }
 
-// updateReady brings the ready list up to date after a change at the head of g, and
+// stateOf returns the state that a group should have.
+func (m *Machine) stateOf(x *group) groupState {
+	if x.messages.first() == 0 || x.held {
+		return groupBlocked
+	}
+	switch first := m.window.at(x.messages.first()); {
+	case first.status() != visible:
+		return groupBlocked
+	case !first.is(missing):
+		return groupReady
+	case first.is(direct):
+		return groupOverflowed
+	}
+	return groupUnread
+}
+
+// updateReady brings the lists up to date after a change at the head of g, and
 // frees g when nothing is left of it.
 func (m *Machine) updateReady(g uint32) {
 	x := &m.groups.all[g]
 	first := x.messages.first()
-	ready := first != 0 && !x.held && m.window.at(first).status() == visible
-	switch {
-	case ready && !x.ready:
-		m.groups.setReady(g)
-	case !ready && x.ready:
-		m.groups.clearReady(g)
+	if state := m.stateOf(x); state != x.state {
+		m.groups.setState(g, state)
 	}
 	if first == 0 && x.moves == 0 {
 		if m.ended {

@@ -2,9 +2,17 @@ package lease
 
 import "fmt"
 
+// loadSource says where the machine has a message from.
+type loadSource bool
+
+const (
+	fromLog     loadSource = true
+	fromJournal loadSource = false
+)
+
 // load adds the next message of the log to the window. A message below the cursor is already
 // known; only its deduplication ID may be new.
-func (m *Machine) load(msg Message) {
+func (m *Machine) load(msg Message, from loadSource) {
 	if msg.Offset > m.cursor {
 		panic(fmt.Sprintf("lease: load of offset %d at cursor %d without a gap", msg.Offset, m.cursor))
 	}
@@ -40,12 +48,12 @@ func (m *Machine) load(msg Message) {
 		m.skip(msg.Offset + 1)
 		return
 	}
-	m.enter(msg, sent, n)
+	m.enter(msg, sent, n, from)
 	m.skip(msg.Offset + 1)
 }
 
 // enter creates the record of a live message. nodeID is its journaled state.
-func (m *Machine) enter(msg Message, sent int64, nodeID uint32) {
+func (m *Machine) enter(msg Message, sent int64, nodeID uint32, from loadSource) {
 	ref := m.window.add(msg.Offset)
 	rec := m.window.at(ref)
 	m.sizes.note(msg, m.cfg.MaxBytes)
@@ -97,8 +105,10 @@ func (m *Machine) enter(msg Message, sent int64, nodeID uint32) {
 			x.flags |= nodeWasMoved
 		}
 	}
+	rec.set(missing, from == fromJournal && m.requiresBodies)
 	switch current {
 	case visible:
+		rec.set(direct, from == fromLog && nodeID == 0 && !m.waitsInGroup(ref))
 		m.offer(ref)
 	case moving:
 		m.moves.loaded(m.nodes.nodes[nodeID].at, ref)

@@ -13,7 +13,7 @@ const (
 	// dedupCapacity bounds the deduplication IDs of a partition: 3,400 messages/s
 	// for five minutes, above AWS's 3,000 with batches.
 	dedupCapacity = 1 << 20
-	// readAhead is the number of visible messages to load up to once fewer than readAgain
+	// readAhead is the number of queued messages to load up to once fewer than readAgain
 	// are left. Nothing is read in between, so a backlog is read in long runs even if it is
 	// received in small batches.
 	readAhead = 2000
@@ -77,11 +77,13 @@ type Machine struct {
 
 	// reserve is set by Reserve.
 	reserve int
+	// requiresBodies is set by RequireBodies.
+	requiresBodies bool
 	// ahead is what the journal says of messages that are not loaded.
 	ahead  ahead
 	ended  bool // no message comes after the cursor
 	loaded bool // Apply and Restore are no longer allowed
-	// passing means that the cursor skips journaled delayed messages.
+	// passing means that the cursor skips the messages that the journal has as delayed or recorded.
 	passing bool
 	// counted means that the last loaded message is the first with its ID.
 	counted bool
@@ -137,7 +139,7 @@ func (m *Machine) Step(now int64, in Input) []Effect {
 	m.advance(now)
 	switch in.Kind {
 	case Load:
-		m.load(in.Message)
+		m.load(in.Message, fromLog)
 	case Gap:
 		m.gap(in.Upto)
 	case Committed:
@@ -335,44 +337,6 @@ func (m *Machine) Counts() Counts {
 
 func (m *Machine) inFlight() int { return m.counts[leased] + m.counts[held] }
 
-// Want returns how many more messages should be loaded now. A queue keeps between readAgain and
-// readAhead messages visible; a standard queue also keeps some of noisy tenants. While no group is
-// ready, a FIFO queue loads until the window is full, unless all groups are held.
-//
-// spare is how many more delayed messages the caller has memory for. Up to that number, delayed
-// messages of a standard queue do not count towards the window. A move that waits for its message
-// is not limited by the window either.
-func (m *Machine) Want(spare int) int {
-	room := max(0, m.cfg.Window-m.window.live)
-	if !m.cfg.FIFO {
-		room = max(room, min(spare, m.cfg.Window-m.window.live+m.counts[delayed]))
-	}
-	if m.moves.unannounced() {
-		// A move that began before a restart resumes once its message is loaded. The message
-		// was in the window then, so less than one window of messages precedes it.
-		room = max(room, readAhead)
-	}
-	if m.cfg.FIFO && m.groups.ready == 0 && !m.groups.holds.all {
-		return room
-	}
-	ready := m.counts[visible] + m.counts[parked]
-	if m.tenants.waiting < searchAhead {
-		ready -= m.tenants.waiting
-	}
-	want := 0
-	if ready < readAgain+m.reserve {
-		want = readAhead + 2*m.reserve - ready
-	}
-	if m.moves.unannounced() {
-		want = max(want, readAhead)
-	}
-	return min(room, want)
-}
-
-// Reserve makes Want ask for more while fewer than count additional messages are visible. A caller
-// whose loads are slow uses it to cover the receives that happen meanwhile. The window still applies.
-func (m *Machine) Reserve(count int) { m.reserve = count }
-
 // MoveWaits reports whether a move that began before a restart waits for its message
 // to be loaded.
 func (m *Machine) MoveWaits() bool { return m.moves.unannounced() }
@@ -400,7 +364,8 @@ func (m *Machine) NextTimer() (int64, bool) {
 func (m *Machine) setStatus(r *record, s status) {
 	m.tally(r, r.status(), -1)
 	m.tally(r, s, 1)
-	r.time = r.time&^0xff | uint64(s)
+	r.time = r.time&^statusMask | uint64(s)
+	r.set(direct, false)
 }
 
 // tally counts a loaded message of a status.

@@ -10,6 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"sqsgate/consumer/lease"
+	"sqsgate/internal/format"
 )
 
 // TestModel drives the machine and the naive model with the same inputs, on
@@ -426,8 +427,8 @@ func (d *driver) configure(t *rapid.T) {
 	d.m.Configure(d.now, cfg)
 }
 
-func (d *driver) snapshot(*rapid.T) {
-	d.snap = d.m.Snapshot(nil)
+func (d *driver) snapshot(t *rapid.T) {
+	d.snap = d.m.SnapshotAt(nil, rapid.SampledFrom([]format.Level{format.Ranges, format.Generations}).Draw(t, "level"))
 	d.journal = nil
 }
 
@@ -436,7 +437,7 @@ func (d *driver) restart(t *rapid.T) {
 	d.q.advance(d.now)
 	d.m.Step(d.now, lease.Input{Kind: lease.Tick})
 	d.m.Seen(lease.Hash{}, d.write, 0) // the IDs that a machine keeps depend on what it loads
-	before, cursor := d.m.Snapshot(nil), d.m.Cursor()
+	before, cursor := d.m.Digest(), d.m.Cursor()
 
 	m := lease.New(d.q.cfg)
 	if err := m.Restore(d.snap); err != nil {
@@ -495,7 +496,7 @@ func (d *driver) restart(t *rapid.T) {
 	}
 	m.IDsRead()
 	m.Seen(lease.Hash{}, d.write, 0)
-	if after := m.Snapshot(nil); early == len(d.log) && d.q.cfg.Retention == 0 && !changed && !bytes.Equal(before, after) {
+	if after := m.Digest(); early == len(d.log) && d.q.cfg.Retention == 0 && !changed && !bytes.Equal(before, after) {
 		t.Fatalf("snapshot\n%x, before the restart\n%x", after, before)
 	}
 }

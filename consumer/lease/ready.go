@@ -9,7 +9,7 @@ func (m *Machine) Ready() bool {
 	if m.cfg.FIFO {
 		return m.groups.ready > 0
 	}
-	return m.counts[visible]+m.counts[parked] > 0
+	return m.counts[visible]+m.counts[parked] > m.tenants.unread
 }
 
 // PurgeMark is the offset below which the last purge removed everything.

@@ -66,10 +66,7 @@ func (m *Machine) nextStandard() uint32 {
 		if r.status() == parked || !m.noisy(r.group) {
 			return ref
 		}
-		if r.node != 0 {
-			m.detach(r.node)
-		}
-		m.window.clearFresh(ref)
+		m.withdraw(ref)
 		m.park(ref)
 	}
 }
@@ -98,7 +95,7 @@ func (m *Machine) takeGroups(limit int, visibility int64) {
 		ref := m.groups.all[g].messages.first()
 		for ref != 0 && limit > 0 {
 			r := m.window.at(ref)
-			if r.status() != visible {
+			if r.status() != visible || r.is(missing) {
 				break
 			}
 			next := r.next
@@ -113,10 +110,8 @@ func (m *Machine) takeGroups(limit int, visibility int64) {
 			continue // its last message went to the dead-letter queue or expired
 		}
 		m.updateReady(g)
-		if m.groups.all[g].ready {
-			// With visibility 0 the group stays ready and moves to the end of the list.
-			m.groups.clearReady(g)
-			m.groups.setReady(g)
+		if m.groups.all[g].state == groupReady {
+			m.groups.requeue(g) // With visibility 0 the group stays ready.
 		}
 	}
 }
@@ -141,14 +136,8 @@ func (m *Machine) deliver(ref uint32, visibility int64) bool {
 	if !m.fits(ref) {
 		return false
 	}
-	switch {
-	case r.status() == parked:
-		m.unpark(ref)
-	case x.list == requeueList:
-		m.nodes.unlink(&m.requeue, n)
-	default:
-		m.window.clearFresh(ref)
-	}
+	m.withdraw(ref)
+	r.set(direct, false)
 	deadline := min(m.now+visibility, maxTime)
 	x.receive(m.now, deadline)
 	x.flags |= nodeResponsesKnown
@@ -191,6 +180,8 @@ func (m *Machine) offer(ref uint32) {
 	switch {
 	case m.cfg.FIFO:
 		m.updateReady(r.group)
+	case r.is(missing):
+		m.awaitBody(ref)
 	case m.noisy(r.group):
 		m.park(ref)
 	case r.node != 0:
@@ -198,6 +189,19 @@ func (m *Machine) offer(ref uint32) {
 	default:
 		m.window.setFresh(ref)
 	}
+}
+
+// withdraw takes a message out of the list that it is in, unless that is a FIFO group.
+func (m *Machine) withdraw(ref uint32) {
+	r := m.window.at(ref)
+	if r.status() == parked {
+		m.unpark(ref)
+		return
+	}
+	if r.node != 0 {
+		m.detach(r.node)
+	}
+	m.window.clearFresh(ref)
 }
 
 // surface makes a message visible after its lease, delay or hold. Its node must be in no list.

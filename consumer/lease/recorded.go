@@ -2,48 +2,43 @@ package lease
 
 import "math/bits"
 
-// To load a message, the machine needs only its sent time and its group, but the log returns
-// them only with the body, and with the finished messages around it. So a snapshot records both
-// for the messages that are not worth reading after a restart: those in flight, if they are
-// many, and those that are scattered among finished ones. They are stored like delayed messages,
-// with a due time of zero, and the cursor skips them in the same way (delayed.go). Dense runs
-// of waiting messages are not recorded, because their bodies are best read in one stream.
+// To load a message, the machine needs only its sent time, its group and, if it is large, its size. The log
+// returns them only with the body, and with the finished messages around it. So a snapshot records them for
+// the messages that are not worth reading after a restart: those that are in flight or were ever set aside,
+// and those that are scattered among finished ones. They are stored like delayed messages, with a due time of
+// zero, and the cursor skips them in the same way (delayed.go). Dense runs of messages that are delivered next
+// are not recorded, because their bodies are best read in one stream.
 
-const (
-	// scatteredShare: messages are scattered where at most one offset in this many is unfinished.
-	scatteredShare = 4
-	// fewInFlight is how many messages in flight are cheap enough to read again.
-	fewInFlight = 256
-)
+// scatteredShare: messages are scattered where at most one offset in this many is unfinished.
+const scatteredShare = 4
+
+// recording says what a snapshot records.
+type recording struct {
+	latest bool // the latest version may be used, which has the sizes of large messages
+	all    bool // also the messages that are delivered next
+}
 
 // eachRecorded calls visit, in offset order, for each loaded message that a restart need not
 // read. due is zero unless it is a delayed message of a standard queue.
-func (m *Machine) eachRecorded(visit func(offset, sent, due int64, group Hash)) {
+func (m *Machine) eachRecorded(what recording, visit func(offset, sent, due int64, group Hash)) {
 	if m.needsIDs() {
 		return
 	}
-	manyInFlight := m.inFlight() > fewInFlight
 	for id := m.window.order.first(); id != 0; id = m.window.chunks[id].next {
 		c := m.window.chunks[id]
-		scattered := m.scattered(c)
-		candidates := c.live
-		if !scattered {
-			candidates &^= c.fresh
-		}
-		c.each(id, candidates, func(offset int64, ref uint32) {
+		whole := what.all || m.scattered(c)
+		c.each(id, c.live, func(offset int64, ref uint32) {
 			r := c.at(ref & chunkMask)
-			s := r.status()
-			inFlight := s == leased || s == held
 			var due int64
 			switch {
-			case s == delayed && !m.cfg.FIFO:
+			case r.status() == delayed && !m.cfg.FIFO:
 				due = r.due()
-			case !scattered && (!manyInFlight || !inFlight):
+			case !whole && r.is(direct) && !m.waitsInGroup(ref):
 				return
 			case r.node != 0 && m.nodes.nodes[r.node].flags&(nodeMoved|nodeWasMoved) != 0:
 				return // Its write time differs from its sent time.
 			}
-			if !m.sizes.isLarge(offset) { // The size of a large message must be read.
+			if what.latest || !m.sizes.isLarge(offset) {
 				visit(offset, r.sent(), due, m.groupHash(r))
 			}
 		})
@@ -78,7 +73,7 @@ func (m *Machine) loadRecorded(run delayRun) bool {
 	}
 	counted := m.counted // It describes the last message that the caller loaded.
 	m.passing = false    // The loop in skip continues with the next message.
-	m.load(Message{Offset: m.cursor, WriteTime: run.sent, Delay: -1, Group: m.ahead.delays.groups[run.group]})
+	m.load(Message{Offset: m.cursor, WriteTime: run.sent, Delay: -1, Group: m.ahead.delays.groups[run.group]}, fromJournal)
 	m.passing = true
 	m.counted = counted
 	return true

@@ -6,9 +6,10 @@ import (
 	"testing"
 
 	"sqsgate/consumer/lease"
+	"sqsgate/internal/format"
 )
 
-// A restart reads only dense runs of unfinished messages, and ends with the same state as before.
+// A restart reads only dense runs of messages that were never received, and ends with the same state as before.
 func TestRestartReadsOnlyDenseMessages(t *testing.T) {
 	const count, waiting, now = 6400, 64, 1_700_000_000_000
 	load := func(m *lease.Machine) {
@@ -20,7 +21,7 @@ func TestRestartReadsOnlyDenseMessages(t *testing.T) {
 			{every: 1, visibility: 60_000, read: waiting},
 			{every: 32, visibility: 60_000, read: waiting},
 			{every: 32, visibility: 0, read: waiting},
-			{every: 2, visibility: 0, read: waiting + count/2},
+			{every: 2, visibility: 0, read: waiting},
 		} {
 			t.Run(fmt.Sprintf("fifo %v, %+v", fifo, c), func(t *testing.T) {
 				cfg := lease.Config{FIFO: fifo, Retention: 100_000}
@@ -60,6 +61,46 @@ func TestRestartReadsOnlyDenseMessages(t *testing.T) {
 					}
 				}
 			})
+		}
+	}
+}
+
+// A restart reads none of the messages that were set aside, whatever their groups and sizes.
+func TestRestartResumesBehindSetAsideMessages(t *testing.T) {
+	const count, now = 3000, 1_700_000_000_000
+	for _, fifo := range []bool{false, true} {
+		cfg := lease.Config{FIFO: fifo, MaxBytes: 6400}
+		m := lease.New(cfg)
+		for o := range int64(count) {
+			msg := lease.Message{Offset: o, WriteTime: now - count + o, Delay: -1, Group: number(int(o%2 + 1))}
+			if o == count/2 {
+				msg.Size = 7000
+			}
+			m.Step(now, lease.Input{Kind: lease.Load, Message: msg})
+		}
+		for range 8 {
+			m.Step(now, lease.Input{Kind: lease.Receive, Max: 10, Visibility: 1000})
+		}
+		for level, want := range map[format.Level]struct{ cursor, bytes int64 }{
+			format.Ranges:      {count / 2, 22 * count},
+			format.Generations: {count, 6 * count},
+		} {
+			snapshot := m.SnapshotAt(nil, level)
+			if lease.SnapshotLevel(snapshot) > level || int64(len(snapshot)) > want.bytes {
+				t.Errorf("fifo %v, level %d: %d bytes of level %d", fifo, level, len(snapshot), lease.SnapshotLevel(snapshot))
+			}
+			again := lease.New(cfg)
+			if err := again.Restore(snapshot); err != nil {
+				t.Fatal(err)
+			}
+			again.Recovered(now)
+			again.StartLoading()
+			if again.Cursor() != want.cursor {
+				t.Errorf("fifo %v, level %d: reading resumes at offset %d, want %d", fifo, level, again.Cursor(), want.cursor)
+			}
+			if !bytes.Equal(again.Digest(), m.Digest()) && want.cursor == count {
+				t.Errorf("fifo %v: the state differs after a restart", fifo)
+			}
 		}
 	}
 }

@@ -120,27 +120,25 @@ func (m *Machine) moveOut(in Input) {
 	m.effects = append(m.effects, response)
 }
 
-// nextMovable returns the message that a receive would deliver next.
+// nextMovable returns the message that a receive would deliver next, or else an unread one. A move does not need
+// the body yet.
 func (m *Machine) nextMovable() uint32 {
-	switch {
-	case !m.cfg.FIFO:
-		return m.nextStandard()
-	case m.groups.ready > 0:
-		return m.groups.all[m.groups.firstReady()].messages.first()
+	ref := m.groups.all[m.groups.firstReady()].messages.first()
+	if !m.cfg.FIFO {
+		ref = m.nextStandard()
 	}
-	return 0
+	if ref == 0 {
+		return m.firstUnread()
+	}
+	return ref
 }
 
 // startMove sends a visible message to a target and returns the move's sequence.
 // Its group continues without it.
 func (m *Machine) startMove(ref uint32, to destination) uint64 {
 	r := m.window.at(ref)
-	if r.status() == parked {
-		m.unpark(ref)
-	}
+	m.withdraw(ref)
 	offset := m.window.offset(ref)
-	m.detach(r.node)
-	m.window.clearFresh(ref)
 	m.setStatus(r, moving)
 	if m.cfg.FIFO {
 		m.unlink(ref)

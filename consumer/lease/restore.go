@@ -67,7 +67,7 @@ func (m *Machine) restore(snapshot []byte) error {
 	}
 	m.unknownDelays = !m.cfg.FIFO
 	if version > withoutDelays {
-		m.restoreDelays(&d, base)
+		m.restoreDelays(&d, base, version)
 	}
 	if version > withoutAncestorIDs {
 		m.restoreAncestorIDs(&d)
@@ -83,6 +83,9 @@ func (m *Machine) restore(snapshot []byte) error {
 	}
 	if version > withoutCursorTimes {
 		m.checkpoint.restoreTimes(&d)
+	}
+	if version > withoutSizes {
+		m.restoreSizes(&d)
 	}
 	d.check(len(d.rest) == 0)
 	if d.bad {

@@ -9,7 +9,7 @@ func Small(most int64) int64 { return most / smallShare }
 
 // sizes enforces the size limit of a response. It stores only the sizes of large messages.
 type sizes struct {
-	large map[int64]large // by offset; of loaded messages only
+	large map[int64]large // by offset; of the messages that are loaded or that the snapshot has recorded
 	given int64           // size limit of the current response
 	room  int64           // what is left of it
 	full  bool            // a message did not fit into it

@@ -5,6 +5,8 @@ import (
 	"hash/crc32"
 	"math/bits"
 	"slices"
+
+	"sqsgate/internal/format"
 )
 
 // The classes of a state in a snapshot, its lowest two bits.
@@ -30,9 +32,21 @@ type state struct {
 	at       int64 // deadline, 0 = lease ended; for a move its sequence
 }
 
-// Snapshot appends to dst the state that a later Restore needs: every result of Step and Apply
-// that cannot be derived from the log. It includes ops that have not been taken yet.
-func (m *Machine) Snapshot(dst []byte) []byte {
+// Snapshot is SnapshotAt for format level 5.
+func (m *Machine) Snapshot(dst []byte) []byte { return m.SnapshotAt(dst, format.Ranges) }
+
+// SnapshotAt appends to dst the state that a later Restore needs: every result of Step and Apply that cannot
+// be derived from the log. It includes ops that have not been taken yet. From format level 6 on, it records
+// groups in fewer bytes, and also records large messages.
+func (m *Machine) SnapshotAt(dst []byte, level format.Level) []byte {
+	return m.snapshot(dst, recording{latest: level >= latestSnapshot.level()})
+}
+
+// Digest returns a snapshot that records all the messages it can. Which ones a Snapshot records depends on the
+// machine's past, but two machines with the same state have the same Digest. It is meant for tests.
+func (m *Machine) Digest() []byte { return m.snapshot(nil, recording{latest: true, all: true}) }
+
+func (m *Machine) snapshot(dst []byte, what recording) []byte {
 	start := len(dst)
 	base := m.CommitOffset()
 	dst = append(dst, byte(withoutCheckpoint))
@@ -56,22 +70,40 @@ func (m *Machine) Snapshot(dst []byte) []byte {
 	dst = m.appendAncestors(dst)
 	dst = m.appendDeadLetters(dst)
 	dst = m.appendIDs(dst)
-	dst = m.appendDelays(dst, base)
+	delays := delayEncoder{recording: what, end: base}
+	dst = m.appendDelays(dst, &delays)
 	dst = m.appendAncestorIDs(dst)
 	dst = m.appendBacklog(dst)
-	if !m.checkpoint.empty() || len(m.departed) > 0 {
-		dst[start] = byte(withoutDeparted)
+	version := m.lowestVersion(&delays)
+	dst[start] = byte(version)
+	if version > withoutCheckpoint {
 		dst = m.checkpoint.append(dst)
 	}
-	if len(m.departed) > 0 || len(m.checkpoint.times) > 0 {
-		dst[start] = byte(withoutCursorTimes)
+	if version > withoutDeparted {
 		dst = appendRuns(dst, m.departed, 0)
 	}
-	if len(m.checkpoint.times) > 0 {
-		dst[start] = byte(latestSnapshot)
+	if version > withoutCursorTimes {
 		dst = appendByID(dst, m.checkpoint.times)
 	}
+	if version > withoutSizes {
+		dst = m.appendSizes(dst, delays.large)
+	}
 	return binary.LittleEndian.AppendUint32(dst, crc32.Checksum(dst[start:], crcTable()))
+}
+
+// lowestVersion returns the lowest version that holds the state, so that older gateways can take over.
+func (m *Machine) lowestVersion(delays *delayEncoder) snapshotVersion {
+	switch {
+	case delays.numbered || len(delays.large) > 0:
+		return latestSnapshot
+	case len(m.checkpoint.times) > 0:
+		return withoutSizes
+	case len(m.departed) > 0:
+		return withoutCursorTimes
+	case !m.checkpoint.empty():
+		return withoutDeparted
+	}
+	return withoutCheckpoint
 }
 
 func (m *Machine) appendAttempts(dst []byte) []byte {

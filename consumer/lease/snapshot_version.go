@@ -16,7 +16,8 @@ const (
 	withoutCheckpoint  snapshotVersion = 7
 	withoutDeparted    snapshotVersion = 8
 	withoutCursorTimes snapshotVersion = 9
-	latestSnapshot     snapshotVersion = 10
+	withoutSizes       snapshotVersion = 10
+	latestSnapshot     snapshotVersion = 11
 )
 
 // level returns the format level that introduced the version. It has a case for each version, which the
@@ -29,8 +30,10 @@ func (v snapshotVersion) level() format.Level {
 		return format.Peers
 	case withoutDeparted, withoutCursorTimes:
 		return format.Cursors
-	case latestSnapshot:
+	case withoutSizes:
 		return format.Ranges
+	case latestSnapshot:
+		return format.Generations
 	}
 	return format.Latest + 1
 }

@@ -178,7 +178,9 @@ func (s *story) restart(t *testing.T, n int) string {
 		}
 	}
 	s.m.Recovered(s.now)
-	s.m.StartLoading()
+	if n == len(s.log) { // Otherwise requests are to find the recorded messages unloaded too.
+		s.m.StartLoading()
+	}
 	fmt.Fprintf(&s.out, "cursor=%d\n", s.m.Cursor())
 	s.reload(n)
 	return s.end()

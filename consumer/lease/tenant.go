@@ -10,9 +10,6 @@ const (
 	// noisyEffort preserves the order of nearly idle queues, where almost any tenant has a
 	// tenth of the processing time. AWS documents no such threshold.
 	noisyEffort = 10_000 // ms
-	// searchAhead is how many messages of noisy tenants a queue may load in search
-	// of others.
-	searchAhead = 10_000
 )
 
 // tenant is a group of a standard queue that has loaded messages. Its subqueue links the records
@@ -26,18 +23,25 @@ type tenant struct {
 	subqueue list
 	links          // in the calm or the noisy list
 	in       *list // that list; nil = the subqueue is empty
+
+	unread     list   // its messages that wait for their bodies (unread.go)
+	overflowed uint32 // those of them that are direct
+	turn       links  // in the list of turns
 }
 
 // tenants holds the tenants of a standard queue. At most nine can be noisy by messages in flight
 // and nine by processing time, so the noisy list is short after each review.
 type tenants struct {
-	all    []tenant // [0] is unused
+	all    []tenant // [0] has only the unread messages without a group
 	free   uint32   // chained by next
 	byHash map[Hash]uint32
 	calm   *list // tenants with a subqueue that were not noisy at the last check
 	noisy  *list // those that were
 	// waiting is how many messages are parked with noisy tenants.
 	waiting int
+	// turns lists the tenants with unread messages. unread and overflowed are the totals of all tenants.
+	turns              list
+	unread, overflowed int
 	// effort covers all messages, including those of removed tenants and those without a
 	// group. It is at least the sum over the current tenants.
 	effort effort
@@ -153,11 +157,15 @@ func (m *Machine) park(ref uint32) {
 	s.waiting++
 }
 
-// unpark takes a parked message out of its subqueue; it is visible, and in no list.
+// unpark takes a parked message out of its list; it is visible, and in no list.
 func (m *Machine) unpark(ref uint32) {
 	s := &m.tenants
 	w := &m.window
 	r := w.at(ref)
+	if r.is(missing) {
+		m.endAwait(ref)
+		return
+	}
 	x := &s.all[r.group]
 	m.setStatus(r, visible)
 	r.remove(w.neighbour(&x.subqueue, r.prev), w.neighbour(&x.subqueue, r.next))

@@ -7,14 +7,14 @@
 //   - A partition has one random read in flight. Requests are served in arrival order.
 //   - A read is never abandoned. A caller whose context ends leaves, and the read continues.
 //   - The whole response is used. It serves every waiting request that it covers, and later ones while
-//     it is cached. A caller can also have it passed on (Log.Sharing).
+//     its messages are in the body cache (cached.go). A caller can also keep them itself (Log.KeptBy).
 //   - Paced requests are charged the whole response, and wait until that is paid at their rate.
 //
-// A Pool holds the state of all partitions and their cache. A Log is a caller's view of one partition.
+// A Pool holds the state of all partitions. A Log is a caller's view of one partition.
 //
 // # Goroutines and locks
 //
 // Each partition that was read recently has one goroutine (fetcher.go). It ends when the partition has no
-// requests, no cached responses and no debt. Pool.Close joins them. Pool.mu guards all state, and is not
-// held during I/O.
+// requests, no cached messages and no debt. Pool.Close joins them. Pool.mu guards all state, and is not
+// held during I/O. It is taken before the locks of package bodies.
 package fetch

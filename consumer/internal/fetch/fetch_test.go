@@ -13,6 +13,7 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 	"google.golang.org/protobuf/proto"
 
+	"sqsgate/consumer/internal/bodies"
 	"sqsgate/consumer/internal/fetch"
 	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testserver"
@@ -37,6 +38,7 @@ type fixture struct {
 	t       *testing.T
 	control *topicd.Control
 	source  ydb.Source
+	cache   *bodies.Cache
 	pool    *fetch.Pool
 	log     fetch.Log
 	began   time.Time
@@ -77,7 +79,10 @@ func withBacklogAt(t *testing.T, speed, cacheBytes int64, test func(t *testing.T
 		}
 		endWriting()
 		f.source = ydb.SourceOf(topics, topic, 0)
-		f.pool = fetch.NewPool(cacheBytes)
+		if cacheBytes > 0 {
+			f.cache = bodies.New(cacheBytes)
+		}
+		f.pool = fetch.NewPool(f.cache)
 		t.Cleanup(f.pool.Close)
 		f.log = f.pool.Log(fetch.Key{Topic: topic}, f.source)
 		test(t, f)
@@ -214,13 +219,29 @@ func TestBackwardSearchesShareTheCache(t *testing.T) {
 	})
 }
 
+// The cache has room for half of a response, and keeps the messages that its reader reaches first.
 func TestCacheIsBounded(t *testing.T) {
-	withBacklog(t, 1, func(_ *testing.T, f *fixture) {
-		f.at(f.log, 0)
-		f.at(f.log, 1) // The newest response stays, whatever its size.
-		f.at(f.log, count-1)
-		f.at(f.log, 0)
-		f.wantBlobs(1.6, 2.2)
+	withBacklog(t, blobBytes/2, func(t *testing.T, f *fixture) {
+		for offset := range int64(50) {
+			f.at(f.log, offset)
+		}
+		if used := f.cache.Used(); used > blobBytes/2 {
+			t.Errorf("%d bytes are cached", used)
+		}
+		f.wantBlobs(0.8, 1.1)
+		if used := f.cache.Used(); used != 0 {
+			t.Errorf("%d bytes are still cached after ten minutes", used)
+		}
+	})
+}
+
+func TestKeptResponseIsNotCachedTwice(t *testing.T) {
+	withBacklog(t, 64<<20, func(t *testing.T, f *fixture) {
+		kept := 0
+		f.at(f.log.KeptBy(func(messages []ydb.Message) { kept += len(messages) }), 0)
+		if kept < 100 || f.cache.Used() != 0 {
+			t.Errorf("the caller got %d messages, and %d bytes are cached", kept, f.cache.Used())
+		}
 	})
 }
 

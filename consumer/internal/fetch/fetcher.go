@@ -5,18 +5,13 @@ import (
 	"slices"
 	"time"
 
+	"sqsgate/consumer/internal/bodies"
 	"sqsgate/internal/retry"
 	"sqsgate/internal/ydb"
 )
 
-const (
-	// cacheTime is how long a response stays cached after its last use.
-	cacheTime = 30 * time.Second
-	// maxResponses bounds the cached responses of one partition, which are searched linearly.
-	maxResponses = 64
-	// linger is how long a session stays open for a request that continues at its position.
-	linger = time.Second
-)
+// linger is how long a session stays open for a request that continues at its position.
+const linger = time.Second
 
 // fetcher serves the requests of one partition, one read at a time.
 type fetcher struct {
@@ -24,13 +19,15 @@ type fetcher struct {
 	key    Key
 	source ydb.Source
 	woken  chan struct{}
+	share  *bodies.Share // nil without a cache
 
 	// Pool.mu guards these.
 	requests  []*request // in arrival order
-	responses []*response
-	paid      time.Time // when the paced reads will have been paid for
-	average   int64     // bytes per message in the last response; 0 = unknown
-	overdrawn bool      // a response was large enough to overdraw the read quota
+	extents   []extent   // the newest first
+	lastUse   time.Time  // of the cached messages
+	paid      time.Time  // when the paced reads will have been paid for
+	average   int64      // bytes per message in the last response; 0 = unknown
+	overdrawn bool       // a response was large enough to overdraw the read quota
 
 	// These belong to the goroutine.
 	reader   *ydb.Reader // nil without a session
@@ -47,6 +44,9 @@ func (f *fetcher) wake() {
 // run serves requests until the partition has been idle for long enough, or ctx ends.
 func (f *fetcher) run(ctx context.Context) {
 	defer f.closeSession()
+	if f.share != nil {
+		defer f.share.Close()
+	}
 	for {
 		r, wait, alive := f.next(ctx)
 		switch {
@@ -81,8 +81,8 @@ func (f *fetcher) next(ctx context.Context) (r *request, wait time.Duration, ali
 		}
 	}
 	deadlines := []time.Time{f.paid, f.lastRead.Add(linger)}
-	if len(f.responses) > 0 {
-		deadlines = append(deadlines, f.leastRecentlyUsed().used.Add(cacheTime))
+	if len(f.extents) > 0 {
+		deadlines = append(deadlines, f.lastUse.Add(cacheTime))
 	}
 	deadlines = slices.DeleteFunc(deadlines, func(t time.Time) bool { return !t.After(now) })
 	if len(deadlines) == 0 {
@@ -92,34 +92,20 @@ func (f *fetcher) next(ctx context.Context) (r *request, wait time.Duration, ali
 	return nil, slices.MinFunc(deadlines, time.Time.Compare).Sub(now), true
 }
 
-// expire evicts the responses that have not been used for cacheTime. Pool.mu is held.
-func (f *fetcher) expire(now time.Time) {
-	for len(f.responses) > 0 {
-		oldest := f.leastRecentlyUsed()
-		if now.Sub(oldest.used) < cacheTime {
-			return
-		}
-		f.pool.remove(oldest)
-	}
-}
-
-// leastRecentlyUsed requires a cached response. Pool.mu is held.
-func (f *fetcher) leastRecentlyUsed() *response {
-	return slices.MinFunc(f.responses, func(a, b *response) int { return a.used.Compare(b.used) })
-}
-
-// lookUp returns a cached response that serves a request, or nil. Pool.mu is held.
-func (f *fetcher) lookUp(r *request) *response {
-	for _, cached := range f.responses {
-		if cached.serves(r) {
-			return cached
-		}
-	}
-	return nil
-}
-
-// publish charges a response that was read for a request, caches it and completes the requests that it serves.
+// publish completes the requests that a response serves. It caches the response unless the request that caused it
+// keeps the messages itself.
 func (f *fetcher) publish(cause *request, got *response, cost int64) {
+	f.pool.mu.Lock()
+	handedOver := cause.log.keeper != nil && slices.Contains(f.requests, cause) && got.serves(cause)
+	f.pool.mu.Unlock()
+	if !handedOver {
+		f.keep(cause, got)
+	}
+	f.complete(cause, got, cost)
+}
+
+// complete charges a response to the request that caused it, and completes the requests that it serves.
+func (f *fetcher) complete(cause *request, got *response, cost int64) {
 	f.pool.mu.Lock()
 	defer f.pool.mu.Unlock()
 	cause.reached = got.next
@@ -135,17 +121,6 @@ func (f *fetcher) publish(cause *request, got *response, cost int64) {
 	}
 	if n := int64(len(got.messages)); n > 0 {
 		f.average = max(1, cost/n)
-	}
-	if cause.log.share != nil && len(got.messages) > 0 {
-		cause.log.share(got.messages)
-	}
-	cached := got
-	if cause.log.searches > 0 {
-		cached = got.cut(cause.log.below)
-	}
-	if cached != nil {
-		cached.fetcher = f
-		f.pool.add(cached)
 	}
 	f.requests = slices.DeleteFunc(f.requests, func(r *request) bool {
 		if !got.serves(r) {

@@ -21,7 +21,7 @@ type Log struct {
 	key    Key
 	source ydb.Source
 	pace   int64
-	share  func([]ydb.Message)
+	keeper func([]ydb.Message)
 	// below and searches are the arguments of Backwards; searches is 0 without it.
 	below    int64
 	searches int64
@@ -34,10 +34,10 @@ func (l Log) Paced(bytesPerSecond int64) Log {
 	return l
 }
 
-// Sharing returns a Log that also passes each response of the server to share, even if its caller has left.
-// share must not block or use the Pool.
-func (l Log) Sharing(share func([]ydb.Message)) Log {
-	l.share = share
+// KeptBy returns a Log for a caller that has a cache of its own. Read passes the messages of its result to keeper, and
+// the Pool does not cache them.
+func (l Log) KeptBy(keeper func([]ydb.Message)) Log {
+	l.keeper = keeper
 	return l
 }
 
@@ -47,27 +47,6 @@ func (l Log) Backwards(below int64, searches int) Log {
 	l.below = below
 	l.searches = int64(max(1, searches))
 	return l
-}
-
-// Cached returns the message at an offset if a cached response has it, and otherwise nil.
-func (l Log) Cached(offset int64) *ydb.Message {
-	l.pool.mu.Lock()
-	defer l.pool.mu.Unlock()
-	f := l.pool.fetchers[l.key]
-	if f == nil {
-		return nil
-	}
-	r := &request{from: offset}
-	cached := f.lookUp(r)
-	if cached == nil {
-		return nil
-	}
-	messages := cached.result(r).Messages
-	if len(messages) == 0 || messages[0].Offset != offset {
-		return nil
-	}
-	l.pool.touch(cached)
-	return &messages[0]
 }
 
 // InDebt reports whether recent random reads of the partition may have overdrawn its read quota.
@@ -81,7 +60,11 @@ func (l Log) InDebt() bool {
 // Read returns the next messages from an offset on. The caller expects to need those below upto, but may
 // get fewer or more.
 func (l Log) Read(ctx context.Context, from, upto int64) (Result, error) {
-	return l.pool.read(ctx, &request{log: l, from: from, upto: max(upto, from+1)})
+	got, err := l.pool.read(ctx, &request{log: l, from: from, upto: max(upto, from+1)})
+	if l.keeper != nil && len(got.Messages) > 0 {
+		l.keeper(got.Messages)
+	}
+	return got, err
 }
 
 // ReadBytes is Read for about the given bytes, but at least one message.

@@ -1,13 +1,12 @@
 package fetch
 
 import (
-	"container/list"
 	"context"
 	"errors"
 	"slices"
 	"sync"
-	"time"
 
+	"sqsgate/consumer/internal/bodies"
 	"sqsgate/internal/ydb"
 )
 
@@ -22,25 +21,22 @@ type Key struct {
 	Partition int64
 }
 
-// Pool reads partitions and caches their responses. It is safe for concurrent use.
+// Pool reads partitions and caches their messages. It is safe for concurrent use.
 type Pool struct {
-	cacheBytes int64
-	start      func(*fetcher) // runs its goroutine
-	cancel     context.CancelFunc
-	running    sync.WaitGroup
+	cache   *bodies.Cache
+	start   func(*fetcher) // runs its goroutine
+	cancel  context.CancelFunc
+	running sync.WaitGroup
 
 	mu       sync.Mutex
 	closed   bool
 	fetchers map[Key]*fetcher
-	cached   list.List // of *response, the least recently used first
-	bytes    int64     // of the cached responses
 }
 
-// NewPool returns a Pool, which the caller must Close. cacheBytes bounds the cached responses, apart from
-// the newest one; 0 disables the cache.
-func NewPool(cacheBytes int64) *Pool {
+// NewPool returns a Pool, which the caller must Close. If cache is nil, no message is cached.
+func NewPool(cache *bodies.Cache) *Pool {
 	ctx, cancel := context.WithCancel(context.Background())
-	p := &Pool{cacheBytes: cacheBytes, cancel: cancel, fetchers: make(map[Key]*fetcher)}
+	p := &Pool{cache: cache, cancel: cancel, fetchers: make(map[Key]*fetcher)}
 	p.start = func(f *fetcher) {
 		p.running.Go(func() { f.run(ctx) })
 	}
@@ -69,10 +65,9 @@ func (p *Pool) read(ctx context.Context, r *request) (Result, error) {
 		return Result{}, ErrClosed
 	}
 	f := p.fetcherOf(r.log)
-	if cached := f.lookUp(r); cached != nil {
-		p.touch(cached)
+	if cached, ok := f.lookUp(r); ok {
 		p.mu.Unlock()
-		return cached.result(r), nil
+		return cached, nil
 	}
 	if err := ctx.Err(); err != nil {
 		p.mu.Unlock()
@@ -98,42 +93,11 @@ func (p *Pool) fetcherOf(l Log) *fetcher {
 	f := p.fetchers[l.key]
 	if f == nil {
 		f = &fetcher{pool: p, key: l.key, source: l.source, woken: make(chan struct{}, 1)}
+		if p.cache != nil {
+			f.share = p.cache.Open(f.trim)
+		}
 		p.fetchers[l.key] = f
 		p.start(f)
 	}
 	return f
-}
-
-// touch notes that a cached response was used. p.mu is held.
-func (p *Pool) touch(r *response) {
-	r.used = time.Now()
-	p.cached.MoveToBack(r.element)
-}
-
-// add caches a response, and evicts the least recently used ones. p.mu is held.
-func (p *Pool) add(r *response) {
-	if p.cacheBytes == 0 || len(r.messages) == 0 {
-		return
-	}
-	for i := range r.messages {
-		r.bytes += Size(&r.messages[i])
-	}
-	for p.bytes+r.bytes > p.cacheBytes && p.cached.Len() > 0 {
-		oldest, _ := p.cached.Front().Value.(*response)
-		p.remove(oldest)
-	}
-	r.used = time.Now()
-	r.element = p.cached.PushBack(r)
-	r.fetcher.responses = append(r.fetcher.responses, r)
-	p.bytes += r.bytes
-	if len(r.fetcher.responses) > maxResponses {
-		p.remove(r.fetcher.leastRecentlyUsed())
-	}
-}
-
-// remove evicts a response. p.mu is held.
-func (p *Pool) remove(r *response) {
-	r.fetcher.responses = slices.DeleteFunc(r.fetcher.responses, func(other *response) bool { return other == r })
-	p.cached.Remove(r.element)
-	p.bytes -= r.bytes
 }

@@ -2,28 +2,10 @@ package fetch
 
 import (
 	"cmp"
-	"container/list"
 	"slices"
-	"time"
 
 	"sqsgate/internal/ydb"
 )
-
-// messageOverhead and itemOverhead are the memory that a message and each of its metadata items use
-// in addition to their contents, in bytes.
-const (
-	messageOverhead = 256
-	itemOverhead    = 96
-)
-
-// Size returns the memory that a message uses, in bytes.
-func Size(m *ydb.Message) int64 {
-	n := int64(len(m.Data)) + messageOverhead
-	for _, item := range m.Metadata {
-		n += int64(len(item.GetKey())+len(item.GetValue())) + itemOverhead
-	}
-	return n
-}
 
 // Result is the outcome of one read.
 type Result struct {
@@ -57,12 +39,6 @@ type response struct {
 	from, next int64
 	since      int64 // as in request
 	messages   []ydb.Message
-
-	// These are set while it is cached. Pool.mu guards them.
-	fetcher *fetcher
-	element *list.Element
-	bytes   int64
-	used    time.Time
 }
 
 // serves reports whether the response can be the result of a request.
@@ -80,19 +56,6 @@ func (r *response) serves(q *request) bool {
 // result returns the part of the response that begins at the offset of a request.
 func (r *response) result(q *request) Result {
 	return Result{Messages: startingAt(r.messages, q.from), Next: r.next, since: r.since}
-}
-
-// cut returns a copy of the response that ends below an offset, and does not keep the later messages in memory.
-// It returns nil if nothing is left.
-func (r *response) cut(below int64) *response {
-	if below <= r.from {
-		return nil
-	}
-	if below >= r.next {
-		return r
-	}
-	kept := len(r.messages) - len(startingAt(r.messages, below))
-	return &response{from: r.from, next: below, since: r.since, messages: slices.Clone(r.messages[:kept])}
 }
 
 // startingAt returns the messages at and after an offset.

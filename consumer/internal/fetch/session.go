@@ -63,13 +63,12 @@ func (f *fetcher) plan(r *request) (from, credit int64) {
 func (f *fetcher) extendDown(offset, searches int64) int64 {
 	from := offset
 	var floor int64
-	for _, r := range f.responses {
-		if first := r.messages[0].Offset; first > offset {
-			length := int64(len(r.messages))
-			fitting := length * (f.pool.cacheBytes / (2 * searches)) / r.bytes
-			from = min(from, first-min(2*length, fitting))
-		} else if r.next <= offset {
-			floor = max(floor, r.next)
+	for _, e := range f.extents {
+		if e.first > offset {
+			fitting := e.length * (f.pool.cache.Limit() / (2 * searches)) / e.bytes
+			from = min(from, e.first-min(2*e.length, fitting))
+		} else if e.next <= offset {
+			floor = max(floor, e.next)
 		}
 	}
 	return max(from, floor)

@@ -1,6 +1,10 @@
 package lease
 
+// Programs that were written for release 0.5 or an earlier one can use these names. The body cache uses Machine.Order.
+
 // Outlook says when a loaded message is likely to be delivered, for a caller that caches bodies.
+//
+// Deprecated: Use Machine.Order.
 type Outlook uint8
 
 // The outlooks of a message.
@@ -25,6 +29,8 @@ const (
 )
 
 // Outlook returns the outlook of the message at offset.
+//
+// Deprecated: Use Order.
 func (m *Machine) Outlook(offset int64) Outlook {
 	ref := m.window.find(offset)
 	if ref == 0 {

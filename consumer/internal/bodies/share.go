@@ -1,0 +1,197 @@
+package bodies
+
+import (
+	"sync"
+	"sync/atomic"
+
+	"sqsgate/internal/ydb"
+)
+
+const noQuota = -1
+
+// Share holds the cached messages of one partition for one user. Messages that it returns must not be changed.
+type Share struct {
+	cache  *Cache
+	shrink func()
+	used   atomic.Int64 // bytes charged to the cache, including the responses that have arrived
+	quota  atomic.Int64 // bytes that Trim must shrink it to, or noQuota
+
+	mu       sync.Mutex
+	closed   bool
+	messages map[int64]entry
+	loans    []*loan // oldest first
+	waste    int64   // bytes of the loans that belong to no cached message
+	swept    int64   // messages below this offset were dropped
+	peak     int     // most entries that the map has had
+	renewed  int64   // when the map was last replaced, ms
+}
+
+// entry is a cached message.
+type entry struct {
+	ydb.Message
+	loan *loan // nil = it is a copy
+}
+
+// loan is a borrowed response. It is zero once none of its messages is cached.
+type loan struct {
+	Response
+	used  int64 // bytes of the messages that are cached
+	since int64 // ms
+}
+
+// Response is the result of a read. It counts towards the Share until that is closed, unless it is passed to Put.
+type Response struct {
+	Messages []ydb.Message // in offset order
+	bytes    int64
+}
+
+// Arrived charges the Share for a response.
+func (s *Share) Arrived(messages []ydb.Message) Response {
+	r := Response{Messages: messages}
+	for i := range messages {
+		r.bytes += Size(&messages[i])
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !s.closed {
+		s.charge(r.bytes)
+	}
+	return r
+}
+
+// charge changes the used bytes. s.mu is held.
+func (s *Share) charge(bytes int64) {
+	s.used.Add(bytes)
+	s.cache.used.Add(bytes)
+}
+
+// Put caches the messages of a response that are wanted, whether there is room or not. The caller must then call Trim.
+// now is in ms.
+func (s *Share) Put(now int64, r Response, wanted func(offset int64) bool) {
+	s.borrow(&loan{Response: r, since: now}, wanted)
+	s.cache.balance(s)
+}
+
+func (s *Share) borrow(l *loan, wanted func(offset int64) bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.closed {
+		return
+	}
+	for i := range l.Messages {
+		m := &l.Messages[i]
+		if _, there := s.messages[m.Offset]; !there && wanted(m.Offset) {
+			l.used += Size(m)
+			s.messages[m.Offset] = entry{Message: *m, loan: l}
+		}
+	}
+	s.peak = max(s.peak, len(s.messages))
+	s.waste += l.bytes - l.used
+	if l.used == 0 {
+		s.repay(l)
+		return
+	}
+	s.loans = append(s.loans, l)
+}
+
+// repay frees the memory of a loan. s.mu is held.
+func (s *Share) repay(l *loan) {
+	s.waste -= l.bytes - l.used
+	s.charge(-l.bytes)
+	*l = loan{}
+}
+
+// Get returns the message at an offset.
+func (s *Share) Get(offset int64) (ydb.Message, bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	e, ok := s.messages[offset]
+	return e.Message, ok
+}
+
+// Run returns the messages at the consecutive offsets of [from, upto) that begin at from. It ends with the message
+// that reaches the given bytes.
+func (s *Share) Run(from, upto, bytes int64) []ydb.Message {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	var run []ydb.Message
+	for offset := from; offset < upto && bytes > 0; offset++ {
+		e, ok := s.messages[offset]
+		if !ok {
+			break
+		}
+		run = append(run, e.Message)
+		bytes -= Size(&e.Message)
+	}
+	return run
+}
+
+// Take returns the message at an offset, and removes it.
+func (s *Share) Take(offset int64) (ydb.Message, bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	e, ok := s.messages[offset]
+	if ok {
+		s.drop(&e)
+	}
+	return e.Message, ok
+}
+
+// drop removes a message. s.mu is held.
+func (s *Share) drop(e *entry) {
+	delete(s.messages, e.Offset)
+	n := Size(&e.Message)
+	if e.loan == nil {
+		s.charge(-n)
+		return
+	}
+	s.waste += n
+	e.loan.used -= n
+	if e.loan.used == 0 {
+		s.repay(e.loan)
+	}
+}
+
+// DropBelow removes the messages below an offset.
+func (s *Share) DropBelow(offset int64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.dropBelow(offset)
+}
+
+// Sweep is DropBelow, but waits until the offset has advanced enough to pay for a walk over the messages.
+func (s *Share) Sweep(offset int64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if (offset-s.swept)*4 >= int64(len(s.messages)) {
+		s.dropBelow(offset)
+		s.swept = offset
+	}
+}
+
+func (s *Share) dropBelow(offset int64) {
+	for at, e := range s.messages {
+		if at < offset {
+			s.drop(&e)
+		}
+	}
+}
+
+// Room estimates the bytes that the Share could hold, including those that it has.
+func (s *Share) Room() int64 {
+	c := s.cache
+	return max(c.limit-c.used.Load()+s.used.Load(), c.level.Load())
+}
+
+// Close frees the Share, which stays empty afterwards.
+func (s *Share) Close() {
+	s.cache.forget(s)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.closed = true
+	s.charge(-s.used.Load())
+	s.messages = nil
+	s.loans = nil
+	s.waste = 0
+	s.peak = 0
+}

@@ -1,0 +1,189 @@
+package lease
+
+// Where reading a body again takes seconds, a receive must not wait for that while it could deliver other messages. The
+// caller then reports which bodies it lacks. A message that would be deliverable with its body is unread, and receives
+// pass over it. The tenants or FIFO groups that have unread messages take turns in having them read.
+
+// maxMissingRun bounds the messages that MissingRun examines after the first.
+const maxMissingRun = 4096
+
+// RequireBodies makes receives deliver only the messages whose bodies the caller has. The caller has the body of
+// each message that it has loaded, until it calls BodyEvicted. Call RequireBodies before StartLoading.
+func (m *Machine) RequireBodies() { m.requiresBodies = true }
+
+// BodyEvicted notes that the caller lacks the body of a message. It has no effect without RequireBodies.
+func (m *Machine) BodyEvicted(offset int64) {
+	if m.requiresBodies {
+		m.setMissing(offset, true)
+	}
+}
+
+// BodyRead undoes BodyEvicted.
+func (m *Machine) BodyRead(offset int64) { m.setMissing(offset, false) }
+
+func (m *Machine) setMissing(offset int64, lacks bool) {
+	ref := m.window.find(offset)
+	if ref == 0 {
+		return
+	}
+	r := m.window.at(ref)
+	if r.is(missing) == lacks {
+		return
+	}
+	isVisible := r.status() == visible || r.status() == parked
+	if isVisible && !m.cfg.FIFO {
+		m.withdraw(ref)
+	}
+	r.set(missing, lacks)
+	if isVisible {
+		m.offer(ref)
+	}
+}
+
+// awaitBody appends a visible message of a standard queue, which is in no list, to the unread ones of its tenant.
+func (m *Machine) awaitBody(ref uint32) {
+	s := &m.tenants
+	w := &m.window
+	r := w.at(ref)
+	x := &s.all[r.group]
+	if x.unread.first() == 0 {
+		s.joinTurns(r.group)
+	}
+	overflowed := r.is(direct)
+	m.setStatus(r, parked)
+	r.insert(ref, w.neighbour(&x.unread, x.unread.last()), &x.unread.ends)
+	s.unread++
+	if overflowed {
+		r.set(direct, true)
+		x.overflowed++
+		s.overflowed++
+	}
+}
+
+// endAwait undoes awaitBody.
+func (m *Machine) endAwait(ref uint32) {
+	s := &m.tenants
+	w := &m.window
+	r := w.at(ref)
+	x := &s.all[r.group]
+	overflowed := r.is(direct)
+	m.setStatus(r, visible)
+	r.remove(w.neighbour(&x.unread, r.prev), w.neighbour(&x.unread, r.next))
+	s.unread--
+	if overflowed {
+		r.set(direct, true)
+		x.overflowed--
+		s.overflowed--
+	}
+	if x.unread.first() == 0 {
+		s.leaveTurns(r.group)
+	}
+}
+
+// The list of turns names tenant t by t+1, because it includes tenant 0, which has the messages without a group.
+
+func (s *tenants) joinTurns(t uint32) {
+	s.all[t].turn.insert(t+1, s.turnLinks(s.turns.last()), &s.turns.ends)
+}
+
+func (s *tenants) leaveTurns(t uint32) {
+	turn := &s.all[t].turn
+	turn.remove(s.turnLinks(turn.prev), s.turnLinks(turn.next))
+}
+
+func (s *tenants) turnLinks(id uint32) *links {
+	if id == 0 {
+		return &s.turns.ends
+	}
+	return &s.all[id-1].turn
+}
+
+// AwaitsBodies reports whether a receive could deliver more messages if the caller had their bodies.
+func (m *Machine) AwaitsBodies() bool {
+	unread := m.tenants.unread > 0 || m.groups.unread.first() != 0
+	return unread && m.leasable(1) > 0
+}
+
+// NextUnread returns the unread message that should be read next, and passes the turn to the next tenant or group.
+func (m *Machine) NextUnread() (offset int64, ok bool) {
+	ref := m.firstUnread()
+	if ref == 0 {
+		return 0, false
+	}
+	g := m.window.at(ref).group
+	if m.cfg.FIFO {
+		m.groups.requeue(g)
+	} else {
+		m.tenants.leaveTurns(g)
+		m.tenants.joinTurns(g)
+	}
+	return m.window.offset(m.firstOverflowed(ref)), true
+}
+
+// firstOverflowed returns the first message of the backlog that an unread message has overflowed with, or else that
+// message. A cache that shrinks evicts a backlog from its end, so the message that has waited longest is not the first.
+func (m *Machine) firstOverflowed(ref uint32) uint32 {
+	w := &m.window
+	if !w.at(ref).is(direct) {
+		return ref
+	}
+	for id := ref >> chunkBits; id != 0; id = w.chunks[id].prev {
+		first := uint32(0)
+		c := w.chunks[id]
+		c.each(id, c.live, func(_ int64, other uint32) {
+			if r := w.at(other); first == 0 && r.is(direct) && r.is(missing) && !m.waitsInGroup(other) {
+				first = other
+			}
+		})
+		if first == 0 {
+			break
+		}
+		ref = first
+	}
+	return ref
+}
+
+// firstUnread returns the message that has been unread for longest in the tenant or group whose turn it is, or 0. A noisy
+// tenant has no turn while it has deliverable messages.
+func (m *Machine) firstUnread() uint32 {
+	if m.cfg.FIFO {
+		return m.groups.all[m.groups.unread.first()].messages.first()
+	}
+	s := &m.tenants
+	for id := s.turns.first(); id != 0; id = s.all[id-1].turn.next {
+		if x := &s.all[id-1]; x.in != s.noisy {
+			return x.unread.first()
+		}
+	}
+	return 0
+}
+
+// MissingRun returns the offsets [from, upto) in which the caller lacks all bodies. from is the lowest such message
+// among the unread one at offset and the reach offsets below it.
+func (m *Machine) MissingRun(offset, reach int64) (from, upto int64) {
+	w := &m.window
+	id := w.find(offset) >> chunkBits
+	for w.chunks[id].prev != 0 && w.chunks[id].number<<chunkBits > offset-reach {
+		id = w.chunks[id].prev
+	}
+	count := 0
+	for ended := false; id != 0 && !ended; id = w.chunks[id].next {
+		c := w.chunks[id]
+		c.each(id, c.live, func(at int64, ref uint32) {
+			if ended || at < offset-reach {
+				return
+			}
+			if !c.at(ref & chunkMask).is(missing) {
+				ended = count > 0
+				return
+			}
+			if count == 0 {
+				from = at
+			}
+			count++
+			upto = at + 1
+			ended = count > maxMissingRun
+		})
+	}
+	return from, upto
+}

@@ -1,0 +1,109 @@
+package consumer
+
+import (
+	"context"
+	"time"
+
+	"sqsgate/consumer/internal/bodies"
+	"sqsgate/consumer/internal/fetch"
+)
+
+// Under a read quota, one read can take 8 s. So a receive leases only messages whose bodies are cached, and the owner
+// reads the missing ones in the background, one read at a time.
+
+const (
+	// pinTime is how long the body that a read was for is safe from eviction. It must survive until the next receive.
+	pinTime = 30 * time.Second
+	// reachBytes is how far before an unread message a read may begin: two of the largest responses.
+	reachBytes = 32 << 20
+)
+
+// rereader is the state of those reads.
+type rereader struct {
+	running bool
+	// asked means that a receive has come since the last read began.
+	asked bool
+	// evicted means that a live body has been evicted in this epoch.
+	evicted bool
+	// average is the size of a message in the last response in bytes, or 0.
+	average int64
+	// target is the offset that the running read is for, and pinned that of the last one.
+	target, pinned int64
+	pinnedUntil    int64 // ms
+}
+
+// rereadBodies begins a read if receivers need it and there is room for its response.
+func (ep *epoch) rereadBodies() {
+	r := &ep.rereader
+	if r.running || !ep.machine.AwaitsBodies() {
+		return
+	}
+	needed := r.asked || ep.waits.waiting()
+	room := int64(ep.machine.Deliverable()) <= ep.ahead(max(r.average, ep.average))/2
+	if !needed || !room {
+		return
+	}
+	offset, ok := ep.machine.NextUnread()
+	if !ok {
+		return
+	}
+	from, upto := ep.machine.MissingRun(offset, r.reach())
+	log := ep.keptByOwner()
+	if ep.readaheadIsBehind() {
+		log = log.Paced(ep.client.writeSpeed.Load())
+	}
+	r.running = true
+	r.asked = false
+	r.target = from
+	ep.spawn(func(ctx context.Context) { ep.readMissing(ctx, log, from, upto) })
+}
+
+// pins reports whether the body at an offset must stay cached at now, ms.
+func (r *rereader) pins(now, offset int64) bool {
+	return (r.running && offset == r.target) || (now < r.pinnedUntil && offset == r.pinned)
+}
+
+// reach returns how many offsets before an unread message its read may begin. A new owner has no bodies, and its messages
+// come due in any order. Reads that began at each of them would overlap, so they fill the cache from the front while it has room.
+func (r *rereader) reach() int64 {
+	if r.evicted || r.average == 0 {
+		return 0
+	}
+	return reachBytes / r.average
+}
+
+// readaheadIsBehind reports whether the readahead is waiting for messages that the partition is known to have.
+func (ep *epoch) readaheadIsBehind() bool {
+	return ep.owner.behind() && ep.want() > 0
+}
+
+// readMissing reads from an offset on, until that succeeds or the epoch ends.
+func (ep *epoch) readMissing(ctx context.Context, log fetch.Log, from, upto int64) {
+	retries := retrier{log: ep.log, message: "failed to reread message bodies"}
+	got, err := log.Read(ctx, from, upto)
+	for err != nil {
+		if !retries.failed(ctx, err, nil) {
+			return
+		}
+		got, err = log.Read(ctx, from, upto)
+	}
+	var bytes int64
+	for i := range got.Messages {
+		bytes += bodies.Size(&got.Messages[i])
+	}
+	ep.metrics.rereads.Add(float64(min(upto-from, int64(len(got.Messages)))))
+	if len(got.Messages) == 0 || got.Messages[0].Offset != from {
+		ep.dropRemoved(ctx)
+	}
+	ep.post(event{kind: eventRereadDone, cost: bytes / int64(max(1, len(got.Messages)))})
+}
+
+// rereadDone follows the event with the response. If the topic no longer has the target, a delivery finds that out.
+func (ep *epoch) rereadDone(now, average int64) {
+	r := &ep.rereader
+	r.running = false
+	r.average = average
+	r.pinned = r.target
+	r.pinnedUntil = now + pinTime.Milliseconds()
+	ep.machine.BodyRead(r.target)
+}
