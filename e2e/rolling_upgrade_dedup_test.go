@@ -5,7 +5,9 @@ package e2e
 import (
 	"context"
 	"fmt"
+	"io"
 	"net/http"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -45,6 +47,16 @@ func whileUnavailable[In, Out any](ctx context.Context, request func(context.Con
 func (q *splitQueue) sendID(id string) string {
 	q.t.Helper()
 	return *succeed(whileUnavailable(q.t.Context(), q.SendMessage, sendRequest(q.Queue, id)))(q.t).MessageId
+}
+
+// sendAndDelete passes a new message of each group through an empty queue. The next owner computes the keys of
+// unfinished messages again, so only the ID of a deleted message shows that it understands the journaled keys.
+func (q *splitQueue) sendAndDelete() {
+	q.t.Helper()
+	q.sent = map[string]string{}
+	q.sendToGroups(strconv.Itoa(q.rounds))
+	q.rounds++
+	q.Delete(q.ReceiveAll(splitQueueGroups)...)
 }
 
 // wantDeduplicated repeats each group's first send, which preceded the split, and its last send, unless they are
@@ -116,6 +128,30 @@ func (q *splitQueue) wantCleared(quarter int) {
 	}
 	wantEqual(q.t, "messages with reused IDs in "+q.topic, got, want)
 	q.WantNone(0)
+}
+
+// laterStamp matches the stamp of a send that follows a purge by generation.
+var laterStamp = regexp.MustCompile(`^[0-9a-f]+:[1-9a-f][0-9a-f]*$`)
+
+// wantRaisedGeneration checks the stamps of a new send to each group. Responses do not show whether a purge has raised
+// the generation, because without a fault the purge marks clear the IDs too.
+func (q *splitQueue) wantRaisedGeneration() {
+	q.t.Helper()
+	q.sendToGroups("stamped")
+	reader := openReader(q.t, q.db, q.topic, "stamps")
+	ctx, cancel := context.WithTimeout(q.t.Context(), topicTimeout)
+	defer cancel()
+	for left := splitQueueGroups; left > 0; {
+		m := succeed(reader.ReadMessage(ctx))(q.t)
+		id := strings.TrimSpace(string(succeed(io.ReadAll(m))(q.t)))
+		if !strings.HasSuffix(id, "/stamped") {
+			continue
+		}
+		left--
+		if stamp := m.Metadata["__sqs_stamp"]; !laterStamp.Match(stamp) {
+			q.t.Errorf("the send %s to %s follows a purge, but has the stamp %q", id, q.topic, stamp)
+		}
+	}
 }
 
 // inBackground calls step with 0, 1, 2 and so on until it fails. stop waits for the current call, and returns the

@@ -86,6 +86,7 @@ func testRollingUpgrade(t *testing.T, commit, reason string) {
 	}
 
 	purged := newSplitQueues("purged")
+	emptied := &splitQueue{Queue: a.Create(t, "emptied.fifo", hidden, shards, groupScope), t: t, db: db, topic: "emptied.fifo"}
 	var drained []*splitQueue
 	for i := range 3 {
 		queues := newSplitQueues(fmt.Sprint("split-", i))
@@ -100,7 +101,10 @@ func testRollingUpgrade(t *testing.T, commit, reason string) {
 		for _, q := range queues {
 			q.wantBlocked()
 		}
+		emptied.sendAndDelete()
 		d.upgradeMember(t, i)
+		emptied.wantDeduplicated()
+		emptied.WantNone(0)
 		for _, q := range queues {
 			q.wantBlocked()
 			q.wantDeduplicated()
@@ -120,12 +124,13 @@ func testRollingUpgrade(t *testing.T, commit, reason string) {
 	}
 
 	d.awaitLatestLevel(t)
-	for _, q := range slices.Concat(purged, drained[len(drained)-2:]) {
+	for _, q := range slices.Concat(purged, drained[len(drained)-2:], []*splitQueue{emptied}) {
 		q.wantDeduplicated()
 		q.purge()
 		q.wantCleared(2) // the quarter that was reused last
 		q.wantDeduplicated()
 	}
+	emptied.wantRaisedGeneration()
 
 	stopPurges()
 	sent := stopRetries()
