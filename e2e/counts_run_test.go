@@ -30,8 +30,6 @@ const (
 	smallQueuePause  = 50 * time.Millisecond
 )
 
-var errLacksMessages = errors.New("messages are missing")
-
 // countRun is the deployment of one subtest of TestCounts. Its small queue takes one queue, one partition and
 // one connection of the limits. The client is that of sqsload, which needs little CPU time and never retries.
 type countRun struct {
@@ -88,7 +86,7 @@ func withoutDatabaseQuotas(t testing.TB) *Deployment {
 	return startDeployment(t, &Deployment{split: true, topics: []string{}})
 }
 
-// withoutLimitOnNewIDs starts the embedded server, for a count whose producer IDs take hours on a cluster.
+// withoutLimitOnNewIDs starts the embedded server, for a count whose producer IDs take minutes on a cluster.
 func withoutLimitOnNewIDs(t testing.TB) *Deployment {
 	t.Helper()
 	return newDeployment(t, embedded)
@@ -196,7 +194,7 @@ func drain(conn *sqs.Conn, q sqs.Queue, want []string) error {
 			return err
 		}
 		if len(got) == 0 {
-			return fmt.Errorf("%w: %d of %d in %s", errLacksMessages, len(missing), len(want), q.URL)
+			return fmt.Errorf("messages are missing: %d of %d in %s", len(missing), len(want), q.URL)
 		}
 		for i, m := range got {
 			at := slices.Index(missing, string(m.Body))

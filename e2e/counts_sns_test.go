@@ -4,11 +4,9 @@ package e2e
 
 import (
 	"encoding/json"
-	"errors"
 	"fmt"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/sns"
@@ -114,20 +112,14 @@ func countSubscriptions(r *countRun, values []int) {
 	})
 }
 
-// countNewProducerIDs delivers to every subscription of a topic with one partition, as fast as the limit on new
-// producer IDs allows.
-func countNewProducerIDs(r *countRun, values []int) {
+// countNewProducerIDs delivers to every subscription of a topic with one partition, which needs far more new producer IDs
+// than may be opening at a time.
+func countNewProducerIDs(r *countRun, _ []int) {
 	p := createSNSTopic(r, r.d.SNS(r), "new", withPartitions(1))
 	queues := r.subscribeQueues(p, statedValues(r, "Subscriptions:")[0])
 	p.publish(sns.PublishInput{Message: aws.String("first")})
-	idsTime := time.Duration(len(queues)/values[0]) * time.Second
-	deadline := time.Now().Add(idsTime + countTimeout)
 	r.each("queues drained", len(queues), func(conn *sqs.Conn, i int) error {
-		err := drain(conn, queues[i], []string{"first"})
-		for errors.Is(err, errLacksMessages) && time.Now().Before(deadline) {
-			err = drain(conn, queues[i], []string{"first"})
-		}
-		return err
+		return drain(conn, queues[i], []string{"first"})
 	})
 }
 

@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
+
 	"sqsgate/codec"
 	"sqsgate/gateway"
 	"sqsgate/internal/testsize"
@@ -179,7 +181,7 @@ func TestBacklogOfAPauseDoesNotWaitForSlowQueues(t *testing.T) {
 	})
 }
 
-// The first writes of the new subscriptions exceed the memory for writes, and each of their lanes waits up to 40 s for
+// The first writes of the new subscriptions exceed the memory for writes, and each of their lanes waits up to 36 s for
 // its producer ID. After four small publications, a large one needs the second lane.
 func TestSubscriptionsWaitForProducerIDsWithoutMemory(t *testing.T) {
 	t.Parallel()
@@ -188,6 +190,13 @@ func TestSubscriptionsWaitForProducerIDsWithoutMemory(t *testing.T) {
 		p.pool = func(o *partition.Options) { o.NewIDs = 1 }
 		inBubble(t, p, func(t *testing.T, s *stack) {
 			const crowd = 40
+			s.control.Intercept(func(p topicd.Passing) topicd.Fault {
+				m, _ := p.Message.(*Ydb_Topic.StreamWriteMessage_FromClient)
+				if strings.HasPrefix(m.GetInitRequest().GetProducerId(), "sns/") {
+					return topicd.Fault{Delay: 900 * time.Millisecond}
+				}
+				return topicd.Fault{}
+			})
 			other := s.fanOut("other", nil)
 			s.create("healthy", nil)
 			s.subscribeRaw(other, "healthy")

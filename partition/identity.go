@@ -11,10 +11,24 @@ const numberingStep = 1 << 40
 func (pr *producer) identity() string {
 	pr.mu.Lock()
 	defer pr.mu.Unlock()
-	if pr.named || pr.upgrading || pr.w.topic.pool.newIDs.allow() {
+	if pr.named || pr.upgrading || pr.tryPermit() {
 		return pr.id
 	}
 	return ""
+}
+
+// tryPermit reports whether the producer has obtained a permit to open a session with its ID. mu is held.
+func (pr *producer) tryPermit() (ok bool) {
+	pr.permit, ok = pr.w.topic.pool.newIDs.try()
+	return ok
+}
+
+// finishOpening passes the outcome of an opening to the producer's permit, if it has one.
+func (pr *producer) finishOpening(err error) {
+	pr.mu.Lock()
+	defer pr.mu.Unlock()
+	pr.permit.finish(err)
+	pr.permit = nil
 }
 
 // identify records the producer ID of the new session. No messages are in flight.
@@ -35,9 +49,6 @@ func (pr *producer) identify(id string, last int64) {
 		pool.metrics.anonymous.Inc()
 		return
 	}
-	if !pr.named && last > 0 {
-		pool.newIDs.refund()
-	}
 	pr.named = true
 }
 
@@ -53,7 +64,7 @@ func (pr *producer) sender() string {
 
 // upgrade reports whether the anonymous session should be replaced by one with an ID. mu is held.
 func (pr *producer) upgrade() bool {
-	if !pr.upgrading && pr.w.topic.pool.newIDs.allow() {
+	if !pr.upgrading && pr.tryPermit() {
 		pr.upgrading = true
 		pr.wakeUp()
 	}
@@ -61,7 +72,7 @@ func (pr *producer) upgrade() bool {
 }
 
 // upgradeAfterFailure reports whether an anonymous session has failed, and if so lets the producer use its ID regardless of the
-// rate limit. The status does not matter: a duplicate deduplication ID without a producer ID ends the session with
+// limit on new IDs. The status does not matter: a duplicate deduplication ID without a producer ID ends the session with
 // UNAVAILABLE, as a restart does (YDB, write_session_actor.cpp ProcessWriteResponse).
 func (pr *producer) upgradeAfterFailure(err error) bool {
 	pr.mu.Lock()

@@ -91,8 +91,9 @@ type lane struct {
 	laneID
 	producer string   // empty until the first session
 	names    []string // of the lanes of the partition; set with producer
-	counted  bool     // the ID has passed Options.NewIDs
+	counted  bool     // the ID has passed Options.NewIDs at least once
 	named    bool     // a session has been opened, so the server knows the ID
+	openErr  error    // why the last opening failed, or nil
 	// mark is the highest number known to be stored by this lane. Another writer may have stored more.
 	mark int64
 	// floor is an offset below which the lane has no number above mark.
@@ -120,7 +121,7 @@ func newLane(id laneID) *lane { return &lane{laneID: id, beyondAncestors: math.M
 func (n *lane) run(ctx context.Context, d *destination, tried, write bool) (err error) {
 	session := d.pool.lanes.take(&n.slot)
 	if session == nil {
-		if session, err = n.open(ctx, d, write); err != nil {
+		if session, err = n.open(ctx, d); err != nil {
 			return err
 		}
 	}
@@ -162,21 +163,18 @@ func (n *lane) run(ctx context.Context, d *destination, tried, write bool) (err 
 	return err
 }
 
-// open opens the lane's session, or continues to wait for the opening that an earlier call has left. write is
-// false if the caller only asks what the lane has stored.
-func (n *lane) open(ctx context.Context, d *destination, write bool) (*numberedSession, error) {
+// open opens the lane's session, or continues to wait for the opening that an earlier call has left.
+func (n *lane) open(ctx context.Context, d *destination) (*numberedSession, error) {
 	if n.producer == "" {
 		n.producer = producerID(n.prefix(d.producer), n.keys.part(n.half, 2))
 		n.names = halvesOf(d.producer, n.partition, n.keys)
 	}
-	if !n.counted {
-		if err := d.pool.newIDs.wait(ctx, d.source, d.pool.closing); err != nil {
+	if n.opening == nil {
+		permit, err := n.awaitPermit(ctx, d)
+		if err != nil {
 			return nil, &initError{fmt.Errorf("waiting for the limit on new producer IDs: %w", err)}
 		}
-		n.counted = true
-	}
-	if n.opening == nil {
-		n.opening = d.open(ctx, n.partition, n.producer, n.silences)
+		n.opening = d.open(ctx, n.partition, n.producer, n.silences, permit)
 	}
 	opening := n.opening
 	session, err := opening.wait(ctx, d.pool)
@@ -184,6 +182,7 @@ func (n *lane) open(ctx context.Context, d *destination, write bool) (*numberedS
 		return nil, &initError{err}
 	}
 	n.opening = nil
+	n.openErr = err
 	if err != nil {
 		opening.cancel()
 		if errors.Is(err, ydb.ErrNoResponse) {
@@ -192,12 +191,6 @@ func (n *lane) open(ctx context.Context, d *destination, write bool) (*numberedS
 		return nil, err
 	}
 	session.cancel = opening.cancel
-	// A lane that has never written looks new at every restart. If such questions kept their tokens, the lanes
-	// with a backlog would wait behind them each time.
-	mayBeKnown := session.last > 0 || !write
-	if !n.named && mayBeKnown {
-		d.pool.newIDs.refund()
-	}
 	n.named = true
 	// After an eviction, YDB reports 0 or the number with which an earlier session began.
 	n.evicted = session.last < n.mark
@@ -210,6 +203,25 @@ func (n *lane) open(ctx context.Context, d *destination, write bool) (*numberedS
 	n.mark = max(n.mark, session.last)
 	d.pool.lanes.add(&n.slot, session)
 	return session, nil
+}
+
+// awaitPermit waits for Options.NewIDs, unless the server knows the lane's ID. Only the first wait stops the clock of
+// WithTimeout. A later one follows a failed opening, and a call must report failures in time.
+func (n *lane) awaitPermit(ctx context.Context, d *destination) (permit *idPermit, err error) {
+	if n.named {
+		return permit, nil
+	}
+	if !n.counted {
+		clock := countdownOf(ctx)
+		clock.pause()
+		defer clock.resume()
+	}
+	permit, err = d.pool.newIDs.wait(ctx, d.source, d.pool.closing)
+	n.counted = n.counted || err == nil
+	if err != nil && n.openErr != nil {
+		return nil, fmt.Errorf("%w; last failure: %s", err, n.openErr.Error())
+	}
+	return permit, err
 }
 
 // suspend closes the lane's session, unless a search that continues depends on it. The pool closes such a

@@ -7,7 +7,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"sqsgate/internal/testcheck"
@@ -157,76 +156,5 @@ func TestLaneTimesOutBehindAStalledPartition(t *testing.T) {
 			r.Errorf("%d sessions were opened", n)
 		}
 		r.want(1, 2)
-	})
-}
-
-func TestLanesObeyTheLimitOnNewIDs(t *testing.T) {
-	const writers, perSecond = 100, 5
-	withLanes(t, topicd.Options{Latency: 5 * time.Millisecond}, Options{}, func(r laneRig) {
-		writeAll := func(number int) time.Duration {
-			pool := r.newPool(Options{NewIDs: perSecond})
-			began := time.Now()
-			var running sync.WaitGroup
-			for i := range writers {
-				running.Go(func() {
-					testcheck.Must(r, writeWithin(r.Context(), pool.Lanes(standard.Path, fmt.Sprint("p", i)), inGroup(lowGroup, number)))
-				})
-			}
-			running.Wait()
-			return time.Since(began)
-		}
-		if took := writeAll(1).Round(time.Second); took != (writers-perSecond)/perSecond*time.Second {
-			r.Errorf("the new IDs took %v", took)
-		}
-		if took := writeAll(2); took > time.Second {
-			r.Errorf("the known IDs took %v", took)
-		}
-	})
-}
-
-func TestClosingThePoolEndsTheWaitForAnID(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		l := newIDLimiter(1)
-		closing := make(chan struct{})
-		testcheck.Must(t, l.wait(t.Context(), nil, closing))
-		close(closing)
-		if err := l.wait(t.Context(), nil, closing); !errors.Is(err, context.Canceled) {
-			t.Errorf("got %v", err)
-		}
-	})
-}
-
-func TestSourcesTakeTurnsAtNewIDs(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		l := newIDLimiter(5)
-		crowd := NewSource()
-		var waiting sync.WaitGroup
-		for range 150 {
-			waiting.Go(func() { testcheck.Must(t, l.wait(t.Context(), crowd, nil)) })
-		}
-		synctest.Wait()
-		began := time.Now()
-		testcheck.Must(t, l.wait(t.Context(), NewSource(), nil))
-		if took := time.Since(began); took > 450*time.Millisecond {
-			t.Errorf("another source waited %s, want two tokens' time", took)
-		}
-		waiting.Wait()
-		if took := time.Since(began); took < 29*time.Second {
-			t.Errorf("151 IDs took only %s", took)
-		}
-	})
-}
-
-func TestQuestionsToUnusedLanesKeepNoToken(t *testing.T) {
-	withLanes(t, topicd.Options{Latency: 5 * time.Millisecond}, Options{}, func(r laneRig) {
-		pool := r.newPool(Options{NewIDs: 5})
-		began := time.Now()
-		for i := range 50 {
-			_, err := pool.Lanes(standard.Path, fmt.Sprint("p", i)).Settled(r.Context(), inGroup(lowGroup, 1))
-			testcheck.Must(r, err)
-		}
-		if took := time.Since(began); took > 2*time.Second {
-			r.Errorf("the questions took %v", took)
-		}
 	})
 }

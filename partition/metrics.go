@@ -62,7 +62,7 @@ func newMetrics(r prometheus.Registerer) *metrics {
 			Name: "sqsgate_partition_rerouted_messages_total", Help: "Messages moved to the children of a split partition.",
 		}),
 		anonymous: auto.NewCounter(prometheus.CounterOpts{
-			Name: "sqsgate_partition_anonymous_sessions_total", Help: "Write sessions opened without a producer ID because the rate limit for new IDs was reached.",
+			Name: "sqsgate_partition_anonymous_sessions_total", Help: "Write sessions opened without a producer ID because the limit on new IDs was reached.",
 		}),
 	}
 }

@@ -2,6 +2,8 @@ package partition
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -13,12 +15,13 @@ import (
 )
 
 // The first use of a producer ID costs a cluster a transaction. A process that writes to a thousand new topics
-// registers five IDs a second, a restarted one registers none, and no write waits for other topics' IDs.
+// registers five IDs at a time, a restarted one registers none, and no write waits for other topics' IDs.
 func TestNewProducerIDsAreFew(t *testing.T) {
-	const queues, busy, rate = 1000, 60, 5
+	const queues, busy, limit = 1000, 60, 5
 	synctest.Test(t, func(t *testing.T) {
 		var mu sync.Mutex
-		known, fresh := make(map[string]bool), 0
+		known := make(map[string]bool)
+		registered := make(map[time.Time]int) // every opening takes one round trip, so those in flight began together
 		control := topicd.NewControl()
 		control.Intercept(func(p topicd.Passing) topicd.Fault {
 			m, ok := p.Message.(*Ydb_Topic.StreamWriteMessage_FromClient)
@@ -27,7 +30,7 @@ func TestNewProducerIDsAreFew(t *testing.T) {
 				defer mu.Unlock()
 				if id := init.GetPath() + " " + init.GetProducerId(); init.GetProducerId() != "" && !known[id] {
 					known[id] = true
-					fresh++
+					registered[time.Now()]++
 				}
 				if init.GetPath() == topicNumber(0) {
 					return topicd.Fault{Delay: 4 * time.Second} // slow, but within the limit on init
@@ -35,13 +38,12 @@ func TestNewProducerIDsAreFew(t *testing.T) {
 			}
 			return topicd.Fault{}
 		})
-		topics := embedded(t, topicd.Options{Control: control}, topicNumber(0), 1)
+		topics := embedded(t, topicd.Options{Control: control, Latency: 10 * time.Millisecond}, topicNumber(0), 1)
 		for i := 1; i < queues; i++ {
 			if _, err := topics.CreateTopic(t.Context(), &Ydb_Topic.CreateTopicRequest{Path: topicNumber(i)}); err != nil {
 				t.Fatal(err)
 			}
 		}
-		began := time.Now()
 		write := func(p *Pool, queues, round int) {
 			t.Helper()
 			began := time.Now()
@@ -59,48 +61,28 @@ func TestNewProducerIDsAreFew(t *testing.T) {
 			}
 			writes.Wait()
 		}
-		first, err := New(Options{Topics: topics, Name: "gateway", NewIDs: rate})
+		first, err := New(Options{Topics: topics, Name: "gateway", NewIDs: limit})
 		if err != nil {
 			t.Fatal(err)
 		}
 		write(first, queues, 0)
 		round := 1
-		for ; fresh < busy; round++ { // each topic soon gets its own producer ID
+		for ; round <= busy/limit+2; round++ { // each topic soon gets its own producer ID
 			write(first, busy, round)
-			if most := rate * (2 + int(time.Since(began).Seconds())); fresh > most || round > busy {
-				t.Fatalf("%d new producer ids in %v, want %d at most", fresh, time.Since(began), most)
-			}
-			<-time.After(time.Second)
 		}
 		closePool(t, first)
-		second, err := New(Options{Topics: topics, Name: "gateway", NewIDs: rate})
+		if most := slices.Max(slices.Collect(maps.Values(registered))); most != limit {
+			t.Errorf("%d new producer IDs at a time, want %d", most, limit)
+		}
+		before := len(known)
+		second, err := New(Options{Topics: topics, Name: "gateway", NewIDs: busy})
 		if err != nil {
 			t.Fatal(err)
 		}
 		write(second, busy, round)
 		closePool(t, second)
-		if fresh > busy+rate { // the first IDs of the first round may have gone to other topics
-			t.Errorf("%d producer ids in all, for %d topics", fresh, busy)
-		}
-	})
-}
-
-// A producer ID that the server already knows does not count towards Options.NewIDs.
-func TestKnownProducerIDIsRefunded(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		topics := embedded(t, topicd.Options{}, topicNumber(0), 1)
-		for start, want := range []bool{false, true} { // only the second start finds its ID known
-			p, err := New(Options{Topics: topics, Name: "gateway", NewIDs: 1})
-			if err != nil {
-				t.Fatal(err)
-			}
-			if r := p.Write(t.Context(), Topic{Path: topicNumber(0)}, []Message{message("g", "m")})[0]; r.Err != nil {
-				t.Error(r.Err)
-			}
-			if got := p.newIDs.allow(); got != want {
-				t.Errorf("start %d: a token is left = %v, want %v", start, got, want)
-			}
-			closePool(t, p)
+		if len(known) != before {
+			t.Errorf("a restart has added %d producer IDs", len(known)-before)
 		}
 	})
 }

@@ -3,81 +3,89 @@ package partition
 import (
 	"context"
 	"time"
-
-	"golang.org/x/time/rate"
 )
 
-// idLimiter limits the producer IDs per second that may be new to the server. Only the response to an opening shows
-// whether an ID was known, so every first opening takes a token, and that of a known ID is refunded.
-type idLimiter struct {
-	tokens   *rate.Limiter
-	first    chan struct{} // full while a lane waits for the next token; the other lanes wait to fill it
-	refunded chan struct{} // wakes that lane
-}
+const (
+	// permitTime is the longest that an opening keeps its permit. A slower opening usually waits for the write quota
+	// of its partition, which must not delay the openings to other partitions.
+	permitTime = time.Second
+	// sourcePermits is how many permits the lanes of one Source may hold or wait for in the pool's queue.
+	sourcePermits = 32
+)
 
-// newIDLimiter returns a limiter. 0 means unlimited.
-func newIDLimiter(perSecond int) *idLimiter {
-	l := &idLimiter{tokens: rate.NewLimiter(rate.Inf, 0), first: make(chan struct{}, 1), refunded: make(chan struct{}, 1)}
-	if perSecond > 0 {
-		l.tokens = rate.NewLimiter(rate.Limit(perSecond), perSecond)
-	}
-	return l
-}
-
-// allow takes a token if there is one.
-func (l *idLimiter) allow() bool { return l.tokens.Allow() }
-
-// Source is what many writers write for, such as an SNS topic. Its lanes share one place in the queue for new
-// producer IDs, so that they do not delay the lanes of others.
+// Source is what many writers write for, such as an SNS topic. Its lanes take at most 32 of the openings that
+// Options.NewIDs allows, so that the lanes of others do not wait behind all of them.
 type Source struct {
-	place chan struct{} // full while one of its lanes is in that queue
+	permits chan struct{} // one element for each of its lanes that has a permit or is in the pool's queue
 }
 
 // NewSource returns a Source for [Lanes.WriteFor].
-func NewSource() *Source { return &Source{place: make(chan struct{}, 1)} }
+func NewSource() *Source { return &Source{permits: make(chan struct{}, sourcePermits)} }
 
-// wait takes a token for a lane, which cannot write without its ID. Lanes get tokens in the order of their arrival, but
-// sources take turns. source may be nil. Lanes reserve no token, because a refund must shorten their wait.
-func (l *idLimiter) wait(ctx context.Context, source *Source, closing <-chan struct{}) error {
-	if len(l.first) == 0 && l.allow() {
-		return nil
-	}
-	clock := countdownOf(ctx)
-	clock.pause()
-	defer clock.resume()
-	if source != nil {
-		select {
-		case source.place <- struct{}{}:
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		}
-		defer func() { <-source.place }()
+// idLimiter limits the openings in flight whose producer ID may be new to the server. It has one element for each
+// permit in use. A capacity of 0 means unlimited, and all its permits are nil. See ADR 25.
+type idLimiter chan struct{}
+
+// try returns a permit if one is free and no lane waits for it.
+func (l idLimiter) try() (permit *idPermit, ok bool) {
+	if cap(l) == 0 {
+		return nil, true
 	}
 	select {
-	case l.first <- struct{}{}:
-	case <-ctx.Done():
-		return context.Cause(ctx)
+	case l <- struct{}{}:
+		return newIDPermit(l), true
+	default:
+		return nil, false
 	}
-	defer func() { <-l.first }()
-	for !l.allow() {
-		seconds := (1 - l.tokens.Tokens()) / float64(l.tokens.Limit())
-		select {
-		case <-time.After(max(time.Millisecond, time.Duration(seconds*float64(time.Second)))):
-		case <-l.refunded:
-		case <-closing:
-			return context.Canceled
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		}
-	}
-	return nil
 }
 
-// refund returns the token of an ID that the server knew.
-func (l *idLimiter) refund() {
-	l.tokens.AllowN(time.Now(), -1) // Reservation.Cancel cannot do that this late.
-	select {
-	case l.refunded <- struct{}{}:
-	default:
+// wait returns a permit for a lane, which cannot write without its ID. source may be nil.
+func (l idLimiter) wait(ctx context.Context, source *Source, closing <-chan struct{}) (permit *idPermit, err error) {
+	if cap(l) == 0 {
+		return permit, nil
+	}
+	limits := []chan struct{}{l}
+	if source != nil {
+		limits = []chan struct{}{source.permits, l}
+	}
+	for i, limit := range limits {
+		select {
+		case limit <- struct{}{}:
+			continue
+		case <-closing:
+			err = context.Canceled
+		case <-ctx.Done():
+			err = context.Cause(ctx)
+		}
+		leave(limits[:i])
+		return nil, err
+	}
+	return newIDPermit(limits...), nil
+}
+
+// idPermit allows one opening. It is freed by finish, or else after permitTime.
+type idPermit struct {
+	limits []chan struct{} // it has an element in each
+	expiry *time.Timer
+}
+
+func newIDPermit(limits ...chan struct{}) *idPermit {
+	return &idPermit{limits: limits, expiry: time.AfterFunc(permitTime, func() { leave(limits) })}
+}
+
+// finish takes the outcome of the opening. After an overload the permit stays in use until it expires, which slows
+// the openings down as far as the server rejects them. A nil permit is ignored.
+func (p *idPermit) finish(err error) {
+	if p == nil || overloaded(err) {
+		return
+	}
+	if p.expiry.Stop() {
+		leave(p.limits)
+	}
+}
+
+func leave(limits []chan struct{}) {
+	for _, limit := range limits {
+		<-limit
 	}
 }

@@ -30,12 +30,13 @@ type numberedSession struct {
 }
 
 // open starts to open a session, which ends any earlier one with the same producer ID. silences is as for
-// writeAll, because an opening waits for the write quota too.
-func (d *destination) open(ctx context.Context, partition int64, producer string, silences int) *detached[*numberedSession] {
+// writeAll, because an opening waits for the write quota too. permit may be nil.
+func (d *destination) open(ctx context.Context, partition int64, producer string, silences int, permit *idPermit) *detached[*numberedSession] {
 	limit := ydb.ResponseTimeout << min(silences, maxDoublings)
 	t := d.pool.topic(d.path)
 	return detach(ctx, func(ctx context.Context) (*numberedSession, error) {
 		stream, last, err := t.openStream(ctx, limit, partition, producer)
+		permit.finish(err)
 		if err != nil {
 			return nil, err
 		}

@@ -18,7 +18,8 @@ type Options struct {
 	// restarts, the server already knows the producer IDs; a YDB cluster needs a transaction to
 	// register each new one. If it is empty, every start uses new IDs.
 	Name string
-	// NewIDs limits the producer IDs per second that may be new to the server. Producers above the
+	// NewIDs limits the openings in flight whose producer ID may be new to the server. An opening counts
+	// for at most a second, and for the whole second if the server reports overload. Producers above the
 	// limit write without an ID until they get one, and lanes wait. 0 means unlimited.
 	NewIDs int
 	// Producers is the maximum number of write sessions per partition. The default is 8.

@@ -31,7 +31,7 @@ type Pool struct {
 	metrics *metrics
 	// process makes producer IDs unique per gateway. It is Options.Name or a random string.
 	process string
-	newIDs  *idLimiter
+	newIDs  idLimiter
 	lanes   laneSessions
 	ended   repeats.Line // the statuses with which sessions have ended
 
@@ -59,7 +59,7 @@ func New(opts Options) (*Pool, error) {
 		abort:   make(chan struct{}),
 		running: newActivity(),
 		byPath:  make(map[string]*topic),
-		newIDs:  newIDLimiter(opts.NewIDs),
+		newIDs:  make(idLimiter, opts.NewIDs),
 		lanes:   laneSessions{limit: opts.LaneSessions, idleTimeout: opts.IdleTimeout},
 	}
 	if opts.Registerer != nil {

@@ -55,6 +55,7 @@ type producer struct {
 	// anonymous is set if the messages in flight were sent without a producer ID. upgrading is set
 	// if the session will be replaced by one with an ID once nothing is in flight.
 	anonymous, upgrading bool
+	permit               *idPermit // for the next opening; may be nil
 
 	// Owned by the run goroutine.
 	id          string

@@ -40,6 +40,7 @@ func (pr *producer) session(ctx context.Context) error {
 		limit += maxQuotaGrace
 	}
 	stream, last, err := pr.w.topic.openStream(ctx, limit, pr.w.id, id)
+	pr.finishOpening(err)
 	pr.slowOpening = errors.Is(err, ydb.ErrNoResponse)
 	if err != nil {
 		return err

@@ -100,7 +100,7 @@ func TestPacedSessionIsNotSilent(t *testing.T) {
 func TestSilentAnonymousSessionIsNotRepeated(t *testing.T) {
 	withRig(t, true, 1, 1, func(r *rig, _ *Pool) {
 		p := r.pool(Options{NewIDs: 1})
-		p.newIDs.tokens.SetBurst(0) // no producer gets an ID
+		p.newIDs <- struct{}{} // no producer gets an ID
 		r.mustSend(p, 100, 0)
 		r.control.Silence("StreamWrite", standard.Path)
 		if o := r.send(p, 100, "g")[0]; !errors.Is(o.Err, ErrUnavailable) || !errors.Is(o.Err, ydb.ErrNoResponse) {

@@ -7,8 +7,9 @@ import (
 )
 
 // WithTimeout is context.WithTimeout for the calls of Lanes and Sequences. Its clock stops while one of their lanes
-// waits for its turn: for room in the window of a partition that is storing other messages, or for the limit on new
-// producer IDs. The context has no deadline; when the time is up, its cause is context.DeadlineExceeded.
+// waits for its turn: for room in the window of a partition that is storing other messages, or for its first
+// opening under Options.NewIDs. The context has no deadline; when the time is up, its cause is
+// context.DeadlineExceeded.
 func WithTimeout(ctx context.Context, timeout time.Duration) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	c := &countdown{left: timeout, resumed: time.Now()}

@@ -155,13 +155,13 @@ func (p *gatewayProcess) writerName() string {
 	return host + "/" + p.address()
 }
 
-// newProducerIDs returns how many new producer IDs may be used per second. Each costs a transaction
-// on a YDB cluster. The embedded server needs no limit.
+// newProducerIDs returns how many sessions with a new producer ID may be opening at a time. Each costs
+// a transaction on a YDB cluster. The embedded server needs no limit.
 func (p *gatewayProcess) newProducerIDs() int {
 	if p.cfg.Embedded() {
 		return 0
 	}
-	return 5
+	return 64 // twice what one SNS topic can take
 }
 
 // changeFrom parses --change-settings-from. It returns nil if the flag is not set.

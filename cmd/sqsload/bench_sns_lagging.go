@@ -20,12 +20,13 @@ const (
 	splitTimeTarget      = 1.2
 	restartSecondsTarget = 3
 	behindSecondsTarget  = 2
+	startSecondsTarget   = 10
 )
 
 // lagging measures subscriptions whose queues limit the deliveries. The workloads wait for quotas and
 // not for cores, so each runs once.
 func (c *benchCommand) lagging(ctx context.Context, b *report.Bench) error {
-	for _, workload := range []func(context.Context, *report.Bench) error{c.laggingSpeeds, c.laggingSplits, c.laggingPauses} {
+	for _, workload := range []func(context.Context, *report.Bench) error{c.laggingSpeeds, c.laggingSplits, c.laggingPauses, c.laggingStart} {
 		if err := workload(ctx, b); err != nil {
 			return err
 		}
@@ -81,22 +82,41 @@ func (c *benchCommand) laggingSplits(ctx context.Context, b *report.Bench) error
 	return nil
 }
 
-func (c *benchCommand) laggingPauses(ctx context.Context, b *report.Bench) (err error) {
-	topics, err := process.StartTopicd(ctx, c.Server, c.dataRoot(), quotaEnforced)
+func (c *benchCommand) laggingPauses(ctx context.Context, b *report.Bench) error {
+	return c.withSeparateTopicd(ctx, func(topics, gateway *process.Server) error {
+		behind, err := lagging.BehindAfterPauses(ctx, topics, gateway)
+		if err != nil {
+			return fmt.Errorf("pauses of the topic server: %w", err)
+		}
+		name := fmt.Sprintf("healthy subscription beside %d slow ones: seconds behind after a pause", lagging.SlowQueues)
+		b.AddLagging(report.QuotaRow{Name: name, Measured: behind.Seconds(), AtMost: behindSecondsTarget})
+		return nil
+	})
+}
+
+// laggingStart needs a separate topic server, because a gateway does not limit new producer IDs on the embedded one.
+func (c *benchCommand) laggingStart(ctx context.Context, b *report.Bench) error {
+	return c.withSeparateTopicd(ctx, func(_, gateway *process.Server) error {
+		took, err := lagging.FirstDeliveries(ctx, gateway)
+		if err != nil {
+			return fmt.Errorf("new subscriptions: %w", err)
+		}
+		name := fmt.Sprintf("%d new subscriptions: seconds until the last delivery", lagging.NewSubscriptions)
+		b.AddLagging(report.QuotaRow{Name: name, Measured: took.Seconds(), AtMost: startSecondsTarget})
+		return nil
+	}, cloudProfile, latencyFlag(roundTripLatency))
+}
+
+// withSeparateTopicd runs a gateway in front of a separate topic server, which enforces write quotas and gets the flags.
+func (c *benchCommand) withSeparateTopicd(ctx context.Context, use func(topics, gateway *process.Server) error, flags ...string) (err error) {
+	topics, err := process.StartTopicd(ctx, c.Server, c.dataRoot(), append(flags, quotaEnforced)...)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, topics.Close()) }()
-	gateway, err := topics.StartGateway(ctx, "--peer-session-timeout=10s") // the session must survive the pauses
+	gateway, err := topics.StartGateway(ctx, "--peer-session-timeout=10s") // the session must survive pauses of the server
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, gateway.Close()) }()
-	behind, err := lagging.BehindAfterPauses(ctx, topics, gateway)
-	if err != nil {
-		return fmt.Errorf("pauses of the topic server: %w", err)
-	}
-	name := fmt.Sprintf("healthy subscription beside %d slow ones: seconds behind after a pause", lagging.SlowQueues)
-	b.AddLagging(report.QuotaRow{Name: name, Measured: behind.Seconds(), AtMost: behindSecondsTarget})
-	return nil
+	return errors.Join(use(topics, gateway), gateway.Close())
 }
