@@ -65,7 +65,13 @@ func (q *Queue) summarize(ctx context.Context, described []Offsets) (summary, er
 	if err != nil {
 		return summary{}, ErrUnavailable
 	}
-	for id, p := range partitions { // The description may be older than what this process knows.
+	// The description may be older than what this process knows.
+	for _, o := range owners {
+		if partitions[o.partition] == nil {
+			partitions[o.partition] = &PartitionOverview{ID: o.partition}
+		}
+	}
+	for id, p := range partitions {
 		placed, o, _ := q.assignment.lookup(id)
 		p.Committed = max(p.Committed, placed.Committed)
 		if o != nil {
@@ -92,7 +98,7 @@ func (q *Queue) sum(ctx context.Context, owners []*owner, partitions map[int64]*
 	s := newSummary(q.rules)
 	tallies := make(map[int64]*tally, len(owners))
 	for _, o := range owners {
-		tallies[o.partition] = o.count(cmp.Or(partitions[o.partition], new(PartitionOverview)))
+		tallies[o.partition] = o.count(partitions[o.partition])
 	}
 	for id, t := range tallies {
 		if !t.wait(ctx) {

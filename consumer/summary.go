@@ -40,8 +40,8 @@ func (c *Consumer) Counts(ctx context.Context, spec Spec) (Counts, error) {
 	return c.CountsAt(ctx, spec, nil)
 }
 
-// CountsAt is Counts for a caller that has just got the shard's offsets from [Consumer.Offsets]. It
-// describes the topic only if there are none.
+// CountsAt is Counts for a caller that has got the shard's offsets from [Consumer.Offsets]. It can miss
+// the messages beyond their ends. It describes the topic only if there are no offsets.
 func (c *Consumer) CountsAt(ctx context.Context, spec Spec, described []Offsets) (Counts, error) {
 	q, closed := c.lookUp(&spec)
 	if q != nil {

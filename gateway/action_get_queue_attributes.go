@@ -31,7 +31,7 @@ func (s *Server) getQueueAttributes(ctx context.Context, c *call, r *api.GetQueu
 	add(api.AttrCreated, strconv.FormatInt(q.Created, 10))
 	add(api.AttrModified, strconv.FormatInt(max(q.Modified, q.Created), 10))
 	if want.Has(api.AttrVisible) || want.Has(api.AttrNotVisible) || want.Has(api.AttrDelayed) {
-		counts, err := s.broker.Counts(ctx, q)
+		counts, err := s.broker.RecentCounts(ctx, q)
 		if err != nil {
 			return nil, err
 		}

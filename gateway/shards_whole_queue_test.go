@@ -97,6 +97,8 @@ func TestShardsShareDescriptions(t *testing.T) {
 		if n := calls.Swap(0); n > 4 {
 			t.Errorf("opening and counting took %d calls", n)
 		}
+		elapse(t, countsLag)
+		calls.Store(0)
 		s.call("GetQueueAttributes", counts)
 		if n := calls.Load(); n != 1 {
 			t.Errorf("counting took %d calls", n)
@@ -141,7 +143,7 @@ func TestOperationsSeeEarlierPublications(t *testing.T) {
 			m.count(q, visibleCount)
 			topic := publisher.fanOut(name+"-topic", nil)
 			publisher.subscribeRaw(topic, name)
-			elapse(t, time.Second)
+			elapse(t, countsLag)
 			publisher.writeBodies(topic, "x")
 			return q
 		}

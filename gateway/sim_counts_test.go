@@ -56,7 +56,7 @@ func (h *history) checkCounts(wrong func(*message, string, ...any)) {
 			if !m.hasDelete(func(a *ask) bool { return a.verdict == done && a.over(c.from) }) {
 				most++
 			}
-			if m.storedBefore(c.from) && !m.hasDelete(func(a *ask) bool { return a.verdict != rejected && a.from.n < c.to.n }) {
+			if h.mustCount(c, m) && !m.hasDelete(func(a *ask) bool { return a.verdict != rejected && a.from.n < c.to.n }) {
 				least++
 			}
 		}
@@ -68,12 +68,18 @@ func (h *history) checkCounts(wrong func(*message, string, ...any)) {
 	}
 }
 
-// storedBefore reports whether the message had certainly been stored in its queue.
-func (m *message) storedBefore(i instant) bool {
-	if !m.published && m.send.verdict == done && m.send.over(i) {
+// mustCount reports whether the message had certainly been stored in its queue, and the count may not miss it.
+func (h *history) mustCount(c *counts, m *message) bool {
+	recent := func(a *ask) bool { return c.from.at.Sub(a.to.at) < countsLag }
+	acknowledged := !m.published && m.send.verdict == done && m.send.over(c.from)
+	if acknowledged && !laggingCounts.covers(m.send.process != c.process && recent(&m.send)) {
 		return true
 	}
-	return slices.ContainsFunc(m.got, func(d *delivery) bool { return d.over(i) })
+	// The owner that delivered a message has loaded it, so only a former owner can miss it.
+	troubled := h.troubled(c.from.at, c.to.at)
+	return slices.ContainsFunc(m.got, func(d *delivery) bool {
+		return d.over(c.from) && !laggingCounts.covers(troubled && recent(d.ask))
+	})
 }
 
 // wantCounts checks the counts of a queue at every gateway.

@@ -24,6 +24,8 @@ const (
 	lostForward exemption = "A failover can also lose the response of a queue's owner to another gateway."
 	// While there are faults, the counts of a queue have only a lower bound.
 	estimatedCounts exemption = "While a partition is being reopened or cannot be served, all its uncommitted messages count as visible, even deleted ones."
+	// A count may miss a message that another process has acknowledged less than countsLag earlier.
+	laggingCounts exemption = "Any other message can be missing for up to five seconds after it is stored."
 	// On seeds with faults, the numbers of dropped and expired publications have only a lower bound.
 	recountedOutcomes exemption = "After a crash or a failover, the outcome counters can count a publication again."
 	// While there are faults, two responses to one deduplication ID may differ.
@@ -47,7 +49,7 @@ func TestExemptionsAreDocumented(t *testing.T) {
 	page, err := os.ReadFile("../docs/guarantees.md")
 	testcheck.Must(t, err)
 	text := strings.Join(strings.Fields(string(page)), " ")
-	for _, e := range []exemption{mayTakeEffect, lostReceive, lostForward, estimatedCounts, recountedOutcomes, ownMessageID, stalledAcrossPurge, missedPurge, twoGroups, forgottenIDs, forgottenHandles} {
+	for _, e := range []exemption{mayTakeEffect, lostReceive, lostForward, estimatedCounts, laggingCounts, recountedOutcomes, ownMessageID, stalledAcrossPurge, missedPurge, twoGroups, forgottenIDs, forgottenHandles} {
 		if !strings.Contains(text, string(e)) {
 			t.Errorf("docs/guarantees.md does not say %q", e)
 		}

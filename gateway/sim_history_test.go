@@ -50,7 +50,8 @@ const (
 
 // ask is a request.
 type ask struct {
-	at       string // the gateway
+	at       string       // the gateway
+	process  *fleetMember // the gateway's process, if known
 	from, to instant
 	verdict  verdict
 }

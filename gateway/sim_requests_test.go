@@ -70,6 +70,9 @@ const simHang = 36 * time.Second
 // exchangeAt sends a request to a gateway, records its verdict in a, and returns the response's body.
 func (w *simulation) exchangeAt(ctx context.Context, m *fleetMember, a *ask, action string, request *http.Request) []byte {
 	w.h.begin(a, m.name)
+	w.h.mu.Lock()
+	a.process = m
+	w.h.mu.Unlock()
 	limited, cancel := context.WithTimeout(ctx, simHang)
 	defer cancel()
 	got, err := m.send(limited, request)

@@ -136,6 +136,9 @@ type Sent struct {
 	MessageID      string `msg:"i,omitempty"`
 	SequenceNumber string `msg:"s,omitempty"`
 	Err            *Error `msg:"e,omitempty"`
+	// Partition holds the message, and End is the offset after it. End is 0 if the owner does not report them.
+	Partition int64 `msg:"p,omitempty"`
+	End       int64 `msg:"n,omitempty"`
 }
 
 // Received is the wire form of consumer.Received.

@@ -1891,8 +1891,8 @@ func (z *Selection) Msgsize() (s int) {
 func (z *Sent) MarshalMsg(b []byte) (o []byte, err error) {
 	o = msgp.Require(b, z.Msgsize())
 	// check for omitted fields
-	zb0001Len := uint32(3)
-	var zb0001Mask uint8 /* 3 bits */
+	zb0001Len := uint32(5)
+	var zb0001Mask uint8 /* 5 bits */
 	_ = zb0001Mask
 	if z.MessageID == "" {
 		zb0001Len--
@@ -1905,6 +1905,14 @@ func (z *Sent) MarshalMsg(b []byte) (o []byte, err error) {
 	if z.Err == nil {
 		zb0001Len--
 		zb0001Mask |= 0x4
+	}
+	if z.Partition == 0 {
+		zb0001Len--
+		zb0001Mask |= 0x8
+	}
+	if z.End == 0 {
+		zb0001Len--
+		zb0001Mask |= 0x10
 	}
 	// variable map header, size zb0001Len
 	o = append(o, 0x80|uint8(zb0001Len))
@@ -1935,6 +1943,16 @@ func (z *Sent) MarshalMsg(b []byte) (o []byte, err error) {
 				o = append(o, 0xa1, 0x74)
 				o = msgp.AppendString(o, z.Err.Text)
 			}
+		}
+		if (zb0001Mask & 0x8) == 0 { // if not omitted
+			// string "p"
+			o = append(o, 0xa1, 0x70)
+			o = msgp.AppendInt64(o, z.Partition)
+		}
+		if (zb0001Mask & 0x10) == 0 { // if not omitted
+			// string "n"
+			o = append(o, 0xa1, 0x6e)
+			o = msgp.AppendInt64(o, z.End)
 		}
 	}
 	return
@@ -2016,6 +2034,18 @@ func (z *Sent) UnmarshalMsg(bts []byte) (o []byte, err error) {
 					}
 				}
 			}
+		case "p":
+			z.Partition, bts, err = msgp.ReadInt64Bytes(bts)
+			if err != nil {
+				err = msgp.WrapError(err, "Partition")
+				return
+			}
+		case "n":
+			z.End, bts, err = msgp.ReadInt64Bytes(bts)
+			if err != nil {
+				err = msgp.WrapError(err, "End")
+				return
+			}
 		default:
 			bts, err = msgp.Skip(bts)
 			if err != nil {
@@ -2036,6 +2066,7 @@ func (z *Sent) Msgsize() (s int) {
 	} else {
 		s += 1 + 2 + msgp.IntSize + 2 + msgp.StringPrefixSize + len(z.Err.Text)
 	}
+	s += 2 + msgp.Int64Size + 2 + msgp.Int64Size
 	return
 }
 

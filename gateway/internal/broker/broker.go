@@ -40,7 +40,7 @@ type Broker struct {
 	opts            Options
 	queues          queueCache
 	purged, deleted *cooldown
-	recent          recentWrites // by the path of the topic
+	recent          recentWrites // by Queue.topicKey
 	published       recentWrites // by the catalog name of the SNS topic
 	subscribed      subscriptionIndex
 	stamps          stamper

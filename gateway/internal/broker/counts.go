@@ -2,28 +2,82 @@ package broker
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"sqsgate/consumer"
 	"sqsgate/gateway/forward"
 )
 
-// sharedDescribeTimeout bounds the description that the shards of a count share.
+// sharedDescribeTimeout bounds the description that a gateway passes to the owners with a count.
 const sharedDescribeTimeout = 2 * time.Second
 
-// Counts returns the numbers of messages. Unlike Depth, it may open the queue.
+// describedOffsets is the offsets of a queue's partitions. It is immutable.
+type describedOffsets struct {
+	began   time.Time // The offsets include every write that was acknowledged earlier.
+	offsets []forward.Offsets
+}
+
+// Counts returns the numbers of messages, with those of all writers. Unlike Depth, it may open the queue.
 func (b *Broker) Counts(ctx context.Context, q *Queue) (consumer.Counts, error) {
 	b.AwaitPublications(ctx, q)
 	return b.counts(ctx, q)
 }
 
-func (b *Broker) counts(ctx context.Context, q *Queue) (consumer.Counts, error) {
-	var described []forward.Offsets
-	if q.sharding != nil {
-		describing, cancel := context.WithTimeout(ctx, sharedDescribeTimeout)
-		described, _ = b.describe(describing, q) // Otherwise each owner describes the topic, or reports the cause.
-		cancel()
+// RecentCounts is Counts for clients that poll. It reuses a description of the topic for up to recentFor.
+// It can therefore miss messages of that age, unless they were sent or published through this gateway.
+func (b *Broker) RecentCounts(ctx context.Context, q *Queue) (consumer.Counts, error) {
+	if last := q.described.Load(); last != nil && b.recent.hasAllSince(last.began) {
+		b.awaitOwnPublications(ctx, q)
+		offsets, ok := withWrites(last.offsets, b.recent.of(q.topicKey))
+		if ok && b.recent.hasAllSince(last.began) { // The writes may have expired during the wait.
+			return b.countsAt(ctx, q, offsets)
+		}
 	}
+	began := time.Now()
+	b.AwaitPublications(ctx, q)
+	offsets := b.describeForCount(ctx, q)
+	if len(offsets) > 0 {
+		q.described.Store(&describedOffsets{began: began, offsets: offsets})
+	}
+	return b.countsAt(ctx, q, offsets)
+}
+
+// withWrites returns a copy of described whose ends include the writes. It returns false if a write
+// went to a partition that is newer than the description.
+func withWrites(described []forward.Offsets, writes []forward.Written) ([]forward.Offsets, bool) {
+	ends := offsets(writes)
+	raised := slices.Clone(described)
+	newest := int64(0)
+	for i := range raised {
+		p := &raised[i]
+		newest = max(newest, p.Partition)
+		if offset, ok := ends[p.Partition]; ok {
+			p.End = max(p.End, offset+1)
+		}
+	}
+	// Partition IDs only grow, so a lower one that is not described has been removed.
+	isNewer := func(w forward.Written) bool { return w.Partition > newest }
+	return raised, !slices.ContainsFunc(writes, isNewer)
+}
+
+func (b *Broker) counts(ctx context.Context, q *Queue) (consumer.Counts, error) {
+	if q.sharding == nil {
+		return b.countsAt(ctx, q, nil)
+	}
+	return b.countsAt(ctx, q, b.describeForCount(ctx, q))
+}
+
+// describeForCount returns nil after an error. Each owner then describes the topic, or reports the cause.
+func (b *Broker) describeForCount(ctx context.Context, q *Queue) []forward.Offsets {
+	ctx, cancel := context.WithTimeout(ctx, sharedDescribeTimeout)
+	defer cancel()
+	described, _ := b.describe(ctx, q)
+	return described
+}
+
+// countsAt asks the owner of each shard to count its messages up to at least the described ends.
+func (b *Broker) countsAt(ctx context.Context, q *Queue, described []forward.Offsets) (consumer.Counts, error) {
 	shards := eachShard(q, func(s *Queue) outcome {
 		return b.dispatch(ctx, s, &operation{kind: opCounts, offsets: offsetsOf(s, described)})
 	})

@@ -57,6 +57,32 @@ func (b *Broker) noteDeliveries(q *Queue, o *outcome) bool {
 // the caller's next operation finds it like a message that was sent. It does not wait for a subscription
 // that is failing, or for longer than publicationsTimeout.
 func (b *Broker) AwaitPublications(ctx context.Context, q *Queue) {
+	b.awaitTopics(ctx, q, b.unfinishedPublications)
+}
+
+// awaitOwnPublications is AwaitPublications for the recent publications through this gateway. It describes no topic.
+func (b *Broker) awaitOwnPublications(ctx context.Context, q *Queue) {
+	b.awaitTopics(ctx, q, func(_ context.Context, source *Queue) ([]forward.Written, error) {
+		return b.published.of(source.Name), nil
+	})
+}
+
+// listPublications returns the last publication to wait for in each partition of an SNS topic.
+type listPublications func(ctx context.Context, source *Queue) ([]forward.Written, error)
+
+// unfinishedPublications is the listPublications of all gateways.
+func (b *Broker) unfinishedPublications(ctx context.Context, source *Queue) (last []forward.Written, err error) {
+	described, err := b.describe(ctx, source)
+	for _, p := range described {
+		if p.End > max(p.Start, p.Committed) {
+			last = append(last, forward.Written{Partition: p.Partition, Offset: p.End - 1})
+		}
+	}
+	return last, err
+}
+
+// awaitTopics runs awaitTopic for each topic that a queue is subscribed to.
+func (b *Broker) awaitTopics(ctx context.Context, q *Queue, list listPublications) {
 	subscribed := b.subscribed.topicsOf(b.Catalog, q.Name)
 	if len(subscribed) == 0 {
 		return
@@ -69,13 +95,13 @@ func (b *Broker) AwaitPublications(ctx context.Context, q *Queue) {
 		if ctx.Err() != nil {
 			break
 		}
-		g.Go(func() error { return b.awaitTopic(ctx, q, topic) })
+		g.Go(func() error { return b.awaitTopic(ctx, q, topic, list) })
 	}
 	_ = g.Wait() // The operation runs anyway, and misses only what has not been delivered.
 }
 
-// awaitTopic waits until a queue's subscription has finished the publications that a topic has now.
-func (b *Broker) awaitTopic(ctx context.Context, q *Queue, topic string) error {
+// awaitTopic waits until a queue's subscription has finished the listed publications of a topic.
+func (b *Broker) awaitTopic(ctx context.Context, q *Queue, topic string, list listPublications) error {
 	subscription, ok := b.Topics.CursorOf(topic, q.Name)
 	if !ok {
 		return nil
@@ -84,16 +110,11 @@ func (b *Broker) awaitTopic(ctx context.Context, q *Queue, topic string) error {
 	if err != nil {
 		return err
 	}
-	described, err := b.describe(ctx, source)
+	published, err := list(ctx, source)
 	if err != nil {
 		return err
 	}
-	op := &operation{kind: opReport, target: subscription}
-	for _, p := range described {
-		if p.End > max(p.Start, p.Committed) {
-			op.published = append(op.published, forward.Written{Partition: p.Partition, Offset: p.End - 1})
-		}
-	}
+	op := &operation{kind: opReport, target: subscription, published: published}
 	for len(op.published) > 0 && ctx.Err() == nil {
 		o := b.report(ctx, topic, op)
 		b.noteDeliveries(q, &o)

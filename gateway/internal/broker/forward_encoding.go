@@ -102,7 +102,7 @@ func (b *Broker) ownWrites(q *Queue, op *operation) []forward.Written {
 	}
 	switch op.kind.describe().readsOwnWrites {
 	case recentSends:
-		return b.recent.of(q.Topic)
+		return b.recent.of(q.topicKey)
 	case recentPublications:
 		return slices.Concat(op.published, b.published.of(q.Name))
 	case noWrites:
@@ -176,7 +176,7 @@ func (o *outcome) wire() *forward.Outcome {
 		})
 	}
 	for _, m := range o.sent {
-		w.Sent = append(w.Sent, forward.Sent{MessageID: m.MessageID, SequenceNumber: m.SequenceNumber, Err: encodeError(m.Err)})
+		w.Sent = append(w.Sent, forward.Sent{MessageID: m.MessageID, SequenceNumber: m.SequenceNumber, Err: encodeError(m.Err), Partition: m.partition, End: m.end})
 	}
 	return w
 }
@@ -215,7 +215,7 @@ func (a *attempt) decode(data []byte) (o outcome, err error) {
 		})
 	}
 	for _, m := range w.Sent {
-		o.sent = append(o.sent, Sent{MessageID: m.MessageID, SequenceNumber: m.SequenceNumber, Err: decodeError(m.Err)})
+		o.sent = append(o.sent, Sent{MessageID: m.MessageID, SequenceNumber: m.SequenceNumber, Err: decodeError(m.Err), partition: m.Partition, end: m.End})
 	}
 	return o, nil
 }

@@ -108,6 +108,7 @@ func goldenExchanges() []exchange {
 		{"counts", operation{kind: opCounts}, outcome{depth: consumer.Depth{Counts: counts}}},
 		{"depth", operation{kind: opDepth}, outcome{depth: consumer.Depth{Counts: counts, Oldest: at, Written: 4}}},
 		{"send", operation{kind: opSend, messages: []codec.Message{sent, sent}}, outcome{sent: []Sent{{MessageID: "id", SequenceNumber: "1"}, {Err: consumer.ErrThrottled}}}},
+		{"send with position", operation{kind: opSend, messages: []codec.Message{sent}}, outcome{sent: []Sent{{MessageID: "id", SequenceNumber: "1", partition: 2, end: 3}}}},
 		{"move", operation{kind: opMove, target: 5, most: 6}, outcome{moved: 4, err: consumer.ErrInDoubt}},
 		{"peek", operation{kind: opPeek, peek: &forward.Peek{Max: 1, BodyLimit: 1}}, outcome{peeked: &Page{}}},
 		{"search", operation{kind: opPeek, peek: search}, outcome{peeked: page}},
@@ -128,7 +129,7 @@ func goldenSender(t *testing.T) (*Broker, *Queue) {
 	b := &Broker{Backend: &Backend{Homes: homes.New(idleCluster{}, nil, nil, slog.New(slog.DiscardHandler), nil)}}
 	t.Cleanup(b.Homes.Close)
 	q := &Queue{Queue: catalog.Queue{Name: "q", Topic: "/local/q", Incarnation: 9}}
-	b.recent.note(q.Topic, 1, 100)
+	b.recent.note(q.topicKey, 1, 100)
 	b.published.note(q.Name, 2, 200)
 	return b, q
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"iter"
 	"maps"
+	"sync/atomic"
 	"time"
 
 	"sqsgate/consumer"
@@ -24,6 +25,10 @@ type Queue struct {
 
 	spec consumer.Spec
 	key  string // spec.Key
+	// topicKey distinguishes the topic from an earlier one at the same path.
+	topicKey string
+	// described is the last description of RecentCounts. The copies of a Queue share it.
+	described *atomic.Pointer[describedOffsets]
 	// deadLetter is the target of the RedrivePolicy. withoutRedrive is the same queue without
 	// that policy, and applies while the target does not exist.
 	deadLetter     string
@@ -96,7 +101,13 @@ func (b *Broker) current(q *Queue) *Queue {
 }
 
 func newQueue(found catalog.Queue, spec consumer.Spec) *Queue {
-	return &Queue{Queue: found, spec: spec, key: spec.Key()}
+	return &Queue{
+		Queue:     found,
+		spec:      spec,
+		key:       spec.Key(),
+		topicKey:  fmt.Sprintf("%s %s %d", found.Topic, found.TopicCreated, found.IDSalt),
+		described: new(atomic.Pointer[describedOffsets]),
+	}
 }
 
 func (b *Broker) parse(found catalog.Queue) *Queue {

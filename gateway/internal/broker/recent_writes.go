@@ -12,18 +12,20 @@ import (
 
 const (
 	// recentFor is how long a write counts as recent. The queue owner has loaded older messages, or
-	// will load them without a notification.
+	// will load them without a notification. It is also how long counts reuse a description, which
+	// docs/guarantees.md states.
 	recentFor = 5 * time.Second
 	// recentTopics and recentPartitions bound what is tracked.
 	recentTopics, recentPartitions = 10_000, 1024
 )
 
 // recentWrites tracks the latest offsets written through this gateway. They are passed to the queue
-// owner, so that a receive through this gateway finds a message that was just sent through it.
+// owner, so that a receive or a count through this gateway finds a message that was just sent through it.
 type recentWrites struct {
 	mu     sync.RWMutex
 	by     map[string]*recentTopic
 	latest atomic.Int64 // time of the last write, ns since the epoch
+	missed atomic.Int64 // when a recent write was last left out or evicted, ns since the epoch
 }
 
 type recentTopic struct {
@@ -44,7 +46,7 @@ func (t *recentTopic) raise(partition, offset int64, now time.Time) bool {
 		}
 	}
 	t.at.Store(now.UnixNano())
-	return end != nil || len(t.ends) == recentPartitions
+	return end != nil
 }
 
 func (r *recentWrites) note(topic string, partition, offset int64) {
@@ -70,20 +72,33 @@ func (r *recentWrites) note(topic string, partition, offset int64) {
 		t = &recentTopic{ends: make(map[int64]*atomic.Int64)}
 		r.by[topic] = t
 	}
-	if !t.raise(partition, offset, now) {
+	switch {
+	case t.raise(partition, offset, now):
+	case len(t.ends) == recentPartitions:
+		r.miss(now)
+	default:
 		t.ends[partition] = new(atomic.Int64)
 		t.ends[partition].Store(offset)
 	}
 }
 
-// evict evicts all expired topics, and at least one topic.
+// miss records that a recent write is not tracked.
+func (r *recentWrites) miss(now time.Time) { r.missed.Store(now.UnixNano()) }
+
+// hasAllSince reports whether every write since the given time is still tracked.
+func (r *recentWrites) hasAllSince(began time.Time) bool {
+	return time.Since(began) < recentFor && r.missed.Load() < began.UnixNano()
+}
+
+// evict evicts all expired topics, or another one if there are none.
 func (r *recentWrites) evict(now time.Time) {
-	gone := false
-	for topic, t := range r.by {
-		if t.expired(now) || !gone {
-			delete(r.by, topic)
-			gone = true
+	maps.DeleteFunc(r.by, func(_ string, t *recentTopic) bool { return t.expired(now) })
+	for topic := range r.by {
+		if len(r.by) < recentTopics {
+			return
 		}
+		delete(r.by, topic)
+		r.miss(now)
 	}
 }
 

@@ -38,3 +38,35 @@ func TestRecentWrites(t *testing.T) {
 		}
 	})
 }
+
+// A count may reuse a description only while no later write is missing.
+func TestUntrackedWritesEndTheReuseOfDescriptions(t *testing.T) {
+	t.Parallel()
+	for name, overflow := range map[string]func(*Broker){
+		"expiry": func(*Broker) { <-time.After(recentFor) },
+		"too many topics": func(b *Broker) {
+			for i := range recentTopics {
+				b.recent.note(fmt.Sprint("t", i), 0, 1)
+			}
+		},
+		"too many partitions": func(b *Broker) {
+			for p := range int64(recentPartitions + 1) {
+				b.recent.note("a", p, 1)
+			}
+		},
+		"an owner of an earlier release": func(b *Broker) { b.noteSent(new(Queue), []Sent{{MessageID: "id"}}) },
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			b := new(Broker)
+			began := time.Now()
+			b.recent.note("a", 0, 7)
+			if !b.recent.hasAllSince(began) {
+				t.Errorf("%s: the first write is not tracked", name)
+			}
+			overflow(b)
+			if b.recent.hasAllSince(began) {
+				t.Errorf("%s: all writes count as tracked", name)
+			}
+		})
+	}
+}

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"time"
 
 	"sqsgate/codec"
 	"sqsgate/consumer"
@@ -17,6 +18,8 @@ type Sent struct {
 	MessageID      string
 	SequenceNumber string // FIFO only
 	Err            error
+
+	partition, end int64 // see forward.Sent
 }
 
 // Send stores messages in order, and returns one result for each. Only a FIFO queue needs its owner
@@ -29,7 +32,24 @@ func (b *Broker) Send(ctx context.Context, q *Queue, messages []codec.Message, r
 		defer b.published.note(q.Name, unknownPartition, 0) // the owner knows the offsets
 	}
 	// The copy lets the caller keep its messages on the stack.
-	return b.dispatchBatch(ctx, q, &operation{kind: opSend, messages: slices.Clone(messages), requestBytes: requestBytes}).sent
+	sent := b.dispatchBatch(ctx, q, &operation{kind: opSend, messages: slices.Clone(messages), requestBytes: requestBytes}).sent
+	if b.Clustered() && !entry.Is(q.Name) {
+		b.noteSent(q, sent)
+	}
+	return sent
+}
+
+// noteSent records the messages that the owners of a FIFO queue have stored for this gateway.
+func (b *Broker) noteSent(q *Queue, sent []Sent) {
+	for i := range sent {
+		switch m := &sent[i]; {
+		case m.Err != nil:
+		case m.end > 0:
+			b.recent.note(q.topicKey, m.partition, m.end-1)
+		default: // The owner is of an earlier release.
+			b.recent.miss(time.Now())
+		}
+	}
 }
 
 // write writes messages to the topic, and returns their IDs.
@@ -95,14 +115,14 @@ func (b *Broker) wrote(q *Queue, r *partition.Result) {
 	b.Consumer.Wrote(q.Topic, r.Partition, r.Offset)
 	if entry.Is(q.Name) {
 		b.published.note(q.Name, r.Partition, r.Offset)
-	} else if b.Clustered() {
-		b.recent.note(q.Topic, r.Partition, r.Offset)
+	} else {
+		b.recent.note(q.topicKey, r.Partition, r.Offset)
 	}
 }
 
 // storedAt derives the message ID and sequence number from the position of a stored message.
 func (b *Broker) storedAt(q *Queue, partition, offset int64, depth int) Sent {
-	sent := Sent{MessageID: codec.SaltedMessageID(b.Database, q.Topic, q.IDSalt, partition, offset)}
+	sent := Sent{MessageID: codec.SaltedMessageID(b.Database, q.Topic, q.IDSalt, partition, offset), partition: partition, end: offset + 1}
 	if q.FIFO {
 		sent.SequenceNumber = codec.SequenceNumber(depth, offset)
 	}
