@@ -3,6 +3,9 @@ package main
 import (
 	"context"
 	"fmt"
+	"slices"
+	"strings"
+	"sync"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -24,9 +27,13 @@ const (
 	writeQuota = backlog.WriteSpeed
 	readQuota  = 2 * writeQuota
 
-	cloudProfile  = "--topicd-profile=cloud"
-	quotaEnforced = "--topicd-write-quota=enforce"
-	chargedReads  = `sqsgate_topicd_read_charged_bytes_total{topic="/local/` + backlog.QueueName + `"}`
+	// quotaPrefix begins a value of --only that selects some workloads of this benchmark.
+	quotaPrefix = "quota/"
+
+	cloudProfile      = "--topicd-profile=cloud"
+	quotaEnforced     = "--topicd-write-quota=enforce"
+	chargedReadsOfAll = "sqsgate_topicd_read_charged_bytes_total"
+	chargedReads      = chargedReadsOfAll + `{topic="/local/` + backlog.QueueName + `"}`
 )
 
 // quotaWorkload is a way to drain a backlog, and its targets.
@@ -38,37 +45,89 @@ type quotaWorkload struct {
 	readPerByte float64 // at most; 0 = no target
 }
 
-// quota measures how much of a partition's quota reaches the clients. The workloads wait for quotas and not
-// for cores, so they run side by side and once. Each has its own server, so that they do not share caches.
-func (c *benchCommand) quota(ctx context.Context, _ *streams, b *report.Bench) error {
-	workloads := []quotaWorkload{
+func quotaWorkloads() []quotaWorkload {
+	return []quotaWorkload{
 		{name: "redeliveries", share: 0.8, readPerByte: 1.25},
 		{name: "redeliveries and a search", search: true, share: 0.45},
 		{name: "dead letters", deadLetters: true, share: 0.8},
 	}
-	results := make([]report.Quota, len(workloads))
-	group, ctx := errgroup.WithContext(ctx)
-	for i, w := range workloads {
+}
+
+// checkQuotaPrefix rejects a prefix that selects no workload.
+func checkQuotaPrefix(prefix string) error {
+	var names []string
+	for _, w := range quotaWorkloads() {
+		names = append(names, w.name)
+	}
+	for _, w := range stallWorkloads() {
+		names = append(names, w.name)
+	}
+	names = append(names, millionName)
+	if slices.ContainsFunc(names, func(name string) bool { return strings.HasPrefix(name, prefix) }) {
+		return nil
+	}
+	return usageError{fmt.Errorf("--only: no workload of quota begins with %q; want %s", prefix, strings.Join(names, ", "))}
+}
+
+// wantsWorkload reports whether --only selects a workload of the quota benchmark.
+func (c *benchCommand) wantsWorkload(name string) bool {
+	selects := func(only string) bool {
+		prefix, found := strings.CutPrefix(only, quotaPrefix)
+		return only == "quota" || found && strings.HasPrefix(name, prefix)
+	}
+	return len(c.Only) == 0 || slices.ContainsFunc(c.Only, selects)
+}
+
+// quota measures how much of a partition's quota reaches the clients, and whether a backlog stalls other
+// messages. The workloads wait for quotas and not for cores, so they run side by side and once. Each has its
+// own server, so that they do not share caches.
+func (c *benchCommand) quota(ctx context.Context, _ *streams, b *report.Bench) error {
+	drains := slices.DeleteFunc(quotaWorkloads(), func(w quotaWorkload) bool { return !c.wantsWorkload(w.name) })
+	stalls := slices.DeleteFunc(stallWorkloads(), func(w stallWorkload) bool { return !c.wantsWorkload(w.name) })
+	b.Quota = make([]report.Quota, len(drains))
+	b.Stalls = make([]report.Quota, len(stalls))
+	group, together := errgroup.WithContext(ctx)
+	// Sending a backlog does need the cores, so no wait is measured until all backlogs are sent.
+	var filling sync.WaitGroup
+	start := func(name string, use func(server *process.Server, filled func()) error, flags ...string) {
 		group.Go(func() error {
-			err := c.withServer(ctx, func(server *process.Server) (err error) {
-				results[i], err = w.measure(ctx, server)
-				return err
-			}, cloudProfile)
+			filled := sync.OnceFunc(filling.Done)
+			defer filled()
+			err := c.withServer(together, func(server *process.Server) error { return use(server, filled) }, flags...)
 			if err != nil {
-				return fmt.Errorf("%s: %w", w.name, err)
+				return fmt.Errorf("%s: %w", name, err)
 			}
 			return nil
 		})
 	}
-	if err := group.Wait(); err != nil {
-		return err
+	if c.wantsWorkload(millionName) {
+		b.Stalls = append(b.Stalls, report.Quota{})
+		filling.Add(1)
+		start(millionName, func(server *process.Server, served func()) (err error) {
+			b.Stalls[len(stalls)], err = measureMillion(together, server, served)
+			return err
+		}, smallCache, shortIdle)
+		filling.Wait() // It needs the cores until its quiet tenant is served.
 	}
-	b.Quota = results
-	return nil
+	filling.Add(len(drains) + len(stalls))
+	for i, w := range drains {
+		start(w.name, func(server *process.Server, filled func()) (err error) {
+			b.Quota[i], err = w.measure(together, server, filled)
+			return err
+		}, cloudProfile)
+	}
+	for i, w := range stalls {
+		start(w.name, func(server *process.Server, filled func()) (err error) {
+			b.Stalls[i], err = w.measure(together, server, filled, filling.Wait)
+			return err
+		}, cloudProfile, smallCache, noStopDelay)
+	}
+	return group.Wait()
 }
 
-// measure fills a queue on a server that has no write quota, and drains it under both quotas.
-func (w quotaWorkload) measure(ctx context.Context, server *process.Server) (report.Quota, error) {
+// measure fills a queue on a server that has no write quota, and drains it under both quotas. It calls
+// filled in between.
+func (w quotaWorkload) measure(ctx context.Context, server *process.Server, filled func()) (report.Quota, error) {
 	endpoint, err := sqs.ParseEndpoint(server.Endpoint(), false)
 	if err != nil {
 		return report.Quota{}, err
@@ -81,6 +140,7 @@ func (w quotaWorkload) measure(ctx context.Context, server *process.Server) (rep
 	if err != nil {
 		return report.Quota{}, err
 	}
+	filled()
 	// The restart also empties the gateway's caches and resets the metrics.
 	server.ReplaceFlag(quotaOff, quotaEnforced)
 	if err := server.Restart(ctx); err != nil {

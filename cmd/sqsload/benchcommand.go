@@ -24,7 +24,7 @@ type benchCommand struct {
 	Warmup   time.Duration `group:"load" default:"2s" help:"Duration of the warm-up before each measurement."`
 	Repeat   int           `group:"load" default:"3" help:"Number of runs of each benchmark. The tables show the median run."`
 	Messages int           `group:"load" default:"1000000" help:"Backlog size for the memory benchmark, which follows the send and cycle benchmarks; 0 skips it."`
-	Only     []string      `group:"load" placeholder:"NAME" help:"Run only these benchmarks: send, send-batch, cycle (or life), cycle-batch (or life-batch), ydb (those four with a separate topic server), single, round-trips, distance, sns, sns-filters, shards, quota."`
+	Only     []string      `group:"load" placeholder:"NAME" help:"Run only these benchmarks: send, send-batch, cycle (or life), cycle-batch (or life-batch), ydb (those four with a separate topic server), single, round-trips, distance, sns, sns-filters, shards, quota. quota/PREFIX selects the workloads of quota whose names begin with PREFIX."`
 	Profiles string        `group:"output" type:"path" placeholder:"DIR" help:"Write the server's CPU and heap profiles to this directory. They come from an extra run that does not count."`
 }
 
@@ -75,6 +75,12 @@ func (c *benchCommand) checkOnly() error {
 		}
 	}
 	for _, only := range c.Only {
+		if prefix, found := strings.CutPrefix(only, quotaPrefix); found {
+			if err := checkQuotaPrefix(prefix); err != nil {
+				return err
+			}
+			continue
+		}
 		if !slices.Contains(names, string(canonicalScenario(only))) {
 			return usageError{fmt.Errorf("--only: unknown benchmark %q; want cycle, cycle-batch, %s", only, strings.Join(names, ", "))}
 		}
@@ -131,7 +137,8 @@ func (c *benchCommand) wants(scenario string) bool {
 		return true
 	}
 	for _, only := range c.Only {
-		if canonicalScenario(only) == load.Scenario(scenario) {
+		name, _, _ := strings.Cut(only, "/")
+		if canonicalScenario(name) == load.Scenario(scenario) {
 			return true
 		}
 	}

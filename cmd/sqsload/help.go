@@ -62,7 +62,7 @@ Example:
 
 // Help returns the details and examples for --help.
 func (*benchCommand) Help() string {
-	return `The quota benchmark drains backlogs of 100 MiB under the quotas of a public cloud. It runs once, for at most about three minutes, and the load flags do not apply to it.
+	return `The quota benchmark drains backlogs of 100 MiB under the quotas of a public cloud, and measures how long other messages wait beside a backlog. It runs once, for three to five minutes, and the load flags do not apply to it.
 
 Examples:
 
@@ -70,7 +70,8 @@ Examples:
 	sqsload bench --server bin/sqsgate --only send --messages 0
 	sqsload bench --server bin/sqsgate --only ydb
 	sqsload bench --server bin/sqsgate --only round-trips,distance
-	sqsload bench --server bin/sqsgate --only quota`
+	sqsload bench --server bin/sqsgate --only quota
+	sqsload bench --server bin/sqsgate --only quota/backoff-small`
 }
 
 // Help returns the details and examples for --help.

@@ -72,7 +72,20 @@ func (s *Server) startIn(ctx context.Context, parent string) (_ *Server, err err
 func (s *Server) Restart(ctx context.Context) error {
 	_ = s.cmd.Process.Kill() // If it has already exited, the next line returns at once.
 	<-s.exited
-	if err := os.Remove(filepath.Join(s.dir, "ready.json")); err != nil {
+	return s.startAgain(ctx)
+}
+
+// RestartGracefully is Restart with SIGTERM, as in an upgrade.
+func (s *Server) RestartGracefully(ctx context.Context) error {
+	if err := s.terminate(); err != nil {
+		return err
+	}
+	return s.startAgain(ctx)
+}
+
+func (s *Server) startAgain(ctx context.Context) error {
+	// Only a killed server leaves its ready file.
+	if err := os.RemoveAll(filepath.Join(s.dir, "ready.json")); err != nil {
 		return fmt.Errorf("restarting the server: %w", err)
 	}
 	if err := s.start(ctx, s.ready.SQS, s.ready.Topic, s.ready.Admin); err != nil {

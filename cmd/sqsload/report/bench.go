@@ -72,6 +72,10 @@ type Bench struct {
 	Sharded    []Sharded    `json:"sharded,omitempty"`
 	Single     []Single     `json:"single_connection,omitempty"`
 	Quota      []Quota      `json:"quota,omitempty"`
+
+	// Stalls has the workloads of the quota benchmark that send healthy messages beside a backlog. Their
+	// ledgers count only the healthy messages as sent.
+	Stalls []Quota `json:"stalls,omitempty"`
 }
 
 // Broken counts the violations in all runs.
@@ -101,7 +105,7 @@ func (b *Bench) broken() (total int64, checked bool) {
 		}
 	}
 	var missing int64 // these may be lost, so the check is incomplete
-	for _, q := range b.Quota {
+	for _, q := range slices.Concat(b.Quota, b.Stalls) {
 		checked = true
 		total += q.Ledger.Broken()
 		missing += q.Ledger.Missing
@@ -112,7 +116,7 @@ func (b *Bench) broken() (total int64, checked bool) {
 // Text prints the tables.
 func (b *Bench) Text(w io.Writer) error {
 	var text strings.Builder
-	text.WriteString(b.throughput() + b.single() + b.roundTrips() + b.distant() + b.fanOut() + b.lagging() + b.filters() + b.sharded() + b.quota())
+	text.WriteString(b.throughput() + b.single() + b.roundTrips() + b.distant() + b.fanOut() + b.lagging() + b.filters() + b.sharded() + b.quota() + b.stalls())
 	if b.Waiting > 0 {
 		fmt.Fprintf(&text, "\nresident memory with %d queued messages: %d MiB (peak %d MiB), target below %d MiB\n",
 			b.Waiting, b.ResidentBytes>>20, b.PeakBytes>>20, b.MemoryAim>>20)

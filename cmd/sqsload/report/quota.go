@@ -21,6 +21,8 @@ type Quota struct {
 	LastError     string        `json:"last_error,omitempty"`
 	Ledger        ledger.Result `json:"ledger"`
 	Rows          []QuotaRow    `json:"rows"`
+	// Stalled means that no healthy message got past the backlog within the time limit.
+	Stalled bool `json:"stalled,omitempty"`
 }
 
 // QuotaRow is a measured value and its verdict. It has at most one target.
@@ -32,11 +34,11 @@ type QuotaRow struct {
 	Verdict  string  `json:"verdict,omitempty"` // "met" or "missed"; empty without a target
 }
 
-// Add adds a row with its verdict. A workload that did not deliver its whole backlog correctly misses every
-// target, so Ledger must be set first.
+// Add adds a row with its verdict. A workload that did not deliver its whole backlog correctly, or that stalled,
+// misses every target. Ledger and Stalled must therefore be set first.
 func (q *Quota) Add(row QuotaRow) {
 	row.Verdict = row.judge()
-	incomplete := q.Ledger.Missing > 0 || q.Ledger.Broken() > 0
+	incomplete := q.Stalled || q.Ledger.Missing > 0 || q.Ledger.Broken() > 0
 	if row.Verdict != "" && incomplete {
 		row.Verdict = "missed"
 	}
@@ -69,15 +71,30 @@ func (b *Bench) quota() string {
 	if len(b.Quota) == 0 {
 		return ""
 	}
+	return quotaTable(fmt.Sprintf("%d MiB in one partition", b.Quota[0].BacklogBytes>>20), b.Quota)
+}
+
+// stalls formats the workloads with healthy messages beside a backlog, if they have run.
+func (b *Bench) stalls() string {
+	if len(b.Stalls) == 0 {
+		return ""
+	}
+	return quotaTable("healthy messages beside a backlog", b.Stalls)
+}
+
+func quotaTable(title string, workloads []Quota) string {
 	t := new(strings.Builder)
 	notes := new(strings.Builder)
-	fmt.Fprintf(t, "\n%d MiB in one partition\t\tmeasured\ttarget\tverdict\t\n", b.Quota[0].BacklogBytes>>20)
-	for _, q := range b.Quota {
+	fmt.Fprintf(t, "\n%s\t\tmeasured\ttarget\tverdict\t\n", title)
+	for _, q := range workloads {
 		for _, r := range q.Rows {
 			fmt.Fprintf(t, "%s\t%s\t%.2f\t%s\t%s\t\n", q.Workload, r.Name, r.Measured, r.target(), r.Verdict)
 		}
 		arrived := q.Ledger.Sent - q.Ledger.Missing - q.Ledger.Lost
 		fmt.Fprintf(notes, "%s: %d of %d messages in %.0f s", q.Workload, arrived, q.Ledger.Sent, q.Seconds)
+		if q.Stalled {
+			notes.WriteString("; the backlog was not passed in time")
+		}
 		if q.Errors > 0 {
 			fmt.Fprintf(notes, "; %d errors, the last: %s", q.Errors, q.LastError)
 		}

@@ -12,6 +12,7 @@ type Outgoing struct {
 	Body          []byte
 	Group         []byte
 	Deduplication []byte
+	Delay         time.Duration // in whole seconds; only for SQS
 }
 
 // Incoming is a received message; its slices are valid until the next call.
@@ -91,6 +92,10 @@ func appendMessage(b []byte, m Outgoing) []byte {
 	}
 	if len(m.Deduplication) > 0 {
 		b = append(append(append(b, `"MessageDeduplicationId":"`...), m.Deduplication...), `",`...)
+	}
+	if m.Delay > 0 {
+		b = strconv.AppendInt(append(b, `"DelaySeconds":`...), int64(m.Delay/time.Second), 10)
+		b = append(b, ',')
 	}
 	return append(append(append(b, `"MessageBody":"`...), m.Body...), '"')
 }

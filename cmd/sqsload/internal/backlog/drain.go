@@ -90,7 +90,7 @@ func (d *drain) poll(ctx context.Context, queue sqs.Queue, handle func(context.C
 		}
 		got.responded = time.Now()
 		for _, m := range messages {
-			if id, ours := d.identify(m.Body); ours {
+			if id, ours := identify(d.ledger, m.Body, d.options.Messages, BodyBytes); ours {
 				// The next call on the connection overwrites the receipt.
 				got.messages = append(got.messages, sqs.Incoming{Receipt: slices.Clone(m.Receipt)})
 				got.ids = append(got.ids, id)

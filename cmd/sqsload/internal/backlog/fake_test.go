@@ -15,7 +15,7 @@ import (
 	"sqsgate/internal/testpipe"
 )
 
-// fake is the source queue and its dead-letter queue in memory. A receive takes a second of virtual time.
+// fake is the queues of a workload in memory. A receive takes a second of virtual time.
 type fake struct {
 	// store returns the body that is stored for a sent one, or "" to lose the message.
 	store func(body string) string
@@ -24,6 +24,7 @@ type fake struct {
 
 	mu       sync.Mutex
 	redrive  bool
+	sent     int
 	messages []*stored
 }
 
@@ -34,11 +35,11 @@ type stored struct {
 }
 
 type request struct {
-	QueueName, QueueUrl string
-	Attributes          map[string]string
-	Entries             []struct {
-		Id, MessageBody, ReceiptHandle string
-		VisibilityTimeout              int
+	QueueName, QueueUrl, MessageBody string
+	Attributes                       map[string]string
+	Entries                          []struct {
+		Id, MessageBody, ReceiptHandle  string
+		VisibilityTimeout, DelaySeconds int
 	}
 }
 
@@ -93,6 +94,9 @@ func (f *fake) apply(action string, in request) map[string]any {
 		return map[string]any{"Attributes": map[string]string{
 			"ApproximateNumberOfMessages": strconv.Itoa(len(f.messages)), "ApproximateNumberOfMessagesNotVisible": "0",
 		}}
+	case "SendMessage":
+		f.send(in.QueueUrl, in.MessageBody, 0)
+		return map[string]any{}
 	case "ReceiveMessage":
 		return map[string]any{"Messages": f.receive(in.QueueUrl)}
 	}
@@ -102,7 +106,7 @@ func (f *fake) apply(action string, in request) map[string]any {
 		held := func(m *stored) bool { return m.receipt == e.ReceiptHandle }
 		switch action {
 		case "SendMessageBatch":
-			f.send(in.QueueUrl, e.MessageBody)
+			f.send(in.QueueUrl, e.MessageBody, time.Duration(e.DelaySeconds)*time.Second)
 		case "DeleteMessageBatch":
 			f.messages = slices.DeleteFunc(f.messages, held)
 		case "ChangeMessageVisibilityBatch":
@@ -112,12 +116,13 @@ func (f *fake) apply(action string, in request) map[string]any {
 	return map[string]any{"Successful": successful}
 }
 
-func (f *fake) send(queue, body string) {
+func (f *fake) send(queue, body string, delay time.Duration) {
 	if f.store != nil {
 		body = f.store(body)
 	}
 	if body != "" {
-		f.messages = append(f.messages, &stored{queue: queue, body: body, receipt: strconv.Itoa(len(f.messages))})
+		f.sent++
+		f.messages = append(f.messages, &stored{queue: queue, body: body, receipt: strconv.Itoa(f.sent), visibleAt: time.Now().Add(delay)})
 	}
 }
 
@@ -131,7 +136,7 @@ func (f *fake) receive(queue string) (out []map[string]string) {
 		}
 		if m.queue == queue && len(out) < batchSize {
 			m.receives++
-			m.visibleAt = time.Now().Add(30 * time.Second)
+			m.visibleAt = time.Now().Add(stallVisibility)
 			out = append(out, map[string]string{"Body": m.body, "ReceiptHandle": m.receipt})
 		}
 	}

@@ -75,12 +75,17 @@ func (q *Queue) connect(ctx context.Context) (conn *sqs.Conn, closeConn func()) 
 	}
 }
 
-func (q *Queue) create(conn *sqs.Conn) (err error) {
-	attributes := map[string]string{
+// onePartition returns the attributes of a queue that never splits.
+func onePartition() map[string]string {
+	return map[string]string{
 		"YdbMinActivePartitions":      "1",
 		"YdbMaxActivePartitions":      "1",
 		"YdbPartitionWriteSpeedBytes": strconv.Itoa(WriteSpeed),
 	}
+}
+
+func (q *Queue) create(conn *sqs.Conn) (err error) {
+	attributes := onePartition()
 	if q.options.DeadLetters {
 		q.deadLetters, err = conn.CreateQueue(QueueName+"-dlq", attributes)
 		if err != nil {
@@ -117,17 +122,21 @@ func attributesOf(conn *sqs.Conn, queue sqs.Queue, names ...string) (map[string]
 func (q *Queue) send(conn *sqs.Conn, first, n int) error {
 	batch := make([]sqs.Outgoing, n)
 	for i := range batch {
-		batch[i].Body = body(first + i)
+		batch[i].Body = body(first+i, BodyBytes)
 	}
-	rejected, err := conn.SendBatch(q.source, batch)
-	if err != nil {
+	if err := wholeBatch(conn.SendBatch(q.source, batch)); err != nil {
 		return err
-	}
-	if len(rejected) > 0 {
-		return fmt.Errorf("an entry was rejected with %s", rejected[0].Code)
 	}
 	for i := range batch {
 		q.ledger.Sent(messageID(first + i))
 	}
 	return nil
+}
+
+// wholeBatch returns an error unless a batch call and all its entries succeeded.
+func wholeBatch(rejected []sqs.Refusal, err error) error {
+	if err == nil && len(rejected) > 0 {
+		return fmt.Errorf("an entry was rejected with %s", rejected[0].Code)
+	}
+	return err
 }
