@@ -219,8 +219,11 @@ func (r *simReceive) mayHaveLost(h *history, m *simMessage, seen moment) bool {
 	if reopenedPartition.covers(!m.placed || h.openedBetween(journal, r.from, seen)) {
 		return true
 	}
+	if !failed {
+		return false
+	}
 	leaseMayEnd := h.stalledBetween(journal, r.from, r.to, r.visibility) || h.rereadMayOutlastLease(r) || m.releasedDuring(&r.request)
-	return failed && lateReturn.covers(leaseMayEnd)
+	return lateReturn.covers(leaseMayEnd)
 }
 
 // releasedDuring reports whether a visibility change may have ended the message's lease during a request.

@@ -33,9 +33,10 @@
 // the mailbox (events.go), steps the machine and appends the changes to the journal. Any journal
 // failure ends the epoch, and the next one starts with a new fence; nothing is rolled back.
 //
-// The readahead (readahead.go) reads as many messages as the machine wants. Their bodies are cached
-// within the process's budget (body_cache.go) and otherwise read again on delivery (bodies_reread.go). All
-// reads at arbitrary offsets go through package fetch, which keeps them within a cluster's read quota.
+// The readahead (readahead.go) reads as many messages as the machine wants, and continues behind those that
+// are set aside (set_aside.go). Their bodies are in the process's cache (bodies.go, package bodies). Under a read quota,
+// evicted ones are read again in the background (rereader.go), and otherwise on delivery (bodies_reread.go).
+// All reads at arbitrary offsets go through package fetch. ADR 51 has the reasons.
 //
 // # Calls
 //
@@ -74,8 +75,8 @@
 //     poll while they have work (package ondemand); one that fills the window of a FIFO queue; one for
 //     each owner; and one for each partition that is being handed off.
 //   - epoch: the readahead; the journal's receiver and sender; the mover while there are moves; one
-//     for each receive that waits for a reread of bodies; one for a trim; one that reads
-//     unloaded sends; and, in a child, one that waits for its inheritance.
+//     for each receive that waits for a reread of bodies; one for the background reread; one for a trim;
+//     one that reads unloaded sends; and, in a child, one that waits for its inheritance.
 //   - Consumer: those of its fetch.Pool.
 //
 // An owner joins its epoch's goroutines, a session joins its owners, stop joins the session, and

@@ -22,6 +22,9 @@
 // a parent partition has no more messages of it (hold.go). A standard queue is fair among its
 // message groups (tenant.go). An operator can delete, move or release any message (edit.go).
 //
+// Loading continues behind the messages that cannot be delivered next (aside.go). The shell may restrict receives
+// to the messages whose bodies it has (unread.go), and Order tells it which bodies to keep (order.go).
+//
 // # State
 //
 //	base ......... commit offset ............. cursor ...................
@@ -38,7 +41,8 @@
 //
 // A FIFO group is a list linked through the records. A group whose first message is visible is
 // in the ready list, unless it is held. On a standard queue the same links form the subqueue of a
-// tenant, which holds the messages that were set aside while the tenant was noisy.
+// tenant, which holds the messages that were parked while the tenant was noisy. A second list of the
+// tenant holds its messages that lack their bodies.
 //
 // Every operation is O(1) in the number of loaded messages, except Purge, Snapshot, Hold, HoldOnly,
 // Sweep, raising the retention period and changing a FIFO delay, which scan the messages or their
@@ -58,7 +62,7 @@
 //     partition inherits from its ancestors (ancestor.go) is journaled for the same reason.
 //   - Deduplication IDs, and the delayed messages of standard queues, because reading them again
 //     would mean reading the bodies.
-//   - In snapshots, the sent time and group of messages that are in flight or scattered, so that
+//   - In snapshots, the sent time and group of messages that are in flight, set aside or scattered, so that
 //     a restart need not read them (recorded.go).
 //
 // After a restart the shell must repeat Hold, HoldOnly and Ended.

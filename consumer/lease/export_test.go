@@ -19,3 +19,14 @@ func (m *Machine) Records() int {
 	}
 	return n
 }
+
+// Journaled returns the offsets that a recovered machine has a delay or a record of. Call it before StartLoading.
+func (m *Machine) Journaled() map[int64]bool {
+	offsets := make(map[int64]bool)
+	for _, r := range m.ahead.delays.runs {
+		for i := range int64(r.count) {
+			offsets[r.offset+i] = true
+		}
+	}
+	return offsets
+}

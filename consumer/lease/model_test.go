@@ -295,9 +295,9 @@ func (q *model) unmovable(offset, ms int64) {
 	m.until, m.hidden, m.leased, m.forced = q.now+ms, true, false, true
 }
 
-// restart drops the state that is not durable. The delays of messages below judged are durable. It
-// reports whether the set of delayed messages has changed.
-func (q *model) restart(judged int64) (changed bool) {
+// restart drops the state that is not durable. The delays of messages below judged are durable, but those of
+// large ones only if a snapshot has journaled them. It reports whether a delay has changed.
+func (q *model) restart(judged int64, journaled map[int64]bool) (changed bool) {
 	q.announced, q.holdAll, q.held, q.ended = 0, false, nil, false
 	for _, m := range q.msgs {
 		m.inherited = true
@@ -307,13 +307,13 @@ func (q *model) restart(judged int64) (changed bool) {
 		case m.gone || m.move != 0:
 		case q.expired(m):
 			m.gone = true
-		case !q.cfg.FIFO && m.receives == 0 && !m.forced && m.Offset < judged && !q.large(m):
+		case !q.cfg.FIFO && m.receives == 0 && !m.forced && m.Offset < judged && (!q.large(m) || journaled[m.Offset]):
 			m.returned = m.hidden // its delay is journaled
 		case m.receives == 0 && !m.forced:
-			before := m.hidden
+			before := *m
 			q.delay(m)
 			m.returned = m.hidden
-			changed = changed || m.hidden != before
+			changed = changed || m.hidden != before.hidden || (m.hidden && m.until != before.until)
 		case m.until <= q.now:
 			m.hidden, m.leased, m.returned = false, false, true
 		}

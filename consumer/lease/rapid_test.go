@@ -454,9 +454,10 @@ func (d *driver) restart(t *rapid.T) {
 	}
 	m.Recovered(d.now)
 	judged := m.Judged()
+	journaled := m.Journaled()
 	m.StartLoading()
 	d.m = m
-	changed := d.q.restart(judged)
+	changed := d.q.restart(judged, journaled)
 	// The consumer reads the log from the cursor on, and the deduplication IDs of one window before the
 	// cursor or before now.
 	first, since := m.Cursor(), d.write
