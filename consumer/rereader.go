@@ -38,7 +38,8 @@ func (ep *epoch) rereadBodies() {
 	if r.running || !ep.machine.AwaitsBodies() {
 		return
 	}
-	needed := r.asked || ep.waits.waiting()
+	// A poll that waits beside a deliverable message waits for something else, such as memory.
+	needed := r.asked || (ep.waits.waiting() && !ep.machine.Ready())
 	room := int64(ep.machine.Deliverable()) <= ep.ahead(max(r.average, ep.average))/2
 	if !needed || !room {
 		return

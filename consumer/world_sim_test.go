@@ -121,7 +121,7 @@ func (p *plan) addTraits(seed uint64) {
 	p.namesAll = seed%5 == 0
 	p.keepsOrder = seed%4 == 2
 	p.purges = seed%4 == 3
-	p.crowds = seed%4 == 1
+	p.crowds = seed%4 == 1 && p.duration < 20*time.Minute // Backing off for that long takes most of a run's time.
 	if p.readQuota && p.backlog > 0 {
 		p.bodyCache = max(p.bodyCache, 8<<20) // A smaller cache would read a blob for each few messages.
 	}

@@ -105,6 +105,7 @@ func (m *Machine) AwaitsBodies() bool {
 }
 
 // NextUnread returns the unread message that should be read next, and passes the turn to the next tenant or group.
+// With its body, that message is deliverable.
 func (m *Machine) NextUnread() (offset int64, ok bool) {
 	ref := m.firstUnread()
 	if ref == 0 {
@@ -131,7 +132,7 @@ func (m *Machine) firstOverflowed(ref uint32) uint32 {
 		first := uint32(0)
 		c := w.chunks[id]
 		c.each(id, c.live, func(_ int64, other uint32) {
-			if r := w.at(other); first == 0 && r.is(direct) && r.is(missing) && !m.waitsInGroup(other) {
+			if first == 0 && m.hasOverflowed(other) {
 				first = other
 			}
 		})
@@ -141,6 +142,15 @@ func (m *Machine) firstOverflowed(ref uint32) uint32 {
 		ref = first
 	}
 	return ref
+}
+
+// hasOverflowed reports whether a direct message lacks only its body to be delivered next.
+func (m *Machine) hasOverflowed(ref uint32) bool {
+	r := m.window.at(ref)
+	if m.cfg.FIFO && m.groups.all[r.group].state != groupOverflowed {
+		return false
+	}
+	return r.is(direct) && r.is(missing) && !m.waitsInGroup(ref)
 }
 
 // firstUnread returns the message that has been unread for longest in the tenant or group whose turn it is, or 0. A noisy

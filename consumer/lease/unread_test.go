@@ -82,6 +82,18 @@ func TestOverflowIsReadInOrder(t *testing.T) {
 	}
 }
 
+// Reading a message that stays undeliverable would evict the previous one, without end.
+func TestHeldGroupIsNotRead(t *testing.T) {
+	m := withBodies(true, 1, 2)
+	m.Step(0, lease.Input{Kind: lease.Hold})
+	m.Step(0, lease.Input{Kind: lease.HoldOnly, Groups: []lease.Hash{number(1)}})
+	m.BodyEvicted(0)
+	m.BodyEvicted(1)
+	if offset, _ := m.NextUnread(); offset != 1 {
+		t.Errorf("offset %d is read next, want 1", offset)
+	}
+}
+
 func TestNoisyTenantIsReadOnlyWhenItHasNothingToDeliver(t *testing.T) {
 	m := withBodies(false, slices.Repeat([]int{1}, 50)...)
 	m.BodyEvicted(49)
@@ -186,6 +198,9 @@ func TestRandomEvictions(t *testing.T) {
 			if offset, ok := m.NextUnread(); ok {
 				m.BodyRead(offset)
 				delete(evicted, offset)
+				if !m.Ready() {
+					t.Fatalf("offset %d was read, but nothing is deliverable", offset)
+				}
 			}
 		}
 		t.Repeat(map[string]func(*rapid.T){
