@@ -29,7 +29,8 @@ type Share struct {
 // entry is a cached message.
 type entry struct {
 	ydb.Message
-	loan *loan // nil = it is a copy
+	bytes int64 // its Size
+	loan  *loan // nil = it is a copy
 }
 
 // loan is a borrowed response. It is zero once none of its messages is cached.
@@ -81,8 +82,9 @@ func (s *Share) borrow(l *loan, wanted func(offset int64) bool) {
 	for i := range l.Messages {
 		m := &l.Messages[i]
 		if _, there := s.messages[m.Offset]; !there && wanted(m.Offset) {
-			l.used += Size(m)
-			s.messages[m.Offset] = entry{Message: *m, loan: l}
+			e := entry{Message: *m, bytes: Size(m), loan: l}
+			l.used += e.bytes
+			s.messages[m.Offset] = e
 		}
 	}
 	s.peak = max(s.peak, len(s.messages))
@@ -121,7 +123,7 @@ func (s *Share) Run(from, upto, bytes int64) []ydb.Message {
 			break
 		}
 		run = append(run, e.Message)
-		bytes -= Size(&e.Message)
+		bytes -= e.bytes
 	}
 	return run
 }
@@ -140,13 +142,12 @@ func (s *Share) Take(offset int64) (ydb.Message, bool) {
 // drop removes a message. s.mu is held.
 func (s *Share) drop(e *entry) {
 	delete(s.messages, e.Offset)
-	n := Size(&e.Message)
 	if e.loan == nil {
-		s.charge(-n)
+		s.charge(-e.bytes)
 		return
 	}
-	s.waste += n
-	e.loan.used -= n
+	s.waste += e.bytes
+	e.loan.used -= e.bytes
 	if e.loan.used == 0 {
 		s.repay(e.loan)
 	}

@@ -2,7 +2,6 @@ package bodies
 
 import (
 	"cmp"
-	"maps"
 	"math"
 	"slices"
 )
@@ -14,6 +13,7 @@ const (
 	// order wastes at most one response.
 	maxWaste = 8 << 20
 	// slackShare: an eviction frees one part in this many of the quota, so that the next responses need none.
+	// It ranks all messages, so each new message costs this many rankings while the Share is full.
 	slackShare = 8
 	// An empty map with room for more than retainedEntries is replaced, at most once in renewInterval ms.
 	retainedEntries = 64
@@ -64,22 +64,11 @@ type candidate struct{ offset, wait, bytes int64 }
 
 // evict keeps the messages that are needed soonest. s.mu is held.
 func (s *Share) evict(quota int64, order Order) (evicted []int64) {
-	candidates := make([]candidate, 0, len(s.messages))
+	candidates := s.rank(order)
 	var total int64
-	for _, offset := range slices.Sorted(maps.Keys(s.messages)) {
-		e := s.messages[offset]
-		wait, live := order(offset)
-		if !live {
-			s.drop(&e)
-			continue
-		}
-		bytes := Size(&e.Message)
-		total += bytes
-		candidates = append(candidates, candidate{offset, wait, bytes})
+	for _, c := range candidates {
+		total += c.bytes
 	}
-	slices.SortFunc(candidates, func(a, b candidate) int {
-		return cmp.Or(cmp.Compare(a.wait, b.wait), cmp.Compare(a.offset, b.offset))
-	})
 	for _, c := range slices.Backward(candidates) {
 		if total <= quota-quota/slackShare || c.wait == Pinned {
 			break
@@ -96,6 +85,30 @@ func (s *Share) evict(quota int64, order Order) (evicted []int64) {
 	return evicted
 }
 
+// rank drops the messages that are not live, and returns the others in the order in which they are needed. s.mu is held.
+func (s *Share) rank(order Order) []candidate {
+	all := make([]candidate, 0, len(s.messages))
+	for offset, e := range s.messages {
+		all = append(all, candidate{offset: offset, bytes: e.bytes})
+	}
+	slices.SortFunc(all, func(a, b candidate) int { return cmp.Compare(a.offset, b.offset) })
+	ranked := all[:0]
+	for _, c := range all {
+		wait, live := order(c.offset)
+		if !live {
+			e := s.messages[c.offset]
+			s.drop(&e)
+			continue
+		}
+		c.wait = wait
+		ranked = append(ranked, c)
+	}
+	slices.SortFunc(ranked, func(a, b candidate) int {
+		return cmp.Or(cmp.Compare(a.wait, b.wait), cmp.Compare(a.offset, b.offset))
+	})
+	return ranked
+}
+
 // endLoans copies the remaining messages of the loans that are old or wasteful, or of all. s.mu is held.
 func (s *Share) endLoans(now int64, all bool) {
 	ended := 0
@@ -105,7 +118,7 @@ func (s *Share) endLoans(now int64, all bool) {
 		}
 		for i := range l.Messages {
 			if e := s.messages[l.Messages[i].Offset]; e.loan == l {
-				s.messages[e.Offset] = entry{Message: Detach(&e.Message)}
+				s.messages[e.Offset] = entry{Message: Detach(&e.Message), bytes: e.bytes}
 			}
 		}
 		copied := l.used
