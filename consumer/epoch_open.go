@@ -141,7 +141,7 @@ func (ep *epoch) prepareReadahead() {
 func (ep *epoch) startReadahead() {
 	ep.holdForAncestors()
 	ep.machine.StartLoading()
-	ep.snapshots.recorded = ep.unjournaled()
+	ep.snapshots.recorded = ep.recordable()
 	limit := int64(readaheadCredit)
 	if ep.machine.Cursor() < ep.machine.Known() {
 		limit = skipBytes // Finished messages may follow the first ones.

@@ -98,7 +98,10 @@ func (s EpochProbe) Known() int64 { return s.ep.machine.Known() }
 func (s EpochProbe) Recount() error { return s.ep.machine.Check() }
 
 // Waiting returns how many messages are set aside, apart from delayed ones.
-func (s EpochProbe) Waiting() int { return s.ep.unjournaled() }
+func (s EpochProbe) Waiting() int {
+	count := s.ep.countSetAside()
+	return count.all - count.delayed
+}
 
 // AwaitsBodies reports whether receives pass over messages whose bodies are not cached.
 func (s EpochProbe) AwaitsBodies() bool { return s.ep.machine.AwaitsBodies() }

@@ -9,8 +9,8 @@ import (
 const (
 	// defaultMaxDelayed takes about 150 MiB.
 	defaultMaxDelayed = 5_000_000
-	// A snapshot is due when the messages that were set aside since the last one have recordAfterBytes, and
-	// recordAfterSnapshots times the size of that snapshot. A cluster reads the former in 2 s.
+	// A snapshot is due when the messages that were set aside or leased since the last one have recordAfterBytes,
+	// and recordAfterSnapshots times the size of that snapshot. A cluster reads the former in 2 s.
 	recordAfterBytes     = 4 << 20
 	recordAfterSnapshots = 16
 )
@@ -55,20 +55,18 @@ func (ep *epoch) spareSetAside() int {
 	return int(spare)
 }
 
-// unjournaled returns how many messages are set aside without an op, so that only a snapshot records them.
-func (ep *epoch) unjournaled() int {
-	count := ep.countSetAside()
-	return count.all - count.delayed
-}
+// recordable returns how many messages a snapshot would spare the next owner from reading before it reaches new ones.
+func (ep *epoch) recordable() int { return ep.machine.SetAside() + ep.machine.Counts().InFlight }
 
-// recordSetAside requests a snapshot if the next owner would otherwise have to read many messages only to set them aside.
+// recordSetAside requests a snapshot if the next owner would otherwise have to read many messages only to pass them. Before
+// a hand-off, it is enough that they are larger than the snapshot.
 func (ep *epoch) recordSetAside() {
 	p := &ep.snapshots
-	count := ep.unjournaled()
+	count := ep.recordable()
 	p.recorded = min(p.recorded, count)
 	bytes := int64(count-p.recorded) * ep.average
 	many := bytes >= max(recordAfterBytes, recordAfterSnapshots*p.last)
-	if many || (bytes > 0 && ep.owner.handingOff()) {
+	if many || (bytes > p.last && ep.owner.handingOff()) {
 		p.need()
 	}
 }

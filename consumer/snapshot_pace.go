@@ -78,7 +78,7 @@ func (ep *epoch) snapshot(now int64) []byte {
 	}
 	ep.pace.sent(now, size)
 	ep.snapshots.taken(size, now)
-	ep.snapshots.recorded = ep.unjournaled()
+	ep.snapshots.recorded = ep.recordable()
 	ep.watermarks.setSize(ep.owner.partition, size)
 	ep.bodies.Sweep(ep.machine.CommitOffset())
 	return snapshot

@@ -194,6 +194,23 @@ func TestBackoffSurvivesATakeover(t *testing.T) {
 	})
 }
 
+// A few receives are too few records for a snapshot, and their ops do not say enough to pass the messages.
+func TestKillWithMessagesInFlight(t *testing.T) {
+	testsize.Large(t)
+	withCache(t, func(t *testing.T, s *stack, _ bool) {
+		s.writeAtQuota(0, quotaMessages, func(*message, int) {})
+		for received := 0; received < quotaMessages; {
+			got := s.receiveFor(s.standard(), time.Minute, time.Hour)
+			s.c.Free(got)
+			received += len(got)
+		}
+		s.kill()
+		if taken := s.traffic(s.standard(), false, 30*time.Second, 0); taken.read > 5<<20 { // The last snapshot may lack 4 MiB.
+			t.Errorf("%d KiB were read after a kill", taken.read>>10)
+		}
+	})
+}
+
 func TestDelaysWithJitter(t *testing.T) {
 	testsize.Large(t)
 	withCache(t, func(t *testing.T, s *stack, fits bool) {

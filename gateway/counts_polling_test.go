@@ -137,7 +137,7 @@ func TestSendsOfOtherGatewaysAreCounted(t *testing.T) {
 }
 
 func TestPollingForgetsRemovedMessages(t *testing.T) {
-	inShardFleet(t, func(t *testing.T, f *fleet) {
+	inShardFleet(t, func(_ *testing.T, f *fleet) {
 		q := f.all[0].create("q", nil)
 		_, others := f.home("q")
 		m := others[0]

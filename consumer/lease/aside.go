@@ -1,14 +1,13 @@
 package lease
 
 // A message is set aside if it says nothing about the messages behind it: it is delayed, it waits behind an earlier
-// message of its FIFO group, its tenant is noisy, or its body must be read again (unread.go). Such a message is only
+// message of its FIFO group or behind a parent partition, its tenant is noisy, or its body must be read again (unread.go). Such a message is only
 // a record. It does not count towards Config.Window, loading continues behind it, and snapshots record it (recorded.go).
 
 // SetAside returns how many loaded messages are set aside.
 func (m *Machine) SetAside() int {
 	if m.cfg.FIFO {
-		// The first message of each group counts towards the window, which therefore bounds the groups.
-		return max(0, m.counts[visible]-len(m.groups.byHash))
+		return m.counts[visible] - m.groups.unblocked
 	}
 	return m.counts[delayed] + m.counts[parked]
 }

@@ -181,7 +181,7 @@ func (m *Machine) checkTenants() error {
 }
 
 func (m *Machine) checkGroups(want int) error {
-	n, ready := 0, 0
+	var n, ready, unblocked int
 	for h, g := range m.groups.byHash {
 		x := &m.groups.all[g]
 		onlyMoves := x.messages.first() == 0 && x.moves > 0
@@ -209,6 +209,12 @@ func (m *Machine) checkGroups(want int) error {
 		if x.state == groupReady {
 			ready++
 		}
+		if x.state != groupBlocked {
+			unblocked++
+		}
+	}
+	if unblocked != m.groups.unblocked {
+		return fmt.Errorf("%d groups are not blocked, counted %d", unblocked, m.groups.unblocked)
 	}
 	if n != want || ready != m.groups.ready {
 		return fmt.Errorf("%d messages in groups, want %d; %d ready, want %d", n, want, ready, m.groups.ready)

@@ -32,9 +32,9 @@ type groups struct {
 	free              uint32  // chained by next
 	byHash            map[Hash]uint32
 	readyList, unread list
-	// ready and overflowed count the groups in those states.
-	ready, overflowed int
-	holds             holds
+	// ready and overflowed count the groups in those states, and unblocked those in any but groupBlocked.
+	ready, overflowed, unblocked int
+	holds                        holds
 }
 
 func newGroups() groups {
@@ -75,6 +75,9 @@ func (s *groups) requeue(g uint32) { s.setState(g, s.all[g].state) }
 
 // tally counts a group in a state, and returns the list of that state or nil.
 func (s *groups) tally(state groupState, by int) *list {
+	if state != groupBlocked {
+		s.unblocked += by
+	}
 	switch state {
 	case groupReady:
 		s.ready += by

@@ -104,9 +104,20 @@ func (s *moves) offsets(from, to int64) []int64 {
 // the step allow.
 func (m *Machine) moveOut(in Input) {
 	count := 0
-	for ref := m.nextMovable(); ref != 0 && count < in.Max && m.budget > 0; ref = m.nextMovable() {
+	chunk := m.window.order.first() // No earlier chunk has an unread message.
+	for count < in.Max && m.budget > 0 {
+		ref := m.nextDeliverable()
+		if ref == 0 {
+			// A move does not need the body yet. In the order of the log, the caller reads each part of it once.
+			ref = m.oldestUnread(chunk)
+			chunk = ref >> chunkBits
+		}
+		if ref == 0 {
+			break
+		}
 		if m.expired(m.window.at(ref).sent()) {
 			m.remove(ref)
+			chunk = m.window.order.first() // The removal may have freed the chunk.
 			continue
 		}
 		m.ensure(ref)
@@ -120,17 +131,12 @@ func (m *Machine) moveOut(in Input) {
 	m.effects = append(m.effects, response)
 }
 
-// nextMovable returns the message that a receive would deliver next, or else an unread one. A move does not need
-// the body yet.
-func (m *Machine) nextMovable() uint32 {
-	ref := m.groups.all[m.groups.firstReady()].messages.first()
-	if !m.cfg.FIFO {
-		ref = m.nextStandard()
+// nextDeliverable returns the message that a receive would deliver next, or 0.
+func (m *Machine) nextDeliverable() uint32 {
+	if m.cfg.FIFO {
+		return m.groups.all[m.groups.firstReady()].messages.first()
 	}
-	if ref == 0 {
-		return m.firstUnread()
-	}
-	return ref
+	return m.nextStandard()
 }
 
 // startMove sends a visible message to a target and returns the move's sequence.

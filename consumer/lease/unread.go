@@ -132,7 +132,7 @@ func (m *Machine) firstOverflowed(ref uint32) uint32 {
 		first := uint32(0)
 		c := w.chunks[id]
 		c.each(id, c.live, func(_ int64, other uint32) {
-			if first == 0 && m.hasOverflowed(other) {
+			if first == 0 && w.at(other).is(direct) && m.isUnread(other) && !m.waitsInGroup(other) {
 				first = other
 			}
 		})
@@ -144,32 +144,51 @@ func (m *Machine) firstOverflowed(ref uint32) uint32 {
 	return ref
 }
 
-// hasOverflowed reports whether a direct message lacks only its body to be delivered next.
-func (m *Machine) hasOverflowed(ref uint32) bool {
-	r := m.window.at(ref)
-	if m.cfg.FIFO && m.groups.all[r.group].state != groupOverflowed {
-		return false
-	}
-	return r.is(direct) && r.is(missing) && !m.waitsInGroup(ref)
-}
-
 // firstUnread returns the message that has been unread for longest in the tenant or group whose turn it is, or 0. A noisy
-// tenant has no turn while it has deliverable messages.
+// tenant has no turn while it can deliver an older message.
 func (m *Machine) firstUnread() uint32 {
 	if m.cfg.FIFO {
 		return m.groups.all[m.groups.unread.first()].messages.first()
 	}
 	s := &m.tenants
 	for id := s.turns.first(); id != 0; id = s.all[id-1].turn.next {
-		if x := &s.all[id-1]; x.in != s.noisy {
-			return x.unread.first()
+		x := &s.all[id-1]
+		ref := x.unread.first()
+		if x.in != s.noisy || m.window.offset(ref) < m.window.offset(x.subqueue.first()) {
+			return ref
 		}
 	}
 	return 0
 }
 
+// oldestUnread returns the unread message with the lowest offset in the given chunk or a later one, or 0.
+func (m *Machine) oldestUnread(id uint32) (oldest uint32) {
+	if m.tenants.unread == 0 && m.groups.unread.first() == 0 {
+		return 0
+	}
+	for ; id != 0 && oldest == 0; id = m.window.chunks[id].next {
+		c := m.window.chunks[id]
+		c.each(id, c.live, func(_ int64, ref uint32) {
+			if oldest == 0 && m.isUnread(ref) {
+				oldest = ref
+			}
+		})
+	}
+	return oldest
+}
+
+// isUnread reports whether a message lacks only its body to be deliverable.
+func (m *Machine) isUnread(ref uint32) bool {
+	r := m.window.at(ref)
+	if !m.cfg.FIFO {
+		return r.is(missing) && r.status() == parked
+	}
+	x := &m.groups.all[r.group]
+	return r.is(missing) && x.messages.first() == ref && x.state != groupBlocked
+}
+
 // MissingRun returns the offsets [from, upto) in which the caller lacks all bodies. from is the lowest such message
-// among the unread one at offset and the reach offsets below it.
+// among the unread one at offset and the reach offsets below it. Those that wait in their groups are needed too late to count.
 func (m *Machine) MissingRun(offset, reach int64) (from, upto int64) {
 	w := &m.window
 	id := w.find(offset) >> chunkBits
@@ -185,6 +204,9 @@ func (m *Machine) MissingRun(offset, reach int64) (from, upto int64) {
 			}
 			if !c.at(ref & chunkMask).is(missing) {
 				ended = count > 0
+				return
+			}
+			if count == 0 && at < offset && m.waitsInGroup(ref) {
 				return
 			}
 			if count == 0 {

@@ -94,12 +94,62 @@ func TestHeldGroupIsNotRead(t *testing.T) {
 	}
 }
 
-func TestNoisyTenantIsReadOnlyWhenItHasNothingToDeliver(t *testing.T) {
+// New messages come with their bodies. They would otherwise overtake the unread ones until those expire.
+func TestNoisyTenantIsReadBeforeItsNewerMessages(t *testing.T) {
+	m := withBodies(false, slices.Repeat([]int{1}, 60)...)
+	m.BodyEvicted(40)
+	receiveOffsets(m, 0, 45)
+	if offset, ok := m.NextUnread(); !ok || offset != 40 {
+		t.Errorf("offset %d is read next (%v), want 40", offset, ok)
+	}
+}
+
+func TestUnreadMessagesMoveInTheOrderOfTheLog(t *testing.T) {
+	const count = 200
+	groups := slices.Repeat([]int{1, 2, 3, 3}, count/4)
+	for _, fifo := range []bool{false, true} {
+		m := withBodies(fifo, groups...)
+		for offset := int64(count - 1); offset >= 0; offset-- {
+			m.BodyEvicted(offset)
+		}
+		var moved []int64
+		for _, e := range m.Step(0, lease.Input{Kind: lease.MoveOut, Max: count, Target: 7}) {
+			if e.Kind == lease.Move {
+				moved = append(moved, e.Offset)
+			}
+		}
+		if len(moved) != count || !slices.IsSorted(moved) {
+			t.Errorf("fifo %v: moved %v", fifo, moved)
+		}
+	}
+}
+
+func TestMessagesBehindOneInFlightAreSetAside(t *testing.T) {
+	m := withBodies(true, 1, 2, 3)
+	receiveOffsets(m, 0, 3)
+	loadGroups(m, 1, 2, 3, 4, 4)
+	if got := m.SetAside(); got != 4 {
+		t.Errorf("%d messages are set aside, want 4", got)
+	}
+}
+
+func TestReadDoesNotBeginInABlockedGroup(t *testing.T) {
+	m := withBodies(true, 1, 1, 1, 2)
+	receiveOffsets(m, 0, 1)
+	for offset := int64(1); offset < 4; offset++ {
+		m.BodyEvicted(offset)
+	}
+	if from, upto := m.MissingRun(3, 100); from != 3 || upto != 4 {
+		t.Errorf("[%d, %d) is read, want [3, 4)", from, upto)
+	}
+}
+
+func TestNoisyTenantIsNotReadWhileItCanDeliverOlderMessages(t *testing.T) {
 	m := withBodies(false, slices.Repeat([]int{1}, 50)...)
 	m.BodyEvicted(49)
 	receiveOffsets(m, 0, 40)
 	if offset, ok := m.NextUnread(); ok {
-		t.Errorf("offset %d is read although its tenant has deliverable messages", offset)
+		t.Errorf("offset %d is read although its tenant can deliver older messages", offset)
 	}
 	if m.Queued() != 0 {
 		t.Errorf("%d messages of a noisy tenant hold back the readahead", m.Queued())
