@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"sqsgate/consumer/internal/receipt"
 	"sqsgate/consumer/lease"
 )
 
@@ -72,13 +73,13 @@ func (q *Queue) apply(ctx context.Context, handles []string, inputs []lease.Inpu
 	errs := make([]error, len(handles))
 	groups := make(map[int64][]int)
 	for i, handle := range handles {
-		r, err := parseReceipt(handle, q.spec.Incarnation)
+		r, err := receipt.Parse(handle, q.spec.Incarnation)
 		if err != nil {
 			errs[i] = err
 			continue
 		}
-		inputs[i].Offset, inputs[i].Attempt = r.offset, r.receives
-		groups[r.partition] = append(groups[r.partition], i)
+		inputs[i].Offset, inputs[i].Attempt = r.Offset, r.Receives
+		groups[r.Partition] = append(groups[r.Partition], i)
 	}
 	var wg sync.WaitGroup
 	for partition, members := range groups {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"sqsgate/codec"
+	"sqsgate/consumer/internal/receipt"
 	"sqsgate/internal/follow"
 	"sqsgate/internal/sns/relay"
 )
@@ -13,9 +14,9 @@ import (
 // The errors of a Queue's methods. Batch methods return one per entry.
 var (
 	// ErrHandle means that the receipt handle is malformed or names no delivered message.
-	ErrHandle = errors.New("receipt handle is not valid")
+	ErrHandle = receipt.ErrInvalid
 	// ErrOtherQueue means that the handle belongs to another queue, or to an earlier queue of the same name.
-	ErrOtherQueue = errors.New("receipt handle belongs to another queue")
+	ErrOtherQueue = receipt.ErrOtherQueue
 	// ErrExpired means that the handle's lease has ended (FIFO queues only).
 	ErrExpired = errors.New("receipt handle has expired")
 	// ErrGone means that the message of a visibility change no longer exists.

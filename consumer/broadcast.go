@@ -45,3 +45,13 @@ func (b *broadcast) await(ctx context.Context, done func() bool) bool {
 	}
 	return true
 }
+
+// isClosed reports whether a channel that carries no values is closed.
+func isClosed(c <-chan struct{}) bool {
+	select {
+	case <-c:
+		return true
+	default:
+		return false
+	}
+}

@@ -46,5 +46,5 @@ func (s *session) reportStalls() {
 	s.log.Warn("commits are stalled; the topic keeps deleted messages",
 		slog.Int("partitions", len(stalled)), slog.Int64("partition", first.partition),
 		slog.Int64("committed", first.committed.Load()), slog.Int64("finished", first.durable.Load()),
-		slog.Any("error", s.committer.lastFailure()))
+		slog.Any("error", s.committer.LastFailure()))
 }

@@ -83,7 +83,7 @@ func (ep *epoch) awaitInheritance(ctx context.Context) {
 			ep.post(event{kind: eventInherited, from: &all, err: err})
 			return
 		}
-		if !retry.Wait(ctx, backOff(attempt), nil) {
+		if !retry.Wait(ctx, retry.Delay(attempt), nil) {
 			return
 		}
 		ep.owner.session.refreshTopology() // it may be finished meanwhile

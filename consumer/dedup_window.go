@@ -11,6 +11,7 @@ import (
 	"sqsgate/consumer/internal/dedup"
 	"sqsgate/consumer/journal"
 	"sqsgate/consumer/lease"
+	"sqsgate/internal/retry"
 	"sqsgate/internal/ydb"
 )
 
@@ -25,9 +26,9 @@ func (ep *epoch) loadWindow() {
 	// The keys of finished ancestors arrive with the inheritance, which then needs no ancestor's backlog.
 	inheritsAtOnce := ep.waiting && len(ep.assignment.unfinishedAncestors(ep.owner.partition)) == 0
 	ep.spawn(func(ctx context.Context) {
-		retries := retrier{log: ep.log, message: "failed to read deduplication IDs"}
+		retries := retry.Loop{Log: ep.log, Message: "failed to read deduplication IDs"}
 		for err := unloaded.add(ctx); err != nil; err = unloaded.add(ctx) {
-			if !retries.failed(ctx, err, nil) {
+			if !retries.Failed(ctx, err, nil) {
 				return
 			}
 		}
@@ -44,7 +45,7 @@ func (ep *epoch) loadWindow() {
 
 // fillWindow adds the partitions whose owners have failed to the window, until ctx ends.
 func (s *session) fillWindow(ctx context.Context) {
-	retries := retrier{log: s.log, message: "failed to read deduplication IDs"}
+	retries := retry.Loop{Log: s.log, Message: "failed to read deduplication IDs"}
 	var failed *owner
 	find := func() bool {
 		for _, partition := range s.window.Missing() {
@@ -58,8 +59,8 @@ func (s *session) fillWindow(ctx context.Context) {
 	for s.assignment.changes.await(ctx, find) {
 		if err := s.loadUnserved(ctx, failed); err == nil {
 			s.window.Loaded(failed.partition)
-			retries.succeeded()
-		} else if !retries.failed(ctx, err, nil, slog.Int64("partition", failed.partition)) {
+			retries.Succeeded()
+		} else if !retries.Failed(ctx, err, nil, slog.Int64("partition", failed.partition)) {
 			return
 		}
 	}

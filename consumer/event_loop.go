@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"sqsgate/consumer/internal/receipt"
 	"sqsgate/consumer/journal"
 	"sqsgate/consumer/lease"
 	"sqsgate/internal/ydb"
@@ -364,20 +365,24 @@ func (ep *epoch) commit(now int64, force bool) {
 		return // An earlier epoch got further. A follower's next epoch begins at the committed offset.
 	}
 	ep.owner.durable.Store(ep.commits.durable)
-	ep.owner.session.committer.request(ep.owner.partition, ep.commits.durable)
+	ep.owner.session.committer.Request(ep.owner.partition, ep.commits.durable)
 }
 
 func (ep *epoch) received(d lease.Delivery, m *ydb.Message) Received {
+	r := receipt.Receipt{
+		Shard:     ep.spec.Shard,
+		Partition: ep.owner.partition,
+		Offset:    d.Offset,
+		Receives:  d.Receives,
+		Epoch:     ep.journal.Epoch(),
+	}
 	return Received{
-		Handle: receipt{
-			shard:     ep.spec.Shard,
-			partition: ep.owner.partition,
-			offset:    d.Offset,
-			receives:  d.Receives,
-			epoch:     ep.journal.Epoch(),
-		}.handle(ep.spec.Incarnation),
-		Partition: ep.owner.partition, Offset: d.Offset,
-		Written: millis(m.WriteTime), FirstReceived: millis(d.FirstReceived),
-		ReceiveCount: int(d.Receives), Record: record(m),
+		Handle:        r.Handle(ep.spec.Incarnation),
+		Partition:     ep.owner.partition,
+		Offset:        d.Offset,
+		Written:       millis(m.WriteTime),
+		FirstReceived: millis(d.FirstReceived),
+		ReceiveCount:  int(d.Receives),
+		Record:        record(m),
 	}
 }

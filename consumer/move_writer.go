@@ -13,6 +13,7 @@ import (
 	"sqsgate/consumer/internal/bodies"
 	"sqsgate/consumer/internal/fetch"
 	"sqsgate/consumer/lease"
+	"sqsgate/internal/retry"
 	"sqsgate/internal/ydb"
 	"sqsgate/partition"
 )
@@ -110,7 +111,7 @@ func (m *mover) awaitRecord(ctx context.Context, sequence uint64) bool {
 }
 
 func (m *mover) run(ctx context.Context) {
-	retries := retrier{log: m.log, message: "failed to move messages; retrying"}
+	retries := retry.Loop{Log: m.log, Message: "failed to move messages; retrying"}
 	for {
 		batch, size := m.next()
 		if len(batch) == 0 {
@@ -126,12 +127,12 @@ func (m *mover) run(ctx context.Context) {
 		}
 		if err != nil {
 			m.sink.close()
-			if !retries.failed(ctx, err, nil) {
+			if !retries.Failed(ctx, err, nil) {
 				return
 			}
 			continue
 		}
-		retries.succeeded()
+		retries.Succeeded()
 		m.dropBodies(batch[:done], rejected)
 		last := batch[done-1].sequence
 		m.post(event{kind: eventMoved, moves: rejected, sequence: last})

@@ -120,7 +120,7 @@ func (o *owner) run(ctx context.Context) {
 		}
 		if errors.Is(err, ErrMoved) { // the queue is about to be closed on this gateway
 			o.assignment.ownerChanged()
-			if !retry.Wait(ctx, backOff(attempt), o.handOffBegun) {
+			if !retry.Wait(ctx, retry.Delay(attempt), o.handOffBegun) {
 				break
 			}
 			continue
@@ -132,7 +132,7 @@ func (o *owner) run(ctx context.Context) {
 		o.assignment.ownerChanged()
 		o.metrics.epochsLost.Inc()
 		failCalls(o.mailbox.take(nil), ErrUnavailable)
-		if !retry.Wait(ctx, backOff(attempt), nil) {
+		if !retry.Wait(ctx, retry.Delay(attempt), nil) {
 			break // the queue was deleted, and its journal was removed first
 		}
 		if line.ShouldLog(err) {

@@ -96,7 +96,7 @@ func (q *Queue) fail(final error) {
 // run starts one session after another until the queue is stopped.
 func (q *Queue) run(ctx context.Context) {
 	missing := 0
-	retries := retrier{log: q.log, message: "cannot serve the queue; retrying"}
+	retries := retry.Loop{Log: q.log, Message: "cannot serve the queue; retrying"}
 	for {
 		var err error
 		if missing > 0 { // a session would also describe the journal
@@ -107,7 +107,7 @@ func (q *Queue) run(ctx context.Context) {
 			var opened bool
 			opened, err = s.serve(sessionCtx)
 			if opened {
-				retries.succeeded()
+				retries.Succeeded()
 			}
 		}
 		if isClosed(q.stopping) || ctx.Err() != nil {
@@ -131,7 +131,7 @@ func (q *Queue) run(ctx context.Context) {
 		if missing > 1 || errors.Is(err, ErrMoved) {
 			err = nil // not worth a warning
 		}
-		if !retries.failed(ctx, err, q.stopping) || isClosed(q.stopping) {
+		if !retries.Failed(ctx, err, q.stopping) || isClosed(q.stopping) {
 			return
 		}
 	}

@@ -83,7 +83,7 @@ func (f *readahead) run(ctx context.Context) {
 			attempt = 0
 			continue
 		}
-		if !retry.Wait(ctx, backOff(attempt), nil) { // wait before logging: the queue may be being deleted
+		if !retry.Wait(ctx, retry.Delay(attempt), nil) { // wait before logging: the queue may be being deleted
 			return
 		}
 		if line.ShouldLog(err) {

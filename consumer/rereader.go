@@ -6,6 +6,7 @@ import (
 
 	"sqsgate/consumer/internal/bodies"
 	"sqsgate/consumer/internal/fetch"
+	"sqsgate/internal/retry"
 )
 
 // Under a read quota, one read can take 8 s. So a receive leases only messages whose bodies are cached, and the owner
@@ -80,10 +81,10 @@ func (ep *epoch) readaheadIsBehind() bool {
 
 // readMissing reads from an offset on, until that succeeds or the epoch ends.
 func (ep *epoch) readMissing(ctx context.Context, log fetch.Log, from, upto int64) {
-	retries := retrier{log: ep.log, message: "failed to reread message bodies"}
+	retries := retry.Loop{Log: ep.log, Message: "failed to reread message bodies"}
 	got, err := log.Read(ctx, from, upto)
 	for err != nil {
-		if !retries.failed(ctx, err, nil) {
+		if !retries.Failed(ctx, err, nil) {
 			return
 		}
 		got, err = log.Read(ctx, from, upto)

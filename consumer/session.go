@@ -9,6 +9,7 @@ import (
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
+	"sqsgate/consumer/internal/commit"
 	"sqsgate/consumer/internal/dedup"
 	"sqsgate/consumer/journal"
 	"sqsgate/internal/ondemand"
@@ -49,11 +50,11 @@ type session struct {
 	openings  chan struct{}               // bounds how many partitions are opened at a time
 	refreshes *ondemand.Task              // refreshes the topology
 	polls     *ondemand.Task              // checks whether it needs a refresh
-	committer *committer
+	committer *commit.Committer
 	topicID   string          // identity of the topic; it does not change once prepare has returned
 	stalls    map[int64]stall // by partition; only serve uses it
 	// refreshRetries is used only by updateTopology.
-	refreshRetries retrier
+	refreshRetries retry.Loop
 
 	mu             sync.Mutex
 	scans          map[int64]*journal.Scan // by journal partition
@@ -78,7 +79,7 @@ func (s *session) serve(ctx context.Context) (opened bool, err error) {
 		return false, err
 	}
 	s.ownership.home.Release(ctx, s.ownership.queue)
-	s.spawn(s.committer.run)
+	s.spawn(s.committer.Run)
 	if s.spec.FIFO {
 		s.spawn(s.fillWindow)
 	}
@@ -96,8 +97,7 @@ func (s *session) serve(ctx context.Context) (opened bool, err error) {
 			}
 		case <-s.stopping:
 			s.handOffAll()
-			s.committer.finish()
-			retry.Wait(ctx, drainTimeout, s.committer.done)
+			retry.Wait(ctx, drainTimeout, s.committer.Finish())
 			return true, nil
 		case <-ctx.Done():
 			return true, context.Cause(ctx)

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"sqsgate/consumer/internal/receipt"
 	"sqsgate/internal/shard"
 	"sqsgate/internal/ydb"
 )
@@ -73,3 +74,6 @@ func (r *topicClient) inOtherShard(partition int64) bool {
 	s, ok := (*known)[partition]
 	return ok && s != r.Shard
 }
+
+// ShardOf returns the shard that a receipt handle names, without verifying the handle.
+func ShardOf(handle string) int { return receipt.ShardOf(handle) }

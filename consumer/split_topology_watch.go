@@ -51,7 +51,7 @@ func (s *session) loadTopology(ctx context.Context) error {
 // setTopology passes a description to the components. The assignment gets it last, because that lets
 // owners start and sends proceed.
 func (s *session) setTopology(partitions topology.Map) {
-	s.committer.setTopology(maps.Clone(partitions))
+	s.committer.SetTopology(maps.Clone(partitions))
 	s.watermarks.expect(partitions, s.spec.FIFO)
 	s.assignment.update(partitions)
 }
@@ -80,10 +80,10 @@ func (s *session) updateTopology(ctx context.Context) {
 		result <- err
 	}
 	if err == nil && !s.assignment.lacksSplit() {
-		s.refreshRetries.succeeded()
+		s.refreshRetries.Succeeded()
 		return
 	}
-	if s.refreshRetries.failed(ctx, err, nil) {
+	if s.refreshRetries.Failed(ctx, err, nil) {
 		s.refreshTopology()
 	}
 }

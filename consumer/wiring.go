@@ -4,9 +4,11 @@ import (
 	"context"
 	"log/slog"
 
+	"sqsgate/consumer/internal/commit"
 	"sqsgate/consumer/internal/dedup"
 	"sqsgate/consumer/journal"
 	"sqsgate/internal/ondemand"
+	"sqsgate/internal/retry"
 )
 
 // newQueue creates the components of a queue and gives each its dependencies. Sessions and epochs are
@@ -112,24 +114,19 @@ func newQueue(c *Consumer, spec Spec) *Queue {
 			openings:   make(chan struct{}, maxOpenings),
 			scans:      make(map[int64]*journal.Scan),
 		}
-		s.refreshRetries = retrier{log: queue.log, message: "failed to refresh the topic's partitions"}
-		s.committer = &committer{
-			log:        queue.log,
-			topics:     c.opts.Topics,
-			spec:       queue.spec,
-			ownership:  ownership,
-			assignment: queue.assignment,
-			frontierOf: frontier,
-			refresh:    s.refresh,
-			checkTopic: s.checkTopic,
-			wake:       make(chan struct{}, 1),
-			finishing:  make(chan struct{}),
-			done:       make(chan struct{}),
-			requested:  make(map[int64]int64),
-			durable:    make(map[int64]int64),
-			behind:     make(map[int64]bool),
-			reported:   make(map[int64]int64),
-		}
+		s.refreshRetries = retry.Loop{Log: queue.log, Message: "failed to refresh the topic's partitions"}
+		s.committer = commit.New(commit.Options{
+			Log:         queue.log,
+			Topics:      c.opts.Topics,
+			Topic:       spec.Topic,
+			Consumer:    spec.Consumer,
+			ReaderName:  ownership.readerName,
+			KeepSession: ownership.holdsSession(),
+			Frontier:    frontier,
+			Refresh:     s.refresh,
+			CheckTopic:  s.checkTopic,
+			Committed:   queue.assignment.noteCommitted,
+		})
 		ctx, s.end = context.WithCancelCause(ctx)
 		s.ended = ctx.Done()
 		s.spawn, s.wait = spawner(ctx)

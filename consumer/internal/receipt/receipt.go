@@ -1,14 +1,15 @@
-package consumer
+package receipt
 
 import (
 	"encoding/base64"
 	"encoding/binary"
+	"errors"
 	"hash/crc32"
 
 	"github.com/dchest/siphash"
 )
 
-// receipt is what a receipt handle holds. Its text is base64url of
+// Receipt is what a receipt handle holds. Its text is base64url of
 //
 //	version u8 | partition uv | offset uv | receives uv | epoch uv | mac u64 | crc32c u32
 //
@@ -18,13 +19,19 @@ import (
 // distinguishes another queue's handle from garbage.
 //
 // That is version 2, which belongs to shard 0. In version 3, the shard follows the version as a u8.
-type receipt struct {
-	shard     int
-	partition int64
-	offset    int64
-	receives  uint32
-	epoch     int64 // of the owner that delivered the message
+type Receipt struct {
+	Shard     int
+	Partition int64
+	Offset    int64
+	Receives  uint32
+	Epoch     int64 // of the journal of the owner that delivered the message
 }
+
+// The errors of Parse.
+var (
+	ErrInvalid    = errors.New("receipt handle is not valid")
+	ErrOtherQueue = errors.New("receipt handle belongs to another queue")
+)
 
 const (
 	receiptVersion        = 2
@@ -35,18 +42,18 @@ const (
 	receiptKey = 0x7371732072637074
 )
 
-// handle encodes the receipt for the given incarnation of a queue.
-func (r receipt) handle(incarnation uint64) string {
+// Handle encodes the receipt for the given incarnation of a queue.
+func (r Receipt) Handle(incarnation uint64) string {
 	b := make([]byte, 0, 48)
-	if r.shard == 0 {
+	if r.Shard == 0 {
 		b = append(b, receiptVersion)
 	} else {
-		b = append(b, shardedReceiptVersion, byte(r.shard))
+		b = append(b, shardedReceiptVersion, byte(r.Shard))
 	}
-	b = binary.AppendUvarint(b, uint64(r.partition))
-	b = binary.AppendUvarint(b, uint64(r.offset))
-	b = binary.AppendUvarint(b, uint64(r.receives))
-	b = binary.AppendUvarint(b, uint64(r.epoch))
+	b = binary.AppendUvarint(b, uint64(r.Partition))
+	b = binary.AppendUvarint(b, uint64(r.Offset))
+	b = binary.AppendUvarint(b, uint64(r.Receives))
+	b = binary.AppendUvarint(b, uint64(r.Epoch))
 	b = binary.BigEndian.AppendUint64(b, siphash.Hash(incarnation, receiptKey, b))
 	b = binary.BigEndian.AppendUint32(b, checksum(b))
 	return base64.RawURLEncoding.EncodeToString(b)
@@ -63,27 +70,27 @@ func ShardOf(handle string) int {
 	return int(b[1])
 }
 
-// parseReceipt decodes a handle issued by the given incarnation of a queue. It fails with ErrHandle
+// Parse decodes a handle issued by the given incarnation of a queue. It fails with ErrInvalid
 // or ErrOtherQueue.
-func parseReceipt(handle string, incarnation uint64) (receipt, error) {
+func Parse(handle string, incarnation uint64) (Receipt, error) {
 	if len(handle) > 128 {
-		return receipt{}, ErrHandle
+		return Receipt{}, ErrInvalid
 	}
 	b, err := base64.RawURLEncoding.Strict().DecodeString(handle)
 	if err != nil || len(b) < 1+4+macBytes+crc32.Size {
-		return receipt{}, ErrHandle
+		return Receipt{}, ErrInvalid
 	}
 	if b[0] != receiptVersion && b[0] != shardedReceiptVersion {
-		return receipt{}, ErrHandle
+		return Receipt{}, ErrInvalid
 	}
 	sum := binary.BigEndian.Uint32(b[len(b)-crc32.Size:])
 	b = b[:len(b)-crc32.Size]
 	if checksum(b) != sum {
-		return receipt{}, ErrHandle
+		return Receipt{}, ErrInvalid
 	}
 	body, mac := b[:len(b)-macBytes], binary.BigEndian.Uint64(b[len(b)-macBytes:])
 	if siphash.Hash(incarnation, receiptKey, body) != mac {
-		return receipt{}, ErrOtherQueue
+		return Receipt{}, ErrOtherQueue
 	}
 	var fields [4]uint64
 	shard, rest := 0, body[1:]
@@ -93,24 +100,24 @@ func parseReceipt(handle string, incarnation uint64) (receipt, error) {
 	for i := range fields {
 		v, n := binary.Uvarint(rest)
 		if n <= 0 {
-			return receipt{}, ErrHandle
+			return Receipt{}, ErrInvalid
 		}
 		fields[i] = v
 		rest = rest[n:]
 	}
 	inRange := max(fields[0], fields[1], fields[3]) <= 1<<62 && fields[2] <= 1<<31
 	if len(rest) != 0 || !inRange {
-		return receipt{}, ErrHandle
+		return Receipt{}, ErrInvalid
 	}
-	r := receipt{
-		shard:     shard,
-		partition: int64(fields[0]),
-		offset:    int64(fields[1]),
-		receives:  uint32(fields[2]),
-		epoch:     int64(fields[3]),
+	r := Receipt{
+		Shard:     shard,
+		Partition: int64(fields[0]),
+		Offset:    int64(fields[1]),
+		Receives:  uint32(fields[2]),
+		Epoch:     int64(fields[3]),
 	}
-	if r.handle(incarnation) != handle { // the base64 decoder ignores line breaks
-		return receipt{}, ErrHandle
+	if r.Handle(incarnation) != handle { // the base64 decoder ignores line breaks
+		return Receipt{}, ErrInvalid
 	}
 	return r, nil
 }

@@ -1,4 +1,4 @@
-package consumer
+package receipt
 
 import (
 	"bytes"
@@ -15,20 +15,20 @@ import (
 const testIncarnation = 1<<63 + 7
 
 func TestReceiptRoundTrip(t *testing.T) {
-	for _, r := range []receipt{
-		{partition: 0, offset: 0, receives: 1, epoch: 1},
-		{partition: 9, offset: 1 << 60, receives: 4095, epoch: 1 << 22},
-		{shard: 15, partition: 9, offset: 3, receives: 1, epoch: 1},
+	for _, r := range []Receipt{
+		{Partition: 0, Offset: 0, Receives: 1, Epoch: 1},
+		{Partition: 9, Offset: 1 << 60, Receives: 4095, Epoch: 1 << 22},
+		{Shard: 15, Partition: 9, Offset: 3, Receives: 1, Epoch: 1},
 	} {
-		got, err := parseReceipt(r.handle(testIncarnation), testIncarnation)
-		if err != nil || got != r || ShardOf(r.handle(testIncarnation)) != r.shard {
+		got, err := Parse(r.Handle(testIncarnation), testIncarnation)
+		if err != nil || got != r || ShardOf(r.Handle(testIncarnation)) != r.Shard {
 			t.Errorf("parse(%v) = %v, %v", r, got, err)
 		}
 	}
 }
 
 func TestReceiptRejectsGarbage(t *testing.T) {
-	good := receipt{partition: 1, offset: 5, receives: 1, epoch: 1}.handle(testIncarnation)
+	good := Receipt{Partition: 1, Offset: 5, Receives: 1, Epoch: 1}.Handle(testIncarnation)
 	for i := range good {
 		bad := []byte(good)
 		if bad[i] == 'A' {
@@ -36,12 +36,12 @@ func TestReceiptRejectsGarbage(t *testing.T) {
 		} else {
 			bad[i] = 'A'
 		}
-		if got, err := parseReceipt(string(bad), testIncarnation); !errors.Is(err, ErrHandle) {
+		if got, err := Parse(string(bad), testIncarnation); !errors.Is(err, ErrInvalid) {
 			t.Errorf("character %d changed: %v, %v", i, got, err)
 		}
 	}
 	for _, handle := range []string{"", "garbage", "AQ", good + "=", good + "A", " " + good, good[:7] + "\r\n" + good[7:]} {
-		if _, err := parseReceipt(handle, testIncarnation); !errors.Is(err, ErrHandle) {
+		if _, err := Parse(handle, testIncarnation); !errors.Is(err, ErrInvalid) {
 			t.Errorf("%q: error %v", handle, err)
 		}
 	}
@@ -51,8 +51,8 @@ func TestReceiptRejectsGarbage(t *testing.T) {
 // the handle does not reveal the key.
 func TestReceiptCannotBeForged(t *testing.T) {
 	const own = 0x0123456789abcdef
-	given := receipt{partition: 1, offset: 5, receives: 1, epoch: 1}
-	raw, err := base64.RawURLEncoding.DecodeString(given.handle(own))
+	given := Receipt{Partition: 1, Offset: 5, Receives: 1, Epoch: 1}
+	raw, err := base64.RawURLEncoding.DecodeString(given.Handle(own))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -66,31 +66,31 @@ func TestReceiptCannotBeForged(t *testing.T) {
 	for _, mac := range []uint64{binary.BigEndian.Uint64(raw[len(body):]), siphash.Hash(0, 0, body), siphash.Hash(0, receiptKey, body), uint64(checksum(body))} {
 		forged := binary.BigEndian.AppendUint64(slices.Clone(body), mac)
 		forged = binary.BigEndian.AppendUint32(forged, checksum(forged))
-		if _, err := parseReceipt(base64.RawURLEncoding.EncodeToString(forged), own); !errors.Is(err, ErrOtherQueue) {
+		if _, err := Parse(base64.RawURLEncoding.EncodeToString(forged), own); !errors.Is(err, ErrOtherQueue) {
 			t.Errorf("the forged handle %x: %v", forged, err)
 		}
 	}
-	if _, err := parseReceipt(given.handle(own), own+2); !errors.Is(err, ErrOtherQueue) {
+	if _, err := Parse(given.Handle(own), own+2); !errors.Is(err, ErrOtherQueue) {
 		t.Errorf("a handle of another queue: %v", err)
 	}
 }
 
 func BenchmarkReceipt(b *testing.B) {
-	r := receipt{partition: 3, offset: 1 << 20, receives: 1, epoch: 7}
+	r := Receipt{Partition: 3, Offset: 1 << 20, Receives: 1, Epoch: 7}
 	for b.Loop() {
-		if _, err := parseReceipt(r.handle(testIncarnation), testIncarnation); err != nil {
+		if _, err := Parse(r.Handle(testIncarnation), testIncarnation); err != nil {
 			b.Fatal(err)
 		}
 	}
 }
 
 func FuzzReceipt(f *testing.F) {
-	f.Add(receipt{partition: 1, offset: 5, receives: 1, epoch: 1}.handle(testIncarnation))
+	f.Add(Receipt{Partition: 1, Offset: 5, Receives: 1, Epoch: 1}.Handle(testIncarnation))
 	f.Add("garbage")
 	f.Fuzz(func(t *testing.T, handle string) {
-		r, err := parseReceipt(handle, testIncarnation)
-		if err == nil && r.handle(testIncarnation) != handle {
-			t.Errorf("%q parses to %v, whose handle is %q", handle, r, r.handle(testIncarnation))
+		r, err := Parse(handle, testIncarnation)
+		if err == nil && r.Handle(testIncarnation) != handle {
+			t.Errorf("%q parses to %v, whose handle is %q", handle, r, r.Handle(testIncarnation))
 		}
 	})
 }

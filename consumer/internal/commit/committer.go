@@ -1,4 +1,4 @@
-package consumer
+package commit
 
 import (
 	"context"
@@ -27,113 +27,140 @@ const (
 // errUnnamedPartition ends a commit session that was opened before a partition joined the frontier.
 var errUnnamedPartition = errors.New("the commit session has not named a partition of the frontier")
 
-// committer commits the durable offsets of a session's owners (ADR 48). It commits only on the frontier, in
-// a session that names those partitions. Its only recovery is to close that session and open another. The
-// owners keep serving meanwhile.
-type committer struct {
-	log        *slog.Logger
-	topics     Ydb_Topic_V1.TopicServiceClient
-	spec       *Spec
-	ownership  *ownership
-	assignment *assignment
-	frontierOf func(topology.Map) []int64
-	// refresh describes the topic and passes the result to setTopology. checkTopic verifies its identity.
-	refresh, checkTopic func(context.Context) error
+// Options are the dependencies of a Committer. Run calls the functions.
+type Options struct {
+	Log    *slog.Logger
+	Topics Ydb_Topic_V1.TopicServiceClient
+	// Topic, Consumer and ReaderName identify the commit sessions.
+	Topic, Consumer, ReaderName string
+	// KeepSession keeps a session open on the whole frontier, which shows other processes that the queue is served.
+	KeepSession bool
+	// Frontier returns the ascending partitions that may be committed.
+	Frontier func(topology.Map) []int64
+	// Refresh describes the topic, and passes the result to SetTopology.
+	Refresh func(context.Context) error
+	// CheckTopic verifies that the topic has not been recreated.
+	CheckTopic func(context.Context) error
+	// Committed receives each offset that the server reports.
+	Committed func(partition, offset int64)
+}
 
-	wake      chan struct{} // holds a token when the inbox or the commit session has changed
-	finishing chan struct{} // closed by finish
-	done      chan struct{} // closed when run has returned
+// Committer commits offsets for one period of serving a queue.
+type Committer struct {
+	opts Options
+
+	wake      chan struct{}   // holds a token when the inbox or the commit session has changed
+	finishing context.Context // ended by finish
+	finish    context.CancelFunc
+	done      chan struct{} // closed when Run has returned
 
 	mu        sync.Mutex
 	requested map[int64]int64 // the inbox: offsets by partition
 	described topology.Map    // the inbox: a newer description, or nil
 	failure   error           // why the last commit session failed, until a commit is confirmed
 
-	// Only run uses the rest.
+	// Only Run uses the rest.
 	partitions topology.Map // as last described, with the offsets that the server has reported since
 	frontier   []int64
 	durable    map[int64]int64
 	behind     map[int64]bool  // partitions whose durable offset is not committed
 	reported   map[int64]int64 // committed offsets that the open commit session has reported
-	retries    retrier
+	retries    retry.Loop
 }
 
-// request asks for a partition to be committed up to an offset, below which every message is durably finished.
-func (c *committer) request(partition, offset int64) {
+// New returns a Committer that has not begun to run.
+func New(opts Options) *Committer {
+	finishing, finish := context.WithCancel(context.Background())
+	return &Committer{
+		opts:      opts,
+		wake:      make(chan struct{}, 1),
+		finishing: finishing,
+		finish:    finish,
+		done:      make(chan struct{}),
+		requested: make(map[int64]int64),
+		durable:   make(map[int64]int64),
+		behind:    make(map[int64]bool),
+		reported:  make(map[int64]int64),
+		retries:   retry.Loop{Log: opts.Log, Message: "failed to commit offsets; retrying"},
+	}
+}
+
+// Request asks for a partition to be committed up to an offset, below which every message is durably finished.
+func (c *Committer) Request(partition, offset int64) {
 	c.mu.Lock()
 	c.requested[partition] = offset
 	c.mu.Unlock()
 	c.signal()
 }
 
-// setTopology passes a new description of the topic, which the committer keeps. Its committed offsets may be
+// SetTopology passes a new description of the topic, which the committer keeps. Its committed offsets may be
 // lower than earlier ones, if another client has rewound them.
-func (c *committer) setTopology(partitions topology.Map) {
+func (c *Committer) SetTopology(partitions topology.Map) {
 	c.mu.Lock()
 	c.described = partitions
 	c.mu.Unlock()
 	c.signal()
 }
 
-func (c *committer) signal() {
+func (c *Committer) signal() {
 	select {
 	case c.wake <- struct{}{}:
 	default:
 	}
 }
 
-// finish makes run return once no commit is due, or after the next failure.
-func (c *committer) finish() {
-	close(c.finishing)
+// Finish makes Run return once no commit is due, or after the next failure. The channel is closed when it has.
+func (c *Committer) Finish() <-chan struct{} {
+	c.finish()
 	c.signal()
+	return c.done
 }
 
-// lastFailure returns why commits fail, or nil.
-func (c *committer) lastFailure() error {
+// LastFailure returns why commits fail, or nil.
+func (c *Committer) LastFailure() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.failure
 }
 
-func (c *committer) setFailure(err error) {
+func (c *Committer) setFailure(err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.failure = err
 }
 
-// run runs one commit session after another.
-func (c *committer) run(ctx context.Context) {
+// Run runs one commit session after another, until ctx ends or Finish is called.
+func (c *Committer) Run(ctx context.Context) {
 	defer close(c.done)
-	c.retries = retrier{log: c.log, message: "failed to commit offsets; retrying"}
 	for c.awaitWork(ctx) {
 		err := c.runSession(ctx)
 		if err == nil {
 			continue
 		}
 		if errors.Is(err, errUnnamedPartition) {
-			retry.Wait(ctx, backOff(0), c.finishing) // Splits come in bursts, and each session costs the balancer work.
+			retry.Wait(ctx, retry.Delay(0), c.finishing.Done()) // Splits come in bursts, and each session costs the balancer work.
 			continue
 		}
-		if isClosed(c.finishing) {
+		if c.finishing.Err() != nil {
 			return
 		}
 		c.setFailure(err)
 		// Partitions may have been removed or rewound. A refresh also ends the queue's session if the topic
 		// is gone, and logs its own errors.
-		described := c.refresh(ctx) == nil
-		if !described || c.retries.attempt == 0 {
+		described := c.opts.Refresh(ctx) == nil
+		if !described || c.retries.Failures() == 0 {
 			err = nil // A single failure is normal when a tablet restarts.
 		}
-		if !c.retries.failed(ctx, err, c.finishing) {
+		if !c.retries.Failed(ctx, err, c.finishing.Done()) {
 			return
 		}
 	}
 }
 
 // awaitWork waits until a commit session is needed. It returns false if none will be.
-func (c *committer) awaitWork(ctx context.Context) bool {
+func (c *Committer) awaitWork(ctx context.Context) bool {
 	for ctx.Err() == nil {
-		finishing := isClosed(c.finishing) // before the inbox, which then has the owners' last requests
+		finishing := c.finishing.Err() != nil // before the inbox, which then has the owners' last requests
 		c.takeInbox()
 		if len(c.due()) > 0 {
 			return true
@@ -141,7 +168,7 @@ func (c *committer) awaitWork(ctx context.Context) bool {
 		if finishing {
 			return false
 		}
-		if c.ownership.holdsSession() && len(c.frontier) > 0 {
+		if c.opts.KeepSession && len(c.frontier) > 0 {
 			return true
 		}
 		select {
@@ -153,12 +180,12 @@ func (c *committer) awaitWork(ctx context.Context) bool {
 }
 
 // runSession commits in one commit session. It returns nil if the session is no longer needed.
-func (c *committer) runSession(ctx context.Context) error {
+func (c *Committer) runSession(ctx context.Context) error {
 	named := c.frontier
-	session, err := ydb.OpenCommitSession(ctx, c.topics, ydb.CommitRequest{
-		Path:       c.spec.Topic,
-		Consumer:   c.spec.Consumer,
-		ReaderName: c.ownership.readerName,
+	session, err := ydb.OpenCommitSession(ctx, c.opts.Topics, ydb.CommitRequest{
+		Path:       c.opts.Topic,
+		Consumer:   c.opts.Consumer,
+		ReaderName: c.opts.ReaderName,
 		Partitions: named,
 		Changed:    c.signal,
 	})
@@ -168,14 +195,14 @@ func (c *committer) runSession(ctx context.Context) error {
 	defer session.Close()
 	defer clear(c.reported)
 	// The session belongs to the topic that had the path when it opened, and ends with that topic.
-	if err := c.checkTopic(ctx); err != nil {
+	if err := c.opts.CheckTopic(ctx); err != nil {
 		return err
 	}
 	waits := newCommitWaits()
 	timer := time.NewTimer(commitIdle)
 	defer timer.Stop()
 	for {
-		finishing := isClosed(c.finishing)
+		finishing := c.finishing.Err() != nil
 		c.takeInbox()
 		if err := c.takeProgress(session, waits); err != nil {
 			return err
@@ -195,7 +222,7 @@ func (c *committer) runSession(ctx context.Context) error {
 			timer.Reset(left)
 		} else {
 			c.succeeded() // The session has lasted.
-			if !c.ownership.holdsSession() {
+			if !c.opts.KeepSession {
 				return nil
 			}
 		}
@@ -213,9 +240,9 @@ func (c *committer) runSession(ctx context.Context) error {
 
 // covers reports whether a session has named the partitions that it needs. One that shows that the queue is served
 // needs the whole frontier, or another reader would get the children of a split.
-func (c *committer) covers(named []int64, due map[int64]int64) bool {
+func (c *Committer) covers(named []int64, due map[int64]int64) bool {
 	needed := maps.Keys(due)
-	if c.ownership.holdsSession() {
+	if c.opts.KeepSession {
 		needed = slices.Values(c.frontier)
 	}
 	for partition := range needed {
@@ -226,13 +253,13 @@ func (c *committer) covers(named []int64, due map[int64]int64) bool {
 	return true
 }
 
-func (c *committer) succeeded() {
-	c.retries.succeeded()
+func (c *Committer) succeeded() {
+	c.retries.Succeeded()
 	c.setFailure(nil)
 }
 
 // takeInbox applies the requests and the description that have arrived.
-func (c *committer) takeInbox() {
+func (c *Committer) takeInbox() {
 	c.mu.Lock()
 	requested := maps.Clone(c.requested)
 	clear(c.requested)
@@ -248,7 +275,7 @@ func (c *committer) takeInbox() {
 		for partition := range c.durable {
 			c.compare(partition)
 		}
-		c.frontier = c.frontierOf(c.partitions)
+		c.frontier = c.opts.Frontier(c.partitions)
 	}
 	for partition, offset := range requested {
 		c.durable[partition] = offset
@@ -257,7 +284,7 @@ func (c *committer) takeInbox() {
 }
 
 // takeProgress applies the offsets that the server has reported. It fails if the session has ended.
-func (c *committer) takeProgress(session *ydb.CommitSession, waits *commitWaits) error {
+func (c *Committer) takeProgress(session *ydb.CommitSession, waits *commitWaits) error {
 	progress, err := session.Progress()
 	finished := false
 	for partition, offset := range progress {
@@ -266,7 +293,7 @@ func (c *committer) takeProgress(session *ydb.CommitSession, waits *commitWaits)
 		}
 		c.reported[partition] = offset
 		waits.progressed(partition)
-		c.assignment.noteCommitted(partition, offset)
+		c.opts.Committed(partition, offset)
 		if p, known := c.partitions[partition]; known {
 			p.Committed = offset
 			c.partitions[partition] = p
@@ -275,13 +302,13 @@ func (c *committer) takeProgress(session *ydb.CommitSession, waits *commitWaits)
 		c.compare(partition)
 	}
 	if finished {
-		c.frontier = c.frontierOf(c.partitions)
+		c.frontier = c.opts.Frontier(c.partitions)
 	}
 	return err
 }
 
 // compare updates whether a partition is behind.
-func (c *committer) compare(partition int64) {
+func (c *Committer) compare(partition int64) {
 	if c.durable[partition] > c.partitions[partition].Committed {
 		c.behind[partition] = true
 	} else {
@@ -290,7 +317,7 @@ func (c *committer) compare(partition int64) {
 }
 
 // due returns the offsets to commit now.
-func (c *committer) due() map[int64]int64 {
+func (c *Committer) due() map[int64]int64 {
 	due := make(map[int64]int64)
 	for partition := range c.behind {
 		if _, found := slices.BinarySearch(c.frontier, partition); found {
