@@ -138,6 +138,7 @@ func TestLostMoveIsInDoubt(t *testing.T) {
 		for range 3 {
 			l.home.call("SendMessage", object{"QueueUrl": l.queue, "MessageBody": "x"})
 		}
+		synctest.Wait() // A move takes only messages that are loaded.
 		l.lose(func() {
 			if moved, err := l.other.server.MoveMessages(t.Context(), "q", "target", 2); err == nil {
 				t.Errorf("moved %d without an error", moved)

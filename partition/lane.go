@@ -172,14 +172,14 @@ func (n *lane) open(ctx context.Context, d *destination) (*numberedSession, erro
 	if n.opening == nil {
 		permit, err := n.awaitPermit(ctx, d)
 		if err != nil {
-			return nil, &initError{fmt.Errorf("waiting for the limit on new producer IDs: %w", err)}
+			return nil, n.stillOpening(fmt.Errorf("waiting for the limit on new producer IDs: %w", err))
 		}
 		n.opening = d.open(ctx, n.partition, n.producer, n.silences, permit)
 	}
 	opening := n.opening
 	session, err := opening.wait(ctx, d.pool)
 	if errors.Is(err, errDetached) {
-		return nil, &initError{err}
+		return nil, n.stillOpening(err)
 	}
 	n.opening = nil
 	n.openErr = err
@@ -218,10 +218,15 @@ func (n *lane) awaitPermit(ctx context.Context, d *destination) (permit *idPermi
 	}
 	permit, err = d.pool.newIDs.wait(ctx, d.source, d.pool.closing)
 	n.counted = n.counted || err == nil
-	if err != nil && n.openErr != nil {
-		return nil, fmt.Errorf("%w; last failure: %s", err, n.openErr.Error())
-	}
 	return permit, err
+}
+
+// stillOpening returns the error of a call that has given up on an opening. It names the failure of the previous one.
+func (n *lane) stillOpening(err error) error {
+	if n.openErr != nil {
+		err = fmt.Errorf("%w; last failure: %s", err, n.openErr.Error())
+	}
+	return &initError{err}
 }
 
 // suspend closes the lane's session, unless a search that continues depends on it. The pool closes such a
