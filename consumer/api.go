@@ -3,11 +3,13 @@ package consumer
 import (
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"sqsgate/codec"
 	"sqsgate/consumer/internal/receipt"
 	"sqsgate/internal/follow"
+	"sqsgate/internal/shard"
 	"sqsgate/internal/sns/relay"
 )
 
@@ -182,4 +184,17 @@ type Written struct {
 	Partition int64
 	Offset    int64
 	Err       error
+}
+
+// Key returns a name for the queue, or for its shard, that is unique in its database.
+func (s *Spec) Key() string { return shard.Name(s.Topic+"@"+s.Consumer, s.Shard, s.Shards) }
+
+// SplitKey returns the topic and the consumer of a Key.
+func SplitKey(key string) (topic, consumer string, ok bool) {
+	key, _, _ = shard.ParseName(key)
+	i := strings.LastIndexByte(key, '@') // the topic path may contain @ too
+	if i < 0 {
+		return "", "", false
+	}
+	return key[:i], key[i+1:], true
 }

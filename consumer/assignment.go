@@ -115,7 +115,8 @@ func (a *assignment) failure() error {
 	defer a.mu.Unlock()
 	errs := []error{a.final, a.err}
 	for _, o := range a.owners {
-		errs = append(errs, cmp.Or(o.broken(), o.readError()))
+		s := o.status()
+		errs = append(errs, cmp.Or(s.failure, s.readErr))
 	}
 	return errors.Join(errs...)
 }
@@ -184,7 +185,7 @@ func (a *assignment) ready(ctx context.Context) (owners []*owner, err error) {
 // owner waits for the owner of a partition. It returns ErrHandle if the topic has no such partition,
 // and ErrGone if the partition is not served because all its messages are finished.
 func (a *assignment) owner(ctx context.Context, partition int64) (*owner, error) {
-	if o := a.of(partition); o != nil && o.serving.Load() {
+	if o := a.of(partition); o != nil && o.status().serving {
 		return o, nil
 	}
 	o, err := a.knownOwner(ctx, partition)
@@ -259,7 +260,7 @@ func (a *assignment) updateCache() {
 	a.complete = a.allServed()
 	a.served = nil
 	for _, o := range a.owners {
-		if o.serving.Load() {
+		if o.status().serving {
 			a.served = append(a.served, o)
 		}
 	}
@@ -277,7 +278,7 @@ func (a *assignment) allServed() bool {
 		if o == nil && !p.Finished() {
 			return false
 		}
-		if o != nil && !o.serving.Load() && o.broken() == nil {
+		if o != nil && o.status().opening() {
 			return false
 		}
 	}
@@ -288,7 +289,7 @@ func (a *assignment) allServed() bool {
 // do not count, because the owner's next attempt may succeed. a.mu is held.
 func (a *assignment) allCorrupt() bool {
 	for _, o := range a.owners {
-		if !o.corrupt() {
+		if !o.status().corrupt() {
 			return false
 		}
 	}
@@ -307,9 +308,9 @@ func (a *assignment) wrote(partition, offset int64, ids ...lease.BacklogID) {
 	if o == nil {
 		return
 	}
-	o.wrote(offset)
-	if len(ids) > 0 && offset >= o.cursor.Load() {
-		o.post(event{kind: eventSent, sent: ids})
+	unloaded := o.wrote(offset)
+	if unloaded && len(ids) > 0 {
+		o.post(sendsStored{ids})
 	}
 }
 

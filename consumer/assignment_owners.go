@@ -5,28 +5,25 @@ import (
 	"slices"
 )
 
-// addOwners creates the owners of the unfinished partitions that have none. The caller must start them.
-func (a *assignment) addOwners(s *session, create func(partition int64) *owner) (added []*owner) {
+// addOwners creates the owners of the unfinished partitions that have none.
+func (a *assignment) addOwners(s *session, create func(partition int64, initial status) *owner) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.current != s {
-		return nil
+		return
 	}
+	added := false
 	for id, p := range a.partitions {
 		if a.owners[id] != nil || p.Finished() {
 			continue
 		}
-		o := create(id)
-		o.committed.Store(p.Committed)
-		o.written.Store(a.written[id])
+		a.owners[id] = create(id, status{committed: p.Committed, written: a.written[id]})
 		delete(a.written, id)
-		a.owners[id] = o
-		added = append(added, o)
+		added = true
 	}
-	if len(added) > 0 {
+	if added {
 		a.notify()
 	}
-	return added
 }
 
 // all lists the owners, whether they serve or not.

@@ -32,7 +32,7 @@ func owned(t topology.Map, owners, served []int64) *assignment {
 	a.partitions, a.children, a.current = t, t.Children(), unchangingSession()
 	for _, id := range owners {
 		o := &owner{partition: id}
-		o.serving.Store(slices.Contains(served, id))
+		setServing(o, slices.Contains(served, id))
 		a.owners[id] = o
 	}
 	return a
@@ -58,7 +58,7 @@ func TestReadyWaitsForEveryPartition(t *testing.T) {
 		if list != nil || err != nil {
 			t.Fatalf("ready returns %v, %v before partition 3 is served", list, err)
 		}
-		a.owners[3].serving.Store(true)
+		setServing(a.owners[3], true)
 		a.ownerChanged()
 		synctest.Wait()
 		if len(list) != 4 || err != nil || list[3].partition != 3 {
@@ -68,7 +68,7 @@ func TestReadyWaitsForEveryPartition(t *testing.T) {
 			t.Errorf("a partition that the topic has not got: %v", err)
 		}
 
-		a.owners[3].serving.Store(false)
+		setServing(a.owners[3], false)
 		a.ownerChanged()
 		ctx, cancel := context.WithCancel(t.Context())
 		cancel()
@@ -100,4 +100,9 @@ func TestBroadcastMissesNoChange(t *testing.T) {
 			t.Errorf("the waiter missed change %d", changes)
 		}
 	})
+}
+
+func setServing(o *owner, serving bool) {
+	o.draft.serving = serving
+	o.publish()
 }

@@ -20,43 +20,43 @@ func record(m *ydb.Message) codec.Record {
 
 // keep caches the bodies of a response that belong to loaded messages. The machine may be waiting for
 // those below the offset awaited.
-func (ep *epoch) keep(now int64, response bodies.Response, awaited int64) {
-	ep.bodies.Put(now, response, ep.machine.Loaded)
-	ep.trimBodies(now)
+func (pl *partitionLoop) keep(now int64, response bodies.Response, awaited int64) {
+	pl.bodies.Put(now, response, pl.machine.Loaded)
+	pl.trimBodies(now)
 	for i := range response.Messages {
 		offset := response.Messages[i].Offset
 		if offset >= awaited {
 			return
 		}
-		if _, kept := ep.bodies.Get(offset); kept {
-			ep.machine.BodyRead(offset)
+		if _, kept := pl.bodies.Get(offset); kept {
+			pl.machine.BodyRead(offset)
 		}
 	}
 }
 
 // trimBodies evicts the bodies that exceed the partition's share of the cache.
-func (ep *epoch) trimBodies(now int64) {
-	for _, offset := range ep.bodies.Trim(now, ep.bodyOrder) {
-		ep.machine.BodyEvicted(offset)
-		ep.rereader.evicted = true
+func (pl *partitionLoop) trimBodies(now int64) {
+	for _, offset := range pl.bodies.Trim(now, pl.bodyOrder) {
+		pl.machine.BodyEvicted(offset)
+		pl.rereader.evicted = true
 	}
 }
 
 // bodyOrder is the order of the machine. Two kinds of bodies are pinned, so that every read leads to a delivery: those
 // whose leases are being journaled, and the one that was just read again.
-func (ep *epoch) bodyOrder() bodies.Order {
+func (pl *partitionLoop) bodyOrder() bodies.Order {
 	pinned := make(map[int64]bool)
-	for _, b := range append(ep.pipeline.sealed, ep.pending) {
+	for _, b := range append(pl.pipeline.sealed, pl.pending) {
 		for _, c := range b.calls {
 			for _, d := range c.leased {
 				pinned[d.Offset] = true
 			}
 		}
 	}
-	order := ep.machine.Order()
+	order := pl.machine.Order()
 	return func(offset int64) (int64, bool) {
 		wait, live := order(offset)
-		if pinned[offset] || ep.rereader.pins(int64(ep.clock), offset) {
+		if pinned[offset] || pl.rereader.pins(int64(pl.clock), offset) {
 			return bodies.Pinned, live
 		}
 		return wait, live
@@ -65,35 +65,35 @@ func (ep *epoch) bodyOrder() bodies.Order {
 
 // deliveredBody returns the body of a message that is being delivered. Under a read quota it stays cached, because
 // one redelivery in each blob would double the bytes read.
-func (ep *epoch) deliveredBody(offset int64) (ydb.Message, bool) {
-	if ep.opts.ReadQuota {
-		return ep.bodies.Get(offset)
+func (pl *partitionLoop) deliveredBody(offset int64) (ydb.Message, bool) {
+	if pl.opts.ReadQuota {
+		return pl.bodies.Get(offset)
 	}
-	return ep.bodies.Take(offset)
+	return pl.bodies.Take(offset)
 }
 
 // deliver responds to a receive whose lease is durable. If some bodies are not cached, a goroutine reads them
 // again and responds. Under a read quota, that happens only to a retry by attempt ID.
-func (ep *epoch) deliver(c *call) {
+func (pl *partitionLoop) deliver(c *call) {
 	c.received = make([]Received, len(c.leased))
 	var missing []int64
 	for i, d := range c.leased {
-		m, ok := ep.deliveredBody(d.Offset)
+		m, ok := pl.deliveredBody(d.Offset)
 		switch {
 		case !ok:
 			missing = append(missing, d.Offset)
-		case !ep.hold(c, &m):
-			ep.finish(c, ErrBusy)
+		case !pl.hold(c, &m):
+			pl.finish(c, ErrBusy)
 			return
 		default:
-			c.received[i] = ep.received(d, &m)
+			c.received[i] = pl.received(d, &m)
 		}
 	}
 	if len(missing) == 0 {
-		ep.finish(c, nil)
+		pl.finish(c, nil)
 		return
 	}
-	ep.metrics.rereads.Add(float64(len(missing)))
+	pl.metrics.rereads.Add(float64(len(missing)))
 	slices.Sort(missing)
-	ep.spawn(func(ctx context.Context) { ep.finish(c, ep.reread(ctx, c, missing)) })
+	pl.spawn(func(ctx context.Context) { pl.finish(c, pl.reread(ctx, c, missing)) })
 }

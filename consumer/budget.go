@@ -29,10 +29,3 @@ func (b *budget) give(n int64) { b.used.Add(-n) }
 func (b *budget) charge(n int64) { b.used.Add(n) }
 
 func (b *budget) spare() int64 { return max(0, b.limit.Load()-b.used.Load()) }
-
-// SetLimits replaces Options.MaxReceivedBytes and MaxDelayed. Lowering a limit evicts nothing:
-// usage falls as messages leave.
-func (c *Consumer) SetLimits(maxReceivedBytes, maxDelayed int64) {
-	c.memory.limit.Store(maxReceivedBytes)
-	c.aside.limit.Store(maxDelayed)
-}

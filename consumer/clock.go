@@ -19,6 +19,8 @@ const (
 	toleratedSkew = time.Second
 	// skewInterval is the minimum time between two measurements.
 	skewInterval = time.Minute
+	// skewTimeout bounds one measurement.
+	skewTimeout = 10 * time.Second
 )
 
 // clock is the time of a machine in ms. It never goes back, even relative to an earlier owner's.
@@ -75,7 +77,7 @@ func (m *skewMonitor) begin() time.Time {
 // the given time. That write happened between then and the response, so a write time outside this
 // interval proves a skew, however slow the cluster is.
 func (m *skewMonitor) measure(ctx context.Context, r *topicClient, partition int64, sent time.Time) {
-	ctx, cancel := context.WithTimeout(ctx, prepareTimeout)
+	ctx, cancel := context.WithTimeout(ctx, skewTimeout)
 	defer cancel()
 	d, err := ydb.Describe(ctx, r.topics, ydb.DescribeRequest{Path: r.journalTopic, Stats: true})
 	if err != nil {

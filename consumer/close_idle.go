@@ -94,11 +94,11 @@ func (q *Queue) hasUnloadedInFlight() bool {
 	defer cancel()
 	for _, o := range q.assignment.serving() {
 		var ahead lease.Ahead
-		ok := o.inspect(func(ep *epoch) { ahead = ep.machine.Ahead() }).wait(ctx)
+		err := o.ask(ctx, func(m *lease.Machine, _ int64) { ahead = m.Ahead() })
 		if ctx.Err() != nil { // an owner that does not respond is busy
 			return true
 		}
-		if ok && ahead.InFlight+ahead.Moving > 0 {
+		if err == nil && ahead.InFlight+ahead.Moving > 0 {
 			return true
 		}
 	}
@@ -108,5 +108,5 @@ func (q *Queue) hasUnloadedInFlight() bool {
 // busy reports whether the queue is an SNS subscription, or has waiting long polls, or messages in
 // flight or moving.
 func (q *Queue) busy() bool {
-	return q.spec.keptOpen() || q.waits.waiting() || q.assignment.anyOwner(func(o *owner) bool { return o.busy.Load() })
+	return q.spec.keptOpen() || q.waits.waiting() || q.assignment.anyOwner(func(o *owner) bool { return o.status().busy })
 }

@@ -22,8 +22,9 @@ func (s *session) reportStalls() {
 	stalls := make(map[int64]stall)
 	var stalled []*owner
 	for _, o := range s.assignment.all() {
-		committed := o.committed.Load()
-		if o.durable.Load() <= committed || len(s.assignment.unfinishedAncestors(o.partition)) > 0 {
+		offsets := o.status()
+		committed := offsets.committed
+		if offsets.durable <= committed || len(s.assignment.unfinishedAncestors(o.partition)) > 0 {
 			continue
 		}
 		current, known := s.stalls[o.partition]
@@ -42,9 +43,10 @@ func (s *session) reportStalls() {
 	}
 	sortOwners(stalled)
 	first := stalled[0]
+	offsets := first.status()
 	s.metrics.commitsStalled.Add(float64(len(stalled)))
 	s.log.Warn("commits are stalled; the topic keeps deleted messages",
 		slog.Int("partitions", len(stalled)), slog.Int64("partition", first.partition),
-		slog.Int64("committed", first.committed.Load()), slog.Int64("finished", first.durable.Load()),
+		slog.Int64("committed", offsets.committed), slog.Int64("finished", offsets.durable),
 		slog.Any("error", s.committer.LastFailure()))
 }

@@ -6,40 +6,7 @@ import (
 	"errors"
 	"math"
 	"time"
-
-	"sqsgate/consumer/lease"
 )
-
-// inspection is a function that an owner runs between two steps.
-type inspection struct {
-	ask  func(*epoch)
-	ok   bool          // ask was called
-	done chan struct{} // closed after ask, or when there is no epoch to run it
-}
-
-func (ep *epoch) inspect(l *inspection) {
-	l.ask(ep)
-	l.ok = true
-	close(l.done)
-}
-
-// inspect posts an inspection.
-func (o *owner) inspect(ask func(*epoch)) *inspection {
-	l := &inspection{ask: ask, done: make(chan struct{})}
-	if !o.post(event{kind: eventInspect, inspection: l}) {
-		close(l.done)
-	}
-	return l
-}
-
-// wait reports whether the owner ran the inspection before ctx ended.
-func (l *inspection) wait(ctx context.Context) bool {
-	select {
-	case <-l.done:
-	case <-ctx.Done():
-	}
-	return isClosed(l.done) && l.ok // it may have been in time although another owner was late
-}
 
 // Counts returns the numbers of messages, loaded or not. Every message that is not deleted,
 // expired or moved is in exactly one count; one that waits for the target of its move counts
@@ -75,7 +42,7 @@ func (q *Queue) summarize(ctx context.Context, described []Offsets) (summary, er
 		placed, o, _ := q.assignment.lookup(id)
 		p.Committed = max(p.Committed, placed.Committed)
 		if o != nil {
-			p.End = max(p.End, o.written.Load())
+			p.End = max(p.End, o.status().written)
 		}
 	}
 	s, err := q.sum(ctx, owners, partitions)
@@ -98,7 +65,8 @@ func (q *Queue) sum(ctx context.Context, owners []*owner, partitions map[int64]*
 	s := newSummary(q.rules)
 	tallies := make(map[int64]*tally, len(owners))
 	for _, o := range owners {
-		tallies[o.partition] = o.count(partitions[o.partition])
+		p := partitions[o.partition]
+		tallies[o.partition] = o.count(p.Start, p.End)
 	}
 	for id, t := range tallies {
 		if !t.wait(ctx) {
@@ -131,39 +99,4 @@ func (c *Counts) add(o Counts) {
 	c.Visible += o.Visible
 	c.InFlight += o.InFlight
 	c.Delayed += o.Delayed
-}
-
-// tally is the counts of one partition. Its fields are valid after a successful wait.
-type tally struct {
-	*inspection
-	counts  Counts
-	until   int64 // when the counts can change without a request, ms
-	extent  extent
-	oldest  int64 // sent time of the oldest loaded message, ms; 0 if none is loaded
-	backlog bool  // the owner has stopped reading ahead
-}
-
-// take counts the messages of a partition that ends at offset end.
-func (t *tally) take(m *lease.Machine, end int64) {
-	census := m.Census(end)
-	t.counts = Counts{Visible: census.Visible, InFlight: census.NotVisible, Delayed: census.Delayed}
-	t.until = census.Until
-	t.extent = extent{m.CommitOffset(), max(end, m.Cursor())}
-	t.oldest = m.Oldest()
-}
-
-// count asks an owner to count the messages of the partition that p describes.
-func (o *owner) count(p *PartitionOverview) *tally {
-	t := new(tally)
-	start, end := min(p.Start, p.End), p.End
-	t.inspection = o.inspect(func(ep *epoch) {
-		now := ep.now()
-		ep.input(now, lease.Input{Kind: lease.Sweep, Upto: start})
-		t.take(ep.machine, end)
-		t.backlog = ep.want() == 0
-		if !t.backlog && ep.machine.Cursor() < end {
-			t.until = now // the messages that are being loaded may be delayed or expired
-		}
-	})
-	return t
 }

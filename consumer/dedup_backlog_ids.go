@@ -34,12 +34,12 @@ func (s *sentIDs) add(now int64, ids []lease.BacklogID) {
 	s.ids = append(s.ids, ids...)
 }
 
-// journalBacklog passes the IDs of sends to the machine when they are due or the epoch ends.
-func (ep *epoch) journalBacklog(now int64) {
-	if len(ep.sent.ids) > 0 && (now >= ep.sent.due || ep.owner.handingOff()) {
-		ep.machine.NoteBacklog(ep.sent.ids)
-		ep.sent = sentIDs{}
-		ep.gotIDs(now)
+// journalBacklog passes the IDs of sends to the machine when they are due or the loop ends.
+func (pl *partitionLoop) journalBacklog(now int64) {
+	if len(pl.sent.ids) > 0 && (now >= pl.sent.due || pl.owner.handingOff()) {
+		pl.machine.NoteBacklog(pl.sent.ids)
+		pl.sent = sentIDs{}
+		pl.gotIDs(now)
 	}
 }
 

@@ -26,14 +26,14 @@ type idleTimer struct {
 }
 
 // gotIDs restarts the timer after a FIFO partition has received IDs.
-func (ep *epoch) gotIDs(now int64) {
-	ep.idling.last = now + idleAfter.Milliseconds()
-	ep.scheduleIdle(now)
+func (pl *partitionLoop) gotIDs(now int64) {
+	pl.idling.last = now + idleAfter.Milliseconds()
+	pl.scheduleIdle(now)
 }
 
-func (ep *epoch) scheduleIdle(now int64) {
-	switch t := &ep.idling; {
-	case ep.machine.IDs() >= manyIDs && now < t.last:
+func (pl *partitionLoop) scheduleIdle(now int64) {
+	switch t := &pl.idling; {
+	case pl.machine.IDs() >= manyIDs && now < t.last:
 		t.at = min(now+idleStep.Milliseconds(), t.last)
 	case now < t.last:
 		t.at = t.last
@@ -43,20 +43,20 @@ func (ep *epoch) scheduleIdle(now int64) {
 }
 
 // idle frees the expired deduplication IDs of a partition that receives no messages.
-func (ep *epoch) idle(now int64) {
-	if ep.idling.at == 0 || now < ep.idling.at {
+func (pl *partitionLoop) idle(now int64) {
+	if pl.idling.at == 0 || now < pl.idling.at {
 		return
 	}
-	ep.scheduleIdle(now)
-	ep.window.Expire()
-	ep.spawn(func(ctx context.Context) {
-		end, err := ep.source.End(ctx)
+	pl.scheduleIdle(now)
+	pl.window.Expire()
+	pl.spawn(func(ctx context.Context) {
+		end, err := pl.source.End(ctx)
 		if err != nil {
 			return // they are freed with the next messages
 		}
-		ep.owner.inspect(func(serving *epoch) {
-			if serving == ep && ep.machine.Cursor() >= end {
-				ep.machine.Idle(now - clockSlack.Milliseconds())
+		pl.owner.inspect(func(serving *partitionLoop) {
+			if serving == pl && pl.machine.Cursor() >= end {
+				pl.machine.Idle(now - clockSlack.Milliseconds())
 			}
 		})
 	})

@@ -43,78 +43,79 @@ func (h inheritance) and(o inheritance) inheritance {
 type inheritRequest struct {
 	inheritance inheritance
 	known       bool
-	done        chan struct{} // closed with the response, or with known unset if the epoch ended
+	done        chan struct{} // closed with the response, or with known unset if the loop ended
 }
 
 // lineage finds out what the partitions of a FIFO queue inherit.
 type lineage struct {
 	rules      *rules
 	client     *topicClient
-	assignment *assignment
+	partitions partitionView
 }
 
 // errAncestorAbsent: a parent is neither finished nor served here.
 var errAncestorAbsent = errors.New("a parent partition is not served here")
 
-// beginInheriting starts to fetch the inheritance for an epoch, unless its journal has it or there is none.
-func (ep *epoch) beginInheriting() {
-	partition := ep.owner.partition
-	isHeir := ep.spec.FIFO && len(ep.assignment.parents(partition)) > 0
-	journaled := ep.machine.Inherited() && ep.machine.KnowsAncestorIDs()
+// beginInheriting starts to fetch the inheritance for a loop, unless its journal has it or there is none.
+func (pl *partitionLoop) beginInheriting() {
+	partition := pl.owner.partition
+	isHeir := pl.spec.FIFO && len(pl.partitions.parents(partition)) > 0
+	journaled := pl.machine.Inherited() && pl.machine.KnowsAncestorIDs()
 	if !isHeir || journaled {
-		ep.owner.inherited.Store(true)
+		pl.owner.draft.inherited = true
 		return
 	}
-	ep.waiting = true
-	ep.inherited = make(chan struct{})
-	ep.owner.inherited.Store(false)
-	ep.spawn(ep.awaitInheritance)
+	pl.awaitsInheritance = true
+	pl.inherited = make(chan struct{})
+	pl.owner.draft.inherited = false
+	pl.owner.publish()
+	pl.spawn(pl.awaitInheritance)
 }
 
 // awaitInheritance fetches the partition's inheritance and posts it to the owner. It blocks until
 // the ancestors are fully loaded.
-func (ep *epoch) awaitInheritance(ctx context.Context) {
+func (pl *partitionLoop) awaitInheritance(ctx context.Context) {
 	for attempt := 0; ; attempt++ {
-		all, err := ep.lineage.inheritedFromAll(ctx, ep.owner.partition)
+		all, err := pl.lineage.inheritedFromAll(ctx, pl.owner.partition)
 		if ctx.Err() != nil {
 			return
 		}
+		if err == nil {
+			pl.post(inheritanceFound{all})
+			return
+		}
 		if !errors.Is(err, errAncestorAbsent) {
-			ep.post(event{kind: eventInherited, from: &all, err: err})
+			pl.post(loopAborted{fmt.Errorf("inheriting deduplication IDs: %w", err)})
 			return
 		}
 		if !retry.Wait(ctx, retry.Delay(attempt), nil) {
 			return
 		}
-		ep.owner.session.refreshTopology() // it may be finished meanwhile
+		pl.refresher.refreshTopology() // it may be finished meanwhile
 	}
 }
 
 // inherit passes the inheritance to the machine and to the window. The partition then starts loading messages. The keys
 // become durable with the next snapshot.
-func (ep *epoch) inherit(now int64, e *event) error {
-	if e.err != nil {
-		return fmt.Errorf("inheriting deduplication IDs: %w", e.err)
-	}
-	ep.input(now, lease.Input{Kind: lease.Inherit, Ancestors: e.from.ancestors})
-	notePurgeMarks(ep.rules, ep.window, ep.owner.partition, ep.machine)
-	ep.adoptPurgeMarks(now)
-	for _, kept := range e.from.kept {
-		if ep.machine.SeenAncestor(kept.Partition, kept.Key, kept.Time, kept.Offset) {
-			ep.window.Add(kept)
+func (pl *partitionLoop) inherit(now int64, from inheritance) {
+	pl.input(now, lease.Input{Kind: lease.Inherit, Ancestors: from.ancestors})
+	notePurgeMarks(pl.rules, pl.window, pl.owner.partition, pl.machine)
+	pl.adoptPurgeMarks(now)
+	for _, kept := range from.kept {
+		if pl.machine.SeenAncestor(kept.Partition, kept.Key, kept.Time, kept.Offset) {
+			pl.window.Add(kept)
 		}
 	}
-	ep.machine.AncestorIDsRead()
-	ep.snapshots.need()
-	ep.waiting = false
-	close(ep.inherited)
-	ep.startReadahead()
-	return nil
+	pl.machine.AncestorIDsRead()
+	pl.snapshots.need()
+	pl.awaitsInheritance = false
+	close(pl.inherited)
+	pl.startReadahead()
 }
 
 // inheritedFromAll returns what a partition inherits from all its ancestors.
 func (l *lineage) inheritedFromAll(ctx context.Context, partition int64) (all inheritance, err error) {
-	for _, parent := range l.assignment.parents(partition) {
+	for _, parent := range l.partitions.parents(partition) {
 		h, err := l.inheritedFrom(ctx, parent)
 		if err != nil {
 			return inheritance{}, err
@@ -127,11 +128,14 @@ func (l *lineage) inheritedFromAll(ctx context.Context, partition int64) (all in
 // inheritedFrom returns what the children of a partition inherit. It asks the partition's owner, or
 // reads the journal if the partition is finished and no owner in this process has fully loaded it.
 func (l *lineage) inheritedFrom(ctx context.Context, partition int64) (before inheritance, err error) {
-	placed, o, _ := l.assignment.lookup(partition)
-	serving := o != nil && o.serving.Load()
+	placed, o, _ := l.partitions.lookup(partition)
+	var s status
+	if o != nil {
+		s = o.status()
+	}
 	// An owner that has finished the partition itself is about to see its end.
-	atEnd := serving && placed.End > 0 && min(o.cursor.Load(), o.committed.Load()) >= placed.End
-	loaded := atEnd || (serving && o.ended.Load())
+	atEnd := placed.End > 0 && min(s.cursor, s.committed) >= placed.End
+	loaded := s.serving && (atEnd || s.ended)
 	if !placed.Finished() || loaded {
 		if o == nil {
 			return inheritance{}, errAncestorAbsent
@@ -155,7 +159,7 @@ func (l *lineage) inheritedFrom(ctx context.Context, partition int64) (before in
 // loaded.
 func (o *owner) inheritance(ctx context.Context) (inheritance, error) {
 	h := &inheritRequest{done: make(chan struct{})}
-	if !o.post(event{kind: eventInheritRequest, inheritRequest: h}) {
+	if !o.post(h) {
 		return inheritance{}, errAncestorAbsent
 	}
 	select {
@@ -170,11 +174,11 @@ func (o *owner) inheritance(ctx context.Context) (inheritance, error) {
 }
 
 // respondToInheritRequest sends a child its inheritance once that is complete and durable.
-func (ep *epoch) respondToInheritRequest(h *inheritRequest) {
-	if !ep.ended {
-		ep.inheritRequests = append(ep.inheritRequests, h)
+func (pl *partitionLoop) respondToInheritRequest(h *inheritRequest) {
+	if !pl.ended {
+		pl.inheritRequests = append(pl.inheritRequests, h)
 		return
 	}
-	h.inheritance = inheritanceOf(ep.owner.partition, ep.machine)
-	ep.pending.inheritRequests = append(ep.pending.inheritRequests, h)
+	h.inheritance = inheritanceOf(pl.owner.partition, pl.machine)
+	pl.pending.inheritRequests = append(pl.pending.inheritRequests, h)
 }

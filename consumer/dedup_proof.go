@@ -15,7 +15,7 @@ var (
 	errNotOwner = fmt.Errorf("%w: another gateway may have taken the queue over", ErrUnavailable)
 )
 
-// confirm returns nil if the send may respond with its duplicates and write its new messages. Without a mandate it
+// confirm returns nil if the send may respond with its duplicates and write its new messages. Without the ownership lease it
 // needs a proof even if there is no duplicate, so that a former owner begins no write after a takeover.
 func (s *send) confirm(ctx context.Context) error {
 	var firsts []dedup.Position
@@ -27,7 +27,7 @@ func (s *send) confirm(ctx context.Context) error {
 	if len(firsts) > 0 {
 		return s.queue.confirmDuplicates(ctx, s.generation, firsts)
 	}
-	if s.queue.ownership.mandated() {
+	if s.queue.ownership.holdsOwnership() {
 		return nil
 	}
 	return s.queue.proveOwnership(ctx)
@@ -43,7 +43,7 @@ func (q *Queue) confirmDuplicates(ctx context.Context, generation uint64, firsts
 			return err
 		}
 		for _, o := range q.assignment.provers(first.Partition) {
-			if o == nil || !o.serving.Load() {
+			if o == nil || !o.status().serving {
 				return fmt.Errorf("%w: partition %d has the earlier message with this deduplication ID, and is not served", ErrUnavailable, first.Partition)
 			}
 			if !slices.Contains(provers, o) {
@@ -85,7 +85,7 @@ func (a *assignment) provers(partition int64) []*owner {
 	switch {
 	case !known:
 		return []*owner{nil}
-	case own == nil || own.corrupt():
+	case own == nil || own.status().corrupt():
 		return []*owner{a.activeOwnerNear(partition)}
 	case placed.Active:
 		return []*owner{own}
@@ -97,7 +97,7 @@ func (a *assignment) provers(partition int64) []*owner {
 // activeOwnerNear returns an owner that serves an active partition, or nil. It prefers the descendants of a partition.
 func (a *assignment) activeOwnerNear(partition int64) *owner {
 	for _, o := range slices.Concat(a.descendants(partition), a.serving()) {
-		if placed, _, _ := a.lookup(o.partition); placed.Active && o.serving.Load() {
+		if placed, _, _ := a.lookup(o.partition); placed.Active && o.status().serving {
 			return o
 		}
 	}

@@ -3,7 +3,6 @@ package consumer
 import (
 	"context"
 	"errors"
-	"log/slog"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -20,13 +19,13 @@ import (
 // partitions whose owner has failed. Sends wait until then.
 
 // loadWindow adds the partition to the window. What the journal lacks is read in the background.
-func (ep *epoch) loadWindow() {
-	eachKept(ep.owner.partition, ep.machine, ep.window.Add)
-	unloaded := newUnloadedSends(ep.rules, ep.client, ep.window, ep.owner.partition, ep.machine)
+func (pl *partitionLoop) loadWindow() {
+	eachKept(pl.owner.partition, pl.machine, pl.window.Add)
+	unloaded := newUnloadedSends(pl.rules, pl.client, pl.window, pl.owner.partition, pl.machine)
 	// The keys of finished ancestors arrive with the inheritance, which then needs no ancestor's backlog.
-	inheritsAtOnce := ep.waiting && len(ep.assignment.unfinishedAncestors(ep.owner.partition)) == 0
-	ep.spawn(func(ctx context.Context) {
-		retries := retry.Loop{Log: ep.log, Message: "failed to read deduplication IDs"}
+	inheritsAtOnce := pl.awaitsInheritance && len(pl.partitions.unfinishedAncestors(pl.owner.partition)) == 0
+	pl.spawn(func(ctx context.Context) {
+		retries := retry.Loop{Log: pl.log, Message: "failed to read deduplication IDs"}
 		for err := unloaded.add(ctx); err != nil; err = unloaded.add(ctx) {
 			if !retries.Failed(ctx, err, nil) {
 				return
@@ -34,56 +33,13 @@ func (ep *epoch) loadWindow() {
 		}
 		if inheritsAtOnce {
 			select {
-			case <-ep.inherited:
+			case <-pl.inherited:
 			case <-ctx.Done():
 				return
 			}
 		}
-		ep.window.Loaded(ep.owner.partition)
+		pl.window.Loaded(pl.owner.partition)
 	})
-}
-
-// fillWindow adds the partitions whose owners have failed to the window, until ctx ends.
-func (s *session) fillWindow(ctx context.Context) {
-	retries := retry.Loop{Log: s.log, Message: "failed to read deduplication IDs"}
-	var failed *owner
-	find := func() bool {
-		for _, partition := range s.window.Missing() {
-			failed = s.assignment.of(partition)
-			if failed != nil && failed.broken() != nil {
-				return true
-			}
-		}
-		return false
-	}
-	for s.assignment.changes.await(ctx, find) {
-		if err := s.loadUnserved(ctx, failed); err == nil {
-			s.window.Loaded(failed.partition)
-			retries.Succeeded()
-		} else if !retries.Failed(ctx, err, nil, slog.Int64("partition", failed.partition)) {
-			return
-		}
-	}
-}
-
-// loadUnserved adds a partition to the window without fencing its journal.
-func (s *session) loadUnserved(ctx context.Context, o *owner) error {
-	end, err := s.client.source(o.partition).End(ctx)
-	if err != nil {
-		return err
-	}
-	recent, err := s.client.hasRecentMessage(ctx, o.partition, end, dedup.Interval+ydb.TransactionSlack)
-	if err != nil || !recent {
-		return err
-	}
-	m, err := s.lineage.inspectKeys(ctx, o.partition)
-	if err != nil {
-		return err
-	}
-	m.Step(time.Now().UnixMilli(), lease.Input{Kind: lease.Committed, Upto: o.committed.Load()})
-	notePurgeMarks(s.rules, s.window, o.partition, m)
-	eachKept(o.partition, m, s.window.Add)
-	return newUnloadedSends(s.rules, s.client, s.window, o.partition, m).add(ctx)
 }
 
 // inspectKeys returns the machine in a partition's journal. A corrupt journal has no keys.

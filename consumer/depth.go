@@ -110,9 +110,9 @@ func (a *assignment) knownEnds() ([]*owner, map[int64]*PartitionOverview) {
 	ends := make(map[int64]*PartitionOverview, len(a.owners))
 	for id, p := range a.partitions {
 		switch o := a.owners[id]; {
-		case o != nil && o.serving.Load() && o.readError() == nil:
+		case o != nil && o.status().reading():
 			owners = append(owners, o)
-			ends[id] = &PartitionOverview{End: max(p.End, o.written.Load())}
+			ends[id] = &PartitionOverview{End: max(p.End, o.status().written)}
 		case p.Finished():
 			ends[id] = &PartitionOverview{End: p.End, Committed: p.End}
 		default:

@@ -5,7 +5,7 @@
 // Create a Consumer with New, get a Queue from Consumer.Queue, and call Receive, Delete and
 // ChangeVisibility on it. The queue rules are in package lease; this package is its shell and owns
 // the goroutines, clocks and streams. It knows nothing of HTTP or SQS attribute names. Start reading
-// at receive.go, then event_loop.go.
+// at receive.go, then loop.go.
 //
 // # Ownership
 //
@@ -13,25 +13,50 @@
 // Options.Home says which process that is, and the journal's fence enforces it. Without a Home, as with the
 // embedded server, a process serves every queue that no other reader holds (ownership.go).
 //
-// # Commits
+// # Layers
 //
-// Owners pass their durable offsets to the session's committer (committer.go). It commits only the
-// frontier: the unfinished partitions whose ancestors are committed to their ends. Its commit session reads
-// no data, and announces no partitions, so the session polls the topic (split_topology_watch.go).
+// The package has two layers. References go only down, which internal/archtest checks.
 //
-// # Main types
+// The upper layer serves requests. Consumer holds the open queues. A Queue runs one session (session.go) at a time,
+// which watches the topology and starts an owner for each partition. The assignment (assignment.go) holds the
+// partitions and their owners. newQueue (wiring.go) connects them. Search and Depth read a queue that is not open through
+// storedQueue (stored.go), which writes nothing.
 //
-// Consumer holds the open queues. A Queue runs one session (session.go) at a time, which starts the
-// owners. newQueue (wiring.go) gives each of them the components that it uses: the settings (rules.go),
-// the topic and journal (topic_client.go), the partitions and their owners (assignment.go), the
-// deduplication window (package dedup), what partitions inherit (dedup_inherit.go), the journal's
-// trim watermarks (progress.go) and the long polls (waits.go). Search and Depth read a queue that is not
-// open through storedQueue (stored.go), which has none of this and writes nothing.
+// The lower layer serves one partition. Each attempt of an owner (owner.go) is a partitionLoop (loop.go). A loop fences
+// the journal and recovers a lease.Machine from it. It then takes events from the mailbox, steps the machine and appends
+// the changes to the journal. Any journal failure ends the loop, and the next one starts with a new fence; nothing is rolled back.
 //
-// Each attempt of an owner to serve its partition is an epoch (epoch.go). An epoch fences and
-// recovers a lease.Machine from the journal. Its event loop (event_loop.go) then takes events from
-// the mailbox (events.go), steps the machine and appends the changes to the journal. Any journal
-// failure ends the epoch, and the next one starts with a new fence; nothing is rolled back.
+// Three things cross the boundary:
+//
+//   - The upper layer sends events (events.go). Each kind is a type. Counts and searches are events too (loop_inspect.go).
+//   - It reads the owner's status (owner_status.go), and tells the owner which offsets are written and committed.
+//   - The loop gets its dependencies from loopEnv (loop_env.go). Three interfaces there stand for the session and the
+//     assignment: supervisor, topologyRefresher and partitionView.
+//
+// Both layers use these packages, which know neither layer:
+//
+//	lease              the state machine of a partition; pure
+//	journal            the durable log of that machine; uses lease
+//	internal/bodies    the cache of messages
+//	internal/commit    the committer of a session; uses topology
+//	internal/dedup     the keys and the window of FIFO sends; uses lease
+//	internal/fetch     reads at arbitrary offsets; uses bodies
+//	internal/receipt   receipt handles; pure
+//	internal/topology  partitions and their ancestry; pure
+//
+// # Who may touch which state
+//
+//	partitionLoop, its machine  the owner's goroutine; its other goroutines post events
+//	owner.draft                 the owner's goroutine, which publishes it as the status
+//	status                      anyone may read a copy; others change only written and committed
+//	mailbox                     anyone may post; the owner's goroutine takes
+//	call                        its caller until it is posted, then the loop until it responds
+//	mover, readahead, feed      the loop and their own goroutine, under their own mutex
+//	loopEnv                     nobody changes it; each component has its own lock
+//	assignment                  its methods, under assignment.mu
+//	session                     its goroutines; each field says which
+//
+// # Reading
 //
 // The readahead (readahead.go) reads as many messages as the machine wants, and continues behind those that
 // are set aside (set_aside.go). Their bodies are in the process's cache (bodies.go, package bodies). Under a read quota,
@@ -67,19 +92,20 @@
 //
 // # Goroutines
 //
-// A session and an epoch start goroutines with spawn, which passes the context that ends them.
+// A session and a loop start goroutines with spawn, which passes the context that ends them.
 //
 //   - Queue: run, until stop, and one for each write that has outlived its send.
 //     Forget and Close start one for each queue that they stop.
 //   - session: the committer, and the receiver of its commit session; the topology refresher and the
 //     poll while they have work (package ondemand); one that fills the window of a FIFO queue; one for
 //     each owner; and one for each partition that is being handed off.
-//   - epoch: the readahead; the journal's receiver and sender; the mover while there are moves; one
+//   - partitionLoop: the readahead; the journal's receiver and sender; the mover while there are moves; one
 //     for each receive that waits for a reread of bodies; one for the background reread; one for a trim;
-//     one that reads unloaded sends; and, in a child, one that waits for its inheritance.
+//     one that reads unloaded sends; and, in a child, one that waits for its inheritance. Brief ones measure the clock
+//     skew, confirm a retention period, skip an expired backlog and free idle keys.
 //   - Consumer: those of its fetch.Pool.
 //
-// An owner joins its epoch's goroutines, a session joins its owners, stop joins the session, and
+// An owner joins its loop's goroutines, a session joins its owners, stop joins the session, and
 // Close joins everything.
 //
 // # Locks
@@ -87,7 +113,6 @@
 // The lock order is Consumer.mu, assignment.mu, and then the locks of the other
 // components. A broadcast may be notified under any lock. No lock is held during I/O.
 // Once a queue is open, requests read the assignment without its lock, and the window is striped.
-// The fields of an epoch belong to its owner's goroutine; what others read is in atomic fields of the owner.
 //
 // # Invariants
 //

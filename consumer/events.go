@@ -1,114 +1,202 @@
 package consumer
 
 import (
-	"sync"
+	"fmt"
 
 	"sqsgate/consumer/internal/bodies"
 	"sqsgate/consumer/journal"
 	"sqsgate/consumer/lease"
 )
 
-// eventKind is the type of an event for an owner.
-type eventKind uint8
-
-const (
-	eventCall           eventKind = iota + 1 // a request: call
-	eventData                                // a response of the readahead
-	eventReread                              // a response with bodies that were missing
-	eventRereadDone                          // the rereader's read has ended; cost is the average size of its messages
-	eventAck                                 // the journal acknowledged an append, or failed: ack
-	eventConfigure                           // the queue's settings changed
-	eventInspect                             // a function to run: inspection
-	eventCatchUp                             // signal when the cursor has passed an offset: catchUp
-	eventAbort                               // the epoch must end: err
-	eventGroupsRequest                       // a child wants to know which groups it must hold
-	eventHeld                                // the groups to hold for an ancestor
-	eventFreed                               // groups to hold no longer
-	eventEnded                               // the readahead has read the last message of a split partition
-	eventInherited                           // what the partition inherits is known: from, or err
-	eventInheritRequest                      // a child that begins wants its inheritance: inheritRequest
-	eventMoved                               // the moves up to sequence are done, those in moves rejected
-	eventSent                                // sends have stored messages with these deduplication IDs: sent
-	eventCommitted                           // the server has reported an offset that the owner did not ask for
-)
-
-type event struct {
-	kind           eventKind
-	epoch          int64 // set by an epoch's own goroutines; 0 for events from outside
-	call           *call
-	response       bodies.Response
-	cost           int64
-	start          int64 // eventData: the first retained offset, or -1
-	ack            journal.Ack
-	inspection     *inspection
-	catchUp        *catchUp
-	sequence       uint64
-	moves          []move
-	child          *owner
-	inheritRequest *inheritRequest
-	from           *inheritance
-	ancestor       int64 // the reporting partition
-	offset         int64
-	sent           []lease.BacklogID
-	groups         []lease.Hash
-	err            error
+// event is something that a partition's loop handles between two steps. Each kind is a type with what it carries.
+type event interface {
+	// apply runs on the owner's goroutine. An error ends the loop.
+	apply(pl *partitionLoop, now int64) error
 }
 
-// mailboxLimit bounds the calls that wait for one owner. The other events are
-// bounded by their senders.
-const mailboxLimit = 1 << 14
-
-// mailbox is an owner's queue of events. It never blocks the sender.
-type mailbox struct {
-	mu     sync.Mutex
-	events []event
-	calls  int
-	closed bool
-	wake   chan struct{}
+// request is an event whose sender waits.
+type request interface {
+	event
+	// refuse ends that wait if the event will not be applied.
+	refuse(err error)
 }
 
-func newMailbox() mailbox { return mailbox{wake: make(chan struct{}, 1)} }
+var _ = []request{(*call)(nil), (*inspection)(nil), (*catchUp)(nil), (*inheritRequest)(nil)}
 
-// put adds an event. It rejects calls above the limit, and everything once the
-// mailbox is closed.
-func (m *mailbox) put(e event) bool {
-	m.mu.Lock()
-	overLimit := e.kind == eventCall && m.calls >= mailboxLimit
-	if m.closed || overLimit {
-		m.mu.Unlock()
-		return false
+// The queue sends these events.
+
+func (c *call) apply(pl *partitionLoop, now int64) error {
+	pl.call(now, c)
+	return nil
+}
+
+func (c *call) refuse(err error) { c.respond(err) }
+
+func (i *inspection) apply(pl *partitionLoop, _ int64) error {
+	i.ask(pl)
+	i.ok = true
+	close(i.done)
+	return nil
+}
+
+func (i *inspection) refuse(error) { close(i.done) }
+
+func (c *catchUp) apply(pl *partitionLoop, _ int64) error {
+	pl.catchUps = append(pl.catchUps, c)
+	return nil
+}
+
+func (c *catchUp) refuse(error) { close(c.passed) }
+
+// settingsChanged says that the queue has new settings.
+type settingsChanged struct{}
+
+func (settingsChanged) apply(pl *partitionLoop, now int64) error {
+	pl.machine.Configure(now, pl.rules.config())
+	return nil
+}
+
+// sendsStored has the deduplication IDs of sends whose messages are not loaded.
+type sendsStored struct{ ids []lease.BacklogID }
+
+func (e sendsStored) apply(pl *partitionLoop, now int64) error {
+	pl.sent.add(now, e.ids)
+	return nil
+}
+
+// committedByOther has a committed offset that the owner did not ask for.
+type committedByOther struct{ offset int64 }
+
+func (e committedByOther) apply(pl *partitionLoop, _ int64) error {
+	if e.offset > pl.machine.CommitOffset() {
+		return errSkipping
 	}
-	if e.kind == eventCall {
-		m.calls++
+	return nil
+}
+
+// The loop's own goroutines send these events.
+
+// messagesRead is a response of the readahead.
+type messagesRead struct {
+	response bodies.Response
+	cost     int64 // of the response, bytes
+	start    int64 // the first retained offset, or -1
+}
+
+func (e *messagesRead) apply(pl *partitionLoop, now int64) error {
+	pl.load(now, e)
+	return nil
+}
+
+// readOpened has the result of an attempt of the readahead to open its session.
+type readOpened struct{ err error }
+
+func (e readOpened) apply(pl *partitionLoop, _ int64) error {
+	pl.owner.draft.readErr = nil
+	if e.err != nil {
+		pl.owner.draft.readErr = fmt.Errorf("cannot read partition %d: %w", pl.owner.partition, e.err)
 	}
-	m.events = append(m.events, e)
-	m.mu.Unlock()
-	m.poke()
-	return true
+	return nil
 }
 
-// poke wakes the owner without an event.
-func (m *mailbox) poke() {
-	select {
-	case m.wake <- struct{}{}:
-	default:
-	}
+// partitionEnded says that the readahead has read the last message of a split partition.
+type partitionEnded struct{}
+
+func (partitionEnded) apply(pl *partitionLoop, now int64) error {
+	pl.end(now)
+	return nil
 }
 
-// take returns the queued events. buf is reused for the next ones.
-func (m *mailbox) take(buf []event) []event {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	taken := m.events
-	m.events = buf[:0]
-	m.calls = 0
-	return taken
+// bodiesReread is a response with bodies that were missing.
+type bodiesReread struct{ response bodies.Response }
+
+func (e bodiesReread) apply(pl *partitionLoop, now int64) error {
+	pl.keep(now, e.response, pl.machine.Cursor())
+	return nil
 }
 
-// close rejects further events and returns the remaining ones.
-func (m *mailbox) close() []event {
-	m.mu.Lock()
-	m.closed = true
-	m.mu.Unlock()
-	return m.take(nil)
+// rereadEnded follows the bodiesReread of the rereader.
+type rereadEnded struct {
+	average int64 // size of its messages, bytes
+}
+
+func (e rereadEnded) apply(pl *partitionLoop, now int64) error {
+	pl.rereadDone(now, e.average)
+	return nil
+}
+
+// appendAcked is the journal's acknowledgement of the oldest append, or its failure.
+type appendAcked journal.Ack
+
+func (e appendAcked) apply(pl *partitionLoop, now int64) error { return pl.acked(now, journal.Ack(e)) }
+
+// movesFinished says that the moves up to a sequence number are over.
+type movesFinished struct {
+	sequence uint64
+	rejected []move
+}
+
+func (e movesFinished) apply(pl *partitionLoop, now int64) error {
+	pl.moved(now, e.sequence, e.rejected)
+	return nil
+}
+
+// inheritanceFound has what the partition inherits from all its ancestors.
+type inheritanceFound struct{ inheritance }
+
+func (e inheritanceFound) apply(pl *partitionLoop, now int64) error {
+	pl.inherit(now, e.inheritance)
+	return nil
+}
+
+// loopAborted ends the loop.
+type loopAborted struct{ cause error }
+
+func (e loopAborted) apply(*partitionLoop, int64) error { return e.cause }
+
+// The owners of other partitions send these events.
+
+func (h *inheritRequest) apply(pl *partitionLoop, _ int64) error {
+	pl.respondToInheritRequest(h)
+	return nil
+}
+
+func (h *inheritRequest) refuse(error) { close(h.done) }
+
+// groupsWanted says that a child wants to know which groups it must hold.
+type groupsWanted struct{ child *owner }
+
+func (e groupsWanted) apply(pl *partitionLoop, _ int64) error {
+	pl.respondToChild(e.child)
+	return nil
+}
+
+// groupsHeld has the groups that the partition must hold for an ancestor.
+type groupsHeld struct {
+	ancestor int64
+	groups   []lease.Hash
+}
+
+func (e groupsHeld) apply(pl *partitionLoop, now int64) error {
+	pl.held(now, e.ancestor, e.groups)
+	return nil
+}
+
+// groupsFreed has the groups that an ancestor has finished.
+type groupsFreed struct {
+	ancestor int64
+	groups   []lease.Hash
+}
+
+func (e groupsFreed) apply(pl *partitionLoop, now int64) error {
+	pl.freed(now, e.ancestor, e.groups)
+	return nil
+}
+
+// snapshotLags says that the partition's last snapshot prevents the trimming of the records that follow it.
+type snapshotLags struct{ records int64 }
+
+func (e snapshotLags) apply(pl *partitionLoop, _ int64) error {
+	pl.snapshots.lag(e.records)
+	return nil
 }

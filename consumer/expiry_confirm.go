@@ -84,7 +84,7 @@ func (c *confirmer) catchUp(ctx context.Context) {
 	if err == nil {
 		c.confirmed = c.started
 	}
-	if ctx.Err() == nil { // otherwise the epoch that started it has ended, and another may start one at once
+	if ctx.Err() == nil { // otherwise the loop that started it has ended, and another may start one at once
 		c.ended = now
 	}
 	close(c.done)
@@ -92,35 +92,35 @@ func (c *confirmer) catchUp(ctx context.Context) {
 }
 
 // requireConfirmation prepares a new machine whose retention period other processes can change.
-func (ep *epoch) requireConfirmation() {
-	if ep.confirmer.source == nil {
+func (pl *partitionLoop) requireConfirmation() {
+	if pl.confirmer.source == nil {
 		return
 	}
-	if _, ok := ep.confirmer.source.Retention(ep.spec.Topic, ep.spec.Consumer, ep.spec.Incarnation); ok {
-		ep.machine.RequireConfirmation()
+	if _, ok := pl.confirmer.source.Retention(pl.spec.Topic, pl.spec.Consumer, pl.spec.Incarnation); ok {
+		pl.machine.RequireConfirmation()
 		// Messages that are loaded from the journal have no write time to compare an older catch-up with.
-		ep.expiry.confirmed = time.Now().Add(-confirmInterval - confirmWait)
+		pl.expiry.confirmed = time.Now().Add(-confirmInterval - confirmWait)
 	}
 }
 
 // confirmExpiry confirms the retention period if a message is past it, and lets such messages expire.
 // It runs before anything that could deliver or count them.
-func (ep *epoch) confirmExpiry(now int64) {
-	e := &ep.expiry
+func (pl *partitionLoop) confirmExpiry(now int64) {
+	e := &pl.expiry
 	e.nextConfirm = 0
-	if !ep.machine.Unconfirmed(now) {
+	if !pl.machine.Unconfirmed(now) {
 		return
 	}
-	confirmed, retry := ep.confirmer.confirm(ep.spawn)
+	confirmed, retry := pl.confirmer.confirm(pl.spawn)
 	if confirmed.After(e.confirmed) {
 		e.confirmed = confirmed
 		// The period comes from the source, because the machine's may be that of a slow request.
-		period, ok := ep.confirmer.source.Retention(ep.spec.Topic, ep.spec.Consumer, ep.spec.Incarnation)
-		if ok && ep.machine.Confirm(confirmed.UnixMilli(), period.Milliseconds()) {
-			ep.input(now, lease.Input{Kind: lease.Sweep})
+		period, ok := pl.confirmer.source.Retention(pl.spec.Topic, pl.spec.Consumer, pl.spec.Incarnation)
+		if ok && pl.machine.Confirm(confirmed.UnixMilli(), period.Milliseconds()) {
+			pl.input(now, lease.Input{Kind: lease.Sweep})
 		}
 	}
-	if ep.machine.Unconfirmed(now) {
+	if pl.machine.Unconfirmed(now) {
 		e.nextConfirm = retry.UnixMilli() + 1
 	}
 }

@@ -30,9 +30,9 @@ func (q *Queue) DurableOffsets(ctx context.Context) map[int64]int64 {
 	for _, o := range q.assignment.serving() {
 		var offset int64
 		var durable bool
-		responded := o.inspect(func(ep *epoch) {
-			offset = ep.finished()
-			durable = !ep.pipeline.busy()
+		responded := o.inspect(func(pl *partitionLoop) {
+			offset = pl.finished()
+			durable = !pl.pipeline.busy()
 		}).wait(ctx)
 		if responded && durable {
 			offsets[o.partition] = offset
@@ -45,22 +45,22 @@ func (q *Queue) DurableOffsets(ctx context.Context) map[int64]int64 {
 func (q *Queue) IDs() int {
 	n := q.window.Len()
 	for _, o := range q.assignment.serving() {
-		<-o.inspect(func(ep *epoch) { ep.machine.EachID(func(lease.Hash, int64, int64) { n++ }) }).done
+		<-o.inspect(func(pl *partitionLoop) { pl.machine.EachID(func(lease.Hash, int64, int64) { n++ }) }).done
 	}
 	return n
 }
 
-// EpochProbe is an epoch to inspect while nothing runs in the bubble. Its methods, except Rebuilt, may be
+// LoopProbe is a loop to inspect while nothing runs in the bubble. Its methods, except Rebuilt, may be
 // called only between Park and the closing of its channel.
-type EpochProbe struct{ ep *epoch }
+type LoopProbe struct{ pl *partitionLoop }
 
-// Park stalls the epoch until resume is closed. If every goroutine in the bubble is blocked, the epoch
+// Park stalls the loop until resume is closed. If every goroutine in the bubble is blocked, the loop
 // stalls in its current state. After the next synctest.Wait, the returned function reports whether it
 // is stalled, which it is not if it ended or was replaced.
-func (s EpochProbe) Park(resume <-chan struct{}) (stands func() bool) {
+func (s LoopProbe) Park(resume <-chan struct{}) (stands func() bool) {
 	var parked atomic.Bool
-	s.ep.owner.inspect(func(ep *epoch) {
-		if ep == s.ep {
+	s.pl.owner.inspect(func(pl *partitionLoop) {
+		if pl == s.pl {
 			parked.Store(true)
 			<-resume
 		}
@@ -68,12 +68,12 @@ func (s EpochProbe) Park(resume <-chan struct{}) (stands func() bool) {
 	return parked.Load
 }
 
-// Epochs returns the queue's epochs that respond before ctx ends.
-func (q *Queue) Epochs(ctx context.Context) []EpochProbe {
-	var list []EpochProbe
+// Loops returns the queue's loops that respond before ctx ends.
+func (q *Queue) Loops(ctx context.Context) []LoopProbe {
+	var list []LoopProbe
 	for _, o := range q.assignment.serving() {
-		var still EpochProbe
-		if o.inspect(func(ep *epoch) { still.ep = ep }).wait(ctx) {
+		var still LoopProbe
+		if o.inspect(func(pl *partitionLoop) { still.pl = pl }).wait(ctx) {
 			list = append(list, still)
 		} else if ctx.Err() != nil {
 			return list
@@ -82,41 +82,41 @@ func (q *Queue) Epochs(ctx context.Context) []EpochProbe {
 	return list
 }
 
-// Serves reports whether the epoch is still serving.
-func (s EpochProbe) Serves() bool { return !s.ep.over() && s.ep.owner.serving.Load() }
+// Serves reports whether the loop is still serving.
+func (s LoopProbe) Serves() bool { return !s.pl.over() && s.pl.owner.status().serving }
 
-// Partition returns the epoch's partition.
-func (s EpochProbe) Partition() int64 { return s.ep.owner.partition }
+// Partition returns the loop's partition.
+func (s LoopProbe) Partition() int64 { return s.pl.owner.partition }
 
-// Epoch returns the epoch's number.
-func (s EpochProbe) Epoch() int64 { return s.ep.journal.Epoch() }
+// Epoch returns the epoch of the loop's journal.
+func (s LoopProbe) Epoch() int64 { return s.pl.journal.Epoch() }
 
 // Known returns the offset after the last message that the machine knows.
-func (s EpochProbe) Known() int64 { return s.ep.machine.Known() }
+func (s LoopProbe) Known() int64 { return s.pl.machine.Known() }
 
 // Recount checks the machine's counters and lists.
-func (s EpochProbe) Recount() error { return s.ep.machine.Check() }
+func (s LoopProbe) Recount() error { return s.pl.machine.Check() }
 
 // Waiting returns how many messages are set aside, apart from delayed ones.
-func (s EpochProbe) Waiting() int {
-	count := s.ep.countSetAside()
+func (s LoopProbe) Waiting() int {
+	count := s.pl.countSetAside()
 	return count.all - count.delayed
 }
 
 // AwaitsBodies reports whether receives pass over messages whose bodies are not cached.
-func (s EpochProbe) AwaitsBodies() bool { return s.ep.machine.AwaitsBodies() }
+func (s LoopProbe) AwaitsBodies() bool { return s.pl.machine.AwaitsBodies() }
 
 // CheckResponses checks the pending calls: a call must be complete if and only if its state is durable.
-func (s EpochProbe) CheckResponses() error {
-	ep := s.ep
-	for _, b := range append([]batch{ep.pending}, ep.pipeline.sealed...) {
+func (s LoopProbe) CheckResponses() error {
+	pl := s.pl
+	for _, b := range append([]batch{pl.pending}, pl.pipeline.sealed...) {
 		for _, c := range b.calls {
 			if c.state.Load() == callCompleted {
 				return fmt.Errorf("a call with inputs %+v is answered, and not durable", c.inputs)
 			}
 		}
 	}
-	if n := len(ep.pipeline.spare.calls); n > 0 {
+	if n := len(pl.pipeline.spare.calls); n > 0 {
 		return fmt.Errorf("%d calls of a durable append are not answered", n)
 	}
 	return nil
@@ -143,16 +143,16 @@ func (f Frozen) Same(o Frozen) bool {
 }
 
 // Freeze returns the machine's state, or false while some of it is not durable.
-func (s EpochProbe) Freeze() (Frozen, bool) {
-	if s.ep.pipeline.busy() {
+func (s LoopProbe) Freeze() (Frozen, bool) {
+	if s.pl.pipeline.busy() {
 		return Frozen{}, false
 	}
-	return freeze(s.ep.machine, int64(s.ep.clock), s.ep.owner.committed.Load()), true
+	return freeze(s.pl.machine, int64(s.pl.clock), s.pl.owner.status().committed), true
 }
 
 func freeze(m *lease.Machine, now, committed int64) Frozen {
 	counts := m.Counts()
-	counts.Unchecked = 0 // it counts from the beginning of an epoch
+	counts.Unchecked = 0 // it counts from the beginning of a loop
 	return Frozen{digest: m.Digest(), counts: counts, now: now, cursor: m.Cursor(), committed: committed, lastMove: m.LastMove(), written: m.Written()}
 }
 
@@ -161,42 +161,43 @@ var ErrNotRebuilt = errors.New("not rebuilt")
 
 // Rebuilt returns the state that the next owner would build from the journal and the log if it started
 // when f was frozen. held is f in comparable form.
-func (s EpochProbe) Rebuilt(ctx context.Context, f Frozen) (held, rebuilt Frozen, err error) {
-	q := s.ep
+func (s LoopProbe) Rebuilt(ctx context.Context, f Frozen) (held, rebuilt Frozen, err error) {
+	q := s.pl
 	replay, _, err := journal.Inspect(ctx, q.opts.Topics, q.client.journalTopic, q.client.journalPartition(s.Partition()), q.client.journalKey(s.Partition()))
 	if err != nil {
 		return f, rebuilt, fmt.Errorf("%w: %w", ErrNotRebuilt, err)
 	}
-	ep := q.owner.newEpoch(q.owner)
-	ep.over, ep.clock, ep.average = func() bool { return false }, clock(f.now), 1024
-	ep.bodies.Close() // The probe caches nothing.
-	ep.readahead, ep.machine = &readahead{}, lease.New(q.rules.config())
-	if err := recoverInto(ep.machine, replay); err != nil {
+	env := *q.loopEnv
+	pl := (&owner{env: &env, log: q.log, partition: s.Partition()}).newLoop(ctx, nil)
+	pl.clock, pl.average = clock(f.now), 1024
+	pl.bodies.Close() // The probe caches nothing.
+	pl.readahead, pl.machine = &readahead{}, lease.New(q.rules.config())
+	if err := recoverInto(pl.machine, replay); err != nil {
 		return f, rebuilt, err
 	}
-	ep.machine.Recovered(f.now)
-	ep.machine.MovesFrom(f.lastMove + 1)
+	pl.machine.Recovered(f.now)
+	pl.machine.MovesFrom(f.lastMove + 1)
 	// The switch to lanes reaches the journal only with the next move.
-	if next := f.lastMove + 1; next > firstLaneMove && next%(1<<movesPerMilli) == 0 && ep.machine.LastMove() < firstLaneMove {
-		ep.machine.SkipMovesTo(next)
+	if next := f.lastMove + 1; next > firstLaneMove && next%(1<<movesPerMilli) == 0 && pl.machine.LastMove() < firstLaneMove {
+		pl.machine.SkipMovesTo(next)
 	}
-	opts := *ep.opts
+	opts := *pl.opts
 	opts.Level = func() format.Level { return format.Settings }
-	ep.opts = &opts
-	if f.committed > ep.machine.Cursor() {
-		ep.input(f.now, lease.Input{Kind: lease.Committed, Upto: f.committed})
+	pl.opts = &opts
+	if f.committed > pl.machine.Cursor() {
+		pl.input(f.now, lease.Input{Kind: lease.Committed, Upto: f.committed})
 	}
 	if q.spec.FIFO {
-		if err := readUnjournaledKeys(ctx, q.rules, q.client, s.Partition(), ep.machine); err != nil {
+		if err := readUnjournaledKeys(ctx, q.rules, q.client, s.Partition(), pl.machine); err != nil {
 			return f, rebuilt, fmt.Errorf("%w: %w", ErrNotRebuilt, err)
 		}
 	}
-	if err := ep.loadUpto(ctx, f); err != nil {
+	if err := pl.loadUpto(ctx, f); err != nil {
 		return f, rebuilt, fmt.Errorf("%w: %w", ErrNotRebuilt, err)
 	}
-	ep.input(f.now, lease.Input{Kind: lease.Tick})
-	rebuilt = freeze(ep.machine, f.now, f.committed)
-	last, ok, err := ep.source.At(ctx, f.cursor-1)
+	pl.input(f.now, lease.Input{Kind: lease.Tick})
+	rebuilt = freeze(pl.machine, f.now, f.committed)
+	last, ok, err := pl.source.At(ctx, f.cursor-1)
 	if err != nil {
 		return f, rebuilt, fmt.Errorf("%w: %w", ErrNotRebuilt, err)
 	}
@@ -223,25 +224,25 @@ func (f *Frozen) forget(cfg lease.Config, writeTime int64) error {
 }
 
 // loadUpto loads the messages that the machine of f had loaded.
-func (ep *epoch) loadUpto(ctx context.Context, f Frozen) error {
-	if ep.machine.Cursor() >= f.cursor {
+func (pl *partitionLoop) loadUpto(ctx context.Context, f Frozen) error {
+	if pl.machine.Cursor() >= f.cursor {
 		return nil
 	}
-	reader, err := ep.source(ctx, ydb.ReadRequest{Offset: ep.machine.Cursor(), Credit: 1 << 20})
+	reader, err := pl.source(ctx, ydb.ReadRequest{Offset: pl.machine.Cursor(), Credit: 1 << 20})
 	if err != nil {
 		return err
 	}
 	defer reader.Close()
 	start, _ := reader.Bounds()
-	ep.load(f.now, &event{start: start})
-	for ep.machine.Cursor() < f.cursor {
+	pl.load(f.now, &messagesRead{start: start})
+	for pl.machine.Cursor() < f.cursor {
 		messages, cost, err := reader.Read()
 		if err != nil {
 			return err
 		}
 		reader.Grant(cost)
 		messages = slices.DeleteFunc(messages, func(m ydb.Message) bool { return m.Offset >= f.cursor })
-		ep.load(f.now, &event{start: -1, response: ep.bodies.Arrived(messages), cost: cost})
+		pl.load(f.now, &messagesRead{start: -1, response: pl.bodies.Arrived(messages), cost: cost})
 	}
 	return nil
 }

@@ -18,7 +18,7 @@ import (
 )
 
 // A queue with a Spec.Follower has no receivers. Its machines pass each message through, and its
-// epochs hand the messages that are not duplicates to the follower (package follow).
+// loops hand the messages that are not duplicates to the follower (package follow).
 
 // followCredit bounds the bytes that are read for a follower and that it has not taken yet, apart
 // from the message that exceeds the bound.
@@ -32,14 +32,14 @@ const (
 	skipInterval = time.Second
 )
 
-// errSkipping ends an epoch whose next messages are not needed: its follower is far ahead, or another client
-// has committed them. The next epoch skips them.
+// errSkipping ends a loop whose next messages are not needed: its follower is far ahead, or another client
+// has committed them. The next loop skips them.
 var errSkipping = errors.New("the next messages are not needed")
 
-// feed is the follow.Log of an epoch. The methods of that interface run on the follower's
+// feed is the follow.Log of a loop. The methods of that interface run on the follower's
 // goroutines, and the others on the owner's. They do nothing on a nil feed.
 type feed struct {
-	ep    *epoch
+	pl    *partitionLoop
 	low   int64 // of the last checkpoint
 	ready chan struct{}
 	// nextSkip is when Next checks the follower's start again. Only Next uses it.
@@ -55,60 +55,60 @@ type feed struct {
 }
 
 // skipUnfollowed finishes the messages that the follower does not need. The deduplication IDs of skipped messages
-// do not count, so a FIFO partition loads them instead, unless its last epoch has found the follower far ahead.
-func (ep *epoch) skipUnfollowed() {
-	if ep.spec.Follower == nil {
+// do not count, so a FIFO partition loads them instead, unless its last loop has found the follower far ahead.
+func (pl *partitionLoop) skipUnfollowed() {
+	if pl.spec.Follower == nil {
 		return
 	}
-	ep.feed = &feed{ep: ep, low: ep.owner.committed.Load(), ready: make(chan struct{}, 1), saved: ep.checkpoint()}
-	ep.machine.FreeDuplicates(ep.feed.low)
-	if ep.spec.FIFO && !ep.owner.skipping {
+	pl.feed = &feed{pl: pl, low: pl.owner.status().committed, ready: make(chan struct{}, 1), saved: pl.checkpoint()}
+	pl.machine.FreeDuplicates(pl.feed.low)
+	if pl.spec.FIFO && !pl.owner.skipping {
 		return
 	}
-	ep.input(ep.now(), lease.Input{Kind: lease.Committed, Upto: ep.spec.Follower.Start(ep.owner.partition, ep.feed.saved)})
+	pl.input(pl.now(), lease.Input{Kind: lease.Committed, Upto: pl.spec.Follower.Start(pl.owner.partition, pl.feed.saved)})
 }
 
-func (ep *epoch) checkpoint() (c follow.Checkpoint) {
-	c.Head, c.Cursors = ep.machine.Checkpoint()
-	c.Times = ep.machine.CursorTimes()
+func (pl *partitionLoop) checkpoint() (c follow.Checkpoint) {
+	c.Head, c.Cursors = pl.machine.Checkpoint()
+	c.Times = pl.machine.CursorTimes()
 	return c
 }
 
 // finished returns the offset that may be committed once the machine's state is durable.
-func (ep *epoch) finished() int64 {
-	if ep.feed != nil {
-		return min(ep.machine.CommitOffset(), ep.feed.low)
+func (pl *partitionLoop) finished() int64 {
+	if pl.feed != nil {
+		return min(pl.machine.CommitOffset(), pl.feed.low)
 	}
-	return ep.machine.CommitOffset()
+	return pl.machine.CommitOffset()
 }
 
-// start runs the follower until the epoch ends.
+// start runs the follower until the loop ends.
 func (f *feed) start() {
 	if f == nil {
 		return
 	}
-	ep := f.ep
-	id := f.ep.owner.partition
+	pl := f.pl
+	id := f.pl.owner.partition
 	p := follow.Partition{
 		Log:       f,
 		ID:        id,
-		Depth:     len(ep.assignment.ancestors(id)),
+		Depth:     len(pl.partitions.ancestors(id)),
 		Saved:     f.saved,
 		Committed: f.low,
-		Next:      ep.machine.Cursor(),
-		Stopping:  ep.owner.handOffBegun,
+		Next:      pl.machine.Cursor(),
+		Stopping:  pl.owner.handOffBegun,
 		Unfinished: func() []int64 {
-			unfinished := ep.assignment.unfinishedAncestors(id)
+			unfinished := pl.partitions.unfinishedAncestors(id)
 			if slices.Contains(slices.Collect(maps.Values(unfinished)), nil) {
-				ep.owner.session.refreshTopology() // an ancestor without an owner may be finished
+				pl.refresher.refreshTopology() // an ancestor without an owner may be finished
 			}
 			return slices.Collect(maps.Keys(unfinished))
 		},
 	}
-	ep.spawn(func(ctx context.Context) {
-		ep.spec.Follower.Follow(ctx, p)
+	pl.spawn(func(ctx context.Context) {
+		pl.spec.Follower.Follow(ctx, p)
 		f.returned.Store(true)
-		ep.owner.mailbox.poke()
+		pl.owner.mailbox.poke()
 	})
 }
 
@@ -118,16 +118,16 @@ func (f *feed) stopped() bool { return f == nil || f.returned.Load() }
 // passed notes that the machine's cursor has moved on from an offset, by loading the message m or,
 // if m is nil, by skipping messages that the topic does not have.
 func (f *feed) passed(from int64, m *ydb.Message) {
-	if f == nil || f.ep.machine.Cursor() <= from {
+	if f == nil || f.pl.machine.Cursor() <= from {
 		return
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if m != nil {
 		f.bytes += bodies.Size(m)
-		f.average = f.ep.average
+		f.average = f.pl.average
 	}
-	f.batches = extend(f.batches, from, f.ep.machine.Cursor(), m, m != nil && f.ep.machine.Duplicate(m.Offset))
+	f.batches = extend(f.batches, from, f.pl.machine.Cursor(), m, m != nil && f.pl.machine.Duplicate(m.Offset))
 }
 
 // extend adds the offsets [from, to) to a list of batches. They begin with m, or were removed if m is nil.
@@ -147,14 +147,14 @@ func extend(batches []follow.Batch, from, to int64, m *ydb.Message, duplicate bo
 func (f *feed) signal() (credit int64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.ended = f.ep.ended
+	f.ended = f.pl.ended
 	if f.ended || len(f.batches) > 0 {
 		select {
 		case f.ready <- struct{}{}:
 		default:
 		}
 	}
-	if f.bytes >= followCredit/2 || f.ep.waiting || f.ep.machine.DuplicatesFull() {
+	if f.bytes >= followCredit/2 || f.pl.awaitsInheritance || f.pl.machine.DuplicatesFull() {
 		return 0
 	}
 	return followCredit
@@ -163,7 +163,7 @@ func (f *feed) signal() (credit int64) {
 // Next implements follow.Log.
 func (f *feed) Next(ctx context.Context) ([]follow.Batch, error) {
 	if f.farBehind() {
-		f.ep.post(event{kind: eventAbort, err: errSkipping})
+		f.pl.post(loopAborted{errSkipping})
 		<-ctx.Done()
 		return nil, ctx.Err()
 	}
@@ -175,7 +175,7 @@ func (f *feed) Next(ctx context.Context) ([]follow.Batch, error) {
 		f.batches, f.bytes = nil, 0
 		f.mu.Unlock()
 		if paused {
-			f.ep.owner.mailbox.poke()
+			f.pl.owner.mailbox.poke()
 		}
 		switch {
 		case len(batches) > 0:
@@ -202,16 +202,16 @@ func (f *feed) farBehind() bool {
 	saved := f.saved
 	distance := min(skipDistance, skipSize/max(1, f.average))
 	f.mu.Unlock()
-	o := f.ep.owner
-	return f.ep.spec.Follower.Start(o.partition, saved) > o.cursor.Load()+distance
+	o := f.pl.owner
+	return f.pl.spec.Follower.Start(o.partition, saved) > o.status().cursor+distance
 }
 
 // End implements follow.Log.
-func (f *feed) End(ctx context.Context) (int64, error) { return f.ep.source.End(ctx) }
+func (f *feed) End(ctx context.Context) (int64, error) { return f.pl.source.End(ctx) }
 
 // Retention implements follow.Log.
 func (f *feed) Retention(ctx context.Context) (time.Duration, error) {
-	client := f.ep.client
+	client := f.pl.client
 	topic, err := ydb.DescribeSettings(ctx, client.topics, client.Topic)
 	if err != nil {
 		return 0, err
@@ -223,11 +223,11 @@ func (f *feed) Retention(ctx context.Context) (time.Duration, error) {
 	return max(topic.GetRetentionPeriod().AsDuration(), own.GetAvailabilityPeriod().AsDuration()), nil
 }
 
-// onOwner runs do on the owner's goroutine, unless the epoch ends first.
+// onOwner runs do on the owner's goroutine, unless the loop ends first.
 func (f *feed) onOwner(ctx context.Context, do func()) error {
 	ran := false
-	asked := f.ep.owner.inspect(func(serving *epoch) {
-		ran = serving == f.ep
+	asked := f.pl.owner.inspect(func(serving *partitionLoop) {
+		ran = serving == f.pl
 		if ran {
 			do()
 		}
@@ -240,17 +240,17 @@ func (f *feed) onOwner(ctx context.Context, do func()) error {
 
 // Save implements follow.Log.
 func (f *feed) Save(ctx context.Context, c follow.Checkpoint, low int64) error {
-	ep := f.ep
+	pl := f.pl
 	durable := make(chan struct{})
 	err := f.onOwner(ctx, func() {
 		f.low = max(f.low, low)
-		ep.machine.SetCheckpoint(c.Head, c.Cursors)
-		if ep.opts.Level() >= format.Ranges {
-			ep.machine.SetCursorTimes(c.Times)
+		pl.machine.SetCheckpoint(c.Head, c.Cursors)
+		if pl.opts.Level() >= format.Ranges {
+			pl.machine.SetCursorTimes(c.Times)
 		}
-		ep.machine.JournalFinished(0)
-		ep.pending.saved = append(ep.pending.saved, durable)
-		ep.pending.owned = true
+		pl.machine.JournalFinished(0)
+		pl.pending.saved = append(pl.pending.saved, durable)
+		pl.pending.owned = true
 	})
 	if err != nil {
 		return err
@@ -268,10 +268,10 @@ func (f *feed) Save(ctx context.Context, c follow.Checkpoint, low int64) error {
 
 // Reread implements follow.Log.
 func (f *feed) Reread(ctx context.Context, r follow.Range) ([]follow.Batch, error) {
-	ep := f.ep
-	log := ep.random
-	if r.Yield && ep.opts.ReadQuota {
-		log = log.Paced(ep.client.writeSpeed.Load())
+	pl := f.pl
+	log := pl.random
+	if r.Yield && pl.opts.ReadQuota {
+		log = log.Paced(pl.client.writeSpeed.Load())
 	}
 	got, err := log.ReadBytes(ctx, r.From, r.Upto, r.Bytes)
 	if err != nil {
@@ -298,7 +298,7 @@ func (f *feed) Reread(ctx context.Context, r follow.Range) ([]follow.Batch, erro
 				batches = extend(batches, next, m.Offset, nil, false)
 			}
 			next = m.Offset + 1
-			batches = extend(batches, m.Offset, next, m, ep.machine.Duplicate(m.Offset))
+			batches = extend(batches, m.Offset, next, m, pl.machine.Duplicate(m.Offset))
 		}
 	})
 	if err != nil {

@@ -4,27 +4,10 @@ import (
 	"context"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"golang.org/x/sync/errgroup"
-
-	"sqsgate/internal/shard"
 )
-
-// Home tells which queues this process owns. Queues are named by Spec.Key. Except for Release, its
-// methods are called with locks held and must not block.
-type Home interface {
-	// Here reports whether this process owns the queue in its current view.
-	Here(queue string) bool
-	// Mandate reports whether that view is recent enough to fence the queue's journal now.
-	Mandate(queue string) bool
-	// Release asks other gateways to close the queue and waits briefly for them, so that their
-	// last records and snapshots are in the journals.
-	Release(ctx context.Context, queue string)
-	// Changed returns a channel that is closed when the results of Here may have changed.
-	Changed() <-chan struct{}
-}
 
 const (
 	// maxHandOffs is how many queues that another gateway now owns are closed concurrently.
@@ -32,19 +15,6 @@ const (
 	maxHandOffs    = 64
 	handOffTimeout = time.Second
 )
-
-// Key returns a name for the queue, or for its shard, that is unique in its database.
-func (s *Spec) Key() string { return shard.Name(s.Topic+"@"+s.Consumer, s.Shard, s.Shards) }
-
-// SplitKey returns the topic and the consumer of a Key.
-func SplitKey(key string) (topic, consumer string, ok bool) {
-	key, _, _ = shard.ParseName(key)
-	i := strings.LastIndexByte(key, '@') // the topic path may contain @ too
-	if i < 0 {
-		return "", "", false
-	}
-	return key[:i], key[i+1:], true
-}
 
 // Move closes the shards of a queue that are open here although other gateways now own them, and waits
 // until they are closed.

@@ -25,7 +25,7 @@ const inspection = 300 * time.Millisecond
 
 // seen is one epoch at the moment of an inspection.
 type seen struct {
-	consumer.EpochProbe
+	consumer.LoopProbe
 	queue   *simQueue
 	gateway string
 	journal string
@@ -44,8 +44,8 @@ func (i *inspector) inspect(ctx context.Context) {
 	i.w.mu.Unlock()
 	for _, q := range i.w.all() {
 		for _, g := range gateways {
-			for _, s := range g.queue(q).Epochs(ctx) {
-				all = append(all, seen{EpochProbe: s, queue: q, gateway: g.name, journal: q.journalName(s.Partition())})
+			for _, s := range g.queue(q).Loops(ctx) {
+				all = append(all, seen{LoopProbe: s, queue: q, gateway: g.name, journal: q.journalName(s.Partition())})
 			}
 		}
 	}

@@ -10,7 +10,6 @@ import (
 
 	"sqsgate/codec"
 	"sqsgate/consumer/internal/dedup"
-	"sqsgate/consumer/internal/topology"
 	"sqsgate/consumer/lease"
 	"sqsgate/internal/format"
 	"sqsgate/internal/ydb"
@@ -29,46 +28,6 @@ func (r *rules) usesGenerations() bool {
 func encodeUnstamped(m *codec.Message) (codec.Record, error) {
 	checked := codec.Checked{Partition: codec.MaxCheckedOffset, Offset: codec.MaxCheckedOffset, Valid: true}
 	return codec.EncodeChecked(m, checked)
-}
-
-// checkPurgeByMarks rejects a purge without a generation while a key is alive, because marks do not reliably reach
-// children and former owners. A program that can never get a generation must still be able to purge a busy queue. It
-// relies on the marks of the partitions that are active and served, and those are returned.
-func (q *Queue) checkPurgeByMarks(ctx context.Context, partitions topology.Map, owners []*owner) (marked []int64, _ error) {
-	served := partitionsOf(owners)
-	reliesOnMarks := q.spec.Generations == nil || q.opts.LevelIsFixed
-	for id, p := range partitions {
-		if reliesOnMarks && p.Active && served[id] {
-			marked = append(marked, id)
-			continue
-		}
-		recent, err := q.client.hasRecentMessage(ctx, id, p.End, keysExpiredAfter)
-		if err != nil {
-			return nil, fmt.Errorf("%w: reading the last message of partition %d: %s", ErrUnavailable, id, err.Error())
-		}
-		if recent {
-			return nil, errPurgeNeedsUpgrade(id)
-		}
-	}
-	return marked, nil
-}
-
-// checkStillActive follows a purge by marks. If a partition has split meanwhile, its children may lack the mark.
-func (q *Queue) checkStillActive(ctx context.Context, partitions []int64) error {
-	if len(partitions) == 0 {
-		return nil
-	}
-	d, err := q.client.describe(ctx)
-	if err != nil {
-		return ErrUnavailable
-	}
-	current := topologyOf(d)
-	for _, id := range partitions {
-		if !current[id].Active {
-			return errPurgeNeedsUpgrade(id)
-		}
-	}
-	return nil
 }
 
 func errPurgeNeedsUpgrade(partition int64) error {
@@ -95,40 +54,40 @@ func notePurgeMarks(r *rules, w *dedup.Window, partition int64, m *lease.Machine
 
 // noteOwnPurge passes a purge by marks to the window. The mark covers all checked messages, because one behind the end
 // of the purge may have been dropped as the copy of a purged one.
-func (ep *epoch) noteOwnPurge() {
-	ep.window.RaiseMark(ep.owner.partition, max(ep.machine.PurgeMark(), ep.machine.Judged()))
-	for _, a := range ep.machine.Ancestors() {
-		ep.window.RaiseMark(a.Partition, a.Purged)
+func (pl *partitionLoop) noteOwnPurge() {
+	pl.window.RaiseMark(pl.owner.partition, max(pl.machine.PurgeMark(), pl.machine.Judged()))
+	for _, a := range pl.machine.Ancestors() {
+		pl.window.RaiseMark(a.Partition, a.Purged)
 	}
-	ep.rules.generation.marked.Store(time.Now().UnixMilli())
+	pl.rules.generation.marked.Store(time.Now().UnixMilli())
 }
 
 // noteLostMarks takes all finished messages for purged if a partition has some but no journal, which may have had marks.
 // The other messages are loaded again.
-func (ep *epoch) noteLostMarks() {
-	if !ep.rules.beganWithMarks || ep.rules.generation.known() > 0 {
+func (pl *partitionLoop) noteLostMarks() {
+	if !pl.rules.beganWithMarks || pl.rules.generation.known() > 0 {
 		return
 	}
-	committed := ep.owner.committed.Load()
-	if ep.machine.Judged() > 0 || committed == 0 {
+	committed := pl.owner.status().committed
+	if pl.machine.Judged() > 0 || committed == 0 {
 		return
 	}
-	ep.window.RaiseMark(ep.owner.partition, committed)
-	for _, id := range ep.assignment.ancestors(ep.owner.partition) {
-		ancestor, _, _ := ep.assignment.lookup(id)
-		ep.window.RaiseMark(id, ancestor.Committed)
+	pl.window.RaiseMark(pl.owner.partition, committed)
+	for _, id := range pl.partitions.ancestors(pl.owner.partition) {
+		ancestor, _, _ := pl.partitions.lookup(id)
+		pl.window.RaiseMark(id, ancestor.Committed)
 	}
 }
 
 // adoptPurgeMarks passes the window's marks of its ancestors to the machine. An earlier release can have stopped in the
 // middle of a purge, after it had reached only the parent or a sibling.
-func (ep *epoch) adoptPurgeMarks(now int64) {
-	if !ep.window.HasMarks() { // Ancestors allocates, and every step of an owner comes here.
+func (pl *partitionLoop) adoptPurgeMarks(now int64) {
+	if !pl.window.HasMarks() { // Ancestors allocates, and every step of an owner comes here.
 		return
 	}
-	for _, a := range ep.machine.Ancestors() {
-		if mark := ep.window.Mark(a.Partition); mark > a.Purged {
-			ep.input(now, lease.Input{Kind: lease.Forget, Partition: a.Partition, Upto: mark})
+	for _, a := range pl.machine.Ancestors() {
+		if mark := pl.window.Mark(a.Partition); mark > a.Purged {
+			pl.input(now, lease.Input{Kind: lease.Forget, Partition: a.Partition, Upto: mark})
 		}
 	}
 }

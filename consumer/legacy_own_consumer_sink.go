@@ -30,22 +30,22 @@ type ownConsumerSink struct {
 	writers sequences
 }
 
-// useOwnConsumerSink makes a new epoch deliver to its spec's relay.
-func (ep *epoch) useOwnConsumerSink() {
-	ep.mover.sink = &ownConsumerSink{mover: &ep.mover, writers: newSequences(&ep.mover)}
-	ep.mover.linger = keptOpenLinger
-	ep.first = ep.spec.Relay.Start(ep.owner.partition)
-	ep.beginMoves = ep.relayVisible
+// useOwnConsumerSink makes a new loop deliver to its spec's relay.
+func (pl *partitionLoop) useOwnConsumerSink() {
+	pl.mover.sink = &ownConsumerSink{mover: &pl.mover, writers: newSequences(&pl.mover)}
+	pl.mover.linger = keptOpenLinger
+	pl.first = pl.spec.Relay.Start(pl.owner.partition)
+	pl.beginMoves = pl.relayVisible
 }
 
 // relayVisible begins the moves of a subscription's visible messages.
-func (ep *epoch) relayVisible(now int64) {
-	if ep.owner.handingOff() {
+func (pl *partitionLoop) relayVisible(now int64) {
+	if pl.owner.handingOff() {
 		return
 	}
-	room := int(max(1, min(relayMoves, relayBytes/ep.average))) - ep.machine.Counts().Moving
-	for room > 0 && ep.machine.Ready() {
-		begun := ep.input(now, lease.Input{Kind: lease.MoveOut, Max: room, Target: relayTarget}).Moves
+	room := int(max(1, min(relayMoves, relayBytes/pl.average))) - pl.machine.Counts().Moving
+	for room > 0 && pl.machine.Ready() {
+		begun := pl.input(now, lease.Input{Kind: lease.MoveOut, Max: room, Target: relayTarget}).Moves
 		if begun == 0 {
 			return
 		}
@@ -62,7 +62,7 @@ func (m *ownConsumerSink) close() { m.writers.close() }
 func (m *ownConsumerSink) write(ctx context.Context, batch []move, records map[int64]ydb.Message, _ int64) (done int, _ []move, err error) {
 	w := relayWriter{m: m, tried: m.begun}
 	m.begun = max(m.begun, batch[len(batch)-1].sequence)
-	depth := len(m.assignment.ancestors(m.partition)) // like partition.Map.Depth
+	depth := len(m.partitions.ancestors(m.partition)) // like partition.Map.Depth
 	for _, v := range batch {
 		if original, ok := records[v.offset]; ok { // otherwise retention has removed it
 			w.moves = append(w.moves, v)

@@ -2,6 +2,7 @@ package consumer
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -22,155 +23,155 @@ const (
 )
 
 // open takes the partition over: fence, recovery, and the start of the readahead.
-func (ep *epoch) open(ctx context.Context) error {
-	owner := ep.owner
-	ep.prepareReadahead()
+func (pl *partitionLoop) open(ctx context.Context) error {
+	owner := pl.owner
+	pl.prepareReadahead()
 	log, recovery, err := journal.Open(ctx, journal.Options{
-		Topics:    ep.client.topics,
-		Path:      ep.client.journalTopic,
-		Partition: ep.client.journalPartition(owner.partition),
-		Key:       ep.client.journalKey(owner.partition),
-		New:       ep.assignment.takeNew(owner.partition),
-		Scan:      ep.opening.scan,
-		Owner:     ep.opts.Address,
-		May:       ep.ownership.awaitMandate,
-		Timeout:   ep.pace.timeout,
-		Acked:     func(a journal.Ack) { owner.post(event{kind: eventAck, epoch: ep.id, ack: a}) },
+		Topics:    pl.client.topics,
+		Path:      pl.client.journalTopic,
+		Partition: pl.client.journalPartition(owner.partition),
+		Key:       pl.client.journalKey(owner.partition),
+		New:       pl.partitions.takeNew(owner.partition),
+		Scan:      pl.opening.scan,
+		Owner:     pl.opts.Address,
+		May:       pl.ownership.awaitOwnership,
+		Timeout:   pl.pace.timeout,
+		Acked:     func(a journal.Ack) { pl.post(appendAcked(a)) },
 	})
-	ep.opening.scan.Leave(ep.client.journalKey(owner.partition))
+	pl.opening.scan.Leave(pl.client.journalKey(owner.partition))
 	if err != nil {
 		if ydb.Is(err, Ydb.StatusIds_SCHEME_ERROR) {
-			owner.session.end(errNoJournal)
+			pl.supervisor.abort(errNoJournal)
 		}
 		return err
 	}
-	ep.journal = log
-	ep.lastResponse = time.Now()
-	ep.clock = clock(recovery.Wallclock)
-	if err := ep.restore(recovery); err != nil {
+	pl.journal = log
+	pl.lastResponse = time.Now()
+	pl.clock = clock(recovery.Wallclock)
+	if err := pl.restore(recovery); err != nil {
 		return err
 	}
-	ep.mover.begun = ep.machine.LastMove()
-	if err := ep.checkAhead(ctx, recovery); err != nil {
+	pl.mover.begun = pl.machine.LastMove()
+	if err := pl.checkAhead(ctx, recovery); err != nil {
 		return err
 	}
-	if err := ep.restoreDeduplication(ctx); err != nil {
+	if err := pl.restoreDeduplication(ctx); err != nil {
 		return err
 	}
-	if committed := owner.committed.Load(); committed > ep.machine.Cursor() {
+	if committed := owner.status().committed; committed > pl.machine.Cursor() {
 		// Another reader finished these, or the journal is new to an old topic.
-		ep.input(ep.now(), lease.Input{Kind: lease.Committed, Upto: committed})
+		pl.input(pl.now(), lease.Input{Kind: lease.Committed, Upto: committed})
 	}
-	ep.returnUndelivered()
-	ep.skipUnfollowed()
-	if err := ep.skipUnread(ctx); err != nil {
+	pl.returnUndelivered()
+	pl.skipUnfollowed()
+	if err := pl.skipUnread(ctx); err != nil {
 		return err
 	}
-	ep.skipRemoved()
-	ep.watermarks.set(owner.partition, recovery.SnapshotOffset)
-	ep.beginInheriting()
-	ep.snapshots.retention = ep.client.journalRetention
-	if ep.snapshots.retention > 0 {
-		ep.snapshots.need() // the age of the last snapshot is unknown
+	pl.skipRemoved()
+	pl.watermarks.set(owner.partition, recovery.SnapshotOffset)
+	pl.beginInheriting()
+	pl.snapshots.retention = pl.client.journalRetention
+	if pl.snapshots.retention > 0 {
+		pl.snapshots.need() // the age of the last snapshot is unknown
 	}
-	ep.snapshots.begin(recovery, ep.now())
-	ep.watermarks.setSize(owner.partition, int64(len(recovery.Snapshot)))
-	ep.commits.begin(ep.finished(), ep.now())
-	if ep.spec.FIFO {
-		ep.loadWindow()
-		ep.gotIDs(ep.now())
+	pl.snapshots.begin(recovery, pl.now())
+	pl.watermarks.setSize(owner.partition, int64(len(recovery.Snapshot)))
+	pl.commits.begin(pl.finished(), pl.now())
+	if pl.spec.FIFO {
+		pl.loadWindow()
+		pl.gotIDs(pl.now())
 	} else {
-		ep.window.Loaded(owner.partition)
+		pl.window.Loaded(owner.partition)
 	}
-	ep.backlogEnd = ep.assignment.end(owner.partition)
-	if !ep.waiting {
-		ep.startReadahead()
+	pl.backlogEnd = pl.describedEnd()
+	if !pl.awaitsInheritance {
+		pl.startReadahead()
 	}
-	ep.publish()
+	pl.publish()
 	return nil
 }
 
 // restoreDeduplication prepares a FIFO partition for checking messages. It follows the fence, so a purge that the
-// generation lacks has yet to fence this epoch.
-func (ep *epoch) restoreDeduplication(ctx context.Context) error {
-	if !ep.spec.FIFO {
+// generation lacks has yet to fence this loop.
+func (pl *partitionLoop) restoreDeduplication(ctx context.Context) error {
+	if !pl.spec.FIFO {
 		return nil
 	}
-	if err := ep.rules.generation.catchUp(ctx); err != nil {
+	if err := pl.rules.generation.catchUp(ctx); err != nil {
 		return err
 	}
-	notePurgeMarks(ep.rules, ep.window, ep.owner.partition, ep.machine)
-	ep.noteLostMarks()
-	if ep.machine.KnowsIDs() {
+	notePurgeMarks(pl.rules, pl.window, pl.owner.partition, pl.machine)
+	pl.noteLostMarks()
+	if pl.machine.KnowsIDs() {
 		return nil
 	}
-	ep.snapshots.need()
-	return readUnjournaledKeys(ctx, ep.rules, ep.client, ep.owner.partition, ep.machine)
+	pl.snapshots.need()
+	return readUnjournaledKeys(ctx, pl.rules, pl.client, pl.owner.partition, pl.machine)
 }
 
 // prepareReadahead creates the readahead. A short backlog is read while the journal is recovered, and
 // waits in the mailbox. A longer one is not, because the journal may show that most of it is finished.
 // A retry, which may fail again, and a FIFO child, which may have to wait for its ancestors, do not
 // read early either.
-func (ep *epoch) prepareReadahead() {
-	o := ep.owner
-	ep.readahead = &readahead{
+func (pl *partitionLoop) prepareReadahead() {
+	o := pl.owner
+	pl.readahead = &readahead{
 		open: func(ctx context.Context, offset int64) (*ydb.Reader, error) {
-			reader, err := ep.source(ctx, ydb.ReadRequest{Offset: offset, Since: ep.readFrom(), Idle: ep.unused, InDebt: ep.random.InDebt})
+			reader, err := pl.source(ctx, ydb.ReadRequest{Offset: offset, Since: pl.readFrom(), Idle: pl.unused, InDebt: pl.random.InDebt})
 			if ctx.Err() == nil {
-				o.noteRead(err)
+				pl.post(readOpened{err})
 			}
 			return reader, err
 		},
-		post:  ep.post,
-		cache: ep.bodies,
-		quota: ep.opts.ReadQuota,
-		log:   ep.log,
+		post:  pl.post,
+		cache: pl.bodies,
+		quota: pl.opts.ReadQuota,
+		log:   pl.log,
 	}
-	placed, _, known := ep.assignment.lookup(o.partition)
-	committed := o.committed.Load()
-	mayWait := ep.spec.FIFO && len(placed.Parents) > 0
+	placed, _, known := pl.partitions.lookup(o.partition)
+	committed := o.status().committed
+	mayWait := pl.spec.FIFO && len(placed.Parents) > 0
 	short := known && placed.End-committed <= shortBacklog
-	if short && ep.id == 1 && !mayWait {
-		ep.readahead.start(ep.spawn, committed, skipBytes)
-		ep.readahead.request(skipBytes)
+	if short && pl.attempt == 1 && !mayWait {
+		pl.readahead.start(pl.spawn, committed, skipBytes)
+		pl.readahead.request(skipBytes)
 	}
 }
 
 // startReadahead starts loading messages. A child delivers none until its ancestors have reported.
-func (ep *epoch) startReadahead() {
-	ep.holdForAncestors()
-	ep.machine.StartLoading()
-	ep.snapshots.recorded = ep.recordable()
+func (pl *partitionLoop) startReadahead() {
+	pl.holdForAncestors()
+	pl.machine.StartLoading()
+	pl.snapshots.recorded = pl.recordable()
 	limit := int64(readaheadCredit)
-	if ep.machine.Cursor() < ep.machine.Known() {
+	if pl.machine.Cursor() < pl.machine.Known() {
 		limit = skipBytes // Finished messages may follow the first ones.
 	}
-	ep.readahead.start(ep.spawn, ep.machine.Cursor(), limit)
+	pl.readahead.start(pl.spawn, pl.machine.Cursor(), limit)
 }
 
 // skipRemoved skips the messages that the topic's retention has removed, so that the machine
 // does not load them from the journal.
-func (ep *epoch) skipRemoved() {
-	if ep.machine.HasRecorded() {
-		placed, _, _ := ep.assignment.lookup(ep.owner.partition)
-		ep.input(ep.now(), lease.Input{Kind: lease.Gap, Upto: placed.Start})
+func (pl *partitionLoop) skipRemoved() {
+	if pl.machine.HasRecorded() {
+		placed, _, _ := pl.partitions.lookup(pl.owner.partition)
+		pl.input(pl.now(), lease.Input{Kind: lease.Gap, Upto: placed.Start})
 	}
 }
 
 // restore builds the machine from what the journal holds.
-func (ep *epoch) restore(recovery journal.Recovery) error {
-	ep.machine = lease.New(ep.rules.config())
-	ep.requireConfirmation()
-	if ep.opts.ReadQuota && ep.spec.Relay == nil { // A relay has no receives.
-		ep.machine.RequireBodies()
+func (pl *partitionLoop) restore(recovery journal.Recovery) error {
+	pl.machine = lease.New(pl.rules.config())
+	pl.requireConfirmation()
+	if pl.opts.ReadQuota && pl.spec.Relay == nil { // A relay has no receives.
+		pl.machine.RequireBodies()
 	}
-	if err := recoverInto(ep.machine, recovery); err != nil {
+	if err := recoverInto(pl.machine, recovery); err != nil {
 		return err
 	}
-	ep.machine.Recovered(ep.now())
-	ep.machine.MovesFrom(uint64(ep.now()) << movesPerMilli)
-	ep.switchToLanes()
+	pl.machine.Recovered(pl.now())
+	pl.machine.MovesFrom(uint64(pl.now()) << movesPerMilli)
+	pl.switchToLanes()
 	return nil
 }
 
@@ -196,15 +197,17 @@ func recoverInto(m *lease.Machine, recovery journal.Recovery) error {
 
 // checkAhead rejects a journal that refers to messages beyond the end of the topic, which means
 // that the topic has lost data.
-func (ep *epoch) checkAhead(ctx context.Context, recovery journal.Recovery) error {
-	last := ep.known(recovery)
-	if ep.assignment.outdated(ep.owner.partition) || last > ep.assignment.end(ep.owner.partition) {
-		if err := ep.owner.session.refresh(ctx); err != nil {
+func (pl *partitionLoop) checkAhead(ctx context.Context, recovery journal.Recovery) error {
+	last := pl.known(recovery)
+	// Another gateway may have finished an ancestor. A refresh costs O(partitions), so it is not done for every partition.
+	mayBeOutdated := len(pl.partitions.unfinishedAncestors(pl.owner.partition)) > 0
+	if mayBeOutdated || last > pl.describedEnd() {
+		if err := pl.refresher.refresh(ctx); err != nil {
 			return err
 		}
 	}
-	end := ep.assignment.end(ep.owner.partition)
-	ep.owner.wrote(end - 1) // the first receive waits for the existing messages to load
+	end := pl.describedEnd()
+	pl.owner.wrote(end - 1) // the first receive waits for the existing messages to load
 	if last > end {
 		return fmt.Errorf("%w: it refers to messages up to offset %d, but the topic ends at %d", journal.ErrDamaged, last, end)
 	}
@@ -212,8 +215,8 @@ func (ep *epoch) checkAhead(ctx context.Context, recovery journal.Recovery) erro
 }
 
 // known returns the offset after the last message that the journal refers to.
-func (ep *epoch) known(recovery journal.Recovery) int64 {
-	last := ep.machine.Known()
+func (pl *partitionLoop) known(recovery journal.Recovery) int64 {
+	last := pl.machine.Known()
 	for _, op := range recovery.Ops {
 		switch op.Kind {
 		case lease.OpLease, lease.OpDelete, lease.OpDeleteAhead, lease.OpAttempt, lease.OpDuplicate, lease.OpDelay:
@@ -231,3 +234,6 @@ func (ep *epoch) known(recovery journal.Recovery) int64 {
 	}
 	return last
 }
+
+// errNoJournal ends a session whose journal topic was removed. The next session creates it again.
+var errNoJournal = errors.New("the journal topic does not exist")

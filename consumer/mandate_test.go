@@ -22,22 +22,22 @@ func TestMandate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := &delayedHome{from: time.Now().Add(time.Second)}
 		m := ownership{home: h, queue: "q"}
-		if err := m.awaitMandate(t.Context()); err != nil || time.Now().Before(h.from) {
+		if err := m.awaitOwnership(t.Context()); err != nil || time.Now().Before(h.from) {
 			t.Errorf("await returns %v before there is a mandate", err)
 		}
 
 		h.from = time.Now().Add(time.Hour)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		if err := m.awaitMandate(ctx); !errors.Is(err, context.DeadlineExceeded) {
+		if err := m.awaitOwnership(ctx); !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("await returns %v when its time is over", err)
 		}
 		h.moved = true
-		if err := m.awaitMandate(t.Context()); !errors.Is(err, ErrMoved) {
+		if err := m.awaitOwnership(t.Context()); !errors.Is(err, ErrMoved) {
 			t.Errorf("await returns %v where another gateway is the home", err)
 		}
-		if err := (&ownership{home: soleHome{}}).awaitMandate(ctx); err != nil {
-			t.Errorf("awaitMandate returns %v without a Home", err)
+		if err := (&ownership{home: soleHome{}}).awaitOwnership(ctx); err != nil {
+			t.Errorf("awaitOwnership returns %v without a Home", err)
 		}
 	})
 }

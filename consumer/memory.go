@@ -15,12 +15,12 @@ const (
 )
 
 // hold reserves memory for a message that is being delivered, and reports whether there was room.
-func (ep *epoch) hold(c *call, m *ydb.Message) bool {
+func (pl *partitionLoop) hold(c *call, m *ydb.Message) bool {
 	n := heldFactor * int64(len(m.Data))
 	switch {
 	case c.held+n <= exemptBytes:
-		ep.memory.charge(n)
-	case !ep.memory.take(n):
+		pl.memory.charge(n)
+	case !pl.memory.take(n):
 		return false
 	}
 	c.held += n
@@ -32,14 +32,6 @@ func (c *call) freeMemory(memory *budget) {
 	memory.give(c.held)
 	c.held = 0
 }
-
-// Free frees the memory reserved for the messages of a Receive. Their leases continue.
-func (c *Consumer) Free(received []Received) { freeMemory(c.memory, received) }
-
-// Release frees the memory reserved for the messages of a Receive.
-//
-// Deprecated: Use Free.
-func (c *Consumer) Release(received []Received) { c.Free(received) }
 
 func freeMemory(memory *budget, received []Received) {
 	for i := range received {

@@ -9,15 +9,15 @@ import (
 )
 
 type metrics struct {
-	appends    prometheus.Counter
-	ops        prometheus.Counter
-	rereads    prometheus.Counter
-	epochsLost prometheus.Counter
-	moved      prometheus.Counter
-	unmovable  prometheus.Counter
-	oversized  *prometheus.CounterVec
-	idle       prometheus.Counter
-	handedOff  prometheus.Counter
+	appends     prometheus.Counter
+	ops         prometheus.Counter
+	rereads     prometheus.Counter
+	loopsFailed prometheus.Counter
+	moved       prometheus.Counter
+	unmovable   prometheus.Counter
+	oversized   *prometheus.CounterVec
+	idle        prometheus.Counter
+	handedOff   prometheus.Counter
 
 	commitsStalled prometheus.Counter
 
@@ -62,7 +62,7 @@ func newMetrics(r prometheus.Registerer, unserved func() float64, aside *asideBu
 		rereads: auto.NewCounter(prometheus.CounterOpts{
 			Name: "sqsgate_consumer_rereads_total", Help: "Message bodies reread from the topic after a cache miss.",
 		}),
-		epochsLost: auto.NewCounter(prometheus.CounterOpts{
+		loopsFailed: auto.NewCounter(prometheus.CounterOpts{
 			Name: "sqsgate_consumer_epochs_lost_total", Help: "Times that a failure stopped a partition from being served.",
 		}),
 		commitsStalled: auto.NewCounter(prometheus.CounterOpts{

@@ -79,7 +79,7 @@ type move struct {
 	receives   uint32
 	first      int64 // time of the first receive, ms; 0 = never
 	size       int64 // bytes, 0 = small
-	queued     int64 // when this epoch learned of the move, ms by the local clock
+	queued     int64 // when this loop learned of the move, ms by the local clock
 	// rejection is why the target rejected the message, or nil if it has not. It wraps errNoTarget
 	// if the target does not exist.
 	rejection error
@@ -145,9 +145,9 @@ func (r *topicClient) checkTarget(ctx context.Context, to Destination) error {
 }
 
 // moveStarted queues a move that the machine began. It starts once its journal op is durable.
-func (ep *epoch) moveStarted(e *lease.Effect) {
-	ep.mover.sink.began(e)
-	ep.pending.moves = append(ep.pending.moves, move{
+func (pl *partitionLoop) moveStarted(e *lease.Effect) {
+	pl.mover.sink.began(e)
+	pl.pending.moves = append(pl.pending.moves, move{
 		offset:     e.Offset,
 		sequence:   e.Sequence,
 		target:     e.Target,
@@ -155,47 +155,47 @@ func (ep *epoch) moveStarted(e *lease.Effect) {
 		receives:   e.Receives,
 		first:      e.FirstReceived,
 		size:       e.Size,
-		queued:     ep.now(),
+		queued:     pl.now(),
 	})
-	ep.switchToLanes()
+	pl.switchToLanes()
 }
 
 // switchToLanes numbers the further moves from firstLaneMove on, once no gateway can take over that
 // would repeat them under other producer IDs. A subscription's own consumer never switches.
-func (ep *epoch) switchToLanes() {
-	if ep.machine.LastMove() < firstLaneMove && ep.spec.Relay == nil && ep.opts.Level() >= format.Cursors {
-		ep.machine.SkipMovesTo(firstLaneMove + uint64(ep.now())<<movesPerMilli)
+func (pl *partitionLoop) switchToLanes() {
+	if pl.machine.LastMove() < firstLaneMove && pl.spec.Relay == nil && pl.opts.Level() >= format.Cursors {
+		pl.machine.SkipMovesTo(firstLaneMove + uint64(pl.now())<<movesPerMilli)
 	}
 }
 
 // oversized counts and logs a message that fits in no response.
-func (ep *epoch) oversized(e *lease.Effect) {
+func (pl *partitionLoop) oversized(e *lease.Effect) {
 	outcome, reason := "skipped", "it is a dead letter already, or too large to be moved"
 	switch {
 	case e.Sequence > 0:
 		outcome, reason = "dead_letter", "configured"
-	case ep.opts.SkipOversized:
+	case pl.opts.SkipOversized:
 		reason = "configured"
-	case ep.rules.config().MaxReceives == 0:
+	case pl.rules.config().MaxReceives == 0:
 		reason = "there is no dead-letter queue"
 	}
-	ep.metrics.oversized.WithLabelValues(outcome).Inc()
-	ep.log.Warn("message exceeds the response size limit", slog.Int64("offset", e.Offset),
+	pl.metrics.oversized.WithLabelValues(outcome).Inc()
+	pl.log.Warn("message exceeds the response size limit", slog.Int64("offset", e.Offset),
 		slog.Int64("bytes", e.Size), slog.String("outcome", outcome), slog.String("reason", reason))
 }
 
 // moved applies the outcome of the moves up to sequence number upto. Rejected messages stay in
 // the queue.
-func (ep *epoch) moved(now int64, upto uint64, rejected []move) {
+func (pl *partitionLoop) moved(now int64, upto uint64, rejected []move) {
 	for _, v := range rejected {
-		ep.input(now, lease.Input{Kind: lease.Unmovable, Offset: v.offset, Visibility: unmovableDelay.Milliseconds()})
-		for _, c := range ep.moving {
+		pl.input(now, lease.Input{Kind: lease.Unmovable, Offset: v.offset, Visibility: unmovableDelay.Milliseconds()})
+		for _, c := range pl.moving {
 			if v.sequence > c.lastMove-uint64(c.moves) && v.sequence <= c.lastMove {
 				c.rejected++
 				c.rejection = v.rejection
 			}
 		}
 	}
-	ep.input(now, lease.Input{Kind: lease.Moved, Sequence: upto})
-	ep.pending.moved = max(ep.pending.moved, upto)
+	pl.input(now, lease.Input{Kind: lease.Moved, Sequence: upto})
+	pl.pending.moved = max(pl.pending.moved, upto)
 }

@@ -87,7 +87,7 @@ func (m *queueSink) stopWrites(ctx context.Context, topic string, partitions []y
 	ctx, cancel := partition.WithTimeout(ctx, moveTimeout*time.Duration(1+len(partitions)))
 	defer cancel()
 	if slices.Max(slices.Collect(maps.Keys(numbers))) >= firstLaneMove {
-		return m.pool.Lanes(topic, m.writers.producer).Fence(ctx)
+		return m.opts.Writers.Lanes(topic, m.writers.producer).Fence(ctx)
 	}
 	for _, p := range partitions {
 		if !p.Active {

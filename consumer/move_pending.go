@@ -103,20 +103,3 @@ func (t *pendingMoves) await(ctx context.Context, topic string, shard int) (arri
 	r.arrived[shard] = false
 	return arrived
 }
-
-// awaitMoves waits briefly for the moves from and to the queue that this process has just
-// begun. It reports whether messages have arrived; awaitLoad then waits for them.
-func (q *Queue) awaitMoves(ctx context.Context, owners []*owner) bool {
-	if !q.pendingMoves.await(ctx, q.spec.Topic, q.spec.Shard) {
-		return false
-	}
-	ctx, cancel := context.WithTimeout(ctx, readYourWrites)
-	defer cancel()
-	partitions, _ := q.client.offsets(ctx) // without them a later request finds the messages
-	for _, o := range owners {
-		if p := partitions[o.partition]; p != nil {
-			o.wrote(p.End - 1)
-		}
-	}
-	return true
-}

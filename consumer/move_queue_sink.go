@@ -116,7 +116,7 @@ func (m *queueSink) plan(ctx context.Context, batch []move, records map[int64]yd
 			p.topics = append(p.topics, to.Topic)
 		}
 		since := original.WriteTime
-		if v.sequence >= firstLaneMove && v.sequence > m.begun { // no gateway wrote it before this epoch began the move
+		if v.sequence >= firstLaneMove && v.sequence > m.begun { // no gateway wrote it before this loop began the move
 			since = max(since, v.queued-maxClockLead.Milliseconds())
 		}
 		p.messages[to.Topic] = append(p.messages[to.Topic], m.numbered(v, record, since))

@@ -43,7 +43,7 @@ type sequences struct {
 // newSequences returns the writers of a mover. The producer IDs are a stored format: a gateway of any
 // version may repeat a move, and the target recognizes that only under the same ID.
 func newSequences(m *mover) sequences {
-	return sequences{pool: m.pool, producer: fmt.Sprintf("dlq/%016x/%d", m.spec.Incarnation, m.partition)}
+	return sequences{pool: m.opts.Writers, producer: fmt.Sprintf("dlq/%016x/%d", m.spec.Incarnation, m.partition)}
 }
 
 // write is Sequence.Write with a timeout that allows for size bytes. The numbers must all be on one

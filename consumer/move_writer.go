@@ -33,31 +33,25 @@ type sink interface {
 	close()
 }
 
-// mover carries out the moves of one epoch in sequence order. Its goroutine runs only while there
+// mover carries out the moves of one loop in sequence order. Its goroutine runs only while there
 // are moves, and for linger afterwards.
 //
 // A target treats its highest sequence number, and all lower ones, as written. So after a move
 // fails because its target is missing or rejects the message, no later move is written until the
 // journal has recorded that failure.
 type mover struct {
-	log          *slog.Logger
-	spec         *Spec
-	rules        *rules
-	client       *topicClient
-	pool         *partition.Pool
-	assignment   *assignment
-	pendingMoves *pendingMoves
-	metrics      *metrics
+	*loopEnv
 
+	log       *slog.Logger
 	partition int64
 	random    fetch.Log
 	spawn     func(func(context.Context))
-	post      func(event)   // to the owner
-	cache     *bodies.Share // of the owner
+	post      func(event)   // to the loop
+	bodies    *bodies.Share // of the loop
 
 	sink   sink
 	linger time.Duration // how long an idle mover keeps the sink's sessions open
-	// begun is the highest sequence number that may already be in its target, because this epoch
+	// begun is the highest sequence number that may already be in its target, because this loop
 	// or an earlier one attempted the write.
 	begun uint64
 
@@ -123,7 +117,7 @@ func (m *mover) run(ctx context.Context) {
 		done, rejected, err := m.move(ctx, batch, size)
 		if ctx.Err() != nil {
 			m.sink.close()
-			return // the next epoch resumes the moves
+			return // the next loop resumes the moves
 		}
 		if err != nil {
 			m.sink.close()
@@ -135,7 +129,7 @@ func (m *mover) run(ctx context.Context) {
 		retries.Succeeded()
 		m.dropBodies(batch[:done], rejected)
 		last := batch[done-1].sequence
-		m.post(event{kind: eventMoved, moves: rejected, sequence: last})
+		m.post(movesFinished{sequence: last, rejected: rejected})
 		m.sink.ended(last, done-len(rejected))
 		m.metrics.unmovable.Add(float64(len(rejected)))
 		for _, v := range rejected {
@@ -158,7 +152,7 @@ func (m *mover) next() (batch []move, size int64) {
 	defer m.mu.Unlock()
 	n, rereads := 0, 0
 	for n < min(len(m.queue), moveBatch) && rereads < moveRereads {
-		body, cached := m.cache.Get(m.queue[n].offset)
+		body, cached := m.bodies.Get(m.queue[n].offset)
 		bytes := max(m.queue[n].size, int64(len(body.Data)))
 		if n > 0 && size+bytes > moveBatchBytes {
 			break
@@ -176,7 +170,7 @@ func (m *mover) next() (batch []move, size int64) {
 func (m *mover) dropBodies(finished, rejected []move) {
 	for _, v := range finished {
 		if !slices.ContainsFunc(rejected, func(r move) bool { return r.offset == v.offset }) {
-			m.cache.Take(v.offset)
+			m.bodies.Take(v.offset)
 		}
 	}
 }
@@ -222,7 +216,7 @@ func (m *mover) read(ctx context.Context, batch []move) (map[int64]ydb.Message, 
 	found := make(map[int64]ydb.Message, len(batch))
 	var offsets []int64
 	for _, v := range batch {
-		if body, ok := m.cache.Get(v.offset); ok {
+		if body, ok := m.bodies.Get(v.offset); ok {
 			found[v.offset] = body
 		} else {
 			offsets = append(offsets, v.offset)

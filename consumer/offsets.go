@@ -3,7 +3,7 @@ package consumer
 import (
 	"context"
 
-	"sqsgate/internal/shard"
+	"sqsgate/consumer/internal/topology"
 )
 
 // Offsets is the position of a queue in one partition of its topic.
@@ -12,28 +12,6 @@ type Offsets struct {
 	// Start is the offset of the first retained message, and End is the offset after the last one.
 	Start, End int64
 	Committed  int64
-}
-
-// Offsets describes the partitions of all shards of a queue with one description, and returns them by shard.
-// It does not open the queue, so any gateway can call it. The errors are ErrQueueGone and ErrUnavailable.
-func (c *Consumer) Offsets(ctx context.Context, spec Spec) ([][]Offsets, error) {
-	shards := spec.shards()
-	spec.Shard = 0
-	spec.Shards = 1
-	d, err := c.newTopicClient(&spec).describe(ctx)
-	if err == nil {
-		err = checkIdentity(spec.TopicCreated, d.Topic)
-	}
-	if err != nil {
-		return nil, searchError(err)
-	}
-	byShard := make([][]Offsets, shards)
-	for i := range d.Partitions {
-		p := &d.Partitions[i]
-		s, _ := shard.OfRange(p.From, p.To, shards) // The owners reject a partition that spans shards.
-		byShard[s] = append(byShard[s], Offsets{Partition: p.ID, Start: p.Start, End: p.End, Committed: p.Committed})
-	}
-	return byShard, nil
 }
 
 // offsetsOr returns the given offsets by partition. If there are none, it describes the partitions.
@@ -46,4 +24,68 @@ func (r *topicClient) offsetsOr(ctx context.Context, given []Offsets) (map[int64
 		partitions[p.Partition] = &PartitionOverview{ID: p.Partition, Start: p.Start, End: p.End, Committed: p.Committed}
 	}
 	return partitions, nil
+}
+
+// PartitionOverview is one partition of an Overview.
+type PartitionOverview struct {
+	ID       int64
+	Shard    int
+	Active   bool
+	From, To []byte // key range, From inclusive, To exclusive; empty = no bound
+	Parents  []int64
+	Children []int64
+	// Start is the offset of the first stored message, and End is the offset after the last one.
+	// Committed is the queue's offset: all earlier messages are finished.
+	Start, End, Committed int64
+	BytesLastMinute       int64  // written by all writers, as the server counts it
+	WriteLimit            int64  // bytes per second; 0 = unknown
+	Owner                 string // address of the gateway that serves it, "" = none
+	// Served means that this process serves the partition. Counts is nil if it does not, or if
+	// the owner did not respond in time.
+	Served  bool
+	Counts  *Counts
+	Trouble error
+}
+
+// Finished reports whether the partition is closed for writes and all its messages are finished.
+func (p *PartitionOverview) Finished() bool {
+	return topology.Partition{Active: p.Active, End: p.End, Committed: p.Committed}.Finished()
+}
+
+// uncommitted is the number of stored messages from the committed offset on.
+func (p *PartitionOverview) uncommitted() int64 { return max(0, p.End-max(p.Committed, p.Start)) }
+
+// offsets describes the partitions of the queue's topic.
+func (r *topicClient) offsets(ctx context.Context) (map[int64]*PartitionOverview, error) {
+	d, err := r.describe(ctx)
+	if err != nil {
+		return nil, err
+	}
+	known := make(map[int64]*PartitionOverview, len(d.Partitions))
+	for i := range d.Partitions {
+		p := &d.Partitions[i]
+		known[p.ID] = &PartitionOverview{
+			ID:              p.ID,
+			Shard:           r.Shard,
+			Active:          p.Active,
+			From:            p.From,
+			To:              p.To,
+			Parents:         p.Parents,
+			Children:        p.Children,
+			Start:           p.Start,
+			End:             p.End,
+			Committed:       p.Committed,
+			BytesLastMinute: p.BytesLastMinute,
+			WriteLimit:      d.Topic.GetPartitionWriteSpeedBytesPerSecond(),
+			Owner:           readerAddress(p.Reader),
+		}
+	}
+	return known, nil
+}
+
+// describePartitions is offsets within a limit that leaves time for the owners to count.
+func (r *topicClient) describePartitions(ctx context.Context) (map[int64]*PartitionOverview, error) {
+	ctx, cancel := context.WithTimeout(ctx, describeTimeout)
+	defer cancel()
+	return r.offsets(ctx)
 }

@@ -11,14 +11,7 @@ import (
 // sessions, and memory for recovery from the journal.
 const maxOpenings = 32
 
-// opening is one of the maxOpenings slots.
-type opening struct {
-	scan *journal.Scan
-	// leave frees the slot when the partition is open. It is idempotent.
-	leave func()
-}
-
-// enter waits for a slot. The partition joins the journal scan first, so that the partitions being
+// enter waits for one of the maxOpenings slots. The partition joins the journal scan first, so that the partitions being
 // opened collect its records too.
 func (s *session) enter(ctx context.Context, partition int64) (*opening, error) {
 	if err := s.checkJournal(ctx, partition); err != nil {

@@ -1,9 +1,9 @@
 package consumer
 
 import (
+	"cmp"
 	"context"
 	"fmt"
-	"slices"
 )
 
 // readable returns nil if the queue can see new messages, and otherwise why it cannot. A receive
@@ -14,31 +14,33 @@ func (q *Queue) readable(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if slices.ContainsFunc(owners, func(o *owner) bool { return o.readError() == nil && !o.ended.Load() }) {
+	var failure error
+	for _, o := range owners {
+		s := o.status()
+		if s.readErr == nil && !s.ended {
+			return nil
+		}
+		failure = cmp.Or(failure, s.readErr)
+	}
+	if failure != nil {
+		return fmt.Errorf("%w: %w", ErrUnavailable, failure)
+	}
+	return nil
+}
+
+// asideLimitError returns a *CrowdedError if visible messages may be blocked by those that are set aside.
+func (q *Queue) asideLimitError() error {
+	if !q.assignment.anyOwner(func(o *owner) bool { return o.status().atAsideLimit }) {
 		return nil
 	}
-	for _, o := range owners {
-		if err := o.readError(); err != nil {
-			return fmt.Errorf("%w: %w", ErrUnavailable, err)
-		}
-	}
-	return nil
+	return &CrowdedError{q.aside.limit.Load()}
 }
 
-// noteRead records the result of opening a read session on the partition.
-func (o *owner) noteRead(err error) {
-	if err == nil {
-		o.readErr.Store(nil)
-		return
-	}
-	err = fmt.Errorf("cannot read partition %d: %w", o.partition, err)
-	o.readErr.Store(&err)
+// CrowdedError says that more messages are set aside than the process has memory for. See Options.MaxDelayed.
+type CrowdedError struct {
+	Limit int64
 }
 
-// readError returns why the last attempt to open a read session failed, or nil if it succeeded.
-func (o *owner) readError() error {
-	if err := o.readErr.Load(); err != nil {
-		return *err
-	}
-	return nil
+func (e *CrowdedError) Error() string {
+	return fmt.Sprintf("delayed message limit (%d) reached; later visible messages may be blocked", e.Limit)
 }

@@ -6,14 +6,13 @@ import (
 	"slices"
 	"time"
 
-	"sqsgate/consumer/internal/topology"
+	"sqsgate/internal/shard"
 )
 
 const (
-	// overviewTimeout bounds an Overview; late responses are left out. describeTimeout and
-	// reopenTimeout bound its waits for the server and for a queue that it opens.
+	// overviewTimeout bounds an Overview; late responses are left out. reopenTimeout bounds its wait
+	// for a queue that it opens.
 	overviewTimeout = 3 * time.Second
-	describeTimeout = 2500 * time.Millisecond
 	reopenTimeout   = time.Second
 )
 
@@ -30,35 +29,6 @@ type Overview struct {
 	// Troubles lists the errors of the queue, excluding those of its partitions.
 	Troubles []error
 }
-
-// PartitionOverview is one partition of an Overview.
-type PartitionOverview struct {
-	ID       int64
-	Shard    int
-	Active   bool
-	From, To []byte // key range, From inclusive, To exclusive; empty = no bound
-	Parents  []int64
-	Children []int64
-	// Start is the offset of the first stored message, and End is the offset after the last one.
-	// Committed is the queue's offset: all earlier messages are finished.
-	Start, End, Committed int64
-	BytesLastMinute       int64  // written by all writers, as the server counts it
-	WriteLimit            int64  // bytes per second; 0 = unknown
-	Owner                 string // address of the gateway that serves it, "" = none
-	// Served means that this process serves the partition. Counts is nil if it does not, or if
-	// the owner did not respond in time.
-	Served  bool
-	Counts  *Counts
-	Trouble error
-}
-
-// Finished reports whether the partition is closed for writes and all its messages are finished.
-func (p *PartitionOverview) Finished() bool {
-	return topology.Partition{Active: p.Active, End: p.End, Committed: p.Committed}.Finished()
-}
-
-// uncommitted is the number of stored messages from the committed offset on.
-func (p *PartitionOverview) uncommitted() int64 { return max(0, p.End-max(p.Committed, p.Start)) }
 
 // Overview describes a queue within 3 s; Troubles lists what could not be learned. It keeps
 // no queue open, and opens only one that was closed as idle and must be counted again.
@@ -130,7 +100,7 @@ func (a *assignment) overview() (view Overview, owners map[int64]*owner, last ma
 // overview describes an open queue.
 func (q *Queue) overview(ctx context.Context) Overview {
 	view, owners, last := q.assignment.overview()
-	if err := q.crowdedError(); err != nil {
+	if err := q.asideLimitError(); err != nil {
 		view.Troubles = append(view.Troubles, err)
 	}
 	known, err := q.client.describePartitions(ctx)
@@ -140,8 +110,8 @@ func (q *Queue) overview(ctx context.Context) Overview {
 	}
 	tallies := make(map[int64]*tally, len(owners))
 	for id, o := range owners {
-		if p := known[id]; p != nil && o.serving.Load() {
-			tallies[id] = o.count(p)
+		if p := known[id]; p != nil && o.status().serving {
+			tallies[id] = o.count(p.Start, p.End)
 		}
 	}
 	for _, id := range slices.Sorted(maps.Keys(known)) {
@@ -149,9 +119,10 @@ func (q *Queue) overview(ctx context.Context) Overview {
 		o := owners[id]
 		if o != nil {
 			p.Owner = q.opts.Address
-			p.Served = o.serving.Load()
-			p.Trouble = o.broken()
-			p.Committed = max(p.Committed, o.committed.Load())
+			s := o.status()
+			p.Served = s.serving
+			p.Trouble = s.failure
+			p.Committed = max(p.Committed, s.committed)
 			view.AllServed = view.AllServed && (p.Served || p.Trouble != nil)
 		} else if !p.Finished() {
 			view.AllServed = false
@@ -176,41 +147,6 @@ func (q *Queue) overview(ctx context.Context) Overview {
 	return view
 }
 
-// offsets describes the partitions of the queue's topic.
-func (r *topicClient) offsets(ctx context.Context) (map[int64]*PartitionOverview, error) {
-	d, err := r.describe(ctx)
-	if err != nil {
-		return nil, err
-	}
-	known := make(map[int64]*PartitionOverview, len(d.Partitions))
-	for i := range d.Partitions {
-		p := &d.Partitions[i]
-		known[p.ID] = &PartitionOverview{
-			ID:              p.ID,
-			Shard:           r.Shard,
-			Active:          p.Active,
-			From:            p.From,
-			To:              p.To,
-			Parents:         p.Parents,
-			Children:        p.Children,
-			Start:           p.Start,
-			End:             p.End,
-			Committed:       p.Committed,
-			BytesLastMinute: p.BytesLastMinute,
-			WriteLimit:      d.Topic.GetPartitionWriteSpeedBytesPerSecond(),
-			Owner:           readerAddress(p.Reader),
-		}
-	}
-	return known, nil
-}
-
-// describePartitions is offsets within a limit that leaves time for the owners to count.
-func (r *topicClient) describePartitions(ctx context.Context) (map[int64]*PartitionOverview, error) {
-	ctx, cancel := context.WithTimeout(ctx, describeTimeout)
-	defer cancel()
-	return r.offsets(ctx)
-}
-
 // Open reports whether a queue is in use in this process.
 func (c *Consumer) Open(spec Spec) bool {
 	c.mu.RLock()
@@ -225,4 +161,26 @@ func (c *Consumer) inUse(spec *Spec) *Queue {
 		return nil
 	}
 	return q
+}
+
+// Offsets describes the partitions of all shards of a queue with one description, and returns them by shard.
+// It does not open the queue, so any gateway can call it. The errors are ErrQueueGone and ErrUnavailable.
+func (c *Consumer) Offsets(ctx context.Context, spec Spec) ([][]Offsets, error) {
+	shards := spec.shards()
+	spec.Shard = 0
+	spec.Shards = 1
+	d, err := c.newTopicClient(&spec).describe(ctx)
+	if err == nil {
+		err = checkIdentity(spec.TopicCreated, d.Topic)
+	}
+	if err != nil {
+		return nil, searchError(err)
+	}
+	byShard := make([][]Offsets, shards)
+	for i := range d.Partitions {
+		p := &d.Partitions[i]
+		s, _ := shard.OfRange(p.From, p.To, shards) // The owners reject a partition that spans shards.
+		byShard[s] = append(byShard[s], Offsets{Partition: p.ID, Start: p.Start, End: p.End, Committed: p.Committed})
+	}
+	return byShard, nil
 }

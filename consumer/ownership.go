@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	// mandateRetry is the polling interval while the mandate is missing.
-	mandateRetry = 20 * time.Millisecond
+	// ownershipRetry is the polling interval while the ownership lease is missing.
+	ownershipRetry = 20 * time.Millisecond
 	// homeReader is the prefix of the reader names of gateways that have a Home. Gateways of earlier releases reject a
 	// queue whose reader has any other name.
 	homeReader = "home/"
@@ -24,6 +24,20 @@ const (
 
 // errStandby means that another process without a Home serves the queue.
 var errStandby = errors.New("another process serves the queue")
+
+// Home tells which queues this process owns. Queues are named by Spec.Key. Except for Release, its
+// methods are called with locks held and must not block.
+type Home interface {
+	// Here reports whether this process owns the queue in its current view.
+	Here(queue string) bool
+	// Mandate reports whether that view is recent enough to fence the queue's journal now.
+	Mandate(queue string) bool
+	// Release asks other gateways to close the queue and waits briefly for them, so that their
+	// last records and snapshots are in the journals.
+	Release(ctx context.Context, queue string)
+	// Changed returns a channel that is closed when the results of Here may have changed.
+	Changed() <-chan struct{}
+}
 
 // ownership decides whether this process may serve a queue, always with all its partitions (ADR 16, ADR 48).
 // It only keeps processes from fencing each other in turn; safety comes from the journal's fence.
@@ -90,17 +104,17 @@ func (m *ownership) checkStandby(partitions topology.Map) error {
 	return nil
 }
 
-// mandated reports whether this gateway's lease says that no other gateway can have taken the queue over.
-func (m *ownership) mandated() bool { return m.home.Mandate(m.queue) }
+// holdsOwnership reports whether this gateway's lease says that no other gateway can have taken the queue over.
+func (m *ownership) holdsOwnership() bool { return m.home.Mandate(m.queue) }
 
-// awaitMandate waits until the queue's journal may be fenced or served from. It polls, because failing and
+// awaitOwnership waits until the queue's journal may be fenced or served from. It polls, because failing and
 // reopening the partition would add load to a process that is probably overloaded.
-func (m *ownership) awaitMandate(ctx context.Context) error {
-	for !m.mandated() {
+func (m *ownership) awaitOwnership(ctx context.Context) error {
+	for !m.holdsOwnership() {
 		if !m.home.Here(m.queue) {
 			return ErrMoved
 		}
-		if !retry.Wait(ctx, mandateRetry, nil) {
+		if !retry.Wait(ctx, ownershipRetry, nil) {
 			return ctx.Err()
 		}
 	}

@@ -314,7 +314,7 @@ func (s *search) ownerOf(ctx context.Context, partition int64) *owner {
 		return nil
 	}
 	o := s.open.assignment.of(partition)
-	if o == nil || !o.serving.Load() {
+	if o == nil || !o.status().serving {
 		return nil
 	}
 	needsProof := s.State == lease.StateDeleted || !o.isDurable(ctx)
@@ -322,13 +322,6 @@ func (s *search) ownerOf(ctx context.Context, partition int64) *owner {
 		return nil
 	}
 	return o
-}
-
-// isDurable reports whether the owner's journal has acknowledged the changes of all calls.
-func (o *owner) isDurable(ctx context.Context) bool {
-	durable := false
-	asked := o.inspect(func(ep *epoch) { durable = !ep.pipeline.busy() && len(ep.pending.calls) == 0 })
-	return asked.wait(ctx) && durable
 }
 
 // pace returns the bytes per second at which the search may read a partition that has receivers, or 0
@@ -341,13 +334,4 @@ func (s *search) pace(p *PartitionOverview) int64 {
 		return p.WriteLimit / 2 // A replay at another gateway reads the messages again.
 	}
 	return p.WriteLimit
-}
-
-// ask runs a function on the owner's machine between two steps. After an error the function may
-// still run, so the caller must not use its variables.
-func (o *owner) ask(ctx context.Context, ask func(m *lease.Machine, now int64)) error {
-	if !o.inspect(func(ep *epoch) { ask(ep.machine, ep.now()) }).wait(ctx) {
-		return errors.New("its owner has stopped or does not respond")
-	}
-	return nil
 }

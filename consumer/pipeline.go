@@ -109,34 +109,34 @@ func (p *pipeline) acked(now time.Time, throttled time.Duration) *batch {
 // mayAppend reports whether the pending batch may be appended now. Only changes and proofs of
 // ownership overlap with earlier appends. Other pending work follows with them, or when the pipeline
 // is empty, because it may depend on any append in flight.
-func (ep *epoch) mayAppend(due int) bool {
-	p := &ep.pipeline
+func (pl *partitionLoop) mayAppend(due int) bool {
+	p := &pl.pipeline
 	p.next = time.Time{}
 	if !p.busy() {
 		return true
 	}
-	needed := due > 0 || ep.pending.owned
+	needed := due > 0 || pl.pending.owned
 	// An owner that is handing off stops when the pipeline is empty.
-	return needed && !ep.owner.handingOff() && p.admits(time.Now(), ep.journal.MaxInFlight())
+	return needed && !pl.owner.handingOff() && p.admits(time.Now(), pl.journal.MaxInFlight())
 }
 
 // reserveMessages keeps enough messages loaded for the receives of two round trips, because more of
 // them take a round trip to arrive. It is called for the pending batch before it is sealed.
-func (ep *epoch) reserveMessages() {
-	if ep.journal.MaxInFlight() == 1 {
+func (pl *partitionLoop) reserveMessages() {
+	if pl.journal.MaxInFlight() == 1 {
 		return
 	}
-	for _, c := range ep.pending.calls {
-		ep.pending.leased += len(c.leased)
+	for _, c := range pl.pending.calls {
+		pl.pending.leased += len(c.leased)
 	}
-	leased := ep.pending.leased
-	for i := range ep.pipeline.sealed {
-		leased += ep.pipeline.sealed[i].leased
+	leased := pl.pending.leased
+	for i := range pl.pipeline.sealed {
+		leased += pl.pipeline.sealed[i].leased
 	}
-	ep.machine.Reserve(2 * leased)
+	pl.machine.Reserve(2 * leased)
 }
 
 // awaitJournal starts the timeout of the oldest append in flight.
-func (ep *epoch) awaitJournal(now int64) {
-	ep.pipeline.deadline = ep.pace.deadline(now, ep.journal.Timeouts().Limit(ep.lastResponse))
+func (pl *partitionLoop) awaitJournal(now int64) {
+	pl.pipeline.deadline = pl.pace.deadline(now, pl.journal.Timeouts().Limit(pl.lastResponse))
 }

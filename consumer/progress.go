@@ -37,7 +37,7 @@ type snapshotPolicy struct {
 	forced  bool
 	lags    bool
 	turn    int64 // when a due snapshot may be sent (snapshotPace); 0 = none is waiting
-	// recorded is epoch.recordable at the last snapshot, or the lowest value since.
+	// recorded is partitionLoop.recordable at the last snapshot, or the lowest value since.
 	recorded int
 	// retention is how long the server keeps the last snapshot; 0 = forever.
 	retention time.Duration

@@ -152,7 +152,7 @@ func (q *Queue) served(partitions topology.Map, owners []*owner) bool {
 			continue
 		}
 		o := q.assignment.of(id)
-		corrupt := o != nil && o.corrupt()
+		corrupt := o != nil && o.status().corrupt()
 		mayDropSends := q.spec.FIFO && p.Active && !corrupt
 		if p.Committed < p.End || mayDropSends {
 			return false

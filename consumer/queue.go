@@ -10,7 +10,6 @@ import (
 
 	"sqsgate/consumer/internal/dedup"
 	"sqsgate/internal/retry"
-	"sqsgate/internal/ydb"
 )
 
 // prepareTimeout bounds the calls that come before a session starts its owners.
@@ -141,17 +140,12 @@ func (q *Queue) run(ctx context.Context) {
 // missing before the queue is closed. The next request reopens it.
 const maxMissing = 30
 
-// isGone reports whether err means that the queue's topic or consumer does not exist.
-func isGone(err error) bool {
-	return ydb.Missing(err) || errors.Is(err, errAnotherTopic)
-}
-
 // configure applies new settings.
 func (q *Queue) configure(s Settings) {
 	if !q.rules.configure(s) {
 		return
 	}
 	for _, o := range q.assignment.serving() {
-		o.post(event{kind: eventConfigure})
+		o.post(settingsChanged{})
 	}
 }

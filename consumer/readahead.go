@@ -73,11 +73,11 @@ func (f *readahead) run(ctx context.Context) {
 		case errors.As(err, &ended):
 			// Nothing follows. The children are read by their own owners.
 			f.log.Info("partition has ended", slog.Any("children", ended.Children))
-			f.post(event{kind: eventEnded})
+			f.post(partitionEnded{})
 			<-ctx.Done()
 			return
 		case ydb.Is(err, Ydb.StatusIds_SCHEME_ERROR):
-			f.post(event{kind: eventAbort, err: err})
+			f.post(loopAborted{err})
 			return
 		case f.moved():
 			attempt = 0
@@ -105,7 +105,7 @@ func (f *readahead) session(ctx context.Context) (read bool, err error) {
 	}
 	defer reader.Close()
 	if start, _ := reader.Bounds(); start > from {
-		f.post(event{kind: eventData, start: start})
+		f.post(&messagesRead{start: start})
 	}
 	f.mu.Lock()
 	if f.reset {
@@ -144,7 +144,7 @@ func (f *readahead) session(ctx context.Context) (read bool, err error) {
 			f.move(f.skipTo)
 		}
 		f.mu.Unlock()
-		f.post(event{kind: eventData, response: f.cache.Arrived(messages), cost: cost, start: start})
+		f.post(&messagesRead{response: f.cache.Arrived(messages), cost: cost, start: start})
 	}
 }
 

@@ -13,8 +13,8 @@ import (
 // that are loaded after the next topology refresh.
 
 // readFrom is the read_from of the consumer, zero if it has none.
-func (ep *epoch) readFrom() time.Time {
-	if ms := ep.client.readFrom.Load(); ms > 0 {
+func (pl *partitionLoop) readFrom() time.Time {
+	if ms := pl.client.readFrom.Load(); ms > 0 {
 		return time.UnixMilli(ms)
 	}
 	return time.Time{}
@@ -22,21 +22,21 @@ func (ep *epoch) readFrom() time.Time {
 
 // skipUnread skips a partition whose messages all precede read_from. The server would send none of
 // them, so the readahead would never advance. It also skips what precedes an SNS subscription.
-func (ep *epoch) skipUnread(ctx context.Context) error {
-	if ep.first > 0 {
-		ep.input(ep.now(), lease.Input{Kind: lease.Committed, Upto: ep.first})
+func (pl *partitionLoop) skipUnread(ctx context.Context) error {
+	if pl.first > 0 {
+		pl.input(pl.now(), lease.Input{Kind: lease.Committed, Upto: pl.first})
 	}
-	from := ep.readFrom()
-	end := ep.assignment.end(ep.owner.partition)
-	if from.IsZero() || ep.machine.Cursor() >= end {
+	from := pl.readFrom()
+	end := pl.describedEnd()
+	if from.IsZero() || pl.machine.Cursor() >= end {
 		return nil
 	}
-	last, err := ep.random.At(ctx, end-1)
+	last, err := pl.random.At(ctx, end-1)
 	if err != nil {
 		return fmt.Errorf("looking for messages since read_from: %w", err)
 	}
 	if last != nil && last.WriteTime < from.UnixMilli() {
-		ep.input(ep.now(), lease.Input{Kind: lease.Gap, Upto: end})
+		pl.input(pl.now(), lease.Input{Kind: lease.Gap, Upto: end})
 	}
 	return nil
 }

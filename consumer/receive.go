@@ -11,10 +11,6 @@ import (
 	"sqsgate/consumer/lease"
 )
 
-// readYourWrites bounds how long a receive waits for the messages that this process saw acknowledged
-// to be loaded. It applies to short polls that would be empty, and to FIFO receives of several messages.
-const readYourWrites = 200 * time.Millisecond
-
 // Receive delivers messages from any partition, or waits for them. An empty result is not an error.
 // If ctx ends early, the messages are returned and the error is ErrUnavailable. Other errors include
 // ErrQueueGone, ErrOverLimit and ErrBusy.
@@ -115,7 +111,7 @@ func (q *Queue) receiveLoaded(ctx context.Context, owners []*owner, r ReceiveReq
 		wait = min(wait, time.Until(deadline)/2)
 	}
 	for rounds := wait / readYourWrites; ; rounds-- {
-		recovering := slices.ContainsFunc(owners, func(o *owner) bool { return o.recovering.Load() })
+		recovering := slices.ContainsFunc(owners, func(o *owner) bool { return o.status().recovering })
 		rereading := anyAwaitsBodies(owners)
 		got, err := q.receiveNow(ctx, owners, r)
 		mayRetry := (recovering || rereading) && rounds > 0
@@ -134,7 +130,7 @@ func (q *Queue) receiveLoaded(ctx context.Context, owners []*owner, r ReceiveReq
 }
 
 func anyAwaitsBodies(owners []*owner) bool {
-	return slices.ContainsFunc(owners, func(o *owner) bool { return o.awaitsBodies.Load() })
+	return slices.ContainsFunc(owners, func(o *owner) bool { return o.status().awaitsBodies })
 }
 
 // repeat returns the messages of an earlier receive with the same attempt ID, from every owner that
@@ -166,11 +162,7 @@ func (r *ReceiveRequest) input(kind lease.Kind, most int) lease.Input {
 func (q *Queue) receiveNow(ctx context.Context, owners []*owner, r ReceiveRequest) ([]Received, error) {
 	order := owners
 	if len(owners) > 1 {
-		first := q.rotate.Add(1) % uint32(len(owners))
-		order = slices.Concat(owners[first:], owners[:first])
-		slices.SortStableFunc(order, func(a, b *owner) int {
-			return boolToInt(b.hasReady.Load()) - boolToInt(a.hasReady.Load())
-		})
+		order = readyFirst(owners, int(q.rotate.Add(1)%uint32(len(owners))))
 	}
 	var few [2]*call
 	calls, err := q.ask(ctx, order, r, few[:0])
@@ -199,6 +191,25 @@ func (q *Queue) receiveNow(ctx context.Context, owners []*owner, r ReceiveReques
 	return got, nil
 }
 
+// readyFirst returns the owners in turn from the given index on, but those that have messages before the others.
+func readyFirst(owners []*owner, first int) []*owner {
+	order := make([]*owner, len(owners))
+	ready := 0
+	rest := len(order)
+	for i := range owners {
+		o := owners[(first+i)%len(owners)]
+		if o.status().hasReady {
+			order[ready] = o
+			ready++
+		} else {
+			rest--
+			order[rest] = o
+		}
+	}
+	slices.Reverse(order[rest:])
+	return order
+}
+
 // ask posts a receive to the owners in turn until they have chosen Max messages or one fails, and
 // appends the calls, which the caller must wait for. It does not wait for an owner's journal before it
 // asks the next owner that has messages, so that their appends overlap.
@@ -206,17 +217,17 @@ func (q *Queue) ask(ctx context.Context, order []*owner, r ReceiveRequest, calls
 	count := 0
 	room := q.opts.MaxAnswerBytes
 	for i, o := range order {
-		if count > 0 && !o.hasReady.Load() {
+		if count > 0 && !o.status().hasReady {
 			break
 		}
 		in := r.input(lease.Receive, r.Max-count)
 		in.Room = room
 		c := newCall(in)
-		if in.Max > 1 && i+1 < len(order) && order[i+1].hasReady.Load() {
+		if in.Max > 1 && i+1 < len(order) && order[i+1].status().hasReady {
 			c.chosen = make(chan struct{})
 		}
-		if !o.post(event{kind: eventCall, call: c}) {
-			return calls, o.assignment.rejection()
+		if !o.post(c) {
+			return calls, q.assignment.rejection()
 		}
 		calls = append(calls, c)
 		n, ok := c.awaitChoice(ctx)
@@ -240,7 +251,7 @@ func (q *Queue) longPoll(ctx context.Context, request ReceiveRequest, poll *call
 	}
 	// A message may have arrived since receiveNow checked.
 	for _, o := range q.assignment.serving() {
-		if o.hasReady.Load() {
+		if o.status().hasReady {
 			o.mailbox.poke()
 		}
 	}

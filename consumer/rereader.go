@@ -24,7 +24,7 @@ type rereader struct {
 	running bool
 	// asked means that a receive has come since the last read began.
 	asked bool
-	// evicted means that a live body has been evicted in this epoch.
+	// evicted means that a live body has been evicted in this loop.
 	evicted bool
 	// average is the size of a message in the last response in bytes, or 0.
 	average int64
@@ -34,30 +34,30 @@ type rereader struct {
 }
 
 // rereadBodies begins a read if receivers need it and there is room for its response.
-func (ep *epoch) rereadBodies() {
-	r := &ep.rereader
-	if r.running || !ep.machine.AwaitsBodies() {
+func (pl *partitionLoop) rereadBodies() {
+	r := &pl.rereader
+	if r.running || !pl.machine.AwaitsBodies() {
 		return
 	}
 	// A poll that waits beside a deliverable message waits for something else, such as memory.
-	needed := r.asked || (ep.waits.waiting() && !ep.machine.Ready())
-	room := int64(ep.machine.Deliverable()) <= ep.ahead(max(r.average, ep.average))/2
+	needed := r.asked || (pl.waits.waiting() && !pl.machine.Ready())
+	room := int64(pl.machine.Deliverable()) <= pl.ahead(max(r.average, pl.average))/2
 	if !needed || !room {
 		return
 	}
-	offset, ok := ep.machine.NextUnread()
+	offset, ok := pl.machine.NextUnread()
 	if !ok {
 		return
 	}
-	from, upto := ep.machine.MissingRun(offset, r.reach())
-	log := ep.keptByOwner()
-	if ep.readaheadIsBehind() {
-		log = log.Paced(ep.client.writeSpeed.Load())
+	from, upto := pl.machine.MissingRun(offset, r.reach())
+	log := pl.keptByOwner()
+	if pl.readaheadIsBehind() {
+		log = log.Paced(pl.client.writeSpeed.Load())
 	}
 	r.running = true
 	r.asked = false
 	r.target = from
-	ep.spawn(func(ctx context.Context) { ep.readMissing(ctx, log, from, upto) })
+	pl.spawn(func(ctx context.Context) { pl.readMissing(ctx, log, from, upto) })
 }
 
 // pins reports whether the body at an offset must stay cached at now, ms.
@@ -75,13 +75,13 @@ func (r *rereader) reach() int64 {
 }
 
 // readaheadIsBehind reports whether the readahead is waiting for messages that the partition is known to have.
-func (ep *epoch) readaheadIsBehind() bool {
-	return ep.owner.behind() && ep.want() > 0
+func (pl *partitionLoop) readaheadIsBehind() bool {
+	return pl.owner.behind() && pl.want() > 0
 }
 
-// readMissing reads from an offset on, until that succeeds or the epoch ends.
-func (ep *epoch) readMissing(ctx context.Context, log fetch.Log, from, upto int64) {
-	retries := retry.Loop{Log: ep.log, Message: "failed to reread message bodies"}
+// readMissing reads from an offset on, until that succeeds or the loop ends.
+func (pl *partitionLoop) readMissing(ctx context.Context, log fetch.Log, from, upto int64) {
+	retries := retry.Loop{Log: pl.log, Message: "failed to reread message bodies"}
 	got, err := log.Read(ctx, from, upto)
 	for err != nil {
 		if !retries.Failed(ctx, err, nil) {
@@ -93,19 +93,19 @@ func (ep *epoch) readMissing(ctx context.Context, log fetch.Log, from, upto int6
 	for i := range got.Messages {
 		bytes += bodies.Size(&got.Messages[i])
 	}
-	ep.metrics.rereads.Add(float64(min(upto-from, int64(len(got.Messages)))))
+	pl.metrics.rereads.Add(float64(min(upto-from, int64(len(got.Messages)))))
 	if len(got.Messages) == 0 || got.Messages[0].Offset != from {
-		ep.dropRemoved(ctx)
+		pl.dropRemoved(ctx)
 	}
-	ep.post(event{kind: eventRereadDone, cost: bytes / int64(max(1, len(got.Messages)))})
+	pl.post(rereadEnded{average: bytes / int64(max(1, len(got.Messages)))})
 }
 
 // rereadDone follows the event with the response. If the topic no longer has the target, a delivery finds that out.
-func (ep *epoch) rereadDone(now, average int64) {
-	r := &ep.rereader
+func (pl *partitionLoop) rereadDone(now, average int64) {
+	r := &pl.rereader
 	r.running = false
 	r.average = average
 	r.pinned = r.target
 	r.pinnedUntil = now + pinTime.Milliseconds()
-	ep.machine.BodyRead(r.target)
+	pl.machine.BodyRead(r.target)
 }

@@ -9,8 +9,6 @@ import (
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
-	"sqsgate/consumer/internal/commit"
-	"sqsgate/consumer/internal/dedup"
 	"sqsgate/consumer/journal"
 	"sqsgate/internal/ondemand"
 	"sqsgate/internal/retry"
@@ -20,27 +18,15 @@ import (
 // drainTimeout bounds how long a graceful stop waits for its last commits.
 const drainTimeout = time.Second
 
-// errNoJournal ends a session whose journal topic was removed. The next session creates it again.
-var errNoJournal = errors.New("the journal topic does not exist")
-
 // errJournalResized ends a session whose journal topic was recreated by another shard.
 var errJournalResized = errors.New("the journal topic was recreated with another number of partitions")
 
 // session is one period of serving a queue's partitions: their owners, the topology, and the committer.
 type session struct {
+	*loopEnv // which it passes to its owners
+
 	log        *slog.Logger
-	spec       *Spec
-	rules      *rules
-	client     *topicClient
-	ownership  *ownership
 	assignment *assignment
-	window     *dedup.Window
-	lineage    *lineage
-	watermarks *watermarks
-	pace       *snapshotPace
-	metrics    *metrics
-	newEpoch   func(*owner) *epoch
-	unused     func() bool     // Queue.unused
 	stopping   <-chan struct{} // the queue's
 
 	end       context.CancelCauseFunc     // ends the session without a graceful stop
@@ -50,9 +36,8 @@ type session struct {
 	openings  chan struct{}               // bounds how many partitions are opened at a time
 	refreshes *ondemand.Task              // refreshes the topology
 	polls     *ondemand.Task              // checks whether it needs a refresh
-	committer *commit.Committer
-	topicID   string          // identity of the topic; it does not change once prepare has returned
-	stalls    map[int64]stall // by partition; only serve uses it
+	topicID   string                      // identity of the topic; it does not change once prepare has returned
+	stalls    map[int64]stall             // by partition; only serve uses it
 	// refreshRetries is used only by updateTopology.
 	refreshRetries retry.Loop
 
@@ -62,12 +47,6 @@ type session struct {
 	refreshWaiters []chan<- error          // they wait for the next refresh that begins
 }
 
-// spawner returns a function that starts goroutines that end with ctx, and one that waits for them.
-func spawner(ctx context.Context) (spawn func(func(context.Context)), wait func()) {
-	var tasks sync.WaitGroup
-	return func(f func(context.Context)) { tasks.Go(func() { f(ctx) }) }, tasks.Wait
-}
-
 // serve serves all partitions of the queue until the queue is stopped or the session is ended. opened reports
 // whether it started their owners.
 func (s *session) serve(ctx context.Context) (opened bool, err error) {
@@ -75,7 +54,7 @@ func (s *session) serve(ctx context.Context) (opened bool, err error) {
 	if err := s.prepare(ctx); err != nil {
 		return false, err
 	}
-	if err := s.ownership.awaitMandate(ctx); err != nil {
+	if err := s.ownership.awaitOwnership(ctx); err != nil {
 		return false, err
 	}
 	s.ownership.home.Release(ctx, s.ownership.queue)
@@ -174,9 +153,30 @@ func (s *session) noteEntered(partition int64) (again bool) {
 
 // startOwners starts an owner for each unfinished partition that has none.
 func (s *session) startOwners(ctx context.Context) {
-	for _, o := range s.assignment.addOwners(s, func(id int64) *owner { return s.newOwner(ctx, id) }) {
-		o.start()
+	var loops []func()
+	s.assignment.addOwners(s, func(partition int64, initial status) *owner {
+		o, serve := newOwner(ctx, s.loopEnv, s.log, partition, initial)
+		loops = append(loops, serve)
+		return o
+	})
+	for _, serve := range loops {
+		s.spawn(func(context.Context) { serve() })
 	}
+}
+
+// The following methods, and enter, implement supervisor.
+
+func (s *session) ownerChanged()     { s.assignment.ownerChanged() }
+func (s *session) rejection() error  { return s.assignment.rejection() }
+func (s *session) abort(cause error) { s.end(cause) }
+
+// mayRetry keeps a process without a Home from fencing one that has taken its queue over. The refresh ends
+// the session if it finds such a process.
+func (s *session) mayRetry(ctx context.Context) bool {
+	if s.ownership.holdsSession() {
+		_ = s.refresh(ctx) // After another error, the fence still keeps the queue consistent.
+	}
+	return ctx.Err() == nil && !isClosed(s.ended)
 }
 
 // handOffAll ends every owner gracefully.

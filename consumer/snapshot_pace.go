@@ -67,19 +67,19 @@ func (p *snapshotPace) timeout() time.Duration {
 }
 
 // snapshot returns the snapshot that is due, or nil if it has to wait for its turn.
-func (ep *epoch) snapshot(now int64) []byte {
-	snapshot := ep.machine.SnapshotAt(nil, ep.opts.Level())
+func (pl *partitionLoop) snapshot(now int64) []byte {
+	snapshot := pl.machine.SnapshotAt(nil, pl.opts.Level())
 	size := int64(len(snapshot))
-	if ep.snapshots.turn == 0 {
-		ep.snapshots.turn = ep.pace.reserve(now, size)
-		if ep.snapshots.turn > now {
+	if pl.snapshots.turn == 0 {
+		pl.snapshots.turn = pl.pace.reserve(now, size)
+		if pl.snapshots.turn > now {
 			return nil
 		}
 	}
-	ep.pace.sent(now, size)
-	ep.snapshots.taken(size, now)
-	ep.snapshots.recorded = ep.recordable()
-	ep.watermarks.setSize(ep.owner.partition, size)
-	ep.bodies.Sweep(ep.machine.CommitOffset())
+	pl.pace.sent(now, size)
+	pl.snapshots.taken(size, now)
+	pl.snapshots.recorded = pl.recordable()
+	pl.watermarks.setSize(pl.owner.partition, size)
+	pl.bodies.Sweep(pl.machine.CommitOffset())
 	return snapshot
 }

@@ -15,7 +15,7 @@ import (
 // The child journals none of this: a restarted child asks again, and a restarted ancestor reports
 // again. An ancestor reports only state that is durable in its own journal.
 
-// ancestors maps each ancestor that was unfinished when the epoch began to its remaining groups,
+// ancestors maps each ancestor that was unfinished when the loop began to its remaining groups,
 // or to nil if it has not reported yet.
 type ancestors map[int64]map[lease.Hash]struct{}
 
@@ -50,90 +50,91 @@ type asked struct {
 	groups []lease.Hash
 }
 
-// holdForAncestors makes a new epoch of a child wait for its ancestors.
-func (ep *epoch) holdForAncestors() {
-	if !ep.spec.FIFO {
+// holdForAncestors makes a new loop of a child wait for its ancestors.
+func (pl *partitionLoop) holdForAncestors() {
+	if !pl.spec.FIFO {
 		return
 	}
-	unfinished := ep.assignment.unfinishedAncestors(ep.owner.partition)
+	unfinished := pl.partitions.unfinishedAncestors(pl.owner.partition)
 	if len(unfinished) == 0 {
 		return
 	}
-	ep.input(ep.now(), lease.Input{Kind: lease.Hold})
-	ep.ancestors = make(ancestors, len(unfinished))
+	pl.input(pl.now(), lease.Input{Kind: lease.Hold})
+	pl.ancestors = make(ancestors, len(unfinished))
 	for id := range unfinished {
-		ep.ancestors[id] = nil
+		pl.ancestors[id] = nil
 	}
 	for _, ancestor := range unfinished {
 		if ancestor != nil {
-			ancestor.post(event{kind: eventGroupsRequest, child: ep.owner})
+			ancestor.post(groupsWanted{child: pl.owner})
 		}
 	}
 }
 
 // held notes which groups an ancestor has.
-func (ep *epoch) held(now, ancestor int64, groups []lease.Hash) {
-	if _, ours := ep.ancestors[ancestor]; !ours {
+func (pl *partitionLoop) held(now, ancestor int64, groups []lease.Hash) {
+	if _, ours := pl.ancestors[ancestor]; !ours {
 		return
 	}
 	has := make(map[lease.Hash]struct{}, len(groups))
 	for _, g := range groups {
 		has[g] = struct{}{}
 	}
-	ep.ancestors[ancestor] = has
-	if all, known := ep.ancestors.groups(); known {
-		ep.input(now, lease.Input{Kind: lease.HoldOnly, Groups: all})
+	pl.ancestors[ancestor] = has
+	if all, known := pl.ancestors.groups(); known {
+		pl.input(now, lease.Input{Kind: lease.HoldOnly, Groups: all})
 	}
 }
 
 // freed records that an ancestor has drained some groups.
-func (ep *epoch) freed(now, ancestor int64, groups []lease.Hash) {
-	has := ep.ancestors[ancestor]
+func (pl *partitionLoop) freed(now, ancestor int64, groups []lease.Hash) {
+	has := pl.ancestors[ancestor]
 	if has == nil {
 		return // its first report will omit these groups
 	}
 	var free []lease.Hash
 	for _, g := range groups {
 		delete(has, g)
-		if !ep.ancestors.has(g) {
+		if !pl.ancestors.has(g) {
 			free = append(free, g)
 		}
 	}
-	ep.input(now, lease.Input{Kind: lease.Unhold, Groups: free})
+	pl.input(now, lease.Input{Kind: lease.Unhold, Groups: free})
 }
 
 // end records that a split partition is fully loaded.
-func (ep *epoch) end(now int64) {
-	ep.input(now, lease.Input{Kind: lease.Ended})
-	ep.ended = true
-	ep.owner.ended.Store(true)
-	for _, h := range ep.inheritRequests {
-		ep.respondToInheritRequest(h)
+func (pl *partitionLoop) end(now int64) {
+	pl.input(now, lease.Input{Kind: lease.Ended})
+	pl.ended = true
+	pl.owner.draft.ended = true
+	pl.owner.publish()
+	for _, h := range pl.inheritRequests {
+		pl.respondToInheritRequest(h)
 	}
-	ep.inheritRequests = nil
-	if ep.spec.FIFO {
-		for _, child := range ep.assignment.descendants(ep.owner.partition) {
-			ep.respondToChild(child)
+	pl.inheritRequests = nil
+	if pl.spec.FIFO {
+		for _, child := range pl.partitions.descendants(pl.owner.partition) {
+			pl.respondToChild(child)
 		}
 	}
-	ep.owner.session.refreshTopology() // for the children
+	pl.refresher.refreshTopology() // for the children
 }
 
 // respondToChild queues the list of groups that a child must hold. It is sent once it is durable,
 // because until then a group's last message may reappear. Before the partition is fully loaded the
 // list is unknown, and end sends it later.
-func (ep *epoch) respondToChild(child *owner) {
-	if ep.ended {
-		ep.pending.asked = append(ep.pending.asked, asked{child, ep.machine.Groups(nil)})
+func (pl *partitionLoop) respondToChild(child *owner) {
+	if pl.ended {
+		pl.pending.asked = append(pl.pending.asked, asked{child, pl.machine.Groups(nil)})
 	}
 }
 
 // notifyDescendants sends the descendants the state that has become durable.
-func (ep *epoch) notifyDescendants(b *batch) {
+func (pl *partitionLoop) notifyDescendants(b *batch) {
 	for _, a := range b.asked {
-		a.child.post(event{kind: eventHeld, ancestor: ep.owner.partition, groups: a.groups})
+		a.child.post(groupsHeld{ancestor: pl.owner.partition, groups: a.groups})
 	}
-	ep.drained(b.drained)
+	pl.drained(b.drained)
 	for _, h := range b.inheritRequests {
 		h.known = true
 		close(h.done)
@@ -141,12 +142,12 @@ func (ep *epoch) notifyDescendants(b *batch) {
 }
 
 // drained tells the descendants which groups they no longer need to hold.
-func (ep *epoch) drained(groups []lease.Hash) {
+func (pl *partitionLoop) drained(groups []lease.Hash) {
 	if len(groups) == 0 {
 		return
 	}
 	groups = append([]lease.Hash(nil), groups...)
-	for _, child := range ep.assignment.descendants(ep.owner.partition) {
-		child.post(event{kind: eventFreed, ancestor: ep.owner.partition, groups: groups})
+	for _, child := range pl.partitions.descendants(pl.owner.partition) {
+		child.post(groupsFreed{ancestor: pl.owner.partition, groups: groups})
 	}
 }

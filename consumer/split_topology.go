@@ -30,7 +30,7 @@ func (a *assignment) update(partitions topology.Map) {
 	defer a.mu.Unlock()
 	for id, o := range a.owners {
 		// No commit session reports the offset if its confirmation was lost, or if another client has finished the partition.
-		if committed := partitions[id].Committed; committed > o.committed.Load() {
+		if committed := partitions[id].Committed; committed > o.status().committed {
 			o.noteCommitted(committed)
 		}
 	}
@@ -46,12 +46,6 @@ func (a *assignment) lookup(partition int64) (p topology.Partition, o *owner, kn
 	defer a.mu.Unlock()
 	p, known = a.partitions[partition]
 	return p, a.owners[partition], known
-}
-
-// end returns the offset after the last message of a partition, as last described.
-func (a *assignment) end(partition int64) int64 {
-	p, _, _ := a.lookup(partition)
-	return p.End
 }
 
 // takeNew reports, once, whether a partition was created during the session.
@@ -97,17 +91,11 @@ func (a *assignment) lacksSplit() bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for id, o := range a.owners {
-		if o.ended.Load() && a.partitions[id].Active {
+		if o.status().ended && a.partitions[id].Active {
 			return true
 		}
 	}
 	return false
-}
-
-// outdated reports whether the topology needs a refresh before a partition is served, because another
-// gateway may have finished an ancestor. A refresh costs O(partitions), so it is not done for every partition.
-func (a *assignment) outdated(partition int64) bool {
-	return len(a.unfinishedAncestors(partition)) > 0
 }
 
 // ancestors returns the known ancestors of a partition.
@@ -183,7 +171,7 @@ func (a *assignment) journalNeeded(partition int64) bool {
 	found := false
 	a.eachDescendant(partition, func(id int64) bool {
 		if o := a.owners[id]; o != nil {
-			found = !o.inherited.Load()
+			found = !o.status().inherited
 		} else {
 			found = !a.partitions[id].Finished()
 		}

@@ -30,9 +30,6 @@ type summary struct {
 	stored      bool             // it was taken from the journal and the topic, while the queue was closed
 }
 
-// extent is the offsets [first, end) of a partition that hold its counted messages.
-type extent struct{ first, end int64 }
-
 // Counts returns the numbers of messages of a queue, as Queue.Counts does. It keeps no queue
 // open. It opens a queue that was closed as idle only if its messages must be counted again:
 // one has expired or become visible, many have arrived, or the settings have changed.

@@ -17,6 +17,9 @@ import (
 	"sqsgate/internal/ydb"
 )
 
+// describeTimeout bounds the description of a topic for an overview or a count.
+const describeTimeout = 2500 * time.Millisecond
+
 // topicClient accesses a queue's resources on the topic server: its topic, consumer and journal.
 type topicClient struct {
 	*Spec
@@ -35,17 +38,6 @@ type topicClient struct {
 	journalTopic      string
 	journalPartitions int64         // of this shard
 	journalRetention  time.Duration // retention of untrimmed records; 0 = forever
-}
-
-func (c *Consumer) newTopicClient(spec *Spec) *topicClient {
-	return &topicClient{
-		Spec:         spec,
-		topics:       c.opts.Topics,
-		describes:    c.describes,
-		reads:        c.reads,
-		journals:     &c.journals,
-		journalTopic: c.journalPath(spec),
-	}
 }
 
 // errAnotherTopic means that the topic was recreated after the queue was opened.
@@ -155,4 +147,9 @@ func (r *topicClient) inspectJournal(ctx context.Context, partition int64, cfg l
 	}
 	m := lease.New(cfg)
 	return m, recoverInto(m, recovery)
+}
+
+// isGone reports whether err means that the queue's topic or consumer does not exist.
+func isGone(err error) bool {
+	return ydb.Missing(err) || errors.Is(err, errAnotherTopic)
 }

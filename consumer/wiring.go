@@ -11,8 +11,8 @@ import (
 	"sqsgate/internal/retry"
 )
 
-// newQueue creates the components of a queue and gives each its dependencies. Sessions and epochs are
-// replaced after failures, so their parents get functions that create them.
+// newQueue creates the components of a queue and gives each its dependencies. Sessions are replaced after
+// failures, so the queue gets a function that creates them.
 func newQueue(c *Consumer, spec Spec) *Queue {
 	queue := &Queue{
 		log:          c.opts.Logger.With(slog.String("topic", spec.Topic), slog.String("consumer", spec.Consumer)),
@@ -45,77 +45,42 @@ func newQueue(c *Consumer, spec Spec) *Queue {
 		Throttled:  c.metrics.idsThrottled,
 		Dropped:    c.metrics.idsDropped,
 	})
-	lineage := &lineage{rules: queue.rules, client: queue.client, assignment: queue.assignment}
-	pace := new(snapshotPace)
-	frontier := c.frontier
-
-	newEpoch := func(o *owner) *epoch {
-		random := queue.client.random(o.partition)
-		ep := &epoch{
-			spec:         queue.spec,
-			opts:         queue.opts,
-			rules:        queue.rules,
-			client:       queue.client,
-			ownership:    ownership,
-			assignment:   queue.assignment,
-			window:       queue.window,
-			lineage:      lineage,
-			watermarks:   o.session.watermarks,
-			pace:         pace,
-			waits:        queue.waits,
-			unused:       queue.unused,
-			pendingMoves: &c.pendingMoves,
-			memory:       c.memory,
-			aside:        c.aside,
-			skew:         c.skew,
-			metrics:      c.metrics,
-			confirmer:    c.confirmer,
-			log:          o.log,
-			owner:        o,
-			source:       queue.client.source(o.partition),
-			random:       random,
-			bodies:       c.bodies.Open(o.mailbox.poke),
-			average:      firstAverage,
-			mover: mover{
-				log:          o.log,
-				spec:         queue.spec,
-				rules:        queue.rules,
-				client:       queue.client,
-				pool:         c.opts.Writers,
-				assignment:   queue.assignment,
-				pendingMoves: &c.pendingMoves,
-				metrics:      c.metrics,
-				partition:    o.partition,
-				random:       random,
-			},
-		}
-		ep.mover.sink = &queueSink{mover: &ep.mover, writers: newSequences(&ep.mover)}
-		if spec.Relay != nil {
-			ep.useOwnConsumerSink()
-		}
-		return ep
+	shared := loopEnv{
+		partitions:   queue.assignment,
+		spec:         queue.spec,
+		rules:        queue.rules,
+		client:       queue.client,
+		ownership:    ownership,
+		window:       queue.window,
+		lineage:      &lineage{rules: queue.rules, client: queue.client, partitions: queue.assignment},
+		pace:         new(snapshotPace),
+		waits:        queue.waits,
+		unused:       queue.unused,
+		opts:         queue.opts,
+		cache:        c.bodies,
+		pendingMoves: &c.pendingMoves,
+		memory:       c.memory,
+		aside:        c.aside,
+		skew:         c.skew,
+		confirmer:    c.confirmer,
+		metrics:      c.metrics,
 	}
+	frontier := c.frontier
 	queue.newSession = func(ctx context.Context) (*session, context.Context) {
+		env := shared
 		s := &session{
+			loopEnv:    &env,
 			log:        queue.log,
-			spec:       queue.spec,
-			rules:      queue.rules,
-			client:     queue.client,
-			ownership:  ownership,
 			assignment: queue.assignment,
-			window:     queue.window,
-			lineage:    lineage,
-			watermarks: newWatermarks(),
-			pace:       pace,
-			metrics:    c.metrics,
-			newEpoch:   newEpoch,
-			unused:     queue.unused,
 			stopping:   queue.stopping,
 			openings:   make(chan struct{}, maxOpenings),
 			scans:      make(map[int64]*journal.Scan),
 		}
+		env.supervisor = s
+		env.refresher = s
+		env.watermarks = newWatermarks()
 		s.refreshRetries = retry.Loop{Log: queue.log, Message: "failed to refresh the topic's partitions"}
-		s.committer = commit.New(commit.Options{
+		env.committer = commit.New(commit.Options{
 			Log:         queue.log,
 			Topics:      c.opts.Topics,
 			Topic:       spec.Topic,
@@ -135,4 +100,15 @@ func newQueue(c *Consumer, spec Spec) *Queue {
 		return s, ctx
 	}
 	return queue
+}
+
+func (c *Consumer) newTopicClient(spec *Spec) *topicClient {
+	return &topicClient{
+		Spec:         spec,
+		topics:       c.opts.Topics,
+		describes:    c.describes,
+		reads:        c.reads,
+		journals:     &c.journals,
+		journalTopic: c.journalPath(spec),
+	}
 }

@@ -33,7 +33,7 @@ func TestYDBContract(t *testing.T) {
 		t.Fatal(err)
 	}
 	contract := contractFields(string(text))
-	loader := newLoader(t, root)
+	loader := newLoader(t, root, "./...")
 	var checked []*checkedPackage
 	for _, p := range loader.packages {
 		if folder, ours := strings.CutPrefix(p.ImportPath, module+"/"); ours && !within(folder, "topicd") && p.usesProtocol() {

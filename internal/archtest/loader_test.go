@@ -39,9 +39,10 @@ type loader struct {
 	importer types.Importer
 }
 
-func newLoader(t *testing.T, root string) *loader {
+// newLoader lists the packages that match a pattern, and their dependencies.
+func newLoader(t *testing.T, root, pattern string) *loader {
 	t.Helper()
-	list := exec.CommandContext(t.Context(), "go", "list", "-pgo=off", "-export", "-deps", "-json=ImportPath,Dir,Export,GoFiles,IgnoredGoFiles,Deps", "./...")
+	list := exec.CommandContext(t.Context(), "go", "list", "-pgo=off", "-export", "-deps", "-json=ImportPath,Dir,Export,GoFiles,IgnoredGoFiles,Deps", pattern)
 	list.Dir = root
 	list.Stderr = t.Output()
 	out, err := list.Output()

@@ -1,0 +1,50 @@
+// Release 0.5 and earlier ones need this file. While one of them can own a queue, a purge has no generation (legacy_dedup.go).
+
+package consumer
+
+import (
+	"context"
+	"fmt"
+
+	"sqsgate/consumer/internal/topology"
+)
+
+// checkPurgeByMarks rejects a purge without a generation while a key is alive, because marks do not reliably reach
+// children and former owners. A program that can never get a generation must still be able to purge a busy queue. It
+// relies on the marks of the partitions that are active and served, and those are returned.
+func (q *Queue) checkPurgeByMarks(ctx context.Context, partitions topology.Map, owners []*owner) (marked []int64, _ error) {
+	served := partitionsOf(owners)
+	reliesOnMarks := q.spec.Generations == nil || q.opts.LevelIsFixed
+	for id, p := range partitions {
+		if reliesOnMarks && p.Active && served[id] {
+			marked = append(marked, id)
+			continue
+		}
+		recent, err := q.client.hasRecentMessage(ctx, id, p.End, keysExpiredAfter)
+		if err != nil {
+			return nil, fmt.Errorf("%w: reading the last message of partition %d: %s", ErrUnavailable, id, err.Error())
+		}
+		if recent {
+			return nil, errPurgeNeedsUpgrade(id)
+		}
+	}
+	return marked, nil
+}
+
+// checkStillActive follows a purge by marks. If a partition has split meanwhile, its children may lack the mark.
+func (q *Queue) checkStillActive(ctx context.Context, partitions []int64) error {
+	if len(partitions) == 0 {
+		return nil
+	}
+	d, err := q.client.describe(ctx)
+	if err != nil {
+		return ErrUnavailable
+	}
+	current := topologyOf(d)
+	for _, id := range partitions {
+		if !current[id].Active {
+			return errPurgeNeedsUpgrade(id)
+		}
+	}
+	return nil
+}

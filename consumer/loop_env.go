@@ -1,0 +1,87 @@
+package consumer
+
+import (
+	"context"
+
+	"sqsgate/consumer/internal/bodies"
+	"sqsgate/consumer/internal/commit"
+	"sqsgate/consumer/internal/dedup"
+	"sqsgate/consumer/internal/topology"
+	"sqsgate/consumer/journal"
+)
+
+// A partition's owner and its loop know neither the queue nor its session. They get what they need through loopEnv,
+// and internal/archtest rejects any other path.
+
+// supervisor starts the owners of a queue, and decides how long they go on.
+type supervisor interface {
+	// enter waits until a partition may be opened.
+	enter(ctx context.Context, partition int64) (*opening, error)
+	// ownerChanged reports that an owner has begun or ceased to serve.
+	ownerChanged()
+	// mayRetry reports whether a partition may be opened again after a failure.
+	mayRetry(ctx context.Context) bool
+	// abort stops all owners, because of a failure that none of them can repair.
+	abort(cause error)
+	// rejection returns the error for a call that an owner has not started to process.
+	rejection() error
+}
+
+// topologyRefresher describes the topic again.
+type topologyRefresher interface {
+	// refresh waits for a refresh that begins after the call.
+	refresh(ctx context.Context) error
+	// refreshTopology requests a refresh without waiting for it.
+	refreshTopology()
+}
+
+// partitionView shows the partitions of the queue as last described, and their owners in this process.
+type partitionView interface {
+	lookup(partition int64) (p topology.Partition, o *owner, known bool)
+	// takeNew reports, once, whether a partition was created while the queue was served here.
+	takeNew(partition int64) bool
+	parents(partition int64) []int64
+	ancestors(partition int64) []int64
+	// unfinishedAncestors maps each of them to its owner, or to nil if it has none yet.
+	unfinishedAncestors(partition int64) map[int64]*owner
+	descendants(partition int64) []*owner
+	// journalNeeded reports whether a descendant may still need the partition's journal records.
+	journalNeeded(partition int64) bool
+}
+
+// opening is the permission to open a partition.
+type opening struct {
+	scan *journal.Scan
+	// leave gives the permission back when the partition is open. It is idempotent.
+	leave func()
+}
+
+// loopEnv is what the owners of a queue share. Its fields do not change, and are safe for concurrent use.
+type loopEnv struct {
+	supervisor supervisor
+	refresher  topologyRefresher
+	partitions partitionView
+	committer  *commit.Committer
+	watermarks *watermarks
+
+	// These last as long as the queue is open.
+	spec      *Spec
+	rules     *rules
+	client    *topicClient
+	ownership *ownership
+	window    *dedup.Window
+	lineage   *lineage
+	pace      *snapshotPace
+	waits     *waitList
+	unused    func() bool // reports whether no client has needed the queue lately
+
+	// All queues of the process share these.
+	opts         *Options
+	cache        *bodies.Cache
+	pendingMoves *pendingMoves
+	memory       *budget
+	aside        *asideBudget
+	skew         *skewMonitor
+	confirmer    *confirmer
+	metrics      *metrics
+}

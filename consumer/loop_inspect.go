@@ -1,0 +1,86 @@
+package consumer
+
+import (
+	"context"
+	"errors"
+
+	"sqsgate/consumer/lease"
+)
+
+// inspection is a function that an owner runs between two steps.
+type inspection struct {
+	ask  func(*partitionLoop)
+	ok   bool          // ask was called
+	done chan struct{} // closed after ask, or when there is no loop to run it
+}
+
+// inspect posts an inspection.
+func (o *owner) inspect(ask func(*partitionLoop)) *inspection {
+	l := &inspection{ask: ask, done: make(chan struct{})}
+	if !o.post(l) {
+		close(l.done)
+	}
+	return l
+}
+
+// wait reports whether the owner ran the inspection before ctx ended.
+func (l *inspection) wait(ctx context.Context) bool {
+	select {
+	case <-l.done:
+	case <-ctx.Done():
+	}
+	return isClosed(l.done) && l.ok // it may have been in time although another owner was late
+}
+
+// tally is the counts of one partition. Its fields are valid after a successful wait.
+type tally struct {
+	*inspection
+	counts  Counts
+	until   int64 // when the counts can change without a request, ms
+	extent  extent
+	oldest  int64 // sent time of the oldest loaded message, ms; 0 if none is loaded
+	backlog bool  // the owner has stopped reading ahead
+}
+
+// take counts the messages of a partition that ends at offset end.
+func (t *tally) take(m *lease.Machine, end int64) {
+	census := m.Census(end)
+	t.counts = Counts{Visible: census.Visible, InFlight: census.NotVisible, Delayed: census.Delayed}
+	t.until = census.Until
+	t.extent = extent{m.CommitOffset(), max(end, m.Cursor())}
+	t.oldest = m.Oldest()
+}
+
+// count asks an owner to count the messages of its partition, which has the offsets [start, end).
+func (o *owner) count(start, end int64) *tally {
+	t := new(tally)
+	t.inspection = o.inspect(func(pl *partitionLoop) {
+		now := pl.now()
+		pl.input(now, lease.Input{Kind: lease.Sweep, Upto: min(start, end)})
+		t.take(pl.machine, end)
+		t.backlog = pl.want() == 0
+		if !t.backlog && pl.machine.Cursor() < end {
+			t.until = now // the messages that are being loaded may be delayed or expired
+		}
+	})
+	return t
+}
+
+// isDurable reports whether the owner's journal has acknowledged the changes of all calls.
+func (o *owner) isDurable(ctx context.Context) bool {
+	durable := false
+	asked := o.inspect(func(pl *partitionLoop) { durable = !pl.pipeline.busy() && len(pl.pending.calls) == 0 })
+	return asked.wait(ctx) && durable
+}
+
+// ask runs a function on the owner's machine between two steps. After an error the function may
+// still run, so the caller must not use its variables.
+func (o *owner) ask(ctx context.Context, ask func(m *lease.Machine, now int64)) error {
+	if !o.inspect(func(pl *partitionLoop) { ask(pl.machine, pl.now()) }).wait(ctx) {
+		return errors.New("its owner has stopped or does not respond")
+	}
+	return nil
+}
+
+// extent is the offsets [first, end) of a partition that hold its counted messages.
+type extent struct{ first, end int64 }

@@ -1,0 +1,142 @@
+package consumer
+
+import (
+	"context"
+	"log/slog"
+	"slices"
+	"time"
+
+	"sqsgate/consumer/journal"
+)
+
+// flush appends the changes to the journal when the pipeline allows it. If no append is needed and
+// none is in flight, it completes the pending calls immediately.
+func (pl *partitionLoop) flush(now int64) error {
+	due := pl.machine.OpsDue()
+	if !pl.mayAppend(due) {
+		return nil
+	}
+	pl.recordSetAside()
+	var snapshot []byte
+	if pl.snapshots.take(now, due, due > 0 || pl.pending.owned) {
+		snapshot = pl.snapshot(now)
+	}
+	if due == 0 && snapshot == nil && !pl.pending.owned {
+		pl.publishBatch(&pl.pending)
+		return nil
+	}
+	pl.ops = pl.machine.TakeOps(pl.ops[:0])
+	pl.commits.sealed = pl.finished()
+	pl.pending.sent = time.Now()
+	pl.pending.skewSent = pl.skew.begin()
+	pl.pending.finished = pl.commits.sealed
+	pl.pending.inherited = snapshot != nil && !pl.awaitsInheritance
+	if err := pl.journal.AppendAt(pl.opts.Level(), now, pl.ops, snapshot); err != nil {
+		return err
+	}
+	pl.metrics.appends.Inc()
+	pl.metrics.ops.Add(float64(len(pl.ops)))
+	if !pl.pipeline.busy() {
+		pl.awaitJournal(now)
+	}
+	pl.reserveMessages()
+	pl.pipeline.seal(&pl.pending)
+	return nil
+}
+
+// acked completes the calls of the oldest append in flight, which is durable.
+func (pl *partitionLoop) acked(now int64, ack journal.Ack) error {
+	if ack.Err != nil {
+		return ack.Err
+	}
+	pl.lastResponse = time.Now()
+	b := pl.pipeline.acked(pl.lastResponse, ack.Throttled)
+	if pl.pipeline.busy() {
+		pl.awaitJournal(now)
+	}
+	pl.commits.acked(now, b.finished)
+	pl.machine.FreeDuplicates(b.finished)
+	if sent := b.skewSent; !sent.IsZero() {
+		pl.spawn(func(ctx context.Context) { pl.skew.measure(ctx, pl.client, pl.owner.partition, sent) })
+	}
+	if ack.SnapshotOffset >= 0 {
+		pl.watermarks.set(pl.owner.partition, ack.SnapshotOffset)
+		pl.requestSnapshots(ack.SnapshotOffset)
+		pl.trim()
+	}
+	pl.publishBatch(b)
+	return nil
+}
+
+// publishBatch carries out a batch that has become durable.
+func (pl *partitionLoop) publishBatch(b *batch) {
+	if b.inherited {
+		pl.owner.draft.inherited = true
+		pl.owner.publish()
+	}
+	for _, durable := range b.saved {
+		close(durable)
+	}
+	for _, c := range b.calls {
+		switch {
+		case len(c.leased) > 0:
+			pl.deliver(c)
+		case c.moves > 0:
+			pl.moving = append(pl.moving, c)
+		default:
+			pl.finish(c, nil)
+		}
+	}
+	pl.moving = slices.DeleteFunc(pl.moving, func(c *call) bool {
+		over := c.lastMove <= b.moved
+		if over {
+			pl.finish(c, nil)
+		}
+		return over
+	})
+	pl.mover.record(b.moved)
+	pl.mover.add(b.moves)
+	pl.notifyDescendants(b)
+	b.reset()
+}
+
+// trim trims the journal records that no partition needs.
+func (pl *partitionLoop) trim() {
+	o := pl.owner
+	offset, ok := pl.watermarks.due(o.partition, pl.client.journalPartitions)
+	if !ok {
+		return
+	}
+	pl.spawn(func(ctx context.Context) {
+		if err := journal.Trim(ctx, pl.client.topics, pl.client.journalTopic, pl.client.journalPartition(o.partition), offset); err != nil && ctx.Err() == nil {
+			pl.log.Warn("failed to trim the journal", slog.Any("error", err))
+		}
+	})
+}
+
+// requestSnapshots requests new snapshots from the partitions that prevent trimming. Many partitions
+// share one journal partition, so an idle one would retain everything that the others write.
+func (pl *partitionLoop) requestSnapshots(offset int64) {
+	for p, lag := range pl.watermarks.lags(pl.owner.partition, pl.client.journalPartitions, offset) {
+		switch placed, o, known := pl.partitions.lookup(p); {
+		case o != nil:
+			o.post(snapshotLags{lag})
+		case known && placed.Finished() && !pl.partitions.journalNeeded(p):
+			pl.watermarks.forget(p)
+		}
+	}
+}
+
+// commit passes the partition's finished offset to the committer when a commit is due.
+func (pl *partitionLoop) commit(now int64, force bool) {
+	if !pl.commits.ready(now, force) {
+		return
+	}
+	pl.commits.sent = pl.commits.durable
+	if pl.commits.durable <= pl.owner.draft.durable {
+		return // An earlier loop got further. A follower's next loop begins at the committed offset.
+	}
+	pl.owner.draft.durable = pl.commits.durable
+	pl.owner.publish() // The confirmation must not look like the commit of another client.
+	pl.committer.Request(pl.owner.partition, pl.commits.durable)
+}

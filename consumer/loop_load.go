@@ -1,0 +1,110 @@
+package consumer
+
+import (
+	"sqsgate/consumer/internal/bodies"
+	"sqsgate/consumer/lease"
+)
+
+const (
+	// readaheadCredit bounds the bytes of messages in flight to an owner.
+	readaheadCredit = 4 << 20
+	// aheadBytes and aheadMessages bound how far an owner reads ahead while it has deliverable
+	// messages. The larger limit applies.
+	aheadBytes    = 64 << 20
+	aheadMessages = 32
+	// firstAverage is the assumed size of messages until the first is read. Read credit cannot be
+	// taken back, so a higher guess would load and cache many times the small messages that are wanted.
+	firstAverage = 128
+	// searchMessages is how many messages a FIFO partition without a ready group asks for at least.
+	searchMessages = 2000
+)
+
+// load passes messages from the readahead to the machine.
+func (pl *partitionLoop) load(now int64, e *messagesRead) {
+	messages := e.response.Messages
+	var passed int64 // the offset after the last message that was loaded from the journal instead
+	pl.skipGap(now, e.start)
+	if n := int64(len(messages)); n > 0 {
+		pl.average = max(1, (7*pl.average+e.cost)/(7+n)) // the past weighs as much as seven messages
+	}
+	if pl.spec.FIFO {
+		pl.adoptPurgeMarks(now)
+		defer pl.gotIDs(now)
+	}
+	for i := range messages {
+		m := &messages[i]
+		if m.Offset < pl.machine.Cursor() {
+			passed = m.Offset + 1
+			continue // It is finished, or loaded already.
+		}
+		pl.skipGap(now, m.Offset)
+		if m.WriteTime < pl.client.readFrom.Load() {
+			pl.skipGap(now, m.Offset+1)
+			continue
+		}
+		cursor := pl.machine.Cursor()
+		msg, isSend := pl.headers.message(pl.rules, pl.owner.partition, m)
+		pl.input(now, lease.Input{Kind: lease.Load, Offset: m.Offset, Message: msg})
+		pl.feed.passed(cursor, m)
+		if isSend && pl.machine.Counted() {
+			pl.window.Add(entryOf(msg.Deduplication, pl.owner.partition, m.Offset, m.WriteTime))
+		}
+	}
+	if n := int64(len(messages)); n > 0 {
+		pl.headers.free()
+		pl.keep(now, e.response, passed)
+		pl.readahead.advance(pl.machine.Cursor(), e.cost/n)
+	}
+}
+
+// skipGap skips the offsets below upto, for which the log has no messages.
+func (pl *partitionLoop) skipGap(now, upto int64) {
+	if cursor := pl.machine.Cursor(); upto > cursor {
+		pl.input(now, lease.Input{Kind: lease.Gap, Upto: upto})
+		pl.feed.passed(cursor, nil)
+	}
+}
+
+// want returns how many more messages should be loaded. If messages are large, it returns fewer
+// than the machine asks for, because the cache could not keep them.
+func (pl *partitionLoop) want() int64 {
+	if pl.awaitsInheritance {
+		return 0
+	}
+	want := int64(pl.machine.Want(pl.spareSetAside()))
+	if want == 0 || pl.machine.MoveWaits() {
+		return want
+	}
+	queued := int64(pl.machine.Queued())
+	ahead := pl.ahead(pl.average)
+	if queued > ahead/2 {
+		return 0
+	}
+	return min(want, ahead-queued)
+}
+
+// ahead returns how many deliverable messages of the given size the cache should hold. Under a read quota, a body
+// that does not fit uses the quota twice.
+func (pl *partitionLoop) ahead(size int64) int64 {
+	messages := aheadBytes / size
+	if pl.opts.ReadQuota {
+		messages = min(messages, pl.bodies.Room()/2/(size+bodies.MessageOverhead))
+	}
+	return max(aheadMessages, messages)
+}
+
+// read grants the readahead as much as the machine wants to load.
+func (pl *partitionLoop) read() {
+	if pl.feed != nil {
+		pl.readahead.request(pl.feed.signal())
+		return
+	}
+	want := pl.want()
+	if pl.spec.FIFO && !pl.machine.Ready() {
+		// The machine wants a whole window, but the next message may end its search for a ready
+		// group, and credit cannot be taken back. So each grant at most doubles what is loaded.
+		counts := pl.machine.Counts()
+		want = min(want, max(searchMessages, int64(counts.Visible+counts.InFlight+counts.Delayed)))
+	}
+	pl.readahead.request(want * pl.average)
+}

@@ -1,0 +1,114 @@
+package consumer
+
+import (
+	"cmp"
+	"errors"
+	"log/slog"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/ydb-platform/ydb-go-genproto/Ydb_Scheme_V1"
+	"github.com/ydb-platform/ydb-go-genproto/Ydb_Topic_V1"
+
+	"sqsgate/internal/format"
+	"sqsgate/partition"
+)
+
+// Options of a Consumer.
+type Options struct {
+	Topics Ydb_Topic_V1.TopicServiceClient
+	Scheme Ydb_Scheme_V1.SchemeServiceClient
+	// Database is the absolute path of the database, "/local".
+	Database string
+	// StateRoot is the directory of the journals below the database, "sqsgate".
+	StateRoot string
+	// Address is this gateway's internal address. It is part of the reader name of its commit sessions.
+	Address string
+	// Writers writes the messages that move to other queues. If it is nil, no message is moved,
+	// regardless of redrive policies, and MoveOut must not be called.
+	Writers *partition.Pool
+	// Resolve returns the queue for a target of MoveOut, or false if it does not exist. For
+	// TargetSources, sourceARN is the queue that the message came from.
+	Resolve func(target uint64, sourceARN string) (Destination, bool)
+	// BodyCacheBytes bounds the bodies kept in memory, over all queues; default 128 MiB.
+	BodyCacheBytes int64
+	// MaxAnswerBytes bounds the total encoded size of the messages in one receive response;
+	// default 16 MiB.
+	MaxAnswerBytes int64
+	// MaxReceivedBytes bounds the memory that received messages hold until they are encoded, over
+	// all queues; default 128 MiB.
+	MaxReceivedBytes int64
+	// SkipOversized deletes messages that exceed MaxAnswerBytes on their own. Otherwise they
+	// move to the dead-letter queue, if there is one.
+	SkipOversized bool
+	// MaxDelayed bounds the messages that are set aside, over all queues, at 24 bytes and more each; default
+	// 5,000,000. They are delayed, wait in a FIFO group, have a noisy tenant or wait for a read of their bodies.
+	MaxDelayed int64
+	// DeduplicationBytes bounds the memory for the deduplication IDs of all FIFO queues, at 64 bytes
+	// each; default 2 GiB. Sends are throttled to the rate that it sustains.
+	DeduplicationBytes int64
+	// IdleAfter is the time without calls after which a queue that is not busy is closed. It must
+	// be at least a minute, which is longer than any call. 0 = never.
+	IdleAfter time.Duration
+	// Home decides which queues this process owns. If it is nil, as with the embedded server, the
+	// process serves every queue, and stands by while another such process serves it.
+	Home Home
+	// Retention, if set, confirms a queue's retention period before messages expire by it. While it
+	// cannot, none expire. If it is nil, the period in the latest Settings applies immediately.
+	Retention RetentionSource
+	// Level, if set, returns the format level of the deployment, and must not block. Journals get no
+	// record of a higher level. Below level 4, moves use the producer IDs that earlier gateways know,
+	// and their targets do not split. The default is the latest level.
+	Level func() format.Level
+	// LevelIsFixed means that Level never reaches 6, because the program was written for release 0.4 or an earlier one.
+	// Upgraded implies it. A FIFO queue is then purged as if it had no Spec.Generations.
+	LevelIsFixed bool
+	// Upgraded, if set, reports whether the format level is 4 rather than 3.
+	//
+	// Deprecated: Use Level, which overrides it.
+	Upgraded func() bool
+	// CheckClock compares the local clock with the server's write times once a minute while
+	// journals are written, and logs a warning if they differ by more than a second.
+	CheckClock bool
+	// ReadQuota means that the server reads whole blobs and limits reads to twice a partition's write
+	// speed, as YDB does. Searches of an open queue then use at most half of that. The bodies of messages in
+	// flight and the responses of searches stay cached, and a receive passes over messages whose bodies are not.
+	ReadQuota bool
+	// Logger; nil discards.
+	Logger *slog.Logger
+	// Registerer of the metrics; nil keeps them unregistered.
+	Registerer prometheus.Registerer
+}
+
+// FormatLevel is the type of Options.Level. docs/upgrading.md lists the levels.
+type FormatLevel = format.Level
+
+func (o Options) withDefaults() Options {
+	o.Address = cmp.Or(o.Address, "sqsgate")
+	o.BodyCacheBytes = cmp.Or(o.BodyCacheBytes, 128<<20)
+	o.MaxDelayed = cmp.Or(o.MaxDelayed, defaultMaxDelayed)
+	o.MaxReceivedBytes = cmp.Or(o.MaxReceivedBytes, 128<<20)
+	o.MaxAnswerBytes = cmp.Or(o.MaxAnswerBytes, 16<<20)
+	if o.Level == nil {
+		o.Level = format.FromUpgraded(o.Upgraded)
+		o.LevelIsFixed = o.Upgraded != nil
+	}
+	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
+	return o
+}
+
+func (o Options) validate() error {
+	if o.Topics == nil || o.Scheme == nil {
+		return errors.New("consumer: Topics and Scheme are required")
+	}
+	if o.Database == "" || o.StateRoot == "" {
+		return errors.New("consumer: Database and StateRoot are required")
+	}
+	if min(o.MaxAnswerBytes, o.BodyCacheBytes, o.MaxDelayed, o.MaxReceivedBytes, o.DeduplicationBytes) < 0 {
+		return errors.New("consumer: a limit is negative")
+	}
+	if o.IdleAfter != 0 && o.IdleAfter < time.Minute {
+		return errors.New("consumer: IdleAfter is below a minute")
+	}
+	return nil
+}

@@ -1,0 +1,105 @@
+package consumer
+
+import (
+	"errors"
+	"sync"
+
+	"sqsgate/consumer/journal"
+)
+
+// status is all that others can see of an owner without sending it an event.
+type status struct {
+	servingStatus
+
+	// The owner is told these two through wrote and noteCommitted.
+	written   int64 // the offset after the last message that this process saw acknowledged
+	committed int64 // the offset that the server has confirmed
+}
+
+// servingStatus is the part of a status that the owner's goroutine decides.
+type servingStatus struct {
+	serving bool
+	failure error // why the last loop has failed; nil once the next one serves
+	readErr error // why the readahead could not open its last session
+
+	cursor  int64 // the offset of the next message to load
+	durable int64 // the offset that the committer was last given
+	// ended: the partition was split, and the readahead has reached its end.
+	ended bool
+	// inherited: the partition needs nothing of its ancestors' journals any more.
+	inherited bool
+
+	activity
+}
+
+// activity is the part of a status that ends with the loop.
+type activity struct {
+	// hasReady: a receive would find a message now, or would cause bodies to be read.
+	hasReady bool
+	// awaitsBodies: there are messages that a receive could deliver if their bodies were cached.
+	awaitsBodies bool
+	// busy: messages are in flight or moving.
+	busy bool
+	// recovering: the loop is still loading messages that were there when it began.
+	recovering bool
+	// atAsideLimit: visible messages may be blocked by those that are set aside.
+	atAsideLimit bool
+}
+
+// behind reports whether something that this process saw acknowledged is not loaded.
+func (s status) behind() bool { return s.cursor < s.written }
+
+// opening reports whether the partition is neither served nor known to have failed.
+func (s status) opening() bool { return !s.serving && s.failure == nil }
+
+// reading reports whether the partition is served and can see new messages.
+func (s status) reading() bool { return s.serving && s.readErr == nil }
+
+// corrupt reports whether the partition is not served because its journal is corrupt.
+func (s status) corrupt() bool { return errors.Is(s.failure, journal.ErrDamaged) }
+
+// statusBoard holds the published status of an owner. It has a lock instead of a pointer, because the status changes
+// with nearly every message and must not allocate. No other lock is taken under it.
+type statusBoard struct {
+	mu      sync.Mutex
+	current status
+}
+
+// status returns the status that the owner has last published.
+func (o *owner) status() status {
+	o.board.mu.Lock()
+	defer o.board.mu.Unlock()
+	return o.board.current
+}
+
+// publish makes the changes to o.draft visible. Only the owner's goroutine calls it.
+func (o *owner) publish() {
+	o.board.mu.Lock()
+	defer o.board.mu.Unlock()
+	o.board.current.servingStatus = o.draft
+}
+
+// wrote notes that offset was acknowledged to a writer of this process. It reports whether the message is still to be loaded.
+func (o *owner) wrote(offset int64) (unloaded bool) {
+	o.board.mu.Lock()
+	defer o.board.mu.Unlock()
+	s := &o.board.current
+	s.written = max(s.written, offset+1)
+	return offset >= s.cursor
+}
+
+// noteCommitted records the server's committed offset. One beyond what the owner has asked for comes from a
+// former owner or another client.
+func (o *owner) noteCommitted(offset int64) {
+	o.board.mu.Lock()
+	s := &o.board.current
+	unasked := offset > max(s.committed, s.durable)
+	s.committed = offset
+	o.board.mu.Unlock()
+	if unasked {
+		o.post(committedByOther{offset})
+	}
+}
+
+// behind reports whether something that this process saw acknowledged is not loaded.
+func (o *owner) behind() bool { return o.status().behind() }
