@@ -11,6 +11,7 @@ import (
 	"sqsgate/gateway/api"
 	"sqsgate/gateway/internal/broker"
 	"sqsgate/gateway/internal/console"
+	"sqsgate/gateway/internal/overview"
 	"sqsgate/gateway/sns"
 	"sqsgate/gateway/wire"
 	"sqsgate/internal/audit"
@@ -34,13 +35,13 @@ func (s *Server) NewConsole(opts ConsoleOptions) (*Console, error) {
 
 // consoleView implements console.Gateway.
 type consoleView struct {
-	*Overview
+	*overview.Overview
 	*broker.Broker
 	server *Server // runs the SQS actions
 }
 
 // Console returns the server's interface for the web console.
-func (s *Server) Console() console.Gateway { return consoleView{s.Overview(), s.broker, s} }
+func (s *Server) Console() console.Gateway { return consoleView{s.overview, s.broker, s} }
 
 func (v consoleView) TopicARN(name string) string { return v.server.sns.topicARN(name) }
 

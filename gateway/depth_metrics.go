@@ -20,6 +20,8 @@ import (
 )
 
 const (
+	// refreshWorkers is how many queues a refresh counts at a time.
+	refreshWorkers = 4
 	// depthMaxAge is how long counts are exported without a successful refresh.
 	depthMaxAge = 3 * time.Minute
 	// loadedTimeout bounds how long a scrape counts open queues in memory.
@@ -53,7 +55,7 @@ type DepthOptions struct {
 // queues with the server's help. Nothing runs without scrapes.
 //
 // A refresh opens no queue and writes nothing. It costs one DescribeConsumer call per queue,
-// depthWorkers at a time. For a closed queue that has changed, it also spends up to a second reading
+// refreshWorkers at a time. For a closed queue that has changed, it also spends up to a second reading
 // the journal and, per partition, up to 2,000 visible messages or 1 MiB, and 16 MiB of delayed
 // messages. Later messages count as visible.
 type DepthMetrics struct {
@@ -238,7 +240,7 @@ func (m *DepthMetrics) startRefresh(exported, omitted []*catalog.Queue) <-chan s
 func (m *DepthMetrics) refresh(ctx context.Context, queues []*catalog.Queue) {
 	began := time.Now()
 	var g errgroup.Group
-	g.SetLimit(depthWorkers)
+	g.SetLimit(refreshWorkers)
 	for _, q := range queues {
 		if ctx.Err() != nil || time.Since(began) >= refreshBudget {
 			break

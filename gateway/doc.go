@@ -8,12 +8,12 @@
 // or sns_*.go). Actions work on the types of package api, and package wire decodes and encodes both
 // protocols. apierr.go and sns_errors.go word the broker's classes of errors.
 //
-// The actions, the admin API's Overview and the console call package broker, which runs an operation
-// at the queue owner. Message move tasks are catalog records that package movetask runs.
+// The actions and the console call package broker, which runs an operation at the queue owner. So does
+// package overview, which serves the admin API (admin.go). Message move tasks are catalog records that
+// package movetask runs.
 //
-// Most work runs on the goroutine of its request. The package starts goroutines for two purposes:
-//   - Overview counts messages concurrently, and waits for the counts before it returns.
-//   - DepthMetrics refreshes in the background after a scrape. Its Close waits for the refresh.
+// Most work runs on the goroutine of its request. Only DepthMetrics starts goroutines: it refreshes in
+// the background after a scrape, and its Close waits for the refresh.
 //
 // Each mutex is a field of the type that it guards, and none is held during network I/O.
 //

@@ -15,6 +15,7 @@ import (
 	"sqsgate/gateway/api"
 	"sqsgate/gateway/browser"
 	"sqsgate/gateway/internal/broker"
+	"sqsgate/gateway/internal/overview"
 	"sqsgate/gateway/sigv4"
 	"sqsgate/gateway/wire"
 )
@@ -23,6 +24,7 @@ import (
 type Server struct {
 	opts      Options
 	broker    *broker.Broker
+	overview  *overview.Overview
 	sns       snsHandler
 	guard     *guard
 	metrics   *metrics
@@ -81,6 +83,9 @@ func New(opts Options) (*Server, error) {
 		RequestTimeout: opts.RequestTimeout, PurgeCooldown: opts.PurgeCooldown, DeleteCooldown: opts.DeleteCooldown,
 		DeliveryBytes: opts.DeliveryBytes, DeliveryAccess: s.guard.delivery,
 		Tracer: opts.Tracer, Logger: opts.Logger, Registerer: opts.Registerer, Now: opts.Now,
+	})
+	s.overview = overview.New(overview.Options{
+		Broker: s.broker, MoveTasks: opts.MoveTasks, DiskFull: opts.DiskFull, NewTaskID: newRequestID, Now: opts.Now,
 	})
 	s.sns = snsHandler{opts: &s.opts, broker: s.broker, topics: s.broker.Topics, guard: s.guard}
 	s.routes = s.table()

@@ -1,4 +1,4 @@
-package gateway
+package overview
 
 import (
 	"context"
@@ -21,9 +21,10 @@ import (
 // replayRoundTimeout bounds the search for a batch of a replay, and its write.
 const replayRoundTimeout = time.Minute
 
-// OpenReplay implements movetask.Replayer.
-func (s *Server) OpenReplay(t catalog.Task, resumed bool) movetask.Rounds {
-	return &replay{overview: s.Overview(), task: t, resumed: resumed}
+// OpenReplay returns the rounds of a replay, as movetask.Replayer describes them. It is a function because
+// the methods of Overview are part of the API of package gateway.
+func OpenReplay(o *Overview, t catalog.Task, resumed bool) movetask.Rounds {
+	return &replay{overview: o, task: t, resumed: resumed}
 }
 
 // replay copies the pages of a query for deleted messages. If the task has no plan, its first rounds make one.

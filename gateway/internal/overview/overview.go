@@ -1,4 +1,4 @@
-package gateway
+package overview
 
 import (
 	"cmp"
@@ -7,6 +7,7 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"time"
 
 	"sqsgate/consumer"
 	"sqsgate/gateway/admin"
@@ -14,6 +15,7 @@ import (
 	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/internal/broker"
 	"sqsgate/gateway/internal/sns/topics"
+	"sqsgate/gateway/movetask"
 	"sqsgate/internal/sns/entry"
 	"sqsgate/partition"
 )
@@ -24,14 +26,29 @@ const (
 	shownSources    = 100
 )
 
-// Overview implements admin.Queues for a Server. It never creates a queue or keeps one open.
-type Overview struct {
-	broker *broker.Broker
-	opts   *Options
+// Options configures an Overview.
+type Options struct {
+	// Broker runs the operations on queues. It is required.
+	Broker *broker.Broker
+	// MoveTasks runs replays. Without it, StartReplay returns admin.ErrConflict.
+	MoveTasks *movetask.Runner
+	// DiskFull reports whether the embedded server rejects messages for lack of space. It may be nil.
+	DiskFull func() bool
+	// NewTaskID returns a unique ID for a replay. It is required with MoveTasks.
+	NewTaskID func() string
+	// Now returns the current time. It is required.
+	Now func() time.Time
 }
 
-// Overview returns the server's view for the admin API.
-func (s *Server) Overview() *Overview { return &Overview{s.broker, &s.opts} }
+// Overview implements admin.Queues for one gateway. It never creates a queue or keeps one open.
+// It is safe for concurrent use.
+type Overview struct {
+	broker *broker.Broker
+	opts   Options
+}
+
+// New returns an Overview.
+func New(opts Options) *Overview { return &Overview{broker: opts.Broker, opts: opts} }
 
 // List implements admin.Queues.
 func (o *Overview) List(ctx context.Context, prefix, after string, most int) (list []admin.QueueEntry, problem string, err error) {
@@ -60,7 +77,7 @@ func (o *Overview) Describe(ctx context.Context, name string) (*admin.Queue, err
 	if !found {
 		return nil, admin.ErrNoQueue
 	}
-	seen, age := o.overview(ctx, &q)
+	seen, age := o.inspect(ctx, &q)
 	out := &admin.Queue{
 		Version: admin.APIVersion, Time: o.opts.Now().UnixMilli(),
 		Name: q.Name, ARN: o.broker.ARN(q.Name), FIFO: q.FIFO, Topic: q.Topic, Consumer: q.Consumer,

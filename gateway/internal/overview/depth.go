@@ -1,4 +1,4 @@
-package gateway
+package overview
 
 import (
 	"cmp"
@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	// depthWorkers is how many queues are counted at a time, for one list or one refresh.
+	// depthWorkers is how many queues are counted at a time for one list.
 	depthWorkers = 4
 	// describeTimeout bounds the counting of a queue for Describe.
 	describeTimeout = 3 * time.Second
@@ -45,9 +45,9 @@ func (o *Overview) AddDepths(ctx context.Context, list []admin.QueueEntry) {
 	_ = g.Wait() // Errors are reported in the entries.
 }
 
-// overview describes a queue, and returns the age of its oldest message in seconds if it is known.
+// inspect describes a queue, and returns the age of its oldest message in seconds if it is known.
 // A queue whose shards are not all open here gets its counts from Broker.Depth.
-func (o *Overview) overview(ctx context.Context, q *catalog.Queue) (seen consumer.Overview, age *float64) {
+func (o *Overview) inspect(ctx context.Context, q *catalog.Queue) (seen consumer.Overview, age *float64) {
 	ctx, cancel := context.WithTimeout(ctx, describeTimeout)
 	defer cancel()
 	o.broker.AwaitPublications(ctx, o.broker.QueueOf(q))

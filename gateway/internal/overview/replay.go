@@ -1,4 +1,4 @@
-package gateway
+package overview
 
 import (
 	"cmp"
@@ -27,7 +27,7 @@ func (o *Overview) StartReplay(ctx context.Context, name string, r admin.ReplayR
 	if err != nil {
 		return nil, err
 	}
-	t := catalog.Task{ID: newRequestID(), Source: name, Destination: cmp.Or(r.To, name), Rate: r.Rate, Plan: r.Plan}
+	t := catalog.Task{ID: o.opts.NewTaskID(), Source: name, Destination: cmp.Or(r.To, name), Rate: r.Rate, Plan: r.Plan}
 	if err := o.checkTarget(q, t.Destination); err != nil {
 		return nil, err
 	}

@@ -1,0 +1,14 @@
+// Package overview is the operator's view of a gateway's queues. It implements the interfaces that the admin API
+// and the console declare: it describes queues, searches their messages, applies actions to messages and
+// starts replays. It knows nothing of HTTP, and reaches the queues only through package broker.
+//
+// Create an Overview with New. OpenReplay returns the rounds that package movetask runs for a replay
+// (replay_rounds.go).
+//
+// An Overview keeps no state between calls. The client carries the state of a search in tokens: the page token
+// (peek.go), the positions (positions.go), the skipped groups (redrive_order.go) and the plan (replay_preview.go).
+//
+// AddDepths and Describe count messages on goroutines of their own, and wait for them before they return. All
+// other work runs on the caller's goroutine. The package has no locks. The rounds of one replay must not be
+// used concurrently.
+package overview
