@@ -41,11 +41,11 @@ func (s *writeSession) take(m any) bool {
 		return false
 	}
 	n := int64(op.size)
-	if !s.flow.tryAcquire(n) {
+	if !s.flow.TryAcquire(n) {
 		return false
 	}
-	if !s.part.inflight.tryAcquire(n) {
-		s.flow.free(n)
+	if !s.part.inflight.TryAcquire(n) {
+		s.flow.Free(n)
 		return false
 	}
 	s.expectResponse()
@@ -55,8 +55,8 @@ func (s *writeSession) take(m any) bool {
 	s.mu.Lock()
 	s.pending--
 	s.mu.Unlock()
-	s.flow.free(n)
-	s.part.inflight.free(n)
+	s.flow.Free(n)
+	s.part.inflight.Free(n)
 	return false
 }
 

@@ -14,6 +14,10 @@
 // side with its offset bounds, a tail cache of recent messages, the committed offsets and the sessions to wake.
 // A group (balance.go) balances a topic's partitions among the read sessions of one consumer.
 //
+// # Network clients
+//
+// Package internal/ingress bounds the memory of requests in flight.
+//
 // # Writes
 //
 // The session's receiver validates a request and queues a writeOp. The committer calls Apply in queue order,

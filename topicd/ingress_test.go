@@ -6,14 +6,13 @@ import (
 	"encoding/binary"
 	"errors"
 	"io"
-	"math/rand/v2"
 	"net"
 	"strings"
 	"testing"
-	"testing/iotest"
 	"testing/synctest"
 	"time"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/fullstorydev/grpchan/inprocgrpc"
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Coordination_V1"
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Topic_V1"
@@ -27,12 +26,19 @@ import (
 	"google.golang.org/grpc/test/bufconn"
 
 	"sqsgate/internal/testcheck"
+	"sqsgate/topicd/internal/ingress"
 )
 
 // bubbled is a server in virtual time with in-memory connections.
 func bubbled(t *testing.T, o Options) (*Server, *bufconn.Listener) {
 	t.Helper()
 	s := newServer(t, o)
+	return s, serveInMemory(t, s)
+}
+
+// serveInMemory serves in-memory connections, and closes the server when the test ends.
+func serveInMemory(t *testing.T, s *Server) *bufconn.Listener {
+	t.Helper()
 	lis := bufconn.Listen(1 << 20)
 	served := make(chan error, 1)
 	go func() { served <- s.Serve(lis) }()
@@ -44,7 +50,7 @@ func bubbled(t *testing.T, o Options) (*Server, *bufconn.Listener) {
 			t.Error(err)
 		}
 	})
-	return s, lis
+	return lis
 }
 
 func dialMemory(t *testing.T, lis *bufconn.Listener) Ydb_Topic_V1.TopicServiceClient {
@@ -125,8 +131,10 @@ const writeMethod = "/Ydb.Topic.V1.TopicService/StreamWrite"
 // makes no progress, its connection is closed. Other clients are served throughout.
 func TestUnfinishedRequestsAreBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s, lis := bubbled(t, Options{})
-		s.ingress.limit = 8 << 20
+		small := Options{FS: vfs.NewMem(), RequestBytes: 8 << 20} // New would reject this limit.
+		s, err := openServer(small.withDefaults())
+		testcheck.Must(t, err)
+		lis := serveInMemory(t, s)
 		client := dialMemory(t, lis)
 		write := func(seqNo int64) {
 			t.Helper()
@@ -141,7 +149,7 @@ func TestUnfinishedRequestsAreBounded(t *testing.T) {
 		wantStatus(t, Ydb.StatusIds_SUCCESS)(res, err)
 		write(1)
 		synctest.Wait()
-		if used := s.ingress.used.Load(); used != 0 {
+		if used := s.ingress.Used(); used != 0 {
 			t.Fatalf("%d bytes are counted when all requests are served", used)
 		}
 		bad := dialRaw(t, lis)
@@ -156,8 +164,8 @@ func TestUnfinishedRequestsAreBounded(t *testing.T) {
 			}
 			sent <- n
 		}()
-		time.Sleep(ingressWait / 2) //nolint:forbidigo // virtual time
-		if used := s.ingress.used.Load(); used < 4<<20 || used > 5<<20 {
+		time.Sleep(ingress.MaxPause / 2) //nolint:forbidigo // virtual time
+		if used := s.ingress.Used(); used < 4<<20 || used > 5<<20 {
 			t.Errorf("%d MiB of unfinished requests are in memory, want 4", used>>20)
 		}
 		select {
@@ -172,7 +180,7 @@ func TestUnfinishedRequestsAreBounded(t *testing.T) {
 		}
 		write(3)
 		synctest.Wait()
-		if used := s.ingress.used.Load(); used != 0 {
+		if used := s.ingress.Used(); used != 0 {
 			t.Errorf("%d bytes stay counted", used)
 		}
 	})
@@ -190,7 +198,7 @@ func TestIngressForgets(t *testing.T) {
 		}
 		step(bad.open(1, writeMethod))
 		step(bad.begin(1, 1<<20, 100))
-		if used := s.ingress.used.Load(); used != 105 {
+		if used := s.ingress.Used(); used != 105 {
 			t.Errorf("%d bytes of an unfinished request are counted, want 105", used)
 		}
 		step(bad.WriteRSTStream(1, http2.ErrCodeCancel))
@@ -204,77 +212,15 @@ func TestIngressForgets(t *testing.T) {
 			step(bad.open(stream, writeMethod)) // two of them exceed the limit
 			step(bad.begin(stream, 1<<20, 10))
 		}
-		if used := s.ingress.used.Load(); used != 4*15 {
+		if used := s.ingress.Used(); used != 4*15 {
 			t.Errorf("%d bytes are counted of the streams that are open, want 60", used)
 		}
 		step(bad.Close())
 		time.Sleep(time.Second) //nolint:forbidigo // virtual time
-		if used := s.ingress.used.Load(); used != 0 {
+		if used := s.ingress.Used(); used != 0 {
 			t.Errorf("%d bytes stay counted", used)
 		}
 	})
-}
-
-// memoryConn is a connection that reads from a buffer.
-type memoryConn struct {
-	net.Conn
-	io.Reader
-}
-
-func (c memoryConn) Read(p []byte) (int, error) { return c.Reader.Read(p) }
-
-// Bytes pass through unchanged however they are chunked, and no read goes past the headers of a call.
-func TestIngressPassesBytesOn(t *testing.T) {
-	var all bytes.Buffer
-	all.WriteString(http2.ClientPreface)
-	fr := http2.NewFramer(&all, nil)
-	ends := map[int]bool{}
-	rnd := rand.New(rand.NewPCG(1, 2))
-	for i := range 300 {
-		stream := uint32(2*i + 1)
-		var err error
-		switch rnd.IntN(4) {
-		case 0:
-			err = fr.WriteData(stream, false, make([]byte, rnd.IntN(3000)))
-		case 1:
-			err = fr.WriteHeaders(http2.HeadersFrameParam{StreamID: stream, BlockFragment: make([]byte, rnd.IntN(50)), EndHeaders: true})
-			ends[all.Len()] = true
-		case 2:
-			err = fr.WriteHeaders(http2.HeadersFrameParam{StreamID: stream, BlockFragment: make([]byte, rnd.IntN(50))})
-			if err == nil {
-				err = fr.WriteContinuation(stream, true, nil)
-			}
-			ends[all.Len()] = true
-		default:
-			err = fr.WritePing(false, [8]byte{})
-		}
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
-	want := bytes.Clone(all.Bytes())
-	for name, source := range map[string]io.Reader{
-		"whole": bytes.NewReader(want), "bytes": iotest.OneByteReader(bytes.NewReader(want)), "halves": iotest.HalfReader(bytes.NewReader(want)),
-	} {
-		c := newIngressConn(memoryConn{Reader: source}, newIngress(insecure.NewCredentials(), 1<<30))
-		var got []byte
-		for {
-			p := make([]byte, 1+rnd.IntN(5000))
-			n, err := c.Read(p)
-			for end := len(got) + 1; end < len(got)+n; end++ {
-				if ends[end] {
-					t.Fatalf("%s: a read goes beyond the headers that end at %d", name, end)
-				}
-			}
-			got = append(got, p[:n]...)
-			if err != nil {
-				break
-			}
-		}
-		if !bytes.Equal(got, want) {
-			t.Errorf("%s: %d bytes came through, want %d as they were", name, len(got), len(want))
-		}
-	}
 }
 
 // The session limit applies to network clients, but not to in-process ones. Topic sessions leave room for coordination sessions.

@@ -10,6 +10,8 @@ import (
 
 	"google.golang.org/grpc"
 	"google.golang.org/protobuf/proto"
+
+	"sqsgate/topicd/internal/ingress"
 )
 
 const (
@@ -40,7 +42,7 @@ func withLatency(desc *grpc.ServiceDesc, latency time.Duration) *grpc.ServiceDes
 		serve := out.Streams[i].Handler
 		out.Streams[i].Handler = func(srv any, stream grpc.ServerStream) error {
 			s := &delayedStream{
-				ServerStream: stream, latency: latency, room: newGate(delayedBytes),
+				ServerStream: stream, latency: latency, room: ingress.NewGate(delayedBytes),
 				queued: make(chan struct{}, 1), done: make(chan struct{}),
 			}
 			go s.deliver()
@@ -58,7 +60,7 @@ func withLatency(desc *grpc.ServiceDesc, latency time.Duration) *grpc.ServiceDes
 type delayedStream struct {
 	grpc.ServerStream
 	latency time.Duration
-	room    *gate
+	room    *ingress.Gate
 	queued  chan struct{} // signals that the queue has grown
 	done    chan struct{} // closed when deliver returns
 	ended   atomic.Bool   // the handler has returned
@@ -79,7 +81,7 @@ func (s *delayedStream) SendMsg(m any) error {
 	if message, ok := m.(proto.Message); ok {
 		size += int64(proto.Size(message))
 	}
-	if err := s.room.acquire(s.Context(), s.done, size); err != nil {
+	if err := s.room.Acquire(s.Context(), s.done, size); err != nil {
 		return err
 	}
 	s.push(delayedResponse{message: m, size: size})
@@ -118,7 +120,7 @@ func (s *delayedStream) deliver() {
 			if sleep(s.Context(), time.Until(r.due)) != nil || r.message == nil || s.ServerStream.SendMsg(r.message) != nil {
 				return
 			}
-			s.room.free(r.size)
+			s.room.Free(r.size)
 		}
 	}
 }

@@ -77,7 +77,7 @@ func (s *nodeStream) receive(ctx context.Context, stream sessionStream) {
 func (s *nodeStream) serve(ctx context.Context, req *sessionRequest) bool {
 	n := s.node
 	size := proto.Size(req)
-	free := n.srv.ingress.hold(ctx, int64(size))
+	free := n.srv.ingress.Hold(ctx, int64(size))
 	select {
 	case s.window <- struct{}{}:
 	case <-s.ending:

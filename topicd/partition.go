@@ -7,6 +7,7 @@ import (
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
+	"sqsgate/topicd/internal/ingress"
 	"sqsgate/topicd/store"
 )
 
@@ -18,7 +19,7 @@ const partitionInflightBytes = 30_000_000
 type partition struct {
 	topic    *topic
 	id       uint32
-	inflight *gate
+	inflight *ingress.Gate
 	quota    quota // write quota
 	idQuota  quota // of deduplication IDs
 	// startedMs is when the partition's tablet would have started, in Unix milliseconds.
@@ -65,7 +66,7 @@ type producerOwner struct {
 
 func newPartition(t *topic, c *partitionConfig) *partition {
 	p := &partition{
-		topic: t, id: c.ID, sealed: !c.Active, inflight: newGate(partitionInflightBytes),
+		topic: t, id: c.ID, sealed: !c.Active, inflight: ingress.NewGate(partitionInflightBytes),
 		written: newWindows(),
 		owners:  make(map[string]*producerOwner),
 		commits: make(map[string]int64), readBytes: make(map[string]*windows), readQuota: make(map[string]*readQuota),

@@ -20,9 +20,10 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/credentials/insecure"
-	_ "google.golang.org/grpc/encoding/gzip" // clients may compress their calls
+	_ "google.golang.org/grpc/encoding/gzip"
 	"google.golang.org/grpc/keepalive"
 
+	"sqsgate/topicd/internal/ingress"
 	"sqsgate/topicd/store"
 )
 
@@ -68,7 +69,7 @@ type Server struct {
 	nodePools nodePools
 	tokens    *tokens
 	grpc      *grpc.Server
-	ingress   *ingress
+	ingress   *ingress.Limiter
 	cookie    atomic.Uint64
 	streams   atomic.Int64    // open topic sessions over the network
 	members   atomic.Int64    // open coordination sessions over the network
@@ -89,6 +90,11 @@ func New(opts Options) (*Server, error) {
 	if err := opts.validate(); err != nil {
 		return nil, err
 	}
+	return openServer(opts)
+}
+
+// openServer is New for options that have their defaults and need no validation.
+func openServer(opts Options) (*Server, error) {
 	rules, err := opts.Profile.rules()
 	if err != nil {
 		return nil, err
@@ -141,11 +147,8 @@ func New(opts Options) (*Server, error) {
 	if opts.TLS != nil {
 		transport = credentials.NewTLS(opts.TLS)
 	}
-	srv.ingress = newIngress(transport, opts.RequestBytes)
-	srv.grpc = grpc.NewServer(
-		grpc.Creds(srv.ingress),
-		grpc.StatsHandler(srv.ingress),
-		grpc.InTapHandle(srv.ingress.begin),
+	srv.ingress = ingress.New(opts.RequestBytes)
+	serverOptions := append(srv.ingress.ServerOptions(transport),
 		grpc.MaxConcurrentStreams(uint32(opts.StreamsPerConnection)),
 		grpc.MaxHeaderListSize(maxHeaderBytes),
 		grpc.ConnectionTimeout(handshakeTimeout),
@@ -161,6 +164,7 @@ func New(opts Options) (*Server, error) {
 		grpc.InitialWindowSize(4<<20),
 		grpc.InitialConnWindowSize(16<<20),
 	)
+	srv.grpc = grpc.NewServer(serverOptions...)
 	srv.Register(srv.grpc)
 	srv.startNodes()
 	srv.reclaimer.RelieveWith(srv.evict)

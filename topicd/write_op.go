@@ -224,7 +224,7 @@ func (o *writeOp) Apply(batch *store.Batch) {
 
 func (o *writeOp) Done(err error) {
 	s := o.s
-	s.part.inflight.free(int64(o.size))
+	s.part.inflight.Free(int64(o.size))
 	if o.err != nil {
 		err = o.err
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
+	"sqsgate/topicd/internal/ingress"
 	"sqsgate/topicd/store"
 )
 
@@ -48,7 +49,7 @@ type writeSession struct {
 	part      *partition // set by openOp
 	meta      []store.Item
 	metaBytes int // size of meta
-	flow      *gate
+	flow      *ingress.Gate
 	direct    direct // nil: the client is in another process
 
 	ending chan struct{} // closed by end
@@ -91,7 +92,7 @@ type queuedWriteResponse struct {
 
 func newWriteSession(t *topic, id string) *writeSession {
 	return &writeSession{
-		topic: t, id: id, flow: newGate(sessionInflightBytes),
+		topic: t, id: id, flow: ingress.NewGate(sessionInflightBytes),
 		ending: make(chan struct{}), wake: make(chan struct{}, 1),
 	}
 }
@@ -112,7 +113,7 @@ func (s *writeSession) end(err error) {
 func (s *writeSession) respond(m *writeFromServer, held int64) {
 	taken := s.offer(m)
 	if taken {
-		s.flow.free(held)
+		s.flow.Free(held)
 	}
 	s.mu.Lock()
 	if !taken {
@@ -165,7 +166,7 @@ func (s *writeSession) run(stream writeStream) error {
 			if err := stream.Send(a.m); err != nil {
 				return nil // the client has disconnected
 			}
-			s.flow.free(a.held)
+			s.flow.Free(a.held)
 		}
 		s.mu.Lock()
 		s.sending = false
@@ -203,7 +204,7 @@ func (s *writeSession) handle(ctx context.Context, m *writeFromClient) error {
 	case *Ydb_Topic.StreamWriteMessage_FromClient_WriteRequest:
 		return s.write(ctx, m.WriteRequest)
 	case *Ydb_Topic.StreamWriteMessage_FromClient_UpdateTokenRequest:
-		if err := s.flow.acquire(ctx, s.ending, messageOverhead); err != nil {
+		if err := s.flow.Acquire(ctx, s.ending, messageOverhead); err != nil {
 			return err
 		}
 		s.expectResponse()
@@ -236,28 +237,28 @@ func (s *writeSession) write(ctx context.Context, req *Ydb_Topic.StreamWriteMess
 		return err
 	}
 	n := int64(op.size)
-	defer s.topic.srv.ingress.hold(ctx, n)() // until the store's queue accepts it, which bounds the writes that wait
+	defer s.topic.srv.ingress.Hold(ctx, n)() // until the store's queue accepts it, which bounds the writes that wait
 	held, err := s.topic.srv.opts.Control.holdWrite(ctx, s)
 	if err != nil {
 		return err
 	}
-	if err := s.flow.acquire(ctx, s.ending, n); err != nil {
+	if err := s.flow.Acquire(ctx, s.ending, n); err != nil {
 		return err
 	}
-	if err := s.part.inflight.acquire(ctx, s.ending, n); err != nil {
-		s.flow.free(n)
+	if err := s.part.inflight.Acquire(ctx, s.ending, n); err != nil {
+		s.flow.Free(n)
 		return err
 	}
 	if op.throttled, err = s.throttle(ctx, op); err != nil {
-		s.flow.free(n)
-		s.part.inflight.free(n)
+		s.flow.Free(n)
+		s.part.inflight.Free(n)
 		return err
 	}
 	op.throttled += held
 	s.expectResponse()
 	if err := s.topic.srv.store.Submit(ctx, op); err != nil {
-		s.flow.free(n)
-		s.part.inflight.free(n)
+		s.flow.Free(n)
+		s.part.inflight.Free(n)
 		return fmt.Errorf("queueing a write: %w", err)
 	}
 	return nil

@@ -1,4 +1,4 @@
-package topicd
+package ingress
 
 import (
 	"encoding/binary"
@@ -18,10 +18,10 @@ const (
 	flagEndHeaders    = 0x4
 )
 
-// ingressConn is a connection that parses HTTP/2 frame headers as they are read.
-type ingressConn struct {
+// meteredConn is a connection that parses HTTP/2 frame headers as they are read.
+type meteredConn struct {
 	net.Conn
-	in *ingress
+	limiter *Limiter
 
 	used, freed atomic.Int64 // bytes charged now, and bytes freed in total
 	closed      chan struct{}
@@ -41,32 +41,32 @@ type ingressConn struct {
 	calls map[uint32]*inbound // by stream
 }
 
-// ingressAddr carries the connection through gRPC to TagConn.
-type ingressAddr struct {
+// connAddr carries the connection through gRPC to TagConn.
+type connAddr struct {
 	net.Addr
-	conn *ingressConn
+	conn *meteredConn
 }
 
-func newIngressConn(c net.Conn, in *ingress) *ingressConn {
-	return &ingressConn{
-		Conn: c, in: in, closed: make(chan struct{}), skip: prefaceBytes,
+func newMeteredConn(c net.Conn, l *Limiter) *meteredConn {
+	return &meteredConn{
+		Conn: c, limiter: l, closed: make(chan struct{}), skip: prefaceBytes,
 		header: make([]byte, 0, frameHeaderBytes), calls: make(map[uint32]*inbound),
 	}
 }
 
 // RemoteAddr is the client's address.
-func (c *ingressConn) RemoteAddr() net.Addr { return ingressAddr{c.Conn.RemoteAddr(), c} }
+func (c *meteredConn) RemoteAddr() net.Addr { return connAddr{c.Conn.RemoteAddr(), c} }
 
 // Read never returns bytes past the end of a call's headers. So when gRPC reports a new call, that call's
 // headers are the last ones read.
-func (c *ingressConn) Read(p []byte) (int, error) {
+func (c *meteredConn) Read(p []byte) (int, error) {
 	if len(p) == 0 {
 		return 0, nil
 	}
 	n := copy(p, c.ahead)
 	c.ahead = c.ahead[n:]
 	if n == 0 {
-		if err := c.in.await(c); err != nil {
+		if err := c.limiter.await(c); err != nil {
 			return 0, err
 		}
 		var err error
@@ -83,7 +83,7 @@ func (c *ingressConn) Read(p []byte) (int, error) {
 }
 
 // scan parses the frames in b. It returns the position where the first header block ends, or len(b).
-func (c *ingressConn) scan(b []byte) int {
+func (c *meteredConn) scan(b []byte) int {
 	at := 0
 	for at < len(b) {
 		if c.skip > 0 {
@@ -111,7 +111,7 @@ func (c *ingressConn) scan(b []byte) int {
 }
 
 // frame starts a frame whose header is complete.
-func (c *ingressConn) frame() {
+func (c *meteredConn) frame() {
 	h := c.header
 	c.header = h[:0]
 	c.skip = int(h[0])<<16 | int(h[1])<<8 | int(h[2])
@@ -132,7 +132,7 @@ func (c *ingressConn) frame() {
 }
 
 // begin registers the call whose headers were read last.
-func (c *ingressConn) begin() *inbound {
+func (c *meteredConn) begin() *inbound {
 	call := &inbound{conn: c, stream: c.last}
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -140,14 +140,14 @@ func (c *ingressConn) begin() *inbound {
 	return call
 }
 
-func (c *ingressConn) forget(stream uint32) {
+func (c *meteredConn) forget(stream uint32) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	delete(c.calls, stream)
 }
 
 // end frees the bytes of all remaining calls.
-func (c *ingressConn) end() {
+func (c *meteredConn) end() {
 	c.mu.Lock()
 	left := make([]*inbound, 0, len(c.calls))
 	for _, one := range c.calls {
@@ -160,7 +160,7 @@ func (c *ingressConn) end() {
 }
 
 // Write fails if the client does not read for writeTimeout. gRPC writes from a single goroutine.
-func (c *ingressConn) Write(p []byte) (int, error) {
+func (c *meteredConn) Write(p []byte) (int, error) {
 	if now := time.Now(); now.Sub(c.wrote) > time.Second {
 		c.wrote = now
 		if err := c.SetWriteDeadline(now.Add(writeTimeout)); err != nil {
@@ -171,7 +171,7 @@ func (c *ingressConn) Write(p []byte) (int, error) {
 }
 
 // Close also unblocks a paused read.
-func (c *ingressConn) Close() error {
+func (c *meteredConn) Close() error {
 	c.closeOnce.Do(func() { close(c.closed) })
 	return c.Conn.Close()
 }

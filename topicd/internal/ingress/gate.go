@@ -1,13 +1,13 @@
-package topicd
+package ingress
 
 import (
 	"context"
 	"sync"
 )
 
-// gate bounds the bytes in flight. It admits a caller while fewer than max bytes are taken, so a single message
+// Gate bounds the bytes in flight. It admits a caller while fewer than max bytes are taken, so a single message
 // larger than max still passes.
-type gate struct {
+type Gate struct {
 	max int64
 
 	mu    sync.Mutex
@@ -15,9 +15,12 @@ type gate struct {
 	wait  chan struct{} // closed when there is room; nil while no call waits
 }
 
-func newGate(maxBytes int64) *gate { return &gate{max: maxBytes} }
+// NewGate returns a Gate for maxBytes.
+func NewGate(maxBytes int64) *Gate { return &Gate{max: maxBytes} }
 
-func (g *gate) acquire(ctx context.Context, stop <-chan struct{}, n int64) error {
+// Acquire takes n bytes, and waits for room if there is none. It returns context.Canceled if stop is closed
+// first, and the error of ctx if ctx ends first.
+func (g *Gate) Acquire(ctx context.Context, stop <-chan struct{}, n int64) error {
 	for {
 		g.mu.Lock()
 		if g.taken < g.max {
@@ -40,7 +43,8 @@ func (g *gate) acquire(ctx context.Context, stop <-chan struct{}, n int64) error
 	}
 }
 
-func (g *gate) free(n int64) {
+// Free returns n bytes that were taken.
+func (g *Gate) Free(n int64) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.taken -= n
@@ -50,8 +54,8 @@ func (g *gate) free(n int64) {
 	}
 }
 
-// tryAcquire is the non-blocking form of acquire.
-func (g *gate) tryAcquire(n int64) bool {
+// TryAcquire is the non-blocking form of Acquire.
+func (g *Gate) TryAcquire(n int64) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.taken >= g.max {
