@@ -16,7 +16,8 @@
 //
 // # Network clients
 //
-// Package internal/ingress bounds the memory of requests in flight.
+// Package internal/ingress bounds the memory of requests in flight. Package internal/auth checks logins and
+// tokens. In-process clients need no token.
 //
 // # Writes
 //

@@ -15,7 +15,7 @@ func TestProfileLocksUser(t *testing.T) {
 			try := func(n int, user, password string, want Ydb.StatusIds_StatusCode) {
 				t.Helper()
 				for range n {
-					pass(failedLoginInterval)
+					pass(time.Second) // An address may fail one login a second.
 					wantStatus(t, want)(ts.Login(t.Context(), &Ydb_Auth.LoginRequest{User: user, Password: password}))
 				}
 			}

@@ -138,7 +138,7 @@ func TestNodeAccess(t *testing.T) {
 		t.Errorf("a stream without a token gets %v, %v", m, c.err)
 	}
 
-	token, err := ts.tokens.issue(time.Now())
+	token, err := ts.auth.Login(t.Context(), ts.opts.User, ts.opts.Password)
 	if err != nil {
 		t.Fatal(err)
 	}

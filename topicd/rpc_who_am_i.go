@@ -11,8 +11,8 @@ import (
 func (s *Server) WhoAmI(ctx context.Context, _ *Ydb_Discovery.WhoAmIRequest) (*Ydb_Discovery.WhoAmIResponse, error) {
 	err := s.unary(ctx, "WhoAmI", func(context.Context) error { return nil })
 	user := "anonymous"
-	if s.tokens.required() {
-		user = s.tokens.user
+	if s.opts.User != "" {
+		user = s.opts.User
 	}
 	return &Ydb_Discovery.WhoAmIResponse{Operation: operation(&Ydb_Discovery.WhoAmIResult{User: user}, err)}, nil
 }

@@ -23,6 +23,7 @@ import (
 	_ "google.golang.org/grpc/encoding/gzip"
 	"google.golang.org/grpc/keepalive"
 
+	"sqsgate/topicd/internal/auth"
 	"sqsgate/topicd/internal/ingress"
 	"sqsgate/topicd/store"
 )
@@ -67,7 +68,7 @@ type Server struct {
 	tree      *tree
 	tails     tailCache
 	nodePools nodePools
-	tokens    *tokens
+	auth      *auth.Authenticator
 	grpc      *grpc.Server
 	ingress   *ingress.Limiter
 	cookie    atomic.Uint64
@@ -100,11 +101,12 @@ func openServer(opts Options) (*Server, error) {
 		return nil, err
 	}
 	m := newMetrics(opts.Registerer)
-	tokens, err := newTokens(opts.User, opts.Password)
+	authenticator, err := auth.New(auth.Options{
+		User: opts.User, Password: opts.Password, TokenLifetime: opts.TokenLifetime, Lockout: rules.cluster,
+	})
 	if err != nil {
 		return nil, err
 	}
-	tokens.lifetime = opts.TokenLifetime
 	st, err := store.Open(store.Options{
 		Dir:           opts.DataDir,
 		FS:            opts.FS,
@@ -131,14 +133,13 @@ func openServer(opts Options) (*Server, error) {
 		tree:      newTree(opts.Database),
 		tails:     tailCache{max: opts.TailBytes},
 		closed:    make(chan struct{}),
-		tokens:    tokens,
+		auth:      authenticator,
 		reclaimer: st.NewReclaimer(),
 		splits:    make(chan *partition, 64),
 		noWait:    cancelledContext(),
 	}
 	if rules.cluster {
 		srv.quotas.set(rules.quotas())
-		tokens.lockout = new(lockout)
 	}
 	if err := srv.load(); err != nil {
 		return nil, errors.Join(err, st.Close())
@@ -152,8 +153,8 @@ func openServer(opts Options) (*Server, error) {
 		grpc.MaxConcurrentStreams(uint32(opts.StreamsPerConnection)),
 		grpc.MaxHeaderListSize(maxHeaderBytes),
 		grpc.ConnectionTimeout(handshakeTimeout),
-		grpc.UnaryInterceptor(srv.tokens.unary),
-		grpc.StreamInterceptor(srv.tokens.stream),
+		grpc.UnaryInterceptor(srv.auth.Unary),
+		grpc.StreamInterceptor(srv.auth.Stream),
 		grpc.MaxRecvMsgSize(maxRecvBytes),
 		grpc.MaxSendMsgSize(1<<31-1),
 		// YDB's SDKs ping every ten seconds, with and without streams.

@@ -77,6 +77,7 @@ var layers = []layer{
 
 	{"topicd", []string{"topicd"}, "a server of its own, which shares no code with the gateway: they meet in the Topic API"},
 	{"topicd/internal/coordination", nil, "the pure state machine of a coordination node"},
+	{"topicd/internal/auth", nil, "the logins and tokens of the static user"},
 	{"topicd/internal/ingress", nil, "the limits on the bytes of requests in flight; it knows no topic"},
 	{"config", []string{"codec", "gateway/api", "internal/human", "gateway/sns"}, "settings are plain data; names and numbers come from where they are used"},
 	{"worker", []string{"codec"}, "for programs that consume queues; no server package imports it"},

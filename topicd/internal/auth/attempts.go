@@ -1,4 +1,4 @@
-package topicd
+package auth
 
 import (
 	"context"

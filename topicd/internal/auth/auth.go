@@ -1,4 +1,4 @@
-package topicd
+package auth
 
 import (
 	"cmp"
@@ -30,37 +30,51 @@ const (
 // 0.1 s, and so does testing one password against a stolen token.
 const keyIterations = 600_000
 
-// tokens issues and validates the tokens of the static user. They are JSON Web Tokens (HS256), because clients
-// read the expiry time from them. The key is derived from the password, so tokens survive a restart and become
-// invalid when the password changes.
-type tokens struct {
+// Options configures an Authenticator.
+type Options struct {
+	// User and Password are those of the static user. If User is empty, no call needs a token and every login fails.
+	User, Password string
+	// TokenLifetime is how long a token is valid, in whole seconds. Default 12 h.
+	TokenLifetime time.Duration
+	// Lockout locks the user after repeated wrong passwords, as a YDB cluster does.
+	Lockout bool
+}
+
+// Authenticator issues and validates the tokens of the static user. They are JSON Web Tokens (HS256), because
+// clients read the expiry time from them. The key is derived from the password, so tokens survive a restart and
+// become invalid when the password changes. It is safe for concurrent use.
+type Authenticator struct {
 	user, password string
 	key            []byte
 	attempts       attempts
-	lockout        *lockout // nil without a profile
+	lockout        *lockout // nil without Options.Lockout
 	now            func() time.Time
 	lifetime       time.Duration // 0 means defaultTokenLifetime
 }
 
-func newTokens(user, password string) (*tokens, error) {
-	t := &tokens{user: user, password: password, now: time.Now}
-	if !t.required() {
-		return t, nil
+// New returns an Authenticator. If there is a user, it derives the token key, which takes at least 0.1 s.
+func New(opts Options) (*Authenticator, error) {
+	a := &Authenticator{user: opts.User, password: opts.Password, lifetime: opts.TokenLifetime, now: time.Now}
+	if opts.Lockout {
+		a.lockout = new(lockout)
+	}
+	if !a.required() {
+		return a, nil
 	}
 	var err error
-	if t.key, err = pbkdf2.Key(sha256.New, password, []byte("topicd token\x00"+user), keyIterations, sha256.Size); err != nil {
+	if a.key, err = pbkdf2.Key(sha256.New, a.password, []byte("topicd token\x00"+a.user), keyIterations, sha256.Size); err != nil {
 		return nil, fmt.Errorf("deriving the token key: %w", err)
 	}
-	return t, nil
+	return a, nil
 }
 
 // required reports whether calls need a token.
-func (t *tokens) required() bool { return t.user != "" }
+func (a *Authenticator) required() bool { return a.user != "" }
 
-func (t *tokens) correct(user, password string) bool {
-	u := subtle.ConstantTimeCompare([]byte(user), []byte(t.user))
-	p := subtle.ConstantTimeCompare([]byte(password), []byte(t.password))
-	return t.required() && u&p == 1
+func (a *Authenticator) correct(user, password string) bool {
+	u := subtle.ConstantTimeCompare([]byte(user), []byte(a.user))
+	p := subtle.ConstantTimeCompare([]byte(password), []byte(a.password))
+	return a.required() && u&p == 1
 }
 
 type claims struct {
@@ -73,30 +87,30 @@ var tokenEncoding = base64.RawURLEncoding //nolint:gochecknoglobals // an immuta
 
 const tokenHeader = `{"alg":"HS256","typ":"JWT"}`
 
-func (t *tokens) issue(now time.Time) (string, error) {
-	body, err := json.Marshal(claims{Subject: t.user, IssuedAt: now.Unix(), Expires: now.Add(cmp.Or(t.lifetime, defaultTokenLifetime)).Unix()})
+func (a *Authenticator) issue(now time.Time) (string, error) {
+	body, err := json.Marshal(claims{Subject: a.user, IssuedAt: now.Unix(), Expires: now.Add(cmp.Or(a.lifetime, defaultTokenLifetime)).Unix()})
 	if err != nil {
 		return "", err
 	}
 	signed := tokenEncoding.EncodeToString([]byte(tokenHeader)) + "." + tokenEncoding.EncodeToString(body)
-	return signed + "." + tokenEncoding.EncodeToString(t.sign(signed)), nil
+	return signed + "." + tokenEncoding.EncodeToString(a.sign(signed)), nil
 }
 
-func (t *tokens) sign(text string) []byte {
-	mac := hmac.New(sha256.New, t.key)
+func (a *Authenticator) sign(text string) []byte {
+	mac := hmac.New(sha256.New, a.key)
 	_, _ = mac.Write([]byte(text)) // writing to a hash never fails
 	return mac.Sum(nil)
 }
 
 // valid returns the expiry time of a token and whether the token is valid now.
-func (t *tokens) valid(token string, now time.Time) (until time.Time, ok bool) {
+func (a *Authenticator) valid(token string, now time.Time) (until time.Time, ok bool) {
 	token = strings.TrimPrefix(token, "Bearer ") // as an OAuth 2.0 client sends it
 	dot := strings.LastIndexByte(token, '.')
 	if dot < 0 {
 		return time.Time{}, false
 	}
 	signature, err := tokenEncoding.DecodeString(token[dot+1:])
-	if err != nil || !hmac.Equal(signature, t.sign(token[:dot])) {
+	if err != nil || !hmac.Equal(signature, a.sign(token[:dot])) {
 		return time.Time{}, false
 	}
 	_, part, ok := strings.Cut(token[:dot], ".")
@@ -118,10 +132,10 @@ func (t *tokens) valid(token string, now time.Time) (until time.Time, ok bool) {
 var errNoToken = status.Error(codes.Unauthenticated, "Access denied: no valid token")
 
 // check rejects a network call without a valid token. Otherwise it returns the token's expiry time.
-func (t *tokens) check(ctx context.Context) (until time.Time, err error) {
+func (a *Authenticator) check(ctx context.Context) (until time.Time, err error) {
 	if md, ok := metadata.FromIncomingContext(ctx); ok {
 		for _, token := range md.Get(ticketHeader) {
-			if until, ok := t.valid(token, t.now()); ok {
+			if until, ok := a.valid(token, a.now()); ok {
 				return until, nil
 			}
 		}
@@ -129,35 +143,38 @@ func (t *tokens) check(ctx context.Context) (until time.Time, err error) {
 	return time.Time{}, errNoToken
 }
 
-func (t *tokens) unary(ctx context.Context, req any, info *grpc.UnaryServerInfo, next grpc.UnaryHandler) (any, error) {
-	if t.required() && info.FullMethod != loginMethod {
-		if _, err := t.check(ctx); err != nil {
+// Unary is a grpc.UnaryServerInterceptor. It rejects every call without a valid token, except Login.
+func (a *Authenticator) Unary(ctx context.Context, req any, info *grpc.UnaryServerInfo, next grpc.UnaryHandler) (any, error) {
+	if a.required() && info.FullMethod != loginMethod {
+		if _, err := a.check(ctx); err != nil {
 			return nil, err
 		}
 	}
 	return next(ctx, req)
 }
 
-func (t *tokens) stream(srv any, stream grpc.ServerStream, info *grpc.StreamServerInfo, next grpc.StreamHandler) error {
-	if !t.required() {
+// Stream is a grpc.StreamServerInterceptor. It rejects a stream without a valid token, and the messages of a
+// topic session whose token has expired.
+func (a *Authenticator) Stream(srv any, stream grpc.ServerStream, info *grpc.StreamServerInfo, next grpc.StreamHandler) error {
+	if !a.required() {
 		return next(srv, stream)
 	}
-	until, err := t.check(stream.Context())
+	until, err := a.check(stream.Context())
 	if err != nil {
 		return err
 	}
 	if !strings.HasPrefix(info.FullMethod, "/Ydb.Topic.") { // only topic sessions can update their token
 		return next(srv, stream)
 	}
-	return next(srv, &tokenStream{ServerStream: stream, tokens: t, until: until})
+	return next(srv, &tokenStream{ServerStream: stream, auth: a, until: until})
 }
 
 // tokenStream is a stream that rejects client messages after its token has expired, unless the client has
 // updated the token.
 type tokenStream struct {
 	grpc.ServerStream
-	tokens *tokens
-	until  time.Time
+	auth  *Authenticator
+	until time.Time
 }
 
 // RecvMsg checks the token for every message received.
@@ -166,13 +183,13 @@ func (s *tokenStream) RecvMsg(m any) error {
 		return err
 	}
 	if token, ok := newToken(m); ok {
-		until, valid := s.tokens.valid(token, s.tokens.now())
+		until, valid := s.auth.valid(token, s.auth.now())
 		if !valid {
 			return errNoToken
 		}
 		s.until = until
 	}
-	if !s.tokens.now().Before(s.until) {
+	if !s.auth.now().Before(s.until) {
 		return status.Error(codes.Unauthenticated, "Access denied: the token of the stream has expired")
 	}
 	return nil
