@@ -27,7 +27,7 @@ type writeLoad struct {
 
 type producerLoad struct {
 	hash  [md5.Size]byte
-	bytes window
+	bytes estimatedSum
 	last  time.Time
 }
 
@@ -50,7 +50,7 @@ func (l *writeLoad) add(now time.Time, cfg *topicConfig, producer string, n int6
 			l.forget(now.Add(-span))
 		}
 		if len(l.producers) < maxLoadProducers {
-			p = &producerLoad{hash: md5.Sum([]byte(producer)), bytes: window{span: span}}
+			p = &producerLoad{hash: md5.Sum([]byte(producer)), bytes: estimatedSum{span: span}}
 			l.producers[producer] = p
 		}
 	}

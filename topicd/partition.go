@@ -45,9 +45,9 @@ type partition struct {
 	dropped   int64      // bytes of data before start
 	firstMs   int64      // write time of the message at start; 0 = not known
 	knownBlob store.Mark // start of a recently used blob, which shortens the search for later ones
-	written   windows
+	written   periodSums
 	tail      tail
-	readBytes map[string]*windows       // by consumer
+	readBytes map[string]*periodSums    // by consumer
 	readQuota map[string]*readQuota     // by consumer, "" for all readers without one; used only if the profile limits reads
 	commits   map[string]int64          // by consumer
 	readers   map[string]*partSession   // the owners, by consumer
@@ -67,9 +67,9 @@ type producerOwner struct {
 func newPartition(t *topic, c *partitionConfig) *partition {
 	p := &partition{
 		topic: t, id: c.ID, sealed: !c.Active, inflight: ingress.NewGate(partitionInflightBytes),
-		written: newWindows(),
+		written: newPeriodSums(),
 		owners:  make(map[string]*producerOwner),
-		commits: make(map[string]int64), readBytes: make(map[string]*windows), readQuota: make(map[string]*readQuota),
+		commits: make(map[string]int64), readBytes: make(map[string]*periodSums), readQuota: make(map[string]*readQuota),
 		readers: make(map[string]*partSession),
 		direct:  make(map[*partSession]struct{}),
 		waiting: make(map[*partSession]struct{}),
@@ -167,7 +167,7 @@ func (p *partition) countRead(consumer string, n int64) {
 	defer p.mu.Unlock()
 	w := p.readBytes[consumer]
 	if w == nil {
-		fresh := newWindows()
+		fresh := newPeriodSums()
 		w = &fresh
 		p.readBytes[consumer] = w
 	}

@@ -5,9 +5,9 @@ import (
 	"time"
 )
 
-func TestWindow(t *testing.T) {
+func TestEstimatedSum(t *testing.T) {
 	at := time.Unix(1_000_000, 0)
-	w := window{span: time.Minute}
+	sum := estimatedSum{span: time.Minute}
 	steps := []struct {
 		after time.Duration
 		add   int64
@@ -23,8 +23,8 @@ func TestWindow(t *testing.T) {
 	}
 	for i, s := range steps {
 		at = at.Add(s.after)
-		w.add(at, s.add)
-		if got := w.sum(at); got != s.want {
+		sum.add(at, s.add)
+		if got := sum.sum(at); got != s.want {
 			t.Errorf("step %d: %d, want %d", i, got, s.want)
 		}
 	}
