@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"time"
 
+	"sqsgate/gateway/catalog/internal/appender"
 	"sqsgate/internal/repeats"
 )
 
@@ -116,7 +117,7 @@ func (c *Catalog) settle(ctx context.Context) error {
 			return nil
 		case recorded == nil:
 			// A full database must not prevent the start: DeleteQueue is how it regains space.
-			if err = c.recordFirst(ctx); errors.Is(err, errBlocked) {
+			if err = c.recordFirst(ctx); errors.Is(err, appender.ErrBlocked) {
 				return nil
 			}
 		case from != nil && *from == *recorded:
@@ -169,13 +170,13 @@ func (c *Catalog) recordChange(ctx context.Context, recorded Deployment) error {
 }
 
 // writeSettings appends the record and waits for it. While the database accepts no writes it
-// returns errBlocked for this gateway's first settings, whose record stays queued.
+// returns appender.ErrBlocked for this gateway's first settings, whose record stays queued.
 func (c *Catalog) writeSettings(ctx context.Context, r record) error {
 	data, err := c.encode(&r)
 	if err != nil {
 		return err
 	}
-	seq, result, err := c.appender.add(data)
+	seq, result, err := c.enqueue(data)
 	if err != nil {
 		return err
 	}
@@ -190,7 +191,7 @@ func (c *Catalog) writeSettings(ctx context.Context, r record) error {
 			}
 			return nil
 		case <-ctx.Done():
-			c.appender.abandon(seq)
+			c.appender.Abandon(seq)
 			return unavailable(ctx.Err())
 		case <-check.C:
 		}

@@ -14,6 +14,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"sqsgate/gateway/catalog/internal/appender"
 	"sqsgate/internal/repeats"
 	snsentry "sqsgate/internal/sns/entry"
 	"sqsgate/internal/ydb"
@@ -31,7 +32,7 @@ type Catalog struct {
 	server   server
 	log      string // absolute path of the log's topic
 	producer string
-	appender *appender
+	appender *appender.Appender[outcome]
 	logger   *slog.Logger
 	metrics  *metrics
 	keys     keyLock
@@ -82,7 +83,7 @@ func New(o Options) (*Catalog, error) {
 	c := &Catalog{
 		opts: o, names: n, log: log, producer: producer,
 		server:   newServer(o, n.root),
-		appender: newAppender(o.Topics, log, producer, o.Logger),
+		appender: appender.New[outcome](appender.Options{Topics: o.Topics, Topic: log, Producer: producer, Logger: o.Logger}),
 		logger:   o.Logger, metrics: m,
 		logEnd:   sharedEnd{turn: make(chan struct{}, 1)},
 		keys:     keyLock{held: map[string]*keyHolder{}},
@@ -107,7 +108,7 @@ func (c *Catalog) Run(ctx context.Context) error {
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return c.admit(ctx) })
 	g.Go(func() error { c.tail(ctx); return nil })
-	g.Go(func() error { c.appender.run(ctx); return nil })
+	g.Go(func() error { c.appender.Run(ctx); return nil })
 	g.Go(func() error { c.refresh(ctx); return nil })
 	g.Go(func() error { c.snapshots(ctx); return nil })
 	g.Go(func() error { c.probeWrites(ctx); return nil })
@@ -302,7 +303,7 @@ func (c *Catalog) write(ctx context.Context, r record) (outcome, error) {
 }
 
 func (c *Catalog) writeEncoded(ctx context.Context, data []byte) (outcome, error) {
-	seq, result, err := c.appender.add(data)
+	seq, result, err := c.enqueue(data)
 	if err != nil {
 		return outcome{}, err
 	}
@@ -317,7 +318,7 @@ func (c *Catalog) writeEncoded(ctx context.Context, data []byte) (outcome, error
 			err = ctx.Err()
 		}
 		if err != nil {
-			c.appender.abandon(seq)
+			c.appender.Abandon(seq)
 			return outcome{}, unavailable(err)
 		}
 	}

@@ -29,7 +29,7 @@
 //
 //   - the settings check;
 //   - the tail, which is the only writer of the state, and starts a watcher of its own progress;
-//   - the appender, which owns the write session;
+//   - the appender, which owns the write session (package internal/appender);
 //   - the periodic scan;
 //   - the snapshot writer;
 //   - the write probe;

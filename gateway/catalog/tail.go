@@ -233,7 +233,7 @@ func (c *Catalog) applyRecord(l *logged) {
 	c.publish(changes)
 	c.noteFreed(&l.record, &o)
 	if l.producer == c.producer {
-		c.appender.complete(l.seqNo, o)
+		c.appender.Complete(l.seqNo, o)
 	}
 	if due {
 		c.requestSnapshot()

@@ -2,59 +2,29 @@ package catalog
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"time"
-
-	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 
 	"sqsgate/internal/retry"
 	snsentry "sqsgate/internal/sns/entry"
-	"sqsgate/internal/ydb"
 )
 
 // A database that is over its storage quota holds every write and then rejects it with OVERLOADED,
 // while reads and schema operations still work. The catalog notices this from its own log.
 const (
-	// rejectedAfter is how long records may be rejected with OVERLOADED before the log counts as blocked.
-	rejectedAfter = 2 * time.Second
-	// heldAfter is the same for records that get no response. It exceeds the time that a request
-	// of maxRequestBytes waits for the smallest write quota.
-	heldAfter = 12 * time.Second
 	// probeInterval is the minimum time between two probes.
 	probeInterval = 2 * time.Second
 	// blockedCheck is how often a call that waits for its record checks the log.
 	blockedCheck = 250 * time.Millisecond
 )
 
-var errBlocked = errors.New("the database does not accept writes; it may be over its storage quota")
-
 // Writable returns an error while the log does not accept records. The catalog learns this from its
 // own records and from probes; see Options.RequestsFailed.
-func (c *Catalog) Writable() error { return c.appender.blocked() }
+func (c *Catalog) Writable() error { return c.appender.Blocked() }
 
-// blocked returns an error if no record has been acknowledged for too long.
-func (a *appender) blocked() error {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if a.waitingSince.IsZero() {
-		return nil
-	}
-	switch waited := time.Since(a.waitingSince); {
-	case waited >= rejectedAfter && ydb.Is(a.failure, Ydb.StatusIds_OVERLOADED):
-		return fmt.Errorf("%w: %w", errBlocked, a.failure)
-	case waited >= heldAfter:
-		return fmt.Errorf("%w: no write to %s was acknowledged for %v", errBlocked, a.topic, heldAfter)
-	}
-	return nil
-}
-
-// needsProbe reports whether only a probe can tell if the log accepts records: none is waiting, and
-// either the last one was abandoned or there is another suspicion.
-func (a *appender) needsProbe(suspected bool) bool {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return len(a.unacked) == 0 && (suspected || !a.waitingSince.IsZero())
+// enqueue passes a record to the appender. It returns ErrUnavailable if too many records are pending.
+func (c *Catalog) enqueue(data []byte) (seq int64, result <-chan outcome, err error) {
+	seq, result, err = c.appender.Add(data)
+	return seq, result, asUnavailable(err)
 }
 
 // probeWrites queues a record without effect whenever there is a sign that writes fail. An idle,
@@ -66,11 +36,11 @@ func (c *Catalog) probeWrites(ctx context.Context) {
 		return
 	}
 	for retry.Wait(ctx, probeInterval, nil) {
-		if !c.appender.needsProbe(c.opts.RequestsFailed != nil && c.opts.RequestsFailed()) {
+		if !c.appender.NeedsProbe(c.opts.RequestsFailed != nil && c.opts.RequestsFailed()) {
 			continue
 		}
-		if seq, _, err := c.appender.add(probe); err == nil {
-			c.appender.complete(seq, outcome{}) // nothing waits for it, but it stays queued
+		if seq, _, err := c.enqueue(probe); err == nil {
+			c.appender.Complete(seq, outcome{}) // nothing waits for it, but it stays queued
 		}
 	}
 }
@@ -89,7 +59,7 @@ func (c *Catalog) recordDeletion(ctx context.Context, e entry) (o outcome, recor
 		return o, err == nil, err
 	}
 	// With a full backlog seq and result are zero, and only the direct drop is left.
-	seq, result, err := c.appender.add(data)
+	seq, result, err := c.enqueue(data)
 	if err != nil && c.Writable() == nil {
 		return outcome{}, false, err
 	}
@@ -100,7 +70,7 @@ func (c *Catalog) recordDeletion(ctx context.Context, e entry) (o outcome, recor
 		case o := <-result:
 			return o, true, nil
 		case <-ctx.Done():
-			c.appender.abandon(seq)
+			c.appender.Abandon(seq)
 			return outcome{}, false, unavailable(ctx.Err())
 		case <-check.C:
 		}
@@ -111,7 +81,7 @@ func (c *Catalog) recordDeletion(ctx context.Context, e entry) (o outcome, recor
 			return o, true, nil
 		default:
 		}
-		c.appender.abandon(seq)
+		c.appender.Abandon(seq)
 		return outcome{}, false, err
 	}
 	return outcome{}, false, nil

@@ -1,4 +1,4 @@
-package catalog
+package appender
 
 import (
 	"context"
@@ -15,6 +15,7 @@ import (
 
 	"sqsgate/codec"
 	"sqsgate/internal/repeats"
+	"sqsgate/internal/retry"
 	"sqsgate/internal/ydb"
 )
 
@@ -30,17 +31,31 @@ const (
 	maxQuotaWait = 10 * time.Second
 )
 
-var errBacklog = errors.New("too many catalog records are pending")
+// ErrBacklog means that too many records, or too many bytes, are waiting.
+var ErrBacklog = errors.New("too many catalog records are pending")
 
-// appender owns the write session of the log. Its producer ID is new in every process and its
+// Options configures an Appender. All fields are required.
+type Options struct {
+	// Topics is the client of the topic server.
+	Topics Ydb_Topic_V1.TopicServiceClient
+	// Topic is the path of the log. The records go to its partition 0.
+	Topic string
+	// Producer is the producer ID. It must not have written to the log before.
+	Producer string
+	// Logger receives the failures of sessions.
+	Logger *slog.Logger
+}
+
+// Appender owns the write session of the log. Its producer ID is new in every process and its
 // sequence numbers are consecutive, so unacknowledged records can be resent after a session
-// fails: the server skips duplicates.
-type appender struct {
+// fails: the server skips duplicates. O is the outcome of a record, which Complete passes to the
+// caller of Add.
+type Appender[O any] struct {
 	topics      Ydb_Topic_V1.TopicServiceClient
 	topic       string
 	producer    string
-	drained     time.Time // when the slowest quota has caught up with what was written; owned by run
-	slowOpening bool      // the last opening timed out; owned by run
+	drained     time.Time // when the slowest quota has caught up with what was written; owned by Run
+	slowOpening bool      // the last opening timed out; owned by Run
 	logger      *slog.Logger
 	wake        chan struct{}
 
@@ -48,7 +63,7 @@ type appender struct {
 	next    int64
 	unacked []pendingRecord // not yet acknowledged, by seqno
 	bytes   int
-	waiters map[int64]chan outcome
+	waiters map[int64]chan O
 	// waitingSince is when the wait for the next acknowledgement began, zero if none is due. It
 	// outlasts the records' callers. failure is why a session has ended since the last one.
 	waitingSince time.Time
@@ -61,20 +76,21 @@ type pendingRecord struct {
 	at   time.Time
 }
 
-func newAppender(topics Ydb_Topic_V1.TopicServiceClient, topic, producer string, logger *slog.Logger) *appender {
-	return &appender{
-		topics: topics, topic: topic, producer: producer, logger: logger,
-		wake: make(chan struct{}, 1), next: 1, waiters: map[int64]chan outcome{},
+// New returns an Appender. It queues records immediately, and writes them while Run runs.
+func New[O any](opts Options) *Appender[O] {
+	return &Appender[O]{
+		topics: opts.Topics, topic: opts.Topic, producer: opts.Producer, logger: opts.Logger,
+		wake: make(chan struct{}, 1), next: 1, waiters: map[int64]chan O{},
 	}
 }
 
-// add queues a record. It returns its sequence number and the channel that receives its outcome.
-// The caller must call abandon if it stops waiting.
-func (a *appender) add(data []byte) (int64, <-chan outcome, error) {
+// Add queues a record. It returns its sequence number and the channel that receives its outcome.
+// The caller must call Abandon if it stops waiting. The only error is ErrBacklog.
+func (a *Appender[O]) Add(data []byte) (int64, <-chan O, error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if len(a.waiters) >= maxPending || len(a.unacked) >= maxPending || a.bytes+len(data) > maxPendingBytes {
-		return 0, nil, unavailable(errBacklog)
+		return 0, nil, ErrBacklog
 	}
 	if a.waitingSince.IsZero() {
 		a.waitingSince = time.Now()
@@ -83,7 +99,7 @@ func (a *appender) add(data []byte) (int64, <-chan outcome, error) {
 	a.next++
 	a.unacked = append(a.unacked, pendingRecord{seq: seq, data: data, at: time.Now()})
 	a.bytes += len(data)
-	result := make(chan outcome, 1)
+	result := make(chan O, 1)
 	a.waiters[seq] = result
 	select {
 	case a.wake <- struct{}{}:
@@ -92,8 +108,8 @@ func (a *appender) add(data []byte) (int64, <-chan outcome, error) {
 	return seq, result, nil
 }
 
-// complete passes the outcome to the caller that wrote the record with this sequence number.
-func (a *appender) complete(seq int64, o outcome) {
+// Complete passes the outcome to the caller that wrote the record with this sequence number.
+func (a *Appender[O]) Complete(seq int64, o O) {
 	a.mu.Lock()
 	result := a.waiters[seq]
 	delete(a.waiters, seq)
@@ -103,9 +119,9 @@ func (a *appender) complete(seq int64, o outcome) {
 	}
 }
 
-// abandon ends the wait for a record and removes it from the queue, so that it cannot take effect
+// Abandon ends the wait for a record and removes it from the queue, so that it cannot take effect
 // minutes after its caller gave up. A record that is already in flight may still be written.
-func (a *appender) abandon(seq int64) {
+func (a *Appender[O]) Abandon(seq int64) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	delete(a.waiters, seq)
@@ -119,10 +135,11 @@ func (a *appender) abandon(seq int64) {
 	}
 }
 
-// run writes until ctx ends. It opens a session only when there is something to
+// Run writes until ctx ends. It opens a session only when there is something to
 // write.
-func (a *appender) run(ctx context.Context) {
+func (a *Appender[O]) Run(ctx context.Context) {
 	var line repeats.Line
+	backoff := retry.Backoff{First: 20 * time.Millisecond, Last: time.Second}
 	for failures := 0; ; failures++ {
 		if !a.await(ctx) {
 			return
@@ -142,14 +159,14 @@ func (a *appender) run(ctx context.Context) {
 			a.logger.LogAttrs(ctx, slog.LevelWarn, "catalog write session failed; reconnecting",
 				slog.String("topic", a.topic), slog.Any("error", err))
 		}
-		if !backoff(ctx, failures) {
+		if !backoff.Wait(ctx, failures) {
 			return
 		}
 	}
 }
 
 // await waits for a record to write. It returns false if ctx ends first.
-func (a *appender) await(ctx context.Context) bool {
+func (a *Appender[O]) await(ctx context.Context) bool {
 	for {
 		if len(a.batch()) > 0 {
 			return true
@@ -163,7 +180,7 @@ func (a *appender) await(ctx context.Context) bool {
 }
 
 // batch returns the records of the next request.
-func (a *appender) batch() []pendingRecord {
+func (a *Appender[O]) batch() []pendingRecord {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	size := 0
@@ -177,7 +194,7 @@ func (a *appender) batch() []pendingRecord {
 }
 
 // acknowledged drops the records up to seq: they are in the log.
-func (a *appender) acknowledged(seq int64) {
+func (a *Appender[O]) acknowledged(seq int64) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	n := 0
@@ -200,7 +217,7 @@ func (a *appender) acknowledged(seq int64) {
 
 // session writes to one stream until it fails. One request is in flight at a time, and records
 // queued in the meantime form the next request.
-func (a *appender) session(ctx context.Context) (progress bool, err error) {
+func (a *Appender[O]) session(ctx context.Context) (progress bool, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	stream, last, err := ydb.OpenWriterWithin(ctx, a.openTimeout(), a.topics, a.topic, 0, a.producer)
@@ -242,7 +259,7 @@ func (a *appender) session(ctx context.Context) (progress bool, err error) {
 
 // openTimeout returns how long the opening of a session may take. It waits behind the writes of all
 // gateways, so it gets twice the time after a timeout.
-func (a *appender) openTimeout() time.Duration {
+func (a *Appender[O]) openTimeout() time.Duration {
 	if a.slowOpening {
 		return 2 * ydb.ResponseTimeout
 	}
@@ -250,7 +267,7 @@ func (a *appender) openTimeout() time.Duration {
 }
 
 // ackTimeout counts a batch as written and returns how long its acknowledgement may take.
-func (a *appender) ackTimeout(batch []pendingRecord) time.Duration {
+func (a *Appender[O]) ackTimeout(batch []pendingRecord) time.Duration {
 	wait := max(0, time.Until(a.drained))
 	for i := range batch {
 		wait += time.Duration(len(batch[i].data)) * time.Second / slowestQuota

@@ -1,4 +1,4 @@
-package catalog
+package appender
 
 import (
 	"bytes"
@@ -17,8 +17,8 @@ import (
 	"sqsgate/topicd"
 )
 
-func newTestAppender() *appender {
-	return newAppender(nil, "/local/sqsgate/catalog", "p", slog.New(slog.DiscardHandler))
+func newTestAppender() *Appender[string] {
+	return New[string](Options{Topic: "/local/sqsgate/catalog", Producer: "p", Logger: slog.New(slog.DiscardHandler)})
 }
 
 func seqs(batch []pendingRecord) []int64 {
@@ -32,12 +32,12 @@ func seqs(batch []pendingRecord) []int64 {
 func TestAppenderForget(t *testing.T) {
 	a := newTestAppender()
 	for range 4 {
-		if _, _, err := a.add([]byte("record")); err != nil {
+		if _, _, err := a.Add([]byte("record")); err != nil {
 			t.Fatal(err)
 		}
 	}
 	underway := a.batch()
-	a.abandon(2)
+	a.Abandon(2)
 	if got := seqs(a.batch()); len(got) != 3 || got[0] != 1 || got[1] != 3 || got[2] != 4 {
 		t.Errorf("left to write: %v", got)
 	}
@@ -56,7 +56,7 @@ func TestAppenderForget(t *testing.T) {
 
 func TestAppenderSettle(t *testing.T) {
 	a := newTestAppender()
-	seq, response, err := a.add([]byte("record"))
+	seq, response, err := a.Add([]byte("record"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -66,35 +66,35 @@ func TestAppenderSettle(t *testing.T) {
 		t.Fatalf("answered %v before the record came back", o)
 	default:
 	}
-	a.complete(seq, outcome{verdict: exists})
-	a.complete(seq, outcome{verdict: applied}) // nobody waits any more
-	if o := <-response; o.verdict != exists {
-		t.Errorf("verdict %d", o.verdict)
+	a.Complete(seq, "first")
+	a.Complete(seq, "second") // nobody waits any more
+	if o := <-response; o != "first" {
+		t.Errorf("outcome %q", o)
 	}
 }
 
 func TestAppenderIsBounded(t *testing.T) {
 	a := newTestAppender()
 	for range maxPending {
-		if _, _, err := a.add([]byte("r")); err != nil {
+		if _, _, err := a.Add([]byte("r")); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if _, _, err := a.add([]byte("r")); !errors.Is(err, ErrUnavailable) {
+	if _, _, err := a.Add([]byte("r")); !errors.Is(err, ErrBacklog) {
 		t.Errorf("one record too many: %v", err)
 	}
 
 	a = newTestAppender()
 	large := bytes.Repeat([]byte("r"), maxRequestBytes/2+1)
 	for range 3 {
-		if _, _, err := a.add(large); err != nil {
+		if _, _, err := a.Add(large); err != nil {
 			t.Fatal(err)
 		}
 	}
 	if got := seqs(a.batch()); len(got) != 1 {
 		t.Errorf("one request holds %v", got)
 	}
-	if _, _, err := a.add(make([]byte, maxPendingBytes)); !errors.Is(err, ErrUnavailable) {
+	if _, _, err := a.Add(make([]byte, maxPendingBytes)); !errors.Is(err, ErrBacklog) {
 		t.Errorf("bytes beyond the limit: %v", err)
 	}
 }
@@ -105,7 +105,7 @@ func TestAppenderWaitsForTheQuota(t *testing.T) {
 		server := testserver.Start(t, topicd.Options{EnforceQuota: true})
 		var log strings.Builder
 		topics := server.Conn.Topics()
-		a := newAppender(topics, "/local/log", "p", slog.New(slog.NewTextHandler(&log, nil)))
+		a := New[string](Options{Topics: topics, Topic: "/local/log", Producer: "p", Logger: slog.New(slog.NewTextHandler(&log, nil))})
 		const speed, records = 128 << 10, 20
 		created, err := topics.CreateTopic(t.Context(), &Ydb_Topic.CreateTopicRequest{
 			Path: a.topic, PartitionWriteSpeedBytesPerSecond: speed, PartitionWriteBurstBytes: speed,
@@ -114,7 +114,7 @@ func TestAppenderWaitsForTheQuota(t *testing.T) {
 			t.Fatal(err)
 		}
 		for range records {
-			if _, _, err := a.add(make([]byte, 300<<10)); err != nil {
+			if _, _, err := a.Add(make([]byte, 300<<10)); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -122,7 +122,7 @@ func TestAppenderWaitsForTheQuota(t *testing.T) {
 		done := make(chan struct{})
 		go func() {
 			defer close(done)
-			a.run(ctx)
+			a.Run(ctx)
 		}()
 		<-time.After(records * 300 << 10 / speed * time.Second)
 		synctest.Wait()
@@ -142,18 +142,18 @@ func TestAppenderOpensBehindTheQuota(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		server := testserver.Start(t, topicd.Options{})
 		topics := server.Conn.Topics()
-		a := newAppender(topics, "/local/log", "p", slog.New(slog.DiscardHandler))
+		a := New[string](Options{Topics: topics, Topic: "/local/log", Producer: "p", Logger: slog.New(slog.DiscardHandler)})
 		created, err := topics.CreateTopic(t.Context(), &Ydb_Topic.CreateTopicRequest{Path: a.topic})
 		if err := ydb.Operation(created.GetOperation(), err, nil); err != nil {
 			t.Fatal(err)
 		}
 		server.Control.Delay("StreamWrite", 100, 7*time.Second)
-		if _, _, err := a.add([]byte("record")); err != nil {
+		if _, _, err := a.Add([]byte("record")); err != nil {
 			t.Fatal(err)
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), 13*time.Second)
 		defer cancel()
-		a.run(ctx)
+		a.Run(ctx)
 		if left := len(a.batch()); left > 0 {
 			t.Errorf("%d records are not written", left)
 		}
