@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"sqsgate/gateway/catalog/internal/appender"
+	"sqsgate/gateway/catalog/internal/scheme"
 	"sqsgate/internal/repeats"
 )
 
@@ -82,7 +83,7 @@ func (c *Catalog) admit(ctx context.Context) error {
 		if ctx.Err() == nil && line.ShouldLog(err) {
 			c.logger.LogAttrs(ctx, slog.LevelWarn, "cannot check the settings against the catalog; retrying", slog.Any("error", err))
 		}
-		if !backoff(ctx, failures) {
+		if !scheme.Backoff(ctx, failures) {
 			return nil
 		}
 	}

@@ -15,6 +15,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"sqsgate/gateway/catalog/internal/appender"
+	"sqsgate/gateway/catalog/internal/keylock"
+	"sqsgate/gateway/catalog/internal/scheme"
 	"sqsgate/internal/repeats"
 	snsentry "sqsgate/internal/sns/entry"
 	"sqsgate/internal/ydb"
@@ -29,13 +31,15 @@ const (
 type Catalog struct {
 	opts     Options
 	names    names
-	server   server
+	server   *scheme.Client
 	log      string // absolute path of the log's topic
 	producer string
 	appender *appender.Appender[outcome]
 	logger   *slog.Logger
 	metrics  *metrics
-	keys     keyLock
+	// keys has a lock for each queue name. It only avoids duplicate work: concurrent lookups of an
+	// unknown name call the server once. The log resolves conflicts between gateways.
+	keys     *keylock.Mutex
 	logEnd   sharedEnd
 	caughtUp chan struct{} // closed when the log has been read to its end once and the settings match
 	readOnly bool          // the log belongs to another deployment
@@ -82,11 +86,11 @@ func New(o Options) (*Catalog, error) {
 	producer := "catalog/" + strconv.FormatUint(rand.Uint64(), 36) + strconv.FormatUint(rand.Uint64(), 36)
 	c := &Catalog{
 		opts: o, names: n, log: log, producer: producer,
-		server:   newServer(o, n.root),
+		server:   scheme.New(scheme.Options{Topics: o.Topics, Scheme: o.Scheme, Tables: o.Tables, Database: o.Database, Root: n.root}),
 		appender: appender.New[outcome](appender.Options{Topics: o.Topics, Topic: log, Producer: producer, Logger: o.Logger}),
 		logger:   o.Logger, metrics: m,
 		logEnd:   sharedEnd{turn: make(chan struct{}, 1)},
-		keys:     keyLock{held: map[string]*keyHolder{}},
+		keys:     keylock.New(),
 		caughtUp: make(chan struct{}), trySnap: make(chan struct{}, 1), behind: make(chan struct{}, 1),
 		state: newState(n), down: errStarting, dropsRead: map[string]time.Time{},
 		hidden: map[string]string{}, missing: map[string]*missing{}, unchecked: map[string]unchecked{},
@@ -160,7 +164,7 @@ func (c *Catalog) get(ctx context.Context, name string) (entry, error) {
 	if err := c.sharedCatchUp(ctx); err != nil {
 		return entry{}, fmt.Errorf("getting queue %s: %w", name, err)
 	}
-	unlock, err := c.keys.lock(ctx, name)
+	unlock, err := c.keys.Lock(ctx, name)
 	if err != nil {
 		return entry{}, unavailable(err)
 	}
@@ -243,7 +247,7 @@ func (c *Catalog) Codecs(ctx context.Context, name string) ([]int32, error) {
 	if err != nil {
 		return nil, err
 	}
-	t, err := c.server.describe(ctx, e.Topic)
+	t, err := c.server.Describe(ctx, e.Topic)
 	return t.GetSupportedCodecs().GetCodecs(), err
 }
 

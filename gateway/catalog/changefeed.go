@@ -3,13 +3,8 @@ package catalog
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"maps"
-	"path"
 	"slices"
-
-	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Scheme"
-	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Table"
 
 	"sqsgate/internal/ydb"
 )
@@ -17,54 +12,6 @@ import (
 // tablesPerScan bounds how many tables one scan describes. A listing does not show changefeeds,
 // so each table costs a call.
 const tablesPerScan = 100
-
-// isChangefeed reports whether the topic belongs to a table. It is false if the gateway may not
-// describe the topic's parent.
-func (s server) isChangefeed(ctx context.Context, topic string) (bool, error) {
-	parent, err := s.parentType(ctx, topic)
-	return parent == Ydb_Scheme.Entry_TABLE, err
-}
-
-// parentType returns the type of the topic's parent. It is unspecified if the parent is missing or private.
-func (s server) parentType(ctx context.Context, topic string) (Ydb_Scheme.Entry_Type, error) {
-	parent := path.Dir(topic)
-	if parent == s.database {
-		return Ydb_Scheme.Entry_DATABASE, nil
-	}
-	self, err := s.describePath(ctx, parent)
-	return self.GetType(), err
-}
-
-// changefeeds returns the paths of a table's changefeeds. It requires Options.Tables.
-func (s server) changefeeds(ctx context.Context, table string) ([]string, error) {
-	var result Ydb_Table.DescribeTableResult
-	err := withRetry(ctx, func() error {
-		// YDB needs no session for this call (ydb/core/grpc_services/rpc_describe_table.cpp).
-		resp, err := s.tables.DescribeTable(ctx, &Ydb_Table.DescribeTableRequest{Path: table})
-		return ydb.Operation(resp.GetOperation(), err, &result)
-	})
-	if err != nil {
-		return nil, fmt.Errorf("describing table %s: %w", table, err)
-	}
-	var feeds []string
-	for _, feed := range result.GetChangefeeds() {
-		feeds = append(feeds, path.Join(table, feed.GetName()))
-	}
-	return feeds, nil
-}
-
-// mayHaveChangefeed reports whether an existing table has the changefeed. It returns true if that
-// cannot be determined.
-func (s server) mayHaveChangefeed(ctx context.Context, feed string) (bool, error) {
-	if s.tables == nil {
-		return true, nil
-	}
-	feeds, err := s.changefeeds(ctx, path.Dir(feed))
-	if ydb.Missing(err) || ydb.Denied(err) {
-		return true, nil
-	}
-	return slices.Contains(feeds, feed), err
-}
 
 // table is what the scanner knows about a table.
 type table struct {
@@ -75,7 +22,7 @@ type table struct {
 
 // noteTable registers a table that a listing shows, and reports whether it has changefeeds.
 func (w *scanner) noteTable(p string) bool {
-	if w.c.server.tables == nil {
+	if w.c.opts.Tables == nil {
 		return false
 	}
 	t := w.tables[p]
@@ -95,7 +42,7 @@ func (w *scanner) addChangefeeds(ctx context.Context, topics map[string]string) 
 	defer cancel()
 	for _, p := range due[:min(len(due), tablesPerScan)] {
 		t := w.tables[p]
-		feeds, err := w.c.server.changefeeds(ctx, p)
+		feeds, err := w.c.server.Changefeeds(ctx, p)
 		if err == nil || ydb.Missing(err) || ydb.Denied(err) { // other applications' tables may be private
 			t.feeds = feeds
 		} else {

@@ -51,7 +51,7 @@ func (c *Catalog) Clear(ctx context.Context) error {
 		if len(c.entriesOn(topic)) > 0 {
 			continue // A client has just created a queue.
 		}
-		if err := ydb.Repeat(ctx, func() error { return ydb.DropTopic(ctx, c.server.topics, topic, id) }); err != nil {
+		if err := ydb.Repeat(ctx, func() error { return ydb.DropTopic(ctx, c.opts.Topics, topic, id) }); err != nil {
 			return asUnavailable(err)
 		}
 	}

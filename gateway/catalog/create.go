@@ -50,7 +50,7 @@ func (c *Catalog) Create(ctx context.Context, req CreateRequest) (q Queue, creat
 	if err != nil {
 		return Queue{}, false, err
 	}
-	unlock, err := c.keys.lock(ctx, name)
+	unlock, err := c.keys.Lock(ctx, name)
 	if err != nil {
 		return Queue{}, false, unavailable(err)
 	}
@@ -79,7 +79,7 @@ func (c *Catalog) catchUpAndDescribe(ctx context.Context, name, topic string) (n
 	both, ctx := errgroup.WithContext(ctx)
 	both.Go(func() error { return c.catchUp(ctx) })
 	both.Go(func() error {
-		t, err := c.server.describe(ctx, topic)
+		t, err := c.server.Describe(ctx, topic)
 		noTopic = t == nil && err == nil
 		return nil
 	})
@@ -97,7 +97,7 @@ func (c *Catalog) tryCreate(ctx context.Context, asked settings, r record, topic
 	}
 	var t *Ydb_Topic.DescribeTopicResult
 	if !noTopic {
-		if t, err = c.server.describe(ctx, topic); err != nil {
+		if t, err = c.server.Describe(ctx, topic); err != nil {
 			return entry{}, false, false, err
 		}
 	}
@@ -173,7 +173,7 @@ func (c *Catalog) adopt(ctx context.Context, name, topic, consumer string) (e en
 	if _, ok := c.deleting(name); ok {
 		return entry{}, false, ErrNotFound
 	}
-	described, err := c.server.describe(ctx, topic)
+	described, err := c.server.Describe(ctx, topic)
 	if err != nil {
 		return entry{}, false, err
 	}
@@ -182,7 +182,7 @@ func (c *Catalog) adopt(ctx context.Context, name, topic, consumer string) (e en
 	} else if ydb.Shared(c) {
 		return entry{}, false, &SharedConsumerError{Topic: topic, Consumer: consumer}
 	}
-	changefeed, err := c.server.isChangefeed(ctx, topic)
+	changefeed, err := c.server.IsChangefeed(ctx, topic)
 	if err != nil {
 		return entry{}, false, err
 	}
@@ -254,7 +254,7 @@ func (c *Catalog) addConsumer(ctx context.Context, topic string, n need) (*Ydb_T
 }
 
 func (c *Catalog) alterConsumers(ctx context.Context, topic string, add *Ydb_Topic.Consumer) (*Ydb_Topic.DescribeTopicResult, error) {
-	return c.server.alter(ctx, &Ydb_Topic.AlterTopicRequest{Path: topic, AddConsumers: []*Ydb_Topic.Consumer{add}})
+	return c.server.Alter(ctx, &Ydb_Topic.AlterTopicRequest{Path: topic, AddConsumers: []*Ydb_Topic.Consumer{add}})
 }
 
 // autoCreateConsumer adds the consumer to an externally created topic if
@@ -263,7 +263,7 @@ func (c *Catalog) autoCreateConsumer(ctx context.Context, name, topic, consumer 
 	if _, deleting := c.deleting(name); deleting || !c.opts.AutoCreateConsumer {
 		return nil
 	}
-	t, err := c.server.describe(ctx, topic)
+	t, err := c.server.Describe(ctx, topic)
 	if err != nil || t == nil || ydb.ConsumerOf(t, consumer) != nil {
 		return err
 	}

@@ -8,6 +8,8 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"sqsgate/gateway/catalog/internal/scheme"
 )
 
 // The server drops a topic by path, unconditionally. A gateway that stalls between describing a
@@ -42,7 +44,7 @@ func (c *Catalog) Delete(ctx context.Context, name string) (Queue, error) {
 
 // delete deletes the incarnation e. It returns ErrNotFound if that has left the catalog.
 func (c *Catalog) delete(ctx context.Context, e entry) (Queue, error) {
-	unlock, err := c.keys.lock(ctx, e.Name)
+	unlock, err := c.keys.Lock(ctx, e.Name)
 	if err != nil {
 		return Queue{}, unavailable(err)
 	}
@@ -97,7 +99,7 @@ func (c *Catalog) finishDelete(ctx context.Context, e entry, block bool) error {
 		case !block:
 			return nil
 		}
-		if !backoff(ctx, n) {
+		if !scheme.Backoff(ctx, n) {
 			return unavailable(errDropping)
 		}
 	}

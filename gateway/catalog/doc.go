@@ -14,6 +14,8 @@
 // incarnation and confirms it; docs/adr/0017-announce-drops.md lists them. How long a topic
 // keeps messages is decided in retention.go, from the needs of all its consumers.
 //
+// Package internal/scheme makes the unary calls to YDB, and retries them.
+//
 // A topic created by another application, including a table's changefeed, is adopted as a queue if
 // it has the consumer: the periodic scan or Get appends a record for it. A queue whose topic or
 // consumer was dropped externally is "forgotten": it leaves the catalog, but its journal is kept
@@ -36,5 +38,6 @@
 //   - the recorder of an upgrade, which records each format level that the membership allows (upgrade.go).
 //
 // Catalog.mu guards the state, and the appender has its own mutex. Neither is held during I/O.
-// The per-name lock is held during I/O, and only avoids duplicate work.
+// The per-name lock is held during I/O, and only avoids duplicate work. Package internal/scheme
+// has a separate lock for the alters of each topic.
 package catalog

@@ -14,6 +14,7 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
+	"sqsgate/gateway/catalog/internal/scheme"
 	"sqsgate/internal/ydb"
 )
 
@@ -23,9 +24,6 @@ import (
 
 // privateRepeats is how many equal responses replace a listing that the gateway may not read.
 const privateRepeats = 4
-
-// errStaleDescription is retryable.
-var errStaleDescription = fmt.Errorf("%w: %w", ydb.ErrUnconfirmed, &ydb.Error{Code: Ydb.StatusIds_UNAVAILABLE, Issues: "the description is stale"})
 
 // drop removes the topic of a deleted entry, or only its consumer.
 type drop struct {
@@ -50,8 +48,8 @@ func (c *Catalog) dropData(ctx context.Context, e entry, deadline time.Time) err
 // run succeeds only if the topic or the consumer is known to be gone, because a later queue would otherwise
 // deliver the messages of the entry.
 func (d *drop) run(ctx context.Context) error {
-	return withRetry(ctx, func() error {
-		t, err := d.c.server.describe(ctx, d.e.Topic)
+	return scheme.Retry(ctx, func() error {
+		t, err := d.c.server.Describe(ctx, d.e.Topic)
 		if err != nil {
 			return err
 		}
@@ -104,22 +102,22 @@ func isStamped(t *Ydb_Topic.DescribeTopicResult, e *entry) bool {
 // stamp alters the consumer, and returns a description that shows the change. Dropping the consumer would date a
 // description too, but a gateway that takes over would then consider the deletion complete and keep the topic.
 func (d *drop) stamp(ctx context.Context) (*Ydb_Topic.DescribeTopicResult, error) {
-	t, err := d.c.server.alterOnce(ctx, &Ydb_Topic.AlterTopicRequest{
+	t, err := d.c.server.AlterOnce(ctx, &Ydb_Topic.AlterTopicRequest{
 		Path:           d.e.Topic,
 		AlterConsumers: []*Ydb_Topic.AlterConsumer{{Name: d.e.Consumer, SetReadFrom: stampOf(&d.e)}},
 	})
 	switch {
 	case ydb.Missing(err):
-		return nil, fmt.Errorf("altering consumer %s of topic %s: %w", d.e.Consumer, d.e.Topic, errStaleDescription)
+		return nil, fmt.Errorf("altering consumer %s of topic %s: %w", d.e.Consumer, d.e.Topic, scheme.ErrStaleDescription)
 	case ydb.Denied(err), ydb.DiskFull(err), ydb.OverLimit(err), ydb.Is(err, Ydb.StatusIds_BAD_REQUEST), ydb.Is(err, Ydb.StatusIds_UNSUPPORTED):
 		// A topic that cannot be altered must still be deletable, so a second description has to do.
-		return d.c.server.describe(ctx, d.e.Topic)
+		return d.c.server.Describe(ctx, d.e.Topic)
 	}
 	return t, err
 }
 
 func (d *drop) dropTopic(ctx context.Context, t *Ydb_Topic.DescribeTopicResult) error {
-	err := ydb.DropTopic(ctx, d.c.server.topics, d.e.Topic, ydb.TopicID(t.GetSelf()))
+	err := ydb.DropTopic(ctx, d.c.opts.Topics, d.e.Topic, ydb.TopicID(t.GetSelf()))
 	if err == nil {
 		d.removeEmptyDirs(ctx, t.GetSelf().GetOwner())
 	}
@@ -128,7 +126,7 @@ func (d *drop) dropTopic(ctx context.Context, t *Ydb_Topic.DescribeTopicResult) 
 	}
 	// YDB responds in this way for a changefeed, which earlier versions did not record as one.
 	d.notFound++
-	parent, parentErr := d.c.server.parentType(ctx, d.e.Topic)
+	parent, parentErr := d.c.server.ParentType(ctx, d.e.Topic)
 	if parentErr != nil {
 		return parentErr
 	}
@@ -141,7 +139,7 @@ func (d *drop) dropTopic(ctx context.Context, t *Ydb_Topic.DescribeTopicResult) 
 }
 
 func (d *drop) dropConsumer(ctx context.Context) error {
-	_, err := d.c.server.alterOnce(ctx, &Ydb_Topic.AlterTopicRequest{Path: d.e.Topic, DropConsumers: []string{d.e.Consumer}})
+	_, err := d.c.server.AlterOnce(ctx, &Ydb_Topic.AlterTopicRequest{Path: d.e.Topic, DropConsumers: []string{d.e.Consumer}})
 	return err
 }
 
@@ -153,7 +151,7 @@ func (d *drop) confirmNoConsumer(ctx context.Context) error {
 	case ydb.Denied(err): // the topic's owner must remove the consumer, so only a description can tell
 		return nil
 	case err == nil:
-		return fmt.Errorf("dropping consumer %s of topic %s: %w", d.e.Consumer, d.e.Topic, errStaleDescription)
+		return fmt.Errorf("dropping consumer %s of topic %s: %w", d.e.Consumer, d.e.Topic, scheme.ErrStaleDescription)
 	}
 	return d.confirmNotFound(ctx, err)
 }
@@ -172,8 +170,8 @@ func (d *drop) confirmNotFound(ctx context.Context, err error) error {
 // confirmMissing fails if the topic exists, although a description has not shown it. That description was
 // stale, or the user may not describe the topic.
 func (d *drop) confirmMissing(ctx context.Context) error {
-	there, err := d.c.server.listedAs(ctx, d.e.Topic, func(child *Ydb_Scheme.Entry) bool {
-		return isTopic(child) && ydb.SameTopic(d.e.TopicCreated, ydb.TopicID(child))
+	there, err := d.c.server.ListedAs(ctx, d.e.Topic, func(child *Ydb_Scheme.Entry) bool {
+		return scheme.IsTopic(child) && ydb.SameTopic(d.e.TopicCreated, ydb.TopicID(child))
 	})
 	if ydb.Denied(err) {
 		return d.describeAgain(ctx)
@@ -187,15 +185,15 @@ func (d *drop) confirmMissing(ctx context.Context) error {
 // describeAgain is confirmMissing for a private directory.
 func (d *drop) describeAgain(ctx context.Context) error {
 	for n := range privateRepeats - 1 {
-		if !backoff(ctx, n) {
+		if !scheme.Backoff(ctx, n) {
 			return context.DeadlineExceeded
 		}
-		t, err := d.c.server.describe(ctx, d.e.Topic)
+		t, err := d.c.server.Describe(ctx, d.e.Topic)
 		if err != nil {
 			return err
 		}
 		if t != nil && !ydb.Replaces(ydb.TopicID(t.GetSelf()), d.e.TopicCreated) {
-			return fmt.Errorf("describing topic %s: %w", d.e.Topic, errStaleDescription)
+			return fmt.Errorf("describing topic %s: %w", d.e.Topic, scheme.ErrStaleDescription)
 		}
 	}
 	return nil
@@ -203,7 +201,7 @@ func (d *drop) describeAgain(ctx context.Context) error {
 
 // removeEmptyDirs removes the directories that the queue has left empty. A failure is harmless.
 func (d *drop) removeEmptyDirs(ctx context.Context, owner string) {
-	if err := d.c.server.removeEmpty(ctx, path.Dir(d.e.Topic), owner); err != nil {
+	if err := d.c.server.RemoveEmpty(ctx, path.Dir(d.e.Topic), owner); err != nil {
 		d.c.logger.LogAttrs(ctx, slog.LevelDebug, "cannot remove the directory of a deleted queue", slog.String("queue", d.e.Name), slog.Any("error", err))
 	}
 }

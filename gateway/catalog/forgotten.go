@@ -166,7 +166,7 @@ func (c *Catalog) removeForgotten(ctx context.Context) (failed []error) {
 // recallIfBack recalls the queue if its topic and consumer exist again. The scan alone is not
 // enough: it finds only queues of the default consumer, and with a delay.
 func (c *Catalog) recallIfBack(ctx context.Context, f *forgotten) error {
-	unlock, err := c.keys.lock(ctx, f.Name)
+	unlock, err := c.keys.Lock(ctx, f.Name)
 	if err != nil {
 		return unavailable(err)
 	}
@@ -174,7 +174,7 @@ func (c *Catalog) recallIfBack(ctx context.Context, f *forgotten) error {
 	if c.Has(f.Name) {
 		return nil
 	}
-	t, err := c.server.describe(ctx, f.Topic)
+	t, err := c.server.Describe(ctx, f.Topic)
 	if _, ok := c.recallable(f.Name, t); !ok {
 		return err
 	}

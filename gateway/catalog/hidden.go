@@ -6,10 +6,8 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
-	"path"
 	"slices"
 
-	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Scheme"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
 	"sqsgate/gateway/api"
@@ -24,44 +22,6 @@ type HiddenError struct {
 
 func (e *HiddenError) Error() string {
 	return fmt.Sprintf("queue %s: topic %s exists but cannot be described: the gateway's user lacks permissions on it", e.Queue, e.Topic)
-}
-
-// listed reports whether a topic exists at this path. It uses directory listings, which include
-// entries that the gateway may not describe. A directory that cannot be listed is looked up in its
-// parent in the same way. A changefeed is looked up in the description of its table.
-func (s server) listed(ctx context.Context, p string) (bool, error) {
-	return s.listedAs(ctx, p, isTopic)
-}
-
-func isTopic(e *Ydb_Scheme.Entry) bool {
-	return e.GetType() == Ydb_Scheme.Entry_TOPIC || e.GetType() == Ydb_Scheme.Entry_PERS_QUEUE_GROUP
-}
-
-func isDirectory(e *Ydb_Scheme.Entry) bool { return e.GetType() == Ydb_Scheme.Entry_DIRECTORY }
-
-func isTable(e *Ydb_Scheme.Entry) bool { return e.GetType() == Ydb_Scheme.Entry_TABLE }
-
-func mayHoldTopics(e *Ydb_Scheme.Entry) bool { return isDirectory(e) || isTable(e) }
-
-// listedAs is like listed, for an entry that satisfies kind.
-func (s server) listedAs(ctx context.Context, p string, kind func(*Ydb_Scheme.Entry) bool) (bool, error) {
-	dir := path.Dir(p)
-	result, err := s.listDirectory(ctx, dir)
-	if err != nil {
-		return false, err
-	}
-	if isTable(result.GetSelf()) {
-		return s.mayHaveChangefeed(ctx, p)
-	}
-	if result != nil {
-		return slices.ContainsFunc(result.GetChildren(), func(child *Ydb_Scheme.Entry) bool {
-			return child.GetName() == path.Base(p) && kind(child)
-		}), nil
-	}
-	if dir == s.database || !within(dir, s.database) {
-		return false, unavailable(fmt.Errorf("directory %s cannot be listed", dir))
-	}
-	return s.listedAs(ctx, dir, mayHoldTopics)
 }
 
 // noteHidden records whether the queue's topic is hidden, and logs each change.

@@ -37,7 +37,7 @@ func (s SNS) RecordCut(ctx context.Context, q Queue, seen []int64) error {
 	if !due {
 		return err
 	}
-	d, err := s.c.server.describePartitions(ctx, ydb.DescribeRequest{Path: e.Topic, Stats: true})
+	d, err := s.c.server.DescribePartitions(ctx, ydb.DescribeRequest{Path: e.Topic, Stats: true})
 	if err != nil {
 		return err
 	}

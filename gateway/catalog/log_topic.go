@@ -6,6 +6,7 @@ import (
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
+	"sqsgate/gateway/catalog/internal/scheme"
 	"sqsgate/internal/ydb"
 )
 
@@ -42,12 +43,12 @@ func (c *Catalog) ensureLog(ctx context.Context) error {
 	}
 	maker := new(ydb.TopicMaker)
 	log := topicMaker{c.server}
-	topic, err := c.server.describe(ctx, c.log)
+	topic, err := c.server.Describe(ctx, c.log)
 	if err == nil && topic == nil {
 		if err := c.createLog(ctx, maker, wanted); err != nil {
 			return err
 		}
-		topic, err = c.server.describe(ctx, c.log)
+		topic, err = c.server.Describe(ctx, c.log)
 	}
 	if err != nil {
 		return err
@@ -57,4 +58,12 @@ func (c *Catalog) ensureLog(ctx context.Context) error {
 	}
 	c.logKept.Store(int64(ydb.KeptFor(topic, logConsumer)))
 	return nil
+}
+
+// topicMaker adapts scheme.Client for ydb.TopicMaker.
+type topicMaker struct{ *scheme.Client }
+
+func (m topicMaker) Alter(ctx context.Context, req *Ydb_Topic.AlterTopicRequest) error {
+	_, err := m.Client.Alter(ctx, req)
+	return err
 }

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"sqsgate/gateway/catalog/internal/scheme"
 	"sqsgate/internal/retry"
 	"sqsgate/internal/ydb"
 )
@@ -31,8 +32,8 @@ func (c *Catalog) dropMarked(ctx context.Context, e entry) error {
 	attempt, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
 	marker := path.Join(c.names.state, fmt.Sprintf("%s%08x", markersOf(e.Incarnation), rand.Uint32()))
-	err := withRetry(attempt, func() error {
-		if err := ydb.MakeDirectory(attempt, c.server.scheme, c.names.database, marker); !ydb.DiskFull(err) {
+	err := scheme.Retry(attempt, func() error {
+		if err := ydb.MakeDirectory(attempt, c.opts.Scheme, c.names.database, marker); !ydb.DiskFull(err) {
 			return err
 		}
 		return nil // no gateway can create a later queue either
@@ -53,9 +54,9 @@ func (c *Catalog) dropMarked(ctx context.Context, e entry) error {
 
 // markers returns the names of the markers that start with the prefix.
 func (c *Catalog) markers(ctx context.Context, prefix string) (names []string, err error) {
-	children, err := c.server.list(ctx, c.names.state)
+	children, err := c.server.List(ctx, c.names.state)
 	for _, child := range children {
-		if isDirectory(child) && strings.HasPrefix(child.GetName(), prefix) {
+		if scheme.IsDirectory(child) && strings.HasPrefix(child.GetName(), prefix) {
 			names = append(names, child.GetName())
 		}
 	}
@@ -127,7 +128,7 @@ func (c *Catalog) removeMarker(ctx context.Context, name string) error {
 			return err
 		}
 	}
-	if _, err := c.server.removeDirectory(ctx, path.Join(c.names.state, name)); err != nil {
+	if _, err := c.server.RemoveDirectory(ctx, path.Join(c.names.state, name)); err != nil {
 		return fmt.Errorf("removing the marker %s: %w", name, err)
 	}
 	return nil

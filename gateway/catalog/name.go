@@ -5,6 +5,7 @@ import (
 	"path"
 	"strings"
 
+	"sqsgate/gateway/catalog/internal/scheme"
 	snsentry "sqsgate/internal/sns/entry"
 )
 
@@ -38,7 +39,7 @@ func (n names) parse(name string) (canonical, topic, consumer string, err error)
 		}
 	}
 	topic = path.Join(n.root, canonical)
-	if within(topic, n.state) {
+	if scheme.Within(topic, n.state) {
 		return "", "", "", fmt.Errorf("%w: %q is inside the state directory", ErrInvalidName, name)
 	}
 	if consumer != n.consumer {
@@ -54,12 +55,6 @@ func (n names) name(topic string) string {
 
 // fifo reports whether an adopted topic becomes a FIFO queue.
 func fifo(topic string) bool { return strings.HasSuffix(topic, fifoSuffix) }
-
-// within reports whether p is dir or a path under it.
-func within(p, dir string) bool {
-	rest, ok := strings.CutPrefix(p, dir)
-	return ok && (rest == "" || rest[0] == '/')
-}
 
 // validPart checks the characters YDB allows in path parts; consumers use the
 // same ones.
@@ -83,3 +78,6 @@ func (s SNS) SameQueue(a, b string) bool {
 	suffix := "@" + s.c.names.consumer
 	return strings.TrimSuffix(a, suffix) == strings.TrimSuffix(b, suffix)
 }
+
+// hidden reports whether an entry of a directory belongs to YDB itself.
+func hidden(name string) bool { return strings.HasPrefix(name, ".") }

@@ -16,6 +16,7 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 	"golang.org/x/time/rate"
 
+	"sqsgate/gateway/catalog/internal/scheme"
 	"sqsgate/internal/retry"
 	"sqsgate/internal/ydb"
 )
@@ -69,7 +70,7 @@ func (c *Catalog) checkNeighbor(ctx context.Context, topic string, own *Ydb_Topi
 	var tail sync.WaitGroup
 	defer tail.Wait()
 	defer cancel()
-	d, err := c.server.describePartitions(ctx, ydb.DescribeRequest{Path: topic})
+	d, err := c.server.DescribePartitions(ctx, ydb.DescribeRequest{Path: topic})
 	if err != nil {
 		return err
 	}
@@ -152,19 +153,19 @@ func (c *Catalog) overlaps(ctx context.Context, other *Catalog) bool {
 
 // overlapsSettings reports whether other has this gateway's default consumer, and one queue root contains the other.
 func (c *Catalog) overlapsSettings(other names) bool {
-	nested := within(other.root, c.names.root) || within(c.names.root, other.root)
+	nested := scheme.Within(other.root, c.names.root) || scheme.Within(c.names.root, other.root)
 	return nested && other.consumer == c.names.consumer
 }
 
 // wouldServe reports whether a refresh would adopt the topic and consumer of another catalog's queue.
 func (c *Catalog) wouldServe(e entry) bool {
-	return e.Consumer == c.names.consumer && within(e.Topic, c.names.root)
+	return e.Consumer == c.names.consumer && scheme.Within(e.Topic, c.names.root)
 }
 
 func (c *Catalog) listWithin(ctx context.Context, dir string) ([]*Ydb_Scheme.Entry, error) {
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
-	return c.server.list(ctx, dir)
+	return c.server.List(ctx, dir)
 }
 
 // canListDatabase tells the failure of one directory, which must not keep the gateway from starting, from an outage.
@@ -190,14 +191,14 @@ func (c *Catalog) search(ctx context.Context) (topics []string, embedded *names,
 			c.logger.LogAttrs(ctx, slog.LevelWarn, "cannot search a directory for other state roots", slog.Any("error", err))
 		}
 		embedded = cmp.Or(embedded, c.embeddedOwner(dirs[i], err))
-		stateRoot := slices.ContainsFunc(children, func(e *Ydb_Scheme.Entry) bool { return isTopic(e) && e.GetName() == logTopic })
+		stateRoot := slices.ContainsFunc(children, func(e *Ydb_Scheme.Entry) bool { return scheme.IsTopic(e) && e.GetName() == logTopic })
 		for _, child := range children {
 			p := path.Join(dirs[i], child.GetName())
 			switch {
 			case hidden(child.GetName()):
-			case isTopic(child):
+			case scheme.IsTopic(child):
 				topics = append(topics, p)
-			case isDirectory(child) && (!stateRoot || child.GetName() != "journal"):
+			case scheme.IsDirectory(child) && (!stateRoot || child.GetName() != "journal"):
 				dirs = append(dirs, p)
 			}
 		}

@@ -15,6 +15,7 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Topic_V1"
 
 	"sqsgate/gateway/api"
+	"sqsgate/gateway/catalog/internal/scheme"
 	"sqsgate/internal/format"
 )
 
@@ -144,7 +145,7 @@ func (o Options) validate() error {
 			}
 		}
 	}
-	if n := o.names(); within(n.root, n.state) {
+	if n := o.names(); scheme.Within(n.root, n.state) {
 		return errors.New("catalog: QueueRoot must not be inside StateRoot")
 	}
 	return nil

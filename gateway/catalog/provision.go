@@ -8,6 +8,7 @@ import (
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
+	"sqsgate/gateway/catalog/internal/scheme"
 	"sqsgate/internal/format"
 	"sqsgate/internal/ydb"
 )
@@ -50,7 +51,7 @@ func (c *Catalog) provisionFrom(ctx context.Context, e entry, isNew bool) (entry
 	}
 	bind := record{Op: opBind, Name: e.Name, Incarnation: e.Incarnation, TopicCreated: ydb.TopicID(t.GetSelf())}
 	if !created {
-		if bind.Changefeed, err = c.server.isChangefeed(ctx, e.Topic); err != nil {
+		if bind.Changefeed, err = c.server.IsChangefeed(ctx, e.Topic); err != nil {
 			return entry{}, err
 		}
 	}
@@ -104,7 +105,7 @@ func (c *Catalog) createState(ctx context.Context, e entry) error {
 	if e.isSNSTopic() && !e.FIFO && c.Level() < format.Cursors { // only cursors need that journal
 		return nil
 	}
-	err := withRetry(ctx, func() error { return c.opts.CreateState(ctx, e.Queue) })
+	err := scheme.Retry(ctx, func() error { return c.opts.CreateState(ctx, e.Queue) })
 	if ydb.OverLimit(err) {
 		return err
 	}
@@ -119,7 +120,7 @@ func (c *Catalog) ensureTopic(ctx context.Context, e entry, noTopic bool) (t *Yd
 		return nil, false, err
 	}
 	if !noTopic {
-		if t, err = c.server.describe(ctx, e.Topic); err != nil {
+		if t, err = c.server.Describe(ctx, e.Topic); err != nil {
 			return nil, false, err
 		}
 	}
@@ -142,7 +143,7 @@ func (c *Catalog) createTopic(ctx context.Context, e entry, s settings) (t *Ydb_
 	if err != nil {
 		return nil, created, explainRejection(err, &e, s.topicRetention, s.writeSpeed)
 	}
-	t, err = c.server.describeCreated(ctx, e.Topic)
+	t, err = c.server.DescribeCreated(ctx, e.Topic)
 	if lacksConsumer(t, &e) { // stable releases of YDB report success for a topic that exists
 		created = false
 	}
@@ -159,7 +160,7 @@ func lacksConsumer(t *Ydb_Topic.DescribeTopicResult, e *entry) bool {
 func (c *Catalog) joinTopic(ctx context.Context, e *entry, s settings) (*Ydb_Topic.DescribeTopicResult, error) {
 	plain, _ := settingsOf(map[string]string{attrShards: strconv.FormatInt(s.shards, 10)}, c.opts.TopicRetention)
 	if req := s.alter(plain, e.Topic); req != nil {
-		if _, err := c.server.alter(ctx, req); err != nil {
+		if _, err := c.server.Alter(ctx, req); err != nil {
 			return nil, explainRejection(err, e, 0, req.GetSetPartitionWriteSpeedBytesPerSecond())
 		}
 	}

@@ -3,6 +3,8 @@ package catalog
 import (
 	"errors"
 	"time"
+
+	"sqsgate/gateway/catalog/internal/scheme"
 )
 
 var (
@@ -10,7 +12,7 @@ var (
 	ErrNotFound = errors.New("queue does not exist")
 	// ErrUnavailable means that the topic server or the catalog could not be reached in time.
 	// The change may or may not have been applied, and the call can be retried.
-	ErrUnavailable = errors.New("catalog is not available")
+	ErrUnavailable = scheme.ErrUnavailable
 	// ErrInvalidName means that the name does not map to a valid topic path and consumer name.
 	ErrInvalidName = errors.New("queue name is not valid")
 	// ErrRejected means that the topic server rejects the settings that the attributes

@@ -71,7 +71,7 @@ func (c *Catalog) alterDescribedRetention(ctx context.Context, e *entry, own nee
 ) error {
 	ctx, cancel := context.WithTimeout(ctx, alterTime)
 	defer cancel()
-	return c.server.changeDescribed(ctx, e.Topic, described, func(t *Ydb_Topic.DescribeTopicResult) (*Ydb_Topic.AlterTopicRequest, error) {
+	return c.server.ChangeDescribed(ctx, e.Topic, described, func(t *Ydb_Topic.DescribeTopicResult) (*Ydb_Topic.AlterTopicRequest, error) {
 		p, err := c.planFor(t, e, own)
 		if err != nil {
 			return nil, err

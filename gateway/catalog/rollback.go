@@ -53,7 +53,7 @@ func (c *Catalog) undo(ctx context.Context, e entry, progress creation) error {
 	d := &ydb.Description{}
 	if progress != createdNothing {
 		var err error
-		if d, err = c.server.describePartitions(ctx, ydb.DescribeRequest{Path: e.Topic, Stats: true}); err != nil {
+		if d, err = c.server.DescribePartitions(ctx, ydb.DescribeRequest{Path: e.Topic, Stats: true}); err != nil {
 			return err
 		}
 	}

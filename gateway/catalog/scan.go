@@ -128,7 +128,7 @@ func (w *scanner) addSNSTopics(ctx context.Context, topics map[string]string) er
 		return nil
 	}
 	dir := path.Join(w.c.names.state, snsentry.Directory)
-	children, err := w.c.server.list(ctx, dir)
+	children, err := w.c.server.List(ctx, dir)
 	for _, child := range children {
 		topics[path.Join(dir, child.GetName())] = ydb.TopicID(child)
 	}
@@ -257,7 +257,7 @@ func (w *scanner) adoptNew(ctx context.Context, found *listing) (failed []error)
 func (w *scanner) locked(ctx context.Context, name string, f func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, objectTimeout)
 	defer cancel()
-	unlock, err := w.c.keys.lock(ctx, name)
+	unlock, err := w.c.keys.Lock(ctx, name)
 	if err != nil {
 		return unavailable(err)
 	}

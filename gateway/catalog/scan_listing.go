@@ -7,6 +7,7 @@ import (
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Scheme"
 
+	"sqsgate/gateway/catalog/internal/scheme"
 	"sqsgate/internal/ydb"
 )
 
@@ -43,7 +44,7 @@ func (w *scanner) list(ctx context.Context, dir string, found *listing) (hasTopi
 	}
 	for _, child := range w.children(ctx, dir, found) {
 		p := path.Join(dir, child.GetName())
-		if hidden(child.GetName()) || within(p, w.c.names.state) {
+		if hidden(child.GetName()) || scheme.Within(p, w.c.names.state) {
 			continue
 		}
 		switch child.GetType() { //nolint:exhaustive // every other kind holds no topics
@@ -75,7 +76,7 @@ func (w *scanner) children(ctx context.Context, dir string, found *listing) []*Y
 	}
 	limited, cancel := context.WithTimeout(ctx, objectTimeout)
 	defer cancel()
-	children, err := w.c.server.list(limited, dir)
+	children, err := w.c.server.List(limited, dir)
 	if err == nil {
 		return children
 	}

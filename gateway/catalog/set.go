@@ -28,7 +28,7 @@ func (c *Catalog) Update(ctx context.Context, name string, change func(Queue) (m
 	if err != nil {
 		return Queue{}, err
 	}
-	unlock, err := c.keys.lock(ctx, e.Name)
+	unlock, err := c.keys.Lock(ctx, e.Name)
 	if err != nil {
 		return Queue{}, unavailable(err)
 	}
@@ -172,7 +172,7 @@ func (c *Catalog) syncTopic(ctx context.Context, e entry, had, want map[string]s
 	if req == nil {
 		return nil
 	}
-	err = c.server.change(ctx, e.Topic, func(t *Ydb_Topic.DescribeTopicResult) (*Ydb_Topic.AlterTopicRequest, error) {
+	err = c.server.Change(ctx, e.Topic, func(t *Ydb_Topic.DescribeTopicResult) (*Ydb_Topic.AlterTopicRequest, error) {
 		if !e.isOn(t) {
 			return nil, ErrNotFound
 		}

@@ -91,7 +91,7 @@ func (c *Catalog) boundQueues() (names, []entry) {
 func (c *Catalog) describeWithin(ctx context.Context, topic string) (*Ydb_Topic.DescribeTopicResult, error) {
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
-	return c.server.describe(ctx, topic)
+	return c.server.Describe(ctx, topic)
 }
 
 // topicOf returns the topic at the path if it is the one that e was bound to, and nil otherwise.

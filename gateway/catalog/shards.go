@@ -31,7 +31,7 @@ func (c *Catalog) checkRanges(ctx context.Context, s settings, topic string) err
 	if s.shards <= 1 {
 		return nil
 	}
-	d, err := c.server.describePartitions(ctx, ydb.DescribeRequest{Path: topic})
+	d, err := c.server.DescribePartitions(ctx, ydb.DescribeRequest{Path: topic})
 	if err != nil {
 		return err
 	}

@@ -38,7 +38,7 @@ func (c *Catalog) OutlivedByTopic(ctx context.Context, name string) (bool, error
 	if err != nil {
 		return false, err
 	}
-	t, err := c.server.describe(ctx, e.Topic)
+	t, err := c.server.Describe(ctx, e.Topic)
 	if err != nil {
 		return false, asUnavailable(err)
 	}

@@ -119,7 +119,7 @@ func (c *Catalog) snapshot(ctx context.Context) error {
 	c.metrics.snapshots.WithLabelValues("kept").Inc()
 	ctx, cancel := context.WithTimeout(ctx, snapshotTimeout)
 	defer cancel()
-	return c.server.commit(ctx, c.log, logConsumer, whole.Upto)
+	return c.server.Commit(ctx, c.log, logConsumer, whole.Upto)
 }
 
 func (c *Catalog) appendPart(ctx context.Context, r *record) error {

@@ -29,7 +29,7 @@ func (s SNS) Create(ctx context.Context, req CreateRequest, source string) (q Qu
 	if err := c.catchUp(ctx); err != nil {
 		return Queue{}, false, err
 	}
-	unlock, err := c.keys.lock(ctx, req.Name)
+	unlock, err := c.keys.Lock(ctx, req.Name)
 	if err != nil {
 		return Queue{}, false, unavailable(err)
 	}
@@ -106,7 +106,7 @@ func (c *Catalog) placeOnSource(ctx context.Context, r *record, source string) e
 	if err != nil || strings.Contains(source, "@") {
 		return fmt.Errorf("%w: %q is not the path of a topic below the queue root", ErrRejected, source)
 	}
-	t, err := c.server.describe(ctx, topic)
+	t, err := c.server.Describe(ctx, topic)
 	if err != nil {
 		return err
 	}
@@ -133,7 +133,7 @@ func (c *Catalog) placeSubscription(ctx context.Context, r *record, topic, queue
 	if siblings == maxSubscriptions {
 		return api.Errorf(api.OverLimit, "A topic can have at most %d subscriptions.", maxSubscriptions)
 	}
-	d, err := c.server.describePartitions(ctx, ydb.DescribeRequest{Path: parent.Topic, Stats: true})
+	d, err := c.server.DescribePartitions(ctx, ydb.DescribeRequest{Path: parent.Topic, Stats: true})
 	if err != nil {
 		return err
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"sqsgate/codec"
+	"sqsgate/gateway/catalog/internal/scheme"
 	snsentry "sqsgate/internal/sns/entry"
 	"sqsgate/internal/ydb"
 )
@@ -45,7 +46,7 @@ func (c *Catalog) tail(ctx context.Context) {
 			c.logger.LogAttrs(ctx, slog.LevelWarn, "cannot read the catalog log; retrying",
 				slog.String("topic", c.log), slog.Any("error", err))
 		}
-		if !backoff(ctx, failures) {
+		if !scheme.Backoff(ctx, failures) {
 			c.setDown(ctx.Err())
 			return
 		}
@@ -181,7 +182,7 @@ func (c *Catalog) locate(ctx context.Context) error {
 			return err
 		}
 	}
-	offset, err := c.server.committed(ctx, c.log, logConsumer)
+	offset, err := c.server.Committed(ctx, c.log, logConsumer)
 	if err != nil {
 		return err
 	}

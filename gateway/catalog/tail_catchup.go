@@ -18,7 +18,7 @@ func (c *Catalog) sharedCatchUp(ctx context.Context) error {
 	return c.catchUpTo(ctx, func(ctx context.Context) (int64, error) { return c.logEnd.get(ctx, c.requestEnd) })
 }
 
-func (c *Catalog) requestEnd(ctx context.Context) (int64, error) { return c.server.end(ctx, c.log) }
+func (c *Catalog) requestEnd(ctx context.Context) (int64, error) { return c.server.End(ctx, c.log) }
 
 func (c *Catalog) catchUpTo(ctx context.Context, endOfLog func(context.Context) (int64, error)) error {
 	if err := c.await(ctx); err != nil {

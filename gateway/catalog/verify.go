@@ -34,13 +34,13 @@ func (c *Catalog) verify(ctx context.Context, e entry) (bool, error) {
 	if e.stage() == snsentry.Cursor {
 		return c.verifyCursor(ctx, &e)
 	}
-	t, err := c.server.describe(ctx, e.Topic)
+	t, err := c.server.Describe(ctx, e.Topic)
 	if err != nil {
 		return false, err
 	}
 	if t == nil {
 		// The server also reports a topic as missing if the user may not describe it.
-		there, err := c.server.listed(ctx, e.Topic)
+		there, err := c.server.Listed(ctx, e.Topic)
 		if err != nil {
 			return false, err
 		}

@@ -25,6 +25,8 @@ var layers = []layer{
 	{"gateway/internal/broker", []string{"gateway/api", "gateway/catalog", "gateway/forward", "gateway/homes", "gateway/internal/operator", "gateway/internal/sns", "gateway/sns", "consumer", "partition", "codec", "internal"}, "the queue operations that all APIs share"},
 	{"gateway/internal/overview", []string{"gateway/admin", "gateway/api", "gateway/catalog", "gateway/forward", "gateway/internal/broker", "gateway/internal/operator", "gateway/internal/sns", "gateway/movetask", "consumer", "partition", "codec", "internal"}, "the operator's view of the queues; it reaches them through the broker"},
 	{"gateway/catalog/internal/appender", []string{"codec", "internal/repeats", "internal/retry", "internal/ydb"}, "the write session of the catalog's log; it knows no record"},
+	{"gateway/catalog/internal/scheme", []string{"gateway/catalog/internal/keylock", "internal/retry", "internal/ydb"}, "the catalog's unary calls to YDB; it knows no queue"},
+	{"gateway/catalog/internal/keylock", nil, "a leaf"},
 	{"consumer", []string{"consumer", "partition", "codec", "internal"}, "the shared consumer; the gateway calls it, never the other way"},
 	{"consumer/internal/bodies", []string{"internal/ydb"}, "the cache of messages; it reads nothing, and knows no lease"},
 	{"consumer/internal/commit", []string{"consumer/internal/topology", "internal/retry", "internal/ydb"}, "the committer; it knows offsets and the topology, but no owner"},

@@ -1,4 +1,4 @@
-package catalog
+package keylock
 
 import (
 	"context"
@@ -9,12 +9,12 @@ import (
 
 func TestKeyLock(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := keyLock{held: map[string]*keyHolder{}}
-		unlockA, err := l.lock(t.Context(), "a")
+		l := New()
+		unlockA, err := l.Lock(t.Context(), "a")
 		if err != nil {
 			t.Fatal(err)
 		}
-		unlockB, err := l.lock(t.Context(), "b")
+		unlockB, err := l.Lock(t.Context(), "b")
 		if err != nil {
 			t.Fatal("another key waits")
 		}
@@ -24,10 +24,10 @@ func TestKeyLock(t *testing.T) {
 		var got bool
 		var gaveUp error
 		go func() {
-			_, gaveUp = l.lock(ctx, "a")
+			_, gaveUp = l.Lock(ctx, "a")
 		}()
 		go func() {
-			unlock, err := l.lock(t.Context(), "a")
+			unlock, err := l.Lock(t.Context(), "a")
 			if err != nil {
 				t.Error(err)
 				return

@@ -1,4 +1,4 @@
-package catalog
+package scheme
 
 import (
 	"errors"
@@ -15,19 +15,20 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	"sqsgate/internal/testserver"
+	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
 )
 
 const alteredTopic = "/local/t"
 
-// withSlowAlters runs test with the servers of two gateways and a topic whose alters take a second.
-func withSlowAlters(t *testing.T, test func(t *testing.T, a, b server, control *topicd.Control)) {
+// withSlowAlters runs test with the clients of two gateways and a topic whose alters take a second.
+func withSlowAlters(t *testing.T, test func(t *testing.T, a, b *Client, control *topicd.Control)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		store := testserver.Start(t, topicd.Options{})
-		o := Options{Topics: store.Conn.Topics()}
-		a, b := newServer(o, "/local"), newServer(o, "/local")
-		if _, err := a.create(t.Context(), &Ydb_Topic.CreateTopicRequest{Path: alteredTopic}); err != nil {
+		o := Options{Topics: store.Conn.Topics(), Root: "/local"}
+		a, b := New(o), New(o)
+		if _, err := a.Create(t.Context(), &Ydb_Topic.CreateTopicRequest{Path: alteredTopic}); err != nil {
 			t.Fatal(err)
 		}
 		store.Control.SlowAlters(time.Second)
@@ -36,12 +37,12 @@ func withSlowAlters(t *testing.T, test func(t *testing.T, a, b server, control *
 }
 
 func TestOneGatewaysAltersDoNotConflict(t *testing.T) {
-	withSlowAlters(t, func(t *testing.T, s, _ server, control *topicd.Control) {
+	withSlowAlters(t, func(t *testing.T, s, _ *Client, control *topicd.Control) {
 		var calls sync.WaitGroup
 		for i := range 10 {
 			calls.Go(func() {
 				req := &Ydb_Topic.AlterTopicRequest{Path: alteredTopic, AddConsumers: []*Ydb_Topic.Consumer{{Name: fmt.Sprint("c", i)}}}
-				if _, err := s.alter(t.Context(), req); err != nil {
+				if _, err := s.Alter(t.Context(), req); err != nil {
 					t.Error(err)
 				}
 			})
@@ -56,9 +57,9 @@ func TestOneGatewaysAltersDoNotConflict(t *testing.T) {
 func TestLoserOfAlterRaceKeepsLongerRetention(t *testing.T) {
 	const week = 7 * 24 * time.Hour
 	for _, behind := range []time.Duration{200 * time.Millisecond, 800 * time.Millisecond} { // OVERLOADED, PRECONDITION_FAILED
-		withSlowAlters(t, func(t *testing.T, winner, loser server, _ *topicd.Control) {
-			raise := func(s server, consumer string, d time.Duration) {
-				err := s.change(t.Context(), alteredTopic, func(now *Ydb_Topic.DescribeTopicResult) (*Ydb_Topic.AlterTopicRequest, error) {
+		withSlowAlters(t, func(t *testing.T, winner, loser *Client, _ *topicd.Control) {
+			raise := func(s *Client, consumer string, d time.Duration) {
+				err := s.Change(t.Context(), alteredTopic, func(now *Ydb_Topic.DescribeTopicResult) (*Ydb_Topic.AlterTopicRequest, error) {
 					return &Ydb_Topic.AlterTopicRequest{
 						Path: alteredTopic, AddConsumers: []*Ydb_Topic.Consumer{{Name: consumer}},
 						SetRetentionPeriod: durationpb.New(max(d, now.GetRetentionPeriod().AsDuration())),
@@ -71,7 +72,7 @@ func TestLoserOfAlterRaceKeepsLongerRetention(t *testing.T) {
 			go raise(winner, "a", 2*week)
 			<-time.After(behind)
 			raise(loser, "b", week)
-			got, err := loser.describe(t.Context(), alteredTopic)
+			got, err := loser.Describe(t.Context(), alteredTopic)
 			if err != nil || len(got.GetConsumers()) != 2 || got.GetRetentionPeriod().AsDuration() != 2*week {
 				t.Errorf("%v behind: consumers %v, retention %v, error %v", behind, got.GetConsumers(), got.GetRetentionPeriod().AsDuration(), err)
 			}
@@ -81,7 +82,7 @@ func TestLoserOfAlterRaceKeepsLongerRetention(t *testing.T) {
 
 func TestAlterRetriesAreBounded(t *testing.T) {
 	for text, conflict := range map[string]bool{"Failed to execute operation: StatusPreconditionFailed": true, "another precondition": false} {
-		withSlowAlters(t, func(t *testing.T, s, _ server, control *topicd.Control) {
+		withSlowAlters(t, func(t *testing.T, s, _ *Client, control *topicd.Control) {
 			calls := 0
 			control.Intercept(func(topicd.Passing) topicd.Fault {
 				calls++
@@ -89,9 +90,10 @@ func TestAlterRetriesAreBounded(t *testing.T) {
 					Ready: true, Status: Ydb.StatusIds_PRECONDITION_FAILED, Issues: []*Ydb_Issue.IssueMessage{{Message: text}},
 				}}}
 			})
-			_, err := s.alter(t.Context(), &Ydb_Topic.AlterTopicRequest{Path: alteredTopic})
-			if calls != maxAlterAttempts || errors.Is(err, ErrUnavailable) != conflict || rejected(err) == conflict {
-				t.Errorf("%q: %d calls, error %v, rejected: %v", text, calls, err, rejected(err))
+			_, err := s.Alter(t.Context(), &Ydb_Topic.AlterTopicRequest{Path: alteredTopic})
+			rejected := ydb.Is(err, Ydb.StatusIds_PRECONDITION_FAILED)
+			if calls != maxAlterAttempts || errors.Is(err, ErrUnavailable) != conflict || rejected == conflict {
+				t.Errorf("%q: %d calls, error %v, rejected: %v", text, calls, err, rejected)
 			}
 		})
 	}
