@@ -4,7 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"strings"
-	"unicode"
+
+	"sqsgate/internal/human"
 )
 
 // checkSpaces rejects a non-breaking space where YAML needs a space: in the indentation, after a
@@ -12,18 +13,18 @@ import (
 func checkSpaces(file string) error {
 	for i, line := range strings.Split(file, "\n") {
 		content := strings.TrimLeft(line, " \t-")
-		if _, value, ok := strings.Cut(content, ":"); ok && !startsWithOddSpace(content) && !strings.HasPrefix(content, "#") {
+		if _, value, ok := strings.Cut(content, ":"); ok && !startsWithSpecialSpace(content) && !strings.HasPrefix(content, "#") {
 			content = strings.TrimLeft(value, " ")
 		}
-		if startsWithOddSpace(content) {
+		if startsWithSpecialSpace(content) {
 			return fmt.Errorf("line %d has a non-breaking or other special space (%U), as text copied from a web page often does: replace it with an ordinary space", i+1, []rune(content)[0])
 		}
 	}
 	return nil
 }
 
-func startsWithOddSpace(s string) bool {
-	return strings.IndexFunc(s, func(r rune) bool { return r != ' ' && unicode.Is(unicode.Zs, r) }) == 0
+func startsWithSpecialSpace(s string) bool {
+	return strings.IndexFunc(s, human.IsSpecialSpace) == 0
 }
 
 // diagnose returns the likely cause of an error in reading a file, or the error itself.

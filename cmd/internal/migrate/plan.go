@@ -17,18 +17,18 @@ import (
 type Plan struct {
 	// Region and Account are the source's, so that the ARNs in applications stay valid. They are
 	// empty if the source has none that sqsgate accepts.
-	Region  string `yaml:"region,omitempty"`
-	Account string `yaml:"account,omitempty"`
+	Region  string
+	Account string
 	// AutoCreate is set if the source creates queues on demand.
-	AutoCreate bool     `yaml:"auto_create_queues,omitempty"`
-	Queues     []*Queue `yaml:"queues"`
+	AutoCreate bool
+	Queues     []*Queue
 	// Topics are the SNS topics. Their subscriptions name only queues of the plan.
-	Topics []declared.Topic `yaml:"topics,omitempty"`
+	Topics []declared.Topic
 	// Notes name what was left out or renamed, or will behave differently. Text from the source is quoted in them.
-	Notes []string `yaml:"-"`
+	Notes []string
 	// RequestedRegion is the region that requests to the source were signed for. A source with only one
 	// region accepts ARNs of that region too.
-	RequestedRegion string `yaml:"-"`
+	RequestedRegion string
 
 	// sourceRegion and sourceAccount are those in the source's ARNs, even if sqsgate rejects them.
 	sourceRegion, sourceAccount string
@@ -36,11 +36,11 @@ type Plan struct {
 
 // Queue is one queue of a Plan.
 type Queue struct {
-	Name       string            `yaml:"name"`
-	Attributes map[string]string `yaml:"attributes,omitempty"`
-	Tags       map[string]string `yaml:"tags,omitempty"`
+	Name       string
+	Attributes map[string]string
+	Tags       map[string]string
 	// DeadLetter is the name of the dead-letter queue, if there is one.
-	DeadLetter string `yaml:"-"`
+	DeadLetter string
 }
 
 // Notef adds a note.

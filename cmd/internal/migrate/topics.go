@@ -22,12 +22,9 @@ type Topic struct {
 func TopicName(arn string) string { return nameOfARN(arn) }
 
 // AddTopic adds a topic with those of its attributes, tags and subscriptions that sqsgate accepts.
-// Call it once all queues are added.
+// Call it once all queues are added, and only for a name that AdmitTopic has accepted.
 func (p *Plan) AddTopic(source Topic) {
 	t := declared.Topic{Name: TopicName(source.ARN), Tags: source.Tags}
-	if !p.AdmitTopic(t.Name) {
-		return
-	}
 	t.Attributes = p.topicAttributes(t.Name, source)
 	if err := sns.CheckTags(t.Tags, nil); err != nil {
 		p.Notef("topic %q: its tags are left out: %q", t.Name, err.Error())

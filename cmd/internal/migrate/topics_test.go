@@ -56,7 +56,9 @@ func TestAddTopic(t *testing.T) {
 			p.LocateByARN(queue + "a")
 			p.Add("a", nil, nil)
 			p.Add("b.fifo", nil, nil)
-			p.AddTopic(c.topic)
+			if p.AdmitTopic(TopicName(c.topic.ARN)) {
+				p.AddTopic(c.topic)
+			}
 			testcheck.Must(t, declared.Check(p.Topics))
 			if got := fmt.Sprint(p.Topics); got != c.want {
 				t.Errorf("got %s, want %s", got, c.want)

@@ -7,6 +7,8 @@ import (
 	"unicode"
 
 	"go.yaml.in/yaml/v3"
+
+	"sqsgate/internal/human"
 )
 
 // WriteYAML prints the plan as a file for --config to out, and its notes to notes.
@@ -81,21 +83,17 @@ func sourceTexts(values map[string]string) map[sourceText]sourceText {
 func (s sourceText) MarshalYAML() (any, error) {
 	text := string(s)
 	startsWithSpace := strings.IndexFunc(text, unicode.IsSpace) == 0
-	if startsWithSpace || text == "<<" || strings.ContainsFunc(text, isSpecialSpace) {
+	if startsWithSpace || text == "<<" || strings.ContainsFunc(text, human.IsSpecialSpace) {
 		return &yaml.Node{Kind: yaml.ScalarNode, Style: yaml.DoubleQuotedStyle, Value: text}, nil
 	}
 	return text, nil
-}
-
-func isSpecialSpace(r rune) bool {
-	return r != ' ' && unicode.Is(unicode.Zs, r)
 }
 
 // escapeSpecialSpaces relies on sourceText, which leaves such spaces only within double quotes.
 func escapeSpecialSpaces(file string) string {
 	var escaped strings.Builder
 	for _, r := range file {
-		if isSpecialSpace(r) {
+		if human.IsSpecialSpace(r) {
 			fmt.Fprintf(&escaped, `\u%04X`, r)
 		} else {
 			escaped.WriteRune(r)
