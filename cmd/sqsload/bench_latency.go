@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"sqsgate/cmd/sqsload/internal/median"
 	"sqsgate/cmd/sqsload/load"
 	"sqsgate/cmd/sqsload/process"
 	"sqsgate/cmd/sqsload/report"
@@ -108,7 +109,7 @@ func (c *benchCommand) roundTrips(ctx context.Context, s *streams, b *report.Ben
 func firstUses(ctx context.Context, server *process.Server, endpoint sqs.Endpoint, add func(operation string, ms, target float64)) error {
 	var standard, fifo [coldQueues]sqs.Queue
 	measure := func(operation string, target float64, use func(conn *sqs.Conn, i int) error) error {
-		ms, err := median(ctx, endpoint, use)
+		ms, err := medianLatency(ctx, endpoint, use)
 		if err != nil {
 			return fmt.Errorf("%s: %w", operation, err)
 		}
@@ -122,7 +123,7 @@ func firstUses(ctx context.Context, server *process.Server, endpoint sqs.Endpoin
 	if err != nil {
 		return err
 	}
-	_, err = median(ctx, endpoint, func(conn *sqs.Conn, i int) (err error) { // not reported
+	_, err = medianLatency(ctx, endpoint, func(conn *sqs.Conn, i int) (err error) { // not reported
 		if fifo[i], err = createAndUse(conn, "cold-"+strconv.Itoa(i)+".fifo"); err != nil {
 			return err
 		}
@@ -145,8 +146,8 @@ func firstUses(ctx context.Context, server *process.Server, endpoint sqs.Endpoin
 	)
 }
 
-// median calls use once for each cold queue, and returns the median duration in milliseconds.
-func median(ctx context.Context, endpoint sqs.Endpoint, use func(conn *sqs.Conn, i int) error) (float64, error) {
+// medianLatency calls use once for each cold queue, and returns the median duration in milliseconds.
+func medianLatency(ctx context.Context, endpoint sqs.Endpoint, use func(conn *sqs.Conn, i int) error) (float64, error) {
 	conn := sqs.NewConn(endpoint, coldTimeout, nil)
 	defer func() { _ = conn.Close() }() // no request is in flight
 	defer context.AfterFunc(ctx, conn.Interrupt)()
@@ -158,8 +159,7 @@ func median(ctx context.Context, endpoint sqs.Endpoint, use func(conn *sqs.Conn,
 		}
 		took[i] = time.Since(began)
 	}
-	slices.Sort(took[:])
-	return milliseconds(took[coldQueues/2]), nil
+	return milliseconds(median.High(took[:])), nil
 }
 
 // createAndUse creates a queue, sends a message and receives it. The message stays in flight.

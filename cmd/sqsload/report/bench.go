@@ -6,6 +6,8 @@ import (
 	"runtime"
 	"slices"
 	"strings"
+
+	"sqsgate/cmd/sqsload/internal/median"
 )
 
 // Aim is a throughput target in messages per second.
@@ -46,7 +48,7 @@ func (f Figure) Best() *Run {
 
 // Median is the run with the median rate. The tables show it.
 func (f Figure) Median() *Run {
-	return medianBy(f.Runs, (*Run).Figure)
+	return median.LowBy(f.Runs, (*Run).Figure)
 }
 
 // Bench is a whole benchmark.
@@ -153,7 +155,7 @@ func (b *Bench) throughput() string {
 		b.Connections, b.Body, runtime.NumCPU(), b.Repeat)
 	fmt.Fprintln(t, "benchmark\tmessages/s\ttarget\tall runs\tp50 ms\tp99 ms\tserver us/call\tclient us/call\terrors\tload average\t")
 	for label, f := range b.labeledFigures {
-		median := f.Median()
+		middle := f.Median()
 		all := make([]string, 0, len(f.Runs))
 		for _, r := range f.Runs {
 			all = append(all, fmt.Sprintf("%.0f", r.Figure()))
@@ -163,13 +165,13 @@ func (b *Bench) throughput() string {
 			target = fmt.Sprintf("%.0f", f.Want)
 		}
 		server := 0.0
-		if median.Server != nil {
-			server = median.Server.CPUMicrosPerCall
+		if middle.Server != nil {
+			server = middle.Server.CPUMicrosPerCall
 		}
-		call := median.Operation()
+		call := middle.Operation()
 		fmt.Fprintf(t, "%s\t%.0f\t%s\t%s\t%.2f\t%.2f\t%.1f\t%.1f\t%d\t%.1f\t\n",
-			label, median.Figure(), target, strings.Join(all, " "), call.P50MS, call.P99MS,
-			server, median.Client.CPUMicrosPerCall, median.TotalErrors(), median.Machine.LoadAfter)
+			label, middle.Figure(), target, strings.Join(all, " "), call.P50MS, call.P99MS,
+			server, middle.Client.CPUMicrosPerCall, middle.TotalErrors(), middle.Machine.LoadAfter)
 	}
 	return align(t.String()) + b.ratios()
 }
@@ -182,17 +184,17 @@ func (b *Bench) ratios() string {
 		if f.Limits == nil {
 			continue
 		}
-		median := f.Median()
+		middle := f.Median()
 		l := f.Limits
 		calls, server := 0.0, 0.0
-		if median.Seconds > 0 {
-			calls = float64(median.TotalCalls) / median.Seconds
+		if middle.Seconds > 0 {
+			calls = float64(middle.TotalCalls) / middle.Seconds
 		}
-		if median.Server != nil {
-			server = median.Server.CPUMicrosPerCall
+		if middle.Server != nil {
+			server = middle.Server.CPUMicrosPerCall
 		}
 		fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%.0f\t%.1f\t%.0f\t%.0f\t\n", label,
-			multiple(calls, l.Echo.PerSecond), multiple(server, l.Echo.ServerMicros), multiple(median.Figure(), l.Group.PerSecond),
+			multiple(calls, l.Echo.PerSecond), multiple(server, l.Echo.ServerMicros), multiple(middle.Figure(), l.Group.PerSecond),
 			l.Echo.PerSecond, l.Echo.ServerMicros, l.Sync.PerSecond, l.Group.PerSecond)
 	}
 	return align(t.String())

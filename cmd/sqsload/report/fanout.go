@@ -3,6 +3,8 @@ package report
 import (
 	"fmt"
 	"strings"
+
+	"sqsgate/cmd/sqsload/internal/median"
 )
 
 // The targets of the fan-out benchmark.
@@ -31,7 +33,7 @@ type FanOut struct {
 
 // MedianFanOut returns the run of a row with the server's median CPU time.
 func MedianFanOut(runs []FanOut) FanOut {
-	return medianBy(runs, func(f FanOut) float64 { return f.ServerMicros })
+	return median.LowBy(runs, func(f FanOut) float64 { return f.ServerMicros })
 }
 
 // fanOut formats the fan-out benchmark, if it has run.

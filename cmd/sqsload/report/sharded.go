@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"sqsgate/cmd/sqsload/internal/median"
 )
 
 // ShardedPartitions is the number of partitions in the benchmark of shards.
@@ -30,7 +32,7 @@ func MedianSharded(runs []Sharded) Sharded {
 			return s
 		}
 	}
-	return medianBy(runs, func(s Sharded) float64 { return s.Busiest() })
+	return median.LowBy(runs, func(s Sharded) float64 { return s.Busiest() })
 }
 
 // sharded formats the benchmark of shards, if it has run.

@@ -3,6 +3,8 @@ package report
 import (
 	"fmt"
 	"strings"
+
+	"sqsgate/cmd/sqsload/internal/median"
 )
 
 // Single is one row of the benchmark with one connection.
@@ -29,8 +31,8 @@ func (s *Single) Name() string {
 func (s *Single) Add(run *Run, machine Limits) {
 	s.Runs = append(s.Runs, run)
 	s.machines = append(s.machines, machine)
-	s.BareHTTP = medianBy(s.machines, func(l Limits) float64 { return l.Echo.PerSecond }).Echo.PerSecond
-	s.Syncs = medianBy(s.machines, func(l Limits) float64 { return l.Sync.PerSecond }).Sync.PerSecond
+	s.BareHTTP = median.LowBy(s.machines, func(l Limits) float64 { return l.Echo.PerSecond }).Echo.PerSecond
+	s.Syncs = median.LowBy(s.machines, func(l Limits) float64 { return l.Sync.PerSecond }).Sync.PerSecond
 }
 
 // single formats the benchmark with one connection, if it has run.
@@ -41,11 +43,11 @@ func (b *Bench) single() string {
 	t := new(strings.Builder)
 	fmt.Fprintln(t, "\none connection\tcalls/s\tserver us/call\tbare HTTP/s\tfdatasync/s\tcalls / bare HTTP\ttarget\tus/call above bare HTTP and a sync\ttarget\t")
 	for _, s := range b.Single {
-		median := Figure{Runs: s.Runs}.Median()
-		calls := float64(median.TotalCalls) / median.Seconds
+		middle := Figure{Runs: s.Runs}.Median()
+		calls := float64(middle.TotalCalls) / middle.Seconds
 		server := 0.0
-		if median.Server != nil {
-			server = median.Server.CPUMicrosPerCall
+		if middle.Server != nil {
+			server = middle.Server.CPUMicrosPerCall
 		}
 		var ratioTarget, added, addedTarget string
 		if !s.InMemory {

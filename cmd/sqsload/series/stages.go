@@ -1,6 +1,6 @@
 package series
 
-import "slices"
+import "sqsgate/cmd/sqsload/internal/median"
 
 // Stage is a period with a constant number of active partitions.
 type Stage struct {
@@ -87,17 +87,10 @@ func stage(points []Point) Stage {
 		deleted = sent
 	}
 	out.Rate = float64(deleted) / seconds
-	out.P50, out.P99 = median(p50), median(p99)
+	out.P50 = median.High(p50)
+	out.P99 = median.High(p99)
 	out.Evenness = evenness(last, written)
 	return out
-}
-
-func median(values []float64) float64 {
-	if len(values) == 0 {
-		return 0
-	}
-	slices.Sort(values)
-	return values[len(values)/2]
 }
 
 func evenness(last Point, written map[int64]int64) float64 {
