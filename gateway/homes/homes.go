@@ -113,18 +113,7 @@ func (h *Homes) Changed() <-chan struct{} { return h.cluster.Changed() }
 //
 // Deprecated: Use [Homes.AwaitLevel].
 func (h *Homes) AwaitLatestProtocol(ctx context.Context) bool {
-	versioned, ok := h.cluster.(interface{ OnLatestProtocol() bool })
-	for ctx.Err() == nil {
-		changed := h.cluster.Changed()
-		if ok && versioned.OnLatestProtocol() {
-			return true
-		}
-		select {
-		case <-changed:
-		case <-ctx.Done():
-		}
-	}
-	return false
+	return h.awaitMembership(ctx, h.onLatestProtocol)
 }
 
 // Home returns the name of the queue owner, or "" if none is known.

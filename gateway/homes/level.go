@@ -10,17 +10,30 @@ import (
 // out, and returns that level. It returns false when ctx ends, which is the only result if the Cluster
 // lacks the methods RequiredProtocol and OnLatestProtocol of package cluster.
 func (h *Homes) AwaitLevel(ctx context.Context, above format.Level) (format.Level, bool) {
+	var level format.Level
+	raised := func() bool {
+		level = h.requiredLevel()
+		return level > above
+	}
+	if !h.awaitMembership(ctx, raised) {
+		return 0, false
+	}
+	return level, true
+}
+
+// awaitMembership checks a condition now and after each membership change, until it holds. It returns false when ctx ends.
+func (h *Homes) awaitMembership(ctx context.Context, holds func() bool) bool {
 	for ctx.Err() == nil {
 		changed := h.cluster.Changed()
-		if level := h.requiredLevel(); level > above {
-			return level, true
+		if holds() {
+			return true
 		}
 		select {
 		case <-changed:
 		case <-ctx.Done():
 		}
 	}
-	return 0, false
+	return false
 }
 
 // versionedCluster is a Cluster that was written for release 0.5 or a later one.
@@ -47,9 +60,14 @@ func (h *Homes) requiredLevel() format.Level {
 
 // levelOfEarlierCluster is requiredLevel for a Cluster that was written for release 0.4.
 func (h *Homes) levelOfEarlierCluster() format.Level {
-	versioned, ok := h.cluster.(interface{ OnLatestProtocol() bool })
-	if ok && versioned.OnLatestProtocol() {
+	if h.onLatestProtocol() {
 		return format.Cursors
 	}
 	return 0
+}
+
+// onLatestProtocol returns the result of the Cluster's method OnLatestProtocol, or false if there is no such method.
+func (h *Homes) onLatestProtocol() bool {
+	versioned, ok := h.cluster.(interface{ OnLatestProtocol() bool })
+	return ok && versioned.OnLatestProtocol()
 }
