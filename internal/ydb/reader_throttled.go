@@ -9,6 +9,13 @@ import (
 // A session whose read waits for the read quota receives nothing, and before YDB 25.4 not even a status
 // response. Replacing it makes things worse if the read is large, because the server still charges it. So a
 // silent session is kept for as long as the quota can explain, unless its read is known to be small.
+//
+// Reader.overdrawn is the one flag that keeps a session with a small read. It has three causes:
+//
+//   - The session's own last response was large.
+//   - The connection has recorded debts of the partition, and the session is known to be behind.
+//   - ReadRequest.InDebt reports a debt. This also covers a session at the end of the log, which cannot learn
+//     of new messages while its status responses wait behind the quota.
 
 const (
 	// stallTimeout is the minimum time for which the server may withhold messages.
