@@ -196,15 +196,7 @@ func (s *scan) readBelowFloor(ctx context.Context, source ydb.Source) error {
 		// The server sends nothing if all messages are older, so Since checks the last one first.
 		return source.Since(ctx, 0, s.since, s.floor, visit)
 	}
-	reader, err := source(ctx, ydb.ReadRequest{Since: s.since, Credit: lookupCredit})
-	if err != nil {
-		return err
-	}
-	defer reader.Close()
-	return reader.Upto(s.floor, func(m *ydb.Message) bool {
-		visit(m)
-		return true
-	})
+	return source.Each(ctx, ydb.ReadRequest{Since: s.since, Credit: lookupCredit}, s.floor, visit)
 }
 
 func (s *scan) match(m *ydb.Message) {

@@ -25,6 +25,9 @@ const TransactionSlack = 10 * time.Minute
 
 // Source opens read sessions of one partition. The errors of its methods are those of
 // OpenReader and Read.
+//
+// Its methods open sessions of their own and cache nothing, so a result is never older than the call. The
+// consumer's random reads of its own topics go through package fetch instead, which shares the responses.
 type Source func(ctx context.Context, req ReadRequest) (*Reader, error)
 
 // SourceOf returns the Source of a partition. path is absolute.
@@ -89,23 +92,37 @@ func (open Source) Around(ctx context.Context, from int64, t time.Time, upto int
 		return nil
 	}
 	last, ok, err := open.At(ctx, upto-1)
-	if err != nil || !ok || last.WriteTime < t.Add(-TransactionSlack).UnixMilli() {
+	if err != nil || !ok {
 		return err
 	}
-	// The last message must pass the server's filter, or the server would wait for a newer one.
-	since := time.UnixMilli(min(t.UnixMilli(), last.WriteTime))
+	since, ok := TimeFilter(&last, t.UnixMilli())
+	if !ok {
+		return nil
+	}
 	// What the server sends beyond upto counts against the read quota as well.
 	credit := min(scanCredit, min(upto-from, scanCredit)*int64(len(last.Data)+scanOverhead))
-	return open.each(ctx, ReadRequest{Offset: from, Since: since, Credit: credit}, upto, visit)
+	return open.Each(ctx, ReadRequest{Offset: from, Since: time.UnixMilli(since), Credit: credit}, upto, visit)
+}
+
+// TimeFilter returns the ReadRequest.Since for reading the messages of a range that were written at or after
+// since. last is the last message of the range, and both times are Unix milliseconds. ok is false if the whole
+// range is older.
+func TimeFilter(last *Message, since int64) (filter int64, ok bool) {
+	if last.WriteTime < since-TransactionSlack.Milliseconds() {
+		return 0, false
+	}
+	// The last message must pass the server's filter, or the server would wait for a newer one.
+	return min(since, last.WriteTime), true
 }
 
 // Below is Around for a caller that has seen a message at or above upto that was written at or after t. It saves the
 // read at upto, which can cost two blobs, and asks for little beyond it.
 func (open Source) Below(ctx context.Context, from int64, t time.Time, upto int64, visit func(*Message)) error {
-	return open.each(ctx, ReadRequest{Offset: from, Since: t, Credit: shortTailBytes}, upto, visit)
+	return open.Each(ctx, ReadRequest{Offset: from, Since: t, Credit: shortTailBytes}, upto, visit)
 }
 
-func (open Source) each(ctx context.Context, req ReadRequest, upto int64, visit func(*Message)) error {
+// Each opens a session and calls visit for every message below upto that the server sends.
+func (open Source) Each(ctx context.Context, req ReadRequest, upto int64, visit func(*Message)) error {
 	reader, err := open(ctx, req)
 	if err != nil {
 		return err

@@ -158,11 +158,14 @@ func (l Log) scan(ctx context.Context, from, upto, since int64, visit func(*ydb.
 		if err != nil {
 			return from, err
 		}
-		if last == nil || last.WriteTime < since-ydb.TransactionSlack.Milliseconds() {
+		if last == nil {
 			return upto, nil
 		}
-		// The last message must pass the server's filter, or the server would wait for a newer one.
-		filter = min(since, last.WriteTime)
+		var ok bool
+		filter, ok = ydb.TimeFilter(last, since)
+		if !ok {
+			return upto, nil
+		}
 	}
 	for from < upto {
 		got, err := l.pool.read(ctx, &request{log: l, from: from, upto: upto, since: filter})
