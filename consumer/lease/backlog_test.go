@@ -31,10 +31,10 @@ func TestBacklogIDs(t *testing.T) {
 		t.Fatal(err)
 	}
 	for name, m := range map[string]*lease.Machine{"live": live, "replayed": replayed, "restored": restored} {
-		want := func(judged int64, ids ...lease.BacklogID) {
+		want := func(checked int64, ids ...lease.BacklogID) {
 			t.Helper()
-			if got := m.Backlog(); !slices.Equal(got, ids) || m.Judged() != judged {
-				t.Errorf("%s: %v, judged below %d; want %v, %d", name, got, m.Judged(), ids, judged)
+			if got := m.Backlog(); !slices.Equal(got, ids) || m.Judged() != checked {
+				t.Errorf("%s: %v, checked below %d; want %v, %d", name, got, m.Judged(), ids, checked)
 			}
 		}
 		want(1, id(1), id(2), id(5))

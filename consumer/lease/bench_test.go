@@ -109,12 +109,12 @@ func BenchmarkLife(b *testing.B) {
 			if l.groups > 0 && l.groups < 100_000 && op != "all" {
 				continue
 			}
-			b.Run(fmt.Sprintf("%s/%s", l.name, op), func(b *testing.B) { life(b, l.fifo, l.groups, op) })
+			b.Run(fmt.Sprintf("%s/%s", l.name, op), func(b *testing.B) { benchmarkCycle(b, l.fifo, l.groups, op) })
 		}
 	}
 }
 
-func life(b *testing.B, fifo bool, groups int, op string) {
+func benchmarkCycle(b *testing.B, fifo bool, groups int, op string) {
 	m := loaded(fifo, groups)
 	var ops []lease.Op
 	var out []lease.Delivery

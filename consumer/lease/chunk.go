@@ -87,7 +87,7 @@ type chunk struct {
 	slots   uint64 // has a record in msgs; all, or those that were live when it was packed
 	links
 	timer  uint32 // wheel node that fires when the first delayed message is due; 0 = none
-	sparse bool   // in window.sparse
+	sparse bool   // in messageWindow.sparse
 	msgs   []record
 }
 

@@ -92,7 +92,7 @@ func (m *Machine) dueAgain(msg Message) (due int64, journaled bool) {
 	if run, ok := m.ahead.delays.at(msg.Offset); ok {
 		return run.due, true
 	}
-	if msg.Offset < m.judged && !m.unknownDelays && !m.sizes.isLarge(msg.Offset) {
+	if msg.Offset < m.checked && !m.unknownDelays && !m.sizes.isLarge(msg.Offset) {
 		return 0, true
 	}
 	m.queueDelay.applied = m.queueDelay.applied || msg.Delay < 0
@@ -118,8 +118,8 @@ func (m *Machine) DelaysUnknown() { m.unknownDelays = !m.cfg.FIFO }
 
 // delaysKnown notes that a message was loaded.
 func (m *Machine) delaysKnown(offset int64) {
-	if offset >= m.judged {
-		m.judged = offset + 1
+	if offset >= m.checked {
+		m.checked = offset + 1
 		m.unknownDelays = false
 	}
 }
@@ -200,7 +200,7 @@ func (m *Machine) DelayedUntil(offset int64) int64 {
 // From then on the cursor skips messages that are known to be delayed.
 func (m *Machine) StartLoading() {
 	m.passing = true
-	m.unknownDelays = m.unknownDelays && m.cursor < m.judged
+	m.unknownDelays = m.unknownDelays && m.cursor < m.checked
 	m.skip(m.cursor)
 }
 

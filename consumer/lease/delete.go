@@ -52,7 +52,7 @@ func (m *Machine) purge(upto int64) {
 	}
 	m.emit(Op{Kind: OpPurge, Offset: upto})
 	m.purged = upto
-	m.judge(upto)
+	m.markChecked(upto)
 	w := &m.window
 	for id := w.order.first(); id != 0 && w.chunks[id].number<<chunkBits < upto; {
 		c := w.chunks[id]

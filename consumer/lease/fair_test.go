@@ -81,14 +81,14 @@ func (q *fairModel) noisy() map[string]bool {
 }
 
 // next checks one delivery; answered holds the earlier deliveries of the same response.
-func (q *fairModel) next(t *rapid.T, offset int64, answered map[int64]bool) {
+func (q *fairModel) next(t *rapid.T, offset int64, delivered map[int64]bool) {
 	got := q.msgs[offset]
-	if got.gone || got.flight || answered[offset] {
+	if got.gone || got.flight || delivered[offset] {
 		t.Fatalf("message %d is not there", offset)
 	}
 	noisy := q.noisy()
 	for o, m := range q.msgs {
-		if m.gone || m.flight || answered[int64(o)] {
+		if m.gone || m.flight || delivered[int64(o)] {
 			continue
 		}
 		if noisy[got.group] && !noisy[m.group] {
@@ -142,10 +142,10 @@ func TestFair(t *testing.T) {
 				if len(got) != limit {
 					t.Fatalf("%d messages, want %d", len(got), limit)
 				}
-				answered := make(map[int64]bool)
+				delivered := make(map[int64]bool)
 				for _, d := range got {
-					q.next(t, d.Offset, answered)
-					answered[d.Offset] = true
+					q.next(t, d.Offset, delivered)
+					delivered[d.Offset] = true
 					x := q.msgs[d.Offset]
 					x.receives++
 					x.until, x.flight = now+in.Visibility, in.Visibility > 0

@@ -141,25 +141,25 @@ func (m *Machine) duplicate(msg Message) bool {
 	duplicate := false
 	switch {
 	case msg.Deduplication == (Hash{}):
-	case msg.LateCopy && msg.Offset >= m.judged:
+	case msg.LateCopy && msg.Offset >= m.checked:
 		duplicate = true
-	case msg.Offset < m.judged && !m.unknownIDs:
+	case msg.Offset < m.checked && !m.unknownIDs:
 		// It was the first with its ID, and the index holds it or a later message.
 		m.counted = msg.Offset >= m.purged
 	default:
 		duplicate = !m.note(msg.Deduplication, msg.WriteTime, msg.Offset)
 		m.counted = !duplicate && msg.Offset >= m.purged
-		if id := msg.Deduplication.short(); m.counted && msg.Offset >= m.judged && id != (Hash{}) {
+		if id := msg.Deduplication.short(); m.counted && msg.Offset >= m.checked && id != (Hash{}) {
 			m.emit(Op{Kind: OpID, Offset: msg.Offset, Time: writeTime(msg.WriteTime), Hash: id})
 		}
 	}
-	m.judge(msg.Offset + 1)
+	m.markChecked(msg.Offset + 1)
 	return duplicate
 }
 
-// judge records that the duplicates and delayed messages below offset are known. See
+// markChecked records that the duplicates and delayed messages below offset are known. See
 // traits.loaded.
-func (m *Machine) judge(offset int64) { m.judged = max(m.judged, offset) }
+func (m *Machine) markChecked(offset int64) { m.checked = max(m.checked, offset) }
 
 // writeTime clamps a log timestamp to the range of an op.
 func writeTime(ms int64) int64 { return min(max(ms, 0), maxTime) }
@@ -210,7 +210,7 @@ func (m *Machine) Idle(ms int64) {
 func (m *Machine) Written() int64 { return m.dups.written }
 
 // Judged returns the offset below which all messages have been checked for duplicates.
-func (m *Machine) Judged() int64 { return max(m.judged, m.cursor) }
+func (m *Machine) Judged() int64 { return max(m.checked, m.cursor) }
 
 // Seen feeds the deduplication ID of a message below the cursor, in offset order. If the IDs are
 // unknown after a restart, the shell feeds the deduplication window before the first message to
@@ -230,7 +230,7 @@ func (m *Machine) note(h Hash, writeTime, offset int64) bool {
 	if offset < m.purged {
 		return true
 	}
-	if offset >= m.judged {
+	if offset >= m.checked {
 		partition, first, ok := m.seen.Lookup(h, writeTime)
 		itself := partition == 0 && first == offset
 		if ok && !itself && m.idCounts(partition, first) {
@@ -250,7 +250,7 @@ func (m *Machine) gap(upto int64) {
 		return
 	}
 	m.ahead.drop(m, m.cursor, upto)
-	m.judge(upto) // a missing message is not a duplicate
+	m.markChecked(upto) // a missing message is not a duplicate
 	m.skip(upto)
 }
 

@@ -45,7 +45,7 @@ type Machine struct {
 	cursor int64 // the next offset to load; never one that is known to be gone
 	purged int64 // every message below it was purged, except moving ones
 
-	window  window
+	window  messageWindow
 	nodes   pool
 	wheel   wheel
 	counts  [statuses]int
@@ -62,11 +62,11 @@ type Machine struct {
 	dups      duplicates
 	ancestors ancestors
 	backlog   backlog
-	// unknownIDs means that seen lacks IDs of messages below judged.
+	// unknownIDs means that seen lacks IDs of messages below checked.
 	unknownIDs bool
-	// judged is the offset below which all duplicates (FIFO queues) or, unless unknownDelays
+	// checked is the offset below which all duplicates (FIFO queues) or, unless unknownDelays
 	// is set, all delayed messages (standard queues) are journaled as such.
-	judged        int64
+	checked       int64
 	unknownDelays bool
 	queueDelay    queueDelay
 
@@ -102,7 +102,7 @@ func New(cfg Config) *Machine {
 	cfg = cfg.withDefaults()
 	return &Machine{
 		cfg:      cfg,
-		window:   newWindow(),
+		window:   newMessageWindow(),
 		nodes:    newPool(),
 		groups:   newGroups(),
 		tenants:  newTenants(),
@@ -304,7 +304,7 @@ func (m *Machine) Counted() bool { return m.counted }
 
 // Known returns the offset after the last message that is loaded, gone or journaled.
 func (m *Machine) Known() int64 {
-	last := max(m.cursor, m.purged, m.judged, m.ahead.delays.end())
+	last := max(m.cursor, m.purged, m.checked, m.ahead.delays.end())
 	m.ahead.dead.each(m.cursor, func(_, to int64) { last = max(last, to) })
 	for offset := range m.ahead.states {
 		last = max(last, offset+1)
@@ -442,7 +442,7 @@ func (m *Machine) shrink() {
 		return
 	}
 	held := m.groups.holds
-	m.window = newWindow()
+	m.window = newMessageWindow()
 	m.nodes = newPool()
 	m.groups = newGroups()
 	m.attempts = newAttempts()

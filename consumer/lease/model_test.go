@@ -11,21 +11,21 @@ import (
 // does not predict which of several deliverable messages a receive gets; it checks the machine's choice
 // and follows it.
 type model struct {
-	cfg       lease.Config
-	now       int64
-	msgs      []*message // everything loaded, in offset order
-	cursor    int64
-	purged    int64
-	sequence  uint64 // of the latest move
-	announced uint64 // moves up to this one were announced by this machine
-	holdAll   bool
-	held      map[lease.Hash]bool
-	ended     bool
-	crowded   bool                 // a group may have been noisy once; see TestFair
-	effort    map[lease.Hash]int64 // ms of processing, by group
-	attempts  map[lease.Hash]*try
-	ancestors map[int64][]*message // the messages in the logs of the ancestor partitions
-	marks     map[int64]int64      // the purge offsets of the ancestors
+	cfg        lease.Config
+	now        int64
+	msgs       []*message // everything loaded, in offset order
+	cursor     int64
+	purged     int64
+	sequence   uint64 // of the latest move
+	announced  uint64 // moves up to this one were announced by this machine
+	holdAll    bool
+	held       map[lease.Hash]bool
+	ended      bool
+	maybeNoisy bool                 // a group may have been noisy once; see TestFair
+	effort     map[lease.Hash]int64 // ms of processing, by group
+	attempts   map[lease.Hash]*try
+	ancestors  map[int64][]*message // the messages in the logs of the ancestor partitions
+	marks      map[int64]int64      // the purge offsets of the ancestors
 }
 
 // try is a receive with an attempt ID.
@@ -135,9 +135,9 @@ func (q *model) deliverable(m *message) bool {
 // advance applies the deadlines that are due at now.
 func (q *model) advance(now int64) {
 	for _, m := range q.msgs {
-		if !q.crowded && q.flies(m) && m.Group != (lease.Hash{}) {
+		if !q.maybeNoisy && q.flies(m) && m.Group != (lease.Hash{}) {
 			q.effort[m.Group] += max(0, now-q.now)
-			q.crowded = q.effort[m.Group] >= 10_000
+			q.maybeNoisy = q.effort[m.Group] >= 10_000
 		}
 	}
 	q.now = max(q.now, now)
@@ -295,9 +295,9 @@ func (q *model) unmovable(offset, ms int64) {
 	m.until, m.hidden, m.leased, m.forced = q.now+ms, true, false, true
 }
 
-// restart drops the state that is not durable. The delays of messages below judged are durable, but those of
+// restart drops the state that is not durable. The delays of messages below checked are durable, but those of
 // large ones only if a snapshot has journaled them. It reports whether a delay has changed.
-func (q *model) restart(judged int64, journaled map[int64]bool) (changed bool) {
+func (q *model) restart(checked int64, journaled map[int64]bool) (changed bool) {
 	q.announced, q.holdAll, q.held, q.ended = 0, false, nil, false
 	for _, m := range q.msgs {
 		m.inherited = true
@@ -307,7 +307,7 @@ func (q *model) restart(judged int64, journaled map[int64]bool) (changed bool) {
 		case m.gone || m.move != 0:
 		case q.expired(m):
 			m.gone = true
-		case !q.cfg.FIFO && m.receives == 0 && !m.forced && m.Offset < judged && (!q.large(m) || journaled[m.Offset]):
+		case !q.cfg.FIFO && m.receives == 0 && !m.forced && m.Offset < checked && (!q.large(m) || journaled[m.Offset]):
 			m.returned = m.hidden // its delay is journaled
 		case m.receives == 0 && !m.forced:
 			before := *m
@@ -353,10 +353,10 @@ func (q *model) move(e lease.Effect) error {
 
 // moveOut checks the response to a MoveOut whose moves have been followed. Either the requested number
 // of messages was moved, or no more could be.
-func (q *model) moveOut(in lease.Input, before uint64, answer lease.Effect) error {
+func (q *model) moveOut(in lease.Input, before uint64, response lease.Effect) error {
 	began := int(q.sequence - before)
-	if answer.Moves != began || began > in.Max || (began > 0 && answer.Sequence != q.sequence) {
-		return fmt.Errorf("%d moves began up to %d, the answer is %+v", began, q.sequence, answer)
+	if response.Moves != began || began > in.Max || (began > 0 && response.Sequence != q.sequence) {
+		return fmt.Errorf("%d moves began up to %d, the answer is %+v", began, q.sequence, response)
 	}
 	for _, m := range q.msgs {
 		if began < in.Max && q.deliverable(m) {
@@ -372,7 +372,7 @@ func (q *model) hand(in lease.Input, got []lease.Delivery) error {
 	if len(got) > limit {
 		return fmt.Errorf("%d messages, limit %d", len(got), limit)
 	}
-	q.crowded = q.crowded || q.inFlight()+len(got) >= 30
+	q.maybeNoisy = q.maybeNoisy || q.inFlight()+len(got) >= 30
 	var handed []*message
 	for i, d := range got {
 		m := q.find(d.Offset)
@@ -478,7 +478,7 @@ func (q *model) mayFollow(m *message, handed []*message) error {
 		}
 		switch {
 		case !q.cfg.FIFO:
-			if !q.crowded && !m.returned && !e.returned && e.Offset < m.Offset {
+			if !q.maybeNoisy && !m.returned && !e.returned && e.Offset < m.Offset {
 				return fmt.Errorf("fresh message %d is older", e.Offset)
 			}
 		case e.Group == m.Group && e.Offset < m.Offset:

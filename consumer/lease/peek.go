@@ -229,7 +229,7 @@ func (m *Machine) dueAhead(msg *Message) int64 {
 	if i < len(runs) && msg.Offset >= runs[i].offset {
 		return runs[i].due
 	}
-	if large := m.cfg.MaxBytes > 0 && msg.Size > Small(m.cfg.MaxBytes); msg.Offset < m.judged && !m.unknownDelays && !large {
+	if large := m.cfg.MaxBytes > 0 && msg.Size > Small(m.cfg.MaxBytes); msg.Offset < m.checked && !m.unknownDelays && !large {
 		return 0
 	}
 	return m.due(*msg)
@@ -237,7 +237,7 @@ func (m *Machine) dueAhead(msg *Message) int64 {
 
 // knownDuplicate reports whether a message that was not checked yet repeats an ID that counts.
 func (m *Machine) knownDuplicate(msg *Message) bool {
-	if !m.cfg.FIFO || msg.Offset < m.judged || msg.Deduplication == (Hash{}) {
+	if !m.cfg.FIFO || msg.Offset < m.checked || msg.Deduplication == (Hash{}) {
 		return false
 	}
 	partition, first, ok := m.seen.Lookup(msg.Deduplication, msg.WriteTime)
@@ -246,7 +246,7 @@ func (m *Machine) knownDuplicate(msg *Message) bool {
 }
 
 // from iterates over the offsets of the loaded messages from first on.
-func (w *window) from(first int64) iter.Seq[int64] {
+func (w *messageWindow) from(first int64) iter.Seq[int64] {
 	return func(yield func(offset int64) bool) {
 		id := w.byNumber[first>>chunkBits]
 		if last := w.order.last(); id == 0 && last != 0 && w.chunks[last].number > first>>chunkBits {

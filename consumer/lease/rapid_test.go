@@ -204,17 +204,17 @@ func (d *driver) step(t *rapid.T, in lease.Input) {
 // follow checks the effects of one step. Only requests have an outcome; again is what a retried receive
 // must return.
 func (d *driver) follow(t *rapid.T, effects []lease.Effect, in lease.Input, want lease.Outcome, again []*message) {
-	answers, before := 0, d.q.sequence
+	responses, before := 0, d.q.sequence
 	var deliveries []lease.Delivery
-	var answer lease.Effect
+	var response lease.Effect
 	for _, e := range effects {
 		switch e.Kind {
 		case lease.Answer:
-			answers++
+			responses++
 			if e.Outcome != want {
 				t.Fatalf("answer %+v to %+v, want outcome %d", e, in, want)
 			}
-			answer, deliveries = e, e.Deliveries
+			response, deliveries = e, e.Deliveries
 		case lease.Move:
 		case lease.Oversize:
 			if err := d.q.oversize(e); err != nil {
@@ -228,8 +228,8 @@ func (d *driver) follow(t *rapid.T, effects []lease.Effect, in lease.Input, want
 			d.left = slices.Delete(d.left, i, i+1)
 		}
 	}
-	if (answers == 1) != (want != 0) || answers > 1 {
-		t.Fatalf("%d answers to %+v", answers, in)
+	if (responses == 1) != (want != 0) || responses > 1 {
+		t.Fatalf("%d answers to %+v", responses, in)
 	}
 	// The moved messages came before the delivered ones or between them, so a move may depend on the
 	// delivery of earlier messages of its group.
@@ -250,7 +250,7 @@ func (d *driver) follow(t *rapid.T, effects []lease.Effect, in lease.Input, want
 	_ = follow() // some moves depend on this response
 	switch {
 	case in.Kind == lease.MoveOut:
-		if err := errors.Join(follow(), d.q.moveOut(in, before, answer)); err != nil {
+		if err := errors.Join(follow(), d.q.moveOut(in, before, response)); err != nil {
 			t.Fatalf("moving out %+v: %v", in, err)
 		}
 	case again != nil || in.Kind == lease.Repeat:
@@ -453,11 +453,11 @@ func (d *driver) restart(t *rapid.T) {
 		t.Fatal("a snapshot taken before the messages are loaded does not restore")
 	}
 	m.Recovered(d.now)
-	judged := m.Judged()
+	checked := m.Judged()
 	journaled := m.Journaled()
 	m.StartLoading()
 	d.m = m
-	changed := d.q.restart(judged, journaled)
+	changed := d.q.restart(checked, journaled)
 	// The consumer reads the log from the cursor on, and the deduplication IDs of one window before the
 	// cursor or before now.
 	first, since := m.Cursor(), d.write

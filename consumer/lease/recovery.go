@@ -38,7 +38,7 @@ func (m *Machine) Apply(op Op) error {
 		return nil
 	}
 	if op.Kind.traits().loaded {
-		m.judge(min(op.Offset+max(op.Count, 1), maxOffset))
+		m.markChecked(min(op.Offset+max(op.Count, 1), maxOffset))
 	}
 	switch op.Kind {
 	case OpLease:
@@ -74,7 +74,7 @@ func (m *Machine) Apply(op Op) error {
 	case OpPurge:
 		if op.Offset > m.purged {
 			m.purged = op.Offset
-			m.judge(op.Offset)
+			m.markChecked(op.Offset)
 			m.purgeAhead(op.Offset)
 		}
 	case OpUnmoved:

@@ -173,7 +173,7 @@ func (m *Machine) announce() {
 		n := m.ahead.states[v.offset]
 		if v.ref != 0 {
 			n = m.window.at(v.ref).node
-		} else if v.offset < m.judged {
+		} else if v.offset < m.checked {
 			return // It is loaded again soon, whereas a message that never was may be far ahead.
 		}
 		x := &m.nodes.nodes[n]
@@ -263,7 +263,7 @@ func (m *Machine) unmovable(offset, ms int64) {
 	}
 	deadline := min(m.now+max(ms, 0), maxTime)
 	kind := OpUnmoved
-	if ref == 0 && offset >= m.judged {
+	if ref == 0 && offset >= m.checked {
 		kind = OpHide
 	}
 	m.emit(Op{Kind: kind, Offset: offset, Deadline: deadline})

@@ -115,7 +115,7 @@ func (m *Machine) restoreStates(d *decoder, base int64) {
 		s := d.state(end, first)
 		end, first = s.offset+s.count, s.first
 		if s.receives > 0 { // An operator can give a state to a message that was never loaded.
-			m.judge(end)
+			m.markChecked(end)
 		}
 		if d.bad || !d.check(int64(len(m.ahead.states))+s.count <= maxStates) {
 			return
@@ -174,7 +174,7 @@ func (m *Machine) restoreAttempts(d *decoder) {
 }
 
 func (m *Machine) restoreDuplicates(d *decoder) {
-	m.judge(d.uvarint(maxOffset))
+	m.markChecked(d.uvarint(maxOffset))
 	m.dups.restore(d)
 }
 

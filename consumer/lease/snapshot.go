@@ -124,11 +124,11 @@ func (m *Machine) appendAttempts(dst []byte) []byte {
 }
 
 func (m *Machine) appendDuplicates(dst []byte) []byte {
-	judged := m.judged
+	checked := m.checked
 	if !m.cfg.FIFO {
-		judged = max(judged, m.cursor)
+		checked = max(checked, m.cursor)
 	}
-	dst = binary.AppendUvarint(dst, uint64(judged))
+	dst = binary.AppendUvarint(dst, uint64(checked))
 	return m.dups.append(dst)
 }
 

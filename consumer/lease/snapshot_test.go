@@ -48,9 +48,9 @@ func seal(body []byte) []byte {
 func TestRestoreRejectsCorruptSnapshots(t *testing.T) {
 	snapshot := busy(t, true).Snapshot(nil)
 	for i := range snapshot {
-		damaged := bytes.Clone(snapshot)
-		damaged[i] ^= 0x10
-		if err := lease.New(lease.Config{FIFO: true}).Restore(damaged); !errors.Is(err, lease.ErrSnapshot) {
+		corrupt := bytes.Clone(snapshot)
+		corrupt[i] ^= 0x10
+		if err := lease.New(lease.Config{FIFO: true}).Restore(corrupt); !errors.Is(err, lease.ErrSnapshot) {
 			t.Fatalf("byte %d changed: %v", i, err)
 		}
 		if err := lease.New(lease.Config{FIFO: true}).Restore(snapshot[:i]); !errors.Is(err, lease.ErrSnapshot) {

@@ -2,11 +2,11 @@ package lease
 
 import "math/bits"
 
-// window is every loaded message that is not gone. A ref names a message by its
+// messageWindow holds every loaded message that is not gone. A ref names a message by its
 // chunk's place in chunks and its bit; it is valid while the message lives, and
 // never 0. Chunks without a live message do not exist, and those with few are packed,
 // so that a straggler costs little however much was deleted around it.
-type window struct {
+type messageWindow struct {
 	chunks   []*chunk // by id; [0] is unused, nil = free id
 	free     []uint32 // chunk IDs without a chunk, or with a spare one
 	spare    int      // how many of the free IDs still have their chunk
@@ -21,24 +21,24 @@ type window struct {
 	old   uint32
 }
 
-func newWindow() window {
-	return window{chunks: make([]*chunk, 1), byNumber: make(map[int64]uint32)}
+func newMessageWindow() messageWindow {
+	return messageWindow{chunks: make([]*chunk, 1), byNumber: make(map[int64]uint32)}
 }
 
 func refOf(id uint32, bit int) uint32 { return id<<chunkBits | uint32(bit) }
 
-func (w *window) chunk(ref uint32) *chunk { return w.chunks[ref>>chunkBits] }
+func (w *messageWindow) chunk(ref uint32) *chunk { return w.chunks[ref>>chunkBits] }
 
-func (w *window) at(ref uint32) *record {
+func (w *messageWindow) at(ref uint32) *record {
 	return w.chunks[ref>>chunkBits].at(ref & chunkMask)
 }
 
-func (w *window) offset(ref uint32) int64 {
+func (w *messageWindow) offset(ref uint32) int64 {
 	return w.chunks[ref>>chunkBits].number<<chunkBits | int64(ref&chunkMask)
 }
 
 // find returns the ref of a loaded message, 0 if it is gone.
-func (w *window) find(offset int64) uint32 {
+func (w *messageWindow) find(offset int64) uint32 {
 	number, bit := offset>>chunkBits, int(offset&chunkMask)
 	// Deletes come mostly in order: try the oldest chunk before the map.
 	id := w.order.first()
@@ -55,7 +55,7 @@ func (w *window) find(offset int64) uint32 {
 }
 
 // add makes the record of offset, which is above all others.
-func (w *window) add(offset int64) uint32 {
+func (w *messageWindow) add(offset int64) uint32 {
 	number, bit := offset>>chunkBits, int(offset&chunkMask)
 	id := w.order.last()
 	if id == 0 || w.chunks[id].number != number {
@@ -68,7 +68,7 @@ func (w *window) add(offset int64) uint32 {
 	return refOf(id, bit)
 }
 
-func (w *window) grow(number int64) uint32 {
+func (w *messageWindow) grow(number int64) uint32 {
 	var id uint32
 	if n := len(w.free); n > 0 {
 		id = w.free[n-1]
@@ -101,7 +101,7 @@ func (w *window) grow(number int64) uint32 {
 }
 
 // drop forgets a message, and its chunk with the last one.
-func (w *window) drop(ref uint32) {
+func (w *messageWindow) drop(ref uint32) {
 	id, bit := ref>>chunkBits, ref&chunkMask
 	c := w.chunks[id]
 	keep := ^(uint64(1) << bit)
@@ -131,7 +131,7 @@ func (w *window) drop(ref uint32) {
 	}
 }
 
-func (w *window) neighbourChunk(id uint32) *links {
+func (w *messageWindow) neighbourChunk(id uint32) *links {
 	if id == 0 {
 		return &w.order.ends
 	}
@@ -139,7 +139,7 @@ func (w *window) neighbourChunk(id uint32) *links {
 }
 
 // neighbour returns the links of a message in a group or subqueue, or the ends of that list.
-func (w *window) neighbour(l *list, ref uint32) *links {
+func (w *messageWindow) neighbour(l *list, ref uint32) *links {
 	if ref == 0 {
 		return &l.ends
 	}
@@ -147,7 +147,7 @@ func (w *window) neighbour(l *list, ref uint32) *links {
 }
 
 // array returns the records of a new chunk.
-func (w *window) array() []record {
+func (w *messageWindow) array() []record {
 	if n := len(w.arrays); n > 0 {
 		a := w.arrays[n-1]
 		w.arrays = w.arrays[:n-1]
@@ -157,7 +157,7 @@ func (w *window) array() []record {
 }
 
 // recycleArray takes back the records of a chunk that no longer needs them.
-func (w *window) recycleArray(c *chunk) {
+func (w *messageWindow) recycleArray(c *chunk) {
 	if c.slots == allSlots && len(w.arrays) < spareChunks {
 		w.arrays = append(w.arrays, c.msgs)
 	}
@@ -166,7 +166,7 @@ func (w *window) recycleArray(c *chunk) {
 }
 
 // thinned notes that a chunk may be sparse now.
-func (w *window) thinned(id uint32) {
+func (w *messageWindow) thinned(id uint32) {
 	c := w.chunks[id]
 	if c.sparse || id == w.order.last() {
 		return
@@ -180,7 +180,7 @@ func (w *window) thinned(id uint32) {
 
 // pack compacts the sparse chunks, except those that became sparse most recently. It invalidates
 // pointers to records.
-func (w *window) pack() {
+func (w *messageWindow) pack() {
 	packed := 0
 	for ; len(w.sparse)-packed > sparseChunks; packed++ {
 		id := w.sparse[packed]
@@ -204,7 +204,7 @@ func (w *window) pack() {
 }
 
 // nextFresh returns the oldest fresh message, 0 if there is none.
-func (w *window) nextFresh() uint32 {
+func (w *messageWindow) nextFresh() uint32 {
 	for w.fresh != 0 {
 		c := w.chunks[w.fresh]
 		if c.fresh != 0 {
@@ -218,7 +218,7 @@ func (w *window) nextFresh() uint32 {
 	return 0
 }
 
-func (w *window) setFresh(ref uint32) {
+func (w *messageWindow) setFresh(ref uint32) {
 	c := w.chunk(ref)
 	c.fresh |= 1 << (ref & chunkMask)
 	if w.fresh == 0 || c.number < w.chunks[w.fresh].number {
@@ -226,10 +226,10 @@ func (w *window) setFresh(ref uint32) {
 	}
 }
 
-func (w *window) clearFresh(ref uint32) { w.chunk(ref).fresh &^= 1 << (ref & chunkMask) }
+func (w *messageWindow) clearFresh(ref uint32) { w.chunk(ref).fresh &^= 1 << (ref & chunkMask) }
 
 // oldest returns the first message the retention pointer has not passed.
-func (w *window) oldest() uint32 {
+func (w *messageWindow) oldest() uint32 {
 	for w.old != 0 {
 		c := w.chunks[w.old]
 		if left := c.live &^ c.passed; left != 0 {
@@ -243,10 +243,10 @@ func (w *window) oldest() uint32 {
 	return 0
 }
 
-func (w *window) pass(ref uint32) { w.chunk(ref).passed |= 1 << (ref & chunkMask) }
+func (w *messageWindow) pass(ref uint32) { w.chunk(ref).passed |= 1 << (ref & chunkMask) }
 
 // unpass makes the retention pointer visit a passed message again.
-func (w *window) unpass(ref uint32) {
+func (w *messageWindow) unpass(ref uint32) {
 	c := w.chunk(ref)
 	c.passed &^= 1 << (ref & chunkMask)
 	if w.old == 0 || c.number < w.chunks[w.old].number {
@@ -255,7 +255,7 @@ func (w *window) unpass(ref uint32) {
 }
 
 // firstLive returns the lowest offset that is not gone.
-func (w *window) firstLive() (int64, bool) {
+func (w *messageWindow) firstLive() (int64, bool) {
 	if w.order.first() == 0 {
 		return 0, false
 	}
@@ -265,14 +265,14 @@ func (w *window) firstLive() (int64, bool) {
 
 // each calls visit for every loaded message in offset order. visit must not
 // add or drop any.
-func (w *window) each(visit func(offset int64, ref uint32)) {
+func (w *messageWindow) each(visit func(offset int64, ref uint32)) {
 	for id := w.order.first(); id != 0; id = w.chunks[id].next {
 		w.chunks[id].each(id, w.chunks[id].live, visit)
 	}
 }
 
 // eachOld is like each, but skips fresh messages, which have no state to store.
-func (w *window) eachOld(visit func(offset int64, ref uint32)) {
+func (w *messageWindow) eachOld(visit func(offset int64, ref uint32)) {
 	for id := w.order.first(); id != 0; id = w.chunks[id].next {
 		c := w.chunks[id]
 		c.each(id, c.live&^c.fresh, visit)
