@@ -52,10 +52,10 @@ func (p *Pool) Figures(path string) map[int64]Figures {
 	if t == nil {
 		return nil
 	}
-	return t.figures()
+	return t.writeStats()
 }
 
-func (t *topic) figures() map[int64]Figures {
+func (t *topic) writeStats() map[int64]Figures {
 	t.mu.RLock()
 	countersByID := maps.Clone(t.countersByID)
 	queued := make(map[int64]int64, len(t.writers))

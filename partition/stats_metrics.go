@@ -46,14 +46,14 @@ func (m *statsCollector) Collect(out chan<- prometheus.Metric) {
 	m.pool.mu.RUnlock()
 	shown, omitted := 0, 0
 	for _, path := range slices.Sorted(maps.Keys(topics)) {
-		figures := topics[path].figures()
-		for _, id := range slices.Sorted(maps.Keys(figures)) {
+		stats := topics[path].writeStats()
+		for _, id := range slices.Sorted(maps.Keys(stats)) {
 			if shown == maxExportedPartitions {
 				omitted++
 				continue
 			}
 			shown++
-			f := figures[id]
+			f := stats[id]
 			label := strconv.FormatInt(id, 10)
 			count := func(desc *prometheus.Desc, n int64) {
 				out <- prometheus.MustNewConstMetric(desc, prometheus.CounterValue, float64(n), path, label)

@@ -64,13 +64,13 @@ func (c *replayCommand) Run(ctx context.Context, p *process) (err error) {
 // await shows the progress of a replay until it ends, and then its result.
 func (c *replayCommand) await(ctx context.Context, p *process, r admin.Replay) (err error) {
 	status := newStatusLine(p.stderr)
-	trouble := ""
+	lastError := ""
 	for catalog.TaskStatus(r.Status).Active() && err == nil {
-		if r.Trouble != trouble && r.Trouble != "" {
+		if r.Trouble != lastError && r.Trouble != "" {
 			status.clear()
 			_, _ = fmt.Fprintln(p.stderr, human.Line(r.Trouble))
 		}
-		trouble = r.Trouble
+		lastError = r.Trouble
 		status.show("Sent %s", sentCount(&r))
 		if !retry.Wait(ctx, replayPoll, nil) {
 			err = ctx.Err()

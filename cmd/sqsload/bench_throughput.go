@@ -11,10 +11,10 @@ import (
 	"sqsgate/cmd/sqsload/report"
 )
 
-// embeddedFigure measures one scenario on a fresh server with the embedded topic server.
-func (c *benchCommand) embeddedFigure(ctx context.Context, s *streams, aim report.Aim, b *report.Bench) error {
+// embeddedThroughput measures one scenario on a fresh server with the embedded topic server.
+func (c *benchCommand) embeddedThroughput(ctx context.Context, s *streams, aim report.Aim, b *report.Bench) error {
 	return c.withServer(ctx, func(server *process.Server) error {
-		f, err := c.figure(ctx, s, server, aim, aim.Scenario)
+		f, err := c.measureThroughput(ctx, s, server, aim, aim.Scenario)
 		if err != nil {
 			return err
 		}
@@ -23,8 +23,8 @@ func (c *benchCommand) embeddedFigure(ctx context.Context, s *streams, aim repor
 	})
 }
 
-// ydbFigure measures one scenario on a fresh gateway that reaches a separate topic server over gRPC.
-func (c *benchCommand) ydbFigure(ctx context.Context, s *streams, aim report.Aim, b *report.Bench) (err error) {
+// ydbThroughput measures one scenario on a fresh gateway that reaches a separate topic server over gRPC.
+func (c *benchCommand) ydbThroughput(ctx context.Context, s *streams, aim report.Aim, b *report.Bench) (err error) {
 	topics, err := process.StartTopicd(ctx, c.Server, c.dataRoot(), quotaOff)
 	if err != nil {
 		return err
@@ -36,7 +36,7 @@ func (c *benchCommand) ydbFigure(ctx context.Context, s *streams, aim report.Aim
 	}
 	defer func() { err = errors.Join(err, gateway.Close()) }()
 	aim.Want = 0 // The targets are for the embedded server.
-	f, err := c.figure(ctx, s, gateway, aim, "ydb-"+aim.Scenario)
+	f, err := c.measureThroughput(ctx, s, gateway, aim, "ydb-"+aim.Scenario)
 	if err != nil {
 		return err
 	}
@@ -44,9 +44,9 @@ func (c *benchCommand) ydbFigure(ctx context.Context, s *streams, aim report.Aim
 	return nil
 }
 
-// figure measures one scenario on server, each run on a new queue. It measures the machine first,
+// measureThroughput measures one scenario on server, each run on a new queue. It measures the machine first,
 // because the machine's capacity varies from minute to minute.
-func (c *benchCommand) figure(ctx context.Context, s *streams, server *process.Server, aim report.Aim, profileName string) (report.Figure, error) {
+func (c *benchCommand) measureThroughput(ctx context.Context, s *streams, server *process.Server, aim report.Aim, profileName string) (report.Figure, error) {
 	machine, err := limits.Measure(ctx, limits.Options{Dir: c.dataRoot(), Body: int(c.Body), Connections: c.Connections, Echo: echo()})
 	if err != nil {
 		return report.Figure{}, err

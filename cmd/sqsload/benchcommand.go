@@ -49,10 +49,10 @@ type benchmark struct {
 func (c *benchCommand) benchmarks() (all []benchmark) {
 	for _, aim := range aims() {
 		all = append(all, benchmark{aim.Scenario, func(ctx context.Context, s *streams, b *report.Bench) error {
-			return c.embeddedFigure(ctx, s, aim, b)
+			return c.embeddedThroughput(ctx, s, aim, b)
 		}})
 		all = append(all, benchmark{"ydb", func(ctx context.Context, s *streams, b *report.Bench) error {
-			return c.ydbFigure(ctx, s, aim, b)
+			return c.ydbThroughput(ctx, s, aim, b)
 		}})
 	}
 	return append(all,

@@ -86,14 +86,14 @@ type modelProcess struct {
 
 // modelWorld is comparable, so that it is its own key among the visited states.
 type modelWorld struct {
-	rules    fenceRules
-	log      [modelProcs * (1 + modelOps)]modelRecord
-	end      uint8
-	lastSeq  uint8
-	breaks   uint8 // connections that may still break
-	rejects  uint8 // messages that may still be rejected
-	answered opSet
-	procs    [modelProcs]modelProcess
+	rules        fenceRules
+	log          [modelProcs * (1 + modelOps)]modelRecord
+	end          uint8
+	lastSeq      uint8
+	breaks       uint8 // connections that may still break
+	rejects      uint8 // messages that may still be rejected
+	acknowledged opSet
+	procs        [modelProcs]modelProcess
 }
 
 // knew returns the ops that the owner of a record had applied before it.
@@ -132,7 +132,7 @@ func (w *modelWorld) fold(upto uint8) (view opSet, wrong string) {
 // check returns what a replay would get wrong now.
 func (w *modelWorld) check() (wrong string) {
 	view, wrong := w.fold(w.end)
-	if lost := w.answered &^ view; lost != 0 {
+	if lost := w.acknowledged &^ view; lost != 0 {
 		return fmt.Sprintf("the acknowledged ops %b are not in the journal", lost)
 	}
 	return wrong
@@ -153,11 +153,11 @@ func (w *modelWorld) arrive(i, n uint8) {
 	w.end++
 }
 
-// answer acknowledges the next op of process i to its client.
-func (w *modelWorld) answer(i uint8) {
+// acknowledge reports the next op of process i to its client as durable.
+func (w *modelWorld) acknowledge(i uint8) {
 	p := &w.procs[i]
 	p.heard++
-	w.answered |= modelRecord{by: i, n: p.heard}.op()
+	w.acknowledged |= modelRecord{by: i, n: p.heard}.op()
 }
 
 // each visits the world after each possible event of process i, with the violation that the event
@@ -192,7 +192,7 @@ func (w modelWorld) each(i uint8, visit func(next modelWorld, wrong string)) {
 	if p.heard < p.sent && w.breaks > 0 {
 		event(func(w *modelWorld, p *modelProcess) { w.breaks, p.step = w.breaks-1, stepBroken })
 	}
-	if unknown := w.answered &^ w.knew(modelRecord{by: i, n: p.sent + 1}); w.rules.fromMemory && unknown != 0 {
+	if unknown := w.acknowledged &^ w.knew(modelRecord{by: i, n: p.sent + 1}); w.rules.fromMemory && unknown != 0 {
 		visit(w, fmt.Sprintf("a question was answered by an owner that did not know of the ops %b", unknown))
 	}
 }
@@ -203,7 +203,7 @@ func (w *modelWorld) hear(i uint8) {
 	switch state := p.messages[p.heard+1]; {
 	case state == travelling:
 	case state == written, state == skipped && (w.rules.skippedIsDone || p.resent):
-		w.answer(i)
+		w.acknowledge(i)
 	case state == rejected && w.rules.goOnAfterError:
 		p.heard++
 	default:
@@ -265,7 +265,7 @@ func (w *modelWorld) reconnect(i uint8) {
 		p.step, p.resent = stepServe, true
 	case w.rules.trustLast && w.lastSeq == p.seq+p.sent:
 		for p.heard < p.sent {
-			w.answer(i)
+			w.acknowledge(i)
 		}
 	}
 }

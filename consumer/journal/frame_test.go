@@ -139,7 +139,7 @@ func TestFold(t *testing.T) {
 		snapshot string
 		ops      []int64 // offsets of the deletes that count
 		offset   int64   // where the needed records begin
-		damaged  bool
+		corrupt  bool
 	}{
 		{name: "empty", records: []*record{epoch(1)}, offset: -1},
 		{
@@ -152,7 +152,7 @@ func TestFold(t *testing.T) {
 			records: []*record{
 				epoch(1), opsRecord(1, 1, del(1)), epoch(2), opsRecord(1, 2, del(90)), opsRecord(2, 2, del(2)),
 			},
-			damaged: true,
+			corrupt: true,
 		},
 		{
 			name: "the server had forgotten the producer",
@@ -182,19 +182,19 @@ func TestFold(t *testing.T) {
 		},
 		{
 			name:    "the beginning is missing",
-			records: []*record{opsRecord(3, 8, del(1))}, damaged: true,
+			records: []*record{opsRecord(3, 8, del(1))}, corrupt: true,
 		},
 		{
 			name:    "a record in the middle is missing",
-			records: []*record{epoch(1), opsRecord(1, 1, del(1)), opsRecord(1, 3, del(3))}, damaged: true,
+			records: []*record{epoch(1), opsRecord(1, 1, del(1)), opsRecord(1, 3, del(3))}, corrupt: true,
 		},
 		{
 			name:    "only the end of a snapshot is left",
-			records: []*record{chunk(3, 9, 8, 1, 2, "s"), opsRecord(3, 10, del(2))}, damaged: true,
+			records: []*record{chunk(3, 9, 8, 1, 2, "s"), opsRecord(3, 10, del(2))}, corrupt: true,
 		},
 		{
 			name:    "a record of another partition",
-			records: []*record{{typ: typeOps, key: Key{Incarnation: testKey.Incarnation, Partition: 4}, epoch: 1, lsn: 1}}, damaged: true,
+			records: []*record{{typ: typeOps, key: Key{Incarnation: testKey.Incarnation, Partition: 4}, epoch: 1, lsn: 1}}, corrupt: true,
 		},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -208,7 +208,7 @@ func TestFold(t *testing.T) {
 			if err == nil {
 				err = f.finish()
 			}
-			if tt.damaged {
+			if tt.corrupt {
 				if !errors.Is(err, ErrDamaged) {
 					t.Fatalf("error %v, want ErrDamaged", err)
 				}

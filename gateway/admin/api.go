@@ -31,7 +31,7 @@ var (
 // must return when ctx ends.
 type Queues interface {
 	// List returns, ordered by name, up to most queues that have the prefix and sort after the
-	// given name. trouble explains why the list may be stale. It may return ErrNotReady.
+	// given name. problem explains why the list may be stale. It may return ErrNotReady.
 	List(ctx context.Context, prefix, after string, most int) (list []QueueEntry, problem string, err error)
 	// Describe returns one queue, even if it has errors. It may return ErrNoQueue or ErrNotReady.
 	Describe(ctx context.Context, name string) (*Queue, error)

@@ -25,7 +25,7 @@ const (
 	reasonAge  = "The task did not end within 36 hours."
 	reasonLost = "The replay could not send %d of its %d messages. They expired, or the topic removed them first " +
 		"because its retention period had ended or the disk was nearly full."
-	troubleDisk = "The server's disk is full. The task continues when space has been freed."
+	reasonDiskFull = "The server's disk is full. The task continues when space has been freed."
 )
 
 // batch returns the maximum number of messages that a round moves.
@@ -87,10 +87,10 @@ func pauses() retry.Backoff {
 	return retry.Backoff{First: 100 * time.Millisecond, Last: 5 * time.Second}
 }
 
-// describe returns the trouble of a task whose round has failed and will be retried.
+// describe returns the error text of a task whose round has failed and will be retried.
 func describe(err error) string {
 	if ydb.DiskFull(err) {
-		return troubleDisk
+		return reasonDiskFull
 	}
 	return clip("The last attempt failed and is being retried: " + strings.ReplaceAll(err.Error(), "\n", "; "))
 }

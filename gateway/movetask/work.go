@@ -28,11 +28,11 @@ type worker struct {
 	rounds    Rounds
 	most      int // messages in a round
 
-	moved    tally
-	cursor   string // after the last round
-	trouble  string // the error of the last round
-	failures int    // consecutive failed rounds
-	reported time.Time
+	moved     tally
+	cursor    string // after the last round
+	lastError string // the error of the last round
+	failures  int    // consecutive failed rounds
+	reported  time.Time
 }
 
 // work moves the messages of a task until the task finishes, ctx ends, or another gateway
@@ -157,10 +157,10 @@ func (w *worker) record(ctx context.Context, did *round) {
 	w.cursor = w.rounds.Cursor()
 	if did.err == nil {
 		w.failures = 0
-		w.trouble = ""
+		w.lastError = ""
 	} else if !did.cancelled {
 		w.failures++
-		w.trouble = describe(did.err)
+		w.lastError = describe(did.err)
 		w.log.LogAttrs(ctx, slog.LevelWarn, "moving messages failed", slog.Any("error", did.err), slog.Int("failures", w.failures))
 	}
 	if w.task.Plan != "" {
@@ -203,7 +203,7 @@ func (w *worker) status() (cancelled, owned bool) {
 func (w *worker) renew(ctx context.Context) bool {
 	p := catalog.Progress{Status: catalog.TaskRunning, Moved: w.moved.confirmed, Cursor: w.cursor}
 	if w.catalog.Level() >= format.Ranges { // Earlier gateways show any reason as that of a failure.
-		p.Reason = w.trouble
+		p.Reason = w.lastError
 	}
 	_, ok := w.report(ctx, p)
 	w.reported = time.Now()

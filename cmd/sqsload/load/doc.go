@@ -7,7 +7,7 @@
 // time. Every message is recorded in a ledger, which detects loss, duplicates and
 // reordering.
 //
-// Warm-up and measurement differ only in what is counted (window). Scenarios that
+// Warm-up and measurement differ only in what is counted (period). Scenarios that
 // receive then settle: they receive the remaining messages to complete the ledger.
 // Run waits for all its goroutines before it returns. Each worker's meter has its
 // own lock.

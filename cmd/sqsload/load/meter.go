@@ -11,16 +11,16 @@ import (
 	"sqsgate/cmd/sqsload/sqs"
 )
 
-// window is the measurement period. A call counts if it ends within it.
-type window struct{ from, to time.Time }
+// period is the time during which a run is measured. A call counts if it ends within it.
+type period struct{ from, to time.Time }
 
-func (w window) has(t time.Time) bool { return !t.Before(w.from) && t.Before(w.to) }
+func (w period) has(t time.Time) bool { return !t.Before(w.from) && t.Before(w.to) }
 
 // meter counts what one worker does.
 type meter struct {
 	worker int
-	series *series.Recorder // counts all calls, also outside the window
-	window window
+	series *series.Recorder // counts all calls, also outside the period
+	period period
 
 	mu       sync.Mutex
 	kinds    []tally // by call
@@ -48,11 +48,11 @@ func newMeter(worker int, over *series.Recorder) *meter {
 	return &meter{worker: worker, series: over, kinds: make([]tally, len(report.CallNames())), errors: map[string]int64{}}
 }
 
-// begin sets the window for the next phase and keeps the existing counts.
-func (m *meter) begin(w window) {
+// begin sets the period for the next phase and keeps the existing counts.
+func (m *meter) begin(w period) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.window = w
+	m.period = w
 }
 
 // done counts a completed call and its messages.
@@ -60,7 +60,7 @@ func (m *meter) done(c call, start, end time.Time, messages int) {
 	m.series.Done(m.worker, int(c), end.Sub(start), messages, c != callReceive || messages > 0)
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if !m.window.has(end) {
+	if !m.period.has(end) {
 		return
 	}
 	t := &m.kinds[c]
@@ -84,7 +84,7 @@ func (m *meter) delivered(c call, due []time.Time, end time.Time) {
 	m.series.Each(m.worker, int(c), due, end)
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if !m.window.has(end) {
+	if !m.period.has(end) {
 		return
 	}
 	t := &m.kinds[c]
@@ -100,16 +100,16 @@ func (m *meter) failed(c call, code string, end time.Time) {
 	m.series.Failed(m.worker, int(c), code)
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.window.has(end) {
+	if m.period.has(end) {
 		series.Count(m.errors, c.String()+": "+code, 1)
 	}
 }
 
 func (m *meter) failedCall(c call, err error, end time.Time) { m.failed(c, sqs.Code(err), end) }
 
-// summarize adds up the meters. The measured time is the window, which ends at the last message if
+// summarize adds up the meters. The measured time is the period, which ends at the last message if
 // stopAtLast is set.
-func summarize(meters []*meter, w window, stopAtLast bool) report.Measurement {
+func summarize(meters []*meter, w period, stopAtLast bool) report.Measurement {
 	out := report.Measurement{Calls: map[string]report.Call{}, Errors: map[string]int64{}}
 	last := w.from
 	for _, m := range meters {

@@ -13,11 +13,11 @@ import (
 	"sqsgate/cmd/sqsload/sqs"
 )
 
-// Only calls that end within the window count. Empty receives have no latency.
-func TestMeterWindow(t *testing.T) {
+// Only calls that end within the period count. Empty receives have no latency.
+func TestMeterPeriod(t *testing.T) {
 	start := time.Unix(100, 0)
 	at := func(ms int) time.Time { return start.Add(time.Duration(ms) * time.Millisecond) }
-	w := window{from: at(1000), to: at(3000)}
+	w := period{from: at(1000), to: at(3000)}
 	over := series.New(series.Options{Start: start, Calls: report.CallNames()})
 	m, other := newMeter(0, over), newMeter(1, over)
 	m.begin(w)

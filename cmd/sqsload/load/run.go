@@ -217,7 +217,7 @@ func (r *run) measure(ctx context.Context, queue string) (*report.Run, error) {
 	if opts.fills() {
 		r.series.Phase("fill", begin)
 		limit := time.Now().Add(fillTimeout)
-		r.phase(ctx, window{}, pacer{}, limit, func(w *worker) func(time.Time) bool {
+		r.phase(ctx, period{}, pacer{}, limit, func(w *worker) func(time.Time) bool {
 			return func(due time.Time) bool { return w.send(due, batchSize) > 0 }
 		})
 	}
@@ -249,7 +249,7 @@ func (r *run) measure(ctx context.Context, queue string) (*report.Run, error) {
 func (r *run) load(ctx context.Context, queue string, out *report.Run) error {
 	o := &r.options
 	start := time.Now()
-	w := window{from: start.Add(o.Warmup), to: start.Add(o.Warmup + o.Duration)}
+	w := period{from: start.Add(o.Warmup), to: start.Add(o.Warmup + o.Duration)}
 	used := r.startUsage(w)
 	if o.Warmup > 0 {
 		r.series.Phase("warm-up", start)
@@ -367,7 +367,7 @@ func (r *run) describe(queue string) *report.Run {
 }
 
 // phase lets every worker repeat its step until the end, and waits for all.
-func (r *run) phase(ctx context.Context, measured window, pace pacer, end time.Time, step func(*worker) func(time.Time) bool) {
+func (r *run) phase(ctx context.Context, measured period, pace pacer, end time.Time, step func(*worker) func(time.Time) bool) {
 	var all sync.WaitGroup
 	for i, w := range r.workers {
 		w.backoff = 0

@@ -213,7 +213,7 @@ func (t *topicSide) backOff(ctx context.Context, m *meter, c call, err error, at
 }
 
 // write starts the writers, which run until the end. The caller waits for t.writing.
-func (t *topicSide) write(ctx context.Context, queue string, measured window, start, end time.Time) error {
+func (t *topicSide) write(ctx context.Context, queue string, measured period, start, end time.Time) error {
 	if t == nil {
 		return nil
 	}

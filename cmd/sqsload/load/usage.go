@@ -7,7 +7,7 @@ import (
 	"sqsgate/cmd/sqsload/report"
 )
 
-// usage takes the CPU time of client and server over the measured window.
+// usage takes the CPU time of client and server over the measured period.
 type usage struct {
 	pid   int
 	begun chan struct{} // closed when the first values are taken
@@ -22,8 +22,8 @@ type times struct {
 	known       bool // the server's
 }
 
-// startUsage takes the first values when the window opens.
-func (r *run) startUsage(w window) *usage {
+// startUsage takes the first values when the period begins.
+func (r *run) startUsage(w period) *usage {
 	u := &usage{pid: r.options.ServerPID(), begun: make(chan struct{})}
 	u.timer = time.AfterFunc(time.Until(w.from), func() {
 		u.before = u.now()
@@ -40,17 +40,17 @@ func (u *usage) now() (t times) {
 	return t
 }
 
-// stop takes the final values. Call it as soon as the workers reach the end of the window.
+// stop takes the final values. Call it as soon as the workers reach the end of the period.
 func (u *usage) stop() {
 	u.after = u.now()
-	if u.timer.Stop() { // the window never opened
+	if u.timer.Stop() { // the period never began
 		u.before = u.after
 		return
 	}
 	<-u.begun
 }
 
-// report omits a server that did not run for the whole window.
+// report omits a server that did not run for the whole period.
 func (u *usage) report(out *report.Run) {
 	out.Client = use(u.after.own-u.before.own, out.TotalCalls)
 	if used := u.after.server - u.before.server; u.before.known && u.after.known && used >= 0 {

@@ -35,27 +35,27 @@ func compare(a, b *report.Run) *comparison {
 	sameMessages := a.Scenario == b.Scenario && a.FIFO == b.FIFO && a.BodyBytes == b.BodyBytes
 	samePace := a.Connections == b.Connections && a.Rate == b.Rate
 	c := &comparison{Same: sameMessages && samePace}
-	type figure struct {
+	type metric struct {
 		name, unit string
 		of         func(series.Point) float64
 	}
-	var figures []figure
+	var metrics []metric
 	for _, kind := range kinds() {
 		call := func(value func(series.Call, float64) float64) func(series.Point) float64 {
 			return func(p series.Point) float64 { return value(p.Calls[kind], p.To-p.From) }
 		}
-		figures = append(figures,
-			figure{kind, "messages/s", call(func(c series.Call, s float64) float64 { return float64(c.Messages) / s })},
-			figure{kind + " p50", "ms", call(func(c series.Call, _ float64) float64 { return timed(c.P50MS) })},
-			figure{kind + " p99", "ms", call(func(c series.Call, _ float64) float64 { return timed(c.P99MS) })},
+		metrics = append(metrics,
+			metric{kind, "messages/s", call(func(c series.Call, s float64) float64 { return float64(c.Messages) / s })},
+			metric{kind + " p50", "ms", call(func(c series.Call, _ float64) float64 { return timed(c.P50MS) })},
+			metric{kind + " p99", "ms", call(func(c series.Call, _ float64) float64 { return timed(c.P99MS) })},
 		)
 	}
-	figures = append(figures,
-		figure{"sqsload CPU usage", "cores", func(p series.Point) float64 { return cores(p.Client) }},
-		figure{"server CPU usage", "cores", func(p series.Point) float64 { return cores(p.Server) }},
+	metrics = append(metrics,
+		metric{"sqsload CPU usage", "cores", func(p series.Point) float64 { return cores(p.Client) }},
+		metric{"server CPU usage", "cores", func(p series.Point) float64 { return cores(p.Server) }},
 	)
 	pa, pb := measured(a), measured(b)
-	for _, f := range figures {
+	for _, f := range metrics {
 		if d := diff(pa, pb, f.of); d.A != 0 || d.B != 0 {
 			d.Name, d.Unit = f.name, f.unit
 			c.Rows = append(c.Rows, d)

@@ -131,8 +131,8 @@ func (b *Bench) Text(w io.Writer) error {
 	return printText(w, text.String())
 }
 
-// labeledFigures yields the throughput results with their names in the tables.
-func (b *Bench) labeledFigures(yield func(string, Figure) bool) {
+// labeledResults yields the throughput results with their names in the tables.
+func (b *Bench) labeledResults(yield func(string, Figure) bool) {
 	for _, f := range b.Figures {
 		if !yield(f.label(), f) {
 			return
@@ -154,7 +154,7 @@ func (b *Bench) throughput() string {
 	fmt.Fprintf(t, "%d connections, %d byte bodies, durable; client and server on the same %d cores; median of %d\n\n",
 		b.Connections, b.Body, runtime.NumCPU(), b.Repeat)
 	fmt.Fprintln(t, "benchmark\tmessages/s\ttarget\tall runs\tp50 ms\tp99 ms\tserver us/call\tclient us/call\terrors\tload average\t")
-	for label, f := range b.labeledFigures {
+	for label, f := range b.labeledResults {
 		middle := f.Median()
 		all := make([]string, 0, len(f.Runs))
 		for _, r := range f.Runs {
@@ -180,7 +180,7 @@ func (b *Bench) throughput() string {
 func (b *Bench) ratios() string {
 	t := new(strings.Builder)
 	fmt.Fprintln(t, "\nratio to this machine\tcalls / bare HTTP\tserver CPU / bare HTTP\tmessages / group commit\tbare HTTP/s\tbare HTTP us\tfdatasync/s\tgroup commit/s\t")
-	for label, f := range b.labeledFigures {
+	for label, f := range b.labeledResults {
 		if f.Limits == nil {
 			continue
 		}

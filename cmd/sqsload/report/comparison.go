@@ -53,26 +53,26 @@ func (c *Comparison) Add(round [2]*Run) {
 	}
 }
 
-type comparedFigure struct {
+type comparedMetric struct {
 	name string
 	of   func(*Run) float64
 }
 
-func compared() []comparedFigure {
-	out := []comparedFigure{{"messages/s", (*Run).Figure}}
+func compared() []comparedMetric {
+	out := []comparedMetric{{"messages/s", (*Run).Figure}}
 	for _, kind := range []string{"send", "receive", "delete"} {
 		out = append(out,
-			comparedFigure{kind + " p50", func(r *Run) float64 { return r.Calls[kind].P50MS }},
-			comparedFigure{kind + " p99", func(r *Run) float64 { return r.Calls[kind].P99MS }})
+			comparedMetric{kind + " p50", func(r *Run) float64 { return r.Calls[kind].P50MS }},
+			comparedMetric{kind + " p99", func(r *Run) float64 { return r.Calls[kind].P99MS }})
 	}
 	return append(out,
-		comparedFigure{"server CPU per call", func(r *Run) float64 {
+		comparedMetric{"server CPU per call", func(r *Run) float64 {
 			if r.Server == nil {
 				return 0
 			}
 			return r.Server.CPUMicrosPerCall
 		}},
-		comparedFigure{"client CPU per call", func(r *Run) float64 { return r.Client.CPUMicrosPerCall }})
+		comparedMetric{"client CPU per call", func(r *Run) float64 { return r.Client.CPUMicrosPerCall }})
 }
 
 func ratioOf(name string, ratios []float64) Ratio {

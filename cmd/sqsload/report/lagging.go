@@ -7,7 +7,7 @@ import (
 
 // AddLagging adds a measurement of subscriptions whose queues have a write quota, with its verdict.
 func (b *Bench) AddLagging(row QuotaRow) {
-	row.Verdict = row.judge()
+	row.Verdict = row.verdict()
 	b.Lagging = append(b.Lagging, row)
 }
 

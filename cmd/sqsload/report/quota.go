@@ -37,7 +37,7 @@ type QuotaRow struct {
 // Add adds a row with its verdict. A workload that did not deliver its whole backlog correctly, or that stalled,
 // misses every target. Ledger and Stalled must therefore be set first.
 func (q *Quota) Add(row QuotaRow) {
-	row.Verdict = row.judge()
+	row.Verdict = row.verdict()
 	incomplete := q.Stalled || q.Ledger.Missing > 0 || q.Ledger.Broken() > 0
 	if row.Verdict != "" && incomplete {
 		row.Verdict = "missed"
@@ -45,8 +45,8 @@ func (q *Quota) Add(row QuotaRow) {
 	q.Rows = append(q.Rows, row)
 }
 
-// judge compares the measured value with the target.
-func (r QuotaRow) judge() string {
+// verdict compares the measured value with the target.
+func (r QuotaRow) verdict() string {
 	switch {
 	case r.AtLeast == 0 && r.AtMost == 0:
 		return ""

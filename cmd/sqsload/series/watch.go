@@ -37,7 +37,7 @@ func (w *Watcher) Ask(patience time.Duration) {
 		w.asking = done
 		w.all.Go(func() {
 			defer close(done)
-			w.look()
+			w.poll()
 		})
 	}
 	retry.Wait(w.ctx, patience, w.asking)
@@ -52,7 +52,7 @@ func ended(done <-chan struct{}) bool {
 	}
 }
 
-func (w *Watcher) look() {
+func (w *Watcher) poll() {
 	asking, cancel := context.WithTimeout(w.ctx, askTimeout)
 	defer cancel()
 	partitions, err := w.source.Partitions(asking)

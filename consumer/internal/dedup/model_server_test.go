@@ -169,8 +169,8 @@ func (w *world) deleteLoaded(s *shard) {
 	}
 }
 
-// damageJournal drops a corrupt journal, or else corrupts one.
-func (w *world) damageJournal(s *shard) {
+// corruptJournal drops a corrupt journal, or else corrupts one.
+func (w *world) corruptJournal(s *shard) {
 	for _, p := range s.partitions {
 		if p.journal.corrupt {
 			w.dropJournal(p)

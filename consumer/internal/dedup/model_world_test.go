@@ -98,7 +98,7 @@ var actions = []action{
 	{2, otherWriters, (*world).writeOther},
 	{3, failovers, (*world).failOver},
 	{1, restarts, (*world).restart},
-	{1, droppedJournals, (*world).damageJournal},
+	{1, droppedJournals, (*world).corruptJournal},
 	{2, upgrade, (*world).advanceUpgrade},
 }
 

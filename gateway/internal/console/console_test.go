@@ -113,8 +113,8 @@ func TestAChartCoversAnHour(t *testing.T) {
 			t.Errorf("%d points after %d calls to the server, want 361 without calls", len(points), queues.serverCalls.Load())
 		}
 		s.add(key, consumer.Depth{}, errors.New("away"))
-		if got := s.figures(key); got != (figures{Trouble: "away"}) {
-			t.Errorf("the figures after a failed count are %+v", got)
+		if got := s.stats(key); got != (queueStats{Trouble: "away"}) {
+			t.Errorf("the statistics after a failed count are %+v", got)
 		}
 	})
 }

@@ -57,8 +57,8 @@ func ratesBetween(from, to sample) (rates, bool) {
 	return rates{float64(in) / span.Seconds(), float64(max(out, 0)) / span.Seconds()}, true
 }
 
-// figures is what is known of a queue's depth. The zero value means that it has not been counted.
-type figures struct {
+// queueStats is what is known of a queue's depth. The zero value means that it has not been counted.
+type queueStats struct {
 	Counted, HasRates          bool
 	Visible, InFlight, Delayed int64
 	Oldest                     float64 // seconds
@@ -74,9 +74,9 @@ type queueKey struct {
 
 func keyOfQueue(q *catalog.Queue) queueKey { return queueKey{q.Name, q.Incarnation} }
 
-// record holds the latest figures of a queue.
+// record holds the latest statistics of a queue.
 type record struct {
-	figures
+	queueStats
 	latest, base sample    // base is where the next rates begin
 	tried        time.Time // when the latest count began
 }
@@ -137,7 +137,7 @@ func (h *history) add(key queueKey, d consumer.Depth, err error) {
 	defer h.mu.Unlock()
 	r := h.record(key)
 	if err != nil {
-		r.figures = figures{Trouble: err.Error()}
+		r.queueStats = queueStats{Trouble: err.Error()}
 		return
 	}
 	s := sampleOf(d, time.Now())
@@ -165,13 +165,13 @@ func (c *chart) add(s sample) {
 	c.points = append(slices.DeleteFunc(c.points, func(p sample) bool { return s.since(p) > chartSpan }), s)
 }
 
-func (h *history) figures(key queueKey) figures {
+func (h *history) stats(key queueKey) queueStats {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if r := h.records[key]; r != nil {
-		return r.figures
+		return r.queueStats
 	}
-	return figures{}
+	return queueStats{}
 }
 
 // view notes that a queue's page is shown. If there are too many charts, it drops the one that was

@@ -67,7 +67,7 @@ func (c *Console) ofQueue(show view) view {
 
 // queueOverview is the data of a queue's first page.
 type queueOverview struct {
-	figures
+	queueStats
 	Series     string // JSON for the charts
 	Attributes []attributeGroup
 	URL        string
@@ -84,7 +84,7 @@ func (c *Console) queueView(_ context.Context, r *http.Request, p *page) error {
 	c.sampler.view(key)
 	c.sampler.refresh(c.sampler.batches, []*catalog.Queue{&q}, 1, 0, queueCountWait)
 	series, err := json.Marshal(seriesOf(c.sampler.points(key)))
-	p.Data = queueOverview{c.sampler.figures(key), string(series), attributeGroups(p), c.queueURL(r, q.Name)}
+	p.Data = queueOverview{c.sampler.stats(key), string(series), attributeGroups(p), c.queueURL(r, q.Name)}
 	return err
 }
 

@@ -15,7 +15,7 @@ import (
 
 const (
 	// The rows of a page are counted again after rowMaxAge, and the other queues after sweepMaxAge.
-	// Unless the list is sorted by a figure, each live update counts at most sweepPerUpdate of those,
+	// Unless the list is sorted by a statistic, each live update counts at most sweepPerUpdate of those,
 	// because the counts use the database's quotas.
 	rowMaxAge      = 2500 * time.Millisecond
 	sweepMaxAge    = time.Minute
@@ -30,19 +30,19 @@ type queueList struct {
 	Columns             []heading
 	Rows                []queueRow
 	Totals              totals // without the search
-	// Uncounted is how many queues are sorted last because their figures are not known yet.
+	// Uncounted is how many queues are sorted last because their statistics are not known yet.
 	Uncounted int64
 	Pager     pager
 }
 
-// totals is the sum of the figures of all queues that have been counted.
+// totals is the sum of the statistics of all queues that have been counted.
 type totals struct {
-	figures
+	queueStats
 	Queues, Uncounted int64
 	DeadLetters       int64 // the messages of dead-letter queues
 }
 
-func (t *totals) add(f figures, isDeadLetter bool) {
+func (t *totals) add(f queueStats, isDeadLetter bool) {
 	t.Queues++
 	if !f.Counted {
 		t.Uncounted++
@@ -59,7 +59,7 @@ func (t *totals) add(f figures, isDeadLetter bool) {
 
 type queueRow struct {
 	*catalog.Queue
-	figures
+	queueStats
 	DeadLetterQueue string
 	IsDeadLetter    bool
 }
@@ -70,20 +70,20 @@ type heading struct {
 	Sorted           string // the value of aria-sort, or ""
 }
 
-// column is a column of figures.
+// column is a column of statistics.
 type column struct {
 	key, title string
-	value      func(*figures) float64
+	value      func(*queueStats) float64
 }
 
-func figureColumns() []column {
+func statsColumns() []column {
 	return []column{
-		{"visible", "Visible", func(f *figures) float64 { return float64(f.Visible) }},
-		{"in_flight", "In flight", func(f *figures) float64 { return float64(f.InFlight) }},
-		{"delayed", "Delayed", func(f *figures) float64 { return float64(f.Delayed) }},
-		{"oldest", "Oldest", func(f *figures) float64 { return f.Oldest }},
-		{"in", "In/s", func(f *figures) float64 { return f.In }},
-		{"out", "Out/s", func(f *figures) float64 { return f.Out }},
+		{"visible", "Visible", func(f *queueStats) float64 { return float64(f.Visible) }},
+		{"in_flight", "In flight", func(f *queueStats) float64 { return float64(f.InFlight) }},
+		{"delayed", "Delayed", func(f *queueStats) float64 { return float64(f.Delayed) }},
+		{"oldest", "Oldest", func(f *queueStats) float64 { return f.Oldest }},
+		{"in", "In/s", func(f *queueStats) float64 { return f.In }},
+		{"out", "Out/s", func(f *queueStats) float64 { return f.Out }},
 	}
 }
 
@@ -109,7 +109,7 @@ func (c *Console) queuesView(ctx context.Context, r *http.Request, p *page) erro
 	c.sampler.refresh(c.sampler.batches, found, rowsPerPage, rowMaxAge, countWait)
 	for _, q := range found {
 		policy, _ := api.ParseRedrive(q.Attributes[api.AttrRedrivePolicy]) // An invalid policy has no target.
-		row := queueRow{q, c.sampler.figures(keyOfQueue(q)), c.opts.Gateway.NameOfARN(policy.TargetARN), isTarget[q.Name]}
+		row := queueRow{q, c.sampler.stats(keyOfQueue(q)), c.opts.Gateway.NameOfARN(policy.TargetARN), isTarget[q.Name]}
 		if err := c.opts.Catalog.Trouble(q.Name); err != nil {
 			row.Trouble = err.Error()
 		}
@@ -117,16 +117,16 @@ func (c *Console) queuesView(ctx context.Context, r *http.Request, p *page) erro
 	}
 	c.sampler.refresh(c.sampler.sweeps, all, sweepPerUpdate, sweepMaxAge, 0)
 	for _, q := range all {
-		list.Totals.add(c.sampler.figures(keyOfQueue(q)), isTarget[q.Name])
+		list.Totals.add(c.sampler.stats(keyOfQueue(q)), isTarget[q.Name])
 	}
 	p.Data = list
 	return nil
 }
 
 // sortQueues sorts queues that are in order of name, and sets the list's headings. By default
-// names ascend and figures descend.
+// names ascend and statistics descend.
 func (c *Console) sortQueues(r *http.Request, list *queueList, queues []*catalog.Queue) []*catalog.Queue {
-	columns := append([]column{{key: "name", title: "Name"}}, figureColumns()...)
+	columns := append([]column{{key: "name", title: "Name"}}, statsColumns()...)
 	chosen := slices.IndexFunc(columns, func(col column) bool { return col.key == list.Sort })
 	by := columns[max(0, chosen)]
 	descending := list.Order == "desc" || by.value != nil && list.Order != "asc"
@@ -156,7 +156,7 @@ func (c *Console) sortQueues(r *http.Request, list *queueList, queues []*catalog
 	}
 	rows := make([]ranked, len(queues))
 	for i, q := range queues {
-		f := c.sampler.figures(keyOfQueue(q))
+		f := c.sampler.stats(keyOfQueue(q))
 		rows[i] = ranked{q, by.value(&f)}
 		switch {
 		case !f.Counted:

@@ -77,9 +77,9 @@ func TestDamagedPlanIsRejected(t *testing.T) {
 	plan := new(ReplayPlan)
 	plan.Add(Position{3, 100}, 0)
 	token := plan.String()
-	for _, damaged := range []string{"", "AQ", token[:len(token)-2], token[:9] + "_" + token[10:], strings.Repeat(token, maxPlanBytes)} {
-		if _, err := ParseReplayPlan(damaged); err == nil {
-			t.Errorf("%.40q is accepted", damaged)
+	for _, corrupt := range []string{"", "AQ", token[:len(token)-2], token[:9] + "_" + token[10:], strings.Repeat(token, maxPlanBytes)} {
+		if _, err := ParseReplayPlan(corrupt); err == nil {
+			t.Errorf("%.40q is accepted", corrupt)
 		}
 	}
 }

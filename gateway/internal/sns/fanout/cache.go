@@ -18,8 +18,8 @@ const (
 	pinTime = time.Second
 	// roomRetry is how often a reader checks for room in a full cache.
 	roomRetry = 20 * time.Millisecond
-	// windowPublications and windowBytes bound what a worker takes from the cache at once.
-	windowPublications, windowBytes = 2000, 2 << 20
+	// pagePublications and pageBytes bound what a worker takes from the cache at once.
+	pagePublications, pageBytes = 2000, 2 << 20
 )
 
 // chunk holds the publications of the offsets [from, to). Other offsets in it are duplicates, unless
@@ -139,15 +139,15 @@ func (c *cache) nextCached(s *shelf, offset int64) int64 {
 	return math.MaxInt64
 }
 
-// window is what a worker takes from the cache: the publications from its cursor up to an offset.
-type window struct {
+// page is what a worker takes from the cache: the publications from its cursor up to an offset.
+type page struct {
 	publications   []*Publication
 	to             int64
 	removed, cheap bool
 }
 
-// get returns a window that begins at an offset, or false if that is not cached.
-func (c *cache) get(s *shelf, offset int64) (found window, ok bool) {
+// get returns a page that begins at an offset, or false if that is not cached.
+func (c *cache) get(s *shelf, offset int64) (found page, ok bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	bytes := int64(0)
@@ -156,14 +156,14 @@ func (c *cache) get(s *shelf, offset int64) (found window, ok bool) {
 	for _, k := range s.chunks[s.find(offset):] {
 		adjoins := k.from <= found.to
 		mixesRemoved := ok && (k.removed || found.removed)
-		full := bytes >= windowBytes || len(found.publications) == windowPublications
+		full := bytes >= pageBytes || len(found.publications) == pagePublications
 		if !adjoins || mixesRemoved || full {
 			break
 		}
 		k.pinnedUntil = time.Time{}
 		c.order.MoveToBack(k.element)
 		first, _ := slices.BinarySearchFunc(k.publications, offset, func(p Publication, offset int64) int { return cmp.Compare(p.Offset, offset) })
-		last := min(len(k.publications), first+windowPublications-len(found.publications))
+		last := min(len(k.publications), first+pagePublications-len(found.publications))
 		for i := first; i < last; i++ {
 			found.publications = append(found.publications, &k.publications[i])
 		}

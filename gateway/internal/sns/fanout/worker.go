@@ -173,9 +173,9 @@ func (w *worker) planFrom(ctx context.Context, offset int64) (upto int64, err er
 	if err := slots.Acquire(ctx, 1); err != nil {
 		return 0, err
 	}
-	window, cached := budget.cache.get(&w.dispatcher.shelf, offset)
+	page, cached := budget.cache.get(&w.dispatcher.shelf, offset)
 	wasCostly := w.costly
-	w.costly = w.settings.Filter != nil && (!window.cheap || w.settings.PolicyBytes > cheapPolicy)
+	w.costly = w.settings.Filter != nil && (!page.cheap || w.settings.PolicyBytes > cheapPolicy)
 	if w.costly && !wasCostly {
 		slots.Release(1)
 		return w.planFrom(ctx, offset)
@@ -186,26 +186,26 @@ func (w *worker) planFrom(ctx context.Context, offset int64) (upto int64, err er
 	switch {
 	case !cached:
 		return 0, errNotCached
-	case window.removed:
-		w.count(ctx, expired, window.to-offset, errRemoved)
-		return window.to, nil
-	case len(window.publications) > 0:
-		w.oldest.Store(window.publications[0].Millis)
+	case page.removed:
+		w.count(ctx, expired, page.to-offset, errRemoved)
+		return page.to, nil
+	case len(page.publications) > 0:
+		w.oldest.Store(page.publications[0].Millis)
 	}
 	if w.memory.bytes == 0 { // otherwise the worker has waited for the memory of this run
 		w.runBytes = w.nextRunBytes()
 	}
-	if err := w.plan(ctx, window.publications); err != nil {
+	if err := w.plan(ctx, page.publications); err != nil {
 		return 0, err
 	}
 	if w.to != nil && !w.memory.tryCover(w.bytes, w.slow()) {
 		clear(w.steps)
 		return 0, errNoMemory
 	}
-	if n := len(w.steps); n < len(window.publications) {
-		return window.publications[n].Offset, nil
+	if n := len(w.steps); n < len(page.publications) {
+		return page.publications[n].Offset, nil
 	}
-	return window.to, nil
+	return page.to, nil
 }
 
 // nextRunBytes returns how many bytes of records the next run may have. A run that would count as slow stays within

@@ -83,7 +83,7 @@ func (s *Service) reviewTopics() (subscribed int) {
 // checkLost checks the entries whose consumers have closed themselves. The catalog logs a loss,
 // and removes the entry once that is confirmed.
 func (s *Service) checkLost(names []string) {
-	ctx, cancel := context.WithTimeout(s.life, lookupTimeout)
+	ctx, cancel := context.WithTimeout(s.lifetime, lookupTimeout)
 	defer cancel()
 	for _, name := range names {
 		_ = s.entries.Check(ctx, name)

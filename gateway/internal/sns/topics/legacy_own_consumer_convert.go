@@ -77,10 +77,10 @@ func (c *converter) run() {
 		for _, g := range gates {
 			if !started[g] && c.s.opts.Catalog.Level() >= format.Cursors {
 				started[g] = true
-				conversions.Go(func() { c.convert(c.s.life, g) })
+				conversions.Go(func() { c.convert(c.s.lifetime, g) })
 			}
 		}
-		if !retry.Wait(c.s.life, upgradePoll, nil) {
+		if !retry.Wait(c.s.lifetime, upgradePoll, nil) {
 			return
 		}
 	}

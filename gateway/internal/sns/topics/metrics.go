@@ -24,8 +24,8 @@ const (
 // metrics collects the metrics of the subscriptions that this gateway owns, at scrape time. It exports
 // nothing if there are none.
 type metrics struct {
-	s                                                 *Service
-	publications, lag, age, troubled, omitted, memory *prometheus.Desc
+	s                                                *Service
+	publications, lag, age, failing, omitted, memory *prometheus.Desc
 }
 
 func newMetrics(s *Service) *metrics {
@@ -36,9 +36,9 @@ func newMetrics(s *Service) *metrics {
 		s: s,
 		publications: desc("sqsgate_subscription_messages_total",
 			"Publications that a subscription has finished, by outcome: delivered, filtered, dead_lettered, dropped, expired.", "outcome"),
-		lag:      desc("sqsgate_subscription_lag_messages", "Publications that a subscription has not finished."),
-		age:      desc("sqsgate_subscription_lag_seconds", "Age of the oldest publication that a subscription has not finished, or 0."),
-		troubled: desc("sqsgate_subscription_trouble", "1 if the last delivery failed and is being retried, or the lag is unknown."),
+		lag:     desc("sqsgate_subscription_lag_messages", "Publications that a subscription has not finished."),
+		age:     desc("sqsgate_subscription_lag_seconds", "Age of the oldest publication that a subscription has not finished, or 0."),
+		failing: desc("sqsgate_subscription_trouble", "1 if the last delivery failed and is being retried, or the lag is unknown."),
 		omitted: prometheus.NewDesc("sqsgate_subscription_omitted",
 			"Subscriptions without metrics because there are too many.", nil, nil),
 		memory: prometheus.NewDesc("sqsgate_subscription_delivery_bytes",
@@ -48,7 +48,7 @@ func newMetrics(s *Service) *metrics {
 
 // Describe implements prometheus.Collector.
 func (m *metrics) Describe(out chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{m.publications, m.lag, m.age, m.troubled, m.omitted, m.memory} {
+	for _, d := range []*prometheus.Desc{m.publications, m.lag, m.age, m.failing, m.omitted, m.memory} {
 		out <- d
 	}
 }
@@ -94,7 +94,7 @@ func (m *metrics) collect(out chan<- prometheus.Metric, topic string, status *St
 		gauge(m.lag, float64(status.Lag.Messages))
 		gauge(m.age, status.Lag.Seconds)
 	}
-	gauge(m.troubled, float64(min(1, len(status.Trouble))))
+	gauge(m.failing, float64(min(1, len(status.Trouble))))
 }
 
 // DeliveryBytes returns the memory that the deliveries of this gateway hold.

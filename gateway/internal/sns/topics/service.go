@@ -62,9 +62,9 @@ type Service struct {
 	opts    Options
 	entries catalog.SNS
 
-	life    context.Context // ends when the catalog stops
-	task    *ondemand.Task
-	changes chan struct{} // signals that an entry has changed
+	lifetime context.Context // ends when the catalog stops
+	task     *ondemand.Task
+	changes  chan struct{} // signals that an entry has changed
 
 	targets   *semaphore.Weighted // see lockTargets
 	converter *converter
@@ -86,7 +86,7 @@ func New(o Options) *Service {
 	if o.Registerer != nil {
 		o.Registerer.MustRegister(newMetrics(s))
 	}
-	s.life = s.entries.Watch(s.changed)
+	s.lifetime = s.entries.Watch(s.changed)
 	if o.Catalog.Position() > 0 { // it has applied records that changed did not see
 		s.task.Wake()
 	}
@@ -115,12 +115,12 @@ func (s *Service) changed(q catalog.Queue, deleted bool) {
 
 // run keeps the subscriptions of this gateway open, for as long as the catalog has any.
 func (s *Service) run() {
-	if s.opts.Catalog.Await(s.life) != nil {
+	if s.opts.Catalog.Await(s.lifetime) != nil {
 		return
 	}
 	ticker := time.NewTicker(reviewInterval)
 	defer ticker.Stop()
-	for s.life.Err() == nil {
+	for s.lifetime.Err() == nil {
 		var owners <-chan struct{}
 		if s.opts.Homes != nil {
 			owners = s.opts.Homes.Changed()
@@ -128,12 +128,12 @@ func (s *Service) run() {
 		if s.reviewTopics()+s.reviewOwnConsumers() == 0 {
 			return
 		}
-		retry.Wait(s.life, reviewPause, nil)
+		retry.Wait(s.lifetime, reviewPause, nil)
 		select {
 		case <-s.changes:
 		case <-owners:
 		case <-ticker.C:
-		case <-s.life.Done():
+		case <-s.lifetime.Done():
 		}
 	}
 }
