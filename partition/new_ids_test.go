@@ -155,6 +155,7 @@ func TestLastingOverloadFailsNewLanesInTime(t *testing.T) {
 		}
 		end()
 		<-time.After(permitTime)
+		synctest.Wait() // The last permits expire at this instant.
 		if len(source.permits) != 0 || len(r.pool.newIDs) != 0 {
 			r.Errorf("%d permits of the source and %d of the pool are still in use", len(source.permits), len(r.pool.newIDs))
 		}
