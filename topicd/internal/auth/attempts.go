@@ -3,7 +3,6 @@ package auth
 import (
 	"context"
 	"maps"
-	"net"
 	"net/netip"
 	"sync"
 	"time"
@@ -57,14 +56,14 @@ func (a *attempts) allow(from netip.Addr, now time.Time, failed bool) bool {
 // address.
 func remoteAddress(ctx context.Context) netip.Addr {
 	p, ok := peer.FromContext(ctx)
-	if !ok {
+	if !ok || p.Addr == nil {
 		return netip.Addr{}
 	}
-	tcp, ok := p.Addr.(*net.TCPAddr)
-	if !ok {
+	remote, err := netip.ParseAddrPort(p.Addr.String()) // Package ingress wraps the address, so its type is unknown.
+	if err != nil {
 		return netip.Addr{}
 	}
-	address := tcp.AddrPort().Addr().Unmap().WithZone("")
+	address := remote.Addr().Unmap().WithZone("")
 	if address.Is6() {
 		if subscriber, err := address.Prefix(64); err == nil {
 			return subscriber.Addr()
