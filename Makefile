@@ -58,20 +58,27 @@ VIRTUAL   = go list -f '{{range .TestImports}}$(SYNCTEST){{end}}{{range .XTestIm
 # These packages have no goroutines, so they are tested without the race detector.
 PURE := /(consumer/lease|members|cmd/sqsload/page|internal/archtest)$$
 
+# CI sets GOTEST to "go run ./internal/slowest", which also lists the slowest tests.
+GOTEST ?= go test
+
+# A failed simulation writes its complete history to this directory.
+export SQSGATE_HISTORIES ?= $(CURDIR)/bin/histories
+
 # `make lint` runs vet; running it with the tests would analyze all dependencies again.
 # By default, the race detector makes every process sleep for a second before it exits.
-RACE_TEST := CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 go test -race -vet=off
+PLAIN_TEST = $(GOTEST) -vet=off
+RACE_TEST  = CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(GOTEST) -race -vet=off
 
 # race runs the tests of every package once, with the flags $(1).
 define race
 $(RACE_TEST) $(1) $$(go list ./... | grep -vxF "$$($(VIRTUAL))" | grep -vE '$(PURE)')
 $(RACE_TEST) $(1) -cpu 1 $$($(VIRTUAL))
-go test -vet=off $(1) $$(go list ./... | grep -E '$(PURE)')
+$(PLAIN_TEST) $(1) $$(go list ./... | grep -E '$(PURE)')
 endef
 
 .PHONY: test
 test: ## run the unit tests, without the slow ones; RACE=1 adds the race detector, which needs a C compiler
-	$(if $(RACE),$(call race,-short),go test -short ./...)
+	$(if $(RACE),$(call race,-short),$(PLAIN_TEST) -short ./...)
 
 # The slow tests are those that call testsize.Slow or testsize.Large.
 SLOW_CALL  := ^[[:space:]]*testsize[.](Slow|Large)[(]
@@ -79,9 +86,12 @@ SLOW_FILES  = $(shell grep -rlE --include='*_test.go' --exclude-dir=bin '$(SLOW_
 SLOW_TESTS  = $(shell awk -F '[^A-Za-z0-9_]' '/^func /{name = $$2} /$(SLOW_CALL)/{print name}' $(SLOW_FILES) | sort -u | paste -sd '|' -)
 
 .PHONY: test-bulk
-test-bulk: ## run the slow unit tests: simulations and large backlogs; then the fast consumer tests with and without a Home
-	go test -vet=off -timeout 20m -run '^($(SLOW_TESTS))$$' $(sort $(dir $(SLOW_FILES)))
-	go test -vet=off -skip '^($(SLOW_TESTS))$$' ./consumer
+test-bulk: ## run the slow unit tests: simulations and large backlogs
+	$(PLAIN_TEST) -timeout 20m -run '^($(SLOW_TESTS))$$' $(sort $(dir $(SLOW_FILES)))
+
+.PHONY: test-modes
+test-modes: ## run the quick consumer tests both with and without a Home; the other targets run each in one mode
+	$(PLAIN_TEST) -skip '^($(SLOW_TESTS))$$' ./consumer
 
 .PHONY: test-race
 test-race: ## run the unit tests under the race detector, including the slow ones that are not too large
@@ -91,8 +101,9 @@ test-race: ## run the unit tests under the race detector, including the slow one
 SIM_FIRST ?= 1
 SIM_SEEDS ?= 1000
 SIM_FLEETS ?= 100
-SIM = $(if $(RACE),$(RACE_TEST) -cpu 1,go test) -run '^TestSimulation$$' -timeout 120m
-sim: ## run the simulations from seed SIM_FIRST: SIM_SEEDS seeds of the consumer, SIM_FLEETS of catalogs and whole gateways; RACE=1
+SIM_COUNT ?= 1
+SIM = $(if $(RACE),$(RACE_TEST) -cpu 1,$(PLAIN_TEST)) -run '^TestSimulation$$' -count $(SIM_COUNT) -timeout 120m
+sim: ## run the simulations from seed SIM_FIRST: SIM_SEEDS seeds of the consumer, SIM_FLEETS of catalogs and whole gateways, each SIM_COUNT times; RACE=1
 	$(if $(filter-out 0,$(SIM_SEEDS)),$(SIM) ./consumer -sim.first=$(SIM_FIRST) -sim.seeds=$(SIM_SEEDS))
 	$(if $(filter-out 0,$(SIM_FLEETS)),$(SIM) ./gateway/catalog ./gateway -sim.first=$(SIM_FIRST) -sim.seeds=$(SIM_FLEETS))
 
@@ -110,7 +121,7 @@ fuzz-short: ## run every fuzz test for FUZZTIME (5s)
 .PHONY: e2e
 GATEWAYS ?= 1
 e2e: build ## test the built binary in every deployment; GATEWAYS=3 spreads the requests over three gateways; YDB_PROFILE (26.1) is the profile of a separate topicd, or none
-	SQSGATE_E2E_GATEWAYS=$(GATEWAYS) $(if $(YDB_PROFILE),SQSGATE_E2E_PROFILE=$(YDB_PROFILE)) SQSGATE_BIN=$(CURDIR)/bin/sqsgate go test -tags e2e -count=1 -timeout 15m ./e2e/...
+	SQSGATE_E2E_GATEWAYS=$(GATEWAYS) $(if $(YDB_PROFILE),SQSGATE_E2E_PROFILE=$(YDB_PROFILE)) SQSGATE_BIN=$(CURDIR)/bin/sqsgate $(PLAIN_TEST) -tags e2e -count=1 -timeout 15m ./e2e/...
 
 .PHONY: ui-test
 ui-test: build ## test the web console in headless Chromium; SCREENSHOTS=dir saves every page

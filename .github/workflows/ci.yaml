@@ -43,4 +43,11 @@ jobs:
         with:
           go-version: 1.26.x
           check-latest: true
-      - run: make ${{ matrix.target }} BUILDFLAGS= PGO=off
+      - run: make ${{ matrix.target }} BUILDFLAGS= PGO=off GOTEST="go run ./internal/slowest"
+      - name: Keep the histories of failed simulations
+        if: failure()
+        uses: actions/upload-artifact@v4
+        with:
+          name: histories-${{ strategy.job-index }}
+          path: bin/histories/
+          if-no-files-found: ignore

@@ -20,9 +20,13 @@ jobs:
         target:
           - fuzz-short FUZZTIME=1m
           - sim SIM_FIRST=${{ github.run_number }}000 # new seeds in every run
+          - sim SIM_SEEDS=30 SIM_FLEETS=5 SIM_COUNT=25 # the default seeds again, because their goroutines run in another order
           - e2e GATEWAYS=3
           - limits
           - test-race
+          - test-modes
+          - sdk-suite
+          - gocloud-suite
           - vulncheck
     steps:
       - uses: actions/checkout@v5
@@ -40,3 +44,10 @@ jobs:
         with:
           name: fuzz-inputs
           path: "**/testdata/fuzz/"
+      - name: Keep the histories of failed simulations
+        if: failure()
+        uses: actions/upload-artifact@v4
+        with:
+          name: histories-${{ strategy.job-index }}
+          path: bin/histories/
+          if-no-files-found: ignore

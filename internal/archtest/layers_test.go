@@ -76,6 +76,7 @@ var layers = []layer{
 	{"internal/shard", nil, "a leaf"},
 	{"internal/version", nil, "a leaf"},
 	{"internal/archtest", nil, "only tests"},
+	{"internal/slowest", nil, "a tool for CI"},
 	{"internal/rename", nil, "a tool for whoever hosts the module"},
 
 	{"topicd", []string{"topicd"}, "a server of its own, which shares no code with the gateway: they meet in the Topic API"},

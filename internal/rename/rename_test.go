@@ -43,8 +43,8 @@ func TestRename(t *testing.T) {
 			}
 		}
 	}
-	// The test of the contract would compile the whole module again under its new name.
-	test := exec.Command("go", "test", "-skip", "^TestYDBContract$", "./internal/archtest")
+	// The tests that need types would compile the module again under its new name.
+	test := exec.Command("go", "test", "-skip", "^(TestYDBContract|TestPartitionLoopDoesNotReachUpward)$", "./internal/archtest")
 	test.Dir = root
 	if out, err := test.CombinedOutput(); err != nil {
 		t.Errorf("the rules of imports do not hold any more: %v\n%s", err, out)
