@@ -30,7 +30,8 @@ type history struct {
 	journals map[string]*journalOf // by journalName
 	silences []moment              // when reads of a topic began to get no response
 	notes    []simNote
-	foreign  []string // messages and handles of deleted queues that were delivered or accepted
+	logs     []simNote // of the gateways
+	foreign  []string  // messages and handles of deleted queues that were delivered or accepted
 }
 
 // moment is a point in the history. Many events happen at the same virtual time; n orders them.

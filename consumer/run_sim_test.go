@@ -25,7 +25,8 @@ var (
 )
 
 // TestSimulation runs gateways, clients and faults in virtual time, one seed at a time, and checks the
-// clients' history against the invariants. Replay a failure with -run TestSimulation -sim.seed=N.
+// clients' history against the invariants. A seed fixes the plan, but not the order of goroutines, so
+// -sim.seed=N may need many runs to fail again. Each failure writes its complete history to a file.
 func TestSimulation(t *testing.T) {
 	testsize.Slow(t)
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(simProcessors))

@@ -305,6 +305,7 @@ func newWorld(t *testing.T, seed uint64, hits *testfault.Hits) *world {
 			t.Logf("seed %d ran with the profile %s and the plan %+v", seed, w.profile, w.plan)
 		}
 	})
+	testfault.KeepHistory(t, w.h.complete)
 	w.upgradeAt = time.Now().Add(w.plan.duration * time.Duration(seed%3) / 3)
 	w.server = testserver.Start(t, topicd.Options{
 		FS: w.fs, Profile: w.profile, Latency: w.plan.latency, MemTableBytes: 1 << 20, CacheBytes: 1 << 20,
@@ -359,12 +360,9 @@ func (w *world) addGateway() {
 	}
 }
 
-// logger writes to the history when one seed is replayed.
+// logger writes to the history.
 func (w *world) logger(name string) *slog.Logger {
-	if *simSeed == 0 {
-		return nil
-	}
-	return slog.New(slog.NewTextHandler(noteWriter{w.h}, &slog.HandlerOptions{
+	return slog.New(slog.NewTextHandler(logWriter{w.h}, &slog.HandlerOptions{
 		Level: slog.LevelDebug,
 		ReplaceAttr: func(_ []string, a slog.Attr) slog.Attr {
 			if a.Key == slog.TimeKey || a.Key == slog.LevelKey || a.Key == "consumer" {
@@ -375,10 +373,12 @@ func (w *world) logger(name string) *slog.Logger {
 	})).With(slog.String("gateway", name))
 }
 
-type noteWriter struct{ h *history }
+type logWriter struct{ h *history }
 
-func (n noteWriter) Write(line []byte) (int, error) {
-	n.h.note("%s", bytes.TrimSpace(line))
+func (l logWriter) Write(line []byte) (int, error) {
+	l.h.mu.Lock()
+	defer l.h.mu.Unlock()
+	l.h.logs = append(l.h.logs, simNote{l.h.now(), string(bytes.TrimSpace(line))})
 	return len(line), nil
 }
 

@@ -39,13 +39,13 @@ func (w *simulation) watchBudgets(ctx context.Context) {
 		w.mu.Unlock()
 		for _, m := range all {
 			if used := m.fanOuts().DeliveryBytes(); used > simDeliveryBytes {
-				w.t.Errorf("the deliveries of %s hold %d bytes%s", m.name, used, w.h.story(&message{}))
+				w.t.Errorf("the deliveries of %s hold %d bytes%s", m.name, used, w.h.story())
 				return
 			}
 			for method, limits := range map[string]map[string]int{"StreamRead": readers, "StreamWrite": lanes} {
 				for path, n := range m.topics.sessions(method) {
 					if limit, ok := limits[path]; ok && n > limit {
-						w.t.Errorf("%s has %d %s sessions of %s%s", m.name, n, method, path, w.h.story(&message{}))
+						w.t.Errorf("%s has %d %s sessions of %s%s", m.name, n, method, path, w.h.story())
 						return
 					}
 				}

@@ -163,13 +163,13 @@ func (c *simClient) remake(ctx context.Context) {
 			for _, one := range all {
 				got, _ := one.(object)
 				if deleted[got["Body"]] {
-					c.w.t.Errorf("%v was received from the queue of %s%s", got["Body"], body, c.w.h.story(&message{}))
+					c.w.t.Errorf("%v was received from the queue of %s%s", got["Body"], body, c.w.h.story())
 				}
 				stored = stored && got["Body"] != body
 			}
 		}
 		if stored {
-			c.w.t.Errorf("the message of %s is lost%s", body, c.w.h.story(&message{}))
+			c.w.t.Errorf("the message of %s is lost%s", body, c.w.h.story())
 		}
 		for tries := 0; tries < 20 && c.w.call(context.Background(), c.rnd, &a, "DeleteQueue", object{"QueueUrl": url}) == nil && a.verdict != rejected; tries++ {
 			rest(context.Background(), 15*time.Second) // longer than a request lasts: it must not delete the next one

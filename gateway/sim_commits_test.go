@@ -121,7 +121,7 @@ func (c *commitChecker) checkAdvance() {
 	for _, commit := range c.commits {
 		if commit.New < commit.Old || commit.Partition != commit.Requested {
 			c.w.t.Errorf("a commit on partition %d of %s moved partition %d from %d to %d%s",
-				commit.Requested, commit.Path, commit.Partition, commit.Old, commit.New, c.w.h.story(&message{}))
+				commit.Requested, commit.Path, commit.Partition, commit.Old, commit.New, c.w.h.story())
 			return
 		}
 	}
@@ -133,7 +133,7 @@ func (c *commitChecker) checkFrontier() {
 	early := func(p topicd.NamedPartition) bool { return p.AncestorUnfinished }
 	for _, s := range c.sessions {
 		if len(s.Partitions) == 0 || slices.ContainsFunc(s.Partitions, early) {
-			c.w.t.Errorf("a session of %s on %s is not limited to the frontier: %+v%s", s.Reader, s.Path, s.Partitions, c.w.h.story(&message{}))
+			c.w.t.Errorf("a session of %s on %s is not limited to the frontier: %+v%s", s.Reader, s.Path, s.Partitions, c.w.h.story())
 			return
 		}
 	}
@@ -149,7 +149,7 @@ func (c *commitChecker) checkFinished(q simulated) {
 		for offset := commit.Old; offset < commit.New; offset++ {
 			m := c.messageAt(q, position{commit.Partition, offset})
 			if m == nil {
-				c.w.t.Errorf("offset %d in partition %d of %s is committed, but was never read%s", offset, commit.Partition, q.name, c.w.h.story(&message{}))
+				c.w.t.Errorf("offset %d in partition %d of %s is committed, but was never read%s", offset, commit.Partition, q.name, c.w.h.story())
 				return
 			}
 			if !m.hasDelete(func(a *ask) bool { return a.verdict != rejected && a.from.n < commit.n }) {
@@ -179,10 +179,10 @@ func (c *commitChecker) checkProgress(q simulated, partitions []ydb.Partition, c
 		})
 		if durable := c.firstUndeleted(q, p.ID, acknowledged); !waiting[p.ID] && committed[p.ID] < durable {
 			c.w.t.Errorf("%v after the faults, partition %d of %s was committed to %d, but deleted to %d%s",
-				simCommitWithin, p.ID, q.name, committed[p.ID], durable, c.w.h.story(&message{}))
+				simCommitWithin, p.ID, q.name, committed[p.ID], durable, c.w.h.story())
 		}
 		if p.Committed < p.End {
-			c.w.t.Errorf("in the end, partition %d of %s is committed to %d of %d%s", p.ID, q.name, p.Committed, p.End, c.w.h.story(&message{}))
+			c.w.t.Errorf("in the end, partition %d of %s is committed to %d of %d%s", p.ID, q.name, p.Committed, p.End, c.w.h.story())
 		}
 	}
 }
@@ -196,7 +196,7 @@ func (w *simulation) wantCommitted(q simulated) {
 			return
 		}
 		if time.Now().After(deadline) {
-			w.t.Errorf("in the end, %s is not committed to its end: %+v%s", q.name, partitions, w.h.story(&message{}))
+			w.t.Errorf("in the end, %s is not committed to its end: %+v%s", q.name, partitions, w.h.story())
 			return
 		}
 	}
@@ -248,6 +248,6 @@ func (w *simulation) awaitCalm(from time.Time) time.Time {
 		}
 		rest(context.Background(), time.Until(from.Add(simCommitWithin)))
 	}
-	w.t.Fatalf("faults keep taking effect%s", w.h.story(&message{}))
+	w.t.Fatalf("faults keep taking effect%s", w.h.story())
 	return from
 }

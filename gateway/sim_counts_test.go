@@ -88,7 +88,7 @@ func (w *simulation) wantCounts(q simulated, visible, inFlight, delayed int) {
 		c := w.readCounts(m, q)
 		if c.verdict != done || c.visible != visible || c.inFlight != inFlight || c.delayed != delayed {
 			w.t.Errorf("%s at %s has %d visible, %d not visible and %d delayed messages (%s), want %d, %d and %d%s",
-				q.name, m.name, c.visible, c.inFlight, c.delayed, c.verdict, visible, inFlight, delayed, w.h.story(&message{}))
+				q.name, m.name, c.visible, c.inFlight, c.delayed, c.verdict, visible, inFlight, delayed, w.h.story())
 			return
 		}
 	}

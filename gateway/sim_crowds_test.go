@@ -31,9 +31,10 @@ func (w *simulation) takeOverCrowds() bool {
 		}
 		w.agree()
 		w.mustSend(m, q, letter{body: "healthy"})
+		w.readCounts(m, q) // A count waits until the message is loaded, which a receive of a standard queue does not.
 		first := w.drainBatch(m, q)
 		if !slices.Contains(first, "healthy") {
-			w.t.Errorf("%s has delivered %q ahead of another group%s", q.name, first, w.h.story(&message{}))
+			w.t.Errorf("%s has delivered %q ahead of another group%s", q.name, first, w.h.story())
 		}
 		got := slices.DeleteFunc(first, func(body string) bool { return body == "healthy" })
 		for began := time.Now(); len(got) < len(want) && time.Since(began) < 2*crowdBackoff*time.Second; {
@@ -43,7 +44,7 @@ func (w *simulation) takeOverCrowds() bool {
 			slices.Sort(got)
 		}
 		if !slices.Equal(got, want) {
-			w.t.Errorf("%s has delivered %q, want %q%s", q.name, got, want, w.h.story(&message{}))
+			w.t.Errorf("%s has delivered %q, want %q%s", q.name, got, want, w.h.story())
 		}
 		w.deleteQueues(q)
 		w.start(owner.name)

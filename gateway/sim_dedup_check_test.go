@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"sqsgate/codec"
@@ -63,6 +62,7 @@ func (q *dedupQueue) scopeOf(name dedupName) dedupScope {
 // check verifies the deduplication of a drained queue.
 func (q *dedupQueue) check() {
 	c := &dedupCheck{dedupQueue: q, copies: make(map[dedupScope][]*storedCopy), ofWrite: make(map[*dedupWrite][]*storedCopy)}
+	q.checked = c
 	c.readCopies()
 	for _, s := range q.sends {
 		if s.verdict == done {
@@ -324,10 +324,40 @@ func (c *dedupCheck) story(id string) string {
 			lines = append(lines, n)
 		}
 	}
-	slices.SortStableFunc(lines, func(a, b note) int { return byOrder(a.instant, b.instant) })
-	var b strings.Builder
-	for _, l := range lines {
-		fmt.Fprintf(&b, "\n  %8.3f %s", l.at.Sub(c.w.h.began).Seconds(), l.text)
+	return c.w.h.format(lines)
+}
+
+// completeHistory returns the requests to all queues with the faults, and where the writes were stored.
+func (r *dedupRun) completeHistory() string {
+	r.h.mu.Lock()
+	lines := slices.Clone(r.h.notes)
+	r.h.mu.Unlock()
+	for _, q := range r.fifos {
+		lines = append(lines, q.notes()...)
 	}
-	return b.String()
+	return r.h.format(lines)
+}
+
+func (q *dedupQueue) notes() (lines []note) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	for _, write := range q.writes {
+		text := fmt.Sprintf("write %s to %s in %s with the ID %s as %.8s", write.body, q.name, write.group, write.id, write.messageID)
+		if q.checked != nil {
+			for _, m := range q.checked.ofWrite[write] {
+				text += fmt.Sprintf("; stored as %.8s at %d/%d at %.3f", m.id, m.partition, m.offset, m.written.Sub(q.w.h.began).Seconds())
+			}
+		}
+		lines = append(lines, write.notes(text)...)
+	}
+	for id, receive := range q.received {
+		lines = append(lines, receive.notes(fmt.Sprintf("receive %.8s from %s", id, q.name))...)
+	}
+	for _, purge := range q.purges {
+		lines = append(lines, purge.notes("purge "+q.name)...)
+	}
+	for _, drop := range q.drops {
+		lines = append(lines, drop.notes("drop the journal of "+q.name)...)
+	}
+	return lines
 }

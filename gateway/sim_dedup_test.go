@@ -58,6 +58,8 @@ type dedupQueue struct {
 	drops      []*ask          // of the journal
 	received   map[string]*ask // the first receive, by message ID
 	names      int
+	// checked is nil until the check begins.
+	checked *dedupCheck
 }
 
 // dedupName is what a write says about its identity.
@@ -82,6 +84,7 @@ func newDedupRun(t *testing.T, seed uint64, hits *testfault.Hits) *dedupRun {
 	w.agree()
 	w.awaitLevel(format.Latest, w.all...)
 	r := &dedupRun{simulation: w}
+	testfault.KeepHistory(t, r.completeHistory)
 	scopes := []string{"queue", "messageGroup"}
 	r.addQueue("expiring.fifo", 1, scopes[seed/2%2], false)
 	r.addQueue("expiring-shards.fifo", simShards(seed, 0), "messageGroup", false)

@@ -106,7 +106,7 @@ func (w *simulation) trySend(m *fleetMember, q simulated, l letter) string {
 func (w *simulation) mustSend(m *fleetMember, q simulated, l letter) string {
 	id := w.trySend(m, q, l)
 	if id == "" {
-		w.t.Errorf("%s cannot be sent to %s%s", l.body, q.name, w.h.story(&message{}))
+		w.t.Errorf("%s cannot be sent to %s%s", l.body, q.name, w.h.story())
 	}
 	return id
 }
@@ -124,7 +124,7 @@ func (w *simulation) take(m *fleetMember, q simulated, wait time.Duration) (bodi
 	w.mustDo(a.verdict, nil)
 	for _, got := range messagesOf(response) {
 		if count := member(got, "Attributes")["ApproximateReceiveCount"]; count != "1" {
-			w.t.Errorf("the first receive of %v from %s has the count %v%s", got["Body"], q.name, count, w.h.story(&message{}))
+			w.t.Errorf("the first receive of %v from %s has the count %v%s", got["Body"], q.name, count, w.h.story())
 		}
 		bodies = append(bodies, text(got["Body"]))
 		w.callAt(context.Background(), m, &a, "DeleteMessage", object{"QueueUrl": q.url, "ReceiptHandle": got["ReceiptHandle"]})
@@ -149,7 +149,7 @@ func (w *simulation) takeRest(m *fleetMember, q simulated) (bodies []string) {
 func (w *simulation) wantRest(m *fleetMember, q simulated, got []string, want ...string) {
 	got = append(got, w.takeRest(m, q)...)
 	if !slices.Equal(slices.Sorted(slices.Values(got)), slices.Sorted(slices.Values(want))) {
-		w.t.Errorf("%s has delivered %q, want %q%s", q.name, got, want, w.h.story(&message{}))
+		w.t.Errorf("%s has delivered %q, want %q%s", q.name, got, want, w.h.story())
 	}
 	w.deleteQueues(q)
 }
@@ -322,7 +322,7 @@ func (w *simulation) sendToBothOwners(q simulated) bool {
 	open()
 	first.Wait()
 	if late != "" && late != id && !ownMessageID.covers(replaced) {
-		w.t.Errorf("X was sent twice to %s, as %s and %s%s", q.name, id, late, w.h.story(&message{}))
+		w.t.Errorf("X was sent twice to %s, as %s and %s%s", q.name, id, late, w.h.story())
 	}
 	w.agree()
 	w.wantRest(m, q, nil, "opening", "X")

@@ -226,7 +226,7 @@ func (w *simulation) entry(name string) catalog.Queue {
 	}
 	q, err := get(w.t.Context(), name)
 	if err != nil {
-		w.t.Fatalf("%s: %v%s", name, err, w.h.story(&message{}))
+		w.t.Fatalf("%s: %v%s", name, err, w.h.story())
 	}
 	return q
 }

@@ -255,30 +255,58 @@ func (h *history) inOrder(m *message, wrong func(*message, string, ...any)) {
 func (h *history) lockedStory() string {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return h.story(&message{})
+	return h.story()
 }
 
-// story returns the events of a message, interleaved with the faults.
-func (h *history) story(m *message) string {
+// complete returns the events of all messages, and then all receives and counts.
+func (h *history) complete() string {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	var lines []note
+	for queue, receives := range h.receives {
+		for _, r := range receives {
+			lines = append(lines, r.notes(fmt.Sprintf("receive from %s for %v, empty: %v", queue, r.hidden, r.empty))...)
+		}
+	}
+	for _, c := range h.counts {
+		lines = append(lines, c.notes(fmt.Sprintf("count %s: %d visible, %d in flight, %d delayed", c.queue, c.visible, c.inFlight, c.delayed))...)
+	}
+	return "messages and faults" + h.story(h.order...) + "\n\nreceives and counts" + h.format(lines)
+}
+
+// notes returns the beginning of a request, and its end if it has one.
+func (a *ask) notes(text string) []note {
+	lines := []note{{a.from, a.at + "> " + text}}
+	if a.to.n > 0 {
+		lines = append(lines, note{a.to, fmt.Sprintf("%s< %s: %s", a.at, text, a.verdict)})
+	}
+	return lines
+}
+
+// story returns the events of some messages, interleaved with the faults.
+func (h *history) story(messages ...*message) string {
 	lines := slices.Clone(h.notes)
-	add := func(a *ask, format string, args ...any) {
-		text := fmt.Sprintf(format, args...)
-		lines = append(lines, note{a.from, a.at + "> " + text})
-		if a.to.n > 0 {
-			lines = append(lines, note{a.to, fmt.Sprintf("%s< %s: %s", a.at, text, a.verdict)})
+	for _, m := range messages {
+		add := func(a *ask, format string, args ...any) {
+			lines = append(lines, a.notes(fmt.Sprintf("%s in %s: %s", m.body, m.queue, fmt.Sprintf(format, args...)))...)
+		}
+		add(&m.send, "send to group %q", m.group)
+		for _, d := range m.got {
+			add(d.ask, "receive count %d for %v", d.count, d.hidden)
+			for _, r := range d.deletes {
+				add(r, "delete count %d", d.count)
+			}
+			for _, c := range d.changes {
+				add(&c.ask, "change count %d to %v", d.count, c.hidden)
+			}
 		}
 	}
-	add(&m.send, "send %s", m.body)
-	for _, d := range m.got {
-		add(d.ask, "receive count %d for %v", d.count, d.hidden)
-		for _, r := range d.deletes {
-			add(r, "delete count %d", d.count)
-		}
-		for _, c := range d.changes {
-			add(&c.ask, "change count %d to %v", d.count, c.hidden)
-		}
-	}
-	slices.SortFunc(lines, func(a, b note) int { return int(a.n - b.n) })
+	return h.format(lines)
+}
+
+// format sorts notes, and returns a line for each.
+func (h *history) format(lines []note) string {
+	slices.SortStableFunc(lines, func(a, b note) int { return byOrder(a.instant, b.instant) })
 	var b strings.Builder
 	for _, l := range lines {
 		fmt.Fprintf(&b, "\n  %8.3f %s", l.at.Sub(h.began).Seconds(), l.text)

@@ -118,7 +118,7 @@ func (w *simulation) purgeAtLatestLevel(q simulated) {
 func (w *simulation) mustDo(v verdict, body []byte) {
 	w.t.Helper()
 	if v != done {
-		w.t.Errorf("a request was %s: %s%s", v, body, w.h.story(&message{}))
+		w.t.Errorf("a request was %s: %s%s", v, body, w.h.story())
 	}
 }
 
@@ -176,7 +176,7 @@ func (w *simulation) awaitLevel(level format.Level, gateways ...*fleetMember) {
 		select {
 		case <-m.catalog.LevelRecorded(level):
 		case <-time.After(30 * time.Second):
-			w.t.Errorf("%s stays at level %d%s", m.name, m.catalog.Level(), w.h.story(&message{}))
+			w.t.Errorf("%s stays at level %d%s", m.name, m.catalog.Level(), w.h.story())
 		}
 	}
 }
@@ -218,7 +218,7 @@ func (p *poisoner) check() {
 	copies := p.w.countBodies(simulated{name: "early-dead"})
 	for _, body := range p.sent {
 		if copies[body] != 1 {
-			p.w.t.Errorf("%s was dead-lettered %d times%s", body, copies[body], p.w.h.story(&message{}))
+			p.w.t.Errorf("%s was dead-lettered %d times%s", body, copies[body], p.w.h.story())
 		}
 	}
 }

@@ -60,7 +60,7 @@ func (o *simOperator) retry(what string, request func(context.Context, *gateway.
 		}
 		rest(context.Background(), time.Second)
 	}
-	o.w.t.Errorf("%s in %s: %v%s", what, o.queue, err, o.w.h.story(&message{}))
+	o.w.t.Errorf("%s in %s: %v%s", what, o.queue, err, o.w.h.story())
 }
 
 func (o *simOperator) work(ctx context.Context) {
@@ -139,11 +139,11 @@ func (o *simOperator) check() {
 		visible := action == admin.ActionRelease || time.Since(time.UnixMilli(m.Arrived)) >= 900*time.Second
 		switch {
 		case present != (action == "" || action == admin.ActionRelease), m.ReceiveCount > 0, present && visible != (m.State == admin.MessageVisible):
-			w.t.Errorf("%s in %s is %+v after %q%s", body, o.queue, m, action, w.h.story(&message{}))
+			w.t.Errorf("%s in %s is %+v after %q%s", body, o.queue, m, action, w.h.story())
 		case moved[body] > 1 || (moved[body] == 1) != (action == admin.ActionRedrive):
-			w.t.Errorf("%s was moved %d times after %q%s", body, moved[body], action, w.h.story(&message{}))
+			w.t.Errorf("%s was moved %d times after %q%s", body, moved[body], action, w.h.story())
 		case copied[body] != (action == admin.ActionDelete && o.actions[batch] != ""):
-			w.t.Errorf("%s of %s: replayed is %v after %q%s", body, o.queue, copied[body], action, w.h.story(&message{}))
+			w.t.Errorf("%s of %s: replayed is %v after %q%s", body, o.queue, copied[body], action, w.h.story())
 		}
 	}
 }

@@ -77,7 +77,7 @@ func (p *purger) work(ctx context.Context) {
 			}
 		}
 		if len(missing) > 0 {
-			p.w.t.Errorf("%v, which followed a purge of %s, are lost%s", missing, p.q.name, p.w.h.story(&message{}))
+			p.w.t.Errorf("%v, which followed a purge of %s, are lost%s", missing, p.q.name, p.w.h.story())
 		}
 	}
 }
@@ -91,7 +91,7 @@ func (p *purger) purge() bool {
 	case v != rejected:
 		p.cooling = time.Now().Add(time.Minute + simOverdue)
 	case p.w.noCooldown || began.After(p.cooling):
-		p.w.t.Errorf("a purge of %s was rejected outside of a cooldown%s", p.q.name, p.w.h.story(&message{}))
+		p.w.t.Errorf("a purge of %s was rejected outside of a cooldown%s", p.q.name, p.w.h.story())
 	}
 	if v == done {
 		p.w.hit(p.q.describe("purge"), 1)
@@ -105,7 +105,7 @@ func (p *purger) take() (bodies []string) {
 	for _, got := range messagesOf(response) {
 		body := text(got["Body"])
 		if p.purged[body] && !stalledAcrossPurge.covers(p.isLateCopy(body, text(got["MessageId"]))) {
-			p.w.t.Errorf("%s was received after the purge of %s%s", body, p.q.name, p.w.h.story(&message{}))
+			p.w.t.Errorf("%s was received after the purge of %s%s", body, p.q.name, p.w.h.story())
 		}
 		p.call("DeleteMessage", object{"ReceiptHandle": got["ReceiptHandle"]})
 		bodies = append(bodies, body)

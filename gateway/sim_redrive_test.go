@@ -76,7 +76,7 @@ func (r *redriver) useEveryShard() {
 		}
 		rest(context.Background(), 200*time.Millisecond)
 	}
-	r.w.t.Errorf("no receive from %s is empty%s", r.source.name, r.w.h.story(&message{}))
+	r.w.t.Errorf("no receive from %s is empty%s", r.source.name, r.w.h.story())
 }
 
 // startTask reports whether a move task has started.
@@ -100,7 +100,7 @@ func (w *simulation) taskStatus(rnd *rand.Rand, q simulated) string {
 	}
 	task, _ := tasks[0].(object)
 	if task["Status"] == "FAILED" {
-		w.t.Errorf("a move task of %s has failed: %v%s", q.name, task, w.h.story(&message{}))
+		w.t.Errorf("a move task of %s has failed: %v%s", q.name, task, w.h.story())
 	}
 	return text(task["Status"])
 }
@@ -111,12 +111,12 @@ const simTaskTime = 10 * time.Second
 // moveAll runs a move task to its end.
 func (w *simulation) moveAll(rnd *rand.Rand, from, to simulated, limit time.Duration) {
 	if !w.startTask(rnd, from, to) {
-		w.t.Errorf("no move task of %s can start; the latest is %s%s", from.name, w.taskStatus(rnd, from), w.h.story(&message{}))
+		w.t.Errorf("no move task of %s can start; the latest is %s%s", from.name, w.taskStatus(rnd, from), w.h.story())
 		return
 	}
 	for began := time.Now(); w.taskStatus(rnd, from) != "COMPLETED"; rest(context.Background(), time.Second) {
 		if time.Since(began) > limit {
-			w.t.Errorf("the move task of %s has not ended after %v%s", from.name, limit, w.h.story(&message{}))
+			w.t.Errorf("the move task of %s has not ended after %v%s", from.name, limit, w.h.story())
 			return
 		}
 	}

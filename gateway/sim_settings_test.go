@@ -82,7 +82,7 @@ func (c *simClient) tune(ctx context.Context) {
 		case done:
 			w.hit("set "+name+" under load", 1)
 		case rejected:
-			w.t.Errorf("setting %s of %s to %d was rejected%s", name, target, value, w.h.story(&message{}))
+			w.t.Errorf("setting %s of %s to %d was rejected%s", name, target, value, w.h.story())
 		case unknown:
 		}
 	}
@@ -126,7 +126,7 @@ func (w *simulation) checkRetention() {
 			}
 		}
 		if want := time.Duration(min(p.acknowledged, p.least)) * time.Second; kept < want {
-			w.t.Errorf("%s keeps unread messages for %v, but %s promises %v%s", q.Topic, kept, name, want, w.h.story(&message{}))
+			w.t.Errorf("%s keeps unread messages for %v, but %s promises %v%s", q.Topic, kept, name, want, w.h.story())
 		}
 	}
 }

@@ -80,7 +80,7 @@ func (w *simulation) breakPartition() bool {
 		c := w.readCounts(m, q)
 		if len(got) != 1 || empty.verdict != done || c.inFlight != 1 || time.Since(began) > simPromptly {
 			w.t.Errorf("%s has one broken partition: a receive with an attempt ID got %d messages (%s), an empty poll is %s, and %d are counted in flight (%s), after %v%s",
-				q.name, len(got), receive.verdict, empty.verdict, c.inFlight, c.verdict, time.Since(began), w.h.story(&message{}))
+				q.name, len(got), receive.verdict, empty.verdict, c.inFlight, c.verdict, time.Since(began), w.h.story())
 		}
 		w.deleteQueues(q)
 	}

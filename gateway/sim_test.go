@@ -37,6 +37,7 @@ var (
 // Each seed picks a version of YDB, and the commits are checked at the topic server.
 // A second part of each seed reuses deduplication IDs; see dedupRun. To run it alone, use -run TestSimulation//deduplication.
 // A run of two or more seeds also fails if a kind of fault never took effect.
+// A seed does not fix the order of goroutines, so each failure writes its complete history to a file.
 func TestSimulation(t *testing.T) {
 	testsize.Slow(t)
 	var hits, dedupHits testfault.Hits
@@ -143,6 +144,7 @@ func newEmptySimulation(t *testing.T, seed uint64, hits *testfault.Hits) *simula
 
 func newSimulation(t *testing.T, seed uint64, hits *testfault.Hits) *simulation {
 	w := newEmptySimulation(t, seed, hits)
+	testfault.KeepHistory(t, w.h.complete)
 	w.commits.partitions = make(map[partitionSession]int64)
 	w.control.Intercept(w.commits.observe)
 	w.offsets = w.newCommitChecker()
@@ -403,7 +405,7 @@ func (w *simulation) served() {
 			counted := w.readCounts(m, q)
 			got, err := m.send(context.Background(), m.request("DeleteMessage", object{"QueueUrl": q.url, "ReceiptHandle": "nonsense"}))
 			if r.verdict != done || counted.verdict != done || err != nil || got.status >= 500 {
-				w.t.Errorf("%s at %s: a receive is %s, a count is %s, and a delete gets %d, %v%s", q.name, m.name, r.verdict, counted.verdict, got.status, err, w.h.story(&message{}))
+				w.t.Errorf("%s at %s: a receive is %s, a count is %s, and a delete gets %d, %v%s", q.name, m.name, r.verdict, counted.verdict, got.status, err, w.h.story())
 			}
 			limit := 2 * time.Second
 			if !w.graceful && m == w.all[0] { // The first use of an idle journal finds that its session is silent.

@@ -87,11 +87,7 @@ func newSimulation(t *testing.T, seed uint64, hits *testfault.Hits) *simulation 
 		g.start()
 		w.gateways = append(w.gateways, g)
 	}
-	t.Cleanup(func() {
-		if t.Failed() {
-			t.Logf("history under the profile %s:\n%s", profile, w.log.String())
-		}
-	})
+	testfault.KeepHistory(t, func() string { return fmt.Sprintf("history under the profile %s:\n%s", profile, w.log.String()) })
 	return w
 }
 

@@ -1,0 +1,32 @@
+package testfault
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+)
+
+// endedTest is a test whose cleanups run at once.
+type endedTest struct {
+	testing.TB
+	failed bool
+}
+
+func (e endedTest) Cleanup(f func()) { f() }
+func (e endedTest) Failed() bool     { return e.failed }
+func (e endedTest) Name() string     { return "TestSimulation/7" }
+
+func TestEachFailureKeepsItsOwnHistory(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), "new")
+	t.Setenv(historiesVariable, dir)
+	for _, failed := range []bool{true, false, true} {
+		KeepHistory(endedTest{t, failed}, func() string { return "all events" })
+	}
+	files, err := filepath.Glob(filepath.Join(dir, "TestSimulation-7-*.txt"))
+	if err != nil || len(files) != 2 {
+		t.Fatalf("files %q, want two; %v", files, err)
+	}
+	if text, err := os.ReadFile(files[0]); string(text) != "all events\n" {
+		t.Errorf("the file has %q; %v", text, err)
+	}
+}
