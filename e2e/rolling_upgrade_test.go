@@ -102,6 +102,11 @@ func testRollingUpgrade(t *testing.T, commit, reason string) {
 			q.wantBlocked()
 		}
 		emptied.sendAndDelete()
+		if commit == protocol4Release {
+			for _, q := range append([]*splitQueue{emptied}, queues...) {
+				q.forgetUnmarkedSends()
+			}
+		}
 		d.upgradeMember(t, i)
 		emptied.wantDeduplicated()
 		emptied.WantNone(0)
