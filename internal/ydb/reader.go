@@ -62,9 +62,6 @@ type ReadRequest struct {
 	// Idle reports that nobody needs messages at present, so that a silent session is not
 	// probed. It must not block. Nil means never.
 	Idle func() bool
-	// InDebt reports that the caller's other sessions may have overdrawn the partition's read quota,
-	// so that this one may be throttled at any time. It must not block. Nil means never.
-	InDebt func() bool
 }
 
 // Reader is one read session. A session that stops responding fails with ErrNoResponse.
@@ -85,6 +82,8 @@ type Reader struct {
 	expected atomic.Int64
 	// overdrawn means that the read quota may be overdrawn. It lasts until the next response.
 	overdrawn atomic.Bool
+	// large is the time of the last large response. The pointer identifies that response in the debts.
+	large atomic.Pointer[time.Time]
 	// littleAfter is a position after which a description has shown less than BacklogBytes; -1 = none.
 	littleAfter atomic.Int64
 	// stallLimit is the time.Duration for which the server may withhold messages; 0 = not determined yet.

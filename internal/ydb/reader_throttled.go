@@ -1,6 +1,7 @@
 package ydb
 
 import (
+	"cmp"
 	"maps"
 	"sync"
 	"time"
@@ -10,12 +11,8 @@ import (
 // response. Replacing it makes things worse if the read is large, because the server still charges it. So a
 // silent session is kept for as long as the quota can explain, unless its read is known to be small.
 //
-// Reader.overdrawn is the one flag that keeps a session with a small read. It has three causes:
-//
-//   - The session's own last response was large.
-//   - The connection has recorded debts of the partition, and the session is known to be behind.
-//   - ReadRequest.InDebt reports a debt. This also covers a session at the end of the log, which cannot learn
-//     of new messages while its status responses wait behind the quota.
+// A small read waits too if the quota is overdrawn. The connection records the signs of that for all its sessions (debts).
+// A Reader remembers its conclusion in overdrawn until the server responds, because the debt can outlast the signs.
 
 const (
 	// stallTimeout is the minimum time for which the server may withhold messages.
@@ -31,6 +28,8 @@ const (
 	// maxAbandoned is how many reads of a partition are abandoned in a row for being small. Their size
 	// is only estimated, and large ones would add to the debt faster than it is paid.
 	maxAbandoned = 2
+	// largeResponseTime is how long a large response explains the silence of another session at the end of the log.
+	largeResponseTime = 30 * time.Second
 )
 
 // throttled reports whether the session should be kept although it has been silent for the given time.
@@ -38,14 +37,24 @@ func (r *Reader) throttled(silence time.Duration) bool {
 	if r.credit.Load() <= 0 {
 		return false
 	}
-	inDebt := r.req.InDebt != nil && r.req.InDebt()
-	if inDebt || (r.behind() && TimeoutsOf(r.stream).signsOfDebt(r.partitionKey()) >= maxAbandoned) {
-		r.overdrawn.Store(true) // The debt can outlast the memory of its cause.
+	if r.inDebt() {
+		r.overdrawn.Store(true)
 	}
 	if !r.overdrawn.Load() && !r.mayReadMuch() {
 		return false
 	}
 	return r.mayWithhold(silence)
+}
+
+// inDebt reports whether the partition's other sessions suggest that its read quota is overdrawn.
+func (r *Reader) inDebt() bool {
+	d := TimeoutsOf(r.stream).debtOf(r.partitionKey())
+	if r.behind() {
+		return d.signs >= maxAbandoned
+	}
+	// The session cannot learn of new messages while its status responses wait behind the quota.
+	ofAnother := d.large != nil && d.large != r.large.Load()
+	return ofAnother && time.Since(*d.large) < largeResponseTime
 }
 
 // behind reports whether the server is known to have messages that the session has not received.
@@ -75,14 +84,16 @@ func (r *Reader) noteCost(bytes int64) {
 	large := bytes >= BacklogBytes
 	r.overdrawn.Store(large)
 	if large {
-		TimeoutsOf(r.stream).noteDebt(r.partitionKey(), maxAbandoned)
+		now := time.Now()
+		r.large.Store(&now)
+		TimeoutsOf(r.stream).noteDebt(r.partitionKey(), maxAbandoned, &now)
 	}
 }
 
 // abandon ends a session that does not respond.
 func (r *Reader) abandon() {
 	if r.credit.Load() > 0 && r.behind() {
-		TimeoutsOf(r.stream).noteDebt(r.partitionKey(), 1)
+		TimeoutsOf(r.stream).noteDebt(r.partitionKey(), 1, nil)
 	}
 	r.cancel()
 }
@@ -123,11 +134,13 @@ type debts struct {
 type debt struct {
 	signs int
 	last  time.Time
+	large *time.Time // of the latest large response, or nil
 }
 
 func (d debt) expired() bool { return time.Since(d.last) >= suspectFor }
 
-func (t *Timeouts) noteDebt(key partitionKey, signs int) {
+// noteDebt adds signs of a debt. large is the time of the large response that causes them, or nil.
+func (t *Timeouts) noteDebt(key partitionKey, signs int, large *time.Time) {
 	if t == nil {
 		return
 	}
@@ -139,17 +152,21 @@ func (t *Timeouts) noteDebt(key partitionKey, signs int) {
 	if t.reads.recent[key].expired() {
 		maps.DeleteFunc(t.reads.recent, func(_ partitionKey, d debt) bool { return d.expired() })
 	}
-	t.reads.recent[key] = debt{signs: min(t.reads.recent[key].signs+signs, maxAbandoned), last: time.Now()}
+	d := t.reads.recent[key]
+	d.signs = min(d.signs+signs, maxAbandoned)
+	d.last = time.Now()
+	d.large = cmp.Or(large, d.large)
+	t.reads.recent[key] = d
 }
 
-func (t *Timeouts) signsOfDebt(key partitionKey) int {
+func (t *Timeouts) debtOf(key partitionKey) debt {
 	if t == nil {
-		return 0
+		return debt{}
 	}
 	t.reads.mu.Lock()
 	defer t.reads.mu.Unlock()
 	if d := t.reads.recent[key]; !d.expired() {
-		return d.signs
+		return d
 	}
-	return 0
+	return debt{}
 }

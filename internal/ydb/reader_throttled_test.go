@@ -25,7 +25,6 @@ func TestSilenceThatAQuotaExplains(t *testing.T) {
 		"backlog":            {1 << 20, ydb.ReadRequest{Credit: 1}, true, 65 * time.Second},
 		"little to read":     {1 << 20, ydb.ReadRequest{Credit: 1}, false, 10 * time.Second},
 		"low quota":          {128 << 10, ydb.ReadRequest{Credit: 1}, true, 200 * time.Second},
-		"debt of others":     {1 << 20, ydb.ReadRequest{Offset: 3, Credit: 1, InDebt: func() bool { return true }}, false, 65 * time.Second},
 		"backlog, no credit": {1 << 20, ydb.ReadRequest{}, true, 10 * time.Second},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -85,6 +84,25 @@ func TestSmallReadWaitsForTheDebtOfAnotherSession(t *testing.T) {
 			t.Errorf("%v after %v, want ErrNoResponse after a minute", err, took)
 		}
 	})
+}
+
+func TestSessionAtTheEndWaitsOnlyForARecentDebt(t *testing.T) {
+	for age, want := range map[time.Duration]time.Duration{0: 65 * time.Second, 30 * time.Second: 10 * time.Second} {
+		withTopic(t, func(t *testing.T, f *fixture) {
+			f.writeMany(1, make([]byte, ydb.BacklogBytes))
+			_, _, err := f.open(ydb.ReadRequest{Offset: 3, Credit: 1}).Read()
+			testcheck.Must(t, err)
+			<-time.After(age)
+			reader := f.open(ydb.ReadRequest{Offset: 4})
+			f.control.Silence("StreamRead", "")
+			reader.Grant(1)
+			began := time.Now()
+			_, _, err = reader.Read()
+			if took := time.Since(began); !errors.Is(err, ydb.ErrNoResponse) || took != want {
+				t.Errorf("debt of %v ago: %v after %v, want ErrNoResponse after %v", age, err, took, want)
+			}
+		})
+	}
 }
 
 // The session was opened before the backlog was written, so only the size of a response shows it.

@@ -22,12 +22,11 @@ type fetcher struct {
 	share  *bodies.Share // nil without a cache
 
 	// Pool.mu guards these.
-	requests  []*request // in arrival order
-	extents   []extent   // the newest first
-	lastUse   time.Time  // of the cached messages
-	paid      time.Time  // when the paced reads will have been paid for
-	average   int64      // bytes per message in the last response; 0 = unknown
-	overdrawn bool       // a response was large enough to overdraw the read quota
+	requests []*request // in arrival order
+	extents  []extent   // the newest first
+	lastUse  time.Time  // of the cached messages
+	paid     time.Time  // when the paced reads will have been paid for
+	average  int64      // bytes per message in the last response; 0 = unknown
 
 	// These belong to the goroutine.
 	reader   *ydb.Reader // nil without a session
@@ -115,9 +114,6 @@ func (f *fetcher) complete(cause *request, got *response, cost int64) {
 			f.paid = now
 		}
 		f.paid = f.paid.Add(time.Duration(cost) * time.Second / time.Duration(cause.log.pace))
-	}
-	if cost >= ydb.BacklogBytes {
-		f.overdrawn = true
 	}
 	if n := int64(len(got.messages)); n > 0 {
 		f.average = max(1, cost/n)

@@ -49,14 +49,6 @@ func (l Log) Backwards(below int64, searches int) Log {
 	return l
 }
 
-// InDebt reports whether recent random reads of the partition may have overdrawn its read quota.
-func (l Log) InDebt() bool {
-	l.pool.mu.Lock()
-	defer l.pool.mu.Unlock()
-	f := l.pool.fetchers[l.key]
-	return f != nil && f.overdrawn
-}
-
 // Read returns the next messages from an offset on. The caller expects to need those below upto, but may
 // get fewer or more.
 func (l Log) Read(ctx context.Context, from, upto int64) (Result, error) {
