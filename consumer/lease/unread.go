@@ -4,8 +4,12 @@ package lease
 // caller then reports which bodies it lacks. A message that would be deliverable with its body is unread, and receives
 // pass over it. The tenants or FIFO groups that have unread messages take turns in having them read.
 
-// maxMissingRun bounds the messages that MissingRun examines after the first.
-const maxMissingRun = 4096
+const (
+	// maxMissingRun bounds the messages that MissingRun examines after the first.
+	maxMissingRun = 4096
+	// maxRetries bounds those that deliversOlder examines.
+	maxRetries = 64
+)
 
 // RequireBodies makes receives deliver only the messages whose bodies the caller has. The caller has the body of
 // each message that it has loaded, until it calls BodyEvicted. Call RequireBodies before StartLoading.
@@ -145,7 +149,7 @@ func (m *Machine) firstOverflowed(ref uint32) uint32 {
 }
 
 // firstUnread returns the message that has been unread for longest in the tenant or group whose turn it is, or 0. A noisy
-// tenant has no turn while it can deliver an older message.
+// tenant has no turn while it is about to deliver an older message for the first time.
 func (m *Machine) firstUnread() uint32 {
 	if m.cfg.FIFO {
 		return m.groups.all[m.groups.unread.first()].messages.first()
@@ -154,11 +158,25 @@ func (m *Machine) firstUnread() uint32 {
 	for id := s.turns.first(); id != 0; id = s.all[id-1].turn.next {
 		x := &s.all[id-1]
 		ref := x.unread.first()
-		if x.in != s.noisy || m.window.offset(ref) < m.window.offset(x.subqueue.first()) {
+		if x.in != s.noisy || !m.deliversOlder(x, m.window.offset(ref)) {
 			return ref
 		}
 	}
 	return 0
+}
+
+// deliversOlder reports whether the first message in a tenant's subqueue that was never received lies below an offset. Others
+// do not count, because they can fail and return without end. It examines maxRetries of them.
+func (m *Machine) deliversOlder(x *tenant, offset int64) bool {
+	ref := x.subqueue.first()
+	for retries := 0; ref != 0 && retries < maxRetries; retries++ {
+		r := m.window.at(ref)
+		if r.node == 0 {
+			return m.window.offset(ref) < offset
+		}
+		ref = r.next
+	}
+	return false
 }
 
 // oldestUnread returns the unread message with the lowest offset in the given chunk or a later one, or 0.

@@ -104,6 +104,20 @@ func TestNoisyTenantIsReadBeforeItsNewerMessages(t *testing.T) {
 	}
 }
 
+func TestNoisyTenantIsReadBesideItsFailingMessages(t *testing.T) {
+	m := withBodies(false, slices.Repeat([]int{1}, 51)...)
+	m.BodyEvicted(50)
+	receiveOffsets(m, 0, 40)
+	for range 2 {
+		m.Step(0, lease.Input{Kind: lease.Receive, Max: 10})
+		m.Step(0, lease.Input{Kind: lease.Tick})
+	}
+	receiveOffsets(m, 0, 1)
+	if offset, ok := m.NextUnread(); !ok || offset != 50 || !m.Ready() {
+		t.Errorf("offset %d is read next (%v), want 50; ready: %v", offset, ok, m.Ready())
+	}
+}
+
 func TestUnreadMessagesMoveInTheOrderOfTheLog(t *testing.T) {
 	const count = 200
 	groups := slices.Repeat([]int{1, 2, 3, 3}, count/4)
