@@ -31,7 +31,8 @@ func (q *splitQueue) forgetUnmarkedSends() {
 			for _, item := range m.Metadata {
 				marked = marked || item.GetKey() == "__sqs_checked"
 			}
-			if id := strings.TrimSpace(string(m.Data)); !marked {
+			if !marked {
+				id := strings.TrimSpace(string(m.Data))
 				q.t.Logf("the send %s to %s has no producer ID", id, q.topic)
 				delete(q.sent, id)
 			}

@@ -12,21 +12,24 @@ import (
 )
 
 // boundary divides the declarations of one package. Those that the lower types and their methods can reach are below
-// it. They must not name an upper type, and nothing above the boundary may use the private type or a private field.
+// it. They must not name an upper type, and nothing above the boundary may use a private type, field or method.
 type boundary struct {
 	lower, upper  []string
 	constructors  []string // of the lower types
 	private       string
 	privateFields []string
+	// privateMethods are named Type.method.
+	privateMethods []string
 }
 
 // partitionBoundary separates the owner of a partition and its loop from the queue. consumer/doc.go describes it.
 var partitionBoundary = boundary{
-	lower:         []string{"owner", "partitionLoop"},
-	constructors:  []string{"newOwner"},
-	upper:         []string{"Consumer", "Queue", "session", "assignment"},
-	private:       "partitionLoop",
-	privateFields: []string{"draft", "board", "attempts", "skipping"},
+	lower:          []string{"owner", "partitionLoop"},
+	constructors:   []string{"newOwner"},
+	upper:          []string{"Consumer", "Queue", "session", "assignment"},
+	private:        "partitionLoop",
+	privateFields:  []string{"draft", "board", "attempts", "skipping"},
+	privateMethods: []string{"owner.publish", "owner.run", "owner.serveOnce", "owner.newLoop", "mailbox.take", "mailbox.close"},
 }
 
 func TestPartitionLoopDoesNotReachUpward(t *testing.T) {
@@ -41,6 +44,7 @@ func TestPartitionLoopDoesNotReachUpward(t *testing.T) {
 		bad := loader.check(t, &listedPackage{Dir: filepath.Join(root, "internal/archtest/testdata"), GoFiles: []string{"upward.go"}})
 		want := []string{
 			"Queue.peek uses draft, which belongs to the loop",
+			"Queue.poke uses owner.publish, which belongs to the loop",
 			"Queue.run uses partitionLoop, which belongs to the loop",
 			"owner -> helper -> session reaches upward",
 			"partitionLoop -> partitionLoop.step -> lookUp -> assignment reaches upward",
@@ -66,7 +70,7 @@ func (b boundary) breaches(p *checkedPackage) (found []string) {
 			if isBelow && slices.Contains(b.upper, used) {
 				found = append(found, fmt.Sprintf("%s -> %s reaches upward", path, used))
 			}
-			isPrivate := used == b.private || strings.HasPrefix(used, b.private+".")
+			isPrivate := used == b.private || strings.HasPrefix(used, b.private+".") || slices.Contains(b.privateMethods, used)
 			if !isBelow && isPrivate {
 				found = append(found, fmt.Sprintf("%s uses %s, which belongs to the loop", name, used))
 			}

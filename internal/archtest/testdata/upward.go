@@ -27,3 +27,7 @@ func (wake) apply(*partitionLoop) { _ = new(Consumer) }
 func (q *Queue) peek() bool { return q.owner.draft }
 
 func (*Queue) run() { _ = new(partitionLoop) }
+
+func (*owner) publish() {}
+
+func (q *Queue) poke() { q.owner.publish() }
