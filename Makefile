@@ -56,7 +56,7 @@ SYNCTEST := {{if eq . "testing/synctest"}}{{$$.ImportPath}}{{"\n"}}{{end}}
 VIRTUAL   = go list -f '{{range .TestImports}}$(SYNCTEST){{end}}{{range .XTestImports}}$(SYNCTEST){{end}}' ./... | sort -u
 
 # These packages have no goroutines, so they are tested without the race detector.
-PURE := /(consumer/lease|members|cmd/sqsload/page|internal/archtest)$$
+PURE := /(config|docs|members|consumer/lease|cmd/internal/migrate|cmd/sqsload/page|internal/(archtest|rename|slowest))$$
 
 # CI sets GOTEST to "go run ./internal/slowest", which also lists the slowest tests.
 GOTEST ?= go test

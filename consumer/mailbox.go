@@ -3,7 +3,7 @@ package consumer
 import "sync"
 
 // mailboxLimit bounds the calls that wait for one owner. The other events are
-// bounded by their senders.
+// bounded by their senders, except for one snapshotLags for each snapshot of another partition.
 const mailboxLimit = 1 << 14
 
 // envelope is an event in a mailbox.

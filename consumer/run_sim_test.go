@@ -26,7 +26,7 @@ var (
 
 // TestSimulation runs gateways, clients and faults in virtual time, one seed at a time, and checks the
 // clients' history against the invariants. A seed fixes the plan, but not the order of goroutines, so
-// -sim.seed=N may need many runs to fail again. Each failure writes its complete history to a file.
+// -sim.seed=N may need many runs to fail again. testfault.KeepHistory writes the history of a failure to a file.
 func TestSimulation(t *testing.T) {
 	testsize.Slow(t)
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(simProcessors))
@@ -44,7 +44,8 @@ func TestSimulation(t *testing.T) {
 	for seed := first; seed < first+uint64(count) || missed(seed); seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			ran++
-			synctest.Test(t, func(t *testing.T) { compared += simulate(t, seed, &hits) })
+			keep := testfault.KeepHistory(t)
+			synctest.Test(t, func(t *testing.T) { compared += simulate(t, seed, &hits, keep) })
 		})
 	}
 	if count >= 6 && compared == 0 {
@@ -57,8 +58,8 @@ func TestSimulation(t *testing.T) {
 
 // simulate runs one seed. It returns how many machines were compared with their
 // journals.
-func simulate(t *testing.T, seed uint64, hits *testfault.Hits) int {
-	w := newWorld(t, seed, hits)
+func simulate(t *testing.T, seed uint64, hits *testfault.Hits, keep testfault.Keep) int {
+	w := newWorld(t, seed, hits, keep)
 	source := func(n uint64) *rand.Rand { return rand.New(rand.NewPCG(seed, n)) } //nolint:gosec // not for security
 	ctx, cancel := context.WithTimeout(context.Background(), w.plan.duration)
 	var clients sync.WaitGroup

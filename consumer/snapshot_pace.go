@@ -10,7 +10,7 @@ const pacedSnapshot = 100
 
 // snapshotPace spreads the large snapshots of a queue's partitions over time. They share the journal's
 // write quota with the appends that clients wait for. Sent together, they would delay those appends
-// until the epochs time out. Times are ms since the epoch.
+// until the loops time out. Times are ms since the epoch.
 type snapshotPace struct {
 	mu      sync.Mutex
 	speed   int64 // of the journal, bytes/s; 0 = not known

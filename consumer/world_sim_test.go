@@ -292,7 +292,7 @@ func simProfile(seed uint64) topicd.Profile {
 	return append([]topicd.Profile{topicd.ProfileMain}, simProfiles()...)[seed%7]
 }
 
-func newWorld(t *testing.T, seed uint64, hits *testfault.Hits) *world {
+func newWorld(t *testing.T, seed uint64, hits *testfault.Hits, keep testfault.Keep) *world {
 	rnd := rand.New(rand.NewPCG(seed, 0))                                                 //nolint:gosec // not for security
 	w := &world{t: t, seed: seed, plan: newPlan(rnd, rand.New(rand.NewPCG(seed, 1<<32))), //nolint:gosec // not for security
 		h: newHistory(), hits: hits, fs: vfs.NewCrashableMem()}
@@ -305,7 +305,7 @@ func newWorld(t *testing.T, seed uint64, hits *testfault.Hits) *world {
 			t.Logf("seed %d ran with the profile %s and the plan %+v", seed, w.profile, w.plan)
 		}
 	})
-	testfault.KeepHistory(t, w.h.complete)
+	keep(w.h.complete)
 	w.upgradeAt = time.Now().Add(w.plan.duration * time.Duration(seed%3) / 3)
 	w.server = testserver.Start(t, topicd.Options{
 		FS: w.fs, Profile: w.profile, Latency: w.plan.latency, MemTableBytes: 1 << 20, CacheBytes: 1 << 20,

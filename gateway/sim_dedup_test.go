@@ -74,7 +74,7 @@ type dedupWrite struct {
 	messageID string // of the response to a send
 }
 
-func newDedupRun(t *testing.T, seed uint64, hits *testfault.Hits) *dedupRun {
+func newDedupRun(t *testing.T, seed uint64, hits *testfault.Hits, keep testfault.Keep) *dedupRun {
 	w := newEmptySimulation(t, seed, hits)
 	w.noCooldown = true
 	w.protocols = members.Protocols{Min: uint32(format.Oldest), Max: uint32(format.Latest)}
@@ -84,7 +84,7 @@ func newDedupRun(t *testing.T, seed uint64, hits *testfault.Hits) *dedupRun {
 	w.agree()
 	w.awaitLevel(format.Latest, w.all...)
 	r := &dedupRun{simulation: w}
-	testfault.KeepHistory(t, r.completeHistory)
+	keep(r.completeHistory)
 	scopes := []string{"queue", "messageGroup"}
 	r.addQueue("expiring.fifo", 1, scopes[seed/2%2], false)
 	r.addQueue("expiring-shards.fifo", simShards(seed, 0), "messageGroup", false)

@@ -37,7 +37,7 @@ var (
 // Each seed picks a version of YDB, and the commits are checked at the topic server.
 // A second part of each seed reuses deduplication IDs; see dedupRun. To run it alone, use -run TestSimulation//deduplication.
 // A run of two or more seeds also fails if a kind of fault never took effect.
-// A seed does not fix the order of goroutines, so each failure writes its complete history to a file.
+// A seed does not fix the order of goroutines, so testfault.KeepHistory writes the history of a failure to a file.
 func TestSimulation(t *testing.T) {
 	testsize.Slow(t)
 	var hits, dedupHits testfault.Hits
@@ -49,11 +49,13 @@ func TestSimulation(t *testing.T) {
 				if simFirstLevel(seed) < format.Cursors {
 					hits.Add(hitRejected, 0)
 				}
-				synctest.Test(t, func(t *testing.T) { newSimulation(t, seed, &hits).run() })
+				keep := testfault.KeepHistory(t)
+				synctest.Test(t, func(t *testing.T) { newSimulation(t, seed, &hits, keep).run() })
 			})
 			t.Run("deduplication", func(t *testing.T) {
 				dedupRan++
-				synctest.Test(t, func(t *testing.T) { newDedupRun(t, seed, &dedupHits).run() })
+				keep := testfault.KeepHistory(t)
+				synctest.Test(t, func(t *testing.T) { newDedupRun(t, seed, &dedupHits, keep).run() })
 			})
 		})
 	}
@@ -142,9 +144,9 @@ func newEmptySimulation(t *testing.T, seed uint64, hits *testfault.Hits) *simula
 	return w
 }
 
-func newSimulation(t *testing.T, seed uint64, hits *testfault.Hits) *simulation {
+func newSimulation(t *testing.T, seed uint64, hits *testfault.Hits, keep testfault.Keep) *simulation {
 	w := newEmptySimulation(t, seed, hits)
-	testfault.KeepHistory(t, w.h.complete)
+	keep(w.h.complete)
 	w.commits.partitions = make(map[partitionSession]int64)
 	w.control.Intercept(w.commits.observe)
 	w.offsets = w.newCommitChecker()

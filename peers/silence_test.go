@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testsize"
 	"sqsgate/peers"
 )
 
@@ -43,6 +44,7 @@ func behindHole(t *testing.T, to string) (address string, swallows *atomic.Bool)
 // Both sides abandon a silent connection long before gRPC would, and the client reconnects without
 // waiting for a request.
 func TestSilentConnection(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	entered, left := make(chan struct{}, 1), make(chan time.Time, 1)
 	to := listening(t, options(), func(ctx context.Context, _ string, request []byte) ([]byte, error) {
@@ -138,6 +140,7 @@ func TestHandshakeThatStalls(t *testing.T) {
 
 // Closing the connection to a peer that does not read delays no request to another peer.
 func TestDroppingOneThatReadsNothing(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	to := listening(t, options(), nil)
 	through, swallows := behindHole(t, to)

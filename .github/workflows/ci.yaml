@@ -1,5 +1,5 @@
 # The targets of .ci/run as parallel jobs, `make test` as a user without a C compiler runs it,
-# and `make image-test`, which needs a container engine.
+# the suites of ydb-go-sdk and gocloud.dev, and `make image-test`, which needs a container engine.
 name: CI
 
 on:

@@ -21,6 +21,7 @@ import (
 	"sqsgate/gateway/catalog"
 	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testserver"
+	"sqsgate/internal/testsize"
 	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
 )
@@ -386,6 +387,7 @@ func TestDelete(t *testing.T) {
 // A deletion whose topic could not be dropped is finished by the next Create,
 // and the topic is not adopted in the meantime.
 func TestDeleteIsFinished(t *testing.T) {
+	testsize.Slow(t)
 	s := newServer(t)
 	s.createTopic("/local/seen", consumer)
 	c, _ := s.gateway(nil)

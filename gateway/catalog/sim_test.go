@@ -45,7 +45,8 @@ func TestSimulation(t *testing.T) {
 	for seed := *simFirst; seed < *simFirst+uint64(*simSeeds); seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			ran++
-			synctest.Test(t, func(t *testing.T) { newSimulation(t, seed, &hits).run() })
+			keep := testfault.KeepHistory(t)
+			synctest.Test(t, func(t *testing.T) { newSimulation(t, seed, &hits, keep).run() })
 		})
 	}
 	if ran >= 40 {
@@ -76,7 +77,7 @@ type simGateway struct {
 	until   time.Time // it is held up
 }
 
-func newSimulation(t *testing.T, seed uint64, hits *testfault.Hits) *simulation {
+func newSimulation(t *testing.T, seed uint64, hits *testfault.Hits, keep testfault.Keep) *simulation {
 	profiles := []topicd.Profile{topicd.Profile244, topicd.Profile251, topicd.Profile253, topicd.ProfileNewest, topicd.ProfileMain}
 	profile := profiles[seed%uint64(len(profiles))]
 	s := newServerWith(t, func(o *topicd.Options) { o.Profile = profile })
@@ -87,7 +88,7 @@ func newSimulation(t *testing.T, seed uint64, hits *testfault.Hits) *simulation 
 		g.start()
 		w.gateways = append(w.gateways, g)
 	}
-	testfault.KeepHistory(t, func() string { return fmt.Sprintf("history under the profile %s:\n%s", profile, w.log.String()) })
+	keep(func() string { return fmt.Sprintf("history under the profile %s:\n%s", profile, w.log.String()) })
 	return w
 }
 

@@ -43,8 +43,8 @@ type event struct {
 	Elapsed                       float64 // seconds
 }
 
-// summarize reads events to their end, and returns the list of the slowest tests. Meanwhile it shows the result of each
-// package, after the output of its tests that have failed or not ended.
+// summarize reads events to their end, and returns the list of the slowest tests. Meanwhile it shows the output of the
+// tests that fail or do not end, and the result of each package.
 func summarize(events io.Reader, show func(string)) string {
 	var ended []event
 	output := make(map[string][]event) // by package
@@ -69,9 +69,11 @@ func summarize(events io.Reader, show func(string)) string {
 				delete(output, e.Package)
 				continue
 			}
-			if e.Action != "fail" {
-				output[e.Package] = slices.DeleteFunc(output[e.Package], func(o event) bool { return o.Test == e.Test })
+			own := func(o event) bool { return o.Test == e.Test }
+			if e.Action == "fail" { // With -count, the test may pass later.
+				show(textOf(slices.DeleteFunc(slices.Clone(output[e.Package]), func(o event) bool { return !own(o) })))
 			}
+			output[e.Package] = slices.DeleteFunc(output[e.Package], own)
 			if !strings.Contains(e.Test, "/") {
 				ended = append(ended, e)
 			}

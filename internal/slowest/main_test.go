@@ -12,6 +12,7 @@ func TestSummarize(t *testing.T) {
 {"Action":"pass","Package":"a","Test":"TestQuick","Elapsed":0.5}
 {"Action":"output","Package":"a","Test":"TestSlow/case","Output":"got 1, want 2\n"}
 {"Action":"fail","Package":"a","Test":"TestSlow/case","Elapsed":2}
+{"Action":"pass","Package":"a","Test":"TestSlow/case","Elapsed":1}
 {"Action":"fail","Package":"a","Test":"TestSlow","Elapsed":3}
 {"Action":"output","Package":"a","Test":"TestHangs","Output":"panic: test timed out\n"}
 {"Action":"output","Package":"a","Output":"FAIL a\n"}

@@ -11,12 +11,17 @@ import (
 // historiesVariable names the directory of the histories. The Makefile sets it to bin/histories, which CI keeps.
 const historiesVariable = "SQSGATE_HISTORIES"
 
-// KeepHistory writes the result of history to a new file if the test fails, and logs the file's path. A seed does not fix
-// the order of goroutines, so that file may be the only record of the failure.
-func KeepHistory(t testing.TB, history func() string) {
+// Keep takes the function that returns the history of a simulation.
+type Keep func(history func() string)
+
+// KeepHistory writes the history to a new file if the test fails, and logs the file's path. A seed does not fix the order of
+// goroutines, so that file may be the only record of the failure. Call it outside the bubble, so that it also sees a deadlock.
+// A panic in another goroutine and the timeout of "go test" end the process at once, and leave only their stack traces.
+func KeepHistory(t testing.TB) Keep {
 	t.Helper()
+	var history func() string
 	t.Cleanup(func() {
-		if !t.Failed() {
+		if !t.Failed() || history == nil {
 			return
 		}
 		path, err := writeHistory(t.Name(), history())
@@ -26,6 +31,7 @@ func KeepHistory(t testing.TB, history func() string) {
 		}
 		t.Logf("the complete history is in %s", path)
 	})
+	return func(f func() string) { history = f }
 }
 
 func writeHistory(test, history string) (path string, err error) {

@@ -6,13 +6,14 @@ import (
 	"testing"
 )
 
-// endedTest is a test whose cleanups run at once.
+// endedTest is a test whose cleanup the caller runs.
 type endedTest struct {
 	testing.TB
-	failed bool
+	failed  bool
+	cleanup *func()
 }
 
-func (e endedTest) Cleanup(f func()) { f() }
+func (e endedTest) Cleanup(f func()) { *e.cleanup = f }
 func (e endedTest) Failed() bool     { return e.failed }
 func (e endedTest) Name() string     { return "TestSimulation/7" }
 
@@ -20,7 +21,9 @@ func TestEachFailureKeepsItsOwnHistory(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "new")
 	t.Setenv(historiesVariable, dir)
 	for _, failed := range []bool{true, false, true} {
-		KeepHistory(endedTest{t, failed}, func() string { return "all events" })
+		var cleanup func()
+		KeepHistory(endedTest{t, failed, &cleanup})(func() string { return "all events" })
+		cleanup()
 	}
 	files, err := filepath.Glob(filepath.Join(dir, "TestSimulation-7-*.txt"))
 	if err != nil || len(files) != 2 {
