@@ -17,13 +17,13 @@ import (
 const listed = 15
 
 func main() {
-	if err := run(os.Args[1:]); err != nil {
+	if err := run(os.Args[1:], os.Stdout); err != nil {
 		fmt.Fprintln(os.Stderr, "go test:", err)
 		os.Exit(1)
 	}
 }
 
-func run(args []string) error {
+func run(args []string, out io.Writer) error {
 	test := exec.CommandContext(context.Background(), "go", append([]string{"test", "-json"}, args...)...) //nolint:gosec // the caller's own arguments
 	test.Stderr = os.Stderr
 	events, err := test.StdoutPipe()
@@ -33,7 +33,8 @@ func run(args []string) error {
 	if err := test.Start(); err != nil {
 		return err
 	}
-	fmt.Print(summarize(events, func(text string) { fmt.Print(text) }))
+	show := func(text string) { _, _ = io.WriteString(out, text) } // The exit status does not depend on the output.
+	show(summarize(events, show))
 	return test.Wait()
 }
 
