@@ -77,9 +77,10 @@ func (s *stack) traffic(q *consumer.Queue, fifo bool, duration, work time.Durati
 		s.c.Wrote(topic, 0, s.write(0, m))
 		<-time.After(500 * time.Millisecond)
 	}
+	ended := time.Now() // From here on, no worker begins a receive.
 	workers.Wait()
 	for _, sent := range waiting {
-		result.worst = max(result.worst, time.Since(sent))
+		result.worst = max(result.worst, ended.Sub(sent))
 	}
 	result.read = s.control.ChargedReadBytes(topic) - charged
 	return result
