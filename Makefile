@@ -58,6 +58,13 @@ VIRTUAL   = go list -f '{{range .TestImports}}$(SYNCTEST){{end}}{{range .XTestIm
 # These packages have no goroutines, so they are tested without the race detector.
 PURE := /(config|docs|members|consumer/lease|cmd/internal/migrate|cmd/sqsload/page|internal/(archtest|rename|slowest))$$
 
+# These packages have most of the shared state. RACE=core tests only them under the race detector.
+CORE := /(consumer(/journal|/internal/.*)?|partition|internal/ydb|topicd|gateway/(catalog|internal/broker|internal/sns/fanout))$$
+
+# RACED and UNRACED print the packages that are tested with and without the race detector.
+RACED   = go list ./... | $(if $(filter core,$(RACE)),grep -E '$(CORE)',grep -vE '$(PURE)')
+UNRACED = go list ./... | grep -vxF "$$($(RACED))"
+
 # CI sets GOTEST to "go run ./internal/slowest", which also lists the slowest tests.
 GOTEST ?= go test
 
@@ -71,13 +78,13 @@ RACE_TEST  = CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(GOTEST) -race -vet=off
 
 # race runs the tests of every package once, with the flags $(1).
 define race
-$(RACE_TEST) $(1) $$(go list ./... | grep -vxF "$$($(VIRTUAL))" | grep -vE '$(PURE)')
-$(RACE_TEST) $(1) -cpu 1 $$($(VIRTUAL))
-$(PLAIN_TEST) $(1) $$(go list ./... | grep -E '$(PURE)')
+$(RACE_TEST) $(1) $$($(RACED) | grep -vxF "$$($(VIRTUAL))")
+$(RACE_TEST) $(1) -cpu 1 $$($(RACED) | grep -xF "$$($(VIRTUAL))")
+$(PLAIN_TEST) $(1) $$($(UNRACED))
 endef
 
 .PHONY: test
-test: ## run the unit tests, without the slow ones; RACE=1 adds the race detector, which needs a C compiler
+test: ## run the unit tests, without the slow ones; RACE=1 adds the race detector, which needs a C compiler, and RACE=core does so for the central packages
 	$(if $(RACE),$(call race,-short),$(PLAIN_TEST) -short ./...)
 
 # The slow tests are those that call testsize.Slow or testsize.Large.
