@@ -137,7 +137,8 @@ func TestQueueOfASubscriptionSplits(t *testing.T) {
 		topic := s.fanOut("t", nil)
 		_, _, err := s.fanOuts().Subscribe(t.Context(), "t", "q", nil)
 		testcheck.Must(t, err)
-		for range 1200 {
+		// The queue splits about every 25 s. It has caught up after 80 to 130 s, depending on which partitions split.
+		for range 2000 {
 			s.writeBodies(topic, numbers(0, 40)...)
 			elapse(t, 100*time.Millisecond)
 		}
