@@ -206,7 +206,12 @@ func (t *topic) describeConsumer(c *consumerConfig, req *Ydb_Topic.DescribeConsu
 			PartitionId: int64(p.id), Active: pc.Active,
 			ChildPartitionIds: ids(pc.Children), ParentPartitionIds: ids(pc.Parents),
 		}
-		if req.GetIncludeStats() && !hidden {
+		switch {
+		case !req.GetIncludeStats():
+		case hidden:
+			// In YDB, the balancer's response creates these while the consumer has a read session. It has no offsets.
+			info.PartitionConsumerStats = new(Ydb_Topic.DescribeConsumerResult_PartitionConsumerStats)
+		default:
 			info.PartitionStats = p.stats()
 			info.PartitionConsumerStats = p.consumerStats(c.Name)
 		}

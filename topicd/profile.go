@@ -18,7 +18,7 @@ type Profile string
 // has them. In every profile, only DescribeTopic reports the parents and children of a partition. SKIPPED.md
 // compares their descriptions and commits.
 const (
-	// ProfileNewest imitates the newest version in use, 26.1, without limits set by an administrator.
+	// ProfileNewest imitates 26.1, the newest release with a profile, without limits set by an administrator.
 	// DescribeConsumer marks every partition as active, and the first description after a split is incomplete. A
 	// session's commits on a child wait until it has read and committed the ancestors that it holds.
 	ProfileNewest Profile = "26.1"

@@ -1,4 +1,5 @@
-# `make cluster-test` against real YDB: the oldest supported version, the latest release and the next one.
+# `make cluster-test` against real YDB: each version that has a profile in topicd, the latest release, the next one
+# and the main branch.
 # Each job shows its report on the run's summary page, and keeps it with all logs. See docs/ydb.md.
 name: Cluster
 
@@ -18,7 +19,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        ydb: ["24.4", latest, edge]
+        ydb: ["24.4", "25.1", "25.3", "26.1", latest, edge, nightly]
     services:
       # The steps start once the image's health check has passed.
       ydb:

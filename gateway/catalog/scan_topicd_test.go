@@ -105,7 +105,7 @@ func (s *server) showShared() {
 		}
 		var settings []byte
 		if p.Path != "/local/unordered" {
-			settings = protowire.AppendVarint(protowire.AppendTag(nil, 1, protowire.VarintType), 1)
+			settings = protowire.AppendVarint(protowire.AppendTag(nil, 10, protowire.VarintType), 1)
 		}
 		ydb.ConsumerOf(&result, "native").ProtoReflect().SetUnknown(protowire.AppendBytes(protowire.AppendTag(nil, 10, protowire.BytesType), settings))
 		packed, err := anypb.New(&result)

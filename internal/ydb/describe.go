@@ -101,7 +101,9 @@ func Committed(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, path
 		return 0, err
 	}
 	for _, info := range result.GetPartitions() {
-		if position := info.GetPartitionConsumerStats(); position != nil && info.GetPartitionId() == partition {
+		// Without the partition's statistics, those of the consumer come from the balancer, which knows no offset.
+		position := info.GetPartitionConsumerStats()
+		if info.GetPartitionId() == partition && position != nil && info.GetPartitionStats() != nil {
 			return position.GetCommittedOffset(), nil
 		}
 	}

@@ -7,12 +7,12 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 )
 
-// These are the field numbers of the consumer type in newer versions of Consumer. The published
-// protocol does not have them yet, so they arrive as unknown fields.
+// These are the field numbers of the consumer type in newer versions of Consumer (ydb_topic.proto@005b246b).
+// The generated Go code does not have them yet, so they arrive as unknown fields.
 const (
 	streamingConsumerType = 9
 	sharedConsumerType    = 10
-	keepMessagesOrder     = 1 // in the shared type
+	keepMessagesOrder     = 10 // in the shared type
 )
 
 // ConsumerOf returns the consumer of a described topic, or nil. topic may be nil.
