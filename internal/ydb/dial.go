@@ -25,6 +25,10 @@ import (
 	"sqsgate/internal/retry"
 )
 
+// recoveryInterval is the longest pause between two attempts to restore a connection, and between two
+// probes of a cluster that does not respond. It keeps readiness and service close together after an outage.
+const recoveryInterval = 400 * time.Millisecond
+
 var errClosed = errors.New("connection is closed")
 
 // ErrConnecting is the state before the first attempt has ended.
@@ -201,10 +205,8 @@ func (l *link) openOnce(ctx context.Context) (*sdk.Driver, error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, l.opts.ConnectTimeout)
 	defer cancel()
-	if l.target.secure || l.opts.Balancer == BalancerSingle {
-		if err := l.probeAddress(ctx); err != nil {
-			return nil, err
-		}
+	if err := l.probeAddress(ctx); err != nil {
+		return nil, err
 	}
 	driver, err := sdk.Open(ctx, l.target.String(), l.driver...)
 	if err != nil {
@@ -214,7 +216,7 @@ func (l *link) openOnce(ctx context.Context) (*sdk.Driver, error) {
 }
 
 // probeAddress probes the address of the DSN without discovery. Opening a driver is not enough:
-// it reports a failed TLS handshake only as a timeout, and with BalancerSingle it sends nothing.
+// it reports a refused connection or a failed TLS handshake only as a timeout, and with BalancerSingle it sends nothing.
 func (l *link) probeAddress(ctx context.Context) error {
 	driver, err := sdk.Open(ctx, l.target.String(), append(slices.Clip(l.driver), sdk.WithBalancer(balancers.SingleConn()))...)
 	if err != nil {
@@ -227,7 +229,7 @@ func (l *link) probeAddress(ctx context.Context) error {
 // watch probes the cluster and updates the connection's state until ctx ends. The SDK reconnects
 // by itself, but does not report whether it is connected.
 func (l *link) watch(ctx context.Context, discovery Ydb_Discovery_V1.DiscoveryServiceClient) {
-	for retry.Wait(ctx, jitter(l.opts.ProbeInterval), nil) {
+	for retry.Wait(ctx, jitter(l.probeInterval()), nil) {
 		err := l.probe(ctx, discovery)
 		if ctx.Err() != nil {
 			return
@@ -244,6 +246,13 @@ func (l *link) watch(ctx context.Context, discovery Ydb_Discovery_V1.DiscoverySe
 			l.lastErr.Store(&err)
 		}
 	}
+}
+
+func (l *link) probeInterval() time.Duration {
+	if l.lastErr.Load() != nil {
+		return min(l.opts.ProbeInterval, recoveryInterval)
+	}
+	return l.opts.ProbeInterval
 }
 
 func (l *link) probe(ctx context.Context, discovery Ydb_Discovery_V1.DiscoveryServiceClient) error {

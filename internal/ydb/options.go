@@ -71,12 +71,12 @@ type Options struct {
 	CertFile string
 	KeyFile  string
 
-	// ProbeInterval is the time between health probes of the cluster. Default 3 s.
+	// ProbeInterval is the time between health probes of a cluster that responds. Default 3 s.
 	ProbeInterval time.Duration
 	// ConnectTimeout bounds one attempt to open the driver, one probe and one token refresh.
 	// Default 5 s.
 	ConnectTimeout time.Duration
-	// MaxBackoff is the longest delay between two attempts to connect or to get a token.
+	// MaxBackoff is the longest delay between two attempts to open the driver or to get a token.
 	// Default 5 s.
 	MaxBackoff time.Duration
 
@@ -193,9 +193,10 @@ func (o *Options) driverOptions(address target, streams *streamPool) ([]sdk.Opti
 		// Fixed windows: to size them dynamically gRPC sends a ping for nearly every response. A
 		// connection carries many sessions, and readers limit their own bytes in flight.
 		grpc.WithInitialWindowSize(4 << 20), grpc.WithInitialConnWindowSize(16 << 20),
+		keepaliveOption(),
 		// gRPC's own backoff grows to two minutes, and calls fail until it is over.
 		grpc.WithConnectParams(grpc.ConnectParams{
-			Backoff:           backoff.Config{BaseDelay: 100 * time.Millisecond, Multiplier: 1.6, Jitter: 0.2, MaxDelay: o.MaxBackoff},
+			Backoff:           backoff.Config{BaseDelay: 100 * time.Millisecond, Multiplier: 1.6, Jitter: 0.2, MaxDelay: min(o.MaxBackoff, recoveryInterval)},
 			MinConnectTimeout: o.ConnectTimeout,
 		}),
 	}
@@ -203,17 +204,18 @@ func (o *Options) driverOptions(address target, streams *streamPool) ([]sdk.Opti
 		dial = append(dial, grpc.WithContextDialer(o.Dial))
 	}
 	transport := []ydbconfig.Option{ydbconfig.WithSecure(address.secure), ydbconfig.WithTLSConfig(tlsConfig), ydbconfig.WithGrpcOptions(dial...)}
+	streams.dial = ydbconfig.New(transport...).GrpcDialOptions()
+	streams.transport = withTCPProbes{insecure.NewCredentials()}
+	if address.secure {
+		streams.transport = withTCPProbes{credentials.NewTLS(tlsConfig)}
+	}
 	opts := []sdk.Option{
 		sdk.WithDialTimeout(o.ConnectTimeout),
 		// A message takes more in a read response than in the request that wrote it.
 		sdk.WithGrpcMaxMessageSize(maxMessageBytes),
 		sdk.With(transport...),
+		sdk.With(ydbconfig.WithGrpcOptions(grpc.WithTransportCredentials(streams.transport))),
 		traceStreamNodes(),
-	}
-	streams.dial = ydbconfig.New(transport...).GrpcDialOptions()
-	streams.transport = insecure.NewCredentials()
-	if address.secure {
-		streams.transport = credentials.NewTLS(tlsConfig)
 	}
 	opts = append(opts, streams.options()...)
 	switch o.Balancer {
