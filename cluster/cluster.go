@@ -48,7 +48,12 @@ type Cluster struct {
 	// olderSeen holds when a gateway without the latest protocol was last registered, by its highest protocol.
 	olderSeen map[uint32]time.Time
 	probers   map[members.ID]*prober
-	changed   chan struct{}
+	// live and dead are the registrations of the latest read, without their renewals. silences and renewed
+	// are the state of reviewSilences.
+	live, dead []members.Registration
+	silences   map[version]silence
+	renewed    time.Time
+	changed    chan struct{}
 }
 
 // Start joins the gateways in the background and retries until Close.
@@ -62,7 +67,8 @@ func Start(opts Options) (*Cluster, error) {
 		opts: opts, node: path.Join(opts.Database, opts.StateRoot, nodeName), log: opts.Logger, cancel: cancel,
 		olderSeen: make(map[uint32]time.Time),
 		upgraded:  make(chan struct{}), joined: make(chan struct{}), ended: make(chan struct{}), changed: make(chan struct{}),
-		self:    members.Registration{ID: opts.ID, Name: opts.Name, Peer: opts.Peer, Protocols: opts.Protocols},
+		self:    members.Registration{ID: opts.ID, Name: opts.Name, Peer: opts.Peer, Protocols: opts.Protocols, Renewal: 1},
+		renewed: time.Now(),
 		probers: make(map[members.ID]*prober),
 		down:    errNotRegistered,
 	}
@@ -187,6 +193,14 @@ func (c *Cluster) Ready() error {
 	}
 	if why != nil {
 		return fmt.Errorf("this gateway is not a member: %w", why)
+	}
+	return nil
+}
+
+// CutOff returns an error if this gateway is a member, but cannot forward requests to another; see [members.Roster.CutOff].
+func (c *Cluster) CutOff() error {
+	if err := c.roster.Load().CutOff(c.opts.ID); err != nil {
+		return fmt.Errorf("this gateway cannot forward requests: %w", err)
 	}
 	return nil
 }

@@ -14,7 +14,8 @@ const (
 	// A gateway is probed every probeInterval, or every reprobeInterval after a failure. Suspect
 	// shortens the interval to no less than minProbeInterval.
 	probeInterval, reprobeInterval, minProbeInterval = time.Second, 500 * time.Millisecond, 100 * time.Millisecond
-	// maxProbeResults and maxProbeError keep a registration below the server's limit of 64 KiB.
+	// maxProbeResults and maxProbeError keep a registration small, because every gateway reads all of them at each change.
+	// The server's limit is 1 MiB.
 	maxProbeResults, maxProbeError = 48, 200
 )
 
@@ -68,9 +69,8 @@ func (c *Cluster) checkAddress(ctx context.Context) error {
 
 // updateProbers starts and stops probers so that an active gateway probes all that are not leaving. c.mu is held.
 func (c *Cluster) updateProbers(ctx context.Context, roster *members.Roster) {
-	all := roster.Registrations()
 	wanted := make(map[members.ID]bool)
-	for _, g := range all {
+	for _, g := range c.probeTargets(roster) {
 		probes := c.opts.Probe != nil && c.self.Stage == members.Active
 		isTarget := g.ID != c.opts.ID && g.Peer != "" && g.Stage != members.Leaving
 		if !probes || !isTarget {
@@ -90,13 +90,31 @@ func (c *Cluster) updateProbers(ctx context.Context, roster *members.Roster) {
 			delete(c.probers, id)
 		}
 	}
-	for _, g := range all { // confirm or refute the failures that others report
+	for _, g := range roster.Registrations() { // confirm or refute the failures that others report
 		for id, result := range g.Probes {
 			if p := c.probers[id]; p != nil && result != "" && p.result == "" {
 				p.hurry()
 			}
 		}
 	}
+}
+
+// probeTargets returns the registrations of a roster and those of dead gateways. A gateway that does not know
+// of those deaths evicts them only as long as all the others publish their failed probes. c.mu is held.
+func (c *Cluster) probeTargets(roster *members.Roster) []members.Registration {
+	targets := roster.Registrations()
+	for _, g := range c.dead {
+		if _, counts := roster.Registration(g.ID); !counts {
+			targets = append(targets, g)
+		}
+	}
+	return targets
+}
+
+// probeFailed reports whether the last probe of a gateway failed. c.mu is held.
+func (c *Cluster) probeFailed(id members.ID) bool {
+	p := c.probers[id]
+	return p != nil && p.result != ""
 }
 
 func (c *Cluster) probe(ctx context.Context, p *prober, target members.Member) {
@@ -136,7 +154,7 @@ func (c *Cluster) recordProbe(ctx context.Context, p *prober, target members.Mem
 // joining gateways. c.mu is held.
 func (c *Cluster) probeResults() map[members.ID]string {
 	results := make(map[members.ID]string)
-	for _, g := range c.roster.Load().Registrations() {
+	for _, g := range c.probeTargets(c.roster.Load()) {
 		p := c.probers[g.ID]
 		if p == nil || !p.done {
 			continue

@@ -196,6 +196,7 @@ type link struct {
 	over      <-chan struct{}
 	roundTrip atomic.Int64
 	heldUntil atomic.Int64 // Unix nanoseconds
+	acquires  atomic.Int64 // each is a durable write
 }
 
 func (l *link) hold(d time.Duration) { l.heldUntil.Store(time.Now().Add(d).UnixNano()) }
@@ -237,7 +238,7 @@ func (l *link) Session(ctx context.Context, _ ...grpc.CallOption) (Ydb_Coordinat
 		case <-remote.Done():
 		}
 	}()
-	s := &linkedStream{stream, ctx.Done(), l.carry(remote), make(chan received, 1000)}
+	s := &linkedStream{stream, l, ctx.Done(), l.carry(remote), make(chan received, 1000)}
 	context.AfterFunc(ctx, func() { // the server learns of the end over the link, too
 		if time.Now().UnixNano() < l.heldUntil.Load() {
 			s.toServer(end)
@@ -266,12 +267,16 @@ type received struct {
 
 type linkedStream struct {
 	Ydb_Coordination_V1.CoordinationService_SessionClient
+	link     *link
 	done     <-chan struct{}
 	toServer func(func())
 	received chan received
 }
 
 func (s *linkedStream) Send(request *Ydb_Coordination.SessionRequest) error {
+	if request.GetAcquireSemaphore() != nil {
+		s.link.acquires.Add(1)
+	}
 	s.toServer(func() { _ = s.CoordinationService_SessionClient.Send(request) }) // Recv reports errors
 	return nil
 }

@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"log/slog"
+	"reflect"
 	"slices"
 	"time"
 
@@ -19,31 +20,18 @@ func (c *Cluster) observe(ctx context.Context, seen ydb.Observation) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	defer c.adjustProtocols(ctx)
-	previous := c.seen.Owners
 	beforeLoss := c.beforeLoss
 	awaited := len(c.awaited)
-	c.seen = seen
+	changed := c.readOwners(ctx, seen)
 	c.beforeLoss = nil
 	c.down = nil
 	c.awaited = slices.DeleteFunc(c.awaited, func(g members.Registration) bool {
-		p := c.probers[g.ID]
-		failed := p != nil && p.result != ""
-		return failed || !time.Now().Before(c.awaitUntil)
+		return c.probeFailed(g.ID) || !time.Now().Before(c.awaitUntil)
 	})
-	if beforeLoss == nil && awaited == len(c.awaited) && slices.Equal(previous, seen.Owners) {
+	if beforeLoss == nil && awaited == len(c.awaited) && !changed {
 		return
 	}
-	var list []members.Registration
-	for _, owner := range seen.Owners {
-		g, err := members.DecodeRegistration(owner.Data)
-		if err == nil {
-			g.Order = owner.Order
-			list = append(list, g)
-		} else if !slices.Contains(previous, owner) {
-			c.metrics.skipped.Inc()
-			c.log.LogAttrs(ctx, slog.LevelWarn, "ignoring an invalid gateway registration", slog.Any("error", err))
-		}
-	}
+	list := slices.Clone(c.live)
 	if beforeLoss != nil {
 		c.awaitOthers(beforeLoss, list)
 		c.noteOlder(beforeLoss)
@@ -59,6 +47,37 @@ func (c *Cluster) observe(ctx context.Context, seen ydb.Observation) {
 		}
 	}
 	c.install(ctx, members.NewRoster(list))
+}
+
+// readOwners updates c.seen, c.live and c.dead. It reports whether the registrations have changed in more
+// than their renewals. c.mu is held.
+func (c *Cluster) readOwners(ctx context.Context, seen ydb.Observation) (changed bool) {
+	var all []members.Registration
+	for _, owner := range seen.Owners {
+		g, err := members.DecodeRegistration(owner.Data)
+		if err == nil {
+			g.Order = owner.Order
+			all = append(all, g)
+		} else if !slices.Contains(c.seen.Owners, owner) {
+			c.metrics.skipped.Inc()
+			c.log.LogAttrs(ctx, slog.LevelWarn, "ignoring an invalid gateway registration", slog.Any("error", err))
+		}
+	}
+	elapsed := seen.Sent.Sub(c.seen.Sent)
+	unbroken := c.beforeLoss == nil && elapsed <= c.opts.SessionTimeout
+	c.seen = seen
+	if !unbroken {
+		c.restartSilences()
+		elapsed = 0
+	}
+	live, dead := c.reviewSilences(ctx, all, elapsed)
+	for i := range live {
+		live[i].Renewal = 0
+	}
+	changed = !reflect.DeepEqual(live, c.live) || !reflect.DeepEqual(dead, c.dead)
+	c.live = live
+	c.dead = dead
+	return changed
 }
 
 // awaitOthers is called when this gateway has a session again. The others may have lost theirs in

@@ -29,6 +29,8 @@ type Registration struct {
 	// Probes are the gateway's results for the gateways that are joining or that it cannot
 	// connect to: the error text, or "" for success.
 	Probes map[ID]string
+	// Renewal rises whenever the gateway shows that it is alive. It is 0 in releases before format level 6.
+	Renewal uint64
 	// Order is assigned by the server and is not encoded. A later session has a higher one.
 	Order uint64
 }
@@ -52,6 +54,7 @@ type registrationJSON struct {
 	Stage    Stage             `json:"stage"`
 	Rejoined bool              `json:"rejoined,omitempty"`
 	Probes   map[string]string `json:"probes,omitempty"`
+	Renewal  uint64            `json:"renewal,omitempty"`
 }
 
 // Encode returns the JSON form of r. Equal registrations have equal forms.
@@ -59,6 +62,7 @@ func (r *Registration) Encode() string {
 	j := registrationJSON{
 		Format: registrationFormat, ID: hex.EncodeToString(r.ID[:]), Name: r.Name, Peer: r.Peer,
 		Min: r.Protocols.Min, Max: r.Protocols.Max, Stage: r.Stage, Rejoined: r.Rejoined, Probes: make(map[string]string),
+		Renewal: r.Renewal,
 	}
 	for id, result := range r.Probes {
 		j.Probes[hex.EncodeToString(id[:])] = result
@@ -84,6 +88,7 @@ func DecodeRegistration(data string) (Registration, error) {
 		return Registration{}, fmt.Errorf("%w: invalid ID, name, address, protocol range or stage", ErrFormat)
 	}
 	r := Registration{ID: id, Name: j.Name, Peer: j.Peer, Protocols: Protocols{Min: j.Min, Max: j.Max}, Stage: j.Stage, Rejoined: j.Rejoined}
+	r.Renewal = j.Renewal
 	for key, result := range j.Probes {
 		if id, ok = parseID(key); !ok {
 			return Registration{}, fmt.Errorf("%w: invalid ID of a probed gateway", ErrFormat)

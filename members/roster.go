@@ -24,7 +24,8 @@ type Roster struct {
 //   - standalone gateways, if a gateway with a peer address is active;
 //   - all but one gateway of each name, where all standalone gateways count as one name;
 //   - gateways that share no protocol with an older member;
-//   - gateways that no other member can connect to, newest first, so that one always remains.
+//   - gateways that no other member can connect to, newest first, so that one always remains;
+//   - the newest gateways, until some member can forward requests to all the others.
 func NewRoster(registrations []Registration) *Roster {
 	r := &Roster{excluded: make(map[ID]error)}
 	for _, g := range slices.SortedFunc(slices.Values(registrations), func(a, b Registration) int { return cmp.Compare(a.Order, b.Order) }) {
@@ -47,12 +48,7 @@ func NewRoster(registrations []Registration) *Roster {
 			in = append(in, g)
 		}
 	}
-	for i := len(in) - 1; i >= 0; i-- {
-		if err := unreachable(in[i], in); err != nil {
-			r.excluded[in[i].ID] = err
-			in = slices.Delete(in, i, i+1)
-		}
-	}
+	in = r.keepConnected(in)
 	for _, g := range in {
 		r.members = append(r.members, g.Member())
 	}
@@ -118,24 +114,6 @@ func protocolConflict(g *Registration, older []*Registration) error {
 		}
 	}
 	return nil
-}
-
-// unreachable returns an error if there are other members and all of them have failed to connect to g.
-func unreachable(g *Registration, members []*Registration) (err error) {
-	for _, other := range members {
-		if other == g {
-			continue
-		}
-		if other.Probes[g.ID] == "" {
-			return nil
-		}
-		err = probeError(other, g)
-	}
-	return err
-}
-
-func probeError(from, to *Registration) error {
-	return fmt.Errorf("gateway %q cannot connect to it at %q: %q", from.Name, to.Peer, from.Probes[to.ID])
 }
 
 // Members returns the members, sorted by name.

@@ -42,6 +42,8 @@ func TestRoster(t *testing.T) {
 		"unreachable for one":    {[]registration{active(1, "a", 3), active(2, "b"), active(3, "c")}, []byte{1, 2, 3}},
 		"unreachable for all":    {[]registration{active(1, "a"), active(2, "b", 1), active(3, "c", 1)}, []byte{2, 3}},
 		"nobody reaches anybody": {[]registration{active(1, "a", 2, 3), active(2, "b", 1, 3), active(3, "c", 1, 2)}, []byte{1}},
+		"reaches nobody":         {[]registration{active(1, "a", 2, 3), active(2, "b"), active(3, "c")}, []byte{1, 2, 3}},
+		"two halves":             {[]registration{active(1, "a", 2, 3), active(2, "b", 1, 4), active(3, "c", 1, 4), active(4, "d", 2, 3)}, []byte{2, 3}},
 		"new session without a gap": {[]registration{active(1, "a"), active(2, "a"), changed(active(2, "a"), func(r *registration) {
 			r.Order, r.Rejoined = 3, true
 		})}, []byte{2}},

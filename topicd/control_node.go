@@ -7,6 +7,7 @@ import (
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Coordination"
 
+	"sqsgate/topicd/internal/coordination"
 	"sqsgate/topicd/store"
 )
 
@@ -19,8 +20,19 @@ func (c *Control) RestartCoordinationNode(path string, away time.Duration) error
 
 // ExpireCoordinationSession ends a session as if its timeout had passed. Its stream ends with SESSION_EXPIRED.
 func (c *Control) ExpireCoordinationSession(path string, id uint64) error {
+	return c.onSession(path, id, (*coordination.Node).Expire)
+}
+
+// StrandCoordinationSession imitates the loss of a session's proxy. Its stream ends with UNAVAILABLE, but its timeout
+// does not start. The session keeps its semaphores until a client attaches to it or the node's tablet restarts.
+func (c *Control) StrandCoordinationSession(path string, id uint64) error {
+	return c.onSession(path, id, (*coordination.Node).Strand)
+}
+
+// onSession runs a step that reports whether the session exists.
+func (c *Control) onSession(path string, id uint64, step func(*coordination.Node, uint64) bool) error {
 	found := false
-	if err := c.onNode(path, func(n *node) { found = n.state.Expire(id) }); err != nil || found {
+	if err := c.onNode(path, func(n *node) { found = step(n.state, id) }); err != nil || found {
 		return err
 	}
 	return fmt.Errorf("topicd: coordination node %s has no session %d", path, id)

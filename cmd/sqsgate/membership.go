@@ -143,15 +143,18 @@ func (s *membership) awaitUpgrade(ctx context.Context) bool {
 	}
 }
 
-// await waits at most startWait for the process to become a member; after that /readyz says why it
-// is not. It fails if a standalone gateway finds a group of gateways, which it can never join.
+// await waits startWait for the process to become a member; after that /readyz says why it is not.
+// It fails if a standalone gateway finds a live group of gateways, which it can never join.
 func (s *membership) await(ctx context.Context, log *slog.Logger) error {
 	if s == nil {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, startWait)
-	defer cancel()
-	switch err := s.cluster.Await(ctx); {
+	err := s.awaitFor(ctx, startWait)
+	if errors.Is(err, members.ErrStandalone) {
+		log.Warn("other gateways are registered as a group; checking whether they still run", slog.Any("error", err))
+		err = s.awaitFor(ctx, s.cluster.SilenceLimit())
+	}
+	switch {
 	case errors.Is(err, members.ErrStandalone) && errors.Is(err, context.DeadlineExceeded):
 		group, _ := s.cluster.Members()
 		var names []string
@@ -166,6 +169,13 @@ func (s *membership) await(ctx context.Context, log *slog.Logger) error {
 		retry.Wait(ctx, upgradeWait, s.catalog.LevelRecorded(s.sharedLevel()))
 	}
 	return nil
+}
+
+// awaitFor waits a limited time for the process to become a member.
+func (s *membership) awaitFor(ctx context.Context, limit time.Duration) error {
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	return s.cluster.Await(ctx)
 }
 
 // sharedLevel returns the highest format level that all members support.
@@ -199,12 +209,12 @@ func (s *membership) leave(log *slog.Logger) bool {
 	return true
 }
 
-// ready returns why queues of this gateway may not be served.
+// ready returns why this gateway cannot serve its own queues or those of the others.
 func (s *membership) ready() error {
 	if s.left.Load() {
 		return nil // The gateway is shutting down and forwards requests to the others.
 	}
-	return s.cluster.Ready()
+	return cmp.Or(s.cluster.Ready(), s.cluster.CutOff())
 }
 
 // problems returns an error for each unreachable gateway.

@@ -10,6 +10,6 @@
 // The holds of a semaphore are in the order of their requests. Its owners come first, and its first waiter does not
 // fit into the limit. Owners and waiters are therefore stored alike, and told apart again after a restart.
 //
-// An ephemeral semaphore has at least one hold. A session has a deadline exactly while it has no stream, and
-// watches only while it has one.
+// An ephemeral semaphore has at least one hold. A session has a deadline exactly while it has no stream, unless it
+// is stranded. It has watches only while it has a stream.
 package coordination

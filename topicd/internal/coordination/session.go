@@ -116,6 +116,18 @@ func (n *Node) Expire(id uint64) bool {
 	return true
 }
 
+// Strand ends a session's stream without starting its timeout, and reports whether the session exists. YDB does
+// that when it destroys a proxy (proxy_actor.cpp). The session stays until a stream attaches to it or the tablet restarts.
+func (n *Node) Strand(id uint64) bool {
+	s := n.sessions[id]
+	if s == nil {
+		return false
+	}
+	n.disconnect(s, status{Ydb.StatusIds_UNAVAILABLE, "the session's proxy has stopped"})
+	n.deadlines.clear(&s.expiry)
+	return true
+}
+
 // Sessions describes the sessions in the order of their creation.
 func (n *Node) Sessions() []*Ydb_Coordination.SessionDescription {
 	var out []*Ydb_Coordination.SessionDescription

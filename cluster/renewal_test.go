@@ -1,0 +1,225 @@
+package cluster_test
+
+import (
+	"context"
+	"strings"
+	"testing"
+	"time"
+
+	"sqsgate/cluster"
+	"sqsgate/internal/testcheck"
+	"sqsgate/internal/ydb"
+	"sqsgate/members"
+)
+
+// silenceLimit is the default of SilenceLimit, and a margin for the reads that notice it.
+const silenceLimit = 12 * time.Second
+
+// sessionOf returns the ID of the latest session of a gateway.
+func (s *site) sessionOf(name string) (id uint64) {
+	s.t.Helper()
+	sessions, err := s.control.CoordinationSessions(node)
+	testcheck.Must(s.t, err)
+	for _, session := range sessions {
+		if session.GetDescription() == name {
+			id = session.GetSessionId()
+		}
+	}
+	return id
+}
+
+// strand kills gateways at the same moment, and makes their sessions stay.
+func (s *site) strand(gateways ...*gateway) {
+	s.t.Helper()
+	for _, g := range gateways {
+		s.kill(g)
+	}
+	pause(50 * time.Millisecond)
+	for _, g := range gateways {
+		testcheck.Must(s.t, s.control.StrandCoordinationSession(node, s.sessionOf(g.opts.Name)))
+	}
+}
+
+// loseSession makes a gateway rejoin.
+func (s *site) loseSession(g *gateway) {
+	s.t.Helper()
+	testcheck.Must(s.t, s.control.ExpireCoordinationSession(node, s.sessionOf(g.opts.Name)))
+	pause(time.Second)
+}
+
+// registerReleased registers as a release that never renews, and keeps the session until stop.
+func (s *site) registerReleased(name, peer string) (id members.ID, stop func()) {
+	s.t.Helper()
+	testcheck.Must(s.t, ydb.CreateNode(s.t.Context(), s.conn.Coordination(), s.conn.Scheme(), "/local", node))
+	self := members.Registration{ID: cluster.NewID(), Name: name, Peer: peer, Protocols: members.Protocols{Min: 1, Max: 1}, Stage: members.Active}
+	holder := ydb.NewHolder(ydb.HolderOptions{Client: s.conn.Coordination(), Node: node, Semaphore: "gateways", Description: name, Timeout: timeout})
+	holder.SetData(self.Encode())
+	ctx, cancel := context.WithCancel(s.t.Context())
+	ended := make(chan struct{})
+	go func() {
+		defer close(ended)
+		_ = holder.Hold(ctx, func(ydb.Observation) {}) // it ends with ctx
+	}()
+	pause(time.Second)
+	return self.ID, func() {
+		cancel()
+		<-ended
+	}
+}
+
+func TestStrandedSessionLocksNobodyOut(t *testing.T) {
+	withPeers := func(*cluster.Options) {}
+	for name, c := range map[string]struct {
+		dead, successor func(*cluster.Options)
+		successorName   string
+	}{
+		"standalone":                 {standalone, standalone, "b"},
+		"same name":                  {withPeers, withPeers, "a"},
+		"standalone follows a group": {withPeers, standalone, "b"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			onSite(t, func(t *testing.T, s *site) {
+				s.strand(s.start("a", c.dead))
+				successor := s.launch(c.successorName, c.successor)
+				pause(time.Second)
+				s.loseSession(successor)
+				if successor.Ready() == nil {
+					t.Fatal("the stranded session does not outrank its successor")
+				}
+				pause(silenceLimit)
+				wantServing(t, successor)
+
+				s.loseSession(successor)
+				wantServing(t, successor) // without another wait
+			})
+		})
+	}
+}
+
+// Neither of two stranded registrations has a failed probe of the other, so probes alone cannot evict them.
+func TestTwoStrandedSessionsDoNotVouchForEachOther(t *testing.T) {
+	onSite(t, func(t *testing.T, s *site) {
+		a, b, c := s.start("a"), s.start("b"), s.start("c")
+		s.strand(b, c)
+		pause(5 * time.Second)
+		if !a.sees("a", "b", "c") {
+			t.Fatalf("a sees %v before the limit", a.names())
+		}
+		pause(silenceLimit)
+		wantServing(t, a)
+
+		d := s.launch("d")
+		pause(silenceLimit)
+		wantServing(t, a, d)
+	})
+}
+
+func TestStrandedSessionOfAReleaseDoesNotHoldTheProtocol(t *testing.T) {
+	for name, peer := range map[string]string{"standalone": "", "with a peer port": "old:1"} {
+		t.Run(name, func(t *testing.T) {
+			onSite(t, func(t *testing.T, s *site) {
+				_, stop := s.registerReleased("old", peer)
+				stop()
+				pause(50 * time.Millisecond)
+				testcheck.Must(t, s.control.StrandCoordinationSession(node, s.sessionOf("old")))
+				changes := []func(*cluster.Options){newer}
+				if peer == "" {
+					changes = append(changes, standalone)
+				}
+				successor := s.start("old", changes...)
+				s.wantLatest(false, successor)
+				pause(silenceLimit + 8*time.Second)
+				s.wantLatest(true, successor)
+				s.loseSession(successor)
+				wantServing(t, successor)
+			})
+		})
+	}
+}
+
+// A gateway of a release that serves is never ignored, although it does not renew while the others do.
+func TestLiveReleaseIsNotIgnored(t *testing.T) {
+	onSite(t, func(t *testing.T, s *site) {
+		a, b := s.start("a", newer, withoutRaise), s.start("b", newer, withoutRaise)
+		id, stop := s.registerReleased("old", "old:1")
+		defer stop()
+		s.ports.Store("old:1", &gateway{opts: cluster.Options{ID: id}})
+		s.blocked.Store([2]string{"a", "old"}, true)
+		pause(time.Minute)
+		if !a.sees("a", "b", "old") || !b.sees("a", "b", "old") {
+			t.Fatalf("with one failed link, a sees %v and b sees %v", a.names(), b.names())
+		}
+
+		s.blocked.Store([2]string{"b", "old"}, true)
+		pause(time.Minute)
+		if !a.sees("a", "b") {
+			t.Fatalf("with two failed links, a sees %v", a.names())
+		}
+		s.blocked.Clear()
+		pause(2 * time.Second)
+		if !a.sees("a", "b", "old") || !b.sees("a", "b", "old") {
+			t.Errorf("after the cut, a sees %v and b sees %v", a.names(), b.names())
+		}
+	})
+}
+
+func withoutRaise(o *cluster.Options) { o.RaiseProtocol = false }
+
+// Renewals keep a replaced process from taking its successor for dead, and are no change of the view.
+func TestLiveRivalsKeepTheirRanks(t *testing.T) {
+	for _, successorTimeout := range []time.Duration{timeout, time.Minute} {
+		onSite(t, func(t *testing.T, s *site) {
+			replaced := s.start("a", standalone)
+			successor := s.start("b", standalone, func(o *cluster.Options) { o.SessionTimeout = successorTimeout })
+			changed := []<-chan struct{}{replaced.Changed(), successor.Changed()}
+			pause(10 * time.Minute)
+			for _, c := range changed {
+				select {
+				case <-c:
+					t.Error("the view has changed")
+				default:
+				}
+			}
+			wantServing(t, successor)
+			wantExcluded(t, replaced, "has taken over")
+
+			s.strand(successor)
+			pause(silenceLimit)
+			wantServing(t, replaced)
+		})
+	}
+}
+
+func TestHealthyGatewaysDoNotRenew(t *testing.T) {
+	onSite(t, func(t *testing.T, s *site) {
+		a, b := s.start("a"), s.start("b")
+		before := a.link.acquires.Load() + b.link.acquires.Load()
+		pause(10 * time.Minute)
+		if after := a.link.acquires.Load() + b.link.acquires.Load(); after != before || before == 0 {
+			t.Errorf("%d writes after the start, and %d ten minutes later", before, after)
+		}
+	})
+}
+
+func TestGatewayThatCannotCallItsPeersIsCutOff(t *testing.T) {
+	onSite(t, func(t *testing.T, s *site) {
+		a, b, c := s.start("a"), s.start("b"), s.start("c")
+		s.blocked.Store([2]string{"a", "c"}, true)
+		pause(2 * time.Second)
+		testcheck.Must(t, a.CutOff()) // b relays
+
+		s.blocked.Store([2]string{"a", "b"}, true)
+		pause(2 * time.Second)
+		if err := a.CutOff(); err == nil || !strings.Contains(err.Error(), `cannot connect to gateway "b"`) {
+			t.Errorf("a reaches no peer, and reports %v", err)
+		}
+		testcheck.Must(t, b.CutOff())
+		testcheck.Must(t, c.CutOff())
+		pause(time.Minute)
+		wantServing(t, a, b, c) // it still serves its queues to the others
+
+		s.blocked.Clear()
+		pause(time.Second)
+		testcheck.Must(t, a.CutOff())
+	})
+}
