@@ -4,7 +4,8 @@
 # panics or hangs hides no other. The script removes what it created and writes its report even when interrupted.
 # It needs GNU coreutils.
 #
-#   YDB         address, grpc://host:port/database
+#   YDB         address, grpc[s]://host:port/database
+#   SQSGATE_YDB_*  the gateway's credentials and TLS files; the test's own clients use them too
 #   DURATION    of each load; default 2m
 #   CHANGEFEED  absolute path of a disposable changefeed; without it, changefeeds are not tried
 #   SERVER      description of the cluster for the report; default: its address
@@ -12,6 +13,12 @@
 #   BIN, LOAD   default bin/sqsgate and bin/sqsload
 #   LIMIT       seconds that replace the time limit of every stage
 set -uo pipefail
+# The stages run in other directories.
+for name in "${!SQSGATE_@}"; do
+	if [[ $name =~ ^SQSGATE_(YDB_.*_FILE|CONFIG)$ && ${!name} = [^/]* ]]; then
+		export "$name=$PWD/${!name}"
+	fi
+done
 cd "$(dirname "${BASH_SOURCE[0]}")/.." || exit 2
 : "${YDB:?set YDB to the address of a cluster, grpc://host:port/database}"
 duration=${DURATION:-2m}

@@ -47,6 +47,9 @@ func (d *Deployment) HTTPClient(t testing.TB) *http.Client {
 // YDB returns the driver of the YDB SDK, connected to the Topic API.
 func (d *Deployment) YDB(t testing.TB) *ydb.Driver {
 	t.Helper()
+	if cluster() != "" {
+		return clusterDriver(t)
+	}
 	driver, err := ydb.Open(t.Context(), d.TopicDSN())
 	if err != nil {
 		t.Fatalf("connecting to %s: %v", d.TopicDSN(), err)

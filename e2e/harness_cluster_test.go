@@ -14,11 +14,28 @@ import (
 	"time"
 
 	"github.com/ydb-platform/ydb-go-sdk/v3"
+
+	"sqsgate/internal/testcluster"
 )
 
 // cluster returns the address of a YDB cluster to use instead of topicd, or "". Tests that stop or inspect
 // the topic server cannot run on a cluster; see cluster.sh.
 func cluster() string { return os.Getenv("SQSGATE_E2E_YDB") }
+
+// clusterDriver connects to the cluster with the credentials of the gateways.
+func clusterDriver(t testing.TB) *ydb.Driver {
+	t.Helper()
+	conn, err := testcluster.Dial(t.Context(), cluster())
+	if err != nil {
+		t.Fatalf("connecting to %s: %v", cluster(), err)
+	}
+	t.Cleanup(func() {
+		if err := conn.Close(context.Background()); err != nil {
+			t.Error(err)
+		}
+	})
+	return conn.Driver()
+}
 
 // roots returns the flags that put everything a deployment creates on a cluster under one directory.
 func (d *Deployment) roots() []string {
@@ -37,7 +54,7 @@ func TestSweep(t *testing.T) {
 	if prefix == "" || cluster() == "" {
 		t.Skip("SQSGATE_E2E_SWEEP names nothing to remove")
 	}
-	db := (&Deployment{}).YDB(t)
+	db := clusterDriver(t)
 	list, err := db.Scheme().ListDirectory(t.Context(), db.Name())
 	if err != nil {
 		t.Fatal(err)
@@ -61,15 +78,15 @@ func (d *Deployment) sweep() {
 	// A test may leave a hundred topics, and each drop is a schema transaction.
 	ctx, cancel := context.WithTimeout(context.Background(), 3*time.Minute)
 	defer cancel()
-	db, err := ydb.Open(ctx, cluster())
+	conn, err := testcluster.Dial(ctx, cluster())
 	if err != nil {
 		d.t.Errorf("%s stays on the cluster: %v", d.root, err)
 		return
 	}
-	if err := removePath(ctx, db, d.root); err != nil {
+	if err := removePath(ctx, conn.Driver(), d.root); err != nil {
 		d.t.Errorf("%s stays on the cluster: %v", d.root, err)
 	}
-	if err := db.Close(ctx); err != nil {
+	if err := conn.Close(ctx); err != nil {
 		d.t.Log(err)
 	}
 }

@@ -127,9 +127,11 @@ func runServe(ctx context.Context, cfg config.Config, log *slog.Logger, reloads 
 	}
 	admitClients()
 	p.announceConsole()
-	if err := ready.announce(log, p.addresses()); err != nil {
+	if err := ready.publish(p.addresses()); err != nil {
 		return err
 	}
+	stopAnnouncing := p.announceReady(ctx)
+	defer stopAnnouncing()
 	var broken <-chan struct{}
 	if p.store != nil {
 		broken = p.store.Failed()

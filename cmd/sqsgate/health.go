@@ -2,9 +2,21 @@ package main
 
 import (
 	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"slices"
+	"time"
 
 	"sqsgate/gateway/admin"
+	"sqsgate/internal/retry"
 )
+
+// readyPoll is how often a gateway that has not been ready yet checks whether it is.
+const readyPoll = 50 * time.Millisecond
+
+var errNotDeclared = errors.New("the declared queues and topics do not exist yet")
 
 // checks returns the checks of /readyz by name.
 func (p *gatewayProcess) checks() map[string]admin.Check {
@@ -27,10 +39,43 @@ func (p *gatewayProcess) checks() map[string]admin.Check {
 // healthy decides the health paths of the SQS port. Compose files start an application when they
 // succeed, so the declared queues must exist by then.
 func (p *gatewayProcess) healthy(ctx context.Context) bool {
-	for _, check := range p.checks() {
-		if check(ctx) != nil {
-			return false
+	return p.notReady(ctx) == nil
+}
+
+// notReady returns the errors of the failed checks, or errNotDeclared.
+func (p *gatewayProcess) notReady(ctx context.Context) error {
+	checks := p.checks()
+	var errs []error
+	for _, name := range slices.Sorted(maps.Keys(checks)) {
+		if err := checks[name](ctx); err != nil {
+			errs = append(errs, fmt.Errorf("%s: %w", name, err))
 		}
 	}
-	return p.declaredAll.Load()
+	if len(errs) == 0 && !p.declaredAll.Load() {
+		return errNotDeclared
+	}
+	return errors.Join(errs...)
+}
+
+// announceReady logs "ready" when the gateway first is healthy, unless ctx ends before. If that has to
+// wait, it first logs the addresses and the reason. stop ends the wait.
+func (p *gatewayProcess) announceReady(ctx context.Context) (stop func()) {
+	attrs := p.addresses().attrs()
+	why := p.notReady(ctx)
+	switch {
+	case ctx.Err() != nil:
+		return func() {}
+	case why == nil:
+		p.log.Info("ready", attrs...)
+		return func() {}
+	}
+	p.log.Warn("listening, but unable to serve yet", append(slices.Clip(attrs), slog.Any("error", why))...)
+	return inBackground(func(waiting context.Context) {
+		for retry.Wait(waiting, readyPoll, nil) && ctx.Err() == nil {
+			if p.healthy(waiting) {
+				p.log.Info("ready", attrs...)
+				return
+			}
+		}
+	})
 }

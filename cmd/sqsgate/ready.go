@@ -95,14 +95,12 @@ func alive(pid int) bool {
 	return err == nil || errors.Is(err, syscall.EPERM)
 }
 
-// announce writes the file atomically and logs "ready".
-// Call it when all listeners serve.
-func (f *readyFile) announce(log *slog.Logger, a addresses) error {
+// publish writes the file atomically. Call it when all listeners serve.
+func (f *readyFile) publish(a addresses) error {
 	a.PID = os.Getpid()
 	if err := f.write(a); err != nil {
 		return &config.Error{Key: "ready-file", Value: f.path, Err: err}
 	}
-	log.Info("ready", a.attrs()...)
 	return nil
 }
 

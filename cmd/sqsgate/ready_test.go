@@ -28,7 +28,7 @@ func TestReadyFile(t *testing.T) {
 	if _, err := os.Stat(path); err == nil {
 		t.Error("the file of an earlier process is still there")
 	}
-	if err := f.announce(log, addresses{SQS: "127.0.0.1:1", Admin: "127.0.0.1:2"}); err != nil {
+	if err := f.publish(addresses{SQS: "127.0.0.1:1", Admin: "127.0.0.1:2"}); err != nil {
 		t.Fatal(err)
 	}
 	got, err := os.ReadFile(path)
@@ -82,7 +82,7 @@ func TestReadyFileOfOthers(t *testing.T) {
 		t.Error(err)
 	}
 	holds("")
-	if err := f.announce(log, addresses{SQS: "127.0.0.1:2"}); err != nil {
+	if err := f.publish(addresses{SQS: "127.0.0.1:2"}); err != nil {
 		t.Fatal(err)
 	}
 	write(running) // a successor's
@@ -96,7 +96,7 @@ func TestReadyFileThatCannotBeWritten(t *testing.T) {
 		t.Fatal(err)
 	}
 	var bad *config.Error
-	if err := f.announce(slog.New(slog.DiscardHandler), addresses{}); !errors.As(err, &bad) || bad.Key != "ready-file" {
+	if err := f.publish(addresses{}); !errors.As(err, &bad) || bad.Key != "ready-file" {
 		t.Errorf("got %v", err)
 	}
 }

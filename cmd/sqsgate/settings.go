@@ -4,6 +4,7 @@ import (
 	"sqsgate/codec"
 	"sqsgate/config"
 	"sqsgate/internal/ydb"
+	"sqsgate/internal/ydbsettings"
 )
 
 // checkSettings reports the errors that runServe would find at startup in the declared queues,
@@ -23,7 +24,7 @@ func checkSettings(cfg config.Config) error {
 		return err
 	}
 	if !cfg.Embedded() {
-		if err := ydb.CheckOptions(clusterOptions(cfg, nil)); err != nil {
+		if err := ydb.CheckOptions(ydbsettings.Options(cfg, nil)); err != nil {
 			return &config.Error{Key: "ydb", Value: cfg.YDB, Err: err}
 		}
 	}

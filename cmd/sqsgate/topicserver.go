@@ -141,9 +141,11 @@ func runTopicd(ctx context.Context, cfg config.Config, log *slog.Logger, reloads
 		<-served // Close has ended it
 	}()
 
-	if err := ready.announce(log, addresses{Topic: reachable(lis)}); err != nil {
+	listening := addresses{Topic: reachable(lis)}
+	if err := ready.publish(listening); err != nil {
 		return err
 	}
+	log.Info("ready", listening.attrs()...)
 	for {
 		select {
 		case <-ctx.Done():

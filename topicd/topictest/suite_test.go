@@ -1,6 +1,7 @@
 package topictest
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"sync"
@@ -12,6 +13,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
 
+	"sqsgate/internal/testcluster"
 	"sqsgate/internal/testserver"
 	"sqsgate/topicd"
 )
@@ -71,15 +73,16 @@ func TestCluster(t *testing.T) {
 	if address == "" {
 		t.Skip("SQSGATE_TEST_YDB names no cluster")
 	}
-	db, err := ydb.Open(t.Context(), address)
+	conn, err := testcluster.Dial(t.Context(), address)
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
-		if err := db.Close(t.Context()); err != nil {
+		if err := conn.Close(context.Background()); err != nil {
 			t.Log(err)
 		}
 	})
+	db := conn.Driver()
 	Run(t, Target{
 		Conn: ydb.GRPCConn(db), Database: db.Name(), Patience: 10 * time.Second, LargeRequests: 3,
 		Prefix: os.Getenv("SQSGATE_TEST_PREFIX"), Changefeed: os.Getenv("SQSGATE_TEST_CHANGEFEED"),

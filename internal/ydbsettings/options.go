@@ -1,0 +1,32 @@
+package ydbsettings
+
+import (
+	"log/slog"
+
+	"sqsgate/config"
+	"sqsgate/internal/ydb"
+)
+
+// Options returns the address, the credentials and the TLS files of resolved settings. log may be nil.
+func Options(cfg config.Config, log *slog.Logger) ydb.Options {
+	return ydb.Options{
+		DSN:       cfg.YDB,
+		User:      cfg.YDBUser,
+		Password:  string(cfg.YDBPassword),
+		Token:     string(cfg.YDBToken),
+		TokenFile: cfg.YDBTokenFile,
+		CAFile:    cfg.YDBCAFile,
+		Logger:    log,
+
+		PasswordFile:          cfg.YDBPasswordFile,
+		ServiceAccountKey:     string(cfg.YDBSAKey),
+		ServiceAccountKeyFile: cfg.YDBSAKeyFile,
+		IAMEndpoint:           cfg.YDBIAMEndpoint,
+		Metadata:              cfg.YDBMetadataCredentials,
+		MetadataURL:           cfg.YDBMetadataURL,
+		OAuth2KeyFile:         cfg.YDBOAuth2KeyFile,
+		CertFile:              cfg.YDBClientCertFile,
+		KeyFile:               cfg.YDBClientKeyFile,
+		Balancer:              ydb.Balancer(cfg.YDBBalancer),
+	}
+}
