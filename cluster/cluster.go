@@ -48,12 +48,14 @@ type Cluster struct {
 	// olderSeen holds when a gateway without the latest protocol was last registered, by its highest protocol.
 	olderSeen map[uint32]time.Time
 	probers   map[members.ID]*prober
-	// live and dead are the registrations of the latest read, without their renewals. silences and renewed
-	// are the state of reviewSilences.
+	// live and dead are the registrations of the latest read, without their renewals and verdicts. silences and
+	// renewed are the state of reviewSilences.
 	live, dead []members.Registration
-	silences   map[version]silence
+	silences   map[string]silence // by fingerprint
 	renewed    time.Time
-	changed    chan struct{}
+	// cutOffSince is when this gateway became unable to forward requests; zero if it is able to.
+	cutOffSince time.Time
+	changed     chan struct{}
 }
 
 // Start joins the gateways in the background and retries until Close.
@@ -198,9 +200,13 @@ func (c *Cluster) Ready() error {
 }
 
 // CutOff returns an error if this gateway is a member, but cannot forward requests to another; see [members.Roster.CutOff].
+// It first gives the others the time for one probe. If that member has failed, they evict it meanwhile.
 func (c *Cluster) CutOff() error {
-	if err := c.roster.Load().CutOff(c.opts.ID); err != nil {
-		return fmt.Errorf("this gateway cannot forward requests: %w", err)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	err := c.roster.Load().CutOff(c.opts.ID)
+	if err == nil || time.Since(c.cutOffSince) < probeInterval {
+		return nil
 	}
-	return nil
+	return fmt.Errorf("this gateway cannot forward requests: %w", err)
 }

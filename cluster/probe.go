@@ -80,6 +80,10 @@ func (c *Cluster) updateProbers(ctx context.Context, roster *members.Roster) {
 		if c.probers[g.ID] == nil {
 			probing, cancel := context.WithCancel(ctx)
 			p := &prober{cancel: cancel, wake: make(chan struct{}, 1)}
+			if _, live := roster.Registration(g.ID); !live {
+				p.done = true
+				p.result = "its registration is not renewed"
+			}
 			c.probers[g.ID] = p
 			c.tasks.Go(func() { c.probe(probing, p, g.Member()) })
 		}

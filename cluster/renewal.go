@@ -2,10 +2,13 @@ package cluster
 
 import (
 	"context"
+	"crypto/sha256"
+	"fmt"
 	"log/slog"
 	"slices"
 	"time"
 
+	"sqsgate/internal/ydb"
 	"sqsgate/members"
 )
 
@@ -27,96 +30,94 @@ func (c *Cluster) SilenceLimit() time.Duration {
 	return max(minSilenceLimit, 4*c.opts.SessionTimeout)
 }
 
-// version identifies the data of one session.
-type version struct {
-	order uint64
-	data  string
+// owner is a registration as it was read.
+type owner struct {
+	members.Registration
+	// fingerprint identifies the session and its data, so it changes with each renewal.
+	fingerprint string
 }
 
-// silence is what this gateway has seen of one version of a registration.
+func fingerprintOf(o ydb.Owner) string {
+	sum := sha256.Sum256([]byte(o.Data))
+	return fmt.Sprintf("%d-%x", o.Order, sum[:8])
+}
+
+// silence is what this gateway has seen of a registration since it last changed.
 type silence struct {
-	// length is how long this gateway has watched the version without a break, while a registration was in doubt.
+	// length is how long this gateway has watched it without a break, while a registration was in doubt.
 	length time.Duration
-	// displaced means that the gateway was excluded at some time, and has not responded to a probe since.
-	displaced bool
-	dead      bool
+	// outOfService is only for registrations without renewals; see judgeReleased.
+	outOfService bool
+	dead         bool
 }
 
 // inDoubt reports whether gateways must renew their registrations: if some session is not that of a member,
-// or a probe has failed. It depends on the registrations alone, so all gateways agree.
-func inDoubt(all []members.Registration, roster *members.Roster) bool {
-	hasProbes := func(g members.Registration) bool { return len(g.Probes) > 0 }
-	return len(roster.Members()) < len(all) || slices.ContainsFunc(all, hasProbes)
+// or a gateway reports on another. It depends on the registrations alone, so all gateways agree.
+func inDoubt(all []owner, roster *members.Roster) bool {
+	reports := func(o owner) bool { return len(o.Probes) > 0 || len(o.Ignored) > 0 }
+	return len(roster.Members()) < len(all) || slices.ContainsFunc(all, reports)
 }
 
-// reviewSilences renews this gateway's registration if that is due, and divides all registrations into those that
-// count and those of dead gateways. elapsed is the time since the previous read of the owners. c.mu is held.
-func (c *Cluster) reviewSilences(ctx context.Context, all []members.Registration, elapsed time.Duration) (live, dead []members.Registration) {
-	roster := members.NewRoster(all)
+// reviewSilences updates c.silences, and renews this gateway's registration if that is due. elapsed is
+// the time since the previous read of the owners. c.mu is held.
+func (c *Cluster) reviewSilences(ctx context.Context, all []owner, elapsed time.Duration) {
+	var registrations []members.Registration
+	ignored := make(map[string]bool)
+	for _, o := range all {
+		registrations = append(registrations, o.Registration)
+		for _, fingerprint := range o.Ignored {
+			ignored[fingerprint] = true
+		}
+	}
+	roster := members.NewRoster(registrations)
+	before := c.silences
+	c.silences = make(map[string]silence)
+	c.self.Ignored = nil
 	if !inDoubt(all, roster) {
-		c.silences = nil
 		c.renewed = time.Now()
-		return all, nil
+		return
 	}
 	if time.Since(c.renewed) >= renewInterval {
 		c.renewed = time.Now()
 		c.self.Renewal++
-		c.publish()
 	}
-	before := c.silences
-	c.silences = make(map[version]silence, len(all))
-	for _, g := range all {
-		key := version{g.Order, g.Encode()}
-		s, known := before[key]
+	for _, o := range all {
+		s, known := before[o.fingerprint]
 		if known {
 			s.length += elapsed
 		}
-		s = c.judge(ctx, &g, s, roster)
-		c.silences[key] = s
-		if s.dead {
-			dead = append(dead, g)
-		} else {
-			live = append(live, g)
+		// Taking over the verdicts of the others lets a new gateway share their view at once.
+		s.dead = s.dead || ignored[o.fingerprint]
+		if o.Renewal > 0 && s.length >= c.SilenceLimit() {
+			s.dead = true
+		}
+		c.silences[o.fingerprint] = s
+	}
+	for _, o := range all {
+		if o.Renewal == 0 {
+			c.judgeReleased(o, all, roster)
+		}
+		if c.silences[o.fingerprint].dead {
+			c.ignore(ctx, o, before[o.fingerprint].dead)
 		}
 	}
-	return live, dead
+}
+
+// ignore adds a verdict to this gateway's registration, and logs it unless it is known. c.mu is held.
+func (c *Cluster) ignore(ctx context.Context, o owner, known bool) {
+	if len(c.self.Ignored) < maxProbeResults {
+		c.self.Ignored = append(c.self.Ignored, o.fingerprint)
+	}
+	if !known {
+		c.log.LogAttrs(ctx, slog.LevelWarn, "ignoring a gateway registration that is not renewed", slog.String("name", o.Name), slog.String("peer", o.Peer))
+	}
 }
 
 // restartSilences is called after a break in this gateway's reads. The others may have been cut off too, so
 // each gets the whole limit again. c.mu is held.
 func (c *Cluster) restartSilences() {
-	for key, s := range c.silences {
-		if !s.dead {
-			s.length = 0
-			c.silences[key] = s
-		}
+	for fingerprint, s := range c.silences {
+		s.length = 0
+		c.silences[fingerprint] = s
 	}
-}
-
-// judge decides whether a silence means that the gateway is dead. c.mu is held.
-//
-// Earlier releases never renew, so their silence counts only once they are out of service anyway: another gateway
-// has displaced them, and their peer port, if they have one, responds to nobody.
-func (c *Cluster) judge(ctx context.Context, g *members.Registration, s silence, roster *members.Roster) silence {
-	excluded := g.Stage != members.Leaving && roster.Excluded(g.ID) != nil
-	s.displaced = (s.displaced || excluded) && !c.mayRespond(g, roster)
-	wasDead := s.dead
-	s.dead = s.length >= c.SilenceLimit() && (g.Renewal > 0 || s.displaced)
-	if s.dead && !wasDead {
-		c.log.LogAttrs(ctx, slog.LevelWarn, "ignoring a gateway registration that is not renewed",
-			slog.String("name", g.Name), slog.String("peer", g.Peer), slog.Duration("silence", s.length))
-	}
-	return s
-}
-
-// mayRespond reports whether a gateway has a peer port that this gateway or a member has not failed to connect to. c.mu is held.
-func (c *Cluster) mayRespond(g *members.Registration, roster *members.Roster) bool {
-	if g.Peer == "" {
-		return false
-	}
-	connects := func(m members.Member) bool {
-		other, _ := roster.Registration(m.ID)
-		return m.ID != g.ID && other.Probes[g.ID] == ""
-	}
-	return !c.probeFailed(g.ID) || slices.ContainsFunc(roster.Members(), connects)
 }

@@ -108,9 +108,39 @@ func TestTwoStrandedSessionsDoNotVouchForEachOther(t *testing.T) {
 		pause(silenceLimit)
 		wantServing(t, a)
 
-		d := s.launch("d")
-		pause(silenceLimit)
+		d := s.start("d") // it takes over the verdicts
 		wantServing(t, a, d)
+
+		s.strand(a, d)
+		e := s.launch("e")
+		pause(silenceLimit)
+		wantServing(t, e)
+		pause(time.Minute)
+		wantServing(t, e)
+	})
+}
+
+// A stranded registration of a release neither keeps the first gateway from joining, nor those that follow the raise.
+func TestGatewaysJoinBesideAStrandedRelease(t *testing.T) {
+	onSite(t, func(t *testing.T, s *site) {
+		for _, name := range []string{"old", "older"} {
+			_, stop := s.registerReleased(name, name+":1")
+			stop()
+			pause(50 * time.Millisecond)
+			testcheck.Must(t, s.control.StrandCoordinationSession(node, s.sessionOf(name)))
+		}
+		a := s.launch("a", newer)
+		pause(silenceLimit)
+		wantServing(t, a)
+		pause(10 * time.Second)
+		s.wantLatest(true, a)
+
+		b := s.start("b", newer)
+		wantServing(t, a, b)
+		testcheck.Must(t, a.Leave(t.Context()))
+		a.Close()
+		pause(time.Minute)
+		wantServing(t, b)
 	})
 }
 
@@ -209,7 +239,7 @@ func TestGatewayThatCannotCallItsPeersIsCutOff(t *testing.T) {
 		testcheck.Must(t, a.CutOff()) // b relays
 
 		s.blocked.Store([2]string{"a", "b"}, true)
-		pause(2 * time.Second)
+		pause(3 * time.Second)
 		if err := a.CutOff(); err == nil || !strings.Contains(err.Error(), `cannot connect to gateway "b"`) {
 			t.Errorf("a reaches no peer, and reports %v", err)
 		}
@@ -221,5 +251,20 @@ func TestGatewayThatCannotCallItsPeersIsCutOff(t *testing.T) {
 		s.blocked.Clear()
 		pause(time.Second)
 		testcheck.Must(t, a.CutOff())
+	})
+}
+
+// Between the first failed probe of a gateway and its eviction, the relay of a healthy gateway may have failed too.
+func TestFailureOfOneGatewayCutsOffNoOther(t *testing.T) {
+	onSite(t, func(t *testing.T, s *site) {
+		healthy := []*gateway{s.start("a"), s.start("b"), s.start("c"), s.start("d")}
+		s.start("e").hung.Store(true)
+		for range 500 {
+			pause(10 * time.Millisecond)
+			for _, g := range healthy {
+				testcheck.Must(t, g.CutOff())
+			}
+		}
+		wantServing(t, healthy...)
 	})
 }

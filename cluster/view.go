@@ -50,15 +50,15 @@ func (c *Cluster) observe(ctx context.Context, seen ydb.Observation) {
 }
 
 // readOwners updates c.seen, c.live and c.dead. It reports whether the registrations have changed in more
-// than their renewals. c.mu is held.
+// than their renewals and verdicts. c.mu is held.
 func (c *Cluster) readOwners(ctx context.Context, seen ydb.Observation) (changed bool) {
-	var all []members.Registration
-	for _, owner := range seen.Owners {
-		g, err := members.DecodeRegistration(owner.Data)
+	var all []owner
+	for _, o := range seen.Owners {
+		g, err := members.DecodeRegistration(o.Data)
 		if err == nil {
-			g.Order = owner.Order
-			all = append(all, g)
-		} else if !slices.Contains(c.seen.Owners, owner) {
+			g.Order = o.Order
+			all = append(all, owner{g, fingerprintOf(o)})
+		} else if !slices.Contains(c.seen.Owners, o) {
 			c.metrics.skipped.Inc()
 			c.log.LogAttrs(ctx, slog.LevelWarn, "ignoring an invalid gateway registration", slog.Any("error", err))
 		}
@@ -70,13 +70,21 @@ func (c *Cluster) readOwners(ctx context.Context, seen ydb.Observation) (changed
 		c.restartSilences()
 		elapsed = 0
 	}
-	live, dead := c.reviewSilences(ctx, all, elapsed)
-	for i := range live {
-		live[i].Renewal = 0
+	c.reviewSilences(ctx, all, elapsed)
+	var live, dead []members.Registration
+	for _, o := range all {
+		o.Renewal = 0
+		o.Ignored = nil
+		if c.silences[o.fingerprint].dead {
+			dead = append(dead, o.Registration)
+		} else {
+			live = append(live, o.Registration)
+		}
 	}
 	changed = !reflect.DeepEqual(live, c.live) || !reflect.DeepEqual(dead, c.dead)
 	c.live = live
 	c.dead = dead
+	c.publish()
 	return changed
 }
 
@@ -115,6 +123,12 @@ func (c *Cluster) install(ctx context.Context, roster *members.Roster) {
 	c.logChanges(ctx, c.roster.Swap(roster), roster)
 	if c.self.Stage == members.Joining && roster.Admit(c.opts.ID) == nil {
 		c.self.Stage = members.Active
+	}
+	switch {
+	case roster.CutOff(c.opts.ID) == nil:
+		c.cutOffSince = time.Time{}
+	case c.cutOffSince.IsZero():
+		c.cutOffSince = time.Now()
 	}
 	c.updateProbers(ctx, roster)
 	c.publish()

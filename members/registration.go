@@ -31,6 +31,9 @@ type Registration struct {
 	Probes map[ID]string
 	// Renewal rises whenever the gateway shows that it is alive. It is 0 in releases before format level 6.
 	Renewal uint64
+	// Ignored lists the registrations that the gateway takes for those of dead gateways, each by a
+	// fingerprint of its order and data.
+	Ignored []string
 	// Order is assigned by the server and is not encoded. A later session has a higher one.
 	Order uint64
 }
@@ -55,6 +58,7 @@ type registrationJSON struct {
 	Rejoined bool              `json:"rejoined,omitempty"`
 	Probes   map[string]string `json:"probes,omitempty"`
 	Renewal  uint64            `json:"renewal,omitempty"`
+	Ignored  []string          `json:"ignored,omitempty"`
 }
 
 // Encode returns the JSON form of r. Equal registrations have equal forms.
@@ -62,7 +66,7 @@ func (r *Registration) Encode() string {
 	j := registrationJSON{
 		Format: registrationFormat, ID: hex.EncodeToString(r.ID[:]), Name: r.Name, Peer: r.Peer,
 		Min: r.Protocols.Min, Max: r.Protocols.Max, Stage: r.Stage, Rejoined: r.Rejoined, Probes: make(map[string]string),
-		Renewal: r.Renewal,
+		Renewal: r.Renewal, Ignored: r.Ignored,
 	}
 	for id, result := range r.Probes {
 		j.Probes[hex.EncodeToString(id[:])] = result
@@ -89,6 +93,7 @@ func DecodeRegistration(data string) (Registration, error) {
 	}
 	r := Registration{ID: id, Name: j.Name, Peer: j.Peer, Protocols: Protocols{Min: j.Min, Max: j.Max}, Stage: j.Stage, Rejoined: j.Rejoined}
 	r.Renewal = j.Renewal
+	r.Ignored = j.Ignored
 	for key, result := range j.Probes {
 		if id, ok = parseID(key); !ok {
 			return Registration{}, fmt.Errorf("%w: invalid ID of a probed gateway", ErrFormat)
