@@ -175,6 +175,8 @@ func TestInvalidChangesChangeNothing(t *testing.T) {
 		for path, want := range map[string]string{
 			"q/messages/delete":                            "400 the selection is empty",
 			"q/messages/delete?contains=":                  "400 contains is empty",
+			"q/messages/delete?filter=%20":                 "400 filter is not",
+			"q/messages/delete?since=1h&attribute=":        "400 attribute is empty",
 			"q/messages/delete?filter=%7B+%7D":             "400 filter is empty",
 			"q/messages/delete?all=true&contain=x":         "400 is not known",
 			"q/messages/delete?state=deleted&all=true":     "400 can only be replayed",

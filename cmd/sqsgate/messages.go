@@ -177,7 +177,7 @@ func (c *editCommand) edit(ctx context.Context, p *process, action admin.Message
 	if err == nil || change.Found > 0 {
 		printTally(p, action, change.Tally)
 	}
-	if err == nil && change.Tally.SkippedAll() {
+	if err == nil && change.Tally.SkippedAll() && !action.SkipsSucceed {
 		return errors.New("nothing was changed: every selected message was skipped")
 	}
 	return err

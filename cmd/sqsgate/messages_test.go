@@ -53,8 +53,8 @@ func TestInvalidSelectionsAreUsageErrors(t *testing.T) {
 	}
 }
 
-func TestBlankValuesAreUsageErrors(t *testing.T) {
-	for _, command := range []string{"messages redrive q", "replay q"} {
+func TestChangesRejectEmptyValues(t *testing.T) {
+	for _, command := range []string{"messages redrive q", "replay q", "replay q --status=false"} {
 		for _, name := range []string{"id", "contains", "group", "attribute", "filter", "since", "until", "state", "to"} {
 			args := append(strings.Fields(command), "--admin", "http://127.0.0.1:0", "--all", "--yes")
 			check := func(args, env []string) {
@@ -63,7 +63,7 @@ func TestBlankValuesAreUsageErrors(t *testing.T) {
 					t.Errorf("%q with %q: status %d with %q", args, env, status, &stderr)
 				}
 			}
-			check(append(args, "--"+name, " "), nil)
+			check(append(args, "--"+name, ""), nil)
 			check(args, []string{"SQSGATE_" + strings.ToUpper(name) + "="})
 		}
 	}
@@ -82,6 +82,29 @@ func TestMessagesReportsASkippedQuestionAndASkippedSelection(t *testing.T) {
 		}
 		if strings.Contains(stderr.String(), "SQSGATE_YES is set") != notice {
 			t.Errorf("%s: the output is %q", flag, &stderr)
+		}
+	}
+}
+
+func TestHarmlessCommandsSucceed(t *testing.T) {
+	web := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Query().Has("group") || !slices.Contains([]string{"", " "}, r.FormValue("contains")) {
+			t.Errorf("the request is %s", r.URL)
+		}
+		_, _ = io.WriteString(w, `{"version": 1, "matched": 2, "replays": [{"id": "r", "status": "COMPLETED"}]}`)
+	}))
+	defer web.Close()
+	emptyGroup := []string{"SQSGATE_GROUP="}
+	for _, c := range []struct{ args, env []string }{
+		{args: []string{"peek", "q", "--contains", " "}},
+		{args: []string{"peek", "q", "--group=", "--attribute="}},
+		{args: []string{"peek", "q"}, env: emptyGroup},
+		{args: []string{"replay", "q", "--status"}, env: emptyGroup},
+		{args: []string{"messages", "release", "q", "--all", "--yes"}},
+	} {
+		var stderr bytes.Buffer
+		if status := run(t.Context(), append(c.args, "--admin", web.URL), c.env, io.Discard, &stderr); status != exitOK {
+			t.Errorf("%q with %q: status %d with %q", c.args, c.env, status, &stderr)
 		}
 	}
 }

@@ -37,11 +37,8 @@ type selection struct {
 
 // parse checks the flags, and converts ages to times, so that all pages use the same ones.
 func (c *selection) parse() (err error) {
-	values := url.Values{"attribute": c.Attributes}
-	for name, value := range map[string]string{"contains": c.Contains, "filter": c.Filter, "id": c.ID, "since": c.Since, "until": c.Until} {
-		if value != "" {
-			values.Set(name, value)
-		}
+	values := url.Values{
+		"attribute": c.Attributes, "contains": {c.Contains}, "filter": {c.Filter}, "id": {c.ID}, "since": {c.Since}, "until": {c.Until},
 	}
 	c.query, err = admin.ParseMessageQuery(values, time.Now())
 	if err != nil {

@@ -11,9 +11,12 @@ import (
 // environment has the variables of the process, in the form of os.Environ.
 type environment []string
 
-// BeforeApply is called by the parser. It rejects a blank value that selects messages or names their
+// BeforeApply is called by the parser. It rejects an empty value that selects messages or names their
 // destination. An unset shell variable gives such a value, and ignoring it would select more messages.
-func (*selection) BeforeApply(line *kong.Context, env environment) error {
+func (*confirmedSelection) BeforeApply(line *kong.Context, env environment) error {
+	if !usesSelection(line) {
+		return nil
+	}
 	names := []string{"contains", "filter", "attribute", "id", "since", "until", "state", "group", "partition", "offset", "limit", "to", "rate"}
 	for _, flag := range line.Flags() {
 		if !slices.Contains(names, flag.Name) {
@@ -22,7 +25,7 @@ func (*selection) BeforeApply(line *kong.Context, env environment) error {
 		variable := "SQSGATE_" + strings.ToUpper(flag.Name)
 		given := slices.ContainsFunc(line.Path, func(p *kong.Path) bool { return p.Flag == flag })
 		switch {
-		case given && isBlank(line.FlagValue(flag)):
+		case given && isEmpty(line.FlagValue(flag)):
 			return fmt.Errorf("--%s is empty; give it a value, or leave it out", flag.Name)
 		case !given && slices.Contains(env, variable+"="): // The resolver ignores an empty variable.
 			return fmt.Errorf("%s, which sets --%s, is empty; give it a value, or unset it", variable, flag.Name)
@@ -31,10 +34,18 @@ func (*selection) BeforeApply(line *kong.Context, env environment) error {
 	return nil
 }
 
-// isBlank reports whether the value of a flag is blank text. ParseMessageQuery checks lists.
-func isBlank(value any) bool {
-	text, ok := value.(string)
-	return ok && strings.TrimSpace(text) == ""
+// usesSelection is false for a command that only follows or cancels a replay.
+func usesSelection(line *kong.Context) bool {
+	return !slices.ContainsFunc(line.Flags(), func(flag *kong.Flag) bool {
+		set, _ := line.FlagValue(flag).(bool)
+		return set && (flag.Name == "status" || flag.Name == "cancel")
+	})
+}
+
+// isEmpty reports whether the value of a flag is empty text, or a list that has one.
+func isEmpty(value any) bool {
+	list, _ := value.([]string)
+	return value == "" || slices.Contains(list, "")
 }
 
 // AfterApply is called by the parser. It notes whether --yes has come from its variable.

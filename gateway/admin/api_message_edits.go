@@ -49,7 +49,7 @@ func (a *queueAPI) change(editor Editor, handle changeHandler) func(context.Cont
 // edit returns the handler of an action.
 func edit(action string) changeHandler {
 	return func(ctx context.Context, editor Editor, r *http.Request, record *audit.Event) (any, error) {
-		query, p := messageQuery(r, "to", "all", "positions", "skipped_groups")
+		query, p := changeQuery(r, "to", "all", "positions", "skipped_groups")
 		e := Edit{MessageQuery: query, Action: action, To: p.values.Get("to"), All: p.bool("all")}
 		e.Positions = p.values.Get("positions")
 		e.SkippedGroups = p.values.Get("skipped_groups")

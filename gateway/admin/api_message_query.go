@@ -18,29 +18,10 @@ func queryParameters(others ...string) []string {
 	}, others...)
 }
 
-// rejectBlank returns an error if one of the named parameters is present but blank. An unset shell variable
-// gives such a value, and ignoring it would select more messages. Empty tokens are those of a first page.
-func rejectBlank(values url.Values, names []string) error {
-	for _, name := range names {
-		if name == "page_token" || name == "skipped_groups" {
-			continue
-		}
-		for _, value := range values[name] {
-			if strings.TrimSpace(value) == "" {
-				return badRequest("%s is empty; give it a value, or leave it out", name)
-			}
-		}
-	}
-	return nil
-}
-
-// ParseMessageQuery parses the parameters of a query. It ignores unknown ones, and rejects blank ones. Ages
-// count back from now, and times without a zone are in its location. "until" includes the whole second,
-// minute or day that it names. The errors wrap ErrInvalidQuery.
+// ParseMessageQuery parses the parameters of a query, and ignores empty and unknown ones. Ages count back
+// from now, and times without a zone are in its location. "until" includes the whole second, minute or day
+// that it names. The errors wrap ErrInvalidQuery.
 func ParseMessageQuery(values url.Values, now time.Time) (MessageQuery, error) {
-	if err := rejectBlank(values, queryParameters()); err != nil {
-		return MessageQuery{}, err
-	}
 	p := parser{values: values}
 	q := MessageQuery{
 		State: values.Get("state"), Group: values.Get("group"), PageToken: values.Get("page_token"), Newest: p.bool("newest"),
@@ -59,7 +40,7 @@ func ParseMessageQuery(values url.Values, now time.Time) (MessageQuery, error) {
 	for _, pair := range values["attribute"] {
 		if name, value, _ := strings.Cut(pair, "="); name != "" && value != "" {
 			attributes.Add(name, value)
-		} else {
+		} else if pair != "" {
 			p.err = badRequest("attribute is %s and must have the form NAME=VALUE", quoted(pair))
 		}
 	}

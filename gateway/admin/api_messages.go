@@ -5,6 +5,7 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 
@@ -73,19 +74,35 @@ func (a *queueAPI) mayUseMessages(r *http.Request) error {
 func messageQuery(r *http.Request, others ...string) (q MessageQuery, p *parser) {
 	p = new(parser)
 	p.values, p.err = parameters(r, queryParameters(others...)...)
-	if p.err != nil {
-		return q, p
-	}
-	if r.Method == http.MethodPost {
-		if p.err = rejectIgnoredConditions(r, p.values); p.err != nil {
-			return q, p
-		}
-	}
-	dropLegacyEmptyTarget(r, p.values)
-	if p.err = rejectBlank(p.values, others); p.err == nil {
+	if p.err == nil {
 		q, p.err = ParseMessageQuery(p.values, time.Now().UTC())
 	}
 	return q, p
+}
+
+// changeQuery is messageQuery for a change, a replay or the preview of a replay.
+func changeQuery(r *http.Request, others ...string) (q MessageQuery, p *parser) {
+	q, p = messageQuery(r, others...)
+	if p.err == nil && r.Method == http.MethodPost {
+		p.err = rejectIgnoredConditions(r, p.values)
+	}
+	if p.err == nil {
+		dropLegacyEmptyTarget(r, p.values)
+		p.err = rejectEmpty(p.values, queryParameters(others...))
+	}
+	return q, p
+}
+
+// rejectEmpty returns an error if one of the named parameters is present but empty. An unset shell variable
+// gives such a value, and ignoring it would select more messages. Empty tokens are those of a first page.
+func rejectEmpty(values url.Values, names []string) error {
+	for _, name := range names {
+		isToken := name == "page_token" || name == "skipped_groups"
+		if !isToken && slices.Contains(values[name], "") {
+			return badRequest("%s is empty; give it a value, or leave it out", name)
+		}
+	}
+	return nil
 }
 
 // rejectIgnoredConditions rejects a change that would select more than its sender seems to mean.

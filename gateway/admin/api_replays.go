@@ -27,7 +27,7 @@ func (a *queueAPI) registerReplays(r *mux.Router, editor Editor) {
 
 // replayRequest parses a request that may have other parameters too.
 func replayRequest(r *http.Request, others ...string) (ReplayRequest, error) {
-	query, p := messageQuery(r, append(others, "to", "all", "rate")...)
+	query, p := changeQuery(r, append(others, "to", "all", "rate")...)
 	request := ReplayRequest{
 		MessageQuery: query, To: p.values.Get("to"), Rate: int(p.integer("rate", 0, MaxReplayRate)), All: p.bool("all"),
 		Plan: p.values.Get("plan"),

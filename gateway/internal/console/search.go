@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"net/http"
-	"slices"
 	"time"
 
 	"sqsgate/gateway/admin"
@@ -39,11 +38,7 @@ type search struct {
 
 // parseQuery returns the selection in a request's URL, and the position in it.
 func parseQuery(r *http.Request) (admin.MessageQuery, error) {
-	values := r.URL.Query()
-	for name, list := range values { // A form sends its empty fields too.
-		values[name] = slices.DeleteFunc(list, func(value string) bool { return value == "" })
-	}
-	query, err := admin.ParseMessageQuery(values, time.Now().UTC())
+	query, err := admin.ParseMessageQuery(r.URL.Query(), time.Now().UTC())
 	query.PageToken = r.URL.Query().Get("after")
 	return query, err
 }

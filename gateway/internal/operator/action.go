@@ -25,6 +25,8 @@ type Action struct {
 	Moves bool
 	// Destructive means that the messages are lost. The console warns of that.
 	Destructive bool
+	// SkipsSucceed means that the messages that it skips need no change, so a command that skips all succeeds.
+	SkipsSucceed bool
 
 	// PastTense begins the summary of a change, as in "Moved 3 messages".
 	PastTense string
@@ -78,6 +80,7 @@ func Actions() []Action {
 			Input:        lease.ReleasePicks,
 			Level:        format.Cursors,
 			States:       []string{StateInFlight, StateDelayed},
+			SkipsSucceed: true,
 			PastTense:    "Released",
 			Help:         "End the visibility timeouts and delays of the selected messages, which unblocks their FIFO groups.",
 			Example:      "orders.fifo --group customer-7 --yes",
