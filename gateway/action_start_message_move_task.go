@@ -32,12 +32,10 @@ func (s *Server) startMessageMoveTask(ctx context.Context, c *call, r *api.Start
 	}
 	task := catalog.Task{ID: newRequestID(), Source: source.Name, Rate: int(r.Rate.Value)}
 	if r.DestinationARN != "" {
-		destination, err := s.taskDestination(ctx, c, r.DestinationARN)
+		destination, err := s.taskDestination(ctx, c, source, r.DestinationARN)
 		switch {
 		case err != nil:
 			return nil, err
-		case destination.Name == source.Name:
-			return nil, api.ErrTaskToItself
 		case destination.FIFO != source.FIFO:
 			return nil, api.ErrTaskQueueType
 		}
@@ -47,9 +45,6 @@ func (s *Server) startMessageMoveTask(ctx context.Context, c *call, r *api.Start
 		return nil, err
 	}
 	if err := s.rejectChangefeedTarget(source.Name, task.Destination); err != nil {
-		return nil, err
-	}
-	if err := s.rejectTargetOnOwnTopic(source, task.Destination); err != nil {
 		return nil, err
 	}
 	counts, err := s.broker.Counts(ctx, source)
@@ -82,7 +77,7 @@ func (s *Server) mayMove(c *call, t *catalog.Task) error {
 		return err
 	}
 	for _, name := range s.opts.Catalog.Select("", math.MaxInt, s.broker.RedrivesTo(t.Source)) {
-		if err := s.guard.authorize(c, "SendMessage", name); err != nil {
+		if err := s.checkTaskTarget(c, t.Source, name); err != nil {
 			return err
 		}
 	}
@@ -100,8 +95,21 @@ func (s *Server) taskQueue(ctx context.Context, c *call, arn string, gone error)
 }
 
 // taskDestination is taskQueue for the queue that a task sends to.
-func (s *Server) taskDestination(ctx context.Context, c *call, arn string) (*broker.Queue, error) {
-	return s.queueOfARN(ctx, c, arn, api.ErrTaskDestinationGone, func(name string) error { return s.guard.authorize(c, "SendMessage", name) })
+func (s *Server) taskDestination(ctx context.Context, c *call, source *broker.Queue, arn string) (*broker.Queue, error) {
+	return s.queueOfARN(ctx, c, arn, api.ErrTaskDestinationGone, func(name string) error { return s.checkTaskTarget(c, source.Name, name) })
+}
+
+// checkTaskTarget is checkLastingWrite with the errors of a move task.
+func (s *Server) checkTaskTarget(c *call, source, target string) error {
+	err := s.guard.checkLastingWrite(c, lastingWrite{from: &catalog.Queue{Name: source}, to: target})
+	switch {
+	case !errors.Is(err, errOwnTopic):
+		return err
+	case s.guard.canonical(target) == source:
+		return api.ErrTaskToItself
+	}
+	return api.Errorf(api.InvalidParameterValue,
+		"Messages cannot move to %s, because it shares the YDB topic of %s. Specify a DestinationArn on another topic.", target, source)
 }
 
 func (s *Server) queueOfARN(ctx context.Context, c *call, arn string, gone error, authorize func(name string) error) (*broker.Queue, error) {
@@ -142,21 +150,6 @@ func (s *Server) rejectChangefeedTarget(source, destination string) error {
 	if len(feeds) > 0 {
 		return api.Errorf(api.InvalidParameterValue,
 			"Messages cannot return to %s, because it is a changefeed, which only its table can write to. Specify a DestinationArn.", feeds[0])
-	}
-	return nil
-}
-
-// rejectTargetOnOwnTopic fails if a move task would write to the YDB topic of its source. The source would get
-// each message again, and the task would never end.
-func (s *Server) rejectTargetOnOwnTopic(source *broker.Queue, destination string) error {
-	isTarget := s.broker.RedrivesTo(source.Name)
-	if destination != "" {
-		isTarget = func(q catalog.Queue) bool { return q.Name == destination }
-	}
-	looping := s.opts.Catalog.Select("", 1, func(q catalog.Queue) bool { return q.Topic == source.Topic && isTarget(q) })
-	if len(looping) > 0 {
-		return api.Errorf(api.InvalidParameterValue,
-			"Messages cannot move to %s, because it shares the YDB topic of %s. Specify a DestinationArn on another topic.", looping[0], source.Name)
 	}
 	return nil
 }

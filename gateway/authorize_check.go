@@ -32,13 +32,7 @@ func qualified(action string) string {
 // topic. Work that the server does on a caller's behalf needs the same permissions as a direct call. A nil
 // call may do everything.
 func (g *guard) authorize(c *call, action, name string) error {
-	return g.authorizeFrom(c, action, name, "")
-}
-
-// authorizeFrom is authorize for work that the queue source will do on the caller's behalf. Policies see
-// that queue as aws:SourceArn. An empty source means the caller's own request.
-func (g *guard) authorizeFrom(c *call, action, name, source string) error {
-	return g.check(c, demand{action: action, name: name, source: source})
+	return g.check(c, demand{action: action, name: name})
 }
 
 // check makes every decision on a call.
@@ -87,15 +81,6 @@ func (g *guard) denial(c *call, d demand, named, own bool) error {
 		resource += ", which is needed because " + d.because
 	}
 	return g.opts.notAuthorized(c, qualified(d.action), resource)
-}
-
-// mayAskDelivery rejects a caller who may not have SNS deliver to a queue. A Deny does not apply to a caller
-// whose own rights suffice, because a queue that accepts only its topics denies every subscriber.
-func (g *guard) mayAskDelivery(c *call, queue string) error {
-	if _, own, err := g.keyRights(c, "SendMessage", queue); own || err != nil {
-		return err
-	}
-	return g.authorize(c, "SendMessage", queue)
 }
 
 // keyRights reports whether the caller's own rights cover an action on the named queue or topic, and whether

@@ -13,7 +13,8 @@ import (
 	"sqsgate/internal/sns/entry"
 )
 
-// This file has all rules for queues and SNS topics that share a YDB topic. They hold in every policy mode.
+// This file has the rules for requests to queues and SNS topics that share a YDB topic, and authorize_lasting.go
+// has the one for lasting writes. They hold in every policy mode.
 // The path of the YDB topic is also a queue name, and a right on that name stands for the whole topic,
 // whether or not the queue exists. See ADR 52.
 

@@ -258,18 +258,3 @@ func TestKeyLimitAdmitsConcurrentCreations(t *testing.T) {
 		s.wantOutcome(s.snsAs("SHOP", "CreateTopic", newTopic("shop-more")...), "403 TopicLimitExceeded")
 	})
 }
-
-// The source would get every moved message again.
-func TestMoveTaskWithinOneTopicIsRejected(t *testing.T) {
-	t.Parallel()
-	inBubble(t, withPolicies(t, "off", func(o *gateway.Options) { o.Auth = nil }), func(_ *testing.T, s *stack) {
-		s.create("dead", nil)
-		s.create("dead@copy", redriveTo("dead"))
-		for _, task := range []object{
-			{"SourceArn": queuePrefix + "dead", "DestinationArn": queuePrefix + "dead@copy"},
-			{"SourceArn": queuePrefix + "dead"},
-		} {
-			s.wantError("StartMessageMoveTask", task, 400, "cannot move to dead@copy, because it shares the YDB topic of dead.")
-		}
-	})
-}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"sqsgate/consumer"
 	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/internal/broker"
 	"sqsgate/internal/format"
@@ -62,6 +63,9 @@ func (s *Server) Unserved() error { return errors.Join(s.broker.Outages.List(s.o
 
 // MoveMessages moves up to most visible messages of a queue. It implements movetask.Mover.
 func (s *Server) MoveMessages(ctx context.Context, source, destination string, most int) (int, error) {
+	if broker.SameTopic(source, destination) { // Release 0.4 started such tasks, and they would never end.
+		return 0, &consumer.UnmovableError{Reason: errOwnTopic}
+	}
 	if tasks := s.opts.Catalog.Tasks(source); destination == "" && len(tasks) > 0 && tasks[0].Confined {
 		return s.broker.MoveToCurrentSources(ctx, source, most)
 	}

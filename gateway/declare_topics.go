@@ -79,6 +79,9 @@ func (h *snsHandler) declareTopic(ctx context.Context, d *declared.Topic) error 
 func (h *snsHandler) declareSubscription(ctx context.Context, topic string, d *declared.Subscription) error {
 	ctx, cancel := context.WithTimeout(ctx, h.opts.RequestTimeout)
 	defer cancel()
+	if err := h.checkDeliveryTarget(nil, topic, d.Queue); err != nil {
+		return err
+	}
 	stored, err := h.checkSubscription(nil, topic, d.Queue, d.Attributes, nil)
 	if err != nil {
 		return err

@@ -12,7 +12,7 @@ import (
 )
 
 // checkRedrive checks that the target of a queue's RedrivePolicy exists, has the queue's type and
-// allows it as a source, and that the caller may send to it. value is the policy as the client
+// allows it as a source, and that the caller may write to it. value is the policy as the client
 // sent it, which errors quote; "" means no policy. c is nil for a declared queue.
 func (s *Server) checkRedrive(ctx context.Context, c *call, source string, fifo bool, value string) error {
 	if value == "" {
@@ -29,7 +29,11 @@ func (s *Server) checkRedrive(ctx context.Context, c *call, source string, fifo 
 	if reason := s.opts.foreignARN(c, policy.TargetARN); reason != "" {
 		return api.InvalidValue(api.AttrRedrivePolicy, value, "Dead letter target does not exist. "+reason)
 	}
-	if err := s.guard.authorizeFrom(c, "SendMessage", name, source); err != nil {
+	err = s.guard.checkLastingWrite(c, lastingWrite{from: &catalog.Queue{Name: source}, to: name, sourceInPolicies: true})
+	if errors.Is(err, errOwnTopic) {
+		return s.ownTopicError(c, source, name, value)
+	}
+	if err != nil {
 		return err
 	}
 	target, err := s.broker.Lookup(ctx, name)
@@ -42,8 +46,6 @@ func (s *Server) checkRedrive(ctx context.Context, c *call, source string, fifo 
 		return api.InvalidValue(api.AttrRedrivePolicy, value, "The dead-letter target is a changefeed, which only its table can write to.")
 	case target.FIFO != fifo:
 		return api.RedriveTargetType(value)
-	case target.Name == source:
-		return api.RedriveToItself(value)
 	case !api.RedriveAdmitsAny(target.Attributes[api.AttrRedriveAllowPolicy], func(arn string) bool {
 		return s.broker.NameOfARN(arn) == source && s.opts.foreignARN(c, arn) == ""
 	}):
@@ -51,6 +53,19 @@ func (s *Server) checkRedrive(ctx context.Context, c *call, source string, fifo 
 	}
 	s.warnOfCodecs(ctx, source, target.Name)
 	return nil
+}
+
+// ownTopicError returns the error for a RedrivePolicy whose target is on the YDB topic of its queue. Such a policy
+// has no effect. It is no error if it is declared or already stored, so that servers and clients still start.
+func (s *Server) ownTopicError(c *call, source, target, value string) error {
+	stored, _ := s.opts.Catalog.Look(source)
+	switch {
+	case c == nil, s.broker.RedrivesTo(target)(stored):
+		return nil
+	case s.guard.canonical(source) == s.guard.canonical(target):
+		return api.RedriveToItself(value)
+	}
+	return api.InvalidValue(api.AttrRedrivePolicy, value, "The dead-letter target shares the queue's YDB topic, so the queue would get each dead letter again.")
 }
 
 // warnOfCodecs logs a warning if the topic of a dead-letter queue does not accept every codec

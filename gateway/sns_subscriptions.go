@@ -2,6 +2,7 @@ package gateway
 
 import (
 	"context"
+	"errors"
 	"net/url"
 	"path"
 	"strings"
@@ -9,6 +10,7 @@ import (
 	"sqsgate/gateway/api"
 	"sqsgate/gateway/internal/sns/topics"
 	"sqsgate/gateway/sns"
+	"sqsgate/internal/sns/entry"
 )
 
 var errNoSubscription = sns.Errorf(sns.NotFound, "Subscription does not exist")
@@ -27,7 +29,7 @@ func (h *snsHandler) subscribe(ctx context.Context, c *call, r *sns.SubscribeReq
 	if err := sns.CheckProtocol(r.Protocol); err != nil {
 		return nil, err
 	}
-	queue, err := h.deliveryTarget(c, "SQS endpoint ARN", r.Endpoint)
+	queue, err := h.deliveryTarget(c, topic, "SQS endpoint ARN", r.Endpoint)
 	if err != nil {
 		return nil, err
 	}
@@ -52,9 +54,9 @@ func (h *snsHandler) subscribe(ctx context.Context, c *call, r *sns.SubscribeReq
 	return &h.describeSubscription(&sub).ARN, err
 }
 
-// deliveryTarget returns the canonical name of the queue in an ARN, if the caller may send to it. what
-// describes the ARN in errors.
-func (h *snsHandler) deliveryTarget(c *call, what, arn string) (string, error) {
+// deliveryTarget returns the canonical name of the queue in an ARN, if the caller may have a topic deliver
+// to it. what describes the ARN in errors.
+func (h *snsHandler) deliveryTarget(c *call, topic, what, arn string) (string, error) {
 	name := h.broker.NameOfARN(arn)
 	if !api.ValidName(name) || len(arn) > sns.MaxARNBytes {
 		name = h.nameInURL(arn)
@@ -66,7 +68,18 @@ func (h *snsHandler) deliveryTarget(c *call, what, arn string) (string, error) {
 	if reason := h.opts.foreignARN(c, arn); reason != "" {
 		return "", sns.Invalid("%s Reason: %s", what, reason)
 	}
-	return h.guard.canonical(name), h.guard.mayAskDelivery(c, name)
+	return h.guard.canonical(name), h.checkDeliveryTarget(c, topic, name)
+}
+
+// checkDeliveryTarget is checkLastingWrite with the errors of SNS. The caller has looked the topic up.
+func (h *snsHandler) checkDeliveryTarget(c *call, topic, queue string) error {
+	from, _, _ := h.opts.Catalog.SNS().Look(entry.Topic(topic))
+	from.Name = entry.Topic(topic)
+	err := h.guard.checkLastingWrite(c, lastingWrite{from: &from, to: queue})
+	if errors.Is(err, errOwnTopic) {
+		return topics.LoopError(queue)
+	}
+	return err
 }
 
 // nameInURL returns the name in what looks like a queue URL, or "".
@@ -95,7 +108,7 @@ func (h *snsHandler) checkSubscription(c *call, topic, queue string, set, curren
 	if err != nil || arn == "" {
 		return stored, err
 	}
-	deadLetter, err := h.deliveryTarget(c, sns.InvalidDeadLetterARN, arn)
+	deadLetter, err := h.deliveryTarget(c, topic, sns.InvalidDeadLetterARN, arn)
 	if err != nil {
 		return nil, err
 	}

@@ -117,3 +117,10 @@ func (n *Names) topicOf(name string) (topic, consumer string) {
 	}
 	return path + topic, cmp.Or(consumer, n.DefaultConsumer)
 }
+
+// SameTopic reports whether two queues, which need not exist, are on one YDB topic.
+func SameTopic(a, b string) bool {
+	first, _ := api.SplitName(a)
+	second, _ := api.SplitName(b)
+	return first == second
+}

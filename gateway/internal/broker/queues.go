@@ -135,7 +135,8 @@ func (b *Broker) parse(found catalog.Queue) *Queue {
 		RetentionRaised:       found.RetentionRaised,
 	}
 	if policy, err := api.ParseRedrive(found.Attributes[api.AttrRedrivePolicy]); err == nil && policy.MaxReceive > 0 {
-		if target := b.NameOfARN(policy.TargetARN); target != "" {
+		// A dead letter on the queue's own topic would return as a new message, so such a policy has no effect.
+		if target := b.NameOfARN(policy.TargetARN); target != "" && !SameTopic(found.Name, target) {
 			without := *q
 			without.divide()
 			q.deadLetter = target

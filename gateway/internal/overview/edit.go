@@ -151,7 +151,7 @@ func (e *editor) pick(m *admin.Message) bool {
 		if e.ordered && !m.Moving {
 			e.skipped.add(m.Group)
 		}
-	case e.action.Moves && !e.overview.isTarget(e.queue, e.target(m)):
+	case e.action.Moves && e.overview.checkRedrive(e.queue, e.target(m)) != nil:
 		e.result.NoSource++
 		if e.ordered {
 			e.skipped.add(m.Group)
@@ -203,15 +203,16 @@ func (o *Overview) checkEdit(q *broker.Queue, action operator.Action, e *admin.E
 		return nil
 	case !action.Moves:
 		return invalidQuery("to applies only to a redrive")
-	case e.To == q.Name:
-		return invalidQuery("to must name another queue")
 	}
-	return o.checkTarget(q, e.To)
+	return o.checkRedrive(q, e.To)
 }
 
-// isTarget reports whether messages can be moved from source to the named queue.
-func (o *Overview) isTarget(source *broker.Queue, name string) bool {
-	return name != source.Name && o.checkTarget(source, name) == nil
+// checkRedrive checks that messages can be moved from source to the named queue.
+func (o *Overview) checkRedrive(source *broker.Queue, name string) error {
+	if err := o.opts.CheckRedrive(&source.Queue, name); err != nil {
+		return invalidQuery("to must name another queue: %v", err)
+	}
+	return o.checkTarget(source, name)
 }
 
 // checkTarget checks that a queue can take the messages of another.

@@ -34,6 +34,8 @@ type Options struct {
 	MoveTasks *movetask.Runner
 	// DiskFull reports whether the embedded server rejects messages for lack of space. It may be nil.
 	DiskFull func() bool
+	// CheckRedrive rejects a queue that must not get the messages of source. It is required.
+	CheckRedrive func(source *catalog.Queue, to string) error
 	// NewTaskID returns a unique ID for a replay. It is required with MoveTasks.
 	NewTaskID func() string
 	// Now returns the current time. It is required.

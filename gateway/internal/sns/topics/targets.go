@@ -47,10 +47,15 @@ func (s *Service) checkTargets(ctx context.Context, topic, queue string, attribu
 	}
 	for _, name := range []string{queue, deadLetters} {
 		if name != "" && s.feeds(name, source) {
-			return fmt.Errorf("%w: the messages of queue %s are published to this topic, so every delivery would be published again", catalog.ErrRejected, name)
+			return LoopError(name)
 		}
 	}
 	return nil
+}
+
+// LoopError rejects a delivery to a queue whose messages return to the topic.
+func LoopError(queue string) error {
+	return fmt.Errorf("%w: the messages of queue %s are published to this topic, so every delivery would be published again", catalog.ErrRejected, queue)
 }
 
 // feeds reports whether a message that is sent to a queue can reach the YDB topic at a path below the
