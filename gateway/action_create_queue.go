@@ -31,22 +31,11 @@ func (s *Server) createQueue(ctx context.Context, c *call, r *api.CreateQueueReq
 	if err := s.guard.policies.check(sqsService, r.QueueName, stored[api.AttrPolicy]); err != nil {
 		return nil, err
 	}
-	if s.broker.DeletedRecently(r.QueueName) {
-		return nil, api.Errorf(api.QueueDeletedRecently, "You must wait 60 seconds after deleting a queue before you can create another with the same name.")
-	}
-	done, err := s.reserveQueue(c, r.QueueName)
-	if err != nil {
-		return nil, err
-	}
-	defer done()
 	asked := make(map[string]string, len(r.Attributes))
 	for name := range r.Attributes {
 		asked[name] = stored[name]
 	}
-	q, created, err := s.broker.CreateChecked(ctx, catalog.CreateRequest{
-		Name: r.QueueName, FIFO: fifo, Attributes: stored, Tags: r.Tags,
-		Check: func(joins bool) error { return s.guard.mayAddQueue(c, r.QueueName, stored, joins) },
-	})
+	q, created, err := s.addQueue(ctx, c, catalog.CreateRequest{Name: r.QueueName, FIFO: fifo, Attributes: stored, Tags: r.Tags}, true)
 	if err == nil && !created {
 		err = checkExisting(&q, fifo, asked)
 	}
@@ -54,6 +43,26 @@ func (s *Server) createQueue(ctx context.Context, c *call, r *api.CreateQueueReq
 		return nil, err
 	}
 	return &api.QueueURLResult{QueueURL: s.queueURL(c.request, q.Name)}, nil
+}
+
+// addQueue creates a queue for a caller who may call CreateQueue, or returns the existing one. Unless createsTopic
+// is set, it returns catalog.ErrNotFound if the YDB topic does not exist.
+func (s *Server) addQueue(ctx context.Context, c *call, r catalog.CreateRequest, createsTopic bool) (q catalog.Queue, created bool, err error) {
+	if s.broker.DeletedRecently(r.Name) {
+		return q, false, api.Errorf(api.QueueDeletedRecently, "You must wait 60 seconds after deleting a queue before you can create another with the same name.")
+	}
+	done, err := s.reserveQueue(c, r.Name)
+	if err != nil {
+		return q, false, err
+	}
+	defer done()
+	r.Check = func(joins bool) error {
+		if !joins && !createsTopic {
+			return catalog.ErrNotFound
+		}
+		return s.guard.mayAddQueue(c, r.Name, r.Attributes, joins)
+	}
+	return s.broker.CreateChecked(ctx, r)
 }
 
 // checkNew validates a CreateQueue request, except for the target of its RedrivePolicy, and

@@ -17,8 +17,8 @@ func (s *Server) getQueueURL(ctx context.Context, c *call, r *api.GetQueueURLReq
 		return nil, err
 	}
 	q, err := s.broker.Lookup(ctx, r.QueueName)
-	if s.opts.AutoCreateQueues && errors.Is(err, catalog.ErrNotFound) {
-		q, err = s.autoCreate(ctx, c, r.QueueName)
+	if errors.Is(err, catalog.ErrNotFound) {
+		q, err = s.autoCreate(ctx, c, r.QueueName, s.opts.AutoCreateQueues)
 	}
 	if err != nil {
 		return nil, err

@@ -120,7 +120,7 @@ func (s *Server) queueOfARN(ctx context.Context, c *call, arn string, gone error
 	if err := authorize(name); err != nil {
 		return nil, err
 	}
-	q, err := s.broker.Lookup(ctx, name)
+	q, err := s.lookup(ctx, c, name)
 	if errors.Is(err, catalog.ErrNotFound) || errors.Is(err, catalog.ErrInvalidName) {
 		return nil, gone
 	}

@@ -114,7 +114,7 @@ func (h *snsHandler) requireQueue(ctx context.Context, name string) error {
 	if name == "" {
 		return nil
 	}
-	_, err := h.broker.Lookup(ctx, name)
+	_, err := h.lookup(ctx, nil, name)
 	if errors.Is(err, catalog.ErrNotFound) {
 		return sns.Errorf(sns.NotFound, "the queue %q does not exist: declare it under queues", name)
 	}

@@ -111,7 +111,7 @@ func (c *creations) begin(name string) (all map[string]bool, done func()) {
 // called. It fails if the limit is reached. An existing queue needs no reservation.
 func (s *Server) reserveQueue(c *call, name string) (done func(), err error) {
 	name = s.guard.canonical(name)
-	if c.use == nil || c.use.limits.Queues == 0 || s.opts.Catalog.Has(name) {
+	if c == nil || c.use == nil || c.use.limits.Queues == 0 || s.opts.Catalog.Has(name) {
 		return func() {}, nil
 	}
 	limit := c.use.limits.Queues

@@ -9,39 +9,17 @@ import (
 	"sqsgate/gateway/internal/broker"
 )
 
-// usedQueue is like queue, but creates a missing queue if AutoCreateQueues is set and the caller
-// may create it.
-func (s *Server) usedQueue(ctx context.Context, c *call, queueURL string) (*broker.Queue, error) {
-	q, err := s.queue(ctx, c, queueURL)
-	if err == nil || !s.opts.AutoCreateQueues || !errors.Is(err, catalog.ErrNotFound) {
-		return q, err
-	}
-	name, err := s.queueName(ctx, c, queueURL)
-	if err != nil {
-		return nil, err
-	}
-	return s.autoCreate(ctx, c, name)
-}
-
-// autoCreate creates a queue with default attributes. It returns catalog.ErrNotFound if the name
-// is not valid for a new queue, or if the caller may not create it.
-func (s *Server) autoCreate(ctx context.Context, c *call, name string) (*broker.Queue, error) {
-	r := (&Declaration{Name: name}).request()
-	if _, err := checkNew(&r, api.IsFIFOName(name)); err != nil || s.guard.authorize(c, "CreateQueue", name) != nil {
-		return nil, catalog.ErrNotFound
-	}
-	wait := s.opts.Tracer.StartWait(ctx)
-	_, err := s.createQueue(ctx, c, &r)
-	wait.End("catalog", "change", err)
-	if err != nil {
-		return nil, err
-	}
-	s.auditAutoCreate(c, name)
-	return s.broker.Lookup(ctx, name)
-}
-
 // queue returns the queue a request is for.
 func (s *Server) queue(ctx context.Context, c *call, queueURL string) (*broker.Queue, error) {
+	return s.queueAt(ctx, c, queueURL, false)
+}
+
+// usedQueue is queue for the actions that AutoCreateQueues applies to.
+func (s *Server) usedQueue(ctx context.Context, c *call, queueURL string) (*broker.Queue, error) {
+	return s.queueAt(ctx, c, queueURL, s.opts.AutoCreateQueues)
+}
+
+func (s *Server) queueAt(ctx context.Context, c *call, queueURL string, createsTopic bool) (*broker.Queue, error) {
 	name, err := s.queueName(ctx, c, queueURL)
 	if err != nil {
 		return nil, err
@@ -52,6 +30,9 @@ func (s *Server) queue(ctx context.Context, c *call, queueURL string) (*broker.Q
 	wait := s.opts.Tracer.StartWait(ctx)
 	q, err := s.broker.Lookup(ctx, name)
 	endLookup(wait, err)
+	if errors.Is(err, catalog.ErrNotFound) {
+		q, err = s.autoCreate(ctx, c, name, createsTopic)
+	}
 	if err != nil {
 		if errors.Is(err, catalog.ErrUnavailable) && s.opts.Catalog.Has(name) {
 			c.event.queue = name // it exists, but cannot be served
@@ -60,6 +41,39 @@ func (s *Server) queue(ctx context.Context, c *call, queueURL string) (*broker.Q
 	}
 	c.event.queue = q.Name
 	return q, nil
+}
+
+// lookup returns a queue that a call names in a parameter. c is nil for a declaration.
+func (s *Server) lookup(ctx context.Context, c *call, name string) (*broker.Queue, error) {
+	q, err := s.broker.Lookup(ctx, name)
+	if errors.Is(err, catalog.ErrNotFound) {
+		return s.autoCreate(ctx, c, name, false)
+	}
+	return q, err
+}
+
+// autoCreate creates a missing queue with default attributes, under the rules of CreateQueue. Unless createsTopic is
+// set, it only adds the consumers that the catalog defers to it. It returns catalog.ErrNotFound if it creates nothing.
+func (s *Server) autoCreate(ctx context.Context, c *call, name string, createsTopic bool) (*broker.Queue, error) {
+	fifo := api.IsFIFOName(name)
+	createsTopic = createsTopic && api.CheckNewName(name, fifo) == nil
+	addsConsumer := s.opts.Catalog.DefersConsumers() && api.ValidName(name)
+	if (!createsTopic && !addsConsumer) || s.guard.authorize(c, "CreateQueue", name) != nil {
+		return nil, catalog.ErrNotFound
+	}
+	wait := s.opts.Tracer.StartWait(ctx)
+	_, created, err := s.addQueue(ctx, c, catalog.CreateRequest{Name: name, FIFO: fifo}, createsTopic)
+	wait.End("catalog", "change", err)
+	if _, refused := errors.AsType[*api.Error](err); refused && !createsTopic {
+		return nil, catalog.ErrNotFound // the topic may not exist, and then no limit or right matters
+	}
+	if err != nil {
+		return nil, err
+	}
+	if created && c != nil {
+		s.auditAutoCreate(c, name)
+	}
+	return s.broker.Lookup(ctx, name)
 }
 
 // recheckQueue rechecks the queue of a request that found its topic or consumer missing.

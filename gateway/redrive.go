@@ -36,7 +36,7 @@ func (s *Server) checkRedrive(ctx context.Context, c *call, source string, fifo 
 	if err != nil {
 		return err
 	}
-	target, err := s.broker.Lookup(ctx, name)
+	target, err := s.lookup(ctx, c, name)
 	switch {
 	case errors.Is(err, catalog.ErrNotFound), errors.Is(err, catalog.ErrInvalidName):
 		return api.RedriveTargetMissing(value)

@@ -63,7 +63,7 @@ func New(opts Options) (*Server, error) {
 		bodies:    bodies{newBudget(opts.MaxInFlightBytes)},
 		responses: responses{newBudget(opts.MaxAnswerBytes)},
 	}
-	s.callers.Store(newCallers(opts.Auth, opts.KeyLimits, nil))
+	s.SetAuth(opts.Auth, opts.KeyLimits)
 	s.maxInFlight.Store(int64(opts.MaxInFlight))
 	for seconds := range s.deadlines {
 		s.deadlines[seconds].timeout = opts.RequestTimeout + time.Duration(seconds)*time.Second
@@ -88,7 +88,7 @@ func New(opts Options) (*Server, error) {
 		Broker: s.broker, MoveTasks: opts.MoveTasks, DiskFull: opts.DiskFull, NewTaskID: newRequestID, Now: opts.Now,
 		CheckRedrive: s.guard.checkOperatorRedrive,
 	})
-	s.sns = snsHandler{opts: &s.opts, broker: s.broker, topics: s.broker.Topics, guard: s.guard}
+	s.sns = snsHandler{opts: &s.opts, broker: s.broker, topics: s.broker.Topics, guard: s.guard, lookup: s.lookup}
 	s.routes = s.table()
 	s.snsRoutes = s.snsTable()
 	s.handler = s.router()
@@ -100,6 +100,7 @@ func (s *Server) Handler() http.Handler { return s.handler }
 
 // SetAuth replaces Options.Auth and KeyLimits for subsequent requests.
 func (s *Server) SetAuth(v *sigv4.Verifier, limits map[string]KeyLimits) {
+	s.opts.Catalog.RestrictLookups(v != nil)
 	s.callers.Store(newCallers(v, limits, s.callers.Load()))
 }
 

@@ -1,6 +1,8 @@
 package gateway
 
 import (
+	"context"
+
 	"sqsgate/gateway/internal/broker"
 	"sqsgate/gateway/internal/query"
 	"sqsgate/gateway/internal/sns/protocol"
@@ -15,6 +17,7 @@ type snsHandler struct {
 	broker *broker.Broker
 	topics *topics.Service
 	guard  *guard
+	lookup func(ctx context.Context, c *call, queue string) (*broker.Queue, error)
 }
 
 // snsRoute is one SNS action. run decodes the request, does the work and returns the response.

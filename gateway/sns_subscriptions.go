@@ -45,6 +45,9 @@ func (h *snsHandler) subscribe(ctx context.Context, c *call, r *sns.SubscribeReq
 		return nil, err
 	}
 	defer done()
+	if err := h.addConsumers(ctx, c, queue, h.broker.NameOfARN(sns.DeadLetterARN(stored))); err != nil {
+		return nil, err
+	}
 	stored[sns.AttrEndpoint] = r.Endpoint
 	stored[sns.AttrPrincipal] = h.opts.callerARN(c)
 	sub, created, err := h.topics.Subscribe(ctx, topic, queue, stored)
@@ -80,6 +83,20 @@ func (h *snsHandler) checkDeliveryTarget(c *call, topic, queue string) error {
 		return topics.LoopError(queue)
 	}
 	return err
+}
+
+// addConsumers creates those of a subscription's queues that the catalog defers to a request. A delivery has no
+// caller, so it cannot create them. Empty names are skipped.
+func (h *snsHandler) addConsumers(ctx context.Context, c *call, queues ...string) error {
+	for _, name := range queues {
+		if name == "" || !h.opts.Catalog.DefersConsumers() {
+			continue
+		}
+		if _, err := h.lookup(ctx, c, name); err != nil && isTransient(err) {
+			return err
+		}
+	}
+	return nil
 }
 
 // nameInURL returns the name in what looks like a queue URL, or "".
@@ -152,6 +169,7 @@ func (h *snsHandler) setSubscriptionAttributes(ctx context.Context, c *call, r *
 	if err != nil {
 		return nil, ifMissing(err, errNoSubscription)
 	}
+	deadLetters := ""
 	_, err = h.topics.UpdateSubscription(ctx, arn.Topic, arn.Subscription, func(sub topics.Subscription) (map[string]string, error) {
 		if r.Name == api.AttrRedrivePolicy && r.Value != "" {
 			if err := h.guard.mayRedriveSubscription(c, &t.Entry, sub.Queue); err != nil {
@@ -159,8 +177,13 @@ func (h *snsHandler) setSubscriptionAttributes(ctx context.Context, c *call, r *
 			}
 		}
 		stored, err := h.checkSubscription(c, sub.Topic, sub.Queue, map[string]string{r.Name: r.Value}, sub.Attributes)
-		return map[string]string{r.Name: stored[r.Name]}, err
+		set := map[string]string{r.Name: stored[r.Name]}
+		deadLetters = h.broker.NameOfARN(sns.DeadLetterARN(set))
+		return set, err
 	})
+	if err == nil {
+		err = h.addConsumers(ctx, c, deadLetters)
+	}
 	return &api.Nothing{}, ifMissing(err, errNoSubscription)
 }
 

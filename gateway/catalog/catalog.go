@@ -50,6 +50,7 @@ type Catalog struct {
 	limits   atomic.Pointer[Limits]
 	logKept  atomic.Int64 // how long the server retains uncommitted records, in ns; 0 means forever
 
+	restricted atomic.Bool                                 // see RestrictLookups
 	fallbacks  sync.Map                                    // the kinds that noteFallback has logged
 	snsChanged atomic.Pointer[func(q Queue, deleted bool)] // see SNS.Watch
 	running    context.Context                             // ends when Run returns

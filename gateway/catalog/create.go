@@ -257,10 +257,17 @@ func (c *Catalog) alterConsumers(ctx context.Context, topic string, add *Ydb_Top
 	return c.server.Alter(ctx, &Ydb_Topic.AlterTopicRequest{Path: topic, AddConsumers: []*Ydb_Topic.Consumer{add}})
 }
 
-// autoCreateConsumer adds the consumer to an externally created topic if
-// Options.AutoCreateConsumer is set. It succeeds if the topic does not exist.
+// RestrictLookups keeps Get from adding consumers, or permits that again. Get does not know for whom it
+// acts, so a program that authorizes its callers restricts it, and adds consumers with Create.
+func (c *Catalog) RestrictLookups(restrict bool) { c.restricted.Store(restrict) }
+
+// DefersConsumers reports whether Get would add consumers if it were not restricted.
+func (c *Catalog) DefersConsumers() bool { return c.opts.AutoCreateConsumer && c.restricted.Load() }
+
+// autoCreateConsumer adds the consumer to an existing topic if Options.AutoCreateConsumer is set and
+// lookups are not restricted. It succeeds if the topic does not exist.
 func (c *Catalog) autoCreateConsumer(ctx context.Context, name, topic, consumer string) error {
-	if _, deleting := c.deleting(name); deleting || !c.opts.AutoCreateConsumer {
+	if _, deleting := c.deleting(name); deleting || !c.opts.AutoCreateConsumer || c.restricted.Load() {
 		return nil
 	}
 	t, err := c.server.Describe(ctx, topic)

@@ -97,6 +97,7 @@ type Options struct {
 	// Limits bounds what clients can create.
 	Limits Limits
 	// AutoCreateConsumer makes Get add the queue's consumer to an existing topic that lacks it.
+	// A gateway with access keys adds it only for callers who may create the queue.
 	AutoCreateConsumer bool
 
 	Logger     *slog.Logger          // nil = discard
