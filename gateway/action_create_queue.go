@@ -62,7 +62,11 @@ func (s *Server) addQueue(ctx context.Context, c *call, r catalog.CreateRequest,
 		}
 		return s.guard.mayAddQueue(c, r.Name, r.Attributes, joins)
 	}
-	return s.broker.CreateChecked(ctx, r)
+	q, created, err = s.broker.CreateChecked(ctx, r)
+	if err == nil && created {
+		s.guard.policies.warnOfTopic(&q)
+	}
+	return q, created, err
 }
 
 // checkNew validates a CreateQueue request, except for the target of its RedrivePolicy, and

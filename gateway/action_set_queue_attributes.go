@@ -18,7 +18,11 @@ func (s *Server) setQueueAttributes(ctx context.Context, c *call, r *api.SetQueu
 	if len(r.Attributes) == 0 {
 		return nil, api.Missing("Attribute.Name")
 	}
-	return &api.Nothing{}, s.setAttributes(ctx, c, q, r.Attributes)
+	err = s.setAttributes(ctx, c, q, r.Attributes)
+	if err == nil && r.Attributes[api.AttrPolicy] != "" {
+		s.guard.policies.warnOfTopic(&q.Queue)
+	}
+	return &api.Nothing{}, err
 }
 
 func (s *Server) setAttributes(ctx context.Context, c *call, q *broker.Queue, attributes map[string]string) error {

@@ -106,12 +106,16 @@ func (g *guard) keyCoversOthers(c *call, action, name string) (bool, error) {
 }
 
 // deniedByOthers returns the reason if another queue or SNS topic on the YDB topic of q denies the request.
-// Each of them can deny reading, writing and, if wholeTopic is set, configuring. The queue that is named as
-// the topic can also deny every other action on a queue.
+// Each of them can deny a caller reading, writing and, if wholeTopic is set, configuring. The queue that is
+// named as the topic can also deny every other action on a queue, and SNS deliveries. The others cannot deny
+// a delivery, because the publisher would not learn that its publication is lost.
 func (g *guard) deniedByOthers(r *policy.Request, q *catalog.Queue, wholeTopic bool) (reason string) {
 	u := useOf(r.Action)
 	if wholeTopic {
 		u = configuring
+	}
+	if r.Service != "" { // a delivery
+		u = private
 	}
 	others := g.sharing(q)
 	for i := range others {
@@ -271,7 +275,7 @@ func (g *guard) mayDelete(ctx context.Context, c *call, q *catalog.Queue) error 
 }
 
 func (g *guard) policyOf(q *catalog.Queue) *policy.Policy {
-	return g.policies.policyFor(&policy.Request{Account: g.opts.Account, Region: g.opts.Region}, q)
+	return g.policies.policyFor(new(policy.Request), q)
 }
 
 // mayAdminister rejects a caller who may not configure the whole YDB topic of q.

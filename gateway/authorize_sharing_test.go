@@ -105,7 +105,7 @@ func TestCachedGrantsBelongToOneKey(t *testing.T) {
 	})
 }
 
-func TestOnlyADenyOfAnotherQueueStopsADelivery(t *testing.T) {
+func TestOnlyTheQueueAndThePathDecideOnADelivery(t *testing.T) {
 	t.Parallel()
 	inBubble(t, parts{gateway: enforcePolicies}, func(t *testing.T, s *stack) {
 		s.store("orders", grantToTopic("t"))
@@ -121,9 +121,13 @@ func TestOnlyADenyOfAnotherQueueStopsADelivery(t *testing.T) {
 		s.store("orders@billing", grantToTopic("t"))
 		s.store("orders@reader")
 		publish("granted")
-		s.store("orders@audit", statementOf("Deny", service, "sqs:SendMessage"))
-		publish("denied")
-		s.wantBodies("orders@billing", "granted")
+		s.store("orders@audit", statementOf("Deny", anyone, "sqs:SendMessage"))
+		s.fanOut("tap", settings{"YdbTopic": "orders", "Policy": accessPolicy(statementOf("Deny", anyone, "sns:Publish"))})
+		publish("denied by others")
+		s.wantError("SendMessage", sendTo("orders"), 403, "explicit deny")
+		s.store("orders", statementOf("Deny", service, "sqs:SendMessage"))
+		publish("denied by the path")
+		s.wantBodies("orders@billing", "granted", "denied by others")
 	})
 }
 

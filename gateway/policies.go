@@ -36,18 +36,22 @@ func newPolicies(o *Options) *policies {
 	return &policies{opts: o, names: o.names(), constants: constants, compiled: map[string]compiledPolicy{}}
 }
 
+// resourceOf returns the service and the ARN of a queue or SNS topic.
+func (p *policies) resourceOf(q *catalog.Queue) (service, arn string) {
+	if topic, _ := entry.Split(q.Name); topic != "" {
+		return sns.Service, sns.TopicARN(p.opts.Region, p.opts.Account, topic)
+	}
+	return sqsService, p.names.ARN(q.Name)
+}
+
 // policyFor completes a request with the constant keys and with a queue or topic as its resource, and
 // returns the resource's policy.
 func (p *policies) policyFor(r *policy.Request, q *catalog.Queue) *policy.Policy {
-	service := sqsService
+	service, arn := p.resourceOf(q)
 	text := q.Attributes[api.AttrPolicy]
-	r.Resource = p.names.ARN(q.Name)
+	r.Resource = arn
 	r.ResourceTags = q.Tags
 	r.Constants = p.constants
-	if topic, _ := entry.Split(q.Name); topic != "" {
-		service = sns.Service
-		r.Resource = sns.TopicARN(r.Region, r.Account, topic)
-	}
 	if text == "" {
 		return new(policy.Policy)
 	}

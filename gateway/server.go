@@ -86,7 +86,7 @@ func New(opts Options) (*Server, error) {
 	})
 	s.overview = overview.New(overview.Options{
 		Broker: s.broker, MoveTasks: opts.MoveTasks, DiskFull: opts.DiskFull, NewTaskID: newRequestID, Now: opts.Now,
-		CheckRedrive: s.guard.checkOperatorRedrive,
+		CheckRedrive: s.guard.checkOperatorRedrive, Warnings: s.guard.policies.topicWarnings,
 	})
 	s.sns = snsHandler{opts: &s.opts, broker: s.broker, topics: s.broker.Topics, guard: s.guard, lookup: s.lookup}
 	s.routes = s.table()

@@ -38,7 +38,9 @@ func (h *snsHandler) createTopic(ctx context.Context, c *call, r *sns.CreateTopi
 		return nil, err
 	}
 	described := h.describeTopic(&t)
-	if !created {
+	if created {
+		h.guard.policies.warnOfTopic(&t.Entry)
+	} else {
 		err = described.CheckRepeat(r, stored)
 	}
 	return &described.ARN, err
@@ -103,7 +105,7 @@ func (h *snsHandler) setTopicAttributes(ctx context.Context, c *call, r *sns.Set
 	if err != nil {
 		return nil, err
 	}
-	_, err = h.topics.UpdateTopic(ctx, name, func(t topics.Topic) (map[string]string, error) {
+	updated, err := h.topics.UpdateTopic(ctx, name, func(t topics.Topic) (map[string]string, error) {
 		set := map[string]string{r.Name: r.Value}
 		if err := h.guard.mayConfigure(c, &t.Entry, set); err != nil {
 			return nil, err
@@ -114,6 +116,9 @@ func (h *snsHandler) setTopicAttributes(ctx context.Context, c *call, r *sns.Set
 		}
 		return map[string]string{r.Name: stored[r.Name]}, err
 	})
+	if err == nil && r.Name == sns.AttrPolicy {
+		h.guard.policies.warnOfTopic(&updated.Entry)
+	}
 	return &api.Nothing{}, err
 }
 

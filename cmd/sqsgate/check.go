@@ -35,6 +35,9 @@ func (c *checkCommand) Run(ctx context.Context, p *process) error {
 	for _, w := range cfg.Warnings() {
 		_, _ = fmt.Fprintf(p.stderr, "sqsgate: warning: %s %s\n", w.Setting(), w.Text)
 	}
+	for _, text := range declarationWarnings(cfg) {
+		_, _ = fmt.Fprintf(p.stderr, "sqsgate: warning: %s\n", text)
+	}
 	if err := cfg.WriteYAML(p.stdout); err != nil || cfg.Embedded() || c.Offline {
 		return err
 	}

@@ -46,6 +46,14 @@ func declarations(cfg config.Config) ([]gateway.Declaration, error) {
 	return all, nil
 }
 
+// declarationWarnings returns the warnings about the declared policies. The declarations must be valid.
+func declarationWarnings(cfg config.Config) []string {
+	queues, _ := declarations(cfg)
+	return gateway.DeclarationWarnings(gateway.Options{
+		Policies: cfg.Auth.Policies, Region: cfg.Region, Account: cfg.Account, StrictARNs: cfg.StrictARNs, DefaultConsumer: cfg.Consumer,
+	}, queues, cfg.SNSTopics)
+}
+
 // declarationError converts an invalid declaration to a *config.Error. It returns nil for other
 // errors.
 func declarationError(err error) error {
@@ -175,6 +183,7 @@ func (p *gatewayProcess) declareLater(ctx context.Context, err error) {
 		}
 		if err = p.declareOnce(ctx); err == nil || ctx.Err() != nil {
 			p.declaredAll.Store(err == nil)
+			p.server.LogWarnings(ctx)
 			return
 		}
 		if wrong := declarationError(err); wrong != nil {

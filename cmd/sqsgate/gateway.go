@@ -125,6 +125,8 @@ func runServe(ctx context.Context, cfg config.Config, log *slog.Logger, reloads 
 	if err := p.declare(ctx); err != nil {
 		return err
 	}
+	stopWarnings := inBackground(p.server.LogWarnings)
+	defer stopWarnings()
 	admitClients()
 	p.announceConsole()
 	if err := ready.publish(p.addresses()); err != nil {

@@ -89,6 +89,8 @@ type Queue struct {
 	DeadLetter DeadLetter        `json:"dead_letter"`
 	// Partitions is ordered by ID.
 	Partitions []Partition `json:"partitions"`
+	// Warnings describes the policies on the queue's topic that do more or less than they say. It is never null.
+	Warnings []string `json:"warnings"`
 	// PartitionsOmitted is the number of partitions left out because the list is truncated.
 	PartitionsOmitted int `json:"partitions_omitted"`
 	// OldestAgeSeconds is the age of the oldest message: 0 for an empty queue, null if unknown.

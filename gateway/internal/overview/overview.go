@@ -36,6 +36,8 @@ type Options struct {
 	DiskFull func() bool
 	// CheckRedrive rejects a queue that must not get the messages of source. It is required.
 	CheckRedrive func(source *catalog.Queue, to string) error
+	// Warnings returns the warnings about the policies on the YDB topic of a queue. It is required.
+	Warnings func(*catalog.Queue) []string
 	// NewTaskID returns a unique ID for a replay. It is required with MoveTasks.
 	NewTaskID func() string
 	// Now returns the current time. It is required.
@@ -85,7 +87,7 @@ func (o *Overview) Describe(ctx context.Context, name string) (*admin.Queue, err
 		Name: q.Name, ARN: o.broker.ARN(q.Name), FIFO: q.FIFO, Topic: q.Topic, Consumer: q.Consumer,
 		Created: q.Created, Modified: max(q.Created, q.Modified),
 		Home: o.broker.Owner(&q), ShardOwners: o.broker.ShardOwners(&q),
-		State: state(&seen), Troubles: []string{},
+		State: state(&seen), Troubles: []string{}, Warnings: append([]string{}, o.opts.Warnings(&q)...),
 		Attributes: shownAttributes(&q), Tags: map[string]string{},
 		Counts: admin.QueueCounts{
 			Waiting: seen.Counts.Visible, InFlight: seen.Counts.InFlight, Delayed: seen.Counts.Delayed, Complete: seen.Complete,

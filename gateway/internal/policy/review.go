@@ -42,6 +42,22 @@ func (s *Statement) mayCover(arn string) bool {
 	})
 }
 
+// Denials returns the Deny statements whose Resource or NotResource can match an ARN.
+func (p *Policy) Denials(arn string) (list []*Statement) {
+	for i := range p.Statements {
+		if s := &p.Statements[i]; s.Deny && s.mayCover(arn) {
+			list = append(list, s)
+		}
+	}
+	return list
+}
+
+// ConcernsCallers reports whether the statement can apply to an action of a principal that is not a service.
+func (s *Statement) ConcernsCallers(action string) bool {
+	hasCallers := s.notPrincipal || len(s.users) > 0
+	return hasCallers && s.actions.match(strings.ToLower(action), nil) != s.notAction
+}
+
 // HasDeny reports whether the policy has a Deny statement.
 func (p *Policy) HasDeny() bool {
 	return slices.ContainsFunc(p.Statements, func(s Statement) bool { return s.Deny })

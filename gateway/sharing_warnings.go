@@ -1,0 +1,127 @@
+package gateway
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"maps"
+	"math"
+	"slices"
+
+	"sqsgate/gateway/api"
+	"sqsgate/gateway/catalog"
+	"sqsgate/gateway/internal/broker"
+	"sqsgate/gateway/internal/policy"
+	"sqsgate/gateway/sns/declared"
+	"sqsgate/internal/sns/entry"
+)
+
+// This file warns of policies that do more or less than they say, because their YDB topic is shared.
+
+// LogWarnings waits for the catalog, and logs the warnings about the policies on all YDB topics. It logs nothing
+// if ctx ends first.
+func (s *Server) LogWarnings(ctx context.Context) {
+	c := s.opts.Catalog
+	if c.Await(ctx) != nil {
+		return
+	}
+	all := slices.Concat(c.Entries("", "", math.MaxInt), c.SNS().List(entry.Topics, "", math.MaxInt))
+	for _, warning := range s.guard.policies.allWarnings(all) {
+		s.guard.policies.logWarning(warning)
+	}
+}
+
+// DeclarationWarnings returns what LogWarnings would log for a server that has only the declared queues and
+// topics. It is meant for the sqsgate command. Of the options, it needs only Policies and those that form ARNs.
+func DeclarationWarnings(o Options, queues []Declaration, topics []declared.Topic) []string {
+	o = o.withDefaults()
+	p := newPolicies(&o)
+	var all []catalog.Queue
+	for _, q := range queues {
+		all = append(all, catalog.Queue{Name: p.canonicalName(q.Name), Attributes: q.Attributes})
+	}
+	for _, t := range topics {
+		all = append(all, catalog.Queue{Name: entry.Topic(t.Name), Attributes: t.Attributes})
+	}
+	return p.allWarnings(all)
+}
+
+// warnOfTopic logs the warnings about the YDB topic of q, unless they were logged recently. A new Policy can cause
+// one, and so can a new queue or SNS topic.
+func (p *policies) warnOfTopic(q *catalog.Queue) {
+	for _, warning := range p.topicWarnings(q) {
+		if p.shouldWarn(topicPath(q), warning) {
+			p.logWarning(warning)
+		}
+	}
+}
+
+func (p *policies) logWarning(warning string) {
+	p.opts.Logger.Warn("policy on a shared YDB topic may not do what it says", slog.String("reason", warning))
+}
+
+// topicWarnings returns the warnings about the policies on the YDB topic of q.
+func (p *policies) topicWarnings(q *catalog.Queue) []string {
+	return p.allWarnings(p.opts.Catalog.SNS().Sharing(topicPath(q)))
+}
+
+// allWarnings returns the warnings about queues and SNS topics, which include all that share their YDB topics.
+func (p *policies) allWarnings(all []catalog.Queue) (warnings []string) {
+	byPath := make(map[string][]*catalog.Queue)
+	for i := range all {
+		if path := topicPath(&all[i]); path != "" {
+			byPath[path] = append(byPath[path], &all[i])
+		}
+	}
+	for _, path := range slices.Sorted(maps.Keys(byPath)) {
+		for _, q := range byPath[path] {
+			warnings = append(warnings, p.redriveWarnings(q)...)
+			warnings = append(warnings, p.denyWarnings(q, byPath[path])...)
+		}
+	}
+	return warnings
+}
+
+func (p *policies) redriveWarnings(q *catalog.Queue) []string {
+	redrive, err := api.ParseRedrive(q.Attributes[api.AttrRedrivePolicy])
+	target := p.names.NameOfARN(redrive.TargetARN)
+	if err != nil || !broker.SameTopic(q.Name, target) {
+		return nil
+	}
+	return []string{fmt.Sprintf("the RedrivePolicy of queue %s has no effect, because its dead-letter queue %s is on the same YDB topic", q.Name, target)}
+}
+
+// denyWarnings has a warning for each Deny of q that guard.deniedByOthers can apply to another user of its YDB topic.
+func (p *policies) denyWarnings(q *catalog.Queue, users []*catalog.Queue) (warnings []string) {
+	text := q.Attributes[api.AttrPolicy]
+	if text == "" || len(users) < 2 || p.opts.Policies == policiesOff {
+		return nil
+	}
+	service, arn := p.resourceOf(q)
+	compiled, _ := policy.CompileWith(service, text, p.canonicalARN) // It is usable despite a defect.
+	for _, s := range compiled.Denials(arn) {
+		deniesUse := slices.ContainsFunc([]use{reading, writing, configuring}, func(u use) bool {
+			action, _ := u.on(q)
+			return s.ConcernsCallers(qualified(action))
+		})
+		var reached []string
+		for _, other := range users {
+			inherits := q.Name == topicPath(q) && !entry.Is(other.Name)
+			if other != q && (deniesUse || inherits) {
+				reached = append(reached, kindAndName(other))
+			}
+		}
+		if len(reached) > 0 {
+			warnings = append(warnings, fmt.Sprintf("the Deny in %s of the Policy of %s also applies to %s if policies are enforced, because they share the YDB topic %s",
+				s.Name, kindAndName(q), joinClipped(reached), topicPath(q)))
+		}
+	}
+	return warnings
+}
+
+func kindAndName(q *catalog.Queue) string {
+	if topic, _ := entry.Split(q.Name); topic != "" {
+		return "SNS topic " + topic
+	}
+	return "queue " + q.Name
+}
