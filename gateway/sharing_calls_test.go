@@ -32,6 +32,9 @@ type result struct {
 func (w *sharingRun) resultOf(status int, a *actor, action string, params any) result {
 	w.note("%s %s %v: %d", a.name, action, params, status)
 	w.require(status < http.StatusInternalServerError, "%s failed with %d", action, status)
+	if action != "CreateQueue" {
+		w.explainQueues(a)
+	}
 	w.succeeded = w.succeeded || status == http.StatusOK
 	return result{ok: status == http.StatusOK, denied: status == http.StatusForbidden}
 }
@@ -157,7 +160,7 @@ func (w *sharingRun) addQueue(a *actor, name string) {
 	}
 	q := w.queue(name)
 	_, joins := w.contents[q.path]
-	may := !joins || w.mayRead(a, q)
+	may := !joins || w.mayJoin(a, q)
 	ok := w.create(a, q, joins, func(attributes ...string) result {
 		set := object{}
 		for pair := range slices.Chunk(attributes, 2) {
@@ -171,6 +174,19 @@ func (w *sharingRun) addQueue(a *actor, name string) {
 	}
 }
 
+// lookUp names a queue that need not exist.
+func (w *sharingRun) lookUp(a *actor) {
+	q := w.queue(oneOf(w, sharingQueues...))
+	_, joins := w.contents[q.path]
+	couldAdd := w.addsConsumers && joins && w.queues[q.name] == nil
+	action, parameter := "GetQueueUrl", "QueueName"
+	if w.chance(30) {
+		action, parameter = "DeleteMessage", "QueueUrl"
+	}
+	res := w.callSQS(a, action, object{parameter: q.name, "ReceiptHandle": "invalid"})
+	w.count("lookup may not add a consumer", couldAdd && !res.denied && !w.mayJoin(a, q))
+}
+
 // createForeignTopic creates a YDB topic as another application would, and lets a key create a queue on it.
 func (w *sharingRun) createForeignTopic(a *actor) {
 	path := oneOf(w, "a", "b", "c")
@@ -181,6 +197,15 @@ func (w *sharingRun) createForeignTopic(a *actor) {
 	w.stack.makeTopic("/local/"+path, 1)
 	w.contents[path] = nil
 	w.addQueue(a, path)
+}
+
+// divertToConsumer lets a key choose a consumer's queue as a dead-letter queue, while no queue may be named as its path.
+func (w *sharingRun) divertToConsumer(a *actor) {
+	target := oneOf(w, "a@x", "a@y", "b@x")
+	w.planned = append(w.planned,
+		func() { w.addQueue(w.keys[0], "c") },
+		func() { w.addQueue(w.keys[0], target) },
+		func() { w.redrive(a, w.queue("c"), w.queue(target)) })
 }
 
 func (w *sharingRun) createTopic(a *actor) {
@@ -302,6 +327,10 @@ func (w *sharingRun) remove(a *actor) {
 func (w *sharingRun) addRoute(name string, r route, author *actor, mayRead, mayWrite bool) {
 	w.require(mayRead, "the %s by %s copies messages that it may not read from the YDB topic %s", r.kind, author.name, r.from)
 	w.require(mayWrite, "the %s by %s writes to the YDB topic %s, which it may not send to", r.kind, author.name, r.to)
+	w.require(r.from != r.to, "the %s by %s ends on its own YDB topic %s", r.kind, author.name, r.to)
+	for _, present := range w.on(r.to) {
+		r.present = append(r.present, present.name)
+	}
 	w.routes[name] = r
 }
 
@@ -314,12 +343,17 @@ func (w *sharingRun) setRedrive(a *actor) {
 func (w *sharingRun) redrive(a *actor, q, target *resource) {
 	res := w.set(a, q, "RedrivePolicy", `{"deadLetterTargetArn":"`+queuePrefix+target.name+`","maxReceiveCount":1}`)
 	w.count("diversion denied", res.denied && w.granted(a, configuring, q) && !w.mayDivert(a, q))
+	w.count("route lacks the path", res.denied && w.granted(a, configuring, q) && w.mayDivert(a, q) && w.mayWrite(a, target) && !w.mayRedrive(a, q, target))
+	w.count("route to its own topic rejected", !res.ok && !res.denied && q.path == target.path && q.name != target.name)
 	if !res.ok {
 		return
 	}
 	w.count("redrive policy allowed by its source", !w.mayWrite(a, target))
 	w.addRoute(q.name+" redrive", route{kind: "redrive policy", from: q.path, to: target.path}, a, w.mayDivert(a, q), w.mayRedrive(a, q, target))
 	w.fail(q)
+	if w.chance(30) {
+		w.planned = append(w.planned, func() { w.addQueue(w.keys[0], target.path) }, func() { w.failIfExists(q.name) })
+	}
 }
 
 // fail lets the administrator send a message and leave it undeleted, so that it takes the routes from q.
@@ -327,6 +361,12 @@ func (w *sharingRun) fail(q *resource) {
 	w.sendTo(w.keys[0], q)
 	for range 2 {
 		w.receiveFrom(w.keys[0], q)
+	}
+}
+
+func (w *sharingRun) failIfExists(name string) {
+	if q := w.queues[name]; q != nil {
+		w.fail(q)
 	}
 }
 
@@ -343,7 +383,7 @@ func (w *sharingRun) move(a *actor) {
 		params["DestinationArn"] = queuePrefix + targets[0].name
 	} else {
 		for _, name := range sharingQueues {
-			if q := w.queue(name); w.mayWrite(a, q) {
+			if q := w.queue(name); q.path != source.path && w.mayKeepWriting(a, q) {
 				targets = append(targets, q)
 			}
 		}
@@ -353,7 +393,7 @@ func (w *sharingRun) move(a *actor) {
 		return
 	}
 	for _, target := range targets {
-		w.addRoute("task to "+target.name, route{kind: "move task", from: source.path, to: target.path}, a, w.mayRead(a, source), w.mayWrite(a, target))
+		w.addRoute("task to "+target.name, route{kind: "move task", from: source.path, to: target.path}, a, w.mayRead(a, source), w.mayKeepWriting(a, target))
 	}
 	w.ended = append(w.ended, "task ")
 	// Dead letters or deliveries can keep feeding the source of a task.

@@ -31,6 +31,13 @@ type actor struct {
 	queues, topics, actions []string
 }
 
+// allows reports whether the key has an action, and one of the prefixes covers a name.
+func (a *actor) allows(action string, prefixes []string, name string) bool {
+	hasAction := a.actions == nil || slices.Contains(a.actions, action)
+	hasName := prefixes == nil || slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(name, prefix) })
+	return hasAction && hasName
+}
+
 var deliverer = &actor{name: "SNS", actions: []string{}}
 
 // clause is a statement of a policy.
@@ -61,6 +68,8 @@ type route struct {
 	from, to string // paths
 	// target is the queue of an SNS delivery, which must also accept SNS at the time of the delivery.
 	target string
+	// present names the queues and SNS topics that were on the target's YDB topic when the route was set up.
+	present []string
 }
 
 type sharingModel struct {
@@ -109,9 +118,7 @@ func (m *sharingModel) granted(a *actor, p power, r *resource) bool {
 	if r.isTopic {
 		action, prefixes = topicActions[p], a.topics
 	}
-	hasAction := a.actions == nil || slices.Contains(a.actions, action)
-	hasName := prefixes == nil || slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(r.name, prefix) })
-	return (hasAction && hasName) || m.states(r, false, a, p)
+	return a.allows(action, prefixes, r.name) || m.states(r, false, a, p)
 }
 
 // barred reports whether any queue or SNS topic of a YDB topic denies a power.
@@ -150,27 +157,37 @@ func (m *sharingModel) mayDivert(a *actor, r *resource) bool {
 	return !m.isShared(r) || m.mayRead(a, r)
 }
 
-// mayRedrive is mayWrite for the redrive policy of the queue q.
+// mayJoin reports whether the actor may add the queue q to an existing YDB topic. No policy grants CreateQueue.
+func (m *sharingModel) mayJoin(a *actor, q *resource) bool {
+	return a.allows("CreateQueue", a.queues, q.name) && m.mayRead(a, q)
+}
+
+// mayKeepWriting is mayWrite for a route, which also reaches every queue that is created later.
+func (m *sharingModel) mayKeepWriting(a *actor, r *resource) bool {
+	return m.mayWrite(a, r) && m.granted(a, writing, m.queue(r.path))
+}
+
+// mayRedrive is mayKeepWriting for the redrive policy of the queue q.
 func (m *sharingModel) mayRedrive(a *actor, q, target *resource) bool {
 	fromQueue := *m
 	fromQueue.source = q.name
-	return fromQueue.mayWrite(a, target)
+	return fromQueue.mayKeepWriting(a, target)
 }
 
-// mayAskDelivery is mayWrite for a subscriber. A Deny does not stop a key that has the rights itself,
+// mayAskDelivery is mayKeepWriting for a subscriber. A Deny does not stop a key that has the rights itself,
 // because the delivery is checked too.
 func (m *sharingModel) mayAskDelivery(a *actor, queue string) bool {
 	withoutPolicies := *m
 	withoutPolicies.enforced = false
-	return withoutPolicies.reachesAll(a, m.queue(queue)) || m.mayWrite(a, m.queue(queue))
+	return withoutPolicies.mayKeepWriting(a, m.queue(queue)) || m.mayKeepWriting(a, m.queue(queue))
 }
 
 // permits reports whether a message may take a route now. The Allow of an SNS delivery stands for the whole YDB topic,
-// because only its administrator can set one.
+// because only its administrator can set one. Of the other queues, only the path can deny it.
 func (m *sharingModel) permits(r route) bool {
 	if r.target == "" || !m.enforced {
 		return true
 	}
 	q := m.queue(r.target)
-	return m.granted(deliverer, writing, q) && !m.barred(deliverer, writing, q.path)
+	return m.granted(deliverer, writing, q) && !m.states(q, true, deliverer, writing) && !m.states(m.queue(q.path), true, deliverer, writing)
 }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"sqsgate/gateway"
+	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/movetask"
 	"sqsgate/gateway/sigv4"
 	"sqsgate/internal/testcheck"
@@ -34,6 +35,8 @@ const (
 //
 //   - no message reaches a key that may not read it, directly or over a route that the key has set up;
 //   - no key writes into a queue that it may not send to, directly or over such a route;
+//   - that also holds for a queue that is created after the route, and no route ends on its own YDB topic;
+//   - with AutoCreateConsumer, a queue appears only through a call of a key that may create it;
 //   - only an administrator of a shared YDB topic changes its policies and its settings;
 //   - no permitted send or receive is denied.
 //
@@ -56,6 +59,8 @@ var sharingCases = []string{
 	"joined a topic", "join denied", "changed a shared policy", "change of a shared policy denied",
 	"changed a shared setting", "change of a shared setting denied", "diversion denied",
 	"diversion of a subscription denied", "redrive policy allowed by its source",
+	"added a consumer by a lookup", "lookup may not add a consumer", "route lacks the path", "route to its own topic rejected",
+	"copied to a later queue",
 	"copied by redrive policy", "copied by move task", "copied by subscription", "copied by subscription's redrive policy",
 }
 
@@ -68,6 +73,8 @@ type sharingRun struct {
 	hits    *testfault.Hits
 	keys    []*actor // the first has all rights
 	history []string
+	// addsConsumers is the catalog's AutoCreateConsumer.
+	addsConsumers bool
 	// succeeded means that a call of this step has succeeded.
 	succeeded bool
 	// planned calls replace the random ones, and use only the YDB topic at the path focus.
@@ -101,6 +108,8 @@ func runSharing(t *testing.T, seed uint64, hits *testfault.Hits) {
 		o.Auth = verifier
 		runner = o.MoveTasks
 	})
+	w.addsConsumers = seed%4 < 2
+	p.catalog = func(o *catalog.Options) { o.AutoCreateConsumer = w.addsConsumers }
 	inBubble(t, p, func(t *testing.T, s *stack) {
 		w.t = t
 		w.stack = s
@@ -109,7 +118,7 @@ func runSharing(t *testing.T, seed uint64, hits *testfault.Hits) {
 		running.Go(func() { testcheck.Must(t, runner.Run(ctx, s.server)) })
 		defer running.Wait()
 		defer stop()
-		w.note("policies: %s", mode)
+		w.note("policies: %s; lookups add consumers: %t", mode, w.addsConsumers)
 		for range sharingSteps {
 			w.step()
 		}
@@ -130,8 +139,11 @@ func (w *sharingRun) generateKeys() (keys []sigv4.Key) {
 		a.topics = oneOf(w, nil, nil, []string{"t"})
 		if w.chance(65) {
 			a.actions = []string{
-				"CreateQueue", "DeleteQueue", "DeleteMessage", "StartMessageMoveTask", "AddPermission", "RemovePermission",
+				"GetQueueUrl", "DeleteQueue", "DeleteMessage", "StartMessageMoveTask", "AddPermission", "RemovePermission",
 				"sns:CreateTopic", "sns:DeleteTopic", "sns:SetSubscriptionAttributes", "sns:AddPermission", "sns:RemovePermission",
+			}
+			if w.chance(75) {
+				a.actions = append(a.actions, "CreateQueue")
 			}
 			for _, action := range slices.Concat(queueActions[:everyPower], topicActions[:everyPower]) {
 				if w.chance(60) {
@@ -187,6 +199,7 @@ func (w *sharingRun) call() {
 		w.createQueue, w.createQueue, w.createQueue, w.createQueue, w.setPolicy, w.setPolicy, w.setPolicy, w.setSpeed, w.setRedrive, w.setRedrive,
 		w.permit, w.remove, w.createTopic, w.createTopic, w.subscribe, w.subscribe, w.setDeadLetters, w.setDeadLetters, w.move, w.move,
 		w.createForeignTopic, w.createForeignTopic, w.createForeignTopic, w.send, w.send, w.publish, w.receive, w.receive,
+		w.lookUp, w.lookUp, w.divertToConsumer,
 	)(oneOf(w, w.keys...))
 }
 
@@ -206,6 +219,8 @@ func (w *sharingRun) step() {
 
 // observe reads the YDB topics, and requires a permitted cause for each new message.
 func (w *sharingRun) observe() {
+	unknown := w.unknownQueues()
+	w.require(len(unknown) == 0, "the queues %q have appeared without a call", unknown)
 	before := maps.Clone(w.contents)
 	for _, path := range []string{"a", "b", "c", snsDirectory + "t", snsDirectory + "u"} {
 		if w.stack.describe("/local/"+path) == nil {
@@ -224,6 +239,22 @@ func (w *sharingRun) observe() {
 	}
 }
 
+// unknownQueues returns the queues that the server has and the oracle lacks.
+func (w *sharingRun) unknownQueues() []string {
+	return slices.DeleteFunc(slices.Clone(sharingQueues), func(name string) bool { return w.queues[name] != nil || !w.stack.catalog.Has(name) })
+}
+
+// explainQueues requires that the queues that a call has added by a lookup are permitted, and tells the oracle of them.
+func (w *sharingRun) explainQueues(a *actor) {
+	for _, name := range w.unknownQueues() {
+		q := w.queue(name)
+		_, joins := w.contents[q.path]
+		w.require(w.addsConsumers && joins && w.mayJoin(a, q), "a lookup by %s has added the queue %s", a.name, name)
+		w.count("added a consumer by a lookup", a != w.keys[0])
+		w.queues[name] = q
+	}
+}
+
 // explain requires that a new message in a YDB topic was sent there, or has come over a permitted route.
 func (w *sharingRun) explain(path, body string) {
 	if w.written[body] == path {
@@ -236,6 +267,7 @@ func (w *sharingRun) explain(path, body string) {
 		if r.to == path && slices.Contains(w.contents[r.from], body) {
 			candidates = append(candidates, name)
 			w.count("copied by "+r.kind, w.permits(r))
+			w.count("copied to a later queue", slices.ContainsFunc(w.on(path), func(q *resource) bool { return !slices.Contains(r.present, q.name) }))
 			permitted = permitted || w.permits(r)
 		}
 	}
