@@ -186,7 +186,7 @@ fmt-check: $(GOLANGCI)-$(GOLANGCI_VERSION)
 	$(GOLANGCI) fmt --diff ./...
 
 .PHONY: compat
-compat: build $(APIDIFF)-$(APIDIFF_VERSION) ## check that the release's Go API, flags, metrics and JSON fields still exist
+compat: build $(APIDIFF)-$(APIDIFF_VERSION) ## check that the releases' Go API, flags, metrics, JSON fields, statuses and exit codes still hold
 	tests/compat/run.sh $(APIDIFF) $(if $(RECORD),record)
 
 .PHONY: vulncheck

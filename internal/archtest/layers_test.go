@@ -87,6 +87,7 @@ var layers = []layer{
 	{"topicd/internal/ingress", nil, "the limits on the bytes of requests in flight; it knows no topic"},
 	{"config", []string{"codec", "gateway/api", "internal/human", "gateway/sns"}, "settings are plain data; names and numbers come from where they are used"},
 	{"worker", []string{"codec"}, "for programs that consume queues; no server package imports it"},
+	{"tests/compat/statuses", nil, "a tool for CI; it knows only the built binaries"},
 	{"e2e", nil, "only tests"},
 	{"docs", nil, "only tests"},
 }

@@ -41,6 +41,7 @@ json_fields() {
 flags | missing $lists/flags.txt | report "flag removed" || status=1
 metrics | missing $lists/metrics.txt | report "metric removed" || status=1
 json_fields | missing $lists/json.txt | report "JSON field removed" || status=1
+go run ./$lists/statuses $lists/statuses.txt bin/sqsgate || status=1
 
 gzip -dc $lists/api.export.gz >"$scratch/api.export"
 "$apidiff" -m -incompatible "$scratch/api.export" "$(go list -m)" >"$scratch/changes" 2>"$scratch/log" || { cat "$scratch/log" >&2; exit 1; }

@@ -1,0 +1,20 @@
+#!/usr/bin/env bash
+# Rewrites the numbers in statuses.txt with the answers of the releases; see README.md.
+# Each release is built from the git history once, and kept as bin/sqsgate-COMMIT.
+set -euo pipefail
+cd "$(dirname "${BASH_SOURCE[0]}")/../.."
+releases=(14ebcc1 42b783e 28a8a19 f51f5a36)
+scratch=$(mktemp -d)
+trap 'rm -rf "$scratch"' EXIT
+
+binaries=()
+for commit in "${releases[@]}"; do
+	binary=$PWD/bin/sqsgate-$commit
+	if [ ! -x "$binary" ]; then
+		mkdir "$scratch/$commit"
+		git archive "$commit" | tar -x -C "$scratch/$commit"
+		CGO_ENABLED=0 go build -C "$scratch/$commit" -buildvcs=false -o "$binary" ./cmd/sqsgate
+	fi
+	binaries+=("$binary")
+done
+go run ./tests/compat/statuses -record tests/compat/statuses.txt "${binaries[@]}"
