@@ -85,6 +85,9 @@ func TestWarningsAreLoggedAndShown(t *testing.T) {
 		wantLines("the RedrivePolicy of queue jobs has no effect", 1)
 
 		v := s.visit(console.Options{})
+		if page := pageText(v.request(http.StatusOK, "/ui/queues/jobs/dead-letters", nil).Body.String()); !strings.Contains(page, "so messages stay in this queue") {
+			t.Errorf("the page of dead letters is %.900s", page)
+		}
 		for _, queue := range []string{"orders", "orders@audit"} {
 			described, err := s.server.Overview().Describe(t.Context(), queue)
 			testcheck.Must(t, err)

@@ -15,6 +15,8 @@ type deadLetters struct {
 	List         *messageList
 	Tasks        []catalog.Task // newest first
 	Destinations destinations
+	// OwnTopic reports that the queue's redrive policy has no effect, because it targets the queue's own topic.
+	OwnTopic bool
 }
 
 // Searching reports whether the list is the result of a search. A button for all messages would mislead then.
@@ -26,6 +28,8 @@ func (c *Console) deadLettersView(ctx context.Context, r *http.Request, p *page)
 	p.template = "dead-letters"
 	p.Tab = "dead-letters"
 	d := deadLetters{Tasks: c.opts.Catalog.MoveTasks(p.Queue.Name)}
+	target, _ := c.opts.Catalog.Look(p.Queue.DeadLetter.Target)
+	d.OwnTopic = target.Topic == p.Queue.Topic
 	d.IsTarget = len(p.Queue.DeadLetter.Sources)+len(p.Queue.DeadLetter.Subscriptions)+len(d.Tasks) > 0
 	if d.IsTarget && !isLiveUpdate(r) {
 		d.Destinations = c.destinationsOf(p.Queue)
