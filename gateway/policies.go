@@ -20,6 +20,8 @@ type policies struct {
 	names     broker.Names
 	constants policy.Constants
 	warned    repeats.Line // a client may repeat its CreateQueue for every message
+	// warnedOfSharing is separate, because a topic with many queues could use up warned.
+	warnedOfSharing repeats.Line
 
 	mu       sync.RWMutex
 	compiled map[string]compiledPolicy // by the name of the catalog entry

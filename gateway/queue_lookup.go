@@ -76,6 +76,19 @@ func (s *Server) autoCreate(ctx context.Context, c *call, name string, createsTo
 	return s.broker.Lookup(ctx, name)
 }
 
+// mayAddConsumer rejects a caller who may not create a queue on an existing YDB topic.
+func (s *Server) mayAddConsumer(c *call, name string) error {
+	if err := s.guard.require(c, demand{action: "CreateQueue", name: name}, "the queue does not exist, and would be created automatically"); err != nil {
+		return err
+	}
+	done, err := s.reserveQueue(c, name)
+	if err != nil {
+		return err
+	}
+	done()
+	return s.guard.mayAddQueue(c, name, nil, true)
+}
+
 // recheckQueue rechecks the queue of a request that found its topic or consumer missing.
 func (s *Server) recheckQueue(c *call, err error) error {
 	if c.event.queue == "" || !broker.IsGone(err) {

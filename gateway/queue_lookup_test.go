@@ -40,14 +40,16 @@ func TestLookupAddsAConsumerUnderTheRulesOfCreateQueue(t *testing.T) {
 	p.catalog = addConsumers
 	inBubble(t, p, func(t *testing.T, s *stack) {
 		const missing = "400 QueueDoesNotExist"
+		const mayNotCreate = "403 AuthorizationError User: arn:aws:iam::000000000000:user/USER is not authorized to perform: sqs:CreateQueue"
 		s.makeTopic("/local/orders", 1)
 		s.store("jobs")
 		topic := s.fanOut("t", nil)
 		s.wantAs("USER", "GetQueueUrl", object{"QueueName": "orders@a"}, missing)
 		s.wantAs("USER", "SendMessage", sendTo("orders@a"), missing)
 		s.wantAs("USER", "SetQueueAttributes", changeOf("jobs", redriveTo("orders@a")), "400 does not exist")
-		s.wantOutcome(s.snsAs("USER", "Subscribe", newSubscription("t", "orders@a")...), "200")
-		s.writeBodies(topic, "undeliverable")
+		s.wantOutcome(s.snsAs("USER", "Subscribe", newSubscription("t", "orders@a")...), mayNotCreate)
+		s.wantOutcome(s.snsAs("USER", "Subscribe", newSubscription("t", "jobs", "RedrivePolicy", deadLettersTo("orders@a"))...), mayNotCreate)
+		s.writeBodies(topic, "for nobody")
 		elapse(t, 5*time.Second)
 		s.wantAs("MAKER", "GetQueueUrl", object{"QueueName": "orders@a"}, missing) // It may not receive.
 		s.wantConsumers("/local/orders")
@@ -70,15 +72,19 @@ func TestLookupAddsAConsumerUnderTheRulesOfCreateQueue(t *testing.T) {
 	})
 }
 
-func TestDeliveryAddsAConsumerWithoutAccessKeys(t *testing.T) {
+// The subscription is older than its queue's topic, so only a delivery can add the consumer.
+func TestDeliveryAddsAConsumer(t *testing.T) {
 	t.Parallel()
-	inBubble(t, parts{catalog: addConsumers}, func(t *testing.T, s *stack) {
-		topic := s.fanOut("t", nil)
-		s.subscribeRaw(topic, "orders@late")
-		s.makeTopic("/local/orders", 1)
-		s.writeBodies(topic, "published")
-		elapse(t, 5*time.Second)
-		s.wantConsumers("/local/orders", "late")
-		s.wantBodies("orders@late", "published")
-	})
+	for _, keys := range []bool{false, true} {
+		inBubble(t, parts{catalog: addConsumers}, func(t *testing.T, s *stack) {
+			topic := s.fanOut("t", nil)
+			s.subscribeRaw(topic, "orders@late")
+			s.catalog.RestrictLookups(keys)
+			s.makeTopic("/local/orders", 1)
+			s.writeBodies(topic, "published")
+			elapse(t, 5*time.Second)
+			s.wantConsumers("/local/orders", "late")
+			s.wantBodies("orders@late", "published")
+		})
+	}
 }

@@ -86,9 +86,9 @@ func New(opts Options) (*Server, error) {
 	})
 	s.overview = overview.New(overview.Options{
 		Broker: s.broker, MoveTasks: opts.MoveTasks, DiskFull: opts.DiskFull, NewTaskID: newRequestID, Now: opts.Now,
-		CheckRedrive: s.guard.checkOperatorRedrive, Warnings: s.guard.policies.topicWarnings,
+		CheckRedrive: s.guard.checkOperatorRedrive, Warnings: s.guard.policies.shownWarnings,
 	})
-	s.sns = snsHandler{opts: &s.opts, broker: s.broker, topics: s.broker.Topics, guard: s.guard, lookup: s.lookup}
+	s.sns = snsHandler{opts: &s.opts, broker: s.broker, topics: s.broker.Topics, guard: s.guard, lookup: s.lookup, mayAddConsumer: s.mayAddConsumer}
 	s.routes = s.table()
 	s.snsRoutes = s.snsTable()
 	s.handler = s.router()

@@ -75,6 +75,8 @@ type sharingRun struct {
 	history []string
 	// addsConsumers is the catalog's AutoCreateConsumer.
 	addsConsumers bool
+	// deliveredTo names the queues that a permitted subscription may add by a delivery.
+	deliveredTo []string
 	// succeeded means that a call of this step has succeeded.
 	succeeded bool
 	// planned calls replace the random ones, and use only the YDB topic at the path focus.
@@ -219,6 +221,7 @@ func (w *sharingRun) step() {
 
 // observe reads the YDB topics, and requires a permitted cause for each new message.
 func (w *sharingRun) observe() {
+	w.explainDeliveries()
 	unknown := w.unknownQueues()
 	w.require(len(unknown) == 0, "the queues %q have appeared without a call", unknown)
 	before := maps.Clone(w.contents)
@@ -246,12 +249,30 @@ func (w *sharingRun) unknownQueues() []string {
 
 // explainQueues requires that the queues that a call has added by a lookup are permitted, and tells the oracle of them.
 func (w *sharingRun) explainQueues(a *actor) {
+	w.explainDeliveries()
 	for _, name := range w.unknownQueues() {
 		q := w.queue(name)
 		_, joins := w.contents[q.path]
 		w.require(w.addsConsumers && joins && w.mayJoin(a, q), "a lookup by %s has added the queue %s", a.name, name)
 		w.count("added a consumer by a lookup", a != w.keys[0])
 		w.queues[name] = q
+	}
+}
+
+// permitDeliveries requires that a subscriber may create its queue if that is missing, because a delivery would do so.
+func (w *sharingRun) permitDeliveries(a *actor, q *resource) {
+	if w.addsConsumers {
+		w.require(w.queues[q.name] != nil || w.mayJoin(a, q), "a subscription by %s may add the queue %s", a.name, q.name)
+		w.deliveredTo = append(w.deliveredTo, q.name)
+	}
+}
+
+// explainDeliveries tells the oracle of the queues that permitted subscriptions have added.
+func (w *sharingRun) explainDeliveries() {
+	for _, name := range w.unknownQueues() {
+		if slices.Contains(w.deliveredTo, name) {
+			w.queues[name] = w.queue(name)
+		}
 	}
 }
 

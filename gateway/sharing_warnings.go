@@ -2,6 +2,7 @@ package gateway
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"maps"
@@ -17,6 +18,13 @@ import (
 )
 
 // This file warns of policies that do more or less than they say, because their YDB topic is shared.
+
+const (
+	// maxShownWarnings bounds the warnings in the description of a queue.
+	maxShownWarnings = 20
+	// maxNamedUsers bounds the queues and SNS topics that one warning names.
+	maxNamedUsers = 3
+)
 
 // LogWarnings waits for the catalog, and logs the warnings about the policies on all YDB topics. It logs nothing
 // if ctx ends first.
@@ -50,7 +58,7 @@ func DeclarationWarnings(o Options, queues []Declaration, topics []declared.Topi
 // one, and so can a new queue or SNS topic.
 func (p *policies) warnOfTopic(q *catalog.Queue) {
 	for _, warning := range p.topicWarnings(q) {
-		if p.shouldWarn(topicPath(q), warning) {
+		if p.warnedOfSharing.ShouldLog(errors.New(warning)) {
 			p.logWarning(warning)
 		}
 	}
@@ -63,6 +71,15 @@ func (p *policies) logWarning(warning string) {
 // topicWarnings returns the warnings about the policies on the YDB topic of q.
 func (p *policies) topicWarnings(q *catalog.Queue) []string {
 	return p.allWarnings(p.opts.Catalog.SNS().Sharing(topicPath(q)))
+}
+
+// shownWarnings is topicWarnings for the description of a queue.
+func (p *policies) shownWarnings(q *catalog.Queue) []string {
+	warnings := p.topicWarnings(q)
+	if len(warnings) <= maxShownWarnings {
+		return warnings
+	}
+	return append(warnings[:maxShownWarnings], fmt.Sprintf("%d more warnings are in the log", len(warnings)-maxShownWarnings))
 }
 
 // allWarnings returns the warnings about queues and SNS topics, which include all that share their YDB topics.
@@ -85,7 +102,7 @@ func (p *policies) allWarnings(all []catalog.Queue) (warnings []string) {
 func (p *policies) redriveWarnings(q *catalog.Queue) []string {
 	redrive, err := api.ParseRedrive(q.Attributes[api.AttrRedrivePolicy])
 	target := p.names.NameOfARN(redrive.TargetARN)
-	if err != nil || !broker.SameTopic(q.Name, target) {
+	if err != nil || !api.ValidName(target) || !broker.SameTopic(q.Name, target) {
 		return nil
 	}
 	return []string{fmt.Sprintf("the RedrivePolicy of queue %s has no effect, because its dead-letter queue %s is on the same YDB topic", q.Name, target)}
@@ -107,9 +124,14 @@ func (p *policies) denyWarnings(q *catalog.Queue, users []*catalog.Queue) (warni
 		var reached []string
 		for _, other := range users {
 			inherits := q.Name == topicPath(q) && !entry.Is(other.Name)
-			if other != q && (deniesUse || inherits) {
-				reached = append(reached, kindAndName(other))
+			if other == q || (!deniesUse && !inherits) {
+				continue
 			}
+			if len(reached) == maxNamedUsers {
+				reached = append(reached, "and others")
+				break
+			}
+			reached = append(reached, kindAndName(other))
 		}
 		if len(reached) > 0 {
 			warnings = append(warnings, fmt.Sprintf("the Deny in %s of the Policy of %s also applies to %s if policies are enforced, because they share the YDB topic %s",

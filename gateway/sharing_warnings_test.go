@@ -99,3 +99,24 @@ func TestWarningsAreLoggedAndShown(t *testing.T) {
 		}
 	})
 }
+
+func TestManyWarningsStaySmall(t *testing.T) {
+	t.Parallel()
+	p := withPolicies(t, "enforce", withoutKeys)
+	inBubble(t, p, func(t *testing.T, s *stack) {
+		readOnly := object{"Policy": accessPolicy(statementOf("Deny", anyone, "sqs:SendMessage"))}
+		for _, n := range numbers(0, 25) {
+			s.create("orders@c"+n, readOnly)
+		}
+		s.create("pay", nil)
+		s.create("pay@audit", readOnly)
+		if got := p.log.having("level=WARN", "of queue pay@audit also applies"); len(got) != 1 {
+			t.Errorf("the warning about another topic was logged as %q", got)
+		}
+		described, err := s.server.Overview().Describe(t.Context(), "orders@c0")
+		testcheck.Must(t, err)
+		if got := described.Warnings; len(got) != 21 || !strings.Contains(got[0], ", and others if") || got[20] != "5 more warnings are in the log" {
+			t.Errorf("the queue has the warnings %q", got)
+		}
+	})
+}

@@ -18,6 +18,8 @@ type snsHandler struct {
 	topics *topics.Service
 	guard  *guard
 	lookup func(ctx context.Context, c *call, queue string) (*broker.Queue, error)
+	// mayAddConsumer is Server.mayAddConsumer.
+	mayAddConsumer func(c *call, queue string) error
 }
 
 // snsRoute is one SNS action. run decodes the request, does the work and returns the response.

@@ -82,11 +82,14 @@ func (h *snsHandler) checkDeliveryTarget(c *call, topic, queue string) error {
 	if errors.Is(err, errOwnTopic) {
 		return topics.LoopError(queue)
 	}
-	return err
+	if err != nil || !h.opts.Catalog.DefersConsumers() || h.opts.Catalog.Has(queue) {
+		return err
+	}
+	return h.mayAddConsumer(c, queue) // The first delivery would add it.
 }
 
-// addConsumers creates those of a subscription's queues that the catalog defers to a request. A delivery has no
-// caller, so it cannot create them. Empty names are skipped.
+// addConsumers creates those of a subscription's queues that the catalog defers to a request, so that they
+// count against the caller's limit at once. A delivery creates the others. Empty names are skipped.
 func (h *snsHandler) addConsumers(ctx context.Context, c *call, queues ...string) error {
 	for _, name := range queues {
 		if name == "" || !h.opts.Catalog.DefersConsumers() {

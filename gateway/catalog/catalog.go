@@ -142,6 +142,11 @@ func (c *Catalog) Get(ctx context.Context, name string) (Queue, error) {
 }
 
 func (c *Catalog) get(ctx context.Context, name string) (entry, error) {
+	return c.find(ctx, name, !c.restricted.Load())
+}
+
+// find is get with a choice of whether Options.AutoCreateConsumer applies.
+func (c *Catalog) find(ctx context.Context, name string, mayAddConsumer bool) (entry, error) {
 	// Fast path: every request calls this, and most use the canonical name.
 	if c.readOnce() {
 		if e, ok := c.known(name); ok && e.bound {
@@ -179,8 +184,13 @@ func (c *Catalog) get(ctx context.Context, name string) (entry, error) {
 		if e, err = c.provision(ctx, e); errors.Is(err, ErrDatabaseLimit) {
 			err = ErrNotFound // it was rolled back
 		}
-	} else if err = c.autoCreateConsumer(ctx, name, topic, consumer); err == nil {
-		e, _, err = c.adopt(ctx, name, topic, consumer)
+	} else {
+		if mayAddConsumer {
+			err = c.autoCreateConsumer(ctx, name, topic, consumer)
+		}
+		if err == nil {
+			e, _, err = c.adopt(ctx, name, topic, consumer)
+		}
 	}
 	if err != nil {
 		return entry{}, fmt.Errorf("getting queue %s: %w", name, err)

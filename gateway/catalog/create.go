@@ -264,10 +264,10 @@ func (c *Catalog) RestrictLookups(restrict bool) { c.restricted.Store(restrict) 
 // DefersConsumers reports whether Get would add consumers if it were not restricted.
 func (c *Catalog) DefersConsumers() bool { return c.opts.AutoCreateConsumer && c.restricted.Load() }
 
-// autoCreateConsumer adds the consumer to an existing topic if Options.AutoCreateConsumer is set and
-// lookups are not restricted. It succeeds if the topic does not exist.
+// autoCreateConsumer adds the consumer to an existing topic if Options.AutoCreateConsumer is set.
+// It succeeds if the topic does not exist.
 func (c *Catalog) autoCreateConsumer(ctx context.Context, name, topic, consumer string) error {
-	if _, deleting := c.deleting(name); deleting || !c.opts.AutoCreateConsumer || c.restricted.Load() {
+	if _, deleting := c.deleting(name); deleting || !c.opts.AutoCreateConsumer {
 		return nil
 	}
 	t, err := c.server.Describe(ctx, topic)

@@ -36,6 +36,16 @@ func (s SNS) Watch(changed func(q Queue, deleted bool)) context.Context {
 // callers share one request to the server.
 func (s SNS) CatchUp(ctx context.Context) error { return s.c.sharedCatchUp(ctx) }
 
+// Target is Catalog.Get for a queue that a subscription delivers to. RestrictLookups does not apply, because
+// the subscriber was authorized to create the queue, and a publication to a missing queue is lost.
+func (s SNS) Target(ctx context.Context, name string) (Queue, error) {
+	if snsentry.Is(name) {
+		return Queue{}, ErrNotFound
+	}
+	e, err := s.c.find(ctx, name, true)
+	return e.Queue, err
+}
+
 // Get returns an entry. It asks the server only if the entry is unknown or incomplete.
 func (s SNS) Get(ctx context.Context, name string) (Queue, error) {
 	e, err := s.c.get(ctx, name)

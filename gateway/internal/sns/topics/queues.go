@@ -38,7 +38,7 @@ func (c *queues) Lookup(ctx context.Context, name string) (*fanout.Target, error
 	}
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
-	q, err := c.catalog.Get(ctx, name)
+	q, err := c.catalog.SNS().Target(ctx, name)
 	if errors.Is(err, catalog.ErrNotFound) || errors.Is(err, catalog.ErrInvalidName) || errors.Is(err, catalog.ErrRejected) {
 		c.noteAbsent(name)
 		return nil, nil
