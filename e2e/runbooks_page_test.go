@@ -34,13 +34,13 @@ type runbook struct {
 	blocks []string
 }
 
-func openRunbook(t *testing.T, title string, blocks int) *runbook {
+func openRunbook(t *testing.T, title string, blocks int, flags ...string) *runbook {
 	t.Helper()
 	page, err := os.ReadFile("../docs/runbooks.md")
 	testcheck.Must(t, err)
 	_, section, _ := strings.Cut(string(page), "\n## "+title+"\n")
 	section, _, _ = strings.Cut(section, "\n## ")
-	r := &runbook{t: t, d: newDeployment(t, embedded), dir: t.TempDir()}
+	r := &runbook{t: t, d: newDeployment(t, embedded, flags...), dir: t.TempDir()}
 	r.client = r.d.SQS(t)
 	for _, match := range regexp.MustCompile("(?s)```sh\n(.*?)```").FindAllStringSubmatch(section, -1) {
 		r.blocks = append(r.blocks, match[1])
@@ -169,6 +169,15 @@ func TestRunbookForAPoisonMessage(t *testing.T) {
 	}
 }
 
+func TestRunbookKeepsALongerRetention(t *testing.T) {
+	t.Parallel()
+	r := openRunbook(t, "A consumer deleted messages by mistake", 5, "--topic-retention", "72h")
+	buildStandIn(t, filepath.Join(r.dir, "aws"))
+	r.create("orders", nil)
+	r.run(0, "", "was 259200 seconds")
+	r.run(0, "", "was 259200 seconds")
+}
+
 func TestRunbookForMistakenDeletions(t *testing.T) {
 	t.Parallel()
 	r := openRunbook(t, "A consumer deleted messages by mistake", 5)
@@ -193,12 +202,8 @@ func TestRunbookForMistakenDeletions(t *testing.T) {
 			q.Hide(m, 0)
 		}
 	}
-	r.run(0, "", "")
-	retention, err := r.client.GetQueueAttributes(t.Context(), &sqs.GetQueueAttributesInput{QueueUrl: q.URL, AttributeNames: []types.QueueAttributeName{"YdbTopicRetentionSeconds"}})
-	testcheck.Must(t, err)
-	if got := retention.Attributes["YdbTopicRetentionSeconds"]; got != "86400" {
-		t.Errorf("the topic's retention is %q seconds, want 86400", got)
-	}
+	r.run(0, "", "was 3600 seconds")
+	r.run(0, "", "was 86400 seconds")
 
 	r.run(1, "", "| lost-0-0")
 	const completed = "The replay is COMPLETED. It sent 100 messages to orders."

@@ -2,6 +2,7 @@ package gateway
 
 import (
 	"context"
+	"maps"
 	"strconv"
 
 	"sqsgate/gateway/api"
@@ -11,7 +12,8 @@ import (
 //
 // A request without names returns no attributes. An unknown name is InvalidAttributeName.
 // An attribute that has no value, or does not apply to the queue's type, is omitted. The Ydb
-// attributes are returned only when requested by name.
+// attributes are returned only when requested by name. Their values are those that the topic has,
+// which takes one call to the topic server.
 func (s *Server) getQueueAttributes(ctx context.Context, c *call, r *api.GetQueueAttributesRequest) (*api.AttributesResult, error) {
 	q, err := s.queue(ctx, c, r.QueueURL)
 	if err != nil {
@@ -21,7 +23,17 @@ func (s *Server) getQueueAttributes(ctx context.Context, c *call, r *api.GetQueu
 	if err != nil {
 		return nil, err
 	}
-	pairs := want.Stored(q.Attributes, q.FIFO)
+	values := q.Attributes
+	if want.HasTopicSetting() {
+		settings, err := s.broker.TopicAttributes(ctx, &q.Queue)
+		if err != nil {
+			return nil, err
+		}
+		values = make(map[string]string)
+		maps.Copy(values, q.Attributes)
+		maps.Copy(values, settings)
+	}
+	pairs := want.Stored(values, q.FIFO)
 	add := func(name, value string) {
 		if want.Has(name) {
 			pairs = append(pairs, api.Pair{Name: name, Value: value})

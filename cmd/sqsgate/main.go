@@ -32,7 +32,7 @@ type commandLine struct {
 	Serve    serveCommand    `cmd:"" help:"Serve the SQS and SNS APIs. Queues are stored in the embedded topic server, or in YDB with --ydb."`
 	Topicd   topicdCommand   `cmd:"" help:"Run the embedded topic server without a gateway."`
 	Check    checkCommand    `cmd:"" help:"Validate the settings of serve and print them with secrets masked. With --ydb, also test the database."`
-	Queues   queuesCommand   `cmd:"" help:"List the queues of a running gateway, or the partitions of one queue."`
+	Queues   queuesCommand   `cmd:"" help:"List the queues of a running gateway, or the topic settings and partitions of one queue."`
 	Peek     peekCommand     `cmd:"" help:"Print the messages of a queue without receiving them."`
 	Gateways gatewaysCommand `cmd:"" help:"List the gateways that serve a database, as seen by one of them."`
 	Messages messagesCommand `cmd:"" help:"${message_verbs} selected messages of a queue."`

@@ -4,7 +4,9 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"maps"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"text/tabwriter"
@@ -16,7 +18,7 @@ import (
 // queuesCommand prints the queues from a gateway's admin API as a table.
 type queuesCommand struct {
 	adminPort
-	Name string `arg:"" optional:"" help:"Queue whose partitions to list. Default: list all queues."`
+	Name string `arg:"" optional:"" help:"Queue whose topic settings and partitions to list. Default: list all queues."`
 }
 
 // Run prints one queue, or the list of all.
@@ -61,6 +63,11 @@ func printQueue(out io.Writer, name string, q *admin.Queue) {
 		name, q.State, q.Counts.Waiting, q.Counts.InFlight, q.Counts.Delayed, q.Counts.Complete)
 	if q.OldestAgeSeconds != nil && *q.OldestAgeSeconds > 0 {
 		_, _ = fmt.Fprintf(out, "age of the oldest message: %s\n", formatAge(*q.OldestAgeSeconds))
+	}
+	for _, attribute := range slices.Sorted(maps.Keys(q.Attributes)) {
+		if strings.HasPrefix(attribute, "Ydb") {
+			_, _ = fmt.Fprintf(out, "%s: %s\n", quoted(attribute), quoted(q.Attributes[attribute]))
+		}
 	}
 	for _, problem := range q.Troubles {
 		_, _ = fmt.Fprintf(out, "error: %q\n", problem)

@@ -5,7 +5,10 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"strings"
 	"testing"
+
+	"sqsgate/gateway/admin"
 )
 
 func TestQueuesPrintsDepth(t *testing.T) {
@@ -27,6 +30,17 @@ a      /local/a  -      false  5        1          2        1m1s    none
 b      /local/b  -      false  -        -          -        -       timeout
 `
 	if out.String() != want {
+		t.Errorf("got\n%swant\n%s", &out, want)
+	}
+}
+
+func TestQueuePrintsTopicSettings(t *testing.T) {
+	var out bytes.Buffer
+	printQueue(&out, "a", &admin.Queue{Attributes: map[string]string{
+		"YdbTopicRetentionSeconds": "3600", "YdbMaxActivePartitions": "10\x1b", "DelaySeconds": "0",
+	}})
+	const want = "counted: false\nYdbMaxActivePartitions: 10\\x1b\nYdbTopicRetentionSeconds: 3600\n\n"
+	if !strings.Contains(out.String(), want) {
 		t.Errorf("got\n%swant\n%s", &out, want)
 	}
 }

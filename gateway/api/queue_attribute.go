@@ -285,6 +285,11 @@ func (s Selection) Has(name string) bool {
 	return s.all && !rule.onRequest
 }
 
+// HasTopicSetting reports whether an attribute is requested whose value is a setting of the queue's topic.
+func (s Selection) HasTopicSetting() bool {
+	return s.Has(AttrMinActivePartitions) || s.Has(AttrMaxActivePartitions) || s.Has(AttrPartitionWriteSpeedBytes) || s.Has(AttrTopicRetention)
+}
+
 // Stored returns the selected attributes that have a value. The caller adds the computed ones.
 func (s Selection) Stored(stored map[string]string, fifo bool) []Pair {
 	var pairs []Pair

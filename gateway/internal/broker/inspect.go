@@ -73,6 +73,16 @@ func (b *Broker) Partitions(ctx context.Context, q *catalog.Queue) consumer.Over
 	return mergeOverviews(shards)
 }
 
+// TopicAttributes returns the settings of a queue's topic as attributes. If the topic is missing, IsGone is
+// true for the error.
+func (b *Broker) TopicAttributes(ctx context.Context, q *catalog.Queue) (map[string]string, error) {
+	attributes, err := b.Catalog.TopicAttributes(ctx, q)
+	if errors.Is(err, catalog.ErrNotFound) {
+		return nil, fmt.Errorf("%w: %w", consumer.ErrQueueGone, err)
+	}
+	return attributes, err
+}
+
 // IsOpen reports whether a queue, or one of its shards, is open on this gateway.
 func (b *Broker) IsOpen(q *catalog.Queue) bool {
 	for spec := range identities(q) {

@@ -8,7 +8,7 @@
 // An Overview keeps no state between calls. The client carries the state of a search in tokens: the page token
 // (peek.go), the positions (positions.go), the skipped groups (redrive_order.go) and the plan (replay_preview.go).
 //
-// AddDepths and Describe count messages on goroutines of their own, and wait for them before they return. All
+// AddDepths and Describe call the server on goroutines of their own, and wait for them before they return. All
 // other work runs on the caller's goroutine. The package has no locks. The rounds of one replay must not be
 // used concurrently.
 package overview

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"sync"
 	"time"
 
 	"sqsgate/consumer"
@@ -81,7 +82,11 @@ func (o *Overview) Describe(ctx context.Context, name string) (*admin.Queue, err
 	if !found {
 		return nil, admin.ErrNoQueue
 	}
+	var settings map[string]string
+	var describing sync.WaitGroup
+	describing.Go(func() { settings = o.topicAttributes(ctx, &q) })
 	seen, age := o.inspect(ctx, &q)
+	describing.Wait()
 	out := &admin.Queue{
 		Version: admin.APIVersion, Time: o.opts.Now().UnixMilli(),
 		Name: q.Name, ARN: o.broker.ARN(q.Name), FIFO: q.FIFO, Topic: q.Topic, Consumer: q.Consumer,
@@ -97,6 +102,7 @@ func (o *Overview) Describe(ctx context.Context, name string) (*admin.Queue, err
 
 		OldestAgeSeconds: age,
 	}
+	maps.Copy(out.Attributes, settings)
 	maps.Copy(out.Tags, q.Tags)
 	for _, err := range append([]error{o.broker.Catalog.Ready(), o.broker.Catalog.Trouble(q.Name)}, seen.Troubles...) {
 		if err != nil {
@@ -154,10 +160,19 @@ func state(seen *consumer.Overview) string {
 	return admin.StateOpen
 }
 
-// shownAttributes returns the attributes that have a value, including defaults.
+// topicAttributes returns the settings of a queue's topic, or nil if it cannot be described. inspect then fails
+// to describe it too, and reports the cause.
+func (o *Overview) topicAttributes(ctx context.Context, q *catalog.Queue) map[string]string {
+	ctx, cancel := context.WithTimeout(ctx, describeTimeout)
+	defer cancel()
+	settings, _ := o.broker.TopicAttributes(ctx, q)
+	return settings
+}
+
+// shownAttributes returns the attributes that have a stored value or a default.
 func shownAttributes(q *catalog.Queue) map[string]string {
 	selection, err := api.SelectQueueAttributes([]string{
-		api.AttrAll, api.AttrMinActivePartitions, api.AttrMaxActivePartitions, api.AttrPartitionWriteSpeedBytes, api.AttrTopicRetention,
+		api.AttrAll, api.AttrMinActivePartitions, api.AttrMaxActivePartitions, api.AttrPartitionWriteSpeedBytes, api.AttrTopicRetention, api.AttrShards,
 	})
 	if err != nil {
 		panic("gateway: an attribute of the list is unknown: " + err.Error())
@@ -165,9 +180,6 @@ func shownAttributes(q *catalog.Queue) map[string]string {
 	out := make(map[string]string)
 	for _, pair := range selection.Stored(q.Attributes, q.FIFO) {
 		out[pair.Name] = pair.Value
-	}
-	if shards := q.Attributes[api.AttrShards]; shards != "" {
-		out[api.AttrShards] = shards
 	}
 	return out
 }
