@@ -222,9 +222,9 @@ bench: build ## measure throughput and round trips over HTTP (BENCHFLAGS="--repe
 
 # The two versions take turns, so that noise on a shared machine affects both.
 .PHONY: bench-compare
-SCENARIOS    ?= send send-batch life life-batch
+SCENARIOS    ?= send send-batch cycle cycle-batch
 COMPAREFLAGS ?= --connections 64 --duration 3s --warmup 1s --rounds 5
-bench-compare: build ## compare this tree with BASE=revision side by side (SCENARIOS="send life", COMPAREFLAGS=...)
+bench-compare: build ## compare this tree with BASE=revision side by side (SCENARIOS="send cycle", COMPAREFLAGS=...)
 	@test -n "$(BASE)" || { echo "BASE is required, for example: make bench-compare BASE=main~10" >&2; exit 2; }
 	rm -rf bin/base && mkdir -p bin/base && git archive "$(BASE)" | tar -x -C bin/base
 	$(MAKE) -C bin/base build BUILDFLAGS="$(BUILDFLAGS) -buildvcs=false"

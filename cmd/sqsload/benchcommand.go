@@ -112,7 +112,7 @@ func (c *benchCommand) Run(ctx context.Context, s *streams) error {
 			continue
 		}
 		if err := one.run(ctx, s, b); err != nil {
-			return fmt.Errorf("benchmark %s: %w", one.name, err)
+			return fmt.Errorf("benchmark %s: %w", report.ShownName(one.name), err)
 		}
 	}
 	if c.Messages > 0 && len(b.Figures) > 0 {

@@ -30,7 +30,7 @@ const scenarioHelp = `Scenarios:
 	mixed        send ten, and receive and delete twenty, while Topic API
 	             clients write and read the topic (requires --topic)
 
-The names life and life-batch are aliases of cycle and cycle-batch. Reports use the aliases.
+The names life and life-batch are aliases of cycle and cycle-batch. JSON reports use the aliases.
 
 `
 

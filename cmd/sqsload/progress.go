@@ -26,7 +26,7 @@ func (f viewFlags) load(ctx context.Context, s *streams, o load.Options) (*repor
 	case f.Plain || out == nil:
 		o.Watch = live.Plain(s.live)
 	default:
-		screen := live.NewScreen(ctx, out, string(o.Scenario)+" on "+o.Endpoint.String(), o.Warmup+o.Duration)
+		screen := live.NewScreen(ctx, out, report.ShownName(string(o.Scenario))+" on "+o.Endpoint.String(), o.Warmup+o.Duration)
 		o.Watch = screen.Show
 		r, err := load.Run(ctx, o)
 		return r, errors.Join(err, screen.Close())

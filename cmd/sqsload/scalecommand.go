@@ -59,7 +59,7 @@ func (c *scaleCommand) Run(ctx context.Context, s *streams) error {
 
 func scaleTable(s *streams, o load.Options, runs []*report.Run) error {
 	t := tabwriter.NewWriter(s.out, 0, 0, 2, ' ', tabwriter.AlignRight)
-	_, _ = fmt.Fprintf(t, "%s, %d connections, %d byte bodies\n", o.Scenario, o.Connections, o.BodyBytes) // Flush reports write errors.
+	_, _ = fmt.Fprintf(t, "%s, %d connections, %d byte bodies\n", report.ShownName(string(o.Scenario)), o.Connections, o.BodyBytes) // Flush reports write errors.
 	_, _ = fmt.Fprintln(t, "partitions\tmessages/s\tratio to first\tclient us/call\terrors\tviolations\t\t")
 	for _, r := range runs {
 		share := 0.0

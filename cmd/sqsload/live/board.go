@@ -13,6 +13,7 @@ import (
 	"github.com/charmbracelet/x/ansi"
 
 	"sqsgate/cmd/sqsload/process"
+	"sqsgate/cmd/sqsload/report"
 	"sqsgate/cmd/sqsload/series"
 )
 
@@ -109,7 +110,7 @@ func (b *board) calls() []string {
 	for _, kind := range slices.SortedFunc(maps.Keys(p.Calls), inOrder) {
 		c := p.Calls[kind]
 		out = append(out, fmt.Sprintf("%-22s %11s %9.1f %9.1f %9.1f %9.1f",
-			kind, grouped(float64(c.Messages)/(p.To-p.From)), c.P50MS, c.P99MS, c.P999MS, c.MaxMS))
+			report.ShownName(kind), grouped(float64(c.Messages)/(p.To-p.From)), c.P50MS, c.P99MS, c.P999MS, c.MaxMS))
 	}
 	use := fmt.Sprintf("backlog %s  in flight %s", grouped(float64(p.Backlog)), grouped(float64(p.InFlight)))
 	for _, u := range []struct {

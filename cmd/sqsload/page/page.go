@@ -78,9 +78,9 @@ func suffix(runs []*report.Run, i int) string {
 
 func title(runs []*report.Run) string {
 	if len(runs) == 2 {
-		return fmt.Sprintf("sqsload: %s and %s compared", runs[0].Scenario, runs[1].Scenario)
+		return fmt.Sprintf("sqsload: %s and %s compared", report.ShownName(runs[0].Scenario), report.ShownName(runs[1].Scenario))
 	}
-	return "sqsload: " + runs[0].Scenario
+	return "sqsload: " + report.ShownName(runs[0].Scenario)
 }
 
 // charts builds all charts. Two runs share each chart, except for the partition charts.

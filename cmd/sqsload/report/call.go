@@ -92,3 +92,15 @@ func CallNames() []string {
 		"hot group: send", "others: send", "hot group: delivery", "others: delivery", "dead letter",
 	}
 }
+
+// ShownName returns the name that users see for a scenario or a kind of call. The JSON of reports
+// has the former names, so that reports of different releases can be merged and compared.
+func ShownName(name string) string {
+	switch name {
+	case "life":
+		return "cycle"
+	case "life-batch":
+		return "cycle-batch"
+	}
+	return name
+}

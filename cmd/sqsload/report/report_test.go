@@ -149,3 +149,15 @@ func TestWritable(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestTextUsesTheNamesOfTheManual(t *testing.T) {
+	r := cycles(3000, ledger.Result{})
+	r.Scenario = "life-batch"
+	var out strings.Builder
+	if err := r.Text(&out); err != nil {
+		t.Fatal(err)
+	}
+	if got := out.String(); !strings.HasPrefix(got, "cycle-batch on ") || strings.Contains(got, "life") {
+		t.Errorf("the report is:\n%s", got)
+	}
+}

@@ -26,7 +26,7 @@ func (r *Run) Text(w io.Writer) error {
 		fmt.Fprintf(&b, "note: %s\n", note)
 	}
 	fmt.Fprintf(&b, "%s on %s (%s), %d connections, %s byte bodies, %s, %.1f s measured\n",
-		r.Scenario, r.queues(), kind, r.Connections, r.Bodies(), pace, r.Seconds)
+		ShownName(r.Scenario), r.queues(), kind, r.Connections, r.Bodies(), pace, r.Seconds)
 	fmt.Fprintf(&b, "%s, %s\n\n", r.Machine, r.usage())
 
 	t := new(strings.Builder)
@@ -37,7 +37,7 @@ func (r *Run) Text(w io.Writer) error {
 			continue
 		}
 		fmt.Fprintf(t, "%s\t%.0f\t%.0f\t%.2f\t%.2f\t%.2f\t%.2f\t%.2f\t%.2f\t\n",
-			name, c.CallsPerSecond, c.MessagesPerSecond, c.MeanMS, c.P50MS, c.P90MS, c.P99MS, c.P999MS, c.MaxMS)
+			ShownName(name), c.CallsPerSecond, c.MessagesPerSecond, c.MeanMS, c.P50MS, c.P90MS, c.P99MS, c.P999MS, c.MaxMS)
 	}
 	b.WriteString(align(t.String()))
 	if r.EmptyReceives > 0 {
