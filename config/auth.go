@@ -78,7 +78,7 @@ func decodeKey(node *yaml.Node) (key Key, err error) {
 		case "limits":
 			key.Limits, err = decodeKeyLimits(value)
 		default:
-			return unknownField(name)
+			return unknownField(name, "access_key_id", "secret", "secret_file", "secret_env", "principal", "queues", "topics", "actions", "limits")
 		}
 		if err != nil {
 			return fmt.Errorf("line %d: key %q: %w", name.Line, name.Value, err)
@@ -102,7 +102,7 @@ func decodeKeyLimits(node *yaml.Node) (l KeyLimits, err error) {
 		case "queues":
 			l.Queues, err = strconv.Atoi(s)
 		default:
-			return unknownField(name)
+			return unknownField(name, "requests_per_second", "request_bytes", "queues")
 		}
 		if err != nil {
 			return fmt.Errorf("line %d: %s: %w", name.Line, name.Value, err)
@@ -114,9 +114,9 @@ func decodeKeyLimits(node *yaml.Node) (l KeyLimits, err error) {
 
 // unknownField is unknownKey for mappings that hold secrets. A typing error such as "secret:VALUE"
 // turns the secret into part of a name, so only names that look like names are quoted.
-func unknownField(name *yaml.Node) error {
+func unknownField(name *yaml.Node, valid ...string) error {
 	if matches(`^[A-Za-z_]{1,24}$`, name.Value) {
-		return unknownKey(name)
+		return unknownKey(name, valid...)
 	}
 	return fmt.Errorf("line %d: unknown key", name.Line)
 }

@@ -67,7 +67,7 @@ func ParseKeysFile(raw []byte) (*KeysFile, error) {
 	}
 	err := eachKey(f.doc.Content[0], "a mapping with the list keys", func(name, value *yaml.Node) error {
 		if name.Value != "keys" {
-			return unknownField(name)
+			return unknownField(name, "keys")
 		}
 		f.list = value
 		return nil

@@ -7,6 +7,8 @@ import (
 
 	"github.com/alecthomas/kong"
 	"go.yaml.in/yaml/v3"
+
+	"sqsgate/internal/human"
 )
 
 // errFileOnly rejects a list of mappings that was given as a flag or a variable.
@@ -61,7 +63,10 @@ func eachKey(node *yaml.Node, want string, set func(name, value *yaml.Node) erro
 	return nil
 }
 
-// unknownKey returns the error for a key that a mapping does not allow.
-func unknownKey(name *yaml.Node) error {
+// unknownKey returns the error for a key that a mapping does not allow. It suggests a similar one of the valid keys.
+func unknownKey(name *yaml.Node, valid ...string) error {
+	if meant := human.Closest(name.Value, valid); meant != "" {
+		return fmt.Errorf("line %d: unknown key %q (did you mean %q?)", name.Line, name.Value, meant)
+	}
 	return fmt.Errorf("line %d: unknown key %q", name.Line, name.Value)
 }

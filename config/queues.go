@@ -39,7 +39,7 @@ func decodeQueue(node *yaml.Node) (q Queue, err error) {
 		case "tags":
 			q.Tags, err = textMap(value, text)
 		default:
-			return unknownKey(name)
+			return unknownKey(name, "name", "attributes", "tags")
 		}
 		if err != nil {
 			return fmt.Errorf("line %d: queue %q, key %q: %w", name.Line, q.Name, name.Value, err)

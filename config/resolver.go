@@ -88,35 +88,6 @@ func (r *Resolver) lookUp(name string) (value any, source string) {
 	return nil, ""
 }
 
-// Source returns where an invalid setting was read: a variable, or a file and line. For a queue or
-// an access key, the line is that of its name. It returns "" for a flag or a default.
-func (r *Resolver) Source(e *Error) string {
-	name := strings.ReplaceAll(e.Key, ".", "-")
-	if v, ok := r.values[name]; ok {
-		if list, ok := v.value.(*yaml.Node); ok {
-			return r.place(lineOf(list, e.Value, v.line))
-		}
-	}
-	return r.sources[name]
-}
-
-func (r *Resolver) place(line int) string { return fmt.Sprintf("%s line %d", r.file, line) }
-
-// lineOf returns the line of the last list item with the given name, or otherwise if there is none.
-func lineOf(list *yaml.Node, name string, otherwise int) int {
-	line := otherwise
-	for _, item := range list.Content {
-		item = resolveAlias(item)
-		for i := 0; i+1 < len(item.Content); i += 2 {
-			key, value := item.Content[i], item.Content[i+1]
-			if (key.Value == "name" || flagName(key.Value) == "access-key-id") && value.Value == name {
-				line = key.Line
-			}
-		}
-	}
-	return line
-}
-
 // Lookalikes returns the unknown variables that differ from a known one only in underscores, such
 // as SQSGATE_AUTHMODE.
 func (r *Resolver) Lookalikes() []string {
@@ -234,7 +205,7 @@ func collect(node *yaml.Node, prefix string, byName map[string]setting, groups m
 		s, known := byName[flagName(path)]
 		if !known {
 			if !groups[flagName(path)] {
-				return fmt.Errorf("line %d: unknown key %q", key.Line, path)
+				return unknownKey(&yaml.Node{Line: key.Line, Value: path}, keysBelow(prefix)...)
 			}
 			if err := collect(value, path+".", byName, groups, values); err != nil {
 				return err
@@ -264,6 +235,20 @@ func collect(node *yaml.Node, prefix string, byName map[string]setting, groups m
 		values[s.name] = fileValue{value: v, line: key.Line}
 	}
 	return nil
+}
+
+// keysBelow returns the paths of the settings and groups that begin with prefix.
+func keysBelow(prefix string) (paths []string) {
+	for _, s := range new(Config).settings() {
+		if s.path == "" || !strings.HasPrefix(flagName(s.path), flagName(prefix)) {
+			continue
+		}
+		paths = append(paths, s.path)
+		if group, _, ok := strings.Cut(s.path, "."); ok {
+			paths = append(paths, group)
+		}
+	}
+	return paths
 }
 
 func resolveAlias(n *yaml.Node) *yaml.Node {

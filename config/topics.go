@@ -36,7 +36,7 @@ func decodeTopic(node *yaml.Node) (t declared.Topic, err error) {
 			t.Subscriptions, err = decodeItems(value, "subscriptions", decodeSubscription)
 			return err
 		default:
-			return fmt.Errorf("%w; a topic has name, attributes, tags and subscriptions", unknownKey(name))
+			return fmt.Errorf("%w; a topic has name, attributes, tags and subscriptions", unknownKey(name, "name", "attributes", "tags", "subscriptions"))
 		}
 		if err != nil {
 			return fmt.Errorf("line %d: topic %q, key %q: %w", name.Line, t.Name, name.Value, err)
@@ -57,7 +57,7 @@ func decodeSubscription(node *yaml.Node) (s declared.Subscription, err error) {
 		case "attributes":
 			s.Attributes, err = textMap(value, subscriptionAttributeText)
 		default:
-			return fmt.Errorf("%w; a subscription has queue and attributes, such as RawMessageDelivery and FilterPolicy", unknownKey(name))
+			return fmt.Errorf("%w; a subscription has queue and attributes, such as RawMessageDelivery and FilterPolicy", unknownKey(name, "queue", "attributes"))
 		}
 		if err != nil {
 			return fmt.Errorf("line %d: subscription of queue %q, key %q: %w", name.Line, s.Queue, name.Value, err)

@@ -113,8 +113,8 @@ func ruleOf(name string) (attrRule, bool) {
 	return attrRule{}, false
 }
 
-// storedNames are the attributes with a stored value or a default.
-func storedNames() []string {
+// QueueAttributeNames returns the attributes that can be set, which have a stored value or a default.
+func QueueAttributeNames() []string {
 	return []string{
 		AttrVisibilityTimeout, AttrDelaySeconds, AttrRetention, AttrMaximumMessageSize, AttrWait,
 		AttrFifoQueue, AttrContentBased, AttrDeduplicationScope, AttrThroughputLimit,
@@ -293,7 +293,7 @@ func (s Selection) HasTopicSetting() bool {
 // Stored returns the selected attributes that have a value. The caller adds the computed ones.
 func (s Selection) Stored(stored map[string]string, fifo bool) []Pair {
 	var pairs []Pair
-	for _, name := range storedNames() {
+	for _, name := range QueueAttributeNames() {
 		rule, _ := ruleOf(name)
 		if (rule.fifo && !fifo) || !s.Has(name) {
 			continue

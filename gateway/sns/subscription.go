@@ -85,6 +85,11 @@ func CheckSubscriptionAttributes(set, current map[string]string) (map[string]str
 	return stored, nil
 }
 
+// SubscriptionAttributeNames returns the attributes of a subscription that can be set.
+func SubscriptionAttributeNames() []string {
+	return []string{AttrRaw, AttrFilterPolicy, AttrFilterPolicyScope, AttrRedrivePolicy, AttrDeliveryPolicy, api.AttrRetention}
+}
+
 func checkSubscriptionAttribute(name, value string) (string, error) {
 	switch name {
 	case AttrRaw:

@@ -75,6 +75,15 @@ func CheckTopicAttributes(topic string, set, current map[string]string) (map[str
 	return stored, err
 }
 
+// TopicAttributeNames returns the attributes of a topic that can be set, except those of delivery status logging.
+func TopicAttributeNames() []string {
+	return []string{
+		AttrContentBased, AttrThroughputScope, AttrFifoTopic, AttrYdbTopic, AttrMaximumMessageSize, AttrDisplayName, AttrPolicy,
+		AttrDeliveryPolicy, "KmsMasterKeyId", "SignatureVersion", "TracingConfig",
+		api.AttrMinActivePartitions, api.AttrMaxActivePartitions, api.AttrPartitionWriteSpeedBytes, api.AttrTopicRetention,
+	}
+}
+
 func checkTopicAttribute(name, value string, fifo bool) (string, error) {
 	switch name {
 	case AttrContentBased, AttrThroughputScope:

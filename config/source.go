@@ -1,0 +1,93 @@
+package config
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+
+	"sqsgate/gateway/api"
+	"sqsgate/gateway/sns"
+	"sqsgate/internal/human"
+)
+
+// Source returns where an invalid setting was read: a variable, or a file and line. For a queue, a topic or
+// an access key, the line is that of the attribute that the error names, or else that of its name. It returns
+// "" for a flag or a default.
+func (r *Resolver) Source(e *Error) string {
+	name := strings.ReplaceAll(e.Key, ".", "-")
+	list, ok := r.values[name].value.(*yaml.Node)
+	if !ok {
+		return r.sources[name]
+	}
+	if key, _ := blame(list, e); key != nil {
+		return r.place(key.Line)
+	}
+	return r.place(r.values[name].line)
+}
+
+// Suggestion returns the attribute that was probably meant if e is about a mistyped one, and otherwise "".
+func (r *Resolver) Suggestion(e *Error) string {
+	list, ok := r.values[e.Key].value.(*yaml.Node)
+	if !ok {
+		return ""
+	}
+	key, valid := blame(list, e)
+	if key == nil || slices.Contains(valid, key.Value) {
+		return ""
+	}
+	return human.Closest(key.Value, valid)
+}
+
+func (r *Resolver) place(line int) string { return fmt.Sprintf("%s line %d", r.file, line) }
+
+// blame returns the key in a list of declarations that e is about, or nil. If it is the key of an attribute,
+// valid lists the attributes to suggest. The errors are those that clients get, so only their text names the attribute.
+func blame(list *yaml.Node, e *Error) (key *yaml.Node, valid []string) {
+	var item *yaml.Node
+	for _, candidate := range list.Content {
+		for _, field := range []string{"name", "access-key-id"} {
+			if k, v := entryOf(candidate, field); k != nil && v.Value == e.Value {
+				item, key = candidate, k
+			}
+		}
+	}
+	if item == nil || e.Err == nil {
+		return key, nil
+	}
+	reason := e.Err.Error()
+	valid = api.QueueAttributeNames()
+	if e.Key == topicsPath {
+		valid = sns.TopicAttributeNames()
+	}
+	_, subscriptions := entryOf(item, "subscriptions")
+	for _, candidate := range subscriptions.Content {
+		k, queue := entryOf(candidate, "queue")
+		if rest, ok := strings.CutPrefix(e.Err.Error(), fmt.Sprintf("subscription of queue %q:", queue.Value)); ok {
+			item, key = candidate, k
+			reason = rest
+			valid = sns.SubscriptionAttributeNames()
+		}
+	}
+	_, attributes := entryOf(item, "attributes")
+	for word := range strings.FieldsSeq(reason) {
+		for i := 0; i < len(attributes.Content); i += 2 {
+			if attribute := attributes.Content[i]; attribute.Value == strings.TrimRight(word, ".:,") {
+				return attribute, valid
+			}
+		}
+	}
+	return key, nil
+}
+
+// entryOf returns a key of a mapping and its value. If there is no such key, it returns nil and an empty node.
+func entryOf(mapping *yaml.Node, name string) (key, value *yaml.Node) {
+	content := resolveAlias(mapping).Content
+	for i := 0; i+1 < len(content); i += 2 {
+		if flagName(content[i].Value) == name {
+			return content[i], resolveAlias(content[i+1])
+		}
+	}
+	return nil, new(yaml.Node)
+}
