@@ -5,8 +5,10 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"os"
 	"strings"
@@ -79,6 +81,9 @@ func (c *adminPort) open(ctx context.Context, method, path string) (*http.Respon
 	}
 	client := http.Client{Transport: &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: trust, DisableKeepAlives: true}}
 	res, err := client.Do(r)
+	if failed, ok := errors.AsType[*net.OpError](err); ok && failed.Op == "dial" {
+		return nil, fmt.Errorf("cannot connect to the admin port at %s (%w): start the server, or pass its URL with --admin", c.url(), failed.Err)
+	}
 	if err != nil || res.StatusCode == http.StatusOK {
 		return res, err
 	}

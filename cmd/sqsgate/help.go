@@ -1,6 +1,7 @@
 package main
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/alecthomas/kong"
@@ -49,6 +50,28 @@ func examples() map[string][]string {
 	return lines
 }
 
+// ownFlags returns the flags that the help lists for a command that accepts all flags of serve. It returns nil
+// for other commands.
+func ownFlags(command string) []string {
+	switch command {
+	case "check":
+		return []string{"config", "offline"}
+	case "health":
+		return []string{"config", "listen", "admin-listen"}
+	}
+	return nil
+}
+
+// needsCommand reports whether args are empty, or name only a group of commands.
+func needsCommand(node *kong.Node, args []string) bool {
+	if len(args) == 0 {
+		return len(node.Children) > 0
+	}
+	return slices.ContainsFunc(node.Children, func(child *kong.Node) bool {
+		return child.Name == args[0] && needsCommand(child, args[1:])
+	})
+}
+
 // printHelp is the parser's help, with examples, flag groups and variables added.
 func printHelp(options kong.HelpOptions, ctx *kong.Context) error {
 	if command := ctx.Selected(); command != nil {
@@ -59,6 +82,13 @@ func printHelp(options kong.HelpOptions, ctx *kong.Context) error {
 			flags := command.Flags
 			defer func() { command.Flags = flags }() // Parsing continues after the help.
 			command.Flags = config.DescribeFlags(flags)
+		}
+		if own := ownFlags(command.Path()); own != nil {
+			command.Detail = "It accepts all flags of serve, which `sqsgate serve --help` lists.\n\n" + command.Detail
+			command.Flags = slices.DeleteFunc(command.Flags, func(flag *kong.Flag) bool { return !slices.Contains(own, flag.Name) })
+			for _, flag := range command.Flags {
+				flag.Group = nil
+			}
 		}
 	}
 	return kong.DefaultHelpPrinter(options, ctx)

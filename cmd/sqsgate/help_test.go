@@ -1,11 +1,17 @@
 package main
 
 import (
+	"net"
+	"net/http/httptest"
 	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
 	"sqsgate/config"
+	"sqsgate/internal/testcheck"
 )
 
 func TestHelpHasValidExamples(t *testing.T) {
@@ -31,5 +37,85 @@ func TestHelpHasValidExamples(t *testing.T) {
 				t.Errorf("the help of %s lacks %q", leaf.Path(), line)
 			}
 		}
+	}
+}
+
+func TestCheckAndHealthListOnlyTheirOwnFlags(t *testing.T) {
+	t.Parallel()
+	accepted := map[string][]string{}
+	for _, leaf := range newParser(&commandLine{}, config.NewResolver(nil)).Model.Leaves(true) {
+		for _, flag := range leaf.Flags {
+			accepted[leaf.Path()] = append(accepted[leaf.Path()], flag.Name)
+		}
+	}
+	for name, want := range map[string]string{"check": "config help offline version", "health": "admin-listen config help listen version"} {
+		_, help := command(t, name, "--help")
+		var listed []string
+		for _, match := range regexp.MustCompile(`(?m)^ {2,6}(?:-\w, )?--([\w-]+)`).FindAllStringSubmatch(help, -1) {
+			listed = append(listed, match[1])
+		}
+		slices.Sort(listed)
+		if got := strings.Join(listed, " "); got != want || !strings.Contains(help, "flags of serve") {
+			t.Errorf("the help of %s lists %q, want %q and a reference to serve:\n%s", name, got, want, help)
+		}
+		for _, flag := range accepted["serve"] {
+			if !slices.Contains(accepted[name], flag) {
+				t.Errorf("%s does not accept --%s", name, flag)
+			}
+		}
+	}
+}
+
+func TestAMissingCommandPrintsTheHelp(t *testing.T) {
+	t.Parallel()
+	for _, group := range []string{"", "keys", "messages", "store"} {
+		_, want := command(t, strings.Fields(group+" --help")...)
+		if status, got := command(t, strings.Fields(group)...); status != exitUsage || got != want {
+			t.Errorf("sqsgate %s ended with status %d, and printed:\n%s", group, status, got)
+		}
+	}
+}
+
+func TestMistakesInTheFileNameTheirLine(t *testing.T) {
+	t.Parallel()
+	const (
+		queue = "queues:\n- name: q\n  attributes:\n    DelaySeconds: 1\n    "
+		topic = "topics:\n- name: t\n  attributes:\n    DisplayName: x\n"
+	)
+	for file, want := range map[string]string{
+		"listen: :1\nlog_levl: debug":         `line 2: unknown key "log_levl" (did you mean "log_level"?)`,
+		"limits:\n  queus: 1":                 `line 2: unknown key "limits.queus" (did you mean "limits.queues"?)`,
+		"limit:\n  queues: 1":                 `line 1: unknown key "limit" (did you mean "limits"?)`,
+		"colour: blue":                        `line 1: unknown key "colour"`,
+		"queues:\n- name: q\n  attribute: {}": `line 3: unknown key "attribute" (did you mean "attributes"?)`,
+		"auth:\n  keys:\n  - secert: x":       `line 3: unknown key "secert" (did you mean "secret"?)`,
+		queue + "VisibilityTimout: 5":         `(did you mean "VisibilityTimeout"?) (from FILE line 5)`,
+		queue + "VisibilityTimeout: -5":       `parameter VisibilityTimeout. (from FILE line 5)`,
+		queue + "Colour: blue":                `Attribute Colour. (from FILE line 5)`,
+		"queues:\n- tags: {}\n  name: a b":    `(from FILE line 3)`,
+		topic + "    Polcy: x":                `(did you mean "Policy"?) (from FILE line 5)`,
+		topic + "  subscriptions:\n  - queue: a\n  - queue: b\n    attributes:\n      FilterPolcy: x": `(did you mean "FilterPolicy"?) (from FILE line 9)`,
+	} {
+		path := filepath.Join(t.TempDir(), "sqsgate.yaml")
+		testcheck.Must(t, os.WriteFile(path, []byte(file), 0o600))
+		status, got := command(t, "check", "--offline", "--config", path)
+		if status != exitUsage || !strings.HasSuffix(strings.ReplaceAll(got, path, "FILE"), want+"\n") {
+			t.Errorf("%s\nended with status %d and %q, want %q", file, status, got, want)
+		}
+	}
+}
+
+func TestAClosedAdminPortNamesTheFlag(t *testing.T) {
+	t.Parallel()
+	web := httptest.NewServer(nil)
+	defer web.Close()
+	conn, err := net.Dial("tcp", web.Listener.Addr().String())
+	testcheck.Must(t, err)
+	defer func() { testcheck.Must(t, conn.Close()) }()
+	closed := "http://" + conn.LocalAddr().String() // No other test can listen on this port.
+	status, got := command(t, "queues", "--admin", closed)
+	want := "sqsgate: cannot connect to the admin port at " + closed + " (connect: connection refused): start the server, or pass its URL with --admin\n"
+	if status != exitError || got != want {
+		t.Errorf("status %d and %q, want %q", status, got, want)
 	}
 }

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
+	"strconv"
 
 	"github.com/alecthomas/kong"
 
@@ -66,6 +68,10 @@ func run(ctx context.Context, args, env []string, stdout, stderr io.Writer) int 
 		kong.BindTo(ctx, (*context.Context)(nil)), // first argument of Run
 		kong.Exit(func(int) { helped = true }),    // only --help and --version exit
 	)
+	if needsCommand(parser.Model.Node, args) {
+		_, _ = parser.Parse(slices.Concat(args, []string{"--help"})) // It prints the help, and then misses the command.
+		return exitUsage
+	}
 	line, err := parser.Parse(args)
 	if helped {
 		return exitOK
@@ -117,8 +123,11 @@ func fail(stderr io.Writer, settings *config.Resolver, err error, status int) in
 	var bad *config.Error
 	if errors.As(err, &bad) {
 		status = exitUsage
+		if meant := settings.Suggestion(bad); meant != "" {
+			where = " (did you mean " + strconv.Quote(meant) + "?)"
+		}
 		if source := settings.Source(bad); source != "" {
-			where = " (from " + source + ")"
+			where += " (from " + source + ")"
 		}
 	}
 	last := newAsyncLog(stderr) // stderr may be a full pipe.

@@ -18,6 +18,8 @@ flags() {
 	grep -v -e ' --' $lists/flags.txt | while read -r command; do
 		# shellcheck disable=SC2086 # the command has several words
 		help=$(bin/$command --help) || continue
+		# These commands accept the flags of serve without listing them. A test in cmd/sqsgate checks that.
+		case $command in "sqsgate check" | "sqsgate health") help+=$'\n'$(bin/sqsgate serve --help) ;; esac
 		echo "$command"
 		sed -nE "s/^ {2,6}(-[a-zA-Z], )?--(\[no-\])?([a-z0-9-]+).*/$command --\3/p" <<<"$help"
 	done
