@@ -71,7 +71,7 @@ func (v *visitor) request(status int, path string, form url.Values, header ...st
 var markupAndSpace = regexp.MustCompile(`(<[^>]*>|\s)+`)
 
 func pageText(page string) string {
-	page = strings.NewReplacer("<mark>", "", "</mark>", "").Replace(page)
+	page = strings.NewReplacer("<mark>", "", "</mark>", "", "<wbr>", "").Replace(page)
 	return html.UnescapeString(markupAndSpace.ReplaceAllString(page, " "))
 }
 

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 	"sync/atomic"
+	"time"
 )
 
 // Figures are the statistics of this process's writes to a partition. They are reset when the
@@ -18,6 +19,8 @@ type Figures struct {
 // counters holds the counters behind a partition's Figures. It outlives the partition's writer.
 type counters struct {
 	messages, bytes, throttled atomic.Int64
+	// atLimit is when a limit of the partition last throttled a message, in ms since 1970.
+	atLimit atomic.Int64
 }
 
 // countersOf returns the counters of a partition. The caller holds mu for writing.
@@ -54,6 +57,26 @@ func (p *Pool) Figures(path string) map[int64]Figures {
 	}
 	return t.writeStats()
 }
+
+// LastThrottled returns when the FIFO rate or the write speed of an active partition last made this process reject
+// a message. It returns the zero time if there is none since the topic was idle. An overloaded server does not count.
+func (p *Pool) LastThrottled(path string) (last time.Time) {
+	t := p.existing(path)
+	if t == nil {
+		return last
+	}
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	for _, w := range t.writers {
+		if ms := w.stats.atLimit.Load(); ms != 0 && time.UnixMilli(ms).After(last) {
+			last = time.UnixMilli(ms)
+		}
+	}
+	return last
+}
+
+// FIFORate returns the messages per second that each partition of a FIFO topic accepts.
+func (p *Pool) FIFORate() int { return p.opts.FIFORate }
 
 func (t *topic) writeStats() map[int64]Figures {
 	t.mu.RLock()

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"sync/atomic"
+	"time"
 
 	"golang.org/x/time/rate"
 )
@@ -78,6 +79,9 @@ func (w *writer) spread(size int64) *producer {
 func (w *writer) reject(items []*pending, err error) {
 	if errors.Is(err, ErrThrottled) {
 		w.stats.throttled.Add(int64(len(items)))
+		if !errors.Is(err, errServerOverload) {
+			w.stats.atLimit.Store(time.Now().UnixMilli())
+		}
 	}
 	for _, p := range items {
 		p.finish(Result{Err: err})

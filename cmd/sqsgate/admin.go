@@ -38,6 +38,7 @@ func (p *gatewayProcess) assembleAdmin() error {
 		p.console, err = p.server.NewConsole(gateway.ConsoleOptions{
 			Checks: opts.Checks, Unserved: opts.Queues, Disk: p.disk(), Endpoint: schemeOf(p.certs.sqs) + "://" + p.sqs.Addr().String(),
 			Token: opts.Token, ReadOnly: p.cfg.Console.ReadOnly, Version: versionLine(), Audit: p.audit, Logger: p.log,
+			WriteSpeedOff: p.cfg.Embedded() && !p.cfg.Topics.EnforcesWriteQuota(),
 		})
 		if err != nil {
 			return err

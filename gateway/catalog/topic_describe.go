@@ -15,7 +15,10 @@ import (
 // consumers and applications can alter the topic. The errors are ErrNotFound and ErrUnavailable.
 func (c *Catalog) TopicAttributes(ctx context.Context, q *Queue) (map[string]string, error) {
 	t, err := c.server.Describe(ctx, q.Topic)
-	if err := checkDescribed(q, t, err); err != nil {
+	if err != nil {
+		return nil, asUnavailable(err)
+	}
+	if err := checkTopic(q, t); err != nil {
 		return nil, err
 	}
 	return map[string]string{
@@ -26,11 +29,51 @@ func (c *Catalog) TopicAttributes(ctx context.Context, q *Queue) (map[string]str
 	}, nil
 }
 
-// checkDescribed returns an error unless t, which the server has returned with err, describes the topic of q.
-func checkDescribed(q *Queue, t *Ydb_Topic.DescribeTopicResult, err error) error {
+// TopicLoad is the number of a topic's partitions, and the rate of all its writers.
+type TopicLoad struct {
+	// Active is the number of partitions that accept writes. It can grow to Max.
+	Active, Max int64
+	// Splits reports whether busy partitions split. Otherwise Max equals Active.
+	Splits bool
+	// WriteSpeed is the bytes per second that one partition accepts.
+	WriteSpeed int64
+	// Bytes is the bytes per second that were written in the last minute, and BusiestBytes is the highest
+	// such rate of an active partition.
+	Bytes, BusiestBytes int64
+}
+
+// TopicLoad describes the topic of q. It returns the errors of TopicAttributes.
+func (c *Catalog) TopicLoad(ctx context.Context, q *Queue) (TopicLoad, error) {
+	d, err := c.server.DescribePartitions(ctx, ydb.DescribeRequest{Path: q.Topic, Consumer: q.Consumer})
 	if err != nil {
-		return asUnavailable(err)
+		return TopicLoad{}, asUnavailable(err)
 	}
+	if err := checkTopic(q, d.Topic); err != nil {
+		return TopicLoad{}, err
+	}
+	strategy := d.Topic.GetPartitioningSettings().GetAutoPartitioningSettings().GetStrategy()
+	load := TopicLoad{
+		WriteSpeed: d.Topic.GetPartitionWriteSpeedBytesPerSecond(),
+		Splits: strategy == Ydb_Topic.AutoPartitioningStrategy_AUTO_PARTITIONING_STRATEGY_SCALE_UP ||
+			strategy == Ydb_Topic.AutoPartitioningStrategy_AUTO_PARTITIONING_STRATEGY_SCALE_UP_AND_DOWN,
+	}
+	for _, p := range d.Partitions {
+		perSecond := p.BytesLastMinute / 60
+		load.Bytes += perSecond
+		if p.Active {
+			load.Active++
+			load.BusiestBytes = max(load.BusiestBytes, perSecond)
+		}
+	}
+	load.Max = load.Active
+	if load.Splits {
+		load.Max = maxPartitionsOf(d.Topic)
+	}
+	return load, nil
+}
+
+// checkTopic returns ErrNotFound unless t describes the topic of q. t is nil if there is no topic at the path.
+func checkTopic(q *Queue, t *Ydb_Topic.DescribeTopicResult) error {
 	if t == nil || !ydb.SameTopic(q.TopicCreated, ydb.TopicID(t.GetSelf())) {
 		return fmt.Errorf("describing %s: %w", q.Topic, ErrNotFound)
 	}

@@ -116,3 +116,28 @@ func TestList(t *testing.T) {
 		t.Errorf("a wide field without a label has the faults %q", got)
 	}
 }
+
+func TestScaling(t *testing.T) {
+	t.Parallel()
+	s := serve(t, append(storage(t), "--fifo-messages-per-second-per-partition=1")...)
+	b := s.browse()
+	b.open(200, "/ui/health") // The browser starts before the minute in which the queue counts as throttled.
+	s.create("events", object{"YdbMinActivePartitions": "4"})
+	s.create("orders.fifo", object{"FifoQueue": "true", "ContentBasedDeduplication": "true", "YdbMaxActivePartitions": "1"})
+	s.expect("SendMessageBatch", object{"QueueUrl": "orders.fifo", "Entries": []object{
+		{"Id": "a", "MessageBody": "a", "MessageGroupId": "g"}, {"Id": "b", "MessageBody": "b", "MessageGroupId": "g"},
+	}}, "RequestThrottled")
+	b.open(200, "/ui/")
+	b.see("tbody", "4 of 10 0 B/s of 4 MiB/s")
+	b.see("tbody", "Throttled at its maximum Raise YdbMaxActivePartitions, and lower YdbPartitionWriteSpeedBytes.")
+	b.inspect("scaling-list")
+	b.follow(200, "tbody [href$=fifo]")
+	b.see("#throttled", "Raise YdbMaxActivePartitions")
+	b.see("#scaling", "1 of at most 1")
+	b.see("#scaling", "This server accepts more")
+	b.inspect("scaling")
+
+	run(b, chromedp.Evaluate[chromedp.Void](`document.addEventListener("copy", () => { window.copied = String(getSelection()); })`))
+	b.click("[data-copy]")
+	b.await(`window.copied === ` + quote("http://"+s.SQS+"/000000000000/orders.fifo"))
+}

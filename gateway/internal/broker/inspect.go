@@ -83,6 +83,17 @@ func (b *Broker) TopicAttributes(ctx context.Context, q *catalog.Queue) (map[str
 	return attributes, err
 }
 
+// TopicLoad describes the partitions and the write rate of a queue's topic.
+func (b *Broker) TopicLoad(ctx context.Context, q *catalog.Queue) (catalog.TopicLoad, error) {
+	return b.Catalog.TopicLoad(ctx, q)
+}
+
+// LastThrottled returns when this gateway last rejected a send to a queue because a partition was at a limit.
+func (b *Broker) LastThrottled(q *catalog.Queue) time.Time { return b.Pool.LastThrottled(q.Topic) }
+
+// FIFORate returns the messages per second that a partition of a FIFO queue accepts.
+func (b *Broker) FIFORate() int { return b.Pool.FIFORate() }
+
 // IsOpen reports whether a queue, or one of its shards, is open on this gateway.
 func (b *Broker) IsOpen(q *catalog.Queue) bool {
 	for spec := range identities(q) {

@@ -47,7 +47,12 @@ func editableAttributes(fifo bool) []attributeGroup {
 	field := func(name, kind, meaning string, choices ...string) attribute {
 		return attribute{Name: name, Kind: kind, Meaning: meaning, Choices: choices}
 	}
-	groups := []attributeGroup{{Title: "Delivery", Attributes: []attribute{
+	groups := []attributeGroup{{Title: "Partitions and topic", Attributes: []attribute{
+		field(api.AttrMinActivePartitions, "number", "The number of partitions that a new topic starts with. Raising it splits partitions only on YDB 26.3 or later."),
+		field(api.AttrMaxActivePartitions, "number", "Busy partitions split until this many are active."),
+		field(api.AttrPartitionWriteSpeedBytes, "bytes", "The write limit of one partition, per second."),
+		field(api.AttrTopicRetention, "seconds", "How long deleted messages stay in the topic for replays and Topic API readers. Lowering it erases older ones."),
+	}}, {Title: "Delivery", Attributes: []attribute{
 		field(api.AttrVisibilityTimeout, "seconds", "How long a received message stays hidden from other receivers. 0 to 43,200 seconds."),
 		field(api.AttrRetention, "seconds", "How long a message is kept if nobody deletes it. 60 to 1,209,600 seconds."),
 		field(api.AttrDelaySeconds, "seconds", "How long a new message stays hidden. 0 to 900 seconds."),
@@ -64,12 +69,7 @@ func editableAttributes(fifo bool) []attributeGroup {
 			field(api.AttrThroughputLimit, "choice", "Stored for compatibility. The limit of messages per second applies to each partition.", "perQueue", "perMessageGroupId"),
 		}})
 	}
-	return append(groups, attributeGroup{Title: "Topic", Folded: true, Attributes: []attribute{
-		field(api.AttrMinActivePartitions, "number", "The least number of active partitions. Default: 1."),
-		field(api.AttrMaxActivePartitions, "number", "Busy partitions split until this many are active. Default: 10."),
-		field(api.AttrPartitionWriteSpeedBytes, "bytes", "The write limit of one partition, per second. Default: 1 MiB."),
-		field(api.AttrTopicRetention, "seconds", "How long deleted messages stay in the topic for Topic API readers. Default: the gateway's --topic-retention."),
-	}}, attributeGroup{Title: "Policies and encryption", Folded: true, Attributes: []attribute{
+	return append(groups, attributeGroup{Title: "Policies and encryption", Folded: true, Attributes: []attribute{
 		field(api.AttrRedriveAllowPolicy, "json", "Which queues may use this one as their dead-letter queue. Empty allows all."),
 		field(api.AttrPolicy, "json", "Who may use the queue, if the gateway runs with --auth-policies enforce. It never applies to the console."),
 		field(api.AttrManagedSSE, "choice", "Stored for compatibility. The gateway does not encrypt messages.", "false", "true"),

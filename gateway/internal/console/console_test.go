@@ -36,6 +36,11 @@ func (b *busyQueues) Depth(context.Context, *catalog.Queue) (consumer.Depth, err
 	return consumer.Depth{}, nil
 }
 
+func (b *busyQueues) TopicLoad(context.Context, *catalog.Queue) (catalog.TopicLoad, error) {
+	b.serverCalls.Add(1)
+	return catalog.TopicLoad{}, nil
+}
+
 func (b *busyQueues) LoadedDepth(context.Context, *catalog.Queue) (consumer.Depth, bool) {
 	return consumer.Depth{}, b.loaded
 }

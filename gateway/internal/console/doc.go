@@ -11,8 +11,8 @@
 //
 // static/htmx.min.js is dist/htmx.min.js of the npm package htmx.org 2.0.11, unchanged.
 //
-// The only state is the history of queue depths. The sampler fills it from one goroutine that
-// follows the queues in use, and from a bounded number that count queues for a page. Close joins
+// The only state is the history of queue depths and topic loads. The sampler fills it from one goroutine that
+// follows the queues in use, and from a bounded number that count or describe queues for a page. Close joins
 // them. Counting never opens a queue or keeps it open, and adds no work to SQS requests.
 // history.mu is never held during a call to the Gateway.
 package console

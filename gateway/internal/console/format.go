@@ -28,6 +28,7 @@ func formats() template.FuncMap {
 		"words":      func(s string) string { return strings.ToLower(strings.ReplaceAll(s, "_", " ")) },
 		"parseQuery": url.ParseQuery,
 		"compact":    compact,
+		"segments":   segments,
 		"queuePath":  queuePath, "topicPath": topicPath,
 		"groupPath": func(queue, group string) string {
 			return queuePath(queue) + "/messages?group=" + url.QueryEscape(group)
@@ -38,6 +39,14 @@ func formats() template.FuncMap {
 
 // compact replaces each run of white space with one space.
 func compact(s string) string { return strings.Join(strings.Fields(s), " ") }
+
+// segments splits a URL, an ARN or a path after its separators, which is where a line may break.
+func segments(s string) (parts []string) {
+	for part := range strings.SplitAfterSeq(s, "/") {
+		parts = append(parts, strings.SplitAfter(part, ":")...)
+	}
+	return parts
+}
 
 // formatCount separates the thousands of a number that is not negative.
 func formatCount(n int64) string {

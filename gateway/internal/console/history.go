@@ -79,6 +79,8 @@ type record struct {
 	queueStats
 	latest, base sample    // base is where the next rates begin
 	tried        time.Time // when the latest count began
+	load         catalog.TopicLoad
+	described    time.Time // when the latest description of the load began
 }
 
 // chart holds the points of a queue.

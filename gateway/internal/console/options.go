@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"net/http"
 	"net/url"
+	"time"
 
 	"sqsgate/consumer"
 	"sqsgate/gateway/admin"
@@ -23,6 +24,8 @@ type Options struct {
 	Unserved func() error
 	// Disk describes the disk of the embedded server. It is called for every page, and is nil with a YDB cluster.
 	Disk func() admin.Disk
+	// WriteSpeedOff means that the topic server does not throttle a partition at its write speed.
+	WriteSpeedOff bool
 	// Token is the admin token. "" requires no sign-in.
 	Token string
 	// ReadOnly rejects all changes.
@@ -48,6 +51,10 @@ type Gateway interface {
 	SNS() *topics.Service
 	// DeadLetterQueues returns the names that the redrive policies of queues and subscriptions target.
 	DeadLetterQueues() map[string]bool
+	// LastThrottled returns when this gateway last rejected a send to a queue because a partition was at a limit.
+	LastThrottled(q *catalog.Queue) time.Time
+	// FIFORate returns the messages per second that a partition of a FIFO queue accepts.
+	FIFORate() int
 	// ARN returns the ARN of a queue, and NameOfARN the queue's name in an ARN, or "".
 	ARN(name string) string
 	NameOfARN(arn string) string
@@ -68,4 +75,6 @@ type counter interface {
 	// Depth calls the topic server. LoadedDepth uses only memory, and returns false if that is not enough.
 	Depth(ctx context.Context, q *catalog.Queue) (consumer.Depth, error)
 	LoadedDepth(ctx context.Context, q *catalog.Queue) (consumer.Depth, bool)
+	// TopicLoad calls the topic server.
+	TopicLoad(ctx context.Context, q *catalog.Queue) (catalog.TopicLoad, error)
 }

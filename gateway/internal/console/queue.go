@@ -68,7 +68,8 @@ func (c *Console) ofQueue(show view) view {
 // queueOverview is the data of a queue's first page.
 type queueOverview struct {
 	queueStats
-	Series     string // JSON for the charts
+	Scaling    *scaling // nil if unknown
+	Series     string   // JSON for the charts
 	Attributes []attributeGroup
 	URL        string
 }
@@ -83,8 +84,9 @@ func (c *Console) queueView(_ context.Context, r *http.Request, p *page) error {
 	key := keyOfQueue(&q)
 	c.sampler.view(key)
 	c.sampler.refresh(c.sampler.batches, []*catalog.Queue{&q}, 1, 0, queueCountWait)
+	c.sampler.describe([]*catalog.Queue{&q}, 0, queueCountWait)
 	series, err := json.Marshal(seriesOf(c.sampler.points(key)))
-	p.Data = queueOverview{c.sampler.stats(key), string(series), attributeGroups(p), c.queueURL(r, q.Name)}
+	p.Data = queueOverview{c.sampler.stats(key), c.scalingOf(&q), string(series), attributeGroups(p), c.queueURL(r, q.Name)}
 	return err
 }
 

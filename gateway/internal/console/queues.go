@@ -39,7 +39,7 @@ type queueList struct {
 type totals struct {
 	queueStats
 	Queues, Uncounted int64
-	DeadLetters       int64 // the messages of dead-letter queues
+	DeadLetters       int64 // the messages of dead-letter queues, which the other counts leave out
 }
 
 func (t *totals) add(f queueStats, isDeadLetter bool) {
@@ -47,19 +47,21 @@ func (t *totals) add(f queueStats, isDeadLetter bool) {
 	if !f.Counted {
 		t.Uncounted++
 	}
-	t.Visible += f.Visible
-	t.InFlight += f.InFlight
-	t.Delayed += f.Delayed
 	t.In += f.In
 	t.Out += f.Out
 	if isDeadLetter {
 		t.DeadLetters += f.Visible + f.InFlight + f.Delayed
+		return
 	}
+	t.Visible += f.Visible
+	t.InFlight += f.InFlight
+	t.Delayed += f.Delayed
 }
 
 type queueRow struct {
 	*catalog.Queue
 	queueStats
+	Scaling         *scaling // nil if unknown
 	DeadLetterQueue string
 	IsDeadLetter    bool
 }
@@ -107,9 +109,10 @@ func (c *Console) queuesView(ctx context.Context, r *http.Request, p *page) erro
 	found = c.sortQueues(r, list, found)
 	found, list.Pager = paginate(r, found)
 	c.sampler.refresh(c.sampler.batches, found, rowsPerPage, rowMaxAge, countWait)
+	c.sampler.describe(found, scalingMaxAge, countWait)
 	for _, q := range found {
 		policy, _ := api.ParseRedrive(q.Attributes[api.AttrRedrivePolicy]) // An invalid policy has no target.
-		row := queueRow{q, c.sampler.stats(keyOfQueue(q)), c.opts.Gateway.NameOfARN(policy.TargetARN), isTarget[q.Name]}
+		row := queueRow{q, c.sampler.stats(keyOfQueue(q)), c.scalingOf(q), c.opts.Gateway.NameOfARN(policy.TargetARN), isTarget[q.Name]}
 		if err := c.opts.Catalog.Trouble(q.Name); err != nil {
 			row.Trouble = err.Error()
 		}

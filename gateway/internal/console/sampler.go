@@ -19,8 +19,8 @@ const (
 	storedPerRound = 16
 	// loadedTimeout bounds the counting of one queue in memory.
 	loadedTimeout = 250 * time.Millisecond
-	// Pages run up to maxBatches batches at a time, and one sweep. Each counts batchWorkers queues
-	// at a time, and starts counts for batchBudget.
+	// Pages run up to maxBatches batches of counts at a time, as many of descriptions, and one sweep.
+	// Each handles batchWorkers queues at a time, and starts new ones for batchBudget.
 	maxBatches   = 3
 	batchWorkers = 4
 	batchBudget  = 10 * time.Second
@@ -43,7 +43,7 @@ type sampler struct {
 	counter counter
 	visited atomic.Int64 // when a page was last shown, ms since 1970
 
-	batches, sweeps chan struct{} // slots
+	batches, sweeps, describes chan struct{} // slots
 
 	// lifetime is canceled by close. starting orders that and the start of a batch.
 	lifetime context.Context
@@ -53,7 +53,10 @@ type sampler struct {
 }
 
 func newSampler(c counter) *sampler {
-	s := &sampler{history: newHistory(), counter: c, batches: make(chan struct{}, maxBatches), sweeps: make(chan struct{}, 1)}
+	s := &sampler{
+		history: newHistory(), counter: c,
+		batches: make(chan struct{}, maxBatches), sweeps: make(chan struct{}, 1), describes: make(chan struct{}, maxBatches),
+	}
 	s.lifetime, s.cancel = context.WithCancel(context.Background())
 	s.running.Go(func() {
 		tick := time.NewTicker(sampleInterval)
@@ -125,6 +128,16 @@ func (s *sampler) due(queues []*catalog.Queue, maxAge time.Duration) (due []*cat
 
 // count counts with the server's help, and skips queues that were counted within maxAge.
 func (s *sampler) count(ctx context.Context, queues []*catalog.Queue, maxAge time.Duration) {
+	inBatch(ctx, queues, func(q *catalog.Queue) {
+		if key := keyOfQueue(q); s.claim(key, maxAge) {
+			d, err := s.counter.Depth(ctx, q)
+			s.add(key, d, err)
+		}
+	})
+}
+
+// inBatch calls do for the queues, within the limits of a batch.
+func inBatch(ctx context.Context, queues []*catalog.Queue, do func(*catalog.Queue)) {
 	began := time.Now()
 	var g errgroup.Group
 	g.SetLimit(batchWorkers)
@@ -133,19 +146,24 @@ func (s *sampler) count(ctx context.Context, queues []*catalog.Queue, maxAge tim
 			break
 		}
 		g.Go(func() error {
-			if key := keyOfQueue(q); s.claim(key, maxAge) {
-				d, err := s.counter.Depth(ctx, q)
-				s.add(key, d, err)
-			}
+			do(q)
 			return nil
 		})
 	}
-	_ = g.Wait() // Errors are recorded in the history.
+	_ = g.Wait() // No call returns an error.
 }
 
 // refresh counts up to most of the queues that were not counted within maxAge, if one of the slots is
 // free. It returns after wait at the latest, and the counting then goes on for the next live update.
 func (s *sampler) refresh(slots chan struct{}, queues []*catalog.Queue, most int, maxAge, wait time.Duration) {
+	s.start(slots, wait, func() {
+		due := s.due(queues, maxAge)
+		s.count(s.lifetime, due[:min(len(due), most)], maxAge)
+	})
+}
+
+// start runs a batch in the background if one of the slots is free, and waits for it for at most wait.
+func (s *sampler) start(slots chan struct{}, wait time.Duration, batch func()) {
 	select {
 	case slots <- struct{}{}:
 	default:
@@ -160,8 +178,7 @@ func (s *sampler) refresh(slots chan struct{}, queues []*catalog.Queue, most int
 	s.running.Go(func() {
 		defer close(done)
 		defer func() { <-slots }()
-		due := s.due(queues, maxAge)
-		s.count(s.lifetime, due[:min(len(due), most)], maxAge)
+		batch()
 	})
 	s.starting.Unlock()
 	select {

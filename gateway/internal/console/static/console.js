@@ -1,4 +1,4 @@
-// Dialogs, ticked rows, searches and changes in steps, and the rules for live updates.
+// Dialogs, copy buttons, ticked rows, searches and changes in steps, and the rules for live updates.
 "use strict";
 (() => {
   document.addEventListener("click", ({ target }) => {
@@ -14,6 +14,14 @@
   });
   document.querySelector("dialog[data-open]")?.showModal();
   document.querySelector("[role=alert]")?.scrollIntoView({ block: "center" });
+
+  // Only secure pages have navigator.clipboard, and the admin port may use plain HTTP.
+  document.addEventListener("click", ({ target }) => {
+    if (!target.matches("[data-copy]")) return;
+    getSelection().selectAllChildren(target.previousElementSibling);
+    target.textContent = document.execCommand("copy") ? "Copied" : "Selected";
+    setTimeout(() => { target.textContent = "Copy"; }, 2000);
+  });
 
   // A reload must repeat neither the notice of an action nor a form that failed.
   const address = new URL(location);

@@ -1,0 +1,123 @@
+package gateway_test
+
+import (
+	"fmt"
+	"net/http"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
+
+	"sqsgate/gateway/internal/console"
+	"sqsgate/internal/testcheck"
+	"sqsgate/partition"
+	"sqsgate/topicd"
+)
+
+func TestConsoleShowsAQueueAtItsWriteSpeed(t *testing.T) {
+	t.Parallel()
+	inBubble(t, withQuotas(0), func(t *testing.T, s *stack) {
+		v := s.visit(console.Options{})
+		url := s.create("q", object{"YdbMaxActivePartitions": "1", "YdbPartitionWriteSpeedBytes": "10240"})
+		v.see(http.StatusOK, "/ui/", "1 of 1 0 B/s of 10 KiB/s")
+		v.see(http.StatusOK, "/ui/queues/q", "Active partitions 1 of at most 1", "0 B/s of 10 KiB/s")
+		for range 130 { // The server paces each send.
+			s.call("SendMessage", object{"QueueUrl": url, "MessageBody": strings.Repeat("x", 10240)})
+		}
+		v.see(http.StatusOK, "/ui/", "q Throttled at its maximum Raise YdbMaxActivePartitions. ")
+		v.see(http.StatusOK, "/ui/queues/q", "Sends are throttled, and the queue has its maximum number of partitions. Raise YdbMaxActivePartitions. ")
+
+		if page := s.visit(console.Options{WriteSpeedOff: true}).see(http.StatusOK, "/ui/queues/q", "This server accepts more"); strings.Contains(page, "throttled") {
+			t.Error("a write speed that is not enforced counts as throttling")
+		}
+
+		v.post("/ui/queues/q", "do", "attributes", "YdbMaxActivePartitions", "2")
+		v.see(http.StatusOK, "/ui/queues/q", "Sends are throttled. Wait for a split")
+		for range 40 {
+			s.call("SendMessage", object{"QueueUrl": url, "MessageBody": strings.Repeat("x", 10240)})
+		}
+		elapse(t, time.Minute)
+		if page := v.see(http.StatusOK, "/ui/queues/q", "2 of at most 2", "/s of 20 KiB/s"); strings.Contains(page, "throttled") {
+			t.Error("the queue is still throttled after its partition has split")
+		}
+	})
+}
+
+// A FIFO queue with small messages does not split, so a higher maximum alone would not help.
+func TestConsoleShowsAFIFOQueueAtItsRate(t *testing.T) {
+	t.Parallel()
+	inBubble(t, parts{pool: func(o *partition.Options) { o.FIFORate = 5 }}, func(t *testing.T, s *stack) {
+		v := s.visit(console.Options{})
+		began := time.Now()
+		url := s.create("q.fifo", object{"FifoQueue": "true", "YdbMaxActivePartitions": "1"})
+		sent := 0
+		send := func(seconds, perSecond int) {
+			for range seconds {
+				var entries []object
+				for range perSecond {
+					sent++
+					id := fmt.Sprint(sent)
+					entries = append(entries, object{"Id": id, "MessageBody": strings.Repeat("x", 1024), "MessageGroupId": id, "MessageDeduplicationId": id})
+				}
+				elapse(t, time.Second/2) // Samples and views fall on whole seconds, between the sends.
+				s.call("SendMessageBatch", object{"QueueUrl": url, "Entries": entries})
+				elapse(t, time.Second-time.Since(began)%time.Second)
+			}
+		}
+		const atMaximum = "Throttled at its maximum Raise YdbMaxActivePartitions, and lower YdbPartitionWriteSpeedBytes."
+		send(1, 10) // Some are rejected.
+		v.see(http.StatusOK, "/ui/", atMaximum)
+		elapse(t, time.Minute)
+		if page := v.see(http.StatusOK, "/ui/"); strings.Contains(page, "Throttled") {
+			t.Error("the queue is still throttled after an idle minute")
+		}
+		send(64, 5) // None is rejected, as at a gateway that does not own the queue.
+		v.see(http.StatusOK, "/ui/", atMaximum, "5.0 of 5.0 messages/s")
+
+		v.post("/ui/queues/q.fifo", "do", "attributes", "YdbMaxActivePartitions", "2")
+		send(40, 5)
+		v.see(http.StatusOK, "/ui/queues/q.fifo", "Lower YdbPartitionWriteSpeedBytes", "to the size of 5 messages", "1 of at most 2")
+		v.post("/ui/queues/q.fifo", "do", "attributes", "YdbPartitionWriteSpeedBytes", "5120")
+		send(40, 5)
+		v.see(http.StatusOK, "/ui/queues/q.fifo", "2 of at most 2", "5.0 of 10 messages/s")
+	})
+}
+
+// The list describes the topics of its page once in 15 seconds, and no others.
+func TestConsoleListBoundsItsDescriptions(t *testing.T) {
+	t.Parallel()
+	inBubble(t, parts{}, func(t *testing.T, s *stack) {
+		v := s.visit(console.Options{})
+		s.create("shown", nil)
+		s.create("other", nil)
+		v.see(http.StatusOK, "/ui/?q=shown", "1 of 10")
+		elapse(t, time.Second)
+		var described atomic.Int64
+		defer s.control.Intercept(func(p topicd.Passing) topicd.Fault {
+			if _, ok := p.Message.(*Ydb_Topic.DescribeConsumerRequest); ok {
+				described.Add(1)
+			}
+			return topicd.Fault{}
+		})()
+		testcheck.Must(t, s.control.Split("/local/shown", 0))
+		for range 5 {
+			v.see(http.StatusOK, "/ui/?q=shown", "1 of 10")
+		}
+		if n := described.Load(); n != 0 {
+			t.Errorf("repeated views have caused %d descriptions", n)
+		}
+		elapse(t, 15*time.Second)
+		v.see(http.StatusOK, "/ui/?q=shown", "2 of 10")
+	})
+}
+
+func TestConsoleCountsDeadLettersOnce(t *testing.T) {
+	t.Parallel()
+	inBubble(t, parts{}, func(_ *testing.T, s *stack) {
+		s.sendBodies(s.create("dead", nil), "a", "b")
+		s.sendBodies(s.create("q", object{"RedrivePolicy": redrivePolicy("dead", 1)}), "c")
+		s.visit(console.Options{}).see(http.StatusOK, "/ui/", "Visible 1 In flight 0 Delayed 0 Dead letters 2")
+	})
+}
