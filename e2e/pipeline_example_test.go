@@ -1,0 +1,71 @@
+//go:build e2e
+
+package e2e
+
+import (
+	"encoding/json"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"sqsgate/codec"
+	"sqsgate/internal/testcheck"
+)
+
+// TestPipelineExample follows the opening of docs/topic-api.md: it runs examples/pipeline, compares the
+// response of a receive with the one on the page, and decodes a body.
+func TestPipelineExample(t *testing.T) {
+	t.Parallel()
+	blocks := codeBlocks(t, "../docs/topic-api.md")
+	example, receive := blocks[0].text, blocks[1].text
+	response, decode := blocks[2].text, blocks[3].text
+	examples, err := filepath.Abs("../examples")
+	testcheck.Must(t, err)
+	aws := filepath.Join(t.TempDir(), "aws")
+	buildStandIn(t, aws)
+	user := newTerminal(t, aws)
+	user.serve("sqsgate serve")
+
+	const command = "go -C examples run ./pipeline"
+	if !strings.HasPrefix(example, command+"\n") {
+		t.Fatalf("the page begins with:\n%s", example)
+	}
+	own := "go -C " + shellQuote(examples) + " run ./pipeline -sqs http://" + manualAddress + " -ydb grpc://" + user.server.addr.Topic + "/local"
+	user.run(strings.Replace(example, command, own, 1))
+	user.run(strings.TrimSpace(receive) + " > response.json")
+	got, err := os.ReadFile(filepath.Join(user.dir, "response.json"))
+	testcheck.Must(t, err)
+	want := []string{": hello from SQS", ": hello in plain text", "gzip: hello in gzip", "zstd: hello in zstd"}
+	for source, text := range map[string]string{"the server": string(got), "the page": response} {
+		if diff := cmp.Diff(want, decodedBodies(t, text)); diff != "" {
+			t.Errorf("the response of %s (-want +got):\n%s", source, diff)
+		}
+	}
+	user.run(decode)
+	if user.checked != 9 {
+		t.Errorf("%d lines of output were checked, want 9", user.checked)
+	}
+}
+
+// decodedBodies returns the encoding and the decoded body of each message in a ReceiveMessage response, sorted.
+func decodedBodies(t *testing.T, response string) (bodies []string) {
+	t.Helper()
+	var parsed struct {
+		Messages []struct {
+			Body       string
+			Attributes struct{ BodyEncoding string }
+		}
+	}
+	testcheck.Must(t, json.Unmarshal([]byte(response), &parsed))
+	for _, m := range parsed.Messages {
+		data, err := codec.Decode(m.Body, m.Attributes.BodyEncoding)
+		testcheck.Must(t, err)
+		bodies = append(bodies, m.Attributes.BodyEncoding+": "+string(data))
+	}
+	slices.Sort(bodies)
+	return bodies
+}
