@@ -5,30 +5,17 @@ import (
 	"cmp"
 	"flag"
 	"fmt"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
+
+	"sqsgate/internal/testcheck"
 )
 
 var update = flag.Bool("update", false, "rewrite docs/configuration.md")
 
 // TestReference checks that docs/configuration.md matches the structs. `make gen` regenerates the page.
 func TestReference(t *testing.T) {
-	path := filepath.Join("..", "docs", "configuration.md")
-	want := reference()
-	if *update {
-		if err := os.WriteFile(path, want, 0o644); err != nil {
-			t.Fatal(err)
-		}
-	}
-	got, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if !bytes.Equal(got, want) {
-		t.Error("docs/configuration.md is stale: run make gen")
-	}
+	testcheck.Generated(t, "../docs/configuration.md", string(reference()), *update)
 }
 
 // reference renders the page. Its prose is written with ´ in place of backquotes.

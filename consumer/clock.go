@@ -47,7 +47,7 @@ type skewMonitor struct {
 func newSkewMonitor(opts *Options) *skewMonitor {
 	gauge := promauto.With(opts.Registerer).NewGauge(prometheus.GaugeOpts{
 		Name: "sqsgate_consumer_clock_skew_seconds",
-		Help: "Lower bound on how far the gateway's clock is ahead of the cluster's; negative if it is behind.",
+		Help: "Lower bound on how far the gateway's clock is ahead of the cluster's; negative if it is behind. Alert beyond 1 second in either direction. See docs/ydb.md#clocks.",
 	})
 	if !opts.CheckClock {
 		return nil

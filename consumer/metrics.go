@@ -29,22 +29,25 @@ type metrics struct {
 func newMetrics(r prometheus.Registerer, unserved func() float64, aside *asideBudget, cache *bodies.Cache, ids *dedup.Budget) *metrics {
 	auto := promauto.With(r)
 	auto.NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "sqsgate_consumer_partitions_unserved", Help: "Partitions that this process cannot serve because of a failure, including a corrupt journal.",
+		Name: "sqsgate_consumer_partitions_unserved",
+		Help: "Partitions that this process cannot serve because of a failure, including a corrupt journal. Alert if it stays above 0.",
 	}, unserved)
 	auto.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "sqsgate_consumer_delayed_messages", Help: "Delayed messages of standard queues in memory.",
 	}, func() float64 { return float64(aside.delayed.Load()) })
 	auto.NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "sqsgate_consumer_set_aside_messages", Help: "Messages that the readahead has passed over, including delayed ones, bounded by limits.delayed_messages.",
+		Name: "sqsgate_consumer_set_aside_messages",
+		Help: "Messages that the readahead has set aside, including delayed ones. Compare with limits.delayed_messages. See docs/limits.md#how-far-a-queue-looks-ahead.",
 	}, func() float64 { return float64(aside.used.Load()) })
 	auto.NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "sqsgate_consumer_body_cache_bytes", Help: "Memory of the cached message bodies and of the read responses that wait to be processed.",
+		Name: "sqsgate_consumer_body_cache_bytes",
+		Help: "Memory of the cached message bodies and of the read responses that wait to be processed. Compare with --body-cache-bytes.",
 	}, func() float64 { return float64(cache.Used()) })
 	auto.NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "sqsgate_consumer_deduplication_bytes", Help: "Memory charged for the deduplication IDs of the last five minutes.",
+		Name: "sqsgate_consumer_deduplication_bytes", Help: "Memory charged for the deduplication IDs of the last five minutes. See docs/limits.md#deduplication-ids.",
 	}, func() float64 { return float64(ids.Used()) })
 	auto.NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "sqsgate_consumer_deduplication_limit_bytes", Help: "The value of limits.deduplication_bytes in effect.",
+		Name: "sqsgate_consumer_deduplication_limit_bytes", Help: "The value of limits.deduplication_bytes in effect. Throttling can begin at half of it.",
 	}, func() float64 { return float64(ids.Limit()) })
 	return &metrics{
 		idsThrottled: auto.NewCounter(prometheus.CounterOpts{
@@ -60,28 +63,30 @@ func newMetrics(r prometheus.Registerer, unserved func() float64, aside *asideBu
 			Name: "sqsgate_journal_ops_total", Help: "Leases, deletes and other changes appended to journals, merged into runs.",
 		}),
 		rereads: auto.NewCounter(prometheus.CounterOpts{
-			Name: "sqsgate_consumer_rereads_total", Help: "Message bodies reread from the topic after a cache miss.",
+			Name: "sqsgate_consumer_rereads_total", Help: "Message bodies reread from the topic after a cache miss. If this is frequent, raise --body-cache-bytes.",
 		}),
 		loopsFailed: auto.NewCounter(prometheus.CounterOpts{
 			Name: "sqsgate_consumer_epochs_lost_total", Help: "Times that a failure stopped a partition from being served.",
 		}),
 		commitsStalled: auto.NewCounter(prometheus.CounterOpts{
-			Name: "sqsgate_consumer_commits_stalled_total", Help: "Times that a partition had finished messages to commit and made no progress for a minute.",
+			Name: "sqsgate_consumer_commits_stalled_total",
+			Help: "Times that a partition had finished messages to commit and made no progress for a minute. See docs/troubleshooting.md#the-log-says-that-commits-are-stalled.",
 		}),
 		moved: auto.NewCounter(prometheus.CounterOpts{
 			Name: "sqsgate_deadletter_moved_total", Help: "Messages moved to other queues by redrive policies and message move tasks.",
 		}),
 		unmovable: auto.NewCounter(prometheus.CounterOpts{
-			Name: "sqsgate_deadletter_unmovable_total", Help: "Moves abandoned because the target queue does not exist or rejected the message. The message stays in its queue.",
+			Name: "sqsgate_deadletter_unmovable_total",
+			Help: "Moves abandoned because the target queue does not exist or rejected the message. The message stays in its queue. Alert on growth.",
 		}),
 		idle: auto.NewCounter(prometheus.CounterOpts{
 			Name: "sqsgate_consumer_idle_closed_total", Help: "Queues closed because they were idle.",
 		}),
 		handedOff: auto.NewCounter(prometheus.CounterOpts{
-			Name: "sqsgate_consumer_queues_moved_total", Help: "Queues closed because another gateway became their owner.",
+			Name: "sqsgate_consumer_queues_moved_total", Help: "Queues closed because another gateway became their owner. It should grow only at restarts.",
 		}),
 		oversized: auto.NewCounterVec(prometheus.CounterOpts{
-			Name: "sqsgate_consumer_oversized_messages_total", Help: "Messages that exceed the response size limit, by outcome: dead_letter, skipped.",
+			Name: "sqsgate_consumer_oversized_messages_total", Help: "Messages that exceed the response size limit, by outcome: dead_letter, skipped. Alert above 0.",
 		}, []string{"outcome"}),
 	}
 }

@@ -12,17 +12,14 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// TestMonitoringListsEveryMetric checks that the tables of monitoring.md list each of the
-// server's metrics once, and that the page names no other metric.
-func TestMonitoringListsEveryMetric(t *testing.T) {
-	page, err := os.ReadFile("monitoring.md")
-	if err != nil {
-		t.Fatal(err)
-	}
+// TestEveryMetricIsListed checks that the servers from which metrics.md is generated register each metric of
+// the source, and that the pages on monitoring name no other metric.
+func TestEveryMetricIsListed(t *testing.T) {
+	page := read(t, "metrics.md")
 	metrics := serverMetrics(t)
 	name := regexp.MustCompile(`sqsgate_[a-z0-9_]+`)
 	var listed []string
-	for line := range strings.Lines(string(page)) {
+	for line := range strings.Lines(page) {
 		if row, ok := strings.CutPrefix(line, "| "); ok {
 			firstCell, _, _ := strings.Cut(row, "|")
 			listed = append(listed, name.FindAllString(firstCell, -1)...)
@@ -30,11 +27,11 @@ func TestMonitoringListsEveryMetric(t *testing.T) {
 	}
 	slices.Sort(listed)
 	if diff := cmp.Diff(slices.Sorted(maps.Keys(metrics)), listed); diff != "" {
-		t.Errorf("the source (-) and monitoring.md (+) differ:\n%s", diff)
+		t.Errorf("the source (-) and metrics.md (+) differ:\n%s", diff)
 	}
-	for _, mentioned := range name.FindAllString(string(page), -1) {
+	for _, mentioned := range name.FindAllString(page+read(t, "monitoring.md"), -1) {
 		if !metrics[mentioned] {
-			t.Errorf("monitoring.md names %s, which is not a metric of the server", mentioned)
+			t.Errorf("the manual names %s, which is not a metric of the server", mentioned)
 		}
 	}
 }

@@ -51,7 +51,9 @@ func newGuard(o *Options, d *deadlines) *guard {
 		policies: newPolicies(o), granted: map[grantKey]string{},
 	}
 	g.decisions = promauto.With(o.Registerer).NewCounterVec(prometheus.CounterOpts{
-		Name: "sqsgate_policy_decisions_total", Help: "Requests and SNS deliveries that a policy denies, or allows beyond the access key's rights.",
+		Name: "sqsgate_policy_decisions_total",
+		Help: "Decisions of policies, by kind: request, or delivery for SNS. The effect is deny, or allow if a policy allows more than the access key's rights. " +
+			"The mode is the value of --auth-policies; in the mode audit, a decision is counted but not applied. See docs/security.md#policies.",
 	}, []string{"mode", "kind", "effect"})
 	if o.Policies != policiesOff { // an alert on an increase needs the initial zero
 		g.decisions.WithLabelValues(o.Policies, "request", "allow")

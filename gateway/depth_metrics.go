@@ -98,10 +98,10 @@ func (s *Server) NewDepthMetrics(opts DepthOptions) *DepthMetrics {
 	return &DepthMetrics{
 		broker: s.broker, log: s.opts.Logger, opts: opts, samples: make(map[depthKey]depthSample),
 		messages: desc("sqsgate_queue_messages", "Messages in a queue, by state: visible, in_flight, delayed.", "queue", "state"),
-		age:      desc("sqsgate_queue_oldest_message_age_seconds", "Age of the oldest message in a queue, or 0 if it is empty.", "queue"),
+		age:      desc("sqsgate_queue_oldest_message_age_seconds", "Age of the oldest message of a queue in any state, or 0 if it is empty. Alert before it reaches the retention period.", "queue"),
 		info:     desc("sqsgate_queue_info", "Always 1. dead_letter is true if the redrive policy of a queue or subscription names the queue.", "queue", "fifo", "dead_letter"),
-		omitted:  desc("sqsgate_queue_depth_omitted", "Queues whose depth is not exported because there are too many."),
-		unknown:  desc("sqsgate_queue_depth_unknown", "Queues whose depth is not exported because no current value is known."),
+		omitted:  desc("sqsgate_queue_depth_omitted", "Queues whose depth is not exported because of metrics.max_queues. Alert above 0."),
+		unknown:  desc("sqsgate_queue_depth_unknown", "Queues whose depth is not exported because they have not been counted in the last three minutes."),
 	}
 }
 

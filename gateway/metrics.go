@@ -25,7 +25,8 @@ func newMetrics(r prometheus.Registerer) *metrics {
 	f := promauto.With(r) // a nil Registerer leaves them unregistered
 	return &metrics{
 		requests: f.NewCounterVec(prometheus.CounterOpts{
-			Name: "sqsgate_gateway_requests_total", Help: "Completed requests, by action, protocol and error code.",
+			Name: "sqsgate_gateway_requests_total",
+			Help: "Completed requests, by action, protocol and error code. SNS actions have the prefix sns:. Alert on the codes ServiceUnavailable and InternalError.",
 		}, []string{"action", "protocol", "code"}),
 		durations: f.NewHistogramVec(prometheus.HistogramOpts{
 			Name: "sqsgate_gateway_request_seconds", Help: "Request duration, including the wait of long polls.",
@@ -41,13 +42,13 @@ func newMetrics(r prometheus.Registerer) *metrics {
 			Name: "sqsgate_gateway_sent_bytes_total", Help: "Bytes of response bodies.",
 		}),
 		inFlight: f.NewGauge(prometheus.GaugeOpts{
-			Name: "sqsgate_gateway_in_flight_requests", Help: "Requests in flight, including waiting long polls.",
+			Name: "sqsgate_gateway_in_flight_requests", Help: "Requests in flight, including waiting long polls. Compare with limits.requests.",
 		}),
 		panics: f.NewCounter(prometheus.CounterOpts{
-			Name: "sqsgate_gateway_panics_total", Help: "Requests that ended in a panic.",
+			Name: "sqsgate_gateway_panics_total", Help: "Requests that ended in a panic, which is logged. Alert above 0.",
 		}),
 		undecodable: f.NewCounter(prometheus.CounterOpts{
-			Name: "sqsgate_gateway_undecodable_items_total", Help: "Metadata items of received messages that could not be decoded.",
+			Name: "sqsgate_gateway_undecodable_items_total", Help: "Metadata items that could not be decoded, and were left out of received messages.",
 		}),
 	}
 }

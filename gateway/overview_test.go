@@ -6,9 +6,6 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
-	"os"
-	"path/filepath"
-	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -346,68 +343,4 @@ func TestAdminDescribesProblems(t *testing.T) {
 		got = describeQueue(t, web, "orders")
 		return len(got.Troubles) == 0 && got.Counts == admin.QueueCounts{InFlight: 1, Complete: true}
 	})
-}
-
-// docs/admin-api.md lists exactly the fields of the responses, each with its type.
-func TestAPIDocument(t *testing.T) {
-	t.Parallel()
-	raw, err := os.ReadFile(filepath.Join("..", "docs", "admin-api.md"))
-	testcheck.Must(t, err)
-	documented := map[string]map[string]string{} // by section: type of each field
-	section := ""
-	for line := range strings.SplitSeq(string(raw), "\n") {
-		if title, ok := strings.CutPrefix(line, "## "); ok {
-			section, documented[title] = title, map[string]string{}
-		}
-		cells := strings.Split(line, "|")
-		if len(cells) != 5 || !strings.HasPrefix(cells[1], " `") {
-			continue
-		}
-		kind := strings.TrimSpace(cells[2])
-		if kind == "none" || kind == "100" || kind == "65536" { // a parameter
-			continue
-		}
-		for name := range strings.SplitSeq(cells[1], ",") {
-			documented[section][strings.Trim(name, " `")] = kind
-		}
-	}
-	for title, value := range map[string]any{
-		"GET /api/queues": admin.QueueList{}, "GET /api/queues/NAME": admin.Queue{}, "GET /api/gateways": admin.GatewayList{},
-		"GET /api/queues/NAME/messages": admin.MessageList{},
-	} {
-		fields := map[string]string{}
-		fieldsOf(reflect.TypeOf(value), "", fields)
-		if diff := cmp.Diff(fields, documented[title]); diff != "" {
-			t.Errorf("%s: the answer (-) and docs/admin-api.md (+) differ:\n%s", title, diff)
-		}
-	}
-}
-
-// fieldsOf puts the fields of a JSON value into the map, by path.
-func fieldsOf(of reflect.Type, path string, into map[string]string) {
-	switch of.Kind() { //nolint:exhaustive // the others are numbers, or not used
-	case reflect.Struct:
-		for i := range of.NumField() {
-			name, _, _ := strings.Cut(of.Field(i).Tag.Get("json"), ",")
-			fieldsOf(of.Field(i).Type, strings.TrimPrefix(path+"."+name, "."), into)
-		}
-	case reflect.Slice:
-		if of == reflect.TypeFor[[]byte]() {
-			into[path] = "string" // base64
-			return
-		}
-		fieldsOf(of.Elem(), path+"[]", into)
-	case reflect.Map:
-		fieldsOf(of.Elem(), path+".*", into)
-	case reflect.Pointer:
-		into[path] = "object" // unless the element is a plain value
-		fieldsOf(of.Elem(), path, into)
-		into[path] += " or null"
-	case reflect.String:
-		into[path] = "string"
-	case reflect.Bool:
-		into[path] = "boolean"
-	default:
-		into[path] = "number"
-	}
 }

@@ -35,10 +35,11 @@ func newMetrics(r prometheus.Registerer) *metrics {
 			Name: "sqsgate_partition_failed_messages_total", Help: "Messages whose write failed, by reason.",
 		}, []string{"reason"}),
 		throttled: auto.NewCounterVec(prometheus.CounterOpts{
-			Name: "sqsgate_partition_throttled_sends_total", Help: "Messages rejected as throttled and not written, by cause.",
+			Name: "sqsgate_partition_throttled_sends_total", Help: "Messages rejected with RequestThrottled and not written, by cause. See docs/troubleshooting.md#throttling.",
 		}, []string{"cause"}),
 		admission: auto.NewHistogram(prometheus.HistogramOpts{
-			Name: "sqsgate_partition_admission_wait_seconds", Help: "Time that a send to a contended partition waited to be admitted or rejected.",
+			Name:    "sqsgate_partition_admission_wait_seconds",
+			Help:    "Time that a send to a contended partition waited to be admitted or rejected. Waits of seconds mean that the partition is at its write speed.",
 			Buckets: prometheus.ExponentialBuckets(0.001, 4, 8),
 		}),
 		batch: auto.NewHistogram(prometheus.HistogramOpts{
@@ -46,7 +47,7 @@ func newMetrics(r prometheus.Registerer) *metrics {
 			Buckets: prometheus.ExponentialBuckets(1, 4, 6),
 		}),
 		latency: auto.NewHistogram(prometheus.HistogramOpts{
-			Name: "sqsgate_partition_ack_seconds", Help: "Time from a write request to its acknowledgement.",
+			Name: "sqsgate_partition_ack_seconds", Help: "Time from a write request to its acknowledgement, which is the topic server's write latency.",
 			Buckets: prometheus.ExponentialBuckets(0.0001, 4, 9),
 		}),
 		producers: auto.NewGauge(prometheus.GaugeOpts{
@@ -62,7 +63,8 @@ func newMetrics(r prometheus.Registerer) *metrics {
 			Name: "sqsgate_partition_rerouted_messages_total", Help: "Messages moved to the children of a split partition.",
 		}),
 		anonymous: auto.NewCounter(prometheus.CounterOpts{
-			Name: "sqsgate_partition_anonymous_sessions_total", Help: "Write sessions opened without a producer ID because the limit on new IDs was reached.",
+			Name: "sqsgate_partition_anonymous_sessions_total",
+			Help: "Write sessions opened without a producer ID because the limit on new IDs was reached. See docs/ydb.md#producer-ids.",
 		}),
 	}
 }

@@ -24,9 +24,9 @@ func newStatsCollector(p *Pool) *statsCollector {
 	}
 	return &statsCollector{
 		pool:      p,
-		messages:  desc("sqsgate_partition_sent_messages_total", "Messages that this gateway wrote to the partition."),
-		bytes:     desc("sqsgate_partition_sent_bytes_total", "Bytes of message data that this gateway wrote to the partition."),
-		throttled: desc("sqsgate_partition_throttled_messages_total", "Messages rejected as throttled: the partition's FIFO rate or write quota was used up, or the server was overloaded."),
+		messages:  desc("sqsgate_partition_sent_messages_total", "Messages that this gateway wrote to the partition, reset after five idle minutes. A partition far above the others has a hot message group."),
+		bytes:     desc("sqsgate_partition_sent_bytes_total", "Bytes of message data that this gateway wrote to the partition, reset after five idle minutes."),
+		throttled: desc("sqsgate_partition_throttled_messages_total", "Messages rejected with RequestThrottled: the partition's FIFO rate or write quota was used up, or the server was overloaded."),
 		omitted: prometheus.NewDesc("sqsgate_partition_omitted",
 			"Partitions omitted from the per-partition metrics because there are too many.", nil, nil),
 	}

@@ -62,7 +62,8 @@ func NewServer(o Options, h Handler) (*Server, error) {
 	}
 	s := &Server{handler: h, stopped: make(chan struct{})}
 	s.rejected = promauto.With(o.Registerer).NewCounterVec(prometheus.CounterOpts{
-		Name: "sqsgate_peers_refused_total", Help: "Rejections on the peer port, by reason: database, protocol, secret, greeting (malformed handshake) or tls for connections; frame or operation for malformed input.",
+		Name: "sqsgate_peers_refused_total",
+		Help: "Rejections on the peer port, by reason: database, protocol, secret, `greeting` (malformed handshake) or tls for connections; frame or operation for malformed input. Alert above 0.",
 	}, []string{"reason"})
 	var line repeats.Line
 	log := o.logger()

@@ -58,8 +58,8 @@ func (s *Server) exportDisk() {
 		promauto.With(s.opts.Registerer).NewGaugeFunc(prometheus.GaugeOpts{Name: name, Help: help}, func() float64 { return float64(value(s.Disk())) })
 	}
 	gauge("sqsgate_topicd_disk_size_bytes", "Size of the file system of the data directory.", func(d Disk) int64 { return d.Size })
-	gauge("sqsgate_topicd_disk_free_bytes", "Free space of that file system.", func(d Disk) int64 { return d.Free })
+	gauge("sqsgate_topicd_disk_free_bytes", "Free space of the file system of the data directory.", func(d Disk) int64 { return d.Free })
 	gauge("sqsgate_topicd_disk_used_bytes", "Size of the store's files.", func(d Disk) int64 { return d.Used })
-	gauge("sqsgate_topicd_disk_available_bytes", "Space left for unfinished messages, including that of finished messages that would be removed.",
+	gauge("sqsgate_topicd_disk_available_bytes", "Space left for unfinished messages, including that of finished messages that would be removed. Alert on this, not on free space.",
 		func(d Disk) int64 { return d.Available })
 }

@@ -15,6 +15,8 @@ import (
 	"sqsgate/internal/ydb"
 )
 
+//go:generate go test . -run ^TestMetricsReference$ -update
+
 func main() {
 	completeForShell()
 	os.Exit(run(context.Background(), os.Args[1:], os.Environ(), os.Stdout, os.Stderr))

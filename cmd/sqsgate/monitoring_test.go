@@ -20,12 +20,8 @@ import (
 // Every metric and label in the dashboard and the alert rules is one that a gateway registers.
 func TestMonitoringNamesExistingMetrics(t *testing.T) {
 	t.Parallel()
-	dir := t.TempDir()
-	cert, key := writeCertificate(t, dir)
-	embedded := startProcess(t, "--data-dir", filepath.Join(dir, "data"), "--sqs-tls-cert", cert, "--sqs-tls-key", key)
-	member := startProcess(t, "--ydb", "grpc://"+embedded.topic.Addr().String()+"/local", "--state-root", "other", "--peer-listen", "127.0.0.1:0")
-	labelsOf := registeredMetrics(embedded.reg, member.reg)
-	labelsOf["up"] = nil
+	metrics := allMetrics(t)
+	metrics["up"] = metricDesc{}
 
 	metricPattern := regexp.MustCompile(`\b(?:(?:sqsgate|process|go)_\w+|up\b)`)
 	labelPattern := regexp.MustCompile(`(\w+)(?:=|!=|=~|!~)"|\b(?:by|on) \(([^)]*)\)`)
@@ -38,11 +34,11 @@ func TestMonitoringNamesExistingMetrics(t *testing.T) {
 		}
 		known := []string{"namespace", "job", "instance", "le"}
 		for _, name := range names {
-			labels, ok := labelsOf[strings.TrimSuffix(name, "_bucket")]
+			metric, ok := metrics[strings.TrimSuffix(name, "_bucket")]
 			if !ok {
 				t.Errorf("unknown metric %s in %s", name, query)
 			}
-			known = append(known, labels...)
+			known = append(known, metric.labels...)
 		}
 		for _, match := range labelPattern.FindAllStringSubmatch(query, -1) {
 			for label := range strings.SplitSeq(match[1]+match[2], ", ") {
@@ -54,24 +50,42 @@ func TestMonitoringNamesExistingMetrics(t *testing.T) {
 	}
 }
 
-// registeredMetrics returns the variable labels by metric name. Unlike a scrape, it includes
-// metrics that have no sample yet.
-func registeredMetrics(registries ...*prometheus.Registry) map[string][]string {
+// metricDesc describes a registered metric.
+type metricDesc struct {
+	help   string
+	labels []string
+}
+
+// allMetrics returns by name the metrics of a server with the given flags, and of a gateway in front of it.
+// Unlike a scrape, it includes metrics that have no sample yet.
+func allMetrics(t *testing.T, flags ...string) map[string]metricDesc {
+	t.Helper()
+	dir := t.TempDir()
+	cert, key := writeCertificate(t, dir)
+	embedded := startProcess(t, append(flags, "--data-dir", filepath.Join(dir, "data"), "--sqs-tls-cert", cert, "--sqs-tls-key", key)...)
+	member := startProcess(t, "--ydb", "grpc://"+embedded.topic.Addr().String()+"/local", "--state-root", "other", "--peer-listen", "127.0.0.1:0")
 	descs := make(chan *prometheus.Desc)
 	go func() {
 		defer close(descs)
-		for _, reg := range registries {
-			reg.Describe(descs)
-		}
+		embedded.reg.Describe(descs)
+		member.reg.Describe(descs)
 	}()
-	pattern := regexp.MustCompile(`fqName: "(\w+)".*variableLabels: \{([^}]*)\}`)
-	labelsOf := make(map[string][]string)
+	pattern := regexp.MustCompile(`fqName: "(\w+)", help: "(.*?)", .*constLabels: \{([^}]*)\}, variableLabels: \{([^}]*)\}`)
+	label := regexp.MustCompile(`(\w+)(?:="[^"]*")?`)
+	metrics := make(map[string]metricDesc)
 	for desc := range descs {
-		if match := pattern.FindStringSubmatch(desc.String()); match != nil {
-			labelsOf[match[1]] = strings.Split(match[2], ",")
+		match := pattern.FindStringSubmatch(desc.String())
+		if match == nil {
+			t.Errorf("cannot parse %s", desc)
+			continue
 		}
+		m := metricDesc{help: match[2]}
+		for _, found := range label.FindAllStringSubmatch(match[3]+","+match[4], -1) {
+			m.labels = append(m.labels, found[1])
+		}
+		metrics[match[1]] = m
 	}
-	return labelsOf
+	return metrics
 }
 
 func dashboardQueries(t *testing.T) (queries []string) {
@@ -141,7 +155,7 @@ func startProcess(t *testing.T, flags ...string) *gatewayProcess {
 			t.Error(err)
 		}
 	})
-	for _, step := range []func(context.Context) error{p.loadSecurity, p.listen, p.connect, p.assemble, p.watchFiles, p.serve, p.awaitCatalog} {
+	for _, step := range []func(context.Context) error{p.loadSecurity, p.listen, p.startTracing, p.connect, p.assemble, p.watchFiles, p.serve, p.awaitCatalog} {
 		if err := step(t.Context()); err != nil {
 			t.Fatal(err)
 		}

@@ -56,23 +56,29 @@ type Edit struct {
 
 // EditResult is the response to POST /api/queues/<name>/messages/<action>.
 type EditResult struct {
-	Version int   `json:"version"`
-	Time    int64 `json:"time_ms"` // when the search for the page began
-	// Matched counts the selected messages, and Changed those that the action applied to. InFlight and
-	// NoSource count those that were skipped for being in flight, or for having no source to return to.
-	Matched  int `json:"matched"`
-	Changed  int `json:"changed"`
+	Version int `json:"version"`
+	// Time is when the search for the page began, in milliseconds since 1970.
+	Time int64 `json:"time_ms"`
+	// Matched counts the messages that were selected.
+	Matched int `json:"matched"`
+	// Changed counts those that were changed.
+	Changed int `json:"changed"`
+	// InFlight counts those that were skipped because they are in flight.
 	InFlight int `json:"in_flight"`
+	// NoSource counts those that were skipped because they have no source queue that can take them.
 	NoSource int `json:"no_source"`
 	// Blocked counts those that a redrive has skipped to keep the order of their FIFO group.
 	Blocked int `json:"blocked"`
-	// Gone counts the Positions whose message is finished or no longer selected. Matched excludes them.
+	// Gone counts the messages that have one of the `positions`, but are finished or no longer match. `matched` excludes them.
 	Gone int `json:"gone"`
-	// SkippedGroups names the FIFO groups in which the redrive has skipped a message so far, or is "".
+	// SkippedGroups is a token for the FIFO groups in which the redrive has skipped a message so far, or empty.
 	SkippedGroups string `json:"skipped_groups"`
-	// These are as in a MessageList.
-	Scanned       int64  `json:"scanned"`
-	Remaining     int64  `json:"remaining"`
+	// Scanned counts the messages that were read for this page.
+	Scanned int64 `json:"scanned"`
+	// Remaining counts the offsets that are left to search.
+	Remaining int64 `json:"remaining"`
+	// NextPageToken is the `page_token` of the next page. It is empty on the last page. The size of a page and the search for
+	// it are bounded, so an earlier page may be short or empty.
 	NextPageToken string `json:"next_page_token"`
 }
 

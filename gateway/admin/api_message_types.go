@@ -72,26 +72,28 @@ type Selection struct {
 // MessageList is the response to GET /api/queues/<name>/messages.
 type MessageList struct {
 	Version int `json:"version"`
-	// Time is the time of the response, in milliseconds since 1970.
+	// Time is the time of the request, in milliseconds since 1970.
 	Time int64 `json:"time_ms"`
-	// Scanned counts the messages that were read for this page, and Remaining the offsets that are left.
-	Scanned   int64 `json:"scanned"`
+	// Scanned counts the messages that were read for this page.
+	Scanned int64 `json:"scanned"`
+	// Remaining counts the offsets that are left to search.
 	Remaining int64 `json:"remaining"`
-	// Reach is the arrival of the oldest message that a replay can send, or 0 if there is none. It is
-	// set on the first page of a query for MessageDeleted.
+	// Reach is how far back a replay reaches: the arrival of the oldest message that it can send, or 0 if there is none. It is
+	// set only on the first page of `state=deleted`.
 	Reach int64 `json:"reach_ms"`
-	// ReplayableSince is the arrival before which a message cannot be replayed once it is deleted. It is
-	// set on the first page.
+	// ReplayableSince is the arrival before which a message cannot be replayed after a delete or a purge. It is 0 except on
+	// the first page. See docs/guarantees.md#replay.
 	ReplayableSince int64 `json:"replayable_since_ms"`
-	// Lifetime is the queue's MessageRetentionPeriod in milliseconds. A message cannot be replayed once that
-	// has passed since it was sent, which for a dead letter was before its arrival.
+	// Lifetime is the queue's `MessageRetentionPeriod` in milliseconds. A message cannot be replayed later than that after its
+	// `sent_ms`, which for a dead letter was before its arrival.
 	Lifetime int64 `json:"lifetime_ms"`
-	// Positions names exactly the messages of this page, for an Edit. It is "" if there are none.
+	// Positions is a token for exactly the messages of this page, or empty if there are none. See
+	// docs/admin-api.md#change-only-what-you-have-listed.
 	Positions string `json:"positions"`
-	// Messages is ordered by partition and offset, or by arrival if Newest is set. It is never null.
+	// Messages lists the messages, ordered by partition and offset, or by arrival with `newest=true`. It is never null.
 	Messages []Message `json:"messages"`
-	// NextPageToken requests the next page. It is "" on the last page. The size of a page and the
-	// search for it are bounded, so a page before the last may be short or empty.
+	// NextPageToken is the `page_token` of the next page. It is empty on the last page. The size of a page and the search for
+	// it are bounded, so an earlier page may be short or empty.
 	NextPageToken string `json:"next_page_token"`
 }
 
@@ -107,10 +109,14 @@ type Body = operator.Body
 // BlockedGroupList is the response to GET /api/queues/<name>/blocked-groups. Its order and paging
 // are those of a MessageList of the blocking messages.
 type BlockedGroupList struct {
-	Version       int            `json:"version"`
-	Time          int64          `json:"time_ms"`
-	Groups        []BlockedGroup `json:"groups"` // never null
-	NextPageToken string         `json:"next_page_token"`
+	Version int `json:"version"`
+	// Time is the time of the request, in milliseconds since 1970.
+	Time int64 `json:"time_ms"`
+	// Groups lists the blocked groups, in the order of their first messages. It is never null.
+	Groups []BlockedGroup `json:"groups"`
+	// NextPageToken is the `page_token` of the next page. It is empty on the last page. The size of a page and the search for
+	// it are bounded, so an earlier page may be short or empty.
+	NextPageToken string `json:"next_page_token"`
 }
 
 // The reasons for which a group is blocked.
@@ -123,8 +129,10 @@ const (
 
 // BlockedGroup is a FIFO message group of a partition that cannot deliver a message.
 type BlockedGroup struct {
+	// Group is the message group ID.
 	Group string `json:"group"`
-	// Reason is BlockedInFlight, BlockedDelayed or BlockedByParent.
+	// Reason is `in_flight` or `delayed` if the group's first message is in that state. It is `parent_partition` if the group
+	// waits for its messages from before a split, which is reported only while the queue is open.
 	Reason string `json:"reason"`
 	// Waiting counts the group's later messages in the partition, as far as they have been read.
 	Waiting int `json:"waiting"`

@@ -31,24 +31,30 @@ type ReplayRequest struct {
 // ReplayPreview is the response to GET /api/queues/<name>/replay-preview.
 type ReplayPreview struct {
 	Version int `json:"version"`
-	// These are as in a MessageList.
-	Time          int64  `json:"time_ms"`
-	Scanned       int64  `json:"scanned"`
-	Remaining     int64  `json:"remaining"`
-	Reach         int64  `json:"reach_ms"`
+	// Time is the time of the request, in milliseconds since 1970.
+	Time int64 `json:"time_ms"`
+	// Scanned counts the messages that were read for this page.
+	Scanned int64 `json:"scanned"`
+	// Remaining counts the offsets that are left to search.
+	Remaining int64 `json:"remaining"`
+	// Reach is how far back a replay reaches: the arrival of the oldest message that it can send, or 0 if there is none. It is
+	// set only on the first page.
+	Reach int64 `json:"reach_ms"`
+	// NextPageToken is the `page_token` of the next page. It is empty on the last page. The size of a page and the search for
+	// it are bounded, so an earlier page may be short or empty.
 	NextPageToken string `json:"next_page_token"`
-	// Matched counts the messages of this page. Sample has those that are among the first of the whole
-	// selection, and is never null.
-	Matched int       `json:"matched"`
-	Sample  []Message `json:"sample"`
-
-	// The other fields cover this page and all earlier ones.
+	// Matched counts the messages of this page.
+	Matched int `json:"matched"`
+	// Sample holds those of them that are among the first five of the selection. It is never null.
+	Sample []Message `json:"sample"`
+	// Total counts the messages of this page and all earlier ones. The next three fields cover those pages too.
 	Total int64 `json:"total"`
-	// Plan restricts a replay to the messages that were counted. It is "" until every gateway supports that.
+	// Plan is a token that restricts a replay to the messages that were counted. It is empty until every gateway supports
+	// that. See docs/upgrading.md.
 	Plan string `json:"plan"`
-	// MinRate is the rate below which retention overtakes the replay.
+	// MinRate is the rate below which retention would overtake the replay.
 	MinRate int64 `json:"min_rate"`
-	// Warnings has sentences for the user who confirms the replay. It is never null.
+	// Warnings lists the sentences to show before the user confirms. It is never null.
 	Warnings []string `json:"warnings"`
 }
 
@@ -58,25 +64,32 @@ func (p *ReplayPreview) progress() progress {
 
 // Replay is a task that sends deleted messages again.
 type Replay struct {
-	Version int    `json:"version"`
-	ID      string `json:"id"`
-	// Status is RUNNING, CANCELLING, COMPLETED, CANCELLED or FAILED.
-	Status    string `json:"status"`
-	To        string `json:"to"`
-	Selection string `json:"selection"` // as a URL query
-	Rate      int    `json:"rate"`
-	Started   int64  `json:"started_ms"`
-	Sent      int64  `json:"sent"`
-	// Total is how many messages it is to send. It is 0 while that is not known.
+	Version int `json:"version"`
+	// ID is the replay's ID.
+	ID string `json:"id"`
+	// Status is `RUNNING`, `CANCELLING`, `COMPLETED`, `CANCELLED` or `FAILED`.
+	Status string `json:"status"`
+	// To is the queue that gets the copies.
+	To string `json:"to"`
+	// Selection is its selection, as a URL query.
+	Selection string `json:"selection"`
+	// Rate is its limit of messages per second, or 0.
+	Rate int `json:"rate"`
+	// Started is when it started, in milliseconds since 1970.
+	Started int64 `json:"started_ms"`
+	// Sent counts the messages that it has sent.
+	Sent int64 `json:"sent"`
+	// Total is how many messages it is to send. It is 0 until that is known.
 	Total int64 `json:"total"`
-	// Trouble says why it has failed or, while it is active, why it makes no progress.
+	// Trouble explains why it has failed. While it runs, this is the error of its last batch, such as a full disk.
 	Trouble string `json:"trouble"`
 }
 
 // ReplayList is the response to GET /api/queues/<name>/replays.
 type ReplayList struct {
-	Version int      `json:"version"`
-	Replays []Replay `json:"replays"` // newest first; never null
+	Version int `json:"version"`
+	// Replays lists the queue's latest replays, newest first. It is never null.
+	Replays []Replay `json:"replays"`
 }
 
 // Audit sets the action, outcome and detail of the request's audit record.

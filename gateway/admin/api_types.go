@@ -1,5 +1,8 @@
 package admin
 
+// The comments on the fields of all responses become docs/admin-api-fields.md.
+//go:generate go test . -run ^TestReference$ -update
+
 // APIVersion is the version of the JSON under /api/. Fields may be added within a version.
 // Existing fields keep their name, type and meaning.
 const APIVersion = 1
@@ -7,59 +10,71 @@ const APIVersion = 1
 // QueueList is the response to GET /api/queues.
 type QueueList struct {
 	Version int `json:"version"`
-	// Queues is ordered by name.
+	// Queues lists the queues, ordered by name.
 	Queues []QueueEntry `json:"queues"`
-	// NextPageToken requests the next page. It is "" on the last page.
+	// NextPageToken is the `page_token` of the next page. It is empty on the last page.
 	NextPageToken string `json:"next_page_token"`
-	// Trouble explains why the list may be stale, or is "".
+	// Trouble explains why the list may be stale.
 	Trouble string `json:"trouble"`
 }
 
 // GatewayList is the response to GET /api/gateways.
 type GatewayList struct {
 	Version int `json:"version"`
-	// Several is true in cluster mode. A standalone gateway returns an empty list.
+	// Several reports whether `--peer-listen` is set. A standalone gateway returns an empty list.
 	Several bool `json:"several"`
-	// Gateways is ordered by name, and is never null.
+	// Gateways lists the gateways, ordered by name. It is never null.
 	Gateways []Gateway `json:"gateways"`
-	// Trouble explains why this gateway is currently not a member, or is "".
+	// Trouble explains why the responding gateway is currently not a member.
 	Trouble string `json:"trouble"`
 }
 
 // Gateway is a member of a gateway cluster.
 type Gateway struct {
-	Name    string `json:"name"`
-	Address string `json:"address"` // peer address
-	Self    bool   `json:"self"`    // true for the responding gateway
-	Queues  int    `json:"queues"`  // number of queues that it owns
-	// Trouble explains why the responding gateway cannot reach it, or is "".
+	// Name is the gateway's `--peer-name`.
+	Name string `json:"name"`
+	// Address is its advertised peer address.
+	Address string `json:"address"`
+	// Self reports whether it is the gateway that responds.
+	Self bool `json:"self"`
+	// Queues counts the queues that it owns.
+	Queues int `json:"queues"`
+	// Trouble explains why the responding gateway cannot reach it.
 	Trouble string `json:"trouble"`
 }
 
 // QueueEntry is one queue of a list.
 type QueueEntry struct {
-	Name     string `json:"name"`
-	FIFO     bool   `json:"fifo"`
-	Topic    string `json:"topic"` // absolute path
+	// Name is the queue's name, such as `orders` or `dir/orders@consumer`.
+	Name string `json:"name"`
+	// FIFO reports whether it is a FIFO queue.
+	FIFO bool `json:"fifo"`
+	// Topic is the absolute path of the queue's topic.
+	Topic string `json:"topic"`
+	// Consumer is the queue's consumer on that topic.
 	Consumer string `json:"consumer"`
-	Created  int64  `json:"created"` // seconds since 1970
-	// Open reports whether the queue is in use on this gateway.
+	// Created is when the queue was created, as a Unix time in seconds.
+	Created int64 `json:"created"`
+	// Open reports whether the queue is open on this gateway.
 	Open bool `json:"open"`
-	// Home is the name of the owner of the queue, or of its first shard. It is "" on a standalone gateway
-	// or if the owner is unknown.
+	// Home is the name of the gateway that owns the queue, or its first shard. It is empty on a standalone gateway, or if the
+	// owner is unknown.
 	Home string `json:"home"`
-	// Trouble is an error that the gateway knows without querying the server, or "".
+	// Trouble explains why the queue is not served or not counted.
 	Trouble string `json:"trouble"`
-	// Depth is null unless it was requested and the queue could be counted.
+	// Depth holds the message counts. It is null unless they were requested and the queue could be counted.
 	Depth *QueueDepth `json:"depth"`
 }
 
 // QueueDepth is the message counts of a queue in a list, and the age of its oldest message.
 type QueueDepth struct {
-	Waiting  int64 `json:"waiting"`
+	// Waiting counts the visible messages, also those of a blocked group.
+	Waiting int64 `json:"waiting"`
+	// InFlight counts the messages in flight.
 	InFlight int64 `json:"in_flight"`
-	Delayed  int64 `json:"delayed"`
-	// OldestAgeSeconds is 0 for an empty queue.
+	// Delayed counts the delayed messages.
+	Delayed int64 `json:"delayed"`
+	// OldestAgeSeconds is the time since the earliest `SentTimestamp`, or 0 if the queue is empty.
 	OldestAgeSeconds float64 `json:"oldest_message_age_seconds"`
 }
 
@@ -67,33 +82,47 @@ type QueueDepth struct {
 type Queue struct {
 	Version int `json:"version"`
 	// Time is the time of the response, in milliseconds since 1970.
-	Time     int64  `json:"time_ms"`
-	Name     string `json:"name"`
-	ARN      string `json:"arn"`
-	FIFO     bool   `json:"fifo"`
-	Topic    string `json:"topic"` // absolute path
+	Time int64 `json:"time_ms"`
+	// Name is the queue's name, such as `orders` or `dir/orders@consumer`.
+	Name string `json:"name"`
+	// ARN is the queue's ARN.
+	ARN string `json:"arn"`
+	// FIFO reports whether it is a FIFO queue.
+	FIFO bool `json:"fifo"`
+	// Topic is the absolute path of the queue's topic.
+	Topic string `json:"topic"`
+	// Consumer is the queue's consumer on that topic.
 	Consumer string `json:"consumer"`
-	Created  int64  `json:"created"`  // seconds since 1970
-	Modified int64  `json:"modified"` // last change of attributes; seconds since 1970
-	// Home is the name of the queue owner, as in QueueEntry.
+	// Created is when the queue was created, as a Unix time in seconds.
+	Created int64 `json:"created"`
+	// Modified is when its attributes were last changed, as a Unix time in seconds.
+	Modified int64 `json:"modified"`
+	// Home is the name of the gateway that owns the queue, or its first shard. It is empty on a standalone gateway, or if the
+	// owner is unknown.
 	Home string `json:"home"`
-	// ShardOwners holds the name of each shard's owner if the queue has several shards.
+	// ShardOwners is the name of each shard's owner, if the queue has several shards.
 	ShardOwners []string `json:"shard_owners,omitempty"`
-	// State is StateOpen, StateOpening or StateClosed.
+	// State is the queue's state on this gateway: `open`, `opening` or `closed`.
 	State string `json:"state"`
-	// Troubles lists the queue's errors, excluding those of its partitions. It is never null.
-	Troubles   []string          `json:"troubles"`
+	// Troubles lists the problems of the whole queue, without those of its partitions. It is never null.
+	Troubles []string `json:"troubles"`
+	// Attributes holds the queue's attributes, with the defaults but without the computed ones. The `Ydb...` attributes are
+	// the settings that the topic has. If it cannot be described, they are those that were set.
 	Attributes map[string]string `json:"attributes"`
-	Tags       map[string]string `json:"tags"`
-	Counts     QueueCounts       `json:"counts"`
-	DeadLetter DeadLetter        `json:"dead_letter"`
-	// Partitions is ordered by ID.
+	// Tags holds the queue's tags.
+	Tags map[string]string `json:"tags"`
+	// Counts holds the message counts. See docs/guarantees.md#message-counts.
+	Counts QueueCounts `json:"counts"`
+	// DeadLetter describes the redrive policies that link the queue to others.
+	DeadLetter DeadLetter `json:"dead_letter"`
+	// Partitions lists the partitions, ordered by ID.
 	Partitions []Partition `json:"partitions"`
-	// Warnings describes the policies on the queue's topic that do more or less than they say. It is never null.
+	// Warnings describes the policies on the queue's topic that do more or less than they say: a Deny that reaches
+	// another queue, or a redrive policy without effect. It lists at most 20, and is never null.
 	Warnings []string `json:"warnings"`
-	// PartitionsOmitted is the number of partitions left out because the list is truncated.
+	// PartitionsOmitted counts the partitions beyond 2,000, which are left out. The oldest finished ones are left out first.
 	PartitionsOmitted int `json:"partitions_omitted"`
-	// OldestAgeSeconds is the age of the oldest message: 0 for an empty queue, null if unknown.
+	// OldestAgeSeconds is the time since the earliest `SentTimestamp`. It is 0 if the queue is empty, and null if unknown.
 	OldestAgeSeconds *float64 `json:"oldest_message_age_seconds"`
 }
 
@@ -106,74 +135,101 @@ const (
 
 // QueueCounts are the numbers of messages of a queue.
 type QueueCounts struct {
-	Waiting  int64 `json:"waiting"`
+	// Waiting counts the visible messages, also those of a blocked group.
+	Waiting int64 `json:"waiting"`
+	// InFlight counts the messages in flight.
 	InFlight int64 `json:"in_flight"`
-	Delayed  int64 `json:"delayed"`
-	// Complete reports that the counts cover every partition. For a partition that is not
-	// covered, uncommitted messages count as waiting unless better data is available.
+	// Delayed counts the delayed messages.
+	Delayed int64 `json:"delayed"`
+	// Complete reports whether the counts cover every partition. If not, all uncommitted messages of some partitions count as
+	// waiting.
 	Complete bool `json:"complete"`
 }
 
 // DeadLetter describes the redrive policies that link a queue to other queues.
 type DeadLetter struct {
-	Target          string `json:"target"` // name of the queue, "" = none
-	TargetExists    bool   `json:"target_exists"`
-	MaxReceiveCount int    `json:"max_receive_count"` // 0 = no policy
-	// Sources are the queues that use this queue as their dead-letter queue.
-	Sources        []string `json:"sources"`
-	SourcesOmitted bool     `json:"sources_omitted"` // Sources or Subscriptions is truncated
-	// Subscriptions are the SNS subscriptions that use this queue as their dead-letter queue.
+	// Target is the target of the queue's redrive policy, or empty.
+	Target string `json:"target"`
+	// TargetExists reports whether the target exists. If not, no message moves.
+	TargetExists bool `json:"target_exists"`
+	// MaxReceiveCount is the policy's `maxReceiveCount`, or 0 without a policy.
+	MaxReceiveCount int `json:"max_receive_count"`
+	// Sources lists up to 100 queues that use this queue as their dead-letter queue.
+	Sources []string `json:"sources"`
+	// SourcesOmitted reports whether there are more sources or subscriptions than are listed.
+	SourcesOmitted bool `json:"sources_omitted"`
+	// Subscriptions lists up to 100 SNS subscriptions that use this queue as their dead-letter queue.
 	Subscriptions []Subscription `json:"subscriptions"`
 }
 
 // Subscription identifies the subscription of a queue to an SNS topic.
 type Subscription struct {
+	// Topic is the name of the SNS topic.
 	Topic string `json:"topic"`
+	// Queue is the name of the subscribed queue.
 	Queue string `json:"queue"`
 }
 
 // Partition is one partition of a queue's topic.
 type Partition struct {
-	ID       int64    `json:"id"`
-	Shard    *int     `json:"shard,omitempty"` // nil if the queue has one shard
+	// ID is the partition's ID.
+	ID int64 `json:"id"`
+	// Shard is its shard, if the queue has several.
+	Shard *int `json:"shard,omitempty"`
+	// KeyRange bounds the MD5 sums of its message group IDs.
 	KeyRange KeyRange `json:"key_range"`
-	Parents  []int64  `json:"parents"`
-	Children []int64  `json:"children"`
-	// Active reports whether the partition accepts writes. A split partition does not.
-	Active          bool  `json:"active"`
-	StartOffset     int64 `json:"start_offset"`     // offset of the first stored message
-	EndOffset       int64 `json:"end_offset"`       // offset after the last message
-	CommittedOffset int64 `json:"committed_offset"` // all messages before it are finished
-	// Waiting, InFlight and Delayed are null where this gateway does not serve the
-	// partition.
-	Waiting  *int64 `json:"waiting"`
+	// Parents lists the partitions that it was split from.
+	Parents []int64 `json:"parents"`
+	// Children lists the partitions that it was split into.
+	Children []int64 `json:"children"`
+	// Active reports whether it accepts writes. A split partition does not.
+	Active bool `json:"active"`
+	// StartOffset is the offset of the first stored message.
+	StartOffset int64 `json:"start_offset"`
+	// EndOffset is the offset of the next message.
+	EndOffset int64 `json:"end_offset"`
+	// CommittedOffset is the offset of the first unfinished message.
+	CommittedOffset int64 `json:"committed_offset"`
+	// Waiting counts its visible messages. It is null if this gateway does not serve the partition.
+	Waiting *int64 `json:"waiting"`
+	// InFlight counts its messages in flight. It is null in the same case.
 	InFlight *int64 `json:"in_flight"`
-	Delayed  *int64 `json:"delayed"`
-	// Owner is the address of the gateway that serves the partition, "" = none.
-	Owner      string `json:"owner"`
-	ServedHere bool   `json:"served_here"`
-	Write      Write  `json:"write"`
-	Trouble    string `json:"trouble"` // "" = none
+	// Delayed counts its delayed messages. It is null in the same case.
+	Delayed *int64 `json:"delayed"`
+	// Owner is the address of the gateway that serves it, or empty.
+	Owner string `json:"owner"`
+	// ServedHere reports whether this gateway serves it.
+	ServedHere bool `json:"served_here"`
+	// Write holds its write statistics.
+	Write Write `json:"write"`
+	// Trouble explains why no gateway serves it.
+	Trouble string `json:"trouble"`
 }
 
 // KeyRange is a partition's range of keys, which are MD5 sums of message group IDs, in lowercase
 // hexadecimal.
 type KeyRange struct {
-	From string `json:"from"` // inclusive, "" = from the beginning
-	To   string `json:"to"`   // exclusive, "" = to the end
+	// From is the inclusive lower bound in hexadecimal. Empty means unbounded.
+	From string `json:"from"`
+	// To is the exclusive upper bound in hexadecimal. Empty means unbounded.
+	To string `json:"to"`
 }
 
 // Write holds the write statistics of a partition.
 type Write struct {
-	// BytesPerSecond is the rate of all writers over the last minute.
+	// BytesPerSecond is the throughput of all writers over the last minute.
 	BytesPerSecond float64 `json:"bytes_per_second"`
 	// LimitBytesPerSecond is the write speed that the topic allows a partition, or 0 if unknown.
 	LimitBytesPerSecond int64 `json:"limit_bytes_per_second"`
-	// The remaining fields cover only this gateway, since it started writing to the topic.
-	SentMessages   int64 `json:"sent_messages"`
-	SentBytes      int64 `json:"sent_bytes"`
+	// SentMessages counts the messages that this gateway has written. It is reset after five idle minutes, as are the next two
+	// fields.
+	SentMessages int64 `json:"sent_messages"`
+	// SentBytes counts the bytes of those messages.
+	SentBytes int64 `json:"sent_bytes"`
+	// ThrottledSends counts the messages that this gateway has rejected as throttled.
 	ThrottledSends int64 `json:"throttled_sends"`
-	QueuedBytes    int64 `json:"queued_bytes"` // waiting for the server now
+	// QueuedBytes counts the bytes that wait at this gateway for the topic server.
+	QueuedBytes int64 `json:"queued_bytes"`
 }
 
 // Failure is the body of an error response.

@@ -19,9 +19,11 @@ type topicSource interface{ SNS() *topics.Service }
 
 // topicList is the response of /api/topics.
 type topicList struct {
-	Version       int              `json:"version"`
-	Topics        []topics.Summary `json:"topics"`
-	NextPageToken string           `json:"next_page_token"`
+	Version int `json:"version"`
+	// Topics lists the SNS topics, ordered by name.
+	Topics []topics.Summary `json:"topics"`
+	// NextPageToken is the `page_token` of the next page. It is empty on the last page.
+	NextPageToken string `json:"next_page_token"`
 }
 
 // topicDescription is the response of /api/topics/NAME.

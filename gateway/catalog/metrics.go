@@ -28,7 +28,7 @@ func newMetrics(r prometheus.Registerer) *metrics {
 			Name: "sqsgate_catalog_records_total", Help: "Records read from the catalog log.",
 		}),
 		skipped: auto.NewCounter(prometheus.CounterOpts{
-			Name: "sqsgate_catalog_skipped_records_total", Help: "Catalog log records skipped because they could not be decoded.",
+			Name: "sqsgate_catalog_skipped_records_total", Help: "Catalog log records skipped because they could not be decoded. They are usually from a newer version.",
 		}),
 		reconnects: auto.NewCounter(prometheus.CounterOpts{
 			Name: "sqsgate_catalog_reconnects_total", Help: "Reconnects after a failure to read the catalog log.",

@@ -31,7 +31,7 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 			Buckets: prometheus.ExponentialBuckets(0.0001, 2, 15),
 		}),
 		diskFull: auto.NewGauge(prometheus.GaugeOpts{
-			Name: "sqsgate_topicd_store_disk_full", Help: "1 while messages are rejected for lack of disk space, 2 while all writes are rejected, otherwise 0.",
+			Name: "sqsgate_topicd_store_disk_full", Help: "1 while messages are rejected for lack of disk space, 2 while all writes are rejected, otherwise 0. Alert above 0.",
 		}),
 	}
 }

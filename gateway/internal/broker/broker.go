@@ -69,10 +69,11 @@ func New(backend *Backend, o Options) *Broker {
 	})
 	f := promauto.With(o.Registerer) // a nil Registerer leaves them unregistered
 	f.NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "sqsgate_gateway_queues_unserved", Help: "Queues whose latest requests ended in ServiceUnavailable; /queuez lists the causes.",
+		Name: "sqsgate_gateway_queues_unserved", Help: "Queues whose latest requests ended in ServiceUnavailable; /queuez lists the causes. Alert above 0.",
 	}, func() float64 { return float64(len(b.Outages.List(o.Now()))) })
 	b.returned = f.NewCounter(prometheus.CounterOpts{
-		Name: "sqsgate_gateway_returned_messages_total", Help: "Received messages that were made visible again because the response could not be delivered.",
+		Name: "sqsgate_gateway_returned_messages_total",
+		Help: "Received messages that were made visible again because the response could not be delivered, as when the client has disconnected.",
 	})
 	return b
 }

@@ -17,59 +17,75 @@ const (
 
 // Message is a message of a queue. Its texts come from clients, and may contain any character.
 type Message struct {
-	ID        string `json:"id"`
-	Partition int64  `json:"partition"`
-	Offset    int64  `json:"offset"`
-	// State is StateVisible, StateInFlight, StateDelayed or StateDeleted.
+	// ID is the `MessageId`.
+	ID string `json:"id"`
+	// Partition is the partition that stores the message.
+	Partition int64 `json:"partition"`
+	// Offset is its offset in that partition.
+	Offset int64 `json:"offset"`
+	// State is `visible`, `in_flight`, `delayed` or `deleted`.
 	State string `json:"state"`
-	// Moving reports that the message is in flight because it is being moved to another queue.
+	// Moving reports whether it is in flight because it is being moved to another queue.
 	Moving bool `json:"moving"`
-	// Sent, FirstReceived and VisibleAt are milliseconds since 1970. FirstReceived is 0 before
-	// the first receive. VisibleAt is 0 for a message that is visible or moving.
-	Sent          int64 `json:"sent_ms"`
+	// Sent is the `SentTimestamp`, as in ReceiveMessage. For a dead letter, this field and those on receives include its time
+	// in the source queue.
+	Sent int64 `json:"sent_ms"`
+	// FirstReceived is when it was first received, in milliseconds since 1970. It is 0 if it was never received, or if it is
+	// deleted.
 	FirstReceived int64 `json:"first_received_ms"`
-	VisibleAt     int64 `json:"visible_at_ms"`
-	// Arrived is when it was written to this queue. For a dead letter, that is when it was moved.
+	// VisibleAt is the end of its visibility timeout or delay, in milliseconds since 1970. It is 0 if it is visible or moving.
+	VisibleAt int64 `json:"visible_at_ms"`
+	// Arrived is when it was sent or moved to this queue, in milliseconds since 1970.
 	Arrived int64 `json:"arrived_ms"`
-	// ReceiveCount includes the receives in the source queue of a dead letter.
-	ReceiveCount    int    `json:"receive_count"`
-	Group           string `json:"group"`
+	// ReceiveCount counts its receives. It is 0 if the message is deleted.
+	ReceiveCount int `json:"receive_count"`
+	// Group is the `MessageGroupId`, or empty.
+	Group string `json:"group"`
+	// DeduplicationID is the `MessageDeduplicationId`, or empty.
 	DeduplicationID string `json:"deduplication_id"`
-	SenderID        string `json:"sender_id"`
-	TraceHeader     string `json:"trace_header"`
-	// DeadLetterSource is the name of the queue that a dead letter came from, or "". If
-	// DeadLetterSubscription is set, it is the queue to which that subscription could not deliver.
-	DeadLetterSource       string `json:"dead_letter_source"`
-	DeadLetterSubscription string `json:"dead_letter_subscription"` // ARN
-	DeadLetterReason       string `json:"dead_letter_reason"`
-	// Attributes is never null.
+	// SenderID is the `SenderId`, or empty.
+	SenderID string `json:"sender_id"`
+	// TraceHeader is the `AWSTraceHeader`, or empty.
+	TraceHeader string `json:"trace_header"`
+	// DeadLetterSource is the name of a dead letter's source queue, or empty.
+	DeadLetterSource string `json:"dead_letter_source"`
+	// DeadLetterSubscription is the ARN of the subscription that could not deliver it to that source, or empty.
+	DeadLetterSubscription string `json:"dead_letter_subscription"`
+	// DeadLetterReason explains why a dead letter is here.
+	DeadLetterReason string `json:"dead_letter_reason"`
+	// Attributes holds its message attributes. It is never null.
 	Attributes []MessageAttribute `json:"attributes"`
-	Body       Body               `json:"body"`
+	// Body is its body, decompressed if possible.
+	Body Body `json:"body"`
 }
 
 // MessageAttribute is an attribute that the sender gave a message.
 type MessageAttribute struct {
+	// Name is the attribute's name.
 	Name string `json:"name"`
+	// Type is its data type.
 	Type string `json:"type"`
-	// Value is base64 if Type begins with "Binary".
+	// Value is its value, in base64 if the type begins with `Binary`.
 	Value string `json:"value"`
-	// Truncated reports that Value is cut off, because the attributes exceed what SQS allows.
+	// Truncated reports whether the value is cut off, because the values together exceed 1 MiB.
 	Truncated bool `json:"truncated"`
 }
 
 // Body is the body of a message, decompressed if possible.
 type Body struct {
-	// Text is the body if it is valid UTF-8. Otherwise it is "" and Binary holds the body.
-	Text   string `json:"text"`
+	// Text is the body if it is valid UTF-8, and otherwise empty.
+	Text string `json:"text"`
+	// Binary is the body if it is not valid UTF-8.
 	Binary []byte `json:"base64,omitempty"`
-	// Size is the length of the whole body in bytes, and StoredSize its length before decompression.
-	Size       int `json:"size"`
+	// Size is the length of the whole body in bytes, after decompression.
+	Size int `json:"size"`
+	// StoredSize is its length before decompression.
 	StoredSize int `json:"stored_size"`
-	// Truncated reports that Text or Binary holds only the beginning.
+	// Truncated reports whether only the beginning is shown, because the body exceeds `body_limit`.
 	Truncated bool `json:"truncated"`
-	// Encoding is the BodyEncoding that a receiver gets, or "".
+	// Encoding is the `BodyEncoding` that a receiver gets, or empty.
 	Encoding string `json:"encoding"`
-	// Trouble explains why the body could not be decompressed, or is "". If it is set, the body
-	// is the stored bytes.
+	// Trouble explains why the body is shown and searched as stored: it is corrupt, has an unknown codec, or decompresses
+	// beyond 8 MiB.
 	Trouble string `json:"trouble"`
 }

@@ -35,14 +35,14 @@ func newMetrics(s *Service) *metrics {
 	return &metrics{
 		s: s,
 		publications: desc("sqsgate_subscription_messages_total",
-			"Publications that a subscription has finished, by outcome: delivered, filtered, dead_lettered, dropped, expired.", "outcome"),
+			"Publications that a subscription has finished, by outcome: delivered, filtered, dead_lettered, dropped, expired. Alert on the last three.", "outcome"),
 		lag:     desc("sqsgate_subscription_lag_messages", "Publications that a subscription has not finished."),
-		age:     desc("sqsgate_subscription_lag_seconds", "Age of the oldest publication that a subscription has not finished, or 0."),
+		age:     desc("sqsgate_subscription_lag_seconds", "Age of the oldest publication that a subscription has not finished, or 0. Alert long before it reaches the retention period."),
 		failing: desc("sqsgate_subscription_trouble", "1 if the last delivery failed and is being retried, or the lag is unknown."),
 		omitted: prometheus.NewDesc("sqsgate_subscription_omitted",
-			"Subscriptions without metrics because there are too many.", nil, nil),
+			"Subscriptions without metrics because there are more than 500.", nil, nil),
 		memory: prometheus.NewDesc("sqsgate_subscription_delivery_bytes",
-			"Memory of the deliveries in progress, bounded by limits.delivery_bytes.", nil, nil),
+			"Memory of the deliveries in progress. Compare with limits.delivery_bytes.", nil, nil),
 	}
 }
 

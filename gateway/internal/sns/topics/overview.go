@@ -21,47 +21,64 @@ const countsAtOnce = 16
 
 // Summary is a topic in the admin API's list.
 type Summary struct {
+	// Name is the topic's name.
 	Name string `json:"name"`
-	ARN  string `json:"arn"`
-	FIFO bool   `json:"fifo"`
-	// Path is the absolute path of the YDB topic.
-	Path          string `json:"path"`
-	Created       int64  `json:"created"` // epoch seconds
-	Subscriptions int    `json:"subscription_count"`
+	// ARN is the topic's ARN.
+	ARN string `json:"arn"`
+	// FIFO reports whether it is a FIFO topic.
+	FIFO bool `json:"fifo"`
+	// Path is the absolute path of its YDB topic.
+	Path string `json:"path"`
+	// Created is when it was created, as a Unix time in seconds.
+	Created int64 `json:"created"`
+	// Subscriptions counts its subscriptions.
+	Subscriptions int `json:"subscription_count"`
 }
 
 // Overview is a topic in the admin API, with its subscriptions.
 type Overview struct {
 	Summary
+	// Attributes holds the attributes that were set.
 	Attributes map[string]string `json:"attributes"`
-	Tags       map[string]string `json:"tags"`
-	List       []Status          `json:"subscriptions"`
+	// Tags holds the topic's tags.
+	Tags map[string]string `json:"tags"`
+	// List lists the topic's subscriptions.
+	List []Status `json:"subscriptions"`
 }
 
 // Status is a subscription in the admin API.
 type Status struct {
-	ARN             string            `json:"arn"`
-	Queue           string            `json:"queue"`
-	QueueExists     bool              `json:"queue_exists"`
-	DeadLetterQueue string            `json:"dead_letter_queue"`
-	Consumer        string            `json:"consumer"`
-	Attributes      map[string]string `json:"attributes"`
-	// Home is the gateway that owns the subscription, in cluster mode.
+	// ARN is the subscription's ARN.
+	ARN string `json:"arn"`
+	// Queue is the name of the subscribed queue.
+	Queue string `json:"queue"`
+	// QueueExists reports whether that queue exists. If not, messages are dead-lettered or dropped.
+	QueueExists bool `json:"queue_exists"`
+	// DeadLetterQueue is the target of the subscription's redrive policy, or empty.
+	DeadLetterQueue string `json:"dead_letter_queue"`
+	// Consumer is the YDB consumer that delivers the subscription.
+	Consumer string `json:"consumer"`
+	// Attributes holds the subscription's attributes.
+	Attributes map[string]string `json:"attributes"`
+	// Home is the gateway that delivers the subscription. It is empty on a standalone gateway.
 	Home string `json:"home"`
-	// Lag is nil if it could not be counted.
+	// Lag is the backlog of the subscription. It is null if counting failed.
 	Lag *Lag `json:"lag"`
-	// Outcomes counts the publications by outcome since the owner began to deliver the subscription,
-	// and LastRejection is why the queue last did not get one.
-	Outcomes      map[string]int64 `json:"outcomes"`
-	LastRejection string           `json:"last_rejection"`
-	// Trouble is why delivery is stalled or the lag is unknown.
+	// Outcomes counts the publications that were `delivered`, `filtered`, `dead_lettered`, `dropped` and `expired` under the
+	// current owner. It is null if the owner does not respond.
+	Outcomes map[string]int64 `json:"outcomes"`
+	// LastRejection explains why the queue last did not get a message.
+	LastRejection string `json:"last_rejection"`
+	// Trouble explains why delivery is stalled, or why the lag is unknown.
 	Trouble string `json:"trouble"`
 }
 
 // Lag is the backlog of a subscription: the publications that it has not delivered or filtered yet.
 type Lag struct {
-	Messages int64   `json:"messages"`
-	Seconds  float64 `json:"seconds"` // age of the oldest
+	// Messages counts the unfinished publications.
+	Messages int64 `json:"messages"`
+	// Seconds is the age of the oldest of them.
+	Seconds float64 `json:"seconds"`
 }
 
 // Summaries is Topics for the admin API.
