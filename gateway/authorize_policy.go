@@ -53,7 +53,7 @@ func newGuard(o *Options, d *deadlines) *guard {
 	g.decisions = promauto.With(o.Registerer).NewCounterVec(prometheus.CounterOpts{
 		Name: "sqsgate_policy_decisions_total",
 		Help: "Decisions of policies, by kind: request, or delivery for SNS. The effect is deny, or allow if a policy allows more than the access key's rights. " +
-			"The mode is the value of --auth-policies; in the mode audit, a decision is counted but not applied. See docs/security.md#policies.",
+			"The mode is the value of --auth-policies; in the mode audit, a decision is counted but not applied. See docs/policies.md#enforce-policies.",
 	}, []string{"mode", "kind", "effect"})
 	if o.Policies != policiesOff { // an alert on an increase needs the initial zero
 		g.decisions.WithLabelValues(o.Policies, "request", "allow")

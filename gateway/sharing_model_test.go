@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// This file is the oracle of TestSharingProperty. It restates docs/security.md, learns only from the
+// This file is the oracle of TestSharingProperty. It restates docs/policies.md, learns only from the
 // responses of the server, and uses none of its code.
 
 // power is something that a caller can do to a queue or an SNS topic.
