@@ -8,8 +8,9 @@ import (
 	"sqsgate/internal/testcheck"
 )
 
-// exemption is something that the simulation tolerates. Its value is the sentence of docs/guarantees.md that permits
-// it. This file lists all of them, and each check that tolerates something names its exemption.
+// exemption is something that the simulation tolerates. Its value quotes the identifier, the condition and
+// the effect of the case in docs/edge-cases.md that permits it, or a sentence of docs/guarantees.md if it is normal
+// behavior. This file lists all of them, and each check that tolerates something names its exemption.
 type exemption string
 
 const (
@@ -21,37 +22,42 @@ const (
 	// client has left.
 	lostReceive exemption = "The messages return after the visibility timeout at the latest."
 	// While there are faults, the same holds for a receive that its gateway may have repeated.
-	lostForward exemption = "A failover can also lose the response of a queue's owner to another gateway."
+	lostForward exemption = "R5 | A failover loses the response of a queue's owner to another gateway. | If that was a receive, it counts, although the client gets the result of a retry."
 	// While there are faults, the counts of a queue have only a lower bound.
-	estimatedCounts exemption = "While a partition is being reopened or cannot be served, all its uncommitted messages count as visible, even deleted ones."
+	estimatedCounts exemption = "C3 | A partition is being reopened or cannot be served. | All its uncommitted messages count as visible, even deleted ones."
 	// A count may miss a message that another process has acknowledged less than countsLag earlier.
-	laggingCounts exemption = "Any other message can be missing for up to five seconds after it is stored."
+	laggingCounts exemption = "C1 | A message is stored other than by a send through the gateway process that you ask. | It can be missing from the counts for up to five seconds after it is stored."
 	// On seeds with faults, the numbers of dropped and expired publications have only a lower bound.
-	recountedOutcomes exemption = "After a crash or a failover, the outcome counters can count a publication again."
+	recountedOutcomes exemption = "S1 | A gateway crashes or fails over. | The outcome counters can count a publication again."
 	// While there are faults, two responses to one deduplication ID may differ.
-	ownMessageID exemption = "After a failover or a lost session, a retry can get its own `MessageId` and `SequenceNumber` while the earlier copy is delivered, once."
+	ownMessageID exemption = "D1 | A send is retried after a failover or a lost session. | The retry can get its own `MessageId` and `SequenceNumber` while the earlier copy is delivered, once."
 	// A copy may be delivered if a purge was in progress at some time between the first send and that delivery.
-	stalledAcrossPurge exemption = "A write that stalls across both its own retry and a purge can be delivered again."
+	stalledAcrossPurge exemption = "D2a | A write stalls across both its own retry and a purge. | The message can be delivered again."
 	// The same holds in the five minutes after a purge, if that has failed or a fault has disturbed one of the two sends.
-	missedPurge exemption = "A send that overlaps with a purge, follows a failed one, or reaches a former owner after one can likewise be delivered again by its retry."
+	missedPurge exemption = "D2b | A send overlaps with a purge, follows a failed one, or reaches a former owner after one. | The message can be delivered again by its retry."
 	// While there are faults, two partitions may each deliver a message with one ID.
-	twoGroups exemption = "With the scope `queue`, an ID that is sent in two groups during a failover or a lost session can be delivered in both."
+	twoGroups exemption = "D3 | With the scope `queue`, an ID is sent in two groups during a failover or a lost session. | The message can be delivered in both groups."
 	// A retry may be a new message if the journal was dropped after the first send began.
-	forgottenIDs exemption = "Dropping a journal forgets the IDs of its partition, so their retries can be delivered again."
+	forgottenIDs exemption = "D4a | An operator drops a journal. | The deduplication IDs of its partition are forgotten, so their retries can be delivered again."
 	// A delete may be rejected if a journal was dropped during the request or just before it.
-	forgottenHandles exemption = "Its receipt handles become invalid too."
+	forgottenHandles exemption = "G3 | An operator drops a journal. | The receipt handles of its partition become invalid."
 )
 
 // covers returns the condition. It marks the places that tolerate something.
 func (exemption) covers(condition bool) bool { return condition }
 
 func TestExemptionsAreDocumented(t *testing.T) {
-	page, err := os.ReadFile("../docs/guarantees.md")
-	testcheck.Must(t, err)
-	text := strings.Join(strings.Fields(string(page)), " ")
-	for _, e := range []exemption{mayTakeEffect, lostReceive, lostForward, estimatedCounts, laggingCounts, recountedOutcomes, ownMessageID, stalledAcrossPurge, missedPurge, twoGroups, forgottenIDs, forgottenHandles} {
-		if !strings.Contains(text, string(e)) {
-			t.Errorf("docs/guarantees.md does not say %q", e)
+	for file, exemptions := range map[string][]exemption{
+		"docs/edge-cases.md": {lostForward, estimatedCounts, laggingCounts, recountedOutcomes, ownMessageID, stalledAcrossPurge, missedPurge, twoGroups, forgottenIDs, forgottenHandles},
+		"docs/guarantees.md": {mayTakeEffect, lostReceive},
+	} {
+		page, err := os.ReadFile("../" + file)
+		testcheck.Must(t, err)
+		text := strings.Join(strings.Fields(string(page)), " ")
+		for _, e := range exemptions {
+			if !strings.Contains(text, string(e)) {
+				t.Errorf("%s does not say %q", file, e)
+			}
 		}
 	}
 }
