@@ -1,0 +1,65 @@
+package docs
+
+import (
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// history matches the name of a release of sqsgate, or a format level. A bare number such as 0.4 can be a measurement.
+var history = regexp.MustCompile(`(?i)\bformat\s+levels?\b|\blevel\s+\d|\bv?0\.\d+\.\d+|` +
+	`\b(sqsgate|releases?|versions?|gateways?)\s+((of|before|from|since)\s+)?0\.\d`)
+
+// The manual describes the current product. Only the upgrade page and the page for contributors need its history.
+func TestOnlyUpgradingNamesReleases(t *testing.T) {
+	pages, err := filepath.Glob("*.md")
+	if err != nil || len(pages) == 0 {
+		t.Fatalf("found %d pages: %v", len(pages), err)
+	}
+	for _, page := range append(pages, "../README.md") {
+		if page == "upgrading.md" || page == "architecture.md" {
+			continue
+		}
+		for _, found := range namedHistory(read(t, page)) {
+			t.Errorf("%s says %q, which belongs in upgrading.md", page, found)
+		}
+	}
+}
+
+func TestNamedHistoryIsFound(t *testing.T) {
+	got := namedHistory("Release 0.4, gateways of 0.5, v0.6.0 and a format\nlevel, but not 0.4 s, 127.0.0.1 or `0.0.0.0:9324`.")
+	want := []string{"Release 0.4", "gateways of 0.5", "v0.6.0", "format\nlevel"}
+	if !slices.Equal(got, want) {
+		t.Errorf("found %q, want %q", got, want)
+	}
+}
+
+var ipAddress = regexp.MustCompile(`\d+(\.\d+){3}`)
+
+func namedHistory(text string) []string {
+	return history.FindAllString(blank(ipAddress, blank(codeBlock, text)), -1)
+}
+
+// Each edge case has its own identifier, a condition, an effect and a remedy.
+func TestEdgeCases(t *testing.T) {
+	identifier := regexp.MustCompile(`^[A-Z]\d+[a-z]?$`)
+	seen := map[string]bool{}
+	for line := range strings.Lines(read(t, "edge-cases.md")) {
+		if !strings.HasPrefix(line, "| ") || strings.HasPrefix(line, "| id |") {
+			continue
+		}
+		cells := strings.Split(strings.TrimSuffix(strings.TrimPrefix(line, "| "), " |\n"), " | ")
+		if len(cells) != 4 || slices.Contains(cells, "") || !identifier.MatchString(cells[0]) {
+			t.Errorf("want an identifier, a condition, an effect and a remedy in %q", line)
+		}
+		if seen[cells[0]] {
+			t.Errorf("%s is used twice", cells[0])
+		}
+		seen[cells[0]] = true
+	}
+	if len(seen) == 0 {
+		t.Error("the page has no case")
+	}
+}
