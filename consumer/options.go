@@ -80,7 +80,7 @@ type Options struct {
 	Registerer prometheus.Registerer
 }
 
-// FormatLevel is the type of Options.Level. docs/upgrading.md lists the levels.
+// FormatLevel is the type of Options.Level. ADR 50 lists the levels.
 type FormatLevel = format.Level
 
 func (o Options) withDefaults() Options {

@@ -14,7 +14,7 @@ import (
 // The membership keeps it out only while newer gateways are registered, so the level is also recorded
 // in the log.
 
-// FormatLevel is the type of Options.Level. docs/upgrading.md lists the levels.
+// FormatLevel is the type of Options.Level. ADR 50 lists the levels.
 type FormatLevel = format.Level
 
 // upgradeRetry is the time between attempts to record a level.
