@@ -23,7 +23,7 @@ var (
 	printed   = regexp.MustCompile(`(?m)# prints: (.*)$`)
 )
 
-// TestGettingStarted runs the commands of docs/getting-started.md and the README's example, and
+// TestGettingStarted runs the commands of docs/getting-started.md, docs/queues.md and the README's example, and
 // checks the output that their "# prints:" comments promise. It always runs them with the stand-in
 // in testdata/aws, and also with the AWS CLI if that is installed.
 func TestGettingStarted(t *testing.T) {
@@ -37,7 +37,8 @@ func TestGettingStarted(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			user := newTerminal(t, aws)
-			user.follow(codeBlocks(t, "../docs/getting-started.md"))
+			// The second page continues in the terminal of the first.
+			user.follow(append(codeBlocks(t, "../docs/getting-started.md"), codeBlocks(t, "../docs/queues.md")...))
 			if user.checked == 0 {
 				t.Error("the page promises no output")
 			}
@@ -167,7 +168,8 @@ func (u *terminal) run(script string) {
 	}
 	ctx, cancel := context.WithTimeout(u.t.Context(), 3*time.Minute)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, "bash", "-c", u.prelude+strings.ReplaceAll(script, manualAddress, u.server.addr.SQS))
+	admin := "export SQSGATE_ADMIN=http://" + u.server.addr.Admin + "\n"
+	cmd := exec.CommandContext(ctx, "bash", "-c", u.prelude+admin+strings.ReplaceAll(script, manualAddress, u.server.addr.SQS))
 	// A script can start a server of its own, so a timeout kills its process group.
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
