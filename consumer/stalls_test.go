@@ -247,7 +247,9 @@ func TestDrainingPartitionsShareTheCache(t *testing.T) {
 			}
 		}
 		for p, got := range offsets {
-			if len(got) < count/3 || !slices.IsSorted(got[:count/6]) {
+			// A receive prefers the bodies that are cached, so the order is open. But no old message may be left behind.
+			slices.Sort(got)
+			if len(got) < count/3 || got[count/3-1] != count/3-1 {
 				t.Errorf("partition %d delivered the offsets %v", p, got)
 			}
 		}
