@@ -21,6 +21,8 @@ const (
 	// oneRead is what the largest read costs of the quota, and a second. The credit of a read is not scaled down, so it
 	// can add a third blob.
 	oneRead = 3*quotaBlob/(2*quotaSpeed)*time.Second + time.Second
+	// noRead is the limit of a wait for which nothing large has to be read. Earlier reads can leave a small debt of the quota.
+	noRead = time.Second
 	// smallCache is a tenth of the backlog.
 	smallCache = quotaBacklog / 10
 )
@@ -118,7 +120,7 @@ func (r traffic) wantWait(t *testing.T, most time.Duration) {
 
 func waitIfItFits(fits bool) time.Duration {
 	if fits {
-		return 0
+		return noRead
 	}
 	return oneRead
 }
@@ -148,11 +150,11 @@ func TestTakeoverResumesBehindABlockedGroup(t *testing.T) {
 				s.write(0, message{body: "first", group: "hot", deduplication: "first"})
 				first := s.receiveMany(s.fifo(), 1)
 				s.writeAtQuota(0, quotaMessages, func(m *message, i int) { m.group, m.deduplication = "hot", fmt.Sprint(i) })
-				s.traffic(s.fifo(), true, 5*time.Second, 0).wantWait(t, 0)
+				s.traffic(s.fifo(), true, 5*time.Second, 0).wantWait(t, noRead)
 				restart(s)
 				taken := s.traffic(s.fifo(), true, 30*time.Second, 0)
 				if name == "stop" {
-					taken.wantWait(t, 0)
+					taken.wantWait(t, noRead)
 				} else if taken.read > 5<<20 { // The last snapshot may lack 4 MiB.
 					t.Errorf("%d KiB were read after a kill", taken.read>>10)
 				}
