@@ -30,3 +30,20 @@ func TestSplitWithoutWriteQuota(t *testing.T) {
 		}
 	})
 }
+
+// Small messages reach the write quota mostly with their overhead. If only their data counted, a throttled
+// partition would never split.
+func TestSmallMessagesAtTheQuotaSplit(t *testing.T) {
+	virtual(t, Options{EnforceQuota: true}, func(t *testing.T, ts *testServer) {
+		ts.createAuto(t, "t", scaleUp, 1, 0)
+		writers := []*writer{ts.mustWriter(t, "t", "a", 0), ts.mustWriter(t, "t", "b", 0)}
+		begin := time.Now()
+		for i := int64(1); i < 100 && len(ts.describe(t, "t").GetPartitions()) == 1; i++ {
+			writers[i%2].write(i, "x")
+			synctest.Wait()
+		}
+		if took := time.Since(begin); took < 3*time.Second || took > 6*time.Second {
+			t.Errorf("the partition split after %v, want half of the ten-second window, less the burst", took)
+		}
+	})
+}

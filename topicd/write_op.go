@@ -213,8 +213,10 @@ func (o *writeOp) Apply(batch *store.Batch) {
 	if own != nil && len(o.written) > 0 {
 		batch.PutProducer(topic.id, part.id, session.producer, store.Producer{SeqNo: own.seqNo, WriteMs: ms})
 	}
-	if cfg := topic.config.Load(); cfg.autoPartitioned() && o.data > 0 {
-		overloaded := part.load.add(o.applied, cfg, session.producer, o.data, topic.srv.opts.EnforceQuota)
+	if cfg := topic.config.Load(); cfg.autoPartitioned() && len(o.written) > 0 {
+		// YDB counts the stored size, with the metadata, both for the quota and for splits (partition_write.cpp).
+		stored := int64(o.charge) * int64(len(o.written)) / int64(len(o.msgs))
+		overloaded := part.load.add(o.applied, cfg, session.producer, stored, topic.srv.opts.EnforceQuota)
 		if overloaded {
 			part.requestSplit()
 		}
