@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"strconv"
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
@@ -155,11 +154,14 @@ func lacksConsumer(t *Ydb_Topic.DescribeTopicResult, e *entry) bool {
 	return t != nil && ydb.ConsumerOf(t, e.Consumer) == nil
 }
 
-// joinTopic adds the consumer of e to an existing topic, and returns a description that has the consumer. The topic
+// joinTopic adds the consumer of e to the existing topic t, and returns a description that has the consumer. The topic
 // may belong to another application, so only the settings that the attributes specify are changed.
-func (c *Catalog) joinTopic(ctx context.Context, e *entry, s settings) (*Ydb_Topic.DescribeTopicResult, error) {
-	plain, _ := settingsOf(map[string]string{attrShards: strconv.FormatInt(s.shards, 10)}, c.opts.TopicRetention)
-	if req := s.alter(plain, e.Topic); req != nil {
+func (c *Catalog) joinTopic(ctx context.Context, t *Ydb_Topic.DescribeTopicResult, e *entry, s settings) (*Ydb_Topic.DescribeTopicResult, error) {
+	req, err := s.alter(e.Topic, t, alterable(func(name string) bool { return e.Attributes[name] != "" }))
+	if err != nil {
+		return nil, err
+	}
+	if req != nil {
 		if _, err := c.server.Alter(ctx, req); err != nil {
 			return nil, explainRejection(err, e, 0, req.GetSetPartitionWriteSpeedBytesPerSecond())
 		}
@@ -180,7 +182,7 @@ func (c *Catalog) ensureConsumer(ctx context.Context, t *Ydb_Topic.DescribeTopic
 		return &SharedConsumerError{Topic: e.Topic, Consumer: e.Consumer}
 	case consumer == nil:
 		var err error
-		if t, err = c.joinTopic(ctx, &e, s); err != nil {
+		if t, err = c.joinTopic(ctx, t, &e, s); err != nil {
 			return err
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
 	snsentry "sqsgate/internal/sns/entry"
+	"sqsgate/internal/ydb"
 )
 
 // SetAttributes changes attributes of the queue; an empty value removes an attribute. If the change
@@ -77,7 +78,8 @@ func (c *Catalog) setAttributes(ctx context.Context, e entry, set map[string]str
 			return entry{}, err
 		}
 	}
-	if err := c.syncTopic(ctx, e, e.Attributes, wanted); err != nil {
+	named := alterable(func(name string) bool { return values[name] != "" || wanted[name] != e.Attributes[name] })
+	if err := c.syncTopic(ctx, e, wanted, named); err != nil {
 		return entry{}, err
 	}
 	o, err := c.write(ctx, record{
@@ -89,12 +91,16 @@ func (c *Catalog) setAttributes(ctx context.Context, e entry, set map[string]str
 	if o.verdict != applied {
 		// The topic may now belong to a later queue with the same name, so undo the change.
 		if now, ok := c.known(e.Name); ok && now.bound {
-			return entry{}, errors.Join(ErrNotFound, c.syncTopic(ctx, now, wanted, now.Attributes))
+			if ydb.SameTopic(e.TopicCreated, now.TopicCreated) { // It has other users, so the defaults do not apply.
+				named = slices.DeleteFunc(named, func(name string) bool { return now.Attributes[name] == "" })
+			}
+			return entry{}, errors.Join(ErrNotFound, c.syncTopic(ctx, now, now.Attributes, named))
 		}
 		return entry{}, ErrNotFound
 	}
 	// Another gateway may have changed the attributes concurrently. The topic follows the log.
-	if err = c.syncTopic(ctx, o.entry, wanted, o.entry.Attributes); err == nil && (setsUnread || setsAll) {
+	concurrent := alterable(func(name string) bool { return wanted[name] != o.entry.Attributes[name] })
+	if err = c.syncTopic(ctx, o.entry, o.entry.Attributes, concurrent); err == nil && (setsUnread || setsAll) {
 		err = c.retainAfterSet(ctx, &o.entry, setsAll)
 	}
 	return o.entry, err
@@ -154,31 +160,24 @@ func (c *Catalog) checkLimits(ctx context.Context, had, want map[string]string) 
 	return c.reserve(ctx, 0, max(0, after.minPartitions-before.minPartitions))
 }
 
-// syncTopic alters the partition counts and the write speed of the queue's topic from the settings for
-// the attributes had to those for want.
-func (c *Catalog) syncTopic(ctx context.Context, e entry, had, want map[string]string) error {
-	if maps.Equal(had, want) {
+// syncTopic gives the queue's topic the values that the named attributes have in want, or their defaults.
+func (c *Catalog) syncTopic(ctx context.Context, e entry, want map[string]string, named []string) error {
+	if len(named) == 0 {
 		return nil
 	}
-	before, err := settingsOf(had, c.opts.TopicRetention)
+	s, err := settingsOf(want, c.opts.TopicRetention)
 	if err != nil {
 		return err
 	}
-	after, err := settingsOf(want, c.opts.TopicRetention)
-	if err != nil {
-		return err
-	}
-	req := after.alter(before, e.Topic)
-	if req == nil {
-		return nil
-	}
-	err = c.server.Change(ctx, e.Topic, func(t *Ydb_Topic.DescribeTopicResult) (*Ydb_Topic.AlterTopicRequest, error) {
+	var req *Ydb_Topic.AlterTopicRequest
+	err = c.server.Change(ctx, e.Topic, func(t *Ydb_Topic.DescribeTopicResult) (_ *Ydb_Topic.AlterTopicRequest, err error) {
 		if !e.isOn(t) {
 			return nil, ErrNotFound
 		}
-		return req, nil
+		req, err = s.alter(e.Topic, t, named)
+		return req, err
 	})
-	if rejected(err) {
+	if rejected(err) && !errors.Is(err, ErrRejected) {
 		return rejection(explainRejection(err, &e, 0, req.GetSetPartitionWriteSpeedBytesPerSecond()))
 	}
 	return err

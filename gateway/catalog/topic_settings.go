@@ -2,6 +2,7 @@ package catalog
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"time"
 
@@ -117,28 +118,48 @@ func (s settings) request(topic string) *Ydb_Topic.CreateTopicRequest {
 	}
 }
 
-// alter returns the request that changes the partition counts and the write speed of a topic from the
-// settings old to s, or nil if they do not differ. Retention depends on all consumers (retention.go).
-func (s settings) alter(old settings, topic string) *Ydb_Topic.AlterTopicRequest {
-	req := &Ydb_Topic.AlterTopicRequest{Path: topic}
-	differs := false
-	if s.minPartitions != old.minPartitions || s.maxPartitions != old.maxPartitions {
-		differs = true
-		req.AlterPartitioningSettings = &Ydb_Topic.AlterPartitioningSettings{
-			SetMinActivePartitions: &s.minPartitions,
-			SetMaxActivePartitions: &s.maxPartitions,
+// alter returns the request that gives the topic t the values of s for the named attributes, or nil if t has them. The topic
+// may be shared, so its other settings stay, except that the maximum rises with a minimum above it. Retention
+// depends on all consumers (retention.go).
+func (s settings) alter(topic string, t *Ydb_Topic.DescribeTopicResult, named []string) (*Ydb_Topic.AlterTopicRequest, error) {
+	has := t.GetPartitioningSettings()
+	least := has.GetMinActivePartitions()
+	var counts Ydb_Topic.AlterPartitioningSettings
+	if slices.Contains(named, attrMinPartitions) && s.minPartitions != least {
+		least = s.minPartitions
+		counts.SetMinActivePartitions = &least
+		if most := has.GetMaxActivePartitions(); most > 0 && most < least {
+			counts.SetMaxActivePartitions = &least
 		}
 	}
-	if s.writeSpeed != old.writeSpeed {
+	if slices.Contains(named, attrMaxPartitions) && s.maxPartitions != maxPartitionsOf(t) {
+		if s.maxPartitions < least {
+			return nil, fmt.Errorf("%w: %s is below the topic's %s of %d", ErrRejected, attrMaxPartitions, attrMinPartitions, least)
+		}
+		counts.SetMaxActivePartitions = &s.maxPartitions
+	}
+	req := &Ydb_Topic.AlterTopicRequest{Path: topic}
+	differs := false
+	if counts.SetMinActivePartitions != nil || counts.SetMaxActivePartitions != nil {
+		differs = true
+		req.AlterPartitioningSettings = &counts
+	}
+	if slices.Contains(named, attrWriteSpeed) && s.writeSpeed != t.GetPartitionWriteSpeedBytesPerSecond() {
 		// The server does not adjust the burst size when the speed changes.
 		differs = true
 		req.SetPartitionWriteSpeedBytesPerSecond = &s.writeSpeed
 		req.SetPartitionWriteBurstBytes = &s.writeSpeed
 	}
 	if !differs {
-		return nil
+		return nil, nil
 	}
-	return req
+	return req, nil
+}
+
+// alterable returns the attributes that settings.alter applies and that match.
+func alterable(match func(name string) bool) []string {
+	all := []string{attrMinPartitions, attrMaxPartitions, attrWriteSpeed}
+	return slices.DeleteFunc(all, func(name string) bool { return !match(name) })
 }
 
 func alterAvailability(consumer string, period time.Duration) *Ydb_Topic.AlterConsumer {

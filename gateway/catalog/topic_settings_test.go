@@ -52,6 +52,7 @@ func TestAlterOnlyWhatDiffers(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	topic := &Ydb_Topic.DescribeTopicResult{PartitioningSettings: plain.request("t").GetPartitioningSettings(), PartitionWriteSpeedBytesPerSecond: plain.writeSpeed}
 	number := func(v int64) *int64 { return &v }
 	with := func(change func(*settings)) settings {
 		s := plain
@@ -65,7 +66,7 @@ func TestAlterOnlyWhatDiffers(t *testing.T) {
 	}{
 		{"nothing", plain, nil},
 		{"partitions", with(func(s *settings) { s.maxPartitions = 20 }), &Ydb_Topic.AlterTopicRequest{
-			Path: "t", AlterPartitioningSettings: &Ydb_Topic.AlterPartitioningSettings{SetMinActivePartitions: number(1), SetMaxActivePartitions: number(20)},
+			Path: "t", AlterPartitioningSettings: &Ydb_Topic.AlterPartitioningSettings{SetMaxActivePartitions: number(20)},
 		}},
 		{"the burst goes with the speed", with(func(s *settings) { s.writeSpeed = 5 }), &Ydb_Topic.AlterTopicRequest{
 			Path: "t", SetPartitionWriteSpeedBytesPerSecond: number(5), SetPartitionWriteBurstBytes: number(5),
@@ -73,7 +74,10 @@ func TestAlterOnlyWhatDiffers(t *testing.T) {
 		{"retention depends on all consumers", with(func(s *settings) { s.topicRetention, s.availability = time.Minute, time.Minute }), nil},
 	}
 	for _, tt := range tests {
-		got := tt.after.alter(plain, "t")
+		got, err := tt.after.alter("t", topic, []string{attrMinPartitions, attrMaxPartitions, attrWriteSpeed})
+		if err != nil {
+			t.Fatal(err)
+		}
 		if diff := cmp.Diff(tt.want, got, protocmp.Transform()); diff != "" {
 			t.Errorf("%s:\n%s", tt.name, diff)
 		}
