@@ -3,6 +3,7 @@ package gateway
 import (
 	"cmp"
 	"context"
+	"strings"
 
 	"sqsgate/gateway/api"
 	"sqsgate/gateway/catalog"
@@ -37,7 +38,7 @@ func (s *Server) createQueue(ctx context.Context, c *call, r *api.CreateQueueReq
 	}
 	q, created, err := s.addQueue(ctx, c, catalog.CreateRequest{Name: r.QueueName, FIFO: fifo, Attributes: stored, Tags: r.Tags}, true)
 	if err == nil && !created {
-		err = checkExisting(&q, fifo, asked)
+		err = s.checkExisting(ctx, &q, fifo, asked)
 	}
 	if err != nil {
 		return nil, err
@@ -82,9 +83,18 @@ func checkNew(r *api.CreateQueueRequest, fifo bool) (map[string]string, error) {
 	return stored, cmp.Or(api.CheckNewShards(stored, fifo), api.CheckTags(r.Tags, nil))
 }
 
-// checkExisting fails if an existing queue differs from the requested type or attributes.
-func checkExisting(q *catalog.Queue, fifo bool, asked map[string]string) error {
+// checkExisting fails if an existing queue differs from the requested type or attributes. A topic setting
+// may have its stored value or the one in effect, which GetQueueAttributes returns.
+func (s *Server) checkExisting(ctx context.Context, q *catalog.Queue, fifo bool, asked map[string]string) error {
 	different := api.Differs(asked, q.Attributes)
+	if strings.HasPrefix(different, "Ydb") {
+		effective, err := s.broker.TopicAttributes(ctx, q)
+		if err != nil {
+			return err
+		}
+		others := differing(asked, effective)
+		different = api.Differs(others, q.Attributes)
+	}
 	if q.FIFO != fifo {
 		different = api.AttrFifoQueue
 	}

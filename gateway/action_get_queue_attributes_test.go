@@ -51,3 +51,20 @@ func TestTopicSettingsAreReturned(t *testing.T) {
 		t.Errorf("without its topic, the queue's settings are rejected with %s", code)
 	}
 }
+
+func TestCreateQueueAcceptsTheSettingsThatWereRead(t *testing.T) {
+	t.Parallel()
+	inBubble(t, parts{}, func(t *testing.T, s *stack) {
+		url := s.create("q", object{maxPartitions: "20"})
+		s.create("q@b", object{maxPartitions: "30"})
+		names := []string{minPartitions, maxPartitions, writeSpeed, "YdbTopicRetentionSeconds", "YdbShards"}
+		read := member(s.call("GetQueueAttributes", object{"QueueUrl": url, "AttributeNames": names}), "Attributes")
+		s.create("q", read)
+		read[maxPartitions] = "20" // the stored value
+		s.create("q", read)
+		read[maxPartitions] = "25"
+		if code := s.rejected("CreateQueue", object{"QueueName": "q", "Attributes": read}); code != "QueueAlreadyExists" {
+			t.Errorf("a value that is neither stored nor in effect is rejected with %s", code)
+		}
+	})
+}

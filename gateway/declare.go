@@ -125,7 +125,7 @@ func (s *Server) declare(ctx context.Context, d *Declaration, policies bool) err
 		if err != nil || created {
 			return err
 		}
-		if err := cmp.Or(checkExisting(&q, fifo, nil), api.CheckTags(d.Tags, q.Tags)); err != nil {
+		if err := cmp.Or(s.checkExisting(ctx, &q, fifo, nil), api.CheckTags(d.Tags, q.Tags)); err != nil {
 			return err
 		}
 		if changed := differing(d.Tags, q.Tags); len(changed) > 0 {
