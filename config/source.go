@@ -71,14 +71,34 @@ func blame(list *yaml.Node, e *Error) (key *yaml.Node, valid []string) {
 		}
 	}
 	_, attributes := entryOf(item, "attributes")
-	for word := range strings.FieldsSeq(reason) {
-		for i := 0; i < len(attributes.Content); i += 2 {
-			if attribute := attributes.Content[i]; attribute.Value == strings.TrimRight(word, ".:,") {
-				return attribute, valid
+	if attribute := firstNamed(attributes, reason); attribute != nil {
+		return attribute, valid
+	}
+	return key, nil
+}
+
+// firstNamed returns the key of a mapping that a text names first, or nil. A key may consist of several words.
+func firstNamed(mapping *yaml.Node, text string) *yaml.Node {
+	words := wordsOf(text)
+	for start := range words {
+		for i := 0; i < len(mapping.Content); i += 2 {
+			name := wordsOf(mapping.Content[i].Value)
+			end := min(start+len(name), len(words))
+			if len(name) > 0 && slices.Equal(words[start:end], name) {
+				return mapping.Content[i]
 			}
 		}
 	}
-	return key, nil
+	return nil
+}
+
+// wordsOf returns the words of a text without the punctuation that follows them.
+func wordsOf(text string) []string {
+	words := strings.Fields(text)
+	for i := range words {
+		words[i] = strings.TrimRight(words[i], ".:,")
+	}
+	return words
 }
 
 // entryOf returns a key of a mapping and its value. If there is no such key, it returns nil and an empty node.

@@ -7,6 +7,7 @@ import (
 	"maps"
 
 	"sqsgate/gateway/api"
+	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/sns"
 	"sqsgate/gateway/sns/declared"
 )
@@ -30,18 +31,24 @@ func (e *DeclarationError) Error() string { return fmt.Sprintf("queue %s: %v", e
 func (e *DeclarationError) Unwrap() error { return e.Err }
 
 // CheckDeclarations validates declarations without consulting the catalog. It returns a
-// *DeclarationError for the first invalid one.
+// *DeclarationError for the first repeated name, or else for the first invalid declaration.
 func CheckDeclarations(all []Declaration) error {
 	names := make(map[string]bool, len(all))
-	for _, d := range all {
-		r := d.request()
-		if _, err := checkNew(&r, api.FIFOAsked(r.Attributes)); err != nil {
-			return &DeclarationError{d.Name, err}
-		}
+	for _, d := range all { // The other errors identify their declaration only by its name.
 		if names[d.Name] {
 			return &DeclarationError{d.Name, api.Errorf(api.QueueNameExists, "It is declared twice.")}
 		}
 		names[d.Name] = true
+	}
+	for _, d := range all {
+		r := d.request()
+		stored, err := checkNew(&r, api.FIFOAsked(r.Attributes))
+		if err == nil {
+			err = catalog.CheckTopicSettings(stored)
+		}
+		if err != nil {
+			return &DeclarationError{d.Name, err}
+		}
 	}
 	return nil
 }

@@ -83,17 +83,21 @@ func TestMistakesInTheFileNameTheirLine(t *testing.T) {
 		topic = "topics:\n- name: t\n  attributes:\n    DisplayName: x\n"
 	)
 	for file, want := range map[string]string{
-		"listen: :1\nlog_levl: debug":         `line 2: unknown key "log_levl" (did you mean "log_level"?)`,
-		"limits:\n  queus: 1":                 `line 2: unknown key "limits.queus" (did you mean "limits.queues"?)`,
-		"limit:\n  queues: 1":                 `line 1: unknown key "limit" (did you mean "limits"?)`,
-		"colour: blue":                        `line 1: unknown key "colour"`,
-		"queues:\n- name: q\n  attribute: {}": `line 3: unknown key "attribute" (did you mean "attributes"?)`,
-		"auth:\n  keys:\n  - secert: x":       `line 3: unknown key "secert" (did you mean "secret"?)`,
-		queue + "VisibilityTimout: 5":         `(did you mean "VisibilityTimeout"?) (from FILE line 5)`,
-		queue + "VisibilityTimeout: -5":       `parameter VisibilityTimeout. (from FILE line 5)`,
-		queue + "Colour: blue":                `Attribute Colour. (from FILE line 5)`,
-		"queues:\n- tags: {}\n  name: a b":    `(from FILE line 3)`,
-		topic + "    Polcy: x":                `(did you mean "Policy"?) (from FILE line 5)`,
+		"listen: :1\nlog_levl: debug":                                       `line 2: unknown key "log_levl" (did you mean "log_level"?)`,
+		"limits:\n  queus: 1":                                               `line 2: unknown key "limits.queus" (did you mean "limits.queues"?)`,
+		"limit:\n  queues: 1":                                               `line 1: unknown key "limit" (did you mean "limits"?)`,
+		"colour: blue":                                                      `line 1: unknown key "colour"`,
+		"queues:\n- name: q\n  attribute: {}":                               `line 3: unknown key "attribute" (did you mean "attributes"?)`,
+		"auth:\n  keys:\n  - secert: x":                                     `line 3: unknown key "secert" (did you mean "secret"?)`,
+		queue + "VisibilityTimout: 5":                                       `(did you mean "VisibilityTimeout"?) (from FILE line 5)`,
+		queue + "VisibilityTimeout: -5":                                     `parameter VisibilityTimeout. (from FILE line 5)`,
+		queue + "Colour: blue":                                              `Attribute Colour. (from FILE line 5)`,
+		"queues:\n- tags: {}\n  name: a b":                                  `(from FILE line 3)`,
+		queue + "Visibility Timeout: 5":                                     `(did you mean "VisibilityTimeout"?) (from FILE line 5)`,
+		queue + "Colour: blue\n- name: q":                                   `declared twice. (from FILE line 6)`,
+		topic + "    Polcy: x\n- name: t":                                   `declared twice (from FILE line 6)`,
+		queue + "YdbMaxActivePartitions: 3\n    YdbMinActivePartitions: 30": `is below YdbMinActivePartitions (from FILE line 5)`,
+		topic + "    Polcy: x":                                              `(did you mean "Policy"?) (from FILE line 5)`,
 		topic + "  subscriptions:\n  - queue: a\n  - queue: b\n    attributes:\n      FilterPolcy: x": `(did you mean "FilterPolicy"?) (from FILE line 9)`,
 	} {
 		path := filepath.Join(t.TempDir(), "sqsgate.yaml")

@@ -88,6 +88,12 @@ func settingsOf(attributes map[string]string, topicRetention time.Duration) (set
 	return s, firstErr
 }
 
+// CheckTopicSettings returns the ErrRejected that Create returns for invalid topic settings in the attributes, or nil.
+func CheckTopicSettings(attributes map[string]string) error {
+	_, err := settingsOf(attributes, leastRetention)
+	return err
+}
+
 // wanted describes a new topic for an entry with the need n. The codec list stays empty, because only
 // an empty list allows every codec, including custom codecs and the attribute envelope. An explicit write
 // speed fails if the server does not support it. The default write speed falls back to the server's own.

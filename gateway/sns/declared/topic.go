@@ -34,14 +34,16 @@ func (e *Error) Error() string { return fmt.Sprintf("topic %q: %v", e.Topic, e.E
 
 func (e *Error) Unwrap() error { return e.Err }
 
-// Check returns an *Error for the first invalid topic.
+// Check returns an *Error for the first repeated name, or else for the first invalid topic.
 func Check(all []Topic) error {
 	seen := make(map[string]bool, len(all))
-	for _, t := range all {
+	for _, t := range all { // The other errors identify their topic only by its name.
 		if seen[t.Name] {
 			return &Error{t.Name, errors.New("it is declared twice")}
 		}
 		seen[t.Name] = true
+	}
+	for _, t := range all {
 		if err := t.check(); err != nil {
 			return &Error{t.Name, err}
 		}
