@@ -1,11 +1,14 @@
 package gateway_test
 
 import (
+	"cmp"
 	"fmt"
 	"net/http"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
@@ -15,6 +18,8 @@ import (
 	"sqsgate/partition"
 	"sqsgate/topicd"
 )
+
+const atMessageRate = "Sends are throttled. It is at its message rate, but splits depend on bytes."
 
 func TestConsoleShowsAQueueAtItsWriteSpeed(t *testing.T) {
 	t.Parallel()
@@ -66,7 +71,7 @@ func TestConsoleShowsAFIFOQueueAtItsRate(t *testing.T) {
 				elapse(t, time.Second-time.Since(began)%time.Second)
 			}
 		}
-		const atMaximum = "Throttled at its maximum Raise YdbMaxActivePartitions, and lower YdbPartitionWriteSpeedBytes."
+		const atMaximum = "Throttled at its maximum Raise YdbMaxActivePartitions."
 		send(1, 10) // Some are rejected.
 		v.see(http.StatusOK, "/ui/", atMaximum)
 		elapse(t, time.Minute)
@@ -78,10 +83,84 @@ func TestConsoleShowsAFIFOQueueAtItsRate(t *testing.T) {
 
 		v.post("/ui/queues/q.fifo", "do", "attributes", "YdbMaxActivePartitions", "2")
 		send(40, 5)
-		v.see(http.StatusOK, "/ui/queues/q.fifo", "Lower YdbPartitionWriteSpeedBytes", "to the size of 5 messages", "1 of at most 2")
+		v.see(http.StatusOK, "/ui/queues/q.fifo", atMessageRate, "1 of at most 2")
 		v.post("/ui/queues/q.fifo", "do", "attributes", "YdbPartitionWriteSpeedBytes", "5120")
 		send(40, 5)
 		v.see(http.StatusOK, "/ui/queues/q.fifo", "2 of at most 2", "5.0 of 10 messages/s")
+	})
+}
+
+// flood sends batches of ten messages to a FIFO queue, one each pause, without waiting for the responses.
+// An empty group gives each message its own.
+func (s *stack) flood(t *testing.T, queueURL, group string, batches, size int, pause time.Duration) (wait func()) {
+	t.Helper()
+	var senders sync.WaitGroup
+	for batch := range batches {
+		var entries []object
+		for i := range 10 {
+			id := fmt.Sprint(batch, "-", i)
+			entries = append(entries, object{"Id": id, "MessageBody": strings.Repeat("x", size), "MessageGroupId": cmp.Or(group, id), "MessageDeduplicationId": id})
+		}
+		request := s.request("SendMessageBatch", object{"QueueUrl": queueURL, "Entries": entries})
+		senders.Go(func() {
+			if _, err := s.send(t.Context(), request); err != nil {
+				t.Error(err)
+			}
+		})
+		elapse(t, pause)
+	}
+	return senders.Wait
+}
+
+// The average of the last minute is still low when the first sends are rejected.
+func TestConsoleShowsAFIFOQueueAtItsWriteSpeed(t *testing.T) {
+	t.Parallel()
+	inBubble(t, withQuotas(0), func(t *testing.T, s *stack) {
+		url := s.create("q.fifo", object{"FifoQueue": "true", writeSpeed: "10240"})
+		wait := s.flood(t, url, "", 100, 1024, 50*time.Millisecond)
+		defer wait()
+		s.visit(console.Options{}).see(http.StatusOK, "/ui/queues/q.fifo", "Sends are throttled. Wait for a split, or raise YdbPartitionWriteSpeedBytes.")
+	})
+}
+
+func TestConsoleShowsAHotGroup(t *testing.T) {
+	t.Parallel()
+	inBubble(t, parts{pool: func(o *partition.Options) { o.FIFORate = 5 }}, func(t *testing.T, s *stack) {
+		url := s.create("q.fifo", object{"FifoQueue": "true", minPartitions: "2", maxPartitions: "2"})
+		s.flood(t, url, "hot", 3, 1024, time.Second)()
+		v := s.visit(console.Options{})
+		v.see(http.StatusOK, "/ui/queues/q.fifo", "Other partitions have room. Use more message groups.")
+
+		// The children of a split have no load yet, which says nothing about the groups.
+		url = s.create("split.fifo", object{"FifoQueue": "true", minPartitions: "2"})
+		s.flood(t, url, "", 10, 1024, 100*time.Millisecond)()
+		testcheck.Must(t, s.control.Split("/local/split.fifo", 0))
+		v.see(http.StatusOK, "/ui/queues/split.fifo", atMessageRate)
+	})
+}
+
+func TestConsoleWarnsOfMovingGroups(t *testing.T) {
+	t.Parallel()
+	inBubble(t, parts{pool: func(o *partition.Options) { o.FIFORate = 5 }}, func(t *testing.T, s *stack) {
+		s.createFixedTopic("/local/q.fifo", 1)
+		s.flood(t, s.create("q.fifo", object{"FifoQueue": "true"}), "", 1, 1024, 0)()
+		s.visit(console.Options{}).see(http.StatusOK, "/ui/queues/q.fifo", "Raise YdbMinActivePartitions. Drain the queue first")
+	})
+}
+
+func TestConsoleShowsForwardedRejections(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		f := newVirtualFleet(t, "a", "b")
+		url := f.all[0].create("q.fifo", object{"FifoQueue": "true"})
+		_, others := f.home("q.fifo")
+		others[0].flood(t, url, "", 200, 1, 0)()
+		v := others[0].visit(console.Options{})
+		v.see(http.StatusOK, "/ui/queues/q.fifo", atMessageRate)
+		elapse(t, time.Minute)
+		if page := v.see(http.StatusOK, "/ui/queues/q.fifo"); strings.Contains(page, "throttled") {
+			t.Error("the queue is still throttled after an idle minute")
+		}
 	})
 }
 

@@ -1,8 +1,10 @@
 package partition
 
 import (
+	"errors"
 	"maps"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"time"
 )
@@ -21,6 +23,8 @@ type counters struct {
 	messages, bytes, throttled atomic.Int64
 	// atLimit is when a limit of the partition last throttled a message, in ms since 1970.
 	atLimit atomic.Int64
+	// byFIFORate means that this limit was the FIFO rate, not the write speed.
+	byFIFORate atomic.Bool
 }
 
 // countersOf returns the counters of a partition. The caller holds mu for writing.
@@ -59,20 +63,32 @@ func (p *Pool) Figures(path string) map[int64]Figures {
 }
 
 // LastThrottled returns when the FIFO rate or the write speed of an active partition last made this process reject
-// a message. It returns the zero time if there is none since the topic was idle. An overloaded server does not count.
-func (p *Pool) LastThrottled(path string) (last time.Time) {
+// a message, and which of them did. It returns the zero time if there is none since the topic was idle. An overloaded
+// server does not count.
+func (p *Pool) LastThrottled(path string) (last time.Time, byFIFORate bool) {
 	t := p.existing(path)
 	if t == nil {
-		return last
+		return last, false
 	}
 	t.mu.RLock()
 	defer t.mu.RUnlock()
 	for _, w := range t.writers {
 		if ms := w.stats.atLimit.Load(); ms != 0 && time.UnixMilli(ms).After(last) {
 			last = time.UnixMilli(ms)
+			byFIFORate = w.stats.byFIFORate.Load()
 		}
 	}
-	return last
+	return last, byFIFORate
+}
+
+// AtLimit reports whether err is a rejection by the FIFO rate or the write speed of a partition, and by which of them.
+// It compares text, because an ErrThrottled from another process keeps only the text of its cause.
+func AtLimit(err error) (atLimit, byFIFORate bool) {
+	is := func(cause error) bool { return strings.Contains(err.Error(), cause.Error()) }
+	if !errors.Is(err, ErrThrottled) || is(errServerOverload) {
+		return false, false
+	}
+	return true, !is(errBacklog) && !is(errQueueFull)
 }
 
 // FIFORate returns the messages per second that each partition of a FIFO topic accepts.

@@ -79,7 +79,8 @@ func (w *writer) spread(size int64) *producer {
 func (w *writer) reject(items []*pending, err error) {
 	if errors.Is(err, ErrThrottled) {
 		w.stats.throttled.Add(int64(len(items)))
-		if !errors.Is(err, errServerOverload) {
+		if atLimit, byFIFORate := AtLimit(err); atLimit {
+			w.stats.byFIFORate.Store(byFIFORate)
 			w.stats.atLimit.Store(time.Now().UnixMilli())
 		}
 	}

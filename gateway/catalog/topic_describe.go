@@ -37,9 +37,11 @@ type TopicLoad struct {
 	Splits bool
 	// WriteSpeed is the bytes per second that one partition accepts.
 	WriteSpeed int64
-	// Bytes is the bytes per second that were written in the last minute, and BusiestBytes is the highest
-	// such rate of an active partition.
-	Bytes, BusiestBytes int64
+	// Bytes is the bytes per second that were written in the last minute, and BusiestBytes and IdlestBytes are the
+	// highest and the lowest such rate of an active partition.
+	Bytes, BusiestBytes, IdlestBytes int64
+	// JustSplit means that a partition has split within that minute, so the rates of its children are too low.
+	JustSplit bool
 }
 
 // TopicLoad describes the topic of q. It returns the errors of TopicAttributes.
@@ -60,9 +62,14 @@ func (c *Catalog) TopicLoad(ctx context.Context, q *Queue) (TopicLoad, error) {
 	for _, p := range d.Partitions {
 		perSecond := p.BytesLastMinute / 60
 		load.Bytes += perSecond
-		if p.Active {
-			load.Active++
-			load.BusiestBytes = max(load.BusiestBytes, perSecond)
+		if !p.Active {
+			load.JustSplit = load.JustSplit || perSecond > 0
+			continue
+		}
+		load.Active++
+		load.BusiestBytes = max(load.BusiestBytes, perSecond)
+		if load.Active == 1 || perSecond < load.IdlestBytes {
+			load.IdlestBytes = perSecond
 		}
 	}
 	load.Max = load.Active

@@ -129,7 +129,7 @@ func TestScaling(t *testing.T) {
 	}}, "RequestThrottled")
 	b.open(200, "/ui/")
 	b.see("tbody", "4 of 10 0 B/s of 4 MiB/s")
-	b.see("tbody", "Throttled at its maximum Raise YdbMaxActivePartitions, and lower YdbPartitionWriteSpeedBytes.")
+	b.see("tbody", "Throttled at its maximum Raise YdbMaxActivePartitions.")
 	b.inspect("scaling-list")
 	b.follow(200, "tbody [href$=fifo]")
 	b.see("#throttled", "Raise YdbMaxActivePartitions")

@@ -88,9 +88,6 @@ func (b *Broker) TopicLoad(ctx context.Context, q *catalog.Queue) (catalog.Topic
 	return b.Catalog.TopicLoad(ctx, q)
 }
 
-// LastThrottled returns when this gateway last rejected a send to a queue because a partition was at a limit.
-func (b *Broker) LastThrottled(q *catalog.Queue) time.Time { return b.Pool.LastThrottled(q.Topic) }
-
 // FIFORate returns the messages per second that a partition of a FIFO queue accepts.
 func (b *Broker) FIFORate() int { return b.Pool.FIFORate() }
 

@@ -51,8 +51,9 @@ type Gateway interface {
 	SNS() *topics.Service
 	// DeadLetterQueues returns the names that the redrive policies of queues and subscriptions target.
 	DeadLetterQueues() map[string]bool
-	// LastThrottled returns when this gateway last rejected a send to a queue because a partition was at a limit.
-	LastThrottled(q *catalog.Queue) time.Time
+	// LastThrottled returns when a send to a queue through this gateway was last rejected because a partition was at
+	// a limit, and whether that limit was the FIFO rate.
+	LastThrottled(q *catalog.Queue) (at time.Time, byFIFORate bool)
 	// FIFORate returns the messages per second that a partition of a FIFO queue accepts.
 	FIFORate() int
 	// ARN returns the ARN of a queue, and NameOfARN the queue's name in an ARN, or "".

@@ -17,8 +17,9 @@ const (
 	// saturation is the share of a limit from which a partition counts as being at that limit. A measured
 	// rate stays a little below the limit that holds it back.
 	saturation = 0.95
-	// splitShare is the share of its write speed at which a partition splits by default.
-	splitShare = 0.8
+	// unevenRatio is how many times the bytes of the idlest partition the busiest one must exceed for the load to be
+	// uneven. Key ranges of different sizes explain a ratio of 2.
+	unevenRatio = 4
 )
 
 // scaling compares the writes to a queue with what its partitions accept.
@@ -29,8 +30,9 @@ type scaling struct {
 	// Messages is the rate of writes, and MessageLimit what the active partitions accept. Both are 0 unless
 	// the queue is a FIFO queue with a known rate.
 	Messages, MessageLimit float64
-	// Rejected means that this gateway has recently rejected a send because its partition was at a limit.
-	Rejected bool
+	// Rejected means that a send through this gateway was recently rejected because its partition was at a limit.
+	// ByFIFORate means that the limit was the message rate.
+	Rejected, ByFIFORate bool
 }
 
 // scalingOf returns the scaling of a queue, or nil if its topic has not been described.
@@ -40,9 +42,10 @@ func (c *Console) scalingOf(q *catalog.Queue) *scaling {
 	if load.Active == 0 {
 		return nil
 	}
+	rejectedAt, byFIFORate := c.opts.Gateway.LastThrottled(q)
 	s := &scaling{
 		TopicLoad: load, WriteSpeedOff: c.opts.WriteSpeedOff,
-		Rejected: time.Since(c.opts.Gateway.LastThrottled(q)) < throttledSpan,
+		Rejected: time.Since(rejectedAt) < throttledSpan, ByFIFORate: byFIFORate,
 	}
 	if q.FIFO {
 		s.FIFORate = int64(c.opts.Gateway.FIFORate())
@@ -62,10 +65,17 @@ func (s *scaling) LimitedByMessages() bool {
 	return s.MessageLimit > 0 && s.Messages*float64(s.ByteLimit()) >= float64(s.Bytes)*s.MessageLimit
 }
 
-// TooFewBytes reports whether the queue can be at its limit of messages without a partition getting enough bytes to split.
-func (s *scaling) TooFewBytes() bool {
-	return s.FIFORate > 0 && float64(s.BusiestBytes) < splitShare*float64(s.WriteSpeed)
+// AtMessageRate reports whether the message rate throttles the queue. Rejections name their cause. Without
+// any, the rate of the last minute decides.
+func (s *scaling) AtMessageRate() bool {
+	if s.Rejected {
+		return s.ByFIFORate
+	}
+	return s.MessageLimit > 0 && s.Messages >= saturation*s.MessageLimit
 }
+
+// Uneven reports whether an active partition gets far less than the busiest one.
+func (s *scaling) Uneven() bool { return !s.JustSplit && s.BusiestBytes > unevenRatio*s.IdlestBytes }
 
 // AtMaximum reports whether no partition can split.
 func (s *scaling) AtMaximum() bool { return s.Active >= s.Max }
@@ -73,8 +83,7 @@ func (s *scaling) AtMaximum() bool { return s.Active >= s.Max }
 // Throttled reports whether sends are rejected or held back. The rates also show that for other gateways and writers.
 func (s *scaling) Throttled() bool {
 	atWriteSpeed := !s.WriteSpeedOff && s.WriteSpeed > 0 && float64(s.BusiestBytes) >= saturation*float64(s.WriteSpeed)
-	atMessageLimit := s.MessageLimit > 0 && s.Messages >= saturation*s.MessageLimit
-	return s.Rejected || atWriteSpeed || atMessageLimit
+	return s.Rejected || atWriteSpeed || s.AtMessageRate()
 }
 
 // describe is refresh for the loads of the queues' topics.
