@@ -18,6 +18,8 @@ const (
 	readyTimeout = 30 * time.Second
 	// stopTimeout is what the binary promises for a graceful stop, and a margin.
 	stopTimeout = 12 * time.Second
+	// handOffTimeout is the same for a gateway that has peers. It also waits for its clients' requests in flight.
+	handOffTimeout = 35 * time.Second
 )
 
 // addresses is the content of a ready file.
@@ -102,11 +104,13 @@ func (p *proc) kill() {
 }
 
 // stop sends SIGTERM. The process must exit with status 0 in time.
-func (p *proc) stop() error {
+func (p *proc) stop() error { return p.stopWithin(stopTimeout) }
+
+func (p *proc) stopWithin(limit time.Duration) error {
 	if err := p.cmd.Process.Signal(syscall.SIGTERM); err != nil {
 		return fmt.Errorf("%s: %w", p.name, err)
 	}
-	timeout := time.NewTimer(stopTimeout)
+	timeout := time.NewTimer(limit)
 	defer timeout.Stop()
 	select {
 	case <-p.exited:
@@ -116,7 +120,7 @@ func (p *proc) stop() error {
 		return nil
 	case <-timeout.C:
 		p.kill()
-		return fmt.Errorf("%s did not stop within %v", p.name, stopTimeout)
+		return fmt.Errorf("%s did not stop within %v", p.name, limit)
 	}
 }
 

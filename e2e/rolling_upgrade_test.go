@@ -293,7 +293,7 @@ func (d *Deployment) upgradeMember(t *testing.T, i int) {
 	old := d.member(i)
 	if i == 1 {
 		old.kill()
-	} else if err := old.stop(); err != nil {
+	} else if err := old.stopWithin(handOffTimeout); err != nil { // A purge that has to wait for the upgrade takes 10 s.
 		t.Fatal(err)
 	}
 	d.setMember(i, succeed(d.launchMember(binary, i))(t))
