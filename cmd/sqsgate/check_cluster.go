@@ -24,8 +24,12 @@ import (
 	"sqsgate/internal/ydb"
 )
 
-// probeTimeout bounds the whole of checkCluster.
-const probeTimeout = time.Minute
+const (
+	// probeTimeout bounds the whole of checkCluster.
+	probeTimeout = time.Minute
+	// connectTimeout is how long it repeats failed attempts to connect.
+	connectTimeout = 5 * time.Second
+)
 
 // checkCluster tests the YDB features that the gateway needs, with temporary topics under the state
 // root. It prints which features are supported and what the gateway uses them for. It returns an
@@ -38,7 +42,7 @@ func checkCluster(ctx context.Context, cfg config.Config, out io.Writer) (err er
 		return err
 	}
 	defer func() { err = errors.Join(err, conn.Close(context.WithoutCancel(ctx))) }()
-	if err := connected(ctx, conn); err != nil {
+	if err := conn.AwaitReady(ctx, connectTimeout); err != nil {
 		return &config.Error{Key: "ydb", Value: cfg.YDB, Err: err}
 	}
 	p := &probe{conn: conn, dir: path.Join(conn.Database(), cfg.StateRoot, "check-"+strconv.FormatUint(rand.Uint64(), 36))}

@@ -63,7 +63,7 @@ var layers = []layer{
 	{"internal/audit", nil, "a leaf"},
 	{"internal/certs", nil, "a leaf"},
 	{"internal/testca", nil, "a leaf"},
-	{"internal/testcluster", []string{"config", "internal/retry", "internal/ydb", "internal/ydbsettings"}, "only for the cluster test"},
+	{"internal/testcluster", []string{"config", "internal/ydb", "internal/ydbsettings"}, "only for the cluster test"},
 	{"internal/testcheck", nil, "a leaf"},
 	{"internal/testpipe", nil, "a leaf"},
 	{"internal/testfault", nil, "a leaf"},

@@ -10,16 +10,12 @@ import (
 	"github.com/alecthomas/kong"
 
 	"sqsgate/config"
-	"sqsgate/internal/retry"
 	"sqsgate/internal/ydb"
 	"sqsgate/internal/ydbsettings"
 )
 
-const (
-	// connectWait is how long Dial repeats failed attempts, and connectPoll how often it looks at their result.
-	connectWait = 20 * time.Second
-	connectPoll = 20 * time.Millisecond
-)
+// connectWait is how long Dial repeats failed attempts.
+const connectWait = 20 * time.Second
 
 // Dial returns a connection that is ready. The caller closes it.
 func Dial(ctx context.Context, dsn string) (*ydb.Conn, error) {
@@ -31,7 +27,7 @@ func Dial(ctx context.Context, dsn string) (*ydb.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := awaitReady(ctx, conn); err != nil {
+	if err := conn.AwaitReady(ctx, connectWait); err != nil {
 		return nil, errors.Join(err, conn.Close(context.WithoutCancel(ctx)))
 	}
 	return conn, nil
@@ -49,23 +45,4 @@ func settings(dsn string) (config.Config, error) {
 		return cfg, err
 	}
 	return cfg.Resolved()
-}
-
-func awaitReady(ctx context.Context, conn *ydb.Conn) error {
-	ctx, cancel := context.WithTimeout(ctx, connectWait)
-	defer cancel()
-	for {
-		err := conn.Ready()
-		if err == nil {
-			return nil
-		}
-		select {
-		case rejection := <-conn.LoginRejected():
-			return rejection
-		default:
-		}
-		if !retry.Wait(ctx, connectPoll, nil) {
-			return err
-		}
-	}
 }

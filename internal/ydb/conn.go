@@ -2,6 +2,9 @@ package ydb
 
 import (
 	"context"
+	"errors"
+	"fmt"
+	"time"
 
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Scheme_V1"
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Table_V1"
@@ -68,6 +71,33 @@ func (c *Conn) Ready() error {
 		return nil
 	}
 	return c.link.state()
+}
+
+// readyPoll is how often AwaitReady checks the state of the connection.
+const readyPoll = 50 * time.Millisecond
+
+// AwaitReady waits until the cluster responds. It returns a rejected login at once, and the error of another failed
+// attempt once limit has passed. It always lets the first attempt end, because only that knows a cause.
+func (c *Conn) AwaitReady(ctx context.Context, limit time.Duration) error {
+	began := time.Now()
+	again := time.NewTicker(readyPoll)
+	defer again.Stop()
+	for {
+		err := c.Ready()
+		if err == nil {
+			return nil
+		}
+		if !errors.Is(err, ErrConnecting) && time.Since(began) >= limit {
+			return fmt.Errorf("cannot connect within %v: %w", limit, err)
+		}
+		select {
+		case <-again.C:
+		case err := <-c.LoginRejected():
+			return err
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
 }
 
 // Streams returns the number of open streams to a cluster. It is 0 for an in-process connection.
