@@ -89,10 +89,7 @@ func TestMisconfiguredGatewaysStayOut(t *testing.T) {
 // A gateway creates no queue and is not ready while one of the previous version writes heartbeats.
 func TestUpgradeWaitsForEarlierGateways(t *testing.T) {
 	t.Parallel()
-	f := &fleet{t: t, procs: map[string]*proc{}}
-	server := f.launchTopicd()
-	t.Cleanup(server.kill)
-	f.dsn = "grpc://" + server.addr.Topic + "/local"
+	f, _ := newEmptyFleet(t)
 	leave := writeHeartbeats(t, f.dsn)
 
 	if _, err := f.serve("new", "--request-timeout=1s"); err != nil {

@@ -39,18 +39,13 @@ type fleet struct {
 
 func newFleet(t *testing.T, with ...string) *fleet {
 	t.Helper()
-	f := &fleet{t: t, with: with, procs: map[string]*proc{}}
-	topicd := f.launchTopicd()
-	f.dsn = "grpc://" + topicd.addr.Topic + "/local"
+	f, _ := newEmptyFleet(t)
+	f.with = with
 	t.Cleanup(func() {
 		for _, name := range f.names() {
 			if p := f.proc(name); p != nil {
 				p.kill()
 			}
-		}
-		topicd.kill()
-		if t.Failed() {
-			t.Logf("logs:\n%s", &f.log)
 		}
 	})
 	for _, name := range f.names() {
@@ -60,10 +55,20 @@ func newFleet(t *testing.T, with ...string) *fleet {
 	return f
 }
 
-func (f *fleet) launchTopicd() *proc {
-	f.t.Helper()
-	args := []string{"topicd", "--data-dir", filepath.Join(f.t.TempDir(), "data"), "--topic-listen", "127.0.0.1:0"}
-	return launch(f.t, "topicd", &f.log, append(args, profileFlags()...)...)
+// newEmptyFleet starts only the topic server, and returns its address.
+func newEmptyFleet(t *testing.T) (f *fleet, topicAddress string) {
+	t.Helper()
+	f = &fleet{t: t, procs: map[string]*proc{}}
+	args := []string{"topicd", "--data-dir", filepath.Join(t.TempDir(), "data"), "--topic-listen", "127.0.0.1:0"}
+	server := launch(t, "topicd", &f.log, append(args, profileFlags()...)...)
+	t.Cleanup(func() {
+		server.kill()
+		if t.Failed() {
+			t.Logf("logs:\n%s", &f.log)
+		}
+	})
+	f.dsn = "grpc://" + server.addr.Topic + "/local"
+	return f, server.addr.Topic
 }
 
 func (f *fleet) names() []string { return []string{"a", "b", "c"} }

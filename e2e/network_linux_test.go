@@ -17,21 +17,6 @@ import (
 	"sqsgate/internal/testcheck"
 )
 
-// newEmptyFleet starts only the topic server, and returns its address.
-func newEmptyFleet(t *testing.T) (f *fleet, topicAddress string) {
-	t.Helper()
-	f = &fleet{t: t, procs: map[string]*proc{}}
-	server := f.launchTopicd()
-	t.Cleanup(func() {
-		server.kill()
-		if t.Failed() {
-			t.Logf("logs:\n%s", &f.log)
-		}
-	})
-	f.dsn = "grpc://" + server.addr.Topic + "/local"
-	return f, server.addr.Topic
-}
-
 // A NAT forgets all connections to the topic server. The requests that meet them succeed without a retry of the client.
 func TestConnectionsAreDroppedSilently(t *testing.T) {
 	t.Parallel()
