@@ -5,7 +5,7 @@
 // shared ephemeral semaphore whose data is the gateway's registration, and watches the other
 // holders. The server evicts a gateway by expiring its session. Gateways also probe each other's
 // peer ports and publish the results. Package members derives the membership from the registrations.
-// A registration that outlives its process is ignored once it has missed its renewals.
+// If the server keeps the session of a dead gateway, the others ignore its registration because it is not renewed.
 //
 // Message safety does not depend on this package; journal fencing provides it. A wrong view of the
 // membership costs only availability.

@@ -30,8 +30,8 @@ func (c *Cluster) SilenceLimit() time.Duration {
 	return max(minSilenceLimit, 4*c.opts.SessionTimeout)
 }
 
-// owner is a registration as it was read.
-type owner struct {
+// observed is a registration as it was read.
+type observed struct {
 	members.Registration
 	// fingerprint identifies the session and its data, so it changes with each renewal.
 	fingerprint string
@@ -53,14 +53,14 @@ type silence struct {
 
 // inDoubt reports whether gateways must renew their registrations: if some session is not that of a member,
 // or a gateway reports on another. It depends on the registrations alone, so all gateways agree.
-func inDoubt(all []owner, roster *members.Roster) bool {
-	reports := func(o owner) bool { return len(o.Probes) > 0 || len(o.Ignored) > 0 }
+func inDoubt(all []observed, roster *members.Roster) bool {
+	reports := func(o observed) bool { return len(o.Probes) > 0 || len(o.Ignored) > 0 }
 	return len(roster.Members()) < len(all) || slices.ContainsFunc(all, reports)
 }
 
 // reviewSilences updates c.silences, and renews this gateway's registration if that is due. elapsed is
 // the time since the previous read of the owners. c.mu is held.
-func (c *Cluster) reviewSilences(ctx context.Context, all []owner, elapsed time.Duration) {
+func (c *Cluster) reviewSilences(ctx context.Context, all []observed, elapsed time.Duration) {
 	var registrations []members.Registration
 	ignored := make(map[string]bool)
 	for _, o := range all {
@@ -104,7 +104,7 @@ func (c *Cluster) reviewSilences(ctx context.Context, all []owner, elapsed time.
 }
 
 // ignore adds a verdict to this gateway's registration, and logs it unless it is known. c.mu is held.
-func (c *Cluster) ignore(ctx context.Context, o owner, known bool) {
+func (c *Cluster) ignore(ctx context.Context, o observed, known bool) {
 	if len(c.self.Ignored) < maxProbeResults {
 		c.self.Ignored = append(c.self.Ignored, o.fingerprint)
 	}

@@ -52,12 +52,12 @@ func (c *Cluster) observe(ctx context.Context, seen ydb.Observation) {
 // readOwners updates c.seen, c.live and c.dead. It reports whether the registrations have changed in more
 // than their renewals and verdicts. c.mu is held.
 func (c *Cluster) readOwners(ctx context.Context, seen ydb.Observation) (changed bool) {
-	var all []owner
+	var all []observed
 	for _, o := range seen.Owners {
 		g, err := members.DecodeRegistration(o.Data)
 		if err == nil {
 			g.Order = o.Order
-			all = append(all, owner{g, fingerprintOf(o)})
+			all = append(all, observed{g, fingerprintOf(o)})
 		} else if !slices.Contains(c.seen.Owners, o) {
 			c.metrics.skipped.Inc()
 			c.log.LogAttrs(ctx, slog.LevelWarn, "ignoring an invalid gateway registration", slog.Any("error", err))

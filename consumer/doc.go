@@ -52,7 +52,7 @@
 //	mailbox                     anyone may post; the owner's goroutine takes
 //	call                        its caller until it is posted, then the loop until it responds
 //	mover, readahead, feed      the loop and their own goroutine, under their own mutex
-//	loopEnv                     nobody changes it; each component has its own lock
+//	loopEnv                     its fields are constant; each component has its own lock
 //	assignment                  its methods, under assignment.mu
 //	session                     its goroutines; each field says which
 //
