@@ -1,6 +1,8 @@
 // Package consumer implements the receiving side of an SQS queue on a topic. It delivers single
-// messages under leases (visibility timeouts) and records the leases durably in a journal. It is
-// not a stable API.
+// messages under leases (visibility timeouts) and records the leases durably in a journal.
+//
+// The package is designed for sqsgate's own server. Its released names keep working in later
+// releases (docs/upgrading.md#compatibility-policy).
 //
 // Create a Consumer with New, get a Queue from Consumer.Queue, and call Receive, Delete and
 // ChangeVisibility on it. The queue rules are in package lease; this package is its shell and owns

@@ -1,7 +1,10 @@
 // Package gateway is the HTTP front end of sqsgate. It serves the SQS API on top of the catalog,
 // the partition writers and the queues' consumers, and reaches the topic server only through them.
 // Create a Server with New and serve its Handler; cmd/sqsgate owns the configuration, the
-// listeners and the http.Server. The package is not a stable API.
+// listeners and the http.Server.
+//
+// The package is designed for sqsgate's own server. Its released names keep working in later
+// releases (docs/upgrading.md#compatibility-policy).
 //
 // A request passes through the middleware (middleware.go: request ID, logging, metrics,
 // panic recovery), admission (serve.go), the route table (routes.go) and its action (action_<name>.go

@@ -1,5 +1,7 @@
-// Package partition writes messages to the partitions of YDB topics. It is the gateway's send
-// path and is not a stable API.
+// Package partition writes messages to the partitions of YDB topics. It is the gateway's send path.
+//
+// The package is designed for sqsgate's own server. Its released names keep working in later
+// releases (docs/upgrading.md#compatibility-policy).
 //
 // Create a [Pool] with [New] and call [Pool.Write], which blocks until each message is durable or
 // has failed. [Lanes] write exactly once under the caller's own sequence numbers, for moves between

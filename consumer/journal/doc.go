@@ -1,5 +1,8 @@
 // Package journal durably records a partition's leases, deletes and visibility changes in a
-// separate topic. It is not a stable API.
+// separate topic.
+//
+// The package is designed for sqsgate's own server. Its released names keep working in later
+// releases (docs/upgrading.md#compatibility-policy).
 //
 // Each data partition writes with its own producer ID, and its sequence numbers include an epoch.
 // Open first appends an Epoch record, which fences every earlier owner, and then recovers from the

@@ -1,6 +1,8 @@
 // Package lease is the state machine of one partition of a queue. It tracks which messages are
-// visible, delayed, leased (in flight) or gone (deleted, purged, moved or expired). It is not a
-// stable API.
+// visible, delayed, leased (in flight) or gone (deleted, purged, moved or expired).
+//
+// The package is designed for sqsgate's own server. Its released names keep working in later
+// releases (docs/upgrading.md#compatibility-policy).
 //
 // The caller, called the shell, passes one Input at a time to Step and carries out the returned
 // Effects. No input blocks: the shell keeps the long polls and checks Ready. The package does no

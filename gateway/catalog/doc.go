@@ -1,6 +1,9 @@
 // Package catalog stores which queues exist, with their attributes, tags and move tasks, and
 // creates and drops their topics. Create a Catalog with New, keep Run running, and then call Get,
-// Create, Delete and the other methods from any goroutine. It is not a stable API.
+// Create, Delete and the other methods from any goroutine.
+//
+// The package is designed for sqsgate's own server. Its released names keep working in later
+// releases (docs/upgrading.md#compatibility-policy).
 //
 // The catalog is a log: the single-partition topic "catalog" in the state root. Every gateway
 // tails it and applies its records to an identical state machine (state.go; FORMAT.md describes
