@@ -7,7 +7,10 @@ import (
 	"net"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
+
+	"google.golang.org/grpc/test/bufconn"
 
 	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testsize"
@@ -33,56 +36,101 @@ func (h *hole) Write(b []byte) (int, error) {
 func behindHole(t *testing.T, to string) (address string, swallows *atomic.Bool) {
 	t.Helper()
 	swallows = new(atomic.Bool)
-	return relay(t, to, func(to, from net.Conn) {
-		_, _ = io.Copy(&hole{to, swallows}, from)
-		if !swallows.Load() {
-			_ = to.Close()
+	return relay(t, to, func(to, from net.Conn) { passUnless(swallows, to, from) }), swallows
+}
+
+// passUnless forwards the data and the end of a connection, except while swallows is set.
+func passUnless(swallows *atomic.Bool, to, from net.Conn) {
+	_, _ = io.Copy(&hole{to, swallows}, from)
+	if !swallows.Load() {
+		_ = to.Close()
+	}
+}
+
+// inMemoryBehindHole is behindHole for virtual time. It serves h, and returns a client that reaches it at any address.
+func inMemoryBehindHole(t *testing.T, h peers.Handler) (c *peers.Conns, swallows *atomic.Bool) {
+	t.Helper()
+	server, err := peers.NewServer(options(), h)
+	testcheck.Must(t, err)
+
+	lis := bufconn.Listen(64 << 10)
+	served := make(chan error, 1)
+	go func() { served <- server.Serve(lis) }()
+	t.Cleanup(func() {
+		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+		defer cancel()
+		server.Stop(ctx)
+		testcheck.Must(t, <-served)
+	})
+
+	swallows = new(atomic.Bool)
+	o := options()
+	o.Dial = func(ctx context.Context, _ string) (net.Conn, error) {
+		conn, err := lis.DialContext(ctx)
+		if err != nil {
+			return nil, err
 		}
-	}), swallows
+		client, proxy := net.Pipe()
+		go passUnless(swallows, conn, proxy)
+		go passUnless(swallows, proxy, conn)
+		return client, nil
+	}
+	return dial(t, o), swallows
 }
 
 // Both sides abandon a silent connection long before gRPC would, and the client reconnects without
 // waiting for a request.
 func TestSilentConnection(t *testing.T) {
-	testsize.Slow(t)
-	t.Parallel()
-	entered, left := make(chan struct{}, 1), make(chan time.Time, 1)
-	to := listening(t, options(), func(ctx context.Context, _ string, request []byte) ([]byte, error) {
-		if string(request) == "wait" {
-			entered <- struct{}{}
-			<-ctx.Done()
-			left <- time.Now()
+	const (
+		pingInterval = 300 * time.Millisecond
+		// The interval in which the silence begins has had traffic, so it adds one to each side's limit.
+		clientLimit = (4 + 1) * pingInterval // clientSilenceLimit
+		serverLimit = (7 + 1) * pingInterval // serverSilenceLimit
+		// A handshake that began in the silence lasts for handshakeTimeout. The longest backoff, with its jitter, may follow.
+		reconnectLimit = 5*time.Second + 1200*time.Millisecond
+		address        = "peer"
+	)
+	synctest.Test(t, func(t *testing.T) {
+		left := make(chan time.Time, 1)
+		c, swallows := inMemoryBehindHole(t, func(ctx context.Context, _ string, request []byte) ([]byte, error) {
+			if string(request) == "wait" {
+				<-ctx.Done()
+				left <- time.Now()
+			}
+			return request, nil
+		})
+		_, err := c.Do(t.Context(), address, []byte("x"), nil)
+		testcheck.Must(t, err)
+
+		failed := make(chan error, 1)
+		go func() {
+			_, err := c.Do(t.Context(), address, []byte("wait"), nil)
+			failed <- err
+		}()
+		<-time.After(serverLimit + pingInterval/2)
+		if len(failed) > 0 || len(left) > 0 {
+			t.Fatal("the request was abandoned although its pings were answered")
 		}
-		return request, nil
-	})
-	through, swallows := behindHole(t, to)
-	c := dial(t, options())
-	if _, err := c.Do(t.Context(), through, []byte("x"), nil); err != nil {
-		t.Fatal(err)
-	}
-	began := make(chan time.Time, 1)
-	go func() {
-		<-entered
-		<-time.After(2 * time.Second) // longer than any patience: pings pass
+
 		swallows.Store(true)
-		began <- time.Now()
-	}()
-	_, err := c.Do(t.Context(), through, []byte("wait"), nil)
-	silent := <-began
-	if took := time.Since(silent); !errors.Is(err, peers.ErrUnanswered) || took > 1800*time.Millisecond {
-		t.Errorf("%v after %v", err, took)
-	}
-	if c.Trouble(through) == nil {
-		t.Error("there is no trouble")
-	}
-	if took := (<-left).Sub(silent); took > 3*time.Second {
-		t.Errorf("the other side worked on for %v", took)
-	}
-	swallows.Store(false)
-	testcheck.EventuallySucceeds(t, 10*time.Second, "the client connects again", func() error { return c.Trouble(through) })
-	if _, err := c.Do(t.Context(), through, []byte("x"), nil); err != nil {
-		t.Errorf("after the mend: %v", err)
-	}
+		silent := time.Now()
+		err = <-failed
+		if took := time.Since(silent); !errors.Is(err, peers.ErrUnanswered) || took > clientLimit {
+			t.Errorf("%v after %v", err, took)
+		}
+		if c.Trouble(address) == nil {
+			t.Error("there is no trouble")
+		}
+		if took := (<-left).Sub(silent); took > serverLimit {
+			t.Errorf("the other side worked on for %v", took)
+		}
+
+		swallows.Store(false)
+		testcheck.EventuallySucceeds(t, reconnectLimit, "the client connects again", func() error { return c.Trouble(address) })
+		if _, err := c.Do(t.Context(), address, []byte("x"), nil); err != nil {
+			t.Errorf("after the mend: %v", err)
+		}
+	})
 }
 
 // slowReader is a connection whose reads take 50 ms.
