@@ -8,6 +8,7 @@ import (
 	"slices"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/fullstorydev/grpchan/inprocgrpc"
@@ -225,23 +226,26 @@ func TestCreateRejected(t *testing.T) {
 // If the creator fails between writing its record and creating the topic, the next request for the
 // queue creates the topic, with the attributes of the record.
 func TestCreateIsFinished(t *testing.T) {
-	s := newServer(t)
-	a, stop := s.gateway(nil)
-	s.control.Fail("CreateTopic", 8, Ydb.StatusIds_UNAVAILABLE)
-	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
-	defer cancel()
-	if _, _, err := a.Create(ctx, catalog.CreateRequest{Name: "q", Attributes: map[string]string{"YdbMinActivePartitions": "2"}}); !errors.Is(err, catalog.ErrUnavailable) {
-		t.Fatalf("without the server: %v", err)
-	}
-	stop()
-	b, _ := s.gateway(nil)
-	q, err := b.Get(s.ctx(), "q")
-	if err != nil || q.Attributes["YdbMinActivePartitions"] != "2" {
-		t.Fatalf("%+v, %v", q, err)
-	}
-	if n := len(s.describe(q.Topic).GetPartitions()); n != 2 {
-		t.Errorf("the topic has %d partitions", n)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		s := newServer(t)
+		a, stop := s.gateway(nil)
+		s.control.Fail("CreateTopic", 8, Ydb.StatusIds_UNAVAILABLE)
+		ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
+		defer cancel()
+		if _, _, err := a.Create(ctx, catalog.CreateRequest{Name: "q", Attributes: map[string]string{"YdbMinActivePartitions": "2"}}); !errors.Is(err, catalog.ErrUnavailable) {
+			t.Fatalf("without the server: %v", err)
+		}
+		stop()
+
+		b, _ := s.gateway(nil)
+		q, err := b.Get(s.ctx(), "q")
+		if err != nil || q.Attributes["YdbMinActivePartitions"] != "2" {
+			t.Fatalf("%+v, %v", q, err)
+		}
+		if n := len(s.describe(q.Topic).GetPartitions()); n != 2 {
+			t.Errorf("the topic has %d partitions", n)
+		}
+	})
 }
 
 func TestCreateConcurrently(t *testing.T) {
