@@ -16,9 +16,16 @@ import (
 	"sqsgate/topicd/store"
 )
 
-// serve marks a directory of the latest release, and records its level in the catalog as well.
+// serve marks a directory of the last release with a lower level, and records its level in the catalog as well.
 func TestServeMarksItsLevel(t *testing.T) {
-	dir, want := unpackRelease(t, releases[len(releases)-1].commit)
+	var commit string
+	for _, release := range releases {
+		if release.level < format.Latest {
+			commit = release.commit
+		}
+	}
+
+	dir, want := unpackRelease(t, commit)
 	older := store.Options{Dir: dir, MaxLevel: uint32(format.Latest) - 1}
 	if _, err := store.Verify(t.Context(), older); err != nil {
 		t.Fatalf("before the start: %v", err)

@@ -26,6 +26,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"google.golang.org/grpc/test/bufconn"
 
+	"sqsgate/internal/format"
 	"sqsgate/internal/testsize"
 	"sqsgate/topicd"
 )
@@ -54,14 +55,15 @@ type (
 // releases lists the archives in testdata/released, oldest first.
 var releases = []struct {
 	commit       string
+	level        format.Level
 	validHandles bool // the format of its receipt handles is still accepted
-	cursors      bool // its SNS subscriptions need no conversion
 }{
-	{commit: "83272d2"},
-	{commit: "14ebcc1", validHandles: true},
-	{commit: "42b783e", validHandles: true},
-	{commit: "28a8a19", validHandles: true, cursors: true},
-	{commit: "f51f5a36", validHandles: true, cursors: true},
+	{commit: "83272d2", level: format.Initial},
+	{commit: "14ebcc1", level: format.Peers, validHandles: true},
+	{commit: "42b783e", level: format.Settings, validHandles: true},
+	{commit: "28a8a19", level: format.Cursors, validHandles: true},
+	{commit: "f51f5a36", level: format.Ranges, validHandles: true},
+	{commit: "ae50e20a", level: format.Generations, validHandles: true},
 }
 
 // TestReleasedData serves a data directory that a released binary wrote. Virtual time starts when it
@@ -77,7 +79,11 @@ func TestReleasedData(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				<-time.After(time.Until(want.Written))
 				g := startEmbedded(t, dir)
-				if release.cursors {
+				if release.level >= format.Generations {
+					g.checkCompactSnapshots()
+					g.checkGenerations(want)
+				}
+				if release.level >= format.Cursors { // Its SNS subscriptions need no conversion.
 					g.checkCursors(want.SNS)
 				}
 				g.checkQueues(want)

@@ -106,6 +106,7 @@ func (w *writer) session(dir, prefix string, end syscall.Signal) {
 	w.call("PurgeQueue", prefix+"-purged", object{}, nil)
 	w.send(prefix+"-purged", "visible", object{})
 	w.fillPurges(prefix)
+	w.fillBacklogs(prefix)
 	w.create(prefix+"-gone", object{})
 	w.send(prefix+"-gone", "deleted", object{})
 	w.call("DeleteQueue", prefix+"-gone", object{}, nil)
@@ -168,7 +169,9 @@ func (w *writer) create(name string, attributes object) {
 func (w *writer) send(name, state string, request object) *message {
 	q := w.Queues[name]
 	n := strconv.Itoa(len(q.Messages))
-	request["MessageBody"] = "message " + n + " of " + name + " ✓"
+	if request["MessageBody"] == nil {
+		request["MessageBody"] = "message " + n + " of " + name + " ✓"
+	}
 	request["MessageAttributes"] = object{
 		"text":   object{"DataType": "String", "StringValue": "größe"},
 		"number": object{"DataType": "Number.int", "StringValue": n},

@@ -1,0 +1,78 @@
+package main
+
+import (
+	"fmt"
+	"maps"
+	"path"
+	"strings"
+	"time"
+
+	"sqsgate/consumer/journal"
+	"sqsgate/consumer/lease"
+	"sqsgate/gateway/catalog"
+	"sqsgate/internal/format"
+	"sqsgate/internal/testcheck"
+	"sqsgate/internal/ydb"
+)
+
+// checkCompactSnapshots checks that the backlogs are recovered from snapshots of format level 6.
+// Call it before a request opens their queues. checkReceives verifies the recovered messages.
+func (g *embeddedGateway) checkCompactSnapshots() {
+	g.t.Helper()
+	cfg := g.process.cfg
+	for _, name := range []string{"stopped-backlog", "stopped-backlog.fifo"} {
+		q := g.catalogQueue(name)
+		topic := journal.FlatPath(path.Join(cfg.Database, cfg.StateRoot), strings.TrimPrefix(q.Topic, cfg.Database), q.Consumer, q.Incarnation)
+		recovery, _, err := journal.Inspect(g.t.Context(), g.process.conn.Topics(), topic, 0, journal.Key{Incarnation: q.Incarnation})
+		testcheck.Must(g.t, err)
+
+		if got := lease.SnapshotLevel(recovery.Snapshot); got < format.Generations {
+			g.t.Errorf("the snapshot of %s has format level %d, want at least %d", name, got, format.Generations)
+		}
+	}
+}
+
+// checkGenerations checks that the catalog has the generations of purged FIFO queues, and that exactly the sends
+// after the purge are stamped with them. Call it before any new send.
+func (g *embeddedGateway) checkGenerations(data releasedData) {
+	g.t.Helper()
+	for _, name := range []string{"stopped-purged.fifo", "killed-purged.fifo"} {
+		q := g.catalogQueue(name)
+		generation := g.process.catalog.Generations(&q).Current(0)
+		if generation == 0 {
+			g.t.Errorf("%s has no purge generation", name)
+		}
+
+		sends := data.Queues[name]
+		afterPurge := len(sends.deduplicated())
+		want := map[string]int{
+			fmt.Sprintf("%x:0", q.Incarnation):              len(sends.Messages) - afterPurge,
+			fmt.Sprintf("%x:%x", q.Incarnation, generation): afterPurge,
+		}
+		if got := g.countStamps(q.Topic); !maps.Equal(got, want) {
+			g.t.Errorf("%s has the stamps %v, want %v", name, got, want)
+		}
+	}
+}
+
+// countStamps returns the number of messages with each stamp in the first partition of a topic.
+func (g *embeddedGateway) countStamps(topic string) map[string]int {
+	g.t.Helper()
+	counts := map[string]int{}
+	source := ydb.SourceOf(g.process.conn.Topics(), topic, 0)
+	testcheck.Must(g.t, source.Tail(g.t.Context(), 0, time.UnixMilli(0), func(m *ydb.Message) {
+		for _, item := range m.Metadata {
+			if item.GetKey() == "__sqs_stamp" {
+				counts[string(item.GetValue())]++
+			}
+		}
+	}))
+	return counts
+}
+
+func (g *embeddedGateway) catalogQueue(name string) catalog.Queue {
+	g.t.Helper()
+	q, err := g.process.catalog.Get(g.t.Context(), name)
+	testcheck.Must(g.t, err)
+	return q
+}
