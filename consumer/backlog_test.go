@@ -151,7 +151,7 @@ func TestRestartSkipsFinishedMessages(t *testing.T) {
 						t.Errorf("a short poll received %d messages, want the last one", len(got))
 					}
 					if fifo {
-						if _, duplicate := s.reservation(q, "d5000", "g5000"); !duplicate {
+						if !s.probe(q, "d5000", "g5000").duplicate {
 							t.Error("the id of a message that was sent a moment ago is free")
 						}
 						s.write(0, message{body: "copy", group: "g7000", deduplication: "d7000", private: true})

@@ -48,12 +48,9 @@ func TestIdleQueueIsClosed(t *testing.T) {
 			s.write(0, grouped("h", "new")...)
 			counts(3)
 			if fifo {
-				reservations, err := open().Reserve(t.Context(), []consumer.DeduplicationID{{ID: "gtwice", Group: "g"}})
-				testcheck.Must(s.t, err)
-				if !reservations[0].Duplicate {
+				if !s.probe(open(), "gtwice", "g").duplicate {
 					t.Error("an id was forgotten with the queue")
 				}
-				open().Complete(reservations, []consumer.Written{{Err: context.Canceled}})
 				after(t, 3*time.Minute)
 			}
 			s.wantCounts(open(), 3, 0, 0)

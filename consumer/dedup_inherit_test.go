@@ -133,9 +133,8 @@ func TestNextOwnerOfAChildDoesNotRereadTheParent(t *testing.T) {
 				goOnWith[how](s)
 				began := time.Now()
 				q = s.fifo()
-				c, err := q.Reserve(t.Context(), []consumer.DeduplicationID{{ID: "7"}})
-				if err != nil || !c[0].Duplicate {
-					t.Fatalf("an id of the parent: %+v, %v", c, err)
+				if c := s.probe(q, "7", "g"); !c.duplicate || c.Partition != 0 || c.Offset != 7 {
+					t.Fatalf("an id of the parent: %+v", c)
 				}
 				s.write(1, message{body: "copy", group: "g", deduplication: "8", private: true}, message{body: "next", group: "g", deduplication: "next"})
 				s.delete(q, s.want(q, "next")["next"])
@@ -207,15 +206,12 @@ func TestPurgeForgetsIDsOverASplit(t *testing.T) {
 					testcheck.Must(s.t, s.control.Split(topic, 1))
 					goOn(s)
 					q = s.perGroup()
-					c, err := q.Reserve(t.Context(), []consumer.DeduplicationID{{ID: "d", Group: "g"}})
-					if err != nil || c[0].Duplicate {
-						t.Fatalf("the purged id: %+v, %v", c, err)
+					if s.sends(q, 3, "new", "g") {
+						t.Fatal("the purged id is a duplicate")
 					}
 					if !q.PrivateDeduplication() {
 						t.Error("the server would refuse the id")
 					}
-					at := s.write(3, hidden("new", "g"))
-					q.Complete(c, []consumer.Written{{Partition: 3, Offset: at}})
 					goOn(s)
 					q = s.perGroup()
 					s.delete(q, s.want(q, "new")["new"])

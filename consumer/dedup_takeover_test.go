@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"sqsgate/consumer"
-	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testsize"
 	"sqsgate/topicd"
 )
@@ -42,12 +41,10 @@ func TestTakeoverWithinTheReadQuota(t *testing.T) {
 		began := time.Now()
 		q = s.fifo()
 		last := fmt.Sprint(*takeoverIDs - 1)
-		c, err := q.Reserve(t.Context(), []consumer.DeduplicationID{{ID: last}, {ID: "new"}})
-		if err != nil || !c[0].Duplicate || c[1].Duplicate {
-			t.Fatalf("the last id and a new one: %+v, %v", c, err)
+		c := s.sendTo(q, 0, message{body: "copy", group: "g", deduplication: last}, message{body: "next", group: "g", deduplication: "new"})
+		if !c[0].duplicate || c[1].duplicate {
+			t.Fatalf("the last id and a new one: %+v", c)
 		}
-		at := s.write(0, message{body: "next", group: "g", deduplication: "new"})
-		q.Complete(c, []consumer.Written{{}, {Offset: at}})
 		s.delete(q, s.want(q, "next")["next"])
 		took := time.Since(began)
 		t.Logf("%d ids: served after %v", *takeoverIDs, took)
@@ -60,20 +57,20 @@ func TestTakeoverWithinTheReadQuota(t *testing.T) {
 // send stores a message for each ID in [from, to), as the gateway does.
 func (s *stack) send(q *consumer.Queue, partition int64, body string, from, to int) {
 	s.t.Helper()
-	var ids []consumer.DeduplicationID
+	for i, r := range s.sendTo(q, partition, withIDs(partition, body, from, to)...) {
+		if r.duplicate {
+			s.t.Fatalf("the new id %d is a duplicate: %+v", from+i, r)
+		}
+	}
+}
+
+// withIDs returns a message for each ID in [from, to), in groups that no other partition has.
+func withIDs(partition int64, body string, from, to int) []message {
 	var batch []message
 	for i := from; i < to; i++ {
-		ids = append(ids, consumer.DeduplicationID{ID: strconv.Itoa(i)})
 		batch = append(batch, message{body: body, group: fmt.Sprint(partition, "/", i%100), deduplication: strconv.Itoa(i)})
 	}
-	reservations, err := q.Reserve(s.t.Context(), ids)
-	testcheck.Must(s.t, err)
-	first := s.write(partition, batch...)
-	written := make([]consumer.Written, len(ids))
-	for i := range written {
-		written[i] = consumer.Written{Partition: partition, Offset: first + int64(i)}
-	}
-	q.Complete(reservations, written)
+	return batch
 }
 
 // The same holds if no message was received. IDs that are not in the journal, from a Topic API writer
@@ -96,9 +93,10 @@ func TestTakeoverOfABacklog(t *testing.T) {
 				restart(s)
 				began := time.Now()
 				q = s.fifo()
-				for i := max(0, *takeoverIDs-270*second); i < *takeoverIDs; i++ { // older IDs may have expired
-					if c := reservation(t, q, strconv.Itoa(i)); !c.Duplicate || c.Offset != int64(i) {
-						t.Fatalf("id %d: %+v", i, c)
+				oldest := max(0, *takeoverIDs-270*second) // Older IDs may have expired.
+				for i, c := range s.sendTo(q, 0, withIDs(0, "copy", oldest, *takeoverIDs)...) {
+					if !c.duplicate || c.Offset != int64(oldest+i) {
+						t.Fatalf("id %d: %+v", oldest+i, c)
 					}
 				}
 				took, reading := time.Since(began), time.Duration(*takeoverIDs/second)*time.Second/2
@@ -107,7 +105,7 @@ func TestTakeoverOfABacklog(t *testing.T) {
 					t.Errorf("sends are accepted after %v; to read all messages takes %v", took, reading)
 				}
 				after(t, 5*time.Minute)
-				if c := reservation(t, q, strconv.Itoa(*takeoverIDs-2*second)); c.Duplicate {
+				if c := s.probe(q, strconv.Itoa(*takeoverIDs-2*second), "g"); c.duplicate {
 					t.Errorf("five minutes later: %+v", c)
 				}
 			})

@@ -13,16 +13,9 @@ import (
 
 	"sqsgate/consumer"
 	"sqsgate/internal/testcheck"
+	"sqsgate/partition"
 	"sqsgate/topicd"
 )
-
-// reservation reserves an ID of a group for a send and reports whether it is a duplicate.
-func (s *stack) reservation(q *consumer.Queue, id, group string) ([]consumer.Reservation, bool) {
-	s.t.Helper()
-	reservations, err := q.Reserve(s.t.Context(), []consumer.DeduplicationID{{ID: id, Group: group}})
-	testcheck.Must(s.t, err)
-	return reservations, reservations[0].Duplicate
-}
 
 // A FIFO partition whose messages are finished is taken over without reading them, and still has their
 // IDs.
@@ -45,7 +38,7 @@ func TestTakeoverReadsNoBodies(t *testing.T) {
 				read, stop := s.countReads()
 				defer stop()
 				q = s.fifo()
-				if _, duplicate := s.reservation(q, "d0", "g0"); !duplicate {
+				if !s.probe(q, "d0", "g0").duplicate {
 					t.Error("the id of a message that was sent half a minute ago is free")
 				}
 				if n := read.Load(); n > 200 {
@@ -103,25 +96,20 @@ func TestLateCopyCountsForSendsUntilItExpires(t *testing.T) {
 			left -= len(got)
 		}
 		s.wantNone(q, time.Second)
-		if _, duplicate := s.reservation(q, "d", "g"); !duplicate {
+		if !s.probe(q, "d", "g").duplicate {
 			t.Fatal("a send is no duplicate 73 s after the copy")
 		}
 		after(t, 230*time.Second)
-		if _, duplicate := s.reservation(s.fifo(), "d", "g"); duplicate {
+		if s.probe(s.fifo(), "d", "g").duplicate {
 			t.Error("a send is a duplicate five minutes after the copy")
 		}
 	})
 }
 
 // sends sends a message with the ID d unless it is a duplicate, and reports whether it is one.
-func (s *stack) sends(q *consumer.Queue, partition int64, body, group string) bool {
+func (s *stack) sends(q *consumer.Queue, id int64, body, group string) bool {
 	s.t.Helper()
-	reservations, duplicate := s.reservation(q, "d", group)
-	if !duplicate {
-		at := s.write(partition, hidden(body, group))
-		q.Complete(reservations, []consumer.Written{{Partition: partition, Offset: at}})
-	}
-	return duplicate
+	return s.sendTo(q, id, message{body: body, group: group, deduplication: "d"})[0].duplicate
 }
 
 // The deduplication window includes the IDs in children that wait for a parent with a backlog.
@@ -154,7 +142,7 @@ func TestWindowHoldsChildrenThatWait(t *testing.T) {
 }
 
 // The deduplication window includes a partition whose journal fails to open, briefly or for a long
-// time.
+// time. A duplicate is neither written nor acknowledged until that journal is open, because it may record a purge.
 func TestWindowHoldsPartitionsThatFail(t *testing.T) {
 	for _, times := range []int32{1, 10} {
 		t.Run(fmt.Sprint(times), func(t *testing.T) {
@@ -169,8 +157,20 @@ func TestWindowHoldsPartitionsThatFail(t *testing.T) {
 					return topicd.Fault{}
 				})()
 				q := s.fifo()
-				if !s.sends(q, 0, "second", "y") {
-					t.Error("the id of a message in the partition that fails is free")
+				second := message{body: "second", group: "y", deduplication: "d"}
+				if c := sendWith(t.Context(), q, failWrite, second)[0]; !errors.Is(c.Err, consumer.ErrUnavailable) {
+					t.Errorf("the id of a message in the partition that fails: %+v", c)
+				}
+				if s.probe(q, "new", "y").duplicate {
+					t.Error("a new id is a duplicate")
+				}
+				if failed.Load() > times {
+					t.Error("the sends waited for the journal")
+				}
+
+				s.want(q, "first")
+				if c := s.sendTo(q, 0, second)[0]; !c.duplicate || c.Partition != 1 || c.Offset != 0 {
+					t.Errorf("once the partition is served: %+v", c)
 				}
 			})
 		})
@@ -195,7 +195,7 @@ func TestReservationWaitsForTheWindow(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 		defer cancel()
 		began := time.Now()
-		_, err := q.Reserve(ctx, []consumer.DeduplicationID{{ID: "d", Group: "y"}})
+		err := sendWith(ctx, q, failWrite, message{body: "early", group: "y", deduplication: "d"})[0].Err
 		if took := time.Since(began); !errors.Is(err, consumer.ErrUnavailable) || took > 11*time.Second {
 			t.Errorf("%v after %v, while the topic cannot be read", err, took)
 		}
@@ -211,12 +211,16 @@ func TestReservationWaitsForTheWindow(t *testing.T) {
 func TestPurgeClearsTheIDOfASendInFlight(t *testing.T) {
 	bubble(t, 1, func(t *testing.T, s *stack) {
 		q := s.fifo()
-		reservations, _ := s.reservation(q, "d", "g")
-		at := s.write(0, hidden("purged", "g"))
-		testcheck.Must(s.t, q.Purge(t.Context()))
-		q.Complete(reservations, []consumer.Written{{Partition: 0, Offset: at}})
+		writeAndPurge := func(records []partition.Message) []partition.Result {
+			results := s.writeTo(0)(records)
+			testcheck.Must(t, q.Purge(t.Context()))
+			return results
+		}
+		purged := sendWith(t.Context(), q, writeAndPurge, message{body: "purged", group: "g", deduplication: "d"})[0]
+		testcheck.Must(t, purged.Err)
+
 		s.wantNone(q, time.Minute)
-		if _, duplicate := s.reservation(q, "d", "g"); duplicate {
+		if s.probe(q, "d", "g").duplicate {
 			t.Error("a send is answered as a duplicate of a purged message")
 		}
 	})
@@ -227,12 +231,7 @@ func TestSendsAtTheDeduplicationBudget(t *testing.T) {
 	bubble(t, 1, func(t *testing.T, s *stack) {
 		q := s.fifo()
 		send := func(id string) error {
-			reservations, err := q.Reserve(t.Context(), []consumer.DeduplicationID{{ID: id, Group: "g"}})
-			if err == nil && !reservations[0].Duplicate {
-				at := s.write(0, message{body: "m", group: "g", deduplication: id, private: true})
-				q.Complete(reservations, []consumer.Written{{Offset: at}})
-			}
-			return err
+			return sendWith(t.Context(), q, s.writeTo(0), message{body: "m", group: "g", deduplication: id})[0].Err
 		}
 		burst := func(prefix string) (accepted int) {
 			for i := range 1000 {
@@ -248,7 +247,7 @@ func TestSendsAtTheDeduplicationBudget(t *testing.T) {
 		if n := burst("a"); n != 300+10+2 {
 			t.Errorf("%d sends of a burst were accepted, want 312", n)
 		}
-		if _, duplicate := s.reservation(q, "a0", "g"); !duplicate {
+		if !s.probe(q, "a0", "g").duplicate {
 			t.Error("a retry is not recognized at the budget")
 		}
 		after(t, 2*time.Second)

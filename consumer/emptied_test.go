@@ -21,7 +21,7 @@ func TestEmptiedPartition(t *testing.T) {
 				s.wantNone(queue(), time.Second)
 				s.wantCounts(queue(), 0, 0, 0)
 				s.commits(0, 2)
-				if fifo && reservation(t, queue(), "new").Duplicate {
+				if fifo && s.probe(queue(), "new", "g").duplicate {
 					t.Error("a new id is a duplicate")
 				}
 				s.serves(queue, "c")
@@ -71,7 +71,7 @@ func TestEmptiedParent(t *testing.T) {
 					t.Fatalf("received %v, want the child's message", bodies(got))
 				}
 				s.delete(s.fifo(), got...)
-				if reservation(t, s.fifo(), "other").Duplicate {
+				if s.probe(s.fifo(), "other", "g").duplicate {
 					t.Error("a new id is a duplicate")
 				}
 				s.wantCounts(s.fifo(), 0, 0, 0)

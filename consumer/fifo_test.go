@@ -8,10 +8,11 @@ import (
 	"slices"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"sqsgate/consumer"
+	"sqsgate/internal/testcheck"
+	"sqsgate/partition"
 )
 
 func grouped(group string, bodies ...string) []message {
@@ -57,17 +58,34 @@ func TestFIFOOrder(t *testing.T) {
 	}
 }
 
-func reservation(t *testing.T, q *consumer.Queue, id string) consumer.Reservation {
-	t.Helper()
-	reservations, err := q.Reserve(t.Context(), []consumer.DeduplicationID{{ID: id, Group: "g"}})
-	if err != nil {
-		t.Fatalf("reserving %s: %v", id, err)
-	}
-	return reservations[0]
-}
+// The deprecated Reserve and Complete are released API. They share the deduplication window with Send.
+func TestDeprecatedReserve(t *testing.T) {
+	bubble(t, 2, func(t *testing.T, s *stack) {
+		q := s.fifo()
+		ids := []consumer.DeduplicationID{{ID: "stored", Group: "g"}, {ID: "failed", Group: "g"}}
+		failed := consumer.Written{Err: errWriteFailed}
+		first, err := q.Reserve(t.Context(), ids)
+		if err != nil || first[0].Duplicate || first[1].Duplicate {
+			t.Fatalf("two new IDs: %+v, %v", first, err)
+		}
 
-func settle(q *consumer.Queue, c consumer.Reservation, offset int64, err error) {
-	q.Complete([]consumer.Reservation{c}, []consumer.Written{{Offset: offset, Err: err}})
+		// The message has another ID, so only Complete can add this one to the window.
+		s.write(1, grouped("g", "a", "b")...)
+		stored := consumer.Written{Partition: 1, Offset: 1}
+		q.Complete(first, []consumer.Written{stored, failed})
+
+		again, err := q.Reserve(t.Context(), ids)
+		testcheck.Must(t, err)
+		want := consumer.Reservation{Duplicate: true, Partition: 1, Offset: 1}
+		if again[0] != want || again[1].Duplicate {
+			t.Fatalf("a stored and a failed ID: %+v", again)
+		}
+		q.Complete(again, []consumer.Written{{}, failed})
+
+		if c := s.probe(q, "stored", "g"); c.Written != stored {
+			t.Errorf("a send of the stored ID: %+v", c)
+		}
+	})
 }
 
 // The deduplication window matches the log before and after a restart, and forgets IDs after five
@@ -77,33 +95,30 @@ func TestReservations(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			bubble(t, 1, func(t *testing.T, s *stack) {
 				q := s.fifo()
-				c := reservation(t, q, "d")
-				if c.Duplicate {
+				first := s.sendTo(q, 0, message{body: "m", group: "g", deduplication: "d"})[0]
+				if first.duplicate {
 					t.Fatal("the first is a duplicate")
 				}
 				began := time.Now()
-				offset := s.write(0, message{body: "m", group: "g", deduplication: "d"})
-				settle(q, c, offset, nil)
-				if c := reservation(t, q, "d"); !c.Duplicate || c.Offset != offset {
-					t.Errorf("the second reservation: %+v", c)
+				offset := first.Offset
+				if c := s.probe(q, "d", "g"); !c.duplicate || c.Offset != offset {
+					t.Errorf("the second send: %+v", c)
 				}
 				s.delete(q, s.want(q, "m")["m"]) // deleting the message does not free its ID
 				after(t, 4*time.Minute)
 				restart(s)
 				q = s.fifo()
-				if c := reservation(t, q, "d"); !c.Duplicate || c.Offset != offset {
+				if c := s.probe(q, "d", "g"); !c.duplicate || c.Offset != offset {
 					t.Errorf("after the restart: %+v", c)
 				}
 				after(t, 5*time.Minute-time.Since(began)-time.Second)
-				if c := reservation(t, q, "d"); !c.Duplicate {
+				if c := s.probe(q, "d", "g"); !c.duplicate {
 					t.Error("forgotten within the five minutes")
 				}
 				after(t, 2*time.Second)
-				c = reservation(t, q, "d")
-				if c.Duplicate {
+				if s.probe(q, "d", "g").duplicate {
 					t.Error("remembered beyond the five minutes")
 				}
-				settle(q, c, -1, consumer.ErrUnavailable)
 			})
 		})
 	}
@@ -113,23 +128,24 @@ func TestReservations(t *testing.T) {
 func TestReservationWaitsForTheSendInFlight(t *testing.T) {
 	bubble(t, 1, func(t *testing.T, s *stack) {
 		q := s.fifo()
-		first := reservation(t, q, "d")
-		second := make(chan consumer.Reservation, 1)
-		go func() { second <- reservation(t, q, "d") }()
-		synctest.Wait()
-		select {
-		case c := <-second:
-			t.Fatalf("the second reservation did not wait: %+v", c)
-		default:
+		m := message{body: "m", group: "g", deduplication: "d"}
+		second := make(chan sendResult, 1)
+		failAfterSecondSend := func(records []partition.Message) []partition.Result {
+			go func() { second <- sendWith(t.Context(), q, s.writeTo(0), m)[0] }()
+			after(t, time.Second)
+			if len(second) > 0 {
+				t.Fatalf("the second send did not wait: %+v", <-second)
+			}
+			return failWrite(records)
 		}
-		settle(q, first, -1, consumer.ErrUnavailable)
-		c := <-second
-		if c.Duplicate {
-			t.Fatal("the failed send counts")
+
+		if c := sendWith(t.Context(), q, failAfterSecondSend, m)[0]; !errors.Is(c.Err, errWriteFailed) {
+			t.Fatalf("the first send: %+v", c)
 		}
-		offset := s.write(0, message{body: "m", group: "g", deduplication: "d"})
-		settle(q, c, offset, nil)
-		if c := reservation(t, q, "d"); !c.Duplicate {
+		if c := <-second; c.Err != nil || c.duplicate {
+			t.Fatalf("the send after the failed one: %+v", c)
+		}
+		if c := s.probe(q, "d", "g"); !c.duplicate {
 			t.Error("the send that succeeded does not count")
 		}
 	})
@@ -142,11 +158,18 @@ func TestUnknownSendIsFound(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			bubble(t, 1, func(t *testing.T, s *stack) {
 				q := s.fifo()
-				c := reservation(t, q, "d")
-				offset := s.write(0, message{body: "m", group: "g", deduplication: "d"})
-				settle(q, c, -1, consumer.ErrUnavailable)
+				var offset int64
+				loseResponse := func(records []partition.Message) []partition.Result {
+					offset = s.writeTo(0)(records)[0].Offset
+					return failWrite(records)
+				}
+				lost := sendWith(t.Context(), q, loseResponse, message{body: "m", group: "g", deduplication: "d"})[0]
+				if !errors.Is(lost.Err, errWriteFailed) {
+					t.Fatalf("the send with an unknown outcome: %+v", lost)
+				}
+
 				s.wantCounts(q, 1, 0, 0)
-				if c := reservation(t, q, "d"); !c.Duplicate || c.Offset != offset {
+				if c := s.probe(q, "d", "g"); !c.duplicate || c.Offset != offset {
 					t.Errorf("the repeat: %+v", c)
 				}
 				s.write(0, message{body: "again", group: "g", deduplication: "d", private: true})
@@ -166,21 +189,24 @@ func TestReservationScope(t *testing.T) {
 		perGroup := spec(true)
 		perGroup.Settings.DeduplicationPerGroup = true
 		q := s.c.Queue(perGroup)
-		ids := []consumer.DeduplicationID{{ID: "d", Group: "g"}, {ID: "d", Group: "h"}}
-		reservations, err := q.Reserve(t.Context(), ids)
-		if err != nil || reservations[0].Duplicate || reservations[1].Duplicate {
-			t.Fatalf("%+v, %v", reservations, err)
+		batch := []message{{body: "m", group: "g", deduplication: "d"}, {body: "n", group: "h", deduplication: "d"}}
+		writeOnlyFirst := func(records []partition.Message) []partition.Result {
+			return append(s.writeTo(0)(records[:1]), failWrite(records[1:])...)
+		}
+
+		first := sendWith(t.Context(), q, writeOnlyFirst, batch...)
+		if first[0].Err != nil || first[0].duplicate || !errors.Is(first[1].Err, errWriteFailed) {
+			t.Fatalf("%+v; want the first stored and the second failed", first)
 		}
 		if !q.PrivateDeduplication() {
 			t.Error("the server would take the two for one")
 		}
-		first := s.write(0, message{body: "m", group: "g", deduplication: "d"})
-		q.Complete(reservations, []consumer.Written{{Offset: first}, {Offset: -1, Err: consumer.ErrUnavailable}})
-		again, err := q.Reserve(t.Context(), ids)
-		if err != nil || !again[0].Duplicate || again[1].Duplicate {
-			t.Errorf("%+v, %v; want the first known", again, err)
+
+		again := s.sendTo(q, 0, batch...)
+		if !again[0].duplicate || again[1].duplicate {
+			t.Errorf("%+v; want the first known", again)
 		}
-		q.Complete(again, []consumer.Written{{}, {Offset: -1, Err: consumer.ErrUnavailable}})
+		s.want(q, "m", "n")
 	})
 }
 
@@ -209,33 +235,32 @@ func TestFIFOReceiveIncludesRecentSends(t *testing.T) {
 func TestReservationsInDifferentOrders(t *testing.T) {
 	bubble(t, 1, func(t *testing.T, s *stack) {
 		q := s.fifo()
-		reservation := func(order []int) {
-			ids := make([]consumer.DeduplicationID, len(order))
+		failSlowly := func(records []partition.Message) []partition.Result {
+			<-time.After(100 * time.Millisecond)
+			return failWrite(records) // All IDs stay free.
+		}
+		send := func(order []int) {
+			batch := make([]message, len(order))
 			for i, n := range order {
-				ids[i] = consumer.DeduplicationID{ID: fmt.Sprint("id", n), Group: "g"}
+				batch[i] = message{body: "m", group: "g", deduplication: fmt.Sprint("id", n)}
 			}
+
 			ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 			defer cancel()
-			reservations, err := q.Reserve(ctx, ids)
-			if err != nil {
-				t.Errorf("reserving %v: %v", order, err)
-				return
+			for _, r := range sendWith(ctx, q, failSlowly, batch...) {
+				if !errors.Is(r.Err, errWriteFailed) {
+					t.Errorf("sending %v: %+v", order, r)
+				}
 			}
-			after := time.NewTimer(100 * time.Millisecond) // the send
-			<-after.C
-			written := make([]consumer.Written, len(reservations))
-			for i := range written {
-				written[i].Err = errors.New("not sent") // so that all IDs stay free
-			}
-			q.Complete(reservations, written)
 		}
+
 		rnd := rand.New(rand.NewPCG(1, 2))
 		began := time.Now()
 		var senders sync.WaitGroup
 		const count = 30
 		for range count {
 			order := rnd.Perm(10)[:2+rnd.IntN(9)]
-			senders.Go(func() { reservation(order) })
+			senders.Go(func() { send(order) })
 		}
 		senders.Wait()
 		if took := time.Since(began); took > (count+1)*100*time.Millisecond {

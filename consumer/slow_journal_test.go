@@ -59,7 +59,7 @@ func TestSplitsWithASlowJournal(t *testing.T) {
 		after(t, time.Minute)
 		s.crash()
 		began := time.Now()
-		if c := reservation(t, s.fifo(), "0"); !c.Duplicate {
+		if c := s.probe(s.fifo(), "0", "g"); !c.duplicate {
 			t.Errorf("the first id: %+v", c)
 		}
 		// The journal holds about 5 MB, which takes 20 s to read once.

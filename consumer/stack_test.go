@@ -21,6 +21,7 @@ import (
 	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testserver"
 	"sqsgate/internal/ydb"
+	"sqsgate/partition"
 	"sqsgate/topicd"
 )
 
@@ -105,11 +106,21 @@ func openWith(t testing.TB, options topicd.Options, change ...func(*consumer.Opt
 	s.generations = new(generationStore)
 	s.options = consumer.Options{Topics: s.conn.Topics(), Scheme: s.conn.Scheme(), Database: "/local", StateRoot: "sqsgate"}
 	s.options.ReadQuota = options.Profile == topicd.ProfileCloud
+	s.options.Writers = s.newPool()
 	for _, c := range change {
 		c(&s.options)
 	}
 	s.c = s.another("first")
 	return s
+}
+
+// newPool returns writers that are closed when the test ends.
+func (s *stack) newPool() *partition.Pool {
+	s.t.Helper()
+	pool, err := partition.New(partition.Options{Topics: s.conn.Topics()})
+	testcheck.Must(s.t, err)
+	s.t.Cleanup(func() { testcheck.Must(s.t, pool.Close(context.Background())) })
+	return pool
 }
 
 // another creates a further consumer on the same server, as another gateway would.
@@ -234,7 +245,17 @@ func (s *stack) record(m message) codec.Record {
 
 // write stores messages in a partition and notifies the consumer, as the gateway does. It returns the
 // offset of the first message.
-func (s *stack) write(partition int64, messages ...message) int64 {
+func (s *stack) write(id int64, messages ...message) int64 {
+	s.t.Helper()
+	records := make([]partition.Message, len(messages))
+	for i, m := range messages {
+		records[i].Record = s.record(m)
+	}
+	return s.store(id, max(messages[0].codec, codec.Raw), records)[0].Offset
+}
+
+// store is write for records that are encoded already. It returns one result for each.
+func (s *stack) store(id int64, codecID int32, records []partition.Message) []partition.Result {
 	s.t.Helper()
 	ctx, cancel := context.WithCancel(s.t.Context())
 	defer cancel()
@@ -243,7 +264,7 @@ func (s *stack) write(partition int64, messages ...message) int64 {
 		s.t.Fatal(err)
 	}
 	init := &Ydb_Topic.StreamWriteMessage_InitRequest{
-		Path: topic, Partitioning: &Ydb_Topic.StreamWriteMessage_InitRequest_PartitionId{PartitionId: partition},
+		Path: topic, Partitioning: &Ydb_Topic.StreamWriteMessage_InitRequest_PartitionId{PartitionId: id},
 	}
 	testcheck.Must(s.t, stream.Send(&Ydb_Topic.StreamWriteMessage_FromClient{
 		ClientMessage: &Ydb_Topic.StreamWriteMessage_FromClient_InitRequest{InitRequest: init},
@@ -257,9 +278,10 @@ func (s *stack) write(partition int64, messages ...message) int64 {
 		return m
 	}
 	answer()
-	request := &Ydb_Topic.StreamWriteMessage_WriteRequest{Codec: max(messages[0].codec, int32(Ydb_Topic.Codec_CODEC_RAW))}
-	for i, m := range messages {
-		record := s.record(m)
+
+	request := &Ydb_Topic.StreamWriteMessage_WriteRequest{Codec: codecID}
+	for i := range records {
+		record := records[i].Record
 		data := &Ydb_Topic.StreamWriteMessage_WriteRequest_MessageData{
 			SeqNo: int64(i + 1), CreatedAt: timestamppb.Now(), Data: record.Data, UncompressedSize: int64(len(record.Data)),
 		}
@@ -271,20 +293,20 @@ func (s *stack) write(partition int64, messages ...message) int64 {
 	testcheck.Must(s.t, stream.Send(&Ydb_Topic.StreamWriteMessage_FromClient{
 		ClientMessage: &Ydb_Topic.StreamWriteMessage_FromClient_WriteRequest{WriteRequest: request},
 	}))
-	first := int64(-1)
-	for range len(messages) {
+
+	var results []partition.Result
+	for len(results) < len(records) {
 		for _, ack := range answer().GetWriteResponse().GetAcks() {
-			if first < 0 {
-				first = ack.GetWritten().GetOffset()
+			result := partition.Result{Partition: id, Offset: ack.GetWritten().GetOffset()}
+			if ack.GetSkipped() != nil {
+				result.Err = partition.ErrSkipped
+			} else {
+				s.c.Wrote(topic, id, result.Offset)
 			}
-			s.c.Wrote(topic, partition, ack.GetWritten().GetOffset())
-			messages = messages[1:]
-		}
-		if len(messages) == 0 {
-			break
+			results = append(results, result)
 		}
 	}
-	return first
+	return results
 }
 
 // plain returns messages that have only a body.
