@@ -9,21 +9,29 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"sqsgate/internal/format"
 )
 
-// TestDowngradeIsRejected starts earlier releases on a data directory that this version has served. They must
-// exit without changing a file.
+// TestDowngradeIsRejected starts releases of lower format levels on a data directory that this version has served.
+// They must exit without changing a file.
 func TestDowngradeIsRejected(t *testing.T) {
 	if cluster() != "" {
 		t.Skip("the test needs the embedded server")
 	}
-	reasons := map[string]string{
-		releasedBinary(t, protocol3Release): "unknown format version",
-		releasedBinary(t, latestRelease):    "format level",
+
+	reasons := map[string]string{}
+	for r, reason := range map[release]string{
+		protocol3Release: "unknown format version",
+		protocol4Release: "unknown format version",
+		protocol5Release: "format level",
+		latestRelease:    "format level",
+	} {
+		if r.isTested() && r.level < format.Latest {
+			reasons[releasedBinary(t, r.commit)] = reason
+		}
 	}
-	if testsProtocol4() {
-		reasons[releasedBinary(t, protocol4Release)] = "unknown format version"
-	}
+
 	t.Parallel()
 	d := newDeployment(t, embedded)
 	d.Actions(t, jsonProtocol).Create(t, "kept").Send("kept")

@@ -83,7 +83,7 @@ func (q *splitQueue) purge() {
 	q.sent = map[string]string{}
 }
 
-// wantPurgeRejected checks that the queue, which has recent messages, cannot be purged while a released gateway runs.
+// wantPurgeRejected checks that the queue, which has recent messages, cannot be purged below format level 6.
 // It asks a new gateway, because a released one does not know the error's text.
 func (q *splitQueue) wantPurgeRejected(upgraded *proc) {
 	q.t.Helper()

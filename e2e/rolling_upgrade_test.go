@@ -33,20 +33,26 @@ func TestRollingUpgrade(t *testing.T) {
 	testRollingUpgrade(t, latestRelease, "format level")
 }
 
+// TestRollingUpgradeFromProtocol5 is TestRollingUpgrade for gateways of peer protocol 5.
+func TestRollingUpgradeFromProtocol5(t *testing.T) {
+	testRollingUpgrade(t, protocol5Release, "format level")
+}
+
 // TestRollingUpgradeFromProtocol4 is TestRollingUpgrade for gateways of peer protocol 4.
 func TestRollingUpgradeFromProtocol4(t *testing.T) {
-	if !testsProtocol4() {
-		t.Skip("make e2e GATEWAYS=3 runs the test")
-	}
 	testRollingUpgrade(t, protocol4Release, needsNewer)
 }
 
-// testRollingUpgrade upgrades from a commit, whose gateways must afterwards exit with the given reason.
-func testRollingUpgrade(t *testing.T, commit, reason string) {
+// testRollingUpgrade upgrades from a release. If that raises the format level, the release's gateways must
+// afterwards exit with the given reason. Otherwise they must still be able to join.
+func testRollingUpgrade(t *testing.T, from release, reason string) {
+	if !from.isTested() {
+		t.Skip("make e2e GATEWAYS=3 runs the test")
+	}
 	if cluster() != "" {
 		t.Skip("the test needs a topic server of its own")
 	}
-	released := releasedBinary(t, commit)
+	released := releasedBinary(t, from.commit)
 	t.Parallel()
 	d := newGatewaysOf(t, released)
 	db := d.YDB(t)
@@ -75,7 +81,7 @@ func testRollingUpgrade(t *testing.T, commit, reason string) {
 	retried := a.Create(t, "retried.fifo", hidden, shards, groupScope, splittable)
 	stopRetries := sendTwice(t, retried)
 	stopPurges := func() {}
-	if commit == latestRelease { // In earlier releases, a purge during a failover can lose a send.
+	if from.level >= format.Ranges { // In earlier releases, a purge during a failover can lose a send.
 		stopPurges = purgeAndReuse(t, a.Create(t, "reused.fifo", attributes{"VisibilityTimeout": "1"}, shards, groupScope))
 	}
 	newSplitQueues := func(prefix string) []*splitQueue {
@@ -102,7 +108,7 @@ func testRollingUpgrade(t *testing.T, commit, reason string) {
 			q.wantBlocked()
 		}
 		emptied.sendAndDelete()
-		if commit == protocol4Release {
+		if from == protocol4Release {
 			for _, q := range append([]*splitQueue{emptied}, queues...) {
 				q.forgetUnmarkedSends()
 			}
@@ -123,12 +129,20 @@ func testRollingUpgrade(t *testing.T, commit, reason string) {
 			splitEarly(t, db, "retried.fifo")
 		}
 		if i == 1 {
-			queues[1].wantPurgeRejected(d.member(i)) // Two of its shards have new owners.
+			sharded := queues[1] // Two of its shards have new owners.
+			if from.level < format.Generations {
+				sharded.wantPurgeRejected(d.member(i))
+			} else {
+				sharded.purge()
+				sharded.wantCleared(0)
+			}
 		}
 		drained = append(drained, queues...)
 	}
 
-	d.awaitLatestLevel(t)
+	if from.level < format.Latest {
+		d.awaitLatestLevel(t)
+	}
 	for _, q := range slices.Concat(purged, drained[len(drained)-2:], []*splitQueue{emptied}) {
 		q.wantDeduplicated()
 		q.purge()
@@ -162,7 +176,13 @@ func testRollingUpgrade(t *testing.T, commit, reason string) {
 	for _, q := range drained {
 		testcheck.Eventually(t, time.Minute, "the commits of all partitions of "+q.topic, q.isCommitted)
 	}
-	d.wantRejected(t, released, reason, "beside the new ones")
+
+	if from.level < format.Latest {
+		d.wantRejected(t, released, reason, "beside the new ones")
+		return
+	}
+	d.setMember(3, succeed(d.launchMember(released, 3))(t))
+	emptied.wantDeduplicated()
 }
 
 // TestRollingUpgradeFromProtocol3 replaces three gateways of peer protocol 3 one at a time, while topics fan out,
@@ -172,7 +192,7 @@ func TestRollingUpgradeFromProtocol3(t *testing.T) {
 	if cluster() != "" {
 		t.Skip("the test needs a topic server of its own")
 	}
-	released := releasedBinary(t, protocol3Release)
+	released := releasedBinary(t, protocol3Release.commit)
 	t.Parallel()
 	d := newGatewaysOf(t, released)
 	a, hidden, raw := d.Actions(t, jsonProtocol), attributes{"VisibilityTimeout": "600"}, attributes{"RawMessageDelivery": "true"}
