@@ -3,7 +3,7 @@
 # Each release is built from the git history once, and kept as bin/sqsgate-COMMIT.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
-releases=(14ebcc1 42b783e 28a8a19 f51f5a36)
+releases=(14ebcc1 42b783e 28a8a19 f51f5a36 ae50e20a)
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
 
@@ -13,7 +13,7 @@ for commit in "${releases[@]}"; do
 	if [ ! -x "$binary" ]; then
 		mkdir "$scratch/$commit"
 		git archive "$commit" | tar -x -C "$scratch/$commit"
-		CGO_ENABLED=0 go build -C "$scratch/$commit" -buildvcs=false -o "$binary" ./cmd/sqsgate
+		CGO_ENABLED=0 go build -C "$scratch/$commit" -buildvcs=false -pgo=off -o "$binary" ./cmd/sqsgate
 	fi
 	binaries+=("$binary")
 done
