@@ -48,13 +48,18 @@ go run ./$lists/statuses $lists/statuses.txt bin/sqsgate || status=1
 gzip -dc $lists/api.export.gz >"$scratch/api.export"
 "$apidiff" -m -incompatible "$scratch/api.export" "$(go list -m)" >"$scratch/changes" 2>"$scratch/log" || { cat "$scratch/log" >&2; exit 1; }
 comm -23 <(grep '^- ' "$scratch/changes" | sort) <(sort $lists/api.allowed) | report "Go API changed" || status=1
+go run ./$lists/names $lists/names.txt $lists/names.allowed || status=1
 
 if [ "${2:-}" = record ] && [ $status = 0 ]; then
 	flags | sort -u -o $lists/flags.txt
 	metrics | sort -u -o $lists/metrics.txt
 	json_fields | sort -u -o $lists/json.txt
-	"$apidiff" -m -w "$scratch/api.export" "$(go list -m)" 2>"$scratch/log" || { cat "$scratch/log" >&2; exit 1; }
+	# Without -trimpath, the export would name the directories of the machine that records it.
+	GOFLAGS=-trimpath "$apidiff" -m -w "$scratch/api.export" "$(go list -m)" 2>"$scratch/log" || { cat "$scratch/log" >&2; exit 1; }
 	gzip -9n <"$scratch/api.export" >$lists/api.export.gz
 	echo "# Reports of apidiff that break no program, each after a comment with the reason." >$lists/api.allowed
+	go run ./$lists/names >"$scratch/names"
+	cp "$scratch/names" $lists/names.txt
+	echo "# Exported names that no release has yet. Each line has a name, and then the reason why it must be exported." >$lists/names.allowed
 fi
 exit $status
