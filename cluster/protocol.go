@@ -61,7 +61,8 @@ func servesWithout(roster *members.Roster, protocol uint32) bool {
 
 // RequiredProtocol returns the protocol that every gateway needs in order to serve queues: the lowest one in
 // this gateway's registration, as the server has confirmed it. See [Options.RaiseProtocol]. It returns
-// false while this gateway is not a member, or a gateway without that protocol serves queues.
+// false while this gateway is not a member, a gateway without that protocol serves queues, or the server has
+// yet to confirm a change of that protocol.
 // A registration ends with its session, so the caller must record what has to last longer.
 func (c *Cluster) RequiredProtocol() (uint32, bool) {
 	c.mu.Lock()
@@ -71,7 +72,8 @@ func (c *Cluster) RequiredProtocol() (uint32, bool) {
 		return 0, false
 	}
 	self, _ := roster.Registration(c.opts.ID)
-	if servesWithout(roster, self.Protocols.Min) {
+	confirmed := self.Protocols == c.self.Protocols
+	if !confirmed || servesWithout(roster, self.Protocols.Min) {
 		return 0, false
 	}
 	return self.Protocols.Min, true

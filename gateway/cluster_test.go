@@ -50,7 +50,7 @@ type fleet struct {
 	configure func(*gateway.Options)
 	// readQuota is each gateway's consumer.Options.ReadQuota.
 	readQuota bool
-	// protocols, if set, is the range of the next gateway, and makes the catalog record the format level.
+	// protocols, if set, is the range of the next gateway.
 	protocols members.Protocols
 	// noCooldown lets purges follow each other at once, as they may by default.
 	noCooldown bool
@@ -178,7 +178,7 @@ func (f *fleet) begin(name string) *fleetMember {
 			f.configure(o)
 		}
 	}}
-	p.catalog = func(o *catalog.Options) { o.RecordSettings = f.protocols != members.Protocols{} }
+	p.catalog = func(o *catalog.Options) { o.RecordSettings = true }
 	p.consumer = func(o *consumer.Options) { o.ReadQuota = f.readQuota }
 	if f.net == nil {
 		m.stack = p.serve(t)

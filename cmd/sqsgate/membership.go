@@ -165,7 +165,7 @@ func (s *membership) await(ctx context.Context, log *slog.Logger) error {
 	case err != nil:
 		log.Warn("serving requests before joining the gateways", slog.Any("error", err))
 	default:
-		// Otherwise the first requests to a new deployment would store data in the oldest formats.
+		// Otherwise the first requests after an upgrade would store data in the earlier formats.
 		retry.Wait(ctx, upgradeWait, s.catalog.LevelRecorded(s.sharedLevel()))
 	}
 	return nil

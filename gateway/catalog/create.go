@@ -46,6 +46,11 @@ func (c *Catalog) Create(ctx context.Context, req CreateRequest) (q Queue, creat
 	if err != nil {
 		return Queue{}, false, err
 	}
+
+	if err := c.awaitFirstLevel(ctx); err != nil {
+		return Queue{}, false, err
+	}
+
 	noTopic, err := c.catchUpAndDescribe(ctx, name, topic)
 	if err != nil {
 		return Queue{}, false, err
@@ -182,6 +187,11 @@ func (c *Catalog) adopt(ctx context.Context, name, topic, consumer string) (e en
 	} else if ydb.Shared(c) {
 		return entry{}, false, &SharedConsumerError{Topic: topic, Consumer: consumer}
 	}
+
+	if err := c.awaitFirstLevel(ctx); err != nil {
+		return entry{}, false, err
+	}
+
 	changefeed, err := c.server.IsChangefeed(ctx, topic)
 	if err != nil {
 		return entry{}, false, err

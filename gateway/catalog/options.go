@@ -94,6 +94,10 @@ type Options struct {
 	//
 	// Deprecated: Use AwaitLevel, which overrides it.
 	AwaitUpgrade func(ctx context.Context) bool
+	// SharedLevel, if set, waits until this gateway is a member, and returns the format level that all gateways
+	// support. It returns false if ctx ends first. A log without entries gets its first one only after that level is
+	// recorded, so AwaitLevel must report the level too.
+	SharedLevel func(ctx context.Context) (format.Level, bool)
 	// Limits bounds what clients can create.
 	Limits Limits
 	// AutoCreateConsumer makes Get add the queue's consumer to an existing topic that lacks it.

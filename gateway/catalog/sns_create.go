@@ -26,6 +26,11 @@ func (s SNS) Create(ctx context.Context, req CreateRequest, source string) (q Qu
 	c := s.c
 	attributes := maps.Clone(req.Attributes)
 	maps.DeleteFunc(attributes, func(_, value string) bool { return value == "" })
+
+	if err := c.awaitFirstLevel(ctx); err != nil {
+		return Queue{}, false, err
+	}
+
 	if err := c.catchUp(ctx); err != nil {
 		return Queue{}, false, err
 	}

@@ -88,6 +88,7 @@ func (b *Backend) catalogOptions(o *BackendOptions, log *slog.Logger, reg promet
 	opts.AwaitLevel = b.awaitLevel
 	if opts.Level == nil && opts.Upgraded == nil {
 		opts.Level = b.level
+		opts.SharedLevel = b.sharedLevel
 	}
 	opts.Logger = cmp.Or(opts.Logger, log)
 	opts.Registerer = cmp.Or(opts.Registerer, reg)
@@ -137,6 +138,14 @@ func (b *Backend) awaitLevel(ctx context.Context, above format.Level) (format.Le
 		return level, level > above
 	}
 	return b.Homes.AwaitLevel(ctx, above)
+}
+
+// sharedLevel implements catalog.Options.SharedLevel. Without a membership that reports a level, there is none to wait for.
+func (b *Backend) sharedLevel(ctx context.Context) (format.Level, bool) {
+	if b.Homes == nil || b.Homes.LevelIsFixed() {
+		return format.Oldest, true
+	}
+	return b.Homes.AwaitLevel(ctx, 0)
 }
 
 // CreateJournal creates the journal of a new queue.
