@@ -79,6 +79,7 @@ var layers = []layer{
 	{"internal/version", nil, "a leaf"},
 	{"internal/archtest", nil, "only tests"},
 	{"internal/slowest", nil, "a tool for CI"},
+	{"internal/flaky", nil, "a tool for CI"},
 	{"internal/rename", nil, "a tool for whoever hosts the module"},
 
 	{"topicd", []string{"topicd"}, "a server of its own, which shares no code with the gateway: they meet in the Topic API"},
@@ -88,6 +89,7 @@ var layers = []layer{
 	{"config", []string{"codec", "gateway/api", "internal/human", "gateway/sns"}, "settings are plain data; names and numbers come from where they are used"},
 	{"worker", []string{"codec"}, "for programs that consume queues; no server package imports it"},
 	{"tests/compat/statuses", nil, "a tool for CI; it knows only the built binaries"},
+	{"tests/compat/names", nil, "a tool for CI"},
 	{"e2e", nil, "only tests"},
 	{"docs", nil, "only tests"},
 }
