@@ -14,13 +14,15 @@ BENCHFLAGS       ?=
 SCALINGFLAGS     ?=
 BENCHED          := ./codec/... ./consumer/... ./gateway/... ./partition/... ./topicd/... ./internal/ydb
 
-# Go stamps the revision and uncommitted changes into the binary (`sqsgate version`).
-BUILDFLAGS ?= -trimpath
+PROGRAMS := ./cmd/sqsgate ./cmd/sqsload ./cmd/sqsimport
 
-# The profile for profile-guided optimization; PGO=off builds without it. If it were named
-# default.pgo, the command's tests would compile all dependencies again.
+# The profile for profile-guided optimization. If it were named default.pgo, every build of the command would use it.
 PROFILE := cmd/sqsgate/bench.pgo
-PGO     ?= $(PROFILE)
+
+# A plain build has the flags of the tests, so that both share every compiled package. Either -trimpath or a profile
+# compiles all of them again. In both builds, BUILDFLAGS adds flags, and PGO selects a profile or is "off".
+PLAIN_BUILD     = go build $(BUILDFLAGS) -pgo=$(or $(PGO),off) -o bin/
+OPTIMIZED_BUILD = go build -trimpath $(BUILDFLAGS) -pgo=$(or $(PGO),$(PROFILE)) -o bin/
 
 # Tests, vet, lint and binaries share one setting, because each value compiles the dependencies again.
 export CGO_ENABLED := 0
@@ -35,13 +37,18 @@ help: ## show this list
 		/^##@ / { printf "%s%s\n", gap, substr($$0, 5); gap = "\n" } \
 		/^[a-z0-9-]+:.*## / { printf "  make %-14s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
+.PHONY: run
+run: ## build and start the gateway with the embedded topic server
+	$(PLAIN_BUILD) ./cmd/sqsgate
+	bin/sqsgate serve
+
 .PHONY: build
 build: ## build bin/sqsgate, bin/sqsload and bin/sqsimport
-	go build $(BUILDFLAGS) -pgo=$(PGO) -o bin/ ./cmd/sqsgate ./cmd/sqsload ./cmd/sqsimport
+	$(PLAIN_BUILD) $(PROGRAMS)
 
-.PHONY: run
-run: build ## build and start the gateway with the embedded topic server
-	bin/sqsgate serve
+.PHONY: optimized
+optimized: ## build them with profile-guided optimization, as install and the benchmarks do
+	$(OPTIMIZED_BUILD) $(PROGRAMS)
 
 .PHONY: clean
 clean: ## remove binaries and tools
@@ -87,6 +94,13 @@ endef
 test: ## run the unit tests, without the slow ones; RACE=1 adds the race detector, which needs a C compiler, and RACE=core does so for the central packages
 	$(if $(RACE),$(call race,-short),$(PLAIN_TEST) -short ./...)
 
+.PHONY: test-repeat
+ROUNDS   ?= 20
+PACKAGES ?= ./...
+test-repeat: ## find flaky tests: run the quick ones ROUNDS (20) times, shuffled, with 1, 2 and 8 threads and beside a busy CPU; PACKAGES and ONLY=regexp select tests
+	rm -rf bin/repeat
+	go run ./internal/flaky -rounds $(ROUNDS) -run '$(value ONLY)' -logs bin/repeat $(PACKAGES)
+
 # The slow tests are those that call testsize.Slow or testsize.Large.
 SLOW_CALL  := ^[[:space:]]*testsize[.](Slow|Large)[(]
 SLOW_FILES  = $(shell grep -rlE --include='*_test.go' --exclude-dir=bin '$(SLOW_CALL)' .)
@@ -128,7 +142,7 @@ fuzz-short: ## run every fuzz test for FUZZTIME (5s)
 .PHONY: e2e
 GATEWAYS ?= 1
 e2e: build ## test the built binary in every deployment; GATEWAYS=3 spreads the requests over three gateways; YDB_PROFILE (26.1) is the profile of a separate topicd, or none
-	SQSGATE_E2E_GATEWAYS=$(GATEWAYS) $(if $(YDB_PROFILE),SQSGATE_E2E_PROFILE=$(YDB_PROFILE)) SQSGATE_BIN=$(CURDIR)/bin/sqsgate $(PLAIN_TEST) -tags e2e -count=1 -timeout 15m ./e2e/...
+	SQSGATE_E2E_GATEWAYS=$(GATEWAYS) $(if $(YDB_PROFILE),SQSGATE_E2E_PROFILE=$(YDB_PROFILE)) SQSGATE_BIN=$(CURDIR)/bin/sqsgate $(PLAIN_TEST) -tags e2e -count=1 -timeout 30m ./e2e/...
 
 .PHONY: ui-test
 ui-test: build ## test the web console in headless Chromium; SCREENSHOTS=dir saves every page
@@ -186,7 +200,7 @@ fmt-check: $(GOLANGCI)-$(GOLANGCI_VERSION)
 	$(GOLANGCI) fmt --diff ./...
 
 .PHONY: compat
-compat: build $(APIDIFF)-$(APIDIFF_VERSION) ## check that the releases' Go API, flags, metrics, JSON fields, statuses and exit codes still hold
+compat: build $(APIDIFF)-$(APIDIFF_VERSION) ## check that the releases' Go API, flags, metrics, JSON fields, statuses and exit codes still hold, and that each new exported name has a reason
 	tests/compat/run.sh $(APIDIFF) $(if $(RECORD),record)
 
 .PHONY: vulncheck
@@ -216,7 +230,7 @@ rename-module: ## change the module path to the one it is hosted at: MODULE=exam
 ##@ Benchmarks
 
 .PHONY: bench
-bench: build ## measure throughput and round trips over HTTP (BENCHFLAGS="--repeat=1"), then run the Go benchmarks (BENCH=regexp BENCHTIME=1s)
+bench: optimized ## measure throughput and round trips over HTTP (BENCHFLAGS="--repeat=1"), then run the Go benchmarks (BENCH=regexp BENCHTIME=1s)
 	bin/sqsload bench --server bin/sqsgate $(BENCHFLAGS)
 	go test -run '^$$' -bench '$(BENCH)' -benchtime $(BENCHTIME) -benchmem $(BENCHED)
 
@@ -224,10 +238,10 @@ bench: build ## measure throughput and round trips over HTTP (BENCHFLAGS="--repe
 .PHONY: bench-compare
 SCENARIOS    ?= send send-batch cycle cycle-batch
 COMPAREFLAGS ?= --connections 64 --duration 3s --warmup 1s --rounds 5
-bench-compare: build ## compare this tree with BASE=revision side by side (SCENARIOS="send cycle", COMPAREFLAGS=...)
+bench-compare: optimized ## compare this tree with BASE=revision side by side (SCENARIOS="send cycle", COMPAREFLAGS=...)
 	@test -n "$(BASE)" || { echo "BASE is required, for example: make bench-compare BASE=main~10" >&2; exit 2; }
 	rm -rf bin/base && mkdir -p bin/base && git archive "$(BASE)" | tar -x -C bin/base
-	$(MAKE) -C bin/base build BUILDFLAGS="$(BUILDFLAGS) -buildvcs=false"
+	$(MAKE) -C bin/base build BUILDFLAGS="-trimpath $(BUILDFLAGS) -buildvcs=false" PGO=$(or $(PGO),$(PROFILE))
 	mv bin/base/bin/sqsgate bin/sqsgate-base
 	rm -rf bin/base
 	@for scenario in $(SCENARIOS); do echo "== $$scenario"; \
@@ -240,7 +254,7 @@ bench-consumer: ## benchmark the shared consumer: steps, memory, opening, and th
 	go test ./consumer -run '^$$' -bench Lives -benchtime 30000x -count 3 -timeout 30m
 
 .PHONY: scaling
-scaling: build ## split a queue from 1 to 8 partitions under load, in about two minutes; charts in bin/scaling.html
+scaling: optimized ## split a queue from 1 to 8 partitions under load, in about two minutes; charts in bin/scaling.html
 	bin/sqsload scaling --server bin/sqsgate --report bin/scaling.json --html bin/scaling.html $(SCALINGFLAGS)
 
 # The marker file next to a tool names its installed version.

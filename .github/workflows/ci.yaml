@@ -43,7 +43,7 @@ jobs:
         with:
           go-version: 1.26.x
           check-latest: true
-      - run: make ${{ matrix.target }} BUILDFLAGS= PGO=off GOTEST="go run ./internal/slowest"
+      - run: make ${{ matrix.target }} GOTEST="go run ./internal/slowest"
       - name: Keep the histories of failed simulations
         if: failure()
         uses: actions/upload-artifact@v4

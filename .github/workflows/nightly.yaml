@@ -25,6 +25,7 @@ jobs:
           - limits
           - test-race
           - test-modes
+          - test-repeat
           - sdk-suite
           - gocloud-suite
           - vulncheck
@@ -37,13 +38,19 @@ jobs:
         with:
           go-version: 1.26.x
           check-latest: true
-      - run: make ${{ matrix.target }}
+      - run: make ${{ matrix.target }} BUILDFLAGS=-trimpath PGO=cmd/sqsgate/bench.pgo
       - name: Keep the input that failed a fuzz test
         if: failure() && startsWith(matrix.target, 'fuzz')
         uses: actions/upload-artifact@v4
         with:
           name: fuzz-inputs
           path: "**/testdata/fuzz/"
+      - name: Keep the output of failed repetitions
+        if: failure() && matrix.target == 'test-repeat'
+        uses: actions/upload-artifact@v4
+        with:
+          name: repetitions
+          path: bin/repeat/
       - name: Keep the histories of failed simulations
         if: failure()
         uses: actions/upload-artifact@v4
