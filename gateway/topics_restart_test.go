@@ -156,10 +156,35 @@ func (s *stack) earliestReadOf(path string) *atomic.Int64 {
 	return earliest
 }
 
-// The queue has split, so a new owner must search the parent for what its predecessor has written.
+// deliverUntilSplit waits until the deliveries from a topic have split a queue. It returns a time just before the end
+// of their last complete run.
+func (s *stack) deliverUntilSplit(t *testing.T, limit time.Duration, topic, queue string) (lastRun time.Time) {
+	t.Helper()
+	polled := time.Now()
+	delivered := s.delivered(topic, queue)
+
+	testcheck.Eventually(t, limit, "the queue splits", func() bool {
+		elapse(t, 250*time.Millisecond)
+
+		if now := s.delivered(topic, queue); now > delivered {
+			delivered = now
+			lastRun = polled
+		}
+		polled = time.Now()
+
+		return len(s.describe("/local/"+queue).GetPartitions()) > 1
+	})
+	return lastRun
+}
+
+// The queue has just split, so a new owner must search the parent for what its predecessor has written.
 func TestRestartSearchesOnlyWhatWasInDoubt(t *testing.T) {
 	t.Parallel()
-	const count = 700
+	const (
+		count = 700
+		// splitLimit is the time in which one partition would take the whole backlog.
+		splitLimit = count * 2000 * time.Second / 32768
+	)
 	synctest.Test(t, func(t *testing.T) {
 		server := testserver.Start(t, topicd.Options{EnforceQuota: true})
 		s := startOn(t, server)
@@ -169,22 +194,28 @@ func TestRestartSearchesOnlyWhatWasInDoubt(t *testing.T) {
 		s.writeBodies(topic, bodiesOf(count-1, 2000)...)
 		s = s.restartOn(t, server) // the next owner inherits the doubt about the whole backlog
 		s.writeBodies(topic, "last")
-		elapse(t, 28*time.Second)
-		if partitions := s.describe("/local/q").GetPartitions(); len(partitions) == 1 {
-			t.Fatal("the queue has not split")
-		}
+		lastRun := s.deliverUntilSplit(t, splitLimit, "t", "q")
 
 		earliest := s.earliestReadOf("/local/q")
 		s = s.restartOn(t, server)
-		restarted := time.Now()
 		elapse(t, 3*time.Second)
 		if s.delivered("t", "q") == 0 {
 			t.Error("nothing was delivered within 3 s")
 		}
-		// Five seconds are allowed for the clocks, and one run was in doubt.
-		if back := restarted.Sub(time.UnixMilli(earliest.Load())); back > 10*time.Second {
-			t.Errorf("the search began %v before the restart", back)
+
+		// Only the interrupted run is in doubt. The length of a run varies, so the bound counts from its beginning.
+		const (
+			clockSkew      = 5 * time.Second   // of package partition
+			readFromMargin = time.Second       // of package ydb
+			drift          = splitLimit / 1000 // see maxDrift in package fanout
+		)
+		if earliest.Load() == 0 {
+			t.Fatal("the parent was not searched from a time")
 		}
+		if back := lastRun.Sub(time.UnixMilli(earliest.Load())); back > clockSkew+readFromMargin+drift {
+			t.Errorf("the search began %v before the interrupted run", back)
+		}
+
 		elapse(t, 30*time.Second)
 		if got := len(s.drain(s.url4("q"))); got != count {
 			t.Errorf("the queue has %d of %d publications", got, count)
