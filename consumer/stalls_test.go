@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
-	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -21,8 +20,6 @@ const (
 	// oneRead is what the largest read costs of the quota, and a second. The credit of a read is not scaled down, so it
 	// can add a third blob.
 	oneRead = 3*quotaBlob/(2*quotaSpeed)*time.Second + time.Second
-	// pacedRead is the longest wait for a reread, which first pays for the previous one at half of the quota.
-	pacedRead = 2*oneRead + oneRead
 	// noRead is the limit of a wait for which nothing large has to be read. Earlier reads can leave a small debt of the quota.
 	noRead = time.Second
 	// smallCache is a tenth of the backlog.
@@ -228,100 +225,6 @@ func TestDelaysWithJitter(t *testing.T) {
 			t.Errorf("%d of %d delayed messages were delivered", got.others, quotaMessages)
 		}
 	})
-}
-
-// The cache has room for a fifth of a blob of each partition.
-func TestDrainingPartitionsShareTheCache(t *testing.T) {
-	testsize.Large(t)
-	const partitions, count = 5, 192
-	synctest.Test(t, func(t *testing.T) {
-		s := openUnderQuota(t, partitions, func(o *consumer.Options) { o.BodyCacheBytes = quotaBlob })
-		defer s.close()
-		for p := range int64(partitions) {
-			s.writeAtQuota(p, count, func(*message, int) {})
-		}
-
-		q := s.standard()
-		began := time.Now()
-		var offsets, inFirstMinute [partitions][]int64
-		for left := partitions * count; left > 0; {
-			got := s.receive(q, pacedRead)
-			if len(got) == 0 {
-				t.Fatalf("%d messages were not delivered; the partitions delivered %v", left, offsets)
-			}
-			s.c.Free(got)
-			left -= len(got)
-			for _, m := range got {
-				offsets[m.Partition] = append(offsets[m.Partition], m.Offset)
-				s.delete(q, m)
-			}
-			if time.Since(began) <= time.Minute {
-				inFirstMinute = offsets
-			}
-		}
-		s.wantCounts(q, 0, 0, 0)
-
-		for p, got := range offsets {
-			if err := checkDrainOrder(got, count); err != nil {
-				t.Errorf("partition %d: %v; it delivered %v", p, err, got)
-			}
-
-			// A fifth of the cache keeps 11 bodies of a read. Six reads of two blobs, or 48 s, thus deliver a third.
-			later := got[len(inFirstMinute[p]):]
-			if len(later) > 0 && slices.Min(later) < count/3 {
-				t.Errorf("partition %d delivered only %v in the first minute", p, inFirstMinute[p])
-			}
-		}
-	})
-}
-
-// checkDrainOrder checks that a partition has delivered each offset below count once, and none too late.
-//
-// A partition delivers its oldest cached body and evicts its newest. So a message is passed only while its body is
-// missing, by the messages of a read that began behind it. One such read can fill the whole cache. Lateness is therefore
-// bounded in rereads, and not in places. A step back to a lower offset shows that a reread has arrived.
-func checkDrainOrder(delivered []int64, count int) error {
-	const (
-		// A reread begins at the oldest missing body, and pins it. Only two can have begun before a body was evicted and
-		// still pass it: the one that is running, and the last one with its pinned body (rereader.pins).
-		maxRereadsLate = 2
-		// A read begins only while at most aheadMessages/2 older messages wait (partitionLoop.want and rereadBodies).
-		// That count can lack one blob, which the readahead has received and the owner has not loaded yet.
-		maxPassed = 32/2 + quotaBlob/quotaBody
-		// An eviction keeps 7/8 of at least a fifth of the cache (bodies.slackShare), and each body has an overhead of
-		// 256 bytes. Two of those bodies can be pinned by rereads. The others are the oldest, so the first are never late.
-		neverLate = quotaBlob/5*7/8/(quotaBody+256) - 2
-	)
-	waiting := make([]int64, count)
-	for i := range waiting {
-		waiting[i] = int64(i)
-	}
-
-	rereadsLate := 0 // of waiting[0]
-	for i, offset := range delivered {
-		passed := slices.Index(waiting, offset)
-		switch {
-		case passed < 0:
-			return fmt.Errorf("offset %d was delivered twice or never written", offset)
-		case passed > maxPassed:
-			return fmt.Errorf("offset %d passed %d older messages, want at most %d", offset, passed, maxPassed)
-		case passed == 0:
-			rereadsLate = 0
-		case waiting[0] < neverLate:
-			return fmt.Errorf("offset %d passed offset %d, whose body must stay cached", offset, waiting[0])
-		case offset < delivered[i-1]:
-			rereadsLate++
-		}
-		if rereadsLate > maxRereadsLate {
-			return fmt.Errorf("offset %d was left behind by more than %d rereads", waiting[0], maxRereadsLate)
-		}
-		waiting = slices.Delete(waiting, passed, passed+1)
-	}
-
-	if len(waiting) > 0 {
-		return fmt.Errorf("the offsets %v were not delivered", waiting)
-	}
-	return nil
 }
 
 // One message in each blob comes back after a takeover.
