@@ -145,6 +145,7 @@ func (o *owner) serveOnce(ctx context.Context) error {
 	}
 	o.draft.failure = nil
 	o.draft.serving = true
+	o.draft.opened = time.Now()
 	o.publish()
 	// Settings may have changed since the machine was created, and only serving owners are notified.
 	pl.machine.Configure(pl.now(), pl.rules.config())
@@ -240,6 +241,7 @@ func (pl *partitionLoop) publish() {
 	s.hasReady = s.awaitsBodies || pl.machine.Ready()
 	s.busy = counts.InFlight > 0 || counts.Moving > 0 || len(pl.moving) > 0
 	s.recovering = cursor < pl.backlogEnd && pl.want() > 0
+	s.awaitsAncestors = pl.awaitsInheritance || !pl.ancestors.reported()
 	pl.owner.publish()
 	if len(pl.catchUps) == 0 {
 		return

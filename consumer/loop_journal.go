@@ -74,6 +74,10 @@ func (pl *partitionLoop) publishBatch(b *batch) {
 		pl.owner.draft.inherited = true
 		pl.owner.publish()
 	}
+
+	// This precedes the responses, so that a receive that follows a delete finds the group's next message in a child.
+	pl.notifyDescendants(b)
+
 	for _, durable := range b.saved {
 		close(durable)
 	}
@@ -96,7 +100,6 @@ func (pl *partitionLoop) publishBatch(b *batch) {
 	})
 	pl.mover.record(b.moved)
 	pl.mover.add(b.moves)
-	pl.notifyDescendants(b)
 	b.reset()
 }
 

@@ -3,6 +3,7 @@ package consumer
 import (
 	"errors"
 	"sync"
+	"time"
 
 	"sqsgate/consumer/journal"
 )
@@ -42,12 +43,27 @@ type activity struct {
 	busy bool
 	// recovering: the loop is still loading messages that were there when it began.
 	recovering bool
+	// awaitsAncestors: the partition delivers nothing until its ancestors have passed on their IDs and groups.
+	awaitsAncestors bool
+	// opened is when the loop became ready to serve.
+	opened time.Time
 	// atAsideLimit: visible messages may be blocked by those that are set aside.
 	atAsideLimit bool
 }
 
 // behind reports whether something that this process saw acknowledged is not loaded.
 func (s status) behind() bool { return s.cursor < s.written }
+
+// expectsMessages reports whether messages are about to become deliverable for another reason than being loaded.
+// Ancestors count only while the loop is new, because one that is blocked or not served can take any time.
+func (s status) expectsMessages() bool {
+	if s.awaitsBodies {
+		return true
+	}
+
+	hasMessages := s.committed < s.written
+	return s.awaitsAncestors && hasMessages && time.Since(s.opened) < recoveryWait
+}
 
 // opening reports whether the partition is neither served nor known to have failed.
 func (s status) opening() bool { return !s.serving && s.failure == nil }

@@ -69,7 +69,8 @@ func (q *Queue) receive(ctx context.Context, r ReceiveRequest) ([]Received, erro
 		awaitLoad(ctx, owners)
 	}
 	// Messages may be loaded after receiveNow has checked and before awaitLoad does.
-	behind := slices.ContainsFunc(owners, (*owner).behind) || anyAwaitsBodies(owners)
+	before := pendingIn(owners)
+	behind := before.behind || before.expected
 	got, err := q.receiveNow(ctx, owners, r)
 	if err != nil || len(got) > 0 {
 		return got, err
@@ -82,7 +83,7 @@ func (q *Queue) receive(ctx context.Context, r ReceiveRequest) ([]Received, erro
 		behind = behind || !slices.Equal(current, owners)
 		owners = current
 		behind = q.awaitMoves(ctx, owners) || behind
-		if !awaitLoad(ctx, owners) && !behind && !anyAwaitsBodies(owners) {
+		if !awaitLoad(ctx, owners) && !behind && !pendingIn(owners).expected {
 			return nil, nil
 		}
 		return q.receiveLoaded(ctx, owners, r)
@@ -100,25 +101,24 @@ func (q *Queue) readyForWrites(ctx context.Context) ([]*owner, error) {
 }
 
 // recoveryWait bounds how long a short poll that would be empty waits for owners that are still
-// loading the messages they found at their start, or reading bodies again.
+// loading the messages they found at their start, waiting for their ancestors, or reading bodies again.
 const recoveryWait = 5 * time.Second
 
-// receiveLoaded is receiveNow, repeated while it finds nothing and an owner is recovering or awaits
-// bodies. It leaves half of the time until the deadline of ctx for the response.
+// receiveLoaded is receiveNow, repeated while it finds nothing and an owner is recovering or expects
+// messages. It leaves half of the time until the deadline of ctx for the response.
 func (q *Queue) receiveLoaded(ctx context.Context, owners []*owner, r ReceiveRequest) ([]Received, error) {
 	wait := recoveryWait
 	if deadline, ok := ctx.Deadline(); ok {
 		wait = min(wait, time.Until(deadline)/2)
 	}
 	for rounds := wait / readYourWrites; ; rounds-- {
-		recovering := slices.ContainsFunc(owners, func(o *owner) bool { return o.status().recovering })
-		rereading := anyAwaitsBodies(owners)
+		before := pendingIn(owners)
 		got, err := q.receiveNow(ctx, owners, r)
-		mayRetry := (recovering || rereading) && rounds > 0
+		mayRetry := (before.recovering || before.expected) && rounds > 0
 		if err != nil || len(got) > 0 || !mayRetry {
 			return got, err
 		}
-		if !rereading {
+		if !before.expected {
 			awaitLoad(ctx, owners)
 			continue
 		}
@@ -129,8 +129,22 @@ func (q *Queue) receiveLoaded(ctx context.Context, owners []*owner, r ReceiveReq
 	}
 }
 
-func anyAwaitsBodies(owners []*owner) bool {
-	return slices.ContainsFunc(owners, func(o *owner) bool { return o.status().awaitsBodies })
+// pendingMessages says why some owner may soon have a message that a receive does not find now. See status.
+type pendingMessages struct {
+	behind     bool
+	recovering bool
+	expected   bool
+}
+
+// pendingIn reads each status only once, because an owner that passes from one reason to the next would otherwise show none.
+func pendingIn(owners []*owner) (p pendingMessages) {
+	for _, o := range owners {
+		s := o.status()
+		p.behind = p.behind || s.behind()
+		p.recovering = p.recovering || s.recovering
+		p.expected = p.expected || s.expectsMessages()
+	}
+	return p
 }
 
 // repeat returns the messages of an earlier receive with the same attempt ID, from every owner that

@@ -19,19 +19,26 @@ import (
 // or to nil if it has not reported yet.
 type ancestors map[int64]map[lease.Hash]struct{}
 
-// groups returns the union of the ancestors' groups, or false if one has not reported yet.
-func (e ancestors) groups() ([]lease.Hash, bool) {
-	var list []lease.Hash
+// reported reports whether every ancestor has listed its groups.
+func (e ancestors) reported() bool {
 	for _, has := range e {
 		if has == nil {
-			return nil, false
+			return false
 		}
+	}
+	return true
+}
+
+// groups returns the union of the ancestors' groups.
+func (e ancestors) groups() []lease.Hash {
+	var list []lease.Hash
+	for _, has := range e {
 		for g := range has {
 			list = append(list, g)
 		}
 	}
 	slices.SortFunc(list, func(a, b lease.Hash) int { return bytes.Compare(a[:], b[:]) })
-	return slices.Compact(list), true
+	return slices.Compact(list)
 }
 
 // has reports whether one of the ancestors has the group.
@@ -81,8 +88,8 @@ func (pl *partitionLoop) held(now, ancestor int64, groups []lease.Hash) {
 		has[g] = struct{}{}
 	}
 	pl.ancestors[ancestor] = has
-	if all, known := pl.ancestors.groups(); known {
-		pl.input(now, lease.Input{Kind: lease.HoldOnly, Groups: all})
+	if pl.ancestors.reported() {
+		pl.input(now, lease.Input{Kind: lease.HoldOnly, Groups: pl.ancestors.groups()})
 	}
 }
 
