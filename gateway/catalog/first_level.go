@@ -6,10 +6,12 @@ import (
 	"fmt"
 
 	"sqsgate/internal/format"
-	"sqsgate/internal/retry"
 )
 
-var errNotJoined = errors.New("the format level of the new deployment is unknown until this gateway has joined it")
+var (
+	errNotJoined        = errors.New("the format level of the new deployment is unknown until this gateway has joined it")
+	errLevelNotRecorded = errors.New("the format level of the new deployment is not recorded yet")
+)
 
 // awaitFirstLevel delays the first queue or SNS topic of a deployment until its format level is recorded.
 //
@@ -23,22 +25,36 @@ func (c *Catalog) awaitFirstLevel(ctx context.Context) error {
 	if err := c.await(ctx); err != nil {
 		return err
 	}
-	if c.Level() >= format.Latest || c.hasEntries() {
-		return nil
+
+	// Another gateway can end the wait too, also if this one never becomes a member.
+	for c.Level() < format.Latest && !c.hasEntries() {
+		cause := c.awaitSharedLevel(ctx)
+		if cause == nil {
+			return nil
+		}
+		if err := c.whyStopWaiting(ctx); err != nil {
+			return unavailable(fmt.Errorf("%w: %w", cause, err))
+		}
 	}
+	return nil
+}
+
+// awaitSharedLevel waits at most blockedCheck until the log has the level that all gateways support.
+func (c *Catalog) awaitSharedLevel(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, blockedCheck)
+	defer cancel()
 
 	level, ok := c.opts.SharedLevel(ctx)
 	if !ok {
-		return unavailable(errNotJoined)
+		return errNotJoined
 	}
 
-	for c.RecordedLevel() < level {
-		if err := c.whyStopWaiting(ctx); err != nil {
-			return unavailable(fmt.Errorf("recording the format level of the new deployment: %w", err))
-		}
-		retry.Wait(ctx, blockedCheck, c.LevelRecorded(level))
+	select {
+	case <-c.LevelRecorded(level):
+		return nil
+	case <-ctx.Done():
+		return errLevelNotRecorded
 	}
-	return nil
 }
 
 // hasEntries reports whether the log has a queue or an SNS topic.

@@ -3,6 +3,7 @@ package catalog_test
 import (
 	"context"
 	"errors"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -126,6 +127,46 @@ func TestAdmittingNeedsMatchingSettings(t *testing.T) {
 			if err == nil || errors.Is(err, failed) != matches {
 				t.Errorf("with the consumer %s, Run returned %v", name, err)
 			}
+		}
+	})
+}
+
+func TestFirstQueueOfAGatewayThatHasNotJoined(t *testing.T) {
+	inBubble(t, func(t *testing.T, s *server) {
+		var outsider atomic.Pointer[catalog.Catalog]
+		c, _ := s.gateway(func(o *catalog.Options) {
+			o.RecordSettings = true
+			o.Level = func() format.Level {
+				if c := outsider.Load(); c != nil {
+					return c.RecordedLevel()
+				}
+				return format.Oldest
+			}
+			o.SharedLevel = func(ctx context.Context) (format.Level, bool) {
+				<-ctx.Done()
+				return 0, false
+			}
+		})
+		outsider.Store(c)
+
+		create := func() error {
+			ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+			defer cancel()
+			_, _, err := c.Create(ctx, catalog.CreateRequest{Name: "q", Attributes: map[string]string{"YdbShards": "2"}})
+			return err
+		}
+		if err := create(); !errors.Is(err, catalog.ErrUnavailable) {
+			t.Fatalf("without any member: got %v, want ErrUnavailable", err)
+		}
+
+		s.gateway(func(o *catalog.Options) {
+			o.AwaitLevel = func(context.Context, format.Level) (format.Level, bool) {
+				<-time.After(5 * time.Second)
+				return format.Latest, true
+			}
+		})
+		if err := create(); err != nil {
+			t.Errorf("while a member records the level: %v", err)
 		}
 	})
 }
