@@ -194,6 +194,7 @@ func TestRestartSearchesOnlyWhatWasInDoubt(t *testing.T) {
 		s.writeBodies(topic, bodiesOf(count-1, 2000)...)
 		s = s.restartOn(t, server) // the next owner inherits the doubt about the whole backlog
 		s.writeBodies(topic, "last")
+		published := time.Now()
 		lastRun := s.deliverUntilSplit(t, splitLimit, "t", "q")
 
 		earliest := s.earliestReadOf("/local/q")
@@ -209,8 +210,8 @@ func TestRestartSearchesOnlyWhatWasInDoubt(t *testing.T) {
 			readFromMargin = time.Second       // of package ydb
 			drift          = splitLimit / 1000 // see maxDrift in package fanout
 		)
-		if earliest.Load() == 0 {
-			t.Fatal("the parent was not searched from a time")
+		if searched := time.UnixMilli(earliest.Load()); !searched.After(published) {
+			t.Fatalf("the search began at %v, want a time after the publications at %v", searched, published)
 		}
 		if back := lastRun.Sub(time.UnixMilli(earliest.Load())); back > clockSkew+readFromMargin+drift {
 			t.Errorf("the search began %v before the interrupted run", back)
