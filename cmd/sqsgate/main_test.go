@@ -10,6 +10,7 @@ import (
 	"log/slog"
 	"net"
 	"os"
+	"os/signal"
 	"strings"
 	"syscall"
 	"testing"
@@ -204,6 +205,11 @@ func TestDuplicateSignalIsIgnored(t *testing.T) {
 }
 
 func TestStopIsCutShort(t *testing.T) {
+	// The first Notify of a process starts goroutines and channels of the runtime, which must not belong to a bubble.
+	hangups := make(chan os.Signal, 1)
+	signal.Notify(hangups, syscall.SIGHUP)
+	signal.Stop(hangups)
+
 	synctest.Test(t, func(t *testing.T) {
 		release := make(chan struct{})
 		ctx, cancel := context.WithCancel(t.Context())
