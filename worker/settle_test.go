@@ -29,6 +29,8 @@ func TestEntriesFailAlone(t *testing.T) {
 		f := &faulty{}
 		f.Client = s.client
 		f.onDelete = func(in *sqs.DeleteMessageBatchInput) (*sqs.DeleteMessageBatchOutput, error) {
+			<-time.After(time.Millisecond) // Batches form only while the senders are busy.
+
 			rest := keep(in, func(e types.DeleteMessageBatchRequestEntry) bool {
 				mu.Lock()
 				defer mu.Unlock()
