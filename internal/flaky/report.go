@@ -12,7 +12,7 @@ import (
 )
 
 // wholeProcess stands for the test's name if a run has failed without a failed test.
-const wholeProcess = "(a crash, a timeout or a leaked goroutine)"
+const wholeProcess = "(a crash, a timeout, or a leaked goroutine or process)"
 
 // verdictLine matches the result of a top-level test. The results of subtests are indented.
 var verdictLine = regexp.MustCompile(`(?m)^--- (PASS|FAIL): (\S+)`)

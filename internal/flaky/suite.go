@@ -93,10 +93,11 @@ func (s suite) run(ctx context.Context, r round, only string) (result, error) {
 	}
 
 	_, exited := errors.AsType[*exec.ExitError](err)
-	if err != nil && !exited {
+	failed := exited || errors.Is(err, exec.ErrWaitDelay)
+	if err != nil && !failed {
 		return result{}, fmt.Errorf("running the tests of %s: %w", s.importPath, err)
 	}
-	return result{importPath: s.importPath, round: r, failed: exited, output: output}, nil
+	return result{importPath: s.importPath, round: r, failed: failed, output: output}, nil
 }
 
 // goCommand runs the go command and returns its standard output.
