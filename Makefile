@@ -142,7 +142,7 @@ fuzz-short: ## run every fuzz test for FUZZTIME (5s)
 .PHONY: e2e
 GATEWAYS ?= 1
 e2e: build ## test the built binary in every deployment; GATEWAYS=3 spreads the requests over three gateways; YDB_PROFILE (26.1) is the profile of a separate topicd, or none
-	SQSGATE_E2E_GATEWAYS=$(GATEWAYS) $(if $(YDB_PROFILE),SQSGATE_E2E_PROFILE=$(YDB_PROFILE)) SQSGATE_BIN=$(CURDIR)/bin/sqsgate $(PLAIN_TEST) -tags e2e -count=1 -timeout 30m ./e2e/...
+	SQSGATE_E2E_GATEWAYS=$(GATEWAYS) $(if $(YDB_PROFILE),SQSGATE_E2E_PROFILE=$(YDB_PROFILE)) SQSGATE_BIN=$(CURDIR)/bin/sqsgate $(PLAIN_TEST) -tags e2e -count=1 -timeout 20m ./e2e/...
 
 .PHONY: ui-test
 ui-test: build ## test the web console in headless Chromium; SCREENSHOTS=dir saves every page
