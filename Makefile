@@ -217,8 +217,9 @@ fmt: $(GOLANGCI)-$(GOLANGCI_VERSION) ## format all Go files
 gen: ## regenerate generated files, such as docs/configuration.md
 	go generate ./...
 
+# The profile names source files, so it is recorded from a binary that is built with -trimpath.
 .PHONY: pgo
-pgo: build ## record a new profile for profile-guided optimization
+pgo: optimized ## record a new profile for profile-guided optimization
 	rm -rf bin/profiles
 	bin/sqsload bench --server bin/sqsgate --only=send,send-batch,cycle,cycle-batch --repeat=1 --messages=0 --profiles bin/profiles
 	go tool pprof -proto -output $(PROFILE) bin/sqsgate bin/profiles/*.cpu.pprof
