@@ -256,7 +256,10 @@ func TestStandardQueuesAreParallel(t *testing.T) {
 		for i := range n {
 			s.send(url, fmt.Sprint(i))
 		}
-		f := &faulty{Client: s.client}
+		f := &faulty{Client: s.client, onDelete: func(*sqs.DeleteMessageBatchInput) (*sqs.DeleteMessageBatchOutput, error) {
+			<-time.After(time.Millisecond) // Batches form only while the senders are busy.
+			return nil, nil
+		}}
 		var mu sync.Mutex
 		atOnce, most := 0, 0
 		seen := newJournal()

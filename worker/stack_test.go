@@ -81,7 +81,18 @@ func open(log *slog.Logger) (*stack, func() error, error) {
 	if err != nil {
 		return nil, nil, err
 	}
+
+	var connections sync.WaitGroup
 	web := &http.Server{Handler: front.Handler(), ReadHeaderTimeout: time.Minute}
+	web.ConnState = func(_ net.Conn, state http.ConnState) {
+		if state == http.StateNew {
+			connections.Add(1)
+		}
+		if state == http.StateClosed {
+			connections.Done()
+		}
+	}
+
 	s := &stack{listen: newPipes(), pool: o.Pool}
 	running, stop := context.WithCancel(context.Background())
 	ended := make(chan error, 2)
@@ -97,6 +108,7 @@ func open(log *slog.Logger) (*stack, func() error, error) {
 		ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
 		defer cancel()
 		err := errors.Join(web.Close(), o.Pool.Close(ctx), o.Consumer.Close(ctx))
+		connections.Wait() // A request outlives its client, for at most the gateway's request timeout.
 		stop()
 		return errors.Join(err, <-ended, <-ended, server.Close())
 	}, nil
