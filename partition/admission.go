@@ -41,7 +41,8 @@ type ticket struct {
 // written, so it can still be rejected. The requests of lanes share the window, and wait in a queue
 // of their own (lane_admission.go). See ADR 37.
 type gate struct {
-	limit int64 // Options.MaxQueuedBytes
+	limit      int64                      // Options.MaxQueuedBytes
+	onHeldBack func(bytesPerSecond int64) // Options.OnHeldBack; may be nil
 
 	queued  atomic.Int64 // bytes from admission to result
 	waiting atomic.Int64 // bytes of tickets
@@ -55,6 +56,7 @@ type gate struct {
 	mu         sync.Mutex
 	tickets    deque[*ticket]
 	drain      drainRate
+	pressure   pressure
 	overloaded bool // the failure was OVERLOADED
 
 	laneTickets deque[*laneTicket]
@@ -62,11 +64,12 @@ type gate struct {
 	lanesLead   int64 // how many bytes more than sends the lanes have got while both waited
 }
 
-// describe sets the quota of the partition.
-func (g *gate) describe(q quota) {
+// describe sets the quota of the partition, and pressure.leastRate.
+func (g *gate) describe(q quota, leastRate float64) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.drain.quota = q
+	g.pressure.leastRate = leastRate
 	g.window.Store(g.drain.window(g.limit))
 	g.dispatch()
 }
@@ -234,6 +237,11 @@ func (g *gate) withdraw(c *call) {
 func (g *gate) acknowledged(now time.Time, a acknowledgement) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
+
+	if heldBackAt := g.pressure.stored(now, a, g.drain.quota.speed); heldBackAt > 0 && g.onHeldBack != nil {
+		g.onHeldBack(heldBackAt)
+	}
+
 	backlog := g.tickets.len() > 0
 	changed := g.drain.observe(now, a, backlog)
 	g.window.Store(g.drain.window(g.limit))
@@ -250,6 +258,20 @@ func (g *gate) acknowledged(now time.Time, a acknowledgement) {
 		ahead += t.size
 		return nil
 	})
+}
+
+// rateLimited records that the FIFO rate has delayed or rejected a send.
+func (g *gate) rateLimited(now time.Time) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.pressure.delayed(now, 0)
+}
+
+// lastDelayed is Pool.LastDelayed for one partition.
+func (g *gate) lastDelayed() (last time.Time, byMessageRate bool) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.pressure.sustainedAt, g.pressure.byMessageRate
 }
 
 // failed records that a session has failed. After OVERLOADED it rejects the tickets that have

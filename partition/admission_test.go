@@ -201,26 +201,18 @@ func TestUnenforcedQuotaThrottlesNothing(t *testing.T) {
 }
 
 // Gateways that share a partition each get a part of its quota, which they can only learn by measuring.
-//
-// A gateway cannot see what the others are about to write (ADR 37). Its estimate leaves the time beyond keepShare for
-// that, so the test has as many other gateways as that time can cover with one window or one message each.
 func TestSharedQuota(t *testing.T) {
-	const reserve = requestTimeout * (100 - keepShare) / 100
-
 	for _, size := range []int{large, 2000} {
 		t.Run(fmt.Sprint(size), func(t *testing.T) {
 			withRig(t, true, 1, 1, func(r *rig, _ *Pool) {
 				const seconds = 20
 				perSecond := testSpeed / (size + messageOverhead)
-				heldByEach := max(windowSpan, time.Second/time.Duration(perSecond))
-
 				var gateways sync.WaitGroup
-				for range 1 + reserve/heldByEach {
+				for range 4 {
 					p := r.pool(Options{})
 					gateways.Go(func() { r.offer(p, 2*seconds*perSecond, size, time.Second/time.Duration(2*perSecond)) })
 				}
 				gateways.Wait()
-
 				if stored, _, failed, _ := r.tally(); stored < seconds*perSecond || failed > 0 {
 					r.t.Errorf("want the quota used up, %d messages, and no timeout", seconds*perSecond)
 				}
@@ -265,7 +257,7 @@ func TestThrottledPartitionSplits(t *testing.T) {
 // A split needs several producers, so they are all used even if each message spans a full rotation over
 // them.
 func TestLargeMessagesUseSeveralProducers(t *testing.T) {
-	w := &writer{producers: []*producer{{}, {}}}
+	w := &writer{producers: []*producer{{}, {}}, inUse: 2}
 	if first := w.spread(2 * spreadBytes); first == w.spread(2*spreadBytes) {
 		t.Error("two large messages went to one producer")
 	}

@@ -123,6 +123,7 @@ func (t *topic) runDescribe(ctx context.Context, d *description) {
 	if t.dead == nil && err == nil {
 		t.ends = found.ends
 		t.quota = found.quota
+		t.splitLimit = found.splitLimit
 		t.install(m)
 	}
 	if t.dead != nil {
@@ -146,9 +147,10 @@ func (t *topic) runDescribe(ctx context.Context, d *description) {
 
 // described is what the pool keeps of a topic's description.
 type described struct {
-	m     *Map
-	ends  map[int64]int64 // end offset by partition
-	quota quota
+	m          *Map
+	ends       map[int64]int64 // end offset by partition
+	quota      quota
+	splitLimit splitLimit
 }
 
 // describeOnce describes the topic with its offsets.
@@ -177,7 +179,13 @@ func (t *topic) describeOnce(ctx context.Context) (described, error) {
 	}
 	m.lastWrites = lastWrites
 	m.topicID = ydb.TopicID(d.Topic.GetSelf())
-	return described{m, ends, quota{d.Topic.GetPartitionWriteSpeedBytesPerSecond(), d.Topic.GetPartitionWriteBurstBytes()}}, nil
+
+	return described{
+		m:          m,
+		ends:       ends,
+		quota:      quota{d.Topic.GetPartitionWriteSpeedBytesPerSecond(), d.Topic.GetPartitionWriteBurstBytes()},
+		splitLimit: splitLimit{ydb.SplitsByLoad(d.Topic), d.Topic.GetPartitioningSettings().GetMaxActivePartitions()},
+	}, nil
 }
 
 // install makes m the map and retires the writers of partitions that are not
@@ -188,7 +196,7 @@ func (t *topic) install(m *Map) {
 	for id, w := range t.writers {
 		info, known := m.Info(id)
 		if known && info.Active {
-			w.gate.describe(t.quota)
+			w.configure()
 			continue
 		}
 		delete(t.writers, id)

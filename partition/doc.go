@@ -13,6 +13,12 @@
 // is one raw StreamWrite session with its own producer ID and sequence numbers, so resending after
 // a broken stream cannot write a message twice.
 //
+// # Splits
+//
+// YDB splits a partition that passes a threshold of bytes and has several producers. A writer uses only its first
+// producer if the partition should not split (producer_count.go). A partition that its message rate keeps below
+// the threshold is reported to Options.OnHeldBack (pressure.go). See ADR 54.
+//
 // # Order
 //
 // A group hashes to one partition and to one of its producers. A producer sends messages in the
@@ -22,7 +28,8 @@
 //
 // The messages of a FIFO call that go to one partition share the producer of one of their groups, so
 // that they are stored in order. Concurrent calls are not ordered. After a FIFO call has timed out,
-// its partitions admit nothing until the messages in flight are resolved.
+// its partitions admit nothing until the messages in flight are resolved. The same holds when the
+// number of producers in use changes.
 //
 // # Admission
 //

@@ -38,6 +38,8 @@ func drainTime(bytes int64, rate float64) time.Duration {
 // acknowledgement describes a request that was stored.
 type acknowledgement struct {
 	bytes     int64
+	messages  int64
+	producer  *producer     // nil for a lane
 	quotaWait time.Duration // how long the server held it back
 	lane      bool          // it carried no sends
 }

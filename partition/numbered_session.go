@@ -59,7 +59,7 @@ func (n *numberedSession) writeAll(ctx context.Context, t *topic, partition int6
 		limit <<= min(*silences, maxDoublings)
 		err = n.write(ctx, messages[:run], limit)
 		if err == nil {
-			g.acknowledged(n.respondedAt, acknowledgement{bytes: size, quotaWait: n.quotaWait, lane: true})
+			g.acknowledged(n.respondedAt, acknowledgement{bytes: size, messages: int64(run), quotaWait: n.quotaWait, lane: true})
 		}
 		g.leaveLane(size)
 		if errors.Is(err, errSilent) {

@@ -10,6 +10,8 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Topic_V1"
 )
 
+const defaultFIFORate = 1000
+
 // Options configures a Pool. Only Topics is required.
 type Options struct {
 	// Topics is the topic service of a YDB cluster or of the in-process server.
@@ -22,7 +24,8 @@ type Options struct {
 	// for at most a second, and for the whole second if the server reports overload. Producers above the
 	// limit write without an ID until they get one, and lanes wait. 0 means unlimited.
 	NewIDs int
-	// Producers is the maximum number of write sessions per partition. The default is 8.
+	// Producers is the maximum number of write sessions per partition. The default is 8. A partition that
+	// should not split uses one.
 	Producers int
 	// MaxQueuedBytes limits the bytes waiting for a response per partition, including 256 bytes
 	// of overhead per message. The default is 32 MiB.
@@ -44,6 +47,10 @@ type Options struct {
 	// ThrottleWait is how long a message may wait for the FIFO rate limit. The default is 200 ms.
 	// A negative value disables waiting.
 	ThrottleWait time.Duration
+	// OnHeldBack, if set, is called every ten seconds while a message rate limits a FIFO partition that a split
+	// would relieve. It gets the bytes per second that the partition accepts, with metadata. It must neither block
+	// nor call the Pool.
+	OnHeldBack func(path string, bytesPerSecond int64)
 	// Logger receives the log messages. nil discards them.
 	Logger *slog.Logger
 	// Registerer registers the metrics. nil leaves them unregistered.
@@ -57,7 +64,7 @@ func (o Options) withDefaults() Options {
 	o.IdleTimeout = cmp.Or(o.IdleTimeout, 5*time.Minute)
 	o.LaneSessions = cmp.Or(o.LaneSessions, 2000)
 	o.MapAge = cmp.Or(o.MapAge, time.Minute)
-	o.FIFORate = cmp.Or(o.FIFORate, 1000)
+	o.FIFORate = cmp.Or(o.FIFORate, defaultFIFORate)
 	o.FIFOBurst = cmp.Or(o.FIFOBurst, o.FIFORate)
 	o.ThrottleWait = cmp.Or(o.ThrottleWait, 200*time.Millisecond)
 	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))

@@ -12,8 +12,8 @@ const (
 	usualBatch = 10
 	// lightLoad is the load, in bytes, below which a partition takes its turn without a comparison.
 	lightLoad = 64 << 10
-	// contendedMapAge replaces Options.MapAge while messages wait for admission, so that a changed
-	// write speed and new partitions are noticed soon.
+	// contendedMapAge replaces Options.MapAge while messages wait for admission or for the FIFO rate, so that
+	// a changed write speed, a raised maximum and new partitions are noticed soon.
 	contendedMapAge = 5 * time.Second
 )
 

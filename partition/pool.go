@@ -110,6 +110,10 @@ func (p *Pool) Write(ctx context.Context, target Topic, msgs []Message) []Result
 func (p *Pool) submit(ctx context.Context, target Topic, c *call) error {
 	for {
 		t := p.topic(target.Path)
+		if target.FIFO {
+			t.markFIFO()
+		}
+
 		m, err := t.fetch(ctx, c)
 		if err == nil {
 			t.renew(m, p.opts.MapAge)

@@ -36,6 +36,8 @@ type scripted struct {
 	describes int
 	amnesia   bool  // counts messages but keeps none, for benchmarks
 	speed     int64 // the write speed that it describes and does not enforce
+	maxActive int64
+	strategy  Ydb_Topic.AutoPartitioningStrategy // SCALE_UP by default
 	count     int64
 	opened    []string // producer IDs, in the order of their sessions
 
@@ -139,6 +141,12 @@ func (s *scripted) DescribeTopic(context.Context, *Ydb_Topic.DescribeTopicReques
 		return &Ydb_Topic.DescribeTopicResponse{Operation: op}, nil
 	}
 	result := &Ydb_Topic.DescribeTopicResult{PartitionWriteSpeedBytesPerSecond: s.speed, PartitionWriteBurstBytes: 1 << 30}
+	result.PartitioningSettings = &Ydb_Topic.PartitioningSettings{
+		MaxActivePartitions: s.maxActive,
+		AutoPartitioningSettings: &Ydb_Topic.AutoPartitioningSettings{
+			Strategy: cmp.Or(s.strategy, Ydb_Topic.AutoPartitioningStrategy_AUTO_PARTITIONING_STRATEGY_SCALE_UP),
+		},
+	}
 	for _, p := range s.parts {
 		result.Partitions = append(result.Partitions, &Ydb_Topic.DescribeTopicResult_PartitionInfo{
 			PartitionId: p.info.ID, Active: p.info.Active,

@@ -81,6 +81,26 @@ func (p *Pool) LastThrottled(path string) (last time.Time, byFIFORate bool) {
 	return last, byFIFORate
 }
 
+// LastDelayed returns when this process's sends to an active partition had last been waiting for a limit, or been
+// rejected by one, for several seconds in a row. byMessageRate means that the limit was the FIFO rate or the server's
+// own limit on messages, and not the write speed. The time is zero if there is none since the partition was idle.
+func (p *Pool) LastDelayed(path string) (last time.Time, byMessageRate bool) {
+	t := p.existing(path)
+	if t == nil {
+		return last, false
+	}
+
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	for _, w := range t.writers {
+		if at, byRate := w.gate.lastDelayed(); at.After(last) {
+			last = at
+			byMessageRate = byRate
+		}
+	}
+	return last, byMessageRate
+}
+
 // AtLimit reports whether err is a rejection by the FIFO rate or the write speed of a partition, and by which of them.
 // It compares text, because an ErrThrottled from another process keeps only the text of its cause.
 func AtLimit(err error) (atLimit, byFIFORate bool) {

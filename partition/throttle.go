@@ -27,6 +27,9 @@ func (t *topic) throttle(ctx context.Context, c *call) bool {
 		}
 		r := w.limiter.ReserveN(now, 1)
 		delay := r.DelayFrom(now)
+		if delay > 0 {
+			w.gate.rateLimited(now)
+		}
 		if key := c.items[i].key; delay > limit || slices.Contains(rejected, key) {
 			rejected = append(rejected, key)
 			r.CancelAt(now)
@@ -34,6 +37,10 @@ func (t *topic) throttle(ctx context.Context, c *call) bool {
 			continue
 		}
 		wait = max(wait, delay)
+	}
+
+	if wait > 0 || len(rejected) > 0 {
+		t.renew(t.known(), min(contendedMapAge, t.pool.opts.MapAge))
 	}
 	if wait == 0 {
 		return true

@@ -16,6 +16,7 @@ type topic struct {
 	path      string
 	turn      atomic.Uint64 // spreads messages without a group
 	used      atomic.Int64  // unix nanoseconds of the last use
+	fifo      atomic.Bool   // it has got a FIFO send; set while mu is held for writing
 	describes *rate.Limiter
 	// failure is why a session or a describe call last failed; nil if none has.
 	failure atomic.Pointer[timedError]
@@ -26,8 +27,9 @@ type topic struct {
 	fetched      time.Time
 	ends         map[int64]int64 // end offset of each partition when the map was fetched
 	quota        quota           // of each partition
-	pending      *description    // the describe call in flight
-	line         repeats.Line    // suppresses duplicate logs of describe errors
+	splitLimit   splitLimit
+	pending      *description // the describe call in flight
+	line         repeats.Line // suppresses duplicate logs of describe errors
 	writers      map[int64]*writer
 	countersByID map[int64]*counters
 	scans        map[int64]*markScan // by partition

@@ -22,6 +22,7 @@ type writer struct {
 	depth     int
 	producers []*producer
 	cuts      []position // first key of each producer
+	inUse     int        // how many of the producers get new messages; guarded by topic.mu
 
 	limiter *rate.Limiter
 	stats   *counters
@@ -48,20 +49,24 @@ func newWriter(t *topic, id int64, keys span, depth int, end int64) *writer {
 		stats:   t.countersOf(id),
 	}
 	w.gate.limit = o.MaxQueuedBytes
-	w.gate.describe(t.quota)
+	if o.OnHeldBack != nil {
+		w.gate.onHeldBack = func(bytesPerSecond int64) { o.OnHeldBack(t.path, bytesPerSecond) }
+	}
 	w.acked.Store(end)
+
 	for i := range o.Producers {
 		part := keys.part(i, o.Producers)
 		prefix := fmt.Sprintf("sqsgate/%s/%d/%d/", t.pool.process, id, i) // see codec.IsUnstampedSend
 		w.cuts = append(w.cuts, part.first)
 		w.producers = append(w.producers, newProducer(w, prefix, part))
 	}
+	w.configure()
 	return w
 }
 
 // producerFor returns the producer of a key of the partition.
 func (w *writer) producerFor(key position) *producer {
-	i := len(w.cuts) - 1
+	i := w.inUse - 1
 	for i > 0 && key.less(w.cuts[i]) {
 		i--
 	}
@@ -72,7 +77,7 @@ func (w *writer) producerFor(key position) *producer {
 func (w *writer) spread(size int64) *producer {
 	size = min(size, spreadBytes) // otherwise a multiple of a whole round would always pick the same producer
 	at := w.spreads.Add(size) - size
-	return w.producers[at/spreadBytes%int64(len(w.producers))]
+	return w.producers[at/spreadBytes%int64(w.inUse)]
 }
 
 // reject gives err to messages that are certain not to have been written.

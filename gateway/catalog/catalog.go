@@ -44,6 +44,7 @@ type Catalog struct {
 	caughtUp chan struct{} // closed when the log has been read to its end once and the settings match
 	readOnly bool          // the log belongs to another deployment
 	trySnap  chan struct{}
+	heldBack chan heldBack
 	behind   chan struct{}  // signals that expected is beyond position
 	topics   ydb.TopicMaker // creates the topics of queues
 	tailLine repeats.Line   // used only by the tail goroutine
@@ -92,6 +93,7 @@ func New(o Options) (*Catalog, error) {
 		logger:   o.Logger, metrics: m,
 		logEnd:   sharedEnd{turn: make(chan struct{}, 1)},
 		keys:     keylock.New(),
+		heldBack: make(chan heldBack, maxHeldBack),
 		caughtUp: make(chan struct{}), trySnap: make(chan struct{}, 1), behind: make(chan struct{}, 1),
 		state: newState(n), down: errStarting, dropsRead: map[string]time.Time{},
 		hidden: map[string]string{}, missing: map[string]*missing{}, unchecked: map[string]unchecked{},
@@ -118,6 +120,7 @@ func (c *Catalog) Run(ctx context.Context) error {
 	g.Go(func() error { c.snapshots(ctx); return nil })
 	g.Go(func() error { c.probeWrites(ctx); return nil })
 	g.Go(func() error { c.recordUpgrade(ctx); return nil })
+	g.Go(func() error { c.lowerThresholds(ctx); return nil })
 	return g.Wait()
 }
 

@@ -38,6 +38,7 @@
 //   - the periodic scan;
 //   - the snapshot writer;
 //   - the write probe;
+//   - the goroutine that lowers the split thresholds of FIFO topics (split_threshold.go);
 //   - the recorder of an upgrade, which records each format level that the membership allows (upgrade.go).
 //
 // Catalog.mu guards the state, and the appender has its own mutex. Neither is held during I/O.

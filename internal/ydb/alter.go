@@ -53,7 +53,11 @@ func showsPartitioning(topic *Ydb_Topic.DescribeTopicResult, req *Ydb_Topic.Alte
 	if has.GetAutoPartitioningSettings().GetStrategy() <= Ydb_Topic.AutoPartitioningStrategy_AUTO_PARTITIONING_STRATEGY_DISABLED {
 		return has.GetMinActivePartitions() >= set.GetSetMinActivePartitions() // the server ignores the maximum
 	}
-	return showsNumber(has.GetMinActivePartitions(), set.GetSetMinActivePartitions()) &&
+
+	hasThreshold := has.GetAutoPartitioningSettings().GetPartitionWriteSpeed().GetUpUtilizationPercent()
+	setThreshold := set.GetAlterAutoPartitioningSettings().GetSetPartitionWriteSpeed().GetSetUpUtilizationPercent()
+	return showsNumber(int64(hasThreshold), int64(setThreshold)) &&
+		showsNumber(has.GetMinActivePartitions(), set.GetSetMinActivePartitions()) &&
 		showsNumber(has.GetMaxActivePartitions(), set.GetSetMaxActivePartitions())
 }
 

@@ -264,3 +264,10 @@ func timeOrZero(t time.Time) time.Time {
 	}
 	return t
 }
+
+// SplitsByLoad reports whether the server splits the busy partitions of a topic.
+func SplitsByLoad(topic *Ydb_Topic.DescribeTopicResult) bool {
+	strategy := topic.GetPartitioningSettings().GetAutoPartitioningSettings().GetStrategy()
+	return strategy == Ydb_Topic.AutoPartitioningStrategy_AUTO_PARTITIONING_STRATEGY_SCALE_UP ||
+		strategy == Ydb_Topic.AutoPartitioningStrategy_AUTO_PARTITIONING_STRATEGY_SCALE_UP_AND_DOWN
+}

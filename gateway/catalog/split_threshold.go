@@ -1,0 +1,165 @@
+package catalog
+
+import (
+	"context"
+	"log/slog"
+	"maps"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
+
+	"sqsgate/internal/retry"
+)
+
+// YDB splits a partition by its bytes, which a FIFO partition of small messages never reaches. The gateway therefore
+// lowers the threshold until it stands for a message rate. See docs/adr/0054-lower-the-split-threshold.md.
+const (
+	// loweredShare is the new threshold, as a share of the bytes that a partition accepts while it is held back.
+	loweredShare = 0.6
+	// reachableShare is the share of those bytes up to which a threshold causes a split, and so needs no change.
+	reachableShare = 0.9
+	// lowestUpUtilization leaves room for a positive down_utilization_percent below it.
+	lowestUpUtilization = 2
+
+	// maxHeldBack bounds the reports that wait. A partition that is still held back repeats a dropped one.
+	maxHeldBack = 256
+	// thresholdTimeout bounds one attempt, which other topics wait for.
+	thresholdTimeout = 10 * time.Second
+	// A topic's reports are ignored for firstThresholdPause after an attempt. Each failure doubles the pause, because
+	// rejected requests count against the database's quota of schema operations too.
+	firstThresholdPause = 5 * time.Second
+	lastThresholdPause  = 10 * time.Minute
+)
+
+// heldBack is a report to HeldBack.
+type heldBack struct {
+	topic          string
+	bytesPerSecond int64
+}
+
+// thresholdPause is the backoff of one topic.
+type thresholdPause struct {
+	until    time.Time
+	failures int
+}
+
+// HeldBack reports that the message rate limits a partition of a FIFO topic, given as an absolute path, to
+// bytesPerSecond. The catalog then lowers the topic's split threshold in the background. HeldBack does not block.
+func (c *Catalog) HeldBack(topic string, bytesPerSecond int64) {
+	select {
+	case c.heldBack <- heldBack{topic, bytesPerSecond}:
+	default:
+	}
+}
+
+// lowerThresholds acts on the reports to HeldBack until ctx ends.
+func (c *Catalog) lowerThresholds(ctx context.Context) {
+	backoff := retry.Backoff{First: firstThresholdPause, Last: lastThresholdPause}
+	pauses := make(map[string]thresholdPause)
+
+	for {
+		var report heldBack
+		select {
+		case report = <-c.heldBack:
+		case <-ctx.Done():
+			return
+		}
+
+		maps.DeleteFunc(pauses, func(_ string, p thresholdPause) bool { return time.Since(p.until) > lastThresholdPause })
+		pause := pauses[report.topic]
+		if time.Now().Before(pause.until) {
+			continue
+		}
+
+		failures := 0
+		if err := c.lowerThreshold(ctx, report); err != nil && ctx.Err() == nil {
+			failures = pause.failures + 1
+			c.logger.LogAttrs(ctx, slog.LevelWarn, "cannot lower the split threshold of a topic that is at its message rate",
+				slog.String("topic", report.topic), slog.Any("error", err))
+		}
+		pauses[report.topic] = thresholdPause{until: time.Now().Add(backoff.Whole(failures)), failures: failures}
+	}
+}
+
+// lowerThreshold alters the reported topic if the gateway manages its threshold and a lower one causes a split.
+func (c *Catalog) lowerThreshold(ctx context.Context, report heldBack) error {
+	entries := c.entriesOn(report.topic)
+	i := slices.IndexFunc(entries, func(e entry) bool { return e.bound && mayHaveCreatedTopic(&e.Queue) })
+	if i < 0 {
+		return nil
+	}
+	q := &entries[i].Queue
+
+	ctx, cancel := context.WithTimeout(ctx, thresholdTimeout)
+	defer cancel()
+
+	var percent int32
+	err := c.server.Change(ctx, q.Topic, func(t *Ydb_Topic.DescribeTopicResult) (*Ydb_Topic.AlterTopicRequest, error) {
+		if err := checkTopic(q, t); err != nil {
+			return nil, err
+		}
+		lowered, helps := loweredThreshold(t, report.bytesPerSecond)
+		if !helps || !managesThreshold(q, t) {
+			return nil, nil
+		}
+		percent = lowered
+		return alterThreshold(q.Topic, percent), nil
+	})
+
+	if err == nil && percent > 0 {
+		c.logger.LogAttrs(ctx, slog.LevelInfo, "lowered the split threshold of a topic that is at its message rate",
+			slog.String("topic", q.Topic), slog.Int("up_utilization_percent", int(percent)))
+	}
+	return err
+}
+
+// mayHaveCreatedTopic reports whether a gateway may have created the topic of q. A salt proves that. The releases
+// without flat journals recorded no salt, so only the topic's settings tell for their queues.
+func mayHaveCreatedTopic(q *Queue) bool { return q.IDSalt != 0 || !q.FlatJournal }
+
+// managesThreshold reports whether a gateway has created the topic t of q, and nobody else has changed how it splits.
+func managesThreshold(q *Queue, t *Ydb_Topic.DescribeTopicResult) bool {
+	auto := t.GetPartitioningSettings().GetAutoPartitioningSettings()
+	if !mayHaveCreatedTopic(q) || auto.GetStrategy() != Ydb_Topic.AutoPartitioningStrategy_AUTO_PARTITIONING_STRATEGY_SCALE_UP {
+		return false
+	}
+
+	thresholds := auto.GetPartitionWriteSpeed()
+	up := thresholds.GetUpUtilizationPercent()
+	down := thresholds.GetDownUtilizationPercent()
+	asCreated := up == upUtilization && down == downUtilization
+	asLowered := up < upUtilization && down == loweredDownUtilization(up)
+	return (asCreated || asLowered) && thresholds.GetStabilizationWindow().AsDuration() == stabilizationWindow
+}
+
+// loweredDownUtilization marks a threshold as the gateway's. The value has no other effect on a topic that only scales up.
+func loweredDownUtilization(up int32) int32 { return up - 1 }
+
+// loweredThreshold returns the up_utilization_percent for a partition of t that is held back at bytesPerSecond. helps
+// reports whether that value splits the partition, while the current one does not.
+func loweredThreshold(t *Ydb_Topic.DescribeTopicResult, bytesPerSecond int64) (percent int32, helps bool) {
+	current := t.GetPartitioningSettings().GetAutoPartitioningSettings().GetPartitionWriteSpeed().GetUpUtilizationPercent()
+	utilization := 100 * float64(bytesPerSecond) / float64(max(1, t.GetPartitionWriteSpeedBytesPerSecond()))
+	if float64(current) <= reachableShare*utilization {
+		return current, false
+	}
+
+	percent = max(lowestUpUtilization, int32(math.Round(loweredShare*utilization)))
+	return percent, percent < current && float64(percent) <= utilization
+}
+
+func alterThreshold(topic string, up int32) *Ydb_Topic.AlterTopicRequest {
+	return &Ydb_Topic.AlterTopicRequest{
+		Path: topic,
+		AlterPartitioningSettings: &Ydb_Topic.AlterPartitioningSettings{
+			AlterAutoPartitioningSettings: &Ydb_Topic.AlterAutoPartitioningSettings{
+				SetPartitionWriteSpeed: &Ydb_Topic.AlterAutoPartitioningWriteSpeedStrategy{
+					SetUpUtilizationPercent:   &up,
+					SetDownUtilizationPercent: new(loweredDownUtilization(up)),
+				},
+			},
+		},
+	}
+}
