@@ -27,6 +27,7 @@ import (
 	"sqsgate/internal/tracing"
 	"sqsgate/internal/ydb"
 	"sqsgate/members"
+	"sqsgate/partition"
 	"sqsgate/peers"
 	"sqsgate/topicd"
 )
@@ -48,6 +49,8 @@ type fleet struct {
 	deliveryBytes int64
 	// configure, if set, changes the options of each gateway.
 	configure func(*gateway.Options)
+	// configurePool does the same for the options of its pool.
+	configurePool func(*partition.Options)
 	// readQuota is each gateway's consumer.Options.ReadQuota.
 	readQuota bool
 	// protocols, if set, is the range of the next gateway.
@@ -155,7 +158,7 @@ func (f *fleet) begin(name string) *fleetMember {
 	// Cleanups run in reverse order of registration.
 	t.Cleanup(conns.Close)
 	latest := members.Protocols{Min: gateway.PeerProtocolMax, Max: gateway.PeerProtocolMax}
-	p := parts{on: f.server, log: f.log, join: func(conn *ydb.Conn) *homes.Homes {
+	p := parts{on: f.server, log: f.log, pool: f.configurePool, join: func(conn *ydb.Conn) *homes.Homes {
 		m.cluster, err = cluster.Start(cluster.Options{
 			ID: id, Probe: cluster.ProbeFunc(func(ctx context.Context, m members.Member) error { return peers.Probe(ctx, o, m.Peer, m.ID[:]) }),
 			Coordination: conn.Coordination(), Topics: conn.Topics(), Scheme: conn.Scheme(), Database: "/local", StateRoot: "sqsgate",

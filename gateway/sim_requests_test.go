@@ -94,6 +94,7 @@ func (w *simulation) exchangeAt(ctx context.Context, m *fleetMember, a *ask, act
 	case a.to.at.Sub(a.from.at) >= simHang:
 		w.fail("%s at %s hangs", action, m.name)
 	case v == done, mayTakeEffect.covers(clientLeft), v == rejected && isExpected(action, code, got.body):
+	case w.overloaded && code == "RequestThrottled":
 	case forgottenHandles.covers(followsDrop && code == "ReceiptHandleIsInvalid"):
 	case w.graceful:
 		w.fail("%s at %s has failed, though gateways only left and came: %d %.300s, %v", action, m.name, got.status, got.body, err)

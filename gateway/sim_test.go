@@ -36,6 +36,7 @@ var (
 // sim_exemptions_test.go lists all that the checks tolerate.
 // Each seed picks a version of YDB, and the commits are checked at the topic server.
 // A second part of each seed reuses deduplication IDs; see dedupRun. To run it alone, use -run TestSimulation//deduplication.
+// A third part, growth, lets FIFO queues split at their message rate; see growthRun.
 // A run of two or more seeds also fails if a kind of fault never took effect.
 // A seed does not fix the order of goroutines, so testfault.KeepHistory writes the history of a failure to a file.
 func TestSimulation(t *testing.T) {
@@ -56,6 +57,10 @@ func TestSimulation(t *testing.T) {
 				dedupRan++
 				keep := testfault.KeepHistory(t)
 				synctest.Test(t, func(t *testing.T) { newDedupRun(t, seed, &dedupHits, keep).run() })
+			})
+			t.Run("growth", func(t *testing.T) {
+				keep := testfault.KeepHistory(t)
+				synctest.Test(t, func(t *testing.T) { newGrowthRun(t, seed, keep).run() })
 			})
 		})
 	}
@@ -82,6 +87,7 @@ type simulation struct {
 	profile    topicd.Profile
 	graceful   bool         // gateways leave and join, without other faults
 	lopsided   bool         // all clients use the oldest gateway
+	overloaded bool         // clients send more than the queues accept
 	faulty     atomic.Bool  // calls to the topic server are delayed at random
 	lastDrop   atomic.Int64 // when a journal was last dropped, ms since the epoch
 	queues     []simulated  // with producers and consumers
