@@ -2,6 +2,7 @@ package gateway_test
 
 import (
 	"fmt"
+	"net/http"
 	"strings"
 	"testing"
 
@@ -74,6 +75,32 @@ func TestMaximumBelowTheTopicsMinimumIsRejected(t *testing.T) {
 			t.Errorf("the code is %s", code)
 		}
 		s.wantTopicSettings(url, "4/10/1048576")
+	})
+}
+
+func TestMaximumThatWasSetRisesWithTheMinimum(t *testing.T) {
+	t.Parallel()
+	inBubble(t, parts{}, func(_ *testing.T, s *stack) {
+		url := s.create("q", object{maxPartitions: "10"})
+		s.call("SetQueueAttributes", object{"QueueUrl": url, "Attributes": object{minPartitions: "16"}})
+		s.wantTopicSettings(url, "16/16/1048576")
+
+		s.create("q@b", object{maxPartitions: "40"})
+		s.call("SetQueueAttributes", object{"QueueUrl": url, "Attributes": object{minPartitions: "20"}})
+		s.wantTopicSettings(url, "20/40/1048576")
+	})
+}
+
+func TestMaximumBelowTheMinimumIsNamed(t *testing.T) {
+	t.Parallel()
+	inBubble(t, parts{}, func(_ *testing.T, s *stack) {
+		const reason = "YdbMaxActivePartitions is below YdbMinActivePartitions"
+		both := object{minPartitions: "4", maxPartitions: "3"}
+		s.wantError("CreateQueue", object{"QueueName": "q", "Attributes": both}, http.StatusBadRequest, reason)
+
+		url := s.create("q", object{minPartitions: "4"})
+		s.wantError("SetQueueAttributes", object{"QueueUrl": url, "Attributes": both}, http.StatusBadRequest, reason)
+		s.wantError("CreateQueue", object{"QueueName": "q@b", "Attributes": object{maxPartitions: "3"}}, http.StatusBadRequest, "YdbMinActivePartitions of 4")
 	})
 }
 

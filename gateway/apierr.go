@@ -91,6 +91,7 @@ func sqsWording(class broker.Class) wording {
 		broker.SettingsRejected:   {api.InvalidParameterValue, "The topic server rejects these settings: %s."},
 		broker.PathRejected:       {api.InvalidParameterValue, "No topic can be created under this name: %s. A changefeed must exist before its queue."},
 		broker.EntryRejected:      {api.InvalidParameterValue, "The topic server rejects these settings, or the name is in use by an object that is not a queue."},
+		broker.AttributesRejected: {api.InvalidParameterValue, "The attributes are not valid: %s."},
 		broker.ShardsRejected:     {api.InvalidAttributeValue, "Invalid value for the parameter YdbShards. Reason: %s"},
 		broker.InvalidName:        {api.InvalidParameterValue, "Invalid queue name."},
 		broker.PurgeNeedsUpgrade:  {api.ServiceUnavailable, "Until every gateway is upgraded to format level 6, a FIFO queue can be purged only when its last message is six minutes old. Try again later."},

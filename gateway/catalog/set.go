@@ -62,6 +62,14 @@ func (c *Catalog) setAttributes(ctx context.Context, e entry, set map[string]str
 	}
 	slices.Sort(remove)
 	wanted := merged(e.Attributes, values, remove)
+	named := alterable(func(name string) bool { return values[name] != "" || wanted[name] != e.Attributes[name] })
+
+	// The stored maximum rises with the minimum. It is not named, because the topic may have a higher one.
+	if values[attrMaxPartitions] == "" && minimumExceedsMaximum(wanted) {
+		values[attrMaxPartitions] = wanted[attrMinPartitions]
+		wanted = merged(e.Attributes, values, remove)
+	}
+
 	unreserve, err := c.checkLimits(ctx, e.Attributes, wanted)
 	if err != nil {
 		return entry{}, err
@@ -78,7 +86,6 @@ func (c *Catalog) setAttributes(ctx context.Context, e entry, set map[string]str
 			return entry{}, err
 		}
 	}
-	named := alterable(func(name string) bool { return values[name] != "" || wanted[name] != e.Attributes[name] })
 	if err := c.syncTopic(ctx, e, wanted, named); err != nil {
 		return entry{}, err
 	}

@@ -45,6 +45,15 @@ const (
 	stabilizationWindow = 30 * time.Second
 )
 
+// AttributeError explains why attributes are not valid settings for a topic. It wraps ErrRejected.
+type AttributeError struct {
+	Reason string // names the attributes; clients may see it
+}
+
+func (e *AttributeError) Error() string { return ErrRejected.Error() + ": " + e.Reason }
+
+func (e *AttributeError) Unwrap() error { return ErrRejected }
+
 // settings are the topic settings that a queue's attributes specify.
 type settings struct {
 	shards                       int64
@@ -64,7 +73,7 @@ func settingsOf(attributes map[string]string, topicRetention time.Duration) (set
 		}
 		v, err := strconv.ParseInt(text, 10, 32)
 		if (err != nil || v < 1) && firstErr == nil {
-			firstErr = fmt.Errorf("%w: %s must be a positive number", ErrRejected, name)
+			firstErr = &AttributeError{name + " must be a positive number"}
 		}
 		return v
 	}
@@ -83,9 +92,16 @@ func settingsOf(attributes map[string]string, topicRetention time.Duration) (set
 	_, s.retentionAsked = attributes[attrRetention]
 	s.maxPartitions = number(attrMaxPartitions, max(defaultMaxPartitions, shards*defaultMaxPerShard, s.minPartitions))
 	if s.maxPartitions < s.minPartitions && firstErr == nil {
-		firstErr = fmt.Errorf("%w: %s is below %s", ErrRejected, attrMaxPartitions, attrMinPartitions)
+		firstErr = &AttributeError{attrMaxPartitions + " is below " + attrMinPartitions}
 	}
 	return s, firstErr
+}
+
+// minimumExceedsMaximum reports whether the attributes have both numbers of partitions, and the minimum is the larger.
+func minimumExceedsMaximum(attributes map[string]string) bool {
+	least, leastErr := strconv.Atoi(attributes[attrMinPartitions])
+	most, mostErr := strconv.Atoi(attributes[attrMaxPartitions])
+	return leastErr == nil && mostErr == nil && least > most
 }
 
 // CheckTopicSettings returns the ErrRejected that Create returns for invalid topic settings in the attributes, or nil.
@@ -140,7 +156,7 @@ func (s settings) alter(topic string, t *Ydb_Topic.DescribeTopicResult, named []
 	}
 	if slices.Contains(named, attrMaxPartitions) && s.maxPartitions != maxPartitionsOf(t) {
 		if s.maxPartitions < least {
-			return nil, fmt.Errorf("%w: %s is below the topic's %s of %d", ErrRejected, attrMaxPartitions, attrMinPartitions, least)
+			return nil, &AttributeError{fmt.Sprintf("%s is below the topic's %s of %d", attrMaxPartitions, attrMinPartitions, least)}
 		}
 		counts.SetMaxActivePartitions = &s.maxPartitions
 	}

@@ -44,6 +44,7 @@ const (
 	SettingsRejected                // the server's reason
 	PathRejected                    // the server's reason
 	EntryRejected                   // the catalog cannot create or change the queue
+	AttributesRejected              // the reason
 	ShardsRejected                  // the reason
 	InvalidName                     // of a queue
 	PurgeNeedsUpgrade               // the FIFO queue has recent messages
@@ -60,6 +61,9 @@ func Classify(err error) (class Class, details []any) {
 	}
 	if e, ok := errors.AsType[*catalog.ShardsError](err); ok {
 		return ShardsRejected, []any{e.Reason}
+	}
+	if e, ok := errors.AsType[*catalog.AttributeError](err); ok {
+		return AttributesRejected, []any{e.Reason}
 	}
 	is := func(targets ...error) bool {
 		return slices.ContainsFunc(targets, func(target error) bool { return errors.Is(err, target) })
