@@ -131,7 +131,6 @@ func (c splitFailover) run(t *testing.T, tr transfer) {
 	f.all = []*fleetMember{f.withTasks("a"), f.withTasks("b")}
 	f.agree()
 	first := f.all[0].stack
-	<-first.catalog.LevelRecorded(tr.level)
 	target := first.create(transferTarget, sharded(transferTarget, c.shards))
 
 	acknowledge := f.control.Intercept(func(p topicd.Passing) topicd.Fault {

@@ -332,15 +332,15 @@ func (c *Catalog) writeEncoded(ctx context.Context, data []byte) (outcome, error
 		case <-ctx.Done():
 		case <-time.After(blockedCheck):
 		}
-		if err := c.whyStopWaiting(ctx); err != nil {
+		if err := c.waitError(ctx); err != nil {
 			c.appender.Abandon(seq)
 			return outcome{}, unavailable(err)
 		}
 	}
 }
 
-// whyStopWaiting returns an error if a request should no longer wait for a record: the disk is full, or ctx has ended.
-func (c *Catalog) whyStopWaiting(ctx context.Context) error {
+// waitError returns an error if a request should no longer wait for a record: the disk is full, or ctx has ended.
+func (c *Catalog) waitError(ctx context.Context) error {
 	if err := c.Writable(); ydb.DiskFull(err) {
 		return err
 	}

@@ -32,7 +32,7 @@ func (c *Catalog) awaitFirstLevel(ctx context.Context) error {
 		if cause == nil {
 			return nil
 		}
-		if err := c.whyStopWaiting(ctx); err != nil {
+		if err := c.waitError(ctx); err != nil {
 			return unavailable(fmt.Errorf("%w: %w", cause, err))
 		}
 	}
