@@ -50,6 +50,18 @@ func TestConsoleShowsAQueueAtItsWriteSpeed(t *testing.T) {
 	})
 }
 
+// The server's statistics count metadata, as its quota does.
+func TestConsoleShowsSmallMessagesAtTheWriteSpeed(t *testing.T) {
+	t.Parallel()
+	inBubble(t, withQuotas(0), func(_ *testing.T, s *stack) {
+		url := s.create("q", object{maxPartitions: "1", writeSpeed: "2048"})
+		for began := time.Now(); time.Since(began) < 130*time.Second; {
+			s.sendBodies(url, strings.Repeat("x", 100))
+		}
+		s.visit(console.Options{}).see(http.StatusOK, "/ui/", "q Throttled at its maximum", "2 KiB/s of 2 KiB/s")
+	})
+}
+
 // A FIFO queue with small messages does not split, so a higher maximum alone would not help.
 func TestConsoleShowsAFIFOQueueAtItsRate(t *testing.T) {
 	t.Parallel()

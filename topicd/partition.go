@@ -143,8 +143,8 @@ func (p *partition) notify(kind eventKind) {
 }
 
 // publish makes synced messages visible and wakes readers. Called by the
-// store's finisher, in offset order.
-func (p *partition) publish(msgs []*store.Message, memory, data int64) {
+// store's finisher, in offset order. stored is the size of their data with their metadata.
+func (p *partition) publish(msgs []*store.Message, memory, data, stored int64) {
 	cache := &p.topic.srv.tails
 	p.mu.Lock()
 	p.tail.append(msgs)
@@ -152,7 +152,7 @@ func (p *partition) publish(msgs []*store.Message, memory, data int64) {
 	p.end = last.Offset + 1
 	p.writtenMs = last.WrittenMs
 	p.bytes += data
-	p.written.add(time.Now(), data)
+	p.written.add(time.Now(), stored)
 	for ps := range p.waiting {
 		ps.session.markReady(ps)
 	}

@@ -214,14 +214,18 @@ func (o *writeOp) Apply(batch *store.Batch) {
 		batch.PutProducer(topic.id, part.id, session.producer, store.Producer{SeqNo: own.seqNo, WriteMs: ms})
 	}
 	if cfg := topic.config.Load(); cfg.autoPartitioned() && len(o.written) > 0 {
-		// YDB counts the stored size, with the metadata, both for the quota and for splits (partition_write.cpp).
-		stored := int64(o.charge) * int64(len(o.written)) / int64(len(o.msgs))
-		overloaded := part.load.add(o.applied, cfg, session.producer, stored, topic.srv.opts.EnforceQuota)
+		overloaded := part.load.add(o.applied, cfg, session.producer, o.storedBytes(), topic.srv.opts.EnforceQuota)
 		if overloaded {
 			part.requestSplit()
 		}
 	}
 	o.response = &Ydb_Topic.StreamWriteMessage_WriteResponse{Acks: acks, PartitionId: int64(part.id)}
+}
+
+// storedBytes returns the size of the written messages with their metadata. YDB counts that size for the quota, for
+// splits and for the write statistics (partition_write.cpp).
+func (o *writeOp) storedBytes() int64 {
+	return int64(o.charge) * int64(len(o.written)) / int64(len(o.msgs))
 }
 
 func (o *writeOp) Done(err error) {
@@ -235,7 +239,7 @@ func (o *writeOp) Done(err error) {
 		return
 	}
 	if len(o.written) > 0 {
-		s.part.publish(o.written, o.memory, o.data)
+		s.part.publish(o.written, o.memory, o.data, o.storedBytes())
 		m := s.topic.srv.metrics
 		m.written.Add(float64(len(o.written)))
 		m.writtenBytes.Add(float64(o.data))
