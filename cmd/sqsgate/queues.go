@@ -69,6 +69,9 @@ func printQueue(out io.Writer, name string, q *admin.Queue) {
 			_, _ = fmt.Fprintf(out, "%s: %s\n", quoted(attribute), quoted(q.Attributes[attribute]))
 		}
 	}
+	for _, warning := range q.Warnings {
+		_, _ = fmt.Fprintf(out, "warning: %q\n", warning)
+	}
 	for _, problem := range q.Troubles {
 		_, _ = fmt.Fprintf(out, "error: %q\n", problem)
 	}

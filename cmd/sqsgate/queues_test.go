@@ -44,3 +44,12 @@ func TestQueuePrintsTopicSettings(t *testing.T) {
 		t.Errorf("got\n%swant\n%s", &out, want)
 	}
 }
+
+func TestQueueShowsItsWarnings(t *testing.T) {
+	t.Parallel()
+	var out strings.Builder
+	printQueue(&out, "a", &admin.Queue{Warnings: []string{"too few\x1b"}})
+	if want := `warning: "too few\x1b"`; !strings.Contains(out.String(), want) {
+		t.Errorf("the output lacks %s:\n%s", want, &out)
+	}
+}

@@ -36,8 +36,10 @@ func (c *Console) createQueue(r *http.Request, form url.Values) (string, error) 
 	if api.IsFIFOName(name) {
 		attributes[api.AttrFifoQueue] = "true"
 	}
-	if timeout := strings.TrimSpace(form.Get(api.AttrVisibilityTimeout)); timeout != "" {
-		attributes[api.AttrVisibilityTimeout] = timeout
+	for _, attribute := range []string{api.AttrVisibilityTimeout, api.AttrMinActivePartitions, api.AttrMaxActivePartitions} {
+		if value := strings.TrimSpace(form.Get(attribute)); value != "" {
+			attributes[attribute] = value
+		}
 	}
 	if shards := strings.TrimSpace(form.Get(api.AttrShards)); shards != "" && shards != "1" {
 		attributes[api.AttrShards] = shards

@@ -48,7 +48,7 @@ func editableAttributes(fifo bool) []attributeGroup {
 		return attribute{Name: name, Kind: kind, Meaning: meaning, Choices: choices}
 	}
 	groups := []attributeGroup{{Title: "Partitions and topic", Attributes: []attribute{
-		field(api.AttrMinActivePartitions, "number", "The number of partitions that a new topic starts with. Raising it splits partitions only on YDB 26.3 or later."),
+		field(api.AttrMinActivePartitions, "number", "The number of partitions that a new topic starts with. Raising it splits partitions at once on the embedded server, and on YDB 26.3 or later."),
 		field(api.AttrMaxActivePartitions, "number", "Busy partitions split until this many are active."),
 		field(api.AttrPartitionWriteSpeedBytes, "bytes", "The write limit of one partition, per second."),
 		field(api.AttrTopicRetention, "seconds", "How long deleted messages stay in the topic for replays and Topic API readers. Lowering it erases older ones."),

@@ -5,8 +5,10 @@ import (
 	"context"
 	"encoding/hex"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"sync"
 	"time"
 
@@ -109,6 +111,9 @@ func (o *Overview) Describe(ctx context.Context, name string) (*admin.Queue, err
 			out.Troubles = append(out.Troubles, err.Error())
 		}
 	}
+	if warning := minimumWarning(settings, seen.Partitions); warning != "" {
+		out.Warnings = append(out.Warnings, warning)
+	}
 	shown := mostImportant(seen.Partitions, shownPartitions)
 	out.PartitionsOmitted = len(seen.Partitions) - len(shown)
 	written := o.broker.Pool.Figures(q.Topic)
@@ -167,6 +172,28 @@ func (o *Overview) topicAttributes(ctx context.Context, q *catalog.Queue) map[st
 	defer cancel()
 	settings, _ := o.broker.TopicAttributes(ctx, q)
 	return settings
+}
+
+// minimumWarning explains why a topic has fewer active partitions than its minimum. It returns "" if the topic has
+// enough, or if its settings or its partitions are not known.
+func minimumWarning(settings map[string]string, partitions []consumer.PartitionOverview) string {
+	minimum, err := strconv.Atoi(settings[api.AttrMinActivePartitions])
+	if err != nil {
+		return ""
+	}
+
+	active := 0
+	for i := range partitions {
+		if partitions[i].Active {
+			active++
+		}
+	}
+	if active == 0 || active >= minimum {
+		return ""
+	}
+
+	return fmt.Sprintf("the queue has only %d of the %d partitions that %s asks for. "+
+		"Before 26.3, YDB only stores a raised minimum, and adds partitions under load", active, minimum, api.AttrMinActivePartitions)
 }
 
 // shownAttributes returns the attributes that have a stored value or a default.
