@@ -55,9 +55,10 @@ func (*scaleCommand) Help() string {
 func (*scalingCommand) Help() string {
 	return `The server enforces the per-partition write quota, as a YDB cluster does. One queue starts with one partition and is loaded until it has split into --partitions-max. To compare fixed partition counts on a running server, use 'sqsload scale'.
 
-Example:
+Examples:
 
-	sqsload scaling --server bin/sqsgate --html scaling.html`
+	sqsload scaling --server bin/sqsgate --html scaling.html
+	sqsload scaling --server bin/sqsgate --fifo --body 100B --rate 500`
 }
 
 // Help returns the details and examples for --help.

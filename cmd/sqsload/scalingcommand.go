@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"text/tabwriter"
 	"time"
 
@@ -22,6 +23,7 @@ type scalingCommand struct {
 	Partitions int           `group:"queue" name:"partitions-max" default:"8" help:"Maximum number of partitions. The queue starts with one."`
 	Hold       time.Duration `group:"load" default:"20s" help:"How long the load continues after the maximum is reached."`
 	Limit      time.Duration `group:"load" default:"4m" help:"Maximum duration of the load."`
+	Rate       float64       `group:"load" default:"0" help:"Target operations per second, each of which sends, receives and deletes ten messages. The queue then need not reach its maximum. 0 means as fast as possible."`
 	FIFO       bool          `group:"queue" name:"fifo" help:"Use a FIFO queue."`
 	Groups     int           `group:"queue" default:"0" help:"Number of message groups in a FIFO queue; 0 means 1000."`
 	HTML       string        `group:"output" name:"html" type:"path" placeholder:"FILE" help:"Write a self-contained HTML report with charts to this file."`
@@ -51,6 +53,7 @@ func (c *scalingCommand) growing(server *process.Server) (load.Options, error) {
 	o, err := c.options(server)
 	o.Scenario = load.LifeBatch
 	o.Duration = c.Limit
+	o.Rate = c.Rate
 	o.FIFO = c.FIFO
 	o.Groups = c.Groups
 	o.Partitions = 1
@@ -73,6 +76,11 @@ func (c *scalingCommand) write(out io.Writer, r *report.Run) error {
 		return nil
 	}
 	err := errors.Join(r.Text(out), stages(out, r.Series.Stages()), verdict(r), keep(r, c.Report, c.HTML))
+	if c.Rate > 0 {
+		_, printErr := fmt.Fprintf(out, "\n%s\n", lastThrottling(r.Series))
+		return errors.Join(err, printErr)
+	}
+
 	most := 0
 	for _, s := range r.Series.Stages() {
 		most = max(most, s.Partitions)
@@ -81,6 +89,16 @@ func (c *scalingCommand) write(out io.Writer, r *report.Run) error {
 		err = errors.Join(err, fmt.Errorf("the queue had %d partitions after %s, not %d", most, c.Limit, c.Partitions))
 	}
 	return err
+}
+
+// lastThrottling says when a send was last rejected with RequestThrottled.
+func lastThrottling(s *series.Series) string {
+	for _, p := range slices.Backward(s.Points) {
+		if p.Errors["send: RequestThrottled"] > 0 {
+			return fmt.Sprintf("The last RequestThrottled was in second %.0f of %.0f.", p.To, s.Points[len(s.Points)-1].To)
+		}
+	}
+	return "No send got RequestThrottled."
 }
 
 func stages(out io.Writer, all []series.Stage) error {
