@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Tests a YDB cluster in stages: sqsgate check, the suite of the Topic and Coordination APIs, the end-to-end tests
-# that suit any cluster, and a load with splits. Every stage has its own process and time limit, so one that fails,
+# that suit any cluster, and loads with splits. Every stage has its own process and time limit, so one that fails,
 # panics or hangs hides no other. The script removes what it created and writes its report even when interrupted.
 # It needs GNU coreutils.
 #
@@ -104,9 +104,8 @@ run_load() {
 	done
 	sqs=$(sed -n 's/.*"sqs":"\([^"]*\)".*/\1/p' "$dir/ready.json")
 	admin=$(sed -n 's/.*"admin":"\([^"]*\)".*/\1/p' "$dir/ready.json")
-	# 2 MiB/s is enough to split a partition, and little enough for a cluster that keeps its disks in memory.
 	"$load" run --endpoint "http://$sqs" --admin "http://$admin" --scenario cycle-batch --connections 32 \
-		--body 4KiB --rate 50 --quiet --report "$dir/load.json" "$@"
+		--quiet --report "$dir/load.json" "$@"
 	status=$?
 	kill $gateway
 	wait $gateway
@@ -136,6 +135,7 @@ write_report() {
 	echo "Server: ${SERVER:-$YDB}"
 	echo "Finished: $(date -u +'%Y-%m-%d %H:%M UTC'), on a machine with $(nproc) cores"
 	echo "Load: 500 messages of 4 KiB per second, for $duration each on a standard and a FIFO queue"
+	echo "Load of small messages: 1,500 of 100 bytes per second, for $duration on a FIFO queue"
 	echo "e2e/CLUSTER.md explains the verdicts and the stages."
 	awk -v logs="$logs" -f e2e/cluster_report.awk "$work/stages" e2e/verdicts.txt
 }
@@ -171,5 +171,8 @@ stage suite 5400 "${suite[@]}" -test.run '^TestCluster$'
 for name in "${end_to_end[@]}"; do
 	stage "$name" 400 "${e2e[@]}" -test.run "^$name\$"
 done
-load_stage standard
-load_stage fifo --fifo
+# 2 MiB/s is enough to split a partition, and little enough for a cluster that keeps its disks in memory.
+load_stage standard --body 4KiB --rate 50
+load_stage fifo --fifo --body 4KiB --rate 50
+# These messages exceed a partition's message rate far below its write speed, so only a lowered threshold splits it.
+load_stage small-fifo --fifo --groups 10000 --body 100B --rate 150

@@ -101,3 +101,21 @@ esac`
 		t.Log(report)
 	}
 }
+
+func TestClusterScriptRequiresSmallMessagesToSplit(t *testing.T) {
+	t.Parallel()
+	const faults = `[[ $* =~ --report\ ([^ ]+) ]] && case "$*" in
+*--fifo*'--body 100B'*) echo '{}' >"${BASH_REMATCH[1]}" ;;
+*) echo '{"splits":[{}]}' >"${BASH_REMATCH[1]}" ;;
+esac`
+	report, status := runClusterScript(t, faults, "DURATION=90s")
+	if status != 1 {
+		t.Errorf("exit status %d, want 1", status)
+	}
+
+	for _, want := range []string{`FAILED +split-small-fifo +no partition split`, `\nD4 +confirmed`, `\nD9 +NOT CONFIRMED`} {
+		if !regexp.MustCompile(want).MatchString(report) {
+			t.Errorf("the report does not match %q:\n%s", want, report)
+		}
+	}
+}
