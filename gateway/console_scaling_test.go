@@ -19,7 +19,10 @@ import (
 	"sqsgate/topicd"
 )
 
-const atMessageRate = "Sends are throttled. It is at its message rate, but splits depend on bytes."
+const (
+	atMessageRate = "Sends are throttled. The queue is growing."
+	tooSmall      = "The messages are too small for a split at this write speed. Lower YdbPartitionWriteSpeedBytes"
+)
 
 func TestConsoleShowsAQueueAtItsWriteSpeed(t *testing.T) {
 	t.Parallel()
@@ -34,10 +37,6 @@ func TestConsoleShowsAQueueAtItsWriteSpeed(t *testing.T) {
 		v.see(http.StatusOK, "/ui/", "q Throttled at its maximum Raise YdbMaxActivePartitions. ")
 		v.see(http.StatusOK, "/ui/queues/q", "Sends are throttled, and the queue has its maximum number of partitions. Raise YdbMaxActivePartitions. ")
 
-		if page := s.visit(console.Options{WriteSpeedOff: true}).see(http.StatusOK, "/ui/queues/q", "This server accepts more"); strings.Contains(page, "throttled") {
-			t.Error("a write speed that is not enforced counts as throttling")
-		}
-
 		v.post("/ui/queues/q", "do", "attributes", "YdbMaxActivePartitions", "2")
 		v.see(http.StatusOK, "/ui/queues/q", "Sends are throttled. Wait for a split")
 		for range 40 {
@@ -46,6 +45,21 @@ func TestConsoleShowsAQueueAtItsWriteSpeed(t *testing.T) {
 		elapse(t, time.Minute)
 		if page := v.see(http.StatusOK, "/ui/queues/q", "2 of at most 2", "/s of 20 KiB/s"); strings.Contains(page, "throttled") {
 			t.Error("the queue is still throttled after its partition has split")
+		}
+	})
+}
+
+func TestConsoleIgnoresAWriteSpeedThatIsOff(t *testing.T) {
+	t.Parallel()
+	inBubble(t, parts{}, func(t *testing.T, s *stack) {
+		url := s.create("q", object{maxPartitions: "1", writeSpeed: "10240"})
+		for range 130 {
+			s.sendBodies(url, strings.Repeat("x", 10240))
+			elapse(t, time.Second/2)
+		}
+
+		if page := s.visit(console.Options{WriteSpeedOff: true}).see(http.StatusOK, "/ui/queues/q", "This server accepts more"); strings.Contains(page, "throttled") {
+			t.Error("a write speed that is not enforced counts as throttling")
 		}
 	})
 }
@@ -62,7 +76,7 @@ func TestConsoleShowsSmallMessagesAtTheWriteSpeed(t *testing.T) {
 	})
 }
 
-// A FIFO queue with small messages does not split, so a higher maximum alone would not help.
+// These messages are below the lowest split threshold, so a higher maximum alone would not help.
 func TestConsoleShowsAFIFOQueueAtItsRate(t *testing.T) {
 	t.Parallel()
 	inBubble(t, parts{pool: func(o *partition.Options) { o.FIFORate = 5 }}, func(t *testing.T, s *stack) {
@@ -91,11 +105,11 @@ func TestConsoleShowsAFIFOQueueAtItsRate(t *testing.T) {
 			t.Error("the queue is still throttled after an idle minute")
 		}
 		send(64, 5) // None is rejected, as at a gateway that does not own the queue.
-		v.see(http.StatusOK, "/ui/", atMaximum, "5.0 of 5.0 messages/s")
+		v.see(http.StatusOK, "/ui/", atMaximum+" "+tooSmall, "5.0 of 5.0 messages/s")
 
 		v.post("/ui/queues/q.fifo", "do", "attributes", "YdbMaxActivePartitions", "2")
 		send(40, 5)
-		v.see(http.StatusOK, "/ui/queues/q.fifo", atMessageRate, "1 of at most 2")
+		v.see(http.StatusOK, "/ui/queues/q.fifo", "Sends are throttled. "+tooSmall, "1 of at most 2")
 		v.post("/ui/queues/q.fifo", "do", "attributes", "YdbPartitionWriteSpeedBytes", "5120")
 		send(40, 5)
 		v.see(http.StatusOK, "/ui/queues/q.fifo", "2 of at most 2", "5.0 of 10 messages/s")

@@ -2,8 +2,10 @@ package catalog
 
 import (
 	"context"
+	"encoding/binary"
 	"fmt"
 	"strconv"
+	"time"
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
@@ -42,6 +44,15 @@ type TopicLoad struct {
 	Bytes, BusiestBytes, IdlestBytes int64
 	// JustSplit means that a partition has split within that minute, so the rates of its children are too low.
 	JustSplit bool
+	// BusiestShare is the busiest partition's share of all keys, from 0 to 1.
+	BusiestShare float64
+	// Paused means that the topic has autopartitioning, but that an operator has paused it.
+	Paused bool
+	// A partition with several producers splits when it has had SplitBytes per second for SplitWindow.
+	SplitBytes  int64
+	SplitWindow time.Duration
+	// LowestSplitBytes is how far the gateway can lower SplitBytes. It is 0 if the gateway does not manage the threshold.
+	LowestSplitBytes int64
 }
 
 // TopicLoad describes the topic of q. It returns the errors of TopicAttributes.
@@ -53,12 +64,8 @@ func (c *Catalog) TopicLoad(ctx context.Context, q *Queue) (TopicLoad, error) {
 	if err := checkTopic(q, d.Topic); err != nil {
 		return TopicLoad{}, err
 	}
-	strategy := d.Topic.GetPartitioningSettings().GetAutoPartitioningSettings().GetStrategy()
-	load := TopicLoad{
-		WriteSpeed: d.Topic.GetPartitionWriteSpeedBytesPerSecond(),
-		Splits: strategy == Ydb_Topic.AutoPartitioningStrategy_AUTO_PARTITIONING_STRATEGY_SCALE_UP ||
-			strategy == Ydb_Topic.AutoPartitioningStrategy_AUTO_PARTITIONING_STRATEGY_SCALE_UP_AND_DOWN,
-	}
+
+	load := splitSettings(q, d.Topic)
 	for _, p := range d.Partitions {
 		perSecond := p.BytesLastMinute / 60
 		load.Bytes += perSecond
@@ -67,7 +74,10 @@ func (c *Catalog) TopicLoad(ctx context.Context, q *Queue) (TopicLoad, error) {
 			continue
 		}
 		load.Active++
-		load.BusiestBytes = max(load.BusiestBytes, perSecond)
+		if perSecond > load.BusiestBytes {
+			load.BusiestBytes = perSecond
+			load.BusiestShare = keyShare(&p, len(d.Partitions))
+		}
 		if load.Active == 1 || perSecond < load.IdlestBytes {
 			load.IdlestBytes = perSecond
 		}
@@ -77,6 +87,45 @@ func (c *Catalog) TopicLoad(ctx context.Context, q *Queue) (TopicLoad, error) {
 		load.Max = maxPartitionsOf(d.Topic)
 	}
 	return load, nil
+}
+
+// splitSettings returns the part of a TopicLoad that the settings of the topic determine.
+func splitSettings(q *Queue, t *Ydb_Topic.DescribeTopicResult) TopicLoad {
+	speed := t.GetPartitionWriteSpeedBytesPerSecond()
+	auto := t.GetPartitioningSettings().GetAutoPartitioningSettings()
+	strategy := auto.GetStrategy()
+	threshold := auto.GetPartitionWriteSpeed()
+
+	load := TopicLoad{
+		WriteSpeed: speed,
+		Splits: strategy == Ydb_Topic.AutoPartitioningStrategy_AUTO_PARTITIONING_STRATEGY_SCALE_UP ||
+			strategy == Ydb_Topic.AutoPartitioningStrategy_AUTO_PARTITIONING_STRATEGY_SCALE_UP_AND_DOWN,
+		Paused:      strategy == Ydb_Topic.AutoPartitioningStrategy_AUTO_PARTITIONING_STRATEGY_PAUSED,
+		SplitBytes:  speed * int64(threshold.GetUpUtilizationPercent()) / 100,
+		SplitWindow: threshold.GetStabilizationWindow().AsDuration(),
+	}
+	if managesThreshold(q, t) {
+		load.LowestSplitBytes = max(1, speed*lowestUpUtilization/100)
+	}
+	return load
+}
+
+// keyShare returns a partition's share of all keys. Partitions without key ranges have equal shares.
+func keyShare(p *ydb.Partition, partitions int) float64 {
+	switch {
+	case len(p.To) > 0:
+		return keyFraction(p.To) - keyFraction(p.From)
+	case len(p.From) > 0:
+		return 1 - keyFraction(p.From)
+	}
+	return 1 / float64(partitions)
+}
+
+// keyFraction returns the share of all keys that are below a bound.
+func keyFraction(bound []byte) float64 {
+	var prefix [4]byte
+	copy(prefix[:], bound)
+	return float64(binary.BigEndian.Uint32(prefix[:])) / (1 << 32)
 }
 
 // checkTopic returns ErrNotFound unless t describes the topic of q. t is nil if there is no topic at the path.

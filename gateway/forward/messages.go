@@ -129,6 +129,10 @@ type Outcome struct {
 	Pending bool `msg:"pe,omitempty"`
 	// Term is the owner's Stamp.Term, if it has rejected the stamp.
 	Term uint64 `msg:"t,omitempty"`
+	// ThrottledAgo comes with a depth. It is the time since a limit of a partition last rejected or delayed the owner's
+	// sends, or 0 if there is none to report. ByMessageRate means that the limit was a message rate.
+	ThrottledAgo  time.Duration `msg:"ta,omitempty"`
+	ByMessageRate bool          `msg:"tm,omitempty"`
 }
 
 // Sent is the result of one FIFO message.

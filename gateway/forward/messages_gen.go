@@ -926,8 +926,8 @@ func (z *Operation) Msgsize() (s int) {
 func (z *Outcome) MarshalMsg(b []byte) (o []byte, err error) {
 	o = msgp.Require(b, z.Msgsize())
 	// check for omitted fields
-	zb0001Len := uint32(15)
-	var zb0001Mask uint16 /* 15 bits */
+	zb0001Len := uint32(17)
+	var zb0001Mask uint32 /* 17 bits */
 	_ = zb0001Mask
 	if z.Elsewhere == false {
 		zb0001Len--
@@ -989,8 +989,16 @@ func (z *Outcome) MarshalMsg(b []byte) (o []byte, err error) {
 		zb0001Len--
 		zb0001Mask |= 0x4000
 	}
+	if z.ThrottledAgo == 0 {
+		zb0001Len--
+		zb0001Mask |= 0x8000
+	}
+	if z.ByMessageRate == false {
+		zb0001Len--
+		zb0001Mask |= 0x10000
+	}
 	// variable map header, size zb0001Len
-	o = append(o, 0x80|uint8(zb0001Len))
+	o = msgp.AppendMapHeader(o, zb0001Len)
 
 	// skip if no fields are to be emitted
 	if zb0001Len != 0 {
@@ -1105,6 +1113,16 @@ func (z *Outcome) MarshalMsg(b []byte) (o []byte, err error) {
 			// string "t"
 			o = append(o, 0xa1, 0x74)
 			o = msgp.AppendUint64(o, z.Term)
+		}
+		if (zb0001Mask & 0x8000) == 0 { // if not omitted
+			// string "ta"
+			o = append(o, 0xa2, 0x74, 0x61)
+			o = msgp.AppendDuration(o, z.ThrottledAgo)
+		}
+		if (zb0001Mask & 0x10000) == 0 { // if not omitted
+			// string "tm"
+			o = append(o, 0xa2, 0x74, 0x6d)
+			o = msgp.AppendBool(o, z.ByMessageRate)
 		}
 	}
 	return
@@ -1337,6 +1355,18 @@ func (z *Outcome) UnmarshalMsg(bts []byte) (o []byte, err error) {
 				err = msgp.WrapError(err, "Term")
 				return
 			}
+		case "ta":
+			z.ThrottledAgo, bts, err = msgp.ReadDurationBytes(bts)
+			if err != nil {
+				err = msgp.WrapError(err, "ThrottledAgo")
+				return
+			}
+		case "tm":
+			z.ByMessageRate, bts, err = msgp.ReadBoolBytes(bts)
+			if err != nil {
+				err = msgp.WrapError(err, "ByMessageRate")
+				return
+			}
 		default:
 			bts, err = msgp.Skip(bts)
 			if err != nil {
@@ -1351,7 +1381,7 @@ func (z *Outcome) UnmarshalMsg(bts []byte) (o []byte, err error) {
 
 // Msgsize returns an upper bound estimate of the number of bytes occupied by the serialized message
 func (z *Outcome) Msgsize() (s int) {
-	s = 1 + 2 + msgp.BoolSize + 2
+	s = 3 + 2 + msgp.BoolSize + 2
 	if z.Err == nil {
 		s += msgp.NilSize
 	} else {
@@ -1373,7 +1403,7 @@ func (z *Outcome) Msgsize() (s int) {
 	for za0003 := range z.Sent {
 		s += z.Sent[za0003].Msgsize()
 	}
-	s += 2 + msgp.IntSize + 2 + msgp.BytesPrefixSize + len(z.Peeked) + 2 + msgp.Int64Size + 3 + msgp.BoolSize + 2 + msgp.Uint64Size
+	s += 2 + msgp.IntSize + 2 + msgp.BytesPrefixSize + len(z.Peeked) + 2 + msgp.Int64Size + 3 + msgp.BoolSize + 2 + msgp.Uint64Size + 3 + msgp.DurationSize + 3 + msgp.BoolSize
 	return
 }
 

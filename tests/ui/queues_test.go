@@ -121,18 +121,21 @@ func TestScaling(t *testing.T) {
 	t.Parallel()
 	s := serve(t, append(storage(t), "--fifo-messages-per-second-per-partition=1")...)
 	b := s.browse()
-	b.open(200, "/ui/health") // The browser starts before the minute in which the queue counts as throttled.
-	s.create("events", object{"YdbMinActivePartitions": "4"})
+	b.open(200, "/ui/") // The browser starts before the minute in which the queue counts as throttled.
+	b.submit(200, "create", "name", "events", "YdbMinActivePartitions", "4", "YdbMaxActivePartitions", "16")
 	s.create("orders.fifo", object{"FifoQueue": "true", "ContentBasedDeduplication": "true", "YdbMaxActivePartitions": "1"})
 	s.expect("SendMessageBatch", object{"QueueUrl": "orders.fifo", "Entries": []object{
 		{"Id": "a", "MessageBody": "a", "MessageGroupId": "g"}, {"Id": "b", "MessageBody": "b", "MessageGroupId": "g"},
 	}}, "RequestThrottled")
 	b.open(200, "/ui/")
-	b.see("tbody", "4 of 10 0 B/s of 4 MiB/s")
+	b.see("tbody", "4 of 16 0 B/s of 4 MiB/s")
 	b.see("tbody", "Throttled at its maximum Raise YdbMaxActivePartitions.")
+	b.follow(200, "thead [href*=throughput]")
+	b.await(textOf("tbody th") + `.startsWith("orders.fifo")`)
 	b.inspect("scaling-list")
 	b.follow(200, "tbody [href$=fifo]")
 	b.see("#throttled", "Raise YdbMaxActivePartitions")
+	b.see("#throttled", "Lower YdbPartitionWriteSpeedBytes")
 	b.see("#scaling", "1 of at most 1")
 	b.see("#scaling", "This server accepts more")
 	b.inspect("scaling")
@@ -140,4 +143,16 @@ func TestScaling(t *testing.T) {
 	run(b, chromedp.Evaluate[chromedp.Void](`document.addEventListener("copy", () => { window.copied = String(getSelection()); })`))
 	b.click("[data-copy]")
 	b.await(`window.copied === ` + quote("http://"+s.SQS+"/000000000000/orders.fifo"))
+}
+
+func TestStoredMinimum(t *testing.T) {
+	t.Parallel()
+	s := serve(t, append(storage(t), "--topicd-profile=26.1")...)
+	s.create("events", nil)
+	b := s.browse()
+	b.open(200, "/ui/queues/events")
+	b.fill("#attributes", "YdbMinActivePartitions", "4")
+	b.follow(200, "#attributes button")
+	b.see("main", "only 1 of the 4 partitions")
+	b.inspect("stored-minimum")
 }

@@ -42,7 +42,7 @@ type Broker struct {
 	purged, deleted *cooldown
 	recent          recentWrites // by Queue.topicKey
 	published       recentWrites // by the catalog name of the SNS topic
-	rejections      ownerRejections
+	throttled       ownerThrottling
 	subscribed      subscriptionIndex
 	stamps          stamper
 	admissions      admissions

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"time"
 
 	"sqsgate/codec"
 	"sqsgate/consumer"
@@ -54,6 +55,9 @@ type outcome struct {
 	err      error
 	catalog  int64  // see forward.Outcome
 	term     uint64 // see forward.Outcome
+
+	throttledAgo  time.Duration // see forward.Outcome
+	byMessageRate bool          // see forward.Outcome
 }
 
 // gone reports whether an operation found its queue gone.

@@ -77,7 +77,7 @@ func (b *Broker) dispatchToOwner(ctx context.Context, q *Queue, op *operation) o
 			if o.catalog > 0 {
 				b.awaitCatalog(ctx, o.catalog)
 			}
-			b.rejections.note(q.Topic, o.sent)
+			b.throttled.note(q.Topic, &o)
 			return a.take(o)
 		},
 	}

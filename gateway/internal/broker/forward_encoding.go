@@ -158,6 +158,7 @@ func (o *outcome) wire() *forward.Outcome {
 	w := &forward.Outcome{
 		Err: encodeError(o.err), Moved: o.moved, Term: o.term, Pending: o.pending,
 		Visible: d.Visible, InFlight: d.InFlight, Delayed: d.Delayed, Oldest: d.Oldest, Written: d.Written,
+		ThrottledAgo: o.throttledAgo, ByMessageRate: o.byMessageRate,
 	}
 	if o.peeked != nil {
 		w.Peeked, _ = json.Marshal(o.peeked) // strings and numbers always encode
@@ -203,6 +204,8 @@ func (a *attempt) decode(data []byte) (o outcome, err error) {
 	o.catalog = w.Catalog
 	o.term = w.Term
 	o.pending = w.Pending
+	o.throttledAgo = w.ThrottledAgo
+	o.byMessageRate = w.ByMessageRate
 	o.depth = consumer.Depth{Counts: consumer.Counts{Visible: w.Visible, InFlight: w.InFlight, Delayed: w.Delayed}, Oldest: w.Oldest, Written: w.Written}
 	for _, e := range w.Errs {
 		o.errs = append(o.errs, decodeError(e))

@@ -107,6 +107,7 @@ func goldenExchanges() []exchange {
 		{"purge", operation{kind: opPurge, repeated: true}, outcome{err: ErrPurged}},
 		{"counts", operation{kind: opCounts}, outcome{depth: consumer.Depth{Counts: counts}}},
 		{"depth", operation{kind: opDepth}, outcome{depth: consumer.Depth{Counts: counts, Oldest: at, Written: 4}}},
+		{"depth of a throttled queue", operation{kind: opDepth}, outcome{throttledAgo: time.Second, byMessageRate: true}},
 		{"send", operation{kind: opSend, messages: []codec.Message{sent, sent}}, outcome{sent: []Sent{{MessageID: "id", SequenceNumber: "1"}, {Err: consumer.ErrThrottled}}}},
 		{"send with position", operation{kind: opSend, messages: []codec.Message{sent}}, outcome{sent: []Sent{{MessageID: "id", SequenceNumber: "1", partition: 2, end: 3}}}},
 		{"move", operation{kind: opMove, target: 5, most: 6}, outcome{moved: 4, err: consumer.ErrInDoubt}},

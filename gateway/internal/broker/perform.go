@@ -3,6 +3,7 @@ package broker
 import (
 	"context"
 	"strings"
+	"time"
 
 	"sqsgate/consumer"
 )
@@ -83,7 +84,13 @@ func (b *Broker) runCounts(ctx context.Context, q *Queue, op operation) outcome 
 
 func (b *Broker) runDepth(ctx context.Context, q *Queue, _ operation) outcome {
 	depth, err := b.Consumer.Depth(ctx, q.spec)
-	return outcome{depth: depth, err: err}
+	o := outcome{depth: depth, err: err}
+
+	if at, byMessageRate := b.lastThrottledHere(q.Topic); !at.IsZero() {
+		o.throttledAgo = max(time.Since(at), time.Nanosecond)
+		o.byMessageRate = byMessageRate
+	}
+	return o
 }
 
 func (b *Broker) runSend(ctx context.Context, q *Queue, op operation) outcome {

@@ -8,53 +8,84 @@ import (
 	"sqsgate/partition"
 )
 
-// maxThrottledTopics bounds ownerRejections.
-const maxThrottledTopics = 10_000
+const (
+	// maxThrottledTopics bounds ownerThrottling.
+	maxThrottledTopics = 10_000
+	// messageRateSpan is how long a message rate counts as the cause of further throttling. The server's message rate
+	// builds up a backlog, whose rejections look like those at the write speed.
+	messageRateSpan = 10 * time.Second
+)
 
-// rejection is a send that a limit of its partition has rejected.
-type rejection struct {
-	at         time.Time
-	byFIFORate bool
+// throttling is when the limits of a topic's partitions last rejected or delayed sends. The zero value means never.
+type throttling struct {
+	at          time.Time // by any limit
+	messageRate time.Time // by a message rate
 }
 
-// ownerRejections holds the last rejection that each topic's sends have got from another gateway. The pool
-// records those of this gateway.
-type ownerRejections struct {
+func (t *throttling) add(at time.Time, byMessageRate bool) {
+	if at.After(t.at) {
+		t.at = at
+	}
+	if byMessageRate && at.After(t.messageRate) {
+		t.messageRate = at
+	}
+}
+
+func (t *throttling) last() (at time.Time, byMessageRate bool) {
+	return t.at, !t.messageRate.IsZero() && t.at.Sub(t.messageRate) < messageRateSpan
+}
+
+// ownerThrottling holds the last throttling of each topic that another gateway has reported. The pool records
+// that of this gateway.
+type ownerThrottling struct {
 	mu      sync.Mutex
-	byTopic map[string]rejection
+	byTopic map[string]throttling
 }
 
-// note records the first rejection among the results of a forwarded send.
-func (r *ownerRejections) note(topic string, sent []Sent) {
-	for i := range sent {
-		if atLimit, byFIFORate := partition.AtLimit(sent[i].Err); atLimit {
-			r.set(topic, rejection{time.Now(), byFIFORate})
+// note records the throttling that the response to a count reports, or the first rejection of a forwarded send.
+func (r *ownerThrottling) note(topic string, o *outcome) {
+	if o.throttledAgo > 0 {
+		r.add(topic, time.Now().Add(-o.throttledAgo), o.byMessageRate)
+	}
+
+	for i := range o.sent {
+		if atLimit, byFIFORate := partition.AtLimit(o.sent[i].Err); atLimit {
+			r.add(topic, time.Now(), byFIFORate)
 			return
 		}
 	}
 }
 
-func (r *ownerRejections) set(topic string, last rejection) {
+func (r *ownerThrottling) add(topic string, at time.Time, byMessageRate bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.byTopic == nil || len(r.byTopic) >= maxThrottledTopics { // A topic that is still throttled is added again.
-		r.byTopic = make(map[string]rejection)
+		r.byTopic = make(map[string]throttling)
 	}
-	r.byTopic[topic] = last
+
+	t := r.byTopic[topic]
+	t.add(at, byMessageRate)
+	r.byTopic[topic] = t
 }
 
-func (r *ownerRejections) last(topic string) rejection {
+func (r *ownerThrottling) of(topic string) throttling {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.byTopic[topic]
 }
 
-// LastThrottled returns when a send to a queue through this gateway was last rejected because a partition was at
-// a limit, and whether that limit was the FIFO rate.
-func (b *Broker) LastThrottled(q *catalog.Queue) (at time.Time, byFIFORate bool) {
-	at, byFIFORate = b.Pool.LastThrottled(q.Topic)
-	if forwarded := b.rejections.last(q.Topic); forwarded.at.After(at) {
-		return forwarded.at, forwarded.byFIFORate
-	}
-	return at, byFIFORate
+// lastThrottledHere is LastThrottled for the sends that this gateway writes itself.
+func (b *Broker) lastThrottledHere(topic string) (at time.Time, byMessageRate bool) {
+	var t throttling
+	t.add(b.Pool.LastThrottled(topic))
+	t.add(b.Pool.LastDelayed(topic))
+	return t.last()
+}
+
+// LastThrottled returns when a limit of a partition last rejected or delayed the sends to a queue, and whether that
+// limit was a message rate. It knows this gateway's sends, and those of the queue's owners as of the last Depth.
+func (b *Broker) LastThrottled(q *catalog.Queue) (at time.Time, byMessageRate bool) {
+	t := b.throttled.of(q.Topic)
+	t.add(b.lastThrottledHere(q.Topic))
+	return t.last()
 }

@@ -31,6 +31,8 @@ func (b *busyQueues) All(yield func(*catalog.Queue) bool) {
 
 func (b *busyQueues) InUse(*catalog.Queue) bool { return true }
 
+func (b *busyQueues) LastThrottled(*catalog.Queue) (time.Time, bool) { return time.Time{}, false }
+
 func (b *busyQueues) Depth(context.Context, *catalog.Queue) (consumer.Depth, error) {
 	b.serverCalls.Add(1)
 	return consumer.Depth{}, nil

@@ -77,10 +77,11 @@ func keyOfQueue(q *catalog.Queue) queueKey { return queueKey{q.Name, q.Incarnati
 // record holds the latest statistics of a queue.
 type record struct {
 	queueStats
-	latest, base sample    // base is where the next rates begin
-	tried        time.Time // when the latest count began
-	load         catalog.TopicLoad
-	described    time.Time // when the latest description of the load began
+	latest, base  sample    // base is where the next rates begin
+	tried         time.Time // when the latest count began
+	load          catalog.TopicLoad
+	described     time.Time // when the latest description of the load began
+	heldBackSince time.Time // zero unless the latest round found the sends held back
 }
 
 // chart holds the points of a queue.

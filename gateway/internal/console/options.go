@@ -51,9 +51,6 @@ type Gateway interface {
 	SNS() *topics.Service
 	// DeadLetterQueues returns the names that the redrive policies of queues and subscriptions target.
 	DeadLetterQueues() map[string]bool
-	// LastThrottled returns when a send to a queue through this gateway was last rejected because a partition was at
-	// a limit, and whether that limit was the FIFO rate.
-	LastThrottled(q *catalog.Queue) (at time.Time, byFIFORate bool)
 	// FIFORate returns the messages per second that a partition of a FIFO queue accepts.
 	FIFORate() int
 	// ARN returns the ARN of a queue, and NameOfARN the queue's name in an ARN, or "".
@@ -76,6 +73,9 @@ type counter interface {
 	// Depth calls the topic server. LoadedDepth uses only memory, and returns false if that is not enough.
 	Depth(ctx context.Context, q *catalog.Queue) (consumer.Depth, error)
 	LoadedDepth(ctx context.Context, q *catalog.Queue) (consumer.Depth, bool)
+	// LastThrottled returns when a limit of a partition last rejected or delayed the sends to a queue, and whether
+	// that limit was a message rate. It uses only memory. Depth updates what it knows of other gateways.
+	LastThrottled(q *catalog.Queue) (at time.Time, byMessageRate bool)
 	// TopicLoad calls the topic server.
 	TopicLoad(ctx context.Context, q *catalog.Queue) (catalog.TopicLoad, error)
 }

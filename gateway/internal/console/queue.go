@@ -84,7 +84,7 @@ func (c *Console) queueView(_ context.Context, r *http.Request, p *page) error {
 	key := keyOfQueue(&q)
 	c.sampler.view(key)
 	c.sampler.refresh(c.sampler.batches, []*catalog.Queue{&q}, 1, 0, queueCountWait)
-	c.sampler.describe([]*catalog.Queue{&q}, 0, queueCountWait)
+	c.sampler.describe(c.sampler.describes, []*catalog.Queue{&q}, 0, queueCountWait)
 	series, err := json.Marshal(seriesOf(c.sampler.points(key)))
 	p.Data = queueOverview{c.sampler.stats(key), c.scalingOf(&q), string(series), attributeGroups(p), c.queueURL(r, q.Name)}
 	return err

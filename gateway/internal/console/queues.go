@@ -75,17 +75,21 @@ type heading struct {
 // column is a column of statistics.
 type column struct {
 	key, title string
-	value      func(*queueStats) float64
+	value      func(*queueRow) float64
 }
 
-func statsColumns() []column {
+// throughputColumn is the key of the column whose order needs descriptions of the topics.
+const throughputColumn = "throughput"
+
+func (c *Console) statsColumns() []column {
 	return []column{
-		{"visible", "Visible", func(f *queueStats) float64 { return float64(f.Visible) }},
-		{"in_flight", "In flight", func(f *queueStats) float64 { return float64(f.InFlight) }},
-		{"delayed", "Delayed", func(f *queueStats) float64 { return float64(f.Delayed) }},
-		{"oldest", "Oldest", func(f *queueStats) float64 { return f.Oldest }},
-		{"in", "In/s", func(f *queueStats) float64 { return f.In }},
-		{"out", "Out/s", func(f *queueStats) float64 { return f.Out }},
+		{"visible", "Visible", func(f *queueRow) float64 { return float64(f.Visible) }},
+		{"in_flight", "In flight", func(f *queueRow) float64 { return float64(f.InFlight) }},
+		{"delayed", "Delayed", func(f *queueRow) float64 { return float64(f.Delayed) }},
+		{"oldest", "Oldest", func(f *queueRow) float64 { return f.Oldest }},
+		{"in", "In/s", func(f *queueRow) float64 { return f.In }},
+		{"out", "Out/s", func(f *queueRow) float64 { return f.Out }},
+		{throughputColumn, "Throughput", func(f *queueRow) float64 { return c.pressure(f.Queue) }},
 	}
 }
 
@@ -109,7 +113,7 @@ func (c *Console) queuesView(ctx context.Context, r *http.Request, p *page) erro
 	found = c.sortQueues(r, list, found)
 	found, list.Pager = paginate(r, found)
 	c.sampler.refresh(c.sampler.batches, found, rowsPerPage, rowMaxAge, countWait)
-	c.sampler.describe(found, scalingMaxAge, countWait)
+	c.sampler.describe(c.sampler.describes, found, scalingMaxAge, countWait)
 	for _, q := range found {
 		policy, _ := api.ParseRedrive(q.Attributes[api.AttrRedrivePolicy]) // An invalid policy has no target.
 		row := queueRow{q, c.sampler.stats(keyOfQueue(q)), c.scalingOf(q), c.opts.Gateway.NameOfARN(policy.TargetARN), isTarget[q.Name]}
@@ -129,7 +133,7 @@ func (c *Console) queuesView(ctx context.Context, r *http.Request, p *page) erro
 // sortQueues sorts queues that are in order of name, and sets the list's headings. By default
 // names ascend and statistics descend.
 func (c *Console) sortQueues(r *http.Request, list *queueList, queues []*catalog.Queue) []*catalog.Queue {
-	columns := append([]column{{key: "name", title: "Name"}}, statsColumns()...)
+	columns := append([]column{{key: "name", title: "Name"}}, c.statsColumns()...)
 	chosen := slices.IndexFunc(columns, func(col column) bool { return col.key == list.Sort })
 	by := columns[max(0, chosen)]
 	descending := list.Order == "desc" || by.value != nil && list.Order != "asc"
@@ -153,13 +157,17 @@ func (c *Console) sortQueues(r *http.Request, list *queueList, queues []*catalog
 		return queues
 	}
 	c.sampler.refresh(c.sampler.sweeps, queues, len(queues), sweepMaxAge, countWait/2)
+	if by.key == throughputColumn {
+		c.sampler.describe(c.sampler.describeSweeps, c.sampler.busy(queues), sweepMaxAge, countWait/2)
+	}
+
 	type ranked struct {
 		q    *catalog.Queue
 		rank float64
 	}
 	rows := make([]ranked, len(queues))
 	for i, q := range queues {
-		f := c.sampler.stats(keyOfQueue(q))
+		f := queueRow{Queue: q, queueStats: c.sampler.stats(keyOfQueue(q))}
 		rows[i] = ranked{q, by.value(&f)}
 		switch {
 		case !f.Counted:

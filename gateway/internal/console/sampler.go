@@ -19,7 +19,7 @@ const (
 	storedPerRound = 16
 	// loadedTimeout bounds the counting of one queue in memory.
 	loadedTimeout = 250 * time.Millisecond
-	// Pages run up to maxBatches batches of counts at a time, as many of descriptions, and one sweep.
+	// Pages run up to maxBatches batches of counts at a time, as many of descriptions, and one sweep of each kind.
 	// Each handles batchWorkers queues at a time, and starts new ones for batchBudget.
 	maxBatches   = 3
 	batchWorkers = 4
@@ -43,7 +43,7 @@ type sampler struct {
 	counter counter
 	visited atomic.Int64 // when a page was last shown, ms since 1970
 
-	batches, sweeps, describes chan struct{} // slots
+	batches, sweeps, describes, describeSweeps chan struct{} // slots
 
 	// lifetime is canceled by close. starting orders that and the start of a batch.
 	lifetime context.Context
@@ -55,7 +55,8 @@ type sampler struct {
 func newSampler(c counter) *sampler {
 	s := &sampler{
 		history: newHistory(), counter: c,
-		batches: make(chan struct{}, maxBatches), sweeps: make(chan struct{}, 1), describes: make(chan struct{}, maxBatches),
+		batches: make(chan struct{}, maxBatches), sweeps: make(chan struct{}, 1),
+		describes: make(chan struct{}, maxBatches), describeSweeps: make(chan struct{}, 1),
 	}
 	s.lifetime, s.cancel = context.WithCancel(context.Background())
 	s.running.Go(func() {
@@ -91,6 +92,10 @@ func (s *sampler) round(ctx context.Context) {
 	for q := range s.counter.All {
 		key := keyOfQueue(q)
 		exists[key] = true
+
+		throttledAt, _ := s.counter.LastThrottled(q)
+		s.noteThrottling(key, throttledAt)
+
 		if ctx.Err() == nil && s.follows(key, s.counter.InUse(q)) && !s.countLoaded(ctx, q) {
 			stored = append(stored, q)
 		}

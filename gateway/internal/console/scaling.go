@@ -1,6 +1,7 @@
 package console
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -8,18 +9,15 @@ import (
 )
 
 const (
-	// The topics of the rows on a page are described again after scalingMaxAge. Other topics are not described.
+	// The topics of the rows on a page are described again after scalingMaxAge. Other topics are described only to sort the list.
 	scalingMaxAge = 15 * time.Second
 	// describeTimeout bounds the description of one topic.
 	describeTimeout = 3 * time.Second
-	// A queue counts as throttled for throttledSpan after a send was rejected.
+	// A queue counts as throttled for throttledSpan after a send was rejected or delayed.
 	throttledSpan = time.Minute
 	// saturation is the share of a limit from which a partition counts as being at that limit. A measured
 	// rate stays a little below the limit that holds it back.
 	saturation = 0.95
-	// unevenRatio is how many times the bytes of the idlest partition the busiest one must exceed for the load to be
-	// uneven. Key ranges of different sizes explain a ratio of 2.
-	unevenRatio = 4
 )
 
 // scaling compares the writes to a queue with what its partitions accept.
@@ -30,9 +28,11 @@ type scaling struct {
 	// Messages is the rate of writes, and MessageLimit what the active partitions accept. Both are 0 unless
 	// the queue is a FIFO queue with a known rate.
 	Messages, MessageLimit float64
-	// Rejected means that a send through this gateway was recently rejected because its partition was at a limit.
-	// ByFIFORate means that the limit was the message rate.
-	Rejected, ByFIFORate bool
+	// HeldBack means that a limit of a partition has recently rejected or delayed sends.
+	// ByMessageRate means that the limit was a message rate, the gateway's or the server's.
+	HeldBack, ByMessageRate bool
+	// heldBackFor is how long that has lasted without a break, and unchangedFor how long the queue has had its attributes.
+	heldBackFor, unchangedFor time.Duration
 }
 
 // scalingOf returns the scaling of a queue, or nil if its topic has not been described.
@@ -42,10 +42,12 @@ func (c *Console) scalingOf(q *catalog.Queue) *scaling {
 	if load.Active == 0 {
 		return nil
 	}
-	rejectedAt, byFIFORate := c.opts.Gateway.LastThrottled(q)
+	throttledAt, byMessageRate := c.opts.Gateway.LastThrottled(q)
 	s := &scaling{
 		TopicLoad: load, WriteSpeedOff: c.opts.WriteSpeedOff,
-		Rejected: time.Since(rejectedAt) < throttledSpan, ByFIFORate: byFIFORate,
+		HeldBack: time.Since(throttledAt) < throttledSpan, ByMessageRate: byMessageRate,
+		heldBackFor:  c.sampler.heldBackFor(keyOfQueue(q)),
+		unchangedFor: time.Since(time.Unix(max(q.Created, q.Modified), 0)),
 	}
 	if q.FIFO {
 		s.FIFORate = int64(c.opts.Gateway.FIFORate())
@@ -65,17 +67,14 @@ func (s *scaling) LimitedByMessages() bool {
 	return s.MessageLimit > 0 && s.Messages*float64(s.ByteLimit()) >= float64(s.Bytes)*s.MessageLimit
 }
 
-// AtMessageRate reports whether the message rate throttles the queue. Rejections name their cause. Without
+// AtMessageRate reports whether the message rate throttles the queue. Rejections and delays name their cause. Without
 // any, the rate of the last minute decides.
 func (s *scaling) AtMessageRate() bool {
-	if s.Rejected {
-		return s.ByFIFORate
+	if s.HeldBack {
+		return s.ByMessageRate
 	}
 	return s.MessageLimit > 0 && s.Messages >= saturation*s.MessageLimit
 }
-
-// Uneven reports whether an active partition gets far less than the busiest one.
-func (s *scaling) Uneven() bool { return !s.JustSplit && s.BusiestBytes > unevenRatio*s.IdlestBytes }
 
 // AtMaximum reports whether no partition can split.
 func (s *scaling) AtMaximum() bool { return s.Active >= s.Max }
@@ -83,12 +82,39 @@ func (s *scaling) AtMaximum() bool { return s.Active >= s.Max }
 // Throttled reports whether sends are rejected or held back. The rates also show that for other gateways and writers.
 func (s *scaling) Throttled() bool {
 	atWriteSpeed := !s.WriteSpeedOff && s.WriteSpeed > 0 && float64(s.BusiestBytes) >= saturation*float64(s.WriteSpeed)
-	return s.Rejected || atWriteSpeed || s.AtMessageRate()
+	return s.HeldBack || atWriteSpeed || s.AtMessageRate()
+}
+
+// pressure ranks a queue by its share of the closer limit. A throttled queue ranks above all others.
+func (c *Console) pressure(q *catalog.Queue) float64 {
+	const full, throttled = 1, 2
+
+	s := c.scalingOf(q)
+	switch {
+	case s == nil:
+		return 0
+	case s.Throttled():
+		return throttled
+	case s.LimitedByMessages():
+		return min(s.Messages/s.MessageLimit, full)
+	}
+	return min(float64(s.Bytes)/float64(max(s.ByteLimit(), 1)), full)
+}
+
+// busy returns the queues that are known to get messages or to be throttled.
+func (s *sampler) busy(queues []*catalog.Queue) (busy []*catalog.Queue) {
+	for _, q := range queues {
+		throttledAt, _ := s.counter.LastThrottled(q)
+		if time.Since(throttledAt) < throttledSpan || s.stats(keyOfQueue(q)).In > 0 {
+			busy = append(busy, q)
+		}
+	}
+	return busy
 }
 
 // describe is refresh for the loads of the queues' topics.
-func (s *sampler) describe(queues []*catalog.Queue, maxAge, wait time.Duration) {
-	s.start(s.describes, wait, func() {
+func (s *sampler) describe(slots chan struct{}, queues []*catalog.Queue, maxAge, wait time.Duration) {
+	s.start(slots, wait, func() {
 		inBatch(s.lifetime, queues, func(q *catalog.Queue) {
 			if !s.claimLoad(keyOfQueue(q), maxAge) {
 				return
@@ -127,4 +153,26 @@ func (h *history) load(key queueKey) catalog.TopicLoad {
 		return r.load
 	}
 	return catalog.TopicLoad{}
+}
+
+// noteThrottling records whether a queue's sends were held back in the last sampleInterval.
+func (h *history) noteThrottling(key queueKey, throttledAt time.Time) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if time.Since(throttledAt) < sampleInterval {
+		r := h.record(key)
+		r.heldBackSince = cmp.Or(r.heldBackSince, throttledAt)
+	} else if r := h.records[key]; r != nil {
+		r.heldBackSince = time.Time{}
+	}
+}
+
+// heldBackFor returns for how long every round has found a queue's sends held back.
+func (h *history) heldBackFor(key queueKey) time.Duration {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if r := h.records[key]; r != nil && !r.heldBackSince.IsZero() {
+		return time.Since(r.heldBackSince)
+	}
+	return 0
 }

@@ -1,0 +1,69 @@
+package console
+
+import "time"
+
+// The template "remedy" chooses the advice for a throttled queue by the methods in this file.
+
+const (
+	// The load is uneven if the busiest partition has over unevenRatio times the bytes of the idlest one, and over
+	// crowdedRatio times the bytes that its share of the keys explains.
+	unevenRatio  = 4
+	crowdedRatio = 1.5
+	// splitPatience is how long a split may take to follow its cause. A partition of YDB asks for one at most once a minute.
+	splitPatience = time.Minute
+	// rateSpan is the time over which the server averages the bytes of a partition.
+	rateSpan = time.Minute
+	// lowestServerRate is the lowest number of FIFO messages per second to which YDB limits a partition.
+	lowestServerRate = 500
+	// leastMessageBytes is less than any FIFO message takes with its metadata.
+	leastMessageBytes = 100
+)
+
+// Uneven reports whether the load is concentrated on a few keys, while another partition has room.
+func (s *scaling) Uneven() bool {
+	crowded := float64(s.BusiestBytes) > crowdedRatio*s.BusiestShare*float64(s.Bytes)
+	return !s.JustSplit && crowded && s.BusiestBytes > unevenRatio*s.IdlestBytes
+}
+
+// OneProducer reports whether the busiest partition has had the bytes for a split, and yet has not split. The only
+// other condition of a split is a second producer, and a message group uses only one.
+func (s *scaling) OneProducer() bool {
+	if !s.settled() || s.BusiestBytes < s.SplitBytes {
+		return false
+	}
+
+	// If the write speed is off, a burst above it raises the average, but does not count toward a split.
+	averageCoversWindow := s.SplitWindow <= rateSpan && !s.WriteSpeedOff
+	return averageCoversWindow || s.heldBackFor >= max(s.SplitWindow, splitPatience)
+}
+
+// BelowLowestThreshold reports whether a partition at its message rate has too few bytes for any threshold that
+// the gateway sets.
+func (s *scaling) BelowLowestThreshold() bool {
+	return s.AtMessageRate() && !s.JustSplit && s.bytesAtMessageRate() < s.LowestSplitBytes
+}
+
+// BelowForeignThreshold reports whether a partition at its message rate has too few bytes for a threshold that the
+// gateway does not manage.
+func (s *scaling) BelowForeignThreshold() bool {
+	managed := s.LowestSplitBytes > 0
+	return !managed && s.AtMessageRate() && !s.JustSplit && s.bytesAtMessageRate() < s.SplitBytes
+}
+
+// StaysBelowThreshold reports whether sends have long been held back without a partition getting the bytes for a split.
+// At the message rate, the owner has then kept the threshold, as it does for one group, or has failed to lower it.
+// Otherwise the server accepts less than the write speed.
+func (s *scaling) StaysBelowThreshold() bool {
+	return s.settled() && s.heldBackFor >= splitPatience && s.BusiestBytes < s.SplitBytes
+}
+
+// settled reports whether the topic can split, and has had the time to do so since it last changed.
+func (s *scaling) settled() bool {
+	return !s.AtMaximum() && !s.JustSplit && s.unchangedFor >= splitPatience
+}
+
+// bytesAtMessageRate returns a lower bound of the bytes per second of a partition at its message rate.
+// The server's average alone is far too low when a load has just begun.
+func (s *scaling) bytesAtMessageRate() int64 {
+	return max(s.BusiestBytes, min(s.FIFORate, lowestServerRate)*leastMessageBytes)
+}
