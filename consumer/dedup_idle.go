@@ -49,15 +49,26 @@ func (pl *partitionLoop) idle(now int64) {
 	}
 	pl.scheduleIdle(now)
 	pl.window.Expire()
-	pl.spawn(func(ctx context.Context) {
-		end, err := pl.source.End(ctx)
-		if err != nil {
-			return // they are freed with the next messages
+	if pl.partitions.journalNeeded(pl.owner.partition) {
+		pl.idling.at = now + idleStep.Milliseconds()
+		return
+	}
+	pl.spawn(func(ctx context.Context) { pl.freeIdleKeys(ctx, now) })
+}
+
+// freeIdleKeys lets the loop free the keys that had expired at now, unless an unloaded message or a descendant may need
+// them. It runs outside the loop.
+func (pl *partitionLoop) freeIdleKeys(ctx context.Context, now int64) {
+	end, err := pl.source.End(ctx)
+	if err != nil {
+		return // they are freed with the next messages
+	}
+
+	pl.owner.inspect(func(serving *partitionLoop) {
+		if serving != pl || pl.machine.Cursor() < end || pl.partitions.journalNeeded(pl.owner.partition) {
+			return
 		}
-		pl.owner.inspect(func(serving *partitionLoop) {
-			if serving == pl && pl.machine.Cursor() >= end {
-				pl.machine.Idle(now - clockSlack.Milliseconds())
-			}
-		})
+		pl.machine.Idle(now - clockSlack.Milliseconds())
+		pl.shared.own = nil
 	})
 }

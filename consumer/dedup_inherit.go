@@ -4,15 +4,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
-	"sqsgate/consumer/internal/dedup"
 	"sqsgate/consumer/lease"
 	"sqsgate/internal/retry"
 )
 
 // A FIFO partition that was created by a split inherits the keys that its ancestors have kept, and loads no message until
 // it has them. An unfinished parent responds once it is fully loaded. For a finished parent the keys come from its
-// journal, which is kept until every child has its own copy in a snapshot.
+// journal (dedup_lineage.go). Each loop inherits again for as long as the keys are shared (dedup_shared.go).
 //
 // A waiting child is still served: it can be purged, its messages are counted, and its journal
 // records are protected from trimming.
@@ -20,24 +20,22 @@ import (
 // inheritance is what the children of a partition inherit.
 type inheritance struct {
 	ancestors []lease.Ancestor
-	kept      []dedup.Entry
+	keys      []*keySet // the oldest first
 }
 
-// inheritanceOf returns the inheritance from a partition that is fully loaded.
-func inheritanceOf(partition int64, m *lease.Machine) (h inheritance) {
-	last := m.Written()
-	eachKept(partition, m, func(e dedup.Entry) {
-		h.kept = append(h.kept, e)
-		last = max(last, e.Time)
-	})
-	h.ancestors = append(m.Ancestors(), lease.Ancestor{Partition: partition, Purged: m.PurgeMark(), Last: last})
-	return h
+// inheritanceOf returns the inheritance in the machine of a fully loaded partition, whose keys are own.
+func inheritanceOf(m *lease.Machine, own *keySet) inheritance {
+	itself := lease.Ancestor{Partition: own.partition, Purged: m.PurgeMark(), Last: own.last}
+	return inheritance{append(m.Ancestors(), itself), []*keySet{own}}
 }
 
-// and returns the union of h and o. It may modify the slices of h.
+// and returns the union of h and o.
 func (h inheritance) and(o inheritance) inheritance {
-	return inheritance{append(h.ancestors, o.ancestors...), append(h.kept, o.kept...)}
+	return inheritance{slices.Concat(h.ancestors, o.ancestors), slices.Concat(h.keys, o.keys)}
 }
+
+// hasInheritance reports whether a machine itself holds all that it needs of its ancestors.
+func hasInheritance(m *lease.Machine) bool { return m.Inherited() && m.KnowsAncestorIDs() }
 
 // inheritRequest is a child's request for its inheritance.
 type inheritRequest struct {
@@ -46,23 +44,12 @@ type inheritRequest struct {
 	done        chan struct{} // closed with the response, or with known unset if the loop ended
 }
 
-// lineage finds out what the partitions of a FIFO queue inherit.
-type lineage struct {
-	rules      *rules
-	client     *topicClient
-	partitions partitionView
-}
-
-// errAncestorAbsent: a parent is neither finished nor served here.
-var errAncestorAbsent = errors.New("a parent partition is not served here")
-
 // beginInheriting starts to fetch the inheritance for a loop, unless its journal has it or there is none.
 func (pl *partitionLoop) beginInheriting() {
 	partition := pl.owner.partition
 	isHeir := pl.spec.FIFO && len(pl.partitions.parents(partition)) > 0
-	journaled := pl.machine.Inherited() && pl.machine.KnowsAncestorIDs()
-	if !isHeir || journaled {
-		pl.owner.draft.inherited = true
+	if !isHeir || hasInheritance(pl.machine) {
+		pl.noteInherited(nil)
 		return
 	}
 	pl.awaitsInheritance = true
@@ -95,64 +82,34 @@ func (pl *partitionLoop) awaitInheritance(ctx context.Context) {
 	}
 }
 
-// inherit passes the inheritance to the machine and to the window. The partition then starts loading messages. The keys
-// become durable with the next snapshot.
+// inherit passes the inheritance to the machine and to the window. The partition then starts loading messages.
 func (pl *partitionLoop) inherit(now int64, from inheritance) {
 	pl.input(now, lease.Input{Kind: lease.Inherit, Ancestors: from.ancestors})
 	notePurgeMarks(pl.rules, pl.window, pl.owner.partition, pl.machine)
 	pl.adoptPurgeMarks(now)
-	for _, kept := range from.kept {
-		if pl.machine.SeenAncestor(kept.Partition, kept.Key, kept.Time, kept.Offset) {
-			pl.window.Add(kept)
-		}
+
+	for _, set := range from.keys {
+		set.addTo(pl.window)
 	}
-	pl.machine.AncestorIDsRead()
+	pl.shareKeys(now, from.keys)
+
 	pl.snapshots.need()
 	pl.awaitsInheritance = false
 	close(pl.inherited)
 	pl.startReadahead()
 }
 
-// inheritedFromAll returns what a partition inherits from all its ancestors.
-func (l *lineage) inheritedFromAll(ctx context.Context, partition int64) (all inheritance, err error) {
-	for _, parent := range l.partitions.parents(partition) {
-		h, err := l.inheritedFrom(ctx, parent)
-		if err != nil {
-			return inheritance{}, err
-		}
-		all = all.and(h)
+// noteInherited publishes that the partition's journal has its inheritance, except for the keys of sources.
+func (pl *partitionLoop) noteInherited(sources []int64) {
+	s := &pl.owner.draft
+	if s.inherited && slices.Equal(s.keySources, sources) {
+		return
 	}
-	return all, nil
-}
 
-// inheritedFrom returns what the children of a partition inherit. It asks the partition's owner, or
-// reads the journal if the partition is finished and no owner in this process has fully loaded it.
-func (l *lineage) inheritedFrom(ctx context.Context, partition int64) (before inheritance, err error) {
-	placed, o, _ := l.partitions.lookup(partition)
-	var s status
-	if o != nil {
-		s = o.status()
-	}
-	// An owner that has finished the partition itself is about to see its end.
-	atEnd := placed.End > 0 && min(s.cursor, s.committed) >= placed.End
-	loaded := s.serving && (atEnd || s.ended)
-	if !placed.Finished() || loaded {
-		if o == nil {
-			return inheritance{}, errAncestorAbsent
-		}
-		return o.inheritance(ctx)
-	}
-	m, err := l.inspectKeys(ctx, partition)
-	if err != nil {
-		return inheritance{}, err
-	}
-	if !m.Inherited() || !m.KnowsAncestorIDs() { // for example, because it had no messages and was never served
-		before, err = l.inheritedFromAll(ctx, partition)
-		if err != nil {
-			return inheritance{}, err
-		}
-	}
-	return before.and(inheritanceOf(partition, m)), nil
+	s.inherited = true
+	s.keySources = sources
+	pl.owner.publish()
+	pl.lineage.freeUnneeded()
 }
 
 // inheritance asks the owner what its children inherit. It waits until everything is
@@ -179,6 +136,11 @@ func (pl *partitionLoop) respondToInheritRequest(h *inheritRequest) {
 		pl.inheritRequests = append(pl.inheritRequests, h)
 		return
 	}
-	h.inheritance = inheritanceOf(pl.owner.partition, pl.machine)
+
+	if pl.shared.own == nil {
+		pl.shared.own = newKeySet(pl.owner.partition, pl.machine)
+	}
+	before := inheritance{keys: pl.shared.inherited}
+	h.inheritance = before.and(inheritanceOf(pl.machine, pl.shared.own))
 	pl.pending.inheritRequests = append(pl.pending.inheritRequests, h)
 }

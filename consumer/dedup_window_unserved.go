@@ -50,6 +50,25 @@ func (s *session) loadUnserved(ctx context.Context, o *owner) error {
 	}
 	m.Step(time.Now().UnixMilli(), lease.Input{Kind: lease.Committed, Upto: o.status().committed})
 	notePurgeMarks(s.rules, s.window, o.partition, m)
+	if err := s.loadAncestors(ctx, o.partition, m); err != nil {
+		return err
+	}
 	eachKept(o.partition, m, s.window.Add)
 	return newUnloadedSends(s.rules, s.client, s.window, o.partition, m).add(ctx)
+}
+
+// loadAncestors adds the inherited keys that the machine of an unserved partition lacks. An unfinished ancestor adds them itself.
+func (s *session) loadAncestors(ctx context.Context, partition int64, m *lease.Machine) error {
+	if m.KnowsAncestorIDs() || len(s.assignment.unfinishedAncestors(partition)) > 0 {
+		return nil
+	}
+
+	from, err := s.lineage.inheritedFromAll(ctx, partition)
+	if err != nil {
+		return err
+	}
+	for _, set := range from.keys {
+		set.addTo(s.window)
+	}
+	return nil
 }

@@ -90,7 +90,8 @@
 // contain the purge generation (generation.go), which a purge raises.
 //
 // A child partition holds the groups that its ancestors still have (split_ancestors.go), and inherits the keys
-// that they have kept (dedup_inherit.go). Until then it is served but loads nothing.
+// that they have kept (dedup_inherit.go). Until then it is served but loads nothing. Relatives share one copy of
+// those keys (dedup_shared.go).
 //
 // # Goroutines
 //
@@ -129,6 +130,6 @@
 //   - The committed offset always follows from durable state. A partition is committed only after
 //     all its ancestors, and never in a session that names one of them.
 //   - The journal is trimmed only below the snapshots of all partitions that share it, except
-//     partitions that are finished, no longer served, and whose descendants have inherited.
+//     partitions that are finished, no longer served, and whose keys no descendant needs.
 //   - A machine's clock never goes back, even relative to an earlier owner's.
 package consumer

@@ -141,6 +141,14 @@ func (e movesFinished) apply(pl *partitionLoop, now int64) error {
 	return nil
 }
 
+// sharingOverdue reports that the partition has shared the keys of its ancestors for copyAfter.
+type sharingOverdue struct{}
+
+func (sharingOverdue) apply(pl *partitionLoop, _ int64) error {
+	pl.copyIfPinning()
+	return nil
+}
+
 // inheritanceFound has what the partition inherits from all its ancestors.
 type inheritanceFound struct{ inheritance }
 

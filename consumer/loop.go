@@ -62,6 +62,7 @@ type partitionLoop struct {
 	// loads nothing.
 	awaitsInheritance bool
 	inherited         chan struct{} // closed when it has
+	shared            sharedKeys
 	// backlogEnd is the end of the partition when the loop began.
 	backlogEnd int64
 	// first is the offset below which the messages are not meant for this consumer.
@@ -211,6 +212,7 @@ func (pl *partitionLoop) step(now int64) error {
 	pl.adoptPurgeMarks(now)
 	pl.journalBacklog(now)
 	pl.idle(now)
+	pl.reviewSharing(now)
 	pl.publish()
 	pl.serveWaits(now)
 	if pl.beginMoves != nil {
@@ -283,6 +285,9 @@ func (pl *partitionLoop) wait(now int64) time.Duration {
 		next = min(next, pl.sent.due)
 	}
 	if at, ok := pl.bodies.Due(); ok {
+		next = min(next, at)
+	}
+	if at := pl.shared.reviewAt; at > 0 {
 		next = min(next, at)
 	}
 	if pl.idling.at > 0 {

@@ -44,6 +44,7 @@ type partitionView interface {
 	ancestors(partition int64) []int64
 	// unfinishedAncestors maps each of them to its owner, or to nil if it has none yet.
 	unfinishedAncestors(partition int64) map[int64]*owner
+	finishedUnserved() []int64
 	descendants(partition int64) []*owner
 	// journalNeeded reports whether a descendant may still need the partition's journal records.
 	journalNeeded(partition int64) bool
@@ -63,6 +64,7 @@ type loopEnv struct {
 	partitions partitionView
 	committer  *commit.Committer
 	watermarks *watermarks
+	lineage    *lineage
 
 	// These last as long as the queue is open.
 	spec      *Spec
@@ -70,7 +72,6 @@ type loopEnv struct {
 	client    *topicClient
 	ownership *ownership
 	window    *dedup.Window
-	lineage   *lineage
 	pace      *snapshotPace
 	waits     *waitList
 	unused    func() bool // reports whether no client has needed the queue lately

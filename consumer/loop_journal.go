@@ -30,7 +30,10 @@ func (pl *partitionLoop) flush(now int64) error {
 	pl.pending.sent = time.Now()
 	pl.pending.skewSent = pl.skew.begin()
 	pl.pending.finished = pl.commits.sealed
-	pl.pending.inherited = snapshot != nil && !pl.awaitsInheritance
+	if snapshot != nil && !pl.awaitsInheritance {
+		pl.pending.inherited = true
+		pl.pending.keySources = pl.shared.sources()
+	}
 	if err := pl.journal.AppendAt(pl.opts.Level(), now, pl.ops, snapshot); err != nil {
 		return err
 	}
@@ -71,8 +74,7 @@ func (pl *partitionLoop) acked(now int64, ack journal.Ack) error {
 // publishBatch carries out a batch that has become durable.
 func (pl *partitionLoop) publishBatch(b *batch) {
 	if b.inherited {
-		pl.owner.draft.inherited = true
-		pl.owner.publish()
+		pl.noteInherited(b.keySources)
 	}
 
 	// This precedes the responses, so that a receive that follows a delete finds the group's next message in a child.

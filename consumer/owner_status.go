@@ -27,8 +27,9 @@ type servingStatus struct {
 	durable int64 // the offset that the committer was last given
 	// ended: the partition was split, and the readahead has reached its end.
 	ended bool
-	// inherited: the partition needs nothing of its ancestors' journals any more.
-	inherited bool
+	// inherited: the partition needs nothing of its ancestors' journals any more, except those of keySources.
+	inherited  bool
+	keySources []int64 // immutable
 
 	activity
 }

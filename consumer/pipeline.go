@@ -27,6 +27,7 @@ type batch struct {
 	inheritRequests []*inheritRequest // children that asked what they inherit
 	saved           []chan struct{}   // of the follower's checkpoints, to close
 	inherited       bool              // its snapshot has what the partition inherits
+	keySources      []int64           // the ancestors whose keys that snapshot leaves out
 	// owned means that a response reports a message's state without changing it. That state is
 	// valid only if this process still owns the partition, which an append proves.
 	owned bool

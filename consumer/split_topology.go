@@ -131,6 +131,18 @@ func (a *assignment) unfinishedAncestors(partition int64) map[int64]*owner {
 	return unfinished
 }
 
+// finishedUnserved returns the finished partitions that have no owner.
+func (a *assignment) finishedUnserved() (list []int64) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for id, p := range a.partitions {
+		if p.Finished() && a.owners[id] == nil {
+			list = append(list, id)
+		}
+	}
+	return list
+}
+
 // descendants returns the owners of a partition's descendants.
 func (a *assignment) descendants(partition int64) []*owner {
 	a.mu.Lock()
@@ -171,7 +183,8 @@ func (a *assignment) journalNeeded(partition int64) bool {
 	found := false
 	a.eachDescendant(partition, func(id int64) bool {
 		if o := a.owners[id]; o != nil {
-			found = !o.status().inherited
+			s := o.status()
+			found = !s.inherited || slices.Contains(s.keySources, partition)
 		} else {
 			found = !a.partitions[id].Finished()
 		}

@@ -52,7 +52,6 @@ func newQueue(c *Consumer, spec Spec) *Queue {
 		client:       queue.client,
 		ownership:    ownership,
 		window:       queue.window,
-		lineage:      &lineage{rules: queue.rules, client: queue.client, partitions: queue.assignment},
 		pace:         new(snapshotPace),
 		waits:        queue.waits,
 		unused:       queue.unused,
@@ -79,6 +78,7 @@ func newQueue(c *Consumer, spec Spec) *Queue {
 		env.supervisor = s
 		env.refresher = s
 		env.watermarks = newWatermarks()
+		env.lineage = newLineage(queue.rules, queue.client, queue.assignment)
 		s.refreshRetries = retry.Loop{Log: queue.log, Message: "failed to refresh the topic's partitions"}
 		env.committer = commit.New(commit.Options{
 			Log:         queue.log,

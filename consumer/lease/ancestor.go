@@ -3,8 +3,8 @@ package lease
 import "slices"
 
 // A partition that was created by a split continues the groups of its ancestors, so the deduplication IDs that they
-// have kept apply to it too. The partition inherits those IDs once, when it starts, and stores them in a snapshot,
-// because the ancestors' journals end with them. A later purge of an ancestor is reported with Forget.
+// have kept apply to it too. The partition either shares those IDs with its relatives, or has a copy that its
+// snapshots store. A later purge of an ancestor is reported with Forget.
 //
 // Release 0.5 and earlier ones read the IDs from the ancestors' logs, and therefore also inherit their duplicates.
 
@@ -31,6 +31,8 @@ type ancestors struct {
 	until int64
 	// unread means that the index lacks relevant IDs of the ancestors' messages.
 	unread bool
+	// shared holds those IDs meanwhile.
+	shared []*Index
 }
 
 type ancestor struct {
@@ -79,6 +81,7 @@ func (s *ancestors) counts(partition, offset int64) bool {
 func (s *ancestors) expire(writeTime int64) {
 	if len(s.list) > 0 && writeTime >= s.until {
 		s.list = nil
+		s.shared = nil
 	}
 }
 
@@ -128,7 +131,15 @@ func (m *Machine) KnowsAncestorIDs() bool { return !m.ancestors.unread || len(m.
 
 // AncestorIDsRead records that all relevant IDs were fed to SeenAncestor. This becomes durable
 // with the next snapshot.
-func (m *Machine) AncestorIDsRead() { m.ancestors.unread = false }
+func (m *Machine) AncestorIDsRead() {
+	m.ancestors.unread = false
+	m.ancestors.shared = nil
+}
+
+// ShareAncestorIDs is an alternative to SeenAncestor that copies nothing. The machine only reads the indexes, so
+// several machines can share them, and nothing may change them. Snapshots leave their IDs out, and KnowsAncestorIDs
+// stays false until they have expired. Call it after Inherit and before Load.
+func (m *Machine) ShareAncestorIDs(indexes []*Index) { m.ancestors.shared = indexes }
 
 // SeenAncestor feeds the deduplication ID of an ancestor's message and reports whether the ID
 // counts. Call it in order of partition and offset, before Seen and Load.
@@ -196,6 +207,23 @@ func (m *Machine) forgetAncestors() {
 	for i := range m.ancestors.list {
 		m.forgetAncestor(m.ancestors.list[i].partition, Forgotten)
 	}
+}
+
+// repeats reports whether the message at offset has the ID of another message that counts.
+func (m *Machine) repeats(h Hash, writeTime, offset int64) bool {
+	partition, first, ok := m.seen.Lookup(h, writeTime)
+	itself := partition == 0 && first == offset
+	if ok && !itself && m.idCounts(partition, first) {
+		return true
+	}
+
+	for _, index := range m.ancestors.shared {
+		partition, first, ok = index.Lookup(h, writeTime)
+		if ok && m.ancestors.counts(partition, first) {
+			return true
+		}
+	}
+	return false
 }
 
 // idCounts reports whether an entry of the index makes a later message a duplicate.

@@ -2,7 +2,7 @@ package lease
 
 // Index remembers deduplication IDs for a window of time after they were first accepted. It keeps
 // the first keyBytes of each hash. An ID costs 20 bytes and its share of the table, 25 to 31 in all
-// once there are many. It is not safe for concurrent use.
+// once there are many. It is safe for concurrent use only while nothing changes it.
 type Index struct {
 	window   int64
 	capacity int

@@ -230,12 +230,8 @@ func (m *Machine) note(h Hash, writeTime, offset int64) bool {
 	if offset < m.purged {
 		return true
 	}
-	if offset >= m.checked {
-		partition, first, ok := m.seen.Lookup(h, writeTime)
-		itself := partition == 0 && first == offset
-		if ok && !itself && m.idCounts(partition, first) {
-			return false
-		}
+	if offset >= m.checked && m.repeats(h, writeTime, offset) {
+		return false
 	}
 	if !m.seen.Add(h, writeTime, 0, offset) {
 		m.unchecked++

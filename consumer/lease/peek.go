@@ -240,9 +240,7 @@ func (m *Machine) knownDuplicate(msg *Message) bool {
 	if !m.cfg.FIFO || msg.Offset < m.checked || msg.Deduplication == (Hash{}) {
 		return false
 	}
-	partition, first, ok := m.seen.Lookup(msg.Deduplication, msg.WriteTime)
-	itself := partition == 0 && first == msg.Offset
-	return ok && !itself && m.idCounts(partition, first)
+	return m.repeats(msg.Deduplication, msg.WriteTime, msg.Offset)
 }
 
 // from iterates over the offsets of the loaded messages from first on.

@@ -1,0 +1,167 @@
+package consumer
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"sync"
+
+	"sqsgate/consumer/journal"
+	"sqsgate/consumer/lease"
+)
+
+// errAncestorAbsent: a parent is neither finished nor served here.
+var errAncestorAbsent = errors.New("a parent partition is not served here")
+
+// lineage finds out what the partitions of a FIFO queue inherit. It is safe for concurrent use.
+type lineage struct {
+	rules      *rules
+	client     *topicClient
+	partitions partitionView
+	turn       chan struct{} // held by the goroutine that reads the journal
+
+	mu       sync.Mutex
+	finished map[int64]finishedAncestor // those that were read, while a descendant needs them
+}
+
+// finishedAncestor is what the journal holds of a finished partition.
+type finishedAncestor struct {
+	inheritance
+	complete bool // its own ancestors add nothing
+}
+
+func newLineage(r *rules, c *topicClient, partitions partitionView) *lineage {
+	return &lineage{
+		rules:      r,
+		client:     c,
+		partitions: partitions,
+		turn:       make(chan struct{}, 1),
+		finished:   make(map[int64]finishedAncestor),
+	}
+}
+
+// inheritedFromAll returns what a partition inherits from all its ancestors.
+func (l *lineage) inheritedFromAll(ctx context.Context, partition int64) (all inheritance, err error) {
+	for _, parent := range l.partitions.parents(partition) {
+		h, err := l.inheritedFrom(ctx, parent)
+		if err != nil {
+			return inheritance{}, err
+		}
+		all = all.and(h)
+	}
+	return all, nil
+}
+
+// inheritedFrom returns what the children of a partition inherit. It asks the partition's owner, or
+// reads the journal if the partition is finished and no owner in this process has fully loaded it.
+func (l *lineage) inheritedFrom(ctx context.Context, partition int64) (inheritance, error) {
+	placed, o, _ := l.partitions.lookup(partition)
+	var s status
+	if o != nil {
+		s = o.status()
+	}
+
+	// An owner that has finished the partition itself is about to see its end.
+	atEnd := placed.End > 0 && min(s.cursor, s.committed) >= placed.End
+	loaded := s.serving && (atEnd || s.ended)
+	if !placed.Finished() || loaded {
+		if o == nil {
+			return inheritance{}, errAncestorAbsent
+		}
+		return o.inheritance(ctx)
+	}
+
+	// A raised minimum splits partitions as it creates them. They have no keys, and sends must not wait for a read.
+	neverUsed := placed.IsNew && placed.End == 0
+	if neverUsed && l.rules.usesGenerations() {
+		return l.inheritedFromAll(ctx, partition)
+	}
+
+	own, err := l.readOnce(ctx, partition)
+	if err != nil || own.complete {
+		return own.inheritance, err
+	}
+	before, err := l.inheritedFromAll(ctx, partition)
+	if err != nil {
+		return inheritance{}, err
+	}
+	return before.and(own.inheritance), nil
+}
+
+// readOnce returns a finished partition. One read serves all ancestors in a journal partition, and all their descendants.
+func (l *lineage) readOnce(ctx context.Context, partition int64) (finishedAncestor, error) {
+	select {
+	case l.turn <- struct{}{}:
+		defer func() { <-l.turn }()
+	case <-ctx.Done():
+		return finishedAncestor{}, ctx.Err()
+	}
+	if found, known := l.lookup(partition); known {
+		return found, nil
+	}
+
+	place := l.client.journalPartition(partition)
+	keys := []journal.Key{l.client.journalKey(partition)}
+	for _, other := range l.partitions.finishedUnserved() {
+		if other == partition || l.client.journalPartition(other) != place {
+			continue
+		}
+		if _, known := l.lookup(other); !known && l.partitions.journalNeeded(other) {
+			keys = append(keys, l.client.journalKey(other))
+		}
+	}
+	inspected, err := journal.InspectAll(ctx, l.client.topics, l.client.journalTopic, place, keys)
+	if err != nil {
+		return finishedAncestor{}, err
+	}
+
+	read := make(map[int64]finishedAncestor, len(keys))
+	for i, key := range keys {
+		read[key.Partition], err = l.restore(ctx, key.Partition, &inspected[i])
+		if err != nil {
+			return finishedAncestor{}, err
+		}
+	}
+
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	maps.Copy(l.finished, read)
+	return read[partition], nil
+}
+
+// restore takes the keys from the records of a finished partition. Records that are trimmed or corrupt have none.
+func (l *lineage) restore(ctx context.Context, partition int64, records *journal.Inspected) (finishedAncestor, error) {
+	m := lease.New(l.rules.config())
+	usable := records.Found && recoverInto(m, records.Replay) == nil
+	if !usable {
+		return finishedAncestor{inheritance: inheritance{ancestors: []lease.Ancestor{{Partition: partition}}}}, nil
+	}
+
+	if err := readUnjournaledKeys(ctx, l.rules, l.client, partition, m); err != nil {
+		return finishedAncestor{}, err
+	}
+	return finishedAncestor{inheritanceOf(m, newKeySet(partition, m)), hasInheritance(m)}, nil
+}
+
+func (l *lineage) lookup(partition int64) (found finishedAncestor, known bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	found, known = l.finished[partition]
+	return found, known
+}
+
+// freeUnneeded frees the ancestors that no descendant needs any more.
+func (l *lineage) freeUnneeded() {
+	l.mu.Lock()
+	read := slices.Collect(maps.Keys(l.finished))
+	l.mu.Unlock()
+
+	unneeded := slices.DeleteFunc(read, l.partitions.journalNeeded)
+
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, partition := range unneeded {
+		delete(l.finished, partition)
+	}
+}

@@ -1,0 +1,128 @@
+package consumer
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"sqsgate/consumer/internal/dedup"
+	"sqsgate/consumer/lease"
+)
+
+// The descendants of a partition share one set of its keys, and leave them out of their snapshots. A descendant needs the
+// set until it has loaded the messages of the five minutes that follow. The ancestor's journal records are kept for as
+// long, and its owner frees no key.
+//
+// An ancestor that was finished before the session began has no owner to renew its snapshot, so its records keep the
+// journal from being trimmed. A descendant whose backlog makes that last too long takes its own copy.
+
+const (
+	// copyAfter is how long after the last message of the ancestors a descendant takes that copy.
+	copyAfter = 2 * dedup.Interval
+	// copyGrace is how long a loop that begins later has to load its backlog first.
+	copyGrace = time.Minute
+)
+
+// keySet holds the keys in the journal of a fully loaded partition. They do not change.
+type keySet struct {
+	partition int64
+	index     *lease.Index
+	last      int64 // the latest write time, ms
+	inWindow  sync.Once
+}
+
+func newKeySet(partition int64, m *lease.Machine) *keySet {
+	s := &keySet{partition: partition, index: lease.NewIndex(dedup.Interval.Milliseconds(), lease.MaxIndex), last: m.Written()}
+	eachKept(partition, m, func(e dedup.Entry) {
+		s.index.Add(e.Key, e.Time, e.Partition, e.Offset) // They fit, because they come from one index.
+		s.last = max(s.last, e.Time)
+	})
+	return s
+}
+
+// addTo adds the keys to the queue's window, unless another descendant has done so.
+func (s *keySet) addTo(w *dedup.Window) {
+	s.inWindow.Do(func() {
+		s.index.Each(func(key lease.Hash, at, partition, offset int64) { w.Add(entryOf(key, partition, offset, at)) })
+	})
+}
+
+// sharedKeys are the sets that a loop shares with its relatives.
+type sharedKeys struct {
+	inherited []*keySet
+	own       *keySet // nil until a child asks for it
+	reviewAt  int64   // when copyIfPinning is due, ms; 0 = never
+}
+
+// sources returns the ancestors whose journal records hold the inherited sets.
+func (s *sharedKeys) sources() (partitions []int64) {
+	for _, set := range s.inherited {
+		partitions = append(partitions, set.partition)
+	}
+	return partitions
+}
+
+// shareKeys lets the machine check messages against the sets of its ancestors.
+func (pl *partitionLoop) shareKeys(now int64, sets []*keySet) {
+	pl.shared = sharedKeys{inherited: sets, reviewAt: now + copyGrace.Milliseconds()}
+	var indexes []*lease.Index
+	for _, set := range sets {
+		if set.index.Len() > 0 {
+			indexes = append(indexes, set.index)
+			pl.shared.reviewAt = max(pl.shared.reviewAt, set.last+copyAfter.Milliseconds())
+		}
+	}
+	pl.machine.ShareAncestorIDs(indexes)
+
+	// Release 0.5 and earlier ones would look for missing keys in the ancestors' logs, which do not say what was kept.
+	if len(indexes) == 0 || !pl.rules.usesGenerations() {
+		pl.copyKeys()
+	}
+}
+
+// copyKeys gives the machine its own copy of the inherited keys that can still matter.
+func (pl *partitionLoop) copyKeys() {
+	since := pl.machine.Written() - dedup.Interval.Milliseconds()
+	for _, set := range pl.shared.inherited {
+		set.index.Each(func(key lease.Hash, at, partition, offset int64) {
+			if at > since {
+				pl.machine.SeenAncestor(partition, key, at, offset)
+			}
+		})
+	}
+	pl.machine.AncestorIDsRead()
+	pl.endSharing()
+}
+
+// endSharing frees the sets. The ancestors' records are needed until the next snapshot is durable.
+func (pl *partitionLoop) endSharing() {
+	pl.shared = sharedKeys{}
+	pl.snapshots.need()
+}
+
+// reviewSharing ends the sharing once the inherited keys have expired, and starts copyIfPinning when that is due.
+func (pl *partitionLoop) reviewSharing(now int64) {
+	switch {
+	case len(pl.shared.inherited) == 0:
+	case pl.machine.KnowsAncestorIDs():
+		pl.endSharing()
+	case pl.shared.reviewAt > 0 && now >= pl.shared.reviewAt:
+		pl.shared.reviewAt = 0
+		pl.spawn(func(ctx context.Context) {
+			pl.freeIdleKeys(ctx, now) // A partition without a backlog then has nothing to copy.
+			pl.post(sharingOverdue{})
+		})
+	}
+}
+
+// copyIfPinning copies the inherited keys if sharing them keeps the journal from being trimmed.
+func (pl *partitionLoop) copyIfPinning() {
+	unserved := func(ancestor int64) bool {
+		_, o, _ := pl.partitions.lookup(ancestor)
+		return o == nil
+	}
+	if slices.ContainsFunc(pl.shared.sources(), unserved) {
+		pl.copyKeys()
+	}
+}
