@@ -144,7 +144,7 @@ func profiles() map[Profile]rules {
 
 func (p Profile) rules() (rules, error) {
 	if p == "" {
-		return rules{childCommits: childCommitsDeferred, relatives: relativesAdjusted}, nil
+		return rules{minimumSplits: true, childCommits: childCommitsDeferred, relatives: relativesAdjusted}, nil
 	}
 	if r, ok := profiles()[p]; ok {
 		return r, nil

@@ -75,7 +75,7 @@ func TestAlterOnlyStrategy(t *testing.T) {
 }
 
 func TestRaiseMinimum(t *testing.T) {
-	for profile, want := range map[Profile]string{"": "AA", ProfileNewest: "AA", ProfileMain: "---AAAAA"} {
+	for profile, want := range map[Profile]string{"": "---AAAAA", ProfileNewest: "AA", ProfileMain: "---AAAAA"} {
 		virtual(t, Options{Profile: profile}, func(t *testing.T, ts *testServer) {
 			ts.createAuto(t, "t", scaleUp, 2, 0)
 			w := ts.mustWriter(t, "t", "p", 1)
@@ -86,7 +86,7 @@ func TestRaiseMinimum(t *testing.T) {
 				}))
 			}
 			raise(5, success)
-			if profile == ProfileMain {
+			if profile != ProfileNewest {
 				raise(maxPartitions, rejected)
 				w.request(1, message(1, "x"))
 				w.wantEnd(Ydb.StatusIds_OVERLOADED, "inactive")
