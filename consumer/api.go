@@ -70,7 +70,7 @@ type Spec struct {
 	IDSalt uint64
 	// Shard selects one of the queue's Shards key ranges. With at most one shard, the Spec names the whole queue.
 	Shard, Shards int
-	// MaxPartitions is how many active partitions the topic may get, or 0. It sizes a new journal.
+	// MaxPartitions is how many active partitions the topic may get, or 0. It sizes a new journal, unless the topic has more.
 	MaxPartitions int64
 	Settings      Settings
 	// Generations holds the purge generations of a FIFO queue. It must be set in every Spec of the queue, or in none.

@@ -19,6 +19,7 @@ func TestOpeningManyPartitions(t *testing.T) {
 		for name, goOn := range goOnWith {
 			t.Run(name, func(t *testing.T) {
 				bubble(t, count, func(t *testing.T, s *stack) {
+					s.createTopic(journalPath(), 1) // All partitions share it.
 					q := s.c.Queue(spec(fifo))
 					s.write(count-1, grouped("g", "m")...)
 					s.hide(q, s.want(q, "m")["m"], 0)

@@ -133,6 +133,8 @@ type search struct {
 	stored *storedQueue
 	found  []Peeked
 	full   bool // there is a match beyond Max
+	// partitions are those of the queue, as described when the search began.
+	partitions map[int64]*PartitionOverview
 	// messages and bytes count what was read.
 	messages, bytes int
 	maxBytes        int           // of all searches with its Share
@@ -165,6 +167,7 @@ func (s *search) run(ctx context.Context) (*Position, error) {
 	if err != nil {
 		return nil, err
 	}
+	s.partitions = partitions
 	if s.OnePartition && partitions[s.From.Partition] == nil {
 		return nil, ErrNoPartition
 	}
@@ -278,7 +281,7 @@ func (s *search) machineOf(ctx context.Context, p *PartitionOverview, from int64
 		return func(ask func(*lease.Machine, int64)) error { return o.ask(ctx, ask) }, nil
 	}
 	if s.stored.client.journalPartitions == 0 {
-		if err := s.stored.describeJournal(ctx); err != nil {
+		if err := s.stored.describeJournal(ctx, s.partitions); err != nil {
 			return nil, err
 		}
 	}

@@ -18,8 +18,8 @@ import (
 // drainTimeout bounds how long a graceful stop waits for its last commits.
 const drainTimeout = time.Second
 
-// errJournalResized ends a session whose journal topic was recreated by another shard.
-var errJournalResized = errors.New("the journal topic was recreated with another number of partitions")
+// errJournalResized ends a session whose journal topic was enlarged, or recreated by another shard.
+var errJournalResized = errors.New("the number of partitions of the journal topic has changed")
 
 // session is one period of serving a queue's partitions: their owners, the topology, and the committer.
 type session struct {
@@ -38,6 +38,8 @@ type session struct {
 	polls     *ondemand.Task              // checks whether it needs a refresh
 	topicID   string                      // identity of the topic; it does not change once prepare has returned
 	stalls    map[int64]stall             // by partition; only serve uses it
+	// journalSize is the number of partitions that prepare has found in the journal topic.
+	journalSize int64
 	// refreshRetries is used only by updateTopology.
 	refreshRetries retry.Loop
 
@@ -52,6 +54,9 @@ type session struct {
 func (s *session) serve(ctx context.Context) (opened bool, err error) {
 	defer s.finish()
 	if err := s.prepare(ctx); err != nil {
+		return false, err
+	}
+	if err := s.client.locateRecords(ctx, s.journalSize, s.assignment.partitionIDs()); err != nil {
 		return false, err
 	}
 	if err := s.ownership.awaitOwnership(ctx); err != nil {
@@ -102,22 +107,22 @@ func (s *session) prepare(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	info, err := s.client.journals.EnsureSized(ctx, s.client.journalTopic, s.spec.newJournalPartitions(), described)
+
+	active, _, _, _ := s.assignment.partitionCounts()
+	info, err := s.client.journals.EnsureSized(ctx, s.client.journalTopic, s.spec.newJournalPartitions(active), described)
 	if err != nil {
 		return err
 	}
 	s.client.journalRetention = info.Kept
 	s.pace.setSpeed(info.Speed)
-	return s.client.setJournalPartitions(info.Partitions)
+	s.journalSize = info.Partitions
+	return nil
 }
 
-// checkJournal ends the session if its partitions no longer belong where it would journal them. It must
-// precede the fence, which binds a producer to its journal partition for good. Only another shard can recreate
-// the journal unnoticed, and prepare has just checked it for the partitions that the session began with.
+// checkJournal ends the session if another gateway could journal its partitions elsewhere. It must
+// precede the fence, which binds a producer to its journal partition for good. prepare has just checked the journal
+// for the partitions that the session began with.
 func (s *session) checkJournal(ctx context.Context, partition int64) error {
-	if s.spec.Shards <= 1 {
-		return nil
-	}
 	placed, _, _ := s.assignment.lookup(partition)
 	if again := s.noteEntered(partition); !again && !placed.IsNew {
 		return nil
@@ -130,7 +135,7 @@ func (s *session) checkJournal(ctx context.Context, partition int64) error {
 		return err
 	case described == nil:
 		err = errNoJournal
-	case ydb.PartitionCount(described) != s.client.journalPartitions*int64(s.spec.Shards):
+	case ydb.PartitionCount(described) != s.journalSize:
 		err = errJournalResized
 	default:
 		return nil

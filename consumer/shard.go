@@ -12,39 +12,8 @@ import (
 // A shard is a Queue that sees only the partitions of one key range (ADR 46). Its topicClient leaves the
 // others out of every description, and it has journal partitions and a committer of its own.
 
-const (
-	// partitionsPerJournal is how many partitions of a queue share one of its journal. The lowest
-	// write quota of a journal partition covers about 65,000 batched messages/s.
-	partitionsPerJournal = 16
-	// maxJournalPartitions bounds the partitions that a journal is created with.
-	maxJournalPartitions = 32
-)
-
 // shards returns the number of shards of the queue.
 func (s *Spec) shards() int { return max(1, s.Shards) }
-
-// newJournalPartitions returns how many partitions the journal is created with.
-func (s *Spec) newJournalPartitions() int64 {
-	n := int64(s.shards())
-	each := (s.MaxPartitions + n*partitionsPerJournal - 1) / (n * partitionsPerJournal)
-	return n * max(1, min(each, maxJournalPartitions/n))
-}
-
-// setJournalPartitions divides the partitions of the journal among the shards. Two shards must never
-// share one, because each would trim the other's records.
-func (r *topicClient) setJournalPartitions(total int64) error {
-	n := int64(r.shards())
-	if total%n != 0 {
-		return fmt.Errorf("journal %s has %d partitions, which is not a multiple of the queue's %d shards", r.journalTopic, total, n)
-	}
-	r.journalPartitions = total / n
-	return nil
-}
-
-// journalPartition returns the journal partition that holds the records of a partition.
-func (r *topicClient) journalPartition(partition int64) int64 {
-	return int64(r.Shard) + int64(r.shards())*(partition%r.journalPartitions)
-}
 
 // keepOwnPartitions removes the partitions of other shards from a description.
 func (r *topicClient) keepOwnPartitions(d *ydb.Description) error {

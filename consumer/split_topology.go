@@ -1,6 +1,7 @@
 package consumer
 
 import (
+	"maps"
 	"slices"
 
 	"sqsgate/consumer/internal/topology"
@@ -46,6 +47,13 @@ func (a *assignment) lookup(partition int64) (p topology.Partition, o *owner, kn
 	defer a.mu.Unlock()
 	p, known = a.partitions[partition]
 	return p, a.owners[partition], known
+}
+
+// partitionIDs lists the known partitions.
+func (a *assignment) partitionIDs() []int64 {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return slices.Collect(maps.Keys(a.partitions))
 }
 
 // takeNew reports, once, whether a partition was created during the session.

@@ -3,6 +3,8 @@ package consumer
 import (
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -56,7 +58,7 @@ func (q *storedQueue) summarize(ctx context.Context, partitions map[int64]*Parti
 	if len(unfinished) == 0 {
 		return s, nil
 	}
-	if err := q.describeJournal(ctx); err != nil {
+	if err := q.describeJournal(ctx, partitions); err != nil {
 		return summary{}, err
 	}
 	var mu sync.Mutex
@@ -78,13 +80,13 @@ func (q *storedQueue) summarize(ctx context.Context, partitions map[int64]*Parti
 	return s, err
 }
 
-// describeJournal learns how many partitions the journal has.
-func (q *storedQueue) describeJournal(ctx context.Context) error {
+// describeJournal learns where the journal has the records of the partitions.
+func (q *storedQueue) describeJournal(ctx context.Context, partitions map[int64]*PartitionOverview) error {
 	described, err := q.client.journals.Describe(ctx, q.client.journalTopic)
 	if err != nil {
 		return fmt.Errorf("describing journal %s: %w", q.client.journalTopic, err)
 	}
-	return q.client.setJournalPartitions(ydb.PartitionCount(described))
+	return q.client.locateRecords(ctx, ydb.PartitionCount(described), slices.Collect(maps.Keys(partitions)))
 }
 
 // count counts the messages of one partition.

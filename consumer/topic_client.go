@@ -36,7 +36,7 @@ type topicClient struct {
 
 	journals          *journal.Topics
 	journalTopic      string
-	journalPartitions int64         // of this shard
+	journalPartitions int64         // that this shard uses
 	journalRetention  time.Duration // retention of untrimmed records; 0 = forever
 }
 

@@ -48,15 +48,35 @@ func InspectAll(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, pat
 	return all, nil
 }
 
-// readAll folds the records that are not trimmed, up to the present end.
-func (s *Scan) readAll(ctx context.Context, folds map[string]*scanResult) error {
-	from, err := committed(ctx, s.topics, s.path, s.partition)
-	if err != nil {
+// EachProducer calls visit with the producer ID of each record of a journal partition that is not trimmed, until visit
+// returns false.
+func EachProducer(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, path string, partition int64, visit func(producer string) bool) error {
+	from, end, err := untrimmed(ctx, topics, path, partition)
+	if err != nil || from == end {
 		return err
 	}
-	start, end, err := ydb.SourceOf(s.topics, s.path, s.partition).Bounds(ctx)
-	if err != nil || max(start, from) >= end {
+	return readRecords(ctx, topics, path, partition, from, end-1, func() {}, func(m *ydb.Message) bool { return visit(m.ProducerID) })
+}
+
+// readAll folds the records that are not trimmed, up to the present end.
+func (s *Scan) readAll(ctx context.Context, folds map[string]*scanResult) error {
+	from, end, err := untrimmed(ctx, s.topics, s.path, s.partition)
+	if err != nil || from == end {
 		return err
 	}
 	return s.read(ctx, from, end-1, folds, new(int64))
+}
+
+// untrimmed returns the offsets [from, end) of the records that are not trimmed. They are equal if there is none.
+func untrimmed(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, path string, partition int64) (from, end int64, err error) {
+	from, err = committed(ctx, topics, path, partition)
+	if err != nil {
+		return 0, 0, err
+	}
+
+	start, end, err := ydb.SourceOf(topics, path, partition).Bounds(ctx)
+	if err != nil || max(start, from) >= end {
+		return 0, 0, err
+	}
+	return from, end, nil
 }

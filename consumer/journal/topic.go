@@ -164,7 +164,7 @@ func (t *Topics) EnsureDescribed(ctx context.Context, topic string, described *Y
 }
 
 // EnsureSized is EnsureDescribed with the number of partitions for a journal that must be created.
-// That number never changes, because it determines where the records of a partition are.
+// An existing journal keeps its partitions.
 func (t *Topics) EnsureSized(ctx context.Context, topic string, partitions int64, described *Ydb_Topic.DescribeTopicResult) (Made, error) {
 	described, err := t.ensure(ctx, topic, partitions, described)
 	if err != nil {

@@ -1,0 +1,138 @@
+package consumer
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"sqsgate/consumer/journal"
+	"sqsgate/internal/ydb"
+)
+
+// Each shard has its own slots, which are partitions of the journal. The records of partition p are in slot p mod k. The
+// modulus k is the number of slots, unless an operator has added some. No record can move then, because the server binds a
+// producer to its partition. So k is the largest number that leaves all records where they are (journal/FORMAT.md).
+
+const (
+	// partitionsPerJournal is how many partitions of a queue share one of its journal. The lowest
+	// write quota of a journal partition covers about 65,000 batched messages/s.
+	partitionsPerJournal = 16
+	// maxJournalPartitions bounds the partitions that a journal is created with.
+	maxJournalPartitions = 32
+)
+
+// newJournalPartitions returns how many partitions the journal is created with, if a shard has so many active partitions.
+func (s *Spec) newJournalPartitions(active int) int64 {
+	n := int64(s.shards())
+	partitions := max(s.MaxPartitions, n*int64(active))
+	each := (partitions + n*partitionsPerJournal - 1) / (n * partitionsPerJournal)
+	return n * max(1, min(each, maxJournalPartitions/n))
+}
+
+// journalPartition returns the journal partition that holds the records of a partition.
+func (r *topicClient) journalPartition(partition int64) int64 {
+	return r.partitionOfSlot(partition % r.journalPartitions)
+}
+
+// partitionOfSlot returns the journal partition of a slot. Two shards must never share one, because each would trim the
+// other's records.
+func (r *topicClient) partitionOfSlot(slot int64) int64 {
+	return int64(r.Shard) + int64(r.shards())*slot
+}
+
+// locateRecords prepares journalPartition for some partitions of the queue, and for those that have no records yet. total
+// is the number of partitions of the journal, or 0 if there is no journal.
+func (r *topicClient) locateRecords(ctx context.Context, total int64, partitions []int64) error {
+	slots := total / int64(r.shards())
+	if total > 0 && slots == 0 {
+		return fmt.Errorf("journal %s has %d partitions, which is fewer than the queue's %d shards", r.journalTopic, total, r.shards())
+	}
+
+	modulus, err := r.findModulus(ctx, slots, partitions)
+	if err != nil {
+		return fmt.Errorf("locating the records in journal %s: %w", r.journalTopic, err)
+	}
+	r.journalPartitions = modulus
+	return nil
+}
+
+// findModulus reads records only while the offsets of the slots leave a doubt.
+func (r *topicClient) findModulus(ctx context.Context, slots int64, partitions []int64) (int64, error) {
+	if slots <= 1 {
+		return slots, nil
+	}
+
+	d, err := r.describeShared(ctx, ydb.DescribeRequest{Path: r.journalTopic, Stats: true})
+	if err != nil {
+		return 0, err
+	}
+	var used []int64
+	least := int64(1)
+	for slot := range slots {
+		if p := d.Partition(r.partitionOfSlot(slot)); p != nil && p.End > 0 {
+			used = append(used, slot)
+			least = slot + 1
+		}
+	}
+
+	var possible moduli
+	for k := slots; k >= least; k-- {
+		possible = append(possible, k)
+	}
+
+	// Each round checks the largest modulus that is left.
+	for {
+		largest := possible[0]
+		for _, slot := range used {
+			if err := r.ruleOutModuli(ctx, &possible, slot, partitions); err != nil {
+				return 0, err
+			}
+		}
+		if possible[0] == largest {
+			return largest, nil
+		}
+	}
+}
+
+// ruleOutModuli removes the moduli that the records in a slot contradict.
+func (r *topicClient) ruleOutModuli(ctx context.Context, possible *moduli, slot int64, partitions []int64) error {
+	if !possible.disagreeOn(slot, partitions) {
+		return nil
+	}
+
+	unseen := make(map[string]int64, len(partitions))
+	for _, p := range partitions {
+		unseen[r.journalKey(p).Producer()] = p
+	}
+	return journal.EachProducer(ctx, r.topics, r.journalTopic, r.partitionOfSlot(slot), func(producer string) bool {
+		p, first := unseen[producer]
+		if !first {
+			return true
+		}
+		delete(unseen, producer)
+		possible.keep(p, slot)
+		return possible.disagreeOn(slot, partitions)
+	})
+}
+
+// moduli are the possible values of k in descending order. There is at least one.
+type moduli []int64
+
+// disagreeOn reports whether a modulus puts one of the partitions into a slot where the largest does not.
+func (m *moduli) disagreeOn(slot int64, partitions []int64) bool {
+	for _, p := range partitions {
+		first := slices.IndexFunc(*m, func(k int64) bool { return p%k == slot })
+		if first > 0 {
+			return true
+		}
+	}
+	return false
+}
+
+// keep keeps the moduli that put a partition into a slot. If there is none, it keeps all, so that the other partitions are served.
+func (m *moduli) keep(partition, slot int64) {
+	fitting := slices.DeleteFunc(slices.Clone(*m), func(k int64) bool { return partition%k != slot })
+	if len(fitting) > 0 {
+		*m = fitting
+	}
+}
