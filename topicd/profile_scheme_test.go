@@ -102,6 +102,22 @@ func TestRaiseMinimum(t *testing.T) {
 	}
 }
 
+func TestStoredMinimumDoesNotSplitWithOtherChanges(t *testing.T) {
+	virtual(t, Options{}, func(t *testing.T, ts *testServer) {
+		ts.rules.minimumSplits = false // as in release 0.6
+		ts.createAuto(t, "t", scaleUp, 1, 0)
+		wantStatus(t, success)(ts.client.AlterTopic(t.Context(), &Ydb_Topic.AlterTopicRequest{
+			Path: "t", AlterPartitioningSettings: &Ydb_Topic.AlterPartitioningSettings{SetMinActivePartitions: ptr[int64](4)},
+		}))
+
+		ts.rules.minimumSplits = true
+		wantStatus(t, success)(ts.client.AlterTopic(t.Context(), &Ydb_Topic.AlterTopicRequest{Path: "t", AddConsumers: []*Ydb_Topic.Consumer{{Name: "other"}}}))
+		if n := len(ts.describe(t, "t").GetPartitions()); n != 1 {
+			t.Errorf("the topic has %d partitions, want 1", n)
+		}
+	})
+}
+
 func TestAlterChangefeedSpeed(t *testing.T) {
 	for profile, want := range map[Profile]Ydb.StatusIds_StatusCode{"": success, ProfileNewest: rejected, ProfileMain: success} {
 		control := NewControl()

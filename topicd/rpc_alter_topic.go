@@ -48,7 +48,9 @@ func (s *Server) alterTopic(ctx context.Context, req *Ydb_Topic.AlterTopicReques
 		return err
 	}
 	var parents []*partition
-	if s.rules.minimumSplits && old.autoPartitioned() {
+	// Release 0.6 has stored minimums without splitting. Other changes of such a topic must not need room for partitions.
+	setsMinimum := req.GetAlterPartitioningSettings().GetSetMinActivePartitions() > 0
+	if s.rules.minimumSplits && setsMinimum && old.autoPartitioned() {
 		parents, err = cfg.splitToMinimum()
 		if err != nil {
 			return err
