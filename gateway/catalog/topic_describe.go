@@ -97,9 +97,8 @@ func splitSettings(q *Queue, t *Ydb_Topic.DescribeTopicResult) TopicLoad {
 	threshold := auto.GetPartitionWriteSpeed()
 
 	load := TopicLoad{
-		WriteSpeed: speed,
-		Splits: strategy == Ydb_Topic.AutoPartitioningStrategy_AUTO_PARTITIONING_STRATEGY_SCALE_UP ||
-			strategy == Ydb_Topic.AutoPartitioningStrategy_AUTO_PARTITIONING_STRATEGY_SCALE_UP_AND_DOWN,
+		WriteSpeed:  speed,
+		Splits:      ydb.SplitsByLoad(t),
 		Paused:      strategy == Ydb_Topic.AutoPartitioningStrategy_AUTO_PARTITIONING_STRATEGY_PAUSED,
 		SplitBytes:  speed * int64(threshold.GetUpUtilizationPercent()) / 100,
 		SplitWindow: threshold.GetStabilizationWindow().AsDuration(),
