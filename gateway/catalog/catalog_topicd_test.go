@@ -332,8 +332,8 @@ func TestSetAttributesAndTags(t *testing.T) {
 	})
 
 	for name, bad := range map[string]map[string]string{
-		"fewer partitions than now": {"YdbMinActivePartitions": "30"}, // above the maximum of 20
-		"no number":                 {"YdbPartitionWriteSpeedBytes": "fast"},
+		"a maximum below the minimum": {"YdbMinActivePartitions": "30", "YdbMaxActivePartitions": "20"},
+		"no number":                   {"YdbPartitionWriteSpeedBytes": "fast"},
 	} {
 		if _, err := c.SetAttributes(s.ctx(), "q", bad); !errors.Is(err, catalog.ErrRejected) {
 			t.Errorf("%s: %v", name, err)
