@@ -153,6 +153,36 @@ func TestFIFOQueueGrowsAfterItsMaximumWasRaised(t *testing.T) {
 	})
 }
 
+// The bytes of the single producer must not pull the boundary to one side.
+func TestSplitIsEvenAfterTheMaximumWasRaised(t *testing.T) {
+	t.Parallel()
+	inBubble(t, growthParts(""), func(t *testing.T, s *stack) {
+		l := newGrowthLoad(t, s, 1, "YdbMaxActivePartitions", "1", "YdbPartitionWriteSpeedBytes", fmt.Sprint(growthRate*growthBody))
+		l.offer(30, 12)
+
+		l.set("YdbMaxActivePartitions", 2)
+		l.offer(15, 12)
+
+		d, err := ydb.Describe(t.Context(), s.conn.Topics(), ydb.DescribeRequest{Path: growthTopic})
+		testcheck.Must(t, err)
+		if left := d.Partition(1); left == nil || left.To[0] < 0x70 || left.To[0] >= 0x90 {
+			t.Errorf("the first child is %+v, want its bound within a sixteenth of the middle", left)
+		}
+	})
+}
+
+func TestFIFOQueueGrowsUnderRecurringBursts(t *testing.T) {
+	t.Parallel()
+	inBubble(t, growthParts(""), func(t *testing.T, s *stack) {
+		l := newGrowthLoad(t, s, 1, "YdbMaxActivePartitions", "2")
+		for range 7 {
+			l.offer(3, 40)
+			elapse(t, 3*time.Second)
+		}
+		l.wantActive(2, 2)
+	})
+}
+
 // A higher write speed raises the bytes that the gateway's threshold stands for.
 func TestThresholdIsLoweredAgain(t *testing.T) {
 	t.Parallel()

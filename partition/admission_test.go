@@ -257,7 +257,7 @@ func TestThrottledPartitionSplits(t *testing.T) {
 // A split needs several producers, so they are all used even if each message spans a full rotation over
 // them.
 func TestLargeMessagesUseSeveralProducers(t *testing.T) {
-	w := &writer{producers: []*producer{{}, {}}, inUse: 2}
+	w := &writer{inUse: []*producer{{}, {}}}
 	if first := w.spread(2 * spreadBytes); first == w.spread(2*spreadBytes) {
 		t.Error("two large messages went to one producer")
 	}

@@ -15,7 +15,7 @@
 //
 // # Splits
 //
-// YDB splits a partition that passes a threshold of bytes and has several producers. A writer uses only its first
+// YDB splits a partition that passes a threshold of bytes and has several producers. A writer uses only one
 // producer if the partition should not split (producer_count.go). A partition that its message rate keeps below
 // the threshold is reported to Options.OnHeldBack (pressure.go). See ADR 54.
 //

@@ -47,7 +47,7 @@ type Options struct {
 	// ThrottleWait is how long a message may wait for the FIFO rate limit. The default is 200 ms.
 	// A negative value disables waiting.
 	ThrottleWait time.Duration
-	// OnHeldBack, if set, is called every ten seconds while a message rate limits a FIFO partition that a split
+	// OnHeldBack, if set, is called repeatedly while a message rate limits a FIFO partition that a split
 	// would relieve. It gets the bytes per second that the partition accepts, with metadata. It must neither block
 	// nor call the Pool.
 	OnHeldBack func(path string, bytesPerSecond int64)

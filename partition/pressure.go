@@ -3,13 +3,15 @@ package partition
 import "time"
 
 const (
-	// heldBackSpan is how long a partition's sends must be delayed before Options.OnHeldBack is called. Splits
-	// cannot be undone, so a burst must not cause one.
-	heldBackSpan = 10 * time.Second
-	// sustainedSpan is how long they must be delayed before Pool.LastDelayed reports it.
+	// Delays are unbroken while they are at most unbrokenGap apart. Pool.LastDelayed reports them after sustainedSpan,
+	// and Options.OnHeldBack after unbrokenSpan. Splits cannot be undone, so a shorter burst must not cause one.
+	unbrokenGap   = 2 * time.Second
 	sustainedSpan = 3 * time.Second
-	// reliefSpan is how long no send may be delayed for the pressure to end.
-	reliefSpan = 2 * time.Second
+	unbrokenSpan  = 10 * time.Second
+	// Delays recur while they are at most recurringGap apart, and Options.OnHeldBack reports them after recurringSpan.
+	// That covers senders that work in bursts, or that slow down after each rejection.
+	recurringGap  = 30 * time.Second
+	recurringSpan = 30 * time.Second
 
 	// heldBackShare is the share of the message rate that a partition must accept for that rate to be what delays it.
 	// It includes a server that allows half of the default rate, and excludes one that is merely slow.
@@ -28,14 +30,68 @@ type pressure struct {
 	// leastRate is the messages per second from which a message rate can be the limit. It is 0 unless the topic is FIFO.
 	leastRate float64
 
-	delayedUntil time.Time // the end of the last delay
-	sample       pressureSample
+	delayedAt           time.Time // of the last delay
+	unbroken, recurring pressureSample
 
-	sustainedAt   time.Time // when the pressure had last gone on for sustainedSpan
+	sustainedAt   time.Time // when the delays had last been unbroken for sustainedSpan
 	byMessageRate bool      // as of sustainedAt
 }
 
-// pressureSample is what a partition has stored under pressure, for up to heldBackSpan.
+// delayed records that a send is held up now, after it has already waited for wait.
+func (p *pressure) delayed(now time.Time, wait time.Duration) {
+	gap := now.Add(-wait).Sub(p.delayedAt)
+	if gap > unbrokenGap {
+		p.unbroken = pressureSample{start: now}
+	}
+	if gap > recurringGap {
+		p.recurring = pressureSample{start: now}
+	}
+	p.delayedAt = now
+}
+
+// stored records an acknowledgement. If that completes a sample in which a message rate has held the partition back,
+// and a split would have helped, it returns the bytes per second of the sample. Otherwise it returns 0.
+func (p *pressure) stored(now time.Time, a acknowledgement, writeSpeed int64) (heldBackAt int64) {
+	// A request that begins a sample has used the quota before it, so it is counted first and then discarded.
+	p.unbroken.add(a)
+	p.recurring.add(a)
+	if a.quotaWait > 0 && !a.lane {
+		p.delayed(now, a.quotaWait)
+	}
+	if now.Sub(p.delayedAt) > unbrokenGap {
+		return 0
+	}
+
+	if p.delayedAt.Sub(p.unbroken.start) >= sustainedSpan {
+		p.sustainedAt = p.delayedAt
+		p.byMessageRate = p.unbroken.atMessageRate(now, p.leastRate, writeSpeed)
+	}
+
+	sample, complete := p.takeSample(now)
+	if !complete || !sample.divisible || !sample.atMessageRate(now, p.leastRate, writeSpeed) {
+		return 0
+	}
+	return int64(sample.perSecond(now, sample.bytes))
+}
+
+// takeSample returns a complete sample, if there is one, and begins the next.
+func (p *pressure) takeSample(now time.Time) (sample pressureSample, complete bool) {
+	switch {
+	case p.delayedAt.Sub(p.unbroken.start) >= unbrokenSpan:
+		sample = p.unbroken
+		p.unbroken = pressureSample{start: now}
+	case p.delayedAt.Sub(p.recurring.start) >= recurringSpan:
+		sample = p.recurring
+	default:
+		return sample, false
+	}
+
+	// An unbroken sample replaces the other, whose pauses would understate what the partition accepts.
+	p.recurring = pressureSample{start: now}
+	return sample, true
+}
+
+// pressureSample is what a partition has stored since a delay.
 type pressureSample struct {
 	start       time.Time
 	sends       int64
@@ -43,46 +99,6 @@ type pressureSample struct {
 	producer    *producer // of the last send
 	divisible   bool      // the sends have used several producers, which a split needs
 	quotaWaited bool      // the server has delayed a send
-}
-
-// delayed records that a send is held up now, after it has already waited for wait.
-func (p *pressure) delayed(now time.Time, wait time.Duration) {
-	if now.Add(-wait).Sub(p.delayedUntil) > reliefSpan {
-		p.sample = pressureSample{start: now}
-	}
-	p.delayedUntil = now
-}
-
-// stored records an acknowledgement. Once in each heldBackSpan in which a message rate has held the partition back,
-// and in which a split would have helped, it returns the bytes per second that were stored. Otherwise it returns 0.
-func (p *pressure) stored(now time.Time, a acknowledgement, writeSpeed int64) (heldBackAt int64) {
-	// A request that begins a sample has used the quota before it, so the next step discards it.
-	p.sample.add(a)
-	if a.quotaWait > 0 && !a.lane {
-		p.delayed(now, a.quotaWait)
-	}
-
-	lasted := p.delayedUntil.Sub(p.sample.start)
-	if lasted < sustainedSpan || now.Sub(p.delayedUntil) > reliefSpan {
-		return 0
-	}
-
-	seconds := now.Sub(p.sample.start).Seconds()
-	bytesPerSecond := float64(p.sample.bytes) / seconds
-	manyMessages := p.leastRate > 0 && float64(p.sample.sends)/seconds >= p.leastRate
-	atWriteSpeed := p.sample.quotaWaited && bytesPerSecond >= fullSpeedShare*float64(writeSpeed)
-	p.sustainedAt = p.delayedUntil
-	p.byMessageRate = manyMessages && !atWriteSpeed
-	if lasted < heldBackSpan {
-		return 0
-	}
-
-	needsSplit := p.byMessageRate && p.sample.divisible
-	p.sample = pressureSample{start: now}
-	if !needsSplit {
-		return 0
-	}
-	return int64(bytesPerSecond)
 }
 
 func (s *pressureSample) add(a acknowledgement) {
@@ -95,4 +111,15 @@ func (s *pressureSample) add(a acknowledgement) {
 	s.quotaWaited = s.quotaWaited || a.quotaWait > 0
 	s.divisible = s.divisible || (s.producer != nil && s.producer != a.producer)
 	s.producer = a.producer
+}
+
+func (s *pressureSample) perSecond(now time.Time, amount int64) float64 {
+	return float64(amount) / now.Sub(s.start).Seconds()
+}
+
+// atMessageRate reports whether a message rate explains the delays.
+func (s *pressureSample) atMessageRate(now time.Time, leastRate float64, writeSpeed int64) bool {
+	manyMessages := leastRate > 0 && s.perSecond(now, s.sends) >= leastRate
+	atWriteSpeed := s.quotaWaited && s.perSecond(now, s.bytes) >= fullSpeedShare*float64(writeSpeed)
+	return manyMessages && !atWriteSpeed
 }

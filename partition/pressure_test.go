@@ -29,9 +29,12 @@ func TestPressure(t *testing.T) {
 		sustained, byMessageRate bool
 		reported                 int64
 	}{
-		"small messages wait":   {500, 300, 0, 2, always, true, true, 150_000},
+		"small messages wait":   {500, 300, 0, 2, always, true, true, 3 * 150_000},
 		"nothing waits":         {900, 300, 0, 2, func(int) bool { return false }, false, false, 0},
-		"short bursts":          {900, 300, 0, 2, func(s int) bool { return s%6 < 3 }, false, false, 0},
+		"two short bursts":      {900, 300, 0, 2, func(s int) bool { return s%20 < 3 }, false, false, 0},
+		"distant bursts":        {900, 300, 0, 2, func(s int) bool { return s%35 < 3 }, false, false, 0},
+		"recurring bursts":      {900, 300, 0, 2, func(s int) bool { return s%6 < 3 }, false, false, 270_000},
+		"an adaptive sender":    {900, 300, 0, 2, func(s int) bool { return s%19 == 0 }, false, false, 270_000},
 		"a longer burst":        {900, 300, 0, 2, func(s int) bool { return s < 9 }, true, true, 0},
 		"a slow server":         {390, 300, 0, 2, always, true, false, 0},
 		"the write speed":       {500, 1900, 0, 2, always, true, false, 0},
@@ -43,7 +46,7 @@ func TestPressure(t *testing.T) {
 			producers := make([]producer, tt.producers)
 
 			var reported int64
-			for second := range 15 {
+			for second := range 39 {
 				now := time.Unix(int64(second), 0)
 				a := acknowledgement{
 					messages: tt.perSecond,

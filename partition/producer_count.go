@@ -1,6 +1,12 @@
 package partition
 
-import "math"
+import (
+	"math"
+	"time"
+)
+
+// balanceSpan is how far back YDB weighs the bytes of producers when it chooses the boundary of a split.
+const balanceSpan = time.Minute
 
 // splitLimit is what a topic's settings allow.
 type splitLimit struct {
@@ -27,17 +33,31 @@ func (t *topic) shouldSplit(keys span) bool {
 	return !narrow || !t.fifo.Load()
 }
 
-// configure applies the topic's description to the writer of an active partition. The caller holds topic.mu for writing.
+// producersToUse returns the producers that new messages should go to. The caller holds topic.mu.
 //
 // YDB splits only a partition with several producers, and they have no other use: one producer writes larger batches.
+// If a split is allowed later, that producer outweighs all others, so the boundary falls between it and the next one
+// that writes. These two are therefore the ones on either side of the middle.
+func (w *writer) producersToUse() []*producer {
+	middle := len(w.producers) / 2
+	switch {
+	case !w.topic.shouldSplit(w.span):
+		return w.producers[middle : middle+1]
+	case time.Since(w.singleUntil) < balanceSpan:
+		return w.producers[max(0, middle-1) : middle+1]
+	}
+	return w.producers
+}
+
+// configure applies the topic's description to the writer of an active partition. The caller holds topic.mu for writing.
 func (w *writer) configure() {
 	t := w.topic
 
-	inUse := 1
-	if t.shouldSplit(w.span) {
-		inUse = len(w.producers)
+	if len(w.inUse) == 1 {
+		w.singleUntil = time.Now()
 	}
-	if w.inUse != 0 && w.inUse != inUse {
+	inUse := w.producersToUse()
+	if w.inUse != nil && len(w.inUse) != len(inUse) {
 		w.gate.fence() // Groups move to other producers, and must not overtake their earlier messages.
 	}
 	w.inUse = inUse

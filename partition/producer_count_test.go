@@ -49,6 +49,37 @@ func TestPartitionThatShouldNotSplitUsesOneProducer(t *testing.T) {
 	}
 }
 
+func TestProducersReturnInTwoSteps(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newScripted(Info{ID: 0, Active: true})
+		s.maxActive = 1
+		p := newPool(t, s, Options{})
+		defer closePool(t, p)
+
+		for _, want := range []int{1, 2, 8} {
+			for n := range 100 {
+				testcheck.Must(t, p.Write(t.Context(), fifo, []Message{message(fmt.Sprint(n), "body")})[0].Err)
+			}
+			if len(s.opened) != want {
+				t.Errorf("the producers are %q, want %d", s.opened, want)
+			}
+
+			<-time.After(balanceSpan)
+			s.showMaximum(t, p.existing(fifo.Path), 2)
+		}
+	})
+}
+
+// showMaximum changes the maximum of the topic, and has the pool describe it.
+func (s *scripted) showMaximum(t *testing.T, to *topic, maxActive int64) {
+	s.mu.Lock()
+	s.maxActive = maxActive
+	s.mu.Unlock()
+
+	_, err := to.refresh(t.Context(), to.known())
+	testcheck.Must(t, err)
+}
+
 func TestGroupKeepsItsOrderWhenTheProducersChange(t *testing.T) {
 	for _, maxima := range [][2]int64{{1, 2}, {2, 1}} {
 		synctest.Test(t, func(t *testing.T) {
@@ -63,19 +94,14 @@ func TestGroupKeepsItsOrderWhenTheProducersChange(t *testing.T) {
 			p := newPool(t, s, Options{})
 			defer closePool(t, p)
 
-			const group = "g" // Its hash is beyond the first producer's range.
+			const group = "a" // Its hash is in the lower half, and the single producer's is in the upper.
 			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 			defer cancel()
 			if r := p.Write(ctx, standard, []Message{message(group, "early")})[0]; !errors.Is(r.Err, ErrUnavailable) {
 				t.Fatalf("got %+v", r)
 			}
 
-			s.mu.Lock()
-			s.maxActive = maxima[1]
-			s.mu.Unlock()
-			topic := p.existing(standard.Path)
-			_, err := topic.refresh(t.Context(), topic.known())
-			testcheck.Must(t, err)
+			s.showMaximum(t, p.existing(standard.Path), maxima[1])
 
 			s.check(t, p.Write(t.Context(), standard, []Message{message(group, "late")})[0], "late")
 			if log := s.bodies(0); !slices.Equal(log, []string{"early", "late"}) || len(s.opened) != 2 {

@@ -21,8 +21,10 @@ type writer struct {
 	span      span
 	depth     int
 	producers []*producer
-	cuts      []position // first key of each producer
-	inUse     int        // how many of the producers get new messages; guarded by topic.mu
+
+	// These are guarded by topic.mu; see producer_count.go.
+	inUse       []*producer // the adjacent producers that get new messages
+	singleUntil time.Time   // when there last was only one
 
 	limiter *rate.Limiter
 	stats   *counters
@@ -57,7 +59,6 @@ func newWriter(t *topic, id int64, keys span, depth int, end int64) *writer {
 	for i := range o.Producers {
 		part := keys.part(i, o.Producers)
 		prefix := fmt.Sprintf("sqsgate/%s/%d/%d/", t.pool.process, id, i) // see codec.IsUnstampedSend
-		w.cuts = append(w.cuts, part.first)
 		w.producers = append(w.producers, newProducer(w, prefix, part))
 	}
 	w.configure()
@@ -66,18 +67,18 @@ func newWriter(t *topic, id int64, keys span, depth int, end int64) *writer {
 
 // producerFor returns the producer of a key of the partition.
 func (w *writer) producerFor(key position) *producer {
-	i := w.inUse - 1
-	for i > 0 && key.less(w.cuts[i]) {
+	i := len(w.inUse) - 1
+	for i > 0 && key.less(w.inUse[i].part.first) {
 		i--
 	}
-	return w.producers[i]
+	return w.inUse[i]
 }
 
 // spread returns the producer for size bytes without a group.
 func (w *writer) spread(size int64) *producer {
 	size = min(size, spreadBytes) // otherwise a multiple of a whole round would always pick the same producer
 	at := w.spreads.Add(size) - size
-	return w.producers[at/spreadBytes%int64(w.inUse)]
+	return w.inUse[at/spreadBytes%int64(len(w.inUse))]
 }
 
 // reject gives err to messages that are certain not to have been written.
