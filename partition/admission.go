@@ -42,7 +42,7 @@ type ticket struct {
 // of their own (lane_admission.go). See ADR 37.
 type gate struct {
 	limit      int64                      // Options.MaxQueuedBytes
-	onHeldBack func(bytesPerSecond int64) // Options.OnHeldBack; may be nil
+	onHeldBack func(bytesPerSecond int64) // calls Options.Scaler; may be nil
 
 	queued  atomic.Int64 // bytes from admission to result
 	waiting atomic.Int64 // bytes of tickets

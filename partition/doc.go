@@ -17,7 +17,7 @@
 //
 // YDB splits a partition that passes a threshold of bytes and has several producers. A writer uses only one
 // producer if the partition should not split (producer_count.go). A partition that its message rate keeps below
-// the threshold is reported to Options.OnHeldBack (pressure.go). See ADR 54.
+// the threshold is reported to the [Scaler] (pressure.go). See ADR 54.
 //
 // # Order
 //

@@ -12,6 +12,13 @@ import (
 
 const defaultFIFORate = 1000
 
+// Scaler makes a topic split. It is an interface and not a function, so that Options stays comparable.
+type Scaler interface {
+	// HeldBack is called repeatedly while a message rate limits a FIFO partition that a split would relieve. It gets
+	// the bytes per second that the partition accepts, with metadata. It must neither block nor call the Pool.
+	HeldBack(path string, bytesPerSecond int64)
+}
+
 // Options configures a Pool. Only Topics is required.
 type Options struct {
 	// Topics is the topic service of a YDB cluster or of the in-process server.
@@ -47,10 +54,8 @@ type Options struct {
 	// ThrottleWait is how long a message may wait for the FIFO rate limit. The default is 200 ms.
 	// A negative value disables waiting.
 	ThrottleWait time.Duration
-	// OnHeldBack, if set, is called repeatedly while a message rate limits a FIFO partition that a split
-	// would relieve. It gets the bytes per second that the partition accepts, with metadata. It must neither block
-	// nor call the Pool.
-	OnHeldBack func(path string, bytesPerSecond int64)
+	// Scaler, if set, gets the FIFO partitions that need a split.
+	Scaler Scaler
 	// Logger receives the log messages. nil discards them.
 	Logger *slog.Logger
 	// Registerer registers the metrics. nil leaves them unregistered.

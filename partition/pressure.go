@@ -4,11 +4,11 @@ import "time"
 
 const (
 	// Delays are unbroken while they are at most unbrokenGap apart. Pool.LastDelayed reports them after sustainedSpan,
-	// and Options.OnHeldBack after unbrokenSpan. Splits cannot be undone, so a shorter burst must not cause one.
+	// and the Scaler gets them after unbrokenSpan. Splits cannot be undone, so a shorter burst must not cause one.
 	unbrokenGap   = 2 * time.Second
 	sustainedSpan = 3 * time.Second
 	unbrokenSpan  = 10 * time.Second
-	// Delays recur while they are at most recurringGap apart, and Options.OnHeldBack reports them after recurringSpan.
+	// Delays recur while they are at most recurringGap apart, and the Scaler gets them after recurringSpan.
 	// That covers senders that work in bursts, or that slow down after each rejection.
 	recurringGap  = 30 * time.Second
 	recurringSpan = 30 * time.Second

@@ -67,6 +67,10 @@ func TestPressure(t *testing.T) {
 	}
 }
 
+type heldBackReports []int64
+
+func (r *heldBackReports) HeldBack(_ string, bytesPerSecond int64) { *r = append(*r, bytesPerSecond) }
+
 // YDB 26.1 delays sends above 500 deduplication IDs per second, so the gateway's own limit is never reached.
 func TestServersMessageRateHoldsAPartitionBack(t *testing.T) {
 	const serverRate, senders, perCall, body, id = 500, 4, 50, 100, 8
@@ -83,8 +87,8 @@ func TestServersMessageRateHoldsAPartitionBack(t *testing.T) {
 		})
 		testcheck.Must(t, ydb.Operation(response.GetOperation(), err, nil))
 
-		var reports []int64
-		p, err := New(Options{Topics: topics, OnHeldBack: func(_ string, bytesPerSecond int64) { reports = append(reports, bytesPerSecond) }})
+		var reports heldBackReports
+		p, err := New(Options{Topics: topics, Scaler: &reports})
 		testcheck.Must(t, err)
 		defer closePool(t, p)
 

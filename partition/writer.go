@@ -51,8 +51,8 @@ func newWriter(t *topic, id int64, keys span, depth int, end int64) *writer {
 		stats:   t.countersOf(id),
 	}
 	w.gate.limit = o.MaxQueuedBytes
-	if o.OnHeldBack != nil {
-		w.gate.onHeldBack = func(bytesPerSecond int64) { o.OnHeldBack(t.path, bytesPerSecond) }
+	if o.Scaler != nil {
+		w.gate.onHeldBack = func(bytesPerSecond int64) { o.Scaler.HeldBack(t.path, bytesPerSecond) }
 	}
 	w.acked.Store(end)
 

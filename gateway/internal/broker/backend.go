@@ -61,7 +61,7 @@ func Connect(o BackendOptions, log *slog.Logger, reg prometheus.Registerer) (b *
 		}
 	}
 	o.Pool.Topics = o.Catalog.Topics
-	o.Pool.OnHeldBack = b.Catalog.HeldBack
+	o.Pool.Scaler = b.Catalog
 	o.Pool.Logger = cmp.Or(o.Pool.Logger, log)
 	o.Pool.Registerer = cmp.Or(o.Pool.Registerer, reg)
 	if b.Pool, err = partition.New(o.Pool); err != nil {
