@@ -160,8 +160,10 @@ func TestFullDiskFailsFast(t *testing.T) {
 	disk, o := onDisk(1 << 30)
 	virtual(t, o, func(t *testing.T, ts *testServer) {
 		ts.fillTopic(t, "t", 48)
-		d := ts.Disk()
-		disk.size.Store(d.Size - d.Free + 5<<20)
+
+		// The messages alone leave too little space. The used space also has logs, which the store frees under pressure.
+		disk.size.Store(48*piece + o.MinFreeBytes - 1)
+
 		rejectedAfter := func() time.Duration {
 			began := time.Now()
 			if _, m := ts.openWriter(t, &writeInit{Path: "t", ProducerId: "other"}); m.GetStatus() != Ydb.StatusIds_OVERLOADED {
