@@ -40,6 +40,7 @@ type acknowledgement struct {
 	bytes     int64
 	messages  int64
 	producer  *producer     // nil for a lane
+	took      time.Duration // from the request to its response; 0 for a lane
 	quotaWait time.Duration // how long the server held it back
 	lane      bool          // it carried no sends
 }

@@ -18,6 +18,8 @@ const (
 	heldBackShare = 0.4
 	// fullSpeedShare is the share of the write speed from which that speed is what delays a partition.
 	fullSpeedShare = 0.9
+	// longQuotaWait is the wait for a quota that counts as a delay, however long the response took.
+	longQuotaWait = 10 * time.Millisecond
 	// storedOverhead estimates the bytes that the server counts for a message besides its data and metadata.
 	storedOverhead = 64
 )
@@ -55,7 +57,7 @@ func (p *pressure) stored(now time.Time, a acknowledgement, writeSpeed int64) (h
 	// A request that begins a sample has used the quota before it, so it is counted first and then discarded.
 	p.unbroken.add(a)
 	p.recurring.add(a)
-	if a.quotaWait > 0 && !a.lane {
+	if a.delayedSends() {
 		p.delayed(now, a.quotaWait)
 	}
 	if now.Sub(p.delayedAt) > unbrokenGap {
@@ -72,6 +74,11 @@ func (p *pressure) stored(now time.Time, a acknowledgement, writeSpeed int64) (h
 		return 0
 	}
 	return int64(sample.perSecond(now, sample.bytes))
+}
+
+// delayedSends reports whether a quota has held sends up. A cluster reports short waits even within its quotas.
+func (a *acknowledgement) delayedSends() bool {
+	return !a.lane && (a.quotaWait >= longQuotaWait || a.quotaWait > a.took/2)
 }
 
 // takeSample returns a complete sample, if there is one, and begins the next.
@@ -108,7 +115,7 @@ func (s *pressureSample) add(a acknowledgement) {
 	}
 
 	s.sends += a.messages
-	s.quotaWaited = s.quotaWaited || a.quotaWait > 0
+	s.quotaWaited = s.quotaWaited || a.delayedSends()
 	s.divisible = s.divisible || (s.producer != nil && s.producer != a.producer)
 	s.producer = a.producer
 }

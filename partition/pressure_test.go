@@ -49,9 +49,11 @@ func TestPressure(t *testing.T) {
 			for second := range 39 {
 				now := time.Unix(int64(second), 0)
 				a := acknowledgement{
-					messages: tt.perSecond,
-					bytes:    tt.perSecond * (tt.size + messageOverhead - storedOverhead),
-					producer: &producers[second%tt.producers],
+					messages:  tt.perSecond,
+					bytes:     tt.perSecond * (tt.size + messageOverhead - storedOverhead),
+					producer:  &producers[second%tt.producers],
+					took:      300 * time.Millisecond,
+					quotaWait: time.Millisecond, // A cluster reports that within its quota.
 				}
 				if tt.waits(second) {
 					a.quotaWait = 100 * time.Millisecond

@@ -325,7 +325,7 @@ func (pr *producer) acknowledge(response *Ydb_Topic.StreamWriteMessage_WriteResp
 	for i := range count {
 		size += pr.inFlight.at(i).size
 	}
-	pr.w.gate.acknowledged(now, acknowledgement{bytes: size, messages: int64(count), producer: pr, quotaWait: quotaWaitOf(response)})
+	pr.w.gate.acknowledged(now, acknowledgement{bytes: size, messages: int64(count), producer: pr, took: took, quotaWait: quotaWaitOf(response)})
 	for _, ack := range response.GetAcks() {
 		if pr.inFlight.len() == 0 || pr.inFlight.at(0).seq != ack.GetSeqNo() {
 			return fmt.Errorf("%w: unexpected seqno %d", errProtocol, ack.GetSeqNo())
