@@ -15,13 +15,16 @@ import (
 // long, and its owner frees no key.
 //
 // An ancestor that was finished before the session began has no owner to renew its snapshot, so its records keep the
-// journal from being trimmed. A descendant whose backlog makes that last too long takes its own copy.
+// journal from being trimmed. The next owner would have to read all of it. So the descendants take their own copies once
+// the journal has grown by the size of those copies (ancestorLags), or if a backlog makes the sharing last too long.
 
 const (
 	// copyAfter is how long after the last message of the ancestors a descendant takes that copy.
 	copyAfter = 2 * dedup.Interval
 	// copyGrace is how long a loop that begins later has to load its backlog first.
 	copyGrace = time.Minute
+	// copiedKeyBytes is the approximate size of a key in a snapshot.
+	copiedKeyBytes = 12
 )
 
 // keySet holds the keys in the journal of a fully loaded partition. They do not change.
@@ -61,6 +64,14 @@ func (s *sharedKeys) sources() (partitions []int64) {
 		partitions = append(partitions, set.partition)
 	}
 	return partitions
+}
+
+// copyBytes estimates what a copy of the inherited sets adds to a snapshot.
+func (s *sharedKeys) copyBytes() (n int64) {
+	for _, set := range s.inherited {
+		n += int64(set.index.Len()) * copiedKeyBytes
+	}
+	return n
 }
 
 // shareKeys lets the machine check messages against the sets of its ancestors.

@@ -172,6 +172,51 @@ func TestSharedIDsAreTrimmedOnlyOnceExpired(t *testing.T) {
 	})
 }
 
+func TestBusyChildrenCopyTheIDsOfAnUnservedAncestor(t *testing.T) {
+	testsize.Slow(t)
+	inFailover(t, testserver.NoProfile, "queue", func(t *testing.T, f *succession) {
+		g := f.finishParent(t)
+		f.raiseMinimum(topic, 4)
+		f.write(4, message{body: "busy", group: "h"})
+		busy := f.want(g.q, "busy")["busy"]
+
+		g = f.handOver()
+		for range 7 { // These append more than 1 MiB.
+			g.trimsJournal(t, busy)
+		}
+		if !g.trimsJournal(t, busy) {
+			t.Error("the journal is not trimmed although it is far larger than the IDs")
+		}
+
+		g = f.handOver()
+		f.write(3, copyOf(1), message{body: "next", group: "g"})
+		g.drain("next")
+	})
+}
+
+// The children of partition 1 wait for its backlog. They need neither the finished partition 0 nor the empty ones between.
+func TestWaitingChildrenLetTheJournalBeTrimmed(t *testing.T) {
+	testsize.Slow(t)
+	inFailover(t, testserver.NoProfile, "queue", func(t *testing.T, f *succession) {
+		g := f.finishParent(t)
+		testcheck.Must(t, f.control.Split(topic, 0))
+		f.write(2, message{body: "busy", group: "h"})
+		busy := f.want(g.q, "busy")["busy"]
+		f.hide(g.q, busy, time.Hour)
+		g.keepInUse(t, 7*time.Minute)
+
+		f.fillReadahead(1)
+		f.write(1, message{body: "last", group: "g", deduplication: "1"})
+		f.raiseMinimum(topic, 8)
+		f.write(7, copyOf(1), message{body: "next", group: "g"})
+
+		if !f.handOver().trimsJournal(t, busy) {
+			t.Error("the journal is not trimmed")
+		}
+		f.handOver().drainBehindBacklog("last", "next")
+	})
+}
+
 // A copy waits behind a backlog in a grandchild, long after the IDs of the ancestors have left the window.
 func TestSharedIDsOutlastABacklog(t *testing.T) {
 	testsize.Slow(t)

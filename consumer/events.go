@@ -149,6 +149,17 @@ func (sharingOverdue) apply(pl *partitionLoop, _ int64) error {
 	return nil
 }
 
+// ancestorLags reports that the records of an unserved ancestor with so many descendants keep the journal from being trimmed.
+type ancestorLags struct{ heirs int }
+
+func (e ancestorLags) apply(pl *partitionLoop, _ int64) error {
+	copies := int64(e.heirs) * pl.shared.copyBytes()
+	if pl.watermarks.appended.Load() >= max(snapshotBytes, copies) {
+		pl.copyIfPinning()
+	}
+	return nil
+}
+
 // inheritanceFound has what the partition inherits from all its ancestors.
 type inheritanceFound struct{ inheritance }
 

@@ -48,6 +48,7 @@ type partitionView interface {
 	descendants(partition int64) []*owner
 	// journalNeeded reports whether a descendant may still need the partition's journal records.
 	journalNeeded(partition int64) bool
+	pinsJournal(partition int64) bool
 }
 
 // opening is the permission to open a partition.

@@ -126,7 +126,13 @@ func (pl *partitionLoop) requestSnapshots(offset int64) {
 		switch placed, o, known := pl.partitions.lookup(p); {
 		case o != nil:
 			o.post(snapshotLags{lag})
-		case known && placed.Finished() && !pl.partitions.journalNeeded(p):
+		case !known || !placed.Finished():
+		case pl.partitions.pinsJournal(p):
+			heirs := pl.partitions.descendants(p)
+			for _, heir := range heirs {
+				heir.post(ancestorLags{heirs: len(heirs)})
+			}
+		default:
 			pl.watermarks.forget(p)
 		}
 	}

@@ -2,6 +2,7 @@ package consumer
 
 import (
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"sqsgate/consumer/internal/topology"
@@ -138,6 +139,8 @@ func (c *commitProgress) ready(now int64, force bool) bool {
 
 // watermarks tracks, for each data partition of a session, the offset of the first journal record that it still needs.
 type watermarks struct {
+	appended atomic.Int64 // the approximate bytes of all partitions, each up to its last snapshot
+
 	mu     sync.Mutex
 	needed map[int64]int64 // or unknownWatermark
 	sent   map[int64]int64 // by journal partition

@@ -77,6 +77,7 @@ func (pl *partitionLoop) snapshot(now int64) []byte {
 		}
 	}
 	pl.pace.sent(now, size)
+	pl.watermarks.appended.Add(pl.snapshots.bytes + size)
 	pl.snapshots.taken(size, now)
 	pl.snapshots.recorded = pl.recordable()
 	pl.watermarks.setSize(pl.owner.partition, size)

@@ -201,6 +201,35 @@ func (a *assignment) journalNeeded(partition int64) bool {
 	return found
 }
 
+// pinsJournal reports whether the records of a finished partition must not be trimmed. It is narrower than journalNeeded,
+// because a descendant can wait for its inheritance as long as a backlog lasts, and may get it from another partition.
+func (a *assignment) pinsJournal(partition int64) bool {
+	behindBacklog := len(a.unfinishedAncestors(partition)) > 0
+
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	onlyPassesKeysOn := behindBacklog && a.partitions[partition].End == 0
+	return a.neededBelow(partition, partition, onlyPassesKeysOn)
+}
+
+// neededBelow reports whether a descendant of parent needs the records of ancestor. covered means that those that have not
+// inherited yet will not need them. mu is held.
+func (a *assignment) neededBelow(ancestor, parent int64, covered bool) bool {
+	return slices.ContainsFunc(a.children[parent], func(child int64) bool {
+		var s status
+		waits := !a.partitions[child].Finished()
+		if o := a.owners[child]; o != nil {
+			s = o.status()
+			waits = !s.inherited
+		}
+
+		if (waits && !covered) || slices.Contains(s.keySources, ancestor) {
+			return true
+		}
+		return a.neededBelow(ancestor, child, covered || s.inherited)
+	})
+}
+
 // partitionCounts counts the queue's active, closed and split partitions. known is false until the
 // topic has been described.
 func (a *assignment) partitionCounts() (active, closed, split int, known bool) {
