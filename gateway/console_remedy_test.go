@@ -101,6 +101,16 @@ func TestConsoleRemediesWork(t *testing.T) {
 	}
 }
 
+func TestConsolePromisesNoGrowthAfterABurst(t *testing.T) {
+	t.Parallel()
+	inBubble(t, fivePerSecond(), func(t *testing.T, s *stack) {
+		url := s.create("q.fifo", object{"FifoQueue": "true", writeSpeed: "14000"})
+		s.sendBatches(t, url, "", 3*time.Second, time.Second/2)
+		elapse(t, 15*time.Second)
+		s.visit(console.Options{}).see(http.StatusOK, "/ui/queues/q.fifo", "The throttling has paused.")
+	})
+}
+
 func TestConsoleShowsOneProducerAtTheWriteSpeed(t *testing.T) {
 	t.Parallel()
 	inBubble(t, withQuotas(0), func(t *testing.T, s *stack) {

@@ -31,7 +31,9 @@ type scaling struct {
 	// HeldBack means that a limit of a partition has recently rejected or delayed sends.
 	// ByMessageRate means that the limit was a message rate, the gateway's or the server's.
 	HeldBack, ByMessageRate bool
-	// heldBackFor is how long that has lasted without a break, and unchangedFor how long the queue has had its attributes.
+	// Relieved means that it has done so, but not within the last sampleInterval.
+	Relieved bool
+	// heldBackFor is how long sends have been held back without a break, and unchangedFor how long the queue has had its attributes.
 	heldBackFor, unchangedFor time.Duration
 }
 
@@ -49,6 +51,7 @@ func (c *Console) scalingOf(q *catalog.Queue) *scaling {
 		heldBackFor:  c.sampler.heldBackFor(keyOfQueue(q)),
 		unchangedFor: time.Since(time.Unix(max(q.Created, q.Modified), 0)),
 	}
+	s.Relieved = s.HeldBack && time.Since(throttledAt) >= sampleInterval
 	if q.FIFO {
 		s.FIFORate = int64(c.opts.Gateway.FIFORate())
 	}

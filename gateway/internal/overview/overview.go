@@ -193,7 +193,8 @@ func minimumWarning(settings map[string]string, partitions []consumer.PartitionO
 	}
 
 	return fmt.Sprintf("the queue has only %d of the %d partitions that %s asks for. "+
-		"Before 26.3, YDB only stores a raised minimum, and adds partitions under load", active, minimum, api.AttrMinActivePartitions)
+		"Before 26.3, YDB only stores a raised minimum, and adds partitions under load. "+
+		"If the topic server has been upgraded since, set another minimum", active, minimum, api.AttrMinActivePartitions)
 }
 
 // shownAttributes returns the attributes that have a stored value or a default.
