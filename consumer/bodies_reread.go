@@ -12,7 +12,7 @@ import (
 	"sqsgate/internal/ydb"
 )
 
-// reread fills in the bodies at the given ascending offsets. Messages that retention has removed meanwhile
+// reread fills in the bodies at the given ascending offsets. Messages that the topic no longer has
 // are left out of the response.
 func (pl *partitionLoop) reread(ctx context.Context, c *call, offsets []int64) error {
 	// The wait ends when the caller leaves, but the read continues.
@@ -29,23 +29,29 @@ func (pl *partitionLoop) reread(ctx context.Context, c *call, offsets []int64) e
 		return ErrUnavailable
 	}
 	c.received = slices.DeleteFunc(c.received, func(r Received) bool { return r.Handle == "" })
-	if len(c.received) < len(c.leased) {
-		pl.dropRemoved(ctx)
-	}
 	return nil
 }
 
-// keptByOwner returns a log whose responses go to the owner's cache.
-func (pl *partitionLoop) keptByOwner() fetch.Log {
-	return pl.random.KeptBy(func(messages []ydb.Message) {
-		pl.post(bodiesReread{pl.bodies.Arrived(messages)})
+// keptByOwner returns a log whose responses go to the owner's cache. unsent are the leases that wait for the read.
+func (pl *partitionLoop) keptByOwner(unsent []lease.Delivery) fetch.Log {
+	return pl.random.KeptBy(func(from int64, got fetch.Result) {
+		if gaps := gapsIn(from, got); len(gaps) > 0 {
+			pl.post(messagesRemoved{gaps: gaps, unsent: unsent})
+		}
+		if len(got.Messages) > 0 {
+			pl.post(bodiesReread{pl.bodies.Arrived(got.Messages)})
+		}
 	})
 }
 
 // readBodies is the reading of reread. Its errors include ErrBusy.
 func (pl *partitionLoop) readBodies(ctx context.Context, c *call, offsets []int64) error {
+	unsent := slices.DeleteFunc(slices.Clone(c.leased), func(d lease.Delivery) bool {
+		return !slices.Contains(offsets, d.Offset) // The client gets this one from the cache.
+	})
+
 	room := true
-	err := pl.keptByOwner().Each(ctx, offsets, func(m *ydb.Message) bool {
+	err := pl.keptByOwner(unsent).Each(ctx, offsets, func(m *ydb.Message) bool {
 		room = pl.addBody(c, m)
 		return room
 	})
@@ -64,15 +70,4 @@ func (pl *partitionLoop) addBody(c *call, m *ydb.Message) bool {
 	own := bodies.Detach(m) // Only this message is charged, not the response it came in.
 	c.received[i] = pl.received(c.leased[i], &own)
 	return true
-}
-
-// dropRemoved removes the loaded messages that the topic no longer holds. They would otherwise be
-// leased again and again until they expire, and block their FIFO groups.
-func (pl *partitionLoop) dropRemoved(ctx context.Context) {
-	partitions, _ := pl.client.offsets(ctx) // after a failure, the next delivery of such a message retries
-	if p := partitions[pl.owner.partition]; p != nil {
-		pl.owner.inspect(func(serving *partitionLoop) {
-			serving.input(serving.now(), lease.Input{Kind: lease.Sweep, Upto: min(p.Start, p.End)})
-		})
-	}
 }

@@ -115,6 +115,19 @@ func (e bodiesReread) apply(pl *partitionLoop, now int64) error {
 	return nil
 }
 
+// messagesRemoved names the offsets that a read has skipped.
+type messagesRemoved struct {
+	gaps   []gap
+	unsent []lease.Delivery // the leases of the receive that waited for the read
+}
+
+func (e messagesRemoved) apply(pl *partitionLoop, now int64) error {
+	for _, g := range e.gaps {
+		pl.finishRemoved(now, g, e.unsent)
+	}
+	return nil
+}
+
 // rereadEnded follows the bodiesReread of the rereader.
 type rereadEnded struct {
 	average int64 // size of its messages, bytes

@@ -1,10 +1,18 @@
 package consumer_test
 
 import (
+	"fmt"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
+	"google.golang.org/protobuf/proto"
+
+	"sqsgate/consumer"
 	"sqsgate/internal/testcheck"
+	"sqsgate/topicd"
 )
 
 // Recorded messages that the topic's retention has removed are not loaded after a restart, so the
@@ -35,5 +43,78 @@ func TestRemovedMessageDoesNotBlockItsGroup(t *testing.T) {
 		if got := bodies(s.receive(s.fifo(), time.Second)); len(got) != 1 || got[0] != "new" {
 			t.Errorf("received %v, want [new]", got)
 		}
+	})
+}
+
+// compact makes all later reads skip the messages whose bodies begin with "old", as YDB's compaction by key does.
+func (s *stack) compact() {
+	isOld := func(m *Ydb_Topic.StreamReadMessage_ReadResponse_MessageData) bool {
+		return strings.HasPrefix(string(m.GetData()), "old")
+	}
+	s.control.Intercept(func(p topicd.Passing) topicd.Fault {
+		response, ok := p.Message.(*Ydb_Topic.StreamReadMessage_FromServer)
+		if !ok || p.Path != topic || response.GetReadResponse() == nil {
+			return topicd.Fault{}
+		}
+
+		response = proto.CloneOf(response)
+		for _, data := range response.GetReadResponse().GetPartitionData() {
+			for _, batch := range data.GetBatches() {
+				batch.MessageData = slices.DeleteFunc(batch.MessageData, isOld)
+			}
+		}
+		return topicd.Fault{Answer: response}
+	})
+}
+
+// One read finishes all the messages that it skips, although the partition's start offset stays.
+func TestCompactedMessagesAreFinished(t *testing.T) {
+	for _, c := range []struct{ fifo, quota bool }{{false, false}, {false, true}, {true, false}, {true, true}} {
+		t.Run(fmt.Sprintf("%+v", c), func(t *testing.T) {
+			bubble(t, 1, func(t *testing.T, s *stack) {
+				s.write(0, grouped("a", "first")...)
+				first := s.receiveFor(s.c.Queue(spec(c.fifo)), time.Second, time.Hour)
+				old := numbered("old", 10)
+				s.write(0, grouped("b", old...)...)
+				s.want(s.c.Queue(spec(c.fifo)), old...)
+				s.write(0, grouped("b", "latest")...)
+
+				s.compact()
+				s.restart()
+				after(t, 2*time.Minute)
+
+				q := s.c.Queue(spec(c.fifo))
+				var got []consumer.Received
+				for range 2 {
+					one, err := q.Receive(t.Context(), consumer.ReceiveRequest{Max: 1, Wait: time.Second, Visibility: time.Minute})
+					testcheck.Must(t, err)
+					got = append(got, one...)
+				}
+				if !slices.Equal(bodies(got), []string{"latest"}) {
+					t.Fatalf("received %v, want [latest]", bodies(got))
+				}
+				s.delete(q, append(first, got...)...)
+				s.wantCounts(q, 0, 0, 0)
+			}, func(o *consumer.Options) { o.ReadQuota = c.quota })
+		})
+	}
+}
+
+func TestCompactedMessageInFlightKeepsItsGroupInOrder(t *testing.T) {
+	bubble(t, 1, func(t *testing.T, s *stack) {
+		q := s.fifo()
+		s.write(0, grouped("a", "first")...)
+		s.write(0, grouped("b", "old")...)
+		got := s.want(q, "first", "old")
+		s.write(0, grouped("b", "latest")...)
+		after(t, time.Second)
+
+		s.compact()
+		s.hide(q, got["first"], 0)
+		s.want(q, "first") // Its read skips the old message.
+		s.wantNone(q, time.Second)
+
+		s.delete(q, got["old"])
+		s.want(q, "latest")
 	})
 }

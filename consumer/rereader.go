@@ -50,7 +50,7 @@ func (pl *partitionLoop) rereadBodies() {
 		return
 	}
 	from, upto := pl.machine.MissingRun(offset, r.reach())
-	log := pl.keptByOwner()
+	log := pl.keptByOwner(nil)
 	if pl.readaheadIsBehind() {
 		log = log.Paced(pl.client.writeSpeed.Load())
 	}
@@ -94,13 +94,10 @@ func (pl *partitionLoop) readMissing(ctx context.Context, log fetch.Log, from, u
 		bytes += bodies.Size(&got.Messages[i])
 	}
 	pl.metrics.rereads.Add(float64(min(upto-from, int64(len(got.Messages)))))
-	if len(got.Messages) == 0 || got.Messages[0].Offset != from {
-		pl.dropRemoved(ctx)
-	}
 	pl.post(rereadEnded{average: bytes / int64(max(1, len(got.Messages)))})
 }
 
-// rereadDone follows the event with the response. If the topic no longer has the target, a delivery finds that out.
+// rereadDone follows the event with the response.
 func (pl *partitionLoop) rereadDone(now, average int64) {
 	r := &pl.rereader
 	r.running = false

@@ -238,7 +238,7 @@ func TestCacheIsBounded(t *testing.T) {
 func TestKeptResponseIsNotCachedTwice(t *testing.T) {
 	withBacklog(t, 64<<20, func(t *testing.T, f *fixture) {
 		kept := 0
-		f.at(f.log.KeptBy(func(messages []ydb.Message) { kept += len(messages) }), 0)
+		f.at(f.log.KeptBy(func(_ int64, got fetch.Result) { kept += len(got.Messages) }), 0)
 		if kept < 100 || f.cache.Used() != 0 {
 			t.Errorf("the caller got %d messages, and %d bytes are cached", kept, f.cache.Used())
 		}

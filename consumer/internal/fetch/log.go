@@ -21,7 +21,7 @@ type Log struct {
 	key    Key
 	source ydb.Source
 	pace   int64
-	keeper func([]ydb.Message)
+	keeper func(from int64, got Result)
 	// below and searches are the arguments of Backwards; searches is 0 without it.
 	below    int64
 	searches int64
@@ -34,9 +34,9 @@ func (l Log) Paced(bytesPerSecond int64) Log {
 	return l
 }
 
-// KeptBy returns a Log for a caller that has a cache of its own. Read passes the messages of its result to keeper, and
-// the Pool does not cache them.
-func (l Log) KeptBy(keeper func([]ydb.Message)) Log {
+// KeptBy returns a Log for a caller that has a cache of its own. Read passes its offset and result to keeper, and
+// the Pool does not cache the messages.
+func (l Log) KeptBy(keeper func(from int64, got Result)) Log {
 	l.keeper = keeper
 	return l
 }
@@ -53,8 +53,8 @@ func (l Log) Backwards(below int64, searches int) Log {
 // get fewer or more.
 func (l Log) Read(ctx context.Context, from, upto int64) (Result, error) {
 	got, err := l.pool.read(ctx, &request{log: l, from: from, upto: max(upto, from+1)})
-	if l.keeper != nil && len(got.Messages) > 0 {
-		l.keeper(got.Messages)
+	if l.keeper != nil && got.Next > from {
+		l.keeper(from, got)
 	}
 	return got, err
 }
@@ -81,7 +81,7 @@ func (l Log) At(ctx context.Context, offset int64) (*ydb.Message, error) {
 }
 
 // Each calls visit for the message at each of the ascending offsets, until it returns false. It skips those that
-// retention has removed.
+// retention or compaction has removed.
 func (l Log) Each(ctx context.Context, offsets []int64, visit func(*ydb.Message) (more bool)) error {
 	for len(offsets) > 0 {
 		got, err := l.Read(ctx, offsets[0], l.endOfRun(offsets))

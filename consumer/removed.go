@@ -1,0 +1,53 @@
+package consumer
+
+import (
+	"sqsgate/consumer/internal/fetch"
+	"sqsgate/consumer/lease"
+)
+
+// Retention and compaction can remove a message after it was loaded. The next read of its body skips it, and the
+// message is then finished. It would otherwise be leased again and again until it expires, and block its FIFO group.
+
+// maxGapScan bounds the offsets of a gap that one step looks up. A later read finds the rest.
+const maxGapScan = 1 << 20
+
+// gap is a range of offsets [from, upto) at which the topic has no messages.
+type gap struct{ from, upto int64 }
+
+// gapsIn returns the gaps in the result of a read that began at an offset.
+func gapsIn(from int64, got fetch.Result) []gap {
+	var gaps []gap
+	for i := range got.Messages {
+		offset := got.Messages[i].Offset
+		if offset > from {
+			gaps = append(gaps, gap{from, offset})
+		}
+		from = offset + 1
+	}
+
+	if got.Next > from {
+		gaps = append(gaps, gap{from, got.Next})
+	}
+	return gaps
+}
+
+// finishRemoved finishes the loaded messages in a gap. One that a client is processing stays, so that the next of its
+// FIFO group does not overtake it. No client has those of the unsent leases.
+func (pl *partitionLoop) finishRemoved(now int64, g gap, unsent []lease.Delivery) {
+	for _, d := range unsent {
+		if d.Offset >= g.from && d.Offset < g.upto {
+			pl.input(now, lease.Input{Kind: lease.Delete, Offset: d.Offset, Attempt: d.Receives})
+		}
+	}
+
+	var picks []lease.Pick
+	upto := min(g.upto, g.from+maxGapScan, pl.machine.Cursor())
+	for offset := g.from; offset < upto; offset++ {
+		if pl.machine.Loaded(offset) {
+			picks = append(picks, lease.Pick{Offset: offset})
+		}
+	}
+	if len(picks) > 0 {
+		pl.input(now, lease.Input{Kind: lease.Discard, Picks: picks})
+	}
+}
