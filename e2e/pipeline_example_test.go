@@ -5,6 +5,7 @@ package e2e
 import (
 	"encoding/json"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -68,4 +69,26 @@ func decodedBodies(t *testing.T, response string) (bodies []string) {
 	}
 	slices.Sort(bodies)
 	return bodies
+}
+
+// The example's writers and its SQS send have one group, so they must use one partition.
+func TestPipelineExampleKeepsItsGroupTogether(t *testing.T) {
+	t.Parallel()
+	d := newDeployment(t, embedded)
+	d.Actions(t, jsonProtocol).Create(t, "events", attributes{"YdbMinActivePartitions": "16"})
+
+	example := exec.CommandContext(t.Context(), "go", "-C", "../examples", "run", "./pipeline", "-sqs", d.Endpoint(), "-ydb", d.TopicDSN())
+	if out, err := example.CombinedOutput(); err != nil {
+		t.Fatalf("running the example: %v\n%s", err, out)
+	}
+
+	var lengths []int64
+	for _, p := range describePartitions(t.Context(), t, d.YDB(t), "events", "analytics") {
+		if p.End > 0 {
+			lengths = append(lengths, p.End)
+		}
+	}
+	if !slices.Equal(lengths, []int64{4}) {
+		t.Errorf("the partitions in use have %v messages, want one partition with 4", lengths)
+	}
 }

@@ -103,6 +103,8 @@ func addConsumer(ctx context.Context, db *ydb.Driver) error {
 // write stores one message, which the SDK compresses with the codec. A real program keeps its writer open.
 func write(ctx context.Context, db *ydb.Driver, codec topictypes.Codec, body string) error {
 	writer, err := db.Topic().StartWriter(name,
+		// The producer ID chooses the partition, so this puts the group where SQS senders put it.
+		topicoptions.WithWriterProducerID(group),
 		topicoptions.WithWriterCodec(codec),
 		// The SDK has only raw and gzip built in.
 		topicoptions.WithWriterAddEncoder(topictypes.CodecZstd, func(w io.Writer) (io.WriteCloser, error) { return zstd.NewWriter(w) }),

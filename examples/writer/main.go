@@ -1,0 +1,83 @@
+// Command writer writes the lines of its input to a topic with the YDB SDK. It puts each group into the
+// partition that SQS senders use, so that a FIFO queue keeps the group's order.
+//
+// A line is a group, a space and a body. With -group, it is only a body.
+//
+//	echo 'customer-17 paid' | writer -topic orders.fifo
+//	echo 'paid' | writer -topic orders.fifo -group customer-17
+package main
+
+import (
+	"bufio"
+	"context"
+	"flag"
+	"fmt"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/ydb-platform/ydb-go-sdk/v3"
+	"github.com/ydb-platform/ydb-go-sdk/v3/topic/topicwriter"
+)
+
+// timeout bounds each call, because the SDK can wait without end. It leaves room for the SDK's backoff after a split.
+const timeout = 30 * time.Second
+
+func main() {
+	database := flag.String("ydb", "grpc://127.0.0.1:2136/local", "address and database of the Topic API")
+	topic := flag.String("topic", "orders.fifo", "topic of an existing queue")
+	group := flag.String("group", "", "group of all messages (default: the first word of each line)")
+	flag.Parse()
+
+	if err := run(*database, *topic, *group); err != nil {
+		fmt.Fprintln(os.Stderr, "writer:", err)
+		os.Exit(1)
+	}
+}
+
+func run(database, topic, group string) error {
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
+	defer cancel()
+	db, err := ydb.Open(ctx, database)
+	if err != nil {
+		return fmt.Errorf("connecting to the Topic API: %w", err)
+	}
+	defer withTimeout(db.Close)
+
+	var writer *topicwriter.Writer
+	if group == "" {
+		writer, err = startKeyedWriter(db, topic)
+	} else {
+		writer, err = startGroupWriter(db, topic, group)
+	}
+	if err != nil {
+		return fmt.Errorf("starting the writer: %w", err)
+	}
+	defer withTimeout(writer.Close)
+
+	lines := bufio.NewScanner(os.Stdin)
+	for lines.Scan() {
+		message := parseLine(lines.Text(), group)
+		err := withTimeout(func(ctx context.Context) error { return writer.Write(ctx, message) })
+		if err != nil {
+			return fmt.Errorf("writing %q: %w", lines.Text(), err)
+		}
+		fmt.Println("stored:", lines.Text())
+	}
+	return lines.Err()
+}
+
+func parseLine(line, group string) topicwriter.Message {
+	if group != "" {
+		return newMessage(group, line)
+	}
+
+	group, body, _ := strings.Cut(line, " ")
+	return newKeyedMessage(group, body)
+}
+
+func withTimeout(call func(context.Context) error) error {
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
+	defer cancel()
+	return call(ctx)
+}
