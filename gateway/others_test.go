@@ -242,6 +242,7 @@ func TestSharedConsumerIsRejected(t *testing.T) {
 			"CreateQueue":    {"QueueName": "orders"},
 			"SendMessage":    {"QueueUrl": s.url4("orders"), "MessageBody": "x"},
 			"ReceiveMessage": {"QueueUrl": s.url4("orders")},
+			"ListQueueTags":  {"QueueUrl": "http://ydb/v1/6//local/6/orders/16/ydb-sqs-consumer"}, // as sqsimport asks
 		} {
 			got, err := s.send(t.Context(), s.request(action, params))
 			testcheck.Must(t, err)

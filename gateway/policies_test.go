@@ -87,6 +87,7 @@ func TestEverySpellingOfAnARNIsDecidedAlike(t *testing.T) {
 		"arn:aws:sqs:elasticmq:000000000000:jobs",
 		"arn:aws-cn:sqs:eu-west-3:000000000000:jobs",
 		"yrn:yc:ymq:ru-central1:folder:jobs",
+		"yrn:ya:sqs:ru-central1::/v1/6//local/4/jobs/16/ydb-sqs-consumer",
 	}
 	patterns := []string{"arn:aws-us-gov:sqs:us-gov-*:*:j*", "arn:aws:*:eu-west-3:000000000000:jobs"}
 	inBubble(t, withPolicies(t, "enforce"), func(_ *testing.T, s *stack) {

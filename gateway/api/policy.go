@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"sqsgate/internal/native"
 )
 
 // Redrive is a RedrivePolicy.
@@ -131,7 +133,7 @@ func canonicalPolicy(name, value string) (string, error) {
 			err = json.NewEncoder(&out).Encode(struct {
 				Target string `json:"deadLetterTargetArn"`
 				Max    int    `json:"maxReceiveCount"`
-			}{p.TargetARN, p.MaxReceive})
+			}{native.CloudARN(p.TargetARN), p.MaxReceive})
 		}
 	case AttrRedriveAllowPolicy:
 		var p redriveAllow

@@ -6,6 +6,7 @@ import (
 
 	"sqsgate/gateway/api"
 	"sqsgate/gateway/internal/sns/filter"
+	"sqsgate/internal/native"
 )
 
 // Protocol is the only protocol of subscriptions.
@@ -90,6 +91,24 @@ func SubscriptionAttributeNames() []string {
 	return []string{AttrRaw, AttrFilterPolicy, AttrFilterPolicyScope, AttrRedrivePolicy, AttrDeliveryPolicy, api.AttrRetention}
 }
 
+// checkRedrivePolicy returns a subscription's redrive policy as it is stored, or "" if value removes it.
+func checkRedrivePolicy(value string) (string, error) {
+	policy, err := checkDocument(AttrRedrivePolicy, value, maxTextBytes)
+	if err != nil || policy == "" || policy == "{}" {
+		return "", err
+	}
+
+	target := DeadLetterARN(map[string]string{AttrRedrivePolicy: policy})
+	if target == "" {
+		return "", Invalid(InvalidDeadLetterARN)
+	}
+	if stored := native.CloudARN(target); stored != target {
+		text, err := json.Marshal(map[string]string{"deadLetterTargetArn": stored})
+		return string(text), err
+	}
+	return policy, nil
+}
+
 func checkSubscriptionAttribute(name, value string) (string, error) {
 	switch name {
 	case AttrRaw:
@@ -97,14 +116,7 @@ func checkSubscriptionAttribute(name, value string) (string, error) {
 	case AttrFilterPolicy, AttrFilterPolicyScope:
 		return value, nil
 	case AttrRedrivePolicy:
-		policy, err := checkDocument(name, value, maxTextBytes)
-		if err != nil || policy == "" || policy == "{}" {
-			return "", err
-		}
-		if DeadLetterARN(map[string]string{name: policy}) == "" {
-			return "", Invalid(InvalidDeadLetterARN)
-		}
-		return policy, nil
+		return checkRedrivePolicy(value)
 	case AttrDeliveryPolicy:
 		return checkDocument(name, value, maxTextBytes)
 	case api.AttrRetention: // an extension: how long an undelivered message waits

@@ -2,11 +2,11 @@ package broker
 
 import (
 	"cmp"
-	"strconv"
 	"strings"
 
 	"sqsgate/gateway/api"
 	"sqsgate/gateway/catalog"
+	"sqsgate/internal/native"
 )
 
 // Names converts between queue names, ARNs and topics. The fields are those of gateway.Options.
@@ -16,7 +16,7 @@ type Names struct {
 }
 
 // QueueARN is a parsed arn:PARTITION:sqs:REGION:ACCOUNT:NAME, or Yandex Message Queue's
-// yrn:yc:ymq:REGION:FOLDER:NAME.
+// yrn:yc:ymq:REGION:FOLDER:NAME. The prefix yrn:ya:sqs of a self-hosted YDB counts as Yandex's.
 type QueueARN struct {
 	Region, Account, name string
 	Yandex                bool
@@ -25,7 +25,7 @@ type QueueARN struct {
 // ParseARN returns false if text is not the ARN of a queue.
 func ParseARN(text string) (QueueARN, bool) {
 	const fields = 6
-	f := strings.SplitN(text, ":", fields)
+	f := strings.SplitN(native.CloudARN(text), ":", fields)
 	if len(f) < fields || f[5] == "" {
 		return QueueARN{}, false
 	}
@@ -45,40 +45,22 @@ func (n *Names) NameOfARN(text string) string {
 	if !ok {
 		return ""
 	}
-	if rest, ok := strings.CutPrefix(a.name, "/v1/"); ok && a.Yandex { // YDB's own SQS
+	if rest, ok := strings.CutPrefix(a.name, native.PathPrefix); ok && a.Yandex { // YDB's own SQS
 		name, _ := n.NativeName(rest)
 		return name
 	}
 	return a.name
 }
 
-// NativeName parses the part of a native queue URL after /v1/: the database, the topic and the
-// consumer, each prefixed with its length in bytes, followed by .fifo for a FIFO queue.
+// NativeName returns the name of the queue whose native URL has rest after /v1/. It returns false if
+// the URL is malformed, or if its topic is outside the queue root.
 func (n *Names) NativeName(rest string) (string, bool) {
-	var parts [3]string
-	for i := range parts {
-		digits, after, ok := strings.Cut(rest, "/")
-		size, err := strconv.Atoi(digits)
-		if !ok || err != nil {
-			return "", false
-		}
-		if size < 0 || size > len(after) {
-			return "", false
-		}
-		parts[i] = after[:size]
-		rest = after[size:]
-		if i < len(parts)-1 {
-			if rest, ok = strings.CutPrefix(rest, "/"); !ok {
-				return "", false
-			}
-		}
-	}
-	database := parts[0]
-	topic := strings.TrimPrefix(parts[1], "/")
-	consumer := parts[2]
-	if rest != "" && !strings.EqualFold(rest, ".fifo") {
+	q, ok := native.ParsePath(native.PathPrefix + rest)
+	if !ok {
 		return "", false
 	}
+
+	topic := q.Topic
 	if n.QueueRoot != "" {
 		var below bool
 		topic, below = strings.CutPrefix(topic, n.QueueRoot+"/")
@@ -86,11 +68,11 @@ func (n *Names) NativeName(rest string) (string, bool) {
 			return "", false
 		}
 	}
-	if database != n.Database || topic == "" {
+	if q.Database != n.Database || topic == "" {
 		return "", false
 	}
-	if consumer != n.DefaultConsumer {
-		topic += "@" + consumer
+	if q.Consumer != n.DefaultConsumer {
+		topic += "@" + q.Consumer
 	}
 	return topic, true
 }
