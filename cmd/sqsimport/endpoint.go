@@ -130,9 +130,9 @@ func (e *endpoint) counts(ctx context.Context, name string) (visible, inFlight, 
 	return number(api.AttrVisible), number(api.AttrNotVisible), number(api.AttrDelayed), err
 }
 
-// readQueues translates the endpoint's queues.
-func (e *endpoint) readQueues(ctx context.Context, prefix string) (*migrate.Plan, error) {
-	plan := &migrate.Plan{RequestedRegion: e.Options().Region}
+// listQueues returns the URLs of the queues whose names start with prefix.
+func (e *endpoint) listQueues(ctx context.Context, prefix string) ([]string, error) {
+	var urls []string
 	pages := sqs.NewListQueuesPaginator(e, &sqs.ListQueuesInput{QueueNamePrefix: &prefix, MaxResults: aws.Int32(1000)},
 		func(o *sqs.ListQueuesPaginatorOptions) { o.StopOnDuplicateToken = true })
 	for listed := 0; pages.HasMorePages(); {
@@ -144,12 +144,25 @@ func (e *endpoint) readQueues(ctx context.Context, prefix string) (*migrate.Plan
 		if listed > maxQueues {
 			return nil, fmt.Errorf("there are more than %d queues: select some with --prefix", maxQueues)
 		}
-		for _, queueURL := range page.QueueUrls {
-			if err := e.readQueue(ctx, plan, queueURL); err != nil {
-				return nil, fmt.Errorf("%q: %w", queueURL, err)
-			}
+		urls = append(urls, page.QueueUrls...)
+	}
+	return urls, nil
+}
+
+// readQueues translates the endpoint's queues.
+func (e *endpoint) readQueues(ctx context.Context, prefix string) (*migrate.Plan, error) {
+	urls, err := e.listQueues(ctx, prefix)
+	if err != nil {
+		return nil, err
+	}
+
+	plan := &migrate.Plan{RequestedRegion: e.Options().Region}
+	for _, queueURL := range urls {
+		if err := e.readQueue(ctx, plan, queueURL); err != nil {
+			return nil, fmt.Errorf("%q: %w", queueURL, err)
 		}
 	}
+
 	if len(e.urls) == 0 {
 		e.noteNoQueues(plan, prefix)
 	}
@@ -177,10 +190,7 @@ func (e *endpoint) readQueue(ctx context.Context, plan *migrate.Plan, queueURL s
 	} else if err != nil {
 		return err
 	}
-	name := queueURL[strings.LastIndexByte(queueURL, '/')+1:]
-	if arn := strings.Split(attributes[api.AttrArn], ":"); len(arn) == 6 {
-		name = arn[5]
-	}
+	name := migrate.QueueName(queueURL, attributes[api.AttrArn])
 	plan.LocateByARN(attributes[api.AttrArn])
 	tags, err := e.ListQueueTags(ctx, &sqs.ListQueueTagsInput{QueueUrl: &queueURL})
 	if isTransient(err) {
@@ -189,6 +199,9 @@ func (e *endpoint) readQueue(ctx context.Context, plan *migrate.Plan, queueURL s
 	if err != nil {
 		plan.Notef("queue %q: its tags cannot be read: %q", name, err.Error())
 		tags = new(sqs.ListQueueTagsOutput)
+	}
+	if _, ok := migrate.NativeQueue(queueURL); ok && len(e.urls) == 0 {
+		plan.Notef("the source is YDB's own SQS; in the same database, these queues would deliver its deleted messages again: see docs/migrating.md")
 	}
 	e.urls[name] = &queueURL
 	if policy, _ := api.ParseRedrive(attributes[api.AttrRedrivePolicy]); policy.TargetARN != "" { // Add notes an invalid one
@@ -239,7 +252,7 @@ func (e *endpoint) ensureQueue(ctx context.Context, q *migrate.Queue) error {
 			attributes[key] = value
 		}
 	}
-	if api.IsFIFOName(q.Name) {
+	if q.FIFO {
 		attributes[api.AttrFifoQueue] = "true"
 	}
 	created, err := e.CreateQueue(ctx, &sqs.CreateQueueInput{QueueName: &q.Name, Attributes: attributes, Tags: q.Tags})

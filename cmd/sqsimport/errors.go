@@ -24,3 +24,9 @@ func isTransient(err error) bool {
 	_, throttled := retry.DefaultThrottleErrorCodes[rejection.ErrorCode()]
 	return throttled || slices.Contains([]string{"ExpiredToken", "ExpiredTokenException", "RequestExpired"}, rejection.ErrorCode())
 }
+
+// hasCode reports whether a server has responded with one of the error codes.
+func hasCode(err error, codes ...string) bool {
+	rejection, ok := errors.AsType[smithy.APIError](err)
+	return ok && slices.Contains(codes, rejection.ErrorCode())
+}

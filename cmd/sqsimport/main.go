@@ -62,6 +62,9 @@ func run(ctx context.Context, flags *migrate.Flags, stdout, stderr io.Writer) er
 	if err != nil {
 		return err
 	}
+	if err := checkDistinctDatabases(ctx, plan, source, target); err != nil {
+		return err
+	}
 	if err := target.createQueues(ctx, plan); err != nil {
 		return fmt.Errorf("creating the queues at %s: %w", flags.To, err)
 	}

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"io"
@@ -13,7 +12,6 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
-	"github.com/aws/smithy-go"
 	"golang.org/x/sync/errgroup"
 
 	"sqsgate/cmd/internal/migrate"
@@ -37,11 +35,14 @@ const (
 
 var errInterrupted = errors.New("interrupted; no message was lost, and the same command continues the move")
 
+// errEncoded is the rejection of a binary or compressed body. A send would store its base64 as plain text.
+var errEncoded = errors.New("SendMessage cannot keep its BodyEncoding")
+
 // moveAll moves the messages of every queue. A queue that fails does not stop the others.
 func moveAll(ctx context.Context, plan *migrate.Plan, source, target *endpoint, out io.Writer) error {
-	var errs []error
+	errs := []error{source.checkLeftOut(ctx, plan)}
 	for _, q := range sourcesFirst(plan) {
-		m := &move{name: q.Name, source: source, target: target, kept: map[string]*string{}, blocked: map[string]bool{}}
+		m := &move{name: q.Name, fifo: q.FIFO, source: source, target: target, kept: map[string]*string{}, blocked: map[string]bool{}}
 		if err := withoutInterruption(m.run(ctx, out)); err != nil {
 			errs = append(errs, fmt.Errorf("queue %s: %w", q.Name, err))
 		}
@@ -68,6 +69,7 @@ func sourcesFirst(plan *migrate.Plan) []*migrate.Queue {
 // move is the move of one queue.
 type move struct {
 	name           string
+	fifo           bool
 	source, target *endpoint
 	progress       *progress
 
@@ -95,15 +97,27 @@ func (m *move) run(ctx context.Context, out io.Writer) error {
 		return err
 	}
 	workers := maxWorkers
-	if api.IsFIFOName(m.name) {
+	if m.fifo {
 		workers = 1
 		if inFlight > 0 {
 			return fmt.Errorf("nothing was moved, because %d messages are in flight at the source and could be overtaken: %s", inFlight, advice)
 		}
 	}
-	if err := m.checkDistinct(ctx); err != nil {
+
+	if err := m.checkDistinctQueues(ctx); err != nil {
 		return err
 	}
+	err = m.checkMovable(ctx, out)
+	if errors.Is(err, errUnmovable) && m.source.isEmpty(ctx, m.name) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	if err := m.checkDistinctTopics(ctx, out); err != nil {
+		return err
+	}
+
 	restore, err := m.source.raiseMaxReceiveCount(ctx, m.name, out)
 	if err != nil {
 		return err
@@ -129,24 +143,6 @@ func (m *move) run(ctx context.Context, out io.Writer) error {
 		return fmt.Errorf("the source still counts %d visible and %d delayed messages; run the command again later", visible, delayed)
 	}
 	return restore()
-}
-
-// checkDistinct makes sure that two addresses do not lead to one queue, whose messages would
-// circulate without end. It tags the target for a moment, and looks for the tag at the source.
-func (m *move) checkDistinct(ctx context.Context) error {
-	const key = "sqsimport"
-	value := rand.Text()
-	queueURL := m.target.urls[m.name]
-	if _, err := m.target.TagQueue(ctx, &sqs.TagQueueInput{QueueUrl: queueURL, Tags: map[string]string{key: value}}); err != nil {
-		return err
-	}
-	tags, err := m.source.ListQueueTags(ctx, &sqs.ListQueueTagsInput{QueueUrl: m.source.urls[m.name]})
-	same := err == nil && tags.Tags[key] == value // a source without tags is another server
-	_, err = m.target.UntagQueue(context.WithoutCancel(ctx), &sqs.UntagQueueInput{QueueUrl: queueURL, TagKeys: []string{key}})
-	if same {
-		return errors.New("the source and the target are the same queue")
-	}
-	return err
 }
 
 // drain moves batches until the source returns none. A batch that has begun is finished even if ctx ends.
@@ -194,11 +190,15 @@ func (m *move) send(ctx context.Context, messages []types.Message) (sent []types
 }
 
 func (m *move) sendOne(ctx context.Context, message types.Message) error {
+	if encoding := message.Attributes["BodyEncoding"]; encoding != "" {
+		return fmt.Errorf("%w %.64q; consume it at the source", errEncoded, encoding)
+	}
+
 	in := &sqs.SendMessageInput{QueueUrl: m.target.urls[m.name], MessageBody: message.Body, MessageAttributes: message.MessageAttributes}
 	if group := message.Attributes["MessageGroupId"]; group != "" {
 		in.MessageGroupId = &group
 	}
-	if api.IsFIFOName(m.name) {
+	if m.fifo {
 		// The original IDs may repeat in a backlog that is older than five minutes, and the
 		// target would drop those messages.
 		in.MessageDeduplicationId = message.MessageId
@@ -212,8 +212,7 @@ func (m *move) sendOne(ctx context.Context, message types.Message) error {
 
 // isRejection reports whether the error of a send concerns only its message.
 func isRejection(err error) bool {
-	e, ok := errors.AsType[smithy.APIError](err)
-	return ok && slices.Contains([]string{"InvalidParameterValue", "InvalidMessageContents", "MissingParameter"}, e.ErrorCode())
+	return errors.Is(err, errEncoded) || hasCode(err, "InvalidParameterValue", "InvalidMessageContents", "MissingParameter")
 }
 
 // keep records that a message stays at the source, with the target's rejection if there was one.
@@ -225,7 +224,7 @@ func (m *move) keep(message types.Message, rejection error) int {
 	if rejection != nil && m.kept[id] == nil && len(m.rejected) < maxShown {
 		m.rejected = append(m.rejected, fmt.Errorf("  message %q was rejected: %w", id, rejection))
 	}
-	if api.IsFIFOName(m.name) {
+	if m.fifo {
 		m.blocked[message.Attributes["MessageGroupId"]] = true
 	}
 	m.kept[id] = message.ReceiptHandle

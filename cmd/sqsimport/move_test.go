@@ -47,10 +47,14 @@ func ignoreAWSConfiguration(t *testing.T) {
 
 func newServer(t *testing.T, region string) *server {
 	t.Helper()
+	return newServerOn(t, region, gateway.BackendOptions{Conn: testserver.Start(t, topicd.Options{}).Conn})
+}
+
+func newServerOn(t *testing.T, region string, backend gateway.BackendOptions) *server {
+	t.Helper()
 	ignoreAWSConfiguration(t)
-	conn := testserver.Start(t, topicd.Options{}).Conn
 	o := gateway.Options{Region: region}
-	testcheck.Must(t, o.Connect(gateway.BackendOptions{Conn: conn}))
+	testcheck.Must(t, o.Connect(backend))
 	front, err := gateway.New(o)
 	testcheck.Must(t, err)
 	ctx, stop := context.WithCancel(context.Background())

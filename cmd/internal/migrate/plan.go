@@ -37,6 +37,7 @@ type Plan struct {
 // Queue is one queue of a Plan.
 type Queue struct {
 	Name       string
+	FIFO       bool
 	Attributes map[string]string
 	Tags       map[string]string
 	// DeadLetter is the name of the dead-letter queue, if there is one.
@@ -87,8 +88,7 @@ func (p *Plan) Add(name string, attributes, tags map[string]string) {
 
 // add is Add for a source that calls the attributes by the keys in sources.
 func (p *Plan) add(name string, attributes, sources, tags map[string]string) {
-	fifo := api.IsFIFOName(name)
-	if err := api.CheckNewName(name, fifo); err != nil {
+	if err := api.CheckNewName(name, api.IsFIFOName(name)); err != nil {
 		p.Notef("queue %q is left out: the name is not valid", name)
 		return
 	}
@@ -96,13 +96,23 @@ func (p *Plan) add(name string, attributes, sources, tags map[string]string) {
 		p.Notef("queue %q: it is defined twice; the first definition is used", name)
 		return
 	}
-	q := &Queue{Name: name, Attributes: map[string]string{}, Tags: tags}
+
+	q := &Queue{Name: name, FIFO: IsFIFO(name, attributes), Attributes: map[string]string{}, Tags: tags}
+	if IsReceiveOnly(name, attributes) {
+		if !strings.HasSuffix(name, ".fifo") {
+			p.Notef("queue %q is left out: it is a FIFO queue, but its name does not end in .fifo", name)
+			return
+		}
+		p.Notef("queue %q: it only receives, because the name of its topic does not end in .fifo", name)
+		q.Attributes[api.AttrFifoQueue] = "true"
+	}
+
 	for _, key := range slices.Sorted(maps.Keys(attributes)) { // DeduplicationScope comes before FifoThroughputLimit, which needs it
 		value := attributes[key]
 		if isImplied(key, value) {
 			continue
 		}
-		if _, err := api.CheckQueueAttributes(map[string]string{key: value}, q.Attributes, fifo); err != nil {
+		if _, err := api.CheckQueueAttributes(map[string]string{key: value}, q.Attributes, q.FIFO); err != nil {
 			p.Notef("queue %q: %q is left out: sqsgate does not accept %.64q = %.200q for this queue", name, cmp.Or(sources[key], key), key, value)
 			continue
 		}
@@ -141,7 +151,7 @@ func (p *Plan) Link(addMissing bool) {
 		}
 		target := nameOfARN(policy.TargetARN)
 		fifo := api.IsFIFOName(target)
-		usable := target != q.Name && fifo == api.IsFIFOName(q.Name)
+		usable := target != q.Name && fifo == q.FIFO
 		creatable := usable && api.CheckNewName(target, fifo) == nil
 		if addMissing && creatable && p.Find(target) == nil {
 			p.Notef("queue %q: its dead-letter queue %q is not defined in the file, and is added", q.Name, target)
@@ -163,8 +173,6 @@ func (p *Plan) Link(addMissing bool) {
 func (p *Plan) arn(name string) string {
 	return "arn:aws:sqs:" + cmp.Or(p.Region, api.DefaultRegion) + ":" + cmp.Or(p.Account, api.DefaultAccount) + ":" + name
 }
-
-func nameOfARN(arn string) string { return arn[strings.LastIndexByte(arn, ':')+1:] }
 
 // WithARNs returns a copy of valid attributes in which every queue of the redrive policies has the
 // ARN that arn gives its name.

@@ -1,0 +1,98 @@
+package main
+
+import (
+	"encoding/json"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync"
+	"testing"
+)
+
+type object = map[string]any
+
+// stubQueue is a queue of a stub. Its messages are delivered once.
+type stubQueue struct {
+	path       string
+	attributes map[string]string
+	messages   []object
+}
+
+// stub is a source with responses that SQS requests cannot make a gateway give. Like YDB's own SQS, it has
+// neither tags nor SNS.
+type stub struct {
+	*server
+	mu      sync.Mutex
+	queues  []*stubQueue
+	deleted []string
+}
+
+// stubRequest has the members of all requests that a stub reads.
+type stubRequest struct {
+	QueueURL string
+	Entries  []struct{ ReceiptHandle string }
+}
+
+func newStub(t *testing.T, queues ...*stubQueue) *stub {
+	ignoreAWSConfiguration(t)
+	s := &stub{queues: queues}
+	web := httptest.NewServer(s)
+	t.Cleanup(web.Close)
+	s.server = &server{url: web.URL}
+	return s
+}
+
+func stubMessage(body string, attributes object) object {
+	return object{"MessageId": "id-" + body, "ReceiptHandle": body, "Body": body, "Attributes": attributes}
+}
+
+func (s *stub) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	var request stubRequest
+	_ = json.NewDecoder(r.Body).Decode(&request) // SNS requests are not JSON
+	response := s.respond(strings.TrimPrefix(r.Header.Get("X-Amz-Target"), "AmazonSQS."), request)
+	if response == nil {
+		http.Error(w, `{"__type":"InvalidAction"}`, http.StatusBadRequest)
+		return
+	}
+
+	_ = json.NewEncoder(w).Encode(response) // the client reports a failure
+}
+
+func (s *stub) respond(action string, request stubRequest) object {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	var urls []string
+	var queue *stubQueue
+	for _, q := range s.queues {
+		urls = append(urls, s.url+q.path)
+		if request.QueueURL == s.url+q.path {
+			queue = q
+		}
+	}
+
+	switch action {
+	case "ListQueues":
+		return object{"QueueUrls": urls}
+	case "GetQueueAttributes":
+		return object{"Attributes": queue.attributes}
+	case "ReceiveMessage":
+		messages := queue.messages
+		queue.messages = nil
+		return object{"Messages": messages}
+	case "DeleteMessageBatch":
+		for _, entry := range request.Entries {
+			s.deleted = append(s.deleted, entry.ReceiptHandle)
+		}
+		return object{}
+	case "ChangeMessageVisibility", "SetQueueAttributes":
+		return object{}
+	}
+	return nil
+}
+
+func (s *stub) deletedBodies() string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return strings.Join(s.deleted, " ")
+}
