@@ -44,7 +44,7 @@ func (m *Message) parseItem(item *Item) bool {
 	case keyGroup:
 		return parseText(&m.GroupID, item.Value, MaxMetadataBytes)
 	case keyDeduplication:
-		return parseText(&m.DeduplicationID, item.Value, MaxMetadataBytes)
+		return m.parseOwnID(item.Value)
 	case keyPrivateDeduplication:
 		if m.DeduplicationID == "" {
 			m.PrivateDeduplication = parseText(&m.DeduplicationID, item.Value, MaxMetadataBytes)
@@ -98,6 +98,17 @@ func (m *Message) parseItem(item *Item) bool {
 	default:
 		return true
 	}
+}
+
+// parseOwnID parses the deduplication ID that the writer has set. It replaces one from a copied item, as in [Peek].
+func (m *Message) parseOwnID(value []byte) bool {
+	copied := m.PrivateDeduplication || m.Deduplicated
+	if copied && len(value) > 0 {
+		m.DeduplicationID = ""
+		m.PrivateDeduplication = false
+		m.Deduplicated = false
+	}
+	return parseText(&m.DeduplicationID, value, MaxMetadataBytes)
 }
 
 func parseText(to *string, value []byte, limit int) bool {

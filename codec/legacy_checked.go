@@ -23,9 +23,6 @@ type Checked struct {
 // EncodeChecked is [Encode] for a send to a FIFO queue below format level 6. It also stores checked.
 func EncodeChecked(m *Message, checked Checked) (Record, error) { return encode(m, checked, nil) }
 
-// senderPrefix begins the producer IDs under which every release writes its sends.
-const senderPrefix = "sqsgate/"
-
 // IsUnstampedSend reports whether a gateway wrote a record for a send, given that the record has no [Stamp].
 func IsUnstampedSend(r Record) bool {
 	checked := slices.ContainsFunc(r.Metadata, func(item Item) bool { return item.Key == keyChecked })

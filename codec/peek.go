@@ -20,6 +20,7 @@ type Header struct {
 // strings.
 func Peek(r Record) Header {
 	h := Header{Delay: -1}
+	var privateID []byte
 	for i := range r.Metadata {
 		item := &r.Metadata[i]
 		switch item.Key {
@@ -27,9 +28,13 @@ func Peek(r Record) Header {
 			if h.GroupID == "" {
 				h.GroupID = string(item.Value)
 			}
-		case keyDeduplication, keyPrivateDeduplication:
+		case keyDeduplication:
 			if h.DeduplicationID == "" {
 				h.DeduplicationID = string(item.Value)
+			}
+		case keyPrivateDeduplication:
+			if len(privateID) == 0 {
+				privateID = item.Value
 			}
 		case keyDelay:
 			if v, ok := parseNumber(item.Value, maxDelaySeconds); ok && h.Delay < 0 {
@@ -42,6 +47,11 @@ func Peek(r Record) Header {
 				h.SentMillis = v
 			}
 		}
+	}
+
+	// A gateway never writes both IDs. A writer that has copied the private one means its own.
+	if h.DeduplicationID == "" {
+		h.DeduplicationID = string(privateID)
 	}
 	return h
 }

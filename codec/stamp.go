@@ -3,6 +3,7 @@ package codec
 import (
 	"bytes"
 	"strconv"
+	"strings"
 )
 
 // maxStampBytes is the length of the longest stored stamp.
@@ -28,6 +29,15 @@ func StampOf(r Record) (Stamp, bool) {
 		}
 	}
 	return Stamp{}, false
+}
+
+// senderPrefix begins the producer IDs under which every release writes its sends.
+const senderPrefix = "sqsgate/"
+
+// MayBeSend reports whether a record has the producer ID of a send, or none. The [Stamp] or [Checked] of any other
+// record was copied by its writer, and means nothing.
+func MayBeSend(r Record) bool {
+	return r.ProducerID == "" || strings.HasPrefix(r.ProducerID, senderPrefix)
 }
 
 func parseStamp(value []byte) (Stamp, bool) {

@@ -90,6 +90,7 @@ func (g *gateway) submit(ctx context.Context, m *simMessage, delay int, private 
 	send := g.send
 	if m.foreign {
 		out.PrivateDeduplication = private
+		m.otherQueue = otherQueueOf(m)
 		send = g.writeAsTopicClient
 	}
 	m.via = g

@@ -14,6 +14,7 @@ const (
 	sendAfterWriter   = "send the ID of a Topic API writer"
 	writerAfterSend   = "write the ID of a send with the Topic API"
 	writerAfterWriter = "repeat an ID with the Topic API"
+	otherQueueSecond  = "repeat an ID through another queue"
 	reuseBeforeExpiry = "reuse an ID just before it expires"
 	reuseAfterExpiry  = "reuse an ID just after it has expired"
 	reuseAfterPurge   = "reuse an ID after a purge"
@@ -125,9 +126,14 @@ func (r simRecord) mayRepresent(other simRecord) bool {
 	return age >= 0 && age < idLifetime && r.comparedWith(other)
 }
 
-// comparedWith reports whether both records are sends, or both are from Topic API writers and in one partition.
+// comparedWith reports whether both records are sends. If not, they must be in one partition, and both be from Topic API
+// writers or be copies of one send to another queue.
 func (r simRecord) comparedWith(other simRecord) bool {
-	return r.foreign == other.foreign && (!r.foreign || r.place.partition == other.place.partition)
+	if !r.foreign || !other.foreign {
+		return r.foreign == other.foreign
+	}
+	sameSource := r.otherQueue == other.otherQueue && (r.otherQueue.Incarnation == 0 || r.group == other.group)
+	return sameSource && r.place.partition == other.place.partition
 }
 
 // firstDelivery returns the end of the first receive that got the record, or false if none did.
@@ -263,6 +269,7 @@ func (c idCheck) countReuses() {
 			hit(sendAfterWriter, alive && r.foreign && !m.foreign)
 			hit(writerAfterSend, alive && !r.foreign && m.foreign)
 			hit(writerAfterWriter, alive && r.foreign && m.foreign)
+			hit(otherQueueSecond, alive && r.foreign && m.foreign && r.otherQueue != m.otherQueue)
 			hit(reuseBeforeExpiry, sends && alive && age > idLifetime-nearExpiry)
 			hit(reuseAfterExpiry, sends && !alive && age < idLifetime+nearExpiry)
 			hit(reuseAfterPurge, sends && alive && c.surelyPurged(r.simMessage, m.send.from))

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"sqsgate/codec"
 	"sqsgate/consumer"
 )
 
@@ -77,12 +78,13 @@ type simMessage struct {
 	delay         time.Duration // after which it may be received
 	send          request
 	via           *gateway
-	foreign       bool      // a Topic API writer has written it
-	stray         bool      // it was sent while its queue was being recreated, and is in the new topic
-	outdated      bool      // its gateway had not read the latest generation
-	acknowledged  time.Time // when the gateway learned that it is stored, possibly after the response
-	duplicate     bool      // the response reported a duplicate
-	reported      place     // by the response to the send
+	foreign       bool        // a Topic API writer has written it, or another queue has accepted it
+	otherQueue    codec.Stamp // of a send to another queue of the topic
+	stray         bool        // it was sent while its queue was being recreated, and is in the new topic
+	outdated      bool        // its gateway had not read the latest generation
+	acknowledged  time.Time   // when the gateway learned that it is stored, possibly after the response
+	duplicate     bool        // the response reported a duplicate
+	reported      place       // by the response to the send
 	at            place
 	placed        bool
 	written       time.Time // known from a delivery

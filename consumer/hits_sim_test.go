@@ -19,7 +19,7 @@ func simFaults() []string {
 		"recreate a queue", "DropTopic dead-letter queue", "DropConsumers dead-letter queue", "SetSupportedCodecs dead-letter queue",
 		"IncompleteDescriptions queue", "StaleDescriptions queue", splitInDescription, namedEarly, failover,
 		staleGeneration, failedCatchUp, failedRaise, lostRaise, dropJournal, purgeInSplit, purgeInFailover, sendAtFormerOwner, reuseInBacklog,
-		sendAfterWriter, writerAfterSend, writerAfterWriter, reuseBeforeExpiry, reuseAfterExpiry, reuseAfterPurge, droppedOnLoad,
+		sendAfterWriter, writerAfterSend, writerAfterWriter, otherQueueSecond, reuseBeforeExpiry, reuseAfterExpiry, reuseAfterPurge, droppedOnLoad,
 		noisyTakenOver, blockedTakenOver, bodiesAwaited,
 	}
 	for _, profile := range simProfiles() {

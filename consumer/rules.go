@@ -78,18 +78,24 @@ func (r *rules) keyGroup(group string) string {
 
 // deduplicationKey returns the key of a stored message, and whether it is a send to this queue. A message of an old
 // generation has no key. It is always kept and is no original, because it or the message that it repeats may have been
-// purged. A message that is no send has no stamp, so its write time decides.
+// purged. Only a send to this queue has its generation, so for any other message the write time decides.
 func (r *rules) deduplicationKey(partition, writeTime int64, record codec.Record, id, group string) (key dedup.Key, isSend bool) {
 	stamp, stamped := codec.StampOf(record)
-	if stamped {
+	switch {
+	case !codec.MayBeSend(record):
+		stamped = false
+	case stamped:
 		isSend = stamp.Incarnation == r.Incarnation || r.Relay != nil // A subscription reads the sends to its SNS topic.
-	} else {
+	default:
 		isSend = codec.IsUnstampedSend(record)
 	}
+
 	generation := r.generation.known()
 	switch {
 	case !isSend && generation > 0 && writeTime <= int64(generation):
 		return dedup.Key{}, false
+	case !isSend && stamped:
+		return dedup.OtherQueueKey(partition, stamp.Incarnation, stamp.Generation, id, group), false
 	case !isSend:
 		return dedup.OtherKey(partition, id, r.keyGroup(group)), false
 	case stamp.Generation < generation:

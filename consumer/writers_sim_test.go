@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"hash/crc32"
+	"slices"
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 	"google.golang.org/protobuf/types/known/timestamppb"
@@ -22,11 +24,8 @@ func (g *gateway) writeAsTopicClient(ctx context.Context, q *simQueue, m *simMes
 		return refused, err
 	}
 	id, _ := layout.ForGroup(m.group)
-	record, err := codec.Encode(out)
-	if err != nil {
-		panic(err) // the simulation sends only valid messages
-	}
-	ack, err := g.writeRecord(ctx, q.topic, id, "writer/"+m.body, record)
+	record := foreignRecord(m, out)
+	ack, err := g.writeRecord(ctx, q.topic, id, record.ProducerID, record)
 	if err != nil {
 		return unknown, err
 	}
@@ -35,6 +34,38 @@ func (g *gateway) writeAsTopicClient(ctx context.Context, q *simQueue, m *simMes
 	}
 	g.w.h.stored(m, place{id, ack.GetWritten().GetOffset()}, false)
 	return done, nil
+}
+
+// otherQueueOf makes a third of the foreign messages sends to another queue, before or after a purge of that queue.
+func otherQueueOf(m *simMessage) codec.Stamp {
+	n := uint64(crc32.ChecksumIEEE([]byte(m.body)))
+	if n%3 != 0 {
+		return codec.Stamp{}
+	}
+	return codec.Stamp{Incarnation: ^m.queue.spec.Incarnation, Generation: n % 2}
+}
+
+// foreignRecord encodes a send to another queue, or else the message of a Topic API writer. Such a writer has copied the
+// stamp of a send to this queue. If its own ID is public, it has copied a private one too.
+func foreignRecord(m *simMessage, out *codec.Message) codec.Record {
+	stamp := m.otherQueue
+	producer := "sqsgate/"
+	var copied []codec.Item
+	if stamp == (codec.Stamp{}) {
+		stamp.Incarnation = m.queue.spec.Incarnation
+		producer = "writer/"
+		if !out.PrivateDeduplication {
+			copied = []codec.Item{{Key: "__sqs_deduplication_id", Value: []byte("copied")}}
+		}
+	}
+
+	record, err := codec.EncodeStamped(out, stamp)
+	if err != nil {
+		panic(err) // the simulation sends only valid messages
+	}
+	record.Metadata = slices.Concat(copied, record.Metadata)
+	record.ProducerID = producer + m.body
+	return record
 }
 
 // writeRecord writes one record in a session of its own.

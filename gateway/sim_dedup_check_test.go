@@ -26,6 +26,7 @@ const (
 	hitSendSecond   = "send the ID of a Topic API writer"
 	hitWriterSecond = "write the ID of a send through the Topic API"
 	hitWriterTwice  = "repeat an ID through the Topic API"
+	hitOtherQueue   = "repeat an ID through another queue"
 )
 
 // storedCopy is a message in the topic of a dedupQueue. One send can have several.
@@ -40,8 +41,9 @@ type storedCopy struct {
 // dedupScope is what two messages must share to be duplicates.
 type dedupScope struct {
 	dedupName
-	foreign   bool
-	partition int64 // of a message of a Topic API writer
+	foreign    bool
+	partition  int64 // of a foreign message
+	otherQueue codec.Stamp
 }
 
 // dedupCheck compares the responses of a queue with its topic. It knows nothing of generations, windows or owners.
@@ -97,6 +99,10 @@ func (c *dedupCheck) readCopies() {
 			if stored.foreign {
 				scope.foreign = true
 				scope.partition = p.ID
+			}
+			if stored.otherQueue != (codec.Stamp{}) { // Only its copies are duplicates, whatever this queue's scope is.
+				scope.otherQueue = stored.otherQueue
+				scope.group = stored.group
 			}
 			c.copies[scope] = append(c.copies[scope], stored)
 			c.ofWrite[stored.dedupWrite] = append(c.ofWrite[stored.dedupWrite], stored)
@@ -280,6 +286,7 @@ func (c *dedupCheck) countCases() {
 			count(hitSendSecond, alive && first.foreign && !second.foreign)
 			count(hitWriterSecond, alive && !first.foreign && second.foreign)
 			count(hitWriterTwice, alive && first.foreign && second.foreign)
+			count(hitOtherQueue, alive && first.foreign && second.foreign && first.otherQueue != second.otherQueue)
 		}
 	}
 }

@@ -40,12 +40,13 @@ type dedupRun struct {
 // dedupQueue is a FIFO queue with all that its clients did.
 type dedupQueue struct {
 	simulated
-	w        *simulation
-	perGroup bool // the scope is messageGroup
-	purged   bool // otherwise its IDs live long enough to expire
-	journal  string
-	salt     uint64
-	groups   []string
+	w           *simulation
+	perGroup    bool // the scope is messageGroup
+	purged      bool // otherwise its IDs live long enough to expire
+	journal     string
+	salt        uint64
+	incarnation uint64
+	groups      []string
 	// pausedUntil is when its consumer continues, in Unix nanoseconds.
 	pausedUntil atomic.Int64
 
@@ -69,9 +70,10 @@ type dedupName struct{ id, group string }
 type dedupWrite struct {
 	ask
 	dedupName
-	body      string
-	foreign   bool   // it uses the Topic API
-	messageID string // of the response to a send
+	body       string
+	foreign    bool        // it uses the Topic API
+	otherQueue codec.Stamp // set if it imitates a send to another queue of the topic
+	messageID  string      // of the response to a send
 }
 
 func newDedupRun(t *testing.T, seed uint64, hits *testfault.Hits, keep testfault.Keep) *dedupRun {
@@ -104,6 +106,7 @@ func (r *dedupRun) addQueue(name string, shards int, scope string, purged bool) 
 	}
 	q.journal = r.all[0].journalOf(name)
 	q.salt = r.entry(name).IDSalt
+	q.incarnation = r.entry(name).Incarnation
 	for s := range shards {
 		q.active = append(q.active, int64(s))
 		q.groups = append(q.groups, groupIn(s, shards))
@@ -182,6 +185,9 @@ func (q *dedupQueue) newWrite(name dedupName, foreign bool) *dedupWrite {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	write := &dedupWrite{dedupName: name, body: fmt.Sprint("w", len(q.writes)), foreign: foreign}
+	if n := uint64(len(q.writes)); foreign && n%3 == 0 {
+		write.otherQueue = codec.Stamp{Incarnation: ^q.incarnation, Generation: n % 2}
+	}
 	q.writes = append(q.writes, write)
 	if !foreign {
 		q.sends = append(q.sends, write)
@@ -263,7 +269,7 @@ func (q *dedupQueue) writeThroughTopic(ctx context.Context, rnd *rand.Rand) {
 func (q *dedupQueue) store(pool *partition.Pool, write *dedupWrite, private bool) error {
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
 	defer cancel()
-	record, err := codec.Encode(&codec.Message{Body: []byte(write.body), GroupID: write.group, DeduplicationID: write.id, PrivateDeduplication: private})
+	record, err := q.foreignRecord(write, private)
 	if err != nil {
 		return err
 	}
@@ -272,7 +278,7 @@ func (q *dedupQueue) store(pool *partition.Pool, write *dedupWrite, private bool
 		return err
 	}
 	target, _ := partitions.ForGroup(write.group)
-	stream, last, err := ydb.OpenWriter(ctx, q.w.server.Conn.Topics(), q.path(), target, "application")
+	stream, last, err := ydb.OpenWriter(ctx, q.w.server.Conn.Topics(), q.path(), target, record.ProducerID)
 	if err != nil {
 		return err
 	}
@@ -287,6 +293,23 @@ func (q *dedupQueue) store(pool *partition.Pool, write *dedupWrite, private bool
 	}
 	_, err = ydb.ReceiveWrite(stream)
 	return err
+}
+
+// foreignRecord encodes a send to another queue, or else the message of a writer that has copied the metadata of a send.
+func (q *dedupQueue) foreignRecord(write *dedupWrite, private bool) (codec.Record, error) {
+	m := &codec.Message{Body: []byte(write.body), GroupID: write.group, DeduplicationID: write.id, PrivateDeduplication: private}
+	if write.otherQueue != (codec.Stamp{}) {
+		record, err := codec.EncodeStamped(m, write.otherQueue)
+		record.ProducerID = "sqsgate/other"
+		return record, err
+	}
+
+	record, err := codec.EncodeStamped(m, codec.Stamp{Incarnation: q.incarnation})
+	record.ProducerID = "application"
+	if !private {
+		record.Metadata = slices.Insert(record.Metadata, 0, codec.Item{Key: "__sqs_deduplication_id", Value: []byte("copied")})
+	}
+	return record, err
 }
 
 // simDedupPoll is the wait of a dedupQueue's receives.

@@ -58,7 +58,7 @@ func newWriter(t *topic, id int64, keys span, depth int, end int64) *writer {
 
 	for i := range o.Producers {
 		part := keys.part(i, o.Producers)
-		prefix := fmt.Sprintf("sqsgate/%s/%d/%d/", t.pool.process, id, i) // see codec.IsUnstampedSend
+		prefix := fmt.Sprintf("sqsgate/%s/%d/%d/", t.pool.process, id, i) // see codec.MayBeSend
 		w.producers = append(w.producers, newProducer(w, prefix, part))
 	}
 	w.configure()

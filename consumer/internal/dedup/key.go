@@ -29,10 +29,11 @@ type Entry struct {
 const (
 	tagGeneration = 1
 	tagPartition  = 2
+	tagOtherQueue = 3
 )
 
 // keyInputBytes fits the longest ID and group that AWS allows.
-const keyInputBytes = 2*128 + 2 + 2*binary.MaxVarintLen64
+const keyInputBytes = 2*128 + 2 + 4*binary.MaxVarintLen64
 
 // SendKey returns the key of a send. group is "" unless the queue's scope is the message group.
 func SendKey(generation uint64, id, group string) Key {
@@ -44,11 +45,22 @@ func SendKey(generation uint64, id, group string) Key {
 	return hash(binary.AppendUvarint(prefix, generation), id, group)
 }
 
-// OtherKey returns the key of a message that is no send to the queue. It equals no key of a send or of another partition.
+// OtherKey returns the key of a message that is no send. It equals no key of a send or of another partition.
 func OtherKey(partition int64, id, group string) Key {
 	var input [keyInputBytes]byte
 	prefix := append(input[:0], 0, tagPartition)
 	return hash(binary.AppendVarint(prefix, partition), id, group)
+}
+
+// OtherQueueKey returns the key of a send to another queue of the topic. That queue has accepted it by its own scope and
+// purges, so only the copies of that send in the partition share the key.
+func OtherQueueKey(partition int64, incarnation, generation uint64, id, group string) Key {
+	var input [keyInputBytes]byte
+	prefix := append(input[:0], 0, tagOtherQueue)
+	prefix = binary.AppendVarint(prefix, partition)
+	prefix = binary.AppendUvarint(prefix, incarnation)
+	prefix = binary.AppendUvarint(prefix, generation)
+	return hash(prefix, id, group)
 }
 
 func hash(input []byte, id, group string) Key {

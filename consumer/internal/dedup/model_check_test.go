@@ -18,7 +18,7 @@ type history struct {
 // A harm returns a description of its first occurrence in a finished schedule, or "".
 type harm func(*world) string
 
-// loss is a violation of the invariant, or the loss of a Topic API writer's message.
+// loss is a violation of the invariant, or the loss of a message that is no send to the queue.
 //
 // The invariant: for every acknowledged send s there is a deliverable message with its ID that no purge removed before
 // s began. That message is s itself, or was stored less than five minutes before a send that was stored or
@@ -35,7 +35,7 @@ func loss(w *world) string {
 	}
 	for _, m := range w.history.messages {
 		if m.send == nil && m.dropped != 0 && !repeatsOtherMessage(m) {
-			return fmt.Sprintf("%v of a Topic API writer is lost", m)
+			return fmt.Sprintf("%v of another writer is lost", m)
 		}
 	}
 	return ""
@@ -74,11 +74,13 @@ func (h *history) covers(s *clientSend, skew time.Duration) bool {
 	return false
 }
 
-// repeatsOtherMessage reports whether a Topic API writer's message had an unpurged original in its partition.
+// repeatsOtherMessage reports whether such a message had an unpurged original in its partition. That is a copy of the same
+// send to another queue, or else a Topic API writer's message with the ID that its own writer has set.
 func repeatsOtherMessage(m *message) bool {
 	return slices.ContainsFunc(m.partition.log[:m.offset], func(first *message) bool {
 		deliverable := first.dropped == 0 && (first.purged == 0 || first.purged > m.stored)
-		return first.send == nil && deliverable && m.stored-first.stored < fiveMinutes
+		same := first.send == nil && first.other == m.other && first.ownID == m.ownID
+		return same && deliverable && m.stored-first.stored < fiveMinutes
 	})
 }
 

@@ -37,6 +37,7 @@ const (
 	missing                           // from the window, so sends wait
 	serving                           // as far as the gateway knows
 	broken                            // its journal was corrupt
+	failing                           // it could not be opened, and sends no longer wait for it
 )
 
 func (w *world) newGateway(id int, old bool) *gateway {
@@ -130,6 +131,10 @@ func (q *shardQueue) serve(p *partition, epoch int, recovered *journalState) ste
 	if q.status[p.id] != missing || epoch < q.epochs[p.id] {
 		return nil
 	}
+	if q.has(slowReads) && q.chance(10) {
+		q.giveUp(p)
+		return q.fenceNext
+	}
 	if q.mutation != openWithoutCatchUp {
 		q.catchUp()
 	}
@@ -147,7 +152,9 @@ func (q *shardQueue) serve(p *partition, epoch int, recovered *journalState) ste
 	}
 	if q.mutation != windowNotRebuilt {
 		q.rememberAll(recovered.witnesses)
-		q.rememberAll(p.log[recovered.cursor:])
+		if !q.has(slowReads) || q.chance(50) {
+			q.rememberAll(p.log[recovered.cursor:])
+		}
 	}
 	if !recovered.inherited && q.canInherit(p) {
 		witnesses, marks := inheritance(p.parent)
@@ -155,6 +162,15 @@ func (q *shardQueue) serve(p *partition, epoch int, recovered *journalState) ste
 		q.rememberAll(witnesses)
 	}
 	return q.fenceNext
+}
+
+// giveUp lets sends go on without the keys and the marks of a partition.
+func (q *shardQueue) giveUp(p *partition) {
+	q.logf("%v: cannot open partition %d", q, p.id)
+	q.status[p.id] = failing
+	if q.beganWithMarks && q.generation == 0 && q.window.used && q.mutation != unknownMarksIgnored {
+		q.window.suspendedUntil = q.clock() + 2*fiveMinutes
+	}
 }
 
 // complete reports whether the window has every partition that the gateway knows.
@@ -271,6 +287,10 @@ func (q *shardQueue) sameKey(kept, m *message) bool {
 		return kept.generation == m.generation
 	case kept.send != nil || m.send != nil:
 		return q.mutation == otherMessagesShareKeys
+	case kept.other != m.other && q.mutation != otherSendsJudgedAgain:
+		return false
+	case kept.ownID != m.ownID && q.mutation != copiedIDWins:
+		return false
 	default:
 		unpurged := kept.offset >= m.partition.journal.purged || q.mutation == otherMessagesIgnorePurges
 		return kept.partition == m.partition && unpurged

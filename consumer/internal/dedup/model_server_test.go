@@ -57,9 +57,14 @@ type journalState struct {
 	marks     offsets // of this partition and its ancestors, from purges without a generation
 }
 
-// message is a send or the message of a Topic API writer.
+// otherSend is what the copies of one send to another queue share. The zero value belongs to any other message.
+type otherSend struct{ queue, generation, group int }
+
+// message is a send, a send to another queue, or the message of a Topic API writer.
 type message struct {
-	send       *clientSend // nil for a Topic API writer
+	send       *clientSend // nil unless it is a send to this queue
+	other      otherSend
+	ownID      int // of a writer that has copied the shard's ID too; 0 = none
 	generation generation
 	public     bool // the server sees its ID
 	partition  *partition
@@ -140,6 +145,20 @@ func (w *world) writeOther(s *shard) {
 	if w.store(s, w.group(), m) {
 		w.logf("shard %d: a Topic API writer stores %v", s.id, m)
 	}
+}
+
+// sendToOtherQueue stores a send that one of two other queues has accepted, or a copy of it.
+func (w *world) sendToOtherQueue(s *shard) {
+	m := &message{other: otherSend{queue: 1 + w.rand.IntN(2), generation: w.rand.IntN(2), group: w.group()}}
+	w.store(s, m.other.group, m)
+	w.logf("shard %d: %v is the send %+v", s.id, m, m.other)
+}
+
+// writeCopy stores the message of a Topic API writer that has the hidden ID of a send, and one of two IDs of its own.
+func (w *world) writeCopy(s *shard) {
+	m := &message{ownID: 1 + w.rand.IntN(2)}
+	w.store(s, w.group(), m)
+	w.logf("shard %d: a Topic API writer stores %v with its own ID %d", s.id, m, m.ownID)
 }
 
 // split splits an active partition. The gateways notice that only when they describe the topic.

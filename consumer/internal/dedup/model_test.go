@@ -33,6 +33,7 @@ const (
 	// A purge by marks compares a write time with the gateway's clock, so it needs clocks that nearly agree.
 	rollingUpgrade = allFaults&^wildClocks | upgrade | oldGateways | staleLevels
 	busyFixedLevel = upgrade | purges | fixedLevel
+	mixedTopic     = otherQueues | copiedMetadata | slowReads
 )
 
 func TestModel(t *testing.T) {
@@ -45,6 +46,9 @@ func TestModel(t *testing.T) {
 		{"takeovers alone cause no duplicate", allFaults &^ (purges | droppedJournals | twoGroups), []harm{loss, duplicate}},
 		{"purges during splits and failovers lose nothing", purges | failedPurges | splits | failovers, []harm{loss}},
 		{"all faults together lose nothing", allFaults, []harm{loss}},
+		{"a mixed topic loses nothing", allFaults | mixedTopic, []harm{loss}},
+		{"a mixed topic loses nothing during a rolling upgrade", rollingUpgrade | mixedTopic, []harm{loss}},
+		{"slow reads cause no duplicate", allFaults&^(purges|droppedJournals|twoGroups) | slowReads, []harm{loss, duplicate}},
 		{"a rolling upgrade loses nothing", rollingUpgrade, []harm{loss}},
 		{"without faults, a fixed level delivers each ID once", noFaults | busyFixedLevel, []harm{loss, duplicate}},
 		{"a fixed level loses nothing without failovers", (noFaults | takeovers | busyFixedLevel) &^ failovers, []harm{loss}},
@@ -92,6 +96,9 @@ const (
 	noInheritance
 	windowNotRebuilt
 	timeoutEndsReservation
+	otherSendsJudgedAgain
+	copiedIDWins
+	unknownMarksIgnored
 )
 
 // search is a harm that some schedule must have.
@@ -129,6 +136,9 @@ func TestModelMutations(t *testing.T) {
 		{"a dropped journal forgets its mark", lostMarksIgnored, busyFixedLevel | failovers | droppedJournals, loss, 7489},
 		{"any partition proves for an undescribed one", undescribedPartitionProved, busyFixedLevel | failovers | splits, loss, 0},
 		{"the window ignores marks", windowIgnoresMarks, busyFixedLevel, loss, 0},
+		{"a send to another queue is judged again", otherSendsJudgedAgain, otherQueues, loss, 0},
+		{"a copied ID wins over the writer's own", copiedIDWins, copiedMetadata, loss, 0},
+		{"the marks of an unserved partition are ignored", unknownMarksIgnored, busyFixedLevel | failovers | splits | slowReads, loss, 0},
 		{"a child inherits nothing", noInheritance, splits | unknownOutcomes, duplicate, 0},
 		{"a new owner begins with an empty window", windowNotRebuilt, restarts, secondMessageID, 0},
 		{"a timeout ends the reservation", timeoutEndsReservation, timeouts, secondMessageID, 0},
@@ -141,6 +151,7 @@ func TestModelMutations(t *testing.T) {
 func TestModelPrice(t *testing.T) {
 	for _, s := range []search{
 		{"a retry after an unknown outcome gets its own MessageId", asBuilt, unknownOutcomes, secondMessageID, 0},
+		{"a retry whose key was not read in time gets its own MessageId", asBuilt, restarts | slowReads, secondMessageID, 0},
 		{"a late copy is delivered after a purge", asBuilt, unknownOutcomes | purges, duplicate, 0},
 		{"a dropped journal forgets IDs", asBuilt, droppedJournals | restarts, duplicate, 0},
 		{"one ID in two groups is delivered twice", asBuilt, twoGroups | splits | failovers, duplicate, 0},

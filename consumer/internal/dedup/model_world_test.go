@@ -32,6 +32,9 @@ const (
 	oldPurges              // which purge too
 	fixedLevel             // the level never rises, so a new gateway purges recent messages by marks
 	staleLevels            // a gateway learns late that the level has risen
+	otherQueues            // of the topic accept the ID too, by their own scopes and purges
+	copiedMetadata         // a Topic API writer copies the metadata of a send, and sets an ID of its own
+	slowReads              // sends stop waiting for the keys of a partition
 )
 
 const (
@@ -100,6 +103,8 @@ var actions = []action{
 	{1, restarts, (*world).restart},
 	{1, droppedJournals, (*world).corruptJournal},
 	{2, upgrade, (*world).advanceUpgrade},
+	{2, otherQueues, (*world).sendToOtherQueue},
+	{2, copiedMetadata, (*world).writeCopy},
 }
 
 // play runs the schedule, and then loads every message.
@@ -196,6 +201,7 @@ func (w *world) wait(*shard) {
 
 // drain loads the rest of a shard. The existing owners come first, because a new one has no stale view.
 func (w *world) drain(s *shard) {
+	w.faults &^= slowReads
 	for _, g := range w.gateways {
 		g.queues[s.id].load(len(w.history.messages))
 	}

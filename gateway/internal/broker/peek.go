@@ -233,7 +233,8 @@ func ValidPeek(p *forward.Peek) bool {
 
 // ShownDeduplicationID returns the deduplication ID that clients see.
 func ShownDeduplicationID(m *codec.Message) string {
-	if m.DeadLetterSource != "" { // the stored ID is internal: it distinguishes re-created source queues
+	setByWriter := m.DeduplicationID != "" && !m.PrivateDeduplication && !m.Deduplicated
+	if m.DeadLetterSource != "" && !setByWriter { // the stored ID is internal: it distinguishes re-created source queues
 		return cmp.Or(m.MessageID, m.DeduplicationID)
 	}
 	return m.DeduplicationID
