@@ -43,10 +43,10 @@ func (pl *partitionLoop) journalBacklog(now int64) {
 	}
 }
 
-// backlogRuns returns a machine's backlog IDs as runs of consecutive offsets, in order. If there are
+// backlogRuns returns backlog IDs as runs of consecutive offsets, in order. If there are
 // too many runs, for example between the messages of a Topic API writer, it keeps the longest.
-func backlogRuns(m *lease.Machine) (runs [][]lease.BacklogID) {
-	for ids := m.Backlog(); len(ids) > 0; {
+func backlogRuns(ids []lease.BacklogID) (runs [][]lease.BacklogID) {
+	for len(ids) > 0 {
 		n := 1
 		for n < len(ids) && ids[n].Offset == ids[n-1].Offset+1 {
 			n++

@@ -255,7 +255,7 @@ func TestSharedIDsOutlastABacklog(t *testing.T) {
 }
 
 // Partition 0 splits into 2 and 3, which the next gateway cannot open. It serves only partition 1.
-func TestWindowHasTheSharedIDsOfUnservedChildren(t *testing.T) {
+func TestUnservedChildrenDropRetriesOfTheirParent(t *testing.T) {
 	inFailover(t, testserver.NoProfile, "queue", func(t *testing.T, f *succession) {
 		f.recreateWithTwoPartitions()
 		g := f.finishParent(t)
@@ -264,11 +264,14 @@ func TestWindowHasTheSharedIDsOfUnservedChildren(t *testing.T) {
 		g.drain("next")
 		f.closeConsumer(g.c)
 
-		defer f.failFences(2)()
-		defer f.failFences(3)()
+		mendFirst := f.failFences(2)
+		mendSecond := f.failFences(3)
 		g = f.beginTakeOver()
-		if c := f.probe(g.q, "7", "g"); !c.duplicate || c.Partition != 0 || c.Offset != 7 {
-			t.Errorf("an ID of the parent: %+v", c)
-		}
+		f.sendTo(g.q, 2, message{body: "retry", group: "g", deduplication: "7"}, message{body: "last", group: "g", deduplication: "new"})
+
+		mendFirst()
+		mendSecond()
+		after(t, 10*time.Second)
+		g.drain("last")
 	})
 }

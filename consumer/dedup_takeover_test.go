@@ -112,3 +112,36 @@ func TestTakeoverOfABacklog(t *testing.T) {
 		})
 	}
 }
+
+// Sends do not wait until a Topic API writer's backlog is read. The journaled IDs within it are known all the same, even
+// if they are too scattered to be read around.
+func TestSendsDoNotWaitForTheBacklogOfAWriter(t *testing.T) {
+	splittingAs(t, topicd.ProfileCloud, func(t *testing.T, s *stack) {
+		const sends = 40
+		q := s.fifo()
+		for n := 0; n < 6000; n += 1000 { // These fill the readahead.
+			s.send(q, 0, "m", n+sends, n+sends+1000)
+			after(t, time.Second)
+		}
+		var offsets []int64
+		for n := range sends {
+			offset := s.write(0, message{body: strings.Repeat("w", 1<<20), group: "writer"})
+			s.send(q, 0, "m", n, n+1)
+			offsets = append(offsets, offset+1)
+			after(t, time.Second)
+		}
+
+		s.restart()
+		began := time.Now()
+		retries := s.sendTo(s.fifo(), 0, withIDs(0, "copy", 0, sends)...)
+
+		if took := time.Since(began); took > consumer.WindowWait+time.Second {
+			t.Errorf("the first send took %v", took)
+		}
+		for n, c := range retries {
+			if !c.duplicate || c.Offset != offsets[n] {
+				t.Errorf("the retry of ID %d got %+v, want the duplicate of offset %d", n, c, offsets[n])
+			}
+		}
+	})
+}

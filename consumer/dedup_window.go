@@ -3,6 +3,7 @@ package consumer
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -15,52 +16,50 @@ import (
 )
 
 // The window of a FIFO queue gets the journaled keys of each unfinished partition and its ancestors, and the keys of the
-// sends that the partition has not loaded. An owner adds them when it opens its partition. The session adds those of
-// partitions whose owner has failed. Sends wait until then.
+// sends that the partition has not loaded. An owner adds them when it opens its partition, and sends wait for that.
+
+// windowWait bounds how long sends wait for the keys that only the log has, and for a partition that cannot be opened.
+// The log can have minutes of other writers' messages. A retry whose key is missed is stored, and dropped on load.
+const windowWait = 3 * time.Second
 
 // loadWindow adds the partition to the window. What the journal lacks is read in the background.
 func (pl *partitionLoop) loadWindow() {
 	eachKept(pl.owner.partition, pl.machine, pl.window.Add)
-	unloaded := newUnloadedSends(pl.rules, pl.client, pl.window, pl.owner.partition, pl.machine)
+	unloaded := &unloadedSends{
+		rules:     pl.rules,
+		client:    pl.client,
+		window:    pl.window,
+		partition: pl.owner.partition,
+		from:      pl.machine.Judged(),
+		journaled: pl.machine.Backlog(),
+	}
+
 	// The keys of finished ancestors arrive with the inheritance, which then needs no ancestor's backlog.
 	inheritsAtOnce := pl.awaitsInheritance && len(pl.partitions.unfinishedAncestors(pl.owner.partition)) == 0
 	pl.spawn(func(ctx context.Context) {
-		retries := retry.Loop{Log: pl.log, Message: "failed to read deduplication IDs"}
-		for err := unloaded.add(ctx); err != nil; err = unloaded.add(ctx) {
-			if !retries.Failed(ctx, err, nil) {
-				return
-			}
-		}
+		unloaded.add(ctx, pl.log)
 		if inheritsAtOnce {
 			select {
 			case <-pl.inherited:
 			case <-ctx.Done():
-				return
 			}
 		}
-		pl.window.Loaded(pl.owner.partition)
+		if ctx.Err() == nil {
+			pl.window.Loaded(pl.owner.partition)
+		}
 	})
 }
 
-// inspectKeys returns the machine in a partition's journal. A corrupt journal has no keys.
-func (l *lineage) inspectKeys(ctx context.Context, partition int64) (*lease.Machine, error) {
-	m, err := l.client.inspectJournal(ctx, partition, l.rules.config())
-	if errors.Is(err, journal.ErrDamaged) {
-		return lease.New(l.rules.config()), nil
+// unblockSends lets sends go on without the keys of a failed partition, once it has been unserved for windowWait.
+// A corrupt journal has none to wait for.
+func (o *owner) unblockSends(failure error, unservedSince time.Time) {
+	switch {
+	case errors.Is(failure, journal.ErrDamaged):
+		o.env.window.Loaded(o.partition)
+	case time.Since(unservedSince) >= windowWait:
+		noteUnknownMarks(o.env.rules, o.env.window)
+		o.env.window.Loaded(o.partition)
 	}
-	if err != nil {
-		return nil, err
-	}
-	return m, readUnjournaledKeys(ctx, l.rules, l.client, partition, m)
-}
-
-// hasRecentMessage reports whether the last message below an offset is younger than age.
-func (r *topicClient) hasRecentMessage(ctx context.Context, partition, end int64, age time.Duration) (bool, error) {
-	if end == 0 {
-		return false, nil
-	}
-	last, err := r.random(partition).At(ctx, end-1)
-	return last != nil && time.Since(millis(last.WriteTime)) < age, err
 }
 
 // eachKept calls visit for the keys that the machine of a partition has kept or inherited. They include those of other
@@ -80,64 +79,75 @@ type unloadedSends struct {
 	client    *topicClient
 	window    *dedup.Window
 	partition int64
-	from      int64               // the first offset that is not checked
-	runs      [][]lease.BacklogID // the journaled keys from there on
+	from      int64             // the first offset that is not checked
+	journaled []lease.BacklogID // the keys from there on, in offset order
 }
 
-func newUnloadedSends(r *rules, c *topicClient, w *dedup.Window, partition int64, m *lease.Machine) *unloadedSends {
-	return &unloadedSends{rules: r, client: c, window: w, partition: partition, from: m.Judged(), runs: backlogRuns(m)}
-}
+// add adds the journaled sends to the window, and those that it finds in the log within windowWait.
+func (u *unloadedSends) add(ctx context.Context, log *slog.Logger) {
+	ctx, cancel := context.WithTimeout(ctx, windowWait)
+	defer cancel()
 
-// add adds the sends to the window in offset order, so that a key gets its first message. It reads the messages between
-// the runs alongside those after them, so that both wait for the read quota only once.
-func (u *unloadedSends) add(ctx context.Context) error {
-	since := millis(max(time.Now().Add(-dedup.Interval).UnixMilli(), u.client.readFrom.Load()))
-	tailFrom := u.from
-	addTail := u.window.Add
-	var tail []dedup.Entry
-	if len(u.runs) > 0 {
-		tailFrom = endOf(u.runs[len(u.runs)-1])
-		addTail = func(e dedup.Entry) { tail = append(tail, e) }
+	retries := retry.Loop{Log: log, Message: "failed to read deduplication IDs"}
+	found, err := u.read(ctx)
+	for err != nil && retries.Failed(ctx, err, nil) {
+		found, err = u.read(ctx)
 	}
-	g, ctx := errgroup.WithContext(ctx)
-	g.Go(func() error { return u.client.source(u.partition).Tail(ctx, tailFrom, since, u.reader(addTail)) })
-	g.Go(func() error { return u.addRuns(ctx, since) })
-	if err := g.Wait(); err != nil {
-		return err
+
+	// The order of the offsets gives each key its first message.
+	for _, id := range u.journaled {
+		for len(found) > 0 && found[0].Offset < id.Offset {
+			u.window.Add(found[0])
+			found = found[1:]
+		}
+		u.window.Add(entryOf(id.Hash, u.partition, id.Offset, id.Time))
 	}
-	for _, e := range tail {
+	for _, e := range found {
 		u.window.Add(e)
 	}
-	return nil
 }
 
-// addRuns adds the runs, and the sends in front of each.
-func (u *unloadedSends) addRuns(ctx context.Context, since time.Time) error {
+// read returns the sends around the runs of journaled ones in offset order. With an error, it returns those found so far.
+// It reads between the runs and after them at the same time, so that both wait for the read quota only once.
+func (u *unloadedSends) read(ctx context.Context) ([]dedup.Entry, error) {
+	since := millis(max(time.Now().Add(-dedup.Interval).UnixMilli(), u.client.readFrom.Load()))
+	runs := backlogRuns(u.journaled)
+	tailFrom := u.from
+	if len(runs) > 0 {
+		tailFrom = endOf(runs[len(runs)-1])
+	}
+
+	var between, tail []dedup.Entry
+	g, ctx := errgroup.WithContext(ctx)
+	g.Go(func() error { return u.client.source(u.partition).Tail(ctx, tailFrom, since, u.collector(&tail)) })
+	g.Go(func() error { return u.readBetween(ctx, runs, since, u.collector(&between)) })
+	err := g.Wait()
+	return append(between, tail...), err
+}
+
+// readBetween calls visit for the messages in front of each run.
+func (u *unloadedSends) readBetween(ctx context.Context, runs [][]lease.BacklogID, since time.Time, visit func(*ydb.Message)) error {
 	from := u.from
-	read := u.reader(u.window.Add)
-	for _, run := range u.runs {
+	for _, run := range runs {
 		err := u.client.random(u.partition).Since(ctx, from, run[0].Offset, since, func(m *ydb.Message) bool {
-			read(m)
+			visit(m)
 			return true
 		})
 		if err != nil {
 			return err
-		}
-		for _, id := range run {
-			u.window.Add(entryOf(id.Hash, u.partition, id.Offset, id.Time))
 		}
 		from = endOf(run)
 	}
 	return nil
 }
 
-// reader returns a function that passes the entry of a message to add, if it is a send with a key.
-func (u *unloadedSends) reader(add func(dedup.Entry)) func(*ydb.Message) {
+// collector returns a function that appends the entry of a message to a list, if it is a send with a key.
+func (u *unloadedSends) collector(list *[]dedup.Entry) func(*ydb.Message) {
 	var headers headerReader
 	return func(m *ydb.Message) {
 		key, isSend := headers.deduplicationKey(u.rules, u.partition, m)
 		if isSend && key != (dedup.Key{}) {
-			add(entryOf(key, u.partition, m.Offset, m.WriteTime))
+			*list = append(*list, entryOf(key, u.partition, m.Offset, m.WriteTime))
 		}
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
 	"sqsgate/consumer"
+	"sqsgate/internal/retry"
 	"sqsgate/internal/testcheck"
 	"sqsgate/partition"
 	"sqsgate/topicd"
@@ -141,70 +142,67 @@ func TestWindowHoldsChildrenThatWait(t *testing.T) {
 	}
 }
 
-// The deduplication window includes a partition whose journal fails to open, briefly or for a long
-// time. A duplicate is neither written nor acknowledged until that journal is open, because it may record a purge.
-func TestWindowHoldsPartitionsThatFail(t *testing.T) {
-	for _, times := range []int32{1, 10} {
-		t.Run(fmt.Sprint(times), func(t *testing.T) {
+// failJournalOfSecond fails the given number of attempts to open the journal of partition 1.
+func (s *stack) failJournalOfSecond(times int32) (remove func()) {
+	var failed atomic.Int32
+	return s.control.Intercept(func(p topicd.Passing) topicd.Fault {
+		in, _ := p.Message.(*Ydb_Topic.StreamWriteMessage_FromClient)
+		producer := in.GetInitRequest().GetProducerId()
+		if strings.HasPrefix(producer, "sc/") && strings.HasSuffix(producer, "/1") && failed.Add(1) <= times {
+			return topicd.Fault{Status: unavailable}
+		}
+		return topicd.Fault{}
+	})
+}
+
+// failReads fails all reads of the queue's topic.
+func (s *stack) failReads() (remove func()) {
+	return s.control.Intercept(func(p topicd.Passing) topicd.Fault {
+		in, _ := p.Message.(*Ydb_Topic.StreamReadMessage_FromClient)
+		settings := in.GetInitRequest().GetTopicsReadSettings()
+		if len(settings) == 1 && settings[0].GetPath() == topic && in.GetInitRequest().GetConsumer() == "" {
+			return topicd.Fault{Status: unavailable}
+		}
+		return topicd.Fault{}
+	})
+}
+
+func TestSendWaitsForAPartitionThatFailsBriefly(t *testing.T) {
+	bubble(t, 2, func(t *testing.T, s *stack) {
+		s.write(1, hidden("first", "x"))
+		defer s.failJournalOfSecond(3)()
+
+		if c := s.probe(s.fifo(), "d", "y"); !c.duplicate || c.Partition != 1 || c.Offset != 0 {
+			t.Errorf("the ID of a message in the partition that has failed: %+v", c)
+		}
+	})
+}
+
+// Sends go on without the keys that cannot be read. A retry is then stored, but not delivered.
+func TestUnreadablePartitionDoesNotBlockSends(t *testing.T) {
+	for name, fail := range map[string]func(*stack) func(){
+		"journal": func(s *stack) func() { return s.failJournalOfSecond(1000) },
+		"log":     (*stack).failReads,
+	} {
+		t.Run(name, func(t *testing.T) {
 			bubble(t, 2, func(t *testing.T, s *stack) {
 				s.write(1, hidden("first", "x"))
-				var failed atomic.Int32
-				defer s.control.Intercept(func(p topicd.Passing) topicd.Fault {
-					in, ok := p.Message.(*Ydb_Topic.StreamWriteMessage_FromClient)
-					if ok && strings.HasPrefix(in.GetInitRequest().GetProducerId(), "sc/") && strings.HasSuffix(in.GetInitRequest().GetProducerId(), "/1") && failed.Add(1) <= times {
-						return topicd.Fault{Status: unavailable}
-					}
-					return topicd.Fault{}
-				})()
+				mend := fail(s)
 				q := s.fifo()
-				second := message{body: "second", group: "y", deduplication: "d"}
-				if c := sendWith(t.Context(), q, failWrite, second)[0]; !errors.Is(c.Err, consumer.ErrUnavailable) {
-					t.Errorf("the id of a message in the partition that fails: %+v", c)
-				}
-				if s.probe(q, "new", "y").duplicate {
-					t.Error("a new id is a duplicate")
-				}
-				if failed.Load() > times {
-					t.Error("the sends waited for the journal")
+
+				began := time.Now()
+				s.sendTo(q, 1, hidden("retry", "x"))
+				longestBackoff := retry.Delay(100) * 2 // It is jittered.
+				if took := time.Since(began); took < consumer.WindowWait || took > consumer.WindowWait+longestBackoff {
+					t.Errorf("the send took %v", took)
 				}
 
-				s.want(q, "first")
-				if c := s.sendTo(q, 0, second)[0]; !c.duplicate || c.Partition != 1 || c.Offset != 0 {
-					t.Errorf("once the partition is served: %+v", c)
-				}
+				mend()
+				s.delete(q, s.want(q, "first")["first"])
+				s.wantNone(q, 10*time.Second)
 			})
 		})
 	}
-}
-
-// A reservation waits for the window until the request's deadline, and no longer.
-func TestReservationWaitsForTheWindow(t *testing.T) {
-	bubble(t, 1, func(t *testing.T, s *stack) {
-		s.write(0, hidden("first", "x"))
-		var stuck atomic.Bool
-		stuck.Store(true)
-		defer s.control.Intercept(func(p topicd.Passing) topicd.Fault {
-			in, ok := p.Message.(*Ydb_Topic.StreamReadMessage_FromClient)
-			settings := in.GetInitRequest().GetTopicsReadSettings()
-			if ok && stuck.Load() && len(settings) == 1 && settings[0].GetPath() == topic && in.GetInitRequest().GetConsumer() == "" {
-				return topicd.Fault{Status: unavailable}
-			}
-			return topicd.Fault{}
-		})()
-		q := s.fifo()
-		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
-		defer cancel()
-		began := time.Now()
-		err := sendWith(ctx, q, failWrite, message{body: "early", group: "y", deduplication: "d"})[0].Err
-		if took := time.Since(began); !errors.Is(err, consumer.ErrUnavailable) || took > 11*time.Second {
-			t.Errorf("%v after %v, while the topic cannot be read", err, took)
-		}
-		stuck.Store(false)
-		after(t, 10*time.Second)
-		if !s.sends(q, 0, "second", "y") {
-			t.Error("the id is free")
-		}
-	})
 }
 
 // A send that is in flight during a purge, and whose message is purged, leaves no ID.

@@ -272,3 +272,6 @@ func (c *Consumer) HeldBytes() int64 { return c.memory.used.Load() }
 
 // CachedBodyBytes returns what the body cache holds.
 func (c *Consumer) CachedBodyBytes() int64 { return c.bodies.Used() }
+
+// WindowWait is how long sends wait for keys that cannot be read.
+const WindowWait = windowWait

@@ -52,6 +52,13 @@ func notePurgeMarks(r *rules, w *dedup.Window, partition int64, m *lease.Machine
 	}
 }
 
+// noteUnknownMarks assumes a purge if a journal that may have marks cannot be read.
+func noteUnknownMarks(r *rules, w *dedup.Window) {
+	if r.beganWithMarks && r.generation.known() == 0 {
+		w.Suspend()
+	}
+}
+
 // noteOwnPurge passes a purge by marks to the window. The mark covers all checked messages, because one behind the end
 // of the purge may have been dropped as the copy of a purged one.
 func (pl *partitionLoop) noteOwnPurge() {

@@ -5,6 +5,7 @@ package consumer
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"sqsgate/consumer/internal/topology"
 )
@@ -47,4 +48,13 @@ func (q *Queue) checkStillActive(ctx context.Context, partitions []int64) error 
 		}
 	}
 	return nil
+}
+
+// hasRecentMessage reports whether the last message below an offset is younger than age.
+func (r *topicClient) hasRecentMessage(ctx context.Context, partition, end int64, age time.Duration) (bool, error) {
+	if end == 0 {
+		return false, nil
+	}
+	last, err := r.random(partition).At(ctx, end-1)
+	return last != nil && time.Since(millis(last.WriteTime)) < age, err
 }

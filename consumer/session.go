@@ -64,9 +64,6 @@ func (s *session) serve(ctx context.Context) (opened bool, err error) {
 	}
 	s.ownership.home.Release(ctx, s.ownership.queue)
 	s.spawn(s.committer.Run)
-	if s.spec.FIFO {
-		s.spawn(s.fillWindow)
-	}
 	s.assignment.opened(s)
 	s.startOwners(ctx)
 

@@ -129,8 +129,8 @@ func (r *topicClient) random(partition int64) fetch.Log {
 	return r.reads.Log(key, r.source(partition))
 }
 
-// source opens sessions of a partition of the queue's topic. Reads through it must be sequential and
-// have no deadline, because a cluster charges an abandoned read.
+// source opens sessions of a partition of the queue's topic. Reads through it must be sequential, and
+// must not be repeated after a deadline, because a cluster charges an abandoned read.
 func (r *topicClient) source(partition int64) ydb.Source {
 	return ydb.SourceOf(r.topics, r.Topic, partition)
 }

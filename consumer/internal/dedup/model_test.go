@@ -138,7 +138,7 @@ func TestModelMutations(t *testing.T) {
 		{"the window ignores marks", windowIgnoresMarks, busyFixedLevel, loss, 0},
 		{"a send to another queue is judged again", otherSendsJudgedAgain, otherQueues, loss, 0},
 		{"a copied ID wins over the writer's own", copiedIDWins, copiedMetadata, loss, 0},
-		{"the marks of an unserved partition are ignored", unknownMarksIgnored, busyFixedLevel | failovers | splits | slowReads, loss, 0},
+		{"the marks of an unserved partition are ignored", unknownMarksIgnored, busyFixedLevel | failovers | splits | slowReads, loss, 28519},
 		{"a child inherits nothing", noInheritance, splits | unknownOutcomes, duplicate, 0},
 		{"a new owner begins with an empty window", windowNotRebuilt, restarts, secondMessageID, 0},
 		{"a timeout ends the reservation", timeoutEndsReservation, timeouts, secondMessageID, 0},
