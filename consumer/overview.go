@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"sqsgate/internal/shard"
+	"sqsgate/internal/ydb"
 )
 
 const (
@@ -167,9 +168,8 @@ func (c *Consumer) inUse(spec *Spec) *Queue {
 // It does not open the queue, so any gateway can call it. The errors are ErrQueueGone and ErrUnavailable.
 func (c *Consumer) Offsets(ctx context.Context, spec Spec) ([][]Offsets, error) {
 	shards := spec.shards()
-	spec.Shard = 0
-	spec.Shards = 1
-	d, err := c.newTopicClient(&spec).describe(ctx)
+	req := ydb.DescribeRequest{Path: spec.Topic, Consumer: spec.Consumer}
+	d, err := c.describes.do(ctx, req, func() (*ydb.Description, error) { return ydb.Describe(ctx, c.opts.Topics, req) })
 	if err == nil {
 		err = checkIdentity(spec.TopicCreated, d.Topic)
 	}

@@ -3,10 +3,12 @@ package gateway_test
 import (
 	"fmt"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	"sqsgate/codec"
 	"sqsgate/consumer"
 	"sqsgate/internal/testcheck"
 	"sqsgate/topicd"
@@ -150,6 +152,47 @@ func TestPollingForgetsRemovedMessages(t *testing.T) {
 		m.call("DeleteQueue", object{"QueueUrl": q})
 		m.create("q", nil)
 		m.wantVisible(q, 0)
-		m.wantVisible(q, 0) // This one reuses the description.
+		m.sendTo(q, 0, 1, "new")
+		m.wantVisible(q, 1) // This one reuses the description.
+	})
+}
+
+func TestZeroCountsMeanAnEmptyQueue(t *testing.T) {
+	for name, idle := range map[string]time.Duration{"open": time.Second, "closed": 2 * time.Minute} {
+		t.Run(name, func(t *testing.T) {
+			inBubble(t, parts{consumer: func(o *consumer.Options) { o.IdleAfter = time.Minute }}, func(t *testing.T, s *stack) {
+				q := s.create("q", nil)
+				s.wantVisible(q, 0)
+				elapse(t, idle)
+				s.wantVisible(q, 0)
+
+				s.control.Silence("StreamRead", "/local/q") // The owner cannot load the message.
+				s.write("/local/q", 0, "writer", codec.Record{Codec: codec.Raw, Data: []byte("x")})
+				s.wantVisible(q, 1)
+			})
+		})
+	}
+}
+
+func TestConcurrentCountsShareADescription(t *testing.T) {
+	inBubble(t, parts{}, func(t *testing.T, s *stack) {
+		q := s.create("q", nil)
+		s.wantVisible(q, 0)
+		elapse(t, time.Second)
+		s.control.Delay("DescribeConsumer", 100, 100*time.Millisecond)
+		alone := describesDuring(s.control, func() { s.wantVisible(q, 0) })
+
+		together := describesDuring(s.control, func() {
+			var clients sync.WaitGroup
+			for range 20 {
+				clients.Go(func() { s.wantVisible(q, 0) })
+			}
+			clients.Wait()
+		})
+
+		// Those that arrive during the first description need a second.
+		if alone == 0 || together > 2*alone {
+			t.Errorf("20 concurrent counts took %d describe calls, and a single one took %d", together, alone)
+		}
 	})
 }

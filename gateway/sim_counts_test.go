@@ -70,7 +70,7 @@ func (h *history) checkCounts(wrong func(*message, string, ...any)) {
 
 // mustCount reports whether the message had certainly been stored in its queue, and the count may not miss it.
 func (h *history) mustCount(c *counts, m *message) bool {
-	recent := func(a *ask) bool { return c.from.at.Sub(a.to.at) < countsLag }
+	recent := func(a *ask) bool { return c.total() > 0 && c.from.at.Sub(a.to.at) < countsLag }
 	acknowledged := !m.published && m.send.verdict == done && m.send.over(c.from)
 	if acknowledged && !laggingCounts.covers(m.send.process != c.process && recent(&m.send)) {
 		return true

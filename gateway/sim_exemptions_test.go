@@ -25,7 +25,7 @@ const (
 	lostForward exemption = "R5 | A failover loses the response of a queue's owner to another gateway. | If that was a receive, it counts, although the client gets the result of a retry."
 	// While there are faults, the counts of a queue have only a lower bound.
 	estimatedCounts exemption = "C3 | A partition is being reopened or cannot be served. | All its uncommitted messages count as visible, even deleted ones."
-	// A count may miss a message that another process has acknowledged less than countsLag earlier.
+	// A count may miss a message that another process has acknowledged less than countsLag earlier, unless all three are 0.
 	laggingCounts exemption = "C1 | A message is stored other than by a send through the gateway process that you ask. | It can be missing from the counts for up to five seconds after it is stored."
 	// On seeds with faults, the numbers of dropped and expired publications have only a lower bound.
 	recountedOutcomes exemption = "S1 | A gateway crashes or fails over. | The outcome counters can count a publication again."

@@ -26,14 +26,15 @@ func (b *Broker) Counts(ctx context.Context, q *Queue) (consumer.Counts, error) 
 
 // RecentCounts is Counts for clients that poll. It reuses a description of the topic for up to recentFor.
 // It can therefore miss messages of that age, unless they were sent or published through this gateway.
+// Three counts of 0 miss none, because clients take them for an empty queue.
 func (b *Broker) RecentCounts(ctx context.Context, q *Queue) (consumer.Counts, error) {
-	if last := q.described.Load(); last != nil && b.recent.hasAllSince(last.began) {
-		b.awaitOwnPublications(ctx, q)
-		offsets, ok := withWrites(last.offsets, b.recent.of(q.topicKey))
-		if ok && b.recent.hasAllSince(last.began) { // The writes may have expired during the wait.
-			return b.countsAt(ctx, q, offsets)
+	if offsets, ok := b.reusedOffsets(ctx, q); ok {
+		counts, err := b.countsAt(ctx, q, offsets)
+		if err != nil || counts != (consumer.Counts{}) {
+			return counts, err
 		}
 	}
+
 	began := time.Now()
 	b.AwaitPublications(ctx, q)
 	offsets := b.describeForCount(ctx, q)
@@ -41,6 +42,18 @@ func (b *Broker) RecentCounts(ctx context.Context, q *Queue) (consumer.Counts, e
 		q.described.Store(&describedOffsets{began: began, offsets: offsets})
 	}
 	return b.countsAt(ctx, q, offsets)
+}
+
+// reusedOffsets returns the last description with this gateway's writes since, or false if it is too old for that.
+func (b *Broker) reusedOffsets(ctx context.Context, q *Queue) ([]forward.Offsets, bool) {
+	last := q.described.Load()
+	if last == nil || !b.recent.hasAllSince(last.began) {
+		return nil, false
+	}
+
+	b.awaitOwnPublications(ctx, q)
+	offsets, ok := withWrites(last.offsets, b.recent.of(q.topicKey))
+	return offsets, ok && b.recent.hasAllSince(last.began) // The writes may have expired during the wait.
 }
 
 // withWrites returns a copy of described whose ends include the writes. It returns false if a write
