@@ -1,5 +1,7 @@
 package codec
 
+import "slices"
+
 // Header holds the fields of a record that the consumer needs for scheduling,
 // without the body.
 type Header struct {
@@ -64,4 +66,16 @@ func (h *Header) Group(r *Record, producerFallback bool) string {
 		return r.ProducerID
 	}
 	return h.GroupID
+}
+
+// WithDefaultGroup returns r with the given message group, unless it has one. It does not modify r's metadata.
+func WithDefaultGroup(r Record, group string) Record {
+	hasGroup := slices.ContainsFunc(r.Metadata, func(item Item) bool { return item.Key == keyGroup && len(item.Value) > 0 })
+	if hasGroup {
+		return r
+	}
+
+	others := slices.DeleteFunc(slices.Clone(r.Metadata), func(item Item) bool { return item.Key == keyGroup })
+	r.Metadata = slices.Insert(others, 0, Item{Key: keyGroup, Value: []byte(group)})
+	return r
 }

@@ -56,6 +56,8 @@ type Spec struct {
 	Consumer    string
 	Incarnation uint64
 	FIFO        bool
+	// SingleGroup puts all messages of a FIFO queue that name no group into one, instead of one for each producer ID.
+	SingleGroup bool
 	// TopicCreated distinguishes the topic from a later one at the same path (ydb.TopicID), so
 	// that its state is never applied to the later one. "" = unknown.
 	TopicCreated string

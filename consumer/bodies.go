@@ -4,19 +4,9 @@ import (
 	"context"
 	"slices"
 
-	"sqsgate/codec"
 	"sqsgate/consumer/internal/bodies"
 	"sqsgate/internal/ydb"
 )
-
-// record converts a message to a codec record.
-func record(m *ydb.Message) codec.Record {
-	items := make([]codec.Item, len(m.Metadata))
-	for i, item := range m.Metadata {
-		items[i] = codec.Item{Key: item.GetKey(), Value: item.GetValue()}
-	}
-	return codec.Record{Codec: m.Codec, Data: m.Data, Metadata: items, ProducerID: m.ProducerID}
-}
 
 // keep caches the bodies of a response that belong to loaded messages. The machine may be waiting for
 // those below the offset awaited.

@@ -127,18 +127,18 @@ func (f *feed) passed(from int64, m *ydb.Message) {
 		f.bytes += bodies.Size(m)
 		f.average = f.pl.average
 	}
-	f.batches = extend(f.batches, from, f.pl.machine.Cursor(), m, m != nil && f.pl.machine.Duplicate(m.Offset))
+	f.batches = f.extend(f.batches, from, f.pl.machine.Cursor(), m, m != nil && f.pl.machine.Duplicate(m.Offset))
 }
 
 // extend adds the offsets [from, to) to a list of batches. They begin with m, or were removed if m is nil.
-func extend(batches []follow.Batch, from, to int64, m *ydb.Message, duplicate bool) []follow.Batch {
+func (f *feed) extend(batches []follow.Batch, from, to int64, m *ydb.Message, duplicate bool) []follow.Batch {
 	if n := len(batches); n == 0 || batches[n-1].Removed != (m == nil) {
 		batches = append(batches, follow.Batch{From: from, Removed: m == nil})
 	}
 	b := &batches[len(batches)-1]
 	b.To = to
 	if m != nil && !duplicate {
-		b.Messages = append(b.Messages, follow.Message{Offset: m.Offset, Millis: m.WriteTime, Record: record(m)})
+		b.Messages = append(b.Messages, follow.Message{Offset: m.Offset, Millis: m.WriteTime, Record: f.pl.spec.record(m)})
 	}
 	return batches
 }
@@ -284,7 +284,7 @@ func (f *feed) Reread(ctx context.Context, r follow.Range) ([]follow.Batch, erro
 		present = got.Next
 	}
 	if present > r.From {
-		return extend(nil, r.From, min(present, r.Upto), nil, false), nil
+		return f.extend(nil, r.From, min(present, r.Upto), nil, false), nil
 	}
 	var batches []follow.Batch
 	err = f.onOwner(ctx, func() {
@@ -295,10 +295,10 @@ func (f *feed) Reread(ctx context.Context, r follow.Range) ([]follow.Batch, erro
 				return
 			}
 			if m.Offset > next {
-				batches = extend(batches, next, m.Offset, nil, false)
+				batches = f.extend(batches, next, m.Offset, nil, false)
 			}
 			next = m.Offset + 1
-			batches = extend(batches, m.Offset, next, m, pl.machine.Duplicate(m.Offset))
+			batches = f.extend(batches, m.Offset, next, m, pl.machine.Duplicate(m.Offset))
 		}
 	})
 	if err != nil {

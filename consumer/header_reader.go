@@ -6,22 +6,44 @@ import (
 	"sqsgate/codec"
 	"sqsgate/consumer/internal/dedup"
 	"sqsgate/consumer/lease"
+	"sqsgate/internal/groupid"
 	"sqsgate/internal/ydb"
 )
+
+// record converts a message to a codec record. It names the single group, so that receives, searches, moves, replays
+// and SNS deliveries all keep it.
+func (s *Spec) record(m *ydb.Message) codec.Record {
+	items := make([]codec.Item, len(m.Metadata))
+	for i, item := range m.Metadata {
+		items[i] = codec.Item{Key: item.GetKey(), Value: item.GetValue()}
+	}
+
+	r := codec.Record{Codec: m.Codec, Data: m.Data, Metadata: items, ProducerID: m.ProducerID}
+	if s.SingleGroup {
+		return codec.WithDefaultGroup(r, groupid.Single)
+	}
+	return r
+}
+
+// groupOf returns the message group of a record with the given header.
+func (s *Spec) groupOf(r *codec.Record, h *codec.Header) string {
+	if s.SingleGroup && h.GroupID == "" {
+		return groupid.Single
+	}
+	return h.Group(r, s.FIFO)
+}
 
 // headerReader reads message headers without decoding the bodies. It is not safe for concurrent use.
 type headerReader struct{ items []codec.Item }
 
-// peek returns the record of a message, valid until the next peek, its header and its
-// message group.
-func (p *headerReader) peek(m *ydb.Message, fifo bool) (r codec.Record, h codec.Header, group string) {
+// peek returns the record of a message, valid until the next peek, and its header.
+func (p *headerReader) peek(m *ydb.Message) (codec.Record, codec.Header) {
 	p.items = p.items[:0]
 	for _, item := range m.Metadata {
 		p.items = append(p.items, codec.Item{Key: item.GetKey(), Value: item.GetValue()})
 	}
-	r = codec.Record{Codec: m.Codec, Data: m.Data, Metadata: p.items, ProducerID: m.ProducerID}
-	h = codec.Peek(r)
-	return r, h, h.Group(&r, fifo)
+	r := codec.Record{Codec: m.Codec, Data: m.Data, Metadata: p.items, ProducerID: m.ProducerID}
+	return r, codec.Peek(r)
 }
 
 // free drops the references to peeked messages, which would keep their responses alive.
@@ -29,13 +51,22 @@ func (p *headerReader) free() { clear(p.items[:cap(p.items)]) }
 
 // deduplicationKey is rules.deduplicationKey for a message of a FIFO queue.
 func (p *headerReader) deduplicationKey(rules *rules, partition int64, m *ydb.Message) (key dedup.Key, isSend bool) {
-	r, h, group := p.peek(m, true)
-	return rules.deduplicationKey(partition, m.WriteTime, r, h.DeduplicationID, group)
+	r, h := p.peek(m)
+	return rules.deduplicationKey(partition, m.WriteTime, r, h.DeduplicationID, rules.groupOf(&r, &h))
 }
 
-// message extracts the fields of m that the machine needs, and reports whether it is a send to a FIFO queue.
-func (p *headerReader) message(rules *rules, partition int64, m *ydb.Message) (msg lease.Message, isSend bool) {
-	r, h, group := p.peek(m, rules.FIFO)
+// messageTraits is what a partition's loop needs to know of a message, besides the fields for its machine.
+type messageTraits struct {
+	isSend bool // to this FIFO queue
+	hasKey bool // its writer has named its group
+}
+
+// message extracts the fields of m that the machine needs.
+func (p *headerReader) message(rules *rules, partition int64, m *ydb.Message) (msg lease.Message, traits messageTraits) {
+	r, h := p.peek(m)
+	group := rules.groupOf(&r, &h)
+	traits.hasKey = h.GroupID != ""
+
 	msg = lease.Message{
 		Offset:    m.Offset,
 		WriteTime: m.WriteTime,
@@ -54,7 +85,7 @@ func (p *headerReader) message(rules *rules, partition int64, m *ydb.Message) (m
 		msg.Group = md5.Sum([]byte(group))
 	}
 	if rules.FIFO {
-		msg.Deduplication, isSend = rules.deduplicationKey(partition, m.WriteTime, r, h.DeduplicationID, group)
+		msg.Deduplication, traits.isSend = rules.deduplicationKey(partition, m.WriteTime, r, h.DeduplicationID, group)
 	}
-	return msg, isSend
+	return msg, traits
 }

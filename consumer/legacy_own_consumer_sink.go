@@ -71,7 +71,7 @@ func (m *ownConsumerSink) write(ctx context.Context, batch []move, records map[i
 				Offset:    v.offset,
 				Depth:     depth,
 				Millis:    original.WriteTime,
-				Record:    record(&original),
+				Record:    m.spec.record(&original),
 			})
 		}
 	}

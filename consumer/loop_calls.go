@@ -157,6 +157,6 @@ func (pl *partitionLoop) received(d lease.Delivery, m *ydb.Message) Received {
 		Written:       millis(m.WriteTime),
 		FirstReceived: millis(d.FirstReceived),
 		ReceiveCount:  int(d.Receives),
-		Record:        record(m),
+		Record:        pl.spec.record(m),
 	}
 }

@@ -2,6 +2,7 @@ package consumer
 
 import (
 	"context"
+	"sync"
 
 	"sqsgate/consumer/internal/bodies"
 	"sqsgate/consumer/internal/commit"
@@ -76,6 +77,8 @@ type loopEnv struct {
 	pace      *snapshotPace
 	waits     *waitList
 	unused    func() bool // reports whether no client has needed the queue lately
+
+	misplacedWarning *sync.Once
 
 	// All queues of the process share these.
 	opts         *Options

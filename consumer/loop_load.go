@@ -31,6 +31,7 @@ func (pl *partitionLoop) load(now int64, e *messagesRead) {
 		pl.adoptPurgeMarks(now)
 		defer pl.gotIDs(now)
 	}
+	keys := pl.orderedKeys()
 	for i := range messages {
 		m := &messages[i]
 		if m.Offset < pl.machine.Cursor() {
@@ -43,10 +44,13 @@ func (pl *partitionLoop) load(now int64, e *messagesRead) {
 			continue
 		}
 		cursor := pl.machine.Cursor()
-		msg, isSend := pl.headers.message(pl.rules, pl.owner.partition, m)
+		msg, traits := pl.headers.message(pl.rules, pl.owner.partition, m)
 		pl.input(now, lease.Input{Kind: lease.Load, Offset: m.Offset, Message: msg})
 		pl.feed.passed(cursor, m)
-		if isSend && pl.machine.Counted() {
+		if traits.hasKey && !keys.Contains(msg.Group) {
+			pl.noteMisplaced(m)
+		}
+		if traits.isSend && pl.machine.Counted() {
 			pl.window.Add(entryOf(msg.Deduplication, pl.owner.partition, m.Offset, m.WriteTime))
 		}
 	}

@@ -15,6 +15,7 @@ type metrics struct {
 	loopsFailed prometheus.Counter
 	moved       prometheus.Counter
 	unmovable   prometheus.Counter
+	misplaced   prometheus.Counter
 	oversized   *prometheus.CounterVec
 	idle        prometheus.Counter
 	handedOff   prometheus.Counter
@@ -78,6 +79,10 @@ func newMetrics(r prometheus.Registerer, unserved func() float64, aside *asideBu
 		unmovable: auto.NewCounter(prometheus.CounterOpts{
 			Name: "sqsgate_deadletter_unmovable_total",
 			Help: "Moves abandoned because the target queue does not exist or rejected the message. The message stays in its queue. Alert on growth.",
+		}),
+		misplaced: auto.NewCounter(prometheus.CounterOpts{
+			Name: "sqsgate_consumer_misplaced_messages_total",
+			Help: "Messages that FIFO queues and topics have read whose key belongs to another partition, which can break the order of their groups. See docs/topic-api.md#choosing-a-partition.",
 		}),
 		idle: auto.NewCounter(prometheus.CounterOpts{
 			Name: "sqsgate_consumer_idle_closed_total", Help: "Queues closed because they were idle.",

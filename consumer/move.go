@@ -93,7 +93,7 @@ func (r *rules) destination(partition int64, v move, m *ydb.Message, s Settings)
 		if r.opts.Resolve == nil {
 			return Destination{}, codec.Record{}, errNoTarget
 		}
-		original := record(m)
+		original := r.record(m)
 		to, ok := r.opts.Resolve(v.target, codec.DeadLetterSource(original))
 		if !ok {
 			return Destination{}, codec.Record{}, errNoTarget
@@ -108,7 +108,7 @@ func (r *rules) destination(partition int64, v move, m *ydb.Message, s Settings)
 	if !ok {
 		return Destination{}, codec.Record{}, fmt.Errorf("%w: the dead-letter queue or the redrive policy was removed", errNoTarget)
 	}
-	return to, codec.Moved(record(m), codec.Provenance{
+	return to, codec.Moved(r.record(m), codec.Provenance{
 		MessageID:    codec.SaltedMessageID(r.opts.Database, r.Topic, r.IDSalt, partition, m.Offset),
 		SentMillis:   m.WriteTime,
 		SourceARN:    s.SourceARN,
@@ -126,7 +126,7 @@ func (r *rules) setsAside(v move, m *ydb.Message, s Settings) bool {
 	if s.DeadLetterTopic == "" || v.target != s.DeadLetterTarget || r.opts.Resolve == nil {
 		return false
 	}
-	source, _ := r.opts.Resolve(TargetSources, codec.DeadLetterSource(record(m)))
+	source, _ := r.opts.Resolve(TargetSources, codec.DeadLetterSource(r.record(m)))
 	return source != Destination{Topic: s.DeadLetterTopic, Consumer: s.DeadLetterConsumer}
 }
 

@@ -65,7 +65,7 @@ func (c *Consumer) Reach(ctx context.Context, spec Spec) (int64, error) {
 func (c *Consumer) Records(ctx context.Context, spec Spec, partition int64, offsets []int64, visit func(offset int64, r codec.Record)) error {
 	return searchError(c.newTopicClient(&spec).random(partition).Each(ctx, offsets, func(m *ydb.Message) bool {
 		own := bodies.Detach(m)
-		visit(m.Offset, record(&own))
+		visit(m.Offset, spec.record(&own))
 		return true
 	}))
 }

@@ -2,7 +2,6 @@ package consumer
 
 import (
 	"context"
-	"crypto/md5"
 	"errors"
 	"fmt"
 	"maps"
@@ -14,6 +13,7 @@ import (
 	"sqsgate/consumer/internal/fetch"
 	"sqsgate/consumer/journal"
 	"sqsgate/consumer/lease"
+	"sqsgate/internal/groupid"
 )
 
 const (
@@ -105,7 +105,7 @@ func (c *Consumer) Search(ctx context.Context, spec Spec, r PeekRequest) (Found,
 	s.open, _ = c.lookUp(&spec)
 	s.filter = lease.Filter{State: r.State, Blocking: r.Blocking}
 	if r.Group != "" {
-		s.filter.Group = md5.Sum([]byte(r.Group))
+		s.filter.Group = groupid.Hash(r.Group)
 	}
 	next, err := s.run(ctx)
 	if err != nil {

@@ -101,7 +101,7 @@ func (s *search) examine(partition int64, m *ydb.Message, headers *headerReader)
 		return candidate{}, false
 	}
 	own := bodies.Detach(m) // The response that it came in may be much larger.
-	peeked := Peeked{Position: Position{partition, m.Offset}, Written: millis(m.WriteTime), Record: record(&own)}
+	peeked := Peeked{Position: Position{partition, m.Offset}, Written: millis(m.WriteTime), Record: s.stored.rules.record(&own)}
 	return candidate{peeked, msg}, true
 }
 
@@ -127,7 +127,7 @@ func (s *search) matches(partition int64, m *ydb.Message, headers *headerReader)
 	if s.Matcher == nil {
 		return true
 	}
-	r, _, _ := headers.peek(m, false)
+	r, _ := headers.peek(m)
 	ok, cost := s.Matcher.Match(Position{partition, m.Offset}, r)
 	s.bytes += cost
 	return ok

@@ -16,6 +16,7 @@ func topologyOf(d *ydb.Description) topology.Map {
 		t[p.ID] = topology.Partition{
 			Active:    p.Active,
 			Parents:   p.Parents,
+			Keys:      topology.KeyRange{From: string(p.From), To: string(p.To)},
 			Start:     p.Start,
 			End:       p.End,
 			Committed: p.Committed,

@@ -117,7 +117,7 @@ func (s *summary) addArrivals(ctx context.Context, r *topicClient, partitions ma
 	for id, p := range partitions {
 		e := s.extents[id]
 		err := r.random(id).Since(ctx, e.end, p.End, time.Time{}, func(m *ydb.Message) bool {
-			_, h, _ := headers.peek(m, r.FIFO)
+			_, h := headers.peek(m)
 			sent := m.WriteTime
 			delay := s.settings.Delay
 			if !r.FIFO && h.SentMillis > 0 {

@@ -3,6 +3,7 @@ package consumer
 import (
 	"context"
 	"log/slog"
+	"sync"
 
 	"sqsgate/consumer/internal/commit"
 	"sqsgate/consumer/internal/dedup"
@@ -46,23 +47,24 @@ func newQueue(c *Consumer, spec Spec) *Queue {
 		Dropped:    c.metrics.idsDropped,
 	})
 	shared := loopEnv{
-		partitions:   queue.assignment,
-		spec:         queue.spec,
-		rules:        queue.rules,
-		client:       queue.client,
-		ownership:    ownership,
-		window:       queue.window,
-		pace:         new(snapshotPace),
-		waits:        queue.waits,
-		unused:       queue.unused,
-		opts:         queue.opts,
-		cache:        c.bodies,
-		pendingMoves: &c.pendingMoves,
-		memory:       c.memory,
-		aside:        c.aside,
-		skew:         c.skew,
-		confirmer:    c.confirmer,
-		metrics:      c.metrics,
+		partitions:       queue.assignment,
+		spec:             queue.spec,
+		rules:            queue.rules,
+		client:           queue.client,
+		ownership:        ownership,
+		window:           queue.window,
+		pace:             new(snapshotPace),
+		waits:            queue.waits,
+		unused:           queue.unused,
+		misplacedWarning: new(sync.Once),
+		opts:             queue.opts,
+		cache:            c.bodies,
+		pendingMoves:     &c.pendingMoves,
+		memory:           c.memory,
+		aside:            c.aside,
+		skew:             c.skew,
+		confirmer:        c.confirmer,
+		metrics:          c.metrics,
 	}
 	frontier := c.frontier
 	queue.newSession = func(ctx context.Context) (*session, context.Context) {

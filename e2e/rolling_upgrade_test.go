@@ -93,6 +93,7 @@ func testRollingUpgrade(t *testing.T, from release, reason string) {
 
 	purged := newSplitQueues("purged")
 	emptied := &splitQueue{Queue: a.Create(t, "emptied.fifo", hidden, shards, groupScope), t: t, db: db, topic: "emptied.fifo"}
+	receiveOnly := &sqs.CreateQueueInput{QueueName: aws.String("log@reader.fifo"), Attributes: attributes{"FifoQueue": "true"}}
 	var drained []*splitQueue
 	for i := range 3 {
 		queues := newSplitQueues(fmt.Sprint("split-", i))
@@ -129,6 +130,10 @@ func testRollingUpgrade(t *testing.T, from release, reason string) {
 			splitEarly(t, db, "retried.fifo")
 		}
 		if i == 1 {
+			if _, err := d.member(i).CreateQueue(t.Context(), receiveOnly); err == nil || !strings.Contains(err.Error(), "every gateway is upgraded") {
+				t.Errorf("creating a receive-only queue beside an old gateway: %v", err)
+			}
+
 			sharded := queues[1] // Two of its shards have new owners.
 			if from.level < format.Generations {
 				sharded.wantPurgeRejected(d.member(i))
@@ -150,6 +155,7 @@ func testRollingUpgrade(t *testing.T, from release, reason string) {
 		q.wantDeduplicated()
 	}
 	emptied.wantRaisedGeneration()
+	succeed(a.CreateQueue(t.Context(), receiveOnly))(t)
 
 	stopPurges()
 	sent := stopRetries()

@@ -13,6 +13,7 @@ import (
 	"sqsgate/consumer"
 	"sqsgate/gateway/api"
 	"sqsgate/gateway/internal/broker"
+	"sqsgate/internal/groupid"
 	"sqsgate/partition"
 )
 
@@ -129,8 +130,7 @@ func (s *Server) messages(c *call, q *broker.Queue, r *api.ReceiveMessageRequest
 			s.metrics.undecodable.Add(float64(problems))
 		}
 		if m.GroupID == "" && q.FIFO {
-			header := codec.Peek(got.Record)
-			m.GroupID = header.Group(&got.Record, true)
+			m.GroupID = groupid.Shown(got.Record, true)
 		}
 		out := &res.Messages[i]
 		out.MessageID = m.MessageID // a moved message keeps its original ID

@@ -27,10 +27,10 @@ func (c *call) traceHeader() string {
 //
 // Limits: 1 MiB or the queue's MaximumMessageSize, attributes included; 10
 // attributes; delay 0-900 s, and only 0 on FIFO queues. Errors: MissingParameter,
-// InvalidParameterValue, InvalidMessageContents, UnsupportedOperation (a changefeed),
+// InvalidParameterValue, InvalidMessageContents, UnsupportedOperation (a changefeed or a receive-only queue),
 // RequestThrottled (the message is not stored), ServiceUnavailable (it may be).
 func (s *Server) sendMessage(ctx context.Context, c *call, r *api.SendMessageRequest) (*api.SendResult, error) {
-	q, err := s.usedQueue(ctx, c, r.QueueURL)
+	q, err := s.queueForSend(ctx, c, r.QueueURL)
 	if err != nil {
 		return nil, err
 	}
@@ -47,6 +47,15 @@ func (s *Server) sendMessage(ctx context.Context, c *call, r *api.SendMessageReq
 	result.SequenceNumber = sent.SequenceNumber
 	c.event.messages = 1
 	return &result, nil
+}
+
+// queueForSend is usedQueue for a queue that must accept sends.
+func (s *Server) queueForSend(ctx context.Context, c *call, url string) (*broker.Queue, error) {
+	q, err := s.usedQueue(ctx, c, url)
+	if err == nil && q.ReceiveOnly() {
+		return nil, api.Errorf(api.UnsupportedOperation, "Messages cannot be sent to this queue: it is %s.", broker.Unwritable(&q.Queue))
+	}
+	return q, err
 }
 
 // send stores and traces the messages of a request.

@@ -15,7 +15,7 @@ import (
 // ServiceUnavailable so that clients retry it. If the queue was deleted, the request fails
 // with QueueDoesNotExist.
 func (s *Server) sendMessageBatch(ctx context.Context, c *call, r *api.SendMessageBatchRequest) (*api.SendMessageBatchResult, error) {
-	q, err := s.usedQueue(ctx, c, r.QueueURL)
+	q, err := s.queueForSend(ctx, c, r.QueueURL)
 	if err != nil {
 		return nil, err
 	}

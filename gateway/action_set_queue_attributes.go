@@ -33,6 +33,9 @@ func (s *Server) setAttributes(ctx context.Context, c *call, q *broker.Queue, at
 	if err := api.CheckSameShards(set, q.Attributes); err != nil {
 		return err
 	}
+	if err := api.CheckSameDefaultGroup(set, q.Attributes); err != nil {
+		return err
+	}
 	if err := s.guard.mayConfigure(c, &q.Queue, set); err != nil {
 		return err
 	}
@@ -44,6 +47,7 @@ func (s *Server) setAttributes(ctx context.Context, c *call, q *broker.Queue, at
 	}
 	delete(set, api.AttrFifoQueue)
 	delete(set, api.AttrShards)
+	delete(set, api.AttrDefaultGroup)
 	if len(set) == 0 {
 		return nil
 	}

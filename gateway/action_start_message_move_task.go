@@ -44,7 +44,7 @@ func (s *Server) startMessageMoveTask(ctx context.Context, c *call, r *api.Start
 	if err := s.mayMove(c, &task); err != nil {
 		return nil, err
 	}
-	if err := s.rejectChangefeedTarget(source.Name, task.Destination); err != nil {
+	if err := s.rejectUnwritableTarget(source.Name, task.Destination); err != nil {
 		return nil, err
 	}
 	counts, err := s.broker.Counts(ctx, source)
@@ -136,20 +136,21 @@ func (s *Server) taskHandle(t *catalog.Task) string {
 	return api.TaskHandle{TaskID: t.ID, SourceARN: s.broker.ARN(t.Source)}.String()
 }
 
-// rejectChangefeedTarget fails if a move task would have to write to a changefeed. Without a
+// rejectUnwritableTarget fails if a move task would have to write to a changefeed or a receive-only queue. Without a
 // destination, messages return to the queues that use source as their dead-letter queue.
-func (s *Server) rejectChangefeedTarget(source, destination string) error {
+func (s *Server) rejectUnwritableTarget(source, destination string) error {
 	if destination != "" {
-		if q, _ := s.opts.Catalog.Look(destination); q.Changefeed {
-			return api.Errorf(api.InvalidParameterValue, "The destination queue %s is a changefeed, which only its table can write to.", destination)
+		if q, _ := s.opts.Catalog.Look(destination); broker.Unwritable(&q) != "" {
+			return api.Errorf(api.InvalidParameterValue, "The destination queue %s is %s.", destination, broker.Unwritable(&q))
 		}
 		return nil
 	}
 	redrivesHere := s.broker.RedrivesTo(source)
-	feeds := s.opts.Catalog.Select("", 1, func(q catalog.Queue) bool { return q.Changefeed && redrivesHere(q) })
-	if len(feeds) > 0 {
+	unwritable := s.opts.Catalog.Select("", 1, func(q catalog.Queue) bool { return broker.Unwritable(&q) != "" && redrivesHere(q) })
+	if len(unwritable) > 0 {
+		q, _ := s.opts.Catalog.Look(unwritable[0])
 		return api.Errorf(api.InvalidParameterValue,
-			"Messages cannot return to %s, because it is a changefeed, which only its table can write to. Specify a DestinationArn.", feeds[0])
+			"Messages cannot return to %s, because it is %s. Specify a DestinationArn.", unwritable[0], broker.Unwritable(&q))
 	}
 	return nil
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"sqsgate/gateway/api"
 	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/internal/sns/topics"
 	"sqsgate/gateway/sns"
@@ -51,11 +52,14 @@ func (h *snsHandler) declareTopic(ctx context.Context, d *declared.Topic) error 
 	if err != nil || created {
 		return err
 	}
-	if path, listed := set[sns.AttrYdbTopic]; listed && path != t.Attributes[sns.AttrYdbTopic] {
-		return sns.Invalid("%s: the topic exists with the value %q, which cannot be changed.", sns.AttrYdbTopic, t.Attributes[sns.AttrYdbTopic])
+	for _, name := range []string{sns.AttrYdbTopic, api.AttrDefaultGroup} {
+		fixed := api.QueueValue(t.Attributes, name)
+		if _, listed := set[name]; listed && api.QueueValue(set, name) != fixed {
+			return sns.Invalid("%s: the topic exists with the value %q, which cannot be changed.", name, fixed)
+		}
+		delete(set, name)
 	}
 	delete(set, sns.AttrFifoTopic)
-	delete(set, sns.AttrYdbTopic)
 	if err := sns.CheckTags(d.Tags, t.Tags); err != nil {
 		return err
 	}

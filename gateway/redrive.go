@@ -9,6 +9,7 @@ import (
 	"sqsgate/codec"
 	"sqsgate/gateway/api"
 	"sqsgate/gateway/catalog"
+	"sqsgate/gateway/internal/broker"
 )
 
 // checkRedrive checks that the target of a queue's RedrivePolicy exists, has the queue's type and
@@ -42,8 +43,8 @@ func (s *Server) checkRedrive(ctx context.Context, c *call, source string, fifo 
 		return api.RedriveTargetMissing(value)
 	case err != nil:
 		return err
-	case target.Changefeed:
-		return api.InvalidValue(api.AttrRedrivePolicy, value, "The dead-letter target is a changefeed, which only its table can write to.")
+	case broker.Unwritable(&target.Queue) != "":
+		return api.InvalidValue(api.AttrRedrivePolicy, value, "The dead-letter target is "+broker.Unwritable(&target.Queue)+".")
 	case target.FIFO != fifo:
 		return api.RedriveTargetType(value)
 	case !api.RedriveAdmitsAny(target.Attributes[api.AttrRedriveAllowPolicy], func(arn string) bool {

@@ -286,6 +286,8 @@ func catalogLevel(data []byte) format.Level {
 	has := func(text string) bool { return bytes.Contains(data, []byte(text)) }
 	retriesWithReason := has(`"progress"`) && has(`"RUNNING"`) && has(`"reason"`)
 	switch {
+	case has(`"YdbDefaultGroup"`):
+		return format.DefaultGroups
 	case has(`"op":"purge"`), has(`"generations"`):
 		return format.Generations
 	case has(`"plan"`), has(`"blocks"`), retriesWithReason:

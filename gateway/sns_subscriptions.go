@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"sqsgate/gateway/api"
+	"sqsgate/gateway/internal/broker"
 	"sqsgate/gateway/internal/sns/topics"
 	"sqsgate/gateway/sns"
 	"sqsgate/internal/sns/entry"
@@ -82,8 +83,16 @@ func (h *snsHandler) checkDeliveryTarget(c *call, topic, queue string) error {
 	if errors.Is(err, errOwnTopic) {
 		return topics.LoopError(queue)
 	}
-	if err != nil || !h.opts.Catalog.DefersConsumers() || h.opts.Catalog.Has(queue) {
+	if err != nil {
 		return err
+	}
+
+	q, exists := h.opts.Catalog.Look(queue)
+	if q.ReceiveOnly() {
+		return sns.Invalid("Endpoint Reason: %s is %s.", queue, broker.Unwritable(&q))
+	}
+	if exists || !h.opts.Catalog.DefersConsumers() {
+		return nil
 	}
 	return h.mayAddConsumer(c, queue) // The first delivery would add it.
 }

@@ -11,8 +11,8 @@ const (
 	maxExtendedName = 512
 )
 
-// IsFIFOName reports whether a queue of this name is a FIFO queue: its topic's
-// name ends in .fifo.
+// IsFIFOName reports whether a queue of this name is always a FIFO queue: its topic's
+// name ends in .fifo. If only its consumer's name does, CreateQueue chooses the type.
 func IsFIFOName(name string) bool {
 	topic, _ := SplitName(name)
 	return strings.HasSuffix(topic, fifoSuffix)
@@ -36,7 +36,9 @@ func CheckNewName(name string, fifo bool) error {
 	ok := false
 	switch {
 	case strings.ContainsAny(name, "/@"):
-		ok = ValidName(name) && IsFIFOName(name) == fifo
+		_, consumer := SplitName(name)
+		fifoByConsumer := fifo && strings.HasSuffix(consumer, fifoSuffix)
+		ok = ValidName(name) && (IsFIFOName(name) == fifo || fifoByConsumer)
 	case fifo:
 		base, suffixed := strings.CutSuffix(name, fifoSuffix)
 		ok = suffixed && len(name) <= MaxQueueNameLength && simple(base)

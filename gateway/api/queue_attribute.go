@@ -38,6 +38,11 @@ const (
 	AttrPartitionWriteSpeedBytes = "YdbPartitionWriteSpeedBytes"
 	AttrTopicRetention           = "YdbTopicRetentionSeconds"
 	AttrShards                   = "YdbShards"
+	AttrDefaultGroup             = "YdbDefaultGroup"
+
+	// GroupProducer and GroupSingle are the values of AttrDefaultGroup.
+	GroupProducer = "producer"
+	GroupSingle   = "single"
 
 	// ScopeMessageGroup is the DeduplicationScope that deduplicates within each message group.
 	ScopeMessageGroup  = "messageGroup"
@@ -105,6 +110,8 @@ func ruleOf(name string) (attrRule, bool) {
 		return attrRule{kind: attrInt, min: 1, max: 10000, onRequest: true}, true
 	case AttrShards:
 		return attrRule{kind: attrInt, min: 1, max: MaxShards, value: "1", onRequest: true}, true
+	case AttrDefaultGroup:
+		return attrRule{kind: attrEnum, enum: []string{GroupProducer, GroupSingle}, fifo: true, value: GroupProducer, onRequest: true}, true
 	case AttrPartitionWriteSpeedBytes:
 		return attrRule{kind: attrInt, min: 1, max: 1 << 40, onRequest: true}, true
 	case AttrTopicRetention:
@@ -119,7 +126,7 @@ func QueueAttributeNames() []string {
 		AttrVisibilityTimeout, AttrDelaySeconds, AttrRetention, AttrMaximumMessageSize, AttrWait,
 		AttrFifoQueue, AttrContentBased, AttrDeduplicationScope, AttrThroughputLimit,
 		AttrPolicy, AttrRedrivePolicy, AttrRedriveAllowPolicy, AttrKmsKey, AttrKmsReuse, AttrManagedSSE,
-		AttrMinActivePartitions, AttrMaxActivePartitions, AttrPartitionWriteSpeedBytes, AttrTopicRetention, AttrShards,
+		AttrMinActivePartitions, AttrMaxActivePartitions, AttrPartitionWriteSpeedBytes, AttrTopicRetention, AttrShards, AttrDefaultGroup,
 	}
 }
 
@@ -140,7 +147,7 @@ func CheckQueueAttributes(set, current map[string]string, fifo bool) (map[string
 			return nil, unknownAttribute(name)
 		}
 		if rule.fifo && !fifo {
-			if name == AttrDeduplicationScope || name == AttrThroughputLimit {
+			if name == AttrDeduplicationScope || name == AttrThroughputLimit || name == AttrDefaultGroup {
 				return nil, Errorf(InvalidAttributeName, "You can specify the %s only when FifoQueue is set to true.", name)
 			}
 			return nil, unknownAttribute(name)
@@ -213,6 +220,9 @@ func canonical(name, value string, rule attrRule) (string, error) {
 		return lower, nil
 	case attrEnum:
 		if !slices.Contains(rule.enum, value) {
+			if name == AttrDefaultGroup {
+				return "", invalidDefaultGroup("It must be %s or %s.", GroupProducer, GroupSingle)
+			}
 			return "", invalid
 		}
 		return value, nil

@@ -122,7 +122,11 @@ func (c *Catalog) tryCreate(ctx context.Context, asked settings, r record, topic
 		e, done, err = c.adopt(ctx, r.Name, topic, consumer)
 		return e, false, done, err
 	}
-	if err := errors.Join(c.limits.Load().checkDepth(r.Name), c.limits.Load().checkSettings(asked), c.checkUpgraded(asked)); err != nil {
+	if r.FIFO && fifoByConsumer(topic, consumer) {
+		r.Set = withSingleGroup(r.Set)
+	}
+	limits := c.limits.Load()
+	if err := errors.Join(limits.checkDepth(r.Name), limits.checkSettings(asked), c.checkUpgraded(asked), c.checkDefaultGroup(r.Set)); err != nil {
 		return entry{}, false, false, err
 	}
 	if t == nil {

@@ -3,6 +3,7 @@ package catalog
 import (
 	"strconv"
 
+	"sqsgate/gateway/api"
 	"sqsgate/internal/format"
 	snsentry "sqsgate/internal/sns/entry"
 )
@@ -38,6 +39,8 @@ func (r *record) level() format.Level {
 func (r *record) createLevel() format.Level {
 	shards, _ := strconv.Atoi(r.Set[attrShards]) // 0 if it is absent
 	switch {
+	case r.Set[api.AttrDefaultGroup] != "":
+		return format.DefaultGroups
 	case r.SNS != nil && r.SNS.Blocks:
 		return format.Ranges
 	case shards > 1:

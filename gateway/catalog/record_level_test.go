@@ -19,6 +19,7 @@ func TestEncodeNeedsTheLevel(t *testing.T) {
 	}{
 		"queue":        {record{Op: opCreate, Set: map[string]string{attrShards: "1"}}, format.Settings},
 		"shards":       {record{Op: opCreate, Set: map[string]string{attrShards: "2"}}, format.Cursors},
+		"group":        {record{Op: opCreate, Set: map[string]string{"YdbDefaultGroup": "single"}}, format.DefaultGroups},
 		"own consumer": {record{Op: opCreate, SNS: &snsFacts{}}, format.Settings},
 		"cursor":       {record{Op: opCreate, SNS: &snsFacts{Stage: snsentry.Cursor}}, format.Cursors},
 		"blocks":       {record{Op: opCreate, SNS: &snsFacts{Stage: snsentry.Cursor, Blocks: true}}, format.Ranges},

@@ -66,6 +66,9 @@ func (c *Catalog) createSNS(ctx context.Context, source string, r record) (e ent
 	if err != nil {
 		return entry{}, false, err
 	}
+	if err := c.checkDefaultGroup(r.Set); err != nil {
+		return entry{}, false, err
+	}
 	r.SNS = &snsFacts{Consumer: snsentry.NewConsumer()}
 	switch topic, queue := snsentry.Split(r.Name); {
 	case queue != "":

@@ -32,7 +32,7 @@ func (c *Catalog) Target(number uint64, sourceARN string) (consumer.Destination,
 	ctx, cancel := context.WithTimeout(context.Background(), targetTimeout)
 	defer cancel()
 	q, err := c.Get(ctx, name)
-	if err != nil {
+	if err != nil || q.ReceiveOnly() {
 		return consumer.Destination{}, false
 	}
 	return consumer.Destination{Topic: q.Topic, Consumer: q.Consumer}, true

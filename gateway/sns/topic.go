@@ -54,6 +54,7 @@ func CheckNewTopic(name string, attributes map[string]string) (map[string]string
 	set := merged(attributes, nil)
 	delete(set, AttrFifoTopic)
 	delete(set, AttrYdbTopic)
+	delete(set, api.AttrDefaultGroup)
 	fixed := map[string]string{}
 	if path := attributes[AttrYdbTopic]; path != "" {
 		if !api.ValidName(path) || strings.Contains(path, "@") {
@@ -61,8 +62,22 @@ func CheckNewTopic(name string, attributes map[string]string) (map[string]string
 		}
 		fixed[AttrYdbTopic] = path
 	}
+	if group := attributes[api.AttrDefaultGroup]; group != "" {
+		if err := checkDefaultGroup(name, group); err != nil {
+			return nil, InAttributes(err)
+		}
+		fixed[api.AttrDefaultGroup] = group
+	}
 	stored, err := CheckTopicAttributes(name, set, fixed)
 	return stored, InAttributes(err)
+}
+
+func checkDefaultGroup(topic, group string) error {
+	if !IsFIFO(topic) {
+		return Invalid("%s: can be set only for FIFO topics.", api.AttrDefaultGroup)
+	}
+	_, err := checkOneOf(api.AttrDefaultGroup, group, api.GroupProducer, api.GroupSingle)
+	return err
 }
 
 // CheckTopicAttributes returns the attributes to store for a topic that has those in current,
@@ -80,7 +95,7 @@ func TopicAttributeNames() []string {
 	return []string{
 		AttrContentBased, AttrThroughputScope, AttrFifoTopic, AttrYdbTopic, AttrMaximumMessageSize, AttrDisplayName, AttrPolicy,
 		AttrDeliveryPolicy, "KmsMasterKeyId", "SignatureVersion", "TracingConfig",
-		api.AttrMinActivePartitions, api.AttrMaxActivePartitions, api.AttrPartitionWriteSpeedBytes, api.AttrTopicRetention,
+		api.AttrMinActivePartitions, api.AttrMaxActivePartitions, api.AttrPartitionWriteSpeedBytes, api.AttrTopicRetention, api.AttrDefaultGroup,
 	}
 }
 
@@ -96,7 +111,7 @@ func checkTopicAttribute(name, value string, fifo bool) (string, error) {
 			return "", nil
 		}
 		return "", Invalid("%s: can be set only for FIFO topics.", name)
-	case AttrFifoTopic, AttrYdbTopic:
+	case AttrFifoTopic, AttrYdbTopic, api.AttrDefaultGroup:
 		return "", Invalid("%s: can be set only when the topic is created.", name)
 	case AttrMaximumMessageSize:
 		return checkRange(name, value, api.MinMessageBytes, api.MaxMessageBytes)
@@ -151,7 +166,7 @@ type Topic struct {
 func (t *Topic) CheckRepeat(r *CreateTopicRequest, stored map[string]string) error {
 	defaults := map[string]string{
 		AttrContentBased: "false", AttrThroughputScope: scopeTopic, AttrMaximumMessageSize: strconv.Itoa(DefaultMessageBytes),
-		AttrPolicy: t.defaultPolicy(), "SignatureVersion": "1", "TracingConfig": "PassThrough",
+		AttrPolicy: t.defaultPolicy(), "SignatureVersion": "1", "TracingConfig": "PassThrough", api.AttrDefaultGroup: api.GroupProducer,
 	}
 	if !sameValues(r.Attributes, merged(defaults, stored), merged(defaults, t.Attributes)) {
 		return Invalid("Attributes Reason: Topic already exists with different attributes")

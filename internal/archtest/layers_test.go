@@ -46,6 +46,7 @@ var layers = []layer{
 	{"internal/ydbsettings", []string{"config", "internal/ydb"}, "translates settings into the options of a connection"},
 	{"cmd/internal/migrate", []string{"gateway/api", "internal/human", "internal/native", "gateway/sns"}, "translates the configuration of other servers"},
 	{"internal/follow", []string{"codec"}, "what the shared consumer knows of a reader with its own positions"},
+	{"internal/groupid", []string{"codec"}, "the names of message groups"},
 	{"internal/sns/entry", nil, "a leaf"},
 	{"internal/sns/relay", []string{"codec"}, "what the shared consumer knows of a subscription"},
 	{"gateway/internal/sns/topics", []string{"gateway/api", "gateway/catalog", "gateway/homes", "gateway/internal/sns", "gateway/sns", "consumer", "partition", "codec", "internal"}, "the state and the delivery of SNS topics"},

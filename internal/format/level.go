@@ -22,6 +22,8 @@ const (
 	Ranges Level = 5
 	// Generations (release 0.6) adds the purge generations of FIFO queues to the catalog and to the stamps of their sends.
 	Generations Level = 6
+	// DefaultGroups (release 0.7) adds the attribute YdbDefaultGroup, and FIFO queues that only receive.
+	DefaultGroups Level = 7
 )
 
 const (
@@ -31,7 +33,7 @@ const (
 	// Latest is the highest level that this build supports.
 	Latest Level = LatestNumber
 	// LatestNumber is Latest as an untyped constant.
-	LatestNumber = 6
+	LatestNumber = 7
 )
 
 // Permit returns a *TooLowError unless a deployment at level l may use something that needs the

@@ -9,6 +9,7 @@ import (
 type Partition struct {
 	Active    bool
 	Parents   []int64
+	Keys      KeyRange
 	Start     int64 // offset of the first retained message; a read session without a consumer reports 0
 	End       int64 // offset after the last message
 	Committed int64
@@ -18,6 +19,14 @@ type Partition struct {
 
 // Finished reports whether the partition is closed for writes and all its messages are committed.
 func (p Partition) Finished() bool { return !p.Active && p.Committed >= p.End }
+
+// KeyRange is the keys from From up to but not including To, in byte order. An empty bound is open.
+type KeyRange struct{ From, To string }
+
+// Contains reports whether the MD5 of a message group lies in the range.
+func (r KeyRange) Contains(key [16]byte) bool {
+	return string(key[:]) >= r.From && (r.To == "" || string(key[:]) < r.To)
+}
 
 // Map holds the partitions of a queue's topic, by ID.
 type Map map[int64]Partition

@@ -32,7 +32,7 @@ func (b *Backend) resolver(names Names) func(uint64, string) (consumer.Destinati
 		}
 		q, _ := b.Catalog.Look(names.NameOfARN(sourceARN))
 		redrive, err := api.ParseRedrive(q.Attributes[api.AttrRedrivePolicy])
-		if err != nil || number != consumer.TargetOf(names.NameOfARN(redrive.TargetARN)+currentSources) {
+		if err != nil || q.ReceiveOnly() || number != consumer.TargetOf(names.NameOfARN(redrive.TargetARN)+currentSources) {
 			return consumer.Destination{}, false
 		}
 		return consumer.Destination{Topic: q.Topic, Consumer: q.Consumer}, true

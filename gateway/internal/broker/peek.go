@@ -17,6 +17,7 @@ import (
 	"sqsgate/gateway/api"
 	"sqsgate/gateway/forward"
 	"sqsgate/gateway/internal/operator"
+	"sqsgate/internal/groupid"
 )
 
 const (
@@ -99,7 +100,6 @@ func (b *Broker) peek(ctx context.Context, q *Queue, p *forward.Peek) (*Page, er
 
 // shownMessage describes a message as a receive would, without its body.
 func (b *Broker) shownMessage(q *Queue, got *consumer.Peeked, m *codec.Message) operator.Message {
-	header := codec.Peek(got.Record)
 	out := operator.Message{
 		ID:        b.messageID(q, got.Position, m),
 		Partition: got.Partition, Offset: got.Offset,
@@ -107,7 +107,7 @@ func (b *Broker) shownMessage(q *Queue, got *consumer.Peeked, m *codec.Message) 
 		Sent:          cmp.Or(m.SentMillis, got.Written.UnixMilli()),
 		FirstReceived: cmp.Or(m.FirstReceivedMillis, got.FirstReceived), VisibleAt: got.VisibleAt,
 		ReceiveCount: m.ReceiveCount + int(got.Receives),
-		Group:        header.Group(&got.Record, q.FIFO),
+		Group:        groupid.Shown(got.Record, q.FIFO),
 		SenderID:     cmp.Or(m.SenderID, b.Account), TraceHeader: m.TraceHeader,
 		DeadLetterSource: cmp.Or(b.NameOfARN(m.DeadLetterSource), m.DeadLetterSource),
 		Arrived:          got.Written.UnixMilli(),

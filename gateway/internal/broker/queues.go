@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"iter"
 	"maps"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -92,12 +93,33 @@ func (b *Broker) lookupIncarnation(ctx context.Context, name string, incarnation
 func (b *Broker) QueueOf(found *catalog.Queue) *Queue { return b.current(b.parse(*found)) }
 
 // current returns the queue with the settings that currently apply. While its dead-letter queue does
-// not exist, messages stay in the queue and can still be received.
+// not exist or only receives, messages stay in the queue and can still be received.
 func (b *Broker) current(q *Queue) *Queue {
-	if q.withoutRedrive != nil && !b.Catalog.Has(q.deadLetter) {
+	if q.withoutRedrive != nil && !b.takesDeadLetters(q.deadLetter) {
 		return q.withoutRedrive
 	}
 	return q
+}
+
+// takesDeadLetters reports whether a queue exists, and has not been recreated as one that only receives.
+func (b *Broker) takesDeadLetters(name string) bool {
+	if !strings.HasSuffix(name, ".fifo") || api.IsFIFOName(name) { // Every request comes here, and Look parses the name.
+		return b.Catalog.Has(name)
+	}
+	q, ok := b.Catalog.Look(name)
+	return ok && !q.ReceiveOnly()
+}
+
+// Unwritable says what a queue is if no message can be moved to it, as a noun phrase. It returns "" for any other queue.
+func Unwritable(q *catalog.Queue) string {
+	switch {
+	case q.Changefeed:
+		return "a changefeed, which only its table can write to"
+	case q.ReceiveOnly():
+		return "a receive-only queue, whose topic's name does not end in .fifo"
+	default:
+		return ""
+	}
 }
 
 func newQueue(found catalog.Queue, spec consumer.Spec) *Queue {
@@ -155,6 +177,7 @@ func identity(q *catalog.Queue) consumer.Spec {
 	return consumer.Spec{
 		Topic: q.Topic, Consumer: q.Consumer, Incarnation: q.Incarnation, FIFO: q.FIFO,
 		TopicCreated: q.TopicCreated, OwnJournal: q.OwnJournal, FlatJournal: q.FlatJournal, IDSalt: q.IDSalt,
+		SingleGroup:   q.Attributes[api.AttrDefaultGroup] == api.GroupSingle,
 		Shards:        int(api.QueueInt(q.Attributes, api.AttrShards)),
 		MaxPartitions: max(api.QueueInt(q.Attributes, api.AttrMinActivePartitions), api.QueueInt(q.Attributes, api.AttrMaxActivePartitions)),
 	}

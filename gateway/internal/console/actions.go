@@ -28,12 +28,14 @@ func (c *Console) call(r *http.Request, action string, params map[string]any) er
 
 func (c *Console) createQueue(r *http.Request, form url.Values) (string, error) {
 	name := strings.TrimSpace(form.Get("name"))
-	if form.Get("type") == "fifo" && name != "" && !api.IsFIFOName(name) {
+	fifo := form.Get("type") == "fifo" || api.IsFIFOName(name)
+	hasSuffix := api.IsFIFOName(name) || strings.HasSuffix(name, ".fifo")
+	if fifo && name != "" && !hasSuffix {
 		topic, consumer := api.SplitName(name)
 		name = strings.TrimSuffix(topic+".fifo@"+consumer, "@")
 	}
 	attributes := map[string]string{}
-	if api.IsFIFOName(name) {
+	if fifo {
 		attributes[api.AttrFifoQueue] = "true"
 	}
 	for _, attribute := range []string{api.AttrVisibilityTimeout, api.AttrMinActivePartitions, api.AttrMaxActivePartitions} {
@@ -43,7 +45,7 @@ func (c *Console) createQueue(r *http.Request, form url.Values) (string, error) 
 	}
 	if shards := strings.TrimSpace(form.Get(api.AttrShards)); shards != "" && shards != "1" {
 		attributes[api.AttrShards] = shards
-		if api.IsFIFOName(name) {
+		if fifo {
 			attributes[api.AttrDeduplicationScope] = api.ScopeMessageGroup
 		}
 	}

@@ -159,7 +159,8 @@ type destinations struct {
 
 func (c *Console) destinationsOf(source *admin.Queue) destinations {
 	names := c.opts.Catalog.Select("", maxDestinations+1, func(q catalog.Queue) bool {
-		return q.Name != source.Name && q.FIFO == source.FIFO && !q.Changefeed
+		writable := !q.Changefeed && !q.ReceiveOnly()
+		return q.Name != source.Name && q.FIFO == source.FIFO && writable
 	})
 	if len(names) > maxDestinations {
 		return destinations{TooMany: true}

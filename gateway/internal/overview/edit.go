@@ -222,8 +222,8 @@ func (o *Overview) checkTarget(source *broker.Queue, name string) error {
 		return invalidQuery("the target queue %.200q does not exist", name)
 	case to.FIFO != source.FIFO:
 		return invalidQuery("%s and %s must both be FIFO queues or both be standard queues", source.Name, name)
-	case to.Changefeed:
-		return invalidQuery("%s is a changefeed, which only its table can write to", name)
+	case broker.Unwritable(&to) != "":
+		return invalidQuery("%s is %s", name, broker.Unwritable(&to))
 	}
 	return nil
 }

@@ -201,6 +201,7 @@ func minimumWarning(settings map[string]string, partitions []consumer.PartitionO
 func shownAttributes(q *catalog.Queue) map[string]string {
 	selection, err := api.SelectQueueAttributes([]string{
 		api.AttrAll, api.AttrMinActivePartitions, api.AttrMaxActivePartitions, api.AttrPartitionWriteSpeedBytes, api.AttrTopicRetention, api.AttrShards,
+		api.AttrDefaultGroup,
 	})
 	if err != nil {
 		panic("gateway: an attribute of the list is unknown: " + err.Error())

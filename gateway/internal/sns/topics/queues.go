@@ -30,7 +30,7 @@ type queues struct {
 	absent map[string]time.Time
 }
 
-// Lookup returns a queue, or nil if it does not exist. The catalog need not catch up for each call, because no
+// Lookup returns a queue, or nil if it does not exist or only receives. The catalog need not catch up for each call, because no
 // publication is dropped before a catch-up that began after it was read.
 func (c *queues) Lookup(ctx context.Context, name string) (*fanout.Target, error) {
 	if !c.catalog.SNS().HasQueue(name) && c.wasAbsent(name) {
@@ -45,6 +45,9 @@ func (c *queues) Lookup(ctx context.Context, name string) (*fanout.Target, error
 	}
 	if err != nil {
 		return nil, err
+	}
+	if q.ReceiveOnly() { // It was created after the subscription.
+		return nil, nil
 	}
 	return &fanout.Target{
 		Name:       q.Name,

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"sqsgate/consumer"
+	"sqsgate/gateway/api"
 	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/sns"
 	"sqsgate/internal/sns/entry"
@@ -36,6 +37,7 @@ func specOf(q *catalog.Queue, settings consumer.Settings) consumer.Spec {
 	return consumer.Spec{
 		Topic: q.Topic, Consumer: q.Consumer, Incarnation: q.Incarnation, FIFO: q.FIFO, TopicCreated: q.TopicCreated,
 		OwnJournal: q.OwnJournal, FlatJournal: q.FlatJournal, IDSalt: q.IDSalt, Settings: settings,
+		SingleGroup: q.Attributes[api.AttrDefaultGroup] == api.GroupSingle,
 	}
 }
 

@@ -1,0 +1,15 @@
+package api
+
+// CheckSameDefaultGroup rejects canonical attributes that would change the AttrDefaultGroup of an existing queue. Its
+// journal holds the groups of its messages.
+func CheckSameDefaultGroup(set, current map[string]string) error {
+	fixed := QueueValue(current, AttrDefaultGroup)
+	if value, ok := set[AttrDefaultGroup]; ok && value != fixed {
+		return invalidDefaultGroup("It was fixed at %s when the queue was created. Create another queue on the topic, and switch your clients to it.", fixed)
+	}
+	return nil
+}
+
+func invalidDefaultGroup(reason string, args ...any) error {
+	return Errorf(InvalidAttributeValue, "Invalid value for the parameter YdbDefaultGroup. Reason: "+reason, args...)
+}
