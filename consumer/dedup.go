@@ -97,7 +97,7 @@ func (q *Queue) awaitWindow(ctx context.Context) error {
 	if _, err := q.assignment.ready(ctx); err != nil {
 		return err
 	}
-	return q.windowError(q.window.AwaitComplete(ctx))
+	return q.windowError(q.awaitKeys(ctx))
 }
 
 // prepareWrite lets the writers describe the topic while the first send waits for the queue to open.

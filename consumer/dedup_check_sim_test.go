@@ -4,8 +4,10 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
+	"sqsgate/consumer"
 	"sqsgate/internal/ydb"
 )
 
@@ -200,7 +202,7 @@ func (c idCheck) mayBothBeDelivered(a, b simRecord, at moment) bool {
 }
 
 // uncertain reports whether a gateway's window may have lacked a stored send before a moment. That needs a write whose
-// outcome its gateway has not learned, or sends at two gateways that ran at the same time.
+// outcome its gateway has not learned, keys that were not read in time, or sends at two gateways that ran at the same time.
 func (c idCheck) uncertain(at moment) bool {
 	seen := make(map[*simMessage]bool)
 	for _, r := range c.records {
@@ -214,12 +216,23 @@ func (c idCheck) uncertain(at moment) bool {
 		if m.foreign || at.before(m.send.from) {
 			continue
 		}
-		if slices.ContainsFunc(gateways, m.via.ranBeside) {
+		if slices.ContainsFunc(gateways, m.via.ranBeside) || unreadIDs.covers(c.missedKeys(m)) {
 			return true
 		}
 		gateways = append(gateways, m.via)
 	}
 	return false
+}
+
+// missedKeys reports whether the gateway of a send had given up reading keys since the ID was first used.
+func (c idCheck) missedKeys(m *simMessage) bool {
+	c.h.mu.Lock()
+	defer c.h.mu.Unlock()
+
+	return slices.ContainsFunc(c.h.logs, func(n simNote) bool {
+		between := c.messages[0].send.from.before(n.moment) && n.before(m.send.to)
+		return between && strings.Contains(n.text, consumer.UnreadIDs) && strings.Contains(n.text, "gateway="+m.via.name+" ")
+	})
 }
 
 // oneID checks that consecutive acknowledged sends report the same position, which is the message ID, unless a purge or

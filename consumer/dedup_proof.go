@@ -61,6 +61,9 @@ func (q *Queue) confirmDuplicates(ctx context.Context, generation uint64, firsts
 	if err := q.awaitWindow(ctx); err != nil { // A partition that was reopened meanwhile brings its marks.
 		return err
 	}
+	if err := q.checkMarksKnown(); err != nil {
+		return err
+	}
 	if q.rules.generation.known() != generation || slices.ContainsFunc(firsts, q.window.Purged) {
 		return errPurged
 	}

@@ -9,7 +9,6 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"sqsgate/consumer/internal/dedup"
-	"sqsgate/consumer/journal"
 	"sqsgate/consumer/lease"
 	"sqsgate/internal/retry"
 	"sqsgate/internal/ydb"
@@ -22,8 +21,12 @@ import (
 // The log can have minutes of other writers' messages. A retry whose key is missed is stored, and dropped on load.
 const windowWait = 3 * time.Second
 
+// unreadIDs is logged when that time has passed.
+const unreadIDs = "sends continue although some deduplication IDs may be unread; a retry can get its own MessageId"
+
 // loadWindow adds the partition to the window. What the journal lacks is read in the background.
 func (pl *partitionLoop) loadWindow() {
+	pl.window.Expect(pl.owner.partition) // Sends may have stopped waiting for it.
 	eachKept(pl.owner.partition, pl.machine, pl.window.Add)
 	unloaded := &unloadedSends{
 		rules:     pl.rules,
@@ -50,16 +53,28 @@ func (pl *partitionLoop) loadWindow() {
 	})
 }
 
-// unblockSends lets sends go on without the keys of a failed partition, once it has been unserved for windowWait.
-// A corrupt journal has none to wait for.
-func (o *owner) unblockSends(failure error, unservedSince time.Time) {
-	switch {
-	case errors.Is(failure, journal.ErrDamaged):
-		o.env.window.Loaded(o.partition)
-	case time.Since(unservedSince) >= windowWait:
-		noteUnknownMarks(o.env.rules, o.env.window)
-		o.env.window.Loaded(o.partition)
+// awaitKeys waits until the window is complete. Once a send has waited in vain, no send waits for the partitions that
+// have failed, until they are opened again.
+func (q *Queue) awaitKeys(ctx context.Context) error {
+	for !q.window.IsComplete() {
+		brief, cancel := context.WithTimeout(ctx, windowWait)
+		err := q.window.AwaitComplete(brief)
+		cancel()
+		if !errors.Is(err, dedup.ErrIncomplete) {
+			return err
+		}
+
+		for _, partition := range q.window.Missing() {
+			if o := q.assignment.of(partition); o != nil && o.status().failure != nil {
+				o.log.Info(unreadIDs)
+				q.window.Loaded(partition)
+			}
+		}
+		if ctx.Err() != nil {
+			return err
+		}
 	}
+	return nil
 }
 
 // eachKept calls visit for the keys that the machine of a partition has kept or inherited. They include those of other
@@ -92,6 +107,9 @@ func (u *unloadedSends) add(ctx context.Context, log *slog.Logger) {
 	found, err := u.read(ctx)
 	for err != nil && retries.Failed(ctx, err, nil) {
 		found, err = u.read(ctx)
+	}
+	if err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
+		log.Info(unreadIDs)
 	}
 
 	// The order of the offsets gives each key its first message.

@@ -11,7 +11,6 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
 	"sqsgate/consumer"
-	"sqsgate/internal/retry"
 	"sqsgate/internal/testcheck"
 	"sqsgate/partition"
 	"sqsgate/topicd"
@@ -191,12 +190,12 @@ func TestUnreadablePartitionDoesNotBlockSends(t *testing.T) {
 
 				began := time.Now()
 				s.sendTo(q, 1, hidden("retry", "x"))
-				longestBackoff := retry.Delay(100) * 2 // It is jittered.
-				if took := time.Since(began); took < consumer.WindowWait || took > consumer.WindowWait+longestBackoff {
+				if took := time.Since(began); took < consumer.WindowWait || took > consumer.WindowWait+time.Second {
 					t.Errorf("the send took %v", took)
 				}
 
 				mend()
+				after(t, 10*time.Second) // longer than any backoff
 				s.delete(q, s.want(q, "first")["first"])
 				s.wantNone(q, 10*time.Second)
 			})

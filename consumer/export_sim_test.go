@@ -275,3 +275,6 @@ func (c *Consumer) CachedBodyBytes() int64 { return c.bodies.Used() }
 
 // WindowWait is how long sends wait for keys that cannot be read.
 const WindowWait = windowWait
+
+// UnreadIDs is logged when sends stop waiting for such keys.
+const UnreadIDs = unreadIDs

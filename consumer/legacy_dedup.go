@@ -52,11 +52,18 @@ func notePurgeMarks(r *rules, w *dedup.Window, partition int64, m *lease.Machine
 	}
 }
 
-// noteUnknownMarks assumes a purge if a journal that may have marks cannot be read.
-func noteUnknownMarks(r *rules, w *dedup.Window) {
-	if r.beganWithMarks && r.generation.known() == 0 {
-		w.Suspend()
+// checkMarksKnown fails while a journal that may have purge marks cannot be opened.
+func (q *Queue) checkMarksKnown() error {
+	if !q.rules.beganWithMarks || q.rules.generation.known() > 0 {
+		return nil
 	}
+
+	for _, o := range q.assignment.all() {
+		if s := o.status(); s.failure != nil && !s.corrupt() {
+			return fmt.Errorf("%w: partition %d is not served, and may have been purged", ErrUnavailable, o.partition)
+		}
+	}
+	return nil
 }
 
 // noteOwnPurge passes a purge by marks to the window. The mark covers all checked messages, because one behind the end

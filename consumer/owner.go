@@ -68,7 +68,6 @@ func newOwner(ctx context.Context, env *loopEnv, log *slog.Logger, partition int
 // run serves the partition until it is handed off or the owner is aborted.
 func (o *owner) run(ctx context.Context) {
 	var line repeats.Line
-	unservedSince := time.Now()
 	for attempt := 0; ; attempt++ {
 		began := time.Now()
 		err := o.serveOnce(ctx)
@@ -76,9 +75,6 @@ func (o *owner) run(ctx context.Context) {
 			// Another gateway may accept sends meanwhile. This comes first, so that no send sees a complete
 			// window for a partition that is not served.
 			o.env.window.Expect(o.partition)
-			if time.Since(began) >= windowWait { // A loop that fails soon after each opening must not block sends for good.
-				unservedSince = time.Now()
-			}
 		}
 		o.draft.serving = false
 		o.publish()
@@ -102,7 +98,9 @@ func (o *owner) run(ctx context.Context) {
 		o.draft.failure = err
 		o.publish()
 		o.env.supervisor.ownerChanged()
-		o.unblockSends(err, unservedSince)
+		if errors.Is(err, journal.ErrDamaged) {
+			o.env.window.Loaded(o.partition) // It has no keys to wait for.
+		}
 		o.env.metrics.loopsFailed.Inc()
 		refuseAll(o.mailbox.take(nil), ErrUnavailable)
 		if !retry.Wait(ctx, retry.Delay(attempt), nil) {

@@ -168,9 +168,12 @@ func (q *shardQueue) serve(p *partition, epoch int, recovered *journalState) ste
 func (q *shardQueue) giveUp(p *partition) {
 	q.logf("%v: cannot open partition %d", q, p.id)
 	q.status[p.id] = failing
-	if q.beganWithMarks && q.generation == 0 && q.window.used && q.mutation != unknownMarksIgnored {
-		q.window.suspendedUntil = q.clock() + 2*fiveMinutes
-	}
+}
+
+// lacksMarks reports whether a partition that may have marks could not be opened.
+func (q *shardQueue) lacksMarks() bool {
+	usesMarks := q.beganWithMarks && q.generation == 0 && q.mutation != unknownMarksIgnored
+	return usesMarks && slices.Contains(q.status[:], failing)
 }
 
 // complete reports whether the window has every partition that the gateway knows.

@@ -126,7 +126,7 @@ func (c *clientSend) confirm(first *message) step {
 		return true
 	}
 	respond := func() step {
-		if !q.complete() || q.generation != c.generation || !q.counts(first) {
+		if !q.complete() || q.lacksMarks() || q.generation != c.generation || !q.counts(first) {
 			return nil
 		}
 		if q.mutation == duplicateProlongsEntry {

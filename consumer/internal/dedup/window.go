@@ -111,6 +111,9 @@ func (w *Window) Missing() []int64 {
 	return slices.Sorted(maps.Keys(w.missing))
 }
 
+// IsComplete reports whether no partition is missing.
+func (w *Window) IsComplete() bool { return w.loading.Load() == nil }
+
 // AwaitComplete waits until no partition is missing. The errors are ErrIncomplete and ErrClosed.
 func (w *Window) AwaitComplete(ctx context.Context) error {
 	loading := w.loading.Load()
