@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -106,6 +107,8 @@ func (c *benchCommand) Run(ctx context.Context, s *streams) error {
 			return fmt.Errorf("creating the profile directory: %w", err)
 		}
 	}
+
+	c.Connections = cmp.Or(c.Connections, 64) // No benchmark has a rate.
 	b := &report.Bench{Body: int(c.Body), Connections: c.Connections, Repeat: c.Repeat, MemoryAim: memoryAim}
 	for _, one := range c.benchmarks() {
 		if !c.wants(one.name) {

@@ -14,6 +14,7 @@ func flagGroups() []kong.Group {
 		{Key: "topic", Title: "Partition statistics and Topic API:"},
 		{Key: "mixed", Title: "Mixed scenario:"},
 		{Key: "ramp", Title: "Ramp:"},
+		{Key: "sizing", Title: "Sizing:"},
 		{Key: "sides", Title: "Comparison:"},
 	}
 }
@@ -46,9 +47,12 @@ func (*runCommand) Help() string {
 func (*scaleCommand) Help() string {
 	return `The same load runs on one new queue per partition count, and partitions never split. To measure automatic splits, use 'sqsload scaling'.
 
-` + scenarioHelp + `Example:
+A count sustains --target if it achieves 95% of that rate within --p99, and at most one call in 1000 fails.
 
-	sqsload scale --endpoint http://127.0.0.1:9324 --partitions 1,4`
+` + scenarioHelp + `Examples:
+
+	sqsload scale --endpoint http://127.0.0.1:9324 --partitions 1,4
+	sqsload scale --endpoint http://127.0.0.1:9324 --fifo --target 1500`
 }
 
 // Help returns the details and examples for --help.

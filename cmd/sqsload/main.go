@@ -44,7 +44,7 @@ type commandLine struct {
 	Version kong.VersionFlag `help:"Print the version and exit."`
 
 	Run     runCommand     `cmd:"" help:"Run one scenario against an endpoint and verify every message."`
-	Scale   scaleCommand   `cmd:"" help:"Compare fixed partition counts on a running server."`
+	Scale   scaleCommand   `cmd:"" help:"Compare fixed partition counts, and find how many a load needs."`
 	Scaling scalingCommand `cmd:"" help:"Start a server and watch automatic partition splits under load."`
 	Bench   benchCommand   `cmd:"" help:"Start a server and run the standard benchmarks."`
 

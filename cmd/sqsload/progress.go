@@ -3,14 +3,17 @@ package main
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"os"
+	"strings"
 
 	"github.com/charmbracelet/x/term"
 
 	"sqsgate/cmd/sqsload/live"
 	"sqsgate/cmd/sqsload/load"
 	"sqsgate/cmd/sqsload/report"
+	"sqsgate/cmd/sqsload/series"
 )
 
 // viewFlags select the progress output.
@@ -23,6 +26,7 @@ type viewFlags struct {
 func (f viewFlags) load(ctx context.Context, s *streams, o load.Options) (*report.Run, error) {
 	switch out := terminal(s.out); {
 	case f.Quiet:
+		o.Watch = printWarnings(s.live)
 	case f.Plain || out == nil:
 		o.Watch = live.Plain(s.live)
 	default:
@@ -32,6 +36,19 @@ func (f viewFlags) load(ctx context.Context, s *streams, o load.Options) (*repor
 		return r, errors.Join(err, screen.Close())
 	}
 	return load.Run(ctx, o)
+}
+
+// printWarnings prints the events that are warnings, and no progress.
+func printWarnings(out io.Writer) func(series.Snapshot) {
+	seen := 0
+	return func(s series.Snapshot) {
+		for _, e := range s.Events[seen:] {
+			if strings.HasPrefix(e.Label, "warning: ") {
+				_, _ = fmt.Fprintln(out, e.Label) // The report repeats the warning.
+			}
+		}
+		seen = len(s.Events)
+	}
 }
 
 // terminal returns out if it is a terminal that can show the live view, and otherwise nil.

@@ -62,7 +62,7 @@ func (c *rampCommand) Run(ctx context.Context, s *streams) error {
 			}
 			runs = append(runs, r)
 			broken = errors.Join(broken, err, verdict(r))
-			why := c.missedBound(r)
+			why := missedBound(r, c.P99, c.Errors)
 			call := r.Operation()
 			_, _ = fmt.Fprintf(t, "%s\t%.0f\t%.0f\t%.1f\t%d\t%s\t\n", active(r, n), rate, call.CallsPerSecond, call.P99MS, r.TotalErrors(), why)
 			if why != "" {
@@ -73,7 +73,14 @@ func (c *rampCommand) Run(ctx context.Context, s *streams) error {
 		}
 		_, _ = fmt.Fprintf(t, "%s\tsustained: %.0f\t\t\t\t\t\n", asked(n), highest)
 	}
-	if err := t.Flush(); err != nil {
+
+	// The table is buffered until Flush, so the verdicts come first.
+	verdicts := flawedRuns(runs)
+	if warning := quotaWarning(runs); warning != "" {
+		verdicts += warning + "\n\n"
+	}
+	_, err = fmt.Fprint(s.out, verdicts)
+	if err := errors.Join(err, t.Flush()); err != nil {
 		return fmt.Errorf("printing the table: %w", err)
 	}
 	return errors.Join(broken, report.Write(c.Report, runs))
@@ -96,20 +103,6 @@ func (c *rampCommand) check() error {
 		}
 	}
 	return nil
-}
-
-// missedBound returns the name of the bound that a run missed, or "" if it met all.
-func (c *rampCommand) missedBound(r *report.Run) string {
-	call := r.Operation()
-	switch {
-	case float64(r.TotalErrors()) > c.Errors*float64(r.TotalCalls):
-		return "errors"
-	case call.CallsPerSecond < 0.95*r.Rate:
-		return "rate"
-	case call.P99MS > float64(c.P99)/float64(time.Millisecond):
-		return "p99"
-	}
-	return ""
 }
 
 // active returns the observed partition count of a run, or all successive counts if partitions split.

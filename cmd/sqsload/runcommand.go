@@ -32,7 +32,7 @@ type loadFlags struct {
 	tlsFlags
 
 	Scenario    load.Scenario `group:"load" enum:"send,send-batch,cycle,cycle-batch,life,life-batch,drain,backlog,hotkey,mixed" default:"cycle" help:"Operation that each connection repeats; see the scenarios above."`
-	Connections int           `group:"load" default:"64" help:"Number of connections. Each has one request in flight."`
+	Connections int           `group:"load" default:"0" help:"Number of connections. Each has one request in flight. 0 means 64, and a load with a rate adds what it needs, up to 1024."`
 	Body        sizes         `group:"load" default:"1KiB" help:"Message body size, or a range such as 100B..64KiB. Sizes in a range are distributed log-uniformly."`
 	Duration    time.Duration `group:"load" default:"10s" help:"Duration of the measurement. The drain scenario ends earlier if the queue is empty."`
 	Warmup      time.Duration `group:"load" default:"2s" help:"Duration of the warm-up before the measurement."`
@@ -108,7 +108,7 @@ type runCommand struct {
 	endpointFlag
 	loadFlags
 	topicFlags
-	Queue       string `group:"queue" placeholder:"NAME" help:"Queue to use. It is created if missing and kept afterwards. Other applications' messages in it are received and deleted too. Default: a temporary queue."`
+	Queue       string `group:"queue" placeholder:"NAME" help:"Queue to use. It is created if missing and kept afterwards. An existing queue must match --visibility. Other applications' messages in it are received and deleted too. Default: a temporary queue."`
 	Keep        bool   `group:"queue" help:"Do not delete the temporary queue."`
 	Partitions  int    `group:"queue" default:"0" help:"Initial number of partitions of a new queue (sqsgate only)."`
 	Most        int    `group:"queue" name:"partitions-max" default:"0" help:"Maximum number of partitions of a new queue (sqsgate only). Default: the value of --partitions, or else the server's default."`

@@ -4,17 +4,22 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"text/tabwriter"
+	"math"
+	"time"
 
 	"sqsgate/cmd/sqsload/load"
 	"sqsgate/cmd/sqsload/report"
 )
 
-// scaleCommand compares throughput across fixed partition counts.
+// scaleCommand compares throughput across fixed partition counts, and finds the smallest that sustains a target.
 type scaleCommand struct {
 	endpointFlag
 	loadFlags
 	Partitions []int `group:"queue" default:"1,2,4,8" help:"Partition counts to measure, each on a new queue."`
+
+	Target float64       `group:"sizing" default:"0" help:"Messages per second that the queue must sustain. The result is the smallest of --partitions that does."`
+	P99    time.Duration `group:"sizing" name:"p99" default:"200ms" help:"With --target, the maximum p99 latency of an operation, measured from its scheduled time."`
+	HTML   string        `group:"output" name:"html" type:"path" placeholder:"FILE" help:"Write a self-contained HTML report with charts to this file."`
 }
 
 // Run measures and reports a table.
@@ -23,9 +28,13 @@ func (c *scaleCommand) Run(ctx context.Context, s *streams) error {
 	if err != nil {
 		return err
 	}
-	if err := report.Writable(c.Report); err != nil {
+	if o.Rate, err = c.rate(); err != nil {
+		return usageError{err}
+	}
+	if err := errors.Join(report.Writable(c.Report), report.Writable(c.HTML)); err != nil {
 		return err
 	}
+
 	var runs []*report.Run
 	var broken error
 	for _, n := range c.Partitions {
@@ -48,33 +57,28 @@ func (c *scaleCommand) Run(ctx context.Context, s *streams) error {
 	if len(runs) == 0 {
 		return broken
 	}
-	if err := scaleTable(s, o, runs); err != nil {
-		return err
-	}
-	if err := report.Write(c.Report, runs); err != nil {
-		return err
-	}
-	return broken
+
+	summary := c.summarize(runs)
+	return errors.Join(broken, printScale(s.out, summary), report.Write(c.Report, runs), writeScalePage(c.HTML, summary))
 }
 
-func scaleTable(s *streams, o load.Options, runs []*report.Run) error {
-	t := tabwriter.NewWriter(s.out, 0, 0, 2, ' ', tabwriter.AlignRight)
-	_, _ = fmt.Fprintf(t, "%s, %d connections, %d byte bodies\n", report.ShownName(string(o.Scenario)), o.Connections, o.BodyBytes) // Flush reports write errors.
-	_, _ = fmt.Fprintln(t, "partitions\tmessages/s\tratio to first\tclient us/call\terrors\tviolations\t\t")
-	for _, r := range runs {
-		share := 0.0
-		if first := runs[0].Figure(); first > 0 {
-			share = r.Figure() / first
-		}
-		cut := ""
-		if r.Cut != "" {
-			cut = "ABORTED: " + r.Cut
-		}
-		_, _ = fmt.Fprintf(t, "%d\t%.0f\t%.2f\t%.1f\t%d\t%d\t%s\t\n",
-			r.Partitions, r.Figure(), share, r.Client.CPUMicrosPerCall, r.TotalErrors(), r.Broken(), cut)
+// rate returns the operations per second that --target or --rate asks for.
+func (c *scaleCommand) rate() (float64, error) {
+	switch {
+	case c.Target == 0:
+		return c.Rate, nil
+	case !(c.Target > 0) || math.IsInf(c.Target, 0) || c.P99 <= 0:
+		return 0, errors.New("want --target and --p99 above 0")
+	case c.Rate != 0:
+		return 0, errors.New("give either --target, in messages per second, or --rate, in operations per second")
 	}
-	if err := t.Flush(); err != nil {
-		return fmt.Errorf("printing the table: %w", err)
+
+	switch canonicalScenario(string(c.Scenario)) {
+	case load.Send, load.Life, load.Soak, load.HotKey:
+		return c.Target, nil
+	case load.SendBatch, load.LifeBatch:
+		return c.Target / 10, nil
+	case load.Drain, load.Backlog, load.Mixed:
 	}
-	return nil
+	return 0, fmt.Errorf("--target: scenario %s is not a steady load; use cycle or cycle-batch", c.Scenario)
 }

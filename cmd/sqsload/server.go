@@ -16,7 +16,7 @@ import (
 type serverFlags struct {
 	Server      string `group:"server" required:"" type:"existingfile" placeholder:"BINARY" help:"Path of the sqsgate binary."`
 	DataRoot    string `group:"server" type:"path" placeholder:"DIR" help:"Directory for the server's data. Default: the binary's directory. An in-memory file system makes syncs free and the results meaningless."`
-	Connections int    `group:"load" default:"64" help:"Number of connections. Each has one request in flight."`
+	Connections int    `group:"load" default:"0" help:"Number of connections. Each has one request in flight. 0 means 64, and a load with a rate adds what it needs, up to 1024."`
 	Body        size   `group:"load" default:"1KiB" help:"Message body size."`
 	Report      string `group:"output" type:"path" placeholder:"FILE" help:"Write the JSON report to this file."`
 	viewFlags

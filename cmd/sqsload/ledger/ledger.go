@@ -91,6 +91,15 @@ func (l *Ledger) Knows(id ID) bool {
 	return knownProducer && knownSeq && knownGroup
 }
 
+// Awaits reports whether a message has not been received yet, and its send has not failed.
+func (l *Ledger) Awaits(id ID) bool {
+	p := &l.producers[id.Producer]
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	m := p.at(id.Seq)
+	return m != nil && m.state&(received|unconfirmed|rejected) == 0
+}
+
 // Received records the messages of one response, in order. The request was sent at asked, and the
 // response arrived at answered.
 func (l *Ledger) Received(ids []ID, asked, responded time.Time) {

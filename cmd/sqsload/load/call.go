@@ -20,6 +20,8 @@ const (
 	callHotDelivery
 	callColdDelivery
 	callDeadLetter // from the send to the receive from the dead-letter queue
+	callStartDelay // from the scheduled time of an operation to its start
+	callResponse   // from there to the end of its first request
 )
 
 func (c call) String() string { return report.CallNames()[c] }

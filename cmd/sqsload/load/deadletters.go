@@ -39,7 +39,7 @@ func (r *run) collectDeadLetters(ctx context.Context) (stop func()) {
 	if r.options.MaxReceives == 0 {
 		return func() {}
 	}
-	w := newWorker(r, len(r.workers))
+	w := newWorker(r, r.options.connectionLimit)
 	w.queues = r.deadLetterQueues
 	r.collector = w
 	ctx, cancel := context.WithCancel(ctx)
@@ -72,17 +72,23 @@ func (w *worker) takeDeadLetters() {
 		return
 	}
 	var due []time.Time
+	w.names = w.names[:0]
 	for _, m := range w.incoming {
+		id := untracked
 		if n, ours := w.run.read(m); ours {
 			w.run.ledger.DeadLettered(n.id, now)
 			due = append(due, n.due)
+			id = n.id
 		}
+		w.names = append(w.names, id)
 	}
 	w.meter.delivered(callDeadLetter, due, now)
 	rejected, err := w.conn.DeleteBatch(w.queue(), w.incoming)
 	if err != nil {
 		w.failed(callDeadLetter, err, time.Now())
+		return
 	}
+	w.countForeign(rejected)
 	for _, r := range rejected {
 		w.meter.failed(callDeadLetter, r.Code, time.Now())
 	}

@@ -13,7 +13,7 @@ import (
 	"sqsgate/cmd/sqsload/sqs"
 )
 
-// Only calls that end within the period count. Empty receives have no latency.
+// Only calls that end within the period count toward the rates, but later errors count too. Empty receives have no latency.
 func TestMeterPeriod(t *testing.T) {
 	start := time.Unix(100, 0)
 	at := func(ms int) time.Time { return start.Add(time.Duration(ms) * time.Millisecond) }
@@ -30,6 +30,8 @@ func TestMeterPeriod(t *testing.T) {
 	m.done(callReceive, at(2500), at(2501), 4)
 	m.failed(callDelete, "ReceiptHandleIsInvalid", at(2000))
 	m.failed(callDelete, "ReceiptHandleIsInvalid", at(3000))
+	m.end()
+	m.failed(callDelete, "ReceiptHandleIsInvalid", at(4000))
 
 	got := summarize([]*meter{m, other}, w, false)
 	send, receive := got.Calls["send"], got.Calls["receive"]
@@ -42,7 +44,7 @@ func TestMeterPeriod(t *testing.T) {
 	if receive.Calls != 2 || receive.MaxMS > 1.1 || got.EmptyReceives != 1 {
 		t.Errorf("receives: %+v, %d empty", receive, got.EmptyReceives)
 	}
-	if diff := cmp.Diff(map[string]int64{"delete: ReceiptHandleIsInvalid": 1}, got.Errors); diff != "" {
+	if diff := cmp.Diff(map[string]int64{"delete: ReceiptHandleIsInvalid": 2}, got.Errors); diff != "" {
 		t.Error(diff)
 	}
 	if got.Seconds != 2 || got.TotalCalls != 4 {

@@ -33,6 +33,10 @@ const (
 	maxInstances   = 1000
 	batchSize      = 10
 	hotSkew        = 1.5 // default for HotKey: the hottest of 1,000 groups gets 40 % of the messages
+
+	// A load adds connections up to this number, and only while one request on each fits in this many bytes.
+	maxGrownConnections = 1024
+	maxGrownBytes       = 128 << 20
 )
 
 // Options describe a run. Zero values mean the defaults.
@@ -41,7 +45,7 @@ type Options struct {
 	Others      []sqs.Endpoint // more gateways of the same queues; each call picks a random endpoint
 	Signer      sqs.Signer     // nil: requests are not signed
 	Scenario    Scenario       // default send
-	Connections int            // default 64
+	Connections int            // default 64, to which a load with a Rate adds what it needs, up to 1024
 	BodyBytes   int            // default 1024, at least 80
 	// BodyLeast is the minimum body size. Sizes are log-uniform between it and BodyBytes.
 	// 0 means that all bodies have BodyBytes.
@@ -100,11 +104,12 @@ type Options struct {
 	Enough func(series.Snapshot) bool
 	// Watch is called after every interval, from one goroutine. May be nil.
 	Watch func(series.Snapshot)
+
+	connectionLimit int // the number to which Connections may grow
 }
 
 func (o Options) withDefaults() Options {
 	o.Scenario = cmp.Or(o.Scenario, Send)
-	o.Connections = cmp.Or(o.Connections, 64)
 	o.BodyBytes = cmp.Or(o.BodyBytes, 1024)
 	o.BodyLeast = cmp.Or(o.BodyLeast, o.BodyBytes)
 	o.Duration = cmp.Or(o.Duration, 10*time.Second)
@@ -129,7 +134,17 @@ func (o Options) withDefaults() Options {
 	if o.Instances == 0 {
 		o.Instance, o.Instances = 1, 1
 	}
-	return o.withHooks().withTopics()
+	return o.withConnections().withHooks().withTopics()
+}
+
+func (o Options) withConnections() Options {
+	grows := o.Connections == 0 && o.Rate > 0
+	o.Connections = cmp.Or(o.Connections, 64)
+	o.connectionLimit = o.Connections
+	if grows {
+		o.connectionLimit = min(maxGrownConnections, maxGrownBytes/o.batch()/o.BodyBytes)
+	}
+	return o
 }
 
 func (o Options) withHooks() Options {
@@ -181,10 +196,10 @@ func (o *Options) receives() bool { return o.Scenario != Send && o.Scenario != S
 func (o *Options) shared() bool { return o.Instances > 1 }
 
 // producers counts the connections and topic writers of all processes.
-func (o *Options) producers() int { return o.Instances * (o.Connections + o.TopicWriters) }
+func (o *Options) producers() int { return o.Instances * (o.connectionLimit + o.TopicWriters) }
 
 // firstProducer returns the number of this process's first producer.
-func (o *Options) firstProducer() int { return (o.Instance - 1) * (o.Connections + o.TopicWriters) }
+func (o *Options) firstProducer() int { return (o.Instance - 1) * (o.connectionLimit + o.TopicWriters) }
 
 // groups counts the groups of all queues and of the topic writers, whose groups are numbered last.
 func (o *Options) groups() int { return o.Queues*o.Groups + o.Instances*o.TopicWriters*writerGroups }

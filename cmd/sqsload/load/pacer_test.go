@@ -2,6 +2,7 @@ package load
 
 import (
 	"context"
+	"math"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -12,31 +13,29 @@ import (
 	"sqsgate/cmd/sqsload/sqs"
 )
 
-func TestPacersInterleave(t *testing.T) {
+func TestPacerCountsWhatIsDue(t *testing.T) {
 	start := time.Unix(100, 0)
-	const workers, rate = 4, 100.0
-	var all []time.Duration
-	for i := range workers {
-		p := newPacer(start, rate, i, workers)
-		for range 25 {
-			all = append(all, p.due(start).Sub(start))
-		}
-	}
-	slices.Sort(all)
-	for i, at := range all {
-		if want := time.Duration(i) * 10 * time.Millisecond; at != want {
-			t.Fatalf("operation %d of all workers is due at %s, want %s", i, at, want)
+	for _, rate := range []float64{0.3, 7, 100, 130} {
+		p := &pacer{start: start, rate: rate}
+		for n := range int64(200) {
+			due := p.claim(start)
+			if want := float64(n) / rate; math.Abs(due.Sub(start).Seconds()-want) > 1e-8 {
+				t.Fatalf("operation %d at %g/s is due after %s, want %g s", n, rate, due.Sub(start), want)
+			}
+			if before, after := p.dueBefore(due), p.dueBefore(due.Add(1)); before != n || after != n+1 {
+				t.Fatalf("operation %d at %g/s: %d are due before it and %d with it", n, rate, before, after)
+			}
 		}
 	}
 }
 
 func TestPacerCatchesUp(t *testing.T) {
 	start := time.Unix(100, 0)
-	p := newPacer(start, 10, 0, 1)
+	p := &pacer{start: start, rate: 10}
 	late := start.Add(time.Second)
 	var due []time.Duration
 	for range 3 {
-		due = append(due, p.due(late).Sub(start))
+		due = append(due, p.claim(late).Sub(start))
 	}
 	if want := []time.Duration{0, 100 * time.Millisecond, 200 * time.Millisecond}; !slices.Equal(due, want) {
 		t.Errorf("due at %v, want %v: a late worker does not skip operations", due, want)
@@ -44,9 +43,9 @@ func TestPacerCatchesUp(t *testing.T) {
 }
 
 func TestPacerWithoutRate(t *testing.T) {
-	p := newPacer(time.Unix(100, 0), 0, 3, 4)
+	p := &pacer{}
 	now := time.Unix(200, 0)
-	if got := p.due(now); !got.Equal(now) {
+	if got := p.claim(now); !got.Equal(now) {
 		t.Errorf("due at %v, want now", got)
 	}
 }
@@ -64,7 +63,7 @@ func TestWorkKeepsTheSchedule(t *testing.T) {
 		start := time.Now()
 		var begun, late []time.Duration
 		slow := []time.Duration{0, 250 * time.Millisecond, 0, 0, 0}
-		newTestWorker().work(t.Context(), newPacer(start, 10, 0, 1), start.Add(time.Hour), func(due time.Time) bool {
+		newTestWorker().work(t.Context(), &pacer{start: start, rate: 10}, start.Add(time.Hour), func(due time.Time) bool {
 			begun = append(begun, time.Since(start))
 			late = append(late, time.Since(due))
 			time.Sleep(slow[len(begun)-1]) //nolint:forbidigo // virtual time
@@ -83,7 +82,7 @@ func TestWorkKeepsTheSchedule(t *testing.T) {
 func TestWorkEnds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		start, n := time.Now(), 0
-		newTestWorker().work(t.Context(), newPacer(start, 10, 0, 1), start.Add(time.Second), func(time.Time) bool {
+		newTestWorker().work(t.Context(), &pacer{start: start, rate: 10}, start.Add(time.Second), func(time.Time) bool {
 			n++
 			return true
 		})
@@ -95,7 +94,7 @@ func TestWorkEnds(t *testing.T) {
 		stop := time.AfterFunc(250*time.Millisecond, cancel)
 		defer stop.Stop()
 		n, start = 0, time.Now()
-		newTestWorker().work(ctx, newPacer(start, 10, 0, 1), start.Add(time.Hour), func(time.Time) bool {
+		newTestWorker().work(ctx, &pacer{start: start, rate: 10}, start.Add(time.Hour), func(time.Time) bool {
 			n++
 			return true
 		})
@@ -110,7 +109,7 @@ func TestWorkBacksOff(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		start, n := time.Now(), 0
 		w := newTestWorker()
-		w.work(t.Context(), pacer{}, start.Add(10*time.Second), func(time.Time) bool {
+		w.work(t.Context(), &pacer{}, start.Add(10*time.Second), func(time.Time) bool {
 			n++
 			w.failed(callSend, context.DeadlineExceeded, time.Now())
 			return true

@@ -2,11 +2,15 @@ package load
 
 import (
 	"bytes"
+	"slices"
 	"time"
 
 	"sqsgate/cmd/sqsload/ledger"
 	"sqsgate/cmd/sqsload/sqs"
 )
+
+// foreignWarning is the event at the first message that the run did not send.
+const foreignWarning = "warning: deleting other applications' messages; press Ctrl-C to stop"
 
 // take receives up to n messages, deletes them and returns how many it deleted.
 func (w *worker) take(due time.Time, n int) (deleted int) {
@@ -22,6 +26,7 @@ func (w *worker) take(due time.Time, n int) (deleted int) {
 func (w *worker) receive(due time.Time, n int, wait time.Duration) (deleted int) {
 	asked := time.Now()
 	w.got = 0
+	w.surplus = 0
 	w.idlePause = 0
 	var err error
 	w.incoming, err = w.conn.Receive(w.queue(), n, wait, w.incoming[:0])
@@ -49,7 +54,7 @@ func (w *worker) receive(due time.Time, n int, wait time.Duration) (deleted int)
 	if len(w.incoming) == 0 {
 		return 0
 	}
-	return w.delete(n == 1)
+	return w.delete(n == 1 && w.run.options.batch() == 1)
 }
 
 // record identifies the received messages and records them in the ledger.
@@ -64,6 +69,9 @@ func (w *worker) record(asked, responded time.Time) {
 		if n, ours := w.run.read(m); ours {
 			id = n.id
 			w.ids = append(w.ids, id)
+			if o.Rate > 0 && !w.run.ledger.Awaits(id) {
+				w.surplus++
+			}
 			class := 0
 			if o.Scenario == HotKey && o.hot(id) {
 				class = 1
@@ -90,6 +98,7 @@ func (r *run) read(m sqs.Incoming) (parsedBody, bool) {
 	switch {
 	case err != nil || !ours || !r.ledger.Knows(n.id):
 		r.ledger.Foreign()
+		r.warnForeign.Do(func() { r.series.Note(foreignWarning, time.Now()) })
 		return n, false
 	case !n.whole:
 		r.ledger.Corrupt(n.id)
@@ -182,6 +191,7 @@ func (w *worker) delete(single bool) (deleted int) {
 		w.failed(callDelete, err, end)
 		return 0
 	}
+	w.countForeign(rejected)
 	for _, r := range rejected {
 		w.meter.failed(callDelete, r.Code, end)
 		w.names[r.Index] = untracked
@@ -190,6 +200,15 @@ func (w *worker) delete(single bool) (deleted int) {
 	deleted = len(w.incoming) - len(rejected)
 	w.meter.done(callDelete, start, end, deleted)
 	return deleted
+}
+
+// countForeign counts the messages of other applications that a delete of w.names has removed.
+func (w *worker) countForeign(rejected []sqs.Refusal) {
+	for i, id := range w.names {
+		if id == untracked && !slices.ContainsFunc(rejected, func(r sqs.Refusal) bool { return r.Index == i }) {
+			w.run.foreignDeleted.Add(1)
+		}
+	}
 }
 
 func (r *run) deleted(ids []ledger.ID, at time.Time) {

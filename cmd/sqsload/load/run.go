@@ -6,9 +6,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"runtime"
-	"slices"
 	"strconv"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -38,12 +36,17 @@ type run struct {
 	ledger  *ledger.Ledger
 	bodies  *bodies
 	series  *series.Recorder
-	workers []*worker
+	pool    pool
 	topics  *topicSide   // nil: the load uses SQS alone
 	left    atomic.Int64 // messages that may still be sent
 
+	addedConsumers   []string    // of the topic
 	deadLetterQueues []sqs.Queue // one with MaxReceives, else none
 	collector        *worker     // drains it; nil without MaxReceives
+
+	writeSpeed     int64 // of each partition, in bytes per second; 0 if unknown
+	warnForeign    sync.Once
+	foreignDeleted atomic.Int64
 
 	settling  atomic.Bool                        // everything is deleted from now on
 	enough    atomic.Pointer[context.CancelFunc] // ends the load; nil outside the load
@@ -78,7 +81,10 @@ func Run(ctx context.Context, options Options) (*report.Run, error) {
 		}
 		return nil, err
 	}
+
+	r.writeSpeed = r.readWriteSpeed(setup)
 	out, err := r.measure(ctx, name)
+	err = errors.Join(err, r.dropConsumers(ctx, name, out))
 	if remove {
 		err = errors.Join(err, r.removeQueues(out))
 	}
@@ -95,83 +101,6 @@ func (r *run) newRand(purpose int) *rand.Rand {
 	return rand.New(rand.NewPCG(seed, uint64(purpose)))
 }
 
-// removeQueues deletes the run's queues, and notes a failure in the report.
-func (r *run) removeQueues(out *report.Run) (err error) {
-	conn := sqs.NewConn(r.options.Endpoint, min(r.options.Timeout, removeTimeout), r.options.Signer)
-	defer func() { _ = conn.Close() }() // no request is in flight
-	queues := slices.Concat(r.queues, r.deadLetterQueues)
-	for i, queue := range queues {
-		if err = conn.DeleteQueue(queue); err == nil {
-			continue
-		}
-		err = fmt.Errorf("queue %s is left behind: %w", queue.URL, err)
-		if i < len(queues)-1 {
-			err = fmt.Errorf("%w; so may be %d more", err, len(queues)-1-i)
-		}
-		if out != nil {
-			out.Notes = append(out.Notes, err.Error())
-		}
-		return err
-	}
-	return nil
-}
-
-// prepareQueues creates the queues and returns the name of the first.
-func (r *run) prepareQueues(ctx context.Context, conn *sqs.Conn) (first string, err error) {
-	for i := range r.options.Queues {
-		name := r.options.Queue
-		if name == "" {
-			name = "sqsload-" + r.name
-		}
-		if i > 0 {
-			name += "-" + strconv.Itoa(i+1)
-		}
-		if name, err = r.prepareQueue(conn, name); err != nil {
-			return "", err
-		}
-		if i == 0 {
-			first = name
-		}
-		if ctx.Err() != nil {
-			return "", fmt.Errorf("creating queues: %w", ctx.Err())
-		}
-	}
-	return first, nil
-}
-
-func (r *run) prepareQueue(conn *sqs.Conn, name string) (string, error) {
-	o := &r.options
-	if o.FIFO && !strings.HasSuffix(name, ".fifo") {
-		name += ".fifo"
-	}
-	attributes := map[string]string{"VisibilityTimeout": strconv.Itoa(int(o.Visibility / time.Second))}
-	if o.FIFO {
-		attributes["FifoQueue"] = "true"
-	}
-	if o.Partitions > 0 {
-		attributes["YdbMinActivePartitions"] = strconv.Itoa(o.Partitions)
-		attributes["YdbMaxActivePartitions"] = strconv.Itoa(o.MaxPartitions)
-	}
-	if o.Shards > 0 {
-		attributes["YdbShards"] = strconv.Itoa(o.Shards)
-		if o.FIFO {
-			attributes["DeduplicationScope"] = "messageGroup"
-		}
-	}
-	if o.MaxReceives > 0 {
-		policy, err := r.prepareDeadLetterQueue(conn, name, attributes)
-		if err != nil {
-			return "", err
-		}
-		attributes["RedrivePolicy"] = policy
-	}
-	queue, err := conn.CreateQueue(name, attributes)
-	if err == nil {
-		r.queues = append(r.queues, queue)
-	}
-	return name, err
-}
-
 // measure runs all phases.
 func (r *run) measure(ctx context.Context, queue string) (*report.Run, error) {
 	opts := &r.options
@@ -184,19 +113,11 @@ func (r *run) measure(ctx context.Context, queue string) (*report.Run, error) {
 		r.ledger.RequireFinish()
 	}
 	r.series = series.New(series.Options{Start: begin, Calls: report.CallNames()})
-	for i := range opts.Connections {
-		r.workers = append(r.workers, newWorker(r, i))
+	for range opts.Connections {
+		r.pool.add(r)
 	}
-	defer context.AfterFunc(ctx, func() {
-		for _, w := range r.workers {
-			w.conn.Interrupt()
-		}
-	})()
-	defer func() {
-		for _, w := range r.workers {
-			_ = w.conn.Close() // no request is in flight
-		}
-	}()
+	defer context.AfterFunc(ctx, r.pool.interrupt)()
+	defer r.pool.close()
 
 	var source series.Source
 	if opts.Source != nil {
@@ -217,7 +138,7 @@ func (r *run) measure(ctx context.Context, queue string) (*report.Run, error) {
 	if opts.fills() {
 		r.series.Phase("fill", begin)
 		limit := time.Now().Add(fillTimeout)
-		r.phase(ctx, period{}, pacer{}, limit, func(w *worker) func(time.Time) bool {
+		r.phase(ctx, &pacer{}, limit, func(w *worker) func(time.Time) bool {
 			return func(due time.Time) bool { return w.send(due, batchSize) > 0 }
 		})
 	}
@@ -226,11 +147,14 @@ func (r *run) measure(ctx context.Context, queue string) (*report.Run, error) {
 	}
 	out := r.describe(queue)
 	stopCollecting := r.collectDeadLetters(ctx)
-	problem := r.load(ctx, queue, out)
+	results, problem := r.load(ctx, queue)
 	out.Cut = r.finish(ctx)
 	stopCollecting()
 	r.topics.close()
 	sampling.stop()
+
+	results(out)
+	out.ForeignDeleted = r.foreignDeleted.Load()
 	whole := out.Cut == ""
 	out.Series = r.series.Series()
 	out.Ledger = r.ledger.Result(whole && !opts.shared())
@@ -245,8 +169,8 @@ func (r *run) measure(ctx context.Context, queue string) (*report.Run, error) {
 	return out, problem
 }
 
-// load runs the warm-up and the measurement.
-func (r *run) load(ctx context.Context, queue string, out *report.Run) error {
+// load runs the warm-up and the measurement. Call results after settling, so that late deliveries count.
+func (r *run) load(ctx context.Context, queue string) (results func(*report.Run), err error) {
 	o := &r.options
 	start := time.Now()
 	w := period{from: start.Add(o.Warmup), to: start.Add(o.Warmup + o.Duration)}
@@ -263,28 +187,54 @@ func (r *run) load(ctx context.Context, queue string, out *report.Run) error {
 	r.loading = loading
 	r.enough.Store(&enough)
 	beside := r.beside(loading)
-	err := r.topics.write(loading, queue, w, start, w.to)
+	err = r.topics.write(loading, queue, w, start, w.to)
 	if err != nil {
 		enough()
 	}
-	r.phase(loading, w, pacer{next: start}, w.to, func(w *worker) func(time.Time) bool { return w.step })
+
+	cancelled := make(chan time.Time, 1)
+	stopWatching := context.AfterFunc(loading, func() { cancelled <- time.Now() })
+	pace := &pacer{start: start, rate: o.Rate * (float64(o.Connections) / float64(o.Connections+o.TopicWriters))}
+	r.phase(loading, pace, w.to, func(worker *worker) func(time.Time) bool {
+		worker.meter.begin(w)
+		return worker.operate
+	})
 	r.topics.wait()
+
+	// Nothing is due once the load is cancelled or has run out of messages.
+	scheduled := w
+	if !stopWatching() {
+		scheduled = w.until(<-cancelled)
+	}
+	if end := pace.exhausted.Load(); end != nil {
+		scheduled = scheduled.until(*end)
+	}
+	early := scheduled.to.Before(w.to) && time.Now().Before(w.to)
+
 	r.enough.Store(nil)
 	enough()
 	used.stop()
-	early := time.Now().Before(w.to)
-	err = errors.Join(err, beside())
+	for _, m := range r.meters() {
+		m.end()
+	}
 
+	results = func(out *report.Run) {
+		out.Measurement = summarize(r.meters(), w, early)
+		used.report(out)
+		out.Operations = r.account(out, pace.dueIn(scheduled)+r.topics.dueIn(scheduled))
+	}
+	return results, errors.Join(err, beside())
+}
+
+func (r *run) meters() []*meter {
 	meters := r.topics.all()
-	for _, worker := range r.workers {
-		meters = append(meters, worker.meter)
+	for _, w := range r.pool.all() {
+		meters = append(meters, w.meter)
 	}
 	if r.collector != nil {
 		meters = append(meters, r.collector.meter)
 	}
-	out.Measurement = summarize(meters, w, early)
-	used.report(out)
-	return err
+	return meters
 }
 
 // beside starts Options.Beside. Call end after the load's context has ended, to wait for it.
@@ -344,6 +294,7 @@ func (r *run) describe(queue string) *report.Run {
 		Partitions:  o.Partitions,
 		Shards:      o.Shards,
 		Most:        o.MaxPartitions,
+		WriteSpeed:  r.writeSpeed,
 		Connections: o.Connections,
 		BodyBytes:   o.BodyBytes,
 		Rate:        o.Rate,
@@ -364,21 +315,6 @@ func (r *run) describe(queue string) *report.Run {
 		out.Instance, out.Instances = o.Instance, o.Instances
 	}
 	return out
-}
-
-// phase lets every worker repeat its step until the end, and waits for all.
-func (r *run) phase(ctx context.Context, measured period, pace pacer, end time.Time, step func(*worker) func(time.Time) bool) {
-	var all sync.WaitGroup
-	for i, w := range r.workers {
-		w.backoff = 0
-		w.meter.begin(measured)
-		p := pacer{}
-		if !pace.next.IsZero() {
-			p = newPacer(pace.next, r.options.Rate, i, len(r.workers)+r.options.TopicWriters)
-		}
-		all.Go(func() { w.work(ctx, p, end, step(w)) })
-	}
-	all.Wait()
 }
 
 // reserve takes up to n of the messages that may still be sent.

@@ -82,7 +82,7 @@ func (r *run) settle(ctx context.Context) (cut string) {
 	r.responded.Store(begin.UnixNano())
 	watch := r.interruptSilence()
 	end := begin.Add(max(settleLimit, o.Duration, 2*(o.Visibility+settleExtra)))
-	r.phase(ctx, period{}, pacer{}, end, func(w *worker) func(time.Time) bool {
+	r.phase(ctx, &pacer{}, end, func(w *worker) func(time.Time) bool {
 		empty := 0 // consecutive responses without a message of this run
 		return func(due time.Time) bool {
 			drained := queue.over(time.Now()) && empty >= sweep
@@ -148,9 +148,7 @@ func (r *run) interruptSilence() (stop func()) {
 				return
 			}
 		}
-		for _, w := range r.workers {
-			w.conn.Interrupt()
-		}
+		r.pool.interrupt()
 	}()
 	return func() {
 		cancel()

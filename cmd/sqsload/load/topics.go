@@ -73,6 +73,7 @@ type topicSide struct {
 	run     *run
 	meters  []*meter
 	readers []*consumer
+	pace    *pacer // of the writers
 
 	writing  sync.WaitGroup
 	reading  sync.WaitGroup
@@ -97,6 +98,7 @@ func (r *run) openTopics(ctx context.Context, queue string, begin time.Time) (*t
 		if err := o.Topics.AddConsumer(ctx, queue, c.name); err != nil {
 			return nil, err
 		}
+		r.addedConsumers = append(r.addedConsumers, c.name)
 		t.readers = append(t.readers, c)
 	}
 	reading, stop := context.WithCancel(ctx)
@@ -144,6 +146,14 @@ func (t *topicSide) all() []*meter {
 		return nil
 	}
 	return slices.Clone(t.meters)
+}
+
+// dueIn counts the writes that are scheduled in a period.
+func (t *topicSide) dueIn(w period) int64 {
+	if t == nil {
+		return 0
+	}
+	return t.pace.dueIn(w)
 }
 
 func (t *topicSide) fail(err error) { t.failure.CompareAndSwap(nil, &err) }
@@ -201,12 +211,13 @@ func (t *topicSide) leave(ctx context.Context, closing func(context.Context) err
 // backOff counts a failure and waits before the client retries.
 func (t *topicSide) backOff(ctx context.Context, m *meter, c call, err error, at time.Time) {
 	if ctx.Err() != nil {
+		m.degrade(interrupted)
 		return // The run has ended.
 	}
 	t.fail(err)
 	code := "failed"
 	if errors.Is(err, context.DeadlineExceeded) {
-		code = "timeout"
+		code = timeoutCode
 	}
 	m.failed(c, code, at)
 	retry.Wait(ctx, lastBackoff, nil)
@@ -221,8 +232,10 @@ func (t *topicSide) write(ctx context.Context, queue string, measured period, st
 	for _, m := range t.meters { // of the readers, which are already running
 		m.begin(measured)
 	}
+
+	t.pace = &pacer{start: start, rate: o.Rate * float64(o.TopicWriters) / float64(o.Connections+o.TopicWriters)}
 	for i := range o.TopicWriters {
-		producer := o.firstProducer() + o.Connections + i
+		producer := o.firstProducer() + o.connectionLimit + i
 		w, err := o.Topics.Writer(ctx, queue, fmt.Sprintf("%s-%d", t.run.name, producer), o.Codecs[i%len(o.Codecs)])
 		if err != nil {
 			return err
@@ -230,24 +243,23 @@ func (t *topicSide) write(ctx context.Context, queue string, measured period, st
 		m := newMeter(o.Connections+o.TopicReaders+i, t.run.series)
 		m.begin(measured)
 		t.meters = append(t.meters, m)
-		pace := newPacer(start, o.Rate, o.Connections+i, o.Connections+o.TopicWriters)
 		t.writing.Go(func() {
 			defer t.leave(ctx, w.Close)
-			t.writeAll(ctx, w, producer, m, pace, end)
+			t.writeAll(ctx, w, producer, m, end)
 		})
 	}
 	return nil
 }
 
-func (t *topicSide) writeAll(ctx context.Context, w TopicWriter, producer int, calls *meter, pace pacer, end time.Time) {
+func (t *topicSide) writeAll(ctx context.Context, w TopicWriter, producer int, calls *meter, end time.Time) {
 	o := &t.run.options
 	timer := time.NewTimer(0)
 	defer timer.Stop()
-	groups := o.Queues*o.Groups + (producer-o.Connections)*writerGroups
+	groups := o.Queues*o.Groups + (producer-o.connectionLimit)*writerGroups
 	var ids []ledger.ID
 	for seq := 0; ; {
-		due := pace.due(time.Now())
-		if !due.Before(end) || !pause(ctx, timer, due) {
+		due, ok := t.pace.next(ctx, timer, end)
+		if !ok {
 			return
 		}
 		for t.ahead() > maxAhead && time.Now().Before(end) {
@@ -258,6 +270,8 @@ func (t *topicSide) writeAll(ctx context.Context, w TopicWriter, producer int, c
 		if !time.Now().Before(end) {
 			return
 		}
+
+		calls.startOperation(due, o.Rate > 0)
 		messages := make([]TopicMessage, 0, batchSize) // the writer may keep them
 		ids = ids[:0]
 		for range batchSize {
@@ -274,17 +288,20 @@ func (t *topicSide) writeAll(ctx context.Context, w TopicWriter, producer int, c
 		err := w.Write(limit, messages)
 		cancel()
 		now := time.Now()
+		calls.requestEnded(now, err == nil)
 		if err != nil {
 			for _, id := range ids {
 				t.run.unsent(id, false)
 			}
 			t.backOff(ctx, calls, callWrite, err, now)
+			calls.endOperation(now)
 			continue
 		}
 		for _, id := range ids {
 			t.run.sent(id)
 		}
 		calls.done(callWrite, due, now, len(ids))
+		calls.endOperation(now)
 	}
 }
 

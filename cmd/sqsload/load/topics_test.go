@@ -32,6 +32,19 @@ func (f *fakeTopics) AddConsumer(_ context.Context, _, consumer string) error {
 	return nil
 }
 
+func (f *fakeTopics) DropConsumers(ctx context.Context, _ string, consumers []string) error {
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for _, name := range consumers {
+		delete(f.consumers, name)
+	}
+	return nil
+}
+
 func (f *fakeTopics) Writer(context.Context, string, string, string) (TopicWriter, error) {
 	return &fakeWriter{f}, nil
 }
@@ -163,6 +176,9 @@ func TestMixedRate(t *testing.T) {
 		if sends, writes := r.Calls["send"].Calls, r.Calls["topic write"].Calls; sends < 73 || sends > 77 || writes < 23 || writes > 27 {
 			t.Errorf("%d sends and %d writes in 5 s", sends, writes)
 		}
+		if got := outcomesOf(r); got != (counts{due: 100, completed: 100}) {
+			t.Errorf("operations: %+v", got)
+		}
 	})
 }
 
@@ -177,5 +193,22 @@ func again() func(string, int, []byte) [][]byte {
 			return [][]byte{body, first}
 		}
 		return [][]byte{body}
+	}
+}
+
+func TestMixedDropsItsConsumers(t *testing.T) {
+	for _, interruptAfter := range []time.Duration{time.Second, time.Hour} {
+		synctest.Test(t, func(t *testing.T) {
+			topics := &fakeTopics{queue: &fake{}}
+			endpoint, stop := topics.queue.start(t)
+			defer stop()
+			ctx, cancel := context.WithTimeout(t.Context(), interruptAfter)
+			defer cancel()
+
+			r, err := Run(ctx, Options{Endpoint: endpoint, Scenario: Mixed, Duration: 2 * time.Second, Rate: 3, Topics: topics, Consumers: 2})
+			if r == nil || len(r.Readers) != 2 || r.Broken() != 0 || len(topics.consumers) != 0 {
+				t.Errorf("interrupt after %s: %v, consumers %v", interruptAfter, err, topics.consumers)
+			}
+		})
 	}
 }

@@ -14,6 +14,7 @@ type usage struct {
 	timer *time.Timer
 
 	before, after times
+	resident      int64 // bytes of the server at the end
 }
 
 // times is the CPU time used so far.
@@ -43,6 +44,9 @@ func (u *usage) now() (t times) {
 // stop takes the final values. Call it as soon as the workers reach the end of the period.
 func (u *usage) stop() {
 	u.after = u.now()
+	if u.after.known {
+		u.resident, _ = process.Resident(u.pid)
+	}
 	if u.timer.Stop() { // the period never began
 		u.before = u.after
 		return
@@ -55,7 +59,7 @@ func (u *usage) report(out *report.Run) {
 	out.Client = use(u.after.own-u.before.own, out.TotalCalls)
 	if used := u.after.server - u.before.server; u.before.known && u.after.known && used >= 0 {
 		server := use(used, out.TotalCalls)
-		server.ResidentBytes, _ = process.Resident(u.pid)
+		server.ResidentBytes = u.resident
 		out.Server = &server
 	}
 }

@@ -28,7 +28,7 @@ func (o *Options) validateLoad() error {
 		return fmt.Errorf("body: a batch of ten must not exceed %d bytes", maxBody)
 	case o.Warmup < 0 || o.Duration < 0:
 		return errors.New("warm-up and duration cannot be negative")
-	case o.Rate < 0 || o.Messages < 0:
+	case !(o.Rate >= 0) || o.Messages < 0:
 		return errors.New("rate and messages cannot be negative")
 	}
 	return nil

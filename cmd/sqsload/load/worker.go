@@ -13,6 +13,8 @@ const (
 	firstBackoff = 20 * time.Millisecond
 	lastBackoff  = time.Second
 	emptyPause   = 10 * time.Millisecond // after an empty short poll
+
+	maxCycleReceives = 2 * batchSize // of one scheduled cycle
 )
 
 // untracked stands for a message that the ledger does not track.
@@ -29,12 +31,14 @@ type worker struct {
 	timer    *time.Timer
 	random   *rand.Rand
 
-	until         time.Time // end of the phase
-	at            int       // index of the current queue
-	seq           int       // of the next message
-	got           int       // messages in the last receive
-	emptyReceives int       // consecutive empty receives
-	owed          int       // messages this worker sent minus those it received
+	until         time.Time   // end of the phase
+	at            int         // index of the current queue
+	seq           int         // of the next message
+	got           int         // messages in the last receive
+	emptyReceives int         // consecutive empty receives
+	owed          int         // messages this worker sent minus those it received
+	surplus       int         // redelivered or unconfirmed messages in the last receive; counted only with a rate
+	unreceived    map[int]int // by queue, the messages that scheduled cycles have left to later ones
 	skewed        *rand.Zipf
 	backoff       time.Duration // after failures
 	idlePause     time.Duration // after an empty short poll
@@ -50,9 +54,10 @@ func newWorker(r *run, index int) *worker {
 	o := &r.options
 	w := &worker{
 		index: index, producer: o.firstProducer() + index, run: r, queues: r.queues, at: index % o.Queues,
-		conn:  sqs.NewConn(o.Endpoint, o.Timeout, o.Signer, o.Others...),
-		meter: newMeter(index, r.series),
-		timer: time.NewTimer(time.Hour),
+		conn:       sqs.NewConn(o.Endpoint, o.Timeout, o.Signer, o.Others...),
+		meter:      newMeter(index, r.series),
+		unreceived: map[int]int{},
+		timer:      time.NewTimer(time.Hour),
 	}
 	w.timer.Stop()
 	w.random = r.newRand(w.producer)
@@ -63,21 +68,23 @@ func newWorker(r *run, index int) *worker {
 }
 
 // work repeats step until the time is up or step returns false.
-func (w *worker) work(ctx context.Context, pace pacer, until time.Time, step func(due time.Time) (more bool)) {
+func (w *worker) work(ctx context.Context, pace *pacer, until time.Time, step func(due time.Time) (more bool)) {
 	w.until = until
 	for {
-		now := time.Now()
-		due := pace.due(now)
-		if !due.Before(until) || !now.Before(until) {
+		due, ok := pace.next(ctx, w.timer, until)
+		if !ok {
 			return
 		}
-		if !pause(ctx, w.timer, due) || !step(due) {
+		if !step(due) {
+			pace.exhaust(due)
 			return
 		}
+
 		if rest := max(w.backoff, w.idlePause); rest > 0 && !pause(ctx, w.timer, time.Now().Add(rest)) {
 			return
 		}
 		w.at = (w.at + 1) % len(w.run.queues)
+		pace.finished()
 	}
 }
 
@@ -85,8 +92,11 @@ func (w *worker) work(ctx context.Context, pace pacer, until time.Time, step fun
 // loop would use all cores.
 func (w *worker) failed(c call, err error, at time.Time) {
 	if w.conn != nil && w.conn.Interrupted() {
+		w.meter.degrade(interrupted)
 		return // The run interrupted the call; the server did not fail.
 	}
+
+	w.meter.requestEnded(at, false)
 	w.meter.failedCall(c, err, at)
 	w.backoff = min(max(2*w.backoff, firstBackoff), lastBackoff)
 }
@@ -94,12 +104,21 @@ func (w *worker) failed(c call, err error, at time.Time) {
 // responded resets the backoff and counts the wrong MD5 digests in the response.
 func (w *worker) responded(c call, at time.Time) {
 	w.backoff = 0
+	w.meter.requestEnded(at, true)
 	for range w.conn.WrongDigests() {
 		w.meter.failed(c, sqs.WrongMD5, at)
 	}
 }
 
 func (w *worker) queue() sqs.Queue { return w.queues[w.at] }
+
+// operate performs one operation of the load and accounts for it.
+func (w *worker) operate(due time.Time) (more bool) {
+	w.meter.startOperation(due, w.run.options.Rate > 0)
+	more = w.step(due)
+	w.meter.endOperation(time.Now())
+	return more
+}
 
 // step is one operation of the scenario.
 func (w *worker) step(due time.Time) (more bool) {
@@ -108,6 +127,9 @@ func (w *worker) step(due time.Time) (more bool) {
 	case Send, SendBatch:
 		return w.send(due, o.batch()) > 0
 	case Life, LifeBatch, Soak, HotKey:
+		if o.Rate > 0 {
+			return w.scheduledCycle(due)
+		}
 		return w.cycle(due)
 	case Drain:
 		return w.take(due, batchSize) > 0 || w.backoff > 0 || w.emptyReceives < len(w.run.queues)
@@ -141,6 +163,37 @@ func (w *worker) cycle(due time.Time) (more bool) {
 		start = time.Now()
 	}
 	if deleted := w.take(start, n); deleted > 0 {
+		w.meter.done(callCycle, due, time.Now(), deleted)
+	}
+	return true
+}
+
+// scheduledCycle is cycle for a load with a rate, which must not skip a send. It receives until it has as many
+// new messages as it sent. Fewer would build a backlog, and more would leave another worker waiting.
+func (w *worker) scheduledCycle(due time.Time) (more bool) {
+	n := w.run.options.batch()
+	w.owed = 0
+	tried := w.send(due, n)
+	if w.owed == 0 {
+		return tried > 0
+	}
+
+	wanted := w.owed + w.unreceived[w.at]
+	deleted := 0
+	for range maxCycleReceives {
+		deleted += w.take(time.Now(), min(wanted, n))
+		wanted -= w.got - w.surplus
+		if wanted <= 0 || w.got == 0 || w.backoff > 0 {
+			break
+		}
+	}
+
+	if wanted > 0 {
+		wanted = min(wanted, int(w.run.ledger.Missing()))
+	}
+	w.unreceived[w.at] = max(wanted, 0)
+
+	if deleted > 0 {
 		w.meter.done(callCycle, due, time.Now(), deleted)
 	}
 	return true

@@ -15,7 +15,7 @@ import (
 )
 
 // looks counts in each chart the pixels that are not empty, and puts the result
-// where the dump of the page shows it.
+// where the dump of the page shows it. It then measures the page at the width of a phone.
 const looks = `<script>
 setTimeout(() => {
   for (const c of document.querySelectorAll(".chart")) {
@@ -24,6 +24,9 @@ setTimeout(() => {
     for (let i = 3; i < d.length; i += 4) inked += d[i] > 0;
     c.dataset.inked = inked > 500;
   }
+  document.body.style.width = "390px";
+  dispatchEvent(new Event("resize"));
+  setTimeout(() => { document.body.dataset.width = document.body.scrollWidth; }, 100);
 }, 100);
 </script></body>`
 
@@ -44,6 +47,9 @@ func TestBrowser(t *testing.T) {
 		dom, console := open(t, browser, strings.Replace(render(t, runs...), "</body>", looks, 1))
 		if strings.Contains(console, "CONSOLE") {
 			t.Errorf("%s: the console says:\n%s", name, console)
+		}
+		if !strings.Contains(dom, `data-width="390"`) {
+			t.Errorf("%s: the page does not fit 390 px", name)
 		}
 		want := len(charts(runs))
 		values := regexp.MustCompile(`data-values="[1-9][0-9]*"`).FindAllString(dom, -1)

@@ -18,7 +18,8 @@ type chart struct {
 	Log     bool   `json:"log,omitempty"`     // the vertical axis is logarithmic
 	Shares  bool   `json:"shares,omitempty"`  // the horizontal axis is 1/(1-q) of a quantile q; otherwise seconds
 	Stacked bool   `json:"stacked,omitempty"` // Values are cumulative, and Parts holds each line's own values
-	Steps   bool   `json:"steps,omitempty"`   // gaps in a line are not bridged
+	Steps   bool   `json:"steps,omitempty"`   // a value holds until the next one, and gaps are not bridged
+	Counts  bool   `json:"counts,omitempty"`  // the horizontal axis is the number of partitions
 	Whole   bool   `json:"whole,omitempty"`   // the vertical axis is 0 to 100
 }
 

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"html/template"
 	"slices"
+	"strings"
 
 	"sqsgate/cmd/sqsload/report"
 	"sqsgate/cmd/sqsload/series"
@@ -20,6 +21,7 @@ type view struct {
 	Title      string
 	Runs       []runView
 	Comparison *comparison
+	Scale      *scaleView // set instead of Runs
 	Charts     []*chart
 	Empty      []string // titles of charts that have nothing to show
 
@@ -33,7 +35,7 @@ func New(runs ...*report.Run) ([]byte, error) {
 	if len(runs) < 1 || len(runs) > 2 {
 		return nil, fmt.Errorf("a page shows one run or two, not %d", len(runs))
 	}
-	v := view{Title: title(runs), PlotStyle: uplot.Style, PlotScript: uplot.Script, PlotLicence: uplot.License}
+	v := view{Title: title(runs)}
 	for i, r := range runs {
 		v.Runs = append(v.Runs, newRunView(r, suffix(runs, i)))
 	}
@@ -47,6 +49,13 @@ func New(runs ...*report.Run) ([]byte, error) {
 			v.Charts = append(v.Charts, c)
 		}
 	}
+	return v.render()
+}
+
+func (v view) render() ([]byte, error) {
+	v.PlotStyle = uplot.Style
+	v.PlotScript = uplot.Script
+	v.PlotLicence = uplot.License
 	for name, into := range map[string]*string{"page.css": &v.Style, "page.js": &v.Script} {
 		data, err := files.ReadFile(name)
 		if err != nil {
@@ -105,6 +114,12 @@ func charts(runs []*report.Run) (out []*chart) {
 	for i, kind := range append(kinds(), "delivery") {
 		if i < 3 || slices.ContainsFunc(all, func(t *timeline) bool { return t.called(kind) }) {
 			add(fmt.Sprint("latency-", i), "Latency of "+kind, "ms", func(t *timeline) []line { return t.latencies(kind) }).Log = true
+		}
+	}
+	for i, title := range []string{"Start delay", "Response time"} {
+		kind := strings.ToLower(title)
+		if slices.ContainsFunc(all, func(t *timeline) bool { return t.called(kind) }) {
+			add(fmt.Sprint("schedule-", i), title, "ms", func(t *timeline) []line { return t.latencies(kind) }).Log = true
 		}
 	}
 	for i, call := range []string{"send", "delivery"} {

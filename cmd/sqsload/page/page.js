@@ -1,6 +1,6 @@
 "use strict";
 (() => {
-  const charts = JSON.parse(document.getElementById("data").textContent);
+  const charts = JSON.parse(document.getElementById("data").textContent) || [];
   const drawn = [];
   const ink = (name) => getComputedStyle(document.documentElement).getPropertyValue(name).trim();
   const dark = matchMedia("(prefers-color-scheme: dark)");
@@ -13,9 +13,10 @@
   function options(c, width) {
     const axis = { stroke: ink("--faint"), grid: { stroke: ink("--grid"), width: 1 }, ticks: { stroke: ink("--grid"), width: 1 } };
     const series = c.lines.map((l) => ({
-      label: l.label, width: c.steps ? 3 : 1.5, dash: l.dashed ? [6, 4] : undefined,
+      label: l.label, width: 1.5, dash: l.dashed ? [6, 4] : undefined,
       stroke: color(l.color, 1), fill: c.stacked ? color(l.color, 0.35) : undefined,
-      spanGaps: !c.steps, points: { show: c.x.length < 3 },
+      paths: c.steps ? uPlot.paths.stepped({ align: 1 }) : uPlot.paths.linear(),
+      spanGaps: !c.steps, points: { show: c.counts ? !l.dashed : c.x.length < 3 },
       value: (u, v, s, i) => i == null ? "–" : short(l.parts ? l.parts[i] : v),
     }));
     return {
@@ -25,10 +26,11 @@
         y: c.log ? { distr: 3 } : { range: (u, lo, hi) => c.whole ? [0, 100] : [0, (hi || 1) * 1.05] },
       },
       axes: [
+        c.counts ? { ...axis, label: "partitions", splits: () => c.x } :
         { ...axis, values: (u, vs) => vs.map((v) => v == null ? "" : c.shares ? (Number.isInteger(Math.log10(v)) ? share(v) : "") : clock(v)) },
         { ...axis, size: 64, values: (u, vs) => vs.map((v) => v == null ? "" : short(v)) },
       ],
-      series: [{ label: c.shares ? "share" : "time", value: (u, v) => v == null ? "–" : c.shares ? share(v) : clock(v) }, ...series],
+      series: [c.counts ? { label: "partitions" } : { label: c.shares ? "share" : "time", value: (u, v) => v == null ? "–" : c.shares ? share(v) : clock(v) }, ...series],
       bands: c.stacked ? c.lines.slice(1).map((l, i) => ({ series: [i + 2, i + 1] })) : [],
       cursor: c.shares ? {} : { sync: { key: "time" } },
       hooks: { draw: [(u) => marks(u, c.marks || [])] },

@@ -3,7 +3,9 @@ package page
 import (
 	"bytes"
 	"encoding/json"
+	"fmt"
 	"math"
+	"slices"
 	"strings"
 	"testing"
 
@@ -156,19 +158,49 @@ func TestCompare(t *testing.T) {
 	}
 }
 
-// A child partition's line starts on its parent's line.
+// Each band has the height of its partition's key range.
 func TestTree(t *testing.T) {
 	c := newTimeline(sample(1), "", false).tree()
-	at := func(l line, x float64) float64 {
-		for i, v := range c.X {
-			if float64(v) == x {
-				return float64(l.Values[i])
+	for second, want := range map[num]string{9: "0:100 ", 10: "1:50 2:50 ", 20: "3:25 4:25 2:50 "} {
+		at := slices.Index(c.X, second)
+		got := ""
+		for _, l := range c.Lines {
+			if l.Parts[at] > 0 {
+				got += fmt.Sprintf("%s:%g ", l.Label, l.Parts[at])
 			}
 		}
-		return math.NaN()
+		if got != want {
+			t.Errorf("second %g: %q, want %q", second, got, want)
+		}
 	}
-	root, left, right := c.Lines[0], c.Lines[1], c.Lines[2]
-	if at(root, 0) != 50 || at(left, 9) != 50 || at(left, 10) != 25 || at(right, 10) != 75 || !math.IsNaN(at(left, 0)) || !math.IsNaN(at(root, 20)) {
-		t.Errorf("%v: %v, %v, %v", c.X, root.Values, left.Values, right.Values)
+}
+
+// The sample is a report of an earlier release, without the counts of operations.
+func TestMissedRateIsNotGreen(t *testing.T) {
+	r := sample(1)
+	r.Rate = 130
+	r.Calls["life"] = report.Call{Calls: 660, CallsPerSecond: 66}
+
+	html := render(t, r)
+	head, _, _ := strings.Cut(html, "<main>")
+	if !strings.Contains(head, `"verdict bad"`) || !strings.Contains(head, "MISSED: 66 of 130") {
+		t.Error("the missed rate is not on top")
+	}
+	if strings.Contains(html, ">life") {
+		t.Error("the page says life instead of cycle")
+	}
+}
+
+func TestScale(t *testing.T) {
+	four, one := sample(1), sample(1)
+	four.Partitions, one.Partitions = 4, 1
+	four.Calls["life"] = report.Call{MessagesPerSecond: 200, P99MS: 7}
+	s := &Scale{Runs: []*report.Run{four, one}, Target: 200, Conclusion: "<four>", Attributes: "A=4"}
+
+	html, err := s.Render()
+	for _, want := range []string{"<h2>&lt;four&gt;", "--attributes A=4", `"x":[1,4]`, "[50,200]", "[200,200]", "[null,7]"} {
+		if !bytes.Contains(html, []byte(want)) {
+			t.Errorf("the page lacks %s: %v", want, err)
+		}
 	}
 }

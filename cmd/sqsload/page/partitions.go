@@ -1,6 +1,7 @@
 package page
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -12,73 +13,56 @@ import (
 // maxLines limits the lines of a chart. A note gives the number of omitted partitions.
 const maxLines = 64
 
-// tree shows each partition as a line at the middle of its key range, from when it was
-// first seen to its end. A child's line starts on its parent's.
+// tree shows each partition as a band whose height is its share of the key range. The bands are stacked in
+// the order of their keys, so children take the place of their parent.
 func (t *timeline) tree() *chart {
 	c := t.chart("tree", "Partitions", "share of the key range, %")
+	c.Stacked = true
 	c.Steps = true
 	c.Whole = true
 	c.Note = t.leftOut(len(t.s.Tree))
-	nodes := t.s.Tree[:min(len(t.s.Tree), maxLines)]
-	if len(nodes) == 0 || len(t.x) == 0 {
-		return c
+
+	// The widths add up to more than 1 if partitions have no bounds, and then share the keys evenly.
+	totals := make([]float64, len(t.x))
+	for _, n := range t.s.Tree {
+		for j, x := range t.x {
+			totals[j] += widthAt(n, float64(x))
+		}
 	}
-	end := float64(t.x[len(t.x)-1])
-	middle := map[int64]float64{}
-	var times []float64
-	for i, n := range nodes {
-		middle[n.ID] = middleOf(n, i, len(nodes))
-		times = append(times, t.fork(n), n.Born, ended(n, end))
+
+	order := make([]int, min(len(t.s.Tree), maxLines))
+	for i := range order {
+		order[i] = i
 	}
-	slices.Sort(times)
-	times = slices.Compact(times)
-	c.X = nil
-	for _, x := range times {
-		c.X = append(c.X, num(x))
-	}
-	for i, n := range nodes {
+	slices.SortStableFunc(order, func(a, b int) int { return cmp.Compare(t.s.Tree[a].From, t.s.Tree[b].From) })
+
+	below := make([]num, len(t.x))
+	for _, i := range order {
+		n := t.s.Tree[i]
 		l := line{Label: strconv.FormatInt(n.ID, 10) + t.suffix, Color: i}
-		for _, x := range times {
-			y := gap()
-			switch {
-			case x >= n.Born && x <= ended(n, end):
-				y = num(middle[n.ID])
-			case x == t.fork(n) && len(n.Parents) > 0:
-				if parent, known := middle[n.Parents[0]]; known {
-					y = num(parent)
-				}
-			}
-			l.Values = append(l.Values, y)
+		for j, x := range t.x {
+			part := num(100 * widthAt(n, float64(x)) / max(totals[j], 1))
+			below[j] += part
+			l.Parts = append(l.Parts, part)
+			l.Values = append(l.Values, below[j])
 		}
 		c.Lines = append(c.Lines, l)
 	}
 	return c
 }
 
-// fork is where the line of a child leaves its parent's.
-func (t *timeline) fork(n series.Node) float64 {
-	if len(n.Parents) == 0 || n.Born == 0 {
-		return n.Born
+// widthAt returns the fraction of the keys between a partition's bounds, or 0 if it is not active at that time.
+func widthAt(n series.Node, at float64) float64 {
+	if at < n.Born || (n.Ended != nil && at >= *n.Ended) {
+		return 0
 	}
-	return max(0, n.Born-t.s.Step)
-}
 
-func ended(n series.Node, end float64) float64 {
-	if n.Ended == nil {
-		return end
+	from, validFrom := fraction(n.From, 0)
+	to, validTo := fraction(n.To, 1)
+	if !validFrom || !validTo {
+		return 1
 	}
-	return *n.Ended
-}
-
-// middleOf returns the middle of a key range in percent. If a bound cannot be parsed,
-// the partitions are spaced evenly in ID order.
-func middleOf(n series.Node, i, count int) float64 {
-	from, fine := fraction(n.From, 0)
-	to, fineToo := fraction(n.To, 1)
-	if !fine || !fineToo {
-		return 100 * (float64(i) + .5) / float64(count)
-	}
-	return 100 * (from + to) / 2
+	return max(to-from, 0)
 }
 
 // fraction parses hexadecimal digits as the fractional part of a number.

@@ -16,7 +16,8 @@ type runView struct {
 	*report.Run
 	Suffix   string
 	Class    string // of the verdict: good, bad, open
-	Verdict  string
+	Verdict  string // whether the messages were intact
+	Load     report.Verdict
 	Counts   []count
 	Table    []callRow
 	Failures []count
@@ -43,6 +44,14 @@ type setting struct{ Name, Value string }
 func newRunView(run *report.Run, suffix string) runView {
 	view := runView{Run: run, Suffix: suffix, Notes: slices.Clone(run.Notes)}
 	view.Class, view.Verdict = verdict(run)
+	view.Load = run.Verdict()
+	switch {
+	case view.Load.Missed:
+		view.Class = "bad"
+	case view.Load.Flawed && view.Class == "good":
+		view.Class = "open"
+	}
+
 	l := run.Ledger
 	view.Counts = []count{
 		{"sent", l.Sent, false},
@@ -72,7 +81,7 @@ func newRunView(run *report.Run, suffix string) runView {
 	}
 	for _, name := range report.CallNames() {
 		if c, found := run.Calls[name]; found {
-			view.Table = append(view.Table, callRow{name, c})
+			view.Table = append(view.Table, callRow{report.ShownName(name), c})
 		}
 	}
 	for _, code := range slices.Sorted(maps.Keys(run.Errors)) {
@@ -111,6 +120,7 @@ func verdict(r *report.Run) (class, text string) {
 func settings(r *report.Run) (out []setting) {
 	plain := *r
 	plain.Measurement = report.Measurement{}
+	plain.Scenario = report.ShownName(r.Scenario)
 	plain.Series = nil
 	plain.Notes = nil
 	plain.Traces = nil

@@ -9,7 +9,8 @@ import (
 )
 
 // Call holds the results for one kind of call. Latencies cover calls that got a
-// response, except empty receives.
+// response, except empty receives. They include calls that ended after the measured time,
+// which the counts and rates do not.
 type Call struct {
 	Calls             int64   `json:"calls"`
 	Messages          int64   `json:"messages"`
@@ -84,12 +85,20 @@ func (c Call) latencies() (*hdrhistogram.Histogram, error) {
 	return h, nil
 }
 
+const (
+	startDelay   = "start delay"
+	responseTime = "response time"
+)
+
 // CallNames returns all kinds of calls in display order. "delivery" is the time from a
 // message's scheduled send to its receive. "life" is a whole send-receive-delete cycle.
+// With a rate, "start delay" is the time from an operation's scheduled time to its start, and
+// "response time" is the duration of its first request, even if that fails.
 func CallNames() []string {
 	return []string{
 		"send", "receive", "delete", "renew", "topic write", "topic read", "delivery", "life",
 		"hot group: send", "others: send", "hot group: delivery", "others: delivery", "dead letter",
+		startDelay, responseTime,
 	}
 }
 

@@ -110,6 +110,14 @@ func (c *Comparison) Text(w io.Writer) error {
 	if c.Cut {
 		fmt.Fprintf(&b, "ABORTED: only the first %d rounds count.\n", len(c.Rounds))
 	}
+	for n, round := range c.Rounds {
+		for side, r := range round {
+			if v := r.Verdict(); v.Flawed {
+				fmt.Fprintf(&b, "Round %d of %s:\n%s", n+1, c.Names[side], v)
+			}
+		}
+	}
+
 	t := new(strings.Builder)
 	fmt.Fprintf(t, "%s / %s, %d rounds\tratio\t95 %% CI low\thigh\tmin\tmax\t\n", c.Names[1], c.Names[0], len(c.Rounds))
 	for _, r := range c.Ratios {

@@ -28,6 +28,8 @@ func Merge(runs []*Run) (*Run, error) {
 	out.Readers = nil
 	out.Traces = nil
 	out.Instance = 0
+	out.ForeignDeleted = 0
+	out.Operations = joinOperations(runs)
 	var results []ledger.Result
 	var traces [][]ledger.Trace
 	var cuts []string
@@ -40,6 +42,7 @@ func Merge(runs []*Run) (*Run, error) {
 			out.Notes = append(out.Notes, name+": "+note)
 		}
 		out.Connections += r.Connections
+		out.ForeignDeleted += r.ForeignDeleted
 		out.Rate = max(out.Rate, r.Rate)
 		out.Readers = append(out.Readers, r.Readers...)
 		results = append(results, r.Ledger)
@@ -117,7 +120,7 @@ func measurements(runs []*Run) (Measurement, error) {
 		if err != nil {
 			return out, err
 		}
-		if c.Calls > 0 {
+		if c.Calls > 0 || c.MaxMS > 0 {
 			out.Calls[name] = c
 		}
 	}

@@ -33,7 +33,7 @@ type Run struct {
 	Partitions  int       `json:"partitions,omitempty"`
 	Most        int       `json:"partitions_max,omitempty"`
 	Shards      int       `json:"shards,omitempty"`
-	Connections int       `json:"connections"`
+	Connections int       `json:"connections"` // at the start; see Operations
 	BodyBytes   int       `json:"body_bytes"`
 	BodyLeast   int       `json:"body_bytes_least,omitempty"` // minimum if sizes vary; BodyBytes is then the maximum
 	Queues      int       `json:"queues,omitempty"`           // set if above 1; Queue is then the first
@@ -46,6 +46,11 @@ type Run struct {
 	Rate        float64   `json:"rate,omitempty"` // target operations per second; 0 = as fast as possible
 	Started     time.Time `json:"started"`
 	Measurement
+
+	Operations     *Operations `json:"operations,omitempty"`        // nil in the reports of earlier releases
+	ForeignDeleted int64       `json:"foreign_deleted,omitempty"`   // deleted messages that the run did not send
+	WriteSpeed     int64       `json:"write_speed_bytes,omitempty"` // of a partition, per second; known only with Partitions
+
 	Ledger  ledger.Result  `json:"ledger"`
 	Checked bool           `json:"checked"`           // the scenario receives, so the ledger can detect loss
 	Readers []Reader       `json:"readers,omitempty"` // topic consumers other than the queue

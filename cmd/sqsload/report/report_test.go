@@ -157,7 +157,7 @@ func TestTextUsesTheNamesOfTheManual(t *testing.T) {
 	if err := r.Text(&out); err != nil {
 		t.Fatal(err)
 	}
-	if got := out.String(); !strings.HasPrefix(got, "cycle-batch on ") || strings.Contains(got, "life") {
+	if got := out.String(); !strings.Contains(got, "\n\ncycle-batch on ") || strings.Contains(got, "life") {
 		t.Errorf("the report is:\n%s", got)
 	}
 }

@@ -22,11 +22,21 @@ func (r *Run) Text(w io.Writer) error {
 	if r.Cut != "" {
 		fmt.Fprintf(&b, "ABORTED: %s. The results cover the time until then.\n", r.Cut)
 	}
+
+	v := r.Verdict()
+	if v.Rate != "" {
+		fmt.Fprintln(&b, v.Rate)
+	}
+	b.WriteString(r.check())
+	for _, line := range v.Details {
+		fmt.Fprintln(&b, line)
+	}
 	for _, note := range r.Notes {
 		fmt.Fprintf(&b, "note: %s\n", note)
 	}
-	fmt.Fprintf(&b, "%s on %s (%s), %d connections, %s byte bodies, %s, %.1f s measured\n",
-		ShownName(r.Scenario), r.queues(), kind, r.Connections, r.Bodies(), pace, r.Seconds)
+
+	fmt.Fprintf(&b, "\n%s on %s (%s), %s connections, %s byte bodies, %s, %.1f s measured\n",
+		ShownName(r.Scenario), r.queues(), kind, r.connections(), r.Bodies(), pace, r.Seconds)
 	fmt.Fprintf(&b, "%s, %s\n\n", r.Machine, r.usage())
 
 	t := new(strings.Builder)
@@ -46,7 +56,7 @@ func (r *Run) Text(w io.Writer) error {
 	for _, code := range slices.Sorted(maps.Keys(r.Errors)) {
 		fmt.Fprintf(&b, "error %s: %d\n", code, r.Errors[code])
 	}
-	b.WriteString(r.verdict())
+	b.WriteString(r.counts())
 	for _, reader := range r.Readers {
 		l := reader.Ledger
 		fmt.Fprintf(&b, "topic consumer %s: read %d, redelivered %d, committed %d, missing %d; lost %d, redelivered after commit %d, out of order %d, corrupt %d, rejected but delivered %d\n",
@@ -60,6 +70,13 @@ func (r *Run) queues() string {
 		return fmt.Sprintf("%s and %d more", r.Queue, r.Queues-1)
 	}
 	return r.Queue
+}
+
+func (r *Run) connections() string {
+	if o := r.Operations; o != nil && o.Connections > r.Connections {
+		return fmt.Sprintf("%d to %d", r.Connections, o.Connections)
+	}
+	return fmt.Sprint(r.Connections)
 }
 
 // Bodies formats the body size or the range of sizes.
@@ -78,10 +95,10 @@ func (r *Run) usage() string {
 	return text
 }
 
-func (r *Run) verdict() string {
+func (r *Run) counts() string {
 	l := r.Ledger
 	if !r.Checked {
-		return fmt.Sprintf("sent %d, unconfirmed %d; this scenario does not receive, so delivery is not checked\n", l.Sent, l.Unsure)
+		return fmt.Sprintf("sent %d, unconfirmed %d\n", l.Sent, l.Unsure)
 	}
 	text := fmt.Sprintf("sent %d, unconfirmed %d, received %d, redelivered after timeout %d, deleted %d, from other senders %d\n",
 		l.Sent, l.Unsure, l.Received, l.Again, l.Deleted, l.Foreign)
@@ -91,16 +108,25 @@ func (r *Run) verdict() string {
 	if r.MaxReceives > 0 {
 		text += fmt.Sprintf("dead-lettered %d (maxReceiveCount %d)\n", l.DeadLettered, r.MaxReceives)
 	}
+	return text
+}
+
+// check says whether the messages were intact.
+func (r *Run) check() string {
+	l := r.Ledger
+	if !r.Checked {
+		return "check: this scenario does not receive, so delivery is not checked\n"
+	}
 	if r.Instance > 0 && r.Cut == "" && r.Broken() == 0 {
-		return text + fmt.Sprintf("check so far: nothing duplicated, out of order or corrupt; to check for loss, merge the reports of all %d instances (sqsload merge)\n", r.Instances)
+		return fmt.Sprintf("check so far: nothing duplicated, out of order or corrupt; to check for loss, merge the reports of all %d instances (sqsload merge)\n", r.Instances)
 	}
 	if r.Broken() == 0 && r.Cut != "" {
-		return text + fmt.Sprintf("check INCOMPLETE: the run was aborted with %d messages not yet received; loss was not checked\n", l.Missing)
+		return fmt.Sprintf("check INCOMPLETE: the run was aborted with %d messages not yet received; loss was not checked\n", l.Missing)
 	}
 	if r.Broken() == 0 {
-		return text + "check: nothing lost, duplicated, out of order or corrupt\n"
+		return "check: nothing lost, duplicated, out of order or corrupt\n"
 	}
-	return text + fmt.Sprintf("check FAILED: lost %d, duplicate %d, redelivered after delete %d, out of order %d, concurrent group %d, corrupt %d, rejected but delivered %d\n",
+	return fmt.Sprintf("check FAILED: lost %d, duplicate %d, redelivered after delete %d, out of order %d, concurrent group %d, corrupt %d, rejected but delivered %d\n",
 		l.Lost, l.Duplicates, l.CameBack, l.Disorder, l.GroupTwice, l.Corrupt, l.Unsent)
 }
 

@@ -32,6 +32,15 @@ func (c *Connection) AddConsumer(ctx context.Context, queue, consumer string) er
 	return nil
 }
 
+// DropConsumers removes consumers that AddConsumer has added.
+func (c *Connection) DropConsumers(ctx context.Context, queue string, consumers []string) error {
+	topic := c.path(queue)
+	if err := c.conn.Driver().Topic().Alter(ctx, topic, topicoptions.AlterWithDropConsumers(consumers...)); err != nil {
+		return fmt.Errorf("dropping consumers of topic %s: %w", topic, err)
+	}
+	return nil
+}
+
 func (c *Connection) path(queue string) string {
 	return path.Join(c.conn.Database(), c.options.Root, queue)
 }

@@ -1,0 +1,98 @@
+package load
+
+import (
+	"runtime"
+	"time"
+
+	"sqsgate/cmd/sqsload/report"
+)
+
+// outcome is how an operation ended. If its calls differ, the highest value counts.
+type outcome int
+
+const (
+	completed outcome = iota
+	interrupted
+	failed
+	timedOut
+	outcomes // their number
+)
+
+// timeoutCode is the error code of a call that got no response in time.
+const timeoutCode = "timeout"
+
+// operation is the step of a scenario that a meter's worker is performing. Only that worker uses it.
+type operation struct {
+	due, started time.Time
+	scheduled    bool // the load has a rate
+	requested    bool // its first request has ended
+	outcome      outcome
+}
+
+// startOperation begins an operation. Its calls determine its outcome.
+func (m *meter) startOperation(due time.Time, scheduled bool) {
+	m.current = operation{due: due, started: due, scheduled: scheduled}
+	if scheduled {
+		m.current.started = time.Now()
+	}
+}
+
+// requestEnded divides the latency of an operation's first request into the start delay and the response time.
+func (m *meter) requestEnded(at time.Time, succeeded bool) {
+	op := &m.current
+	first := !op.requested
+	op.requested = true
+	if !first || !op.scheduled {
+		return
+	}
+
+	m.done(callStartDelay, op.due, op.started, 0)
+	m.done(callResponse, op.started, at, 0)
+	if took := at.Sub(op.started); succeeded && (m.fastest == 0 || took < m.fastest) {
+		m.fastest = took
+	}
+}
+
+// degrade records that a call of the operation did not succeed.
+func (m *meter) degrade(to outcome) { m.current.outcome = max(m.current.outcome, to) }
+
+// endOperation counts the operation, unless it had nothing to send.
+func (m *meter) endOperation(at time.Time) {
+	op := m.current
+	m.current = operation{}
+	if !op.requested && op.outcome == completed {
+		return
+	}
+
+	if m.period.has(op.due) {
+		m.outcomes[op.outcome]++
+	}
+	if m.period.has(at) && op.outcome == completed {
+		m.achieved++
+	}
+}
+
+// account adds up the operations after all workers have stopped. scheduled is the number that the schedules
+// had in the measured period.
+func (r *run) account(out *report.Run, scheduled int64) *report.Operations {
+	ops := &report.Operations{Target: r.options.Rate, Connections: len(r.pool.all()), ConnectionLimit: r.options.connectionLimit}
+	for _, m := range r.meters() {
+		ops.Completed += m.outcomes[completed]
+		ops.Failed += m.outcomes[failed]
+		ops.TimedOut += m.outcomes[timedOut]
+		ops.Interrupted += m.outcomes[interrupted]
+		ops.Achieved += m.achieved
+		if ms := m.fastest.Seconds() * 1000; ms > 0 && (ops.FastestMS == 0 || ms < ops.FastestMS) {
+			ops.FastestMS = ms
+		}
+	}
+
+	started := ops.Completed + ops.Failed + ops.TimedOut + ops.Interrupted
+	ops.Due = max(scheduled, started)
+	ops.NeverStarted = ops.Due - started
+
+	if out.Seconds > 0 {
+		ops.CPUShare = out.Client.CPUSeconds / out.Seconds / float64(runtime.GOMAXPROCS(0))
+	}
+	return ops
+}

@@ -1,0 +1,76 @@
+package page
+
+import (
+	"cmp"
+	"errors"
+	"slices"
+
+	"sqsgate/cmd/sqsload/report"
+)
+
+// Scale is one load on several partition counts.
+type Scale struct {
+	Runs    []*report.Run
+	Table   [][]string // the headings, and a row for each run
+	Warning string     // why the results may not hold for a cluster
+
+	// These fields are set only for a load with a target.
+	Target     float64 // messages per second
+	P99MS      float64 // the bound
+	Conclusion string
+	Attributes string // of the smallest queue that sustains the target; empty if none does
+}
+
+// Render returns the HTML report, with throughput and latency by partition count.
+func (s *Scale) Render() ([]byte, error) {
+	if len(s.Runs) == 0 {
+		return nil, errors.New("a page needs at least one run")
+	}
+
+	v := view{Title: title(s.Runs[:1]) + " by partition count", Scale: &scaleView{Scale: s, Class: s.class()}, Charts: s.charts()}
+	for _, r := range s.Runs {
+		v.Scale.Counts = append(v.Scale.Counts, newRunView(r, ""))
+	}
+	return v.render()
+}
+
+type scaleView struct {
+	*Scale
+	Class  string // of the conclusion
+	Counts []runView
+}
+
+func (s *Scale) class() string {
+	broken := slices.ContainsFunc(s.Runs, func(r *report.Run) bool { return r.Broken() > 0 })
+	switch {
+	case broken || (s.Target > 0 && s.Attributes == ""):
+		return "bad"
+	case s.Warning != "":
+		return "open"
+	}
+	return "good"
+}
+
+func (s *Scale) charts() []*chart {
+	rate := s.chart("rate", "Throughput", "messages/s", s.Target, (*report.Run).Figure)
+	p99 := s.chart("p99", "p99 latency of an operation", "ms", s.P99MS, func(r *report.Run) float64 { return timed(r.Operation().P99MS) })
+	p99.Log = true
+	return slices.DeleteFunc([]*chart{rate, p99}, (*chart).empty)
+}
+
+// chart plots one result of each run, and the target unless it is 0.
+func (s *Scale) chart(id, title, unit string, target float64, result func(*report.Run) float64) *chart {
+	runs := slices.Clone(s.Runs)
+	slices.SortStableFunc(runs, func(a, b *report.Run) int { return cmp.Compare(a.Partitions, b.Partitions) })
+
+	c := &chart{ID: id, Title: title, Unit: unit, Counts: true, Lines: []line{{Label: "measured"}}}
+	for _, r := range runs {
+		c.X = append(c.X, num(r.Partitions))
+		c.Lines[0].Values = append(c.Lines[0].Values, num(result(r)))
+	}
+
+	if target > 0 {
+		c.Lines = append(c.Lines, line{Label: "target", Color: 1, Dashed: true, Values: slices.Repeat([]num{num(target)}, len(runs))})
+	}
+	return c
+}

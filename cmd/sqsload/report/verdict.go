@@ -1,0 +1,148 @@
+package report
+
+import (
+	"fmt"
+	"math"
+	"strings"
+)
+
+const (
+	reachedShare = 0.95 // of the target rate
+	busyShare    = 0.8  // of the cores, from which sqsload limits the load
+	notableShare = 0.01 // of the operations, from which failures explain a missed rate
+	waitMarginMS = 20   // above twice the fastest response time, from which requests count as waiting
+)
+
+// Verdict says whether a run achieved its load. The ledger says whether the messages were intact.
+type Verdict struct {
+	Rate    string   // whether the target rate was reached; empty without a target
+	Missed  bool     // the target rate was not reached
+	Flawed  bool     // the rate was missed, an operation did not complete, or other applications lost messages
+	Details []string // sentences on the limits, the operations and other applications' messages
+}
+
+// Verdict judges the run.
+func (r *Run) Verdict() Verdict {
+	var v Verdict
+	o := r.Operations
+	switch {
+	case o != nil && o.Target > 0 && o.Due > 0:
+		// A load that runs out of messages can take longer than its schedule.
+		expected := max(float64(o.Due), math.Floor(r.Seconds*o.Target))
+		achieved := float64(o.Achieved) / expected * o.Target
+		slow := float64(o.Achieved+1) < reachedShare*expected // One operation may straddle the end.
+		incomplete := float64(o.Completed+o.Interrupted) < reachedShare*float64(o.Due)
+		v.judge(achieved, o.Target, slow || incomplete || r.receivesLag())
+	case o == nil && r.Rate > 0 && r.Topic == nil && r.Operation().Calls > 0:
+		achieved := r.Operation().CallsPerSecond
+		v.judge(achieved, r.Rate, achieved < reachedShare*r.Rate)
+	}
+
+	if o != nil {
+		if v.Missed {
+			v.Details = r.limits()
+		}
+		v.Details = append(v.Details, o.text())
+		v.Flawed = v.Flawed || o.Failed+o.TimedOut+o.NeverStarted > 0
+	}
+
+	if r.ForeignDeleted > 0 {
+		v.Details = append(v.Details, fmt.Sprintf("Warning: sqsload deleted %d messages of other applications.", r.ForeignDeleted))
+		v.Flawed = true
+	}
+	return v
+}
+
+func (v *Verdict) judge(achieved, target float64, missed bool) {
+	result := "reached"
+	if missed {
+		result = "MISSED"
+	}
+
+	v.Missed = missed
+	v.Flawed = missed
+	v.Rate = fmt.Sprintf("Target rate %s: %g of %g operations/s", result, rounded(achieved), rounded(target))
+}
+
+// rounded keeps the decimals of low rates only.
+func rounded(rate float64) float64 {
+	if rate >= 100 {
+		return math.Round(rate)
+	}
+	return math.Round(rate*100) / 100
+}
+
+// receivesLag reports whether the receivers got clearly fewer messages than were sent.
+func (r *Run) receivesLag() bool {
+	const batch = 10 // may straddle the end
+	return r.Checked && float64(r.Calls["receive"].Messages+batch) < reachedShare*float64(r.Calls["send"].Messages)
+}
+
+// limits names the causes of a missed rate that the run has evidence for.
+func (r *Run) limits() []string {
+	o := r.Operations
+	out := r.serverLimits()
+
+	if o.CPUShare >= busyShare {
+		out = append(out, fmt.Sprintf("Limit: sqsload's CPU. It used %.0f%% of its cores; spread the load with --instance.", 100*o.CPUShare))
+	}
+
+	delayed := o.NeverStarted > 0 || r.Calls[startDelay].MeanMS > r.Calls[responseTime].MeanMS
+	if delayed && o.Connections >= o.ConnectionLimit {
+		if len(out) == 0 {
+			out = append(out, fmt.Sprintf("Limit: sqsload's connections. All %d were busy; raise --connections.", o.Connections))
+		} else {
+			out = append(out, fmt.Sprintf("All %d connections were busy too; --connections sets their number.", o.Connections))
+		}
+	}
+
+	if len(out) == 0 {
+		out = append(out, fmt.Sprintf("No limit is evident. Operations took up to %.0f ms; --warmup and --duration should be longer than that.", r.Operation().MaxMS))
+	}
+	if m := r.Machine; m.LoadAfter > float64(m.Cores) {
+		out = append(out, fmt.Sprintf("sqsload's machine was busy, with a load average of %.1f on %d cores.", m.LoadAfter, m.Cores))
+	}
+	return out
+}
+
+func (r *Run) serverLimits() (out []string) {
+	o := r.Operations
+	var throttled int64
+	for code, n := range r.Errors {
+		if strings.Contains(code, "Throttl") {
+			throttled += n
+		}
+	}
+
+	notable := notableShare * float64(o.Due)
+	if float64(throttled) > notable {
+		out = append(out, fmt.Sprintf("Limit: throttling. The server rejected %d calls or batch entries.", throttled))
+	}
+	if others := r.TotalErrors() - throttled; float64(others) > notable || o.TimedOut > 0 {
+		out = append(out, fmt.Sprintf("Limit: errors. %d calls or batch entries failed or timed out.", others))
+	}
+
+	requests := "sends"
+	if r.Scenario == "drain" {
+		requests = "receives"
+	}
+	if mean := r.Calls[responseTime].MeanMS; o.FastestMS > 0 && mean > 2*o.FastestMS+waitMarginMS {
+		out = append(out, fmt.Sprintf("Limit: waiting %s. The server took %.0f ms on average, and %.1f ms at best.", requests, mean, o.FastestMS))
+	}
+
+	if r.receivesLag() {
+		out = append(out, fmt.Sprintf("Limit: receives. They returned %d messages while %d were sent.", r.Calls["receive"].Messages, r.Calls["send"].Messages))
+	}
+	return out
+}
+
+// String returns the verdict as indented lines, to follow a line that names the run.
+func (v Verdict) String() string {
+	var b strings.Builder
+	for _, line := range append([]string{v.Rate}, v.Details...) {
+		if line != "" {
+			fmt.Fprintf(&b, "  %s\n", line)
+		}
+	}
+	return b.String()
+}

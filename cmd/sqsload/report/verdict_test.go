@@ -1,0 +1,42 @@
+package report
+
+import (
+	"strings"
+	"testing"
+)
+
+// halfRate is a run whose client had no CPU time for half of its schedule.
+func halfRate(queue string) *Run {
+	return &Run{
+		Queue: queue, Rate: 10, Checked: true, ForeignDeleted: 1, Measurement: Measurement{Seconds: 10},
+		Operations: &Operations{Target: 10, Due: 100, Completed: 50, Achieved: 50, NeverStarted: 50, Connections: 64, ConnectionLimit: 1024, CPUShare: 0.9},
+	}
+}
+
+func TestMergedVerdictComesFirst(t *testing.T) {
+	r, err := Merge([]*Run{halfRate("a"), halfRate("b")})
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	const want = `Target rate MISSED: 10 of 20 operations/s
+check: nothing lost, duplicated, out of order or corrupt
+Limit: sqsload's CPU. It used 90% of its cores; spread the load with --instance.
+200 operations were due: 100 completed, 0 failed, 0 timed out, 100 never started.
+Warning: sqsload deleted 2 messages of other applications.
+`
+	var out strings.Builder
+	if err := r.Text(&out); err != nil || !strings.HasPrefix(out.String(), want) {
+		t.Errorf("%v:\n%s", err, &out)
+	}
+}
+
+func TestComparisonNamesAMissedRate(t *testing.T) {
+	c := NewComparison([2]string{"old", "new"})
+	c.Add([2]*Run{{}, halfRate("q")})
+
+	var out strings.Builder
+	if err := c.Text(&out); err != nil || !strings.HasPrefix(out.String(), "Round 1 of new:\n  Target rate MISSED: 5 of 10") {
+		t.Errorf("%v:\n%s", err, &out)
+	}
+}

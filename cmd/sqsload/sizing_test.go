@@ -1,0 +1,58 @@
+package main
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"sqsgate/cmd/sqsload/report"
+)
+
+// sized is a run with a target of 3,000 messages of 1 KiB per second.
+func sized(partitions int, perSecond, p99 float64) *report.Run {
+	send := report.Call{Messages: int64(10 * perSecond), MessagesPerSecond: perSecond, CallsPerSecond: perSecond / 10, P99MS: p99}
+	return &report.Run{
+		Partitions: partitions, Most: partitions, FIFO: true, Rate: 300, BodyBytes: 1024, WriteSpeed: 1 << 20, Checked: true,
+		Operations:  &report.Operations{},
+		Measurement: report.Measurement{Seconds: 10, Calls: map[string]report.Call{"send": send}},
+	}
+}
+
+func TestSizing(t *testing.T) {
+	lossy := sized(4, 3000, 10)
+	lossy.Ledger.Lost = 1
+	noisy := sized(4, 3000, 101)
+	noisy.Machine = report.Machine{Cores: 2, LoadAfter: 9}
+	c := &scaleCommand{Target: 3000, P99: 100 * time.Millisecond}
+
+	for _, tc := range []struct {
+		runs   []*report.Run
+		end    string
+		warned bool
+	}{
+		{
+			runs: []*report.Run{sized(8, 3000, 10), sized(2, 1900, 10), sized(3, 3000, 101), sized(4, 3000, 99)},
+			end:  "is 4.\nCreate the queue with --attributes FifoQueue=true,YdbMinActivePartitions=4\n",
+		},
+		{runs: []*report.Run{noisy}, end: "may explain a missed p99.\n\nNo tested partition count sustains 3000 messages/s with a p99 of at most 100ms.\n"},
+		{runs: []*report.Run{lossy}, end: "No tested partition count sustains 3000 messages/s with a p99 of at most 100ms.\n"},
+		{runs: []*report.Run{sized(2, 3000, 10)}, end: "YdbMinActivePartitions=2\n", warned: true},
+	} {
+		var out strings.Builder
+		err := printScale(&out, c.summarize(tc.runs))
+		warned := strings.Contains(out.String(), "does not enforce the quota")
+		if err != nil || !strings.HasSuffix(out.String(), tc.end) || warned != tc.warned {
+			t.Errorf("%v; want the end %q and warning %t:\n%s", err, tc.end, tc.warned, &out)
+		}
+	}
+}
+
+func TestTargetCountsMessages(t *testing.T) {
+	for scenario, want := range map[string]float64{"cycle": 3000, "cycle-batch": 300, "send-batch": 300, "drain": 0} {
+		c := &scaleCommand{Target: 3000, P99: time.Second}
+		c.Scenario = canonicalScenario(scenario)
+		if got, err := c.rate(); got != want || (err != nil) != (want == 0) {
+			t.Errorf("%s: %g operations/s, %v; want %g", scenario, got, err, want)
+		}
+	}
+}
