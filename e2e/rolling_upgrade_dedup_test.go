@@ -87,14 +87,18 @@ func (q *splitQueue) purge() {
 // It asks a new gateway, because a released one does not know the error's text.
 func (q *splitQueue) wantPurgeRejected(upgraded *proc) {
 	q.t.Helper()
-	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
-	_, err := q.json.PurgeQueue(q.t.Context(), &sqs.PurgeQueueInput{QueueUrl: q.URL}, func(o *sqs.Options) {
-		o.BaseEndpoint = aws.String("http://" + upgraded.addr.SQS)
-		o.HTTPClient = client
-	})
+	_, err := q.json.PurgeQueue(q.t.Context(), &sqs.PurgeQueueInput{QueueUrl: q.URL}, atGateway(upgraded))
 	wantCode(q.t, "purging "+q.topic+" below the latest format level", err, "ServiceUnavailable")
 	if !strings.Contains(err.Error(), "format level 6") {
 		q.t.Errorf("the error %q does not name the upgrade", err)
+	}
+}
+
+// atGateway sends a request to one gateway of a deployment.
+func atGateway(gateway *proc) func(*sqs.Options) {
+	return func(o *sqs.Options) {
+		o.BaseEndpoint = aws.String("http://" + gateway.addr.SQS)
+		o.HTTPClient = &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
 	}
 }
 

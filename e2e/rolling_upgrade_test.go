@@ -130,7 +130,8 @@ func testRollingUpgrade(t *testing.T, from release, reason string) {
 			splitEarly(t, db, "retried.fifo")
 		}
 		if i == 1 {
-			if _, err := d.member(i).CreateQueue(t.Context(), receiveOnly); err == nil || !strings.Contains(err.Error(), "every gateway is upgraded") {
+			_, err := emptied.json.CreateQueue(t.Context(), receiveOnly, atGateway(d.member(i)))
+			if err == nil || !strings.Contains(err.Error(), "every gateway is upgraded") {
 				t.Errorf("creating a receive-only queue beside an old gateway: %v", err)
 			}
 
