@@ -34,51 +34,81 @@ func (m *move) checkDistinctQueues(ctx context.Context) error {
 }
 
 // checkDistinctTopics makes sure that two deployments of sqsgate do not serve one topic. They would share
-// no tags, but the topic's settings. It raises the target's write speed by one byte for a moment, and looks
-// for a change at the source.
+// no tags, but the topic's settings. A cluster may restrict either of the two that are tried.
 func (m *move) checkDistinctTopics(ctx context.Context, out io.Writer) error {
-	speed, err := m.source.writeSpeed(ctx, m.name)
-	if err != nil || speed == 0 {
-		return ctx.Err() // other servers ignore or reject the attribute, each in its own way
+	if !m.fromSqsgate {
+		return nil
 	}
-	targetSpeed, err := m.target.writeSpeed(ctx, m.name)
-	if err != nil || targetSpeed != speed {
+
+	err := m.checkUnsharedSetting(ctx, api.AttrMaxActivePartitions)
+	if errors.Is(err, errFixedSetting) {
+		err = m.checkUnsharedSetting(ctx, api.AttrPartitionWriteSpeedBytes)
+	}
+	if !errors.Is(err, errFixedSetting) {
 		return err
 	}
 
-	ctx = context.WithoutCancel(ctx)
-	if err := m.target.setWriteSpeed(ctx, m.name, speed+1); err != nil {
-		// A cluster or an access key may forbid this. A line that cannot be written must not stop the move.
-		_, _ = fmt.Fprintf(out, "note: queue %q: cannot verify that the target uses another topic than the source: %.400q\n", m.name, err.Error())
-		return nil
-	}
-	seen, err := m.source.writeSpeed(ctx, m.name)
-	err = errors.Join(err, m.target.setWriteSpeed(ctx, m.name, speed))
+	// A move does not require this right, and a line that cannot be written must not stop it.
+	_, _ = fmt.Fprintf(out, "note: queue %q: cannot verify that the target uses another topic than the source: %.400q\n", m.name, err.Error())
+	return nil
+}
+
+var errFixedSetting = errors.New("the topic's settings cannot be changed")
+
+// checkUnsharedSetting raises a setting of the target's topic by one for a moment, and looks for a change at the source.
+func (m *move) checkUnsharedSetting(ctx context.Context, attribute string) error {
+	value, err := m.source.topicSetting(ctx, m.name, attribute)
 	if err != nil {
-		return fmt.Errorf("comparing the topics: %w", err)
+		return err
+	}
+	atTarget, err := m.target.topicSetting(ctx, m.name, attribute)
+	if err != nil || atTarget != value {
+		return err
+	}
+	if value == 0 {
+		return errFixedSetting
 	}
 
-	if seen != speed {
+	ctx = context.WithoutCancel(ctx)
+	if err := m.target.setTopicSetting(ctx, m.name, attribute, value+1); err != nil {
+		return fmt.Errorf("%w: %w", errFixedSetting, err)
+	}
+	raised, targetErr := m.target.topicSetting(ctx, m.name, attribute)
+	seen, sourceErr := m.source.topicSetting(ctx, m.name, attribute)
+	err = errors.Join(targetErr, sourceErr, m.target.setTopicSetting(ctx, m.name, attribute, value))
+
+	switch {
+	case err != nil:
+		return fmt.Errorf("comparing the topics: %w", err)
+	case seen != value:
 		return errors.New("nothing was moved, because the target's queue reads the same topic as the source's")
+	case raised == value: // A topic without autopartitioning has no maximum.
+		return errFixedSetting
 	}
 	return nil
 }
 
-// writeSpeed returns the write speed of a queue's topic, or 0 if the server does not report it.
-func (e *endpoint) writeSpeed(ctx context.Context, name string) (int, error) {
+// isSqsgate reports whether a queue has the settings of a topic. Other servers ignore or reject the attribute, each in its own way.
+func (e *endpoint) isSqsgate(ctx context.Context, name string) bool {
+	speed, err := e.topicSetting(ctx, name, api.AttrPartitionWriteSpeedBytes)
+	return err == nil && speed > 0
+}
+
+// topicSetting returns a setting of a queue's topic, or 0 if the server does not report it.
+func (e *endpoint) topicSetting(ctx context.Context, name, attribute string) (int, error) {
 	out, err := e.GetQueueAttributes(ctx, &sqs.GetQueueAttributesInput{
-		QueueUrl: e.urls[name], AttributeNames: []types.QueueAttributeName{api.AttrPartitionWriteSpeedBytes},
+		QueueUrl: e.urls[name], AttributeNames: []types.QueueAttributeName{types.QueueAttributeName(attribute)},
 	})
 	if err != nil {
 		return 0, err
 	}
 
-	speed, _ := strconv.Atoi(out.Attributes[api.AttrPartitionWriteSpeedBytes]) // 0 if it is missing
-	return speed, nil
+	value, _ := strconv.Atoi(out.Attributes[attribute]) // 0 if it is missing
+	return value, nil
 }
 
-func (e *endpoint) setWriteSpeed(ctx context.Context, name string, speed int) error {
-	attributes := map[string]string{api.AttrPartitionWriteSpeedBytes: strconv.Itoa(speed)}
+func (e *endpoint) setTopicSetting(ctx context.Context, name, attribute string, value int) error {
+	attributes := map[string]string{attribute: strconv.Itoa(value)}
 	_, err := e.SetQueueAttributes(ctx, &sqs.SetQueueAttributesInput{QueueUrl: e.urls[name], Attributes: attributes})
 	return err
 }

@@ -29,6 +29,10 @@ func (m *move) checkMovable(ctx context.Context, out io.Writer) error {
 		return fmt.Errorf("%w, because it is a FIFO queue there, but a standard queue at the target", errUnmovable)
 	}
 
+	if topic, _ := api.SplitName(m.name); m.published[topic] {
+		return fmt.Errorf("%w, because an SNS topic of the target would publish them again; create that topic after the move", errUnmovable)
+	}
+
 	// The source's other queues matter too: if they are imported later, they start at the topic's oldest message.
 	if err := m.source.checkUnshared(ctx, m.name, "source", out); err != nil {
 		return err

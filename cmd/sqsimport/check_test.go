@@ -100,7 +100,7 @@ func TestMoveNeedsNoRightsForItsChecks(t *testing.T) {
 }
 
 func TestMoveWithinOneTopicIsRejected(t *testing.T) {
-	backend := gateway.BackendOptions{Conn: testserver.Start(t, topicd.Options{}).Conn}
+	backend := gateway.BackendOptions{Conn: testserver.Start(t, topicd.Options{Profile: topicd.ProfileCloud}).Conn}
 	from := newServerOn(t, "", backend)
 	backend.Catalog.StateRoot = "second-state"
 	backend.Catalog.Consumer = "second"
@@ -114,9 +114,39 @@ func TestMoveWithinOneTopicIsRejected(t *testing.T) {
 	from.wantBodies("q", "m1")
 
 	to.urls["q"] = aws.String("q")
-	if speed, err := to.writeSpeed(t.Context(), "q"); err != nil || speed != 1<<20 {
-		t.Errorf("the write speed is %d, %v; want 1 MiB", speed, err)
+	if most, err := to.topicSetting(t.Context(), "q", "YdbMaxActivePartitions"); err != nil || most != 10 {
+		t.Errorf("the maximum is %d, %v; want 10", most, err)
 	}
+}
+
+func TestMessagesThatWouldBePublishedAgainStay(t *testing.T) {
+	from := newServer(t, "")
+	from.create("q", nil)
+	from.sendBody("q", "m1")
+	to := newServer(t, "")
+	to.create("q", nil)
+	to.createTopic("fan", map[string]string{"YdbTopic": "q"})
+
+	_, _, err := moveMessages(t.Context(), from, to)
+	wantError(t, err, "would publish them again")
+	from.wantBodies("q", "m1")
+	to.wantBodies("q", "")
+}
+
+func TestDeadLettersWithOneMessageIDAllMove(t *testing.T) {
+	var letters []object
+	for _, body := range []string{"m1", "m2"} {
+		letter := stubMessage(body, object{"MessageGroupId": "a", "SequenceNumber": body[1:], "DeadLetterQueueSourceArn": "arn"})
+		letter["MessageId"] = "shared"
+		letters = append(letters, letter)
+	}
+	from := newStub(t, &stubQueue{path: "/dead.fifo", attributes: map[string]string{"FifoQueue": "true"}, messages: letters})
+	to := newServer(t, "")
+
+	if _, _, err := moveMessages(t.Context(), from.server, to); err != nil {
+		t.Fatal(err)
+	}
+	to.wantBodies("dead.fifo", "m1 m2")
 }
 
 func TestFIFOQueueDoesNotMoveToAStandardQueue(t *testing.T) {

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
@@ -40,9 +41,17 @@ var errEncoded = errors.New("SendMessage cannot keep its BodyEncoding")
 
 // moveAll moves the messages of every queue. A queue that fails does not stop the others.
 func moveAll(ctx context.Context, plan *migrate.Plan, source, target *endpoint, out io.Writer) error {
+	published, err := target.publishedTopics(ctx)
+	if isTransient(err) {
+		return fmt.Errorf("listing the target's SNS topics: %w", err)
+	}
+	if err != nil { // A move does not require these rights, and a line that cannot be written must not stop it.
+		_, _ = fmt.Fprintf(out, "note: cannot verify that no SNS topic of the target publishes the moved messages: %.400q\n", err.Error())
+	}
+
 	errs := []error{source.checkLeftOut(ctx, plan)}
 	for _, q := range sourcesFirst(plan) {
-		m := &move{name: q.Name, fifo: q.FIFO, source: source, target: target, kept: map[string]*string{}, blocked: map[string]bool{}}
+		m := &move{name: q.Name, fifo: q.FIFO, published: published, source: source, target: target, kept: map[string]*string{}, blocked: map[string]bool{}}
 		if err := withoutInterruption(m.run(ctx, out)); err != nil {
 			errs = append(errs, fmt.Errorf("queue %s: %w", q.Name, err))
 		}
@@ -70,11 +79,13 @@ func sourcesFirst(plan *migrate.Plan) []*migrate.Queue {
 type move struct {
 	name           string
 	fifo           bool
+	fromSqsgate    bool
+	published      map[string]bool // the target's YDB topics that an SNS topic reads
 	source, target *endpoint
 	progress       *progress
 
 	mu sync.Mutex
-	// kept has the receipt handles of the messages that stay at the source, by message ID. They stay in
+	// kept has the receipt handles of the messages that stay at the source, by identify. They stay in
 	// flight until the move ends, so that it gets past them.
 	kept      map[string]*string
 	keptTimes int
@@ -114,6 +125,7 @@ func (m *move) run(ctx context.Context, out io.Writer) error {
 	if err != nil {
 		return err
 	}
+	m.fromSqsgate = m.source.isSqsgate(ctx, m.name)
 	if err := m.checkDistinctTopics(ctx, out); err != nil {
 		return err
 	}
@@ -199,15 +211,27 @@ func (m *move) sendOne(ctx context.Context, message types.Message) error {
 		in.MessageGroupId = &group
 	}
 	if m.fifo {
-		// The original IDs may repeat in a backlog that is older than five minutes, and the
-		// target would drop those messages.
-		in.MessageDeduplicationId = message.MessageId
+		in.MessageDeduplicationId = aws.String(m.identify(message))
 	}
 	if trace := message.Attributes["AWSTraceHeader"]; trace != "" {
 		in.MessageSystemAttributes = map[string]types.MessageSystemAttributeValue{"AWSTraceHeader": {DataType: aws.String("String"), StringValue: &trace}}
 	}
 	_, err := m.target.SendMessage(ctx, in)
 	return err
+}
+
+// identify returns an ID that no other message of a FIFO queue has, and that a repeated move finds again. The original
+// deduplication IDs can repeat in a backlog that is older than five minutes. On sqsgate, so can the message IDs: two
+// queues of a topic can dead-letter one message, and a writer can copy its ID.
+func (m *move) identify(message types.Message) string {
+	id := aws.ToString(message.MessageId)
+	mayRepeat := m.fromSqsgate || message.Attributes["DeadLetterQueueSourceArn"] != ""
+	if !m.fifo || !mayRepeat {
+		return id
+	}
+
+	position := sha256.Sum256([]byte(message.Attributes["SequenceNumber"] + " " + message.Attributes["MessageGroupId"]))
+	return fmt.Sprintf("%s:%x", id, position[:8])
 }
 
 // isRejection reports whether the error of a send concerns only its message.
@@ -220,9 +244,9 @@ func isRejection(err error) bool {
 func (m *move) keep(message types.Message, rejection error) int {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	id := aws.ToString(message.MessageId)
+	id := m.identify(message)
 	if rejection != nil && m.kept[id] == nil && len(m.rejected) < maxShown {
-		m.rejected = append(m.rejected, fmt.Errorf("  message %q was rejected: %w", id, rejection))
+		m.rejected = append(m.rejected, fmt.Errorf("  message %q was rejected: %w", aws.ToString(message.MessageId), rejection))
 	}
 	if m.fifo {
 		m.blocked[message.Attributes["MessageGroupId"]] = true

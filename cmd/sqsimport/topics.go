@@ -196,3 +196,28 @@ func listAll[T any](page func(token *string) ([]T, *string, error)) ([]T, error)
 	}
 	return nil, fmt.Errorf("the list has more than %d items or pages", maxListed)
 }
+
+// publishedTopics returns the YDB topics that the endpoint's SNS topics read. With an error, it returns those found so far.
+func (e *endpoint) publishedTopics(ctx context.Context) (map[string]bool, error) {
+	client := e.snsClient()
+	topics, err := listAll(func(token *string) ([]types.Topic, *string, error) {
+		page, err := client.ListTopics(ctx, &sns.ListTopicsInput{NextToken: token})
+		if err != nil {
+			return nil, nil, err
+		}
+		return page.Topics, page.NextToken, nil
+	})
+	if err != nil {
+		return nil, err
+	}
+
+	published := make(map[string]bool)
+	for _, topic := range topics {
+		out, err := client.GetTopicAttributes(ctx, &sns.GetTopicAttributesInput{TopicArn: topic.TopicArn})
+		if err != nil {
+			return published, err
+		}
+		published[out.Attributes["YdbTopic"]] = true
+	}
+	return published, nil
+}
