@@ -37,13 +37,12 @@ func TestWriterExample(t *testing.T) {
 
 			s.startWriters()
 			s.writeAndSend()
-			for _, active := range []int{2, 4} {
+			for _, active := range []int{2, 8} { // The second step is two splits in a row, which the keyed writer cannot follow.
 				s.splitInto(active)
 				s.writeAndSend()
 			}
 			s.stopWriters()
 
-			// The keyed writer needs a restart after two rounds of splits: see edge case T13.
 			s.splitInto(16)
 			s.startWriters()
 			s.writeAndSend()

@@ -10,6 +10,7 @@ package main
 import (
 	"bufio"
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"os"
@@ -22,6 +23,12 @@ import (
 
 // timeout bounds each call, because the SDK can wait without end. It leaves room for the SDK's backoff after a split.
 const timeout = 30 * time.Second
+
+// A writer that has missed a split is replaced up to maxRestarts times for one line.
+const (
+	maxRestarts  = 10
+	restartPause = 500 * time.Millisecond
+)
 
 func main() {
 	database := flag.String("ydb", "grpc://127.0.0.1:2136/local", "address and database of the Topic API")
@@ -44,27 +51,52 @@ func run(database, topic, group string) error {
 	}
 	defer withTimeout(db.Close)
 
-	var writer *topicwriter.Writer
-	if group == "" {
-		writer, err = startKeyedWriter(db, topic)
-	} else {
-		writer, err = startGroupWriter(db, topic, group)
-	}
-	if err != nil {
-		return fmt.Errorf("starting the writer: %w", err)
-	}
-	defer withTimeout(writer.Close)
+	out := &output{db: db, topic: topic, group: group}
+	defer out.close()
 
 	lines := bufio.NewScanner(os.Stdin)
 	for lines.Scan() {
-		message := parseLine(lines.Text(), group)
-		err := withTimeout(func(ctx context.Context) error { return writer.Write(ctx, message) })
+		err := out.write(lines.Text())
+		for restarts := 0; errors.Is(err, errNoPartition) && restarts < maxRestarts; restarts++ {
+			out.close()
+			time.Sleep(restartPause)
+			err = out.write(lines.Text())
+		}
 		if err != nil {
-			return fmt.Errorf("writing %q: %w", lines.Text(), err)
+			return fmt.Errorf("writing %q, which may be stored nevertheless: %w", lines.Text(), err)
 		}
 		fmt.Println("stored:", lines.Text())
 	}
 	return lines.Err()
+}
+
+// output writes lines to a topic.
+type output struct {
+	db           *ydb.Driver
+	topic, group string
+	writer       *topicwriter.Writer // nil until the next write
+}
+
+func (o *output) write(line string) (err error) {
+	switch {
+	case o.writer != nil:
+	case o.group == "":
+		o.writer, err = startKeyedWriter(o.db, o.topic)
+	default:
+		o.writer, err = startGroupWriter(o.db, o.topic, o.group)
+	}
+	if err != nil {
+		return fmt.Errorf("starting the writer: %w", err)
+	}
+
+	return withTimeout(func(ctx context.Context) error { return o.writer.Write(ctx, parseLine(line, o.group)) })
+}
+
+func (o *output) close() {
+	if o.writer != nil {
+		_ = withTimeout(o.writer.Close) // Each write has waited for its own result.
+		o.writer = nil
+	}
 }
 
 func parseLine(line, group string) topicwriter.Message {

@@ -1,8 +1,6 @@
 package main
 
 import (
-	"crypto/md5"
-
 	"github.com/ydb-platform/ydb-go-sdk/v3"
 	"github.com/ydb-platform/ydb-go-sdk/v3/topic/topicoptions"
 	"github.com/ydb-platform/ydb-go-sdk/v3/topic/topictypes"
@@ -22,14 +20,8 @@ func startGroupWriter(db *ydb.Driver, topic, group string) (*topicwriter.Writer,
 // startKeyedWriter starts a writer for any number of groups. The topic must have autopartitioning,
 // because the writer compares the hash of each message's key with the key ranges.
 func startKeyedWriter(db *ydb.Driver, topic string) (*topicwriter.Writer, error) {
-	hash := func(group string) string {
-		sum := md5.Sum([]byte(group))
-		return string(sum[:])
-	}
-	chooser := topicoptions.BoundPartitionChooser(topicoptions.WithBoundPartitionChooserPartitioningKeyHasher(hash))
-
 	return db.Topic().StartWriter(topic,
-		topicoptions.WithWriteToManyPartitions(topicoptions.WithWriterPartitionByKey(chooser)),
+		topicoptions.WithWriteToManyPartitions(topicoptions.WithWriterPartitionByKey(md5Chooser{})),
 		topicoptions.WithWriterCodec(topictypes.CodecRaw),
 		topicoptions.WithWriterWaitServerAck(true),
 	)
