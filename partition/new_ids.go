@@ -73,10 +73,11 @@ func newIDPermit(limits ...chan struct{}) *idPermit {
 	return &idPermit{limits: limits, expiry: time.AfterFunc(permitTime, func() { leave(limits) })}
 }
 
-// finish takes the outcome of the opening. After an overload the permit stays in use until it expires, which slows
-// the openings down as far as the server rejects them. A nil permit is ignored.
+// finish takes the outcome of the opening. After a failure the permit stays in use until it expires, which slows
+// the openings down as far as the server rejects them. YDB reports an overloaded table of IDs as UNAVAILABLE,
+// like many other failures. A nil permit is ignored.
 func (p *idPermit) finish(err error) {
-	if p == nil || overloaded(err) {
+	if p == nil || err != nil {
 		return
 	}
 	if p.expiry.Stop() {

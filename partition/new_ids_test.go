@@ -123,7 +123,8 @@ func TestSlowOpeningsFreeTheirPermits(t *testing.T) {
 func TestOverloadSlowsNewLanesDown(t *testing.T) {
 	const writers, limit, seconds = 100, 5, 4
 	withLanes(t, topicd.Options{}, Options{NewIDs: limit}, func(r laneRig) {
-		openings, end := r.faultOpenings("crowd", topicd.Fault{Status: Ydb.StatusIds_OVERLOADED})
+		end := r.control.OverloadProducerIDs()
+		openings, _ := r.faultOpenings("crowd", topicd.Fault{}) // It only counts them.
 		wait := r.crowd(r.Context(), writers, NewSource())
 		<-time.After(seconds*time.Second - time.Millisecond)
 		if n := openings.Load(); n != limit*seconds {

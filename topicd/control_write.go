@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
 	"sqsgate/topicd/store"
 )
@@ -13,6 +14,19 @@ import (
 // RlInitNoResource.
 func (c *Control) LimitThroughput(method string, n int) {
 	c.add(method, &fault{name: "LimitThroughput", left: n, code: Ydb.StatusIds_OVERLOADED, text: "Throughput limit exceeded"})
+}
+
+// OverloadProducerIDs rejects the write sessions that have a producer ID until undo is called, like a database whose table
+// of IDs is overloaded. YDB reports every failed query on that table as UNAVAILABLE.
+// Source: ydb/core/persqueue/writer/partition_chooser_impl__abstract_chooser_actor.h.
+func (c *Control) OverloadProducerIDs() (undo func()) {
+	return c.Intercept(func(p Passing) Fault {
+		request, _ := p.Message.(*Ydb_Topic.StreamWriteMessage_FromClient)
+		if request.GetInitRequest().GetProducerId() == "" {
+			return Fault{}
+		}
+		return Fault{Status: Ydb.StatusIds_UNAVAILABLE}
+	})
 }
 
 // LagWriters makes new write sessions of the topic reject the partitions that are added from now on, until undo

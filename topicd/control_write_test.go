@@ -53,6 +53,19 @@ func TestForgottenProducer(t *testing.T) {
 	}
 }
 
+func TestOverloadedProducerIDs(t *testing.T) {
+	ts, control := startControlled(t, Options{})
+	ts.createTopic(t, "t", 1)
+	undo := control.OverloadProducerIDs()
+
+	w, m := ts.openWriter(t, &writeInit{Path: "t", ProducerId: "p"})
+	w.checkEnd(m, Ydb.StatusIds_UNAVAILABLE, "")
+	ts.mustWriter(t, "t", "", 0).write(1, "a")
+
+	undo()
+	ts.mustWriter(t, "t", "p", 0).write(1, "a")
+}
+
 func TestThroughputLimit(t *testing.T) {
 	control := NewControl()
 	ts := start(t, Options{Control: control})
