@@ -31,7 +31,7 @@ type producerLoad struct {
 	last  time.Time
 }
 
-// add counts a write and reports whether the partition should split now. If the write quota is not enforced,
+// add counts a write and reports whether the load has reached the threshold for a split. If the write quota is not enforced,
 // only the bytes that it would have admitted count. A split therefore needs load for as long as on a YDB
 // cluster, and a short burst at disk speed does not split a topic to its maximum.
 func (l *writeLoad) add(now time.Time, cfg *topicConfig, producer string, n int64, enforced bool) bool {
@@ -62,7 +62,16 @@ func (l *writeLoad) add(now time.Time, cfg *topicConfig, producer string, n int6
 		return false
 	}
 	limit := float64(cfg.WriteSpeed) * span.Seconds() * float64(cfg.Auto.UpPercent) / 100
-	return float64(l.total.sum) >= limit && l.writers(now.Add(-min(span, producerWindow))) > 1
+	return float64(l.total.sum) >= limit
+}
+
+// divisible reports whether a split could divide the load, just after a write of the given producer. All messages of one
+// producer ID go to one child. Source: autopartitioning_manager.cpp, GetScaleStatus.
+func (l *writeLoad) divisible(now time.Time, producer string, r *rules) bool {
+	if producer == "" && r.unnamedSplits {
+		return true
+	}
+	return l.writers(now.Add(-min(l.total.span, producerWindow))) > 1
 }
 
 func (c *topicConfig) scalesUp() bool {

@@ -1,6 +1,8 @@
 package topicd
 
 import (
+	"bytes"
+	"fmt"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -46,4 +48,65 @@ func TestSmallMessagesAtTheQuotaSplit(t *testing.T) {
 			t.Errorf("the partition split after %v, want half of the ten-second window, less the burst", took)
 		}
 	})
+}
+
+func TestSplitsOfEachVersion(t *testing.T) {
+	for _, c := range []struct {
+		profile   Profile
+		producers []string
+		want      string
+	}{
+		{Profile244, []string{"a", "b"}, "middle"},
+		{Profile251, []string{"a", "b"}, "middle"},
+		{Profile253, []string{"a", "b"}, "balanced"},
+		{Profile251, []string{""}, "none"},
+		{Profile253, []string{""}, "middle"},
+		{ProfileMain, []string{""}, "middle"},
+		{ProfileMain, []string{"a"}, "none"},
+	} {
+		t.Run(fmt.Sprint(c.profile, c.producers), func(t *testing.T) {
+			virtual(t, Options{Profile: c.profile, EnforceQuota: true}, func(t *testing.T, ts *testServer) {
+				ts.createAuto(t, "t", scaleUp, 1, 2)
+				topic, err := ts.findTopic(t.Context(), "t")
+				if err != nil {
+					t.Fatal(err)
+				}
+				var writers []*writer
+				for _, producer := range c.producers {
+					writers = append(writers, ts.mustWriter(t, "t", producer, 0))
+				}
+
+				for i := 1; i < 100 && len(topic.partitions()) == 1; i++ {
+					writers[i%len(writers)].write(int64(i), strings.Repeat("x", 50))
+					synctest.Wait()
+				}
+
+				got := "balanced"
+				switch partitions := topic.config.Load().Partitions; {
+				case len(partitions) == 1:
+					got = "none"
+				case bytes.Equal(partitions[1].To, middleOf(nil, nil)):
+					got = "middle"
+				}
+				if got != c.want {
+					t.Errorf("the split is %s, want %s", got, c.want)
+				}
+			})
+		})
+	}
+}
+
+func TestAlterMaximumToZero(t *testing.T) {
+	for profile, want := range map[Profile]int64{ProfileNewest: 0, ProfileMain: 2} {
+		virtual(t, Options{Profile: profile}, func(t *testing.T, ts *testServer) {
+			ts.createAuto(t, "t", scaleUp, 2, 5)
+			wantStatus(t, Ydb.StatusIds_SUCCESS)(ts.client.AlterTopic(t.Context(), &Ydb_Topic.AlterTopicRequest{
+				Path: "t", AlterPartitioningSettings: &Ydb_Topic.AlterPartitioningSettings{SetMaxActivePartitions: new(int64(0))},
+			}))
+
+			if got := ts.describe(t, "t").GetPartitioningSettings().GetMaxActivePartitions(); got != want {
+				t.Errorf("under %s the maximum is %d, want %d", profile, got, want)
+			}
+		})
+	}
 }

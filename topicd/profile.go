@@ -30,7 +30,8 @@ const (
 	// Profile253 is ProfileNewest, but silently ignores availability_period and message_deduplication_id, and does
 	// not describe consumer types.
 	Profile253 Profile = "25.3"
-	// Profile251 also ends a session that commits on a partition before its parents are finished.
+	// Profile251 also ends a session that commits on a partition before its parents are finished, and splits
+	// each key range in the middle.
 	Profile251 Profile = "25.1"
 	// Profile244 is Profile251, but a commit neither checks nor changes the relatives of its partition.
 	Profile244 Profile = "24.4"
@@ -58,14 +59,17 @@ type rules struct {
 	// affects.
 	cluster bool
 	// stableDescriptions selects the describe calls of stable releases, which YDB's main branch has rewritten.
-	stableDescriptions bool
-	syncedDescriptions bool // every description synchronizes the scheme cache, so none is stale
-	splitHides         bool // the first description after a split is incomplete
-	minimumSplits      bool // raising the minimum partition count splits partitions at once
-	fixedChangefeeds   bool // AlterTopic cannot change the write speed or the storage limit of a changefeed
-	createsOnce        bool // CreateTopic fails if the topic exists
-	childCommits       childCommits
-	relatives          relativeCommits
+	stableDescriptions   bool
+	syncedDescriptions   bool // every description synchronizes the scheme cache, so none is stale
+	splitHides           bool // the first description after a split is incomplete
+	minimumSplits        bool // raising the minimum partition count splits partitions at once
+	middleSplits         bool // a split halves the key range, whatever the producers' load
+	unnamedSplits        bool // writers without a producer ID can split a partition by themselves
+	zeroMaximumIsMinimum bool // in AlterTopic; otherwise it means no limit
+	fixedChangefeeds     bool // AlterTopic cannot change the write speed or the storage limit of a changefeed
+	createsOnce          bool // CreateTopic fails if the topic exists
+	childCommits         childCommits
+	relatives            relativeCommits
 
 	writeSpeeds []int64          // allowed bytes per second, ascending; nil = any
 	retentions  []retentionLimit // a topic must fit one of them; nil = any
@@ -97,11 +101,13 @@ func profiles() map[Profile]rules {
 
 	// A larger minimum splits partitions since YDB's pull request 44306, which is in 26.3.
 	main := rules{cluster: true, minimumSplits: true, childCommits: childCommitsSkipping, relatives: relativesReset, noReasons: true}
+	main.unnamedSplits = true
+	main.zeroMaximumIsMinimum = true // alter_topic.cpp
 
 	// YDB's pull request 49481 ends the incomplete descriptions in 26.3.
 	v261 := rules{
 		cluster: true, stableDescriptions: true, syncedDescriptions: true, splitHides: true, fixedChangefeeds: true,
-		childCommits: childCommitsHeld, relatives: relativesReset,
+		childCommits: childCommitsHeld, relatives: relativesReset, unnamedSplits: true,
 	}
 
 	v253 := v261
@@ -111,6 +117,8 @@ func profiles() map[Profile]rules {
 
 	v251 := v253
 	v251.childCommits = childCommitsChecked
+	v251.middleSplits = true // until YDB's pull request 25458
+	v251.unnamedSplits = false
 
 	// Commits involve relatives since YDB's pull request 11629.
 	v244 := v251
@@ -144,7 +152,7 @@ func profiles() map[Profile]rules {
 
 func (p Profile) rules() (rules, error) {
 	if p == "" {
-		return rules{minimumSplits: true, childCommits: childCommitsDeferred, relatives: relativesAdjusted}, nil
+		return rules{minimumSplits: true, unnamedSplits: true, childCommits: childCommitsDeferred, relatives: relativesAdjusted}, nil
 	}
 	if r, ok := profiles()[p]; ok {
 		return r, nil

@@ -47,9 +47,15 @@ func (s *Server) alterTopic(ctx context.Context, req *Ydb_Topic.AlterTopicReques
 	if err := cfg.alter(req, &s.rules); err != nil {
 		return err
 	}
+	partitioning := req.GetAlterPartitioningSettings()
+	setsMaximum := partitioning != nil && partitioning.SetMaxActivePartitions != nil
+	if s.rules.zeroMaximumIsMinimum && setsMaximum && cfg.MaxActive == 0 {
+		cfg.MaxActive = cfg.MinActive
+	}
+
 	var parents []*partition
 	// Release 0.6 has stored minimums without splitting. Other changes of such a topic must not need room for partitions.
-	setsMinimum := req.GetAlterPartitioningSettings().GetSetMinActivePartitions() > 0
+	setsMinimum := partitioning.GetSetMinActivePartitions() > 0
 	if s.rules.minimumSplits && setsMinimum && old.autoPartitioned() {
 		parents, err = cfg.splitToMinimum()
 		if err != nil {

@@ -143,7 +143,7 @@ func (s *Server) splitPartition(ctx context.Context, parent *partition, at []byt
 	case !cfg.mayGrow():
 		return statusf(Ydb.StatusIds_PRECONDITION_FAILED, "topic %q has reached its partition limit", topic.entry.path)
 	}
-	if at == nil {
+	if at == nil && !s.rules.middleSplits {
 		parent.wmu.Lock()
 		at = parent.load.boundary(pc.From, pc.To)
 		parent.wmu.Unlock()

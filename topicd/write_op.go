@@ -215,7 +215,7 @@ func (o *writeOp) Apply(batch *store.Batch) {
 	}
 	if cfg := topic.config.Load(); cfg.autoPartitioned() && len(o.written) > 0 {
 		overloaded := part.load.add(o.applied, cfg, session.producer, o.storedBytes(), topic.srv.opts.EnforceQuota)
-		if overloaded {
+		if overloaded && part.load.divisible(o.applied, session.producer, &topic.srv.rules) {
 			part.requestSplit()
 		}
 	}
