@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"path"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -53,9 +54,10 @@ type Cluster struct {
 	live, dead []members.Registration
 	silences   map[string]silence // by fingerprint
 	renewed    time.Time
-	// cutOffSince is when this gateway became unable to forward requests; zero if it is able to.
-	cutOffSince time.Time
-	changed     chan struct{}
+	// renewals are those of the latest read. renewalsAtCut are those of the read that first showed this gateway without a
+	// connection to any member, or nil if it has one. Neither map is modified.
+	renewals, renewalsAtCut map[members.ID]uint64
+	changed                 chan struct{}
 }
 
 // Start joins the gateways in the background and retries until Close.
@@ -199,14 +201,28 @@ func (c *Cluster) Ready() error {
 	return nil
 }
 
-// CutOff returns an error if this gateway is a member, but cannot forward requests to another; see [members.Roster.CutOff].
-// It first gives the others the time for one probe. If that member has failed, they evict it meanwhile.
+// CutOff returns an error if this gateway can connect to no other member, although one of them has shown since that it is
+// alive. Members that have died thus make no gateway unready, even before they are evicted.
 func (c *Cluster) CutOff() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	err := c.roster.Load().CutOff(c.opts.ID)
-	if err == nil || time.Since(c.cutOffSince) < probeInterval {
+	if c.renewalsAtCut == nil {
 		return nil
 	}
-	return fmt.Errorf("this gateway cannot forward requests: %w", err)
+
+	roster := c.roster.Load()
+	self, _ := roster.Registration(c.opts.ID)
+	for _, m := range roster.Members() {
+		if m.ID != self.ID && c.renewals[m.ID] > c.renewalsAtCut[m.ID] {
+			return fmt.Errorf("this gateway cannot forward requests: it cannot connect to gateway %q at %q, or to any other: %q", m.Name, m.Peer, self.Probes[m.ID])
+		}
+	}
+	return nil
+}
+
+// connectsToNone reports whether a gateway has published a failed probe of every other member.
+func connectsToNone(roster *members.Roster, id members.ID) bool {
+	self, _ := roster.Registration(id)
+	connects := func(m members.Member) bool { return m.ID != id && self.Probes[m.ID] == "" }
+	return !slices.ContainsFunc(roster.Members(), connects)
 }

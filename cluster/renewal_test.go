@@ -239,7 +239,7 @@ func TestGatewayThatCannotCallItsPeersIsCutOff(t *testing.T) {
 		testcheck.Must(t, a.CutOff()) // b relays
 
 		s.blocked.Store([2]string{"a", "b"}, true)
-		pause(3 * time.Second)
+		pause(5 * time.Second) // a probe, and then a renewal
 		if err := a.CutOff(); err == nil || !strings.Contains(err.Error(), `cannot connect to gateway "b"`) {
 			t.Errorf("a reaches no peer, and reports %v", err)
 		}
@@ -267,4 +267,28 @@ func TestFailureOfOneGatewayCutsOffNoOther(t *testing.T) {
 		}
 		wantServing(t, healthy...)
 	})
+}
+
+// Two dead gateways report nothing about each other, so they stay members until their sessions expire.
+func TestDeadGatewaysCutOffNoSurvivor(t *testing.T) {
+	for _, names := range [][]string{{"a"}, {"a", "b", "c"}} {
+		onSite(t, func(t *testing.T, s *site) {
+			var survivors []*gateway
+			for _, name := range names {
+				survivors = append(survivors, s.start(name))
+			}
+			for _, victim := range []*gateway{s.start("d"), s.start("e")} {
+				s.kill(victim)
+			}
+			testcheck.Must(t, s.control.RestartCoordinationNode(node, 0)) // The grace period prolongs their sessions.
+
+			for range 200 {
+				pause(100 * time.Millisecond)
+				for _, g := range survivors {
+					testcheck.Must(t, g.CutOff())
+				}
+			}
+			wantServing(t, survivors...)
+		})
+	}
 }

@@ -17,8 +17,9 @@ const (
 	// firstBackoff and lastBackoff bound the wait before the next session. It is short because the
 	// previous session is about to expire.
 	firstBackoff, lastBackoff = 20 * time.Millisecond, 500 * time.Millisecond
-	// viewRetention is the server's default grace period for sessions after a tablet restart.
-	viewRetention = 10 * time.Second
+	// viewRetention covers the 10 s in which YDB notices the loss of the coordination tablet's host, and as much again
+	// for the tablet to start elsewhere.
+	viewRetention = 20 * time.Second
 	// A failed attempt to create the node uses up schema quota, so it is retried rarely.
 	firstCreateBackoff, lastCreateBackoff = time.Second, 2 * time.Minute
 )

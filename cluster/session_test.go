@@ -80,10 +80,10 @@ func TestSlowRoundTrips(t *testing.T) {
 func TestCutOffGatewayStopsBeforeItIsEvicted(t *testing.T) {
 	onSite(t, func(t *testing.T, s *site) {
 		a, b := s.start("a"), s.start("b")
-		b.link.hold(30 * time.Second)
+		b.link.hold(35 * time.Second)
 		testcheck.Eventually(t, 2*timeout, "a sees only itself", func() bool { return a.sees("a") })
 		wantExcluded(t, b, "no session on coordination node "+node)
-		pause(20 * time.Second)
+		pause(25 * time.Second)
 		if !b.sees() {
 			t.Errorf("without a session b still sees %v", b.names())
 		}

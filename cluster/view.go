@@ -72,7 +72,9 @@ func (c *Cluster) readOwners(ctx context.Context, seen ydb.Observation) (changed
 	}
 	c.reviewSilences(ctx, all, elapsed)
 	var live, dead []members.Registration
+	c.renewals = make(map[members.ID]uint64, len(all))
 	for _, o := range all {
+		c.renewals[o.ID] = max(c.renewals[o.ID], o.Renewal)
 		o.Renewal = 0
 		o.Ignored = nil
 		if c.silences[o.fingerprint].dead {
@@ -125,10 +127,10 @@ func (c *Cluster) install(ctx context.Context, roster *members.Roster) {
 		c.self.Stage = members.Active
 	}
 	switch {
-	case roster.CutOff(c.opts.ID) == nil:
-		c.cutOffSince = time.Time{}
-	case c.cutOffSince.IsZero():
-		c.cutOffSince = time.Now()
+	case !connectsToNone(roster, c.opts.ID):
+		c.renewalsAtCut = nil
+	case c.renewalsAtCut == nil:
+		c.renewalsAtCut = c.renewals
 	}
 	c.updateProbers(ctx, roster)
 	c.publish()

@@ -22,7 +22,7 @@ var errNotDeclared = errors.New("the declared queues and topics do not exist yet
 func (p *gatewayProcess) checks() map[string]admin.Check {
 	checks := map[string]admin.Check{
 		"connection": func(context.Context) error { return p.conn.Ready() },
-		"catalog":    func(context.Context) error { return p.catalog.Ready() },
+		"catalog":    func(context.Context) error { return p.catalogLoaded() },
 		"edge":       func(context.Context) error { return p.server.Ready() },
 	}
 	if p.membership != nil {
@@ -31,9 +31,28 @@ func (p *gatewayProcess) checks() map[string]admin.Check {
 	if p.store != nil {
 		checks["store"] = func(context.Context) error { return p.store.Writable() }
 	} else {
-		checks["database"] = func(context.Context) error { return p.catalog.Writable() }
+		checks["database"] = func(context.Context) error { return p.databaseWritable() }
 	}
 	return checks
+}
+
+// catalogLoaded fails until the catalog has been read once. After that, known queues are served without its tablet, whose
+// outage would otherwise make all gateways unready at once.
+func (p *gatewayProcess) catalogLoaded() error {
+	select {
+	case <-p.catalog.Admitted():
+		return nil
+	default:
+		return p.catalog.Ready()
+	}
+}
+
+// databaseWritable fails if the catalog can be read but not written, as in a full database.
+func (p *gatewayProcess) databaseWritable() error {
+	if readable := p.catalog.Ready() == nil; !readable {
+		return nil
+	}
+	return p.catalog.Writable()
 }
 
 // healthy decides the health paths of the SQS port. Compose files start an application when they

@@ -214,7 +214,13 @@ func (s *membership) ready() error {
 	if s.left.Load() {
 		return nil // The gateway is shutting down and forwards requests to the others.
 	}
-	return cmp.Or(s.cluster.Ready(), s.cluster.CutOff())
+
+	// The view outlasts an outage of the coordination tablet, which concerns all gateways and stops none of their open queues.
+	list, self := s.cluster.Members()
+	if slices.ContainsFunc(list, func(m members.Member) bool { return m.ID == self }) {
+		return s.cluster.CutOff()
+	}
+	return s.cluster.Ready()
 }
 
 // problems returns an error for each unreachable gateway.

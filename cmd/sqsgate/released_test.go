@@ -155,8 +155,12 @@ type embeddedGateway struct {
 
 func startEmbedded(t *testing.T, dir string) *embeddedGateway {
 	t.Helper()
-	const anyPort = "127.0.0.1:0"
-	line, err := parseAgain([]string{"serve", "--data-dir", dir, "--listen", anyPort, "--admin-listen", anyPort, "--topic-listen", anyPort}, nil)
+	return startInBubble(t, (*gatewayProcess).connect, "--data-dir", dir, "--topic-listen", "127.0.0.1:0")
+}
+
+func startInBubble(t *testing.T, connect func(*gatewayProcess, context.Context) error, flags ...string) *embeddedGateway {
+	t.Helper()
+	line, err := parseAgain(append([]string{"serve", "--listen", "127.0.0.1:0", "--admin-listen", "127.0.0.1:0"}, flags...), nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -171,12 +175,16 @@ func startEmbedded(t *testing.T, dir string) *embeddedGateway {
 	// Virtual time does not advance while a goroutine waits on a real socket.
 	inMemory := func(context.Context) (err error) {
 		for _, lis := range []*net.Listener{&p.sqs, &p.admin, &p.topic} {
+			if *lis == nil {
+				continue
+			}
 			err = errors.Join(err, (*lis).Close())
 			*lis = addressedListener{Listener: bufconn.Listen(1), addr: (*lis).Addr()}
 		}
 		return err
 	}
-	for _, step := range []func(context.Context) error{p.loadSecurity, p.listen, inMemory, p.connect, p.assemble, p.serve} {
+	connected := func(ctx context.Context) error { return connect(p, ctx) }
+	for _, step := range []func(context.Context) error{p.loadSecurity, p.listen, inMemory, connected, p.assemble, p.serve} {
 		if err := step(t.Context()); err != nil {
 			t.Fatal(err)
 		}

@@ -133,7 +133,7 @@ groups:
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} cannot read the queue catalog. /readyz on its admin port has the cause."
+          summary: "{{ $labels.instance }} cannot read the queue catalog. /queuez on its admin port has the cause."
 
       - alert: SqsgateDiskLow
         # Free space is no guide, because finished messages fill the disk until their space is needed.

@@ -227,7 +227,7 @@ tests:
         eval_time: 3m
         exp_alerts:
           - exp_labels: {severity: critical, instance: gw}
-            exp_annotations: {summary: "gw cannot read the queue catalog. /readyz on its admin port has the cause."}
+            exp_annotations: {summary: "gw cannot read the queue catalog. /queuez on its admin port has the cause."}
       - {alertname: SqsgateDiskFull, eval_time: 1m, exp_alerts: []}
       - alertname: SqsgateDiskFull
         eval_time: 2m

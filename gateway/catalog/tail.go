@@ -292,6 +292,7 @@ func (c *Catalog) setPosition(offset int64) {
 func (c *Catalog) setUp(ctx context.Context) {
 	if c.tailLine.Reset() {
 		c.logger.LogAttrs(ctx, slog.LevelInfo, "reading the catalog log again", slog.String("topic", c.log))
+		c.appender.RestartWait()
 	}
 	c.mu.Lock()
 	c.admission.following = true

@@ -117,7 +117,7 @@ func (h *Homes) cutOff(m members.Member) bool {
 }
 
 // relay returns a reachable third member that can relay a request. Without one, it returns home and false.
-// [members.Roster.CutOff] relies on this being the first by name.
+// The evictions of [members.Roster] rely on this being the first by name.
 func (h *Homes) relay(home members.Member) (members.Member, bool) {
 	all, self := h.cluster.Members()
 	for _, m := range all {

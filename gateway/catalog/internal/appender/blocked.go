@@ -44,3 +44,12 @@ func (a *Appender[O]) NeedsProbe(suspected bool) bool {
 	defer a.mu.Unlock()
 	return len(a.unacked) == 0 && (suspected || !a.waitingSince.IsZero())
 }
+
+// RestartWait makes Blocked disregard the time so far. It is for the end of an outage, which says nothing about a quota.
+func (a *Appender[O]) RestartWait() {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if !a.waitingSince.IsZero() {
+		a.waitingSince = time.Now()
+	}
+}
