@@ -7,8 +7,8 @@ import (
 	"errors"
 	"io"
 	"net"
-	"net/netip"
 	"sync"
+	"syscall"
 	"testing"
 
 	"golang.org/x/sys/unix"
@@ -18,10 +18,12 @@ import (
 
 // relay passes TCP connections on to a target, and can drop their packets as a firewall does.
 type relay struct {
-	t       *testing.T
-	address string
-	target  string
-	running sync.WaitGroup
+	t        *testing.T
+	address  string
+	target   string
+	listener *net.TCPListener
+	running  sync.WaitGroup
+	paused   sync.RWMutex // locked while no bytes are passed on
 
 	mu      sync.Mutex
 	clients map[*net.TCPConn][]byte // the first bytes that each client has sent
@@ -40,9 +42,13 @@ func newRelay(t *testing.T, target string) *relay {
 
 func newRelayAt(t *testing.T, address, target string) *relay {
 	t.Helper()
-	lis, err := net.ListenTCP("tcp", net.TCPAddrFromAddrPort(netip.MustParseAddrPort(address)))
+	var config net.ListenConfig
+	config.SetMultipathTCP(false) // Such a socket accepts no filter.
+	opened, err := config.Listen(t.Context(), "tcp", address)
 	testcheck.Must(t, err)
-	r := &relay{t: t, address: lis.Addr().String(), target: target, clients: make(map[*net.TCPConn][]byte)}
+	lis, _ := opened.(*net.TCPListener)
+
+	r := &relay{t: t, address: lis.Addr().String(), target: target, listener: lis, clients: make(map[*net.TCPConn][]byte)}
 	r.running.Go(func() {
 		for {
 			client, err := lis.AcceptTCP()
@@ -52,12 +58,35 @@ func newRelayAt(t *testing.T, address, target string) *relay {
 			r.running.Go(func() { r.pass(client) })
 		}
 	})
-	t.Cleanup(func() {
-		_ = lis.Close() // nothing was written
-		r.closeConnections()
-		r.running.Wait()
-	})
+	t.Cleanup(r.kill)
 	return r
+}
+
+// kill closes the port and all connections. It is idempotent.
+func (r *relay) kill() {
+	_ = r.listener.Close() // nothing was written
+	r.closeConnections()
+	r.running.Wait()
+}
+
+// pause holds all bytes until resume is called. As for a stopped process, the kernel still acknowledges them.
+func (r *relay) pause() (resume func()) {
+	r.paused.Lock()
+	resume = sync.OnceFunc(r.paused.Unlock)
+	r.t.Cleanup(resume)
+	return resume
+}
+
+// pausable is a connection whose writes wait while its relay is paused.
+type pausable struct {
+	relay *relay
+	conn  net.Conn
+}
+
+func (p pausable) Write(data []byte) (int, error) {
+	p.relay.paused.RLock()
+	defer p.relay.paused.RUnlock()
+	return p.conn.Write(data)
 }
 
 func (r *relay) closeConnections() {
@@ -83,7 +112,7 @@ func (r *relay) pass(client *net.TCPConn) {
 		return
 	}
 	r.running.Go(func() {
-		_, _ = io.Copy(client, server) // either end may close
+		_, _ = io.Copy(pausable{r, client}, server) // either end may close
 		_ = client.Close()
 	})
 	buf := make([]byte, 64<<10)
@@ -95,7 +124,7 @@ func (r *relay) pass(client *net.TCPConn) {
 		if !r.admit(client, buf[:n]) {
 			continue
 		}
-		if _, err := server.Write(buf[:n]); err != nil {
+		if _, err := (pausable{r, server}).Write(buf[:n]); err != nil {
 			return
 		}
 	}
@@ -134,20 +163,33 @@ func (r *relay) dropCallsOf(name []byte) {
 }
 
 // forget drops all further packets of the open connections, without an acknowledgement or a reset. New connections work.
-// A socket filter does that without privileges.
 func (r *relay) forget() {
 	r.t.Helper()
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	dropAll := unix.SockFilter{Code: unix.BPF_RET | unix.BPF_K, K: 0}
 	for client := range r.clients {
-		raw, err := client.SyscallConn()
+		r.dropPackets(client)
+	}
+}
+
+// powerOff is forget for new connections too.
+func (r *relay) powerOff() {
+	r.t.Helper()
+	r.dropPackets(r.listener)
+	r.forget()
+}
+
+// dropPackets attaches a socket filter, which needs no privileges.
+func (r *relay) dropPackets(socket syscall.Conn) {
+	r.t.Helper()
+	raw, err := socket.SyscallConn()
+	testcheck.Must(r.t, err)
+
+	dropAll := unix.SockFilter{Code: unix.BPF_RET | unix.BPF_K, K: 0}
+	err = raw.Control(func(fd uintptr) {
+		testcheck.Must(r.t, unix.SetsockoptSockFprog(int(fd), unix.SOL_SOCKET, unix.SO_ATTACH_FILTER, &unix.SockFprog{Len: 1, Filter: &dropAll}))
+	})
+	if !errors.Is(err, net.ErrClosed) {
 		testcheck.Must(r.t, err)
-		err = raw.Control(func(fd uintptr) {
-			testcheck.Must(r.t, unix.SetsockoptSockFprog(int(fd), unix.SOL_SOCKET, unix.SO_ATTACH_FILTER, &unix.SockFprog{Len: 1, Filter: &dropAll}))
-		})
-		if !errors.Is(err, net.ErrClosed) {
-			testcheck.Must(r.t, err)
-		}
 	}
 }

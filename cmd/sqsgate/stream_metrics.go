@@ -15,5 +15,8 @@ func registerStreamMetrics(r prometheus.Registerer, conn *ydb.Conn) {
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 			Name: "sqsgate_ydb_session_connections", Help: "Connections that carry read and write sessions. Each node has one more for other calls.",
 		}, func() float64 { return float64(conn.SessionConnections()) }),
+		prometheus.NewCounterFunc(prometheus.CounterOpts{
+			Name: "sqsgate_ydb_discovery_failures_total", Help: "Failed requests for the list of nodes at the address in --ydb. Alert if it keeps growing.",
+		}, func() float64 { return float64(conn.FailedDiscoveries()) }),
 	)
 }

@@ -117,6 +117,14 @@ func (c *Conn) SessionConnections() int {
 	return c.link.streams.connections()
 }
 
+// FailedDiscoveries returns how many requests for the list of nodes have failed. It is 0 for an in-process connection.
+func (c *Conn) FailedDiscoveries() int64 {
+	if c.link == nil {
+		return 0
+	}
+	return c.link.discovery.failures.Load()
+}
+
 // Close ends all calls and waits for the connection's goroutine, at most until
 // ctx ends. Later calls do nothing and return nil.
 func (c *Conn) Close(ctx context.Context) error {

@@ -78,14 +78,20 @@ func newLink(o Options) (*link, error) {
 	if err != nil {
 		return nil, fmt.Errorf("connecting to %s: %w", t, err)
 	}
+
+	log := o.Logger.With(slog.String("cluster", t.String()))
+	nodes := &nodeSet{log: log, byConn: make(map[*grpc.ClientConn]node)}
+	discovery := &discoveries{log: log, timeout: o.ConnectTimeout}
 	l := &link{
-		target:   t,
-		opts:     o,
-		driver:   driver,
-		log:      o.Logger.With(slog.String("cluster", t.String())),
-		streams:  streams,
-		starting: make(chan struct{}, maxStarting),
-		done:     make(chan struct{}),
+		target:    t,
+		opts:      o,
+		driver:    slices.Concat([]sdk.Option{nodes.option()}, driver, discovery.options(o.ProbeInterval)),
+		log:       log,
+		nodes:     nodes,
+		discovery: discovery,
+		streams:   streams,
+		starting:  make(chan struct{}, maxStarting),
+		done:      make(chan struct{}),
 	}
 	lastErr := ErrConnecting
 	if source != nil {
@@ -99,7 +105,7 @@ func newLink(o Options) (*link, error) {
 
 // link is a ClientConnInterface that exists before its driver does.
 //
-// Only the run goroutine sets conn and lastErr. It also starts and joins the token refresh goroutine.
+// Only the run goroutine sets conn and lastErr. It also starts and joins the goroutines that refresh the token and probe the nodes.
 type link struct {
 	target target
 	opts   Options
@@ -107,8 +113,10 @@ type link struct {
 	tokens *tokenKeeper // nil if the token never changes
 	log    *slog.Logger
 
-	streams  *streamPool
-	starting chan struct{} // holds a value for each call that counts against maxStarting
+	nodes     *nodeSet
+	discovery *discoveries
+	streams   *streamPool
+	starting  chan struct{} // holds a value for each call that counts against maxStarting
 
 	sdk     atomic.Pointer[sdk.Driver]               // nil until it is open
 	conn    atomic.Pointer[grpc.ClientConnInterface] // likewise
@@ -153,11 +161,15 @@ func (l *link) run(ctx context.Context) {
 		l.lastErr.Store(&errClosed)
 		return
 	}
-	cc := sdk.GRPCConn(driver)
+	var cc grpc.ClientConnInterface = avoidingNodes{sdk.GRPCConn(driver)}
 	l.sdk.Store(driver)
 	l.conn.Store(&cc)
 	l.lastErr.Store(nil)
+
+	var probing sync.WaitGroup
+	probing.Go(func() { l.nodes.watch(ctx) })
 	l.watch(ctx, Ydb_Discovery_V1.NewDiscoveryServiceClient(cc))
+	probing.Wait()
 
 	l.conn.Store(nil)
 	l.lastErr.Store(&errClosed)
@@ -235,6 +247,7 @@ func (l *link) watch(ctx context.Context, discovery Ydb_Discovery_V1.DiscoverySe
 			return
 		}
 		was := l.lastErr.Load()
+		l.discovery.report(was == nil && err == nil)
 		switch {
 		case err == nil && was != nil:
 			l.lastErr.Store(nil)
@@ -258,7 +271,12 @@ func (l *link) probeInterval() time.Duration {
 func (l *link) probe(ctx context.Context, discovery Ydb_Discovery_V1.DiscoveryServiceClient) error {
 	ctx, cancel := context.WithTimeout(ctx, l.opts.ConnectTimeout)
 	defer cancel()
-	r, err := discovery.ListEndpoints(ctx, &Ydb_Discovery.ListEndpointsRequest{Database: l.target.database})
+
+	request := &Ydb_Discovery.ListEndpointsRequest{Database: l.target.database}
+	r, err := discovery.ListEndpoints(ctx, request)
+	if status.Code(err) == codes.Unavailable { // The balancer has banned that node, and another may respond.
+		r, err = discovery.ListEndpoints(ctx, request)
+	}
 	if err != nil {
 		return l.tokens.explain(reason(err))
 	}

@@ -9,6 +9,7 @@
 //     Messages sent through an in-process Conn are not copied: see [InProcess].
 //   - Topic sessions have their own connections, as many per node as the server's limit of streams
 //     requires, so they never make another call wait (streams.go).
+//   - Calls avoid a node that does not respond while others do (nodes.go).
 //   - Tokens are refreshed in the background and passed to open topic sessions. Callers never
 //     wait for a token service or see its errors. A rejected password is not sent again for over an
 //     hour by any connection of the process ([ErrLoginRejected]).
@@ -46,7 +47,7 @@
 //
 // Each dialled Conn has one goroutine that opens the driver, with backoff, and then probes the
 // cluster every few seconds. Until the driver is open, every call fails with codes.Unavailable. A
-// second goroutine refreshes the token. A Reader has one while it sends a request and one while it
+// second goroutine refreshes the token, and a third probes the nodes. A Reader has one while it sends a request and one while it
 // describes its partition. A CommitSession has one that receives. Close stops them and waits
 // for them.
 package ydb

@@ -71,7 +71,7 @@ type Options struct {
 	CertFile string
 	KeyFile  string
 
-	// ProbeInterval is the time between health probes of a cluster that responds. Default 3 s.
+	// ProbeInterval is the time between health probes of a cluster that responds, and between discoveries. Default 3 s.
 	ProbeInterval time.Duration
 	// ConnectTimeout bounds one attempt to open the driver, one probe and one token refresh.
 	// Default 5 s.

@@ -1,0 +1,73 @@
+package ydb
+
+import (
+	"context"
+	"log/slog"
+	"sync/atomic"
+	"time"
+
+	sdk "github.com/ydb-platform/ydb-go-sdk/v3"
+	ydbconfig "github.com/ydb-platform/ydb-go-sdk/v3/config"
+	"github.com/ydb-platform/ydb-go-sdk/v3/trace"
+	"google.golang.org/grpc"
+
+	"sqsgate/internal/repeats"
+)
+
+// discoveryKey marks the context of a discovery.
+type discoveryKey struct{}
+
+// discoveries bounds and reports the SDK's requests for the list of nodes, which it makes one at a time. They use
+// only the address of the DSN, so they can fail for long while all calls succeed.
+type discoveries struct {
+	log        *slog.Logger
+	timeout    time.Duration
+	failures   atomic.Int64
+	unreported atomic.Pointer[error]
+	warned     repeats.Line
+}
+
+// options returns the driver options for a discovery at each interval. Only a discovery lifts the ban of a node that has
+// restarted, so the SDK's minute would let a rolling restart move all sessions to one node.
+func (d *discoveries) options(interval time.Duration) []sdk.Option {
+	return []sdk.Option{
+		sdk.WithDiscoveryInterval(interval),
+		sdk.WithTraceDriver(trace.Driver{OnBalancerClusterDiscoveryAttempt: d.begin}),
+		sdk.With(ydbconfig.WithGrpcOptions(grpc.WithChainUnaryInterceptor(redialAfterFailure))),
+	}
+}
+
+func (d *discoveries) begin(info trace.DriverBalancerClusterDiscoveryAttemptStartInfo) func(trace.DriverBalancerClusterDiscoveryAttemptDoneInfo) {
+	outer := *info.Context
+	if outer.Value(discoveryKey{}) != nil {
+		return nil // The SDK reports each attempt twice: with its dialing, and without.
+	}
+	ctx, cancel := context.WithTimeout(context.WithValue(outer, discoveryKey{}, true), d.timeout)
+	*info.Context = ctx
+
+	return func(done trace.DriverBalancerClusterDiscoveryAttemptDoneInfo) {
+		cancel()
+		if done.Error != nil && outer.Err() == nil {
+			d.failures.Add(1)
+			d.unreported.Store(&done.Error)
+		}
+	}
+}
+
+// report logs a failure since its last call, unless the whole cluster was down, which has its own warning.
+func (d *discoveries) report(clusterWasUp bool) {
+	failure := d.unreported.Swap(nil)
+	if failure != nil && clusterWasUp && d.warned.Due() {
+		d.log.Warn("discovery of YDB nodes failed, so new nodes are not found; the address in --ydb must lead to a running node",
+			slog.Any("error", reason(*failure)))
+	}
+}
+
+// redialAfterFailure closes the connection of a failed discovery. The SDK would keep one to a node that only answers pings.
+func redialAfterFailure(ctx context.Context, method string, args, reply any, cc *grpc.ClientConn, next grpc.UnaryInvoker, opts ...grpc.CallOption) error {
+	err := next(ctx, method, args, reply, cc, opts...)
+	if err != nil && ctx.Value(discoveryKey{}) != nil {
+		_ = cc.Close() // it fails only if it is closed already
+	}
+	return err
+}

@@ -1,0 +1,140 @@
+package ydb
+
+import (
+	"context"
+	"log/slog"
+	"maps"
+	"sync"
+	"time"
+
+	"github.com/ydb-platform/ydb-go-genproto/Ydb_Discovery_V1"
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Discovery"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/connectivity"
+	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/status"
+
+	"sqsgate/internal/retry"
+)
+
+// The SDK's balancer bans a node for a transport error, but not for silence, so retries would return to a node that hangs.
+// The link therefore probes each node, and turns its silence into such an error (nodes_calls.go).
+
+const (
+	// nodeProbeInterval is the pause between two rounds of probes.
+	nodeProbeInterval = time.Second
+	// nodeLag is how much later than the fastest node another may respond, apart from connectRoundTrips.
+	nodeLag = 1500 * time.Millisecond
+	// connectRoundTrips allows for a probe that has to open its connection first.
+	connectRoundTrips = 4
+)
+
+// errSilentNode ends the calls to a node that has failed a probe.
+var errSilentNode = status.Error(codes.Unavailable, "the YDB node does not respond")
+
+// nodeSet holds the nodes that the balancer has chosen for some call. It is safe for concurrent use.
+type nodeSet struct {
+	log *slog.Logger
+
+	mu      sync.Mutex
+	byConn  map[*grpc.ClientConn]node
+	headers metadata.MD // of the latest call, which has the current token
+}
+
+// node is one period in which a node responds.
+type node struct {
+	responding context.Context //nolint:containedctx // it ends the node's calls
+	silence    context.CancelFunc
+}
+
+func newNode() node {
+	responding, silence := context.WithCancel(context.Background())
+	return node{responding, silence}
+}
+
+// use notes a call to a node.
+func (s *nodeSet) use(ctx context.Context, cc *grpc.ClientConn) node {
+	headers, _ := metadata.FromOutgoingContext(ctx)
+
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.headers = headers
+	if _, known := s.byConn[cc]; !known {
+		s.byConn[cc] = newNode()
+	}
+	return s.byConn[cc]
+}
+
+// watch probes the nodes until ctx ends.
+func (s *nodeSet) watch(ctx context.Context) {
+	for retry.Wait(ctx, nodeProbeInterval, nil) {
+		s.mu.Lock()
+		maps.DeleteFunc(s.byConn, func(cc *grpc.ClientConn, _ node) bool { return cc.GetState() == connectivity.Shutdown })
+		nodes := maps.Clone(s.byConn)
+		headers := s.headers
+		s.mu.Unlock()
+
+		var failures map[*grpc.ClientConn]error
+		if len(nodes) > 1 {
+			failures = probeNodes(metadata.NewOutgoingContext(ctx, headers), nodes)
+		}
+		if ctx.Err() != nil {
+			return
+		}
+		if len(failures) == len(nodes) {
+			failures = nil // The whole cluster is slow or unreachable, so no other node would do better.
+		}
+
+		for cc, n := range nodes {
+			s.record(cc, n, failures[cc])
+		}
+	}
+}
+
+// record applies the result of a probe.
+func (s *nodeSet) record(cc *grpc.ClientConn, n node, failure error) {
+	avoided := n.responding.Err() != nil
+	switch {
+	case failure != nil && !avoided:
+		s.log.Warn("avoiding a YDB node that does not respond", slog.String("node", cc.Target()), slog.Any("error", failure))
+		n.silence()
+	case failure == nil && avoided:
+		s.log.Info("no longer avoiding a YDB node", slog.String("node", cc.Target()))
+		s.mu.Lock()
+		s.byConn[cc] = newNode()
+		s.mu.Unlock()
+	}
+}
+
+// probeNodes returns the errors of the nodes that do not respond soon after the fastest. Any response counts, even a rejection.
+func probeNodes(ctx context.Context, nodes map[*grpc.ClientConn]node) map[*grpc.ClientConn]error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	began := time.Now()
+	deadline := time.AfterFunc(ResponseTimeout, cancel)
+	defer deadline.Stop()
+	responded := sync.OnceFunc(func() { deadline.Reset(nodeLag + connectRoundTrips*time.Since(began)) })
+
+	var mu sync.Mutex
+	failures := make(map[*grpc.ClientConn]error)
+	var probes sync.WaitGroup
+	for cc := range nodes {
+		probes.Go(func() {
+			_, err := Ydb_Discovery_V1.NewDiscoveryServiceClient(cc).WhoAmI(ctx, &Ydb_Discovery.WhoAmIRequest{})
+			if status.Code(err) == codes.Canceled {
+				err = ErrNoResponse
+			}
+			if status.Code(err) != codes.Unavailable {
+				responded()
+				return
+			}
+
+			mu.Lock()
+			defer mu.Unlock()
+			failures[cc] = err
+		})
+	}
+	probes.Wait()
+	return failures
+}

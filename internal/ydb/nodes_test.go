@@ -1,0 +1,210 @@
+package ydb
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"net"
+	"net/netip"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/ydb-platform/ydb-go-genproto/Ydb_Discovery_V1"
+	"github.com/ydb-platform/ydb-go-genproto/Ydb_Topic_V1"
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Discovery"
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/keepalive"
+	"google.golang.org/grpc/status"
+	"google.golang.org/grpc/test/bufconn"
+
+	"sqsgate/internal/retry"
+	"sqsgate/internal/testcheck"
+)
+
+// virtualNode is a clusterNode in virtual time. It always answers pings.
+type virtualNode struct {
+	clusterNode
+	listener *bufconn.Listener
+	delay    atomic.Int64 // of each unary call, ns
+	down     atomic.Bool  // calls fail as without a connection
+	sessions atomic.Int32 // that are open
+}
+
+func (n *virtualNode) intercept(ctx context.Context, request any, _ *grpc.UnaryServerInfo, next grpc.UnaryHandler) (any, error) {
+	if !retry.Wait(ctx, time.Duration(n.delay.Load()), nil) || n.down.Load() {
+		return nil, status.Error(codes.Unavailable, "the node is down")
+	}
+	return next(ctx, request)
+}
+
+func (n *virtualNode) StreamRead(stream Ydb_Topic_V1.TopicService_StreamReadServer) error {
+	n.sessions.Add(1)
+	defer n.sessions.Add(-1)
+	<-stream.Context().Done()
+	return nil
+}
+
+// virtualCluster has the nodes 1 to 3. The address of the DSN leads to node 0, which discovery does not list.
+type virtualCluster struct {
+	t       *testing.T
+	nodes   [4]virtualNode
+	address atomic.Int32 // the node that the address leads to
+	conn    *Conn
+	log     lockedBuffer
+	ended   atomic.Int32 // sessions that were ended for a silent node
+	reading sync.WaitGroup
+}
+
+const firstPort = 2000
+
+func inVirtualCluster(t *testing.T, test func(t *testing.T, c *virtualCluster)) {
+	t.Helper()
+	synctest.Test(t, func(t *testing.T) {
+		c := &virtualCluster{t: t}
+		endpoints := new(Ydb_Discovery.ListEndpointsResult)
+		for id := uint32(1); id <= 3; id++ {
+			endpoints.Endpoints = append(endpoints.Endpoints, &Ydb_Discovery.EndpointInfo{Address: "127.0.0.1", Port: firstPort + id, NodeId: id})
+		}
+		for i := range c.nodes {
+			n := &c.nodes[i]
+			n.endpoints = endpoints
+			n.listener = bufconn.Listen(1 << 20)
+			anyPings := keepalive.EnforcementPolicy{MinTime: time.Second, PermitWithoutStream: true}
+			server := grpc.NewServer(grpc.UnaryInterceptor(n.intercept), grpc.KeepaliveEnforcementPolicy(anyPings))
+			Ydb_Topic_V1.RegisterTopicServiceServer(server, n)
+			Ydb_Discovery_V1.RegisterDiscoveryServiceServer(server, n)
+			go func() { _ = server.Serve(n.listener) }() // until Stop
+			t.Cleanup(server.Stop)
+		}
+
+		var err error
+		c.conn, err = Dial(t.Context(), Options{DSN: "grpc://127.0.0.1:2000/local", Dial: c.dial, Logger: slog.New(slog.NewTextHandler(&c.log, nil))})
+		testcheck.Must(t, err)
+		t.Cleanup(func() {
+			testcheck.Must(t, c.conn.Close(context.Background()))
+			c.reading.Wait()
+		})
+		testcheck.Must(t, c.conn.AwaitReady(t.Context(), time.Second))
+		test(t, c)
+	})
+}
+
+func (c *virtualCluster) dial(ctx context.Context, address string) (net.Conn, error) {
+	id := int32(netip.MustParseAddrPort(address).Port() - firstPort)
+	if id == 0 {
+		id = c.address.Load()
+	}
+	return c.nodes[id].listener.DialContext(ctx)
+}
+
+// openSessions opens so many that a usable node gets none only once in 10^17 times.
+func (c *virtualCluster) openSessions() {
+	c.t.Helper()
+	for range 100 {
+		stream, err := c.conn.Topics().StreamRead(c.t.Context())
+		testcheck.Must(c.t, err)
+		c.reading.Go(func() {
+			if _, err := stream.Recv(); errors.Is(err, errSilentNode) {
+				c.ended.Add(1)
+			}
+		})
+	}
+	synctest.Wait()
+}
+
+func (c *virtualCluster) wantReady(d time.Duration) {
+	c.t.Helper()
+	for range d / (100 * time.Millisecond) {
+		<-time.After(100 * time.Millisecond)
+		testcheck.Must(c.t, c.conn.Ready())
+	}
+	synctest.Wait()
+}
+
+func TestCallsAvoidASilentNode(t *testing.T) {
+	inVirtualCluster(t, func(t *testing.T, c *virtualCluster) {
+		c.openSessions()
+		bad := &c.nodes[1]
+		had := bad.sessions.Load()
+
+		bad.delay.Store(int64(time.Hour))
+		c.wantReady(nodeProbeInterval + nodeLag)
+		if ended := c.ended.Load(); ended != had {
+			t.Errorf("%d sessions have ended, want the %d of the silent node", ended, had)
+		}
+
+		for range 60 { // Each discovery lifts the balancer's ban.
+			c.wantReady(500 * time.Millisecond)
+			_, err := c.conn.Topics().DropTopic(t.Context(), &Ydb_Topic.DropTopicRequest{Path: "q"})
+			testcheck.Must(t, err)
+		}
+		c.openSessions()
+		if n := bad.sessions.Load(); n != 0 {
+			t.Errorf("the silent node has %d sessions", n)
+		}
+		if n := strings.Count(c.log.String(), "level=WARN"); n != 1 {
+			t.Errorf("want one warning:\n%s", &c.log)
+		}
+	})
+}
+
+func TestSlowClusterKeepsItsSessions(t *testing.T) {
+	for _, delays := range [][]time.Duration{{time.Hour, time.Hour, time.Hour}, {time.Second, 2 * time.Second, 4 * time.Second}} {
+		inVirtualCluster(t, func(t *testing.T, c *virtualCluster) {
+			c.openSessions()
+			for i, delay := range delays {
+				c.nodes[i+1].delay.Store(int64(delay))
+			}
+
+			<-time.After(time.Minute)
+			if n := c.ended.Load(); n != 0 {
+				t.Errorf("with the delays %v, %d sessions have ended", delays, n)
+			}
+		})
+	}
+}
+
+func TestRestartedNodeGetsSessionsAgain(t *testing.T) {
+	inVirtualCluster(t, func(t *testing.T, c *virtualCluster) {
+		c.openSessions()
+		restarted := &c.nodes[1]
+		restarted.down.Store(true)
+		c.wantReady(5 * time.Second)
+		c.openSessions()
+		if n := restarted.sessions.Load(); n != 0 {
+			t.Fatalf("the stopped node has %d sessions", n)
+		}
+
+		restarted.down.Store(false)
+		c.wantReady(nodeProbeInterval + c.conn.link.opts.ProbeInterval)
+		c.openSessions()
+		if restarted.sessions.Load() == 0 {
+			t.Error("the restarted node has no session")
+		}
+	})
+}
+
+func TestFailingDiscoveryIsReported(t *testing.T) {
+	inVirtualCluster(t, func(t *testing.T, c *virtualCluster) {
+		c.nodes[0].delay.Store(int64(time.Hour))
+		c.wantReady(20 * time.Second)
+		if n := c.conn.FailedDiscoveries(); n != 3 {
+			t.Errorf("%d discoveries have failed, want those that began after 3, 8 and 13 s", n)
+		}
+		if n := strings.Count(c.log.String(), "discovery of YDB nodes failed"); n != 1 {
+			t.Errorf("want one warning:\n%s", &c.log)
+		}
+
+		c.address.Store(1)
+		c.wantReady(time.Minute)
+		if n := c.conn.FailedDiscoveries(); n != 4 {
+			t.Errorf("%d discoveries have failed, although the address has led to a running node since the fourth", n)
+		}
+	})
+}
