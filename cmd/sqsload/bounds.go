@@ -18,13 +18,12 @@ const (
 
 // missedBound returns the name of the bound that a run missed, or "" if it met all.
 func missedBound(r *report.Run, p99 time.Duration, errorShare float64) string {
-	call := r.Operation()
 	switch {
 	case float64(r.TotalErrors()) > errorShare*float64(r.TotalCalls):
 		return "errors"
-	case call.CallsPerSecond < 0.95*r.Rate || r.Verdict().Missed:
+	case r.Verdict().Missed:
 		return "rate"
-	case call.P99MS > milliseconds(p99):
+	case r.Operation().P99MS > milliseconds(p99):
 		return "p99"
 	}
 	return ""

@@ -13,8 +13,8 @@ func sized(partitions int, perSecond, p99 float64) *report.Run {
 	send := report.Call{Messages: int64(10 * perSecond), MessagesPerSecond: perSecond, CallsPerSecond: perSecond / 10, P99MS: p99}
 	return &report.Run{
 		Partitions: partitions, Most: partitions, FIFO: true, Rate: 300, BodyBytes: 1024, WriteSpeed: 1 << 20, Checked: true,
-		Operations:  &report.Operations{},
-		Measurement: report.Measurement{Seconds: 10, Calls: map[string]report.Call{"send": send}},
+		Operations:  &report.Operations{Target: 300, Due: 3000, Completed: 3000, Achieved: int64(perSecond)},
+		Measurement: report.Measurement{Seconds: 10, Calls: map[string]report.Call{"send": send, "receive": send}},
 	}
 }
 
@@ -44,6 +44,15 @@ func TestSizing(t *testing.T) {
 		if err != nil || !strings.HasSuffix(out.String(), tc.end) || warned != tc.warned {
 			t.Errorf("%v; want the end %q and warning %t:\n%s", err, tc.end, tc.warned, &out)
 		}
+	}
+}
+
+// With --fail, a cycle can complete without deleting anything.
+func TestUndeletedMessagesMissNoBound(t *testing.T) {
+	r := sized(4, 3000, 10)
+	r.Calls["life"] = report.Call{CallsPerSecond: 270}
+	if got := missedBound(r, time.Second, 0); got != "" {
+		t.Errorf("missed the bound %q", got)
 	}
 }
 

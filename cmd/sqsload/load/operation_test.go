@@ -182,6 +182,7 @@ func TestTimeoutsWithoutARate(t *testing.T) {
 func TestNothingIsDueAfterAnEarlyEnd(t *testing.T) {
 	for name, o := range map[string]Options{
 		"message limit": {Rate: 9.9, Messages: 20},
+		"drained":       {Rate: 9.9, Messages: 200, Scenario: Drain},
 		"enough":        {Rate: 9.9, Enough: func(s series.Snapshot) bool { return s.Point.To >= 2 }},
 	} {
 		r := runOn(t, &fake{}, o)

@@ -132,6 +132,9 @@ func (w *worker) step(due time.Time) (more bool) {
 		}
 		return w.cycle(due)
 	case Drain:
+		if o.Rate > 0 && w.run.ledger.Missing() == 0 {
+			return false // Long polls of the drained queue would count as late operations.
+		}
 		return w.take(due, batchSize) > 0 || w.backoff > 0 || w.emptyReceives < len(w.run.queues)
 	case Backlog, Mixed:
 		return w.backlog(due)

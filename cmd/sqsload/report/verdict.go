@@ -33,7 +33,7 @@ func (r *Run) Verdict() Verdict {
 		slow := float64(o.Achieved+1) < reachedShare*expected // One operation may straddle the end.
 		incomplete := float64(o.Completed+o.Interrupted) < reachedShare*float64(o.Due)
 		v.judge(achieved, o.Target, slow || incomplete || r.receivesLag())
-	case o == nil && r.Rate > 0 && r.Topic == nil && r.Operation().Calls > 0:
+	case o == nil && r.Rate > 0 && r.Topic == nil && r.Operation().CallsPerSecond > 0:
 		achieved := r.Operation().CallsPerSecond
 		v.judge(achieved, r.Rate, achieved < reachedShare*r.Rate)
 	}
