@@ -266,8 +266,8 @@ func (g Gateway) validateRanges() error {
 	if o := g.Receive.Oversize; o != OversizeDeadLetter && o != OversizeSkip {
 		return invalid("receive-oversize", o, "want dead_letter or skip")
 	}
-	if g.BodyCacheBytes < 1<<20 {
-		return invalid("body-cache-bytes", g.BodyCacheBytes.String(), "want at least 1MiB")
+	if g.BodyCacheBytes != 0 && g.BodyCacheBytes < 1<<20 {
+		return invalid("body-cache-bytes", g.BodyCacheBytes.String(), "want at least 1MiB, or 0 for the default")
 	}
 	return nil
 }

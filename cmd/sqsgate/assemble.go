@@ -76,7 +76,7 @@ func (p *gatewayProcess) backendOptions() gateway.BackendOptions {
 		},
 		Consumer: consumer.Options{
 			Address:            p.address(),
-			BodyCacheBytes:     int64(p.cfg.BodyCacheBytes),
+			BodyCacheBytes:     bodyCacheBytes(p.cfg.BodyCacheBytes, availableMemory()),
 			MaxAnswerBytes:     int64(p.cfg.Receive.MaxAnswerBytes),
 			IdleAfter:          p.cfg.QueueIdle,
 			MaxReceivedBytes:   receivedBytes(p.cfg.Limits),

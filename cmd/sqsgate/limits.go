@@ -49,6 +49,17 @@ func deduplicationBytes(l config.Limits, memory int64) int64 {
 	return cmp.Or(int64(l.DeduplicationBytes), min(max((memory-baseMemory)/2, config.MinDeduplicationBytes), maxDeduplicationBytes))
 }
 
+// The default of body_cache_bytes lies between these. The larger has 16 MiB, the largest read, for each of 128 partitions.
+const (
+	minBodyCacheBytes = 128 << 20
+	maxBodyCacheBytes = 2 << 30
+)
+
+// bodyCacheBytes returns the size of the body cache, given its setting and the memory that the process may use.
+func bodyCacheBytes(set config.Bytes, memory int64) int64 {
+	return cmp.Or(int64(set), min(max(memory/8, minBodyCacheBytes), maxBodyCacheBytes))
+}
+
 // availableMemory returns the lowest of the container's memory limit, the machine's memory and GOMEMLIMIT.
 func availableMemory() int64 {
 	lowest := uint64(debug.SetMemoryLimit(-1))

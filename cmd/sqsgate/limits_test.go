@@ -62,3 +62,16 @@ func TestDeduplicationBudgetFollowsTheMemory(t *testing.T) {
 		}
 	}
 }
+
+func TestBodyCacheFollowsTheMemory(t *testing.T) {
+	for _, c := range []struct{ set, memory, want int64 }{
+		{0, 64 << 30, 2 << 30},
+		{0, 4 << 30, 512 << 20},
+		{0, 256 << 20, 128 << 20},
+		{8 << 20, 4 << 30, 8 << 20},
+	} {
+		if got := bodyCacheBytes(config.Bytes(c.set), c.memory); got != c.want {
+			t.Errorf("set to %d with %d bytes of memory: %d, want %d", c.set, c.memory, got, c.want)
+		}
+	}
+}
