@@ -63,8 +63,6 @@ type partitionLoop struct {
 	awaitsInheritance bool
 	inherited         chan struct{} // closed when it has
 	shared            sharedKeys
-	// backlogEnd is the end of the partition when the loop began.
-	backlogEnd int64
 	// first is the offset below which the messages are not meant for this consumer.
 	first int64
 	// beginMoves, if set, begins moves in every step without a request.
@@ -242,16 +240,15 @@ func (pl *partitionLoop) publish() {
 	s.awaitsBodies = pl.machine.AwaitsBodies()
 	s.hasReady = s.awaitsBodies || pl.machine.Ready()
 	s.busy = counts.InFlight > 0 || counts.Moving > 0 || len(pl.moving) > 0
-	s.recovering = cursor < pl.backlogEnd && pl.want() > 0
+	s.wantsMore = pl.want() > 0
 	s.awaitsAncestors = pl.awaitsInheritance || !pl.ancestors.reported()
 	pl.owner.publish()
 	if len(pl.catchUps) == 0 {
 		return
 	}
-	full := pl.want() == 0 // more will not be loaded soon
 	rest := pl.catchUps[:0]
 	for _, b := range pl.catchUps {
-		if full || b.offset <= cursor {
+		if !s.wantsMore || b.offset <= cursor {
 			close(b.passed)
 		} else {
 			rest = append(rest, b)

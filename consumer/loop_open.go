@@ -83,7 +83,6 @@ func (pl *partitionLoop) open(ctx context.Context) error {
 	} else {
 		pl.window.Loaded(owner.partition)
 	}
-	pl.backlogEnd = pl.describedEnd()
 	if !pl.awaitsInheritance {
 		pl.startReadahead()
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"sqsgate/consumer/journal"
@@ -31,7 +32,8 @@ type owner struct {
 	// These are safe for concurrent use.
 	mailbox      mailbox
 	board        statusBoard
-	undelivered  undelivered // the leases of receives that failed when a loop ended
+	undelivered  undelivered  // the leases of receives that failed when a loop ended
+	awaited      atomic.Int64 // the offset up to which awaitWholeGroups has waited in vain
 	cancel       context.CancelFunc
 	handOffBegun chan struct{}
 	handOffOnce  sync.Once

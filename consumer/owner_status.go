@@ -8,6 +8,9 @@ import (
 	"sqsgate/consumer/journal"
 )
 
+// ancestorWait is how long after the start of a loop short polls wait for its ancestors.
+const ancestorWait = 5 * time.Second
+
 // status is all that others can see of an owner without sending it an event.
 type status struct {
 	servingStatus
@@ -42,8 +45,8 @@ type activity struct {
 	awaitsBodies bool
 	// busy: messages are in flight or moving.
 	busy bool
-	// recovering: the loop is still loading messages that were there when it began.
-	recovering bool
+	// wantsMore: the loop would load the next message of the log.
+	wantsMore bool
 	// awaitsAncestors: the partition delivers nothing until its ancestors have passed on their IDs and groups.
 	awaitsAncestors bool
 	// opened is when the loop became ready to serve.
@@ -63,7 +66,7 @@ func (s status) expectsMessages() bool {
 	}
 
 	hasMessages := s.committed < s.written
-	return s.awaitsAncestors && hasMessages && time.Since(s.opened) < recoveryWait
+	return s.awaitsAncestors && hasMessages && time.Since(s.opened) < ancestorWait
 }
 
 // opening reports whether the partition is neither served nor known to have failed.

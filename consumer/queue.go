@@ -51,8 +51,8 @@ type Queue struct {
 	sent          atomic.Bool // Send or Reserve has been called
 	pendingWrites tasks       // they wait for the writes that have outlived their sends
 
-	used   atomic.Int64 // time of the last request, ns since the epoch
-	rotate atomic.Uint32
+	used     atomic.Int64 // time of the last request, ns since the epoch
+	lastTurn atomic.Int64 // the partition with messages that a receive has asked last
 }
 
 // start runs the queue until stop. If after is not nil, it first waits for it to be closed.

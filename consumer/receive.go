@@ -64,13 +64,10 @@ func (q *Queue) receive(ctx context.Context, r ReceiveRequest) ([]Received, erro
 		}
 	}
 	if q.spec.FIFO && r.Max > 1 {
-		// Receiving part of a group blocks the rest, so the messages that belong in the response
-		// must be loaded first.
-		awaitLoad(ctx, owners)
+		awaitWholeGroups(ctx, owners)
 	}
 	// Messages may be loaded after receiveNow has checked and before awaitLoad does.
-	before := pendingIn(owners)
-	behind := before.behind || before.expected
+	pending := anyPending(owners)
 	got, err := q.receiveNow(ctx, owners, r)
 	if err != nil || len(got) > 0 {
 		return got, err
@@ -80,10 +77,10 @@ func (q *Queue) receive(ctx context.Context, r ReceiveRequest) ([]Received, erro
 		if err != nil {
 			return nil, err
 		}
-		behind = behind || !slices.Equal(current, owners)
+		pending = pending || !slices.Equal(current, owners)
 		owners = current
-		behind = q.awaitMoves(ctx, owners) || behind
-		if !awaitLoad(ctx, owners) && !behind && !pendingIn(owners).expected {
+		pending = q.awaitMoves(ctx, owners) || pending
+		if !awaitLoad(ctx, owners) && !pending && !anyPending(owners) {
 			return nil, nil
 		}
 		return q.receiveLoaded(ctx, owners, r)
@@ -98,53 +95,6 @@ func (q *Queue) readyForWrites(ctx context.Context) ([]*owner, error) {
 		q.assignment.forgetUnknown(unknown)
 	}
 	return q.assignment.ready(ctx)
-}
-
-// recoveryWait bounds how long a short poll that would be empty waits for owners that are still
-// loading the messages they found at their start, waiting for their ancestors, or reading bodies again.
-const recoveryWait = 5 * time.Second
-
-// receiveLoaded is receiveNow, repeated while it finds nothing and an owner is recovering or expects
-// messages. It leaves half of the time until the deadline of ctx for the response.
-func (q *Queue) receiveLoaded(ctx context.Context, owners []*owner, r ReceiveRequest) ([]Received, error) {
-	wait := recoveryWait
-	if deadline, ok := ctx.Deadline(); ok {
-		wait = min(wait, time.Until(deadline)/2)
-	}
-	for rounds := wait / readYourWrites; ; rounds-- {
-		before := pendingIn(owners)
-		got, err := q.receiveNow(ctx, owners, r)
-		mayRetry := (before.recovering || before.expected) && rounds > 0
-		if err != nil || len(got) > 0 || !mayRetry {
-			return got, err
-		}
-		if !before.expected {
-			awaitLoad(ctx, owners)
-			continue
-		}
-		got, err = q.longPoll(ctx, ReceiveRequest{Wait: readYourWrites, Gone: r.Gone}, newCall(r.input(lease.Receive, r.Max)))
-		if err != nil || len(got) > 0 {
-			return got, err
-		}
-	}
-}
-
-// pendingMessages says why some owner may soon have a message that a receive does not find now. See status.
-type pendingMessages struct {
-	behind     bool
-	recovering bool
-	expected   bool
-}
-
-// pendingIn reads each status only once, because an owner that passes from one reason to the next would otherwise show none.
-func pendingIn(owners []*owner) (p pendingMessages) {
-	for _, o := range owners {
-		s := o.status()
-		p.behind = p.behind || s.behind()
-		p.recovering = p.recovering || s.recovering
-		p.expected = p.expected || s.expectsMessages()
-	}
-	return p
 }
 
 // repeat returns the messages of an earlier receive with the same attempt ID, from every owner that
@@ -172,11 +122,12 @@ func (r *ReceiveRequest) input(kind lease.Kind, most int) lease.Input {
 }
 
 // receiveNow collects up to Max messages from the owners. Owners that are known to have messages go
-// first, and the starting owner rotates.
+// first, and take equal turns.
 func (q *Queue) receiveNow(ctx context.Context, owners []*owner, r ReceiveRequest) ([]Received, error) {
 	order := owners
 	if len(owners) > 1 {
-		order = readyFirst(owners, int(q.rotate.Add(1)%uint32(len(owners))))
+		last := q.lastTurn.Load()
+		order = readyFirst(owners, 1+slices.IndexFunc(owners, func(o *owner) bool { return o.partition == last }))
 	}
 	var few [2]*call
 	calls, err := q.ask(ctx, order, r, few[:0])
@@ -231,7 +182,9 @@ func (q *Queue) ask(ctx context.Context, order []*owner, r ReceiveRequest, calls
 	count := 0
 	room := q.opts.MaxAnswerBytes
 	for i, o := range order {
-		if count > 0 && !o.status().hasReady {
+		if o.status().hasReady {
+			q.lastTurn.Store(o.partition)
+		} else if count > 0 {
 			break
 		}
 		in := r.input(lease.Receive, r.Max-count)
@@ -318,31 +271,6 @@ func (q *Queue) returnLeases(messages []Received) {
 			o.returnLeases([]lease.Delivery{{Offset: m.Offset, Receives: uint32(m.ReceiveCount)}})
 		}
 	}
-}
-
-// awaitLoad waits until the owners have loaded what this process saw
-// acknowledged. It reports whether there was something to wait for.
-func awaitLoad(ctx context.Context, owners []*owner) (waited bool) {
-	var timer *time.Timer
-	for _, o := range owners {
-		passed := o.caughtUp()
-		if passed == nil {
-			continue
-		}
-		if !waited {
-			waited = true
-			timer = time.NewTimer(readYourWrites)
-			defer timer.Stop()
-		}
-		select {
-		case <-passed:
-		case <-timer.C:
-			return true
-		case <-ctx.Done():
-			return true
-		}
-	}
-	return waited
 }
 
 func boolToInt(b bool) int {

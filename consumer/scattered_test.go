@@ -163,7 +163,7 @@ func (s *stack) delayReads(delay time.Duration) (stop func()) {
 
 // After a restart a short poll waits for a slow server rather than miss a message, but not forever.
 func TestShortPollWaitsForRecovery(t *testing.T) {
-	for delay, want := range map[time.Duration]int{2 * time.Second: 1, 8 * time.Second: 0} {
+	for delay, want := range map[time.Duration]int{2 * time.Second: 1, 8 * time.Second: 1, 30 * time.Second: 0} {
 		t.Run(delay.String(), func(t *testing.T) {
 			bubble(t, 1, func(t *testing.T, s *stack) {
 				s.write(0, plain("waits")...)
@@ -171,7 +171,7 @@ func TestShortPollWaitsForRecovery(t *testing.T) {
 				defer s.delayReads(delay)()
 				began := time.Now()
 				got := s.receive(s.standard(), 0)
-				if took := time.Since(began); len(got) != want || took > min(delay, 5*time.Second)+200*time.Millisecond {
+				if took := time.Since(began); len(got) != want || took > min(delay, 20*time.Second)+200*time.Millisecond {
 					t.Errorf("received %d messages after %v, want %d", len(got), took, want)
 				}
 			})

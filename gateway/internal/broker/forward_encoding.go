@@ -75,7 +75,7 @@ func (b *Broker) encodeOperation(q *Queue, op *operation, relayed bool) ([]byte,
 	w := forward.Operation{
 		Kind: uint8(op.kind), Queue: q.Name, Incarnation: q.Incarnation, View: b.Homes.View(), Relay: relayed, Shard: q.spec.Shard,
 		Repeated: op.repeated, Handles: op.handles, Messages: op.messages, Seen: op.seen, Target: op.target, Most: op.most, Peek: op.peek, Edit: op.edit,
-		Max: op.receive.Max, Visibility: op.receive.Visibility, Wait: op.receive.Wait, AttemptID: op.receive.AttemptID,
+		Max: op.receive.Max, Visibility: op.receive.Visibility, Wait: op.ownerRequest().Wait, AttemptID: op.receive.AttemptID,
 		Stamp: op.stamp, Offsets: op.offsets, NoWait: op.noWait,
 	}
 	w.Wrote = b.ownWrites(q, op)

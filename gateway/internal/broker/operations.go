@@ -22,6 +22,16 @@ func (b *Broker) Receive(ctx context.Context, q *Queue, r consumer.ReceiveReques
 	return o.received, o.err
 }
 
+// ownerRequest returns the receive that the owner runs. A part of a long poll has some wait, because the owner would
+// otherwise hold it like a short poll until a backlog is read, although another shard may have messages.
+func (op *operation) ownerRequest() consumer.ReceiveRequest {
+	r := op.receive
+	if op.longPoll {
+		r.Wait = max(r.Wait, time.Nanosecond)
+	}
+	return r
+}
+
 // Delete deletes messages, and returns one error for each handle.
 func (b *Broker) Delete(ctx context.Context, q *Queue, handles []string) []error {
 	if len(handles) == 0 {

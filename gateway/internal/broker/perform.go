@@ -33,7 +33,7 @@ func (b *Broker) run(ctx context.Context, q *Queue, op *operation) outcome {
 
 func (b *Broker) runReceive(ctx context.Context, q *Queue, op operation) outcome {
 	op.receive.FirstAttempt = !op.repeated && strings.HasPrefix(op.receive.AttemptID, internalAttempt)
-	received, err := b.Consumer.Queue(q.spec).Receive(ctx, op.receive)
+	received, err := b.Consumer.Queue(q.spec).Receive(ctx, op.ownerRequest())
 	return outcome{received: received, err: err}
 }
 

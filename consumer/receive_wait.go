@@ -1,0 +1,116 @@
+package consumer
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"sqsgate/consumer/lease"
+)
+
+// backlogWait bounds how long a short poll waits for a backlog to be read. It is the longest wait of a long poll.
+const backlogWait = 20 * time.Second
+
+// receiveLoaded is receiveNow, repeated while it finds nothing and an owner is reading messages that exist by now. Later
+// sends do not prolong that. It leaves a tenth of the time until the deadline of ctx for the response.
+func (q *Queue) receiveLoaded(ctx context.Context, owners []*owner, r ReceiveRequest) ([]Received, error) {
+	wait := backlogWait
+	if deadline, ok := ctx.Deadline(); ok {
+		wait = min(wait, time.Until(deadline)/10*9)
+	}
+	lastRound := time.Now().Add(wait - readYourWrites)
+
+	ends := make([]int64, len(owners))
+	for i, o := range owners {
+		ends[i] = o.status().written
+	}
+
+	for {
+		loading, expected := pendingBelow(owners, ends)
+		got, err := q.receiveNow(ctx, owners, r)
+		mayRetry := (loading || expected) && time.Now().Before(lastRound) && !q.waits.isClosed()
+		if err != nil || len(got) > 0 || !mayRetry {
+			return got, err
+		}
+
+		if !expected {
+			awaitLoad(ctx, owners)
+			continue
+		}
+		got, err = q.longPoll(ctx, ReceiveRequest{Wait: readYourWrites, Gone: r.Gone}, newCall(r.input(lease.Receive, r.Max)))
+		if err != nil || len(got) > 0 {
+			return got, err
+		}
+	}
+}
+
+// pendingBelow reports whether an owner is loading messages below its offset in ends, and whether one expects messages for another
+// reason. It reads each status only once, because an owner that passes from one reason to the next would otherwise show none.
+func pendingBelow(owners []*owner, ends []int64) (loading, expected bool) {
+	for i, o := range owners {
+		s := o.status()
+		loading = loading || (s.wantsMore && s.reading() && s.cursor < ends[i])
+		expected = expected || s.expectsMessages()
+	}
+	return loading, expected
+}
+
+// anyPending reports whether some owner may soon have a message that a receive does not find now.
+func anyPending(owners []*owner) bool {
+	return slices.ContainsFunc(owners, func(o *owner) bool {
+		s := o.status()
+		return s.behind() || s.expectsMessages()
+	})
+}
+
+// awaitWholeGroups is awaitLoad before a FIFO receive of several messages, because receiving part of a group blocks the
+// rest. It skips an owner that still lacks what an earlier receive has waited for: a throttled read would delay them all.
+func awaitWholeGroups(ctx context.Context, owners []*owner) {
+	var awaited []*owner
+	var ends []int64
+	for _, o := range owners {
+		if s := o.status(); s.behind() && s.cursor >= o.awaited.Load() {
+			awaited = append(awaited, o)
+			ends = append(ends, s.written)
+		}
+	}
+
+	if len(awaited) == 0 {
+		return
+	}
+
+	began := time.Now()
+	awaitLoad(ctx, awaited)
+	if time.Since(began) < readYourWrites {
+		return
+	}
+
+	for i, o := range awaited {
+		o.awaited.Store(ends[i])
+	}
+}
+
+// awaitLoad waits until the owners have loaded what this process saw
+// acknowledged. It reports whether there was something to wait for.
+func awaitLoad(ctx context.Context, owners []*owner) (waited bool) {
+	var timer *time.Timer
+	for _, o := range owners {
+		passed := o.caughtUp()
+		if passed == nil {
+			continue
+		}
+		if !waited {
+			waited = true
+			timer = time.NewTimer(readYourWrites)
+			defer timer.Stop()
+		}
+		select {
+		case <-passed:
+		case <-timer.C:
+			return true
+		case <-ctx.Done():
+			return true
+		}
+	}
+	return waited
+}

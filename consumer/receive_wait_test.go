@@ -1,0 +1,97 @@
+package consumer_test
+
+import (
+	"context"
+	"fmt"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"sqsgate/consumer"
+	"sqsgate/internal/testcheck"
+)
+
+// withThrottledBacklog runs a test with an open queue, whose partition 0 then gets count messages faster than it can read them.
+func withThrottledBacklog(t *testing.T, fifo bool, count int, test func(t *testing.T, s *stack, q *consumer.Queue)) {
+	t.Helper()
+	synctest.Test(t, func(t *testing.T) {
+		s := openUnderQuota(t, 2)
+		defer s.close()
+		q := s.c.Queue(spec(fifo))
+		s.wantNone(q, 0)
+
+		for i := range count {
+			s.write(0, message{body: fmt.Sprintf("%*d", 8*quotaBody, i), group: "backlog"})
+		}
+		test(t, s, q)
+	})
+}
+
+func TestShortPollsDrainAThrottledBacklog(t *testing.T) {
+	const count = 64
+	withThrottledBacklog(t, false, count, func(t *testing.T, s *stack, q *consumer.Queue) {
+		for left := count; left > 0; {
+			got := s.receiveFor(q, 0, time.Hour)
+			if len(got) == 0 {
+				t.Fatalf("a short poll was empty with %d messages left", left)
+			}
+			s.c.Free(got)
+			left -= len(got)
+		}
+
+		began := time.Now()
+		s.wantNone(q, 0)
+		if took := time.Since(began); took > 0 {
+			t.Errorf("a short poll of the drained queue took %v", took)
+		}
+	})
+}
+
+func TestShortPollRespondsBeforeItsDeadline(t *testing.T) {
+	withThrottledBacklog(t, true, 96, func(t *testing.T, s *stack, q *consumer.Queue) {
+		s.receiveMany(q, 1) // The rest of the backlog is blocked.
+
+		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+		defer cancel()
+		began := time.Now()
+		got, err := q.Receive(ctx, tenForAMinute)
+		testcheck.Must(t, err)
+		if took := time.Since(began); len(got) > 0 || took < 8*time.Second || took > 9500*time.Millisecond {
+			t.Errorf("received %d messages after %v, want none after about 9 s", len(got), took)
+		}
+	})
+}
+
+func TestThrottledReadDoesNotDelayEachFIFOReceive(t *testing.T) {
+	withThrottledBacklog(t, true, 64, func(t *testing.T, s *stack, q *consumer.Queue) {
+		s.receiveMany(q, 1)
+		s.write(1, grouped("other", numbered("m", 200)...)...)
+
+		began := time.Now()
+		for range 20 {
+			s.delete(q, s.receive(q, time.Second)...)
+		}
+		if took := time.Since(began); took > time.Second {
+			t.Errorf("20 receives from another partition took %v", took)
+		}
+	})
+}
+
+func TestPartitionsWithMessagesTakeEqualTurns(t *testing.T) {
+	bubble(t, 8, func(t *testing.T, s *stack) {
+		q := s.standard()
+		s.write(3, plain(numbered("a", 200)...)...)
+		s.write(4, plain(numbered("b", 200)...)...)
+		after(t, time.Second)
+
+		got := make(map[int64]int)
+		for range 16 {
+			for _, m := range s.receive(q, 0) {
+				got[m.Partition]++
+			}
+		}
+		if got[3] != 80 || got[4] != 80 {
+			t.Errorf("the partitions delivered %v, want 80 messages each", got)
+		}
+	})
+}
