@@ -15,7 +15,7 @@ const (
 	// firstAverage is the assumed size of messages until the first is read. Read credit cannot be
 	// taken back, so a higher guess would load and cache many times the small messages that are wanted.
 	firstAverage = 128
-	// searchMessages is how many messages a FIFO partition without a ready group asks for at least.
+	// searchMessages is how many messages a FIFO partition that searches for a group asks for at least.
 	searchMessages = 2000
 )
 
@@ -104,7 +104,7 @@ func (pl *partitionLoop) read() {
 		return
 	}
 	want := pl.want()
-	if pl.spec.FIFO && !pl.machine.Ready() {
+	if pl.spec.FIFO && pl.machine.Queued() == 0 {
 		// The machine wants a whole window, but the next message may end its search for a ready
 		// group, and credit cannot be taken back. So each grant at most doubles what is loaded.
 		counts := pl.machine.Counts()

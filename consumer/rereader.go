@@ -17,6 +17,8 @@ const (
 	pinTime = 30 * time.Second
 	// reachBytes is how far before an unread message a read may begin: two of the largest responses.
 	reachBytes = 32 << 20
+	// runBytes is how far runStart goes back: half a blob.
+	runBytes = 4 << 20
 )
 
 // rereader is the state of those reads.
@@ -24,6 +26,8 @@ type rereader struct {
 	running bool
 	// asked means that a receive has come since the last read began.
 	asked bool
+	// retried counts the redeliveries since then. They may fail again, so they must not keep the next read waiting.
+	retried int
 	// evicted means that a live body has been evicted in this loop.
 	evicted bool
 	// average is the size of a message in the last response in bytes, or 0.
@@ -41,7 +45,7 @@ func (pl *partitionLoop) rereadBodies() {
 	}
 	// A poll that waits beside a deliverable message waits for something else, such as memory.
 	needed := r.asked || (pl.waits.waiting() && !pl.machine.Ready())
-	room := int64(pl.machine.Deliverable()) <= pl.ahead(max(r.average, pl.average))/2
+	room := int64(pl.machine.Deliverable()-r.retried) <= pl.ahead(pl.rereadAverage())/2
 	if !needed || !room {
 		return
 	}
@@ -49,15 +53,32 @@ func (pl *partitionLoop) rereadBodies() {
 	if !ok {
 		return
 	}
-	from, upto := pl.machine.MissingRun(offset, r.reach())
+	target, upto := pl.machine.MissingRun(offset, r.reach())
+	from := pl.runStart(target)
 	log := pl.keptByOwner(nil)
 	if pl.readaheadIsBehind() {
 		log = log.Paced(pl.client.writeSpeed.Load())
 	}
 	r.running = true
 	r.asked = false
-	r.target = from
-	pl.spawn(func(ctx context.Context) { pl.readMissing(ctx, log, from, upto) })
+	r.retried = 0
+	r.target = target
+	pl.spawn(func(ctx context.Context) { pl.readMissing(ctx, log, from, target, upto) })
+}
+
+// rereadAverage estimates the size of a message that is read again, in bytes.
+func (pl *partitionLoop) rereadAverage() int64 { return max(pl.rereader.average, pl.average) }
+
+// runStart returns where the missing bodies just before an offset begin, or that offset if they exceed runBytes. Their groups
+// need them next. They usually begin where the last response ended, so the read costs one blob instead of two.
+func (pl *partitionLoop) runStart(offset int64) int64 {
+	lowest := offset - runBytes/(pl.rereadAverage()+bodies.MessageOverhead)
+	for from := offset; from >= lowest; from-- {
+		if _, cached := pl.bodies.Get(from - 1); cached || !pl.machine.Loaded(from-1) {
+			return from
+		}
+	}
+	return offset
 }
 
 // pins reports whether the body at an offset must stay cached at now, ms.
@@ -79,16 +100,19 @@ func (pl *partitionLoop) readaheadIsBehind() bool {
 	return pl.owner.behind() && pl.want() > 0
 }
 
-// readMissing reads from an offset on, until that succeeds or the loop ends.
-func (pl *partitionLoop) readMissing(ctx context.Context, log fetch.Log, from, upto int64) {
+// readMissing reads from an offset on, until it has read the target or the loop ends.
+func (pl *partitionLoop) readMissing(ctx context.Context, log fetch.Log, from, target, upto int64) {
 	retries := retry.Loop{Log: pl.log, Message: "failed to reread message bodies"}
 	got, err := log.Read(ctx, from, upto)
-	for err != nil {
-		if !retries.Failed(ctx, err, nil) {
+	for err != nil || (from < target && got.Next <= target) {
+		if err == nil {
+			from = target // The response has ended before it.
+		} else if !retries.Failed(ctx, err, nil) {
 			return
 		}
 		got, err = log.Read(ctx, from, upto)
 	}
+
 	var bytes int64
 	for i := range got.Messages {
 		bytes += bodies.Size(&got.Messages[i])

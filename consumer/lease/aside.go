@@ -23,6 +23,7 @@ func (m *Machine) Deliverable() int {
 
 // Queued returns how many loaded messages are to be delivered before any message that is not loaded yet. That includes
 // those whose bodies did not fit into the caller's cache when they were loaded, so that a backlog keeps its order.
+// It excludes retries (retry.go).
 func (m *Machine) Queued() int {
 	if m.cfg.FIFO {
 		if m.searchesForGroup() {
@@ -35,17 +36,17 @@ func (m *Machine) Queued() int {
 	for t := s.noisy.first(); t != 0; t = s.all[t].next {
 		overflowed -= int(s.all[t].overflowed)
 	}
-	return m.Deliverable() + overflowed
+	return m.Deliverable() - m.retries + overflowed
 }
 
-// searchesForGroup reports whether only a message that is not loaded could be delivered from a FIFO queue.
+// searchesForGroup reports whether only a message that is not loaded could be delivered from a FIFO queue for the first time.
 func (m *Machine) searchesForGroup() bool {
 	s := &m.groups
-	return m.cfg.FIFO && s.ready == 0 && s.overflowed == 0 && !s.holds.all
+	return m.cfg.FIFO && s.ready == s.retries && s.overflowed == 0 && !s.holds.all
 }
 
 // Want returns how many more messages should be loaded now. A queue keeps between readAgain and readAhead messages
-// queued. While no group is ready, a FIFO queue loads as many as it has room for, unless all groups are held.
+// queued. While no group is ready, or only for a retry, a FIFO queue loads as many as it has room for, unless all groups are held.
 //
 // spare is how many more messages the caller has memory to set aside. Without any, those that are set aside count
 // towards the window. A move that waits for its message is not limited by the window.

@@ -75,7 +75,26 @@ func (m *Machine) Check() error {
 	if err := m.checkUnread(); err != nil {
 		return err
 	}
+	if err := m.checkRetries(); err != nil {
+		return err
+	}
 	return m.checkNodes()
+}
+
+// checkRetries recounts the requeue ring and the groups that are ready for a retry.
+func (m *Machine) checkRetries() error {
+	retries := 0
+	for n := m.requeue.first(); n != 0; n = m.nodes.nodes[n].next {
+		retries++
+	}
+	for g := m.groups.firstReady(); g != 0; g = m.groups.all[g].next {
+		retries += min(1, m.receives(m.groups.all[g].messages.first()))
+	}
+
+	if retries != m.retries+m.groups.retries {
+		return fmt.Errorf("%d retries, counted %d and %d", retries, m.retries, m.groups.retries)
+	}
+	return nil
 }
 
 // checkUnread recounts the unread messages, and compares them with their lists.

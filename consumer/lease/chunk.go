@@ -44,6 +44,8 @@ type flag uint8
 
 const (
 	statusMask = 0x0f
+	// failed: keepsFailing was true when the message last became unread.
+	failed flag = 0x20
 	// direct: the message has been deliverable since it was read from the log, apart from its body.
 	direct flag = 0x40
 	// missing: the caller lacks the body (unread.go).

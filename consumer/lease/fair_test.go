@@ -1,6 +1,7 @@
 package lease_test
 
 import (
+	"slices"
 	"testing"
 
 	"pgregory.net/rapid"
@@ -87,11 +88,16 @@ func (q *fairModel) next(t *rapid.T, offset int64, delivered map[int64]bool) {
 		t.Fatalf("message %d is not there", offset)
 	}
 	noisy := q.noisy()
+	// The retries of quiet groups lose their priority while one of them keeps failing.
+	failing := slices.ContainsFunc(q.msgs, func(m *fairMessage) bool {
+		return !m.gone && !m.flight && !noisy[m.group] && m.receives > 1
+	})
 	for o, m := range q.msgs {
 		if m.gone || m.flight || delivered[int64(o)] {
 			continue
 		}
-		if noisy[got.group] && !noisy[m.group] {
+		hasPriority := !noisy[m.group] && (m.receives == 0 || !failing)
+		if noisy[got.group] && hasPriority {
 			t.Fatalf("message %d of the noisy %q is served before %d of %q", offset, got.group, o, m.group)
 		}
 		if !q.noise && got.receives == 0 && m.receives == 0 && int64(o) < offset {

@@ -10,6 +10,7 @@ type group struct {
 	moves    uint32 // its messages that are on their way to the dead-letter queue
 	state    groupState
 	held     bool // a parent partition has messages of it
+	retry    bool // it is ready, and its first message was received before
 }
 
 // groupState says whether the first message of a group can be delivered.
@@ -34,6 +35,7 @@ type groups struct {
 	readyList, unread list
 	// ready and overflowed count the groups in those states, and unblocked those in any but groupBlocked.
 	ready, overflowed, unblocked int
+	retries                      int // groups with retry set
 	holds                        holds
 }
 
@@ -67,6 +69,16 @@ func (s *groups) setState(g uint32, state groupState) {
 	x.state = state
 	if l := s.tally(state, 1); l != nil {
 		x.insert(g, s.neighbour(l, l.last()), &l.ends)
+	}
+}
+
+func (s *groups) setRetry(x *group, retry bool) {
+	if x.retry {
+		s.retries--
+	}
+	x.retry = retry
+	if retry {
+		s.retries++
 	}
 }
 
@@ -126,6 +138,7 @@ func (m *Machine) updateReady(g uint32) {
 	if state := m.stateOf(x); state != x.state {
 		m.groups.setState(g, state)
 	}
+	m.groups.setRetry(x, x.state == groupReady && m.receives(first) > 0)
 	if first == 0 && x.moves == 0 {
 		if m.ended {
 			m.effects = append(m.effects, Effect{Kind: Drained, Group: x.hash})

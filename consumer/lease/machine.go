@@ -50,8 +50,10 @@ type Machine struct {
 	wheel   wheel
 	counts  [statuses]int
 	requeue list // standard queues: nodes of messages that became visible again
+	retries int  // its length
 	// requeued counts the deliveries from the ring since the last fresh message.
 	requeued  int
+	owed      int // turns of fresh messages; see freshPerFailure
 	groups    groups
 	tenants   tenants
 	moves     moves
@@ -396,6 +398,7 @@ func (m *Machine) detach(n uint32) {
 	case 0:
 	case requeueList:
 		m.nodes.unlink(&m.requeue, n)
+		m.retries--
 	default:
 		m.wheel.remove(&m.nodes, n)
 	}

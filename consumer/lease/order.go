@@ -1,40 +1,71 @@
 package lease
 
-// The waits of messages that are deliverable now, and of those that are moving.
+// The waits of the messages that have no timer.
 const (
-	// waitNew puts new messages before those that were set aside or received, so that a read of the latter cannot displace them.
+	// waitNew puts new messages before those that were set aside, so that a read of the latter cannot displace them.
 	waitNew    = -2
 	waitQueued = -1
-	waitMoving = 1
-	// waitPerTurn is the assumed time in ms that each earlier message of a FIFO group or a noisy tenant takes.
-	waitPerTurn = 10
+	// waitInOrder is the same for all groups, so their bodies rank by offset. The cache then ends at one place in the
+	// log, and one read continues every group.
+	waitInOrder = 0
+	waitMoving  = 1
+	// waitStalled is longer than any timer.
+	waitStalled = 2 * maxLease
 )
 
-// Order returns a function that estimates in how many ms the body of a message will be needed. The estimate is 0 or less
-// for a deliverable message, and live is false if the message is gone. The function must be called in offset order and
-// before the next Step. It counts the place of a message in its group only among those that it is called for.
+// Order returns a function that estimates in how many ms the body of a message will be needed. The estimate is negative
+// for a deliverable message, and 0 for one that is needed as its FIFO group or noisy tenant advances. live is false if the
+// message is gone. The function must be called in offset order, for every body that the caller has, and before the next Step.
 func (m *Machine) Order() func(offset int64) (wait int64, live bool) {
-	places := make(map[uint32]int64)
+	reached := make(map[uint32]uint32)
 	return func(offset int64) (int64, bool) {
 		ref := m.window.find(offset)
 		if ref == 0 {
 			return 0, false
 		}
+
 		r := m.window.at(ref)
 		switch {
 		case r.status() == moving:
 			return waitMoving, true
+		case r.status() == leased && m.cfg.FIFO:
+			return waitInOrder, true // If it fails, its whole group waits for this body.
 		case r.status() != visible && r.status() != parked:
 			return m.hiddenUntil(r) - m.now, true
+		case m.stalled(ref, reached[r.group]):
+			return waitStalled, true
+		}
+
+		reached[r.group] = ref
+		switch {
 		case m.waitsInGroup(ref):
-			place := places[r.group]
-			places[r.group]++
-			return m.blockedFor(r.group) + place*waitPerTurn, true
+			return waitInOrder, true
 		case r.is(direct):
 			return waitNew, true
 		}
 		return waitQueued, true
 	}
+}
+
+// stalled reports whether a visible message waits behind one that lacks its body or keeps failing, or keeps failing
+// itself in a standard queue. reached is the last visible message of its group that has a body and is not stalled.
+func (m *Machine) stalled(ref, reached uint32) bool {
+	if !m.cfg.FIFO && m.keepsFailing(ref) {
+		return true
+	}
+	if !m.waitsInGroup(ref) {
+		return false
+	}
+
+	w := &m.window
+	r := w.at(ref)
+	if !m.cfg.FIFO {
+		unread := m.tenants.all[r.group].unread.first()
+		return !r.is(missing) && unread != 0 && w.offset(unread) < w.offset(ref)
+	}
+
+	follows := r.prev == reached || w.at(r.prev).status() == leased
+	return !follows || m.keepsFailing(m.groups.all[r.group].messages.first())
 }
 
 // hiddenUntil returns the end of a message's lease, delay or hold.
@@ -52,18 +83,6 @@ func (m *Machine) waitsInGroup(ref uint32) bool {
 		return m.groups.all[g].messages.first() != ref
 	}
 	return m.noisy(g)
-}
-
-// blockedFor estimates how much longer the first message of a FIFO group will be in flight: as long as it has been.
-func (m *Machine) blockedFor(g uint32) int64 {
-	if !m.cfg.FIFO {
-		return 0
-	}
-	first := m.window.at(m.groups.all[g].messages.first())
-	if first.status() != leased {
-		return 0
-	}
-	return m.now - m.nodes.nodes[first.node].last
 }
 
 // Loaded reports whether the message at an offset is loaded and not gone.

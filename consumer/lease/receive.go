@@ -1,10 +1,5 @@
 package lease
 
-// freshShare is how many messages are taken from the requeue ring before a fresh one gets its
-// turn. The ring goes first so that failed messages are retried soon. The share keeps a stream of
-// failures from blocking the queue.
-const freshShare = 16
-
 // receive responds with the messages that are deliverable now.
 func (m *Machine) receive(in Input) {
 	if m.repeat(in) {
@@ -48,7 +43,7 @@ func (m *Machine) takeStandard(limit int, visibility int64) {
 	}
 	// With visibility 0 a message stays visible, but appears only once in a response.
 	for _, n := range m.again {
-		m.nodes.push(&m.requeue, requeueList, n)
+		m.retryLater(n)
 	}
 	m.again = m.again[:0]
 }
@@ -72,18 +67,13 @@ func (m *Machine) nextStandard() uint32 {
 }
 
 // nextCandidate returns the next visible message from the requeue ring, from the subqueues of
-// calm tenants or from the fresh messages, in that order, subject to freshShare.
+// calm tenants or from the fresh messages, in that order, subject to retryOr.
 func (m *Machine) nextCandidate() uint32 {
 	fresh := m.nextCalm()
 	if fresh == 0 {
 		fresh = m.window.nextFresh()
 	}
-	if n := m.requeue.first(); n != 0 && (fresh == 0 || m.requeued < freshShare) {
-		m.requeued++
-		return m.nodes.nodes[n].ref
-	}
-	m.requeued = 0
-	return fresh
+	return m.retryOr(fresh)
 }
 
 // takeGroups delivers up to limit messages of a FIFO queue: from each ready
@@ -185,7 +175,7 @@ func (m *Machine) offer(ref uint32) {
 	case m.noisy(r.group):
 		m.park(ref)
 	case r.node != 0:
-		m.nodes.push(&m.requeue, requeueList, r.node)
+		m.retryLater(r.node)
 	default:
 		m.window.setFresh(ref)
 	}

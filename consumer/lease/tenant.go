@@ -12,6 +12,9 @@ const (
 	noisyEffort = 10_000 // ms
 )
 
+// failingTenant has only the unread messages that keep failing, so that all of them share one turn in being read.
+const failingTenant = 1
+
 // tenant is a group of a standard queue that has loaded messages. Its subqueue links the records
 // of messages that were encountered while it was noisy. They are parked there and not scanned again.
 type tenant struct {
@@ -49,7 +52,7 @@ type tenants struct {
 
 func newTenants() tenants {
 	return tenants{
-		all: make([]tenant, 1), byHash: make(map[Hash]uint32),
+		all: make([]tenant, failingTenant+1), byHash: make(map[Hash]uint32),
 		calm: new(list), noisy: new(list),
 	}
 }

@@ -2,7 +2,8 @@ package lease
 
 // Where reading a body again takes seconds, a receive must not wait for that while it could deliver other messages. The
 // caller then reports which bodies it lacks. A message that would be deliverable with its body is unread, and receives
-// pass over it. The tenants or FIFO groups that have unread messages take turns in having them read.
+// pass over it. A FIFO queue has them read by offset, so that a group that is behind rejoins the others. The tenants of a
+// standard queue take turns.
 
 const (
 	// maxMissingRun bounds the messages that MissingRun examines after the first.
@@ -44,14 +45,23 @@ func (m *Machine) setMissing(offset int64, lacks bool) {
 	}
 }
 
+// reader returns the tenant in whose turn an unread message is read.
+func (r *record) reader() uint32 {
+	if r.is(failed) {
+		return failingTenant
+	}
+	return r.group
+}
+
 // awaitBody appends a visible message of a standard queue, which is in no list, to the unread ones of its tenant.
 func (m *Machine) awaitBody(ref uint32) {
 	s := &m.tenants
 	w := &m.window
 	r := w.at(ref)
-	x := &s.all[r.group]
+	r.set(failed, m.keepsFailing(ref))
+	x := &s.all[r.reader()]
 	if x.unread.first() == 0 {
-		s.joinTurns(r.group)
+		s.joinTurns(r.reader())
 	}
 	overflowed := r.is(direct)
 	m.setStatus(r, parked)
@@ -69,7 +79,7 @@ func (m *Machine) endAwait(ref uint32) {
 	s := &m.tenants
 	w := &m.window
 	r := w.at(ref)
-	x := &s.all[r.group]
+	x := &s.all[r.reader()]
 	overflowed := r.is(direct)
 	m.setStatus(r, visible)
 	r.remove(w.neighbour(&x.unread, r.prev), w.neighbour(&x.unread, r.next))
@@ -80,7 +90,7 @@ func (m *Machine) endAwait(ref uint32) {
 		s.overflowed--
 	}
 	if x.unread.first() == 0 {
-		s.leaveTurns(r.group)
+		s.leaveTurns(r.reader())
 	}
 }
 
@@ -108,21 +118,51 @@ func (m *Machine) AwaitsBodies() bool {
 	return unread && m.leasable(1) > 0
 }
 
-// NextUnread returns the unread message that should be read next, and passes the turn to the next tenant or group.
+// NextUnread returns the unread message that should be read next, and passes the turn to the next tenant.
 // With its body, that message is deliverable.
 func (m *Machine) NextUnread() (offset int64, ok bool) {
-	ref := m.firstUnread()
+	var ref uint32
+	if m.cfg.FIFO {
+		ref = m.nextUnreadHead()
+	} else {
+		ref = m.takeTurn()
+	}
+
 	if ref == 0 {
 		return 0, false
 	}
-	g := m.window.at(ref).group
-	if m.cfg.FIFO {
-		m.groups.requeue(g)
-	} else {
-		m.tenants.leaveTurns(g)
-		m.tenants.joinTurns(g)
+	return m.window.offset(ref), true
+}
+
+// nextUnreadHead returns the unread message of a FIFO queue that is read next, or 0. That is the lowest one that was never
+// received. Retries can return without end, so one is read only if it has been unread for longest.
+func (m *Machine) nextUnreadHead() uint32 {
+	s := &m.groups
+	next := s.all[s.unread.first()].messages.first()
+	if next == 0 || m.receives(next) > 0 {
+		return next
 	}
-	return m.window.offset(m.firstOverflowed(ref)), true
+
+	for g := s.unread.first(); g != 0; g = s.all[g].next {
+		ref := s.all[g].messages.first()
+		if m.receives(ref) == 0 && m.window.offset(ref) < m.window.offset(next) {
+			next = ref
+		}
+	}
+	return next
+}
+
+// takeTurn returns the unread message of a standard queue that is read next, or 0. Its tenant goes last.
+func (m *Machine) takeTurn() uint32 {
+	ref := m.firstUnread()
+	if ref == 0 {
+		return 0
+	}
+
+	t := m.window.at(ref).reader()
+	m.tenants.leaveTurns(t)
+	m.tenants.joinTurns(t)
+	return m.firstOverflowed(ref)
 }
 
 // firstOverflowed returns the first message of the backlog that an unread message has overflowed with, or else that
@@ -148,12 +188,9 @@ func (m *Machine) firstOverflowed(ref uint32) uint32 {
 	return ref
 }
 
-// firstUnread returns the message that has been unread for longest in the tenant or group whose turn it is, or 0. A noisy
+// firstUnread returns the message that has been unread for longest in the tenant whose turn it is, or 0. A noisy
 // tenant has no turn while it is about to deliver an older message for the first time.
 func (m *Machine) firstUnread() uint32 {
-	if m.cfg.FIFO {
-		return m.groups.all[m.groups.unread.first()].messages.first()
-	}
 	s := &m.tenants
 	for id := s.turns.first(); id != 0; id = s.all[id-1].turn.next {
 		x := &s.all[id-1]

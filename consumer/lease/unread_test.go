@@ -53,22 +53,40 @@ func TestReceivePassesOverUnreadMessages(t *testing.T) {
 	}
 }
 
-func TestGroupsTakeTurnsInBeingRead(t *testing.T) {
-	for _, fifo := range []bool{false, true} {
-		m := withBodies(fifo, 1, 1, 1, 0, 2)
-		receiveOffsets(m, 0, 5)
-		m.Step(1000, lease.Input{Kind: lease.Tick})
-		for offset := range int64(5) {
-			m.BodyEvicted(offset)
-		}
-		var got []int64
-		for range 4 {
-			offset, _ := m.NextUnread()
-			got = append(got, offset)
-		}
-		if want := []int64{0, 3, 4, 0}; !slices.Equal(got, want) {
-			t.Errorf("fifo %v: read %v, want %v", fifo, got, want)
-		}
+func TestTenantsTakeTurnsInBeingRead(t *testing.T) {
+	m := withBodies(false, 1, 1, 1, 0, 2)
+	receiveOffsets(m, 0, 5)
+	m.Step(1000, lease.Input{Kind: lease.Tick})
+	for offset := range int64(5) {
+		m.BodyEvicted(offset)
+	}
+	var got []int64
+	for range 4 {
+		offset, _ := m.NextUnread()
+		got = append(got, offset)
+	}
+	if want := []int64{0, 3, 4, 0}; !slices.Equal(got, want) {
+		t.Errorf("read %v, want %v", got, want)
+	}
+}
+
+// Offset 0 is a retry, so it waits for the messages that were unread before it.
+func TestGroupsAreReadByOffset(t *testing.T) {
+	m := withBodies(true, 1, 2, 3, 4)
+	receiveOffsets(m, 0, 1)
+	m.Step(1000, lease.Input{Kind: lease.Tick})
+	for _, offset := range []int64{2, 0, 3, 1} {
+		m.BodyEvicted(offset)
+	}
+
+	var got []int64
+	for range 4 {
+		offset, _ := m.NextUnread()
+		m.BodyRead(offset)
+		got = append(got, offset)
+	}
+	if want := []int64{1, 2, 0, 3}; !slices.Equal(got, want) {
+		t.Errorf("read %v, want %v", got, want)
 	}
 }
 
@@ -216,7 +234,7 @@ func TestOrder(t *testing.T) {
 	receiveOffsets(m, 0, 1)
 	m.Step(400, lease.Input{Kind: lease.Discard, Picks: []lease.Pick{{Offset: 5}}})
 	order := m.Order()
-	for offset, want := range []int64{600, 400, 410, -2, 0} {
+	for offset, want := range []int64{0, 0, 0, -2, 0} {
 		if wait, live := order(int64(offset)); wait != want || !live {
 			t.Errorf("offset %d: wait %d, live %v, want %d", offset, wait, live, want)
 		}

@@ -110,6 +110,7 @@ func (m *Machine) undoReceive(offset int64, attempt uint32) Outcome {
 		m.surface(ref)
 	} else if m.cfg.FIFO {
 		m.slim(r)
+		m.updateReady(r.group)
 	}
 	return Done
 }
