@@ -128,6 +128,11 @@ sim: ## run the simulations from seed SIM_FIRST: SIM_SEEDS seeds of the consumer
 	$(if $(filter-out 0,$(SIM_SEEDS)),$(SIM) ./consumer -sim.first=$(SIM_FIRST) -sim.seeds=$(SIM_SEEDS))
 	$(if $(filter-out 0,$(SIM_FLEETS)),$(SIM) ./gateway/catalog ./gateway -sim.first=$(SIM_FIRST) -sim.seeds=$(SIM_FLEETS))
 
+.PHONY: workloads
+WORKLOADS ?= 300
+workloads: ## compare the consumer with an ideal queue in WORKLOADS (300) generated workloads, from seed SIM_FIRST
+	$(PLAIN_TEST) -run '^TestIdealQueue$$' -timeout 120m ./consumer -ideal.first=$(SIM_FIRST) -ideal.seeds=$(WORKLOADS)
+
 .PHONY: fuzz-short
 fuzz-short: ## run every fuzz test for FUZZTIME (5s)
 	@set -eu; grep -rl --include='*_test.go' '^func Fuzz' . | while read -r file; do \

@@ -21,6 +21,7 @@ jobs:
           - fuzz-short FUZZTIME=1m
           - sim SIM_FIRST=${{ github.run_number }}000 # new seeds in every run
           - sim SIM_SEEDS=30 SIM_FLEETS=5 SIM_COUNT=25 # the default seeds again, because their goroutines run in another order
+          - workloads SIM_FIRST=${{ github.run_number }}000
           - e2e GATEWAYS=3
           - limits
           - test-race

@@ -1,0 +1,79 @@
+package consumer_test
+
+import (
+	"flag"
+	"fmt"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"sqsgate/internal/testsize"
+)
+
+var (
+	idealSeeds = flag.Uint64("ideal.seeds", 8, "number of workloads that are compared with an ideal queue")
+	idealFirst = flag.Uint64("ideal.first", 1, "seed of the first of those workloads")
+)
+
+// TestIdealQueue gives generated workloads to the consumer and to an ideal queue, and compares their rates and waits.
+func TestIdealQueue(t *testing.T) {
+	testsize.Large(t)
+	for seed := *idealFirst; seed < *idealFirst+*idealSeeds; seed++ {
+		t.Run(fmt.Sprint(seed), generateWorkload(seed).compare)
+	}
+}
+
+// TestIdealQueueCases does the same for workloads that each depend on one rule of the consumer.
+func TestIdealQueueCases(t *testing.T) {
+	testsize.Large(t)
+	for name, w := range map[string]workload{
+		"two poisoned groups": {
+			kind: fifoQueue, partitions: 1, cache: 128 << 20, groups: 10, skew: lateGroups, burst: 4000, bodyBytes: 2000,
+			workers: 1, work: 10 * time.Millisecond, poison: 2, failure: returnAtOnce, outage: true,
+		},
+		"many poison messages": {
+			kind: standardQueue, partitions: 1, cache: 128 << 20, groups: 2, skew: evenGroups, burst: 6000, bodyBytes: 2000,
+			workers: 1, work: 20 * time.Millisecond, poison: 2000, failure: timeOut, outage: true,
+		},
+		"FIFO backlog beyond the cache": {
+			kind: fifoQueue, partitions: 1, cache: 13 << 20, quota: true, groups: 10, skew: evenGroups, burst: 2000, bodyBytes: 50_000,
+			workers: 10, work: 300 * time.Millisecond, outage: true,
+		},
+		"FIFO backlog with a slow group": {
+			kind: fifoQueue, partitions: 1, cache: 13 << 20, quota: true, groups: 10, skew: hotGroup, burst: 1500, bodyBytes: 50_000,
+			workers: 10, work: 600 * time.Millisecond, outage: true,
+		},
+		"FIFO backlog with failures": {
+			kind: fifoQueue, partitions: 1, cache: 13 << 20, quota: true, groups: 10, skew: evenGroups, burst: 1500, bodyBytes: 50_000,
+			workers: 10, work: 300 * time.Millisecond, outage: true, poison: 2, flaky: 5, failure: timeOut,
+		},
+		"neighbouring partitions": {
+			kind: fairQueue, partitions: 16, cache: 128 << 20, groups: 3, skew: pairGroups, burst: 4000, bodyBytes: 200,
+			workers: 4, work: 50 * time.Millisecond, outage: true,
+		},
+	} {
+		t.Run(name, w.compare)
+	}
+}
+
+func (w workload) compare(t *testing.T) {
+	t.Log(w)
+	synctest.Test(t, func(t *testing.T) {
+		c := comparison{w: w, jobs: w.jobs()}
+		c.ideal = runJobs(t, w, c.jobs, newIdealQueue(w, oldestFirst, nil), time.Hour)
+
+		c.subject = openSubject(t, w)
+		defer c.subject.s.close()
+		limit := 2*slices.Max(c.healthy(c.ideal)) + 10*time.Minute
+		c.actual = runJobs(t, w, c.jobs, c.subject, limit)
+		t.Logf("read %d MiB", c.subject.s.control.ChargedReadBytes(topic)>>20)
+
+		for _, order := range []idealOrder{partitionsInTurn, groupsInTurn} {
+			c.inTurns = append(c.inTurns, runJobs(t, w, c.jobs, newIdealQueue(w, order, c.subject.partition), time.Hour))
+		}
+
+		c.checkRate(t)
+		c.checkWaits(t)
+	})
+}
