@@ -48,6 +48,10 @@ func TestIdealQueueCases(t *testing.T) {
 			kind: fifoQueue, partitions: 1, cache: 13 << 20, quota: true, groups: 10, skew: evenGroups, burst: 1500, bodyBytes: 50_000,
 			workers: 10, work: 300 * time.Millisecond, outage: true, poison: 2, flaky: 5, failure: timeOut,
 		},
+		"poison beside bodies that are read again": {
+			kind: standardQueue, partitions: 1, cache: 13 << 20, quota: true, groups: 2, skew: evenGroups, burst: 1000, bodyBytes: 50_000,
+			workers: 1, work: 40 * time.Millisecond, poison: 200, failure: returnAtOnce, delay: 20 * time.Second, outage: true,
+		},
 		"neighbouring partitions": {
 			kind: fairQueue, partitions: 16, cache: 128 << 20, groups: 3, skew: pairGroups, burst: 4000, bodyBytes: 200,
 			workers: 4, work: 50 * time.Millisecond, outage: true,
