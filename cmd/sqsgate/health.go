@@ -11,6 +11,7 @@ import (
 
 	"sqsgate/gateway/admin"
 	"sqsgate/internal/retry"
+	"sqsgate/internal/ydb"
 )
 
 // readyPoll is how often a gateway that has not been ready yet checks whether it is.
@@ -37,13 +38,18 @@ func (p *gatewayProcess) checks() map[string]admin.Check {
 }
 
 // catalogLoaded fails until the catalog has been read once. After that, known queues are served without its tablet, whose
-// outage would otherwise make all gateways unready at once.
+// outage would otherwise make all gateways unready at once. Lost permissions are no such outage.
 func (p *gatewayProcess) catalogLoaded() error {
+	err := p.catalog.Ready()
+	if ydb.Denied(err) {
+		return err
+	}
+
 	select {
 	case <-p.catalog.Admitted():
 		return nil
 	default:
-		return p.catalog.Ready()
+		return err
 	}
 }
 

@@ -7,6 +7,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
+
 	"sqsgate/gateway/catalog"
 	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testserver"
@@ -106,5 +108,17 @@ func TestNotReadyIfTheDatabaseHoldsWrites(t *testing.T) {
 		defer silence(control, "StreamWrite", "")()
 		g.createInVain()
 		testcheck.Eventually(t, 15*time.Second, "the check fails", func() bool { return g.failedChecks() == "database" })
+	})
+}
+
+func TestNotReadyWithoutPermissions(t *testing.T) {
+	onCluster(t, func(t *testing.T, g *embeddedGateway, control *topicd.Control) {
+		defer control.Intercept(func(p topicd.Passing) topicd.Fault {
+			if strings.HasPrefix(p.Method, "Stream") {
+				return topicd.Fault{Status: Ydb.StatusIds_UNAUTHORIZED}
+			}
+			return topicd.Fault{}
+		})()
+		testcheck.Eventually(t, 15*time.Second, "the check fails", func() bool { return g.failedChecks() == "catalog" })
 	})
 }

@@ -274,7 +274,7 @@ func (l *link) probe(ctx context.Context, discovery Ydb_Discovery_V1.DiscoverySe
 
 	request := &Ydb_Discovery.ListEndpointsRequest{Database: l.target.database}
 	r, err := discovery.ListEndpoints(ctx, request)
-	if status.Code(err) == codes.Unavailable { // The balancer has banned that node, and another may respond.
+	if isUnavailable(Operation(r.GetOperation(), err, nil)) { // Another node may respond.
 		r, err = discovery.ListEndpoints(ctx, request)
 	}
 	if err != nil {

@@ -6,10 +6,13 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Discovery"
 	sdk "github.com/ydb-platform/ydb-go-sdk/v3"
 	ydbconfig "github.com/ydb-platform/ydb-go-sdk/v3/config"
 	"github.com/ydb-platform/ydb-go-sdk/v3/trace"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	"sqsgate/internal/repeats"
 )
@@ -33,7 +36,7 @@ func (d *discoveries) options(interval time.Duration) []sdk.Option {
 	return []sdk.Option{
 		sdk.WithDiscoveryInterval(interval),
 		sdk.WithTraceDriver(trace.Driver{OnBalancerClusterDiscoveryAttempt: d.begin}),
-		sdk.With(ydbconfig.WithGrpcOptions(grpc.WithChainUnaryInterceptor(redialAfterFailure))),
+		sdk.With(ydbconfig.WithGrpcOptions(grpc.WithChainUnaryInterceptor(checkDiscovery))),
 	}
 }
 
@@ -63,11 +66,24 @@ func (d *discoveries) report(clusterWasUp bool) {
 	}
 }
 
-// redialAfterFailure closes the connection of a failed discovery. The SDK would keep one to a node that only answers pings.
-func redialAfterFailure(ctx context.Context, method string, args, reply any, cc *grpc.ClientConn, next grpc.UnaryInvoker, opts ...grpc.CallOption) error {
+// checkDiscovery fails a discovery that lists no node, because the SDK would end all sessions. After any failure it closes
+// the discovery's connection, which the SDK would keep even if its node responds only to pings.
+func checkDiscovery(ctx context.Context, method string, args, reply any, cc *grpc.ClientConn, next grpc.UnaryInvoker, opts ...grpc.CallOption) error {
 	err := next(ctx, method, args, reply, cc, opts...)
-	if err != nil && ctx.Value(discoveryKey{}) != nil {
-		_ = cc.Close() // it fails only if it is closed already
+	response, ok := reply.(*Ydb_Discovery.ListEndpointsResponse)
+	if !ok || ctx.Value(discoveryKey{}) == nil {
+		return err
 	}
-	return err
+
+	var list Ydb_Discovery.ListEndpointsResult
+	failure := Operation(response.GetOperation(), err, &list)
+	if len(list.GetEndpoints()) > 0 {
+		return nil
+	}
+
+	_ = cc.Close() // it fails only if it is closed already
+	if failure == nil {
+		return status.Error(codes.Unavailable, "the list of nodes is empty")
+	}
+	return err // The SDK reports a status in the response itself.
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Discovery_V1"
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Discovery"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
@@ -107,7 +108,7 @@ func (s *nodeSet) record(cc *grpc.ClientConn, n node, failure error) {
 	}
 }
 
-// probeNodes returns the errors of the nodes that do not respond soon after the fastest. Any response counts, even a rejection.
+// probeNodes returns the errors of the nodes that do not respond soon after the fastest.
 func probeNodes(ctx context.Context, nodes map[*grpc.ClientConn]node) map[*grpc.ClientConn]error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -121,11 +122,8 @@ func probeNodes(ctx context.Context, nodes map[*grpc.ClientConn]node) map[*grpc.
 	var probes sync.WaitGroup
 	for cc := range nodes {
 		probes.Go(func() {
-			_, err := Ydb_Discovery_V1.NewDiscoveryServiceClient(cc).WhoAmI(ctx, &Ydb_Discovery.WhoAmIRequest{})
-			if status.Code(err) == codes.Canceled {
-				err = ErrNoResponse
-			}
-			if status.Code(err) != codes.Unavailable {
+			err := probeNode(ctx, cc)
+			if err == nil {
 				responded()
 				return
 			}
@@ -137,4 +135,23 @@ func probeNodes(ctx context.Context, nodes map[*grpc.ClientConn]node) map[*grpc.
 	}
 	probes.Wait()
 	return failures
+}
+
+// probeNode fails if a node is unavailable. Other errors count as responses, because WhoAmI rejects an anonymous user.
+func probeNode(ctx context.Context, cc *grpc.ClientConn) error {
+	response, err := Ydb_Discovery_V1.NewDiscoveryServiceClient(cc).WhoAmI(ctx, &Ydb_Discovery.WhoAmIRequest{})
+	if status.Code(err) == codes.Canceled {
+		return ErrNoResponse
+	}
+
+	err = Operation(response.GetOperation(), err, nil)
+	if isUnavailable(err) {
+		return err
+	}
+	return nil
+}
+
+// isUnavailable reports whether a call has failed in a way that another node might not.
+func isUnavailable(err error) bool {
+	return status.Code(err) == codes.Unavailable || Is(err, Ydb.StatusIds_UNAVAILABLE)
 }

@@ -15,7 +15,9 @@ import (
 
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Discovery_V1"
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Topic_V1"
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Discovery"
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Operations"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
@@ -30,17 +32,30 @@ import (
 // virtualNode is a clusterNode in virtual time. It always answers pings.
 type virtualNode struct {
 	clusterNode
-	listener *bufconn.Listener
-	delay    atomic.Int64 // of each unary call, ns
-	down     atomic.Bool  // calls fail as without a connection
-	sessions atomic.Int32 // that are open
+	listener  *bufconn.Listener
+	delay     atomic.Int64 // of each unary call, ns
+	down      atomic.Bool  // calls fail as without a connection
+	rejects   atomic.Bool  // probes get the status UNAVAILABLE
+	listsNone atomic.Bool
+	sessions  atomic.Int32 // that are open
 }
 
 func (n *virtualNode) intercept(ctx context.Context, request any, _ *grpc.UnaryServerInfo, next grpc.UnaryHandler) (any, error) {
 	if !retry.Wait(ctx, time.Duration(n.delay.Load()), nil) || n.down.Load() {
 		return nil, status.Error(codes.Unavailable, "the node is down")
 	}
+	if n.listsNone.Load() {
+		return (&clusterNode{endpoints: new(Ydb_Discovery.ListEndpointsResult)}).ListEndpoints(ctx, nil)
+	}
 	return next(ctx, request)
+}
+
+func (n *virtualNode) WhoAmI(context.Context, *Ydb_Discovery.WhoAmIRequest) (*Ydb_Discovery.WhoAmIResponse, error) {
+	code := Ydb.StatusIds_GENERIC_ERROR // as for an anonymous user
+	if n.rejects.Load() {
+		code = Ydb.StatusIds_UNAVAILABLE
+	}
+	return &Ydb_Discovery.WhoAmIResponse{Operation: &Ydb_Operations.Operation{Ready: true, Status: code}}, nil
 }
 
 func (n *virtualNode) StreamRead(stream Ydb_Topic_V1.TopicService_StreamReadServer) error {
@@ -205,6 +220,31 @@ func TestFailingDiscoveryIsReported(t *testing.T) {
 		c.wantReady(time.Minute)
 		if n := c.conn.FailedDiscoveries(); n != 4 {
 			t.Errorf("%d discoveries have failed, although the address has led to a running node since the fourth", n)
+		}
+	})
+}
+
+func TestUnavailableNodeIsAvoided(t *testing.T) {
+	inVirtualCluster(t, func(t *testing.T, c *virtualCluster) {
+		c.openSessions()
+		c.nodes[1].rejects.Store(true)
+		c.wantReady(nodeProbeInterval)
+
+		c.openSessions()
+		if n := c.nodes[1].sessions.Load(); n != 0 {
+			t.Errorf("the node has %d sessions", n)
+		}
+	})
+}
+
+func TestEmptyListOfNodesEndsNoSession(t *testing.T) {
+	inVirtualCluster(t, func(t *testing.T, c *virtualCluster) {
+		c.openSessions()
+		c.nodes[0].listsNone.Store(true)
+		c.wantReady(20 * time.Second)
+
+		if open, failed := c.conn.Streams(), c.conn.FailedDiscoveries(); open != 100 || failed == 0 {
+			t.Errorf("%d of 100 sessions are open, and %d discoveries have failed", open, failed)
 		}
 	})
 }
