@@ -18,10 +18,11 @@ const (
 
 // missedBound returns the name of the bound that a run missed, or "" if it met all.
 func missedBound(r *report.Run, p99 time.Duration, errorShare float64) string {
+	unmeasured := r.Operations != nil && r.Operations.Due == 0
 	switch {
 	case float64(r.TotalErrors()) > errorShare*float64(r.TotalCalls):
 		return "errors"
-	case r.Verdict().Missed:
+	case unmeasured || r.Verdict().Missed:
 		return "rate"
 	case r.Operation().P99MS > milliseconds(p99):
 		return "p99"

@@ -65,3 +65,11 @@ func TestTargetCountsMessages(t *testing.T) {
 		}
 	}
 }
+
+// With --messages, a load can end during its warm-up.
+func TestUnmeasuredLoadIsNotSustained(t *testing.T) {
+	r := &report.Run{Partitions: 1, Rate: 100, Operations: &report.Operations{Target: 100}}
+	if got := missedBound(r, time.Second, 0); got != "rate" {
+		t.Errorf("missed the bound %q, want the rate", got)
+	}
+}
