@@ -30,6 +30,9 @@ func (c *scaleCommand) summarize(runs []*report.Run) *page.Scale {
 	sustained := slices.DeleteFunc(slices.Clone(runs), func(r *report.Run) bool { return c.shortfall(r) != "" })
 	if len(sustained) == 0 {
 		s.Conclusion = fmt.Sprintf("No tested partition count sustains %s.", goal)
+		if runs[len(runs)-1].Cut != "" {
+			s.Conclusion = fmt.Sprintf("The test was aborted before it found a partition count that sustains %s.", goal)
+		}
 		return s
 	}
 

@@ -73,3 +73,14 @@ func TestUnmeasuredLoadIsNotSustained(t *testing.T) {
 		t.Errorf("missed the bound %q, want the rate", got)
 	}
 }
+
+func TestAbortedSizingRejectsNoCount(t *testing.T) {
+	r := sized(4, 3000, 10)
+	r.Cut = "interrupted"
+	c := &scaleCommand{Target: 3000, P99: time.Second}
+
+	const want = "The test was aborted before it found a partition count that sustains 3000 messages/s with a p99 of at most 1s."
+	if got := c.summarize([]*report.Run{sized(2, 1900, 10), r}).Conclusion; got != want {
+		t.Errorf("the conclusion is %q", got)
+	}
+}
