@@ -96,9 +96,14 @@ func (c *scaleCommand) table(runs []*report.Run) [][]string {
 			ratio = r.Figure() / first
 		}
 
+		var violations int64
+		if r.Checked {
+			violations = r.Broken()
+		}
+
 		result := cmp.Or(c.shortfall(r), "ok")
 		row := fmt.Sprintf("%d\t%.0f\t%.1f\t%s\t%.2f\t%.1f\t%d\t%d\t%d", r.Partitions, r.Figure(), r.Operation().P99MS, result,
-			ratio, r.Client.CPUMicrosPerCall, r.TotalErrors(), r.Broken(), r.Operations.Connections)
+			ratio, r.Client.CPUMicrosPerCall, r.TotalErrors(), violations, r.Operations.Connections)
 		rows = append(rows, strings.Split(row, "\t"))
 	}
 	return rows

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -82,5 +83,21 @@ func TestAbortedSizingRejectsNoCount(t *testing.T) {
 	const want = "The test was aborted before it found a partition count that sustains 3000 messages/s with a p99 of at most 1s."
 	if got := c.summarize([]*report.Run{sized(2, 1900, 10), r}).Conclusion; got != want {
 		t.Errorf("the conclusion is %q", got)
+	}
+}
+
+// A scenario that only sends receives none of its messages.
+func TestUncheckedLoadHasNoViolations(t *testing.T) {
+	r := sized(4, 3000, 10)
+	r.Checked = false
+	r.Ledger.Lost = 30_000
+	c := &scaleCommand{Target: 3000, P99: time.Second}
+	s := c.summarize([]*report.Run{r})
+
+	if got := s.Table[1][slices.Index(s.Table[0], "violations")]; got != "0" {
+		t.Errorf("%s violations, want 0", got)
+	}
+	if html, err := s.Render(); err != nil || !strings.Contains(string(html), `class="verdict good"`) {
+		t.Errorf("the conclusion is not shown as good: %v", err)
 	}
 }

@@ -41,7 +41,7 @@ type scaleView struct {
 }
 
 func (s *Scale) class() string {
-	broken := slices.ContainsFunc(s.Runs, func(r *report.Run) bool { return r.Broken() > 0 })
+	broken := slices.ContainsFunc(s.Runs, func(r *report.Run) bool { return r.Checked && r.Broken() > 0 })
 	switch {
 	case broken || (s.Target > 0 && s.Attributes == ""):
 		return "bad"
