@@ -27,6 +27,7 @@ type operation struct {
 	scheduled    bool // the load has a rate
 	requested    bool // its first request has ended
 	outcome      outcome
+	skippedWork  time.Duration // processing time that the end of the load cut off
 }
 
 // startOperation begins an operation. Its calls determine its outcome.
@@ -51,6 +52,11 @@ func (m *meter) requestEnded(at time.Time, succeeded bool) {
 	if took := at.Sub(op.started); succeeded && (m.fastest == 0 || took < m.fastest) {
 		m.fastest = took
 	}
+}
+
+// cycled counts a cycle. Its latency includes the whole processing time, even if the load ended first.
+func (m *meter) cycled(due, end time.Time, messages int) {
+	m.done(callCycle, due.Add(-m.current.skippedWork), end, messages)
 }
 
 // degrade records that a call of the operation did not succeed.

@@ -251,3 +251,11 @@ func TestForeignMessages(t *testing.T) {
 		t.Errorf("events: %+v", events)
 	}
 }
+
+// Processing stops at the end of the load, which must not make the last cycles look faster.
+func TestLastCyclesIncludeTheirWork(t *testing.T) {
+	r := runOn(t, &fake{}, Options{Scenario: Life, Rate: 2, Work: 3 * time.Second})
+	if c := r.Calls["life"]; !near(c.MeanMS, 3015) || !near(c.MaxMS, 3015) {
+		t.Errorf("cycles took %g ms on average and up to %g ms, want 3015", c.MeanMS, c.MaxMS)
+	}
+}

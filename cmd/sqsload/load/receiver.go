@@ -112,6 +112,7 @@ func (w *worker) process() bool {
 	o := &w.run.options
 	end := time.Now().Add(o.Work)
 	if end.After(w.until) {
+		w.meter.current.skippedWork += min(end.Sub(w.until), o.Work)
 		end = w.until // Processing ends with the load.
 	}
 	if o.Work == 0 || w.run.settling.Load() {

@@ -166,7 +166,7 @@ func (w *worker) cycle(due time.Time) (more bool) {
 		start = time.Now()
 	}
 	if deleted := w.take(start, n); deleted > 0 {
-		w.meter.done(callCycle, due, time.Now(), deleted)
+		w.meter.cycled(due, time.Now(), deleted)
 	}
 	return true
 }
@@ -197,7 +197,7 @@ func (w *worker) scheduledCycle(due time.Time) (more bool) {
 	w.unreceived[w.at] = max(wanted, 0)
 
 	if deleted > 0 {
-		w.meter.done(callCycle, due, time.Now(), deleted)
+		w.meter.cycled(due, time.Now(), deleted)
 	}
 	return true
 }
