@@ -49,6 +49,7 @@ type tally struct {
 	calls    int64
 	messages int64
 	latency  *hdrhistogram.Histogram // microseconds; nil until the first value
+	fastest  time.Duration           // shortest call of the load that carried messages, including the warm-up
 }
 
 func (t *tally) record(latency time.Duration) {
@@ -87,11 +88,15 @@ func (m *meter) done(c call, start, end time.Time, messages int) {
 	m.series.Done(m.worker, int(c), end.Sub(start), messages, c != callReceive || messages > 0)
 	m.mu.Lock()
 	defer m.mu.Unlock()
+
+	t := &m.kinds[c]
+	if m.loading && messages > 0 {
+		t.fastest = shorter(t.fastest, end.Sub(start))
+	}
 	if !m.measures(end) {
 		return
 	}
 
-	t := &m.kinds[c]
 	empty := c == callReceive && messages == 0
 	if !empty { // An empty long poll's wait is not latency.
 		t.record(end.Sub(start))

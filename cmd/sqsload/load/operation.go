@@ -49,9 +49,17 @@ func (m *meter) requestEnded(at time.Time, succeeded bool) {
 
 	m.done(callStartDelay, op.due, op.started, 0)
 	m.done(callResponse, op.started, at, 0)
-	if took := at.Sub(op.started); succeeded && (m.fastest == 0 || took < m.fastest) {
-		m.fastest = took
+	if succeeded {
+		m.fastest = shorter(m.fastest, at.Sub(op.started))
 	}
+}
+
+// shorter returns the shorter of two times, of which 0 means unknown.
+func shorter[T time.Duration | float64](a, b T) T {
+	if a == 0 || b == 0 {
+		return max(a, b)
+	}
+	return min(a, b)
 }
 
 // cycled counts a cycle. Its latency includes the whole processing time, even if the load ended first.
@@ -88,9 +96,9 @@ func (r *run) account(out *report.Run, scheduled int64) *report.Operations {
 		ops.TimedOut += m.outcomes[timedOut]
 		ops.Interrupted += m.outcomes[interrupted]
 		ops.Achieved += m.achieved
-		if ms := m.fastest.Seconds() * 1000; ms > 0 && (ops.FastestMS == 0 || ms < ops.FastestMS) {
-			ops.FastestMS = ms
-		}
+		ops.FastestMS = shorter(ops.FastestMS, m.fastest.Seconds()*1000)
+		ops.FastestReceiveMS = shorter(ops.FastestReceiveMS, m.kinds[callReceive].fastest.Seconds()*1000)
+		ops.FastestDeleteMS = shorter(ops.FastestDeleteMS, m.kinds[callDelete].fastest.Seconds()*1000)
 	}
 
 	started := ops.Completed + ops.Failed + ops.TimedOut + ops.Interrupted

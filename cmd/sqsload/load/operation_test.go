@@ -42,11 +42,14 @@ func runOn(t *testing.T, server *fake, o Options) (r *report.Run) {
 // A negative time throttles the send.
 type behavior func(at time.Duration) time.Duration
 
-func (b behavior) server() *fake {
+func (b behavior) server() *fake { return b.serverFor("SendMessage") }
+
+// serverFor applies the behavior to the given action instead of sends.
+func (b behavior) serverFor(affected string) *fake {
 	var mu sync.Mutex
 	var start time.Time
 	return &fake{before: func(w http.ResponseWriter, r *http.Request, action string) bool {
-		if action != "SendMessage" {
+		if action != affected {
 			return false
 		}
 
@@ -257,5 +260,26 @@ func TestLastCyclesIncludeTheirWork(t *testing.T) {
 	r := runOn(t, &fake{}, Options{Scenario: Life, Rate: 2, Work: 3 * time.Second})
 	if c := r.Calls["life"]; !near(c.MeanMS, 3015) || !near(c.MaxMS, 3015) {
 		t.Errorf("cycles took %g ms on average and up to %g ms, want 3015", c.MeanMS, c.MaxMS)
+	}
+}
+
+// More connections help against a fixed delay, but not against a fixed capacity.
+func TestLimitsAfterTheSend(t *testing.T) {
+	const each = time.Second / 5
+	for _, tc := range []struct {
+		server      *fake
+		connections int
+		limit       string
+	}{
+		{serial(each).serverFor("DeleteMessage"), 0, "Limit: waiting deletes"},
+		{serial(each).serverFor("DeleteMessage"), 5, "Limit: waiting deletes"},
+		{serial(each).serverFor("ReceiveMessage"), 5, "Limit: waiting receives"},
+		{delayed(time.Second).serverFor("DeleteMessage"), 5, "Limit: sqsload's connections"},
+		{delayed(time.Second).serverFor("ReceiveMessage"), 5, "Limit: sqsload's connections"},
+	} {
+		r := runOn(t, tc.server, Options{Scenario: Life, Rate: 10, Connections: tc.connections, Warmup: 2 * time.Second})
+		if v := r.Verdict(); !strings.HasPrefix(v.Details[0], tc.limit) {
+			t.Errorf("%d connections: want %q in the verdict:\n%s", tc.connections, tc.limit, v)
+		}
 	}
 }

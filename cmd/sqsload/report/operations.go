@@ -19,6 +19,10 @@ type Operations struct {
 	ConnectionLimit int     `json:"connection_limit"`
 	FastestMS       float64 `json:"fastest_ms"` // shortest response time, including the warm-up; 0 without a rate
 	CPUShare        float64 `json:"cpu_share"`  // of the cores that sqsload may use; the highest of merged processes
+
+	// The shortest calls that carried messages, including the warm-up.
+	FastestReceiveMS float64 `json:"fastest_receive_ms,omitempty"`
+	FastestDeleteMS  float64 `json:"fastest_delete_ms,omitempty"`
 }
 
 func (o *Operations) text() string {
@@ -50,6 +54,8 @@ func joinOperations(runs []*Run) *Operations {
 		sum.Connections += o.Connections
 		sum.ConnectionLimit += o.ConnectionLimit
 		sum.FastestMS = max(sum.FastestMS, o.FastestMS) // A distant machine must not look like waiting sends.
+		sum.FastestReceiveMS = max(sum.FastestReceiveMS, o.FastestReceiveMS)
+		sum.FastestDeleteMS = max(sum.FastestDeleteMS, o.FastestDeleteMS)
 		sum.CPUShare = max(sum.CPUShare, o.CPUShare)
 	}
 	return sum

@@ -126,14 +126,26 @@ func (r *Run) serverLimits() (out []string) {
 	if r.Scenario == "drain" {
 		requests = "receives"
 	}
-	if mean := r.Calls[responseTime].MeanMS; o.FastestMS > 0 && mean > 2*o.FastestMS+waitMarginMS {
-		out = append(out, fmt.Sprintf("Limit: waiting %s. The server took %.0f ms on average, and %.1f ms at best.", requests, mean, o.FastestMS))
-	}
+	out = append(out, waiting(requests, r.Calls[responseTime], o.FastestMS)...)
+	out = append(out, waiting("deletes", r.Calls["delete"], o.FastestDeleteMS)...)
 
 	if r.receivesLag() {
 		out = append(out, fmt.Sprintf("Limit: receives. They returned %d messages while %d were sent.", r.Calls["receive"].Messages, r.Calls["send"].Messages))
 	}
+
+	// A long poll also waits if another limit holds back the messages. A drain's receives include the start delay.
+	if len(out) == 0 && r.Scenario != "drain" {
+		return waiting("receives", r.Calls["receive"], o.FastestReceiveMS)
+	}
 	return out
+}
+
+// waiting names requests as a limit if they took clearly longer than the fastest of them.
+func waiting(requests string, c Call, fastestMS float64) []string {
+	if fastestMS == 0 || c.MeanMS <= 2*fastestMS+waitMarginMS {
+		return nil
+	}
+	return []string{fmt.Sprintf("Limit: waiting %s. The server took %.0f ms on average, and %.1f ms at best.", requests, c.MeanMS, fastestMS)}
 }
 
 // String returns the verdict as indented lines, to follow a line that names the run.
