@@ -53,6 +53,7 @@ func Dial(ctx context.Context, o Options) (*Conn, error) {
 	}
 	runCtx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	l.cancel = cancel
+	l.discovery.running = runCtx
 	go l.run(runCtx)
 	return newConn(l.target.database, l, l), nil
 }

@@ -27,7 +27,9 @@ type discoveries struct {
 	timeout    time.Duration
 	failures   atomic.Int64
 	unreported atomic.Pointer[error]
-	warned     repeats.Line
+	// running ends when the link closes. The SDK would wait for a discovery in flight, but not cancel it.
+	running context.Context //nolint:containedctx // the SDK passes none
+	warned  repeats.Line
 }
 
 // options returns the driver options for a discovery at each interval. Only a discovery lifts the ban of a node that has
@@ -46,9 +48,11 @@ func (d *discoveries) begin(info trace.DriverBalancerClusterDiscoveryAttemptStar
 		return nil // The SDK reports each attempt twice: with its dialing, and without.
 	}
 	ctx, cancel := context.WithTimeout(context.WithValue(outer, discoveryKey{}, true), d.timeout)
+	stop := context.AfterFunc(d.running, cancel)
 	*info.Context = ctx
 
 	return func(done trace.DriverBalancerClusterDiscoveryAttemptDoneInfo) {
+		stop()
 		cancel()
 		if done.Error != nil && outer.Err() == nil {
 			d.failures.Add(1)

@@ -248,3 +248,16 @@ func TestEmptyListOfNodesEndsNoSession(t *testing.T) {
 		}
 	})
 }
+
+func TestCloseDoesNotWaitForADiscovery(t *testing.T) {
+	inVirtualCluster(t, func(t *testing.T, c *virtualCluster) {
+		c.nodes[0].delay.Store(int64(time.Hour))
+		c.wantReady(4 * time.Second)
+
+		began := time.Now()
+		testcheck.Must(t, c.conn.Close(t.Context()))
+		if took := time.Since(began); took > 0 {
+			t.Errorf("closing took %v", took)
+		}
+	})
+}
