@@ -52,7 +52,7 @@ type Queue struct {
 	pendingWrites tasks       // they wait for the writes that have outlived their sends
 
 	used     atomic.Int64 // time of the last request, ns since the epoch
-	lastTurn atomic.Int64 // the partition with messages that a receive has asked last
+	lastTurn atomic.Int64 // the partition with messages that the last receive has asked first
 }
 
 // start runs the queue until stop. If after is not nil, it first waits for it to be closed.

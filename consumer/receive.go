@@ -182,11 +182,14 @@ func (q *Queue) ask(ctx context.Context, order []*owner, r ReceiveRequest, calls
 	count := 0
 	room := q.opts.MaxAnswerBytes
 	for i, o := range order {
-		if o.status().hasReady {
-			q.lastTurn.Store(o.partition)
-		} else if count > 0 {
+		ready := o.status().hasReady
+		if count > 0 && !ready {
 			break
 		}
+		if count == 0 && ready { // An owner that only fills the response up keeps its turn.
+			q.lastTurn.Store(o.partition)
+		}
+
 		in := r.input(lease.Receive, r.Max-count)
 		in.Room = room
 		c := newCall(in)

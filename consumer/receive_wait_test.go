@@ -95,3 +95,27 @@ func TestPartitionsWithMessagesTakeEqualTurns(t *testing.T) {
 		}
 	})
 }
+
+func TestFillingAResponseUpCostsNoTurn(t *testing.T) {
+	bubble(t, 2, func(t *testing.T, s *stack) {
+		q := s.standard()
+		s.write(0, plain(numbered("poison", 9)...)...)
+		s.write(1, plain(numbered("healthy", 200)...)...)
+		after(t, time.Second)
+
+		healthy := 0
+		for range 20 {
+			for _, m := range s.receive(q, 0) {
+				if m.Partition == 0 {
+					s.hide(q, m, 0)
+				} else {
+					healthy++
+				}
+			}
+			synctest.Wait()
+		}
+		if healthy != 110 {
+			t.Errorf("received %d healthy messages, want ten full responses and one message in each of the others", healthy)
+		}
+	})
+}
