@@ -83,6 +83,7 @@ func (pl *partitionLoop) open(ctx context.Context) error {
 	} else {
 		pl.window.Loaded(owner.partition)
 	}
+	owner.draft.firstEnd = pl.describedEnd()
 	if !pl.awaitsInheritance {
 		pl.startReadahead()
 	}

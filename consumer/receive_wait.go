@@ -11,10 +11,18 @@ import (
 // backlogWait bounds how long a short poll waits for a backlog to be read. It is the longest wait of a long poll.
 const backlogWait = 20 * time.Second
 
+// shardBacklogWait replaces it in a shard. The shards are asked one after another, so their waits add up, and delay
+// the messages of the others. A shard therefore also waits only for the backlog that it has found when it opened.
+const shardBacklogWait = 5 * time.Second
+
 // receiveLoaded is receiveNow, repeated while it finds nothing and an owner is reading messages that exist by now. Later
 // sends do not prolong that. It leaves a tenth of the time until the deadline of ctx for the response.
 func (q *Queue) receiveLoaded(ctx context.Context, owners []*owner, r ReceiveRequest) ([]Received, error) {
+	sharded := q.spec.Shards > 1
 	wait := backlogWait
+	if sharded {
+		wait = shardBacklogWait
+	}
 	if deadline, ok := ctx.Deadline(); ok {
 		wait = min(wait, time.Until(deadline)/10*9)
 	}
@@ -22,7 +30,11 @@ func (q *Queue) receiveLoaded(ctx context.Context, owners []*owner, r ReceiveReq
 
 	ends := make([]int64, len(owners))
 	for i, o := range owners {
-		ends[i] = o.status().written
+		s := o.status()
+		ends[i] = s.written
+		if sharded {
+			ends[i] = s.firstEnd
+		}
 	}
 
 	for {
