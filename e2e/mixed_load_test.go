@@ -187,7 +187,10 @@ func (l *mixedLoad) receiveOnce(ctx context.Context, q *Queue, led *ledger, resp
 			return err
 		}
 		group, _ := parseBody(string(body))
-		if said, there := m.Attributes["MessageGroupId"]; said != group && (l.fifo && !led.free(group) || there) {
+		if l.fifo && led.free(group) {
+			group = "__no_producer"
+		}
+		if said, there := m.Attributes["MessageGroupId"]; said != group && (l.fifo || there) {
 			return fmt.Errorf("%q came in group %q", body, said)
 		}
 		got = append(got, string(body))

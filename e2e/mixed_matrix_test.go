@@ -114,7 +114,7 @@ func writeStored(t *testing.T, db *ydb.Driver, topic, producer string, c coding,
 // form a group.
 func drainGroups(t *testing.T, q *Queue, c coding) {
 	t.Helper()
-	groups := []string{"g", "h", plainProducer, ""}
+	groups := []string{"g", "h", plainProducer, "__no_producer"}
 	for round, want := range c.bodies {
 		seen := map[string]types.Message{}
 		for range groups {
