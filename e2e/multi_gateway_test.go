@@ -41,13 +41,6 @@ func newFleet(t *testing.T, with ...string) *fleet {
 	t.Helper()
 	f, _ := newEmptyFleet(t)
 	f.with = with
-	t.Cleanup(func() {
-		for _, name := range f.names() {
-			if p := f.proc(name); p != nil {
-				p.kill()
-			}
-		}
-	})
 	for _, name := range f.names() {
 		f.start(name)
 	}
@@ -62,6 +55,11 @@ func newEmptyFleet(t *testing.T) (f *fleet, topicAddress string) {
 	args := []string{"topicd", "--data-dir", filepath.Join(t.TempDir(), "data"), "--topic-listen", "127.0.0.1:0"}
 	server := launch(t, "topicd", &f.log, append(args, profileFlags()...)...)
 	t.Cleanup(func() {
+		for _, name := range f.names() {
+			if p := f.proc(name); p != nil {
+				p.kill()
+			}
+		}
 		server.kill()
 		if t.Failed() {
 			t.Logf("logs:\n%s", &f.log)
