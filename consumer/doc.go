@@ -28,6 +28,9 @@
 // the journal and recovers a lease.Machine from it. It then takes events from the mailbox, steps the machine and appends
 // the changes to the journal. Any journal failure ends the loop, and the next one starts with a new fence; nothing is rolled back.
 //
+// The loop's methods are in the files that begin with loop_, except for those that only an earlier release needs (legacy_).
+// The files that begin with sim_ are the simulation, and those with ideal_ compare the consumer with an ideal queue.
+//
 // Three things cross the boundary:
 //
 //   - The upper layer sends events (events.go). Each kind is a type. Counts and searches are events too (loop_inspect.go).
@@ -61,16 +64,16 @@
 // # Reading
 //
 // The readahead (readahead.go) reads as many messages as the machine wants, and continues behind those that
-// are set aside (set_aside.go). Their bodies are in the process's cache (bodies.go, package bodies). Under a read quota,
-// evicted ones are read again in the background (rereader.go), and otherwise on delivery (bodies_reread.go).
+// are set aside (loop_set_aside.go). Their bodies are in the process's cache (loop_bodies.go, package bodies). Under a read quota,
+// evicted ones are read again in the background (loop_rereader.go), and otherwise on delivery (loop_bodies_reread.go).
 // All reads at arbitrary offsets go through package fetch. ADR 51 has the reasons.
 //
 // # Calls
 //
 // A call (call.go) is one request to an owner: a receive (receive.go), deletes or visibility changes
-// (acknowledge.go), a purge (purge.go) or moves (move.go). The owner steps the machine and adds the
+// (acknowledge.go), a purge (purge.go) or moves (loop_move.go). The owner steps the machine and adds the
 // call to the pending batch. The next append seals that batch, and its calls complete when the
-// append is acknowledged. In front of a distant server, several appends are in flight (pipeline.go).
+// append is acknowledged. In front of a distant server, several appends are in flight (loop_pipeline.go).
 // An empty receive completes immediately. A caller that gives up marks its call abandoned, and the
 // messages leased for it are returned.
 //
@@ -80,18 +83,18 @@
 // # SNS topics
 //
 // A queue with a Spec.Follower has no calls. It passes its messages to the follower and journals its
-// checkpoints (follow.go). One with a Spec.Relay is a subscription from peer protocol 3, which moves
+// checkpoints (loop_follow.go). One with a Spec.Relay is a subscription from peer protocol 3, which moves
 // every message to where the relay says (legacy_own_consumer_sink.go).
 //
 // # FIFO queues
 //
 // ADR 7 has the rules of deduplication. A send (dedup_send.go) reserves its key in the queue's window, which the owners
-// fill when they open (dedup_window.go). A duplicate is confirmed before it is acknowledged (dedup_proof.go). Keys
+// fill when they open (loop_dedup_window.go). A duplicate is confirmed before it is acknowledged (dedup_proof.go). Keys
 // contain the purge generation (generation.go), which a purge raises.
 //
-// A child partition holds the groups that its ancestors still have (split_ancestors.go), and inherits the keys
-// that they have kept (dedup_inherit.go). Until then it is served but loads nothing. Relatives share one copy of
-// those keys (dedup_shared.go).
+// A child partition holds the groups that its ancestors still have (loop_split_ancestors.go), and inherits the keys
+// that they have kept (loop_dedup_inherit.go). Until then it is served but loads nothing. Relatives share one copy of
+// those keys (loop_dedup_shared.go).
 //
 // # Goroutines
 //

@@ -8,7 +8,7 @@ import (
 
 // check verifies a history against the invariants of a queue. A request that got no response or an
 // error, or is still in flight, may have taken effect at any time after it began. A reported violation
-// holds for every outcome of those requests. exemptions_sim_test.go lists all that the checks tolerate.
+// holds for every outcome of those requests. sim_exemptions_test.go lists all that the checks tolerate.
 type check struct {
 	w *world
 	h *history

@@ -12,7 +12,7 @@ import (
 
 // A FIFO partition that was created by a split inherits the keys that its ancestors have kept, and loads no message until
 // it has them. An unfinished parent responds once it is fully loaded. For a finished parent the keys come from its
-// journal (dedup_lineage.go). Each loop inherits again for as long as the keys are shared (dedup_shared.go).
+// journal (dedup_lineage.go). Each loop inherits again for as long as the keys are shared (loop_dedup_shared.go).
 //
 // A waiting child is still served: it can be purged, its messages are counted, and its journal
 // records are protected from trimming.
