@@ -34,14 +34,14 @@ type partitionLoop struct {
 	over      func() bool                 // the loop has ended, or is about to
 	journal   *journal.Log
 	machine   *lease.Machine
-	source    ydb.Source // for the readahead
-	random    fetch.Log  // for all other reads
+	source    ydb.Source // the partition's log, for the readahead
+	random    fetch.Log  // the same log, for reads at arbitrary offsets
 	readahead *readahead
 	feed      *feed // nil without a follower
 	bodies    *bodies.Share
 	rereader  rereader
 	average   int64      // average message size, bytes
-	charged   asideCount // to the process's budget
+	charged   asideCount // the set-aside messages that are charged to the process's budget
 	headers   headerReader
 	events    []envelope
 	opening   *opening
@@ -61,11 +61,11 @@ type partitionLoop struct {
 	// awaitsInheritance means that the partition was created by a split and has not inherited yet, so it
 	// loads nothing.
 	awaitsInheritance bool
-	inherited         chan struct{} // closed when it has
+	inherited         chan struct{} // closed when the partition has inherited
 	shared            sharedKeys
 	// first is the offset below which the messages are not meant for this consumer.
 	first int64
-	// beginMoves, if set, begins moves in every step without a request.
+	// beginMoves, if set, begins moves in every step without a request. Only a queue with a Spec.Relay sets it.
 	beginMoves func(now int64)
 
 	snapshots     snapshotPolicy
@@ -114,6 +114,7 @@ func (o *owner) serveOnce(ctx context.Context) error {
 	spawn, wait := spawner(ctx)
 	pl := o.newLoop(ctx, spawn)
 	pl.watermarks.set(o.partition, unknownWatermark) // The journal may have been recreated.
+
 	defer func() {
 		cancel()
 		if pl.journal != nil {
@@ -126,6 +127,9 @@ func (o *owner) serveOnce(ctx context.Context) error {
 		o.publish()
 		pl.failAll()
 	}()
+
+	// Opening fences the journal, which stops any other owner, so it needs the ownership of the queue. It can take
+	// long, so the ownership is checked again before the partition is served.
 	var err error
 	if pl.opening, err = pl.supervisor.enter(ctx, o.partition); err != nil {
 		return err
@@ -142,10 +146,12 @@ func (o *owner) serveOnce(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	o.draft.failure = nil
 	o.draft.serving = true
 	o.draft.opened = time.Now()
 	o.publish()
+
 	// Settings may have changed since the machine was created, and only serving owners are notified.
 	pl.machine.Configure(pl.now(), pl.rules.config())
 	pl.supervisor.ownerChanged()
@@ -153,7 +159,7 @@ func (o *owner) serveOnce(ctx context.Context) error {
 	return pl.run(ctx)
 }
 
-// post sends an event of this loop's own tasks to the owner.
+// post sends an event from one of this loop's goroutines to the loop. A later loop ignores the event.
 func (pl *partitionLoop) post(e event) {
 	pl.owner.mailbox.put(envelope{event: e, attempt: pl.attempt})
 }
@@ -162,6 +168,7 @@ func (pl *partitionLoop) post(e event) {
 func (pl *partitionLoop) run(ctx context.Context) error {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
+
 	handOffBegun := pl.owner.handOffBegun
 	for handingOff := false; ; {
 		select {
@@ -174,10 +181,12 @@ func (pl *partitionLoop) run(ctx context.Context) error {
 		case <-ctx.Done():
 			return ctx.Err()
 		}
+
 		now := pl.now()
 		if err := pl.step(now); err != nil {
 			return err
 		}
+
 		if pl.pipeline.busy() && now > pl.pipeline.deadline {
 			pl.journal.Timeouts().Note(pl.lastResponse)
 			return fmt.Errorf("journal %s: %w", pl.client.journalTopic, ydb.ErrNoResponse)
@@ -190,12 +199,18 @@ func (pl *partitionLoop) run(ctx context.Context) error {
 	}
 }
 
-// step handles the mailbox and the due timers, and appends the resulting changes.
+// step handles the mailbox and the due timers, and appends the resulting changes to the journal. now is in ms since the
+// epoch. An error ends the loop.
+//
+// The machine changes at once, in memory, and describes each durable change as an op. The responses that depend on
+// those ops wait in pl.pending. step does not wait for the journal: the acknowledgement is an event of a later step,
+// which then sends the responses (see acked).
 func (pl *partitionLoop) step(now int64) error {
+	// Apply the events in arrival order (events.go).
 	events := pl.owner.mailbox.take(pl.events)
 	for i, e := range events {
 		if e.attempt != 0 && e.attempt != pl.attempt {
-			continue
+			continue // A goroutine of an earlier loop has sent it.
 		}
 		pl.confirmExpiry(now)
 		if err := e.event.apply(pl, now); err != nil {
@@ -204,13 +219,13 @@ func (pl *partitionLoop) step(now int64) error {
 		}
 	}
 	clear(events)
-	pl.events = events
+	pl.events = events // The mailbox reuses the buffer.
 	pl.confirmExpiry(now)
 	pl.input(now, lease.Input{Kind: lease.Tick})
 	pl.adoptPurgeMarks(now)
-	pl.journalBacklog(now)
-	pl.idle(now)
-	pl.reviewSharing(now)
+	pl.journalBacklogIDs(now)
+	pl.expireIdleKeys(now)
+	pl.reviewSharedKeys(now)
 	pl.publish()
 	pl.serveWaits(now)
 	if pl.beginMoves != nil {
@@ -233,6 +248,7 @@ func (pl *partitionLoop) step(now int64) error {
 // publish publishes the owner's status, and wakes the callers that wait for loading.
 func (pl *partitionLoop) publish() {
 	pl.chargeSetAside(pl.countSetAside())
+
 	cursor := pl.machine.Cursor()
 	counts := pl.machine.Counts()
 	s := &pl.owner.draft
@@ -243,6 +259,8 @@ func (pl *partitionLoop) publish() {
 	s.wantsMore = pl.want() > 0
 	s.awaitsAncestors = pl.awaitsInheritance || !pl.ancestors.reported()
 	pl.owner.publish()
+
+	// The callers are woken last, so that they see the new status. They also stop waiting if the loop loads no more.
 	if len(pl.catchUps) == 0 {
 		return
 	}
@@ -304,6 +322,7 @@ func (pl *partitionLoop) failAll() {
 		calls = append(calls, b.calls...)
 		requests = append(requests, b.inheritRequests...)
 	}
+
 	for _, c := range calls {
 		pl.returnInNextLoop(c)
 		c.respond(ErrUnavailable)
@@ -314,6 +333,7 @@ func (pl *partitionLoop) failAll() {
 	for _, h := range requests {
 		close(h.done)
 	}
+
 	pl.inheritRequests = nil
 	pl.pipeline = pipeline{}
 	pl.pending = batch{}

@@ -42,8 +42,8 @@ func (pl *partitionLoop) scheduleIdle(now int64) {
 	}
 }
 
-// idle frees the expired deduplication IDs of a partition that receives no messages.
-func (pl *partitionLoop) idle(now int64) {
+// expireIdleKeys frees the expired deduplication IDs of a partition that receives no messages.
+func (pl *partitionLoop) expireIdleKeys(now int64) {
 	if pl.idling.at == 0 || now < pl.idling.at {
 		return
 	}

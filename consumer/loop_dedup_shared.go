@@ -112,8 +112,8 @@ func (pl *partitionLoop) endSharing() {
 	pl.snapshots.need()
 }
 
-// reviewSharing ends the sharing once the inherited keys have expired, and starts copyIfPinning when that is due.
-func (pl *partitionLoop) reviewSharing(now int64) {
+// reviewSharedKeys ends the sharing once the inherited keys have expired, and starts copyIfPinning when that is due.
+func (pl *partitionLoop) reviewSharedKeys(now int64) {
 	switch {
 	case len(pl.shared.inherited) == 0:
 	case pl.machine.KnowsAncestorIDs():
