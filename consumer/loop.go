@@ -220,27 +220,47 @@ func (pl *partitionLoop) step(now int64) error {
 	}
 	clear(events)
 	pl.events = events // The mailbox reuses the buffer.
+
+	// Fire the machine's timers even if there was no event. The machine may need its retention period confirmed
+	// to expire a message, so confirmExpiry precedes whatever could deliver or count one, here as above.
 	pl.confirmExpiry(now)
 	pl.input(now, lease.Input{Kind: lease.Tick})
+
+	// Maintain the deduplication keys of a FIFO partition.
 	pl.adoptPurgeMarks(now)
-	pl.journalBacklogIDs(now)
+	pl.journalBacklog(now)
 	pl.expireIdleKeys(now)
 	pl.reviewSharedKeys(now)
+
+	// Lease messages to the long polls. A new poll joins the list and then reads the status to decide whether to wake
+	// this loop. Publishing first ensures that either the poll sees the messages or serveWaits sees the poll.
 	pl.publish()
 	pl.serveWaits(now)
 	if pl.beginMoves != nil {
 		pl.beginMoves(now)
 	}
+
+	// This only starts a search, whose result arrives as an event.
 	pl.skipExpired(now)
+
+	// Append the changes. Everything that produces ops or requests a snapshot precedes flush, or it would wait for
+	// the next step. recordExpiry follows the other sources of ops, because it acts only if no op is due.
 	pl.recordExpiry(now)
 	pl.recordDelays()
 	if err := pl.flush(now); err != nil {
 		return err
 	}
+
+	// The commit covers only acknowledged appends, so it does not depend on this step's flush.
 	pl.commit(now, false)
+
+	// Prepare for the next receives. Eviction follows serveWaits, so that it spares the bodies of the new leases. The
+	// reads follow both, because they replace what was leased or evicted.
 	pl.trimBodies(now)
 	pl.read()
 	pl.rereadBodies()
+
+	// Leases and evictions may have changed the status since it was published above.
 	pl.publish()
 	return nil
 }

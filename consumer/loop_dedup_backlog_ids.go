@@ -34,8 +34,8 @@ func (s *sentIDs) add(now int64, ids []lease.BacklogID) {
 	s.ids = append(s.ids, ids...)
 }
 
-// journalBacklogIDs passes the IDs of sends to the machine when they are due or the loop ends.
-func (pl *partitionLoop) journalBacklogIDs(now int64) {
+// journalBacklog passes the IDs of sends to the machine when they are due or the loop ends.
+func (pl *partitionLoop) journalBacklog(now int64) {
 	if len(pl.sent.ids) > 0 && (now >= pl.sent.due || pl.owner.handingOff()) {
 		pl.machine.NoteBacklog(pl.sent.ids)
 		pl.sent = sentIDs{}
