@@ -73,6 +73,7 @@ func New(opts Options) (*Consumer, error) {
 	if err := opts.validate(); err != nil {
 		return nil, err
 	}
+
 	c := &Consumer{
 		opts:       opts,
 		readerName: newReaderName(&opts),
@@ -93,15 +94,19 @@ func New(opts Options) (*Consumer, error) {
 
 		closedQueues: make(map[queueKey]summary),
 	}
+
 	var randomReads *bodies.Cache // Without a quota, reading again is cheap.
 	if opts.ReadQuota {
 		randomReads = c.bodies
 	}
 	c.reads = fetch.NewPool(randomReads)
+
 	c.metrics = newMetrics(opts.Registerer, c.unserved, c.aside, c.bodies, c.ids)
 	if opts.Registerer != nil {
 		opts.Registerer.MustRegister(newQueueMetrics(c))
 	}
+
+	// The goroutines start last, when c is complete.
 	if opts.Home != nil {
 		c.ending.Go(c.watchHome)
 	}
@@ -128,6 +133,8 @@ func (c *Consumer) unserved() float64 {
 // are applied. A different incarnation stops the old queue.
 func (c *Consumer) Queue(spec Spec) *Queue {
 	key := spec.queueKey()
+
+	// Nearly every request finds its queue open, and needs only the read lock.
 	c.mu.RLock()
 	if q := c.inUse(&spec); q != nil {
 		q.touch()
@@ -136,6 +143,8 @@ func (c *Consumer) Queue(spec Spec) *Queue {
 		return q
 	}
 	c.mu.RUnlock()
+
+	// Another request may have opened the queue between the two locks.
 	c.mu.Lock()
 	old := c.queues[key]
 	if old != nil && old.spec.Incarnation == spec.Incarnation {
@@ -144,6 +153,8 @@ func (c *Consumer) Queue(spec Spec) *Queue {
 		old.configure(spec.Settings)
 		return old
 	}
+
+	// A queue that cannot be opened is still returned. It is not registered, and its methods return the error.
 	q := newQueue(c, spec)
 	var rejected error
 	switch {
@@ -160,6 +171,8 @@ func (c *Consumer) Queue(spec Spec) *Queue {
 	if c.waitsEnded {
 		q.waits.close(nil)
 	}
+
+	// Take the place of all shards of other incarnations.
 	c.forget(key)
 	for other := range allShards(spec.Topic, spec.Consumer) {
 		if earlier := c.queues[other]; earlier != nil && earlier.spec.Incarnation != spec.Incarnation {
@@ -170,6 +183,8 @@ func (c *Consumer) Queue(spec Spec) *Queue {
 	c.topics[spec.Topic] = append(c.topics[spec.Topic], q)
 	q.start(c.dropping[key])
 	c.mu.Unlock()
+
+	// stop waits for the old queue's goroutines, so it runs without the lock.
 	if old != nil {
 		old.stop(ErrQueueGone)
 	}

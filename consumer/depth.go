@@ -39,6 +39,7 @@ func (s *summary) depth() (Depth, bool) {
 // Depth returns the depth of a queue, for monitoring. It never opens the queue or keeps it open.
 // A queue that is closed, or that another gateway owns, is counted by reading its journal and topic.
 func (c *Consumer) Depth(ctx context.Context, spec Spec) (Depth, error) {
+	// Try the cheapest source first: the open queue, then the summary of a closed one, and then the journal.
 	q, closed := c.lookUpAny(&spec)
 	if q != nil {
 		s, err := q.summarize(ctx, nil)
@@ -53,6 +54,7 @@ func (c *Consumer) Depth(ctx context.Context, spec Spec) (Depth, error) {
 			return d, nil
 		}
 	}
+
 	stored := c.newStoredQueue(&spec)
 	partitions, err := stored.client.offsets(ctx)
 	if err != nil {
@@ -65,10 +67,13 @@ func (c *Consumer) Depth(ctx context.Context, spec Spec) (Depth, error) {
 			}
 		}
 	}
+
 	s, err := stored.summarize(ctx, partitions)
 	if err != nil {
 		return Depth{}, err
 	}
+
+	// Keep the summary for the next call, unless the queue is open, is stopping or has another owner.
 	key := spec.queueKey()
 	c.mu.Lock()
 	defer c.mu.Unlock()

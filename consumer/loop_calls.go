@@ -18,6 +18,7 @@ func (pl *partitionLoop) input(now int64, in lease.Input) (response *lease.Effec
 	if in.Visibility > 0 {
 		in.Visibility = fromPresent(now, in.Visibility)
 	}
+
 	effects := pl.machine.Step(now, in)
 	for i := range effects {
 		switch effects[i].Kind {
@@ -52,6 +53,7 @@ func (pl *partitionLoop) call(now int64, c *call) {
 		c.respond(errPurgeNeedsUpgrade(pl.owner.partition))
 		return
 	}
+
 	for i, in := range c.inputs {
 		if response := pl.input(now, in); response != nil {
 			c.take(i, response)
@@ -70,14 +72,18 @@ func (pl *partitionLoop) call(now int64, c *call) {
 			}
 		}
 	}
+
 	if kind := c.inputs[0].Kind; (kind == lease.Receive || kind == lease.Repeat) && len(c.leased) == 0 {
 		pl.finish(c, nil) // nothing to make durable
 		return
 	}
+
+	// The receive can ask the next partition for more messages while these leases are being journaled.
 	if c.chosen != nil {
 		c.choices = len(c.leased)
 		close(c.chosen)
 	}
+
 	pl.pending.owned = pl.pending.owned || c.reportsState()
 	pl.pending.calls = append(pl.pending.calls, c)
 }
@@ -131,6 +137,7 @@ func (pl *partitionLoop) serveWaits(now int64) {
 			c.respond(nil)
 			continue
 		}
+
 		if response := pl.input(now, c.inputs[0]); response != nil {
 			c.take(0, response)
 		}

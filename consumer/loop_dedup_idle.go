@@ -47,8 +47,11 @@ func (pl *partitionLoop) expireIdleKeys(now int64) {
 	if pl.idling.at == 0 || now < pl.idling.at {
 		return
 	}
+
 	pl.scheduleIdle(now)
 	pl.window.Expire()
+
+	// A descendant may still inherit the machine's keys.
 	if pl.partitions.journalNeeded(pl.owner.partition) {
 		pl.idling.at = now + idleStep.Milliseconds()
 		return

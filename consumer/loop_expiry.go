@@ -41,6 +41,7 @@ func (pl *partitionLoop) recordExpiry(now int64) {
 	if !e.unrecorded || !due {
 		return
 	}
+
 	pl.machine.JournalFinished(pl.commits.sealed)
 	pl.bodies.Sweep(finished)
 	e.unrecorded = false
@@ -54,6 +55,7 @@ func (pl *partitionLoop) skipExpired(now int64) {
 	if count*pl.average < expiredRunBytes || now < pl.expiry.nextSearch {
 		return
 	}
+
 	pl.expiry.nextSearch = now + expiryInterval.Milliseconds()
 	from := pl.machine.Cursor()
 	pl.spawn(func(ctx context.Context) {
@@ -62,6 +64,7 @@ func (pl *partitionLoop) skipExpired(now int64) {
 			pl.log.Debug("cannot skip expired messages; reading them", slog.Any("error", err))
 			return
 		}
+
 		pl.owner.inspect(func(serving *partitionLoop) {
 			if serving != pl {
 				return

@@ -111,6 +111,8 @@ func (pl *partitionLoop) confirmExpiry(now int64) {
 	if !pl.machine.Unconfirmed(now) {
 		return
 	}
+
+	// This can block the loop for up to confirmWait.
 	confirmed, retry := pl.confirmer.confirm(pl.spawn)
 	if confirmed.After(e.confirmed) {
 		e.confirmed = confirmed
@@ -120,6 +122,7 @@ func (pl *partitionLoop) confirmExpiry(now int64) {
 			pl.input(now, lease.Input{Kind: lease.Sweep})
 		}
 	}
+
 	if pl.machine.Unconfirmed(now) {
 		e.nextConfirm = retry.UnixMilli() + 1
 	}

@@ -16,15 +16,21 @@ func (pl *partitionLoop) flush(now int64) error {
 	if !pl.mayAppend(due) {
 		return nil
 	}
+
+	// recordSetAside can request a snapshot, so it precedes that decision.
 	pl.recordSetAside()
 	var snapshot []byte
 	if pl.snapshots.take(now, due, due > 0 || pl.pending.owned) {
 		snapshot = pl.snapshot(now)
 	}
+
+	// mayAppend admits this case only with an empty pipeline, so all that the batch depends on is durable.
 	if due == 0 && snapshot == nil && !pl.pending.owned {
 		pl.publishBatch(&pl.pending)
 		return nil
 	}
+
+	// Note in the batch what will be durable once this append is acknowledged.
 	pl.ops = pl.machine.TakeOps(pl.ops[:0])
 	pl.commits.sealed = pl.finished()
 	pl.pending.sent = time.Now()
@@ -34,11 +40,14 @@ func (pl *partitionLoop) flush(now int64) error {
 		pl.pending.inherited = true
 		pl.pending.keySources = pl.shared.sources()
 	}
+
 	if err := pl.journal.AppendAt(pl.opts.Level(), now, pl.ops, snapshot); err != nil {
 		return err
 	}
 	pl.metrics.appends.Inc()
 	pl.metrics.ops.Add(float64(len(pl.ops)))
+
+	// Only the oldest append has a timeout. seal comes last, because it makes the pipeline busy and empties pl.pending.
 	if !pl.pipeline.busy() {
 		pl.awaitJournal(now)
 	}
@@ -52,21 +61,26 @@ func (pl *partitionLoop) acked(now int64, ack journal.Ack) error {
 	if ack.Err != nil {
 		return ack.Err
 	}
+
 	pl.lastResponse = time.Now()
 	b := pl.pipeline.acked(pl.lastResponse, ack.Throttled)
 	if pl.pipeline.busy() {
 		pl.awaitJournal(now)
 	}
+
 	pl.commits.acked(now, b.finished)
 	pl.machine.FreeDuplicates(b.finished)
 	if sent := b.skewSent; !sent.IsZero() {
 		pl.spawn(func(ctx context.Context) { pl.skew.measure(ctx, pl.client, pl.owner.partition, sent) })
 	}
+
+	// A durable snapshot replaces the partition's earlier records.
 	if ack.SnapshotOffset >= 0 {
 		pl.watermarks.set(pl.owner.partition, ack.SnapshotOffset)
 		pl.requestSnapshots(ack.SnapshotOffset)
 		pl.trim()
 	}
+
 	pl.publishBatch(b)
 	return nil
 }
@@ -93,6 +107,8 @@ func (pl *partitionLoop) publishBatch(b *batch) {
 			pl.finish(c, nil)
 		}
 	}
+
+	// A call that has begun moves completes when the end of its last move is durable.
 	pl.moving = slices.DeleteFunc(pl.moving, func(c *call) bool {
 		over := c.lastMove <= b.moved
 		if over {
@@ -100,6 +116,7 @@ func (pl *partitionLoop) publishBatch(b *batch) {
 		}
 		return over
 	})
+
 	pl.mover.record(b.moved)
 	pl.mover.add(b.moves)
 	b.reset()
@@ -143,11 +160,15 @@ func (pl *partitionLoop) commit(now int64, force bool) {
 	if !pl.commits.ready(now, force) {
 		return
 	}
+
 	pl.commits.sent = pl.commits.durable
 	if pl.commits.durable <= pl.owner.draft.durable {
 		return // An earlier loop got further. A follower's next loop begins at the committed offset.
 	}
+
+	// The status is published first. Otherwise noteCommitted could take the server's confirmation for the commit of
+	// another client.
 	pl.owner.draft.durable = pl.commits.durable
-	pl.owner.publish() // The confirmation must not look like the commit of another client.
+	pl.owner.publish()
 	pl.committer.Request(pl.owner.partition, pl.commits.durable)
 }

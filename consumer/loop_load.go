@@ -27,10 +27,13 @@ func (pl *partitionLoop) load(now int64, e *messagesRead) {
 	if n := int64(len(messages)); n > 0 {
 		pl.average = max(1, (7*pl.average+e.cost)/(7+n)) // the past weighs as much as seven messages
 	}
+
+	// The purge marks come before the messages, so that none is dropped as the duplicate of a purged one.
 	if pl.spec.FIFO {
 		pl.adoptPurgeMarks(now)
 		defer pl.gotIDs(now)
 	}
+
 	keys := pl.orderedKeys()
 	for i := range messages {
 		m := &messages[i]
@@ -38,15 +41,18 @@ func (pl *partitionLoop) load(now int64, e *messagesRead) {
 			passed = m.Offset + 1
 			continue // It is finished, or loaded already.
 		}
+
 		pl.skipGap(now, m.Offset)
 		if m.WriteTime < pl.client.readFrom.Load() {
 			pl.skipGap(now, m.Offset+1)
 			continue
 		}
+
 		cursor := pl.machine.Cursor()
 		msg, traits := pl.headers.message(pl.rules, pl.owner.partition, m)
 		pl.input(now, lease.Input{Kind: lease.Load, Offset: m.Offset, Message: msg})
 		pl.feed.passed(cursor, m)
+
 		if traits.hasKey && !keys.Contains(msg.Group) {
 			pl.noteMisplaced(m)
 		}
@@ -54,6 +60,8 @@ func (pl *partitionLoop) load(now int64, e *messagesRead) {
 			pl.window.Add(entryOf(msg.Deduplication, pl.owner.partition, m.Offset, m.WriteTime))
 		}
 	}
+
+	// The bodies are cached last, because the cache keeps only those of the messages that the machine has loaded.
 	if n := int64(len(messages)); n > 0 {
 		pl.headers.free()
 		pl.keep(now, e.response, passed)
@@ -75,10 +83,12 @@ func (pl *partitionLoop) want() int64 {
 	if pl.awaitsInheritance {
 		return 0
 	}
+
 	want := int64(pl.machine.Want(pl.spareSetAside()))
 	if want == 0 || pl.machine.MoveWaits() {
 		return want
 	}
+
 	queued := int64(pl.machine.Queued())
 	ahead := pl.ahead(pl.average)
 	if queued > ahead/2 {
@@ -103,6 +113,7 @@ func (pl *partitionLoop) read() {
 		pl.readahead.request(pl.feed.signal())
 		return
 	}
+
 	want := pl.want()
 	if pl.spec.FIFO && pl.machine.Queued() == 0 {
 		// The machine wants a whole window, but the next message may end its search for a ready

@@ -29,6 +29,7 @@ type metrics struct {
 // newMetrics registers the metrics. unserved counts the failed partitions.
 func newMetrics(r prometheus.Registerer, unserved func() float64, aside *asideBudget, cache *bodies.Cache, ids *dedup.Budget) *metrics {
 	auto := promauto.With(r)
+
 	auto.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "sqsgate_consumer_partitions_unserved",
 		Help: "Partitions that this process cannot serve because of a failure, including a corrupt journal. Alert if it stays above 0.",
@@ -50,6 +51,7 @@ func newMetrics(r prometheus.Registerer, unserved func() float64, aside *asideBu
 	auto.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "sqsgate_consumer_deduplication_limit_bytes", Help: "The value of limits.deduplication_bytes in effect. Throttling can begin at half of it.",
 	}, func() float64 { return float64(ids.Limit()) })
+
 	return &metrics{
 		idsThrottled: auto.NewCounter(prometheus.CounterOpts{
 			Name: "sqsgate_consumer_deduplication_throttled_total", Help: "FIFO messages rejected because their IDs would exceed limits.deduplication_bytes.",

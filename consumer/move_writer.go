@@ -114,6 +114,8 @@ func (m *mover) run(ctx context.Context) {
 			}
 			continue
 		}
+
+		// The batch stays in the queue until it is finished, so a retry uses the same sequence numbers.
 		done, rejected, err := m.move(ctx, batch, size)
 		if ctx.Err() != nil {
 			m.sink.close()
@@ -127,6 +129,7 @@ func (m *mover) run(ctx context.Context) {
 			continue
 		}
 		retries.Succeeded()
+
 		m.dropBodies(batch[:done], rejected)
 		last := batch[done-1].sequence
 		m.post(movesFinished{sequence: last, rejected: rejected})
@@ -135,10 +138,14 @@ func (m *mover) run(ctx context.Context) {
 		for _, v := range rejected {
 			m.log.Warn("cannot move message; it stays in its queue", slog.Int64("offset", v.offset), slog.Any("error", v.rejection))
 		}
+
 		m.mu.Lock()
 		clear(m.queue[:done])
 		m.queue = m.queue[done:]
 		m.mu.Unlock()
+
+		// A rejection must be durable before a later move is written. Otherwise the next loop could repeat the
+		// rejected move, and the target would report it as written.
 		if len(rejected) > 0 && !m.awaitRecord(ctx, last) {
 			m.sink.close()
 			return

@@ -104,17 +104,21 @@ func (q *Queue) overview(ctx context.Context) Overview {
 	if err := q.asideLimitError(); err != nil {
 		view.Troubles = append(view.Troubles, err)
 	}
+
 	known, err := q.client.describePartitions(ctx)
 	if err != nil {
 		view.Troubles = append(view.Troubles, err)
 		known = last
 	}
+
+	// Ask all owners before waiting for any, so that they count concurrently.
 	tallies := make(map[int64]*tally, len(owners))
 	for id, o := range owners {
 		if p := known[id]; p != nil && o.status().serving {
 			tallies[id] = o.count(p.Start, p.End)
 		}
 	}
+
 	for _, id := range slices.Sorted(maps.Keys(known)) {
 		p := known[id]
 		o := owners[id]
@@ -128,6 +132,7 @@ func (q *Queue) overview(ctx context.Context) Overview {
 		} else if !p.Finished() {
 			view.AllServed = false
 		}
+
 		if t := tallies[id]; t != nil && p.Served {
 			if t.wait(ctx) {
 				p.Counts = &t.counts
@@ -135,6 +140,7 @@ func (q *Queue) overview(ctx context.Context) Overview {
 				p.Trouble = ErrUnavailable
 			}
 		}
+
 		switch {
 		case p.Counts != nil:
 			view.Counts.add(*p.Counts)
@@ -144,6 +150,7 @@ func (q *Queue) overview(ctx context.Context) Overview {
 		}
 		view.Partitions = append(view.Partitions, *p)
 	}
+
 	view.Complete = view.Complete && err == nil
 	return view
 }

@@ -80,6 +80,8 @@ func (o *owner) run(ctx context.Context) {
 		}
 		o.draft.serving = false
 		o.publish()
+
+		// A stop, a skip and a change of the queue's owner are not failures.
 		if err == nil || ctx.Err() != nil || o.handingOff() {
 			break
 		}
@@ -94,9 +96,12 @@ func (o *owner) run(ctx context.Context) {
 			}
 			continue
 		}
+
 		if isGone(err) {
 			o.env.refresher.refreshTopology() // It stops the owners if the topic was dropped.
 		}
+
+		// The failure is published first, because the callers that ownerChanged wakes read the status.
 		o.draft.failure = err
 		o.publish()
 		o.env.supervisor.ownerChanged()
@@ -105,12 +110,15 @@ func (o *owner) run(ctx context.Context) {
 		}
 		o.env.metrics.loopsFailed.Inc()
 		refuseAll(o.mailbox.take(nil), ErrUnavailable)
+
+		// The backoff precedes the log line, so that the deletion of a queue can stop the owner without logging an error.
 		if !retry.Wait(ctx, retry.Delay(attempt), nil) {
 			break // the queue was deleted, and its journal was removed first
 		}
 		if line.ShouldLog(err) {
 			o.log.Error("partition is not served", slog.Any("error", err), slog.Int("attempt", attempt))
 		}
+
 		if time.Since(began) > time.Minute {
 			attempt = 0
 		}
@@ -121,6 +129,7 @@ func (o *owner) run(ctx context.Context) {
 			break
 		}
 	}
+
 	o.env.supervisor.ownerChanged()
 	refuseAll(o.mailbox.close(), o.env.supervisor.rejection())
 }

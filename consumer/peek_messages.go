@@ -171,9 +171,11 @@ func (s *search) run(ctx context.Context) (*Position, error) {
 	if s.OnePartition && partitions[s.From.Partition] == nil {
 		return nil, ErrNoPartition
 	}
+
 	if s.Newest {
 		return s.backwards(ctx, partitions[s.From.Partition])
 	}
+
 	begun := false
 	for _, id := range slices.Sorted(maps.Keys(partitions)) {
 		p := partitions[id]
@@ -185,10 +187,13 @@ func (s *search) run(ctx context.Context) (*Position, error) {
 		if !selected || max(at.Offset, p.first(s.State)) >= p.End {
 			continue
 		}
+
+		// The first partition is searched even if the bounds are reached, so that paging advances.
 		if begun && s.exhausted() {
 			return &at, nil
 		}
 		begun = true
+
 		with, err := s.machineOf(ctx, p, max(at.Offset, p.Start))
 		if err == nil {
 			at.Offset, err = s.scan(ctx, with, id, max(at.Offset, p.Start), p.End)
@@ -215,17 +220,21 @@ func (p *PartitionOverview) first(state lease.State) int64 {
 func (s *search) scan(ctx context.Context, with withMachine, partition, from, end int64) (int64, error) {
 	listed := make(map[lease.Hash]bool) // blocked groups
 	for batch := s.Max - len(s.found) + 1; ; batch = min(4*batch, peekMessages) {
+		// The machine is asked twice, for the offsets and then for the states. The read in between must not block the
+		// partition's loop.
 		var offsets []int64
 		var next int64
 		err := with(func(m *lease.Machine, now int64) { offsets, next = m.Candidates(now, from, end, batch, s.filter) })
 		if err != nil {
 			return 0, err
 		}
+
 		read, err := s.read(ctx, partition, offsets, next)
 		if err != nil {
 			return 0, err
 		}
 		from = read.next
+
 		since := s.Since
 		err = with(func(m *lease.Machine, now int64) {
 			if from >= m.Cursor() || s.State == lease.StateDeleted {
@@ -250,6 +259,7 @@ func (s *search) scan(ctx context.Context, with withMachine, partition, from, en
 		if err != nil {
 			return 0, err
 		}
+
 		stopped := s.full || s.timedOut || from >= end
 		switch {
 		case stopped || s.Newest || read.lastWritten == 0:
@@ -260,6 +270,7 @@ func (s *search) scan(ctx context.Context, with withMachine, partition, from, en
 				return 0, err
 			}
 		}
+
 		allMatched := s.Matcher != nil && len(s.found) == s.Max
 		if from >= end || s.exhausted() || allMatched {
 			return from, nil

@@ -21,6 +21,7 @@ func (s *search) backwards(ctx context.Context, part *PartitionOverview) (*Posit
 	if end <= first {
 		return nil, nil
 	}
+
 	with, err := s.machineOf(ctx, part, end)
 	if err != nil {
 		return nil, fmt.Errorf("reading partition %d of %s: %w", part.ID, s.stored.rules.Topic, err)
@@ -29,6 +30,8 @@ func (s *search) backwards(ctx context.Context, part *PartitionOverview) (*Posit
 	if err := with(func(_ *lease.Machine, now int64) { since = max(s.Since, s.stored.liveSince(now)) }); err != nil {
 		return nil, err
 	}
+
+	// scan must return all matches of a stride, because the newest come last. The caller's limit applies at the end.
 	log := s.log
 	var found []Peeked
 	s.Max = peekMessages
@@ -37,6 +40,7 @@ func (s *search) backwards(ctx context.Context, part *PartitionOverview) (*Posit
 		if stride > 1 && s.exhausted() {
 			break
 		}
+
 		from := max(first, end-stride)
 		horizon := s.horizon
 		messages := s.messages
@@ -50,9 +54,12 @@ func (s *search) backwards(ctx context.Context, part *PartitionOverview) (*Posit
 			s.horizon = horizon
 			break
 		}
+
 		slices.Reverse(s.found)
 		found = append(found, s.found...)
 		end = from
+
+		// If the newest message was written after Until, seek to that time instead of scanning back to it.
 		firstHorizon := horizon == math.MaxInt64 && s.horizon != horizon
 		tooLate := s.Until != 0 && s.horizon > s.Until
 		if firstHorizon && tooLate {
@@ -61,10 +68,13 @@ func (s *search) backwards(ctx context.Context, part *PartitionOverview) (*Posit
 				return nil, fmt.Errorf("reading partition %d of %s: %w", part.ID, s.stored.rules.Topic, err)
 			}
 		}
+
 		if s.messages-messages < strideMessages/2 {
 			stride *= 2
 		}
 	}
+
+	// The next page begins with the first match that exceeds the limit.
 	s.found = found
 	if len(found) > most {
 		s.found = found[:most]

@@ -22,6 +22,8 @@ func (q *Queue) PurgeTo(ctx context.Context, described []Offsets) error {
 	if err != nil {
 		return err
 	}
+
+	// A FIFO queue clears its deduplication IDs by raising its generation, or else by purge marks (legacy_purge.go).
 	byGeneration, err := q.purgesByGeneration(ctx)
 	if err != nil {
 		return err
@@ -34,6 +36,8 @@ func (q *Queue) PurgeTo(ctx context.Context, described []Offsets) error {
 			return err
 		}
 	}
+
+	// The ends are fixed before the generation rises, so that the purge removes no send of the new generation.
 	if len(described) > 0 {
 		if err := lowerEnds(partitions, described); err != nil {
 			return err
@@ -45,6 +49,8 @@ func (q *Queue) PurgeTo(ctx context.Context, described []Offsets) error {
 			return err
 		}
 	}
+
+	// Submit all calls before waiting for any, so that their appends overlap.
 	calls := make([]*call, len(owners))
 	for i, o := range owners {
 		p := partitions[o.partition] // One that is newer than the ends keeps its messages.
@@ -60,6 +66,7 @@ func (q *Queue) PurgeTo(ctx context.Context, described []Offsets) error {
 			return err
 		}
 	}
+
 	return q.checkStillActive(ctx, marked)
 }
 

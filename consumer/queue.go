@@ -112,21 +112,26 @@ func (q *Queue) run(ctx context.Context) {
 		if isClosed(q.stopping) || ctx.Err() != nil {
 			return
 		}
+
 		gone := isGone(err)
 		if gone {
 			missing++
 		} else {
 			missing = 0
 		}
+
+		// The error is set first, so that a long poll that arrives after respondAll finds it.
 		q.assignment.setError(err)
 		if gone {
 			q.waits.respondAll(ErrQueueGone)
 		}
+
 		if missing == maxMissing {
 			q.log.Warn("closing queue: its topic or consumer does not exist", slog.Any("error", err))
 			q.forget()
 			return
 		}
+
 		if missing > 1 || errors.Is(err, ErrMoved) {
 			err = nil // not worth a warning
 		}

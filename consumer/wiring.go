@@ -32,6 +32,7 @@ func newQueue(c *Consumer, spec Spec) *Queue {
 		done:         make(chan struct{}),
 	}
 	queue.touch()
+
 	ownership := &ownership{home: c.opts.Home, queue: spec.Key(), readerName: c.readerName}
 	if ownership.home == nil {
 		ownership.home = soleHome{}
@@ -40,12 +41,15 @@ func newQueue(c *Consumer, spec Spec) *Queue {
 		queue.log = queue.log.With(slog.Int("shard", spec.Shard))
 	}
 	queue.ownership = ownership
+
 	queue.window = dedup.NewWindow(dedup.Options{
 		Budget:     c.ids,
 		Partitions: spec.MaxPartitions / int64(spec.shards()),
 		Throttled:  c.metrics.idsThrottled,
 		Dropped:    c.metrics.idsDropped,
 	})
+
+	// These dependencies of the loops outlast a session. Each session adds its own to a copy.
 	shared := loopEnv{
 		partitions:       queue.assignment,
 		spec:             queue.spec,
@@ -66,6 +70,7 @@ func newQueue(c *Consumer, spec Spec) *Queue {
 		confirmer:        c.confirmer,
 		metrics:          c.metrics,
 	}
+
 	frontier := c.frontier
 	queue.newSession = func(ctx context.Context) (*session, context.Context) {
 		env := shared
@@ -77,6 +82,7 @@ func newQueue(c *Consumer, spec Spec) *Queue {
 			openings:   make(chan struct{}, maxOpenings),
 			scans:      make(map[int64]*journal.Scan),
 		}
+
 		env.supervisor = s
 		env.refresher = s
 		env.watermarks = newWatermarks()
@@ -94,6 +100,8 @@ func newQueue(c *Consumer, spec Spec) *Queue {
 			CheckTopic:  s.checkTopic,
 			Committed:   queue.assignment.noteCommitted,
 		})
+
+		// The context is replaced first, so that s.end also stops the goroutines of the session.
 		ctx, s.end = context.WithCancelCause(ctx)
 		s.ended = ctx.Done()
 		s.spawn, s.wait = spawner(ctx)
@@ -101,6 +109,7 @@ func newQueue(c *Consumer, spec Spec) *Queue {
 		s.polls = ondemand.New(func() { s.poll(ctx) })
 		return s, ctx
 	}
+
 	return queue
 }
 

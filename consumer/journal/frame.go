@@ -91,12 +91,15 @@ func decode(b []byte) (*record, error) {
 	if crc32.Checksum(body, crc32.MakeTable(crc32.Castagnoli)) != sum {
 		return nil, fmt.Errorf("%w: checksum of a record does not match", ErrDamaged)
 	}
+
+	// The version is checked after the checksum, so that corruption is not reported as a need to upgrade.
 	if latest := versionAt(format.Latest); b[2] > latest {
 		return nil, fmt.Errorf("%w: record version %d needs a newer sqsgate (this one reads up to version %d); upgrade instead of resetting the journal", ErrDamaged, b[2], latest)
 	}
 	if b[2] < withoutIDs {
 		return nil, fmt.Errorf("%w: unsupported record version %d", ErrDamaged, b[2])
 	}
+
 	r := &record{typ: recordType(b[3]), version: b[2]}
 	r.key.Incarnation = binary.BigEndian.Uint64(b[4:])
 	d := decoder{b: body[headerBytes:]}
@@ -104,6 +107,7 @@ func decode(b []byte) (*record, error) {
 	r.epoch = int64(d.uvarint())
 	r.lsn = d.uvarint()
 	r.wall = int64(d.uvarint())
+
 	switch r.typ {
 	case typeOps:
 		r.ops = d.ops(r.wall)
@@ -118,19 +122,24 @@ func decode(b []byte) (*record, error) {
 	default:
 		return nil, fmt.Errorf("%w: unknown record type %d", ErrDamaged, r.typ)
 	}
+
 	if d.bad || len(d.b) != 0 {
 		return nil, fmt.Errorf("%w: record of type %d has a malformed body", ErrDamaged, r.typ)
 	}
 	return r, nil
 }
 
+// appendOps encodes ops. Each offset is stored as the difference from the previous one, and most times as the
+// difference from wall, which keeps the varints short.
 func appendOps(dst []byte, ops []lease.Op, wall int64) []byte {
 	dst = binary.AppendUvarint(dst, uint64(len(ops)))
+
 	last := int64(0)
 	for _, op := range ops {
 		dst = append(dst, byte(op.Kind))
 		dst = binary.AppendVarint(dst, op.Offset-last)
 		last = op.Offset
+
 		switch op.Kind {
 		case lease.OpLease:
 			dst = binary.AppendUvarint(dst, uint64(op.Count))
@@ -240,18 +249,21 @@ func (d *decoder) bytes(n uint64) []byte {
 	return s
 }
 
+// ops decodes the output of appendOps.
 func (d *decoder) ops(wall int64) []lease.Op {
 	n := d.uvarint()
 	if n > uint64(len(d.b)) { // every op takes more than a byte
 		d.bad = true
 		return nil
 	}
+
 	ops := make([]lease.Op, 0, n)
 	last := int64(0)
 	for range n {
 		op := lease.Op{Kind: lease.OpKind(d.byte())}
 		op.Offset = last + d.varint()
 		last = op.Offset
+
 		switch op.Kind {
 		case lease.OpLease:
 			op.Count = int64(d.uvarint())
@@ -302,6 +314,7 @@ func (d *decoder) ops(wall int64) []lease.Op {
 		default:
 			d.bad = true
 		}
+
 		if d.bad {
 			return nil
 		}

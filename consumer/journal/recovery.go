@@ -70,6 +70,7 @@ func (f *fold) add(m *ydb.Message) (err error) {
 			err = fmt.Errorf("journal offset %d: %w", offset, err)
 		}
 	}()
+
 	rec, err := decode(data)
 	if err != nil {
 		return err
@@ -78,6 +79,8 @@ func (f *fold) add(m *ydb.Message) (err error) {
 		return fmt.Errorf("%w: a record of incarnation %x partition %d was written by the producer of %x partition %d",
 			ErrDamaged, rec.key.Incarnation, rec.key.Partition, f.key.Incarnation, f.key.Partition)
 	}
+
+	// A new owner ends the previous owner's gap and incomplete snapshot.
 	switch {
 	case rec.epoch >= f.epoch:
 	case rec.typ == typeEpoch:
@@ -91,6 +94,8 @@ func (f *fold) add(m *ydb.Message) (err error) {
 		f.gap = false
 	}
 	f.recovery.Wallclock = max(f.recovery.Wallclock, rec.wall)
+
+	// checkSequence compares the record with the previous one, so f.seqNo and f.offset change after it.
 	if rec.typ != typeEpoch && !f.gap {
 		f.checkSequence(rec, m.SeqNo)
 	}
@@ -98,6 +103,7 @@ func (f *fold) add(m *ydb.Message) (err error) {
 	if rec.typ == typeEpoch || f.gap {
 		return nil
 	}
+
 	f.seen = true
 	if rec.typ == typeSnapshot && rec.chunk == 0 {
 		f.pending = nil
@@ -105,6 +111,8 @@ func (f *fold) add(m *ydb.Message) (err error) {
 		f.pendingNext = 0
 		f.pendingOffset = offset
 	}
+
+	// The state is known from the first record or from a complete snapshot on. After that, no record may be missing.
 	if !f.started && rec.lsn == 1 {
 		f.started = true
 		f.recovery.SnapshotOffset = offset
@@ -112,6 +120,7 @@ func (f *fold) add(m *ydb.Message) (err error) {
 		return fmt.Errorf("%w: record %d follows record %d", ErrDamaged, rec.lsn, f.lsn)
 	}
 	f.lsn = rec.lsn
+
 	if rec.typ == typeSnapshot {
 		return f.addChunk(rec)
 	}

@@ -152,6 +152,8 @@ func (m *Machine) repeat(in Input) bool {
 	if id == 0 {
 		return false
 	}
+
+	// Check all messages before changing any, because a retry returns all of them or none.
 	for _, offset := range m.attempts.all[id].offsets {
 		if _, s, _ := m.lookup(offset); s != leased {
 			// The message has just expired, or its lease ended before it was loaded.
@@ -161,6 +163,7 @@ func (m *Machine) repeat(in Input) bool {
 			return false
 		}
 	}
+
 	visibility := max(in.Visibility, 0)
 	for _, offset := range m.attempts.all[id].offsets {
 		x := &m.nodes.nodes[m.node(offset)]
@@ -172,6 +175,7 @@ func (m *Machine) repeat(in Input) bool {
 			Deadline: min(m.now+visibility, x.last+maxLease, maxTime),
 		})
 	}
+
 	if visibility == 0 {
 		m.forget(id)
 		for i := range m.deliveries {
@@ -184,6 +188,7 @@ func (m *Machine) repeat(in Input) bool {
 		// During recovery the changed deadlines end the attempt, so it is journaled again.
 		m.journalAttempt(id)
 	}
+
 	m.respondWith(m.deliveries)
 	return true
 }

@@ -15,6 +15,7 @@ func (m *Machine) Check() error {
 		r := m.window.at(ref)
 		s := r.status()
 		counts[s]++
+
 		if offset <= end || offset >= m.cursor {
 			err = fmt.Errorf("offset %d after %d, cursor %d", offset, end, m.cursor)
 		}
@@ -22,6 +23,7 @@ func (m *Machine) Check() error {
 		if m.window.find(offset) != ref {
 			err = fmt.Errorf("offset %d not found", offset)
 		}
+
 		if m.cfg.FIFO && s != moving {
 			inGroup++
 		}
@@ -32,6 +34,7 @@ func (m *Machine) Check() error {
 		if isFresh {
 			fresh++
 		}
+
 		var in uint16
 		if r.node != 0 {
 			in = m.nodes.nodes[r.node].list
@@ -39,6 +42,7 @@ func (m *Machine) Check() error {
 				err = fmt.Errorf("node of %d belongs to another", offset)
 			}
 		}
+
 		loose := s == delayed && !m.cfg.FIFO
 		c := m.window.chunk(ref)
 		marked := c.delayed>>(ref&chunkMask)&1 != 0
@@ -46,6 +50,7 @@ func (m *Machine) Check() error {
 		if loose != marked || lacksTimer {
 			err = fmt.Errorf("message %d of status %d: delayed %x, timer %d", offset, s, c.delayed, c.timer)
 		}
+
 		timed := in != 0 && in != requeueList
 		needsTimer := s == leased || s == held || (s == delayed && m.cfg.FIFO)
 		if timed != needsTimer {
@@ -58,6 +63,7 @@ func (m *Machine) Check() error {
 	if err != nil {
 		return err
 	}
+
 	for g := range m.groups.all {
 		if x := &m.groups.all[g]; x.moves != moves[uint32(g)] {
 			return fmt.Errorf("group %x has %d moves, recounted %d", x.hash, x.moves, moves[uint32(g)])
@@ -69,6 +75,7 @@ func (m *Machine) Check() error {
 	if counts != m.counts || live != m.window.live {
 		return fmt.Errorf("counts %v %d, recounted %v %d", m.counts, m.window.live, counts, live)
 	}
+
 	if err := m.checkGroups(inGroup); err != nil {
 		return err
 	}
@@ -118,6 +125,7 @@ func (m *Machine) checkUnread() error {
 			overflowed++
 		}
 	})
+
 	listed := 0
 	for g := m.groups.unread.first(); g != 0; g = m.groups.all[g].next {
 		listed++
@@ -130,6 +138,7 @@ func (m *Machine) checkUnread() error {
 			listed++
 		}
 	}
+
 	if offered > 0 || listed != unread || (!m.cfg.FIFO && s.unread != unread) {
 		return fmt.Errorf("%d unread messages, %d listed, %d offered without a body", unread, listed, offered)
 	}
@@ -161,6 +170,7 @@ func (m *Machine) checkTenants() error {
 	if len(want) != len(m.tenants.byHash) {
 		return fmt.Errorf("%d tenants, want %d", len(m.tenants.byHash), len(want))
 	}
+
 	waiting := 0
 	effort := int64(0)
 	for h, t := range m.tenants.byHash {
@@ -171,6 +181,7 @@ func (m *Machine) checkTenants() error {
 		if x.hash != h || !sameCounts {
 			return fmt.Errorf("tenant %+v, recounted %+v", x, recounted)
 		}
+
 		subqueue := uint32(0)
 		prev := uint32(0)
 		for ref := x.subqueue.first(); ref != 0; ref = m.window.at(ref).next {
@@ -183,6 +194,7 @@ func (m *Machine) checkTenants() error {
 		if subqueue != x.parked || prev != x.subqueue.last() || (x.in == nil) != (subqueue == 0) {
 			return fmt.Errorf("tenant %x: %d of %d in the subqueue", h, subqueue, x.parked)
 		}
+
 		if x.in == m.tenants.noisy {
 			waiting += int(x.parked)
 			if !m.noisy(t) {
@@ -190,6 +202,7 @@ func (m *Machine) checkTenants() error {
 			}
 		}
 	}
+
 	if all := m.tenants.effort.upto(m.now, m.inFlight()); !m.cfg.FIFO && effort > all {
 		return fmt.Errorf("effort %d of all, recounted %d", all, effort)
 	}
@@ -199,6 +212,7 @@ func (m *Machine) checkTenants() error {
 	return nil
 }
 
+// checkGroups walks the lists of the FIFO groups, which must hold want messages in all.
 func (m *Machine) checkGroups(want int) error {
 	var n, ready, unblocked int
 	for h, g := range m.groups.byHash {
@@ -211,6 +225,7 @@ func (m *Machine) checkGroups(want int) error {
 		if x.hash != h || x.messages.first() == 0 || x.held != m.groups.holds.has(h) {
 			return fmt.Errorf("group %x is empty or misnamed", h)
 		}
+
 		end := int64(-1)
 		prev := uint32(0)
 		for ref := x.messages.first(); ref != 0; ref = m.window.at(ref).next {
@@ -225,6 +240,7 @@ func (m *Machine) checkGroups(want int) error {
 		if x.messages.last() != prev || x.state != m.stateOf(x) {
 			return fmt.Errorf("group %x: tail %d, state %d", h, x.messages.last(), x.state)
 		}
+
 		if x.state == groupReady {
 			ready++
 		}
@@ -232,6 +248,7 @@ func (m *Machine) checkGroups(want int) error {
 			unblocked++
 		}
 	}
+
 	if unblocked != m.groups.unblocked {
 		return fmt.Errorf("%d groups are not blocked, counted %d", unblocked, m.groups.unblocked)
 	}

@@ -149,6 +149,8 @@ func (d *deadSet) each(offset int64, visit func(from, to int64)) {
 		numbers = append(numbers, n)
 	}
 	slices.Sort(numbers)
+
+	// put joins adjacent ranges in open, and visits that run when the next range does not continue it.
 	var open span
 	put := func(from, to int64) {
 		from = max(from, offset)
@@ -164,6 +166,8 @@ func (d *deadSet) each(offset int64, visit func(from, to int64)) {
 		}
 		open.to = to
 	}
+
+	// Merge the whole chunks and the partial ones in offset order.
 	full := d.full
 	for _, n := range numbers {
 		for len(full) > 0 && full[0].from < n {
@@ -180,6 +184,7 @@ func (d *deadSet) each(offset int64, visit func(from, to int64)) {
 	for _, s := range full {
 		put(s.from<<chunkBits, s.to<<chunkBits)
 	}
+
 	if open.from < open.to {
 		visit(open.from, open.to)
 	}

@@ -6,6 +6,7 @@ func (m *Machine) delete(offset int64, attempt uint32) Outcome {
 	if attempt == 0 || offset < 0 {
 		return Gone
 	}
+
 	n, s, ref := m.lookup(offset)
 	if s == 0 {
 		switch {
@@ -20,6 +21,7 @@ func (m *Machine) delete(offset int64, attempt uint32) Outcome {
 		}
 		return Done
 	}
+
 	var receives uint32
 	if n != 0 {
 		receives = uint32(m.nodes.nodes[n].receives)
@@ -33,6 +35,7 @@ func (m *Machine) delete(offset int64, attempt uint32) Outcome {
 		// Reporting success would be wrong if the move is later abandoned.
 		return Moving
 	}
+
 	m.emit(Op{Kind: OpDelete, Offset: offset, Count: 1})
 	if ref != 0 {
 		m.remove(ref)

@@ -27,12 +27,14 @@ func (m *Machine) edit(in Input) {
 		if s == moving || (s == 0 && m.gone(p.Offset)) {
 			continue
 		}
+
 		deadSetFull := ref == 0 && len(m.ahead.dead.part) >= maxDeadChunks
 		nodesFull := m.nodes.free == 0 && len(m.nodes.nodes) >= maxStates/2
 		if deadSetFull || nodesFull {
 			response.Outcome = OverLimit
 			break
 		}
+
 		switch {
 		case in.Kind == ReleasePicks:
 			if s == visible || s == parked || uint32(m.nodes.nodes[n].receives) != p.Receives {
@@ -59,6 +61,7 @@ func (m *Machine) edit(in Input) {
 		}
 		response.Moves++
 	}
+
 	m.effects = append(m.effects, response)
 }
 

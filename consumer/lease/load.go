@@ -59,6 +59,8 @@ func (m *Machine) enter(msg Message, sent int64, nodeID uint32, from loadSource)
 	m.sizes.note(msg, m.cfg.MaxBytes)
 	m.expiry.note(sent)
 	rec.time = uint64(sent) << 8
+
+	// A journaled state decides the status. Only a message without one can be delayed.
 	current := visible
 	if nodeID != 0 {
 		x := &m.nodes.nodes[nodeID]
@@ -82,6 +84,8 @@ func (m *Machine) enter(msg Message, sent int64, nodeID uint32, from loadSource)
 		}
 	}
 	rec.time |= uint64(current)
+
+	// The tenant is set first, because tally also counts the message for its tenant.
 	if !m.cfg.FIFO {
 		rec.group = m.tenants.enter(msg.Group)
 		m.delaysKnown(msg.Offset)
@@ -96,6 +100,8 @@ func (m *Machine) enter(msg Message, sent int64, nodeID uint32, from loadSource)
 			m.link(rec.group, ref)
 		}
 	}
+
+	// A changed FIFO delay counts from the write time, but the record holds only the sent time.
 	if m.cfg.FIFO && sent != msg.WriteTime {
 		x := &m.nodes.nodes[m.ensure(ref)]
 		if nodeID == 0 {
@@ -105,6 +111,8 @@ func (m *Machine) enter(msg Message, sent int64, nodeID uint32, from loadSource)
 			x.flags |= nodeWasMoved
 		}
 	}
+
+	// Pass the message to whatever handles it next: the receives, its move or a timer.
 	rec.set(missing, from == fromJournal && m.requiresBodies)
 	switch current {
 	case visible:

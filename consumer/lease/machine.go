@@ -137,8 +137,11 @@ func (m *Machine) Step(now int64, in Input) []Effect {
 	m.loaded = true
 	m.effects, m.deliveries = m.effects[:0], m.deliveries[:0]
 	m.budget = maxMovesPerStep
+
+	// Packing invalidates the pointers to records, so it runs before the step takes any.
 	m.window.pack()
 	m.advance(now)
+
 	switch in.Kind {
 	case Load:
 		m.load(in.Message, fromLog)
@@ -192,6 +195,8 @@ func (m *Machine) Step(now int64, in Input) []Effect {
 	default:
 		panic(fmt.Sprintf("lease: unknown input kind %d", in.Kind))
 	}
+
+	// Both the timers and the input can change which tenants are noisy. Any move that can now start is announced.
 	m.review()
 	m.announce()
 	return m.effects

@@ -30,6 +30,8 @@ func (m *Machine) Apply(op Op) error {
 		return fmt.Errorf("applying op kind %d: offset %d, time %d or deadline %d out of range",
 			op.Kind, op.Offset, op.Time, op.Deadline)
 	}
+
+	// Only consecutive ops continue an attempt.
 	if op.Kind != OpAttempt {
 		m.attempts.open = 0
 	}
@@ -40,6 +42,7 @@ func (m *Machine) Apply(op Op) error {
 	if op.Kind.traits().loaded {
 		m.markChecked(min(op.Offset+max(op.Count, 1), maxOffset))
 	}
+
 	switch op.Kind {
 	case OpLease:
 		if op.Count <= 0 || op.Count > maxLeaseRun {
@@ -112,6 +115,8 @@ func (m *Machine) Apply(op Op) error {
 	default:
 		return fmt.Errorf("applying op at offset %d: unknown kind %d", op.Offset, op.Kind)
 	}
+
+	// The op may have finished the message at the cursor.
 	m.skip(m.cursor)
 	return nil
 }

@@ -245,6 +245,8 @@ func (m *Machine) unmovable(offset, ms int64) {
 		return
 	}
 	x := &m.nodes.nodes[n]
+
+	// Purges and expiry spare a moving message, so they apply now.
 	expired := false
 	if ref != 0 {
 		sent := m.window.at(ref).sent()
@@ -261,12 +263,16 @@ func (m *Machine) unmovable(offset, ms int64) {
 		m.skip(m.cursor)
 		return
 	}
+
+	// In recovery, OpUnmoved would mark the earlier messages as checked, which is wrong if they were never loaded.
 	deadline := min(m.now+max(ms, 0), maxTime)
 	kind := OpUnmoved
 	if ref == 0 && offset >= m.checked {
 		kind = OpHide
 	}
 	m.emit(Op{Kind: kind, Offset: offset, Deadline: deadline})
+
+	// x.at holds the sequence number of the move until the deadline replaces it.
 	m.moves.end(x.at)
 	x.at = deadline
 	x.status = held
@@ -274,6 +280,7 @@ func (m *Machine) unmovable(offset, ms int64) {
 	if ref == 0 {
 		return
 	}
+
 	r := m.window.at(ref)
 	m.window.unpass(ref)
 	m.setStatus(r, held)

@@ -39,6 +39,8 @@ func (m *Machine) restore(snapshot []byte) error {
 	if crc32.Checksum(snapshot[:body], crcTable()) != binary.LittleEndian.Uint32(snapshot[body:]) {
 		return fmt.Errorf("%w: checksum", ErrSnapshot)
 	}
+
+	// The version is checked after the checksum, so that corruption is not reported as a need to upgrade.
 	version := snapshotVersion(snapshot[0])
 	if version > latestSnapshot {
 		return fmt.Errorf("%w: version %d needs a newer sqsgate", ErrSnapshot, version)
@@ -46,6 +48,8 @@ func (m *Machine) restore(snapshot []byte) error {
 	if version < withoutAncestors {
 		return fmt.Errorf("%w: version %d", ErrSnapshot, version)
 	}
+
+	// The sections have no tags, so their order must be that of Machine.snapshot.
 	d := decoder{rest: snapshot[1:body]}
 	base := d.uvarint(maxOffset)
 	m.cursor = base
@@ -57,6 +61,8 @@ func (m *Machine) restore(snapshot []byte) error {
 	m.restoreAttempts(&d)
 	m.restoreDuplicates(&d)
 	m.restoreTargets(&d)
+
+	// Each later version has added sections at the end.
 	if version != withoutAncestors {
 		m.restoreAncestors(&d)
 		m.restoreDeadLetters(&d)
@@ -87,6 +93,8 @@ func (m *Machine) restore(snapshot []byte) error {
 	if version > withoutSizes {
 		m.restoreSizes(&d)
 	}
+
+	// The decoder remembers corruption, so one check covers all sections.
 	d.check(len(d.rest) == 0)
 	if d.bad {
 		return fmt.Errorf("%w: contents", ErrSnapshot)
@@ -120,6 +128,7 @@ func (m *Machine) restoreStates(d *decoder, base int64) {
 		if d.bad || !d.check(int64(len(m.ahead.states))+s.count <= maxStates) {
 			return
 		}
+
 		for offset := s.offset; offset < end; offset++ {
 			n := m.state(offset)
 			if !d.check(n != 0) {
@@ -142,6 +151,8 @@ func (m *Machine) restoreStates(d *decoder, base int64) {
 			}
 		}
 	}
+
+	// The states are in offset order, but the moves must be announced in sequence order.
 	queue := m.moves.queue
 	slices.SortFunc(queue, func(a, b move) int { return int(int64(a.sequence) - int64(b.sequence)) })
 	for i, v := range queue {

@@ -64,6 +64,7 @@ func (m *Machine) snapshot(dst []byte, what recording) []byte {
 		dst = s.append(dst, end, first)
 		end, first = s.offset+s.count, s.first
 	}
+
 	dst = m.appendAttempts(dst)
 	dst = m.appendDuplicates(dst)
 	dst = m.appendTargets(dst)
@@ -74,6 +75,8 @@ func (m *Machine) snapshot(dst []byte, what recording) []byte {
 	dst = m.appendDelays(dst, &delays)
 	dst = m.appendAncestorIDs(dst)
 	dst = m.appendBacklog(dst)
+
+	// The version depends on how the delays were encoded, so the first byte gets its final value only now.
 	version := m.lowestVersion(&delays)
 	dst[start] = byte(version)
 	if version > withoutCheckpoint {
@@ -88,6 +91,7 @@ func (m *Machine) snapshot(dst []byte, what recording) []byte {
 	if version > withoutSizes {
 		dst = m.appendSizes(dst, delays.large)
 	}
+
 	return binary.LittleEndian.AppendUint32(dst, crc32.Checksum(dst[start:], crcTable()))
 }
 

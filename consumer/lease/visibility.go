@@ -71,6 +71,7 @@ func (m *Machine) undoReceive(offset int64, attempt uint32) Outcome {
 	if n == 0 || s == moving {
 		return Gone
 	}
+
 	x := &m.nodes.nodes[n]
 	switch {
 	case attempt == 0 || attempt > uint32(x.receives):
@@ -88,6 +89,7 @@ func (m *Machine) undoReceive(offset int64, attempt uint32) Outcome {
 	case x.receives == maxReceives: // The previous count is unknown.
 		return m.visibility(offset, attempt, 0)
 	}
+
 	m.emit(Op{Kind: OpReturn, Offset: offset})
 	m.unbind(n)
 	x.receives--
@@ -99,12 +101,14 @@ func (m *Machine) undoReceive(offset int64, attempt uint32) Outcome {
 		}
 		return Done
 	}
+
 	r := m.window.at(ref)
 	if x.receives == 0 && x.flags&nodeWasMoved != 0 {
 		// The receive has overwritten the write time. The sent time is when the move began.
 		x.flags = x.flags&^nodeWasMoved | nodeMoved
 		x.first = r.sent()
 	}
+
 	if s == leased {
 		m.detach(n)
 		m.surface(ref)

@@ -194,19 +194,23 @@ func (c *Committer) runSession(ctx context.Context) error {
 	}
 	defer session.Close()
 	defer clear(c.reported)
+
 	// The session belongs to the topic that had the path when it opened, and ends with that topic.
 	if err := c.opts.CheckTopic(ctx); err != nil {
 		return err
 	}
+
 	waits := newCommitWaits()
 	timer := time.NewTimer(commitIdle)
 	defer timer.Stop()
 	for {
+		// This is read before the inbox, so that the inbox has every request that preceded Finish.
 		finishing := c.finishing.Err() != nil
 		c.takeInbox()
 		if err := c.takeProgress(session, waits); err != nil {
 			return err
 		}
+
 		due := c.due()
 		if !c.covers(named, due) {
 			return errUnnamedPartition
@@ -215,6 +219,7 @@ func (c *Committer) runSession(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
+
 		if len(due) == 0 && finishing {
 			return nil
 		}
@@ -226,9 +231,11 @@ func (c *Committer) runSession(ctx context.Context) error {
 				return nil
 			}
 		}
+
 		if err := session.Commit(due); err != nil {
 			return fmt.Errorf("committing: %w", err)
 		}
+
 		select {
 		case <-c.wake:
 		case <-timer.C:

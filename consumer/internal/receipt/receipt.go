@@ -83,6 +83,8 @@ func Parse(handle string, incarnation uint64) (Receipt, error) {
 	if b[0] != receiptVersion && b[0] != shardedReceiptVersion {
 		return Receipt{}, ErrInvalid
 	}
+
+	// The checksum comes before the MAC, so that a corrupt handle is not reported as that of another queue.
 	sum := binary.BigEndian.Uint32(b[len(b)-crc32.Size:])
 	b = b[:len(b)-crc32.Size]
 	if checksum(b) != sum {
@@ -92,6 +94,7 @@ func Parse(handle string, incarnation uint64) (Receipt, error) {
 	if siphash.Hash(incarnation, receiptKey, body) != mac {
 		return Receipt{}, ErrOtherQueue
 	}
+
 	var fields [4]uint64
 	shard, rest := 0, body[1:]
 	if body[0] == shardedReceiptVersion {
@@ -109,6 +112,7 @@ func Parse(handle string, incarnation uint64) (Receipt, error) {
 	if len(rest) != 0 || !inRange {
 		return Receipt{}, ErrInvalid
 	}
+
 	r := Receipt{
 		Shard:     shard,
 		Partition: int64(fields[0]),
