@@ -61,7 +61,7 @@ func retryError(err error, timeout time.Duration) error {
 	over := errors.Is(err, ErrGone) || errors.Is(err, ErrExpired)
 	switch {
 	case over && timeout == 0:
-		return nil // the lease was to end, and it has
+		return nil // The caller wanted to end the lease, and it has ended.
 	case over, errors.Is(err, ErrTooLong):
 		return ErrInDoubt
 	}

@@ -199,7 +199,8 @@ func (a *assignment) owner(ctx context.Context, partition int64) (*owner, error)
 	return a.knownOwner(ctx, partition)
 }
 
-// knownOwner is owner for the partitions as last described.
+// knownOwner waits for the owner of a partition, like owner, but does not refresh the topology if the partition is
+// unknown.
 func (a *assignment) knownOwner(ctx context.Context, partition int64) (*owner, error) {
 	list, err := a.ready(ctx)
 	if err != nil {
@@ -239,7 +240,7 @@ func (a *assignment) serving() []*owner {
 	return a.served
 }
 
-// anyOwner reports whether any owner in this process satisfies is.
+// anyOwner reports whether the predicate is true for any owner in this process.
 func (a *assignment) anyOwner(is func(*owner) bool) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()

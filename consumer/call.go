@@ -41,7 +41,7 @@ type call struct {
 	// moves is the number of moves that a MoveOut began, and lastMove is the sequence number of
 	// the last one. rejected counts those that their targets rejected.
 	moves, rejected int
-	rejection       error // the cause for one of them
+	rejection       error // why one of the moves was rejected
 	lastMove        uint64
 }
 

@@ -273,7 +273,7 @@ func (c *Consumer) Drop(ctx context.Context, spec Spec) error {
 	for stopping := range allShards(spec.Topic, spec.Consumer) {
 		c.awaitDrop(stopping)
 	}
-	c.awaitDrop(key) // The lock may have been unlocked since.
+	c.awaitDrop(key) // Waiting for the other shards may have unlocked c.mu.
 	q := c.queues[key]
 	if q != nil && q.spec.Incarnation != spec.Incarnation {
 		c.mu.Unlock()

@@ -11,7 +11,7 @@ import (
 	"sqsgate/consumer/lease"
 )
 
-// errAncestorAbsent: a parent is neither finished nor served here.
+// errAncestorAbsent means that a parent is neither finished nor served here.
 var errAncestorAbsent = errors.New("a parent partition is not served here")
 
 // lineage finds out what the partitions of a FIFO queue inherit. It is safe for concurrent use.
@@ -28,7 +28,7 @@ type lineage struct {
 // finishedAncestor is what the journal holds of a finished partition.
 type finishedAncestor struct {
 	inheritance
-	complete bool // its own ancestors add nothing
+	complete bool // it includes all that the partition has inherited
 }
 
 func newLineage(r *rules, c *topicClient, partitions partitionView) *lineage {
@@ -72,7 +72,8 @@ func (l *lineage) inheritedFrom(ctx context.Context, partition int64) (inheritan
 		return o.inheritance(ctx)
 	}
 
-	// A raised minimum splits partitions as it creates them. They have no keys, and sends must not wait for a read.
+	// Raising the minimum partition count can create partitions that are split at once. They have no keys, and sends must
+	// not wait for a read.
 	neverUsed := placed.IsNew && placed.End == 0
 	if neverUsed && l.rules.usesGenerations() {
 		return l.inheritedFromAll(ctx, partition)

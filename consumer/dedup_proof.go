@@ -15,8 +15,9 @@ var (
 	errNotOwner = fmt.Errorf("%w: another gateway may have taken the queue over", ErrUnavailable)
 )
 
-// confirm returns nil if the send may respond with its duplicates and write its new messages. Without the ownership lease it
-// needs a proof even if there is no duplicate, so that a former owner begins no write after a takeover.
+// confirm returns nil if the send may acknowledge its duplicates and write its new messages. If the process lacks the
+// ownership lease, even a send without duplicates must prove ownership by a journal append. That keeps a former owner
+// from beginning a write after a takeover.
 func (s *send) confirm(ctx context.Context) error {
 	var firsts []dedup.Position
 	for _, r := range s.reservations {
@@ -33,9 +34,9 @@ func (s *send) confirm(ctx context.Context) error {
 	return s.queue.proveOwnership(ctx)
 }
 
-// confirmDuplicates shows that no gateway had purged the first messages of duplicates when their send began. Only the
-// stored generation can show that, because a purge does not fence a finished partition. A purge without a generation
-// leaves its marks in the journals, so the owners of those must be serving.
+// confirmDuplicates verifies that no gateway had purged the original messages, at firsts, when the send of their
+// duplicates began. It reads the stored generation, because a purge does not fence a finished partition. A purge
+// without a generation is recorded only in the partitions' journals, so their owners must be serving.
 func (q *Queue) confirmDuplicates(ctx context.Context, generation uint64, firsts []dedup.Position) error {
 	var provers []*owner
 	for _, first := range firsts {
@@ -58,7 +59,7 @@ func (q *Queue) confirmDuplicates(ctx context.Context, generation uint64, firsts
 	if err := awaitProofs(ctx, proofs); err != nil {
 		return err
 	}
-	if err := q.awaitWindow(ctx); err != nil { // A partition that was reopened meanwhile brings its marks.
+	if err := q.awaitWindow(ctx); err != nil { // A partition that was reopened meanwhile may add purge marks.
 		return err
 	}
 	if err := q.checkMarksKnown(); err != nil {

@@ -17,7 +17,7 @@ const pendingWait = time.Minute
 
 var (
 	errNoWriters = errors.New("sending to a FIFO queue needs Options.Writers")
-	// errNotWritten is the result of a new message until it has another.
+	// errNotWritten is the initial result of a new message. The result of its write replaces it.
 	errNotWritten = fmt.Errorf("%w: the message was not written", ErrUnavailable)
 )
 
@@ -48,7 +48,7 @@ type send struct {
 	generation   uint64
 	messages     []codec.Message
 	reservations []dedup.Reservation
-	results      []partition.Result // of the messages that are no duplicates
+	results      []partition.Result // of the messages that are not duplicates
 }
 
 // beginSend reserves the new IDs, and confirms the duplicates. No message is written before that, because the retry of
@@ -85,7 +85,7 @@ func (q *Queue) beginSend(ctx context.Context, messages []codec.Message) (*send,
 	}
 }
 
-// fresh returns the indexes of the messages that are no duplicates.
+// fresh returns the indexes of the messages that are not duplicates.
 func (s *send) fresh() []int {
 	indexes := make([]int, 0, len(s.messages))
 	for i := range s.reservations {
@@ -129,7 +129,7 @@ func (s *send) encode(m *codec.Message) (codec.Record, error) {
 }
 
 // rewriteSkipped writes the messages again that the server has skipped as duplicates, now with private IDs. The server's
-// original may be purged, or may be no send to this queue. If it is a send, the check on load drops the copy.
+// original may be purged, or may not have been sent to this queue. If it is a send, the check on load drops the copy.
 func (s *send) rewriteSkipped(ctx context.Context, fresh []int, write func([]partition.Message) []partition.Result) {
 	var skipped, failed []int
 	for n, i := range fresh {
@@ -176,7 +176,8 @@ func writtenOf(r partition.Result) Written {
 	return Written{Partition: r.Partition, Offset: r.Offset, Err: r.Err}
 }
 
-// end ends the reservations. One whose write is still pending lasts, so that a retry gets the position of that write.
+// end ends the reservations. A reservation whose write is still pending is kept, so that a retry gets the position of
+// that write.
 func (s *send) end() {
 	q := s.queue
 	for i, r := range s.reservations {

@@ -8,7 +8,7 @@ import (
 	"sqsgate/consumer/lease"
 )
 
-// event is something that a partition's loop handles between two steps. Each kind is a type with what it carries.
+// event is a message to a partition's loop, which applies it at the start of a step. Each kind of event is a type.
 type event interface {
 	// apply runs on the owner's goroutine. An error ends the loop.
 	apply(pl *partitionLoop, now int64) error
@@ -162,7 +162,8 @@ func (sharingOverdue) apply(pl *partitionLoop, _ int64) error {
 	return nil
 }
 
-// ancestorLags reports that the records of an unserved ancestor with so many descendants keep the journal from being trimmed.
+// ancestorLags reports that the records of an unserved ancestor keep the journal from being trimmed. heirs is the
+// number of its descendants that have owners.
 type ancestorLags struct{ heirs int }
 
 func (e ancestorLags) apply(pl *partitionLoop, _ int64) error {

@@ -81,8 +81,8 @@ func (g *generation) raise(ctx context.Context) error {
 	return nil
 }
 
-// recentlyPurged reports whether the server may still know IDs that a purge has cleared. It allows for as much clock
-// skew as an ID lasts. A wrong result costs a send a second write, and loses nothing.
+// recentlyPurged reports whether the server may still know IDs that a purge has cleared. It tolerates a clock skew of
+// one deduplication interval. A wrong result costs a send a second write, and loses nothing.
 func (g *generation) recentlyPurged() bool {
 	purged := max(int64(g.known()), g.marked.Load())
 	return time.Since(millis(purged)) < 2*dedup.Interval

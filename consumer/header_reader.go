@@ -10,8 +10,8 @@ import (
 	"sqsgate/internal/ydb"
 )
 
-// record converts a message to a codec record. It names the single group, so that receives, searches, moves, replays
-// and SNS deliveries all keep it.
+// record converts a message to a codec record. With SingleGroup, it sets the group of a message that has none, so
+// that receives, searches, moves, replays and SNS deliveries all keep it.
 func (s *Spec) record(m *ydb.Message) codec.Record {
 	items := make([]codec.Item, len(m.Metadata))
 	for i, item := range m.Metadata {
@@ -49,7 +49,8 @@ func (p *headerReader) peek(m *ydb.Message) (codec.Record, codec.Header) {
 // free drops the references to peeked messages, which would keep their responses alive.
 func (p *headerReader) free() { clear(p.items[:cap(p.items)]) }
 
-// deduplicationKey is rules.deduplicationKey for a message of a FIFO queue.
+// deduplicationKey reads the header of a FIFO message. It returns the message's key, and whether it is a send to this
+// queue.
 func (p *headerReader) deduplicationKey(rules *rules, partition int64, m *ydb.Message) (key dedup.Key, isSend bool) {
 	r, h := p.peek(m)
 	return rules.deduplicationKey(partition, m.WriteTime, r, h.DeduplicationID, rules.groupOf(&r, &h))

@@ -24,8 +24,9 @@ func (c *Consumer) Move(topic, consumer string) {
 	}
 }
 
-// MoveAll is Move for all queues. It stops waiting soon after ctx ends. A gateway that leaves calls it while the
-// new owners can still wait for it in Home.Release. Otherwise they would fence its last journal records.
+// MoveAll closes all open queues that other gateways now own, and waits until they are closed. It stops waiting soon
+// after ctx ends. A gateway that leaves calls it while the new owners can still wait for it in Home.Release.
+// Otherwise they would fence its last journal records.
 func (c *Consumer) MoveAll(ctx context.Context) {
 	c.handOffMoved(ctx)
 	c.mu.RLock()

@@ -21,7 +21,8 @@ const (
 	maxJournalPartitions = 32
 )
 
-// newJournalPartitions returns how many partitions the journal is created with, if a shard has so many active partitions.
+// newJournalPartitions returns how many partitions the journal is created with, given the number of active partitions
+// of a shard.
 func (s *Spec) newJournalPartitions(active int) int64 {
 	n := int64(s.shards())
 	partitions := max(s.MaxPartitions, n*int64(active))
@@ -56,7 +57,7 @@ func (r *topicClient) locateRecords(ctx context.Context, total int64, partitions
 	return nil
 }
 
-// findModulus reads records only while the offsets of the slots leave a doubt.
+// findModulus returns the modulus k. It reads records only if the end offsets of the slots permit several values.
 func (r *topicClient) findModulus(ctx context.Context, slots int64, partitions []int64) (int64, error) {
 	if slots <= 1 {
 		return slots, nil

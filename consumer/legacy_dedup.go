@@ -24,7 +24,8 @@ func (r *rules) usesGenerations() bool {
 }
 
 // encodeUnstamped encodes a send below format.Generations. Its Checked marks it as a send, also if it is written without
-// a producer ID. It names no partition, so release 0.5 takes the message for no late copy. Earlier releases ignore it.
+// a producer ID. It names no partition, so release 0.5 does not treat the message as a late copy. Earlier releases
+// ignore it.
 func encodeUnstamped(m *codec.Message) (codec.Record, error) {
 	checked := codec.Checked{Partition: codec.MaxCheckedOffset, Offset: codec.MaxCheckedOffset, Valid: true}
 	return codec.EncodeChecked(m, checked)
@@ -76,8 +77,8 @@ func (pl *partitionLoop) noteOwnPurge() {
 	pl.rules.generation.marked.Store(time.Now().UnixMilli())
 }
 
-// noteLostMarks takes all finished messages for purged if a partition has some but no journal, which may have had marks.
-// The other messages are loaded again.
+// noteLostMarks handles a partition that has finished messages but no journal. The lost journal may have had purge
+// marks, so all finished messages count as purged. The other messages are loaded again.
 func (pl *partitionLoop) noteLostMarks() {
 	if !pl.rules.beganWithMarks || pl.rules.generation.known() > 0 {
 		return

@@ -10,9 +10,10 @@ import (
 	"sqsgate/consumer/internal/topology"
 )
 
-// checkPurgeByMarks rejects a purge without a generation while a key is alive, because marks do not reliably reach
-// children and former owners. A program that can never get a generation must still be able to purge a busy queue. It
-// relies on the marks of the partitions that are active and served, and those are returned.
+// checkPurgeByMarks rejects a purge without a generation while any deduplication key may be unexpired, because purge
+// marks do not reliably reach children and former owners. A program that can never get a generation must still be
+// able to purge a busy queue. For such a program, the active and served partitions are exempt from the check, and are
+// returned as marked.
 func (q *Queue) checkPurgeByMarks(ctx context.Context, partitions topology.Map, owners []*owner) (marked []int64, _ error) {
 	served := partitionsOf(owners)
 	reliesOnMarks := q.spec.Generations == nil || q.opts.LevelIsFixed

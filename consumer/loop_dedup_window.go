@@ -53,8 +53,8 @@ func (pl *partitionLoop) loadWindow() {
 	})
 }
 
-// awaitKeys waits until the window is complete. Once a send has waited in vain, no send waits for the partitions that
-// have failed, until they are opened again.
+// awaitKeys waits until the window is complete. Once a send has waited for windowWait, no send waits for the
+// partitions that have failed, until they are opened again.
 func (q *Queue) awaitKeys(ctx context.Context) error {
 	for !q.window.IsComplete() {
 		brief, cancel := context.WithTimeout(ctx, windowWait)
@@ -77,8 +77,8 @@ func (q *Queue) awaitKeys(ctx context.Context) error {
 	return nil
 }
 
-// eachKept calls visit for the keys that the machine of a partition has kept or inherited. They include those of other
-// messages than sends, which match no send.
+// eachKept calls visit for the keys that the machine of a partition has kept or inherited. They include the keys of
+// messages from other writers, which never equal the key of a send.
 func eachKept(partition int64, m *lease.Machine, visit func(dedup.Entry)) {
 	m.EachAncestorID(func(key lease.Hash, ancestor, at, offset int64) { visit(entryOf(key, ancestor, offset, at)) })
 	m.EachID(func(key lease.Hash, at, offset int64) { visit(entryOf(key, partition, offset, at)) })
@@ -112,7 +112,7 @@ func (u *unloadedSends) add(ctx context.Context, log *slog.Logger) {
 		log.Info(unreadIDs)
 	}
 
-	// The order of the offsets gives each key its first message.
+	// Merge the two lists by offset, because the window keeps the first entry of each key.
 	for _, id := range u.journaled {
 		for len(found) > 0 && found[0].Offset < id.Offset {
 			u.window.Add(found[0])

@@ -18,7 +18,7 @@ const (
 	searchTimeout = 10 * time.Second
 )
 
-// expiry paces what a loop does about expired messages. Times are ms since the epoch.
+// expiry schedules when a loop journals, skips and confirms the expiry of messages. Times are ms since the epoch.
 type expiry struct {
 	unrecorded  bool // messages have expired that the journal does not know of
 	nextRecord  int64

@@ -28,7 +28,8 @@ type RetentionSource interface {
 	Retention(topic, consumer string, incarnation uint64) (time.Duration, bool)
 }
 
-// confirmer shares the catch-ups of a RetentionSource between all queues. It is safe for concurrent use.
+// confirmer shares the catch-ups, which are calls of RetentionSource.CatchUp, between all queues. It is safe for
+// concurrent use.
 type confirmer struct {
 	source RetentionSource
 	log    *slog.Logger
@@ -116,7 +117,7 @@ func (pl *partitionLoop) confirmExpiry(now int64) {
 	confirmed, retry := pl.confirmer.confirm(pl.spawn)
 	if confirmed.After(e.confirmed) {
 		e.confirmed = confirmed
-		// The period comes from the source, because the machine's may be that of a slow request.
+		// The period comes from the source, because a slow request may have given the machine an outdated one.
 		period, ok := pl.confirmer.source.Retention(pl.spec.Topic, pl.spec.Consumer, pl.spec.Incarnation)
 		if ok && pl.machine.Confirm(confirmed.UnixMilli(), period.Milliseconds()) {
 			pl.input(now, lease.Input{Kind: lease.Sweep})

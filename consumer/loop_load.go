@@ -25,7 +25,7 @@ func (pl *partitionLoop) load(now int64, e *messagesRead) {
 	var passed int64 // the offset after the last message that was loaded from the journal instead
 	pl.skipGap(now, e.start)
 	if n := int64(len(messages)); n > 0 {
-		pl.average = max(1, (7*pl.average+e.cost)/(7+n)) // the past weighs as much as seven messages
+		pl.average = max(1, (7*pl.average+e.cost)/(7+n)) // The previous average has the weight of seven messages.
 	}
 
 	// The purge marks come before the messages, so that none is dropped as the duplicate of a purged one.

@@ -32,7 +32,8 @@ func gapsIn(from int64, got fetch.Result) []gap {
 }
 
 // finishRemoved finishes the loaded messages in a gap. One that a client is processing stays, so that the next of its
-// FIFO group does not overtake it. No client has those of the unsent leases.
+// FIFO group does not overtake it. The messages in unsent are leased but have reached no client, so they are finished
+// too.
 func (pl *partitionLoop) finishRemoved(now int64, g gap, unsent []lease.Delivery) {
 	for _, d := range unsent {
 		if d.Offset >= g.from && d.Offset < g.upto {

@@ -34,7 +34,8 @@ func (q *Queue) MoveOut(ctx context.Context, target uint64, most int) (moved int
 	}
 }
 
-// MoveLoaded is MoveOut without the wait for messages that are counted but cannot be moved yet.
+// MoveLoaded moves loaded messages to a target. Unlike MoveOut, it does not wait for messages that are counted but
+// cannot be moved yet.
 func (q *Queue) MoveLoaded(ctx context.Context, target uint64, most int) (moved int, err error) {
 	owners, err := q.assignment.ready(ctx)
 	if err != nil {
@@ -73,7 +74,7 @@ func (q *Queue) awaitMoves(ctx context.Context, owners []*owner) bool {
 	}
 	ctx, cancel := context.WithTimeout(ctx, readYourWrites)
 	defer cancel()
-	partitions, _ := q.client.offsets(ctx) // without them a later request finds the messages
+	partitions, _ := q.client.offsets(ctx) // After an error, a later request finds the messages.
 	for _, o := range owners {
 		if p := partitions[o.partition]; p != nil {
 			o.wrote(p.End - 1)

@@ -46,8 +46,8 @@ func newSequences(m *mover) sequences {
 	return sequences{pool: m.opts.Writers, producer: fmt.Sprintf("dlq/%016x/%d", m.spec.Incarnation, m.partition)}
 }
 
-// write is Sequence.Write with a timeout that allows for size bytes. The numbers must all be on one
-// side of firstLaneMove.
+// write writes numbered messages to a topic, with a timeout that allows for size bytes. The numbers must all be on
+// one side of firstLaneMove.
 func (s *sequences) write(ctx context.Context, topic string, list []partition.Numbered, size int64) error {
 	if len(list) == 0 {
 		return nil

@@ -83,7 +83,7 @@ func (r *topicClient) offsets(ctx context.Context) (map[int64]*PartitionOverview
 	return known, nil
 }
 
-// describePartitions is offsets within a limit that leaves time for the owners to count.
+// describePartitions describes the partitions with a timeout that leaves time for the owners to count.
 func (r *topicClient) describePartitions(ctx context.Context) (map[int64]*PartitionOverview, error) {
 	ctx, cancel := context.WithTimeout(ctx, describeTimeout)
 	defer cancel()

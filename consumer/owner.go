@@ -33,7 +33,7 @@ type owner struct {
 	mailbox      mailbox
 	board        statusBoard
 	undelivered  undelivered  // the leases of receives that failed when a loop ended
-	awaited      atomic.Int64 // the offset up to which awaitWholeGroups has waited in vain
+	awaited      atomic.Int64 // the offset that awaitWholeGroups was waiting for when it last timed out
 	cancel       context.CancelFunc
 	handOffBegun chan struct{}
 	handOffOnce  sync.Once
@@ -46,7 +46,7 @@ type owner struct {
 }
 
 // newOwner returns the owner of a partition, and the function that serves the partition until ctx ends or the owner is
-// stopped. The caller must run that function once. Only the offsets of initial that the owner is told may be set.
+// stopped. The caller must run that function once. In initial, only written and committed may be set.
 func newOwner(ctx context.Context, env *loopEnv, log *slog.Logger, partition int64, initial status) (o *owner, serve func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	o = &owner{

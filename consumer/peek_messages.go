@@ -51,7 +51,7 @@ type PeekRequest struct {
 	Matcher      Matcher // nil = any
 	// Newest searches From.Partition backwards, starting below From.Offset. It requires OnePartition.
 	Newest bool
-	// Share divides the bounds of the search, which is one of that many; 0 = 1.
+	// Share is the number of searches that divide the bounds of one search among them. 0 means 1.
 	Share int
 }
 
@@ -80,7 +80,7 @@ type Peeked struct {
 	Record  codec.Record
 }
 
-// Peek is Search with only the messages and the next position.
+// Peek calls Search, and returns only the messages and the next position.
 func (c *Consumer) Peek(ctx context.Context, spec Spec, r PeekRequest) ([]Peeked, *Position, error) {
 	found, err := c.Search(ctx, spec, r)
 	return found.Messages, found.Next, err

@@ -67,13 +67,14 @@ func (s *search) whilePageLasts(ctx context.Context) (context.Context, context.C
 	return context.WithDeadlineCause(ctx, s.ends, errPageEnded)
 }
 
-// extendPage is whilePageLasts for a read without which the page would be of no use.
+// extendPage returns a context for a read that the page needs to make progress. It can outlast the page's normal time
+// limit.
 func (s *search) extendPage(ctx context.Context) (context.Context, context.CancelFunc) {
 	wait := firstReadTime
 	if deadline, ok := ctx.Deadline(); ok {
 		wait = min(wait, time.Until(deadline)*3/4) // The rest is for the response.
 	}
-	if wait < minPageWait { // Ever shorter empty pages would hide that the caller's time is over.
+	if wait < minPageWait { // Fail at the caller's deadline instead of returning an empty page.
 		return context.WithCancel(ctx)
 	}
 	return context.WithTimeoutCause(ctx, wait, errPageEnded)

@@ -14,8 +14,8 @@ import (
 // are ErrQueueGone and ErrUnavailable; after an error the IDs may be cleared, and some partitions may be purged.
 func (q *Queue) Purge(ctx context.Context) error { return q.PurgeTo(ctx, nil) }
 
-// PurgeTo is Purge for the messages below the ends that [Consumer.Offsets] has returned for the shard,
-// so it can be repeated at any time. Without offsets it is Purge. If they lack a partition, it returns
+// PurgeTo purges the messages below the ends that [Consumer.Offsets] has returned for the shard,
+// so it can be repeated at any time. Without offsets it behaves like Purge. If they lack a partition, it returns
 // ErrNoPartition and has no effect, because they may come from an outdated description.
 func (q *Queue) PurgeTo(ctx context.Context, described []Offsets) error {
 	owners, partitions, err := q.allOwners(ctx)
@@ -30,7 +30,7 @@ func (q *Queue) PurgeTo(ctx context.Context, described []Offsets) error {
 	}
 	byMarks := q.spec.FIFO && !byGeneration
 	var marked []int64
-	if byMarks { // A copy above the described ends counts too.
+	if byMarks { // This precedes lowerEnds, because later messages have keys too.
 		marked, err = q.checkPurgeByMarks(ctx, partitions, owners)
 		if err != nil {
 			return err
@@ -53,7 +53,7 @@ func (q *Queue) PurgeTo(ctx context.Context, described []Offsets) error {
 	// Submit all calls before waiting for any, so that their appends overlap.
 	calls := make([]*call, len(owners))
 	for i, o := range owners {
-		p := partitions[o.partition] // One that is newer than the ends keeps its messages.
+		p := partitions[o.partition] // A partition that was created since the description keeps its messages.
 		calls[i] = newCall(lease.Input{Kind: lease.Purge, Upto: p.End})
 		calls[i].byMarks = byMarks
 		calls[i].beforeSplit = slices.Contains(marked, o.partition)
@@ -70,8 +70,8 @@ func (q *Queue) PurgeTo(ctx context.Context, described []Offsets) error {
 	return q.checkStillActive(ctx, marked)
 }
 
-// purgesByGeneration reports whether a purge whose ends are described raises the generation. Another gateway can have
-// done so before this one has seen the level rise.
+// purgesByGeneration reports whether a purge raises the generation. Call it after the ends of the purge are
+// described. Another gateway can have raised the generation before this one has seen the format level rise.
 func (q *Queue) purgesByGeneration(ctx context.Context) (bool, error) {
 	if !q.spec.FIFO || q.spec.Generations == nil {
 		return false, nil
@@ -128,7 +128,7 @@ const allOwnersAttempts = 3
 func (q *Queue) allOwners(ctx context.Context) ([]*owner, topology.Map, error) {
 	for range allOwnersAttempts {
 		owners, unserved := q.assignment.ready(ctx)
-		brokenShard := q.spec.Shards > 1 && errors.Is(unserved, ErrBroken) // It is no obstacle if it is empty.
+		brokenShard := q.spec.Shards > 1 && errors.Is(unserved, ErrBroken) // An empty shard must not fail the queue's purge.
 		if unserved != nil && !brokenShard {
 			return nil, nil, unserved
 		}

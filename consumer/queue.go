@@ -73,7 +73,7 @@ func (q *Queue) start(after <-chan struct{}) {
 // returns when everything has stopped, and aborts whatever takes too long.
 func (q *Queue) stop(final error) { q.stopWithin(final, ownerStopTimeout+2*drainTimeout) }
 
-// stopWithin is stop with an explicit timeout.
+// stopWithin stops the queue gracefully, and aborts what is still running after the timeout.
 func (q *Queue) stopWithin(final error, most time.Duration) {
 	q.stopOnce.Do(func() {
 		q.fail(final)

@@ -77,8 +77,9 @@ func (r *rules) keyGroup(group string) string {
 }
 
 // deduplicationKey returns the key of a stored message, and whether it is a send to this queue. A message of an old
-// generation has no key. It is always kept and is no original, because it or the message that it repeats may have been
-// purged. Only a send to this queue has its generation, so for any other message the write time decides.
+// generation has no key. It is always kept and makes no later message a duplicate, because it or the message that it
+// repeats may have been purged. Only a send to this queue has its generation, so for any other message the write time
+// decides.
 func (r *rules) deduplicationKey(partition, writeTime int64, record codec.Record, id, group string) (key dedup.Key, isSend bool) {
 	stamp, stamped := codec.StampOf(record)
 	switch {

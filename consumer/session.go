@@ -92,7 +92,7 @@ func (s *session) prepare(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, prepareTimeout)
 	defer cancel()
 	s.assignment.reset()
-	s.window.Loaded(s.window.Missing()...) // The new owners are expected again.
+	s.window.Loaded(s.window.Missing()...) // Each new owner marks its partition as missing again.
 	var described *Ydb_Topic.DescribeTopicResult
 	var describing sync.WaitGroup
 	describing.Go(func() { described, _ = s.client.describeJournal(ctx) }) // EnsureSized tries again

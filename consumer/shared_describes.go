@@ -13,8 +13,9 @@ import (
 // describeTurn bounds how long a shared description waits for the previous one, which may hang.
 const describeTurn = 500 * time.Millisecond
 
-// sharedDescribes lets the shards and the counts of a queue share descriptions, each of which covers the whole topic. The
-// callers that arrive during one share the next. An earlier one could miss a caller's own writes.
+// sharedDescribes lets the shards and the counts of a queue share descriptions, each of which covers the whole topic.
+// Callers that arrive while a description is in flight share the next one, because the one in flight could miss a
+// caller's own writes.
 type sharedDescribes struct {
 	mu     sync.Mutex
 	latest map[ydb.DescribeRequest]*sharedDescribe

@@ -213,8 +213,8 @@ func (a *assignment) pinsJournal(partition int64) bool {
 	return a.neededBelow(partition, partition, onlyPassesKeysOn)
 }
 
-// neededBelow reports whether a descendant of parent needs the records of ancestor. covered means that those that have not
-// inherited yet will not need them. mu is held.
+// neededBelow reports whether a descendant of parent needs the records of ancestor. covered means that a partition
+// between the two has already inherited, so descendants that still wait can inherit from it. mu is held.
 func (a *assignment) neededBelow(ancestor, parent int64, covered bool) bool {
 	return slices.ContainsFunc(a.children[parent], func(child int64) bool {
 		var s status

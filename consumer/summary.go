@@ -37,7 +37,7 @@ func (c *Consumer) Counts(ctx context.Context, spec Spec) (Counts, error) {
 	return c.CountsAt(ctx, spec, nil)
 }
 
-// CountsAt is Counts for a caller that has got the shard's offsets from [Consumer.Offsets]. It can miss
+// CountsAt counts the messages like Counts, but uses the shard's offsets from [Consumer.Offsets]. It can miss
 // the messages beyond their ends. It describes the topic only if there are no offsets.
 func (c *Consumer) CountsAt(ctx context.Context, spec Spec, described []Offsets) (Counts, error) {
 	q, closed := c.lookUp(&spec)
@@ -65,7 +65,8 @@ func (c *Consumer) lookUp(spec *Spec) (*Queue, *summary) {
 	return q, s
 }
 
-// lookUpAny is lookUp, but also returns a summary that Depth has taken.
+// lookUpAny returns the queue if it is open, or else its summary. Unlike lookUp, it also returns a summary that Depth
+// has taken.
 func (c *Consumer) lookUpAny(spec *Spec) (*Queue, *summary) {
 	c.mu.RLock()
 	defer c.mu.RUnlock()

@@ -111,7 +111,7 @@ func (r *topicClient) describeJournal(ctx context.Context) (*Ydb_Topic.DescribeT
 	return d.Topic, nil
 }
 
-// describeShared is ydb.Describe. The shards of a queue share their concurrent calls.
+// describeShared describes a topic. The shards of a queue share their concurrent calls.
 func (r *topicClient) describeShared(ctx context.Context, req ydb.DescribeRequest) (*ydb.Description, error) {
 	describe := func() (*ydb.Description, error) { return ydb.Describe(ctx, r.topics, req) }
 	if r.Shards <= 1 {

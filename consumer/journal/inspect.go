@@ -27,7 +27,8 @@ type Inspected struct {
 	Err    error
 }
 
-// InspectAll is Inspect for several keys, with one read of the journal. Results are in key order.
+// InspectAll returns the current journals of several keys in one read, without fencing their owners. Results are in
+// key order.
 func InspectAll(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, path string, partition int64, keys []Key) ([]Inspected, error) {
 	folds := make(map[string]*scanResult, len(keys))
 	for _, key := range keys {

@@ -157,13 +157,13 @@ func (t *Topics) Ensure(ctx context.Context, topic string) (Made, error) {
 	return t.EnsureDescribed(ctx, topic, nil)
 }
 
-// EnsureDescribed is Ensure for a caller that has just called Describe. If described is nil, the topic
-// is described again.
+// EnsureDescribed creates a missing journal topic like Ensure, but reuses the result of a recent Describe. If
+// described is nil, the topic is described again.
 func (t *Topics) EnsureDescribed(ctx context.Context, topic string, described *Ydb_Topic.DescribeTopicResult) (Made, error) {
 	return t.EnsureSized(ctx, topic, 1, described)
 }
 
-// EnsureSized is EnsureDescribed with the number of partitions for a journal that must be created.
+// EnsureSized is like EnsureDescribed, but creates a missing journal with the given number of partitions.
 // An existing journal keeps its partitions.
 func (t *Topics) EnsureSized(ctx context.Context, topic string, partitions int64, described *Ydb_Topic.DescribeTopicResult) (Made, error) {
 	described, err := t.ensure(ctx, topic, partitions, described)

@@ -71,7 +71,7 @@ func (s *ancestors) update(partition, purged, last, window int64) {
 	s.until = max(s.until, e.last+window)
 }
 
-// counts reports whether the ID of an ancestor's message counts.
+// counts reports whether the ID of an ancestor's message makes later messages with that ID duplicates.
 func (s *ancestors) counts(partition, offset int64) bool {
 	e := s.find(partition)
 	return e != nil && offset >= e.purged && !e.dups.has(offset)
@@ -101,7 +101,7 @@ func (m *Machine) Ancestors() []Ancestor {
 // Duplicate reports whether a message of this partition is known as a duplicate.
 func (m *Machine) Duplicate(offset int64) bool { return m.dups.has(offset) }
 
-// AncestorDuplicate is Duplicate for a message of an ancestor.
+// AncestorDuplicate reports whether a message of an ancestor is known as a duplicate.
 func (m *Machine) AncestorDuplicate(partition, offset int64) bool {
 	e := m.ancestors.find(partition)
 	return e != nil && e.dups.has(offset)

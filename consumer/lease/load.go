@@ -2,7 +2,7 @@ package lease
 
 import "fmt"
 
-// loadSource says where the machine has a message from.
+// loadSource says whether a message is loaded from the log or from the journal.
 type loadSource bool
 
 const (

@@ -219,7 +219,7 @@ func delayedUntil(now, due int64) Status {
 	return Status{State: StateDelayed, VisibleAt: due}
 }
 
-// dueAhead is dueAgain for any unloaded message, without its effects.
+// dueAhead returns the due time of an unloaded message. Unlike dueAgain, it does not change the machine.
 func (m *Machine) dueAhead(msg *Message) int64 {
 	if m.cfg.FIFO {
 		return m.due(*msg)

@@ -211,7 +211,7 @@ func (m *Machine) surface(ref uint32) {
 	m.offer(ref)
 }
 
-// slim frees the node of a visible message that has nothing to remember.
+// slim frees the node of a visible message unless it holds a receive count or the state of an earlier move.
 func (m *Machine) slim(r *record) {
 	if r.node == 0 {
 		return

@@ -9,7 +9,7 @@ import "math/bits"
 // zero, and the cursor skips them in the same way (delayed.go). Dense runs of messages that are delivered next
 // are not recorded, because their bodies are best read in one stream.
 
-// scatteredShare: messages are scattered where at most one offset in this many is unfinished.
+// scatteredShare defines scattered messages: around them, at most one offset in this many is unfinished.
 const scatteredShare = 4
 
 // recording says what a snapshot records.

@@ -174,7 +174,7 @@ func (m *Machine) announce() {
 		if v.ref != 0 {
 			n = m.window.at(v.ref).node
 		} else if v.offset < m.checked {
-			return // It is loaded again soon, whereas a message that never was may be far ahead.
+			return // Wait for the message to be reloaded. One that was never loaded may be too far ahead for that.
 		}
 		x := &m.nodes.nodes[n]
 		first := int64(0)

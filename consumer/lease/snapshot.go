@@ -32,7 +32,7 @@ type state struct {
 	at       int64 // deadline, 0 = lease ended; for a move its sequence
 }
 
-// Snapshot is SnapshotAt for format level 5.
+// Snapshot appends a snapshot for format level 5 to dst. See SnapshotAt.
 func (m *Machine) Snapshot(dst []byte) []byte { return m.SnapshotAt(dst, format.Ranges) }
 
 // SnapshotAt appends to dst the state that a later Restore needs: every result of Step and Apply that cannot

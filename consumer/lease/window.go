@@ -100,7 +100,7 @@ func (w *messageWindow) grow(number int64) uint32 {
 	return id
 }
 
-// drop forgets a message, and its chunk with the last one.
+// drop removes a message, and frees its chunk if that is then empty.
 func (w *messageWindow) drop(ref uint32) {
 	id, bit := ref>>chunkBits, ref&chunkMask
 	c := w.chunks[id]
@@ -165,7 +165,7 @@ func (w *messageWindow) recycleArray(c *chunk) {
 	c.sparse = false
 }
 
-// thinned notes that a chunk may be sparse now.
+// thinned lists a chunk for packing if it has become sparse.
 func (w *messageWindow) thinned(id uint32) {
 	c := w.chunks[id]
 	if c.sparse || id == w.order.last() {

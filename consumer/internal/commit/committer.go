@@ -160,7 +160,7 @@ func (c *Committer) Run(ctx context.Context) {
 // awaitWork waits until a commit session is needed. It returns false if none will be.
 func (c *Committer) awaitWork(ctx context.Context) bool {
 	for ctx.Err() == nil {
-		finishing := c.finishing.Err() != nil // before the inbox, which then has the owners' last requests
+		finishing := c.finishing.Err() != nil // Read first, so that the inbox has every request that preceded Finish.
 		c.takeInbox()
 		if len(c.due()) > 0 {
 			return true
@@ -226,7 +226,7 @@ func (c *Committer) runSession(ctx context.Context) error {
 		if left > 0 {
 			timer.Reset(left)
 		} else {
-			c.succeeded() // The session has lasted.
+			c.succeeded() // The session has become idle without a failure.
 			if !c.opts.KeepSession {
 				return nil
 			}
@@ -245,8 +245,8 @@ func (c *Committer) runSession(ctx context.Context) error {
 	}
 }
 
-// covers reports whether a session has named the partitions that it needs. One that shows that the queue is served
-// needs the whole frontier, or another reader would get the children of a split.
+// covers reports whether a session has named the partitions that it needs. With KeepSession, it needs the whole
+// frontier, or another reader would get the children of a split.
 func (c *Committer) covers(named []int64, due map[int64]int64) bool {
 	needed := maps.Keys(due)
 	if c.opts.KeepSession {

@@ -11,7 +11,7 @@ import (
 
 // The deduplication IDs of all FIFO queues share one memory budget (ADR 7). An ID cannot be evicted
 // before its five minutes end, so a budget that a burst had filled would reject every send until
-// then. Sends are therefore free only while half of the budget is unused. Beyond that they are
+// then. Sends are therefore unthrottled only while half of the budget is unused. Beyond that they are
 // limited to the highest rate that can be kept up indefinitely, which the queues share max-min fairly.
 
 const (
@@ -27,7 +27,7 @@ const (
 	// updateMs is the interval at which the rates are computed.
 	updateMs = 1000
 	// repaySeconds is the shortest time over which an excess is made up for. A shorter one would turn
-	// each small burst into a deep dip. The IDs can exceed the budget by about 2% for it.
+	// each small burst into a deep dip. As a result, the IDs can exceed the budget by about 2%.
 	repaySeconds = 20
 	// minBurst lets the largest batch pass however low a queue's rate is.
 	minBurst = 10
@@ -174,7 +174,7 @@ func sustainableRate(byAge *[periods]int64, held, capacity int64) float64 {
 	for i := range periods {
 		held -= byAge[periods-1-i]
 		seconds := float64((i+1)*periodMs) / 1000
-		excess := float64(held-capacity) + full*seconds // by then, at the full rate
+		excess := float64(held-capacity) + full*seconds // IDs above the capacity after that time at the full rate
 		rate = min(rate, full-excess/max(seconds, repaySeconds))
 	}
 	return max(rate, full/2)

@@ -45,7 +45,8 @@ func SendKey(generation uint64, id, group string) Key {
 	return hash(binary.AppendUvarint(prefix, generation), id, group)
 }
 
-// OtherKey returns the key of a message that is no send. It equals no key of a send or of another partition.
+// OtherKey returns the key of a message that was not written by an SQS send. It differs from the keys of all sends
+// and of other partitions.
 func OtherKey(partition int64, id, group string) Key {
 	var input [keyInputBytes]byte
 	prefix := append(input[:0], 0, tagPartition)

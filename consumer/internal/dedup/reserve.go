@@ -78,7 +78,7 @@ func (w *Window) unreserve(keys []Key) {
 }
 
 // Complete ends a reservation whose message is stored, and returns its entry. The Interval counts from now, which is
-// never before the write, so a send that misses the entry is no duplicate on load either.
+// never before the write, so a send that misses the entry is not dropped as a duplicate on load either.
 func (w *Window) Complete(key Key, stored Position) Entry {
 	e := Entry{Key: key, Position: stored, Time: time.Now().UnixMilli()}
 	w.stripeOf(key).complete(e)

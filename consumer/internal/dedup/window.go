@@ -55,7 +55,7 @@ type Window struct {
 	loading atomic.Pointer[chan struct{}]
 }
 
-// NewWindow returns an empty window that misses no partition. The caller must Close it.
+// NewWindow returns an empty window that waits for no partition. The caller must Close it.
 func NewWindow(opts Options) *Window {
 	n := min(max(1, opts.Partitions/partitionsPerStripe), maxStripes)
 	w := &Window{
