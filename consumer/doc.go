@@ -1,13 +1,26 @@
 // Package consumer implements the receiving side of an SQS queue on a topic. It delivers single
 // messages under leases (visibility timeouts) and records the leases durably in a journal.
 //
+// Create one [Consumer] for the process with [New], and close it with [Consumer.Close]. For each request, get the
+// [Queue] from [Consumer.Queue], which opens it on first use. Both types are safe for concurrent use.
+//
+//   - [Queue.Receive] leases messages. Pass them to [Consumer.Free] once they are encoded.
+//   - [Queue.Delete] and [Queue.ChangeVisibility] take the receipt handles of those messages.
+//   - [Queue.Send] deduplicates the sends of a FIFO queue. Report other writes with [Consumer.Wrote], so that the next
+//     receive sees them.
+//   - [Consumer.Depth] and [Consumer.Search] inspect a queue without opening it.
+//
+// A lease, delete or visibility change is durable when its call succeeds. After [ErrUnavailable], the outcome is unknown
+// and the caller may retry. [ErrMoved] means that another gateway owns the queue.
+//
 // The package is designed for sqsgate's own server. Its released names keep working in later
 // releases (docs/upgrading.md#compatibility-policy).
+package consumer
+
+// # Design
 //
-// Create a Consumer with New, get a Queue from Consumer.Queue, and call Receive, Delete and
-// ChangeVisibility on it. The queue rules are in package lease; this package is its shell and owns
-// the goroutines, clocks and streams. It knows nothing of HTTP or SQS attribute names. Start reading
-// at receive.go, then loop.go.
+// The queue rules are in package lease; this package is its shell and owns the goroutines, clocks and streams. It knows
+// nothing of HTTP or SQS attribute names. Start reading at receive.go, then loop.go.
 //
 // # Ownership
 //
@@ -71,7 +84,7 @@
 // # Calls
 //
 // A call (call.go) is one request to an owner: a receive (receive.go), deletes or visibility changes
-// (acknowledge.go), a purge (purge.go) or moves (loop_move.go). The owner steps the machine and adds the
+// (acknowledge.go), a purge (purge.go) or moves (move_out.go). The owner steps the machine and adds the
 // call to the pending batch. The next append seals that batch, and its calls complete when the
 // append is acknowledged. In front of a distant server, several appends are in flight (loop_pipeline.go).
 // An empty receive completes immediately. A caller that gives up marks its call abandoned, and the
@@ -83,7 +96,7 @@
 // # SNS topics
 //
 // A queue with a Spec.Follower has no calls. It passes its messages to the follower and journals its
-// checkpoints (loop_follow.go). One with a Spec.Relay is a subscription from peer protocol 3, which moves
+// checkpoints (feed.go). One with a Spec.Relay is a subscription from peer protocol 3, which moves
 // every message to where the relay says (legacy_own_consumer_sink.go).
 //
 // # FIFO queues
@@ -135,4 +148,3 @@
 //   - The journal is trimmed only below the snapshots of all partitions that share it, except
 //     partitions that are finished, no longer served, and whose keys no descendant needs.
 //   - A machine's clock never goes back, even relative to an earlier owner's.
-package consumer

@@ -1,16 +1,21 @@
 // Package journal durably records a partition's leases, deletes and visibility changes in a
 // separate topic.
 //
-// The package is designed for sqsgate's own server. Its released names keep working in later
-// releases (docs/upgrading.md#compatibility-policy).
+// [Topics.Ensure] creates that topic. [Open] takes a partition over, and returns its [Log] and the recorded state.
+// [Inspect] reads that state without taking the partition over.
 //
-// Each data partition writes with its own producer ID, and its sequence numbers include an epoch.
-// Open first appends an Epoch record, which fences every earlier owner, and then recovers from the
-// journal up to that record. AppendAt adds records; a response that depends on them may be sent
+// [Log.AppendAt] adds records; a response that depends on them may be sent
 // once Options.Acked reports success. Several appends may be in flight. They are acknowledged in
 // order, and none after one that failed. An error is final for a Log: the owner closes it,
 // opens it again and recovers.
 //
+// Each data partition writes with its own producer ID, and its sequence numbers include an epoch.
+// Open first appends an Epoch record, which fences every earlier owner, and then recovers from the
+// journal up to that record.
+//
 // FORMAT.md describes the records. A Log has a goroutine that receives acknowledgements, and one that
 // sends while appends are queued. Close joins both. A Scan has two while it opens its read session.
+//
+// The package is designed for sqsgate's own server. Its released names keep working in later
+// releases (docs/upgrading.md#compatibility-policy).
 package journal

@@ -1,15 +1,22 @@
 // Package lease is the state machine of one partition of a queue. It tracks which messages are
 // visible, delayed, leased (in flight) or gone (deleted, purged, moved or expired).
 //
-// The package is designed for sqsgate's own server. Its released names keep working in later
-// releases (docs/upgrading.md#compatibility-policy).
-//
 // The caller, called the shell, passes one Input at a time to Step and carries out the returned
 // Effects. No input blocks: the shell keeps the long polls and checks Ready. The package does no
 // I/O, starts no goroutine and reads no clock. Times are milliseconds since the Unix epoch and
 // identities are numbers; bodies, receipt handles and names never appear. A Machine is not safe
 // for concurrent use.
 //
+// The Ops of a step are its durable part. To recover, call Restore, Apply the later ops, call
+// Recovered, and Load the log from Cursor. Clients cannot tell the result from the original
+// machine, except by the order in which a standard queue redelivers messages.
+//
+// After a restart the shell must repeat Hold, HoldOnly and Ended.
+//
+// The package is designed for sqsgate's own server. Its released names keep working in later
+// releases (docs/upgrading.md#compatibility-policy).
+package lease
+
 // # Rules
 //
 // A message is deliverable when it is visible (not leased, delayed or moving) and, on a FIFO
@@ -52,10 +59,6 @@
 //
 // # Durability
 //
-// The Ops of a step are its durable part. To recover, call Restore, Apply the later ops, call
-// Recovered, and Load the log from Cursor. Clients cannot tell the result from the original
-// machine, except by the order in which a standard queue redelivers messages.
-//
 // Groups, retention, FIFO delays and the deduplication rule follow from the log and the Config,
 // and are not journaled. These facts are journaled although they derive from the log:
 //
@@ -66,8 +69,6 @@
 //     would mean reading the bodies.
 //   - In snapshots, the sent time and group of messages that are in flight, set aside or scattered, so that
 //     a restart need not read them (recorded.go).
-//
-// After a restart the shell must repeat Hold, HoldOnly and Ended.
 //
 // # Invariants
 //
@@ -80,4 +81,3 @@
 //   - At most eighteen tenants are noisy, and their parked messages are visible.
 //   - Time never goes back: a Step with an earlier now runs at the latest time seen.
 //   - Move sequence numbers increase, are consecutive within a step, and are announced in order.
-package lease
