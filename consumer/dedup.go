@@ -127,3 +127,27 @@ func (q *Queue) windowError(err error) error {
 		return fmt.Errorf("%w: %w", ErrUnavailable, err)
 	}
 }
+
+// awaitKeys waits until the window is complete. Once a send has waited for windowWait, no send waits for the
+// partitions that have failed, until they are opened again.
+func (q *Queue) awaitKeys(ctx context.Context) error {
+	for !q.window.IsComplete() {
+		brief, cancel := context.WithTimeout(ctx, windowWait)
+		err := q.window.AwaitComplete(brief)
+		cancel()
+		if !errors.Is(err, dedup.ErrIncomplete) {
+			return err
+		}
+
+		for _, partition := range q.window.Missing() {
+			if o := q.assignment.of(partition); o != nil && o.status().failure != nil {
+				o.log.Info(unreadIDs)
+				q.window.Loaded(partition)
+			}
+		}
+		if ctx.Err() != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,96 +1,10 @@
 package consumer
 
 import (
-	"context"
-	"log/slog"
-	"sync"
 	"time"
 
 	"sqsgate/consumer/lease"
 )
-
-const (
-	// confirmInterval is the shortest pause between two catch-ups. A message can outlive its
-	// retention period by that much.
-	confirmInterval = time.Second
-	// confirmWait is how long owners wait for a catch-up before they go on serving without it.
-	confirmWait = 500 * time.Millisecond
-	// confirmTimeout bounds a catch-up. For that long after a slow or failed one, owners do not wait.
-	confirmTimeout = 5 * time.Second
-)
-
-// RetentionSource is the authority on retention periods that other processes can change.
-type RetentionSource interface {
-	// CatchUp returns nil once Retention reflects every change that was acknowledged before the call.
-	CatchUp(ctx context.Context) error
-	// Retention returns the period of a queue's incarnation, or false if the source does not decide it.
-	// It must not block.
-	Retention(topic, consumer string, incarnation uint64) (time.Duration, bool)
-}
-
-// confirmer shares the catch-ups, which are calls of RetentionSource.CatchUp, between all queues. It is safe for
-// concurrent use.
-type confirmer struct {
-	source RetentionSource
-	log    *slog.Logger
-
-	mu             sync.Mutex
-	done           chan struct{} // closed when the catch-up in flight ends; nil if there is none
-	started, ended time.Time     // of the latest catch-up
-	degraded       time.Time     // when a slow or failed catch-up last ended
-	confirmed      time.Time     // the start of the latest successful one
-}
-
-// confirm starts a catch-up unless one is in flight or has just ended, and waits briefly for it. It
-// returns the start of the latest successful catch-up, and when to call again for a later one.
-func (c *confirmer) confirm(spawn func(func(context.Context))) (confirmed, retry time.Time) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.done == nil && time.Since(c.ended) >= confirmInterval {
-		c.done = make(chan struct{})
-		c.started = time.Now()
-		spawn(c.catchUp)
-	}
-	done := c.done
-	wait := confirmWait - time.Since(c.started)
-	if done != nil && wait > 0 && time.Since(c.degraded) > confirmTimeout {
-		c.mu.Unlock()
-		select {
-		case <-done:
-		case <-time.After(wait):
-		}
-		c.mu.Lock()
-	}
-	if c.done != nil {
-		return c.confirmed, time.Now().Add(confirmWait)
-	}
-	return c.confirmed, c.ended.Add(confirmInterval)
-}
-
-func (c *confirmer) catchUp(ctx context.Context) {
-	bounded, cancel := context.WithTimeout(ctx, confirmTimeout)
-	defer cancel()
-	err := c.source.CatchUp(bounded)
-
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	now := time.Now()
-	failed := err != nil && ctx.Err() == nil
-	if failed && !c.degraded.After(c.confirmed) {
-		c.log.Warn("cannot confirm retention periods; messages do not expire until the catalog is readable", slog.Any("error", err))
-	}
-	if failed || now.Sub(c.started) > confirmWait {
-		c.degraded = now
-	}
-	if err == nil {
-		c.confirmed = c.started
-	}
-	if ctx.Err() == nil { // otherwise the loop that started it has ended, and another may start one at once
-		c.ended = now
-	}
-	close(c.done)
-	c.done = nil
-}
 
 // requireConfirmation prepares a new machine whose retention period other processes can change.
 func (pl *partitionLoop) requireConfirmation() {

@@ -1,0 +1,100 @@
+package consumer
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"sqsgate/consumer/internal/dedup"
+	"sqsgate/consumer/lease"
+	"sqsgate/internal/retry"
+	"sqsgate/internal/ydb"
+)
+
+// unloadedSends finds the sends of the last five minutes that a partition has not checked on load.
+type unloadedSends struct {
+	rules     *rules
+	client    *topicClient
+	window    *dedup.Window
+	partition int64
+	from      int64             // the first offset that is not checked
+	journaled []lease.BacklogID // the keys from there on, in offset order
+}
+
+// add adds the journaled sends to the window, and those that it finds in the log within windowWait.
+func (u *unloadedSends) add(ctx context.Context, log *slog.Logger) {
+	ctx, cancel := context.WithTimeout(ctx, windowWait)
+	defer cancel()
+
+	retries := retry.Loop{Log: log, Message: "failed to read deduplication IDs"}
+	found, err := u.read(ctx)
+	for err != nil && retries.Failed(ctx, err, nil) {
+		found, err = u.read(ctx)
+	}
+	if err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
+		log.Info(unreadIDs)
+	}
+
+	// Merge the two lists by offset, because the window keeps the first entry of each key.
+	for _, id := range u.journaled {
+		for len(found) > 0 && found[0].Offset < id.Offset {
+			u.window.Add(found[0])
+			found = found[1:]
+		}
+		u.window.Add(entryOf(id.Hash, u.partition, id.Offset, id.Time))
+	}
+	for _, e := range found {
+		u.window.Add(e)
+	}
+}
+
+// read returns the sends around the runs of journaled ones in offset order. With an error, it returns those found so far.
+// It reads between the runs and after them at the same time, so that both wait for the read quota only once.
+func (u *unloadedSends) read(ctx context.Context) ([]dedup.Entry, error) {
+	since := millis(max(time.Now().Add(-dedup.Interval).UnixMilli(), u.client.readFrom.Load()))
+	runs := backlogRuns(u.journaled)
+	tailFrom := u.from
+	if len(runs) > 0 {
+		tailFrom = endOf(runs[len(runs)-1])
+	}
+
+	var between, tail []dedup.Entry
+	g, ctx := errgroup.WithContext(ctx)
+	g.Go(func() error { return u.client.source(u.partition).Tail(ctx, tailFrom, since, u.collector(&tail)) })
+	g.Go(func() error { return u.readBetween(ctx, runs, since, u.collector(&between)) })
+	err := g.Wait()
+	return append(between, tail...), err
+}
+
+// readBetween calls visit for the messages in front of each run.
+func (u *unloadedSends) readBetween(ctx context.Context, runs [][]lease.BacklogID, since time.Time, visit func(*ydb.Message)) error {
+	from := u.from
+	for _, run := range runs {
+		err := u.client.random(u.partition).Since(ctx, from, run[0].Offset, since, func(m *ydb.Message) bool {
+			visit(m)
+			return true
+		})
+		if err != nil {
+			return err
+		}
+		from = endOf(run)
+	}
+	return nil
+}
+
+// collector returns a function that appends the entry of a message to a list, if it is a send with a key.
+func (u *unloadedSends) collector(list *[]dedup.Entry) func(*ydb.Message) {
+	var headers headerReader
+	return func(m *ydb.Message) {
+		key, isSend := headers.deduplicationKey(u.rules, u.partition, m)
+		if isSend && key != (dedup.Key{}) {
+			*list = append(*list, entryOf(key, u.partition, m.Offset, m.WriteTime))
+		}
+	}
+}
+
+// endOf returns the offset after a run.
+func endOf(run []lease.BacklogID) int64 { return run[len(run)-1].Offset + 1 }

@@ -1,0 +1,271 @@
+package consumer
+
+import (
+	"context"
+	"io"
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"sqsgate/consumer/internal/bodies"
+	"sqsgate/internal/follow"
+	"sqsgate/internal/format"
+	"sqsgate/internal/ydb"
+)
+
+// followCredit bounds the bytes that are read for a follower and that it has not taken yet, apart
+// from the message that exceeds the bound.
+const followCredit = 512 << 10
+
+const (
+	// A partition is opened again, at the follower's start, if that is skipDistance messages or about
+	// skipSize bytes ahead. Next checks that at most every skipInterval.
+	skipDistance = 10_000
+	skipSize     = 8 << 20
+	skipInterval = time.Second
+)
+
+// feed is the follow.Log of a loop. The methods of that interface run on the follower's
+// goroutines, and the others on the owner's. They do nothing on a nil feed.
+type feed struct {
+	pl    *partitionLoop
+	low   int64 // of the last checkpoint
+	ready chan struct{}
+	// nextSkip is when Next checks the follower's start again. Only Next uses it.
+	nextSkip time.Time
+	returned atomic.Bool // Follow has returned
+
+	mu      sync.Mutex
+	saved   follow.Checkpoint
+	batches []follow.Batch
+	bytes   int64
+	ended   bool
+	average int64 // size of the messages, bytes
+}
+
+// start runs the follower until the loop ends.
+func (f *feed) start() {
+	if f == nil {
+		return
+	}
+	pl := f.pl
+	id := f.pl.owner.partition
+	p := follow.Partition{
+		Log:       f,
+		ID:        id,
+		Depth:     len(pl.partitions.ancestors(id)),
+		Saved:     f.saved,
+		Committed: f.low,
+		Next:      pl.machine.Cursor(),
+		Stopping:  pl.owner.handOffBegun,
+		Unfinished: func() []int64 {
+			unfinished := pl.partitions.unfinishedAncestors(id)
+			if slices.Contains(slices.Collect(maps.Values(unfinished)), nil) {
+				pl.refresher.refreshTopology() // an ancestor without an owner may be finished
+			}
+			return slices.Collect(maps.Keys(unfinished))
+		},
+	}
+	pl.spawn(func(ctx context.Context) {
+		pl.spec.Follower.Follow(ctx, p)
+		f.returned.Store(true)
+		pl.owner.mailbox.poke()
+	})
+}
+
+// stopped reports whether no follower is running. A hand-off waits for that, and so for the last checkpoint.
+func (f *feed) stopped() bool { return f == nil || f.returned.Load() }
+
+// passed notes that the machine's cursor has moved on from an offset, by loading the message m or,
+// if m is nil, by skipping messages that the topic does not have.
+func (f *feed) passed(from int64, m *ydb.Message) {
+	if f == nil || f.pl.machine.Cursor() <= from {
+		return
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if m != nil {
+		f.bytes += bodies.Size(m)
+		f.average = f.pl.average
+	}
+	f.batches = f.extend(f.batches, from, f.pl.machine.Cursor(), m, m != nil && f.pl.machine.Duplicate(m.Offset))
+}
+
+// extend adds the offsets [from, to) to a list of batches. They begin with m, or were removed if m is nil.
+func (f *feed) extend(batches []follow.Batch, from, to int64, m *ydb.Message, duplicate bool) []follow.Batch {
+	if n := len(batches); n == 0 || batches[n-1].Removed != (m == nil) {
+		batches = append(batches, follow.Batch{From: from, Removed: m == nil})
+	}
+	b := &batches[len(batches)-1]
+	b.To = to
+	if m != nil && !duplicate {
+		b.Messages = append(b.Messages, follow.Message{Offset: m.Offset, Millis: m.WriteTime, Record: f.pl.spec.record(m)})
+	}
+	return batches
+}
+
+// signal wakes the follower if there is anything new, and returns the read credit that it should have.
+func (f *feed) signal() (credit int64) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.ended = f.pl.ended
+	if f.ended || len(f.batches) > 0 {
+		select {
+		case f.ready <- struct{}{}:
+		default:
+		}
+	}
+	if f.bytes >= followCredit/2 || f.pl.awaitsInheritance || f.pl.machine.DuplicatesFull() {
+		return 0
+	}
+	return followCredit
+}
+
+// Next implements follow.Log.
+func (f *feed) Next(ctx context.Context) ([]follow.Batch, error) {
+	if f.farBehind() {
+		f.pl.post(loopAborted{errSkipping})
+		<-ctx.Done()
+		return nil, ctx.Err()
+	}
+	for {
+		f.mu.Lock()
+		batches := f.batches
+		paused := f.bytes >= followCredit/2
+		ended := f.ended
+		f.batches, f.bytes = nil, 0
+		f.mu.Unlock()
+		if paused {
+			f.pl.owner.mailbox.poke()
+		}
+		switch {
+		case len(batches) > 0:
+			return batches, nil
+		case ended:
+			return nil, io.EOF
+		}
+		select {
+		case <-f.ready:
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		}
+	}
+}
+
+// farBehind reports whether the follower starts far above what has been read. That happens when a
+// subscription is made or converted on a topic whose consumer has not read its backlog.
+func (f *feed) farBehind() bool {
+	if time.Now().Before(f.nextSkip) {
+		return false
+	}
+	f.nextSkip = time.Now().Add(skipInterval)
+	f.mu.Lock()
+	saved := f.saved
+	distance := min(skipDistance, skipSize/max(1, f.average))
+	f.mu.Unlock()
+	o := f.pl.owner
+	return f.pl.spec.Follower.Start(o.partition, saved) > o.status().cursor+distance
+}
+
+// End implements follow.Log.
+func (f *feed) End(ctx context.Context) (int64, error) { return f.pl.source.End(ctx) }
+
+// Retention implements follow.Log.
+func (f *feed) Retention(ctx context.Context) (time.Duration, error) {
+	client := f.pl.client
+	topic, err := ydb.DescribeSettings(ctx, client.topics, client.Topic)
+	if err != nil {
+		return 0, err
+	}
+	own := ydb.ConsumerOf(topic, client.Consumer)
+	if own.GetImportant() || topic.GetRetentionStorageMb() > 0 { // a storage limit replaces the period
+		return 0, nil
+	}
+	return max(topic.GetRetentionPeriod().AsDuration(), own.GetAvailabilityPeriod().AsDuration()), nil
+}
+
+// onOwner runs do on the owner's goroutine, unless the loop ends first.
+func (f *feed) onOwner(ctx context.Context, do func()) error {
+	ran := false
+	asked := f.pl.owner.inspect(func(serving *partitionLoop) {
+		ran = serving == f.pl
+		if ran {
+			do()
+		}
+	})
+	if !asked.wait(ctx) || !ran {
+		return ErrUnavailable
+	}
+	return nil
+}
+
+// Save implements follow.Log.
+func (f *feed) Save(ctx context.Context, c follow.Checkpoint, low int64) error {
+	pl := f.pl
+	durable := make(chan struct{})
+	err := f.onOwner(ctx, func() {
+		f.low = max(f.low, low)
+		pl.machine.SetCheckpoint(c.Head, c.Cursors)
+		if pl.opts.Level() >= format.Ranges {
+			pl.machine.SetCursorTimes(c.Times)
+		}
+		pl.machine.JournalFinished(0)
+		pl.pending.saved = append(pl.pending.saved, durable)
+		pl.pending.owned = true
+	})
+	if err != nil {
+		return err
+	}
+	select {
+	case <-durable:
+		f.mu.Lock()
+		defer f.mu.Unlock()
+		f.saved = c
+		return nil
+	case <-ctx.Done():
+		return ErrUnavailable
+	}
+}
+
+// Reread implements follow.Log.
+func (f *feed) Reread(ctx context.Context, r follow.Range) ([]follow.Batch, error) {
+	pl := f.pl
+	log := pl.random
+	if r.Yield && pl.opts.ReadQuota {
+		log = log.Paced(pl.client.writeSpeed.Load())
+	}
+	got, err := log.ReadBytes(ctx, r.From, r.Upto, r.Bytes)
+	if err != nil {
+		return nil, err
+	}
+	present := r.Upto // the first offset that the topic may still have
+	if len(got.Messages) > 0 {
+		present = got.Messages[0].Offset
+	} else if got.Next > r.From {
+		present = got.Next
+	}
+	if present > r.From {
+		return f.extend(nil, r.From, min(present, r.Upto), nil, false), nil
+	}
+	var batches []follow.Batch
+	err = f.onOwner(ctx, func() {
+		next := r.From
+		for i := range got.Messages {
+			m := &got.Messages[i]
+			if m.Offset >= r.Upto {
+				return
+			}
+			if m.Offset > next {
+				batches = f.extend(batches, next, m.Offset, nil, false)
+			}
+			next = m.Offset + 1
+			batches = f.extend(batches, m.Offset, next, m, pl.machine.Duplicate(m.Offset))
+		}
+	})
+	if err != nil {
+		return nil, err // the owner may still be filling batches
+	}
+	return batches, nil
+}

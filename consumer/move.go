@@ -1,0 +1,142 @@
+package consumer
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"hash/fnv"
+	"time"
+
+	"sqsgate/codec"
+	"sqsgate/internal/ydb"
+)
+
+// Special targets of moves. Any other number identifies a queue (TargetOf). Dead letters use such
+// a number too if Settings.DeadLetterTarget is set.
+const (
+	// toDeadLetters: the dead-letter queue of the redrive policy as it is when the
+	// message is written.
+	toDeadLetters uint64 = 0
+	// TargetSources: the source queue from which each message was dead-lettered.
+	TargetSources uint64 = 1
+)
+
+// TargetOf returns the number that identifies a queue as a target of MoveOut. It is derived from
+// the name, so a move can resume after a restart.
+func TargetOf(queue string) uint64 {
+	h := fnv.New64a()
+	_, _ = h.Write([]byte(queue)) // writing to a hash never fails
+	return max(h.Sum64(), TargetSources+1)
+}
+
+// Destination is the queue that messages are moved to.
+type Destination struct {
+	Topic    string // absolute path
+	Consumer string
+}
+
+const (
+	moveBatch      = 1024
+	moveRereads    = 64       // messages of a batch that are not in memory, so that their size is unknown
+	moveBatchBytes = 16 << 20 // a single message may exceed it
+	moveTimeout    = 10 * time.Second
+	// moveSpeed is the assumed minimum write throughput of a topic in bytes/s: half of the
+	// default quota.
+	moveSpeed = 512 << 10
+	// maxMovedBytes is the largest oversized message that can be moved. A cluster accepts
+	// requests of up to 64 MB, and a move adds metadata.
+	maxMovedBytes = 63_900_000
+	// unmovableDelay is how long a message stays invisible after its target has rejected it.
+	unmovableDelay = 30 * time.Second
+	// countedWait is how long MoveOut waits for messages that are counted but not loaded, and
+	// countedInterval is its polling interval.
+	countedWait     = 5 * time.Second
+	countedInterval = 20 * time.Millisecond
+)
+
+// errNoTarget means that the target queue was deleted or its topic is no longer a queue.
+var errNoTarget = errors.New("the target queue does not exist")
+
+// UnmovableError reports that a target rejected a message. The message stays in its queue and can
+// be received.
+type UnmovableError struct{ Reason error }
+
+func (e *UnmovableError) Error() string {
+	return "the target queue rejected a message: " + e.Reason.Error()
+}
+
+func (e *UnmovableError) Unwrap() error { return e.Reason }
+
+// move is one move that the machine began.
+type move struct {
+	offset     int64
+	sequence   uint64
+	target     uint64
+	deadLetter bool
+	receives   uint32
+	first      int64 // time of the first receive, ms; 0 = never
+	size       int64 // bytes, 0 = small
+	queued     int64 // when this loop learned of the move, ms by the local clock
+	// rejection is why the target rejected the message, or nil if it has not. It wraps errNoTarget
+	// if the target does not exist.
+	rejection error
+}
+
+// destination returns the target queue of a message and the record to write. A dead letter keeps
+// the attributes that SQS preserves. A message that leaves a dead-letter queue becomes a new message.
+// One that an operator moves to the queue's own dead-letter queue becomes a dead letter like any other.
+func (r *rules) destination(partition int64, v move, m *ydb.Message, s Settings) (Destination, codec.Record, error) {
+	if !v.deadLetter && !r.setsAside(v, m, s) {
+		if r.opts.Resolve == nil {
+			return Destination{}, codec.Record{}, errNoTarget
+		}
+		original := r.record(m)
+		to, ok := r.opts.Resolve(v.target, codec.DeadLetterSource(original))
+		if !ok {
+			return Destination{}, codec.Record{}, errNoTarget
+		}
+		id := ""
+		if r.FIFO {
+			id = r.deadLetterID(partition, m.Offset)
+		}
+		return to, codec.Redriven(original, id), nil
+	}
+	to, ok := r.deadLetters(v.target, s)
+	if !ok {
+		return Destination{}, codec.Record{}, fmt.Errorf("%w: the dead-letter queue or the redrive policy was removed", errNoTarget)
+	}
+	return to, codec.Moved(r.record(m), codec.Provenance{
+		MessageID:    codec.SaltedMessageID(r.opts.Database, r.Topic, r.IDSalt, partition, m.Offset),
+		SentMillis:   m.WriteTime,
+		SourceARN:    s.SourceARN,
+		ReceiveCount: int(v.receives),
+		FIFO:         r.FIFO,
+
+		FirstReceivedMillis: v.first,
+		DeduplicationID:     r.deadLetterID(partition, m.Offset),
+	}), nil
+}
+
+// setsAside reports whether a move leads to the queue's dead-letter queue, other than back to its source.
+// Two queues can be each other's dead-letter queue.
+func (r *rules) setsAside(v move, m *ydb.Message, s Settings) bool {
+	if s.DeadLetterTopic == "" || v.target != s.DeadLetterTarget || r.opts.Resolve == nil {
+		return false
+	}
+	source, _ := r.opts.Resolve(TargetSources, codec.DeadLetterSource(r.record(m)))
+	return source != Destination{Topic: s.DeadLetterTopic, Consumer: s.DeadLetterConsumer}
+}
+
+// checkTarget makes sure that the target topic is a queue: without the
+// consumer its clients would not find the messages.
+func (r *topicClient) checkTarget(ctx context.Context, to Destination) error {
+	topic, err := ydb.DescribeSettings(ctx, r.topics, to.Topic)
+	if err == nil && !hasConsumer(topic, to.Consumer) {
+		// The description may predate the consumer, so only the server's error proves that it is missing.
+		_, err = ydb.Describe(ctx, r.topics, ydb.DescribeRequest{Path: to.Topic, Consumer: to.Consumer})
+	}
+	if ydb.Missing(err) {
+		return fmt.Errorf("%w: %w", errNoTarget, err)
+	}
+	return err
+}
