@@ -64,7 +64,7 @@ serviceMonitor:
 resources:
   requests: {cpu: 250m, memory: 512Mi}
 
-# At least config.stop_delay plus 25 seconds.
+# At least config.stop_delay plus 32 seconds.
 terminationGracePeriodSeconds: 40
 
 serviceAccountName: ""
