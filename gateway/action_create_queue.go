@@ -21,6 +21,7 @@ func (s *Server) createQueue(ctx context.Context, c *call, r *api.CreateQueueReq
 	if err := s.mayUse(c, r.QueueName); err != nil {
 		return nil, err
 	}
+
 	fifo := api.FIFOAsked(r.Attributes)
 	stored, err := checkNew(r, fifo)
 	if err != nil {
@@ -32,10 +33,13 @@ func (s *Server) createQueue(ctx context.Context, c *call, r *api.CreateQueueReq
 	if err := s.guard.policies.check(sqsService, r.QueueName, stored[api.AttrPolicy]); err != nil {
 		return nil, err
 	}
+
+	// An existing queue is compared only with the attributes that the request names, in their canonical form.
 	asked := make(map[string]string, len(r.Attributes))
 	for name := range r.Attributes {
 		asked[name] = stored[name]
 	}
+
 	q, created, err := s.addQueue(ctx, c, catalog.CreateRequest{Name: r.QueueName, FIFO: fifo, Attributes: stored, Tags: r.Tags}, true)
 	if err == nil && !created {
 		err = s.checkExisting(ctx, &q, fifo, asked)
@@ -52,17 +56,21 @@ func (s *Server) addQueue(ctx context.Context, c *call, r catalog.CreateRequest,
 	if s.broker.DeletedRecently(r.Name) {
 		return q, false, api.Errorf(api.QueueDeletedRecently, "You must wait 60 seconds after deleting a queue before you can create another with the same name.")
 	}
+
 	done, err := s.reserveQueue(c, r.Name)
 	if err != nil {
 		return q, false, err
 	}
 	defer done()
+
+	// The rights that the caller needs depend on whether the topic exists, which the catalog finds out.
 	r.Check = func(joins bool) error {
 		if !joins && !createsTopic {
 			return catalog.ErrNotFound
 		}
 		return s.guard.mayAddQueue(c, r.Name, r.Attributes, joins)
 	}
+
 	q, created, err = s.broker.CreateChecked(ctx, r)
 	if err == nil && created {
 		s.guard.policies.warnOfTopic(&q)

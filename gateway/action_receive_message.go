@@ -32,6 +32,7 @@ func (s *Server) receiveMessage(ctx context.Context, c *call, r *api.ReceiveMess
 	if err := api.CheckReceive(r, q.FIFO); err != nil {
 		return nil, err
 	}
+
 	ask := consumer.ReceiveRequest{Max: int(r.Max.Or(1)), Visibility: q.Visibility, Wait: q.Wait, Gone: ctx.Done}
 	if r.Visibility.Set {
 		ask.Visibility = time.Duration(r.Visibility.Value) * time.Second
@@ -42,18 +43,21 @@ func (s *Server) receiveMessage(ctx context.Context, c *call, r *api.ReceiveMess
 	if q.FIFO {
 		ask.AttemptID = r.AttemptID.Value
 	}
+
 	if s.responses.full() {
 		return nil, errOverload
 	}
 	if ask.Wait > 0 {
 		s.freeBody(c, r)
 	}
+
 	timed := c.traced(s.deadlines[min(ask.Wait/time.Second, api.MaxWaitSeconds)].context())
 	// Calls that can block come before the receive, because another receive may take a message whose lease has expired.
 	partitions, err := s.partitionsFor(timed, q, r)
 	if err != nil {
 		return nil, err
 	}
+
 	received, err := s.broker.Receive(timed, q, ask)
 	c.received = received
 	if errors.Is(err, consumer.ErrBusy) {
@@ -65,18 +69,22 @@ func (s *Server) receiveMessage(ctx context.Context, c *call, r *api.ReceiveMess
 	if err != nil {
 		return nil, err
 	}
+
 	if ctx.Err() != nil && len(received) > 0 {
 		s.broker.Return(ctx, q, received, false)
 		return nil, ctx.Err()
 	}
+
 	if partitions != nil && len(received) > 0 { // The map may predate a split.
 		if partitions, err = s.opts.Pool.MapWith(timed, q.Topic, newestPartition(received)); err != nil {
 			s.broker.Return(ctx, q, received, false)
 			return nil, err
 		}
 	}
+
 	res := s.messages(c, q, r, received, partitions)
 	c.event.messages = len(res.Messages)
+
 	if len(received) > 0 {
 		for i := range received {
 			received[i].Record = codec.Record{} // the response holds its own reference
@@ -86,6 +94,8 @@ func (s *Server) receiveMessage(ctx context.Context, c *call, r *api.ReceiveMess
 				s.broker.Return(ctx, q, received, false)
 				return
 			}
+
+			// The client cannot have seen a message whose handle was not written.
 			seen := received
 			if i := slices.IndexFunc(received, func(m consumer.Received) bool { return !bytes.Contains(written, []byte(m.Handle)) }); i >= 0 {
 				seen = received[:i]

@@ -25,6 +25,7 @@ func faultOf(kind api.Kind) wire.Fault {
 	sender := func(namespace, shape, code string, status int) wire.Fault {
 		return wire.Fault{Namespace: namespace, Shape: shape, Code: code, Status: status, Sender: true}
 	}
+
 	faults := [api.Kinds]wire.Fault{
 		api.InternalFailure:              {Namespace: coral, Shape: "InternalFailure", Code: "InternalError", Status: http.StatusInternalServerError},
 		api.ServiceUnavailable:           {Namespace: coral, Shape: "ServiceUnavailableException", Code: "ServiceUnavailable", Status: http.StatusServiceUnavailable},
@@ -60,6 +61,7 @@ func faultOf(kind api.Kind) wire.Fault {
 		api.SignatureDoesNotMatch:        sender(coral, "InvalidSignatureException", "SignatureDoesNotMatch", http.StatusForbidden),
 		api.AccessDenied:                 sender(coral, "AccessDeniedException", "AccessDenied", http.StatusForbidden),
 	}
+
 	if int(kind) >= len(faults) {
 		kind = api.InternalFailure
 	}

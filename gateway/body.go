@@ -96,6 +96,7 @@ func (b bodies) readPieces(w http.ResponseWriter, r *http.Request) ([]byte, erro
 		return nil, errOverload
 	}
 	body := make([]byte, 0, size)
+
 	for {
 		n, err := b.more(w, r, body)
 		body = body[:n]
@@ -107,6 +108,8 @@ func (b bodies) readPieces(w http.ResponseWriter, r *http.Request) ([]byte, erro
 			b.give(address, int64(cap(body)))
 			return nil, err
 		}
+
+		// The buffer is full. One byte beyond maxBody is enough to detect a body that is too large.
 		grown := int64(2 * cap(body))
 		if r.ContentLength > 0 {
 			grown = min(grown, r.ContentLength)
@@ -121,6 +124,7 @@ func (b bodies) readPieces(w http.ResponseWriter, r *http.Request) ([]byte, erro
 			b.give(address, int64(cap(body)))
 			return nil, errOverload
 		}
+
 		old := int64(cap(body))
 		body = append(make([]byte, 0, grown), body...)
 		b.give(address, old)

@@ -114,10 +114,13 @@ func isTransient(err error) bool {
 	return kind == api.ServiceUnavailable || kind == api.InternalFailure
 }
 
+// declare applies one pass of a declaration. If policies is set, it sets only the RedrivePolicy. Otherwise it
+// creates or updates the queue with everything else.
 func (s *Server) declare(ctx context.Context, d *Declaration, policies bool) error {
 	request := d.request()
 	ctx, cancel := context.WithTimeout(ctx, s.opts.RequestTimeout)
 	defer cancel()
+
 	fifo := api.FIFOAsked(request.Attributes)
 	if !policies {
 		initial, err := checkNew(&request, fifo)
@@ -127,11 +130,13 @@ func (s *Server) declare(ctx context.Context, d *Declaration, policies bool) err
 		if err := s.guard.policies.check(sqsService, d.Name, initial[api.AttrPolicy]); err != nil {
 			return err
 		}
+
 		delete(initial, api.AttrRedrivePolicy)
 		q, created, err := s.broker.Create(ctx, d.Name, fifo, initial, d.Tags)
 		if err != nil || created {
 			return err
 		}
+
 		if err := cmp.Or(s.checkExisting(ctx, &q, fifo, nil), api.CheckTags(d.Tags, q.Tags)); err != nil {
 			return err
 		}
@@ -141,6 +146,7 @@ func (s *Server) declare(ctx context.Context, d *Declaration, policies bool) err
 			}
 		}
 	}
+
 	q, err := s.broker.Lookup(ctx, d.Name)
 	if err != nil {
 		return err
@@ -149,6 +155,8 @@ func (s *Server) declare(ctx context.Context, d *Declaration, policies bool) err
 	if err != nil {
 		return err
 	}
+
+	// Set only the attributes that belong to this pass and differ from the stored ones.
 	set := map[string]string{}
 	for name := range request.Attributes {
 		one := map[string]string{name: stored[name]}

@@ -40,6 +40,7 @@ func (s *Server) DeclareTopics(ctx context.Context, all []declared.Topic) error 
 func (h *snsHandler) declareTopic(ctx context.Context, d *declared.Topic) error {
 	ctx, cancel := context.WithTimeout(ctx, h.opts.RequestTimeout)
 	defer cancel()
+
 	set := d.Request().Attributes
 	stored, err := sns.CheckNewTopic(d.Name, set)
 	if err != nil {
@@ -48,10 +49,13 @@ func (h *snsHandler) declareTopic(ctx context.Context, d *declared.Topic) error 
 	if err := h.guard.policies.check(sns.Service, d.Name, stored[sns.AttrPolicy]); err != nil {
 		return err
 	}
+
 	t, created, err := h.topics.CreateTopic(ctx, d.Name, sns.IsFIFO(d.Name), stored, d.Tags)
 	if err != nil || created {
 		return err
 	}
+
+	// The topic exists. The attributes that are fixed at its creation are left out of the update.
 	for _, name := range []string{sns.AttrYdbTopic, api.AttrDefaultGroup} {
 		fixed := api.QueueValue(t.Attributes, name)
 		if _, listed := set[name]; listed && api.QueueValue(set, name) != fixed {
@@ -60,6 +64,7 @@ func (h *snsHandler) declareTopic(ctx context.Context, d *declared.Topic) error 
 		delete(set, name)
 	}
 	delete(set, sns.AttrFifoTopic)
+
 	if err := sns.CheckTags(d.Tags, t.Tags); err != nil {
 		return err
 	}
@@ -68,6 +73,8 @@ func (h *snsHandler) declareTopic(ctx context.Context, d *declared.Topic) error 
 			return err
 		}
 	}
+
+	// A trial on the known attributes avoids an update that would change nothing.
 	update := func(t topics.Topic) (map[string]string, error) {
 		stored, err := sns.CheckTopicAttributes(d.Name, set, t.Attributes)
 		return attributeChanges(set, stored, t.Attributes), err

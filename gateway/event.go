@@ -50,6 +50,7 @@ func (s *Server) finish(r *http.Request, e *event) {
 	if e.trace != nil {
 		s.finishTrace(e)
 	}
+
 	level := slog.LevelDebug
 	reported := s.trackOutage(r.Context(), e, e.start.Add(took))
 	if e.status >= http.StatusInternalServerError && r.Context().Err() == nil && !reported {
@@ -58,6 +59,8 @@ func (s *Server) finish(r *http.Request, e *event) {
 	if !s.opts.Logger.Enabled(r.Context(), level) {
 		return
 	}
+
+	// Rejections for overload are logged only now and then, with their number.
 	rejected := int64(0)
 	if errors.Is(e.cause, errOverload) {
 		rejected = s.overload.count(e.start)
@@ -65,6 +68,7 @@ func (s *Server) finish(r *http.Request, e *event) {
 			return
 		}
 	}
+
 	attrs := []slog.Attr{
 		slog.String("request_id", e.requestID),
 		slog.String("action", e.action),
@@ -98,6 +102,7 @@ func (s *Server) finish(r *http.Request, e *event) {
 	if r.Context().Err() != nil {
 		attrs = append(attrs, slog.Bool("client_gone", true))
 	}
+
 	s.opts.Logger.LogAttrs(r.Context(), level, "request", attrs...)
 }
 

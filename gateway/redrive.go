@@ -19,6 +19,7 @@ func (s *Server) checkRedrive(ctx context.Context, c *call, source string, fifo 
 	if value == "" {
 		return nil
 	}
+
 	policy, err := api.ParseRedrive(value)
 	if err != nil {
 		return err
@@ -30,6 +31,8 @@ func (s *Server) checkRedrive(ctx context.Context, c *call, source string, fifo 
 	if reason := s.opts.foreignARN(c, policy.TargetARN); reason != "" {
 		return api.InvalidValue(api.AttrRedrivePolicy, value, "Dead letter target does not exist. "+reason)
 	}
+
+	// Authorization precedes the lookup, which reveals whether the target exists and can create it.
 	err = s.guard.checkLastingWrite(c, lastingWrite{from: &catalog.Queue{Name: source}, to: name, sourceInPolicies: true})
 	if errors.Is(err, errOwnTopic) {
 		return s.ownTopicError(c, source, name, value)
@@ -37,6 +40,7 @@ func (s *Server) checkRedrive(ctx context.Context, c *call, source string, fifo 
 	if err != nil {
 		return err
 	}
+
 	target, err := s.lookup(ctx, c, name)
 	switch {
 	case errors.Is(err, catalog.ErrNotFound), errors.Is(err, catalog.ErrInvalidName):
@@ -52,6 +56,7 @@ func (s *Server) checkRedrive(ctx context.Context, c *call, source string, fifo 
 	}):
 		return api.RedriveRefused(policy)
 	}
+
 	s.warnOfCodecs(ctx, source, target.Name)
 	return nil
 }

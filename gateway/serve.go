@@ -34,6 +34,9 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request) {
 func (s *Server) admit(x *exchange) (signed string, err error) {
 	c := &x.call
 	r := x.call.request
+
+	// What can be checked without the body comes first, so that a request with an unknown key takes no memory for
+	// it.
 	var claimed sigv4.Claimed
 	callers := s.callers.Load()
 	if callers != nil {
@@ -45,22 +48,28 @@ func (s *Server) admit(x *exchange) (signed string, err error) {
 		}
 		x.event.sns = claimed.Service() == sns.Service && x.event.format != wire.JSON
 	}
+
 	body, err := s.bodies.read(x, r)
 	if err != nil {
 		x.Header().Set("Connection", "close") // do not read the rest of a rejected body
 		return "", err
 	}
 	c.body = body
+
 	if s.inFlight.Add(1) > s.maxInFlight.Load() {
 		s.inFlight.Add(-1)
 		return "", errOverload
 	}
 	c.inFlight = true
 	x.event.bytesIn = len(body)
+
+	// The signature covers the body. It is verified before the key's limits are charged, and before decoding changes
+	// the body in place.
 	if c.caller, err = authenticate(callers, r, body, claimed, &x.event); err != nil {
 		return "", err
 	}
 	peer.Known(r.Context())
+
 	if c.caller != nil {
 		use := callers.use[c.caller.AccessKeyID]
 		if err := use.admit(int64(cap(body)), x.event.start); err != nil {
@@ -68,6 +77,7 @@ func (s *Server) admit(x *exchange) (signed string, err error) {
 		}
 		c.use = use
 	}
+
 	if x.event.format == wire.JSON {
 		c.input, err = wire.NewJSON(r.Header, body)
 	} else {

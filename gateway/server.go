@@ -57,6 +57,7 @@ func New(opts Options) (*Server, error) {
 	if err := opts.validate(); err != nil {
 		return nil, err
 	}
+
 	s := &Server{
 		opts:      opts,
 		metrics:   newMetrics(opts.Registerer),
@@ -68,6 +69,7 @@ func New(opts Options) (*Server, error) {
 	for seconds := range s.deadlines {
 		s.deadlines[seconds].timeout = opts.RequestTimeout + time.Duration(seconds)*time.Second
 	}
+
 	if u, err := url.Parse(opts.PublicURL); err == nil {
 		s.prefix = strings.TrimRight(u.Path, "/")
 		s.publicHost = u.Host
@@ -76,6 +78,8 @@ func New(opts Options) (*Server, error) {
 	if s.origins, err = browser.NewOrigins(opts.Origins); err != nil {
 		return nil, fmt.Errorf("gateway: origins: %w", err)
 	}
+
+	// Each component uses the ones that are created before it.
 	s.guard = newGuard(&s.opts, &s.deadlines[0])
 	s.broker = broker.New(opts.backend, broker.Options{
 		Names:     opts.names(),
@@ -89,6 +93,7 @@ func New(opts Options) (*Server, error) {
 		CheckRedrive: s.guard.checkOperatorRedrive, Warnings: s.guard.policies.shownWarnings,
 	})
 	s.sns = snsHandler{opts: &s.opts, broker: s.broker, topics: s.broker.Topics, guard: s.guard, lookup: s.lookup, mayAddConsumer: s.mayAddConsumer}
+
 	s.routes = s.table()
 	s.snsRoutes = s.snsTable()
 	s.handler = s.router()

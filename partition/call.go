@@ -179,6 +179,7 @@ func newCall(ctx context.Context, msgs []Message) *call {
 		data = make([]messageData, len(msgs))
 		created = &timestamppb.Timestamp{}
 	}
+
 	c.done = make(chan struct{})
 	c.began = now
 	if deadline, ok := ctx.Deadline(); ok {
@@ -187,12 +188,14 @@ func newCall(ctx context.Context, msgs []Message) *call {
 	c.left.Store(int64(len(msgs)))
 	created.Seconds, created.Nanos = now.Unix(), int32(now.Nanosecond())
 
+	// The metadata of all messages shares two allocations.
 	count := 0
 	for i := range msgs {
 		count += len(msgs[i].Record.Metadata)
 	}
 	values := make([]Ydb_Topic.MetadataItem, count)
 	items := make([]*Ydb_Topic.MetadataItem, count)
+
 	for i := range msgs {
 		record := &msgs[i].Record
 		n := len(record.Metadata)
@@ -200,6 +203,7 @@ func newCall(ctx context.Context, msgs []Message) *call {
 			values[k].Key, values[k].Value = record.Metadata[k].Key, record.Metadata[k].Value
 			items[k] = &values[k]
 		}
+
 		d := &data[i]
 		d.CreatedAt = created
 		d.Data = record.Data

@@ -87,6 +87,9 @@ func (d *drainRate) observe(now time.Time, a acknowledgement, backlog bool) (cha
 		d.quotaWait = a.quotaWait
 		d.pacedUntil = now.Add(max(a.quotaWait, d.quota.duration(a.bytes)) + evidenceSpan)
 	}
+
+	// Count the bytes of the current period. After a whole period without acknowledgements, the previous one is
+	// empty.
 	if age := now.Sub(d.periodStart); age >= windowSpan {
 		d.periodStart = now
 		d.previous = d.period
@@ -97,6 +100,7 @@ func (d *drainRate) observe(now time.Time, a acknowledgement, backlog bool) (cha
 	}
 	d.period += a.bytes
 
+	// Sample the rate only during a backlog. Otherwise it would be the rate of the senders, not of the partition.
 	switch {
 	case !backlog:
 		d.sampleStart = time.Time{}
@@ -107,6 +111,7 @@ func (d *drainRate) observe(now time.Time, a acknowledgement, backlog bool) (cha
 		if !a.lane {
 			d.sampleSends += a.bytes
 		}
+
 		if took := now.Sub(d.sampleStart); took >= sampleSpan {
 			if d.sampleStart.After(d.samplesUntil) {
 				d.samples[0] = 0

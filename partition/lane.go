@@ -128,9 +128,11 @@ func (n *lane) run(ctx context.Context, d *destination, tried, write bool) (err 
 	defer func() {
 		d.pool.lanes.put(&n.slot, err == nil || errors.Is(err, errDetached) || errors.Is(err, errNotAdmitted))
 	}()
+
 	if len(n.batch) == 0 {
 		return nil
 	}
+
 	tried = tried || n.unconfirmed || slices.ContainsFunc(n.batch, func(m Numbered) bool { return m.Tried })
 	if n.evicted || (tried && session.last == 0) {
 		// The server evicts sequence numbers when it has too many. This session keeps other writers out.
@@ -142,6 +144,8 @@ func (n *lane) run(ctx context.Context, d *destination, tried, write bool) (err 
 		}
 		n.mark = max(n.mark, n.search.marks[n.half])
 	}
+
+	// Skip the messages that are stored already. This follows the search, which can raise the mark.
 	batch := n.batch
 	for len(batch) > 0 && batch[0].Number <= n.mark {
 		batch = batch[1:]
@@ -149,6 +153,7 @@ func (n *lane) run(ctx context.Context, d *destination, tried, write bool) (err 
 	if !write || len(batch) == 0 {
 		return nil
 	}
+
 	before := session.stored
 	err = session.writeAll(ctx, d.pool.topic(d.path), n.partition, batch, &n.silences)
 	n.unconfirmed = errors.As(err, new(requestError)) || (n.unconfirmed && session.stored == before)
@@ -169,6 +174,7 @@ func (n *lane) open(ctx context.Context, d *destination) (*numberedSession, erro
 		n.producer = producerID(n.prefix(d.producer), n.keys.part(n.half, 2))
 		n.names = halvesOf(d.producer, n.partition, n.keys)
 	}
+
 	if n.opening == nil {
 		permit, err := n.awaitPermit(ctx, d)
 		if err != nil {
@@ -176,11 +182,13 @@ func (n *lane) open(ctx context.Context, d *destination) (*numberedSession, erro
 		}
 		n.opening = d.open(ctx, n.partition, n.producer, n.silences, permit)
 	}
+
 	opening := n.opening
 	session, err := opening.wait(ctx, d.pool)
 	if errors.Is(err, errDetached) {
 		return nil, n.stillOpening(err)
 	}
+
 	n.opening = nil
 	n.openErr = err
 	if err != nil {
@@ -192,6 +200,7 @@ func (n *lane) open(ctx context.Context, d *destination) (*numberedSession, erro
 	}
 	session.cancel = opening.cancel
 	n.named = true
+
 	// After an eviction, YDB reports 0 or the number with which an earlier session began.
 	n.evicted = session.last < n.mark
 	if n.evicted {
@@ -201,6 +210,7 @@ func (n *lane) open(ctx context.Context, d *destination) (*numberedSession, erro
 		n.search.extend()
 	}
 	n.mark = max(n.mark, session.last)
+
 	d.pool.lanes.add(&n.slot, session)
 	return session, nil
 }

@@ -87,8 +87,11 @@ func (m *Map) buildRanges() error {
 			bounded = bounded || len(i.From) > 0 || len(i.To) > 0
 		}
 	}
+
 	m.starts = make([]position, 0, len(active))
 	m.targets = make([]int64, 0, len(active))
+
+	// Without bounds that can be compared, the partitions get equal shares of the key space.
 	if !bounded || unorderedChain(active) {
 		slice := lastPosition().div(uint64(len(active)))
 		for k, i := range active {
@@ -97,6 +100,8 @@ func (m *Map) buildRanges() error {
 		}
 		return nil
 	}
+
+	// The ranges must cover the key space without gaps or overlaps.
 	slices.SortStableFunc(active, func(a, b Info) int { return bytes.Compare(a.From, b.From) })
 	for k, i := range active {
 		start, ok := boundPosition(i.From)
@@ -112,6 +117,7 @@ func (m *Map) buildRanges() error {
 		case k == len(active)-1 && len(i.To) > 0:
 			return fmt.Errorf("%w: no range above that of partition %d", ErrMap, i.ID)
 		}
+
 		if !ok {
 			continue // no 16-byte key is that large
 		}

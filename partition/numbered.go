@@ -73,10 +73,12 @@ func (d *destination) retry(ctx context.Context, messages []Numbered, attempt fu
 			d.readOnly = readOnly{}
 			return nil
 		}
+
 		kind := classify(err)
 		if kind != failureGone {
 			d.readOnly = readOnly{}
 		}
+
 		var rejected *RefusedError
 		switch {
 		case errors.As(err, &rejected), errors.Is(err, ErrTopicGone):
@@ -101,6 +103,7 @@ func (d *destination) retry(ctx context.Context, messages []Numbered, attempt fu
 				return err
 			}
 		}
+
 		d.pool.backOff(ctx, failures)
 		failures++
 		if ctx.Err() != nil || d.pool.aborted() {

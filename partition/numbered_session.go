@@ -104,6 +104,7 @@ func (n *numberedSession) exchange(messages []Numbered) error {
 		}
 		request.Messages = append(request.Messages, data)
 	}
+
 	msg := &Ydb_Topic.StreamWriteMessage_FromClient{
 		ClientMessage: &Ydb_Topic.StreamWriteMessage_FromClient_WriteRequest{WriteRequest: request},
 	}
@@ -112,6 +113,7 @@ func (n *numberedSession) exchange(messages []Numbered) error {
 			return err
 		}
 	}
+
 	for acked := 0; acked < len(messages); {
 		response, err := ydb.ReceiveWrite(n.stream)
 		if err != nil {

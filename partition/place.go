@@ -141,6 +141,8 @@ func (w *writer) admit(c *call, items []*pending, granted *ticket, producers []*
 			p.writer = nil
 		}
 	}
+
+	// A granted ticket has passed the gate already. Other messages pass it now, or wait there with a new ticket.
 	switch {
 	case granted != nil && granted.w == w:
 		granted.size -= size
@@ -148,6 +150,7 @@ func (w *writer) admit(c *call, items []*pending, granted *ticket, producers []*
 		w.gate.enter(c.newTicket(w, own))
 		return producers
 	}
+
 	var lane *producer // of the messages without a group, or of all
 	if c.fifo && len(own) > 1 {
 		// Only one session keeps an order. Choosing it by a random entry spreads the load over the
@@ -166,6 +169,8 @@ func (w *writer) admit(c *call, items []*pending, granted *ticket, producers []*
 		}
 		return lane
 	}
+
+	// Consecutive messages for the same producer are pushed together.
 	for len(own) > 0 {
 		pr := producerOf(own[0])
 		n := 1

@@ -116,12 +116,14 @@ func (pr *producer) run(ctx context.Context, cancel context.CancelCauseFunc) {
 	defer cancel(nil)
 	pool.metrics.producers.Inc()
 	defer pool.metrics.producers.Dec()
+
 	if pool.aborted() {
 		cancel(ErrUnavailable)
 	}
 	if pr.id == "" {
 		pr.id = producerID(pr.prefix, pr.part)
 	}
+
 	failures := 0
 	pr.overloaded = false
 	pr.readOnly = readOnly{}
@@ -135,6 +137,7 @@ func (pr *producer) run(ctx context.Context, cancel context.CancelCauseFunc) {
 		} else {
 			err = pr.session(ctx)
 		}
+
 		switch {
 		case ctx.Err() != nil:
 			pr.fail(context.Cause(ctx))
@@ -146,6 +149,7 @@ func (pr *producer) run(ctx context.Context, cancel context.CancelCauseFunc) {
 			}
 			pr.recover(ctx, err, seen, &failures)
 		}
+
 		if pr.stopIfDone(handed) {
 			return
 		}
@@ -183,10 +187,12 @@ func (pr *producer) recover(ctx context.Context, err error, seen *Map, failures 
 	topic.pool.metrics.reconnects.Inc()
 	topic.pool.opts.Logger.LogAttrs(ctx, topic.pool.endedLevel(err), "write session ended",
 		slog.String("topic", topic.path), slog.Int64("partition", pr.w.id), slog.String("producer", pr.id), slog.Any("error", err))
+
 	kind := classifySession(err)
 	topic.failure.Store(&timedError{err, time.Now()})
 	pr.overloaded = overloaded(err)
 	pr.w.gate.failed(pr.overloaded)
+
 	if isInit(err) && ydb.DiskFull(err) { // the server has decided on all earlier writes by now
 		pr.fail(fmt.Errorf("writing to %s: %w", topic.path, err))
 		return
@@ -195,6 +201,7 @@ func (pr *producer) recover(ctx context.Context, err error, seen *Map, failures 
 		// Without a producer ID no new session fences this one, which may still write.
 		pr.fail(fmt.Errorf("%w: %w", ErrUnavailable, err))
 	}
+
 	if kind != failureGone {
 		pr.readOnly = readOnly{}
 	}
@@ -222,6 +229,7 @@ func (pr *producer) recover(ctx context.Context, err error, seen *Map, failures 
 		pr.claimed = pr.claimed || takenOver(err)
 		pr.deleted = pr.deleted || ydb.Is(err, Ydb.StatusIds_ABORTED)
 	}
+
 	topic.pool.backOff(ctx, *failures)
 	*failures++
 }
@@ -233,12 +241,15 @@ func (pr *producer) take(inProcess bool) *Ydb_Topic.StreamWriteMessage_WriteRequ
 	now := time.Now()
 	pr.mu.Lock()
 	defer pr.mu.Unlock()
+
 	if pr.queue.len() == 0 || pr.bytes >= o.MaxInFlightBytes || pr.w.retiring.Load() {
 		return nil
 	}
 	if pr.anonymous && pr.upgrade() {
 		return nil
 	}
+
+	// Decide whether to send now, or to let more messages gather.
 	switch n := pr.requests.len(); {
 	case n == 0:
 		if inProcess && pr.lingers(now) {
@@ -249,16 +260,19 @@ func (pr *producer) take(inProcess bool) *Ydb_Topic.StreamWriteMessage_WriteRequ
 	case pr.queue.len() < largeRequestMessages && now.Sub(pr.requests.at(n-1)) < pr.pace.interval():
 		return nil
 	}
+
 	limit := min(pr.queue.len(), maxRequestMessages)
 	var request *Ydb_Topic.StreamWriteMessage_WriteRequest
 	bytes := int64(0)
 	for pr.queue.len() > 0 {
 		p := pr.queue.at(0)
+		// taken is set first, so a caller that gives up after the check learns that the message may be stored.
 		p.taken.Store(true)
 		if !p.waiting() {
 			pr.finishLocked(pr.queue.pop(), Result{Err: ErrUnavailable})
 			continue
 		}
+
 		switch {
 		case pr.isolates():
 			goto full
@@ -267,7 +281,9 @@ func (pr *producer) take(inProcess bool) *Ydb_Topic.StreamWriteMessage_WriteRequ
 		case len(request.Messages) >= limit, request.Codec != p.codec, bytes+p.size > maxRequestBytes:
 			goto full
 		}
+
 		pr.queue.pop()
+		// A message that already has a sequence number is being resent, and keeps it.
 		if p.seq == 0 {
 			pr.seq++
 			p.seq, p.data.SeqNo = pr.seq, pr.seq
@@ -278,10 +294,12 @@ func (pr *producer) take(inProcess bool) *Ydb_Topic.StreamWriteMessage_WriteRequ
 		pr.inFlight.push(p)
 		bytes += p.size
 	}
+
 full:
 	if request == nil {
 		return nil
 	}
+
 	pr.sent += len(request.Messages)
 	pr.bytes += bytes
 	pr.used = now
@@ -310,9 +328,11 @@ func (pr *producer) acknowledge(response *Ydb_Topic.StreamWriteMessage_WriteResp
 	written, bytes := 0, 0
 	pr.mu.Lock()
 	defer pr.mu.Unlock()
+
 	if pr.requests.len() == 0 {
 		return fmt.Errorf("%w: no request is in flight", errProtocol)
 	}
+
 	now := time.Now()
 	took := now.Sub(pr.requests.pop())
 	pr.linger.onResponse(now, took, len(response.GetAcks()), pr.queue.len())
@@ -320,12 +340,17 @@ func (pr *producer) acknowledge(response *Ydb_Topic.StreamWriteMessage_WriteResp
 	pr.pace.onResponse(took)
 	pr.silence.ackedAt = now
 	pr.silence.suspected = false
+
+	// The gate is told before the messages are finished, because it expects their bytes to be still in its window.
 	size := int64(0)
 	count := min(len(response.GetAcks()), pr.inFlight.len())
 	for i := range count {
 		size += pr.inFlight.at(i).size
 	}
 	pr.w.gate.acknowledged(now, acknowledgement{bytes: size, messages: int64(count), producer: pr, took: took, quotaWait: quotaWaitOf(response)})
+
+	// Acknowledgements arrive in the order of the messages. That of a duplicate has no offset, which is looked up
+	// later.
 	for _, ack := range response.GetAcks() {
 		if pr.inFlight.len() == 0 || pr.inFlight.at(0).seq != ack.GetSeqNo() {
 			return fmt.Errorf("%w: unexpected seqno %d", errProtocol, ack.GetSeqNo())
@@ -343,11 +368,13 @@ func (pr *producer) acknowledge(response *Ydb_Topic.StreamWriteMessage_WriteResp
 		bytes += len(p.data.GetData())
 		pr.finishLocked(p, pr.result(w.GetOffset()))
 	}
+
 	pr.progress.Store(true)
 	m.messages.Add(float64(written))
 	m.bytes.Add(float64(bytes))
 	pr.w.stats.messages.Add(int64(written))
 	pr.w.stats.bytes.Add(int64(bytes))
+
 	if len(pr.skipped) > 0 || (pr.inFlight.len() == 0 && pr.mustEnd()) {
 		pr.wakeUp()
 	}

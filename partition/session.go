@@ -32,8 +32,10 @@ func (pr *producer) session(ctx context.Context) error {
 	if pr.dropAbandoned() {
 		return nil
 	}
+
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
+
 	id := pr.identity()
 	limit := ydb.ResponseTimeout
 	if pr.slowOpening {
@@ -45,6 +47,9 @@ func (pr *producer) session(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
+	// Find out what the previous session has stored before anything is sent again. This needs the state of that
+	// session, which identify replaces.
 	if err := pr.resolveInFlight(ctx, last); err != nil {
 		return err
 	}
@@ -53,12 +58,14 @@ func (pr *producer) session(ctx context.Context) error {
 		pr.overloaded = false
 		pr.shed() // what was in flight is now known not to be stored
 	}
+
 	pr.identify(id, last)
 	if pr.claimed {
 		pr.claimed, pr.named = false, false
 		pr.id = producerID(pr.prefix+rand.Text()+"/", pr.part)
 		return nil // the next session uses the new ID
 	}
+
 	w := newWire(stream)
 	pr.watchSession(cancel, ydb.TimeoutsOf(stream))
 	pr.open(w)
@@ -69,10 +76,13 @@ func (pr *producer) session(ctx context.Context) error {
 		broken <- pr.receive(stream)
 	}()
 	err = pr.pump(ctx, w, broken)
+
+	// Cancelling ends the stream, which unblocks a send that shut would wait for, and the receiver.
 	cancel(nil)
 	pr.shut(w)
 	<-received
 	pr.watchSession(nil, nil)
+
 	if cause := context.Cause(ctx); errors.Is(cause, errSilent) {
 		return cause
 	}

@@ -81,6 +81,7 @@ func checkAttributeValue(attr *Attribute) error {
 	if attr.HasList {
 		return Errorf(InvalidParameterValue, "Message attribute list values in SendMessage operation are not supported.")
 	}
+
 	binary := transport == "Binary"
 	hasOtherType := attr.HasBinary
 	if binary {
@@ -93,6 +94,7 @@ func checkAttributeValue(attr *Attribute) error {
 		}
 		return Errorf(InvalidParameterValue, "The message (user) attribute '%s' with type '%s' must use field '%s'.", attr.Name, clip(attr.DataType), field)
 	}
+
 	if len(attr.Value) == 0 {
 		return Errorf(InvalidParameterValue, "Message (user) attribute '%s' must contain a non-empty value of type '%s'.", attr.Name, transport)
 	}

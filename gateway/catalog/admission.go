@@ -65,6 +65,7 @@ func (c *Catalog) admit(ctx context.Context) error {
 	case <-ctx.Done():
 		return nil
 	}
+
 	var line repeats.Line
 	for failures := 0; ; failures++ {
 		err := c.settle(ctx)
@@ -77,6 +78,7 @@ func (c *Catalog) admit(ctx context.Context) error {
 		if err == nil {
 			break
 		}
+
 		if wrong := new(SettingsError); errors.As(err, &wrong) {
 			return err
 		}
@@ -87,8 +89,12 @@ func (c *Catalog) admit(ctx context.Context) error {
 			return nil
 		}
 	}
+
+	// Requests wait for this channel, so none is served under the wrong settings.
 	close(c.caughtUp)
 	c.requestSnapshot()
+
+	// Another gateway can still record other settings, or a format level that this one does not support.
 	for {
 		select {
 		case <-c.admission.changed:

@@ -156,9 +156,11 @@ func (c *Catalog) find(ctx context.Context, name string, mayAddConsumer bool) (e
 			return e, nil
 		}
 	}
+
 	if snsentry.Is(name) {
 		return c.getSNS(ctx, name)
 	}
+
 	name, topic, consumer, err := c.names.parse(name)
 	if err != nil {
 		return entry{}, err
@@ -169,10 +171,13 @@ func (c *Catalog) find(ctx context.Context, name string, mayAddConsumer bool) (e
 	if e, ok := c.known(name); ok && e.bound {
 		return e, nil
 	}
+
 	// What is known of the name may concern an earlier queue, and only the log can show a later one.
 	if err := c.sharedCatchUp(ctx); err != nil {
 		return entry{}, fmt.Errorf("getting queue %s: %w", name, err)
 	}
+
+	// A concurrent lookup may complete the queue while this one waits for the lock.
 	unlock, err := c.keys.Lock(ctx, name)
 	if err != nil {
 		return entry{}, unavailable(err)
@@ -182,6 +187,7 @@ func (c *Catalog) find(ctx context.Context, name string, mayAddConsumer bool) (e
 	if ok && e.bound {
 		return e, nil
 	}
+
 	if ok {
 		// The gateway that created it has not finished.
 		if e, err = c.provision(ctx, e); errors.Is(err, ErrDatabaseLimit) {

@@ -200,10 +200,13 @@ func (c *Catalog) adopt(ctx context.Context, name, topic, consumer string) (e en
 	if err != nil {
 		return entry{}, false, err
 	}
+
 	now := time.Now().Unix()
 	if millis := described.GetSelf().GetCreatedAt().GetPlanStep(); millis > 0 {
 		now = min(now, int64(millis/1000))
 	}
+
+	// The topic and the consumer exist, so the record is bound from the start.
 	unreserve, err := c.reserve(ctx, 1, defaultMinPartitions)
 	if err != nil {
 		return entry{}, false, err
@@ -218,6 +221,7 @@ func (c *Catalog) adopt(ctx context.Context, name, topic, consumer string) (e en
 	if err != nil {
 		return entry{}, false, err
 	}
+
 	switch o.verdict {
 	case applied:
 		// A deletion may have dropped the topic since it was described. Its records then precede

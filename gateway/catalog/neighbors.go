@@ -68,8 +68,10 @@ func (c *Catalog) checkNeighbors(ctx context.Context) error {
 func (c *Catalog) checkNeighbor(ctx context.Context, topic string, own *Ydb_Topic.DescribeTopicResult) error {
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	var tail sync.WaitGroup
+	// The deferred calls run in reverse order, so the tail is cancelled before it is awaited.
 	defer tail.Wait()
 	defer cancel()
+
 	d, err := c.server.DescribePartitions(ctx, ydb.DescribeRequest{Path: topic})
 	if err != nil {
 		return err
@@ -77,6 +79,8 @@ func (c *Catalog) checkNeighbor(ctx context.Context, topic string, own *Ydb_Topi
 	if ydb.ConsumerOf(d.Topic, logConsumer) == nil || len(d.Partitions) != 1 || path.Dir(topic) == c.names.database {
 		return nil
 	}
+
+	// A second, read-only Catalog reads the other log to its end.
 	other, err := New(Options{
 		Topics: c.opts.Topics, Scheme: c.opts.Scheme, Database: c.opts.Database,
 		QueueRoot: c.opts.QueueRoot, Consumer: c.opts.Consumer, StateRoot: c.names.relative(path.Dir(topic)),
@@ -91,6 +95,9 @@ func (c *Catalog) checkNeighbor(ctx context.Context, topic string, own *Ydb_Topi
 	case <-ctx.Done():
 		return other.Ready()
 	}
+
+	// A deployment that was created just before this one may not have recorded its settings yet. Only the later of
+	// the two waits for the other.
 	ahead := createdAt(own).Sub(createdAt(d.Topic))
 	justAhead := ahead > 0 && ahead < startedTogether
 	winsTie := ahead == 0 && topic < c.log
@@ -101,6 +108,7 @@ func (c *Catalog) checkNeighbor(ctx context.Context, topic string, own *Ydb_Topi
 			}
 		}
 	}
+
 	if !c.overlaps(ctx, other) {
 		return nil
 	}

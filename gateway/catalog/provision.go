@@ -26,9 +26,12 @@ func (c *Catalog) provisionFrom(ctx context.Context, e entry, isNew bool) (entry
 	if e.onlyCursor() {
 		return c.bindCursor(ctx, e)
 	}
+
+	// A pending deletion of another queue on this topic could drop the topic after it has been bound.
 	if err := c.awaitDrops(ctx, e); err != nil {
 		return entry{}, err
 	}
+
 	// The journal comes first, so that a database without room for it never gets the topic.
 	awaitState, err := c.beginState(ctx, e, isNew)
 	if ydb.OverLimit(err) || ydb.DiskFull(err) {
@@ -36,8 +39,11 @@ func (c *Catalog) provisionFrom(ctx context.Context, e entry, isNew bool) (entry
 	} else if err != nil {
 		return entry{}, err
 	}
+
+	// The topic is created while the settings of the journal are being checked.
 	t, created, err := c.ensureTopic(ctx, e, isNew && e.IDSalt != 0) // a salt means that there was no topic
 	stateErr := awaitState()
+
 	switch final := rejected(err) || ydb.DiskFull(err); {
 	case final && created:
 		return c.rollBack(ctx, e, err, createdTopic)
@@ -47,6 +53,9 @@ func (c *Catalog) provisionFrom(ctx context.Context, e entry, isNew bool) (entry
 		return c.rollBack(ctx, e, err, createdJournal)
 	case err != nil:
 		return entry{}, err
+
+		// The bind record completes the queue, so it follows everything that requests need. It identifies the topic, so
+		// that a later topic at the same path is not taken for it.
 	}
 	bind := record{Op: opBind, Name: e.Name, Incarnation: e.Incarnation, TopicCreated: ydb.TopicID(t.GetSelf())}
 	if !created {
@@ -58,6 +67,7 @@ func (c *Catalog) provisionFrom(ctx context.Context, e entry, isNew bool) (entry
 	if err != nil {
 		return entry{}, err
 	}
+
 	if o.verdict != applied { // deleted in the meantime
 		if created {
 			c.discard(ctx, e, bind.TopicCreated, false)
@@ -65,11 +75,14 @@ func (c *Catalog) provisionFrom(ctx context.Context, e entry, isNew bool) (entry
 		c.discardState(ctx, e)
 		return entry{}, ErrNotFound
 	}
+
 	if stateErr != nil { // the journal exists, and is checked again before anything is written to it
 		c.logger.LogAttrs(ctx, slog.LevelWarn, "cannot check the journal settings of a new queue; they will be checked when it is opened",
 			slog.String("queue", e.Name), slog.Any("error", stateErr))
 	}
 	c.noteLostOrder(ctx, &o.entry, t)
+
+	// So far, the retention of an existing topic has only been raised. YdbTopicRetentionSeconds may also lower it.
 	if own, _ := c.needOf(&o.entry); !created && own.all > 0 {
 		if err := c.lowerRetention(ctx, &o.entry, own); err != nil {
 			c.logger.LogAttrs(ctx, slog.LevelWarn, "cannot shorten the retention of a topic", slog.String("topic", e.Topic), slog.Any("error", err))
@@ -118,19 +131,23 @@ func (c *Catalog) ensureTopic(ctx context.Context, e entry, noTopic bool) (t *Yd
 	if err != nil {
 		return nil, false, err
 	}
+
 	if !noTopic {
 		if t, err = c.server.Describe(ctx, e.Topic); err != nil {
 			return nil, false, err
 		}
 	}
+	// An SNS entry that only uses a topic must find the one for which it was recorded.
 	if !e.ownsTopic() && (t == nil || !ydb.SameTopic(e.TopicCreated, ydb.TopicID(t.GetSelf()))) {
 		return nil, false, errNoTopic(e.Topic)
 	}
+
 	if t == nil {
 		if t, created, err = c.createTopic(ctx, e, s); err != nil {
 			return nil, created, err
 		}
 	}
+
 	if err := c.checkRanges(ctx, s, e.Topic); err != nil {
 		return nil, created, err
 	}
@@ -175,6 +192,7 @@ func (c *Catalog) ensureConsumer(ctx context.Context, t *Ydb_Topic.DescribeTopic
 	own := needOf(&e, s)
 	consumer := ydb.ConsumerOf(t, e.Consumer)
 	e.TopicCreated = ydb.TopicID(t.GetSelf())
+
 	switch {
 	case t == nil:
 		return unavailable(fmt.Errorf("topic %s was dropped while the queue was being created", e.Topic))
@@ -186,9 +204,12 @@ func (c *Catalog) ensureConsumer(ctx context.Context, t *Ydb_Topic.DescribeTopic
 			return err
 		}
 	}
+
+	// Raise the topic's retention, unless it already keeps messages for as long as the queue needs.
 	if p, err := c.planFor(t, &e, own); err == nil && p.provides(own) {
 		return nil
 	}
+
 	var known retentionFacts
 	if created { // no other request can be altering the topic yet
 		known.described = t

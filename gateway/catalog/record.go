@@ -163,10 +163,12 @@ func decodeRecord(b []byte) (record, error) {
 	if r.Version != formatVersion {
 		return record{}, fmt.Errorf("%w: version %d", errUnknownRecord, r.Version)
 	}
+
 	r.undisguise()
 	if r.Deployment != nil && !r.Deployment.valid() {
 		return record{}, fmt.Errorf("%w: settings %q", errUnknownRecord, r.Deployment)
 	}
+
 	switch r.Op {
 	case opSettings:
 		if r.Deployment == nil {

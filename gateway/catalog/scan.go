@@ -168,6 +168,8 @@ func add(failed []error, err error) []error {
 // checkKnown forgets queues whose topic was dropped or recreated, and completes the creation of
 // unbound queues.
 func (w *scanner) checkKnown(ctx context.Context, found *listing) (failed []error) {
+	// Select the entries that the listing does not confirm. They are checked afterwards, because mu must not be held
+	// during I/O.
 	w.c.mu.RLock()
 	var doubtful []string
 	for name, e := range w.c.state.queues {
@@ -185,6 +187,8 @@ func (w *scanner) checkKnown(ctx context.Context, found *listing) (failed []erro
 		}
 	}
 	w.c.mu.RUnlock()
+
+	// An entry may have changed meanwhile, so it is read again under the lock of its name.
 	for _, name := range doubtful {
 		err := w.locked(ctx, name, func(ctx context.Context) error {
 			e, ok := w.c.known(name)
@@ -211,16 +215,19 @@ func (w *scanner) checkKnown(ctx context.Context, found *listing) (failed []erro
 
 // adoptNew adopts the topics that have the default consumer.
 func (w *scanner) adoptNew(ctx context.Context, found *listing) (failed []error) {
+	// Discard the backoff of topics that no longer exist.
 	for topic := range w.plain {
 		if _, ok := found.topics[topic]; !ok && !found.interrupted {
 			delete(w.plain, topic)
 		}
 	}
+
 	for topic, identity := range found.topics {
 		before, ok := w.plain[topic]
 		if ok && before.identity == identity && w.scans < before.until {
 			continue
 		}
+
 		name, parsed, consumer, err := w.c.names.parse(w.c.names.name(topic))
 		if err != nil || parsed != topic {
 			continue // its path is not a valid queue name
@@ -228,7 +235,9 @@ func (w *scanner) adoptNew(ctx context.Context, found *listing) (failed []error)
 		if _, ok := w.c.known(name); ok {
 			continue
 		}
+
 		err = w.locked(ctx, name, func(ctx context.Context) error {
+			// A request may have created the queue while the scan waited for the lock.
 			if _, ok := w.c.known(name); ok {
 				return nil
 			}
@@ -238,6 +247,7 @@ func (w *scanner) adoptNew(ctx context.Context, found *listing) (failed []error)
 		if ydb.Denied(err) { // other applications' topics may be private
 			err = ErrNotFound
 		}
+
 		switch {
 		case gone(err):
 			before.identity = identity
@@ -245,6 +255,7 @@ func (w *scanner) adoptNew(ctx context.Context, found *listing) (failed []error)
 		case err == nil:
 			delete(w.plain, topic)
 		}
+
 		failed = add(failed, err)
 		if ctx.Err() != nil {
 			break

@@ -51,6 +51,7 @@ func (c *Catalog) Update(ctx context.Context, name string, change func(Queue) (m
 func (c *Catalog) setAttributes(ctx context.Context, e entry, set map[string]string) (entry, error) {
 	ctx, cancel := context.WithTimeout(ctx, alterTime)
 	defer cancel()
+
 	values := map[string]string{}
 	var remove []string
 	for key, value := range set {
@@ -75,6 +76,9 @@ func (c *Catalog) setAttributes(ctx context.Context, e entry, set map[string]str
 		return entry{}, err
 	}
 	defer unreserve()
+
+	// The topic's retention is raised before the record is written, and lowered only afterwards. A failure in
+	// between thus leaves it too long, and never too short.
 	_, setsUnread := set[attrRetention]
 	_, setsAll := set[attrTopicRetention]
 	if setsUnread || setsAll {
@@ -86,9 +90,12 @@ func (c *Catalog) setAttributes(ctx context.Context, e entry, set map[string]str
 			return entry{}, err
 		}
 	}
+
+	// The topic is altered first, so that settings that the server rejects are not recorded.
 	if err := c.syncTopic(ctx, e, wanted, named); err != nil {
 		return entry{}, err
 	}
+
 	o, err := c.write(ctx, record{
 		Op: opSet, Name: e.Name, Incarnation: e.Incarnation, Time: time.Now().Unix(), Set: values, Remove: remove, FinalExpiry: true,
 	})
@@ -105,6 +112,7 @@ func (c *Catalog) setAttributes(ctx context.Context, e entry, set map[string]str
 		}
 		return entry{}, ErrNotFound
 	}
+
 	// Another gateway may have changed the attributes concurrently. The topic follows the log.
 	concurrent := alterable(func(name string) bool { return wanted[name] != o.entry.Attributes[name] })
 	if err = c.syncTopic(ctx, o.entry, o.entry.Attributes, concurrent); err == nil && (setsUnread || setsAll) {

@@ -33,6 +33,7 @@ func (c *Catalog) checkStored(ctx context.Context) error {
 			continue
 		}
 		found++
+
 		if strings.Contains(e.Name, "@") {
 			continue // it says nothing about the default consumer
 		}
@@ -48,15 +49,19 @@ func (c *Catalog) checkStored(ctx context.Context) error {
 			suspicion = unrecordedError(assumed, "consumer", fmt.Sprintf("the topic of queue %s has only the consumers %q", e.Name, consumerNames(t)))
 		}
 	}
+
 	if found == 0 && len(queues) > 0 {
 		return unrecordedError(assumed, "queue-root", c.locateRoot(ctx, assumed, queues))
 	}
+
 	c.mu.RLock()
 	alias := c.state.alias
 	c.mu.RUnlock()
 	if alias != "" && found > 0 {
 		return unrecordedError(assumed, "consumer", fmt.Sprintf("queue %s was created with another --consumer", alias))
 	}
+
+	// One queue that confirms the default consumer outweighs those whose topics lack it.
 	if confirmed {
 		return nil
 	}

@@ -35,10 +35,12 @@ func (s SNS) Create(ctx context.Context, req CreateRequest, source string) (q Qu
 		return Queue{}, false, err
 	}
 	unlock, err := c.keys.Lock(ctx, req.Name)
+
 	if err != nil {
 		return Queue{}, false, unavailable(err)
 	}
 	defer unlock()
+
 	for {
 		e, taken, done, err := c.finishPending(ctx, req.Name)
 		if err != nil || done {
@@ -69,6 +71,7 @@ func (c *Catalog) createSNS(ctx context.Context, source string, r record) (e ent
 	if err := c.checkDefaultGroup(r.Set); err != nil {
 		return entry{}, false, err
 	}
+
 	r.SNS = &snsFacts{Consumer: snsentry.NewConsumer()}
 	switch topic, queue := snsentry.Split(r.Name); {
 	case queue != "":
@@ -85,6 +88,7 @@ func (c *Catalog) createSNS(ctx context.Context, source string, r record) (e ent
 	if err != nil {
 		return entry{}, false, err
 	}
+
 	unreserve, err := c.reserve(ctx, 1, asked.minPartitions)
 	if err != nil {
 		return entry{}, false, err
@@ -94,6 +98,7 @@ func (c *Catalog) createSNS(ctx context.Context, source string, r record) (e ent
 	if err != nil || o.verdict != applied {
 		return entry{}, false, err
 	}
+
 	e, err = c.provision(ctx, o.entry)
 	return e, err == nil, err
 }

@@ -106,6 +106,7 @@ func (s *state) apply(offset int64, r *record) (outcome, []change) {
 	if r.Op == opSettings {
 		return s.deploy(r)
 	}
+
 	name, _, _, err := s.names.parse(r.Name)
 	if snsentry.Is(r.Name) {
 		name = r.Name
@@ -118,6 +119,8 @@ func (s *state) apply(offset int64, r *record) (outcome, []change) {
 		canonical.Name = name
 		r = &canonical
 	}
+
+	// These records concern names and incarnations that need not be in s.queues.
 	switch r.Op {
 	case opCreate:
 		return s.create(r)
@@ -129,6 +132,8 @@ func (s *state) apply(offset int64, r *record) (outcome, []change) {
 		return s.free(r), nil
 	case opBind, opSet, opTag, opPurge, opDelete, opStage, opRetired, opForget, opTask, opProgress, opCancel, opSettings, opSnapshot:
 	}
+
+	// All other records apply to one incarnation, so a late record cannot change a later queue of the same name.
 	e, ok := s.queues[r.Name]
 	if !ok || e.Incarnation != r.Incarnation {
 		return outcome{verdict: absent}, nil
@@ -168,6 +173,7 @@ func (s *state) apply(offset int64, r *record) (outcome, []change) {
 		return s.task(offset, r, e), nil
 	case opCreate, opDiscard, opDropping, opDeleted, opFreeing, opFreed, opSettings, opSnapshot: // handled above
 	}
+
 	s.queues[r.Name] = e
 	return outcome{verdict: applied, entry: e}, []change{{queue: e.Queue}}
 }
@@ -295,17 +301,20 @@ func (s *state) remove(name string) {
 
 // restore replaces the state with a snapshot.
 func (s *state) restore(r *record) []change {
+	// The settings come first, because they determine how the stored names are parsed.
 	s.deployment = r.Deployment
 	s.names = s.assumed
 	if r.Deployment != nil {
 		s.names = s.names.with(*r.Deployment)
 	}
+
 	old := s.queues
 	s.alias = ""
 	s.level = r.Protocol
 	s.queues = make(map[string]entry, len(r.Queues))
 	s.deleting = make(map[string]entry, len(r.Deleting))
 	s.forgotten = make(map[uint64]forgotten, len(r.Forgotten))
+
 	var changes []change
 	for i := range r.Queues {
 		e, err := s.entry(&r.Queues[i])
@@ -316,6 +325,7 @@ func (s *state) restore(r *record) []change {
 			s.alias = r.Queues[i].Name
 		}
 		s.queues[e.Name] = e
+
 		before, ok := old[e.Name]
 		sameStatus := before.Incarnation == e.Incarnation && before.bound == e.bound && before.stage() == e.stage()
 		sameSettings := maps.Equal(before.Attributes, e.Attributes) && maps.Equal(before.Tags, e.Tags)
@@ -323,6 +333,8 @@ func (s *state) restore(r *record) []change {
 			changes = append(changes, change{queue: e.Queue})
 		}
 	}
+
+	// Rebuild the indexes of s.queues.
 	s.sorted = make([]string, 0, len(s.queues))
 	s.sns = nil
 	s.partitions = 0
@@ -338,6 +350,7 @@ func (s *state) restore(r *record) []change {
 		s.sorted = append(s.sorted, name)
 		s.targets[consumer.TargetOf(name)] = name
 	}
+
 	for i := range r.Deleting {
 		if e, err := s.entry(&r.Deleting[i]); err == nil {
 			s.deleting[e.Name] = e
@@ -349,6 +362,8 @@ func (s *state) restore(r *record) []change {
 		}
 	}
 	s.restoreTasks(r.Tasks)
+
+	// Report the queues that the snapshot no longer has.
 	for _, name := range slices.Sorted(maps.Keys(old)) {
 		if _, ok := s.queues[name]; !ok {
 			changes = append(changes, change{queue: old[name].Queue, deleted: true})

@@ -63,12 +63,14 @@ func (c *Catalog) follow(ctx context.Context, based *bool) (caughtUp bool, err e
 		}
 		missing = newAssembly(c.at())
 	}
+
 	position := c.at()
 	reader, err := ydb.OpenReader(ctx, c.opts.Topics, ydb.ReadRequest{Path: c.log, Offset: position, Credit: tailCredit})
 	if err != nil {
 		return false, err
 	}
 	defer reader.Close()
+
 	_, end := reader.Bounds()
 	var messages []ydb.Message
 	for began := false; ; {
@@ -87,6 +89,7 @@ func (c *Catalog) follow(ctx context.Context, based *bool) (caughtUp bool, err e
 		}
 		began = began || len(messages) > 0
 		position = reader.Position()
+
 		missing = c.applyMessages(ctx, messages, missing)
 		if missing != nil && position >= end {
 			c.baseWithoutSnapshot(ctx, missing, position)
@@ -97,10 +100,12 @@ func (c *Catalog) follow(ctx context.Context, based *bool) (caughtUp bool, err e
 			return caughtUp, errMisread
 		}
 		*based = missing == nil
+
 		if position >= end && !caughtUp {
 			caughtUp = true
 			c.setUp(ctx)
 		}
+
 		var cost int64
 		if messages, cost, err = reader.Read(); err != nil {
 			return caughtUp, fmt.Errorf("reading %s at %d: %w", c.log, position, err)

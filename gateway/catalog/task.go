@@ -118,6 +118,7 @@ func (s *state) task(offset int64, r *record, e entry) outcome {
 		case s.activeTasks() >= maxActiveTasks:
 			return outcome{verdict: busy}
 		}
+
 		t := Task{
 			ID: r.Task.ID, Source: r.Name, Incarnation: e.Incarnation, Destination: r.Task.Destination, Rate: r.Task.Rate,
 			Started: r.Task.Started, Status: TaskRunning, ToMove: r.Task.ToMove, Owner: r.Task.Owner, Version: offset,
@@ -126,10 +127,12 @@ func (s *state) task(offset int64, r *record, e entry) outcome {
 		s.tasks[r.Name] = append([]Task{t}, tasks[:min(len(tasks), maxTasks-1)]...)
 		return outcome{verdict: applied, task: t}
 	}
+
 	at := slices.IndexFunc(tasks, func(t Task) bool { return t.ID == r.Task.ID })
 	if at < 0 || !tasks[at].Status.Active() {
 		return outcome{verdict: absent}
 	}
+
 	t := tasks[at]
 	if r.Op == opCancel {
 		if t.Status != TaskRunning {
@@ -137,9 +140,11 @@ func (s *state) task(offset int64, r *record, e entry) outcome {
 		}
 		t.Status = TaskCancelling
 	} else {
+		// Only the task's owner may report, or a gateway that names the owner from which it takes over.
 		if from := r.Task.Was; t.Owner != r.Task.Owner && (from == "" || t.Owner != from) {
 			return outcome{verdict: outdated}
 		}
+
 		t.Owner = r.Task.Owner
 		t.Moved = max(t.Moved, r.Task.Moved)
 		t.Reason = r.Task.Reason
@@ -155,10 +160,12 @@ func (s *state) task(offset int64, r *record, e entry) outcome {
 			t.Status = r.Task.Status
 		}
 	}
+
 	if !t.Status.Active() {
 		t.Plan = ""
 	}
 	t.Version = offset
+
 	tasks = slices.Clone(tasks) // callers may hold the old list
 	tasks[at] = t
 	s.tasks[r.Name] = tasks

@@ -37,12 +37,14 @@ func (h *Homes) Do(ctx context.Context, r *Request) error {
 	failed := 0 // consecutive failures to reach the current owner
 	var lastHome members.ID
 	for attempt := 0; ; attempt++ {
+		// The channel is taken before the owner is read, so that any later change ends the wait below.
 		changed := h.cluster.Changed()
 		home, here, ok := h.cluster.Home(r.Queue)
 		if home.ID != lastHome {
 			lastHome = home.ID
 			failed = 0
 		}
+
 		var err error
 		switch {
 		case !ok:
@@ -54,6 +56,7 @@ func (h *Homes) Do(ctx context.Context, r *Request) error {
 		default:
 			err = h.send(ctx, r, home, failed >= relayAfter || h.cutOff(home))
 		}
+
 		switch {
 		case err == nil:
 			return nil
@@ -67,6 +70,7 @@ func (h *Homes) Do(ctx context.Context, r *Request) error {
 		default:
 			return err
 		}
+
 		pauses := retry.Backoff{First: retryFirst, Last: retryLast}
 		if !retry.Wait(ctx, pauses.After(attempt), changed) {
 			return fmt.Errorf("%w: %w", consumer.ErrUnavailable, errors.Join(ctx.Err(), err))

@@ -15,6 +15,7 @@ func (c *claim) readHeader(authorization string, headers http.Header) error {
 	if name != algorithm {
 		return reject(Incomplete, "Unsupported AWS 'algorithm': '%s'", clip(name, maxEcho))
 	}
+
 	var credential, signed, signature string
 	for part := range strings.SplitSeq(rest, ",") {
 		name, value, _ := strings.Cut(strings.TrimSpace(part), "=")
@@ -34,6 +35,7 @@ func (c *claim) readHeader(authorization string, headers http.Header) error {
 		}
 		*to = value
 	}
+
 	missing := ""
 	for _, need := range []struct{ name, value string }{{"Credential", credential}, {"Signature", signature}, {"SignedHeaders", signed}} {
 		if need.value == "" {
@@ -43,6 +45,7 @@ func (c *claim) readHeader(authorization string, headers http.Header) error {
 	if missing != "" {
 		return reject(Incomplete, "%s", strings.TrimSuffix(missing, " "))
 	}
+
 	if err := c.setCredential(credential); err != nil {
 		return err
 	}

@@ -38,12 +38,14 @@ func (c *claim) readQuery() error {
 		}
 		values[i] = decoded(values[i])
 	}
+
 	name := values[0]
 	credential := values[1]
 	date := values[2]
 	expires := values[3]
 	signed := values[4]
 	signature := values[5]
+
 	if name != algorithm {
 		return reject(Incomplete, "Unsupported AWS 'algorithm': '%s'", clip(name, maxEcho))
 	}
@@ -52,6 +54,7 @@ func (c *claim) readQuery() error {
 		return reject(Incomplete, "X-Amz-Expires must be a number of seconds from 1 to %d, got '%s'", maxExpires, clip(expires, maxEcho))
 	}
 	c.expires = time.Duration(seconds) * time.Second
+
 	if err := c.setCredential(credential); err != nil {
 		return err
 	}

@@ -133,6 +133,7 @@ func checkTopicAttribute(name, value string, fifo bool) (string, error) {
 	case "ArchivePolicy":
 		return checkUnsupported(name, value, "this server does not archive messages")
 	}
+
 	switch {
 	case AltersYdbTopic(name):
 		return checkQueueAttribute(name, value)

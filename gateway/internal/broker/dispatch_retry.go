@@ -42,23 +42,28 @@ func (b *Broker) dispatchToOwner(ctx context.Context, q *Queue, op *operation) o
 	for i := range a.which {
 		a.which[i] = i
 	}
+
+	// Fast path: if this gateway is the owner, the first attempt needs no routing.
 	if b.Homes.Here(q.key) {
 		local := b.perform(ctx, q, &a.op)
 		if again := a.take(local); again == nil {
 			return a.result(nil)
 		}
 	}
+
 	if !a.ends.IsZero() {
 		var leave context.CancelFunc
 		ctx, leave = a.untilDisconnect(ctx)
 		defer leave()
 	}
+
 	leases := op.kind.describe().retry == retryWithAttemptID
 	needsAttemptID := leases && q.FIFO && op.receive.AttemptID == ""
 	if needsAttemptID && !b.Homes.Here(q.key) {
 		// With an attempt ID, a retry returns the same messages if the response is lost.
 		a.op.receive.AttemptID = internalAttempt + rand.Text()
 	}
+
 	request := &homes.Request{
 		Queue: q.key, Name: op.kind.String(),
 		Lost: a.lose,
@@ -85,6 +90,7 @@ func (b *Broker) dispatchToOwner(ctx context.Context, q *Queue, op *operation) o
 		first := attempt{broker: b, queue: q, op: a.op} // a copy, because a may be in use when a late response arrives
 		request.Late = first.late
 	}
+
 	wait := b.opts.Tracer.StartWait(ctx)
 	o := a.result(b.Homes.Do(ctx, request))
 	if wait.Request != nil {
@@ -183,11 +189,13 @@ func (a *attempt) take(o outcome) error {
 		a.which = nil
 		return nil
 	}
+
 	if o.term != 0 {
 		a.learnTerm(o.term)
 	}
 	a.all.moved += o.moved // a move may fail after some messages
 	a.all.depth = o.depth  // a broken shard fails with an estimate
+
 	if o.err != nil {
 		a.all.err = nil
 		if retryable(o.err) {
@@ -196,10 +204,13 @@ func (a *attempt) take(o outcome) error {
 		a.all.err = o.err
 		return nil
 	}
+
 	a.all.received = o.received
 	a.all.peeked = o.peeked
 	a.all.report = o.report
 	a.all.pending = o.pending
+
+	// n is the index of an entry in this attempt, and i is its index in the original operation.
 	var last error
 	var again []int
 	for n, i := range a.which {
@@ -213,6 +224,7 @@ func (a *attempt) take(o outcome) error {
 			again = append(again, n)
 		}
 	}
+
 	a.which = pick(a.which, again)
 	a.op.handles = pick(a.op.handles, again)
 	a.op.changes = pick(a.op.changes, again)

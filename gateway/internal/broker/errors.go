@@ -65,9 +65,12 @@ func Classify(err error) (class Class, details []any) {
 	if e, ok := errors.AsType[*catalog.AttributeError](err); ok {
 		return AttributesRejected, []any{e.Reason}
 	}
+
 	is := func(targets ...error) bool {
 		return slices.ContainsFunc(targets, func(target error) bool { return errors.Is(err, target) })
 	}
+
+	// An error can match several cases, so specific causes precede general ones.
 	switch {
 	case is(catalog.ErrDatabaseLimit):
 		return DatabaseLimit, []any{rejectionReason(err)}

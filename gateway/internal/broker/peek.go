@@ -63,6 +63,7 @@ func (b *Broker) peek(ctx context.Context, q *Queue, p *forward.Peek) (*Page, er
 	if err != nil {
 		return nil, err
 	}
+
 	found, err := b.Consumer.Search(ctx, q.spec, consumer.PeekRequest{
 		From: consumer.Position{Partition: p.Partition, Offset: p.Offset}, OnePartition: p.OnePartition,
 		State: lease.State(p.State), Group: p.Group, Blocking: p.Blocking, Max: p.Max,
@@ -71,6 +72,7 @@ func (b *Broker) peek(ctx context.Context, q *Queue, p *forward.Peek) (*Page, er
 	if err != nil {
 		return nil, err
 	}
+
 	page := &Page{Next: found.Next, Scanned: found.Scanned, Horizon: found.Horizon}
 	share := max(p.Share, 1)
 	var size, decoded int
@@ -80,6 +82,8 @@ func (b *Broker) peek(ctx context.Context, q *Queue, p *forward.Peek) (*Page, er
 		shown := b.shownMessage(q, got, &m)
 		var cost int
 		shown.Body, cost = shownBody(decoder, &m, p.BodyLimit)
+
+		// The first message is returned whatever its size, so that every page makes progress.
 		size += clientBytes(&shown)
 		full := size*share > peekPageBytes || decoded*share >= peekPageDecodedBytes
 		if full && i > 0 {
@@ -90,6 +94,7 @@ func (b *Broker) peek(ctx context.Context, q *Queue, p *forward.Peek) (*Page, er
 			}
 			break
 		}
+
 		decoded += cost
 		page.Entries = append(page.Entries, PageEntry{
 			Message: shown, Waiting: got.Waiting, Receives: got.Receives, MaybeMoved: got.MaybeMoved, Replayed: isCopy(got.Record),

@@ -174,6 +174,7 @@ func skipTo(spans []span, next *consumer.Position) {
 func (b *Broker) peekNewest(ctx context.Context, p forward.Peek, spans []span, out *Peeked) error {
 	p.OnePartition = true
 	p.Share = max(p.Share, 1) * len(spans)
+
 	pages := make([]*Page, len(spans))
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(consumer.ConcurrentSearches)
@@ -188,6 +189,8 @@ func (b *Broker) peekNewest(ctx context.Context, p forward.Peek, spans []span, o
 	if err := g.Wait(); err != nil {
 		return err
 	}
+
+	// No message that is still to be searched arrived after the horizon.
 	var horizon int64
 	for i, page := range pages {
 		page.Entries = slices.DeleteFunc(page.Entries, func(e PageEntry) bool { return e.Message.Offset < spans[i].From })
@@ -196,6 +199,8 @@ func (b *Broker) peekNewest(ctx context.Context, p forward.Peek, spans []span, o
 			horizon = max(horizon, page.Horizon)
 		}
 	}
+
+	// Merge the pages, newest first, down to the horizon.
 	for len(out.Entries) < p.Max {
 		var newest *Page
 		for _, page := range pages {
@@ -209,6 +214,8 @@ func (b *Broker) peekNewest(ctx context.Context, p forward.Peek, spans []span, o
 		out.Entries = append(out.Entries, newest.Entries[0])
 		newest.Entries = newest.Entries[1:]
 	}
+
+	// What was found but not returned stays in its span, and the next call finds it again.
 	for i, page := range pages {
 		switch {
 		case len(page.Entries) > 0:

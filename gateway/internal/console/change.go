@@ -47,6 +47,7 @@ func (c *Console) changeMessages(r *http.Request, form url.Values) (string, erro
 	if !known {
 		return "", errNoPage
 	}
+
 	query.PageToken = form.Get("after")
 	done, continued := parseTally(form.Get(fieldTally))
 	change := &admin.Change{
@@ -60,9 +61,11 @@ func (c *Console) changeMessages(r *http.Request, form url.Values) (string, erro
 	if len(change.Positions) == 0 {
 		return "", invalid("No message was confirmed, so nothing was changed. Check the count, and confirm again.")
 	}
+
 	repeated, _ := strconv.ParseInt(form.Get(fieldRepeated), 10, 64) // Most steps have none.
 	change.Tally.Unchanged -= repeated                               // The retry of their page counts them as unchanged.
 	form.Del(fieldRepeated)
+
 	send := func(edit admin.Edit) (*admin.EditResult, error) {
 		result, err := c.opts.Gateway.EditMessages(r.Context(), queueName(r), edit)
 		record := c.event(r, "", queueName(r))
@@ -70,6 +73,7 @@ func (c *Console) changeMessages(r *http.Request, form url.Values) (string, erro
 		c.opts.Audit.Record(record)
 		return result, err
 	}
+
 	current := step{began: time.Now(), first: !continued}
 	for result, err := range change.Pages(send) {
 		if err != nil && result != nil {
@@ -79,6 +83,7 @@ func (c *Console) changeMessages(r *http.Request, form url.Values) (string, erro
 		if err == nil || change.Tally.Changed > 0 {
 			saveProgress(form, action, change)
 		}
+
 		if err != nil {
 			return "", err
 		}

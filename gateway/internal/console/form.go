@@ -30,6 +30,8 @@ func (c *Console) act(w http.ResponseWriter, r *http.Request, p *page, actions m
 		c.fail(w, r, p, err)
 		return true
 	}
+
+	// Signing out needs the CSRF token too, but it must work on a read-only console.
 	name := form.Get("do")
 	switch {
 	case !hmac.Equal([]byte(form.Get("csrf")), []byte(p.CSRF)):
@@ -46,6 +48,7 @@ func (c *Console) act(w http.ResponseWriter, r *http.Request, p *page, actions m
 		c.fail(w, r, p, invalid("This page has no action %.64q.", name))
 		return true
 	}
+
 	ctx, cancel := context.WithTimeout(r.Context(), actionTimeout)
 	defer cancel()
 	next, err := actions[name](r.WithContext(ctx), form)
@@ -59,11 +62,13 @@ func (c *Console) act(w http.ResponseWriter, r *http.Request, p *page, actions m
 		redirect(w, r, next+separator+"done="+url.QueryEscape(done), http.StatusSeeOther)
 		return true
 	}
+
 	p.status = http.StatusBadRequest
 	p.Error = describe(err)
 	p.Failed = name
 	p.form = form
 	p.Notice = ""
+
 	rejection, ok := errors.AsType[*api.Error](err)
 	serviceUnavailable := ok && rejection.Kind == api.ServiceUnavailable
 	if serviceUnavailable || errors.Is(err, admin.ErrUnavailable) {

@@ -137,6 +137,7 @@ func (c *Console) sortQueues(r *http.Request, list *queueList, queues []*catalog
 	chosen := slices.IndexFunc(columns, func(col column) bool { return col.key == list.Sort })
 	by := columns[max(0, chosen)]
 	descending := list.Order == "desc" || by.value != nil && list.Order != "asc"
+
 	for _, col := range columns {
 		h := heading{Key: col.key, Title: col.title}
 		order := ""
@@ -150,12 +151,14 @@ func (c *Console) sortQueues(r *http.Request, list *queueList, queues []*catalog
 		h.Link = with(r.URL, "sort", col.key, "order", order, "page", "")
 		list.Columns = append(list.Columns, h)
 	}
+
 	if by.value == nil {
 		if descending {
 			slices.Reverse(queues)
 		}
 		return queues
 	}
+
 	c.sampler.refresh(c.sampler.sweeps, queues, len(queues), sweepMaxAge, countWait/2)
 	if by.key == throughputColumn {
 		c.sampler.describe(c.sampler.describeSweeps, c.sampler.busy(queues), sweepMaxAge, countWait/2)
@@ -177,6 +180,7 @@ func (c *Console) sortQueues(r *http.Request, list *queueList, queues []*catalog
 			rows[i].rank *= -1
 		}
 	}
+
 	slices.SortFunc(rows, func(a, b ranked) int { return cmp.Or(cmp.Compare(a.rank, b.rank), cmp.Compare(a.q.Name, b.q.Name)) })
 	sorted := make([]*catalog.Queue, len(rows)) // The sweep still reads queues.
 	for i, row := range rows {

@@ -23,6 +23,7 @@ func (o *Overview) EditMessages(ctx context.Context, name string, e admin.Edit) 
 	if err != nil {
 		return nil, err
 	}
+
 	action, known := operator.Find(e.Action)
 	if !known {
 		return nil, invalidQuery("the action is %.64q and must be %s", e.Action, operator.Names())
@@ -39,9 +40,11 @@ func (o *Overview) EditMessages(ctx context.Context, name string, e admin.Edit) 
 	if err != nil {
 		return nil, err
 	}
+
 	if e.Positions == "" {
 		o.awaitPublications(ctx, q, &e.MessageQuery)
 	}
+
 	out := &admin.EditResult{Version: admin.APIVersion, Time: o.opts.Now().UnixMilli()}
 	ed := &editor{overview: o, queue: q, action: action, to: e.To, ordered: action.Moves && q.FIFO, skipped: skipped, result: out}
 	entries, err := ed.search(ctx, &e)
@@ -51,6 +54,7 @@ func (o *Overview) EditMessages(ctx context.Context, name string, e admin.Edit) 
 	if err != nil {
 		return nil, adminError(err)
 	}
+
 	for _, run := range ed.batches(entries) {
 		if err := ed.apply(ctx, run); err != nil {
 			return out, o.editError(err)

@@ -84,11 +84,13 @@ func (o *Overview) Describe(ctx context.Context, name string) (*admin.Queue, err
 	if !found {
 		return nil, admin.ErrNoQueue
 	}
+
 	var settings map[string]string
 	var describing sync.WaitGroup
 	describing.Go(func() { settings = o.topicAttributes(ctx, &q) })
 	seen, age := o.inspect(ctx, &q)
 	describing.Wait()
+
 	out := &admin.Queue{
 		Version: admin.APIVersion, Time: o.opts.Now().UnixMilli(),
 		Name: q.Name, ARN: o.broker.ARN(q.Name), FIFO: q.FIFO, Topic: q.Topic, Consumer: q.Consumer,
@@ -106,6 +108,7 @@ func (o *Overview) Describe(ctx context.Context, name string) (*admin.Queue, err
 	}
 	maps.Copy(out.Attributes, settings)
 	maps.Copy(out.Tags, q.Tags)
+
 	for _, err := range append([]error{o.broker.Catalog.Ready(), o.broker.Catalog.Trouble(q.Name)}, seen.Troubles...) {
 		if err != nil {
 			out.Troubles = append(out.Troubles, err.Error())
@@ -114,6 +117,7 @@ func (o *Overview) Describe(ctx context.Context, name string) (*admin.Queue, err
 	if warning := minimumWarning(settings, seen.Partitions); warning != "" {
 		out.Warnings = append(out.Warnings, warning)
 	}
+
 	shown := mostImportant(seen.Partitions, shownPartitions)
 	out.PartitionsOmitted = len(seen.Partitions) - len(shown)
 	written := o.broker.Pool.Figures(q.Topic)

@@ -23,6 +23,7 @@ func (o *Overview) StartReplay(ctx context.Context, name string, r admin.ReplayR
 	case !r.All && !r.Selective() && r.Plan == "":
 		return nil, invalidQuery("the selection is empty; set all to replay every deleted message")
 	}
+
 	query, err := o.replayQuery(&r)
 	if err != nil {
 		return nil, err
@@ -31,6 +32,7 @@ func (o *Overview) StartReplay(ctx context.Context, name string, r admin.ReplayR
 	if err := o.checkTarget(q, t.Destination); err != nil {
 		return nil, err
 	}
+
 	if r.Plan != "" {
 		plan, err := parsePlan(q, &query, "plan", r.Plan)
 		if err != nil {
@@ -41,7 +43,9 @@ func (o *Overview) StartReplay(ctx context.Context, name string, r admin.ReplayR
 		}
 		t.ToMove = plan.Count
 	}
+	// The query is stored before its limits are changed for the trial below.
 	t.Replay = query.Values().Encode()
+
 	// The first page shows that the query is valid, and that every gateway knows replays.
 	query.Limit = 1
 	query.BodyLimit = 1

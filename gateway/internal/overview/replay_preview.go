@@ -22,6 +22,7 @@ const warningNoPlan = "Until every gateway is upgraded, a replay also sends the 
 func (o *Overview) PreviewReplay(ctx context.Context, name string, r admin.ReplayRequest) (*admin.ReplayPreview, error) {
 	ctx, cancel := context.WithTimeout(ctx, peekTimeout)
 	defer cancel()
+
 	q, err := o.queue(ctx, name)
 	if err != nil {
 		return nil, err
@@ -33,6 +34,7 @@ func (o *Overview) PreviewReplay(ctx context.Context, name string, r admin.Repla
 	if err != nil {
 		return nil, err
 	}
+
 	out := &admin.ReplayPreview{Version: admin.APIVersion, Time: o.opts.Now().UnixMilli(), Sample: []admin.Message{}}
 	var count *replayCount
 	if r.PageToken == "" {
@@ -44,6 +46,8 @@ func (o *Overview) PreviewReplay(ctx context.Context, name string, r admin.Repla
 	if err != nil {
 		return nil, adminError(err)
 	}
+
+	// Bodies are needed only while the sample has room.
 	room := max(0, admin.ReplaySampleSize-count.plan.Count)
 	query.Limit = cmp.Or(r.Limit, admin.MaxMessageLimit)
 	query.BodyLimit = 1
@@ -54,6 +58,7 @@ func (o *Overview) PreviewReplay(ctx context.Context, name string, r admin.Repla
 	if err != nil {
 		return nil, adminError(err)
 	}
+
 	for i := range min(len(page.Entries), int(room)) {
 		out.Sample = append(out.Sample, page.Entries[i].Message)
 	}
@@ -64,6 +69,7 @@ func (o *Overview) PreviewReplay(ctx context.Context, name string, r admin.Repla
 	out.Total = count.plan.Count
 	out.MinRate = count.risks.MinRate
 	out.Warnings = count.risks.Warnings(count.plan, r.Rate)
+
 	if o.broker.Catalog.Level() >= format.Ranges {
 		out.Plan = count.plan.String()
 	} else {

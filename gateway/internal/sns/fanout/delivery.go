@@ -101,12 +101,14 @@ func (d *delivery) plan(ctx context.Context, publications []*Publication) error 
 	d.to = nil
 	d.bytes = 0
 	d.records = 0
+
 	now := time.Now()
 	expires := false
 	for _, p := range publications {
 		if err := ctx.Err(); err != nil { // a filter can take long on each large message
 			return err
 		}
+
 		s, err := d.decide(p, now)
 		switch {
 		case err != nil && len(d.steps) == 0:
@@ -127,11 +129,13 @@ func (d *delivery) plan(ctx context.Context, publications []*Publication) error 
 			d.records++
 			d.bytes += recordBytes(&s.record)
 		}
+
 		if d.inDoubt(&s) {
 			s.standardGroup = d.settings.Group(&p.Publication, notification.Queue{})
 			s.fifoGroup = d.settings.Group(&p.Publication, notification.Queue{FIFO: true})
 		}
 		d.steps = append(d.steps, s)
+
 		targetFails := d.to != nil && d.to.Name == d.failing
 		if d.bytes >= d.runBytes || targetFails {
 			break
@@ -166,6 +170,7 @@ func recordBytes(r *codec.Record) int {
 func (d *delivery) decide(p *Publication, now time.Time) (decided step, err error) {
 	decided = step{offset: p.Offset, millis: max(p.Millis, d.since), size: len(p.Record.Data), outcome: dropped, reason: d.rejected[p.Offset].queue}
 	confirmed := p.Offset < d.confirmed.offset
+
 	switch {
 	case !d.settings.Matches(&p.Publication):
 		decided.outcome, decided.reason = filtered, nil
@@ -197,6 +202,8 @@ func (d *delivery) decide(p *Publication, now time.Time) (decided step, err erro
 			}
 		}
 	}
+
+	// The publication does not reach its queue. That is final, so it must not follow from outdated settings.
 	if !confirmed {
 		return decided, errUnconfirmed
 	}

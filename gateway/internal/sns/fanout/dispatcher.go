@@ -329,11 +329,13 @@ func (d *dispatcher) refresh() {
 	if l == d.listed {
 		return
 	}
+
 	before := d.cursors
 	d.listed = l
 	d.relisted.send()
 	d.cursors = make(map[uint64]*cursor, len(l.entries))
 	d.ordered = make([]*cursor, 0, len(l.entries))
+
 	for _, e := range l.entries {
 		c := before[e.ID]
 		delete(before, e.ID)
@@ -346,6 +348,7 @@ func (d *dispatcher) refresh() {
 			d.clock.observe(c.since)
 			d.retention = retention{} // a subscription can raise it
 		}
+
 		if c.Settings != e.Settings {
 			c.skipped = mark{}
 			d.retention = retention{}
@@ -354,6 +357,7 @@ func (d *dispatcher) refresh() {
 			c.offset = start
 			d.dirty.send()
 		}
+
 		c.Entry = e
 		d.cursors[e.ID] = c
 		d.ordered = append(d.ordered, c)
@@ -362,6 +366,8 @@ func (d *dispatcher) refresh() {
 		c.signature = e.Settings.Filter.Signature()
 		d.wake(c)
 	}
+
+	// The cursors that are left belong to subscriptions that are no longer listed.
 	for _, c := range before {
 		if c.stop != nil {
 			c.stop() // the worker closes its writer
@@ -370,6 +376,7 @@ func (d *dispatcher) refresh() {
 		}
 		d.dirty.send()
 	}
+
 	d.topic.moved()
 }
 

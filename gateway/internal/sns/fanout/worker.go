@@ -173,6 +173,9 @@ func (w *worker) planFrom(ctx context.Context, offset int64) (upto int64, err er
 	if err := slots.Acquire(ctx, 1); err != nil {
 		return 0, err
 	}
+
+	// A page may be held only with a slot, but only the page shows whether filtering is costly. If the worker turns
+	// out to need a slot for that, it starts again.
 	page, cached := budget.cache.get(&w.dispatcher.shelf, offset)
 	wasCostly := w.costly
 	w.costly = w.settings.Filter != nil && (!page.cheap || w.settings.PolicyBytes > cheapPolicy)
@@ -181,6 +184,7 @@ func (w *worker) planFrom(ctx context.Context, offset int64) (upto int64, err er
 		return w.planFrom(ctx, offset)
 	}
 	defer slots.Release(1)
+
 	w.steps = w.steps[:0]
 	w.to = nil
 	switch {
@@ -192,6 +196,7 @@ func (w *worker) planFrom(ctx context.Context, offset int64) (upto int64, err er
 	case len(page.publications) > 0:
 		w.oldest.Store(page.publications[0].Millis)
 	}
+
 	if w.memory.bytes == 0 { // otherwise the worker has waited for the memory of this run
 		w.runBytes = w.nextRunBytes()
 	}
@@ -202,6 +207,7 @@ func (w *worker) planFrom(ctx context.Context, offset int64) (upto int64, err er
 		clear(w.steps)
 		return 0, errNoMemory
 	}
+
 	if n := len(w.steps); n < len(page.publications) {
 		return page.publications[n].Offset, nil
 	}
@@ -266,6 +272,7 @@ func (w *worker) carryOut(ctx context.Context, offset, upto int64) (int64, error
 func (w *worker) finish(ctx context.Context, offset int64, err error) {
 	d := w.dispatcher
 	c := w.cursor
+
 	d.mu.Lock()
 	advanced := offset > c.offset
 	c.offset = max(c.offset, offset)
@@ -283,6 +290,7 @@ func (w *worker) finish(ctx context.Context, offset int64, err error) {
 	}
 	d.mu.Unlock()
 	d.topic.moved()
+
 	switch {
 	case ctx.Err() != nil:
 	case advanced:

@@ -38,11 +38,13 @@ func (s *Service) reviewOwnConsumers() int {
 	gatesBefore := s.converter.open()
 	gates := make(map[uint64]*gate)
 	var lost []string
+
 	for i := range all {
 		q := &all[i]
 		spec := s.subscriptionSpec(q)
 		r := before[q.Incarnation]
 		g := gatesBefore[q.Incarnation]
+
 		if s.opts.Homes != nil && !s.opts.Homes.Here(spec.Key()) {
 			if r != nil && s.opts.Consumer.Open(spec) {
 				// It stays open if its ownership returns in time.
@@ -51,6 +53,7 @@ func (s *Service) reviewOwnConsumers() int {
 			}
 			continue
 		}
+
 		if r == nil {
 			r = s.newRouter(q)
 			if r == nil {
@@ -60,21 +63,25 @@ func (s *Service) reviewOwnConsumers() int {
 		} else if !s.opts.Consumer.Open(spec) {
 			lost = append(lost, q.Name)
 		}
+
 		open[q.Incarnation] = r
 		gates[q.Incarnation] = g
 		spec.Relay = g
 		s.opts.Consumer.Queue(spec)
 	}
+
 	s.mu.Lock()
 	s.open = open
 	s.mu.Unlock()
 	s.converter.setOpen(gates)
+
 	for incarnation, g := range gatesBefore {
 		// The last review may have opened it after its deletion or conversion.
 		if d, ok := g.delivery(); !ok || d.Stage == entry.Cursor {
 			s.opts.Consumer.Forget(g.sub.Topic, g.sub.Consumer, incarnation)
 		}
 	}
+
 	s.checkLost(lost)
 	return len(all)
 }
