@@ -3,7 +3,6 @@ package catalog
 import (
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"math/rand/v2"
 	"path"
@@ -140,91 +139,8 @@ func (c *Catalog) Get(ctx context.Context, name string) (Queue, error) {
 	if snsentry.Is(name) {
 		return Queue{}, ErrNotFound
 	}
-	e, err := c.get(ctx, name)
+	e, err := c.resolve(ctx, name)
 	return e.Queue, err
-}
-
-func (c *Catalog) get(ctx context.Context, name string) (entry, error) {
-	return c.find(ctx, name, !c.restricted.Load())
-}
-
-// find is get with a choice of whether Options.AutoCreateConsumer applies.
-func (c *Catalog) find(ctx context.Context, name string, mayAddConsumer bool) (entry, error) {
-	// Fast path: every request calls this, and most use the canonical name.
-	if c.readOnce() {
-		if e, ok := c.known(name); ok && e.bound {
-			return e, nil
-		}
-	}
-
-	if snsentry.Is(name) {
-		return c.getSNS(ctx, name)
-	}
-
-	name, topic, consumer, err := c.names.parse(name)
-	if err != nil {
-		return entry{}, err
-	}
-	if err := c.await(ctx); err != nil {
-		return entry{}, err
-	}
-	if e, ok := c.known(name); ok && e.bound {
-		return e, nil
-	}
-
-	// What is known of the name may concern an earlier queue, and only the log can show a later one.
-	if err := c.sharedCatchUp(ctx); err != nil {
-		return entry{}, fmt.Errorf("getting queue %s: %w", name, err)
-	}
-
-	// A concurrent lookup may complete the queue while this one waits for the lock.
-	unlock, err := c.keys.Lock(ctx, name)
-	if err != nil {
-		return entry{}, unavailable(err)
-	}
-	defer unlock()
-	e, ok := c.known(name)
-	if ok && e.bound {
-		return e, nil
-	}
-
-	if ok {
-		// The gateway that created it has not finished.
-		if e, err = c.provision(ctx, e); errors.Is(err, ErrDatabaseLimit) {
-			err = ErrNotFound // it was rolled back
-		}
-	} else {
-		if mayAddConsumer {
-			err = c.autoCreateConsumer(ctx, name, topic, consumer)
-		}
-		if err == nil {
-			e, _, err = c.adopt(ctx, name, topic, consumer)
-		}
-	}
-	if err != nil {
-		return entry{}, fmt.Errorf("getting queue %s: %w", name, err)
-	}
-	return e, nil
-}
-
-// latest is get after a catch-up. A change that names no incarnation starts from it.
-func (c *Catalog) latest(ctx context.Context, name string) (entry, error) {
-	if err := c.catchUp(ctx); err != nil {
-		return entry{}, err
-	}
-	return c.get(ctx, name)
-}
-
-// confirm returns the state of the incarnation e after a catch-up, or ErrNotFound if it has left the
-// catalog.
-func (c *Catalog) confirm(ctx context.Context, e entry) (entry, error) {
-	if err := c.catchUp(ctx); err != nil {
-		return entry{}, err
-	}
-	if now, ok := c.known(e.Name); ok && now.Incarnation == e.Incarnation {
-		return now, nil
-	}
-	return entry{}, ErrNotFound
 }
 
 // List returns, in order, up to most names that have the prefix and sort after the given name.
@@ -244,7 +160,7 @@ func (c *Catalog) Select(after string, most int, keep func(Queue) bool) []string
 
 // Has reports whether the catalog has a queue with this canonical name.
 func (c *Catalog) Has(name string) bool {
-	e, ok := c.known(name)
+	e, ok := c.inMemory(name)
 	return ok && e.sns == nil
 }
 
@@ -263,7 +179,7 @@ func (c *Catalog) ServesTopic(topic string) bool {
 // Codecs returns the codecs that the queue's topic accepts; an empty list means all codecs.
 // It returns the same errors as Get.
 func (c *Catalog) Codecs(ctx context.Context, name string) ([]int32, error) {
-	e, err := c.get(ctx, name)
+	e, err := c.resolve(ctx, name)
 	if err != nil {
 		return nil, err
 	}
@@ -275,20 +191,6 @@ func (c *Catalog) Codecs(ctx context.Context, name string) ([]int32, error) {
 // complete view as of some point in time, even if the server has become unreachable since.
 // It returns ErrUnavailable if ctx ends first.
 func (c *Catalog) Await(ctx context.Context) error { return c.await(ctx) }
-
-func (c *Catalog) known(name string) (entry, bool) {
-	c.mu.RLock()
-	defer c.mu.RUnlock()
-	e, ok := c.state.queues[name]
-	return e, ok
-}
-
-func (c *Catalog) deleting(name string) (entry, bool) {
-	c.mu.RLock()
-	defer c.mu.RUnlock()
-	e, ok := c.state.deleting[name]
-	return e, ok
-}
 
 // readOnce reports whether the log has been read to its end once.
 func (c *Catalog) readOnce() bool {

@@ -12,7 +12,6 @@ import (
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 	"golang.org/x/sync/errgroup"
-	"google.golang.org/protobuf/types/known/durationpb"
 
 	"sqsgate/gateway/api"
 	"sqsgate/internal/retry"
@@ -31,18 +30,33 @@ type CreateRequest struct {
 	Check func(joins bool) error
 }
 
+// wantedQueue is a parsed CreateRequest.
+type wantedQueue struct {
+	CreateRequest // with the canonical name, and without empty attributes
+
+	topic    string // an absolute path
+	consumer string
+	settings settings // what the attributes ask of the topic
+}
+
+// errTryAgain means that an attempt to create an entry has met an obstacle that is temporary or has been removed.
+// The caller starts again from the current state. The error never leaves the package.
+var errTryAgain = errors.New("the creation needs another attempt")
+
 // Create creates the queue. If it already exists, Create returns it with created set to false, and
 // the caller compares the attributes. Among concurrent requests for one name, on any gateways, one
 // creates the queue and all return it. Create returns ErrInvalidName, ErrRejected, ErrDatabaseLimit,
 // *LimitError, ErrUnavailable, or an error from the server or from req.Check.
+//
+// A new queue takes three steps:
+//
+//  1. A create record claims the name. If several gateways write one, the first in the log wins.
+//  2. The journal, the topic and the consumer are created on the server.
+//  3. A bind record states that they exist. The queue is then "bound", and Get returns it from memory.
+//
+// If this gateway fails after the first step, the next lookup or scan on any gateway takes the other two.
 func (c *Catalog) Create(ctx context.Context, req CreateRequest) (q Queue, created bool, err error) {
-	name, topic, consumer, err := c.names.parse(req.Name)
-	if err != nil {
-		return Queue{}, false, err
-	}
-	attributes := maps.Clone(req.Attributes)
-	maps.DeleteFunc(attributes, func(_, value string) bool { return value == "" })
-	asked, err := settingsOf(attributes, c.opts.TopicRetention)
+	want, err := c.parseCreate(req)
 	if err != nil {
 		return Queue{}, false, err
 	}
@@ -51,36 +65,55 @@ func (c *Catalog) Create(ctx context.Context, req CreateRequest) (q Queue, creat
 		return Queue{}, false, err
 	}
 
-	noTopic, err := c.catchUpAndDescribe(ctx, name, topic)
+	// Another gateway may have just created or deleted the queue.
+	noTopic, err := c.catchUpAndDescribe(ctx, want.Name, want.topic)
 	if err != nil {
 		return Queue{}, false, err
 	}
-	unlock, err := c.keys.Lock(ctx, name)
+
+	// The lock only saves duplicate work in this gateway. The log decides which request creates the queue.
+	unlock, err := c.keys.Lock(ctx, want.Name)
 	if err != nil {
 		return Queue{}, false, unavailable(err)
 	}
 	defer unlock()
-	for ; ; noTopic = false {
-		e, created, done, err := c.tryCreate(ctx, asked, record{
-			Op: opCreate, Name: name, Incarnation: newIncarnation(), Time: time.Now().Unix(),
-			FIFO: req.FIFO, OwnJournal: true, FlatJournal: true, Set: attributes, Tags: maps.Clone(req.Tags),
-		}, topic, consumer, noTopic, req.Check)
-		if err != nil {
-			return Queue{}, false, fmt.Errorf("creating queue %s: %w", name, err)
-		}
-		if done {
-			return e.Queue, created, nil
-		}
+
+	e, created, err := c.tryCreate(ctx, want, noTopic)
+	for errors.Is(err, errTryAgain) {
+		noTopic = false // The topic may have been created meanwhile.
+		e, created, err = c.tryCreate(ctx, want, noTopic)
 	}
+	if err != nil {
+		return Queue{}, false, fmt.Errorf("creating queue %s: %w", want.Name, err)
+	}
+	return e.Queue, created, nil
 }
 
-// catchUpAndDescribe is catchUp. Meanwhile it describes the topic of a queue that is not known, and
-// reports whether the topic is missing. Any other result is discarded: the topic may belong to a queue
-// whose deletion this gateway had not read yet.
+// parseCreate derives the topic, the consumer and the topic's settings from a request.
+func (c *Catalog) parseCreate(req CreateRequest) (*wantedQueue, error) {
+	name, topic, consumer, err := c.names.parse(req.Name)
+	if err != nil {
+		return nil, err
+	}
+	req.Name = name
+
+	req.Attributes = maps.Clone(req.Attributes)
+	maps.DeleteFunc(req.Attributes, func(_, value string) bool { return value == "" })
+	asked, err := settingsOf(req.Attributes, c.opts.TopicRetention)
+	if err != nil {
+		return nil, err
+	}
+	return &wantedQueue{CreateRequest: req, topic: topic, consumer: consumer, settings: asked}, nil
+}
+
+// catchUpAndDescribe reads the log to its end. To save a round trip, it meanwhile describes the topic of a queue
+// that is not in memory, and reports whether the topic is missing. Any other result is discarded: the topic may
+// belong to a queue whose deletion this gateway had not read yet.
 func (c *Catalog) catchUpAndDescribe(ctx context.Context, name, topic string) (noTopic bool, err error) {
-	if _, known := c.known(name); known || !c.readOnce() {
+	if _, known := c.inMemory(name); known || !c.readOnce() {
 		return false, c.catchUp(ctx)
 	}
+
 	both, ctx := errgroup.WithContext(ctx)
 	both.Go(func() error { return c.catchUp(ctx) })
 	both.Go(func() error {
@@ -92,115 +125,179 @@ func (c *Catalog) catchUpAndDescribe(ctx context.Context, name, topic string) (n
 	return noTopic, err
 }
 
-// tryCreate takes one step toward creating the queue of the record r. done reports whether it was
-// the last step. noTopic means that the topic has just been found not to exist.
-func (c *Catalog) tryCreate(ctx context.Context, asked settings, r record, topic, consumer string, noTopic bool,
-	check func(joins bool) error,
-) (e entry, created, done bool, err error) {
-	if e, taken, done, err := c.finishPending(ctx, r.Name); taken {
-		return e, false, done, err
+// tryCreate makes one attempt to create the queue, or to find the existing one. It returns the bound queue, or
+// errTryAgain if another attempt is needed. noTopic means that the topic has just been found not to exist.
+func (c *Catalog) tryCreate(ctx context.Context, want *wantedQueue, noTopic bool) (e entry, created bool, err error) {
+	r := record{
+		Op: opCreate, Name: want.Name, Incarnation: newIncarnation(), Time: time.Now().Unix(),
+		FIFO: want.FIFO, OwnJournal: true, FlatJournal: true, Set: want.Attributes, Tags: maps.Clone(want.Tags),
 	}
-	var t *Ydb_Topic.DescribeTopicResult
+
+	// The log comes before the server: the topic of a queue that is being deleted must not be adopted.
+	e, found, err := c.finishPending(ctx, want.Name)
+	if found || err != nil {
+		return e, false, err
+	}
+
+	var topic *Ydb_Topic.DescribeTopicResult // nil if it does not exist
 	if !noTopic {
-		if t, err = c.server.Describe(ctx, topic); err != nil {
-			return entry{}, false, false, err
+		if topic, err = c.server.Describe(ctx, want.topic); err != nil {
+			return entry{}, false, err
 		}
 	}
-	if check != nil && ydb.ConsumerOf(t, consumer) == nil {
-		if err := check(t != nil); err != nil {
-			return entry{}, false, false, err
+
+	// A topic that has the consumer counts as an existing queue, so the request's attributes do not apply.
+	if ydb.ConsumerOf(topic, want.consumer) != nil {
+		e, err = c.adopt(ctx, want.Name, want.topic, want.consumer)
+		return e, false, err
+	}
+
+	// The queue does not exist. The caller can object before anything is changed for it.
+	joins := topic != nil
+	if want.Check != nil {
+		if err := want.Check(joins); err != nil {
+			return entry{}, false, err
 		}
 	}
-	if f, ok := c.recallable(r.Name, t); ok && ydb.ConsumerOf(t, consumer) == nil {
-		if f.FIFO != r.FIFO || api.Differs(r.Set, f.Attributes) != "" { // the client asks for another queue
-			return entry{}, false, false, c.endRecall(ctx, &f)
+
+	if earlier, ok := c.recallable(want.Name, topic); ok {
+		if err := c.decideRecall(ctx, want, &earlier); err != nil {
+			return entry{}, false, err
 		}
-		return entry{}, false, false, c.restoreConsumer(ctx, &f.entry) // the next step recalls the queue
+		return entry{}, false, errTryAgain
 	}
-	if ydb.ConsumerOf(t, consumer) != nil {
-		// Another application created the topic. It becomes a queue with default attributes.
-		e, done, err = c.adopt(ctx, r.Name, topic, consumer)
-		return e, false, done, err
+
+	// The record precedes the topic, so that only the winner's attributes reach the server.
+	e, err = c.claimName(ctx, want, r, joins)
+	if err != nil {
+		return entry{}, false, err
 	}
-	if r.FIFO && fifoByConsumer(topic, consumer) {
+
+	e, err = c.provisionNew(ctx, e)
+	return e, err == nil, err
+}
+
+// finishPending completes an earlier creation or deletion under the name, and returns the bound entry that has the
+// name. found is false if the name is free. It returns errTryAgain after a deletion, and if the entry has lost its
+// topic or consumer.
+func (c *Catalog) finishPending(ctx context.Context, name string) (e entry, found bool, err error) {
+	if deleted, ok := c.deleting(name); ok {
+		if err := c.finishDelete(ctx, deleted, true); err != nil {
+			return entry{}, false, err
+		}
+		return entry{}, false, errTryAgain
+	}
+
+	e, found = c.inMemory(name)
+	if !found {
+		return entry{}, false, nil
+	}
+	if !e.bound { // Its creator has failed, or has not finished.
+		e, err = c.provision(ctx, e)
+		return e, true, err
+	}
+
+	// Another application may have dropped the topic or the consumer. verify frees the name once several checks,
+	// LookAgain apart, have confirmed that.
+	alive, err := c.verify(ctx, e)
+	switch {
+	case errors.Is(err, errMissing):
+		if !retry.Wait(ctx, c.opts.LookAgain, nil) {
+			return entry{}, false, unavailable(err)
+		}
+		return entry{}, false, errTryAgain
+	case err == nil && !alive:
+		return entry{}, false, errTryAgain
+	}
+	return e, true, err
+}
+
+// decideRecall handles an earlier queue of the wanted name that was forgotten, and whose topic and journal remain.
+// If it matches the request, it gets its consumer back, and the next attempt recalls it with its state. Otherwise
+// its recall is ruled out, and the next attempt creates a new queue.
+func (c *Catalog) decideRecall(ctx context.Context, want *wantedQueue, earlier *forgotten) error {
+	if earlier.FIFO != want.FIFO || api.Differs(want.Attributes, earlier.Attributes) != "" {
+		return c.endRecall(ctx, earlier)
+	}
+	return c.restoreConsumer(ctx, &earlier.entry)
+}
+
+// claimName checks the limits, and completes and writes the create record r. joins means that the topic exists.
+// It returns the new, unbound entry, or errTryAgain if another record has taken the name first.
+func (c *Catalog) claimName(ctx context.Context, want *wantedQueue, r record, joins bool) (entry, error) {
+	// A receive-only queue always stores a default group, which checkDefaultGroup must see.
+	if r.FIFO && fifoByConsumer(want.topic, want.consumer) {
 		r.Set = withSingleGroup(r.Set)
 	}
+
 	limits := c.limits.Load()
-	if err := errors.Join(limits.checkDepth(r.Name), limits.checkSettings(asked), c.checkUpgraded(asked), c.checkDefaultGroup(r.Set)); err != nil {
-		return entry{}, false, false, err
-	}
-	if t == nil {
-		r.IDSalt = newIncarnation()
-	} else if err := c.checkRanges(ctx, asked, topic); err != nil {
-		return entry{}, false, false, err
-	}
-	unreserve, err := c.reserve(ctx, 1, asked.minPartitions)
+	err := errors.Join(
+		limits.checkDepth(r.Name),
+		limits.checkSettings(want.settings),
+		c.checkUpgraded(want.settings),
+		c.checkDefaultGroup(r.Set),
+	)
 	if err != nil {
-		return entry{}, false, false, err
+		return entry{}, err
+	}
+
+	if joins {
+		if err := c.checkRanges(ctx, want.settings, want.topic); err != nil {
+			return entry{}, err
+		}
+	} else {
+		// Only a new topic gets a random salt for its message IDs. The salt also tells provision and rollBack, on any
+		// gateway, that there was no topic.
+		r.IDSalt = newIncarnation()
+	}
+
+	// The reservation counts the queue against the limits until its record is applied, and the state counts it.
+	unreserve, err := c.reserve(ctx, 1, want.settings.minPartitions)
+	if err != nil {
+		return entry{}, err
 	}
 	o, err := c.write(ctx, r)
 	unreserve()
 	if err != nil {
-		return entry{}, false, false, err
+		return entry{}, err
 	}
-	switch o.verdict {
-	case applied:
-		e, err = c.provisionFrom(ctx, o.entry, true)
-		return e, true, true, err
-	case exists, busy, absent, outdated:
-	}
-	return entry{}, false, false, nil
-}
 
-// finishPending takes one step toward completing an earlier creation or deletion under the name. taken
-// reports whether there was one, and done whether e is the complete entry of that name.
-func (c *Catalog) finishPending(ctx context.Context, name string) (e entry, taken, done bool, err error) {
-	if e, ok := c.deleting(name); ok {
-		return entry{}, true, false, c.finishDelete(ctx, e, true)
+	if o.verdict != applied {
+		return entry{}, errTryAgain
 	}
-	if e, taken = c.known(name); !taken {
-		return entry{}, false, false, nil
-	}
-	if !e.bound {
-		e, err = c.provision(ctx, e)
-		return e, true, true, err
-	}
-	alive, err := c.verify(ctx, e)
-	if errors.Is(err, errMissing) {
-		if !retry.Wait(ctx, c.opts.LookAgain, nil) {
-			return entry{}, true, false, unavailable(err)
-		}
-		err = nil
-	}
-	return e, true, alive, err
+	return o.entry, nil
 }
 
 // adopt creates a queue for an externally created topic, if the topic has the consumer. It cannot
 // overtake a gateway that created the topic: a topic is created after its create record, so that
 // record precedes this one in the log.
-func (c *Catalog) adopt(ctx context.Context, name, topic, consumer string) (e entry, done bool, err error) {
+//
+// The queue has default attributes, unless it was forgotten with this topic and is now recalled.
+func (c *Catalog) adopt(ctx context.Context, name, topic, consumer string) (entry, error) {
 	if _, ok := c.deleting(name); ok {
-		return entry{}, false, ErrNotFound
+		return entry{}, ErrNotFound
 	}
+
 	described, err := c.server.Describe(ctx, topic)
 	if err != nil {
-		return entry{}, false, err
+		return entry{}, err
 	}
 	if c := ydb.ConsumerOf(described, consumer); c == nil {
-		return entry{}, false, ErrNotFound
+		return entry{}, ErrNotFound
 	} else if ydb.Shared(c) {
-		return entry{}, false, &SharedConsumerError{Topic: topic, Consumer: consumer}
+		return entry{}, &SharedConsumerError{Topic: topic, Consumer: consumer}
 	}
 
 	if err := c.awaitFirstLevel(ctx); err != nil {
-		return entry{}, false, err
+		return entry{}, err
 	}
 
 	changefeed, err := c.server.IsChangefeed(ctx, topic)
 	if err != nil {
-		return entry{}, false, err
+		return entry{}, err
 	}
 
+	// The queue is as old as its topic.
 	now := time.Now().Unix()
 	if millis := described.GetSelf().GetCreatedAt().GetPlanStep(); millis > 0 {
 		now = min(now, int64(millis/1000))
@@ -209,7 +306,7 @@ func (c *Catalog) adopt(ctx context.Context, name, topic, consumer string) (e en
 	// The topic and the consumer exist, so the record is bound from the start.
 	unreserve, err := c.reserve(ctx, 1, defaultMinPartitions)
 	if err != nil {
-		return entry{}, false, err
+		return entry{}, err
 	}
 	r := record{
 		Op: opCreate, Name: name, Incarnation: newIncarnation(), Time: now, FIFO: fifo(topic),
@@ -219,7 +316,7 @@ func (c *Catalog) adopt(ctx context.Context, name, topic, consumer string) (e en
 	o, err := c.write(ctx, r)
 	unreserve()
 	if err != nil {
-		return entry{}, false, err
+		return entry{}, err
 	}
 
 	switch o.verdict {
@@ -227,7 +324,7 @@ func (c *Catalog) adopt(ctx context.Context, name, topic, consumer string) (e en
 		// A deletion may have dropped the topic since it was described. Its records then precede
 		// this one, so a second check detects it.
 		if err := c.awaitDrops(ctx, o.entry); err != nil {
-			return entry{}, false, err
+			return entry{}, err
 		}
 		alive, err := c.verify(ctx, o.entry)
 		if err == nil && !alive {
@@ -237,16 +334,15 @@ func (c *Catalog) adopt(ctx context.Context, name, topic, consumer string) (e en
 			c.noteLostOrder(ctx, &o.entry, described)
 			c.retainAdopted(ctx, &o.entry)
 		}
-		return o.entry, true, err
-	case exists:
+		return o.entry, err
+	case exists: // Another record has taken the name first.
 		if !o.entry.bound {
-			e, err = c.provision(ctx, o.entry)
-			return e, true, err
+			return c.provision(ctx, o.entry)
 		}
-		return o.entry, true, nil
+		return o.entry, nil
 	case busy, absent, outdated:
 	}
-	return entry{}, false, ErrNotFound
+	return entry{}, ErrNotFound
 }
 
 // retainAdopted makes the topic of an adopted or recalled queue keep its messages, if the topic may
@@ -259,53 +355,6 @@ func (c *Catalog) retainAdopted(ctx context.Context, e *entry) {
 		c.logger.LogAttrs(ctx, slog.LevelWarn, "the topic of a queue may not keep messages for the whole retention period",
 			slog.String("queue", e.Name), slog.Any("error", err))
 	}
-}
-
-// addConsumer adds the consumer of a need to the topic. It succeeds if the consumer already exists,
-// and returns a description that has the consumer.
-func (c *Catalog) addConsumer(ctx context.Context, topic string, n need) (*Ydb_Topic.DescribeTopicResult, error) {
-	t, err := c.alterConsumers(ctx, topic, &Ydb_Topic.Consumer{Name: n.consumer, AvailabilityPeriod: durationpb.New(n.unread)})
-	if ydb.SettingsRefused(err) { // the server may be too old for an availability period
-		return c.alterConsumers(ctx, topic, &Ydb_Topic.Consumer{Name: n.consumer})
-	}
-	return t, err
-}
-
-func (c *Catalog) alterConsumers(ctx context.Context, topic string, add *Ydb_Topic.Consumer) (*Ydb_Topic.DescribeTopicResult, error) {
-	return c.server.Alter(ctx, &Ydb_Topic.AlterTopicRequest{Path: topic, AddConsumers: []*Ydb_Topic.Consumer{add}})
-}
-
-// RestrictLookups keeps Get from adding consumers, or permits that again. Get does not know for whom it
-// acts, so a program that authorizes its callers restricts it, and adds consumers with Create.
-func (c *Catalog) RestrictLookups(restrict bool) { c.restricted.Store(restrict) }
-
-// DefersConsumers reports whether Get would add consumers if it were not restricted.
-func (c *Catalog) DefersConsumers() bool { return c.opts.AutoCreateConsumer && c.restricted.Load() }
-
-// autoCreateConsumer adds the consumer to an existing topic if Options.AutoCreateConsumer is set.
-// It succeeds if the topic does not exist.
-func (c *Catalog) autoCreateConsumer(ctx context.Context, name, topic, consumer string) error {
-	if _, deleting := c.deleting(name); deleting || !c.opts.AutoCreateConsumer {
-		return nil
-	}
-	t, err := c.server.Describe(ctx, topic)
-	if err != nil || t == nil || ydb.ConsumerOf(t, consumer) != nil {
-		return err
-	}
-	n, err := c.needOf(&entry{Queue: Queue{Consumer: consumer}})
-	if err != nil {
-		return err
-	}
-	_, err = c.addConsumer(ctx, topic, n)
-	switch {
-	case ydb.Missing(err):
-		return nil // the topic was dropped
-	case rejected(err):
-		return rejection(err)
-	case err == nil:
-		c.logger.LogAttrs(ctx, slog.LevelInfo, "consumer created", slog.String("topic", topic), slog.String("consumer", consumer))
-	}
-	return err
 }
 
 // newIncarnation returns a random odd number. It must be unpredictable, because receipt handles

@@ -35,7 +35,7 @@ var errDropping = errors.New("another gateway is dropping the topic of the previ
 // the name completes the cleanup. While the database does not accept writes, the data is dropped
 // first and the record follows. It returns the same errors as Get.
 func (c *Catalog) Delete(ctx context.Context, name string) (Queue, error) {
-	e, err := c.latest(ctx, name)
+	e, err := c.catchUpAndResolve(ctx, name)
 	if err != nil {
 		return Queue{}, err
 	}

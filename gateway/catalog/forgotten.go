@@ -178,7 +178,7 @@ func (c *Catalog) recallIfBack(ctx context.Context, f *forgotten) error {
 	if _, ok := c.recallable(f.Name, t); !ok {
 		return err
 	}
-	if _, _, err := c.adopt(ctx, f.Name, f.Topic, f.Consumer); !gone(err) {
+	if _, err := c.adopt(ctx, f.Name, f.Topic, f.Consumer); !gone(err) {
 		return err
 	}
 	return nil

@@ -21,7 +21,7 @@ type generations struct {
 
 // entry returns the queue as last read, or false if it has left the catalog.
 func (g generations) entry() (entry, bool) {
-	e, ok := g.c.known(g.name)
+	e, ok := g.c.inMemory(g.name)
 	return e, ok && e.Incarnation == g.incarnation
 }
 

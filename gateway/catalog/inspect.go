@@ -24,7 +24,7 @@ func (c *Catalog) Look(name string) (Queue, bool) {
 	if err != nil {
 		return Queue{}, false
 	}
-	e, known := c.known(canonical)
+	e, known := c.inMemory(canonical)
 	return e.Queue, known
 }
 

@@ -67,7 +67,7 @@ func (s SNS) EndConversion(ctx context.Context, q Queue) error {
 
 // atStage returns the subscription q from memory, and reports whether it has the stage.
 func (c *Catalog) atStage(q Queue, stage snsentry.Stage) (e entry, is bool, err error) {
-	e, ok := c.known(q.Name)
+	e, ok := c.inMemory(q.Name)
 	if !ok || e.Incarnation != q.Incarnation || !e.isSubscription() {
 		return entry{}, false, ErrNotFound
 	}
@@ -86,7 +86,7 @@ func (c *Catalog) advance(ctx context.Context, e *entry, stage snsentry.Stage, c
 // retire drops the consumer and the journal that a converted subscription has left. That needs no
 // announcement: both names are unique to the subscription, and its stage never changes again.
 func (c *Catalog) retire(ctx context.Context, name string) error {
-	e, ok := c.known(name)
+	e, ok := c.inMemory(name)
 	if !ok || !e.retiring() {
 		return nil
 	}

@@ -41,7 +41,7 @@ func (c *Catalog) dropMarked(ctx context.Context, e entry) error {
 	if err != nil {
 		return asUnavailable(fmt.Errorf("announcing the drop while the database does not accept writes: %w", err))
 	}
-	if _, err := c.confirm(attempt, e); err != nil {
+	if _, err := c.confirmIncarnation(attempt, e); err != nil {
 		return err
 	}
 	if err := c.dropData(attempt, e, deadline); err != nil {

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
+	"google.golang.org/protobuf/types/known/durationpb"
 
 	"sqsgate/gateway/catalog/internal/scheme"
 	"sqsgate/internal/format"
@@ -20,10 +21,15 @@ func (c *Catalog) provision(ctx context.Context, e entry) (entry, error) {
 	return c.provisionFrom(ctx, e, false)
 }
 
-// provisionFrom is provision. isNew means that the caller has just written the queue's create
-// record, so that the describe calls that would find nothing can be skipped.
+// provisionNew provisions a queue whose create record the caller has just written. It skips the describe calls
+// that would find nothing.
+func (c *Catalog) provisionNew(ctx context.Context, e entry) (entry, error) {
+	return c.provisionFrom(ctx, e, true)
+}
+
+// provisionFrom implements provision and, if isNew is set, provisionNew.
 func (c *Catalog) provisionFrom(ctx context.Context, e entry, isNew bool) (entry, error) {
-	if e.onlyCursor() {
+	if e.onlyCursor() { // Such an SNS subscription has no journal and no consumer.
 		return c.bindCursor(ctx, e)
 	}
 
@@ -44,6 +50,7 @@ func (c *Catalog) provisionFrom(ctx context.Context, e entry, isNew bool) (entry
 	t, created, err := c.ensureTopic(ctx, e, isNew && e.IDSalt != 0) // a salt means that there was no topic
 	stateErr := awaitState()
 
+	// A rejection or a full disk ends the creation. How far it has come decides what the rollback may remove.
 	switch final := rejected(err) || ydb.DiskFull(err); {
 	case final && created:
 		return c.rollBack(ctx, e, err, createdTopic)
@@ -108,8 +115,8 @@ func (c *Catalog) beginState(ctx context.Context, e entry, isNew bool) (await fu
 	}
 }
 
-// createState creates the journal. A failure is ErrUnavailable, because the client's request
-// cannot be its cause, unless the database has no room.
+// createState creates the journal, in which package consumer stores the state of the queue's messages.
+// A failure is ErrUnavailable, because the client's request cannot be its cause, unless the database has no room.
 func (c *Catalog) createState(ctx context.Context, e entry) error {
 	if c.opts.CreateState == nil {
 		return nil
@@ -184,6 +191,20 @@ func (c *Catalog) joinTopic(ctx context.Context, t *Ydb_Topic.DescribeTopicResul
 		}
 	}
 	return c.addConsumer(ctx, e.Topic, needOf(e, s))
+}
+
+// addConsumer adds the consumer of a need to the topic. It succeeds if the consumer already exists,
+// and returns a description that has the consumer.
+func (c *Catalog) addConsumer(ctx context.Context, topic string, n need) (*Ydb_Topic.DescribeTopicResult, error) {
+	t, err := c.alterConsumers(ctx, topic, &Ydb_Topic.Consumer{Name: n.consumer, AvailabilityPeriod: durationpb.New(n.unread)})
+	if ydb.SettingsRefused(err) { // the server may be too old for an availability period
+		return c.alterConsumers(ctx, topic, &Ydb_Topic.Consumer{Name: n.consumer})
+	}
+	return t, err
+}
+
+func (c *Catalog) alterConsumers(ctx context.Context, topic string, add *Ydb_Topic.Consumer) (*Ydb_Topic.DescribeTopicResult, error) {
+	return c.server.Alter(ctx, &Ydb_Topic.AlterTopicRequest{Path: topic, AddConsumers: []*Ydb_Topic.Consumer{add}})
 }
 
 // ensureConsumer ensures that the topic t has the consumer and retains its messages long enough. t is

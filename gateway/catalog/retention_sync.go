@@ -206,7 +206,7 @@ func (c *Catalog) lowerRetention(ctx context.Context, e *entry, own need) error 
 
 // restoreRetention is raiseRetention for the entry that has the name now, if there is one.
 func (c *Catalog) restoreRetention(ctx context.Context, name string) error {
-	e, ok := c.known(name)
+	e, ok := c.inMemory(name)
 	if !ok {
 		return nil
 	}

@@ -31,7 +31,7 @@ func (p creation) madeTopic(e *entry) bool {
 // rollBack removes a queue that cannot be completed, and returns the error for its creator. If
 // another gateway has completed the queue meanwhile, rollBack returns the queue instead.
 func (c *Catalog) rollBack(ctx context.Context, e entry, cause error, progress creation) (entry, error) {
-	switch now, err := c.confirm(ctx, e); {
+	switch now, err := c.confirmIncarnation(ctx, e); {
 	case errors.Is(err, ErrNotFound):
 	case err != nil:
 		return entry{}, err

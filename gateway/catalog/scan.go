@@ -191,7 +191,7 @@ func (w *scanner) checkKnown(ctx context.Context, found *listing) (failed []erro
 	// An entry may have changed meanwhile, so it is read again under the lock of its name.
 	for _, name := range doubtful {
 		err := w.locked(ctx, name, func(ctx context.Context) error {
-			e, ok := w.c.known(name)
+			e, ok := w.c.inMemory(name)
 			switch {
 			case !ok:
 				return nil
@@ -232,16 +232,16 @@ func (w *scanner) adoptNew(ctx context.Context, found *listing) (failed []error)
 		if err != nil || parsed != topic {
 			continue // its path is not a valid queue name
 		}
-		if _, ok := w.c.known(name); ok {
+		if _, ok := w.c.inMemory(name); ok {
 			continue
 		}
 
 		err = w.locked(ctx, name, func(ctx context.Context) error {
 			// A request may have created the queue while the scan waited for the lock.
-			if _, ok := w.c.known(name); ok {
+			if _, ok := w.c.inMemory(name); ok {
 				return nil
 			}
-			_, _, err := w.c.adopt(ctx, name, topic, consumer)
+			_, err := w.c.adopt(ctx, name, topic, consumer)
 			return err
 		})
 		if ydb.Denied(err) { // other applications' topics may be private

@@ -25,7 +25,7 @@ func (c *Catalog) SetAttributes(ctx context.Context, name string, set map[string
 // and returns the attributes to set; an empty map changes nothing. Updates are serialized within
 // this gateway, but not across gateways. It returns the errors of SetAttributes or of change.
 func (c *Catalog) Update(ctx context.Context, name string, change func(Queue) (map[string]string, error)) (Queue, error) {
-	e, err := c.latest(ctx, name)
+	e, err := c.catchUpAndResolve(ctx, name)
 	if err != nil {
 		return Queue{}, err
 	}
@@ -34,7 +34,7 @@ func (c *Catalog) Update(ctx context.Context, name string, change func(Queue) (m
 		return Queue{}, unavailable(err)
 	}
 	defer unlock()
-	e, ok := c.known(e.Name)
+	e, ok := c.inMemory(e.Name)
 	if !ok {
 		return Queue{}, fmt.Errorf("setting attributes of queue %s: %w", name, ErrNotFound)
 	}
@@ -104,7 +104,7 @@ func (c *Catalog) setAttributes(ctx context.Context, e entry, set map[string]str
 	}
 	if o.verdict != applied {
 		// The topic may now belong to a later queue with the same name, so undo the change.
-		if now, ok := c.known(e.Name); ok && now.bound {
+		if now, ok := c.inMemory(e.Name); ok && now.bound {
 			if ydb.SameTopic(e.TopicCreated, now.TopicCreated) { // It has other users, so the defaults do not apply.
 				named = slices.DeleteFunc(named, func(name string) bool { return now.Attributes[name] == "" })
 			}
@@ -141,7 +141,7 @@ func (c *Catalog) retainBeforeSet(ctx context.Context, e *entry, setsAll bool) e
 	}
 	err := c.raiseRetention(ctx, e, c.needAfterSet(e, setsAll), e.Consumer)
 	if gone(err) && e.isSubscription() { // its conversion may have ended meanwhile
-		if now, _ := c.confirm(ctx, *e); now.stage() == snsentry.Cursor {
+		if now, _ := c.confirmIncarnation(ctx, *e); now.stage() == snsentry.Cursor {
 			return c.retainFor(ctx, e)
 		}
 	}
@@ -200,7 +200,7 @@ func (c *Catalog) syncTopic(ctx context.Context, e entry, want map[string]string
 
 // SetTags sets and removes tags of the queue. It returns the same errors as Get.
 func (c *Catalog) SetTags(ctx context.Context, name string, set map[string]string, remove []string) (Queue, error) {
-	e, err := c.latest(ctx, name)
+	e, err := c.catchUpAndResolve(ctx, name)
 	if err != nil {
 		return Queue{}, err
 	}

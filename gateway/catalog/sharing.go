@@ -34,7 +34,7 @@ func (s SNS) Sharing(path string) (list []Queue) {
 // OutlivedByTopic reports whether the topic of a queue would stay if the queue were deleted now, because it is a
 // changefeed or has other consumers. It returns the errors of Get.
 func (c *Catalog) OutlivedByTopic(ctx context.Context, name string) (bool, error) {
-	e, err := c.get(ctx, name)
+	e, err := c.resolve(ctx, name)
 	if err != nil {
 		return false, err
 	}

@@ -42,22 +42,22 @@ func (s SNS) Target(ctx context.Context, name string) (Queue, error) {
 	if snsentry.Is(name) {
 		return Queue{}, ErrNotFound
 	}
-	e, err := s.c.find(ctx, name, true)
+	e, err := s.c.resolveOrAddConsumer(ctx, name, true)
 	return e.Queue, err
 }
 
 // Get returns an entry. It asks the server only if the entry is unknown or incomplete.
 func (s SNS) Get(ctx context.Context, name string) (Queue, error) {
-	e, err := s.c.get(ctx, name)
+	e, err := s.c.resolve(ctx, name)
 	return e.Queue, err
 }
 
-// getSNS is get for an SNS entry that is unknown or not bound.
-func (c *Catalog) getSNS(ctx context.Context, name string) (entry, error) {
+// resolveSNS reads the log to its end, and returns an SNS entry. It completes an entry that is not bound.
+func (c *Catalog) resolveSNS(ctx context.Context, name string) (entry, error) {
 	if err := c.catchUp(ctx); err != nil {
 		return entry{}, err
 	}
-	switch e, ok := c.known(name); {
+	switch e, ok := c.inMemory(name); {
 	case !ok:
 		return entry{}, ErrNotFound
 	case e.bound:
@@ -70,7 +70,7 @@ func (c *Catalog) getSNS(ctx context.Context, name string) (entry, error) {
 // Look returns a complete entry from memory. For a subscription, start holds its first offset in
 // each partition, and must not be modified.
 func (s SNS) Look(name string) (q Queue, start map[int64]int64, ok bool) {
-	e, ok := s.c.known(name)
+	e, ok := s.c.inMemory(name)
 	if !ok || !e.bound || e.sns == nil {
 		return Queue{}, nil, false
 	}
@@ -79,7 +79,7 @@ func (s SNS) Look(name string) (q Queue, start map[int64]int64, ok bool) {
 
 // Delivery returns a complete subscription from memory, with its stage.
 func (s SNS) Delivery(name string) (q Queue, d snsentry.Delivery, ok bool) {
-	e, ok := s.c.known(name)
+	e, ok := s.c.inMemory(name)
 	if !ok || !e.bound || !e.isSubscription() {
 		return Queue{}, snsentry.Delivery{}, false
 	}
@@ -128,7 +128,7 @@ func (s SNS) List(prefix, after string, most int) []Queue {
 
 // Check verifies on the server that the entry's topic and consumer still exist, like Catalog.Check.
 func (s SNS) Check(ctx context.Context, name string) error {
-	e, err := s.c.get(ctx, name)
+	e, err := s.c.resolve(ctx, name)
 	if err != nil {
 		return err
 	}
@@ -142,7 +142,7 @@ func (s SNS) Check(ctx context.Context, name string) error {
 // DeleteIncarnation is Delete for the subscription q only. It returns ErrNotFound if q has been
 // deleted, even if another subscription has its name.
 func (s SNS) DeleteIncarnation(ctx context.Context, q Queue) error {
-	e, err := s.c.confirm(ctx, entry{Queue: q})
+	e, err := s.c.confirmIncarnation(ctx, entry{Queue: q})
 	if err == nil {
 		_, err = s.c.delete(ctx, e)
 	}

@@ -3,6 +3,7 @@ package catalog
 import (
 	"context"
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"maps"
 	"path"
@@ -42,13 +43,14 @@ func (s SNS) Create(ctx context.Context, req CreateRequest, source string) (q Qu
 	defer unlock()
 
 	for {
-		e, taken, done, err := c.finishPending(ctx, req.Name)
-		if err != nil || done {
-			return e.Queue, false, err
-		}
-		if taken {
+		e, found, err := c.finishPending(ctx, req.Name)
+		if errors.Is(err, errTryAgain) {
 			continue
 		}
+		if found || err != nil {
+			return e.Queue, false, err
+		}
+
 		e, created, err := c.createSNS(ctx, source, record{
 			Op: opCreate, Name: req.Name, Incarnation: newIncarnation(), Time: time.Now().Unix(),
 			FIFO: req.FIFO, OwnJournal: true, FlatJournal: true, Set: attributes, Tags: maps.Clone(req.Tags),
@@ -136,7 +138,7 @@ func (c *Catalog) placeSubscription(ctx context.Context, r *record, topic, queue
 	if _, _, _, err := c.names.parse(queue); err != nil {
 		return err
 	}
-	parent, err := c.get(ctx, snsentry.Topic(topic))
+	parent, err := c.resolve(ctx, snsentry.Topic(topic))
 	if err != nil {
 		return err
 	}

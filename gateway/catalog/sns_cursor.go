@@ -50,6 +50,6 @@ func (c *Catalog) verifyCursor(ctx context.Context, e *entry) (bool, error) {
 
 // parentOf returns the SNS topic of a subscription, unless it has been deleted.
 func (c *Catalog) parentOf(sub *entry) (entry, bool) {
-	topic, ok := c.known(topicEntryOf(sub.Name))
+	topic, ok := c.inMemory(topicEntryOf(sub.Name))
 	return topic, ok && topic.Incarnation == sub.sns.Parent
 }

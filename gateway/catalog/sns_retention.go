@@ -53,7 +53,7 @@ func (c *Catalog) retainFor(ctx context.Context, sub *entry) error {
 // fitRetention shortens the retention of the SNS topic with this entry name to what its subscriptions
 // need now. It also restores what a concurrent call has shortened.
 func (c *Catalog) fitRetention(ctx context.Context, name string) error {
-	topic, ok := c.known(name)
+	topic, ok := c.inMemory(name)
 	if !ok || !topic.bound || c.Level() < format.Cursors {
 		return nil
 	}

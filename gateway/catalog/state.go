@@ -48,7 +48,7 @@ type state struct {
 // entry is a queue together with the state of its topic.
 type entry struct {
 	Queue
-	bound bool // the topic has been seen to exist
+	bound bool // the log records that its topic exists, so its creation is complete
 	// announced is the offset of the last record in which a gateway announced that it would
 	// drop the topic.
 	announced int64

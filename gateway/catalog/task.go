@@ -202,7 +202,7 @@ func (s *state) storedTasks() (all []Task) {
 // StartTask creates a RUNNING task for the queue t.Source, with t's ID, Destination, Confined, Rate,
 // Started, ToMove, Replay, Plan and Owner. It returns the errors of Get, ErrTaskActive or ErrTooManyTasks.
 func (c *Catalog) StartTask(ctx context.Context, t Task) (Task, error) {
-	e, err := c.latest(ctx, t.Source)
+	e, err := c.catchUpAndResolve(ctx, t.Source)
 	if err != nil {
 		return Task{}, err
 	}
@@ -224,7 +224,7 @@ func (c *Catalog) ReportTask(ctx context.Context, t Task, p Progress) (Task, err
 // CancelTask asks the owner of a RUNNING task to stop it. It returns ErrNotFound if the task does
 // not exist or is not running.
 func (c *Catalog) CancelTask(ctx context.Context, source, id string) (Task, error) {
-	e, err := c.latest(ctx, source)
+	e, err := c.catchUpAndResolve(ctx, source)
 	if err != nil {
 		return Task{}, err
 	}

@@ -14,7 +14,7 @@ import (
 // ErrNotFound, and the queue is forgotten once enough checks have confirmed that. If the topic was
 // recreated, Check returns the new incarnation of the queue.
 func (c *Catalog) Check(ctx context.Context, name string) (Queue, error) {
-	e, err := c.get(ctx, name)
+	e, err := c.resolve(ctx, name)
 	if err != nil {
 		return Queue{}, err
 	}
