@@ -16,9 +16,9 @@ func MessageID(database, topicPath string, partition, offset int64) string {
 	return SaltedMessageID(database, topicPath, 0, partition, offset)
 }
 
-// SaltedMessageID is MessageID for a topic that has a random salt, so that its IDs differ from
-// those of every other topic at the same path. "#<salt in hexadecimal>" is appended to the text
-// that is hashed. With a salt of 0 it returns the same as MessageID.
+// SaltedMessageID returns the ID of a message in a topic that has a random salt. The salt makes its IDs differ from
+// those of every other topic at the same path. "#<salt in hexadecimal>" is appended to the text that is hashed. With
+// a salt of 0 it returns the same as MessageID.
 func SaltedMessageID(database, topicPath string, salt uint64, partition, offset int64) string {
 	var short [256]byte // avoids a heap allocation for most paths
 	b := append(short[:0], database...)

@@ -59,7 +59,7 @@ func eachDeployment(t *testing.T, test func(t *testing.T, d *Deployment), flags 
 	}
 }
 
-// eachSurface is eachDeployment for a test of the SQS API. With several gateways it also runs on sharded queues.
+// eachSurface runs a test of the SQS API on both deployments. With several gateways it also runs on sharded queues.
 func eachSurface(t *testing.T, test func(t *testing.T, d *Deployment), flags ...string) {
 	t.Helper()
 	eachDeployment(t, test, flags...)

@@ -172,7 +172,7 @@ func (r *relay) forget() {
 	}
 }
 
-// powerOff is forget for new connections too.
+// powerOff silently drops all further packets, of open connections and of new ones.
 func (r *relay) powerOff() {
 	r.t.Helper()
 	r.dropPackets(r.listener)

@@ -33,12 +33,12 @@ func TestRollingUpgrade(t *testing.T) {
 	testRollingUpgrade(t, latestRelease, "format level")
 }
 
-// TestRollingUpgradeFromProtocol5 is TestRollingUpgrade for gateways of peer protocol 5.
+// TestRollingUpgradeFromProtocol5 tests a rolling upgrade of gateways that speak peer protocol 5.
 func TestRollingUpgradeFromProtocol5(t *testing.T) {
 	testRollingUpgrade(t, protocol5Release, "format level")
 }
 
-// TestRollingUpgradeFromProtocol4 is TestRollingUpgrade for gateways of peer protocol 4.
+// TestRollingUpgradeFromProtocol4 tests a rolling upgrade of gateways that speak peer protocol 4.
 func TestRollingUpgradeFromProtocol4(t *testing.T) {
 	testRollingUpgrade(t, protocol4Release, needsNewer)
 }

@@ -80,7 +80,7 @@ func TestTopicToSQS(t *testing.T) {
 	}, "--codecs", "10005=brotli")
 }
 
-// eachProtocolInOrder is eachProtocol, one after the other.
+// eachProtocolInOrder runs a test with the JSON protocol, and then with the Query protocol.
 func eachProtocolInOrder(t *testing.T, d *Deployment, test func(t *testing.T, a *Actions)) {
 	t.Helper()
 	for _, protocol := range []string{jsonProtocol, queryProtocol} {

@@ -25,7 +25,7 @@ import (
 // sqsgate and is returned without being requested; messages received for a client that has
 // disconnected become visible again immediately.
 func (s *Server) receiveMessage(ctx context.Context, c *call, r *api.ReceiveMessageRequest) (*api.ReceiveMessageResult, error) {
-	q, err := s.usedQueue(c.traced(s.deadlines[0].context()), c, r.QueueURL)
+	q, err := s.queueOrAutoCreate(c.traced(s.deadlines[0].context()), c, r.QueueURL)
 	if err != nil {
 		return nil, err
 	}

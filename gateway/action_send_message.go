@@ -49,9 +49,9 @@ func (s *Server) sendMessage(ctx context.Context, c *call, r *api.SendMessageReq
 	return &result, nil
 }
 
-// queueForSend is usedQueue for a queue that must accept sends.
+// queueForSend returns the queue that a send is for, and rejects a receive-only queue.
 func (s *Server) queueForSend(ctx context.Context, c *call, url string) (*broker.Queue, error) {
-	q, err := s.usedQueue(ctx, c, url)
+	q, err := s.queueOrAutoCreate(ctx, c, url)
 	if err == nil && q.ReceiveOnly() {
 		return nil, api.Errorf(api.UnsupportedOperation, "Messages cannot be sent to this queue: it is %s.", broker.Unwritable(&q.Queue))
 	}

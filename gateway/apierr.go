@@ -148,8 +148,8 @@ func handleError(err error, handle string, visibility int64) error {
 	return err
 }
 
-// entryError is handleError for a batch entry. As recorded at AWS, a batch uses a different code
-// and text than the single action for a deleted message or an expired lease.
+// entryError converts a consumer error about the receipt handle of a batch entry to an SQS error. As recorded at
+// AWS, a batch uses a different code and text than the single action for a deleted message or an expired lease.
 func entryError(err error, handle string, visibility int64) error {
 	switch {
 	case errors.Is(err, consumer.ErrGone):

@@ -49,7 +49,8 @@ func (g *guard) checkLastingWrite(c *call, w lastingWrite) error {
 	return nil
 }
 
-// checkOperatorRedrive is checkLastingWrite for an operator, who has every right.
+// checkOperatorRedrive checks the target of an operator's redrive. An operator has every right, but the target must
+// not share the source's YDB topic.
 func (g *guard) checkOperatorRedrive(source *catalog.Queue, to string) error {
 	return g.checkLastingWrite(nil, lastingWrite{from: source, to: to})
 }

@@ -69,7 +69,8 @@ func (g *guard) applies(c *call) bool { return c != nil && c.public && g.opts.Po
 
 func (g *guard) enforced() bool { return g.opts.Policies == policiesEnforce }
 
-// decideCached is decide for a call. It caches a grant, so that a busy queue's policy is evaluated once a second.
+// decideCached reports whether the policies and the caller's own rights allow a demand. It caches a grant, so that a
+// busy queue's policy is evaluated once a second.
 func (g *guard) decideCached(c *call, d *demand, named bool) (allowed bool, reason string, err error) {
 	key := grantKey{decisionKey: decisionKey{
 		action: d.action, name: d.name, source: d.source, user: c.sender(), own: named,

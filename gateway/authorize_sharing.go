@@ -238,7 +238,7 @@ func (g *guard) mayConfigureShared(c *call, q *catalog.Queue, set map[string]str
 
 const copiesShared = "a RedrivePolicy copies the messages of a shared YDB topic"
 
-// mayChangePolicy is mayConfigure for a change of the Policy.
+// mayChangePolicy checks the rights that a change of the Policy attribute needs beyond its own action.
 func (g *guard) mayChangePolicy(c *call, q *catalog.Queue) error {
 	return g.mayConfigure(c, q, map[string]string{api.AttrPolicy: ""})
 }
@@ -283,7 +283,8 @@ func (g *guard) mayAdminister(c *call, q *catalog.Queue, because string) error {
 	return g.require(c, demand{action: "SetQueueAttributes", name: topicPath(q), wholeTopic: true}, because)
 }
 
-// require is check for a permission that a request needs only because of a shared YDB topic. A denial says so.
+// require checks a permission that a request needs beyond its own action. A denial gives because as the reason why
+// it is needed.
 func (g *guard) require(c *call, d demand, because string) error {
 	d.because = because
 	return g.check(c, d)

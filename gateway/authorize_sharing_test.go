@@ -16,7 +16,7 @@ import (
 
 const shopUser = `{"AWS":"arn:aws:iam::000000000000:user/SHOP"}`
 
-// withKeys is withPolicies with a key for everything and the given ones.
+// withKeys configures a gateway with a policy mode, the given keys, and the key ADMIN, which has every right.
 func withKeys(t *testing.T, mode string, keys ...sigv4.Key) parts {
 	t.Helper()
 	keys = append(keys, sigv4.Key{AccessKeyID: "ADMIN"})

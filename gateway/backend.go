@@ -82,21 +82,21 @@ func (s *Server) VisibleMessages(ctx context.Context, name string) (int64, error
 	return counts.Visible, err
 }
 
-// QueueChanged is the OnChange of a catalog that the caller creates.
+// QueueChanged implements catalog.Options.OnChange, for a caller that creates its own catalog.
 func (s *Server) QueueChanged(q catalog.Queue, deleted bool) { s.broker.QueueChanged(q, deleted) }
 
-// TellChange is the Deleting of a catalog that the caller creates.
+// TellChange implements catalog.Options.Deleting, for a caller that creates its own catalog.
 func (s *Server) TellChange(ctx context.Context) { s.broker.BroadcastCatalog(ctx) }
 
-// RequestsFailed is the RequestsFailed of a catalog that the caller creates.
+// RequestsFailed implements catalog.Options.RequestsFailed, for a caller that creates its own catalog.
 func (s *Server) RequestsFailed() bool { return s.broker.RequestFailed.Swap(false) }
 
-// CreateState is the CreateState of a catalog that the caller creates.
+// CreateState implements catalog.Options.CreateState, for a caller that creates its own catalog.
 func (s *Server) CreateState(ctx context.Context, q catalog.Queue) error {
 	return s.broker.CreateJournal(ctx, q)
 }
 
-// RemoveState is the RemoveState of a catalog that the caller creates.
+// RemoveState implements catalog.Options.RemoveState, for a caller that creates its own catalog.
 func (s *Server) RemoveState(ctx context.Context, q catalog.Queue) error {
 	return s.broker.DropJournal(ctx, q)
 }

@@ -67,7 +67,7 @@ func (v consoleView) Call(r *http.Request, record audit.Event, params map[string
 	return v.finish(record, e, wire.Fault{}, nil)
 }
 
-// CallSNS is Call for an action of SNS.
+// CallSNS runs an SNS action for the console, and writes it to the audit log.
 func (v consoleView) CallSNS(r *http.Request, record audit.Event, params url.Values) error {
 	s := v.server
 	in, err := wire.NewQuery("", []byte(params.Encode()))

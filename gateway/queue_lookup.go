@@ -14,8 +14,9 @@ func (s *Server) queue(ctx context.Context, c *call, queueURL string) (*broker.Q
 	return s.queueAt(ctx, c, queueURL, false)
 }
 
-// usedQueue is queue for the actions that AutoCreateQueues applies to.
-func (s *Server) usedQueue(ctx context.Context, c *call, queueURL string) (*broker.Queue, error) {
+// queueOrAutoCreate returns the queue that a request is for. If Options.AutoCreateQueues is set, it creates a
+// missing queue and its topic.
+func (s *Server) queueOrAutoCreate(ctx context.Context, c *call, queueURL string) (*broker.Queue, error) {
 	return s.queueAt(ctx, c, queueURL, s.opts.AutoCreateQueues)
 }
 

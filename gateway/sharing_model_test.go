@@ -162,20 +162,21 @@ func (m *sharingModel) mayJoin(a *actor, q *resource) bool {
 	return a.allows("CreateQueue", a.queues, q.name) && m.mayRead(a, q)
 }
 
-// mayKeepWriting is mayWrite for a route, which also reaches every queue that is created later.
+// mayKeepWriting reports whether the actor may set up a route to r. A route also reaches every queue that is created
+// later on the same topic.
 func (m *sharingModel) mayKeepWriting(a *actor, r *resource) bool {
 	return m.mayWrite(a, r) && m.granted(a, writing, m.queue(r.path))
 }
 
-// mayRedrive is mayKeepWriting for the redrive policy of the queue q.
+// mayRedrive reports whether the actor may make target the dead-letter queue of q.
 func (m *sharingModel) mayRedrive(a *actor, q, target *resource) bool {
 	fromQueue := *m
 	fromQueue.source = q.name
 	return fromQueue.mayKeepWriting(a, target)
 }
 
-// mayAskDelivery is mayKeepWriting for a subscriber. A Deny does not stop a key that has the rights itself,
-// because the delivery is checked too.
+// mayAskDelivery reports whether the actor may have a subscription deliver to the queue. A Deny does not stop a key
+// that has the rights itself, because the delivery is checked too.
 func (m *sharingModel) mayAskDelivery(a *actor, queue string) bool {
 	withoutPolicies := *m
 	withoutPolicies.enforced = false

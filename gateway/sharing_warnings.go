@@ -73,7 +73,8 @@ func (p *policies) topicWarnings(q *catalog.Queue) []string {
 	return p.allWarnings(p.opts.Catalog.SNS().Sharing(topicPath(q)))
 }
 
-// shownWarnings is topicWarnings for the description of a queue.
+// shownWarnings returns up to maxShownWarnings warnings about the policies on the YDB topic of q, and a line that
+// counts the rest.
 func (p *policies) shownWarnings(q *catalog.Queue) []string {
 	warnings := p.topicWarnings(q)
 	if len(warnings) <= maxShownWarnings {

@@ -291,7 +291,8 @@ func (w *simulation) writeLate(q simulated) bool {
 	return replaced && copied
 }
 
-// writeAfterPurge is writeLate with a purge before the copy is stored. The copy must not suppress a new message with its ID.
+// writeAfterPurge lets a former owner store a copy of a message after the queue has been purged. The copy must not
+// suppress a new message with its ID.
 func (w *simulation) writeAfterPurge(q simulated) bool {
 	m, got, resume := w.stallWrite(q)
 	w.mustPurge(m, q)

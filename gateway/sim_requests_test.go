@@ -20,7 +20,7 @@ func (w *simulation) call(ctx context.Context, rnd *rand.Rand, a *ask, action st
 	return w.callAt(ctx, m, a, action, params)
 }
 
-// callAt is call at a given gateway.
+// callAt sends an SQS request to the gateway m, and returns the decoded response, or nil after a failure.
 func (w *simulation) callAt(ctx context.Context, m *fleetMember, a *ask, action string, params object) object {
 	body := w.exchangeAt(ctx, m, a, action, m.request(action, params))
 	if a.verdict != done {
@@ -41,7 +41,7 @@ func (w *simulation) sqsAt(m *fleetMember, action string, params object) verdict
 	return a.verdict
 }
 
-// snsAt is sqsAt for the SNS API. It also returns the response's body.
+// snsAt sends an SNS request that only the notes of the history record. It also returns the response's body.
 func (w *simulation) snsAt(m *fleetMember, action string, params ...string) (verdict, []byte) {
 	var a ask
 	body := w.exchangeAt(context.Background(), m, &a, action, m.clientSNS(action, params...))
@@ -49,7 +49,7 @@ func (w *simulation) snsAt(m *fleetMember, action string, params ...string) (ver
 	return a.verdict, body
 }
 
-// clientSNS is snsRequest for an http.Client.
+// clientSNS returns an SNS request that an http.Client can send.
 func (m *fleetMember) clientSNS(action string, params ...string) *http.Request {
 	r := m.snsRequest(action, params...)
 	r.RequestURI = ""

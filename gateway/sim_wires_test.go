@@ -42,7 +42,7 @@ func newGate() *gate {
 // hold shuts the gate until the returned function is called.
 func (g *gate) hold() (open func()) { return g.holdCounting(func() {}) }
 
-// holdCounting is hold, and calls hit for each message that it delays.
+// holdCounting shuts the gate until open is called, and calls hit for each message that it delays.
 func (g *gate) holdCounting(hit func()) (open func()) {
 	shut := make(chan struct{})
 	g.mu.Lock()

@@ -61,8 +61,8 @@ func (h *snsHandler) visibleTopics(ctx context.Context, c *call, after string) (
 	return slices.DeleteFunc(list, func(t topics.Topic) bool { return !c.mayTopic(t.Name) }), err
 }
 
-// visibleSubscriptions is visibleTopics for the subscriptions of all topics, if topic is "". Otherwise it
-// returns those of that topic, which the caller is known to be allowed.
+// visibleSubscriptions returns the subscriptions of a topic for which the caller is already authorized. If topic is
+// "", it returns those of all topics that the caller may use.
 func (h *snsHandler) visibleSubscriptions(ctx context.Context, c *call, topic, after string) ([]topics.Subscription, error) {
 	list, err := h.topics.Subscriptions(ctx, topic, after, c.listLimit())
 	return slices.DeleteFunc(list, func(sub topics.Subscription) bool { return topic == "" && !c.mayTopic(sub.Topic) }), err
@@ -82,9 +82,9 @@ func (c *call) mayTopic(name string) bool {
 	return c.caller == nil || c.caller.AllowsTopic(c.event.action, name)
 }
 
-// reserve is reserveQueue for a new topic or, if queue is not empty, a new subscription. The
-// key's queue limit separately bounds the sum of its topics and their subscriptions, because each
-// of them counts toward the server's queue limit. Its principal's subscriptions to other topics count too.
+// reserve counts a new topic or, if queue is not empty, a new subscription against the key's limit until done is
+// called. The key's queue limit separately bounds the sum of its topics and their subscriptions, because each of
+// them counts toward the server's queue limit. Its principal's subscriptions to other topics count too.
 func (h *snsHandler) reserve(ctx context.Context, c *call, topic, queue string) (done func(), err error) {
 	if c == nil || c.use == nil || c.use.limits.Queues == 0 {
 		return func() {}, nil

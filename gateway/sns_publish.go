@@ -106,7 +106,8 @@ func (h *snsHandler) publishTarget(ctx context.Context, c *call, arn string) (*b
 	return q, nil
 }
 
-// recheckTopic is recheckQueue for the topic of a publish.
+// recheckTopic rechecks the SNS topic of a publish that found its YDB topic missing. It returns other errors
+// unchanged.
 func (h *snsHandler) recheckTopic(ctx context.Context, c *call, err error) error {
 	if !broker.IsGone(err) {
 		return err

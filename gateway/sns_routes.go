@@ -18,7 +18,7 @@ type snsHandler struct {
 	topics *topics.Service
 	guard  *guard
 	lookup func(ctx context.Context, c *call, queue string) (*broker.Queue, error)
-	// mayAddConsumer is Server.mayAddConsumer.
+	// mayAddConsumer rejects a caller who may not create a queue on an existing YDB topic.
 	mayAddConsumer func(c *call, queue string) error
 }
 
@@ -92,7 +92,7 @@ func (s *Server) isSNS(c *call) bool {
 	return s.snsRoutes[c.input.Action].run != nil && s.routes[c.input.Action].run == nil
 }
 
-// runSNS is runAction for SNS.
+// runSNS runs the SNS action of an admitted request, and writes the response unless it returns an error.
 func (s *Server) runSNS(x *exchange, signed string) error {
 	c := &x.call
 	c.event.sns = true

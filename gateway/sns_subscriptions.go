@@ -75,7 +75,8 @@ func (h *snsHandler) deliveryTarget(c *call, topic, what, arn string) (string, e
 	return h.guard.canonical(name), h.checkDeliveryTarget(c, topic, name)
 }
 
-// checkDeliveryTarget is checkLastingWrite with the errors of SNS. The caller has looked the topic up.
+// checkDeliveryTarget checks that the caller may have a topic deliver to a queue, and that the queue can take the
+// deliveries. The caller has looked the topic up.
 func (h *snsHandler) checkDeliveryTarget(c *call, topic, queue string) error {
 	from, _, _ := h.opts.Catalog.SNS().Look(entry.Topic(topic))
 	from.Name = entry.Topic(topic)

@@ -97,7 +97,7 @@ func (p parts) connect(t testing.TB, server *testserver.Server) *ydb.Conn {
 	return conn
 }
 
-// assemble is newStack without the HTTP server.
+// assemble builds a stack that has no HTTP server.
 func assemble(t testing.TB, change func(*gateway.Options)) *stack {
 	t.Helper()
 	return parts{gateway: change}.assemble(t)

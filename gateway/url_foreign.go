@@ -87,7 +87,8 @@ func (o *Options) foreignARN(c *call, text string) string {
 	return o.foreignScope(c, a.Region, a.Account)
 }
 
-// foreignScope is foreignARN for the region and the account of a queue's or a topic's ARN.
+// foreignScope explains why the region or the account of a queue's or a topic's ARN is rejected. It returns "" if
+// both are accepted.
 func (o *Options) foreignScope(c *call, region, account string) string {
 	switch {
 	case account != o.Account:

@@ -27,5 +27,6 @@ type Record struct {
 	Last int64
 }
 
-// Ask is the Last of an Expel that evicts nobody and requests an immediate heartbeat from the member.
+// Ask is a special value of Record.Last. An Expel record with it evicts nobody, and requests an immediate heartbeat
+// from the member.
 const Ask = -1

@@ -23,8 +23,8 @@ func fold(t *testing.T, rs ...Record) *View {
 	return v
 }
 
-// Every log of six records by and about one member is folded and compared with
-// what the whole log says, looked at from its end.
+// Each possible log of six records about one member is applied in order. The result must match that of a model that
+// searches the log backwards.
 func TestEvictionIsVoidAfterAHeartbeat(t *testing.T) {
 	const length = 6
 	choices := []Record{join(1, "a"), {Kind: Beat, Member: ID{1}}, {Kind: Leave, Member: ID{1}}}
@@ -90,7 +90,7 @@ func TestNewerMemberTakesTheName(t *testing.T) {
 	}
 }
 
-// Whoever begins to read in the middle of the log knows the members when each has beaten.
+// A reader that starts in the middle of the log has the full membership once it has read a heartbeat of each member.
 func TestReadingFromTheMiddle(t *testing.T) {
 	heartbeat := func(id byte, name string) Record {
 		r := join(id, name)

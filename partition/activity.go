@@ -47,7 +47,8 @@ func (a *activity) tryGo(work func()) bool {
 	return true
 }
 
-// spawn is tryGo for a caller that has joined the activity.
+// spawn runs work in a goroutine of the activity. The caller must have joined the activity, so that it cannot have
+// stopped.
 func (a *activity) spawn(work func()) {
 	if !a.tryGo(work) {
 		panic("partition: a goroutine was started after the pool had stopped")

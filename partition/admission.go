@@ -267,7 +267,8 @@ func (g *gate) rateLimited(now time.Time) {
 	g.pressure.delayed(now, 0)
 }
 
-// lastDelayed is Pool.LastDelayed for one partition.
+// lastDelayed returns when a limit had last held back the partition's sends for several seconds in a row, and
+// whether that limit was a message rate.
 func (g *gate) lastDelayed() (last time.Time, byMessageRate bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()

@@ -67,7 +67,8 @@ type pending struct {
 	state atomic.Int32
 	// taken is set before the producer checks the state in order to send the message.
 	taken atomic.Bool
-	// late is the Pending of an Exact message. The caller sets it before it changes the state to stateAbandoned.
+	// late receives the result of an Exact message whose caller has given up; see Result.Pending. The caller sets it
+	// before it changes the state to stateAbandoned.
 	late    chan Result
 	exact   bool
 	grouped bool
@@ -251,7 +252,7 @@ func (c *call) wait(ctx context.Context) {
 	for i := range c.items {
 		c.items[i].abandon()
 	}
-	// What is left is being finished at this moment.
+	// The remaining messages are getting their results at this moment.
 	<-c.done
 }
 

@@ -33,7 +33,8 @@ func (t *topic) admitLane(ctx context.Context, partition, size int64) (*gate, er
 	return g, nil
 }
 
-// enterLane is gate.enterLane for the gate of a partition. It holds mu, so that the sweeper does not drop the writer.
+// enterLane admits a lane's request at the gate of a partition. It returns the gate and, if the request must wait,
+// its ticket. It holds mu, so that the sweeper does not drop the writer.
 func (t *topic) enterLane(partition, size int64) (*gate, *laneTicket) {
 	t.mu.RLock()
 	defer t.mu.RUnlock()

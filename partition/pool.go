@@ -169,8 +169,8 @@ func (p *Pool) Map(ctx context.Context, path string) (*Map, error) {
 	}
 }
 
-// MapWith is Map for a caller that has seen messages of the given partition. Only this process's own
-// writes keep the map in memory current, so it describes the topic again if the partition is missing.
+// MapWith returns a map of the topic that includes a partition from which the caller has seen messages. Only this
+// process's own writes keep the map in memory current, so it describes the topic again if the partition is missing.
 func (p *Pool) MapWith(ctx context.Context, path string, partition int64) (*Map, error) {
 	for failures := 0; ; failures++ {
 		m, err := p.Map(ctx, path)

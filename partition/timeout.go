@@ -6,9 +6,9 @@ import (
 	"time"
 )
 
-// WithTimeout is context.WithTimeout for the calls of Lanes and Sequences. Its clock stops while one of their lanes
-// waits for its turn: for room in the window of a partition that is storing other messages, or for its first
-// opening under Options.NewIDs. The context has no deadline; when the time is up, its cause is
+// WithTimeout returns a context that limits the time for calls of Lanes and Sequences. Its clock stops while one of
+// their lanes waits for its turn: for room in the window of a partition that is storing other messages, or for its
+// first opening under Options.NewIDs. The context has no deadline; when the time is up, its cause is
 // context.DeadlineExceeded.
 func WithTimeout(ctx context.Context, timeout time.Duration) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancelCause(ctx)

@@ -195,7 +195,7 @@ func relay(t *testing.T, server string, pass func(to, from net.Conn)) (address s
 	return lis.Addr().String()
 }
 
-// Write is io.Writer.
+// Write implements io.Writer.
 func (r *recorder) Write(b []byte) (int, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -23,7 +23,7 @@ type hole struct {
 	open *atomic.Bool
 }
 
-// Write is io.Writer.
+// Write implements io.Writer.
 func (h *hole) Write(b []byte) (int, error) {
 	if h.open.Load() {
 		return len(b), nil
@@ -47,7 +47,8 @@ func passUnless(swallows *atomic.Bool, to, from net.Conn) {
 	}
 }
 
-// inMemoryBehindHole is behindHole for virtual time. It serves h, and returns a client that reaches it at any address.
+// inMemoryBehindHole serves h in memory, so that it runs in virtual time. It returns a client that reaches h at any
+// address, and whose traffic is discarded while swallows is set.
 func inMemoryBehindHole(t *testing.T, h peers.Handler) (c *peers.Conns, swallows *atomic.Bool) {
 	t.Helper()
 	server, err := peers.NewServer(options(), h)
@@ -136,7 +137,7 @@ func TestSilentConnection(t *testing.T) {
 // slowReader is a connection whose reads take 50 ms.
 type slowReader struct{ net.Conn }
 
-// Read is io.Reader.
+// Read implements io.Reader.
 func (c slowReader) Read(b []byte) (int, error) {
 	<-time.After(50 * time.Millisecond)
 	return c.Conn.Read(b)
@@ -225,7 +226,7 @@ type full struct {
 	end  context.CancelFunc
 }
 
-// Write is io.Writer.
+// Write implements io.Writer.
 func (f *full) Write(b []byte) (int, error) {
 	if f.full.Load() {
 		<-f.open.Done()
@@ -234,7 +235,7 @@ func (f *full) Write(b []byte) (int, error) {
 	return f.Conn.Write(b)
 }
 
-// Close is io.Closer.
+// Close implements io.Closer.
 func (f *full) Close() error {
 	f.end()
 	return f.Conn.Close()
@@ -243,7 +244,7 @@ func (f *full) Close() error {
 // slow is a connection that transfers 400 KiB per second.
 type slow struct{ net.Conn }
 
-// Write is io.Writer.
+// Write implements io.Writer.
 func (s slow) Write(b []byte) (int, error) {
 	<-time.After(time.Duration(len(b)) * time.Second / (400 << 10))
 	return s.Conn.Write(b)

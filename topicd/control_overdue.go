@@ -50,7 +50,7 @@ type OverdueLimits struct {
 	Other        time.Duration
 }
 
-// OnOverdueBy is OnOverdue with a limit for each kind of loss.
+// OnOverdueBy reports overdue calls and streams as OnOverdue does, with a separate limit for each kind of loss.
 func (c *Control) OnOverdueBy(limits OverdueLimits, report func(what string)) {
 	c.overdue.Store(&overdue{limits, report})
 }

@@ -94,7 +94,7 @@ func New(opts Options) (*Server, error) {
 	return openServer(opts)
 }
 
-// openServer is New for options that have their defaults and need no validation.
+// openServer opens the store and creates a Server. opts must be valid and have its defaults.
 func openServer(opts Options) (*Server, error) {
 	rules, err := opts.Profile.rules()
 	if err != nil {

@@ -43,7 +43,7 @@ func (ts *testServer) createAuto(tb testing.TB, path string, strategy Ydb_Topic.
 	wantStatus(tb, Ydb.StatusIds_SUCCESS)(res, err)
 }
 
-// startControlled is start with a Control.
+// startControlled starts a server, and also returns the Control that injects its faults.
 func startControlled(tb testing.TB, o Options) (*testServer, *Control) {
 	tb.Helper()
 	o.Control = NewControl()

@@ -17,7 +17,7 @@ func VerifyStore(ctx context.Context, dir string, log *slog.Logger) (StoreReport
 	return VerifyStoreUpTo(ctx, dir, 0, log)
 }
 
-// VerifyStoreUpTo is VerifyStore with a limit like Options.MaxLevel.
+// VerifyStoreUpTo checks a data directory as VerifyStore does. maxLevel has the meaning of Options.MaxLevel.
 func VerifyStoreUpTo(ctx context.Context, dir string, maxLevel uint32, log *slog.Logger) (StoreReport, error) {
 	return store.Verify(ctx, store.Options{Dir: dir, MaxLevel: maxLevel, Logger: log, Check: store.CheckFunc(checkScheme)})
 }

@@ -128,7 +128,8 @@ func (s *stack) connect() (*sqs.Client, func()) {
 	return client, cut
 }
 
-// dial is connect with a function that closes the connections at the end.
+// dial returns a new client and two functions. idle closes its idle connections, and cut breaks its connections and
+// prevents new ones.
 func (s *stack) dial() (client *sqs.Client, idle, cut func()) {
 	var dead atomic.Bool
 	var mu sync.Mutex

@@ -18,7 +18,7 @@ func newMessage(group, body string) topicwriter.Message {
 	}
 }
 
-// newKeyedMessage is newMessage for the keyed writer, which chooses the partition by Key.
+// newKeyedMessage returns a message whose Key is its group. The keyed writer chooses the partition by Key.
 func newKeyedMessage(group, body string) topicwriter.Message {
 	message := newMessage(group, body)
 	message.Key = group

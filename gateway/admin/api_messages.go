@@ -80,7 +80,8 @@ func messageQuery(r *http.Request, others ...string) (q MessageQuery, p *parser)
 	return q, p
 }
 
-// changeQuery is messageQuery for a change, a replay or the preview of a replay.
+// changeQuery parses the query of a change, a replay or the preview of a replay. It rejects input that would select
+// more messages than intended, such as an empty parameter.
 func changeQuery(r *http.Request, others ...string) (q MessageQuery, p *parser) {
 	q, p = messageQuery(r, others...)
 	if p.err == nil && r.Method == http.MethodPost {

@@ -77,7 +77,8 @@ func RedriveAdmits(policy, sourceARN string) bool {
 	return RedriveAdmitsAny(policy, func(arn string) bool { return arn == sourceARN })
 }
 
-// RedriveAdmitsAny is RedriveAdmits for a source that has several ARNs, which isSource recognizes.
+// RedriveAdmitsAny reports whether a RedriveAllowPolicy allows a source queue under any of its ARNs, which isSource
+// recognizes.
 func RedriveAdmitsAny(policy string, isSource func(arn string) bool) bool {
 	if policy == "" {
 		return true

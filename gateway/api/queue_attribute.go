@@ -253,8 +253,8 @@ func QueueValue(stored map[string]string, name string) string {
 	return rule.value
 }
 
-// QueueInt is QueueValue of an integer attribute. A stored value that is out of
-// range, which only another version could have written, counts as the default.
+// QueueInt returns the stored value of an integer attribute, or its default. A stored value that is out of range,
+// which only another version could have written, counts as the default.
 func QueueInt(stored map[string]string, name string) int64 {
 	rule, _ := ruleOf(name)
 	if n, err := strconv.ParseInt(stored[name], 10, 64); err == nil && n >= rule.min && n <= rule.max {

@@ -153,7 +153,8 @@ func (c *Catalog) awaitDrops(ctx context.Context, e entry) error {
 	return nil
 }
 
-// dropUntil is removeData, and records the completion.
+// dropUntil removes the topic or consumer and the journal of a deleted queue, and records that the deletion is
+// complete.
 func (c *Catalog) dropUntil(ctx context.Context, e entry, deadline time.Time) error {
 	if err := c.removeData(ctx, e, deadline); err != nil {
 		return err

@@ -182,7 +182,8 @@ func (d *drop) confirmMissing(ctx context.Context) error {
 	return err
 }
 
-// describeAgain is confirmMissing for a private directory.
+// describeAgain confirms that a topic is missing if its directory may not be listed. It describes the topic several
+// more times, and fails if a description shows it.
 func (d *drop) describeAgain(ctx context.Context) error {
 	for n := range privateRepeats - 1 {
 		if !scheme.Backoff(ctx, n) {

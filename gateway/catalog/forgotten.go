@@ -29,7 +29,8 @@ type missing struct {
 	last        time.Time
 }
 
-// errMissing is the ErrNotFound of a queue that has not been forgotten yet.
+// errMissing means that a queue's topic or consumer was not found, but too few checks have confirmed that to forget
+// the queue. It wraps ErrNotFound.
 var errMissing = fmt.Errorf("%w: its topic or consumer was not found", ErrNotFound)
 
 // recordMiss counts a failed check, and reports whether the loss is now confirmed.

@@ -35,7 +35,7 @@ func (r *record) level() format.Level {
 	return format.Latest + 1
 }
 
-// createLevel is level for a create record.
+// createLevel returns the format level that a create record needs.
 func (r *record) createLevel() format.Level {
 	shards, _ := strconv.Atoi(r.Set[attrShards]) // 0 if it is absent
 	switch {
@@ -54,7 +54,7 @@ func (r *record) createLevel() format.Level {
 	}
 }
 
-// level is record.level for the start of a task.
+// level returns the format level that the record of a new task needs.
 func (t *taskRecord) level() format.Level {
 	if t.Plan != "" {
 		return format.Ranges
@@ -65,7 +65,7 @@ func (t *taskRecord) level() format.Level {
 	return format.Initial
 }
 
-// progressLevel is record.level for a report of progress.
+// progressLevel returns the format level that a report of progress needs.
 func (t *taskRecord) progressLevel() format.Level {
 	hasTrouble := t.Status == TaskRunning && t.Reason != ""
 	if hasTrouble || t.Plan != "" {

@@ -65,7 +65,8 @@ func (c *Catalog) alterRetention(ctx context.Context, e *entry, own need, decide
 	return c.alterDescribedRetention(ctx, e, own, nil, decide)
 }
 
-// alterDescribedRetention is alterRetention with a description for server.changeDescribed.
+// alterDescribedRetention alters the topic of e with the request that decide returns, if any. Unless described is
+// nil, the first attempt uses it instead of describing the topic.
 func (c *Catalog) alterDescribedRetention(ctx context.Context, e *entry, own need, described *Ydb_Topic.DescribeTopicResult,
 	decide func(retentionPlan) *Ydb_Topic.AlterTopicRequest,
 ) error {
@@ -204,7 +205,8 @@ func (c *Catalog) lowerRetention(ctx context.Context, e *entry, own need) error 
 	return c.restoreRetention(ctx, e.Name)
 }
 
-// restoreRetention is raiseRetention for the entry that has the name now, if there is one.
+// restoreRetention raises the retention of the named entry's topic to what its entries need now. It does nothing if
+// the entry no longer exists.
 func (c *Catalog) restoreRetention(ctx context.Context, name string) error {
 	e, ok := c.inMemory(name)
 	if !ok {

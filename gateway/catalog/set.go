@@ -21,9 +21,9 @@ func (c *Catalog) SetAttributes(ctx context.Context, name string, set map[string
 	return c.Update(ctx, name, func(Queue) (map[string]string, error) { return set, nil })
 }
 
-// Update is SetAttributes for values that depend on the current ones. change receives the queue
-// and returns the attributes to set; an empty map changes nothing. Updates are serialized within
-// this gateway, but not across gateways. It returns the errors of SetAttributes or of change.
+// Update sets attributes whose new values depend on the current ones. change receives the queue and returns the
+// attributes to set; an empty map changes nothing. Updates are serialized within this gateway, but not across
+// gateways. It returns the errors of SetAttributes or of change.
 func (c *Catalog) Update(ctx context.Context, name string, change func(Queue) (map[string]string, error)) (Queue, error) {
 	e, err := c.catchUpAndResolve(ctx, name)
 	if err != nil {

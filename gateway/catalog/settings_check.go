@@ -92,7 +92,7 @@ func (c *Catalog) boundQueues() (names, []entry) {
 	return c.state.names, queues
 }
 
-// describeWithin is describe with a timeout of checkTimeout.
+// describeWithin describes a topic, and gives up after checkTimeout.
 func (c *Catalog) describeWithin(ctx context.Context, topic string) (*Ydb_Topic.DescribeTopicResult, error) {
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()

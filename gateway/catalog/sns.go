@@ -36,8 +36,8 @@ func (s SNS) Watch(changed func(q Queue, deleted bool)) context.Context {
 // callers share one request to the server.
 func (s SNS) CatchUp(ctx context.Context) error { return s.c.sharedCatchUp(ctx) }
 
-// Target is Catalog.Get for a queue that a subscription delivers to. RestrictLookups does not apply, because
-// the subscriber was authorized to create the queue, and a publication to a missing queue is lost.
+// Target returns the queue that a subscription delivers to, with the errors of Catalog.Get. RestrictLookups does not
+// apply, because the subscriber was authorized to create the queue, and a publication to a missing queue is lost.
 func (s SNS) Target(ctx context.Context, name string) (Queue, error) {
 	if snsentry.Is(name) {
 		return Queue{}, ErrNotFound
@@ -139,8 +139,8 @@ func (s SNS) Check(ctx context.Context, name string) error {
 	return err
 }
 
-// DeleteIncarnation is Delete for the subscription q only. It returns ErrNotFound if q has been
-// deleted, even if another subscription has its name.
+// DeleteIncarnation deletes the subscription q. It returns ErrNotFound if q has been deleted, even if another
+// subscription has its name.
 func (s SNS) DeleteIncarnation(ctx context.Context, q Queue) error {
 	e, err := s.c.confirmIncarnation(ctx, entry{Queue: q})
 	if err == nil {
@@ -149,8 +149,8 @@ func (s SNS) DeleteIncarnation(ctx context.Context, q Queue) error {
 	return err
 }
 
-// Delete is Catalog.Delete. The record that deletes a topic deletes its subscriptions too. A scan
-// removes those of their consumers and journals that are left when ctx ends.
+// Delete deletes an SNS topic or subscription, with the errors of Catalog.Delete. The record that deletes a topic
+// deletes its subscriptions too. A scan removes those of their consumers and journals that are left when ctx ends.
 func (s SNS) Delete(ctx context.Context, name string) error {
 	c := s.c
 	if _, err := c.Delete(ctx, name); err != nil {

@@ -20,9 +20,9 @@ import (
 // passes through.
 const maxSubscriptions = 1000
 
-// Create is Catalog.Create for an SNS topic or subscription. For a topic, source may name an existing
-// topic or changefeed below the queue root, which the entry then uses and never drops. A subscription
-// gets the type of its topic, and starts at the current end of each partition.
+// Create creates an SNS topic or subscription, or returns the existing one with created set to false. For a topic,
+// source may name an existing topic or changefeed below the queue root, which the entry then uses and never drops. A
+// subscription gets the type of its topic, and starts at the current end of each partition.
 func (s SNS) Create(ctx context.Context, req CreateRequest, source string) (q Queue, created bool, err error) {
 	c := s.c
 	attributes := maps.Clone(req.Attributes)

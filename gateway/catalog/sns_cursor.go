@@ -23,7 +23,8 @@ func partitionEnds(d *ydb.Description) map[int64]int64 {
 	return ends
 }
 
-// bindCursor is provision for a subscription of the stage Cursor, which only needs retention.
+// bindCursor completes the creation of a subscription of the stage Cursor. It has no consumer and no journal, and
+// only needs the topic to retain its publications.
 func (c *Catalog) bindCursor(ctx context.Context, e entry) (entry, error) {
 	if err := c.retainFor(ctx, &e); rejected(err) {
 		return c.rollBack(ctx, e, err, createdNothing)
@@ -37,7 +38,8 @@ func (c *Catalog) bindCursor(ctx context.Context, e entry) (entry, error) {
 	return o.entry, err
 }
 
-// verifyCursor is verify for a subscription of the stage Cursor, which lives as long as its SNS topic.
+// verifyCursor reports whether a subscription of the stage Cursor still exists, which it does as long as its SNS
+// topic.
 func (c *Catalog) verifyCursor(ctx context.Context, e *entry) (bool, error) {
 	c.noteHidden(ctx, *e, false)
 	c.clearMisses(e.Name)

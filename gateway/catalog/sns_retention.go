@@ -67,8 +67,8 @@ func (c *Catalog) fitRetention(ctx context.Context, name string) error {
 	return err
 }
 
-// fitAfterDelete is fitRetention after the deletion of e, if that is a subscription whose need
-// exceeded those of the others. A scan repeats it after a failure.
+// fitAfterDelete shortens the retention of an SNS topic if the deleted entry e is a subscription that needed more
+// than the others. A scan repeats it after a failure.
 func (c *Catalog) fitAfterDelete(ctx context.Context, e *entry) {
 	if !e.isSubscription() {
 		return

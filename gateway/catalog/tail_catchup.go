@@ -13,7 +13,8 @@ const endTimeout = 5 * time.Second
 // have acknowledged a change that this one has not read yet.
 func (c *Catalog) catchUp(ctx context.Context) error { return c.catchUpTo(ctx, c.requestEnd) }
 
-// sharedCatchUp is catchUp for frequent callers. It saves requests, but can take one round trip more.
+// sharedCatchUp waits until every record that is now in the log has been applied. Concurrent callers share a request
+// for the end of the log, so it can take one round trip more than catchUp.
 func (c *Catalog) sharedCatchUp(ctx context.Context) error {
 	return c.catchUpTo(ctx, func(ctx context.Context) (int64, error) { return c.logEnd.get(ctx, c.requestEnd) })
 }

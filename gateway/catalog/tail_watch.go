@@ -35,9 +35,9 @@ func (c *Catalog) AwaitPosition(ctx context.Context, offset int64) {
 	}
 }
 
-// followWatched is follow, but ends a session that stays behind an expected position. Until then the
-// gateway would use attributes that have been replaced. replacedAt is the position at
-// which a session was last ended for this reason; the next one gets as long as it needs there.
+// followWatched follows the log, and ends a read session that stays behind an expected position. Until then the
+// gateway would use attributes that have been replaced. replacedAt is the position at which a session was last ended
+// for this reason; the next one gets as long as it needs there.
 func (c *Catalog) followWatched(ctx context.Context, based *bool, replacedAt *int64) (caughtUp bool, err error) {
 	ctx, end := context.WithCancelCause(ctx)
 	done := make(chan struct{})

@@ -255,7 +255,7 @@ func (c *Catalog) Tasks(source string) []Task {
 	return c.state.tasks[source]
 }
 
-// MoveTasks is Tasks without the replays. The list is a copy.
+// MoveTasks returns the most recent move tasks of a queue, newest first, without the replays. The list is a copy.
 func (c *Catalog) MoveTasks(source string) []Task {
 	return slices.DeleteFunc(slices.Clone(c.Tasks(source)), func(t Task) bool { return t.Replay != "" })
 }

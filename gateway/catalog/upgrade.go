@@ -59,8 +59,9 @@ func (c *Catalog) Level() format.Level { return c.opts.Level() }
 // oldest supported level until the log records one. See Options.AwaitLevel.
 func (c *Catalog) RecordedLevel() format.Level { return c.level.get() }
 
-// UsableLevel is RecordedLevel, unless the log has entries of a higher level that all gateways support. The
-// embedded server of release 0.4 wrote those without a record, and an active move task delays the record.
+// UsableLevel returns the recorded format level, or a higher one if the log has entries of that level and all
+// gateways support it. The embedded server of release 0.4 wrote those without a record, and an active move task
+// delays the record.
 func (c *Catalog) UsableLevel() format.Level {
 	return max(c.level.get(), format.Level(c.level.inUse.Load()))
 }

@@ -125,7 +125,7 @@ func (h *Homes) Home(queue string) string {
 // handOffWait bounds the wait for other gateways that may still serve a queue.
 const handOffWait = time.Second
 
-// Release is HandOff under the name that consumer.Home requires.
+// Release calls HandOff. The interface consumer.Home requires this name.
 //
 // Deprecated: Use [Homes.HandOff].
 func (h *Homes) Release(ctx context.Context, queue string) { h.HandOff(ctx, queue) }

@@ -58,7 +58,8 @@ func (h *Homes) requiredLevel() format.Level {
 	return min(format.Level(protocol), format.Latest)
 }
 
-// levelOfEarlierCluster is requiredLevel for a Cluster that was written for release 0.4.
+// levelOfEarlierCluster derives the required format level from the peer protocol, for a Cluster that was written for
+// release 0.4. It returns 0 if the level is unknown.
 func (h *Homes) levelOfEarlierCluster() format.Level {
 	if h.onLatestProtocol() {
 		return format.Cursors

@@ -137,7 +137,7 @@ func (t *Table) remove(c *conn) {
 	t.removeLocked(c)
 }
 
-// removeLocked is remove with t.mu held.
+// removeLocked stops counting a connection against the limits. It is idempotent, and the caller holds t.mu.
 func (t *Table) removeLocked(c *conn) {
 	if c.gone {
 		return

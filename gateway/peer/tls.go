@@ -23,8 +23,8 @@ type TLS struct {
 	Failed func(remote net.Addr, err error)
 }
 
-// TLSListener is Listener for an http.Server that speaks TLS. A connection counts against the limits
-// from the moment it is accepted, so connections that are still in their handshake count too.
+// TLSListener wraps the listener of an http.Server with TLS and with the table's limits. A connection counts against
+// the limits from the moment it is accepted, so connections that are still in their handshake count too.
 func (t *Table) TLSListener(lis net.Listener, o TLS) net.Listener {
 	return &tlsListener{listener{Listener: lis, table: t}, o}
 }

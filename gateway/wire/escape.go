@@ -38,7 +38,7 @@ func escapeJSON(dst []byte, c byte) []byte {
 	return append(dst, '\\', 'u', '0', '0', hexDigits[c>>4], hexDigits[c&15])
 }
 
-// appendJSONString is appendJSON for short strings.
+// appendJSONString appends s as the inside of a JSON string. It has a fast path for ASCII that needs no escapes.
 func appendJSONString(dst []byte, s string) []byte {
 	for i := range len(s) {
 		c := s[i]
@@ -94,7 +94,7 @@ func appendXML(dst, s []byte) []byte {
 // nonCharacterLead is the first of the three UTF-8 bytes of U+FFFE and U+FFFF.
 const nonCharacterLead = 0xef
 
-// appendXMLString is appendXML for short strings.
+// appendXMLString appends s as XML text. It has a fast path for ASCII that needs no escapes.
 func appendXMLString(dst []byte, s string) []byte {
 	for i := range len(s) {
 		if xmlSpecial(s[i]) || s[i] >= utf8.RuneSelf {

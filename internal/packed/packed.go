@@ -94,7 +94,8 @@ func head(data []byte) (bytes, inner uint64, err error) {
 	return 0, 0, errType
 }
 
-// measured is head for a value with a length prefix of width bytes.
+// measured returns the size of a value that consists of a type byte, a length of width bytes, more bytes of header
+// and the data. Such a value has no nested values, so inner is 0.
 func measured(data []byte, width int, more uint64) (bytes, inner uint64, err error) {
 	n, err := length(data, width)
 	return 1 + uint64(width) + more + n, 0, err

@@ -43,7 +43,7 @@ func (ca *CA) Issue(name string) Pair {
 	return ca.IssueBetween(name, time.Now().Add(-time.Hour), time.Now().Add(lifetime))
 }
 
-// IssueBetween is Issue with a validity period.
+// IssueBetween issues a certificate that is valid from notBefore to notAfter.
 func (ca *CA) IssueBetween(name string, notBefore, notAfter time.Time) Pair {
 	key := must(ecdsa.GenerateKey(elliptic.P256(), rand.Reader))
 	der := must(x509.CreateCertificate(rand.Reader, &x509.Certificate{

@@ -30,7 +30,8 @@ func Eventually(t testing.TB, limit time.Duration, what string, holds func() boo
 	})
 }
 
-// EventuallySucceeds is Eventually for a call that must return nil. A failure includes the last error.
+// EventuallySucceeds calls try until it returns nil, and fails the test after limit. A failure includes the last
+// error.
 func EventuallySucceeds(t testing.TB, limit time.Duration, what string, try func() error) {
 	t.Helper()
 	began := time.Now()

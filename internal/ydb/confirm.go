@@ -26,7 +26,8 @@ const (
 // ErrUnconfirmed means that no description shows the result of a drop or an alter. The error is [Retryable].
 var ErrUnconfirmed = errors.New("the change has not taken effect")
 
-// ErrReportedMissing is the ErrUnconfirmed of a path that may exist although the server has returned SCHEME_ERROR.
+// ErrReportedMissing means that the server has returned SCHEME_ERROR for a path that may exist. It wraps
+// ErrUnconfirmed.
 var ErrReportedMissing = fmt.Errorf("%w, because the server did not find the path or the user may not change it", ErrUnconfirmed)
 
 // Repeat calls change until its error is not ErrUnconfirmed, at most ConfirmAttempts times.

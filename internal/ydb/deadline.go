@@ -36,7 +36,8 @@ func (e noResponseError) GRPCStatus() *status.Status { return status.New(codes.U
 // ResponseTimeout. It returns ErrNoResponse if it did, and otherwise the result of wait.
 func Await(cancel func(), wait func() error) error { return AwaitFor(ResponseTimeout, cancel, wait) }
 
-// AwaitFor is Await with another limit.
+// AwaitFor runs wait, and calls cancel if that takes longer than limit. It then returns ErrNoResponse, and otherwise
+// the result of wait.
 func AwaitFor(limit time.Duration, cancel func(), wait func() error) error {
 	timer := time.AfterFunc(limit, cancel)
 	err := wait()

@@ -31,8 +31,8 @@ func destroys(method string) bool {
 // limit, they could take all streams of the connection and wait for each other.
 const maxStarting = 32
 
-// invokeInTime is Invoke for a call that the server must not start late, no matter where and for
-// how long this process is paused.
+// invokeInTime makes a unary call that the server must not start late, no matter where and for how long this process
+// is paused.
 //
 // A gRPC timeout starts when the server receives the headers, so a call that sat in the buffers of
 // a paused process arrives with its full timeout. Therefore the headers are sent first, and the

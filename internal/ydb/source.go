@@ -86,7 +86,8 @@ func notBefore(t time.Time, visit func(*Message)) func(*Message) {
 	}
 }
 
-// Around is Since, but also visits the older messages in the range that the server sends.
+// Around calls visit, in order, for the messages in [from, upto) that were written at or after t, and for any older
+// ones in that range that the server sends.
 func (open Source) Around(ctx context.Context, from int64, t time.Time, upto int64, visit func(*Message)) error {
 	if from >= upto {
 		return nil
@@ -115,8 +116,8 @@ func TimeFilter(last *Message, since int64) (filter int64, ok bool) {
 	return min(since, last.WriteTime), true
 }
 
-// Below is Around for a caller that has seen a message at or above upto that was written at or after t. It saves the
-// read at upto, which can cost two blobs, and asks for little beyond it.
+// Below visits messages as Around does, but the caller must have seen a message at or above upto that was written at
+// or after t. That saves the read at upto, which can cost two blobs. Below asks for little beyond upto.
 func (open Source) Below(ctx context.Context, from int64, t time.Time, upto int64, visit func(*Message)) error {
 	return open.Each(ctx, ReadRequest{Offset: from, Since: t, Credit: shortTailBytes}, upto, visit)
 }
@@ -134,14 +135,16 @@ func (open Source) Each(ctx context.Context, req ReadRequest, upto int64, visit 
 	})
 }
 
-// Tail is Since up to the present end of the partition. A short tail takes one session instead of three.
+// Tail calls visit for the messages that were written at or after t, from an offset to the present end of the
+// partition. A short tail takes one session instead of three.
 func (open Source) Tail(ctx context.Context, from int64, t time.Time, visit func(*Message)) error {
 	_, err := open.toEnd(ctx, from, t, shortTailMessages, notBefore(t, visit))
 	return err
 }
 
-// ToEnd is Around up to the present end of the partition, which it returns. Like Tail, it reads a short tail in one
-// session. But it takes a from of 0 for an unknown position, where that read may waste a blob on old messages.
+// ToEnd visits messages as Around does, up to the present end of the partition, which it returns. Like Tail, it
+// reads a short tail in one session. But it takes a from of 0 for an unknown position, where that read may waste a
+// blob on old messages.
 func (open Source) ToEnd(ctx context.Context, from int64, t time.Time, visit func(*Message)) (end int64, err error) {
 	if from == 0 {
 		return open.toEnd(ctx, from, t, tinyPartitionMessages, visit)

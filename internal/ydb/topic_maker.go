@@ -147,7 +147,8 @@ func (m *TopicMaker) Improve(ctx context.Context, server TopicServer, t *WantedT
 	return nil
 }
 
-// alterOn is AlterTopic for a TopicServer.
+// alterOn sends one alter request to server, and returns a description that shows its result. It has the errors of
+// AlterTopic.
 func alterOn(ctx context.Context, server TopicServer, req *Ydb_Topic.AlterTopicRequest) (*Ydb_Topic.DescribeTopicResult, error) {
 	describe := func() (*Ydb_Topic.DescribeTopicResult, error) { return server.Describe(ctx, req.GetPath()) }
 	return confirmAlter(ctx, req, server.Alter(ctx, req), describe)

@@ -120,7 +120,7 @@ func (s *Store) holds() bool {
 	return time.Now().Before(s.holdUntil)
 }
 
-// endAttempt ends the hold early if attempts to free space are in vain. It runs in the committer.
+// endAttempt ends the hold early if the attempts to free space have no effect. It runs in the committer.
 func (s *Store) endAttempt(progress bool) {
 	if progress {
 		s.progressAt = time.Now()

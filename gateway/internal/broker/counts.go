@@ -24,9 +24,9 @@ func (b *Broker) Counts(ctx context.Context, q *Queue) (consumer.Counts, error) 
 	return b.counts(ctx, q)
 }
 
-// RecentCounts is Counts for clients that poll. It reuses a description of the topic for up to recentFor.
-// It can therefore miss messages of that age, unless they were sent or published through this gateway.
-// Three counts of 0 miss none, because clients take them for an empty queue.
+// RecentCounts returns the message counts of a queue, for clients that poll. It reuses a description of the topic
+// for up to recentFor. It can therefore miss messages of that age, unless they were sent or published through this
+// gateway. Three counts of 0 miss none, because clients take them for an empty queue.
 func (b *Broker) RecentCounts(ctx context.Context, q *Queue) (consumer.Counts, error) {
 	if offsets, ok := b.reusedOffsets(ctx, q); ok {
 		counts, err := b.countsAt(ctx, q, offsets)

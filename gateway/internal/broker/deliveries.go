@@ -60,7 +60,8 @@ func (b *Broker) AwaitPublications(ctx context.Context, q *Queue) {
 	b.awaitTopics(ctx, q, b.unfinishedPublications)
 }
 
-// awaitOwnPublications is AwaitPublications for the recent publications through this gateway. It describes no topic.
+// awaitOwnPublications waits until the recent publications through this gateway have reached a queue. It describes
+// no topic.
 func (b *Broker) awaitOwnPublications(ctx context.Context, q *Queue) {
 	b.awaitTopics(ctx, q, func(_ context.Context, source *Queue) ([]forward.Written, error) {
 		return b.published.of(source.Name), nil
@@ -70,7 +71,7 @@ func (b *Broker) awaitOwnPublications(ctx context.Context, q *Queue) {
 // listPublications returns the last publication to wait for in each partition of an SNS topic.
 type listPublications func(ctx context.Context, source *Queue) ([]forward.Written, error)
 
-// unfinishedPublications is the listPublications of all gateways.
+// unfinishedPublications implements listPublications, and covers the publications through all gateways.
 func (b *Broker) unfinishedPublications(ctx context.Context, source *Queue) (last []forward.Written, err error) {
 	described, err := b.describe(ctx, source)
 	for _, p := range described {

@@ -28,7 +28,7 @@ func offsetsOf(shard *Queue, described []forward.Offsets) (own []forward.Offsets
 	return own
 }
 
-// consumerOffsets is offsetsOf with the consumer's type.
+// consumerOffsets returns the offsets that belong to a shard, converted for package consumer.
 func consumerOffsets(shard *Queue, described []forward.Offsets) (own []consumer.Offsets) {
 	for _, p := range offsetsOf(shard, described) {
 		own = append(own, consumer.Offsets{Partition: p.Partition, Start: p.Start, End: p.End, Committed: p.Committed})

@@ -182,7 +182,8 @@ func plainBody(decoder *codec.Decoder, m *codec.Message) (data []byte, out opera
 	return data, out, cost
 }
 
-// shownBody is plainBody with at most limit bytes of the body.
+// shownBody decompresses a body if possible, and truncates it to limit bytes. It also returns how many bytes the
+// decoder may have produced.
 func shownBody(decoder *codec.Decoder, m *codec.Message, limit int) (operator.Body, int) {
 	data, out, cost := plainBody(decoder, m)
 	out.Size = len(data)

@@ -199,7 +199,7 @@ func (b *Broker) Create(ctx context.Context, name string, fifo bool, attributes,
 	return b.CreateChecked(ctx, catalog.CreateRequest{Name: name, FIFO: fifo, Attributes: attributes, Tags: tags})
 }
 
-// CreateChecked is Create for a request that can have a Check.
+// CreateChecked creates a queue unless req.Check rejects it, or returns the existing one with created set to false.
 func (b *Broker) CreateChecked(ctx context.Context, req catalog.CreateRequest) (q catalog.Queue, created bool, err error) {
 	req.Attributes = maps.Clone(req.Attributes)
 	delete(req.Attributes, api.AttrFifoQueue) // the catalog records it separately

@@ -74,7 +74,8 @@ func (r *ownerThrottling) of(topic string) throttling {
 	return r.byTopic[topic]
 }
 
-// lastThrottledHere is LastThrottled for the sends that this gateway writes itself.
+// lastThrottledHere returns when a limit last rejected or delayed this gateway's own writes to a topic, and whether
+// that limit was a message rate.
 func (b *Broker) lastThrottledHere(topic string) (at time.Time, byMessageRate bool) {
 	var t throttling
 	t.add(b.Pool.LastThrottled(topic))

@@ -60,7 +60,8 @@ type Gateway interface {
 	// Call runs the SQS action record.Action with the parameters of the JSON protocol. It completes
 	// the record and writes it to the audit log. A failed action returns an *api.Error.
 	Call(r *http.Request, record audit.Event, params map[string]any) error
-	// CallSNS is Call for an SNS action, whose name begins with "sns:".
+	// CallSNS runs the SNS action record.Action, whose name begins with "sns:". It writes the audit log as Call
+	// does.
 	CallSNS(r *http.Request, record audit.Event, params url.Values) error
 }
 

@@ -53,8 +53,8 @@ func (p *page) Entered(action, field, initial string) string {
 	return initial
 }
 
-// Chosen is Entered for the form of a confirmation, which a later step of its search may render. That step
-// has the values in its URL.
+// Chosen returns what the user entered in a field of a confirmation if the action failed, and otherwise the field's
+// value in the URL. The URL carries the values to the later steps of the confirmation's search.
 func (p *page) Chosen(action, field string) string {
 	return p.Entered(action, field, p.Params.Get(field))
 }

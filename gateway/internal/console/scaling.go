@@ -115,7 +115,8 @@ func (s *sampler) busy(queues []*catalog.Queue) (busy []*catalog.Queue) {
 	return busy
 }
 
-// describe is refresh for the loads of the queues' topics.
+// describe fetches the loads of the queues' topics that were not described within maxAge, if one of the slots is
+// free. It returns after wait at the latest.
 func (s *sampler) describe(slots chan struct{}, queues []*catalog.Queue, maxAge, wait time.Duration) {
 	s.start(slots, wait, func() {
 		inBatch(s.lifetime, queues, func(q *catalog.Queue) {
@@ -130,7 +131,7 @@ func (s *sampler) describe(slots chan struct{}, queues []*catalog.Queue, maxAge,
 	})
 }
 
-// claimLoad is claim for the description of a queue's topic.
+// claimLoad reports whether the caller should describe the queue's topic: no description has begun within maxAge.
 func (h *history) claimLoad(key queueKey, maxAge time.Duration) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()

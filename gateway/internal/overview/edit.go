@@ -180,7 +180,8 @@ func (o *Overview) checkDisk() error {
 	return nil
 }
 
-// editError is adminError for a change that the queue's owner may have begun.
+// editError converts the error of a change for the admin API. If the queue is unavailable, it says that the outcome
+// is unknown, because the queue's owner may have begun the change.
 func (o *Overview) editError(cause error) error {
 	err := adminError(cause)
 	if !errors.Is(err, admin.ErrUnavailable) {

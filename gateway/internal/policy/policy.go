@@ -50,7 +50,7 @@ func Compile(service, text string) (*Policy, error) {
 	return CompileWith(service, text, func(arn string) string { return arn })
 }
 
-// CompileWith is Compile for a server that accepts several spellings of an ARN. canonical converts an ARN,
+// CompileWith compiles a policy as Compile does, and accepts several spellings of an ARN. canonical converts an ARN,
 // or a pattern for ARNs, to the spelling that requests have. It must return any other text unchanged.
 func CompileWith(service, text string, canonical func(string) string) (*Policy, error) {
 	d, err := Decode(text)

@@ -41,8 +41,8 @@ func (c *Client) Change(ctx context.Context, topic string, plan AlterPlan) error
 	return c.ChangeDescribed(ctx, topic, nil, plan)
 }
 
-// ChangeDescribed is Change for a caller that has just described the topic. Unless described is nil, the
-// first attempt uses it.
+// ChangeDescribed alters the topic with the request of plan. The first attempt uses described, unless that is nil.
+// Every other attempt describes the topic itself.
 func (c *Client) ChangeDescribed(ctx context.Context, topic string, described *Ydb_Topic.DescribeTopicResult, plan AlterPlan) error {
 	return Retry(ctx, func() error {
 		return c.exclusively(ctx, topic, func() (err error) {

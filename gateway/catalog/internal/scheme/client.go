@@ -62,8 +62,7 @@ func (c *Client) Describe(ctx context.Context, topic string) (t *Ydb_Topic.Descr
 	return t, err
 }
 
-// DescribePartitions is Describe for callers that need the partitions too. If there is no topic, the description
-// is empty.
+// DescribePartitions describes a topic and its partitions. If there is no topic, the description is empty.
 func (c *Client) DescribePartitions(ctx context.Context, req ydb.DescribeRequest) (d *ydb.Description, err error) {
 	err = Retry(ctx, func() error {
 		d, err = ydb.Describe(ctx, c.topics, req)
@@ -140,7 +139,7 @@ func (c *Client) describePath(ctx context.Context, p string) (*Ydb_Scheme.Entry,
 	return result.GetSelf(), nil
 }
 
-// DescribeCreated is Describe for a topic that has just been created, when a stale description may still show a dropped
+// DescribeCreated describes a topic that has just been created. A stale description may then still show a dropped
 // topic of the same path. The scheme entry is not cached, so it tells the two apart.
 func (c *Client) DescribeCreated(ctx context.Context, topic string) (t *Ydb_Topic.DescribeTopicResult, err error) {
 	err = Retry(ctx, func() error {

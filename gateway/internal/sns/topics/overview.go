@@ -81,7 +81,7 @@ type Lag struct {
 	Seconds float64 `json:"seconds"`
 }
 
-// Summaries is Topics for the admin API.
+// Summaries returns, in order, the summaries of up to most topics whose names sort after the given one.
 func (s *Service) Summaries(ctx context.Context, after string, most int) ([]Summary, error) {
 	topics, err := s.Topics(ctx, after, most)
 	list := make([]Summary, len(topics))
