@@ -47,8 +47,12 @@ func (s *Server) checkRedrive(ctx context.Context, c *call, source string, fifo 
 		return api.RedriveTargetMissing(value)
 	case err != nil:
 		return err
-	case broker.Unwritable(&target.Queue) != "":
-		return api.InvalidValue(api.AttrRedrivePolicy, value, "The dead-letter target is "+broker.Unwritable(&target.Queue)+".")
+	}
+
+	unwritable := broker.Unwritable(&target.Queue)
+	switch {
+	case unwritable != "":
+		return api.InvalidValue(api.AttrRedrivePolicy, value, "The dead-letter target is "+unwritable+".")
 	case target.FIFO != fifo:
 		return api.RedriveTargetType(value)
 	case !api.RedriveAdmitsAny(target.Attributes[api.AttrRedriveAllowPolicy], func(arn string) bool {

@@ -134,8 +134,8 @@ func (s *Server) nameOfPath(path string) (name string, address bool) {
 	if account, rest, ok := strings.Cut(path, "/"); ok && isAccount(account) {
 		return rest, rest != ""
 	}
-	if rest, ok := strings.CutPrefix(path, "v1/"); ok {
-		if name, ok := s.broker.NativeName(rest); ok {
+	if strings.HasPrefix(path, "v1/") {
+		if name, ok := s.broker.NativeName("/" + path); ok {
 			return name, true
 		}
 	}

@@ -45,17 +45,17 @@ func (n *Names) NameOfARN(text string) string {
 	if !ok {
 		return ""
 	}
-	if rest, ok := strings.CutPrefix(a.name, native.PathPrefix); ok && a.Yandex { // YDB's own SQS
-		name, _ := n.NativeName(rest)
+	if a.Yandex && strings.HasPrefix(a.name, native.PathPrefix) { // YDB's own SQS
+		name, _ := n.NativeName(a.name)
 		return name
 	}
 	return a.name
 }
 
-// NativeName returns the name of the queue whose native URL has rest after /v1/. It returns false if
+// NativeName returns the name of the queue whose native URL has this path. It returns false if
 // the URL is malformed, or if its topic is outside the queue root.
-func (n *Names) NativeName(rest string) (string, bool) {
-	q, ok := native.ParsePath(native.PathPrefix + rest)
+func (n *Names) NativeName(path string) (string, bool) {
+	q, ok := native.ParsePath(path)
 	if !ok {
 		return "", false
 	}

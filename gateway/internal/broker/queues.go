@@ -103,7 +103,8 @@ func (b *Broker) current(q *Queue) *Queue {
 
 // takesDeadLetters reports whether a queue exists, and has not been recreated as one that only receives.
 func (b *Broker) takesDeadLetters(name string) bool {
-	if !strings.HasSuffix(name, ".fifo") || api.IsFIFOName(name) { // Every request comes here, and Look parses the name.
+	mayBeReceiveOnly := strings.HasSuffix(name, ".fifo") && !api.IsFIFOName(name)
+	if !mayBeReceiveOnly { // Every request comes here, and Look parses the name.
 		return b.Catalog.Has(name)
 	}
 	q, ok := b.Catalog.Look(name)

@@ -222,13 +222,16 @@ func (o *Overview) checkRedrive(source *broker.Queue, name string) error {
 
 // checkTarget checks that a queue can take the messages of another.
 func (o *Overview) checkTarget(source *broker.Queue, name string) error {
-	switch to, ok := o.broker.Catalog.Look(name); {
+	to, ok := o.broker.Catalog.Look(name)
+	switch {
 	case !ok:
 		return invalidQuery("the target queue %.200q does not exist", name)
 	case to.FIFO != source.FIFO:
 		return invalidQuery("%s and %s must both be FIFO queues or both be standard queues", source.Name, name)
-	case broker.Unwritable(&to) != "":
-		return invalidQuery("%s is %s", name, broker.Unwritable(&to))
+	}
+
+	if what := broker.Unwritable(&to); what != "" {
+		return invalidQuery("%s is %s", name, what)
 	}
 	return nil
 }
