@@ -1,13 +1,20 @@
 // Package partition writes messages to the partitions of YDB topics. It is the gateway's send path.
 //
-// The package is designed for sqsgate's own server. Its released names keep working in later
-// releases (docs/upgrading.md#compatibility-policy).
-//
 // Create a [Pool] with [New] and call [Pool.Write], which blocks until each message is durable or
 // has failed. [Lanes] write exactly once under the caller's own sequence numbers, for moves between
 // queues and for SNS deliveries; a [Sequence] does so with the producer IDs of earlier versions. A
 // [Map] assigns each MessageGroupId to a partition. The package knows nothing about queues,
 // deduplication or receives.
+//
+// The package is designed for sqsgate's own server. Its released names keep working in later
+// releases (docs/upgrading.md#compatibility-policy).
+//
+// # Ownership of bytes
+//
+// Record.Data and metadata values are passed to an in-process server without a copy, so they must
+// not change after Write is called. A protobuf message is never modified after it is sent.
+//
+// # Writers and producers
 //
 // The Pool has one writer per active partition, and each writer owns several producers. A producer
 // is one raw StreamWrite session with its own producer ID and sequence numbers, so resending after
@@ -69,9 +76,4 @@
 // for it while holding another lock. topic.mu is read-locked while messages are placed on producers,
 // and write-locked while the map changes or a producer hands over. This makes the handover atomic
 // for every group. laneSessions.mu and markScan.mu are taken last.
-//
-// # Ownership of bytes
-//
-// Record.Data and metadata values are passed to an in-process server without a copy, so they must
-// not change after Write is called. A protobuf message is never modified after it is sent.
 package partition

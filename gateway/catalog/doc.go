@@ -5,10 +5,14 @@
 // The package is designed for sqsgate's own server. Its released names keep working in later
 // releases (docs/upgrading.md#compatibility-policy).
 //
+// # The log
+//
 // The catalog is a log: the single-partition topic "catalog" in the state root. Every gateway
 // tails it and applies its records to an identical state machine (state.go; FORMAT.md describes
 // the records). To make a change, a gateway appends a record and waits until it reads that record
 // back. Among conflicting records the first in log order wins, so all gateways see the same winner.
+//
+// # Topics
 //
 // Topics follow the log: a queue's topic is created after its create record has won, with the
 // attributes of that record, and is dropped after its delete record. Any gateway can complete
@@ -16,6 +20,9 @@
 // not accept writes, Delete drops the topic first (marker.go). Every irreversible step names an
 // incarnation and confirms it; docs/adr/0017-announce-drops.md lists them. How long a topic
 // keeps messages is decided in retention.go, from the needs of all its consumers.
+//
+// An incarnation is a random number that distinguishes a queue from earlier and later ones of the same name. A queue
+// is "bound" once the log records that its topic exists. [Catalog.Create] lists the steps.
 //
 // Package internal/scheme makes the unary calls to YDB, and retries them.
 //
@@ -27,8 +34,12 @@
 // SNS topics and subscriptions are entries of the same kind under reserved names. Only Catalog.SNS
 // finds them (sns.go).
 //
+// # Settings
+//
 // The log also records the queue root and the default consumer. Nothing is served or changed
 // until they match the gateway's own (admission.go).
+//
+// # Goroutines and locks
 //
 // Run starts these goroutines, and returns when they have ended:
 //

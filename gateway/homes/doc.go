@@ -2,6 +2,8 @@
 // database. The API calls the queue owner its home. Homes.Do runs a request locally, or forwards it
 // through package peers.
 //
+// Create a [Homes] with [New], pass each [Request] to [Homes.Do], and call [Homes.Close] at the end.
+//
 // While a queue has no owner, is changing owners or is unreachable, Do retries with backoff until
 // its context ends. The caller decides which errors are retryable.
 //

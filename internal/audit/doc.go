@@ -1,5 +1,7 @@
 // Package audit writes the audit log: one JSON line for each administrative change and each denial.
 //
+// Call [Open] to get a [Log], pass each [Event] to [Log.Record], and call [Log.Close] at the end.
+//
 // Log.Record never blocks and never fails, so a full disk or a stalled pipe cannot stop requests.
 // Records wait in a bounded buffer and failed writes are retried. Log.Err reports the problem, and
 // records that did not fit are counted in the log itself once it accepts writes again. Records of

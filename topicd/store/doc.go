@@ -1,6 +1,8 @@
 // Package store keeps the durable state of the topic server in one pebble database: scheme entries, messages,
 // producers' sequence numbers, partition bounds and consumers' offsets. FORMAT.md describes the keys and values.
 //
+// Call [Open] to get a [Store], change it with [Store.Submit], and call [Store.Close] at the end.
+//
 // The package knows nothing of gRPC or of YDB's rules. The caller implements those as an Op and passes it to
 // Submit. The committer calls its Apply in queue order, and its Done is called when everything that it wrote is
 // durable.

@@ -2,6 +2,8 @@
 // partition once for all subscriptions of a topic, and keeps a cursor for each. It knows nothing of the
 // catalog or the SNS API: a Source lists the subscriptions and finds their queues. See ADR 45.
 //
+// Create a [Topic] with [New] for each SNS topic, and call [Topic.Changed] when its subscriptions change.
+//
 // A Topic is the follow.Follower of an SNS topic's consumer. It runs a dispatcher for each
 // partition (dispatcher.go), which reads at the head and passes over the subscriptions whose filters
 // match nothing. A subscription with work gets a worker (worker.go). The worker takes publications from
