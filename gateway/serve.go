@@ -63,8 +63,8 @@ func (s *Server) admit(x *exchange) (signed string, err error) {
 	c.inFlight = true
 	x.event.bytesIn = len(body)
 
-	// The signature covers the body. It is verified before the key's limits are charged, and before decoding changes
-	// the body in place.
+	// Verifying the signature needs the body, which decoding changes in place. Only a verified request counts
+	// against the limits of its key.
 	if c.caller, err = authenticate(callers, r, body, claimed, &x.event); err != nil {
 		return "", err
 	}

@@ -54,7 +54,7 @@ var errTryAgain = errors.New("the creation needs another attempt")
 //  2. The journal, the topic and the consumer are created on the server.
 //  3. A bind record states that they exist. The queue is then "bound", and Get returns it from memory.
 //
-// If this gateway fails after the first step, the next lookup or scan on any gateway takes the other two.
+// If this gateway fails after the first step, a later lookup or scan on any gateway takes the other two.
 func (c *Catalog) Create(ctx context.Context, req CreateRequest) (q Queue, created bool, err error) {
 	want, err := c.parseCreate(req)
 	if err != nil {
@@ -251,7 +251,7 @@ func (c *Catalog) claimName(ctx context.Context, want *wantedQueue, r record, jo
 		r.IDSalt = newIncarnation()
 	}
 
-	// The reservation counts the queue against the limits until its record is applied, and the state counts it.
+	// The reservation counts the queue against the limits until its record is applied. Then the state counts it.
 	unreserve, err := c.reserve(ctx, 1, want.settings.minPartitions)
 	if err != nil {
 		return entry{}, err

@@ -60,10 +60,10 @@ func (c *Catalog) provisionFrom(ctx context.Context, e entry, isNew bool) (entry
 		return c.rollBack(ctx, e, err, createdJournal)
 	case err != nil:
 		return entry{}, err
-
-		// The bind record completes the queue, so it follows everything that requests need. It identifies the topic, so
-		// that a later topic at the same path is not taken for it.
 	}
+
+	// The bind record completes the queue, so it follows everything that requests need. It identifies the topic, so
+	// that a later topic at the same path is not taken for it.
 	bind := record{Op: opBind, Name: e.Name, Incarnation: e.Incarnation, TopicCreated: ydb.TopicID(t.GetSelf())}
 	if !created {
 		if bind.Changefeed, err = c.server.IsChangefeed(ctx, e.Topic); err != nil {

@@ -35,8 +35,8 @@ func (s SNS) Create(ctx context.Context, req CreateRequest, source string) (q Qu
 	if err := c.catchUp(ctx); err != nil {
 		return Queue{}, false, err
 	}
-	unlock, err := c.keys.Lock(ctx, req.Name)
 
+	unlock, err := c.keys.Lock(ctx, req.Name)
 	if err != nil {
 		return Queue{}, false, unavailable(err)
 	}
