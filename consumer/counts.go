@@ -6,7 +6,13 @@ import (
 	"errors"
 	"math"
 	"time"
+
+	"sqsgate/internal/retry"
 )
+
+// countAncestorWait is how long after the start of a loop counts wait for its ancestors. An ancestor that has a backlog
+// or is not served can take any time.
+const countAncestorWait = time.Second
 
 // Counts returns the numbers of messages, loaded or not. Every message that is not deleted,
 // expired or moved is in exactly one count; one that waits for the target of its move counts
@@ -27,6 +33,7 @@ func (q *Queue) summarize(ctx context.Context, described []Offsets) (summary, er
 		return summary{}, unserved
 	}
 	q.awaitMoves(ctx, owners)
+	awaitAncestors(ctx, owners)
 	awaitLoad(ctx, owners)
 	partitions, err := q.client.offsetsOr(ctx, described)
 	if err != nil {
@@ -47,6 +54,21 @@ func (q *Queue) summarize(ctx context.Context, described []Offsets) (summary, er
 	}
 	s, err := q.sum(ctx, owners, partitions)
 	return s, cmp.Or(err, unserved)
+}
+
+// awaitAncestors waits briefly for the FIFO partitions that have just opened and still depend on their ancestors. Such a
+// partition loads nothing until it has inherited, so awaitLoad would not wait for it, and its expired and delayed
+// messages would count as visible.
+func awaitAncestors(ctx context.Context, owners []*owner) {
+	for _, o := range owners {
+		for {
+			s := o.status()
+			waiting := s.awaitsAncestors && s.behind() && time.Since(s.opened) < countAncestorWait
+			if !waiting || !retry.Wait(ctx, countedInterval, nil) {
+				break
+			}
+		}
+	}
 }
 
 func newSummary(r *rules) summary {
