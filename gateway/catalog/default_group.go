@@ -25,7 +25,7 @@ func withSingleGroup(asked map[string]string) map[string]string {
 // would accept sends to a queue that only receives.
 func (c *Catalog) checkDefaultGroup(attributes map[string]string) error {
 	if attributes[api.AttrDefaultGroup] != "" && c.Level() < format.DefaultGroups {
-		return &AttributeError{"YdbDefaultGroup, and FIFO queues on topics without the suffix .fifo, are available once every gateway is upgraded"}
+		return &AttributeError{"YdbDefaultGroup, and FIFO queues on topics without the suffix .fifo, are available once every gateway is upgraded and no move task or replay is active"}
 	}
 	return nil
 }

@@ -114,12 +114,22 @@ func (c *Catalog) recordUpgrade(ctx context.Context) {
 		}
 		if waitsForTasks && level > max(loggedWait, c.Level()) {
 			loggedWait = level
-			c.logger.LogAttrs(ctx, slog.LevelInfo, "the upgrade waits until no move task is active", slog.Int("peer_protocol", int(level)))
+			c.logWaitForTasks(ctx, level)
 		}
 		if !retry.Wait(ctx, upgradeRetry, nil) {
 			return
 		}
 	}
+}
+
+// logWaitForTasks logs the queues whose move tasks or replays keep a level from being recorded.
+func (c *Catalog) logWaitForTasks(ctx context.Context, level format.Level) {
+	var queues []string
+	for _, task := range c.ActiveTasks() {
+		queues = append(queues, task.Source)
+	}
+	c.logger.LogAttrs(ctx, slog.LevelInfo, "the upgrade waits until no move task is active",
+		slog.Int("peer_protocol", int(level)), slog.Any("queues", queues))
 }
 
 // recordLevel makes one attempt to record a level. It reports whether an active task has prevented that.

@@ -3,6 +3,8 @@ package catalog_test
 import (
 	"context"
 	"errors"
+	"log/slog"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -106,6 +108,31 @@ func TestLevelInUseDoesNotWaitForATask(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestAWaitingUpgradeLogsTheQueuesWithTasks(t *testing.T) {
+	inBubble(t, func(t *testing.T, s *server) {
+		old, stop := s.gateway(func(o *catalog.Options) { o.RecordSettings = true })
+		s.createWith(old, "dead", nil)
+		if _, err := old.StartTask(t.Context(), catalog.Task{ID: "task", Source: "dead", Owner: "a"}); err != nil {
+			t.Fatal(err)
+		}
+		stop()
+
+		var log strings.Builder
+		_, stop = s.gateway(func(o *catalog.Options) {
+			o.RecordSettings = true
+			o.Logger = slog.New(slog.NewTextHandler(&log, nil))
+			o.Level = func() format.Level { return format.Settings }
+			o.AwaitLevel = func(context.Context, format.Level) (format.Level, bool) { return format.Latest, true }
+		})
+		elapse(time.Minute)
+		stop()
+
+		if strings.Count(log.String(), "queues=[dead]") != 1 {
+			t.Errorf("the log must name the queue once:\n%s", &log)
+		}
+	})
 }
 
 // serve marks its store in Admitting, so a mistyped setting must not get that far.
