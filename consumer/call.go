@@ -141,7 +141,8 @@ func (c *call) reportsState() bool {
 		isProof := kind == lease.Tick
 		changesLease := kind == lease.Visibility || kind == lease.Return || kind == lease.Abandon
 		deletedNothing := kind == lease.Delete && c.outcomes[i] != lease.Done
-		choosesByState := kind == lease.MoveOut || kind == lease.Discard || kind == lease.Redrive || kind == lease.ReleasePicks
+		releases := kind == lease.ReleasePicks || kind == lease.ReleaseRejected
+		choosesByState := kind == lease.MoveOut || kind == lease.Discard || kind == lease.Redrive || releases
 		choseNothing := choosesByState && c.moves == 0
 		if isProof || changesLease || deletedNothing || choseNothing {
 			return true

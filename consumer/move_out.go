@@ -14,8 +14,8 @@ import (
 // 0 without an error means that no message is visible.
 //
 // It returns ErrQueueGone if a target does not exist, and *UnmovableError if a target rejects a
-// message. Those messages stay, and moved counts the others. After ErrUnavailable, some messages
-// may have been moved.
+// message. Those messages stay, invisible for 30 seconds or until ReleaseRejected, and moved counts
+// the others. After ErrUnavailable, some messages may have been moved.
 func (q *Queue) MoveOut(ctx context.Context, target uint64, most int) (moved int, err error) {
 	for deadline := time.Now().Add(countedWait); ; {
 		if moved, err = q.MoveLoaded(ctx, target, most); moved > 0 || err != nil || time.Now().After(deadline) {
@@ -64,6 +64,28 @@ func (q *Queue) MoveLoaded(ctx context.Context, target uint64, most int) (moved 
 		return moved, ErrQueueGone
 	}
 	return moved, nil
+}
+
+// ReleaseRejected makes the messages visible that are hidden because the target of a move has rejected them.
+// It leaves the leases of receivers alone, and can be retried. Like Edit, it needs format level 4.
+func (q *Queue) ReleaseRejected(ctx context.Context) error {
+	owners, err := q.assignment.ready(ctx)
+	if err != nil {
+		return err
+	}
+
+	for _, o := range owners {
+		for {
+			c := newCall(lease.Input{Kind: lease.ReleaseRejected, Max: moveBatch})
+			if err := o.do(ctx, c); err != nil {
+				return err
+			}
+			if c.moves < moveBatch {
+				break
+			}
+		}
+	}
+	return nil
 }
 
 // awaitMoves waits briefly for the moves from and to the queue that this process has just

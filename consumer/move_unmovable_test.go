@@ -105,6 +105,40 @@ func TestRefusedMoveOut(t *testing.T) {
 	})
 }
 
+// A release finds the rejected messages also after a restart, is durable, and ends no receiver's lease.
+func TestReleaseRejected(t *testing.T) {
+	for _, fifo := range []bool{false, true} {
+		for _, restart := range []string{"never", "before", "after"} {
+			t.Run(fmt.Sprintf("fifo %t, restart %s", fifo, restart), func(t *testing.T) {
+				bubble(t, 1, func(t *testing.T, s *stack) {
+					s.moving(t)
+					q := s.c.Queue(spec(fifo))
+					s.write(0, message{body: "leased", group: "a"})
+					s.hide(q, s.want(q, "leased")["leased"], time.Hour)
+					s.write(0, message{body: "rejected", group: "b"})
+					if n, err := q.MoveOut(t.Context(), consumer.TargetSources, 10); n != 0 || !errors.Is(err, consumer.ErrQueueGone) {
+						t.Fatalf("moved %d, %v", n, err)
+					}
+					s.wantCounts(q, 0, 2, 0)
+
+					if restart == "before" {
+						s.restart()
+					}
+					testcheck.Must(t, s.c.Queue(spec(fifo)).ReleaseRejected(t.Context()))
+					if restart == "after" {
+						s.restart()
+					}
+
+					got := bodies(s.receive(s.c.Queue(spec(fifo)), time.Second))
+					if !slices.Equal(got, []string{"rejected"}) {
+						t.Errorf("received %q", got)
+					}
+				})
+			})
+		}
+	}
+}
+
 // Distinct messages that had the same deduplication ID in different windows are all moved.
 func TestMovesWithOneDeduplicationID(t *testing.T) {
 	for _, fifo := range []bool{false, true} {

@@ -22,6 +22,7 @@ func (s *Server) startMessageMoveTask(ctx context.Context, c *call, r *api.Start
 	if err := api.CheckStartMoveTask(r); err != nil {
 		return nil, err
 	}
+
 	source, err := s.taskQueue(ctx, c, r.SourceARN, api.ErrTaskSourceGone)
 	if err != nil {
 		return nil, err
@@ -30,6 +31,7 @@ func (s *Server) startMessageMoveTask(ctx context.Context, c *call, r *api.Start
 	if len(s.opts.Catalog.Select("", 1, s.broker.RedrivesTo(source.Name))) == 0 {
 		return nil, api.ErrTaskSourceNoDLQ
 	}
+
 	task := catalog.Task{ID: newRequestID(), Source: source.Name, Rate: int(r.Rate.Value)}
 	if r.DestinationARN != "" {
 		destination, err := s.taskDestination(ctx, c, source, r.DestinationARN)
@@ -41,18 +43,25 @@ func (s *Server) startMessageMoveTask(ctx context.Context, c *call, r *api.Start
 		}
 		task.Destination = destination.Name
 	}
+
+	// Authorization comes first, because the next error describes a queue that the caller may have no access to.
 	if err := s.mayMove(c, &task); err != nil {
 		return nil, err
 	}
 	if err := s.rejectUnwritableTarget(source.Name, task.Destination); err != nil {
 		return nil, err
 	}
+
+	// The messages are counted before the task starts to move them.
 	counts, err := s.broker.Counts(ctx, source)
 	if err != nil {
 		return nil, err
 	}
 	task.ToMove = counts.Visible
-	switch task, err = s.opts.MoveTasks.Start(ctx, task); {
+
+	// The catalog enforces the limits on active tasks, because other gateways start tasks too.
+	task, err = s.opts.MoveTasks.Start(ctx, task)
+	switch {
 	case errors.Is(err, catalog.ErrTaskActive):
 		return nil, api.ErrTaskActive
 	case errors.Is(err, catalog.ErrTooManyTasks):

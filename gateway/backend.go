@@ -72,6 +72,12 @@ func (s *Server) MoveMessages(ctx context.Context, source, destination string, m
 	return s.broker.Move(ctx, source, destination, most)
 }
 
+// ReleaseRejected makes the messages of a queue visible that MoveMessages could not move. It implements
+// movetask.Releaser.
+func (s *Server) ReleaseRejected(ctx context.Context, source string) error {
+	return s.broker.ReleaseRejected(ctx, source)
+}
+
 // VisibleMessages returns how many messages of a queue can be received. It implements movetask.Counter.
 func (s *Server) VisibleMessages(ctx context.Context, name string) (int64, error) {
 	q, err := s.broker.Lookup(ctx, name)

@@ -1,5 +1,10 @@
 package lease
 
+import (
+	"cmp"
+	"slices"
+)
+
 // An operator can delete, move or release any message that a peek has found, loaded or not. Ops on
 // unloaded messages have kinds of their own, because they must not mark the earlier messages as
 // checked for duplicates and delays. A message that leaves before it is loaded does not contribute
@@ -63,6 +68,31 @@ func (m *Machine) edit(in Input) {
 	}
 
 	m.effects = append(m.effects, response)
+}
+
+// rejected returns up to most messages that are invisible because the target of their move has rejected
+// them, in offset order.
+func (m *Machine) rejected(most int) []Pick {
+	var picks []Pick
+	pickIfHeld := func(offset int64) {
+		n, s, _ := m.lookup(offset)
+		x := &m.nodes.nodes[n]
+		if s == held && x.at > m.now { // An unloaded message keeps its status after its deadline.
+			picks = append(picks, Pick{Offset: offset, Receives: uint32(x.receives)})
+		}
+	}
+
+	if m.counts[held] > 0 {
+		for offset := range m.window.from(0) {
+			pickIfHeld(offset)
+		}
+	}
+	for offset := range m.ahead.states {
+		pickIfHeld(offset)
+	}
+
+	slices.SortFunc(picks, func(a, b Pick) int { return cmp.Compare(a.Offset, b.Offset) })
+	return picks[:min(len(picks), most)]
 }
 
 // redriveOrder keeps a Redrive of a FIFO queue from moving a message past an earlier one of its group that is

@@ -29,7 +29,10 @@ type editDriver struct {
 	announced map[uint64]bool
 }
 
-const editNow = 1_000_000
+const (
+	editNow  = 1_000_000
+	editHold = 7000 // how long a rejected message is hidden; no lease or delay has this length
+)
 
 // TestEdits checks that edits change exactly the picked messages, also across restarts: the unloaded
 // messages before them keep their delays, and duplicates among those are still removed.
@@ -56,7 +59,8 @@ func TestEdits(t *testing.T) {
 		d.load(t)
 		t.Repeat(map[string]func(*rapid.T){
 			"load": d.load, "edit": d.edit, "edit2": d.edit, "receive": d.receive, "end move": d.endMove, "restart": d.restart, "": d.check,
-			"snapshot": func(*rapid.T) { d.snapshot, d.ops = d.m.Snapshot(nil), nil },
+			"release rejected": d.releaseRejected,
+			"snapshot":         func(*rapid.T) { d.snapshot, d.ops = d.m.Snapshot(nil), nil },
 		})
 	})
 }
@@ -165,11 +169,26 @@ func (d *editDriver) endMove(t *rapid.T) {
 		t.Skip("no move has started")
 	}
 	if first.gone = rapid.Bool().Draw(t, "stored"); !first.gone {
-		d.step(lease.Input{Kind: lease.Unmovable, Offset: first.Offset, Visibility: 7000})
-		first.flying, first.until = true, editNow+7000
+		d.step(lease.Input{Kind: lease.Unmovable, Offset: first.Offset, Visibility: editHold})
+		first.flying, first.until = true, editNow+editHold
 	}
 	d.step(lease.Input{Kind: lease.Moved, Sequence: first.move})
 	first.move, first.moved = 0, first.gone
+}
+
+func (d *editDriver) releaseRejected(t *rapid.T) {
+	most := rapid.IntRange(1, 3).Draw(t, "most")
+	want := 0
+	for i := range d.log {
+		e := &d.log[i]
+		if e.until == editNow+editHold && want < most {
+			e.flying, e.until = false, 0
+			want++
+		}
+	}
+	if got := d.step(lease.Input{Kind: lease.ReleaseRejected, Max: most}).Moves; got != want {
+		t.Fatalf("released %d messages, want %d", got, want)
+	}
 }
 
 func (d *editDriver) restart(t *rapid.T) {

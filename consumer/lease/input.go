@@ -75,6 +75,8 @@ const (
 	Redrive
 	// ReleasePicks is like Discard, but ends the leases and delays of the Picks.
 	ReleasePicks
+	// ReleaseRejected is a ReleasePicks of up to Max messages that are still invisible after an Unmovable.
+	ReleaseRejected
 )
 
 // Earlier names of inputs.

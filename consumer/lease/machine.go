@@ -192,6 +192,8 @@ func (m *Machine) Step(now int64, in Input) []Effect {
 		m.sweep(in.Upto)
 	case Discard, Redrive, ReleasePicks:
 		m.edit(in)
+	case ReleaseRejected:
+		m.edit(Input{Kind: ReleasePicks, Picks: m.rejected(in.Max)})
 	default:
 		panic(fmt.Sprintf("lease: unknown input kind %d", in.Kind))
 	}

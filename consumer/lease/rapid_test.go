@@ -148,7 +148,7 @@ func (d *driver) step(t *rapid.T, in lease.Input) {
 	var want lease.Outcome
 	var again []*message
 	switch in.Kind {
-	case lease.Discard, lease.Redrive, lease.ReleasePicks: // see TestEdits
+	case lease.Discard, lease.Redrive, lease.ReleasePicks, lease.ReleaseRejected: // see TestEdits
 	case lease.Load:
 		d.q.load(in.Message)
 	case lease.Gap, lease.Committed:

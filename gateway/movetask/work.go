@@ -42,12 +42,14 @@ func (r *Runner) work(ctx context.Context, mover Mover, task catalog.Task, inter
 	if task.Replay != "" && !replays {
 		return
 	}
+
 	w := &worker{Runner: r, task: task, interrupt: interrupt, most: batch(task.Rate)}
 	w.log = r.logger.With(slog.String("task", task.ID), slog.String("source", task.Source), slog.String("destination", task.Destination))
 	resumed := task.Owner != r.owner
 	if resumed && !w.takeOver(ctx) {
 		return
 	}
+
 	w.rounds = &moveRounds{mover: mover, task: w.task}
 	if task.Replay != "" {
 		w.rounds = replayer.OpenReplay(w.task, resumed)
@@ -58,10 +60,18 @@ func (r *Runner) work(ctx context.Context, mover Mover, task catalog.Task, inter
 	defer w.rounds.Close()
 	w.moved.confirmed = w.task.Moved
 	w.reported = time.Now()
+
+	// An earlier owner or an interrupted round may have left rejected messages hidden. The task would miss
+	// them and still report success.
+	w.releaseRejected(ctx, mover)
 	end, ok := w.run(ctx)
 	if !ok {
 		return
 	}
+
+	// The release precedes the count, which could take a hidden message for a moved one. It also precedes the
+	// report, so that a client who sees the task end finds the messages.
+	w.releaseRejected(ctx, mover)
 	total := w.moved.final(ctx, w.log, mover, &w.task)
 	if _, ok := w.report(ctx, catalog.Progress{Status: end.status, Moved: total, Reason: end.reason}); ok {
 		w.log.LogAttrs(ctx, slog.LevelInfo, "move task finished", slog.String("status", string(end.status)),
@@ -96,6 +106,7 @@ func (w *worker) run(ctx context.Context) (decision, bool) {
 		if !owned || ctx.Err() != nil {
 			return decision{}, false
 		}
+
 		w.record(ctx, &did)
 		next := decide(w.task.Rate, did)
 		// An error that fails the task comes with an exact count.
@@ -105,6 +116,7 @@ func (w *worker) run(ctx context.Context) (decision, bool) {
 		if !next.status.Active() {
 			return next, true
 		}
+
 		if !w.recordPlan(ctx) {
 			return decision{}, false
 		}

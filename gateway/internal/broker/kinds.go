@@ -28,6 +28,8 @@ const (
 	opWatch  // wait until a shard has messages
 	opRepeat // return what a shard has leased for an attempt ID
 	opEdit   // apply an operator's action to selected messages
+
+	opReleaseRejected // release the messages that a move task could not move
 )
 
 func (k kind) String() string { return k.describe().name }
@@ -188,6 +190,13 @@ func (k kind) describe() description {
 			late: lateRejected, // It would change a message that its retry had skipped.
 			run:  (*Broker).runEdit,
 		}
+	case opReleaseRejected:
+		return description{
+			name: "release_rejected", level: format.DefaultGroups,
+			retry: retryUnchanged,
+			late:  lateHarmless, // It ends no lease. At worst, a later task tries a rejected message again.
+			run:   (*Broker).runReleaseRejected,
+		}
 	}
 	return description{}
 }
@@ -258,7 +267,7 @@ const (
 )
 
 // ErrNotUpgraded rejects an operation that some gateway of the deployment would misunderstand.
-var ErrNotUpgraded = errors.New("this feature is available once every gateway of the database is upgraded")
+var ErrNotUpgraded = errors.New("this feature is available once every gateway of the database is upgraded and no move task or replay is active")
 
 // permit returns ErrNotUpgraded unless the deployment's format level allows an operation on a queue or
 // shard. Every operation passes it before it is forwarded.

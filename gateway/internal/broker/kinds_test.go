@@ -71,14 +71,18 @@ func TestEveryKindIsDescribed(t *testing.T) {
 // A gateway of level 3 must get all that it understands, and nothing else.
 func TestLevelsOfOperations(t *testing.T) {
 	t.Parallel()
-	later := []string{"search", "report", "watch", "repeat", "edit: delete", "edit: redrive", "edit: release"}
+	later := []string{"search", "report", "watch", "repeat", "edit: delete", "edit: redrive", "edit: release", "release rejected"}
 	whole := new(Queue)
 	shard := &Queue{spec: consumer.Spec{Shard: 1}}
 	for _, e := range goldenExchanges() {
 		if got := e.op.level(whole); (got > format.Settings) != slices.Contains(later, e.name) {
 			t.Errorf("%s needs level %d", e.name, got)
 		}
-		if got := e.op.level(shard); got != format.Cursors {
+		want := format.Cursors
+		if e.op.kind == opReleaseRejected {
+			want = format.DefaultGroups
+		}
+		if got := e.op.level(shard); got != want {
 			t.Errorf("%s needs level %d at a shard", e.name, got)
 		}
 	}

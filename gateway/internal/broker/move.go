@@ -42,6 +42,23 @@ func (b *Broker) Move(ctx context.Context, source, destination string, most int)
 	return moved, nil
 }
 
+// ReleaseRejected makes the messages of a queue visible that the target of a move has rejected. It does
+// nothing until the format level permits the operation.
+func (b *Broker) ReleaseRejected(ctx context.Context, source string) error {
+	if b.Catalog.Level() < opReleaseRejected.describe().level {
+		return nil
+	}
+	q, err := b.Lookup(ctx, source)
+	if err != nil {
+		return err
+	}
+
+	errs := eachShard(q, func(shard *Queue) error {
+		return b.dispatch(ctx, shard, &operation{kind: opReleaseRejected}).err
+	})
+	return errors.Join(errs...)
+}
+
 // moveCounted repeats a move that finds nothing while the queue counts visible messages.
 func (b *Broker) moveCounted(ctx context.Context, q *Queue, op *operation) (int, error) {
 	deadline := time.Now().Add(countedWait)

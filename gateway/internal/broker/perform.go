@@ -106,6 +106,10 @@ func (b *Broker) runMove(ctx context.Context, q *Queue, op operation) outcome {
 	return outcome{moved: moved, err: err}
 }
 
+func (b *Broker) runReleaseRejected(ctx context.Context, q *Queue, _ operation) outcome {
+	return outcome{err: b.Consumer.Queue(q.spec).ReleaseRejected(ctx)}
+}
+
 func (b *Broker) runPeek(ctx context.Context, q *Queue, op operation) outcome {
 	page, err := b.peek(ctx, q, op.peek)
 	return outcome{peeked: page, err: err}
