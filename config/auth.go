@@ -14,6 +14,7 @@ import (
 
 	"sqsgate/gateway/api"
 	"sqsgate/gateway/sns"
+	"sqsgate/internal/human"
 )
 
 // Modes of Auth.
@@ -75,6 +76,7 @@ func decodeKey(node *yaml.Node) (key Key, err error) {
 			key.Topics, err = texts(value)
 		case "actions":
 			key.Actions, err = texts(value)
+			key.Actions = withoutSQSPrefix(key.Actions)
 		case "limits":
 			key.Limits, err = decodeKeyLimits(value)
 		default:
@@ -105,7 +107,7 @@ func decodeKeyLimits(node *yaml.Node) (l KeyLimits, err error) {
 			return unknownField(name, "requests_per_second", "request_bytes", "queues")
 		}
 		if err != nil {
-			return fmt.Errorf("line %d: %s: %w", name.Line, name.Value, err)
+			return fmt.Errorf("line %d: %s: %w", name.Line, name.Value, human.ExplainTrailing(err, s))
 		}
 		return nil
 	})
@@ -269,6 +271,8 @@ func (k *Key) validate() error {
 	for _, action := range k.Actions {
 		single, batch := strings.CutSuffix(action, "Batch")
 		switch {
+		case human.Trailing(action) != "":
+			return fmt.Errorf("action %q ends with %s", action, human.Trailing(action))
 		case batch && slices.Contains(known, single):
 			return fmt.Errorf("action %q: use %s, which includes the batch action", action, single)
 		case !slices.Contains(known, action):
@@ -280,6 +284,19 @@ func (k *Key) validate() error {
 		}
 	}
 	return nil
+}
+
+// withoutSQSPrefix returns a copy of actions in which SQS actions lack the prefix that they have in policies.
+// Unknown actions stay as they are, so that an error can quote them.
+func withoutSQSPrefix(actions []string) []string {
+	actions = slices.Clone(actions)
+	for i, action := range actions {
+		service, name, _ := strings.Cut(action, ":")
+		if strings.EqualFold(service, "sqs") && slices.Contains(Actions(), strings.TrimSuffix(name, "Batch")) {
+			actions[i] = name
+		}
+	}
+	return actions
 }
 
 func isSNSAction(action string) bool { return strings.HasPrefix(action, sns.ActionPrefix) }

@@ -115,7 +115,7 @@ func TestBadKeysAreNamed(t *testing.T) {
 		"empty queue":         {file: " [{access_key_id: A, secret: hush, queues: ['']}]", want: []string{`auth.keys "A"`, "queues"}},
 		"no queues":           {file: " [{access_key_id: A, secret: hush, queues: []}]", want: []string{"line 3", `"queues"`, "allows nothing"}},
 		"no actions":          {file: " [{access_key_id: A, secret: hush, actions: []}]", want: []string{"line 3", `"actions"`, "allows nothing"}},
-		"unknown action":      {file: " [{access_key_id: A, secret: hush, actions: [sqs:SendMessage]}]", want: []string{`auth.keys "A"`, "sqs:SendMessage", "PurgeQueue"}},
+		"unknown action":      {file: " [{access_key_id: A, secret: hush, actions: [sqs:Publish]}]", want: []string{`auth.keys "A"`, "sqs:Publish", "PurgeQueue"}},
 		"batch":               {file: " [{access_key_id: A, secret: hush, actions: [SendMessageBatch]}]", want: []string{`auth.keys "A"`, "use SendMessage,"}},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -11,6 +11,8 @@ import (
 	"slices"
 
 	"go.yaml.in/yaml/v3"
+
+	"sqsgate/internal/human"
 )
 
 // endMarker is YAML's end of a document. A keys file must end with it, because most prefixes of a
@@ -35,7 +37,10 @@ func NewKeysFile() *KeysFile {
 }
 
 // ReadKeysFile returns the contents of a keys file, which must be a regular file of bounded size.
-func ReadKeysFile(path string) ([]byte, error) {
+func ReadKeysFile(path string) ([]byte, error) { return readRegularFile(path) }
+
+// readRegularFile reads a file of bounded size. It rejects a pipe, which can block and be read only once.
+func readRegularFile(path string) ([]byte, error) {
 	info, err := os.Stat(path)
 	switch {
 	case err != nil:
@@ -54,8 +59,12 @@ func ParseKeysFile(raw []byte) (*KeysFile, error) {
 	if json.Valid(raw) {
 		raw = yamlOfJSON(raw)
 	} else if !bytes.HasSuffix(bytes.TrimRight(raw, " \t\r\n"), []byte("\n"+endMarker)) {
+		if line := trailingCommaLine(raw); line > 0 {
+			return nil, fmt.Errorf("line %d has a trailing comma, which JSON does not allow", line)
+		}
 		return nil, fmt.Errorf("the file is incomplete or not a keys file: want YAML whose last line is %q, or JSON", endMarker)
 	}
+
 	f := &KeysFile{doc: new(yaml.Node)}
 	dec := yaml.NewDecoder(bytes.NewReader(raw))
 	if err := dec.Decode(f.doc); err != nil {
@@ -65,6 +74,10 @@ func ParseKeysFile(raw []byte) (*KeysFile, error) {
 	if err := dec.Decode(new(yaml.Node)); !errors.Is(err, io.EOF) {
 		return nil, errors.New("more than one YAML document")
 	}
+	if alias := cyclicAlias(f.doc, nil); alias != nil { // Remove could not expand it.
+		return nil, fmt.Errorf("line %d: an alias is inside the value that it refers to", alias.Line)
+	}
+
 	err := eachKey(f.doc.Content[0], "a mapping with the list keys", func(name, value *yaml.Node) error {
 		if name.Value != "keys" {
 			return unknownField(name, "keys")
@@ -78,6 +91,7 @@ func ParseKeysFile(raw []byte) (*KeysFile, error) {
 	if f.list == nil || f.list.Kind != yaml.SequenceNode {
 		return nil, errors.New(`want a list of keys; a file without keys has "keys: []"`)
 	}
+
 	if f.keys, err = decodeItems(f.list, "keys", decodeKey); err != nil {
 		return nil, err
 	}
@@ -85,6 +99,29 @@ func ParseKeysFile(raw []byte) (*KeysFile, error) {
 		return nil, withoutSetting(err)
 	}
 	return f, nil
+}
+
+// trailingCommaLine returns the line of a trailing comma if that is the first error in a JSON text, and otherwise 0.
+func trailingCommaLine(raw []byte) int {
+	const space = " \t\r\n"
+	before := bytes.TrimRight(raw, space)
+	if !json.Valid(bytes.TrimSuffix(before, []byte(","))) {
+		// The comma does not follow the whole text, so the parser must have stopped at a closing bracket.
+		syntax, ok := errors.AsType[*json.SyntaxError](json.Unmarshal(raw, new(any)))
+		if !ok || syntax.Offset == 0 {
+			return 0
+		}
+		at := syntax.Offset - 1
+		if raw[at] != ']' && raw[at] != '}' {
+			return 0
+		}
+		before = bytes.TrimRight(raw[:at], space)
+	}
+
+	if !bytes.HasSuffix(before, []byte(",")) {
+		return 0
+	}
+	return bytes.Count(before, []byte("\n")) + 1
 }
 
 // yamlOfJSON replaces the escape \/, which some JSON encoders write and the YAML parser rejects.
@@ -100,7 +137,7 @@ func yamlOfJSON(raw []byte) []byte {
 // withoutSetting turns an error about auth.keys into one that names only the key.
 func withoutSetting(err error) error {
 	if bad, ok := errors.AsType[*Error](err); ok {
-		return fmt.Errorf("key %q: %w", bad.Value, bad.Err)
+		return fmt.Errorf("key %q: %w", bad.Value, human.ExplainTrailing(bad.Err, bad.Value))
 	}
 	return err
 }
@@ -116,6 +153,7 @@ func (f *KeysFile) Resolved() (Keys, error) {
 
 // Add validates a key and appends it.
 func (f *KeysFile) Add(key Key) error {
+	key.Actions = withoutSQSPrefix(key.Actions)
 	keys := append(f.Keys(), key)
 	if err := keys.validate(); err != nil {
 		return withoutSetting(err)
@@ -140,7 +178,11 @@ func (f *KeysFile) Remove(accessKeyID string) bool {
 	return true
 }
 
+// expandAliases replaces the aliases and merge keys below n with what they refer to.
 func expandAliases(n *yaml.Node) {
+	if n.Kind == yaml.MappingNode {
+		n.Content = mergedContent(n, flagName)
+	}
 	for i, child := range n.Content {
 		if child.Kind == yaml.AliasNode {
 			n.Content[i] = new(*child.Alias)

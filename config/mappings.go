@@ -49,8 +49,9 @@ func eachKey(node *yaml.Node, want string, set func(name, value *yaml.Node) erro
 		return fmt.Errorf("line %d: want %s", node.Line, want)
 	}
 	seen := make(map[string]bool)
-	for i := 0; i < len(node.Content); i += 2 {
-		name, value := new(*node.Content[i]), resolveAlias(node.Content[i+1])
+	content := mergedContent(node, flagName)
+	for i := 0; i < len(content); i += 2 {
+		name, value := new(*content[i]), resolveAlias(content[i+1])
 		name.Value = strings.ReplaceAll(name.Value, "-", "_")
 		if seen[name.Value] {
 			return fmt.Errorf("line %d: key %q is given twice", name.Line, name.Value)

@@ -59,13 +59,14 @@ func textMap(n *yaml.Node, of func(*yaml.Node) (string, error)) (map[string]stri
 	if n.Kind != yaml.MappingNode {
 		return nil, errors.New("want a mapping")
 	}
-	m := make(map[string]string, len(n.Content)/2)
-	for i := 0; i < len(n.Content); i += 2 {
-		key := n.Content[i].Value
+	content := mergedContent(n, verbatim)
+	m := make(map[string]string, len(content)/2)
+	for i := 0; i < len(content); i += 2 {
+		key := content[i].Value
 		if _, twice := m[key]; twice {
 			return nil, fmt.Errorf("%q is given twice", key)
 		}
-		value, err := of(resolveAlias(n.Content[i+1]))
+		value, err := of(resolveAlias(content[i+1]))
 		if err != nil {
 			return nil, fmt.Errorf("%q: %w", key, err)
 		}

@@ -11,6 +11,8 @@ import (
 
 	"github.com/alecthomas/kong"
 	"go.yaml.in/yaml/v3"
+
+	"sqsgate/internal/human"
 )
 
 // Resolver supplies the command line parser with values for the flags that were not given: first
@@ -71,7 +73,11 @@ func (r *Resolver) Resolve(ctx *kong.Context, _ *kong.Path, flag *kong.Flag) (an
 	// The value is parsed here only so that an error can name its source.
 	trial := reflect.New(flag.Target.Type()).Elem()
 	if err := flag.Parse(kong.Scan().PushTyped(value, kong.FlagValueToken), trial); err != nil {
-		return nil, fmt.Errorf("in %s: %w", source, errors.Unwrap(err))
+		cause := errors.Unwrap(err)
+		if typed, ok := value.(string); ok && !isList(trial) { // A list explains its own errors.
+			cause = human.ExplainTrailing(cause, typed)
+		}
+		return nil, fmt.Errorf("in %s: %w", source, cause)
 	}
 	return value, nil
 }
@@ -90,8 +96,9 @@ func (r *Resolver) lookUp(name string) (value any, source string) {
 
 // Lookalikes returns the unknown variables that differ from a known one only in underscores, such
 // as SQSGATE_AUTHMODE.
+//
+// Deprecated: Use [Resolver.UnknownVariables].
 func (r *Resolver) Lookalikes() []string {
-	squeezed := func(name string) string { return strings.ReplaceAll(name, "_", "") }
 	known := make(map[string]string)
 	for _, s := range new(Config).settings() {
 		for _, name := range allNames(s.name) {
@@ -199,8 +206,9 @@ func collect(node *yaml.Node, prefix string, byName map[string]setting, groups m
 		}
 		return fmt.Errorf("line %d: want a mapping of keys to values", node.Line)
 	}
-	for i := 0; i < len(node.Content); i += 2 {
-		key, value := node.Content[i], resolveAlias(node.Content[i+1])
+	content := mergedContent(node, flagName)
+	for i := 0; i < len(content); i += 2 {
+		key, value := content[i], resolveAlias(content[i+1])
 		path := prefix + key.Value
 		s, known := byName[flagName(path)]
 		if !known {

@@ -80,12 +80,13 @@ func blame(list *yaml.Node, e *Error) (key *yaml.Node, valid []string) {
 // firstNamed returns the key of a mapping that a text names first, or nil. A key may consist of several words.
 func firstNamed(mapping *yaml.Node, text string) *yaml.Node {
 	words := wordsOf(text)
+	content := mergedContent(mapping, verbatim)
 	for start := range words {
-		for i := 0; i < len(mapping.Content); i += 2 {
-			name := wordsOf(mapping.Content[i].Value)
+		for i := 0; i < len(content); i += 2 {
+			name := wordsOf(content[i].Value)
 			end := min(start+len(name), len(words))
 			if len(name) > 0 && slices.Equal(words[start:end], name) {
-				return mapping.Content[i]
+				return content[i]
 			}
 		}
 	}
@@ -103,7 +104,7 @@ func wordsOf(text string) []string {
 
 // entryOf returns a key of a mapping and its value. If there is no such key, it returns nil and an empty node.
 func entryOf(mapping *yaml.Node, name string) (key, value *yaml.Node) {
-	content := resolveAlias(mapping).Content
+	content := mergedContent(resolveAlias(mapping), flagName)
 	for i := 0; i+1 < len(content); i += 2 {
 		if flagName(content[i].Value) == name {
 			return content[i], resolveAlias(content[i+1])

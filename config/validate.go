@@ -15,6 +15,7 @@ import (
 
 	"sqsgate/codec"
 	"sqsgate/gateway/api"
+	"sqsgate/internal/human"
 )
 
 // Error describes an invalid setting. It makes the process exit with status 2.
@@ -29,7 +30,7 @@ func (e *Error) Error() string {
 	if e.Value == "" {
 		return fmt.Sprintf("%s: %v", name, e.Err)
 	}
-	return fmt.Sprintf("%s %q: %v", name, e.Value, e.Err)
+	return fmt.Sprintf("%s %q: %v", name, e.Value, human.ExplainTrailing(e.Err, e.Value))
 }
 
 // shownName returns the flag of a setting, or the YAML path of a file-only setting.

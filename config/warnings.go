@@ -18,7 +18,7 @@ type Warning struct {
 func (w Warning) Setting() string { return shownName(w.Key) }
 
 // Warnings returns the settings of a resolved configuration that have no effect in combination
-// with the others, or that expose secrets or data.
+// with the others, that expose secrets or data, or that look mistyped.
 func (c Config) Warnings() []Warning {
 	var all []Warning
 	warn := func(key, format string, args ...any) {
@@ -65,7 +65,7 @@ func (c Config) Warnings() []Warning {
 	if l.Partitions > 0 && l.PartitionsPerQueue > l.Partitions {
 		warn("limits-partitions-per-queue", "has no effect: it exceeds --limits-partitions (%d)", l.Partitions)
 	}
-	return append(append(all, c.declaredOverLimits()...), c.readableSecrets()...)
+	return slices.Concat(all, c.declaredOverLimits(), c.readableSecrets(), c.mistypedSecrets(), c.mistypedKeys())
 }
 
 // bypassedKeys warns of the ports that give access to queues without an access key or a credential
@@ -149,7 +149,7 @@ func (c Config) declaredOverLimits() (all []Warning) {
 		for _, attribute := range []string{"YdbMaxActivePartitions", "YdbMinActivePartitions"} {
 			n, err := strconv.Atoi(q.Attributes[attribute])
 			if l := c.Limits.PartitionsPerQueue; err == nil && l > 0 && n > l {
-				beyond("sets %s of %q to %d, more than limits.partitions_per_queue (%d)", attribute, q.Name, depth, l)
+				beyond("sets %s of %q to %d, more than limits.partitions_per_queue (%d)", attribute, q.Name, n, l)
 			}
 		}
 	}

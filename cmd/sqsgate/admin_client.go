@@ -28,7 +28,7 @@ const (
 
 // adminPort holds the flags of the commands that call the admin API.
 type adminPort struct {
-	Admin     string `name:"admin" placeholder:"URL" help:"URL of the gateway's admin port. Default: the server's admin_listen setting, or http://127.0.0.1:9325."`
+	Admin     string `name:"admin" placeholder:"URL" help:"URL or HOST:PORT of the gateway's admin port. Default: the server's admin_listen setting, or http://127.0.0.1:9325."`
 	TokenFile string `name:"token-file" placeholder:"FILE" help:"File that contains the admin token. Default: the server's admin_token or admin_token_file setting."`
 	CAFile    string `name:"ca-file" placeholder:"FILE" help:"PEM CA certificates to trust for an https:// address. Default: the system's certificates."`
 	CertFile  string `name:"cert-file" placeholder:"FILE" help:"PEM client certificate, for an admin port that requires one."`
@@ -45,7 +45,8 @@ type adminPort struct {
 // url returns the base URL of the admin port.
 func (c *adminPort) url() string {
 	local, _ := localURL(c.AdminListen, c.AdminTLSCert != "") // empty if the server's address is unknown
-	return strings.TrimRight(cmp.Or(c.Admin, local, defaultAdminURL), "/")
+	secure := c.AdminTLSCert != "" || c.CAFile != "" || c.CertFile != ""
+	return strings.TrimRight(cmp.Or(human.HTTPURL(c.Admin, secure), local, defaultAdminURL), "/")
 }
 
 // token returns the admin token, or "" if none is set.
@@ -66,7 +67,7 @@ func (c *adminPort) token() (string, error) {
 func (c *adminPort) open(ctx context.Context, method, path string) (*http.Response, error) {
 	r, err := http.NewRequestWithContext(ctx, method, c.url()+path, http.NoBody)
 	if err != nil {
-		return nil, fmt.Errorf("--admin: %w", err)
+		return nil, fmt.Errorf("--admin: %w", human.ExplainTrailing(err, c.Admin))
 	}
 	token, err := c.token()
 	if err != nil {

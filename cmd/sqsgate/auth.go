@@ -151,10 +151,16 @@ func (k *accessKeys) reloadFile() error {
 		return nil
 	}
 	set, err := k.build(k.current.inline, file)
-	if err == nil {
-		k.apply(set)
+	if err != nil {
+		return err
 	}
-	return err
+	k.apply(set)
+
+	fromFile := set.all[len(set.inline):]
+	for _, text := range fromFile.Warnings() {
+		logWarning(k.log, config.Warning{Key: "auth-keys-file", Text: text})
+	}
+	return nil
 }
 
 // reloadSettings applies new keys of the settings, provided that they are valid and that commit

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"fmt"
 
 	"sqsgate/config"
 )
@@ -16,28 +15,30 @@ type checkCommand struct {
 // Run prints the settings that serve would use as YAML, and the features of the --ydb database as
 // comments.
 func (c *checkCommand) Run(ctx context.Context, p *process) error {
+	// Each kind of warning is printed as early as possible, because it may explain the next error.
+	for _, name := range p.unknownVariables(c.Auth) {
+		p.warn("unknown environment variable is ignored: " + name)
+	}
 	cfg, err := c.Resolved()
 	if err != nil {
 		return err
 	}
+	for _, w := range cfg.Warnings() {
+		p.warn(w.Setting() + " " + w.Text)
+	}
 	if err := checkSettings(cfg); err != nil {
 		return err
 	}
+	for _, text := range declarationWarnings(cfg) {
+		p.warn(text)
+	}
+
 	if !c.Offline {
 		if err := checkMachine(ctx, cfg); err != nil {
 			return err
 		}
 	}
-	for _, name := range p.lookalikes {
-		// Standard output is reserved for the settings.
-		_, _ = fmt.Fprintf(p.stderr, "sqsgate: warning: unknown environment variable is ignored: %s\n", name)
-	}
-	for _, w := range cfg.Warnings() {
-		_, _ = fmt.Fprintf(p.stderr, "sqsgate: warning: %s %s\n", w.Setting(), w.Text)
-	}
-	for _, text := range declarationWarnings(cfg) {
-		_, _ = fmt.Fprintf(p.stderr, "sqsgate: warning: %s\n", text)
-	}
+
 	if err := cfg.WriteYAML(p.stdout); err != nil || cfg.Embedded() || c.Offline {
 		return err
 	}

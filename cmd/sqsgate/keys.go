@@ -51,6 +51,9 @@ func (c *keysAddCommand) Run(ctx context.Context, p *process) error {
 		return fmt.Errorf("key %s was added but could not be printed; revoke it: %w", key.AccessKeyID, err)
 	}
 	_, _ = fmt.Fprintf(p.stderr, "Added %s (%s). The secret is not shown again.\n", key.AccessKeyID, describeKey(key)) // only a hint
+	for _, text := range (config.Keys{key}).Warnings() {
+		p.warn(text)
+	}
 	return nil
 }
 

@@ -55,10 +55,15 @@ type commandLine struct {
 type process struct {
 	stdout io.Writer
 	stderr io.Writer
-	// lookalikes are unknown variables that resemble known ones.
-	lookalikes []string
+	// unknownVariables returns the SQSGATE_* variables that nothing reads.
+	unknownVariables func(config.Auth) []string
 	// again rereads the command's settings.
 	again func() (*commandLine, error)
+}
+
+// warn prints a warning. Standard output is reserved for the command's result.
+func (p *process) warn(text string) {
+	_, _ = fmt.Fprintln(p.stderr, "sqsgate: warning:", text) // There is nowhere else to report a failure.
 }
 
 func run(ctx context.Context, args, env []string, stdout, stderr io.Writer) int {
@@ -81,7 +86,8 @@ func run(ctx context.Context, args, env []string, stdout, stderr io.Writer) int 
 	if err != nil {
 		return fail(stderr, settings, err, exitUsage)
 	}
-	p := &process{stdout: stdout, stderr: stderr, lookalikes: settings.Lookalikes()}
+	p := &process{stdout: stdout, stderr: stderr}
+	p.unknownVariables = func(auth config.Auth) []string { return settings.UnknownVariables(parser.Model, auth) }
 	p.again = func() (*commandLine, error) { return parseAgain(args, env) }
 	if err := line.Run(p); err != nil {
 		return fail(stderr, settings, err, exitError)

@@ -92,7 +92,7 @@ func signalSelf(t *testing.T, s syscall.Signal) {
 
 func TestFirstSignalStopsGracefully(t *testing.T) {
 	for _, s := range []syscall.Signal{syscall.SIGTERM, syscall.SIGINT} {
-		p := &process{stderr: io.Discard}
+		p := &process{unknownVariables: noVariables, stderr: io.Discard}
 		err := p.supervise(t.Context(), config.Config{}, nil, func(ctx context.Context, _ *slog.Logger, _ <-chan config.Config) error {
 			signalSelf(t, s)
 			<-ctx.Done()
@@ -108,7 +108,7 @@ func TestFirstSignalStopsGracefully(t *testing.T) {
 func TestSettingsWithoutEffectAreNamed(t *testing.T) {
 	var log bytes.Buffer
 	cfg := config.Config{Gateway: config.Gateway{Auth: config.Auth{Mode: config.AuthNone, StrictRegion: true}}}
-	p := &process{stderr: &log}
+	p := &process{unknownVariables: noVariables, stderr: &log}
 	err := p.supervise(t.Context(), cfg, nil, func(context.Context, *slog.Logger, <-chan config.Config) error { return nil })
 	if err != nil || !strings.Contains(log.String(), "setting=--auth-strict-region") {
 		t.Errorf("%v; the log: %s", err, log.String())
@@ -119,7 +119,7 @@ func TestSettingsWithoutEffectAreNamed(t *testing.T) {
 func TestHangupReloads(t *testing.T) {
 	var log bytes.Buffer
 	bad := true
-	p := &process{stderr: &log, again: func() (*commandLine, error) {
+	p := &process{unknownVariables: noVariables, stderr: &log, again: func() (*commandLine, error) {
 		if bad {
 			bad = false
 			return nil, errors.New("a bad file")
@@ -161,7 +161,7 @@ func TestBrokenStandardError(t *testing.T) {
 	if err := r.Close(); err != nil {
 		t.Fatal(err)
 	}
-	p := &process{stderr: w}
+	p := &process{unknownVariables: noVariables, stderr: w}
 	err = p.supervise(t.Context(), config.Config{}, nil, func(_ context.Context, log *slog.Logger, _ <-chan config.Config) error {
 		for range 3 {
 			log.Warn("nobody reads this")
@@ -177,7 +177,7 @@ func TestBrokenStandardError(t *testing.T) {
 func TestSecondSignalStopsAtOnce(t *testing.T) {
 	release := make(chan struct{})
 	defer close(release)
-	p := &process{stderr: io.Discard}
+	p := &process{unknownVariables: noVariables, stderr: io.Discard}
 	err := p.supervise(t.Context(), config.Config{}, nil, func(ctx context.Context, _ *slog.Logger, _ <-chan config.Config) error {
 		signalSelf(t, syscall.SIGTERM)
 		<-ctx.Done()
@@ -213,7 +213,7 @@ func TestStopIsCutShort(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		release := make(chan struct{})
 		ctx, cancel := context.WithCancel(t.Context())
-		p := &process{stderr: io.Discard}
+		p := &process{unknownVariables: noVariables, stderr: io.Discard}
 		start := time.Now()
 		err := p.supervise(ctx, config.Config{}, nil, func(context.Context, *slog.Logger, <-chan config.Config) error {
 			cancel()
@@ -226,3 +226,5 @@ func TestStopIsCutShort(t *testing.T) {
 		close(release)
 	})
 }
+
+func noVariables(config.Auth) []string { return nil }

@@ -50,7 +50,7 @@ func (p *process) supervise(ctx context.Context, cfg config.Config, reread func(
 	level.Set(logLevel(cfg.Process))
 	log := newLogger(cfg.Process, level, lines)
 	logStart(log, cfg)
-	for _, name := range p.lookalikes {
+	for _, name := range p.unknownVariables(cfg.Auth) {
 		log.Warn("unknown environment variable is ignored", slog.String("variable", name))
 	}
 	logWarnings(log, cfg)
@@ -122,8 +122,12 @@ func awaitStop(done <-chan error, stops <-chan os.Signal, most time.Duration) er
 // logWarnings logs the warnings about the settings.
 func logWarnings(log *slog.Logger, cfg config.Config) {
 	for _, w := range cfg.Warnings() {
-		log.Warn("configuration warning", slog.String("setting", w.Setting()), slog.String("reason", w.Text))
+		logWarning(log, w)
 	}
+}
+
+func logWarning(log *slog.Logger, w config.Warning) {
+	log.Warn("configuration warning", slog.String("setting", w.Setting()), slog.String("reason", w.Text))
 }
 
 func (p *process) settings(reread func(*commandLine) (config.Config, error)) (config.Config, error) {

@@ -172,6 +172,11 @@ func (e *endpoint) readQueues(ctx context.Context, prefix string) (*migrate.Plan
 
 // noteNoQueues names the region that was asked, because Amazon and LocalStack keep queues per region.
 func (e *endpoint) noteNoQueues(plan *migrate.Plan, prefix string) {
+	if strings.HasSuffix(prefix, "*") {
+		plan.Notef("--prefix %q matches no name: a prefix has no wildcards, so end it before the *", prefix)
+		return
+	}
+
 	queues := "queues"
 	if prefix != "" {
 		queues = fmt.Sprintf("queues that start with %q", prefix)

@@ -154,6 +154,13 @@ func TestEmptySourceNamesTheRegion(t *testing.T) {
 	}
 }
 
+func TestPrefixWithAWildcard(t *testing.T) {
+	_, stderr, err := runImport(t, migrate.Flags{Source: newServer(t, "").url, Prefix: "shop-*"})
+	if err != nil || !strings.Contains(stderr, `--prefix "shop-*" matches no name`) {
+		t.Errorf("got %q, %v", stderr, err)
+	}
+}
+
 func TestMoveNotesThatTopicsAreNotCreated(t *testing.T) {
 	from, to := newServer(t, ""), newServer(t, "")
 	from.createTopic("news", nil)

@@ -13,6 +13,7 @@ import (
 	"sqsgate/cmd/sqsload/load"
 	"sqsgate/cmd/sqsload/report"
 	"sqsgate/cmd/sqsload/sqs"
+	"sqsgate/internal/human"
 )
 
 // errBroken means that the report contains violations of the delivery guarantees.
@@ -20,7 +21,7 @@ var errBroken = errors.New("delivery guarantees were violated; see the check abo
 
 // endpointFlag is the target of a load.
 type endpointFlag struct {
-	Endpoint string `group:"connection" required:"" placeholder:"URL" help:"URL of the SQS endpoint, such as http://127.0.0.1:9324. Separate several gateways of the same queues with commas; each request goes to a random one."`
+	Endpoint string `group:"connection" required:"" placeholder:"URL" help:"URL or HOST:PORT of the SQS endpoint, such as http://127.0.0.1:9324. Separate several gateways of the same queues with commas; each request goes to a random one."`
 }
 
 // loadFlags describe a load, independently of its target.
@@ -62,9 +63,9 @@ func (f *loadFlags) options(at string) (load.Options, error) {
 	}
 	var endpoints []sqs.Endpoint
 	for one := range strings.SplitSeq(at, ",") {
-		endpoint, err := sqs.ParseEndpoint(one, f.AllowRemote)
+		endpoint, err := sqs.ParseEndpoint(f.url(strings.TrimSpace(one)), f.AllowRemote)
 		if err != nil {
-			return load.Options{}, err
+			return load.Options{}, human.ExplainTrailing(err, strings.TrimSpace(at))
 		}
 		endpoints = append(endpoints, endpoint.WithTLS(clientTLS))
 	}

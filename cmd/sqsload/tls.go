@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 
 	"sqsgate/internal/certs"
+	"sqsgate/internal/human"
 	"sqsgate/internal/testca"
 )
 
@@ -17,6 +18,11 @@ type tlsFlags struct {
 
 func (f tlsFlags) clientTLS() (*tls.Config, error) {
 	return certs.Client(certs.Files{CA: f.TrustFile, Cert: f.CertFile, Key: f.KeyFile})
+}
+
+// url returns the URL of an address in a flag. Without a scheme, a certificate flag selects https.
+func (f tlsFlags) url(address string) string {
+	return human.HTTPURL(address, f.TrustFile != "" || f.CertFile != "")
 }
 
 // throwawayTLS writes a new certificate into dir. It returns the flags that make a server use it and

@@ -19,7 +19,7 @@ type layer struct {
 var layers = []layer{
 	{"cmd/sqsgate", []string{"cmd/internal", "config", "gateway", "consumer", "partition", "codec", "cluster", "members", "peers", "topicd", "internal"}, "the commands: they join all parts"},
 	{"cmd/sqsimport", []string{"gateway/api", "cmd/internal/migrate"}, "a client of two SQS endpoints"},
-	{"cmd/sqsload", []string{"cmd/sqsload", "codec", "internal/certs", "internal/retry", "internal/testca", "internal/uplot", "internal/version", "internal/ydb"}, "a client of any SQS and Topic API server"},
+	{"cmd/sqsload", []string{"cmd/sqsload", "codec", "internal/certs", "internal/human", "internal/retry", "internal/testca", "internal/uplot", "internal/version", "internal/ydb"}, "a client of any SQS and Topic API server"},
 
 	{"gateway", []string{"gateway", "consumer", "partition", "codec", "members", "peers", "internal"}, "the SQS API; it is given its settings as Options, and the topic server as stubs"},
 	{"gateway/internal/broker", []string{"gateway/api", "gateway/catalog", "gateway/forward", "gateway/homes", "gateway/internal/operator", "gateway/internal/sns", "gateway/sns", "consumer", "partition", "codec", "internal"}, "the queue operations that all APIs share"},

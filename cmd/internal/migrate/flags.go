@@ -2,7 +2,13 @@ package migrate
 
 import (
 	"errors"
+	"fmt"
+	"net/url"
+	"os"
+	"regexp"
 	"strings"
+
+	"sqsgate/internal/human"
 )
 
 // Flags is the command line that `sqsgate import` and sqsimport share. The names differ from those
@@ -25,10 +31,24 @@ func (f *Flags) IsEndpoint() bool {
 	return strings.HasPrefix(f.Source, "http://") || strings.HasPrefix(f.Source, "https://")
 }
 
-// Validate is called by the command line parser.
+// Validate is called by the command line parser. It also adds the scheme to addresses that lack one.
 func (f *Flags) Validate() error {
+	if isHostPort(f.Source) {
+		f.Source = human.HTTPURL(f.Source, false)
+	}
+	f.To = human.HTTPURL(f.To, false)
+
+	if _, err := url.Parse(f.To); err != nil && f.Messages {
+		return fmt.Errorf("--to: %w", human.ExplainTrailing(err, f.To))
+	}
 	if !f.IsEndpoint() && (f.Messages || f.Prefix != "") {
 		return errors.New("--messages and --prefix need the http:// or https:// URL of a running endpoint as the source")
 	}
 	return nil
+}
+
+// isHostPort reports whether a source has the form HOST:PORT, and no file has that name.
+func isHostPort(source string) bool {
+	_, err := os.Lstat(source)
+	return errors.Is(err, os.ErrNotExist) && regexp.MustCompile(`^[^/]*:\d+/?$`).MatchString(source)
 }

@@ -17,6 +17,7 @@ import (
 
 	"sqsgate/cmd/sqsload/series"
 	"sqsgate/cmd/sqsload/sqs"
+	"sqsgate/internal/human"
 )
 
 const (
@@ -48,7 +49,7 @@ type Connection struct {
 func Connect(ctx context.Context, o Options) (*Connection, error) {
 	endpoint, err := sqs.ParseEndpoint(o.URL, o.AllowRemote)
 	if err != nil {
-		return nil, fmt.Errorf("--admin: %w", err)
+		return nil, fmt.Errorf("--admin: %w", human.ExplainTrailing(err, o.URL))
 	}
 	endpoint = endpoint.WithTLS(o.TLS)
 	c := &Connection{base: endpoint.String(), token: strings.TrimSpace(o.Token), client: &http.Client{

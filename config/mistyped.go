@@ -1,0 +1,129 @@
+package config
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"sqsgate/internal/human"
+)
+
+// placeholderPattern matches the references to variables that shells, Compose and Kubernetes expand:
+// ${NAME}, ${NAME:-default}, $(NAME) and $NAME.
+const placeholderPattern = `\$\{[A-Za-z_][\w.]*([-:?][^}]*)?\}|^\$\([A-Za-z_]\w*\)$|^\$[A-Z_][A-Z0-9_]*$`
+
+// mistake describes how a secret seems to be mistyped, without quoting it. It returns "" if the secret looks right.
+func (s Secret) mistake() string {
+	text := string(s)
+	switch {
+	case strings.Contains(text, "$") && matches(placeholderPattern, text):
+		return "looks like ${NAME}, but sqsgate does not expand variables"
+	case human.Trailing(text) != "":
+		return "ends with " + human.Trailing(text)
+	case strings.HasPrefix(text, " "):
+		return "begins with a space"
+	}
+	return ""
+}
+
+// warning is mistake for a secret that is accepted. The text follows the name of a setting or a key.
+func (s Secret) warning() string {
+	mistake := s.mistake()
+	if mistake == "" {
+		return ""
+	}
+	return "has a secret that " + mistake + ": it is used as written"
+}
+
+// invalidSecret is invalid for a secret. It names the likely mistake instead of the value.
+func invalidSecret(key string, s Secret, format string, args ...any) error {
+	err := fmt.Errorf(format, args...)
+	if mistake := s.mistake(); mistake != "" {
+		err = fmt.Errorf("%w; the value %s", err, mistake)
+	}
+	return &Error{Key: key, Err: err}
+}
+
+// mistypedSecrets warns of the secrets in settings, and in the files that settings name.
+func (c Config) mistypedSecrets() (all []Warning) {
+	check := func(key, file string, secret Secret) {
+		if file != "" {
+			key += "-file"
+		}
+		if text := secret.warning(); text != "" {
+			all = append(all, Warning{Key: key, Text: text})
+		}
+	}
+
+	check("admin-token", c.AdminTokenFile, c.AdminToken)
+	check("topicd-password", "", c.Topics.Password)
+	check("ydb-password", c.YDBPasswordFile, c.YDBPassword)
+	check("ydb-token", "", c.YDBToken)
+	check("ydb-sa-key", "", Secret(strings.TrimSpace(string(c.YDBSAKey)))) // JSON may have spaces around it.
+	for _, secret := range c.Peer.Secrets() {
+		check("peer-secret", c.Peer.SecretFile, Secret(secret))
+	}
+
+	// The connection reads this file itself, trims it, and reports its errors.
+	if token, err := readRegularFile(c.YDBTokenFile); err == nil {
+		check("ydb-token", c.YDBTokenFile, Secret(strings.TrimSpace(string(token))))
+	}
+	return all
+}
+
+// mistypedKeys warns of the access keys in the settings and in the keys file.
+func (c Config) mistypedKeys() (all []Warning) {
+	for _, text := range c.Auth.Keys.Warnings() {
+		all = append(all, Warning{Key: keysPath, Text: text})
+	}
+	fromFile, _ := c.Auth.keysFileOrEmpty().Resolved() // Loading the keys reports the error.
+	for _, text := range fromFile.Warnings() {
+		all = append(all, Warning{Key: "auth-keys-file", Text: text})
+	}
+	return all
+}
+
+// keysFileOrEmpty reads the keys file for a warning. A missing or invalid file counts as empty.
+func (a Auth) keysFileOrEmpty() *KeysFile {
+	raw, err := ReadKeysFile(a.KeysFile)
+	if err != nil {
+		return NewKeysFile()
+	}
+	file, err := ParseKeysFile(raw)
+	if err != nil {
+		return NewKeysFile()
+	}
+	return file
+}
+
+// Warnings describes the secrets and prefixes that are valid, but look mistyped. It quotes no secret.
+func (k Keys) Warnings() (all []string) {
+	for _, key := range k {
+		if text := key.Secret.warning(); text != "" {
+			all = append(all, fmt.Sprintf("key %q %s", key.AccessKeyID, text))
+		}
+		for _, prefix := range slices.Concat(key.Queues, key.Topics) {
+			if reason := key.prefixMistake(prefix); reason != "" {
+				all = append(all, fmt.Sprintf("key %q has the prefix %q, which matches no name: %s", key.AccessKeyID, prefix, reason))
+			}
+		}
+	}
+	return all
+}
+
+// prefixMistake returns why one of the key's queue or topic prefixes cannot match, or "".
+func (k *Key) prefixMistake(prefix string) string {
+	switch {
+	case prefix == "*" && k.Topics != nil:
+		return ""
+	case prefix == "*":
+		return "* is a wildcard only in a key that lists topics"
+	case strings.Contains(prefix, "*"):
+		return "a prefix has no wildcards, so end it before the *"
+	case human.Trailing(prefix) != "":
+		return "it ends with " + human.Trailing(prefix)
+	case strings.Contains(prefix, ","):
+		return "it is not split at commas"
+	}
+	return ""
+}

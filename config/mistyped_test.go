@@ -1,0 +1,94 @@
+package config
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"sqsgate/internal/testcheck"
+)
+
+func TestSecretMistakes(t *testing.T) {
+	for want, secrets := range map[string][]Secret{
+		"looks like ${NAME}, but sqsgate does not expand variables": {"${A}", "${a_1:-x}", "${A:?unset}", `"${A}"`, "$(A)", "$MY_TOKEN"},
+
+		"ends with a comma":   {"hush,"},
+		"ends with a space":   {"hush ", "hush\t", "hush\u00a0"},
+		"begins with a space": {" hush"},
+		"":                    {"", "pa$$word", "$2b$10$abc", "$ecret", "a${", "two words"},
+	} {
+		for _, s := range secrets {
+			if got := s.mistake(); got != want {
+				t.Errorf("%q: got %q, want %q", string(s), got, want)
+			}
+		}
+	}
+}
+
+func TestEverySecretIsCheckedForAPlaceholder(t *testing.T) {
+	check := func(c Config, key string) {
+		t.Helper()
+		got := c.mistypedSecrets()
+		if len(got) != 1 || got[0].Key != key || strings.Contains(got[0].Text, "HUSH") {
+			t.Errorf("%s: the warnings are %v", key, got)
+		}
+	}
+
+	var c Config
+	for _, s := range c.settings() {
+		if _, ok := s.value.Interface().(Secret); ok {
+			s.value.SetString("${HUSH}")
+			check(c, s.name)
+			s.value.SetZero()
+		}
+	}
+
+	c.YDBTokenFile = filepath.Join(t.TempDir(), "token")
+	testcheck.Must(t, os.WriteFile(c.YDBTokenFile, []byte("${HUSH}\n"), 0o600))
+	check(c, "ydb-token-file")
+}
+
+func TestPrefixWarnings(t *testing.T) {
+	keys := Keys{
+		{AccessKeyID: "A", Queues: []string{"orders-", "*"}, Topics: []string{"*", "news*"}},
+		{AccessKeyID: "B", Queues: []string{"*", "a,", "a,b"}},
+	}
+	want := []string{
+		`key "A" has the prefix "news*", which matches no name: a prefix has no wildcards, so end it before the *`,
+		`key "B" has the prefix "*", which matches no name: * is a wildcard only in a key that lists topics`,
+		`key "B" has the prefix "a,", which matches no name: it ends with a comma`,
+		`key "B" has the prefix "a,b", which matches no name: it is not split at commas`,
+	}
+	if got := keys.Warnings(); !slices.Equal(got, want) {
+		t.Errorf("got %q", got)
+	}
+}
+
+func TestMistypedKeysFiles(t *testing.T) {
+	for _, c := range []struct{ file, want string }{
+		{"{\"keys\": [\n{\"secret\": \"hush\"},\r\n]}", "line 2 has a trailing comma"},
+		{`{"keys": [], }`, "line 1 has a trailing comma"},
+		{`{"keys": []},`, "line 1 has a trailing comma"},
+		{`{"keys": [{"secret": "hush"},`, "incomplete"},
+		{"", "incomplete"},
+		{"keys: [&k {access_key_id: A, secret: hush, <<: *k}]\n...", "line 1: an alias is inside"},
+		{"keys: [{access_key_id: A, secret: hush, actions: ['SendMessage,']}]\n...", "ends with a comma"},
+		{"keys: [{access_key_id: A, secret: hush, actions: ['sqs:sns:Publish']}]\n...", "is unknown"},
+	} {
+		_, err := ParseKeysFile([]byte(c.file))
+		if err == nil || !strings.Contains(err.Error(), c.want) || strings.Contains(err.Error(), "hush") {
+			t.Errorf("%q: got %v, want %q", c.file, err, c.want)
+		}
+	}
+}
+
+func TestPartitionWarningQuotesTheAttribute(t *testing.T) {
+	var c Config
+	c.Limits.PartitionsPerQueue = 100
+	c.Queues = Queues{{Name: "a", Attributes: map[string]string{"YdbMinActivePartitions": "101"}}}
+	if got := c.declaredOverLimits(); len(got) != 1 || !strings.Contains(got[0].Text, "to 101,") {
+		t.Errorf("got %v", got)
+	}
+}
