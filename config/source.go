@@ -14,17 +14,34 @@ import (
 
 // Source returns where an invalid setting was read: a variable, or a file and line. For a queue, a topic or
 // an access key, the line is that of the attribute that the error names, or else that of its name. It returns
-// "" for a flag or a default.
+// "" for a flag or a default. If the attribute ends with a comma or a space, the result says so.
 func (r *Resolver) Source(e *Error) string {
 	name := strings.ReplaceAll(e.Key, ".", "-")
 	list, ok := r.values[name].value.(*yaml.Node)
 	if !ok {
 		return r.sources[name]
 	}
-	if key, _ := blame(list, e); key != nil {
-		return r.place(key.Line)
+	key, _ := blame(list, e)
+	if key == nil {
+		return r.place(r.values[name].line)
 	}
-	return r.place(r.values[name].line)
+
+	// A block of text ends with a line break.
+	value := strings.TrimRight(valueOf(list, key), "\n")
+	if stray := human.Trailing(value); stray != "" && value != e.Value { // The error explains its own Value.
+		return r.place(key.Line) + ", whose value ends with " + stray
+	}
+	return r.place(key.Line)
+}
+
+// valueOf returns the text of the value that belongs to a key below root.
+func valueOf(root, key *yaml.Node) string {
+	for n := range policyNodes(root) {
+		if i := slices.Index(n.Content, key); i >= 0 {
+			return resolveAlias(n.Content[i+1]).Value
+		}
+	}
+	return ""
 }
 
 // Suggestion returns the attribute that was probably meant if e is about a mistyped one, and otherwise "".
