@@ -26,6 +26,8 @@ const (
 func (pl *partitionLoop) open(ctx context.Context) error {
 	owner := pl.owner
 	pl.prepareReadahead()
+
+	// Opening the journal fences the former owner, so the recovery holds all that it has acknowledged.
 	log, recovery, err := journal.Open(ctx, journal.Options{
 		Topics:    pl.client.topics,
 		Path:      pl.client.journalTopic,
@@ -48,6 +50,8 @@ func (pl *partitionLoop) open(ctx context.Context) error {
 	pl.journal = log
 	pl.lastResponse = time.Now()
 	pl.clock = clock(recovery.Wallclock)
+
+	// The clock is set first, because the machine must not see a time before that of the former owner.
 	if err := pl.restore(recovery); err != nil {
 		return err
 	}
@@ -58,6 +62,8 @@ func (pl *partitionLoop) open(ctx context.Context) error {
 	if err := pl.restoreDeduplication(ctx); err != nil {
 		return err
 	}
+
+	// The journal lacks what has happened outside it. The machine learns that before it loads a message.
 	if committed := owner.status().committed; committed > pl.machine.Cursor() {
 		// Another reader finished these, or the journal is new to an old topic.
 		pl.input(pl.now(), lease.Input{Kind: lease.Committed, Upto: committed})
@@ -68,6 +74,7 @@ func (pl *partitionLoop) open(ctx context.Context) error {
 		return err
 	}
 	pl.skipRemoved()
+
 	pl.watermarks.set(owner.partition, recovery.SnapshotOffset)
 	pl.beginInheriting()
 	pl.snapshots.retention = pl.client.journalRetention
@@ -77,13 +84,15 @@ func (pl *partitionLoop) open(ctx context.Context) error {
 	pl.snapshots.begin(recovery, pl.now())
 	pl.watermarks.setSize(owner.partition, int64(len(recovery.Snapshot)))
 	pl.commits.begin(pl.finished(), pl.now())
+
 	if pl.spec.FIFO {
 		pl.loadWindow()
 		pl.gotIDs(pl.now())
 	} else {
 		pl.window.Loaded(owner.partition)
 	}
-	owner.draft.firstEnd = pl.describedEnd()
+
+	// A child cannot tell which of its messages are duplicates until it has the IDs of its ancestors.
 	if !pl.awaitsInheritance {
 		pl.startReadahead()
 	}

@@ -51,8 +51,6 @@ type activity struct {
 	awaitsAncestors bool
 	// opened is when the loop became ready to serve.
 	opened time.Time
-	// firstEnd is the end of the partition when the loop began.
-	firstEnd int64
 	// atAsideLimit: visible messages may be blocked by those that are set aside.
 	atAsideLimit bool
 }

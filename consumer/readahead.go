@@ -92,6 +92,7 @@ func (f *readahead) run(ctx context.Context) {
 	}
 }
 
+// session reads until its session fails or the readahead is moved. It reports whether it got any response.
 func (f *readahead) session(ctx context.Context) (read bool, err error) {
 	f.mu.Lock()
 	f.next = max(f.next, f.skipTo)
@@ -99,6 +100,7 @@ func (f *readahead) session(ctx context.Context) (read bool, err error) {
 	f.reset = false
 	f.credit = max(f.credit, 0) // The new session owes nothing.
 	f.mu.Unlock()
+
 	reader, err := f.open(ctx, from)
 	if err != nil {
 		return false, err
@@ -107,6 +109,8 @@ func (f *readahead) session(ctx context.Context) (read bool, err error) {
 	if start, _ := reader.Bounds(); start > from {
 		f.post(&messagesRead{start: start})
 	}
+
+	// While the session was opening, the owner had no reader to close for a move, or to pass credit to.
 	f.mu.Lock()
 	if f.reset {
 		f.mu.Unlock()
@@ -123,12 +127,14 @@ func (f *readahead) session(ctx context.Context) (read bool, err error) {
 	if credit > 0 {
 		reader.Grant(credit)
 	}
+
 	for {
 		messages, cost, err := reader.Read()
 		if err != nil {
 			return read, err
 		}
 		read = true
+
 		f.mu.Lock()
 		if f.reset {
 			f.mu.Unlock()
@@ -144,6 +150,7 @@ func (f *readahead) session(ctx context.Context) (read bool, err error) {
 			f.move(f.skipTo)
 		}
 		f.mu.Unlock()
+
 		f.post(&messagesRead{response: f.cache.Arrived(messages), cost: cost, start: start})
 	}
 }

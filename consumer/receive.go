@@ -29,7 +29,7 @@ func (q *Queue) Receive(ctx context.Context, r ReceiveRequest) ([]Received, erro
 	return got, err
 }
 
-// Repeat is Receive for a retry: it returns only what an earlier receive with r.AttemptID has leased.
+// Repeat serves the retry of a receive. It returns only what an earlier receive with r.AttemptID has leased.
 func (q *Queue) Repeat(ctx context.Context, r ReceiveRequest) ([]Received, error) {
 	owners, err := q.assignment.ready(ctx)
 	if err != nil {
@@ -57,35 +57,49 @@ func (q *Queue) receive(ctx context.Context, r ReceiveRequest) ([]Received, erro
 	if err != nil {
 		return nil, err
 	}
+
 	if r.AttemptID != "" && !r.FirstAttempt {
 		got, err := q.repeat(ctx, owners, r)
 		if err != nil || len(got) > 0 {
 			return got, err
 		}
 	}
+
 	if q.spec.FIFO && r.Max > 1 {
 		awaitWholeGroups(ctx, owners)
 	}
+
 	// Messages may be loaded after receiveNow has checked and before awaitLoad does.
 	pending := anyPending(owners)
 	got, err := q.receiveNow(ctx, owners, r)
 	if err != nil || len(got) > 0 {
 		return got, err
 	}
-	if r.Wait <= 0 {
-		current, err := q.readyForWrites(ctx)
-		if err != nil {
-			return nil, err
-		}
-		pending = pending || !slices.Equal(current, owners)
-		owners = current
-		pending = q.awaitMoves(ctx, owners) || pending
-		if !awaitLoad(ctx, owners) && !pending && !anyPending(owners) {
-			return nil, nil
-		}
-		return q.receiveLoaded(ctx, owners, r)
+
+	if r.Wait > 0 {
+		return q.longPoll(ctx, r, newCall(r.input(lease.Receive, r.Max)))
 	}
-	return q.longPoll(ctx, r, newCall(r.input(lease.Receive, r.Max)))
+	return q.finishShortPoll(ctx, owners, pending, r)
+}
+
+// finishShortPoll continues a short poll that has found nothing at the asked owners, if messages are on their way to
+// the queue. pending is the result of anyPending from before they were asked.
+func (q *Queue) finishShortPoll(ctx context.Context, asked []*owner, pending bool, r ReceiveRequest) ([]Received, error) {
+	owners, err := q.readyForWrites(ctx)
+	if err != nil {
+		return nil, err
+	}
+
+	pending = pending || !slices.Equal(owners, asked)
+	pending = q.awaitMoves(ctx, owners) || pending
+	if !awaitLoad(ctx, owners) && !pending && !anyPending(owners) {
+		return nil, nil
+	}
+
+	if q.spec.Shards > 1 {
+		return q.receiveNow(ctx, owners, r) // The caller waits for the rest with WatchBacklog.
+	}
+	return q.receiveLoaded(ctx, owners, r)
 }
 
 // readyForWrites returns the served owners, including those of new partitions that this process has written to.
@@ -129,8 +143,10 @@ func (q *Queue) receiveNow(ctx context.Context, owners []*owner, r ReceiveReques
 		last := q.lastTurn.Load()
 		order = readyFirst(owners, 1+slices.IndexFunc(owners, func(o *owner) bool { return o.partition == last }))
 	}
+
 	var few [2]*call
 	calls, err := q.ask(ctx, order, r, few[:0])
+
 	var got []Received
 	var overLimit bool
 	for _, c := range calls {
@@ -141,6 +157,7 @@ func (q *Queue) receiveNow(ctx context.Context, owners []*owner, r ReceiveReques
 		got = append(got, c.received...)
 		overLimit = overLimit || c.outcomes[0] == lease.OverLimit
 	}
+
 	switch {
 	case len(got) == 0 && err != nil:
 		return nil, err
@@ -219,18 +236,21 @@ func (q *Queue) longPoll(ctx context.Context, request ReceiveRequest, poll *call
 	if q.assignment.missing() && q.leave(poll) { // setError may have come before the push
 		return nil, ErrQueueGone
 	}
-	// A message may have arrived since receiveNow checked.
+
+	// A message may have arrived since receiveNow checked. Its owner has found no poll in the list then.
 	for _, o := range q.assignment.serving() {
 		if o.status().hasReady {
 			o.mailbox.poke()
 		}
 	}
+
 	var gone <-chan struct{}
 	if request.Gone != nil {
 		gone = request.Gone()
 	}
 	timer := time.NewTimer(request.Wait)
 	defer timer.Stop()
+
 	var completed, left bool
 	for !completed && !left {
 		select {
@@ -246,10 +266,13 @@ func (q *Queue) longPoll(ctx context.Context, request ReceiveRequest, poll *call
 		case <-ctx.Done():
 			left = true
 		}
+
 		if left && q.leave(poll) {
 			return nil, ErrUnavailable
 		}
 	}
+
+	// The poll has completed. Its caller may have given up at the same time.
 	switch {
 	case poll.err != nil:
 		return nil, poll.err

@@ -11,31 +11,15 @@ import (
 // backlogWait bounds how long a short poll waits for a backlog to be read. It is the longest wait of a long poll.
 const backlogWait = 20 * time.Second
 
-// shardBacklogWait replaces it in a shard. The shards are asked one after another, so their waits add up, and delay
-// the messages of the others. A shard therefore also waits only for the backlog that it has found when it opened.
-const shardBacklogWait = 5 * time.Second
-
-// receiveLoaded is receiveNow, repeated while it finds nothing and an owner is reading messages that exist by now. Later
+// receiveLoaded repeats receiveNow while it finds nothing and an owner is reading messages that exist by now. Later
 // sends do not prolong that. It leaves a tenth of the time until the deadline of ctx for the response.
 func (q *Queue) receiveLoaded(ctx context.Context, owners []*owner, r ReceiveRequest) ([]Received, error) {
-	sharded := q.spec.Shards > 1
 	wait := backlogWait
-	if sharded {
-		wait = shardBacklogWait
-	}
 	if deadline, ok := ctx.Deadline(); ok {
 		wait = min(wait, time.Until(deadline)/10*9)
 	}
 	lastRound := time.Now().Add(wait - readYourWrites)
-
-	ends := make([]int64, len(owners))
-	for i, o := range owners {
-		s := o.status()
-		ends[i] = s.written
-		if sharded {
-			ends[i] = s.firstEnd
-		}
-	}
+	ends := writtenEnds(owners)
 
 	for {
 		loading, expected := pendingBelow(owners, ends)
@@ -54,6 +38,61 @@ func (q *Queue) receiveLoaded(ctx context.Context, owners []*owner, r ReceiveReq
 			return got, err
 		}
 	}
+}
+
+// WatchBacklog waits until a receive would find a message, or until the messages that exist by now are read. It leases
+// nothing, and waits for about the given time at most. It reports whether a receive may find a message now or after more reading.
+//
+// A short poll of a shard does not wait for a backlog, because the waits of several shards would add up. Its caller
+// watches their backlogs at the same time instead.
+func (q *Queue) WatchBacklog(ctx context.Context, wait time.Duration) (pending bool, err error) {
+	owners, err := q.assignment.ready(ctx)
+	if err != nil {
+		return false, err
+	}
+	lastRound := time.Now().Add(wait)
+	ends := writtenEnds(owners)
+
+	for {
+		// In the other order, the last messages could be loaded between the two checks, and neither would see them.
+		loading, expected := pendingBelow(owners, ends)
+		ready := slices.ContainsFunc(owners, func(o *owner) bool { return o.status().hasReady })
+		over := !time.Now().Before(lastRound) || ctx.Err() != nil || q.waits.isClosed()
+
+		switch {
+		case !loading && !expected:
+			return ready, nil
+		case over, ready && !expected:
+			return true, nil
+		case !expected:
+			awaitLoad(ctx, owners)
+		case q.watchBriefly(ctx):
+			return true, nil
+		}
+	}
+}
+
+// watchBriefly waits like a long poll, so that the owners read missing bodies. It reports whether a receive would now
+// find a message or an error.
+func (q *Queue) watchBriefly(ctx context.Context) bool {
+	watch := &call{watch: true, done: make(chan struct{})}
+	_, err := q.longPoll(ctx, ReceiveRequest{Wait: readYourWrites}, watch)
+
+	select {
+	case <-watch.done:
+		return true
+	default:
+		return err != nil
+	}
+}
+
+// writtenEnds returns for each owner the offset after the last message that it knows of.
+func writtenEnds(owners []*owner) []int64 {
+	ends := make([]int64, len(owners))
+	for i, o := range owners {
+		ends[i] = o.status().written
+	}
+	return ends
 }
 
 // pendingBelow reports whether an owner is loading messages below its offset in ends, and whether one expects messages for another
@@ -75,7 +114,7 @@ func anyPending(owners []*owner) bool {
 	})
 }
 
-// awaitWholeGroups is awaitLoad before a FIFO receive of several messages, because receiving part of a group blocks the
+// awaitWholeGroups lets a FIFO receive of several messages wait for recent sends, because receiving part of a group blocks the
 // rest. It skips an owner that still lacks what an earlier receive has waited for: a throttled read would delay them all.
 func awaitWholeGroups(ctx context.Context, owners []*owner) {
 	var awaited []*owner

@@ -38,6 +38,7 @@ type fleet struct {
 	server  *testserver.Server
 	control *topicd.Control // of server
 	latency time.Duration   // of server
+	profile topicd.Profile  // of server
 	all     []*fleetMember
 	// net connects the gateways in virtual time; nil means TCP.
 	net *network
@@ -97,7 +98,7 @@ func newVirtualFleet(t testing.TB, names ...string) *fleet {
 func (f *fleet) open(names []string) *fleet {
 	t := f.t
 	t.Helper()
-	f.server = testserver.Start(t, topicd.Options{Latency: f.latency})
+	f.server = testserver.Start(t, topicd.Options{Latency: f.latency, Profile: f.profile})
 	f.control = f.server.Control
 	for _, name := range names {
 		f.add(name)

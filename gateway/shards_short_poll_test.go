@@ -1,25 +1,87 @@
 package gateway_test
 
 import (
+	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
+
+	"sqsgate/topicd"
 )
 
-// The waits of shards that are behind must not add up to the request's timeout.
-func TestShortPollOfShardsThatAreBehindIsEmpty(t *testing.T) {
-	inBubble(t, parts{}, func(t *testing.T, s *stack) {
-		const shards = 3
-		q := s.create("q", sharded("q", shards))
+const throttledShards = 3
+
+// withThrottledShards runs a test with an open, sharded queue under a read quota. s is one of three gateways.
+func withThrottledShards(t *testing.T, test func(t *testing.T, s *stack, q string)) {
+	t.Helper()
+	synctest.Test(t, func(t *testing.T) {
+		f := &fleet{t: t, net: newNetwork(), before: func() {}, profile: topicd.ProfileStrict, readQuota: true}
+		s := f.open([]string{"a", "b", "c"}).all[0].stack
+		q := s.create("q", sharded("q", throttledShards, "YdbMaxActivePartitions", "3", "YdbPartitionWriteSpeedBytes", "131072"))
 		s.messages(q, object{"WaitTimeSeconds": 1})
-		s.control.Silence("StreamRead", "/local/q")
-		for shard := range shards {
-			s.sendTo(q, shard, shards, "unread")
+
+		test(t, s, q)
+	})
+}
+
+// sendBacklog sends messages to a shard of withThrottledShards. Each takes a quarter of a second to read.
+func (s *stack) sendBacklog(q string, shard, count, delaySeconds int) {
+	s.t.Helper()
+	for range count {
+		s.call("SendMessage", object{
+			"QueueUrl": q, "MessageBody": strings.Repeat("x", 64<<10),
+			"MessageGroupId": groupIn(shard, throttledShards), "DelaySeconds": delaySeconds,
+		})
+	}
+}
+
+// timeShortPoll returns how many messages a short poll finds, and how long it takes.
+func (s *stack) timeShortPoll(q string) (found int, took time.Duration) {
+	s.t.Helper()
+	began := time.Now()
+	got := s.messages(q, object{"WaitTimeSeconds": 0})
+	return len(got), time.Since(began)
+}
+
+func TestShortPollsDrainThrottledShards(t *testing.T) {
+	withThrottledShards(t, func(t *testing.T, s *stack, q string) {
+		const count = 30
+		for shard := range throttledShards {
+			s.sendBacklog(q, shard, count, 0)
+			if got := len(s.takeAll(q)); got != count {
+				t.Fatalf("a short poll was empty after %d of the %d messages of shard %d", got, count, shard)
+			}
 		}
 
-		began := time.Now()
-		s.messages(q, object{"WaitTimeSeconds": 0})
-		if took := time.Since(began); took > shards*200*time.Millisecond {
-			t.Errorf("the short poll took %v, want 200 ms for each shard", took)
+		if _, took := s.timeShortPoll(q); took > 0 {
+			t.Errorf("a short poll of the drained queue took %v", took)
+		}
+	})
+}
+
+func TestShortPollWaitsOnceForAllShards(t *testing.T) {
+	withThrottledShards(t, func(t *testing.T, s *stack, q string) {
+		for shard := range throttledShards {
+			s.sendBacklog(q, shard, 120, 900)
+		}
+
+		if found, took := s.timeShortPoll(q); found > 0 || took != 9*time.Second {
+			t.Errorf("found %d messages after %v, want none after nine tenths of the request's timeout", found, took)
+		}
+	})
+}
+
+func TestBacklogOfOneShardDoesNotDelayAnother(t *testing.T) {
+	withThrottledShards(t, func(t *testing.T, s *stack, q string) {
+		s.sendBacklog(q, 0, 120, 900)
+		s.sendBacklog(q, 1, 20, 900)
+		s.sendTo(q, 1, throttledShards, "behind 5 s of reading")
+		s.sendTo(q, 2, throttledShards, "visible")
+
+		for _, most := range []time.Duration{throttledShards * 200 * time.Millisecond, 6 * time.Second} {
+			if found, took := s.timeShortPoll(q); found != 1 || took > most {
+				t.Errorf("found %d messages after %v, want one within %v", found, took, most)
+			}
 		}
 	})
 }

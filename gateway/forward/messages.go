@@ -39,6 +39,10 @@ type Operation struct {
 	Offsets []Offsets `msg:"of,omitempty"`
 	NoWait  bool      `msg:"nw,omitempty"`
 
+	// Backlog makes a watch end also when the shard has read the messages that it knows of. It is sent after an outcome
+	// with Pending, which gateways that do not know this field never return for a receive.
+	Backlog bool `msg:"bl,omitempty"`
+
 	// Depth asks for the depth of the queue. Kind and View then request position 0 of the catalog,
 	// so a gateway that does not know this field returns an empty response and raises no alert.
 	Depth bool `msg:"e,omitempty"`
@@ -126,6 +130,7 @@ type Outcome struct {
 	// Catalog is the owner's catalog position, if it found the queue gone.
 	Catalog int64 `msg:"v,omitempty"`
 	// Pending means that the wait of a report ended before the subscription had finished the publications.
+	// After an empty short poll of a shard or a watch with Backlog, it means that another receive may find a message.
 	Pending bool `msg:"pe,omitempty"`
 	// Term is the owner's Stamp.Term, if it has rejected the stamp.
 	Term uint64 `msg:"t,omitempty"`

@@ -29,6 +29,7 @@ type operation struct {
 	edit         *forward.Edit
 	offsets      []forward.Offsets // for a purge or a count; without them, the owner describes the topic
 	noWait       bool              // see forward.Operation
+	backlog      bool              // see forward.Operation
 	// stamp is set if another gateway has sent the operation with one.
 	stamp *forward.Stamp
 	// longPoll marks a receive that is part of a long poll, even if it does not wait at the owner.

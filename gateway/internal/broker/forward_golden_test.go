@@ -115,6 +115,7 @@ func goldenExchanges() []exchange {
 		{"search", operation{kind: opPeek, peek: search}, outcome{peeked: page}},
 		{"report", operation{kind: opReport, target: 5}, outcome{report: report}},
 		{"watch", operation{kind: opWatch, receive: consumer.ReceiveRequest{Wait: time.Second}}, outcome{}},
+		{"watch of a backlog", operation{kind: opWatch, backlog: true, receive: consumer.ReceiveRequest{Wait: time.Second}}, outcome{pending: true}},
 		{"repeat", operation{kind: opRepeat, receive: receive}, received},
 		{"stamped purge", operation{kind: opPurge, stamp: stamp, offsets: offsets}, outcome{err: consumer.ErrMoved, term: 5}},
 		{"move without a wait", operation{kind: opMove, target: 5, most: 6, noWait: true}, outcome{}},

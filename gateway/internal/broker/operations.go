@@ -23,7 +23,7 @@ func (b *Broker) Receive(ctx context.Context, q *Queue, r consumer.ReceiveReques
 }
 
 // ownerRequest returns the receive that the owner runs. A part of a long poll has some wait, because the owner would
-// otherwise hold it like a short poll until a backlog is read, although another shard may have messages.
+// otherwise hold it like a short poll until recent sends are read, although another shard may have messages.
 func (op *operation) ownerRequest() consumer.ReceiveRequest {
 	r := op.receive
 	if op.longPoll {

@@ -33,8 +33,17 @@ func (b *Broker) run(ctx context.Context, q *Queue, op *operation) outcome {
 
 func (b *Broker) runReceive(ctx context.Context, q *Queue, op operation) outcome {
 	op.receive.FirstAttempt = !op.repeated && strings.HasPrefix(op.receive.AttemptID, internalAttempt)
-	received, err := b.Consumer.Queue(q.spec).Receive(ctx, op.ownerRequest())
-	return outcome{received: received, err: err}
+	request := op.ownerRequest()
+	queue := b.Consumer.Queue(q.spec)
+
+	var o outcome
+	o.received, o.err = queue.Receive(ctx, request)
+
+	emptyShortPoll := request.Wait <= 0 && o.err == nil && len(o.received) == 0
+	if emptyShortPoll && q.spec.Shards > 1 {
+		o.pending, o.err = queue.WatchBacklog(ctx, 0)
+	}
+	return o
 }
 
 func (b *Broker) runRepeat(ctx context.Context, q *Queue, op operation) outcome {
@@ -43,7 +52,13 @@ func (b *Broker) runRepeat(ctx context.Context, q *Queue, op operation) outcome 
 }
 
 func (b *Broker) runWatch(ctx context.Context, q *Queue, op operation) outcome {
-	return outcome{err: b.Consumer.Queue(q.spec).Watch(ctx, op.receive.Wait)}
+	queue := b.Consumer.Queue(q.spec)
+	if !op.backlog {
+		return outcome{err: queue.Watch(ctx, op.receive.Wait)}
+	}
+
+	pending, err := queue.WatchBacklog(ctx, op.receive.Wait)
+	return outcome{pending: pending, err: err}
 }
 
 func (b *Broker) runDelete(ctx context.Context, q *Queue, op operation) outcome {

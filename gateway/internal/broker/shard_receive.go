@@ -42,7 +42,8 @@ type poll struct {
 
 	// empty shards had no message, which includes the broken ones. Failed ones are not asked again.
 	empty, broken, failed shardSet
-	err                   error // of the first one that failed
+	pending               shardSet // the empty ones that were still reading a backlog
+	err                   error    // of the first one that failed
 	woken                 chan struct{}
 	place                 *list.Element // in polls.waiting, whose lock guards it
 	arrival               uint64        // its number in polls.arrivals; 0 until it has waited
@@ -99,8 +100,10 @@ func (p *poll) run(ctx context.Context) outcome {
 	asking, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	defer context.AfterFunc(ctx, cancel)()
+
 	ends := time.Now().Add(p.request.Wait)
-	for !p.exhausted() {
+	backlogEnds := time.Now().Add(p.backlogWait(ctx))
+	for !p.exhausted() || p.awaitBacklogs(asking, backlogEnds) {
 		if ctx.Err() != nil {
 			return outcome{err: fmt.Errorf("%w: a shard has not responded: %w", consumer.ErrUnavailable, cmp.Or(p.err, ctx.Err()))}
 		}
@@ -113,6 +116,7 @@ func (p *poll) run(ctx context.Context) outcome {
 			}
 			p.short = true // No shard has responded yet, so the queue is not known to be empty.
 		}
+
 		shard, ok := p.polls.choose(p)
 		switch {
 		case !ok && p.err != nil:
@@ -168,6 +172,9 @@ func (p *poll) take(shard int, o *outcome) (done bool) {
 	case o.err == nil:
 		p.empty |= 1 << shard
 		p.broken &^= 1 << shard
+		if o.pending {
+			p.pending |= 1 << shard
+		}
 	case errors.Is(o.err, consumer.ErrBroken):
 		p.empty |= 1 << shard
 		p.broken |= 1 << shard

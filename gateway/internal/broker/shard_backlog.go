@@ -1,0 +1,78 @@
+package broker
+
+import (
+	"context"
+	"time"
+
+	"sqsgate/consumer"
+)
+
+// backlogWait returns how long the poll may wait for shards that are reading a backlog. As in a queue without shards,
+// a short poll leaves a tenth of its time for the response. A long poll has waited already.
+func (p *poll) backlogWait(ctx context.Context) time.Duration {
+	if !p.short {
+		return 0
+	}
+
+	deadline, ok := ctx.Deadline()
+	if !ok {
+		return watchTime
+	}
+	return min(watchTime, time.Until(deadline)/10*9)
+}
+
+// backlogResult is the end of the watch of one shard's backlog.
+type backlogResult struct {
+	shard    int
+	askAgain bool
+}
+
+// awaitBacklogs keeps a short poll from being empty in the middle of a backlog. It watches all pending shards at the same
+// time, and reports whether one of them must be asked again. A watch leases nothing, so the others are abandoned.
+func (p *poll) awaitBacklogs(ctx context.Context, ends time.Time) (askAgain bool) {
+	wait := time.Until(ends)
+	if p.pending == 0 || p.err != nil || wait <= 0 {
+		return false
+	}
+
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	results := make(chan backlogResult, len(p.queue.Shards()))
+	for shard := range p.queue.Shards() {
+		if p.pending.has(shard) {
+			go func() { results <- p.broker.watchBacklog(ctx, p.queue, shard, wait) }()
+		}
+	}
+
+	var gone <-chan struct{}
+	if p.request.Gone != nil {
+		gone = p.request.Gone()
+	}
+	expiry := time.After(wait)
+
+	for p.pending != 0 {
+		select {
+		case r := <-results:
+			p.pending &^= 1 << r.shard
+			if r.askAgain {
+				p.empty &^= 1 << r.shard
+				return time.Now().Before(ends)
+			}
+		case <-expiry:
+			return false
+		case <-gone:
+			return false
+		case <-p.broker.waits.Done():
+			return false
+		}
+	}
+	return false
+}
+
+// watchBacklog waits until a shard has a message or has read its backlog. After an error the shard is asked again too,
+// because the receive knows how to report that error.
+func (b *Broker) watchBacklog(ctx context.Context, q *Queue, shard int, wait time.Duration) backlogResult {
+	watch := &operation{kind: opWatch, backlog: true, receive: consumer.ReceiveRequest{Wait: wait}}
+	o := b.dispatchToShard(ctx, q, shard, watch)
+	return backlogResult{shard: shard, askAgain: o.pending || o.err != nil}
+}
