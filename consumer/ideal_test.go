@@ -44,6 +44,14 @@ func TestIdealQueueCases(t *testing.T) {
 			kind: fifoQueue, partitions: 1, cache: 13 << 20, quota: true, groups: 10, skew: hotGroup, burst: 1500, bodyBytes: 50_000,
 			workers: 10, work: 600 * time.Millisecond, outage: true,
 		},
+		"FIFO backlog with a slow group among many": {
+			kind: fifoQueue, partitions: 1, cache: 13 << 20, quota: true, groups: 30, skew: hotGroup, burst: 1500, bodyBytes: 50_000,
+			workers: 30, work: 2 * time.Second, outage: true,
+		},
+		"poison that nearly fills a response": {
+			kind: standardQueue, partitions: 2, cache: 128 << 20, groups: 2, skew: evenGroups, burst: 4000, bodyBytes: 200,
+			workers: 1, work: 5 * time.Millisecond, poison: 9, failure: returnAtOnce, outage: true,
+		},
 		"FIFO backlog with failures": {
 			kind: fifoQueue, partitions: 1, cache: 13 << 20, quota: true, groups: 10, skew: evenGroups, burst: 1500, bodyBytes: 50_000,
 			workers: 10, work: 300 * time.Millisecond, outage: true, poison: 2, flaky: 5, failure: timeOut,
@@ -51,6 +59,10 @@ func TestIdealQueueCases(t *testing.T) {
 		"poison beside bodies that are read again": {
 			kind: standardQueue, partitions: 1, cache: 13 << 20, quota: true, groups: 2, skew: evenGroups, burst: 1000, bodyBytes: 50_000,
 			workers: 1, work: 40 * time.Millisecond, poison: 200, failure: returnAtOnce, delay: 20 * time.Second, outage: true,
+		},
+		"poison beyond the cache": {
+			kind: fairQueue, partitions: 2, splits: 1, cache: 13 << 20, quota: true, groups: 4, skew: pairGroups, burst: 3145, bodyBytes: 16_000,
+			workers: 4, work: 50 * time.Millisecond, poison: 1048, failure: returnAtOnce, outage: true,
 		},
 		"neighbouring partitions": {
 			kind: fairQueue, partitions: 16, cache: 128 << 20, groups: 3, skew: pairGroups, burst: 4000, bodyBytes: 200,

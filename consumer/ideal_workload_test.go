@@ -103,6 +103,10 @@ func generateWorkload(seed uint64) workload {
 
 	drainTime := oneOf(r, 10*time.Second, 40*time.Second, 100*time.Second)
 	w.work = drainTime * time.Duration(w.workers) / time.Duration(w.burst)
+
+	if w.kind != fifoQueue && w.poison == 2 {
+		w.poison = oneOf(r, 2, 5, 9) // They fill only part of a response.
+	}
 	return w
 }
 

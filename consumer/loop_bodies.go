@@ -3,14 +3,10 @@ package consumer
 import (
 	"context"
 	"slices"
-	"time"
 
 	"sqsgate/consumer/internal/bodies"
 	"sqsgate/internal/ydb"
 )
-
-// waitBehind is the rank of the bodies that bodyOrder puts back, in ms. It is the longest visibility timeout.
-const waitBehind = int64(12 * time.Hour / time.Millisecond)
 
 // keep caches the bodies of a response that belong to loaded messages. The machine may be waiting for
 // those below the offset awaited.
@@ -36,11 +32,8 @@ func (pl *partitionLoop) trimBodies(now int64) {
 	}
 }
 
-// bodyOrder is the order of the machine. Two kinds of bodies are pinned, so that every read leads to a delivery: those
+// bodyOrder ranks the cached bodies for eviction. Two kinds of bodies are pinned, so that every read leads to a delivery: those
 // whose leases are being journaled, and the one that was just read again.
-//
-// The machine ranks waiting bodies by offset. Those below the last reread belong to groups that are slower than the one
-// it was for, or blocked. They would keep the whole cache, so they have that rank only in two thirds of it.
 func (pl *partitionLoop) bodyOrder() bodies.Order {
 	pinned := make(map[int64]bool)
 	for _, b := range append(pl.pipeline.sealed, pl.pending) {
@@ -51,18 +44,12 @@ func (pl *partitionLoop) bodyOrder() bodies.Order {
 		}
 	}
 
-	order := pl.machine.Order()
-	roomBehind := pl.bodies.Room() * 2 / 3 / (pl.rereadAverage() + bodies.MessageOverhead)
+	room := pl.bodies.Room() / (pl.rereadAverage() + bodies.MessageOverhead)
+	order := pl.machine.OrderWithin(room, pl.rereader.target)
 	return func(offset int64) (int64, bool) {
 		wait, live := order(offset)
 		if pinned[offset] || pl.rereader.pins(int64(pl.clock), offset) {
 			return bodies.Pinned, live
-		}
-		if live && wait == 0 && offset < pl.rereader.target {
-			roomBehind--
-			if roomBehind < 0 {
-				return waitBehind, true
-			}
 		}
 		return wait, live
 	}

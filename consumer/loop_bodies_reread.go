@@ -44,7 +44,7 @@ func (pl *partitionLoop) keptByOwner(unsent []lease.Delivery) fetch.Log {
 	})
 }
 
-// readBodies is the reading of reread. Its errors include ErrBusy.
+// readBodies reads the messages at the offsets, and adds them to the response of a receive. Its errors include ErrBusy.
 func (pl *partitionLoop) readBodies(ctx context.Context, c *call, offsets []int64) error {
 	unsent := slices.DeleteFunc(slices.Clone(c.leased), func(d lease.Delivery) bool {
 		return !slices.Contains(offsets, d.Offset) // The client gets this one from the cache.

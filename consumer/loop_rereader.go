@@ -121,7 +121,7 @@ func (pl *partitionLoop) readMissing(ctx context.Context, log fetch.Log, from, t
 	pl.post(rereadEnded{average: bytes / int64(max(1, len(got.Messages)))})
 }
 
-// rereadDone follows the event with the response.
+// rereadDone ends a read. An earlier event has already put its response into the cache.
 func (pl *partitionLoop) rereadDone(now, average int64) {
 	r := &pl.rereader
 	r.running = false

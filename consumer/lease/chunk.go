@@ -44,7 +44,7 @@ type flag uint8
 
 const (
 	statusMask = 0x0f
-	// failed: keepsFailing was true when the message last became unread.
+	// failed: yieldsReads was true when the message last became unread.
 	failed flag = 0x20
 	// direct: the message has been deliverable since it was read from the log, apart from its body.
 	direct flag = 0x40

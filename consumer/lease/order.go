@@ -9,9 +9,14 @@ const (
 	// log, and one read continues every group.
 	waitInOrder = 0
 	waitMoving  = 1
+	// waitSurplus is for the bodies beyond the limits of OrderWithin.
+	waitSurplus = maxLease
 	// waitStalled is longer than any timer.
 	waitStalled = 2 * maxLease
 )
+
+// leastGroupBodies is how many bodies a FIFO group may always keep: a response in flight, and the next one.
+const leastGroupBodies = 2 * runScanLimit
 
 // Order returns a function that estimates in how many ms the body of a message will be needed. The estimate is negative
 // for a deliverable message, and 0 for one that is needed as its FIFO group or noisy tenant advances. live is false if the
@@ -44,6 +49,40 @@ func (m *Machine) Order() func(offset int64) (wait int64, live bool) {
 			return waitNew, true
 		}
 		return waitQueued, true
+	}
+}
+
+// OrderWithin adapts Order to a cache with room for the given number of bodies, whose last read was for the offset front.
+//
+// Ranking by offset alone would give the whole cache to the slowest groups, and each read could keep only a few bodies for
+// the others. So one FIFO group has that rank for a fifth of the room, and all bodies below front for two thirds of it.
+func (m *Machine) OrderWithin(room, front int64) func(offset int64) (wait int64, live bool) {
+	order := m.Order()
+	roomOfGroup := max(leastGroupBodies, room/5)
+	roomBehind := room * 2 / 3
+	inGroup := make(map[uint32]int64)
+
+	return func(offset int64) (int64, bool) {
+		wait, live := order(offset)
+		if !live || wait != waitInOrder {
+			return wait, live
+		}
+
+		if m.cfg.FIFO {
+			g := m.window.at(m.window.find(offset)).group
+			inGroup[g]++
+			if inGroup[g] > roomOfGroup {
+				return waitSurplus, true
+			}
+		}
+
+		if offset < front {
+			roomBehind--
+			if roomBehind < 0 {
+				return waitSurplus, true
+			}
+		}
+		return waitInOrder, true
 	}
 }
 

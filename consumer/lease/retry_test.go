@@ -90,3 +90,54 @@ func TestFailingMessagesShareOneTurnInBeingRead(t *testing.T) {
 		t.Errorf("the offsets %d and %d are read, want 0 and 4", first, second)
 	}
 }
+
+// withUnreadRetries returns a machine at 2 s, in which the messages below count have timed out as often as given. They and
+// one fresh message lack their bodies. All have the same tenant.
+func withUnreadRetries(count, failures int) *lease.Machine {
+	m := withBodies(false, slices.Repeat([]int{1}, count)...)
+	for i := range int64(failures) {
+		receiveOffsets(m, i*1000, count)
+	}
+	m.Step(2000, lease.Input{Kind: lease.Tick})
+
+	loadGroups(m, 1)
+	for offset := range int64(count + 1) {
+		m.BodyEvicted(offset)
+	}
+	return m
+}
+
+func TestRetriesLeaveMostReadsToFreshMessages(t *testing.T) {
+	for name, c := range map[string]struct {
+		count, failures int
+		want            []int64
+	}{
+		"failed twice":                {1, 2, []int64{0, 1, 1, 0, 1}},
+		"failed once, a noisy tenant": {100, 1, []int64{0, 100, 100, 0, 100}},
+		"failed once, a quiet tenant": {1, 1, []int64{0, 0, 0, 0, 0}},
+	} {
+		m := withUnreadRetries(c.count, c.failures)
+
+		var got []int64
+		for _, now := range []int64{2000, 3000, 31_999, 32_000, 33_000} {
+			m.Step(now, lease.Input{Kind: lease.Tick})
+			offset, _ := m.NextUnread()
+			got = append(got, offset)
+		}
+		if !slices.Equal(got, c.want) {
+			t.Errorf("%s: the offsets %v are read, want %v", name, got, c.want)
+		}
+	}
+}
+
+func TestRetriesGetTheReadsThatNobodyElseNeeds(t *testing.T) {
+	m := withUnreadRetries(2, 2)
+	m.BodyRead(2)
+
+	for want := range int64(2) {
+		if offset, ok := m.NextUnread(); !ok || offset != want {
+			t.Fatalf("offset %d is read (%v), want %d", offset, ok, want)
+		}
+		m.BodyRead(want)
+	}
+}

@@ -12,7 +12,7 @@ const (
 	noisyEffort = 10_000 // ms
 )
 
-// failingTenant has only the unread messages that keep failing, so that all of them share one turn in being read.
+// failingTenant has only unread retries (see yieldsReads), so that all of them share one turn in being read.
 const failingTenant = 1
 
 // tenant is a group of a standard queue that has loaded messages. Its subqueue links the records
@@ -45,6 +45,8 @@ type tenants struct {
 	// turns lists the tenants with unread messages. unread and overflowed are the totals of all tenants.
 	turns              list
 	unread, overflowed int
+	// nextFailingTurn is when failingTenant may go before other tenants again, in ms.
+	nextFailingTurn int64
 	// effort covers all messages, including those of removed tenants and those without a
 	// group. It is at least the sum over the current tenants.
 	effort effort

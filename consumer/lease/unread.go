@@ -10,6 +10,9 @@ const (
 	maxMissingRun = 4096
 	// maxRetries bounds those that deliversOlder examines.
 	maxRetries = 64
+	// failingTurnGap is the time between the turns of failingTenant while other tenants wait, in ms. Equal turns could give it
+	// nearly all of the quota, because a read of old messages costs up to 8 s and one of recent messages half a second.
+	failingTurnGap = 30_000
 )
 
 // RequireBodies makes receives deliver only the messages whose bodies the caller has. The caller has the body of
@@ -53,12 +56,19 @@ func (r *record) reader() uint32 {
 	return r.group
 }
 
+// yieldsReads reports whether a message belongs to failingTenant while it is unread. A noisy tenant can have so many
+// retries that even the first ones would hold up its other messages.
+func (m *Machine) yieldsReads(ref uint32) bool {
+	noisyRetry := m.receives(ref) == 1 && m.noisy(m.window.at(ref).group)
+	return noisyRetry || m.keepsFailing(ref)
+}
+
 // awaitBody appends a visible message of a standard queue, which is in no list, to the unread ones of its tenant.
 func (m *Machine) awaitBody(ref uint32) {
 	s := &m.tenants
 	w := &m.window
 	r := w.at(ref)
-	r.set(failed, m.keepsFailing(ref))
+	r.set(failed, m.yieldsReads(ref))
 	x := &s.all[r.reader()]
 	if x.unread.first() == 0 {
 		s.joinTurns(r.reader())
@@ -160,6 +170,9 @@ func (m *Machine) takeTurn() uint32 {
 	}
 
 	t := m.window.at(ref).reader()
+	if t == failingTenant {
+		m.tenants.nextFailingTurn = m.now + failingTurnGap
+	}
 	m.tenants.leaveTurns(t)
 	m.tenants.joinTurns(t)
 	return m.firstOverflowed(ref)
@@ -192,7 +205,12 @@ func (m *Machine) firstOverflowed(ref uint32) uint32 {
 // tenant has no turn while it is about to deliver an older message for the first time.
 func (m *Machine) firstUnread() uint32 {
 	s := &m.tenants
+	severalWait := s.turns.first() != s.turns.last()
 	for id := s.turns.first(); id != 0; id = s.all[id-1].turn.next {
+		if id-1 == failingTenant && severalWait && m.now < s.nextFailingTurn {
+			continue
+		}
+
 		x := &s.all[id-1]
 		ref := x.unread.first()
 		if x.in != s.noisy || !m.deliversOlder(x, m.window.offset(ref)) {

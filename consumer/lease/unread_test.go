@@ -244,6 +244,30 @@ func TestOrder(t *testing.T) {
 	}
 }
 
+// The first message of each group is deliverable, and counts towards no limit.
+func TestSlowGroupsKeepOnlyPartOfTheCache(t *testing.T) {
+	tenGroups := []int{1, 2, 3, 4, 5, 6, 7, 8, 9, 10}
+	for name, c := range map[string]struct {
+		groups      []int // in turn, for 200 messages
+		room, front int64
+		from, upto  int64 // the offsets that rank last
+	}{
+		"one group":                {[]int{1}, 150, 0, 1 + 30, 200},
+		"one group, a small cache": {[]int{1}, 30, 0, 1 + 20, 200},
+		"groups behind the read":   {tenGroups, 150, 180, 10 + 100, 180},
+		"groups at the read":       {tenGroups, 150, 0, 0, 0},
+	} {
+		m := withBodies(true, slices.Repeat(c.groups, 200/len(c.groups))...)
+		order := m.OrderWithin(c.room, c.front)
+		for offset := range int64(200) {
+			wait, _ := order(offset)
+			if last := c.from <= offset && offset < c.upto; (wait > 0) != last {
+				t.Fatalf("%s: offset %d has the wait %d, want only [%d, %d) to rank last", name, offset, wait, c.from, c.upto)
+			}
+		}
+	}
+}
+
 // Whatever is evicted, a receive delivers only messages with bodies and keeps the order of FIFO groups. Reading what
 // NextUnread names lets the queue drain.
 func TestRandomEvictions(t *testing.T) {
