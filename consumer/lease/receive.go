@@ -70,6 +70,13 @@ func (m *Machine) nextStandard() uint32 {
 // calm tenants or from the fresh messages, in that order, subject to retryOr.
 func (m *Machine) nextCandidate() uint32 {
 	fresh := m.nextCalm()
+	if fresh != 0 && m.keepsFailing(fresh) {
+		// Tenants that are noisy by turns refill the subqueues with such messages, which would starve the fresh ones.
+		m.withdraw(fresh)
+		m.offer(fresh)
+		fresh = 0
+	}
+
 	if fresh == 0 {
 		fresh = m.window.nextFresh()
 	}

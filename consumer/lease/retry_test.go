@@ -74,6 +74,21 @@ func TestFailingTenantDoesNotStarveANoisyOne(t *testing.T) {
 	}
 }
 
+// Tenant 1 is noisy while its messages fail, so they return to its subqueue. Ten minutes later it is calm.
+func TestFailingMessagesOfACalmTenantAreNotFresh(t *testing.T) {
+	const failing = 200
+	m := withBodies(false, slices.Repeat([]int{1}, failing)...)
+	receiveOffsets(m, 0, failing)
+	receiveOffsets(m, 1000, failing)
+	m.Step(2000, lease.Input{Kind: lease.Tick})
+	loadGroups(m, 2)
+
+	got := receiveOffsets(m, 600_000, 20)
+	if at := slices.Index(got, failing); at != 16 {
+		t.Errorf("the fresh message has place %d in %v, want it after 16 retries", at, got)
+	}
+}
+
 func TestFailingMessagesShareOneTurnInBeingRead(t *testing.T) {
 	m := withBodies(false, 1, 1, 2, 3)
 	receiveOffsets(m, 0, 4)
