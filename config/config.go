@@ -18,7 +18,7 @@ type Process struct {
 	File      string `name:"config" placeholder:"FILE" yaml:"-" group:"general" help:"YAML configuration file."`
 	LogLevel  string `name:"log-level" form:"choice" default:"info" enum:"debug,info,warn,error" group:"general" help:"Minimum log level: debug, info, warn or error. debug logs every request."`
 	LogFormat string `name:"log-format" form:"choice" default:"text" enum:"text,json" group:"general" help:"Format of the log on standard error: text or json."`
-	ReadyFile string `name:"ready-file" placeholder:"FILE" group:"general" help:"File to write the listen addresses to, as JSON, once the server is ready. Removed on shutdown."`
+	ReadyFile string `name:"ready-file" placeholder:"FILE" group:"general" help:"File to write the listen addresses to, as JSON, once the ports are open. Removed on shutdown."`
 }
 
 // Topicd holds the settings of the embedded topic server. `sqsgate serve --ydb`

@@ -103,12 +103,12 @@ func (s *Server) taskQueue(ctx context.Context, c *call, arn string, gone error)
 	return s.queueOfARN(ctx, c, arn, gone, func(name string) error { return s.mayUse(c, name) })
 }
 
-// taskDestination is taskQueue for the queue that a task sends to.
+// taskDestination returns the queue that a task sends to, if the caller may write to it.
 func (s *Server) taskDestination(ctx context.Context, c *call, source *broker.Queue, arn string) (*broker.Queue, error) {
 	return s.queueOfARN(ctx, c, arn, api.ErrTaskDestinationGone, func(name string) error { return s.checkTaskTarget(c, source.Name, name) })
 }
 
-// checkTaskTarget is checkLastingWrite with the errors of a move task.
+// checkTaskTarget returns the error for a caller who may not start a task that writes to target.
 func (s *Server) checkTaskTarget(c *call, source, target string) error {
 	err := s.guard.checkLastingWrite(c, lastingWrite{from: &catalog.Queue{Name: source}, to: target})
 	switch {
@@ -149,11 +149,13 @@ func (s *Server) taskHandle(t *catalog.Task) string {
 // destination, messages return to the queues that use source as their dead-letter queue.
 func (s *Server) rejectUnwritableTarget(source, destination string) error {
 	if destination != "" {
-		if q, _ := s.opts.Catalog.Look(destination); broker.Unwritable(&q) != "" {
-			return api.Errorf(api.InvalidParameterValue, "The destination queue %s is %s.", destination, broker.Unwritable(&q))
+		q, _ := s.opts.Catalog.Look(destination)
+		if reason := broker.Unwritable(&q); reason != "" {
+			return api.Errorf(api.InvalidParameterValue, "The destination queue %s is %s.", destination, reason)
 		}
 		return nil
 	}
+
 	redrivesHere := s.broker.RedrivesTo(source)
 	unwritable := s.opts.Catalog.Select("", 1, func(q catalog.Queue) bool { return broker.Unwritable(&q) != "" && redrivesHere(q) })
 	if len(unwritable) > 0 {

@@ -75,7 +75,7 @@ const (
 	Redrive
 	// ReleasePicks is like Discard, but ends the leases and delays of the Picks.
 	ReleasePicks
-	// ReleaseRejected is a ReleasePicks of up to Max messages that are still invisible after an Unmovable.
+	// ReleaseRejected releases up to Max messages that are still invisible because the target of their move has rejected them.
 	ReleaseRejected
 )
 

@@ -14,7 +14,7 @@ const currentSources = " sources"
 
 var errNotSource = errors.New("its source queue does not exist or no longer uses this dead-letter queue; specify a DestinationArn")
 
-// MoveToCurrentSources is Move without a destination, but a message returns only to a queue that still has
+// MoveToCurrentSources moves messages back to where they came from, but only to a queue that still has
 // the source as its dead-letter queue.
 func (b *Broker) MoveToCurrentSources(ctx context.Context, source string, most int) (int, error) {
 	moved, err := b.Move(ctx, source, source+currentSources, most)
