@@ -213,7 +213,7 @@ func (f *feed) Save(ctx context.Context, c follow.Checkpoint, low int64) error {
 		}
 		pl.machine.JournalFinished(0)
 		pl.pending.saved = append(pl.pending.saved, durable)
-		pl.pending.owned = true
+		pl.pending.needsAppend = true
 	})
 	if err != nil {
 		return err

@@ -1,5 +1,6 @@
 // Release 0.5 and earlier ones have no stamps and no purge generations. While one of them can own a queue, every key has
 // generation 0, and a purge clears keys by the purge mark in each partition's journal. Release 0.1 journals no keys.
+// A purge mark is the offset below which the last purge removed every message.
 
 package consumer
 

@@ -221,8 +221,8 @@ func (pl *partitionLoop) step(now int64) error {
 	clear(events)
 	pl.events = events // The mailbox reuses the buffer.
 
-	// Fire the machine's timers even if there was no event. The machine may need its retention period confirmed
-	// to expire a message, so confirmExpiry precedes whatever could deliver or count one, here as above.
+	// Fire the machine's timers even if there was no event. Any event can load an expired message, so confirmExpiry
+	// precedes whatever could deliver or count one, here as above.
 	pl.confirmExpiry(now)
 	pl.input(now, lease.Input{Kind: lease.Tick})
 
@@ -236,6 +236,8 @@ func (pl *partitionLoop) step(now int64) error {
 	// this loop. Publishing first ensures that either the poll sees the messages or serveWaits sees the poll.
 	pl.publish()
 	pl.serveWaits(now)
+
+	// A legacy SNS subscription moves its visible messages without a request.
 	if pl.beginMoves != nil {
 		pl.beginMoves(now)
 	}
@@ -244,7 +246,7 @@ func (pl *partitionLoop) step(now int64) error {
 	pl.skipExpired(now)
 
 	// Append the changes. Everything that produces ops or requests a snapshot precedes flush, or it would wait for
-	// the next step. recordExpiry follows the other sources of ops, because it acts only if no op is due.
+	// the next step. recordExpiry follows the other sources of ops, because it acts only if none needs an append.
 	pl.recordExpiry(now)
 	pl.recordDelays()
 	if err := pl.flush(now); err != nil {

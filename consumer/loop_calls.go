@@ -84,7 +84,7 @@ func (pl *partitionLoop) call(now int64, c *call) {
 		close(c.chosen)
 	}
 
-	pl.pending.owned = pl.pending.owned || c.reportsState()
+	pl.pending.needsAppend = pl.pending.needsAppend || c.reportsState()
 	pl.pending.calls = append(pl.pending.calls, c)
 }
 

@@ -34,7 +34,7 @@ func (s *sentIDs) add(now int64, ids []lease.BacklogID) {
 	s.ids = append(s.ids, ids...)
 }
 
-// journalBacklog passes the IDs of sends to the machine when they are due or the loop ends.
+// journalBacklog passes the IDs of sends to the machine when they are due or the partition is being handed off.
 func (pl *partitionLoop) journalBacklog(now int64) {
 	if len(pl.sent.ids) > 0 && (now >= pl.sent.due || pl.owner.handingOff()) {
 		pl.machine.NoteBacklog(pl.sent.ids)

@@ -116,7 +116,7 @@ func (pl *partitionLoop) endSharing() {
 func (pl *partitionLoop) reviewSharedKeys(now int64) {
 	switch {
 	case len(pl.shared.inherited) == 0:
-	case pl.machine.KnowsAncestorIDs():
+	case pl.machine.KnowsAncestorIDs(): // It is false until the shared keys have expired.
 		pl.endSharing()
 	case pl.shared.reviewAt > 0 && now >= pl.shared.reviewAt:
 		pl.shared.reviewAt = 0

@@ -13,13 +13,14 @@ func (pl *partitionLoop) requireConfirmation() {
 	}
 	if _, ok := pl.confirmer.source.Retention(pl.spec.Topic, pl.spec.Consumer, pl.spec.Incarnation); ok {
 		pl.machine.RequireConfirmation()
-		// Messages that are loaded from the journal have no write time to compare an older catch-up with.
+		// A confirmation does not apply to a dead letter that was written after it. Messages that are loaded from
+		// the journal have no write time for that check, so the loop accepts only recent confirmations.
 		pl.expiry.confirmed = time.Now().Add(-confirmInterval - confirmWait)
 	}
 }
 
 // confirmExpiry confirms the retention period if a message is past it, and lets such messages expire.
-// It runs before anything that could deliver or count them.
+// Expiry is irreversible, and another gateway may have raised the period.
 func (pl *partitionLoop) confirmExpiry(now int64) {
 	e := &pl.expiry
 	e.nextConfirm = 0

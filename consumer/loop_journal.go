@@ -12,7 +12,7 @@ import (
 // flush appends the changes to the journal when the pipeline allows it. If no append is needed and
 // none is in flight, it completes the pending calls immediately.
 func (pl *partitionLoop) flush(now int64) error {
-	due := pl.machine.OpsDue()
+	due := pl.machine.OpsDue() // It is also 0 if all ops can wait for a later append.
 	if !pl.mayAppend(due) {
 		return nil
 	}
@@ -20,13 +20,13 @@ func (pl *partitionLoop) flush(now int64) error {
 	// recordSetAside can request a snapshot, so it precedes that decision.
 	pl.recordSetAside()
 	var snapshot []byte
-	if pl.snapshots.take(now, due, due > 0 || pl.pending.owned) {
+	if pl.snapshots.take(now, due, due > 0 || pl.pending.needsAppend) {
 		snapshot = pl.snapshot(now)
 	}
 
 	// mayAppend admits this case only with an empty pipeline, so all that the batch depends on is durable.
-	if due == 0 && snapshot == nil && !pl.pending.owned {
-		pl.publishBatch(&pl.pending)
+	if due == 0 && snapshot == nil && !pl.pending.needsAppend {
+		pl.completeBatch(&pl.pending)
 		return nil
 	}
 
@@ -81,12 +81,12 @@ func (pl *partitionLoop) acked(now int64, ack journal.Ack) error {
 		pl.trim()
 	}
 
-	pl.publishBatch(b)
+	pl.completeBatch(b)
 	return nil
 }
 
-// publishBatch carries out a batch that has become durable.
-func (pl *partitionLoop) publishBatch(b *batch) {
+// completeBatch carries out a batch that has become durable.
+func (pl *partitionLoop) completeBatch(b *batch) {
 	if b.inherited {
 		pl.noteInherited(b.keySources)
 	}

@@ -28,9 +28,9 @@ type batch struct {
 	saved           []chan struct{}   // of the follower's checkpoints, to close
 	inherited       bool              // its snapshot has what the partition inherits
 	keySources      []int64           // the ancestors whose keys that snapshot leaves out
-	// owned means that a response reports a message's state without changing it. That state is
-	// valid only if this process still owns the partition, which an append proves.
-	owned bool
+	// needsAppend forces an append even if no op is due, which proves that this process still owns the partition.
+	// It is set for a follower's checkpoint, and for a response that reports a message's state without changing it.
+	needsAppend bool
 
 	// These are set when the batch is appended.
 	sent     time.Time
@@ -116,7 +116,7 @@ func (pl *partitionLoop) mayAppend(due int) bool {
 	if !p.busy() {
 		return true
 	}
-	needed := due > 0 || pl.pending.owned
+	needed := due > 0 || pl.pending.needsAppend
 	// An owner that is handing off stops when the pipeline is empty.
 	return needed && !pl.owner.handingOff() && p.admits(time.Now(), pl.journal.MaxInFlight())
 }

@@ -74,7 +74,7 @@ func (pl *partitionLoop) recordSetAside() {
 	}
 }
 
-// recordDelays keeps a changed DelaySeconds from applying to loaded messages after a reopen.
+// recordDelays requests a snapshot if the next owner could otherwise apply a changed DelaySeconds to loaded messages.
 // It concerns messages without a delay of their own: those of Topic API writers and move tasks.
 func (pl *partitionLoop) recordDelays() {
 	if pl.machine.DelaysNeedSnapshot(pl.owner.handingOff()) {
