@@ -46,7 +46,8 @@ var errTryAgain = errors.New("the creation needs another attempt")
 // Create creates the queue. If it already exists, Create returns it with created set to false, and
 // the caller compares the attributes. Among concurrent requests for one name, on any gateways, one
 // creates the queue and all return it. Create returns ErrInvalidName, ErrRejected, ErrDatabaseLimit,
-// *LimitError, ErrUnavailable, or an error from the server or from req.Check.
+// *LimitError, ErrUnavailable, or an error from the server or from req.Check. It returns ErrNotFound if the queue
+// is deleted, or rolled back by another gateway, before it is complete.
 //
 // A new queue takes three steps:
 //
@@ -54,7 +55,9 @@ var errTryAgain = errors.New("the creation needs another attempt")
 //  2. The journal, the topic and the consumer are created on the server.
 //  3. A bind record states that they exist. The queue is then "bound", and Get returns it from memory.
 //
-// If this gateway fails after the first step, a later lookup or scan on any gateway takes the other two.
+// The last two steps are idempotent, and use the attributes of the winning record. Any Create or lookup that finds
+// the queue unbound takes them, so a request that loses the race does not wait for the winner. If the winner
+// crashes and no request follows, a scan on any gateway takes them after creationGrace.
 func (c *Catalog) Create(ctx context.Context, req CreateRequest) (q Queue, created bool, err error) {
 	want, err := c.parseCreate(req)
 	if err != nil {
@@ -133,7 +136,7 @@ func (c *Catalog) tryCreate(ctx context.Context, want *wantedQueue, noTopic bool
 		FIFO: want.FIFO, OwnJournal: true, FlatJournal: true, Set: want.Attributes, Tags: maps.Clone(want.Tags),
 	}
 
-	// The log comes before the server: the topic of a queue that is being deleted must not be adopted.
+	// The name is looked up in the catalog first, so that the topic of a queue that is being deleted is not adopted.
 	e, found, err := c.finishPending(ctx, want.Name)
 	if found || err != nil {
 		return e, false, err
@@ -167,7 +170,7 @@ func (c *Catalog) tryCreate(ctx context.Context, want *wantedQueue, noTopic bool
 		return entry{}, false, errTryAgain
 	}
 
-	// The record precedes the topic, so that only the winner's attributes reach the server.
+	// The record is written before the topic is created, so that only the winner's attributes reach the server.
 	e, err = c.claimName(ctx, want, r, joins)
 	if err != nil {
 		return entry{}, false, err
@@ -346,7 +349,8 @@ func (c *Catalog) adopt(ctx context.Context, name, topic, consumer string) (entr
 }
 
 // retainAdopted makes the topic of an adopted or recalled queue keep its messages, if the topic may
-// be changed for it. A consumer that another program has added has no availability period.
+// be changed for it. A consumer that another program has added has no availability period, which is how
+// long YDB keeps the consumer's uncommitted messages regardless of the topic's retention period.
 func (c *Catalog) retainAdopted(ctx context.Context, e *entry) {
 	if own, err := c.needOf(e); err != nil || !own.binding {
 		return
@@ -358,7 +362,7 @@ func (c *Catalog) retainAdopted(ctx context.Context, e *entry) {
 }
 
 // newIncarnation returns a random odd number. It must be unpredictable, because receipt handles
-// are signed with it.
+// are signed with it. It is odd so that it differs from 0 and from the incarnation that probeWrites uses.
 func newIncarnation() uint64 {
 	var b [8]byte
 	_, _ = rand.Read(b[:]) // never fails

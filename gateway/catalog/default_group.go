@@ -13,8 +13,8 @@ func (q *Queue) ReceiveOnly() bool { return q.FIFO && fifoByConsumer(q.Topic, q.
 
 func fifoByConsumer(topic, consumer string) bool { return fifo(consumer) && !fifo(topic) }
 
-// withSingleGroup returns the attributes of a new queue that only receives. It always stores its default group, which
-// is also what gives its record a format level.
+// withSingleGroup returns the attributes of a new queue that only receives. It always stores its default group.
+// That attribute also makes its create record require format.DefaultGroups (see createLevel).
 func withSingleGroup(asked map[string]string) map[string]string {
 	attributes := map[string]string{api.AttrDefaultGroup: api.GroupSingle}
 	maps.Copy(attributes, asked)

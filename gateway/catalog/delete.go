@@ -24,8 +24,8 @@ const (
 	takeoverTime = 2 * dropTime
 )
 
-// removeStateTime bounds one attempt to remove a journal.
-const removeStateTime = 5 * time.Second
+// removeJournalTime bounds one attempt to remove a journal.
+const removeJournalTime = 5 * time.Second
 
 var errDropping = errors.New("another gateway is dropping the topic of the previous queue with this name")
 
@@ -178,14 +178,14 @@ func (c *Catalog) removeData(ctx context.Context, e entry, deadline time.Time) e
 		ctx, cancel = context.WithDeadline(ctx, deadline)
 		defer cancel()
 	}
-	return asUnavailable(c.removeState(ctx, e))
+	return asUnavailable(c.removeJournal(ctx, e))
 }
 
-func (c *Catalog) removeState(ctx context.Context, e entry) error {
+func (c *Catalog) removeJournal(ctx context.Context, e entry) error {
 	if c.opts.RemoveState == nil {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, removeStateTime)
+	ctx, cancel := context.WithTimeout(ctx, removeJournalTime)
 	defer cancel()
 	return c.opts.RemoveState(ctx, e.Queue)
 }

@@ -151,7 +151,7 @@ func (c *Catalog) removeForgotten(ctx context.Context) (failed []error) {
 		}
 		err := c.recallIfBack(ctx, f)
 		if err == nil {
-			err = c.removeJournal(ctx, f)
+			err = c.removeForgottenJournal(ctx, f)
 		}
 		if err == nil {
 			continue
@@ -185,9 +185,9 @@ func (c *Catalog) recallIfBack(ctx context.Context, f *forgotten) error {
 	return nil
 }
 
-// removeJournal removes the journal of a forgotten queue, unless the queue is recalled first. The log
+// removeForgottenJournal removes the journal of a forgotten queue, unless the queue is recalled first. The log
 // decides between the two.
-func (c *Catalog) removeJournal(ctx context.Context, f *forgotten) error {
+func (c *Catalog) removeForgottenJournal(ctx context.Context, f *forgotten) error {
 	if f.recall {
 		o, err := c.write(ctx, record{Op: opFreeing, Name: f.Name, Incarnation: f.Incarnation})
 		if err != nil || o.verdict != applied {

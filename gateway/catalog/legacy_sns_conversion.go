@@ -93,7 +93,7 @@ func (c *Catalog) retire(ctx context.Context, name string) error {
 	d := drop{c: c, e: e, keepTopic: true}
 	err := d.run(ctx)
 	if err == nil {
-		err = c.removeState(ctx, e)
+		err = c.removeJournal(ctx, e)
 	}
 	if err == nil {
 		_, err = c.write(ctx, record{Op: opRetired, Name: e.Name, Incarnation: e.Incarnation})

@@ -48,7 +48,7 @@ func (c *Catalog) dropMarked(ctx context.Context, e entry) error {
 		return asUnavailable(err)
 	}
 	c.logger.LogAttrs(ctx, slog.LevelWarn, "dropped a queue while the database does not accept writes; it stays listed until writes succeed",
-		slog.String("queue", e.Name), slog.Any("journal_error", c.removeState(ctx, e)))
+		slog.String("queue", e.Name), slog.Any("journal_error", c.removeJournal(ctx, e)))
 	return nil
 }
 

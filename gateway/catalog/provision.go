@@ -39,7 +39,7 @@ func (c *Catalog) provisionFrom(ctx context.Context, e entry, isNew bool) (entry
 	}
 
 	// The journal comes first, so that a database without room for it never gets the topic.
-	awaitState, err := c.beginState(ctx, e, isNew)
+	awaitJournal, err := c.beginJournal(ctx, e, isNew)
 	if ydb.OverLimit(err) || ydb.DiskFull(err) {
 		return c.rollBack(ctx, e, err, createdNothing)
 	} else if err != nil {
@@ -48,14 +48,14 @@ func (c *Catalog) provisionFrom(ctx context.Context, e entry, isNew bool) (entry
 
 	// The topic is created while the settings of the journal are being checked.
 	t, created, err := c.ensureTopic(ctx, e, isNew && e.IDSalt != 0) // a salt means that there was no topic
-	stateErr := awaitState()
+	journalErr := awaitJournal()
 
 	// A rejection or a full disk ends the creation. How far it has come decides what the rollback may remove.
 	switch final := rejected(err) || ydb.DiskFull(err); {
 	case final && created:
 		return c.rollBack(ctx, e, err, createdTopic)
 	case final && lacksConsumer(t, &e):
-		return c.rollBack(ctx, e, err, joinedTopic)
+		return c.rollBack(ctx, e, err, foundTopic)
 	case final:
 		return c.rollBack(ctx, e, err, createdJournal)
 	case err != nil:
@@ -79,13 +79,13 @@ func (c *Catalog) provisionFrom(ctx context.Context, e entry, isNew bool) (entry
 		if created {
 			c.discard(ctx, e, bind.TopicCreated, false)
 		}
-		c.discardState(ctx, e)
+		c.discardJournal(ctx, e)
 		return entry{}, ErrNotFound
 	}
 
-	if stateErr != nil { // the journal exists, and is checked again before anything is written to it
+	if journalErr != nil { // the journal exists, and is checked again before anything is written to it
 		c.logger.LogAttrs(ctx, slog.LevelWarn, "cannot check the journal settings of a new queue; they will be checked when it is opened",
-			slog.String("queue", e.Name), slog.Any("error", stateErr))
+			slog.String("queue", e.Name), slog.Any("error", journalErr))
 	}
 	c.noteLostOrder(ctx, &o.entry, t)
 
@@ -98,15 +98,15 @@ func (c *Catalog) provisionFrom(ctx context.Context, e entry, isNew bool) (entry
 	return o.entry, nil
 }
 
-// beginState runs createState until the journal exists. The settings of a new journal are checked
+// beginJournal runs createJournal until the journal exists. The settings of a new journal are checked
 // in the background. Unless there is an error, the caller must call await for the result.
-func (c *Catalog) beginState(ctx context.Context, e entry, isNew bool) (await func() error, err error) {
+func (c *Catalog) beginJournal(ctx context.Context, e entry, isNew bool) (await func() error, err error) {
 	exists := make(chan struct{})
 	result := make(chan error, 1)
 	if isNew {
 		ctx = ydb.ExpectNew(ctx, func() { close(exists) })
 	}
-	go func() { result <- c.createState(ctx, e) }()
+	go func() { result <- c.createJournal(ctx, e) }()
 	select {
 	case <-exists:
 		return func() error { return <-result }, nil
@@ -115,9 +115,9 @@ func (c *Catalog) beginState(ctx context.Context, e entry, isNew bool) (await fu
 	}
 }
 
-// createState creates the journal, in which package consumer stores the state of the queue's messages.
+// createJournal creates the journal, in which package consumer stores the state of the queue's messages.
 // A failure is ErrUnavailable, because the client's request cannot be its cause, unless the database has no room.
-func (c *Catalog) createState(ctx context.Context, e entry) error {
+func (c *Catalog) createJournal(ctx context.Context, e entry) error {
 	if c.opts.CreateState == nil {
 		return nil
 	}

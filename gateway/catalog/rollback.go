@@ -15,8 +15,8 @@ type creation uint8
 
 const (
 	createdNothing creation = iota
-	createdJournal          // the topic may have the consumer too
-	joinedTopic             // the topic is that of another queue or program
+	createdJournal          // the topic and the consumer may exist too
+	foundTopic              // the topic is that of another queue or program
 	createdTopic
 )
 
@@ -57,8 +57,8 @@ func (c *Catalog) undo(ctx context.Context, e entry, progress creation) error {
 			return err
 		}
 	}
-	// The record leaves the journal to the scans in case this gateway cannot remove it, and lets
-	// the queue return in case another gateway has just completed it.
+	// Left makes a later scan remove the journal if this gateway fails to. Recall lets the queue be recalled
+	// if another gateway has just completed it.
 	left := c.opts.CreateState != nil && e.OwnJournal && !e.onlyCursor()
 	o, err := c.write(ctx, record{
 		Op: opForget, Name: e.Name, Incarnation: e.Incarnation, Time: time.Now().Unix(), Left: left, Recall: left,
@@ -86,7 +86,7 @@ func wasWritten(d *ydb.Description) bool {
 func (c *Catalog) freeJournal(ctx context.Context, e entry, hasJournal bool) {
 	var err error
 	if hasJournal { // a needless drop would count against the schema quota
-		err = c.removeState(ctx, e)
+		err = c.removeJournal(ctx, e)
 	}
 	if err == nil {
 		_, err = c.write(ctx, record{Op: opFreed, Name: e.Name, Incarnation: e.Incarnation})
@@ -101,7 +101,8 @@ func (c *Catalog) freeJournal(ctx context.Context, e entry, hasJournal bool) {
 // catalog. It does nothing if another queue has taken the name.
 func (c *Catalog) discard(ctx context.Context, e entry, topicCreated string, keepTopic bool) {
 	r := record{Op: opDiscard, Name: e.Name, Incarnation: newIncarnation(), TopicCreated: topicCreated, SNS: e.sns}
-	if keepTopic { // no version drops the topic of an entry that has these facts without Owner
+	if keepTopic {
+		// If SNS is set and its Owner is false, every release drops only the consumer, even for a queue.
 		r.SNS = &snsFacts{Topic: c.names.relative(e.Topic), Consumer: e.Consumer}
 	}
 	announced := time.Now()
@@ -115,9 +116,9 @@ func (c *Catalog) discard(ctx context.Context, e entry, topicCreated string, kee
 	}
 }
 
-// discardState removes a journal that may have been created after its queue was deleted. The
+// discardJournal removes a journal that may have been created after its queue was deleted. The
 // journal of a forgotten queue stays, because the queue may return.
-func (c *Catalog) discardState(ctx context.Context, e entry) {
+func (c *Catalog) discardJournal(ctx context.Context, e entry) {
 	c.mu.RLock()
 	_, forgotten := c.state.forgotten[e.Incarnation]
 	now := c.state.queues[e.Name]
@@ -126,7 +127,7 @@ func (c *Catalog) discardState(ctx context.Context, e entry) {
 	if forgotten || now.Incarnation == e.Incarnation || !hasJournal {
 		return
 	}
-	if err := c.removeState(ctx, e); err != nil {
+	if err := c.removeJournal(ctx, e); err != nil {
 		c.logger.LogAttrs(ctx, slog.LevelWarn, "cannot remove the journal of a queue that was deleted while it was being created",
 			slog.String("queue", e.Name), slog.Any("error", err))
 	}
