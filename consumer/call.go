@@ -35,7 +35,7 @@ type call struct {
 	leased []lease.Delivery
 	bytes  int64 // upper bound on the size of the response's messages
 	held   int64 // bytes of Consumer.memory
-	// chosen, if not nil, is closed once choices and bytes are set, which is before the leases are durable.
+	// chosen, if not nil, is closed once choices, bytes and moves are set, which is before the changes are durable.
 	chosen  chan struct{}
 	choices int // number of messages leased
 	// moves is the number of moves that a MoveOut began, and lastMove is the sequence number of
@@ -120,7 +120,7 @@ func (c *call) whileWanted(ctx context.Context) (context.Context, context.Cancel
 	return ctx, cancel
 }
 
-// awaitChoice waits until a receive has chosen its messages or is complete, and returns their number.
+// awaitChoice waits until a call has chosen its messages or is complete, and returns how many it has leased.
 // It returns false if the call has failed or ctx has ended. The caller must still call wait.
 func (c *call) awaitChoice(ctx context.Context) (messages int, ok bool) {
 	select {

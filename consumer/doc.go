@@ -114,7 +114,7 @@ package consumer
 // A session and a loop start goroutines with spawn, which passes the context that ends them.
 //
 //   - Queue: run, until stop, and one for each write that has outlived its send.
-//     Forget and Close start one for each queue that they stop.
+//     Forget and Close start one for each queue that they stop, and ReleaseRejected one for each owner.
 //   - session: the committer, and the receiver of its commit session; the topology refresher and the
 //     poll while they have work (package ondemand); one that fills the window of a FIFO queue; one for
 //     each owner; and one for each partition that is being handed off.

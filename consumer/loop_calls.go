@@ -78,7 +78,7 @@ func (pl *partitionLoop) call(now int64, c *call) {
 		return
 	}
 
-	// The receive can ask the next partition for more messages while these leases are being journaled.
+	// The caller can ask the next partition for more messages while these changes are being journaled.
 	if c.chosen != nil {
 		c.choices = len(c.leased)
 		close(c.chosen)

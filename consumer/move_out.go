@@ -5,6 +5,8 @@ import (
 	"errors"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"sqsgate/consumer/lease"
 	"sqsgate/internal/retry"
 )
@@ -41,14 +43,26 @@ func (q *Queue) MoveLoaded(ctx context.Context, target uint64, most int) (moved 
 	if err != nil {
 		return 0, err
 	}
+
 	rejected := 0
 	var rejection error
+	var empty []*call
 	for _, o := range owners {
 		if moved+rejected >= most {
 			break
 		}
+
 		c := newCall(lease.Input{Kind: lease.MoveOut, Max: most - moved - rejected, Target: target})
-		if err := o.do(ctx, c); err != nil {
+		c.chosen = make(chan struct{})
+		if !o.post(c) {
+			return moved, q.assignment.rejection()
+		}
+		if _, ok := c.awaitChoice(ctx); ok && c.moves == 0 {
+			empty = append(empty, c)
+			continue
+		}
+
+		if err := c.wait(ctx); err != nil {
 			return moved, err
 		}
 		moved += c.moves - c.rejected
@@ -57,6 +71,14 @@ func (q *Queue) MoveLoaded(ctx context.Context, target uint64, most int) (moved 
 			rejection = c.rejection
 		}
 	}
+
+	// An owner confirms with an append that it has nothing to move. Those round trips overlap.
+	for _, c := range empty {
+		if err := c.wait(ctx); err != nil {
+			return moved, err
+		}
+	}
+
 	switch {
 	case rejected > 0 && rejection != nil && !errors.Is(rejection, errNoTarget):
 		return moved, &UnmovableError{rejection}
@@ -74,18 +96,23 @@ func (q *Queue) ReleaseRejected(ctx context.Context) error {
 		return err
 	}
 
+	// Each owner needs a round trip, even if it releases nothing.
+	var releases errgroup.Group
 	for _, o := range owners {
-		for {
-			c := newCall(lease.Input{Kind: lease.ReleaseRejected, Max: moveBatch})
-			if err := o.do(ctx, c); err != nil {
-				return err
-			}
-			if c.moves < moveBatch {
-				break
-			}
+		releases.Go(func() error { return releaseRejected(ctx, o) })
+	}
+	return releases.Wait()
+}
+
+// releaseRejected releases the rejected messages of one partition, in batches.
+func releaseRejected(ctx context.Context, o *owner) error {
+	for {
+		c := newCall(lease.Input{Kind: lease.ReleaseRejected, Max: moveBatch})
+		err := o.do(ctx, c)
+		if err != nil || c.moves < moveBatch {
+			return err
 		}
 	}
-	return nil
 }
 
 // awaitMoves waits briefly for the moves from and to the queue that this process has just
