@@ -1,6 +1,7 @@
 package config
 
 import (
+	"fmt"
 	"reflect"
 	"strings"
 	"time"
@@ -34,6 +35,10 @@ func decodeString(ctx *kong.DecodeContext, target reflect.Value) error {
 		s = strings.ReplaceAll(strings.ToLower(strings.TrimSpace(s)), "-", "_")
 		if s == "warning" {
 			s = "warn"
+		}
+		// The parser checks its choices only after the Resolver, which names the comma and the value's source.
+		if ctx.Value.Enum != "" && strings.HasSuffix(s, ",") {
+			return fmt.Errorf("%q is not one of %s", s, strings.Join(ctx.Value.EnumSlice(), ", "))
 		}
 	case "address":
 		s = strings.TrimSpace(s)

@@ -26,7 +26,7 @@ func (s Secret) mistake() string {
 	return ""
 }
 
-// warning is mistake for a secret that is accepted. The text follows the name of a setting or a key.
+// warning describes the mistake in a secret that is accepted, or returns "". The text follows the name of a setting or a key.
 func (s Secret) warning() string {
 	mistake := s.mistake()
 	if mistake == "" {
@@ -35,7 +35,7 @@ func (s Secret) warning() string {
 	return "has a secret that " + mistake + ": it is used as written"
 }
 
-// invalidSecret is invalid for a secret. It names the likely mistake instead of the value.
+// invalidSecret returns the error for a rejected secret. It names the likely mistake instead of the value.
 func invalidSecret(key string, s Secret, format string, args ...any) error {
 	err := fmt.Errorf(format, args...)
 	if mistake := s.mistake(); mistake != "" {

@@ -59,7 +59,7 @@ echo 'fifo: {throttle_wait: 2s}' > sqsgate.yaml && sqsgate serve --config sqsgat
 ´´´
 
 A flag overrides a variable, and a variable overrides the file. The tables give the YAML key, here ´fifo.throttle_wait´. A dot in a key
-stands for nesting, and you may write dashes instead of underscores. Merge keys (´<<´) work. The page ends with a [complete example](#example).
+stands for nesting, and you may write dashes instead of underscores. Merge keys (´<<´) work; put the anchor where its values are first used. The page ends with a [complete example](#example).
 
 To validate the settings and print them with secrets masked, run ´sqsgate check --config sqsgate.yaml´. An unknown flag or key, an invalid
 value or an address in use stops sqsgate with exit status 2. Empty ´SQSGATE_*´ variables are ignored, and unknown ones get a warning.

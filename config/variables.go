@@ -72,15 +72,30 @@ func describeUnknown(variable string) string {
 		shown += "..."
 	}
 
+	if meant := meantVariable(name); meant != "" {
+		return shown + " (did you mean " + meant + "?)"
+	}
+	return shown
+}
+
+// meantVariable returns the variable of a setting that is spelled nearly like name, or else the longest one that name
+// continues with more words. It returns "" if there is neither.
+func meantVariable(name string) (meant string) {
 	variables := settingVariables()
 	var candidates []string
 	for _, known := range variables {
 		candidates = append(candidates, squeezed(known))
 	}
 	if i := slices.Index(candidates, human.Closest(squeezed(name), candidates)); i >= 0 {
-		return shown + " (did you mean " + variables[i] + "?)"
+		return variables[i]
 	}
-	return shown
+
+	for _, known := range variables {
+		if strings.HasPrefix(name, known+"_") && len(known) > len(meant) {
+			meant = known
+		}
+	}
+	return meant
 }
 
 // squeezed returns the name of a variable without its prefix and underscores.

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"sqsgate/internal/human"
 )
 
 // Warning describes a valid setting that may not do what the operator expects.
@@ -57,6 +59,9 @@ func (c Config) Warnings() []Warning {
 	}
 	if c.FIFO.ThrottleWait >= c.RequestTimeout && c.RequestTimeout > 0 {
 		warn("fifo-throttle-wait", "has no effect beyond --request-timeout (%s), after which sends fail with ServiceUnavailable", c.RequestTimeout)
+	}
+	if stray := human.Trailing(c.PublicURL); stray != "" {
+		warn("public-url", "ends with %s, which becomes part of every queue URL", stray)
 	}
 	l := c.Limits
 	if l.Connections > 0 && l.ConnectionsPerAddress > l.Connections {

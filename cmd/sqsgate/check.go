@@ -16,9 +16,7 @@ type checkCommand struct {
 // comments.
 func (c *checkCommand) Run(ctx context.Context, p *process) error {
 	// Each kind of warning is printed as early as possible, because it may explain the next error.
-	for _, name := range p.unknownVariables(c.Auth) {
-		p.warn("unknown environment variable is ignored: " + name)
-	}
+	p.warnOfVariables(c.Auth)
 	cfg, err := c.Resolved()
 	if err != nil {
 		return err

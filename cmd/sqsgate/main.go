@@ -66,6 +66,13 @@ func (p *process) warn(text string) {
 	_, _ = fmt.Fprintln(p.stderr, "sqsgate: warning:", text) // There is nowhere else to report a failure.
 }
 
+// warnOfVariables prints the unknown variables for a command that has no log. They may explain an invalid configuration.
+func (p *process) warnOfVariables(auth config.Auth) {
+	for _, name := range p.unknownVariables(auth) {
+		p.warn("unknown environment variable is ignored: " + name)
+	}
+}
+
 func run(ctx context.Context, args, env []string, stdout, stderr io.Writer) int {
 	settings := config.NewResolver(env)
 	helped := false
