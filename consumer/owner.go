@@ -33,7 +33,7 @@ type owner struct {
 	mailbox      mailbox
 	board        statusBoard
 	undelivered  undelivered  // the leases of receives that failed when a loop ended
-	awaited      atomic.Int64 // the offset that awaitWholeGroups was waiting for when it last timed out
+	awaited      atomic.Int64 // the offset that awaitRecentSends was waiting for when it last timed out
 	cancel       context.CancelFunc
 	handOffBegun chan struct{}
 	handOffOnce  sync.Once

@@ -66,7 +66,7 @@ func (q *Queue) receive(ctx context.Context, r ReceiveRequest) ([]Received, erro
 	}
 
 	if q.spec.FIFO && r.Max > 1 {
-		awaitWholeGroups(ctx, owners)
+		awaitRecentSends(ctx, owners) // Receiving part of a group blocks the rest.
 	}
 
 	// Messages may be loaded after receiveNow has checked and before awaitLoad does.
@@ -92,12 +92,17 @@ func (q *Queue) finishShortPoll(ctx context.Context, asked []*owner, pending boo
 
 	pending = pending || !slices.Equal(owners, asked)
 	pending = q.awaitMoves(ctx, owners) || pending
-	if !awaitLoad(ctx, owners) && !pending && !anyPending(owners) {
-		return nil, nil
-	}
 
 	if q.spec.Shards > 1 {
-		return q.receiveNow(ctx, owners, r) // The caller waits for the rest with WatchBacklog.
+		if !pending && !anyPending(owners) {
+			return nil, nil
+		}
+		awaitRecentSends(ctx, owners) // The caller waits for a backlog, with WatchBacklog.
+		return q.receiveNow(ctx, owners, r)
+	}
+
+	if !awaitLoad(ctx, owners) && !pending && !anyPending(owners) {
+		return nil, nil
 	}
 	return q.receiveLoaded(ctx, owners, r)
 }

@@ -114,9 +114,9 @@ func anyPending(owners []*owner) bool {
 	})
 }
 
-// awaitWholeGroups lets a FIFO receive of several messages wait for recent sends, because receiving part of a group blocks the
-// rest. It skips an owner that still lacks what an earlier receive has waited for: a throttled read would delay them all.
-func awaitWholeGroups(ctx context.Context, owners []*owner) {
+// awaitRecentSends waits briefly until the owners have loaded what this process saw acknowledged. It skips an owner that
+// still lacks what an earlier receive has waited for, because a throttled read would delay them all.
+func awaitRecentSends(ctx context.Context, owners []*owner) {
 	var awaited []*owner
 	var ends []int64
 	for _, o := range owners {

@@ -85,3 +85,30 @@ func TestBacklogOfOneShardDoesNotDelayAnother(t *testing.T) {
 		}
 	})
 }
+
+func TestWaitingShortPollSeesEveryShard(t *testing.T) {
+	withThrottledShards(t, func(t *testing.T, s *stack, q string) {
+		s.sendBacklog(q, 0, 120, 900)
+		s.sendBacklog(q, 1, 1, 2)
+
+		if found, took := s.timeShortPoll(q); found != 1 || took > 2100*time.Millisecond {
+			t.Errorf("found %d messages after %v, want the one that is due after 2 s", found, took)
+		}
+	})
+}
+
+// The first poll finds out that two shards are throttled. The next ones do not wait there before they ask the third.
+func TestThrottledShardsDelayOnlyOneShortPoll(t *testing.T) {
+	withThrottledShards(t, func(t *testing.T, s *stack, q string) {
+		s.sendBacklog(q, 0, 120, 900)
+		s.sendBacklog(q, 1, 120, 900)
+		s.timeShortPoll(q)
+
+		late := time.AfterFunc(time.Millisecond, func() { s.sendTo(q, 2, throttledShards, "visible") })
+		defer late.Stop()
+		if found, took := s.timeShortPoll(q); found != 1 || took >= 200*time.Millisecond {
+			t.Errorf("found %d messages after %v, want one at once", found, took)
+		}
+		synctest.Wait()
+	})
+}

@@ -28,7 +28,8 @@ type backlogResult struct {
 }
 
 // awaitBacklogs keeps a short poll from being empty in the middle of a backlog. It watches all pending shards at the same
-// time, and reports whether one of them must be asked again. A watch leases nothing, so the others are abandoned.
+// time, and meanwhile waits like a long poll for a message in any shard. It reports whether a shard must be asked again.
+// A watch leases nothing, so those that are left are abandoned.
 func (p *poll) awaitBacklogs(ctx context.Context, ends time.Time) (askAgain bool) {
 	wait := time.Until(ends)
 	if p.pending == 0 || p.err != nil || wait <= 0 {
@@ -51,7 +52,13 @@ func (p *poll) awaitBacklogs(ctx context.Context, ends time.Time) (askAgain bool
 	expiry := time.After(wait)
 
 	for p.pending != 0 {
+		if changed := p.polls.unwatchedOrEnlist(p); changed != 0 {
+			p.empty &^= changed
+			return true
+		}
+
 		select {
+		case <-p.woken:
 		case r := <-results:
 			p.pending &^= 1 << r.shard
 			if r.askAgain {

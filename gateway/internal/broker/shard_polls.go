@@ -146,6 +146,18 @@ func (s *shardPolls) choose(p *poll) (shard int, ok bool) {
 	return shard, true
 }
 
+// unwatchedOrEnlist returns the shards that respond and may have messages. If there is none, p joins the waiting list.
+func (s *shardPolls) unwatchedOrEnlist(p *poll) shardSet {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	unwatched := s.all() &^ (s.stalled(time.Now()) | s.watched)
+	if unwatched == 0 {
+		s.enlist(p)
+	}
+	return unwatched
+}
+
 // leastBusy returns the candidate with the fewest requests in flight, and among equals the next in the rotation.
 // A shard that stops responding thus holds only its share of the receives until it counts as stalled. s.mu is held.
 func (s *shardPolls) leastBusy(candidates shardSet) (best int) {

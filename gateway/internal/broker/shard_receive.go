@@ -172,6 +172,7 @@ func (p *poll) take(shard int, o *outcome) (done bool) {
 	case o.err == nil:
 		p.empty |= 1 << shard
 		p.broken &^= 1 << shard
+		p.pending &^= 1 << shard
 		if o.pending {
 			p.pending |= 1 << shard
 		}
