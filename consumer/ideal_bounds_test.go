@@ -12,6 +12,8 @@ const (
 	// A group may wait waitFactor times as long as in the ideal queue, plus waitMargin, plus the time to read the log.
 	waitFactor = 2
 	waitMargin = 10 * time.Second
+	// longestRead is what one read can cost: two blobs, at the whole read quota.
+	longestRead = 2 * clusterBlob * time.Second / (2 * clusterSpeed)
 )
 
 // comparison holds the results of runJobs for both queues.
@@ -53,12 +55,44 @@ func (c *comparison) readTimes() []time.Duration {
 	return times
 }
 
+// reachTimes returns for each job when the quota lets a drain reach it. To readTimes, it adds the two costs that
+// docs/limits.md derives from the size of a read: that of a small share of the cache, and that of a new owner.
+func (c *comparison) reachTimes() []time.Duration {
+	written := make([]int, len(c.subject.ranges))
+	for _, j := range c.jobs {
+		written[c.subject.partition[j.id]] += j.bytes
+	}
+
+	backlogs := 0
+	for _, bytes := range written {
+		if bytes > clusterBlob {
+			backlogs++
+		}
+	}
+	share := float64(c.w.cache) / float64(max(1, backlogs))
+	slowdown := max(1, longestRead.Seconds()*clusterSpeed/share)
+
+	times := c.readTimes()
+	for id, read := range times {
+		if written[c.subject.partition[id]] <= clusterBlob {
+			times[id] = c.w.workersStart() + read
+			continue
+		}
+
+		times[id] = c.w.workersStart() + time.Duration(float64(read)*slowdown)
+		if c.w.restart > 0 && times[id] > c.w.restart {
+			times[id] += longestRead
+		}
+	}
+	return times
+}
+
 // checkRate compares how long the queues take for nine tenths of the healthy messages. checkWaits covers the rest.
 func (c *comparison) checkRate(t *testing.T) {
 	start := c.w.workersStart()
-	possible := c.readTimes()
-	for id, read := range possible {
-		possible[id] = max(c.ideal[id], start+read)
+	possible := c.reachTimes()
+	for id, reached := range possible {
+		possible[id] = max(c.ideal[id], reached)
 	}
 
 	actual := c.healthy(c.actual)
