@@ -61,7 +61,7 @@ func TestIdealQueueCases(t *testing.T) {
 			workers: 1, work: 40 * time.Millisecond, poison: 200, failure: returnAtOnce, delay: 20 * time.Second, outage: true,
 		},
 		"poison beyond the cache": {
-			kind: fairQueue, partitions: 2, splits: 1, cache: 13 << 20, quota: true, groups: 4, skew: pairGroups, burst: 3145, bodyBytes: 16_000,
+			seed: 1174, kind: fairQueue, partitions: 2, splits: 1, cache: 13 << 20, quota: true, groups: 4, skew: pairGroups, burst: 3145, bodyBytes: 16_000,
 			workers: 4, work: 50 * time.Millisecond, poison: 1048, failure: returnAtOnce, outage: true,
 		},
 		"neighbouring partitions": {
