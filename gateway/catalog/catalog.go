@@ -132,9 +132,11 @@ func (c *Catalog) Ready() error {
 }
 
 // Get returns the queue. If the name is not in the catalog, Get reads the log to its end, and then checks
-// the server and adopts a topic that has the consumer. It returns ErrNotFound, ErrInvalidName,
-// *SharedConsumerError, ErrUnavailable if ctx ends before the log has been read, or an error
-// from the server.
+// the server and adopts a topic that has the consumer. It first adds that consumer if Options.AutoCreateConsumer
+// is set and lookups are not restricted. It completes an unfinished creation, or rolls it back if the server rejects it.
+//
+// Get returns ErrNotFound, ErrInvalidName, ErrRejected, *SharedConsumerError, ErrUnavailable if ctx ends before the
+// log has been read, or an error from the server.
 func (c *Catalog) Get(ctx context.Context, name string) (Queue, error) {
 	if snsentry.Is(name) {
 		return Queue{}, ErrNotFound
@@ -158,7 +160,8 @@ func (c *Catalog) Select(after string, most int, keep func(Queue) bool) []string
 	return c.state.selected(after, most, keep)
 }
 
-// Has reports whether the catalog has a queue with this canonical name.
+// Has reports whether the catalog has a queue with this canonical name. It reads only memory, and the
+// creation of the queue may be incomplete.
 func (c *Catalog) Has(name string) bool {
 	e, ok := c.inMemory(name)
 	return ok && e.sns == nil
@@ -192,8 +195,8 @@ func (c *Catalog) Codecs(ctx context.Context, name string) ([]int32, error) {
 // It returns ErrUnavailable if ctx ends first.
 func (c *Catalog) Await(ctx context.Context) error { return c.await(ctx) }
 
-// readOnce reports whether the log has been read to its end once.
-func (c *Catalog) readOnce() bool {
+// hasReadLog reports whether the log has been read to its end once.
+func (c *Catalog) hasReadLog() bool {
 	select {
 	case <-c.caughtUp:
 		return true
@@ -204,7 +207,7 @@ func (c *Catalog) readOnce() bool {
 
 // await waits until the log has been read to its end once.
 func (c *Catalog) await(ctx context.Context) error {
-	if c.readOnce() {
+	if c.hasReadLog() {
 		return nil
 	}
 	select {

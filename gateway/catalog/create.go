@@ -55,8 +55,8 @@ var errTryAgain = errors.New("the creation needs another attempt")
 //  2. The journal, the topic and the consumer are created on the server.
 //  3. A bind record states that they exist. The queue is then "bound", and Get returns it from memory.
 //
-// The last two steps are idempotent, and use the attributes of the winning record. Any Create or lookup that finds
-// the queue unbound takes them, so a request that loses the race does not wait for the winner. If the winner
+// The last two steps are idempotent, and use the attributes of the winning record. Any Create or Get that finds
+// the queue unbound takes them, so a request does not wait for a winner on another gateway. If the winner
 // crashes and no request follows, a scan on any gateway takes them after creationGrace.
 func (c *Catalog) Create(ctx context.Context, req CreateRequest) (q Queue, created bool, err error) {
 	want, err := c.parseCreate(req)
@@ -113,7 +113,7 @@ func (c *Catalog) parseCreate(req CreateRequest) (*wantedQueue, error) {
 // that is not in memory, and reports whether the topic is missing. Any other result is discarded: the topic may
 // belong to a queue whose deletion this gateway had not read yet.
 func (c *Catalog) catchUpAndDescribe(ctx context.Context, name, topic string) (noTopic bool, err error) {
-	if _, known := c.inMemory(name); known || !c.readOnce() {
+	if _, known := c.inMemory(name); known || !c.hasReadLog() {
 		return false, c.catchUp(ctx)
 	}
 
@@ -137,7 +137,7 @@ func (c *Catalog) tryCreate(ctx context.Context, want *wantedQueue, noTopic bool
 	}
 
 	// The name is looked up in the catalog first, so that the topic of a queue that is being deleted is not adopted.
-	e, found, err := c.finishPending(ctx, want.Name)
+	e, found, err := c.existingEntry(ctx, want.Name)
 	if found || err != nil {
 		return e, false, err
 	}
@@ -180,10 +180,10 @@ func (c *Catalog) tryCreate(ctx context.Context, want *wantedQueue, noTopic bool
 	return e, err == nil, err
 }
 
-// finishPending completes an earlier creation or deletion under the name, and returns the bound entry that has the
-// name. found is false if the name is free. It returns errTryAgain after a deletion, and if the entry has lost its
+// existingEntry returns the bound entry that has the name. found is false if the name is free. It first completes an
+// earlier creation or deletion under the name. It returns errTryAgain after a deletion, and if the entry has lost its
 // topic or consumer.
-func (c *Catalog) finishPending(ctx context.Context, name string) (e entry, found bool, err error) {
+func (c *Catalog) existingEntry(ctx context.Context, name string) (e entry, found bool, err error) {
 	if deleted, ok := c.deleting(name); ok {
 		if err := c.finishDelete(ctx, deleted, true); err != nil {
 			return entry{}, false, err

@@ -17,8 +17,8 @@ func (c *Catalog) Entries(prefix, after string, most int) []Queue {
 	return list
 }
 
-// Look returns the queue and reports whether it is in the catalog. Unlike Get, it does not call
-// the server, so it does not find a topic that has not been adopted yet.
+// Look returns the queue and reports whether it is in the catalog. Unlike Get, it reads only memory.
+// It does not find a topic that has not been adopted yet, and the creation of the queue may be incomplete.
 func (c *Catalog) Look(name string) (Queue, bool) {
 	canonical, _, _, err := c.names.parse(name)
 	if err != nil {

@@ -21,7 +21,7 @@ func (c *Catalog) resolve(ctx context.Context, name string) (entry, error) {
 // mayAddConsumer and Options.AutoCreateConsumer are set.
 func (c *Catalog) resolveOrAddConsumer(ctx context.Context, name string, mayAddConsumer bool) (entry, error) {
 	// Fast path: every request calls this, and most use the canonical name.
-	if c.readOnce() {
+	if c.hasReadLog() {
 		if e, ok := c.inMemory(name); ok && e.bound {
 			return e, nil
 		}

@@ -75,7 +75,9 @@ func (c *Catalog) provisionFrom(ctx context.Context, e entry, isNew bool) (entry
 		return entry{}, err
 	}
 
-	if o.verdict != applied { // deleted in the meantime
+	// The queue was deleted or rolled back meanwhile. This call removes a topic that it has created, but not a
+	// consumer that it has added to an existing topic.
+	if o.verdict != applied {
 		if created {
 			c.discard(ctx, e, bind.TopicCreated, false)
 		}
@@ -231,8 +233,10 @@ func (c *Catalog) ensureConsumer(ctx context.Context, t *Ydb_Topic.DescribeTopic
 		return nil
 	}
 
+	// The description of a new topic is reused. Only a gateway that provisions the same queue can be altering the
+	// topic already, and it asks for the same retention.
 	var known retentionFacts
-	if created { // no other request can be altering the topic yet
+	if created {
 		known.described = t
 	}
 	err := c.raisePeriod(ctx, &e, own, known)

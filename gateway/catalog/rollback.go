@@ -28,8 +28,9 @@ func (p creation) madeTopic(e *entry) bool {
 	return p == createdTopic
 }
 
-// rollBack removes a queue that cannot be completed, and returns the error for its creator. If
-// another gateway has completed the queue meanwhile, rollBack returns the queue instead.
+// rollBack removes a queue that cannot be completed, and returns the error for its creator. If another gateway
+// has completed the queue already, rollBack returns the queue instead. If that happens during the rollback,
+// rollBack still returns the error. The queue then leaves the catalog with its data, and the next Get recalls it.
 func (c *Catalog) rollBack(ctx context.Context, e entry, cause error, progress creation) (entry, error) {
 	switch now, err := c.confirmIncarnation(ctx, e); {
 	case errors.Is(err, ErrNotFound):
@@ -42,6 +43,7 @@ func (c *Catalog) rollBack(ctx context.Context, e entry, cause error, progress c
 			return entry{}, err
 		}
 	}
+
 	if errors.Is(cause, ErrRejected) || ydb.DiskFull(cause) {
 		return entry{}, cause
 	}
@@ -57,6 +59,7 @@ func (c *Catalog) undo(ctx context.Context, e entry, progress creation) error {
 			return err
 		}
 	}
+
 	// Left makes a later scan remove the journal if this gateway fails to. Recall lets the queue be recalled
 	// if another gateway has just completed it.
 	left := c.opts.CreateState != nil && e.OwnJournal && !e.onlyCursor()
@@ -66,8 +69,10 @@ func (c *Catalog) undo(ctx context.Context, e entry, progress creation) error {
 	if err != nil || o.verdict != applied || o.entry.bound {
 		return err
 	}
-	// A consumer that stayed would be adopted as a queue. The topic goes with it only if it was
-	// created for the queue and nobody has written to it.
+
+	// A consumer that stays is later adopted as a queue with default attributes. That happens if this gateway stops
+	// before the discard record is written. The topic goes with the consumer only if it was created for the queue and
+	// nobody has written to it.
 	if consumer := ydb.ConsumerOf(d.Topic, e.Consumer); consumer != nil && !ydb.Shared(consumer) {
 		c.discard(ctx, e, ydb.TopicID(d.Topic.GetSelf()), !progress.madeTopic(&e) || wasWritten(d))
 	}
@@ -100,11 +105,14 @@ func (c *Catalog) freeJournal(ctx context.Context, e entry, hasJournal bool) {
 // discard drops the topic, or only the consumer, that was created for e, which is no longer in the
 // catalog. It does nothing if another queue has taken the name.
 func (c *Catalog) discard(ctx context.Context, e entry, topicCreated string, keepTopic bool) {
+	// A drop also removes the journal of the record's incarnation. A new one leaves the journal of e to the caller.
 	r := record{Op: opDiscard, Name: e.Name, Incarnation: newIncarnation(), TopicCreated: topicCreated, SNS: e.sns}
 	if keepTopic {
-		// If SNS is set and its Owner is false, every release drops only the consumer, even for a queue.
+		// The record poses as an SNS entry that does not own its topic, because every version of sqsgate then drops
+		// only the consumer.
 		r.SNS = &snsFacts{Topic: c.names.relative(e.Topic), Consumer: e.Consumer}
 	}
+
 	announced := time.Now()
 	o, err := c.write(ctx, r)
 	if err == nil && o.verdict == applied {

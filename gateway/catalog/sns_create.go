@@ -43,7 +43,7 @@ func (s SNS) Create(ctx context.Context, req CreateRequest, source string) (q Qu
 	defer unlock()
 
 	for {
-		e, found, err := c.finishPending(ctx, req.Name)
+		e, found, err := c.existingEntry(ctx, req.Name)
 		if errors.Is(err, errTryAgain) {
 			continue
 		}
