@@ -228,7 +228,7 @@ func (pl *partitionLoop) step(now int64) error {
 
 	// Maintain the deduplication keys of a FIFO partition.
 	pl.adoptPurgeMarks(now)
-	pl.journalBacklog(now)
+	pl.journalSentIDs(now)
 	pl.expireIdleKeys(now)
 	pl.reviewSharedKeys(now)
 
@@ -248,7 +248,7 @@ func (pl *partitionLoop) step(now int64) error {
 	// Append the changes. Everything that produces ops or requests a snapshot precedes flush, or it would wait for
 	// the next step. recordExpiry follows the other sources of ops, because it acts only if none needs an append.
 	pl.recordExpiry(now)
-	pl.recordDelays()
+	pl.snapshotForDelays()
 	if err := pl.flush(now); err != nil {
 		return err
 	}

@@ -126,7 +126,7 @@ func (pl *partitionLoop) batchingGroup(now int64) bool {
 	return now-pl.batchingSince < readYourWrites.Milliseconds()
 }
 
-// serveWaits delivers messages to the long polls in arrival order.
+// serveWaits leases messages to the long polls in arrival order. They get their responses once the leases are durable.
 func (pl *partitionLoop) serveWaits(now int64) {
 	for pl.machine.Ready() && !pl.batchingGroup(now) {
 		c := pl.waits.pop()

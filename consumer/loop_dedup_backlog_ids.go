@@ -34,8 +34,9 @@ func (s *sentIDs) add(now int64, ids []lease.BacklogID) {
 	s.ids = append(s.ids, ids...)
 }
 
-// journalBacklog passes the IDs of sends to the machine when they are due or the partition is being handed off.
-func (pl *partitionLoop) journalBacklog(now int64) {
+// journalSentIDs passes the deduplication IDs of sends to the machine, which emits ops for those that it has not loaded.
+// It does so when they are due or the partition is being handed off.
+func (pl *partitionLoop) journalSentIDs(now int64) {
 	if len(pl.sent.ids) > 0 && (now >= pl.sent.due || pl.owner.handingOff()) {
 		pl.machine.NoteBacklog(pl.sent.ids)
 		pl.sent = sentIDs{}

@@ -74,9 +74,9 @@ func (pl *partitionLoop) recordSetAside() {
 	}
 }
 
-// recordDelays requests a snapshot if the next owner could otherwise apply a changed DelaySeconds to loaded messages.
+// snapshotForDelays requests a snapshot if the next owner could otherwise apply a changed DelaySeconds to loaded messages.
 // It concerns messages without a delay of their own: those of Topic API writers and move tasks.
-func (pl *partitionLoop) recordDelays() {
+func (pl *partitionLoop) snapshotForDelays() {
 	if pl.machine.DelaysNeedSnapshot(pl.owner.handingOff()) {
 		pl.snapshots.need()
 	}
