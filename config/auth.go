@@ -114,7 +114,7 @@ func decodeKeyLimits(node *yaml.Node) (l KeyLimits, err error) {
 	return l, err
 }
 
-// unknownField is unknownKey for mappings that hold secrets. A typing error such as "secret:VALUE"
+// unknownField returns the error for an unknown key of a mapping that holds secrets. A typing error such as "secret:VALUE"
 // turns the secret into part of a name, so only names that look like names are quoted.
 func unknownField(name *yaml.Node, valid ...string) error {
 	if matches(`^[A-Za-z_]{1,24}$`, name.Value) {

@@ -70,8 +70,8 @@ func decodeSubscription(node *yaml.Node) (s declared.Subscription, err error) {
 	return s, err
 }
 
-// subscriptionAttributeText is attributeText, but rejects the numbers that JSON does not have. YAML
-// reads 01234 as 668, and a filter policy would silently match other messages.
+// subscriptionAttributeText returns the value of a subscription's attribute as text. It rejects the numbers that JSON
+// does not have, because YAML reads 01234 as 668, and a filter policy would silently match other messages.
 func subscriptionAttributeText(n *yaml.Node) (string, error) {
 	for value := range policyNodes(n) {
 		number := value.Tag == "!!int" || value.Tag == "!!float"

@@ -113,7 +113,7 @@ func (c Config) Resolved() (_ Config, err error) {
 	return c, c.Topicd.validate()
 }
 
-// ResolvedTopicd is Resolved for `topicd`, which uses only Process and Topicd.
+// ResolvedTopicd fills in the defaults and validates the settings of `topicd`, which uses only Process and Topicd.
 func (c Config) ResolvedTopicd() (Config, error) {
 	c.Database = cmp.Or(c.Database, defaultDatabase)
 	c.Topics.WriteQuota = cmp.Or(c.Topics.WriteQuota, WriteQuotaEnforce)

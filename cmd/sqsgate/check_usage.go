@@ -72,7 +72,7 @@ func withinQuota[Request any, Response interface {
 	})
 }
 
-// retryQuota is withinQuota for a function that makes the call.
+// retryQuota repeats a schema operation while the quota is spent and the connection's backoff is short.
 func retryQuota(operation func() error) error {
 	for {
 		err := operation()

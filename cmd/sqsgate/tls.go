@@ -92,8 +92,8 @@ func (p *gatewayProcess) sqsListener() net.Listener {
 	return p.httpListener(p.clients, p.sqs, p.certs.sqs, tls.RequireAndVerifyClientCert)
 }
 
-// adminListener is sqsListener for the admin port. Health probes have no client certificate, so the
-// handler requires one, not the handshake.
+// adminListener returns the listener of the admin port with its limits and TLS. Health probes have no client
+// certificate, so the handler requires one, not the handshake.
 func (p *gatewayProcess) adminListener() net.Listener {
 	admins := peer.New(peer.Options{Port: "admin", Connections: adminConnections, GiveWay: true})
 	return p.httpListener(admins, p.admin, p.certs.admin, tls.VerifyClientCertIfGiven)

@@ -204,7 +204,7 @@ func (c *benchCommand) withServer(ctx context.Context, use func(*process.Server)
 	return c.withFlags(ctx, use, append(flags, quotaOff))
 }
 
-// withQuota is withServer for a server that enforces write quotas.
+// withQuota calls use with a new server that has these additional flags and enforces write quotas.
 func (c *benchCommand) withQuota(ctx context.Context, use func(*process.Server) error, flags ...string) error {
 	return c.withFlags(ctx, use, append(flags, quotaEnforced))
 }

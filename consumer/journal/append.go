@@ -98,7 +98,7 @@ func (l *Log) AppendAt(level format.Level, wallclock int64, ops []lease.Op, snap
 	return l.appendUnchecked(wallclock, ops, snapshot)
 }
 
-// Append is AppendAt without the check of the format level. It can write records that other gateways
+// Append appends a record without checking the format level. It can write records that other gateways
 // of the deployment cannot read.
 //
 // Deprecated: Use AppendAt.

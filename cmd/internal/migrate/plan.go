@@ -86,7 +86,7 @@ func (p *Plan) Add(name string, attributes, tags map[string]string) {
 	p.add(name, attributes, nil, tags)
 }
 
-// add is Add for a source that calls the attributes by the keys in sources.
+// add implements Add. sources has the names that the attributes have in the source, if those differ.
 func (p *Plan) add(name string, attributes, sources, tags map[string]string) {
 	if err := api.CheckNewName(name, api.IsFIFOName(name)); err != nil {
 		p.Notef("queue %q is left out: the name is not valid", name)

@@ -22,7 +22,7 @@ func (w *worker) take(due time.Time, n int) (deleted int) {
 	return deleted
 }
 
-// receive is take with an explicit long-poll time.
+// receive waits up to wait for at most n messages, deletes them and returns how many it deleted.
 func (w *worker) receive(due time.Time, n int, wait time.Duration) (deleted int) {
 	asked := time.Now()
 	w.got = 0

@@ -171,7 +171,7 @@ func (w *worker) cycle(due time.Time) (more bool) {
 	return true
 }
 
-// scheduledCycle is cycle for a load with a rate, which must not skip a send. It receives until it has as many
+// scheduledCycle runs one cycle of a load with a rate, which must not skip a send. It receives until it has as many
 // new messages as it sent. Fewer would build a backlog, and more would leave another worker waiting.
 func (w *worker) scheduledCycle(due time.Time) (more bool) {
 	n := w.run.options.batch()

@@ -47,7 +47,7 @@ func Start(ctx context.Context, binary, parent string, flags ...string) (*Server
 	return (&Server{binary: binary, flags: flags}).startIn(ctx, parent)
 }
 
-// StartTopicd is Start for a topic server without a gateway.
+// StartTopicd starts a topic server without a gateway.
 func StartTopicd(ctx context.Context, binary, parent string, flags ...string) (*Server, error) {
 	return (&Server{binary: binary, flags: flags, topicd: true}).startIn(ctx, parent)
 }
@@ -75,7 +75,7 @@ func (s *Server) Restart(ctx context.Context) error {
 	return s.startAgain(ctx)
 }
 
-// RestartGracefully is Restart with SIGTERM, as in an upgrade.
+// RestartGracefully stops the server with SIGTERM, as in an upgrade, and starts it again with the same data and addresses.
 func (s *Server) RestartGracefully(ctx context.Context) error {
 	if err := s.terminate(); err != nil {
 		return err

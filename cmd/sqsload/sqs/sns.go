@@ -28,7 +28,7 @@ func (t Topic) WithAttribute(name, value string) Topic {
 // CreateTopic creates an SNS topic, or returns an existing one.
 func (c *Conn) CreateTopic(name string) (Topic, error) { return c.CreateTopicWith(name, nil) }
 
-// CreateTopicWith is CreateTopic with attributes.
+// CreateTopicWith creates an SNS topic that has these attributes.
 func (c *Conn) CreateTopicWith(name string, attributes map[string]string) (Topic, error) {
 	parameters := url.Values{"Name": {name}}
 	for i, key := range slices.Sorted(maps.Keys(attributes)) {

@@ -160,7 +160,7 @@ func (s *Share) DropBelow(offset int64) {
 	s.dropBelow(offset)
 }
 
-// Sweep is DropBelow, but waits until the offset has advanced enough to pay for a walk over the messages.
+// Sweep removes the messages below an offset, but only if that has advanced enough to pay for a walk over them.
 func (s *Share) Sweep(offset int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -59,7 +59,7 @@ func (l Log) Read(ctx context.Context, from, upto int64) (Result, error) {
 	return got, err
 }
 
-// ReadBytes is Read for about the given bytes, but at least one message.
+// ReadBytes reads about the given bytes of the messages in [from, upto), but at least one message.
 func (l Log) ReadBytes(ctx context.Context, from, upto, bytes int64) (Result, error) {
 	return l.Read(ctx, from, min(upto, from+bytes/l.average()))
 }
