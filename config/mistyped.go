@@ -2,6 +2,7 @@ package config
 
 import (
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 
@@ -76,11 +77,28 @@ func (c Config) mistypedKeys() (all []Warning) {
 	for _, text := range c.Auth.Keys.Warnings() {
 		all = append(all, Warning{Key: keysPath, Text: text})
 	}
-	fromFile, _ := c.Auth.keysFileOrEmpty().Resolved() // Loading the keys reports the error.
+
+	fromFile := c.Auth.keysFileOrEmpty().Keys()
+	for i := range fromFile {
+		fromFile[i].Secret = fromFile[i].peekSecret()
+	}
 	for _, text := range fromFile.Warnings() {
 		all = append(all, Warning{Key: "auth-keys-file", Text: text})
 	}
 	return all
+}
+
+// peekSecret returns the key's secret for a warning, or "" if it cannot be read. It leaves a pipe alone, because
+// loading the key would then find it empty or wait for it.
+func (k *Key) peekSecret() Secret {
+	switch {
+	case k.SecretFile != "":
+		raw, _ := readRegularFile(k.SecretFile) // Loading the key reports the error.
+		return trimSecret(string(raw))
+	case k.SecretEnv != "":
+		return trimSecret(os.Getenv(k.SecretEnv))
+	}
+	return k.Secret
 }
 
 // keysFileOrEmpty reads the keys file for a warning. A missing or invalid file counts as empty.

@@ -1,6 +1,8 @@
 package config
 
 import (
+	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -48,6 +50,39 @@ func TestEverySecretIsCheckedForAPlaceholder(t *testing.T) {
 	c.YDBTokenFile = filepath.Join(t.TempDir(), "token")
 	testcheck.Must(t, os.WriteFile(c.YDBTokenFile, []byte("${HUSH}\n"), 0o600))
 	check(c, "ydb-token-file")
+}
+
+func TestWarningsLeaveASecretInItsPipe(t *testing.T) {
+	r, w, err := os.Pipe()
+	testcheck.Must(t, err)
+	defer r.Close()
+	_, err = w.WriteString("hush\n")
+	testcheck.Must(t, errors.Join(err, w.Close()))
+
+	dir := t.TempDir()
+	regular := filepath.Join(dir, "secret")
+	testcheck.Must(t, os.WriteFile(regular, []byte("${HUSH}\n"), 0o600))
+	t.Setenv("HUSH_SECRET", "${HUSH}")
+
+	var c Config
+	c.Auth.KeysFile = filepath.Join(dir, "keys.yaml")
+	keys := fmt.Sprintf(`keys:
+  - {access_key_id: A, secret_file: /dev/fd/%d}
+  - {access_key_id: B, secret_file: %q}
+  - {access_key_id: C, secret_env: HUSH_SECRET}
+...`, r.Fd(), regular)
+	testcheck.Must(t, os.WriteFile(c.Auth.KeysFile, []byte(keys), 0o600))
+
+	got := c.mistypedKeys()
+	if len(got) != 2 || !strings.HasPrefix(got[0].Text, `key "B"`) || !strings.HasPrefix(got[1].Text, `key "C"`) {
+		t.Errorf("the warnings are %v", got)
+	}
+
+	loaded, err := c.Auth.keysFileOrEmpty().Resolved()
+	testcheck.Must(t, err)
+	if loaded[0].Secret != "hush" {
+		t.Errorf("the secret is %q", string(loaded[0].Secret))
+	}
 }
 
 func TestPrefixWarnings(t *testing.T) {
