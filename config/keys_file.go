@@ -178,15 +178,16 @@ func (f *KeysFile) Remove(accessKeyID string) bool {
 	return true
 }
 
-// expandAliases replaces the aliases and merge keys below n with what they refer to.
+// expandAliases replaces the aliases and merge keys below n with what they refer to. It removes the anchors, because
+// the file would have one for each copy.
 func expandAliases(n *yaml.Node) {
+	n.Anchor = ""
 	if n.Kind == yaml.MappingNode {
 		n.Content = mergedContent(n, flagName)
 	}
 	for i, child := range n.Content {
 		if child.Kind == yaml.AliasNode {
 			n.Content[i] = new(*child.Alias)
-			n.Content[i].Anchor = ""
 		}
 		expandAliases(n.Content[i])
 	}

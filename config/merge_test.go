@@ -37,7 +37,7 @@ func TestMergeKeys(t *testing.T) {
 
 func TestRemovingAMergedKeyKeepsTheRestrictions(t *testing.T) {
 	file, err := ParseKeysFile([]byte(`keys:
-  - &first {access_key_id: A, secret: a, queues: [orders], actions: [sqs:SendMessage]}
+  - &first {access_key_id: A, secret: a, queues: &own [orders], actions: [sqs:SendMessage]}
   - {<<: *first, access_key_id: B, secret: b}
 ...`))
 	testcheck.Must(t, err)
@@ -53,5 +53,8 @@ func TestRemovingAMergedKeyKeepsTheRestrictions(t *testing.T) {
 	}
 	if strings.Contains(string(raw), "secret: a") {
 		t.Errorf("the revoked secret is still in the file:\n%s", raw)
+	}
+	if strings.Contains(string(raw), "&") { // Other parsers reject an anchor that two merged copies have.
+		t.Errorf("an anchor is left in the file:\n%s", raw)
 	}
 }
