@@ -12,6 +12,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"sqsgate/config"
+	"sqsgate/internal/human"
 	"sqsgate/internal/ydb"
 )
 
@@ -146,7 +147,7 @@ func fail(stderr io.Writer, settings *config.Resolver, err error, status int) in
 		}
 	}
 	last := newAsyncLog(stderr) // stderr may be a full pipe.
-	_, _ = fmt.Fprintf(last, "sqsgate: %s%s\n", err, where)
+	_, _ = fmt.Fprintf(last, "sqsgate: %s\n", human.Lines(err.Error()+where))
 	last.close()
 	return status
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/alecthomas/kong"
 	"github.com/charmbracelet/x/ansi"
 
+	"sqsgate/internal/human"
 	"sqsgate/internal/version"
 )
 
@@ -93,7 +94,8 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 		}
 	}
 	if err != nil {
-		_, _ = fmt.Fprintf(stderr, "sqsload: %s\n", strings.ReplaceAll(err.Error(), "\n", "; ")) // A write error cannot be reported.
+		text := strings.ReplaceAll(err.Error(), "\n", "; ")
+		_, _ = fmt.Fprintf(stderr, "sqsload: %s\n", human.Line(text)) // A write error cannot be reported.
 		return status
 	}
 	return exitOK

@@ -35,6 +35,14 @@ func TestUsage(t *testing.T) {
 	}
 }
 
+func TestErrorsEscapeControlCharacters(t *testing.T) {
+	var out, stderr bytes.Buffer
+	run(t.Context(), []string{"run", "--red\x1b[31m"}, &out, &stderr)
+	if !strings.Contains(stderr.String(), `--red\x1b[31m`) {
+		t.Errorf("got %q", stderr.String())
+	}
+}
+
 func TestRejectsOtherMachines(t *testing.T) {
 	var out, stderr bytes.Buffer
 	status := run(t.Context(), []string{"run", "--endpoint=http://192.0.2.1:9324"}, &out, &stderr)
