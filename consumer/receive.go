@@ -17,7 +17,12 @@ import (
 func (q *Queue) Receive(ctx context.Context, r ReceiveRequest) ([]Received, error) {
 	got, err := q.receive(ctx, r)
 	empty := err == nil && len(got) == 0
-	if empty && !q.waits.isClosed() {
+	waitsEnded := empty && q.waits.isClosed()
+	if waitsEnded && r.Wait <= 0 {
+		return nil, q.confirmEmpty(ctx)
+	}
+
+	if empty && !waitsEnded {
 		err = q.readable(ctx)
 	}
 	if errors.Is(err, ErrUnavailable) && q.assignment.isDeleted(ctx) {

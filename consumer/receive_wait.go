@@ -40,6 +40,22 @@ func (q *Queue) receiveLoaded(ctx context.Context, owners []*owner, r ReceiveReq
 	}
 }
 
+// confirmEmpty checks a short poll that has found nothing and could not wait, because the queue is being handed off or
+// the process is stopping. It returns an error unless the queue is still served and has no backlog left to read, so
+// that the poll is retried.
+func (q *Queue) confirmEmpty(ctx context.Context) error {
+	owners, err := q.assignment.ready(ctx)
+	if err != nil {
+		return err
+	}
+
+	loading, expected := pendingBelow(owners, writtenEnds(owners))
+	if loading || expected {
+		return ErrUnavailable
+	}
+	return nil
+}
+
 // WatchBacklog waits until a receive would find a message, or until the messages that exist by now are read. It leases
 // nothing, and waits for about the given time at most. It reports whether a receive may find a message now or after more reading.
 //

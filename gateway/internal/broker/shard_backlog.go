@@ -70,6 +70,7 @@ func (p *poll) awaitBacklogs(ctx context.Context, ends time.Time) (askAgain bool
 		case <-gone:
 			return false
 		case <-p.broker.waits.Done():
+			p.err = consumer.ErrUnavailable // An empty response would say that the backlog has ended.
 			return false
 		}
 	}
