@@ -55,7 +55,7 @@ func TestEverySecretIsCheckedForAPlaceholder(t *testing.T) {
 func TestWarningsLeaveASecretInItsPipe(t *testing.T) {
 	r, w, err := os.Pipe()
 	testcheck.Must(t, err)
-	defer r.Close()
+	t.Cleanup(func() { testcheck.Must(t, r.Close()) })
 	_, err = w.WriteString("hush\n")
 	testcheck.Must(t, errors.Join(err, w.Close()))
 
