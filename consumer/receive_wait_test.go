@@ -2,7 +2,9 @@ package consumer_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -59,6 +61,32 @@ func TestShortPollRespondsBeforeItsDeadline(t *testing.T) {
 		if took := time.Since(began); len(got) > 0 || took < 8*time.Second || took > 9500*time.Millisecond {
 			t.Errorf("received %d messages after %v, want none after about 9 s", len(got), took)
 		}
+	})
+}
+
+// During a hand-off, the partition's loop still responds until its last snapshot is acknowledged.
+func TestWaitingShortPollFailsWhenItsQueueMoves(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newRouting("a")
+		s := openUnderQuota(t, 1, func(o *consumer.Options) { o.Home = &gatewayHome{w: w, name: "a"} })
+		defer s.close()
+		q := s.c.Queue(spec(true))
+		s.wantNone(q, 0)
+
+		for range 96 {
+			s.write(0, message{body: strings.Repeat("m", 8*quotaBody), group: "backlog"})
+		}
+		s.receiveMany(q, 1) // The rest of the backlog is blocked.
+
+		time.AfterFunc(time.Second, func() {
+			time.AfterFunc(500*time.Millisecond, s.control.HoldAcks(journalPath()))
+			w.move("b")
+		})
+		got, err := q.Receive(t.Context(), tenForAMinute)
+		if !errors.Is(err, consumer.ErrMoved) {
+			t.Errorf("got %d messages and the error %v, want ErrMoved", len(got), err)
+		}
+		after(t, time.Second)
 	})
 }
 
