@@ -100,7 +100,13 @@ func (m *Machine) stalled(ref, reached uint32) bool {
 	r := w.at(ref)
 	if !m.cfg.FIFO {
 		unread := m.tenants.all[r.group].unread.first()
-		return !r.is(missing) && unread != 0 && w.offset(unread) < w.offset(ref)
+		if unread == 0 || r.is(missing) {
+			return false
+		}
+
+		// The messages of a read that has just arrived still count as unread, but the caller has their bodies.
+		gapFilled := reached != 0 && w.offset(reached) >= w.offset(unread)
+		return !gapFilled && w.offset(unread) < w.offset(ref)
 	}
 
 	follows := r.prev == reached || w.at(r.prev).status() == leased

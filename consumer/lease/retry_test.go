@@ -59,6 +59,23 @@ func TestBodiesOfStalledGroupsRankLast(t *testing.T) {
 	}
 }
 
+// A noisy tenant lacks the body of offset 100. The caller ranks a read before it reports the bodies that it has kept.
+func TestReadKeepsTheBodiesBehindTheGapThatItFills(t *testing.T) {
+	m := withBodies(false, slices.Repeat([]int{1}, 102)...)
+	receiveOffsets(m, 0, 100)
+	m.BodyEvicted(100)
+
+	if wait, _ := m.Order()(101); wait <= 0 {
+		t.Errorf("behind the gap, offset 101 has the wait %d, want it to rank last", wait)
+	}
+
+	order := m.Order()
+	order(100)
+	if wait, _ := order(101); wait != 0 {
+		t.Errorf("with the gap filled, offset 101 has the wait %d, want 0", wait)
+	}
+}
+
 // Tenant 1 becomes noisy, and all messages of tenant 2 fail.
 func TestFailingTenantDoesNotStarveANoisyOne(t *testing.T) {
 	m := withBodies(false, slices.Concat(slices.Repeat([]int{2}, 20), slices.Repeat([]int{1}, 500))...)
