@@ -219,7 +219,9 @@ func (r *simReceive) mayHaveLost(h *history, m *simMessage, seen moment) bool {
 	if reopenedPartition.covers(!m.placed || h.openedBetween(journal, r.from, seen)) {
 		return true
 	}
-	if !failed {
+
+	// A receive that fails at one partition still succeeds if another has given it messages.
+	if !failed && len(r.got) == 0 {
 		return false
 	}
 	leaseMayEnd := h.stalledBetween(journal, r.from, r.to, r.visibility) || h.rereadMayOutlastLease(r) || m.releasedDuring(&r.request)

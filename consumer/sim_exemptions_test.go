@@ -21,8 +21,8 @@ const (
 	// A receive count may skip by one for each receive that failed, or had room for more messages, if the message's
 	// partition was opened again afterwards (mayHaveLost).
 	reopenedPartition exemption = "R2 | A response is lost on its way to the client or between gateways, or the partition is reopened before the message is returned. | The receive counts."
-	// The same holds for a failed receive if the journal or the reread of a body was so slow that its lease may have ended,
-	// or if a visibility change may have ended it (mayHaveLost).
+	// The same holds for a receive that may have failed at the message's partition, if the journal or the reread of a body was
+	// so slow that its lease may have ended, or if a visibility change may have ended it (mayHaveLost).
 	lateReturn exemption = "R3 | The lease of an undelivered receive ends, and another receive or a move takes the message before it is returned. | The receive stays counted."
 	// A stored message need not be delivered if an earlier one had its ID (mayBeRepeated).
 	repeatedSend exemption = "A FIFO queue delivers only the first message with a deduplication ID within five minutes."
