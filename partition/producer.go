@@ -325,7 +325,6 @@ func (pr *producer) lingers(now time.Time) bool {
 // acknowledge gives the oldest messages in flight their results. The caller sends the queued ones.
 func (pr *producer) acknowledge(response *Ydb_Topic.StreamWriteMessage_WriteResponse) error {
 	m := pr.w.topic.pool.metrics
-	written, bytes := 0, 0
 	pr.mu.Lock()
 	defer pr.mu.Unlock()
 
@@ -349,6 +348,9 @@ func (pr *producer) acknowledge(response *Ydb_Topic.StreamWriteMessage_WriteResp
 	}
 	pr.w.gate.acknowledged(now, acknowledgement{bytes: size, messages: int64(count), producer: pr, took: took, quotaWait: quotaWaitOf(response)})
 
+	// The counters also go first, so that a sender finds its message in them.
+	pr.countWritten(response.GetAcks()[:count])
+
 	// Acknowledgements arrive in the order of the messages. That of a duplicate has no offset, which is looked up
 	// later.
 	for _, ack := range response.GetAcks() {
@@ -364,21 +366,35 @@ func (pr *producer) acknowledge(response *Ydb_Topic.StreamWriteMessage_WriteResp
 		}
 		pr.w.raise(w.GetOffset())
 		pr.acked = ack.GetSeqNo()
-		written++
-		bytes += len(p.data.GetData())
 		pr.finishLocked(p, pr.result(w.GetOffset()))
 	}
 
 	pr.progress.Store(true)
-	m.messages.Add(float64(written))
-	m.bytes.Add(float64(bytes))
-	pr.w.stats.messages.Add(int64(written))
-	pr.w.stats.bytes.Add(int64(bytes))
-
 	if len(pr.skipped) > 0 || (pr.inFlight.len() == 0 && pr.mustEnd()) {
 		pr.wakeUp()
 	}
 	return nil
+}
+
+// countWritten adds the oldest messages in flight to the counters, except those that acks reports as duplicates. mu is held.
+func (pr *producer) countWritten(acks []*Ydb_Topic.StreamWriteMessage_WriteResponse_WriteAck) {
+	written, bytes := 0, 0
+	for i, ack := range acks {
+		p := pr.inFlight.at(i)
+		if p.seq != ack.GetSeqNo() {
+			break // The caller reports that.
+		}
+		if ack.GetWritten() != nil {
+			written++
+			bytes += len(p.data.GetData())
+		}
+	}
+
+	m := pr.w.topic.pool.metrics
+	m.messages.Add(float64(written))
+	m.bytes.Add(float64(bytes))
+	pr.w.stats.messages.Add(int64(written))
+	pr.w.stats.bytes.Add(int64(bytes))
 }
 
 // hasQueued reports whether any messages are waiting to be sent.
