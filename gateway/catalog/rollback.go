@@ -72,7 +72,7 @@ func (c *Catalog) undo(ctx context.Context, e entry, progress creation) error {
 
 	// A consumer that stays is later adopted as a queue with default attributes. That happens if this gateway stops
 	// before the discard record is written. The topic goes with the consumer only if it was created for the queue and
-	// nobody has written to it.
+	// has never had a message.
 	if consumer := ydb.ConsumerOf(d.Topic, e.Consumer); consumer != nil && !ydb.Shared(consumer) {
 		c.discard(ctx, e, ydb.TopicID(d.Topic.GetSelf()), !progress.madeTopic(&e) || wasWritten(d))
 	}
