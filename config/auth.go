@@ -329,25 +329,38 @@ func (a Auth) resolved() (Auth, error) {
 	if a.Mode != AuthSigV4 {
 		return a, nil
 	}
+
 	a.Keys = slices.Clone(a.Keys)
-	for i := range a.Keys {
-		k := &a.Keys[i]
-		switch {
-		case k.SecretFile != "":
-			raw, err := os.ReadFile(k.SecretFile)
-			if err != nil {
-				return a, &Error{Key: keysPath, Value: k.AccessKeyID, Err: fmt.Errorf("secret_file: %w", err)}
-			}
-			k.Secret = trimSecret(string(raw))
-			if k.Secret == "" {
-				return a, invalid(keysPath, k.AccessKeyID, "secret_file %s is empty", k.SecretFile)
-			}
-		case k.SecretEnv != "":
-			k.Secret = trimSecret(os.Getenv(k.SecretEnv))
-			if k.Secret == "" {
-				return a, invalid(keysPath, k.AccessKeyID, "the variable %s of secret_env is not set", k.SecretEnv)
-			}
+	for i, key := range a.Keys {
+		secret, err := key.readSecret(os.ReadFile)
+		if err != nil {
+			return a, &Error{Key: keysPath, Value: key.AccessKeyID, Err: err}
 		}
+		a.Keys[i].Secret = secret
 	}
 	return a, nil
+}
+
+// readSecret returns the key's secret from its file, its variable or the key itself.
+func (k *Key) readSecret(readFile func(path string) ([]byte, error)) (Secret, error) {
+	switch {
+	case k.SecretFile != "":
+		raw, err := readFile(k.SecretFile)
+		if err != nil {
+			return "", fmt.Errorf("secret_file: %w", err)
+		}
+		secret := trimSecret(string(raw))
+		if secret == "" {
+			return "", fmt.Errorf("secret_file %s is empty", k.SecretFile)
+		}
+		return secret, nil
+
+	case k.SecretEnv != "":
+		secret := trimSecret(os.Getenv(k.SecretEnv))
+		if secret == "" {
+			return "", fmt.Errorf("the variable %s of secret_env is not set", k.SecretEnv)
+		}
+		return secret, nil
+	}
+	return k.Secret, nil
 }

@@ -2,7 +2,6 @@ package config
 
 import (
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 
@@ -78,27 +77,15 @@ func (c Config) mistypedKeys() (all []Warning) {
 		all = append(all, Warning{Key: keysPath, Text: text})
 	}
 
+	// A pipe is left alone, because loading the key would then find it empty or wait for it.
 	fromFile := c.Auth.keysFileOrEmpty().Keys()
-	for i := range fromFile {
-		fromFile[i].Secret = fromFile[i].peekSecret()
+	for i, key := range fromFile {
+		fromFile[i].Secret, _ = key.readSecret(readRegularFile) // Loading the key reports the error.
 	}
 	for _, text := range fromFile.Warnings() {
 		all = append(all, Warning{Key: "auth-keys-file", Text: text})
 	}
 	return all
-}
-
-// peekSecret returns the key's secret for a warning, or "" if it cannot be read. It leaves a pipe alone, because
-// loading the key would then find it empty or wait for it.
-func (k *Key) peekSecret() Secret {
-	switch {
-	case k.SecretFile != "":
-		raw, _ := readRegularFile(k.SecretFile) // Loading the key reports the error.
-		return trimSecret(string(raw))
-	case k.SecretEnv != "":
-		return trimSecret(os.Getenv(k.SecretEnv))
-	}
-	return k.Secret
 }
 
 // keysFileOrEmpty reads the keys file for a warning. A missing or invalid file counts as empty.
