@@ -6,13 +6,12 @@ import (
 	"io"
 	"os"
 	"os/signal"
-	"strconv"
-	"strings"
 	"syscall"
 
 	"github.com/alecthomas/kong"
 
 	"sqsgate/cmd/internal/migrate"
+	"sqsgate/internal/human"
 )
 
 func main() {
@@ -22,7 +21,7 @@ func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	context.AfterFunc(ctx, stop) // a second signal ends the process at once
 	if err := run(ctx, &flags, os.Stdout, os.Stderr); err != nil {
-		_, _ = fmt.Fprintln(os.Stderr, "sqsimport:", printable(err.Error())) // there is nowhere else to report it
+		_, _ = fmt.Fprintln(os.Stderr, "sqsimport:", human.Lines(err.Error())) // there is nowhere else to report it
 		os.Exit(1)
 	}
 }
@@ -69,14 +68,4 @@ func run(ctx context.Context, flags *migrate.Flags, stdout, stderr io.Writer) er
 		return fmt.Errorf("creating the queues at %s: %w", flags.To, err)
 	}
 	return moveAll(ctx, plan, source, target, stderr)
-}
-
-// printable replaces the control characters that a server may have put into an error.
-func printable(text string) string {
-	return strings.Map(func(r rune) rune {
-		if r == '\n' || strconv.IsPrint(r) {
-			return r
-		}
-		return '?'
-	}, text)
 }
