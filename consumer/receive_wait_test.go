@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -14,10 +13,10 @@ import (
 )
 
 // withThrottledBacklog runs a test with an open queue, whose partition 0 then gets count messages faster than it can read them.
-func withThrottledBacklog(t *testing.T, fifo bool, count int, test func(t *testing.T, s *stack, q *consumer.Queue)) {
+func withThrottledBacklog(t *testing.T, fifo bool, count int, test func(t *testing.T, s *stack, q *consumer.Queue), options ...func(*consumer.Options)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		s := openUnderQuota(t, 2)
+		s := openUnderQuota(t, 2, options...)
 		defer s.close()
 		q := s.c.Queue(spec(fifo))
 		s.wantNone(q, 0)
@@ -66,16 +65,13 @@ func TestShortPollRespondsBeforeItsDeadline(t *testing.T) {
 
 // During a hand-off, the partition's loop still responds until its last snapshot is acknowledged.
 func TestWaitingShortPollFailsWhenItsQueueMoves(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		w := newRouting("a")
-		s := openUnderQuota(t, 1, func(o *consumer.Options) { o.Home = &gatewayHome{w: w, name: "a"} })
-		defer s.close()
-		q := s.c.Queue(spec(true))
-		s.wantNone(q, 0)
+	var w *routing
+	withHome := func(o *consumer.Options) {
+		w = newRouting("a")
+		o.Home = &gatewayHome{w: w, name: "a"}
+	}
 
-		for range 96 {
-			s.write(0, message{body: strings.Repeat("m", 8*quotaBody), group: "backlog"})
-		}
+	withThrottledBacklog(t, true, 96, func(t *testing.T, s *stack, q *consumer.Queue) {
 		s.receiveMany(q, 1) // The rest of the backlog is blocked.
 
 		time.AfterFunc(time.Second, func() {
@@ -87,7 +83,7 @@ func TestWaitingShortPollFailsWhenItsQueueMoves(t *testing.T) {
 			t.Errorf("got %d messages and the error %v, want ErrMoved", len(got), err)
 		}
 		after(t, time.Second)
-	})
+	}, withHome)
 }
 
 func TestThrottledReadDoesNotDelayEachFIFOReceive(t *testing.T) {

@@ -1,6 +1,7 @@
 package gateway_test
 
 import (
+	"strconv"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -15,16 +16,23 @@ const throttledShards = 3
 func withThrottledShards(t *testing.T, test func(t *testing.T, s *stack, q string)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		f := &fleet{t: t, net: newNetwork(), before: func() {}, profile: topicd.ProfileStrict, readQuota: true}
-		s := f.open([]string{"a", "b", "c"}).all[0].stack
-		q := s.create("q", sharded("q", throttledShards, "YdbMaxActivePartitions", "3", "YdbPartitionWriteSpeedBytes", "131072"))
-		s.messages(q, object{"WaitTimeSeconds": 1})
-
-		test(t, s, q)
+		m, q := openThrottledQueue(t, throttledShards, "a", "b", "c")
+		test(t, m.stack, q)
 	})
 }
 
-// sendBacklog sends messages to a shard of withThrottledShards. Each takes a quarter of a second to read.
+// openThrottledQueue starts the named gateways under a read quota, and opens a sharded queue through the first one.
+func openThrottledQueue(t *testing.T, shards int, gateways ...string) (first *fleetMember, q string) {
+	t.Helper()
+	f := &fleet{t: t, net: newNetwork(), before: func() {}, profile: topicd.ProfileStrict, readQuota: true}
+	first = f.open(gateways).all[0]
+
+	q = first.create("q", sharded("q", shards, "YdbMaxActivePartitions", strconv.Itoa(shards), "YdbPartitionWriteSpeedBytes", "131072"))
+	first.messages(q, object{"WaitTimeSeconds": 1})
+	return first, q
+}
+
+// sendBacklog sends messages to a shard of a throttled queue. Each takes a quarter of a second to read.
 func (s *stack) sendBacklog(q string, shard, count, delaySeconds int) {
 	s.t.Helper()
 	for range count {

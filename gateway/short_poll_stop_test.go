@@ -1,12 +1,9 @@
 package gateway_test
 
 import (
-	"strconv"
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"sqsgate/topicd"
 )
 
 func TestStoppingGatewayDoesNotReportABacklogAsEmpty(t *testing.T) {
@@ -23,10 +20,7 @@ func TestStoppingGatewayDoesNotReportABacklogAsEmpty(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				f := &fleet{t: t, net: newNetwork(), before: func() {}, profile: topicd.ProfileStrict, readQuota: true}
-				m := f.open([]string{"a"}).all[0]
-				q := m.create("q", sharded("q", c.shards, "YdbMaxActivePartitions", strconv.Itoa(c.shards), "YdbPartitionWriteSpeedBytes", "131072"))
-				m.messages(q, object{"WaitTimeSeconds": 1})
+				m, q := openThrottledQueue(t, c.shards, "a")
 				m.sendBacklog(q, 0, 120, 900) // Reading it takes longer than the request may.
 
 				time.AfterFunc(time.Second, func() { c.endWaits(m) })
