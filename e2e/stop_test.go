@@ -4,11 +4,15 @@ package e2e
 
 import (
 	"slices"
+	"strconv"
+	"syscall"
 	"testing"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
+
+	"sqsgate/internal/testcheck"
 )
 
 // TestStopUnderLoad stops the gateway gracefully under load. The history must pass the same checks as after a
@@ -74,6 +78,31 @@ func TestStopEndsPolls(t *testing.T) {
 			}
 		}
 	})
+}
+
+// During the stop delay, a sharded queue has no long polls, but still delivers messages.
+func TestStopDelayEndsPollsOfShards(t *testing.T) {
+	t.Parallel()
+	d := newDeployment(t, embedded, "--stop-delay", "2m")
+	q := d.Actions(t, jsonProtocol).Create(t, "polled", attributes{"YdbShards": "3"})
+	waiting := q.poll(t.Context(), 20)
+	pass(t, parked)
+
+	began := time.Now()
+	testcheck.Must(t, syscall.Kill(d.GatewayPID(), syscall.SIGTERM))
+	<-waiting.done
+	q.WantNone(20)
+	if took := time.Since(began); waiting.err != nil || took > 15*time.Second {
+		t.Errorf("two polls ended after %v, the first with the error %v", took, waiting.err)
+	}
+
+	for i := range 9 {
+		body := strconv.Itoa(i)
+		q.Send(body)
+		if got := bodies(q.Receive(10, 20)); !slices.Equal(got, []string{body}) {
+			t.Errorf("received %q, want %q", got, body)
+		}
+	}
 }
 
 // TestStateSurvives: leases, receive counts, delays, deletes and the

@@ -173,6 +173,7 @@ func (p *gatewayProcess) drain() {
 	left := p.membership.leave(p.log)
 	if !left {
 		p.consumer.EndWaits()
+		p.server.EndWaits()
 	}
 	wait := time.NewTimer(*p.cfg.StopDelay)
 	defer wait.Stop()
