@@ -8,7 +8,16 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws/retry"
 	awshttp "github.com/aws/aws-sdk-go-v2/aws/transport/http"
 	"github.com/aws/smithy-go"
+
+	"sqsgate/internal/human"
 )
+
+// printableError escapes the control characters that a server or an argument has put into an error.
+type printableError struct{ error }
+
+func (e printableError) Error() string { return human.Lines(e.error.Error()) }
+
+func (e printableError) Unwrap() error { return e.error }
 
 // isTransient reports whether the source throttled a request or its credentials expired. Such a
 // rejection says nothing about what the source has, so it must not leave anything out of an import.

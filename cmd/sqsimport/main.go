@@ -11,19 +11,33 @@ import (
 	"github.com/alecthomas/kong"
 
 	"sqsgate/cmd/internal/migrate"
-	"sqsgate/internal/human"
 )
 
 func main() {
-	var flags migrate.Flags
-	kong.Parse(&flags, kong.Name("sqsimport"),
-		kong.Description("Print the queues and SNS topics of an endpoint as a file for `sqsgate serve --config`, or move the queues with their messages."))
+	flags := parseFlags(os.Args[1:], os.Stderr, os.Exit)
+
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	context.AfterFunc(ctx, stop) // a second signal ends the process at once
-	if err := run(ctx, &flags, os.Stdout, os.Stderr); err != nil {
-		_, _ = fmt.Fprintln(os.Stderr, "sqsimport:", human.Lines(err.Error())) // there is nowhere else to report it
+	if err := run(ctx, flags, os.Stdout, os.Stderr); err != nil {
+		_, _ = fmt.Fprintln(os.Stderr, "sqsimport:", printableError{err}) // there is nowhere else to report it
 		os.Exit(1)
 	}
+}
+
+// parseFlags calls exit after it has printed the help or an error.
+func parseFlags(args []string, stderr io.Writer, exit func(int)) *migrate.Flags {
+	flags := new(migrate.Flags)
+	parser := kong.Must(flags,
+		kong.Name("sqsimport"),
+		kong.Description("Print the queues and SNS topics of an endpoint as a file for `sqsgate serve --config`, or move the queues with their messages."),
+		kong.Writers(os.Stdout, stderr),
+		kong.Exit(exit),
+	)
+
+	if _, err := parser.Parse(args); err != nil {
+		parser.FatalIfErrorf(printableError{err})
+	}
+	return flags
 }
 
 func run(ctx context.Context, flags *migrate.Flags, stdout, stderr io.Writer) error {
