@@ -187,10 +187,23 @@ func expandAliases(n *yaml.Node) {
 	}
 	for i, child := range n.Content {
 		if child.Kind == yaml.AliasNode {
-			n.Content[i] = new(*child.Alias)
+			n.Content[i] = copyOfAnchor(child)
 		}
 		expandAliases(n.Content[i])
 	}
+}
+
+// copyOfAnchor returns the node that an alias refers to, with the alias's comments.
+func copyOfAnchor(alias *yaml.Node) *yaml.Node {
+	n := *alias.Alias
+	n.HeadComment = alias.HeadComment
+	n.LineComment = alias.LineComment
+	n.FootComment = alias.FootComment
+
+	if n.LineComment != "" {
+		n.Style |= yaml.FlowStyle // The encoder would move the comment of a block to the next key.
+	}
+	return &n
 }
 
 // Encode returns the file as YAML, including its secrets.

@@ -58,3 +58,25 @@ func TestRemovingAMergedKeyKeepsTheRestrictions(t *testing.T) {
 		t.Errorf("an anchor is left in the file:\n%s", raw)
 	}
 }
+
+func TestRemovingAKeyKeepsTheCommentOfAnAlias(t *testing.T) {
+	for name, queues := range map[string]string{"flow": " [orders]", "block": "\n      - orders"} {
+		file, err := ParseKeysFile([]byte(`keys:
+  - access_key_id: A
+    secret: a
+    queues: &shared` + queues + `
+  - access_key_id: B
+    secret: b
+    queues: *shared # agreed with billing
+    principal: billing
+...`))
+		testcheck.Must(t, err)
+		file.Remove("A")
+		raw, err := file.Encode()
+		testcheck.Must(t, err)
+
+		if !strings.Contains(string(raw), "queues: [orders] # agreed with billing\n") {
+			t.Errorf("%s: the comment has left its line:\n%s", name, raw)
+		}
+	}
+}
