@@ -41,19 +41,14 @@ func (q *Queue) receiveLoaded(ctx context.Context, owners []*owner, r ReceiveReq
 }
 
 // confirmEmpty checks a short poll that has found nothing and could not wait, because the queue is being handed off or
-// the process is stopping. It returns an error unless the queue is still served and has no backlog left to read, so
-// that the poll is retried.
+// the process is stopping. It returns an error unless the queue is still served, and has neither a message nor a backlog
+// left to read, so that the poll is retried.
 func (q *Queue) confirmEmpty(ctx context.Context) error {
-	owners, err := q.assignment.ready(ctx)
-	if err != nil {
-		return err
-	}
-
-	loading, expected := pendingBelow(owners, writtenEnds(owners))
-	if loading || expected {
+	pending, err := q.WatchBacklog(ctx, 0)
+	if pending {
 		return ErrUnavailable
 	}
-	return nil
+	return err
 }
 
 // WatchBacklog waits until a receive would find a message, or until the messages that exist by now are read. It leases
