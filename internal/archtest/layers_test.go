@@ -18,7 +18,7 @@ type layer struct {
 // The order follows docs/architecture.md. Imports point down, or sideways to a leaf, never up.
 var layers = []layer{
 	{"cmd/sqsgate", []string{"cmd/internal", "config", "gateway", "consumer", "partition", "codec", "cluster", "members", "peers", "topicd", "internal"}, "the commands: they join all parts"},
-	{"cmd/sqsimport", []string{"gateway/api", "cmd/internal/migrate"}, "a client of two SQS endpoints"},
+	{"cmd/sqsimport", []string{"gateway/api", "cmd/internal/migrate", "internal/human"}, "a client of two SQS endpoints"},
 	{"cmd/sqsload", []string{"cmd/sqsload", "codec", "internal/certs", "internal/human", "internal/retry", "internal/testca", "internal/uplot", "internal/version", "internal/ydb"}, "a client of any SQS and Topic API server"},
 
 	{"gateway", []string{"gateway", "consumer", "partition", "codec", "members", "peers", "internal"}, "the SQS API; it is given its settings as Options, and the topic server as stubs"},
