@@ -55,6 +55,26 @@ func (g *embeddedGateway) checkGenerations(data releasedData) {
 	}
 }
 
+// receiveOnlyQueues are in the archives of format level 7 and above. Each reads the topic of a standard queue.
+var receiveOnlyQueues = []string{"stopped-log@reader.fifo", "killed-log@reader.fifo"}
+
+// checkReceiveOnly checks that the receive-only queues have kept their kind and their default group. Call it after
+// checkNewMessages, which sends one message to each of their topics.
+func (g *embeddedGateway) checkReceiveOnly() {
+	g.t.Helper()
+	for _, name := range receiveOnlyQueues {
+		q := g.catalogQueue(name)
+		if !q.ReceiveOnly() {
+			g.t.Errorf("%s accepts sends", name)
+		}
+
+		got := g.drain(name)
+		if len(got) != 1 || got[0].Body != "new" || got[0].Group != "__single" {
+			g.t.Errorf("%s delivered %+v, want only the new message in the group __single", name, got)
+		}
+	}
+}
+
 // countStamps returns the number of messages with each stamp in the first partition of a topic.
 func (g *embeddedGateway) countStamps(topic string) map[string]int {
 	g.t.Helper()

@@ -64,6 +64,7 @@ var releases = []struct {
 	{commit: "28a8a19", level: format.Cursors, validHandles: true},
 	{commit: "f51f5a36", level: format.Ranges, validHandles: true},
 	{commit: "ae50e20a", level: format.Generations, validHandles: true},
+	{commit: "cc37f734", level: format.DefaultGroups, validHandles: true},
 }
 
 // TestReleasedData serves a data directory that a released binary wrote. Virtual time starts when it
@@ -119,6 +120,9 @@ func TestReleasedData(t *testing.T) {
 				<-time.After(time.Until(want.Written.Add(600 * time.Second)))
 				g.checkReceives(want, returning...)
 				g.checkNewMessages(want)
+				if release.level >= format.DefaultGroups {
+					g.checkReceiveOnly()
+				}
 				g.checkCursors(want.SNS)
 				g.checkNewPublications(want.SNS)
 			})
@@ -257,7 +261,7 @@ func (g *embeddedGateway) checkQueues(want releasedData) {
 	}
 	for name, q := range want.Queues {
 		got := releasedQueue{Messages: q.Messages}
-		g.call("GetQueueAttributes", name, map[string]any{"AttributeNames": []string{"All", "YdbShards"}}, &got)
+		g.call("GetQueueAttributes", name, map[string]any{"AttributeNames": []string{"All", "YdbShards", "YdbDefaultGroup"}}, &got)
 		g.call("ListQueueTags", name, nil, &got)
 		maps.DeleteFunc(got.Attributes, func(key, _ string) bool { _, known := q.Attributes[key]; return !known })
 		if diff := cmp.Diff(q, got); diff != "" {
@@ -326,10 +330,15 @@ func compareUnordered(a, b delivery) int {
 	return strings.Compare(a.Group, b.Group)
 }
 
-// checkNewMessages checks that every queue delivers a new message, whose ID none of its old messages has.
+// checkNewMessages checks that every queue that accepts sends delivers a new message, whose ID none of its old
+// messages has.
 func (g *embeddedGateway) checkNewMessages(data releasedData) {
 	g.t.Helper()
 	for name, q := range data.Queues {
+		if slices.Contains(receiveOnlyQueues, name) {
+			continue
+		}
+
 		g.call("SetQueueAttributes", name, map[string]any{"Attributes": map[string]string{"DelaySeconds": "0"}}, nil)
 		send := map[string]any{"MessageBody": "new"}
 		if path.Ext(name) == ".fifo" {

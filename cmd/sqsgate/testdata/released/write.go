@@ -107,6 +107,7 @@ func (w *writer) session(dir, prefix string, end syscall.Signal) {
 	w.send(prefix+"-purged", "visible", object{})
 	w.fillPurges(prefix)
 	w.fillBacklogs(prefix)
+	w.fillDefaultGroups(prefix)
 	w.create(prefix+"-gone", object{})
 	w.send(prefix+"-gone", "deleted", object{})
 	w.call("DeleteQueue", prefix+"-gone", object{}, nil)
@@ -116,7 +117,7 @@ func (w *writer) session(dir, prefix string, end syscall.Signal) {
 
 	time.Sleep(2 * time.Second) // the counts are approximate
 	for name, q := range w.Queues {
-		w.call("GetQueueAttributes", name, object{"AttributeNames": []string{"All", "YdbShards"}}, q)
+		w.call("GetQueueAttributes", name, object{"AttributeNames": []string{"All", "YdbShards", "YdbDefaultGroup"}}, q)
 		w.call("ListQueueTags", name, object{}, q)
 	}
 	w.describeTopics(slow)
