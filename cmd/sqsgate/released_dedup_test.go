@@ -7,12 +7,19 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+
+	"sqsgate/internal/testsize"
 )
 
 // TestPurgeClearsReleasedIDs purges the FIFO queues of a released data directory while their deduplication IDs last.
+// Each release needs a whole server, so only the oldest and the latest belong to the quick tests.
 func TestPurgeClearsReleasedIDs(t *testing.T) {
-	for _, release := range releases {
+	for i, release := range releases {
 		t.Run(release.commit, func(t *testing.T) {
+			if i > 0 && i < len(releases)-1 {
+				testsize.Slow(t)
+			}
+
 			dir, want := unpackRelease(t, release.commit)
 			synctest.Test(t, func(t *testing.T) {
 				<-time.After(time.Until(want.Written))
