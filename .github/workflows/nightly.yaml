@@ -23,6 +23,7 @@ jobs:
           - sim SIM_SEEDS=30 SIM_FLEETS=5 SIM_COUNT=25 # the default seeds again, because their goroutines run in another order
           - workloads SIM_FIRST=${{ github.run_number }}000
           - e2e GATEWAYS=3
+          - e2e-released
           - limits
           - test-race
           - test-modes
@@ -34,7 +35,7 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
-          fetch-depth: 0 # e2e builds earlier releases from the history
+          fetch-depth: 0 # e2e and e2e-released take earlier releases from the history
       - uses: actions/setup-go@v6
         with:
           go-version: 1.26.x

@@ -1,0 +1,39 @@
+#!/usr/bin/env bash
+# Runs the end-to-end tests of a release against the built binary; see README.md.
+# Usage: run.sh COMMIT [FLAGS OF GO TEST]. BIN is the binary, by default bin/sqsgate.
+set -euo pipefail
+cd "$(dirname "${BASH_SOURCE[0]}")/../.."
+shopt -s nullglob
+
+commit=${1:?usage: run.sh COMMIT [FLAGS OF GO TEST]}
+shift
+root=$PWD
+bin=$(realpath "${BIN:-bin/sqsgate}")
+version=$("$bin" version)
+history=$(git rev-parse --absolute-git-dir)
+
+if ! git cat-file -e "$commit^{commit}"; then
+	echo "the git history lacks the release $commit; run git fetch --unshallow" >&2
+	exit 1
+fi
+
+source=$(mktemp -d)
+trap 'rm -rf "$source"' EXIT
+git archive "$commit" | tar -x -C "$source"
+cd "$source"
+
+for patch in "$root/tests/releases/$commit"/*.patch; do
+	echo "applying ${patch#"$root/"}"
+	# Inside another repository, git would skip the patch without an error.
+	GIT_CEILING_DIRECTORIES=$(dirname "$source") git apply "$patch"
+done
+
+# A test that builds the release's own server must fail, instead of testing that server.
+rm cmd/sqsgate/main.go
+
+# The upgrade tests build earlier releases from the history in GIT_DIR, and keep them in bin.
+mkdir -p "$root/bin"
+ln -s "$root/bin" bin
+
+echo "testing $version with the end-to-end tests of $commit"
+CGO_ENABLED=0 GIT_DIR=$history SQSGATE_BIN=$bin go test -vet=off -tags e2e -count=1 -timeout 30m ./e2e "$@"
