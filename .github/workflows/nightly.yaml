@@ -13,14 +13,19 @@ jobs:
   make:
     name: ${{ matrix.target }}
     runs-on: ubuntu-24.04
-    timeout-minutes: 180
+    # A simulation's job outlasts SIM_TIMEOUT in the Makefile, so that a test that hangs prints its goroutines.
+    timeout-minutes: ${{ startsWith(matrix.target, 'sim') && 270 || 180 }}
     strategy:
       fail-fast: false
       matrix:
         target:
           - fuzz-short FUZZTIME=1m
-          - sim SIM_FIRST=${{ github.run_number }}000 # new seeds in every run
-          - sim SIM_SEEDS=30 SIM_FLEETS=5 SIM_COUNT=25 # the default seeds again, because their goroutines run in another order
+          # New seeds in every run. The consumer and the gateways have separate jobs.
+          - sim SIM_FLEETS=0 SIM_FIRST=${{ github.run_number }}000
+          - sim SIM_SEEDS=0 SIM_FIRST=${{ github.run_number }}000
+          # The default seeds again, because their goroutines run in another order.
+          - sim SIM_FLEETS=0 SIM_SEEDS=30 SIM_COUNT=25
+          - sim SIM_SEEDS=0 SIM_FLEETS=5 SIM_COUNT=25
           - workloads SIM_FIRST=${{ github.run_number }}000
           - e2e GATEWAYS=3
           - e2e-released
