@@ -12,9 +12,11 @@ import (
 
 	"sqsgate/config"
 	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testsize"
 )
 
 func TestHelpHasValidExamples(t *testing.T) {
+	testsize.Slow(t)
 	t.Chdir(t.TempDir())
 	if err := os.Mkdir("sqsgate-data", 0o700); err != nil {
 		t.Fatal(err)

@@ -20,6 +20,7 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"sqsgate/config"
+	"sqsgate/internal/testsize"
 )
 
 func TestMain(m *testing.M) {
@@ -27,8 +28,19 @@ func TestMain(m *testing.M) {
 }
 
 func TestScripts(t *testing.T) {
+	runScripts(t, "testdata")
+}
+
+// These scripts wait for real timeouts or start many processes.
+func TestSlowScripts(t *testing.T) {
+	testsize.Slow(t)
+	runScripts(t, "testdata/slow")
+}
+
+func runScripts(t *testing.T, dir string) {
+	t.Helper()
 	testscript.Run(t, testscript.Params{
-		Dir: "testdata",
+		Dir: dir,
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
 			"waitfile":  waitFile,
 			"terminate": terminate,
@@ -46,7 +58,7 @@ func waitFile(ts *testscript.TestScript, neg bool, args []string) {
 	path := ts.MkAbs(args[0])
 	tick := time.NewTicker(10 * time.Millisecond)
 	defer tick.Stop()
-	for deadline := time.Now().Add(20 * time.Second); time.Now().Before(deadline); <-tick.C {
+	for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); <-tick.C {
 		if _, err := os.Stat(path); err == nil {
 			return
 		}

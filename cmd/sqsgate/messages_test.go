@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"sqsgate/internal/testsize"
 )
 
 func TestMessagesSparesLaterArrivalsAndSumsThePages(t *testing.T) {
@@ -54,6 +56,7 @@ func TestInvalidSelectionsAreUsageErrors(t *testing.T) {
 }
 
 func TestChangesRejectEmptyValues(t *testing.T) {
+	testsize.Slow(t)
 	for _, command := range []string{"messages redrive q", "replay q", "replay q --status=false"} {
 		for _, name := range []string{"id", "contains", "group", "attribute", "filter", "since", "until", "state", "to"} {
 			args := append(strings.Fields(command), "--admin", "http://127.0.0.1:0", "--all", "--yes")
