@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"sqsgate/internal/testsize"
 )
 
 // boundary divides the declarations of one package. Those that the lower types and their methods can reach are below
@@ -33,6 +35,7 @@ var partitionBoundary = boundary{
 }
 
 func TestPartitionLoopDoesNotReachUpward(t *testing.T) {
+	testsize.Slow(t)
 	root := moduleRoot(t)
 	loader := newLoader(t, root, "./consumer")
 	i := slices.IndexFunc(loader.packages, func(p *listedPackage) bool { return p.ImportPath == module+"/consumer" })

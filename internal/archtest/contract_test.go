@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"sqsgate/internal/testsize"
 )
 
 const (
@@ -27,6 +29,7 @@ var onlyIn = map[string][]string{
 
 // The gateway reads only those fields of YDB's responses that the contract lists, and all of them.
 func TestYDBContract(t *testing.T) {
+	testsize.Slow(t)
 	root := moduleRoot(t)
 	text, err := os.ReadFile(filepath.Join(root, contractFile))
 	if err != nil {
