@@ -1,10 +1,9 @@
 package auth
 
 import (
-	"bytes"
-	"crypto/pbkdf2"
-	"crypto/sha256"
+	"encoding/hex"
 	"net/netip"
+	"sync"
 	"testing"
 	"time"
 
@@ -13,12 +12,29 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
+
+	"sqsgate/internal/testcheck"
 )
+
+// knownKey is PBKDF2-HMAC-SHA-256 of the password "p" and the salt "topicd token\x00u", with 600,000 iterations.
+// Python's hashlib computed it.
+const knownKey = "c4ad0af24ee212a3e22d6657ccf65d685b75c820c67856c295c79fdd2e87726f"
+
+// withKnownKey returns an Authenticator for the user "u" and the password "p" without the slow key derivation.
+func withKnownKey(t testing.TB) *Authenticator {
+	t.Helper()
+	key, err := hex.DecodeString(knownKey)
+	testcheck.Must(t, err)
+	return &Authenticator{user: "u", password: "p", key: key, now: time.Now}
+}
+
+// derived returns the result of New for the same user and password.
+var derived = sync.OnceValues(func() (*Authenticator, error) { return New(Options{User: "u", Password: "p"}) })
 
 func TestTokensExpire(t *testing.T) {
 	t.Parallel()
 	now := time.Unix(1000, 0)
-	tok := newAuthenticator(t, "u", "p")
+	tok := withKnownKey(t)
 	token, err := tok.issue(now)
 	if err != nil {
 		t.Fatal(err)
@@ -30,29 +46,27 @@ func TestTokensExpire(t *testing.T) {
 	if !valid(tok, now.Add(defaultTokenLifetime-time.Second)) || valid(tok, now.Add(defaultTokenLifetime)) {
 		t.Error("the token does not live as long as it should")
 	}
-	if valid(newAuthenticator(t, "u", "q"), now) {
+
+	changed, err := New(Options{User: "u", Password: "q"})
+	testcheck.Must(t, err)
+	if valid(changed, now) {
 		t.Error("the token is good after a change of the password")
 	}
-	if !valid(newAuthenticator(t, "u", "p"), now) {
+
+	restarted, err := derived()
+	testcheck.Must(t, err)
+	if !valid(restarted, now) {
 		t.Error("the token does not outlive a restart")
 	}
-}
-
-func newAuthenticator(t testing.TB, user, password string) *Authenticator {
-	t.Helper()
-	tok, err := New(Options{User: user, Password: password})
-	if err != nil {
-		t.Fatal(err)
-	}
-	return tok
 }
 
 // The key derivation slows down password guessing against a stolen token.
 func TestTokenKeyIsDear(t *testing.T) {
 	t.Parallel()
-	want, err := pbkdf2.Key(sha256.New, "p", []byte("topicd token\x00u"), 600_000, 32)
-	if got := newAuthenticator(t, "u", "p").key; err != nil || !bytes.Equal(got, want) {
-		t.Errorf("the key is %x, not that of 600,000 iterations (%v)", got, err)
+	tok, err := derived()
+	testcheck.Must(t, err)
+	if got := hex.EncodeToString(tok.key); got != knownKey {
+		t.Errorf("the key is %s, not that of 600,000 iterations", got)
 	}
 }
 
@@ -71,7 +85,7 @@ func (s *scriptedStream) RecvMsg(m any) error {
 func TestStreamsEndWithTheirTokens(t *testing.T) {
 	t.Parallel()
 	now := time.Unix(1000, 0)
-	tok := newAuthenticator(t, "u", "p")
+	tok := withKnownKey(t)
 	tok.now = func() time.Time { return now }
 	token := func() string {
 		token, err := tok.issue(now)
@@ -163,7 +177,7 @@ func TestWrongPasswordsAreSlowed(t *testing.T) {
 }
 
 func FuzzToken(f *testing.F) {
-	tok := newAuthenticator(f, "u", "p")
+	tok := withKnownKey(f)
 	good, err := tok.issue(time.Now())
 	if err != nil {
 		f.Fatal(err)
