@@ -47,9 +47,8 @@ func passUnless(swallows *atomic.Bool, to, from net.Conn) {
 	}
 }
 
-// inMemoryBehindHole serves h in memory, so that it runs in virtual time. It returns a client that reaches h at any
-// address, and whose traffic is discarded while swallows is set.
-func inMemoryBehindHole(t *testing.T, h peers.Handler) (c *peers.Conns, swallows *atomic.Bool) {
+// listeningInMemory serves h in memory, so that it can run in virtual time.
+func listeningInMemory(t *testing.T, h peers.Handler) *bufconn.Listener {
 	t.Helper()
 	server, err := peers.NewServer(options(), h)
 	testcheck.Must(t, err)
@@ -63,6 +62,14 @@ func inMemoryBehindHole(t *testing.T, h peers.Handler) (c *peers.Conns, swallows
 		server.Stop(ctx)
 		testcheck.Must(t, <-served)
 	})
+	return lis
+}
+
+// inMemoryBehindHole serves h in memory, so that it runs in virtual time. It returns a client that reaches h at any
+// address, and whose traffic is discarded while swallows is set.
+func inMemoryBehindHole(t *testing.T, h peers.Handler) (c *peers.Conns, swallows *atomic.Bool) {
+	t.Helper()
+	lis := listeningInMemory(t, h)
 
 	swallows = new(atomic.Bool)
 	o := options()
@@ -145,46 +152,50 @@ func (c slowReader) Read(b []byte) (int, error) {
 
 // A request succeeds as soon as Trouble is nil again, although gRPC is not ready until it has read more.
 func TestRequestRightAfterReconnecting(t *testing.T) {
-	t.Parallel()
-	to := listening(t, options(), func(_ context.Context, _ string, request []byte) ([]byte, error) { return request, nil })
-	var reachable atomic.Bool
-	o := options()
-	o.Dial = func(ctx context.Context, address string) (net.Conn, error) {
-		if !reachable.Load() {
-			return nil, errors.New("unreachable")
+	synctest.Test(t, func(t *testing.T) {
+		const to = "peer"
+		lis := listeningInMemory(t, func(_ context.Context, _ string, request []byte) ([]byte, error) { return request, nil })
+		var reachable atomic.Bool
+		o := options()
+		o.Dial = func(ctx context.Context, _ string) (net.Conn, error) {
+			if !reachable.Load() {
+				return nil, errors.New("unreachable")
+			}
+			conn, err := lis.DialContext(ctx)
+			return slowReader{conn}, err
 		}
-		conn, err := new(net.Dialer).DialContext(ctx, "tcp", address)
-		return slowReader{conn}, err
-	}
-	c := dial(t, o)
-	if _, err := c.Do(t.Context(), to, []byte("x"), nil); !errors.Is(err, peers.ErrNotSent) {
-		t.Fatalf("while it is unreachable: %v", err)
-	}
-	reachable.Store(true)
-	testcheck.EventuallySucceeds(t, 10*time.Second, "the client connects again", func() error { return c.Trouble(to) })
-	if _, err := c.Do(t.Context(), to, []byte("x"), nil); err != nil {
-		t.Error(err)
-	}
+		c := dial(t, o)
+		if _, err := c.Do(t.Context(), to, []byte("x"), nil); !errors.Is(err, peers.ErrNotSent) {
+			t.Fatalf("while it is unreachable: %v", err)
+		}
+		reachable.Store(true)
+		testcheck.EventuallySucceeds(t, 10*time.Second, "the client connects again", func() error { return c.Trouble(to) })
+		if _, err := c.Do(t.Context(), to, []byte("x"), nil); err != nil {
+			t.Error(err)
+		}
+	})
 }
 
 // A server that accepts a connection and never starts the handshake blocks no caller past its deadline.
 func TestHandshakeThatStalls(t *testing.T) {
-	t.Parallel()
-	lis, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = lis.Close() })
-	c := dial(t, options())
-	for range 2 {
-		ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
-		defer cancel()
-		began := time.Now()
-		_, err := c.Do(ctx, lis.Addr().String(), nil, nil)
-		if took := time.Since(began); !errors.Is(err, peers.ErrNotSent) || took > 2*time.Second {
-			t.Errorf("%v after %v", err, took)
+	synctest.Test(t, func(t *testing.T) {
+		o := options()
+		o.Dial = func(context.Context, string) (net.Conn, error) {
+			client, server := net.Pipe()
+			go func() { _, _ = io.Copy(io.Discard, server) }() // It ends when the client closes the connection.
+			return client, nil
 		}
-	}
+		c := dial(t, o)
+		for range 2 {
+			ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
+			defer cancel()
+			began := time.Now()
+			_, err := c.Do(ctx, "peer", nil, nil)
+			if took := time.Since(began); !errors.Is(err, peers.ErrNotSent) || took > 2*time.Second {
+				t.Errorf("%v after %v", err, took)
+			}
+		}
+	})
 }
 
 // Closing the connection to a peer that does not read delays no request to another peer.
@@ -252,14 +263,15 @@ func (s slow) Write(b []byte) (int, error) {
 
 // A request that takes long to send is not mistaken for a dead connection.
 func TestSlowConnection(t *testing.T) {
-	t.Parallel()
-	to := listening(t, options(), func(context.Context, string, []byte) ([]byte, error) { return []byte("taken"), nil })
-	o := options()
-	o.Dial = func(ctx context.Context, address string) (net.Conn, error) {
-		conn, err := new(net.Dialer).DialContext(ctx, "tcp", address)
-		return slow{conn}, err
-	}
-	if response, err := dial(t, o).Do(t.Context(), to, make([]byte, 1<<20), nil); err != nil || string(response) != "taken" {
-		t.Errorf("%q, %v", response, err)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		lis := listeningInMemory(t, func(context.Context, string, []byte) ([]byte, error) { return []byte("taken"), nil })
+		o := options()
+		o.Dial = func(ctx context.Context, _ string) (net.Conn, error) {
+			conn, err := lis.DialContext(ctx)
+			return slow{conn}, err
+		}
+		if response, err := dial(t, o).Do(t.Context(), "peer", make([]byte, 1<<20), nil); err != nil || string(response) != "taken" {
+			t.Errorf("%q, %v", response, err)
+		}
+	})
 }
