@@ -47,10 +47,23 @@ type Restarter interface {
 // Run runs the whole suite. A test that fails, panics or hangs does not keep the others from running.
 func Run(t *testing.T, target Target) {
 	t.Helper()
-	for _, group := range []struct {
-		name  string
-		tests []behaviour
-	}{
+	for _, group := range groups(target) {
+		t.Run(group.name, func(t *testing.T) {
+			for _, b := range group.tests {
+				t.Run(b.name, func(t *testing.T) { b.check(t, target, waitLimit) })
+			}
+		})
+	}
+}
+
+// testGroup is the tests of one area.
+type testGroup struct {
+	name  string
+	tests []behaviour
+}
+
+func groups(target Target) []testGroup {
+	return []testGroup{
 		{"scheme", schemeTests()},
 		{"write", writeTests()},
 		{"read", readTests()},
@@ -61,12 +74,6 @@ func Run(t *testing.T, target Target) {
 		{"size", sizeTests(cmp.Or(target.LargeRequests, 1))},
 		{"coordination", append(coordinationTests(), restartTests(target.Restarter)...)},
 		{"changefeed", changefeedTests(target.Changefeed)},
-	} {
-		t.Run(group.name, func(t *testing.T) {
-			for _, b := range group.tests {
-				t.Run(b.name, func(t *testing.T) { b.check(t, target, waitLimit) })
-			}
-		})
 	}
 }
 

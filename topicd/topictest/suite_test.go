@@ -3,24 +3,48 @@ package topictest
 import (
 	"context"
 	"fmt"
+	"net"
 	"os"
+	"path"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	ydb "github.com/ydb-platform/ydb-go-sdk/v3"
 	"go.uber.org/goleak"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
+	"google.golang.org/grpc/test/bufconn"
 
 	"sqsgate/internal/testcluster"
 	"sqsgate/internal/testserver"
+	"sqsgate/internal/testsize"
 	"sqsgate/topicd"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
+// The suite runs in virtual time on the oldest profile and the default one. A bubble cannot have subtests, so each
+// test gets its own bubble and server.
+func TestTopicdInVirtualTime(t *testing.T) {
+	for _, profile := range []topicd.Profile{topicd.Profile244, testserver.Profile} {
+		for g, group := range groups(Target{}) {
+			for i, b := range group.tests {
+				t.Run(path.Join(string(profile), group.name, b.name), func(t *testing.T) {
+					synctest.Test(t, func(t *testing.T) {
+						target := startInMemory(t, topicd.Options{Profile: profile})
+						groups(target)[g].tests[i].check(t, target, waitLimit)
+					})
+				})
+			}
+		}
+	}
+}
+
+// The suite runs on every profile as it does on a cluster: over TCP, in real time and on one server.
 func TestTopicd(t *testing.T) {
+	testsize.Slow(t)
 	// The suite mostly waits, so all profiles run at once, whatever the limit of parallel tests.
 	var running sync.WaitGroup
 	for _, profile := range append(topicd.Profiles(), testserver.NoProfile) {
@@ -48,15 +72,31 @@ func TestWriteQuotaIsTriedOnlyIfEnforced(t *testing.T) {
 
 func startTopicd(t *testing.T, opts topicd.Options) Target {
 	t.Helper()
-	const feed = "/local/table/feed"
 	s := testserver.Start(t, opts)
+	return targetOf(t, s, s.Listen())
+}
+
+// startInMemory is like startTopicd, but its connection is in memory, so that it can run in a synctest bubble.
+func startInMemory(t *testing.T, opts topicd.Options) Target {
+	t.Helper()
+	s := testserver.Start(t, opts)
+	lis := bufconn.Listen(64 << 10)
+	s.ListenOn(lis)
+	dial := func(ctx context.Context, _ string) (net.Conn, error) { return lis.DialContext(ctx) }
+	return targetOf(t, s, "passthrough:///memory", grpc.WithContextDialer(dial))
+}
+
+// targetOf prepares a server for the suite, and connects to it.
+func targetOf(t *testing.T, s *testserver.Server, address string, dialing ...grpc.DialOption) Target {
+	t.Helper()
+	const feed = "/local/table/feed"
 	control := s.Control
 	// The suite makes more schema operations than a serverless database allows in a minute.
 	control.SetQuotas(topicd.Quotas{})
 	if err := control.CreateChangefeed(feed, 1); err != nil {
 		t.Fatal(err)
 	}
-	conn, err := grpc.NewClient(s.Listen(), grpc.WithTransportCredentials(insecure.NewCredentials()))
+	conn, err := grpc.NewClient(address, append(dialing, grpc.WithTransportCredentials(insecure.NewCredentials()))...)
 	if err != nil {
 		t.Fatal(err)
 	}
