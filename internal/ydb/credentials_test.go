@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"os"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -85,6 +86,7 @@ func wantNoSecret(t *testing.T, text string) {
 }
 
 func TestCredentialsRevokedAndRestored(t *testing.T) {
+	t.Parallel()
 	for name, login := range logins() {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -115,20 +117,25 @@ func TestCredentialsRevokedAndRestored(t *testing.T) {
 }
 
 func TestTokenServiceHangs(t *testing.T) {
+	t.Parallel()
+	// The cases only wait, so they all run at once, whatever the limit of parallel tests.
+	var running sync.WaitGroup
 	for name, login := range logins() {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			i, s := &issuer{}, &server{}
-			i.hangs.Store(true)
-			cluster := i.serveGRPC(t, s, nil)
-			o, host := login(t, i, cluster)
-			o.DSN = "grpc://" + cluster + "/local"
-			c := dial(t, o)
-			wantNotReady(t, c, "no token within", host)
-			i.hangs.Store(false)
-			wantTicket(t, c, s, "token0")
+		running.Go(func() {
+			t.Run(name, func(t *testing.T) {
+				i, s := &issuer{}, &server{}
+				i.hangs.Store(true)
+				cluster := i.serveGRPC(t, s, nil)
+				o, host := login(t, i, cluster)
+				o.DSN = "grpc://" + cluster + "/local"
+				c := dial(t, o)
+				wantNotReady(t, c, "no token within", host)
+				i.hangs.Store(false)
+				wantTicket(t, c, s, "token0")
+			})
 		})
 	}
+	running.Wait()
 }
 
 func TestIAMCertificateIsVerified(t *testing.T) {
@@ -139,6 +146,7 @@ func TestIAMCertificateIsVerified(t *testing.T) {
 }
 
 func TestTokenFileIsReadAgain(t *testing.T) {
+	t.Parallel()
 	s, log, path := &server{}, new(lockedBuffer), tempFile(t, "one\n")
 	c := dial(t, Options{DSN: "grpc://" + new(issuer).serveGRPC(t, s, nil) + "/local", TokenFile: path, Logger: slog.New(slog.NewTextHandler(log, nil))})
 	wantTicket(t, c, s, "one")

@@ -23,7 +23,7 @@ import (
 
 func dial(t *testing.T, o Options) *Conn {
 	t.Helper()
-	o.ProbeInterval = 50 * time.Millisecond
+	o.ProbeInterval = cmp.Or(o.ProbeInterval, 50*time.Millisecond)
 	o.MaxBackoff = 200 * time.Millisecond
 	o.ConnectTimeout = 2 * time.Second
 	c, err := Dial(t.Context(), o)
@@ -39,7 +39,7 @@ func dial(t *testing.T, o Options) *Conn {
 }
 
 func drop(ctx context.Context, c *Conn) error {
-	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 	_, err := c.Topics().DropTopic(ctx, &Ydb_Topic.DropTopicRequest{Path: "q"})
 	return err
@@ -168,6 +168,7 @@ func (b *lockedBuffer) String() string {
 
 // A connection error is logged once, with the cluster's own text, however often it is retried.
 func TestDialSaysWhyOnce(t *testing.T) {
+	t.Parallel()
 	t.Run("database that is not there", func(t *testing.T) {
 		s, log := &server{}, new(lockedBuffer)
 		addr, stop := s.start(t, "127.0.0.1:0")

@@ -63,6 +63,7 @@ func TestConnectionsShareARejection(t *testing.T) {
 }
 
 func TestPasswordFileIsReadAgain(t *testing.T) {
+	t.Parallel()
 	i, s, path := &issuer{}, &server{}, tempFile(t, "hush0\n")
 	i.password.Store("hush0")
 	c := dial(t, Options{DSN: "grpc://" + i.serveGRPC(t, s, nil) + "/local", User: t.Name(), Password: "hush0", PasswordFile: path})

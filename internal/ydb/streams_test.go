@@ -34,18 +34,22 @@ func withLimitedServer(t *testing.T, limit uint32, test func(t *testing.T, c *Co
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		lis := bufconn.Listen(32 << 10)
+		var calls atomic.Int64
 		g := grpc.NewServer(grpc.MaxConcurrentStreams(limit),
 			grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: time.Second, PermitWithoutStream: true}),
 			grpc.UnaryInterceptor(func(ctx context.Context, req any, _ *grpc.UnaryServerInfo, handler grpc.UnaryHandler) (any, error) {
-				retry.Wait(ctx, jitter(time.Millisecond), nil) // so that calls overlap
+				// Calls overlap, and end in another order than they began.
+				stagger := time.Duration(calls.Add(1)*137%500) * time.Microsecond
+				retry.Wait(ctx, 750*time.Microsecond+stagger, nil)
 				return handler(ctx, req)
 			}))
 		(&server{port: 1}).register(g)
 		go func() { _ = g.Serve(lis) }() // it ends with Stop
 		t.Cleanup(g.Stop)
 		c := dial(t, Options{
-			DSN:  "grpc://127.0.0.1:1/local",
-			Dial: func(ctx context.Context, _ string) (net.Conn, error) { return lis.DialContext(ctx) },
+			DSN:           "grpc://127.0.0.1:1/local",
+			ProbeInterval: time.Second,
+			Dial:          func(ctx context.Context, _ string) (net.Conn, error) { return lis.DialContext(ctx) },
 		})
 		testcheck.EventuallySucceeds(t, 10*time.Second, "connecting", c.Ready)
 		test(t, c)
