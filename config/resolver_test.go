@@ -4,6 +4,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -36,9 +37,20 @@ func parse(t *testing.T, args, env []string, file string) (Config, *Resolver, er
 	return c.Config, r, err
 }
 
+// parsedDefaults is the result of an empty command line. Building the parser is slow, so the tests share it.
+var parsedDefaults = sync.OnceValues(func() (Config, error) {
+	var c struct{ Config }
+	parser, err := kong.New(&c, append(Forms(), kong.Resolvers(NewResolver(nil)))...)
+	if err != nil {
+		return Config{}, err
+	}
+	_, err = parser.Parse(nil)
+	return c.Config, err
+})
+
 func defaults(t *testing.T) Config {
 	t.Helper()
-	c, _, err := parse(t, nil, nil, "")
+	c, err := parsedDefaults()
 	if err != nil {
 		t.Fatal(err)
 	}
