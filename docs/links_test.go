@@ -12,8 +12,9 @@ import (
 
 // Every relative link in the repository's Markdown files leads to an existing file and heading.
 func TestLinks(t *testing.T) {
+	known := anchorCache{}
 	for _, page := range sourceFiles(t, ".md") {
-		for _, target := range brokenLinks(t, page) {
+		for _, target := range brokenLinks(t, page, known) {
 			t.Errorf("%s: broken link to %s", page, target)
 		}
 	}
@@ -28,12 +29,23 @@ func TestBrokenLinksAreFound(t *testing.T) {
 		t.Fatal(err)
 	}
 	want := []string{"missing.md", "missing.png", "#comment", "page.md#twice-2", "defined.md"}
-	if got := brokenLinks(t, page); !slices.Equal(got, want) {
+	if got := brokenLinks(t, page, anchorCache{}); !slices.Equal(got, want) {
 		t.Errorf("broken links %q, want %q", got, want)
 	}
 }
 
-func brokenLinks(t *testing.T, page string) (broken []string) {
+// anchorCache has the anchors of each file that a link has led to.
+type anchorCache map[string]map[string]bool
+
+func (c anchorCache) has(t *testing.T, file, anchor string) bool {
+	t.Helper()
+	if c[file] == nil {
+		c[file] = anchors(read(t, file))
+	}
+	return c[file][anchor]
+}
+
+func brokenLinks(t *testing.T, page string, known anchorCache) (broken []string) {
 	t.Helper()
 	for _, match := range linkTarget.FindAllStringSubmatch(withoutCode(read(t, page)), -1) {
 		target := match[1] + match[2]
@@ -45,7 +57,7 @@ func brokenLinks(t *testing.T, page string) (broken []string) {
 		if name != "" {
 			file = filepath.Join(filepath.Dir(page), filepath.FromSlash(name))
 		}
-		if _, err := os.Stat(file); err != nil || anchor != "" && !anchors(read(t, file))[anchor] {
+		if _, err := os.Stat(file); err != nil || anchor != "" && !known.has(t, file, anchor) {
 			broken = append(broken, target)
 		}
 	}
