@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"sqsgate/cmd/sqsload/series"
+	"sqsgate/internal/testsize"
 )
 
 // openTerminal creates a pseudo-terminal whose other end reads and never responds.
@@ -56,15 +57,26 @@ func openTerminal(t *testing.T) (terminal *os.File, shown func() string) {
 
 // A terminal that ignores queries does not block the run, and its cursor is restored at the end.
 func TestScreen(t *testing.T) {
-	terminal, shown := openTerminal(t)
+	showOneFrame(t)
+}
+
+// The screen does not wait for a query to time out. This test measures real time.
+func TestScreenClosesPromptly(t *testing.T) {
+	testsize.Slow(t)
 	begin := time.Now()
+	showOneFrame(t)
+	if took := time.Since(begin); took > 3*time.Second {
+		t.Errorf("it took %s", took)
+	}
+}
+
+func showOneFrame(t *testing.T) {
+	t.Helper()
+	terminal, shown := openTerminal(t)
 	s := NewScreen(t.Context(), terminal, "the load", time.Minute)
 	s.Show(series.Snapshot{Phase: "measured", Point: series.Point{To: 1, Calls: map[string]series.Call{"send": {Messages: 4321}}}})
 	if err := s.Close(); err != nil {
 		t.Error(err)
-	}
-	if took := time.Since(begin); took > 3*time.Second {
-		t.Errorf("it took %s", took)
 	}
 	got := shown()
 	if !strings.Contains(got, "the load") || !strings.Contains(got, "4,321") {
