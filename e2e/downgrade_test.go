@@ -25,6 +25,7 @@ func TestDowngradeIsRejected(t *testing.T) {
 		protocol3Release: "unknown format version",
 		protocol4Release: "unknown format version",
 		protocol5Release: "format level",
+		protocol6Release: "format level",
 		latestRelease:    "format level",
 	} {
 		if r.isTested() && r.level < format.Latest {

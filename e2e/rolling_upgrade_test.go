@@ -33,6 +33,11 @@ func TestRollingUpgrade(t *testing.T) {
 	testRollingUpgrade(t, latestRelease, "format level")
 }
 
+// TestRollingUpgradeFromProtocol6 tests a rolling upgrade of gateways that speak peer protocol 6.
+func TestRollingUpgradeFromProtocol6(t *testing.T) {
+	testRollingUpgrade(t, protocol6Release, "format level")
+}
+
 // TestRollingUpgradeFromProtocol5 tests a rolling upgrade of gateways that speak peer protocol 5.
 func TestRollingUpgradeFromProtocol5(t *testing.T) {
 	testRollingUpgrade(t, protocol5Release, "format level")
@@ -131,7 +136,9 @@ func testRollingUpgrade(t *testing.T, from release, reason string) {
 		}
 		if i == 1 {
 			_, err := emptied.json.CreateQueue(t.Context(), receiveOnly, atGateway(d.member(i)))
-			if err == nil || !strings.Contains(err.Error(), "every gateway is upgraded") {
+			if from.level >= format.DefaultGroups {
+				testcheck.Must(t, err)
+			} else if err == nil || !strings.Contains(err.Error(), "every gateway is upgraded") {
 				t.Errorf("creating a receive-only queue beside an old gateway: %v", err)
 			}
 
