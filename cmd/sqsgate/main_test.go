@@ -187,6 +187,7 @@ func TestBrokenStandardError(t *testing.T) {
 }
 
 func TestSecondSignalStopsAtOnce(t *testing.T) {
+	testsize.Slow(t)
 	release := make(chan struct{})
 	defer close(release)
 	p := &process{unknownVariables: noVariables, stderr: io.Discard}
