@@ -57,6 +57,7 @@ func allocated(f func()) uint64 {
 
 // Decoding a gibibyte of zeros stops at the limit, and its memory is bounded.
 func TestBombs(t *testing.T) {
+	testsize.Slow(t)
 	const limit = 1 << 20
 	d := mustDecoder(t, DecoderOptions{MaxBytes: limit})
 	tests := []struct {

@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"sqsgate/internal/testsize"
 )
 
 // golden is a file that a real compressor produced from known data; see
@@ -147,6 +149,7 @@ func TestGoldenFilesWithGarbage(t *testing.T) {
 
 // With a checksum, changing any byte either causes an error or does not affect the decoded data.
 func TestGoldenFilesChanged(t *testing.T) {
+	testsize.Slow(t)
 	d := mustDecoder(t, DecoderOptions{MaxBytes: 1 << 20})
 	for _, g := range goldenFiles(t) {
 		if strings.Contains(g.name, "nosum") || strings.Contains(g.name, "legacy") || strings.HasSuffix(g.name, "noise.zstd") {

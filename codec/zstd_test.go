@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/klauspost/compress/zstd"
+
+	"sqsgate/internal/testsize"
 )
 
 func TestZstdWindow(t *testing.T) {
@@ -25,6 +27,7 @@ func TestZstdWindow(t *testing.T) {
 
 // The estimated content size and the end of a frame are correct for any encoder output.
 func TestZstdFrameOf(t *testing.T) {
+	testsize.Slow(t)
 	text := readFile(t, "testdata/plain/text")
 	for _, level := range []zstd.EncoderLevel{zstd.SpeedFastest, zstd.SpeedBestCompression} {
 		for _, plain := range [][]byte{{}, []byte("a"), text, readFile(t, "testdata/plain/noise"), bytes.Repeat(text, 100), make([]byte, 1<<20)} {
