@@ -49,7 +49,10 @@ func count(t *testing.T, c prometheus.Counter) int {
 	return int(m.GetCounter().GetValue())
 }
 
-func accept(http.ResponseWriter, *http.Request) {}
+// accept reads the whole export, because the server delays closing a connection that has unread data.
+func accept(_ http.ResponseWriter, r *http.Request) {
+	_, _ = io.Copy(io.Discard, r.Body) // The exporter reports a broken connection.
+}
 
 func TestSampling(t *testing.T) {
 	yes, no := ParseContext(w3c, "", ""), ParseContext("", "", root+";Sampled=0")
