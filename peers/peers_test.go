@@ -14,6 +14,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"sqsgate/internal/testcheck"
 	"sqsgate/peers"
 )
 
@@ -110,12 +111,8 @@ func TestUnauthenticatedPeersAreRejected(t *testing.T) {
 			if !errors.Is(err, peers.ErrNotSent) || !errors.As(err, &rejected) || rejected.Reason != test.reason {
 				t.Errorf("answer %v, want a refusal for %s", err, test.reason)
 			}
-			for tries := 0; counted(t, reg, test.reason) == 0; tries++ { // it comes behind the word to the client
-				if tries == 500 {
-					t.Fatalf("the refusal is not counted as %s", test.reason)
-				}
-				<-time.After(10 * time.Millisecond)
-			}
+			// The server counts the rejection after it has responded.
+			testcheck.Eventually(t, time.Minute, "a rejection for "+test.reason, func() bool { return counted(t, reg, test.reason) > 0 })
 		})
 	}
 }
