@@ -11,6 +11,7 @@ import (
 	"net"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Auth_V1"
@@ -89,17 +90,19 @@ func TestLogin(t *testing.T) {
 
 // The eleventh attempt is rejected even with the right password.
 func TestLoginIsSlowed(t *testing.T) {
-	ts := start(t, Options{User: "root", Password: "secret"})
-	login := Ydb_Auth_V1.NewAuthServiceClient(ts.conn)
-	try := func(password string, want Ydb.StatusIds_StatusCode) {
-		t.Helper()
-		res, err := login.Login(t.Context(), &Ydb_Auth.LoginRequest{User: "root", Password: password})
-		wantStatus(t, want)(res, err)
-	}
-	for range 10 {
-		try("wrong", Ydb.StatusIds_UNAUTHORIZED)
-	}
-	try("secret", Ydb.StatusIds_OVERLOADED)
+	synctest.Test(t, func(t *testing.T) {
+		ts, _ := startInMemory(t, Options{User: "root", Password: "secret"})
+		login := Ydb_Auth_V1.NewAuthServiceClient(ts.conn)
+		try := func(password string, want Ydb.StatusIds_StatusCode) {
+			t.Helper()
+			res, err := login.Login(t.Context(), &Ydb_Auth.LoginRequest{User: "root", Password: password})
+			wantStatus(t, want)(res, err)
+		}
+		for range 10 {
+			try("wrong", Ydb.StatusIds_UNAUTHORIZED)
+		}
+		try("secret", Ydb.StatusIds_OVERLOADED)
+	})
 }
 
 func selfSigned(t *testing.T) (tls.Certificate, *x509.CertPool) {

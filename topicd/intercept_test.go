@@ -3,6 +3,7 @@ package topicd
 import (
 	"context"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
@@ -29,40 +30,43 @@ func once(method string, d Direction, fits func(proto.Message) bool, f Fault) fu
 }
 
 func TestInterceptUnary(t *testing.T) {
-	ts, control := startControlled(t, Options{})
-	ts.createTopic(t, "t", 1)
-	describe := func(ctx context.Context) (*Ydb_Topic.DescribeTopicResponse, error) {
-		return ts.client.DescribeTopic(ctx, &Ydb_Topic.DescribeTopicRequest{Path: "t"})
-	}
-	for _, d := range []Direction{FromClient, FromServer} {
-		control.Intercept(once("DescribeTopic", d, nil, Fault{Status: Ydb.StatusIds_OVERLOADED}))
+	synctest.Test(t, func(t *testing.T) {
+		control := NewControl()
+		ts, _ := startInMemory(t, Options{Control: control})
+		ts.createTopic(t, "t", 1)
+		describe := func(ctx context.Context) (*Ydb_Topic.DescribeTopicResponse, error) {
+			return ts.client.DescribeTopic(ctx, &Ydb_Topic.DescribeTopicRequest{Path: "t"})
+		}
+		for _, d := range []Direction{FromClient, FromServer} {
+			control.Intercept(once("DescribeTopic", d, nil, Fault{Status: Ydb.StatusIds_OVERLOADED}))
+			res, err := describe(t.Context())
+			wantStatus(t, Ydb.StatusIds_OVERLOADED)(res, err)
+
+			control.Intercept(once("DescribeTopic", d, nil, Fault{Err: status.Error(codes.Unavailable, "cut")}))
+			if _, err := describe(t.Context()); status.Code(err) != codes.Unavailable {
+				t.Errorf("answered %v", err)
+			}
+
+			control.Intercept(once("DescribeTopic", d, nil, Fault{Answer: &Ydb_Topic.DescribeTopicResponse{
+				Operation: operation(nil, statusf(Ydb.StatusIds_ABORTED, "made up")),
+			}}))
+			res, err = describe(t.Context())
+			wantStatus(t, Ydb.StatusIds_ABORTED)(res, err)
+
+			control.Intercept(once("DescribeTopic", d, nil, Fault{Drop: true}))
+			ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
+			if _, err := describe(ctx); status.Code(err) != codes.DeadlineExceeded {
+				t.Errorf("a lost call answered %v", err)
+			}
+			cancel()
+		}
+		remove := control.Intercept(func(Passing) Fault { return Fault{Status: Ydb.StatusIds_ABORTED} })
 		res, err := describe(t.Context())
-		wantStatus(t, Ydb.StatusIds_OVERLOADED)(res, err)
-
-		control.Intercept(once("DescribeTopic", d, nil, Fault{Err: status.Error(codes.Unavailable, "cut")}))
-		if _, err := describe(t.Context()); status.Code(err) != codes.Unavailable {
-			t.Errorf("answered %v", err)
-		}
-
-		control.Intercept(once("DescribeTopic", d, nil, Fault{Answer: &Ydb_Topic.DescribeTopicResponse{
-			Operation: operation(nil, statusf(Ydb.StatusIds_ABORTED, "made up")),
-		}}))
-		res, err = describe(t.Context())
 		wantStatus(t, Ydb.StatusIds_ABORTED)(res, err)
-
-		control.Intercept(once("DescribeTopic", d, nil, Fault{Drop: true}))
-		ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
-		if _, err := describe(ctx); status.Code(err) != codes.DeadlineExceeded {
-			t.Errorf("a lost call answered %v", err)
-		}
-		cancel()
-	}
-	remove := control.Intercept(func(Passing) Fault { return Fault{Status: Ydb.StatusIds_ABORTED} })
-	res, err := describe(t.Context())
-	wantStatus(t, Ydb.StatusIds_ABORTED)(res, err)
-	remove()
-	res, err = describe(t.Context())
-	wantStatus(t, Ydb.StatusIds_SUCCESS)(res, err)
+		remove()
+		res, err = describe(t.Context())
+		wantStatus(t, Ydb.StatusIds_SUCCESS)(res, err)
+	})
 }
 
 func isAck(m proto.Message) bool {

@@ -2,6 +2,7 @@ package topicd
 
 import (
 	"testing"
+	"testing/synctest"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/fullstorydev/grpchan/inprocgrpc"
@@ -50,14 +51,16 @@ func TestPrivateDirectory(t *testing.T) {
 
 // The ordinary directory is open to network clients, and gets none of the disk's reserve.
 func TestOrdinaryDirectory(t *testing.T) {
-	fs := &usageFS{FS: vfs.NewMem()}
-	fs.avail.Store(1 << 40)
-	ts := start(t, Options{FS: fs, MinFreeBytes: 1 << 20, ReserveBytes: 1 << 10, Private: "/local/state", State: "/local/state", Ordinary: "/local/state/sns"})
-	ts.createTopic(t, "state/sns/t", 1)
-	wantStatus(t, Ydb.StatusIds_UNAUTHORIZED)(ts.client.CreateTopic(t.Context(), &Ydb_Topic.CreateTopicRequest{Path: "state/sns2"}))
-	w := ts.mustWriter(t, "state/sns/t", "p", 0)
-	w.write(1, "a")
-	fs.avail.Store(1<<20 - 1)
-	w.request(1, message(2, "b"))
-	w.wantEnd(Ydb.StatusIds_OVERLOADED, "Disk is full: messages are rejected until space is freed")
+	synctest.Test(t, func(t *testing.T) {
+		fs := &usageFS{FS: vfs.NewMem()}
+		fs.avail.Store(1 << 40)
+		ts, _ := startInMemory(t, Options{FS: fs, MinFreeBytes: 1 << 20, ReserveBytes: 1 << 10, Private: "/local/state", State: "/local/state", Ordinary: "/local/state/sns"})
+		ts.createTopic(t, "state/sns/t", 1)
+		wantStatus(t, Ydb.StatusIds_UNAUTHORIZED)(ts.client.CreateTopic(t.Context(), &Ydb_Topic.CreateTopicRequest{Path: "state/sns2"}))
+		w := ts.mustWriter(t, "state/sns/t", "p", 0)
+		w.write(1, "a")
+		fs.avail.Store(1<<20 - 1)
+		w.request(1, message(2, "b"))
+		w.wantEnd(Ydb.StatusIds_OVERLOADED, "Disk is full: messages are rejected until space is freed")
+	})
 }

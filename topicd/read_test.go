@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
@@ -375,20 +376,21 @@ func TestCommitOffsetCall(t *testing.T) {
 }
 
 func TestMaxLagSkipsOldMessages(t *testing.T) {
-	ts := start(t, Options{BlobBytes: 1})
-	ts.createTopic(t, "t", 1, "c")
-	ts.fill(t, "t", 0, 50)
-	timer := time.NewTimer(60 * time.Millisecond)
-	<-timer.C
-	w := ts.mustWriter(t, "t", "late", 0)
-	w.write(1, "late")
-	r, _ := ts.openReader(t, &readInit{Consumer: "c", TopicsReadSettings: []*topicToRead{{Path: "t", MaxLag: durationpb.New(50 * time.Millisecond)}}})
-	r.confirm(r.recvStart().GetPartitionSession().GetPartitionSessionId(), nil, nil)
-	r.credit(1 << 20)
-	w.write(2, "later")
-	if got := r.take(1)[0]; got.GetOffset() < 50 {
-		t.Errorf("offset %d came although it is too old", got.GetOffset())
-	}
+	synctest.Test(t, func(t *testing.T) {
+		ts, _ := startInMemory(t, Options{BlobBytes: 1})
+		ts.createTopic(t, "t", 1, "c")
+		ts.fill(t, "t", 0, 50)
+		pass(60 * time.Millisecond)
+		w := ts.mustWriter(t, "t", "late", 0)
+		w.write(1, "late")
+		r, _ := ts.openReader(t, &readInit{Consumer: "c", TopicsReadSettings: []*topicToRead{{Path: "t", MaxLag: durationpb.New(50 * time.Millisecond)}}})
+		r.confirm(r.recvStart().GetPartitionSession().GetPartitionSessionId(), nil, nil)
+		r.credit(1 << 20)
+		w.write(2, "later")
+		if got := r.take(1)[0]; got.GetOffset() < 50 {
+			t.Errorf("offset %d came although it is too old", got.GetOffset())
+		}
+	})
 }
 
 func TestInFlightLimitPauses(t *testing.T) {

@@ -8,6 +8,7 @@ import (
 	"os"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -19,6 +20,7 @@ import (
 	"go.uber.org/goleak"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
+	"google.golang.org/grpc/test/bufconn"
 
 	"sqsgate/internal/testcheck"
 )
@@ -70,14 +72,44 @@ func inProcess(s *Server) *testServer {
 // start returns a new server with a client on a loopback port.
 func start(tb testing.TB, o Options) *testServer {
 	tb.Helper()
-	s := newServer(tb, o)
 	lis, err := new(net.ListenConfig).Listen(tb.Context(), "tcp", "127.0.0.1:0")
 	testcheck.Must(tb, err)
+	return startOn(tb, o, lis, lis.Addr().String())
+}
+
+// startInMemory is like start, but its connections are in memory, so that it can run in a synctest bubble.
+func startInMemory(tb testing.TB, o Options) (*testServer, *bufconn.Listener) {
+	tb.Helper()
+	lis := bufconn.Listen(64 << 10)
+	dial := func(ctx context.Context, _ string) (net.Conn, error) { return lis.DialContext(ctx) }
+	return startOn(tb, o, tcpListener{lis}, "passthrough:///memory", grpc.WithContextDialer(dial)), lis
+}
+
+// tcpListener gives its connections a TCP address, so that the server treats their calls as network calls.
+type tcpListener struct{ net.Listener }
+
+func (l tcpListener) Accept() (net.Conn, error) {
+	conn, err := l.Listener.Accept()
+	if err != nil {
+		return nil, err
+	}
+	return tcpConn{conn}, nil
+}
+
+type tcpConn struct{ net.Conn }
+
+func (tcpConn) RemoteAddr() net.Addr { return &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 1} }
+
+// startOn returns a new server on a listener, with a client that connects to target.
+func startOn(tb testing.TB, o Options, lis net.Listener, target string, dialing ...grpc.DialOption) *testServer {
+	tb.Helper()
+	s := newServer(tb, o)
 	served := make(chan error, 1)
 	go func() { served <- s.Serve(lis) }()
-	conn, err := grpc.NewClient(lis.Addr().String(),
+	dialing = append(dialing,
 		grpc.WithTransportCredentials(insecure.NewCredentials()),
 		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(1<<30)))
+	conn, err := grpc.NewClient(target, dialing...)
 	if err != nil {
 		tb.Fatal(err)
 	}
@@ -368,18 +400,19 @@ func (r *reader) take(n int) []*Ydb_Topic.StreamReadMessage_ReadResponse_Message
 // Silent connections, such as those of port scanners and health checks, are closed before they could delay a
 // shutdown beyond its grace period.
 func TestSilentConnectionIsClosed(t *testing.T) {
-	t.Parallel()
-	ts := start(t, Options{})
-	c, err := new(net.Dialer).DialContext(t.Context(), "tcp", ts.addr)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() { _ = c.Close() }() // nothing was written
-	if err := c.SetReadDeadline(time.Now().Add(time.Minute)); err != nil {
-		t.Fatal(err)
-	}
-	// The server sends its HTTP/2 settings and then closes the connection.
-	if _, err := io.Copy(io.Discard, c); errors.Is(err, os.ErrDeadlineExceeded) {
-		t.Error("the connection is still open after a minute")
-	}
+	synctest.Test(t, func(t *testing.T) {
+		_, lis := startInMemory(t, Options{})
+		c, err := lis.DialContext(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer func() { _ = c.Close() }() // nothing was written
+		if err := c.SetReadDeadline(time.Now().Add(time.Minute)); err != nil {
+			t.Fatal(err)
+		}
+		// The server sends its HTTP/2 settings and then closes the connection.
+		if _, err := io.Copy(io.Discard, c); os.IsTimeout(err) {
+			t.Error("the connection is still open after a minute")
+		}
+	})
 }
