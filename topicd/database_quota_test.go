@@ -7,6 +7,8 @@ import (
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
+
+	"sqsgate/internal/testsize"
 )
 
 func TestDatabaseLimits(t *testing.T) {
@@ -33,6 +35,7 @@ func TestDatabaseLimits(t *testing.T) {
 }
 
 func TestSchemaOperationQuota(t *testing.T) {
+	testsize.Slow(t)
 	control := NewControl()
 	virtual(t, Options{Control: control}, func(t *testing.T, ts *testServer) {
 		control.SetQuotas(Quotas{SchemaOperations: []RateLimit{{Count: 2, Per: time.Minute}, {Count: 3, Per: 24 * time.Hour}}})

@@ -11,6 +11,7 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
+	"sqsgate/internal/testsize"
 	"sqsgate/topicd/store"
 )
 
@@ -134,6 +135,7 @@ func TestExpiredIDsAreDeleted(t *testing.T) {
 }
 
 func TestDedupFilterIsBounded(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	var f dedupFilter
 	id := func(i int) store.DedupID { return dedupID(binary.BigEndian.AppendUint64(nil, uint64(i))) }

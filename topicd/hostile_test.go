@@ -342,6 +342,7 @@ func heap() int64 {
 
 // Thousands of short sessions leak nothing.
 func TestHostileManySessions(t *testing.T) {
+	testsize.Slow(t)
 	ts := start(t, Options{})
 	ts.createTopic(t, "t", 4, "c")
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)

@@ -6,9 +6,12 @@ import (
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Auth"
+
+	"sqsgate/internal/testsize"
 )
 
 func TestProfileLocksUser(t *testing.T) {
+	testsize.Slow(t)
 	const accepted, rejected = Ydb.StatusIds_SUCCESS, Ydb.StatusIds_UNAUTHORIZED
 	for profile, afterFour := range map[Profile]Ydb.StatusIds_StatusCode{"": accepted, ProfileNewest: rejected} {
 		virtual(t, Options{Profile: profile, User: "root", Password: "right"}, func(t *testing.T, ts *testServer) {

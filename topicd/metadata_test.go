@@ -8,6 +8,8 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 	"google.golang.org/protobuf/proto"
+
+	"sqsgate/internal/testsize"
 )
 
 // The session metadata and the producer ID are stored with every message, so they are bounded and count towards
@@ -77,6 +79,7 @@ func TestManyMetadataItems(t *testing.T) {
 
 // The size limit of a response covers all its contents, whether they come from the store or from memory.
 func TestResponsesCountMetadata(t *testing.T) {
+	testsize.Slow(t)
 	for name, o := range map[string]Options{"memory": {TailBytes: 64 << 20}, "store": {TailBytes: 1}} {
 		ts := start(t, o)
 		ts.createTopic(t, "t", 1)

@@ -11,6 +11,8 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 	"google.golang.org/protobuf/types/known/durationpb"
+
+	"sqsgate/internal/testsize"
 )
 
 func TestUnknownProfile(t *testing.T) {
@@ -124,6 +126,7 @@ func TestProfileKnows(t *testing.T) {
 // consumer of a partition reads at twice the write speed, and all readers without one
 // share one such quota.
 func TestProfileReadQuota(t *testing.T) {
+	testsize.Slow(t)
 	for _, profile := range []Profile{ProfileCloud, ProfileNewest} {
 		virtual(t, Options{Profile: profile, BlobBytes: 1 << 20}, func(t *testing.T, ts *testServer) {
 			res, err := ts.client.CreateTopic(t.Context(), &Ydb_Topic.CreateTopicRequest{
