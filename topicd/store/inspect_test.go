@@ -20,6 +20,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testsize"
 )
 
 // freeze returns a function that fails the test if a file in dir has been created, removed or
@@ -91,6 +92,7 @@ func assertRejected(t *testing.T, o Options) error {
 // A corrupt store is rejected without a change, the error names the file, and the store opens with
 // all its messages once that file is restored.
 func TestRestoringTheCorruptFile(t *testing.T) {
+	testsize.Slow(t)
 	healthy := filled(t)
 	for _, tc := range []struct {
 		name, file string

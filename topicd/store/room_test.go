@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"sqsgate/internal/testsize"
 )
 
 // usageFS reports the free space that the test sets.
@@ -80,6 +82,7 @@ func TestDiskFullRejectsAndRecovers(t *testing.T) {
 // Obsolete write-ahead logs are kept for recycling, and removed when the disk is full. The store works with and
 // without them, also after reopening.
 func TestFullDiskDropsOldLogs(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	fs := &usageFS{FS: vfs.Default}
 	fs.avail.Store(1 << 30)
