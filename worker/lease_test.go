@@ -13,6 +13,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
 
 	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testsize"
 	"sqsgate/worker"
 )
 
@@ -60,6 +61,7 @@ func quiet(url string) worker.Options {
 
 // SQS ends a lease 12 hours after the receive, which cancels the handler.
 func TestLeaseEndsAfterTwelveHours(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	for _, visibility := range []time.Duration{0, 7 * time.Hour, 12 * time.Hour} {
 		t.Run(visibility.String(), func(t *testing.T) {

@@ -10,6 +10,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 
 	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testsize"
 	"sqsgate/worker"
 )
 
@@ -83,6 +84,7 @@ func after(d time.Duration) func() worker.Outcome {
 
 // A retry is at most 12 hours after the receive, not after the outcome.
 func TestRetryAfterIsCut(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	for name, test := range map[string]struct{ takes, after time.Duration }{
 		"at once":        {0, math.MaxInt64},
