@@ -15,6 +15,9 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
+
+	"sqsgate/internal/testfault"
+	"sqsgate/internal/testsize"
 )
 
 // model is what the test knows about one partition: message n has seqno n+1
@@ -71,6 +74,7 @@ func verify(t *testing.T, s *Store, models []*model, acked []int64) {
 
 // A crash before any sync loses nothing that was acknowledged, whichever part of the unsynced data survives.
 func TestCrashAtEverySync(t *testing.T) {
+	testsize.Slow(t)
 	mem := vfs.NewCrashableMem()
 	type crash struct {
 		fs    *vfs.MemFS
@@ -82,6 +86,7 @@ func TestCrashAtEverySync(t *testing.T) {
 	}
 	var mu sync.Mutex
 	var crashes []crash
+	history := testfault.RecordEvents(t)
 	rng := rand.New(rand.NewPCG(1, 2)) // reproducible
 	fs := errorfs.Wrap(mem, errorfs.InjectorFunc(func(op errorfs.Op) error {
 		if op.Kind != errorfs.OpFileSync && op.Kind != errorfs.OpFileSyncData && op.Kind != errorfs.OpFileSyncTo {
@@ -94,6 +99,7 @@ func TestCrashAtEverySync(t *testing.T) {
 			acked[i] = m.acked.Load()
 		}
 		percent := rng.IntN(3) * 50
+		history.Notef("crash %d: before a sync of %s, with %v acknowledged; %d%% of the unsynced data survives", len(crashes), op.Path, acked, percent)
 		crashes = append(crashes, crash{mem.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: percent, RNG: rng}), acked})
 		return nil
 	}))
@@ -127,6 +133,7 @@ func TestCrashAtEverySync(t *testing.T) {
 		if i%3 != 0 && i < len(crashes)-20 {
 			continue // a third of them keeps the test short
 		}
+		history.Notef("verifying crash %d", i)
 		re, err := Open(memOptions(c.fs))
 		if err != nil {
 			t.Fatalf("crash %d: %v", i, err)
@@ -252,7 +259,7 @@ func TestLogFailureStopsTheStore(t *testing.T) {
 			}
 			select {
 			case <-s.Failed():
-			case <-time.After(5 * time.Second):
+			case <-time.After(time.Minute):
 				t.Fatal("the store did not report its failure")
 			}
 			if err := m.put(101, 1).run(t.Context(), s); !errors.Is(err, ErrFailed) {

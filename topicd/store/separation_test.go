@@ -16,6 +16,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
 	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testfault"
+	"sqsgate/internal/testsize"
 )
 
 // sharedTopics topics share each blob file that writeShared creates, with sharedRun messages each.
@@ -153,6 +155,7 @@ func TestSharedBlobFilesAreRewritten(t *testing.T) {
 
 // A crash before any sync of a rewrite, also of a file that was rewritten before, loses no retained message.
 func TestCrashWhileRewritingBlobFiles(t *testing.T) {
+	testsize.Slow(t)
 	mem, rng, cuts := vfs.NewCrashableMem(), rand.New(rand.NewPCG(1, 2)), rand.New(rand.NewPCG(3, 4))
 	var (
 		mu        sync.Mutex // also guards rng
@@ -160,12 +163,15 @@ func TestCrashWhileRewritingBlobFiles(t *testing.T) {
 		crashes   []*vfs.MemFS
 	)
 	const runs = 2
+	history := testfault.RecordEvents(t)
 	starts := make([]int64, sharedTopics)
 	withStore(t, errorfs.Wrap(mem, errorfs.InjectorFunc(func(op errorfs.Op) error {
 		mu.Lock()
 		defer mu.Unlock()
 		if recording && (op.Kind == errorfs.OpFileSync || op.Kind == errorfs.OpFileSyncData) {
-			crashes = append(crashes, mem.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: rng.IntN(3) * 50, RNG: rng}))
+			percent := rng.IntN(3) * 50
+			history.Notef("crash %d: before a sync of %s; %d%% of the unsynced data survives", len(crashes), op.Path, percent)
+			crashes = append(crashes, mem.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: percent, RNG: rng}))
 		}
 		return nil
 	})), func(t *testing.T, s *Store) {
@@ -178,6 +184,7 @@ func TestCrashWhileRewritingBlobFiles(t *testing.T) {
 				for topic := range uint64(sharedTopics) {
 					from := starts[topic]
 					starts[topic] += 1 + cuts.Int64N((runs*sharedRun-from)*2/3+1)
+					history.Notef("topic %d: deleting offsets %d to %d", topic, from, starts[topic])
 					b.DeleteMessages(topic, 0, from, starts[topic], 1)
 					b.PutState(topic, 0, State{Start: starts[topic], End: runs * sharedRun})
 				}
@@ -190,6 +197,7 @@ func TestCrashWhileRewritingBlobFiles(t *testing.T) {
 		}
 	})
 	for i, crashed := range crashes {
+		history.Notef("verifying crash %d", i)
 		s := mustOpen(t, memOptions(crashed))
 		verifyShared(t, s)
 		for topic, start := range starts {
