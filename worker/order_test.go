@@ -13,6 +13,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 
 	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testfault"
+	"sqsgate/internal/testsize"
 	"sqsgate/worker"
 )
 
@@ -74,9 +76,11 @@ func (o *order) done() (n int) {
 
 // Two Workers share a FIFO queue, and their handlers often return Retry.
 func TestOrderUnderRetries(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	for name, attributes := range map[string]map[string]string{"plain": nil, "redrive": redrive("dead.fifo", 1000)} {
 		t.Run(name, func(t *testing.T) {
+			history := testfault.RecordEvents(t)
 			bubble(t, func(t *testing.T, s *stack) {
 				const groups, each = 6, 25
 				dead := s.create("dead.fifo", nil)
@@ -98,6 +102,7 @@ func TestOrderUnderRetries(t *testing.T) {
 					mu.Lock()
 					luck, took := random.IntN(10), time.Duration(random.IntN(1000))*time.Millisecond
 					mu.Unlock()
+					history.Notef("message %s of group %s, receive %d, takes %v with outcome %d", m.Body, m.GroupID, m.ReceiveCount, took, luck)
 					if err := pass(ctx, took); err != nil {
 						t.Error(err)
 					}
