@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"sqsgate/cmd/sqsload/sqs"
+	"sqsgate/internal/testfault"
 	"sqsgate/internal/testpipe"
 )
 
@@ -28,6 +29,8 @@ type fake struct {
 	reject func(n int) bool
 	// throttleStatus, if set, makes that error RequestThrottled with this HTTP status.
 	throttleStatus int
+	// history, if set, records what happens to each message.
+	history *testfault.Events
 
 	mu       sync.Mutex
 	messages []*stored
@@ -36,6 +39,13 @@ type fake struct {
 	sent     int
 	renewed  int
 	queues   int // number created; all share one store
+}
+
+// record adds an event to the history.
+func (f *fake) record(event string, m *stored) {
+	if f.history != nil {
+		f.history.Notef("%s %.60q in group %q", event, m.body, m.group)
+	}
 }
 
 type stored struct {
@@ -135,7 +145,9 @@ func (f *fake) send(e entry) (n int) {
 	defer f.mu.Unlock()
 	f.sent++
 	if f.drop == nil || !f.drop(f.sent) {
-		f.messages = append(f.messages, &stored{body: e.MessageBody, group: e.MessageGroupId})
+		m := &stored{body: e.MessageBody, group: e.MessageGroupId}
+		f.record("stored", m)
+		f.messages = append(f.messages, m)
 		f.log = append(f.log, e.MessageBody)
 	}
 	return f.sent
@@ -167,6 +179,7 @@ func (f *fake) take(limit int) (out []*stored) {
 		out = f.lie(f, out)
 	}
 	for _, m := range out {
+		f.record("delivered", m)
 		m.until = time.Now().Add(f.lease())
 		m.receipt = strconv.Itoa(f.sent) + "-" + strconv.Itoa(len(m.body)) + m.body[len(bodyPrefix):min(len(m.body), 60)]
 	}
@@ -187,6 +200,7 @@ func (f *fake) renew(receipt string, timeout time.Duration) {
 	f.renewed++
 	for _, m := range f.messages {
 		if m.receipt == receipt {
+			f.record("renewed", m)
 			m.until = time.Now().Add(timeout)
 		}
 	}
@@ -199,6 +213,7 @@ func (f *fake) remove(receipt string) {
 		if m.receipt == receipt {
 			f.messages = append(f.messages[:i:i], f.messages[i+1:]...)
 			f.deleted = append(f.deleted, m)
+			f.record("deleted", m)
 			return
 		}
 	}

@@ -12,6 +12,8 @@ import (
 	"sqsgate/cmd/sqsload/report"
 	"sqsgate/cmd/sqsload/series"
 	"sqsgate/internal/retry"
+	"sqsgate/internal/testfault"
+	"sqsgate/internal/testsize"
 )
 
 type counts struct{ due, completed, failed, timedOut, neverStarted int64 }
@@ -105,6 +107,7 @@ func near(got, want float64) bool { return math.Abs(got-want) <= 0.01*want+0.01 
 
 // Each server gets ten sends a second, which are measured for ten seconds.
 func TestKnownServers(t *testing.T) {
+	testsize.Slow(t)
 	const s = time.Second
 	for name, tc := range map[string]struct {
 		server      behavior
@@ -208,19 +211,29 @@ func TestConnectionLimit(t *testing.T) {
 	}
 }
 
-// Neither partial batches nor redeliveries leave new messages waiting for a later cycle.
+// Partial batches leave no new messages waiting for a later cycle.
 func TestReceiversKeepUp(t *testing.T) {
-	for _, fail := range []float64{0, 0.2} {
-		server := &fake{visibility: time.Second, lie: func(_ *fake, out []*stored) []*stored { return out[:min(len(out), 4)] }}
-		r := runOn(t, server, Options{Scenario: LifeBatch, Rate: 4, Duration: 5 * time.Second, Fail: fail, Visibility: time.Second, Seed: 1})
+	wantReceiversToKeepUp(t, 0)
+}
 
-		if got := r.Calls["send"].Messages; got != 200 || r.EmptyReceives != 0 {
-			t.Errorf("fail %g: %d messages sent, %d empty receives", fail, got, r.EmptyReceives)
-		}
-		for _, p := range r.Series.Points {
-			if p.Backlog != 0 {
-				t.Errorf("fail %g: a backlog of %d after %g s", fail, p.Backlog, p.To)
-			}
+// Redeliveries after random failures leave no new messages waiting for a later cycle.
+func TestFailingReceiversKeepUp(t *testing.T) {
+	testsize.Slow(t)
+	wantReceiversToKeepUp(t, 0.2)
+}
+
+func wantReceiversToKeepUp(t *testing.T, fail float64) {
+	t.Helper()
+	server := &fake{visibility: time.Second, lie: func(_ *fake, out []*stored) []*stored { return out[:min(len(out), 4)] }}
+	server.history = testfault.RecordEvents(t)
+	r := runOn(t, server, Options{Scenario: LifeBatch, Rate: 4, Duration: 5 * time.Second, Fail: fail, Visibility: time.Second, Seed: 1})
+
+	if got := r.Calls["send"].Messages; got != 200 || r.EmptyReceives != 0 {
+		t.Errorf("fail %g: %d messages sent, %d empty receives", fail, got, r.EmptyReceives)
+	}
+	for _, p := range r.Series.Points {
+		if p.Backlog != 0 {
+			t.Errorf("fail %g: a backlog of %d after %g s", fail, p.Backlog, p.To)
 		}
 	}
 }
@@ -265,6 +278,7 @@ func TestLastCyclesIncludeTheirWork(t *testing.T) {
 
 // More connections help against a fixed delay, but not against a fixed capacity.
 func TestLimitsAfterTheSend(t *testing.T) {
+	testsize.Slow(t)
 	const each = time.Second / 5
 	for _, tc := range []struct {
 		server      *fake

@@ -8,10 +8,13 @@ import (
 	"time"
 
 	"sqsgate/cmd/sqsload/ledger"
+	"sqsgate/internal/testfault"
+	"sqsgate/internal/testsize"
 )
 
 // Each kind of server misbehavior is detected and classified correctly.
 func TestLies(t *testing.T) {
+	testsize.Slow(t)
 	for name, tc := range map[string]struct {
 		server  func() *fake
 		options Options
@@ -79,10 +82,13 @@ func TestLies(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
+			history := testfault.RecordEvents(t)
 			synctest.Test(t, func(t *testing.T) {
 				o := tc.options
 				var stop func()
-				o.Endpoint, stop = tc.server().start(t)
+				server := tc.server()
+				server.history = history
+				o.Endpoint, stop = server.start(t)
 				defer stop()
 				o.Connections, o.Duration, o.BodyBytes = 3, 2*time.Second, 200
 				r, err := Run(t.Context(), o)
