@@ -2,6 +2,7 @@ package consumer_test
 
 import (
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"math/rand/v2"
@@ -13,11 +14,16 @@ import (
 	"sqsgate/consumer"
 	"sqsgate/internal/retry"
 	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testfault"
 	"sqsgate/internal/testserver"
+	"sqsgate/internal/testsize"
 	"sqsgate/topicd"
 )
 
 var reuseSeeds = flag.Uint64("reuse.seeds", 3, "number of seeds of the test that reuses purged IDs")
+
+// reuseLease is the visibility timeout of every receive. A failover can take longer.
+const reuseLease = time.Second
 
 // sharedRand is a source of random numbers that is safe for concurrent use.
 type sharedRand struct {
@@ -33,45 +39,47 @@ func (r *sharedRand) below(n int) int {
 
 func (r *sharedRand) millis(n int) time.Duration { return time.Duration(r.below(n)) * time.Millisecond }
 
-// alternate passes the mandate between the gateways until ctx ends. Each keeps believing that it owns the queue.
-func (f *succession) alternate(ctx context.Context, rnd *sharedRand) {
-	for turn := 0; retry.Wait(ctx, rnd.millis(1500), nil); turn++ {
-		next := f.gateways[turn%len(f.gateways)]
-		f.routing.with(func() {
-			for _, g := range f.gateways {
-				g.home.frozen = g.home.name
-			}
-			next.home.frozen = ""
-			f.routing.home = next.home.name
+// disturbed is a FIFO queue whose two gateways alternate as owners.
+type disturbed struct {
+	*succession
+	rnd    *sharedRand
+	events *testfault.Events
+}
+
+// inDisturbedFailovers runs a test for each seed, with two gateways that are disturbed. stream selects the random numbers.
+func inDisturbedFailovers(t *testing.T, stream uint64, test func(*testing.T, *disturbed)) {
+	t.Helper()
+	for seed := range *reuseSeeds {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			events := testfault.RecordEvents(t)
+			inFailover(t, testserver.NoProfile, "messageGroup", func(t *testing.T, f *succession) {
+				rnd := &sharedRand{rnd: rand.New(rand.NewPCG(seed, stream))}
+				d := &disturbed{succession: f, rnd: rnd, events: events}
+				defer d.disturb()()
+				test(t, d)
+			})
 		})
 	}
 }
 
-// atAnyGateway repeats an operation at random gateways until it succeeds.
-func (f *succession) atAnyGateway(rnd *sharedRand, what string, succeeds func(*fifoGateway) bool) {
-	f.t.Helper()
-	for range 2000 {
-		if succeeds(f.gateways[rnd.below(len(f.gateways))]) {
-			return
-		}
-		retry.Wait(f.t.Context(), rnd.millis(20), nil)
-	}
-	f.t.Fatalf("%s never succeeded", what)
-}
-
 // disturb starts two gateways, lets them alternate as owners, and delays some of their messages, until stop is called.
-func (f *succession) disturb(rnd *sharedRand) (stop func()) {
-	f.takeOver()
-	f.takeOver()
-	stopDelays := f.control.Intercept(func(topicd.Passing) topicd.Fault {
-		if rnd.below(8) > 0 {
+func (d *disturbed) disturb() (stop func()) {
+	d.takeOver()
+	d.takeOver()
+
+	stopDelays := d.control.Intercept(func(p topicd.Passing) topicd.Fault {
+		if d.rnd.below(8) > 0 {
 			return topicd.Fault{}
 		}
-		return topicd.Fault{Delay: rnd.millis(60)}
+		delay := d.rnd.millis(60)
+		d.events.Notef("%T of stream %d (%s) is delayed by %v", p.Message, p.Stream, p.Path, delay)
+		return topicd.Fault{Delay: delay}
 	})
-	ctx, cancel := context.WithCancel(f.t.Context())
+
+	ctx, cancel := context.WithCancel(d.t.Context())
 	var alternating sync.WaitGroup
-	alternating.Go(func() { f.alternate(ctx, rnd) })
+	alternating.Go(func() { d.alternate(ctx) })
+
 	return func() {
 		cancel()
 		alternating.Wait()
@@ -79,102 +87,188 @@ func (f *succession) disturb(rnd *sharedRand) (stop func()) {
 	}
 }
 
-// inDisturbedFailovers runs a test for each seed, with two gateways that are disturbed. stream selects the random numbers.
-func inDisturbedFailovers(t *testing.T, stream uint64, test func(*testing.T, *succession, *sharedRand)) {
-	t.Helper()
-	for seed := range *reuseSeeds {
-		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			inFailover(t, testserver.NoProfile, "messageGroup", func(t *testing.T, f *succession) {
-				rnd := &sharedRand{rnd: rand.New(rand.NewPCG(seed, stream))}
-				defer f.disturb(rnd)()
-				test(t, f, rnd)
-			})
+// alternate passes the mandate between the gateways until ctx ends. Each keeps believing that it owns the queue.
+func (d *disturbed) alternate(ctx context.Context) {
+	for turn := 0; retry.Wait(ctx, d.rnd.millis(1500), nil); turn++ {
+		next := d.gateways[turn%len(d.gateways)]
+		d.events.Notef("%s gets the mandate", next.home.name)
+		d.routing.with(func() {
+			for _, g := range d.gateways {
+				g.home.frozen = g.home.name
+			}
+			next.home.frozen = ""
+			d.routing.home = next.home.name
 		})
 	}
 }
 
-func (f *succession) sendAnywhere(rnd *sharedRand, id, body string) {
-	f.t.Helper()
-	f.atAnyGateway(rnd, "sending "+body, func(g *fifoGateway) bool { return g.sendAfter(id, body, func() {}).Err == nil })
+// atAnyGateway repeats an operation at random gateways until it succeeds, and returns the error of its last attempt.
+func (d *disturbed) atAnyGateway(what string, attempt func(*fifoGateway) error) (err error) {
+	for range 2000 {
+		g := d.gateways[d.rnd.below(len(d.gateways))]
+		err = attempt(g)
+		d.events.Notef("%s at %s: %v", what, g.home.name, err)
+		if err == nil {
+			return nil
+		}
+		retry.Wait(d.t.Context(), d.rnd.millis(20), nil)
+	}
+	return fmt.Errorf("%s never succeeded: %w", what, err)
 }
 
-// finishAnywhere receives a message and deletes it.
-func (f *succession) finishAnywhere(rnd *sharedRand, body string) {
-	f.t.Helper()
-	var received []consumer.Received
-	f.atAnyGateway(rnd, "finishing "+body, func(g *fifoGateway) bool {
-		ctx, cancel := context.WithTimeout(f.t.Context(), 5*time.Second)
+func (d *disturbed) sendAnywhere(id, body string) {
+	d.t.Helper()
+	testcheck.Must(d.t, d.atAnyGateway("sending "+body, func(g *fifoGateway) error {
+		return g.sendAfter(id, body, func() {}).Err
+	}))
+}
+
+// receiveAnywhere receives until the message arrives, and returns its handle. No other message may arrive.
+func (d *disturbed) receiveAnywhere(body string) (handle string) {
+	d.t.Helper()
+	err := d.atAnyGateway("receiving "+body, func(g *fifoGateway) error {
+		ctx, cancel := context.WithTimeout(d.t.Context(), 5*time.Second)
 		defer cancel()
-		if !slices.Contains(bodies(received), body) {
-			received, _ = g.q.Receive(ctx, consumer.ReceiveRequest{Max: 10, Visibility: time.Second})
+
+		received, err := g.q.Receive(ctx, consumer.ReceiveRequest{Max: 10, Visibility: reuseLease})
+		if len(received) == 0 {
+			return errors.Join(errors.New("no message was received"), err)
 		}
-		i := slices.Index(bodies(received), body)
-		return i >= 0 && g.q.Delete(ctx, []string{received[i].Handle})[0] == nil
+
+		if got := bodies(received); !slices.Equal(got, []string{body}) {
+			d.t.Fatalf("received %q, want only %q", got, body)
+		}
+		handle = received[0].Handle
+		return nil
 	})
+	if err != nil {
+		d.t.Fatalf("%s is lost or stalled: %v", body, err)
+	}
+	return handle
+}
+
+// deleteAnywhere retries a delete until it has a definite result. It returns false if the lease has ended, which
+// means that the message is still in the queue.
+func (d *disturbed) deleteAnywhere(body, handle string) (deleted bool) {
+	d.t.Helper()
+	testcheck.Must(d.t, d.atAnyGateway("deleting "+body, func(g *fifoGateway) error {
+		ctx, cancel := context.WithTimeout(d.t.Context(), 5*time.Second)
+		defer cancel()
+
+		err := g.q.Delete(ctx, []string{handle})[0]
+		if errors.Is(err, consumer.ErrExpired) {
+			d.events.Notef("the lease of %s has ended", body)
+			return nil
+		}
+		deleted = err == nil
+		return err
+	}))
+	return deleted
+}
+
+// finishAnywhere receives a message and deletes it. If the lease ends first, it receives the message again.
+func (d *disturbed) finishAnywhere(body string) {
+	d.t.Helper()
+	const leases = 20
+	for range leases {
+		handle := d.receiveAnywhere(body)
+		if d.deleteAnywhere(body, handle) {
+			return
+		}
+	}
+	d.t.Fatalf("%s was received %d times, and each lease ended before its delete", body, leases)
 }
 
 // purgeAndReuse purges the queue, and expects the delivery of a new message with an ID that was sent before.
-func (f *succession) purgeAndReuse(rnd *sharedRand, id string) {
-	f.t.Helper()
-	f.atAnyGateway(rnd, "purging "+id, func(g *fifoGateway) bool {
-		ctx, cancel := context.WithTimeout(f.t.Context(), 30*time.Second)
+func (d *disturbed) purgeAndReuse(id string) {
+	d.t.Helper()
+	testcheck.Must(d.t, d.atAnyGateway("purging "+id, func(g *fifoGateway) error {
+		ctx, cancel := context.WithTimeout(d.t.Context(), 30*time.Second)
 		defer cancel()
-		return g.q.Purge(ctx) == nil
-	})
-	f.sendAnywhere(rnd, id, id+" after")
-	f.atAnyGateway(rnd, "receiving "+id, func(g *fifoGateway) bool {
-		ctx, cancel := context.WithTimeout(f.t.Context(), 5*time.Second)
-		defer cancel()
-		received, _ := g.q.Receive(ctx, consumer.ReceiveRequest{Max: 10, Visibility: time.Second})
-		if slices.Contains(bodies(received), id+" before") {
-			f.t.Errorf("%s was received after its purge", id)
-		}
-		return slices.Contains(bodies(received), id+" after")
-	})
+		return g.q.Purge(ctx)
+	}))
+
+	d.sendAnywhere(id, id+" after")
+	d.receiveAnywhere(id + " after")
 }
 
-func TestPurgedIDIsReusableWhileOwnersAlternate(t *testing.T) {
-	inDisturbedFailovers(t, 0, func(t *testing.T, f *succession, rnd *sharedRand) {
-		for round := range 20 {
-			switch round {
-			case 2:
-				testcheck.Must(t, f.control.Split(topic, 0))
-			case 10:
-				testcheck.Must(t, f.control.Split(topic, 2))
-			}
-			id := fmt.Sprint("d", round)
-			f.sendAnywhere(rnd, id, id+" before")
-			f.purgeAndReuse(rnd, id)
-		}
-	})
+// split splits a partition. It may be called from any goroutine.
+func (d *disturbed) split(id int64) {
+	d.events.Notef("partition %d splits", id)
+	if err := d.control.Split(topic, id); err != nil {
+		d.t.Error(err)
+	}
 }
 
 // splitSoon splits a random active partition after a random delay, and returns the partitions that are then active.
-func (f *succession) splitSoon(rnd *sharedRand, active []int64) []int64 {
-	retry.Wait(f.t.Context(), rnd.millis(150), nil)
+func (d *disturbed) splitSoon(active []int64) []int64 {
+	retry.Wait(d.t.Context(), d.rnd.millis(150), nil)
 	last := slices.Max(active)
-	i := rnd.below(len(active))
-	if err := f.control.Split(topic, active[i]); err != nil {
-		f.t.Error(err)
-	}
+	i := d.rnd.below(len(active))
+	d.split(active[i])
 	return append(slices.Delete(active, i, i+1), last+1, last+2)
+}
+
+func TestPurgedIDIsReusableWhileOwnersAlternate(t *testing.T) {
+	testsize.Slow(t)
+	inDisturbedFailovers(t, 0, func(_ *testing.T, d *disturbed) {
+		for round := range 20 {
+			switch round {
+			case 2:
+				d.split(0)
+			case 10:
+				d.split(2)
+			}
+			id := fmt.Sprint("d", round)
+			d.sendAnywhere(id, id+" before")
+			d.purgeAndReuse(id)
+		}
+	})
 }
 
 // Most of the partitions are empty, and the first message with the ID often lies in a finished one.
 func TestPurgedIDIsReusableWhilePartitionsSplit(t *testing.T) {
-	inDisturbedFailovers(t, 1, func(t *testing.T, f *succession, rnd *sharedRand) {
+	testsize.Slow(t)
+	inDisturbedFailovers(t, 1, func(t *testing.T, d *disturbed) {
 		active := []int64{0}
 		for round := range 3 {
 			id := fmt.Sprint("d", round)
-			f.sendAnywhere(rnd, id, id+" before")
-			f.finishAnywhere(rnd, id+" before")
-			active = f.splitSoon(rnd, active)
-			retry.Wait(t.Context(), rnd.millis(3000), nil)
+			d.sendAnywhere(id, id+" before")
+			d.finishAnywhere(id + " before")
+			active = d.splitSoon(active)
+			retry.Wait(t.Context(), d.rnd.millis(3000), nil)
+
 			var splitting sync.WaitGroup
-			splitting.Go(func() { active = f.splitSoon(rnd, active) })
-			f.purgeAndReuse(rnd, id)
+			splitting.Go(func() { active = d.splitSoon(active) })
+			d.purgeAndReuse(id)
 			splitting.Wait()
-			f.finishAnywhere(rnd, id+" after")
+			d.finishAnywhere(id + " after")
 		}
+	})
+}
+
+// If a failover outlasts a lease, the handle is useless for good, and the message must be received again.
+func TestReusedIDReturnsAfterAFailoverOutlastsItsLease(t *testing.T) {
+	inFailover(t, testserver.NoProfile, "messageGroup", func(t *testing.T, f *succession) {
+		former := f.takeOver()
+		former.send("d", "before")
+		former.drain("before")
+		testcheck.Must(t, f.control.Split(topic, 0))
+		former.purge()
+		former.send("d", "after")
+
+		received := f.receiveFor(former.q, 2*time.Second, reuseLease)
+		if len(received) != 1 {
+			t.Fatalf("received %q, want one message", bodies(received))
+		}
+
+		after(t, reuseLease)
+		next := f.takeOver()
+		err := next.q.Delete(t.Context(), []string{received[0].Handle})[0]
+		if !errors.Is(err, consumer.ErrExpired) {
+			t.Errorf("the late delete returned %v, want ErrExpired", err)
+		}
+
+		next.drain("after")
 	})
 }
