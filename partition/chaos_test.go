@@ -12,21 +12,26 @@ import (
 	"time"
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
+
+	"sqsgate/internal/testfault"
+	"sqsgate/internal/testsize"
 )
 
 // Under any fault, every message is stored at most once, an acknowledged one exactly once at the
 // position in its result, and the messages of a group in order from parent to child.
 func TestFaultsKeepOrderAndLoseNothing(t *testing.T) {
+	testsize.Slow(t)
 	for seed := range uint64(30) {
 		for _, patient := range []bool{true, false} {
 			t.Run(fmt.Sprintf("seed=%d/patient=%v", seed, patient), func(t *testing.T) {
-				synctest.Test(t, func(t *testing.T) { chaos(t, seed, patient) })
+				events := testfault.RecordEvents(t)
+				synctest.Test(t, func(t *testing.T) { chaos(t, events, seed, patient) })
 			})
 		}
 	}
 }
 
-func chaos(t *testing.T, seed uint64, patient bool) {
+func chaos(t *testing.T, events *testfault.Events, seed uint64, patient bool) {
 	const writers, rounds = 6, 30
 	s := newScripted(Info{ID: 0, Active: true})
 	var mu sync.Mutex
@@ -39,21 +44,25 @@ func chaos(t *testing.T, seed uint64, patient bool) {
 	if seed%4 < 2 {
 		s.inactive = errNotChosen
 	}
-	s.onOpen = func(int64) error {
+	s.onOpen = func(id int64) error {
 		if roll(8) == 0 {
+			events.Notef("a session of partition %d fails to open", id)
 			return errRestart
 		}
 		return nil
 	}
-	s.onWrite = func(string, *Ydb_Topic.StreamWriteMessage_WriteRequest) fate {
+	s.onWrite = func(producer string, _ *Ydb_Topic.StreamWriteMessage_WriteRequest) fate {
 		<-time.After(time.Duration(roll(3000)) * time.Microsecond)
 		loss := []error{errNetworkLoss, errRestart, errBusy, errKilled, errNetworkLoss}[roll(5)]
 		switch roll(12) {
 		case 0:
+			events.Notef("a request of %s is lost: %v", producer, loss)
 			return fate{before: loss}
 		case 1:
+			events.Notef("an acknowledgement for %s is lost: %v", producer, loss)
 			return fate{after: loss}
 		case 2:
+			events.Notef("the session of %s loses its ownership", producer)
 			return fate{disown: true}
 		}
 		return fate{}
@@ -68,6 +77,7 @@ func chaos(t *testing.T, seed uint64, patient bool) {
 	wg.Go(func() {
 		for next := int64(1); next < 15 && splitting.Err() == nil; next += 2 {
 			<-time.After(time.Duration(roll(60)) * time.Millisecond)
+			events.Notef("a split creates the partitions %d and %d", next, next+1)
 			s.splitMiddle(roll(1000), next)
 		}
 	})
@@ -93,6 +103,7 @@ func chaos(t *testing.T, seed uint64, patient bool) {
 				}
 				closed := map[string]bool{} // groups with a throttled message
 				for i, r := range p.Write(ctx, Topic{Path: standard.Path, FIFO: seed%5 < 2}, batch) {
+					events.Notef("writing %s: %+v", batch[i].Record.Data, r)
 					if g := batch[i].Group; g != "" && closed[g] && !errors.Is(r.Err, ErrThrottled) {
 						t.Errorf("%s follows a throttled message of its group and has %v", batch[i].Record.Data, r.Err)
 					}

@@ -15,6 +15,8 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 
 	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testfault"
+	"sqsgate/internal/testsize"
 	"sqsgate/topicd"
 )
 
@@ -22,8 +24,10 @@ import (
 // message and lose acknowledgements, while the topic splits and the server evicts sequence numbers
 // and drops the ownership of sessions.
 func TestLanesWithFaults(t *testing.T) {
+	testsize.Slow(t)
 	for seed := range uint64(40) {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
+			events := testfault.RecordEvents(t)
 			withLanes(t, topicd.Options{Latency: 2 * time.Millisecond}, Options{}, func(r laneRig) {
 				const total, groups = 300, 12
 				var all []Numbered
@@ -40,23 +44,28 @@ func TestLanesWithFaults(t *testing.T) {
 				var running sync.WaitGroup
 				for w := range uint64(2) {
 					pool := r.newPool(Options{})
-					running.Go(func() { writeWithRestarts(r.T, pool, all, rand.New(rand.NewPCG(seed, w))) })
+					running.Go(func() { writeWithRestarts(r.T, events, pool, all, rand.New(rand.NewPCG(seed, w))) })
 				}
 				random := rand.New(rand.NewPCG(seed, 2))
 				for range 12 {
 					<-time.After(time.Duration(random.IntN(40)) * time.Millisecond)
+					events.Notef("the sessions lose their ownership")
 					disown()
 					<-time.After(time.Duration(random.IntN(20)) * time.Millisecond)
+					events.Notef("acknowledgements are held")
 					release := r.control.HoldAcks(standard.Path)
 					<-time.After(5 * time.Millisecond)
 					active := r.described().Active()
 					id := active[random.IntN(len(active))]
 					switch {
 					case random.IntN(2) == 0 && len(active) < 8:
+						events.Notef("partition %d splits", id)
 						testcheck.Must(r, r.control.Split(standard.Path, id))
 					case all[0].Tried:
+						events.Notef("partition %d evicts its sequence numbers", id)
 						r.control.ForgetProducers(standard.Path, id)
 					}
+					events.Notef("the sessions are killed")
 					r.control.KillSessions(standard.Path)
 					release()
 				}
@@ -68,13 +77,14 @@ func TestLanesWithFaults(t *testing.T) {
 	}
 }
 
-func writeWithRestarts(t *testing.T, pool *Pool, all []Numbered, random *rand.Rand) {
+func writeWithRestarts(t *testing.T, events *testfault.Events, pool *Pool, all []Numbered, random *rand.Rand) {
 	l, next := pool.Lanes(standard.Path, "p"), 0
 	for range 5000 {
 		end := min(len(all), next+1+random.IntN(20))
 		ctx, cancel := context.WithTimeout(t.Context(), time.Duration(1+random.IntN(200))*time.Millisecond)
 		err := l.Write(ctx, slices.Clone(all[next:end]))
 		cancel()
+		events.Notef("writer %p writes %d to %d: %v", pool, next+1, end, err)
 		switch {
 		case err == nil && end == len(all):
 			return
@@ -86,6 +96,7 @@ func writeWithRestarts(t *testing.T, pool *Pool, all []Numbered, random *rand.Ra
 		}
 		if random.IntN(8) == 0 {
 			l, next = pool.Lanes(standard.Path, "p"), max(0, next-random.IntN(30))
+			events.Notef("writer %p restarts at %d", pool, next+1)
 		}
 	}
 	t.Errorf("the writer is stuck at message %d", next)

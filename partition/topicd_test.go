@@ -17,7 +17,9 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
 	"sqsgate/codec"
+	"sqsgate/internal/testfault"
 	"sqsgate/internal/testserver"
+	"sqsgate/internal/testsize"
 	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
 )
@@ -69,6 +71,8 @@ func contents(t *testing.T, topics Ydb_Topic_V1.TopicServiceClient, id int64) []
 // Sessions repeatedly break and fail to open under load. Each message is in the log once, at the
 // position in its result.
 func TestEmbeddedServerWithFaults(t *testing.T) {
+	testsize.Slow(t)
+	events := testfault.RecordEvents(t)
 	control := topicd.NewControl()
 	topics := embedded(t, topicd.Options{Control: control}, standard.Path, 2)
 	p, err := New(Options{Topics: topics, Producers: 3})
@@ -81,11 +85,14 @@ func TestEmbeddedServerWithFaults(t *testing.T) {
 		defer over.Store(true)
 		for round := range 12 {
 			<-time.After(time.Duration(rand.IntN(20)) * time.Millisecond)
+			events.Notef("acknowledgements are held")
 			release := control.HoldAcks(standard.Path)
 			<-time.After(5 * time.Millisecond)
+			events.Notef("the sessions are killed")
 			control.KillSessions(standard.Path)
 			release()
 			if round%4 == 0 {
+				events.Notef("the next session fails to open")
 				control.Fail("StreamWrite", 1, Ydb.StatusIds_UNAVAILABLE)
 			}
 		}
@@ -103,6 +110,7 @@ func TestEmbeddedServerWithFaults(t *testing.T) {
 				results := p.Write(t.Context(), standard, batch)
 				mu.Lock()
 				for i, r := range results {
+					events.Notef("writing %s: %+v", batch[i].Record.Data, r)
 					if r.Err != nil {
 						t.Error(r.Err)
 					}
