@@ -95,28 +95,29 @@ func TestLimits(t *testing.T) {
 // A request keeps its reservation while it alters its topic, and may then fail.
 func TestRequestWaitsForTheReservationsInItsWay(t *testing.T) {
 	const lowest = "YdbMinActivePartitions"
-	s := newServer(t)
-	c, _ := s.gateway(func(o *catalog.Options) { o.Limits = catalog.Limits{Partitions: 2} })
-	s.create(c, "first")
-	altering := make(chan struct{})
-	signal := sync.OnceFunc(func() { close(altering) })
-	s.control.Intercept(func(p topicd.Passing) topicd.Fault {
-		if p.Method != "AlterTopic" || p.Path != "/local/first" {
-			return topicd.Fault{}
+	inBubble(t, func(t *testing.T, s *server) {
+		c, _ := s.gateway(func(o *catalog.Options) { o.Limits = catalog.Limits{Partitions: 2} })
+		s.create(c, "first")
+		altering := make(chan struct{})
+		signal := sync.OnceFunc(func() { close(altering) })
+		s.control.Intercept(func(p topicd.Passing) topicd.Fault {
+			if p.Method != "AlterTopic" || p.Path != "/local/first" {
+				return topicd.Fault{}
+			}
+			signal()
+			return topicd.Fault{Delay: 200 * time.Millisecond, Status: Ydb.StatusIds_BAD_REQUEST}
+		})
+		raised := make(chan error)
+		go func() {
+			_, err := c.SetAttributes(s.ctx(), "first", map[string]string{lowest: "2"})
+			raised <- err
+		}()
+		<-altering
+		if _, _, err := c.Create(s.ctx(), catalog.CreateRequest{Name: "second"}); err != nil {
+			t.Errorf("creating the second of two partitions: %v", err)
 		}
-		signal()
-		return topicd.Fault{Delay: 200 * time.Millisecond, Status: Ydb.StatusIds_BAD_REQUEST}
+		if err := <-raised; !errors.Is(err, catalog.ErrRejected) {
+			t.Errorf("raising the partitions: %v, want a rejection", err)
+		}
 	})
-	raised := make(chan error)
-	go func() {
-		_, err := c.SetAttributes(s.ctx(), "first", map[string]string{lowest: "2"})
-		raised <- err
-	}()
-	<-altering
-	if _, _, err := c.Create(s.ctx(), catalog.CreateRequest{Name: "second"}); err != nil {
-		t.Errorf("creating the second of two partitions: %v", err)
-	}
-	if err := <-raised; !errors.Is(err, catalog.ErrRejected) {
-		t.Errorf("raising the partitions: %v, want a rejection", err)
-	}
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
@@ -17,6 +18,7 @@ import (
 	"sqsgate/gateway/catalog"
 	"sqsgate/internal/testcheck"
 	"sqsgate/internal/ydb"
+	"sqsgate/topicd"
 )
 
 func TestRestart(t *testing.T) {
@@ -125,62 +127,66 @@ func TestSnapshotsUnderLoad(t *testing.T) {
 // When the server's partitions restart during changes, each change is applied exactly once and the
 // catalog recovers by itself.
 func TestReconnect(t *testing.T) {
-	s := newServer(t)
-	c, _ := s.gateway(nil)
-	q, _, err := c.Create(s.ctx(), catalog.CreateRequest{Name: "q"})
-	if err != nil {
-		t.Fatal(err)
-	}
-	ctx, done := s.ctx(), make(chan error, 1)
-	go func() {
-		for i := range 50 {
-			if _, err := c.SetTags(ctx, "q", map[string]string{fmt.Sprint(i): "x"}, nil); err != nil {
-				done <- err
-				return
-			}
+	synctest.Test(t, func(t *testing.T) {
+		// With this latency, the kills interrupt some of the appends.
+		s := newServerWith(t, func(o *topicd.Options) { o.Latency = time.Millisecond })
+		c, _ := s.gateway(nil)
+		q, _, err := c.Create(s.ctx(), catalog.CreateRequest{Name: "q"})
+		if err != nil {
+			t.Fatal(err)
 		}
-		done <- nil
-	}()
-	for running := true; running; {
-		s.control.KillSessions("/local/sqsgate/catalog")
-		timer := time.NewTimer(20 * time.Millisecond)
-		select {
-		case err := <-done:
-			if err != nil {
-				t.Fatal(err)
+		ctx, done := s.ctx(), make(chan error, 1)
+		go func() {
+			for i := range 50 {
+				if _, err := c.SetTags(ctx, "q", map[string]string{fmt.Sprint(i): "x"}, nil); err != nil {
+					done <- err
+					return
+				}
 			}
-			running = false
-		case <-timer.C:
+			done <- nil
+		}()
+		for running := true; running; {
+			s.control.KillSessions("/local/sqsgate/catalog")
+			timer := time.NewTimer(20 * time.Millisecond)
+			select {
+			case err := <-done:
+				if err != nil {
+					t.Fatal(err)
+				}
+				running = false
+			case <-timer.C:
+			}
+			timer.Stop()
 		}
-		timer.Stop()
-	}
-	testcheck.Eventually(s.t, 10*time.Second, "ready again", func() bool { return c.Ready() == nil })
-	if now, err := c.Get(s.ctx(), "q"); err != nil || len(now.Tags) != 50 || now.Incarnation != q.Incarnation {
-		t.Errorf("%d tags, %v", len(now.Tags), err)
-	}
-	// There is one create and one bind record each; retries have added none.
-	if end := s.describe("/local/sqsgate/catalog").GetPartitions()[0].GetPartitionStats().GetPartitionOffsets().GetEnd(); end != 52 {
-		t.Errorf("%d records in the log, want 52", end)
-	}
+		testcheck.Eventually(s.t, 10*time.Second, "ready again", func() bool { return c.Ready() == nil })
+		if now, err := c.Get(s.ctx(), "q"); err != nil || len(now.Tags) != 50 || now.Incarnation != q.Incarnation {
+			t.Errorf("%d tags, %v", len(now.Tags), err)
+		}
+		// There is one create and one bind record each; retries have added none.
+		if end := s.describe("/local/sqsgate/catalog").GetPartitions()[0].GetPartitionStats().GetPartitionOffsets().GetEnd(); end != 52 {
+			t.Errorf("%d records in the log, want 52", end)
+		}
+	})
 }
 
 // During a server outage a caller waits no longer than its deadline, and known queues are still
 // returned.
 func TestDeadline(t *testing.T) {
-	s := newServer(t)
-	c, _ := s.gateway(nil)
-	if _, _, err := c.Create(s.ctx(), catalog.CreateRequest{Name: "q"}); err != nil {
-		t.Fatal(err)
-	}
-	s.control.Fail("DescribeTopic", 1000, Ydb.StatusIds_UNAVAILABLE)
-	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
-	defer cancel()
-	if _, _, err := c.Create(ctx, catalog.CreateRequest{Name: "new"}); !errors.Is(err, catalog.ErrUnavailable) {
-		t.Errorf("while the server fails: %v", err)
-	}
-	if _, err := c.Get(t.Context(), "q"); err != nil {
-		t.Errorf("a queue that is known: %v", err)
-	}
+	inBubble(t, func(t *testing.T, s *server) {
+		c, _ := s.gateway(nil)
+		if _, _, err := c.Create(s.ctx(), catalog.CreateRequest{Name: "q"}); err != nil {
+			t.Fatal(err)
+		}
+		s.control.Fail("DescribeTopic", 1000, Ydb.StatusIds_UNAVAILABLE)
+		ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
+		defer cancel()
+		if _, _, err := c.Create(ctx, catalog.CreateRequest{Name: "new"}); !errors.Is(err, catalog.ErrUnavailable) {
+			t.Errorf("while the server fails: %v", err)
+		}
+		if _, err := c.Get(t.Context(), "q"); err != nil {
+			t.Errorf("a queue that is known: %v", err)
+		}
+	})
 }
 
 func TestNotReady(t *testing.T) {

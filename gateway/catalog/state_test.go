@@ -3,6 +3,7 @@ package catalog
 import (
 	"fmt"
 	"math/rand/v2"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -251,21 +252,23 @@ func randomLog(t *testing.T, rng *rand.Rand) (log []logged, starts []int64) {
 	return log, starts
 }
 
+// wantEqual ends the test if the values differ. It uses cmp.Diff only if it must, because that is slow.
+func wantEqual(t *testing.T, want, got any, options ...cmp.Option) {
+	t.Helper()
+	if reflect.DeepEqual(want, got) {
+		return
+	}
+	if diff := cmp.Diff(want, got, options...); diff != "" {
+		t.Fatal(diff)
+	}
+}
+
 func equalStates(t *testing.T, whole, cut *state) {
 	t.Helper()
-	same := cmp.AllowUnexported(entry{})
-	if diff := cmp.Diff(whole.queues, cut.queues, same, emptyMaps()); diff != "" {
-		t.Fatal(diff)
-	}
-	if diff := cmp.Diff(whole.deleting, cut.deleting, same, emptyMaps()); diff != "" {
-		t.Fatal(diff)
-	}
-	if diff := cmp.Diff(whole.forgotten, cut.forgotten, cmp.AllowUnexported(entry{}, forgotten{}), emptyMaps()); diff != "" {
-		t.Fatal(diff)
-	}
-	if diff := cmp.Diff(whole.tasks, cut.tasks); diff != "" {
-		t.Fatal(diff)
-	}
+	wantEqual(t, whole.queues, cut.queues, cmp.AllowUnexported(entry{}), emptyMaps())
+	wantEqual(t, whole.deleting, cut.deleting, cmp.AllowUnexported(entry{}), emptyMaps())
+	wantEqual(t, whole.forgotten, cut.forgotten, cmp.AllowUnexported(entry{}, forgotten{}), emptyMaps())
+	wantEqual(t, whole.tasks, cut.tasks)
 	if !slices.Equal(whole.sorted, cut.sorted) {
 		t.Fatalf("names %v and %v", whole.sorted, cut.sorted)
 	}
