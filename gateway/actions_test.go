@@ -137,28 +137,31 @@ func TestFIFODuplicates(t *testing.T) {
 // A failed send leaves no deduplication ID behind, so its retry is stored.
 func TestFailedSendIsNoDuplicate(t *testing.T) {
 	t.Parallel()
-	s := newStack(t, func(o *gateway.Options) { o.RequestTimeout = 500 * time.Millisecond })
-	q := s.create("a.fifo", object{"FifoQueue": "true"})
-	ask := object{"QueueUrl": q, "MessageBody": "x", "MessageGroupId": "g", "MessageDeduplicationId": "d"}
-	s.control.Fail("StreamWrite", 4, Ydb.StatusIds_UNAVAILABLE)
-	failures := 0
-	for end := time.Now().Add(20 * time.Second); ; failures++ {
-		got, err := s.send(t.Context(), s.request("SendMessage", ask))
-		testcheck.Must(t, err)
-		if got.status == http.StatusOK {
-			break
+	p := parts{gateway: func(o *gateway.Options) { o.RequestTimeout = 500 * time.Millisecond }}
+	inBubble(t, p, func(t *testing.T, s *stack) {
+		q := s.create("a.fifo", object{"FifoQueue": "true"})
+		ask := object{"QueueUrl": q, "MessageBody": "x", "MessageGroupId": "g", "MessageDeduplicationId": "d"}
+		s.control.Fail("StreamWrite", 4, Ydb.StatusIds_UNAVAILABLE)
+		failures := 0
+		for end := time.Now().Add(20 * time.Second); ; failures++ {
+			got, err := s.send(t.Context(), s.request("SendMessage", ask))
+			testcheck.Must(t, err)
+			if got.status == http.StatusOK {
+				break
+			}
+			if got.status != http.StatusServiceUnavailable || time.Now().After(end) {
+				t.Fatalf("after %d failures: %d %s", failures, got.status, got.body)
+			}
+			elapse(t, 10*time.Millisecond) // A send fails at once while its session waits to reconnect.
 		}
-		if got.status != http.StatusServiceUnavailable || time.Now().After(end) {
-			t.Fatalf("after %d failures: %d %s", failures, got.status, got.body)
+		if failures == 0 {
+			t.Error("no send has failed")
 		}
-	}
-	if failures == 0 {
-		t.Error("no send has failed")
-	}
-	s.call("SendMessage", ask)
-	if got := s.messages(q, nil); len(got) != 1 {
-		t.Errorf("received %v, want the message once", got)
-	}
+		s.call("SendMessage", ask)
+		if got := s.messages(q, nil); len(got) != 1 {
+			t.Errorf("received %v, want the message once", got)
+		}
+	})
 }
 
 // The delay of a standard queue is fixed when a message is sent: raising it later

@@ -28,87 +28,93 @@ func TestCredentialsThatEnd(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			log := new(logLines)
-			s := parts{log: log, gateway: func(o *gateway.Options) { o.RequestTimeout = 200 * time.Millisecond }, catalog: func(o *catalog.Options) { o.RefreshInterval = 20 * time.Millisecond }}.serve(t)
-			var urls []string
-			for _, q := range []string{"orders", "orders.fifo"} {
-				attributes := object{"VisibilityTimeout": "0"}
-				if q == "orders.fifo" {
-					attributes["FifoQueue"], attributes["ContentBasedDeduplication"] = "true", "true"
-				}
-				urls = append(urls, s.create(q, attributes))
+			p := parts{
+				log:     log,
+				gateway: func(o *gateway.Options) { o.RequestTimeout = 200 * time.Millisecond },
+				catalog: func(o *catalog.Options) { o.RefreshInterval = 20 * time.Millisecond },
 			}
-			message := func(u, body string) object {
-				m := object{"QueueUrl": u, "MessageBody": body}
-				if u == urls[1] {
-					m["MessageGroupId"] = "g"
-				}
-				return m
-			}
-			for _, u := range urls {
-				s.call("SendMessage", message(u, "deleted"))
-				s.call("DeleteMessage", object{"QueueUrl": u, "ReceiptHandle": s.messages(u, object{"VisibilityTimeout": 60})[0]["ReceiptHandle"]})
-				s.call("SendMessage", message(u, "a"))
-			}
-			denial := "Access denied"
-			if fault.Status != 0 {
-				denial = fault.Status.String()
-			}
-			restore := s.control.Intercept(func(p topicd.Passing) topicd.Fault {
-				if p.Direction == topicd.FromClient {
-					return fault
-				}
-				return topicd.Fault{}
-			})
-			defer restore()
-			for _, topic := range []string{"orders", "orders.fifo", "sqsgate/catalog"} {
-				s.control.KillSessions(topic)
-			}
-			for _, r := range []struct {
-				action string
-				params object
-			}{
-				{"SendMessage", message(urls[0], "b")},
-				{"SendMessage", message(urls[1], "b")},
-				{"ReceiveMessage", object{"QueueUrl": urls[0]}},
-				{"ReceiveMessage", object{"QueueUrl": urls[1]}},
-				{"SetQueueAttributes", object{"QueueUrl": urls[0], "Attributes": object{"DelaySeconds": "1"}}},
-				{"CreateQueue", object{"QueueName": "new"}},
-				{"DeleteQueue", object{"QueueUrl": urls[0]}},
-			} {
-				got, err := s.send(t.Context(), s.request(r.action, r.params))
-				testcheck.Must(t, err)
-				if got.status != http.StatusServiceUnavailable {
-					t.Errorf("%s is answered %d %s", r.action, got.status, got.body)
-				}
-			}
-			<-time.After(500 * time.Millisecond) // every operation is retried meanwhile
-			restore()
-			for _, topic := range []string{"/local/orders", "/local/orders.fifo", "/local/sqsgate/catalog"} {
-				lines := log.having("topic="+topic+" ", denial)
-				if len(lines) == 0 || len(distinctEvents(lines)) < len(lines) {
-					t.Errorf("%d lines say why %s is not served, want each failure once:\n%s", len(lines), topic, strings.Join(lines, "\n"))
-				}
-			}
-			testcheck.Eventually(t, 10*time.Second, "the catalogue is followed", func() bool { return s.catalog.Ready() == nil })
-			for _, u := range urls {
-				var got []object
-				testcheck.Eventually(t, 10*time.Second, "the messages come back", func() bool {
-					r, err := s.send(t.Context(), s.request("ReceiveMessage", object{"QueueUrl": u}))
-					testcheck.Must(t, err)
-					if r.status == http.StatusOK {
-						got = append(got, s.messages(u, object{"MaxNumberOfMessages": 1})...)
+			inBubble(t, p, func(t *testing.T, s *stack) {
+				var urls []string
+				for _, q := range []string{"orders", "orders.fifo"} {
+					attributes := object{"VisibilityTimeout": "0"}
+					if q == "orders.fifo" {
+						attributes["FifoQueue"], attributes["ContentBasedDeduplication"] = "true", "true"
 					}
-					return len(got) > 0
-				})
-				if got[0]["Body"] != "a" {
-					t.Errorf("received %v", got)
+					urls = append(urls, s.create(q, attributes))
 				}
-				s.call("SendMessage", message(u, "c"))
-			}
-			testcheck.Eventually(t, 10*time.Second, "a queue is made", func() bool {
-				r, err := s.send(t.Context(), s.request("CreateQueue", object{"QueueName": "new"}))
-				testcheck.Must(t, err)
-				return r.status == http.StatusOK
+				message := func(u, body string) object {
+					m := object{"QueueUrl": u, "MessageBody": body}
+					if u == urls[1] {
+						m["MessageGroupId"] = "g"
+					}
+					return m
+				}
+				for _, u := range urls {
+					s.call("SendMessage", message(u, "deleted"))
+					s.call("DeleteMessage", object{"QueueUrl": u, "ReceiptHandle": s.messages(u, object{"VisibilityTimeout": 60})[0]["ReceiptHandle"]})
+					s.call("SendMessage", message(u, "a"))
+				}
+				denial := "Access denied"
+				if fault.Status != 0 {
+					denial = fault.Status.String()
+				}
+				restore := s.control.Intercept(func(p topicd.Passing) topicd.Fault {
+					if p.Direction == topicd.FromClient {
+						return fault
+					}
+					return topicd.Fault{}
+				})
+				defer restore()
+				for _, topic := range []string{"orders", "orders.fifo", "sqsgate/catalog"} {
+					s.control.KillSessions(topic)
+				}
+				for _, r := range []struct {
+					action string
+					params object
+				}{
+					{"SendMessage", message(urls[0], "b")},
+					{"SendMessage", message(urls[1], "b")},
+					{"ReceiveMessage", object{"QueueUrl": urls[0]}},
+					{"ReceiveMessage", object{"QueueUrl": urls[1]}},
+					{"SetQueueAttributes", object{"QueueUrl": urls[0], "Attributes": object{"DelaySeconds": "1"}}},
+					{"CreateQueue", object{"QueueName": "new"}},
+					{"DeleteQueue", object{"QueueUrl": urls[0]}},
+				} {
+					got, err := s.send(t.Context(), s.request(r.action, r.params))
+					testcheck.Must(t, err)
+					if got.status != http.StatusServiceUnavailable {
+						t.Errorf("%s is answered %d %s", r.action, got.status, got.body)
+					}
+				}
+				<-time.After(500 * time.Millisecond) // every operation is retried meanwhile
+				restore()
+				for _, topic := range []string{"/local/orders", "/local/orders.fifo", "/local/sqsgate/catalog"} {
+					lines := log.having("topic="+topic+" ", denial)
+					if len(lines) == 0 || len(distinctEvents(lines)) < len(lines) {
+						t.Errorf("%d lines say why %s is not served, want each failure once:\n%s", len(lines), topic, strings.Join(lines, "\n"))
+					}
+				}
+				testcheck.Eventually(t, 10*time.Second, "the catalogue is followed", func() bool { return s.catalog.Ready() == nil })
+				for _, u := range urls {
+					var got []object
+					testcheck.Eventually(t, 10*time.Second, "the messages come back", func() bool {
+						r, err := s.send(t.Context(), s.request("ReceiveMessage", object{"QueueUrl": u}))
+						testcheck.Must(t, err)
+						if r.status == http.StatusOK {
+							got = append(got, s.messages(u, object{"MaxNumberOfMessages": 1})...)
+						}
+						return len(got) > 0
+					})
+					if got[0]["Body"] != "a" {
+						t.Errorf("received %v", got)
+					}
+					s.call("SendMessage", message(u, "c"))
+				}
+				testcheck.Eventually(t, 10*time.Second, "a queue is made", func() bool {
+					r, err := s.send(t.Context(), s.request("CreateQueue", object{"QueueName": "new"}))
+					testcheck.Must(t, err)
+					return r.status == http.StatusOK
+				})
 			})
 		})
 	}
