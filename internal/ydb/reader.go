@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"sync/atomic"
 	"time"
 
@@ -135,7 +136,7 @@ func (r *Reader) open(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClien
 	if !req.Since.IsZero() {
 		settings.ReadFrom = timestamppb.New(readFrom(req.Since))
 	}
-	err = stream.Send(&Ydb_Topic.StreamReadMessage_FromClient{
+	err = r.send(&Ydb_Topic.StreamReadMessage_FromClient{
 		ClientMessage: &Ydb_Topic.StreamReadMessage_FromClient_InitRequest{
 			InitRequest: &Ydb_Topic.StreamReadMessage_InitRequest{
 				TopicsReadSettings:      []*Ydb_Topic.StreamReadMessage_InitRequest_TopicReadSettings{settings},
@@ -164,7 +165,7 @@ func (r *Reader) open(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClien
 			}
 		}
 		offset := req.Offset
-		return stream.Send(&Ydb_Topic.StreamReadMessage_FromClient{
+		return r.send(&Ydb_Topic.StreamReadMessage_FromClient{
 			ClientMessage: &Ydb_Topic.StreamReadMessage_FromClient_StartPartitionSessionResponse{
 				StartPartitionSessionResponse: &Ydb_Topic.StreamReadMessage_StartPartitionSessionResponse{
 					PartitionSessionId: r.session,
@@ -173,6 +174,16 @@ func (r *Reader) open(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClien
 			},
 		})
 	}
+}
+
+// send sends a request. If the server has ended the stream, gRPC returns io.EOF instead of the cause. That is no
+// error here, because the next receive returns the cause.
+func (r *Reader) send(request *Ydb_Topic.StreamReadMessage_FromClient) error {
+	err := r.stream.Send(request)
+	if errors.Is(err, io.EOF) {
+		return nil
+	}
+	return err
 }
 
 // readFrom returns the read_from that omits no message written at or after t. It is never negative,
