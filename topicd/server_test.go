@@ -222,7 +222,8 @@ func (ts *testServer) mustWriter(tb testing.TB, path, producer string, partition
 
 func (w *writer) send(m *Ydb_Topic.StreamWriteMessage_FromClient) {
 	w.tb.Helper()
-	if err := w.stream.Send(m); err != nil {
+	// If the server has ended the stream, the next receive returns the cause.
+	if err := w.stream.Send(m); err != nil && !errors.Is(err, io.EOF) {
 		w.tb.Fatal(err)
 	}
 }
@@ -311,7 +312,8 @@ func (ts *testServer) mustReader(tb testing.TB, path, consumer string, partition
 
 func (r *reader) send(m *Ydb_Topic.StreamReadMessage_FromClient) {
 	r.tb.Helper()
-	if err := r.stream.Send(m); err != nil {
+	// If the server has ended the stream, the next receive returns the cause.
+	if err := r.stream.Send(m); err != nil && !errors.Is(err, io.EOF) {
 		r.tb.Fatal(err)
 	}
 }
