@@ -6,10 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net"
 	"os"
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
@@ -46,12 +49,29 @@ func drop(ctx context.Context, c *Conn) error {
 }
 
 // A cluster may be down at the start, come up, go away and return.
+// The cluster has a new port after each start, because another process may take a port that is free for a moment.
 func TestDialFollowsTheCluster(t *testing.T) {
+	const addr = "127.0.0.1:1"
 	s := &server{}
-	addr, stop := s.start(t, "127.0.0.1:0")
-	stop()
 
-	c := dial(t, Options{DSN: "grpc://" + addr + "/local"})
+	var listening atomic.Pointer[string]
+	start := func() (stop func()) {
+		at, stopServer := s.start(t, "127.0.0.1:0")
+		listening.Store(&at)
+		return func() {
+			listening.Store(nil)
+			stopServer()
+		}
+	}
+	redirect := func(ctx context.Context, to string) (net.Conn, error) {
+		at := listening.Load()
+		if at == nil {
+			return nil, fmt.Errorf("dial tcp %s: %w", to, syscall.ECONNREFUSED)
+		}
+		return new(net.Dialer).DialContext(ctx, "tcp", *at)
+	}
+
+	c := dial(t, Options{DSN: "grpc://" + addr + "/local", Dial: redirect})
 	if err := c.Ready(); err == nil || !strings.Contains(err.Error(), addr) {
 		t.Errorf("ready without a cluster: %v", err)
 	}
@@ -59,7 +79,7 @@ func TestDialFollowsTheCluster(t *testing.T) {
 		t.Errorf("call without a cluster: %v", err)
 	}
 
-	_, stop = s.start(t, addr)
+	stop := start()
 	testcheck.EventuallySucceeds(t, 10*time.Second, "cluster came up", c.Ready)
 	if err := drop(t.Context(), c); err != nil {
 		t.Errorf("call: %v", err)
@@ -79,7 +99,7 @@ func TestDialFollowsTheCluster(t *testing.T) {
 		t.Errorf("call after the cluster went away: %v", err)
 	}
 
-	_, stop = s.start(t, addr)
+	stop = start()
 	defer stop()
 	testcheck.EventuallySucceeds(t, 10*time.Second, "cluster came back", c.Ready)
 	testcheck.EventuallySucceeds(t, 10*time.Second, "calls pass again", func() error { return drop(t.Context(), c) })
