@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"slices"
 	"strings"
 	"sync"
@@ -19,6 +18,7 @@ import (
 
 	"sqsgate/consumer"
 	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testsize"
 	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
 )
@@ -94,9 +94,12 @@ func TestCallsTakeOneRoundTrip(t *testing.T) {
 		var all sync.WaitGroup
 		for i := range clients {
 			all.Go(func() {
-				rnd := rand.New(rand.NewPCG(1, uint64(i))) //nolint:gosec // not for security
+				calls := 0
 				timed := func(what string, call func() error) bool {
-					sleep(t.Context(), time.Duration(rnd.Int64N(int64(time.Millisecond))))
+					// Each call has its own pause of under a millisecond, so that the clients drift apart.
+					calls++
+					sleep(t.Context(), time.Duration((i*61+calls*379)%1000)*time.Microsecond)
+
 					began := time.Now()
 					err := call()
 					if took := time.Since(began); err != nil || took < roundTrip || took > roundTrip*9/8 {
@@ -283,6 +286,7 @@ func TestCancellingAReceiveFromSeveralPartitions(t *testing.T) {
 
 // Receives that take more than the usual readahead in each round trip do not wait for messages to load.
 func TestReadaheadCoversARoundTrip(t *testing.T) {
+	testsize.Slow(t)
 	const clients, each, rounds = 60, 50, 6
 	distant(t, roundTrip, 1, 1, func(t *testing.T, s *stack, q *consumer.Queue) {
 		s.write(0, slices.Repeat(plain(strings.Repeat("x", 700)), clients*each*rounds)...)

@@ -15,6 +15,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
 	"sqsgate/codec"
+	"sqsgate/internal/testfault"
+	"sqsgate/internal/testsize"
 	"sqsgate/topicd"
 )
 
@@ -85,11 +87,17 @@ func TestFewCallersShareASync(t *testing.T) {
 
 // A message that arrives at random waits for half of the sync in progress, and for its own.
 func TestCallersByChanceAreNotHeldUp(t *testing.T) {
+	testsize.Slow(t)
+	events := testfault.RecordEvents(t)
 	mean, _ := syncsWaited(t, func(write func(), callers *sync.WaitGroup) {
 		rnd := rand.New(rand.NewPCG(1, 2))
-		for range 500 {
+		for n := range 500 {
 			<-time.After(time.Duration(rnd.ExpFloat64() * float64(syncTime)))
-			callers.Go(write)
+			callers.Go(func() {
+				events.Notef("write %d begins", n)
+				write()
+				events.Notef("write %d ends", n)
+			})
 		}
 	})
 	if mean > 1.6 {
