@@ -8,6 +8,7 @@ import (
 
 	"sqsgate/cluster"
 	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testsize"
 	"sqsgate/internal/ydb"
 	"sqsgate/members"
 )
@@ -197,6 +198,7 @@ func withoutRaise(o *cluster.Options) { o.RaiseProtocol = false }
 
 // Renewals keep a replaced process from taking its successor for dead, and are no change of the view.
 func TestLiveRivalsKeepTheirRanks(t *testing.T) {
+	testsize.Slow(t)
 	for _, successorTimeout := range []time.Duration{timeout, time.Minute} {
 		onSite(t, func(t *testing.T, s *site) {
 			replaced := s.start("a", standalone)

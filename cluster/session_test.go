@@ -9,6 +9,7 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Coordination"
 
 	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testsize"
 	"sqsgate/internal/ydb"
 )
 
@@ -36,6 +37,7 @@ func wantNoTakeover(t *testing.T, d time.Duration, fault func(), all ...*gateway
 }
 
 func TestOutageMovesNoQueue(t *testing.T) {
+	testsize.Slow(t)
 	for _, d := range []time.Duration{time.Second, 3 * time.Second, 4 * time.Second, 8 * time.Second, time.Minute} {
 		t.Run(fmt.Sprint("tablet ", d), func(t *testing.T) {
 			onSite(t, func(t *testing.T, s *site) {

@@ -399,6 +399,7 @@ func TestRecreatedJournalIsTrimmed(t *testing.T) {
 
 // An empty FIFO queue grants read credit before it knows the size of messages, and while no group is ready.
 func TestSmallMessagesAreNotReadFarAhead(t *testing.T) {
+	testsize.Slow(t)
 	bubble(t, 1, func(t *testing.T, s *stack) {
 		read, stop := s.countReads()
 		defer stop()

@@ -15,6 +15,7 @@ import (
 	"sqsgate/consumer/journal"
 	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testserver"
+	"sqsgate/internal/testsize"
 	"sqsgate/topicd"
 )
 
@@ -208,6 +209,7 @@ func (f *succession) delayAppends(id int64, delay time.Duration) (begin func()) 
 }
 
 func TestOldPurgeBlocksNoSendToAChildThatIsNotServed(t *testing.T) {
+	testsize.Slow(t)
 	inFailover(t, testserver.NoProfile, "messageGroup", func(t *testing.T, f *succession) {
 		g, own := f.finishRoot(t)
 		g.purge()

@@ -76,6 +76,7 @@ func withIDs(partition int64, body string, from, to int) []message {
 // The same holds if no message was received. IDs that are not in the journal, from a Topic API writer
 // or from the last moment, are also known.
 func TestTakeoverOfABacklog(t *testing.T) {
+	testsize.Slow(t)
 	for name, restart := range restarts {
 		t.Run(name, func(t *testing.T) {
 			splittingAs(t, topicd.ProfileCloud, func(t *testing.T, s *stack) {
@@ -116,6 +117,7 @@ func TestTakeoverOfABacklog(t *testing.T) {
 // Sends do not wait until a Topic API writer's backlog is read. The journaled IDs within it are known all the same, even
 // if they are too scattered to be read around.
 func TestSendsDoNotWaitForTheBacklogOfAWriter(t *testing.T) {
+	testsize.Slow(t)
 	splittingAs(t, topicd.ProfileCloud, func(t *testing.T, s *stack) {
 		const sends = 40
 		q := s.fifo()

@@ -54,6 +54,7 @@ func TestReadyBehindDelayed(t *testing.T) {
 
 // Exceeding the process's limit of delayed messages is reported.
 func TestTooManyDelayed(t *testing.T) {
+	testsize.Slow(t)
 	bubble(t, 1, func(t *testing.T, s *stack) {
 		s.delayedBacklog(125_000)
 		q := s.standard()

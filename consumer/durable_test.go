@@ -13,6 +13,7 @@ import (
 
 	"sqsgate/consumer"
 	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testsize"
 )
 
 // restarts lists the ways to restart a consumer.
@@ -104,6 +105,7 @@ func TestSnapshots(t *testing.T) {
 
 // Neither an idle nor a finished partition prevents the journal from being trimmed.
 func TestJournalIsTrimmedPastIdlePartitions(t *testing.T) {
+	testsize.Slow(t)
 	busy := func(t *testing.T, s *stack, partition int64) {
 		t.Helper()
 		q := s.standard()

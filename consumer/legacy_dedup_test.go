@@ -10,6 +10,7 @@ import (
 	"sqsgate/internal/format"
 	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testserver"
+	"sqsgate/internal/testsize"
 	"sqsgate/topicd"
 )
 
@@ -69,6 +70,7 @@ func TestPurgeByMarksClearsIDs(t *testing.T) {
 }
 
 func TestPurgeByMarksWaitsForTheIDsOfASplitPartition(t *testing.T) {
+	testsize.Slow(t)
 	withoutGenerations(t, testserver.NoProfile, func(t *testing.T, f *succession) {
 		g, _ := f.finishRoot(t)
 		g.send("e", "stays")

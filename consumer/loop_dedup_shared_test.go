@@ -147,6 +147,7 @@ func TestChildrenCopyTheIDsBesideOldGateways(t *testing.T) {
 }
 
 func TestSharedIDsAreTrimmedOnlyOnceExpired(t *testing.T) {
+	testsize.Slow(t)
 	inFailover(t, testserver.NoProfile, "queue", func(t *testing.T, f *succession) {
 		g := f.finishParent(t)
 		f.raiseMinimum(topic, 4)

@@ -12,6 +12,7 @@ import (
 
 	"sqsgate/consumer"
 	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testsize"
 	"sqsgate/partition"
 	"sqsgate/topicd"
 )
@@ -19,6 +20,7 @@ import (
 // A FIFO partition whose messages are finished is taken over without reading them, and still has their
 // IDs.
 func TestTakeoverReadsNoBodies(t *testing.T) {
+	testsize.Slow(t)
 	for name, goOn := range restarts {
 		t.Run(name, func(t *testing.T) {
 			bubble(t, 1, func(t *testing.T, s *stack) {
@@ -113,6 +115,7 @@ func (s *stack) sends(q *consumer.Queue, id int64, body, group string) bool {
 
 // The deduplication window includes the IDs in children that wait for a parent with a backlog.
 func TestWindowHoldsChildrenThatWait(t *testing.T) {
+	testsize.Slow(t)
 	for _, count := range []int{short, long} {
 		for name, goOn := range goOnWith {
 			t.Run(fmt.Sprint(count, ", ", name), func(t *testing.T) {
@@ -261,6 +264,7 @@ func TestSendsAtTheDeduplicationBudget(t *testing.T) {
 // The budget gives the memory of expired IDs to other queues, so a large queue frees them as they
 // expire, even if it gets no more messages.
 func TestManyIDsAreFreedAsTheyExpire(t *testing.T) {
+	testsize.Slow(t)
 	bubble(t, 1, func(t *testing.T, s *stack) {
 		q := s.fifo()
 		for _, prefix := range []string{"early", "late"} {

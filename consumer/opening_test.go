@@ -8,12 +8,14 @@ import (
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
+	"sqsgate/internal/testsize"
 	"sqsgate/topicd"
 )
 
 // Opening a queue takes a few topic describes and a few reads of its journal, regardless of the number
 // of partitions. The partitions are not all opened at the same time.
 func TestOpeningManyPartitions(t *testing.T) {
+	testsize.Slow(t)
 	const count, slow = 120, time.Second
 	for _, fifo := range []bool{false, true} {
 		for name, goOn := range goOnWith {

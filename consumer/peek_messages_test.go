@@ -13,6 +13,7 @@ import (
 	"sqsgate/consumer/lease"
 	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testserver"
+	"sqsgate/internal/testsize"
 	"sqsgate/internal/ydb"
 )
 
@@ -151,6 +152,7 @@ func TestPeekShowsMovingMessages(t *testing.T) {
 
 // The backlog is longer than the readahead, and larger than what one page reads.
 func TestPeekSearchesABacklogInBoundedPages(t *testing.T) {
+	testsize.Slow(t)
 	bubble(t, 1, func(t *testing.T, s *stack) {
 		of := retaining(false, time.Hour)
 		for range 3 {

@@ -26,6 +26,7 @@ import (
 	"sqsgate/gateway/sns"
 	"sqsgate/internal/audit"
 	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testsize"
 )
 
 const (
@@ -396,6 +397,7 @@ func TestDeniedPublicationsAreDeadLetters(t *testing.T) {
 
 // An owner that cannot read the catalog applies neither a revoked grant nor a lifted denial.
 func TestDeliveriesWaitForTheCurrentPolicy(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		f := (&fleet{t: t, net: newNetwork(), before: func() {}, configure: enforcePolicies}).open([]string{"a", "b"})

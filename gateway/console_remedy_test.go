@@ -14,6 +14,7 @@ import (
 
 	"sqsgate/gateway/internal/console"
 	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testsize"
 	"sqsgate/internal/ydb"
 	"sqsgate/partition"
 )
@@ -45,6 +46,7 @@ func (s *stack) alterAutopartitioning(path string, settings *Ydb_Topic.AlterAuto
 }
 
 func TestConsoleRemediesWork(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	const page, topic = "/ui/queues/q.fifo", "/local/q.fifo"
 	set := func(name, value string) func(*stack) {
@@ -122,6 +124,7 @@ func TestConsoleShowsOneProducerAtTheWriteSpeed(t *testing.T) {
 
 // The server accepts half of the gateway's message rate. It rejects nothing, and no rate is near a known limit.
 func TestConsoleShowsSendsThatWait(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	inBubble(t, withQuotas(0), func(t *testing.T, s *stack) {
 		url := s.create("q.fifo", object{"FifoQueue": "true"})
@@ -132,6 +135,7 @@ func TestConsoleShowsSendsThatWait(t *testing.T) {
 
 // The console's gateway has forwarded none of the sends.
 func TestConsoleListsAQueueThatItsOwnerThrottlesFirst(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		f := newVirtualFleet(t, "a", "b")
@@ -152,6 +156,7 @@ func TestConsoleListsAQueueThatItsOwnerThrottlesFirst(t *testing.T) {
 
 // A partition with half of the keys has eight times the load of one with a sixteenth.
 func TestConsoleDoesNotBlameGroupsForAWidePartition(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	inBubble(t, parts{}, func(t *testing.T, s *stack) {
 		url := s.create("q.fifo", object{"FifoQueue": "true", maxPartitions: "5"})

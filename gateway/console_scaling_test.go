@@ -15,6 +15,7 @@ import (
 
 	"sqsgate/gateway/internal/console"
 	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testsize"
 	"sqsgate/partition"
 	"sqsgate/topicd"
 )
@@ -25,6 +26,7 @@ const (
 )
 
 func TestConsoleShowsAQueueAtItsWriteSpeed(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	inBubble(t, withQuotas(0), func(t *testing.T, s *stack) {
 		v := s.visit(console.Options{})
@@ -66,6 +68,7 @@ func TestConsoleIgnoresAWriteSpeedThatIsOff(t *testing.T) {
 
 // The server's statistics count metadata, as its quota does.
 func TestConsoleShowsSmallMessagesAtTheWriteSpeed(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	inBubble(t, withQuotas(0), func(_ *testing.T, s *stack) {
 		url := s.create("q", object{maxPartitions: "1", writeSpeed: "2048"})
@@ -175,6 +178,7 @@ func TestConsoleWarnsOfMovingGroups(t *testing.T) {
 }
 
 func TestConsoleShowsForwardedRejections(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		f := newVirtualFleet(t, "a", "b")

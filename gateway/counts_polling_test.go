@@ -11,6 +11,7 @@ import (
 	"sqsgate/codec"
 	"sqsgate/consumer"
 	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testsize"
 	"sqsgate/topicd"
 )
 
@@ -39,6 +40,7 @@ func (s *stack) wantVisible(queueURL string, want int) {
 }
 
 func TestPollingDescribesNothing(t *testing.T) {
+	testsize.Slow(t)
 	for _, name := range []string{"q", "q.fifo"} {
 		for _, shards := range []int{1, 3} {
 			t.Run(fmt.Sprint(name, "/", shards), func(t *testing.T) {

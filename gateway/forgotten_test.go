@@ -15,6 +15,7 @@ import (
 
 	"sqsgate/gateway/catalog"
 	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testsize"
 	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
 )
@@ -63,6 +64,7 @@ func unseen(topic string) func(topicd.Passing) topicd.Fault {
 // A topic that is briefly missing does not affect its queue. If it stays missing, the queue is
 // removed, and is restored with its attributes and leases when the topic reappears.
 func TestTopicOutOfSight(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	for name, c := range map[string]struct {
 		away      time.Duration
@@ -97,6 +99,7 @@ func TestTopicOutOfSight(t *testing.T) {
 
 // A queue whose consumer was dropped is restored in full, no matter who adds the consumer again.
 func TestConsumerReturns(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	add := func(consumer string) func(*stack) {
 		return func(s *stack) {
@@ -146,6 +149,7 @@ func TestConsumerReturns(t *testing.T) {
 
 // A directory at the path of a queue's topic is not the topic.
 func TestDirectoryInPlaceOfATopic(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	inBubble(t, parts{}, func(t *testing.T, s *stack) {
 		s.used("orders")
@@ -167,6 +171,7 @@ func TestDirectoryInPlaceOfATopic(t *testing.T) {
 // The journal of a queue whose topic was dropped is removed an hour later. If the gateway
 // that noticed has stopped, another one removes it.
 func TestJournalIsDroppedAfterARestart(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	for name, after := range map[string]int{"from records": 1000, "from a snapshot": 1} {
 		t.Run(name, func(t *testing.T) {

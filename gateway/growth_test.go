@@ -11,6 +11,7 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testsize"
 	"sqsgate/internal/ydb"
 	"sqsgate/partition"
 	"sqsgate/topicd"
@@ -112,6 +113,7 @@ func TestFIFOQueueGrowsAtItsMessageRate(t *testing.T) {
 }
 
 func TestShardedFIFOQueueGrowsUntilItAcceptsItsLoad(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	inBubble(t, growthParts(""), func(t *testing.T, s *stack) {
 		l := newGrowthLoad(t, s, 2)
@@ -214,6 +216,7 @@ func TestHotGroupLeavesSplitsForOthers(t *testing.T) {
 }
 
 func TestSplitThresholdIsLeftAlone(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	type thresholds = Ydb_Topic.AlterAutoPartitioningWriteSpeedStrategy
 	operator := func(change *Ydb_Topic.AlterAutoPartitioningSettings) func(*growthLoad) {
@@ -273,6 +276,7 @@ func (l *growthLoad) replaceTopic() {
 }
 
 func TestRejectedThresholdIsRetriedWithBackoff(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	inBubble(t, growthParts(""), func(t *testing.T, s *stack) {
 		l := newGrowthLoad(t, s, 1, "YdbMaxActivePartitions", "2")

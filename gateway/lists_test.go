@@ -13,6 +13,7 @@ import (
 	"sqsgate/gateway"
 	"sqsgate/gateway/catalog"
 	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testsize"
 	"sqsgate/partition"
 )
 
@@ -56,6 +57,7 @@ func (s *stack) pages(action, list string, params object) (names []string, calls
 }
 
 func TestTenThousandQueues(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	const queues = 10000
 	var known *catalog.Catalog

@@ -14,6 +14,7 @@ import (
 
 	"sqsgate/codec"
 	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testsize"
 	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
 )
@@ -39,6 +40,7 @@ func (s *stack) attempt(action string, params object, allowed ...int) bool {
 // Requests that exceed them wait or are rejected, the log names the topic, and everything
 // recovers when the limits are restored.
 func TestLoweredLimits(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	lowered := map[string]struct{ down, up *Ydb_Topic.AlterTopicRequest }{
 		"codecs": {

@@ -12,12 +12,14 @@ import (
 
 	"sqsgate/gateway"
 	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testsize"
 	"sqsgate/topicd"
 )
 
 // A long poll reports an outage, whether it began before or during it, with or without a message
 // in the queue, at the queue's owner and at another gateway.
 func TestLongPollReportsOutage(t *testing.T) {
+	testsize.Slow(t)
 	for name, tc := range map[string]struct{ message, early, forwarded bool }{
 		"a message waits":               {message: true},
 		"a message waits, forwarded":    {message: true, forwarded: true},

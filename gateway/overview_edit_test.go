@@ -241,6 +241,7 @@ func (s *stack) awaitReplay(queue string) admin.Replay {
 }
 
 func TestReplaySurvivesAKillWithoutASecondCopy(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		f := newTaskFleet(t, "a", "b")

@@ -12,6 +12,7 @@ import (
 	"sqsgate/gateway"
 	"sqsgate/gateway/admin"
 	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testsize"
 )
 
 // preview returns the positions of a selection, in pages of two messages.
@@ -44,6 +45,7 @@ func (s *stack) wantChange(queue string, c admin.Change, afterPage func(), want 
 }
 
 func TestAChangeTouchesOnlyThePreviewedPositions(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	for _, newest := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {

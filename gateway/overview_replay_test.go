@@ -13,6 +13,7 @@ import (
 	"sqsgate/gateway/internal/console"
 	"sqsgate/internal/format"
 	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testsize"
 	"sqsgate/members"
 )
 
@@ -48,6 +49,7 @@ func (s *stack) alternate(queue string, pairs int) (queueURL string, lost []stri
 }
 
 func TestReplaySendsOnlyWhatWasCounted(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	for _, previewed := range []bool{true, false} {
 		t.Run(fmt.Sprint("previewed ", previewed), func(t *testing.T) {

@@ -116,6 +116,7 @@ func TestSearchSelects(t *testing.T) {
 }
 
 func TestSearchSkipsByTime(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := parts{server: func(o *topicd.Options) { o.BlobBytes = 1 }}.virtual(t) // A read by time begins with a whole blob.
@@ -138,6 +139,7 @@ func TestSearchSkipsByTime(t *testing.T) {
 }
 
 func TestSearchMergesShards(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		f := newVirtualFleet(t, "a", "b")

@@ -14,6 +14,7 @@ import (
 
 	"sqsgate/gateway"
 	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testsize"
 	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
 )
@@ -75,6 +76,7 @@ func TestQueueTakesTwoPathsAndFiveSchemaOperations(t *testing.T) {
 }
 
 func TestCreateQueueAtThePathLimit(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	for free := range 3 { // "dir/second" needs three paths
 		t.Run(fmt.Sprint(free, " paths free"), func(t *testing.T) {
@@ -111,6 +113,7 @@ func TestOversizedQueueDoesNotBlockSmallOnes(t *testing.T) {
 
 // An adopted topic gets its journal at the first receive. While that fails, the open queue retries by itself.
 func TestFailingJournalSparesTheSchemaQuota(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	for name, c := range map[string]struct {
 		breakJournal func(s *stack) (repair func())

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testsize"
 )
 
 // A queue without requests obeys a retention period that another gateway has raised: older
@@ -31,6 +32,7 @@ func TestRetentionRaisedElsewhere(t *testing.T) {
 
 // An owner that cannot read the catalog expires nothing, because the period may have been raised.
 func TestOwnerWithAStaleCatalogExpiresNothing(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	for _, opened := range []bool{true, false} {
 		synctest.Test(t, func(t *testing.T) {

@@ -5,6 +5,8 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+
+	"sqsgate/internal/testsize"
 )
 
 func liveHeap() int64 {
@@ -18,6 +20,7 @@ func liveHeap() int64 {
 // What the server keeps of a request does not keep the rest of the request alive. The test is
 // not parallel because it measures the heap of the process.
 func TestLargeRequestsAreNotKept(t *testing.T) {
+	testsize.Slow(t)
 	const rounds, size = 16, 500_000
 	large := strings.Repeat("x", size)
 	for name, request := range map[string]func(s *stack, i int){

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"sqsgate/consumer/journal"
+	"sqsgate/internal/testsize"
 	"sqsgate/topicd"
 )
 
@@ -135,6 +136,7 @@ func TestBrokenShardCountsAsEmpty(t *testing.T) {
 
 // One owner loses the topic server but still responds to its peers, while consumers receive without a pause.
 func TestOwnerWithoutDatabaseDelaysOnlyItsShard(t *testing.T) {
+	testsize.Slow(t)
 	const consumers = 9
 	for _, latency := range []time.Duration{5 * time.Millisecond, 150 * time.Millisecond} {
 		synctest.Test(t, func(t *testing.T) {

@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"sqsgate/internal/testsize"
 	"sqsgate/topicd"
 )
 
@@ -52,6 +53,7 @@ func (s *stack) timeShortPoll(q string) (found int, took time.Duration) {
 }
 
 func TestShortPollsDrainThrottledShards(t *testing.T) {
+	testsize.Slow(t)
 	withThrottledShards(t, func(t *testing.T, s *stack, q string) {
 		const count = 30
 		for shard := range throttledShards {
@@ -68,6 +70,7 @@ func TestShortPollsDrainThrottledShards(t *testing.T) {
 }
 
 func TestShortPollWaitsOnceForAllShards(t *testing.T) {
+	testsize.Slow(t)
 	withThrottledShards(t, func(t *testing.T, s *stack, q string) {
 		for shard := range throttledShards {
 			s.sendBacklog(q, shard, 120, 900)
@@ -80,6 +83,7 @@ func TestShortPollWaitsOnceForAllShards(t *testing.T) {
 }
 
 func TestBacklogOfOneShardDoesNotDelayAnother(t *testing.T) {
+	testsize.Slow(t)
 	withThrottledShards(t, func(t *testing.T, s *stack, q string) {
 		s.sendBacklog(q, 0, 120, 900)
 		s.sendBacklog(q, 1, 20, 900)
@@ -95,6 +99,7 @@ func TestBacklogOfOneShardDoesNotDelayAnother(t *testing.T) {
 }
 
 func TestWaitingShortPollSeesEveryShard(t *testing.T) {
+	testsize.Slow(t)
 	withThrottledShards(t, func(t *testing.T, s *stack, q string) {
 		s.sendBacklog(q, 0, 120, 900)
 		s.sendBacklog(q, 1, 1, 2)
@@ -107,6 +112,7 @@ func TestWaitingShortPollSeesEveryShard(t *testing.T) {
 
 // The first poll finds out that two shards are throttled. The next ones do not wait there before they ask the third.
 func TestThrottledShardsDelayOnlyOneShortPoll(t *testing.T) {
+	testsize.Slow(t)
 	withThrottledShards(t, func(t *testing.T, s *stack, q string) {
 		s.sendBacklog(q, 0, 120, 900)
 		s.sendBacklog(q, 1, 120, 900)

@@ -14,6 +14,7 @@ import (
 	"sqsgate/gateway/catalog"
 	"sqsgate/internal/shard"
 	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testsize"
 	"sqsgate/internal/ydb"
 	"sqsgate/partition"
 	"sqsgate/topicd"
@@ -141,6 +142,7 @@ func TestShardsNeedTheUpgrade(t *testing.T) {
 }
 
 func TestJournalGrowsWithTheQueue(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	s := newStack(t, nil)
 	for i, c := range []struct {
@@ -240,6 +242,7 @@ func TestShardedOperations(t *testing.T) {
 }
 
 func TestAnyShardWakesLongPolls(t *testing.T) {
+	testsize.Slow(t)
 	inShardFleet(t, func(t *testing.T, f *fleet) {
 		q := f.all[0].create("q", sharded("q", 5))
 		for s := range 5 {
@@ -267,6 +270,7 @@ func TestAnyShardWakesLongPolls(t *testing.T) {
 
 // A shard that is watched as empty still has a send that was just acknowledged.
 func TestShortPollFindsASendInAnyShard(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	f := newFleet(t, "a", "b", "c")
 	q := f.all[0].create("q", sharded("q", 3))

@@ -18,6 +18,7 @@ import (
 	"sqsgate/gateway/sigv4"
 	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testfault"
+	"sqsgate/internal/testsize"
 )
 
 var (
@@ -42,6 +43,7 @@ const (
 //
 // With the default seeds it also fails if one of the cases in sharingCases never occurred.
 func TestSharingProperty(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	var hits testfault.Hits
 	for seed := *sharingFirst; seed < *sharingFirst+*sharingSeeds; seed++ {

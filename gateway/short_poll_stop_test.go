@@ -4,9 +4,12 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"sqsgate/internal/testsize"
 )
 
 func TestStoppingGatewayDoesNotReportABacklogAsEmpty(t *testing.T) {
+	testsize.Slow(t)
 	endLocal := func(m *fleetMember) { m.consumer.EndWaits() }
 	endForwarded := func(m *fleetMember) { m.server.EndWaits() }
 

@@ -14,6 +14,7 @@ import (
 	"sqsgate/gateway/admin"
 	"sqsgate/internal/format"
 	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testsize"
 	"sqsgate/internal/ydb"
 	"sqsgate/members"
 	"sqsgate/topicd"
@@ -92,6 +93,7 @@ func beginDeliveries(s *stack) func(*stack) {
 // A FIFO queue compares a transferred message only with those of its own partition. So the successor of a gateway that
 // never saw its acknowledgements must itself find out what the parent partition has stored.
 func TestTransferIsExactlyOnceWhenItsTargetSplitsDuringAFailover(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	transfers := []transfer{
 		{"dead letters", format.Latest, beginDeadLetters},

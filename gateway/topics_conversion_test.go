@@ -105,6 +105,7 @@ func writesRecord(text string) func(any) bool {
 // A gateway is killed before each step of the conversion, while publications arrive, both topics split, and
 // queues accept no writes.
 func TestConversionSurvivesAKill(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	for step, begins := range map[string]func(any) bool{
 		"none":   nil,

@@ -37,6 +37,7 @@ func (s *stack) countPublicationReads(prefix string) *atomic.Int64 {
 }
 
 func TestCostOfAPublicationIgnoresSubscriptionsThatFilterIt(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	type cost struct{ reads, appends, streams int }
 	costs := map[int]cost{}

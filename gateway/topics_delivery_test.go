@@ -20,6 +20,7 @@ import (
 	"sqsgate/gateway/admin"
 	"sqsgate/gateway/internal/sns/topics"
 	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testsize"
 	"sqsgate/topicd"
 )
 
@@ -88,6 +89,7 @@ func attributed(body string, n int) codec.Message {
 
 // The envelope of the publication exceeds even the limit of SQS. It is also moved by the queue's redrive policy.
 func TestQueueSizeLimitDoesNotApplyToDeliveries(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	inBubble(t, parts{log: new(logLines)}, func(t *testing.T, s *stack) {
 		s.create("dead", object{"MaximumMessageSize": "1024"})
@@ -369,6 +371,7 @@ func TestDeliveryTakesTwoRoundTrips(t *testing.T) {
 }
 
 func TestDeliveryResumesAtAnotherGateway(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		f := (&fleet{t: t, net: newNetwork(), before: func() {}, log: new(logLines)}).open([]string{"a", "b"})

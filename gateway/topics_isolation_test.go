@@ -103,6 +103,7 @@ func TestHealthySubscriptionIgnoresSlowOnesAfterAPause(t *testing.T) {
 }
 
 func TestNewSubscriptionIgnoresTheBacklogOfAnother(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	for _, suffix := range []string{"", ".fifo"} {
 		p := withQuotas(0)
@@ -158,6 +159,7 @@ func TestHealthySubscriptionIgnoresQueuesThatTurnSlow(t *testing.T) {
 // The slow queues hold all the memory that writes above their share may take. The healthy queue counts as slow
 // after its pause, so its writes must stay within its share.
 func TestBacklogOfAPauseDoesNotWaitForSlowQueues(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	inBubble(t, withQuotas(64<<20), func(t *testing.T, s *stack) {
 		bulk := s.fanOut("bulk", settings{"YdbPartitionWriteSpeedBytes": fmt.Sprint(16 << 20)})
@@ -184,6 +186,7 @@ func TestBacklogOfAPauseDoesNotWaitForSlowQueues(t *testing.T) {
 // The first writes of the new subscriptions exceed the memory for writes, and each of their lanes waits up to 36 s for
 // its producer ID. After four small publications, a large one needs the second lane.
 func TestSubscriptionsWaitForProducerIDsWithoutMemory(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	for _, small := range []int{0, 4} {
 		p := withQuotas(8 << 20)
@@ -245,6 +248,7 @@ func TestCountsDoNotWaitForALaggingSubscription(t *testing.T) {
 
 // Nothing reads a topic without subscriptions, unless it gets a Publish.
 func TestNewSubscriptionSkipsAnUnreadBacklog(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	inBubble(t, parts{}, func(t *testing.T, s *stack) {
 		s.create("q", nil)

@@ -78,6 +78,7 @@ func TestExpiredPublicationsHaveAnOutcome(t *testing.T) {
 
 // An owner that cannot read the catalog goes on delivering, but discards nothing and commits nothing.
 func TestStaleOwnerDiscardsNoPublication(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		f := controlledFleet(t)

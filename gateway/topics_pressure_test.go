@@ -88,6 +88,7 @@ func TestFewBlockedQueuesLeaveMemoryInASmallBudget(t *testing.T) {
 
 // After one slow write, a queue counts as slow like the failing ones.
 func TestFailingQueuesLeaveMemoryForOneThatRecovers(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	inBubble(t, withDeliveryBytes(32<<20), func(t *testing.T, s *stack) {
 		write, release := s.blockSubscribers(80)
@@ -107,6 +108,7 @@ func TestFailingQueuesLeaveMemoryForOneThatRecovers(t *testing.T) {
 // The dead-letter queue was unreachable for so long that its check was omitted. That must not carry over to
 // a brief failure an hour later.
 func TestRetryChecksTheDeadLetterQueueAgainAfterAnOutage(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	inBubble(t, parts{log: new(logLines)}, func(t *testing.T, s *stack) {
 		s.create("q", nil)

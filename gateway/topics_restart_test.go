@@ -14,6 +14,7 @@ import (
 
 	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testserver"
+	"sqsgate/internal/testsize"
 	"sqsgate/topicd"
 )
 
@@ -122,6 +123,7 @@ func TestStoredPublicationDoesNotCountAsExpired(t *testing.T) {
 
 // The server keeps no availability period, so the topic's retention of eight minutes is the limit.
 func TestPublicationIsDeadLetteredBeforeItsTopicRemovesIt(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	inBubble(t, parts{log: new(logLines), profile: topicd.ProfileStrict}, func(t *testing.T, s *stack) {
 		s.create("q", nil)
@@ -179,6 +181,7 @@ func (s *stack) deliverUntilSplit(t *testing.T, limit time.Duration, topic, queu
 
 // The queue has just split, so a new owner must search the parent for what its predecessor has written.
 func TestRestartSearchesOnlyWhatWasInDoubt(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	const (
 		count = 700

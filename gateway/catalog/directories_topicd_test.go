@@ -12,6 +12,7 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Scheme"
 
 	"sqsgate/gateway/catalog"
+	"sqsgate/internal/testsize"
 	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
 )
@@ -84,6 +85,7 @@ func TestEmptyDirectoriesGo(t *testing.T) {
 
 // Directories without topics are listed with backoff, and a new topic in one is still found.
 func TestBareDirectoriesRest(t *testing.T) {
+	testsize.Slow(t)
 	synctest.Test(t, func(t *testing.T) {
 		s := newServer(t)
 		for i := range 100 {
