@@ -90,9 +90,12 @@ $(RACE_TEST) $(1) -cpu 1 $$($(RACED) | grep -xF "$$($(VIRTUAL))")
 $(PLAIN_TEST) $(1) $$($(UNRACED))
 endef
 
+# Some tests wait for real timers, so two packages for each CPU keep the CPUs busy.
+PACKAGES_AT_ONCE = $$((2 * $$(getconf _NPROCESSORS_ONLN)))
+
 .PHONY: test
 test: ## run the unit tests, without the slow ones; RACE=1 adds the race detector, which needs a C compiler, and RACE=core does so for the central packages
-	$(if $(RACE),$(call race,-short),$(PLAIN_TEST) -short ./...)
+	$(if $(RACE),$(call race,-short),$(PLAIN_TEST) -short -p $(PACKAGES_AT_ONCE) ./...)
 
 .PHONY: test-repeat
 ROUNDS   ?= 20
@@ -107,7 +110,7 @@ SLOW_FILES  = $(shell grep -rlE --include='*_test.go' --exclude-dir=bin '$(SLOW_
 SLOW_TESTS  = $(shell awk -F '[^A-Za-z0-9_]' '/^func /{name = $$2} /$(SLOW_CALL)/{print name}' $(SLOW_FILES) | sort -u | paste -sd '|' -)
 
 .PHONY: test-bulk
-test-bulk: ## run the slow unit tests: simulations and large backlogs
+test-bulk: ## run the slow unit tests: searches, simulations and large backlogs
 	$(PLAIN_TEST) -timeout 20m -run '^($(SLOW_TESTS))$$' $(sort $(dir $(SLOW_FILES)))
 
 .PHONY: test-modes
