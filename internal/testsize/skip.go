@@ -2,7 +2,8 @@ package testsize
 
 import "testing"
 
-// Slow skips the test under -short. It is for tests that take seconds.
+// Slow skips the test under -short. It is for searches, which draw faults or delays at random while goroutines
+// race, and for tests that take over a third of a second.
 func Slow(t *testing.T) {
 	t.Helper()
 	if testing.Short() {
