@@ -71,13 +71,13 @@ func (q *Queue) confirmDuplicates(ctx context.Context, generation uint64, firsts
 	return nil
 }
 
-// awaitPartition opens a partition that a send has reached before the session has described it.
+// awaitPartition waits until a partition is open or has failed. A send can reach a new partition before the session has
+// described it, or while its owner is still opening it.
 func (q *Queue) awaitPartition(ctx context.Context, partition int64) error {
-	if _, _, known := q.assignment.lookup(partition); known {
-		return nil
-	}
-	if err := q.assignment.refresh(ctx); err != nil {
-		return q.assignment.rejection()
+	if _, _, known := q.assignment.lookup(partition); !known {
+		if err := q.assignment.refresh(ctx); err != nil {
+			return q.assignment.rejection()
+		}
 	}
 	return q.awaitWindow(ctx)
 }
