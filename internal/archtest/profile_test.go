@@ -81,7 +81,18 @@ type testFile struct {
 	syntax    *ast.File
 }
 
-func testFiles(t *testing.T) (all []testFile) {
+// parsedTestFiles keeps the result of testFiles, because parsing takes a second. No test of this package is parallel.
+var parsedTestFiles []testFile
+
+func testFiles(t *testing.T) []testFile {
+	t.Helper()
+	if parsedTestFiles == nil {
+		parsedTestFiles = parseTestFiles(t)
+	}
+	return parsedTestFiles
+}
+
+func parseTestFiles(t *testing.T) (all []testFile) {
 	t.Helper()
 	root := moduleRoot(t)
 	for _, s := range tree(t) {
