@@ -10,6 +10,7 @@ import (
 	"sqsgate/consumer"
 	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testserver"
+	"sqsgate/internal/testsize"
 	"sqsgate/partition"
 	"sqsgate/topicd"
 )
@@ -76,6 +77,7 @@ func TestDuplicateOfAJournaledIDIsNotStored(t *testing.T) {
 }
 
 func TestLateCopyIsDropped(t *testing.T) {
+	testsize.Slow(t)
 	for _, split := range []string{"never", "before the retry", "after the retry"} {
 		t.Run("split "+split, func(t *testing.T) {
 			inEachFailover(t, func(t *testing.T, f *succession) {
@@ -128,6 +130,7 @@ func TestRetryBehindTheFormerOwnersWriteIsDropped(t *testing.T) {
 }
 
 func TestRetryAfterAnUnknownOutcome(t *testing.T) {
+	testsize.Slow(t)
 	t.Run("gets the position of a loaded message", func(t *testing.T) {
 		inEachFailover(t, func(t *testing.T, f *succession) {
 			g := f.takeOver()

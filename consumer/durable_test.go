@@ -67,6 +67,7 @@ func TestRestartKeepsLeases(t *testing.T) {
 // A state of thousands of records is restored from snapshots at any moment, and the records that they
 // replace are trimmed from the journal.
 func TestSnapshots(t *testing.T) {
+	testsize.Slow(t)
 	for name, restart := range restarts {
 		t.Run(name, func(t *testing.T) {
 			bubble(t, 1, func(t *testing.T, s *stack) {

@@ -175,6 +175,7 @@ func TestDuplicateOfADuplicateAfterASplit(t *testing.T) {
 
 // A purge clears the IDs of the removed messages, also for present and future children.
 func TestPurgeForgetsIDsOverASplit(t *testing.T) {
+	testsize.Slow(t)
 	for name, goOn := range goOnWith {
 		for _, when := range []string{"before the split", "after the split", "before the second split"} {
 			t.Run(when+", "+name, func(t *testing.T) {

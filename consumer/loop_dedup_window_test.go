@@ -54,6 +54,7 @@ func TestTakeoverReadsNoBodies(t *testing.T) {
 
 // IDs are freed when they expire, even if nothing more is sent.
 func TestIDsOfAnIdleQueueAreFreed(t *testing.T) {
+	testsize.Slow(t)
 	for name, goOn := range goOnWith {
 		t.Run(name, func(t *testing.T) {
 			bubble(t, 1, func(t *testing.T, s *stack) {

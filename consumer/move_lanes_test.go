@@ -13,6 +13,7 @@ import (
 
 	"sqsgate/consumer"
 	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testsize"
 	"sqsgate/internal/ydb"
 )
 
@@ -52,6 +53,7 @@ func TestMovesSwitchToLanes(t *testing.T) {
 }
 
 func TestMovesSplitTheirTarget(t *testing.T) {
+	testsize.Slow(t)
 	const target = "/local/target"
 	bubble(t, 1, func(t *testing.T, s *stack) {
 		s.options.Resolve = func(uint64, string) (consumer.Destination, bool) {

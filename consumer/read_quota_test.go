@@ -141,6 +141,7 @@ func TestBacklogBeyondTheCacheIsReadOnce(t *testing.T) {
 
 // No body is cached, and each read waits about 4 s for the quota.
 func TestReceiveThatWaitsForTheQuotaIsNotCounted(t *testing.T) {
+	testsize.Slow(t)
 	for name, c := range map[string]struct{ deadline, visibility time.Duration }{
 		"the caller leaves":      {time.Second, 3 * time.Second},
 		"the lease would expire": {time.Minute, time.Second},

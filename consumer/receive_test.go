@@ -11,6 +11,7 @@ import (
 
 	"sqsgate/consumer"
 	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testsize"
 )
 
 func TestReceiveAndDelete(t *testing.T) {
@@ -43,6 +44,10 @@ func TestReceiveAndDelete(t *testing.T) {
 func TestLeaseEnds(t *testing.T) {
 	for _, visibility := range []time.Duration{time.Second, 30 * time.Second, 12 * time.Hour} {
 		t.Run(visibility.String(), func(t *testing.T) {
+			if visibility > time.Hour {
+				testsize.Slow(t)
+			}
+
 			bubble(t, 1, func(t *testing.T, s *stack) {
 				s.write(0, plain("m")...)
 				q := s.standard()

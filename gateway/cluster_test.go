@@ -24,6 +24,7 @@ import (
 	"sqsgate/gateway/homes"
 	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testserver"
+	"sqsgate/internal/testsize"
 	"sqsgate/internal/tracing"
 	"sqsgate/internal/ydb"
 	"sqsgate/members"
@@ -463,6 +464,7 @@ func TestOverviewOfGateways(t *testing.T) {
 
 // Deleting a queue through a gateway other than its owner causes no lookup of its topic and no error log.
 func TestDeletionElsewhereIsQuiet(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	var log logLines
 	f := newFleetLogging(t, &log, "a", "b")

@@ -161,6 +161,7 @@ func TestConsoleOffersTheQueuesThatCanTakeTheMessages(t *testing.T) {
 
 // The selection takes several steps to count, so the response to the failed form does not have the new form.
 func TestConsoleKeepsTheDestinationAfterAFailure(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	inBubble(t, parts{}, func(t *testing.T, s *stack) {
 		s.create("q", nil)

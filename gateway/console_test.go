@@ -362,6 +362,7 @@ func TestConsoleLosesNoInput(t *testing.T) {
 }
 
 func TestConsoleChartsAQueueWithoutKeepingItOpen(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	inBubble(t, parts{consumer: func(o *consumer.Options) { o.IdleAfter = time.Minute }}, func(t *testing.T, s *stack) {
 		v := s.visit(console.Options{})

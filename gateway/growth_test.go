@@ -157,6 +157,7 @@ func TestFIFOQueueGrowsAfterItsMaximumWasRaised(t *testing.T) {
 
 // The bytes of the single producer must not pull the boundary to one side.
 func TestSplitIsEvenAfterTheMaximumWasRaised(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	inBubble(t, growthParts(""), func(t *testing.T, s *stack) {
 		l := newGrowthLoad(t, s, 1, "YdbMaxActivePartitions", "1", "YdbPartitionWriteSpeedBytes", fmt.Sprint(growthRate*growthBody))
@@ -199,6 +200,7 @@ func TestThresholdIsLoweredAgain(t *testing.T) {
 }
 
 func TestHotGroupLeavesSplitsForOthers(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	inBubble(t, growthParts(""), func(t *testing.T, s *stack) {
 		l := newGrowthLoad(t, s, 1, "YdbMaxActivePartitions", "4", "YdbMinActivePartitions", "3")

@@ -5,6 +5,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"sqsgate/internal/testsize"
 )
 
 // lostResponse is a queue with one message that is in flight for a minute, and a gateway that does
@@ -55,6 +57,7 @@ func (l *lostResponse) receives(want int) {
 
 // A retried operation does not affect later leases, and its client is not told that it had no effect.
 func TestLostResponse(t *testing.T) {
+	testsize.Slow(t)
 	for name, story := range map[string]func(*lostResponse){
 		"the lease of the next receive goes on": func(l *lostResponse) {
 			l.lose(func() { l.other.call("ChangeMessageVisibility", l.change(0)) }, func() { l.receives(1) })

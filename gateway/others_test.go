@@ -25,6 +25,7 @@ import (
 	"sqsgate/consumer/journal"
 	"sqsgate/gateway/catalog"
 	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testsize"
 	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
 )
@@ -208,6 +209,7 @@ func (s *stack) journalOf(name string) string {
 // If another application replaces a queue's consumer with a shared one, the queue and its state
 // are removed.
 func TestConsumerBecomesShared(t *testing.T) {
+	testsize.Slow(t)
 	inBubble(t, parts{}, func(t *testing.T, s *stack) {
 		s.makeTopic("/local/orders", 1, defaultConsumer)
 		journal := s.journalOf("orders")

@@ -182,6 +182,7 @@ func TestNewestFirstPassesLargeMessages(t *testing.T) {
 }
 
 func TestSearchLeavesHalfOfTheReadQuota(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := parts{profile: topicd.ProfileStrict, consumer: func(o *consumer.Options) { o.ReadQuota = true }}.virtual(t)

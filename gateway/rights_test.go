@@ -12,6 +12,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"sqsgate/gateway/catalog"
+	"sqsgate/internal/testsize"
 	"sqsgate/topicd"
 )
 
@@ -91,6 +92,7 @@ func hide(topic string) func(topicd.Passing) topicd.Fault {
 
 // The gateway recovers after the permissions on its own topics are revoked and restored.
 func TestStateIsHidden(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	for _, of := range []string{"journal", "catalogue"} {
 		t.Run(of, func(t *testing.T) {

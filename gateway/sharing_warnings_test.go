@@ -10,6 +10,7 @@ import (
 	"sqsgate/gateway/internal/console"
 	"sqsgate/gateway/sns/declared"
 	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testsize"
 )
 
 func TestWhichPoliciesGetAWarning(t *testing.T) {
@@ -101,6 +102,7 @@ func TestWarningsAreLoggedAndShown(t *testing.T) {
 }
 
 func TestManyWarningsStaySmall(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	p := withPolicies(t, "enforce", withoutKeys)
 	inBubble(t, p, func(t *testing.T, s *stack) {

@@ -209,6 +209,7 @@ func TestDeniedWriteIsRetried(t *testing.T) {
 }
 
 func TestFullQueueDelaysNoOtherSubscription(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	registry := prometheus.NewPedanticRegistry()
 	p := parts{

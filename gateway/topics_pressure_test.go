@@ -41,6 +41,7 @@ func TestCacheCountsTheAttributesOfPublications(t *testing.T) {
 }
 
 func TestExpiryDoesNotHideTheTroubleOfABlockedQueue(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	inBubble(t, parts{log: new(logLines)}, func(t *testing.T, s *stack) {
 		s.create("q", nil)
@@ -74,6 +75,7 @@ func (s *stack) blockSubscribers(n int) (write func(...string), release func()) 
 }
 
 func TestFewBlockedQueuesLeaveMemoryInASmallBudget(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	inBubble(t, withDeliveryBytes(32<<20), func(t *testing.T, s *stack) {
 		write, release := s.blockSubscribers(20)

@@ -17,6 +17,7 @@ import (
 
 	"sqsgate/codec"
 	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testsize"
 	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
 )
@@ -115,6 +116,7 @@ func TestLaneProducerIDs(t *testing.T) {
 }
 
 func TestLanesSplitTheirTarget(t *testing.T) {
+	testsize.Slow(t)
 	for _, fifo := range []bool{false, true} {
 		t.Run(fmt.Sprint("fifo=", fifo), func(t *testing.T) {
 			withLanes(t, topicd.Options{EnforceQuota: true}, Options{}, func(r laneRig) {

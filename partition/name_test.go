@@ -11,12 +11,14 @@ import (
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
+	"sqsgate/internal/testsize"
 	"sqsgate/topicd"
 )
 
 // The first use of a producer ID costs a cluster a transaction. A process that writes to a thousand new topics
 // registers five IDs at a time, a restarted one registers none, and no write waits for other topics' IDs.
 func TestNewProducerIDsAreFew(t *testing.T) {
+	testsize.Slow(t)
 	const queues, busy, limit = 1000, 60, 5
 	synctest.Test(t, func(t *testing.T) {
 		var mu sync.Mutex

@@ -27,6 +27,8 @@ import (
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
+
+	"sqsgate/internal/testsize"
 )
 
 // ticketHeader carries the token of a call.
@@ -90,6 +92,7 @@ func TestLogin(t *testing.T) {
 
 // The eleventh attempt is rejected even with the right password.
 func TestLoginIsSlowed(t *testing.T) {
+	testsize.Slow(t)
 	synctest.Test(t, func(t *testing.T) {
 		ts, _ := startInMemory(t, Options{User: "root", Password: "secret"})
 		login := Ydb_Auth_V1.NewAuthServiceClient(ts.conn)

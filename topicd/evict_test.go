@@ -107,6 +107,7 @@ func TestFinishedMessagesMakeRoom(t *testing.T) {
 }
 
 func TestEvictionKeepsWhatIsNeeded(t *testing.T) {
+	testsize.Slow(t)
 	disk, o := onDisk(1 << 30)
 	virtual(t, o, func(t *testing.T, ts *testServer) {
 		ts.fillTopic(t, "no-consumer", 10)

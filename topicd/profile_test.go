@@ -25,6 +25,7 @@ func TestUnknownProfile(t *testing.T) {
 // Each profile rejects certain settings in CreateTopic and AlterTopic. Sources: schema/validation.cpp
 // ValidateConfig for the allowed values, schema/common.cpp AddConsumer for important consumers.
 func TestProfileLimits(t *testing.T) {
+	testsize.Slow(t)
 	type create = Ydb_Topic.CreateTopicRequest
 	speed := func(n int64) *create {
 		return &create{PartitionWriteSpeedBytesPerSecond: n, PartitionWriteBurstBytes: n}

@@ -11,6 +11,8 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 	"google.golang.org/protobuf/types/known/durationpb"
+
+	"sqsgate/internal/testsize"
 )
 
 // An emptied partition keeps its offsets, sequence numbers and deduplication IDs, also across a crash.
@@ -45,6 +47,7 @@ func TestEmptiedPartitionKeepsItsState(t *testing.T) {
 }
 
 func TestRetentionEmptiesPartitions(t *testing.T) {
+	testsize.Slow(t)
 	virtual(t, Options{EmptyPartitions: true}, func(t *testing.T, ts *testServer) {
 		ts.createRetained(t, 0, &Ydb_Topic.Consumer{Name: "c", Important: true})
 		ts.fill(t, "t", 0, 5)

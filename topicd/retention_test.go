@@ -101,6 +101,7 @@ func TestRetentionByTime(t *testing.T) {
 
 // The start offset and the sizes survive a restart.
 func TestRetentionIsDurable(t *testing.T) {
+	testsize.Slow(t)
 	fs := vfs.NewCrashableMem()
 	virtual(t, Options{FS: fs, BlobBytes: 1}, func(t *testing.T, ts *testServer) {
 		ts.createRetained(t, 0)
@@ -153,6 +154,7 @@ func TestRetentionHolds(t *testing.T) {
 // A storage limit removes the oldest messages of a partition as long as at least the limit remains,
 // unless an important consumer needs them. The retention period is then ignored.
 func TestRetentionBySize(t *testing.T) {
+	testsize.Slow(t)
 	virtual(t, Options{BlobBytes: 1}, func(t *testing.T, ts *testServer) {
 		ts.createRetained(t, 4, &Ydb_Topic.Consumer{Name: "c", Important: true})
 		w := ts.mustWriter(t, "t", "p", 0)

@@ -16,6 +16,8 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
+
+	"sqsgate/internal/testsize"
 )
 
 func (ns *nodeServer) create(path string) (*Ydb_Coordination.CreateNodeResponse, error) {
@@ -127,6 +129,7 @@ func TestNodePools(t *testing.T) {
 }
 
 func TestNodeAccess(t *testing.T) {
+	testsize.Slow(t)
 	ts := start(t, Options{FS: vfs.NewMem(), User: "user", Password: "password", Private: "/local/state"})
 	nodes := Ydb_Coordination_V1.NewCoordinationServiceClient(ts.conn)
 	for _, path := range []string{"state/node", "node"} {

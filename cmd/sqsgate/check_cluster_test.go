@@ -12,6 +12,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"sqsgate/internal/testserver"
+	"sqsgate/internal/testsize"
 	"sqsgate/topicd"
 )
 
@@ -36,6 +37,7 @@ func runOn(t *testing.T, cluster, command string, flags ...string) (status int, 
 }
 
 func TestWrongPasswordEndsTheCommandAndLocksNobodyOut(t *testing.T) {
+	testsize.Slow(t)
 	cluster, _ := startCluster(t, topicd.Options{Profile: topicd.ProfileNewest, User: "root", Password: "right"})
 	for command, want := range map[string]int{"serve": exitLogin, "check": exitUsage} {
 		status, output := runOn(t, cluster, command, "--ydb-user=root", "--ydb-password=wrong-"+command)

@@ -79,6 +79,7 @@ func TestAMissingCommandPrintsTheHelp(t *testing.T) {
 }
 
 func TestMistakesInTheFileNameTheirLine(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	const (
 		queue = "queues:\n- name: q\n  attributes:\n    DelaySeconds: 1\n    "

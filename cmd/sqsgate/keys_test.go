@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"sqsgate/config"
+	"sqsgate/internal/testsize"
 )
 
 // command runs sqsgate in this process and returns its exit status and all its output.
@@ -19,6 +20,7 @@ func command(t *testing.T, args ...string) (int, string) {
 }
 
 func TestConcurrentKeyEdits(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	dir := t.TempDir()
 	path := filepath.Join(dir, "keys.yaml")

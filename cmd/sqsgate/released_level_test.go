@@ -12,12 +12,14 @@ import (
 	"sqsgate/config"
 	"sqsgate/internal/format"
 	"sqsgate/internal/testserver"
+	"sqsgate/internal/testsize"
 	"sqsgate/topicd"
 	"sqsgate/topicd/store"
 )
 
 // serve marks a directory of the last release with a lower level, and records its level in the catalog as well.
 func TestServeMarksItsLevel(t *testing.T) {
+	testsize.Slow(t)
 	var commit string
 	for _, release := range releases {
 		if release.level < format.Latest {

@@ -3,7 +3,7 @@ package testsize
 import "testing"
 
 // Slow skips the test under -short. It is for searches, which draw faults or delays at random while goroutines
-// race, and for tests that take over a third of a second.
+// race, and for tests that take over a quarter of a second.
 func Slow(t *testing.T) {
 	t.Helper()
 	if testing.Short() {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"sqsgate/cmd/sqsload/series"
+	"sqsgate/internal/testsize"
 )
 
 // splitting is a source whose partition splits after a few polls.
@@ -27,6 +28,7 @@ func (s *splitting) Partitions(context.Context) ([]series.Partition, error) {
 
 // A load that Enough ends early is complete, not aborted.
 func TestEnough(t *testing.T) {
+	testsize.Slow(t)
 	synctest.Test(t, func(t *testing.T) {
 		endpoint, stop := (&fake{}).start(t)
 		defer stop()
