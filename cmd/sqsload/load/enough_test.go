@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"sqsgate/cmd/sqsload/series"
-	"sqsgate/internal/testsize"
 )
 
 // splitting is a source whose partition splits after a few polls.
@@ -28,7 +27,6 @@ func (s *splitting) Partitions(context.Context) ([]series.Partition, error) {
 
 // A load that Enough ends early is complete, not aborted.
 func TestEnough(t *testing.T) {
-	testsize.Slow(t)
 	synctest.Test(t, func(t *testing.T) {
 		endpoint, stop := (&fake{}).start(t)
 		defer stop()

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"sqsgate/cmd/sqsload/report"
-	"sqsgate/internal/testsize"
 )
 
 // share runs a load in three processes and returns their reports.
@@ -36,7 +35,6 @@ func share(t *testing.T, server *fake) (runs []*report.Run) {
 
 // Merged reports reveal violations that no single process can detect.
 func TestInstances(t *testing.T) {
-	testsize.Slow(t)
 	for name, tc := range map[string]struct {
 		server func() *fake
 		want   func(*report.Run) int64
