@@ -6,12 +6,10 @@ import (
 	"encoding/pem"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -37,20 +35,6 @@ type server struct {
 	front *gateway.Server
 	// before is called before each action. If it returns false, the action is denied.
 	before atomic.Pointer[func(action string) bool]
-	// longPolls lets the receives of a move wait. By default they return at once, which saves a second per queue.
-	longPolls atomic.Bool
-}
-
-var oneSecondPoll = regexp.MustCompile(`"WaitTimeSeconds":1\b`)
-
-// forward passes a request to the gateway. Without longPolls, a receive that waits for one second becomes a short poll.
-func (s *server) forward(w http.ResponseWriter, r *http.Request) {
-	if !s.longPolls.Load() {
-		body, _ := io.ReadAll(r.Body) // The gateway rejects an incomplete body.
-		body = oneSecondPoll.ReplaceAll(body, []byte(`"WaitTimeSeconds":0`))
-		r.Body = io.NopCloser(bytes.NewReader(body))
-	}
-	s.front.Handler().ServeHTTP(w, r)
 }
 
 // ignoreAWSConfiguration keeps the developer's AWS configuration out of a test.
@@ -82,7 +66,7 @@ func newServerOn(t *testing.T, region string, backend gateway.BackendOptions) *s
 			http.Error(w, `{"__type":"AccessDenied"}`, http.StatusForbidden)
 			return
 		}
-		s.forward(w, r)
+		front.Handler().ServeHTTP(w, r)
 	}))
 	t.Cleanup(func() {
 		web.Close()
@@ -182,7 +166,6 @@ queues:
 
 func TestInterruptedMoveKeepsFIFOOrder(t *testing.T) {
 	from, to := newServer(t, ""), newServer(t, "")
-	from.longPolls.Store(true)
 	from.create("q.fifo", map[string]string{"FifoQueue": "true"})
 	want := map[string][]string{}
 	for i := range 120 {

@@ -56,7 +56,7 @@ func (s *server) intercepted(respond func(form url.Values) (status int, body str
 		}
 		r.Body = io.NopCloser(&raw)
 		r.ContentLength = int64(raw.Len())
-		s.forward(w, r)
+		s.front.Handler().ServeHTTP(w, r)
 	}))
 	s.t.Cleanup(web.Close)
 	return web.URL
