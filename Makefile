@@ -93,6 +93,9 @@ endef
 # Some tests wait for real timers, so two packages for each CPU keep the CPUs busy.
 PACKAGES_AT_ONCE = $$((2 * $$(getconf _NPROCESSORS_ONLN)))
 
+# The property tests draw the same cases in every run. The other targets let them draw new ones.
+test: export RAPID_SEED ?= 1
+
 .PHONY: test
 test: ## run the unit tests, without the slow ones; RACE=1 adds the race detector, which needs a C compiler, and RACE=core does so for the central packages
 	$(if $(RACE),$(call race,-short),$(PLAIN_TEST) -short -p $(PACKAGES_AT_ONCE) ./...)
