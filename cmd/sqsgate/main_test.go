@@ -129,6 +129,9 @@ func TestSettingsWithoutEffectAreNamed(t *testing.T) {
 
 // SIGHUP reloads the settings. Invalid settings change nothing.
 func TestHangupReloads(t *testing.T) {
+	// A repeated signal can arrive after supervise has returned, and must not end the process then.
+	signal.Notify(make(chan os.Signal, 1), syscall.SIGHUP)
+
 	var log bytes.Buffer
 	bad := true
 	p := &process{unknownVariables: noVariables, stderr: &log, again: func() (*commandLine, error) {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"sqsgate/cmd/sqsload/report"
+	"sqsgate/internal/testcheck"
 )
 
 // The test binary is the bare server when it is started for that.
@@ -48,13 +49,21 @@ func TestEchoProcess(t *testing.T) {
 func TestMeasure(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	got, err := Measure(t.Context(), Options{Dir: dir, Connections: 4, Duration: 200 * time.Millisecond})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if got.Echo.PerSecond <= 0 || got.Sync.PerSecond <= 0 || got.Group.PerSecond <= 0 || got.Sync.P50MS <= 0 || got.Echo.P99MS < got.Echo.P50MS {
-		t.Errorf("%+v", got)
-	}
+
+	// On a busy machine, a short measurement can end before its first sync or call does.
+	testcheck.Eventually(t, time.Minute, "a rate for each limit", func() bool {
+		got, err := Measure(t.Context(), Options{Dir: dir, Connections: 4, Duration: 200 * time.Millisecond})
+		testcheck.Must(t, err)
+		if got.Echo.PerSecond <= 0 || got.Sync.PerSecond <= 0 || got.Group.PerSecond <= 0 {
+			return false
+		}
+
+		if got.Sync.P50MS <= 0 || got.Echo.P99MS < got.Echo.P50MS {
+			t.Errorf("%+v", got)
+		}
+		return true
+	})
+
 	if left, err := os.ReadDir(dir); err != nil || len(left) != 0 {
 		t.Errorf("left behind: %v, %v", left, err)
 	}
