@@ -105,6 +105,12 @@ func runSharing(t *testing.T, seed uint64, hits *testfault.Hits) {
 		random:       source(seed, 0), hits: hits,
 		contents: map[string][]string{}, written: map[string]string{},
 	}
+	t.Cleanup(func() {
+		if t.Failed() {
+			t.Log(strings.Join(w.history, "\n"))
+		}
+	})
+
 	verifier, err := sigv4.New(sigv4.Options{OtherServices: []string{"sns"}, Keys: w.generateKeys()})
 	testcheck.Must(t, err)
 	var runner *movetask.Runner
@@ -175,11 +181,10 @@ func (w *sharingRun) note(format string, args ...any) {
 	w.history = append(w.history, fmt.Sprintf(format, args...))
 }
 
-// require ends the seed with its history unless the property holds.
+// require ends the seed unless the property holds.
 func (w *sharingRun) require(holds bool, format string, args ...any) {
 	w.t.Helper()
 	if !holds {
-		w.t.Log(strings.Join(w.history, "\n"))
 		w.t.Fatalf("violation: "+format, args...)
 	}
 }
