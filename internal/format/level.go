@@ -24,6 +24,8 @@ const (
 	Generations Level = 6
 	// DefaultGroups (release 0.7) adds the attribute YdbDefaultGroup, and FIFO queues that only receive.
 	DefaultGroups Level = 7
+	// Bounds (release 0.8) adds the end offsets of a move task.
+	Bounds Level = 8
 )
 
 const (
@@ -33,7 +35,7 @@ const (
 	// Latest is the highest level that this build supports.
 	Latest Level = LatestNumber
 	// LatestNumber is Latest as an untyped constant.
-	LatestNumber = 7
+	LatestNumber = 8
 )
 
 // Permit returns a *TooLowError unless a deployment at level l may use something that needs the
