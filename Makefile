@@ -93,11 +93,15 @@ endef
 # Some tests wait for real timers, so two packages for each CPU keep the CPUs busy.
 PACKAGES_AT_ONCE = $$((2 * $$(getconf _NPROCESSORS_ONLN)))
 
-# The property tests draw the same cases in every run. The other targets let them draw new ones.
+# The property tests draw the same cases in every run. With SLOW=1 and in the other targets, they draw new ones.
+ifdef SLOW
+test: export TESTSIZE_SLOW = 1
+else
 test: export RAPID_SEED ?= 1
+endif
 
 .PHONY: test
-test: ## run the unit tests, without the slow ones; RACE=1 adds the race detector, which needs a C compiler, and RACE=core does so for the central packages
+test: ## run the quick unit tests; SLOW=1 adds the slow ones that are not long; RACE=1 adds the race detector, which needs a C compiler, and RACE=core does so for the central packages
 	$(if $(RACE),$(call race,-short),$(PLAIN_TEST) -short -p $(PACKAGES_AT_ONCE) ./...)
 
 .PHONY: test-repeat
@@ -107,18 +111,28 @@ test-repeat: ## find flaky tests: run the quick ones ROUNDS (20) times, shuffled
 	rm -rf bin/repeat
 	go run ./internal/flaky -rounds $(ROUNDS) -run '$(value ONLY)' -logs bin/repeat $(PACKAGES)
 
-# The slow tests are those that call testsize.Slow or testsize.Large.
-SLOW_CALL  := ^[[:space:]]*testsize[.](Slow|Large)[(]
-SLOW_FILES  = $(shell grep -rlE --include='*_test.go' --exclude-dir=bin '$(SLOW_CALL)' .)
-SLOW_TESTS  = $(shell awk -F '[^A-Za-z0-9_]' '/^func /{name = $$2} /$(SLOW_CALL)/{print name}' $(SLOW_FILES) | sort -u | paste -sd '|' -)
+# The slow tests call testsize.Slow, Long or Large. The last two mark the long ones among them.
+SLOW_CALL := ^[[:space:]]*testsize[.](Slow|Long|Large)[(]
+LONG_CALL := ^[[:space:]]*testsize[.](Long|Large)[(]
+
+# These list the files in the directory $(2) that have the call $(1), and match the names of the tests that have it.
+files_with = $(shell grep -rlE --include='*_test.go' --exclude-dir=bin '$(1)' $(2))
+tests_with = '^($(shell awk -F '[^A-Za-z0-9_]' '/^func /{name = $$2} /$(1)/{print name}' $(call files_with,$(1),$(2)) | sort -u | paste -sd '|' -))$$'
+
+# bulk runs the tests that have the call $(1).
+bulk = $(PLAIN_TEST) -timeout 20m -run $(call tests_with,$(1),.) $(sort $(dir $(call files_with,$(1),.)))
 
 .PHONY: test-bulk
 test-bulk: ## run the slow unit tests: searches, simulations and large backlogs
-	$(PLAIN_TEST) -timeout 20m -run '^($(SLOW_TESTS))$$' $(sort $(dir $(SLOW_FILES)))
+	$(call bulk,$(SLOW_CALL))
+
+.PHONY: test-long
+test-long: ## run only the long ones among the slow tests, which `make test SLOW=1` omits
+	$(call bulk,$(LONG_CALL))
 
 .PHONY: test-modes
-test-modes: ## run the quick consumer tests both with and without a Home; the other targets run each in one mode
-	$(PLAIN_TEST) -skip '^($(SLOW_TESTS))$$' ./consumer
+test-modes: ## run the consumer tests, except the long ones, both with and without a Home; `make test` runs each in one mode
+	$(PLAIN_TEST) -skip $(call tests_with,$(LONG_CALL),consumer) ./consumer
 
 .PHONY: test-race
 test-race: ## run the unit tests under the race detector, including the slow ones that are not too large

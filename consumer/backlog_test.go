@@ -275,7 +275,7 @@ func TestChildIsServedWhileItsAncestorsAreRead(t *testing.T) {
 
 // The journal is trimmed while the children of a split wait for their parent.
 func TestJournalIsTrimmedWhileChildrenWait(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Long(t)
 	counts := []int{short, long}
 	if slowness > 1 {
 		counts = counts[:1] // the long backlog would take two minutes and write too little to show trimming
@@ -314,7 +314,7 @@ func TestJournalIsTrimmedWhileChildrenWait(t *testing.T) {
 // Groups stay in order across splits whose parents have a backlog, regardless of which gateway reads
 // them.
 func TestOrderOverSplitsWithABacklog(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Long(t)
 	for name, goOn := range goOnWith {
 		t.Run(name, func(t *testing.T) {
 			splitting(t, func(t *testing.T, s *stack) {

@@ -143,7 +143,7 @@ func (l *ledger) work(q *consumer.Queue, rnd *rand.Rand) {
 // The power fails repeatedly while clients receive, delete, extend and release messages. Every earlier
 // response still holds afterwards, however much unsynced data the disk has kept.
 func TestPowerFailures(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Long(t)
 	const rounds, clients = 40, 4
 	for _, fifo := range []bool{false, true} {
 		t.Run(fmt.Sprintf("fifo=%v", fifo), func(t *testing.T) {

@@ -174,7 +174,7 @@ func TestSharedIDsAreTrimmedOnlyOnceExpired(t *testing.T) {
 }
 
 func TestBusyChildrenCopyTheIDsOfAnUnservedAncestor(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Long(t)
 	inFailover(t, testserver.NoProfile, "queue", func(t *testing.T, f *succession) {
 		g := f.finishParent(t)
 		f.raiseMinimum(topic, 4)
@@ -197,7 +197,7 @@ func TestBusyChildrenCopyTheIDsOfAnUnservedAncestor(t *testing.T) {
 
 // The children of partition 1 wait for its backlog. They need neither the finished partition 0 nor the empty ones between.
 func TestWaitingChildrenLetTheJournalBeTrimmed(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Long(t)
 	inFailover(t, testserver.NoProfile, "queue", func(t *testing.T, f *succession) {
 		g := f.finishParent(t)
 		testcheck.Must(t, f.control.Split(topic, 0))
@@ -220,7 +220,7 @@ func TestWaitingChildrenLetTheJournalBeTrimmed(t *testing.T) {
 
 // A copy waits behind a backlog in a grandchild, long after the IDs of the ancestors have left the window.
 func TestSharedIDsOutlastABacklog(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Long(t)
 	for name, wantCopied := range map[string]int{"served": 0, "unserved": parentIDs} {
 		t.Run("the ancestors are "+name, func(t *testing.T) {
 			inFailover(t, testserver.NoProfile, "queue", func(t *testing.T, f *succession) {

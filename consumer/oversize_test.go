@@ -134,7 +134,7 @@ func (s *stack) read(path string, partition int64) []ydb.Message {
 // A response ends before the message that would make it too large. A message that is too large for any
 // response neither blocks later ones nor reappears.
 func TestResponsesAreBounded(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Long(t)
 	for _, fifo := range []bool{false, true} {
 		bubble(t, 1, func(t *testing.T, s *stack) {
 			s.put(topic, 0, "writer",

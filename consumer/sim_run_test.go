@@ -28,7 +28,7 @@ var (
 // clients' history against the invariants. A seed fixes the plan, but not the order of goroutines, so
 // -sim.seed=N may need many runs to fail again. testfault.KeepHistory writes the history of a failure to a file.
 func TestSimulation(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Long(t)
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(simProcessors))
 	first, count := *simFirst, *simSeeds
 	if *simSeed != 0 {

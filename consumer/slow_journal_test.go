@@ -18,7 +18,7 @@ import (
 // read the journal of all other partitions. Their snapshots, which hold their ancestors' IDs, do not
 // use up the quota that the other children's appends need.
 func TestSplitsWithASlowJournal(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Long(t)
 	splittingAs(t, topicd.ProfileCloud, func(t *testing.T, s *stack) {
 		s.wantNone(s.fifo(), 0)
 		speed := int64(128 << 10) // an eighth of the usual speed, for an eighth of the messages

@@ -115,7 +115,7 @@ func TestConsoleChangesTickedRows(t *testing.T) {
 }
 
 func TestConsoleCountsAndHighlightsMatches(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Long(t)
 	t.Parallel()
 	inBubble(t, parts{}, func(t *testing.T, s *stack) {
 		s.create("q", nil)

@@ -212,7 +212,7 @@ func TestConsoleSessions(t *testing.T) {
 }
 
 func TestConsoleShowsHostileMessagesHarmlessly(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Long(t)
 	t.Parallel()
 	s := newStack(t, nil)
 	s.create("dir/messages", nil)

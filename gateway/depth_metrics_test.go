@@ -131,7 +131,7 @@ func isOpen(s *stack, name string) bool {
 func allDepths() gateway.DepthOptions { return gateway.DepthOptions{MaxQueues: 100} }
 
 func TestDepthOfOpenQueueAndAfterRestart(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Long(t)
 	t.Parallel()
 	for _, name := range []string{"orders", "orders.fifo"} {
 		synctest.Test(t, func(t *testing.T) {
@@ -159,7 +159,7 @@ func TestDepthOfOpenQueueAndAfterRestart(t *testing.T) {
 }
 
 func TestDepthWithoutConsumer(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Long(t)
 	t.Parallel()
 	inBubble(t, parts{}, func(t *testing.T, s *stack) {
 		metrics := newScraper(t, s, allDepths())
@@ -271,7 +271,7 @@ func TestDepthExportsImportantQueuesFirst(t *testing.T) {
 
 // More queues are omitted than one refresh counts, and the last of them has the only message.
 func TestDepthFindsBacklogAmongOmittedQueues(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Long(t)
 	t.Parallel()
 	inBubble(t, parts{}, func(t *testing.T, s *stack) {
 		for i := range 260 {

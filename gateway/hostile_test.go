@@ -217,7 +217,7 @@ func hostileRequests() []hostile {
 // TestHostileRequests sends malformed requests. Valid HTTP gets an SQS response and never a
 // server error. Invalid HTTP is rejected at the HTTP level. Other clients are unaffected.
 func TestHostileRequests(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Long(t)
 	t.Parallel()
 	s := newStack(t, nil)
 	q, other := s.create("q", nil), s.create("other", nil)
@@ -272,7 +272,7 @@ func (s *stack) play(t *testing.T, judge func(tt *hostile, i int, r reply) error
 
 // With authentication, no hostile request gets past the signature check.
 func TestHostileRequestsUnsigned(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Long(t)
 	t.Parallel()
 	verifier, err := sigv4.New(sigv4.Options{Keys: []sigv4.Key{{AccessKeyID: "id", Secret: "secret"}}})
 	testcheck.Must(t, err)

@@ -91,7 +91,7 @@ func newTaskFleet(t *testing.T, names ...string) *fleet {
 }
 
 func TestEditsReachBeyondTheReadaheadAndSurviveAFailover(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Long(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		f := newVirtualFleet(t, "a", "b")
@@ -311,7 +311,7 @@ func TestReplayOfAPurgeCanBeCancelled(t *testing.T) {
 }
 
 func TestReplaySkipsDeadLettersAndCoversSplitPartitions(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Long(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		f := (&fleet{t: t, net: newNetwork(), before: func() {}}).open(nil)
@@ -339,7 +339,7 @@ func TestReplaySkipsDeadLettersAndCoversSplitPartitions(t *testing.T) {
 
 // The child of a split loads nothing until its parent is loaded, which a long backlog prevents.
 func TestEditsOfAFIFOBacklogAcrossASplit(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Long(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		f := (&fleet{t: t, net: newNetwork(), before: func() {}}).open([]string{"a", "b"})

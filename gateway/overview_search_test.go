@@ -66,7 +66,7 @@ func numbered(from, to, size int) (records []codec.Record) {
 }
 
 func TestSearchSelects(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Long(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		f := newVirtualFleet(t, "a", "b")
@@ -168,7 +168,7 @@ func TestSearchMergesShards(t *testing.T) {
 
 // A stride of large messages exceeds the bounds of a page, and must neither be lost nor stop the search.
 func TestNewestFirstPassesLargeMessages(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Long(t)
 	t.Parallel()
 	s := newStack(t, nil)
 	s.create("q", nil)

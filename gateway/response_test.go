@@ -132,7 +132,7 @@ func TestSlowReaders(t *testing.T) {
 // Responses to clients that do not read never exceed the memory limit. Further large responses are
 // rejected and their messages released, while small responses are still written.
 func TestResponsesAreBounded(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Long(t)
 	t.Parallel()
 	const limit = 64 << 20
 	serveLarge(t, 10<<20, limit, func(t *testing.T, s *Server, dial func() net.Conn, returned *atomic.Int32) {

@@ -40,7 +40,7 @@ var (
 // A run of two or more seeds also fails if a kind of fault never took effect.
 // A seed does not fix the order of goroutines, so testfault.KeepHistory writes the history of a failure to a file.
 func TestSimulation(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Long(t)
 	var hits, dedupHits testfault.Hits
 	ran, dedupRan := 0, 0
 	for seed := *simFirst; seed < *simFirst+uint64(*simSeeds); seed++ {

@@ -204,7 +204,7 @@ func convertWithKill(t *testing.T, begins func(any) bool) {
 // Before its conversion, nothing reads a standard topic with the topic's own consumer. The publications
 // that the subscription has long delivered must not be read again before it gets new ones.
 func TestConversionSkipsWhatWasDelivered(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Long(t)
 	synctest.Test(t, func(t *testing.T) {
 		c := newConversion(t)
 		s, link := c.start()

@@ -112,7 +112,7 @@ func TestStaleOwnerDiscardsNoPublication(t *testing.T) {
 // The next owner reads an hour-old backlog again, long after the originals of its duplicates have left the
 // deduplication window.
 func TestLaggingSubscriptionGetsNoDuplicates(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Long(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		f := controlledFleet(t)

@@ -14,7 +14,7 @@ import (
 // Long polls that wait hold no memory for requests, however large they were and
 // whether or not their length was announced.
 func TestWaitingPollsHoldNothing(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Long(t)
 	p := parts{gateway: func(o *gateway.Options) { o.MaxInFlightBytes = 32 << 20 }}
 	inBubble(t, p, func(t *testing.T, s *stack) {
 		url := s.create("orders", nil)

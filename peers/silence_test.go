@@ -200,7 +200,7 @@ func TestHandshakeThatStalls(t *testing.T) {
 
 // Closing the connection to a peer that does not read delays no request to another peer.
 func TestDroppingOneThatReadsNothing(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Long(t)
 	t.Parallel()
 	to := listening(t, options(), nil)
 	through, swallows := behindHole(t, to)

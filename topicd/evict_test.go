@@ -69,7 +69,7 @@ func (ts *testServer) wantStarts(t *testing.T, want map[string]int64) {
 
 // A consumer that keeps up, but commits late as a gateway does, lets a writer exceed the disk many times.
 func TestFinishedMessagesMakeRoom(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Long(t)
 	const size, n = 16 << 20, 5 * (16 << 20) / piece
 	_, o := onDisk(size)
 	var log bytes.Buffer

@@ -247,7 +247,7 @@ func decoded[M any, P interface {
 // A client that grants huge credit and never reads costs the server no more memory than the transport
 // buffers.
 func TestHostileReaderNeverReads(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Long(t)
 	ts := start(t, Options{DataDir: t.TempDir(), TailBytes: 1 << 20, CacheBytes: 1 << 20, MemTableBytes: 1 << 20})
 	ts.createTopic(t, "t", 1, "c")
 	w := ts.mustWriter(t, "t", "p", 0)

@@ -24,7 +24,7 @@ jobs:
       matrix:
         target:
           - test
-          - test RACE=1
+          - test SLOW=1 RACE=1
           - test-bulk
           - sim RACE=1 SIM_FIRST=101 SIM_SEEDS=4 SIM_FLEETS=1
           - check-source

@@ -9,7 +9,7 @@ import (
 
 // The first gateway has no queue, so only the check at startup can detect the overlap.
 func TestSecondStateRootOnAnEmbeddedServer(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Long(t)
 	first := startProcess(t, "--data-dir", t.TempDir(), "--state-root=first/state", "--queue-root=team", "--consumer=shared")
 	cluster := "grpc://" + first.topic.Addr().String() + "/local"
 	for _, root := range []string{"team", "team/sub", ""} {

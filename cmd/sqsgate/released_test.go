@@ -70,7 +70,7 @@ var releases = []struct {
 // TestReleasedData serves a data directory that a released binary wrote. Virtual time starts when it
 // was written, so its messages, leases and deduplication IDs never age.
 func TestReleasedData(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Long(t)
 	for _, release := range releases {
 		t.Run(release.commit, func(t *testing.T) {
 			dir, want := unpackRelease(t, release.commit)

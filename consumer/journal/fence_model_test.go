@@ -312,7 +312,7 @@ func fenceWorld(rules fenceRules, takeovers int, faults modelFaults) modelWorld 
 type modelFaults struct{ breaks, rejects uint8 }
 
 func TestFenceModel(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Long(t)
 	all := modelFaults{breaks: 1, rejects: 2}
 	tests := []struct {
 		name   string

@@ -85,7 +85,7 @@ func TestIndexRange(t *testing.T) {
 // TestIndexGoesOn adds enough IDs for the entry numbers to wrap around. A few thousand count at a
 // time; some are replaced and some forgotten.
 func TestIndexGoesOn(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Long(t)
 	const window, total = 1000, 1<<22 + 100_000
 	x := lease.NewIndex(window, 1<<20)
 	for i := range total {

@@ -391,7 +391,7 @@ func TestDelete(t *testing.T) {
 // A deletion whose topic could not be dropped is finished by the next Create,
 // and the topic is not adopted in the meantime.
 func TestDeleteIsFinished(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Long(t)
 	s := newServer(t)
 	s.createTopic("/local/seen", consumer)
 	c, _ := s.gateway(nil)

@@ -39,7 +39,7 @@ var (
 // a created queue keeps its topic and journal until it is deleted, and a deleted queue
 // loses both and does not reappear.
 func TestSimulation(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Long(t)
 	var hits testfault.Hits
 	ran := 0
 	for seed := *simFirst; seed < *simFirst+uint64(*simSeeds); seed++ {

@@ -12,7 +12,7 @@ import (
 )
 
 func TestRepeat(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Long(t)
 	const sample = "sqsgate/internal/flaky/testdata/sample"
 
 	cases := []struct {

@@ -16,7 +16,7 @@ const hosted = "example.org/team/sqsgate"
 // A copy of the module is renamed twice. Every import resolves under the new path, and no file contains
 // the old one.
 func TestRename(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Long(t)
 	root := copied(t, filepath.Join("..", ".."))
 	for _, to := range []string{"example.com/first", hosted} {
 		if err := rename(root, to); err != nil {

@@ -103,7 +103,7 @@ func whole(t *testing.T, what, log string, files map[string][]byte, acked int64)
 
 // If a log is corrupted anywhere, truncated or removed after a kill, the store is rejected or has lost nothing.
 func TestCorruptLogAfterAKill(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Long(t)
 	for _, rounds := range []int{1, 40, 400} {
 		files, acked := killed(t, rounds)
 		log := ""
