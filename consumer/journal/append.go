@@ -40,6 +40,8 @@ type appends struct {
 	sending sync.Mutex  // guards Log.n and the sending side of the stream
 	direct  *ydb.Direct // nil for a remote server
 
+	ended atomic.Pointer[error] // why the session has ended; set before Acked reports it
+
 	// These belong to takeAcks, whose calls never overlap.
 	next   int64 // sequence number of the next acknowledgement
 	oldest pendingAppend
@@ -71,6 +73,7 @@ func (l *Log) startAppending() {
 	}
 	l.reader.Go(func() {
 		err := l.receiveAcks()
+		a.ended.Store(&err)
 		if a.direct != nil {
 			a.direct.Take(nil) // The error is the last report.
 		}
@@ -125,8 +128,20 @@ func (l *Log) appendUnchecked(wallclock int64, ops []lease.Op, snapshot []byte) 
 	if err == nil && len(rest) > 0 {
 		err = l.await(func() error { return l.sendAll(rest) })
 	}
+	if errors.Is(err, io.EOF) {
+		return l.endCause()
+	}
 	if err != nil {
 		return l.appendError(err)
+	}
+	return nil
+}
+
+// endCause returns the result of an append whose send got io.EOF, which gRPC returns instead of the server's status.
+// Only receiveAcks can read that status. If it has not done so yet, the result is nil, and Acked fails the append.
+func (l *Log) endCause() error {
+	if cause := l.appends.ended.Load(); cause != nil {
+		return *cause
 	}
 	return nil
 }

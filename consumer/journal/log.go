@@ -179,7 +179,7 @@ func (l *Log) fence(ctx context.Context, least int64) (int64, error) {
 	r := record{typ: typeEpoch, key: l.opts.Key, epoch: l.epoch, wall: time.Now().UnixMilli(), owner: l.opts.Owner}
 	var response *Ydb_Topic.StreamWriteMessage_FromServer
 	err = l.await(func() (err error) {
-		if err = stream.Send(l.request([][]byte{r.encode()})); err == nil {
+		if err = ydb.SendWrite(stream, l.request([][]byte{r.encode()})); err == nil {
 			response, err = ydb.ReceiveWrite(stream)
 		}
 		return err

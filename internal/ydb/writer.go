@@ -68,12 +68,16 @@ func initWriter(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, pat
 // concurrently with a receive.
 func SendWrite(stream Ydb_Topic_V1.TopicService_StreamWriteClient, msg *Ydb_Topic.StreamWriteMessage_FromClient) error {
 	err := stream.Send(msg)
-	if errors.Is(err, io.EOF) {
+	if !errors.Is(err, io.EOF) {
+		return err
+	}
+
+	// Responses to earlier requests may precede the cause.
+	for {
 		if _, cause := ReceiveWrite(stream); cause != nil {
 			return cause
 		}
 	}
-	return err
 }
 
 // ReceiveWrite returns the next response, and an *Error if its status is not SUCCESS.
