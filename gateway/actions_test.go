@@ -92,46 +92,47 @@ func TestMessageLifecycleInQuery(t *testing.T) {
 // own body, also within one batch.
 func TestFIFODuplicates(t *testing.T) {
 	t.Parallel()
-	s := newStack(t, nil)
-	q := s.create("a.fifo", object{"FifoQueue": "true"})
-	send := func(body, id string) object {
-		return s.call("SendMessage", object{"QueueUrl": q, "MessageBody": body, "MessageGroupId": "g", "MessageDeduplicationId": id})
-	}
-	first, second, repeated := send("a", "1"), send("b", "2"), send("c", "1")
-	if repeated["MessageId"] != first["MessageId"] || repeated["SequenceNumber"] != first["SequenceNumber"] {
-		t.Errorf("first %v, repeated %v", first, repeated)
-	}
-	if repeated["MD5OfMessageBody"] != codec.BodyMD5([]byte("c")) {
-		t.Errorf("the digest of the duplicate is %v", repeated["MD5OfMessageBody"])
-	}
-	if a, b := text(first["SequenceNumber"]), text(second["SequenceNumber"]); len(a) != 20 || a >= b {
-		t.Errorf("sequence numbers %q, %q", a, b)
-	}
-	entry := func(id, body, dedup string) object {
-		return object{"Id": id, "MessageBody": body, "MessageGroupId": "g", "MessageDeduplicationId": dedup}
-	}
-	batch := s.call("SendMessageBatch", object{"QueueUrl": q, "Entries": []object{
-		entry("x", "d", "3"), entry("y", "e", "3"), entry("z", "f", "2"), entry("bad", "\x01", "4"), entry("w", "g", "4"),
-	}})
-	list, _ := batch["Successful"].([]any)
-	failed, _ := batch["Failed"].([]any)
-	if len(list) != 4 || len(failed) != 1 {
-		t.Fatalf("batch %v", batch)
-	}
-	at := func(i int) object { o, _ := list[i].(object); return o }
-	if at(0)["MessageId"] != at(1)["MessageId"] || at(2)["MessageId"] != second["MessageId"] || at(1)["MD5OfMessageBody"] != codec.BodyMD5([]byte("e")) {
-		t.Errorf("batch %v", batch)
-	}
-	var bodies []string
-	for _, m := range s.messages(q, object{"AttributeNames": []string{"SequenceNumber", "MessageDeduplicationId"}}) {
-		bodies = append(bodies, text(m["Body"]))
-		if len(bodies) == 1 && member(m, "Attributes")["SequenceNumber"] != first["SequenceNumber"] {
-			t.Errorf("received %v, sent %v", m, first)
+	inBubble(t, parts{}, func(t *testing.T, s *stack) {
+		q := s.create("a.fifo", object{"FifoQueue": "true"})
+		send := func(body, id string) object {
+			return s.call("SendMessage", object{"QueueUrl": q, "MessageBody": body, "MessageGroupId": "g", "MessageDeduplicationId": id})
 		}
-	}
-	if fmt.Sprint(bodies) != "[a b d g]" {
-		t.Errorf("received %v", bodies)
-	}
+		first, second, repeated := send("a", "1"), send("b", "2"), send("c", "1")
+		if repeated["MessageId"] != first["MessageId"] || repeated["SequenceNumber"] != first["SequenceNumber"] {
+			t.Errorf("first %v, repeated %v", first, repeated)
+		}
+		if repeated["MD5OfMessageBody"] != codec.BodyMD5([]byte("c")) {
+			t.Errorf("the digest of the duplicate is %v", repeated["MD5OfMessageBody"])
+		}
+		if a, b := text(first["SequenceNumber"]), text(second["SequenceNumber"]); len(a) != 20 || a >= b {
+			t.Errorf("sequence numbers %q, %q", a, b)
+		}
+		entry := func(id, body, dedup string) object {
+			return object{"Id": id, "MessageBody": body, "MessageGroupId": "g", "MessageDeduplicationId": dedup}
+		}
+		batch := s.call("SendMessageBatch", object{"QueueUrl": q, "Entries": []object{
+			entry("x", "d", "3"), entry("y", "e", "3"), entry("z", "f", "2"), entry("bad", "\x01", "4"), entry("w", "g", "4"),
+		}})
+		list, _ := batch["Successful"].([]any)
+		failed, _ := batch["Failed"].([]any)
+		if len(list) != 4 || len(failed) != 1 {
+			t.Fatalf("batch %v", batch)
+		}
+		at := func(i int) object { o, _ := list[i].(object); return o }
+		if at(0)["MessageId"] != at(1)["MessageId"] || at(2)["MessageId"] != second["MessageId"] || at(1)["MD5OfMessageBody"] != codec.BodyMD5([]byte("e")) {
+			t.Errorf("batch %v", batch)
+		}
+		var bodies []string
+		for _, m := range s.messages(q, object{"AttributeNames": []string{"SequenceNumber", "MessageDeduplicationId"}}) {
+			bodies = append(bodies, text(m["Body"]))
+			if len(bodies) == 1 && member(m, "Attributes")["SequenceNumber"] != first["SequenceNumber"] {
+				t.Errorf("received %v, sent %v", m, first)
+			}
+		}
+		if fmt.Sprint(bodies) != "[a b d g]" {
+			t.Errorf("received %v", bodies)
+		}
+	})
 }
 
 // A failed send leaves no deduplication ID behind, so its retry is stored.
@@ -275,36 +276,37 @@ func TestMessagesOfAnUnwrittenResponse(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			s := newStack(t, nil)
-			queue, attributes := "orders", object{}
-			if c.fifo {
-				queue, attributes = "orders.fifo", object{"FifoQueue": "true", "ContentBasedDeduplication": "true"}
-			}
-			q := s.create(queue, attributes)
-			for i := range 6 {
-				message := object{"QueueUrl": q, "MessageBody": fmt.Sprint(i, strings.Repeat(".", 100))}
+			inBubble(t, parts{}, func(t *testing.T, s *stack) {
+				queue, attributes := "orders", object{}
 				if c.fifo {
-					message["MessageGroupId"] = "g"
+					queue, attributes = "orders.fifo", object{"FifoQueue": "true", "ContentBasedDeduplication": "true"}
 				}
-				s.call("SendMessage", message)
-			}
-			c.w.header = http.Header{}
-			s.handler.ServeHTTP(&c.w, s.request("ReceiveMessage", object{"QueueUrl": q, "WaitTimeSeconds": 5, "MaxNumberOfMessages": 10}))
-			seen := len(regexp.MustCompile(`"ReceiptHandle":"[^"]*"`).FindAll(c.w.taken, -1))
-			counts := map[string]int{}
-			for got := 0; got < 6; {
-				list := s.messages(q, object{"AttributeNames": []string{"ApproximateReceiveCount"}, "MaxNumberOfMessages": 10})
-				if len(list) == 0 {
-					t.Fatalf("%d messages came back", got)
+				q := s.create(queue, attributes)
+				for i := range 6 {
+					message := object{"QueueUrl": q, "MessageBody": fmt.Sprint(i, strings.Repeat(".", 100))}
+					if c.fifo {
+						message["MessageGroupId"] = "g"
+					}
+					s.call("SendMessage", message)
 				}
-				got += len(list)
-				for _, m := range list {
-					counts[fmt.Sprint(member(m, "Attributes")["ApproximateReceiveCount"])]++
+				c.w.header = http.Header{}
+				s.handler.ServeHTTP(&c.w, s.request("ReceiveMessage", object{"QueueUrl": q, "WaitTimeSeconds": 5, "MaxNumberOfMessages": 10}))
+				seen := len(regexp.MustCompile(`"ReceiptHandle":"[^"]*"`).FindAll(c.w.taken, -1))
+				counts := map[string]int{}
+				for got := 0; got < 6; {
+					list := s.messages(q, object{"AttributeNames": []string{"ApproximateReceiveCount"}, "MaxNumberOfMessages": 10})
+					if len(list) == 0 {
+						t.Fatalf("%d messages came back", got)
+					}
+					got += len(list)
+					for _, m := range list {
+						counts[fmt.Sprint(member(m, "Attributes")["ApproximateReceiveCount"])]++
+					}
 				}
-			}
-			if counts["2"] != seen || counts["1"] != 6-seen || (c.w.taken != nil) != (seen > 0) {
-				t.Errorf("receive counts %v, %d handles were written", counts, seen)
-			}
+				if counts["2"] != seen || counts["1"] != 6-seen || (c.w.taken != nil) != (seen > 0) {
+					t.Errorf("receive counts %v, %d handles were written", counts, seen)
+				}
+			})
 		})
 	}
 }

@@ -78,36 +78,38 @@ func TestLargeMessages(t *testing.T) {
 func TestResponsesStayWithinTheirLimit(t *testing.T) {
 	t.Parallel()
 	const limit = 256 << 10
-	s := parts{consumer: func(o *consumer.Options) { o.MaxAnswerBytes = limit }}.serve(t)
-	q := s.create("orders", nil)
-	fill := func() {
-		for _, unit := range []string{`"`, "&", "\r", "<", "\\", "\n", "é", "x", "\x00"} {
-			for range 3 {
-				s.put("/local/orders", codec.Record{Codec: codec.Raw, Data: bytes.Repeat([]byte(unit), 40000/len(unit))})
+	p := parts{consumer: func(o *consumer.Options) { o.MaxAnswerBytes = limit }}
+	inBubble(t, p, func(t *testing.T, s *stack) {
+		q := s.create("orders", nil)
+		fill := func() {
+			for _, unit := range []string{`"`, "&", "\r", "<", "\\", "\n", "é", "x", "\x00"} {
+				for range 3 {
+					s.put("/local/orders", codec.Record{Codec: codec.Raw, Data: bytes.Repeat([]byte(unit), 40000/len(unit))})
+				}
 			}
 		}
-	}
-	ask := object{"QueueUrl": q, "MaxNumberOfMessages": 10, "MessageSystemAttributeNames": []string{"All"}, "MessageAttributeNames": []string{"All"}}
-	fill()
-	for total := 0; total < 27; {
-		got, err := s.send(t.Context(), s.request("ReceiveMessage", ask))
-		testcheck.Must(t, err)
-		var response struct{ Messages []json.RawMessage }
-		testcheck.Must(t, json.Unmarshal(got.body, &response))
-		if len(response.Messages) == 0 || len(got.body) > limit {
-			t.Fatalf("%d messages in an answer of %d bytes, after %d", len(response.Messages), len(got.body), total)
+		ask := object{"QueueUrl": q, "MaxNumberOfMessages": 10, "MessageSystemAttributeNames": []string{"All"}, "MessageAttributeNames": []string{"All"}}
+		fill()
+		for total := 0; total < 27; {
+			got, err := s.send(t.Context(), s.request("ReceiveMessage", ask))
+			testcheck.Must(t, err)
+			var response struct{ Messages []json.RawMessage }
+			testcheck.Must(t, json.Unmarshal(got.body, &response))
+			if len(response.Messages) == 0 || len(got.body) > limit {
+				t.Fatalf("%d messages in an answer of %d bytes, after %d", len(response.Messages), len(got.body), total)
+			}
+			total += len(response.Messages)
 		}
-		total += len(response.Messages)
-	}
-	fill()
-	for total := 0; total < 27; {
-		got := s.query("/000000000000/orders", url.Values{
-			"Action": {"ReceiveMessage"}, "MaxNumberOfMessages": {"10"}, "AttributeName": {"All"}, "MessageAttributeName": {"All"},
-		})
-		n := bytes.Count(got.body, []byte("<Message>"))
-		if n == 0 || len(got.body) > limit {
-			t.Fatalf("%d messages in an answer of %d bytes, after %d", n, len(got.body), total)
+		fill()
+		for total := 0; total < 27; {
+			got := s.query("/000000000000/orders", url.Values{
+				"Action": {"ReceiveMessage"}, "MaxNumberOfMessages": {"10"}, "AttributeName": {"All"}, "MessageAttributeName": {"All"},
+			})
+			n := bytes.Count(got.body, []byte("<Message>"))
+			if n == 0 || len(got.body) > limit {
+				t.Fatalf("%d messages in an answer of %d bytes, after %d", n, len(got.body), total)
+			}
+			total += n
 		}
-		total += n
-	}
+	})
 }

@@ -141,46 +141,53 @@ func TestTracesLinkReceivesToSends(t *testing.T) {
 		body     = "a confidential body"
 	)
 	c := newCollector(t, 0) // Only the contexts below cause traces.
-	s := newStack(t, func(o *gateway.Options) { o.Tracer = c.tracer })
-	client := sqs.New(sqs.Options{
-		BaseEndpoint: &s.url, Region: "us-east-1", HTTPClient: s.client,
-		Credentials: credentials.NewStaticCredentialsProvider("AKID", "secret", "a session token"),
-	})
-	ctx := t.Context()
-	orders := s.create("orders.fifo", object{"FifoQueue": "true"}) // FIFO fixes the order of the links.
-	attribute := map[string]types.MessageAttributeValue{"traceparent": {DataType: aws.String("String"), StringValue: aws.String("00-" + producer + "-01")}}
-	entry := func(id string) types.SendMessageBatchRequestEntry {
-		return types.SendMessageBatchRequestEntry{Id: &id, MessageBody: aws.String(body), MessageGroupId: aws.String("g"), MessageDeduplicationId: &id}
-	}
-	entries := []types.SendMessageBatchRequestEntry{entry("system"), entry("plain")}
-	entries[0].MessageSystemAttributes = map[string]types.MessageSystemAttributeValue{"AWSTraceHeader": {DataType: aws.String("String"), StringValue: aws.String(header)}}
+	p := parts{gateway: func(o *gateway.Options) { o.Tracer = c.tracer }}
 
-	one, err := client.SendMessage(ctx, &sqs.SendMessageInput{
-		QueueUrl: &orders, MessageBody: aws.String(body), MessageGroupId: aws.String("g"), MessageDeduplicationId: aws.String("one"), MessageAttributes: attribute,
+	// The requests run in virtual time, because a FIFO receive waits only briefly for the rest of a group.
+	var ids []string
+	var handle string
+	inBubble(t, p, func(t *testing.T, s *stack) {
+		client := sqs.New(sqs.Options{
+			BaseEndpoint: &s.url, Region: "us-east-1", HTTPClient: s.client,
+			Credentials: credentials.NewStaticCredentialsProvider("AKID", "secret", "a session token"),
+		})
+		ctx := t.Context()
+		orders := s.create("orders.fifo", object{"FifoQueue": "true"}) // FIFO fixes the order of the links.
+		attribute := map[string]types.MessageAttributeValue{"traceparent": {DataType: aws.String("String"), StringValue: aws.String("00-" + producer + "-01")}}
+		entry := func(id string) types.SendMessageBatchRequestEntry {
+			return types.SendMessageBatchRequestEntry{Id: &id, MessageBody: aws.String(body), MessageGroupId: aws.String("g"), MessageDeduplicationId: &id}
+		}
+		entries := []types.SendMessageBatchRequestEntry{entry("system"), entry("plain")}
+		entries[0].MessageSystemAttributes = map[string]types.MessageSystemAttributeValue{"AWSTraceHeader": {DataType: aws.String("String"), StringValue: aws.String(header)}}
+
+		one, err := client.SendMessage(ctx, &sqs.SendMessageInput{
+			QueueUrl: &orders, MessageBody: aws.String(body), MessageGroupId: aws.String("g"), MessageDeduplicationId: aws.String("one"), MessageAttributes: attribute,
+		})
+		testcheck.Must(t, err)
+		batch, err := client.SendMessageBatch(ctx, &sqs.SendMessageBatchInput{QueueUrl: &orders, Entries: entries}, withHeader("traceparent", "00-"+caller+"-01"))
+		testcheck.Must(t, err)
+		ids = []string{*one.MessageId, *batch.Successful[0].MessageId, *batch.Successful[1].MessageId}
+		got, err := client.ReceiveMessage(ctx, &sqs.ReceiveMessageInput{
+			QueueUrl: &orders, MaxNumberOfMessages: 10, WaitTimeSeconds: 5,
+			MessageAttributeNames: []string{"All"}, MessageSystemAttributeNames: []types.MessageSystemAttributeName{"AWSTraceHeader"},
+		})
+		testcheck.Must(t, err)
+		messages := got.Messages
+		if len(messages) != 3 {
+			t.Fatalf("received %d messages, want 3", len(messages))
+		}
+		if m := messages; len(m[0].Attributes) != 0 || *m[0].MD5OfMessageAttributes != *one.MD5OfMessageAttributes ||
+			m[1].Attributes["AWSTraceHeader"] != header || len(m[2].Attributes)+len(m[2].MessageAttributes) != 0 {
+			t.Errorf("tracing changed the messages: %+v", m)
+		}
+		handle = *messages[0].ReceiptHandle
+		_, err = client.DeleteMessage(ctx, &sqs.DeleteMessageInput{QueueUrl: &orders, ReceiptHandle: &handle}, withHeader("X-Amzn-Trace-Id", header))
+		testcheck.Must(t, err)
+		if _, err = client.ChangeMessageVisibility(ctx, &sqs.ChangeMessageVisibilityInput{QueueUrl: &orders, ReceiptHandle: aws.String(body), VisibilityTimeout: 1},
+			withHeader("X-Amzn-Trace-Id", header)); err == nil {
+			t.Error("an invalid receipt handle was accepted")
+		}
 	})
-	testcheck.Must(t, err)
-	batch, err := client.SendMessageBatch(ctx, &sqs.SendMessageBatchInput{QueueUrl: &orders, Entries: entries}, withHeader("traceparent", "00-"+caller+"-01"))
-	testcheck.Must(t, err)
-	ids := []string{*one.MessageId, *batch.Successful[0].MessageId, *batch.Successful[1].MessageId}
-	got, err := client.ReceiveMessage(ctx, &sqs.ReceiveMessageInput{
-		QueueUrl: &orders, MaxNumberOfMessages: 10, WaitTimeSeconds: 5,
-		MessageAttributeNames: []string{"All"}, MessageSystemAttributeNames: []types.MessageSystemAttributeName{"AWSTraceHeader"},
-	})
-	testcheck.Must(t, err)
-	messages := got.Messages
-	if len(messages) != 3 {
-		t.Fatalf("received %d messages, want 3", len(messages))
-	}
-	if m := messages; len(m[0].Attributes) != 0 || *m[0].MD5OfMessageAttributes != *one.MD5OfMessageAttributes ||
-		m[1].Attributes["AWSTraceHeader"] != header || len(m[2].Attributes)+len(m[2].MessageAttributes) != 0 {
-		t.Errorf("tracing changed the messages: %+v", m)
-	}
-	_, err = client.DeleteMessage(ctx, &sqs.DeleteMessageInput{QueueUrl: &orders, ReceiptHandle: messages[0].ReceiptHandle}, withHeader("X-Amzn-Trace-Id", header))
-	testcheck.Must(t, err)
-	if _, err = client.ChangeMessageVisibility(ctx, &sqs.ChangeMessageVisibilityInput{QueueUrl: &orders, ReceiptHandle: aws.String(body), VisibilityTimeout: 1},
-		withHeader("X-Amzn-Trace-Id", header)); err == nil {
-		t.Error("an invalid receipt handle was accepted")
-	}
 
 	attributes := func(action, kind, key, value string) map[string]string {
 		all := map[string]string{"messaging.system": "aws_sqs", "messaging.destination.name": "orders.fifo", "messaging.operation.name": action, "messaging.operation.type": kind}
@@ -204,7 +211,7 @@ func TestTracesLinkReceivesToSends(t *testing.T) {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for _, unwanted := range []string{body, "a session token", *messages[0].ReceiptHandle, "CreateQueue"} {
+	for _, unwanted := range []string{body, "a session token", handle, "CreateQueue"} {
 		if strings.Contains(string(c.raw), unwanted) {
 			t.Errorf("the export contains %q", unwanted)
 		}
