@@ -15,6 +15,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testport"
 	"sqsgate/peers"
 )
 
@@ -289,18 +290,14 @@ func TestGatewaysAreKnown(t *testing.T) {
 
 func TestClosedPort(t *testing.T) {
 	t.Parallel()
-	lis, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	_ = lis.Close()
+	address := testport.Reserve(t)
 	c := dial(t, options())
 	for range 3 {
-		if _, err := c.Do(t.Context(), lis.Addr().String(), nil, nil); !errors.Is(err, peers.ErrNobodyListens) {
+		if _, err := c.Do(t.Context(), address, nil, nil); !errors.Is(err, peers.ErrNobodyListens) {
 			t.Errorf("answer %v, want ErrNobodyListens", err)
 		}
 	}
-	if c.Trouble(lis.Addr().String()) == nil {
+	if c.Trouble(address) == nil {
 		t.Error("there is no trouble")
 	}
 }

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testport"
 )
 
 // kubeObject holds the fields of rendered objects that decide how the process starts.
@@ -68,7 +69,7 @@ type kubeProbe struct {
 }
 
 // localPod is a rendered pod that runs in this process. Its mounts are under a temporary
-// directory, and its ports are free ports on the loopback.
+// directory, and its ports are reserved ports on the loopback.
 type localPod struct {
 	env   []string
 	admin string // address
@@ -147,7 +148,7 @@ func podEnvironment(t *testing.T, root, name string, c kubeContainer, secrets ma
 	t.Helper()
 	fields := map[string]string{"metadata.name": name, "status.podIP": "127.0.0.1"}
 	values := make(map[string]string)
-	ports := make(map[string]string) // free ports by container port
+	ports := make(map[string]string) // reserved ports by container port
 	addressPattern := regexp.MustCompile(`^(|[\[\]0-9.]+):(\d+)$`)
 	for _, v := range c.Env {
 		value := v.Value + fields[v.From.Field.Path]
@@ -166,12 +167,7 @@ func podEnvironment(t *testing.T, root, name string, c kubeContainer, secrets ma
 				host = "127.0.0.1"
 			}
 			if ports[port] == "" {
-				lis, err := listen(t.Context(), v.Name, "127.0.0.1:0")
-				if err != nil {
-					t.Fatal(err)
-				}
-				defer func() { _ = lis.Close() }() // Held until all ports are chosen, so that they differ.
-				_, ports[port], _ = net.SplitHostPort(lis.Addr().String())
+				_, ports[port], _ = net.SplitHostPort(testport.Reserve(t))
 			}
 			value = host + ":" + ports[port]
 		}

@@ -67,6 +67,7 @@ var layers = []layer{
 	{"internal/testcluster", []string{"config", "internal/ydb", "internal/ydbsettings"}, "only for the cluster test"},
 	{"internal/testcheck", nil, "a leaf"},
 	{"internal/testpipe", nil, "a leaf"},
+	{"internal/testport", []string{"internal/testcheck"}, "only for tests"},
 	{"internal/testfault", nil, "a leaf"},
 	{"internal/testserver", []string{"topicd", "internal/testcheck", "internal/ydb"}, "only for tests"},
 	{"internal/testsize", nil, "a leaf"},
@@ -187,7 +188,7 @@ func TestLibrariesInOnePlace(t *testing.T) {
 		{"github.com/alecthomas/kong", []string{"config", "cmd", "internal/testcluster"}},
 		{"go.opentelemetry.io", []string{"internal/tracing"}},
 		{"github.com/gorilla/mux", []string{"gateway"}},
-		{"testing", []string{"topicd/topictest", "e2e", "internal/testcheck", "internal/testfault", "internal/testserver", "internal/testsize"}},
+		{"testing", []string{"topicd/topictest", "e2e", "internal/testcheck", "internal/testfault", "internal/testport", "internal/testserver", "internal/testsize"}},
 		{"log", nil}, // use log/slog
 		{"C", nil},   // builds without a C compiler
 	}
