@@ -13,14 +13,16 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"sqsgate/consumer"
+	"sqsgate/internal/testfault"
 	"sqsgate/internal/testsize"
 )
 
 // ledger records the responses that the clients of the crash test received. A response counts only if
 // it was recorded before the power failure.
 type ledger struct {
-	t    *testing.T
-	fifo bool
+	t      *testing.T
+	fifo   bool
+	events *testfault.Events
 
 	mu      sync.Mutex
 	failed  bool // the power has failed, so later responses do not count
@@ -36,13 +38,20 @@ type entry struct {
 	story    []string
 }
 
-func (l *ledger) tell(e *entry, format string, args ...any) {
-	e.story = append(e.story, time.Now().Format("15:04:05.000 ")+fmt.Sprintf(format, args...))
+// tell adds an event to the story of a message, and to the history of the test.
+func (l *ledger) tell(body, format string, args ...any) {
+	event := fmt.Sprintf(format, args...)
+	l.events.Notef("%s: %s", body, event)
+
+	e := l.entries[body]
+	e.story = append(e.story, time.Now().Format("15:04:05.000 ")+event)
 }
 
 // violation reports a broken invariant. l.mu is held.
 func (l *ledger) violation(body string, format string, args ...any) {
-	l.t.Errorf("%s: %s\n  %s", body, fmt.Sprintf(format, args...), strings.Join(l.entries[body].story, "\n  "))
+	what := fmt.Sprintf(format, args...)
+	l.events.Notef("%s: violation: %s", body, what)
+	l.t.Errorf("%s: %s\n  %s", body, what, strings.Join(l.entries[body].story, "\n  "))
 }
 
 // received checks the response to a receive against the ledger. It returns the messages that the
@@ -51,13 +60,14 @@ func (l *ledger) received(got []consumer.Received, visibility time.Duration) []c
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.failed {
+		l.events.Notef("received %v after the power failure", bodies(got))
 		return nil
 	}
 	now := time.Now()
 	for _, m := range got {
 		body := string(m.Record.Data)
 		e := l.entries[body]
-		l.tell(e, "received, count %d, for %v, by the owner of handle %s", m.ReceiveCount, visibility, m.Handle)
+		l.tell(body, "received, count %d, for %v, by the owner of handle %s", m.ReceiveCount, visibility, m.Handle)
 		switch {
 		case e.deleted:
 			l.violation(body, "came back after its delete was answered")
@@ -94,16 +104,16 @@ func (l *ledger) ask(body, what string, change func(e *entry, answered bool)) fu
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	e := l.entries[body]
-	l.tell(e, "%s asked", what)
+	l.tell(body, "%s asked", what)
 	change(e, false)
 	return func(err error) {
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		if err != nil || l.failed {
-			l.tell(e, "%s: %v, after the power failure: %v", what, err, l.failed)
+			l.tell(body, "%s: %v, after the power failure: %v", what, err, l.failed)
 			return
 		}
-		l.tell(e, "%s answered", what)
+		l.tell(body, "%s answered", what)
 		change(e, true)
 	}
 }
@@ -114,6 +124,7 @@ func (l *ledger) work(q *consumer.Queue, rnd *rand.Rand) {
 		visibility := time.Duration(5+rnd.IntN(20)) * time.Second
 		got, err := q.Receive(l.t.Context(), consumer.ReceiveRequest{Max: 1 + rnd.IntN(4), Visibility: visibility})
 		if err != nil {
+			l.events.Notef("receive: %v", err)
 			return
 		}
 		for _, m := range l.received(got, visibility) {
@@ -149,11 +160,13 @@ func TestPowerFailures(t *testing.T) {
 		t.Run(fmt.Sprintf("fifo=%v", fifo), func(t *testing.T) {
 			seed := rand.Uint64()
 			t.Logf("seed %d", seed)
+			events := testfault.RecordEvents(t)
 			bubble(t, 2, func(t *testing.T, s *stack) {
 				rnd := rand.New(rand.NewPCG(seed, 0)) //nolint:gosec // not for security
-				l := &ledger{t: t, fifo: fifo, entries: map[string]*entry{}}
+				l := &ledger{t: t, fifo: fifo, events: events, entries: map[string]*entry{}}
 				next := map[string]int{}
 				for round := range rounds {
+					events.Notef("round %d", round)
 					for p := range int64(2) {
 						var batch []message
 						for g := range 2 {
@@ -163,6 +176,7 @@ func TestPowerFailures(t *testing.T) {
 								next[group]++
 								batch = append(batch, message{body: body, group: group, deduplication: body})
 								l.entries[body] = &entry{}
+								l.tell(body, "write to partition %d", p)
 							}
 						}
 						if len(batch) > 0 {
@@ -183,13 +197,17 @@ func TestPowerFailures(t *testing.T) {
 					}
 					l.mu.Lock()
 					l.failed = true
-					disk := s.powerFailure(vfs.CrashCloneCfg{UnsyncedDataPercent: rnd.IntN(101), RNG: rnd})
+					kept := rnd.IntN(101)
+					events.Notef("the power fails, and the disk keeps %d%% of the unsynced data", kept)
+					disk := s.powerFailure(vfs.CrashCloneCfg{UnsyncedDataPercent: kept, RNG: rnd})
 					l.mu.Unlock()
 					running.Wait()
 					s.goOn(disk)
+					events.Notef("restarted")
 					l.failed = false
 					after(t, time.Duration(rnd.IntN(8000))*time.Millisecond)
 				}
+				events.Notef("draining the queue")
 				drain(s, l, s.c.Queue(spec(fifo)))
 			})
 		})
