@@ -156,12 +156,17 @@ func (l *ledger) work(q *consumer.Queue, rnd *rand.Rand) {
 func TestPowerFailures(t *testing.T) {
 	testsize.Long(t)
 	const rounds, clients = 40, 4
-	for _, fifo := range []bool{false, true} {
-		t.Run(fmt.Sprintf("fifo=%v", fifo), func(t *testing.T) {
+	// Each mode has its own history, so that a failure prints the events that led to it.
+	for _, test := range []struct {
+		fifo bool
+		mode mode
+	}{{false, soleMode}, {false, homeMode}, {true, soleMode}, {true, homeMode}} {
+		fifo := test.fifo
+		t.Run(fmt.Sprintf("fifo=%v,mode=%s", fifo, test.mode), func(t *testing.T) {
 			seed := rand.Uint64()
 			t.Logf("seed %d", seed)
 			events := testfault.RecordEvents(t)
-			bubble(t, 2, func(t *testing.T, s *stack) {
+			bubbleIn(t, test.mode, 2, func(t *testing.T, s *stack) {
 				rnd := rand.New(rand.NewPCG(seed, 0)) //nolint:gosec // not for security
 				l := &ledger{t: t, fifo: fifo, events: events, entries: map[string]*entry{}}
 				next := map[string]int{}
