@@ -1,0 +1,89 @@
+package clock_test
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"sqsgate/internal/clock"
+	"sqsgate/internal/testfault"
+)
+
+const day = 24 * time.Hour
+
+// measure measures a server with the right time, whose write takes a second in each direction.
+func measure(c *clock.Clock) time.Duration {
+	m := c.Measure()
+	<-time.After(time.Second)
+	written := time.Now()
+	<-time.After(time.Second)
+	return m.End(written)
+}
+
+func TestMeasurement(t *testing.T) {
+	for _, c := range []struct{ wall, skew, now, server time.Duration }{
+		{0, 0, 0, 0},
+		{900 * time.Millisecond, 0, 900 * time.Millisecond, 900 * time.Millisecond}, // The write is too slow to prove it.
+		{5 * day, 5*day - time.Second, -time.Second, -time.Second},
+		{-5 * day, -5*day + time.Second, -5 * day, -time.Second},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			var wall testfault.Clock
+			wall.Set(c.wall)
+			measured := &clock.Clock{Wall: wall.Now, Remote: true}
+
+			skew := measure(measured)
+			<-time.After(day)
+
+			now, server := time.Until(measured.Now()), time.Until(measured.Server())
+			if skew != c.skew || now != c.now || server != c.server {
+				t.Errorf("%v ahead: the skew is %v, Now is %v ahead and Server %v, want %+v", c.wall, skew, now, server, c)
+			}
+		})
+	}
+}
+
+func TestSettingTheWallClock(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var wall testfault.Clock
+		c := &clock.Clock{Wall: wall.Now, Remote: true}
+		if !c.Unverified() {
+			t.Error("a new clock is verified")
+		}
+		measure(c)
+
+		for _, step := range []struct {
+			wall, now  time.Duration
+			unverified bool
+		}{
+			{time.Second, 0, false},
+			{day, 0, true},
+			{-day, -day, true},
+		} {
+			wall.Set(step.wall)
+			if now := time.Until(c.Now()); now != step.now || c.Unverified() != step.unverified || time.Until(c.Server()) != 0 {
+				t.Errorf("Now is %v ahead and Server %v, unverified: %v; want %+v", now, time.Until(c.Server()), c.Unverified(), step)
+			}
+		}
+	})
+}
+
+func TestServerWithoutWriteTimesHasTheWallClock(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var wall testfault.Clock
+		c := &clock.Clock{Wall: wall.Now, Remote: true}
+		c.Measure().End(time.Time{})
+		wall.Set(time.Second)
+
+		if c.Unverified() || !c.Server().Equal(wall.Now()) {
+			t.Errorf("Server is %v ahead, unverified: %v", time.Until(c.Server()), c.Unverified())
+		}
+	})
+}
+
+func TestSteadyKeepsTheMonotonicReading(t *testing.T) {
+	now := time.Now()
+	if back := clock.FromSteady(clock.Steady(now)); back.Sub(now) != 0 || back == back.Round(0) {
+		t.Errorf("%v became %v", now, back)
+	}
+}
