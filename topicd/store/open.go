@@ -121,6 +121,9 @@ func (s *Store) pebbleOptions() *pebble.Options {
 		LBaseMaxBytes:               256 << 20,
 		CompactionConcurrencyRange:  s.compactions,
 		MaxOpenFiles:                s.opts.OpenFiles,
+		// A start recovers the whole MANIFEST, in nine times its size of memory. Pebble lets it exceed this size as long as
+		// it mostly describes live files.
+		MaxManifestFileSize: 1 << 20,
 		// The version is pinned, so that a newer pebble does not upgrade the format of an existing directory.
 		FormatMajorVersion: pebble.FormatValueSeparation,
 		EventListener: &pebble.EventListener{
