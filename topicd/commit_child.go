@@ -83,7 +83,7 @@ func (s *readSession) noteReadToEnd(ps *partSession) {
 	}
 	cutoff := s.cutoff(ps)
 	p.mu.Lock()
-	remaining := max(ps.next.Load(), p.start) < p.end && p.writtenMs >= cutoff
+	remaining := max(ps.next.Load(), p.start) < p.end && p.lastWriteTime() >= cutoff
 	p.mu.Unlock()
 	if remaining {
 		return

@@ -171,7 +171,7 @@ func (c *Control) RestartPartition(path string, partition int64, silently bool) 
 		return 0
 	}
 	if p := t.partition(partition); p != nil {
-		p.startedMs.Store(time.Now().UnixMilli())
+		p.startedMs.Store(t.srv.now().UnixMilli())
 	}
 	var why error
 	if !silently {

@@ -45,8 +45,11 @@ func (o *writeOp) contentIDs() (n int64) {
 	return n
 }
 
-// expiredID reports whether an ID that was written at ms has left the window.
-func expiredID(ms, now int64) bool { return now-ms >= dedupWindow.Milliseconds() }
+// expiredID reports whether an ID that was written at ms has left the window. So has one from before the clock was set
+// back, because its age is unknown.
+func expiredID(ms, now int64) bool {
+	return now-ms >= dedupWindow.Milliseconds() || ms-now > smallStep.Milliseconds()
+}
 
 // loadDedup builds the filter from the store on first use. The caller holds wmu.
 func (p *partition) loadDedup(now int64) error {

@@ -78,10 +78,14 @@ func (p *partition) location() *Ydb_Topic.PartitionLocation {
 // (ydb/core/persqueue/pqtablet/partition/partition.cpp, WriteTimestamp). The caller holds mu.
 func (p *partition) lastWriteMs() int64 {
 	if p.topic.srv.rules.cluster {
-		return max(p.writtenMs, p.startedMs.Load())
+		started := min(p.startedMs.Load(), p.topic.srv.now().UnixMilli()) // The clock may have been set back since.
+		return max(p.lastWriteTime(), started)
 	}
-	return p.writtenMs
+	return p.lastWriteTime()
 }
+
+// lastWriteTime returns the write time of the last durable message, or 0. The caller holds mu.
+func (p *partition) lastWriteTime() int64 { return p.writeTimeOf(p.end-1, p.writtenMs) }
 
 func (p *partition) stats() *Ydb_Topic.PartitionStats {
 	p.mu.Lock()

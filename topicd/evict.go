@@ -45,8 +45,9 @@ func (t *topic) reread() bool {
 // its readers are unknown.
 func (p *partition) finished(now time.Time) (r finishedRun, err error) {
 	consumers := p.topic.config.Load().Consumers
+	times := p.writeTimes(now)
 	p.mu.Lock()
-	r = finishedRun{p: p, start: p.start, end: p.end, bytes: p.bytes - p.dropped, lastMs: p.writtenMs}
+	r = finishedRun{p: p, start: p.start, end: p.end, bytes: p.bytes - p.dropped, lastMs: p.lastWriteTime()}
 	end, dropped := p.end, p.dropped
 	for i := range consumers {
 		r.end = min(r.end, p.commits[consumers[i].Name])
@@ -59,13 +60,14 @@ func (p *partition) finished(now time.Time) (r finishedRun, err error) {
 		return finishedRun{}, nil
 	}
 	if recent := now.Add(-rereadWindow).UnixMilli(); r.lastMs >= recent && p.topic.reread() {
-		if r.end, err = p.cutByTime(r.start, r.end, recent); err != nil || r.end == r.start {
+		if r.end, err = p.cutByTime(times, r.start, r.end, recent); err != nil || r.end == r.start {
 			return finishedRun{}, err
 		}
 	}
 	if r.firstMs, err = p.firstWritten(r.start); err != nil {
 		return finishedRun{}, err
 	}
+	r.firstMs = times.of(r.start, r.firstMs)
 	if r.end < end {
 		mark, _, err := p.topic.srv.store.LastMark(p.topic.id, p.id, r.end)
 		if err != nil {
@@ -81,7 +83,7 @@ func (p *partition) finished(now time.Time) (r finishedRun, err error) {
 
 // finishedRuns returns the finished messages of all partitions, and their size.
 func (s *Server) finishedRuns() (runs []finishedRun, bytes int64, err error) {
-	now := time.Now()
+	now := s.now()
 	for _, t := range s.tree.topics() {
 		for _, p := range t.partitions() {
 			r, err := p.finished(now)

@@ -142,6 +142,9 @@ func (l *writeLoad) boundary(from, to []byte) []byte {
 
 func (p *producerLoad) weight() int64 { return p.bytes.sum(p.last) }
 
+// processStart lets the slices of a slidingSum be numbered by the monotonic clock.
+var processStart = time.Now()
+
 // slidingSum sums an amount over the last span, with the resolution of one slice.
 type slidingSum struct {
 	span time.Duration
@@ -153,7 +156,7 @@ type slidingSum struct {
 
 func (w *slidingSum) add(now time.Time, n int64) {
 	count := int64(len(w.slices))
-	at := now.UnixNano() / max(int64(w.span)/count, 1)
+	at := (processStart.UnixNano() + int64(now.Sub(processStart))) / max(int64(w.span)/count, 1)
 	switch {
 	case at-w.at >= count:
 		w.slices = [32]int64{}

@@ -59,7 +59,7 @@ func newPartSession(s *readSession, p *partition, g *group, m *member) *partSess
 		part:    p,
 		group:   g,
 		member:  m,
-		created: time.Now(),
+		created: s.srv.now(),
 	}
 }
 

@@ -24,6 +24,7 @@ type partition struct {
 	idQuota  quota // of deduplication IDs
 	// startedMs is when the partition's tablet would have started, in Unix milliseconds.
 	startedMs atomic.Int64
+	steps     atomic.Pointer[[]store.ClockStep] // the committer replaces them; see write_time.go
 
 	// The write side belongs to the store's committer and finisher.
 	wmu    sync.Mutex
@@ -40,10 +41,10 @@ type partition struct {
 	mu        sync.Mutex
 	start     int64
 	end       int64      // offset after the last durable message
-	writtenMs int64      // write time of the last durable message
+	writtenMs int64      // stored write time of the last durable message
 	bytes     int64      // bytes of data ever written
 	dropped   int64      // bytes of data before start
-	firstMs   int64      // write time of the message at start; 0 = not known
+	firstMs   int64      // stored write time of the message at start; 0 = not known
 	knownBlob store.Mark // start of a recently used blob, which shortens the search for later ones
 	written   periodSums
 	tail      tail
@@ -74,7 +75,7 @@ func newPartition(t *topic, c *partitionConfig) *partition {
 		direct:  make(map[*partSession]struct{}),
 		waiting: make(map[*partSession]struct{}),
 	}
-	p.startedMs.Store(time.Now().UnixMilli())
+	p.startedMs.Store(t.srv.now().UnixMilli())
 	return p
 }
 
@@ -338,23 +339,4 @@ func (c *tailCache) evict(it tailItem) {
 	it.p.mu.Lock()
 	it.p.tail.drop(it.n)
 	it.p.mu.Unlock()
-}
-
-// clock returns the write time of a partition's next message, in Unix milliseconds. It never decreases.
-func (p *partition) clock(now time.Time) int64 {
-	return max(now.UnixMilli(), p.next.WrittenMs)
-}
-
-// seekTime returns the offset, at least from, at which to read the messages written at or after ms. That is the
-// start of the first such message's blob, so older messages may be delivered too, or the end of the partition if
-// there is no such message (YDB, pqtablet/partition GetReadOffset).
-func (p *partition) seekTime(from, ms int64) (int64, error) {
-	start, end := p.bounds()
-	from = max(from, start)
-	at, err := p.topic.srv.store.Seek(p.topic.id, p.id, from, end, ms)
-	if err != nil || at >= end {
-		return at, err
-	}
-	at, err = p.blobStart(at)
-	return max(at, from), err
 }

@@ -82,7 +82,7 @@ func (r *clusterRead) run() {
 	if r.err != nil || len(msgs) == 0 {
 		return
 	}
-	r.data = &Ydb_Topic.StreamReadMessage_ReadResponse_PartitionData{PartitionSessionId: r.ps.id, Batches: batches(msgs)}
+	r.data = &Ydb_Topic.StreamReadMessage_ReadResponse_PartitionData{PartitionSessionId: r.ps.id, Batches: r.ps.part.batches(msgs)}
 	r.msgs = len(msgs)
 	r.size = int64(proto.Size(r.data))
 	p.readQuotaOf(r.ps.session.consumer).charge(r.size)

@@ -110,7 +110,7 @@ func (s *readSession) readOnce(ps *partSession) error {
 		return s.advance(ps, at)
 	}
 	ps.next.Store(next)
-	data := &Ydb_Topic.StreamReadMessage_ReadResponse_PartitionData{PartitionSessionId: ps.id, Batches: batches(msgs)}
+	data := &Ydb_Topic.StreamReadMessage_ReadResponse_PartitionData{PartitionSessionId: ps.id, Batches: ps.part.batches(msgs)}
 	if err := s.sendData(ps, data, len(msgs), int64(proto.Size(data))); err != nil {
 		return err
 	}
@@ -121,7 +121,7 @@ func (s *readSession) readOnce(ps *partSession) error {
 // is from if the message is in the same blob as a wanted one.
 func (s *readSession) skipOld(ps *partSession, from int64, first *store.Message) (int64, error) {
 	cut := s.cutoff(ps)
-	if cut <= 0 || first.WrittenMs >= cut {
+	if cut <= 0 || ps.part.writeTimeOf(first.Offset, first.WrittenMs) >= cut {
 		return from, nil
 	}
 	return ps.part.seekTime(from, cut)
@@ -143,7 +143,7 @@ func (s *readSession) sendData(ps *partSession, data *Ydb_Topic.StreamReadMessag
 		ps.part.countRead(ps.group.consumer, size)
 	}
 	ps.sent(ps.next.Load(), size)
-	ps.lastRead.Store(time.Now().UnixMilli())
+	ps.lastRead.Store(s.srv.now().UnixMilli())
 	s.srv.metrics.read.Add(float64(n))
 	s.srv.metrics.readBytes.Add(float64(size))
 	return s.sendCounted(&readFromServer{ServerMessage: &Ydb_Topic.StreamReadMessage_FromServer_ReadResponse{
@@ -155,7 +155,7 @@ func (s *readSession) sendData(ps *partSession, data *Ydb_Topic.StreamReadMessag
 }
 
 // batches groups consecutive messages with equal write time, producer, codec and session metadata.
-func batches(msgs []*store.Message) []*Ydb_Topic.StreamReadMessage_ReadResponse_Batch {
+func (p *partition) batches(msgs []*store.Message) []*Ydb_Topic.StreamReadMessage_ReadResponse_Batch {
 	type messageData = Ydb_Topic.StreamReadMessage_ReadResponse_MessageData
 	var out []*Ydb_Topic.StreamReadMessage_ReadResponse_Batch
 	// Allocate per response rather than per message; all of them have the same lifetime.
@@ -163,6 +163,7 @@ func batches(msgs []*store.Message) []*Ydb_Topic.StreamReadMessage_ReadResponse_
 	created := make([]timestamppb.Timestamp, len(msgs))
 	refs := make([]*messageData, len(msgs))
 	var items itemSlab
+	times := p.writeTimes(p.topic.srv.now())
 	for i := 0; i < len(msgs); {
 		j := i + 1
 		for j < len(msgs) && sameBatch(msgs[i], msgs[j]) {
@@ -185,7 +186,7 @@ func batches(msgs []*store.Message) []*Ydb_Topic.StreamReadMessage_ReadResponse_
 		first := msgs[i]
 		out = append(out, &Ydb_Topic.StreamReadMessage_ReadResponse_Batch{
 			MessageData: refs[i:j:j], ProducerId: first.Producer, WriteSessionMeta: sessionMeta(first.SessionMeta),
-			Codec: first.Codec, WrittenAt: timestamppb.New(time.UnixMilli(first.WrittenMs)),
+			Codec: first.Codec, WrittenAt: timestamppb.New(time.UnixMilli(times.of(first.Offset, first.WrittenMs))),
 		})
 		i = j
 	}

@@ -183,7 +183,7 @@ func (s *readSession) onStatus(r *Ydb_Topic.StreamReadMessage_PartitionSessionSt
 	p := ps.part
 	p.mu.Lock()
 	start, end := p.start, p.end
-	written := p.writtenMs
+	written := p.lastWriteTime()
 	p.mu.Unlock()
 	return s.sendAfterRead(ps, &readFromServer{ServerMessage: &Ydb_Topic.StreamReadMessage_FromServer_PartitionSessionStatusResponse{
 		PartitionSessionStatusResponse: &Ydb_Topic.StreamReadMessage_PartitionSessionStatusResponse{

@@ -5,7 +5,6 @@ import (
 	"math"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
@@ -316,7 +315,7 @@ func (s *readSession) sendStop(ps *partSession, graceful bool) error {
 func (s *readSession) cutoff(ps *partSession) int64 {
 	cut := ps.member.settings.fromMs
 	if lag := ps.member.settings.maxLagMs; lag > 0 {
-		cut = max(cut, time.Now().UnixMilli()-lag)
+		cut = max(cut, s.srv.now().UnixMilli()-lag)
 	}
 	if ps.group != nil {
 		if c := ps.part.topic.config.Load().consumer(ps.group.consumer); c != nil {

@@ -21,6 +21,7 @@ func (s *Server) retain() {
 	ticker := time.NewTicker(s.opts.RetentionEvery)
 	defer ticker.Stop()
 	for {
+		s.recordSteps()
 		select {
 		case <-ticker.C:
 		case <-s.closed:
@@ -50,8 +51,8 @@ func (s *Server) removeOld() {
 			if s.closing() {
 				return
 			}
-			op, err := p.planCut(time.Now())
-			if err := errors.Join(err, p.forgetIDs(time.Now())); err != nil {
+			op, err := p.planCut(s.now())
+			if err := errors.Join(err, p.forgetIDs(s.now())); err != nil {
 				s.log.Warn("retention failed", slog.String("topic", t.entry.path), slog.Int64("partition", int64(p.id)), slog.Any("error", err))
 			} else if op != nil {
 				ops = append(ops, op)
@@ -112,12 +113,13 @@ func (p *partition) cut(now time.Time) (int64, error) {
 	if start >= last {
 		return 0, nil
 	}
+	times := p.writeTimes(now)
 	var cut int64
 	var err error
 	if cfg.RetentionMB > 0 { // the retention period is then ignored (YDB, partition.cpp CleanUpBlobs)
 		cut, err = p.cutBySize(start, last, min(cfg.RetentionMB, maxRetentionMB)<<20)
 	} else {
-		cut, err = p.cutByTime(start, last, now.UnixMilli()-cfg.RetentionMs)
+		cut, err = p.cutByTime(times, start, last, now.UnixMilli()-cfg.RetentionMs)
 	}
 	if err != nil {
 		return 0, err
@@ -133,7 +135,7 @@ func (p *partition) cut(now time.Time) (int64, error) {
 		case c.Important:
 			cut = committed
 		case c.AvailabilityMs > 0:
-			available, err := p.seek(start, cut, now.UnixMilli()-c.AvailabilityMs)
+			available, err := p.seek(times, start, cut, now.UnixMilli()-c.AvailabilityMs)
 			if err != nil {
 				return 0, err
 			}
@@ -150,12 +152,12 @@ func (p *partition) cut(now time.Time) (int64, error) {
 }
 
 // cutByTime is the offset of the first message written at or after a time, at most last.
-func (p *partition) cutByTime(start, last, ms int64) (int64, error) {
+func (p *partition) cutByTime(times writeTimes, start, last, ms int64) (int64, error) {
 	first, err := p.firstWritten(start)
-	if err != nil || first >= ms {
+	if err != nil || times.of(start, first) >= ms {
 		return start, err
 	}
-	return p.seek(start, last, ms)
+	return p.seek(times, start, last, ms)
 }
 
 // cutBySize is the last mark that leaves at least limit bytes.
@@ -177,11 +179,7 @@ func (p *partition) cutBySize(start, last, limit int64) (int64, error) {
 	return cut, err
 }
 
-func (p *partition) seek(from, to, ms int64) (int64, error) {
-	return p.topic.srv.store.Seek(p.topic.id, p.id, from, to, ms)
-}
-
-// firstWritten is the write time of the message at start.
+// firstWritten is the stored write time of the message at start.
 func (p *partition) firstWritten(start int64) (int64, error) {
 	p.mu.Lock()
 	ms := p.firstMs
@@ -201,7 +199,7 @@ func (p *partition) firstWritten(start int64) (int64, error) {
 	return ms, nil
 }
 
-// writtenAt is the write time of the first message at or after an offset.
+// writtenAt is the stored write time of the first message at or after an offset.
 func (p *partition) writtenAt(offset int64) (int64, error) {
 	_, end := p.bounds()
 	msgs, err := p.topic.srv.store.Read(nil, p.topic.id, p.id, offset, end, 1)

@@ -80,8 +80,13 @@ func (t *topic) load() error {
 	if err != nil {
 		return err
 	}
+	steps, err := t.srv.store.ClockSteps(t.id)
+	if err != nil {
+		return err
+	}
 	for _, p := range t.partitions() {
 		p.restore(states[p.id])
+		p.steps.Store(new(steps[p.id]))
 	}
 	return t.srv.store.Commits(t.id, func(part uint32, consumer string, offset int64) {
 		if p := t.partition(int64(part)); p != nil {

@@ -79,7 +79,8 @@ func (e *entry) scheme() *Ydb_Scheme.Entry {
 // guards the maps and is held only briefly.
 type tree struct {
 	root string
-	gate chan struct{} // one token: the right to change the tree
+	now  func() time.Time // the wall clock
+	gate chan struct{}    // one token: the right to change the tree
 
 	mu      sync.RWMutex
 	entries map[string]*entry
@@ -89,9 +90,9 @@ type tree struct {
 	lastID  uint64
 }
 
-func newTree(root string) *tree {
+func newTree(root string, now func() time.Time) *tree {
 	t := &tree{
-		root: root, gate: make(chan struct{}, 1), entries: make(map[string]*entry),
+		root: root, now: now, gate: make(chan struct{}, 1), entries: make(map[string]*entry),
 		below: make(map[string]map[string]*entry), usages: make(map[string]usage),
 	}
 	t.gate <- struct{}{}
@@ -114,7 +115,7 @@ func (t *tree) nextEntry(path string) *entry {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.lastID++
-	return &entry{path: path, id: t.lastID, createdMs: time.Now().UnixMilli()}
+	return &entry{path: path, id: t.lastID, createdMs: t.now().UnixMilli()}
 }
 
 // put adds an entry with the usage u.

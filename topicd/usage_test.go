@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/fullstorydev/grpchan/inprocgrpc"
@@ -111,7 +112,7 @@ func TestTopicLimits(t *testing.T) {
 func BenchmarkListDirectory(b *testing.B) {
 	for _, others := range []int{10, 100_000} {
 		b.Run(fmt.Sprint("others=", others), func(b *testing.B) {
-			tr := newTree("/local")
+			tr := newTree("/local", time.Now)
 			for i := range others {
 				tr.put(tr.nextEntry(fmt.Sprint("/local/other/", i)), usage{paths: 1})
 			}

@@ -163,7 +163,7 @@ func (o *writeOp) Apply(batch *store.Batch) {
 		return
 	}
 	o.applied = time.Now()
-	ms := part.clock(o.applied)
+	ms := part.nextWriteTime(batch)
 	acks := make([]*Ydb_Topic.StreamWriteMessage_WriteResponse_WriteAck, len(o.msgs))
 	places := make([]written, len(o.msgs))
 	o.written = make([]*store.Message, 0, len(o.msgs))

@@ -19,14 +19,15 @@ const (
 
 // Kinds of keys below one topic.
 const (
-	kindMessage  = 0x01
-	kindProducer = 0x02
-	kindState    = 0x03
-	kindCommit   = 0x04
-	kindChoice   = 0x05
-	kindMark     = 0x06
-	kindDedup    = 0x07
-	kindRecord   = 0x08 // of a coordination node
+	kindMessage    = 0x01
+	kindProducer   = 0x02
+	kindState      = 0x03
+	kindCommit     = 0x04
+	kindChoice     = 0x05
+	kindMark       = 0x06
+	kindDedup      = 0x07
+	kindRecord     = 0x08 // of a coordination node
+	kindClockSteps = 0x09
 )
 
 const (

@@ -17,7 +17,7 @@ type Item struct {
 type Message struct {
 	Offset    int64
 	SeqNo     int64
-	WrittenMs int64 // write time on the server, Unix milliseconds; never decreases within a partition
+	WrittenMs int64 // write time on the server, Unix milliseconds; decreases within a partition only at a ClockStep
 	// Creation time as the producer gave it: Unix seconds and nanoseconds.
 	CreatedSec       int64
 	CreatedNano      int32

@@ -285,6 +285,12 @@ func blockFor(n, expected int) int {
 // Seek returns the first offset in [from, to) whose message was written at or after ms (Unix milliseconds), or
 // to if there is none. Write times never decrease in a partition, so it uses binary search.
 func (s *Store) Seek(topic uint64, part uint32, from, to, ms int64) (int64, error) {
+	return s.Search(topic, part, from, to, func(m *Message) bool { return m.WrittenMs >= ms })
+}
+
+// Search returns the offset of the first message in [from, to) for which reached is true, or to if there is none.
+// reached must be true for all later messages too.
+func (s *Store) Search(topic uint64, part uint32, from, to int64, reached func(*Message) bool) (int64, error) {
 	for from < to {
 		mid := from + (to-from)/2
 		msgs, err := s.Read(nil, topic, part, mid, to, 1)
@@ -294,7 +300,7 @@ func (s *Store) Seek(topic uint64, part uint32, from, to, ms int64) (int64, erro
 		switch {
 		case len(msgs) == 0:
 			to = mid
-		case msgs[0].WrittenMs < ms:
+		case !reached(msgs[0]):
 			from = msgs[0].Offset + 1
 		default:
 			to = mid
