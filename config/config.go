@@ -43,7 +43,8 @@ type Topics struct {
 	Limits     TopicLimits `embed:"" prefix:"limits-" yaml:"limits" group:"topicd-limits"`
 	StateRoot  string      `name:"state-root" default:"sqsgate" placeholder:"PATH" help:"The --state-root of remote gateways. When the disk is nearly full, its topics stay writable longer than others, so that messages can still be received and deleted. serve uses --state-root instead."`
 
-	Latency time.Duration `name:"latency" placeholder:"DURATION" help:"Time added to every round trip to the topic server, to emulate a distant cluster (at most 250ms). It does not limit throughput. Default: none."`
+	Latency     time.Duration `name:"latency" placeholder:"DURATION" help:"Time added to every round trip to the topic server, to emulate a distant cluster (at most 250ms). It does not limit throughput. Default: none."`
+	ClockOffset time.Duration `name:"clock-offset" placeholder:"DURATION" help:"Time added to the topic server's clock, to emulate a cluster whose clock differs from the gateway's. Write a negative one as --topicd-clock-offset=-300ms. Default: none."`
 }
 
 // EnforcesWriteQuota reports whether the server of a resolved configuration delays writes.

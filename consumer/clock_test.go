@@ -1,84 +1,233 @@
 package consumer_test
 
 import (
-	"bytes"
-	"context"
-	"log/slog"
-	"strings"
-	"sync/atomic"
+	"fmt"
 	"testing"
 	"testing/synctest"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
-	"github.com/ydb-platform/ydb-go-genproto/Ydb_Topic_V1"
-	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
-	"google.golang.org/grpc"
-	"google.golang.org/protobuf/types/known/timestamppb"
-
 	"sqsgate/consumer"
 	"sqsgate/internal/testcheck"
+	"sqsgate/topicd"
 )
 
-// skewedServer is a slow server whose write times come from a clock that is behind the gateway's.
-type skewedServer struct {
-	Ydb_Topic_V1.TopicServiceClient
-	behind atomic.Int64
+const fiveDays = 5 * 24 * time.Hour
+
+// withClocks runs a test in virtual time on a standard and on a FIFO queue.
+func withClocks(t *testing.T, remote bool, test func(t *testing.T, s *clockStack)) {
+	t.Helper()
+	for _, fifo := range []bool{false, true} {
+		t.Run(fmt.Sprint("fifo=", fifo), func(t *testing.T) { withClocksOn(t, remote, fifo, test) })
+	}
 }
 
-func (s *skewedServer) DescribeTopic(ctx context.Context, r *Ydb_Topic.DescribeTopicRequest, opts ...grpc.CallOption) (*Ydb_Topic.DescribeTopicResponse, error) {
-	resp, err := s.TopicServiceClient.DescribeTopic(ctx, r, opts...)
-	if err != nil || !r.GetIncludeStats() || !strings.HasPrefix(r.GetPath(), stateRoot) {
-		return resp, err
-	}
-	var result Ydb_Topic.DescribeTopicResult
-	if err := resp.GetOperation().GetResult().UnmarshalTo(&result); err != nil {
-		return nil, err
-	}
-	stats := result.GetPartitions()[0].GetPartitionStats()
-	stats.LastWriteTime = timestamppb.New(stats.GetLastWriteTime().AsTime().Add(-time.Duration(s.behind.Load())))
-	<-time.After(2 * time.Second)
-	return resp, resp.GetOperation().GetResult().MarshalFrom(&result)
+func withClocksOn(t *testing.T, remote, fifo bool, test func(t *testing.T, s *clockStack)) {
+	t.Helper()
+	synctest.Test(t, func(t *testing.T) {
+		s := newClockStack(t, topicd.ProfileNewest, remote, fifo)
+		defer s.close()
+		test(t, s)
+	})
 }
 
-func TestClockSkewIsMeasured(t *testing.T) {
-	var log bytes.Buffer
-	var server *skewedServer
-	var reg *prometheus.Registry
-	bubble(t, 1, func(t *testing.T, s *stack) {
-		q := s.standard()
-		for _, step := range []struct {
-			ahead    time.Duration
-			gauge    float64
-			warnings int
-		}{
-			{0, 0, 0}, // a slow response is no skew
-			{500 * time.Millisecond, 0.5, 0},
-			{30 * time.Second, 30, 1},
-			{31 * time.Second, 31, 1},
-			{0, 0, 1},
-			{-30 * time.Second, -28, 2}, // two seconds of it could be response latency
-		} {
-			server.behind.Store(int64(step.ahead))
-			s.write(0, plain("m")...)
-			s.delete(q, s.receive(q, time.Second)...)
-			<-time.After(61 * time.Second)
-			synctest.Wait()
-			families, err := reg.Gather()
-			testcheck.Must(s.t, err)
-			var gauge float64
-			for _, f := range families {
-				if f.GetName() == "sqsgate_consumer_clock_skew_seconds" {
-					gauge = f.GetMetric()[0].GetGauge().GetValue()
-				}
-			}
-			if warnings := strings.Count(log.String(), "clock differs"); gauge != step.gauge || warnings != step.warnings {
-				t.Errorf("%v ahead: the gauge is %v after %d warnings, want %v and %d", step.ahead, gauge, warnings, step.gauge, step.warnings)
-			}
+func TestMessageWithoutDelayIsVisibleAtOnce(t *testing.T) {
+	withClocks(t, true, func(t *testing.T, s *clockStack) {
+		for i, ahead := range []time.Duration{-10 * time.Millisecond, -900 * time.Millisecond, 900 * time.Millisecond, -time.Hour} {
+			s.wall.Set(ahead)
+			s.sendOne("m", fmt.Sprint(i))
+			s.wantCounts(s.queue(), 1, 0, 0)
+			s.delete(s.queue(), s.wantNow("m", time.Minute))
 		}
-	}, func(o *consumer.Options) {
-		log.Reset()
-		server, reg = &skewedServer{TopicServiceClient: o.Topics}, prometheus.NewRegistry()
-		o.Topics, o.CheckClock, o.Registerer, o.Logger = server, true, reg, slog.New(slog.NewTextHandler(&log, nil))
+	})
+}
+
+func TestClosedQueueCountsNoMessageAsDelayed(t *testing.T) {
+	withClocksOn(t, true, false, func(t *testing.T, s *clockStack) {
+		s.wall.Set(-900 * time.Millisecond)
+		s.wantCounts(s.queue(), 0, 0, 0)
+		s.c.CloseIdle()
+		after(t, time.Second)
+
+		s.write(0, plain("m")...)
+		counts, err := s.c.Counts(t.Context(), s.spec())
+		testcheck.Must(t, err)
+		if counts != (consumer.Counts{Visible: 1}) {
+			t.Errorf("the counts are %+v", counts)
+		}
+	})
+}
+
+func TestDelayIsExactWithAWrongClock(t *testing.T) {
+	for _, ahead := range []time.Duration{-time.Hour, fiveDays} {
+		withClocks(t, true, func(_ *testing.T, s *clockStack) {
+			s.wall.Set(ahead)
+			s.settings.Delay = 10 * time.Second
+			s.sendOne("m", "id")
+			s.wantNone(s.queue(), 9900*time.Millisecond)
+			s.wantWithin("m", 100*time.Millisecond)
+		})
+	}
+}
+
+func TestCorrectedClockLeavesNoFutureTime(t *testing.T) {
+	for _, restart := range []bool{false, true} {
+		withClocks(t, false, func(t *testing.T, s *clockStack) {
+			s.setBoth(time.Hour)
+			s.sendOne("leased", "1")
+			s.wantNow("leased", 30*time.Second)
+
+			s.setBoth(0)
+			if restart {
+				s.restartProcess()
+			}
+			s.wantNone(s.queue(), 29*time.Second)
+			got := s.wantWithin("leased", time.Second)
+			if got.FirstReceived.After(time.Now()) {
+				t.Errorf("it was first received in the future, at %v", got.FirstReceived)
+			}
+			s.delete(s.queue(), got)
+
+			s.sendOne("new", "2")
+			s.wantNow("new", 30*time.Second)
+			s.restartProcess()
+			s.wantNone(s.queue(), 29*time.Second) // The lease is not moved back a second time.
+			s.wantWithin("new", time.Second)
+
+			after(t, s.settings.Retention)
+			s.wantCounts(s.queue(), 0, 0, 0)
+		})
+	}
+}
+
+// The loop notices the correction only when its timer fires.
+func TestLeaseOfAnIdleQueueEndsOnTimeAfterACorrection(t *testing.T) {
+	withClocks(t, false, func(t *testing.T, s *clockStack) {
+		s.setBoth(time.Hour)
+		s.sendOne("m", "id")
+		s.wantNow("m", 20*time.Second)
+		after(t, 5*time.Second)
+
+		s.setBoth(0)
+		after(t, 15*time.Second+time.Millisecond)
+		s.wantNow("m", time.Minute)
+	})
+}
+
+// A gateway that does not measure the server's clock writes the journal that release 0.7 does.
+func TestJournalOfAGatewayThatWasAhead(t *testing.T) {
+	withClocks(t, false, func(t *testing.T, s *clockStack) {
+		s.settings.Retention = 14 * 24 * time.Hour
+		s.wall.Set(fiveDays)
+		s.sendOne("m", "id")
+		s.wantNow("m", 30*time.Second)
+		s.closeConsumer(s.c)
+		after(t, 20*time.Second)
+
+		s.wall.Set(0)
+		s.options.Clock.Remote = true
+		s.restartProcess()
+		s.wantNone(s.queue(), 9*time.Second)
+		s.wantWithin("m", time.Second)
+	})
+}
+
+func TestGatewayThatIsAheadExpiresNothing(t *testing.T) {
+	withClocks(t, true, func(t *testing.T, s *clockStack) {
+		s.sendOne("m", "id")
+		s.wantCounts(s.queue(), 1, 0, 0)
+		s.wall.Set(fiveDays)
+		s.wantCounts(s.queue(), 1, 0, 0)
+		s.restartProcess()
+
+		after(t, s.settings.Retention-time.Second)
+		s.wantCounts(s.queue(), 1, 0, 0)
+		after(t, time.Second)
+		s.wantCounts(s.queue(), 0, 0, 0)
+	})
+}
+
+// A machine without a battery starts in the past, and gets the right time soon after.
+func TestClockThatWasBehindForAMomentLosesNothing(t *testing.T) {
+	withClocks(t, false, func(t *testing.T, s *clockStack) {
+		s.sendOne("before", "1")
+		s.setBoth(-10 * 365 * 24 * time.Hour)
+		s.restartProcess()
+		s.sendOne("meanwhile", "2")
+		s.receiveFor(s.queue(), 0, time.Second)
+		after(t, time.Minute)
+		s.restartProcess() // Its snapshot has the times of the messages that were received.
+		s.wantCounts(s.queue(), 2, 0, 0)
+
+		s.setBoth(0)
+		s.want(s.queue(), "before", "meanwhile")
+	})
+}
+
+func TestDeduplicationIDFromTheFutureDoesNotCount(t *testing.T) {
+	for _, restart := range []bool{false, true} {
+		withClocksOn(t, false, true, func(t *testing.T, s *clockStack) {
+			s.setBoth(time.Hour)
+			s.sendOne("first", "early")
+			s.delete(s.queue(), s.wantNow("first", time.Minute))
+			s.sendOne("first", "late")
+			s.delete(s.queue(), s.wantNow("first", time.Minute))
+
+			s.setBoth(0)
+			if restart {
+				s.restartProcess()
+			}
+			after(t, 10*time.Minute)
+			s.sendOne("second", "early")
+			s.delete(s.queue(), s.wantNow("second", time.Minute))
+			if !s.sendOne("retry", "early") {
+				t.Error("a retry after the correction was not a duplicate")
+			}
+
+			after(t, 52*time.Minute) // The clock has reached the time of the first sends.
+			s.sendOne("third", "late")
+			s.wantNow("third", time.Minute)
+		})
+	}
+}
+
+func TestRetryIsADuplicateAfterASmallStep(t *testing.T) {
+	withClocksOn(t, false, true, func(t *testing.T, s *clockStack) {
+		s.sendOne("m", "id")
+		s.delete(s.queue(), s.wantNow("m", time.Minute))
+
+		s.setBoth(-20 * time.Second)
+		s.restartProcess()
+		if !s.sendOne("retry", "id") {
+			t.Error("the retry was not a duplicate")
+		}
+	})
+}
+
+// The key was journaled ten minutes ago, which is two minutes before the present on the gateway's clock.
+func TestGatewayThatIsBehindAcceptsAnExpiredID(t *testing.T) {
+	withClocksOn(t, true, true, func(t *testing.T, s *clockStack) {
+		s.sendOne("first", "id")
+		s.delete(s.queue(), s.wantNow("first", time.Minute))
+		s.closeConsumer(s.c)
+		after(t, 10*time.Minute)
+
+		s.wall.Set(-8 * time.Minute)
+		s.restartProcess()
+		s.sendOne("second", "id")
+		s.wantNow("second", time.Minute)
+	})
+}
+
+func TestCutoffFromTheFutureRemovesNothing(t *testing.T) {
+	withClocks(t, false, func(_ *testing.T, s *clockStack) {
+		s.settings.RetentionRaised = time.Now().Add(time.Hour)
+		s.settings.ExpiredBefore = s.settings.RetentionRaised.Add(-time.Minute)
+		s.sendOne("m", "1")
+		s.delete(s.queue(), s.wantNow("m", time.Minute))
+
+		// The queue accepts settings without that cutoff.
+		s.settings = consumer.Settings{Retention: time.Hour, Delay: time.Minute}
+		s.sendOne("delayed", "2")
+		s.wantCounts(s.queue(), 0, 0, 1)
 	})
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"sqsgate/consumer/lease"
+	"sqsgate/internal/clock"
 	"sqsgate/internal/retry"
 )
 
@@ -80,11 +81,11 @@ func (c *Consumer) closeIfIdle(key queueKey, q *Queue, after time.Duration) {
 }
 
 // touch notes a request for the queue.
-func (q *Queue) touch() { q.used.Store(time.Now().UnixNano()) }
+func (q *Queue) touch() { q.used.Store(clock.Steady(time.Now())) }
 
 // idle reports whether the queue has had no request for the given time and is not busy.
 func (q *Queue) idle(after time.Duration) bool {
-	return time.Since(time.Unix(0, q.used.Load())) >= after && !q.busy()
+	return time.Since(clock.FromSteady(q.used.Load())) >= after && !q.busy()
 }
 
 // hasUnloadedInFlight reports whether unloaded messages, known from the journal after a restart, are in

@@ -23,7 +23,7 @@ func (c *Consumer) SetDeduplicationBytes(n int64) { c.ids.SetLimit(n) }
 // own deduplication, which knows neither groups nor purges. That is the case if the scope is the
 // message group or the queue was purged recently.
 func (q *Queue) PrivateDeduplication() bool {
-	return q.rules.settings.Load().DeduplicationPerGroup || q.rules.generation.recentlyPurged()
+	return q.rules.settings.Load().DeduplicationPerGroup || q.rules.generation.recentlyPurged(q.opts.Clock.Server())
 }
 
 // Reserve checks each ID against the deduplication window of a FIFO queue. The IDs of one call must

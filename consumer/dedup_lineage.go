@@ -138,6 +138,7 @@ func (l *lineage) restore(ctx context.Context, partition int64, records *journal
 	if !usable {
 		return finishedAncestor{inheritance: inheritance{ancestors: []lease.Ancestor{{Partition: partition}}}}, nil
 	}
+	m.ForgetAfter(l.rules.opts.Clock.Server().Add(clockSlack).UnixMilli())
 
 	if err := readUnjournaledKeys(ctx, l.rules, l.client, partition, m); err != nil {
 		return finishedAncestor{}, err

@@ -54,7 +54,7 @@ func (u *unloadedSends) add(ctx context.Context, log *slog.Logger) {
 // read returns the sends around the runs of journaled ones in offset order. With an error, it returns those found so far.
 // It reads between the runs and after them at the same time, so that both wait for the read quota only once.
 func (u *unloadedSends) read(ctx context.Context) ([]dedup.Entry, error) {
-	since := millis(max(time.Now().Add(-dedup.Interval).UnixMilli(), u.client.readFrom.Load()))
+	since := millis(max(u.rules.opts.Clock.Server().Add(-dedup.Interval).UnixMilli(), u.client.readFrom.Load()))
 	runs := backlogRuns(u.journaled)
 	tailFrom := u.from
 	if len(runs) > 0 {

@@ -109,6 +109,12 @@ package consumer
 // that they have kept (loop_dedup_inherit.go). Until then it is served but loads nothing. Relatives share one copy of
 // those keys (loop_dedup_shared.go).
 //
+// # Clocks
+//
+// The rule of package clock applies. Leases, delays and expiry run on the earlier of the gateway's and the server's clock
+// (clock.go), and no partition is served before the server's has been measured (clock_skew.go). A loop takes over the times
+// in its journal only as far as they are not in the future.
+//
 // # Goroutines
 //
 // A session and a loop start goroutines with spawn, which passes the context that ends them.
@@ -147,4 +153,4 @@ package consumer
 //     all its ancestors, and never in a session that names one of them.
 //   - The journal is trimmed only below the snapshots of all partitions that share it, except
 //     partitions that are finished, no longer served, and whose keys no descendant needs.
-//   - A machine's clock never goes back, even relative to an earlier owner's.
+//   - A machine's clock never goes back. When the process's clock is set, the loop ends and the next one recovers a new machine.

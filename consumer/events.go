@@ -84,6 +84,10 @@ type messagesRead struct {
 }
 
 func (e *messagesRead) apply(pl *partitionLoop, now int64) error {
+	if pl.isOutdated() {
+		return errClockSet // The messages may have been written after the step began.
+	}
+
 	pl.load(now, e)
 	return nil
 }

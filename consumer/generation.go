@@ -29,7 +29,7 @@ type generation struct {
 	store   Generations // nil if the queue has none
 	shard   int
 	highest atomic.Uint64
-	// marked is when a purge without a generation was last noticed, ms.
+	// marked is when a purge without a generation was last noticed, in ms by the server's clock.
 	marked atomic.Int64
 }
 
@@ -81,9 +81,9 @@ func (g *generation) raise(ctx context.Context) error {
 	return nil
 }
 
-// recentlyPurged reports whether the server may still know IDs that a purge has cleared. It tolerates a clock skew of
-// one deduplication interval. A wrong result costs a send a second write, and loses nothing.
-func (g *generation) recentlyPurged() bool {
+// recentlyPurged reports whether the server may still know IDs that a purge has cleared. now is by its clock.
+// A wrong result costs a send a second write, and loses nothing.
+func (g *generation) recentlyPurged(now time.Time) bool {
 	purged := max(int64(g.known()), g.marked.Load())
-	return time.Since(millis(purged)) < 2*dedup.Interval
+	return now.Sub(millis(purged)) < 2*dedup.Interval
 }

@@ -1,15 +1,19 @@
 package consumer_test
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
 	"sync"
-	"time"
+
+	"sqsgate/internal/testfault"
 )
 
 // generationStore holds the purge generations of a queue, as the catalog does.
 type generationStore struct {
+	clock *testfault.Clock // the server's; nil has the right time
+
 	mu      sync.Mutex
 	byShard map[int]uint64
 }
@@ -65,7 +69,8 @@ func (v *generationView) Raise(_ context.Context, shard int) error {
 	if s.byShard == nil {
 		s.byShard = make(map[int]uint64)
 	}
-	s.byShard[shard] = max(s.byShard[shard]+1, uint64(time.Now().UnixMilli()))
+	now := cmp.Or(s.clock, new(testfault.Clock)).Now()
+	s.byShard[shard] = max(s.byShard[shard]+1, uint64(now.UnixMilli()))
 	v.byShard = maps.Clone(s.byShard)
 	return nil
 }

@@ -7,7 +7,6 @@ package consumer
 import (
 	"context"
 	"fmt"
-	"time"
 
 	"sqsgate/codec"
 	"sqsgate/consumer/internal/dedup"
@@ -48,7 +47,7 @@ func notePurgeMarks(r *rules, w *dedup.Window, partition int64, m *lease.Machine
 	if !raised {
 		return
 	}
-	r.generation.marked.Store(time.Now().UnixMilli())
+	r.generation.marked.Store(r.opts.Clock.Server().UnixMilli())
 	if r.beganWithMarks {
 		w.Suspend()
 	}
@@ -75,7 +74,7 @@ func (pl *partitionLoop) noteOwnPurge() {
 	for _, a := range pl.machine.Ancestors() {
 		pl.window.RaiseMark(a.Partition, a.Purged)
 	}
-	pl.rules.generation.marked.Store(time.Now().UnixMilli())
+	pl.rules.generation.marked.Store(pl.opts.Clock.Server().UnixMilli())
 }
 
 // noteLostMarks handles a partition that has finished messages but no journal. The lost journal may have had purge

@@ -22,7 +22,7 @@ func (q *Queue) checkPurgeByMarks(ctx context.Context, partitions topology.Map, 
 			marked = append(marked, id)
 			continue
 		}
-		recent, err := q.client.hasRecentMessage(ctx, id, p.End, keysExpiredAfter)
+		recent, err := q.client.hasMessageAfter(ctx, id, p.End, q.opts.Clock.Now().Add(-keysExpiredAfter))
 		if err != nil {
 			return nil, fmt.Errorf("%w: reading the last message of partition %d: %s", ErrUnavailable, id, err.Error())
 		}
@@ -51,11 +51,11 @@ func (q *Queue) checkStillActive(ctx context.Context, partitions []int64) error 
 	return nil
 }
 
-// hasRecentMessage reports whether the last message below an offset is younger than age.
-func (r *topicClient) hasRecentMessage(ctx context.Context, partition, end int64, age time.Duration) (bool, error) {
+// hasMessageAfter reports whether the last message below an offset was written after a time.
+func (r *topicClient) hasMessageAfter(ctx context.Context, partition, end int64, t time.Time) (bool, error) {
 	if end == 0 {
 		return false, nil
 	}
 	last, err := r.random(partition).At(ctx, end-1)
-	return last != nil && time.Since(millis(last.WriteTime)) < age, err
+	return last != nil && millis(last.WriteTime).After(t), err
 }

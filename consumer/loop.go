@@ -2,6 +2,7 @@ package consumer
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"sync"
@@ -26,7 +27,7 @@ const (
 type partitionLoop struct {
 	*loopEnv
 
-	clock
+	machineClock
 	log       *slog.Logger
 	owner     *owner
 	attempt   int64                       // counts the loops of the owner, from 1
@@ -156,7 +157,13 @@ func (o *owner) serveOnce(ctx context.Context) error {
 	pl.machine.Configure(pl.now(), pl.rules.config())
 	pl.supervisor.ownerChanged()
 	pl.feed.start()
-	return pl.run(ctx)
+
+	o.formerClock = nil
+	err = pl.run(ctx)
+	if errors.Is(err, errClockSet) {
+		o.formerClock = new(pl.machineClock)
+	}
+	return err
 }
 
 // post sends an event from one of this loop's goroutines to the loop. A later loop ignores the event.
@@ -180,6 +187,10 @@ func (pl *partitionLoop) run(ctx context.Context) error {
 			pl.snapshots.force()
 		case <-ctx.Done():
 			return ctx.Err()
+		}
+
+		if pl.isOutdated() {
+			return errClockSet
 		}
 
 		now := pl.now()
@@ -333,7 +344,7 @@ func (pl *partitionLoop) wait(now int64) time.Duration {
 	if at, ok := pl.snapshots.due(); ok && !pl.pipeline.busy() { // else it goes with the next append
 		next = min(next, at)
 	}
-	return time.Duration(max(0, next-time.Now().UnixMilli())) * time.Millisecond
+	return time.Duration(max(0, next-pl.at(time.Now()))) * time.Millisecond
 }
 
 // failAll fails every outstanding request when the loop ends.

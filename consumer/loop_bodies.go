@@ -48,7 +48,7 @@ func (pl *partitionLoop) bodyOrder() bodies.Order {
 	order := pl.machine.OrderWithin(room, pl.rereader.target)
 	return func(offset int64) (int64, bool) {
 		wait, live := order(offset)
-		if pinned[offset] || pl.rereader.pins(int64(pl.clock), offset) {
+		if pinned[offset] || pl.rereader.pins(pl.last, offset) {
 			return bodies.Pinned, live
 		}
 		return wait, live

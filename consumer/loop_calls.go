@@ -16,7 +16,7 @@ const readYourWrites = 200 * time.Millisecond
 // returns the response to a request, which is valid until the next input.
 func (pl *partitionLoop) input(now int64, in lease.Input) (response *lease.Effect) {
 	if in.Visibility > 0 {
-		in.Visibility = fromPresent(now, in.Visibility)
+		in.Visibility = pl.fromPresent(now, in.Visibility)
 	}
 
 	effects := pl.machine.Step(now, in)
@@ -37,9 +37,9 @@ func (pl *partitionLoop) input(now int64, in lease.Input) (response *lease.Effec
 
 // fromPresent extends a visibility timeout by the time since now, up to the limit of 12 hours. now is
 // rounded down to a millisecond, so the timeout would otherwise end early. Times are in ms.
-func fromPresent(now, timeout int64) int64 {
+func (pl *partitionLoop) fromPresent(now, timeout int64) int64 {
 	const limit = int64(12 * time.Hour / time.Millisecond)
-	present := time.Now().Add(time.Millisecond - 1).UnixMilli()
+	present := pl.at(time.Now().Add(time.Millisecond - 1))
 	return max(timeout, min(timeout+present-now, limit))
 }
 

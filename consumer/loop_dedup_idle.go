@@ -11,8 +11,8 @@ const (
 	// idleAfter is how long after the last message of a FIFO partition its deduplication
 	// IDs are freed.
 	idleAfter = dedup.Interval + time.Minute
-	// clockSlack is how far the server's clock may be behind.
-	clockSlack = time.Minute
+	// clockSlack is how far a write time may be from the server's clock as it was measured.
+	clockSlack = dedup.ClockSlack
 	// A partition with manyIDs frees the expired ones every idleStep until then, because the budget
 	// has already given their memory to other queues.
 	manyIDs  = 10_000

@@ -34,12 +34,12 @@ func (pl *partitionLoop) confirmExpiry(now int64) {
 		e.confirmed = confirmed
 		// The period comes from the source, because a slow request may have given the machine an outdated one.
 		period, ok := pl.confirmer.source.Retention(pl.spec.Topic, pl.spec.Consumer, pl.spec.Incarnation)
-		if ok && pl.machine.Confirm(confirmed.UnixMilli(), period.Milliseconds()) {
+		if ok && pl.machine.Confirm(pl.at(confirmed), period.Milliseconds()) {
 			pl.input(now, lease.Input{Kind: lease.Sweep})
 		}
 	}
 
 	if pl.machine.Unconfirmed(now) {
-		e.nextConfirm = retry.UnixMilli() + 1
+		e.nextConfirm = pl.at(retry) + 1
 	}
 }

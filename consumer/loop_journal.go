@@ -34,7 +34,7 @@ func (pl *partitionLoop) flush(now int64) error {
 	pl.ops = pl.machine.TakeOps(pl.ops[:0])
 	pl.commits.sealed = pl.finished()
 	pl.pending.sent = time.Now()
-	pl.pending.skewSent = pl.skew.begin()
+	pl.pending.measurement = pl.skew.begin()
 	pl.pending.finished = pl.commits.sealed
 	if snapshot != nil && !pl.awaitsInheritance {
 		pl.pending.inherited = true
@@ -70,8 +70,10 @@ func (pl *partitionLoop) acked(now int64, ack journal.Ack) error {
 
 	pl.commits.acked(now, b.finished)
 	pl.machine.FreeDuplicates(b.finished)
-	if sent := b.skewSent; !sent.IsZero() {
-		pl.spawn(func(ctx context.Context) { pl.skew.measure(ctx, pl.client, pl.owner.partition, sent) })
+	if measurement := b.measurement; measurement != nil {
+		pl.spawn(func(ctx context.Context) {
+			_ = pl.skew.end(ctx, *measurement, pl.client, pl.owner.partition) // Requests report an outage.
+		})
 	}
 
 	// A durable snapshot replaces the partition's earlier records.

@@ -28,6 +28,7 @@ func (pl *partitionLoop) open(ctx context.Context) error {
 	pl.prepareReadahead()
 
 	// Opening the journal fences the former owner, so the recovery holds all that it has acknowledged.
+	measurement := pl.opts.Clock.Measure()
 	log, recovery, err := journal.Open(ctx, journal.Options{
 		Topics:    pl.client.topics,
 		Path:      pl.client.journalTopic,
@@ -49,9 +50,15 @@ func (pl *partitionLoop) open(ctx context.Context) error {
 	}
 	pl.journal = log
 	pl.lastResponse = time.Now()
-	pl.clock = clock(recovery.Wallclock)
 
-	// The clock is set first, because the machine must not see a time before that of the former owner.
+	// Nothing may expire by a clock that has not been compared with the server's.
+	if pl.opts.Clock.Unverified() {
+		if err := pl.skew.end(ctx, measurement, pl.client, owner.partition); err != nil {
+			return err
+		}
+	}
+	pl.machineClock = newMachineClock(pl.opts.Clock)
+
 	if err := pl.restore(recovery); err != nil {
 		return err
 	}
@@ -177,6 +184,9 @@ func (pl *partitionLoop) restore(recovery journal.Recovery) error {
 	}
 	if err := recoverInto(pl.machine, recovery); err != nil {
 		return err
+	}
+	if pl.takeOver(pl.machine, &recovery, pl.owner.formerClock) {
+		pl.snapshots.need()
 	}
 	pl.machine.Recovered(pl.now())
 	pl.machine.MovesFrom(uint64(pl.now()) << movesPerMilli)

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"sqsgate/consumer/lease"
+	"sqsgate/internal/clock"
 )
 
 const (
@@ -33,10 +34,10 @@ type batch struct {
 	needsAppend bool
 
 	// These are set when the batch is appended.
-	sent     time.Time
-	skewSent time.Time // zero unless the clock skew is measured with this append
-	leased   int       // messages of its receives
-	finished int64     // the offset that may be committed
+	sent        time.Time
+	measurement *clock.Measurement // nil unless the server's clock is measured with this append
+	leased      int                // messages of its receives
+	finished    int64              // the offset that may be committed
 }
 
 func (b *batch) reset() {
@@ -139,5 +140,5 @@ func (pl *partitionLoop) reserveMessages() {
 
 // awaitJournal starts the timeout of the oldest append in flight.
 func (pl *partitionLoop) awaitJournal(now int64) {
-	pl.pipeline.deadline = pl.pace.deadline(now, pl.journal.Timeouts().Limit(pl.lastResponse))
+	pl.pipeline.deadline = now + pl.pace.backlog() + pl.journal.Timeouts().Limit(pl.lastResponse).Milliseconds()
 }

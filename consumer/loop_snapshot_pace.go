@@ -3,6 +3,8 @@ package consumer
 import (
 	"sync"
 	"time"
+
+	"sqsgate/internal/clock"
 )
 
 // pacedSnapshot is the write duration in ms at or above which a snapshot waits for its turn.
@@ -10,7 +12,7 @@ const pacedSnapshot = 100
 
 // snapshotPace spreads the large snapshots of a queue's partitions over time. They share the journal's
 // write quota with the appends that clients wait for. Sent together, they would delay those appends
-// until the loops time out. Times are ms since the epoch.
+// until the loops time out. Times are steady ms.
 type snapshotPace struct {
 	mu      sync.Mutex
 	speed   int64 // of the journal, bytes/s; 0 = not known
@@ -32,38 +34,39 @@ func (p *snapshotPace) writeTime(size int64) int64 {
 	return size * 1000 / p.speed
 }
 
-// reserve returns when a snapshot of size bytes may be sent. Half of the quota stays for ops.
-func (p *snapshotPace) reserve(now, size int64) (turn int64) {
+// reserve returns how many ms a snapshot of size bytes must wait. Half of the quota stays for ops.
+func (p *snapshotPace) reserve(size int64) (wait int64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	takes := p.writeTime(size)
 	if takes < pacedSnapshot {
-		return now
+		return 0
 	}
-	turn = max(now, p.next)
+
+	now := clock.SteadyMillis()
+	turn := max(now, p.next)
 	p.next = turn + 2*takes
-	return turn
+	return turn - now
 }
 
 // sent notes a snapshot that goes to the journal.
-func (p *snapshotPace) sent(now, size int64) {
+func (p *snapshotPace) sent(size int64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.drained = max(now, p.drained) + p.writeTime(size)
+	p.drained = max(clock.SteadyMillis(), p.drained) + p.writeTime(size)
 }
 
-// deadline returns when an append sent at now times out. The time that it waits for quota used by
-// snapshots does not count.
-func (p *snapshotPace) deadline(now int64, limit time.Duration) int64 {
+// backlog returns how many ms an append waits for the quota that snapshots have used. That time does not count
+// towards its timeout.
+func (p *snapshotPace) backlog() int64 {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return max(now, p.drained) + limit.Milliseconds()
+	return max(0, p.drained-clock.SteadyMillis())
 }
 
-// timeout is the time from now to the deadline.
+// timeout returns how long an append that is sent now may take.
 func (p *snapshotPace) timeout() time.Duration {
-	now := time.Now().UnixMilli()
-	return time.Duration(p.deadline(now, appendTimeout)-now) * time.Millisecond
+	return time.Duration(p.backlog())*time.Millisecond + appendTimeout
 }
 
 // snapshot returns the snapshot that is due, or nil if it has to wait for its turn.
@@ -71,12 +74,12 @@ func (pl *partitionLoop) snapshot(now int64) []byte {
 	snapshot := pl.machine.SnapshotAt(nil, pl.opts.Level())
 	size := int64(len(snapshot))
 	if pl.snapshots.turn == 0 {
-		pl.snapshots.turn = pl.pace.reserve(now, size)
+		pl.snapshots.turn = now + pl.pace.reserve(size)
 		if pl.snapshots.turn > now {
 			return nil
 		}
 	}
-	pl.pace.sent(now, size)
+	pl.pace.sent(size)
 	pl.watermarks.appended.Add(pl.snapshots.bytes + size)
 	pl.snapshots.taken(size, now)
 	pl.snapshots.recorded = pl.recordable()

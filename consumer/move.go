@@ -76,7 +76,7 @@ type move struct {
 	receives   uint32
 	first      int64 // time of the first receive, ms; 0 = never
 	size       int64 // bytes, 0 = small
-	queued     int64 // when this loop learned of the move, ms by the local clock
+	queued     int64 // when this loop learned of the move, ms by the machine's clock
 	// rejection is why the target rejected the message, or nil if it has not. It wraps errNoTarget
 	// if the target does not exist.
 	rejection error

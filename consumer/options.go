@@ -10,6 +10,7 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Scheme_V1"
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Topic_V1"
 
+	"sqsgate/internal/clock"
 	"sqsgate/internal/format"
 	"sqsgate/partition"
 )
@@ -67,9 +68,12 @@ type Options struct {
 	//
 	// Deprecated: Use Level, which overrides it.
 	Upgraded func() bool
-	// CheckClock compares the local clock with the server's write times once a minute while
-	// journals are written, and logs a warning if they differ by more than a second.
+	// CheckClock means that the server has a clock of its own. The Consumer measures it before it first serves a
+	// partition, and then once a minute while journals are written. Messages expire only by the earlier of the two
+	// clocks, and a difference of over a second is logged.
 	CheckClock bool
+	// Clock, if set, shares those measurements with other components, and overrides CheckClock.
+	Clock *clock.Clock
 	// ReadQuota means that the server reads whole blobs and limits reads to twice a partition's write
 	// speed, as YDB does. Searches of an open queue then use at most half of that. The bodies of messages in
 	// flight and the responses of searches stay cached, and a receive passes over messages whose bodies are not.
@@ -93,6 +97,7 @@ func (o Options) withDefaults() Options {
 		o.Level = format.FromUpgraded(o.Upgraded)
 		o.LevelIsFixed = o.Upgraded != nil
 	}
+	o.Clock = cmp.Or(o.Clock, &clock.Clock{Remote: o.CheckClock})
 	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
 	return o
 }

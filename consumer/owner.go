@@ -43,6 +43,8 @@ type owner struct {
 	draft    servingStatus // see publish
 	attempts int64
 	skipping bool // the last loop ended with errSkipping
+	// formerClock is that of the last loop if it ended with errClockSet, until the next one has opened.
+	formerClock *machineClock
 }
 
 // newOwner returns the owner of a partition, and the function that serves the partition until ctx ends or the owner is
@@ -81,12 +83,12 @@ func (o *owner) run(ctx context.Context) {
 		o.draft.serving = false
 		o.publish()
 
-		// A stop, a skip and a change of the queue's owner are not failures.
+		// A stop, a skip, a change of the clock and a change of the queue's owner are not failures.
 		if err == nil || ctx.Err() != nil || o.handingOff() {
 			break
 		}
 		o.skipping = errors.Is(err, errSkipping)
-		if o.skipping {
+		if o.skipping || errors.Is(err, errClockSet) {
 			continue
 		}
 		if errors.Is(err, ErrMoved) { // the queue is about to be closed on this gateway

@@ -4,7 +4,6 @@ import (
 	"context"
 	"maps"
 	"slices"
-	"time"
 
 	"sqsgate/codec"
 	"sqsgate/consumer/internal/bodies"
@@ -58,7 +57,7 @@ func (c *Consumer) Reach(ctx context.Context, spec Spec) (int64, error) {
 	if len(times) == 0 {
 		return 0, nil
 	}
-	return max(slices.Min(times), q.liveSince(time.Now().UnixMilli())), nil
+	return max(slices.Min(times), q.liveSince(q.now())), nil
 }
 
 // Records calls visit for the records at the ascending offsets of a partition that the topic still has.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"sqsgate/consumer/internal/dedup"
+	"sqsgate/internal/clock"
 	"sqsgate/internal/retry"
 )
 
@@ -20,7 +21,7 @@ const unusedAfter = 30 * time.Second
 
 // unused reports whether no client has needed the queue lately.
 func (q *Queue) unused() bool {
-	return time.Since(time.Unix(0, q.used.Load())) >= unusedAfter && !q.waits.waiting() && !q.spec.keptOpen()
+	return time.Since(clock.FromSteady(q.used.Load())) >= unusedAfter && !q.waits.waiting() && !q.spec.keptOpen()
 }
 
 // Queue is the consumer of one queue: its committer, the owners of its partitions and
@@ -51,7 +52,7 @@ type Queue struct {
 	sent          atomic.Bool // Send or Reserve has been called
 	pendingWrites tasks       // they wait for the writes that have outlived their sends
 
-	used     atomic.Int64 // time of the last request, ns since the epoch
+	used     atomic.Int64 // time of the last request, steady ns
 	lastTurn atomic.Int64 // the partition with messages that the last receive has asked first
 }
 

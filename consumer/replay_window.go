@@ -2,7 +2,6 @@ package consumer
 
 import (
 	"context"
-	"time"
 )
 
 // ReplayableSince returns the write time, in ms since the epoch, before which the topic may remove a message
@@ -13,6 +12,6 @@ func (c *Consumer) ReplayableSince(ctx context.Context, spec Spec) (int64, error
 	if err != nil {
 		return 0, searchError(err)
 	}
-	now := time.Now().UnixMilli()
+	now := q.now()
 	return max(now-d.Topic.GetRetentionPeriod().AsDuration().Milliseconds(), q.liveSince(now)), nil
 }

@@ -3,6 +3,7 @@ package consumer
 import (
 	"fmt"
 	"sync/atomic"
+	"time"
 
 	"sqsgate/codec"
 	"sqsgate/consumer/internal/dedup"
@@ -33,7 +34,10 @@ func newRules(spec *Spec, opts *Options) *rules {
 func (r *rules) configure(s Settings) bool {
 	for {
 		current := r.settings.Load()
-		if *current == s || s.RetentionRaised.Before(current.RetentionRaised) {
+		if *current == s {
+			return false
+		}
+		if s.RetentionRaised.Before(current.RetentionRaised) && !r.opts.Clock.IsFuture(current.RetentionRaised) {
 			return false
 		}
 		changed := s // the copy keeps s off the heap when nothing has changed
@@ -45,7 +49,12 @@ func (r *rules) configure(s Settings) bool {
 
 // config returns the configuration of the queue's lease machines.
 func (r *rules) config() lease.Config {
-	settings := r.settings.Load()
+	settings := new(*r.settings.Load())
+	if r.opts.Clock.IsFuture(settings.RetentionRaised) { // The cutoff would remove new messages.
+		settings.ExpiredBefore = time.Time{}
+		settings.RetentionRaised = time.Time{}
+	}
+
 	return lease.Config{
 		FIFO:                r.FIFO,
 		PassThrough:         r.Follower != nil,

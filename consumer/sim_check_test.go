@@ -25,6 +25,7 @@ func (c *check) run() {
 	for _, q := range c.w.queues {
 		q.lineage = c.w.describe(q.topic)
 	}
+	c.clocks()
 	groups := make(map[string][]*simMessage)
 	ids := make(map[string][]*simMessage)
 	for _, m := range c.h.order {
@@ -90,14 +91,15 @@ func (c *check) sortDeliveries(m *simMessage) {
 	}
 }
 
-// leased returns the time until which a delivery's lease certainly held, as seen at a later moment.
-func (d *simDelivery) leased(seen moment) time.Time {
-	until := d.call.from.at.Add(d.call.visibility)
+// leased returns the time until which a delivery's lease certainly held, as seen at a later moment. Any timeout may
+// end early by the given time.
+func (d *simDelivery) leased(seen moment, early time.Duration) time.Time {
+	until := d.call.from.at.Add(d.call.visibility - early)
 	for _, change := range d.changes {
 		if change.verdict == refused || seen.before(change.from) {
 			continue
 		}
-		to := change.from.at.Add(change.visibility)
+		to := change.from.at.Add(change.visibility - early)
 		// A handle whose lease has expired changes nothing, although a standard queue reports no error. A
 		// change with an older handle may have arrived before this lease began.
 		if change.verdict != done || !change.over(seen) || !change.to.at.Before(until.Add(-clockStep)) || !d.call.over(change.from) {
@@ -122,7 +124,8 @@ func (c *check) message(m *simMessage) {
 		c.violation("I7 deduplication", self, "delivered, though it was answered as a duplicate")
 	}
 	for i, d := range m.deliveries {
-		if at := m.written.Add(m.delay); m.delay > 0 && d.call.to.at.Before(at.Add(-clockStep)) {
+		early := c.h.mayEndEarly(m.written, d.call.to.at)
+		if at := m.written.Add(m.delay - early); m.delay > 0 && d.call.to.at.Before(at.Add(-clockStep)) {
 			c.violation("I8 delay", self, "delivered %v before its delay was over", at.Sub(d.call.to.at))
 		}
 		for _, o := range m.deliveries {
@@ -191,7 +194,8 @@ func (c *check) redelivery(first, second *simDelivery) {
 	if most := 1 + c.unseen(first.call.from, second); second.count-first.count > most {
 		c.violation("I4 receive count", self, "the count went from %d to %d, at most %d receives may have got it", first.count, second.count, most)
 	}
-	if until := first.leased(second.call.to); second.call.to.at.Before(until) {
+	early := c.h.mayEndEarly(first.call.from.at, second.call.to.at)
+	if until := first.leased(second.call.to, early); second.call.to.at.Before(until) {
 		c.violation("I3 lease", self, "delivered (count %d) %v before the lease with count %d ended", second.count, until.Sub(second.call.to.at), first.count)
 	}
 }
@@ -272,12 +276,13 @@ func (c *check) surelyPurged(msg *simMessage, m moment) bool {
 
 // mayBeExpired reports whether a message may have outlived a retention period before m, while that was in force.
 func (c *check) mayBeExpired(msg *simMessage, m moment) bool {
+	_, ahead := c.h.clockErrors.Range(msg.send.from.at, m.at)
 	until := m.at
 	for _, r := range slices.Backward(c.h.retained) {
 		if r.queue != msg.queue || !r.before(m) {
 			continue
 		}
-		if expiry.covers(until.Sub(msg.send.from.at) >= r.d-clockStep) {
+		if expiry.covers(until.Sub(msg.send.from.at) >= r.d-clockStep-ahead) {
 			return true
 		}
 		until = r.at.Add(clockStep)
@@ -288,6 +293,7 @@ func (c *check) mayBeExpired(msg *simMessage, m moment) bool {
 // surelyExpired reports whether a message had expired during a request, under a retention period
 // that had been in force for a while or had been raised since.
 func (c *check) surelyExpired(msg *simMessage, during *request) bool {
+	behind, _ := c.h.clockErrors.Range(during.from.at, during.to.at)
 	if r := msg.queue.raise.Load(); r != nil && during.from.at.Sub(r.at) > time.Second && r.expiredBefore.Sub(msg.written) > clockStep {
 		return true
 	}
@@ -297,7 +303,7 @@ func (c *check) surelyExpired(msg *simMessage, during *request) bool {
 			last = r
 		}
 	}
-	return last != nil && during.from.at.Sub(last.at) > time.Second && during.from.at.Sub(msg.written) > last.d+clockStep
+	return last != nil && during.from.at.Sub(last.at) > time.Second && during.from.at.Sub(msg.written) > last.d+clockStep+behind
 }
 
 // mayBeDeleted reports whether a delete that began before m may have removed it.

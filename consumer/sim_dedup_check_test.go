@@ -50,7 +50,7 @@ func (w *world) readLog(q *simQueue) map[string][]simRecord {
 			read[partition] = stored.Offset + 1
 			m := w.h.message(string(stored.Data))
 			m.stray = m.stray || m.queue != q
-			log[m.keyIn(q)] = append(log[m.keyIn(q)], simRecord{m, place{partition, stored.Offset}, time.UnixMilli(stored.WriteTime)})
+			log[m.keyIn(q)] = append(log[m.keyIn(q)], simRecord{m, place{partition, stored.Offset}, w.h.serverClock.RightTime(stored.WriteTime)})
 		})
 		if err == nil {
 			for _, records := range log {

@@ -44,6 +44,8 @@ const (
 	// If the dead-letter queue was deleted, a dead letter may be gone with it. One whose move was not complete may be
 	// delivered or moved again (droppedBetween, mayBeInDeadLetters).
 	deletedTarget exemption = "M1 | The target is deleted during a move. | The message can stay in its source queue although the target had stored it."
+	// Leases and delays may end early, and expiry may be late, by as much as the gateways' times were apart (mayEndEarly, surelyExpired).
+	clockBehind exemption = "G11 | A gateway's clock is behind the cluster's. | It expires messages late by that much. A lease or a delay that it has begun can end early by that much once the clock is corrected or another gateway takes over."
 )
 
 // covers returns the condition. It marks the places that tolerate something.
@@ -51,7 +53,7 @@ func (exemption) covers(condition bool) bool { return condition }
 
 func TestExemptionsAreDocumented(t *testing.T) {
 	for file, exemptions := range map[string][]exemption{
-		"docs/edge-cases.md": {reopenedPartition, lateReturn, ownMessageID, stalledWrite, missedPurge, twoGroups, unreadIDs, forgottenIDs, deletedTarget},
+		"docs/edge-cases.md": {reopenedPartition, lateReturn, ownMessageID, stalledWrite, missedPurge, twoGroups, unreadIDs, forgottenIDs, deletedTarget, clockBehind},
 		"docs/guarantees.md": {mayTakeEffect, repeatedSend, expiry},
 	} {
 		page, err := os.ReadFile("../" + file)

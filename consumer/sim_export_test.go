@@ -147,7 +147,7 @@ func (s LoopProbe) Freeze() (Frozen, bool) {
 	if s.pl.pipeline.busy() {
 		return Frozen{}, false
 	}
-	return freeze(s.pl.machine, int64(s.pl.clock), s.pl.owner.status().committed), true
+	return freeze(s.pl.machine, s.pl.last, s.pl.owner.status().committed), true
 }
 
 func freeze(m *lease.Machine, now, committed int64) Frozen {
@@ -169,7 +169,9 @@ func (s LoopProbe) Rebuilt(ctx context.Context, f Frozen) (held, rebuilt Frozen,
 	}
 	env := *q.loopEnv
 	pl := (&owner{env: &env, log: q.log, partition: s.Partition()}).newLoop(ctx, nil)
-	pl.clock, pl.average = clock(f.now), 1024
+	pl.machineClock = newMachineClock(q.opts.Clock)
+	pl.last = f.now
+	pl.average = 1024
 	pl.bodies.Close() // The probe caches nothing.
 	pl.readahead, pl.machine = &readahead{}, lease.New(q.rules.config())
 	if err := recoverInto(pl.machine, replay); err != nil {

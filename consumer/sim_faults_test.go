@@ -63,6 +63,9 @@ func (f *faults) run(ctx context.Context) {
 		if f.rnd.IntN(12) == 0 {
 			f.failGenerations()
 		}
+		if f.rnd.IntN(5) == 0 {
+			f.setClock()
+		}
 		if f.w.plan.purges && f.rnd.IntN(6) == 0 {
 			f.purgeDuringChange(ctx, f.w.queues[1])
 		}

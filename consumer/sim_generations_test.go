@@ -58,7 +58,7 @@ func (g *gateway) generationsOf(q *simQueue) *wiredGenerations {
 
 // spec returns the current spec of a queue for this gateway.
 func (g *gateway) spec(q *simQueue) consumer.Spec {
-	of := q.current()
+	of := q.current(g.w.h.serverClock.Offset())
 	if q.fifo {
 		of.Generations = g.generationsOf(q)
 	}

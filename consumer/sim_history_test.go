@@ -10,11 +10,15 @@ import (
 
 	"sqsgate/codec"
 	"sqsgate/consumer"
+	"sqsgate/internal/testfault"
 )
 
 // history records every request and response of a simulation's clients, and the commits that the server
 // applied. The checks use only the history and the final content of the dead-letter topics.
 type history struct {
+	serverClock testfault.Clock
+	clockErrors testfault.ClockErrors // of the gateways, relative to serverClock
+
 	mu       sync.Mutex
 	began    time.Time
 	moments  int64
@@ -349,7 +353,7 @@ func (h *history) received(r *simReceive, got []consumer.Received) []*simDeliver
 			m.stray = true
 			m.queue, m.at = r.queue, place{g.Partition, g.Offset} // sent while the queue was being recreated
 		}
-		m.written = g.Written
+		m.written = h.serverClock.RightTime(g.Written.UnixMilli())
 		d := &simDelivery{message: m, call: r, at: at, handle: g.Handle, count: g.ReceiveCount}
 		r.got = append(r.got, d)
 		m.deliveries = append(m.deliveries, d)

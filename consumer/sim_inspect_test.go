@@ -97,7 +97,7 @@ func (i *inspector) compare(ctx context.Context, s *seen) {
 	if last, _ := i.w.h.lastSent(s.journal); last != s.sent || errors.Is(err, consumer.ErrNotRebuilt) && !errors.Is(err, journal.ErrDamaged) {
 		return // the state has changed in the meantime
 	}
-	if raised := time.UnixMilli(int64(s.queue.generations.current(0))); !i.w.h.openedAfter(s.journal, raised) {
+	if raised := i.w.h.serverClock.RightTime(int64(s.queue.generations.current(0))); !i.w.h.openedAfter(s.journal, raised) {
 		return // the sends that it has loaded since its last append may have no keys in the new generation
 	}
 	differs := err != nil || !rebuilt.Same(held)

@@ -47,6 +47,10 @@ func TestSimulation(t *testing.T) {
 			keep := testfault.KeepHistory(t)
 			synctest.Test(t, func(t *testing.T) { compared += simulate(t, seed, &hits, keep) })
 		})
+		t.Run(fmt.Sprint(seed, " with clock steps"), func(t *testing.T) {
+			events := testfault.RecordEvents(t)
+			synctest.Test(t, func(t *testing.T) { simulateClockSteps(t, seed, events) })
+		})
 	}
 	if count >= 6 && compared == 0 {
 		t.Error("no machine was compared with its journal")
@@ -113,6 +117,7 @@ func simulate(t *testing.T, seed uint64, hits *testfault.Hits, keep testfault.Ke
 	}
 	c := &check{w: w, h: w.h}
 	c.run()
+	w.correctClocks()
 	w.tellStories(source(1 << 36))
 	w.audit(w.queues[seed/2%2], source(1<<34))
 	for len(w.gateways) > 0 {
@@ -207,7 +212,7 @@ func (w *world) readDead(q *simQueue) {
 		found := make(map[*simMessage][]simDead)
 		err := w.eachMessage(q.dead, nil, func(partition int64, m *ydb.Message) {
 			of := w.h.message(string(m.Data))
-			found[of] = append(found[of], simDead{place{partition, m.Offset}, time.UnixMilli(m.WriteTime), seen})
+			found[of] = append(found[of], simDead{place{partition, m.Offset}, w.h.serverClock.RightTime(m.WriteTime), seen})
 		})
 		if err == nil {
 			for m, list := range found {

@@ -79,6 +79,8 @@ type plan struct {
 	newIDs     int           // new producer IDs allowed per second
 	latency    time.Duration // of the topic server; with it, appends overlap
 
+	clocks clockPlan
+
 	// generationLag is how often a gateway reads the generations without being asked to.
 	generationLag time.Duration
 }
@@ -155,6 +157,7 @@ type simQueue struct {
 func (w *world) newQueue(name string, fifo bool, rnd *rand.Rand) *simQueue {
 	q := &simQueue{name: name, topic: "/local/" + name, dead: "/local/dead-" + name, fifo: fifo}
 	q.spec = consumer.Spec{Topic: q.topic, Consumer: shared, Incarnation: 7, OwnJournal: true, FIFO: fifo, MaxPartitions: 16}
+	q.generations.clock = &w.h.serverClock
 	q.retention.Store(int64(4 * 24 * time.Hour))
 	q.spec.Settings.SourceARN = "arn:aws:sqs:us-east-1:000000000000:" + name
 	if rnd.IntN(3) == 0 {
@@ -223,6 +226,7 @@ func (w *world) recreate(ctx context.Context, q *simQueue, rnd *rand.Rand) {
 	}
 	next := &simQueue{name: q.name, topic: q.topic, dead: q.dead, fifo: q.fifo, spec: q.spec, born: w.h.moment()}
 	next.retention.Store(q.retention.Load())
+	next.generations.clock = q.generations.clock
 	next.spec.Incarnation++
 	w.createTopic(q.topic, w.plan.partitions)
 	w.identify(next)
@@ -250,6 +254,7 @@ func (w *world) resolve(target uint64, _ string) (consumer.Destination, bool) {
 type gateway struct {
 	name     string
 	wire     *wire
+	clock    *gatewayClock
 	consumer *consumer.Consumer
 	pool     *partition.Pool
 	cluster  *cluster.Cluster // nil unless plan.homes is set
@@ -270,12 +275,13 @@ func (g *gateway) queue(q *simQueue) *consumer.Queue {
 	return g.consumer.Queue(g.spec(q))
 }
 
-// current returns the queue's spec with its current retention settings.
-func (q *simQueue) current() consumer.Spec {
+// current returns the queue's spec with its current retention settings. offset is that of the server's clock.
+func (q *simQueue) current(offset time.Duration) consumer.Spec {
 	of := q.spec
 	of.Settings.Retention = time.Duration(q.retention.Load())
 	if r := q.raise.Load(); r != nil {
-		of.Settings.ExpiredBefore, of.Settings.RetentionRaised = r.expiredBefore, r.at
+		of.Settings.ExpiredBefore = r.expiredBefore.Add(offset)
+		of.Settings.RetentionRaised = r.at.Add(offset)
 	}
 	return of
 }
@@ -300,6 +306,8 @@ func newWorld(t *testing.T, seed uint64, hits *testfault.Hits, keep testfault.Ke
 	w.active = make(map[string]*gateway)
 	w.profile = simProfile(seed)
 	w.plan.addTraits(seed)
+	w.plan.clocks = newClockPlan(rand.New(rand.NewPCG(seed, 1<<38))) //nolint:gosec // not for security
+	w.h.serverClock.Set(w.plan.clocks.server)
 	t.Cleanup(func() {
 		if t.Failed() {
 			t.Logf("seed %d ran with the profile %s and the plan %+v", seed, w.profile, w.plan)
@@ -309,6 +317,7 @@ func newWorld(t *testing.T, seed uint64, hits *testfault.Hits, keep testfault.Ke
 	w.upgradeAt = time.Now().Add(w.plan.duration * time.Duration(seed%3) / 3)
 	w.server = testserver.Start(t, topicd.Options{
 		FS: w.fs, Profile: w.profile, Latency: w.plan.latency, MemTableBytes: 1 << 20, CacheBytes: 1 << 20,
+		Now: w.h.serverClock.Now,
 	})
 	w.attach()
 	w.queues = []*simQueue{w.newQueue("std", false, rnd), w.newQueue("fifo", true, rnd)}
@@ -334,6 +343,7 @@ func (w *world) addGateway() {
 	w.started++
 	g := &gateway{name: fmt.Sprintf("gw%d", w.started), w: w, started: w.h.moment(), stopped: never}
 	g.generations = make(map[*simQueue]*wiredGenerations)
+	g.clock = w.newClock(g.name)
 	g.wire = newWire(w.conn.Load, tap{w.h, g.name})
 	g.wire.hit, g.wire.uses = func(fault string) { w.hit(fault, "", 1) }, w.used
 	var err error
@@ -344,7 +354,7 @@ func (w *world) addGateway() {
 		Topics: g.wire.topics(), Scheme: g.wire.scheme(), Database: "/local", StateRoot: "sqsgate",
 		Address: g.name, BodyCacheBytes: w.plan.bodyCache, Logger: w.logger(g.name), Resolve: w.resolve,
 		ReadQuota: w.plan.readQuota, Writers: g.pool, Home: w.join(g),
-		Level: w.level,
+		Level: w.level, Clock: g.clock.Clock,
 	})
 	if err != nil {
 		w.t.Fatal(err)
@@ -423,6 +433,7 @@ func (g *gateway) stop(graceful bool) {
 	if g.cluster != nil {
 		g.cluster.Close()
 	}
+	g.clock.stop()
 	g.stopped = g.w.h.moment()
 }
 

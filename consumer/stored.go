@@ -47,7 +47,7 @@ func (c *Consumer) newStoredQueue(spec *Spec) *storedQueue {
 func (q *storedQueue) summarize(ctx context.Context, partitions map[int64]*PartitionOverview) (summary, error) {
 	s := newSummary(q.rules)
 	s.stored = true
-	s.until = s.taken.Add(storedValidity).UnixMilli()
+	s.until = q.now() + storedValidity.Milliseconds()
 	var unfinished []*PartitionOverview
 	for id, p := range partitions {
 		s.extents[id] = extent{p.End, p.End}
@@ -110,7 +110,7 @@ func (q *storedQueue) recoverPartition(ctx context.Context, p *PartitionOverview
 	m := lease.New(cfg)
 	if q.client.journalPartitions > 0 { // Otherwise the queue has no journal yet.
 		var err error
-		if m, err = q.client.inspectJournal(ctx, p.ID, cfg); err != nil {
+		if m, err = q.client.inspectJournal(ctx, p.ID, cfg, q.rules.opts.Clock); err != nil {
 			return nil, err
 		}
 	}
@@ -119,13 +119,17 @@ func (q *storedQueue) recoverPartition(ctx context.Context, p *PartitionOverview
 
 // start ends the recovery of a temporary machine.
 func (q *storedQueue) start(m *lease.Machine, p *PartitionOverview) *storedPartition {
-	now := time.Now().UnixMilli()
+	machineClock := newMachineClock(q.rules.opts.Clock)
+	now := machineClock.now()
 	end := max(p.End, m.Known()) // The journal is newer than p.
 	m.Recovered(now)
 	m.Step(now, lease.Input{Kind: lease.Gap, Upto: max(p.Start, p.Committed)})
 	m.StartLoading()
-	return &storedPartition{queue: q, id: p.ID, machine: m, clock: clock(now), end: end}
+	return &storedPartition{queue: q, id: p.ID, machine: m, machineClock: machineClock, end: end}
 }
+
+// now returns the time by which messages expire, in ms since the epoch.
+func (q *storedQueue) now() int64 { return q.rules.opts.Clock.Now().UnixMilli() }
 
 // liveSince returns the time before which all written messages have expired or precede the
 // consumer's read_from. Times are ms since the epoch.
@@ -141,7 +145,7 @@ func (q *storedQueue) liveSince(now int64) int64 {
 // storedPartition is a read-only copy of a partition's state: a temporary machine that was recovered from
 // the journal, and can load the first unfinished messages.
 type storedPartition struct {
-	clock
+	machineClock
 	queue               *storedQueue
 	id                  int64
 	machine             *lease.Machine

@@ -83,7 +83,8 @@ func (c *Consumer) lookUpAny(spec *Spec) (*Queue, *summary) {
 // countClosed brings the summary of a closed queue up to date. It returns false if the
 // messages must be counted again.
 func (c *Consumer) countClosed(ctx context.Context, r *topicClient, s summary, partitions map[int64]*PartitionOverview) (summary, bool) {
-	if s.settings != r.Settings || time.Now().UnixMilli() >= s.until {
+	now := c.opts.Clock.Now().UnixMilli()
+	if s.settings != r.Settings || now >= s.until {
 		return s, false
 	}
 	arrivals := int64(0)
@@ -97,7 +98,7 @@ func (c *Consumer) countClosed(ctx context.Context, r *topicClient, s summary, p
 	if arrivals == 0 {
 		return s, true
 	}
-	if arrivals > maxArrivals || s.addArrivals(ctx, r, partitions) != nil {
+	if arrivals > maxArrivals || s.addArrivals(ctx, r, partitions, now) != nil {
 		return s, false
 	}
 	key := r.queueKey()
@@ -109,8 +110,8 @@ func (c *Consumer) countClosed(ctx context.Context, r *topicClient, s summary, p
 	return s, true
 }
 
-// addArrivals reads and counts the messages after the summary's extents.
-func (s *summary) addArrivals(ctx context.Context, r *topicClient, partitions map[int64]*PartitionOverview) error {
+// addArrivals reads and counts the messages after the summary's extents. now is in ms since the epoch.
+func (s *summary) addArrivals(ctx context.Context, r *topicClient, partitions map[int64]*PartitionOverview, now int64) error {
 	ctx, cancel := context.WithTimeout(ctx, arrivalsTimeout)
 	defer cancel()
 	s.extents = maps.Clone(s.extents)
@@ -127,7 +128,7 @@ func (s *summary) addArrivals(ctx context.Context, r *topicClient, partitions ma
 			if !r.FIFO && h.Delay >= 0 {
 				delay = time.Duration(h.Delay) * time.Second
 			}
-			s.add(sent, m.WriteTime+delay.Milliseconds())
+			s.add(now, sent, min(m.WriteTime, now)+delay.Milliseconds())
 			return true
 		})
 		if err != nil {
@@ -146,8 +147,7 @@ func (s *summary) noteSent(sent int64) {
 }
 
 // add counts a message that was sent and is due at the given times, in ms.
-func (s *summary) add(sent, due int64) {
-	now := time.Now().UnixMilli()
+func (s *summary) add(now, sent, due int64) {
 	if retention := s.settings.Retention.Milliseconds(); retention > 0 {
 		if sent+retention <= now {
 			return

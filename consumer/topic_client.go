@@ -14,6 +14,7 @@ import (
 	"sqsgate/consumer/internal/fetch"
 	"sqsgate/consumer/journal"
 	"sqsgate/consumer/lease"
+	"sqsgate/internal/clock"
 	"sqsgate/internal/ydb"
 )
 
@@ -140,13 +141,19 @@ func (r *topicClient) journalKey(partition int64) journal.Key {
 }
 
 // inspectJournal rebuilds a partition's machine from its journal, without fencing the owner.
-func (r *topicClient) inspectJournal(ctx context.Context, partition int64, cfg lease.Config) (*lease.Machine, error) {
+func (r *topicClient) inspectJournal(ctx context.Context, partition int64, cfg lease.Config, c *clock.Clock) (*lease.Machine, error) {
 	recovery, _, err := journal.Inspect(ctx, r.topics, r.journalTopic, r.journalPartition(partition), r.journalKey(partition))
 	if err != nil {
 		return nil, err
 	}
 	m := lease.New(cfg)
-	return m, recoverInto(m, recovery)
+	if err := recoverInto(m, recovery); err != nil {
+		return nil, err
+	}
+
+	machineClock := newMachineClock(c)
+	machineClock.takeOver(m, &recovery, nil)
+	return m, nil
 }
 
 // isGone reports whether err means that the queue's topic or consumer does not exist.

@@ -44,6 +44,7 @@ func newQueue(c *Consumer, spec Spec) *Queue {
 
 	queue.window = dedup.NewWindow(dedup.Options{
 		Budget:     c.ids,
+		Clock:      c.opts.Clock,
 		Partitions: spec.MaxPartitions / int64(spec.shards()),
 		Throttled:  c.metrics.idsThrottled,
 		Dropped:    c.metrics.idsDropped,

@@ -83,7 +83,7 @@ func newDeployment(t testing.TB, name string, flags ...string) *Deployment {
 // newCluster starts a gateway and a topic server with the given cluster profile.
 func newCluster(t testing.TB, profile topicd.Profile) *Deployment {
 	t.Helper()
-	return startDeployment(t, &Deployment{split: true, topics: []string{"--topicd-profile", string(profile)}})
+	return startDeployment(t, &Deployment{split: true, topics: []string{"--topicd-profile", string(profile), clockOffset}})
 }
 
 // startDeployment starts a deployment. A separate topicd without flags of its own gets profileFlags.

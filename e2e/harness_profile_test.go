@@ -9,12 +9,15 @@ import (
 	"sqsgate/internal/testserver"
 )
 
+// clockOffset puts the clock of a separate topicd ahead of the gateways'.
+const clockOffset = "--topicd-clock-offset=300ms"
+
 // profileFlags returns the flags that make a separate topicd imitate a cluster. SQSGATE_E2E_PROFILE selects the
-// profile, and its value "none" runs topicd without one.
+// profile, and its value "none" runs topicd without one. A cluster never has the clock of its gateways.
 func profileFlags() []string {
 	profile := cmp.Or(os.Getenv("SQSGATE_E2E_PROFILE"), string(testserver.Profile))
 	if profile == "none" {
-		return nil
+		return []string{clockOffset}
 	}
-	return []string{"--topicd-profile", profile}
+	return []string{"--topicd-profile", profile, clockOffset}
 }

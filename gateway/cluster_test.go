@@ -22,7 +22,9 @@ import (
 	"sqsgate/gateway"
 	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/homes"
+	"sqsgate/internal/clock"
 	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testfault"
 	"sqsgate/internal/testserver"
 	"sqsgate/internal/testsize"
 	"sqsgate/internal/tracing"
@@ -55,6 +57,8 @@ type fleet struct {
 	configurePool func(*partition.Options)
 	// readQuota is each gateway's consumer.Options.ReadQuota.
 	readQuota bool
+	// clock, if set, is that of the next gateway.
+	clock *clock.Clock
 	// protocols, if set, is the range of the next gateway.
 	protocols members.Protocols
 	// noCooldown lets purges follow each other at once, as they may by default.
@@ -72,8 +76,9 @@ type fleetMember struct {
 	name    string
 	cluster *cluster.Cluster
 	peers   *peers.Server
-	stop    func() // closes the peer port
-	topics  *gate  // to the topic server, in virtual time
+	stop    func()           // closes the peer port
+	wall    *testfault.Clock // nil outside the simulation
+	topics  *gate            // to the topic server, in virtual time
 	dead    atomic.Bool
 	// outdated makes the gateway return an empty response, as an earlier version does to a request for a depth.
 	outdated atomic.Bool
@@ -184,7 +189,10 @@ func (f *fleet) begin(name string) *fleetMember {
 		}
 	}}
 	p.catalog = func(o *catalog.Options) { o.RecordSettings = true }
-	p.consumer = func(o *consumer.Options) { o.ReadQuota = f.readQuota }
+	p.consumer = func(o *consumer.Options) {
+		o.ReadQuota = f.readQuota
+		o.Clock = f.clock
+	}
 	if f.net == nil {
 		m.stack = p.serve(t)
 	} else {

@@ -139,7 +139,7 @@ func (m *DepthMetrics) Collect(out chan<- prometheus.Metric) {
 		gauge(m.messages, float64(d.Visible), q.Name, "visible")
 		gauge(m.messages, float64(d.InFlight), q.Name, "in_flight")
 		gauge(m.messages, float64(d.Delayed), q.Name, "delayed")
-		gauge(m.age, d.Age(at).Seconds(), q.Name)
+		gauge(m.age, d.Age(m.broker.Clock.Server().Add(-time.Since(at))).Seconds(), q.Name)
 	}
 	gauge(m.omitted, float64(len(queues)-exported))
 	gauge(m.unknown, float64(unknown))

@@ -60,7 +60,7 @@ func (w *simulation) readCopies(t *simTopic, queue string, byBody map[string]*pu
 			wrong(&publication{message: message{body: string(decoded.Body)}}, "it is a duplicate, or was never published")
 			continue
 		}
-		copies[p] = append(copies[p], simCopy{queue, time.UnixMilli(m.WriteTime), raw})
+		copies[p] = append(copies[p], simCopy{queue, w.h.serverClock.RightTime(m.WriteTime), raw})
 		switch before := latest[p.group]; {
 		case !t.FIFO:
 		case before != nil && p.send.verdict == done && p.send.over(before.send.from):

@@ -94,7 +94,7 @@ func (c *dedupCheck) readCopies() {
 		})
 		for _, m := range messages {
 			id := codec.SaltedMessageID("/local", c.path(), c.salt, p.ID, m.Offset)
-			stored := &storedCopy{byBody[string(m.Data)], position{p.ID, m.Offset}, id, time.UnixMilli(m.WriteTime), c.received[id]}
+			stored := &storedCopy{byBody[string(m.Data)], position{p.ID, m.Offset}, id, c.w.h.serverClock.RightTime(m.WriteTime), c.received[id]}
 			scope := c.scopeOf(stored.dedupName)
 			if stored.foreign {
 				scope.foreign = true

@@ -41,6 +41,8 @@ const (
 	forgottenIDs exemption = "D4a | An operator drops a journal. | The deduplication IDs of its partition are forgotten, so their retries can be delivered again."
 	// A delete may be rejected if a journal was dropped during the request or just before it.
 	forgottenHandles exemption = "G3 | An operator drops a journal. | The receipt handles of its partition become invalid."
+	// A lease may end early by as much as the gateways' times were apart.
+	clockBehind exemption = "G11 | A gateway's clock is behind the cluster's. | It expires messages late by that much. A lease or a delay that it has begun can end early by that much once the clock is corrected or another gateway takes over."
 )
 
 // covers returns the condition. It marks the places that tolerate something.
@@ -48,7 +50,7 @@ func (exemption) covers(condition bool) bool { return condition }
 
 func TestExemptionsAreDocumented(t *testing.T) {
 	for file, exemptions := range map[string][]exemption{
-		"docs/edge-cases.md": {lostForward, estimatedCounts, laggingCounts, recountedOutcomes, ownMessageID, stalledAcrossPurge, missedPurge, twoGroups, forgottenIDs, forgottenHandles},
+		"docs/edge-cases.md": {lostForward, estimatedCounts, laggingCounts, recountedOutcomes, ownMessageID, stalledAcrossPurge, missedPurge, twoGroups, forgottenIDs, forgottenHandles, clockBehind},
 		"docs/guarantees.md": {mayTakeEffect, lostReceive},
 	} {
 		page, err := os.ReadFile("../" + file)

@@ -7,11 +7,16 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"sqsgate/internal/testfault"
 )
 
 // history records only the requests and responses that the simulated clients saw. A reported
 // violation holds regardless of the effect of requests that got no response.
 type history struct {
+	serverClock testfault.Clock
+	clockErrors testfault.ClockErrors // of the gateways, relative to serverClock
+
 	mu    sync.Mutex
 	began time.Time
 	n     int64
@@ -190,7 +195,8 @@ func (h *history) check(t testing.TB) {
 			if before.count == d.count {
 				wrong(m, "received twice with count %d", d.count)
 			}
-			if until := m.leased(i-1, d); d.to.at.Before(until.Add(-time.Millisecond)) {
+			early := h.mayEndEarly(before.from.at, d.to.at)
+			if until := m.leased(i-1, d, early); d.to.at.Before(until.Add(-time.Millisecond)) {
 				wrong(m, "received (count %d) %v before its lease ended", d.count, until.Sub(d.to.at))
 			}
 		}
@@ -205,12 +211,13 @@ func (h *history) check(t testing.TB) {
 	}
 }
 
-// leased returns the time until which the i-th delivery certainly hid the message from a later one.
-func (m *message) leased(i int, later *delivery) time.Time {
+// leased returns the time until which the i-th delivery certainly hid the message from a later one. Any timeout may
+// end early by the given time.
+func (m *message) leased(i int, later *delivery, early time.Duration) time.Time {
 	d := m.got[i]
-	until := d.from.at.Add(d.hidden)
+	until := d.from.at.Add(d.hidden - early)
 	shorten := func(c *change) {
-		if to := c.from.at.Add(c.hidden); to.Before(until) {
+		if to := c.from.at.Add(c.hidden - early); to.Before(until) {
 			until = to
 		}
 	}
@@ -218,7 +225,7 @@ func (m *message) leased(i int, later *delivery) time.Time {
 		switch {
 		case c.verdict == rejected || c.from.n > later.to.n:
 		case c.verdict == done && c.over(later.from) && c.to.at.Before(until):
-			until = c.from.at.Add(c.hidden)
+			until = c.from.at.Add(c.hidden - early)
 		default:
 			shorten(c)
 		}

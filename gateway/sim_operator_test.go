@@ -136,7 +136,7 @@ func (o *simOperator) check() {
 		action := o.actions[body]
 		batch, _, _ := strings.Cut(body, " ")
 		m, present := left[body]
-		visible := action == admin.ActionRelease || time.Since(time.UnixMilli(m.Arrived)) >= 900*time.Second
+		visible := action == admin.ActionRelease || time.Since(o.w.h.serverClock.RightTime(m.Arrived)) >= 900*time.Second
 		switch {
 		case present != (action == "" || action == admin.ActionRelease), m.ReceiveCount > 0, present && visible != (m.State == admin.MessageVisible):
 			w.t.Errorf("%s in %s is %+v after %q%s", body, o.queue, m, action, w.h.story())

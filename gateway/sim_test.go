@@ -34,6 +34,7 @@ var (
 // Every response must hold. With an even seed, gateways only leave and join, and no request may fail.
 // Each seed begins at format level 3, 4 or 5, and raises it under load. Targeted steps then set up rare moments.
 // sim_exemptions_test.go lists all that the checks tolerate.
+// The server and each gateway have clocks of their own (sim_clocks_test.go).
 // Each seed picks a version of YDB, and the commits are checked at the topic server.
 // A second part of each seed reuses deduplication IDs; see dedupRun. To run it alone, use -run TestSimulation//deduplication.
 // A third part, growth, lets FIFO queues split at their message rate; see growthRun.
@@ -73,7 +74,7 @@ func TestSimulation(t *testing.T) {
 			"split a shard", "count under load", "purge a standard queue", "purge a FIFO queue",
 			"move the dead letters of a standard queue", "move the dead letters of a FIFO queue",
 			"operator: delete", "operator: redrive", "operator: release", "operator: replay",
-			hitRaise, hitLagging,
+			hitRaise, hitLagging, hitClockSet,
 			ofLevel(hitNewCatalog, format.Cursors), ofLevel(hitNewJournal, format.Cursors), ofLevel(hitNewProducers, format.Cursors),
 			ofLevel(hitNewCatalog, format.Generations), ofLevel(hitNewMetadata, format.Generations))
 	}
@@ -105,6 +106,7 @@ type simulation struct {
 
 	// The goroutine that injects faults owns these fields.
 	faults  *rand.Rand
+	clocks  *rand.Rand // the errors of new gateways
 	mends   []func()
 	names   int         // of gateways
 	entries int         // see fresh
@@ -136,10 +138,14 @@ func newEmptySimulation(t *testing.T, seed uint64, hits *testfault.Hits) *simula
 			t.Logf("seed %d ran with the profile %s", seed, profile)
 		}
 	})
-	server := testserver.Start(t, topicd.Options{Profile: profile, RetentionEvery: 5 * time.Second, BlobBytes: 1, EnforceQuota: simEnforcesQuotas(seed)})
+	h := newHistory()
+	h.serverClock.Set(simServerOffset(seed))
+	server := testserver.Start(t, topicd.Options{
+		Profile: profile, RetentionEvery: 5 * time.Second, BlobBytes: 1, EnforceQuota: simEnforcesQuotas(seed), Now: h.serverClock.Now,
+	})
 	control := server.Control
 	w := &simulation{
-		fleet: &fleet{t: t, server: server, net: newNetwork(), readQuota: true}, h: newHistory(), control: control, profile: profile,
+		fleet: &fleet{t: t, server: server, net: newNetwork(), readQuota: true}, h: h, clocks: source(seed, 40), control: control, profile: profile,
 		faults: source(seed, 1), rnd: source(seed, 2), busy: make(map[*fleetMember]int), graceful: seed%2 == 0, lopsided: seed%5 == 0,
 		paths: map[string][]string{"catalog": {simCatalog}}, seed: seed, allHits: hits, promises: make(map[string]promise),
 	}
@@ -209,7 +215,7 @@ func (w *simulation) join() *fleetMember {
 
 func (w *simulation) start(name string) *fleetMember {
 	w.h.note("%s starts", name)
-	m := w.withTasks(name)
+	m := w.startWithClock(name)
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.all = append(slices.Clone(w.all), m)
@@ -347,6 +353,7 @@ func (w *simulation) run() {
 	clients.Go(func() { w.splitShards(ctx, shardSplits, w.queues[3], purgers[w.seed/2%2].q, w.queues[1], w.queues[0]) })
 	samples := source(26, w.faults.Uint64())
 	clients.Go(func() { w.sampleCounts(ctx, samples) })
+	clients.Go(func() { w.setClocks(ctx, source(w.seed, 41)) })
 	began := time.Now()
 	tuner := &simClient{w: w, rnd: source(21, w.faults.Uint64())}
 	clients.Go(func() { tuner.tune(ctx) })
@@ -390,6 +397,7 @@ func (w *simulation) run() {
 	stopWatching()
 	watcher.Wait()
 	w.h.check(w.t)
+	w.checkClocks()
 	w.offsets.check(calm)
 	w.audit()
 	for _, o := range operators {

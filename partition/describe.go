@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"time"
 
+	"sqsgate/internal/clock"
 	"sqsgate/internal/ydb"
 )
 
@@ -28,7 +29,7 @@ type description struct {
 // fetch returns the map. If there is none yet, it retries DescribeTopic until that succeeds or ctx
 // ends. On behalf of a Write (c is not nil), it gives up early if the server is overloaded.
 func (t *topic) fetch(ctx context.Context, c *call) (*Map, error) {
-	t.used.Store(time.Now().UnixNano())
+	t.used.Store(clock.Steady(time.Now()))
 	t.mu.RLock()
 	m, dead := t.current, t.dead
 	t.mu.RUnlock()

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"time"
+
+	"sqsgate/internal/clock"
 )
 
 // Figures are the statistics of this process's writes to a partition. They are reset when the
@@ -21,7 +23,7 @@ type Figures struct {
 // counters holds the counters behind a partition's Figures. It outlives the partition's writer.
 type counters struct {
 	messages, bytes, throttled atomic.Int64
-	// atLimit is when a limit of the partition last throttled a message, in ms since 1970.
+	// atLimit is when a limit of the partition last throttled a message, in steady ns.
 	atLimit atomic.Int64
 	// byFIFORate means that this limit was the FIFO rate, not the write speed.
 	byFIFORate atomic.Bool
@@ -73,8 +75,8 @@ func (p *Pool) LastThrottled(path string) (last time.Time, byFIFORate bool) {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
 	for _, w := range t.writers {
-		if ms := w.stats.atLimit.Load(); ms != 0 && time.UnixMilli(ms).After(last) {
-			last = time.UnixMilli(ms)
+		if at := w.stats.atLimit.Load(); at != 0 && clock.FromSteady(at).After(last) {
+			last = clock.FromSteady(at)
 			byFIFORate = w.stats.byFIFORate.Load()
 		}
 	}

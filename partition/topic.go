@@ -7,6 +7,7 @@ import (
 
 	"golang.org/x/time/rate"
 
+	"sqsgate/internal/clock"
 	"sqsgate/internal/repeats"
 )
 
@@ -15,7 +16,7 @@ type topic struct {
 	pool      *Pool
 	path      string
 	turn      atomic.Uint64 // spreads messages without a group
-	used      atomic.Int64  // unix nanoseconds of the last use
+	used      atomic.Int64  // steady nanoseconds of the last use
 	fifo      atomic.Bool   // it has got a FIFO send; set while mu is held for writing
 	describes *rate.Limiter
 	// failure is why a session or a describe call last failed; nil if none has.
@@ -42,7 +43,7 @@ func newTopic(p *Pool, path string) *topic {
 	t := &topic{pool: p, path: path, writers: make(map[int64]*writer), countersByID: make(map[int64]*counters)}
 	t.scans = make(map[int64]*markScan)
 	t.describes = rate.NewLimiter(rate.Every(describeInterval), describeBurst)
-	t.used.Store(time.Now().UnixNano())
+	t.used.Store(clock.Steady(time.Now()))
 	return t
 }
 
@@ -122,7 +123,7 @@ func (t *topic) sweep(before time.Time) bool {
 	}
 	t.pruneCounters()
 	busy := len(t.writers) > 0 || len(t.retiring) > 0 || t.pending != nil
-	if busy || t.used.Load() >= before.UnixNano() {
+	if busy || t.used.Load() >= clock.Steady(before) {
 		return false
 	}
 	if t.dead == nil {

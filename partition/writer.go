@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"golang.org/x/time/rate"
+
+	"sqsgate/internal/clock"
 )
 
 // spreadBytes is how much goes to one producer before messages without a group move on to the
@@ -87,7 +89,7 @@ func (w *writer) reject(items []*pending, err error) {
 		w.stats.throttled.Add(int64(len(items)))
 		if atLimit, byFIFORate := AtLimit(err); atLimit {
 			w.stats.byFIFORate.Store(byFIFORate)
-			w.stats.atLimit.Store(time.Now().UnixMilli())
+			w.stats.atLimit.Store(clock.Steady(time.Now()))
 		}
 	}
 	for _, p := range items {

@@ -24,6 +24,7 @@ func (p *gatewayProcess) assembleAdmin() error {
 		API:               p.server.Overview(),
 		Checkpoint:        p.checkpoints(),
 		Reset:             p.resetter(),
+		Now:               p.catalog.ServerTime,
 		Profiles:          p.cfg.AdminProfiles,
 		Token:             string(p.cfg.AdminToken),
 		Local:             onLoopback(p.admin),

@@ -84,7 +84,7 @@ func (p *gatewayProcess) backendOptions() gateway.BackendOptions {
 			ReadQuota:          !p.cfg.Embedded() || p.cfg.Topics.Profile != "",
 			MaxDelayed:         int64(p.cfg.Limits.DelayedMessages),
 			SkipOversized:      p.cfg.Receive.Oversize == config.OversizeSkip,
-			CheckClock:         !p.cfg.Embedded(),
+			CheckClock:         !p.cfg.Embedded() || p.cfg.Topics.ClockOffset != 0,
 		},
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"net"
 	"path"
 	"runtime"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -31,6 +32,7 @@ func openTopicd(cfg config.Config, state string, private bool, files int, server
 		Advertise:    cfg.TopicAdvertise,
 		EnforceQuota: cfg.Topics.EnforcesWriteQuota(),
 		Latency:      cfg.Topics.Latency,
+		Now:          func() time.Time { return time.Now().Add(cfg.Topics.ClockOffset) },
 		Profile:      topicd.Profile(cfg.Topics.Profile),
 		State:        path.Join(cfg.Database, state),
 		Ordinary:     path.Join(cfg.Database, state, entry.Directory),

@@ -176,7 +176,7 @@ func (l *Log) fence(ctx context.Context, least int64) (int64, error) {
 	if err := l.checkMayFence(ctx); err != nil { // opening the session may have taken long
 		return 0, err
 	}
-	r := record{typ: typeEpoch, key: l.opts.Key, epoch: l.epoch, wall: time.Now().UnixMilli(), owner: l.opts.Owner}
+	r := record{typ: typeEpoch, key: l.opts.Key, epoch: l.epoch, owner: l.opts.Owner}
 	var response *Ydb_Topic.StreamWriteMessage_FromServer
 	err = l.await(func() (err error) {
 		if err = ydb.SendWrite(stream, l.request([][]byte{r.encode()})); err == nil {

@@ -24,9 +24,9 @@ type Recovery struct {
 	// WithoutDelays means that some ops have a version that does not record delayed messages.
 	WithoutDelays bool
 	Bytes         int64 // of those records
-	// Wallclock is the latest clock reading found, ms since the epoch. A new
-	// owner's clock must not run behind it.
-	Wallclock int64
+	// Wallclock is the latest time on a writer's clock in the snapshot and the ops records, in ms since the epoch.
+	// Written is the server's write time of that record. Both are 0 if there is none.
+	Wallclock, Written int64
 	// SnapshotOffset is the journal offset at which the snapshot begins. Without a snapshot it
 	// is that of the first record, or else of this owner's Epoch record. Earlier records are
 	// not needed.
@@ -93,7 +93,6 @@ func (f *fold) add(m *ydb.Message) (err error) {
 		f.pendingNext = 0
 		f.gap = false
 	}
-	f.recovery.Wallclock = max(f.recovery.Wallclock, rec.wall)
 
 	// checkSequence compares the record with the previous one, so f.seqNo and f.offset change after it.
 	if rec.typ != typeEpoch && !f.gap {
@@ -122,9 +121,13 @@ func (f *fold) add(m *ydb.Message) (err error) {
 	f.lsn = rec.lsn
 
 	if rec.typ == typeSnapshot {
-		return f.addChunk(rec)
+		return f.addChunk(rec, m.WriteTime)
 	}
 	if f.started {
+		if rec.wall >= f.recovery.Wallclock {
+			f.recovery.Wallclock = rec.wall
+			f.recovery.Written = m.WriteTime
+		}
 		f.recovery.Ops = append(f.recovery.Ops, rec.ops...)
 		f.recovery.WithoutIDs = f.recovery.WithoutIDs || rec.version <= withoutIDs
 		f.recovery.WithoutDelays = f.recovery.WithoutDelays || rec.version <= withoutDelays
@@ -147,7 +150,7 @@ func (f *fold) checkSequence(r *record, seqNo int64) {
 		f.started = false
 		f.root = 0
 		f.lsn = r.lsn - step
-		f.recovery = Recovery{Wallclock: f.recovery.Wallclock, SnapshotOffset: -1}
+		f.recovery = Recovery{SnapshotOffset: -1}
 	}
 	f.gap = step > 1 && r.lsn == f.lsn+step
 	if f.gap && f.recovery.SnapshotOffset < 0 {
@@ -160,7 +163,7 @@ func (f *fold) checkSequence(r *record, seqNo int64) {
 // acknowledged records.
 func (f *fold) removed() { f.seqNo = 0 }
 
-func (f *fold) addChunk(r *record) error {
+func (f *fold) addChunk(r *record, written int64) error {
 	if r.chunk != f.pendingNext || r.snapshot != f.pendingID {
 		if !f.started {
 			return nil // the first chunks were trimmed
@@ -176,7 +179,7 @@ func (f *fold) addChunk(r *record) error {
 		f.started = true
 		f.root = f.pendingID
 	}
-	f.recovery = Recovery{Snapshot: f.pending, Wallclock: f.recovery.Wallclock, SnapshotOffset: f.pendingOffset}
+	f.recovery = Recovery{Snapshot: f.pending, Wallclock: r.wall, Written: written, SnapshotOffset: f.pendingOffset}
 	f.pending = nil
 	f.pendingNext = 0
 	return nil

@@ -65,14 +65,14 @@ func (x *Index) Add(h Hash, at, partition, offset int64) bool {
 }
 
 // Lookup returns the message that was accepted with ID h less than the window
-// before now.
+// before or after now. Its time is later if the clock has been set back, or if now is from a transaction.
 func (x *Index) Lookup(h Hash, now int64) (partition, offset int64, ok bool) {
 	slot, ok := x.find(h)
 	if !ok {
 		return 0, 0, false
 	}
 	at, partition, offset := x.origins.decode(x.entry(x.number(slot)))
-	if now-at >= x.window {
+	if now-at >= x.window || at-now >= x.window {
 		return 0, 0, false
 	}
 	return partition, offset, true
@@ -84,6 +84,17 @@ func (x *Index) Forget(h Hash) {
 		*x.entry(x.number(slot)) = indexEntry{}
 		x.table.remove(slot)
 	}
+}
+
+// ForgetAfter removes the IDs whose time is later than ms, and reports whether there were any.
+func (x *Index) ForgetAfter(ms int64) (forgot bool) {
+	x.Each(func(h Hash, at, _, _ int64) {
+		if at > ms {
+			x.Forget(h)
+			forgot = true
+		}
+	})
+	return forgot
 }
 
 // Purge drops the IDs that have expired at now, up to the first unexpired one. Lookup is

@@ -90,13 +90,20 @@ func (m *Machine) dueAgain(msg Message) (due int64, journaled bool) {
 		return m.due(msg), false
 	}
 	if run, ok := m.ahead.delays.at(msg.Offset); ok {
-		return run.due, true
+		return m.journaledDue(run), true
 	}
 	if msg.Offset < m.checked && !m.unknownDelays && !m.sizes.isLarge(msg.Offset) {
 		return 0, true
 	}
 	m.queueDelay.applied = m.queueDelay.applied || msg.Delay < 0
 	return m.due(msg), false
+}
+
+// journaledDue returns the due time of a run. It may come from a clock that was ahead, so the run waits
+// no longer than its delay from now. The sent time of a dead letter is too early to show that delay.
+func (m *Machine) journaledDue(run delayRun) int64 {
+	delay := min(run.due-run.sent, max(maxDelay, m.cfg.Delay))
+	return min(run.due, m.now+max(0, delay))
 }
 
 // queueDelay tracks whether a standard queue has applied Config.Delay to a message since the
@@ -208,9 +215,11 @@ func (m *Machine) StartLoading() {
 // delayed or recorded (recorded.go).
 func (m *Machine) pass() bool {
 	run, ok := m.ahead.delays.at(m.cursor)
-	if !ok {
+	if !ok || run.sent > m.now { // The log may have a corrected write time.
 		return false
 	}
+
+	run.due = m.journaledDue(run)
 	if run.due <= m.now || m.ahead.states[m.cursor] != 0 {
 		return m.loadRecorded(run)
 	}

@@ -79,5 +79,7 @@ package lease
 //   - The receive count grows by one per delivery, up to 4095.
 //   - Every message of a known attempt is leased by that attempt.
 //   - At most eighteen tenants are noisy, and their parked messages are visible.
-//   - Time never goes back: a Step with an earlier now runs at the latest time seen.
+//   - Time never goes back: a Step with an earlier now runs at the latest time seen. After a clock
+//     was set back, the shell recovers a new machine and corrects its times (rewind.go).
+//   - Write times come from another clock than now. None delays a message by more than its delay.
 //   - Move sequence numbers increase, are consecutive within a step, and are announced in order.

@@ -137,7 +137,16 @@ func (m *Machine) due(msg Message) int64 {
 	if m.cfg.FIFO || delay < 0 {
 		delay = m.cfg.Delay
 	}
-	return min(msg.WriteTime+delay, maxTime)
+	return m.dueAfter(msg.WriteTime, delay)
+}
+
+// dueAfter returns when a delay that counts from a write time ends, or 0 if there is no delay. The log has
+// another clock than the machine, but a message that exists was not written later than now.
+func (m *Machine) dueAfter(written, delay int64) int64 {
+	if delay <= 0 {
+		return 0
+	}
+	return min(min(written, m.now)+delay, maxTime)
 }
 
 // duplicate reports whether the next message is a duplicate. The first message with an ID is

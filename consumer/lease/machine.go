@@ -22,6 +22,8 @@ const (
 	keptNodes = 1024
 	// maxLease is how long after its receive a message can stay leased.
 	maxLease = 12 * 60 * 60 * 1000
+	// maxDelay is the longest delay that SQS accepts.
+	maxDelay = 15 * 60 * 1000
 )
 
 // Counts holds the number of loaded messages in each state.

@@ -248,7 +248,7 @@ func (m *Machine) delayAgain() {
 			}
 			m.detach(r.node)
 		}
-		due := min(write+m.cfg.Delay, maxTime)
+		due := m.dueAfter(write, m.cfg.Delay)
 		if due > m.now {
 			n := m.ensure(ref)
 			m.nodes.nodes[n].at = due

@@ -65,10 +65,11 @@ func (m *Machine) groupHash(r *record) Hash {
 
 // loadRecorded loads the message at the cursor from what the journal recorded of it. It returns
 // false if the message must be read: for its deduplication ID, or because its write time decides
-// whether it has expired.
+// whether it has expired. Only the log can show that it has, because the journal may have the time of a wrong clock.
 func (m *Machine) loadRecorded(run delayRun) bool {
-	dependsOnWriteTime := !m.cfg.FIFO && run.sent < m.cfg.ExpiredBefore && !m.expired(run.sent)
-	if m.needsIDs() || dependsOnWriteTime {
+	pastRetention := m.cfg.Retention > 0 && run.sent+m.cfg.Retention <= m.now
+	beforeCutoff := !m.cfg.FIFO && run.sent < m.cfg.ExpiredBefore
+	if m.needsIDs() || pastRetention || beforeCutoff {
 		return false
 	}
 	counted := m.counted // It describes the last message that the caller loaded.

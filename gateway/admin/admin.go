@@ -56,7 +56,9 @@ type Options struct {
 	Proxies []netip.Prefix
 	// Local indicates that the port listens only on loopback. If no credentials are required,
 	// requests must then have a local Host header.
-	Local  bool
+	Local bool
+	// Now returns the time from which an age in a query counts back; default time.Now.
+	Now    func() time.Time
 	Logger *slog.Logger // nil discards
 }
 
@@ -65,6 +67,9 @@ func (o *Options) withDefaults() {
 		o.Gatherer = prometheus.NewRegistry()
 	}
 	o.CheckTimeout = cmp.Or(o.CheckTimeout, 2*time.Second)
+	if o.Now == nil {
+		o.Now = time.Now
+	}
 	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
 }
 

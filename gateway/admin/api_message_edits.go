@@ -15,7 +15,7 @@ import (
 func (a *queueAPI) registerEdits(r *mux.Router, editor Editor) {
 	const queue = "/api/queues/{name:.+}"
 	for _, action := range operator.Actions() {
-		r.HandleFunc(queue+"/"+action.Route(), a.serve(a.change(editor, edit(action.Name)))).Methods(http.MethodPost)
+		r.HandleFunc(queue+"/"+action.Route(), a.serve(a.change(editor, a.edit(action.Name)))).Methods(http.MethodPost)
 	}
 	a.registerReplays(r, editor)
 }
@@ -47,9 +47,9 @@ func (a *queueAPI) change(editor Editor, handle changeHandler) func(context.Cont
 }
 
 // edit returns the handler of an action.
-func edit(action string) changeHandler {
+func (a *queueAPI) edit(action string) changeHandler {
 	return func(ctx context.Context, editor Editor, r *http.Request, record *audit.Event) (any, error) {
-		query, p := changeQuery(r, "to", "all", "positions", "skipped_groups")
+		query, p := changeQuery(r, a.opts.Now(), "to", "all", "positions", "skipped_groups")
 		e := Edit{MessageQuery: query, Action: action, To: p.values.Get("to"), All: p.bool("all")}
 		e.Positions = p.values.Get("positions")
 		e.SkippedGroups = p.values.Get("skipped_groups")

@@ -32,26 +32,26 @@ func TestOnlyChangesRejectEmptyParameters(t *testing.T) {
 	others := []string{"to", "all", "positions"}
 	for _, name := range queryParameters(others...) {
 		for _, method := range []string{http.MethodPost, http.MethodGet} {
-			_, p := changeQuery(httptest.NewRequest(method, "/?"+name+"=", nil), others...)
+			_, p := changeQuery(httptest.NewRequest(method, "/?"+name+"=", nil), time.Now(), others...)
 			rejected := p.err != nil && strings.HasPrefix(p.err.Error(), name+" is empty")
 			if rejected != (name != "page_token") {
 				t.Errorf("%s with an empty %s: %v", method, name, p.err)
 			}
 		}
-		q, p := messageQuery(httptest.NewRequest(http.MethodGet, "/?"+name+"=", nil), others...)
+		q, p := messageQuery(httptest.NewRequest(http.MethodGet, "/?"+name+"=", nil), time.Now(), others...)
 		if p.err != nil || q != (MessageQuery{}) {
 			t.Errorf("a search with an empty %s is %+v, %v", name, q, p.err)
 		}
 	}
-	if q, p := changeQuery(httptest.NewRequest(http.MethodPost, "/?contains=%20", nil)); p.err != nil || q.Contains != " " {
+	if q, p := changeQuery(httptest.NewRequest(http.MethodPost, "/?contains=%20", nil), time.Now()); p.err != nil || q.Contains != " " {
 		t.Errorf("the selection of a space is %+v, %v", q, p.err)
 	}
 	released := httptest.NewRequest(http.MethodPost, "/?all=true&limit=1000&to=", nil)
-	if _, p := changeQuery(released, others...); p.err == nil {
+	if _, p := changeQuery(released, time.Now(), others...); p.err == nil {
 		t.Error("any client may send an empty target")
 	}
 	released.Header.Set("User-Agent", "Go-http-client/1.1")
-	if _, p := changeQuery(released, others...); p.err != nil {
+	if _, p := changeQuery(released, time.Now(), others...); p.err != nil {
 		t.Errorf("the released command is rejected: %v", p.err)
 	}
 }
@@ -63,7 +63,7 @@ func TestChangesRejectConditionsThatWouldBeIgnored(t *testing.T) {
 		{"since=1h&filter=%7B+%7D", "", "filter is empty"},
 		{"since=1h", "{}\n", ""},
 	} {
-		_, p := changeQuery(httptest.NewRequest(http.MethodPost, "/?"+c.query, strings.NewReader(c.body)))
+		_, p := changeQuery(httptest.NewRequest(http.MethodPost, "/?"+c.query, strings.NewReader(c.body)), time.Now())
 		if (p.err == nil) != (c.want == "") || p.err != nil && !strings.HasPrefix(p.err.Error(), c.want) {
 			t.Errorf("%+v: %v", c, p.err)
 		}

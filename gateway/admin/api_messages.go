@@ -15,7 +15,7 @@ import (
 // peek serves /api/queues/NAME/messages and /api/queues/NAME/blocked-groups.
 func (a *queueAPI) peek(peeker Peeker) func(context.Context, *http.Request) (any, error) {
 	return a.read(func(ctx context.Context, r *http.Request, name string) (any, error) {
-		query, p := messageQuery(r)
+		query, p := messageQuery(r, a.opts.Now())
 		if p.err != nil {
 			return nil, p.err
 		}
@@ -71,19 +71,19 @@ func (a *queueAPI) mayUseMessages(r *http.Request) error {
 }
 
 // messageQuery parses the query of a request that may have other parameters too. The parser has the error.
-func messageQuery(r *http.Request, others ...string) (q MessageQuery, p *parser) {
+func messageQuery(r *http.Request, now time.Time, others ...string) (q MessageQuery, p *parser) {
 	p = new(parser)
 	p.values, p.err = parameters(r, queryParameters(others...)...)
 	if p.err == nil {
-		q, p.err = ParseMessageQuery(p.values, time.Now().UTC())
+		q, p.err = ParseMessageQuery(p.values, now.UTC())
 	}
 	return q, p
 }
 
 // changeQuery parses the query of a change, a replay or the preview of a replay. It rejects input that would select
 // more messages than intended, such as an empty parameter.
-func changeQuery(r *http.Request, others ...string) (q MessageQuery, p *parser) {
-	q, p = messageQuery(r, others...)
+func changeQuery(r *http.Request, now time.Time, others ...string) (q MessageQuery, p *parser) {
+	q, p = messageQuery(r, now, others...)
 	if p.err == nil && r.Method == http.MethodPost {
 		p.err = rejectIgnoredConditions(r, p.values)
 	}

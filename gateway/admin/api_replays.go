@@ -3,6 +3,7 @@ package admin
 import (
 	"context"
 	"net/http"
+	"time"
 
 	"github.com/gorilla/mux"
 
@@ -12,7 +13,7 @@ import (
 // registerReplays adds the routes that preview, start, cancel and list replays.
 func (a *queueAPI) registerReplays(r *mux.Router, editor Editor) {
 	const queue = "/api/queues/{name:.+}"
-	r.HandleFunc(queue+"/replays", a.serve(a.change(editor, startReplay))).Methods(http.MethodPost)
+	r.HandleFunc(queue+"/replays", a.serve(a.change(editor, a.startReplay))).Methods(http.MethodPost)
 	r.HandleFunc(queue+"/replays/{id}", a.serve(a.change(editor, cancelReplay))).Methods(http.MethodDelete)
 	r.HandleFunc(queue+"/{list:replays}", a.serve(a.read(func(ctx context.Context, r *http.Request, name string) (any, error) {
 		if _, err := parameters(r); err != nil {
@@ -26,8 +27,8 @@ func (a *queueAPI) registerReplays(r *mux.Router, editor Editor) {
 }
 
 // replayRequest parses a request that may have other parameters too.
-func replayRequest(r *http.Request, others ...string) (ReplayRequest, error) {
-	query, p := changeQuery(r, append(others, "to", "all", "rate")...)
+func replayRequest(r *http.Request, now time.Time, others ...string) (ReplayRequest, error) {
+	query, p := changeQuery(r, now, append(others, "to", "all", "rate")...)
 	request := ReplayRequest{
 		MessageQuery: query, To: p.values.Get("to"), Rate: int(p.integer("rate", 0, MaxReplayRate)), All: p.bool("all"),
 		Plan: p.values.Get("plan"),
@@ -37,7 +38,7 @@ func replayRequest(r *http.Request, others ...string) (ReplayRequest, error) {
 
 func (a *queueAPI) previewReplay(previewer ReplayPreviewer) func(context.Context, *http.Request) (any, error) {
 	return a.read(func(ctx context.Context, r *http.Request, name string) (any, error) {
-		request, err := replayRequest(r)
+		request, err := replayRequest(r, a.opts.Now())
 		if err != nil {
 			return nil, err
 		}
@@ -50,8 +51,8 @@ func (a *queueAPI) previewReplay(previewer ReplayPreviewer) func(context.Context
 	})
 }
 
-func startReplay(ctx context.Context, editor Editor, r *http.Request, record *audit.Event) (any, error) {
-	request, err := replayRequest(r, "plan")
+func (a *queueAPI) startReplay(ctx context.Context, editor Editor, r *http.Request, record *audit.Event) (any, error) {
+	request, err := replayRequest(r, a.opts.Now(), "plan")
 	if err != nil {
 		return nil, err
 	}

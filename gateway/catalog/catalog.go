@@ -118,6 +118,7 @@ func (c *Catalog) Run(ctx context.Context) error {
 	g.Go(func() error { c.refresh(ctx); return nil })
 	g.Go(func() error { c.snapshots(ctx); return nil })
 	g.Go(func() error { c.probeWrites(ctx); return nil })
+	g.Go(func() error { c.measureClock(ctx); return nil })
 	g.Go(func() error { c.recordUpgrade(ctx); return nil })
 	g.Go(func() error { c.lowerThresholds(ctx); return nil })
 	return g.Wait()

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
-	"time"
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 	"golang.org/x/sync/errgroup"
@@ -132,7 +131,7 @@ func (c *Catalog) catchUpAndDescribe(ctx context.Context, name, topic string) (n
 // errTryAgain if another attempt is needed. noTopic means that the topic has just been found not to exist.
 func (c *Catalog) tryCreate(ctx context.Context, want *wantedQueue, noTopic bool) (e entry, created bool, err error) {
 	r := record{
-		Op: opCreate, Name: want.Name, Incarnation: newIncarnation(), Time: time.Now().Unix(),
+		Op: opCreate, Name: want.Name, Incarnation: newIncarnation(), Time: c.ServerTime().Unix(),
 		FIFO: want.FIFO, OwnJournal: true, FlatJournal: true, Set: want.Attributes, Tags: maps.Clone(want.Tags),
 	}
 
@@ -301,7 +300,7 @@ func (c *Catalog) adopt(ctx context.Context, name, topic, consumer string) (entr
 	}
 
 	// The queue is as old as its topic.
-	now := time.Now().Unix()
+	now := c.ServerTime().Unix()
 	if millis := described.GetSelf().GetCreatedAt().GetPlanStep(); millis > 0 {
 		now = min(now, int64(millis/1000))
 	}

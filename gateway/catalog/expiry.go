@@ -5,13 +5,21 @@ import (
 	"time"
 )
 
-// keepExpired updates ExpiredBefore for a change to the given attributes at the given time (epoch
-// milliseconds). Raising the retention period does not bring back what had expired by then.
-func keepExpired(q *Queue, attributes map[string]string, at int64) {
+// maxWriteDelay is how much later than its own time a record's write time may be before one of them is taken to be wrong.
+const maxWriteDelay = time.Minute
+
+// keepExpired updates ExpiredBefore for a record that sets the given attributes. Raising the retention period
+// does not bring back what had expired by then. Expiry needs the clocks of both the server and the record's writer.
+func keepExpired(q *Queue, attributes map[string]string, r *record) {
+	at := r.written
+	if own := time.Unix(r.Time, 0); at > own.Add(maxWriteDelay).UnixMilli() {
+		at = own.UnixMilli()
+	}
+
 	old := retention(q.Attributes)
 	if limit := at - old.Milliseconds(); retention(attributes) > old && limit > epochMillis(q.ExpiredBefore) {
 		q.ExpiredBefore = time.UnixMilli(limit)
-		q.RetentionRaised = time.UnixMilli(at)
+		q.RetentionRaised = time.UnixMilli(r.written)
 	}
 }
 

@@ -70,7 +70,7 @@ func (c *Catalog) forget(ctx context.Context, e entry, why string) error {
 		why = "it was deleted while the database did not accept writes"
 	}
 	o, err := c.write(ctx, record{
-		Op: opForget, Name: e.Name, Incarnation: e.Incarnation, Time: time.Now().Unix(), Left: e.bound, Recall: !deleted,
+		Op: opForget, Name: e.Name, Incarnation: e.Incarnation, Time: c.ServerTime().Unix(), Left: e.bound, Recall: !deleted,
 	})
 	if err != nil || o.verdict != applied {
 		return err
@@ -146,7 +146,7 @@ func (c *Catalog) removeForgotten(ctx context.Context) (failed []error) {
 	c.mu.RUnlock()
 	for i := range list {
 		f := &list[i]
-		if time.Since(time.Unix(f.since, 0)) < keptState {
+		if c.opts.Clock.Now().Sub(time.Unix(f.since, 0)) < keptState {
 			continue
 		}
 		err := c.recallIfBack(ctx, f)

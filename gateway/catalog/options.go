@@ -16,6 +16,7 @@ import (
 
 	"sqsgate/gateway/api"
 	"sqsgate/gateway/catalog/internal/scheme"
+	"sqsgate/internal/clock"
 	"sqsgate/internal/format"
 )
 
@@ -103,6 +104,9 @@ type Options struct {
 	// AutoCreateConsumer makes Get add the queue's consumer to an existing topic that lacks it.
 	// A gateway with access keys adds it only for callers who may create the queue.
 	AutoCreateConsumer bool
+
+	// Clock has the server's time. If that is remote, Run writes one record to measure it. nil = the system's clock.
+	Clock *clock.Clock
 
 	Logger     *slog.Logger          // nil = discard
 	Registerer prometheus.Registerer // nil = no metrics are exported

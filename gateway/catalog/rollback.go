@@ -64,7 +64,7 @@ func (c *Catalog) undo(ctx context.Context, e entry, progress creation) error {
 	// if another gateway has just completed it.
 	left := c.opts.CreateState != nil && e.OwnJournal && !e.onlyCursor()
 	o, err := c.write(ctx, record{
-		Op: opForget, Name: e.Name, Incarnation: e.Incarnation, Time: time.Now().Unix(), Left: left, Recall: left,
+		Op: opForget, Name: e.Name, Incarnation: e.Incarnation, Time: c.ServerTime().Unix(), Left: left, Recall: left,
 	})
 	if err != nil || o.verdict != applied || o.entry.bound {
 		return err

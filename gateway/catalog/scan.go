@@ -104,6 +104,7 @@ func (w *scanner) scan(ctx context.Context) (failed []error) {
 		func(ctx context.Context) []error { return w.checkKnown(ctx, found) },
 		func(ctx context.Context) []error { return w.adoptNew(ctx, found) },
 		w.c.removeForgotten,
+		w.c.dropFutureCutoffs,
 		w.retireAll,
 		w.c.recheckRetention,
 		w.removeMarkers,
@@ -198,7 +199,7 @@ func (w *scanner) checkKnown(ctx context.Context, found *listing) (failed []erro
 			case e.bound:
 				_, err := w.c.verify(ctx, e)
 				return err
-			case time.Since(time.Unix(e.Created, 0)) < creationGrace:
+			case w.c.ServerTime().Sub(time.Unix(e.Created, 0)).Abs() < creationGrace:
 				return nil
 			default:
 				_, err := w.c.provision(ctx, e)

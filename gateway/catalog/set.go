@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"time"
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
@@ -97,7 +96,7 @@ func (c *Catalog) setAttributes(ctx context.Context, e entry, set map[string]str
 	}
 
 	o, err := c.write(ctx, record{
-		Op: opSet, Name: e.Name, Incarnation: e.Incarnation, Time: time.Now().Unix(), Set: values, Remove: remove, FinalExpiry: true,
+		Op: opSet, Name: e.Name, Incarnation: e.Incarnation, Time: c.ServerTime().Unix(), Set: values, Remove: remove, FinalExpiry: true,
 	})
 	if err != nil {
 		return entry{}, err

@@ -8,7 +8,6 @@ import (
 	"maps"
 	"path"
 	"strings"
-	"time"
 
 	"sqsgate/gateway/api"
 	"sqsgate/internal/format"
@@ -52,7 +51,7 @@ func (s SNS) Create(ctx context.Context, req CreateRequest, source string) (q Qu
 		}
 
 		e, created, err := c.createSNS(ctx, source, record{
-			Op: opCreate, Name: req.Name, Incarnation: newIncarnation(), Time: time.Now().Unix(),
+			Op: opCreate, Name: req.Name, Incarnation: newIncarnation(), Time: c.ServerTime().Unix(),
 			FIFO: req.FIFO, OwnJournal: true, FlatJournal: true, Set: attributes, Tags: maps.Clone(req.Tags),
 		})
 		if err != nil || created {

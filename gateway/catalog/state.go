@@ -83,6 +83,7 @@ type outcome struct {
 	verdict verdict
 	entry   entry // the queue after the record; for a delete, before it
 	task    Task  // after the record
+	written int64 // the record's write time, ms since the epoch
 }
 
 // change describes a queue that was created, changed or deleted.
@@ -182,7 +183,7 @@ func (s *state) apply(offset int64, r *record) (outcome, []change) {
 func (s *state) set(e *entry, r *record) {
 	attributes := merged(e.Attributes, r.Set, r.Remove)
 	if r.FinalExpiry {
-		keepExpired(&e.Queue, attributes, r.written)
+		keepExpired(&e.Queue, attributes, r)
 	}
 	s.partitions += minPartitions(attributes) - minPartitions(e.Attributes)
 	e.Attributes = attributes

@@ -239,6 +239,7 @@ func (c *Catalog) applyRecord(l *logged) {
 	c.publish(changes)
 	c.noteFreed(&l.record, &o)
 	if l.producer == c.producer {
+		o.written = l.record.written
 		c.appender.Complete(l.seqNo, o)
 	}
 	if due {

@@ -27,11 +27,13 @@ func (c *Catalog) enqueue(data []byte) (seq int64, result <-chan outcome, err er
 	return seq, result, asUnavailable(err)
 }
 
+// probeRecord returns a record without effect. Real incarnations are odd, so it frees nothing.
+func probeRecord() record { return record{Op: opFreed, Name: "write-probe", Incarnation: 2} }
+
 // probeWrites queues a record without effect whenever there is a sign that writes fail. An idle,
 // healthy gateway writes nothing.
 func (c *Catalog) probeWrites(ctx context.Context) {
-	// Real incarnations are odd, so this record frees nothing.
-	probe, err := c.encode(&record{Op: opFreed, Name: "write-probe", Incarnation: 2})
+	probe, err := c.encode(new(probeRecord()))
 	if err != nil || c.await(ctx) != nil {
 		return
 	}

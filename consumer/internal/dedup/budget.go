@@ -7,12 +7,15 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"sqsgate/internal/clock"
 )
 
 // The deduplication IDs of all FIFO queues share one memory budget (ADR 7). An ID cannot be evicted
 // before its five minutes end, so a budget that a burst had filled would reject every send until
 // then. Sends are therefore unthrottled only while half of the budget is unused. Beyond that they are
 // limited to the highest rate that can be kept up indefinitely, which the queues share max-min fairly.
+// The times in this file are steady ms.
 
 const (
 	// bytesPerID is what the budget charges for an ID: its entries in the queue's window, in the
@@ -124,7 +127,7 @@ func (b *Budget) SetLimit(bytes int64) {
 func (b *Budget) Limit() int64 { return b.capacity.Load() * bytesPerID }
 
 // Used returns the bytes that are charged for unexpired IDs.
-func (b *Budget) Used() int64 { return b.used(time.Now().UnixMilli()) * bytesPerID }
+func (b *Budget) Used() int64 { return b.used(clock.SteadyMillis()) * bytesPerID }
 
 // used returns the number of unexpired IDs.
 func (b *Budget) used(now int64) int64 {
@@ -136,7 +139,7 @@ func (b *Budget) used(now int64) int64 {
 
 // updateRates computes the rates from the accounts, if that is due.
 func (b *Budget) updateRates(now int64) {
-	due := func() bool { next := b.nextUpdate.Load(); return now >= next || now < next-2*updateMs } // the clock may be set back
+	due := func() bool { return now >= b.nextUpdate.Load() }
 	if !due() {
 		return
 	}

@@ -25,6 +25,7 @@ type index struct {
 	seed     maphash.Seed
 	root     *node
 	nextSort int64 // ms
+	latest   int64 // no ID has a later time, ms
 }
 
 // node is a node of the trie. Either index or children is set.
@@ -59,6 +60,7 @@ func (x *index) lookup(key Key, at int64) (partition, offset int64, known bool) 
 
 // add records an ID. now is the present, in ms.
 func (x *index) add(e Entry, now int64) {
+	x.latest = max(x.latest, e.Time)
 	s := x.leaf(e.Key)
 	s.index.Add(e.Key, e.Time, e.Partition, e.Offset)
 	switch {
@@ -105,6 +107,17 @@ func (s *node) each(visit func(*lease.Index)) {
 func (x *index) size() (n int) {
 	x.root.each(func(ids *lease.Index) { n += ids.Len() })
 	return n
+}
+
+// forgetFuture drops the IDs that are later than now, if the clock has been set back by more than ClockSlack.
+func (x *index) forgetFuture(now int64) {
+	if x.latest-now <= ClockSlack.Milliseconds() {
+		return
+	}
+
+	x.root.each(func(ids *lease.Index) { ids.ForgetAfter(now) })
+	x.latest = now
+	x.nextSort = 0
 }
 
 // expire frees the IDs that have expired at now, and the leaves if no ID is left.

@@ -6,14 +6,15 @@ package dedup
 import (
 	"maps"
 	"sync/atomic"
-	"time"
+
+	"sqsgate/internal/clock"
 )
 
 // purgeMarks holds those offsets by partition. The map is replaced, and never modified.
 type purgeMarks struct {
 	byPartition atomic.Pointer[map[int64]int64]
 	used        atomic.Bool  // Reserve has been called
-	resumeAt    atomic.Int64 // when the last Suspend ends, ms; 0 = there was none
+	resumeAt    atomic.Int64 // when the last Suspend ends, steady ms; 0 = there was none
 }
 
 // HasMarks reports whether any partition has a Mark above 0.
@@ -30,7 +31,7 @@ func (w *Window) Mark(partition int64) int64 {
 
 // Purged reports whether an entry does not count, because it lies below the Mark of its partition or the window is suspended.
 func (w *Window) Purged(p Position) bool {
-	if resumeAt := w.marks.resumeAt.Load(); resumeAt > 0 && time.Now().UnixMilli() < resumeAt {
+	if resumeAt := w.marks.resumeAt.Load(); resumeAt > 0 && clock.SteadyMillis() < resumeAt {
 		return true
 	}
 	return p.Offset < w.Mark(p.Partition)
@@ -40,7 +41,7 @@ func (w *Window) Purged(p Position) bool {
 // by another gateway, after which even an entry above the mark can name the dropped copy of a purged message.
 func (w *Window) Suspend() {
 	if w.marks.used.Load() {
-		w.marks.resumeAt.Store(time.Now().Add(2 * Interval).UnixMilli())
+		w.marks.resumeAt.Store(clock.SteadyMillis() + 2*Interval.Milliseconds())
 	}
 }
 

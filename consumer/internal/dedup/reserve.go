@@ -4,7 +4,8 @@ import (
 	"bytes"
 	"context"
 	"slices"
-	"time"
+
+	"sqsgate/internal/clock"
 )
 
 // Reservation is the result of looking a key up.
@@ -39,7 +40,7 @@ func (w *Window) Reserve(ctx context.Context, keys []Key) ([]Reservation, error)
 			reserved = append(reserved, r.Key)
 		}
 	}
-	if len(reserved) > 0 && !w.account.admit(len(reserved), time.Now().UnixMilli()) {
+	if len(reserved) > 0 && !w.account.admit(len(reserved), clock.SteadyMillis()) {
 		w.opts.Throttled.Add(float64(len(reserved)))
 		w.unreserve(reserved)
 		return nil, ErrThrottled
@@ -59,7 +60,7 @@ func reservationOrder(keys []Key) []int {
 
 func (w *Window) reserveOne(ctx context.Context, key Key) (Reservation, error) {
 	for {
-		r, other := w.stripeOf(key).reserve(key, time.Now().UnixMilli())
+		r, other := w.stripeOf(key).reserve(key, w.now())
 		if other == nil {
 			return r, nil
 		}
@@ -71,7 +72,7 @@ func (w *Window) reserveOne(ctx context.Context, key Key) (Reservation, error) {
 
 // unreserve ends reservations that the Budget has not admitted.
 func (w *Window) unreserve(keys []Key) {
-	now := time.Now().UnixMilli()
+	now := w.now()
 	for _, key := range keys {
 		w.stripeOf(key).cancel(key, now)
 	}
@@ -80,13 +81,13 @@ func (w *Window) unreserve(keys []Key) {
 // Complete ends a reservation whose message is stored, and returns its entry. The Interval counts from now, which is
 // never before the write, so a send that misses the entry is not dropped as a duplicate on load either.
 func (w *Window) Complete(key Key, stored Position) Entry {
-	e := Entry{Key: key, Position: stored, Time: time.Now().UnixMilli()}
+	e := Entry{Key: key, Position: stored, Time: w.now()}
 	w.stripeOf(key).complete(e)
 	return e
 }
 
 // Cancel ends a reservation whose message is not known to be stored.
 func (w *Window) Cancel(key Key) {
-	w.stripeOf(key).cancel(key, time.Now().UnixMilli())
+	w.stripeOf(key).cancel(key, w.now())
 	w.account.refund(1)
 }

@@ -4,6 +4,7 @@ import (
 	"sync"
 
 	"sqsgate/consumer/lease"
+	"sqsgate/internal/clock"
 )
 
 // minAddedIDs is how many entries Add may give a window however small the budget is.
@@ -41,6 +42,7 @@ func newStripe(w *Window, t *tally) *stripe {
 func (s *stripe) reserve(key Key, now int64) (r Reservation, other <-chan struct{}) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.index.forgetFuture(now)
 	if first, known := s.lookup(key, now); known {
 		return Reservation{Key: key, Duplicate: true, First: first}, nil
 	}
@@ -89,7 +91,7 @@ func (s *stripe) add(e Entry, now int64) {
 		}
 		return
 	}
-	held := s.tally.held(now) * int64(len(s.window.stripes))
+	held := s.tally.held(clock.SteadyMillis()) * int64(len(s.window.stripes))
 	if held >= max(s.window.opts.Budget.capacity.Load(), minAddedIDs) {
 		s.window.opts.Dropped.Add(1)
 		return
@@ -107,12 +109,15 @@ func (s *stripe) lookup(key Key, now int64) (first Position, known bool) {
 func (s *stripe) record(e Entry, now int64) {
 	s.index.add(e, now)
 	s.window.account.list()
-	s.tally.count(e.Time, now)
+
+	steady := clock.SteadyMillis()
+	s.tally.count(steady-(now-e.Time), steady)
 }
 
 func (s *stripe) expire(now int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.index.forgetFuture(now)
 	s.index.expire(now)
 }
 

@@ -8,10 +8,16 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"sqsgate/internal/clock"
 )
 
 // A window has one stripe for every partitionsPerStripe partitions that its queue may get, up to maxStripes.
 const partitionsPerStripe, maxStripes = 4, 16
+
+// ClockSlack is how far in the future an entry may be. A later one was made before the clock was set back. Its true age is
+// unknown, so it does not count.
+const ClockSlack = time.Minute
 
 // The errors of a Window.
 var (
@@ -28,9 +34,11 @@ var (
 // Counter is a metric.
 type Counter interface{ Add(float64) }
 
-// Options configures a Window. All fields except Partitions are required.
+// Options configures a Window. All fields except Partitions and Clock are required.
 type Options struct {
 	Budget *Budget
+	// Clock has the server's time, which is that of the entries.
+	Clock *clock.Clock
 	// Partitions is how many active partitions the queue may get.
 	Partitions int64
 	// Throttled counts the keys that Reserve has rejected with ErrThrottled.
@@ -135,18 +143,18 @@ func (w *Window) await(ctx context.Context, done <-chan struct{}, timedOut error
 	}
 }
 
-// Add records a stored message, unless its entry has expired or its key has another. Stored messages cannot be
-// throttled, so they are recorded beyond the Budget, until this window alone exceeds all of it.
+// Add records a stored message, unless its entry has expired, is in the future, or its key has another. Stored
+// messages cannot be throttled, so they are recorded beyond the Budget, until this window alone exceeds all of it.
 func (w *Window) Add(e Entry) {
-	now := time.Now().UnixMilli()
-	if now-e.Time < Interval.Milliseconds() {
+	now := w.now()
+	if now-e.Time < Interval.Milliseconds() && e.Time-now <= ClockSlack.Milliseconds() {
 		w.stripeOf(e.Key).add(e, now)
 	}
 }
 
 // Expire frees the expired entries. Adding entries does so too.
 func (w *Window) Expire() {
-	now := time.Now().UnixMilli()
+	now := w.now()
 	for _, s := range w.stripes {
 		s.expire(now)
 	}
@@ -159,6 +167,9 @@ func (w *Window) Len() (n int) {
 	}
 	return n
 }
+
+// now returns the server's time, in ms since the epoch.
+func (w *Window) now() int64 { return w.opts.Clock.Server().UnixMilli() }
 
 // stripeOf returns the stripe of a key, chosen by its journaled part.
 func (w *Window) stripeOf(key Key) *stripe { return w.stripes[int(key[0])%len(w.stripes)] }

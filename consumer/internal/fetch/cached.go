@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"sqsgate/consumer/internal/bodies"
+	"sqsgate/internal/clock"
 )
 
 const (
@@ -48,12 +49,12 @@ func (f *fetcher) keep(cause *request, got *response) {
 	f.extents = slices.Insert(f.extents[:min(len(f.extents), maxExtents-1)], 0, e)
 	f.lastUse = now
 	f.pool.mu.Unlock()
-	f.share.Put(now.UnixMilli(), f.share.Arrived(got.messages), func(offset int64) bool { return offset < e.next })
+	f.share.Put(clock.SteadyMillis(), f.share.Arrived(got.messages), func(offset int64) bool { return offset < e.next })
 	f.trim()
 }
 
 // trim evicts what exceeds the fetcher's share. Pool.mu is not held.
-func (f *fetcher) trim() { f.share.Trim(time.Now().UnixMilli(), f.order) }
+func (f *fetcher) trim() { f.share.Trim(clock.SteadyMillis(), f.order) }
 
 // order puts the messages of newer responses first, and within a response those that its reader reaches first.
 func (f *fetcher) order() bodies.Order {

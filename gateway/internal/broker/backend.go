@@ -17,6 +17,7 @@ import (
 	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/forward"
 	"sqsgate/gateway/homes"
+	"sqsgate/internal/clock"
 	"sqsgate/internal/format"
 	"sqsgate/internal/tracing"
 	"sqsgate/internal/ydb"
@@ -29,6 +30,7 @@ type Backend struct {
 	Pool     *partition.Pool
 	Consumer *consumer.Consumer
 	Homes    *homes.Homes // nil with the embedded server
+	Clock    *clock.Clock // of the catalog and the consumer
 	// RequestFailed is set by a request that a full database could have failed. The catalog clears it.
 	RequestFailed atomic.Bool
 
@@ -50,7 +52,7 @@ type BackendOptions struct {
 // Connect creates a catalog, a pool and a consumer, and connects them to each other. log and reg serve
 // those that have none of their own.
 func Connect(o BackendOptions, log *slog.Logger, reg prometheus.Registerer) (b *Backend, err error) {
-	b = new(Backend)
+	b = &Backend{Clock: cmp.Or(o.Consumer.Clock, &clock.Clock{Remote: o.Consumer.CheckClock})}
 	o.Catalog = b.catalogOptions(&o, log, reg)
 	if b.Catalog, err = catalog.New(o.Catalog); err != nil {
 		return nil, fmt.Errorf("catalog: %w", err)
@@ -76,6 +78,7 @@ func Connect(o BackendOptions, log *slog.Logger, reg prometheus.Registerer) (b *
 // catalogOptions completes o.Catalog. Its callbacks use components that are created later.
 func (b *Backend) catalogOptions(o *BackendOptions, log *slog.Logger, reg prometheus.Registerer) catalog.Options {
 	opts := o.Catalog
+	opts.Clock = b.Clock
 	opts.Topics = o.Conn.Topics()
 	opts.Scheme = o.Conn.Scheme()
 	opts.Tables = o.Conn.Tables()
@@ -99,6 +102,7 @@ func (b *Backend) catalogOptions(o *BackendOptions, log *slog.Logger, reg promet
 // consumerOptions completes o.Consumer, once o.Catalog is complete and the other components exist.
 func (b *Backend) consumerOptions(o *BackendOptions, log *slog.Logger, reg prometheus.Registerer) consumer.Options {
 	opts := o.Consumer
+	opts.Clock = b.Clock
 	opts.Topics = o.Catalog.Topics
 	opts.Scheme = o.Catalog.Scheme
 	opts.Database = o.Catalog.Database

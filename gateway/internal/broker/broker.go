@@ -63,7 +63,7 @@ func New(backend *Backend, o Options) *Broker {
 	b.watcher = b.QueueChanged
 	b.waits, b.endWaits = context.WithCancel(context.Background())
 	b.Topics = topics.New(topics.Options{
-		Catalog: b.Catalog, Consumer: b.Consumer, Pool: b.Pool, Homes: b.Homes,
+		Catalog: b.Catalog, Consumer: b.Consumer, Pool: b.Pool, Homes: b.Homes, Clock: b.Clock,
 		Database: o.Database, Region: o.Region, Account: o.Account, PublicURL: o.PublicURL, Encodings: o.Encodings,
 		QueueName: b.NameOfARN, Depth: b.depth, Report: b.topicReport, DeliveryBytes: o.DeliveryBytes, Access: o.DeliveryAccess,
 		Logger: o.Logger, Registerer: o.Registerer,

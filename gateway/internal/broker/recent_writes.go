@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"sqsgate/gateway/forward"
+	"sqsgate/internal/clock"
 )
 
 const (
@@ -24,17 +25,17 @@ const (
 type recentWrites struct {
 	mu     sync.RWMutex
 	by     map[string]*recentTopic
-	latest atomic.Int64 // time of the last write, ns since the epoch
-	missed atomic.Int64 // when a recent write was last left out or evicted, ns since the epoch
+	latest atomic.Int64 // time of the last write, steady ns
+	missed atomic.Int64 // when a recent write was last left out or evicted, steady ns
 }
 
 type recentTopic struct {
-	at   atomic.Int64 // time of the last write, ns since the epoch
+	at   atomic.Int64 // time of the last write, steady ns
 	ends map[int64]*atomic.Int64
 }
 
 func (t *recentTopic) expired(now time.Time) bool {
-	return now.UnixNano()-t.at.Load() > int64(recentFor)
+	return clock.Steady(now)-t.at.Load() > int64(recentFor)
 }
 
 // raise records a write to a partition, or returns false if the partition must be added first.
@@ -45,13 +46,13 @@ func (t *recentTopic) raise(partition, offset int64, now time.Time) bool {
 			break
 		}
 	}
-	t.at.Store(now.UnixNano())
+	t.at.Store(clock.Steady(now))
 	return end != nil
 }
 
 func (r *recentWrites) note(topic string, partition, offset int64) {
 	now := time.Now()
-	r.latest.Store(now.UnixNano())
+	r.latest.Store(clock.Steady(now))
 	r.mu.RLock()
 	t := r.by[topic]
 	done := t != nil && !t.expired(now) && t.raise(partition, offset, now)
@@ -83,11 +84,11 @@ func (r *recentWrites) note(topic string, partition, offset int64) {
 }
 
 // miss records that a recent write is not tracked.
-func (r *recentWrites) miss(now time.Time) { r.missed.Store(now.UnixNano()) }
+func (r *recentWrites) miss(now time.Time) { r.missed.Store(clock.Steady(now)) }
 
 // hasAllSince reports whether every write since the given time is still tracked.
 func (r *recentWrites) hasAllSince(began time.Time) bool {
-	return time.Since(began) < recentFor && r.missed.Load() < began.UnixNano()
+	return time.Since(began) < recentFor && r.missed.Load() < clock.Steady(began)
 }
 
 // evict evicts all expired topics, or another one if there are none.
@@ -118,7 +119,7 @@ func (r *recentWrites) of(topic string) []forward.Written {
 }
 
 // any reports whether any write is recent.
-func (r *recentWrites) any() bool { return time.Since(time.Unix(0, r.latest.Load())) <= recentFor }
+func (r *recentWrites) any() bool { return time.Since(clock.FromSteady(r.latest.Load())) <= recentFor }
 
 // topics returns the topics with recent writes, and evicts the others.
 func (r *recentWrites) topics() []string {

@@ -219,7 +219,7 @@ func (p *poll) ask(ctx context.Context, shard int) outcome {
 		o.err = nil // A long poll waits until messages are deleted.
 	}
 	var pass time.Duration
-	fresh := len(o.received) > 0 && time.Since(o.received[0].Written)-p.queue.Delay < freshAge
+	fresh := len(o.received) > 0 && p.broker.Clock.Server().Sub(o.received[0].Written)-p.queue.Delay < freshAge
 	if fresh && p.broker.Clustered() && !p.broker.Homes.Here(p.queue.Shards()[shard].key) {
 		pass = passTime
 	}

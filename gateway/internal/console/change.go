@@ -39,7 +39,7 @@ func buttonActions() []operator.Action {
 // changeMessages runs a step of the change that the URL describes, and keeps its progress in the form.
 // It changes only the messages whose positions the form has.
 func (c *Console) changeMessages(r *http.Request, form url.Values) (string, error) {
-	query, err := parseQuery(r)
+	query, err := c.parseQuery(r)
 	if err != nil {
 		return "", err
 	}

@@ -47,8 +47,8 @@ func backLink(r *http.Request) string {
 
 // pinTimes makes the times of a selection absolute, and leaves out later arrivals. It returns the selection
 // as the page shows it. The error redirects to a URL with those times, which keeps them through further steps.
-func pinTimes(r *http.Request, p *page, query *admin.MessageQuery) (url.Values, error) {
-	now := time.Now().UnixMilli()
+func (c *Console) pinTimes(r *http.Request, p *page, query *admin.MessageQuery) (url.Values, error) {
+	now := c.opts.Catalog.ServerTime().UnixMilli()
 	openEnded := query.Until == 0 || query.Until > now
 	if openEnded && !isSingle(query) {
 		query.Until = now
@@ -65,7 +65,7 @@ func pinTimes(r *http.Request, p *page, query *admin.MessageQuery) (url.Values, 
 func (c *Console) confirmView(ctx context.Context, r *http.Request, p *page) error {
 	p.template = "change"
 	p.Tab = "change"
-	query, err := parseQuery(r)
+	query, err := c.parseQuery(r)
 	if err != nil {
 		return err
 	}
@@ -89,7 +89,7 @@ func (c *Console) confirmView(ctx context.Context, r *http.Request, p *page) err
 		source = source.only(rows)
 		shown.Ticked = int64(len(rows))
 		shown.Shown = shown.Ticked
-	} else if shown.Selection, err = pinTimes(r, p, &query); err != nil {
+	} else if shown.Selection, err = c.pinTimes(r, p, &query); err != nil {
 		return err
 	}
 	if action.Moves {

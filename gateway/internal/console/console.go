@@ -56,7 +56,7 @@ func New(opts Options) (*Console, error) {
 		return nil, err
 	}
 	c.route()
-	c.sampler = newSampler(opts.Gateway)
+	c.sampler = newSampler(opts.Gateway, opts.Catalog.ServerTime)
 	return c, nil
 }
 

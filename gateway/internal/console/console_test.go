@@ -51,7 +51,7 @@ func TestSamplingIsBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		queues := new(busyQueues)
 		queues.queues.Store(2 * maxCharts)
-		s := newSampler(queues)
+		s := newSampler(queues, time.Now)
 		defer s.close()
 		s.visit()
 		time.Sleep(3*sampleInterval + time.Second) //nolint:forbidigo // virtual time
@@ -79,7 +79,7 @@ func TestSamplingCallsTheServerOnlyAfterAVisit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		queues := new(busyQueues)
 		queues.queues.Store(1)
-		s := newSampler(queues)
+		s := newSampler(queues, time.Now)
 		defer s.close()
 		callsInAnHour := func() int64 {
 			time.Sleep(time.Hour + time.Second) //nolint:forbidigo // virtual time
@@ -96,7 +96,7 @@ func TestSamplingCallsTheServerOnlyAfterAVisit(t *testing.T) {
 func TestARefreshIsBoundedAndContinues(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		counter := new(busyQueues)
-		s := newSampler(counter)
+		s := newSampler(counter, time.Now)
 		defer s.close()
 		queues := []*catalog.Queue{{Name: "a"}, {Name: "b"}, {Name: "c"}}
 		for _, want := range []int64{2, 1, 0} {
@@ -112,7 +112,7 @@ func TestAChartCoversAnHour(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		queues := &busyQueues{loaded: true}
 		queues.queues.Store(1)
-		s := newSampler(queues)
+		s := newSampler(queues, time.Now)
 		defer s.close()
 		time.Sleep(2*time.Hour + time.Second) //nolint:forbidigo // virtual time
 		key := queueKey{name: "0"}

@@ -22,7 +22,7 @@ func (c *Console) export(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	defer func() { <-c.exports }()
-	query, err := parseQuery(r)
+	query, err := c.parseQuery(r)
 	if err != nil {
 		c.fail(w, r, p, err)
 		return

@@ -93,13 +93,15 @@ type chart struct {
 
 // history keeps a record for each queue that has been counted, and charts for at most maxCharts.
 type history struct {
+	serverTime func() time.Time // of the samples, and up to which ages count
+
 	mu      sync.Mutex
 	records map[queueKey]*record
 	charts  map[queueKey]*chart
 }
 
-func newHistory() *history {
-	return &history{records: map[queueKey]*record{}, charts: map[queueKey]*chart{}}
+func newHistory(serverTime func() time.Time) *history {
+	return &history{serverTime: serverTime, records: map[queueKey]*record{}, charts: map[queueKey]*chart{}}
 }
 
 // record requires h.mu.
@@ -143,7 +145,7 @@ func (h *history) add(key queueKey, d consumer.Depth, err error) {
 		r.queueStats = queueStats{Trouble: err.Error()}
 		return
 	}
-	s := sampleOf(d, time.Now())
+	s := sampleOf(d, h.serverTime())
 	r.latest = s
 	r.Counted = true
 	r.Trouble = ""

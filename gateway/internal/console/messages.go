@@ -178,7 +178,7 @@ func (c *Console) listMessages(ctx context.Context, r *http.Request, p *page, st
 	}
 	_, _ = fmt.Sscan(p.Params.Get("earlier"), &list.earlier) // The first page has none.
 	rows := make(map[admin.Position]string)
-	query, err := parseQuery(r)
+	query, err := c.parseQuery(r)
 	if err == nil {
 		query.State = cmp.Or(state, query.State)
 		query.BodyLimit = listedBodyBytes

@@ -45,14 +45,14 @@ type replayConfirmation struct {
 func (c *Console) confirmReplayView(ctx context.Context, r *http.Request, p *page) error {
 	p.template = "replay-confirm"
 	p.Tab = "change"
-	query, err := parseQuery(r)
+	query, err := c.parseQuery(r)
 	if err != nil {
 		return err
 	}
 	query.State = admin.MessageDeleted
 	shown := &replayConfirmation{Back: backLink(r), Shown: admin.ReplaySampleSize, Destinations: c.destinationsOf(p.Queue)}
 	p.Data = shown
-	if shown.Selection, err = pinTimes(r, p, &query); err != nil {
+	if shown.Selection, err = c.pinTimes(r, p, &query); err != nil {
 		return err
 	}
 	err = c.previewReplay(ctx, r, query, shown)
@@ -98,7 +98,7 @@ func (c *Console) previewReplay(ctx context.Context, r *http.Request, query admi
 }
 
 func (c *Console) startReplay(r *http.Request, form url.Values) (string, error) {
-	query, err := parseQuery(r)
+	query, err := c.parseQuery(r)
 	if err != nil {
 		return "", err
 	}

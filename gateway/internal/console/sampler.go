@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"sqsgate/gateway/catalog"
+	"sqsgate/internal/clock"
 )
 
 const (
@@ -41,7 +42,7 @@ const (
 type sampler struct {
 	*history
 	counter counter
-	visited atomic.Int64 // when a page was last shown, ms since 1970
+	visited atomic.Int64 // when a page was last shown, steady ns
 
 	batches, sweeps, describes, describeSweeps chan struct{} // slots
 
@@ -52,9 +53,9 @@ type sampler struct {
 	running  sync.WaitGroup
 }
 
-func newSampler(c counter) *sampler {
+func newSampler(c counter, serverTime func() time.Time) *sampler {
 	s := &sampler{
-		history: newHistory(), counter: c,
+		history: newHistory(serverTime), counter: c,
 		batches: make(chan struct{}, maxBatches), sweeps: make(chan struct{}, 1),
 		describes: make(chan struct{}, maxBatches), describeSweeps: make(chan struct{}, 1),
 	}
@@ -82,7 +83,7 @@ func (s *sampler) close() {
 }
 
 // visit notes that a page is shown.
-func (s *sampler) visit() { s.visited.Store(time.Now().UnixMilli()) }
+func (s *sampler) visit() { s.visited.Store(clock.Steady(time.Now())) }
 
 // round samples the queues that have a chart, and forgets deleted queues. It calls the topic server
 // only if the console was visited recently, because those calls use the database's quotas.
@@ -101,7 +102,7 @@ func (s *sampler) round(ctx context.Context) {
 		}
 	}
 	s.keep(exists)
-	if time.Since(time.UnixMilli(s.visited.Load())) >= chartSpan {
+	if time.Since(clock.FromSteady(s.visited.Load())) >= chartSpan {
 		return
 	}
 	stored = s.due(stored, storedInterval-time.Second)

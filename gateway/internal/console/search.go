@@ -37,8 +37,8 @@ type search struct {
 }
 
 // parseQuery returns the selection in a request's URL, and the position in it.
-func parseQuery(r *http.Request) (admin.MessageQuery, error) {
-	query, err := admin.ParseMessageQuery(r.URL.Query(), time.Now().UTC())
+func (c *Console) parseQuery(r *http.Request) (admin.MessageQuery, error) {
+	query, err := admin.ParseMessageQuery(r.URL.Query(), c.opts.Catalog.ServerTime().UTC())
 	query.PageToken = r.URL.Query().Get("after")
 	return query, err
 }

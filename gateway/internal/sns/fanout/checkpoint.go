@@ -21,7 +21,7 @@ const (
 // read so far.
 func (d *dispatcher) confirm(ctx context.Context) error {
 	d.mu.Lock()
-	c := confirmation{d.head, time.Now()}
+	c := confirmation{d.head, d.topic.opts.Clock.Now()}
 	d.mu.Unlock()
 	if err := d.topic.opts.Source.Confirm(ctx); err != nil {
 		return err

@@ -102,7 +102,7 @@ func (d *delivery) plan(ctx context.Context, publications []*Publication) error 
 	d.bytes = 0
 	d.records = 0
 
-	now := time.Now()
+	now := d.clock.Now()
 	expires := false
 	for _, p := range publications {
 		if err := ctx.Err(); err != nil { // a filter can take long on each large message

@@ -265,7 +265,7 @@ func (d *dispatcher) noteRead(k *chunk) {
 	}
 	written := k.publications[len(k.publications)-1].Millis
 	d.clock.observe(written)
-	if time.Since(time.UnixMilli(written)) > lateAfter {
+	if d.topic.opts.Clock.Server().Sub(time.UnixMilli(written)) > lateAfter {
 		d.lateAt = time.Now()
 	}
 }

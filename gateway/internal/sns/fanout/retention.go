@@ -51,7 +51,7 @@ func (d *dispatcher) waitLimit(ctx context.Context) time.Duration {
 func (w *worker) limitWait(ctx context.Context) {
 	w.waitLimit = 0
 	oldest := w.oldest.Load()
-	waiting := oldest > 0 && time.Since(time.UnixMilli(oldest)) >= retentionAge
+	waiting := oldest > 0 && w.clock.Server().Sub(time.UnixMilli(oldest)) >= retentionAge
 	if w.settings.DeadLetters == "" || !waiting {
 		return
 	}

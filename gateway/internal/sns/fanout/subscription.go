@@ -9,20 +9,22 @@ import (
 
 	"sqsgate/gateway/internal/sns/filter"
 	"sqsgate/gateway/internal/sns/notification"
+	"sqsgate/internal/clock"
 )
 
 // Subscription is what a gateway knows about the deliveries of one subscription, in all partitions.
 // It is safe for concurrent use.
 type Subscription struct {
 	queues  Queues
+	clock   *clock.Clock
 	log     *slog.Logger
 	tally   tally
 	failure atomic.Pointer[error] // of the last attempt, or nil if it succeeded
 }
 
 // NewSubscription returns a Subscription without outcomes.
-func NewSubscription(queues Queues, log *slog.Logger) *Subscription {
-	return &Subscription{queues: queues, log: log}
+func NewSubscription(queues Queues, c *clock.Clock, log *slog.Logger) *Subscription {
+	return &Subscription{queues: queues, clock: c, log: log}
 }
 
 // Queues finds the queues that publications are written to.
@@ -57,9 +59,9 @@ type Settings struct {
 	// These are names. DeadLetters is "" without a redrive policy.
 	Topic, Queue, DeadLetters string
 	// Retention is how long a publication may wait; 0 = for ever. Those that were written before
-	// ExpiredBefore have expired under an earlier setting.
-	Retention     time.Duration
-	ExpiredBefore time.Time
+	// ExpiredBefore have expired under an earlier setting, which ended at RetentionRaised.
+	Retention                      time.Duration
+	ExpiredBefore, RetentionRaised time.Time
 	// PolicyBytes is the length of the filter policy, which bounds its CPU time.
 	PolicyBytes int
 	// Err is why the stored attributes cannot be used. Nothing is delivered until they change.
@@ -69,7 +71,8 @@ type Settings struct {
 // expired reports whether a publication has expired by the given time.
 func (s *Settings) expired(p *Publication, at time.Time) bool {
 	written := time.UnixMilli(p.Millis)
-	return s.Retention > 0 && (at.Sub(written) >= s.Retention || written.Before(s.ExpiredBefore))
+	raised := !s.RetentionRaised.After(at.Add(clock.Tolerance)) // Otherwise the server's clock was ahead.
+	return s.Retention > 0 && (at.Sub(written) >= s.Retention || (raised && written.Before(s.ExpiredBefore)))
 }
 
 // describe names the subscription in the error of a delivery.

@@ -3,6 +3,8 @@ package fanout
 import (
 	"sync/atomic"
 	"time"
+
+	"sqsgate/internal/clock"
 )
 
 // outcome is what became of a publication in one subscription.
@@ -42,6 +44,6 @@ func (t *tally) add(o outcome, n int64, reason error) (count int64, due bool) {
 	latest := reason // the copy keeps the argument off the heap
 	t.reason.Store(&latest)
 	last := t.logged[o].Load()
-	now := time.Now().UnixNano()
+	now := clock.Steady(time.Now())
 	return count, now-last >= int64(logInterval) && t.logged[o].CompareAndSwap(last, now)
 }

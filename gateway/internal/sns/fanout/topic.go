@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"sqsgate/codec"
+	"sqsgate/internal/clock"
 	"sqsgate/internal/follow"
 	"sqsgate/partition"
 )
@@ -45,6 +46,7 @@ type Options struct {
 	Source    Source
 	Budget    *Budget
 	Pool      *partition.Pool
+	Clock     *clock.Clock
 	FIFO      bool
 	Encodings codec.Encodings
 	// MessageID returns the ID that Publish returned for the publication at a position.

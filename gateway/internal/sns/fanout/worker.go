@@ -72,7 +72,7 @@ func (w *worker) lags() bool {
 		return false
 	}
 	oldest := w.oldest.Load()
-	return oldest > 0 && time.Since(time.UnixMilli(oldest)) > lateAfter
+	return oldest > 0 && w.clock.Server().Sub(time.UnixMilli(oldest)) > lateAfter
 }
 
 // close closes the sessions of a worker whose goroutine is not running. w may be nil.

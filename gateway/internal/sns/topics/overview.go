@@ -151,7 +151,7 @@ func (s *Service) statuses(ctx context.Context, subs []catalog.Queue, report fun
 		out.Consumer = topic.Consumer
 		out.Home = s.owner(&topic)
 		r, err := report()
-		out.describe(r, q.Incarnation, err)
+		out.describe(r, q.Incarnation, s.opts.Clock.Server(), err)
 	}
 	_ = counting.Wait() // there are no errors
 	return list
@@ -165,8 +165,8 @@ func (s *Service) owner(q *catalog.Queue) string {
 	return s.opts.Homes.Home(new(specOf(q, consumer.Settings{})).Key())
 }
 
-// describe fills in what the topic's owner has reported of a subscription, or why it has not.
-func (out *Status) describe(r *Report, incarnation uint64, err error) {
+// describe fills in what the topic's owner has reported of a subscription, or why it has not. now is the server's time.
+func (out *Status) describe(r *Report, incarnation uint64, now time.Time, err error) {
 	if err != nil {
 		r = &Report{LagError: err.Error()}
 	}
@@ -177,7 +177,7 @@ func (out *Status) describe(r *Report, incarnation uint64, err error) {
 	case status != nil:
 		out.Lag = &Lag{Messages: status.Lag}
 		if !status.Oldest.IsZero() {
-			out.Lag.Seconds = max(0, time.Since(status.Oldest).Seconds())
+			out.Lag.Seconds = max(0, now.Sub(status.Oldest).Seconds())
 		}
 	}
 	if status != nil {
@@ -223,5 +223,5 @@ func (s *Service) lag(ctx context.Context, q *catalog.Queue, spec consumer.Spec)
 			return Lag{}, err
 		}
 	}
-	return Lag{Messages: d.Visible + d.InFlight + d.Delayed, Seconds: d.Age(time.Now()).Seconds()}, nil
+	return Lag{Messages: d.Visible + d.InFlight + d.Delayed, Seconds: d.Age(s.opts.Clock.Server()).Seconds()}, nil
 }

@@ -15,6 +15,7 @@ import (
 	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/homes"
 	"sqsgate/gateway/internal/sns/fanout"
+	"sqsgate/internal/clock"
 	"sqsgate/internal/ondemand"
 	"sqsgate/internal/retry"
 	"sqsgate/partition"
@@ -30,11 +31,12 @@ const (
 	lookupTimeout = 10 * time.Second
 )
 
-// Options configures a Service. Homes and Registerer may be nil.
+// Options configures a Service. Homes, Clock and Registerer may be nil.
 type Options struct {
 	Catalog  *catalog.Catalog
 	Consumer *consumer.Consumer
 	Pool     *partition.Pool
+	Clock    *clock.Clock
 	// Homes tells which subscriptions this gateway owns. Without it, the gateway opens all.
 	Homes *homes.Homes
 

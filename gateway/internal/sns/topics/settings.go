@@ -19,7 +19,7 @@ func (s *Service) newSubscription(q *catalog.Queue) *fanout.Subscription {
 		topicARN: sns.TopicARN(s.opts.Region, s.opts.Account, sub.Topic),
 	}
 	log := s.opts.Logger.With(slog.String("sns_topic", sub.Topic), slog.String("queue", sub.Queue))
-	return fanout.NewSubscription(targets, log)
+	return fanout.NewSubscription(targets, s.opts.Clock, log)
 }
 
 // settingsOf parses the attributes of a subscription.
@@ -34,7 +34,8 @@ func (s *Service) settingsOf(q *catalog.Queue) *fanout.Settings {
 			Endpoint: o.PublicURL, Encodings: o.Encodings,
 		},
 		Topic: sub.Topic, Queue: sub.Queue, DeadLetters: o.QueueName(parsed.DeadLetterARN),
-		Retention: time.Duration(api.QueueInt(q.Attributes, api.AttrRetention)) * time.Second, ExpiredBefore: q.ExpiredBefore,
+		Retention:     time.Duration(api.QueueInt(q.Attributes, api.AttrRetention)) * time.Second,
+		ExpiredBefore: q.ExpiredBefore, RetentionRaised: q.RetentionRaised,
 		PolicyBytes: len(q.Attributes[sns.AttrFilterPolicy]), Err: err,
 	}
 }

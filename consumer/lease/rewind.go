@@ -1,0 +1,47 @@
+package lease
+
+// A journal can hold times of a clock that was ahead and has been corrected. They would keep leases running and IDs
+// counting until real time reaches them. Neither correction in this file has an op, so each is durable with the next snapshot.
+
+// Rewind moves the times of the recovered receives back by ms, so each lease keeps the time that it had left.
+// Call it before Recovered.
+func (m *Machine) Rewind(ms int64) {
+	for _, n := range m.ahead.states {
+		x := &m.nodes.nodes[n]
+		if x.status != moving {
+			x.at = max(0, x.at-ms)
+		}
+		x.last = max(0, x.last-ms)
+		x.first = min(x.first, x.last) // It may be from before the clock went wrong.
+	}
+
+	for _, id := range m.attempts.byHash {
+		a := &m.attempts.all[id]
+		a.at = max(0, a.at-ms)
+	}
+}
+
+// ForgetAfter drops the recovered deduplication IDs and cursor times that are later than a write time, and reports
+// whether there were any. Their true age is unknown. An ID that counts for too long loses a message, whereas a forgotten
+// one only lets a duplicate through. Call it before Recovered.
+func (m *Machine) ForgetAfter(ms int64) (forgot bool) {
+	forgot = m.seen.ForgetAfter(ms)
+
+	for id, at := range m.checkpoint.times {
+		if at > ms {
+			delete(m.checkpoint.times, id)
+			forgot = true
+		}
+	}
+
+	// These times only decide when memory is freed.
+	for i := range m.dups.runs {
+		m.dups.runs[i].at = min(m.dups.runs[i].at, ms)
+	}
+	for i := range m.ancestors.list {
+		m.ancestors.list[i].last = min(m.ancestors.list[i].last, ms)
+	}
+	m.ancestors.until = min(m.ancestors.until, ms+m.cfg.DeduplicationWindow)
+
+	return forgot
+}

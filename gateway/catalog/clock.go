@@ -1,0 +1,62 @@
+package catalog
+
+import (
+	"context"
+	"log/slog"
+	"time"
+
+	"sqsgate/internal/retry"
+)
+
+// ServerTime returns the time on the topic server's clock, as far as this gateway has measured it. The ages of
+// messages and of the catalog's records count up to it.
+func (c *Catalog) ServerTime() time.Time { return c.opts.Clock.Server() }
+
+// measureClock measures a remote server's clock with a record that has no effect, once after the start and whenever
+// the gateway's clock has been set. Journals keep the measurement current, but a gateway may own no queue.
+func (c *Catalog) measureClock(ctx context.Context) {
+	if c.opts.Clock == nil || !c.opts.Clock.Remote || c.await(ctx) != nil {
+		return
+	}
+
+	for {
+		if c.opts.Clock.Unverified() && c.Writable() == nil {
+			measurement := c.opts.Clock.Measure()
+			if o, err := c.write(ctx, probeRecord()); err == nil { // Requests report an outage.
+				measurement.End(time.UnixMilli(o.written))
+			}
+		}
+
+		if !retry.Wait(ctx, probeInterval, nil) {
+			return
+		}
+	}
+}
+
+// dropFutureCutoffs drops the ExpiredBefore of the queues whose retention period was raised while the server's clock
+// was ahead. It would remove messages that have not expired.
+func (c *Catalog) dropFutureCutoffs(ctx context.Context) []error {
+	if c.opts.Clock.Unverified() {
+		return nil
+	}
+
+	var dropped []string
+	c.mu.Lock()
+	for name, e := range c.state.queues {
+		if !e.RetentionRaised.IsZero() && c.opts.Clock.IsFuture(e.RetentionRaised) {
+			e.ExpiredBefore = time.Time{}
+			e.RetentionRaised = time.Time{}
+			c.state.queues[name] = e
+			c.policy.stale = true
+			dropped = append(dropped, name)
+		}
+	}
+	c.mu.Unlock()
+
+	for _, name := range dropped {
+		c.logger.LogAttrs(ctx, slog.LevelInfo, "ignoring the time at which a retention period was raised, because it is in the future",
+			slog.String("queue", name))
+		c.requestSnapshot()
+	}
+	return nil
+}
