@@ -69,6 +69,18 @@ func TestDelayIsExactWithAWrongClock(t *testing.T) {
 	}
 }
 
+func TestDelaySurvivesARestartOfAGatewayThatIsBehind(t *testing.T) {
+	withClocksOn(t, true, false, func(_ *testing.T, s *clockStack) {
+		s.wall.Set(-time.Hour)
+		s.write(0, message{body: "m", delay: 10})
+		s.wantNone(s.queue(), 5*time.Second)
+
+		s.restartProcess()
+		s.wantNone(s.queue(), 4900*time.Millisecond)
+		s.wantWithin("m", 100*time.Millisecond)
+	})
+}
+
 func TestCorrectedClockLeavesNoFutureTime(t *testing.T) {
 	for _, restart := range []bool{false, true} {
 		withClocks(t, false, func(t *testing.T, s *clockStack) {

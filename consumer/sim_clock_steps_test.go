@@ -54,11 +54,11 @@ func (r *stepRun) round(body string) {
 	if both && wrong < 0 {
 		r.finishAfterForwardStep(body)
 	} else {
-		r.awaitLease(body)
+		r.awaitLease(body, max(0, -skew)) // The time stands still after a small step back.
 	}
 
 	r.leaseNew(body + " after the correction")
-	r.awaitLease(body + " after the correction")
+	r.awaitLease(body+" after the correction", 0)
 	r.awaitDelay(body + " with a delay")
 	after(r.t.(*testing.T), idLifetime+time.Minute) // The next round reuses the deduplication IDs.
 }
@@ -90,10 +90,10 @@ func (r *stepRun) leaseNew(body string) {
 	r.wantNow(body, stepLease)
 }
 
-// awaitLease checks that a lease ends within its timeout.
-func (r *stepRun) awaitLease(body string) {
+// awaitLease checks that a lease ends within its timeout and the given time.
+func (r *stepRun) awaitLease(body string, late time.Duration) {
 	r.events.Notef("wait for the lease of %q", body)
-	r.delete(r.queue(), r.wantWithin(body, stepLease))
+	r.delete(r.queue(), r.wantWithin(body, stepLease+late))
 }
 
 // finishAfterForwardStep empties the queue. Its message may have expired, because the server's clock has jumped.

@@ -142,6 +142,9 @@ func (f Frozen) Same(o Frozen) bool {
 	return f.counts == o.counts && f.cursor == o.cursor && string(f.digest) == string(o.digest)
 }
 
+// HasDelayed reports whether any message is delayed.
+func (f Frozen) HasDelayed() bool { return f.counts.Delayed > 0 }
+
 // Freeze returns the machine's state, or false while some of it is not durable.
 func (s LoopProbe) Freeze() (Frozen, bool) {
 	if s.pl.pipeline.busy() {

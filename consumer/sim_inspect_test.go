@@ -108,6 +108,10 @@ func (i *inspector) compare(ctx context.Context, s *seen) {
 		i.violation(s, "I11 replay", "%v", err)
 		return
 	}
+	behind, _ := i.w.h.clockErrors.Range(time.Now().Add(-time.Minute), time.Now())
+	if differs && behind > 0 && (held.HasDelayed() || rebuilt.HasDelayed()) {
+		return // the delay of a message from the future counts from when it is loaded
+	}
 	i.compared++
 	if !rebuilt.Same(held) {
 		i.violation(s, "I11 replay", "\n     held %v\n rebuilt %v", held, rebuilt)

@@ -90,7 +90,7 @@ func (m *Machine) dueAgain(msg Message) (due int64, journaled bool) {
 		return m.due(msg), false
 	}
 	if run, ok := m.ahead.delays.at(msg.Offset); ok {
-		return m.journaledDue(run), true
+		return m.journaledDue(run, m.delayOf(msg)), true
 	}
 	if msg.Offset < m.checked && !m.unknownDelays && !m.sizes.isLarge(msg.Offset) {
 		return 0, true
@@ -99,11 +99,12 @@ func (m *Machine) dueAgain(msg Message) (due int64, journaled bool) {
 	return m.due(msg), false
 }
 
-// journaledDue returns the due time of a run. It may come from a clock that was ahead, so the run waits
-// no longer than its delay from now. The sent time of a dead letter is too early to show that delay.
-func (m *Machine) journaledDue(run delayRun) int64 {
-	delay := min(run.due-run.sent, max(maxDelay, m.cfg.Delay))
-	return min(run.due, m.now+max(0, delay))
+// journaledDue returns the due time of a message of a run. That time may come from a clock that was ahead, so the message
+// waits no longer than its delay from now. The run's times overstate the delay of a dead letter, and understate it if they
+// are from different clocks. known is the delay as far as the log or the Config has it.
+func (m *Machine) journaledDue(run delayRun, known int64) int64 {
+	delay := max(known, min(run.due-run.sent, maxDelay))
+	return min(run.due, m.now+delay)
 }
 
 // queueDelay tracks whether a standard queue has applied Config.Delay to a message since the
@@ -219,7 +220,7 @@ func (m *Machine) pass() bool {
 		return false
 	}
 
-	run.due = m.journaledDue(run)
+	run.due = m.journaledDue(run, m.cfg.Delay)
 	if run.due <= m.now || m.ahead.states[m.cursor] != 0 {
 		return m.loadRecorded(run)
 	}

@@ -132,12 +132,14 @@ func (m *Machine) enter(msg Message, sent int64, nodeID uint32, from loadSource)
 }
 
 // due is when a message without receives may first be delivered.
-func (m *Machine) due(msg Message) int64 {
-	delay := msg.Delay
-	if m.cfg.FIFO || delay < 0 {
-		delay = m.cfg.Delay
+func (m *Machine) due(msg Message) int64 { return m.dueAfter(msg.WriteTime, m.delayOf(msg)) }
+
+// delayOf returns a message's own delay, or else the queue's.
+func (m *Machine) delayOf(msg Message) int64 {
+	if m.cfg.FIFO || msg.Delay < 0 {
+		return m.cfg.Delay
 	}
-	return m.dueAfter(msg.WriteTime, delay)
+	return msg.Delay
 }
 
 // dueAfter returns when a delay that counts from a write time ends, or 0 if there is no delay. The log has

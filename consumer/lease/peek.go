@@ -227,7 +227,7 @@ func (m *Machine) dueAhead(msg *Message) int64 {
 	runs := m.ahead.delays.runs
 	i := sort.Search(len(runs), func(i int) bool { return msg.Offset < runs[i].offset+int64(runs[i].count) })
 	if i < len(runs) && msg.Offset >= runs[i].offset {
-		return m.journaledDue(runs[i])
+		return m.journaledDue(runs[i], m.delayOf(*msg))
 	}
 	if large := m.cfg.MaxBytes > 0 && msg.Size > Small(m.cfg.MaxBytes); msg.Offset < m.checked && !m.unknownDelays && !large {
 		return 0
