@@ -89,7 +89,7 @@ func New(opts Options) (*Server, error) {
 		Tracer: opts.Tracer, Logger: opts.Logger, Registerer: opts.Registerer, Now: opts.Now,
 	})
 	s.overview = overview.New(overview.Options{
-		Broker: s.broker, MoveTasks: opts.MoveTasks, DiskFull: opts.DiskFull, NewTaskID: newRequestID, Now: opts.Catalog.ServerTime,
+		Broker: s.broker, MoveTasks: opts.MoveTasks, DiskFull: opts.DiskFull, NewTaskID: newRequestID, Now: opts.Catalog.LatestWriteTime,
 		CheckRedrive: s.guard.checkOperatorRedrive, Warnings: s.guard.policies.shownWarnings,
 	})
 	s.sns = snsHandler{opts: &s.opts, broker: s.broker, topics: s.broker.Topics, guard: s.guard, lookup: s.lookup, mayAddConsumer: s.mayAddConsumer}

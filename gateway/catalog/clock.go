@@ -12,6 +12,9 @@ import (
 // messages and of the catalog's records count up to it.
 func (c *Catalog) ServerTime() time.Time { return c.opts.Clock.Server() }
 
+// LatestWriteTime returns a time after which no message was written that exists now.
+func (c *Catalog) LatestWriteTime() time.Time { return c.opts.Clock.Latest() }
+
 // measureClock measures a remote server's clock with a record that has no effect, once after the start and whenever
 // the gateway's clock has been set. Journals keep the measurement current, but a gateway may own no queue.
 func (c *Catalog) measureClock(ctx context.Context) {

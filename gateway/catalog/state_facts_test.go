@@ -35,7 +35,7 @@ func folded(t *testing.T, records ...record) *state {
 func TestExpiredBefore(t *testing.T) {
 	const day, now = 86_400_000, 100 * 86_400_000
 	set := func(at int64, seconds string) record {
-		return record{Op: opSet, Name: "q", Incarnation: 1, FinalExpiry: true, written: at, Set: map[string]string{attrRetention: seconds}}
+		return record{Op: opSet, Name: "q", Incarnation: 1, FinalExpiry: true, Time: at / 1000, written: at, Set: map[string]string{attrRetention: seconds}}
 	}
 	for name, c := range map[string]struct {
 		records        []record
@@ -46,8 +46,11 @@ func TestExpiredBefore(t *testing.T) {
 		"lowered and raised":      {[]record{set(now, "60"), set(now+5, "120")}, now + 5 - 60_000, now + 5},
 		"never moves back":        {[]record{set(now, "60"), set(now, "86400"), set(now+9, "1209600")}, now - 60_000, now},
 		"reset to the default": {[]record{
-			set(now, "60"), {Op: opSet, Name: "q", Incarnation: 1, FinalExpiry: true, written: now, Remove: []string{attrRetention}},
+			set(now, "60"), {Op: opSet, Name: "q", Incarnation: 1, FinalExpiry: true, Time: now / 1000, written: now, Remove: []string{attrRetention}},
 		}, now - 60_000, now},
+		"written while the server's clock was ahead": {[]record{
+			{Op: opSet, Name: "q", Incarnation: 1, FinalExpiry: true, Time: now / 1000, written: now + 5*day, Set: map[string]string{attrRetention: "1209600"}},
+		}, now - 4*day, now + 5*day},
 		"raised by an earlier version": {records: []record{
 			{Op: opSet, Name: "q", Incarnation: 1, written: now, Set: map[string]string{attrRetention: "1209600"}},
 		}},

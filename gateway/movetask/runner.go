@@ -71,7 +71,7 @@ func New(o Options) (*Runner, error) {
 // See catalog.StartTask for the other fields of t and for the errors.
 func (r *Runner) Start(ctx context.Context, t catalog.Task) (catalog.Task, error) {
 	t.Owner = r.owner
-	t.Started = time.Now().UnixMilli()
+	t.Started = r.catalog.ServerTime().UnixMilli()
 	t, err := r.catalog.StartTask(ctx, t)
 	if err == nil {
 		poke(r.wake)

@@ -180,7 +180,7 @@ func (w *worker) record(ctx context.Context, did *round) {
 		did.unsent = w.task.ToMove - w.moved.confirmed
 	}
 	did.failures = w.failures
-	did.age = time.Since(time.UnixMilli(w.task.Started))
+	did.age = w.catalog.ServerTime().Sub(time.UnixMilli(w.task.Started))
 }
 
 // recordPlan records a plan that the last round has made, so that the next owner sends the same messages. Its

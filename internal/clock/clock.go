@@ -24,6 +24,7 @@ type Clock struct {
 // valid while time passes.
 type reading struct {
 	wall, server time.Duration
+	latest       time.Duration // the upper bound of server
 	// unknown means that the server reports no write times. The wall clock then stands in for its clock.
 	unknown bool
 }
@@ -38,12 +39,14 @@ func (c *Clock) read() (steady time.Time, r reading) {
 
 	r.wall = now.Sub(steady)
 	r.server = r.wall
+	r.latest = r.wall
 	if c == nil {
 		return steady, r
 	}
 
 	if last := c.last.Load(); last != nil && !last.unknown {
 		r.server = last.server
+		r.latest = last.latest
 	}
 	return steady, r
 }
@@ -65,6 +68,13 @@ func (c *Clock) Lead() time.Duration {
 func (c *Clock) Server() time.Time {
 	steady, r := c.read()
 	return steady.Add(r.server)
+}
+
+// Latest returns a time that the server's clock has not passed, so no existing message was written later. It is later
+// than Server by at most the duration of a measurement.
+func (c *Clock) Latest() time.Time {
+	steady, r := c.read()
+	return steady.Add(r.latest)
 }
 
 // IsFuture reports whether a time from the server's clock is yet to come, which means that the clock was ahead then.

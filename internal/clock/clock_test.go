@@ -43,6 +43,22 @@ func TestMeasurement(t *testing.T) {
 	}
 }
 
+func TestLatestIsNeverBehindTheServer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var wall testfault.Clock
+		wall.Set(day)
+		c := &clock.Clock{Wall: wall.Now, Remote: true}
+
+		measure(c)
+		slow := time.Until(c.Latest())
+		c.Measure().End(time.Now())
+		measure(c)
+		if fast := time.Until(c.Latest()); slow != time.Second+time.Millisecond || fast != time.Millisecond {
+			t.Errorf("Latest is %v ahead after a slow measurement, and %v after a fast and a slow one", slow, fast)
+		}
+	})
+}
+
 func TestSettingTheWallClock(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var wall testfault.Clock

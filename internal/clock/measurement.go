@@ -38,7 +38,12 @@ func (m Measurement) End(written time.Time) (skew time.Duration) {
 	if known.server > most+Tolerance {
 		server = least // A slow write would leave the estimate ahead.
 	}
-	c.last.Store(&reading{wall: m.wall, server: server})
+
+	latest := most
+	if last := c.last.Load(); last != nil && !last.unknown && last.latest >= server {
+		latest = min(latest, last.latest) // A faster measurement still holds.
+	}
+	c.last.Store(&reading{wall: m.wall, server: server, latest: latest})
 
 	ahead := max(m.wall-written.Sub(m.began), 0)
 	behind := min(m.wall-least, 0)

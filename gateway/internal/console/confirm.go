@@ -48,7 +48,7 @@ func backLink(r *http.Request) string {
 // pinTimes makes the times of a selection absolute, and leaves out later arrivals. It returns the selection
 // as the page shows it. The error redirects to a URL with those times, which keeps them through further steps.
 func (c *Console) pinTimes(r *http.Request, p *page, query *admin.MessageQuery) (url.Values, error) {
-	now := c.opts.Catalog.ServerTime().UnixMilli()
+	now := c.opts.Catalog.LatestWriteTime().UnixMilli()
 	openEnded := query.Until == 0 || query.Until > now
 	if openEnded && !isSingle(query) {
 		query.Until = now

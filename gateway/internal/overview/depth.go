@@ -37,7 +37,7 @@ func (o *Overview) AddDepths(ctx context.Context, list []admin.QueueEntry) {
 				return nil
 			}
 			entry.Depth = &admin.QueueDepth{
-				Waiting: d.Visible, InFlight: d.InFlight, Delayed: d.Delayed, OldestAgeSeconds: d.Age(o.opts.Now()).Seconds(),
+				Waiting: d.Visible, InFlight: d.InFlight, Delayed: d.Delayed, OldestAgeSeconds: d.Age(o.broker.Clock.Server()).Seconds(),
 			}
 			return nil
 		})
@@ -65,5 +65,5 @@ func (o *Overview) inspect(ctx context.Context, q *catalog.Queue) (seen consumer
 		seen.Counts = d.Counts
 		seen.Complete = true
 	}
-	return seen, new(d.Age(o.opts.Now()).Seconds())
+	return seen, new(d.Age(o.broker.Clock.Server()).Seconds())
 }

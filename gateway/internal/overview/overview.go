@@ -43,7 +43,7 @@ type Options struct {
 	Warnings func(*catalog.Queue) []string
 	// NewTaskID returns a unique ID for a replay. It is required with MoveTasks.
 	NewTaskID func() string
-	// Now returns the current time. It is required.
+	// Now returns a time after which no existing message was written. It is required.
 	Now func() time.Time
 }
 
