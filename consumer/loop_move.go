@@ -48,10 +48,18 @@ func (pl *partitionLoop) oversized(e *lease.Effect) {
 }
 
 // moved applies the outcome of the moves up to sequence number upto. Rejected messages stay in
-// the queue.
+// the queue. Their moves can have higher numbers.
 func (pl *partitionLoop) moved(now int64, upto uint64, rejected []move) {
 	for _, v := range rejected {
-		pl.input(now, lease.Input{Kind: lease.Unmovable, Offset: v.offset, Visibility: unmovableDelay.Milliseconds()})
+		hidden := unmovableDelay
+		if v.follows {
+			hidden = 0 // The rejected message blocks it.
+		}
+		pl.input(now, lease.Input{Kind: lease.Unmovable, Offset: v.offset, Visibility: hidden.Milliseconds()})
+		if v.stops != nil {
+			pl.mover.stop(*v.stops, pl.machine.LastMove())
+		}
+
 		for _, c := range pl.moving {
 			if v.sequence > c.lastMove-uint64(c.moves) && v.sequence <= c.lastMove {
 				c.rejected++

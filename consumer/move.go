@@ -80,6 +80,12 @@ type move struct {
 	// rejection is why the target rejected the message, or nil if it has not. It wraps errNoTarget
 	// if the target does not exist.
 	rejection error
+	// stops is set with the rejection if the later moves of the message's FIFO group must not be written.
+	stops *stoppedGroup
+	// follows is set with the rejection if that is of an earlier message of the group.
+	follows bool
+	// abandoned marks a move in the mover's queue whose rejection is reported already.
+	abandoned bool
 }
 
 // destination returns the target queue of a message and the record to write. A dead letter keeps

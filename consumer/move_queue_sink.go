@@ -45,14 +45,22 @@ func (m *queueSink) write(ctx context.Context, batch []move, records map[int64]y
 	if err != nil {
 		return 0, nil, err
 	}
-	if rejected, err = m.absent(ctx, plan.lost, records); err != nil {
+	lost, err := m.absent(ctx, plan.lost, records)
+	if err != nil {
 		return 0, nil, err
 	}
-	done = len(batch)
+	rejected, done, err = m.holdBack(ctx, batch, &plan, lost, records)
+	if err != nil {
+		return 0, nil, err
+	}
+
 	tried := m.begun
-	m.begun = max(m.begun, batch[len(batch)-1].sequence)
+	m.begun = max(m.begun, batch[done-1].sequence)
+	unwritten := sequencesOf(rejected)
 	for _, topic := range plan.topics {
-		list := slices.DeleteFunc(plan.messages[topic], func(n partition.Numbered) bool { return uint64(n.Number) > batch[done-1].sequence })
+		list := slices.DeleteFunc(plan.messages[topic], func(n partition.Numbered) bool {
+			return uint64(n.Number) > batch[done-1].sequence || unwritten[uint64(n.Number)]
+		})
 		for i := range list {
 			list[i].Tried = uint64(list[i].Number) <= tried
 		}
@@ -60,10 +68,11 @@ func (m *queueSink) write(ctx context.Context, batch []move, records map[int64]y
 		var no *partition.RefusedError
 		if errors.As(err, &no) {
 			at := slices.IndexFunc(batch, func(v move) bool { return v.sequence == uint64(no.Number) })
-			v := batch[at]
-			v.rejection = no.Err
 			done = at + 1
-			rejected = append(rejected, v)
+
+			// The next write finds the later rejections again.
+			rejected = slices.DeleteFunc(rejected, func(v move) bool { return v.sequence > batch[at].sequence })
+			rejected = append(rejected, plan.refused(batch[at:], no.Err)...)
 			continue
 		}
 		if err != nil {
@@ -73,7 +82,6 @@ func (m *queueSink) write(ctx context.Context, batch []move, records map[int64]y
 			m.pendingMoves.wrote(topic)
 		}
 	}
-	rejected = slices.DeleteFunc(rejected, func(v move) bool { return v.sequence > batch[done-1].sequence })
 	return done, rejected, nil
 }
 
@@ -82,6 +90,7 @@ type movePlan struct {
 	topics   []string
 	messages map[string][]partition.Numbered // by topic
 	lost     map[string][]move               // by topic: moves whose target queue does not exist
+	ordered  map[uint64]route                // by sequence: the moves that must keep the order of their groups
 }
 
 func (m *queueSink) plan(ctx context.Context, batch []move, records map[int64]ydb.Message) (movePlan, error) {
@@ -89,13 +98,19 @@ func (m *queueSink) plan(ctx context.Context, batch []move, records map[int64]yd
 	defer cancel()
 	settings := *m.rules.settings.Load()
 	p := movePlan{messages: make(map[string][]partition.Numbered), lost: make(map[string][]move)}
+	if m.spec.FIFO {
+		p.ordered = make(map[uint64]route)
+	}
 	checked := make(map[Destination]error)
 	for _, v := range batch {
 		original, ok := records[v.offset]
-		if !ok {
-			continue // retention has removed it
+		if !ok || v.abandoned {
+			continue // Retention has removed it, or it stays in its queue.
 		}
 		to, record, err := m.rules.destination(m.partition, v, &original, settings)
+		if m.spec.FIFO && !v.deadLetter {
+			p.ordered[v.sequence] = route{group: m.groupOf(&original), topic: to.Topic}
+		}
 		if err == nil {
 			known := false
 			err, known = checked[to]

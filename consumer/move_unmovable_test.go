@@ -11,6 +11,7 @@ import (
 
 	"sqsgate/codec"
 	"sqsgate/consumer"
+	"sqsgate/consumer/lease"
 	"sqsgate/internal/testcheck"
 	"sqsgate/internal/ydb"
 )
@@ -184,6 +185,48 @@ func TestDeadLettersWithOneDeduplicationID(t *testing.T) {
 		after(t, 5*time.Second)
 		if got := s.stored(t, dead); len(got) != 2 {
 			t.Errorf("dead letters %q", got)
+		}
+	})
+}
+
+// The rest of a group stays behind a rejected message, also if its moves are in later batches because their bodies
+// must be read, and also after a restart.
+func TestRejectedMoveStopsItsGroup(t *testing.T) {
+	bubble(t, 1, func(t *testing.T, s *stack) {
+		s.options.Resolve = func(uint64, string) (consumer.Destination, bool) {
+			return consumer.Destination{Topic: dead, Consumer: shared}, true
+		}
+		s.options.BodyCacheBytes = 1
+		s.moving(t)
+		s.onlyRaw()
+		s.write(0, message{body: "zipped", group: "a", codec: codec.Gzip})
+		const later = 140
+		var others []string
+		var messages []message
+		picks := []lease.Pick{{Target: consumer.TargetOf("x")}}
+		for i := range later {
+			m := message{body: fmt.Sprint(i), group: "a"}
+			if i%10 == 5 {
+				m.group = "b"
+				others = append(others, m.body)
+			}
+			messages = append(messages, m)
+			picks = append(picks, lease.Pick{Offset: int64(i + 1), Target: consumer.TargetOf("x")})
+		}
+		s.write(0, messages...)
+		q := s.c.Queue(spec(true))
+		s.wantCounts(q, later+1, 0, 0)
+		after(t, 5*time.Second)
+
+		moved, err := q.Edit(t.Context(), lease.Redrive, 0, picks)
+		if moved != len(others) || !errors.As(err, new(*consumer.UnmovableError)) {
+			t.Errorf("moved %d, %v", moved, err)
+		}
+
+		s.restart()
+		s.wantCounts(s.c.Queue(spec(true)), int64(later-len(others)), 1, 0)
+		if got := s.stored(t, dead); !slices.Equal(got, others) {
+			t.Errorf("moved %q, want %q", got, others)
 		}
 	})
 }

@@ -24,8 +24,8 @@ type sink interface {
 	// methods are called on the mover's.
 	began(e *lease.Effect)
 	// write returns how many moves at the front of the batch are finished, at least one unless there is
-	// an error. They are durable in their targets, except for those in rejected. records holds their
-	// messages by offset, and size is the approximate total in bytes.
+	// an error. They are durable in their targets, except for those in rejected, which can also
+	// have later moves of the batch. records holds the messages by offset, and size is the approximate total in bytes.
 	write(ctx context.Context, batch []move, records map[int64]ydb.Message, size int64) (done int, rejected []move, err error)
 	// ended follows a write, once the owner has been told that the moves up to last are finished.
 	ended(last uint64, written int)
@@ -61,6 +61,7 @@ type mover struct {
 	added    chan struct{} // signals that the queue has grown
 	recorded uint64        // the journal has recorded the end of the moves up to here
 	progress broadcast     // notified when recorded grows
+	stopped  []stoppedGroup
 }
 
 // add queues moves that are durable in the journal.
@@ -130,16 +131,19 @@ func (m *mover) run(ctx context.Context) {
 		}
 		retries.Succeeded()
 
-		m.dropBodies(batch[:done], rejected)
 		last := batch[done-1].sequence
+		written := m.dropBodies(batch[:done], rejected)
 		m.post(movesFinished{sequence: last, rejected: rejected})
-		m.sink.ended(last, done-len(rejected))
-		m.metrics.unmovable.Add(float64(len(rejected)))
+		m.sink.ended(last, written)
 		for _, v := range rejected {
-			m.log.Warn("cannot move message; it stays in its queue", slog.Int64("offset", v.offset), slog.Any("error", v.rejection))
+			if !v.follows {
+				m.metrics.unmovable.Inc()
+				m.log.Warn("cannot move message; it stays in its queue", slog.Int64("offset", v.offset), slog.Any("error", v.rejection))
+			}
 		}
 
 		m.mu.Lock()
+		m.abandon(rejected)
 		clear(m.queue[:done])
 		m.queue = m.queue[done:]
 		m.mu.Unlock()
@@ -173,13 +177,16 @@ func (m *mover) next() (batch []move, size int64) {
 	return m.queue[:n], size
 }
 
-// dropBodies frees the bodies of finished moves. A rejected message stays in its queue, and keeps its body.
-func (m *mover) dropBodies(finished, rejected []move) {
+// dropBodies frees the bodies of the finished moves that were written, and returns their number. A rejected message stays
+// in its queue, and keeps its body.
+func (m *mover) dropBodies(finished, rejected []move) (written int) {
 	for _, v := range finished {
-		if !slices.ContainsFunc(rejected, func(r move) bool { return r.offset == v.offset }) {
+		if !v.abandoned && !slices.ContainsFunc(rejected, func(r move) bool { return r.sequence == v.sequence }) {
 			m.bodies.Take(v.offset)
+			written++
 		}
 	}
+	return written
 }
 
 // awaitMoves waits at most m.linger for further moves, and reports whether there may be some.
@@ -223,6 +230,9 @@ func (m *mover) read(ctx context.Context, batch []move) (map[int64]ydb.Message, 
 	found := make(map[int64]ydb.Message, len(batch))
 	var offsets []int64
 	for _, v := range batch {
+		if v.abandoned {
+			continue
+		}
 		if body, ok := m.bodies.Get(v.offset); ok {
 			found[v.offset] = body
 		} else {
