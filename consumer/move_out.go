@@ -17,7 +17,7 @@ import (
 //
 // It returns ErrQueueGone if a target does not exist, and *UnmovableError if a target rejects a
 // message. Those messages stay, invisible for 30 seconds or until ReleaseRejected, and moved counts
-// the others. After ErrUnavailable, some messages may have been moved.
+// the others. The later messages of their FIFO groups stay behind them. After ErrUnavailable, some messages may have been moved.
 func (q *Queue) MoveOut(ctx context.Context, target uint64, most int) (moved int, err error) {
 	for deadline := time.Now().Add(countedWait); ; {
 		if moved, err = q.MoveLoaded(ctx, target, most); moved > 0 || err != nil || time.Now().After(deadline) {
@@ -39,6 +39,11 @@ func (q *Queue) MoveOut(ctx context.Context, target uint64, most int) (moved int
 // MoveLoaded moves loaded messages to a target. Unlike MoveOut, it does not wait for messages that are counted but
 // cannot be moved yet.
 func (q *Queue) MoveLoaded(ctx context.Context, target uint64, most int) (moved int, err error) {
+	return q.moveLoaded(ctx, target, most, nil)
+}
+
+// moveLoaded moves the loaded messages below the ends of their partitions, or all of them if ends is nil.
+func (q *Queue) moveLoaded(ctx context.Context, target uint64, most int, ends map[int64]int64) (moved int, err error) {
 	owners, err := q.assignment.ready(ctx)
 	if err != nil {
 		return 0, err
@@ -51,8 +56,11 @@ func (q *Queue) MoveLoaded(ctx context.Context, target uint64, most int) (moved 
 		if moved+rejected >= most {
 			break
 		}
+		if ends != nil && ends[o.partition] <= 0 {
+			continue
+		}
 
-		c := newCall(lease.Input{Kind: lease.MoveOut, Max: most - moved - rejected, Target: target})
+		c := newCall(lease.Input{Kind: lease.MoveOut, Max: most - moved - rejected, Target: target, Upto: ends[o.partition]})
 		c.chosen = make(chan struct{})
 		if !o.post(c) {
 			return moved, q.assignment.rejection()

@@ -105,10 +105,7 @@ func (q *Queue) clearIDs(ctx context.Context) ([]*owner, error) {
 
 // lowerEnds lowers the end of each partition to the described one.
 func lowerEnds(t topology.Map, described []Offsets) error {
-	ends := make(map[int64]int64, len(described))
-	for _, p := range described {
-		ends[p.Partition] = p.End
-	}
+	ends := endsOf(described)
 	for id, p := range t {
 		end, ok := ends[id]
 		if !ok {

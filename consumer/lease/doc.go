@@ -30,6 +30,7 @@ package lease
 // A FIFO receive with an attempt ID can be retried (attempt.go). A FIFO group can be held until
 // a parent partition has no more messages of it (hold.go). A standard queue is fair among its
 // message groups (tenant.go). An operator can delete, move or release any message (edit.go).
+// A move task takes only the messages below an offset (bound.go).
 //
 // Loading continues behind the messages that cannot be delivered next (aside.go), and behind retries (retry.go).
 // The shell may restrict receives to the messages whose bodies it has (unread.go), and Order tells it which bodies to keep (order.go).

@@ -42,7 +42,8 @@ const (
 	// From then on, Drained reports each group that becomes empty.
 	Ended
 	// MoveOut begins to move up to Max visible messages to Target, in the order of
-	// a Receive. The step's Answer has the last Sequence and the number of Moves.
+	// a Receive. If Upto is set, it takes only those below it, in the order of the log.
+	// The step's Answer has the last Sequence and the number of Moves.
 	MoveOut
 	// Moved reports that the moves numbered up to Sequence are durable
 	// in their target.

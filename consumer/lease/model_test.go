@@ -359,7 +359,7 @@ func (q *model) moveOut(in lease.Input, before uint64, response lease.Effect) er
 		return fmt.Errorf("%d moves began up to %d, the answer is %+v", began, q.sequence, response)
 	}
 	for _, m := range q.msgs {
-		if began < in.Max && q.deliverable(m) {
+		if began < in.Max && (in.Upto == 0 || m.Offset < in.Upto) && q.deliverable(m) {
 			return fmt.Errorf("%d of %d moves began, but message %d could be moved", began, in.Max, m.Offset)
 		}
 	}

@@ -379,7 +379,11 @@ func (d *driver) moved(t *rapid.T) {
 }
 
 func (d *driver) moveOut(t *rapid.T) {
-	d.step(t, lease.Input{Kind: lease.MoveOut, Max: rapid.IntRange(1, 4).Draw(t, "max"), Target: rapid.Uint64Range(1, 3).Draw(t, "target")})
+	in := lease.Input{Kind: lease.MoveOut, Max: rapid.IntRange(1, 4).Draw(t, "max"), Target: rapid.Uint64Range(1, 3).Draw(t, "target")}
+	if rapid.Bool().Draw(t, "bounded") {
+		in.Upto = rapid.Int64Range(1, d.m.Cursor()+1).Draw(t, "upto")
+	}
+	d.step(t, in)
 }
 
 func (d *driver) unmovable(t *rapid.T) {

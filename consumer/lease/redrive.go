@@ -103,7 +103,22 @@ func (s *moves) offsets(from, to int64) []int64 {
 // moveOut begins moves of visible messages to a target, as many as in.Max and
 // the step allow.
 func (m *Machine) moveOut(in Input) {
-	count := 0
+	var count int
+	if in.Upto > 0 {
+		count = m.moveBelow(in)
+	} else {
+		count = m.moveNext(in)
+	}
+
+	response := Effect{Kind: Answer, Outcome: Done, Moves: count}
+	if count > 0 {
+		response.Sequence = m.moves.next - 1
+	}
+	m.effects = append(m.effects, response)
+}
+
+// moveNext begins moves in the order of a receive, and returns their number.
+func (m *Machine) moveNext(in Input) (count int) {
 	chunk := m.window.order.first() // No earlier chunk has an unread message.
 	for count < in.Max && m.budget > 0 {
 		ref := m.nextDeliverable()
@@ -124,11 +139,7 @@ func (m *Machine) moveOut(in Input) {
 		m.startMove(ref, destination{target: in.Target})
 		count++
 	}
-	response := Effect{Kind: Answer, Outcome: Done, Moves: count}
-	if count > 0 {
-		response.Sequence = m.moves.next - 1
-	}
-	m.effects = append(m.effects, response)
+	return count
 }
 
 // nextDeliverable returns the message that a receive would deliver next, or 0.

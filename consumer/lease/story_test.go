@@ -151,7 +151,7 @@ func (s *story) run(t *testing.T, d *datadriven.TestData) string {
 	case "tick":
 		in = lease.Input{Kind: lease.Tick}
 	case "move-out":
-		in = lease.Input{Kind: lease.MoveOut, Max: int(s.int(t, d, "max", 1)), Target: uint64(s.int(t, d, "target", 1))}
+		in = lease.Input{Kind: lease.MoveOut, Max: int(s.int(t, d, "max", 1)), Target: uint64(s.int(t, d, "target", 1)), Upto: s.int(t, d, "upto", 0)}
 	case "moved":
 		in = lease.Input{Kind: lease.Moved, Sequence: uint64(s.pos(t, d, 0))}
 	case "unmovable":

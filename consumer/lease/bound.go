@@ -1,0 +1,123 @@
+package lease
+
+import "math/bits"
+
+// A move task takes only the messages below the offset at which the log ended when the task began. It takes them in
+// the order of the log, so that no group or tenant can keep the others waiting.
+
+// moveBelow begins the moves of a MoveOut that has a bound, and returns their number. Messages that a target may have
+// rejected go last, because they would otherwise be tried again and again ahead of the others.
+func (m *Machine) moveBelow(in Input) (count int) {
+	for _, retries := range []bool{false, true} {
+		for from := int64(0); count < in.Max && m.budget > 0; {
+			ref := m.nextMovable(from, in.Upto, retries)
+			if ref == 0 {
+				break
+			}
+
+			from = m.window.offset(ref) + 1
+			if m.expired(m.window.at(ref).sent()) {
+				m.remove(ref)
+				continue
+			}
+
+			m.ensure(ref)
+			m.startMove(ref, destination{target: in.Target})
+			count++
+		}
+	}
+	return count
+}
+
+// nextMovable returns the first message in [from, upto) that is deliverable apart from its body, or 0. Without
+// retries, it passes over those that were hidden after a rejection.
+func (m *Machine) nextMovable(from, upto int64, retries bool) uint32 {
+	w := &m.window
+	id := w.byNumber[from>>chunkBits]
+	if id == 0 {
+		id = w.order.first()
+	}
+
+	for ; id != 0 && w.chunks[id].number<<chunkBits < upto; id = w.chunks[id].next {
+		if w.chunks[id].number < from>>chunkBits {
+			continue
+		}
+		for mask := w.chunks[id].live; mask != 0; mask &= mask - 1 {
+			ref := refOf(id, bits.TrailingZeros64(mask))
+			offset := w.offset(ref)
+			if offset < from || offset >= upto || !m.movable(ref) {
+				continue
+			}
+			if retries || m.nodes.nodes[w.at(ref).node].flags&nodeForced == 0 {
+				return ref
+			}
+		}
+	}
+	return 0
+}
+
+// movable reports whether a message is deliverable apart from its body.
+func (m *Machine) movable(ref uint32) bool {
+	r := m.window.at(ref)
+	if !m.cfg.FIFO {
+		return r.status() == visible || r.status() == parked
+	}
+	x := &m.groups.all[r.group]
+	return x.messages.first() == ref && x.state != groupBlocked
+}
+
+// CensusBelow counts the messages below an offset, for a move task. Unlike in Census, NotVisible has only those that
+// receivers hold. Delayed includes those that are moving, are hidden after a rejection, or wait behind a rejected
+// message or for a parent partition. Until is not set. Step a Sweep first. CensusBelow scans the loaded messages.
+func (m *Machine) CensusBelow(end int64) Census {
+	var c Census
+	w := &m.window
+	for id := w.order.first(); id != 0 && w.chunks[id].number<<chunkBits < end; id = w.chunks[id].next {
+		w.chunks[id].each(id, w.chunks[id].live, func(offset int64, ref uint32) {
+			if offset < end {
+				c.add(m.taskStatus(ref))
+			}
+		})
+	}
+	if end <= m.cursor {
+		return c
+	}
+
+	c.Visible += end - m.cursor - (m.ahead.dead.count(m.cursor) - m.ahead.dead.count(end))
+	for offset, n := range m.ahead.states {
+		x := &m.nodes.nodes[n]
+		hidden := x.status == moving || x.at > m.now
+		if offset < end && hidden {
+			c.Visible--
+			c.add(x.status)
+		}
+	}
+	return c
+}
+
+// taskStatus returns the status of a loaded message, or held if it waits behind a rejected message or for a parent partition.
+func (m *Machine) taskStatus(ref uint32) status {
+	r := m.window.at(ref)
+	if !m.cfg.FIFO || r.status() != visible {
+		return r.status()
+	}
+
+	x := &m.groups.all[r.group]
+	inParent := x.held && !m.groups.holds.all
+	if inParent || m.window.at(x.messages.first()).status() == held {
+		return held
+	}
+	return visible
+}
+
+// add counts a message for CensusBelow.
+func (c *Census) add(s status) {
+	switch s {
+	case visible, parked:
+		c.Visible++
+	case leased:
+		c.NotVisible++
+	case delayed, held, moving, statuses:
+		c.Delayed++
+	}
+}

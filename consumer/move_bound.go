@@ -1,0 +1,98 @@
+package consumer
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"sqsgate/consumer/lease"
+)
+
+// MoveBelow moves loaded messages like MoveLoaded, but only those below the ends of the given partitions, and in the
+// order of each partition's log. It reads only Partition and End of the offsets.
+func (q *Queue) MoveBelow(ctx context.Context, target uint64, most int, ends []Offsets) (moved int, err error) {
+	return q.moveLoaded(ctx, target, most, endsOf(ends))
+}
+
+// CountBelow counts the messages that MoveBelow has yet to move, as lease.Machine.CensusBelow defines the counts. Those
+// of a partition that is not served count as visible. The errors are those of Counts.
+//
+// If whole is set, ends must be what [Consumer.Offsets] has just returned for the shard. CountBelow then returns
+// ErrNoPartition if they lack a partition, because they come from an outdated description.
+func (q *Queue) CountBelow(ctx context.Context, ends []Offsets, whole bool) (Counts, error) {
+	owners, unserved := q.assignment.ready(ctx)
+	if unserved != nil && !errors.Is(unserved, ErrBroken) {
+		return Counts{}, unserved
+	}
+
+	var described []Offsets
+	if whole {
+		described = ends
+	}
+	partitions, err := q.client.offsetsOr(ctx, described)
+	if err != nil {
+		return Counts{}, ErrUnavailable
+	}
+
+	byPartition := endsOf(ends)
+	tallies := make(map[int64]*tally, len(owners))
+	for _, o := range owners {
+		p := partitions[o.partition]
+		if p == nil && whole {
+			return Counts{}, fmt.Errorf("%w: the offsets of a move task lack partition %d", ErrNoPartition, o.partition)
+		}
+		if end := byPartition[o.partition]; p != nil && end > 0 {
+			tallies[o.partition] = o.countBelow(p.Start, end)
+		}
+	}
+
+	var sum Counts
+	for id, end := range byPartition {
+		t := tallies[id]
+		if t == nil {
+			sum.Visible += q.uncommittedBelow(partitions, id, end)
+			continue
+		}
+		if !t.wait(ctx) {
+			return Counts{}, ErrUnavailable
+		}
+		sum.add(t.counts)
+	}
+	return sum, unserved
+}
+
+// uncommittedBelow estimates the messages below end in a partition that no owner has counted.
+func (q *Queue) uncommittedBelow(partitions map[int64]*PartitionOverview, id, end int64) int64 {
+	placed, _, _ := q.assignment.lookup(id)
+	if p := partitions[id]; p != nil {
+		return max(0, end-max(p.Start, p.Committed, placed.Committed))
+	}
+
+	// IDs only grow, so the server has removed the partition if it describes a higher one. Otherwise the description is outdated.
+	for described := range partitions {
+		if described > id {
+			return 0
+		}
+	}
+	return max(0, end-placed.Committed)
+}
+
+// countBelow asks an owner to count the messages below end. Its partition begins at offset start.
+func (o *owner) countBelow(start, end int64) *tally {
+	t := new(tally)
+	t.inspection = o.inspect(func(pl *partitionLoop) {
+		pl.input(pl.now(), lease.Input{Kind: lease.Sweep, Upto: min(start, end)})
+		census := pl.machine.CensusBelow(end)
+		t.counts = Counts{Visible: census.Visible, InFlight: census.NotVisible, Delayed: census.Delayed}
+	})
+	return t
+}
+
+// endsOf returns the ends by partition. The result is never nil.
+func endsOf(described []Offsets) map[int64]int64 {
+	ends := make(map[int64]int64, len(described))
+	for _, p := range described {
+		ends[p.Partition] = p.End
+	}
+	return ends
+}
