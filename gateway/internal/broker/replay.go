@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -48,7 +49,8 @@ func (b *Broker) NewCopier(t *catalog.Task, to *Queue, resumed bool) *Copier {
 }
 
 // Copy sends the entries of a peek again, unless they were copied already, and returns their number. They
-// must be in order of position, also across calls. A rejection is a *consumer.UnmovableError.
+// must be in order of position, also across calls. A rejection is a *consumer.UnmovableError, which
+// comes with the number of the entries that were sent.
 func (c *Copier) Copy(ctx context.Context, entries []PageEntry) (int, error) {
 	var list []partition.Numbered
 	for _, run := range byPartition(entries) {
@@ -67,17 +69,32 @@ func (c *Copier) Copy(ctx context.Context, entries []PageEntry) (int, error) {
 		}
 	}
 	err := c.lanes.Write(ctx, list)
-	if rejected, ok := errors.AsType[*partition.RefusedError](err); ok {
-		return 0, &consumer.UnmovableError{Reason: rejected.Err}
-	}
-	if err != nil {
+	rejection, rejected := errors.AsType[*partition.RefusedError](err)
+	if err != nil && !rejected {
 		c.tried = true
 		return 0, err
 	}
+
 	for id, offset := range c.lanes.Last() {
 		c.broker.wrote(c.to, &partition.Result{Partition: id, Offset: offset})
 	}
+	if rejected {
+		return c.countSent(ctx, list, rejection.Number), &consumer.UnmovableError{Reason: rejection.Err}
+	}
 	return len(list), nil
+}
+
+// countSent returns how many copies are stored after the rejection of one. Those before it are, and other lanes can have
+// later ones.
+func (c *Copier) countSent(ctx context.Context, list []partition.Numbered, rejected int64) int {
+	sent := slices.IndexFunc(list, func(n partition.Numbered) bool { return n.Number == rejected })
+	settled, _ := c.lanes.Settled(ctx, list[sent+1:]) // After an error, the later ones are not counted.
+	for _, stored := range settled {
+		if stored {
+			sent++
+		}
+	}
+	return sent
 }
 
 // numbered returns the copy of a record that arrived no earlier than the given time.

@@ -105,7 +105,7 @@ func (r *replay) copyPage(ctx context.Context, q *broker.Queue, query admin.Mess
 	}
 	sent, err = r.copier.Copy(ctx, page.Entries)
 	if err != nil {
-		return 0, false, err
+		return sent, false, err
 	}
 	r.task.Moved += int64(sent)
 	r.task.Cursor = pageToken(q, &query, page)
