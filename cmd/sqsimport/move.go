@@ -36,6 +36,8 @@ const (
 
 var errInterrupted = errors.New("interrupted; no message was lost, and the same command continues the move")
 
+var errTooManyKept = errors.New("the move stopped, because too many messages stay at the source")
+
 // errEncoded is the rejection of a binary or compressed body. A send would store its base64 as plain text.
 var errEncoded = errors.New("SendMessage cannot keep its BodyEncoding")
 
@@ -83,6 +85,7 @@ type move struct {
 	published      map[string]bool // the target's YDB topics that an SNS topic reads
 	source, target *endpoint
 	progress       *progress
+	backlog        *backlog
 
 	mu sync.Mutex
 	// kept has the receipt handles of the messages that stay at the source, by identify. They stay in
@@ -107,6 +110,11 @@ func (m *move) run(ctx context.Context, out io.Writer) error {
 	if err != nil {
 		return err
 	}
+	start, err := m.source.now(ctx, m.name)
+	if err != nil {
+		return err
+	}
+
 	workers := maxWorkers
 	if m.fifo {
 		workers = 1
@@ -134,6 +142,7 @@ func (m *move) run(ctx context.Context, out io.Writer) error {
 	if err != nil {
 		return err
 	}
+	m.backlog = &backlog{start: start, left: visible}
 	m.progress = newProgress(out, m.name, visible+inFlight+delayed)
 	defer m.progress.finish()
 	group, running := errgroup.WithContext(ctx)
@@ -157,9 +166,10 @@ func (m *move) run(ctx context.Context, out io.Writer) error {
 	return restore()
 }
 
-// drain moves batches until the source returns none. A batch that has begun is finished even if ctx ends.
+// drain moves batches until the source returns none, or only later arrivals. A batch that has begun is finished even
+// if ctx ends.
 func (m *move) drain(ctx context.Context) error {
-	for ctx.Err() == nil {
+	for lateBatches := 0; ctx.Err() == nil && lateBatches < maxLateBatches; {
 		batch, err := m.source.ReceiveMessage(context.WithoutCancel(ctx), &sqs.ReceiveMessageInput{
 			QueueUrl: m.source.urls[m.name], MaxNumberOfMessages: api.MaxBatchEntries, WaitTimeSeconds: 1, VisibilityTimeout: int32(visibility.Seconds()),
 			MessageAttributeNames:       []string{"All"},
@@ -169,7 +179,19 @@ func (m *move) drain(ctx context.Context) error {
 		if err != nil || len(batch.Messages) == 0 {
 			return err
 		}
-		sent, sendErr := m.send(context.WithoutCancel(ctx), batch.Messages)
+
+		due, late := m.backlog.split(batch.Messages, m.fifo)
+		lateBatches++
+		if len(due) > 0 {
+			lateBatches = 0
+		}
+
+		sent, sendErr := m.send(context.WithoutCancel(ctx), due)
+		for _, message := range late {
+			if m.keep(message, nil) > maxKept && sendErr == nil {
+				sendErr = errTooManyKept
+			}
+		}
 		if err := errors.Join(sendErr, m.delete(context.WithoutCancel(ctx), sent)); err != nil {
 			return err
 		}
@@ -195,7 +217,7 @@ func (m *move) send(ctx context.Context, messages []types.Message) (sent []types
 			}
 		}
 		if m.keep(message, err) > maxKept && failure == nil {
-			failure = errors.New("the move stopped, because too many messages stay at the source")
+			failure = errTooManyKept
 		}
 	}
 	return sent, failure
@@ -263,6 +285,9 @@ func (m *move) returnKept(ctx context.Context) error {
 		report += ", and so do the later messages of their groups"
 	}
 	errs := append([]error{errors.New(report)}, m.rejected...)
+	if m.backlog.hasLate() {
+		errs = append(errs, errors.New("  messages that were sent after the move began are not moved; stop the source's producers, and run the command again"))
+	}
 	for _, handle := range m.kept {
 		if _, err := m.source.ChangeMessageVisibility(ctx, &sqs.ChangeMessageVisibilityInput{QueueUrl: m.source.urls[m.name], ReceiptHandle: handle}); err != nil {
 			return errors.Join(append(errs, fmt.Errorf("they stay in flight for up to %s: %w", visibility, err))...)
