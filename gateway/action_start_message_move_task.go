@@ -52,12 +52,11 @@ func (s *Server) startMessageMoveTask(ctx context.Context, c *call, r *api.Start
 		return nil, err
 	}
 
-	// The messages are counted before the task starts to move them.
-	counts, err := s.broker.Counts(ctx, source)
+	// The task moves the messages that the source has now.
+	task.Cursor, task.ToMove, err = s.EndOffsets(ctx, source.Name)
 	if err != nil {
 		return nil, err
 	}
-	task.ToMove = counts.Visible
 
 	// The catalog enforces the limits on active tasks, because other gateways start tasks too.
 	task, err = s.opts.MoveTasks.Start(ctx, task)
@@ -112,6 +111,9 @@ func (s *Server) taskDestination(ctx context.Context, c *call, source *broker.Qu
 func (s *Server) checkTaskTarget(c *call, source, target string) error {
 	err := s.guard.checkLastingWrite(c, lastingWrite{from: &catalog.Queue{Name: source}, to: target})
 	switch {
+	case errors.Is(err, errRepublished):
+		return api.Errorf(api.InvalidParameterValue,
+			"Messages cannot move to %s, because an SNS topic would deliver them to %s again. Specify another DestinationArn.", target, source)
 	case !errors.Is(err, errOwnTopic):
 		return err
 	case s.guard.canonical(target) == source:

@@ -21,7 +21,10 @@ type lastingWrite struct {
 // errOwnTopic means that the source of a lasting write would get each copy as a new message.
 var errOwnTopic = errors.New("the target is on the YDB topic of the source")
 
-// checkLastingWrite decides whether a caller may order a write. It returns errOwnTopic, a denial, or an error of
+// errRepublished means the same for a source that is subscribed to the target.
+var errRepublished = errors.New("an SNS topic delivers the target's messages to the source")
+
+// checkLastingWrite decides whether a caller may order a write. It returns an error of checkLoop, a denial, or an error of
 // the catalog. The write also reaches the queues that join the target's YDB topic later, so it needs the right
 // on the path, and rights on each of the present queues do not suffice.
 func (g *guard) checkLastingWrite(c *call, w lastingWrite) error {
@@ -43,14 +46,29 @@ func (g *guard) checkLastingWrite(c *call, w lastingWrite) error {
 			return err
 		}
 	}
-	if broker.SameTopic(topicPath(w.from), w.to) {
+
+	if !entry.Is(w.from.Name) {
+		return g.checkLoop(w.from.Name, w.to)
+	}
+	if broker.SameTopic(topicPath(w.from), w.to) { // Package topics finds the longer loops of subscriptions.
 		return errOwnTopic
 	}
 	return nil
 }
 
+// checkLoop returns errOwnTopic or errRepublished if a message that moves from a queue to a target would return as a new one.
+func (g *guard) checkLoop(source, target string) error {
+	switch {
+	case broker.SameTopic(source, target):
+		return errOwnTopic
+	case g.policies.subscribers.Republishes(target, source):
+		return errRepublished
+	}
+	return nil
+}
+
 // checkOperatorRedrive checks the target of an operator's redrive. An operator has every right, but the target must
-// not share the source's YDB topic.
+// not lead back to the source.
 func (g *guard) checkOperatorRedrive(source *catalog.Queue, to string) error {
 	return g.checkLastingWrite(nil, lastingWrite{from: source, to: to})
 }

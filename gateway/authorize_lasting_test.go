@@ -11,6 +11,7 @@ import (
 	"sqsgate/gateway"
 	"sqsgate/gateway/admin"
 	"sqsgate/gateway/sigv4"
+	"sqsgate/gateway/sns/declared"
 	"sqsgate/internal/testcheck"
 )
 
@@ -106,4 +107,61 @@ func TestDeclaredRedrivePolicyOnItsOwnTopicHasNoEffect(t *testing.T) {
 			t.Errorf("the topic has %d messages, want 1", len(stored))
 		}
 	})
+}
+
+func TestLastingWriteBackThroughSNSIsRejected(t *testing.T) {
+	t.Parallel()
+	inBubble(t, withPolicies(t, "off", withoutKeys), func(t *testing.T, s *stack) {
+		for _, name := range []string{"source", "middle", "subscribed"} {
+			s.create(name, nil)
+		}
+		s.create("jobs", object{"RedrivePolicy": redrivePolicy("subscribed", 1)})
+		s.subscribeRaw(s.fanOut("first", settings{"YdbTopic": "source"}), "middle")
+		s.subscribeRaw(s.fanOut("second", settings{"YdbTopic": "middle"}), "subscribed")
+
+		for _, target := range []string{"source", "middle"} {
+			s.wantError("SetQueueAttributes", changeOf("subscribed", redriveTo(target)), 400, "An SNS topic delivers")
+			task := object{"SourceArn": queuePrefix + "subscribed", "DestinationArn": queuePrefix + target}
+			s.wantError("StartMessageMoveTask", task, 400, "an SNS topic would deliver them to subscribed again")
+			if w := s.adminCall(admin.Options{}, http.MethodPost, "subscribed/messages/redrive?all=true&to="+target); w.Code != http.StatusBadRequest {
+				t.Errorf("the operator's redrive has status %d with %s", w.Code, w.Body)
+			}
+			if _, err := s.server.MoveMessages(t.Context(), "subscribed", target, 1); !errors.As(err, new(*consumer.UnmovableError)) {
+				t.Errorf("a round of a stored task returns %v", err)
+			}
+		}
+		s.call("SetQueueAttributes", changeOf("middle", redriveTo("jobs")))
+	})
+}
+
+func TestRedrivePolicyHasNoEffectOnceSNSLeadsBack(t *testing.T) {
+	t.Parallel()
+	inBubble(t, withPolicies(t, "off", withoutKeys), func(t *testing.T, s *stack) {
+		s.create("source", nil)
+		s.create("jobs", object{"RedrivePolicy": redrivePolicy("source", 1)})
+		s.call("SendMessage", sendTo("jobs"))
+		s.subscribeRaw(s.fanOut("events", settings{"YdbTopic": "source"}), "jobs")
+
+		for range 4 {
+			s.messages("jobs", object{"VisibilityTimeout": 0})
+			elapse(t, time.Second)
+		}
+		if stored := s.read("/local/jobs", 0); len(stored) != 1 {
+			t.Errorf("the topic has %d messages, want 1", len(stored))
+		}
+		if w := s.adminCall(admin.Options{}, http.MethodGet, "jobs"); !strings.Contains(w.Body.String(), "has no effect, because an SNS topic") {
+			t.Errorf("the description has no warning: %s", w.Body)
+		}
+	})
+}
+
+func TestDeclaredLoopThroughSNSIsReported(t *testing.T) {
+	t.Parallel()
+	queues := []gateway.Declaration{{Name: "jobs", Attributes: settings{"RedrivePolicy": redrivePolicy("source", 1)}}, {Name: "source"}}
+	topic := declared.Topic{Name: "events", Attributes: settings{"YdbTopic": "source"}, Subscriptions: []declared.Subscription{{Queue: "jobs"}}}
+
+	warnings := gateway.DeclarationWarnings(gateway.Options{}, queues, []declared.Topic{topic})
+	if len(warnings) != 1 || !strings.Contains(warnings[0], "queue jobs has no effect, because an SNS topic") {
+		t.Errorf("the warnings are %q", warnings)
+	}
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 
-	"sqsgate/consumer"
 	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/internal/broker"
 	"sqsgate/internal/format"
@@ -60,33 +59,6 @@ func (s *Server) EndWaits() { s.broker.EndWaits() }
 // Unserved returns the queues whose latest requests ended in ServiceUnavailable, one per line with
 // the cause, or nil if there are none.
 func (s *Server) Unserved() error { return errors.Join(s.broker.Outages.List(s.opts.Now())...) }
-
-// MoveMessages moves up to most visible messages of a queue. It implements movetask.Mover.
-func (s *Server) MoveMessages(ctx context.Context, source, destination string, most int) (int, error) {
-	if broker.SameTopic(source, destination) { // Release 0.4 started such tasks, and they would never end.
-		return 0, &consumer.UnmovableError{Reason: errOwnTopic}
-	}
-	if tasks := s.opts.Catalog.Tasks(source); destination == "" && len(tasks) > 0 && tasks[0].Confined {
-		return s.broker.MoveToCurrentSources(ctx, source, most)
-	}
-	return s.broker.Move(ctx, source, destination, most)
-}
-
-// ReleaseRejected makes the messages of a queue visible that MoveMessages could not move. It implements
-// movetask.Releaser.
-func (s *Server) ReleaseRejected(ctx context.Context, source string) error {
-	return s.broker.ReleaseRejected(ctx, source)
-}
-
-// VisibleMessages returns how many messages of a queue can be received. It implements movetask.Counter.
-func (s *Server) VisibleMessages(ctx context.Context, name string) (int64, error) {
-	q, err := s.broker.Lookup(ctx, name)
-	if err != nil {
-		return 0, err
-	}
-	counts, err := s.broker.Counts(ctx, q)
-	return counts.Visible, err
-}
 
 // QueueChanged implements catalog.Options.OnChange, for a caller that creates its own catalog.
 func (s *Server) QueueChanged(q catalog.Queue, deleted bool) { s.broker.QueueChanged(q, deleted) }

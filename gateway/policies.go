@@ -9,6 +9,7 @@ import (
 	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/internal/broker"
 	"sqsgate/gateway/internal/policy"
+	"sqsgate/gateway/internal/sns/topics"
 	"sqsgate/gateway/sns"
 	"sqsgate/internal/repeats"
 	"sqsgate/internal/sns/entry"
@@ -16,10 +17,11 @@ import (
 
 // policies checks the policies of queues and SNS topics when they are set, and compiles the stored ones.
 type policies struct {
-	opts      *Options
-	names     broker.Names
-	constants policy.Constants
-	warned    repeats.Line // a client may repeat its CreateQueue for every message
+	opts        *Options
+	names       broker.Names
+	constants   policy.Constants
+	subscribers topics.Subscribers
+	warned      repeats.Line // a client may repeat its CreateQueue for every message
 	// warnedOfSharing is separate, because a topic with many queues could use up warned.
 	warnedOfSharing repeats.Line
 
@@ -35,7 +37,7 @@ type compiledPolicy struct {
 
 func newPolicies(o *Options) *policies {
 	constants, _ := policy.ParseConstants(o.ConditionKeys) // Options.validate has checked them
-	return &policies{opts: o, names: o.names(), constants: constants, compiled: map[string]compiledPolicy{}}
+	return &policies{opts: o, names: o.names(), constants: constants, subscribers: topics.SubscribersIn(o.Catalog), compiled: map[string]compiledPolicy{}}
 }
 
 // resourceOf returns the service and the ARN of a queue or SNS topic.

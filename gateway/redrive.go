@@ -34,8 +34,8 @@ func (s *Server) checkRedrive(ctx context.Context, c *call, source string, fifo 
 
 	// Authorization precedes the lookup, which reveals whether the target exists and can create it.
 	err = s.guard.checkLastingWrite(c, lastingWrite{from: &catalog.Queue{Name: source}, to: name, sourceInPolicies: true})
-	if errors.Is(err, errOwnTopic) {
-		return s.ownTopicError(c, source, name, value)
+	if errors.Is(err, errOwnTopic) || errors.Is(err, errRepublished) {
+		return s.loopError(c, source, name, value, err)
 	}
 	if err != nil {
 		return err
@@ -65,13 +65,15 @@ func (s *Server) checkRedrive(ctx context.Context, c *call, source string, fifo 
 	return nil
 }
 
-// ownTopicError returns the error for a RedrivePolicy whose target is on the YDB topic of its queue. Such a policy
+// loopError returns the error for a RedrivePolicy whose dead letters would return to its queue. Such a policy
 // has no effect. It is no error if it is declared or already stored, so that servers and clients still start.
-func (s *Server) ownTopicError(c *call, source, target, value string) error {
+func (s *Server) loopError(c *call, source, target, value string, cause error) error {
 	stored, _ := s.opts.Catalog.Look(source)
 	switch {
 	case c == nil, s.broker.RedrivesTo(target)(stored):
 		return nil
+	case errors.Is(cause, errRepublished):
+		return api.InvalidValue(api.AttrRedrivePolicy, value, "An SNS topic delivers the messages of the dead-letter target to the queue, so the queue would get each dead letter again.")
 	case s.guard.canonical(source) == s.guard.canonical(target):
 		return api.RedriveToItself(value)
 	}

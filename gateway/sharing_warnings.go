@@ -48,14 +48,20 @@ func DeclarationWarnings(o Options, queues []Declaration, topics []declared.Topi
 	for _, q := range queues {
 		all = append(all, catalog.Queue{Name: p.canonicalName(q.Name), Attributes: q.Attributes})
 	}
+	subscribed := make(map[string][]string) // by YdbTopic
 	for _, t := range topics {
-		all = append(all, catalog.Queue{Name: entry.Topic(t.Name), Attributes: t.Attributes})
+		topic := catalog.Queue{Name: entry.Topic(t.Name), Attributes: t.Attributes}
+		all = append(all, topic)
+		for _, s := range t.Subscriptions {
+			subscribed[topicPath(&topic)] = append(subscribed[topicPath(&topic)], s.Queue)
+		}
 	}
+	p.subscribers = func(path string) []string { return subscribed[path] }
 	return p.allWarnings(all)
 }
 
 // warnOfTopic logs the warnings about the YDB topic of q, unless they were logged recently. A new Policy can cause
-// one, and so can a new queue or SNS topic.
+// one, and so can a new queue, SNS topic or subscription.
 func (p *policies) warnOfTopic(q *catalog.Queue) {
 	for _, warning := range p.topicWarnings(q) {
 		if p.warnedOfSharing.ShouldLog(errors.New(warning)) {
@@ -103,10 +109,15 @@ func (p *policies) allWarnings(all []catalog.Queue) (warnings []string) {
 func (p *policies) redriveWarnings(q *catalog.Queue) []string {
 	redrive, err := api.ParseRedrive(q.Attributes[api.AttrRedrivePolicy])
 	target := p.names.NameOfARN(redrive.TargetARN)
-	if err != nil || !api.ValidName(target) || !broker.SameTopic(q.Name, target) {
+	switch {
+	case err != nil, !api.ValidName(target):
 		return nil
+	case broker.SameTopic(q.Name, target):
+		return []string{fmt.Sprintf("the RedrivePolicy of queue %s has no effect, because its dead-letter queue %s is on the same YDB topic", q.Name, target)}
+	case p.subscribers.Republishes(target, q.Name):
+		return []string{fmt.Sprintf("the RedrivePolicy of queue %s has no effect, because an SNS topic delivers the messages of its dead-letter queue %s to it", q.Name, target)}
 	}
-	return []string{fmt.Sprintf("the RedrivePolicy of queue %s has no effect, because its dead-letter queue %s is on the same YDB topic", q.Name, target)}
+	return nil
 }
 
 // denyWarnings has a warning for each Deny of q that guard.deniedByOthers can apply to another user of its YDB topic.

@@ -103,7 +103,7 @@ func (w *simulation) writeRaw(path, producer string, sequence int64, data string
 }
 
 // moveBlocked runs a move task on a FIFO dead-letter queue that has a blocked group in each shard, and one
-// message that can be moved.
+// message that can be moved. The task must move that one, and wait for the others until it is cancelled.
 func (w *simulation) moveBlocked() bool {
 	dead := w.createQueue("stuck.fifo", 3+w.faults.IntN(3))
 	to := w.createQueue("unstuck.fifo", 1, "RedrivePolicy", redrivePolicy(dead.name, 1))
@@ -115,7 +115,17 @@ func (w *simulation) moveBlocked() bool {
 		w.mustSend(m, dead, letter{shard: s, body: fmt.Sprint("behind", s)})
 	}
 	w.mustDo(w.sqsAt(m, "SendMessage", object{"QueueUrl": dead.url, "MessageBody": "free", "MessageGroupId": "free"}), nil)
-	w.moveAll(source(61, w.faults.Uint64()), dead, to, simTaskTime)
+
+	rnd := source(61, w.faults.Uint64())
+	handle := m.startMove(dead.name, to.name, 0)
+	rest(context.Background(), simTaskTime)
+	waiting := w.taskStatus(rnd, dead)
+	w.mustDo(w.sqsAt(m, "CancelMessageMoveTask", object{"TaskHandle": handle}), nil)
+	rest(context.Background(), 3*time.Second)
+	if end := w.taskStatus(rnd, dead); waiting != "RUNNING" || end != "CANCELLED" {
+		w.t.Errorf("the move task of %s was %s, and is %s after its cancellation%s", dead.name, waiting, end, w.h.story())
+	}
+
 	w.wantCounts(dead, dead.shards, dead.shards, 0)
 	w.wantRest(m, to, nil, "free")
 	w.deleteQueues(dead)

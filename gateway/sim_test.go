@@ -74,7 +74,7 @@ func TestSimulation(t *testing.T) {
 			"split a shard", "count under load", "purge a standard queue", "purge a FIFO queue",
 			"move the dead letters of a standard queue", "move the dead letters of a FIFO queue",
 			"operator: delete", "operator: redrive", "operator: release", "operator: replay",
-			hitRaise, hitLagging, hitClockSet,
+			hitRaise, hitLagging, hitClockSet, hitRelapse,
 			ofLevel(hitNewCatalog, format.Cursors), ofLevel(hitNewJournal, format.Cursors), ofLevel(hitNewProducers, format.Cursors),
 			ofLevel(hitNewCatalog, format.Generations), ofLevel(hitNewMetadata, format.Generations))
 	}
@@ -349,6 +349,8 @@ func (w *simulation) run() {
 		redrivers = append(redrivers, r)
 		clients.Go(func() { r.work(ctx) })
 	}
+	relapser := w.newRelapser(w.eitherType("relapsing")[w.seed/4%2], source(28, w.seed))
+	clients.Go(func() { relapser.work(ctx) })
 	shardSplits := source(23, w.faults.Uint64())
 	clients.Go(func() { w.splitShards(ctx, shardSplits, w.queues[3], purgers[w.seed/2%2].q, w.queues[1], w.queues[0]) })
 	samples := source(26, w.faults.Uint64())
@@ -394,6 +396,7 @@ func (w *simulation) run() {
 		w.wantCommitted(r.source)
 		w.wantCommitted(r.dead)
 	}
+	relapser.finish()
 	stopWatching()
 	watcher.Wait()
 	w.h.check(w.t)

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"sqsgate/gateway/api"
+	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/internal/broker"
 	"sqsgate/gateway/internal/sns/topics"
 	"sqsgate/gateway/sns"
@@ -54,6 +55,9 @@ func (h *snsHandler) subscribe(ctx context.Context, c *call, r *sns.SubscribeReq
 	sub, created, err := h.topics.Subscribe(ctx, topic, queue, stored)
 	if err == nil && !created {
 		err = sns.CheckRepeatedSubscription(r.Attributes, stored, sub.Attributes)
+	}
+	if err == nil && created {
+		h.guard.policies.warnOfTopic(&catalog.Queue{Name: queue})
 	}
 	return &h.describeSubscription(&sub).ARN, err
 }

@@ -96,8 +96,18 @@ func (c *adminPort) open(ctx context.Context, method, path string) (*http.Respon
 	case json.Unmarshal(raw, &failure) != nil && strings.HasPrefix(res.Header.Get("Content-Type"), "text/plain"):
 		failure.Error = fmt.Sprintf("%.300s", bytes.TrimSpace(raw))
 	}
-	return nil, fmt.Errorf("%s returned %s: %s", c.url(), human.Line(res.Status), human.Line(failure.Error))
+	text := fmt.Sprintf("%s returned %s: %s", c.url(), human.Line(res.Status), human.Line(failure.Error))
+	return nil, &responseError{text: text, status: res.StatusCode, changed: failure.Changed}
 }
+
+// responseError is an error response of the admin port.
+type responseError struct {
+	text    string
+	status  int
+	changed int // see admin.Failure
+}
+
+func (e *responseError) Error() string { return e.text }
 
 func readResponse(res *http.Response) ([]byte, error) {
 	defer func() { _ = res.Body.Close() }() // It was only read.

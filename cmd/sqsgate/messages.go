@@ -170,17 +170,54 @@ func (c *editCommand) edit(ctx context.Context, p *process, action admin.Message
 		change.Walk = admin.Walk{Query: c.query, Limit: int64(c.Limit), Pin: true}
 		change.Unconfirmed = true
 	}
-	pages := change.Pages(func(e admin.Edit) (*admin.EditResult, error) {
-		return request[admin.EditResult](ctx, &c.selection, http.MethodPost, action.Route(), editValues(&e))
-	})
+	sender := &editSender{selection: &c.selection, action: action}
+	pages := change.Pages(func(e admin.Edit) (*admin.EditResult, error) { return sender.send(ctx, &e) })
 	err := follow(p, &change.Walk, pages, func(*admin.EditResult) error { return nil })
-	if err == nil || change.Found > 0 {
+	err = cmp.Or(err, sender.rejection)
+	if err == nil || change.Found > 0 || change.Tally.Changed > 0 {
 		printTally(p, action, change.Tally)
 	}
 	if err == nil && change.Tally.SkippedAll() && !action.SkipsSucceed {
 		return errors.New("nothing was changed: every selected message was skipped")
 	}
 	return err
+}
+
+// editSender sends the pages of a change.
+type editSender struct {
+	selection *selection
+	action    admin.MessageAction
+	rejection error // the first rejection of a message that the change has got past
+}
+
+// send changes a page. If a target rejects a message, it repeats the page once. The rejected message is hidden by then, so
+// the repetition skips it with the rest of its group, and yields the token of the next page. A result that comes with an
+// error has only Changed.
+func (s *editSender) send(ctx context.Context, e *admin.Edit) (*admin.EditResult, error) {
+	route := s.action.Route()
+	result, err := request[admin.EditResult](ctx, s.selection, http.MethodPost, route, editValues(e))
+	failure, failed := errors.AsType[*responseError](err)
+	if !failed {
+		return result, err
+	}
+
+	partial := &admin.EditResult{Changed: failure.changed}
+	if !s.action.Moves || failure.status != http.StatusConflict {
+		return partial, err
+	}
+
+	// The repetition leaves out the messages that have moved, so they must not count towards the limit twice.
+	e.Limit = max(1, e.Limit-failure.changed)
+	result, repeatErr := request[admin.EditResult](ctx, s.selection, http.MethodPost, route, editValues(e))
+	if repeatErr != nil {
+		return partial, err
+	}
+
+	s.rejection = cmp.Or(s.rejection, err)
+	result.Changed += failure.changed
+	result.Matched += failure.changed
+	result.Gone = max(0, result.Gone-failure.changed)
+	return result, nil
 }
 
 // ask describes a selection. Unless that is empty, it returns an error if the user does not confirm it.

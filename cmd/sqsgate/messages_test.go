@@ -111,3 +111,32 @@ func TestHarmlessCommandsSucceed(t *testing.T) {
 		}
 	}
 }
+
+func TestRedriveContinuesPastARejection(t *testing.T) {
+	responses := make(chan string, 3)
+	responses <- `{"version": 1, "error": "the target queue rejected a message", "changed": 2}`
+	responses <- `{"version": 1, "time_ms": 1500, "matched": 2, "in_flight": 1, "blocked": 1, "next_page_token": "next.ends"}`
+	responses <- `{"version": 1, "matched": 1, "changed": 1}`
+	close(responses)
+	web := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		response := <-responses
+		if strings.Contains(response, "error") {
+			w.WriteHeader(http.StatusConflict)
+		}
+		if r.FormValue("until") != "" {
+			t.Errorf("%s has a time, although its token has the ends", r.URL)
+		}
+		_, _ = io.WriteString(w, response)
+	}))
+	defer web.Close()
+
+	var stdout, stderr bytes.Buffer
+	status := run(t.Context(), []string{"messages", "redrive", "q", "--admin", web.URL, "--all", "--yes"}, nil, &stdout, &stderr)
+	const want = `Moved 3 messages.
+Skipped 1 message: in flight.
+Skipped 1 message: behind a message of the same group that was in flight or skipped.
+`
+	if status != exitError || stdout.String() != want || !strings.Contains(stderr.String(), "rejected a message") {
+		t.Errorf("status %d with\n%s%s", status, &stdout, &stderr)
+	}
+}

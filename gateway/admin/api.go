@@ -156,7 +156,12 @@ func (a *queueAPI) failure(err error) (int, Failure) {
 	default:
 		a.log.Warn("a request to the admin API failed", slog.Any("error", err))
 	}
-	return status, Failure{Version: APIVersion, Error: text}
+
+	failure := Failure{Version: APIVersion, Error: text}
+	if partial, ok := errors.AsType[*partialError](err); ok {
+		failure.Changed = partial.result.Changed
+	}
+	return status, failure
 }
 
 func (a *queueAPI) gateways(ctx context.Context, r *http.Request) (any, error) {

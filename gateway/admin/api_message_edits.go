@@ -58,9 +58,21 @@ func (a *queueAPI) edit(action string) changeHandler {
 		}
 		result, err := editor.EditMessages(ctx, record.Resource, e)
 		e.Audit(record, result, err)
-		if err != nil && result != nil && result.Changed > 0 { // A failure has no counts.
-			err = fmt.Errorf("%w; this request has changed %d of %d messages", err, result.Changed, result.Matched)
+		if err != nil && result != nil && result.Changed > 0 {
+			err = &partialError{err, result}
 		}
 		return result, err
 	}
 }
+
+// partialError is the failure of an action that has changed some messages.
+type partialError struct {
+	cause  error
+	result *EditResult
+}
+
+func (e *partialError) Error() string {
+	return fmt.Sprintf("%v; this request has changed %d of %d messages", e.cause, e.result.Changed, e.result.Matched)
+}
+
+func (e *partialError) Unwrap() error { return e.cause }

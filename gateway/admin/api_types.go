@@ -237,4 +237,6 @@ type Write struct {
 type Failure struct {
 	Version int    `json:"version"`
 	Error   string `json:"error"`
+	// Changed counts the messages that a failed action has changed.
+	Changed int `json:"changed,omitempty"`
 }

@@ -1,6 +1,11 @@
 package admin
 
-import "iter"
+import (
+	"iter"
+	"strings"
+
+	"sqsgate/gateway/internal/operator"
+)
 
 // Walk is the progress through the pages of a selection. A caller that has stopped can continue with a
 // Walk that has the same fields.
@@ -8,7 +13,8 @@ type Walk struct {
 	// Query is the selection, and its PageToken is where the walk continues. Its Limit is ignored.
 	Query MessageQuery
 	Limit int64 // of the messages on all pages; 0 = none
-	// Pin lowers Query.Until to the time of the first response, which leaves out later arrivals.
+	// Pin lowers Query.Until to the time of the first response, which leaves out later arrivals. It has no effect if
+	// the page tokens do that.
 	Pin bool
 
 	// Found and Scanned are the sums of all pages so far. Remaining estimates what is left to scan.
@@ -65,7 +71,8 @@ func (w *Walk) nextQuery() MessageQuery {
 }
 
 func (w *Walk) advance(p progress) {
-	if w.Pin && (w.Query.Until == 0 || w.Query.Until > p.time) {
+	hasEnds := strings.Contains(p.next, operator.EndsSeparator)
+	if w.Pin && !hasEnds && (w.Query.Until == 0 || w.Query.Until > p.time) {
 		w.Query.Until = max(p.time, w.Query.Since)
 	}
 	w.Found += int64(p.found)

@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -62,15 +63,16 @@ type Task struct {
 	Started int64      `json:"started"` // epoch milliseconds
 	Status  TaskStatus `json:"status"`
 	Moved   int64      `json:"moved,omitempty"`
-	ToMove  int64      `json:"to_move,omitempty"` // counted at the start
+	ToMove  int64      `json:"to_move,omitempty"` // counted at the start, and never below Moved
 	Reason  string     `json:"reason,omitempty"`  // why the task failed, or why its last round did
 	// Owner is the gateway that moves the messages. Version is the offset of the task's last
 	// record; it keeps growing while the owner is alive.
 	Owner   string `json:"owner,omitempty"`
 	Version int64  `json:"version"`
 	// Replay is set if the task sends deleted messages again instead of moving any. It selects them
-	// with the query parameters of the admin API, and Cursor is the token of the next page.
+	// with the query parameters of the admin API.
 	Replay string `json:"replay,omitempty"`
+	// Cursor is the token of a replay's next page. In an active move task, it has the offsets at which the task ends.
 	Cursor string `json:"cursor,omitempty"`
 	// Plan restricts an active replay to the ToMove messages that were counted for it.
 	Plan string `json:"plan,omitempty"`
@@ -82,7 +84,7 @@ type Progress struct {
 	Moved  int64
 	Reason string
 	Cursor string
-	// Plan and ToMove are set once, by a replay that was started without a plan.
+	// Plan and ToMove are set once, by a replay that was started without a plan. A move task sets ToMove with its Cursor.
 	Plan   string
 	ToMove int64
 	Owner  string
@@ -122,7 +124,7 @@ func (s *state) task(offset int64, r *record, e entry) outcome {
 		t := Task{
 			ID: r.Task.ID, Source: r.Name, Incarnation: e.Incarnation, Destination: r.Task.Destination, Rate: r.Task.Rate,
 			Started: r.Task.Started, Status: TaskRunning, ToMove: r.Task.ToMove, Owner: r.Task.Owner, Version: offset,
-			Confined: r.Task.Confined, Replay: r.Task.Replay, Plan: r.Task.Plan,
+			Confined: r.Task.Confined, Replay: r.Task.Replay, Plan: r.Task.Plan, Cursor: r.Task.Cursor,
 		}
 		s.tasks[r.Name] = append([]Task{t}, tasks[:min(len(tasks), maxTasks-1)]...)
 		return outcome{verdict: applied, task: t}
@@ -155,6 +157,9 @@ func (s *state) task(offset int64, r *record, e entry) outcome {
 			t.Plan = r.Task.Plan
 			t.ToMove = r.Task.ToMove
 		}
+		if t.Replay == "" { // A task also moves the messages that were in flight at its start, and have become visible.
+			t.ToMove = max(cmp.Or(r.Task.ToMove, t.ToMove), t.Moved)
+		}
 		// A progress report that races with a cancellation does not undo it.
 		if r.Task.Status != TaskRunning {
 			t.Status = r.Task.Status
@@ -163,6 +168,9 @@ func (s *state) task(offset int64, r *record, e entry) outcome {
 
 	if !t.Status.Active() {
 		t.Plan = ""
+	}
+	if !t.Status.Active() && t.Replay == "" {
+		t.Cursor = ""
 	}
 	t.Version = offset
 
@@ -200,7 +208,7 @@ func (s *state) storedTasks() (all []Task) {
 }
 
 // StartTask creates a RUNNING task for the queue t.Source, with t's ID, Destination, Confined, Rate,
-// Started, ToMove, Replay, Plan and Owner. It returns the errors of Get, ErrTaskActive or ErrTooManyTasks.
+// Started, ToMove, Replay, Cursor, Plan and Owner. It returns the errors of Get, ErrTaskActive or ErrTooManyTasks.
 func (c *Catalog) StartTask(ctx context.Context, t Task) (Task, error) {
 	e, err := c.catchUpAndResolve(ctx, t.Source)
 	if err != nil {
@@ -208,7 +216,7 @@ func (c *Catalog) StartTask(ctx context.Context, t Task) (Task, error) {
 	}
 	return c.writeTask(ctx, record{Op: opTask, Name: e.Name, Incarnation: e.Incarnation, Task: &taskRecord{
 		ID: t.ID, Destination: t.Destination, Rate: t.Rate, Started: t.Started, ToMove: t.ToMove, Owner: t.Owner,
-		Confined: t.Confined, Replay: t.Replay, Plan: t.Plan,
+		Confined: t.Confined, Replay: t.Replay, Plan: t.Plan, Cursor: t.Cursor,
 	}})
 }
 

@@ -39,6 +39,11 @@ type Operation struct {
 	Offsets []Offsets `msg:"of,omitempty"`
 	NoWait  bool      `msg:"nw,omitempty"`
 
+	// Below restricts a move or a count to the messages below the ends in Offsets, and Whole says that Offsets has all
+	// partitions of the shard. Gateways of protocol 7 and earlier ignore both: they move and count all messages.
+	Below bool `msg:"be,omitempty"`
+	Whole bool `msg:"wh,omitempty"`
+
 	// Backlog makes a watch end also when the shard has read the messages that it knows of. It is sent after an outcome
 	// with Pending, which gateways that do not know this field never return for a receive.
 	Backlog bool `msg:"bl,omitempty"`

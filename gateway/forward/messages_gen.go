@@ -328,8 +328,8 @@ func (z *Offsets) Msgsize() (s int) {
 func (z *Operation) MarshalMsg(b []byte) (o []byte, err error) {
 	o = msgp.Require(b, z.Msgsize())
 	// check for omitted fields
-	zb0001Len := uint32(25)
-	var zb0001Mask uint32 /* 25 bits */
+	zb0001Len := uint32(27)
+	var zb0001Mask uint32 /* 27 bits */
 	_ = zb0001Mask
 	if z.Shard == 0 {
 		zb0001Len--
@@ -407,13 +407,21 @@ func (z *Operation) MarshalMsg(b []byte) (o []byte, err error) {
 		zb0001Len--
 		zb0001Mask |= 0x400000
 	}
-	if z.Backlog == false {
+	if z.Below == false {
 		zb0001Len--
 		zb0001Mask |= 0x800000
 	}
-	if z.Depth == false {
+	if z.Whole == false {
 		zb0001Len--
 		zb0001Mask |= 0x1000000
+	}
+	if z.Backlog == false {
+		zb0001Len--
+		zb0001Mask |= 0x2000000
+	}
+	if z.Depth == false {
+		zb0001Len--
+		zb0001Mask |= 0x4000000
 	}
 	// variable map header, size zb0001Len
 	o = msgp.AppendMapHeader(o, zb0001Len)
@@ -581,11 +589,21 @@ func (z *Operation) MarshalMsg(b []byte) (o []byte, err error) {
 			o = msgp.AppendBool(o, z.NoWait)
 		}
 		if (zb0001Mask & 0x800000) == 0 { // if not omitted
+			// string "be"
+			o = append(o, 0xa2, 0x62, 0x65)
+			o = msgp.AppendBool(o, z.Below)
+		}
+		if (zb0001Mask & 0x1000000) == 0 { // if not omitted
+			// string "wh"
+			o = append(o, 0xa2, 0x77, 0x68)
+			o = msgp.AppendBool(o, z.Whole)
+		}
+		if (zb0001Mask & 0x2000000) == 0 { // if not omitted
 			// string "bl"
 			o = append(o, 0xa2, 0x62, 0x6c)
 			o = msgp.AppendBool(o, z.Backlog)
 		}
-		if (zb0001Mask & 0x1000000) == 0 { // if not omitted
+		if (zb0001Mask & 0x4000000) == 0 { // if not omitted
 			// string "e"
 			o = append(o, 0xa1, 0x65)
 			o = msgp.AppendBool(o, z.Depth)
@@ -877,6 +895,18 @@ func (z *Operation) UnmarshalMsg(bts []byte) (o []byte, err error) {
 				err = msgp.WrapError(err, "NoWait")
 				return
 			}
+		case "be":
+			z.Below, bts, err = msgp.ReadBoolBytes(bts)
+			if err != nil {
+				err = msgp.WrapError(err, "Below")
+				return
+			}
+		case "wh":
+			z.Whole, bts, err = msgp.ReadBoolBytes(bts)
+			if err != nil {
+				err = msgp.WrapError(err, "Whole")
+				return
+			}
 		case "bl":
 			z.Backlog, bts, err = msgp.ReadBoolBytes(bts)
 			if err != nil {
@@ -933,7 +963,7 @@ func (z *Operation) Msgsize() (s int) {
 	for za0005 := range z.Offsets {
 		s += z.Offsets[za0005].Msgsize()
 	}
-	s += 3 + msgp.BoolSize + 3 + msgp.BoolSize + 2 + msgp.BoolSize
+	s += 3 + msgp.BoolSize + 3 + msgp.BoolSize + 3 + msgp.BoolSize + 3 + msgp.BoolSize + 2 + msgp.BoolSize
 	return
 }
 

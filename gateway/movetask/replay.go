@@ -2,9 +2,7 @@ package movetask
 
 import (
 	"context"
-	"errors"
 
-	"sqsgate/consumer"
 	"sqsgate/gateway/catalog"
 )
 
@@ -29,38 +27,3 @@ type Planner interface {
 	// Plan returns the task's Plan and ToMove. The plan is "" until a round has made it.
 	Plan() (plan string, total int64)
 }
-
-// moveRounds is the Rounds of a task that moves messages. Its position is in the source's journal.
-type moveRounds struct {
-	mover Mover
-	task  catalog.Task
-	// rejection is why a message could not return to its source. rejected estimates how many could not
-	// since the last one that could.
-	rejection error
-	rejected  int
-}
-
-// maxRejected ends a task once that many messages in a row cannot return to their sources. They become
-// visible again after a while, so the task might otherwise never end.
-const maxRejected = 1000
-
-// Next continues past the messages that cannot return to their sources, and fails when the others have returned.
-func (m *moveRounds) Next(ctx context.Context, most int) (int, bool, error) {
-	moved, err := m.mover.MoveMessages(ctx, m.task.Source, m.task.Destination, most)
-	if moved > 0 {
-		m.rejected = 0
-	}
-	rejected := errors.Is(err, consumer.ErrQueueGone) || errors.As(err, new(*consumer.UnmovableError))
-	if rejected && m.task.Destination == "" && m.rejected < maxRejected {
-		m.rejection = err
-		m.rejected += most - moved
-		return moved, false, nil
-	}
-	if moved == 0 && err == nil {
-		err = m.rejection
-	}
-	return moved, moved == 0, err
-}
-
-func (*moveRounds) Cursor() string { return "" }
-func (*moveRounds) Close()         {}

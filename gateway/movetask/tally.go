@@ -25,8 +25,7 @@ type tally struct {
 // final returns the count with which a task ends. Of the unconfirmed messages, those count as
 // moved that the source had at the start and no longer has.
 func (n tally) final(ctx context.Context, log *slog.Logger, mover Mover, t *catalog.Task) int64 {
-	counter, ok := mover.(Counter)
-	if !ok || t.Replay != "" { // A replay takes nothing from the source.
+	if t.Replay != "" { // A replay takes nothing from the source.
 		return n.confirmed
 	}
 	if n.unconfirmed == 0 || n.confirmed >= t.ToMove {
@@ -34,10 +33,22 @@ func (n tally) final(ctx context.Context, log *slog.Logger, mover Mover, t *cata
 	}
 	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
 	defer cancel()
-	left, err := counter.VisibleMessages(ctx, t.Source)
+	left, err := countLeft(ctx, mover, t)
 	if err != nil {
 		log.LogAttrs(ctx, slog.LevelWarn, "cannot count the source; the task may report too few moved messages", slog.Any("error", err))
 		return n.confirmed
 	}
 	return n.confirmed + min(max(t.ToMove-left-n.confirmed, 0), n.unconfirmed)
+}
+
+// countLeft returns how many of a task's messages are still in its source. If the mover cannot count, that is all of them.
+func countLeft(ctx context.Context, mover Mover, t *catalog.Task) (int64, error) {
+	if bounder, ok := mover.(Bounder); ok && t.Cursor != "" {
+		left, err := bounder.CountBelow(ctx, t.Source, t.Cursor)
+		return left.Visible + left.Delayed, err
+	}
+	if counter, ok := mover.(Counter); ok {
+		return counter.VisibleMessages(ctx, t.Source)
+	}
+	return t.ToMove, nil
 }

@@ -29,7 +29,8 @@ type worker struct {
 	most      int // messages in a round
 
 	moved     tally
-	cursor    string // after the last round
+	cursor    string // of a replay, after the last round
+	endsKnown bool   // this worker has recorded the ends of its move task
 	lastError string // the error of the last round
 	failures  int    // consecutive failed rounds
 	reported  time.Time
@@ -117,7 +118,7 @@ func (w *worker) run(ctx context.Context) (decision, bool) {
 			return next, true
 		}
 
-		if !w.recordPlan(ctx) {
+		if !w.recordPlan(ctx) || !w.recordEnds(ctx) {
 			return decision{}, false
 		}
 		if time.Since(w.reported) >= reportEvery-next.pause && !w.renew(ctx) {
@@ -166,7 +167,9 @@ func (w *worker) supervise(ctx context.Context) (did round, owned bool) {
 func (w *worker) record(ctx context.Context, did *round) {
 	w.moved.confirmed += int64(did.moved)
 	w.metrics.moved.Add(float64(did.moved))
-	w.cursor = w.rounds.Cursor()
+	if w.task.Replay != "" {
+		w.cursor = w.rounds.Cursor()
+	}
 	if did.err == nil {
 		w.failures = 0
 		w.lastError = ""
@@ -197,6 +200,22 @@ func (w *worker) recordPlan(ctx context.Context) bool {
 	_, ok = w.report(ctx, catalog.Progress{
 		Status: catalog.TaskRunning, Moved: w.moved.confirmed, Cursor: w.cursor, Plan: w.task.Plan, ToMove: w.task.ToMove,
 	})
+	return ok
+}
+
+// recordEnds records the ends of a move task once, so that the next owner moves the same messages. It does so even if the
+// task began with them, because earlier releases keep a cursor only from a report. Its result is that of report.
+func (w *worker) recordEnds(ctx context.Context) bool {
+	moves, ok := w.rounds.(*moveRounds)
+	if !ok || w.endsKnown || moves.task.Cursor == "" {
+		return true
+	}
+
+	w.endsKnown = true
+	w.task.Cursor = moves.task.Cursor
+	w.task.ToMove = moves.task.ToMove
+	_, ok = w.report(ctx, catalog.Progress{Status: catalog.TaskRunning, Moved: w.moved.confirmed, Cursor: w.task.Cursor, ToMove: w.task.ToMove})
+	w.reported = time.Now()
 	return ok
 }
 

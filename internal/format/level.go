@@ -24,7 +24,7 @@ const (
 	Generations Level = 6
 	// DefaultGroups (release 0.7) adds the attribute YdbDefaultGroup, and FIFO queues that only receive.
 	DefaultGroups Level = 7
-	// Bounds (release 0.8) adds the end offsets of a move task.
+	// Bounds (release 0.8) adds the end offsets in the page tokens of an action on messages.
 	Bounds Level = 8
 )
 

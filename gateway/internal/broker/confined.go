@@ -1,7 +1,6 @@
 package broker
 
 import (
-	"context"
 	"errors"
 
 	"sqsgate/consumer"
@@ -14,10 +13,10 @@ const currentSources = " sources"
 
 var errNotSource = errors.New("its source queue does not exist or no longer uses this dead-letter queue; specify a DestinationArn")
 
-// MoveToCurrentSources moves messages back to where they came from, but only to a queue that still has
-// the source as its dead-letter queue.
-func (b *Broker) MoveToCurrentSources(ctx context.Context, source string, most int) (int, error) {
-	moved, err := b.Move(ctx, source, source+currentSources, most)
+// MoveToCurrentSources calls move with a destination that leads messages back to where they came from, but only to a queue
+// that still has the source as its dead-letter queue.
+func (b *Broker) MoveToCurrentSources(source string, move func(destination string) (int, error)) (int, error) {
+	moved, err := move(source + currentSources)
 	if errors.Is(err, consumer.ErrQueueGone) && b.Catalog.Has(source) {
 		err = &consumer.UnmovableError{Reason: errNotSource}
 	}

@@ -28,6 +28,7 @@ type operation struct {
 	peek         *forward.Peek
 	edit         *forward.Edit
 	offsets      []forward.Offsets // for a purge or a count; without them, the owner describes the topic
+	below, whole bool              // see forward.Operation
 	noWait       bool              // see forward.Operation
 	backlog      bool              // see forward.Operation
 	// stamp is set if another gateway has sent the operation with one.

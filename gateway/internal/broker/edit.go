@@ -2,6 +2,7 @@ package broker
 
 import (
 	"context"
+	"errors"
 	"slices"
 
 	"sqsgate/consumer"
@@ -12,7 +13,8 @@ import (
 )
 
 // Edit applies an action to the entries of a peek, in their order, and returns how many it has changed,
-// even after an error. target names the queue to which a redrive moves a message.
+// even after an error. target names the queue to which a redrive moves a message. Edit continues past a
+// *consumer.UnmovableError, and returns it in the end.
 func (b *Broker) Edit(ctx context.Context, q *Queue, action operator.Action, entries []PageEntry, target func(*operator.Message) string) (changed int, err error) {
 	// Even if this gateway owns the queue, the next owner must be able to read the journal.
 	if err := b.permit(q, &operation{kind: opEdit, edit: &forward.Edit{Action: action.Name}}); err != nil {
@@ -29,11 +31,13 @@ func (b *Broker) Edit(ctx context.Context, q *Queue, action operator.Action, ent
 		}
 		o := b.dispatch(ctx, run[0].shard, &operation{kind: opEdit, edit: e})
 		changed += o.moved
-		if o.err != nil {
+		if errors.As(o.err, new(*consumer.UnmovableError)) {
+			err = o.err
+		} else if o.err != nil {
 			return changed, o.err
 		}
 	}
-	return changed, nil
+	return changed, err
 }
 
 // byPartition groups entries by partition, in the order in which the partitions first occur.

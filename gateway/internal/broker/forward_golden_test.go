@@ -119,6 +119,8 @@ func goldenExchanges() []exchange {
 		{"repeat", operation{kind: opRepeat, receive: receive}, received},
 		{"stamped purge", operation{kind: opPurge, stamp: stamp, offsets: offsets}, outcome{err: consumer.ErrMoved, term: 5}},
 		{"move without a wait", operation{kind: opMove, target: 5, most: 6, noWait: true}, outcome{}},
+		{"move below ends", operation{kind: opMove, target: 5, most: 6, noWait: true, offsets: offsets, below: true}, outcome{}},
+		{"count below ends", operation{kind: opCounts, offsets: offsets, below: true, whole: true}, outcome{}},
 		{"release rejected", operation{kind: opReleaseRejected}, outcome{}},
 		{"edit: delete", edit("delete", 0), outcome{moved: 1}},
 		{"edit: redrive", edit("redrive", 1<<40), outcome{moved: 1}},

@@ -31,15 +31,19 @@ func (b *Broker) Move(ctx context.Context, source, destination string, most int)
 	if err != nil {
 		return 0, err
 	}
-	target := consumer.TargetSources
-	if destination != "" {
-		target = consumer.TargetOf(destination)
-	}
-	moved, err := b.moveCounted(ctx, q, &operation{kind: opMove, target: target, most: most, noWait: true})
+	moved, err := b.moveCounted(ctx, q, &operation{kind: opMove, target: targetOf(destination), most: most, noWait: true})
 	if err != nil {
 		return moved, fmt.Errorf("moving messages of %s: %w", source, err)
 	}
 	return moved, nil
+}
+
+// targetOf returns the target of a move to a queue or, if destination is "", back to the sources.
+func targetOf(destination string) uint64 {
+	if destination == "" {
+		return consumer.TargetSources
+	}
+	return consumer.TargetOf(destination)
 }
 
 // ReleaseRejected makes the messages of a queue visible that the target of a move has rejected. It does
@@ -108,6 +112,15 @@ func (b *Broker) moveShard(ctx context.Context, q *Queue, op *operation) outcome
 	if err := ctx.Err(); err != nil {
 		return outcome{err: fmt.Errorf("%w: %w", consumer.ErrUnavailable, err)}
 	}
+	if op.below {
+		own := *op
+		own.offsets = offsetsOf(q, op.offsets)
+		if len(own.offsets) == 0 {
+			return outcome{}
+		}
+		op = &own
+	}
+
 	if !b.Clustered() || b.Homes.Here(q.key) {
 		return b.dispatch(ctx, q, op)
 	}

@@ -2,10 +2,39 @@ package broker
 
 import (
 	"context"
+	"errors"
+	"fmt"
+	"time"
 
 	"sqsgate/consumer"
 	"sqsgate/gateway/forward"
+	"sqsgate/internal/retry"
 )
+
+// describeAttempts bounds how often withOffsets describes the topic.
+const describeAttempts = 8
+
+// withOffsets calls use with a description of the queue. It starts over if that fails, or if use returns
+// consumer.ErrNoPartition, which means that the description is outdated.
+func (b *Broker) withOffsets(ctx context.Context, q *Queue, use func([]forward.Offsets) error) error {
+	backoff := retry.Backoff{First: 50 * time.Millisecond, Last: 2 * time.Second}
+	for attempt := 0; ; attempt++ {
+		described, err := b.describe(ctx, q)
+		if IsGone(err) {
+			return err
+		}
+		if err == nil {
+			err = use(described)
+			if !errors.Is(err, consumer.ErrNoPartition) {
+				return err
+			}
+			err = fmt.Errorf("%w: %w", consumer.ErrUnavailable, err)
+		}
+		if attempt+1 == describeAttempts || !backoff.Wait(ctx, attempt) {
+			return err
+		}
+	}
+}
 
 // describe returns the offsets of the partitions of all shards.
 func (b *Broker) describe(ctx context.Context, q *Queue) (described []forward.Offsets, err error) {

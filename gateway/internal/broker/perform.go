@@ -93,6 +93,11 @@ func (b *Broker) runPurge(ctx context.Context, q *Queue, op operation) outcome {
 }
 
 func (b *Broker) runCounts(ctx context.Context, q *Queue, op operation) outcome {
+	if op.below {
+		counts, err := b.Consumer.Queue(q.spec).CountBelow(ctx, consumerOffsets(q, op.offsets), op.whole)
+		return outcome{depth: consumer.Depth{Counts: counts}, err: err}
+	}
+
 	counts, err := b.Consumer.CountsAt(ctx, q.spec, consumerOffsets(q, op.offsets))
 	return outcome{depth: consumer.Depth{Counts: counts}, err: err}
 }
@@ -113,6 +118,11 @@ func (b *Broker) runSend(ctx context.Context, q *Queue, op operation) outcome {
 }
 
 func (b *Broker) runMove(ctx context.Context, q *Queue, op operation) outcome {
+	if op.below {
+		moved, err := b.Consumer.Queue(q.spec).MoveBelow(ctx, op.target, op.most, consumerOffsets(q, op.offsets))
+		return outcome{moved: moved, err: err}
+	}
+
 	move := b.Consumer.Queue(q.spec).MoveOut
 	if op.noWait {
 		move = b.Consumer.Queue(q.spec).MoveLoaded

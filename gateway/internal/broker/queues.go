@@ -31,10 +31,11 @@ type Queue struct {
 	// described is the last description of RecentCounts. The copies of a Queue share it.
 	described *atomic.Pointer[describedOffsets]
 	// deadLetter is the target of the RedrivePolicy. withoutRedrive is the same queue without
-	// that policy, and applies while the target does not exist.
+	// that policy, and applies while the target does not exist or SNS leads from it back to the queue.
 	deadLetter     string
 	withoutRedrive *Queue
-	sharding       *sharding // nil if the queue has one shard
+	loop           *atomic.Pointer[loopCheck] // set with deadLetter
+	sharding       *sharding                  // nil if the queue has one shard
 }
 
 // Lookup returns the named queue. It calls the topic server only if the name is unknown.
@@ -93,9 +94,9 @@ func (b *Broker) lookupIncarnation(ctx context.Context, name string, incarnation
 func (b *Broker) QueueOf(found *catalog.Queue) *Queue { return b.current(b.parse(*found)) }
 
 // current returns the queue with the settings that currently apply. While its dead-letter queue does
-// not exist or only receives, messages stay in the queue and can still be received.
+// not exist, only receives or feeds the queue through SNS, messages stay in the queue and can still be received.
 func (b *Broker) current(q *Queue) *Queue {
-	if q.withoutRedrive != nil && !b.takesDeadLetters(q.deadLetter) {
+	if q.withoutRedrive != nil && (!b.takesDeadLetters(q.deadLetter) || b.deadLettersReturn(q)) {
 		return q.withoutRedrive
 	}
 	return q
@@ -163,6 +164,7 @@ func (b *Broker) parse(found catalog.Queue) *Queue {
 			without := *q
 			without.divide()
 			q.deadLetter = target
+			q.loop = new(atomic.Pointer[loopCheck])
 			q.withoutRedrive = &without
 			q.spec.Settings.MaxReceiveCount = policy.MaxReceive
 			q.spec.Settings.DeadLetterTopic, q.spec.Settings.DeadLetterConsumer = b.topicOf(target)

@@ -5,6 +5,7 @@ import (
 	"net/http"
 
 	"sqsgate/gateway/catalog"
+	"sqsgate/gateway/internal/sns/topics"
 )
 
 // deadLetters is the data of a queue's page of dead letters.
@@ -17,6 +18,8 @@ type deadLetters struct {
 	Destinations destinations
 	// OwnTopic reports that the queue's redrive policy has no effect, because it targets the queue's own topic.
 	OwnTopic bool
+	// Republished reports that it has no effect, because an SNS topic would deliver the dead letters to the queue again.
+	Republished bool
 }
 
 // Searching reports whether the list is the result of a search. A button for all messages would mislead then.
@@ -30,6 +33,7 @@ func (c *Console) deadLettersView(ctx context.Context, r *http.Request, p *page)
 	d := deadLetters{Tasks: c.opts.Catalog.MoveTasks(p.Queue.Name)}
 	target, _ := c.opts.Catalog.Look(p.Queue.DeadLetter.Target)
 	d.OwnTopic = target.Topic == p.Queue.Topic
+	d.Republished = topics.SubscribersIn(c.opts.Catalog).Republishes(p.Queue.DeadLetter.Target, p.Queue.Name)
 	d.IsTarget = len(p.Queue.DeadLetter.Sources)+len(p.Queue.DeadLetter.Subscriptions)+len(d.Tasks) > 0
 	if d.IsTarget && !isLiveUpdate(r) {
 		d.Destinations = c.destinationsOf(p.Queue)

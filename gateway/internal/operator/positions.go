@@ -8,6 +8,9 @@ import (
 	"slices"
 )
 
+// EndsSeparator precedes the end offsets in the page token of a change that leaves out later arrivals.
+const EndsSeparator = "."
+
 // Position is the place of a message in its queue.
 type Position struct{ Partition, Offset int64 }
 

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"strings"
 
+	"sqsgate/consumer"
 	"sqsgate/gateway/admin"
 	"sqsgate/gateway/forward"
 	"sqsgate/gateway/internal/broker"
@@ -61,7 +62,7 @@ func (o *Overview) EditMessages(ctx context.Context, name string, e admin.Edit) 
 		}
 	}
 	out.SkippedGroups = skipped.token()
-	return out, nil
+	return out, adminError(ed.rejection)
 }
 
 // editor applies an action to one page of messages.
@@ -75,6 +76,8 @@ type editor struct {
 	ordered  bool // the action must keep the order of message groups
 	skipped  skippedGroups
 	inFlight map[string]operator.Position // see firstInFlight
+
+	rejection error // of a message by its target; the rest of the page is changed all the same
 }
 
 // search returns the messages of the page, and describes it in the result.
@@ -86,9 +89,10 @@ func (e *editor) search(ctx context.Context, request *admin.Edit) ([]broker.Page
 		p.Share = copyShare
 	}
 	var page *broker.Peeked
+	var suffix string
 	var err error
 	if request.Positions == "" {
-		page, err = e.overview.peek(ctx, e.queue, &query, p)
+		page, suffix, err = e.searchBelowEnds(ctx, &query, p)
 	} else {
 		query.Newest = false
 		page, err = e.searchPositions(ctx, query, p, request.Positions)
@@ -99,7 +103,9 @@ func (e *editor) search(ctx context.Context, request *admin.Edit) ([]broker.Page
 	e.result.Matched = len(page.Entries)
 	e.result.Scanned = page.Scanned
 	e.result.Remaining = page.Remaining
-	e.result.NextPageToken = pageToken(e.queue, &query, page)
+	if len(page.Cursor) > 0 {
+		e.result.NextPageToken = pageToken(e.queue, &query, page) + suffix
+	}
 	return page.Entries, nil
 }
 
@@ -139,6 +145,10 @@ func (e *editor) apply(ctx context.Context, entries []broker.PageEntry) error {
 	}
 	changed, err := e.overview.broker.Edit(ctx, e.queue, e.action, picked, e.target)
 	e.result.Changed += changed
+	if errors.As(err, new(*consumer.UnmovableError)) {
+		e.rejection = err
+		err = nil
+	}
 	if err == nil && e.ordered && changed < len(picked) {
 		return e.skipRefused(ctx, picked)
 	}

@@ -1,0 +1,22 @@
+package broker
+
+import "sqsgate/gateway/internal/sns/topics"
+
+// loopCheck is the result of deadLettersReturn at a position of the catalog.
+type loopCheck struct {
+	position int64
+	returns  bool
+}
+
+// deadLettersReturn reports whether SNS topics would deliver the dead letters of a queue to it again. Every request
+// asks, so the result is kept until the catalog changes.
+func (b *Broker) deadLettersReturn(q *Queue) bool {
+	position := b.Catalog.Position()
+	if last := q.loop.Load(); last != nil && last.position == position {
+		return last.returns
+	}
+
+	returns := topics.SubscribersIn(b.Catalog).Republishes(q.deadLetter, q.Name)
+	q.loop.Store(&loopCheck{position: position, returns: returns})
+	return returns
+}

@@ -1,0 +1,118 @@
+package broker
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"sqsgate/consumer"
+	"sqsgate/gateway/forward"
+	"sqsgate/internal/shard"
+)
+
+// The ends of a move task are the end offsets of the source's partitions at its start. Their text is a stored format; see
+// the catalog's FORMAT.md.
+const (
+	endsPrefix = "ends"
+	endFormat  = "%d:%d:%d" // shard, partition, end
+)
+
+// Ends returns the present ends of a queue, and counts the messages below them as CountBelow does.
+func (b *Broker) Ends(ctx context.Context, q *Queue) (ends string, counts consumer.Counts, err error) {
+	ctx, cancel := context.WithTimeout(ctx, moveRoundTimeout)
+	defer cancel()
+
+	// A count waits for the publications and dead letters that are on their way to the queue.
+	if _, err := b.Counts(ctx, q); err != nil {
+		return "", consumer.Counts{}, err
+	}
+
+	err = b.withOffsets(ctx, q, func(described []forward.Offsets) (err error) {
+		ends = formatEnds(described)
+		counts, err = b.countBelow(ctx, q, operation{kind: opCounts, offsets: described, below: true, whole: true})
+		return err
+	})
+	return ends, counts, err
+}
+
+// MoveBelow moves messages like Move, but only those below the ends. It does not wait for messages that cannot be moved yet.
+func (b *Broker) MoveBelow(ctx context.Context, source, destination, ends string, most int) (int, error) {
+	ctx, cancel := context.WithTimeout(ctx, moveRoundTimeout)
+	defer cancel()
+	q, offsets, err := b.lookupBounded(ctx, source, ends)
+	if err != nil {
+		return 0, err
+	}
+
+	o := b.moveShards(ctx, q, &operation{kind: opMove, target: targetOf(destination), most: most, noWait: true, offsets: offsets, below: true})
+	if o.err != nil {
+		return o.moved, fmt.Errorf("moving messages of %s: %w", source, o.err)
+	}
+	return o.moved, nil
+}
+
+// CountBelow counts the messages below the ends, as consumer.Queue.CountBelow does.
+func (b *Broker) CountBelow(ctx context.Context, source, ends string) (consumer.Counts, error) {
+	ctx, cancel := context.WithTimeout(ctx, moveRoundTimeout)
+	defer cancel()
+	q, offsets, err := b.lookupBounded(ctx, source, ends)
+	if err != nil {
+		return consumer.Counts{}, err
+	}
+	return b.countBelow(ctx, q, operation{kind: opCounts, offsets: offsets, below: true})
+}
+
+// countBelow runs a count at the shards for which it has offsets.
+func (b *Broker) countBelow(ctx context.Context, q *Queue, op operation) (consumer.Counts, error) {
+	shards := eachShard(q, func(s *Queue) outcome {
+		own := op
+		own.offsets = offsetsOf(s, op.offsets)
+		if len(own.offsets) == 0 {
+			return outcome{}
+		}
+		return b.dispatch(ctx, s, &own)
+	})
+	d, err := total(shards)
+	return d.Counts, err
+}
+
+func (b *Broker) lookupBounded(ctx context.Context, source, ends string) (*Queue, []forward.Offsets, error) {
+	offsets, err := ParseEnds(ends)
+	if err != nil {
+		return nil, nil, err
+	}
+	q, err := b.Lookup(ctx, source)
+	return q, offsets, err
+}
+
+// formatEnds leaves out the partitions that have no unfinished message.
+func formatEnds(described []forward.Offsets) string {
+	text := []byte(endsPrefix)
+	for _, p := range described {
+		if max(p.Start, p.Committed) < p.End {
+			text = fmt.Appendf(text, " "+endFormat, p.Shard, p.Partition, p.End)
+		}
+	}
+	return string(text)
+}
+
+var errEnds = errors.New("the end offsets of the task are invalid")
+
+// ParseEnds decodes what Ends has returned.
+func ParseEnds(text string) (ends []forward.Offsets, err error) {
+	list, ok := strings.CutPrefix(text, endsPrefix)
+	if !ok {
+		return nil, errEnds
+	}
+
+	for field := range strings.FieldsSeq(list) {
+		var p forward.Offsets
+		_, err := fmt.Sscanf(field, endFormat, &p.Shard, &p.Partition, &p.End)
+		if err != nil || p.Shard < 0 || p.Shard >= shard.Max {
+			return nil, errEnds
+		}
+		ends = append(ends, p)
+	}
+	return ends, nil
+}

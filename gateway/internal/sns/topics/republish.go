@@ -1,0 +1,47 @@
+package topics
+
+import (
+	"sqsgate/gateway/catalog"
+	"sqsgate/internal/sns/entry"
+)
+
+// Subscribers returns the queues that SNS topics deliver to when a message is written to the YDB topic at a path below the
+// queue root.
+type Subscribers func(path string) []string
+
+// SubscribersIn returns the Subscribers that a catalog has at the time of each call.
+func SubscribersIn(c *catalog.Catalog) Subscribers {
+	return func(path string) (queues []string) {
+		for _, user := range c.SNS().Sharing(path) {
+			topic, _ := entry.Split(user.Name)
+			if topic == "" {
+				continue
+			}
+			for subscription := range c.SNS().Subscriptions(entry.SubscriptionsOf(topic)) {
+				_, queue := entry.Split(subscription.Name)
+				queues = append(queues, queue)
+			}
+		}
+		return queues
+	}
+}
+
+// Republishes reports whether SNS topics deliver the messages of target to the YDB topic of source, in one step or
+// several. Neither queue needs to exist. The dead-letter queues of subscriptions do not count, because they get only what fails.
+func (subscribers Subscribers) Republishes(target, source string) bool {
+	start := pathOf(target)
+	visited := map[string]bool{start: true}
+	for paths := []string{start}; len(paths) > 0; paths = paths[1:] {
+		for _, queue := range subscribers(paths[0]) {
+			path := pathOf(queue)
+			if path == pathOf(source) {
+				return true
+			}
+			if !visited[path] {
+				visited[path] = true
+				paths = append(paths, path)
+			}
+		}
+	}
+	return false
+}

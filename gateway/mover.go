@@ -1,0 +1,66 @@
+package gateway
+
+import (
+	"context"
+
+	"sqsgate/consumer"
+	"sqsgate/gateway/movetask"
+)
+
+// This file has the methods with which a movetask.Runner moves messages.
+
+var _ movetask.Bounder = (*Server)(nil)
+
+// MoveMessages moves up to most visible messages of a queue. It implements movetask.Mover.
+func (s *Server) MoveMessages(ctx context.Context, source, destination string, most int) (int, error) {
+	return s.moveForTask(source, destination, func(to string) (int, error) { return s.broker.Move(ctx, source, to, most) })
+}
+
+// MoveBelow moves up to most visible messages that are below the ends. It implements movetask.Bounder.
+func (s *Server) MoveBelow(ctx context.Context, source, destination, ends string, most int) (int, error) {
+	return s.moveForTask(source, destination, func(to string) (int, error) { return s.broker.MoveBelow(ctx, source, to, ends, most) })
+}
+
+// moveForTask calls move with the destination that the source's task may use.
+func (s *Server) moveForTask(source, destination string, move func(destination string) (int, error)) (int, error) {
+	// Earlier releases started such tasks, and a subscription can close a loop later.
+	if err := s.guard.checkLoop(source, destination); err != nil {
+		return 0, &consumer.UnmovableError{Reason: err}
+	}
+
+	if tasks := s.opts.Catalog.Tasks(source); destination == "" && len(tasks) > 0 && tasks[0].Confined {
+		return s.broker.MoveToCurrentSources(source, move)
+	}
+	return move(destination)
+}
+
+// EndOffsets returns the present ends of a queue, and how many messages a task would move. It implements movetask.Bounder.
+func (s *Server) EndOffsets(ctx context.Context, source string) (ends string, toMove int64, err error) {
+	q, err := s.broker.Lookup(ctx, source)
+	if err != nil {
+		return "", 0, err
+	}
+	ends, counts, err := s.broker.Ends(ctx, q)
+	return ends, counts.Visible + counts.Delayed, err
+}
+
+// CountBelow counts the messages of a queue that are below the ends. It implements movetask.Bounder.
+func (s *Server) CountBelow(ctx context.Context, source, ends string) (consumer.Counts, error) {
+	return s.broker.CountBelow(ctx, source, ends)
+}
+
+// ReleaseRejected makes the messages of a queue visible that MoveMessages could not move. It implements
+// movetask.Releaser.
+func (s *Server) ReleaseRejected(ctx context.Context, source string) error {
+	return s.broker.ReleaseRejected(ctx, source)
+}
+
+// VisibleMessages returns how many messages of a queue can be received. It implements movetask.Counter.
+func (s *Server) VisibleMessages(ctx context.Context, name string) (int64, error) {
+	q, err := s.broker.Lookup(ctx, name)
+	if err != nil {
+		return 0, err
+	}
+	counts, err := s.broker.Counts(ctx, q)
+	return counts.Visible, err
+}

@@ -1,0 +1,110 @@
+package movetask
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"sqsgate/consumer"
+	"sqsgate/gateway/catalog"
+	"sqsgate/internal/retry"
+)
+
+// Bounder is an optional interface of a Mover that restricts a task to the messages that its source had at the start.
+// Without it, a task ends after the first round that moves nothing.
+type Bounder interface {
+	// EndOffsets returns the present ends of a queue in the form of a task's Cursor, and how many messages are to be moved.
+	EndOffsets(ctx context.Context, source string) (ends string, toMove int64, err error)
+	// MoveBelow is MoveMessages for the messages below the ends. It returns 0 if none can be moved at present.
+	MoveBelow(ctx context.Context, source, destination, ends string, most int) (moved int, err error)
+	// CountBelow counts the messages below the ends, as consumer.Queue.CountBelow does.
+	CountBelow(ctx context.Context, source, ends string) (consumer.Counts, error)
+}
+
+// maxRejected ends a task once that many messages in a row were rejected. They become visible again after a
+// while, so the task might otherwise never end.
+const maxRejected = 1000
+
+// moveRounds is the Rounds of a task that moves messages. Its position is in the source's journal, and its Cursor
+// has the ends.
+type moveRounds struct {
+	mover Mover
+	task  catalog.Task
+	// rejection is why a message could not be moved. rejected estimates how many could not since the last one that could.
+	rejection error
+	rejected  int
+	waits     int // consecutive rounds that found only messages which cannot be moved yet
+}
+
+// Next continues past rejected messages, and fails when the others have moved.
+func (m *moveRounds) Next(ctx context.Context, most int) (moved int, last bool, err error) {
+	bounder, bounded := m.mover.(Bounder)
+	switch {
+	case !bounded:
+		moved, err = m.mover.MoveMessages(ctx, m.task.Source, m.task.Destination, most)
+	case m.task.Cursor == "":
+		return 0, false, m.bound(ctx, bounder)
+	default:
+		moved, err = bounder.MoveBelow(ctx, m.task.Source, m.task.Destination, m.task.Cursor, most)
+	}
+
+	if moved > 0 {
+		m.rejected = 0
+		m.waits = 0
+	}
+	switch {
+	case m.concernsSomeMessages(err) && m.rejected < maxRejected:
+		m.rejection = err
+		m.rejected += most - moved
+		return moved, false, nil
+	case moved > 0 || err != nil:
+		return moved, false, err
+	case !bounded:
+		return 0, true, m.rejection
+	}
+
+	last, err = m.awaitRest(ctx, bounder)
+	return 0, last, err
+}
+
+// concernsSomeMessages reports whether an error leaves the other messages movable.
+func (m *moveRounds) concernsSomeMessages(err error) bool {
+	lacksSource := m.task.Destination == "" && errors.Is(err, consumer.ErrQueueGone)
+	return lacksSource || errors.As(err, new(*consumer.UnmovableError))
+}
+
+// bound restricts a task that was started without ends to the messages that its source has now.
+func (m *moveRounds) bound(ctx context.Context, bounder Bounder) error {
+	ends, toMove, err := bounder.EndOffsets(ctx, m.task.Source)
+	if err != nil {
+		return err
+	}
+
+	m.task.Cursor = ends
+	m.task.ToMove = m.task.Moved + toMove
+	return nil
+}
+
+// awaitRest follows a round that has moved nothing. It reports whether the task is over, and otherwise waits a moment for the
+// messages that are blocked, delayed or not loaded yet.
+func (m *moveRounds) awaitRest(ctx context.Context, bounder Bounder) (last bool, err error) {
+	left, err := bounder.CountBelow(ctx, m.task.Source, m.task.Cursor)
+	switch {
+	case err != nil:
+		return false, err
+	case left == consumer.Counts{}:
+		return true, nil
+	case left.Visible == 0 && m.rejection != nil:
+		return true, m.rejection
+	case left.Visible == 0 && left.Delayed == 0:
+		return true, nil
+	}
+
+	retry.Backoff{First: 20 * time.Millisecond, Last: time.Second}.Wait(ctx, m.waits)
+	m.waits++
+	return false, nil
+}
+
+func (m *moveRounds) Cursor() string { return m.task.Cursor }
+
+func (*moveRounds) Close() {}
