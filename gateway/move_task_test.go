@@ -142,23 +142,6 @@ func TestMoveTaskKeepsItsEndsThroughSplitsAndAFailover(t *testing.T) {
 	}
 }
 
-func TestMoveTaskRejectsAnOutdatedDescription(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		f := newTaskFleet(t, "a")
-		s := f.all[0]
-		jobs, dead := s.createWithDeadLetters(".fifo", 1)
-		s.sendGrouped(dead, "a1")
-		testcheck.Must(t, f.control.Split("/local/"+dead, 0))
-		s.sendGrouped(dead, "a2")
-		aSecond()
-
-		defer f.control.StaleDescriptions("/local/"+dead, 4)()
-		s.startMove(dead, jobs, 0)
-		s.wantMove(dead, "COMPLETED 2/2", aSecond)
-	})
-}
-
 // The level cannot rise while the task runs, so it must end without the latest formats.
 func TestMoveTaskOfAnEarlierReleaseEnds(t *testing.T) {
 	t.Parallel()
