@@ -209,8 +209,8 @@ func (s *Server) Failed() <-chan struct{} { return s.store.Failed() }
 // Err returns the cause of the store's failure, or nil.
 func (s *Server) Err() error { return s.store.Err() }
 
-// Writable returns an error if even the writes that consumers need are rejected, because the store has failed or
-// less than ReserveBytes are free. Messages are rejected earlier than that.
+// Writable returns an error if even the writes that consumers need are rejected or blocked, because the store has failed, the
+// disk hangs, or less than ReserveBytes are free. Messages are rejected earlier than that.
 func (s *Server) Writable() error { return s.store.Writable(store.RoomReserve) }
 
 // Close ends all sessions with UNAVAILABLE, waits for the calls and closes the

@@ -63,7 +63,9 @@ func (s *Store) commitLoop() {
 		case <-s.failed:
 		}
 		s.committing.Lock()
+		s.stalls.begin(applying)
 		ops, more = s.commitQueued(ops[:0])
+		s.stalls.end(applying)
 		s.committing.Unlock()
 		clear(ops)
 	}
@@ -141,7 +143,9 @@ func (s *Store) commitRound(ops []Op, room Room) bool {
 
 func (s *Store) finishLoop() {
 	for r := range s.rounds {
+		s.stalls.begin(syncing)
 		s.finishRound(r)
+		s.stalls.end(syncing)
 	}
 }
 

@@ -13,7 +13,7 @@
 // batch and passes the batch to pebble. The finisher waits for the sync of each batch in order and completes its
 // ops. The next batch is built while one is being synced, so a slow disk makes the batches larger rather than
 // the queue longer. Further goroutines wait for pebble while space is reclaimed (reclaimer.go,
-// room.go, pressure.go). Close waits for all of them.
+// room.go, pressure.go). Close waits for all of them. A timer reports a committer or finisher that the disk holds up (stall.go).
 //
 // A store in memory has no syncs, so its committer also finishes each round. While it is idle, the caller of
 // CommitNow takes the committer's place.

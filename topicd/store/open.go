@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"runtime"
 	"slices"
 	"strings"
@@ -54,6 +55,7 @@ func newStore(o Options) (*Store, error) {
 	}
 	s := &Store{
 		opts: o, metrics: newMetrics(o.Registerer), errorLog: &errorLog{log: o.Logger},
+		stalls: &stallWatch{log: o.Logger.With(slog.String("dir", o.Dir))},
 		queue:  newQueue(o.QueueOps, o.QueueBytes),
 		rounds: make(chan round, maxRoundsInFlight),
 		failed: make(chan struct{}), stuck: make(chan struct{}), pressure: make(chan struct{}, 1),

@@ -47,10 +47,13 @@ var errWritesRejected = fmt.Errorf("%w: all writes are rejected until space is f
 // can change without a write.
 func (s *Store) Room() Room { return s.roomFor(s.Usage().Free) }
 
-// Writable returns an error if writes of the class are currently rejected, because the store has failed or the
-// disk is full.
+// Writable returns an error if writes of the class are currently rejected or blocked, because the store has failed, or the
+// disk is full or hangs.
 func (s *Store) Writable(need Room) error {
 	if err := s.Err(); err != nil {
+		return err
+	}
+	if err := s.stalls.err(); err != nil {
 		return err
 	}
 	if s.relieved.Load() && !s.Full() {

@@ -21,6 +21,7 @@ type Store struct {
 	lock     *dirLock
 	metrics  *metrics
 	errorLog *errorLog
+	stalls   *stallWatch
 	queue    *queue
 	rounds   chan round
 	// committing is held by whichever goroutine is the committer; see CommitNow.

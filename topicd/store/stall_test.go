@@ -1,0 +1,119 @@
+package store
+
+import (
+	"errors"
+	"log/slog"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
+
+	"sqsgate/internal/testcheck"
+)
+
+// logLines collects a log.
+type logLines struct {
+	mu   sync.Mutex
+	text strings.Builder
+}
+
+func (l *logLines) Write(line []byte) (int, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.text.Write(line)
+}
+
+func (l *logLines) count(text string) int {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return strings.Count(l.text.String(), text)
+}
+
+// openSlow returns a store whose log syncs take the stored number of nanoseconds.
+func openSlow(t *testing.T, delay *atomic.Int64, log *logLines) *Store {
+	t.Helper()
+	o := memOptions(errorfs.Wrap(disk(t, nil), errorfs.InjectorFunc(func(op errorfs.Op) error {
+		isSync := op.Kind == errorfs.OpFileSync || op.Kind == errorfs.OpFileSyncData
+		if isSync && strings.HasSuffix(op.Path, ".log") {
+			<-time.After(time.Duration(delay.Load()))
+		}
+		return nil
+	})))
+	o.Logger = slog.New(slog.NewTextHandler(log, nil))
+
+	s := mustOpen(t, o)
+	t.Cleanup(func() {
+		delay.Store(0)
+		testcheck.Must(t, s.Close())
+	})
+	return s
+}
+
+func TestHungDiskIsReportedUntilItResponds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var delay atomic.Int64
+		var log logLines
+		s := openSlow(t, &delay, &log)
+		partition := &testPartition{topic: 7}
+
+		for outage := 1; outage <= 2; outage++ {
+			delay.Store(int64(time.Hour))
+			op := newPutOp(partition, &Message{SeqNo: 1})
+			testcheck.Must(t, s.Submit(t.Context(), op))
+			<-time.After(stallAfter - time.Millisecond)
+			testcheck.Must(t, s.Writable(RoomReserve))
+
+			for _, wait := range []time.Duration{2 * time.Millisecond, 50 * time.Minute} {
+				<-time.After(wait)
+				if err := s.Writable(RoomReserve); !errors.Is(err, errDiskHung) {
+					t.Errorf("outage %d: Writable returns %v", outage, err)
+				}
+				if n := log.count(`msg="disk does not respond; writes are blocked" dir=data`); n != outage {
+					t.Errorf("outage %d: %d lines name the disk", outage, n)
+				}
+			}
+
+			testcheck.Must(t, <-op.done)
+			synctest.Wait()
+			testcheck.Must(t, s.Writable(RoomReserve))
+			if n := log.count("disk is responding again"); n != outage {
+				t.Errorf("outage %d: %d lines report the recovery", outage, n)
+			}
+		}
+	})
+}
+
+func TestSlowOrIdleDiskIsNotHung(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var delay atomic.Int64
+		var log logLines
+		s := openSlow(t, &delay, &log)
+		partition := &testPartition{topic: 7}
+
+		delay.Store(int64(stallAfter - time.Second))
+		for range 10 {
+			testcheck.Must(t, newPutOp(partition, &Message{SeqNo: 1}).run(t.Context(), s))
+		}
+		<-time.After(time.Hour)
+
+		testcheck.Must(t, s.Writable(RoomReserve))
+		if n := log.count("disk"); n != 0 {
+			t.Errorf("%d lines name the disk", n)
+		}
+	})
+}
+
+// BenchmarkStallWatch measures what the watch adds to one group commit.
+func BenchmarkStallWatch(b *testing.B) {
+	w := &stallWatch{log: slog.New(slog.DiscardHandler)}
+	for b.Loop() {
+		for kind := range stepKinds {
+			w.begin(kind)
+			w.end(kind)
+		}
+	}
+}
