@@ -21,15 +21,15 @@ import (
 
 // tokenSource returns the source that the options name, or nil for a fixed token and for anonymous
 // access. It checks the source's files and connects to nothing.
-func (o *Options) tokenSource(host string, roots *x509.CertPool, dial []grpc.DialOption) (*tokenSource, error) {
+func (o *Options) tokenSource(address target, roots *x509.CertPool, dial []grpc.DialOption) (*tokenSource, error) {
 	var (
 		s   tokenSource
 		err error
 	)
 	switch {
 	case o.User != "":
-		s.name = fmt.Sprintf("the login of user %q at %s", o.User, host)
-		s.open = (&passwordLogin{user: o.User, host: host, dial: dial, file: o.PasswordFile, password: o.Password}).open
+		s.name = fmt.Sprintf("the login of user %q at %s", o.User, address.host)
+		s.open = (&passwordLogin{user: o.User, host: address.host, database: address.database, dial: dial, file: o.PasswordFile, password: o.Password}).open
 	case o.TokenFile != "":
 		s.name = "token file " + o.TokenFile
 		var file credentials.Credentials

@@ -231,6 +231,6 @@ func (o *Options) driverOptions(address target, streams *streamPool) ([]sdk.Opti
 	if o.Token != "" {
 		opts = append(opts, sdk.WithAccessTokenCredentials(o.Token))
 	}
-	source, err := o.tokenSource(address.host, tlsConfig.RootCAs, slices.Clone(streams.dial))
+	source, err := o.tokenSource(address, tlsConfig.RootCAs, slices.Clone(streams.dial))
 	return opts, source, err
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Auth"
 	"github.com/ydb-platform/ydb-go-sdk/v3/credentials"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/metadata"
 
 	"sqsgate/internal/retry"
 )
@@ -89,6 +90,7 @@ func (a *account) login(ctx context.Context, password string, send func() error)
 // each of its logins gets the current password.
 type passwordLogin struct {
 	user, host string
+	database   string
 	dial       []grpc.DialOption
 	file       string // "" if the password is fixed
 	password   string // the last one read; used only by the token refresh goroutine
@@ -107,11 +109,32 @@ func (l *passwordLogin) intercept(ctx context.Context, method string, req, reply
 	}
 	l.readFile()
 	request.Password = l.password
-	shared, _ := accounts.LoadOrStore([2]string{l.host, l.user}, newAccount())
-	return shared.(*account).login(ctx, l.password, func() error { //nolint:errcheck // the map holds nothing else
+	send := func(ctx context.Context) error {
 		err := invoke(ctx, method, req, reply, cc, opts...)
 		return Operation(response.GetOperation(), err, nil)
+	}
+
+	shared, _ := accounts.LoadOrStore([2]string{l.host, l.user}, newAccount())
+	return shared.(*account).login(ctx, l.password, func() error { //nolint:errcheck // the map holds nothing else
+		// A cluster whose databases have their own users looks only where the header says, and without it only in its root.
+		err := send(ctx)
+		if isUnknownUser(err) {
+			return send(metadata.AppendToOutgoingContext(ctx, "x-ydb-database", l.database))
+		}
+		return err
 	})
+}
+
+// isUnknownUser reports whether a login was rejected before its password was checked, and so has not counted towards
+// a lockout (ydb/library/login/login.cpp). A text such as "Invalid user or password" does not prove that.
+func isUnknownUser(err error) bool {
+	rejected, ok := errors.AsType[*Error](err)
+	if !ok || rejected.Code != Ydb.StatusIds_UNAUTHORIZED {
+		return false
+	}
+
+	text := rejected.Issues
+	return text == "Invalid user" || strings.HasPrefix(text, "Cannot find user") || strings.HasSuffix(text, " is a group")
 }
 
 // readFile keeps the last password if the file cannot be read, or is empty as during a rewrite.

@@ -1,15 +1,28 @@
 package ydb
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"net"
 	"os"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/ydb-platform/ydb-go-genproto/Ydb_Auth_V1"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Auth"
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Issue"
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Operations"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials/insecure"
+	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/test/bufconn"
+
+	"sqsgate/internal/testcheck"
 )
 
 func TestRejectedPasswordIsHeldBack(t *testing.T) {
@@ -93,5 +106,74 @@ func TestPasswordFileIsReadAgain(t *testing.T) {
 	wantTicket(t, c, s, "token9")
 	if n := i.wrongPasswords.Load(); n != 1 || len(c.LoginRejected()) > 0 {
 		t.Errorf("%d wrong passwords; reported as a first login: %v", n, len(c.LoginRejected()) > 0)
+	}
+}
+
+// directory is a login service that looks for its one user as YDB does: in the database that the request names, or else in the root.
+type directory struct {
+	Ydb_Auth_V1.UnimplementedAuthServiceServer
+	home           string // the database of the user; empty for the root
+	unknown, wrong string // the texts of the two rejections
+	asked          []string
+}
+
+func (d *directory) Login(ctx context.Context, r *Ydb_Auth.LoginRequest) (*Ydb_Auth.LoginResponse, error) {
+	database := strings.Join(metadata.ValueFromIncomingContext(ctx, "x-ydb-database"), ",")
+	d.asked = append(d.asked, database)
+
+	text := d.unknown
+	if database == d.home {
+		text = d.wrong
+		if r.GetPassword() == "right" {
+			return new(issuer).Login(ctx, &Ydb_Auth.LoginRequest{})
+		}
+	}
+	issues := []*Ydb_Issue.IssueMessage{{Message: text}}
+	return &Ydb_Auth.LoginResponse{Operation: &Ydb_Operations.Operation{Ready: true, Status: Ydb.StatusIds_UNAUTHORIZED, Issues: issues}}, nil
+}
+
+func TestLoginNamesTheDatabaseOnlyForAnUnknownUser(t *testing.T) {
+	const database, unknown, wrong = "/root/tenant", "Cannot find user: u", "Invalid password"
+	once, twice := []string{""}, []string{"", database}
+	for name, c := range map[string]struct {
+		users    *directory
+		password string
+		accepted bool
+		asked    []string
+	}{
+		"user of the cluster":         {&directory{unknown: unknown}, "right", true, once},
+		"user of the database":        {&directory{home: database, unknown: unknown}, "right", true, twice},
+		"older server":                {&directory{home: database, unknown: "Invalid user"}, "right", true, twice},
+		"name of a group in the root": {&directory{home: database, unknown: "u is a group"}, "right", true, twice},
+		"wrong in the cluster":        {&directory{wrong: wrong}, "other", false, once},
+		"wrong in the database":       {&directory{home: database, unknown: unknown, wrong: wrong}, "other", false, twice},
+		"ambiguous rejection":         {&directory{wrong: "Invalid user or password"}, "other", false, once},
+		"locked":                      {&directory{wrong: "User u is not permitted to log in"}, "other", false, once},
+		"unknown everywhere":          {&directory{home: "/root/other", unknown: unknown}, "right", false, twice},
+	} {
+		t.Run(name, func(t *testing.T) {
+			listener := bufconn.Listen(1 << 16)
+			service := grpc.NewServer()
+			Ydb_Auth_V1.RegisterAuthServiceServer(service, c.users)
+			go func() { _ = service.Serve(listener) }() // until Stop
+			defer service.Stop()
+
+			login := &passwordLogin{user: "u", password: c.password, host: "127.0.0.1:0", database: database, dial: []grpc.DialOption{
+				grpc.WithTransportCredentials(insecure.NewCredentials()),
+				grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) { return listener.DialContext(ctx) }),
+			}}
+			defer accounts.Delete([2]string{login.host, login.user})
+			source, err := login.open()
+			testcheck.Must(t, err)
+
+			_, err = source.Token(t.Context())
+			if (err == nil) != c.accepted || errors.Is(err, ErrLoginRejected) == c.accepted {
+				t.Errorf("got %v", err)
+			}
+			service.GracefulStop()
+			if !slices.Equal(c.users.asked, c.asked) {
+				t.Errorf("the logins named the databases %q, want %q", c.users.asked, c.asked)
+			}
+		})
 	}
 }

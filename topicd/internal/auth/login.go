@@ -11,8 +11,10 @@ var (
 	ErrThrottled = errors.New("too many failed logins from this address")
 	// ErrLockedOut means that the user is locked; see Options.Lockout. The password may be right.
 	ErrLockedOut = errors.New("too many failed password attempts")
-	// ErrInvalidCredentials means that the user or the password is wrong, or that no user is configured.
-	ErrInvalidCredentials = errors.New("invalid user or password")
+	// ErrUnknownUser means that another user is configured, or none.
+	ErrUnknownUser = errors.New("invalid user")
+	// ErrWrongPassword means that the user exists, but has another password.
+	ErrWrongPassword = errors.New("invalid password")
 )
 
 // Login returns a token for the static user. It takes the caller's address from the gRPC peer of ctx.
@@ -21,12 +23,14 @@ func (a *Authenticator) Login(ctx context.Context, user, password string) (token
 	if !a.attempts.allow(remoteAddress(ctx), a.now(), failed) {
 		return "", ErrThrottled
 	}
-	canLockOut := a.lockout != nil && a.required() && user == a.user
-	if canLockOut && !a.lockout.allow(a.now(), failed) {
+	if !a.required() || user != a.user {
+		return "", ErrUnknownUser
+	}
+	if a.lockout != nil && !a.lockout.allow(a.now(), failed) {
 		return "", ErrLockedOut
 	}
 	if failed {
-		return "", ErrInvalidCredentials
+		return "", ErrWrongPassword
 	}
 	return a.issue(a.now())
 }
