@@ -94,6 +94,10 @@ func newLink(o Options) (*link, error) {
 		starting:  make(chan struct{}, maxStarting),
 		done:      make(chan struct{}),
 	}
+	if o.Balancer == BalancerNearestDC {
+		l.driver = append(l.driver, nodes.listOption())
+	}
+
 	lastErr := ErrConnecting
 	if source != nil {
 		l.tokens = newTokenKeeper(*source, &o, l.log)
@@ -162,13 +166,13 @@ func (l *link) run(ctx context.Context) {
 		l.lastErr.Store(&errClosed)
 		return
 	}
-	var cc grpc.ClientConnInterface = avoidingNodes{sdk.GRPCConn(driver)}
+	var cc grpc.ClientConnInterface = avoidingNodes{sdk.GRPCConn(driver), l.nodes}
 	l.sdk.Store(driver)
 	l.conn.Store(&cc)
 	l.lastErr.Store(nil)
 
 	var probing sync.WaitGroup
-	probing.Go(func() { l.nodes.watch(ctx) })
+	probing.Go(func() { l.nodes.watch(ctx, sdk.GRPCConn(driver)) })
 	l.watch(ctx, Ydb_Discovery_V1.NewDiscoveryServiceClient(cc))
 	probing.Wait()
 

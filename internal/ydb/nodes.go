@@ -5,11 +5,13 @@ import (
 	"log/slog"
 	"maps"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Discovery_V1"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Discovery"
+	"github.com/ydb-platform/ydb-go-sdk/v3/trace"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/connectivity"
@@ -34,9 +36,10 @@ const (
 // errSilentNode ends the calls to a node that has failed a probe.
 var errSilentNode = status.Error(codes.Unavailable, "the YDB node does not respond")
 
-// nodeSet holds the nodes that the balancer has chosen for some call. It is safe for concurrent use.
+// nodeSet holds the nodes that the balancer has chosen for some call, and those that listOption reports. It is safe for concurrent use.
 type nodeSet struct {
-	log *slog.Logger
+	log    *slog.Logger
+	listed atomic.Pointer[[]trace.EndpointInfo] // by the latest discovery
 
 	mu      sync.Mutex
 	byConn  map[*grpc.ClientConn]node
@@ -67,9 +70,11 @@ func (s *nodeSet) use(ctx context.Context, cc *grpc.ClientConn) node {
 	return s.byConn[cc]
 }
 
-// watch probes the nodes until ctx ends.
-func (s *nodeSet) watch(ctx context.Context) {
+// watch probes the balancer's nodes until ctx ends.
+func (s *nodeSet) watch(ctx context.Context, balancer grpc.ClientConnInterface) {
 	for retry.Wait(ctx, nodeProbeInterval, nil) {
+		s.enrollListed(ctx, balancer)
+
 		s.mu.Lock()
 		maps.DeleteFunc(s.byConn, func(cc *grpc.ClientConn, _ node) bool { return cc.GetState() == connectivity.Shutdown })
 		nodes := maps.Clone(s.byConn)

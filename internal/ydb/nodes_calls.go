@@ -3,6 +3,8 @@ package ydb
 import (
 	"context"
 	"errors"
+	"iter"
+	"math/rand/v2"
 	"slices"
 
 	sdk "github.com/ydb-platform/ydb-go-sdk/v3"
@@ -22,11 +24,33 @@ var errAvoidedNode = status.Error(codes.Unavailable, "the balancer has chosen a 
 type balancedKey struct{}
 
 // avoidingNodes lets the balancer choose again if its node is silent. Each discovery lifts the balancer's bans.
-type avoidingNodes struct{ balancer grpc.ClientConnInterface }
+type avoidingNodes struct {
+	balancer grpc.ClientConnInterface
+	nodes    *nodeSet
+}
+
+// choices yields the context of each attempt of a call. The balancer chooses first. It may prefer more silent nodes than
+// it has choices, so the listed nodes then take turns.
+func (c avoidingNodes) choices(ctx context.Context) iter.Seq[context.Context] {
+	ctx = context.WithValue(ctx, balancedKey{}, true)
+	return func(yield func(context.Context) bool) {
+		for range maxChoices {
+			if !yield(ctx) {
+				return
+			}
+		}
+
+		listed := c.nodes.listedNodes()
+		for _, i := range rand.Perm(len(listed)) {
+			if !yield(sdk.WithPreferredNodeID(ctx, listed[i].NodeID())) {
+				return
+			}
+		}
+	}
+}
 
 func (c avoidingNodes) Invoke(ctx context.Context, method string, args, reply any, opts ...grpc.CallOption) (err error) {
-	ctx = context.WithValue(ctx, balancedKey{}, true)
-	for range maxChoices {
+	for ctx := range c.choices(ctx) {
 		err = c.balancer.Invoke(ctx, method, args, reply, opts...)
 		if !errors.Is(err, errAvoidedNode) {
 			break
@@ -36,8 +60,7 @@ func (c avoidingNodes) Invoke(ctx context.Context, method string, args, reply an
 }
 
 func (c avoidingNodes) NewStream(ctx context.Context, desc *grpc.StreamDesc, method string, opts ...grpc.CallOption) (stream grpc.ClientStream, err error) {
-	ctx = context.WithValue(ctx, balancedKey{}, true)
-	for range maxChoices {
+	for ctx := range c.choices(ctx) {
 		stream, err = c.balancer.NewStream(ctx, desc, method, opts...)
 		if !errors.Is(err, errAvoidedNode) {
 			break
@@ -71,6 +94,11 @@ func (s *nodeSet) begin(ctx context.Context, cc *grpc.ClientConn) (_ context.Con
 }
 
 func (s *nodeSet) invoke(ctx context.Context, method string, args, reply any, cc *grpc.ClientConn, next grpc.UnaryInvoker, opts ...grpc.CallOption) error {
+	if ctx.Value(enrollingKey{}) != nil {
+		s.use(ctx, cc)
+		return nil
+	}
+
 	ctx, end, err := s.begin(ctx, cc)
 	if err != nil {
 		return err

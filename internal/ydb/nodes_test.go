@@ -69,6 +69,7 @@ func (n *virtualNode) StreamRead(stream Ydb_Topic_V1.TopicService_StreamReadServ
 type virtualCluster struct {
 	t       *testing.T
 	nodes   [4]virtualNode
+	nodeAt  map[uint16]int32
 	address atomic.Int32 // the node that the address leads to
 	conn    *Conn
 	log     lockedBuffer
@@ -78,14 +79,28 @@ type virtualCluster struct {
 
 const firstPort = 2000
 
+// layout is what discovery lists, and how the nodes are chosen.
+type layout struct {
+	balancer  Balancer
+	endpoints []*Ydb_Discovery.EndpointInfo
+	nodeAt    map[uint16]int32 // by port
+}
+
 func inVirtualCluster(t *testing.T, test func(t *testing.T, c *virtualCluster)) {
 	t.Helper()
+	l := layout{nodeAt: make(map[uint16]int32)}
+	for id := uint16(1); id <= 3; id++ {
+		l.endpoints = append(l.endpoints, &Ydb_Discovery.EndpointInfo{Address: "127.0.0.1", Port: uint32(firstPort + id), NodeId: uint32(id)})
+		l.nodeAt[firstPort+id] = int32(id)
+	}
+	inLayout(t, l, test)
+}
+
+func inLayout(t *testing.T, l layout, test func(t *testing.T, c *virtualCluster)) {
+	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		c := &virtualCluster{t: t}
-		endpoints := new(Ydb_Discovery.ListEndpointsResult)
-		for id := uint32(1); id <= 3; id++ {
-			endpoints.Endpoints = append(endpoints.Endpoints, &Ydb_Discovery.EndpointInfo{Address: "127.0.0.1", Port: firstPort + id, NodeId: id})
-		}
+		c := &virtualCluster{t: t, nodeAt: l.nodeAt}
+		endpoints := &Ydb_Discovery.ListEndpointsResult{Endpoints: l.endpoints}
 		for i := range c.nodes {
 			n := &c.nodes[i]
 			n.endpoints = endpoints
@@ -99,7 +114,7 @@ func inVirtualCluster(t *testing.T, test func(t *testing.T, c *virtualCluster)) 
 		}
 
 		var err error
-		c.conn, err = Dial(t.Context(), Options{DSN: "grpc://127.0.0.1:2000/local", Dial: c.dial, Logger: slog.New(slog.NewTextHandler(&c.log, nil))})
+		c.conn, err = Dial(t.Context(), Options{DSN: "grpc://127.0.0.1:2000/local", Balancer: l.balancer, Dial: c.dial, Logger: slog.New(slog.NewTextHandler(&c.log, nil))})
 		testcheck.Must(t, err)
 		t.Cleanup(func() {
 			testcheck.Must(t, c.conn.Close(context.Background()))
@@ -111,7 +126,7 @@ func inVirtualCluster(t *testing.T, test func(t *testing.T, c *virtualCluster)) 
 }
 
 func (c *virtualCluster) dial(ctx context.Context, address string) (net.Conn, error) {
-	id := int32(netip.MustParseAddrPort(address).Port() - firstPort)
+	id := c.nodeAt[netip.MustParseAddrPort(address).Port()]
 	if id == 0 {
 		id = c.address.Load()
 	}
