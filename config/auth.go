@@ -98,11 +98,11 @@ func decodeKeyLimits(node *yaml.Node) (l KeyLimits, err error) {
 		}
 		switch name.Value {
 		case "requests_per_second":
-			l.RequestsPerSecond, err = strconv.Atoi(s)
+			l.RequestsPerSecond, err = wholeNumber(s)
 		case "request_bytes":
 			err = l.RequestBytes.UnmarshalText([]byte(s))
 		case "queues":
-			l.Queues, err = strconv.Atoi(s)
+			l.Queues, err = wholeNumber(s)
 		default:
 			return unknownField(name, "requests_per_second", "request_bytes", "queues")
 		}
@@ -112,6 +112,18 @@ func decodeKeyLimits(node *yaml.Node) (l KeyLimits, err error) {
 		return nil
 	})
 	return l, err
+}
+
+// wholeNumber parses a decimal integer.
+func wholeNumber(s string) (int, error) {
+	n, err := strconv.Atoi(s)
+	switch {
+	case errors.Is(err, strconv.ErrRange):
+		return 0, fmt.Errorf("the number %.64q is too large", s)
+	case err != nil:
+		return 0, fmt.Errorf("%.64q is not a whole number: write only digits, as in 1500", s)
+	}
+	return n, nil
 }
 
 // unknownField returns the error for an unknown key of a mapping that holds secrets. A typing error such as "secret:VALUE"
@@ -347,7 +359,7 @@ func (k *Key) readSecret(readFile func(path string) ([]byte, error)) (Secret, er
 	case k.SecretFile != "":
 		raw, err := readFile(k.SecretFile)
 		if err != nil {
-			return "", fmt.Errorf("secret_file: %w", err)
+			return "", fmt.Errorf("secret_file: %w", explainUnexpanded(err, k.SecretFile))
 		}
 		secret := trimSecret(string(raw))
 		if secret == "" {

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"strings"
@@ -36,12 +37,28 @@ func diagnose(file string, err error) error {
 	case matches(`(?m)^\s+(Queues|Topics|QueueAttributeDefaults|AccountId|SqsPort|LogToFile):`, file):
 		return errors.New("this is a GoAWS configuration, not sqsgate's" + convert)
 	case !strings.HasPrefix(err.Error(), "yaml:"):
-		return err
+		return cmp.Or(checkComments(file), err)
 	}
+	return cmp.Or(checkTabs(file), checkComments(file), err)
+}
+
+// checkComments finds a line that begins with the comment sign of another language. Such a line can be part of a valid
+// text value, so this only explains a failure.
+func checkComments(file string) error {
+	for i, line := range strings.Split(file, "\n") {
+		if content := strings.TrimSpace(line); strings.HasPrefix(content, "//") || strings.HasPrefix(content, "/*") {
+			return fmt.Errorf("line %d begins with %s, which is no comment in YAML: use #", i+1, content[:2])
+		}
+	}
+	return nil
+}
+
+// checkTabs finds a line that is indented with a tab. YAML allows that inside brackets, so this only explains a failure.
+func checkTabs(file string) error {
 	for i, line := range strings.Split(file, "\n") {
 		if content := strings.TrimSpace(line); content != "" && strings.HasPrefix(strings.TrimLeft(line, " "), "\t") {
 			return fmt.Errorf("line %d is indented with a tab, which YAML does not allow: indent with spaces", i+1)
 		}
 	}
-	return err
+	return nil
 }

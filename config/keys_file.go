@@ -2,6 +2,7 @@ package config
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -56,20 +57,27 @@ func readRegularFile(path string) ([]byte, error) {
 // ParseKeysFile parses and validates a keys file: a mapping with the list "keys", either as JSON or
 // as YAML that ends with the line "...".
 func ParseKeysFile(raw []byte) (*KeysFile, error) {
+	raw = bytes.TrimPrefix(raw, []byte("\ufeff")) // the byte order mark of some editors
+	f, err := parseKeysFile(raw)
+	if err != nil {
+		return nil, cmp.Or(checkSpaces(string(raw)), err)
+	}
+	return f, nil
+}
+
+func parseKeysFile(raw []byte) (*KeysFile, error) {
 	if json.Valid(raw) {
 		raw = yamlOfJSON(raw)
 	} else if !bytes.HasSuffix(bytes.TrimRight(raw, " \t\r\n"), []byte("\n"+endMarker)) {
-		if line := trailingCommaLine(raw); line > 0 {
-			return nil, fmt.Errorf("line %d has a trailing comma, which JSON does not allow", line)
-		}
-		return nil, fmt.Errorf("the file is incomplete or not a keys file: want YAML whose last line is %q, or JSON", endMarker)
+		return nil, whyIncomplete(raw)
 	}
 
 	f := &KeysFile{doc: new(yaml.Node)}
 	dec := yaml.NewDecoder(bytes.NewReader(raw))
 	if err := dec.Decode(f.doc); err != nil {
 		// The parser's message can quote the file, so only its line number is kept.
-		return nil, fmt.Errorf("%sinvalid YAML", regexp.MustCompile(`line \d+: `).FindString(err.Error()))
+		invalid := fmt.Errorf("%sinvalid YAML", regexp.MustCompile(`line \d+: `).FindString(err.Error()))
+		return nil, cmp.Or(checkTabs(string(raw)), checkComments(string(raw)), invalid)
 	}
 	if err := dec.Decode(new(yaml.Node)); !errors.Is(err, io.EOF) {
 		return nil, errors.New("more than one YAML document")
@@ -86,7 +94,7 @@ func ParseKeysFile(raw []byte) (*KeysFile, error) {
 		return nil
 	})
 	if err != nil {
-		return nil, err
+		return nil, cmp.Or(checkComments(string(raw)), err)
 	}
 	if f.list == nil || f.list.Kind != yaml.SequenceNode {
 		return nil, errors.New(`want a list of keys; a file without keys has "keys: []"`)
@@ -99,29 +107,6 @@ func ParseKeysFile(raw []byte) (*KeysFile, error) {
 		return nil, withoutSetting(err)
 	}
 	return f, nil
-}
-
-// trailingCommaLine returns the line of a trailing comma if that is the first error in a JSON text, and otherwise 0.
-func trailingCommaLine(raw []byte) int {
-	const space = " \t\r\n"
-	before := bytes.TrimRight(raw, space)
-	if !json.Valid(bytes.TrimSuffix(before, []byte(","))) {
-		// The comma does not follow the whole text, so the parser must have stopped at a closing bracket.
-		syntax, ok := errors.AsType[*json.SyntaxError](json.Unmarshal(raw, new(any)))
-		if !ok || syntax.Offset == 0 {
-			return 0
-		}
-		at := syntax.Offset - 1
-		if raw[at] != ']' && raw[at] != '}' {
-			return 0
-		}
-		before = bytes.TrimRight(raw[:at], space)
-	}
-
-	if !bytes.HasSuffix(before, []byte(",")) {
-		return 0
-	}
-	return bytes.Count(before, []byte("\n")) + 1
 }
 
 // yamlOfJSON replaces the escape \/, which some JSON encoders write and the YAML parser rejects.

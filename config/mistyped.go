@@ -2,9 +2,10 @@ package config
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 
+	"sqsgate/gateway/api"
+	"sqsgate/gateway/sns"
 	"sqsgate/internal/human"
 )
 
@@ -20,7 +21,7 @@ func (s Secret) mistake() string {
 		return "looks like ${NAME}, but sqsgate does not expand variables"
 	case human.Trailing(text) != "":
 		return "ends with " + human.Trailing(text)
-	case strings.HasPrefix(text, " "):
+	case strings.HasPrefix(text, " "), startsWithSpecialSpace(text):
 		return "begins with a space"
 	}
 	return ""
@@ -101,34 +102,54 @@ func (a Auth) keysFileOrEmpty() *KeysFile {
 	return file
 }
 
-// Warnings describes the secrets and prefixes that are valid, but look mistyped. It quotes no secret.
+// Warnings describes the secrets, names and prefixes that are valid, but look mistyped. It quotes no secret.
 func (k Keys) Warnings() (all []string) {
 	for _, key := range k {
 		if text := key.Secret.warning(); text != "" {
 			all = append(all, fmt.Sprintf("key %q %s", key.AccessKeyID, text))
 		}
-		for _, prefix := range slices.Concat(key.Queues, key.Topics) {
-			if reason := key.prefixMistake(prefix); reason != "" {
-				all = append(all, fmt.Sprintf("key %q has the prefix %q, which matches no name: %s", key.AccessKeyID, prefix, reason))
-			}
+		all = append(all, key.unexpandedFields()...)
+		all = append(all, key.prefixWarnings(key.Queues, beginsQueueName)...)
+		all = append(all, key.prefixWarnings(key.Topics, beginsTopicName)...)
+	}
+	return all
+}
+
+// prefixWarnings describes the prefixes with which no name begins.
+func (k *Key) prefixWarnings(prefixes []string, beginsName func(string) bool) (all []string) {
+	for _, prefix := range prefixes {
+		isWildcard := prefix == "*" && k.Topics != nil
+		if !isWildcard && !beginsName(prefix) {
+			all = append(all, fmt.Sprintf("key %q has the prefix %q, which matches no name: %s", k.AccessKeyID, prefix, prefixMistake(prefix)))
 		}
 	}
 	return all
 }
 
-// prefixMistake returns why one of the key's queue or topic prefixes cannot match, or "".
-func (k *Key) prefixMistake(prefix string) string {
+func beginsQueueName(prefix string) bool {
+	return api.ValidName(prefix) || api.ValidName(prefix+"x")
+}
+
+func beginsTopicName(prefix string) bool {
+	base, _, _ := strings.Cut(prefix, ".")
+	return sns.ValidName(base) && strings.HasPrefix(base+".fifo", prefix)
+}
+
+// prefixMistake returns the likely reason why no name begins with a prefix.
+func prefixMistake(prefix string) string {
 	switch {
-	case prefix == "*" && k.Topics != nil:
-		return ""
 	case prefix == "*":
 		return "* is a wildcard only in a key that lists topics"
+	case strings.HasPrefix(prefix, "arn:"), strings.Contains(prefix, "://"):
+		return "write only the beginning of the name, without the rest of the ARN or URL"
 	case strings.Contains(prefix, "*"):
 		return "a prefix has no wildcards, so end it before the *"
 	case human.Trailing(prefix) != "":
 		return "it ends with " + human.Trailing(prefix)
 	case strings.Contains(prefix, ","):
 		return "it is not split at commas"
+	case unexpanded(prefix) != "":
+		return "it " + unexpanded(prefix)
 	}
-	return ""
+	return "names consist of ASCII letters, digits, hyphens and underscores, and those of queues can also have . / and @ between them"
 }

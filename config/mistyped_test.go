@@ -101,6 +101,31 @@ func TestPrefixWarnings(t *testing.T) {
 	}
 }
 
+func TestPrefixesThatNoNameCanHave(t *testing.T) {
+	for _, c := range []struct{ queue, topic, want string }{
+		{queue: "team/"},
+		{queue: "orders@"},
+		{queue: "orders.fifo"},
+		{topic: "news.fi"},
+		{queue: "arn:aws:sqs:us-east-1:000000000000:orders", want: "without the rest of the ARN or URL"},
+		{topic: "arn:aws:sns:us-east-1:000000000000:news", want: "without the rest of the ARN or URL"},
+		{queue: "http://localhost:9324/000000000000/orders", want: "without the rest of the ARN or URL"},
+		{queue: "${STAGE}-", want: "does not expand variables"},
+		{queue: "/orders", want: "names consist of"},
+		{queue: "my orders", want: "names consist of"},
+		{queue: "заказы", want: "names consist of"},
+		{topic: "team/", want: "names consist of"},
+	} {
+		key := Key{Queues: []string{c.queue}}
+		if c.topic != "" {
+			key = Key{Topics: []string{c.topic}}
+		}
+		if got := strings.Join(Keys{key}.Warnings(), "\n"); (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
+			t.Errorf("%+v: got %q", c, got)
+		}
+	}
+}
+
 func TestMistypedKeysFiles(t *testing.T) {
 	for _, c := range []struct{ file, want string }{
 		{"{\"keys\": [\n{\"secret\": \"hush\"},\r\n]}", "line 2 has a trailing comma"},
@@ -108,6 +133,16 @@ func TestMistypedKeysFiles(t *testing.T) {
 		{`{"keys": []},`, "line 1 has a trailing comma"},
 		{`{"keys": [{"secret": "hush"},`, "incomplete"},
 		{"", "incomplete"},
+		{"# Keys.\nkeys: []\n", "incomplete"},
+		{"keys:\n\t- {access_key_id: A, secret: hush}\n...", "line 2 is indented with a tab"},
+		{"keys:\n\u00a0 - {access_key_id: A, secret: hush}\n...", "line 2 has a non-breaking"},
+		{"{\"keys\":\u00a0[]}", "line 1 has a non-breaking"},
+		{"{\n\"keys\": [] // hush\n}", "line 2 has a comment"},
+		{"/* hush */ {\"keys\": []}", "line 1 has a comment"},
+		{"# hush\n{\"keys\": []}", "line 1 has a comment"},
+		{"// hush\nkeys: []\n...", "line 1 begins with //"},
+		{"keys: []\n...\n# hush\n", "line 2: the file must end with"},
+		{"keys: [{access_key_id: A, secret: hush, limits: {queues: 500.0}}]\n...", `"500.0" is not a whole number`},
 		{"keys: [&k {access_key_id: A, secret: hush, <<: *k}]\n...", "line 1: an alias is inside"},
 		{"keys: [{access_key_id: A, secret: hush, actions: ['SendMessage,']}]\n...", "ends with a comma"},
 		{"keys: [{access_key_id: A, secret: hush, actions: ['sqs:sns:Publish']}]\n...", "is unknown"},

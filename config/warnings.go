@@ -70,7 +70,7 @@ func (c Config) Warnings() []Warning {
 	if l.Partitions > 0 && l.PartitionsPerQueue > l.Partitions {
 		warn("limits-partitions-per-queue", "has no effect: it exceeds --limits-partitions (%d)", l.Partitions)
 	}
-	return slices.Concat(all, c.declaredOverLimits(), c.readableSecrets(), c.mistypedSecrets(), c.mistypedKeys())
+	return slices.Concat(all, c.declaredOverLimits(), c.readableSecrets(), c.unexpandedSettings(), c.mistypedSecrets(), c.mistypedKeys())
 }
 
 // bypassedKeys warns of the ports that give access to queues without an access key or a credential
