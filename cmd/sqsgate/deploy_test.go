@@ -63,6 +63,16 @@ serviceMonitor: {enabled: true, tlsConfig: {serverName: localhost}}
 	})
 }
 
+// Kubernetes rejects an upgrade that changes the policy, so the chart sets it only on request.
+func TestDeployChartPodManagementPolicy(t *testing.T) {
+	for _, policy := range []string{"", "Parallel"} {
+		out, err := runTool(t, "helm", "template", chartDir, "--set", "embedded.podManagementPolicy="+policy)
+		if err != nil || strings.Contains(out, "\n  podManagementPolicy: "+policy) != (policy != "") {
+			t.Errorf("%q: got %v and:\n%s", policy, err, out)
+		}
+	}
+}
+
 func TestDeployChartRejectsBadValues(t *testing.T) {
 	for values, want := range map[string]string{
 		"ydb=grpc://ydb:2136/local":                      "gateways.peerSecret must name",

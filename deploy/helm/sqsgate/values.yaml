@@ -23,6 +23,9 @@ embedded:
   # Kubernetes rejects a change of this value. To grow the volume, see docs/operations.md#resize-the-volume.
   storage: 10Gi
   storageClass: ""
+  # Set Parallel when you install, so that a rollback replaces a pod that never became ready.
+  # It is not the default, because Kubernetes rejects a change of this value.
+  podManagementPolicy: ""
   # Serve the Topic API on port 2136 of the Service. It has its own login: config.topicd.user.
   topicAPI: false
 
@@ -61,6 +64,8 @@ serviceMonitor:
   # With secrets.adminTLS: how Prometheus verifies the certificate (ca, serverName).
   tlsConfig: {}
 
+# Set limits.memory, and request as much. The body cache and the memory for deduplication IDs follow that limit.
+# Without one they follow the memory of the node, up to 2 GiB each. See docs/operations.md#memory-and-cpu.
 resources:
   requests: {cpu: 250m, memory: 512Mi}
 

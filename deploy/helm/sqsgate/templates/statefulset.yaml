@@ -9,6 +9,9 @@ metadata:
 spec:
   # Each further replica would be a separate server with its own queues.
   replicas: 1
+  {{- with .Values.embedded.podManagementPolicy }}
+  podManagementPolicy: {{ . }}
+  {{- end }}
   serviceName: {{ include "sqsgate.name" . }}-admin
   selector:
     matchLabels: {{- include "sqsgate.selector" . | nindent 6 }}
