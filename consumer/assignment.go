@@ -121,6 +121,23 @@ func (a *assignment) failure() error {
 	return errors.Join(errs...)
 }
 
+// unserved counts the partitions that are not served because of a failure. A queue that cannot be opened counts as one.
+func (a *assignment) unserved() (n int) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+
+	for _, o := range a.owners {
+		s := o.status()
+		n += boolToInt(s.failure != nil || s.readErr != nil)
+	}
+
+	servedElsewhere := errors.Is(a.err, ErrMoved) || errors.Is(a.err, errStandby)
+	if a.err != nil && !servedElsewhere && !isGone(a.err) {
+		return max(n, 1)
+	}
+	return n
+}
+
 // isDeleted waits briefly after a partition has failed and reports whether the queue was deleted.
 // When a topic is dropped, the server ends its sessions one by one.
 func (a *assignment) isDeleted(ctx context.Context) bool {

@@ -107,7 +107,10 @@ func (q *Queue) hasUnloadedInFlight() bool {
 }
 
 // busy reports whether the queue is an SNS subscription, or has waiting long polls, or messages in
-// flight or moving.
+// flight or moving. A queue with a failure is busy too, because only an open queue reports it and notices its end.
 func (q *Queue) busy() bool {
+	if q.assignment.unserved() > 0 {
+		return true
+	}
 	return q.spec.keptOpen() || q.waits.waiting() || q.assignment.anyOwner(func(o *owner) bool { return o.status().busy })
 }

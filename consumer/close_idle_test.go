@@ -8,9 +8,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
+
 	"sqsgate/consumer"
 	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testsize"
+	"sqsgate/topicd"
 )
 
 func idleAfter(d time.Duration) func(*consumer.Options) {
@@ -122,6 +126,37 @@ func TestQueueWithUnloadedLeasesStaysOpen(t *testing.T) {
 			after(t, 7*time.Minute)
 			if n := s.c.OpenQueues(); n != 0 {
 				t.Errorf("fifo %v: %d queues are open when none is in flight any more", fifo, n)
+			}
+		}, idleAfter(time.Minute))
+	}
+}
+
+// A queue that cannot be served stays open and counted without any request, until the cause is gone.
+func TestFailingQueueStaysOpen(t *testing.T) {
+	for _, method := range []string{"StreamWrite", "StreamRead", "DescribeTopic"} {
+		bubble(t, 1, func(t *testing.T, s *stack) {
+			registry := prometheus.NewRegistry()
+			s.write(0, plain("m")...)
+			s.closeConsumer(s.c)
+			s.options.Registerer = registry
+			s.c = s.another("last")
+			allow := s.control.Intercept(func(p topicd.Passing) topicd.Fault {
+				if p.Method == method {
+					return topicd.Fault{Status: Ydb.StatusIds_UNAUTHORIZED}
+				}
+				return topicd.Fault{}
+			})
+
+			s.standard()
+			after(t, 2*time.Minute)
+			if n := unserved(t, registry); n != 1 {
+				t.Errorf("while %s fails, %v partitions are unserved, want 1", method, n)
+			}
+
+			allow()
+			after(t, time.Minute)
+			if n, open := unserved(t, registry), s.c.OpenQueues(); n != 0 || open != 0 {
+				t.Errorf("after %s has recovered, %v partitions are unserved and %d queues are open", method, n, open)
 			}
 		}, idleAfter(time.Minute))
 	}

@@ -122,9 +122,7 @@ func (c *Consumer) unserved() float64 {
 	defer c.mu.RUnlock()
 	n := 0
 	for _, q := range c.queues {
-		for _, o := range q.assignment.all() {
-			n += boolToInt(o.status().failure != nil)
-		}
+		n += q.assignment.unserved()
 	}
 	return float64(n)
 }

@@ -32,7 +32,7 @@ func newMetrics(r prometheus.Registerer, unserved func() float64, aside *asideBu
 
 	auto.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "sqsgate_consumer_partitions_unserved",
-		Help: "Partitions that this process cannot serve because of a failure, including a corrupt journal. Alert if it stays above 0.",
+		Help: "Partitions that this process cannot serve because of a failure, including a corrupt journal. A queue that cannot be opened counts as one. Alert if it stays above 0.",
 	}, unserved)
 	auto.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "sqsgate_consumer_delayed_messages", Help: "Delayed messages of standard queues in memory.",
