@@ -19,7 +19,24 @@ import (
 )
 
 // assemble creates the components of the gateway and its HTTP servers.
-func (p *gatewayProcess) assemble(context.Context) (err error) {
+func (p *gatewayProcess) assemble(context.Context) error {
+	if err := p.assembleGateway(); err != nil {
+		return err
+	}
+
+	p.sqsServer = p.httpServer(p.server.Handler())
+	p.sqsServer.ConnContext = peer.ConnContext
+	p.sqsServer.ConnState = peer.ConnState
+
+	if err := p.exportDepth(); err != nil {
+		return err
+	}
+	p.exportReadiness()
+	return p.assembleAdmin()
+}
+
+// assembleGateway creates the components that need no listener.
+func (p *gatewayProcess) assembleGateway() (err error) {
 	opts := p.serverOptions()
 	if opts.Encodings, err = codec.NewEncodings(p.cfg.Codecs); err != nil {
 		return &config.Error{Key: "codecs", Value: fmt.Sprint(p.cfg.Codecs), Err: err}
@@ -44,13 +61,7 @@ func (p *gatewayProcess) assemble(context.Context) (err error) {
 	if p.server, err = gateway.New(opts); err != nil {
 		return fmt.Errorf("gateway: %w", err)
 	}
-	p.sqsServer = p.httpServer(p.server.Handler())
-	p.sqsServer.ConnContext = peer.ConnContext
-	p.sqsServer.ConnState = peer.ConnState
-	if err := p.exportDepth(); err != nil {
-		return err
-	}
-	return p.assembleAdmin()
+	return nil
 }
 
 func (p *gatewayProcess) backendOptions() gateway.BackendOptions {

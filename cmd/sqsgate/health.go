@@ -76,10 +76,18 @@ func (p *gatewayProcess) notReady(ctx context.Context) error {
 			errs = append(errs, fmt.Errorf("%s: %w", name, err))
 		}
 	}
-	if len(errs) == 0 && !p.declaredAll.Load() {
-		return errNotDeclared
+	if len(errs) == 0 {
+		return p.declarationsExist()
 	}
 	return errors.Join(errs...)
+}
+
+// declarationsExist fails until the declared queues and topics have been created.
+func (p *gatewayProcess) declarationsExist() error {
+	if !p.declaredAll.Load() {
+		return errNotDeclared
+	}
+	return nil
 }
 
 // announceReady logs "ready" when the gateway first is healthy, unless ctx ends before. If that has to

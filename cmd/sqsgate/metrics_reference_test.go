@@ -30,6 +30,7 @@ This page lists the metrics of sqsgate. [Monitoring](monitoring.md) says how to 
 // metricSections lists the sections of the page. A metric is in the first one whose pattern matches its name
 // after "sqsgate_".
 var metricSections = []struct{ title, pattern, note string }{
+	{"Readiness", "readiness_", ""},
 	{"Queue depth", "queue_(messages|oldest|info|depth)", "Only a queue's owner exports its [depth](monitoring.md#queue-depth)."},
 	{"Requests", "gateway_|policy_", ""},
 	{"Sends", "partition_", ""},

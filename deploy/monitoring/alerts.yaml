@@ -11,6 +11,25 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot be scraped."
 
+      - alert: SqsgateAbsent
+        # A pod that is never scheduled is no target. If one Prometheus watches several deployments, copy this rule for each.
+        expr: absent(up{job=~".*sqsgate.*"})
+        for: 3m
+        labels: {severity: critical}
+        annotations:
+          summary: Prometheus has no sqsgate to scrape.
+
+      - alert: SqsgateNotReady
+        # Unlike the rules about requests, this one keeps firing after a load balancer has removed the gateway.
+        # Its second line bridges a failed scrape.
+        expr: |
+          sqsgate_readiness_failing > 0
+          or last_over_time(sqsgate_readiness_failing[2m]) > 0 and on (namespace, job, instance) up == 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} fails its readiness check {{ $labels.check }}. /readyz on its admin port or the log has the cause."
+
       - alert: SqsgateBacklogOld
         # The age includes a message's delay, which is at most 15 minutes.
         expr: |
@@ -118,6 +137,14 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} cannot serve {{ $value }} partitions. /queuez on its admin port lists the causes."
+
+      - alert: SqsgateCommitsStalled
+        # A stall is counted once a minute.
+        expr: increase(sqsgate_consumer_commits_stalled_total[5m]) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot commit finished messages, so their topics keep them. The log has the cause."
 
       - alert: SqsgateServerErrors
         expr: |

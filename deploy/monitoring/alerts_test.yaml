@@ -246,3 +246,113 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, instance: gw, port: sqs}
             exp_annotations: {summary: "The certificate of the sqs port of gw expires within a week."}
+
+  - name: a full database fires until it has room, although the load balancer has stopped the requests
+    interval: 1m
+    input_series:
+      - {series: 'sqsgate_readiness_failing{instance="gw",check="database"}', values: 0 1x59 0x5}
+      - {series: 'sqsgate_readiness_failing{instance="gw",check="connection"}', values: 0x65}
+      - {series: 'sqsgate_gateway_queues_unserved{instance="gw"}', values: 0 1 1 0x62}
+      - {series: 'sqsgate_gateway_requests_total{instance="gw",code="ServiceUnavailable"}', values: 0 9x64}
+    alert_rule_test:
+      - {alertname: SqsgateNotReady, eval_time: 2m, exp_alerts: []}
+      - alertname: SqsgateNotReady
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: gw, check: database}
+            exp_annotations: {summary: "gw fails its readiness check database. /readyz on its admin port or the log has the cause."}
+      - alertname: SqsgateNotReady
+        eval_time: 60m
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: gw, check: database}
+            exp_annotations: {summary: "gw fails its readiness check database. /readyz on its admin port or the log has the cause."}
+      - {alertname: SqsgateNotReady, eval_time: 61m, exp_alerts: []}
+
+  - name: a gateway that was never ready fires, also across a failed scrape
+    interval: 1m
+    input_series:
+      - {series: 'sqsgate_readiness_failing{instance="gw",check="gateways"}', values: 1x9 stale 1x10}
+      - {series: 'up{instance="gw"}', values: 1x9 0 1x10}
+    alert_rule_test:
+      - {alertname: SqsgateNotReady, eval_time: 1m, exp_alerts: []}
+      - alertname: SqsgateNotReady
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: gw, check: gateways}
+            exp_annotations: {summary: "gw fails its readiness check gateways. /readyz on its admin port or the log has the cause."}
+      - alertname: SqsgateNotReady
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: gw, check: gateways}
+            exp_annotations: {summary: "gw fails its readiness check gateways. /readyz on its admin port or the log has the cause."}
+      - alertname: SqsgateNotReady
+        eval_time: 11m
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: gw, check: gateways}
+            exp_annotations: {summary: "gw fails its readiness check gateways. /readyz on its admin port or the log has the cause."}
+
+  - name: a lost cluster, lost rights, missing declarations, overload and a hung disk fire
+    interval: 1m
+    input_series:
+      - {series: 'sqsgate_readiness_failing{instance="gw",check="catalog"}', values: 0 1x30}
+      - {series: 'sqsgate_readiness_failing{instance="gw",check="connection"}', values: 0 1x30}
+      - {series: 'sqsgate_readiness_failing{instance="gw",check="declarations"}', values: 0 1x30}
+      - {series: 'sqsgate_readiness_failing{instance="gw",check="edge"}', values: 0 1x30}
+      - {series: 'sqsgate_readiness_failing{instance="gw",check="store"}', values: 0 1x30}
+    alert_rule_test:
+      - alertname: SqsgateNotReady
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: gw, check: catalog}
+            exp_annotations: {summary: "gw fails its readiness check catalog. /readyz on its admin port or the log has the cause."}
+          - exp_labels: {severity: critical, instance: gw, check: connection}
+            exp_annotations: {summary: "gw fails its readiness check connection. /readyz on its admin port or the log has the cause."}
+          - exp_labels: {severity: critical, instance: gw, check: declarations}
+            exp_annotations: {summary: "gw fails its readiness check declarations. /readyz on its admin port or the log has the cause."}
+          - exp_labels: {severity: critical, instance: gw, check: edge}
+            exp_annotations: {summary: "gw fails its readiness check edge. /readyz on its admin port or the log has the cause."}
+          - exp_labels: {severity: critical, instance: gw, check: store}
+            exp_annotations: {summary: "gw fails its readiness check store. /readyz on its admin port or the log has the cause."}
+
+  - name: a rolling restart fires nothing, whether a gateway keeps its address or is replaced
+    interval: 1m
+    input_series:
+      - {series: 'sqsgate_readiness_failing{job="sqsgate",instance="kept",check="edge"}', values: 0 1 stale 0x5}
+      - {series: 'sqsgate_readiness_failing{job="sqsgate",instance="kept",check="gateways"}', values: 0 0 stale 1 0x4}
+      - {series: 'up{job="sqsgate",instance="kept"}', values: 1 1 0 1x5}
+      - {series: 'sqsgate_readiness_failing{job="sqsgate",instance="old",check="edge"}', values: 0 0 0 1 stale}
+      - {series: 'up{job="sqsgate",instance="old"}', values: 1x3 stale}
+      - {series: 'sqsgate_readiness_failing{job="sqsgate",instance="new",check="gateways"}', values: _ _ 1 0x5}
+    promql_expr_test:
+      - {expr: 'max_over_time(ALERTS{alertstate="firing"}[8m])', eval_time: 8m, exp_samples: []}
+
+  - name: a deployment without any pod fires
+    interval: 1m
+    input_series:
+      - {series: 'up{job="sqsgate"}', values: 1 stale}
+      - {series: 'up{job="other"}', values: 1x60}
+    alert_rule_test:
+      - {alertname: SqsgateAbsent, eval_time: 3m, exp_alerts: []}
+      - alertname: SqsgateAbsent
+        eval_time: 4m
+        exp_alerts:
+          - exp_labels: {severity: critical}
+            exp_annotations: {summary: "Prometheus has no sqsgate to scrape."}
+      - alertname: SqsgateAbsent
+        eval_time: 60m
+        exp_alerts:
+          - exp_labels: {severity: critical}
+            exp_annotations: {summary: "Prometheus has no sqsgate to scrape."}
+
+  - name: commits that stay stalled fire, a single stall does not
+    interval: 1m
+    input_series:
+      - {series: 'sqsgate_consumer_commits_stalled_total{instance="gw"}', values: 0+1x30}
+      - {series: 'sqsgate_consumer_commits_stalled_total{instance="once"}', values: 0 4x30}
+    alert_rule_test:
+      - {alertname: SqsgateCommitsStalled, eval_time: 10m, exp_alerts: []}
+      - alertname: SqsgateCommitsStalled
+        eval_time: 11m
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: gw}
+            exp_annotations: {summary: "gw cannot commit finished messages, so their topics keep them. The log has the cause."}

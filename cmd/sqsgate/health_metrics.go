@@ -1,0 +1,28 @@
+package main
+
+import (
+	"context"
+
+	"github.com/prometheus/client_golang/prometheus"
+)
+
+// exportReadiness registers a gauge for each check of /readyz, and one for the declarations, on which the health paths of the
+// SQS port also depend. A scrape runs the checks, so the gauges stay current when a load balancer sends no more requests.
+func (p *gatewayProcess) exportReadiness() {
+	checks := p.checks()
+	checks["declarations"] = func(context.Context) error { return p.declarationsExist() }
+
+	for name, check := range checks {
+		opts := prometheus.GaugeOpts{
+			Name:        "sqsgate_readiness_failing",
+			Help:        "1 while a readiness check fails, otherwise 0. Alert if it stays at 1. See docs/monitoring.md#health.",
+			ConstLabels: prometheus.Labels{"check": name},
+		}
+		p.reg.MustRegister(prometheus.NewGaugeFunc(opts, func() float64 {
+			if check(context.Background()) != nil {
+				return 1
+			}
+			return 0
+		}))
+	}
+}
