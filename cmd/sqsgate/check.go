@@ -2,6 +2,9 @@ package main
 
 import (
 	"context"
+	"fmt"
+	"io"
+	"strings"
 
 	"sqsgate/config"
 )
@@ -13,22 +16,47 @@ type checkCommand struct {
 }
 
 // Run prints the settings that serve would use as YAML, and the features of the --ydb database as
-// comments.
+// comments. It ends with the warnings and the verdict, which is another comment or the error.
 func (c *checkCommand) Run(ctx context.Context, p *process) error {
-	// Each kind of warning is printed as early as possible, because it may explain the next error.
-	p.warnOfVariables(c.Auth)
+	warnings := p.variableWarnings(c.Auth)
+	warn := func(text string) { warnings = append(warnings, text) }
+	err := c.check(ctx, p.stdout, warn)
+
+	for _, text := range warnings {
+		p.warn(text)
+	}
+	if err != nil {
+		return err
+	}
+
+	_, err = fmt.Fprintln(p.stdout, c.verdict(len(warnings)))
+	return err
+}
+
+// check collects each kind of warning as early as possible, because it may explain the next error.
+func (c *checkCommand) check(ctx context.Context, out io.Writer, warn func(string)) error {
 	cfg, err := c.Resolved()
 	if err != nil {
 		return err
 	}
 	for _, w := range cfg.Warnings() {
-		p.warn(w.Setting() + " " + w.Text)
+		warn(w.Setting() + " " + w.Text)
 	}
+	if open := configuredOpenPorts(cfg); len(open) > 0 {
+		warn(openPortsWarning + ": --" + strings.Join(open, ", --"))
+	}
+
 	if err := checkSettings(cfg); err != nil {
 		return err
 	}
+	if err := checkTracing(ctx, cfg); err != nil {
+		return err
+	}
 	for _, text := range declarationWarnings(cfg) {
-		p.warn(text)
+		warn(text)
+	}
+	if err := checkDeclarations(ctx, cfg, c.startsEmpty(cfg), warn); err != nil {
+		return err
 	}
 
 	if !c.Offline {
@@ -37,8 +65,36 @@ func (c *checkCommand) Run(ctx context.Context, p *process) error {
 		}
 	}
 
-	if err := cfg.WriteYAML(p.stdout); err != nil || cfg.Embedded() || c.Offline {
+	if err := cfg.WriteYAML(out); err != nil || cfg.Embedded() || c.Offline {
 		return err
 	}
-	return checkCluster(ctx, cfg, p.stdout)
+	return checkCluster(ctx, cfg, out)
+}
+
+// startsEmpty reports whether serve is certain to find no queue.
+func (c *checkCommand) startsEmpty(cfg config.Config) bool {
+	if cfg.InMemory {
+		return true
+	}
+	return cfg.Embedded() && !c.Offline && missingOrEmpty(cfg.DataDir)
+}
+
+// verdict returns the last line of a check that has passed. It is a comment, so that the output remains a configuration file.
+func (c *checkCommand) verdict(warnings int) string {
+	checked := "the settings, this machine and the database"
+	switch {
+	case c.Offline:
+		checked = "the settings"
+	case c.Embedded():
+		checked = "the settings and this machine"
+	}
+
+	count := fmt.Sprint(warnings, " warnings")
+	switch warnings {
+	case 0:
+		count = "no warnings"
+	case 1:
+		count = "1 warning"
+	}
+	return fmt.Sprintf("# OK: %s passed the check, with %s.", checked, count)
 }

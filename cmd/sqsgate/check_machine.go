@@ -101,3 +101,9 @@ func writable(dir string) error {
 	}
 	return nil
 }
+
+// missingOrEmpty reports whether a directory has no entry.
+func missingOrEmpty(dir string) bool {
+	entries, err := os.ReadDir(dir)
+	return errors.Is(err, fs.ErrNotExist) || (err == nil && len(entries) == 0)
+}

@@ -252,14 +252,7 @@ func (p *gatewayProcess) connect(ctx context.Context) (err error) {
 
 // serve starts the goroutines that run until stop.
 func (p *gatewayProcess) serve(context.Context) error {
-	p.stopCatalog = inBackground(func(ctx context.Context) {
-		if !p.membership.awaitUpgrade(ctx) {
-			return
-		}
-		if err := p.catalog.Run(ctx); err != nil && ctx.Err() == nil {
-			p.failed <- catalogError(err)
-		}
-	})
+	p.startCatalog()
 	p.stopMoves = inBackground(func(ctx context.Context) {
 		if err := p.moves.Run(ctx, p.server); err != nil && ctx.Err() == nil {
 			p.failed <- fmt.Errorf("move tasks: %w", err)
@@ -277,6 +270,17 @@ func (p *gatewayProcess) serve(context.Context) error {
 	})
 	go p.run("admin", func() error { return p.adminServer.Serve(p.adminListener()) })
 	return nil
+}
+
+func (p *gatewayProcess) startCatalog() {
+	p.stopCatalog = inBackground(func(ctx context.Context) {
+		if !p.membership.awaitUpgrade(ctx) {
+			return
+		}
+		if err := p.catalog.Run(ctx); err != nil && ctx.Err() == nil {
+			p.failed <- catalogError(err)
+		}
+	})
 }
 
 // inBackground runs work on a goroutine. stop cancels its context and waits for it.
@@ -319,8 +323,11 @@ func (p *gatewayProcess) awaitCatalog(ctx context.Context) error {
 
 // address returns the address under which the Topic API shows this gateway as a partition's reader.
 func (p *gatewayProcess) address() string {
-	if p.cfg.Several() {
+	switch {
+	case p.cfg.Several():
 		return p.membership.address
+	case p.sqs == nil: // in the trial of sqsgate check
+		return ""
 	}
 	return reachable(p.sqs)
 }

@@ -36,7 +36,7 @@ const (
 type commandLine struct {
 	Serve    serveCommand    `cmd:"" help:"Serve the SQS and SNS APIs. Queues are stored in the embedded topic server, or in YDB with --ydb."`
 	Topicd   topicdCommand   `cmd:"" help:"Run the embedded topic server without a gateway."`
-	Check    checkCommand    `cmd:"" help:"Validate the settings of serve and print them with secrets masked. With --ydb, also test the database."`
+	Check    checkCommand    `cmd:"" help:"Validate the settings of serve, and print them with secrets masked and a verdict. With --ydb, also test the database."`
 	Queues   queuesCommand   `cmd:"" help:"List the queues of a running gateway, or the topic settings and partitions of one queue."`
 	Peek     peekCommand     `cmd:"" help:"Print the messages of a queue without receiving them."`
 	Gateways gatewaysCommand `cmd:"" help:"List the gateways that serve a database, as seen by one of them."`
@@ -69,9 +69,16 @@ func (p *process) warn(text string) {
 
 // warnOfVariables prints the unknown variables for a command that has no log. They may explain an invalid configuration.
 func (p *process) warnOfVariables(auth config.Auth) {
-	for _, name := range p.unknownVariables(auth) {
-		p.warn("unknown environment variable is ignored: " + name)
+	for _, text := range p.variableWarnings(auth) {
+		p.warn(text)
 	}
+}
+
+func (p *process) variableWarnings(auth config.Auth) (warnings []string) {
+	for _, name := range p.unknownVariables(auth) {
+		warnings = append(warnings, "unknown environment variable is ignored: "+name)
+	}
+	return warnings
 }
 
 func run(ctx context.Context, args, env []string, stdout, stderr io.Writer) int {

@@ -8,21 +8,37 @@ import (
 	"sqsgate/config"
 )
 
+const openPortsWarning = "authentication is disabled on non-loopback listeners"
+
 // warnOfOpenPorts logs the non-loopback listeners that require no authentication.
 func (p *gatewayProcess) warnOfOpenPorts() {
-	var open []string
-	if p.cfg.Auth.Mode != config.AuthSigV4 && p.cfg.SQSTLS.ClientCA == "" && !onLoopback(p.sqs) {
+	open := openPorts(p.cfg, !onLoopback(p.sqs), p.topic != nil && !onLoopback(p.topic), !onLoopback(p.admin))
+	if len(open) > 0 {
+		p.log.Warn(openPortsWarning, slog.Any("ports", open))
+	}
+}
+
+// configuredOpenPorts returns the flags that warnOfOpenPorts would log. It resolves no name but localhost.
+func configuredOpenPorts(cfg config.Config) []string {
+	exposed := func(address string) bool {
+		host, _, _ := net.SplitHostPort(address) // The settings are valid.
+		return host != "localhost" && !net.ParseIP(host).IsLoopback()
+	}
+	return openPorts(cfg, exposed(cfg.Listen), cfg.Embedded() && exposed(cfg.TopicAddress()), exposed(cfg.AdminListen))
+}
+
+// openPorts returns the flags of the exposed ports that require no authentication.
+func openPorts(cfg config.Config, sqsExposed, topicExposed, adminExposed bool) (open []string) {
+	if sqsExposed && cfg.Auth.Mode != config.AuthSigV4 && cfg.SQSTLS.ClientCA == "" {
 		open = append(open, "listen")
 	}
-	if p.topic != nil && p.cfg.Topics.User == "" && !onLoopback(p.topic) {
+	if topicExposed && cfg.Topics.User == "" {
 		open = append(open, "topic-listen")
 	}
-	if p.cfg.AdminToken == "" && p.cfg.AdminTLS.ClientCA == "" && !onLoopback(p.admin) {
+	if adminExposed && cfg.AdminToken == "" && cfg.AdminTLS.ClientCA == "" {
 		open = append(open, "admin-listen")
 	}
-	if len(open) > 0 {
-		p.log.Warn("authentication is disabled on non-loopback listeners", slog.Any("ports", open))
-	}
+	return open
 }
 
 func onLoopback(lis net.Listener) bool {

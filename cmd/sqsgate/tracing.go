@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 
+	"sqsgate/config"
 	"sqsgate/internal/tracing"
 )
 
@@ -23,6 +24,20 @@ func (p *gatewayProcess) startTracing(ctx context.Context) (err error) {
 	if err != nil {
 		return fmt.Errorf("starting tracing: %w", err)
 	}
+	return nil
+}
+
+// checkTracing returns the error of startTracing. A tracer without spans does not contact the collector.
+func checkTracing(ctx context.Context, cfg config.Config) error {
+	if cfg.OTLP.Endpoint == "" {
+		return nil
+	}
+
+	tracer, err := tracing.New(ctx, tracing.Options{Endpoint: cfg.OTLP.Endpoint})
+	if err != nil {
+		return fmt.Errorf("starting tracing: %w", err)
+	}
+	tracer.Close()
 	return nil
 }
 

@@ -1,0 +1,92 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testsize"
+)
+
+// checkFile runs check on a configuration, and returns the exit status and the output.
+func checkFile(t *testing.T, settings string, flags ...string) (int, string) {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), "sqsgate.yaml")
+	testcheck.Must(t, os.WriteFile(path, []byte(settings), 0o600))
+	return command(t, append([]string{"check", "--config", path, "--listen=0", "--admin-listen=0", "--topic-listen=0"}, flags...)...)
+}
+
+func TestCheckEndsWithItsWarningsAndAVerdict(t *testing.T) {
+	const tilde = "sqsgate: warning: --data-dir begins with ~, but sqsgate does not expand it to a home directory: it is used as written\n"
+	for _, c := range []struct{ settings, flag, end string }{
+		{"", "--in-memory", "\n# OK: the settings and this machine passed the check, with no warnings.\n"},
+		{"data_dir: ~/x", "--offline", tilde + "# OK: the settings passed the check, with 1 warning.\n"},
+		{"data_dir: ~/x\naudit_log: $HOME/log", "--offline", "as written\n# OK: the settings passed the check, with 2 warnings.\n"},
+	} {
+		if status, output := checkFile(t, c.settings, c.flag); status != exitOK || !strings.HasSuffix(output, c.end) {
+			t.Errorf("%q: status %d, and the output does not end with %q:\n%s", c.settings, status, c.end, output)
+		}
+	}
+}
+
+func TestCheckRejectsMalformedTracingAttributes(t *testing.T) {
+	t.Setenv("OTEL_RESOURCE_ATTRIBUTES", "no-value")
+	status, output := checkFile(t, "otlp: {endpoint: 'http://127.0.0.1:4318'}", "--offline")
+	if status != exitError || !strings.Contains(output, "OTEL_RESOURCE_ATTRIBUTES") {
+		t.Errorf("status %d:\n%s", status, output)
+	}
+}
+
+func redrivenQueue(name, target string) string {
+	return fmt.Sprintf("{name: %s, attributes: {RedrivePolicy: {deadLetterTargetArn: %q, maxReceiveCount: 1}}}", name, target)
+}
+
+func TestCheckRejectsANameAsDeadLetterTarget(t *testing.T) {
+	status, output := checkFile(t, "queues: [{name: dead}, "+redrivenQueue("jobs", "dead")+"]", "--offline")
+	if status != exitUsage || !strings.Contains(output, "Invalid value for deadLetterTargetArn") || strings.Contains(output, "# OK") {
+		t.Errorf("status %d:\n%s", status, output)
+	}
+}
+
+// What an existing queue could make valid is an error only if the server starts empty, and otherwise a warning.
+func TestCheckTriesTheDeclarations(t *testing.T) {
+	testsize.Slow(t)
+	const arn = "arn:aws:sqs:us-east-1:000000000000:"
+	const closed = "{name: dead, attributes: {RedriveAllowPolicy: {redrivePermission: denyAll}}}"
+	for _, c := range []struct {
+		settings string
+		rejected string // the error if the server starts empty
+		warning  string // what replaces the error otherwise
+	}{
+		{"queues: [" + redrivenQueue("jobs", arn+"dead") + ", {name: dead}]", "", ""},
+		{"queues: [" + redrivenQueue("jobs", "http://localhost:9324/000000000000/dead") + "]", "Invalid value for deadLetterTargetArn", ""},
+		{"queues: [" + redrivenQueue("jobs", "arn:aws:sqs:us-east-1:111111111111:dead") + ", {name: dead}]", "has the account 111111111111", ""},
+		{"queues: [" + redrivenQueue("jobs", arn+"dead.fifo") + ", {name: dead.fifo}]", "same type", ""},
+		{"queues: [" + redrivenQueue("jobs", arn+"dead") + ", " + closed + "]", "RedriveAllowPolicy", ""},
+		{"queues: [" + redrivenQueue("jobs.fifo", arn+"dead.fifo") + "]", "does not exist", `"dead.fifo" is used by a declaration`},
+		{"queues: [{name: clicks@look.fifo, attributes: {FifoQueue: true}}]", "", ""},
+		{"topics: [{name: news, subscriptions: [{queue: jbos}]}]", "does not exist", `"jbos" is used by a declaration`},
+		{"topics: [{name: news, attributes: {YdbTopic: clicks}}]", "does not exist", "on an empty database"},
+		{"limits: {queues: 1}\nqueues: [{name: a}, {name: b}]", "limit of queues", "more than limits.queues"},
+	} {
+		used := t.TempDir()
+		testcheck.Must(t, os.WriteFile(filepath.Join(used, "LOCK"), nil, 0o600))
+		for _, dir := range []string{t.TempDir(), used} {
+			wantStatus, wantText := exitUsage, c.rejected
+			switch {
+			case c.rejected == "":
+				wantStatus, wantText = exitOK, "with no warnings"
+			case dir == used && c.warning != "":
+				wantStatus, wantText = exitOK, c.warning
+			}
+
+			status, output := checkFile(t, c.settings, "--data-dir", dir)
+			if status != wantStatus || !strings.Contains(output, wantText) {
+				t.Errorf("%s, with data %v: status %d, want %d and %q in:\n%s", c.settings, dir == used, status, wantStatus, wantText, output[max(0, len(output)-400):])
+			}
+		}
+	}
+}
