@@ -10,10 +10,13 @@ import (
 // reader. Readers that name no partitions get equal shares, and a reader with too many releases the surplus
 // gracefully. The partitions of a reader that has ended are free immediately.
 //
-// The children of a split partition are assigned when the parent is committed to its end. Before that, they go
-// to the parent's reader once it has read the parent to its end. A session that names a child gets it whatever
-// the state of its parents, and never gets a child that it has not named. Source: "Explicit partitions" in
-// ydb/core/persqueue/pqrb/README.md.
+// The children of a split partition are assigned when all their ancestors are committed to their ends. Before that,
+// they go to the reader of those ancestors once it has read them to their ends. The parent alone does not decide,
+// because a raised minimum creates partitions that are split at once, and so have ended without a message.
+// Source: TConsumer::IsReadable in ydb/core/persqueue/pqrb/read_balancer__balancing.cpp.
+//
+// A session that names a child gets it whatever the state of its ancestors, and never gets a child that it has not
+// named. Source: "Explicit partitions" in README.md of the same directory.
 type group struct {
 	topic    *topic
 	consumer string
@@ -149,30 +152,36 @@ func (g *group) revoke(ps *partSession) {
 	ps.session.post(readEvent{kind: eventRelease, ps: ps})
 }
 
-// place says which members may read a partition, given the state of its parents.
-type place int
+// place says which members may read a partition, given the state of its ancestors. The zero value admits any member.
+type place struct {
+	// closed admits no member, because an ancestor is not read to its end.
+	closed bool
+	// holder is the only member that is admitted. It has read an ancestor to its end, but has not committed it.
+	holder *member
+}
 
-const (
-	placeFree   place = iota // any member
-	placeBound               // only the reader of its parent, which is read but not committed to its end
-	placeClosed              // none: its parent is not read to its end
-)
+// free reports whether any member may read the partition.
+func (at place) free() bool { return at == place{} }
 
 // places returns the place of every partition.
 func (g *group) places(cfg *topicConfig) []place {
 	out := make([]place, len(cfg.parts))
-	for i := range cfg.parts { // parents have lower ids
-		for _, parent := range cfg.Partitions[i].Parents {
-			if cfg.parts[parent].ended(g.consumer) {
-				continue
-			}
-			ps := g.owner[parent]
-			readToEnd := ps != nil && !ps.releasing && ps.ended
-			if out[parent] == placeClosed || !readToEnd {
-				out[i] = placeClosed
-				break
-			}
-			out[i] = placeBound
+	for i := range cfg.parts {
+		parents := cfg.Partitions[i].Parents
+		if len(parents) == 0 {
+			continue
+		}
+
+		parent := parents[0] // It is the only one, and has a lower ID.
+		ps := g.owner[parent]
+		readToEnd := ps != nil && !ps.releasing && ps.ended
+		switch {
+		case out[parent].closed, cfg.parts[parent].ended(g.consumer):
+			out[i] = out[parent]
+		case readToEnd:
+			out[i] = place{holder: ps.member}
+		default:
+			out[i] = place{closed: true}
 		}
 	}
 	return out
@@ -205,7 +214,7 @@ func (g *group) balance() {
 		switch {
 		case m != nil:
 			g.assign(p, m)
-		case places[i] != placeFree:
+		case !places[i].free():
 		case !cfg.Partitions[i].Active && p.ended(g.consumer):
 			spent = append(spent, p)
 		default:
@@ -221,23 +230,16 @@ func (g *group) balance() {
 			}
 		}
 	}
-	// The owner of a parent gets its children. The places are computed again, because the assignments above may
+	// The owner of an ancestor gets its descendants. The places are computed again, because the assignments above may
 	// have closed some partitions.
 	for i, at := range g.places(cfg) {
 		p := cfg.parts[i]
-		if wanted[p.id] != nil {
-			continue
-		}
-		switch at {
-		case placeFree:
-		case placeBound:
-			holder := g.owner[cfg.Partitions[i].Parents[0]].member
-			if len(holder.explicit) > 0 {
-				holder = nil
-			}
-			g.assign(p, holder)
-		case placeClosed:
+		switch {
+		case wanted[p.id] != nil, at.free():
+		case at.closed, len(at.holder.explicit) > 0:
 			g.assign(p, nil)
+		default:
+			g.assign(p, at.holder)
 		}
 	}
 }

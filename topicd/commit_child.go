@@ -7,7 +7,7 @@ import "github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 type childCommits int
 
 const (
-	// childCommitsDeferred makes the commit wait until the parents are committed to their ends, by any session. No
+	// childCommitsDeferred makes the commit wait until the ancestors are committed to their ends, by any session. No
 	// version of YDB does this.
 	childCommitsDeferred childCommits = iota
 	// childCommitsUnchecked stores the commit, and neither checks nor changes the ancestors.
@@ -37,7 +37,7 @@ func (s *readSession) planCommit(ps *partSession) (commitPlan, error) {
 	}
 	rule := s.srv.rules.childCommits
 	if rule == childCommitsDeferred {
-		return commitPlan{wait: !ps.part.parentsEnded(s.consumer)}, nil
+		return commitPlan{wait: !ps.part.ancestorsEnded(s.consumer)}, nil
 	}
 	if rule == childCommitsUnchecked {
 		return commitPlan{}, nil

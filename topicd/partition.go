@@ -120,11 +120,10 @@ func (p *partition) ended(consumer string) bool {
 	return p.commits[consumer] >= p.end
 }
 
-// parentsEnded reports whether all parents of the partition have ended for the consumer.
-func (p *partition) parentsEnded(consumer string) bool {
-	cfg := p.topic.config.Load()
-	for _, id := range cfg.Partitions[p.id].Parents {
-		if !cfg.parts[id].ended(consumer) {
+// ancestorsEnded reports whether all ancestors of the partition have ended for the consumer.
+func (p *partition) ancestorsEnded(consumer string) bool {
+	for _, ancestor := range p.ancestors() {
+		if !ancestor.ended(consumer) {
 			return false
 		}
 	}
