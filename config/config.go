@@ -109,6 +109,7 @@ type Gateway struct {
 	AutoCreateQueues bool `name:"auto-create-queues" group:"queues" help:"Create a missing queue on SendMessage, ReceiveMessage or GetQueueUrl."`
 
 	AutoCreateConsumer bool `name:"auto-create-consumer" group:"queues" help:"Add the consumer to an existing topic when a request names that topic as a queue."`
+	KeepExistingTopics bool `name:"keep-existing-topics" group:"queues" help:"Never drop a topic that sqsgate did not create: DeleteQueue then removes only the queue's consumer. Recommended for a database that other applications use."`
 
 	Queues Queues `name:"queues" yaml:"only" hidden:"" group:"queues" help:"Queues to create or update at startup; see Declared queues."`
 

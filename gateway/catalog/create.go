@@ -180,8 +180,8 @@ func (c *Catalog) tryCreate(ctx context.Context, want *wantedQueue, noTopic bool
 }
 
 // existingEntry returns the bound entry that has the name. found is false if the name is free. It first completes an
-// earlier creation or deletion under the name. It returns errTryAgain after a deletion, and if the entry has lost its
-// topic or consumer.
+// earlier creation, rollback or deletion under the name. It returns errTryAgain after the latter two, and if the entry
+// has lost its topic or consumer.
 func (c *Catalog) existingEntry(ctx context.Context, name string) (e entry, found bool, err error) {
 	if deleted, ok := c.deleting(name); ok {
 		if err := c.finishDelete(ctx, deleted, true); err != nil {
@@ -192,7 +192,11 @@ func (c *Catalog) existingEntry(ctx context.Context, name string) (e entry, foun
 
 	e, found = c.inMemory(name)
 	if !found {
-		return entry{}, false, nil
+		rolledBack, err := c.finishRollback(ctx, name)
+		if rolledBack && err == nil {
+			err = errTryAgain
+		}
+		return entry{}, false, err
 	}
 	if !e.bound { // Its creator has failed, or has not finished.
 		e, err = c.provision(ctx, e)
@@ -277,6 +281,9 @@ func (c *Catalog) claimName(ctx context.Context, want *wantedQueue, r record, jo
 // The queue has default attributes, unless it was forgotten with this topic and is now recalled.
 func (c *Catalog) adopt(ctx context.Context, name, topic, consumer string) (entry, error) {
 	if _, ok := c.deleting(name); ok {
+		return entry{}, ErrNotFound
+	}
+	if _, ok := c.findRollback(name); ok {
 		return entry{}, ErrNotFound
 	}
 

@@ -30,7 +30,7 @@ const removeJournalTime = 5 * time.Second
 var errDropping = errors.New("another gateway is dropping the topic of the previous queue with this name")
 
 // Delete removes the queue and returns its last state. The delete record removes the queue for
-// all gateways. Delete then drops the topic, or only the consumer if the topic has other consumers,
+// all gateways. Delete then drops the topic, or only the consumer (see OutlivedByTopic),
 // and removes the journal. If that fails, the queue stays deleted, and a scan or the next Create of
 // the name completes the cleanup. While the database does not accept writes, the data is dropped
 // first and the record follows. It returns the same errors as Get.

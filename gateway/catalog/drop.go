@@ -41,8 +41,19 @@ func (c *Catalog) dropData(ctx context.Context, e entry, deadline time.Time) err
 	defer cancel()
 	// An entry that is being created on the topic may not have added its consumer yet.
 	awaited := slices.ContainsFunc(c.entriesOn(e.Topic), func(other entry) bool { return !other.bound && other.Name != e.Name })
-	d := drop{c: c, e: e, keepTopic: e.Changefeed || awaited}
+	d := drop{c: c, e: e, keepTopic: c.keepsTopic(&e) || awaited}
 	return d.run(ctx)
+}
+
+// keepsTopic reports whether the deletion of e leaves its topic, even if e has the last consumer.
+// Only a salt proves that a gateway has created the topic.
+func (c *Catalog) keepsTopic(e *entry) bool {
+	if e.sns != nil {
+		return e.Changefeed
+	}
+
+	existed := e.IDSalt == 0
+	return e.Changefeed || e.ReceiveOnly() || (existed && c.opts.KeepExistingTopics)
 }
 
 // run succeeds only if the topic or the consumer is known to be gone, because a later queue would otherwise
@@ -119,6 +130,7 @@ func (d *drop) stamp(ctx context.Context) (*Ydb_Topic.DescribeTopicResult, error
 func (d *drop) dropTopic(ctx context.Context, t *Ydb_Topic.DescribeTopicResult) error {
 	err := ydb.DropTopic(ctx, d.c.opts.Topics, d.e.Topic, ydb.TopicID(t.GetSelf()))
 	if err == nil {
+		d.logForeignDrop(ctx)
 		d.removeEmptyDirs(ctx, t.GetSelf().GetOwner())
 	}
 	if !errors.Is(err, ydb.ErrReportedMissing) || d.e.IDSalt != 0 { // a salt means that a gateway has created the topic
@@ -136,6 +148,16 @@ func (d *drop) dropTopic(ctx context.Context, t *Ydb_Topic.DescribeTopicResult) 
 		d.keepTopic = parent == Ydb_Scheme.Entry_TABLE
 	}
 	return err
+}
+
+// logForeignDrop tells the operator why the topic of another application has disappeared.
+func (d *drop) logForeignDrop(ctx context.Context) {
+	if d.e.sns != nil || mayHaveCreatedTopic(&d.e.Queue) {
+		return
+	}
+	d.c.logger.LogAttrs(ctx, slog.LevelWarn,
+		"dropped a topic that the gateway did not create, because its last consumer was a deleted queue; set keep_existing_topics to keep such topics",
+		slog.String("queue", d.e.Name), slog.String("topic", d.e.Topic))
 }
 
 func (d *drop) dropConsumer(ctx context.Context) error {

@@ -104,6 +104,8 @@ type Options struct {
 	// AutoCreateConsumer makes Get add the queue's consumer to an existing topic that lacks it.
 	// A gateway with access keys adds it only for callers who may create the queue.
 	AutoCreateConsumer bool
+	// KeepExistingTopics makes Delete remove only the queue's consumer, unless a gateway is known to have created the topic.
+	KeepExistingTopics bool
 
 	// Clock has the server's time. If that is remote, Run writes one record to measure it. nil = the system's clock.
 	Clock *clock.Clock

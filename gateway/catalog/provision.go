@@ -79,7 +79,9 @@ func (c *Catalog) provisionFrom(ctx context.Context, e entry, isNew bool) (entry
 	// consumer that it has added to an existing topic.
 	if o.verdict != applied {
 		if created {
-			c.discard(ctx, e, bind.TopicCreated, false)
+			if err := c.discard(ctx, e, bind.TopicCreated, false); err != nil {
+				c.logFailedDiscard(ctx, e, err)
+			}
 		}
 		c.discardJournal(ctx, e)
 		return entry{}, ErrNotFound

@@ -70,16 +70,83 @@ func (c *Catalog) undo(ctx context.Context, e entry, progress creation) error {
 		return err
 	}
 
-	// A consumer that stays is later adopted as a queue with default attributes. That happens if this gateway stops
-	// before the discard record is written. The topic goes with the consumer only if it was created for the queue and
-	// has never had a message.
-	if consumer := ydb.ConsumerOf(d.Topic, e.Consumer); consumer != nil && !ydb.Shared(consumer) {
-		c.discard(ctx, e, ydb.TopicID(d.Topic.GetSelf()), !progress.madeTopic(&e) || wasWritten(d))
-	}
-	if left {
-		c.freeJournal(ctx, e, progress != createdNothing)
+	// The creator gets the cause of the rollback in any case.
+	if err := c.removeCreated(ctx, e, d, progress, left); err != nil {
+		c.logger.LogAttrs(ctx, slog.LevelWarn, "the rollback of a queue that could not be created will be completed later",
+			slog.String("queue", e.Name), slog.Any("error", err))
 	}
 	return nil
+}
+
+// removeCreated removes what was created for e, whose forget record is in the log. d describes its topic, and left
+// means that e stays among the forgotten entries until this is done.
+func (c *Catalog) removeCreated(ctx context.Context, e entry, d *ydb.Description, progress creation, left bool) error {
+	// The topic goes with the consumer only if it was created for the queue and has never had a message.
+	if consumer := ydb.ConsumerOf(d.Topic, e.Consumer); consumer != nil && !ydb.Shared(consumer) {
+		keepTopic := !progress.madeTopic(&e) || wasWritten(d)
+		if err := c.discard(ctx, e, ydb.TopicID(d.Topic.GetSelf()), keepTopic); err != nil {
+			return err
+		}
+	}
+
+	if !left {
+		return nil
+	}
+	return c.freeJournal(ctx, e, progress != createdNothing)
+}
+
+// rollingBack reports whether f is a queue whose rollback is not complete. Its consumer may still exist, and
+// must not be adopted as a queue with default attributes.
+func (f *forgotten) rollingBack() bool { return !f.bound && f.recall }
+
+// finishRollback completes the rollback of a queue with this name, because the gateway that began it may have
+// stopped. It reports whether there was one. The caller holds the lock of the name.
+func (c *Catalog) finishRollback(ctx context.Context, name string) (bool, error) {
+	f, found := c.findRollback(name)
+	if !found {
+		return false, nil
+	}
+
+	d, err := c.server.DescribePartitions(ctx, ydb.DescribeRequest{Path: f.Topic, Stats: true})
+	if err != nil {
+		return true, err
+	}
+	return true, c.removeCreated(ctx, f.entry, d, createdJournal, true)
+}
+
+func (c *Catalog) findRollback(name string) (forgotten, bool) {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	for _, f := range c.state.forgotten {
+		if f.Name == name && f.rollingBack() {
+			return f, true
+		}
+	}
+	return forgotten{}, false
+}
+
+// finishRollbacks completes the rollbacks that began at least creationGrace ago.
+func (w *scanner) finishRollbacks(ctx context.Context) (failed []error) {
+	w.c.mu.RLock()
+	var names []string
+	for _, f := range w.c.state.forgotten {
+		if f.rollingBack() && time.Since(time.Unix(f.since, 0)) >= creationGrace {
+			names = append(names, f.Name)
+		}
+	}
+	w.c.mu.RUnlock()
+
+	for _, name := range names {
+		err := w.locked(ctx, name, func(ctx context.Context) error {
+			_, err := w.c.finishRollback(ctx, name)
+			return err
+		})
+		failed = add(failed, err)
+		if ctx.Err() != nil {
+			break
+		}
+	}
+	return failed
 }
 
 // wasWritten reports whether a topic, described with statistics, has ever had a message.
@@ -87,26 +154,27 @@ func wasWritten(d *ydb.Description) bool {
 	return slices.ContainsFunc(d.Partitions, func(p ydb.Partition) bool { return p.End > 0 })
 }
 
-// freeJournal removes the journal of a queue that was rolled back.
-func (c *Catalog) freeJournal(ctx context.Context, e entry, hasJournal bool) {
-	var err error
+// freeJournal removes the journal of a queue that was rolled back, and records the end of the rollback.
+func (c *Catalog) freeJournal(ctx context.Context, e entry, hasJournal bool) error {
+	end := record{Op: opFreed, Name: e.Name, Incarnation: e.Incarnation}
 	if hasJournal { // a needless drop would count against the schema quota
-		err = c.removeJournal(ctx, e)
+		if err := c.removeJournal(ctx, e); err != nil {
+			c.logger.LogAttrs(ctx, slog.LevelWarn, "the journal of a queue that could not be created will be removed later",
+				slog.String("queue", e.Name), slog.Any("error", err))
+			end.Op = opFreeing
+		}
 	}
-	if err == nil {
-		_, err = c.write(ctx, record{Op: opFreed, Name: e.Name, Incarnation: e.Incarnation})
-	}
-	if err != nil {
-		c.logger.LogAttrs(ctx, slog.LevelWarn, "the journal of a queue that could not be created will be removed later",
-			slog.String("queue", e.Name), slog.Any("error", err))
-	}
+
+	_, err := c.write(ctx, end)
+	return err
 }
 
 // discard drops the topic, or only the consumer, that was created for e, which is no longer in the
-// catalog. It does nothing if another queue has taken the name.
-func (c *Catalog) discard(ctx context.Context, e entry, topicCreated string, keepTopic bool) {
+// catalog. It does nothing if another queue has taken the name. It fails only if it cannot record the drop, because
+// any gateway completes a recorded one.
+func (c *Catalog) discard(ctx context.Context, e entry, topicCreated string, keepTopic bool) error {
 	// A drop also removes the journal of the record's incarnation. A new one leaves the journal of e to the caller.
-	r := record{Op: opDiscard, Name: e.Name, Incarnation: newIncarnation(), TopicCreated: topicCreated, SNS: e.sns}
+	r := record{Op: opDiscard, Name: e.Name, Incarnation: newIncarnation(), TopicCreated: topicCreated, IDSalt: e.IDSalt, SNS: e.sns}
 	if keepTopic {
 		// The record poses as an SNS entry that does not own its topic, because every version of sqsgate then drops
 		// only the consumer.
@@ -115,13 +183,22 @@ func (c *Catalog) discard(ctx context.Context, e entry, topicCreated string, kee
 
 	announced := time.Now()
 	o, err := c.write(ctx, r)
-	if err == nil && o.verdict == applied {
-		err = c.dropUntil(ctx, o.entry, announced.Add(dropTime))
-	}
 	if err != nil {
-		c.logger.LogAttrs(ctx, slog.LevelWarn, "cannot drop the topic of a queue whose creation did not complete",
-			slog.String("queue", e.Name), slog.Any("error", err))
+		return err
 	}
+	if o.verdict != applied {
+		return nil
+	}
+
+	if err := c.dropUntil(ctx, o.entry, announced.Add(dropTime)); err != nil {
+		c.logFailedDiscard(ctx, e, err)
+	}
+	return nil
+}
+
+func (c *Catalog) logFailedDiscard(ctx context.Context, e entry, err error) {
+	c.logger.LogAttrs(ctx, slog.LevelWarn, "cannot drop the topic of a queue whose creation did not complete",
+		slog.String("queue", e.Name), slog.Any("error", err))
 }
 
 // discardJournal removes a journal that may have been created after its queue was deleted. The

@@ -100,6 +100,7 @@ func (w *scanner) scan(ctx context.Context) (failed []error) {
 		},
 		func(ctx context.Context) []error { return w.addChangefeeds(ctx, found.topics) },
 		func(ctx context.Context) []error { return add(nil, w.addSNSTopics(ctx, found.topics)) },
+		w.finishRollbacks,
 		w.finishDeletes,
 		func(ctx context.Context) []error { return w.checkKnown(ctx, found) },
 		func(ctx context.Context) []error { return w.adoptNew(ctx, found) },

@@ -31,18 +31,23 @@ func (s SNS) Sharing(path string) (list []Queue) {
 	return list
 }
 
-// OutlivedByTopic reports whether the topic of a queue would stay if the queue were deleted now, because it is a
-// changefeed or has other consumers. It returns the errors of Get.
+// OutlivedByTopic reports whether the topic of a queue would stay if the queue were deleted now, because the queue
+// only receives, because of Options.KeepExistingTopics, or because the topic has other consumers.
+// It returns the errors of Get.
 func (c *Catalog) OutlivedByTopic(ctx context.Context, name string) (bool, error) {
 	e, err := c.resolve(ctx, name)
 	if err != nil {
 		return false, err
 	}
+	if c.keepsTopic(&e) {
+		return true, nil
+	}
+
 	t, err := c.server.Describe(ctx, e.Topic)
 	if err != nil {
 		return false, asUnavailable(err)
 	}
-	return e.Changefeed || e.sharesTopic(t), nil
+	return e.sharesTopic(t), nil
 }
 
 // addGuest adds an entry of s.queues to s.guests, if it is an SNS topic on a topic that it has not created.

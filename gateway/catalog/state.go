@@ -239,6 +239,7 @@ func (s *state) discard(offset int64, r *record) outcome {
 	}
 	e, err := s.entry(&storedQueue{
 		Name: r.Name, Incarnation: r.Incarnation, TopicCreated: r.TopicCreated, Bound: true, OwnJournal: true, Announced: offset, SNS: r.SNS,
+		IDSalt: r.IDSalt,
 	})
 	if err != nil {
 		return outcome{verdict: absent}

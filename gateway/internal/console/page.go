@@ -41,8 +41,9 @@ type page struct {
 	// NothingDone means that the Notice is about a change that has skipped every message.
 	NothingDone bool
 
-	Queue *admin.Queue // nil unless the page belongs to a queue
-	Data  any          // belongs to the view
+	Queue   *admin.Queue // nil unless the page belongs to a queue
+	Deletes string       // see deletionOf
+	Data    any          // belongs to the view
 }
 
 // Entered returns what the user entered in a field if the given action failed, and otherwise initial.

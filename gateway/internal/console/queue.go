@@ -61,8 +61,26 @@ func (c *Console) ofQueue(show view) view {
 			return moved(queuePath(p.Queue.Name))
 		}
 		p.Title = p.Queue.Name
+		if !c.opts.ReadOnly && !isLiveUpdate(r) { // The others do not show the dialog.
+			p.Deletes = c.deletionOf(ctx, p.Queue.Name)
+		}
 		return show(ctx, r, p)
 	}
+}
+
+// deletionOf returns what DeleteQueue would remove in YDB: "topic", "consumer", or "" if that is not known in time.
+func (c *Console) deletionOf(ctx context.Context, name string) string {
+	ctx, cancel := context.WithTimeout(ctx, queueCountWait)
+	defer cancel()
+
+	topicStays, err := c.opts.Catalog.OutlivedByTopic(ctx, name)
+	switch {
+	case err != nil:
+		return ""
+	case topicStays:
+		return "consumer"
+	}
+	return "topic"
 }
 
 // queueOverview is the data of a queue's first page.
@@ -72,6 +90,13 @@ type queueOverview struct {
 	Series     string   // JSON for the charts
 	Attributes []attributeGroup
 	URL        string
+}
+
+// MustDrain reports whether further partitions would let new messages overtake those in the queue.
+func (o queueOverview) MustDrain() bool {
+	s := o.Scaling
+	groupsMove := s != nil && s.FIFORate > 0 && !s.Splits && !s.Paused
+	return groupsMove && o.Visible+o.InFlight+o.Delayed > 0
 }
 
 func (c *Console) queueView(_ context.Context, r *http.Request, p *page) error {
