@@ -60,7 +60,7 @@ func (t *topic) fetch(ctx context.Context, c *call) (*Map, error) {
 }
 
 // renew refreshes the map in the background if it is older than age. Writes detect splits, but
-// only this detects partitions that were added manually.
+// only this and awaitAdded detect partitions that were added manually.
 func (t *topic) renew(seen *Map, age time.Duration) {
 	t.mu.RLock()
 	old := time.Since(t.fetched) > age && t.pending == nil && t.current == seen
@@ -125,6 +125,7 @@ func (t *topic) runDescribe(ctx context.Context, d *description) {
 		t.ends = found.ends
 		t.quota = found.quota
 		t.splitLimit = found.splitLimit
+		t.noteLayout(&found)
 		t.install(m)
 	}
 	if t.dead != nil {
@@ -152,6 +153,8 @@ type described struct {
 	ends       map[int64]int64 // end offset by partition
 	quota      quota
 	splitLimit splitLimit
+	fixed      bool      // the topic has no autopartitioning
+	began      time.Time // of the describe call
 }
 
 // describeOnce describes the topic with its offsets.
@@ -159,6 +162,7 @@ func (t *topic) describeOnce(ctx context.Context) (described, error) {
 	if err := t.describes.Wait(ctx); err != nil {
 		return described{}, err
 	}
+	began := time.Now()
 	d, err := ydb.Describe(ctx, t.pool.topics, ydb.DescribeRequest{Path: t.path, Stats: true})
 	if err != nil {
 		return described{}, err
@@ -186,6 +190,8 @@ func (t *topic) describeOnce(ctx context.Context) (described, error) {
 		ends:       ends,
 		quota:      quota{d.Topic.GetPartitionWriteSpeedBytesPerSecond(), d.Topic.GetPartitionWriteBurstBytes()},
 		splitLimit: splitLimit{ydb.SplitsByLoad(d.Topic), d.Topic.GetPartitioningSettings().GetMaxActivePartitions()},
+		fixed:      !ydb.AutoPartitioned(d.Topic),
+		began:      began,
 	}, nil
 }
 

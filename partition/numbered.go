@@ -63,9 +63,10 @@ type destination struct {
 // retry calls attempt with the current map until it succeeds, fails permanently or ctx ends. again
 // is set from the second call on. An attempt must close the sessions on which it fails.
 func (d *destination) retry(ctx context.Context, messages []Numbered, attempt func(m *Map, again bool) error) error {
+	hasGroups := slices.ContainsFunc(messages, func(n Numbered) bool { return n.Group != "" })
 	failures := 0
 	for again := false; ; again = true {
-		m, err := d.pool.Map(ctx, d.path)
+		m, err := d.pool.mapFor(ctx, d.path, hasGroups)
 		if err == nil {
 			err = attempt(m, again)
 		}

@@ -2,6 +2,7 @@ package partition
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"log/slog"
 	"time"
@@ -56,6 +57,9 @@ type Options struct {
 	ThrottleWait time.Duration
 	// Scaler, if set, gets the FIFO partitions that need a split.
 	Scaler Scaler
+	// GroupsMoved, if set, is called when partitions were added to a topic without autopartitioning. The first
+	// FIFO send, or write of a lane with a group, that uses the new partitions waits for it.
+	GroupsMoved func(ctx context.Context, path string)
 	// Logger receives the log messages. nil discards them.
 	Logger *slog.Logger
 	// Registerer registers the metrics. nil leaves them unregistered.

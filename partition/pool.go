@@ -115,6 +115,9 @@ func (p *Pool) submit(ctx context.Context, target Topic, c *call) error {
 		}
 
 		m, err := t.fetch(ctx, c)
+		if err == nil && target.FIFO {
+			err = t.awaitAdded(ctx)
+		}
 		if err == nil {
 			t.renew(m, p.opts.MapAge)
 			if target.FIFO && !t.throttle(ctx, c) {
@@ -152,6 +155,11 @@ func (t *topic) explain(c *call) {
 // Errors: ErrTopicGone, ErrUnavailable when ctx ended first, others from the
 // topic service.
 func (p *Pool) Map(ctx context.Context, path string) (*Map, error) {
+	return p.mapFor(ctx, path, false)
+}
+
+// mapFor implements Map. ordered means that the map will place messages whose order matters; see awaitAdded.
+func (p *Pool) mapFor(ctx context.Context, path string, ordered bool) (*Map, error) {
 	if !p.enter() {
 		return nil, fmt.Errorf("pool is closed: %w", ErrUnavailable)
 	}
@@ -159,6 +167,10 @@ func (p *Pool) Map(ctx context.Context, path string) (*Map, error) {
 	for {
 		t := p.topic(path)
 		m, err := t.fetch(ctx, nil)
+		if err == nil && ordered {
+			err = t.awaitAdded(ctx)
+			m = t.known()
+		}
 		if errors.Is(err, errEvicted) {
 			continue
 		}

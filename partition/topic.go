@@ -21,11 +21,16 @@ type topic struct {
 	describes *rate.Limiter
 	// failure is why a session or a describe call last failed; nil if none has.
 	failure atomic.Pointer[timedError]
+	// checking is the lock of checkLayout. groupsMoved means that partitions were added since the last ordered write.
+	checking    chan struct{}
+	groupsMoved atomic.Bool
 
 	mu           sync.RWMutex
 	dead         error // set when this state must no longer be used
 	current      *Map  // nil before the first describe
 	fetched      time.Time
+	fixed        bool            // the topic has no autopartitioning
+	checked      time.Time       // the map has the partitions that the topic had then
 	ends         map[int64]int64 // end offset of each partition when the map was fetched
 	quota        quota           // of each partition
 	splitLimit   splitLimit
@@ -42,6 +47,7 @@ type topic struct {
 func newTopic(p *Pool, path string) *topic {
 	t := &topic{pool: p, path: path, writers: make(map[int64]*writer), countersByID: make(map[int64]*counters)}
 	t.scans = make(map[int64]*markScan)
+	t.checking = make(chan struct{}, 1)
 	t.describes = rate.NewLimiter(rate.Every(describeInterval), describeBurst)
 	t.used.Store(clock.Steady(time.Now()))
 	return t

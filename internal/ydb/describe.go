@@ -271,3 +271,10 @@ func SplitsByLoad(topic *Ydb_Topic.DescribeTopicResult) bool {
 	return strategy == Ydb_Topic.AutoPartitioningStrategy_AUTO_PARTITIONING_STRATEGY_SCALE_UP ||
 		strategy == Ydb_Topic.AutoPartitioningStrategy_AUTO_PARTITIONING_STRATEGY_SCALE_UP_AND_DOWN
 }
+
+// AutoPartitioned reports whether a topic has autopartitioning, even if that is paused. Such a topic gains
+// partitions only by splits.
+func AutoPartitioned(topic *Ydb_Topic.DescribeTopicResult) bool {
+	strategy := topic.GetPartitioningSettings().GetAutoPartitioningSettings().GetStrategy()
+	return SplitsByLoad(topic) || strategy == Ydb_Topic.AutoPartitioningStrategy_AUTO_PARTITIONING_STRATEGY_PAUSED
+}

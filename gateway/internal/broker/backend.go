@@ -35,6 +35,8 @@ type Backend struct {
 	RequestFailed atomic.Bool
 
 	watcher func(q catalog.Queue, deleted bool) // of the catalog's changes; set by New
+	// groupsMoved implements partition.Options.GroupsMoved. New sets it too.
+	groupsMoved func(ctx context.Context, topic string)
 }
 
 // BackendOptions configures Connect. Conn is required.
@@ -53,6 +55,7 @@ type BackendOptions struct {
 // those that have none of their own.
 func Connect(o BackendOptions, log *slog.Logger, reg prometheus.Registerer) (b *Backend, err error) {
 	b = &Backend{Clock: cmp.Or(o.Consumer.Clock, &clock.Clock{Remote: o.Consumer.CheckClock})}
+	b.groupsMoved = func(context.Context, string) {}
 	o.Catalog = b.catalogOptions(&o, log, reg)
 	if b.Catalog, err = catalog.New(o.Catalog); err != nil {
 		return nil, fmt.Errorf("catalog: %w", err)
@@ -64,6 +67,7 @@ func Connect(o BackendOptions, log *slog.Logger, reg prometheus.Registerer) (b *
 	}
 	o.Pool.Topics = o.Catalog.Topics
 	o.Pool.Scaler = b.Catalog
+	o.Pool.GroupsMoved = func(ctx context.Context, topic string) { b.groupsMoved(ctx, topic) }
 	o.Pool.Logger = cmp.Or(o.Pool.Logger, log)
 	o.Pool.Registerer = cmp.Or(o.Pool.Registerer, reg)
 	if b.Pool, err = partition.New(o.Pool); err != nil {

@@ -61,6 +61,7 @@ func New(backend *Backend, o Options) *Broker {
 	}
 	b.stamps.sender = randomID()
 	b.watcher = b.QueueChanged
+	b.groupsMoved = b.warnUnlessDrained
 	b.waits, b.endWaits = context.WithCancel(context.Background())
 	b.Topics = topics.New(topics.Options{
 		Catalog: b.Catalog, Consumer: b.Consumer, Pool: b.Pool, Homes: b.Homes, Clock: b.Clock,

@@ -212,9 +212,15 @@ func (b *Broker) CreateChecked(ctx context.Context, req catalog.CreateRequest) (
 // SetAttributes stores validated attributes, and applies them to the open queue now instead of
 // on its next request.
 func (b *Broker) SetAttributes(ctx context.Context, name string, set map[string]string) error {
-	if _, err := b.Catalog.SetAttributes(ctx, name, set); err != nil {
+	movesGroups := b.movesGroups(ctx, name, set)
+	changed, err := b.Catalog.SetAttributes(ctx, name, set)
+	if err != nil {
 		return err
 	}
+	if movesGroups {
+		b.warnUnlessDrained(ctx, changed.Topic)
+	}
+
 	if q, err := b.Lookup(ctx, name); err == nil {
 		for _, s := range q.Shards() {
 			if b.Homes == nil || b.Homes.Here(s.key) {

@@ -1,0 +1,98 @@
+package partition
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"sqsgate/internal/ydb"
+)
+
+// A split rejects the next write to the parent, so a writer cannot miss it. Partitions that are added to a topic without
+// autopartitioning cause no error, although they move most groups. A queue that was drained for that change
+// would lose its order if its groups moved only later, so ordered writes check the partitions first.
+
+// layoutAge is how old the last check of such a topic's partitions may be when an ordered write begins. The manual
+// tells users to wait twice as long, because the server's description can lag too.
+const layoutAge = 5 * time.Second
+
+// awaitAdded returns once the map has the partitions that were added at least layoutAge before the call.
+func (t *topic) awaitAdded(ctx context.Context) error {
+	since := time.Now().Add(-layoutAge)
+	for failures := 0; !t.checkedSince(since); failures++ {
+		err := t.checkLayout(ctx, since)
+		switch {
+		case err == nil:
+			continue
+		case errors.Is(err, errEvicted), errors.Is(err, ErrTopicGone):
+			return err
+		case ctx.Err() != nil, t.pool.aborted():
+			return fmt.Errorf("%w: checking for added partitions: %w", ErrUnavailable, err)
+		case !retryable(err):
+			return denied(err)
+		}
+		t.pool.backOff(ctx, failures)
+	}
+
+	if t.groupsMoved.Load() && t.groupsMoved.Swap(false) && t.pool.opts.GroupsMoved != nil {
+		t.pool.opts.GroupsMoved(ctx, t.path)
+	}
+	return nil
+}
+
+// checkedSince reports whether the map has all partitions that were added without a split before the given time.
+func (t *topic) checkedSince(since time.Time) bool {
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	return !t.fixed || !t.checked.Before(since)
+}
+
+// checkLayout compares the map with the topic, and refreshes it if they differ. Concurrent callers share one check.
+// The check asks for no statistics, so a tablet that is down does not block the writes to other partitions.
+func (t *topic) checkLayout(ctx context.Context, since time.Time) error {
+	select {
+	case t.checking <- struct{}{}:
+		defer func() { <-t.checking }()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	if t.checkedSince(since) {
+		return nil
+	}
+
+	seen := t.known()
+	began := time.Now()
+	limited, cancel := context.WithTimeout(ctx, ydb.ResponseTimeout)
+	defer cancel()
+	d, err := ydb.Describe(limited, t.pool.topics, ydb.DescribeRequest{Path: t.path})
+	if err != nil && classify(err) != failureGone {
+		return err
+	}
+	if err != nil || len(d.Partitions) > len(seen.All()) {
+		_, err = t.refresh(ctx, seen)
+		return err
+	}
+
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.noteChecked(began)
+	return nil
+}
+
+// noteChecked records that a description, which began at the given time, has no partition that the map lacks.
+// The caller holds mu.
+func (t *topic) noteChecked(began time.Time) {
+	if began.After(t.checked) {
+		t.checked = began
+	}
+}
+
+// noteLayout records what a description says about added partitions, before its map is installed. The caller holds mu.
+func (t *topic) noteLayout(found *described) {
+	if t.fixed && len(found.m.All()) > len(t.current.All()) {
+		t.groupsMoved.Store(true)
+	}
+	t.fixed = found.fixed
+	t.noteChecked(found.began)
+}
