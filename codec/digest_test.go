@@ -89,3 +89,28 @@ func TestSequenceNumber(t *testing.T) {
 		}
 	}
 }
+
+func TestUniqueSequenceNumber(t *testing.T) {
+	const lastOffset = 1<<48 - 1
+	tests := []struct {
+		partition, offset int64
+		want              string
+	}{
+		{0, 42, "00000000000000000042"},
+		{1, 0, "00072339069014638592"},
+		{2, 7, "00072620543991349255"},
+		{32_511, lastOffset, "09223372036854775807"}, // the highest int64
+		{65_279, lastOffset, "18446744073709551615"}, // the highest uint64
+		{65_280, 0, "18446744073709551616"},
+		{1 << 32, 1, "1208925891672223212634113"},
+	}
+	for _, tt := range tests {
+		if got := UniqueSequenceNumber(tt.partition, tt.offset); got != tt.want {
+			t.Errorf("UniqueSequenceNumber(%d, %d) = %s, want %s", tt.partition, tt.offset, got, tt.want)
+		}
+	}
+
+	if earlier := SequenceNumber(128, lastOffset); UniqueSequenceNumber(1, 0) <= earlier {
+		t.Errorf("partition 1 can repeat the number %s of an earlier release", earlier)
+	}
+}

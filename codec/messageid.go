@@ -5,10 +5,6 @@ import (
 	"strconv"
 )
 
-// depthShift leaves 48 bits of a sequence number for the offset, which no partition
-// exhausts. The other 15 bits hold more splits than a key range allows.
-const depthShift = 48
-
 // MessageID returns the ID of the message at an offset of a partition. It is an upper-case
 // UUID derived from the MD5 of "<database>/<topic path>/<partition>/<offset>", with both
 // paths absolute. YDB's own SQS endpoint uses the same rule, so both return the same ID.
@@ -48,17 +44,4 @@ func SaltedMessageID(database, topicPath string, salt uint64, partition, offset 
 		at += 2
 	}
 	return string(id[:])
-}
-
-// SequenceNumber returns the SequenceNumber of the message at an offset of a partition that
-// is depth splits below a root partition. It has 20 decimal digits and increases within a
-// message group, also across splits.
-func SequenceNumber(depth int, offset int64) string {
-	var b [20]byte
-	n := int64(depth)<<depthShift + offset
-	for i := len(b) - 1; i >= 0; i-- {
-		b[i] = byte('0' + n%10)
-		n /= 10
-	}
-	return string(b[:])
 }

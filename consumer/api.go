@@ -151,7 +151,10 @@ type Received struct {
 	FirstReceived time.Time
 	ReceiveCount  int // in this queue, this one included
 	Record        codec.Record
-	held          int64 // bytes of Consumer.memory held for the whole response
+	// UniqueSequence is for the gateway that owns the queue. It sets it if the message gets codec.UniqueSequenceNumber.
+	UniqueSequence bool
+
+	held int64 // bytes of Consumer.memory held for the whole response
 }
 
 // VisibilityChange is one entry of ChangeVisibility.

@@ -53,9 +53,11 @@ func (s *Server) receiveMessage(ctx context.Context, c *call, r *api.ReceiveMess
 
 	timed := c.traced(s.deadlines[min(ask.Wait/time.Second, api.MaxWaitSeconds)].context())
 	// Calls that can block come before the receive, because another receive may take a message whose lease has expired.
-	partitions, err := s.partitionsFor(timed, q, r)
-	if err != nil {
-		return nil, err
+	numbered := q.FIFO && api.SelectSystem(r.AttributeNames, r.SystemAttributeNames)&api.SequenceNumber != 0
+	if numbered && !s.broker.UniqueSequences() {
+		if _, err := s.opts.Pool.Map(timed, q.Topic); err != nil {
+			return nil, err
+		}
 	}
 
 	received, err := s.broker.Receive(timed, q, ask)
@@ -75,7 +77,8 @@ func (s *Server) receiveMessage(ctx context.Context, c *call, r *api.ReceiveMess
 		return nil, ctx.Err()
 	}
 
-	if partitions != nil && len(received) > 0 { // The map may predate a split.
+	var partitions *partition.Map
+	if numbered && len(received) > 0 && !received[0].UniqueSequence { // The map may predate a split.
 		if partitions, err = s.opts.Pool.MapWith(timed, q.Topic, newestPartition(received)); err != nil {
 			s.broker.Return(ctx, q, received, false)
 			return nil, err
@@ -107,15 +110,6 @@ func (s *Server) receiveMessage(ctx context.Context, c *call, r *api.ReceiveMess
 	return res, nil
 }
 
-// partitionsFor returns the partitions of the queue's topic if the response needs them for sequence numbers,
-// and otherwise nil.
-func (s *Server) partitionsFor(ctx context.Context, q *broker.Queue, r *api.ReceiveMessageRequest) (*partition.Map, error) {
-	if !q.FIFO || api.SelectSystem(r.AttributeNames, r.SystemAttributeNames)&api.SequenceNumber == 0 {
-		return nil, nil
-	}
-	return s.opts.Pool.Map(ctx, q.Topic)
-}
-
 // newestPartition returns the highest partition ID of some messages. A map that has it has the others too.
 func newestPartition(received []consumer.Received) int64 {
 	var newest int64
@@ -125,7 +119,8 @@ func newestPartition(received []consumer.Received) int64 {
 	return newest
 }
 
-// messages builds the ReceiveMessage result from the received records. partitions is the result of partitionsFor.
+// messages builds the ReceiveMessage result from the received records. partitions is nil unless
+// their sequence numbers need the split depth.
 func (s *Server) messages(c *call, q *broker.Queue, r *api.ReceiveMessageRequest, received []consumer.Received, partitions *partition.Map) *api.ReceiveMessageResult {
 	want := api.SelectSystem(r.AttributeNames, r.SystemAttributeNames)
 	depth := func(int64) int { return 0 }
@@ -180,12 +175,20 @@ func (s *Server) systemAttributes(q *broker.Queue, want api.SystemAttributes, go
 	add(api.DeadLetterQueueSourceArn, "DeadLetterQueueSourceArn", m.DeadLetterSource)
 	if q.FIFO {
 		add(api.MessageDeduplicationID, "MessageDeduplicationId", broker.ShownDeduplicationID(m))
-		add(api.SequenceNumber, "SequenceNumber", codec.SequenceNumber(depth(got.Partition), got.Offset))
+		add(api.SequenceNumber, "SequenceNumber", sequenceNumber(got, depth))
 	}
 	if m.BodyEncoding != "" {
 		pairs = append(pairs, api.Pair{Name: "BodyEncoding", Value: m.BodyEncoding})
 	}
 	return pairs
+}
+
+// sequenceNumber numbers a message by the rule that the owner of its queue has chosen.
+func sequenceNumber(got *consumer.Received, depth func(int64) int) string {
+	if got.UniqueSequence {
+		return codec.UniqueSequenceNumber(got.Partition, got.Offset)
+	}
+	return codec.SequenceNumber(depth(got.Partition), got.Offset)
 }
 
 // selectAttributes keeps the attributes that MessageAttributeNames selects. The digest covers

@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"sqsgate/gateway"
+	"sqsgate/gateway/catalog"
+	"sqsgate/internal/format"
 )
 
 // wantFirstReceive checks that the queue's only message is delivered, and that no earlier receive has counted.
@@ -19,9 +21,10 @@ func (s *stack) wantFirstReceive(queueURL string) {
 	}
 }
 
-// The sequence numbers need a description, which fails for longer than the visibility timeout.
+// Until an upgrade is complete, the sequence numbers need a description, which fails for longer than the visibility timeout.
 func TestReceiveWithoutSequenceNumbersDoesNotCount(t *testing.T) {
-	inBubble(t, parts{}, func(t *testing.T, s *stack) {
+	upgrading := func(o *catalog.Options) { o.Level = func() format.Level { return format.DefaultGroups } }
+	inBubble(t, parts{catalog: upgrading}, func(t *testing.T, s *stack) {
 		const topic = "/local/q.fifo"
 		queue := s.create("q.fifo", object{"FifoQueue": "true", "VisibilityTimeout": "1"})
 		s.call("SendMessage", object{"QueueUrl": queue, "MessageBody": "x", "MessageGroupId": "g", "MessageDeduplicationId": "d"})

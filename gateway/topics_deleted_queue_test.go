@@ -1,6 +1,7 @@
 package gateway_test
 
 import (
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -8,32 +9,58 @@ import (
 	"sqsgate/topicd"
 )
 
-func TestDeliveriesToADeletedQueueDescribeItRarely(t *testing.T) {
+// Each drop needs a check of the queue that follows the publication. Many subscriptions share a bounded rate of those.
+func TestDeliveriesToDeletedQueuesDescribeThemAtABoundedRate(t *testing.T) {
 	t.Parallel()
 	inBubble(t, parts{log: new(logLines)}, func(t *testing.T, s *stack) {
+		const (
+			subscriptions = 10
+			publications  = 40
+			interval      = 25 * time.Millisecond
+			checkRate     = 50 // per second, and as many at once
+		)
 		topic := s.fanOut("t", nil)
-		s.subscribeRaw(topic, "q")
+		for _, n := range numbers(0, subscriptions) {
+			s.subscribeRaw(topic, "q"+n)
+		}
 		var described atomic.Int64
 		s.control.Intercept(func(p topicd.Passing) topicd.Fault {
-			if p.Method == "DescribeTopic" && p.Direction == topicd.FromClient && p.Path == "/local/q" {
+			if p.Method == "DescribeTopic" && p.Direction == topicd.FromClient && strings.HasPrefix(p.Path, "/local/q") {
 				described.Add(1)
 			}
 			return topicd.Fault{}
 		})
-		s.writeBodies(topic, "first")
-		elapse(t, 200*time.Millisecond)
-		once := described.Load()
-		for _, body := range numbers(0, 20) {
-			s.writeBodies(topic, body)
-			elapse(t, 200*time.Millisecond)
-		}
-		if got := described.Load(); once == 0 || got != once {
-			t.Errorf("one publication made %d calls, and 21 made %d", once, got)
-		}
-		s.wantOutcomes("t", "q", 0, 0, 0, 21)
 
-		s.create("q", nil)
+		for _, body := range numbers(0, publications) {
+			s.writeBodies(topic, body)
+			elapse(t, interval)
+		}
+		if got := described.Load(); got > subscriptions+2*checkRate {
+			t.Errorf("%d drops in a second made %d calls", subscriptions*publications, got)
+		}
+
+		elapse(t, time.Second)
+		s.wantOutcomes("t", "q0", 0, 0, 0, publications)
+		s.create("q0", nil)
 		s.writeBodies(topic, "created")
-		s.wantBodies("q", "created")
+		s.wantBodies("q0", "created")
 	})
+}
+
+func TestPublicationsReachAQueueThatAnotherApplicationHasJustCreated(t *testing.T) {
+	t.Parallel()
+	for _, created := range []string{"q", "dead"} {
+		inBubble(t, parts{log: new(logLines)}, func(t *testing.T, s *stack) {
+			topic := s.fanOut("t", nil)
+			s.subscribeRaw(topic, "q", "RedrivePolicy", `{"deadLetterTargetArn":"arn:aws:sqs:us-east-1:000000000000:dead"}`)
+			s.writeBodies(topic, "before")
+			elapse(t, 100*time.Millisecond)
+			s.wantOutcomes("t", "q", 0, 0, 0, 1)
+
+			s.makeTopic("/local/"+created, 1, "ydb-sqs-consumer")
+			s.writeBodies(topic, "after")
+			elapse(t, 100*time.Millisecond)
+			s.wantBodies(created, "after")
+		})
+	}
 }

@@ -21,6 +21,7 @@ import (
 	"sqsgate/gateway/internal/sns/topics"
 	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testsize"
+	"sqsgate/partition"
 	"sqsgate/topicd"
 )
 
@@ -312,9 +313,9 @@ func TestFIFODeliveryThroughSplits(t *testing.T) {
 		s.subscribeRaw(topic, "q.fifo")
 		_, _, err := s.fanOuts().Subscribe(t.Context(), topic.Name, "std", nil)
 		testcheck.Must(t, err)
-		write := func(from, to int) (last int64) {
+		write := func(from, to int) (last partition.Result) {
 			for _, n := range numbers(from, to) {
-				last = s.writeTo(topic, codec.Message{Body: []byte(n), GroupID: "g", DeduplicationID: n, PrivateDeduplication: true})[0].Offset
+				last = s.writeTo(topic, codec.Message{Body: []byte(n), GroupID: "g", DeduplicationID: n, PrivateDeduplication: true})[0]
 			}
 			return last
 		}
@@ -335,7 +336,7 @@ func TestFIFODeliveryThroughSplits(t *testing.T) {
 		}
 		var envelope struct{ Message, SequenceNumber string }
 		testcheck.Must(t, json.Unmarshal([]byte(bodies[19]), &envelope))
-		if envelope.Message != "19" || envelope.SequenceNumber != codec.SequenceNumber(1, last) {
+		if envelope.Message != "19" || envelope.SequenceNumber != codec.UniqueSequenceNumber(last.Partition, last.Offset) {
 			t.Errorf("the last message is %s", bodies[19])
 		}
 	})

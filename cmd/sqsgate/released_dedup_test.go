@@ -2,12 +2,15 @@ package main
 
 import (
 	"slices"
+	"strconv"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
 
+	"sqsgate/codec"
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testsize"
 )
 
@@ -59,10 +62,35 @@ func (g *embeddedGateway) checkDeduplication(name string, q releasedQueue) {
 	for _, m := range q.deduplicated() {
 		var got struct{ MessageID, SequenceNumber string }
 		g.call("SendMessage", name, m.Send, &got)
-		if got.MessageID != m.MessageID || got.SequenceNumber != m.Sequence {
-			g.t.Errorf("repeated send to %s: %+v, want ID %s and sequence number %s", name, got, m.MessageID, m.Sequence)
+		if want := g.renumbered(name, m); got.MessageID != m.MessageID || got.SequenceNumber != want {
+			g.t.Errorf("repeated send to %s: %+v, want ID %s and sequence number %s", name, got, m.MessageID, want)
 		}
 	}
+}
+
+// renumbered returns the sequence number of a message after the upgrade. It stays the same only in partition 0.
+// The released number has the offset, and the message ID tells the partition.
+func (g *embeddedGateway) renumbered(name string, m releasedMessage) string {
+	g.t.Helper()
+	const offsetMask, mostPartitions = 1<<48 - 1, 3
+	released, err := strconv.ParseInt(m.Sequence, 10, 64)
+	testcheck.Must(g.t, err)
+	q, err := g.process.catalog.Get(g.t.Context(), name)
+	testcheck.Must(g.t, err)
+
+	offset := released & offsetMask
+	for partition := range int64(mostPartitions) {
+		switch {
+		case codec.SaltedMessageID("/local", q.Topic, q.IDSalt, partition, offset) != m.MessageID:
+		case partition == 0:
+			return m.Sequence
+		default:
+			return codec.UniqueSequenceNumber(partition, offset)
+		}
+	}
+
+	g.t.Fatalf("no partition of %s has the message %s at offset %d", name, m.MessageID, offset)
+	return ""
 }
 
 // checkClearedIDs repeats purged sends to a queue without visible messages. Each must be delivered as a new message.

@@ -164,6 +164,8 @@ type Received struct {
 	FirstReceived int64        `msg:"f"` // ms
 	ReceiveCount  int          `msg:"c"`
 	Record        codec.Record `msg:"r"`
+	// UniqueSequence is set from format level 8 on.
+	UniqueSequence bool `msg:"u,omitempty"`
 }
 
 // Error is the wire form of an error. Of is the code of its sentinel error.

@@ -124,7 +124,7 @@ func (b *Broker) wrote(q *Queue, r *partition.Result) {
 func (b *Broker) storedAt(q *Queue, partition, offset int64, depth int) Sent {
 	sent := Sent{MessageID: codec.SaltedMessageID(b.Database, q.Topic, q.IDSalt, partition, offset), partition: partition, end: offset + 1}
 	if q.FIFO {
-		sent.SequenceNumber = codec.SequenceNumber(depth, offset)
+		sent.SequenceNumber = b.sequenceNumber(partition, depth, offset)
 	}
 	return sent
 }
@@ -158,11 +158,11 @@ func (b *Broker) sentAs(ctx context.Context, q *Queue, first consumer.Written) S
 	if first.Err != nil {
 		return Sent{Err: first.Err}
 	}
-	m, err := b.Pool.MapWith(ctx, q.Topic, first.Partition)
+	depth, err := b.splitDepth(ctx, q, first.Partition)
 	if err != nil {
 		return Sent{Err: err}
 	}
-	return b.storedAt(q, first.Partition, first.Offset, m.Depth(first.Partition))
+	return b.storedAt(q, first.Partition, first.Offset, depth)
 }
 
 // distinct returns the first message with each deduplication ID, and the index of each message's ID among them.

@@ -27,11 +27,6 @@ var (
 // be older than it.
 var errUnconfirmed = errors.New("the settings are not confirmed")
 
-// unknownQueueError names a queue that must be looked up before the next publication can be planned.
-type unknownQueueError string
-
-func (e unknownQueueError) Error() string { return "queue " + string(e) + " is not looked up" }
-
 // confirmation says how current a delivery's settings are: they were read after a Source.Confirm that
 // began at this time, when the publications below this offset had been read.
 type confirmation struct {
@@ -57,6 +52,13 @@ type delivery struct {
 	// failing names the queue whose last write failed. It gets one record at a time until that succeeds,
 	// which leaves the memory to other queues.
 	failing string
+	// sequenceNumber, if set, numbers a publication. The cache does not hold the numbers, because those that were
+	// cached before an upgrade would then follow the higher ones of earlier publications that were read again.
+	sequenceNumber func(offset int64) string
+
+	// missedBelow has, by the name of a queue, the offset below which all publications had been read
+	// when a check began that did not find the queue.
+	missedBelow map[string]int64
 
 	targets  map[string]*Target   // by name; nil for a queue that does not exist
 	rejected map[int64]rejections // by offset, for the publications that a queue's topic has rejected
@@ -194,7 +196,7 @@ func (d *delivery) decide(p *Publication, now time.Time) (decided step, err erro
 			decided.report = to.Report
 		default:
 			decided.report = to.Report
-			decided.record, decided.reason = d.settings.Record(p.Publication, to.Queue)
+			decided.record, decided.reason = d.settings.Record(d.numbered(p), to.Queue)
 			if decided.reason == nil {
 				decided.outcome = delivered
 				decided.to = to
@@ -207,10 +209,22 @@ func (d *delivery) decide(p *Publication, now time.Time) (decided step, err erro
 	if !confirmed {
 		return decided, errUnconfirmed
 	}
+	if errors.Is(decided.reason, errNoQueue) && !d.missedAfter(d.settings.Queue, p) {
+		return decided, unknownQueueError(d.settings.Queue)
+	}
 	if decided.outcome == filtered || d.settings.DeadLetters == "" {
 		return decided, nil
 	}
 	return decided, d.deadLetter(p, &decided)
+}
+
+// numbered returns a publication with its sequence number.
+func (d *delivery) numbered(p *Publication) notification.Publication {
+	numbered := p.Publication
+	if d.sequenceNumber != nil {
+		numbered.SequenceNumber = d.sequenceNumber(p.Offset)
+	}
+	return numbered
 }
 
 // deadLetter directs a step to the dead-letter queue if that exists and has not rejected it.
@@ -219,7 +233,7 @@ func (d *delivery) deadLetter(p *Publication, s *step) error {
 	switch rejection := d.rejected[p.Offset].deadLetters; {
 	case rejection != nil:
 		s.reason = fmt.Errorf("%w; the dead-letter queue rejects it too: %w", s.reason, rejection)
-	case !known:
+	case !known, to == nil && !d.missedAfter(d.settings.DeadLetters, p):
 		return unknownQueueError(d.settings.DeadLetters)
 	case to == nil:
 		s.reason = fmt.Errorf("%w; the dead-letter queue does not exist", s.reason)
@@ -229,28 +243,12 @@ func (d *delivery) deadLetter(p *Publication, s *step) error {
 		origin := codec.Origin{Subscription: d.settings.ARN, Queue: d.settings.Queue, Reason: s.reason.Error()}
 		s.outcome = deadLettered
 		s.to = to
-		s.record = codec.Undelivered(d.settings.DeadLetter(p.Publication, to.Queue), origin)
+		s.record = codec.Undelivered(d.settings.DeadLetter(d.numbered(p), to.Queue), origin)
 	}
 	if to != nil && s.report == nil {
 		s.report = to.Report
 	}
 	return nil
-}
-
-// lookUp returns a queue, or nil if it does not exist.
-func (d *delivery) lookUp(ctx context.Context, name string) (*Target, error) {
-	if t, known := d.targets[name]; known {
-		return t, nil
-	}
-	t, err := d.queues.Lookup(ctx, name)
-	if err != nil {
-		return nil, fmt.Errorf("looking up queue %s: %w", name, err)
-	}
-	if d.targets == nil {
-		d.targets = make(map[string]*Target, 1)
-	}
-	d.targets[name] = t
-	return t, nil
 }
 
 // write carries out the planned steps up to the first record that its topic rejects, and returns how

@@ -11,7 +11,6 @@ import (
 	"sync"
 	"time"
 
-	"sqsgate/codec"
 	"sqsgate/gateway/internal/sns/filter"
 	"sqsgate/internal/follow"
 	"sqsgate/internal/retry"
@@ -310,9 +309,6 @@ func (d *dispatcher) newChunk(b *follow.Batch) *chunk {
 		p.Record = m.Record
 		p.Millis = m.Millis
 		p.MessageID = o.MessageID(d.ID, m.Offset)
-		if o.FIFO {
-			p.SequenceNumber = codec.SequenceNumber(d.Depth, m.Offset)
-		}
 		k.bytes += int64(p.Decode(o.Encodings) + recordOverhead)
 		p.signature = p.Signature()
 		k.cheap = k.cheap && p.Cheap(cheapPublication)

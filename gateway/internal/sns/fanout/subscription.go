@@ -29,8 +29,11 @@ func NewSubscription(queues Queues, c *clock.Clock, log *slog.Logger) *Subscript
 
 // Queues finds the queues that publications are written to.
 type Queues interface {
-	// Lookup returns a queue, or nil if it does not exist. It knows every creation that preceded the last Source.Confirm.
+	// Lookup returns a queue, or nil if it does not exist. It knows every creation that preceded the last Source.Confirm,
+	// except those of other applications.
 	Lookup(ctx context.Context, name string) (*Target, error)
+	// Recheck is Lookup, but knows every creation that preceded the call. It may wait for its turn.
+	Recheck(ctx context.Context, name string) (*Target, error)
 	// Missing reports that a write did not find the topic of a queue.
 	Missing(ctx context.Context, name string)
 }

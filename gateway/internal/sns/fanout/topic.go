@@ -51,6 +51,8 @@ type Options struct {
 	Encodings codec.Encodings
 	// MessageID returns the ID that Publish returned for the publication at a position.
 	MessageID func(partition, offset int64) string
+	// SequenceNumber returns the number of a publication of a FIFO topic. It can rise once, when an upgrade completes.
+	SequenceNumber func(partition int64, depth int, offset int64) string
 	// Wrote is told of the last record that a write has stored in a partition of a queue's topic.
 	Wrote func(topic string, partition, offset int64)
 }

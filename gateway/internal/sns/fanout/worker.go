@@ -60,6 +60,9 @@ func (d *dispatcher) wake(c *cursor) {
 			},
 			memory: reservation{budget: o.Budget},
 		}
+		if o.FIFO {
+			c.worker.sequenceNumber = func(offset int64) string { return o.SequenceNumber(d.ID, d.Depth, offset) }
+		}
 	}
 	d.workers++
 	c.stop = d.spawn(c.worker.run)
@@ -146,7 +149,7 @@ func (w *worker) attempt(ctx context.Context, offset int64) (int64, error) {
 		name, unknown := errors.AsType[unknownQueueError](err)
 		switch {
 		case unknown:
-			if _, err := w.lookUp(ctx, string(name)); err != nil {
+			if err := w.resolve(ctx, string(name)); err != nil {
 				return offset, err
 			}
 		case errors.Is(err, errUnconfirmed):

@@ -92,7 +92,7 @@ func (r *router) publication(m *relay.Message) *fanout.Publication {
 		MessageID: codec.SaltedMessageID(r.s.opts.Database, r.created.Topic, r.idSalt, m.Partition, m.Offset),
 	}
 	if r.created.FIFO {
-		p.SequenceNumber = codec.SequenceNumber(m.Depth, m.Offset)
+		p.SequenceNumber = r.s.opts.SequenceNumber(m.Partition, m.Depth, m.Offset)
 	}
 	return &fanout.Publication{Publication: p, Offset: m.Offset}
 }

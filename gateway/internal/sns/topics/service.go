@@ -9,6 +9,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/sync/semaphore"
+	"golang.org/x/time/rate"
 
 	"sqsgate/codec"
 	"sqsgate/consumer"
@@ -45,6 +46,8 @@ type Options struct {
 	Encodings                            codec.Encodings
 	// QueueName returns the name in a queue's ARN, or "" if it is none.
 	QueueName func(arn string) string
+	// SequenceNumber returns the number of a publication of a FIFO topic. It can rise once, when an upgrade completes.
+	SequenceNumber func(partition int64, depth int, offset int64) string
 	// Depth counts the backlog of a subscription, at its owner if possible.
 	Depth func(context.Context, *catalog.Queue, consumer.Spec) (consumer.Depth, error)
 
@@ -69,6 +72,7 @@ type Service struct {
 	changes  chan struct{} // signals that an entry has changed
 
 	targets   *semaphore.Weighted // see lockTargets
+	rechecks  *rate.Limiter       // see recheckRate
 	converter *converter
 	budget    *fanout.Budget
 
@@ -82,6 +86,7 @@ type Service struct {
 func New(o Options) *Service {
 	s := &Service{opts: o, entries: o.Catalog.SNS(), changes: make(chan struct{}, 1), targets: semaphore.NewWeighted(1)}
 	s.budget = fanout.NewBudget(cmp.Or(o.DeliveryBytes, fanout.DefaultBytes))
+	s.rechecks = rate.NewLimiter(recheckRate, recheckRate)
 	s.fanOuts = make(map[uint64]*fanout.Topic)
 	s.task = ondemand.New(s.run)
 	s.converter = newConverter(s)

@@ -17,6 +17,7 @@ func (s *Service) newSubscription(q *catalog.Queue) *fanout.Subscription {
 		catalog:  s.opts.Catalog,
 		access:   s.opts.Access,
 		topicARN: sns.TopicARN(s.opts.Region, s.opts.Account, sub.Topic),
+		rechecks: s.rechecks,
 	}
 	log := s.opts.Logger.With(slog.String("sns_topic", sub.Topic), slog.String("queue", sub.Queue))
 	return fanout.NewSubscription(targets, s.opts.Clock, log)

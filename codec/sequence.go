@@ -1,0 +1,49 @@
+package codec
+
+import (
+	"math"
+	"math/big"
+)
+
+const (
+	// offsetBits is the part of a sequence number that holds the offset. No partition exhausts it.
+	offsetBits = 48
+	// depthLimit exceeds the number of splits that a key range of 128 bits allows.
+	depthLimit = 256
+)
+
+// UniqueSequenceNumber returns the SequenceNumber of the message at an offset of a partition. No other message of the
+// topic has the same one. It increases within a message group, because a child has a higher ID than its parent.
+//
+// The number has at least 20 decimal digits, and fits an int64 for partitions below 32,512. In partition 0 it equals
+// that of [SequenceNumber]. In all others it is above every result of that function.
+func UniqueSequenceNumber(partition, offset int64) string {
+	if partition == 0 {
+		return formatSequence(0, offset)
+	}
+	return formatSequence(uint64(partition)+depthLimit, offset) //nolint:gosec // an ID is not negative
+}
+
+// SequenceNumber returns the SequenceNumber that releases up to 0.7 give to the message at an offset of a partition that
+// is depth splits below a root partition. It has 20 decimal digits and increases within a message group, also
+// across splits. Partitions of the same depth have the same numbers, unlike with [UniqueSequenceNumber].
+func SequenceNumber(depth int, offset int64) string {
+	return formatSequence(uint64(depth), offset) //nolint:gosec // a depth is not negative
+}
+
+// formatSequence returns high<<offsetBits + offset in decimal, with leading zeros up to 20 digits.
+func formatSequence(high uint64, offset int64) string {
+	if high > math.MaxUint64>>offsetBits { // The number exceeds 64 bits, and so needs no zeros.
+		n := new(big.Int).SetUint64(high)
+		n.Lsh(n, offsetBits)
+		return n.Add(n, big.NewInt(offset)).String()
+	}
+
+	var digits [20]byte
+	n := high<<offsetBits + uint64(offset) //nolint:gosec // an offset is not negative
+	for i := len(digits) - 1; i >= 0; i-- {
+		digits[i] = byte('0' + n%10)
+		n /= 10
+	}
+	return string(digits[:])
+}

@@ -1,0 +1,119 @@
+package gateway_test
+
+import (
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
+
+	"sqsgate/codec"
+	"sqsgate/gateway/internal/console"
+)
+
+const (
+	// addedWait is how long the manual tells users to wait after they have added partitions.
+	addedWait = 10 * time.Second
+	// notDrained is part of the warning in the log.
+	notDrained = "partitions were added to a FIFO queue that is not empty"
+)
+
+// eachWayToAddPartitions runs a test on the queue q.fifo, whose topic has one partition and no autopartitioning.
+// add raises that to four.
+func eachWayToAddPartitions(t *testing.T, test func(t *testing.T, s *stack, log *logLines, add func())) {
+	t.Helper()
+	for name, add := range map[string]func(*stack){
+		"SetQueueAttributes": func(s *stack) {
+			s.call("SetQueueAttributes", object{"QueueUrl": s.url4("q.fifo"), "Attributes": object{minPartitions: "4"}})
+		},
+		"AlterTopic": func(s *stack) {
+			settings := &Ydb_Topic.AlterPartitioningSettings{SetMinActivePartitions: new(int64(4))}
+			s.alter(&Ydb_Topic.AlterTopicRequest{Path: "/local/q.fifo", AlterPartitioningSettings: settings})
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			log := new(logLines)
+			inBubble(t, parts{log: log}, func(t *testing.T, s *stack) {
+				s.makeTopic("/local/q.fifo", 1)
+				s.create("q.fifo", object{"FifoQueue": "true"})
+				test(t, s, log, func() { add(s) })
+			})
+		})
+	}
+}
+
+// wantInLastPartition checks that the last of four partitions has exactly one message.
+func (s *stack) wantInLastPartition() {
+	s.t.Helper()
+	if got := s.read("/local/q.fifo", 3); len(got) != 1 {
+		s.t.Errorf("the group's new partition has %d messages, want 1", len(got))
+	}
+}
+
+func TestDrainedQueueUsesAddedPartitions(t *testing.T) {
+	eachWayToAddPartitions(t, func(t *testing.T, s *stack, log *logLines, add func()) {
+		queue := s.url4("q.fifo")
+		s.sendNumbered(queue, groupIn(3, 4), "before")
+		s.takeNumbered(queue)
+
+		add()
+		elapse(t, addedWait)
+		s.sendNumbered(queue, groupIn(3, 4), "after")
+		s.wantInLastPartition()
+		if warnings := log.having(notDrained); len(warnings) > 0 {
+			t.Errorf("a drained queue got the warnings %q", warnings)
+		}
+	})
+}
+
+func TestDeliveriesUseAddedPartitions(t *testing.T) {
+	eachWayToAddPartitions(t, func(t *testing.T, s *stack, _ *logLines, add func()) {
+		topic := s.fanOut("t.fifo", nil)
+		s.subscribeRaw(topic, "q.fifo")
+		publish := func(body string) {
+			s.writeTo(topic, codec.Message{Body: []byte(body), GroupID: groupIn(3, 4), DeduplicationID: body})
+			s.wantBodies("q.fifo", body)
+		}
+		publish("before")
+
+		add()
+		elapse(t, addedWait)
+		publish("after")
+		s.wantInLastPartition()
+	})
+}
+
+func TestAddedPartitionsWarnOfAQueueThatIsNotEmpty(t *testing.T) {
+	eachWayToAddPartitions(t, func(t *testing.T, s *stack, log *logLines, add func()) {
+		const warning = "The queue is not empty, and its topic has no autopartitioning"
+		v := s.visit(console.Options{})
+		if page := v.see(http.StatusOK, "/ui/queues/q.fifo"); strings.Contains(page, warning) {
+			t.Error("the console warns of an empty queue")
+		}
+
+		s.sendNumbered(s.url4("q.fifo"), "g", "before")
+		elapse(t, addedWait)
+		v.see(http.StatusOK, "/ui/queues/q.fifo", warning, "ten seconds")
+
+		add()
+		elapse(t, addedWait)
+		s.sendNumbered(s.url4("q.fifo"), "g", "after")
+		if len(log.having(notDrained, "queue=q.fifo", "messages=1")) == 0 {
+			t.Errorf("the log has no warning: %q", log.having())
+		}
+	})
+}
+
+func TestSendsToAFixedTopicSurviveFailedChecks(t *testing.T) {
+	inBubble(t, parts{log: new(logLines)}, func(t *testing.T, s *stack) {
+		s.makeTopic("/local/q.fifo", 1)
+		queue := s.create("q.fifo", object{"FifoQueue": "true"})
+		s.sendNumbered(queue, "g", "first")
+
+		elapse(t, addedWait)
+		time.AfterFunc(3*time.Second, s.control.FailLookups("/local/q.fifo", 1000))
+		s.sendNumbered(queue, "g", "second")
+		s.wantBodies("q.fifo", "first", "second")
+	})
+}

@@ -1,0 +1,56 @@
+package fanout
+
+import (
+	"context"
+	"fmt"
+)
+
+// unknownQueueError names a queue that delivery.resolve must look up before the next publication can be planned.
+type unknownQueueError string
+
+func (e unknownQueueError) Error() string { return "queue " + string(e) + " is not looked up" }
+
+// lookUp returns a queue, or nil if it did not exist a short time ago.
+func (d *delivery) lookUp(ctx context.Context, name string) (*Target, error) {
+	if t, known := d.targets[name]; known {
+		return t, nil
+	}
+	t, err := d.queues.Lookup(ctx, name)
+	if err != nil {
+		return nil, fmt.Errorf("looking up queue %s: %w", name, err)
+	}
+	if d.targets == nil {
+		d.targets = make(map[string]*Target, 1)
+	}
+	d.targets[name] = t
+	return t, nil
+}
+
+// resolve handles an unknownQueueError. If the queue was looked up already, it was missing, and a publication
+// is about to be dropped or dead-lettered for that. That is final, so resolve checks again.
+func (d *delivery) resolve(ctx context.Context, name string) error {
+	if _, known := d.targets[name]; !known {
+		_, err := d.lookUp(ctx, name)
+		return err
+	}
+
+	t, err := d.queues.Recheck(ctx, name)
+	if err != nil {
+		return fmt.Errorf("looking up queue %s: %w", name, err)
+	}
+	d.targets[name] = t
+	if t != nil {
+		return nil
+	}
+
+	if len(d.missedBelow) > keptTargets || d.missedBelow == nil { // Earlier redrive policies have named the others.
+		d.missedBelow = make(map[string]int64, 1)
+	}
+	d.missedBelow[name] = d.confirmed.offset
+	return nil
+}
+
+// missedAfter reports whether a check that began after p was read has not found the queue.
+func (d *delivery) missedAfter(name string, p *Publication) bool {
+	return p.Offset < d.missedBelow[name]
+}
