@@ -38,12 +38,13 @@ var (
 // Each seed picks a version of YDB, and the commits are checked at the topic server.
 // A second part of each seed reuses deduplication IDs; see dedupRun. To run it alone, use -run TestSimulation//deduplication.
 // A third part, growth, lets FIFO queues split at their message rate; see growthRun.
+// A fourth part, bystander, changes the queues of a topic that another application reads; see bystanderRun.
 // A run of two or more seeds also fails if a kind of fault never took effect.
 // A seed does not fix the order of goroutines, so testfault.KeepHistory writes the history of a failure to a file.
 func TestSimulation(t *testing.T) {
 	testsize.Long(t)
-	var hits, dedupHits testfault.Hits
-	ran, dedupRan := 0, 0
+	var hits, dedupHits, bystanderHits testfault.Hits
+	var ran, dedupRan, bystanderRan int
 	for seed := *simFirst; seed < *simFirst+uint64(*simSeeds); seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Run("all features", func(t *testing.T) {
@@ -63,7 +64,16 @@ func TestSimulation(t *testing.T) {
 				keep := testfault.KeepHistory(t)
 				synctest.Test(t, func(t *testing.T) { newGrowthRun(t, seed, keep).run() })
 			})
+			t.Run("bystander", func(t *testing.T) {
+				bystanderRan++
+				keep := testfault.KeepHistory(t)
+				synctest.Test(t, func(t *testing.T) { newBystanderRun(t, seed, &bystanderHits, keep).run() })
+			})
 		})
+	}
+	// Only one version of YDB splits for a raised minimum. The default seeds have it, and so do any ten in a row.
+	if (bystanderRan >= simDefaultSeeds && *simFirst == 1) || bystanderRan >= 2*simDefaultSeeds {
+		bystanderHits.Require(t, hitBehindRaise, hitBehindSplit, hitBehindPurge, hitBehindDelete, hitBystanderRestart)
 	}
 	if dedupRan >= simDefaultSeeds { // A seed has time for only some of its faults.
 		dedupHits.Require(t)
