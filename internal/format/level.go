@@ -24,7 +24,7 @@ const (
 	Generations Level = 6
 	// DefaultGroups (release 0.7) adds the attribute YdbDefaultGroup, and FIFO queues that only receive.
 	DefaultGroups Level = 7
-	// Bounds (release 0.8) adds the end offsets in the page tokens of an action on messages.
+	// Bounds (release 0.8) adds end offsets to the page tokens of actions on messages, and makes sequence numbers unique in a queue.
 	Bounds Level = 8
 )
 
