@@ -102,7 +102,7 @@ endif
 
 .PHONY: test
 test: ## run the quick unit tests; SLOW=1 adds the slow ones that are not long; RACE=1 adds the race detector, which needs a C compiler, and RACE=core does so for the central packages
-	$(if $(RACE),$(call race,-short),$(PLAIN_TEST) -short -p $(PACKAGES_AT_ONCE) ./...)
+	$(if $(RACE),$(call race,-short -timeout 20m),$(PLAIN_TEST) -short -p $(PACKAGES_AT_ONCE) ./...)
 
 .PHONY: test-repeat
 ROUNDS   ?= 20
