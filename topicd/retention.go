@@ -21,7 +21,6 @@ func (s *Server) retain() {
 	ticker := time.NewTicker(s.opts.RetentionEvery)
 	defer ticker.Stop()
 	for {
-		s.recordSteps()
 		select {
 		case <-ticker.C:
 		case <-s.closed:
@@ -52,7 +51,7 @@ func (s *Server) removeOld() {
 				return
 			}
 			op, err := p.planCut(s.now())
-			if err := errors.Join(err, p.forgetIDs(s.now())); err != nil {
+			if err := errors.Join(err, p.forgetIDs(s.now()), p.settleSteps(s.now())); err != nil {
 				s.log.Warn("retention failed", slog.String("topic", t.entry.path), slog.Int64("partition", int64(p.id)), slog.Any("error", err))
 			} else if op != nil {
 				ops = append(ops, op)

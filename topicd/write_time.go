@@ -2,29 +2,22 @@ package topicd
 
 import (
 	"context"
-	"log/slog"
-	"math"
 	"slices"
 	"time"
 
 	"sqsgate/topicd/store"
 )
 
-// The write times of a partition never decrease, and none stays in the future. When the clock is set back, the partition
-// records a step, and its earlier messages then count as written no later than the step. Their stored times do not change.
+// A message is written at the time on the clock, also after that was set back. Write times can therefore decrease, but a
+// search by time stays safe: whatever precedes an old message is old too.
 //
-// The clock may have been right before the step, as when a machine starts in 1970. So a step is void once the clock
-// jumps past the time that it had before. The messages after the step then count as written no earlier than that time.
-// Either way, no message looks older than it is by the clock that prevails.
+// That holds only if the clock is right now. It may have been right before the step, as when a machine starts in 1970,
+// and the messages after the step then look too old. So the partition records the step. If the clock jumps back to about its
+// former time, the step is void, and its size is added to the write times of those messages. No write time is ever lowered.
 
 const (
 	// smallStep is how far the clock may go back without a step. The write time stands still meanwhile.
 	smallStep = 5 * time.Second
-	// settleMargin and the interval of the retention checks add up to how long before it becomes void a step is made final.
-	// A clock that gets so close has run there, or has too small an error to matter.
-	settleMargin = time.Minute
-	// final is the Until of a final step.
-	final = math.MaxInt64
 	// maxSteps bounds the steps of a partition. The oldest ones are dropped.
 	maxSteps = 64
 )
@@ -46,23 +39,20 @@ func (p *partition) writeTimes(now time.Time) writeTimes {
 	return times
 }
 
-// of returns the write time of a message. It also allows for a step that is not recorded yet.
+// of returns the write time of a message.
 func (w writeTimes) of(offset, stored int64) int64 {
-	return min(w.stepped(offset, stored), w.now+smallStep.Milliseconds())
-}
-
-func (w writeTimes) stepped(offset, ms int64) int64 {
+	ms := stored
 	for _, step := range w.steps {
-		void := w.now >= step.Until
-		switch {
-		case offset < step.End && !void:
-			ms = min(ms, step.To)
-		case offset >= step.End && void:
-			ms = max(ms, step.Until)
+		void := voidFrom(step)
+		if w.now >= void && offset >= step.End && stored < void {
+			ms = max(ms, stored+step.From-step.To)
 		}
 	}
 	return ms
 }
+
+// voidFrom returns the time from which the clock is closer to what it showed before a step than after it.
+func voidFrom(step store.ClockStep) int64 { return (step.From + step.To) / 2 }
 
 // writeTimeOf returns the write time that a message has now.
 func (p *partition) writeTimeOf(offset, stored int64) int64 {
@@ -72,80 +62,48 @@ func (p *partition) writeTimeOf(offset, stored int64) int64 {
 // nextWriteTime returns the write time of the partition's next message, in Unix milliseconds. The caller holds wmu.
 func (p *partition) nextWriteTime(b *store.Batch) int64 {
 	times := p.writeTimes(p.topic.srv.now())
-	if steps, changed := p.dueSteps(times); changed {
-		p.putSteps(b, steps)
-		times.steps = steps
-	}
-	return max(times.now, times.stepped(p.next.End-1, p.next.WrittenMs))
-}
-
-// dueSteps returns the steps that the partition should have, and whether it has others. The caller holds wmu.
-func (p *partition) dueSteps(times writeTimes) (steps []store.ClockStep, changed bool) {
-	steps = times.steps
-	last := times.stepped(p.next.End-1, p.next.WrittenMs)
-	if last > times.now+smallStep.Milliseconds() {
-		kept := steps[max(0, len(steps)+1-maxSteps):]
-		steps = append(slices.Clone(kept), store.ClockStep{End: p.next.End, To: times.now, Until: last})
-		changed = true
+	last := p.next.WrittenMs
+	if last <= times.now+smallStep.Milliseconds() {
+		return max(times.now, last)
 	}
 
-	margin := (settleMargin + p.topic.srv.opts.RetentionEvery).Milliseconds()
-	for i, step := range steps {
-		if left := step.Until - times.now; left > 0 && left <= margin {
-			steps = slices.Clone(steps)
-			steps[i].Until = final
-			changed = true
-		}
-	}
-	return steps, changed
+	kept := slices.Clone(times.steps[max(0, len(times.steps)+1-maxSteps):])
+	p.putSteps(b, append(kept, store.ClockStep{End: p.next.End, From: last, To: times.now}))
+	p.dedup = dedupFilter{} // It is loaded again, without the IDs from the future.
+
+	p.next.WrittenMs = times.now // The request may write no message.
+	return times.now
 }
 
 // putSteps replaces the partition's steps. The caller holds wmu.
 func (p *partition) putSteps(b *store.Batch, steps []store.ClockStep) {
 	b.PutClockSteps(p.topic.id, p.id, steps)
 	p.steps.Store(&steps)
-	p.dedup = dedupFilter{} // It is loaded again, without the IDs from the future.
 }
 
-// recordSteps records the steps of the partitions that are not written to.
-func (s *Server) recordSteps() {
-	var due []*partition
-	for _, t := range s.tree.topics() {
-		for _, p := range t.partitions() {
-			p.wmu.Lock()
-			_, changed := p.dueSteps(p.writeTimes(s.now()))
-			p.wmu.Unlock()
-			if changed {
-				due = append(due, p)
-			}
+// settleSteps drops the steps that the clock is about to make void by running, and not by a jump. They were corrections.
+func (p *partition) settleSteps(now time.Time) error {
+	margin := 2 * p.topic.srv.opts.RetentionEvery.Milliseconds()
+	isSettled := func(step store.ClockStep) bool {
+		left := voidFrom(step) - now.UnixMilli()
+		return left > 0 && left <= margin
+	}
+	if !slices.ContainsFunc(p.writeTimes(now).steps, isSettled) {
+		return nil
+	}
+
+	return p.topic.srv.commit(context.Background(), store.RoomNone, func(b *store.Batch) error {
+		p.wmu.Lock()
+		defer p.wmu.Unlock()
+
+		if !p.topic.gone.Load() {
+			p.putSteps(b, slices.DeleteFunc(slices.Clone(p.writeTimes(now).steps), isSettled))
 		}
-	}
-
-	for partitions := range slices.Chunk(due, retentionBatch) {
-		err := s.commit(context.Background(), store.RoomNone, func(b *store.Batch) error {
-			for _, p := range partitions {
-				p.recordSteps(b)
-			}
-			return nil
-		})
-		if err != nil {
-			s.log.Warn("cannot record that the clock was set back", slog.Any("error", err))
-			return
-		}
-	}
+		return nil
+	})
 }
 
-func (p *partition) recordSteps(b *store.Batch) {
-	p.wmu.Lock()
-	defer p.wmu.Unlock()
-
-	steps, changed := p.dueSteps(p.writeTimes(p.topic.srv.now()))
-	if changed && !p.topic.gone.Load() {
-		p.putSteps(b, steps)
-	}
-}
-
-// seek returns the offset of the first message in [from, to) that was written at or after ms, or to if there is none.
+// seek returns an offset in [from, to] below which all messages are older than ms.
 func (p *partition) seek(times writeTimes, from, to, ms int64) (int64, error) {
 	return p.topic.srv.store.Search(p.topic.id, p.id, from, to, func(m *store.Message) bool {
 		return times.of(m.Offset, m.WrittenMs) >= ms

@@ -71,53 +71,42 @@ func (s *steppedTopic) wantTimes(want ...time.Duration) {
 func TestWriteTimesReturnFromTheFuture(t *testing.T) {
 	withSteppedTopic(t, func(_ *testing.T, s *steppedTopic) {
 		s.write()
-		pass(10 * time.Second)
 		s.wall.Set(30 * time.Minute)
 		s.write()
 
 		s.wall.Set(0)
-		s.wantTimes(0, 10*time.Second+smallStep)
-		s.write()
 		pass(10 * time.Second)
 		s.write()
 		s.restart()
-		s.wantTimes(0, 10*time.Second, 10*time.Second, 20*time.Second)
+		s.wantTimes(0, 30*time.Minute, 10*time.Second)
 
-		pass(40 * time.Minute) // The clock passes the time that it once had.
+		pass(40 * time.Minute) // The clock runs past the time that it once had.
 		s.restart()
-		s.wantTimes(0, 10*time.Second, 10*time.Second, 20*time.Second)
-	})
-}
-
-func TestIdlePartitionFromTheFutureExpires(t *testing.T) {
-	withSteppedTopic(t, func(_ *testing.T, s *steppedTopic) {
-		s.wall.Set(5 * 24 * time.Hour)
-		s.write()
-		s.wall.Set(0)
-		s.restart()
-
-		pass(59 * time.Minute)
-		s.wantTimes(0)
-		pass(3 * time.Minute)
-		s.wantTimes()
+		s.wantTimes(0, 30*time.Minute, 10*time.Second)
 	})
 }
 
 func TestClockThatWasBehindExpiresNothing(t *testing.T) {
-	withSteppedTopic(t, func(_ *testing.T, s *steppedTopic) {
-		const behind = -20 * 365 * 24 * time.Hour
-		s.write()
-		s.wall.Set(behind)
-		s.restart()
-		s.write()
-		pass(5 * time.Minute)
-		s.wantTimes(behind, behind)
+	const behind = -20 * 365 * 24 * time.Hour
+	for _, ahead := range []time.Duration{0, 10 * time.Minute} {
+		withSteppedTopic(t, func(_ *testing.T, s *steppedTopic) {
+			s.wall.Set(ahead)
+			s.write()
+			s.wall.Set(behind)
+			s.restart()
+			s.write()
+			s.wall.Set(behind - 30*time.Second)
+			s.write()
+			pass(5 * time.Minute)
+			s.write()
 
-		s.wall.Set(0)
-		s.write()
-		pass(5 * time.Minute)
-		s.wantTimes(0, 0, 5*time.Minute)
-	})
+			s.wall.Set(0)
+			s.restart()
+			s.write()
+			pass(5 * time.Minute)
+			s.wantTimes(ahead, ahead, ahead-30*time.Second, ahead+270*time.Second, 5*time.Minute)
+		})
+	}
 }
 
 func TestSmallStepHoldsTheWriteTime(t *testing.T) {

@@ -289,7 +289,7 @@ func (s *Store) Seek(topic uint64, part uint32, from, to, ms int64) (int64, erro
 }
 
 // Search returns the offset of the first message in [from, to) for which reached is true, or to if there is none.
-// reached must be true for all later messages too.
+// If reached is false for a later message, the result can lie beyond that one.
 func (s *Store) Search(topic uint64, part uint32, from, to int64, reached func(*Message) bool) (int64, error) {
 	for from < to {
 		mid := from + (to-from)/2
