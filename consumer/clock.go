@@ -49,21 +49,26 @@ func (c *machineClock) isOutdated() bool {
 }
 
 // takeOver continues the times of a machine that was recovered from a journal, and reports whether it had to change any.
-// former is the clock of the previous loop, if that has just ended because the clock was set.
-func (c *machineClock) takeOver(m *lease.Machine, recovery *journal.Recovery, former *machineClock) (changed bool) {
+// former is the clock of the partition's previous loop, or nil. uptime is that of the process.
+func (c *machineClock) takeOver(m *lease.Machine, recovery *journal.Recovery, former *machineClock, uptime time.Duration) (changed bool) {
 	now := c.now()
 	server := c.source.Server().UnixMilli()
+	tolerance := clock.Tolerance.Milliseconds()
 
-	// This is the time that the journal's last writer would have now.
-	theirs := recovery.Wallclock + max(0, server-recovery.Written)
-	if recovery.Written == 0 {
-		theirs = recovery.Wallclock
+	// ahead is how much later it would be now on the clock of the journal's last writer.
+	var ahead int64
+	if former != nil && recovery.Wallclock <= former.last {
+		ahead = former.at(time.Now()) - now
 	}
-	if former != nil {
-		theirs = max(theirs, former.at(time.Now()))
+	if recovery.Wallclock-ahead > now+tolerance {
+		age := server - recovery.Written
+		if age < -tolerance { // The server's clock was set back too, as on one machine. An earlier process wrote the record.
+			age = uptime.Milliseconds()
+		}
+		ahead = recovery.Wallclock + max(0, age) - now
 	}
 
-	if ahead := theirs - now; ahead > clock.Tolerance.Milliseconds() {
+	if ahead > tolerance || ahead < -tolerance {
 		m.Rewind(ahead)
 		changed = recovery.Wallclock > 0
 	} else {

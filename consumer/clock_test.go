@@ -171,7 +171,66 @@ func TestClockThatWasBehindForAMomentLosesNothing(t *testing.T) {
 		s.wantCounts(s.queue(), 2, 0, 0)
 
 		s.setBoth(0)
+		after(t, time.Second)
+		s.wantCounts(s.queue(), 2, 0, 0)
 		s.want(s.queue(), "before", "meanwhile")
+	})
+}
+
+func TestLeaseSurvivesAStepBackAndForth(t *testing.T) {
+	withClocks(t, false, func(_ *testing.T, s *clockStack) {
+		s.sendOne("m", "id")
+		s.wantNow("m", 30*time.Second)
+
+		s.setBoth(-time.Hour)
+		s.wantNone(s.queue(), 2*time.Second)
+		s.setBoth(0)
+		s.wantNone(s.queue(), 27*time.Second)
+		s.wantWithin("m", time.Second)
+	})
+}
+
+func TestServerClockThatIsSetBackLosesNothing(t *testing.T) {
+	withClocks(t, true, func(_ *testing.T, s *clockStack) {
+		s.sendOne("before", "1")
+		s.delete(s.queue(), s.wantNow("before", time.Minute))
+
+		s.serverWall.Set(-time.Hour)
+		s.sendOne("after", "2")
+		s.wantWithin("after", time.Second)
+	})
+}
+
+func TestMessageFromTheFutureExpires(t *testing.T) {
+	withClocks(t, false, func(t *testing.T, s *clockStack) {
+		s.setBoth(time.Hour)
+		s.sendOne("m", "id")
+		s.setBoth(0)
+		s.restartProcess()
+		s.wantCounts(s.queue(), 1, 0, 0)
+
+		after(t, s.settings.Retention)
+		s.wantCounts(s.queue(), 1, 0, 0)
+		after(t, time.Second)
+		s.wantCounts(s.queue(), 0, 0, 0)
+	})
+}
+
+// The messages are checked for duplicates only after the correction. The last one is sent when the clock has reached their times.
+func TestReusedIDsFromTheFutureAreAllDelivered(t *testing.T) {
+	withClocksOn(t, false, true, func(t *testing.T, s *clockStack) {
+		s.settings.Retention = fiveDays
+		s.setBoth(time.Hour)
+		for _, body := range []string{"first", "second"} {
+			s.write(0, message{body: body, group: body, deduplication: "id", private: true})
+			after(t, 10*time.Minute)
+		}
+
+		s.setBoth(0)
+		s.delete(s.queue(), mapValues(s.want(s.queue(), "first", "second"))...)
+		after(t, 52*time.Minute)
+		s.sendOne("third", "id")
+		s.wantNow("third", time.Minute)
 	})
 }
 

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"sqsgate/consumer/internal/bodies"
 	"sqsgate/consumer/internal/dedup"
@@ -22,6 +23,7 @@ import (
 // Consumer holds the consumers of all queues in use by this process.
 type Consumer struct {
 	opts         Options
+	started      time.Time
 	metrics      *metrics
 	journals     journal.Topics // creates the queues' journals
 	bodies       *bodies.Cache
@@ -76,6 +78,7 @@ func New(opts Options) (*Consumer, error) {
 
 	c := &Consumer{
 		opts:       opts,
+		started:    time.Now(),
 		readerName: newReaderName(&opts),
 		frontier:   topology.Map.Frontier,
 		skew:       newSkewMonitor(&opts),

@@ -112,8 +112,8 @@ package consumer
 // # Clocks
 //
 // The rule of package clock applies. Leases, delays and expiry run on the earlier of the gateway's and the server's clock
-// (clock.go), and no partition is served before the server's has been measured (clock_skew.go). A loop takes over the times
-// in its journal only as far as they are not in the future.
+// (clock.go). The server's is measured (clock_skew.go) before the first partition is served, and before an expired message is
+// loaded (loop_clock.go). A loop takes over the times in its journal only as far as they are not in the future.
 //
 // # Goroutines
 //

@@ -2,7 +2,6 @@ package consumer
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"sync"
@@ -158,11 +157,8 @@ func (o *owner) serveOnce(ctx context.Context) error {
 	pl.supervisor.ownerChanged()
 	pl.feed.start()
 
-	o.formerClock = nil
 	err = pl.run(ctx)
-	if errors.Is(err, errClockSet) {
-		o.formerClock = new(pl.machineClock)
-	}
+	o.formerClock = new(pl.machineClock)
 	return err
 }
 

@@ -71,6 +71,9 @@ func (pl *partitionLoop) freeIdleKeys(ctx context.Context, now int64) {
 		if serving != pl || pl.machine.Cursor() < end || pl.partitions.journalNeeded(pl.owner.partition) {
 			return
 		}
+		if pl.machine.ForgetAfter(pl.opts.Clock.Server().Add(clockSlack).UnixMilli()) {
+			pl.snapshots.need()
+		}
 		pl.machine.Idle(now - clockSlack.Milliseconds())
 		pl.shared.own = nil
 	})

@@ -3,6 +3,7 @@ package consumer
 import (
 	"context"
 	"sync"
+	"time"
 
 	"sqsgate/consumer/internal/bodies"
 	"sqsgate/consumer/internal/commit"
@@ -82,6 +83,7 @@ type loopEnv struct {
 
 	// All queues of the process share these.
 	opts         *Options
+	started      time.Time // when the Consumer was created
 	cache        *bodies.Cache
 	pendingMoves *pendingMoves
 	memory       *budget

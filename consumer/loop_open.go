@@ -139,6 +139,7 @@ func (pl *partitionLoop) prepareReadahead() {
 			}
 			return reader, err
 		},
+		admit: (&expiryGuard{pl: pl}).admit,
 		post:  pl.post,
 		cache: pl.bodies,
 		quota: pl.opts.ReadQuota,
@@ -185,7 +186,7 @@ func (pl *partitionLoop) restore(recovery journal.Recovery) error {
 	if err := recoverInto(pl.machine, recovery); err != nil {
 		return err
 	}
-	if pl.takeOver(pl.machine, &recovery, pl.owner.formerClock) {
+	if pl.takeOver(pl.machine, &recovery, pl.owner.formerClock, time.Since(pl.started)) {
 		pl.snapshots.need()
 	}
 	pl.machine.Recovered(pl.now())

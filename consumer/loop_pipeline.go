@@ -26,7 +26,7 @@ type batch struct {
 	moved           uint64            // moves up to this sequence number are finished
 	asked           []asked           // children that asked which groups they must hold
 	inheritRequests []*inheritRequest // children that asked what they inherit
-	saved           []chan struct{}   // of the follower's checkpoints, to close
+	saved           []chan struct{}   // to close when the batch is durable
 	inherited       bool              // its snapshot has what the partition inherits
 	keySources      []int64           // the ancestors whose keys that snapshot leaves out
 	// needsAppend forces an append even if no op is due, which proves that this process still owns the partition.

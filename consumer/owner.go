@@ -43,7 +43,7 @@ type owner struct {
 	draft    servingStatus // see publish
 	attempts int64
 	skipping bool // the last loop ended with errSkipping
-	// formerClock is that of the last loop if it ended with errClockSet, until the next one has opened.
+	// formerClock is that of the last loop that has served the partition, or nil.
 	formerClock *machineClock
 }
 

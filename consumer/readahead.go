@@ -24,7 +24,9 @@ var errReadaheadMoved = errors.New("the readahead was moved")
 // reconnects automatically. It never repeats a message, and omits only messages that the owner skips
 // or that retention has removed.
 type readahead struct {
-	open  func(ctx context.Context, offset int64) (*ydb.Reader, error)
+	open func(ctx context.Context, offset int64) (*ydb.Reader, error)
+	// admit precedes the posting of each response. After an error, the messages are read again.
+	admit func(context.Context, []ydb.Message) error
 	post  func(event)
 	cache *bodies.Share // is charged for each response
 	log   *slog.Logger
@@ -131,6 +133,9 @@ func (f *readahead) session(ctx context.Context) (read bool, err error) {
 	for {
 		messages, cost, err := reader.Read()
 		if err != nil {
+			return read, err
+		}
+		if err := f.admit(ctx, messages); err != nil {
 			return read, err
 		}
 		read = true

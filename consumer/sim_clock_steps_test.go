@@ -99,7 +99,7 @@ func (r *stepRun) awaitLease(body string, late time.Duration) {
 // finishAfterForwardStep empties the queue. Its message may have expired, because the server's clock has jumped.
 func (r *stepRun) finishAfterForwardStep(body string) {
 	r.events.Notef("finish %q", body)
-	r.delete(r.queue(), r.receive(r.queue(), stepLease)...)
+	r.delete(r.queue(), r.receive(r.queue(), stepLease+time.Second)...)
 	r.wantCounts(r.queue(), 0, 0, 0)
 }
 

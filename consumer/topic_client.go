@@ -152,7 +152,7 @@ func (r *topicClient) inspectJournal(ctx context.Context, partition int64, cfg l
 	}
 
 	machineClock := newMachineClock(c)
-	machineClock.takeOver(m, &recovery, nil)
+	machineClock.takeOver(m, &recovery, nil, 0)
 	return m, nil
 }
 

@@ -63,6 +63,7 @@ func newQueue(c *Consumer, spec Spec) *Queue {
 		unused:           queue.unused,
 		misplacedWarning: new(sync.Once),
 		opts:             queue.opts,
+		started:          c.started,
 		cache:            c.bodies,
 		pendingMoves:     &c.pendingMoves,
 		memory:           c.memory,

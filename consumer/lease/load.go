@@ -24,6 +24,9 @@ func (m *Machine) load(msg Message, from loadSource) {
 		return
 	}
 	m.counted = false
+	if from == fromLog && msg.Offset >= m.checked && msg.WriteTime+m.cfg.DeduplicationWindow <= m.dups.written {
+		m.ForgetAfter(msg.WriteTime) // The log's clock was set back.
+	}
 	m.expireIDs(msg.WriteTime)
 	n := m.ahead.take(msg.Offset)
 	if m.duplicate(msg) && n == 0 { // An operator may have moved or released it before this check.

@@ -203,6 +203,7 @@ func (m *Machine) Step(now int64, in Input) []Effect {
 	// Both the timers and the input can change which tenants are noisy. Any move that can now start is announced.
 	m.review()
 	m.announce()
+	m.markFuture()
 	return m.effects
 }
 

@@ -22,6 +22,7 @@ type expiry struct {
 	// written is the write time of the last one.
 	run, written int64
 	confirmation confirmation
+	future       futureMark
 }
 
 // note records the sent time of a message that enters the window.
@@ -74,10 +75,16 @@ func (m *Machine) nextExpiry() (int64, bool) {
 			return 0, false
 		}
 		r := m.window.at(ref)
-		if r.status() != moving {
-			return r.sent() + m.cfg.Retention, true
+		if r.status() == moving {
+			m.window.pass(ref)
+			continue
 		}
-		m.window.pass(ref)
+
+		sent := r.sent()
+		if mark := m.expiry.future; m.window.offset(ref) < mark.upto {
+			sent = min(sent, mark.at)
+		}
+		return sent + m.cfg.Retention, true
 	}
 }
 
@@ -86,6 +93,7 @@ func (m *Machine) expire() {
 	if m.expiry.pending {
 		m.removeExpired(0)
 	}
+	m.expireFuture()
 	for {
 		at, ok := m.nextExpiry()
 		if !ok || !m.expired(at-m.cfg.Retention) {

@@ -4,11 +4,11 @@ package lease
 // counting until real time reaches them. Neither correction in this file has an op, so each is durable with the next snapshot.
 
 // Rewind moves the times of the recovered receives back by ms, so each lease keeps the time that it had left.
-// Call it before Recovered.
+// A negative ms moves them forward. Call it before Recovered.
 func (m *Machine) Rewind(ms int64) {
 	for _, n := range m.ahead.states {
 		x := &m.nodes.nodes[n]
-		if x.status != moving {
+		if x.status != moving && x.at > 0 {
 			x.at = max(0, x.at-ms)
 		}
 		x.last = max(0, x.last-ms)
@@ -21,9 +21,9 @@ func (m *Machine) Rewind(ms int64) {
 	}
 }
 
-// ForgetAfter drops the recovered deduplication IDs and cursor times that are later than a write time, and reports
+// ForgetAfter drops the deduplication IDs and cursor times that are later than a write time, and reports
 // whether there were any. Their true age is unknown. An ID that counts for too long loses a message, whereas a forgotten
-// one only lets a duplicate through. Call it before Recovered.
+// one only lets a duplicate through.
 func (m *Machine) ForgetAfter(ms int64) (forgot bool) {
 	forgot = m.seen.ForgetAfter(ms)
 
@@ -35,6 +35,7 @@ func (m *Machine) ForgetAfter(ms int64) (forgot bool) {
 	}
 
 	// These times only decide when memory is freed.
+	m.dups.written = min(m.dups.written, ms)
 	for i := range m.dups.runs {
 		m.dups.runs[i].at = min(m.dups.runs[i].at, ms)
 	}
