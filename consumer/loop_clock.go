@@ -3,12 +3,16 @@ package consumer
 import (
 	"context"
 	"slices"
+	"time"
 
 	"sqsgate/internal/ydb"
 )
 
 // A new message looks expired if the server's clock was set back since it was last measured. So such a message is loaded
 // only after a measurement that began when it existed. One measurement covers a whole backlog.
+
+// shortestRetention is the lowest MessageRetentionPeriod.
+const shortestRetention = time.Minute
 
 // expiryGuard holds the readahead back for that. It belongs to the readahead's goroutine.
 type expiryGuard struct {
@@ -21,6 +25,9 @@ type expiryGuard struct {
 func (g *expiryGuard) admit(ctx context.Context, messages []ydb.Message) error {
 	pl := g.pl
 	retention := pl.rules.settings.Load().Retention
+	if pl.spec.Follower != nil {
+		retention = shortestRetention // Each subscription has its own period.
+	}
 	if !pl.opts.Clock.Remote || retention <= 0 {
 		return nil
 	}

@@ -67,6 +67,27 @@ func TestGatewayThatIsAheadDeliversPublications(t *testing.T) {
 	})
 }
 
+func TestServerClockThatIsSetBackExpiresNoPublication(t *testing.T) {
+	t.Parallel()
+	var wall testfault.Clock
+	p := parts{
+		server:   func(o *topicd.Options) { o.Now = wall.Now },
+		consumer: func(o *consumer.Options) { o.CheckClock = true },
+	}
+	inBubble(t, p, func(t *testing.T, s *stack) {
+		s.create("q", nil)
+		topic := s.fanOut("t", nil)
+		s.subscribeRaw(topic, "q", "MessageRetentionPeriod", "300")
+		s.writeBodies(topic, "before")
+		s.wantBodies("q", "before")
+
+		wall.Set(-time.Hour)
+		s.writeBodies(topic, "after")
+		elapse(t, 5*time.Second)
+		s.wantBodies("q", "after")
+	})
+}
+
 func TestRaisedRetentionAfterTheClockWasAhead(t *testing.T) {
 	t.Parallel()
 	var wall testfault.Clock
