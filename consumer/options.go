@@ -2,6 +2,7 @@ package consumer
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"log/slog"
 	"time"
@@ -28,6 +29,9 @@ type Options struct {
 	// Writers writes the messages that move to other queues. If it is nil, no message is moved,
 	// regardless of redrive policies, and MoveOut must not be called.
 	Writers *partition.Pool
+	// GroupsMoved, if set, is called when a FIFO queue finds that partitions were added to its topic, which has no
+	// autopartitioning. partitions is their new total. The queue does not wait for the call.
+	GroupsMoved func(ctx context.Context, path string, partitions int)
 	// Resolve returns the queue for a target of MoveOut, or false if it does not exist. For
 	// TargetSources, sourceARN is the queue that the message came from.
 	Resolve func(target uint64, sourceARN string) (Destination, bool)

@@ -40,6 +40,9 @@ type session struct {
 	stalls    map[int64]stall             // by partition; only serve uses it
 	// journalSize is the number of partitions that prepare has found in the journal topic.
 	journalSize int64
+	// described is the number of partitions in the last description of the topic.
+	described   int
+	groupsMoved func(ctx context.Context, path string, partitions int) // see Options; may be nil
 	// refreshRetries is used only by updateTopology.
 	refreshRetries retry.Loop
 

@@ -22,6 +22,7 @@ func (s *session) loadFirstTopology(ctx context.Context) error {
 	if err := checkIdentity(s.spec.TopicCreated, d.Topic); err != nil {
 		return err
 	}
+	s.described = len(d.Partitions)
 	s.topicID = ydb.TopicID(d.Topic.GetSelf())
 	partitions := topologyOf(d)
 	if err := s.ownership.checkReaders(partitions); err != nil {
@@ -45,7 +46,19 @@ func (s *session) loadTopology(ctx context.Context) error {
 		return err
 	}
 	s.setTopology(partitions)
+	s.reportAdded(d)
 	return nil
+}
+
+// reportAdded calls Options.GroupsMoved if a description shows that partitions were added without a split.
+func (s *session) reportAdded(d *ydb.Description) {
+	total := len(d.Partitions)
+	added := total > s.described
+	s.described = total
+
+	if added && s.spec.FIFO && s.groupsMoved != nil && !ydb.AutoPartitioned(d.Topic) {
+		s.spawn(func(ctx context.Context) { s.groupsMoved(ctx, s.spec.Topic, total) })
+	}
 }
 
 // setTopology passes a description to the components. The assignment gets it last, because that lets

@@ -85,6 +85,7 @@ func newQueue(c *Consumer, spec Spec) *Queue {
 			scans:      make(map[int64]*journal.Scan),
 		}
 
+		s.groupsMoved = c.opts.GroupsMoved
 		env.supervisor = s
 		env.refresher = s
 		env.watermarks = newWatermarks()

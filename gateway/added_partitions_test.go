@@ -10,6 +10,7 @@ import (
 
 	"sqsgate/codec"
 	"sqsgate/gateway/internal/console"
+	"sqsgate/topicd"
 )
 
 const (
@@ -99,8 +100,9 @@ func TestAddedPartitionsWarnOfAQueueThatIsNotEmpty(t *testing.T) {
 		add()
 		elapse(t, addedWait)
 		s.sendNumbered(s.url4("q.fifo"), "g", "after")
-		if len(log.having(notDrained, "queue=q.fifo", "messages=1")) == 0 {
-			t.Errorf("the log has no warning: %q", log.having())
+		elapse(t, 2*addedWait)
+		if len(log.having(notDrained)) != 1 || len(log.having(notDrained, "queue=q.fifo", "messages=1")) != 1 {
+			t.Errorf("want one warning of one message, got the log %q", log.having())
 		}
 	})
 }
@@ -115,5 +117,48 @@ func TestSendsToAFixedTopicSurviveFailedChecks(t *testing.T) {
 		time.AfterFunc(3*time.Second, s.control.FailLookups("/local/q.fifo", 1000))
 		s.sendNumbered(queue, "g", "second")
 		s.wantBodies("q.fifo", "first", "second")
+	})
+}
+
+func TestAddedPartitionsWarnOfAReceiveOnlyQueue(t *testing.T) {
+	log := new(logLines)
+	inBubble(t, parts{log: log}, func(t *testing.T, s *stack) {
+		s.makeTopic("/local/t", 1)
+		queue := s.create("t@c.fifo", object{"FifoQueue": "true", "VisibilityTimeout": "600"})
+		s.write("/local/t", 0, "app", textRecord("before"))
+		receive := object{"QueueUrl": queue, "WaitTimeSeconds": 20}
+		s.call("ReceiveMessage", receive)
+
+		settings := &Ydb_Topic.AlterPartitioningSettings{SetMinActivePartitions: new(int64(4))}
+		s.alter(&Ydb_Topic.AlterTopicRequest{Path: "/local/t", AlterPartitioningSettings: settings})
+		s.call("ReceiveMessage", receive)
+		s.call("ReceiveMessage", receive)
+		if got := log.having(notDrained, "t@c.fifo", "messages=1"); len(got) != 1 {
+			t.Errorf("want one warning, got the log %q", log.having())
+		}
+	})
+}
+
+func TestSteadySendsToAFixedTopicWaitForNoCheck(t *testing.T) {
+	inBubble(t, parts{log: new(logLines)}, func(t *testing.T, s *stack) {
+		const latency = 500 * time.Millisecond
+		s.makeTopic("/local/q.fifo", 1)
+		queue := s.create("q.fifo", object{"FifoQueue": "true"})
+		s.sendNumbered(queue, "g", "first")
+		s.control.Intercept(func(p topicd.Passing) topicd.Fault {
+			if p.Method == "DescribeTopic" && p.Direction == topicd.FromClient {
+				return topicd.Fault{Delay: latency}
+			}
+			return topicd.Fault{}
+		})
+
+		for _, body := range numbers(0, 12) {
+			elapse(t, time.Second)
+			began := time.Now()
+			s.sendNumbered(queue, "g", body)
+			if took := time.Since(began); took >= latency/2 {
+				t.Errorf("send %s took %v", body, took)
+			}
+		}
 	})
 }

@@ -17,6 +17,13 @@ import (
 // tells users to wait twice as long, because the server's description can lag too.
 const layoutAge = 5 * time.Second
 
+// An ordered write starts the next check in the background once the last one is aheadAge old, so that steady writes
+// never wait for one. After a failure, that is repeated at most once per aheadInterval.
+const (
+	aheadAge      = layoutAge / 2
+	aheadInterval = time.Second
+)
+
 // awaitAdded returns once the map has the partitions that were added at least layoutAge before the call.
 func (t *topic) awaitAdded(ctx context.Context) error {
 	since := time.Now().Add(-layoutAge)
@@ -35,10 +42,33 @@ func (t *topic) awaitAdded(ctx context.Context) error {
 		t.pool.backOff(ctx, failures)
 	}
 
+	t.checkAhead()
+
 	if t.groupsMoved.Load() && t.groupsMoved.Swap(false) && t.pool.opts.GroupsMoved != nil {
-		t.pool.opts.GroupsMoved(ctx, t.path)
+		t.pool.opts.GroupsMoved(ctx, t.path, len(t.known().All()))
 	}
 	return nil
+}
+
+// checkAhead starts a check in the background if one is due. The caller has entered the pool.
+func (t *topic) checkAhead() {
+	since := time.Now().Add(-aheadAge)
+	if t.checkedSince(since) || !t.checksAhead.Allow() {
+		return
+	}
+
+	ctx, cancel := context.WithTimeout(context.Background(), layoutAge)
+	t.pool.running.spawn(func() {
+		defer cancel()
+		_ = t.checkLayout(ctx, since) // If the failure lasts, a write repeats the check and reports it.
+	})
+	t.pool.running.spawn(func() {
+		select {
+		case <-t.pool.closing:
+			cancel()
+		case <-ctx.Done():
+		}
+	})
 }
 
 // checkedSince reports whether the map has all partitions that were added without a split before the given time.

@@ -24,6 +24,7 @@ type topic struct {
 	// checking is the lock of checkLayout. groupsMoved means that partitions were added since the last ordered write.
 	checking    chan struct{}
 	groupsMoved atomic.Bool
+	checksAhead *rate.Limiter
 
 	mu           sync.RWMutex
 	dead         error // set when this state must no longer be used
@@ -48,6 +49,7 @@ func newTopic(p *Pool, path string) *topic {
 	t := &topic{pool: p, path: path, writers: make(map[int64]*writer), countersByID: make(map[int64]*counters)}
 	t.scans = make(map[int64]*markScan)
 	t.checking = make(chan struct{}, 1)
+	t.checksAhead = rate.NewLimiter(rate.Every(aheadInterval), 1)
 	t.describes = rate.NewLimiter(rate.Every(describeInterval), describeBurst)
 	t.used.Store(clock.Steady(time.Now()))
 	return t

@@ -4,9 +4,11 @@ import (
 	"context"
 	"log/slog"
 	"math"
+	"sync"
 	"time"
 
 	"sqsgate/gateway/api"
+	"sqsgate/gateway/catalog"
 )
 
 // Partitions that are added to a topic without autopartitioning move its groups. New messages can then overtake those
@@ -29,17 +31,41 @@ func (b *Broker) movesGroups(ctx context.Context, name string, set map[string]st
 	return fixed && api.QueueInt(set, api.AttrMinActivePartitions) > load.Active
 }
 
+// additions remembers which additions of partitions have been noticed. SetAttributes, the writers and the consumer
+// can each notice the same one, and only the first of them sees what the queue held at that time.
+type additions struct {
+	mu         sync.Mutex
+	partitions map[uint64]int // by the incarnation of a queue
+}
+
+// notice returns those of all queues that are FIFO queues of the topic, and whose growth to this many partitions is new.
+func (a *additions) notice(all []catalog.Queue, topic string, partitions int) (grown []catalog.Queue) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+
+	kept := make(map[uint64]int) // without the deleted queues
+	for _, q := range all {
+		noticed := a.partitions[q.Incarnation]
+		if q.Topic == topic && q.FIFO && partitions > noticed {
+			noticed = partitions
+			grown = append(grown, q)
+		}
+		if noticed > 0 {
+			kept[q.Incarnation] = noticed
+		}
+	}
+	a.partitions = kept
+	return grown
+}
+
 // warnUnlessDrained logs a warning for each FIFO queue of a topic that holds a message from before the call.
-func (b *Broker) warnUnlessDrained(ctx context.Context, topic string) {
+// It acts once for each number of partitions.
+func (b *Broker) warnUnlessDrained(ctx context.Context, topic string, partitions int) {
 	began := b.Clock.Latest()
 	ctx, cancel := context.WithTimeout(ctx, warningTimeout)
 	defer cancel()
 
-	for _, q := range b.Catalog.Entries("", "", math.MaxInt) {
-		if q.Topic != topic || !q.FIFO {
-			continue
-		}
-
+	for _, q := range b.additions.notice(b.Catalog.Entries("", "", math.MaxInt), topic, partitions) {
 		depth, err := b.Depth(ctx, &q)
 		messages := depth.Visible + depth.InFlight + depth.Delayed
 		if err != nil || messages == 0 || depth.Oldest.After(began) {

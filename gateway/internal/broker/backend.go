@@ -35,8 +35,8 @@ type Backend struct {
 	RequestFailed atomic.Bool
 
 	watcher func(q catalog.Queue, deleted bool) // of the catalog's changes; set by New
-	// groupsMoved implements partition.Options.GroupsMoved. New sets it too.
-	groupsMoved func(ctx context.Context, topic string)
+	// groupsMoved implements GroupsMoved of the pool and the consumer. New sets it too.
+	groupsMoved func(ctx context.Context, topic string, partitions int)
 }
 
 // BackendOptions configures Connect. Conn is required.
@@ -55,7 +55,7 @@ type BackendOptions struct {
 // those that have none of their own.
 func Connect(o BackendOptions, log *slog.Logger, reg prometheus.Registerer) (b *Backend, err error) {
 	b = &Backend{Clock: cmp.Or(o.Consumer.Clock, &clock.Clock{Remote: o.Consumer.CheckClock})}
-	b.groupsMoved = func(context.Context, string) {}
+	b.groupsMoved = func(context.Context, string, int) {}
 	o.Catalog = b.catalogOptions(&o, log, reg)
 	if b.Catalog, err = catalog.New(o.Catalog); err != nil {
 		return nil, fmt.Errorf("catalog: %w", err)
@@ -67,7 +67,7 @@ func Connect(o BackendOptions, log *slog.Logger, reg prometheus.Registerer) (b *
 	}
 	o.Pool.Topics = o.Catalog.Topics
 	o.Pool.Scaler = b.Catalog
-	o.Pool.GroupsMoved = func(ctx context.Context, topic string) { b.groupsMoved(ctx, topic) }
+	o.Pool.GroupsMoved = func(ctx context.Context, topic string, partitions int) { b.groupsMoved(ctx, topic, partitions) }
 	o.Pool.Logger = cmp.Or(o.Pool.Logger, log)
 	o.Pool.Registerer = cmp.Or(o.Pool.Registerer, reg)
 	if b.Pool, err = partition.New(o.Pool); err != nil {
@@ -115,6 +115,7 @@ func (b *Backend) consumerOptions(o *BackendOptions, log *slog.Logger, reg prome
 	upgradedDecides := o.Catalog.Level == nil && o.Catalog.Upgraded != nil
 	opts.LevelIsFixed = upgradedDecides || (b.Homes != nil && b.Homes.LevelIsFixed())
 	opts.Writers = b.Pool
+	opts.GroupsMoved = o.Pool.GroupsMoved
 	opts.Resolve = b.resolver(Names{
 		Database:        o.Catalog.Database,
 		QueueRoot:       strings.Trim(o.Catalog.QueueRoot, "/"),

@@ -49,6 +49,8 @@ type Broker struct {
 	returned        prometheus.Counter
 	waits           context.Context // canceled by EndWaits
 	endWaits        context.CancelFunc
+
+	additions additions
 }
 
 // New returns the Broker of a Backend whose catalog is not running yet.

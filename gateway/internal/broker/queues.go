@@ -218,7 +218,7 @@ func (b *Broker) SetAttributes(ctx context.Context, name string, set map[string]
 		return err
 	}
 	if movesGroups {
-		b.warnUnlessDrained(ctx, changed.Topic)
+		b.warnUnlessDrained(ctx, changed.Topic, int(api.QueueInt(set, api.AttrMinActivePartitions)))
 	}
 
 	if q, err := b.Lookup(ctx, name); err == nil {
