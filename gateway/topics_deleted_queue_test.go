@@ -64,3 +64,45 @@ func TestPublicationsReachAQueueThatAnotherApplicationHasJustCreated(t *testing.
 		})
 	}
 }
+
+func TestDeadLettersOfAMissingQueueNeedFewChecksAndDoNotWaitBehindDrops(t *testing.T) {
+	t.Parallel()
+	inBubble(t, parts{log: new(logLines)}, func(t *testing.T, s *stack) {
+		const (
+			others       = 20 // Together they want more turns than there are.
+			publications = 60
+			interval     = 50 * time.Millisecond
+			checks       = 4 + 4*3 + 2 // the burst, three seconds, the first lookup and the last check
+		)
+		topic := s.fanOut("t", nil)
+		s.create("dead", nil)
+		s.subscribeRaw(topic, "gone", "RedrivePolicy", `{"deadLetterTargetArn":"arn:aws:sqs:us-east-1:000000000000:dead"}`)
+		for _, n := range numbers(0, others) {
+			s.subscribeRaw(topic, "q"+n)
+		}
+		var described atomic.Int64
+		s.control.Intercept(func(p topicd.Passing) topicd.Fault {
+			if p.Method == "DescribeTopic" && p.Direction == topicd.FromClient && p.Path == "/local/gone" {
+				described.Add(1)
+			}
+			return topicd.Fault{}
+		})
+
+		for _, body := range numbers(0, publications) {
+			s.writeBodies(topic, body)
+			elapse(t, interval)
+		}
+		elapse(t, 250*time.Millisecond)
+		if got := len(s.read("/local/dead", 0)); got != publications {
+			t.Errorf("%d dead letters have arrived, want %d", got, publications)
+		}
+		if got := described.Load(); got > checks {
+			t.Errorf("the queue was described %d times, want at most %d", got, checks)
+		}
+
+		elapse(t, 400*time.Millisecond) // one turn for each of the others
+		for _, n := range numbers(0, others) {
+			s.wantOutcomes("t", "q"+n, 0, 0, 0, publications)
+		}
+	})
+}

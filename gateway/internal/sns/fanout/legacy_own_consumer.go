@@ -19,7 +19,7 @@ func (s *Subscription) Deliver(ctx context.Context, settings *Settings, batch []
 	for err = settings.Err; err == nil && done < len(batch); {
 		err = d.plan(ctx, batch[done:])
 		if name, unknown := errors.AsType[unknownQueueError](err); unknown {
-			err = d.resolve(ctx, string(name))
+			err = d.resolve(ctx, string(name), func() int64 { return math.MaxInt64 }) // the whole batch has been read
 		} else if err == nil {
 			var n int
 			n, err = d.write(ctx, relayWriter{w, batch})

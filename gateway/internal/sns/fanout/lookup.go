@@ -28,13 +28,16 @@ func (d *delivery) lookUp(ctx context.Context, name string) (*Target, error) {
 
 // resolve handles an unknownQueueError. If the queue was looked up already, it was missing, and a publication
 // is about to be dropped or dead-lettered for that. That is final, so resolve checks again.
-func (d *delivery) resolve(ctx context.Context, name string) error {
+// head returns the offset below which the publications have been read.
+func (d *delivery) resolve(ctx context.Context, name string, head func() int64) error {
 	if _, known := d.targets[name]; !known {
 		_, err := d.lookUp(ctx, name)
 		return err
 	}
 
-	t, err := d.queues.Recheck(ctx, name)
+	var covered int64
+	urgent := d.settings.DeadLetters != ""
+	t, err := d.queues.Recheck(ctx, name, urgent, func() { covered = head() })
 	if err != nil {
 		return fmt.Errorf("looking up queue %s: %w", name, err)
 	}
@@ -46,11 +49,18 @@ func (d *delivery) resolve(ctx context.Context, name string) error {
 	if len(d.missedBelow) > keptTargets || d.missedBelow == nil { // Earlier redrive policies have named the others.
 		d.missedBelow = make(map[string]int64, 1)
 	}
-	d.missedBelow[name] = d.confirmed.offset
+	d.missedBelow[name] = covered
 	return nil
 }
 
 // missedAfter reports whether a check that began after p was read has not found the queue.
 func (d *delivery) missedAfter(name string, p *Publication) bool {
 	return p.Offset < d.missedBelow[name]
+}
+
+// headOffset returns the offset below which the partition's publications have been read.
+func (d *dispatcher) headOffset() int64 {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.head.offset
 }

@@ -32,8 +32,9 @@ type Queues interface {
 	// Lookup returns a queue, or nil if it does not exist. It knows every creation that preceded the last Source.Confirm,
 	// except those of other applications.
 	Lookup(ctx context.Context, name string) (*Target, error)
-	// Recheck is Lookup, but knows every creation that preceded the call. It may wait for its turn.
-	Recheck(ctx context.Context, name string) (*Target, error)
+	// Recheck is Lookup, but waits for its turn, calls begins, and then knows every creation that preceded that call.
+	// Another goroutine may make the call. urgent means that dead letters wait for the result.
+	Recheck(ctx context.Context, name string, urgent bool, begins func()) (*Target, error)
 	// Missing reports that a write did not find the topic of a queue.
 	Missing(ctx context.Context, name string)
 }

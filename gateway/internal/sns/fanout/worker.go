@@ -149,7 +149,7 @@ func (w *worker) attempt(ctx context.Context, offset int64) (int64, error) {
 		name, unknown := errors.AsType[unknownQueueError](err)
 		switch {
 		case unknown:
-			if err := w.resolve(ctx, string(name)); err != nil {
+			if err := w.resolve(ctx, string(name), w.dispatcher.headOffset); err != nil {
 				return offset, err
 			}
 		case errors.Is(err, errUnconfirmed):

@@ -6,25 +6,15 @@ import (
 	"sync"
 	"time"
 
-	"golang.org/x/time/rate"
-
 	"sqsgate/gateway/api"
 	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/internal/sns/fanout"
 	"sqsgate/gateway/internal/sns/notification"
-	"sqsgate/internal/retry"
 )
 
-const (
-	// absentFor is how long Lookup does not ask the topic server again for a queue that it lacks. Only a topic that
-	// another application creates meanwhile is overlooked, and Recheck finds that before a publication is dropped.
-	absentFor = 10 * time.Second
-	// recheckRate bounds the calls of Recheck per second that ask the topic server, over all subscriptions. Each covers
-	// all publications that have been read, so the bound delays a subscription, but does not limit its throughput.
-	recheckRate = 50
-	// recheckPoll is how often a waiting Recheck looks for its queue in the catalog's memory.
-	recheckPoll = 200 * time.Millisecond
-)
+// absentFor is how long Lookup does not ask the topic server again for a queue that it lacks. Only a topic that
+// another application creates meanwhile is overlooked, and Recheck finds that before a publication is dropped.
+const absentFor = 10 * time.Second
 
 // Access decides whether a topic may deliver to a queue.
 type Access func(topicARN string, q *catalog.Queue) fanout.Access
@@ -34,7 +24,8 @@ type queues struct {
 	catalog  *catalog.Catalog
 	access   Access
 	topicARN string
-	rechecks *rate.Limiter // shared by all subscriptions
+	// All subscriptions share these. Dead letters have their own turns, so that they do not wait behind drops.
+	rechecks, urgentRechecks *rechecks
 
 	mu sync.Mutex
 	// absent has the time at which the topic server lacked the subscription's queue or its dead-letter queue.
@@ -51,27 +42,30 @@ func (c *queues) Lookup(ctx context.Context, name string) (*fanout.Target, error
 }
 
 // Recheck returns a queue without relying on an earlier response of the topic server.
-func (c *queues) Recheck(ctx context.Context, name string) (*fanout.Target, error) {
-	if err := c.awaitTurn(ctx, name); err != nil {
-		return nil, err
-	}
-	return c.find(ctx, name)
-}
-
-// awaitTurn waits until the topic server may be asked for a queue, or until the catalog has the queue.
-func (c *queues) awaitTurn(ctx context.Context, name string) error {
-	if c.catalog.SNS().HasQueue(name) {
-		return nil
+func (c *queues) Recheck(ctx context.Context, name string, urgent bool, begins func()) (*fanout.Target, error) {
+	turns := c.rechecks
+	if urgent {
+		turns = c.urgentRechecks
 	}
 
-	turn := c.rechecks.Reserve()
-	for turn.Delay() > 0 && !c.catalog.SNS().HasQueue(name) {
-		if !retry.Wait(ctx, min(turn.Delay(), recheckPoll), nil) {
-			turn.Cancel()
-			return ctx.Err()
+	// A shared check that finds the queue puts it into the catalog. Each subscription then needs its own Target.
+	for !c.catalog.SNS().HasQueue(name) {
+		var found *fanout.Target
+		missing, err := turns.share(ctx, name, begins, func() (bool, error) {
+			var err error
+			found, err = c.find(ctx, name)
+			return found == nil && err == nil, err
+		})
+		if missing {
+			c.noteAbsent(name)
+		}
+		if missing || found != nil || err != nil {
+			return found, err
 		}
 	}
-	return nil
+
+	begins()
+	return c.find(ctx, name)
 }
 
 // find asks the catalog for a queue. The catalog asks the topic server for one that it lacks.

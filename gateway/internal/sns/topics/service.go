@@ -9,7 +9,6 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/sync/semaphore"
-	"golang.org/x/time/rate"
 
 	"sqsgate/codec"
 	"sqsgate/consumer"
@@ -71,10 +70,11 @@ type Service struct {
 	task     *ondemand.Task
 	changes  chan struct{} // signals that an entry has changed
 
-	targets   *semaphore.Weighted // see lockTargets
-	rechecks  *rate.Limiter       // see recheckRate
-	converter *converter
-	budget    *fanout.Budget
+	targets *semaphore.Weighted // see lockTargets
+
+	rechecks, urgentRechecks *rechecks // see queues
+	converter                *converter
+	budget                   *fanout.Budget
 
 	mu      sync.Mutex
 	fanOuts map[uint64]*fanout.Topic // by the incarnation of the topic
@@ -86,7 +86,9 @@ type Service struct {
 func New(o Options) *Service {
 	s := &Service{opts: o, entries: o.Catalog.SNS(), changes: make(chan struct{}, 1), targets: semaphore.NewWeighted(1)}
 	s.budget = fanout.NewBudget(cmp.Or(o.DeliveryBytes, fanout.DefaultBytes))
-	s.rechecks = rate.NewLimiter(recheckRate, recheckRate)
+	hasQueue := func(name string) bool { return s.opts.Catalog.SNS().HasQueue(name) }
+	s.rechecks = newRechecks(hasQueue)
+	s.urgentRechecks = newRechecks(hasQueue)
 	s.fanOuts = make(map[uint64]*fanout.Topic)
 	s.task = ondemand.New(s.run)
 	s.converter = newConverter(s)

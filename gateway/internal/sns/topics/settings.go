@@ -14,10 +14,11 @@ import (
 func (s *Service) newSubscription(q *catalog.Queue) *fanout.Subscription {
 	sub := subscriptionOf(*q)
 	targets := &queues{
-		catalog:  s.opts.Catalog,
-		access:   s.opts.Access,
-		topicARN: sns.TopicARN(s.opts.Region, s.opts.Account, sub.Topic),
-		rechecks: s.rechecks,
+		catalog:        s.opts.Catalog,
+		access:         s.opts.Access,
+		topicARN:       sns.TopicARN(s.opts.Region, s.opts.Account, sub.Topic),
+		rechecks:       s.rechecks,
+		urgentRechecks: s.urgentRechecks,
 	}
 	log := s.opts.Logger.With(slog.String("sns_topic", sub.Topic), slog.String("queue", sub.Queue))
 	return fanout.NewSubscription(targets, s.opts.Clock, log)

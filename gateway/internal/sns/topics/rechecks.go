@@ -1,0 +1,113 @@
+package topics
+
+import (
+	"context"
+	"maps"
+	"sync"
+	"time"
+
+	"golang.org/x/time/rate"
+
+	"sqsgate/internal/retry"
+)
+
+// A check of a missing queue covers all publications that were read before it began. These bounds therefore delay a
+// subscription, but do not limit its throughput.
+const (
+	// recheckRate bounds the checks per second over all queues, and queueRecheckRate those of one queue.
+	recheckRate      = 50
+	queueRecheckRate = 4
+	// recheckPoll is how often a waiting check looks for its queue in the catalog's memory.
+	recheckPoll = 200 * time.Millisecond
+)
+
+// rechecks paces the checks of missing queues. All who wait for the same queue share one check.
+type rechecks struct {
+	known func(name string) bool // reports whether the catalog's memory has a queue
+	all   *rate.Limiter
+
+	mu      sync.Mutex
+	waiting map[string]*recheck // the checks that have not begun
+	byQueue map[string]*rate.Limiter
+	pruned  time.Time
+}
+
+// recheck is one check of a queue.
+type recheck struct {
+	begins  []func() // of those who share it
+	done    chan struct{}
+	missing bool
+}
+
+func newRechecks(known func(name string) bool) *rechecks {
+	return &rechecks{
+		known:   known,
+		all:     rate.NewLimiter(recheckRate, recheckRate),
+		waiting: make(map[string]*recheck),
+		byQueue: make(map[string]*rate.Limiter),
+	}
+}
+
+// share reports whether a check that followed a call of begins has found the queue missing. The first caller runs its
+// check when the turn has come. If that fails or finds the queue, the others get false and no error.
+func (r *rechecks) share(ctx context.Context, name string, begins func(), check func() (bool, error)) (missing bool, err error) {
+	shared, own := r.join(name, begins)
+	if own == nil {
+		select {
+		case <-shared.done:
+			return shared.missing, nil
+		case <-ctx.Done():
+			return false, ctx.Err()
+		}
+	}
+	defer close(shared.done)
+
+	hasTurn := r.await(ctx, name, own) && r.await(ctx, name, r.all)
+	r.mu.Lock()
+	delete(r.waiting, name)
+	r.mu.Unlock()
+	if !hasTurn {
+		return false, ctx.Err()
+	}
+
+	for _, notify := range shared.begins {
+		notify()
+	}
+	shared.missing, err = check()
+	return shared.missing, err
+}
+
+// join adds the caller to the next check of a queue. The first caller also gets the queue's limiter.
+func (r *rechecks) join(name string, begins func()) (*recheck, *rate.Limiter) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+
+	if next := r.waiting[name]; next != nil {
+		next.begins = append(next.begins, begins)
+		return next, nil
+	}
+
+	if time.Since(r.pruned) >= absentFor {
+		r.pruned = time.Now()
+		maps.DeleteFunc(r.byQueue, func(_ string, l *rate.Limiter) bool { return l.Tokens() >= queueRecheckRate })
+	}
+	if r.byQueue[name] == nil {
+		r.byQueue[name] = rate.NewLimiter(queueRecheckRate, queueRecheckRate)
+	}
+
+	next := &recheck{begins: []func(){begins}, done: make(chan struct{})}
+	r.waiting[name] = next
+	return next, r.byQueue[name]
+}
+
+// await waits for a turn of the limiter, or until the catalog has the queue. It returns false if ctx ends first.
+func (r *rechecks) await(ctx context.Context, name string, limiter *rate.Limiter) bool {
+	turn := limiter.Reserve()
+	for turn.Delay() > 0 && !r.known(name) {
+		if !retry.Wait(ctx, min(turn.Delay(), recheckPoll), nil) {
+			turn.Cancel()
+			return false
+		}
+	}
+	return true
+}
