@@ -43,10 +43,14 @@ func TestDeleteQueueDropsWhatTheConsoleSays(t *testing.T) {
 				}
 				queue := s.create(c.queue, attributes)
 				s.write("/local/t", 0, "app", textRecord("kept"))
+				warnings := log.having("created the missing topic of a receive-only queue", "topic=/local/t")
+				if want := isFIFO(c.queue) && !c.exists; (len(warnings) == 1) != want {
+					t.Errorf("the creation has logged the warnings %q", warnings)
+				}
 
 				s.visit(console.Options{}).see(http.StatusOK, "/ui/queues/"+c.queue, c.want)
 				s.call("DeleteQueue", object{"QueueUrl": queue})
-				if warnings := log.having("dropped a topic that the gateway did not create", "topic=/local/t"); (len(warnings) == 1) != c.warns {
+				if warnings = log.having("dropped a topic that existed before its queue", "topic=/local/t"); (len(warnings) == 1) != c.warns {
 					t.Errorf("the log has the warnings %q", warnings)
 				}
 

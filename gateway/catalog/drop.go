@@ -150,13 +150,14 @@ func (d *drop) dropTopic(ctx context.Context, t *Ydb_Topic.DescribeTopicResult) 
 	return err
 }
 
-// logForeignDrop tells the operator why the topic of another application has disappeared.
+// logForeignDrop tells the operator why a topic that may belong to another application has disappeared.
+// A gateway may have created it too, for a queue that was deleted earlier.
 func (d *drop) logForeignDrop(ctx context.Context) {
 	if d.e.sns != nil || mayHaveCreatedTopic(&d.e.Queue) {
 		return
 	}
 	d.c.logger.LogAttrs(ctx, slog.LevelWarn,
-		"dropped a topic that the gateway did not create, because its last consumer was a deleted queue; set keep_existing_topics to keep such topics",
+		"dropped a topic that existed before its queue, because its last consumer was a deleted queue; set keep_existing_topics to keep such topics",
 		slog.String("queue", d.e.Name), slog.String("topic", d.e.Topic))
 }
 

@@ -92,6 +92,10 @@ func (c *Catalog) provisionFrom(ctx context.Context, e entry, isNew bool) (entry
 			slog.String("queue", e.Name), slog.Any("error", journalErr))
 	}
 	c.noteLostOrder(ctx, &o.entry, t)
+	if created && o.entry.sns == nil && o.entry.ReceiveOnly() { // The name may be mistyped.
+		c.logger.LogAttrs(ctx, slog.LevelWarn, "created the missing topic of a receive-only queue; DeleteQueue will not drop it",
+			slog.String("queue", e.Name), slog.String("topic", e.Topic))
+	}
 
 	// So far, the retention of an existing topic has only been raised. YdbTopicRetentionSeconds may also lower it.
 	if own, _ := c.needOf(&o.entry); !created && own.all > 0 {
