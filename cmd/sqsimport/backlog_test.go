@@ -51,3 +51,41 @@ func TestMoveEndsAlthoughProducersSend(t *testing.T) {
 		})
 	}
 }
+
+func TestMoveReachesAGroupThatWaitsBehindLaterArrivals(t *testing.T) {
+	queue := &stubQueue{path: "/q.fifo", attributes: map[string]string{"FifoQueue": "true", "ApproximateNumberOfMessages": "1"}}
+	from, to := newStub(t, queue), newServer(t, "")
+	start := time.Now().Add(-time.Hour).Truncate(time.Second)
+	inGroup := func(body string, sent time.Time) object {
+		return stubMessage(body, object{"MessageGroupId": body, "SentTimestamp": fmt.Sprint(sent.UnixMilli())})
+	}
+
+	// The later arrivals were sent just after the start, which the move rounds up by a second.
+	batches := make(chan object, 2*maxLateBatches+2)
+	batches <- inGroup("old1", start.Add(-time.Hour))
+	for i := range 2 * maxLateBatches {
+		batches <- inGroup(fmt.Sprint("late", i), start.Add(time.Second+time.Millisecond))
+	}
+	batches <- inGroup("old2", start.Add(-time.Hour))
+	close(batches)
+
+	web := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Date", start.UTC().Format(http.TimeFormat))
+		if strings.HasSuffix(r.Header.Get("X-Amz-Target"), "ReceiveMessage") {
+			time.Sleep(time.Millisecond) // The move outlasts those arrivals.
+			if message, ok := <-batches; ok {
+				from.mu.Lock()
+				queue.messages = []object{message}
+				from.mu.Unlock()
+			}
+		}
+		from.ServeHTTP(w, r)
+	}))
+	defer web.Close()
+	from.url = web.URL
+
+	_, _, err := moveMessages(t.Context(), from.server, to)
+	if deleted := from.deletedBodies(); deleted != "old1 old2" {
+		t.Errorf("moved %q, and the error is %v", deleted, err)
+	}
+}

@@ -115,6 +115,8 @@ func (m *move) run(ctx context.Context, out io.Writer) error {
 		return err
 	}
 
+	m.backlog = &backlog{start: start, began: time.Now(), advanced: start, left: visible}
+
 	workers := maxWorkers
 	if m.fifo {
 		workers = 1
@@ -142,7 +144,6 @@ func (m *move) run(ctx context.Context, out io.Writer) error {
 	if err != nil {
 		return err
 	}
-	m.backlog = &backlog{start: start, left: visible}
 	m.progress = newProgress(out, m.name, visible+inFlight+delayed)
 	defer m.progress.finish()
 	group, running := errgroup.WithContext(ctx)
@@ -166,8 +167,8 @@ func (m *move) run(ctx context.Context, out io.Writer) error {
 	return restore()
 }
 
-// drain moves batches until the source returns none, or only later arrivals. A batch that has begun is finished even
-// if ctx ends.
+// drain moves batches until the source returns none, or only the newest arrivals. A batch that has begun is finished
+// even if ctx ends.
 func (m *move) drain(ctx context.Context) error {
 	for lateBatches := 0; ctx.Err() == nil && lateBatches < maxLateBatches; {
 		batch, err := m.source.ReceiveMessage(context.WithoutCancel(ctx), &sqs.ReceiveMessageInput{
@@ -182,18 +183,21 @@ func (m *move) drain(ctx context.Context) error {
 
 		due, late := m.backlog.split(batch.Messages, m.fifo)
 		lateBatches++
-		if len(due) > 0 {
+		if len(due) > 0 || !m.backlog.caughtUp(late) {
 			lateBatches = 0
 		}
 
 		sent, sendErr := m.send(context.WithoutCancel(ctx), due)
 		for _, message := range late {
-			if m.keep(message, nil) > maxKept && sendErr == nil {
+			if (m.hold(message) > maxLate || m.backlog.overrun()) && sendErr == nil {
 				sendErr = errTooManyKept
 			}
 		}
 		if err := errors.Join(sendErr, m.delete(context.WithoutCancel(ctx), sent)); err != nil {
 			return err
+		}
+		if len(due) > 0 {
+			m.backlog.advance()
 		}
 	}
 	return ctx.Err()
@@ -270,12 +274,25 @@ func (m *move) keep(message types.Message, rejection error) int {
 	if rejection != nil && m.kept[id] == nil && len(m.rejected) < maxShown {
 		m.rejected = append(m.rejected, fmt.Errorf("  message %q was rejected: %w", aws.ToString(message.MessageId), rejection))
 	}
+	m.markKept(message)
+	m.keptTimes++
+	return m.keptTimes
+}
+
+// hold records that a later arrival stays at the source. It returns how many messages stay.
+func (m *move) hold(message types.Message) int {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.markKept(message)
+	return len(m.kept)
+}
+
+// markKept stores the receipt handle of a message, and blocks its group. m.mu is held.
+func (m *move) markKept(message types.Message) {
 	if m.fifo {
 		m.blocked[message.Attributes["MessageGroupId"]] = true
 	}
-	m.kept[id] = message.ReceiptHandle
-	m.keptTimes++
-	return m.keptTimes
+	m.kept[m.identify(message)] = message.ReceiptHandle
 }
 
 // returnKept makes the kept messages visible again, and returns the error that reports them.
