@@ -21,8 +21,8 @@ type Bounder interface {
 	CountBelow(ctx context.Context, source, ends string) (consumer.Counts, error)
 }
 
-// maxRejected ends a task once that many messages in a row were rejected. They become visible again after a
-// while, so the task might otherwise never end.
+// maxRejected ends a task once the rejections in a row exceed its messages by that many. Rejected messages become
+// visible again after a while, so the task might otherwise never end. They go last, so the others have been tried by then.
 const maxRejected = 1000
 
 // moveRounds is the Rounds of a task that moves messages. Its position is in the source's journal, and its Cursor
@@ -30,9 +30,10 @@ const maxRejected = 1000
 type moveRounds struct {
 	mover Mover
 	task  catalog.Task
-	// rejection is why a message could not be moved. rejected estimates how many could not since the last one that could.
+	// rejection is why a message could not be moved. rejected estimates how many could not in the latest rounds, including
+	// those that stayed behind another of their group.
 	rejection error
-	rejected  int
+	rejected  int64
 	waits     int // consecutive rounds that found only messages which cannot be moved yet
 }
 
@@ -53,9 +54,9 @@ func (m *moveRounds) Next(ctx context.Context, most int) (moved int, last bool, 
 		m.waits = 0
 	}
 	switch {
-	case m.concernsSomeMessages(err) && m.rejected < maxRejected:
+	case m.concernsSomeMessages(err) && m.rejected < m.task.ToMove+maxRejected:
 		m.rejection = err
-		m.rejected += most - moved
+		m.rejected += int64(most - moved)
 		return moved, false, nil
 	case moved > 0 || err != nil:
 		return moved, false, err
@@ -63,6 +64,7 @@ func (m *moveRounds) Next(ctx context.Context, most int) (moved int, last bool, 
 		return 0, true, m.rejection
 	}
 
+	m.rejected = 0 // The retries during a long wait must not add up.
 	last, err = m.awaitRest(ctx, bounder)
 	return 0, last, err
 }

@@ -39,3 +39,45 @@ func TestAMessageWithoutASourceFailsTheTaskOnlyAtItsEnd(t *testing.T) {
 		}
 	}
 }
+
+// rejectedGroups is a source whose first groups each fill a round and are rejected. One healthy message follows.
+type rejectedGroups struct {
+	returnable
+	groups int
+	moved  bool
+}
+
+func (*rejectedGroups) EndOffsets(context.Context, string) (ends string, toMove int64, err error) {
+	return "ends", 1201, nil
+}
+
+func (r *rejectedGroups) MoveBelow(context.Context, string, string, string, int) (int, error) {
+	if r.groups > 0 {
+		r.groups--
+		return 0, &consumer.UnmovableError{Reason: errors.New("too large")}
+	}
+	if r.moved {
+		return 0, nil
+	}
+	r.moved = true
+	return 1, nil
+}
+
+func (*rejectedGroups) CountBelow(context.Context, string, string) (consumer.Counts, error) {
+	return consumer.Counts{Delayed: 1200}, nil
+}
+
+func TestATaskTriesEveryGroupBeforeItFails(t *testing.T) {
+	// The second source returns its rejected messages again and again.
+	for groups, want := range map[int]bool{12: true, 1000: false} {
+		source := &rejectedGroups{groups: groups}
+		rounds := &moveRounds{mover: source}
+		var err error
+		for i := 0; i < 100 && err == nil; i++ {
+			_, _, err = rounds.Next(t.Context(), 100)
+		}
+		if source.moved != want || !errors.As(err, new(*consumer.UnmovableError)) {
+			t.Errorf("after %d rejected rounds, moved is %t and the error is %v", groups, source.moved, err)
+		}
+	}
+}
