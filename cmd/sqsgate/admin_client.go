@@ -97,14 +97,13 @@ func (c *adminPort) open(ctx context.Context, method, path string) (*http.Respon
 		failure.Error = fmt.Sprintf("%.300s", bytes.TrimSpace(raw))
 	}
 	text := fmt.Sprintf("%s returned %s: %s", c.url(), human.Line(res.Status), human.Line(failure.Error))
-	return nil, &responseError{text: text, status: res.StatusCode, changed: failure.Changed}
+	return nil, &responseError{text: text, failure: failure}
 }
 
 // responseError is an error response of the admin port.
 type responseError struct {
 	text    string
-	status  int
-	changed int // see admin.Failure
+	failure admin.Failure
 }
 
 func (e *responseError) Error() string { return e.text }

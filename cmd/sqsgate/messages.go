@@ -190,34 +190,20 @@ type editSender struct {
 	rejection error // the first rejection of a message that the change has got past
 }
 
-// send changes a page. If a target rejects a message, it repeats the page once. The rejected message is hidden by then, so
-// the repetition skips it with the rest of its group, and yields the token of the next page. A result that comes with an
-// error has only Changed.
+// send changes a page. A page in which a target has rejected messages counts as done, and is never repeated: a
+// repetition would take the moved messages that have returned meanwhile. A result that comes with an error has only Changed.
 func (s *editSender) send(ctx context.Context, e *admin.Edit) (*admin.EditResult, error) {
-	route := s.action.Route()
-	result, err := request[admin.EditResult](ctx, s.selection, http.MethodPost, route, editValues(e))
-	failure, failed := errors.AsType[*responseError](err)
+	result, err := request[admin.EditResult](ctx, s.selection, http.MethodPost, s.action.Route(), editValues(e))
+	response, failed := errors.AsType[*responseError](err)
 	if !failed {
 		return result, err
 	}
-
-	partial := &admin.EditResult{Changed: failure.changed}
-	if !s.action.Moves || failure.status != http.StatusConflict {
-		return partial, err
-	}
-
-	// The repetition leaves out the messages that have moved, so they must not count towards the limit twice.
-	e.Limit = max(1, e.Limit-failure.changed)
-	result, repeatErr := request[admin.EditResult](ctx, s.selection, http.MethodPost, route, editValues(e))
-	if repeatErr != nil {
-		return partial, err
+	if response.failure.Result == nil {
+		return &admin.EditResult{Changed: response.failure.Changed}, err
 	}
 
 	s.rejection = cmp.Or(s.rejection, err)
-	result.Changed += failure.changed
-	result.Matched += failure.changed
-	result.Gone = max(0, result.Gone-failure.changed)
-	return result, nil
+	return response.failure.Result, nil
 }
 
 // ask describes a selection. Unless that is empty, it returns an error if the user does not confirm it.

@@ -113,15 +113,17 @@ func TestHarmlessCommandsSucceed(t *testing.T) {
 }
 
 func TestRedriveContinuesPastARejection(t *testing.T) {
-	responses := make(chan string, 3)
-	responses <- `{"version": 1, "error": "the target queue rejected a message", "changed": 2}`
-	responses <- `{"version": 1, "time_ms": 1500, "matched": 2, "in_flight": 1, "blocked": 1, "next_page_token": "next.ends"}`
+	responses := make(chan string, 2)
+	responses <- `{"version": 1, "error": "the target queue rejected a message", "changed": 2, "result": {"version": 1, "time_ms": 1500,
+		"matched": 4, "changed": 2, "in_flight": 1, "blocked": 1, "skipped_groups": "groups", "next_page_token": "next.ends"}}`
 	responses <- `{"version": 1, "matched": 1, "changed": 1}`
 	close(responses)
 	web := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		response := <-responses
 		if strings.Contains(response, "error") {
 			w.WriteHeader(http.StatusConflict)
+		} else if r.FormValue("page_token") != "next.ends" || r.FormValue("skipped_groups") != "groups" {
+			t.Errorf("%s does not continue after the first page", r.URL)
 		}
 		if r.FormValue("until") != "" {
 			t.Errorf("%s has a time, although its token has the ends", r.URL)

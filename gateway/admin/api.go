@@ -160,6 +160,7 @@ func (a *queueAPI) failure(err error) (int, Failure) {
 	failure := Failure{Version: APIVersion, Error: text}
 	if partial, ok := errors.AsType[*partialError](err); ok {
 		failure.Changed = partial.result.Changed
+		failure.Result = partial.wholeResult()
 	}
 	return status, failure
 }

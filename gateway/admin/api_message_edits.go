@@ -2,6 +2,7 @@ package admin
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 
@@ -58,21 +59,32 @@ func (a *queueAPI) edit(action string) changeHandler {
 		}
 		result, err := editor.EditMessages(ctx, record.Resource, e)
 		e.Audit(record, result, err)
-		if err != nil && result != nil && result.Changed > 0 {
+		if err != nil && result != nil {
 			err = &partialError{err, result}
 		}
 		return result, err
 	}
 }
 
-// partialError is the failure of an action that has changed some messages.
+// partialError is the failure of an action that may have changed some messages.
 type partialError struct {
 	cause  error
 	result *EditResult
 }
 
 func (e *partialError) Error() string {
+	if e.result.Changed == 0 {
+		return e.cause.Error()
+	}
 	return fmt.Sprintf("%v; this request has changed %d of %d messages", e.cause, e.result.Changed, e.result.Matched)
 }
 
 func (e *partialError) Unwrap() error { return e.cause }
+
+// wholeResult returns the result if the action has reached the end of its page, and otherwise nil.
+func (e *partialError) wholeResult() *EditResult {
+	if !errors.As(e.cause, new(*operator.RejectionError)) {
+		return nil
+	}
+	return e.result
+}

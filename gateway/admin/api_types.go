@@ -239,4 +239,6 @@ type Failure struct {
 	Error   string `json:"error"`
 	// Changed counts the messages that a failed action has changed.
 	Changed int `json:"changed,omitempty"`
+	// Result is set if a redrive has finished its page, although a target has rejected messages. They count as in flight.
+	Result *EditResult `json:"result,omitempty"`
 }

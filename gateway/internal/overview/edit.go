@@ -62,7 +62,10 @@ func (o *Overview) EditMessages(ctx context.Context, name string, e admin.Edit) 
 		}
 	}
 	out.SkippedGroups = skipped.token()
-	return out, adminError(ed.rejection)
+	if ed.rejection != nil {
+		return out, &operator.RejectionError{Cause: adminError(ed.rejection)}
+	}
+	return out, nil
 }
 
 // editor applies an action to one page of messages.
@@ -149,7 +152,7 @@ func (e *editor) apply(ctx context.Context, entries []broker.PageEntry) error {
 		e.rejection = err
 		err = nil
 	}
-	if err == nil && e.ordered && changed < len(picked) {
+	if err == nil && (e.ordered || e.rejection != nil) && changed < len(picked) {
 		return e.skipRefused(ctx, picked)
 	}
 	return err

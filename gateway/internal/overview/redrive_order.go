@@ -91,8 +91,8 @@ func (e *editor) behind(m *admin.Message) bool {
 	return overtakes || e.skipped.has(m.Group)
 }
 
-// skipRefused counts the entries that the queue's owner has not moved, because a consumer has received one
-// of their group since the search.
+// skipRefused counts the entries that the queue's owner has not moved, because their target has rejected one
+// of their group, or a consumer has received one since the search.
 func (e *editor) skipRefused(ctx context.Context, entries []broker.PageEntry) error {
 	query := admin.MessageQuery{Limit: admin.MaxMessageLimit, BodyLimit: 1}
 	for rest := positionsOf(e.queue, entries); len(rest.List) > 0; {
@@ -107,10 +107,12 @@ func (e *editor) skipRefused(ctx context.Context, entries []broker.PageEntry) er
 				continue
 			case m.State == admin.MessageInFlight:
 				e.result.InFlight++
-			default:
+			case e.ordered:
 				e.result.Blocked++
 			}
-			e.skipped.add(m.Group)
+			if e.ordered {
+				e.skipped.add(m.Group)
+			}
 		}
 		rest = left
 	}
