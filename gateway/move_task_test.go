@@ -1,6 +1,7 @@
 package gateway_test
 
 import (
+	"encoding/json"
 	"fmt"
 	"net/http"
 	"slices"
@@ -218,6 +219,22 @@ func TestMoveTaskKeepsAGroupBehindARejectedMessage(t *testing.T) {
 	}
 }
 
+func TestMoveTaskAwaitsDelayedMessagesAfterARejection(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		f := newTaskFleet(t, "a")
+		s := f.all[0]
+		jobs, dead := s.createWithDeadLetters("", 1)
+		s.limitCodecs("/local/"+jobs, codec.Raw)
+		s.sendGrouped(dead, "a1", "a2!")
+		s.call("SendMessage", object{"QueueUrl": dead, "MessageBody": "late", "DelaySeconds": 45})
+
+		s.startMove(dead, jobs, 0)
+		s.wantMove(dead, "FAILED 2/3", aSecond)
+		f.wantStored(jobs, "a1", "late")
+	})
+}
+
 func TestMoveTaskKeepsAGroupBehindAMessageWithoutASource(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -248,8 +265,13 @@ func TestRedriveKeepsAGroupBehindARejectedMessage(t *testing.T) {
 		s.sendGrouped(dead, "a4", "b2")
 
 		w := s.adminCall(admin.Options{}, http.MethodPost, dead+"/messages/redrive?all=true&to="+jobs)
-		if w.Code != http.StatusConflict || !strings.Contains(strings.ReplaceAll(w.Body.String(), " ", ""), `"changed":3`) {
-			t.Errorf("status %d: %s", w.Code, w.Body)
+		var failure admin.Failure
+		testcheck.Must(t, json.Unmarshal(w.Body.Bytes(), &failure))
+		if w.Code != http.StatusConflict || failure.Changed != 3 || failure.Result == nil {
+			t.Fatalf("status %d: %s", w.Code, w.Body)
+		}
+		if r := failure.Result; r.Changed != 3 || r.InFlight+r.Blocked != 3 || r.SkippedGroups == "" {
+			t.Errorf("the result is %+v", r)
 		}
 		f.wantStored(jobs, "a1", "b1", "b2")
 	})

@@ -67,8 +67,9 @@ func (m *Machine) movable(ref uint32) bool {
 }
 
 // CensusBelow counts the messages below an offset, for a move task. Unlike in Census, NotVisible has only those that
-// receivers hold. Delayed includes those that are moving, are hidden after a rejection, or wait behind a rejected
-// message or for a parent partition. Until is not set. Step a Sweep first. CensusBelow scans the loaded messages.
+// receivers hold. Visible includes those that only wait for their delay to end. Delayed has those that a rejection may keep for
+// good: they are moving, are hidden after a rejection, or wait behind a rejected message or for a parent partition.
+// Until is not set. Step a Sweep first. CensusBelow scans the loaded messages.
 func (m *Machine) CensusBelow(end int64) Census {
 	var c Census
 	w := &m.window
@@ -113,11 +114,11 @@ func (m *Machine) taskStatus(ref uint32) status {
 // add counts a message for CensusBelow.
 func (c *Census) add(s status) {
 	switch s {
-	case visible, parked:
+	case visible, parked, delayed:
 		c.Visible++
 	case leased:
 		c.NotVisible++
-	case delayed, held, moving, statuses:
+	case held, moving, statuses:
 		c.Delayed++
 	}
 }
