@@ -25,6 +25,8 @@ const (
 	maxWorkers = 8
 	// maxKept bounds how often messages are kept back, so that a move ends although they reappear.
 	maxKept = 10_000
+	// maxReturns is how many kept messages are made visible at a time. A busy queue can leave thousands.
+	maxReturns = 32
 	// maxShown is how many rejected messages of a queue are named.
 	maxShown = 10
 	// visibility is the visibility timeout of a batch at the source. It is below five minutes, so that
@@ -305,10 +307,17 @@ func (m *move) returnKept(ctx context.Context) error {
 	if m.backlog.hasLate() {
 		errs = append(errs, errors.New("  messages that were sent after the move began are not moved; stop the source's producers, and run the command again"))
 	}
+
+	group, running := errgroup.WithContext(ctx)
+	group.SetLimit(maxReturns)
 	for _, handle := range m.kept {
-		if _, err := m.source.ChangeMessageVisibility(ctx, &sqs.ChangeMessageVisibilityInput{QueueUrl: m.source.urls[m.name], ReceiptHandle: handle}); err != nil {
-			return errors.Join(append(errs, fmt.Errorf("they stay in flight for up to %s: %w", visibility, err))...)
-		}
+		group.Go(func() error {
+			_, err := m.source.ChangeMessageVisibility(running, &sqs.ChangeMessageVisibilityInput{QueueUrl: m.source.urls[m.name], ReceiptHandle: handle})
+			return err
+		})
+	}
+	if err := group.Wait(); err != nil {
+		errs = append(errs, fmt.Errorf("they stay in flight for up to %s: %w", visibility, err))
 	}
 	return errors.Join(errs...)
 }
