@@ -73,6 +73,14 @@ func TestDeployChartPodManagementPolicy(t *testing.T) {
 	}
 }
 
+func TestDeployChartAcceptsEmptyResources(t *testing.T) {
+	for _, key := range []string{"resources", "resources.limits", "resources.limits.memory"} {
+		if out, err := runTool(t, "helm", "template", chartDir, "--set", key+"=null"); err != nil {
+			t.Errorf("%s: got %v and:\n%s", key, err, out)
+		}
+	}
+}
+
 func TestDeployChartRejectsBadValues(t *testing.T) {
 	for values, want := range map[string]string{
 		"ydb=grpc://ydb:2136/local":                      "gateways.peerSecret must name",
