@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"regexp"
 	"strings"
 
 	"sqsgate/internal/human"
@@ -42,11 +43,25 @@ func diagnose(file string, err error) error {
 	return cmp.Or(checkTabs(file), checkComments(file), err)
 }
 
-// checkComments finds a line that begins with the comment sign of another language. Such a line can be part of a valid
-// text value, so this only explains a failure.
+// blockScalarHeader matches a line that starts a block scalar. Its group is what precedes the key, if there is one.
+var blockScalarHeader = regexp.MustCompile(`^( *(?:- +)*)(?:[^#\s].*: +|- +)(?:[&!]\S+ +)*[|>][-+1-9]*(?:\s+#.*)?\s*$`)
+
+// checkComments finds a line outside block scalars that begins with the comment sign of another language. Such a line
+// can still continue a valid text value, so this only explains a failure.
 func checkComments(file string) error {
+	textIndent := 0 // the least indentation of the current block scalar; 0 outside of one
 	for i, line := range strings.Split(file, "\n") {
-		if content := strings.TrimSpace(line); strings.HasPrefix(content, "//") || strings.HasPrefix(content, "/*") {
+		content := strings.TrimSpace(line)
+		indent := len(line) - len(strings.TrimLeft(line, " "))
+		if content == "" || textIndent > 0 && indent >= textIndent {
+			continue
+		}
+
+		textIndent = 0
+		if header := blockScalarHeader.FindStringSubmatch(line); header != nil {
+			textIndent = len(header[1]) + 1
+		}
+		if strings.HasPrefix(content, "//") || strings.HasPrefix(content, "/*") {
 			return fmt.Errorf("line %d begins with %s, which is no comment in YAML: use #", i+1, content[:2])
 		}
 	}

@@ -162,3 +162,18 @@ func TestPartitionWarningQuotesTheAttribute(t *testing.T) {
 		t.Errorf("got %v", got)
 	}
 }
+
+func TestTextOfABlockScalarIsNoComment(t *testing.T) {
+	cause := errors.New("unknown key")
+	for file, want := range map[string]string{
+		"a:\n  b: >-\n    /* all\nc: 3\n":           "unknown key",
+		"a: | # text\r\n  x\r\n\r\n  //host\r\n":    "unknown key",
+		"a:\n  - |\n    //host\n":                   "unknown key",
+		"a:\n  - b: |\n      //host\n    // note\n": "line 4 begins with //",
+		"a: |\n  //host\n/* note */\n":              "line 3 begins with /*",
+	} {
+		if got := diagnose(file, cause); !strings.HasPrefix(got.Error(), want) {
+			t.Errorf("%q: got %v, want %q", file, got, want)
+		}
+	}
+}
