@@ -74,6 +74,8 @@ type gatewayProcess struct {
 	declared   []gateway.Declaration
 	// declaredAll is set while the declared queues and topics exist.
 	declaredAll atomic.Bool
+	// draining is set once the process has been told to stop.
+	draining atomic.Bool
 	// starting delays the first accept on the SQS port; see holdClients.
 	starting sync.WaitGroup
 
@@ -169,6 +171,7 @@ func (p *gatewayProcess) claim(ready *readyFile) func(context.Context) error {
 // other gateways take over the queues. In that case the polls wait there, and the process keeps
 // running until its last client has a response.
 func (p *gatewayProcess) drain() {
+	p.draining.Store(true)
 	p.server.Drain()
 	left := p.membership.leave(p.log)
 	if !left {

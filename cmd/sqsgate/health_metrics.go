@@ -8,6 +8,7 @@ import (
 
 // exportReadiness registers a gauge for each check of /readyz, and one for the declarations, on which the health paths of the
 // SQS port also depend. A scrape runs the checks, so the gauges stay current when a load balancer sends no more requests.
+// A gateway that was told to stop fails its checks on purpose, so its gauges are 0.
 func (p *gatewayProcess) exportReadiness() {
 	checks := p.checks()
 	checks["declarations"] = func(context.Context) error { return p.declarationsExist() }
@@ -19,7 +20,7 @@ func (p *gatewayProcess) exportReadiness() {
 			ConstLabels: prometheus.Labels{"check": name},
 		}
 		p.reg.MustRegister(prometheus.NewGaugeFunc(opts, func() float64 {
-			if check(context.Background()) != nil {
+			if check(context.Background()) != nil && !p.draining.Load() {
 				return 1
 			}
 			return 0

@@ -53,3 +53,17 @@ func TestReadinessGaugesFollowAnOutageWithoutRequests(t *testing.T) {
 		want("after the outage", "")
 	})
 }
+
+func TestReadinessGaugesIgnoreAGracefulStop(t *testing.T) {
+	onCluster(t, func(t *testing.T, g *embeddedGateway, _ *topicd.Control) {
+		testcheck.Must(t, g.process.declare(t.Context()))
+		g.process.drain()
+
+		if g.process.healthy(t.Context()) {
+			t.Error("a stopping gateway is ready")
+		}
+		if failing, _ := g.failingGauges(); failing != "" {
+			t.Errorf("the gauges %q fail", failing)
+		}
+	})
+}
