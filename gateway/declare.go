@@ -44,7 +44,7 @@ func CheckDeclarations(all []Declaration) error {
 		r := d.request()
 		stored, err := checkNew(&r, api.FIFOAsked(r.Attributes))
 		if err == nil {
-			err = catalog.CheckTopicSettings(stored)
+			err = cmp.Or(catalog.CheckTopicSettings(stored), checkTargetSyntax(r.Attributes[api.AttrRedrivePolicy]))
 		}
 		if err != nil {
 			return &DeclarationError{d.Name, err}

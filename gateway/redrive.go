@@ -26,7 +26,7 @@ func (s *Server) checkRedrive(ctx context.Context, c *call, source string, fifo 
 	}
 	name := s.broker.NameOfARN(policy.TargetARN)
 	if name == "" {
-		return api.InvalidValue(api.AttrRedrivePolicy, value, "Invalid value for deadLetterTargetArn.")
+		return invalidTarget(value)
 	}
 	if reason := s.opts.foreignARN(c, policy.TargetARN); reason != "" {
 		return api.InvalidValue(api.AttrRedrivePolicy, value, "Dead letter target does not exist. "+reason)
@@ -90,4 +90,20 @@ func (s *Server) warnOfCodecs(ctx context.Context, source, target string) {
 	}
 	s.opts.Logger.LogAttrs(ctx, slog.LevelWarn, "dead-letter queue's topic does not accept all codecs; messages in other codecs will not be moved",
 		slog.String("queue", source), slog.String("dead_letter_queue", target), slog.Any("codecs", codecs))
+}
+
+// checkTargetSyntax rejects a RedrivePolicy whose target is not the ARN of a queue.
+func checkTargetSyntax(value string) error {
+	policy, err := api.ParseRedrive(value)
+	if err != nil || value == "" {
+		return err
+	}
+	if _, ok := broker.ParseARN(policy.TargetARN); !ok {
+		return invalidTarget(value)
+	}
+	return nil
+}
+
+func invalidTarget(value string) error {
+	return api.InvalidValue(api.AttrRedrivePolicy, value, "Invalid value for deadLetterTargetArn.")
 }

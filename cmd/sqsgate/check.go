@@ -68,7 +68,7 @@ func (c *checkCommand) check(ctx context.Context, out io.Writer, warn func(strin
 	if err := cfg.WriteYAML(out); err != nil || cfg.Embedded() || c.Offline {
 		return err
 	}
-	return checkCluster(ctx, cfg, out)
+	return checkCluster(ctx, cfg, out, warn)
 }
 
 // startsEmpty reports whether serve is certain to find no queue.
@@ -96,5 +96,13 @@ func (c *checkCommand) verdict(warnings int) string {
 	case 1:
 		count = "1 warning"
 	}
-	return fmt.Sprintf("# OK: %s passed the check, with %s.", checked, count)
+
+	verdict := fmt.Sprintf("# OK: %s passed the check, with %s.", checked, count)
+	switch {
+	case c.startsEmpty(c.Config):
+		return verdict
+	case c.Offline || c.Embedded():
+		return verdict + " Not checked: conflicts with the stored queues, queue root and consumer."
+	}
+	return verdict + " Not checked: conflicts between declarations and stored queues."
 }

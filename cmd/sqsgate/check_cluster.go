@@ -21,12 +21,15 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	"sqsgate/config"
+	"sqsgate/gateway/catalog"
 	"sqsgate/internal/ydb"
 )
 
 const (
-	// probeTimeout bounds the whole of checkCluster.
+	// probeTimeout bounds the tests of the database's features.
 	probeTimeout = time.Minute
+	// recordedTimeout bounds the comparison with the recorded settings.
+	recordedTimeout = 30 * time.Second
 	// connectTimeout is how long it repeats failed attempts to connect.
 	connectTimeout = 5 * time.Second
 )
@@ -34,8 +37,8 @@ const (
 // checkCluster tests the YDB features that the gateway needs, with temporary topics under the state
 // root. It prints which features are supported and what the gateway uses them for. It returns an
 // error if a required feature is missing.
-func checkCluster(ctx context.Context, cfg config.Config, out io.Writer) (err error) {
-	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+func checkCluster(ctx context.Context, cfg config.Config, out io.Writer, warn func(string)) (err error) {
+	ctx, cancel := context.WithTimeout(ctx, recordedTimeout+probeTimeout)
 	defer cancel()
 	conn, err := dial(ctx, cfg, slog.New(slog.DiscardHandler))
 	if err != nil {
@@ -45,6 +48,12 @@ func checkCluster(ctx context.Context, cfg config.Config, out io.Writer) (err er
 	if err := conn.AwaitReady(ctx, connectTimeout); err != nil {
 		return &config.Error{Key: "ydb", Value: cfg.YDB, Err: err}
 	}
+
+	unread := checkRecorded(ctx, cfg, conn)
+	if _, wrong := errors.AsType[*catalog.SettingsError](unread); wrong {
+		return catalogError(unread)
+	}
+
 	p := &probe{conn: conn, dir: path.Join(conn.Database(), cfg.StateRoot, "check-"+strconv.FormatUint(rand.Uint64(), 36))}
 	failed := p.run(ctx)
 	if err := p.print(out, conn.Database()); err != nil {
@@ -53,7 +62,31 @@ func checkCluster(ctx context.Context, cfg config.Config, out io.Writer) (err er
 	if failed != nil {
 		return &config.Error{Key: "ydb", Value: cfg.YDB, Err: failed}
 	}
+	if unread != nil {
+		warn("cannot compare the settings with those recorded in the database: " + unread.Error())
+	}
 	return nil
+}
+
+// checkRecorded compares the settings with those in the catalog, as serve does, but writes nothing.
+func checkRecorded(ctx context.Context, cfg config.Config, conn *ydb.Conn) error {
+	ctx, cancel := context.WithTimeout(ctx, recordedTimeout)
+	defer cancel()
+
+	from, err := changeFrom(cfg)
+	if err != nil {
+		return err
+	}
+	return catalog.CheckSettings(ctx, catalog.Options{
+		Topics:         conn.Topics(),
+		Scheme:         conn.Scheme(),
+		Database:       conn.Database(),
+		QueueRoot:      cfg.QueueRoot,
+		StateRoot:      cfg.StateRoot,
+		Consumer:       cfg.Consumer,
+		RecordSettings: true,
+		ChangeFrom:     from,
+	})
 }
 
 // probe tests a database.

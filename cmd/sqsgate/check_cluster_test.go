@@ -102,3 +102,26 @@ func TestCheckReportsCoordinationAndConsumers(t *testing.T) {
 		})
 	}
 }
+
+func TestCheckComparesWithTheRecordedSettings(t *testing.T) {
+	testsize.Slow(t)
+	cluster, _ := startCluster(t, topicd.Options{})
+	startProcess(t, "--ydb", cluster, "--queue-root=a", "--consumer=first", "--peer-listen=127.0.0.1:0")
+
+	for _, c := range []struct {
+		flags  string
+		status int
+		want   string
+	}{
+		{"--queue-root=b --consumer=c --change-settings-from=a@first", exitOK, "with no warnings"},
+		{"--queue-root=a --consumer=first", exitOK, "with no warnings"}, // The check above has changed nothing.
+		{"--queue-root=b --consumer=first", exitUsage, `belongs to a deployment with --queue-root "a"`},
+		{"--queue-root=a --consumer=c", exitUsage, `belongs to a deployment with --queue-root "a"`},
+		{"--queue-root=a --consumer=first --state-root=second", exitUsage, "already served from the state root"},
+	} {
+		status, output := runOn(t, cluster, "check", strings.Fields(c.flags)...)
+		if status != c.status || !strings.Contains(output, c.want) {
+			t.Errorf("%s: exit status %d, want %d and %q in:\n%s", c.flags, status, c.status, c.want, output)
+		}
+	}
+}

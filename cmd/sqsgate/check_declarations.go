@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -20,7 +21,8 @@ import (
 const trialBytes = 1 << 30
 
 // checkDeclarations applies the declared queues and topics to a temporary server in memory, so that it rejects them
-// by the same code as serve. Unless the real server starts empty, it assumes that what they refer to exists, and warns of that.
+// by the same code as serve. Unless the real server starts empty, a rejection is only a warning: serve does not
+// validate again what is already stored, and the declarations may refer to stored queues.
 func checkDeclarations(ctx context.Context, cfg config.Config, startsEmpty bool, warn func(string)) error {
 	if len(cfg.Queues)+len(cfg.SNSTopics) == 0 && !cfg.Embedded() { // An embedded server's own settings are tried too.
 		return nil
@@ -28,7 +30,10 @@ func checkDeclarations(ctx context.Context, cfg config.Config, startsEmpty bool,
 
 	trial := trialConfig(cfg)
 	if startsEmpty {
-		return tryDeclarations(ctx, trial, nil)
+		return tryDeclarations(ctx, trial, nil, func(err error) error { return err })
+	}
+	if err := checkTargetTypes(cfg.Queues); err != nil {
+		return err
 	}
 
 	// The limits do not apply to existing queues, and have their own warnings.
@@ -37,20 +42,38 @@ func checkDeclarations(ctx context.Context, cfg config.Config, startsEmpty bool,
 	trial.Limits.PartitionsPerQueue = 0
 	trial.Limits.NameDepth = 0
 
-	names, complete := undeclaredQueues(cfg)
 	var standIns []gateway.Declaration
-	for _, name := range names {
+	for _, name := range undeclaredQueues(cfg) {
 		warn(fmt.Sprintf("the queue %q is used by a declaration, but is not declared: serve starts only if it exists", name))
 		standIns = append(standIns, gateway.Declaration{Name: name})
 	}
 
-	err := tryDeclarations(ctx, trial, standIns)
-	if _, rejected := errors.AsType[*config.Error](err); rejected && !complete {
+	return tryDeclarations(ctx, trial, standIns, func(err error) error {
 		warn("on an empty database, serve would not start: " + err.Error())
-		return nil
-	}
-	return err
+		return ctx.Err()
+	})
 }
+
+// checkTargetTypes rejects a declared dead-letter queue whose name has another type than its source's.
+// No database can hold such a policy.
+func checkTargetTypes(queues config.Queues) error {
+	declared := make(map[string]bool, len(queues))
+	for _, q := range queues {
+		declared[q.Name] = true
+	}
+
+	for _, q := range queues {
+		value := q.Attributes[api.AttrRedrivePolicy]
+		policy, _ := api.ParseRedrive(value) // checkSettings has validated it.
+		target := lastField(policy.TargetARN)
+		if declared[target] && api.IsFIFOName(target) != api.IsFIFOName(q.Name) {
+			return declarationError(&gateway.DeclarationError{Queue: q.Name, Err: api.RedriveTargetType(value)})
+		}
+	}
+	return nil
+}
+
+func lastField(arn string) string { return arn[strings.LastIndexByte(arn, ':')+1:] }
 
 // trialConfig returns the settings of a server that judges declarations as cfg does, but uses no file and no cluster.
 func trialConfig(cfg config.Config) config.Config {
@@ -71,7 +94,8 @@ func trialConfig(cfg config.Config) config.Config {
 }
 
 // tryDeclarations creates the stand-ins, and then the declarations of cfg. It opens no port.
-func tryDeclarations(ctx context.Context, cfg config.Config, standIns []gateway.Declaration) (err error) {
+// If the declarations fail, it returns what rejected makes of the error.
+func tryDeclarations(ctx context.Context, cfg config.Config, standIns []gateway.Declaration, rejected func(error) error) (err error) {
 	p := &gatewayProcess{cfg: cfg, log: slog.New(slog.DiscardHandler), reg: prometheus.NewRegistry(), failed: make(chan error, 1)}
 	defer func() { err = errors.Join(err, p.stop()) }()
 
@@ -92,26 +116,18 @@ func tryDeclarations(ctx context.Context, cfg config.Config, standIns []gateway.
 	for _, standIn := range standIns {
 		_ = p.server.Declare(ctx, []gateway.Declaration{standIn}) // The declaration that needs it reports a failure.
 	}
-	err = p.declareOnce(ctx)
-	if wrong := declarationError(err); wrong != nil {
-		return wrong
+	if err := p.declareOnce(ctx); err != nil {
+		return rejected(cmp.Or(declarationError(err), err))
 	}
-	return err
+	return nil
 }
 
 // undeclaredQueues returns the sorted names of the dead-letter queues and subscribed queues that are not declared.
-// complete is false if a declaration also needs something else to exist.
-func undeclaredQueues(cfg config.Config) (names []string, complete bool) {
-	complete = true
+func undeclaredQueues(cfg config.Config) []string {
+	var names []string
 	addARN := func(arn string) {
-		scheme, _, _ := strings.Cut(arn, ":")
-		name := arn[strings.LastIndexByte(arn, ':')+1:]
-		switch {
-		case scheme != "arn" && scheme != "yrn": // The trial rejects it.
-		case api.ValidName(name):
+		if name := lastField(arn); api.ValidName(name) {
 			names = append(names, name)
-		case scheme == "yrn": // YDB's own SQS names a queue by its path.
-			complete = false
 		}
 	}
 
@@ -124,7 +140,6 @@ func undeclaredQueues(cfg config.Config) (names []string, complete bool) {
 		}
 	}
 	for _, t := range cfg.SNSTopics {
-		complete = complete && t.Attributes[sns.AttrYdbTopic] == ""
 		for _, s := range t.Subscriptions {
 			names = append(names, s.Queue)
 			addARN(sns.DeadLetterARN(s.Attributes))
@@ -133,5 +148,5 @@ func undeclaredQueues(cfg config.Config) (names []string, complete bool) {
 
 	names = slices.DeleteFunc(names, func(name string) bool { return declared[canonical(name)] })
 	slices.Sort(names)
-	return slices.Compact(names), complete
+	return slices.Compact(names)
 }

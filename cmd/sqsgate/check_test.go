@@ -20,11 +20,12 @@ func checkFile(t *testing.T, settings string, flags ...string) (int, string) {
 }
 
 func TestCheckEndsWithItsWarningsAndAVerdict(t *testing.T) {
+	const unread = " Not checked: conflicts with the stored queues, queue root and consumer.\n"
 	const tilde = "sqsgate: warning: --data-dir begins with ~, but sqsgate does not expand it to a home directory: it is used as written\n"
 	for _, c := range []struct{ settings, flag, end string }{
 		{"", "--in-memory", "\n# OK: the settings and this machine passed the check, with no warnings.\n"},
-		{"data_dir: ~/x", "--offline", tilde + "# OK: the settings passed the check, with 1 warning.\n"},
-		{"data_dir: ~/x\naudit_log: $HOME/log", "--offline", "as written\n# OK: the settings passed the check, with 2 warnings.\n"},
+		{"data_dir: ~/x", "--offline", tilde + "# OK: the settings passed the check, with 1 warning." + unread},
+		{"data_dir: ~/x\naudit_log: $HOME/log", "--offline", "as written\n# OK: the settings passed the check, with 2 warnings." + unread},
 	} {
 		if status, output := checkFile(t, c.settings, c.flag); status != exitOK || !strings.HasSuffix(output, c.end) {
 			t.Errorf("%q: status %d, and the output does not end with %q:\n%s", c.settings, status, c.end, output)
@@ -63,13 +64,16 @@ func TestCheckTriesTheDeclarations(t *testing.T) {
 	}{
 		{"queues: [" + redrivenQueue("jobs", arn+"dead") + ", {name: dead}]", "", ""},
 		{"queues: [" + redrivenQueue("jobs", "http://localhost:9324/000000000000/dead") + "]", "Invalid value for deadLetterTargetArn", ""},
-		{"queues: [" + redrivenQueue("jobs", "arn:aws:sqs:us-east-1:111111111111:dead") + ", {name: dead}]", "has the account 111111111111", ""},
-		{"queues: [" + redrivenQueue("jobs", arn+"dead.fifo") + ", {name: dead.fifo}]", "same type", ""},
-		{"queues: [" + redrivenQueue("jobs", arn+"dead") + ", " + closed + "]", "RedriveAllowPolicy", ""},
+		{"queues: [" + redrivenQueue("jobs", "arn:aws:sqs:us-east-1:111111111111:dead") + ", {name: dead}]", "has the account 111111111111", "on an empty database"},
+		{"queues: [" + redrivenQueue("jobs", arn+"dead.fifo") + ", {name: dead.fifo}]", "same type of queue as the source.\n", ""},
+		{"queues: [" + redrivenQueue("jobs", arn+"dead") + ", " + closed + "]", "RedriveAllowPolicy", "on an empty database"},
 		{"queues: [" + redrivenQueue("jobs.fifo", arn+"dead.fifo") + "]", "does not exist", `"dead.fifo" is used by a declaration`},
 		{"queues: [{name: clicks@look.fifo, attributes: {FifoQueue: true}}]", "", ""},
 		{"topics: [{name: news, subscriptions: [{queue: jbos}]}]", "does not exist", `"jbos" is used by a declaration`},
 		{"topics: [{name: news, attributes: {YdbTopic: clicks}}]", "does not exist", "on an empty database"},
+		{"queues: [" + redrivenQueue("jobs", "dead") + "]\ntopics: [{name: news, attributes: {YdbTopic: clicks}}]", "Invalid value for deadLetterTargetArn", ""},
+		{"topics: [{name: news, subscriptions: [{queue: a, attributes: {RedrivePolicy: {deadLetterTargetArn: dead}}}]}]\nqueues: [{name: a}]", "deadLetterTargetArn", ""},
+		{"topicd: {profile: cloud}\nqueues: [{name: a, attributes: {YdbTopicRetentionSeconds: 259200}}]", "queues", "on an empty database"},
 		{"limits: {queues: 1}\nqueues: [{name: a}, {name: b}]", "limit of queues", "more than limits.queues"},
 	} {
 		used := t.TempDir()

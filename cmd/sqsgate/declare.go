@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"strings"
 	"sync"
 	"time"
 
@@ -58,12 +59,20 @@ func declarationWarnings(cfg config.Config) []string {
 // errors.
 func declarationError(err error) error {
 	if bad, ok := errors.AsType[*gateway.DeclarationError](err); ok {
-		return &config.Error{Key: "queues", Value: bad.Queue, Err: bad.Err}
+		return &config.Error{Key: "queues", Value: bad.Queue, Err: withOnePeriod(bad.Err)}
 	}
 	if bad, ok := errors.AsType[*declared.Error](err); ok {
 		return &config.Error{Key: "topics", Value: bad.Topic, Err: bad.Err}
 	}
 	return nil
+}
+
+// withOnePeriod corrects a message that ends in two periods because it reproduces a response of AWS.
+func withOnePeriod(err error) error {
+	if text, doubled := strings.CutSuffix(err.Error(), ".."); doubled && !strings.HasSuffix(text, ".") {
+		return errors.New(text + ".")
+	}
+	return err
 }
 
 // holdClients leaves the connections to the SQS port in the listen queue until admit is called, because

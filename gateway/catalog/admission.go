@@ -179,6 +179,10 @@ func (c *Catalog) recordChange(ctx context.Context, recorded Deployment) error {
 // writeSettings appends the record and waits for it. While the database accepts no writes it
 // returns appender.ErrBlocked for this gateway's first settings, whose record stays queued.
 func (c *Catalog) writeSettings(ctx context.Context, r record) error {
+	if c.readOnly {
+		return errReadOnly
+	}
+
 	data, err := c.encode(&r)
 	if err != nil {
 		return err

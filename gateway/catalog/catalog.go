@@ -41,7 +41,7 @@ type Catalog struct {
 	keys     *keylock.Mutex
 	logEnd   sharedEnd
 	caughtUp chan struct{} // closed when the log has been read to its end once and the settings match
-	readOnly bool          // the log belongs to another deployment
+	readOnly bool          // the log belongs to another deployment, or is only being checked
 	trySnap  chan struct{}
 	heldBack chan heldBack
 	behind   chan struct{}  // signals that expected is beyond position

@@ -1,0 +1,45 @@
+package catalog
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"sync"
+)
+
+// errReadOnly ends a check of the settings at the point where a gateway would record them.
+var errReadOnly = errors.New("the catalog is read-only")
+
+// CheckSettings returns the *SettingsError with which a Catalog with these options would refuse to start.
+// It only reads. Any other error means that the settings could not be compared before ctx ended.
+func CheckSettings(ctx context.Context, o Options) error {
+	c, err := New(o)
+	if err != nil {
+		return err
+	}
+	c.readOnly = true
+
+	ctx, cancel := context.WithCancel(ctx)
+	var tail sync.WaitGroup
+	// The deferred calls run in reverse order, so the tail is cancelled before it is awaited.
+	defer tail.Wait()
+	defer cancel()
+
+	log, err := c.describeWithin(ctx, c.log)
+	if err != nil {
+		return err
+	}
+	if log != nil {
+		tail.Go(func() { c.tail(ctx) })
+		select {
+		case <-c.admission.logRead:
+		case <-ctx.Done():
+			return cmp.Or(c.Ready(), ctx.Err())
+		}
+	}
+
+	if err := c.settle(ctx); !errors.Is(err, errReadOnly) {
+		return err
+	}
+	return nil
+}
