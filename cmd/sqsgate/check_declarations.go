@@ -32,7 +32,7 @@ func checkDeclarations(ctx context.Context, cfg config.Config, startsEmpty bool,
 	if startsEmpty {
 		return tryDeclarations(ctx, trial, nil, func(err error) error { return err })
 	}
-	if err := checkTargetTypes(cfg.Queues); err != nil {
+	if err := cmp.Or(checkTargetTypes(cfg.Queues), checkSubscriptionTargets(cfg)); err != nil {
 		return err
 	}
 
@@ -68,6 +68,19 @@ func checkTargetTypes(queues config.Queues) error {
 		target := lastField(policy.TargetARN)
 		if declared[target] && api.IsFIFOName(target) != api.IsFIFOName(q.Name) {
 			return declarationError(&gateway.DeclarationError{Queue: q.Name, Err: api.RedriveTargetType(value)})
+		}
+	}
+	return nil
+}
+
+// checkSubscriptionTargets rejects a subscription whose dead-letter target is not an ARN, as serve does at every start.
+func checkSubscriptionTargets(cfg config.Config) error {
+	for _, t := range cfg.SNSTopics {
+		for _, s := range t.Subscriptions {
+			target := sns.DeadLetterARN(s.Attributes)
+			if target != "" && !strings.HasPrefix(target, "arn:") && !strings.HasPrefix(target, "yrn:") {
+				return &config.Error{Key: "topics", Value: t.Name, Err: s.Wrap(sns.Invalid(sns.InvalidDeadLetterARN))}
+			}
 		}
 	}
 	return nil
