@@ -65,7 +65,7 @@ func TestCheckTriesTheDeclarations(t *testing.T) {
 		{"queues: [" + redrivenQueue("jobs", arn+"dead") + ", {name: dead}]", "", ""},
 		{"queues: [" + redrivenQueue("jobs", "http://localhost:9324/000000000000/dead") + "]", "Invalid value for deadLetterTargetArn", ""},
 		{"queues: [" + redrivenQueue("jobs", "arn:aws:sqs:us-east-1:111111111111:dead") + ", {name: dead}]", "has the account 111111111111", "on an empty database"},
-		{"queues: [" + redrivenQueue("jobs", arn+"dead.fifo") + ", {name: dead.fifo}]", "same type of queue as the source.\n", ""},
+		{"queues: [" + redrivenQueue("jobs", arn+"dead.fifo") + ", {name: dead.fifo}]", "same type of queue as the source. (from", ""},
 		{"queues: [" + redrivenQueue("jobs", arn+"dead") + ", " + closed + "]", "RedriveAllowPolicy", "on an empty database"},
 		{"queues: [" + redrivenQueue("jobs.fifo", arn+"dead.fifo") + "]", "does not exist", `"dead.fifo" is used by a declaration`},
 		{"queues: [{name: clicks@look.fifo, attributes: {FifoQueue: true}}]", "", ""},
