@@ -130,7 +130,7 @@ func (w *scanner) finishRollbacks(ctx context.Context) (failed []error) {
 	w.c.mu.RLock()
 	var names []string
 	for _, f := range w.c.state.forgotten {
-		if f.rollingBack() && time.Since(time.Unix(f.since, 0)) >= creationGrace {
+		if f.rollingBack() && w.c.ServerTime().Sub(time.Unix(f.since, 0)).Abs() >= creationGrace {
 			names = append(names, f.Name)
 		}
 	}
