@@ -1,6 +1,7 @@
 package topicd
 
 import (
+	"runtime"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -28,7 +29,7 @@ func withSteppedTopic(t *testing.T, test func(t *testing.T, s *steppedTopic)) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &steppedTopic{t: t, began: time.Now()}
 		s.options = Options{FS: vfs.NewMem(), Now: s.wall.Now, EmptyPartitions: true, BlobBytes: 1, RetentionEvery: time.Minute}
-		s.testServer = inProcess(newServer(t, s.options))
+		s.start()
 		s.createRetained(t, 0)
 		synctest.Wait()
 
@@ -37,9 +38,16 @@ func withSteppedTopic(t *testing.T, test func(t *testing.T, s *steppedTopic)) {
 	})
 }
 
+// start starts a server. Its streams live until their context is cancelled, because their finalizers run outside the bubble.
+func (s *steppedTopic) start() {
+	ts := inProcess(newServer(s.t, s.options))
+	s.t.Cleanup(func() { runtime.KeepAlive(ts) })
+	s.testServer = ts
+}
+
 func (s *steppedTopic) restart() {
 	testcheck.Must(s.t, s.Close())
-	s.testServer = inProcess(newServer(s.t, s.options))
+	s.start()
 	synctest.Wait()
 }
 
