@@ -5,12 +5,16 @@ package e2e
 import (
 	"cmp"
 	"os"
+	"time"
 
 	"sqsgate/internal/testserver"
 )
 
-// clockOffset puts the clock of a separate topicd ahead of the gateways'.
-const clockOffset = "--topicd-clock-offset=300ms"
+// clockLead is how far the clock of a separate topicd is ahead of the gateways', and clockOffset is the flag for that.
+const (
+	clockLead   = 300 * time.Millisecond
+	clockOffset = "--topicd-clock-offset=300ms"
+)
 
 // profileFlags returns the flags that make a separate topicd imitate a cluster. SQSGATE_E2E_PROFILE selects the
 // profile, and its value "none" runs topicd without one. A cluster never has the clock of its gateways.

@@ -7,7 +7,9 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"testing"
+	"time"
 
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	v1aws "github.com/aws/aws-sdk-go/aws"
@@ -32,6 +34,8 @@ type Actions struct {
 	query *v1sqs.SQS // nil unless it is to be used
 	// shards is the default of YdbShards in Create, or 0.
 	shards int
+	// lead is how far the topic server's clock is ahead.
+	lead time.Duration
 }
 
 // eachProtocol runs a test with both SDKs against one deployment.
@@ -48,8 +52,13 @@ func eachProtocol(t *testing.T, d *Deployment, test func(t *testing.T, a *Action
 // Actions returns a client for one protocol. It keeps working across restarts of the gateway.
 func (d *Deployment) Actions(t testing.TB, protocol string) *Actions {
 	t.Helper()
+	var lead time.Duration
+	if slices.Contains(d.topics, clockOffset) {
+		lead = clockLead
+	}
+
 	if protocol == jsonProtocol {
-		return &Actions{json: d.SQS(t, NoRetries), shards: d.shards}
+		return &Actions{json: d.SQS(t, NoRetries), shards: d.shards, lead: lead}
 	}
 	s, err := session.NewSession(&v1aws.Config{
 		Region:      v1aws.String("us-east-1"),
@@ -61,7 +70,7 @@ func (d *Deployment) Actions(t testing.TB, protocol string) *Actions {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return &Actions{query: v1sqs.New(s), shards: d.shards}
+	return &Actions{query: v1sqs.New(s), shards: d.shards, lead: lead}
 }
 
 // viaQuery makes a call with the older SDK. Its structs have the same fields,

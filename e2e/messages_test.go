@@ -108,7 +108,7 @@ func attributesUnchanged(t *testing.T, a *Actions) {
 	if _, err := fmt.Sscan(m.Attributes["SentTimestamp"]+" "+m.Attributes["ApproximateFirstReceiveTimestamp"], &sentAt, &receivedAt); err != nil {
 		t.Fatalf("times in %v: %v", m.Attributes, err)
 	}
-	if now := time.Now().UnixMilli(); sentAt < before || receivedAt < sentAt || receivedAt > now {
+	if now := time.Now().Add(a.lead).UnixMilli(); sentAt < before || receivedAt < sentAt || receivedAt > now {
 		t.Errorf("sent at %d, received at %d; the test ran from %d to %d", sentAt, receivedAt, before, now)
 	}
 }

@@ -166,6 +166,7 @@ func (s *Server) systemAttributes(q *broker.Queue, want api.SystemAttributes, go
 	// A moved message has its own timestamps.
 	sent := cmp.Or(m.SentMillis, got.Written.UnixMilli())
 	first := cmp.Or(m.FirstReceivedMillis, got.FirstReceived.UnixMilli())
+	first = max(first, sent) // The gateway's clock may be behind the server's.
 	add(api.SenderID, "SenderId", cmp.Or(m.SenderID, s.opts.Account))
 	add(api.SentTimestamp, "SentTimestamp", strconv.FormatInt(sent, 10))
 	add(api.ApproximateReceiveCount, "ApproximateReceiveCount", strconv.Itoa(m.ReceiveCount+got.ReceiveCount))
