@@ -31,7 +31,7 @@ func withClocksOn(t *testing.T, remote, fifo bool, test func(t *testing.T, s *cl
 }
 
 func TestMessageWithoutDelayIsVisibleAtOnce(t *testing.T) {
-	withClocks(t, true, func(t *testing.T, s *clockStack) {
+	withClocks(t, true, func(_ *testing.T, s *clockStack) {
 		for i, ahead := range []time.Duration{-10 * time.Millisecond, -900 * time.Millisecond, 900 * time.Millisecond, -time.Hour} {
 			s.wall.Set(ahead)
 			s.sendOne("m", fmt.Sprint(i))

@@ -60,7 +60,7 @@ func (r *stepRun) round(body string) {
 	r.leaseNew(body + " after the correction")
 	r.awaitLease(body+" after the correction", 0)
 	r.awaitDelay(body + " with a delay")
-	after(r.t.(*testing.T), idLifetime+time.Minute) // The next round reuses the deduplication IDs.
+	sleep(r.t.Context(), idLifetime+time.Minute) // The next round reuses the deduplication IDs.
 }
 
 // pick returns one of the sizes, in either direction.

@@ -143,7 +143,7 @@ func (l *writeLoad) boundary(from, to []byte) []byte {
 func (p *producerLoad) weight() int64 { return p.bytes.sum(p.last) }
 
 // processStart lets the slices of a slidingSum be numbered by the monotonic clock.
-var processStart = time.Now()
+var processStart = time.Now() //nolint:gochecknoglobals // the monotonic clock belongs to the process
 
 // slidingSum sums an amount over the last span, with the resolution of one slice.
 type slidingSum struct {

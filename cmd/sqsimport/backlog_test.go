@@ -72,7 +72,7 @@ func TestMoveReachesAGroupThatWaitsBehindLaterArrivals(t *testing.T) {
 	web := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Date", start.UTC().Format(http.TimeFormat))
 		if strings.HasSuffix(r.Header.Get("X-Amz-Target"), "ReceiveMessage") {
-			time.Sleep(time.Millisecond) // The move outlasts those arrivals.
+			<-time.After(time.Millisecond) // The move outlasts those arrivals.
 			if message, ok := <-batches; ok {
 				from.mu.Lock()
 				queue.messages = []object{message}

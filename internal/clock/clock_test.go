@@ -99,7 +99,7 @@ func TestServerWithoutWriteTimesHasTheWallClock(t *testing.T) {
 
 func TestSteadyKeepsTheMonotonicReading(t *testing.T) {
 	now := time.Now()
-	if back := clock.FromSteady(clock.Steady(now)); back.Sub(now) != 0 || back == back.Round(0) {
+	if back := clock.FromSteady(clock.Steady(now)); back.Sub(now) != 0 || back.String() == back.Round(0).String() {
 		t.Errorf("%v became %v", now, back)
 	}
 }

@@ -3,7 +3,7 @@ package clock
 import "time"
 
 // start relates the monotonic clock to the Unix epoch.
-var start = time.Now()
+var start = time.Now() //nolint:gochecknoglobals // the monotonic clock belongs to the process
 
 // Steady converts a result of time.Now to nanoseconds that do not change when the wall clock is set. They count from
 // about the Unix epoch, so 0 is long ago. They mean nothing to another process.
