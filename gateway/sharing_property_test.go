@@ -27,7 +27,7 @@ var (
 )
 
 const (
-	defaultSharingSeeds = 12
+	defaultSharingSeeds = 20
 	sharingSteps        = 300
 )
 
