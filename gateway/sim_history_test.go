@@ -207,7 +207,7 @@ func (h *history) check(t testing.TB) {
 			h.checkDeadLetter(m, wrong)
 		}
 		h.checkReceives(m, wrong)
-		m.checkHandles(wrong)
+		h.checkHandles(m, wrong)
 	}
 }
 

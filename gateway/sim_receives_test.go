@@ -155,14 +155,15 @@ func (m *message) deletedAt() (at time.Time, ok bool) {
 }
 
 // checkHandles checks that a receipt handle was rejected only if its lease may have ended.
-func (m *message) checkHandles(wrong func(*message, string, ...any)) {
+func (h *history) checkHandles(m *message, wrong func(*message, string, ...any)) {
 	for _, d := range m.got {
 		requests := slices.Clone(d.deletes)
 		for _, c := range d.changes {
 			requests = append(requests, &c.ask)
 		}
 		for _, r := range requests {
-			if r.verdict == rejected && r.to.at.Before(d.from.at.Add(d.hidden-time.Millisecond)) && !m.settledByOthers(d, r.to) {
+			held := d.hidden - h.mayEndEarly(d.from.at, r.to.at) - time.Millisecond
+			if r.verdict == rejected && r.to.at.Before(d.from.at.Add(held)) && !m.settledByOthers(d, r.to) {
 				wrong(m, "the handle of count %d was rejected during its lease", d.count)
 			}
 		}
