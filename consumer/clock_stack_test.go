@@ -25,7 +25,7 @@ type clockStack struct {
 func newClockStack(t *testing.T, profile topicd.Profile, remote, fifo bool) *clockStack {
 	t.Helper()
 	s := &clockStack{isFIFO: fifo, settings: consumer.Settings{Retention: 5 * time.Minute}}
-	options := topicd.Options{FS: vfs.NewMem(), Profile: profile, Now: s.serverWall.Now}
+	options := topicd.Options{FS: vfs.NewMem(), Profile: profile, Clock: &s.serverWall}
 	s.stack = openWith(t, options, func(o *consumer.Options) { o.Clock = &clock.Clock{Wall: s.wall.Now, Remote: remote} })
 	s.createTopic(topic, 1)
 	return s

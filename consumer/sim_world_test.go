@@ -317,7 +317,7 @@ func newWorld(t *testing.T, seed uint64, hits *testfault.Hits, keep testfault.Ke
 	w.upgradeAt = time.Now().Add(w.plan.duration * time.Duration(seed%3) / 3)
 	w.server = testserver.Start(t, topicd.Options{
 		FS: w.fs, Profile: w.profile, Latency: w.plan.latency, MemTableBytes: 1 << 20, CacheBytes: 1 << 20,
-		Now: w.h.serverClock.Now,
+		Clock: &w.h.serverClock,
 	})
 	w.attach()
 	w.queues = []*simQueue{w.newQueue("std", false, rnd), w.newQueue("fifo", true, rnd)}

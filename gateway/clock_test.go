@@ -18,7 +18,7 @@ func aheadOfTheServer() parts {
 	var wall testfault.Clock
 	wall.Set(-fiveDays)
 	return parts{
-		server:   func(o *topicd.Options) { o.Now = wall.Now },
+		server:   func(o *topicd.Options) { o.Clock = &wall },
 		consumer: func(o *consumer.Options) { o.CheckClock = true },
 	}
 }
@@ -26,7 +26,7 @@ func aheadOfTheServer() parts {
 // onOneMachine returns the parts of a gateway that shares a clock with its server.
 func onOneMachine(wall *testfault.Clock) parts {
 	return parts{
-		server:   func(o *topicd.Options) { o.Now = wall.Now },
+		server:   func(o *topicd.Options) { o.Clock = wall },
 		consumer: func(o *consumer.Options) { o.Clock = &clock.Clock{Wall: wall.Now} },
 	}
 }
@@ -71,7 +71,7 @@ func TestServerClockThatIsSetBackExpiresNoPublication(t *testing.T) {
 	t.Parallel()
 	var wall testfault.Clock
 	p := parts{
-		server:   func(o *topicd.Options) { o.Now = wall.Now },
+		server:   func(o *topicd.Options) { o.Clock = &wall },
 		consumer: func(o *consumer.Options) { o.CheckClock = true },
 	}
 	inBubble(t, p, func(t *testing.T, s *stack) {

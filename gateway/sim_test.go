@@ -151,7 +151,7 @@ func newEmptySimulation(t *testing.T, seed uint64, hits *testfault.Hits) *simula
 	h := newHistory()
 	h.serverClock.Set(simServerOffset(seed))
 	server := testserver.Start(t, topicd.Options{
-		Profile: profile, RetentionEvery: 5 * time.Second, BlobBytes: 1, EnforceQuota: simEnforcesQuotas(seed), Now: h.serverClock.Now,
+		Profile: profile, RetentionEvery: 5 * time.Second, BlobBytes: 1, EnforceQuota: simEnforcesQuotas(seed), Clock: &h.serverClock,
 	})
 	control := server.Control
 	w := &simulation{

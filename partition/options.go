@@ -57,9 +57,11 @@ type Options struct {
 	ThrottleWait time.Duration
 	// Scaler, if set, gets the FIFO partitions that need a split.
 	Scaler Scaler
-	// GroupsMoved, if set, is called when partitions were added to a topic without autopartitioning. The first
+	// GroupsMoved, if set, is notified when partitions were added to a topic without autopartitioning. The first
 	// FIFO send, or write of a lane with a group, that uses the new partitions waits for it. partitions is their new total.
-	GroupsMoved func(ctx context.Context, path string, partitions int)
+	GroupsMoved interface {
+		Notify(ctx context.Context, path string, partitions int)
+	}
 	// Logger receives the log messages. nil discards them.
 	Logger *slog.Logger
 	// Registerer registers the metrics. nil leaves them unregistered.

@@ -64,7 +64,7 @@
 // restarts of coordination nodes and expired sessions (control_node.go), and any change to a single message (intercept.go).
 // It makes descriptions incomplete, stale or fail (control_describe.go), and reports commits and read sessions to
 // tests (control_events.go).
-// Write times and retention count by Options.Now, which can be set back (write_time.go). Every other duration is
+// Write times and retention count by Options.Clock, which can be set back (write_time.go). Every other duration is
 // measured on the monotonic clock.
 //
 // Options.Latency delays every response (latency.go), which takes one more goroutine for each stream.

@@ -57,9 +57,9 @@ type Options struct {
 	// Latency is added to every round trip, in process and over the network, to imitate a distant server. It does
 	// not limit throughput. Default 0.
 	Latency time.Duration
-	// Now is the wall clock, from which write times and retention count. Tests set it, because a cluster never has the
-	// clock of its clients. Default time.Now.
-	Now func() time.Time
+	// Clock is the wall clock, from which write times and retention count. Tests set it, because a cluster never has the
+	// clock of its clients. nil = the system's.
+	Clock interface{ Now() time.Time }
 	// User and Password are the credentials of the only user. If they are set, every network call needs a token
 	// from Login; in-process calls do not. If they are empty, all callers are anonymous.
 	User, Password string
@@ -111,9 +111,6 @@ func (o Options) withDefaults() Options {
 	o.MaxPartitions = cmp.Or(o.MaxPartitions, 100_000)
 	o.RequestBytes = cmp.Or(o.RequestBytes, 512<<20)
 	o.RetentionEvery = cmp.Or(o.RetentionEvery, 30*time.Second)
-	if o.Now == nil {
-		o.Now = time.Now
-	}
 	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
 	return o
 }

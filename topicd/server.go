@@ -130,7 +130,7 @@ func openServer(opts Options) (*Server, error) {
 		log:       opts.Logger,
 		metrics:   m,
 		store:     st,
-		tree:      newTree(opts.Database, opts.Now),
+		tree:      newTree(opts.Database, opts.now),
 		tails:     tailCache{max: opts.TailBytes},
 		closed:    make(chan struct{}),
 		auth:      authenticator,

@@ -41,6 +41,6 @@ func ReceiveBackup(ctx context.Context, dir string, open func() (archive io.Read
 // checkScheme loads the scheme of a store into a scratch server. A scheme that cannot be loaded is
 // thereby rejected while the store is still read-only.
 func checkScheme(st *store.Store) error {
-	scratch := &Server{store: st, tree: newTree("/", time.Now), opts: Options{Now: time.Now}}
+	scratch := &Server{store: st, tree: newTree("/", time.Now)}
 	return scratch.load()
 }

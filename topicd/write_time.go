@@ -23,7 +23,14 @@ const (
 )
 
 // now returns the time on the server's wall clock. Durations are measured with time.Now instead.
-func (s *Server) now() time.Time { return s.opts.Now() }
+func (s *Server) now() time.Time { return s.opts.now() }
+
+func (o *Options) now() time.Time {
+	if o.Clock == nil {
+		return time.Now()
+	}
+	return o.Clock.Now()
+}
 
 // writeTimes converts the stored write times of a partition to those that apply at one moment.
 type writeTimes struct {

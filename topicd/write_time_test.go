@@ -28,7 +28,7 @@ func withSteppedTopic(t *testing.T, test func(t *testing.T, s *steppedTopic)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		s := &steppedTopic{t: t, began: time.Now()}
-		s.options = Options{FS: vfs.NewMem(), Now: s.wall.Now, EmptyPartitions: true, BlobBytes: 1, RetentionEvery: time.Minute}
+		s.options = Options{FS: vfs.NewMem(), Clock: &s.wall, EmptyPartitions: true, BlobBytes: 1, RetentionEvery: time.Minute}
 		s.start()
 		s.createRetained(t, 0)
 		synctest.Wait()

@@ -32,7 +32,7 @@ func openTopicd(cfg config.Config, state string, private bool, files int, server
 		Advertise:    cfg.TopicAdvertise,
 		EnforceQuota: cfg.Topics.EnforcesWriteQuota(),
 		Latency:      cfg.Topics.Latency,
-		Now:          func() time.Time { return time.Now().Add(cfg.Topics.ClockOffset) },
+		Clock:        offsetClock(cfg.Topics.ClockOffset),
 		Profile:      topicd.Profile(cfg.Topics.Profile),
 		State:        path.Join(cfg.Database, state),
 		Ordinary:     path.Join(cfg.Database, state, entry.Directory),
@@ -173,3 +173,8 @@ func runTopicd(ctx context.Context, cfg config.Config, log *slog.Logger, reloads
 func storeFailed(srv *topicd.Server) error {
 	return fmt.Errorf("the embedded store has failed: %w", srv.Err())
 }
+
+// offsetClock is a clock that is ahead of the system's by its value.
+type offsetClock time.Duration
+
+func (c offsetClock) Now() time.Time { return time.Now().Add(time.Duration(c)) }

@@ -39,6 +39,13 @@ type Backend struct {
 	groupsMoved func(ctx context.Context, topic string, partitions int)
 }
 
+// movedGroups passes the reports of moved groups to the Broker, which is created later.
+type movedGroups struct{ backend *Backend }
+
+func (m movedGroups) Notify(ctx context.Context, topic string, partitions int) {
+	m.backend.groupsMoved(ctx, topic, partitions)
+}
+
 // BackendOptions configures Connect. Conn is required.
 type BackendOptions struct {
 	Conn *ydb.Conn
@@ -67,7 +74,7 @@ func Connect(o BackendOptions, log *slog.Logger, reg prometheus.Registerer) (b *
 	}
 	o.Pool.Topics = o.Catalog.Topics
 	o.Pool.Scaler = b.Catalog
-	o.Pool.GroupsMoved = func(ctx context.Context, topic string, partitions int) { b.groupsMoved(ctx, topic, partitions) }
+	o.Pool.GroupsMoved = movedGroups{b}
 	o.Pool.Logger = cmp.Or(o.Pool.Logger, log)
 	o.Pool.Registerer = cmp.Or(o.Pool.Registerer, reg)
 	if b.Pool, err = partition.New(o.Pool); err != nil {
@@ -115,7 +122,7 @@ func (b *Backend) consumerOptions(o *BackendOptions, log *slog.Logger, reg prome
 	upgradedDecides := o.Catalog.Level == nil && o.Catalog.Upgraded != nil
 	opts.LevelIsFixed = upgradedDecides || (b.Homes != nil && b.Homes.LevelIsFixed())
 	opts.Writers = b.Pool
-	opts.GroupsMoved = o.Pool.GroupsMoved
+	opts.GroupsMoved = movedGroups{b}.Notify
 	opts.Resolve = b.resolver(Names{
 		Database:        o.Catalog.Database,
 		QueueRoot:       strings.Trim(o.Catalog.QueueRoot, "/"),
