@@ -35,6 +35,8 @@ type rereader struct {
 	// target is the offset that the running read is for, and pinned that of the last one.
 	target, pinned int64
 	pinnedUntil    int64 // ms
+	// began is when the last read began.
+	began time.Time
 }
 
 // rereadBodies begins a read if receivers need it and there is room for its response.
@@ -63,6 +65,7 @@ func (pl *partitionLoop) rereadBodies() {
 	r.asked = false
 	r.retried = 0
 	r.target = target
+	r.began = time.Now()
 	pl.spawn(func(ctx context.Context) { pl.readMissing(ctx, log, from, target, upto) })
 }
 
@@ -129,4 +132,5 @@ func (pl *partitionLoop) rereadDone(now, average int64) {
 	r.pinned = r.target
 	r.pinnedUntil = now + pinTime.Milliseconds()
 	pl.machine.BodyRead(r.target)
+	pl.machine.ReadTook(time.Since(r.began).Milliseconds())
 }

@@ -38,6 +38,7 @@ func (m *Machine) delete(offset int64, attempt uint32) Outcome {
 
 	m.emit(Op{Kind: OpDelete, Offset: offset, Count: 1})
 	if ref != 0 {
+		m.noteSuccess(ref)
 		m.remove(ref)
 		return Done
 	}

@@ -1,16 +1,45 @@
 package lease
 
-// A message that is visible again after a receive is a retry. It may fail without end, so it is no sign of progress:
-// it does not count as queued (aside.go), and it shares the receives with the fresh messages.
+// A retry is a message that was received before (isRetry). It may fail without end, so it is no sign of progress. One that
+// has failed twice probably will (keepsFailing), but it may also succeed, so it is slowed down and never stopped.
+//
+// These are all the rules for them. The cases of TestIdealQueueCases show what they are for.
+//
+// A retry holds up nothing:
+//
+//  1. It does not count as queued (Queued, searchesForGroup), or enough of them would end the loading.
+//  2. It does not postpone the read of another body (deliversOlder, and rereader.retried in package consumer),
+//     or one that returns at once would postpone it for ever.
+//  3. In a FIFO queue, its body is read only when it has been unread for longest (nextUnreadHead). Reading by offset
+//     would always choose it.
+//
+// A retry goes first, but messages that keep failing get only a fifth of what others wait for:
+//
+//  4. Of the deliveries (retryOr). That includes those in the subqueue of a tenant that is calm again (nextCandidate).
+//  5. Of the time for reads (yieldsReads, failingMustWait). A read that leads to a delete is free.
+//
+// The cache prefers the bodies that lead to progress:
+//
+//  6. It first evicts those that keep failing, or that wait behind such a message in a FIFO group (stalled).
 
 const (
 	// freshShare is how many messages are taken from the requeue ring before a fresh one gets its
 	// turn. The ring goes first so that failed messages are retried soon.
 	freshShare = 16
-	// freshPerFailure is how many fresh messages are owed a turn when one that keeps failing goes before them. They
-	// get those turns once freshShare such messages have done so.
+	// freshPerFailure is how much fresh messages are owed for each delivery or ms of reading that goes to messages that
+	// keep failing. They get the deliveries once freshShare such messages have gone before them.
 	freshPerFailure = 4
+	// maxFailingGap bounds the time that they are owed for one read, in ms. A read can last as long as an outage.
+	maxFailingGap = 30_000
 )
+
+// failingRead is the last read in the turn of failingTenant.
+type failingRead struct {
+	unpaid bool  // no message of that tenant has been deleted since
+	began  int64 // ms
+	// cost is the longest read from then on, in ms. A quota lets a read pass, and makes the next one wait for it.
+	cost int64
+}
 
 // receives returns how often a loaded message was received.
 func (m *Machine) receives(ref uint32) int {
@@ -20,6 +49,9 @@ func (m *Machine) receives(ref uint32) int {
 	}
 	return int(m.nodes.nodes[n].receives)
 }
+
+// isRetry reports whether a loaded message was received before.
+func (m *Machine) isRetry(ref uint32) bool { return m.receives(ref) > 0 }
 
 // keepsFailing reports whether a message has been retried already, and is not about to become a dead letter.
 func (m *Machine) keepsFailing(ref uint32) bool {
@@ -55,4 +87,31 @@ func (m *Machine) retryOr(fresh uint32) uint32 {
 		m.owed += freshPerFailure
 	}
 	return ref
+}
+
+// yieldsReads reports whether a message belongs to failingTenant while it is unread. A noisy tenant can have so many
+// retries that even the first ones would hold up its other messages.
+func (m *Machine) yieldsReads(ref uint32) bool {
+	noisyRetry := m.receives(ref) == 1 && m.noisy(m.window.at(ref).group)
+	return noisyRetry || m.keepsFailing(ref)
+}
+
+// ReadTook reports how many ms the read for the last result of NextUnread has taken.
+func (m *Machine) ReadTook(ms int64) {
+	last := &m.tenants.failingRead
+	last.cost = max(last.cost, ms)
+}
+
+// failingMustWait reports whether failingTenant still owes the other tenants time for its last read. Equal turns could give
+// it nearly all of a quota, because a read of old messages costs up to 8 s and one of recent messages half a second.
+func (m *Machine) failingMustWait() bool {
+	last := m.tenants.failingRead
+	return last.unpaid && m.now < last.began+min(freshPerFailure*last.cost, maxFailingGap)
+}
+
+// noteSuccess ends the wait of failingTenant if a message that is being deleted was read in its turn.
+func (m *Machine) noteSuccess(ref uint32) {
+	if m.window.at(ref).is(failed) {
+		m.tenants.failingRead.unpaid = false
+	}
 }

@@ -154,6 +154,7 @@ func TestRetriesLeaveMostReadsToFreshMessages(t *testing.T) {
 		for _, now := range []int64{2000, 3000, 31_999, 32_000, 33_000} {
 			m.Step(now, lease.Input{Kind: lease.Tick})
 			offset, _ := m.NextUnread()
+			m.ReadTook(8000)
 			got = append(got, offset)
 		}
 		if !slices.Equal(got, c.want) {
@@ -171,5 +172,42 @@ func TestRetriesGetTheReadsThatNobodyElseNeeds(t *testing.T) {
 			t.Fatalf("offset %d is read (%v), want %d", offset, ok, want)
 		}
 		m.BodyRead(want)
+	}
+}
+
+// Offsets 0 and 1 have failed twice, and offset 2 is fresh. The read of offset 0 begins at 2 s.
+func TestFailingMessagesWaitOnlyForCostlyReadsInVain(t *testing.T) {
+	for name, c := range map[string]struct {
+		own, next int64 // how long that read and the next one take
+		succeeds  bool
+		want      int64 // when offset 1 is read
+	}{
+		"without a quota":         {own: 10, next: 10, want: 2100},
+		"a slow read":             {own: 2000, next: 10, want: 10_000},
+		"the next read pays":      {own: 10, next: 2000, want: 10_000},
+		"an outage":               {own: 600_000, next: 10, want: 32_000},
+		"the message is finished": {own: 8000, next: 8000, succeeds: true, want: 2000},
+	} {
+		m := withUnreadRetries(2, 2)
+		m.NextUnread()
+		m.ReadTook(c.own)
+		m.BodyRead(0)
+		m.NextUnread()
+		m.ReadTook(c.next)
+		if c.succeeds {
+			receiveOffsets(m, 2000, 1)
+			m.Step(2000, lease.Input{Kind: lease.Delete, Offset: 0, Attempt: 3})
+		}
+
+		now := int64(2000)
+		for ; now < 60_000; now += 100 {
+			m.Step(now, lease.Input{Kind: lease.Tick})
+			if offset, _ := m.NextUnread(); offset == 1 {
+				break
+			}
+		}
+		if now != c.want {
+			t.Errorf("%s: the next failing message is read at %d ms, want %d", name, now, c.want)
+		}
 	}
 }

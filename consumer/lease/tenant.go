@@ -45,8 +45,7 @@ type tenants struct {
 	// turns lists the tenants with unread messages. unread and overflowed are the totals of all tenants.
 	turns              list
 	unread, overflowed int
-	// nextFailingTurn is when failingTenant may go before other tenants again, in ms.
-	nextFailingTurn int64
+	failingRead        failingRead
 	// effort covers all messages, including those of removed tenants and those without a
 	// group. It is at least the sum over the current tenants.
 	effort effort

@@ -10,9 +10,6 @@ const (
 	maxMissingRun = 4096
 	// maxRetries bounds those that deliversOlder examines.
 	maxRetries = 64
-	// failingTurnGap is the time between the turns of failingTenant while other tenants wait, in ms. Equal turns could give it
-	// nearly all of the quota, because a read of old messages costs up to 8 s and one of recent messages half a second.
-	failingTurnGap = 30_000
 )
 
 // RequireBodies makes receives deliver only the messages whose bodies the caller has. The caller has the body of
@@ -54,13 +51,6 @@ func (r *record) reader() uint32 {
 		return failingTenant
 	}
 	return r.group
-}
-
-// yieldsReads reports whether a message belongs to failingTenant while it is unread. A noisy tenant can have so many
-// retries that even the first ones would hold up its other messages.
-func (m *Machine) yieldsReads(ref uint32) bool {
-	noisyRetry := m.receives(ref) == 1 && m.noisy(m.window.at(ref).group)
-	return noisyRetry || m.keepsFailing(ref)
 }
 
 // awaitBody appends a visible message of a standard queue, which is in no list, to the unread ones of its tenant.
@@ -149,13 +139,13 @@ func (m *Machine) NextUnread() (offset int64, ok bool) {
 func (m *Machine) nextUnreadHead() uint32 {
 	s := &m.groups
 	next := s.all[s.unread.first()].messages.first()
-	if next == 0 || m.receives(next) > 0 {
+	if next == 0 || m.isRetry(next) {
 		return next
 	}
 
 	for g := s.unread.first(); g != 0; g = s.all[g].next {
 		ref := s.all[g].messages.first()
-		if m.receives(ref) == 0 && m.window.offset(ref) < m.window.offset(next) {
+		if !m.isRetry(ref) && m.window.offset(ref) < m.window.offset(next) {
 			next = ref
 		}
 	}
@@ -171,7 +161,7 @@ func (m *Machine) takeTurn() uint32 {
 
 	t := m.window.at(ref).reader()
 	if t == failingTenant {
-		m.tenants.nextFailingTurn = m.now + failingTurnGap
+		m.tenants.failingRead = failingRead{unpaid: true, began: m.now}
 	}
 	m.tenants.leaveTurns(t)
 	m.tenants.joinTurns(t)
@@ -207,7 +197,7 @@ func (m *Machine) firstUnread() uint32 {
 	s := &m.tenants
 	severalWait := s.turns.first() != s.turns.last()
 	for id := s.turns.first(); id != 0; id = s.all[id-1].turn.next {
-		if id-1 == failingTenant && severalWait && m.now < s.nextFailingTurn {
+		if id-1 == failingTenant && severalWait && m.failingMustWait() {
 			continue
 		}
 
@@ -225,11 +215,10 @@ func (m *Machine) firstUnread() uint32 {
 func (m *Machine) deliversOlder(x *tenant, offset int64) bool {
 	ref := x.subqueue.first()
 	for retries := 0; ref != 0 && retries < maxRetries; retries++ {
-		r := m.window.at(ref)
-		if r.node == 0 {
+		if !m.isRetry(ref) {
 			return m.window.offset(ref) < offset
 		}
-		ref = r.next
+		ref = m.window.at(ref).next
 	}
 	return false
 }
