@@ -16,6 +16,10 @@ import (
 // ErrQueueGone, ErrOverLimit and ErrBusy.
 func (q *Queue) Receive(ctx context.Context, r ReceiveRequest) ([]Received, error) {
 	got, err := q.receive(ctx, r)
+	if len(got) > 0 {
+		q.patience.delivered()
+	}
+
 	empty := err == nil && len(got) == 0
 	waitsEnded := empty && q.waits.isClosed()
 	if waitsEnded && r.Wait <= 0 {
@@ -109,7 +113,7 @@ func (q *Queue) finishShortPoll(ctx context.Context, asked []*owner, pending boo
 	if !awaitLoad(ctx, owners) && !pending && !anyPending(owners) {
 		return nil, nil
 	}
-	return q.receiveLoaded(ctx, owners, r)
+	return q.receiveBacklog(ctx, owners, r)
 }
 
 // readyForWrites returns the served owners, including those of new partitions that this process has written to.

@@ -11,9 +11,21 @@ import (
 // backlogWait bounds how long a short poll waits for a backlog to be read. It is the longest wait of a long poll.
 const backlogWait = 20 * time.Second
 
+// receiveBacklog is receiveLoaded for as long as waiting helps.
+func (q *Queue) receiveBacklog(ctx context.Context, owners []*owner, r ReceiveRequest) ([]Received, error) {
+	began := time.Now()
+	got, err := q.receiveLoaded(ctx, owners, r, q.patience.begin())
+
+	inVain := time.Since(began) > readYourWrites || ctx.Err() != nil || r.clientLeft()
+	if len(got) == 0 && inVain {
+		q.patience.waitedInVain(owners)
+	}
+	return got, err
+}
+
 // receiveLoaded repeats receiveNow while it finds nothing and an owner is reading messages that exist by now. Later
 // sends do not prolong that. It leaves a tenth of the time until the deadline of ctx for the response.
-func (q *Queue) receiveLoaded(ctx context.Context, owners []*owner, r ReceiveRequest) ([]Received, error) {
+func (q *Queue) receiveLoaded(ctx context.Context, owners []*owner, r ReceiveRequest, scope waitScope) ([]Received, error) {
 	wait := backlogWait
 	if deadline, ok := ctx.Deadline(); ok {
 		wait = min(wait, time.Until(deadline)/10*9)
@@ -22,9 +34,9 @@ func (q *Queue) receiveLoaded(ctx context.Context, owners []*owner, r ReceiveReq
 	ends := writtenEnds(owners)
 
 	for {
-		loading, expected := pendingBelow(owners, ends)
+		loading, expected := pendingBelow(owners, ends, scope)
 		got, err := q.receiveNow(ctx, owners, r)
-		mayRetry := (loading || expected) && time.Now().Before(lastRound) && !q.waits.isClosed()
+		mayRetry := (loading || expected) && time.Now().Before(lastRound) && !q.waits.isClosed() && !r.clientLeft()
 		if err != nil || len(got) > 0 || !mayRetry {
 			return got, err
 		}
@@ -61,17 +73,22 @@ func (q *Queue) WatchBacklog(ctx context.Context, wait time.Duration) (pending b
 	if err != nil {
 		return false, err
 	}
-	lastRound := time.Now().Add(wait)
+	began := time.Now()
+	lastRound := began.Add(wait)
 	ends := writtenEnds(owners)
+	scope := q.patience.begin()
 
 	for {
 		// In the other order, the last messages could be loaded between the two checks, and neither would see them.
-		loading, expected := pendingBelow(owners, ends)
+		loading, expected := pendingBelow(owners, ends, scope)
 		ready := slices.ContainsFunc(owners, func(o *owner) bool { return o.status().hasReady })
 		over := !time.Now().Before(lastRound) || ctx.Err() != nil || q.waits.isClosed()
 
 		switch {
 		case !loading && !expected:
+			if !ready && time.Since(began) > readYourWrites {
+				q.patience.waitedInVain(owners)
+			}
 			return ready, nil
 		case over, ready && !expected:
 			return true, nil
@@ -108,11 +125,18 @@ func writtenEnds(owners []*owner) []int64 {
 
 // pendingBelow reports whether an owner is loading messages below its offset in ends, and whether one expects messages for another
 // reason. It reads each status only once, because an owner that passes from one reason to the next would otherwise show none.
-func pendingBelow(owners []*owner, ends []int64) (loading, expected bool) {
+// Reasons outside the scope do not count.
+func pendingBelow(owners []*owner, ends []int64, scope waitScope) (loading, expected bool) {
 	for i, o := range owners {
 		s := o.status()
-		loading = loading || (s.wantsMore && s.reading() && s.cursor < ends[i])
-		expected = expected || s.expectsMessages()
+		switch scope {
+		case waitForAll, waitOnTrial:
+			loading = loading || (s.wantsMore && s.reading() && s.cursor < ends[i])
+			expected = expected || s.expectsMessages()
+		case waitForBodies:
+			expected = expected || s.awaitsBodies
+		case waitForNothing:
+		}
 	}
 	return loading, expected
 }

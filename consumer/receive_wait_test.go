@@ -63,6 +63,47 @@ func TestShortPollRespondsBeforeItsDeadline(t *testing.T) {
 	})
 }
 
+// timeEmptyPoll returns how long a short poll takes that must find nothing. Its client leaves after the given time.
+func timeEmptyPoll(t *testing.T, q *consumer.Queue, patience time.Duration) time.Duration {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+	defer cancel()
+	defer time.AfterFunc(patience, cancel).Stop()
+
+	began := time.Now()
+	got, err := q.Receive(ctx, tenForAMinute)
+	if len(got) > 0 || (err != nil && ctx.Err() == nil) {
+		t.Fatalf("a short poll got %d messages and the error %v", len(got), err)
+	}
+	return time.Since(began)
+}
+
+func TestShortPollsWaitOnlyWhileThatHelps(t *testing.T) {
+	for name, patience := range map[string]time.Duration{"in vain": time.Minute, "the client leaves": 2 * time.Second} {
+		t.Run(name, func(t *testing.T) {
+			withThrottledBacklog(t, true, 96, func(t *testing.T, s *stack, q *consumer.Queue) {
+				s.receiveMany(q, 1) // The rest of the backlog is blocked.
+				if took := timeEmptyPoll(t, q, patience); took < 2*time.Second {
+					t.Fatalf("the first poll took only %v", took)
+				}
+
+				for range 3 {
+					s.write(0, grouped("backlog", "more")...)
+					if took := timeEmptyPoll(t, q, patience); took > 500*time.Millisecond {
+						t.Errorf("a later poll took %v", took)
+					}
+				}
+
+				s.write(1, grouped("other", "m")...)
+				s.receiveMany(q, 1)
+				if took := timeEmptyPoll(t, q, time.Second); took != time.Second {
+					t.Errorf("after a delivery, a poll waited only %v", took)
+				}
+			})
+		})
+	}
+}
+
 // During a hand-off, the partition's loop still responds until its last snapshot is acknowledged.
 func TestWaitingShortPollFailsWhenItsQueueMoves(t *testing.T) {
 	var w *routing

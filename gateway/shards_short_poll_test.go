@@ -79,6 +79,12 @@ func TestShortPollWaitsOnceForAllShards(t *testing.T) {
 		if found, took := s.timeShortPoll(q); found > 0 || took != 9*time.Second {
 			t.Errorf("found %d messages after %v, want none after nine tenths of the request's timeout", found, took)
 		}
+
+		for range 3 {
+			if found, took := s.timeShortPoll(q); found > 0 || took > 500*time.Millisecond {
+				t.Errorf("after a poll has waited in vain, the next found %d messages after %v", found, took)
+			}
+		}
 	})
 }
 

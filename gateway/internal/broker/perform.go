@@ -59,6 +59,11 @@ func (b *Broker) runWatch(ctx context.Context, q *Queue, op operation) outcome {
 		return outcome{err: queue.Watch(ctx, op.receive.Wait)}
 	}
 
+	if op.receive.Wait <= 0 {
+		queue.AbandonBacklog()
+		return outcome{}
+	}
+
 	pending, err := queue.WatchBacklog(ctx, op.receive.Wait)
 	return outcome{pending: pending, err: err}
 }

@@ -63,11 +63,17 @@ func (p *poll) awaitBacklogs(ctx context.Context, ends time.Time) (askAgain bool
 			p.pending &^= 1 << r.shard
 			if r.askAgain {
 				p.empty &^= 1 << r.shard
-				return time.Now().Before(ends)
+				if time.Now().Before(ends) && ctx.Err() == nil {
+					return true
+				}
+				p.abandonBacklogs(p.pending | 1<<r.shard)
+				return false
 			}
 		case <-expiry:
+			p.abandonBacklogs(p.pending)
 			return false
 		case <-gone:
+			p.abandonBacklogs(p.pending)
 			return false
 		case <-p.broker.waits.Done():
 			p.err = consumer.ErrUnavailable // An empty response would say that the backlog has ended.
@@ -75,6 +81,31 @@ func (p *poll) awaitBacklogs(ctx context.Context, ends time.Time) (askAgain bool
 		}
 	}
 	return false
+}
+
+// abandonBacklogs tells shards that the poll has waited for them in vain. They cannot conclude that from the end of a watch,
+// which also ends when another shard has a message. It waits briefly for them, so that the client's next poll finds them informed.
+func (p *poll) abandonBacklogs(shards shardSet) {
+	told := make(chan struct{}, len(p.queue.Shards()))
+	count := 0
+	for shard := range p.queue.Shards() {
+		if shards.has(shard) {
+			count++
+			go func() {
+				p.broker.watchBacklog(p.broker.waits, p.queue, shard, 0)
+				told <- struct{}{}
+			}()
+		}
+	}
+
+	expiry := time.After(stallTime)
+	for range count {
+		select {
+		case <-told:
+		case <-expiry:
+			return
+		}
+	}
 }
 
 // watchBacklog waits until a shard has a message or has read its backlog. After an error the shard is asked again too,
