@@ -32,7 +32,7 @@ func (c *Cache) Used() int64 { return c.used.Load() }
 // Open returns an empty Share, which the caller must Close. shrink is called when another Share needs some of its room.
 // It must call Trim, or cause that soon.
 func (c *Cache) Open(shrink func()) *Share {
-	s := &Share{cache: c, shrink: shrink, messages: make(map[int64]entry)}
+	s := &Share{cache: c, shrink: shrink, messages: make(map[int64]entry), index: make(index)}
 	s.quota.Store(noQuota)
 	c.mu.Lock()
 	defer c.mu.Unlock()

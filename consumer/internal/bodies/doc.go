@@ -5,7 +5,8 @@
 // Cache has room. Beyond that, two rules apply:
 //
 //   - The room is divided by max-min fairness: the largest Shares shrink to a common size, and smaller ones keep all.
-//   - A Share evicts the messages that are needed last, by the Order that its user supplies.
+//   - A Share evicts the messages that are needed last, by the Order that its user supplies. A very large one
+//     chooses among its highest offsets, so that the time for an eviction does not grow with the limit.
 //
 // A response counts from its arrival (Share.Arrived), before its user has looked at it.
 //

@@ -16,14 +16,17 @@ type Share struct {
 	used   atomic.Int64 // bytes charged to the cache, including the responses that have arrived
 	quota  atomic.Int64 // bytes that Trim must shrink it to, or noQuota
 
-	mu       sync.Mutex
-	closed   bool
-	messages map[int64]entry
-	loans    []*loan // oldest first
-	waste    int64   // bytes of the loans that belong to no cached message
-	swept    int64   // messages below this offset were dropped
-	peak     int     // most entries that the map has had
-	renewed  int64   // when the map was last replaced, ms
+	mu         sync.Mutex
+	closed     bool
+	messages   map[int64]entry
+	index      index   // of messages
+	checked    int64   // the block below which the next eviction from a large Share looks for dead messages
+	unfinished bool    // the last Trim has left some of its eviction to the next
+	loans      []*loan // oldest first
+	waste      int64   // bytes of the loans that belong to no cached message
+	swept      int64   // messages below this offset were dropped
+	peak       int     // most entries that the map has had
+	renewed    int64   // when the map was last replaced, ms
 }
 
 // entry is a cached message.
@@ -85,6 +88,7 @@ func (s *Share) borrow(l *loan, wanted func(offset int64) bool) {
 			e := entry{Message: *m, bytes: Size(m), loan: l}
 			l.used += e.bytes
 			s.messages[m.Offset] = e
+			s.index.add(m.Offset)
 		}
 	}
 	s.peak = max(s.peak, len(s.messages))
@@ -142,6 +146,7 @@ func (s *Share) Take(offset int64) (ydb.Message, bool) {
 // drop removes a message. s.mu is held.
 func (s *Share) drop(e *entry) {
 	delete(s.messages, e.Offset)
+	s.index.remove(e.Offset)
 	if e.loan == nil {
 		s.charge(-e.bytes)
 		return
@@ -160,19 +165,27 @@ func (s *Share) DropBelow(offset int64) {
 	s.dropBelow(offset)
 }
 
-// Sweep removes the messages below an offset, but only if that has advanced enough to pay for a walk over them.
+// Sweep removes the messages below an offset, but only if that has advanced enough to pay for a walk over the index.
 func (s *Share) Sweep(offset int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if (offset-s.swept)*4 >= int64(len(s.messages)) {
+	if (offset-s.swept)*4 >= int64(min(len(s.messages), maxRanked)) {
 		s.dropBelow(offset)
 		s.swept = offset
 	}
 }
 
 func (s *Share) dropBelow(offset int64) {
-	for at, e := range s.messages {
+	var blocks []int64
+	for block := range s.index {
+		if block < offset {
+			blocks = append(blocks, block)
+		}
+	}
+
+	for _, at := range s.index.offsets(blocks) {
 		if at < offset {
+			e := s.messages[at]
 			s.drop(&e)
 		}
 	}
@@ -192,6 +205,8 @@ func (s *Share) Close() {
 	s.closed = true
 	s.charge(-s.used.Load())
 	s.messages = nil
+	s.index = nil
+	s.unfinished = false
 	s.loans = nil
 	s.waste = 0
 	s.peak = 0
