@@ -9,7 +9,10 @@ import (
 const (
 	// leastRate is the share of the ideal rate, or of what the read quota allows, that the consumer must reach.
 	leastRate = 0.7
-	// A group may wait waitFactor times as long as in the ideal queue, plus waitMargin, plus the time to read the log.
+	// leastEarlyRate applies to the first half of the messages under a quota. Until the backlog has been passed, the
+	// readahead takes half of the quota (docs/limits.md).
+	leastEarlyRate = 0.5
+	// A group may wait waitFactor times as long as in the ideal queue, plus waitMargin, one round and the time for reads.
 	waitFactor = 2
 	waitMargin = 10 * time.Second
 	// longestRead is what one read can cost: two blobs, at the whole read quota.
@@ -21,8 +24,8 @@ type comparison struct {
 	w             workload
 	jobs          []job
 	subject       *subjectQueue
-	ideal, actual []time.Duration
-	inTurns       [][]time.Duration // of the ideal queue in its other orders
+	ideal, actual jobResults
+	inTurns       []jobResults // of the ideal queue in its other orders
 }
 
 // healthy returns the sorted times of the jobs that can succeed.
@@ -87,49 +90,89 @@ func (c *comparison) reachTimes() []time.Duration {
 	return times
 }
 
-// checkRate compares how long the queues take for nine tenths of the healthy messages. checkWaits covers the rest.
-func (c *comparison) checkRate(t *testing.T) {
+// checkRates compares how long the queues take for half and for nine tenths of the healthy messages. checkWaits covers the rest.
+func (c *comparison) checkRates(t *testing.T) {
+	early := leastRate
+	if c.w.quota {
+		early = leastEarlyRate
+	}
+	c.checkRate(t, 50, early)
+	c.checkRate(t, 90, leastRate)
+}
+
+func (c *comparison) checkRate(t *testing.T, percent int, least float64) {
 	start := c.w.workersStart()
 	possible := c.reachTimes()
 	for id, reached := range possible {
-		possible[id] = max(c.ideal[id], reached)
+		possible[id] = max(c.ideal.served[id], reached)
 	}
 
-	actual := c.healthy(c.actual)
-	count := len(actual) * 9 / 10
+	actual := c.healthy(c.actual.served)
+	count := len(actual) * percent / 100
 	took := actual[count] - start
 	want := c.healthy(possible)[count] - start
 	rate := want.Seconds() / took.Seconds()
-	t.Logf("rate %.2f: %d messages took %v, and ideally %v", rate, count, took.Round(time.Second), want.Round(time.Second))
-	if rate < leastRate {
-		t.Errorf("the rate is below %v", leastRate)
+	t.Logf("rate %.2f at %d%%: %d messages took %v, and ideally %v", rate, percent, count, took.Round(time.Second), want.Round(time.Second))
+	if rate < least {
+		t.Errorf("the rate at %d%% is below %v", percent, least)
 	}
 }
 
-// wait returns how long a job was due while the workers were running.
-func (c *comparison) wait(j job, served []time.Duration) time.Duration {
-	return served[j.id] - max(j.sent+j.delay, c.w.workersStart())
+// round returns how long the workers need to give each group of a FIFO queue one turn, which is one batch.
+//
+// A group that becomes ready waits for those that were ready before it, which can be none or all of them. That depends
+// on the moment, so each order of the ideal queue shows only one draw, and a group can be lucky in all of them.
+func (c *comparison) round() (round time.Duration) {
+	if c.w.kind != fifoQueue {
+		return 0
+	}
+
+	sizes := make(map[int]int)
+	for _, j := range c.jobs {
+		if !j.blocked {
+			sizes[j.group]++
+		}
+	}
+	for _, size := range sizes {
+		round += c.w.batchTime(10) * time.Duration(min(size, 10)) / 10
+	}
+	return round / time.Duration(c.w.workers)
 }
 
-// checkWaits compares the longest wait in each healthy group.
+// checkWaits compares the longest time for which a message of each healthy group was due while the workers were running.
 func (c *comparison) checkWaits(t *testing.T) {
+	c.checkLongest(t, "a message", func(j job, r jobResults) time.Duration {
+		return r.served[j.id] - max(j.sent+j.delay, c.w.workersStart())
+	})
+}
+
+// checkRetries does the same for the waits after failures, which the backlog of their group would hide in checkWaits.
+func (c *comparison) checkRetries(t *testing.T) {
+	c.checkLongest(t, "a retry", func(j job, r jobResults) time.Duration { return r.retryWait[j.id] })
+}
+
+// checkLongest compares the longest wait in each healthy group.
+func (c *comparison) checkLongest(t *testing.T, what string, wait func(job, jobResults) time.Duration) {
 	healthy := slices.DeleteFunc(slices.Clone(c.jobs), func(j job) bool { return j.blocked })
 	reads := c.readTimes()
 	ideal := make([]time.Duration, c.w.groups)
 	actual := make([]time.Duration, c.w.groups)
 	read := make([]time.Duration, c.w.groups)
 	for _, j := range healthy {
-		ideal[j.group] = max(ideal[j.group], c.wait(j, c.ideal))
-		for _, served := range c.inTurns {
-			ideal[j.group] = max(ideal[j.group], c.wait(j, served))
+		ideal[j.group] = max(ideal[j.group], wait(j, c.ideal))
+		for _, results := range c.inTurns {
+			ideal[j.group] = max(ideal[j.group], wait(j, results))
 		}
-		actual[j.group] = max(actual[j.group], c.wait(j, c.actual))
+		actual[j.group] = max(actual[j.group], wait(j, c.actual))
 		read[j.group] = max(read[j.group], reads[j.id])
 	}
 
+	t.Logf("%s waited up to %v, and ideally %v", what, slices.Max(actual).Round(time.Second), slices.Max(ideal).Round(time.Second))
+	margin := waitMargin + c.round()
 	for g := range actual {
-		if most := waitFactor*ideal[g] + waitMargin + read[g]; actual[g] > most {
-			t.Fatalf("group %d waited %.0f s, want at most %.0f s; ideally it waits %.0f s", g, actual[g].Seconds(), most.Seconds(), ideal[g].Seconds())
+		if most := waitFactor*ideal[g] + margin + read[g]; actual[g] > most {
+			t.Errorf("%s of group %d waited %.0f s, want at most %.0f s; ideally it waits %.0f s", what, g, actual[g].Seconds(), most.Seconds(), ideal[g].Seconds())
+			return
 		}
 	}
 }

@@ -29,6 +29,12 @@ const (
 	notServed = 1000 * time.Hour
 )
 
+// jobResults is the outcome of a run. Its slices are indexed by job.
+type jobResults struct {
+	served    []time.Duration // the time of the delivery that succeeded
+	retryWait []time.Duration // the longest time for which it was visible again after a failure of its own
+}
+
 // jobClients are the producer and the workers of one run.
 type jobClients struct {
 	t     *testing.T
@@ -37,17 +43,21 @@ type jobClients struct {
 	queue jobQueue
 	began time.Time
 
-	mu     sync.Mutex
-	served []time.Duration // by job
-	failed map[int]bool    // the jobs that have failed
-	latest map[int]int     // by group, the job that has succeeded last
-	left   int             // jobs that can still succeed
+	mu sync.Mutex
+	jobResults
+	failures map[int]int           // by job, how often it has failed
+	due      map[int]time.Duration // by job, when it is visible again after a failure
+	latest   map[int]int           // by group, the job that has succeeded last
+	left     int                   // jobs that can still succeed
 }
 
-// runJobs runs a workload until all jobs that can succeed have done so, or until the limit. For each job, it returns the time
-// of the delivery that succeeded.
-func runJobs(t *testing.T, w workload, jobs []job, queue jobQueue, limit time.Duration) []time.Duration {
-	c := &jobClients{t: t, w: w, jobs: jobs, queue: queue, began: time.Now(), failed: map[int]bool{}, latest: map[int]int{}}
+// runJobs runs a workload until all jobs that can succeed have done so, or until the limit.
+func runJobs(t *testing.T, w workload, jobs []job, queue jobQueue, limit time.Duration) jobResults {
+	c := &jobClients{
+		t: t, w: w, jobs: jobs, queue: queue, began: time.Now(),
+		failures: map[int]int{}, due: map[int]time.Duration{}, latest: map[int]int{},
+	}
+	c.retryWait = make([]time.Duration, len(jobs))
 	c.served = slices.Repeat([]time.Duration{notServed}, len(jobs))
 	for _, j := range jobs {
 		if !j.blocked {
@@ -68,7 +78,7 @@ func runJobs(t *testing.T, w workload, jobs []job, queue jobQueue, limit time.Du
 
 	c.produce()
 	workers.Wait()
-	return c.served
+	return c.jobResults
 }
 
 func (c *jobClients) produce() {
@@ -95,7 +105,7 @@ func (c *jobClients) consume(ctx context.Context) {
 		if finished {
 			return
 		}
-		<-time.After(c.w.overhead() + time.Duration(len(succeeded))*c.w.work)
+		<-time.After(c.w.batchTime(len(succeeded)))
 
 		c.queue.delete(succeeded)
 		switch c.w.failure {
@@ -114,17 +124,27 @@ func (c *jobClients) process(batch []leasedJob) (succeeded, failed []leasedJob, 
 	defer c.mu.Unlock()
 
 	fifo := c.w.kind == fifoQueue
+	now := time.Since(c.began)
 	stopped := make(map[int]bool)
+	var flaky []int
 	for _, l := range batch {
 		j := c.jobs[l.id]
-		if j.poison || stopped[j.group] || (j.flaky && !c.failed[j.id]) {
-			c.failed[j.id] = true
+		if due, ok := c.due[j.id]; ok {
+			c.retryWait[j.id] = max(c.retryWait[j.id], now-due)
+			delete(c.due, j.id)
+		}
+
+		fails := !j.poison && !stopped[j.group] && c.failures[j.id] < j.failures
+		if fails {
+			c.failures[j.id]++
+			flaky = append(flaky, j.id)
+		}
+		if fails || j.poison || stopped[j.group] {
 			stopped[j.group] = fifo
 			failed = append(failed, l)
 			continue
 		}
 
-		now := time.Since(c.began)
 		overtook := j.blocked || (fifo && j.id < c.latest[j.group])
 		early := now <= j.sent+j.delay-time.Millisecond // The server rounds write times down.
 		if overtook || early || c.served[j.id] != notServed {
@@ -134,6 +154,10 @@ func (c *jobClients) process(batch []leasedJob) (succeeded, failed []leasedJob, 
 		c.latest[j.group] = j.id
 		c.left--
 		succeeded = append(succeeded, l)
+	}
+
+	for _, id := range flaky {
+		c.due[id] = now + c.w.hiddenTime(len(succeeded))
 	}
 	return succeeded, failed, c.left == 0
 }

@@ -50,7 +50,7 @@ func openSubject(t *testing.T, w workload) *subjectQueue {
 		options.Profile = topicd.ProfileStrict
 	}
 	s := openWith(t, options, func(o *consumer.Options) {
-		o.ReadQuota = w.quota
+		o.ReadQuota = w.quota || w.unlimited
 		o.BodyCacheBytes = w.cache
 	})
 

@@ -12,14 +12,25 @@ import (
 )
 
 var (
-	idealSeeds = flag.Uint64("ideal.seeds", 8, "number of workloads that are compared with an ideal queue")
+	idealSeeds = flag.Uint64("ideal.seeds", 0, "number of workloads that are compared with an ideal queue; 0 selects the default seeds")
 	idealFirst = flag.Uint64("ideal.first", 1, "seed of the first of those workloads")
 )
+
+// defaultSeeds include every kind of queue, messages that fail three times (2, 5, 9), and poison in front of other groups (82).
+var defaultSeeds = []uint64{1, 2, 3, 4, 5, 6, 7, 8, 9, 82}
 
 // TestIdealQueue gives generated workloads to the consumer and to an ideal queue, and compares their rates and waits.
 func TestIdealQueue(t *testing.T) {
 	testsize.Large(t)
-	for seed := *idealFirst; seed < *idealFirst+*idealSeeds; seed++ {
+	var seeds []uint64
+	for i := range *idealSeeds {
+		seeds = append(seeds, *idealFirst+i)
+	}
+	if len(seeds) == 0 {
+		seeds = defaultSeeds
+	}
+
+	for _, seed := range seeds {
 		t.Run(fmt.Sprint(seed), generateWorkload(seed).compare)
 	}
 }
@@ -54,7 +65,7 @@ func TestIdealQueueCases(t *testing.T) {
 		},
 		"FIFO backlog with failures": {
 			kind: fifoQueue, partitions: 1, cache: 13 << 20, quota: true, groups: 10, skew: evenGroups, burst: 1500, bodyBytes: 50_000,
-			workers: 10, work: 300 * time.Millisecond, outage: true, poison: 2, flaky: 5, failure: timeOut,
+			workers: 10, work: 300 * time.Millisecond, outage: true, poison: 2, flaky: 5, failures: 1, failure: timeOut,
 		},
 		"poison beside bodies that are read again": {
 			kind: standardQueue, partitions: 1, cache: 13 << 20, quota: true, groups: 2, skew: evenGroups, burst: 1000, bodyBytes: 50_000,
@@ -63,6 +74,14 @@ func TestIdealQueueCases(t *testing.T) {
 		"poison beyond the cache": {
 			seed: 1174, kind: fairQueue, partitions: 2, splits: 1, cache: 13 << 20, quota: true, groups: 4, skew: pairGroups, burst: 3145, bodyBytes: 16_000,
 			workers: 4, work: 50 * time.Millisecond, poison: 1048, failure: returnAtOnce, outage: true,
+		},
+		"retries beside a noisy backlog": {
+			kind: fairQueue, partitions: 1, cache: 13 << 20, unlimited: true, groups: 100, skew: noisyGroup, burst: 1600, bodyBytes: 50_000,
+			workers: 6, work: 400 * time.Millisecond, flaky: 400, failures: 3, failure: putOff, outage: true,
+		},
+		"retries beside a noisy backlog after a restart": {
+			kind: fairQueue, partitions: 1, cache: 13 << 20, unlimited: true, groups: 100, skew: noisyGroup, burst: 1600, bodyBytes: 50_000,
+			workers: 6, work: 400 * time.Millisecond, flaky: 400, failures: 3, failure: putOff, outage: true, restart: burstTime + steadyTime/2,
 		},
 		"neighbouring partitions": {
 			kind: fairQueue, partitions: 16, cache: 128 << 20, groups: 3, skew: pairGroups, burst: 4000, bodyBytes: 200,
@@ -81,7 +100,7 @@ func (w workload) compare(t *testing.T) {
 
 		c.subject = openSubject(t, w)
 		defer c.subject.s.close()
-		limit := 2*slices.Max(c.healthy(c.ideal)) + 10*time.Minute
+		limit := 2*slices.Max(c.healthy(c.ideal.served)) + 10*time.Minute
 		c.actual = runJobs(t, w, c.jobs, c.subject, limit)
 		t.Logf("read %d MiB", c.subject.s.control.ChargedReadBytes(topic)>>20)
 
@@ -89,7 +108,8 @@ func (w workload) compare(t *testing.T) {
 			c.inTurns = append(c.inTurns, runJobs(t, w, c.jobs, newIdealQueue(w, order, c.subject.partition), time.Hour))
 		}
 
-		c.checkRate(t)
+		c.checkRates(t)
 		c.checkWaits(t)
+		c.checkRetries(t)
 	})
 }

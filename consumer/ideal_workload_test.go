@@ -32,9 +32,10 @@ type groupSkew string
 
 const (
 	evenGroups groupSkew = "even"
-	hotGroup   groupSkew = "hot"  // Group 0 has half of the messages, and its even share of the rest.
-	lateGroups groupSkew = "late" // Groups 0 and 1 have the whole burst, and the others have all later messages.
-	pairGroups groupSkew = "pair" // As lateGroups, but group 1 has only the last tenth of the burst.
+	hotGroup   groupSkew = "hot"   // Group 0 has half of the messages, and its even share of the rest.
+	lateGroups groupSkew = "late"  // Groups 0 and 1 have the whole burst, and the others have all later messages.
+	pairGroups groupSkew = "pair"  // As lateGroups, but group 1 has only the last tenth of the burst.
+	noisyGroup groupSkew = "noisy" // Group 0 has all but every twentieth message.
 )
 
 // failureStyle is what a worker does with a message that it cannot process.
@@ -55,6 +56,7 @@ type workload struct {
 	splits     int // during the burst
 	cache      int64
 	quota      bool
+	unlimited  bool // The gateway allows for a quota, but the cluster has none.
 
 	groups    int
 	skew      groupSkew
@@ -62,11 +64,12 @@ type workload struct {
 	bodyBytes int           // on average
 	delay     time.Duration // of a FIFO queue; elsewhere, every fourth message has up to this delay
 
-	workers int
-	work    time.Duration // for each message that succeeds
-	poison  int           // This many of the first messages always fail.
-	flaky   int           // About this many others fail once.
-	failure failureStyle
+	workers  int
+	work     time.Duration // for each message that succeeds
+	poison   int           // This many of the first messages always fail.
+	flaky    int           // About this many others fail before they succeed.
+	failures int           // the most times that one of those fails
+	failure  failureStyle
 
 	outage  bool          // The workers start after the burst.
 	restart time.Duration // when the gateway restarts; 0 = never
@@ -90,6 +93,7 @@ func generateWorkload(seed uint64) workload {
 		delay:      oneOf(r, 0, 0, 0, 20*time.Second),
 		workers:    oneOf(r, 1, 4, 12),
 		flaky:      oneOf(r, 0, 0, 5),
+		failures:   3,
 		failure:    oneOf(r, returnAtOnce, putOff, timeOut),
 		outage:     oneOf(r, false, true, true),
 		restart:    oneOf(r, 0, 0, burstTime, burstTime+steadyTime/2),
@@ -120,6 +124,23 @@ func (w workload) String() string {
 // overhead is what a worker needs for a batch apart from its work. It bounds the receives of all workers at 40 a second.
 func (w workload) overhead() time.Duration { return time.Duration(w.workers) * 25 * time.Millisecond }
 
+// batchTime is what a worker needs for a batch in which the given number of messages succeed.
+func (w workload) batchTime(succeeded int) time.Duration {
+	return w.overhead() + time.Duration(succeeded)*w.work
+}
+
+// hiddenTime is how long after its delivery a message that fails in such a batch is visible again.
+func (w workload) hiddenTime(succeeded int) time.Duration {
+	switch w.failure {
+	case returnAtOnce:
+		return w.batchTime(succeeded)
+	case putOff:
+		return w.batchTime(succeeded) + putOffTime
+	case timeOut:
+	}
+	return w.visibility()
+}
+
 func (w workload) visibility() time.Duration { return 10*time.Second + 10*w.work }
 
 // workersStart returns the time of the first receive.
@@ -135,7 +156,8 @@ type job struct {
 	id, group, bytes int
 	key              float64 // in [0, 1); it selects the partition
 	sent, delay      time.Duration
-	poison, flaky    bool
+	poison           bool
+	failures         int // before it succeeds
 	// blocked means that it never succeeds, because it is poison or follows poison in a FIFO group.
 	blocked bool
 }
@@ -155,7 +177,9 @@ func (w workload) jobs() []job {
 	jobs := make([]job, w.burst+steady)
 	for id := range jobs {
 		j := job{id: id, group: w.groupOf(r, id), bytes: w.bodyBytes/2 + r.IntN(w.bodyBytes), poison: id < w.poison}
-		j.flaky = r.IntN(len(jobs)) < w.flaky
+		if r.IntN(len(jobs)) < w.flaky {
+			j.failures = 1 + id%w.failures
+		}
 		j.blocked = j.poison || (w.kind == fifoQueue && j.group < w.poison)
 
 		j.key = keys[j.group]
@@ -188,6 +212,10 @@ func (w workload) groupOf(r *rand.Rand, id int) int {
 		return r.IntN(w.groups)
 	case w.skew == hotGroup:
 		return oneOf(r, 0, r.IntN(w.groups))
+	case w.skew == noisyGroup && id%20 == 0:
+		return 1 + r.IntN(w.groups-1)
+	case w.skew == noisyGroup:
+		return 0
 	case id >= w.burst:
 		return 2 + r.IntN(w.groups-2)
 	case w.skew == lateGroups:
