@@ -26,6 +26,8 @@ services:
     depends_on:
       ydb:
         condition: service_healthy
+    # The body cache and the memory for deduplication IDs follow this limit.
+    mem_limit: 512m
     read_only: true
     cap_drop: [ALL]
     stop_grace_period: 15s

@@ -88,18 +88,21 @@ func (p *gatewayProcess) backendOptions() gateway.BackendOptions {
 		},
 		Consumer: consumer.Options{
 			Address:            p.address(),
-			BodyCacheBytes:     bodyCacheBytes(p.cfg.BodyCacheBytes, availableMemory()),
+			BodyCacheBytes:     bodyCacheBytes(p.cfg.BodyCacheBytes, availableMemory(), p.hasReadQuota()),
 			MaxAnswerBytes:     int64(p.cfg.Receive.MaxAnswerBytes),
 			IdleAfter:          p.cfg.QueueIdle,
 			MaxReceivedBytes:   receivedBytes(p.cfg.Limits),
 			DeduplicationBytes: deduplicationBytes(p.cfg.Limits, availableMemory()),
-			ReadQuota:          !p.cfg.Embedded() || p.cfg.Topics.Profile != "",
+			ReadQuota:          p.hasReadQuota(),
 			MaxDelayed:         int64(p.cfg.Limits.DelayedMessages),
 			SkipOversized:      p.cfg.Receive.Oversize == config.OversizeSkip,
 			CheckClock:         !p.cfg.Embedded() || p.cfg.Topics.ClockOffset != 0,
 		},
 	}
 }
+
+// hasReadQuota reports whether the topic server may limit reads. Any cluster may.
+func (p *gatewayProcess) hasReadQuota() bool { return !p.cfg.Embedded() || p.cfg.Topics.Profile != "" }
 
 func (p *gatewayProcess) serverOptions() gateway.Options {
 	return gateway.Options{

@@ -81,6 +81,20 @@ func TestDeployChartAcceptsEmptyResources(t *testing.T) {
 	}
 }
 
+func TestDeployChartBudgetFollowsTheRequest(t *testing.T) {
+	for values, want := range map[string]bool{
+		"resources.requests.memory=1Gi":            true,
+		"resources.limits.memory=1Gi":              false,
+		"resources=null":                           false,
+		"env[0].name=GOMEMLIMIT,env[0].value=1GiB": false,
+	} {
+		out, err := runTool(t, "helm", "template", chartDir, "--set", values)
+		if err != nil || strings.Contains(out, "resource: requests.memory") != want {
+			t.Errorf("%s: got %v and:\n%s", values, err, out)
+		}
+	}
+}
+
 func TestDeployChartRejectsBadValues(t *testing.T) {
 	for values, want := range map[string]string{
 		"ydb=grpc://ydb:2136/local":                      "gateways.peerSecret must name",

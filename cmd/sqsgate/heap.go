@@ -10,12 +10,18 @@ import (
 const heapReserve = 32 << 20
 
 // reserveHeap allocates a ballast and paces the collector until the returned function is called.
-// The ballast is never touched, so it takes no physical memory. If GOGC or GOMEMLIMIT is set,
-// reserveHeap does nothing, because they are meant for the real heap.
+// The ballast is never touched, so it takes no physical memory. If GOGC is set, reserveHeap does nothing.
+//
+// GOMEMLIMIT is meant for the real heap, so it rules out the ballast. The pacing stays, because the heap would otherwise
+// grow right up to that limit, which does not cover all memory of the process.
 func reserveHeap() (free func()) {
-	if os.Getenv("GOGC") != "" || os.Getenv("GOMEMLIMIT") != "" {
+	if os.Getenv("GOGC") != "" {
 		return func() {}
 	}
+	if os.Getenv("GOMEMLIMIT") != "" {
+		return paceGC()
+	}
+
 	reserve := make([]byte, heapReserve)
 	stop := paceGC()
 	return func() {

@@ -33,3 +33,18 @@ func TestReserveHeap(t *testing.T) {
 	}
 	free()
 }
+
+func TestCollectorIsPacedUnderAMemoryLimit(t *testing.T) {
+	t.Setenv("GOGC", "")
+	t.Setenv("GOMEMLIMIT", "512MiB")
+	cache := make([]byte, smallHeap)
+	runtime.GC()
+
+	defer reserveHeap()()
+	var m runtime.MemStats
+	runtime.ReadMemStats(&m)
+	if m.NextGC > m.HeapAlloc*3/2 {
+		t.Errorf("a heap of %d bytes is collected at %d", m.HeapAlloc, m.NextGC)
+	}
+	runtime.KeepAlive(cache)
+}

@@ -56,7 +56,11 @@ const (
 )
 
 // bodyCacheBytes returns the size of the body cache, given its setting and the memory that the process may use.
-func bodyCacheBytes(set config.Bytes, memory int64) int64 {
+// It grows only under a read quota, because reading a body again is otherwise cheap.
+func bodyCacheBytes(set config.Bytes, memory int64, readQuota bool) int64 {
+	if !readQuota {
+		return cmp.Or(int64(set), minBodyCacheBytes)
+	}
 	return cmp.Or(int64(set), min(max(memory/8, minBodyCacheBytes), maxBodyCacheBytes))
 }
 

@@ -70,8 +70,16 @@ func TestBodyCacheFollowsTheMemory(t *testing.T) {
 		{0, 256 << 20, 128 << 20},
 		{8 << 20, 4 << 30, 8 << 20},
 	} {
-		if got := bodyCacheBytes(config.Bytes(c.set), c.memory); got != c.want {
+		if got := bodyCacheBytes(config.Bytes(c.set), c.memory, true); got != c.want {
 			t.Errorf("set to %d with %d bytes of memory: %d, want %d", c.set, c.memory, got, c.want)
+		}
+	}
+}
+
+func TestBodyCacheGrowsOnlyUnderAReadQuota(t *testing.T) {
+	for set, want := range map[config.Bytes]int64{0: 128 << 20, 1 << 30: 1 << 30} {
+		if got := bodyCacheBytes(set, 64<<30, false); got != want {
+			t.Errorf("set to %d: %d, want %d", set, got, want)
 		}
 	}
 }

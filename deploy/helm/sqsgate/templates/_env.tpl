@@ -38,6 +38,16 @@
 - {name: SQSGATE_ADMIN_TLS_CERT, value: /etc/sqsgate/admin-tls/tls.crt}
 - {name: SQSGATE_ADMIN_TLS_KEY, value: /etc/sqsgate/admin-tls/tls.key}
 {{- end }}
+{{- $resources := .Values.resources | default dict }}
+{{- $inherit := and (dig "requests" "memory" "" $resources) (not (dig "limits" "memory" "" $resources)) }}
+{{- range .Values.env }}
+{{- if eq .name "GOMEMLIMIT" }}{{ $inherit = false }}{{ end }}
+{{- end }}
+{{- if $inherit }}
+# Without a limit, the memory budgets follow the request instead of the node.
+- name: GOMEMLIMIT
+  valueFrom: {resourceFieldRef: {resource: requests.memory}}
+{{- end }}
 {{- with .Values.env }}
 {{ toYaml . }}
 {{- end }}
