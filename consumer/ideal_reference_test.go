@@ -20,6 +20,8 @@ const (
 	groupsInTurn
 )
 
+const leastNoisyEffort = 10 * time.Second
+
 // idealQueue is the reference: a queue in memory that can reach every message at once.
 //
 // Within its order, it delivers the message that has been visible for longest. In a FIFO queue that message must be the
@@ -48,6 +50,7 @@ type idealGroup struct {
 	idealShare
 	messages []*idealMessage // in the order of sending if the queue is FIFO, and otherwise by visibleAt
 	taken    int             // messages of a FIFO group in the current batch
+	effort   time.Duration   // of the leases that have ended
 }
 
 type idealMessage struct {
@@ -55,6 +58,7 @@ type idealMessage struct {
 	group     *idealGroup
 	partition *idealShare
 	visibleAt time.Time
+	leasedAt  time.Time // zero once the lease is part of its group's effort
 }
 
 func newIdealQueue(w workload, order idealOrder, partitionOf []int) *idealQueue {
@@ -112,6 +116,7 @@ func (q *idealQueue) take() (batch []leasedJob) {
 	for m := q.next(); m != nil && len(batch) < 10; m = q.next() {
 		batch = append(batch, leasedJob{id: m.id})
 		q.hideFor(m, q.w.visibility())
+		m.leasedAt = time.Now()
 		q.served++
 		for _, share := range []*idealShare{&m.group.idealShare, m.partition} {
 			share.served++
@@ -158,8 +163,12 @@ func (q *idealQueue) precedes(a, b *idealMessage) bool {
 	return a.visibleAt.Before(b.visibleAt)
 }
 
-// noisy reports whether the tenant of a message has had more than a tenth of its partition's deliveries.
+// noisy reports whether the tenant of a message has had more than a tenth of its partition's deliveries. One order also
+// waits for the least processing time that docs/compatibility.md names, which quick failures take long to reach.
 func (q *idealQueue) noisy(m *idealMessage) bool {
+	if q.order == partitionsInTurn && m.group.effort < leastNoisyEffort {
+		return false
+	}
 	return q.w.kind == fairQueue && m.group.served*10 > m.partition.served
 }
 
@@ -195,6 +204,11 @@ func (q *idealQueue) hideFor(m *idealMessage, d time.Duration) {
 
 func (q *idealQueue) unlist(m *idealMessage) {
 	g := m.group
+	if !m.leasedAt.IsZero() {
+		g.effort += min(time.Since(m.leasedAt), q.w.visibility())
+		m.leasedAt = time.Time{}
+	}
+
 	at := slices.Index(g.messages, m)
 	g.messages = slices.Delete(g.messages, at, at+1)
 }
