@@ -75,6 +75,10 @@ func TestIdealQueueCases(t *testing.T) {
 			seed: 1174, kind: fairQueue, partitions: 2, splits: 1, cache: 13 << 20, quota: true, groups: 4, skew: pairGroups, burst: 3145, bodyBytes: 16_000,
 			workers: 4, work: 50 * time.Millisecond, poison: 1048, failure: returnAtOnce, outage: true,
 		},
+		"retries among poison beyond the cache": {
+			seed: 5109, kind: fairQueue, partitions: 1, cache: 13 << 20, quota: true, groups: 4, skew: evenGroups, burst: 3145, bodyBytes: 16_000,
+			workers: 4, work: 50 * time.Millisecond, poison: 1048, flaky: 5, failures: 3, failure: timeOut, outage: true, restart: burstTime,
+		},
 		"retries beside a noisy backlog": {
 			kind: fairQueue, partitions: 1, cache: 13 << 20, unlimited: true, groups: 100, skew: noisyGroup, burst: 1600, bodyBytes: 50_000,
 			workers: 6, work: 400 * time.Millisecond, flaky: 400, failures: 3, failure: putOff, outage: true,

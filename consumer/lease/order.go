@@ -33,6 +33,8 @@ func (m *Machine) Order() func(offset int64) (wait int64, live bool) {
 		switch {
 		case r.status() == moving:
 			return waitMoving, true
+		case !m.cfg.FIFO && m.keepsFailing(ref):
+			return waitStalled + m.failingRank(ref), true
 		case r.status() == leased && m.cfg.FIFO:
 			return waitInOrder, true // If it fails, its whole group waits for this body.
 		case r.status() != visible && r.status() != parked:
@@ -86,12 +88,9 @@ func (m *Machine) OrderWithin(room, front int64) func(offset int64) (wait int64,
 	}
 }
 
-// stalled reports whether a visible message waits behind one that lacks its body or keeps failing, or keeps failing
-// itself in a standard queue. reached is the last visible message of its group that has a body and is not stalled.
+// stalled reports whether a visible message waits behind one that lacks its body, or is in a FIFO group that keeps
+// failing. reached is the last visible message of its group that has a body and is not stalled.
 func (m *Machine) stalled(ref, reached uint32) bool {
-	if !m.cfg.FIFO && m.keepsFailing(ref) {
-		return true
-	}
 	if !m.waitsInGroup(ref) {
 		return false
 	}

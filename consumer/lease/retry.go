@@ -21,6 +21,8 @@ package lease
 // The cache prefers the bodies that lead to progress:
 //
 //  6. It first evicts those that keep failing, or that wait behind such a message in a FIFO group (stalled).
+//
+// Rules 5 and 6 share one order among those messages (failingRank).
 
 const (
 	// freshShare is how many messages are taken from the requeue ring before a fresh one gets its
@@ -31,6 +33,8 @@ const (
 	freshPerFailure = 4
 	// maxFailingGap bounds the time that they are owed for one read, in ms. A read can last as long as an outage.
 	maxFailingGap = 30_000
+	// maxDoublings limits the backoff in failingRank to nine hours.
+	maxDoublings = 15
 )
 
 // failingRead is the last read in the turn of failingTenant.
@@ -94,6 +98,36 @@ func (m *Machine) retryOr(fresh uint32) uint32 {
 func (m *Machine) yieldsReads(ref uint32) bool {
 	noisyRetry := m.receives(ref) == 1 && m.noisy(m.window.at(ref).group)
 	return noisyRetry || m.keepsFailing(ref)
+}
+
+// failingRank orders the retries of a standard queue that compete for the cache and for reads. The lowest goes first.
+//
+// It is the time of the last receive plus an exponential backoff. The former makes them take turns, so that one read
+// replaces many bodies that have had theirs. The latter keeps old poison from holding up a message that has just begun to fail.
+// A noisy tenant yields to the quiet ones for the longest gap between reads.
+func (m *Machine) failingRank(ref uint32) int64 {
+	r := m.window.at(ref)
+	x := &m.nodes.nodes[r.node]
+	rank := x.last + int64(1000)<<min(x.receives, maxDoublings)
+	if m.noisy(r.group) {
+		rank += maxFailingGap
+	}
+	return rank
+}
+
+// firstFailing returns the unread message of failingTenant with the lowest rank. It examines at most a window of them.
+func (m *Machine) firstFailing() uint32 {
+	first := m.tenants.all[failingTenant].unread.first()
+	lowest := m.failingRank(first)
+
+	ref := first
+	for left := m.cfg.Window; ref != 0 && left > 0; left-- {
+		if rank := m.failingRank(ref); rank < lowest {
+			first, lowest = ref, rank
+		}
+		ref = m.window.at(ref).next
+	}
+	return first
 }
 
 // ReadTook reports how many ms the read for the last result of NextUnread has taken.

@@ -211,3 +211,58 @@ func TestFailingMessagesWaitOnlyForCostlyReadsInVain(t *testing.T) {
 		}
 	}
 }
+
+// withOldPoison returns a machine with two visible messages. Offset 0 has failed ten times until 10 s and lacks its body.
+// Offset 1 has failed twice from the given time on.
+func withOldPoison(from int64) *lease.Machine {
+	m := withBodies(false, 1)
+	for i := range int64(10) {
+		receiveOffsets(m, i*1000, 1)
+	}
+	m.Step(10_000, lease.Input{Kind: lease.Tick})
+	m.BodyEvicted(0)
+
+	loadGroups(m, 2)
+	receiveOffsets(m, from, 1)
+	receiveOffsets(m, from+1000, 1)
+	m.Step(from+2000, lease.Input{Kind: lease.Tick})
+	return m
+}
+
+func TestOldPoisonYieldsToANewFailureButNotForEver(t *testing.T) {
+	for from, first := range map[int64]int64{10_000: 1, 1_100_000: 0} {
+		m := withOldPoison(from)
+
+		order := m.Order()
+		var waits [2]int64
+		for offset := range int64(2) {
+			waits[offset], _ = order(offset)
+		}
+		if waits[first] >= waits[1-first] {
+			t.Errorf("failing from %d ms: the bodies rank %v, want offset %d first", from, waits, first)
+		}
+
+		m.BodyEvicted(1)
+		if offset, _ := m.NextUnread(); offset != first {
+			t.Errorf("failing from %d ms: offset %d is read, want %d", from, offset, first)
+		}
+	}
+}
+
+func TestQuietTenantsRetryIsReadBeforeThoseOfANoisyOne(t *testing.T) {
+	const quiet = 100
+	m := withBodies(false, append(slices.Repeat([]int{1}, quiet), 2)...)
+	for i := range int64(2) {
+		if got := receiveOffsets(m, i*1000, quiet+1); len(got) != quiet+1 {
+			t.Fatalf("received %d messages", len(got))
+		}
+	}
+	m.Step(2000, lease.Input{Kind: lease.Tick})
+
+	for offset := range int64(quiet + 1) {
+		m.BodyEvicted(offset)
+	}
+	if offset, _ := m.NextUnread(); offset != quiet {
+		t.Errorf("offset %d is read, want %d", offset, quiet)
+	}
+}

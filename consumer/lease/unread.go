@@ -162,6 +162,7 @@ func (m *Machine) takeTurn() uint32 {
 	t := m.window.at(ref).reader()
 	if t == failingTenant {
 		m.tenants.failingRead = failingRead{unpaid: true, began: m.now}
+		ref = m.firstFailing()
 	}
 	m.tenants.leaveTurns(t)
 	m.tenants.joinTurns(t)
