@@ -20,10 +20,10 @@ const (
 	mayTakeEffect exemption = "The request may have taken effect."
 	// A receive count may skip by one for each receive that failed, or had room for more messages, if the message's
 	// partition was opened again afterwards (mayHaveLost).
-	reopenedPartition exemption = "R2 | A response is lost on its way to the client or between gateways, or the partition is reopened before the message is returned. | The receive counts."
+	reopenedPartition exemption = "R7 | A response is lost on its way to the client or between gateways. Or a receive reaches no client, and before the gateway has undone it, the partition is reopened or another receive or a move takes the message. | The receive counts, even if the client gets the result of a retry."
 	// The same holds for a receive that may have failed at the message's partition, if the journal or the reread of a body was
 	// so slow that its lease may have ended, or if a visibility change may have ended it (mayHaveLost).
-	lateReturn exemption = "R3 | The lease of an undelivered receive ends, and another receive or a move takes the message before it is returned. | The receive stays counted."
+	lateReturn exemption = reopenedPartition
 	// A stored message need not be delivered if an earlier one had its ID (mayBeRepeated).
 	repeatedSend exemption = "A FIFO queue delivers only the first message with a deduplication ID within five minutes."
 	// Two sends of an ID may report different positions after a write with an unknown outcome, or if they reached gateways

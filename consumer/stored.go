@@ -34,6 +34,9 @@ const (
 )
 
 // storedQueue reads a queue from its topic and journal. It is not safe for concurrent use.
+//
+// It checks no FIFO message against the partition's ancestors. A retry that was stored after a split, and its original
+// before it, is therefore counted and listed until the open queue has dropped it. It is never delivered.
 type storedQueue struct {
 	rules  *rules
 	client *topicClient

@@ -42,6 +42,9 @@ func namedHistory(text string) []string {
 	return history.FindAllString(blank(ipAddress, blank(codeBlock, text)), -1)
 }
 
+// retiredCases are the identifiers of deleted edge cases. Earlier releases of the manual give them another meaning.
+var retiredCases = strings.Fields("C4 D8 G5 M3 M6 M9 M12 R1 R2 R3 R4 R5 S8 S10 T11 T12")
+
 // Each edge case has its own identifier, a condition, an effect and a remedy.
 func TestEdgeCases(t *testing.T) {
 	identifier := regexp.MustCompile(`^[A-Z]\d+[a-z]?$`)
@@ -56,6 +59,9 @@ func TestEdgeCases(t *testing.T) {
 		}
 		if seen[cells[0]] {
 			t.Errorf("%s is used twice", cells[0])
+		}
+		if slices.Contains(retiredCases, cells[0]) {
+			t.Errorf("%s belonged to a deleted case", cells[0])
 		}
 		seen[cells[0]] = true
 	}

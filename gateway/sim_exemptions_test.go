@@ -22,9 +22,9 @@ const (
 	// client has left.
 	lostReceive exemption = "The messages return after the visibility timeout at the latest."
 	// While there are faults, the same holds for a receive that its gateway may have repeated.
-	lostForward exemption = "R5 | A failover loses the response of a queue's owner to another gateway. | If that was a receive, it counts, although the client gets the result of a retry."
+	lostForward exemption = "R7 | A response is lost on its way to the client or between gateways. Or a receive reaches no client, and before the gateway has undone it, the partition is reopened or another receive or a move takes the message. | The receive counts, even if the client gets the result of a retry."
 	// While there are faults, the counts of a queue have only a lower bound.
-	estimatedCounts exemption = "C3 | A partition is being reopened or cannot be served. | All its uncommitted messages count as visible, even deleted ones."
+	estimatedCounts exemption = "C3 | A partition has failed, for example at a write to its journal, and is not served again yet. | All its uncommitted messages count as visible, even deleted ones."
 	// A count may miss a message that another process has acknowledged less than countsLag earlier, unless all three are 0.
 	laggingCounts exemption = "C1 | A message is stored other than by a send through the gateway process that you ask. | It can be missing from the counts for up to five seconds after it is stored."
 	// On seeds with faults, the numbers of dropped and expired publications have only a lower bound.
