@@ -12,6 +12,16 @@
 // the records). To make a change, a gateway appends a record and waits until it reads that record
 // back. Among conflicting records the first in log order wins, so all gateways see the same winner.
 //
+// # A stale copy
+//
+// A gateway's copy of the catalog can fall behind if the gateway is cut off. These calls never use a stale copy,
+// because they first read the log to its end:
+//
+//   - calls that create or delete a queue, an SNS topic or a subscription, or that change its attributes or tags;
+//   - calls that start or cancel a move task;
+//   - calls that name a queue that the gateway does not know;
+//   - on a FIFO queue, a purge, a duplicate send, and the opening of a partition.
+//
 // # Topics
 //
 // Topics follow the log: a queue's topic is created after its create record has won, with the
