@@ -42,10 +42,13 @@ func (c *machineClock) at(t time.Time) int64 {
 	return time.Unix(0, clock.Steady(t)).Add(c.lead).UnixMilli()
 }
 
-// isOutdated reports whether the machine must be recovered again before it takes another step.
-func (c *machineClock) isOutdated() bool {
-	c.now()
-	return c.wasSet || c.source.Unverified()
+// checkedNow is now, but fails if the machine must be recovered again before it takes another step.
+func (c *machineClock) checkedNow() (int64, error) {
+	now := c.now()
+	if c.wasSet || c.source.Unverified() {
+		return 0, errClockSet
+	}
+	return now, nil
 }
 
 // takeOver continues the times of a machine that was recovered from a journal, and reports whether it had to change any.
@@ -55,19 +58,7 @@ func (c *machineClock) takeOver(m *lease.Machine, recovery *journal.Recovery, fo
 	server := c.source.Server().UnixMilli()
 	tolerance := clock.Tolerance.Milliseconds()
 
-	// ahead is how much later it would be now on the clock of the journal's last writer.
-	var ahead int64
-	if former != nil && recovery.Wallclock <= former.last {
-		ahead = former.at(time.Now()) - now
-	}
-	if recovery.Wallclock-ahead > now+tolerance {
-		age := server - recovery.Written
-		if age < -tolerance { // The server's clock was set back too, as on one machine. An earlier process wrote the record.
-			age = uptime.Milliseconds()
-		}
-		ahead = recovery.Wallclock + max(0, age) - now
-	}
-
+	ahead := writerLead(recovery, former, uptime, now, server)
 	if ahead > tolerance || ahead < -tolerance {
 		m.Rewind(ahead)
 		changed = recovery.Wallclock > 0
@@ -77,4 +68,21 @@ func (c *machineClock) takeOver(m *lease.Machine, recovery *journal.Recovery, fo
 
 	forgot := m.ForgetAfter(server + clockSlack.Milliseconds())
 	return changed || forgot
+}
+
+// writerLead returns how much later than now it would be on the clock of a journal's last writer. All times are in ms.
+func writerLead(recovery *journal.Recovery, former *machineClock, uptime time.Duration, now, server int64) (ahead int64) {
+	tolerance := clock.Tolerance.Milliseconds()
+	if former != nil && recovery.Wallclock <= former.last {
+		ahead = former.at(time.Now()) - now
+	}
+	if recovery.Wallclock-ahead <= now+tolerance {
+		return ahead
+	}
+
+	age := server - recovery.Written
+	if age < -tolerance { // The server's clock was set back too, as on one machine. An earlier process wrote the record.
+		age = uptime.Milliseconds()
+	}
+	return recovery.Wallclock + max(0, age) - now
 }

@@ -84,8 +84,8 @@ type messagesRead struct {
 }
 
 func (e *messagesRead) apply(pl *partitionLoop, now int64) error {
-	if pl.isOutdated() {
-		return errClockSet // The messages may have been written after the step began.
+	if _, err := pl.checkedNow(); err != nil {
+		return err // The messages may have been written after the step began.
 	}
 
 	pl.load(now, e)

@@ -212,8 +212,7 @@ func (f *feed) Save(ctx context.Context, c follow.Checkpoint, low int64) error {
 			pl.machine.SetCursorTimes(c.Times)
 		}
 		pl.machine.JournalFinished(0)
-		pl.pending.saved = append(pl.pending.saved, durable)
-		pl.pending.needsAppend = true
+		pl.pending.closeWhenDurable(durable)
 	})
 	if err != nil {
 		return err

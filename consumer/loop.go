@@ -185,11 +185,11 @@ func (pl *partitionLoop) run(ctx context.Context) error {
 			return ctx.Err()
 		}
 
-		if pl.isOutdated() {
-			return errClockSet
+		now, err := pl.checkedNow()
+		if err != nil {
+			return err
 		}
 
-		now := pl.now()
 		if err := pl.step(now); err != nil {
 			return err
 		}

@@ -56,8 +56,7 @@ func (g *expiryGuard) awaitAppend(ctx context.Context) error {
 	durable := make(chan struct{})
 	g.pl.owner.inspect(func(serving *partitionLoop) {
 		if serving == g.pl {
-			serving.pending.saved = append(serving.pending.saved, durable)
-			serving.pending.needsAppend = true
+			serving.pending.closeWhenDurable(durable)
 		}
 	})
 

@@ -40,6 +40,12 @@ type batch struct {
 	finished    int64              // the offset that may be committed
 }
 
+// closeWhenDurable forces an append, and closes the channel once that is durable.
+func (b *batch) closeWhenDurable(done chan struct{}) {
+	b.saved = append(b.saved, done)
+	b.needsAppend = true
+}
+
 func (b *batch) reset() {
 	clear(b.calls)
 	*b = batch{calls: b.calls[:0], moves: b.moves[:0], drained: b.drained[:0]}

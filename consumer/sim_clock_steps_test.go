@@ -54,7 +54,7 @@ func (r *stepRun) round(body string) {
 	if both && wrong < 0 {
 		r.finishAfterForwardStep(body)
 	} else {
-		r.awaitLease(body, max(0, -skew)) // The time stands still after a small step back.
+		r.awaitLease(body, max(0, -skew)) // The time does not advance after a small step back.
 	}
 
 	r.leaseNew(body + " after the correction")

@@ -16,7 +16,7 @@ import (
 // former time, the step is void, and its size is added to the write times of those messages. No write time is ever lowered.
 
 const (
-	// smallStep is how far the clock may go back without a step. The write time stands still meanwhile.
+	// smallStep is how far the clock may go back without a step. The write time does not advance meanwhile.
 	smallStep = 5 * time.Second
 	// maxSteps bounds the steps of a partition. The oldest ones are dropped.
 	maxSteps = 64
