@@ -297,3 +297,24 @@ func TestLimitsAfterTheSend(t *testing.T) {
 		}
 	}
 }
+
+func TestVerdictShowsTheCourse(t *testing.T) {
+	const s = time.Second
+	pause := Options{Rate: 10, Duration: 20 * s}
+	v := runOn(t, paused(2500*time.Millisecond, 6500*time.Millisecond).server(), pause).Verdict()
+	if want := "Pause: no request got a response from second 3 to 6."; !strings.Contains(v.String(), want) {
+		t.Errorf("the verdict lacks %q:\n%s", want, v)
+	}
+
+	var grows behavior = func(at time.Duration) time.Duration {
+		if at < 5500*time.Millisecond {
+			return -1
+		}
+		return at
+	}
+	growth := Options{Rate: 10, Duration: 20 * s, Source: func(string) series.Source { return &splitting{} }}
+	v = runOn(t, grows.server(), growth).Verdict()
+	if want := "The rate held from second 6, for the last 14 s, with 2 partitions. The queue grew from 1 to 2 partitions."; !v.Missed || v.Held != want {
+		t.Errorf("want a miss and %q:\n%s", want, v)
+	}
+}

@@ -18,8 +18,9 @@ type chart struct {
 	Log     bool   `json:"log,omitempty"`     // the vertical axis is logarithmic
 	Shares  bool   `json:"shares,omitempty"`  // the horizontal axis is 1/(1-q) of a quantile q; otherwise seconds
 	Stacked bool   `json:"stacked,omitempty"` // Values are cumulative, and Parts holds each line's own values
-	Steps   bool   `json:"steps,omitempty"`   // a value holds until the next one, and gaps are not bridged
+	Steps   bool   `json:"steps,omitempty"`   // a value holds until the next one
 	Counts  bool   `json:"counts,omitempty"`  // the horizontal axis is the number of partitions
+	Axis    string `json:"axis,omitempty"`    // the label of the horizontal axis, if each of its values is a run
 	Whole   bool   `json:"whole,omitempty"`   // the vertical axis is 0 to 100
 }
 
@@ -29,11 +30,14 @@ type line struct {
 	Dashed bool   `json:"dashed,omitempty"`
 	Values []num  `json:"values"`
 	Parts  []num  `json:"parts,omitempty"`
+	// Bridged lists the indexes of the gaps that are only times of another run. The line passes through them.
+	Bridged []int `json:"bridged,omitempty"`
 }
 
 // mark is an event, drawn as a vertical line.
 type mark struct {
 	At    num    `json:"at"`
+	Until num    `json:"until,omitempty"` // the end of a pause, which is drawn as a band
 	Label string `json:"label"`
 	Split bool   `json:"split,omitempty"`
 }

@@ -5,6 +5,7 @@ import (
 	"embed"
 	"fmt"
 	"html/template"
+	"math"
 	"slices"
 	"strings"
 
@@ -21,7 +22,7 @@ type view struct {
 	Title      string
 	Runs       []runView
 	Comparison *comparison
-	Scale      *scaleView // set instead of Runs
+	Summary    *summary // set instead of Runs
 	Charts     []*chart
 	Empty      []string // titles of charts that have nothing to show
 
@@ -149,7 +150,7 @@ func merged(id, title, unit string, all []*timeline, lines func(*timeline) []lin
 		c.Lines = append(spread(c.Lines, c.X, x), spread(other.Lines, other.X, x)...)
 		c.X = x
 		for _, m := range other.Marks {
-			if m.Split {
+			if m.Split || m.Until > 0 {
 				m.Label += t.suffix
 				c.Marks = append(slices.Clone(c.Marks), m)
 			}
@@ -165,8 +166,12 @@ func spread(lines []line, from, to []num) []line {
 		values := make([]num, len(to))
 		for j, x := range to {
 			values[j] = gap()
-			if at, found := slices.BinarySearch(from, x); found {
+			at, found := slices.BinarySearch(from, x)
+			switch {
+			case found:
 				values[j] = l.Values[at]
+			case at > 0 && at < len(from) && !math.IsNaN(float64(l.Values[at-1]+l.Values[at])):
+				out[i].Bridged = append(out[i].Bridged, j)
 			}
 		}
 		out[i].Values = values

@@ -204,3 +204,62 @@ func TestScale(t *testing.T) {
 		}
 	}
 }
+
+// steady is a run of 30 intervals of a second, which start at the given time.
+func steady(start float64) *report.Run {
+	s := &series.Series{Step: 1}
+	for i := range 30 {
+		from := start + float64(i)
+		s.Points = append(s.Points, series.Point{From: from, To: from + 1, Calls: map[string]series.Call{"send": {Calls: 1, P50MS: 1}}})
+	}
+	return &report.Run{Series: s}
+}
+
+// paused has no response from second 5.5 to 8.5.
+func paused() *report.Run {
+	r := steady(0.5)
+	for i := 5; i < 8; i++ {
+		r.Series.Points[i].Calls = nil
+		r.Series.Points[i].Errors = map[string]int64{"send: timeout": 1}
+	}
+	return r
+}
+
+func TestPauseIsAGap(t *testing.T) {
+	all := charts([]*report.Run{steady(0), paused()})
+	c := all[slices.IndexFunc(all, func(c *chart) bool { return c.Title == "Latency of send" })]
+	if !slices.Contains(c.Marks, mark{At: 5.5, Until: 8.5, Label: "pause (b)"}) {
+		t.Errorf("the pause is not marked: %v", c.Marks)
+	}
+
+	for label, want := range map[string][]num{"p50 (a)": nil, "p50 (b)": {6, 6.5, 7, 7.5, 8, 8.5, 9}} {
+		l := c.Lines[slices.IndexFunc(c.Lines, func(l line) bool { return l.Label == label })]
+		var gaps []num
+		for i, x := range c.X {
+			if x > 1 && x <= 30 && math.IsNaN(float64(l.Values[i])) && !slices.Contains(l.Bridged, i) {
+				gaps = append(gaps, x)
+			}
+		}
+		if !slices.Equal(gaps, want) {
+			t.Errorf("%s has gaps at %v, want %v", label, gaps, want)
+		}
+	}
+}
+
+func TestRamp(t *testing.T) {
+	step := func(partitions int, rate, achieved float64) *report.Run {
+		r := &report.Run{Partitions: partitions, Rate: rate}
+		r.Calls = map[string]report.Call{"life": {CallsPerSecond: achieved, P99MS: 7}}
+		r.Result = &report.Result{P99BoundMS: 50}
+		return r
+	}
+	p := &Ramp{Runs: []*report.Run{step(1, 10, 6), step(2, 10, 10), step(2, 20, 19)}, Conclusions: []string{"<none>"}}
+	p.Runs[2].Overall = &report.Result{}
+
+	html, err := p.Render()
+	for _, want := range []string{"verdict bad\">\n  <h2>&lt;none&gt;", `"x":[10,20]`, "[6,null]", "[10,19]", "[50,50]", "2 partitions at 20 operations/s"} {
+		if !bytes.Contains(html, []byte(want)) {
+			t.Errorf("the page lacks %s: %v", want, err)
+		}
+	}
+}

@@ -27,28 +27,19 @@ func (s *Scale) Render() ([]byte, error) {
 		return nil, errors.New("a page needs at least one run")
 	}
 
-	v := view{Title: title(s.Runs[:1]) + " by partition count", Scale: &scaleView{Scale: s, Class: s.class()}, Charts: s.charts()}
+	all := &summary{Class: overallClass(s.Runs, s.Warning), Warning: s.Warning, Attributes: s.Attributes, Table: s.Table, Each: "count", First: s.Runs[0]}
+	if s.Conclusion != "" {
+		all.Conclusions = []string{s.Conclusion}
+	}
+	if s.Target > 0 && s.Attributes == "" {
+		all.Class = "bad"
+	}
 	for _, r := range s.Runs {
-		v.Scale.Counts = append(v.Scale.Counts, newRunView(r, ""))
+		all.Parts = append(all.Parts, part{countLabel(r), newRunView(r, "")})
 	}
+
+	v := view{Title: title(s.Runs[:1]) + " by partition count", Summary: all, Charts: s.charts()}
 	return v.render()
-}
-
-type scaleView struct {
-	*Scale
-	Class  string // of the conclusion
-	Counts []runView
-}
-
-func (s *Scale) class() string {
-	broken := slices.ContainsFunc(s.Runs, func(r *report.Run) bool { return r.Checked && r.Broken() > 0 })
-	switch {
-	case broken || (s.Target > 0 && s.Attributes == ""):
-		return "bad"
-	case s.Warning != "":
-		return "open"
-	}
-	return "good"
 }
 
 func (s *Scale) charts() []*chart {
@@ -63,7 +54,7 @@ func (s *Scale) chart(id, title, unit string, target float64, result func(*repor
 	runs := slices.Clone(s.Runs)
 	slices.SortStableFunc(runs, func(a, b *report.Run) int { return cmp.Compare(a.Partitions, b.Partitions) })
 
-	c := &chart{ID: id, Title: title, Unit: unit, Counts: true, Lines: []line{{Label: "measured"}}}
+	c := &chart{ID: id, Title: title, Unit: unit, Axis: "partitions", Counts: true, Lines: []line{{Label: "measured"}}}
 	for _, r := range runs {
 		c.X = append(c.X, num(r.Partitions))
 		c.Lines[0].Values = append(c.Lines[0].Values, num(result(r)))

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"sqsgate/cmd/sqsload/internal/course"
 	"sqsgate/cmd/sqsload/report"
 	"sqsgate/cmd/sqsload/series"
 )
@@ -43,6 +44,9 @@ func newTimeline(r *report.Run, suffix string, dashed bool) *timeline {
 	}
 	for _, e := range t.s.Events {
 		t.marks = append(t.marks, mark{At: num(e.At), Label: e.Label})
+	}
+	for _, p := range course.Pauses(t.s) {
+		t.marks = append(t.marks, mark{At: num(p.From), Until: num(p.To), Label: "pause"})
 	}
 	for _, s := range t.s.Splits {
 		t.marks = append(t.marks, mark{At: num(s.At), Label: splitLabel(s), Split: true})

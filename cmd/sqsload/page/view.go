@@ -18,6 +18,7 @@ type runView struct {
 	Class    string // of the verdict: good, bad, open
 	Verdict  string // whether the messages were intact
 	Load     report.Verdict
+	Slow     bool // the latency bound was missed
 	Counts   []count
 	Table    []callRow
 	Failures []count
@@ -45,8 +46,10 @@ func newRunView(run *report.Run, suffix string) runView {
 	view := runView{Run: run, Suffix: suffix, Notes: slices.Clone(run.Notes)}
 	view.Class, view.Verdict = verdict(run)
 	view.Load = run.Verdict()
+	view.Slow = run.Result != nil && slices.Contains(run.Result.Missed, "p99")
+	passed := run.Result != nil && run.Result.Passed
 	switch {
-	case view.Load.Missed:
+	case (view.Load.Missed && !passed) || view.Slow:
 		view.Class = "bad"
 	case view.Load.Flawed && view.Class == "good":
 		view.Class = "open"
@@ -125,6 +128,8 @@ func settings(r *report.Run) (out []setting) {
 	plain.Notes = nil
 	plain.Traces = nil
 	plain.Readers = nil
+	plain.Result = nil
+	plain.Overall = nil
 	data, err := json.Marshal(plain)
 	if err != nil {
 		return []setting{{"error", err.Error()}}

@@ -212,5 +212,8 @@ func (r *Run) Operation() Call {
 	if c, ok := r.Calls["life"]; ok {
 		return c
 	}
+	if r.Scenario == "drain" {
+		return r.Calls["receive"]
+	}
 	return r.Calls["send"]
 }

@@ -27,6 +27,8 @@ func Merge(runs []*Run) (*Run, error) {
 	out.Connections = 0
 	out.Readers = nil
 	out.Traces = nil
+	out.Result = nil
+	out.Overall = nil
 	out.Instance = 0
 	out.ForeignDeleted = 0
 	out.Operations = joinOperations(runs)

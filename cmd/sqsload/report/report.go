@@ -51,6 +51,9 @@ type Run struct {
 	ForeignDeleted int64       `json:"foreign_deleted,omitempty"`   // deleted messages that the run did not send
 	WriteSpeed     int64       `json:"write_speed_bytes,omitempty"` // of a partition, per second; known only with Partitions
 
+	Result  *Result `json:"verdict,omitempty"`         // nil if the command has no bounds
+	Overall *Result `json:"overall_verdict,omitempty"` // on all runs of ramp or scale; only in the last
+
 	Ledger  ledger.Result  `json:"ledger"`
 	Checked bool           `json:"checked"`           // the scenario receives, so the ledger can detect loss
 	Readers []Reader       `json:"readers,omitempty"` // topic consumers other than the queue

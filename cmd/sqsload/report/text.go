@@ -24,8 +24,10 @@ func (r *Run) Text(w io.Writer) error {
 	}
 
 	v := r.Verdict()
-	if v.Rate != "" {
-		fmt.Fprintln(&b, v.Rate)
+	for _, line := range []string{v.Rate, v.Held, v.Latency} {
+		if line != "" {
+			fmt.Fprintln(&b, line)
+		}
 	}
 	b.WriteString(r.check())
 	for _, line := range v.Details {

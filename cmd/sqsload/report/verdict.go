@@ -4,10 +4,12 @@ import (
 	"fmt"
 	"math"
 	"strings"
+
+	"sqsgate/cmd/sqsload/internal/course"
 )
 
 const (
-	reachedShare = 0.95 // of the target rate
+	reachedShare = course.ReachedShare
 	busyShare    = 0.8  // of the cores, from which sqsload limits the load
 	notableShare = 0.01 // of the operations, from which failures explain a missed rate
 	waitMarginMS = 20   // above twice the fastest response time, from which requests count as waiting
@@ -16,8 +18,10 @@ const (
 // Verdict says whether a run achieved its load. The ledger says whether the messages were intact.
 type Verdict struct {
 	Rate    string   // whether the target rate was reached; empty without a target
+	Held    string   // from when the rate held; empty unless it did so only for the last part of the run
+	Latency string   // whether the latency bound was met; empty without a bound
 	Missed  bool     // the target rate was not reached
-	Flawed  bool     // the rate was missed, an operation did not complete, or other applications lost messages
+	Flawed  bool     // the rate or the latency bound was missed, an operation did not complete, or other applications lost messages
 	Details []string // sentences on the limits, the operations and other applications' messages
 }
 
@@ -43,7 +47,15 @@ func (r *Run) Verdict() Verdict {
 			v.Details = r.limits()
 		}
 		v.Details = append(v.Details, o.text())
+		v.Details = append(v.Details, r.pauses()...)
 		v.Flawed = v.Flawed || o.Failed+o.TimedOut+o.NeverStarted > 0
+	}
+
+	latency, slow := r.latency()
+	v.Latency = latency
+	v.Flawed = v.Flawed || slow
+	if v.Flawed && o != nil && o.Target > 0 {
+		v.Held = r.held()
 	}
 
 	if r.ForeignDeleted > 0 {
@@ -151,7 +163,7 @@ func waiting(requests string, c Call, fastestMS float64) []string {
 // String returns the verdict as indented lines, to follow a line that names the run.
 func (v Verdict) String() string {
 	var b strings.Builder
-	for _, line := range append([]string{v.Rate}, v.Details...) {
+	for _, line := range append([]string{v.Rate, v.Held, v.Latency}, v.Details...) {
 		if line != "" {
 			fmt.Fprintf(&b, "  %s\n", line)
 		}

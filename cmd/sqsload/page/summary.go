@@ -1,0 +1,51 @@
+package page
+
+import (
+	"fmt"
+	"slices"
+
+	"sqsgate/cmd/sqsload/report"
+)
+
+// summary is what the template shows of a command with several runs.
+type summary struct {
+	Class       string // of the conclusions
+	Conclusions []string
+	Warning     string
+	Attributes  string
+
+	Each  string      // what one run is: a count or a step
+	First *report.Run // for the settings
+	Table [][]string
+	Parts []part
+}
+
+// part is the verdict of one run.
+type part struct {
+	Heading string
+	runView
+}
+
+// overallClass returns the class of the conclusions on at least one run.
+func overallClass(runs []*report.Run, warning string) string {
+	broken := slices.ContainsFunc(runs, func(r *report.Run) bool { return r.Checked && r.Broken() > 0 })
+	overall := runs[len(runs)-1].Overall
+	switch {
+	case broken || (overall != nil && !overall.Passed):
+		return "bad"
+	case warning != "":
+		return "open"
+	}
+	return "good"
+}
+
+// countLabel names the partition count that a run asked for.
+func countLabel(r *report.Run) string {
+	switch r.Partitions {
+	case 0:
+		return "Default partitions"
+	case 1:
+		return "1 partition"
+	}
+	return fmt.Sprintf("%d partitions", r.Partitions)
+}

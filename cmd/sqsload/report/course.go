@@ -1,0 +1,65 @@
+package report
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"sqsgate/cmd/sqsload/internal/course"
+)
+
+// held says from when a run kept its rate, or returns "" if it did so always or never.
+func (r *Run) held() string {
+	h := course.Held(r.Series, r.Seconds, r.Operations.Target)
+	if h == nil || h.From == course.Measured(r.Series, r.Seconds)[0].From {
+		return ""
+	}
+
+	text := fmt.Sprintf("The rate held from second %.0f, for the last %.0f s", h.From, h.Seconds)
+	switch {
+	case h.Partitions == 0:
+		return text + "."
+	case h.Final > h.Initial:
+		return fmt.Sprintf("%s, with %s. The queue grew from %d to %d partitions.", text, partitions(h.Partitions), h.Initial, h.Final)
+	}
+	return fmt.Sprintf("%s, with %s.", text, partitions(h.Partitions))
+}
+
+func partitions(n int) string {
+	if n == 1 {
+		return "1 partition"
+	}
+	return fmt.Sprintf("%d partitions", n)
+}
+
+// pauses returns a sentence on the pauses of the server, if it had any.
+func (r *Run) pauses() []string {
+	all := course.Pauses(r.Series)
+	if len(all) == 0 {
+		return nil
+	}
+
+	longest := slices.MaxFunc(all, func(a, b course.Pause) int { return cmp.Compare(a.To-a.From, b.To-b.From) })
+	text := fmt.Sprintf("Pause: no request got a response from second %.0f to %.0f.", longest.From, longest.To)
+	if len(all) > 1 {
+		text += fmt.Sprintf(" That was the longest of %d pauses.", len(all))
+	}
+	return []string{text}
+}
+
+// latency compares the p99 latency with the bound that the run was given. It returns "" without a bound.
+func (r *Run) latency() (text string, missed bool) {
+	if r.Result == nil || r.Result.P99BoundMS == 0 {
+		return "", false
+	}
+
+	bound := r.Result.P99BoundMS
+	p99 := r.Operation().P99MS
+	switch {
+	case p99 == 0:
+		return fmt.Sprintf("Latency bound MISSED: no operation was timed, and the bound is %g ms", bound), true
+	case p99 > bound:
+		return fmt.Sprintf("Latency bound MISSED: p99 of %.1f ms, above %g ms", p99, bound), true
+	}
+	return fmt.Sprintf("Latency bound met: p99 of %.1f ms, within %g ms", p99, bound), false
+}
