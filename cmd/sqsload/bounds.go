@@ -1,69 +1,111 @@
 package main
 
 import (
+	"errors"
 	"fmt"
-	"math"
+	"slices"
 	"strings"
 	"time"
 
+	"sqsgate/cmd/sqsload/internal/course"
 	"sqsgate/cmd/sqsload/report"
 )
 
-const (
-	// metadataBytes is the least that a message costs of the write speed, beside its body.
-	metadataBytes = 80
-	// quotaMargin is the multiple of its quota above which a partition is clearly not limited.
-	quotaMargin = 1.2
-)
+// gateFlag lets a job fail on the verdict of a load.
+type gateFlag struct {
+	FailOnMiss bool `group:"output" help:"Exit with status 3 if the load misses its bounds, as described above."`
+}
 
-// missedBound returns the name of the bound that a run missed, or "" if it met all.
-func missedBound(r *report.Run, p99 time.Duration, errorShare float64) string {
-	unmeasured := r.Operations != nil && r.Operations.Due == 0
-	switch {
-	case float64(r.TotalErrors()) > errorShare*float64(r.TotalCalls):
-		return "errors"
-	case unmeasured || r.Verdict().Missed:
-		return "rate"
-	case r.Operation().P99MS > milliseconds(p99):
-		return "p99"
+// missError is a verdict that did not pass, under --fail-on-miss.
+type missError struct{ error }
+
+// gate returns the error of a command. Any other failure takes precedence over a miss.
+func (f gateFlag) gate(result *report.Result, failure error) error {
+	if failure != nil || !f.FailOnMiss || result.Passed {
+		return failure
+	}
+
+	text := "the load missed its bounds"
+	if len(result.Missed) > 0 {
+		text += ": " + strings.Join(result.Missed, ", ")
+	}
+	return missError{errors.New(text)}
+}
+
+// bounds are what a load must meet, beside its rate.
+type bounds struct {
+	p99        time.Duration // of an operation; 0 means no bound
+	errorShare float64       // of the calls
+}
+
+// missed returns the names of the bounds that a run missed.
+func (b bounds) missed(r *report.Run) (names []string) {
+	if float64(r.TotalErrors()) > b.errorShare*float64(r.TotalCalls) {
+		names = append(names, "errors")
+	}
+	if unmeasured(r) || r.Verdict().Missed {
+		names = append(names, "rate")
+	}
+	if p99 := r.Operation().P99MS; b.p99 > 0 && (p99 == 0 || p99 > milliseconds(b.p99)) {
+		names = append(names, "p99")
+	}
+	return names
+}
+
+// first returns the name of the first bound that a run missed, or "" if it met all.
+func (b bounds) first(r *report.Run) string {
+	if names := b.missed(r); len(names) > 0 {
+		return names[0]
 	}
 	return ""
 }
 
-// flawedRuns returns the verdict of each run that fell short, under its partition count.
-func flawedRuns(runs []*report.Run) string {
-	var b strings.Builder
-	for _, r := range runs {
-		if v := r.Verdict(); v.Flawed {
-			fmt.Fprintf(&b, "Partitions: %s\n%s\n", asked(r.Partitions), v)
-		}
+// unmeasured reports whether a load ran out of messages during its warm-up.
+func unmeasured(r *report.Run) bool { return r.Operations != nil && r.Operations.Due == 0 }
+
+// judge stores the verdict in the report of a run.
+func (b bounds) judge(r *report.Run) {
+	failure := verdict(r)
+	result := &report.Result{Missed: b.missed(r), P99BoundMS: milliseconds(b.p99)}
+	result.Passed = len(result.Missed) == 0 && failure == nil && r.Cut == ""
+	if o := r.Operations; o != nil && o.Target > 0 {
+		result.Held = course.Held(r.Series, r.Seconds, o.Target)
 	}
-	return b.String()
+	r.Result = result
+
+	var reasons []string
+	if r.Cut != "" {
+		reasons = append(reasons, fmt.Sprintf("The run was aborted: %s.", r.Cut))
+	}
+	if failure != nil {
+		reasons = append(reasons, fmt.Sprintf("The run failed: %v.", failure))
+	}
+	if slices.Contains(result.Missed, "errors") {
+		reasons = append(reasons, fmt.Sprintf("%d calls or batch entries failed or timed out.", r.TotalErrors()))
+	}
+
+	v := r.Verdict()
+	reasons = append(reasons, v.Rate, v.Held, v.Latency)
+	reasons = append(reasons, v.Details...)
+	result.Reasons = slices.DeleteFunc(reasons, func(s string) bool { return s == "" })
 }
 
-// quotaWarning returns a warning if a partition of any run took clearly more than its write speed, and otherwise "".
-func quotaWarning(runs []*report.Run) string {
+// overall stores the verdict on a command with several runs in the report of the last one.
+// misses are the runs that count against the command, and the conclusions are its reasons.
+func (b bounds) overall(runs, misses []*report.Run, conclusions ...string) {
+	result := &report.Result{Passed: len(misses) == 0}
+	for _, r := range misses {
+		result.Missed = append(result.Missed, b.missed(r)...)
+	}
+	slices.Sort(result.Missed)
+	result.Missed = slices.Compact(result.Missed)
+
 	for _, r := range runs {
-		if r.WriteSpeed == 0 || r.Seconds == 0 {
-			continue
-		}
-
-		partitions := float64(r.Most * max(r.Queues, 1))
-		written := float64(r.Calls["send"].Messages) * (meanBody(r) + metadataBytes) / partitions
-		quota := float64(r.WriteSpeed) * (r.Seconds + 1) // A partition may take a burst of one second.
-		if written > quotaMargin*quota {
-			return fmt.Sprintf("Warning: a partition took %.1f times its write speed, so this server does not enforce the quota, and a cluster needs more partitions. "+
-				"Start the server with --topicd-profile cloud.", written/r.Seconds/float64(r.WriteSpeed))
+		if r.Cut != "" || verdict(r) != nil {
+			result.Passed = false
 		}
 	}
-	return ""
-}
 
-// meanBody returns the mean of a run's log-uniform body sizes.
-func meanBody(r *report.Run) float64 {
-	least, most := float64(r.BodyLeast), float64(r.BodyBytes)
-	if least == 0 {
-		return most
-	}
-	return (most - least) / math.Log(most/least)
+	result.Reasons = slices.DeleteFunc(slices.Clone(conclusions), func(s string) bool { return s == "" })
+	runs[len(runs)-1].Overall = result
 }

@@ -37,17 +37,20 @@ The names life and life-batch are aliases of cycle and cycle-batch. JSON reports
 
 // Help returns the details and examples for --help.
 func (*runCommand) Help() string {
-	return scenarioHelp + `Examples:
+	return `With --fail-on-miss, a run misses if it achieves less than 95% of --rate, exceeds --p99, or has a failed operation. The whole measured time counts, so give a queue that must grow a longer --warmup.
+
+` + scenarioHelp + `Examples:
 
 	sqsload run --endpoint http://127.0.0.1:9324 --html report.html
-	sqsload run --endpoint http://127.0.0.1:9324 --fifo --rate 500`
+	sqsload run --endpoint http://127.0.0.1:9324 --fifo --rate 500
+	sqsload run --endpoint http://127.0.0.1:9324 --p99 50ms --fail-on-miss`
 }
 
 // Help returns the details and examples for --help.
 func (*scaleCommand) Help() string {
 	return `The same load runs on one new queue per partition count, and partitions never split. To measure automatic splits, use 'sqsload scaling'.
 
-A count sustains --target if it achieves 95% of that rate within --p99, and at most one call in 1000 fails.
+A count sustains --target if it achieves 95% of that rate within --p99, and at most one call in 1000 fails. A count that may have missed only because of a pause is repeated once. With --fail-on-miss, the command misses if no count sustains --target or --rate.
 
 ` + scenarioHelp + `Examples:
 
@@ -58,6 +61,8 @@ A count sustains --target if it achieves 95% of that rate within --p99, and at m
 // Help returns the details and examples for --help.
 func (*scalingCommand) Help() string {
 	return `The server enforces the per-partition write quota, as a YDB cluster does. One queue starts with one partition and is loaded until it has split into --partitions-max. To compare fixed partition counts on a running server, use 'sqsload scale'.
+
+--fail-on-miss requires --rate. The load misses unless it keeps that rate without a failed operation, either throughout, or for at least its last 10 seconds after the queue has grown.
 
 Examples:
 
@@ -81,7 +86,7 @@ Examples:
 
 // Help returns the details and examples for --help.
 func (*rampCommand) Help() string {
-	return `A ramp ends at the first step that exceeds --p99 or --errors, or achieves less than 95% of its target rate.
+	return `A ramp ends at the first step that exceeds --p99 or --errors, or achieves less than 95% of its target rate. A step that may have missed only because of a pause is repeated once. With --fail-on-miss, the command misses if any ramp does not sustain --from.
 
 ` + scenarioHelp + `Example:
 

@@ -37,6 +37,7 @@ const (
 	exitOK    = 0
 	exitError = 1
 	exitUsage = 2
+	exitMiss  = 3 // only with --fail-on-miss
 
 	exitInterrupted = 130 // what a shell reports for a command killed by SIGINT
 )
@@ -89,8 +90,11 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	if err == nil {
 		status = exitError
 		err = line.Run(&streams{out: stdout, live: stderr})
-		if errors.As(err, new(usageError)) {
+		switch {
+		case errors.As(err, new(usageError)):
 			status = exitUsage
+		case errors.As(err, new(missError)):
+			status = exitMiss
 		}
 	}
 	if err != nil {

@@ -23,6 +23,9 @@ func TestUsage(t *testing.T) {
 		"run --endpoint=http://127.0.0.1:1 --instance=3/2":    "want I/N",
 		"run --endpoint=http://127.0.0.1:1 --body=2KiB..1KiB": "the minimum must come first",
 		"soak --server=/bin/false --kill-every=1ms":           "want at least 2s",
+		"run --endpoint=http://127.0.0.1:1 --p99=-1s":         "--p99: want at least 0s",
+		"scale --endpoint=http://127.0.0.1:1 --fail-on-miss":  "with --target or --rate",
+		"scaling --server=/bin/false --fail-on-miss":          "with --rate",
 		"soak --server=/bin/false --rate=0":                   "want above 0",
 	} {
 		var out, stderr bytes.Buffer

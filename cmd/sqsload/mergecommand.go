@@ -3,6 +3,8 @@ package main
 import (
 	"context"
 	"errors"
+	"math"
+	"time"
 
 	"sqsgate/cmd/sqsload/report"
 )
@@ -24,5 +26,11 @@ func (c *mergeCommand) Run(_ context.Context, s *streams) error {
 	if err != nil {
 		return err
 	}
+
+	var b bounds
+	if first := runs[0].Result; first != nil {
+		b.p99 = time.Duration(math.Round(first.P99BoundMS * float64(time.Millisecond)))
+	}
+	b.judge(r)
 	return errors.Join(r.Text(s.out), verdict(r), keep(r, c.Report, c.HTML))
 }

@@ -4,9 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strconv"
-	"strings"
-	"text/tabwriter"
 	"time"
 
 	"sqsgate/cmd/sqsload/load"
@@ -24,6 +21,8 @@ type rampCommand struct {
 	Steps      int           `group:"ramp" default:"20" help:"Maximum number of steps."`
 	P99        time.Duration `group:"ramp" name:"p99" default:"200ms" help:"Maximum p99 latency of an operation, measured from its scheduled time."`
 	Errors     float64       `group:"ramp" default:"0.001" help:"Maximum fraction of calls that may fail."`
+	HTML       string        `group:"output" name:"html" type:"path" placeholder:"FILE" help:"Write a self-contained HTML report with charts to this file."`
+	gateFlag
 }
 
 // Run ramps and prints a table.
@@ -35,7 +34,7 @@ func (c *rampCommand) Run(ctx context.Context, s *streams) error {
 	if err := c.check(); err != nil {
 		return usageError{err}
 	}
-	if err := report.Writable(c.Report); err != nil {
+	if err := errors.Join(report.Writable(c.Report), report.Writable(c.HTML)); err != nil {
 		return err
 	}
 	partitions, err := c.connect(ctx, c.AllowRemote, c.tlsFlags)
@@ -46,45 +45,66 @@ func (c *rampCommand) Run(ctx context.Context, s *streams) error {
 		defer partitions.Close()
 		o.Source = partitions.Source
 	}
-	t := tabwriter.NewWriter(s.out, 0, 0, 2, ' ', tabwriter.AlignRight)
-	_, _ = fmt.Fprintln(t, "partitions\ttarget/s\tachieved/s\tp99 ms\terrors\tbound missed\t") // Flush reports write errors.
-	var runs []*report.Run
+
+	var ramps []ramp
 	var broken error
 	for _, n := range c.Partitions {
 		o.Partitions = n
-		highest := 0.0
-		rate := c.From
-		for range c.Steps {
+		one, err := c.climb(s, func(rate float64) (*report.Run, error) {
 			o.Rate = rate
-			r, err := c.load(ctx, s, o)
-			if r == nil || r.Cut != "" {
-				return errors.Join(broken, fmt.Errorf("ramp at %.0f/s: %w", rate, err), t.Flush())
-			}
-			runs = append(runs, r)
-			broken = errors.Join(broken, err, verdict(r))
-			why := missedBound(r, c.P99, c.Errors)
-			call := r.Operation()
-			_, _ = fmt.Fprintf(t, "%s\t%.0f\t%.0f\t%.1f\t%d\t%s\t\n", active(r, n), rate, call.CallsPerSecond, call.P99MS, r.TotalErrors(), why)
-			if why != "" {
-				break
-			}
-			highest = rate
-			rate *= c.Factor
+			return c.load(ctx, s, o)
+		})
+		broken = errors.Join(broken, err)
+		if len(one.steps) > 0 {
+			ramps = append(ramps, one)
 		}
-		_, _ = fmt.Fprintf(t, "%s\tsustained: %.0f\t\t\t\t\t\n", asked(n), highest)
+		if one.aborted {
+			break
+		}
+	}
+	if len(ramps) == 0 {
+		return broken
 	}
 
-	// The table is buffered until Flush, so the verdicts come first.
-	verdicts := flawedRuns(runs)
-	if warning := quotaWarning(runs); warning != "" {
-		verdicts += warning + "\n\n"
-	}
-	_, err = fmt.Fprint(s.out, verdicts)
-	if err := errors.Join(err, t.Flush()); err != nil {
-		return fmt.Errorf("printing the table: %w", err)
-	}
-	return errors.Join(broken, report.Write(c.Report, runs))
+	summary := c.summarize(ramps)
+	runs := summary.Runs
+	result := runs[len(runs)-1].Overall
+	result.Passed = result.Passed && broken == nil
+	err = errors.Join(broken, c.print(s.out, ramps, summary), report.Write(c.Report, runs), writeRendered(c.HTML, summary.Render))
+	return c.gate(result, err)
 }
+
+// ramp is the steps on one partition count.
+type ramp struct {
+	steps   []*report.Run
+	highest float64 // the rate of the last step that met the bounds; 0 if none did
+	aborted bool
+}
+
+// climb raises the rate until a step misses a bound or is aborted, or no step is left.
+func (c *rampCommand) climb(s *streams, load func(rate float64) (*report.Run, error)) (one ramp, broken error) {
+	rate := c.From
+	for range c.Steps {
+		r, err := c.bounds().measure(s, func() (*report.Run, error) { return load(rate) })
+		if r != nil {
+			one.steps = append(one.steps, r)
+		}
+		if r == nil || r.Cut != "" {
+			one.aborted = true
+			return one, errors.Join(broken, fmt.Errorf("ramp at %.0f/s: %w", rate, err))
+		}
+
+		broken = errors.Join(broken, err, verdict(r))
+		if len(r.Result.Missed) > 0 {
+			break
+		}
+		one.highest = rate
+		rate *= c.Factor
+	}
+	return one, broken
+}
+
+func (c *rampCommand) bounds() bounds { return bounds{p99: c.P99, errorShare: c.Errors} }
 
 func (c *rampCommand) check() error {
 	validRates := c.From > 0 && c.Factor > 1 && c.Steps >= 1
@@ -103,26 +123,4 @@ func (c *rampCommand) check() error {
 		}
 	}
 	return nil
-}
-
-// active returns the observed partition count of a run, or all successive counts if partitions split.
-func active(r *report.Run, wanted int) string {
-	if r.Series == nil {
-		return asked(wanted)
-	}
-	var numbers []string
-	for _, stage := range r.Series.Stages() {
-		numbers = append(numbers, strconv.Itoa(stage.Partitions))
-	}
-	if len(numbers) == 0 {
-		return asked(wanted)
-	}
-	return strings.Join(numbers, ", ")
-}
-
-func asked(partitions int) string {
-	if partitions == 0 {
-		return "default"
-	}
-	return strconv.Itoa(partitions)
 }

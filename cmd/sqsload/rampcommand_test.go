@@ -1,6 +1,8 @@
 package main
 
 import (
+	"io"
+	"strings"
 	"testing"
 	"time"
 
@@ -17,8 +19,43 @@ func TestRampBounds(t *testing.T) {
 	for want, r := range map[string]*report.Run{
 		"": run(99, 99, 10), "errors": run(99, 99, 11), "rate": run(94, 99, 0), "p99": run(99, 101, 0),
 	} {
-		if got := missedBound(r, c.P99, c.Errors); got != want {
+		if got := c.bounds().first(r); got != want {
 			t.Errorf("%q, want %q", got, want)
+		}
+	}
+}
+
+func TestRampConclusion(t *testing.T) {
+	c := &rampCommand{From: 100, Factor: 2, Steps: 2, P99: time.Second}
+	good := func() *report.Run { return sized(4, 3000, 10) }
+	aborted := good()
+	aborted.Cut = "interrupted"
+
+	for _, tc := range []struct {
+		attempts []*report.Run
+		want     string
+		passed   bool
+	}{
+		{[]*report.Run{good(), good()}, "sustained 200 operations/s. The ramp ran out of steps", true},
+		{[]*report.Run{good(), sized(4, 3000, 2000)}, "sustained 100 operations/s. The step at 200 missed its bounds: p99.", true},
+		{[]*report.Run{good(), stalled(4), stalled(4)}, "sustained 100 operations/s. The result is uncertain", true},
+		{[]*report.Run{sized(4, 1000, 10)}, "sustained no tested rate. The step at 100 missed its bounds: rate.", false},
+		{[]*report.Run{good(), aborted}, "sustained 100 operations/s. The ramp was aborted.", false},
+	} {
+		loads := 0
+		one, err := c.climb(&streams{live: io.Discard}, func(rate float64) (*report.Run, error) {
+			r := tc.attempts[loads]
+			r.Rate = rate
+			loads++
+			return r, nil
+		})
+		if (err != nil) != one.aborted {
+			t.Errorf("%s: %v", tc.want, err)
+		}
+
+		p := c.summarize([]ramp{one})
+		if v := p.Runs[len(p.Runs)-1].Overall; v.Passed != tc.passed || !strings.Contains(v.Reasons[0], tc.want) {
+			t.Errorf("got %+v, want %q", v, tc.want)
 		}
 	}
 }

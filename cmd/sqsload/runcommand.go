@@ -116,6 +116,8 @@ type runCommand struct {
 	Instance    string `group:"load" placeholder:"I/N" help:"Run as instance I of N processes that share the load. All need the same --seed and flags. Combine their reports with 'sqsload merge'."`
 	MaxReceives int    `group:"queue" default:"0" help:"Create a dead-letter queue with this maxReceiveCount and drain it; use with --fail. A message that is neither deleted nor dead-lettered by the end counts as lost."`
 	mixedFlags
+	P99 time.Duration `group:"load" name:"p99" default:"0s" help:"Maximum p99 latency of an operation, measured from its scheduled time; 0s means no bound."`
+	gateFlag
 	HTML string `group:"output" name:"html" type:"path" placeholder:"FILE" help:"Write a self-contained HTML report with charts to this file."`
 }
 
@@ -125,6 +127,10 @@ func (c *runCommand) Run(ctx context.Context, s *streams) error {
 	if err != nil {
 		return err
 	}
+	if c.P99 < 0 {
+		return usageError{fmt.Errorf("--p99: want at least 0s, not %s", c.P99)}
+	}
+
 	o.Queue = c.Queue
 	o.Keep = c.Keep
 	o.Partitions = c.Partitions
@@ -152,8 +158,10 @@ func (c *runCommand) Run(ctx context.Context, s *streams) error {
 	if r == nil {
 		return err
 	}
+
+	bounds{p99: c.P99}.judge(r)
 	err = errors.Join(err, keep(r, c.Report, c.HTML))
-	return errors.Join(r.Text(s.out), verdict(r), err)
+	return c.gate(r.Result, errors.Join(r.Text(s.out), verdict(r), err))
 }
 
 // keep writes a report as JSON and as HTML. It skips a format whose path is empty.

@@ -20,6 +20,7 @@ type scaleCommand struct {
 	Target float64       `group:"sizing" default:"0" help:"Messages per second that the queue must sustain. The result is the smallest of --partitions that does."`
 	P99    time.Duration `group:"sizing" name:"p99" default:"200ms" help:"With --target, the maximum p99 latency of an operation, measured from its scheduled time."`
 	HTML   string        `group:"output" name:"html" type:"path" placeholder:"FILE" help:"Write a self-contained HTML report with charts to this file."`
+	gateFlag
 }
 
 // Run measures and reports a table.
@@ -30,6 +31,9 @@ func (c *scaleCommand) Run(ctx context.Context, s *streams) error {
 	}
 	if o.Rate, err = c.rate(); err != nil {
 		return usageError{err}
+	}
+	if c.FailOnMiss && o.Rate == 0 {
+		return usageError{errors.New("--fail-on-miss: give the load to sustain with --target or --rate")}
 	}
 	if err := errors.Join(report.Writable(c.Report), report.Writable(c.HTML)); err != nil {
 		return err
@@ -42,7 +46,7 @@ func (c *scaleCommand) Run(ctx context.Context, s *streams) error {
 			return fmt.Errorf("partitions: want at least 1, not %d", n)
 		}
 		o.Partitions = n
-		r, err := c.load(ctx, s, o)
+		r, err := c.bounds().measure(s, func() (*report.Run, error) { return c.load(ctx, s, o) })
 		if err != nil {
 			broken = errors.Join(broken, fmt.Errorf("load %s on %d partitions: %w", c.Scenario, n, err))
 		}
@@ -59,7 +63,19 @@ func (c *scaleCommand) Run(ctx context.Context, s *streams) error {
 	}
 
 	summary := c.summarize(runs)
-	return errors.Join(broken, printScale(s.out, summary), report.Write(c.Report, runs), writeScalePage(c.HTML, summary))
+	err = errors.Join(broken, printScale(s.out, summary), report.Write(c.Report, runs), writeRendered(c.HTML, summary.Render))
+	return c.gate(runs[len(runs)-1].Overall, err)
+}
+
+// bounds returns what each count must meet. A load without a rate only compares the counts.
+func (c *scaleCommand) bounds() bounds {
+	switch {
+	case c.Target != 0:
+		return bounds{p99: c.P99, errorShare: sizingErrors}
+	case c.Rate != 0:
+		return bounds{errorShare: sizingErrors}
+	}
+	return bounds{errorShare: math.Inf(1)}
 }
 
 // rate returns the operations per second that --target or --rate asks for.

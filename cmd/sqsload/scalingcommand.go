@@ -27,6 +27,7 @@ type scalingCommand struct {
 	FIFO       bool          `group:"queue" name:"fifo" help:"Use a FIFO queue."`
 	Groups     int           `group:"queue" default:"0" help:"Number of message groups in a FIFO queue; 0 means 1000."`
 	HTML       string        `group:"output" name:"html" type:"path" placeholder:"FILE" help:"Write a self-contained HTML report with charts to this file."`
+	gateFlag
 }
 
 // Run starts the server, loads it and reports the results for each partition count.
@@ -37,15 +38,55 @@ func (c *scalingCommand) Run(ctx context.Context, s *streams) error {
 	if c.Partitions < 2 {
 		return usageError{fmt.Errorf("--partitions-max: want at least 2, not %d", c.Partitions)}
 	}
-	return c.observe(ctx, func(server *process.Server, topics *topic.Connection) error {
+	if c.FailOnMiss && c.Rate == 0 {
+		return usageError{errors.New("--fail-on-miss: give the rate to hold with --rate")}
+	}
+
+	var r *report.Run
+	err := c.observe(ctx, func(server *process.Server, topics *topic.Connection) error {
 		o, err := c.growing(server)
 		if err != nil {
 			return err
 		}
 		o.Source = topics.Source
-		r, err := c.load(ctx, s, o)
+		r, err = c.load(ctx, s, o)
 		return errors.Join(err, c.write(s.out, r))
 	}, "--topicd-write-quota=enforce")
+	if r == nil {
+		return err
+	}
+	return c.gate(r.Result, err)
+}
+
+// judge stores the verdict in the report. The load is meant to exceed the first partition, so the time
+// before the queue has grown does not count.
+func (c *scalingCommand) judge(r *report.Run) {
+	bounds{}.judge(r)
+	if r.Cut != "" || verdict(r) != nil {
+		return
+	}
+
+	held := r.Result.Held
+	switch {
+	case c.Rate == 0:
+		most := mostPartitions(r)
+		reason := fmt.Sprintf("The queue reached %d of %d partitions.", most, c.Partitions)
+		r.Result = &report.Result{Passed: most >= c.Partitions, Reasons: []string{reason}}
+	case !r.Result.Passed && held != nil && held.Partitions > held.Initial:
+		const reason = "The load passes, because it held its rate after the queue had grown."
+		r.Notes = append(r.Notes, reason)
+		r.Result.Passed = true
+		r.Result.Missed = nil
+		r.Result.Reasons = slices.Insert(r.Result.Reasons, 0, reason)
+	}
+}
+
+// mostPartitions returns the highest number of active partitions under load.
+func mostPartitions(r *report.Run) (most int) {
+	for _, s := range r.Series.Stages() {
+		most = max(most, s.Partitions)
+	}
+	return most
 }
 
 // growing returns the options of a load on a queue whose partitions split.
@@ -75,17 +116,15 @@ func (c *scalingCommand) write(out io.Writer, r *report.Run) error {
 	if r == nil {
 		return nil
 	}
+
+	c.judge(r)
 	err := errors.Join(r.Text(out), stages(out, r.Series.Stages()), verdict(r), keep(r, c.Report, c.HTML))
 	if c.Rate > 0 {
 		_, printErr := fmt.Fprintf(out, "\n%s\n", lastThrottling(r.Series))
 		return errors.Join(err, printErr)
 	}
 
-	most := 0
-	for _, s := range r.Series.Stages() {
-		most = max(most, s.Partitions)
-	}
-	if most < c.Partitions && r.Cut == "" {
+	if most := mostPartitions(r); most < c.Partitions && r.Cut == "" {
 		err = errors.Join(err, fmt.Errorf("the queue had %d partitions after %s, not %d", most, c.Limit, c.Partitions))
 	}
 	return err

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"io"
-	"slices"
 	"strings"
 	"text/tabwriter"
 
@@ -15,58 +14,68 @@ import (
 // sizingErrors is the fraction of calls that may fail in a sustained load.
 const sizingErrors = 0.001
 
-// summarize builds what scale prints and draws. There is at least one run.
+// summarize builds what scale prints and draws, and stores the overall verdict. There is at least one run.
 func (c *scaleCommand) summarize(runs []*report.Run) *page.Scale {
 	s := &page.Scale{Runs: runs, Table: c.table(runs), Warning: quotaWarning(runs)}
-	if c.Target == 0 {
-		return s
-	}
 
-	s.Target = c.Target
-	s.P99MS = milliseconds(c.P99)
-	s.Warning = cmp.Or(s.Warning, c.noiseWarning(runs))
-
-	goal := fmt.Sprintf("%.10g messages/s with a p99 of at most %s", c.Target, c.P99)
-	sustained := slices.DeleteFunc(slices.Clone(runs), func(r *report.Run) bool { return c.shortfall(r) != "" })
-	if len(sustained) == 0 {
-		s.Conclusion = fmt.Sprintf("No tested partition count sustains %s.", goal)
-		if runs[len(runs)-1].Cut != "" {
-			s.Conclusion = fmt.Sprintf("The test was aborted before it found a partition count that sustains %s.", goal)
+	var smallest *report.Run
+	for _, r := range runs {
+		if c.bounds().shortfall(r) == "" && (smallest == nil || r.Partitions < smallest.Partitions) {
+			smallest = r
 		}
-		return s
+	}
+	if c.Target != 0 {
+		c.conclude(s, smallest)
 	}
 
-	smallest := slices.MinFunc(sustained, func(a, b *report.Run) int { return cmp.Compare(a.Partitions, b.Partitions) })
-	s.Conclusion = fmt.Sprintf("The smallest tested partition count that sustains %s is %d.", goal, smallest.Partitions)
-	s.Attributes = queueAttributes(smallest)
+	var misses []*report.Run
+	if smallest == nil {
+		misses = runs
+	}
+
+	reasons := []string{s.Conclusion, s.Warning}
+	for _, r := range runs {
+		reasons = append(reasons, fmt.Sprintf("Partition count %d: %s.", r.Partitions, cmp.Or(c.bounds().shortfall(r), "ok")))
+	}
+	c.bounds().overall(runs, misses, reasons...)
 	return s
 }
 
-// noiseWarning returns a warning if a run missed only its latency bound, on an overloaded machine.
-func (c *scaleCommand) noiseWarning(runs []*report.Run) string {
+// conclude adds the answer to --target. smallest is nil if no count sustains it.
+func (c *scaleCommand) conclude(s *page.Scale, smallest *report.Run) {
+	s.Target = c.Target
+	s.P99MS = milliseconds(c.P99)
+	s.Warning = cmp.Or(s.Warning, c.noiseWarning(s.Runs))
+	s.Warning = strings.TrimSpace(c.pauseWarning(s.Runs, smallest) + "\n" + s.Warning)
+
+	goal := fmt.Sprintf("%.10g messages/s with a p99 of at most %s", c.Target, c.P99)
+	switch {
+	case smallest != nil:
+		s.Conclusion = fmt.Sprintf("The smallest tested partition count that sustains %s is %d.", goal, smallest.Partitions)
+		s.Attributes = queueAttributes(smallest)
+	case s.Runs[len(s.Runs)-1].Cut != "":
+		s.Conclusion = fmt.Sprintf("The test was aborted before it found a partition count that sustains %s.", goal)
+	default:
+		s.Conclusion = fmt.Sprintf("No tested partition count sustains %s.", goal)
+	}
+}
+
+// pauseWarning returns a warning if a count below the smallest that sustains the target may have missed it only in a pause.
+func (c *scaleCommand) pauseWarning(runs []*report.Run, smallest *report.Run) string {
 	for _, r := range runs {
-		if m := r.Machine; m.LoadAfter > float64(m.Cores) && missedBound(r, c.P99, sizingErrors) == "p99" {
-			return fmt.Sprintf("Warning: sqsload's machine had a load average of %.1f on %d cores, which may explain a missed p99.", m.LoadAfter, m.Cores)
+		if c.bounds().paused(r) && (smallest == nil || r.Partitions < smallest.Partitions) {
+			return fmt.Sprintf("Warning: the result is uncertain. A partition count of %d may suffice, because each of its attempts had a pause or a short spike of latency.", r.Partitions)
 		}
 	}
 	return ""
 }
 
-// shortfall says why a run did not sustain the load, or returns "".
-func (c *scaleCommand) shortfall(r *report.Run) string {
-	switch {
-	case r.Cut != "":
-		return "ABORTED: " + r.Cut
-	case verdict(r) != nil:
-		return "FAILED"
-	case c.Target == 0 && r.Verdict().Missed:
-		return "missed: rate"
-	case c.Target == 0:
-		return ""
-	}
-
-	if bound := missedBound(r, c.P99, sizingErrors); bound != "" {
-		return "missed: " + bound
+// noiseWarning returns a warning if a run missed only its latency bound, on an overloaded machine.
+func (c *scaleCommand) noiseWarning(runs []*report.Run) string {
+	for _, r := range runs {
+		if m := r.Machine; m.LoadAfter > float64(m.Cores) && c.bounds().first(r) == "p99" {
+			return fmt.Sprintf("Warning: sqsload's machine had a load average of %.1f on %d cores, which may explain a missed p99.", m.LoadAfter, m.Cores)
+		}
 	}
 	return ""
 }
@@ -101,7 +110,7 @@ func (c *scaleCommand) table(runs []*report.Run) [][]string {
 			violations = r.Broken()
 		}
 
-		result := cmp.Or(c.shortfall(r), "ok")
+		result := cmp.Or(c.bounds().shortfall(r), "ok")
 		row := fmt.Sprintf("%d\t%.0f\t%.1f\t%s\t%.2f\t%.1f\t%d\t%d\t%d", r.Partitions, r.Figure(), r.Operation().P99MS, result,
 			ratio, r.Client.CPUMicrosPerCall, r.TotalErrors(), violations, r.Operations.Connections)
 		rows = append(rows, strings.Split(row, "\t"))
@@ -135,13 +144,13 @@ func printScale(out io.Writer, s *page.Scale) error {
 	return nil
 }
 
-// writeScalePage does nothing if path is empty.
-func writeScalePage(path string, s *page.Scale) error {
+// writeRendered writes a page. It does nothing if path is empty.
+func writeRendered(path string, render func() ([]byte, error)) error {
 	if path == "" {
 		return nil
 	}
 
-	data, err := s.Render()
+	data, err := render()
 	if err != nil {
 		return err
 	}

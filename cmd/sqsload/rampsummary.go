@@ -1,0 +1,120 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"strconv"
+	"strings"
+	"text/tabwriter"
+
+	"sqsgate/cmd/sqsload/page"
+	"sqsgate/cmd/sqsload/report"
+)
+
+// summarize builds what ramp draws, and stores the overall verdict. There is at least one ramp, and each has a step.
+func (c *rampCommand) summarize(ramps []ramp) *page.Ramp {
+	p := &page.Ramp{Table: [][]string{{"partitions", "target/s", "achieved/s", "p99 ms", "errors", "bound missed"}}}
+	var misses []*report.Run
+	for _, one := range ramps {
+		for _, r := range one.steps {
+			p.Runs = append(p.Runs, r)
+			p.Table = append(p.Table, c.row(r))
+		}
+
+		p.Conclusions = append(p.Conclusions, c.conclusion(one))
+		if one.highest == 0 {
+			misses = append(misses, one.steps[0])
+		}
+	}
+
+	p.Warning = quotaWarning(p.Runs)
+	c.bounds().overall(p.Runs, misses, append(p.Conclusions, p.Warning)...)
+	return p
+}
+
+func (c *rampCommand) row(r *report.Run) []string {
+	why := c.bounds().first(r)
+	if r.Cut != "" {
+		why = "ABORTED"
+	}
+
+	call := r.Operation()
+	row := fmt.Sprintf("%s\t%.0f\t%.0f\t%.1f\t%d\t%s", active(r, r.Partitions), r.Rate, call.CallsPerSecond, call.P99MS, r.TotalErrors(), why)
+	return strings.Split(row, "\t")
+}
+
+// conclusion says what a ramp sustained, and why it ended.
+func (c *rampCommand) conclusion(one ramp) string {
+	last := one.steps[len(one.steps)-1]
+	queue := "The queue"
+	if last.Partitions > 0 {
+		queue = fmt.Sprintf("A partition count of %d", last.Partitions)
+	}
+
+	text := fmt.Sprintf("%s sustained %.6g operations/s.", queue, one.highest)
+	if one.highest == 0 {
+		text = queue + " sustained no tested rate."
+	}
+
+	missed := strings.Join(c.bounds().missed(last), ", ")
+	switch {
+	case one.aborted:
+		return text + " The ramp was aborted."
+	case missed == "":
+		return text + " The ramp ran out of steps before it found a limit; raise --steps."
+	case c.bounds().paused(last):
+		return fmt.Sprintf("%s The result is uncertain, because each attempt at %.6g had a pause or a short spike of latency.", text, last.Rate)
+	default:
+		return fmt.Sprintf("%s The step at %.6g missed its bounds: %s.", text, last.Rate, missed)
+	}
+}
+
+// print prints the verdicts of the steps that fell short, the table, and then the conclusions.
+func (c *rampCommand) print(out io.Writer, ramps []ramp, p *page.Ramp) error {
+	var b strings.Builder
+	b.WriteString(flawedRuns(p.Runs))
+	if p.Warning != "" {
+		fmt.Fprintf(&b, "%s\n\n", p.Warning)
+	}
+
+	fmt.Fprintf(&b, "%s\t\n", strings.Join(p.Table[0], "\t"))
+	for _, one := range ramps {
+		for _, r := range one.steps {
+			fmt.Fprintf(&b, "%s\t\n", strings.Join(c.row(r), "\t"))
+		}
+		if !one.aborted {
+			fmt.Fprintf(&b, "%s\tsustained: %.0f\t\t\t\t\t\n", asked(one.steps[0].Partitions), one.highest)
+		}
+	}
+	fmt.Fprintf(&b, "\n%s\n", strings.Join(p.Conclusions, "\n"))
+
+	t := tabwriter.NewWriter(out, 0, 0, 2, ' ', tabwriter.AlignRight)
+	_, err := io.WriteString(t, b.String())
+	if err = cmp.Or(err, t.Flush()); err != nil {
+		return fmt.Errorf("printing the table: %w", err)
+	}
+	return nil
+}
+
+// active returns the observed partition count of a run, or all successive counts if partitions split.
+func active(r *report.Run, wanted int) string {
+	if r.Series == nil {
+		return asked(wanted)
+	}
+	var numbers []string
+	for _, stage := range r.Series.Stages() {
+		numbers = append(numbers, strconv.Itoa(stage.Partitions))
+	}
+	if len(numbers) == 0 {
+		return asked(wanted)
+	}
+	return strings.Join(numbers, ", ")
+}
+
+func asked(partitions int) string {
+	if partitions == 0 {
+		return "default"
+	}
+	return strconv.Itoa(partitions)
+}

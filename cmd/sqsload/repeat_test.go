@@ -1,0 +1,54 @@
+package main
+
+import (
+	"io"
+	"strings"
+	"testing"
+	"time"
+
+	"sqsgate/cmd/sqsload/report"
+	"sqsgate/cmd/sqsload/series"
+)
+
+// stalled is a sized run that missed its latency bound in a pause.
+func stalled(partitions int) *report.Run {
+	r := sized(partitions, 3000, 4000)
+	r.Series = &series.Series{Step: 1, Phases: []series.Phase{{Name: "measured", To: 10}}, Points: []series.Point{
+		{To: 1},
+		{From: 1, To: 2, Calls: map[string]series.Call{"send": {Calls: 1, MaxMS: 4000}}},
+	}}
+	return r
+}
+
+func TestPausedLoadIsRepeatedOnce(t *testing.T) {
+	lossy := stalled(4)
+	lossy.Ledger.Lost = 1
+	b := bounds{p99: time.Second}
+
+	for want, attempts := range map[string][]*report.Run{
+		"":               {stalled(4), sized(4, 3000, 10)},
+		"missed: p99":    {stalled(4), sized(4, 3000, 2000)},
+		"uncertain: p99": {stalled(4), stalled(4)},
+		"missed: rate":   {sized(4, 1000, 10)},
+		"FAILED":         {lossy},
+	} {
+		loads := 0
+		r, err := b.measure(&streams{live: io.Discard}, func() (*report.Run, error) {
+			loads++
+			return attempts[loads-1], nil
+		})
+		if got := b.shortfall(r); err != nil || got != want || loads != len(attempts) || r.Result.Passed != (want == "") {
+			t.Errorf("%q after %d loads, %v; want %q after %d", got, loads, err, want, len(attempts))
+		}
+	}
+}
+
+func TestUncertainSizing(t *testing.T) {
+	c := &scaleCommand{Target: 3000, P99: time.Second}
+	for paused, want := range map[int]bool{4: true, 16: false} {
+		s := c.summarize([]*report.Run{stalled(paused), sized(8, 3000, 10)})
+		if got := strings.Contains(s.Warning, "the result is uncertain"); got != want || !s.Runs[1].Overall.Passed {
+			t.Errorf("a pause on %d partitions: warning %q, verdict %+v", paused, s.Warning, s.Runs[1].Overall)
+		}
+	}
+}
