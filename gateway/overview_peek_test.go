@@ -63,6 +63,7 @@ func TestPeekAtAnyGateway(t *testing.T) {
 			Arrived:    millis("SentTimestamp"),
 			VisibleAt:  millis("ApproximateFirstReceiveTimestamp") + time.Minute.Milliseconds(),
 			Attributes: []admin.MessageAttribute{{Name: "key", Type: "Binary", Value: "AP8="}},
+			Producer:   home.read("/local/q.fifo", 0)[0].ProducerID,
 			Body:       admin.Body{Text: "one", Size: 3, StoredSize: 3},
 		}
 		for _, at := range []*fleetMember{home, others[0]} {

@@ -23,7 +23,7 @@ import (
 const (
 	// peekPageBytes bounds the clients' data in a page. JSON can make it six times as long, which
 	// still fits a response to another gateway. One message is always smaller: its body is limited
-	// by operator.MaxBodyLimit, and its attribute values together by peekAttributeBytes.
+	// by operator.MaxBodyLimit, its attribute values by peekAttributeBytes, and its metadata by peekMetadataBytes.
 	peekPageBytes      = 4 << 20
 	peekAttributeBytes = 1 << 20
 	// peekDecodedBytes bounds a decompressed body. peekPageDecodedBytes ends a page once its
@@ -117,7 +117,9 @@ func (b *Broker) shownMessage(q *Queue, got *consumer.Peeked, m *codec.Message) 
 		DeadLetterSource: cmp.Or(b.NameOfARN(m.DeadLetterSource), m.DeadLetterSource),
 		Arrived:          got.Written.UnixMilli(),
 		Attributes:       []operator.MessageAttribute{},
+		Producer:         got.Record.ProducerID,
 	}
+	out.Metadata, out.MetadataOmitted = otherMetadata(got.Record.Metadata, q.FIFO)
 	switch origin := codec.OriginOf(got.Record); {
 	case origin != codec.Origin{}:
 		out.DeadLetterSubscription = origin.Subscription
@@ -206,6 +208,11 @@ func clientBytes(m *operator.Message) int {
 		len(m.SenderID) + len(m.TraceHeader) + len(m.DeadLetterSource) + len(m.DeadLetterSubscription) + len(m.DeadLetterReason)
 	for _, a := range m.Attributes {
 		size += len(a.Name) + len(a.Type) + len(a.Value)
+	}
+
+	size += len(m.Producer)
+	for _, item := range m.Metadata {
+		size += len(item.Key) + len(item.Value) + itemOverhead
 	}
 	return size
 }

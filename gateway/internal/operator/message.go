@@ -55,6 +55,12 @@ type Message struct {
 	DeadLetterReason string `json:"dead_letter_reason"`
 	// Attributes holds its message attributes. It is never null.
 	Attributes []MessageAttribute `json:"attributes"`
+	// Producer is the producer ID of its Topic API writer, or of the gateway that has written it.
+	Producer string `json:"producer,omitempty"`
+	// Metadata holds the metadata items that no other field shows, without the gateway's own. See docs/topic-api.md#metadata.
+	Metadata []MetadataItem `json:"metadata,omitempty"`
+	// MetadataOmitted counts the items that are left out, because together they exceed 64 KiB.
+	MetadataOmitted int `json:"metadata_omitted,omitempty"`
 	// Body is its body, decompressed if possible.
 	Body Body `json:"body"`
 }
@@ -69,6 +75,16 @@ type MessageAttribute struct {
 	Value string `json:"value"`
 	// Truncated reports whether the value is cut off, because the values together exceed 1 MiB.
 	Truncated bool `json:"truncated"`
+}
+
+// MetadataItem is a metadata item of a topic message.
+type MetadataItem struct {
+	// Key is the item's key.
+	Key string `json:"key"`
+	// Value is its value.
+	Value string `json:"value"`
+	// Base64 reports whether the value is in base64, because it is not valid UTF-8.
+	Base64 bool `json:"base64"`
 }
 
 // Body is the body of a message, decompressed if possible.

@@ -1,0 +1,57 @@
+package broker
+
+import (
+	"encoding/base64"
+	"strings"
+	"unicode/utf8"
+
+	"sqsgate/codec"
+	"sqsgate/gateway/internal/operator"
+)
+
+const (
+	// peekMetadataBytes bounds the metadata items that are shown of one message. Each counts with itemOverhead, so that
+	// their number is bounded too.
+	peekMetadataBytes = 64 << 10
+	itemOverhead      = 16
+)
+
+// otherMetadata returns the items of a record that no other field of its message shows, and the number of those that
+// do not fit.
+func otherMetadata(items []codec.Item, fifo bool) (shown []operator.MetadataItem, omitted int) {
+	room := peekMetadataBytes
+	for _, item := range items {
+		if shownElsewhere(item, fifo) {
+			continue
+		}
+
+		size := len(item.Key) + len(item.Value) + itemOverhead
+		if size > room {
+			omitted++
+			continue
+		}
+		room -= size
+
+		out := operator.MetadataItem{Key: item.Key, Value: string(item.Value)}
+		if !utf8.Valid(item.Value) {
+			out.Value = base64.StdEncoding.EncodeToString(item.Value)
+			out.Base64 = true
+		}
+		shown = append(shown, out)
+	}
+	return shown, omitted
+}
+
+// shownElsewhere reports whether an item is the gateway's own, or becomes a property of the SQS message. An item that
+// cannot be decoded does not, and its writer needs to see it.
+func shownElsewhere(item codec.Item, fifo bool) bool {
+	if strings.HasPrefix(item.Key, "__sqs_") {
+		return true
+	}
+
+	m, _ := codec.Encodings{}.Decode(codec.Record{Metadata: []codec.Item{item}})
+	if m.DeduplicationID != "" {
+		return fifo
+	}
+	return m.GroupID != "" || m.TraceHeader != "" || m.DelaySeconds >= 0 || len(m.Attributes) > 0
+}
