@@ -379,6 +379,7 @@ func (pr *producer) acknowledge(response *Ydb_Topic.StreamWriteMessage_WriteResp
 // countWritten adds the oldest messages in flight to the counters, except those that acks reports as duplicates. mu is held.
 func (pr *producer) countWritten(acks []*Ydb_Topic.StreamWriteMessage_WriteResponse_WriteAck) {
 	written, bytes := 0, 0
+	var quotaBytes int64
 	for i, ack := range acks {
 		p := pr.inFlight.at(i)
 		if p.seq != ack.GetSeqNo() {
@@ -387,6 +388,7 @@ func (pr *producer) countWritten(acks []*Ydb_Topic.StreamWriteMessage_WriteRespo
 		if ack.GetWritten() != nil {
 			written++
 			bytes += len(p.data.GetData())
+			quotaBytes += p.size - messageOverhead
 		}
 	}
 
@@ -395,6 +397,7 @@ func (pr *producer) countWritten(acks []*Ydb_Topic.StreamWriteMessage_WriteRespo
 	m.bytes.Add(float64(bytes))
 	pr.w.stats.messages.Add(int64(written))
 	pr.w.stats.bytes.Add(int64(bytes))
+	pr.w.stats.quotaBytes.Add(quotaBytes)
 }
 
 // hasQueued reports whether any messages are waiting to be sent.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"sqsgate/internal/clock"
+	"sqsgate/internal/writes"
 )
 
 // Figures are the statistics of this process's writes to a partition. They are reset when the
@@ -23,6 +24,8 @@ type Figures struct {
 // counters holds the counters behind a partition's Figures. It outlives the partition's writer.
 type counters struct {
 	messages, bytes, throttled atomic.Int64
+	// quotaBytes is bytes plus the metadata, as the write speed counts them.
+	quotaBytes atomic.Int64
 	// atLimit is when a limit of the partition last throttled a message, in steady ns.
 	atLimit atomic.Int64
 	// byFIFORate means that this limit was the FIFO rate, not the write speed.
@@ -62,6 +65,30 @@ func (p *Pool) Figures(path string) map[int64]Figures {
 		return nil
 	}
 	return t.writeStats()
+}
+
+// Writes returns the totals of this process's sends to a topic, and the partitions that it last saw. Like Figures, it
+// reads only memory, and starts again from the zero value when the topic has been idle.
+func (p *Pool) Writes(path string) (totals writes.Totals, layout writes.Layout) {
+	t := p.existing(path)
+	if t == nil {
+		return totals, layout
+	}
+
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	for _, stats := range t.countersByID {
+		totals.Messages += stats.messages.Load()
+		totals.Bytes += stats.quotaBytes.Load()
+		totals.Rejected += stats.throttled.Load()
+	}
+
+	if t.current != nil {
+		layout.Active = int64(len(t.current.Active()))
+		layout.LastID = slices.Max(t.current.Active())
+		layout.WriteSpeed = t.quota.speed
+	}
+	return totals, layout
 }
 
 // LastThrottled returns when the FIFO rate or the write speed of an active partition last made this process reject

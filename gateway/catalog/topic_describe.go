@@ -35,6 +35,8 @@ func (c *Catalog) TopicAttributes(ctx context.Context, q *Queue) (map[string]str
 type TopicLoad struct {
 	// Active is the number of partitions that accept writes. It can grow to Max.
 	Active, Max int64
+	// LastID is the highest ID of a partition.
+	LastID int64
 	// Splits reports whether busy partitions split. Otherwise Max equals Active.
 	Splits bool
 	// WriteSpeed is the bytes per second that one partition accepts.
@@ -69,6 +71,7 @@ func (c *Catalog) TopicLoad(ctx context.Context, q *Queue) (TopicLoad, error) {
 	for _, p := range d.Partitions {
 		perSecond := p.BytesLastMinute / 60
 		load.Bytes += perSecond
+		load.LastID = max(load.LastID, p.ID)
 		if !p.Active {
 			load.JustSplit = load.JustSplit || perSecond > 0
 			continue

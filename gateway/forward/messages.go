@@ -131,7 +131,8 @@ type Outcome struct {
 	Written   int64      `msg:"w,omitempty"` // see consumer.Depth
 	Sent      []Sent     `msg:"s,omitempty"`
 	Moved     int        `msg:"n,omitempty"`
-	// Peeked is the page of a peek or the report on an SNS topic. It is JSON, like those of the admin API.
+	// Peeked is the page of a peek, the report on an SNS topic, or the write statistics that come with a depth.
+	// It is JSON, like those of the admin API.
 	Peeked []byte `msg:"p,omitempty,zerocopy"`
 	// Catalog is the owner's catalog position, if it found the queue gone.
 	Catalog int64 `msg:"v,omitempty"`

@@ -11,6 +11,7 @@ import (
 	"sqsgate/gateway/forward"
 	"sqsgate/gateway/internal/sns/topics"
 	"sqsgate/internal/tracing"
+	"sqsgate/internal/writes"
 )
 
 // operation is one request to the owner of a queue. kind determines which fields apply.
@@ -53,7 +54,8 @@ type outcome struct {
 	moved    int
 	peeked   *Page
 	report   *topics.Report
-	pending  bool // see forward.Outcome
+	writes   *writes.Report // comes with the depth from an owner that knows of it
+	pending  bool           // see forward.Outcome
 	err      error
 	catalog  int64  // see forward.Outcome
 	term     uint64 // see forward.Outcome

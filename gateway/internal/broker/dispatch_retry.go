@@ -208,6 +208,7 @@ func (a *attempt) take(o outcome) error {
 	a.all.received = o.received
 	a.all.peeked = o.peeked
 	a.all.report = o.report
+	a.all.writes = o.writes
 	a.all.pending = o.pending
 
 	// n is the index of an entry in this attempt, and i is its index in the original operation.

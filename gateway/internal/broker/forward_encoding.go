@@ -166,6 +166,9 @@ func (o *outcome) wire() *forward.Outcome {
 	if o.report != nil {
 		w.Peeked, _ = json.Marshal(o.report)
 	}
+	if o.writes != nil {
+		w.Peeked, _ = json.Marshal(o.writes)
+	}
 	for _, err := range o.errs {
 		w.Errs = append(w.Errs, encodeError(err))
 	}
@@ -233,6 +236,17 @@ func decodePage(data []byte, o *outcome) error {
 func decodeReport(data []byte, o *outcome) error {
 	if err := json.Unmarshal(data, &o.report); err != nil || o.report == nil {
 		return fmt.Errorf("%w: the report of another gateway is invalid", consumer.ErrUnavailable)
+	}
+	return nil
+}
+
+// decodeWrites accepts a response without a report, which is what the owners of earlier releases send.
+func decodeWrites(data []byte, o *outcome) error {
+	if len(data) == 0 {
+		return nil
+	}
+	if err := json.Unmarshal(data, &o.writes); err != nil {
+		return fmt.Errorf("%w: the write statistics of another gateway are invalid", consumer.ErrUnavailable)
 	}
 	return nil
 }

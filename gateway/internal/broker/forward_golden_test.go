@@ -21,6 +21,7 @@ import (
 	"sqsgate/gateway/internal/operator"
 	"sqsgate/gateway/internal/sns/fanout"
 	"sqsgate/gateway/internal/sns/topics"
+	"sqsgate/internal/writes"
 	"sqsgate/internal/ydb"
 	"sqsgate/members"
 )
@@ -98,6 +99,9 @@ func goldenExchanges() []exchange {
 	}
 	stamp := &forward.Stamp{Sender: 1, Operation: 2, Generation: 3, Term: 4}
 	offsets := []forward.Offsets{{Shard: 1, Partition: 2, Start: 3, End: 5, Committed: 4}}
+	written := &writes.Report{
+		Process: 1, Totals: writes.Totals{Messages: 2, Bytes: 3, Rejected: 4}, Layout: writes.Layout{Active: 5, LastID: 6, WriteSpeed: 7},
+	}
 	return []exchange{
 		{"receive", operation{kind: opReceive, receive: receive}, received},
 		{"long poll", operation{kind: opReceive, receive: receive, longPoll: true}, outcome{}},
@@ -108,6 +112,7 @@ func goldenExchanges() []exchange {
 		{"counts", operation{kind: opCounts}, outcome{depth: consumer.Depth{Counts: counts}}},
 		{"depth", operation{kind: opDepth}, outcome{depth: consumer.Depth{Counts: counts, Oldest: at, Written: 4}}},
 		{"depth of a throttled queue", operation{kind: opDepth}, outcome{throttledAgo: time.Second, byMessageRate: true}},
+		{"depth with writes", operation{kind: opDepth}, outcome{writes: written}},
 		{"send", operation{kind: opSend, messages: []codec.Message{sent, sent}}, outcome{sent: []Sent{{MessageID: "id", SequenceNumber: "1"}, {Err: consumer.ErrThrottled}}}},
 		{"send with position", operation{kind: opSend, messages: []codec.Message{sent}}, outcome{sent: []Sent{{MessageID: "id", SequenceNumber: "1", partition: 2, end: 3}}}},
 		{"move", operation{kind: opMove, target: 5, most: 6}, outcome{moved: 4, err: consumer.ErrInDoubt}},

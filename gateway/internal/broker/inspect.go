@@ -4,11 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"sqsgate/consumer"
 	"sqsgate/gateway/api"
 	"sqsgate/gateway/catalog"
+	"sqsgate/internal/writes"
 )
 
 // depthTimeout bounds the counting of one queue.
@@ -16,21 +18,45 @@ const depthTimeout = 10 * time.Second
 
 // Depth counts the messages of a queue without opening it.
 func (b *Broker) Depth(ctx context.Context, q *catalog.Queue) (consumer.Depth, error) {
-	shards := eachShard(b.QueueOf(q), func(s *Queue) (o outcome) {
-		o.depth, o.err = b.depth(ctx, q, s.spec)
-		return o
-	})
-	d, err := total(shards)
-	if err != nil {
-		return d, fmt.Errorf("counting messages: %w", err)
-	}
-	return d, nil
+	d, _, err := b.DepthAndWrites(ctx, q)
+	return d, err
 }
 
-// depth counts a queue or a subscription. It asks the owner, which has the counts in memory or
+// DepthAndWrites is like Depth. It also returns one report on the sends of this gateway, and one for each owner that
+// has supplied it.
+func (b *Broker) DepthAndWrites(ctx context.Context, q *catalog.Queue) (consumer.Depth, []writes.Report, error) {
+	shards := eachShard(b.QueueOf(q), func(s *Queue) outcome { return b.count(ctx, q, s.spec) })
+	d, err := total(shards)
+	if err != nil {
+		return d, nil, fmt.Errorf("counting messages: %w", err)
+	}
+
+	reports := []writes.Report{b.OwnWrites(q)}
+	for i := range shards {
+		// A report covers the whole topic, and a gateway may own several shards.
+		report := shards[i].writes
+		if report != nil && !slices.ContainsFunc(reports, func(r writes.Report) bool { return r.Process == report.Process }) {
+			reports = append(reports, *report)
+		}
+	}
+	return d, reports, nil
+}
+
+// OwnWrites reports on this gateway's sends to the topic of a queue. It reads only memory.
+func (b *Broker) OwnWrites(q *catalog.Queue) writes.Report {
+	totals, layout := b.Pool.Writes(q.Topic)
+	return writes.Report{Process: b.stamps.sender, Totals: totals, Layout: layout}
+}
+
+func (b *Broker) depth(ctx context.Context, q *catalog.Queue, spec consumer.Spec) (consumer.Depth, error) {
+	o := b.count(ctx, q, spec)
+	return o.depth, o.err
+}
+
+// count counts a queue or a subscription. It asks the owner, which has the counts in memory or
 // caches them. Any other gateway must read messages from the topic server, which uses the database's
 // quota, so it does that only if the owner is unreachable, fails or is of an earlier version.
-func (b *Broker) depth(ctx context.Context, q *catalog.Queue, spec consumer.Spec) (consumer.Depth, error) {
+func (b *Broker) count(ctx context.Context, q *catalog.Queue, spec consumer.Spec) outcome {
 	ctx, cancel := context.WithTimeout(ctx, depthTimeout)
 	defer cancel()
 	if b.hasReachableOwner(spec.Key()) {
@@ -39,10 +65,12 @@ func (b *Broker) depth(ctx context.Context, q *catalog.Queue, spec consumer.Spec
 		defer cancel()
 		o := b.dispatch(asking, newQueue(*q, spec), &operation{kind: opDepth})
 		if o.err == nil || errors.Is(o.err, consumer.ErrBroken) {
-			return o.depth, o.err
+			return o
 		}
 	}
-	return b.Consumer.Depth(ctx, spec)
+
+	depth, err := b.Consumer.Depth(ctx, spec)
+	return outcome{depth: depth, err: err}
 }
 
 // hasReachableOwner reports whether another gateway owns a queue, and the last attempt to reach it succeeded.

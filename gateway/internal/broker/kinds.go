@@ -157,7 +157,7 @@ func (k kind) describe() description {
 			name: "depth", level: format.Cursors, optional: true,
 			retry: retryUnchanged, readsOwnWrites: recentSends,
 			late: lateReadOnly,
-			run:  (*Broker).runDepth,
+			run:  (*Broker).runDepth, decodeJSON: decodeWrites,
 		}
 	case opReport:
 		return description{

@@ -111,7 +111,7 @@ func (b *Broker) runCounts(ctx context.Context, q *Queue, op operation) outcome 
 
 func (b *Broker) runDepth(ctx context.Context, q *Queue, _ operation) outcome {
 	depth, err := b.Consumer.Depth(ctx, q.spec)
-	o := outcome{depth: depth, err: err}
+	o := outcome{depth: depth, writes: new(b.OwnWrites(&q.Queue)), err: err}
 
 	if at, byMessageRate := b.lastThrottledHere(q.Topic); !at.IsZero() {
 		o.throttledAgo = max(time.Since(at), time.Nanosecond)
