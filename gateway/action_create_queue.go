@@ -40,7 +40,7 @@ func (s *Server) createQueue(ctx context.Context, c *call, r *api.CreateQueueReq
 		asked[name] = stored[name]
 	}
 
-	q, created, err := s.addQueue(ctx, c, catalog.CreateRequest{Name: r.QueueName, FIFO: fifo, Attributes: stored, Tags: r.Tags}, true)
+	q, created, err := s.addQueue(ctx, c, catalog.CreateRequest{Name: r.QueueName, FIFO: fifo, Attributes: stored, Tags: r.Tags}, !c.needsTopic)
 	if err == nil && !created {
 		err = s.checkExisting(ctx, &q, fifo, asked)
 	}
@@ -67,6 +67,9 @@ func (s *Server) addQueue(ctx context.Context, c *call, r catalog.CreateRequest,
 	r.Check = func(joins bool) error {
 		if !joins && !createsTopic {
 			return catalog.ErrNotFound
+		}
+		if c != nil { // A declaration has no call.
+			c.newTopic = !joins
 		}
 		return s.guard.mayAddQueue(c, r.Name, r.Attributes, joins)
 	}

@@ -60,7 +60,13 @@ func (s *Server) queueForSend(ctx context.Context, c *call, url string) (*broker
 
 // send stores and traces the messages of a request.
 func (c *call) send(ctx context.Context, b *broker.Broker, q *broker.Queue, messages []codec.Message) []broker.Sent {
-	sent := b.Send(ctx, q, messages, cap(c.body))
+	var sent []broker.Sent
+	if c.sendOutcome != nil {
+		sent, *c.sendOutcome = b.SendChecked(ctx, q, messages)
+	} else {
+		sent = b.Send(ctx, q, messages, cap(c.body))
+	}
+
 	for i := range sent {
 		c.traceMessage(sent[i].MessageID, &messages[i])
 	}

@@ -3,14 +3,17 @@ package gateway
 import (
 	"cmp"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
 	"strings"
 
 	"sqsgate/gateway/api"
+	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/internal/broker"
 	"sqsgate/gateway/internal/console"
+	"sqsgate/gateway/internal/operator"
 	"sqsgate/gateway/internal/overview"
 	"sqsgate/gateway/sns"
 	"sqsgate/gateway/wire"
@@ -30,10 +33,10 @@ func (s *Server) NewConsole(opts ConsoleOptions) (*Console, error) {
 	opts.Catalog = s.opts.Catalog
 	opts.Endpoint = cmp.Or(s.opts.PublicURL, opts.Endpoint)
 	opts.Account = s.opts.Account
-	return console.New(opts)
+	return console.New(opts, consoleView{s.overview, s.broker, s})
 }
 
-// consoleView implements console.Gateway.
+// consoleView implements console.Gateway and console.Extension.
 type consoleView struct {
 	*overview.Overview
 	*broker.Broker
@@ -45,8 +48,32 @@ func (s *Server) Console() console.Gateway { return consoleView{s.overview, s.br
 
 func (v consoleView) TopicARN(name string) string { return v.server.sns.topicARN(name) }
 
-// Call runs an action from the route table, as serve does for a JSON request without an access key.
 func (v consoleView) Call(r *http.Request, record audit.Event, params map[string]any) error {
+	return v.runSQS(&call{request: r}, record, params)
+}
+
+func (v consoleView) Send(r *http.Request, record audit.Event, params map[string]any) (outcome operator.SendOutcome, err error) {
+	err = v.runSQS(&call{request: r, sendOutcome: &outcome}, record, params)
+	return outcome, err
+}
+
+func (v consoleView) Create(r *http.Request, record audit.Event, params map[string]any, needsTopic bool) (newTopic bool, err error) {
+	c := &call{request: r, needsTopic: needsTopic}
+	err = v.runSQS(c, record, params)
+	return c.newTopic, err
+}
+
+func (v consoleView) CallSNS(r *http.Request, record audit.Event, params url.Values) error {
+	return v.runSNS(&call{request: r}, record, params)
+}
+
+func (v consoleView) Publish(r *http.Request, record audit.Event, params url.Values) (outcome operator.SendOutcome, err error) {
+	err = v.runSNS(&call{request: r, sendOutcome: &outcome}, record, params)
+	return outcome, err
+}
+
+// runSQS runs an action from the route table, as serve does for a JSON request without an access key.
+func (v consoleView) runSQS(c *call, record audit.Event, params map[string]any) error {
 	s := v.server
 	body, err := json.Marshal(params)
 	if err != nil {
@@ -57,25 +84,35 @@ func (v consoleView) Call(r *http.Request, record audit.Event, params map[string
 		return err
 	}
 	e := &event{start: s.opts.Now(), requestID: newRequestID(), format: wire.JSON, action: in.Action}
-	c := &call{request: r, event: e, input: in}
+	c.event = e
+	c.input = in
 	out := new(wire.Encoder)
 	out.Reset(wire.JSON, in.Action, e.requestID)
-	if err = s.routes[in.Action].run(r.Context(), c, in, out); err != nil {
-		err = s.recheckQueue(c, err)
-		return v.finish(record, e, fault(toAPIError(err), wire.JSON), err)
+	err = s.routes[in.Action].run(c.request.Context(), c, in, out)
+	if err == nil {
+		return v.finish(record, e, wire.Fault{}, nil)
 	}
-	return v.finish(record, e, wire.Fault{}, nil)
+
+	noTopic := c.needsTopic && errors.Is(err, catalog.ErrNotFound)
+	err = s.recheckQueue(c, err)
+	err = v.finish(record, e, fault(toAPIError(err), wire.JSON), err)
+	if noTopic {
+		return catalog.ErrNotFound
+	}
+	return err
 }
 
-// CallSNS runs an SNS action for the console, and writes it to the audit log.
-func (v consoleView) CallSNS(r *http.Request, record audit.Event, params url.Values) error {
+// runSNS runs an SNS action for the console, and writes it to the audit log.
+func (v consoleView) runSNS(c *call, record audit.Event, params url.Values) error {
 	s := v.server
 	in, err := wire.NewQuery("", []byte(params.Encode()))
 	if err != nil {
 		return err
 	}
 	e := &event{start: s.opts.Now(), requestID: newRequestID(), format: wire.XML, action: record.Action, sns: true}
-	if _, err = s.snsRoutes[strings.TrimPrefix(record.Action, sns.ActionPrefix)].run(&call{request: r, event: e, input: in}); err != nil {
+	c.event = e
+	c.input = in
+	if _, err = s.snsRoutes[strings.TrimPrefix(record.Action, sns.ActionPrefix)].run(c); err != nil {
 		return v.finish(record, e, snsFault(err, e.action), err)
 	}
 	return v.finish(record, e, wire.Fault{}, nil)

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 
 	"sqsgate/consumer"
+	"sqsgate/gateway/internal/operator"
 	"sqsgate/gateway/peer"
 	"sqsgate/gateway/sigv4"
 	"sqsgate/gateway/wire"
@@ -32,6 +33,13 @@ type call struct {
 	received []consumer.Received
 	inFlight bool // counted in Server.inFlight
 	public   bool // it arrived on the SQS port
+
+	newTopic bool // the queue that the call creates had no topic
+
+	// Only the console sets these. needsTopic keeps CreateQueue from creating a topic, and sendOutcome receives
+	// what has become of a message.
+	needsTopic  bool
+	sendOutcome *operator.SendOutcome
 }
 
 // exchange wraps the ResponseWriter and carries the per-request state through the middleware,

@@ -60,6 +60,9 @@ func TestMessages(t *testing.T) {
 	b.follow(200, ".tabs [href$=messages]")
 	b.submit(200, "send", "body", "second", "MessageGroupId", "<b>&1", "MessageDeduplicationId", "2")
 	b.submit(200, "send", "body", "other", "MessageGroupId", "2", "MessageDeduplicationId", "3")
+	b.see("[role=status]", "The message was sent")
+	b.submit(200, "send", "body", "again", "MessageGroupId", "2", "MessageDeduplicationId", "3")
+	b.see("[role=status].warn", "The message was dropped as a duplicate")
 	b.see("#blocked tbody", "<b>&1 first in flight visible in")
 	b.inspect("blocked")
 	b.follow(200, "#blocked tbody a")
@@ -69,6 +72,36 @@ func TestMessages(t *testing.T) {
 	b.follow(200, "#change button")
 	b.see("[role=status]", "Released 1 message.")
 	b.await(`!document.getElementById("blocked") && ` + textOf("summary .badge") + ` === "visible visible"`)
+
+	readAnExistingTopic(s, b)
+}
+
+// readAnExistingTopic creates a receive-only queue, and looks at what a Topic API client has written.
+func readAnExistingTopic(s *server, b *browser) {
+	s.create("clicks", nil)
+	s.writeToTopic("clicks", "tracker-1", "home page", "origin", markup, "trace", "\xff\x00")
+
+	b.open(200, "/ui/")
+	b.await(`[...document.querySelector("#create [name=deadLetterQueue]").list.options].map((o) => o.value).join() === "clicks,ordered.fifo,plain"`)
+	b.submit(400, "create", "name", "clikcs@audit", "type", "receive-only")
+	b.see("#create [role=alert]", "There is no topic named clikcs")
+	b.inspect("create-receive-only")
+
+	s.create("failed.fifo", object{"FifoQueue": "true"})
+	b.submit(200, "create", "name", "clicks@audit", "deadLetterQueue", "arn:aws:sqs:us-east-1:000000000000:failed.fifo")
+	b.see("[role=status].good", "The queue was created.")
+	b.see("h1", "clicks@audit.fifo FIFO Receive-only")
+	b.see("dl", "Dead letters failed.fifo")
+	b.await(textOf(".head button") + ` === "Purge queue Delete queue"`)
+	b.inspect("receive-only")
+
+	b.follow(200, ".tabs [href$=messages]")
+	b.click(".row summary")
+	b.see(".message[open]", "Producer tracker-1 Other metadata origin "+markup+" trace base64 /wA=")
+	b.inspect("metadata")
+	b.follow(200, ".crumb")
+	b.see("tbody th", "clicks@audit.fifo FIFO Receive-only")
+	b.inspect("receive-only-list")
 }
 
 func TestDeadLetters(t *testing.T) {
@@ -99,12 +132,18 @@ func TestDeadLetters(t *testing.T) {
 	b.see("[role=alert]", "The destination does not exist. Choose another queue.")
 	b.submit(200, "redrive", "destination", "", "MaxNumberOfMessagesPerSecond", "1")
 	b.await(`document.querySelector("progress").value > 0 && document.querySelector("progress").max === 100`)
+	b.see("#redriving", "may show messages that have been moved")
 	b.click("#updates")
 	b.see("#updates", "Paused")
 	b.inspect("dead-letters")
 	b.follow(200, ".task button")
 	b.see(".task .badge", "cancelled")
-	b.submit(200, "redrive")
+
+	// The open page stops listing the messages that a redrive has moved.
+	b.see("#messages summary", "from jobs")
+	s.call("StartMessageMoveTask", object{"SourceArn": "arn:aws:sqs:us-east-1:000000000000:failed"})
 	b.see(".task .badge", "completed cancelled")
+	b.see("#messages", "There are no messages")
+	b.inspect("redriven")
 	s.expect("GetQueueAttributes", object{"QueueUrl": "jobs", "AttributeNames": []string{"All"}}, `"ApproximateNumberOfMessages":"100"`)
 }

@@ -143,6 +143,22 @@ func TestScaling(t *testing.T) {
 	run(b, chromedp.Evaluate[chromedp.Void](`document.addEventListener("copy", () => { window.copied = String(getSelection()); })`))
 	b.click("[data-copy]")
 	b.await(`window.copied === ` + quote("http://"+s.SQS+"/000000000000/orders.fifo"))
+
+	// The open page charts rejections, and then a split.
+	run(b, chromedp.Evaluate[chromedp.Void](`getSelection().removeAllRanges()`))
+	s.expect("SendMessageBatch", object{"QueueUrl": "orders.fifo", "Entries": []object{
+		{"Id": "c", "MessageBody": "c", "MessageGroupId": "g"}, {"Id": "d", "MessageBody": "d", "MessageGroupId": "g"},
+	}}, "RequestThrottled")
+	b.await(`JSON.parse(document.getElementById("live").dataset.series).rejected.some((rate) => rate > 0)`)
+	b.see("#growth .u-label", "Accepted Rejected Capacity")
+	b.await(`/^[\d.]+ [\d.]+ 1$/.test(` + textOf("#growth .u-value") + `)`)
+	s.call("SetQueueAttributes", object{"QueueUrl": "orders.fifo", "Attributes": object{"YdbMinActivePartitions": "2", "YdbMaxActivePartitions": "2"}})
+	b.see("#growth .split", "2")
+	b.see("#growth .u-series:last-child .u-value", "2")
+	b.inspect("growth")
+	b.follow(200, ".tabs [href$=partitions]")
+	b.see("tbody th", "0 split at about")
+	b.inspect("split")
 }
 
 func TestStoredMinimum(t *testing.T) {

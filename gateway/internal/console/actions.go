@@ -26,47 +26,11 @@ func (c *Console) call(r *http.Request, action string, params map[string]any) er
 	return c.opts.Gateway.Call(r, c.event(r, action, name), params)
 }
 
-func (c *Console) createQueue(r *http.Request, form url.Values) (string, error) {
-	name := strings.TrimSpace(form.Get("name"))
-	fifo := form.Get("type") == "fifo" || api.IsFIFOName(name)
-	hasSuffix := api.IsFIFOName(name) || strings.HasSuffix(name, ".fifo")
-	if fifo && name != "" && !hasSuffix {
-		topic, consumer := api.SplitName(name)
-		name = strings.TrimSuffix(topic+".fifo@"+consumer, "@")
-	}
-	attributes := map[string]string{}
-	if fifo {
-		attributes[api.AttrFifoQueue] = "true"
-	}
-	for _, attribute := range []string{api.AttrVisibilityTimeout, api.AttrMinActivePartitions, api.AttrMaxActivePartitions} {
-		if value := strings.TrimSpace(form.Get(attribute)); value != "" {
-			attributes[attribute] = value
-		}
-	}
-	if shards := strings.TrimSpace(form.Get(api.AttrShards)); shards != "" && shards != "1" {
-		attributes[api.AttrShards] = shards
-		if fifo {
-			attributes[api.AttrDeduplicationScope] = api.ScopeMessageGroup
-		}
-	}
-	policy, err := c.redrivePolicy(form)
-	if err != nil {
-		return "", err
-	}
-	if policy != "" {
-		attributes[api.AttrRedrivePolicy] = policy
-	}
-	if _, exists := c.opts.Catalog.Look(name); exists { // CreateQueue would succeed.
-		return "", invalid("A queue named %s exists already.", name)
-	}
-	return queuePath(name), c.opts.Gateway.Call(r, c.event(r, "CreateQueue", name), map[string]any{"QueueName": name, "Attributes": attributes})
-}
-
 // redrivePolicy returns the RedrivePolicy that a form describes, or "" for none.
-func (c *Console) redrivePolicy(form url.Values) (string, error) {
-	target := strings.TrimSpace(form.Get(fieldDeadLetterQueue))
+func (c *Console) redrivePolicy(r *http.Request, form url.Values) (string, error) {
+	target, err := c.queueField(r, form, fieldDeadLetterQueue)
 	if target == "" {
-		return "", nil
+		return "", err
 	}
 	policy := map[string]any{"deadLetterTargetArn": c.opts.Gateway.ARN(target)}
 	if err := setNumber(policy, form, fieldMaxReceiveCount); err != nil {
@@ -84,7 +48,7 @@ func (c *Console) setAttributes(r *http.Request, form url.Values) (string, error
 			switch value := strings.TrimSpace(form.Get(a.Name)); {
 			case value == strings.TrimSpace(form.Get("was."+a.Name)):
 			case a.Name == fieldDeadLetterQueue, a.Name == fieldMaxReceiveCount:
-				policy, err := c.redrivePolicy(form)
+				policy, err := c.redrivePolicy(r, form)
 				if err != nil {
 					return "", err
 				}
@@ -134,7 +98,12 @@ func (c *Console) sendMessage(r *http.Request, form url.Values) (string, error) 
 		attributes[name] = map[string]string{"DataType": "String", "StringValue": value}
 	}
 	params["MessageAttributes"] = attributes
-	return "", c.call(r, "SendMessage", params)
+
+	name := queueName(r)
+	params["QueueUrl"] = c.opts.Gateway.ARN(name)
+	outcome, err := c.extension.Send(r, c.event(r, "SendMessage", name), params)
+	noteSend(form, outcome)
+	return "", err
 }
 
 func (c *Console) purgeQueue(r *http.Request, form url.Values) (string, error) {
@@ -156,7 +125,11 @@ func (c *Console) callConfirmed(r *http.Request, form url.Values, action string)
 func (c *Console) startRedrive(r *http.Request, form url.Values) (string, error) {
 	name := queueName(r)
 	params := map[string]any{"SourceArn": c.opts.Gateway.ARN(name)}
-	if destination := strings.TrimSpace(form.Get("destination")); destination != "" {
+	destination, err := c.queueField(r, form, "destination")
+	if err != nil {
+		return "", err
+	}
+	if destination != "" {
 		params["DestinationArn"] = c.opts.Gateway.ARN(destination)
 	}
 	if err := setNumber(params, form, "MaxNumberOfMessagesPerSecond"); err != nil {

@@ -48,12 +48,17 @@ func (c *Console) changeMessages(r *http.Request, form url.Values) (string, erro
 		return "", errNoPage
 	}
 
+	to, err := c.queueField(r, form, "to")
+	if err != nil {
+		return "", err
+	}
+
 	query.PageToken = form.Get("after")
 	done, continued := parseTally(form.Get(fieldTally))
 	change := &admin.Change{
 		Walk:          admin.Walk{Query: query},
 		Action:        action.Name,
-		To:            form.Get("to"),
+		To:            to,
 		Positions:     strings.Fields(strings.Join(form[fieldPositions], " ")),
 		SkippedGroups: form.Get(fieldSkippedGroups),
 		Tally:         done.Tally,

@@ -154,16 +154,15 @@ func parseCounted(text string) *counted {
 // destinations are the other queues that can take the messages of a queue.
 type destinations struct {
 	Names   []string
-	TooMany bool // Names is empty then
+	TooMany bool // Names has only the first ones then
 }
 
 func (c *Console) destinationsOf(source *admin.Queue) destinations {
 	names := c.opts.Catalog.Select("", maxDestinations+1, func(q catalog.Queue) bool {
-		writable := !q.Changefeed && !q.ReceiveOnly()
-		return q.Name != source.Name && q.FIFO == source.FIFO && writable
+		return q.Name != source.Name && q.FIFO == source.FIFO && !receiveOnly(&q)
 	})
 	if len(names) > maxDestinations {
-		return destinations{TooMany: true}
+		return destinations{Names: names[:maxDestinations], TooMany: true}
 	}
 	return destinations{Names: names}
 }

@@ -31,6 +31,7 @@ const (
 // Console serves the web console. It implements admin.Console.
 type Console struct {
 	opts           Options
+	extension      Extension
 	mux            *http.ServeMux
 	assets         *assets
 	templates      map[string]*template.Template
@@ -40,12 +41,12 @@ type Console struct {
 }
 
 // New returns a Console, which samples the queues in use until it is closed.
-func New(opts Options) (*Console, error) {
+func New(opts Options, extension Extension) (*Console, error) {
 	if opts.Gateway == nil || opts.Catalog == nil {
 		return nil, errors.New("console: Gateway and Catalog are required")
 	}
 	opts.Logger = cmp.Or(opts.Logger, slog.New(slog.DiscardHandler))
-	c := &Console{opts: opts, mux: http.NewServeMux(), sessions: newSessions(opts.Token)}
+	c := &Console{opts: opts, extension: extension, mux: http.NewServeMux(), sessions: newSessions(opts.Token)}
 	c.slots = make(chan struct{}, maxInFlight)
 	c.exports = make(chan struct{}, maxExports)
 	var err error
@@ -56,7 +57,11 @@ func New(opts Options) (*Console, error) {
 		return nil, err
 	}
 	c.route()
-	c.sampler = newSampler(opts.Gateway, opts.Catalog.ServerTime)
+	queues := struct {
+		counter
+		reporter
+	}{opts.Gateway, extension}
+	c.sampler = newSampler(queues, opts.Catalog.ServerTime)
 	return c, nil
 }
 
@@ -159,7 +164,7 @@ func (c *Console) admit(w http.ResponseWriter, r *http.Request, slots chan struc
 		Navigation: true, SignedIn: session != "", ReadOnly: c.opts.ReadOnly, CSRF: c.sessions.csrfToken(session),
 		Self: with(r.URL), Params: r.URL.Query(), status: http.StatusOK,
 	}
-	p.Notice, p.NothingDone = notice(p.Params.Get("done"))
+	p.Notice, p.Caution = notice(p.Params.Get("done"))
 	select {
 	case slots <- struct{}{}:
 		return p

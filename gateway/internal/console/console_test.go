@@ -16,6 +16,7 @@ import (
 	"sqsgate/consumer"
 	"sqsgate/gateway/admin"
 	"sqsgate/gateway/catalog"
+	"sqsgate/internal/writes"
 )
 
 // busyQueues is a counter of queues that are all in use. Those in loaded can be counted in memory.
@@ -37,6 +38,13 @@ func (b *busyQueues) Depth(context.Context, *catalog.Queue) (consumer.Depth, err
 	b.serverCalls.Add(1)
 	return consumer.Depth{}, nil
 }
+
+func (b *busyQueues) DepthAndWrites(ctx context.Context, q *catalog.Queue) (consumer.Depth, []writes.Report, error) {
+	d, err := b.Depth(ctx, q)
+	return d, nil, err
+}
+
+func (b *busyQueues) OwnWrites(*catalog.Queue) writes.Report { return writes.Report{} }
 
 func (b *busyQueues) TopicLoad(context.Context, *catalog.Queue) (catalog.TopicLoad, error) {
 	b.serverCalls.Add(1)
@@ -132,7 +140,7 @@ func TestSeriesHaveGapsWhereNothingIsKnown(t *testing.T) {
 		{at: 20_000, written: 25, visible: 15},
 		{at: 900_000, written: 26, visible: 16}, // long after
 		{at: 910_000, written: 3, visible: 3},   // The server has removed a partition.
-	})
+	}, nil, limits{})
 	if got, want := fmt.Sprint(got["time"], got["visible"], got["in"], got["out"]),
 		"[10 20 30 900 910] [5 15 <nil> 16 3] [<nil> 2 <nil> <nil> <nil>] [<nil> 1 <nil> <nil> <nil>]"; got != want {
 		t.Errorf("got %s, want %s", got, want)

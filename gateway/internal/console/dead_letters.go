@@ -3,6 +3,7 @@ package console
 import (
 	"context"
 	"net/http"
+	"slices"
 
 	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/internal/sns/topics"
@@ -20,6 +21,23 @@ type deadLetters struct {
 	OwnTopic bool
 	// Republished reports that it has no effect, because an SNS topic would deliver the dead letters to the queue again.
 	Republished bool
+	// FirstPage is the link to the first page of the list.
+	FirstPage string
+}
+
+// Redriving reports whether a redrive is moving messages out of the queue.
+func (d deadLetters) Redriving() bool {
+	return slices.ContainsFunc(d.Tasks, func(t catalog.Task) bool { return t.Status.Active() })
+}
+
+// LastEnded returns the ID of the latest redrive that has ended, or "". When it changes, the page loads its list again.
+func (d deadLetters) LastEnded() string {
+	for _, t := range d.Tasks {
+		if !t.Status.Active() {
+			return t.ID
+		}
+	}
+	return ""
 }
 
 // Searching reports whether the list is the result of a search. A button for all messages would mislead then.
@@ -31,6 +49,7 @@ func (c *Console) deadLettersView(ctx context.Context, r *http.Request, p *page)
 	p.template = "dead-letters"
 	p.Tab = "dead-letters"
 	d := deadLetters{Tasks: c.opts.Catalog.MoveTasks(p.Queue.Name)}
+	d.FirstPage = with(r.URL, "after", "", "progress", "", "earlier", "")
 	target, _ := c.opts.Catalog.Look(p.Queue.DeadLetter.Target)
 	d.OwnTopic = target.Topic == p.Queue.Topic
 	d.Republished = topics.SubscribersIn(c.opts.Catalog).Republishes(p.Queue.DeadLetter.Target, p.Queue.Name)

@@ -11,7 +11,7 @@
 //
 // static/htmx.min.js is dist/htmx.min.js of the npm package htmx.org 2.0.11, unchanged.
 //
-// The only state is the history of queue depths and topic loads. The sampler fills it from one goroutine that
+// The only state is the history of queue depths, sends, splits and topic loads. The sampler fills it from one goroutine that
 // follows the queues in use, and from a bounded number that count or describe queues for a page. Close joins
 // them. Counting never opens a queue or keeps it open, and adds no work to SQS requests.
 // history.mu is never held during a call to the Gateway.

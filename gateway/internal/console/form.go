@@ -58,7 +58,7 @@ func (c *Console) act(w http.ResponseWriter, r *http.Request, p *page, actions m
 		if strings.Contains(next, "?") {
 			separator = "&"
 		}
-		done := cmp.Or(form.Get(fieldTally), name)
+		done := cmp.Or(form.Get(fieldTally), form.Get(fieldCaution), name)
 		redirect(w, r, next+separator+"done="+url.QueryEscape(done), http.StatusSeeOther)
 		return true
 	}
@@ -135,33 +135,4 @@ func confirmed(form url.Values, kind, name string) error {
 		return invalid("This is not the %s's name, so nothing was changed.", kind)
 	}
 	return nil
-}
-
-// notice returns the text that follows a successful action. The URL only names the action or has its tally, so that
-// a link cannot put words into the page.
-func notice(action string) (text string, nothingDone bool) {
-	if t, ok := parseTally(action); ok {
-		return t.Summary(), t.Changed == 0
-	}
-	return map[string]string{
-		"create":     "The queue was created.",
-		"delete":     "The queue was deleted.",
-		"purge":      "The queue was purged.",
-		"send":       "The message was sent.",
-		"attributes": "The attributes were saved.",
-		"tag":        "The tag was saved.",
-		"untag":      "The tag was removed.",
-		"redrive":    "The redrive has started.",
-		"cancel":     "The redrive was asked to stop.",
-
-		"replay":        "The replay has started.",
-		"cancel-replay": "The replay was asked to stop.",
-
-		"create-topic": "The topic was created.",
-		"delete-topic": "The topic was deleted.",
-		"subscribe":    "The queue is subscribed.",
-		"unsubscribe":  "The subscription was removed.",
-		"publish":      "The message was published.",
-		"policy":       "The policy was saved.",
-	}[action], false
 }

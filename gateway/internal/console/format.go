@@ -22,6 +22,7 @@ func formats() template.FuncMap {
 		"millis":     func(seconds int64) int64 { return seconds * 1000 },
 		"utc":        func(ms int64) string { return time.UnixMilli(ms).UTC().Format(time.RFC3339) },
 		"absolute":   formatTime,
+		"clock":      formatClock,
 		"reason":     describeReason,
 		"highlight":  highlight,
 		"relative":   func(ms int64) string { return formatRelative(time.Until(time.UnixMilli(ms))) },
@@ -104,6 +105,12 @@ func formatAge(seconds float64) string {
 // formatTime formats milliseconds since 1970 in UTC, which the header of every page names. The fields
 // of a search accept the result.
 func formatTime(ms int64) string { return time.UnixMilli(ms).UTC().Format(time.DateTime) }
+
+// formatClock is like formatTime, but leaves out today's date.
+func formatClock(ms int64) string {
+	today := time.Now().UTC().Format(time.DateOnly)
+	return strings.TrimPrefix(formatTime(ms), today+" ")
+}
 
 func formatZonedTime(ms int64) string { return formatTime(ms) + " UTC" }
 

@@ -12,7 +12,7 @@ import (
 
 const (
 	// A chart covers chartSpan with at most one point per sampleInterval. With maxCharts, that
-	// bounds the points of all queues to about 8 MiB.
+	// bounds the points of all queues to about 12 MiB. A split adds a point.
 	chartSpan      = time.Hour
 	sampleInterval = 10 * time.Second
 	maxCharts      = 500
@@ -27,11 +27,18 @@ type sample struct {
 	written int64 // consumer.Depth.Written
 	// The counts saturate, and oldest is the age in seconds.
 	visible, inFlight, delayed, oldest uint32
+
+	rejected     uint32  // see growth
+	active       uint32  // partitions; 0 if unknown
+	atWriteSpeed float32 // the messages per second that a partition's write speed allows; 0 if unknown
 }
 
 func sampleOf(d consumer.Depth, now time.Time) sample {
 	small := func(n int64) uint32 { return uint32(min(max(n, 0), 1<<32-1)) }
-	return sample{now.UnixMilli(), d.Written, small(d.Visible), small(d.InFlight), small(d.Delayed), small(int64(d.Age(now).Seconds()))}
+	return sample{
+		at: now.UnixMilli(), written: d.Written,
+		visible: small(d.Visible), inFlight: small(d.InFlight), delayed: small(d.Delayed), oldest: small(int64(d.Age(now).Seconds())),
+	}
 }
 
 func (s sample) total() int64 { return int64(s.visible) + int64(s.inFlight) + int64(s.delayed) }
@@ -82,6 +89,7 @@ type record struct {
 	load          catalog.TopicLoad
 	described     time.Time // when the latest description of the load began
 	heldBackSince time.Time // zero unless the latest round found the sends held back
+	growth        growth
 }
 
 // chart holds the points of a queue.
@@ -146,6 +154,7 @@ func (h *history) add(key queueKey, d consumer.Depth, err error) {
 		return
 	}
 	s := sampleOf(d, h.serverTime())
+	r.growth.fill(&s)
 	r.latest = s
 	r.Counted = true
 	r.Trouble = ""
@@ -162,9 +171,16 @@ func (h *history) add(key queueKey, d consumer.Depth, err error) {
 	}
 }
 
+// isDueAfter reports whether a sample should become the next point of a chart.
+func (s sample) isDueAfter(last sample) bool {
+	if s.active > last.active { // The capacity rises where the split is marked.
+		return s.since(last) >= minRateSpan
+	}
+	return s.since(last) >= sampleInterval*9/10 // Counts vary in duration, so a point may come a little early.
+}
+
 func (c *chart) add(s sample) {
-	// Counts vary in duration, so a point may come a little early.
-	if n := len(c.points); n > 0 && s.since(c.points[n-1]) < sampleInterval*9/10 {
+	if n := len(c.points); n > 0 && !s.isDueAfter(c.points[n-1]) {
 		return
 	}
 	c.points = append(slices.DeleteFunc(c.points, func(p sample) bool { return s.since(p) > chartSpan }), s)

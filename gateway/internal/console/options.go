@@ -10,8 +10,10 @@ import (
 	"sqsgate/consumer"
 	"sqsgate/gateway/admin"
 	"sqsgate/gateway/catalog"
+	"sqsgate/gateway/internal/operator"
 	"sqsgate/gateway/internal/sns/topics"
 	"sqsgate/internal/audit"
+	"sqsgate/internal/writes"
 )
 
 // Options configures a Console. Gateway and Catalog are required.
@@ -63,6 +65,32 @@ type Gateway interface {
 	// CallSNS runs the SNS action record.Action, whose name begins with "sns:". It writes the audit log as Call
 	// does.
 	CallSNS(r *http.Request, record audit.Event, params url.Values) error
+}
+
+// Extension has the further methods of the Gateway. That interface is released, so it cannot get them.
+type Extension interface {
+	reporter
+	// Send runs SendMessage as Call does, and Publish runs sns:Publish as CallSNS does. Both also return what has
+	// become of the message.
+	Send(r *http.Request, record audit.Event, params map[string]any) (operator.SendOutcome, error)
+	Publish(r *http.Request, record audit.Event, params url.Values) (operator.SendOutcome, error)
+	// Create runs CreateQueue as Call does, and reports whether it has created the topic. With needsTopic, it returns
+	// catalog.ErrNotFound instead of doing that.
+	Create(r *http.Request, record audit.Event, params map[string]any, needsTopic bool) (newTopic bool, err error)
+}
+
+// reporter reports on the sends to the topic of a queue.
+type reporter interface {
+	// OwnWrites covers this gateway, and uses only memory.
+	OwnWrites(q *catalog.Queue) writes.Report
+	// DepthAndWrites is like Depth. It also returns the reports of this gateway and of the queue's owners.
+	DepthAndWrites(ctx context.Context, q *catalog.Queue) (consumer.Depth, []writes.Report, error)
+}
+
+// source is what the sampler reads.
+type source interface {
+	counter
+	reporter
 }
 
 // counter counts the messages of queues without opening them or keeping them open.

@@ -38,12 +38,15 @@ type page struct {
 	// action's name, and form what the user entered.
 	Notice, Error, Failed string
 	form                  url.Values
-	// NothingDone means that the Notice is about a change that has skipped every message.
-	NothingDone bool
+	// Caution means that the action of the Notice may not have done what the user expects.
+	Caution bool
+	// Suggestions are the names that the fields for a queue offer.
+	Suggestions []string
 
-	Queue   *admin.Queue // nil unless the page belongs to a queue
-	Deletes string       // see deletionOf
-	Data    any          // belongs to the view
+	Queue       *admin.Queue // nil unless the page belongs to a queue
+	ReceiveOnly bool         // of the Queue
+	Deletes     string       // see deletionOf
+	Data        any          // belongs to the view
 }
 
 // Entered returns what the user entered in a field if the given action failed, and otherwise initial.

@@ -8,6 +8,7 @@ import (
 	"strconv"
 
 	"sqsgate/gateway/admin"
+	"sqsgate/internal/writes"
 )
 
 // maxTreeDepth bounds the indentation of the tree of splits.
@@ -15,7 +16,7 @@ const maxTreeDepth = 12
 
 type partitionList struct {
 	Rows   []partitionRow
-	Active int
+	Active int64
 	Pager  pager
 }
 
@@ -30,6 +31,8 @@ type partitionRow struct {
 	// Backlog is the number of unfinished messages. Unless Exact, it is all uncommitted ones.
 	Backlog int64
 	Exact   bool
+	// Split is when the partition split, in ms since 1970. It is 0 if it has not, or if the time is unknown.
+	Split int64
 }
 
 // Speed returns the bytes written per second.
@@ -38,15 +41,40 @@ func (r partitionRow) Speed() int64 { return int64(r.Write.BytesPerSecond) }
 func (c *Console) partitionsView(_ context.Context, r *http.Request, p *page) error {
 	p.template = "partitions"
 	p.Tab = "partitions"
-	var list partitionList
+	q, found := c.opts.Catalog.Look(p.Queue.Name)
+	if !found {
+		return admin.ErrNoQueue
+	}
+
+	var layout writes.Layout
 	for i := range p.Queue.Partitions {
+		layout.LastID = max(layout.LastID, p.Queue.Partitions[i].ID)
 		if p.Queue.Partitions[i].Active {
-			list.Active++
+			layout.Active++
 		}
 	}
+	if len(p.Queue.Troubles) == 0 { // Otherwise the partitions of a shard may be missing.
+		c.sampler.addLayout(keyOfQueue(&q), layout)
+	}
+
+	list := partitionList{Active: layout.Active}
 	list.Rows, list.Pager = paginate(r, splitTree(p.Queue.Partitions))
+	splits := c.sampler.splits(keyOfQueue(&q))
+	for i := range list.Rows {
+		list.Rows[i].Split = splitTime(list.Rows[i].Partition, splits)
+	}
 	p.Data = list
 	return nil
+}
+
+// splitTime returns when the children of a partition appeared, or 0.
+func splitTime(p *admin.Partition, splits []split) int64 {
+	for _, s := range splits {
+		if slices.ContainsFunc(p.Children, func(id int64) bool { return s.firstID <= id && id <= s.lastID }) {
+			return s.at
+		}
+	}
+	return 0
 }
 
 // splitTree lists each partition after its first known parent, and siblings in order of their keys.

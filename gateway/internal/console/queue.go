@@ -61,12 +61,17 @@ func (c *Console) ofQueue(show view) view {
 			return moved(queuePath(p.Queue.Name))
 		}
 		p.Title = p.Queue.Name
+		q, _ := c.opts.Catalog.Look(p.Queue.Name)
+		p.ReceiveOnly = receiveOnly(&q)
 		if !c.opts.ReadOnly && !isLiveUpdate(r) { // The others do not show the dialog.
 			p.Deletes = c.deletionOf(ctx, p.Queue.Name)
 		}
 		return show(ctx, r, p)
 	}
 }
+
+// receiveOnly reports whether no message can be sent or moved to a queue.
+func receiveOnly(q *catalog.Queue) bool { return q.Changefeed || q.ReceiveOnly() }
 
 // deletionOf returns what DeleteQueue would remove in YDB: "topic", "consumer", or "" if that is not known in time.
 func (c *Console) deletionOf(ctx context.Context, name string) string {
@@ -108,10 +113,15 @@ func (c *Console) queueView(_ context.Context, r *http.Request, p *page) error {
 	}
 	key := keyOfQueue(&q)
 	c.sampler.view(key)
+	c.sampler.describe(c.sampler.describes, []*catalog.Queue{&q}, 0, queueCountWait) // The count records these partitions.
 	c.sampler.refresh(c.sampler.batches, []*catalog.Queue{&q}, 1, 0, queueCountWait)
-	c.sampler.describe(c.sampler.describes, []*catalog.Queue{&q}, 0, queueCountWait)
-	series, err := json.Marshal(seriesOf(c.sampler.points(key)))
-	p.Data = queueOverview{c.sampler.stats(key), c.scalingOf(&q), string(series), attributeGroups(p), c.queueURL(r, q.Name)}
+
+	series, err := json.Marshal(seriesOf(c.sampler.points(key), c.sampler.splits(key), c.limitsOf(&q)))
+	p.Data = queueOverview{
+		queueStats: c.sampler.stats(key), Scaling: c.scalingOf(&q), Series: string(series),
+		Attributes: attributeGroups(p), URL: c.queueURL(r, q.Name),
+	}
+	p.Suggestions = c.suggestions(r, func(other *catalog.Queue) bool { return other.Topic != q.Topic && other.FIFO == q.FIFO })
 	return err
 }
 
@@ -125,33 +135,4 @@ func (c *Console) queueURL(r *http.Request, name string) string {
 		u.Host = net.JoinHostPort((&url.URL{Host: r.Host}).Hostname(), u.Port())
 	}
 	return u.String() + "/" + c.opts.Account + "/" + name
-}
-
-// seriesOf returns the lines of the charts by name. A nil value is a gap.
-func seriesOf(points []sample) map[string][]any {
-	series := make(map[string][]any)
-	add := func(at int64, values ...any) {
-		values = append([]any{at / 1000}, values...)
-		for i, name := range []string{"time", "visible", "inFlight", "delayed", "oldest", "in", "out"} {
-			var value any
-			if i < len(values) {
-				value = values[i]
-			}
-			series[name] = append(series[name], value)
-		}
-	}
-	var previous sample
-	for _, s := range points {
-		r, known := ratesBetween(previous, s)
-		if known {
-			add(s.at, s.visible, s.inFlight, s.delayed, s.oldest, float32(r.In), float32(r.Out))
-		} else {
-			if previous.at != 0 && s.since(previous) > maxRateSpan {
-				add(previous.at + sampleInterval.Milliseconds())
-			}
-			add(s.at, s.visible, s.inFlight, s.delayed, s.oldest)
-		}
-		previous = s
-	}
-	return series
 }

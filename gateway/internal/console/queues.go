@@ -6,7 +6,6 @@ import (
 	"math"
 	"net/http"
 	"slices"
-	"strings"
 	"time"
 
 	"sqsgate/gateway/api"
@@ -66,6 +65,9 @@ type queueRow struct {
 	IsDeadLetter    bool
 }
 
+// RejectsSends reports whether the queue is receive-only.
+func (r queueRow) RejectsSends() bool { return receiveOnly(r.Queue) }
+
 // heading is the heading of a column, which links to the list sorted by it.
 type heading struct {
 	Key, Title, Link string
@@ -101,7 +103,7 @@ func (c *Console) queuesView(ctx context.Context, r *http.Request, p *page) erro
 		return err
 	}
 	query := r.URL.Query()
-	list := &queueList{Search: strings.TrimSpace(query.Get("q")), Sort: query.Get("sort"), Order: query.Get("order")}
+	list := &queueList{Search: c.nameIn(r, query.Get("q")), Sort: query.Get("sort"), Order: query.Get("order")}
 	var all, found []*catalog.Queue
 	isTarget := c.opts.Gateway.DeadLetterQueues()
 	for q := range c.opts.Gateway.All {
@@ -127,6 +129,7 @@ func (c *Console) queuesView(ctx context.Context, r *http.Request, p *page) erro
 		list.Totals.add(c.sampler.stats(keyOfQueue(q)), isTarget[q.Name])
 	}
 	p.Data = list
+	p.Suggestions = c.suggestions(r, func(*catalog.Queue) bool { return true })
 	return nil
 }
 

@@ -106,7 +106,12 @@ func (c *Console) startReplay(r *http.Request, form url.Values) (string, error) 
 	if err != nil {
 		return "", err
 	}
-	request := admin.ReplayRequest{MessageQuery: query, To: form.Get("to"), Rate: int(rate), Plan: form.Get("plan")}
+	to, err := c.queueField(r, form, "to")
+	if err != nil {
+		return "", err
+	}
+
+	request := admin.ReplayRequest{MessageQuery: query, To: to, Rate: int(rate), Plan: form.Get("plan")}
 	started, err := c.opts.Gateway.StartReplay(r.Context(), queueName(r), request)
 	record := c.event(r, "", queueName(r))
 	request.Audit(&record, started, err)

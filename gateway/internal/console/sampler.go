@@ -11,6 +11,7 @@ import (
 
 	"sqsgate/gateway/catalog"
 	"sqsgate/internal/clock"
+	"sqsgate/internal/writes"
 )
 
 const (
@@ -41,7 +42,7 @@ const (
 // if it cannot ask the owner.
 type sampler struct {
 	*history
-	counter counter
+	counter source
 	visited atomic.Int64 // when a page was last shown, steady ns
 
 	batches, sweeps, describes, describeSweeps chan struct{} // slots
@@ -53,7 +54,7 @@ type sampler struct {
 	running  sync.WaitGroup
 }
 
-func newSampler(c counter, serverTime func() time.Time) *sampler {
+func newSampler(c source, serverTime func() time.Time) *sampler {
 	s := &sampler{
 		history: newHistory(serverTime), counter: c,
 		batches: make(chan struct{}, maxBatches), sweeps: make(chan struct{}, 1),
@@ -97,7 +98,11 @@ func (s *sampler) round(ctx context.Context) {
 		throttledAt, _ := s.counter.LastThrottled(q)
 		s.noteThrottling(key, throttledAt)
 
-		if ctx.Err() == nil && s.follows(key, s.counter.InUse(q)) && !s.countLoaded(ctx, q) {
+		if ctx.Err() != nil || !s.follows(key, s.counter.InUse(q)) {
+			continue
+		}
+		s.addWrites(key, []writes.Report{s.counter.OwnWrites(q)}, false)
+		if !s.countLoaded(ctx, q) {
 			stored = append(stored, q)
 		}
 	}
@@ -136,7 +141,8 @@ func (s *sampler) due(queues []*catalog.Queue, maxAge time.Duration) (due []*cat
 func (s *sampler) count(ctx context.Context, queues []*catalog.Queue, maxAge time.Duration) {
 	inBatch(ctx, queues, func(q *catalog.Queue) {
 		if key := keyOfQueue(q); s.claim(key, maxAge) {
-			d, err := s.counter.Depth(ctx, q)
+			d, reports, err := s.counter.DepthAndWrites(ctx, q)
+			s.addWrites(key, reports, err == nil)
 			s.add(key, d, err)
 		}
 	})

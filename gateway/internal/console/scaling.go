@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"sqsgate/gateway/catalog"
+	"sqsgate/internal/writes"
 )
 
 const (
@@ -26,7 +27,7 @@ type scaling struct {
 	FIFORate      int64 // messages per second of one partition; 0 for a standard queue
 	WriteSpeedOff bool  // as in Options
 	// Messages is the rate of writes, and MessageLimit what the active partitions accept. Both are 0 unless
-	// the queue is a FIFO queue with a known rate.
+	// the queue is a FIFO queue that accepts sends, and its rate is known.
 	Messages, MessageLimit float64
 	// HeldBack means that a limit of a partition has recently rejected or delayed sends.
 	// ByMessageRate means that the limit was a message rate, the gateway's or the server's.
@@ -55,7 +56,7 @@ func (c *Console) scalingOf(q *catalog.Queue) *scaling {
 	if q.FIFO {
 		s.FIFORate = int64(c.opts.Gateway.FIFORate())
 	}
-	if q.FIFO && stats.HasRates {
+	if q.FIFO && !receiveOnly(q) && stats.HasRates { // The message rate limits only sends.
 		s.Messages = stats.In
 		s.MessageLimit = float64(load.Active * s.FIFORate)
 	}
@@ -147,6 +148,7 @@ func (h *history) setLoad(key queueKey, load catalog.TopicLoad) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.record(key).load = load
+	h.observe(key, writes.Layout{Active: load.Active, LastID: load.LastID, WriteSpeed: load.WriteSpeed}, true)
 }
 
 // load returns the latest load of a queue's topic, or the zero value if it is not known.

@@ -60,8 +60,15 @@ func (c *Console) setTopicPolicy(r *http.Request, form url.Values) (string, erro
 }
 
 func (c *Console) subscribe(r *http.Request, form url.Values) (string, error) {
-	queue := strings.TrimSpace(form.Get("queue"))
-	deadLetters := strings.TrimSpace(form.Get(fieldDeadLetterQueue))
+	queue, err := c.queueField(r, form, "queue")
+	if err != nil {
+		return "", err
+	}
+	deadLetters, err := c.queueField(r, form, fieldDeadLetterQueue)
+	if err != nil {
+		return "", err
+	}
+
 	for _, name := range []string{queue, deadLetters} {
 		if name != "" && !c.opts.Catalog.Has(name) { // Subscribe would succeed, and publications would be lost.
 			return "", invalid("There is no queue named %.512s.", name)
@@ -102,5 +109,10 @@ func (c *Console) publish(r *http.Request, form url.Values) (string, error) {
 		params.Set(entry+"Value.DataType", "String")
 		params.Set(entry+"Value.StringValue", value)
 	}
-	return "", c.callSNS(r, "Publish", params)
+
+	name := r.PathValue("name")
+	params.Set("TopicArn", c.opts.Gateway.TopicARN(name))
+	outcome, err := c.extension.Publish(r, c.event(r, "sns:Publish", name), params)
+	noteSend(form, outcome)
+	return "", err
 }

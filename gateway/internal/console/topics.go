@@ -63,5 +63,6 @@ func (c *Console) topicView(ctx context.Context, r *http.Request, p *page) error
 	shown := topicOverview{Overview: t}
 	shown.Rows, shown.Pager = paginate(r, t.List)
 	p.Data = shown
+	p.Suggestions = c.suggestions(r, func(q *catalog.Queue) bool { return t.FIFO || !q.FIFO })
 	return nil
 }

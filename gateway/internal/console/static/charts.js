@@ -6,22 +6,44 @@
   const clock = (s) => new Date(s * 1000).toLocaleTimeString([], { hour: "2-digit", minute: "2-digit", hourCycle: "h23", timeZone: "UTC" });
   const whole = [0, 1, 2, 3, 4, 5, 6, 7, 8, 9].flatMap((power) => [1, 2, 5].map((n) => n * 10 ** power));
   const durations = [1, 2, 5, 10, 30, 60, 120, 300, 600, 1800, 3600, 7200, 21600, 43200, 86400, 172800, 432000];
-  // Each line is its series, its label and its color.
+  // Each line is its series, its label, its color, and further options of uPlot.
+  const limit = { fill: undefined, dash: [6, 4], paths: uPlot.paths.stepped({ align: 1 }) };
   const kinds = {
+    sends: { format: number, marked: true, lines: [["in", "Accepted", "--accent"], ["rejected", "Rejected", "--bad"], ["capacity", "Capacity", "--faint", limit]] },
+    writes: { format: number, marked: true, lines: [["in", "Written", "--accent"]] },
     depth: { format: number, steps: whole, lines: [["visible", "Visible", "--visible"], ["inFlight", "In flight", "--in_flight"], ["delayed", "Delayed", "--delayed"]] },
     rates: { format: number, lines: [["in", "In", "--accent"], ["out", "Out", "--good"]] },
     age: { format: age, steps: durations, lines: [["oldest", "Oldest", "--warn"]] },
   };
   const color = (name, alpha = "") => () => getComputedStyle(document.documentElement).getPropertyValue(name).trim() + alpha;
-  const size = (element) => ({ width: element.clientWidth, height: 170 });
-  // A young history is stretched, but to no less than five minutes.
-  const span = (from, to) => to == null ? [null, null] : [Math.max(to - 3600, Math.min(from, to - 300)), to];
+  const size = (element) => ({ width: element.clientWidth, height: kinds[element.dataset.chart].marked ? 220 : 170 });
+  // A young history is stretched, but to no less than two minutes.
+  const span = (from, to) => to == null ? [null, null] : [Math.max(to - 3600, Math.min(from, to - 120)), to];
 
-  function options({ format, steps, lines }) {
+  const allSeries = () => JSON.parse(document.getElementById("live").dataset.series);
+
+  // markSplits draws a line for each split. Of splits that are close together, only the last has a label.
+  function markSplits(u) {
+    const { min, max } = u.scales.x;
+    const splits = (allSeries().splits ?? []).filter(([at]) => min != null && at >= min);
+    const lefts = splits.map(([at]) => u.valToPos(Math.min(at, max), "x"));
+    for (const old of u.over.querySelectorAll(".split")) old.remove();
+    splits.forEach(([, active], i) => {
+      const mark = document.createElement("div");
+      mark.className = "split";
+      mark.style.left = lefts[i] + "px";
+      const crowded = lefts[i + 1] - lefts[i] < 24;
+      if (!crowded) mark.append(Object.assign(document.createElement("span"), { textContent: active }));
+      u.over.append(mark);
+    });
+  }
+
+  function options({ format, steps, lines, marked }) {
     const axis = { stroke: color("--faint"), font: "11px " + getComputedStyle(document.body).fontFamily, ticks: { show: false } };
     return {
       tzDate: (s) => uPlot.tzDate(new Date(s * 1000), "Etc/UTC"),
-      padding: [8, 14, 0, 0],
+      padding: [marked ? 22 : 8, 14, 0, 0],
+      hooks: { draw: marked ? [markSplits] : [] },
       scales: {
         x: { range: (u) => span(u.data[0][0], u.data[0].at(-1)) }, // uPlot's own range for one point is a day.
         y: { range: (u, low, high) => [0, Math.max(high * 1.1, 1)] },
@@ -30,17 +52,18 @@
         { ...axis, size: 28, space: 56, incrs: [60, 120, 300, 600, 900, 1800], grid: { show: false }, values: (u, times) => times.map(clock) },
         { ...axis, size: 48, ...steps && { incrs: steps }, grid: { stroke: color("--line"), width: 1 }, values: (u, values) => values.map(format) },
       ],
-      series: [{}, ...lines.map(([, label, name]) => ({
+      series: [{}, ...lines.map(([, label, name, more]) => ({
         label, width: 1.75, stroke: color(name), fill: color(name, "14"), points: { show: (u) => u.data[0].length < 4, size: 5, fill: color(name) },
         // Without a cursor, the legend shows the latest value.
         value: (u, value, series, at) => (value = at == null ? u.data[series].at(-1) : value) == null ? "–" : format(value),
+        ...more,
       }))],
       cursor: { y: false, drag: { x: false, y: false }, sync: { key: "time" } },
     };
   }
 
   function data({ lines }) {
-    const series = JSON.parse(document.getElementById("live").dataset.series);
+    const series = allSeries();
     return ["time", ...lines.map(([name]) => name)].map((name) => series[name] ?? []);
   }
 

@@ -39,25 +39,25 @@
 
   document.querySelector("form[data-continue]")?.submit();
 
-  const ticked = document.getElementById("ticked");
-  if (ticked) {
+  // The end of a redrive replaces the list, so its elements are looked up each time.
+  const rows = () => [...document.querySelectorAll("[name=row]")];
+  const updateTicked = () => {
+    const ticked = document.getElementById("ticked");
+    if (!ticked) return;
     const all = document.getElementById("tick-all");
-    const rows = () => [...document.querySelectorAll("[name=row]")];
-    const update = () => {
-      const count = rows().filter((row) => row.checked).length;
-      all.checked = count > 0 && count === rows().length;
-      all.indeterminate = count > 0 && !all.checked;
-      ticked.querySelector("output").textContent = count ? `${count} ticked` : "Tick all on this page";
-      for (const button of ticked.querySelectorAll("button")) button.disabled = count === 0;
-    };
-    document.addEventListener("change", ({ target }) => {
-      if (target === all) rows().forEach((row) => { row.checked = all.checked; });
-      update();
-    });
-    // A search adds rows, and the browser restores the ticks when the user goes back.
-    document.addEventListener("htmx:afterSettle", update);
-    addEventListener("pageshow", update);
-  }
+    const count = rows().filter((row) => row.checked).length;
+    all.checked = count > 0 && count === rows().length;
+    all.indeterminate = count > 0 && !all.checked;
+    ticked.querySelector("output").textContent = count ? `${count} ticked` : "Tick all on this page";
+    for (const button of ticked.querySelectorAll("button")) button.disabled = count === 0;
+  };
+  document.addEventListener("change", ({ target }) => {
+    if (target.id === "tick-all") rows().forEach((row) => { row.checked = target.checked; });
+    updateTicked();
+  });
+  // A search adds rows, and the browser restores the ticks when the user goes back.
+  document.addEventListener("htmx:afterSettle", updateTicked);
+  addEventListener("pageshow", updateTicked);
 
   // A stopped search drops the step in flight, and repeats it when it is continued.
   const setStopped = (more, stopped, failed = false) => {
@@ -84,6 +84,15 @@
   const show = (state) => { button.textContent = button.dataset.state = state; };
   button.hidden = false;
   button.addEventListener("click", () => show((paused = !paused) ? "Paused" : "Live"));
+
+  // A list of dead letters is outdated once a redrive has ended. If its request fails, the next update repeats it.
+  let listedAfter = live().dataset.lastEnded;
+  document.addEventListener("htmx:afterSettle", ({ target }) => {
+    const { lastEnded, list } = live().dataset;
+    if (target.id === "messages") listedAfter = lastEnded;
+    if (target.id !== "live" || lastEnded === listedAfter || !document.getElementById("messages")) return;
+    htmx.ajax("GET", list, { source: "#messages", target: "#messages", select: "#messages", swap: "outerHTML" });
+  });
 
   // An update would take away the user's focus, click or selection.
   const inUse = () => live().querySelector(":focus-visible, :active") || !getSelection().isCollapsed && getSelection().containsNode(live(), true);

@@ -1,0 +1,144 @@
+package gateway_test
+
+import (
+	"encoding/json"
+	"fmt"
+	"math"
+	"net/http"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"sqsgate/gateway/internal/console"
+	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testsize"
+	"sqsgate/partition"
+)
+
+// sendsChart is the data of a queue's chart of sends. A gap reads as 0.
+type sendsChart struct {
+	Time, In, Rejected, Capacity []float64
+	Splits                       [][2]int64
+}
+
+func (v *visitor) sendsChart(queue string) (c sendsChart) {
+	v.t.Helper()
+	testcheck.Must(v.t, json.Unmarshal([]byte(v.attribute("/ui/queues/"+queue, "data-series")), &c))
+	return c
+}
+
+// total returns the number of messages below a line of rates.
+func (c sendsChart) total(rates []float64) int {
+	var sum float64
+	for i := 1; i < len(rates); i++ {
+		sum += rates[i] * (c.Time[i] - c.Time[i-1])
+	}
+	return int(math.Round(sum))
+}
+
+// sendTen sends a batch of ten groups to a FIFO queue, and returns how many of its messages were rejected.
+func (s *stack) sendTen(queueURL string, batch int) int {
+	s.t.Helper()
+	var entries []object
+	for i := range 10 {
+		id := fmt.Sprint(batch, "-", i)
+		entries = append(entries, object{"Id": id, "MessageBody": "x", "MessageGroupId": id, "MessageDeduplicationId": id})
+	}
+	failed, _ := s.call("SendMessageBatch", object{"QueueUrl": queueURL, "Entries": entries})["Failed"].([]any)
+	return len(failed)
+}
+
+func TestConsoleChartsAGrowingQueue(t *testing.T) {
+	t.Parallel()
+	slow := func(o *partition.Options) {
+		o.FIFORate = 4
+		o.ThrottleWait = -1
+	}
+	inBubble(t, parts{pool: slow}, func(t *testing.T, s *stack) {
+		v := s.visit(console.Options{})
+		url := s.create("q.fifo", object{"FifoQueue": "true"})
+		v.sendsChart("q.fifo")
+
+		rejected := s.sendTen(url, 0)
+		elapse(t, 12*time.Second)
+		v.sendsChart("q.fifo")
+		testcheck.Must(t, s.control.Split("/local/q.fifo", 0))
+		elapse(t, 3*time.Second)
+
+		split := time.Now()
+		c := v.sendsChart("q.fifo")
+		if rejected != 6 || c.total(c.Rejected) != 6 || c.total(c.In) != 4 {
+			t.Errorf("%d messages were rejected, and the chart is %+v; want 6 rejected and 4 accepted", rejected, c)
+		}
+		if c.Capacity[0] != 4 || c.Capacity[len(c.Capacity)-1] != 8 || len(c.Splits) != 1 || c.Splits[0] != [2]int64{split.Unix(), 2} {
+			t.Errorf("the chart is %+v, want a capacity from 4 to 8 and a split at %d", c, split.Unix())
+		}
+		v.see(http.StatusOK, "/ui/queues/q.fifo/partitions", "0 split at about "+split.UTC().Format(time.TimeOnly))
+
+		// Another console has not seen the split happen.
+		if page := s.visit(console.Options{}).see(http.StatusOK, "/ui/queues/q.fifo/partitions", "0 split"); strings.Contains(page, "at about") {
+			t.Error("a split that nobody has seen has a time")
+		}
+	})
+}
+
+func TestConsoleTimesASplitWithoutAVisit(t *testing.T) {
+	t.Parallel()
+	inBubble(t, parts{}, func(t *testing.T, s *stack) {
+		v := s.visit(console.Options{})
+		began := time.Now()
+		url := s.create("q", object{writeSpeed: "100000"})
+		for i := range 6 {
+			if i == 4 {
+				testcheck.Must(t, s.control.Split("/local/q", 0))
+			}
+			s.sendBodies(url, strings.Repeat("x", 1000))
+			elapse(t, 6*time.Second)
+		}
+
+		elapse(t, 2*time.Minute)
+		v.see(http.StatusOK, "/ui/queues/q/partitions", "0 split at about "+began.Add(30*time.Second).UTC().Format(time.TimeOnly))
+
+		// Metadata counts against the write speed too.
+		c := v.sendsChart("q")
+		if got := c.Capacity[len(c.Capacity)-1]; got < 180 || got >= 200 {
+			t.Errorf("two partitions of 100,000 bytes per second have a capacity of %v messages of 1,000 bytes", got)
+		}
+	})
+}
+
+// Each gateway charts each rejection once, although one of them owns several shards.
+func TestConsoleChartsTheRejectionsOfAllShards(t *testing.T) {
+	testsize.Slow(t)
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		f := newVirtualFleet(t, "a", "b")
+		url := f.all[0].create("q.fifo", object{"FifoQueue": "true", "YdbShards": "4", "DeduplicationScope": "messageGroup"})
+		var visitors []*visitor
+		for _, m := range f.all {
+			v := m.visit(console.Options{})
+			v.sendsChart("q.fifo")
+			visitors = append(visitors, v)
+		}
+		began := time.Now()
+
+		const batches = 600
+		results := make(chan int, batches)
+		for batch := range batches {
+			go func() { results <- f.all[batch%2].sendTen(url, batch) }()
+		}
+		rejected := 0
+		for range batches {
+			rejected += <-results
+		}
+		elapse(t, 5*time.Second-time.Since(began))
+
+		for i, v := range visitors {
+			c := v.sendsChart("q.fifo")
+			if rejected == 0 || c.total(c.Rejected) != rejected || c.total(c.In) != 10*batches-rejected {
+				t.Errorf("%d of %d messages were rejected, and gateway %d charts %+v", rejected, 10*batches, i, c)
+			}
+		}
+	})
+}

@@ -1,0 +1,160 @@
+package console
+
+import (
+	"slices"
+	"time"
+
+	"sqsgate/internal/writes"
+)
+
+const (
+	// The time of a split is known if the topic was seen without it at most splitPrecision earlier.
+	splitPrecision = storedInterval + sampleInterval
+	// maxSplits bounds the splits that are remembered for a queue.
+	maxSplits = 100
+)
+
+// growth is what is known of the sends to a queue's topic, and of its partitions. YDB reports neither rejections nor
+// the time of a split, so both come from comparing observations.
+type growth struct {
+	layout writes.Layout
+	seen   int64 // when the layout was last known to be current, in ms since 1970
+	splits []split
+
+	totals       map[uint64]writes.Totals // the latest of each process
+	rejected     uint32                   // by all processes; it wraps around
+	messageBytes float64                  // the average of the latest sends; 0 if unknown
+}
+
+// split is the addition of one or more partitions.
+type split struct {
+	at              int64 // ms since 1970
+	firstID, lastID int64 // of the new partitions
+	active          int64 // afterwards
+}
+
+// count adds what the processes have sent since their previous reports. It returns the processes that have sent
+// something.
+func (g *growth) count(reports []writes.Report) (senders []uint64) {
+	if g.totals == nil {
+		g.totals = make(map[uint64]writes.Totals)
+	}
+
+	var messages, bytes int64
+	for _, report := range reports {
+		now := report.Totals
+		before, known := g.totals[report.Process]
+		g.totals[report.Process] = now
+
+		restarted := now.Messages < before.Messages || now.Rejected < before.Rejected
+		if !known || restarted || now == before {
+			continue
+		}
+		messages += now.Messages - before.Messages
+		bytes += now.Bytes - before.Bytes
+		g.rejected += uint32(now.Rejected - before.Rejected)
+		senders = append(senders, report.Process)
+	}
+
+	if messages > 0 && bytes > 0 {
+		g.messageBytes = float64(bytes) / float64(messages)
+	}
+	return senders
+}
+
+// forgetOthers drops the totals of the processes that have no report, such as former owners.
+func (g *growth) forgetOthers(reports []writes.Report) {
+	for process := range g.totals {
+		if !slices.ContainsFunc(reports, func(r writes.Report) bool { return r.Process == process }) {
+			delete(g.totals, process)
+		}
+	}
+}
+
+// observe records the partitions of the topic, unless newer ones are known. current means that they cannot be outdated.
+// It returns false if partitions have been added at an unknown time.
+func (g *growth) observe(layout writes.Layout, now int64, current bool) (timed bool) {
+	if layout.Active == 0 || layout.LastID < g.layout.LastID {
+		return true
+	}
+
+	grown := g.layout.Active > 0 && layout.LastID > g.layout.LastID
+	recent := g.seen != 0 && now-g.seen <= splitPrecision.Milliseconds()
+	if grown && recent {
+		g.splits = append(g.splits, split{at: now, firstID: g.layout.LastID + 1, lastID: layout.LastID, active: layout.Active})
+		g.splits = slices.Delete(g.splits, 0, max(0, len(g.splits)-maxSplits))
+	}
+
+	g.layout.Active = layout.Active
+	g.layout.LastID = layout.LastID
+	if layout.WriteSpeed > 0 {
+		g.layout.WriteSpeed = layout.WriteSpeed
+	}
+	if current {
+		g.seen = now
+	}
+	return !grown || recent
+}
+
+// fill sets the fields of a sample that describe the sends.
+func (g *growth) fill(s *sample) {
+	s.rejected = g.rejected
+	s.active = uint32(g.layout.Active)
+	if g.messageBytes > 0 {
+		s.atWriteSpeed = float32(float64(g.layout.WriteSpeed) / g.messageBytes)
+	}
+}
+
+// addWrites records reports on the sends to a queue. complete means that the queue's owners were asked too.
+func (h *history) addWrites(key queueKey, reports []writes.Report, complete bool) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	r := h.record(key)
+
+	senders := r.growth.count(reports)
+	if complete {
+		r.growth.forgetOthers(reports)
+	}
+
+	for _, report := range reports {
+		// A process learns of a split by writing, but of a new write speed only after up to a minute.
+		if time.Since(r.described) < time.Minute {
+			report.Layout.WriteSpeed = 0
+		}
+		h.observe(key, report.Layout, slices.Contains(senders, report.Process))
+	}
+}
+
+// addLayout records the partitions of a description.
+func (h *history) addLayout(key queueKey, layout writes.Layout) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.observe(key, layout, true)
+}
+
+// observe requires h.mu. After a split at an unknown time, the chart no longer claims a capacity for that period.
+func (h *history) observe(key queueKey, layout writes.Layout, current bool) {
+	r := h.record(key)
+	seen := r.growth.seen
+	timed := r.growth.observe(layout, h.serverTime().UnixMilli(), current)
+
+	c := h.charts[key]
+	if timed || c == nil {
+		return
+	}
+	for i := range c.points {
+		if c.points[i].at > seen {
+			c.points[i].active = 0
+		}
+	}
+}
+
+// splits returns the splits of a queue whose times are known, oldest first.
+func (h *history) splits(key queueKey) []split {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if r := h.records[key]; r != nil {
+		return slices.Clone(r.growth.splits)
+	}
+	return nil
+}

@@ -1,0 +1,67 @@
+package console
+
+import (
+	"net/url"
+
+	"sqsgate/gateway/internal/operator"
+)
+
+// An action sets the field fieldCaution to one of the values below if it has succeeded, but may not have done what the
+// user expects.
+const (
+	fieldCaution = "caution"
+
+	cautionDuplicate      = "duplicate"
+	cautionMaybeDuplicate = "maybe-duplicate"
+	cautionNewTopic       = "new-topic"
+)
+
+// noteSend chooses the notice that follows a send or a publication.
+func noteSend(form url.Values, outcome operator.SendOutcome) {
+	switch outcome {
+	case operator.SendStored:
+	case operator.SendDropped:
+		form.Set(fieldCaution, cautionDuplicate)
+	case operator.SendUnknown:
+		form.Set(fieldCaution, cautionMaybeDuplicate)
+	}
+}
+
+// notice returns the text that follows a successful action. The URL only names the action or has its tally, so that
+// a link cannot put words into the page.
+func notice(action string) (text string, caution bool) {
+	if t, ok := parseTally(action); ok {
+		return t.Summary(), t.Changed == 0
+	}
+
+	switch action {
+	case cautionDuplicate:
+		return "The message was dropped as a duplicate. A message with its deduplication ID was accepted in the last five minutes.", true
+	case cautionMaybeDuplicate:
+		return "The message was accepted. It was dropped as a duplicate if its deduplication ID was used in the last five minutes.", true
+	case cautionNewTopic:
+		return "The queue was created with a new topic, because no topic had that name. To read an existing topic, check the name.", true
+	}
+
+	return map[string]string{
+		"create":     "The queue was created.",
+		"delete":     "The queue was deleted.",
+		"purge":      "The queue was purged.",
+		"send":       "The message was sent.",
+		"attributes": "The attributes were saved.",
+		"tag":        "The tag was saved.",
+		"untag":      "The tag was removed.",
+		"redrive":    "The redrive has started.",
+		"cancel":     "The redrive was asked to stop.",
+
+		"replay":        "The replay has started.",
+		"cancel-replay": "The replay was asked to stop.",
+
+		"create-topic": "The topic was created.",
+		"delete-topic": "The topic was deleted.",
+		"subscribe":    "The queue is subscribed.",
+		"unsubscribe":  "The subscription was removed.",
+		"publish":      "The message was published.",
+		"policy":       "The policy was saved.",
+	}[action], false
+}

@@ -1,0 +1,42 @@
+package console
+
+import (
+	"net/http"
+	"net/url"
+	"strings"
+
+	"sqsgate/gateway/catalog"
+)
+
+// maxSuggestions bounds the names that a field for a queue offers.
+const maxSuggestions = 1000
+
+// suggestions returns the names of the queues that accept messages and satisfy fits. It returns nil if the response has
+// no fields to fill in.
+func (c *Console) suggestions(r *http.Request, fits func(*catalog.Queue) bool) []string {
+	if c.opts.ReadOnly || polling(r) {
+		return nil
+	}
+	return c.opts.Catalog.Select("", maxSuggestions, func(q catalog.Queue) bool { return !receiveOnly(&q) && fits(&q) })
+}
+
+// nameIn returns the name in the ARN or the URL that the console shows for a queue. It returns any other text without
+// its surrounding spaces.
+func (c *Console) nameIn(r *http.Request, text string) string {
+	text = strings.TrimSpace(text)
+	for _, prefix := range []string{c.opts.Gateway.ARN(""), c.queueURL(r, "")} {
+		if name, ok := strings.CutPrefix(text, prefix); ok && prefix != "" && name != "" {
+			return name
+		}
+	}
+	return text
+}
+
+// queueField returns the name of the queue in a field, or "" if the field is empty.
+func (c *Console) queueField(r *http.Request, form url.Values, field string) (string, error) {
+	name := c.nameIn(r, form.Get(field))
+	if strings.Contains(name, ":") { // No name has one.
+		return "", invalid("%.200q is not a queue of this server. Enter a name, or an ARN that begins with %s", name, c.opts.Gateway.ARN(""))
+	}
+	return name, nil
+}

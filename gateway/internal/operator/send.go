@@ -1,0 +1,11 @@
+package operator
+
+// SendOutcome is what has become of a message that was sent without an error.
+type SendOutcome int
+
+// The outcomes of a send.
+const (
+	SendStored  SendOutcome = iota
+	SendDropped             // an earlier message has its deduplication ID
+	SendUnknown             // it is stored or dropped
+)
