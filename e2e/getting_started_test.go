@@ -33,10 +33,12 @@ func TestGettingStarted(t *testing.T) {
 	if cli, err := exec.LookPath("aws"); err == nil {
 		clients["cli"] = cli
 	}
+	sqsload := buildLoadGenerator(t)
 	for name, aws := range clients {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			user := newTerminal(t, aws)
+			user.install("sqsload", sqsload, "--duration=1s", "--warmup=0s") // The page's load lasts too long for a test.
 			// The second page continues in the terminal of the first.
 			user.follow(append(codeBlocks(t, "../docs/getting-started.md"), codeBlocks(t, "../docs/queues.md")...))
 			if user.checked == 0 {
@@ -63,6 +65,16 @@ func buildStandIn(t *testing.T, path string) {
 	if out, err := exec.Command("go", "build", "-o", path, "./testdata/aws").CombinedOutput(); err != nil {
 		t.Fatalf("building the stand-in for the AWS CLI: %v\n%s", err, out)
 	}
+}
+
+// buildLoadGenerator returns the path of a new sqsload.
+func buildLoadGenerator(t *testing.T) string {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), "sqsload")
+	if out, err := exec.Command("go", "build", "-o", path, "sqsgate/cmd/sqsload").CombinedOutput(); err != nil {
+		t.Fatalf("building sqsload: %v\n%s", err, out)
+	}
+	return path
 }
 
 type pageBlock struct{ language, text string }
@@ -97,12 +109,8 @@ func newTerminal(t *testing.T, aws string) *terminal {
 		t.Fatal(err)
 	}
 	u := &terminal{t: t, dir: t.TempDir()}
-	for name, program := range map[string]string{"aws": aws, "sqsgate": sqsgate} {
-		script := "#!/bin/sh\nexec " + shellQuote(program) + " \"$@\"\n"
-		if err := os.WriteFile(filepath.Join(u.dir, name), []byte(script), 0o755); err != nil {
-			t.Fatal(err)
-		}
-	}
+	u.install("aws", aws)
+	u.install("sqsgate", sqsgate)
 	// The CLI must not use the developer's profile or proxy, or the EC2 metadata service.
 	u.prelude = "set -eu -o pipefail\ncd " + shellQuote(u.dir) + `
 unset ${!AWS_@} ${!SQSGATE_@}
@@ -118,6 +126,15 @@ export AWS_EC2_METADATA_DISABLED=true AWS_CONFIG_FILE=/dev/null AWS_SHARED_CREDE
 		}
 	})
 	return u
+}
+
+// install puts a program on the terminal's PATH. The flags are appended to those of each command.
+func (u *terminal) install(name, program string, flags ...string) {
+	u.t.Helper()
+	script := "#!/bin/sh\nexec " + shellQuote(program) + ` "$@" ` + strings.Join(flags, " ") + "\n"
+	if err := os.WriteFile(filepath.Join(u.dir, name), []byte(script), 0o755); err != nil {
+		u.t.Fatal(err)
+	}
 }
 
 func shellQuote(s string) string { return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'" }
