@@ -10,6 +10,7 @@ import (
 
 	"sqsgate/codec"
 	"sqsgate/gateway/internal/console"
+	"sqsgate/internal/testcheck"
 )
 
 // fail submits a form that must be rejected with a text.
@@ -28,6 +29,7 @@ func TestConsoleCreatesAReceiveOnlyQueue(t *testing.T) {
 	t.Parallel()
 	inBubble(t, parts{}, func(t *testing.T, s *stack) {
 		v := s.visit(console.Options{})
+		testcheck.Must(t, s.catalog.Await(t.Context())) // It creates its own topic.
 		before := s.pathsBelow("/local")
 		v.fail("/ui/", "There is no topic named orders", "do", "create", "name", "orders@audit", "type", "fifo")
 		if after := s.pathsBelow("/local"); !slices.Equal(before, after) {
