@@ -16,8 +16,8 @@ var (
 	idealFirst = flag.Uint64("ideal.first", 1, "seed of the first of those workloads")
 )
 
-// defaultSeeds include every kind of queue, messages that fail three times (2, 5, 9), and poison in front of other groups (82).
-var defaultSeeds = []uint64{1, 2, 3, 4, 5, 6, 7, 8, 9, 82}
+// defaultSeeds include every kind of queue, messages that fail three times (2, 5, 9), and poison in front of other groups (597).
+var defaultSeeds = []uint64{1, 2, 3, 4, 5, 6, 7, 8, 9, 597}
 
 // TestIdealQueue gives generated workloads to the consumer and to an ideal queue, and compares their rates and waits.
 func TestIdealQueue(t *testing.T) {
