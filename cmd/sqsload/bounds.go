@@ -36,14 +36,22 @@ func (f gateFlag) gate(result *report.Result, failure error) error {
 type bounds struct {
 	p99        time.Duration // of an operation; 0 means no bound
 	errorShare float64       // of the calls
+	none       bool          // The load has no bound at all.
 }
 
 // missed returns the names of the bounds that a run missed.
 func (b bounds) missed(r *report.Run) (names []string) {
+	if b.none {
+		return nil
+	}
+
 	if float64(r.TotalErrors()) > b.errorShare*float64(r.TotalCalls) {
 		names = append(names, "errors")
 	}
-	if unmeasured(r) || r.Verdict().Missed {
+	switch {
+	case unmeasured(r) && r.Rate == 0:
+		names = append(names, "unmeasured")
+	case unmeasured(r) || r.Verdict().Missed:
 		names = append(names, "rate")
 	}
 	if p99 := r.Operation().P99MS; b.p99 > 0 && (p99 == 0 || p99 > milliseconds(b.p99)) {
@@ -79,6 +87,9 @@ func (b bounds) judge(r *report.Run) {
 	}
 	if failure != nil {
 		reasons = append(reasons, fmt.Sprintf("The run failed: %v.", failure))
+	}
+	if unmeasured(r) {
+		reasons = append(reasons, "The load ended during its warm-up. Give it more messages, or use --warmup 0s.")
 	}
 	if slices.Contains(result.Missed, "errors") {
 		reasons = append(reasons, fmt.Sprintf("%d calls or batch entries failed or timed out.", r.TotalErrors()))

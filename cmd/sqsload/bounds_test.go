@@ -80,6 +80,7 @@ func TestFailOnMiss(t *testing.T) {
 		{args: "run --p99=1ns", missed: "p99"},
 		{args: "scale --partitions=1 --target=1000 --fail-on-miss", throttled: true, missed: "errors", status: exitMiss},
 		{args: "scale --partitions=1 --target=1000", throttled: true, missed: "errors"},
+		{args: "scale --partitions=1 --rate=1000 --p99=1ns --fail-on-miss", missed: "p99", status: exitMiss},
 		{args: "ramp --from=1000 --fail-on-miss", throttled: true, missed: "errors", status: exitMiss},
 		{args: "ramp --from=1000", throttled: true, missed: "errors"},
 	} {
@@ -110,5 +111,17 @@ func TestFailureOutranksAMiss(t *testing.T) {
 	err := gateFlag{FailOnMiss: true}.gate(&report.Result{}, errBroken)
 	if !errors.Is(err, errBroken) || errors.As(err, new(missError)) {
 		t.Errorf("got %v", err)
+	}
+}
+
+func TestLoadThatEndsInItsWarmUp(t *testing.T) {
+	r := &report.Run{Operations: new(report.Operations)}
+	bounds{}.judge(r)
+	if !slices.Equal(r.Result.Missed, []string{"unmeasured"}) || !strings.Contains(strings.Join(r.Result.Reasons, " "), "--warmup 0s") {
+		t.Errorf("the verdict is %+v", r.Result)
+	}
+
+	if missed := new(scaleCommand).bounds().missed(r); missed != nil {
+		t.Errorf("a comparison without a rate has missed %v", missed)
 	}
 }

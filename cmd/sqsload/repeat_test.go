@@ -15,7 +15,7 @@ func stalled(partitions int) *report.Run {
 	r := sized(partitions, 3000, 4000)
 	r.Series = &series.Series{Step: 1, Phases: []series.Phase{{Name: "measured", To: 10}}, Points: []series.Point{
 		{To: 1},
-		{From: 1, To: 2, Calls: map[string]series.Call{"send": {Calls: 1, MaxMS: 4000}}},
+		{From: 1, To: 2, Calls: map[string]series.Call{"send": {Calls: 600, MaxMS: 4000}}},
 	}}
 	return r
 }

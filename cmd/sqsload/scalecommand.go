@@ -18,7 +18,7 @@ type scaleCommand struct {
 	Partitions []int `group:"queue" default:"1,2,4,8" help:"Partition counts to measure, each on a new queue."`
 
 	Target float64       `group:"sizing" default:"0" help:"Messages per second that the queue must sustain. The result is the smallest of --partitions that does."`
-	P99    time.Duration `group:"sizing" name:"p99" default:"200ms" help:"With --target, the maximum p99 latency of an operation, measured from its scheduled time."`
+	P99    time.Duration `group:"sizing" name:"p99" default:"200ms" help:"With --target or --fail-on-miss, the maximum p99 latency of an operation, measured from its scheduled time."`
 	HTML   string        `group:"output" name:"html" type:"path" placeholder:"FILE" help:"Write a self-contained HTML report with charts to this file."`
 	gateFlag
 }
@@ -70,12 +70,12 @@ func (c *scaleCommand) Run(ctx context.Context, s *streams) error {
 // bounds returns what each count must meet. A load without a rate only compares the counts.
 func (c *scaleCommand) bounds() bounds {
 	switch {
-	case c.Target != 0:
+	case c.Target != 0 || c.FailOnMiss:
 		return bounds{p99: c.P99, errorShare: sizingErrors}
 	case c.Rate != 0:
 		return bounds{errorShare: sizingErrors}
 	}
-	return bounds{errorShare: math.Inf(1)}
+	return bounds{none: true}
 }
 
 // rate returns the operations per second that --target or --rate asks for.

@@ -9,6 +9,7 @@ import (
 	"text/tabwriter"
 	"time"
 
+	"sqsgate/cmd/sqsload/internal/course"
 	"sqsgate/cmd/sqsload/live"
 	"sqsgate/cmd/sqsload/load"
 	"sqsgate/cmd/sqsload/process"
@@ -40,6 +41,9 @@ func (c *scalingCommand) Run(ctx context.Context, s *streams) error {
 	}
 	if c.FailOnMiss && c.Rate == 0 {
 		return usageError{errors.New("--fail-on-miss: give the rate to hold with --rate")}
+	}
+	if c.FailOnMiss && c.Hold.Seconds() <= course.MinHoldSeconds {
+		return usageError{fmt.Errorf("--hold: want more than the %d s for which --fail-on-miss needs the rate to hold", course.MinHoldSeconds)}
 	}
 
 	var r *report.Run

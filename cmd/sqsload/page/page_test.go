@@ -210,7 +210,7 @@ func steady(start float64) *report.Run {
 	s := &series.Series{Step: 1}
 	for i := range 30 {
 		from := start + float64(i)
-		s.Points = append(s.Points, series.Point{From: from, To: from + 1, Calls: map[string]series.Call{"send": {Calls: 1, P50MS: 1}}})
+		s.Points = append(s.Points, series.Point{From: from, To: from + 1, Calls: map[string]series.Call{"send": {Calls: 100, P50MS: 1}}})
 	}
 	return &report.Run{Series: s}
 }

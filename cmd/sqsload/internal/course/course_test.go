@@ -12,13 +12,13 @@ import (
 //
 //	.  on schedule         e  throttled          h  half of the rate     n  90% of the rate
 //	_  no response         t  timeouts           c  catching up, slowly  s  on schedule, slowly
-//	r  on schedule, but half of the messages are received
+//	r  on schedule, but half of the messages are received    q  one slow request
 func scripted(script string) *series.Series {
 	s := &series.Series{Step: 1, Phases: []series.Phase{{Name: "measured", To: float64(len(script))}}}
 	for i, letter := range script {
-		done := map[rune]int64{'.': 100, 'e': 100, 'h': 50, 'n': 90, 'c': 400, 's': 100, 'r': 100}[letter]
+		done := map[rune]int64{'.': 100, 'e': 100, 'h': 50, 'n': 90, 'c': 400, 's': 100, 'r': 100, 'q': 1}[letter]
 		call := series.Call{Calls: done, Messages: done, P99MS: 5, MaxMS: 5}
-		if letter == 'c' || letter == 's' {
+		if letter == 'c' || letter == 's' || letter == 'q' {
 			call.P99MS = 3000
 			call.MaxMS = 3000
 		}
@@ -79,6 +79,7 @@ func TestPauses(t *testing.T) {
 		"._c.__tt": {{1, 2}, {4, 8}},
 		".___.__.": nil, // a low rate
 		"..eee...": nil,
+		"q_q__q_q": nil, // large requests that wait for a quota
 		"...___":   nil, // the final long polls
 	} {
 		if got := Pauses(scripted(script)); !slices.Equal(got, want) {

@@ -7,8 +7,13 @@ import (
 	"sqsgate/cmd/sqsload/series"
 )
 
-// maxSpike is the most intervals that a spike of latency lasts.
-const maxSpike = 3
+const (
+	// maxSpike is the most intervals that a spike of latency lasts.
+	maxSpike = 3
+	// minMissing is how many responses a pause must lack at the run's average rate. Large requests that wait for a write
+	// quota leave intervals without a response too.
+	minMissing = 3
+)
 
 // Pause is a time in which requests waited and none got a response. It consists of whole intervals, so the
 // server may have paused for up to one more at each end.
@@ -22,6 +27,7 @@ func Pauses(s *series.Series) (pauses []Pause) {
 		return nil
 	}
 
+	rate := responseRate(s.Points)
 	for i := 0; i < len(s.Points); i++ {
 		first := i
 		for i < len(s.Points) && silent(s.Points[i]) {
@@ -34,12 +40,24 @@ func Pauses(s *series.Series) (pauses []Pause) {
 		// A load with a low rate is silent too, but no request waits for the end of the silence.
 		pause := Pause{From: s.Points[first].From, To: s.Points[i-1].To}
 		witnesses := s.Points[first:min(i+1, len(s.Points))]
-		waited := slices.ContainsFunc(witnesses, func(p series.Point) bool { return waitedFor(p, (pause.To-pause.From)/2) })
-		if waited && pause.To-pause.From >= s.Step/2 {
+		length := pause.To - pause.From
+		waited := slices.ContainsFunc(witnesses, func(p series.Point) bool { return waitedFor(p, length/2) })
+		if waited && length >= s.Step/2 && length*rate >= minMissing {
 			pauses = append(pauses, pause)
 		}
 	}
 	return pauses
+}
+
+// responseRate returns the sends or deletes that ended in an average second, whichever were more.
+func responseRate(points []series.Point) float64 {
+	var sends, deletes, seconds float64
+	for _, p := range points {
+		sends += float64(p.Calls["send"].Calls)
+		deletes += float64(p.Calls["delete"].Calls)
+		seconds += p.To - p.From
+	}
+	return max(sends, deletes) / seconds
 }
 
 // silent reports whether every SQS request that ended in an interval timed out.
