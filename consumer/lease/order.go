@@ -9,6 +9,8 @@ const (
 	// log, and one read continues every group.
 	waitInOrder = 0
 	waitMoving  = 1
+	// waitFailing is the least for a visible message that keeps failing. After its backoff, it displaces hidden ones.
+	waitFailing = 2
 	// waitSurplus is for the bodies beyond the limits of OrderWithin.
 	waitSurplus = maxLease
 	// waitStalled is longer than any timer.
@@ -33,12 +35,12 @@ func (m *Machine) Order() func(offset int64) (wait int64, live bool) {
 		switch {
 		case r.status() == moving:
 			return waitMoving, true
-		case !m.cfg.FIFO && m.keepsFailing(ref):
-			return waitStalled + m.failingRank(ref), true
 		case r.status() == leased && m.cfg.FIFO:
 			return waitInOrder, true // If it fails, its whole group waits for this body.
 		case r.status() != visible && r.status() != parked:
 			return m.hiddenUntil(r) - m.now, true
+		case !m.cfg.FIFO && m.keepsFailing(ref):
+			return max(waitFailing, m.failingRank(ref)-m.now), true
 		case m.stalled(ref, reached[r.group]):
 			return waitStalled, true
 		}

@@ -20,7 +20,8 @@ package lease
 //
 // The cache prefers the bodies that lead to progress:
 //
-//  6. It first evicts those that keep failing, or that wait behind such a message in a FIFO group (stalled).
+//  6. It evicts those that keep failing before any other visible ones (Order), and so those that wait behind such a
+//     message in a FIFO group (stalled).
 //
 // Rules 5 and 6 share one order among those messages (failingRank).
 

@@ -266,3 +266,14 @@ func TestQuietTenantsRetryIsReadBeforeThoseOfANoisyOne(t *testing.T) {
 		t.Errorf("offset %d is read, want %d", offset, quiet)
 	}
 }
+
+func TestRetryInFlightRanksByItsLease(t *testing.T) {
+	m := withBodies(false, 1)
+	for i := range int64(20) {
+		receiveOffsets(m, i*1000, 1)
+	}
+
+	if wait, _ := m.Order()(0); wait != 1000 {
+		t.Errorf("its body is needed in %d ms, want 1000", wait)
+	}
+}
