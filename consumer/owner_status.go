@@ -18,6 +18,8 @@ type status struct {
 	// The owner is told these two through wrote and noteCommitted.
 	written   int64 // the offset after the last message that this process saw acknowledged
 	committed int64 // the offset that the server has confirmed
+
+	vain vainWaits // Short polls set it.
 }
 
 // servingStatus is the part of a status that the owner's goroutine decides.
@@ -43,6 +45,8 @@ type activity struct {
 	hasReady bool
 	// awaitsBodies: there are messages that a receive could deliver if their bodies were cached.
 	awaitsBodies bool
+	// hasSetAside: some loaded messages are held up (lease.Machine.SetAside).
+	hasSetAside bool
 	// busy: messages are in flight or moving.
 	busy bool
 	// wantsMore: the loop would load the next message of the log.
@@ -59,12 +63,11 @@ type activity struct {
 func (s status) behind() bool { return s.cursor < s.written }
 
 // expectsMessages reports whether messages are about to become deliverable for another reason than being loaded.
-// Ancestors count only while the loop is new, because one that is blocked or not served can take any time.
-func (s status) expectsMessages() bool {
-	if s.awaitsBodies {
-		return true
-	}
+func (s status) expectsMessages() bool { return s.awaitsBodies || s.expectsAncestors() }
 
+// expectsAncestors reports whether messages wait for the partition's ancestors. That counts only while the loop is new,
+// because an ancestor that is blocked or not served can take any time.
+func (s status) expectsAncestors() bool {
 	hasMessages := s.committed < s.written
 	return s.awaitsAncestors && hasMessages && time.Since(s.opened) < ancestorWait
 }
@@ -97,6 +100,15 @@ func (o *owner) publish() {
 	o.board.mu.Lock()
 	defer o.board.mu.Unlock()
 	o.board.current.servingStatus = o.draft
+	o.board.current.forgetEndedWaits()
+}
+
+// changeStatus lets a short poll set its marks.
+func (o *owner) changeStatus(change func(*status)) {
+	o.board.mu.Lock()
+	defer o.board.mu.Unlock()
+	change(&o.board.current)
+	o.board.current.forgetEndedWaits()
 }
 
 // wrote notes that offset was acknowledged to a writer of this process. It reports whether the message is still to be loaded.

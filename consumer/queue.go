@@ -54,7 +54,8 @@ type Queue struct {
 
 	used     atomic.Int64 // time of the last request, steady ns
 	lastTurn atomic.Int64 // the partition with messages that the last receive has asked first
-	patience patience
+	// deliveries counts the receives that have got messages.
+	deliveries atomic.Uint64
 }
 
 // start runs the queue until stop. If after is not nil, it first waits for it to be closed.

@@ -17,7 +17,7 @@ import (
 func (q *Queue) Receive(ctx context.Context, r ReceiveRequest) ([]Received, error) {
 	got, err := q.receive(ctx, r)
 	if len(got) > 0 {
-		q.patience.delivered()
+		q.deliveries.Add(1)
 	}
 
 	empty := err == nil && len(got) == 0

@@ -1,59 +1,51 @@
 package consumer
 
-import (
-	"slices"
-	"sync/atomic"
-)
+// A backlog that is blocked or delayed looks like any other until it is read, and each short poll would hold its worker
+// for that long. So once a poll has waited in vain, later ones do not wait for the same thing. They do again when the
+// queue has delivered a message, or when the partition has caught up, because the next backlog may be deliverable.
 
-// waitScope says what short polls wait for.
-type waitScope int32
+// deliveryRound numbers the periods between the deliveries of a queue, from 1.
+type deliveryRound uint64
 
-const (
-	// waitForAll lasts until a short poll has waited in vain.
-	waitForAll waitScope = iota
-	// waitOnTrial is the same, but a poll has begun to wait since the last delivery.
-	waitOnTrial
-	// waitForBodies leaves out the messages that are not loaded. Those that lack only their bodies are known to be deliverable.
-	waitForBodies
-	// waitForNothing follows a poll that has waited for those in vain too.
-	waitForNothing
-)
-
-// patience remembers whether waiting helps the short polls of a queue. A backlog that is blocked or delayed looks like any
-// other until it is read, and each poll would hold its worker for that long. So once a poll has waited in vain, later ones
-// do not wait until the queue delivers a message again. A script that drains the queue never waits in vain before its end.
-type patience struct{ scope atomic.Int32 }
-
-func (p *patience) current() waitScope { return waitScope(p.scope.Load()) }
-
-// begin notes that a poll is about to wait, and returns what for.
-func (p *patience) begin() waitScope {
-	p.scope.CompareAndSwap(int32(waitForAll), int32(waitOnTrial))
-	return p.current()
+// vainWaits has the rounds in which short polls stopped waiting for a partition, or 0.
+type vainWaits struct {
+	backlog deliveryRound // for messages that are not loaded, or for ancestors
+	bodies  deliveryRound // for bodies that are read again
 }
 
-// delivered notes that a receive has got messages.
-func (p *patience) delivered() {
-	if p.current() != waitForAll {
-		p.scope.Store(int32(waitForAll))
+func (q *Queue) currentRound() deliveryRound { return deliveryRound(q.deliveries.Load() + 1) }
+
+// forgetEndedWaits clears the marks of what a poll would not wait for now.
+func (s *status) forgetEndedWaits() {
+	if !s.behind() && !s.awaitsAncestors {
+		s.vain.backlog = 0
+	}
+	if !s.awaitsBodies {
+		s.vain.bodies = 0
 	}
 }
 
-// waitedInVain notes that a poll has ended its wait without a message. That says nothing if another receive has got some meanwhile.
-func (p *patience) waitedInVain(owners []*owner) {
-	next := waitForBodies
-	if slices.ContainsFunc(owners, func(o *owner) bool { return o.status().awaitsBodies }) {
-		next = waitForNothing
-	}
-
-	if scope := p.current(); scope != waitForAll && scope < next {
-		p.scope.CompareAndSwap(int32(scope), int32(next))
+// waitedInVain notes that a poll has used up its time in a round without finding a message.
+func waitedInVain(owners []*owner, round deliveryRound) {
+	for _, o := range owners {
+		o.changeStatus(func(s *status) { s.vain = vainWaits{backlog: round, bodies: round} })
 	}
 }
 
-// AbandonBacklog reports that a short poll has waited in vain with WatchBacklog, or that its client has left. Short
-// polls then do not wait for the backlog until a message is delivered.
-func (q *Queue) AbandonBacklog() { q.patience.waitedInVain(q.assignment.serving()) }
+// abandoned notes that the client of a waiting poll has left. Its timeout may be shorter than one read, and its retry must
+// not end the drain of a deliverable backlog. So this counts only where messages are known to be held up.
+func abandoned(owners []*owner, round deliveryRound) {
+	for _, o := range owners {
+		o.changeStatus(func(s *status) {
+			if s.hasSetAside || s.awaitsAncestors {
+				s.vain.backlog = round
+			}
+		})
+	}
+}
+
+// AbandonBacklog reports that the client of a short poll has left while the poll waited with WatchBacklog.
+func (q *Queue) AbandonBacklog() { abandoned(q.assignment.serving(), q.currentRound()) }
 
 // clientLeft reports whether Gone has signaled that the client has left.
 func (r *ReceiveRequest) clientLeft() bool {

@@ -2,6 +2,7 @@ package consumer
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -14,18 +15,22 @@ const backlogWait = 20 * time.Second
 // receiveBacklog is receiveLoaded for as long as waiting helps.
 func (q *Queue) receiveBacklog(ctx context.Context, owners []*owner, r ReceiveRequest) ([]Received, error) {
 	began := time.Now()
-	got, err := q.receiveLoaded(ctx, owners, r, q.patience.begin())
+	round := q.currentRound()
+	got, err := q.receiveLoaded(ctx, owners, r)
 
-	inVain := time.Since(began) > readYourWrites || ctx.Err() != nil || r.clientLeft()
-	if len(got) == 0 && inVain {
-		q.patience.waitedInVain(owners)
+	switch {
+	case len(got) > 0:
+	case errors.Is(ctx.Err(), context.Canceled) || r.clientLeft():
+		abandoned(owners, round)
+	case time.Since(began) > readYourWrites:
+		waitedInVain(owners, round)
 	}
 	return got, err
 }
 
 // receiveLoaded repeats receiveNow while it finds nothing and an owner is reading messages that exist by now. Later
 // sends do not prolong that. It leaves a tenth of the time until the deadline of ctx for the response.
-func (q *Queue) receiveLoaded(ctx context.Context, owners []*owner, r ReceiveRequest, scope waitScope) ([]Received, error) {
+func (q *Queue) receiveLoaded(ctx context.Context, owners []*owner, r ReceiveRequest) ([]Received, error) {
 	wait := backlogWait
 	if deadline, ok := ctx.Deadline(); ok {
 		wait = min(wait, time.Until(deadline)/10*9)
@@ -34,7 +39,7 @@ func (q *Queue) receiveLoaded(ctx context.Context, owners []*owner, r ReceiveReq
 	ends := writtenEnds(owners)
 
 	for {
-		loading, expected := pendingBelow(owners, ends, scope)
+		loading, expected := pendingBelow(owners, ends, q.currentRound())
 		got, err := q.receiveNow(ctx, owners, r)
 		mayRetry := (loading || expected) && time.Now().Before(lastRound) && !q.waits.isClosed() && !r.clientLeft()
 		if err != nil || len(got) > 0 || !mayRetry {
@@ -73,31 +78,48 @@ func (q *Queue) WatchBacklog(ctx context.Context, wait time.Duration) (pending b
 	if err != nil {
 		return false, err
 	}
-	began := time.Now()
-	lastRound := began.Add(wait)
+
+	lastRound := time.Now().Add(wait)
+	round := q.currentRound()
+	pending = q.watchUntil(ctx, owners, lastRound)
+
+	// The poll cancels the watch when its own time is over, which can be slightly earlier.
+	if wait > readYourWrites && time.Until(lastRound) < readYourWrites {
+		waitedInVain(owners, round)
+	}
+	return pending, nil
+}
+
+// watchUntil is the loop of WatchBacklog.
+func (q *Queue) watchUntil(ctx context.Context, owners []*owner, lastRound time.Time) (pending bool) {
 	ends := writtenEnds(owners)
-	scope := q.patience.begin()
 
 	for {
 		// In the other order, the last messages could be loaded between the two checks, and neither would see them.
-		loading, expected := pendingBelow(owners, ends, scope)
-		ready := slices.ContainsFunc(owners, func(o *owner) bool { return o.status().hasReady })
+		round := q.currentRound()
+		loading, expected := pendingBelow(owners, ends, round)
+		ready := anyReady(owners, round)
 		over := !time.Now().Before(lastRound) || ctx.Err() != nil || q.waits.isClosed()
 
 		switch {
 		case !loading && !expected:
-			if !ready && time.Since(began) > readYourWrites {
-				q.patience.waitedInVain(owners)
-			}
-			return ready, nil
+			return ready
 		case over, ready && !expected:
-			return true, nil
+			return true
 		case !expected:
 			awaitLoad(ctx, owners)
 		case q.watchBriefly(ctx):
-			return true, nil
+			return true
 		}
 	}
+}
+
+// anyReady reports whether a receive would find a message, or would cause a read that short polls still wait for.
+func anyReady(owners []*owner, round deliveryRound) bool {
+	return slices.ContainsFunc(owners, func(o *owner) bool {
+		s := o.status()
+		return s.hasReady && s.vain.bodies != round
+	})
 }
 
 // watchBriefly waits like a long poll, so that the owners read missing bodies. It reports whether a receive would now
@@ -125,17 +147,16 @@ func writtenEnds(owners []*owner) []int64 {
 
 // pendingBelow reports whether an owner is loading messages below its offset in ends, and whether one expects messages for another
 // reason. It reads each status only once, because an owner that passes from one reason to the next would otherwise show none.
-// Reasons outside the scope do not count.
-func pendingBelow(owners []*owner, ends []int64, scope waitScope) (loading, expected bool) {
+// What a poll has waited for in vain in this round does not count.
+func pendingBelow(owners []*owner, ends []int64, round deliveryRound) (loading, expected bool) {
 	for i, o := range owners {
 		s := o.status()
-		switch scope {
-		case waitForAll, waitOnTrial:
+		if s.vain.backlog != round {
 			loading = loading || (s.wantsMore && s.reading() && s.cursor < ends[i])
-			expected = expected || s.expectsMessages()
-		case waitForBodies:
+			expected = expected || s.expectsAncestors()
+		}
+		if s.vain.bodies != round {
 			expected = expected || s.awaitsBodies
-		case waitForNothing:
 		}
 	}
 	return loading, expected

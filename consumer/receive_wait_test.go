@@ -105,6 +105,74 @@ func TestShortPollsWaitOnlyWhileThatHelps(t *testing.T) {
 }
 
 // During a hand-off, the partition's loop still responds until its last snapshot is acknowledged.
+func TestImpatientClientDrainsAThrottledBacklog(t *testing.T) {
+	const count = 64
+	withThrottledBacklog(t, false, count, func(t *testing.T, s *stack, q *consumer.Queue) {
+		left := count
+		for range 100 {
+			ctx, cancel := context.WithCancel(t.Context())
+			timeout := time.AfterFunc(time.Second, cancel)
+			got, err := q.Receive(ctx, consumer.ReceiveRequest{Max: 10, Visibility: time.Hour})
+			answered := timeout.Stop()
+			cancel()
+
+			s.c.Free(got)
+			left -= len(got)
+			if answered && err == nil && len(got) == 0 {
+				break
+			}
+		}
+		if left != 0 {
+			t.Errorf("the drain ended with %d messages left", left)
+		}
+	})
+}
+
+func TestShortPollWaitsForTheNextBacklog(t *testing.T) {
+	withThrottledBacklog(t, true, 96, func(t *testing.T, s *stack, q *consumer.Queue) {
+		s.c.Free(s.receiveFor(q, 0, time.Hour)) // The rest of the backlog is blocked.
+		timeEmptyPoll(t, q, time.Minute)
+		<-time.After(50 * time.Second) // It is read meanwhile.
+
+		for range 40 {
+			s.write(0, message{body: fmt.Sprintf("%*d", 8*quotaBody, 0), group: "backlog"})
+		}
+		s.write(0, grouped("other", "m")...)
+		if got := s.receiveFor(q, 0, time.Hour); len(got) != 1 {
+			t.Errorf("a short poll found %d messages behind a new backlog, want 1", len(got))
+		}
+	})
+}
+
+// The poll of a sharded queue asks a shard again without a pause while that reports a pending message.
+func TestBodiesThatAPollGaveUpOnAreNotPending(t *testing.T) {
+	const count = 64
+	smallCache := func(o *consumer.Options) { o.BodyCacheBytes = 4 << 20 }
+	withThrottledBacklog(t, false, 0, func(t *testing.T, s *stack, q *consumer.Queue) {
+		for i := range count {
+			s.write(0, message{body: fmt.Sprintf("%*d", 8*quotaBody, i), delay: 60})
+		}
+		<-time.After(2 * time.Minute)
+
+		left := count
+		for range count {
+			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+			got, err := q.Receive(ctx, tenForAMinute)
+			cancel()
+			testcheck.Must(t, err)
+			if len(got) == 0 {
+				break
+			}
+			s.c.Free(got)
+			left -= len(got)
+		}
+
+		if pending, err := q.WatchBacklog(t.Context(), 0); pending || err != nil || left == 0 {
+			t.Errorf("with %d messages left, got %t, %v", left, pending, err)
+		}
+	}, smallCache)
+}
+
 func TestWaitingShortPollFailsWhenItsQueueMoves(t *testing.T) {
 	var w *routing
 	withHome := func(o *consumer.Options) {

@@ -46,7 +46,7 @@ type Operation struct {
 
 	// Backlog makes a watch end also when the shard has read the messages that it knows of. It is sent after an outcome
 	// with Pending, which gateways that do not know this field never return for a receive.
-	// Without a wait, it reports that a short poll has given up on the backlog. Release 0.7 responds at once and changes nothing.
+	// Without a wait, it reports that the client of a short poll has left. Release 0.7 responds at once and changes nothing.
 	Backlog bool `msg:"bl,omitempty"`
 
 	// Depth asks for the depth of the queue. Kind and View then request position 0 of the catalog,

@@ -63,14 +63,13 @@ func (p *poll) awaitBacklogs(ctx context.Context, ends time.Time) (askAgain bool
 			p.pending &^= 1 << r.shard
 			if r.askAgain {
 				p.empty &^= 1 << r.shard
-				if time.Now().Before(ends) && ctx.Err() == nil {
-					return true
+				if ctx.Err() != nil {
+					p.abandonBacklogs(p.pending | 1<<r.shard)
+					return false
 				}
-				p.abandonBacklogs(p.pending | 1<<r.shard)
-				return false
+				return time.Now().Before(ends)
 			}
 		case <-expiry:
-			p.abandonBacklogs(p.pending)
 			return false
 		case <-gone:
 			p.abandonBacklogs(p.pending)
@@ -83,7 +82,7 @@ func (p *poll) awaitBacklogs(ctx context.Context, ends time.Time) (askAgain bool
 	return false
 }
 
-// abandonBacklogs tells shards that the poll has waited for them in vain. They cannot conclude that from the end of a watch,
+// abandonBacklogs tells shards that the client has left. They cannot conclude that from the end of a watch,
 // which also ends when another shard has a message. It waits briefly for them, so that the client's next poll finds them informed.
 func (p *poll) abandonBacklogs(shards shardSet) {
 	told := make(chan struct{}, len(p.queue.Shards()))
