@@ -27,7 +27,7 @@ services:
       ydb:
         condition: service_healthy
     # The body cache and the memory for deduplication IDs follow this limit.
-    mem_limit: 512m
+    mem_limit: 1g
     read_only: true
     cap_drop: [ALL]
     stop_grace_period: 15s

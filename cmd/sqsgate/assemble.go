@@ -88,11 +88,11 @@ func (p *gatewayProcess) backendOptions() gateway.BackendOptions {
 		},
 		Consumer: consumer.Options{
 			Address:            p.address(),
-			BodyCacheBytes:     bodyCacheBytes(p.cfg.BodyCacheBytes, availableMemory(), p.hasReadQuota()),
+			BodyCacheBytes:     bodyCacheBytes(p.cfg.BodyCacheBytes, availableMemory(p.cfg.AvailableMemory), p.hasReadQuota()),
 			MaxAnswerBytes:     int64(p.cfg.Receive.MaxAnswerBytes),
 			IdleAfter:          p.cfg.QueueIdle,
 			MaxReceivedBytes:   receivedBytes(p.cfg.Limits),
-			DeduplicationBytes: deduplicationBytes(p.cfg.Limits, availableMemory()),
+			DeduplicationBytes: deduplicationBytes(p.cfg.Limits, availableMemory(p.cfg.AvailableMemory)),
 			ReadQuota:          p.hasReadQuota(),
 			MaxDelayed:         int64(p.cfg.Limits.DelayedMessages),
 			SkipOversized:      p.cfg.Receive.Oversize == config.OversizeSkip,

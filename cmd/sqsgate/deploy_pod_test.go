@@ -48,7 +48,8 @@ type kubeContainer struct {
 			Field struct {
 				Path string `yaml:"fieldPath"`
 			} `yaml:"fieldRef"`
-			Secret struct{ Name, Key string } `yaml:"secretKeyRef"`
+			Secret   struct{ Name, Key string } `yaml:"secretKeyRef"`
+			Resource struct{ Resource string }  `yaml:"resourceFieldRef"`
 		} `yaml:"valueFrom"`
 	}
 	Ports []struct {
@@ -146,12 +147,12 @@ func mountVolumes(t *testing.T, root string, workload, configMap kubeObject, sec
 // podEnvironment resolves the container's variables, and returns the addresses of its named ports.
 func podEnvironment(t *testing.T, root, name string, c kubeContainer, secrets map[string]map[string]string) (env []string, addresses map[string]string) {
 	t.Helper()
-	fields := map[string]string{"metadata.name": name, "status.podIP": "127.0.0.1"}
+	fields := map[string]string{"metadata.name": name, "status.podIP": "127.0.0.1", "requests.memory": "536870912"}
 	values := make(map[string]string)
 	ports := make(map[string]string) // reserved ports by container port
 	addressPattern := regexp.MustCompile(`^(|[\[\]0-9.]+):(\d+)$`)
 	for _, v := range c.Env {
-		value := v.Value + fields[v.From.Field.Path]
+		value := v.Value + fields[v.From.Field.Path] + fields[v.From.Resource.Resource]
 		if v.From.Secret.Name != "" {
 			value = readFile(t, secrets[v.From.Secret.Name][v.From.Secret.Key])
 		}

@@ -83,10 +83,12 @@ func TestDeployChartAcceptsEmptyResources(t *testing.T) {
 
 func TestDeployChartBudgetFollowsTheRequest(t *testing.T) {
 	for values, want := range map[string]bool{
-		"resources.requests.memory=1Gi":            true,
-		"resources.limits.memory=1Gi":              false,
-		"resources=null":                           false,
-		"env[0].name=GOMEMLIMIT,env[0].value=1GiB": false,
+		"resources.requests.memory=1Gi":                          true,
+		"resources.limits.memory=1Gi":                            false,
+		"resources=null":                                         false,
+		"env[0].name=SQSGATE_AVAILABLE_MEMORY,env[0].value=1GiB": false,
+		"config.available_memory=1GiB":                           false,
+		"resources.limits=null":                                  true,
 	} {
 		out, err := runTool(t, "helm", "template", chartDir, "--set", values)
 		if err != nil || strings.Contains(out, "resource: requests.memory") != want {

@@ -64,9 +64,13 @@ func bodyCacheBytes(set config.Bytes, memory int64, readQuota bool) int64 {
 	return cmp.Or(int64(set), min(max(memory/8, minBodyCacheBytes), maxBodyCacheBytes))
 }
 
-// availableMemory returns the lowest of the container's memory limit, the machine's memory and GOMEMLIMIT.
-func availableMemory() int64 {
+// availableMemory returns the lowest of the container's memory limit, the machine's memory, GOMEMLIMIT and the setting.
+func availableMemory(set config.Bytes) int64 {
 	lowest := uint64(debug.SetMemoryLimit(-1))
+	if set > 0 {
+		lowest = min(lowest, uint64(set))
+	}
+
 	for _, source := range []memlimit.Provider{memlimit.FromCgroup, memlimit.FromSystem} {
 		if limit, err := source(); err == nil { // An error means that the source sets no limit.
 			lowest = min(lowest, limit)

@@ -83,3 +83,12 @@ func TestBodyCacheGrowsOnlyUnderAReadQuota(t *testing.T) {
 		}
 	}
 }
+
+func TestSettingOnlyLowersTheAvailableMemory(t *testing.T) {
+	found := availableMemory(0)
+	for set, want := range map[int64]int64{found / 2: found / 2, found + 1: found} {
+		if got := availableMemory(config.Bytes(set)); got != want {
+			t.Errorf("set to %d: %d, want %d", set, got, want)
+		}
+	}
+}

@@ -65,7 +65,7 @@ serviceMonitor:
   tlsConfig: {}
 
 # Set limits.memory, and request as much. The body cache and the memory for deduplication IDs follow that limit.
-# Without one they follow the request, which the chart passes as GOMEMLIMIT. See docs/operations.md#memory-and-cpu.
+# Without one they follow the request. See docs/operations.md#memory-and-cpu.
 resources:
   requests: {cpu: 250m, memory: 512Mi}
 

@@ -38,14 +38,13 @@
 - {name: SQSGATE_ADMIN_TLS_CERT, value: /etc/sqsgate/admin-tls/tls.crt}
 - {name: SQSGATE_ADMIN_TLS_KEY, value: /etc/sqsgate/admin-tls/tls.key}
 {{- end }}
-{{- $resources := .Values.resources | default dict }}
-{{- $inherit := and (dig "requests" "memory" "" $resources) (not (dig "limits" "memory" "" $resources)) }}
+{{- $inherit := and ((.Values.resources).requests).memory (not ((.Values.resources).limits).memory) (not (.Values.config).available_memory) }}
 {{- range .Values.env }}
-{{- if eq .name "GOMEMLIMIT" }}{{ $inherit = false }}{{ end }}
+{{- if eq .name "SQSGATE_AVAILABLE_MEMORY" }}{{ $inherit = false }}{{ end }}
 {{- end }}
 {{- if $inherit }}
 # Without a limit, the memory budgets follow the request instead of the node.
-- name: GOMEMLIMIT
+- name: SQSGATE_AVAILABLE_MEMORY
   valueFrom: {resourceFieldRef: {resource: requests.memory}}
 {{- end }}
 {{- with .Values.env }}
