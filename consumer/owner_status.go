@@ -45,8 +45,8 @@ type activity struct {
 	hasReady bool
 	// awaitsBodies: there are messages that a receive could deliver if their bodies were cached.
 	awaitsBodies bool
-	// hasSetAside: some loaded messages are held up (lease.Machine.SetAside).
-	hasSetAside bool
+	// heldUp: see lease.Machine.HeldUp.
+	heldUp bool
 	// busy: messages are in flight or moving.
 	busy bool
 	// wantsMore: the loop would load the next message of the log.
@@ -117,6 +117,7 @@ func (o *owner) wrote(offset int64) (unloaded bool) {
 	defer o.board.mu.Unlock()
 	s := &o.board.current
 	s.written = max(s.written, offset+1)
+	s.forgetEndedWaits()
 	return offset >= s.cursor
 }
 

@@ -1,8 +1,14 @@
 package consumer
 
+import "time"
+
 // A backlog that is blocked or delayed looks like any other until it is read, and each short poll would hold its worker
 // for that long. So once a poll has waited in vain, later ones do not wait for the same thing. They do again when the
 // queue has delivered a message, or when the partition has caught up, because the next backlog may be deliverable.
+
+// backlogGap is how long a partition must have been caught up before more held-up messages are a new backlog. One read can
+// take 8 s, so a steady producer's backlog comes and goes.
+const backlogGap = 10 * time.Second
 
 // deliveryRound numbers the periods between the deliveries of a queue, from 1.
 type deliveryRound uint64
@@ -11,17 +17,31 @@ type deliveryRound uint64
 type vainWaits struct {
 	backlog deliveryRound // for messages that are not loaded, or for ancestors
 	bodies  deliveryRound // for bodies that are read again
+
+	caughtUp time.Time // since when the partition has had no backlog; zero if it has one
 }
 
 func (q *Queue) currentRound() deliveryRound { return deliveryRound(q.deliveries.Load() + 1) }
 
 // forgetEndedWaits clears the marks of what a poll would not wait for now.
 func (s *status) forgetEndedWaits() {
-	if !s.behind() && !s.awaitsAncestors {
-		s.vain.backlog = 0
-	}
+	v := &s.vain
 	if !s.awaitsBodies {
-		s.vain.bodies = 0
+		v.bodies = 0
+	}
+	if v.backlog == 0 {
+		return
+	}
+
+	pending := s.behind() || s.awaitsAncestors
+	switch {
+	case !pending && !s.heldUp, !v.caughtUp.IsZero() && time.Since(v.caughtUp) > backlogGap:
+		v.backlog = 0
+		v.caughtUp = time.Time{}
+	case pending:
+		v.caughtUp = time.Time{}
+	case v.caughtUp.IsZero():
+		v.caughtUp = time.Now()
 	}
 }
 
@@ -33,18 +53,19 @@ func waitedInVain(owners []*owner, round deliveryRound) {
 }
 
 // abandoned notes that the client of a waiting poll has left. Its timeout may be shorter than one read, and its retry must
-// not end the drain of a deliverable backlog. So this counts only where messages are known to be held up.
+// not end the drain of a deliverable backlog. So this counts only where the backlog is probably held up.
 func abandoned(owners []*owner, round deliveryRound) {
 	for _, o := range owners {
 		o.changeStatus(func(s *status) {
-			if s.hasSetAside || s.awaitsAncestors {
+			if s.heldUp || s.awaitsAncestors {
 				s.vain.backlog = round
 			}
 		})
 	}
 }
 
-// AbandonBacklog reports that the client of a short poll has left while the poll waited with WatchBacklog.
+// AbandonBacklog reports that the client of a short poll has left, where the poll cannot see that: it was forwarded, or
+// waited with WatchBacklog.
 func (q *Queue) AbandonBacklog() { abandoned(q.assignment.serving(), q.currentRound()) }
 
 // clientLeft reports whether Gone has signaled that the client has left.

@@ -79,12 +79,14 @@ func (q *Queue) WatchBacklog(ctx context.Context, wait time.Duration) (pending b
 		return false, err
 	}
 
-	lastRound := time.Now().Add(wait)
+	began := time.Now()
 	round := q.currentRound()
-	pending = q.watchUntil(ctx, owners, lastRound)
+	pending = q.watchUntil(ctx, owners, began.Add(wait))
 
 	// The poll cancels the watch when its own time is over, which can be slightly earlier.
-	if wait > readYourWrites && time.Until(lastRound) < readYourWrites {
+	took := time.Since(began)
+	expired := took > wait-readYourWrites
+	if took > readYourWrites && (expired || !pending) {
 		waitedInVain(owners, round)
 	}
 	return pending, nil

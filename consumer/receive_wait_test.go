@@ -107,7 +107,12 @@ func TestShortPollsWaitOnlyWhileThatHelps(t *testing.T) {
 // During a hand-off, the partition's loop still responds until its last snapshot is acknowledged.
 func TestImpatientClientDrainsAThrottledBacklog(t *testing.T) {
 	const count = 64
-	withThrottledBacklog(t, false, count, func(t *testing.T, s *stack, q *consumer.Queue) {
+	withThrottledBacklog(t, false, 0, func(t *testing.T, s *stack, q *consumer.Queue) {
+		s.write(0, message{body: "unrelated", delay: 900})
+		for i := range count {
+			s.write(0, message{body: fmt.Sprintf("%*d", 8*quotaBody, i)})
+		}
+
 		left := count
 		for range 100 {
 			ctx, cancel := context.WithCancel(t.Context())
@@ -124,6 +129,22 @@ func TestImpatientClientDrainsAThrottledBacklog(t *testing.T) {
 		}
 		if left != 0 {
 			t.Errorf("the drain ended with %d messages left", left)
+		}
+	})
+}
+
+func TestBacklogThatComesAndGoesIsWaitedForOnce(t *testing.T) {
+	withThrottledBacklog(t, false, 0, func(t *testing.T, s *stack, q *consumer.Queue) {
+		var took [3]time.Duration // The first burst finds the quota unused.
+		for i := range took {
+			for range 16 {
+				s.write(0, message{body: fmt.Sprintf("%*d", 8*quotaBody, 0), delay: 900})
+			}
+			took[i] = timeEmptyPoll(t, q, time.Minute)
+		}
+
+		if took[1] < time.Second || took[1] > 8*time.Second || took[2] > 500*time.Millisecond {
+			t.Errorf("the polls took %v, want only the second to wait until its backlog is read", took)
 		}
 	})
 }

@@ -1,8 +1,10 @@
 package gateway_test
 
 import (
+	"context"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -88,6 +90,37 @@ func TestShortPollWaitsOnceForAllShards(t *testing.T) {
 	})
 }
 
+func TestOwnersLearnThatAShortPollsClientHasLeft(t *testing.T) {
+	testsize.Slow(t)
+	for _, shards := range []int{1, throttledShards} {
+		synctest.Test(t, func(t *testing.T) {
+			f := &fleet{t: t, net: newNetwork(), before: func() {}, profile: topicd.ProfileStrict, readQuota: true}
+			f = f.open([]string{"a", "b"})
+			q := f.all[0].create("q", sharded("q", shards, "YdbMaxActivePartitions", strconv.Itoa(shards), "YdbPartitionWriteSpeedBytes", "131072"))
+			f.all[0].messages(q, object{"WaitTimeSeconds": 1})
+
+			s := f.all[0].stack
+			if shards == 1 {
+				_, others := f.home("q")
+				s = others[0].stack
+			}
+			s.sendBacklog(q, 0, 120, 900)
+
+			ctx, cancel := context.WithTimeout(t.Context(), 4*time.Second)
+			defer cancel()
+			var first sync.WaitGroup
+			defer first.Wait()
+			first.Go(func() { _, _ = s.send(ctx, s.request("ReceiveMessage", object{"QueueUrl": q})) }) // It times out.
+			<-ctx.Done()
+			synctest.Wait()
+
+			if found, took := s.timeShortPoll(q); found > 0 || took > 500*time.Millisecond {
+				t.Errorf("%d shards: the next poll found %d messages after %v", shards, found, took)
+			}
+		})
+	}
+}
+
 func TestBacklogOfOneShardDoesNotDelayAnother(t *testing.T) {
 	testsize.Slow(t)
 	withThrottledShards(t, func(t *testing.T, s *stack, q string) {
@@ -124,11 +157,11 @@ func TestThrottledShardsDelayOnlyOneShortPoll(t *testing.T) {
 		s.sendBacklog(q, 1, 120, 900)
 		s.timeShortPoll(q)
 
-		late := time.AfterFunc(time.Millisecond, func() { s.sendTo(q, 2, throttledShards, "visible") })
-		defer late.Stop()
-		if found, took := s.timeShortPoll(q); found != 1 || took >= 200*time.Millisecond {
-			t.Errorf("found %d messages after %v, want one at once", found, took)
+		for range throttledShards { // Each poll begins at another shard.
+			s.sendTo(q, 2, throttledShards, "visible")
+			if found, took := s.timeShortPoll(q); found != 1 || took >= 200*time.Millisecond {
+				t.Errorf("found %d messages after %v, want one at once", found, took)
+			}
 		}
-		synctest.Wait()
 	})
 }

@@ -12,6 +12,26 @@ func (m *Machine) SetAside() int {
 	return m.counts[delayed] + m.counts[parked]
 }
 
+// HeldUp reports whether no message is ready, and the last few that were loaded are all delayed or blocked. The messages
+// after them then probably are too.
+func (m *Machine) HeldUp() bool {
+	const sample = 8 // the fewest messages in a blob
+	if m.cursor < sample || m.Ready() || m.AwaitsBodies() {
+		return false
+	}
+
+	for offset := m.cursor - sample; offset < m.cursor; offset++ {
+		ref := m.window.find(offset)
+		if ref == 0 {
+			return false
+		}
+		if status := m.window.at(ref).status(); status != delayed && status != visible {
+			return false
+		}
+	}
+	return true
+}
+
 // Deliverable returns how many messages could be delivered at once, apart from those of noisy tenants. On a FIFO queue,
 // it counts one message of each group.
 func (m *Machine) Deliverable() int {

@@ -52,6 +52,9 @@ type poll struct {
 // receive runs one receive at the owner of a queue, or at the owners of its shards.
 func (b *Broker) receive(ctx context.Context, q *Queue, r consumer.ReceiveRequest) (o outcome) {
 	if q.sharding == nil {
+		if r.Wait <= 0 && r.Gone != nil && b.Homes != nil && !b.Homes.Here(q.key) {
+			defer b.reportDeparture(q, r.Gone())()
+		}
 		return b.dispatch(ctx, q, &operation{kind: opReceive, receive: r, longPoll: r.Wait > 0})
 	}
 	if r.AttemptID != "" {

@@ -1,0 +1,26 @@
+package broker
+
+import (
+	"context"
+	"time"
+)
+
+// reportDeparture tells the owner of a queue if the client of a forwarded short poll leaves before stop is called. The
+// poll itself continues, because its response may have leases to return.
+func (b *Broker) reportDeparture(q *Queue, gone <-chan struct{}) (stop func()) {
+	answered := make(chan struct{})
+	timer := time.AfterFunc(stallTime, func() { // Most polls end sooner, and need no goroutine.
+		select {
+		case <-answered:
+		case <-gone:
+			ctx, cancel := context.WithTimeout(b.waits, b.opts.RequestTimeout)
+			defer cancel()
+			b.dispatch(ctx, q, &operation{kind: opWatch, backlog: true})
+		}
+	})
+
+	return func() {
+		timer.Stop()
+		close(answered)
+	}
+}
