@@ -19,7 +19,7 @@ func (q *Queue) receiveBacklog(ctx context.Context, owners []*owner, r ReceiveRe
 	got, err := q.receiveLoaded(ctx, owners, r)
 
 	switch {
-	case len(got) > 0:
+	case len(got) > 0 || q.waits.isClosed(): // confirmEmpty must still see the backlog.
 	case errors.Is(ctx.Err(), context.Canceled) || r.clientLeft():
 		abandoned(owners, round)
 	case time.Since(began) > readYourWrites:
