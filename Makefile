@@ -126,9 +126,16 @@ bulk = $(PLAIN_TEST) -timeout 20m -run $(call tests_with,$(1),.) $(sort $(dir $(
 test-bulk: ## run the slow unit tests: searches, simulations and large backlogs
 	$(call bulk,$(SLOW_CALL))
 
+# These long tests take most of the time, and do not depend on real time at all.
+SIMULATIONS := ^Test(Simulation|IdealQueue|IdealQueueCases)$$
+
 .PHONY: test-long
-test-long: ## run only the long ones among the slow tests, which `make test SLOW=1` omits
-	$(call bulk,$(LONG_CALL))
+test-long: ## run only the long ones among the slow tests, which `make test SLOW=1` omits; NO_SIMULATIONS=1 omits those of test-simulations
+	$(call bulk,$(LONG_CALL)) $(if $(NO_SIMULATIONS),-skip '$(SIMULATIONS)')
+
+.PHONY: test-simulations
+test-simulations: ## run the default seeds of the simulations and of the ideal queue's test
+	$(PLAIN_TEST) -timeout 30m -run '$(SIMULATIONS)' ./consumer ./gateway ./gateway/catalog
 
 .PHONY: test-modes
 test-modes: ## run the consumer tests, except the long ones, both with and without a Home; `make test` runs each in one mode
