@@ -93,6 +93,10 @@ endef
 # Some tests wait for real timers, so two packages for each CPU keep the CPUs busy.
 PACKAGES_AT_ONCE = $$((2 * $$(getconf _NPROCESSORS_ONLN)))
 
+# With the default of 100, the linker, the linter and the tests spend over a third of their time collecting garbage.
+# The targets with tests that measure memory keep that default.
+test test-repeat test-simulations sim workloads lint: export GOGC ?= 300
+
 # The property tests draw the same cases in every run. With SLOW=1 and in the other targets, they draw new ones.
 ifdef SLOW
 test: export TESTSIZE_SLOW = 1
