@@ -43,6 +43,19 @@ func TestMeasurement(t *testing.T) {
 	}
 }
 
+func TestFastWriteLeavesNoLead(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var wall testfault.Clock
+		wall.Set(10 * time.Millisecond)
+		c := &clock.Clock{Wall: wall.Now, Remote: true}
+
+		c.Measure().End(time.Now())
+		if lead := time.Until(c.Server()); lead != 0 {
+			t.Errorf("Server is %v ahead", lead)
+		}
+	})
+}
+
 func TestLatestIsNeverBehindTheServer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var wall testfault.Clock

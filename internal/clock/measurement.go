@@ -34,9 +34,12 @@ func (m Measurement) End(written time.Time) (skew time.Duration) {
 	least := written.Sub(steady)
 	most := written.Add(time.Millisecond).Sub(m.began) // Write times are rounded down.
 
-	server := min(max(known.server, least), most)
-	if known.server > most+Tolerance {
+	server := max(known.server, least)
+	switch {
+	case known.server > most+Tolerance:
 		server = least // A slow write would leave the estimate ahead.
+	case known.server > most:
+		server = most - time.Millisecond // The rounding would do so, and a deduplication ID would end early.
 	}
 
 	latest := most
