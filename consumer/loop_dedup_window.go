@@ -42,9 +42,18 @@ func (pl *partitionLoop) loadWindow() {
 			}
 		}
 		if ctx.Err() == nil {
-			pl.window.Loaded(pl.owner.partition)
+			pl.post(windowLoaded{})
 		}
 	})
+}
+
+// windowLoaded reports that the window has the partition's keys. It passes through the loop, so that the sends that
+// waited for them find the partition served.
+type windowLoaded struct{}
+
+func (windowLoaded) apply(pl *partitionLoop, _ int64) error {
+	pl.window.Loaded(pl.owner.partition)
+	return nil
 }
 
 // eachKept calls visit for the keys that the machine of a partition has kept or inherited. They include the keys of
