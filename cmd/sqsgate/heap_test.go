@@ -3,6 +3,7 @@ package main
 import (
 	"os"
 	"runtime"
+	"runtime/debug"
 	"testing"
 )
 
@@ -14,6 +15,8 @@ func TestReserveHeap(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+	defer debug.SetGCPercent(debug.SetGCPercent(defaultGCPercent)) // The process has read GOGC already.
+
 	next := func() uint64 {
 		runtime.GC()
 		var m runtime.MemStats
