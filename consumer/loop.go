@@ -284,7 +284,7 @@ func (pl *partitionLoop) publish() {
 	s.cursor = cursor
 	s.awaitsBodies = pl.machine.AwaitsBodies()
 	s.hasReady = s.awaitsBodies || pl.machine.Ready()
-	s.heldUp = pl.machine.HeldUp()
+	s.heldUp = !s.hasReady && pl.machine.HeldUp()
 	s.busy = counts.InFlight > 0 || counts.Moving > 0 || len(pl.moving) > 0
 	s.wantsMore = pl.want() > 0
 	s.awaitsAncestors = pl.awaitsInheritance || !pl.ancestors.reported()

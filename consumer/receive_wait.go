@@ -97,8 +97,9 @@ func (q *Queue) watchUntil(ctx context.Context, owners []*owner, lastRound time.
 	ends := writtenEnds(owners)
 
 	for {
-		// In the other order, the last messages could be loaded between the two checks, and neither would see them.
 		round := q.currentRound()
+
+		// In the other order, the last messages could be loaded between the two checks, and neither would see them.
 		loading, expected := pendingBelow(owners, ends, round)
 		ready := anyReady(owners, round)
 		over := !time.Now().Before(lastRound) || ctx.Err() != nil || q.waits.isClosed()

@@ -12,11 +12,11 @@ func (m *Machine) SetAside() int {
 	return m.counts[delayed] + m.counts[parked]
 }
 
-// HeldUp reports whether no message is ready, and the last few that were loaded are all delayed or blocked. The messages
-// after them then probably are too.
+// HeldUp reports whether the last few messages that were loaded are all delayed or blocked. The messages after them then
+// probably are too. Call it only while neither Ready nor AwaitsBodies holds, because it takes a visible message for blocked.
 func (m *Machine) HeldUp() bool {
 	const sample = 8 // the fewest messages in a blob
-	if m.cursor < sample || m.Ready() || m.AwaitsBodies() {
+	if m.cursor < sample {
 		return false
 	}
 
