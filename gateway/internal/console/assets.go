@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"sqsgate/internal/uplot"
@@ -18,6 +19,12 @@ const assetPath = "/ui/static/"
 
 //go:embed static templates
 var files embed.FS
+
+// The files never change, so all consoles of a process share what is made of them.
+var (
+	embeddedAssets    = sync.OnceValues(newAssets)
+	embeddedTemplates = sync.OnceValues(parseTemplates)
+)
 
 // assets serves scripts, style sheets and licenses. They need no sign-in.
 type assets struct {

@@ -50,10 +50,10 @@ func New(opts Options, extension Extension) (*Console, error) {
 	c.slots = make(chan struct{}, maxInFlight)
 	c.exports = make(chan struct{}, maxExports)
 	var err error
-	if c.assets, err = newAssets(); err != nil {
+	if c.assets, err = embeddedAssets(); err != nil {
 		return nil, err
 	}
-	if c.templates, err = parseTemplates(c.assets); err != nil {
+	if c.templates, err = embeddedTemplates(); err != nil {
 		return nil, err
 	}
 	c.route()

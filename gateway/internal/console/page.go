@@ -81,11 +81,17 @@ func (p *page) ErrorOf(action string) string {
 }
 
 // parseTemplates combines each page's template with those in templates/shared.
-func parseTemplates(a *assets) (map[string]*template.Template, error) {
+func parseTemplates() (map[string]*template.Template, error) {
+	a, err := embeddedAssets()
+	if err != nil {
+		return nil, err
+	}
+
 	shared, err := template.New("layout.html").Funcs(formats()).Funcs(template.FuncMap{"asset": a.url}).ParseFS(files, "templates/shared/*.html")
 	if err != nil {
 		return nil, fmt.Errorf("console: %w", err)
 	}
+
 	pages := make(map[string]*template.Template)
 	paths, _ := fs.Glob(files, "templates/*.html") // The pattern is valid.
 	for _, file := range paths {
