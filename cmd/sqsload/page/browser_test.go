@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"sqsgate/cmd/sqsload/report"
+	"sqsgate/internal/testsize"
 )
 
 // looks counts in each chart the pixels that are not empty, and puts the result
@@ -32,6 +33,7 @@ setTimeout(() => {
 
 // TestBrowser opens the page as a user does.
 func TestBrowser(t *testing.T) {
+	testsize.Slow(t)
 	browser := ""
 	for _, name := range []string{"chromium", "chromium-browser", "google-chrome"} {
 		if path, err := exec.LookPath(name); err == nil {
