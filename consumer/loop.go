@@ -265,9 +265,10 @@ func (pl *partitionLoop) step(now int64) error {
 
 	// Prepare for the next receives. Eviction follows serveWaits, so that it spares the bodies of the new leases. The
 	// reads follow both, because they replace what was leased or evicted.
-	pl.trimBodies(now)
-	pl.read()
-	pl.rereadBodies()
+	if pl.trimBodies(now) {
+		pl.read()
+		pl.rereadBodies()
+	}
 
 	// Leases and evictions may have changed the status since it was published above.
 	pl.publish()

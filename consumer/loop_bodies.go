@@ -12,24 +12,33 @@ import (
 // those below the offset awaited.
 func (pl *partitionLoop) keep(now int64, response bodies.Response, awaited int64) {
 	pl.bodies.Put(now, response, pl.machine.Loaded)
-	pl.trimBodies(now)
 	for i := range response.Messages {
-		offset := response.Messages[i].Offset
-		if offset >= awaited {
-			return
+		if offset := response.Messages[i].Offset; offset < awaited {
+			pl.rereader.arrived = append(pl.rereader.arrived, offset)
 		}
+	}
+	pl.trimBodies(now)
+}
+
+// trimBodies evicts the bodies that exceed the partition's share of the cache, and reports whether that is finished. Only
+// then does the machine learn of the bodies that have arrived, so that those which did not stay keep their turns.
+func (pl *partitionLoop) trimBodies(now int64) (finished bool) {
+	r := &pl.rereader
+	for _, offset := range pl.bodies.Trim(now, pl.bodyOrder) {
+		pl.machine.BodyEvicted(offset)
+		r.evicted = true
+	}
+	if pl.bodies.Shrinking() {
+		return false
+	}
+
+	for _, offset := range r.arrived {
 		if _, kept := pl.bodies.Get(offset); kept {
 			pl.machine.BodyRead(offset)
 		}
 	}
-}
-
-// trimBodies evicts the bodies that exceed the partition's share of the cache.
-func (pl *partitionLoop) trimBodies(now int64) {
-	for _, offset := range pl.bodies.Trim(now, pl.bodyOrder) {
-		pl.machine.BodyEvicted(offset)
-		pl.rereader.evicted = true
-	}
+	r.arrived = nil
+	return true
 }
 
 // bodyOrder ranks the cached bodies for eviction. Two kinds of bodies are pinned, so that every read leads to a delivery: those

@@ -30,6 +30,8 @@ type rereader struct {
 	retried int
 	// evicted means that a live body has been evicted in this loop.
 	evicted bool
+	// arrived has the offsets of the bodies that were read again, until the eviction that they caused is finished.
+	arrived []int64
 	// average is the size of a message in the last response in bytes, or 0.
 	average int64
 	// target is the offset that the running read is for, and pinned that of the last one.

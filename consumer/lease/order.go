@@ -22,9 +22,10 @@ const leastGroupBodies = 2 * runScanLimit
 
 // Order returns a function that estimates in how many ms the body of a message will be needed. The estimate is negative
 // for a deliverable message, and 0 for one that is needed as its FIFO group or noisy tenant advances. live is false if the
-// message is gone. The function must be called in offset order, for every body that the caller has, and before the next Step.
+// message is gone. The function must be called in offset order, for every body that the caller has. The machine may
+// take steps between the calls.
 func (m *Machine) Order() func(offset int64) (wait int64, live bool) {
-	reached := make(map[uint32]uint32)
+	reached := make(map[uint32]int64)
 	return func(offset int64) (int64, bool) {
 		ref := m.window.find(offset)
 		if ref == 0 {
@@ -36,6 +37,7 @@ func (m *Machine) Order() func(offset int64) (wait int64, live bool) {
 		case r.status() == moving:
 			return waitMoving, true
 		case r.status() == leased && m.cfg.FIFO:
+			reached[r.group] = offset + 1
 			return waitInOrder, true // If it fails, its whole group waits for this body.
 		case r.status() != visible && r.status() != parked:
 			return m.hiddenUntil(r) - m.now, true
@@ -45,7 +47,7 @@ func (m *Machine) Order() func(offset int64) (wait int64, live bool) {
 			return waitStalled, true
 		}
 
-		reached[r.group] = ref
+		reached[r.group] = offset + 1
 		switch {
 		case m.waitsInGroup(ref):
 			return waitInOrder, true
@@ -91,8 +93,8 @@ func (m *Machine) OrderWithin(room, front int64) func(offset int64) (wait int64,
 }
 
 // stalled reports whether a visible message waits behind one that lacks its body, or is in a FIFO group that keeps
-// failing. reached is the last visible message of its group that has a body and is not stalled.
-func (m *Machine) stalled(ref, reached uint32) bool {
+// failing. reached is the offset after the last message of its group that has a body and is not stalled, or 0.
+func (m *Machine) stalled(ref uint32, reached int64) bool {
 	if !m.waitsInGroup(ref) {
 		return false
 	}
@@ -106,11 +108,11 @@ func (m *Machine) stalled(ref, reached uint32) bool {
 		}
 
 		// The messages of a read that has just arrived still count as unread, but the caller has their bodies.
-		gapFilled := reached != 0 && w.offset(reached) >= w.offset(unread)
+		gapFilled := reached > w.offset(unread)
 		return !gapFilled && w.offset(unread) < w.offset(ref)
 	}
 
-	follows := r.prev == reached || w.at(r.prev).status() == leased
+	follows := w.offset(r.prev)+1 == reached || w.at(r.prev).status() == leased
 	return !follows || m.keepsFailing(m.groups.all[r.group].messages.first())
 }
 

@@ -244,6 +244,22 @@ func TestOrder(t *testing.T) {
 	}
 }
 
+// A large cache is ranked during several steps. Here, the predecessor of the next body returns meanwhile.
+func TestOrderAcrossSteps(t *testing.T) {
+	m := withBodies(true, 1, 1)
+	m.Step(0, lease.Input{Kind: lease.Receive, Max: 1, Visibility: 1000})
+	order := m.Order()
+	order(0)
+
+	m.Step(2000, lease.Input{Kind: lease.Tick})
+	if m.Counts().InFlight != 0 {
+		t.Fatal("the lease has not expired")
+	}
+	if wait, live := order(1); wait != 0 || !live {
+		t.Errorf("wait %d, live %v, want 0", wait, live)
+	}
+}
+
 // The first message of each group is deliverable, and counts towards no limit.
 func TestSlowGroupsKeepOnlyPartOfTheCache(t *testing.T) {
 	tenGroups := []int{1, 2, 3, 4, 5, 6, 7, 8, 9, 10}

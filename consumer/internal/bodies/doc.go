@@ -6,7 +6,7 @@
 //
 //   - The room is divided by max-min fairness: the largest Shares shrink to a common size, and smaller ones keep all.
 //   - A Share evicts the messages that are needed last, by the Order that its user supplies. A very large one
-//     chooses among its highest offsets, so that the time for an eviction does not grow with the limit.
+//     does that in steps, so that the time for one call of Trim does not grow with the limit.
 //
 // A response counts from its arrival (Share.Arrived), before its user has looked at it.
 //

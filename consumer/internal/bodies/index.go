@@ -27,11 +27,10 @@ func (x index) remove(offset int64) {
 // blocks returns the blocks that have offsets, in ascending order.
 func (x index) blocks() []int64 { return slices.Sorted(maps.Keys(x)) }
 
-// splitLast divides blocks so that last has the given number of offsets, or up to a block more.
-func (x index) splitLast(blocks []int64, count int) (first, last []int64) {
-	at := len(blocks)
-	for at > 0 && count > 0 {
-		at--
+// split divides blocks so that first has the given number of offsets, or up to a block more.
+func (x index) split(blocks []int64, count int) (first, rest []int64) {
+	at := 0
+	for ; at < len(blocks) && count > 0; at++ {
 		count -= bits.OnesCount64(x[blocks[at]])
 	}
 	return blocks[:at], blocks[at:]

@@ -16,17 +16,16 @@ type Share struct {
 	used   atomic.Int64 // bytes charged to the cache, including the responses that have arrived
 	quota  atomic.Int64 // bytes that Trim must shrink it to, or noQuota
 
-	mu         sync.Mutex
-	closed     bool
-	messages   map[int64]entry
-	index      index   // of messages
-	checked    int64   // the block below which the next eviction from a large Share looks for dead messages
-	unfinished bool    // the last Trim has left some of its eviction to the next
-	loans      []*loan // oldest first
-	waste      int64   // bytes of the loans that belong to no cached message
-	swept      int64   // messages below this offset were dropped
-	peak       int     // most entries that the map has had
-	renewed    int64   // when the map was last replaced, ms
+	mu       sync.Mutex
+	closed   bool
+	messages map[int64]entry
+	index    index     // of messages
+	eviction *eviction // nil unless one is in progress
+	loans    []*loan   // oldest first
+	waste    int64     // bytes of the loans that belong to no cached message
+	swept    int64     // messages below this offset were dropped
+	peak     int       // most entries that the map has had
+	renewed  int64     // when the map was last replaced, ms
 }
 
 // entry is a cached message.
@@ -206,7 +205,7 @@ func (s *Share) Close() {
 	s.charge(-s.used.Load())
 	s.messages = nil
 	s.index = nil
-	s.unfinished = false
+	s.eviction = nil
 	s.loans = nil
 	s.waste = 0
 	s.peak = 0

@@ -54,7 +54,11 @@ func (f *fetcher) keep(cause *request, got *response) {
 }
 
 // trim evicts what exceeds the fetcher's share. Pool.mu is not held.
-func (f *fetcher) trim() { f.share.Trim(clock.SteadyMillis(), f.order) }
+func (f *fetcher) trim() {
+	for again := true; again; again = f.share.Shrinking() {
+		f.share.Trim(clock.SteadyMillis(), f.order)
+	}
+}
 
 // order puts the messages of newer responses first, and within a response those that its reader reaches first.
 func (f *fetcher) order() bodies.Order {

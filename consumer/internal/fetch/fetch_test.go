@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
+	"github.com/ydb-platform/ydb-go-genproto/Ydb_Topic_V1"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 	"google.golang.org/protobuf/proto"
 
@@ -37,6 +38,7 @@ const (
 type fixture struct {
 	t       *testing.T
 	control *topicd.Control
+	topics  Ydb_Topic_V1.TopicServiceClient
 	source  ydb.Source
 	cache   *bodies.Cache
 	pool    *fetch.Pool
@@ -65,19 +67,11 @@ func withBacklogAt(t *testing.T, speed, cacheBytes int64, test func(t *testing.T
 		stream, _, err := ydb.OpenWriter(writing, topics, topic, 0, "p")
 		testcheck.Must(f.t, err)
 		for first := int64(0); first < count; first += 16 {
-			request := &Ydb_Topic.StreamWriteMessage_WriteRequest{Codec: int32(Ydb_Topic.Codec_CODEC_RAW)}
-			for i := range int64(16) {
-				m := &Ydb_Topic.StreamWriteMessage_WriteRequest_MessageData{SeqNo: first + i + 1, Data: make([]byte, messageBytes)}
-				request.Messages = append(request.Messages, m)
-			}
-			testcheck.Must(f.t, ydb.SendWrite(stream, &Ydb_Topic.StreamWriteMessage_FromClient{
-				ClientMessage: &Ydb_Topic.StreamWriteMessage_FromClient_WriteRequest{WriteRequest: request},
-			}))
-			_, err = ydb.ReceiveWrite(stream)
-			testcheck.Must(f.t, err)
+			writeMessages(t, stream, first, 16, messageBytes)
 			<-time.After(time.Second)
 		}
 		endWriting()
+		f.topics = topics
 		f.source = ydb.SourceOf(topics, topic, 0)
 		if cacheBytes > 0 {
 			f.cache = bodies.New(cacheBytes)
@@ -87,6 +81,22 @@ func withBacklogAt(t *testing.T, speed, cacheBytes int64, test func(t *testing.T
 		f.log = f.pool.Log(fetch.Key{Topic: topic}, f.source)
 		test(t, f)
 	})
+}
+
+// writeMessages writes n messages of the given size in one request. The session has written first messages so far.
+func writeMessages(t *testing.T, stream Ydb_Topic_V1.TopicService_StreamWriteClient, first, n int64, size int) {
+	t.Helper()
+	request := &Ydb_Topic.StreamWriteMessage_WriteRequest{Codec: int32(Ydb_Topic.Codec_CODEC_RAW)}
+	for i := range n {
+		m := &Ydb_Topic.StreamWriteMessage_WriteRequest_MessageData{SeqNo: first + i + 1, Data: make([]byte, size)}
+		request.Messages = append(request.Messages, m)
+	}
+
+	testcheck.Must(t, ydb.SendWrite(stream, &Ydb_Topic.StreamWriteMessage_FromClient{
+		ClientMessage: &Ydb_Topic.StreamWriteMessage_FromClient_WriteRequest{WriteRequest: request},
+	}))
+	_, err := ydb.ReceiveWrite(stream)
+	testcheck.Must(t, err)
 }
 
 // at reads the message at an offset.
@@ -231,6 +241,34 @@ func TestCacheIsBounded(t *testing.T) {
 		f.wantBlobs(0.8, 1.1)
 		if used := f.cache.Used(); used != 0 {
 			t.Errorf("%d bytes are still cached after ten minutes", used)
+		}
+	})
+}
+
+// The cache evicts so many messages in several steps.
+func TestSmallMessagesMakeRoomForAnotherShare(t *testing.T) {
+	testsize.Slow(t)
+	const limit, small = 16 << 20, 60_000
+	withBacklogAt(t, 1<<20, limit, func(t *testing.T, f *fixture) {
+		writing, endWriting := context.WithCancel(t.Context())
+		defer endWriting()
+		stream, _, err := ydb.OpenWriter(writing, f.topics, topic, 0, "small")
+		testcheck.Must(t, err)
+		for first := int64(0); first < small; first += 10_000 {
+			writeMessages(t, stream, first, 10_000, 16)
+		}
+
+		testcheck.Must(t, f.log.Since(t.Context(), count, count+small*9/10, time.Time{}, func(*ydb.Message) bool { return true }))
+		synctest.Wait()
+		if used := f.cache.Used(); used < limit*3/4 {
+			t.Fatalf("only %d bytes are cached", used)
+		}
+
+		other := f.cache.Open(func() {})
+		defer other.Close()
+		other.Put(0, other.Arrived([]ydb.Message{{Data: make([]byte, limit/2)}}), func(int64) bool { return true })
+		if used := f.cache.Used(); used > limit {
+			t.Errorf("%d bytes are cached, want at most %d", used, limit)
 		}
 	})
 }

@@ -1,0 +1,185 @@
+package bodies
+
+import (
+	"cmp"
+	"math"
+	"slices"
+	"sort"
+)
+
+// eviction is the work of shrinking a Share. It ranks the messages in parts, chooses among all of them, and then evicts
+// part by part. The choice must be exact, because the holes that a rough one leaves would cost a blob each.
+type eviction struct {
+	quota    int64
+	order    Order   // of the first step
+	unranked []int64 // blocks
+	parts    []part  // in offset order; after the choice, they have only the messages that are yet to be evicted
+	kept     int64   // bytes of the messages that were ranked and not evicted
+}
+
+// part has some messages in the order in which they are needed.
+type part []candidate
+
+type candidate struct {
+	offset, wait int64
+	sum          int64 // bytes of this message and of those in front of it in its part
+}
+
+// beginEviction begins an eviction if none is in progress and the Share exceeds a quota. It reports whether there is one.
+func (s *Share) beginEviction() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.eviction == nil {
+		s.eviction = s.nextEviction()
+	}
+	return s.eviction != nil
+}
+
+// nextEviction takes the quota, and returns nil unless the Share exceeds it. s.mu is held.
+func (s *Share) nextEviction() *eviction {
+	quota := s.quota.Swap(noQuota)
+	if quota == noQuota || s.used.Load() <= quota {
+		return nil
+	}
+	return &eviction{quota: quota, unranked: s.index.blocks()}
+}
+
+// evict takes one step of the eviction. That is all of it if the messages fit into one part. s.mu is held.
+func (s *Share) evict(order Order) (evicted []int64) {
+	e := s.eviction
+	resumed := e.order != nil
+	if !resumed {
+		e.order = order
+	}
+
+	if len(e.unranked) > 0 {
+		s.rankPart(e)
+		if len(e.unranked) > 0 {
+			return nil
+		}
+		e.choose()
+	}
+
+	if len(e.parts) > 0 {
+		evicted = s.evictPart(e, order, resumed)
+	}
+	if len(e.parts) > 0 {
+		return evicted
+	}
+
+	s.eviction = nil
+	if resumed {
+		s.eviction = s.nextEviction() // The call for a quota that came meanwhile has served this eviction.
+	}
+	if e.kept > e.quota {
+		s.quota.CompareAndSwap(noQuota, e.quota) // The next Trim may find fewer messages pinned.
+	}
+	return evicted
+}
+
+// rankPart ranks the next messages, and drops those among them that are not live. s.mu is held.
+func (s *Share) rankPart(e *eviction) {
+	var blocks []int64
+	blocks, e.unranked = s.index.split(e.unranked, maxRanked)
+	offsets := s.index.offsets(blocks)
+
+	ranked := make(part, 0, len(offsets))
+	for _, offset := range offsets {
+		m := s.messages[offset]
+		wait, live := e.order(offset)
+		if !live {
+			s.drop(&m)
+			continue
+		}
+		ranked = append(ranked, candidate{offset: offset, wait: wait, sum: m.bytes})
+	}
+
+	slices.SortFunc(ranked, func(a, b candidate) int {
+		return cmp.Or(cmp.Compare(a.wait, b.wait), cmp.Compare(a.offset, b.offset))
+	})
+	for i := range ranked {
+		ranked[i].sum += ranked.bytes(i)
+	}
+
+	e.kept += ranked.bytes(len(ranked))
+	e.parts = append(e.parts, ranked)
+}
+
+// choose removes the messages that are needed soonest from the parts, until they fill the room. Pinned ones always fit.
+func (e *eviction) choose() {
+	room := e.quota - e.quota/slackShare
+	wait := e.firstWaitBeyond(room)
+	room -= e.bytesUpTo(wait - 1)
+
+	// Messages with exactly that wait get the rest of the room in offset order.
+	for i, p := range e.parts {
+		kept := p.countUpTo(wait - 1)
+		for ; kept < len(p) && p[kept].wait == wait; kept++ {
+			room -= p[kept].sum - p.bytes(kept)
+			if room < 0 {
+				break
+			}
+		}
+		e.parts[i] = p[kept:]
+	}
+	e.parts = slices.DeleteFunc(e.parts, func(p part) bool { return len(p) == 0 })
+}
+
+// firstWaitBeyond returns the lowest wait above Pinned at which the messages exceed some bytes, or else the highest wait.
+func (e *eviction) firstWaitBeyond(bytes int64) int64 {
+	low, high := int64(Pinned+1), int64(math.MaxInt64)
+	for low < high {
+		middle := low + int64(uint64(high-low)/2)
+		if e.bytesUpTo(middle) > bytes {
+			high = middle
+		} else {
+			low = middle + 1
+		}
+	}
+	return low
+}
+
+// bytesUpTo returns the size of the messages that have at most the given wait.
+func (e *eviction) bytesUpTo(wait int64) (bytes int64) {
+	for _, p := range e.parts {
+		bytes += p.bytes(p.countUpTo(wait))
+	}
+	return bytes
+}
+
+// countUpTo returns how many messages have at most the given wait.
+func (p part) countUpTo(wait int64) int {
+	return sort.Search(len(p), func(i int) bool { return p[i].wait > wait })
+}
+
+// bytes returns the size of the first n messages.
+func (p part) bytes(n int) int64 {
+	if n == 0 {
+		return 0
+	}
+	return p[n-1].sum
+}
+
+// evictPart evicts the first part. If the choice is stale, it spares the messages that order has pinned. s.mu is held.
+func (s *Share) evictPart(e *eviction, order Order, stale bool) (evicted []int64) {
+	chosen := e.parts[0]
+	e.parts = slices.Delete(e.parts, 0, 1)
+	slices.SortFunc(chosen, func(a, b candidate) int { return cmp.Compare(a.offset, b.offset) })
+
+	for _, c := range chosen {
+		m, cached := s.messages[c.offset]
+		if !cached {
+			continue
+		}
+		if stale {
+			if wait, _ := order(c.offset); wait == Pinned {
+				continue
+			}
+		}
+
+		s.drop(&m)
+		e.kept -= m.bytes
+		evicted = append(evicted, c.offset)
+	}
+	return evicted
+}
