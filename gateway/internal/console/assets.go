@@ -20,7 +20,9 @@ const assetPath = "/ui/static/"
 //go:embed static templates
 var files embed.FS
 
-// The files never change, so all consoles of a process share what is made of them.
+// All consoles of a process share what is made of the files.
+//
+//nolint:gochecknoglobals // they never change
 var (
 	embeddedAssets    = sync.OnceValues(newAssets)
 	embeddedTemplates = sync.OnceValues(parseTemplates)
