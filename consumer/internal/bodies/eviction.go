@@ -71,7 +71,7 @@ func (s *Share) evict(order Order) (evicted []int64) {
 	if resumed {
 		s.eviction = s.nextEviction() // The call for a quota that came meanwhile has served this eviction.
 	}
-	if e.kept > e.quota {
+	if s.eviction == nil && e.kept > e.quota {
 		s.quota.CompareAndSwap(noQuota, e.quota) // The next Trim may find fewer messages pinned.
 	}
 	return evicted

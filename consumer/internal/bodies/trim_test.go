@@ -93,6 +93,23 @@ func TestEvictionInStepsFollowsChanges(t *testing.T) {
 	}
 }
 
+func TestEvictionEndsAlthoughAllIsPinned(t *testing.T) {
+	testsize.Slow(t)
+	const count = 2 * maxRanked
+	s := New(maxRanked * MessageOverhead).Open(func() {})
+	pinned := func() Order { return func(int64) (int64, bool) { return Pinned, true } }
+	putSmall(s, 0, count, nil)
+	s.Trim(0, pinned)
+
+	putSmall(s, count, 1, nil)
+	for steps := 0; s.Shrinking(); steps++ {
+		if steps == 20 {
+			t.Fatal("the eviction does not end")
+		}
+		s.Trim(0, pinned)
+	}
+}
+
 // BenchmarkEvictionFromAFullCache times one step of an eviction from 2 GiB of bodies of 1 KiB.
 func BenchmarkEvictionFromAFullCache(b *testing.B) {
 	body := make([]byte, 1<<10)

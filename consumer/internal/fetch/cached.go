@@ -60,6 +60,20 @@ func (f *fetcher) trim() {
 	}
 }
 
+// shrink makes room for another share, whose user calls it. That user waits for at most one step of the eviction.
+func (f *fetcher) shrink() {
+	if f.share.Shrinking() {
+		return // The new quota applies at the end of that eviction.
+	}
+	f.share.Trim(clock.SteadyMillis(), f.order)
+
+	f.pool.mu.Lock()
+	defer f.pool.mu.Unlock()
+	if f.share.Shrinking() && !f.pool.closed {
+		f.pool.running.Go(f.trim)
+	}
+}
+
 // order puts the messages of newer responses first, and within a response those that its reader reaches first.
 func (f *fetcher) order() bodies.Order {
 	f.pool.mu.Lock()

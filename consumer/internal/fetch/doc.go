@@ -15,6 +15,6 @@
 // # Goroutines and locks
 //
 // Each partition that was read recently has one goroutine (fetcher.go). It ends when the partition has no
-// requests, no cached messages and no debt. Pool.Close joins them. Pool.mu guards all state, and is not
-// held during I/O. It is taken before the locks of package bodies.
+// requests, no cached messages and no debt. A long eviction that another share causes has a goroutine too.
+// Pool.Close joins them. Pool.mu guards all state, and is not held during I/O. It is taken before the locks of package bodies.
 package fetch

@@ -267,6 +267,7 @@ func TestSmallMessagesMakeRoomForAnotherShare(t *testing.T) {
 		other := f.cache.Open(func() {})
 		defer other.Close()
 		other.Put(0, other.Arrived([]ydb.Message{{Data: make([]byte, limit/2)}}), func(int64) bool { return true })
+		synctest.Wait()
 		if used := f.cache.Used(); used > limit {
 			t.Errorf("%d bytes are cached, want at most %d", used, limit)
 		}

@@ -94,7 +94,7 @@ func (p *Pool) fetcherOf(l Log) *fetcher {
 	if f == nil {
 		f = &fetcher{pool: p, key: l.key, source: l.source, woken: make(chan struct{}, 1)}
 		if p.cache != nil {
-			f.share = p.cache.Open(f.trim)
+			f.share = p.cache.Open(f.shrink)
 		}
 		p.fetchers[l.key] = f
 		p.start(f)
