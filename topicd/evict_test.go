@@ -106,6 +106,22 @@ func TestFinishedMessagesMakeRoom(t *testing.T) {
 	}
 }
 
+// The server stops before it has had the time to free space.
+func TestShutdownDoesNotDeclareAShortDiskFull(t *testing.T) {
+	disk, o := onDisk(1 << 30)
+	var log bytes.Buffer
+	o.Logger = slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelError}))
+	virtual(t, o, func(t *testing.T, ts *testServer) {
+		ts.fillTopic(t, "t", 1, "c")
+		disk.size.Store(7 << 20)
+		ts.commitTo(t, "t", "c", 1)
+	})
+
+	if log.Len() > 0 {
+		t.Errorf("the server logged:\n%s", &log)
+	}
+}
+
 func TestEvictionKeepsWhatIsNeeded(t *testing.T) {
 	testsize.Slow(t)
 	disk, o := onDisk(1 << 30)

@@ -109,7 +109,7 @@ func (r *Reclaimer) relieve(evict func(bytes int64) error) (progress bool, err e
 // holds reports whether ops that lack space still wait for it. The committer calls it while there are such
 // classes of ops, and the disk has not been declared full.
 func (s *Store) holds() bool {
-	if !s.relieved.Load() || s.ctx.Err() != nil {
+	if !s.relieved.Load() {
 		return false
 	}
 	if s.holdUntil.IsZero() {

@@ -113,9 +113,14 @@ func (s *Store) updateRoom() (has Room, hold bool) {
 		s.reclaimAt = time.Time{}
 		s.reclaim()
 	}
+
+	if s.ctx.Err() != nil {
+		return has, false // A closing store stops freeing space, which does not make the disk full.
+	}
 	if has != RoomData && Room(s.declared.Load()) == RoomData && s.holds() {
 		return has, true
 	}
+
 	s.holdUntil = time.Time{}
 	if has == Room(s.declared.Swap(int32(has))) {
 		return has, false
