@@ -306,11 +306,24 @@ func TestAdminOpensNothing(t *testing.T) {
 // The description reports the problem if a queue's topic is inaccessible or the server does not respond.
 func TestAdminDescribesProblems(t *testing.T) {
 	t.Parallel()
-	s := parts{catalog: func(o *catalog.Options) { o.RefreshInterval = 20 * time.Millisecond }}.serve(t)
-	web := adminPort(t, s)
+	inBubble(t, parts{catalog: func(o *catalog.Options) { o.RefreshInterval = 20 * time.Millisecond }}, describesProblems)
+}
+
+func describesProblems(t *testing.T, s *stack) {
+	t.Helper()
+	h, err := admin.New(admin.Options{API: s.server.Overview()})
+	testcheck.Must(t, err)
+	client := &http.Client{Transport: direct{h}}
+	describe := func() (q admin.Queue) {
+		fetch(t, client, "http://127.0.0.1/api/queues/orders", http.StatusOK, &q)
+		return q
+	}
+
 	q := s.create("orders", object{"VisibilityTimeout": "300"})
 	s.call("SendMessage", object{"QueueUrl": q, "MessageBody": "a"})
 	s.messages(q, nil)
+	elapse(t, time.Second) // The queue would close at once if one of its own descriptions met the fault.
+
 	restore := s.control.Intercept(func(p topicd.Passing) topicd.Fault {
 		of, ok := p.Message.(interface{ GetPath() string })
 		if ok && p.Direction == topicd.FromClient && of.GetPath() == "/local/orders" && strings.HasPrefix(p.Method, "Describe") {
@@ -319,28 +332,30 @@ func TestAdminDescribesProblems(t *testing.T) {
 		return topicd.Fault{}
 	})
 	defer restore()
-	got := describeQueue(t, web, "orders")
+	got := describe()
 	if len(got.Troubles) == 0 || !strings.Contains(got.Troubles[0], "/local/orders") || got.Counts.InFlight != 1 || got.Counts.Complete {
 		t.Errorf("the topic is not described: %+v", got)
 	}
+
 	s.control.KillSessions("/local/orders")
 	testcheck.Eventually(t, 10*time.Second, "the queue is said to be hidden", func() bool {
 		_, err := s.send(t.Context(), s.request("ReceiveMessage", object{"QueueUrl": q}))
 		testcheck.Must(t, err)
-		got = describeQueue(t, web, "orders")
+		got = describe()
 		return slices.ContainsFunc(got.Troubles, func(s string) bool { return strings.Contains(s, "lacks permissions") })
 	})
 	if got.Attributes["VisibilityTimeout"] != "300" || got.Counts.Complete || got.Partitions == nil {
 		t.Errorf("%+v", got)
 	}
 	var list admin.QueueList
-	fetch(t, web.Client(), web.URL+"/api/queues", http.StatusOK, &list)
+	fetch(t, client, "http://127.0.0.1/api/queues", http.StatusOK, &list)
 	if !strings.Contains(list.Queues[0].Trouble, "lacks permissions") {
 		t.Errorf("%+v", list)
 	}
+
 	restore()
 	testcheck.Eventually(t, 10*time.Second, "the trouble is over", func() bool {
-		got = describeQueue(t, web, "orders")
+		got = describe()
 		return len(got.Troubles) == 0 && got.Counts == admin.QueueCounts{InFlight: 1, Complete: true}
 	})
 }
