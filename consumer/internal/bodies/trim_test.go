@@ -30,8 +30,9 @@ func TestLargeShareEvictsInBoundedSteps(t *testing.T) {
 
 	// The lowest offsets are dead, and the next ones are needed last.
 	const dead, late = 1000, maxRanked
+	examined := 0 // The Order of the first step also counts in the later ones.
 	for again := true; again; again = s.Shrinking() {
-		examined := 0
+		examined = 0
 		s.Trim(0, func() Order {
 			return func(offset int64) (int64, bool) {
 				examined++
@@ -41,7 +42,7 @@ func TestLargeShareEvictsInBoundedSteps(t *testing.T) {
 				return 0, true
 			}
 		})
-		if examined > 2*(maxRanked+blockSize) {
+		if examined == 0 || examined > 2*(maxRanked+blockSize) {
 			t.Fatalf("an eviction examined %d messages", examined)
 		}
 		if at, due := s.Due(); s.Shrinking() != (due && at == 0) {
