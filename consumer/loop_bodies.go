@@ -13,9 +13,11 @@ import (
 func (pl *partitionLoop) keep(now int64, response bodies.Response, awaited int64) {
 	pl.bodies.Put(now, response, pl.machine.Loaded)
 	for i := range response.Messages {
-		if offset := response.Messages[i].Offset; offset < awaited {
-			pl.rereader.arrived = append(pl.rereader.arrived, offset)
+		offset := response.Messages[i].Offset
+		if offset >= awaited {
+			break
 		}
+		pl.rereader.arrived = append(pl.rereader.arrived, offset)
 	}
 	pl.trimBodies(now)
 }
