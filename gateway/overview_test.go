@@ -31,6 +31,19 @@ func adminPort(t *testing.T, s *stack) *httptest.Server {
 	return web
 }
 
+// directAdmin returns a client of the admin port that works in virtual time, and a function that describes a queue with it.
+func directAdmin(t *testing.T, s *stack, queue string) (client *http.Client, describe func() admin.Queue) {
+	t.Helper()
+	h, err := admin.New(admin.Options{API: s.server.Overview()})
+	testcheck.Must(t, err)
+
+	client = &http.Client{Transport: direct{h}}
+	return client, func() (q admin.Queue) {
+		fetch(t, client, "http://127.0.0.1/api/queues/"+queue, http.StatusOK, &q)
+		return q
+	}
+}
+
 // fetch gets a path of the admin port; into may be nil.
 func fetch(t *testing.T, client *http.Client, url string, status int, into any) []byte {
 	t.Helper()
@@ -272,13 +285,7 @@ func TestAdminOpensNothing(t *testing.T) {
 	t.Parallel()
 	p := parts{consumer: func(o *consumer.Options) { o.IdleAfter = time.Minute }}
 	inBubble(t, p, func(t *testing.T, s *stack) {
-		h, err := admin.New(admin.Options{API: s.server.Overview()})
-		testcheck.Must(t, err)
-		client := &http.Client{Transport: direct{h}}
-		look := func() (q admin.Queue) {
-			fetch(t, client, "http://127.0.0.1/api/queues/orders", http.StatusOK, &q)
-			return q
-		}
+		client, look := directAdmin(t, s, "orders")
 		q := s.create("orders", object{"VisibilityTimeout": "0"})
 		s.call("SendMessage", object{"QueueUrl": q, "MessageBody": "a"})
 		if got := look(); got.State != admin.StateClosed || got.Counts != (admin.QueueCounts{Waiting: 1, Complete: true}) || got.Partitions[0].Waiting != nil {
@@ -311,13 +318,7 @@ func TestAdminDescribesProblems(t *testing.T) {
 
 func describesProblems(t *testing.T, s *stack) {
 	t.Helper()
-	h, err := admin.New(admin.Options{API: s.server.Overview()})
-	testcheck.Must(t, err)
-	client := &http.Client{Transport: direct{h}}
-	describe := func() (q admin.Queue) {
-		fetch(t, client, "http://127.0.0.1/api/queues/orders", http.StatusOK, &q)
-		return q
-	}
+	client, describe := directAdmin(t, s, "orders")
 
 	q := s.create("orders", object{"VisibilityTimeout": "300"})
 	s.call("SendMessage", object{"QueueUrl": q, "MessageBody": "a"})
