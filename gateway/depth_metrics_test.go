@@ -84,13 +84,10 @@ func wantDepth(t *testing.T, values map[string]float64, queue string, want admin
 // wantAdminDepth checks the first queue of the list, and its description.
 func wantAdminDepth(t *testing.T, s *stack, want admin.QueueDepth) {
 	t.Helper()
-	h, err := admin.New(admin.Options{API: s.server.Overview()})
-	testcheck.Must(t, err)
-	client := &http.Client{Transport: direct{h}}
+	client := directAdmin(t, s)
 	var list admin.QueueList
 	fetch(t, client, "http://127.0.0.1/api/queues?depth=true", http.StatusOK, &list)
-	var q admin.Queue
-	fetch(t, client, "http://127.0.0.1/api/queues/"+list.Queues[0].Name, http.StatusOK, &q)
+	q := describeDirectly(t, client, list.Queues[0].Name)
 	if list.Queues[0].Depth == nil || q.OldestAgeSeconds == nil || !q.Counts.Complete {
 		t.Fatalf("not counted: %+v, %+v", list, q)
 	}

@@ -31,17 +31,19 @@ func adminPort(t *testing.T, s *stack) *httptest.Server {
 	return web
 }
 
-// directAdmin returns a client of the admin port that works in virtual time, and a function that describes a queue with it.
-func directAdmin(t *testing.T, s *stack, queue string) (client *http.Client, describe func() admin.Queue) {
+// directAdmin returns a client of the admin port that works in virtual time.
+func directAdmin(t *testing.T, s *stack) *http.Client {
 	t.Helper()
 	h, err := admin.New(admin.Options{API: s.server.Overview()})
 	testcheck.Must(t, err)
+	return &http.Client{Transport: direct{h}}
+}
 
-	client = &http.Client{Transport: direct{h}}
-	return client, func() (q admin.Queue) {
-		fetch(t, client, "http://127.0.0.1/api/queues/"+queue, http.StatusOK, &q)
-		return q
-	}
+// describeDirectly gets one queue with a client from directAdmin.
+func describeDirectly(t *testing.T, client *http.Client, name string) (q admin.Queue) {
+	t.Helper()
+	fetch(t, client, "http://127.0.0.1/api/queues/"+name, http.StatusOK, &q)
+	return q
 }
 
 // fetch gets a path of the admin port; into may be nil.
@@ -249,8 +251,7 @@ func TestAdminDescribesQueue(t *testing.T) {
 func TestAdminCountsThrottledSends(t *testing.T) {
 	t.Parallel()
 	inBubble(t, parts{}, func(t *testing.T, s *stack) {
-		h, err := admin.New(admin.Options{API: s.server.Overview()})
-		testcheck.Must(t, err)
+		client := directAdmin(t, s)
 		q := s.create("a.fifo", object{"FifoQueue": "true", "ContentBasedDeduplication": "true"})
 		const batches = 130 // more than one second's quota plus what may wait for 200 ms
 		results := make(chan []byte)
@@ -272,8 +273,7 @@ func TestAdminCountsThrottledSends(t *testing.T) {
 		for range batches {
 			rejected += strings.Count(string(<-results), `"SenderFault"`)
 		}
-		var got admin.Queue
-		fetch(t, &http.Client{Transport: direct{h}}, "http://127.0.0.1/api/queues/a.fifo", http.StatusOK, &got)
+		got := describeDirectly(t, client, "a.fifo")
 		if n := got.Partitions[0].Write.ThrottledSends; rejected < 10 || n != int64(rejected) {
 			t.Errorf("%d throttled sends are shown, %d were refused", n, rejected)
 		}
@@ -285,10 +285,10 @@ func TestAdminOpensNothing(t *testing.T) {
 	t.Parallel()
 	p := parts{consumer: func(o *consumer.Options) { o.IdleAfter = time.Minute }}
 	inBubble(t, p, func(t *testing.T, s *stack) {
-		client, look := directAdmin(t, s, "orders")
+		client := directAdmin(t, s)
 		q := s.create("orders", object{"VisibilityTimeout": "0"})
 		s.call("SendMessage", object{"QueueUrl": q, "MessageBody": "a"})
-		if got := look(); got.State != admin.StateClosed || got.Counts != (admin.QueueCounts{Waiting: 1, Complete: true}) || got.Partitions[0].Waiting != nil {
+		if got := describeDirectly(t, client, "orders"); got.State != admin.StateClosed || got.Counts != (admin.QueueCounts{Waiting: 1, Complete: true}) || got.Partitions[0].Waiting != nil {
 			t.Errorf("never opened: %+v", got)
 		}
 		if n := len(s.messages(q, nil)); n != 1 {
@@ -296,10 +296,10 @@ func TestAdminOpensNothing(t *testing.T) {
 		}
 		for range 30 {
 			elapse(t, 5*time.Second)
-			look()
+			describeDirectly(t, client, "orders")
 		}
 		want := admin.QueueCounts{Waiting: 1, Complete: true}
-		if got := look(); got.State != admin.StateClosed || got.Counts != want || len(got.Troubles) != 0 {
+		if got := describeDirectly(t, client, "orders"); got.State != admin.StateClosed || got.Counts != want || len(got.Troubles) != 0 {
 			t.Errorf("idle: %+v", got)
 		}
 		var list admin.QueueList
@@ -318,7 +318,7 @@ func TestAdminDescribesProblems(t *testing.T) {
 
 func describesProblems(t *testing.T, s *stack) {
 	t.Helper()
-	client, describe := directAdmin(t, s, "orders")
+	client := directAdmin(t, s)
 
 	q := s.create("orders", object{"VisibilityTimeout": "300"})
 	s.call("SendMessage", object{"QueueUrl": q, "MessageBody": "a"})
@@ -333,7 +333,7 @@ func describesProblems(t *testing.T, s *stack) {
 		return topicd.Fault{}
 	})
 	defer restore()
-	got := describe()
+	got := describeDirectly(t, client, "orders")
 	if len(got.Troubles) == 0 || !strings.Contains(got.Troubles[0], "/local/orders") || got.Counts.InFlight != 1 || got.Counts.Complete {
 		t.Errorf("the topic is not described: %+v", got)
 	}
@@ -342,7 +342,7 @@ func describesProblems(t *testing.T, s *stack) {
 	testcheck.Eventually(t, 10*time.Second, "the queue is said to be hidden", func() bool {
 		_, err := s.send(t.Context(), s.request("ReceiveMessage", object{"QueueUrl": q}))
 		testcheck.Must(t, err)
-		got = describe()
+		got = describeDirectly(t, client, "orders")
 		return slices.ContainsFunc(got.Troubles, func(s string) bool { return strings.Contains(s, "lacks permissions") })
 	})
 	if got.Attributes["VisibilityTimeout"] != "300" || got.Counts.Complete || got.Partitions == nil {
@@ -356,7 +356,7 @@ func describesProblems(t *testing.T, s *stack) {
 
 	restore()
 	testcheck.Eventually(t, 10*time.Second, "the trouble is over", func() bool {
-		got = describe()
+		got = describeDirectly(t, client, "orders")
 		return len(got.Troubles) == 0 && got.Counts == admin.QueueCounts{InFlight: 1, Complete: true}
 	})
 }

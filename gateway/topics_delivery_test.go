@@ -17,7 +17,6 @@ import (
 	"sqsgate/codec"
 	"sqsgate/consumer"
 	"sqsgate/gateway"
-	"sqsgate/gateway/admin"
 	"sqsgate/gateway/internal/sns/topics"
 	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testsize"
@@ -416,10 +415,9 @@ func TestAdminAPIShowsSNSTopics(t *testing.T) {
 		for n := 1; n <= 100; n++ {
 			s.fanOut(fmt.Sprintf("%03d", n), nil)
 		}
-		handler, err := admin.New(admin.Options{API: s.server.Overview()})
-		testcheck.Must(t, err)
+		client := directAdmin(t, s)
 		get := func(path string, status int) (out object) {
-			fetch(t, &http.Client{Transport: direct{handler}}, "http://127.0.0.1"+path, status, &out)
+			fetch(t, client, "http://127.0.0.1"+path, status, &out)
 			return out
 		}
 		first := get("/api/topics", http.StatusOK)
