@@ -87,6 +87,15 @@ func (p *headerReader) message(rules *rules, partition int64, m *ydb.Message) (m
 	}
 	if rules.FIFO {
 		msg.Deduplication, traits.isSend = rules.deduplicationKey(partition, m.WriteTime, r, h.DeduplicationID, group)
+		if traits.isSend || isStampedSend(r) {
+			msg.DeduplicationMargin = dedup.LoadMargin.Milliseconds()
+		}
 	}
 	return msg, traits
+}
+
+// isStampedSend reports whether any queue of the topic has accepted the record as a new send.
+func isStampedSend(r codec.Record) bool {
+	_, stamped := codec.StampOf(r)
+	return stamped && codec.MayBeSend(r)
 }

@@ -209,16 +209,16 @@ func (m *Machine) forgetAncestors() {
 	}
 }
 
-// repeats reports whether the message at offset has the ID of another message that counts.
-func (m *Machine) repeats(h Hash, writeTime, offset int64) bool {
-	partition, first, ok := m.seen.Lookup(h, writeTime)
-	itself := partition == 0 && first == offset
+// repeats reports whether the message has the ID of another message that counts.
+func (m *Machine) repeats(msg *Message) bool {
+	partition, first, ok := m.seen.lookup(msg.Deduplication, msg.WriteTime, msg.DeduplicationMargin)
+	itself := partition == 0 && first == msg.Offset
 	if ok && !itself && m.idCounts(partition, first) {
 		return true
 	}
 
 	for _, index := range m.ancestors.shared {
-		partition, first, ok = index.Lookup(h, writeTime)
+		partition, first, ok = index.lookup(msg.Deduplication, msg.WriteTime, msg.DeduplicationMargin)
 		if ok && m.ancestors.counts(partition, first) {
 			return true
 		}

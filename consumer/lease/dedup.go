@@ -67,12 +67,17 @@ func (x *Index) Add(h Hash, at, partition, offset int64) bool {
 // Lookup returns the message that was accepted with ID h less than the window
 // before or after now. Its time is later if the clock has been set back, or if now is from a transaction.
 func (x *Index) Lookup(h Hash, now int64) (partition, offset int64, ok bool) {
+	return x.lookup(h, now, 0)
+}
+
+// lookup is Lookup with a window that ends margin ms earlier.
+func (x *Index) lookup(h Hash, now, margin int64) (partition, offset int64, ok bool) {
 	slot, ok := x.find(h)
 	if !ok {
 		return 0, 0, false
 	}
 	at, partition, offset := x.origins.decode(x.entry(x.number(slot)))
-	if now-at >= x.window || at-now >= x.window {
+	if now-at >= x.window-margin || at-now >= x.window {
 		return 0, 0, false
 	}
 	return partition, offset, true

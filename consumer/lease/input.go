@@ -140,6 +140,9 @@ type Message struct {
 	// Deduplication is the hash of the deduplication ID (and of the group, where
 	// the queue's scope is the group); FIFO queues only.
 	Deduplication Hash
+	// DeduplicationMargin shortens the deduplication window in which this message is a duplicate, in ms. Its own ID
+	// still counts for the whole window.
+	DeduplicationMargin int64
 	// LateCopy means that the message is a duplicate of a purged one, because its sender did not
 	// know of the purge.
 	//

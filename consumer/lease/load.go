@@ -169,7 +169,7 @@ func (m *Machine) duplicate(msg Message) bool {
 		// It was the first with its ID, and the index holds it or a later message.
 		m.counted = msg.Offset >= m.purged
 	default:
-		duplicate = !m.note(msg.Deduplication, msg.WriteTime, msg.Offset)
+		duplicate = !m.note(&msg)
 		m.counted = !duplicate && msg.Offset >= m.purged
 		if id := msg.Deduplication.short(); m.counted && msg.Offset >= m.checked && id != (Hash{}) {
 			m.emit(Op{Kind: OpID, Offset: msg.Offset, Time: writeTime(msg.WriteTime), Hash: id})
@@ -242,20 +242,20 @@ func (m *Machine) Seen(h Hash, writeTime, offset int64) bool {
 	if !m.cfg.FIFO || h == (Hash{}) || m.dups.has(offset) {
 		return false
 	}
-	return m.note(h, writeTime, offset) && offset >= m.purged
+	return m.note(&Message{Offset: offset, WriteTime: writeTime, Deduplication: h}) && offset >= m.purged
 }
 
 // note reports whether the message is the first with its ID, and if so records it. A purge
 // clears the IDs of the messages that it removes. A message that was checked before a restart and
 // is not a known duplicate was the first with its ID, regardless of what the index holds now.
-func (m *Machine) note(h Hash, writeTime, offset int64) bool {
-	if offset < m.purged {
+func (m *Machine) note(msg *Message) bool {
+	if msg.Offset < m.purged {
 		return true
 	}
-	if offset >= m.checked && m.repeats(h, writeTime, offset) {
+	if msg.Offset >= m.checked && m.repeats(msg) {
 		return false
 	}
-	if !m.seen.Add(h, writeTime, 0, offset) {
+	if !m.seen.Add(msg.Deduplication, msg.WriteTime, 0, msg.Offset) {
 		m.unchecked++
 	}
 	return true

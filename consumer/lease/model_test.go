@@ -201,7 +201,7 @@ func (q *model) duplicate(msg lease.Message) bool {
 	}
 	repeats := func(m *message, purged int64) bool {
 		return m.Deduplication == msg.Deduplication && !m.repeat && m.Offset >= purged &&
-			msg.WriteTime-m.WriteTime < q.cfg.DeduplicationWindow
+			msg.WriteTime-m.WriteTime < q.cfg.DeduplicationWindow-msg.DeduplicationMargin
 	}
 	for partition, list := range q.ancestors {
 		if slices.ContainsFunc(list, func(m *message) bool { return repeats(m, q.marks[partition]) }) {

@@ -240,7 +240,7 @@ func (m *Machine) knownDuplicate(msg *Message) bool {
 	if !m.cfg.FIFO || msg.Offset < m.checked || msg.Deduplication == (Hash{}) {
 		return false
 	}
-	return m.repeats(msg.Deduplication, msg.WriteTime, msg.Offset)
+	return m.repeats(msg)
 }
 
 // from iterates over the offsets of the loaded messages from first on.

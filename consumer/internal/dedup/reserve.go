@@ -4,9 +4,15 @@ import (
 	"bytes"
 	"context"
 	"slices"
+	"time"
 
 	"sqsgate/internal/clock"
 )
+
+// LoadMargin is how much shorter than the Interval the comparison of sends on load is. The window goes by an estimate
+// of the server's time, and the load by the clocks of the nodes that stored the messages. Without a margin, a send
+// that the window has accepted as new could still be dropped on load.
+const LoadMargin = 5 * time.Second
 
 // Reservation is the result of looking a key up.
 type Reservation struct {
@@ -78,8 +84,7 @@ func (w *Window) unreserve(keys []Key) {
 	}
 }
 
-// Complete ends a reservation whose message is stored, and returns its entry. The Interval counts from now, which is
-// never before the write, so a send that misses the entry is not dropped as a duplicate on load either.
+// Complete ends a reservation whose message is stored, and returns its entry. The Interval counts from now.
 func (w *Window) Complete(key Key, stored Position) Entry {
 	e := Entry{Key: key, Position: stored, Time: w.now()}
 	w.stripeOf(key).complete(e)
