@@ -133,7 +133,7 @@ func (pl *partitionLoop) prepareReadahead() {
 	o := pl.owner
 	pl.readahead = &readahead{
 		open: func(ctx context.Context, offset int64) (*ydb.Reader, error) {
-			reader, err := pl.source(ctx, ydb.ReadRequest{Offset: offset, Since: pl.readFrom(), Idle: pl.unused})
+			reader, err := pl.source(ctx, ydb.ReadRequest{Offset: offset, Since: pl.readFrom(), CheckGaps: true, Idle: pl.unused})
 			if ctx.Err() == nil {
 				pl.post(readOpened{err})
 			}

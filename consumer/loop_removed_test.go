@@ -7,12 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
-	"google.golang.org/protobuf/proto"
-
 	"sqsgate/consumer"
 	"sqsgate/internal/testcheck"
-	"sqsgate/topicd"
+	"sqsgate/internal/testserver"
 )
 
 // Recorded messages that the topic's retention has removed are not loaded after a restart, so the
@@ -48,23 +45,7 @@ func TestRemovedMessageDoesNotBlockItsGroup(t *testing.T) {
 
 // compact makes all later reads skip the messages whose bodies begin with "old", as YDB's compaction by key does.
 func (s *stack) compact() {
-	isOld := func(m *Ydb_Topic.StreamReadMessage_ReadResponse_MessageData) bool {
-		return strings.HasPrefix(string(m.GetData()), "old")
-	}
-	s.control.Intercept(func(p topicd.Passing) topicd.Fault {
-		response, ok := p.Message.(*Ydb_Topic.StreamReadMessage_FromServer)
-		if !ok || p.Path != topic || response.GetReadResponse() == nil {
-			return topicd.Fault{}
-		}
-
-		response = proto.CloneOf(response)
-		for _, data := range response.GetReadResponse().GetPartitionData() {
-			for _, batch := range data.GetBatches() {
-				batch.MessageData = slices.DeleteFunc(batch.MessageData, isOld)
-			}
-		}
-		return topicd.Fault{Answer: response}
-	})
+	testserver.OmitMessages(s.control, topic, func(_ int64, data []byte) bool { return strings.HasPrefix(string(data), "old") })
 }
 
 // One read finishes all the messages that it skips, although the partition's start offset stays.

@@ -26,7 +26,7 @@ type status struct {
 type servingStatus struct {
 	serving bool
 	failure error // why the last loop has failed; nil once the next one serves
-	readErr error // why the readahead could not open its last session
+	readErr error // why the readahead could not open its last session, or the server has hidden messages from it
 
 	cursor  int64 // the offset of the next message to load
 	durable int64 // the offset that the committer was last given

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"log/slog"
 	"sync"
+	"time"
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 
@@ -17,6 +18,9 @@ import (
 // skipBytes is how many bytes of unneeded messages are read rather than skipped. Skipping takes a
 // new session, which is about three round trips; a cluster may limit reading to 2 MiB/s.
 const skipBytes = 256 << 10
+
+// hiddenRetry is the pause after the server has hidden messages. Each attempt reads up to two blobs in vain.
+const hiddenRetry = 10 * time.Second
 
 var errReadaheadMoved = errors.New("the readahead was moved")
 
@@ -84,12 +88,17 @@ func (f *readahead) run(ctx context.Context) {
 		case f.moved():
 			attempt = 0
 			continue
+		case errors.Is(err, ydb.ErrHidden):
+			f.post(readOpened{err})
 		}
 		if !retry.Wait(ctx, retry.Delay(attempt), nil) { // wait before logging: the queue may be being deleted
 			return
 		}
 		if line.ShouldLog(err) {
 			f.log.Warn("readahead session failed; reconnecting", slog.Any("error", err), slog.Int("attempt", attempt))
+		}
+		if errors.Is(err, ydb.ErrHidden) && !retry.Wait(ctx, hiddenRetry, nil) {
+			return
 		}
 	}
 }

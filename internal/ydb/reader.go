@@ -58,6 +58,9 @@ type ReadRequest struct {
 	// Since lets the server skip messages written before it; zero skips none. Older messages may
 	// still be returned.
 	Since time.Time
+	// CheckGaps makes a read with Since detect hidden messages, as any other read does. That can cost a read at the
+	// partition's start.
+	CheckGaps bool
 	// Credit is how many bytes the server may send before the first Grant.
 	Credit int64
 	// Idle reports that nobody needs messages at present, so that a silent session is not
@@ -91,7 +94,7 @@ type Reader struct {
 	stallLimit atomic.Int64
 	sender     *ondemand.Task
 	// checkEmptied describes the topic and sets emptiedTo; describer runs it in the background.
-	checkEmptied func() error
+	checkEmptied func() (retention, error)
 	describer    *ondemand.Task
 	limiter      *ondemand.Task // sets stallLimit
 	watchdog     *Watchdog
@@ -100,7 +103,11 @@ type Reader struct {
 	// These belong to the goroutine that calls Read.
 	filtering bool      // Since may exclude every message that is left
 	stalled   time.Time // when messages became overdue; zero if they are not
-	ended     *PartitionEndedError
+	ended     error     // what Read returns from now on
+	// lastWritten is the write time of the last message that Read has returned.
+	lastWritten time.Time
+	// checkGap fails if the server may be hiding the messages that it has skipped. It is nil if gaps are not checked.
+	checkGap func(gap) error
 }
 
 // OpenReader starts a session and waits until the server has given it the partition, at most
@@ -119,6 +126,7 @@ func OpenReader(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, req
 	r.littleAfter.Store(-1)
 	r.sender = ondemand.New(r.sendRequests)
 	r.watch(ctx, topics, time.Since(began))
+	r.watchGaps(ctx, topics)
 	r.Grant(req.Credit)
 	return r, nil
 }
@@ -245,7 +253,8 @@ func statusRequest(partitionSession int64) *Ydb_Topic.StreamReadMessage_FromClie
 
 // Read waits for messages. It returns those of one response, in offset order, and the credit in
 // bytes that they used. It returns no messages if retention has emptied the partition;
-// Position has then advanced to where the next message will be written.
+// Position has then advanced to where the next message will be written. It returns ErrHidden instead of
+// skipping messages that the server still stores.
 func (r *Reader) Read() (messages []Message, cost int64, err error) {
 	for r.ended == nil {
 		r.watchdog.Waiting()
@@ -255,14 +264,14 @@ func (r *Reader) Read() (messages []Message, cost int64, err error) {
 		}
 		switch {
 		case msg.GetReadResponse() != nil:
-			if messages, cost := r.take(msg.GetReadResponse()); len(messages) > 0 {
+			messages, cost, err = r.take(msg.GetReadResponse())
+			if len(messages) > 0 {
 				return messages, cost, nil
 			}
 		case msg.GetPartitionSessionStatusResponse() != nil:
 			err = r.noteStatus(msg.GetPartitionSessionStatusResponse())
 		case msg.GetEndPartitionSession() != nil:
-			r.ended = &PartitionEndedError{Children: msg.GetEndPartitionSession().GetChildPartitionIds()}
-			err = r.checkEmptied() // the message does not say at which offset the partition ends
+			err = r.noteEnd(msg.GetEndPartitionSession())
 		case msg.GetStopPartitionSessionRequest() != nil:
 			err = ErrReadStopped
 		}
@@ -277,8 +286,23 @@ func (r *Reader) Read() (messages []Message, cost int64, err error) {
 	return nil, 0, r.ended
 }
 
+// noteEnd handles the end of a split partition. The server does not say at which offset that is.
+func (r *Reader) noteEnd(end *Ydb_Topic.StreamReadMessage_EndPartitionSession) error {
+	held, err := r.checkEmptied()
+	if err != nil {
+		r.ended = err
+		return err
+	}
+
+	r.ended = &PartitionEndedError{Children: end.GetChildPartitionIds()}
+	if held.start >= held.end {
+		return nil
+	}
+	return r.maySkipTo(held.end)
+}
+
 // take returns the messages of a response and their cost.
-func (r *Reader) take(response *Ydb_Topic.StreamReadMessage_ReadResponse) (messages []Message, cost int64) {
+func (r *Reader) take(response *Ydb_Topic.StreamReadMessage_ReadResponse) (messages []Message, cost int64, err error) {
 	messages = flatten(response)
 	cost = response.GetBytesSize()
 	r.credit.Add(-cost)
@@ -287,12 +311,19 @@ func (r *Reader) take(response *Ydb_Topic.StreamReadMessage_ReadResponse) (messa
 	}
 	if len(messages) == 0 {
 		r.Grant(cost)
-		return nil, 0
+		return nil, 0, nil
 	}
-	r.filtering = false
-	r.advance(messages[len(messages)-1].Offset + 1)
+
 	r.noteCost(cost)
-	return messages, cost
+	if err := r.maySkipTo(messages[0].Offset); err != nil {
+		return nil, 0, err
+	}
+
+	last := &messages[len(messages)-1]
+	r.filtering = false
+	r.lastWritten = time.UnixMilli(last.WriteTime)
+	r.advance(last.Offset + 1)
+	return messages, cost, nil
 }
 
 func (r *Reader) advance(position int64) {

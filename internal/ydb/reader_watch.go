@@ -21,21 +21,21 @@ const minFirstData = 20 * time.Millisecond
 
 // watch starts watching an open session. opening is how long the server took to open it.
 func (r *Reader) watch(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, opening time.Duration) {
-	r.checkEmptied = func() error {
+	r.checkEmptied = func() (retention, error) {
 		// While any message is retained, the server skips a gap by itself.
 		held, err := retained(ctx, topics, r.req.Path, r.req.Partition)
 		if err != nil {
-			return err
+			return retention{}, err
 		}
 		r.noteSize(held)
 		if held.start >= held.end {
 			r.emptiedTo.Store(held.end)
 		}
-		return nil
+		return held, nil
 	}
 	r.describer = ondemand.New(func() {
 		// A failure is retried after the next probe.
-		if r.checkEmptied() == nil && r.emptiedTo.Load() > r.next.Load() {
+		if _, err := r.checkEmptied(); err == nil && r.emptiedTo.Load() > r.next.Load() {
 			r.requestStatus() // the response wakes Read
 		}
 	})
@@ -87,7 +87,9 @@ func (r *Reader) noteStatus(status *Ydb_Topic.StreamReadMessage_PartitionSession
 	case r.stalled.IsZero():
 		r.stalled = time.Now()
 	case !r.mayWithhold(time.Since(r.stalled)):
-		return fmt.Errorf("waiting for offset %d: %w", r.next.Load(), ErrNoResponse)
+		// A server that hides all remaining messages looks the same as one that hangs.
+		return fmt.Errorf("waiting for offset %d: %w; if that record is older than the topic's retention period, "+
+			"the server may be hiding it: %s", r.next.Load(), ErrNoResponse, hiddenRemedy)
 	}
 	if r.credit.Load() > 0 {
 		r.describer.Wake()

@@ -9,6 +9,7 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Scheme"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
+	"google.golang.org/protobuf/types/known/durationpb"
 	"google.golang.org/protobuf/types/known/timestamppb"
 )
 
@@ -66,6 +67,8 @@ func gatewayTests() []behaviour {
 				s.Errorf("its own answers %v", w.init)
 			}
 		}},
+		// partition_read.cpp GetReadFrom
+		{"a session without a consumer gets what is kept beyond the retention period", readBeyondRetention},
 		// partition_write.cpp HandleOnWrite
 		{"sequence numbers may jump", func(s *subject) {
 			s.create(nil)
@@ -220,5 +223,33 @@ func (s *subject) removeDirectories(dirs ...string) {
 		if res, err := s.scheme().RemoveDirectory(ctx, &Ydb_Scheme.RemoveDirectoryRequest{Path: dir}); err != nil || res.GetOperation().GetStatus() != Ydb.StatusIds_SUCCESS {
 			s.Errorf("%s stays: %v, %v", dir, res, err)
 		}
+	}
+}
+
+// readBeyondRetention reads a message that only an important consumer keeps.
+func readBeyondRetention(s *subject) {
+	const retention = time.Second
+	s.create(nil)
+	res, err := s.topics.AlterTopic(s.ctx, &Ydb_Topic.AlterTopicRequest{
+		Path: s.path, SetRetentionPeriod: durationpb.New(retention),
+		AlterConsumers: []*Ydb_Topic.AlterConsumer{{Name: "c", SetImportant: new(true)}},
+	})
+	if res.GetOperation().GetStatus() == Ydb.StatusIds_BAD_REQUEST {
+		s.notTried("the server rejects a short retention period or an important consumer")
+	}
+	s.must(res, err, Ydb.StatusIds_SUCCESS, nil)
+
+	w := s.producer("p")
+	w.write(msg(1, "old"))
+	written := time.Now()
+	s.await("the end of the retention period", func() bool { return time.Since(written) > 3*retention })
+
+	// A server that hides the old message sends the new one first.
+	r := s.read("", 0)
+	r.accept()
+	r.credit(1 << 20)
+	w.write(msg(2, "new"))
+	if first := r.batch().GetMessageData()[0].GetOffset(); first != 0 {
+		s.Errorf("the session starts at offset %d; enable the feature flag EnableTopicReadPriorRetention", first)
 	}
 }
