@@ -56,6 +56,7 @@ type Catalog struct {
 	running    context.Context                             // ends when Run returns
 	stopped    context.CancelFunc
 	level      *recordedLevel
+	watch      *retentionWatch
 
 	mu        sync.RWMutex
 	state     *state
@@ -100,6 +101,7 @@ func New(o Options) (*Catalog, error) {
 	c.admission = newAdmission()
 	c.running, c.stopped = context.WithCancel(context.Background())
 	c.level = newRecordedLevel()
+	c.watch = newRetentionWatch()
 	if o.ChangeFrom != nil {
 		c.state.assumed = n.with(*o.ChangeFrom)
 	}
@@ -121,6 +123,7 @@ func (c *Catalog) Run(ctx context.Context) error {
 	g.Go(func() error { c.measureClock(ctx); return nil })
 	g.Go(func() error { c.recordUpgrade(ctx); return nil })
 	g.Go(func() error { c.lowerThresholds(ctx); return nil })
+	g.Go(func() error { c.watchRetention(ctx); return nil })
 	return g.Wait()
 }
 

@@ -88,6 +88,9 @@ func (c *Catalog) Create(ctx context.Context, req CreateRequest) (q Queue, creat
 	if err != nil {
 		return Queue{}, false, fmt.Errorf("creating queue %s: %w", want.Name, err)
 	}
+
+	c.noteUse(&e.Queue)
+	c.keepUnread(ctx, &e, keepCheckWait)
 	return e.Queue, created, nil
 }
 
@@ -354,13 +357,17 @@ func (c *Catalog) adopt(ctx context.Context, name, topic, consumer string) (entr
 	return entry{}, ErrNotFound
 }
 
-// retainAdopted makes the topic of an adopted or recalled queue keep its messages, if the topic may
+// retainAdopted makes the topic of an adopted or recalled queue keep its messages, as far as the topic may
 // be changed for it. A consumer that another program has added has no availability period, which is how
 // long YDB keeps the consumer's uncommitted messages regardless of the topic's retention period.
 func (c *Catalog) retainAdopted(ctx context.Context, e *entry) {
 	if own, err := c.needOf(e); err != nil || !own.binding {
+		if e.Consumer == c.opts.Consumer { // Any other may be another application's.
+			c.keepUnread(ctx, e, keepCheckWait)
+		}
 		return
 	}
+
 	if err := c.restoreRetention(ctx, e.Name); err != nil {
 		c.logger.LogAttrs(ctx, slog.LevelWarn, "the topic of a queue may not keep messages for the whole retention period",
 			slog.String("queue", e.Name), slog.Any("error", err))

@@ -57,12 +57,13 @@
 //   - the tail, which is the only writer of the state, and starts a watcher of its own progress;
 //   - the appender, which owns the write session (package internal/appender);
 //   - the periodic scan;
+//   - the check of how long topics keep unread messages (retention_watch.go);
 //   - the snapshot writer;
 //   - the write probe;
 //   - the goroutine that lowers the split thresholds of FIFO topics (split_threshold.go);
 //   - the recorder of an upgrade, which records each format level that the membership allows (upgrade.go).
 //
-// Catalog.mu guards the state, and the appender has its own mutex. Neither is held during I/O.
+// Catalog.mu guards the state, and the appender and the retention watch have their own mutexes. None is held during I/O.
 // The per-name lock is held during I/O, and only avoids duplicate work. Package internal/scheme
 // has a separate lock for the alters of each topic.
 package catalog

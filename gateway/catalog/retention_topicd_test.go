@@ -151,9 +151,16 @@ func TestRetentionOfOtherConsumersIsNotLowered(t *testing.T) {
 		s.set(c, "theirs", all, "5400")
 		s.wantPeriod("/local/theirs", 90*time.Minute)
 
-		s.createTopic("/local/adopted", consumer)
-		s.set(c, "adopted", all, "5")
+		s.createTopic("/local/adopted", "reader")
+		s.set(c, "adopted@reader", all, "5")
 		s.wantPeriod("/local/adopted", 2*time.Hour)
+
+		// The default consumer keeps its unread messages by an availability period, if the server has those.
+		s.createTopic("/local/default", consumer)
+		q := s.lookUp(c, "default")
+		before := ydb.KeptFor(s.describe(q.Topic), consumer)
+		s.set(c, "default", all, "5")
+		s.wantKept(q, before)
 
 		s.createTopic("/local/unused")
 		s.createWith(c, "unused", attributes{unread: "60", all: "5400"})

@@ -9,6 +9,7 @@ import (
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
+	snsentry "sqsgate/internal/sns/entry"
 	"sqsgate/internal/ydb"
 )
 
@@ -16,19 +17,29 @@ import (
 // It asks the server, because the stored attributes do not determine them: the defaults can change, and other
 // consumers and applications can alter the topic. The errors are ErrNotFound and ErrUnavailable.
 func (c *Catalog) TopicAttributes(ctx context.Context, q *Queue) (map[string]string, error) {
+	attributes, _, err := c.InspectTopic(ctx, q)
+	return attributes, err
+}
+
+// InspectTopic is TopicAttributes with a warning if the topic can remove unread messages of q before they expire.
+func (c *Catalog) InspectTopic(ctx context.Context, q *Queue) (attributes map[string]string, warning string, err error) {
 	t, err := c.server.Describe(ctx, q.Topic)
 	if err != nil {
-		return nil, asUnavailable(err)
+		return nil, "", asUnavailable(err)
 	}
 	if err := checkTopic(q, t); err != nil {
-		return nil, err
+		return nil, "", err
+	}
+
+	if !snsentry.Is(q.Name) {
+		warning = c.reportShortfall(ctx, q, t)
 	}
 	return map[string]string{
 		attrMinPartitions:  strconv.FormatInt(t.GetPartitioningSettings().GetMinActivePartitions(), 10),
 		attrMaxPartitions:  strconv.FormatInt(maxPartitionsOf(t), 10),
 		attrWriteSpeed:     strconv.FormatInt(t.GetPartitionWriteSpeedBytesPerSecond(), 10),
 		attrTopicRetention: strconv.FormatInt(t.GetRetentionPeriod().GetSeconds(), 10),
-	}, nil
+	}, warning, nil
 }
 
 // TopicLoad is the number of a topic's partitions, and the rate of all its writers.

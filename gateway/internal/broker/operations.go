@@ -14,6 +14,8 @@ const returnTimeout = 5 * time.Second
 
 // Receive leases messages. The caller passes them to Consumer.Free once it has encoded them.
 func (b *Broker) Receive(ctx context.Context, q *Queue, r consumer.ReceiveRequest) ([]consumer.Received, error) {
+	b.Catalog.NoteReceive(&q.Queue)
+
 	o := b.receive(ctx, q, r)
 	emptyShortPoll := r.Wait <= 0 && o.err == nil && len(o.received) == 0
 	if emptyShortPoll && b.published.any() && b.awaitDeliveries(ctx, q) {

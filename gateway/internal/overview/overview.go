@@ -86,8 +86,9 @@ func (o *Overview) Describe(ctx context.Context, name string) (*admin.Queue, err
 	}
 
 	var settings map[string]string
+	var retentionWarning string
 	var describing sync.WaitGroup
-	describing.Go(func() { settings = o.topicAttributes(ctx, &q) })
+	describing.Go(func() { settings, retentionWarning = o.inspectTopic(ctx, &q) })
 	seen, age := o.inspect(ctx, &q)
 	describing.Wait()
 
@@ -114,8 +115,10 @@ func (o *Overview) Describe(ctx context.Context, name string) (*admin.Queue, err
 			out.Troubles = append(out.Troubles, err.Error())
 		}
 	}
-	if warning := minimumWarning(settings, seen.Partitions); warning != "" {
-		out.Warnings = append(out.Warnings, warning)
+	for _, warning := range []string{retentionWarning, minimumWarning(settings, seen.Partitions)} {
+		if warning != "" {
+			out.Warnings = append(out.Warnings, warning)
+		}
 	}
 
 	shown := mostImportant(seen.Partitions, shownPartitions)
@@ -169,13 +172,13 @@ func state(seen *consumer.Overview) string {
 	return admin.StateOpen
 }
 
-// topicAttributes returns the settings of a queue's topic, or nil if it cannot be described. inspect then fails
-// to describe it too, and reports the cause.
-func (o *Overview) topicAttributes(ctx context.Context, q *catalog.Queue) map[string]string {
+// inspectTopic returns the settings of a queue's topic, and any warning about its retention. It returns neither if
+// the topic cannot be described. inspect then fails to describe it too, and reports the cause.
+func (o *Overview) inspectTopic(ctx context.Context, q *catalog.Queue) (settings map[string]string, warning string) {
 	ctx, cancel := context.WithTimeout(ctx, describeTimeout)
 	defer cancel()
-	settings, _ := o.broker.TopicAttributes(ctx, q)
-	return settings
+	settings, warning, _ = o.broker.Catalog.InspectTopic(ctx, q)
+	return settings, warning
 }
 
 // minimumWarning explains why a topic has fewer active partitions than its minimum. It returns "" if the topic has

@@ -1,0 +1,155 @@
+package catalog
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"math"
+	"time"
+
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
+
+	"sqsgate/internal/ydb"
+)
+
+// A consumer that another program has added or reset has no availability period, so its topic can remove unread
+// messages before the queue's MessageRetentionPeriod ends. A repair raises that one setting. No client has asked for
+// it, so it changes nothing else, and its failure fails no request.
+
+// keepUnread checks the topic of the queue e if that is due, repairs it if it may, and logs what remains wrong.
+// It takes at most the time wait, and leaves the caller half of its own.
+func (c *Catalog) keepUnread(ctx context.Context, e *entry, wait time.Duration) {
+	due, used := c.watch.beginCheck(&e.Queue)
+	if !due {
+		return
+	}
+
+	if deadline, ok := ctx.Deadline(); ok {
+		wait = min(wait, time.Until(deadline)/2)
+	}
+	limited, cancel := context.WithTimeout(ctx, wait)
+	defer cancel()
+
+	t, err := c.server.Describe(limited, e.Topic)
+	if err != nil || !e.isOn(t) { // The scan reports an outage or a missing topic.
+		c.watch.retrySoon(&e.Queue)
+		return
+	}
+
+	own, _ := c.needOf(e) // The attributes were valid when they were recorded.
+	mayAlter := used || own.binding || e.Consumer == c.opts.Consumer
+	if mayAlter && own.needsRepair(t) && c.watch.beginRepair(&e.Queue, ydb.SupportsAvailability(t)) {
+		repaired, err := c.repair(limited, e, own)
+		if repaired {
+			c.logger.LogAttrs(ctx, slog.LevelInfo, "raised the availability period of a queue's consumer",
+				slog.String("queue", e.Name), slog.Duration("kept_before", keptUnread(t, e.Consumer)),
+				slog.Duration("availability_period", own.unread))
+			c.watch.noteShortfall(&e.Queue, shortfall{})
+			return
+		}
+		if gone(err) {
+			return
+		}
+		if err != nil {
+			c.watch.retrySoon(&e.Queue)
+			c.logger.LogAttrs(ctx, slog.LevelWarn, "cannot raise the availability period of a queue's consumer",
+				slog.String("queue", e.Name), slog.Any("error", err))
+		}
+	}
+
+	c.reportShortfall(ctx, &e.Queue, t)
+}
+
+// needsRepair reports whether the topic removes unread messages too early, and may be given an availability period.
+// That period would let a topic exceed the storage limit that its owner has chosen.
+func (n need) needsRepair(t *Ydb_Topic.DescribeTopicResult) bool {
+	return t.GetRetentionStorageMb() == 0 && keptUnread(t, n.consumer) < n.unread
+}
+
+// repair gives the consumer of e the availability period that it needs. It returns false without an error if the
+// server ignores that setting.
+func (c *Catalog) repair(ctx context.Context, e *entry, own need) (repaired bool, err error) {
+	supported := false
+	err = c.alterRetention(ctx, e, own, func(p retentionPlan) *Ydb_Topic.AlterTopicRequest {
+		supported = ydb.SupportsAvailability(p.topic)
+		if !own.needsRepair(p.topic) { // Another request may have set a longer period meanwhile.
+			return nil
+		}
+		change := alterAvailability(e.Consumer, own.unread)
+		return &Ydb_Topic.AlterTopicRequest{Path: e.Topic, AlterConsumers: []*Ydb_Topic.AlterConsumer{change}}
+	})
+	if err != nil || supported {
+		return err == nil, err
+	}
+
+	// Only a description shows whether such a server has stored the period.
+	t, err := c.server.Describe(ctx, e.Topic)
+	switch {
+	case err != nil:
+		return false, err
+	case !e.isOn(t):
+		return false, ErrNotFound
+	case own.needsRepair(t):
+		c.watch.noteUnsupported()
+		return false, nil
+	}
+	return true, nil
+}
+
+// keptUnread returns how long the topic is certain to keep the messages that a consumer has not committed.
+func keptUnread(t *Ydb_Topic.DescribeTopicResult, consumer string) time.Duration {
+	described := ydb.ConsumerOf(t, consumer)
+	availability := described.GetAvailabilityPeriod().AsDuration()
+	switch {
+	case described.GetImportant():
+		return math.MaxInt64
+	case t.GetRetentionStorageMb() > 0: // YDB then ignores the retention period.
+		return availability
+	}
+	return max(availability, t.GetRetentionPeriod().AsDuration())
+}
+
+// shortfall describes a topic that can remove unread messages before they expire. The zero value means that it cannot.
+type shortfall struct {
+	promised, kept time.Duration
+	storageMiB     int64
+}
+
+func shortfallOf(q *Queue, t *Ydb_Topic.DescribeTopicResult) shortfall {
+	s := shortfall{promised: retention(q.Attributes), kept: keptUnread(t, q.Consumer), storageMiB: t.GetRetentionStorageMb()}
+	if s.kept >= s.promised || ydb.ConsumerOf(t, q.Consumer) == nil {
+		return shortfall{}
+	}
+	return s
+}
+
+// warning gives both periods and the remedy.
+func (s shortfall) warning() string {
+	promise := fmt.Sprintf("%s is %.0f s, but", attrRetention, s.promised.Seconds())
+	if s.storageMiB > 0 {
+		return fmt.Sprintf("%s the topic keeps unread messages for only %.0f s once a partition reaches its storage limit of %d MiB. "+
+			"Remove the limit, or give the queue's consumer an availability period in YDB 25.4 or later",
+			promise, s.kept.Seconds(), s.storageMiB)
+	}
+	return fmt.Sprintf("%s the topic keeps unread messages for only %.0f s. "+
+		"Set %s with SetQueueAttributes, for which the gateway needs the right to alter the topic. "+
+		"If another tool manages the topic, raise the consumer's availability period or the topic's retention period there",
+		promise, s.kept.Seconds(), attrRetention)
+}
+
+// reportShortfall returns a warning if the topic t can remove unread messages of q before they expire, or else "".
+// It logs each warning once.
+func (c *Catalog) reportShortfall(ctx context.Context, q *Queue, t *Ydb_Topic.DescribeTopicResult) string {
+	s := shortfallOf(q, t)
+	changed := c.watch.noteShortfall(q, s)
+	if s == (shortfall{}) {
+		return ""
+	}
+
+	warning := s.warning()
+	if changed {
+		c.logger.LogAttrs(ctx, slog.LevelWarn, "a queue can lose unread messages before they expire",
+			slog.String("queue", q.Name), slog.String("topic", q.Topic), slog.String("warning", warning))
+	}
+	return warning
+}

@@ -1,0 +1,212 @@
+package catalog
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+)
+
+// This file decides when the topic of a queue is checked for how long it keeps unread messages.
+// retention_repair.go has the check.
+
+const (
+	// keepCheckInterval is the time between two checks of a queue. Another tool can reset its consumer at any time.
+	keepCheckInterval = 15 * time.Minute
+	// keepCheckWait bounds how long a request waits for a check. The watch repeats one that has failed.
+	keepCheckWait = 2 * time.Second
+
+	// The pause between two repairs of a queue grows even if they succeed. Each costs a schema operation, and a tool
+	// that keeps undoing them must not use up the database's daily quota.
+	firstRepairPause  = time.Minute
+	repairPauseFactor = 4
+	lastRepairPause   = 24 * time.Hour
+)
+
+// retentionWatch is what this gateway remembers of its checks. Catalog.mu is locked before its mu.
+type retentionWatch struct {
+	wake chan struct{}
+
+	mu     sync.Mutex
+	queues map[uint64]*watchedQueue // by incarnation
+	// unsupported is when the server last ignored an availability period, as YDB does before 25.4.
+	unsupported time.Time
+}
+
+type watchedQueue struct {
+	name       string
+	used       bool // a client has created the queue or received from it, so its consumer may be altered
+	nextCheck  time.Time
+	nextRepair time.Time
+	pause      time.Duration // between the last repair and nextRepair
+	logged     shortfall
+}
+
+func newRetentionWatch() *retentionWatch {
+	return &retentionWatch{wake: make(chan struct{}, 1), queues: map[uint64]*watchedQueue{}}
+}
+
+// of returns the state of a queue. A queue on another application's topic is due at once. w.mu is held.
+func (w *retentionWatch) of(q *Queue) *watchedQueue {
+	watched, ok := w.queues[q.Incarnation]
+	if ok {
+		return watched
+	}
+
+	watched = &watchedQueue{name: q.Name}
+	if q.IDSalt != 0 {
+		watched.nextCheck = time.Now().Add(keepCheckInterval)
+	}
+	w.queues[q.Incarnation] = watched
+	return watched
+}
+
+// use records that a client uses the queue. The first call makes a check due, and returns true.
+func (w *retentionWatch) use(q *Queue) (first bool) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+
+	watched := w.of(q)
+	if watched.used {
+		return false
+	}
+	watched.used = true
+	watched.nextCheck = time.Time{}
+	return true
+}
+
+// beginCheck reports whether a check of the queue is due, and if so schedules the next one.
+func (w *retentionWatch) beginCheck(q *Queue) (due, used bool) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+
+	watched := w.of(q)
+	if time.Now().Before(watched.nextCheck) {
+		return false, false
+	}
+	watched.nextCheck = time.Now().Add(keepCheckInterval)
+	return true, watched.used
+}
+
+// retrySoon moves the next check of the queue forward after a failure.
+func (w *retentionWatch) retrySoon(q *Queue) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+
+	watched := w.of(q)
+	soon := time.Now().Add(max(firstRepairPause, watched.pause))
+	if soon.Before(watched.nextCheck) {
+		watched.nextCheck = soon
+	}
+}
+
+// beginRepair reports whether the queue may be repaired now, and if so begins the next pause. supported means that
+// the server is known to have availability periods.
+func (w *retentionWatch) beginRepair(q *Queue, supported bool) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+
+	watched := w.of(q)
+	futile := !supported && time.Since(w.unsupported) < lastRepairPause
+	if futile || time.Now().Before(watched.nextRepair) {
+		return false
+	}
+	watched.pause = min(max(firstRepairPause, repairPauseFactor*watched.pause), lastRepairPause)
+	watched.nextRepair = time.Now().Add(watched.pause)
+	return true
+}
+
+func (w *retentionWatch) noteUnsupported() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.unsupported = time.Now()
+}
+
+// noteShortfall records the result of a check, and reports whether it differs from the last one.
+func (w *retentionWatch) noteShortfall(q *Queue, s shortfall) (changed bool) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+
+	watched := w.of(q)
+	changed = watched.logged != s
+	watched.logged = s
+	return changed
+}
+
+// due returns the names of up to rechecksPerScan queues whose check is due, the most overdue first. It forgets the
+// queues that are not among the entries.
+func (w *retentionWatch) due(entries map[string]entry) []string {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+
+	maps.DeleteFunc(w.queues, func(incarnation uint64, watched *watchedQueue) bool {
+		return entries[watched.name].Incarnation != incarnation
+	})
+
+	now := time.Now()
+	var due []*watchedQueue
+	for name := range entries {
+		e := entries[name]
+		if !e.bound || e.sns != nil {
+			continue
+		}
+		if watched := w.of(&e.Queue); !now.Before(watched.nextCheck) {
+			due = append(due, watched)
+		}
+	}
+	slices.SortFunc(due, func(a, b *watchedQueue) int { return a.nextCheck.Compare(b.nextCheck) })
+
+	names := make([]string, min(len(due), rechecksPerScan))
+	for i := range names {
+		names[i] = due[i].name
+	}
+	return names
+}
+
+// NoteReceive records that a client receives from the queue. Its consumer then gets an availability period in the
+// background, if its topic does not keep unread messages for long enough. NoteReceive does no I/O.
+func (c *Catalog) NoteReceive(q *Queue) {
+	if !c.noteUse(q) {
+		return
+	}
+
+	select {
+	case c.watch.wake <- struct{}{}:
+	default:
+	}
+}
+
+// noteUse records that a client uses the queue, and reports whether that permits a repair for the first time.
+func (c *Catalog) noteUse(q *Queue) bool {
+	mayBeForeign := q.IDSalt == 0 && q.Consumer != c.opts.Consumer
+	return mayBeForeign && c.watch.use(q)
+}
+
+// watchRetention runs the checks that are due, until ctx ends.
+func (c *Catalog) watchRetention(ctx context.Context) {
+	if c.await(ctx) != nil {
+		return
+	}
+
+	ticker := time.NewTicker(c.opts.RefreshInterval)
+	defer ticker.Stop()
+	for {
+		c.mu.RLock()
+		names := c.watch.due(c.state.queues)
+		c.mu.RUnlock()
+
+		for _, name := range names {
+			if e, ok := c.inMemory(name); ok && e.bound && ctx.Err() == nil {
+				c.keepUnread(ctx, &e, objectTimeout)
+			}
+		}
+
+		select {
+		case <-ctx.Done():
+			return
+		case <-ticker.C:
+		case <-c.watch.wake:
+		}
+	}
+}

@@ -1,0 +1,104 @@
+package gateway_test
+
+import (
+	"context"
+	"errors"
+	"net"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/sqs"
+	sdk "github.com/ydb-platform/ydb-go-sdk/v3"
+	"github.com/ydb-platform/ydb-go-sdk/v3/balancers"
+	"github.com/ydb-platform/ydb-go-sdk/v3/config"
+	"github.com/ydb-platform/ydb-go-sdk/v3/topic/topicoptions"
+	"github.com/ydb-platform/ydb-go-sdk/v3/topic/topictypes"
+	"github.com/ydb-platform/ydb-go-sdk/v3/topic/topicwriter"
+	"google.golang.org/grpc"
+
+	"sqsgate/gateway/admin"
+	"sqsgate/gateway/api"
+	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testpipe"
+	"sqsgate/internal/testserver"
+	"sqsgate/internal/testsize"
+	"sqsgate/internal/ydb"
+	"sqsgate/topicd"
+)
+
+// createAndWriteWithSDK acts as an application that creates a topic with the gateway's consumer, and writes to it.
+func createAndWriteWithSDK(t *testing.T, server *testserver.Server, topic string, bodies []string) {
+	t.Helper()
+	pipe := testpipe.Listen()
+	server.ListenOn(pipe)
+	dialer := grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) { return pipe.Dial(ctx) })
+	db, err := sdk.Open(t.Context(), "grpc://127.0.0.1:0/local", sdk.With(config.WithGrpcOptions(dialer)), sdk.WithBalancer(balancers.SingleConn()))
+	testcheck.Must(t, err)
+
+	testcheck.Must(t, db.Topic().Create(t.Context(), topic, topicoptions.CreateWithConsumer(topictypes.Consumer{Name: api.DefaultConsumer})))
+	w, err := db.Topic().StartWriter(topic, topicoptions.WithWriterWaitServerAck(true), topicoptions.WithWriterCodec(topictypes.CodecRaw))
+	testcheck.Must(t, err)
+	for _, body := range bodies {
+		testcheck.Must(t, w.Write(t.Context(), topicwriter.Message{Data: strings.NewReader(body)}))
+	}
+
+	testcheck.Must(t, errors.Join(w.Close(t.Context()), db.Close(t.Context())))
+}
+
+func TestExistingTopicKeepsItsMessagesForDays(t *testing.T) {
+	testsize.Slow(t)
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		server := testserver.Start(t, topicd.Options{RetentionEvery: time.Hour, EmptyPartitions: true})
+		s := startOn(t, server)
+		want := numbers(0, 10)
+		createAndWriteWithSDK(t, server, "orders", want)
+		elapse(t, time.Minute) // A scan finds the topic.
+
+		testcheck.Must(t, errors.Join(s.pool.Close(t.Context()), s.consumer.Close(t.Context())))
+		s.stopCatalog()
+		elapse(t, 72*time.Hour)
+		s = startOn(t, server)
+
+		client := sqs.New(sqs.Options{Region: "us-east-1", BaseEndpoint: &s.url, HTTPClient: s.client, Credentials: aws.AnonymousCredentials{}})
+		out, err := client.ReceiveMessage(t.Context(), &sqs.ReceiveMessageInput{QueueUrl: new(s.url4("orders")), MaxNumberOfMessages: 10, WaitTimeSeconds: 5})
+		testcheck.Must(t, err)
+		var got []string
+		for _, m := range out.Messages {
+			got = append(got, aws.ToString(m.Body))
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("received %v, want %v", got, want)
+		}
+	})
+}
+
+func TestNamedConsumerIsReportedUntilAReceiveRepairsIt(t *testing.T) {
+	t.Parallel()
+	const warning = "MessageRetentionPeriod is 345600 s, but the topic keeps unread messages for only 86400 s"
+	log := &logLines{}
+	inBubble(t, parts{log: log}, func(t *testing.T, s *stack) {
+		s.makeTopic("/local/orders", 1, "billing")
+		s.attributes(s.url4("orders@billing"))
+		elapse(t, time.Minute)
+
+		var q admin.Queue
+		s.adminChange(http.MethodGet, "orders@billing", &q)
+		if len(q.Warnings) != 1 || !strings.Contains(q.Warnings[0], warning) {
+			t.Errorf("the warnings are %q", q.Warnings)
+		}
+		if n := len(log.having(warning)); n != 1 {
+			t.Errorf("the log has %d warnings, want 1", n)
+		}
+
+		s.messages(s.url4("orders@billing"), nil)
+		if kept := ydb.KeptFor(s.describe("/local/orders"), "billing"); kept != 97*time.Hour {
+			t.Errorf("unread messages are kept for %v after a receive", kept)
+		}
+	})
+}
