@@ -1,0 +1,114 @@
+package consumer
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"sqsgate/internal/ydb"
+)
+
+// This file looks for old messages in the journal and the topic, whichever gateway owns the queue. Depth cannot
+// rule them out, because an owner that has just taken over knows only the messages that it has loaded so far.
+
+// olderReaders is how many partitions are searched at a time.
+const olderReaders = 16
+
+// errOlderFound ends the search of the other partitions.
+var errOlderFound = errors.New("an older message was found")
+
+// SentBefore returns the send time of an unfinished message that was sent before limit, or the zero time if there is
+// none. It reads the first messages of each partition. If deadLetters is set, it reads all of a standard queue,
+// because dead letters keep their send times.
+func (c *Consumer) SentBefore(ctx context.Context, spec Spec, limit time.Time, deadLetters bool) (time.Time, error) {
+	return c.newStoredQueue(&spec).findOlder(ctx, limit, func(ctx context.Context, p *storedPartition, _ int64) (int64, error) {
+		if err := p.loadHead(ctx); err != nil {
+			return 0, err
+		}
+
+		oldest := p.machine.Oldest()
+		if oldest < limit.UnixMilli() || !deadLetters || spec.FIFO {
+			return oldest, nil
+		}
+
+		err := p.queue.client.random(p.id).Since(ctx, p.machine.Cursor(), p.end, time.Time{}, func(m *ydb.Message) bool {
+			if _, header := p.headers.peek(m); header.SentMillis > 0 {
+				oldest = min(oldest, header.SentMillis)
+			}
+			return oldest >= limit.UnixMilli()
+		})
+		return oldest, err
+	})
+}
+
+// UnfollowedBefore is SentBefore for the messages that one cursor of the Spec's Follower has not durably passed.
+// start returns the cursor's first offset in a partition.
+func (c *Consumer) UnfollowedBefore(ctx context.Context, spec Spec, limit time.Time, cursor uint64, start func(partition int64) int64) (time.Time, error) {
+	return c.newStoredQueue(&spec).findOlder(ctx, limit, func(ctx context.Context, p *storedPartition, uncommitted int64) (int64, error) {
+		head, cursors := p.machine.Checkpoint()
+		next, listed := cursors[cursor]
+		if !listed {
+			next = head
+		}
+		next = max(next, start(p.id), uncommitted)
+
+		var written int64
+		err := p.queue.client.random(p.id).Since(ctx, next, p.end, time.Time{}, func(m *ydb.Message) bool {
+			written = m.WriteTime
+			return false
+		})
+		return written, err
+	})
+}
+
+// oldestFunc returns the time of a partition's oldest message in ms, or 0 if there is none. uncommitted is the
+// offset of the first stored message that is not committed.
+type oldestFunc func(ctx context.Context, p *storedPartition, uncommitted int64) (int64, error)
+
+// findOlder returns a result of oldest that precedes limit, or the zero time if no partition has one.
+func (q *storedQueue) findOlder(ctx context.Context, limit time.Time, oldest oldestFunc) (time.Time, error) {
+	partitions, err := q.client.offsets(ctx)
+	if err != nil {
+		return time.Time{}, err
+	}
+	unfinished := slices.DeleteFunc(slices.Collect(maps.Values(partitions)), func(p *PartitionOverview) bool { return p.uncommitted() == 0 })
+	if len(unfinished) == 0 {
+		return time.Time{}, nil
+	}
+	if err := q.describeJournal(ctx, partitions); err != nil {
+		return time.Time{}, err
+	}
+
+	var found atomic.Int64
+	readers, ctx := errgroup.WithContext(ctx)
+	readers.SetLimit(olderReaders)
+	for _, p := range unfinished {
+		readers.Go(func() error {
+			stored, err := q.recoverPartition(ctx, p)
+			if err != nil {
+				return fmt.Errorf("reading the journal of partition %d: %w", p.ID, err)
+			}
+
+			sent, err := oldest(ctx, stored, max(p.Start, p.Committed))
+			if err != nil {
+				return fmt.Errorf("reading partition %d: %w", p.ID, err)
+			}
+			if sent == 0 || sent >= limit.UnixMilli() {
+				return nil
+			}
+			found.Store(sent)
+			return errOlderFound
+		})
+	}
+
+	if err := readers.Wait(); !errors.Is(err, errOlderFound) {
+		return time.Time{}, err
+	}
+	return time.UnixMilli(found.Load()), nil
+}

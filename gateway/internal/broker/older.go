@@ -1,0 +1,46 @@
+package broker
+
+import (
+	"context"
+	"time"
+
+	"sqsgate/gateway/catalog"
+	"sqsgate/internal/sns/entry"
+)
+
+// AgeAbove returns the age of a message of a queue or subscription that is older than limit, or 0 if there is none.
+// It reads the stored state, and so does not depend on the owner.
+func (b *Broker) AgeAbove(ctx context.Context, q *catalog.Queue, limit time.Duration) (time.Duration, error) {
+	now := b.Clock.Server()
+	sent, err := b.sentBefore(ctx, q, now.Add(-limit))
+	if err != nil || sent.IsZero() {
+		return 0, err
+	}
+	return now.Sub(sent), nil
+}
+
+func (b *Broker) sentBefore(ctx context.Context, q *catalog.Queue, limit time.Time) (time.Time, error) {
+	if entry.Is(q.Name) {
+		return b.Topics.PublishedBefore(ctx, q.Name, limit)
+	}
+
+	deadLetters := false
+	for target := range b.DeadLetterQueues() {
+		deadLetters = deadLetters || SameTopic(target, q.Name)
+	}
+
+	type result struct {
+		sent time.Time
+		err  error
+	}
+	results := eachShard(b.QueueOf(q), func(shard *Queue) result {
+		sent, err := b.Consumer.SentBefore(ctx, shard.spec, limit, deadLetters)
+		return result{sent, err}
+	})
+	for _, r := range results {
+		if r.err != nil || !r.sent.IsZero() {
+			return r.sent, r.err
+		}
+	}
+	return time.Time{}, nil
+}
