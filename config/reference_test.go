@@ -97,7 +97,17 @@ const referenceEnd = `
 
 ´queues´ can be set only in the file. Each queue has a ´name´, ´attributes´ as in CreateQueue, and ´tags´. Policies may be
 written as mappings, and FifoQueue may be omitted. A missing queue is created. An existing queue gets the listed attributes
-and tags, and keeps its other ones and its messages. If a queue cannot be created or updated, sqsgate exits with status 2.
+and tags at every start of any gateway, and keeps its other ones. The log has each changed attribute with its old and new value,
+and the [audit log](security.md#audit-log) records the change. If a declaration is invalid or its queue cannot be created, sqsgate exits with status 2.
+
+In two cases, a start logs a warning, applies the rest of the declaration, and serves:
+
+* **An attribute or tag conflicts with the stored queue, or the database rejects its change.** For example, a client has raised ´YdbMinActivePartitions´ above the declared maximum.
+  Attributes that depend on each other are applied together or not at all. ´sqsgate check --ydb´ warns of conflicts with stored attributes and tags.
+* **A shorter ´MessageRetentionPeriod´ could expire a backlog.** The stored period stays if the oldest message is older than a tenth of the declared period,
+  or if its age cannot be found within 15 s. The next start tries again. To shorten the period anyway, call SetQueueAttributes, or SetSubscriptionAttributes for a subscription.
+
+A shorter ´YdbTopicRetentionSeconds´ is applied whatever the topic holds.
 
 ## Declared topics
 
@@ -122,8 +132,8 @@ topics:
             deadLetterTargetArn: arn:aws:sqs:us-east-1:000000000000:undelivered
 ´´´
 
-Topics are applied at startup, after the queues and by the same rules. Subscribed queues and dead-letter queues must be declared
-or exist already.
+Topics and subscriptions are applied at startup, after the queues and by the same rules. Subscribed queues and dead-letter queues must be declared
+or exist already. If policies are enforced, they must also [allow the delivery](sns.md#allow-the-delivery).
 
 Removing something from the file does not remove it from the server. To reset an attribute, set it to ´""´. To remove a subscription
 or a topic, call Unsubscribe or DeleteTopic.

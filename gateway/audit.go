@@ -3,7 +3,6 @@ package gateway
 import (
 	"cmp"
 	"errors"
-	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -103,14 +102,13 @@ func maskUnknownKey(id string) string {
 
 // detailOf names what a request changes. Values are left out, because tags and policies are free text.
 func detailOf(request any) string {
-	names := func(m map[string]string) string { return strings.Join(slices.Sorted(maps.Keys(m)), ",") }
 	switch r := request.(type) {
 	case *api.CreateQueueRequest:
-		return names(r.Attributes)
+		return joinedKeys(r.Attributes)
 	case *api.SetQueueAttributesRequest:
-		return names(r.Attributes)
+		return joinedKeys(r.Attributes)
 	case *api.TagQueueRequest:
-		return names(r.Tags)
+		return joinedKeys(r.Tags)
 	case *api.UntagQueueRequest:
 		return strings.Join(r.Keys, ",")
 	case *api.AddPermissionRequest:
@@ -120,12 +118,12 @@ func detailOf(request any) string {
 	case *api.StartMoveTaskRequest:
 		return r.DestinationARN
 	case *sns.CreateTopicRequest:
-		return names(r.Attributes)
+		return joinedKeys(r.Attributes)
 	case *sns.SubscribeRequest:
 		if _, ok := broker.ParseARN(r.Endpoint); !ok {
 			return "" // the endpoints of other protocols can hold passwords
 		}
-		return strings.TrimSpace(r.Endpoint + " " + names(r.Attributes))
+		return strings.TrimSpace(r.Endpoint + " " + joinedKeys(r.Attributes))
 	case *sns.SetAttributeRequest:
 		return r.ARN + " " + r.Name
 	case *sns.PermissionRequest:
@@ -133,7 +131,7 @@ func detailOf(request any) string {
 	case *sns.ResourceRequest:
 		return r.ARN
 	case *sns.TagRequest:
-		return names(r.Tags)
+		return joinedKeys(r.Tags)
 	case *sns.UntagRequest:
 		return strings.Join(r.Keys, ",")
 	}

@@ -3,11 +3,14 @@ package gateway
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
+	"slices"
 
 	"sqsgate/gateway/api"
 	"sqsgate/gateway/catalog"
+	"sqsgate/gateway/internal/broker"
 	"sqsgate/gateway/sns"
 	"sqsgate/gateway/sns/declared"
 )
@@ -82,31 +85,58 @@ func (d *Declaration) request() api.CreateQueueRequest {
 	return r
 }
 
+func (d *Declaration) fifo() bool { return api.FIFOAsked(d.request().Attributes) }
+
+// changes returns the attributes of a valid declaration that differ from the stored ones.
+func (d *Declaration) changes(stored map[string]string) map[string]string {
+	canonical, _ := api.CheckQueueAttributes(d.Attributes, nil, d.fifo()) // CheckDeclarations has validated them.
+	changes := map[string]string{}
+	for name, value := range d.Attributes {
+		if api.Differs(map[string]string{name: canonical[name]}, stored) != "" {
+			changes[name] = value
+		}
+	}
+	return changes
+}
+
 // Declare creates the missing queues and sets the declared attributes and tags on existing ones.
-// It is idempotent, and it never deletes, purges or resets anything that is not declared.
+// It is idempotent, and it never deletes, purges or resets anything that is not declared. It logs each change.
+// It skips, with a warning, what conflicts with the stored state, and a shorter retention period for a backlog.
 // It returns a *DeclarationError for an invalid declaration, and another error if the topic
 // server is unreachable. After an error, some declarations may have been applied.
 func (s *Server) Declare(ctx context.Context, all []Declaration) error {
 	if err := CheckDeclarations(all); err != nil {
 		return err
 	}
-	// Redrive policies are set last, because they can name other queues of the list.
-	for _, policies := range []bool{false, true} {
-		for i := range all {
-			if err := s.declare(ctx, &all[i], policies); err != nil {
-				return declarationError(all[i].Name, err)
-			}
+
+	r := &declarer{Server: s}
+	for _, d := range all {
+		if err := r.declareQueue(ctx, all, &d); err != nil {
+			return declarationError(d.Name, err)
 		}
 	}
-	return nil
+
+	// Redrive policies can name other queues of the list, which exist now.
+	for _, d := range all {
+		if err := r.declareRedrive(ctx, all, &d); err != nil {
+			return declarationError(d.Name, err)
+		}
+	}
+	return r.shortenRetentions(ctx)
 }
 
-// declarationError wraps err in a DeclarationError if the operator must fix it, but not if it is transient.
+// declarationError wraps err in a DeclarationError if the operator must fix it.
 func declarationError(name string, err error) error {
-	if isTransient(err) {
+	if needsAnotherAttempt(err) {
 		return fmt.Errorf("declaring queue %s: %w", name, err)
 	}
 	return &DeclarationError{name, err}
+}
+
+// needsAnotherAttempt reports whether a declaration has met an outage, or a client's concurrent deletion.
+func needsAnotherAttempt(err error) bool {
+	_, invalid := errors.AsType[*sns.Error](err)
+	return !invalid && (isTransient(err) || errors.Is(err, catalog.ErrNotFound))
 }
 
 func isTransient(err error) bool {
@@ -114,60 +144,63 @@ func isTransient(err error) bool {
 	return kind == api.ServiceUnavailable || kind == api.InternalFailure
 }
 
-// declare applies one pass of a declaration. If policies is set, it sets only the RedrivePolicy. Otherwise it
-// creates or updates the queue with everything else.
-func (s *Server) declare(ctx context.Context, d *Declaration, policies bool) error {
-	request := d.request()
-	ctx, cancel := context.WithTimeout(ctx, s.opts.RequestTimeout)
+// declareQueue creates or updates the queue of d, which is one of all, but leaves out its RedrivePolicy.
+func (r *declarer) declareQueue(ctx context.Context, all []Declaration, d *Declaration) error {
+	ctx, cancel := context.WithTimeout(ctx, r.opts.RequestTimeout)
 	defer cancel()
 
-	fifo := api.FIFOAsked(request.Attributes)
-	if !policies {
-		initial, err := checkNew(&request, fifo)
+	initial, err := checkNew(new(d.request()), d.fifo())
+	if err != nil {
+		return err
+	}
+	if err := r.guard.policies.check(sqsService, d.Name, initial[api.AttrPolicy]); err != nil {
+		return err
+	}
+
+	delete(initial, api.AttrRedrivePolicy)
+	q, created, err := r.broker.Create(ctx, d.Name, d.fifo(), initial, d.Tags)
+	if created {
+		return err
+	}
+
+	// A shared YDB topic keeps a raised minimum of partitions after a client has deleted the queue.
+	if _, rejected := errors.AsType[*catalog.AttributeError](err); rejected && !declaresHigherMinimum(all, d) {
+		delete(initial, api.AttrMaxActivePartitions)
+		q, _, err = r.broker.Create(ctx, d.Name, d.fifo(), initial, d.Tags)
+	}
+	if err != nil {
+		return err
+	}
+	return r.apply(ctx, planQueue(ctx, r.opts.Catalog, d, q), r.queueSetter(d.Name))
+}
+
+// declaresHigherMinimum reports whether one of all gives the YDB topic of d more partitions than d allows.
+func declaresHigherMinimum(all []Declaration, d *Declaration) bool {
+	most := api.QueueInt(d.Attributes, api.AttrMaxActivePartitions)
+	return slices.ContainsFunc(all, func(other Declaration) bool {
+		return broker.SameTopic(other.Name, d.Name) && api.QueueInt(other.Attributes, api.AttrMinActivePartitions) > most
+	})
+}
+
+func (r *declarer) declareRedrive(ctx context.Context, all []Declaration, d *Declaration) error {
+	ctx, cancel := context.WithTimeout(ctx, r.opts.RequestTimeout)
+	defer cancel()
+
+	q, err := r.broker.Lookup(ctx, d.Name)
+	if err != nil {
+		return err
+	}
+	return r.apply(ctx, planRedrive(&r.opts, all, d, q.Queue), r.queueSetter(d.Name))
+}
+
+func (r *declarer) queueSetter(name string) attributeSetter {
+	return func(ctx context.Context, attributes map[string]string) error {
+		q, err := r.broker.Lookup(ctx, name)
 		if err != nil {
 			return err
 		}
-		if err := s.guard.policies.check(sqsService, d.Name, initial[api.AttrPolicy]); err != nil {
-			return err
-		}
-
-		delete(initial, api.AttrRedrivePolicy)
-		q, created, err := s.broker.Create(ctx, d.Name, fifo, initial, d.Tags)
-		if err != nil || created {
-			return err
-		}
-
-		if err := cmp.Or(s.checkExisting(ctx, &q, fifo, nil), api.CheckTags(d.Tags, q.Tags)); err != nil {
-			return err
-		}
-		if changed := differing(d.Tags, q.Tags); len(changed) > 0 {
-			if _, err := s.opts.Catalog.SetTags(ctx, q.Name, changed, nil); err != nil {
-				return err
-			}
-		}
+		return r.setAttributes(ctx, nil, q, attributes)
 	}
-
-	q, err := s.broker.Lookup(ctx, d.Name)
-	if err != nil {
-		return err
-	}
-	stored, err := api.CheckQueueAttributes(request.Attributes, q.Attributes, q.FIFO)
-	if err != nil {
-		return err
-	}
-
-	// Set only the attributes that belong to this pass and differ from the stored ones.
-	set := map[string]string{}
-	for name := range request.Attributes {
-		one := map[string]string{name: stored[name]}
-		if (name == api.AttrRedrivePolicy) == policies && api.Differs(one, q.Attributes) != "" {
-			set[name] = request.Attributes[name]
-		}
-	}
-	if len(set) == 0 {
-		return nil
-	}
-	return s.setAttributes(ctx, nil, q, set)
 }
 
 // differing returns the entries of want that are missing or different in have.

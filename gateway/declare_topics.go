@@ -4,12 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 
-	"sqsgate/gateway/api"
 	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/internal/sns/topics"
 	"sqsgate/gateway/sns"
 	"sqsgate/gateway/sns/declared"
+	"sqsgate/internal/sns/entry"
 )
 
 // DeclareTopics is [Server.Declare] for SNS topics and their subscriptions. The queues that they
@@ -19,104 +20,132 @@ func (s *Server) DeclareTopics(ctx context.Context, all []declared.Topic) error 
 		return err
 	}
 	defer s.broker.BroadcastCatalog(ctx)
+
+	r := &declarer{Server: s}
 	for _, t := range all {
-		err := s.sns.declareTopic(ctx, &t)
+		err := r.declareTopic(ctx, &t)
 		for i := 0; err == nil && i < len(t.Subscriptions); i++ {
-			if err = s.sns.declareSubscription(ctx, t.Name, &t.Subscriptions[i]); err != nil {
+			if err = r.declareSubscription(ctx, t.Name, &t.Subscriptions[i]); err != nil {
 				err = t.Subscriptions[i].Wrap(err)
 			}
 		}
 		if err == nil {
 			continue
 		}
-		if _, invalid := errors.AsType[*sns.Error](err); !invalid && isTransient(err) {
+		if needsAnotherAttempt(err) {
 			return fmt.Errorf("declaring topic %s: %w", t.Name, err)
 		}
 		return &declared.Error{Topic: t.Name, Err: err}
 	}
+
+	review := declarationReview{opts: &s.opts, policies: s.guard.policies, topics: all}
+	for _, warning := range review.deniedDeliveries() {
+		s.opts.Logger.Warn("policy does not allow a declared subscription; allow the SNS topic in the Policy of the queue", slog.String("reason", warning))
+	}
+	return r.shortenRetentions(ctx)
+}
+
+func (r *declarer) declareTopic(ctx context.Context, d *declared.Topic) error {
+	ctx, cancel := context.WithTimeout(ctx, r.opts.RequestTimeout)
+	defer cancel()
+
+	initial, err := sns.CheckNewTopic(d.Name, d.Request().Attributes)
+	if err != nil {
+		return err
+	}
+	if err := catalog.CheckTopicSettings(initial); err != nil {
+		return err
+	}
+	if err := r.guard.policies.check(sns.Service, d.Name, initial[sns.AttrPolicy]); err != nil {
+		return err
+	}
+
+	t, created, err := r.sns.topics.CreateTopic(ctx, d.Name, sns.IsFIFO(d.Name), initial, d.Tags)
+	if err != nil || created {
+		return err
+	}
+	return r.apply(ctx, planTopic(ctx, r.opts.Catalog, d, t.Entry), r.topicSetter(d.Name))
+}
+
+func (r *declarer) topicSetter(name string) attributeSetter {
+	return func(ctx context.Context, attributes map[string]string) error {
+		_, err := r.sns.topics.UpdateTopic(ctx, name, func(t topics.Topic) (map[string]string, error) {
+			_, err := sns.CheckTopicAttributes(name, attributes, t.Attributes)
+			return attributes, asConflict(err)
+		})
+		return err
+	}
+}
+
+func (r *declarer) declareSubscription(ctx context.Context, topic string, d *declared.Subscription) error {
+	ctx, cancel := context.WithTimeout(ctx, r.opts.RequestTimeout)
+	defer cancel()
+
+	created, rejection := r.sns.subscribeDeclared(ctx, topic, d)
+	if created || (rejection != nil && needsAnotherAttempt(rejection)) {
+		return rejection
+	}
+	stored, _, exists := r.opts.Catalog.SNS().Look(entry.Subscription(topic, d.Queue))
+	if !exists {
+		return rejection
+	}
+
+	if err := r.apply(ctx, planSubscription(d, stored), r.subscriptionSetter(&stored)); err != nil {
+		return err
+	}
+	if rejection != nil { // For example, a client has deleted its queue.
+		r.logOf(stored.Name).Warn("declared subscription exists, but may not deliver as declared", slog.Any("error", rejection))
+	}
 	return nil
 }
 
-func (h *snsHandler) declareTopic(ctx context.Context, d *declared.Topic) error {
-	ctx, cancel := context.WithTimeout(ctx, h.opts.RequestTimeout)
-	defer cancel()
-
-	set := d.Request().Attributes
-	stored, err := sns.CheckNewTopic(d.Name, set)
-	if err != nil {
-		return err
-	}
-	if err := h.guard.policies.check(sns.Service, d.Name, stored[sns.AttrPolicy]); err != nil {
-		return err
-	}
-
-	t, created, err := h.topics.CreateTopic(ctx, d.Name, sns.IsFIFO(d.Name), stored, d.Tags)
-	if err != nil || created {
-		return err
-	}
-
-	// The topic exists. The attributes that are fixed at its creation are left out of the update.
-	for _, name := range []string{sns.AttrYdbTopic, api.AttrDefaultGroup} {
-		fixed := api.QueueValue(t.Attributes, name)
-		if _, listed := set[name]; listed && api.QueueValue(set, name) != fixed {
-			return sns.Invalid("%s: the topic exists with the value %q, which cannot be changed.", name, fixed)
-		}
-		delete(set, name)
-	}
-	delete(set, sns.AttrFifoTopic)
-
-	if err := sns.CheckTags(d.Tags, t.Tags); err != nil {
-		return err
-	}
-	if changed := differing(d.Tags, t.Tags); len(changed) > 0 {
-		if err := h.topics.TagTopic(ctx, d.Name, changed, nil); err != nil {
-			return err
-		}
-	}
-
-	// A trial on the known attributes avoids an update that would change nothing.
-	update := func(t topics.Topic) (map[string]string, error) {
-		stored, err := sns.CheckTopicAttributes(d.Name, set, t.Attributes)
-		return attributeChanges(set, stored, t.Attributes), err
-	}
-	if changes, err := update(t); err != nil || len(changes) == 0 {
-		return err
-	}
-	_, err = h.topics.UpdateTopic(ctx, d.Name, update)
-	return err
-}
-
-// declareSubscription sets all attributes in one step, because a policy may be valid only with its scope.
-func (h *snsHandler) declareSubscription(ctx context.Context, topic string, d *declared.Subscription) error {
-	ctx, cancel := context.WithTimeout(ctx, h.opts.RequestTimeout)
-	defer cancel()
+// subscribeDeclared checks the targets of a subscription, and creates it unless it exists.
+func (h *snsHandler) subscribeDeclared(ctx context.Context, topic string, d *declared.Subscription) (created bool, err error) {
 	if err := h.checkDeliveryTarget(nil, topic, d.Queue); err != nil {
-		return err
+		return false, err
 	}
 	stored, err := h.checkSubscription(nil, topic, d.Queue, d.Attributes, nil)
 	if err != nil {
-		return err
+		return false, err
 	}
 	for _, name := range []string{d.Queue, h.broker.NameOfARN(sns.DeadLetterARN(stored))} {
 		if err := h.requireQueue(ctx, name); err != nil {
-			return err
+			return false, err
 		}
 	}
+
 	stored[sns.AttrEndpoint] = h.broker.ARN(d.Queue)
 	stored[sns.AttrPrincipal] = h.opts.callerARN(nil)
-	sub, created, err := h.topics.Subscribe(ctx, topic, d.Queue, stored)
-	if err != nil || created {
+	_, created, err = h.topics.Subscribe(ctx, topic, d.Queue, stored)
+	return created, err
+}
+
+func (r *declarer) subscriptionSetter(stored *catalog.Queue) attributeSetter {
+	topic, queue := entry.Split(stored.Name)
+	return func(ctx context.Context, attributes map[string]string) error {
+		if target := sns.DeadLetterARN(attributes); target != "" {
+			if _, err := r.sns.checkSubscription(nil, topic, queue, attributes, nil); err != nil {
+				return err
+			}
+			if err := r.sns.requireQueue(ctx, r.broker.NameOfARN(target)); err != nil {
+				return err
+			}
+		}
+
+		_, err := r.sns.topics.UpdateSubscription(ctx, topic, entry.ID(stored.Consumer), func(sub topics.Subscription) (map[string]string, error) {
+			_, err := sns.CheckSubscriptionAttributes(attributes, sub.Attributes)
+			return attributes, asConflict(err)
+		})
 		return err
 	}
-	update := func(sub topics.Subscription) (map[string]string, error) {
-		stored, err := h.checkSubscription(nil, topic, d.Queue, d.Attributes, sub.Attributes)
-		return attributeChanges(d.Attributes, stored, sub.Attributes), err
+}
+
+// asConflict marks the rejection of attributes that were valid when they were planned. err may be nil.
+func asConflict(err error) error {
+	if err == nil {
+		return nil
 	}
-	if changes, err := update(sub); err != nil || len(changes) == 0 {
-		return err
-	}
-	_, err = h.topics.UpdateSubscription(ctx, topic, sub.ID, update)
-	return err
+	return fmt.Errorf("%w: %w", catalog.ErrRejected, err)
 }
 
 // requireQueue fails if a name is given and no queue has it. Subscribe accepts such a name, but in
@@ -130,16 +159,4 @@ func (h *snsHandler) requireQueue(ctx context.Context, name string) error {
 		return sns.Errorf(sns.NotFound, "the queue %q does not exist: declare it under queues", name)
 	}
 	return err
-}
-
-// attributeChanges returns the listed attributes whose stored value differs from the current one.
-// An empty value removes an attribute.
-func attributeChanges(listed, stored, current map[string]string) map[string]string {
-	changes := map[string]string{}
-	for name := range listed {
-		if stored[name] != current[name] {
-			changes[name] = stored[name]
-		}
-	}
-	return changes
 }

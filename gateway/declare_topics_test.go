@@ -66,7 +66,7 @@ func TestDeclareTopicsRejects(t *testing.T) {
 	t.Parallel()
 	s := newStack(t, nil)
 	testcheck.Must(t, s.server.Declare(t.Context(), []gateway.Declaration{{Name: "q"}}))
-	testcheck.Must(t, s.server.DeclareTopics(t.Context(), []declared.Topic{{Name: "t.fifo", Attributes: map[string]string{"FifoThroughputScope": "MessageGroup"}}}))
+	testcheck.Must(t, s.server.DeclareTopics(t.Context(), []declared.Topic{{Name: "t.fifo"}}))
 	deadLetter := func(arn string) declared.Topic {
 		policy := map[string]string{"RedrivePolicy": `{"deadLetterTargetArn":"` + arn + `"}`}
 		return declared.Topic{Name: "t", Subscriptions: []declared.Subscription{{Queue: "q", Attributes: policy}}}
@@ -76,8 +76,7 @@ func TestDeclareTopicsRejects(t *testing.T) {
 		`the queue "dead" does not exist`:                               deadLetter("arn:aws:sqs:us-east-1:000000000000:dead"),
 		"this server's account is 000000000000":                         deadLetter("arn:aws:sqs:us-east-1:111111111111:dead"),
 		"deadLetterTargetArn is an invalid arn":                         deadLetter("dead"),
-		"cannot be reverted":                                            {Name: "t.fifo", Attributes: map[string]string{"FifoThroughputScope": "Topic"}},
-		"cannot be changed":                                             {Name: "t.fifo", Attributes: map[string]string{"YdbTopic": "q"}},
+		"is below":                                                      {Name: "t.fifo", Attributes: settings{"YdbMinActivePartitions": "4", "YdbMaxActivePartitions": "2"}},
 		"absent":                                                        {Name: "feed", Attributes: map[string]string{"YdbTopic": "absent"}},
 	} {
 		err := s.server.DeclareTopics(t.Context(), []declared.Topic{topic})

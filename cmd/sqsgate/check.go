@@ -55,6 +55,9 @@ func (c *checkCommand) check(ctx context.Context, out io.Writer, warn func(strin
 	for _, text := range declarationWarnings(cfg) {
 		warn(text)
 	}
+	if cfg.Embedded() || c.Offline { // Otherwise checkCluster does this with the stored queues.
+		reviewDeclarations(ctx, cfg, nil, warn)
+	}
 	if err := checkDeclarations(ctx, cfg, c.startsEmpty(cfg), warn); err != nil {
 		return err
 	}
@@ -104,5 +107,5 @@ func (c *checkCommand) verdict(warnings int) string {
 	case c.Offline || c.Embedded():
 		return verdict + " Not checked: conflicts with the stored queues, queue root and consumer."
 	}
-	return verdict + " Not checked: conflicts between declarations and stored queues."
+	return verdict + " Not checked: whether the database accepts the declared topic settings."
 }

@@ -49,7 +49,7 @@ func checkCluster(ctx context.Context, cfg config.Config, out io.Writer, warn fu
 		return &config.Error{Key: "ydb", Value: cfg.YDB, Err: err}
 	}
 
-	unread := checkRecorded(ctx, cfg, conn)
+	unread := checkRecorded(ctx, cfg, conn, warn)
 	if _, wrong := errors.AsType[*catalog.SettingsError](unread); wrong {
 		return catalogError(unread)
 	}
@@ -64,12 +64,13 @@ func checkCluster(ctx context.Context, cfg config.Config, out io.Writer, warn fu
 	}
 	if unread != nil {
 		warn("cannot compare the settings with those recorded in the database: " + unread.Error())
+		reviewDeclarations(ctx, cfg, nil, warn)
 	}
 	return nil
 }
 
-// checkRecorded compares the settings with those in the catalog, as serve does, but writes nothing.
-func checkRecorded(ctx context.Context, cfg config.Config, conn *ydb.Conn) error {
+// checkRecorded compares the settings and the declarations with the catalog, as serve does, but writes nothing.
+func checkRecorded(ctx context.Context, cfg config.Config, conn *ydb.Conn, warn func(string)) error {
 	ctx, cancel := context.WithTimeout(ctx, recordedTimeout)
 	defer cancel()
 
@@ -77,7 +78,8 @@ func checkRecorded(ctx context.Context, cfg config.Config, conn *ydb.Conn) error
 	if err != nil {
 		return err
 	}
-	return catalog.CheckSettings(ctx, catalog.Options{
+
+	options := catalog.Options{
 		Topics:         conn.Topics(),
 		Scheme:         conn.Scheme(),
 		Database:       conn.Database(),
@@ -86,7 +88,8 @@ func checkRecorded(ctx context.Context, cfg config.Config, conn *ydb.Conn) error
 		Consumer:       cfg.Consumer,
 		RecordSettings: true,
 		ChangeFrom:     from,
-	})
+	}
+	return catalog.Inspect(ctx, options, func(stored *catalog.Catalog) { reviewDeclarations(ctx, cfg, stored, warn) })
 }
 
 // probe tests a database.

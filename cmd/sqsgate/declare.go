@@ -12,6 +12,7 @@ import (
 
 	"sqsgate/config"
 	"sqsgate/gateway"
+	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/sns/declared"
 	"sqsgate/internal/retry"
 )
@@ -50,9 +51,26 @@ func declarations(cfg config.Config) ([]gateway.Declaration, error) {
 // declarationWarnings returns the warnings about the declared policies. The declarations must be valid.
 func declarationWarnings(cfg config.Config) []string {
 	queues, _ := declarations(cfg)
-	return gateway.DeclarationWarnings(gateway.Options{
-		Policies: cfg.Auth.Policies, Region: cfg.Region, Account: cfg.Account, StrictARNs: cfg.StrictARNs, DefaultConsumer: cfg.Consumer,
-	}, queues, cfg.SNSTopics)
+	return gateway.DeclarationWarnings(reviewOptions(cfg), queues, cfg.SNSTopics)
+}
+
+// reviewDeclarations warns of denied subscriptions, and of conflicts with the stored catalog unless that is nil.
+// The declarations must be valid.
+func reviewDeclarations(ctx context.Context, cfg config.Config, stored *catalog.Catalog, warn func(string)) {
+	queues, _ := declarations(cfg)
+	options := reviewOptions(cfg)
+	options.Catalog = stored
+	for _, text := range gateway.ReviewDeclarations(ctx, options, queues, cfg.SNSTopics) {
+		warn(text)
+	}
+}
+
+// reviewOptions returns the options on which the warnings about declarations depend.
+func reviewOptions(cfg config.Config) gateway.Options {
+	return gateway.Options{
+		Policies: cfg.Auth.Policies, ConditionKeys: cfg.Auth.ConditionKeys,
+		Region: cfg.Region, Account: cfg.Account, StrictARNs: cfg.StrictARNs, DefaultConsumer: cfg.Consumer,
+	}
 }
 
 // declarationError converts an invalid declaration to a *config.Error. It returns nil for other

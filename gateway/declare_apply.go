@@ -1,0 +1,185 @@
+package gateway
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"slices"
+	"strconv"
+
+	"sqsgate/gateway/api"
+	"sqsgate/gateway/catalog"
+	"sqsgate/internal/audit"
+	"sqsgate/internal/sns/entry"
+)
+
+// declarer holds the state of one call of Declare or DeclareTopics.
+type declarer struct {
+	*Server
+	// shortenings wait until all else is applied; see shortenRetentions.
+	shortenings []shortening
+}
+
+// attributeSetter validates and stores attributes of one queue, SNS topic or subscription.
+type attributeSetter func(ctx context.Context, attributes map[string]string) error
+
+// apply carries out a plan, and warns of its conflicts.
+func (r *declarer) apply(ctx context.Context, p *updatePlan, set attributeSetter) error {
+	name := p.stored.Name
+	for _, conflict := range p.conflicts {
+		r.warnOfConflict(name, conflict)
+	}
+
+	for _, step := range p.steps {
+		if shortensRetention(step, p.stored.Attributes) {
+			r.shortenings = append(r.shortenings, shortening{p.stored, step, set})
+			continue
+		}
+		if err := r.applyStep(ctx, name, step, set); err != nil {
+			return err
+		}
+	}
+
+	if len(p.tags) == 0 {
+		return nil
+	}
+	return r.applyTags(ctx, name, p.tags)
+}
+
+// applyStep sets attributes and records what has changed. A conflict is only logged.
+func (r *declarer) applyStep(ctx context.Context, name string, step map[string]string, set attributeSetter) error {
+	before := r.storedAttributes(name)
+	err := r.uninterrupted(ctx, func(ctx context.Context) error { return set(ctx, step) })
+	after := r.storedAttributes(name) // An error can follow the change.
+
+	// An attribute can change those that depend on it.
+	first := slices.Sorted(maps.Keys(step))[0]
+	for _, attribute := range dependentAttributes(first) {
+		if before[attribute] != after[attribute] {
+			r.recordChange(name, attribute, valueOrDefault(name, before, attribute), valueOrDefault(name, after, attribute))
+		}
+	}
+
+	if isConflict(err, step) {
+		r.warnOfConflict(name, declarationConflict{joinedKeys(step), err})
+		return nil
+	}
+	return err
+}
+
+func (r *declarer) applyTags(ctx context.Context, name string, tags map[string]string) error {
+	err := r.uninterrupted(ctx, func(ctx context.Context) error {
+		_, err := r.opts.Catalog.SetTags(ctx, name, tags, nil)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+
+	action := "TagQueue"
+	if entry.Is(name) {
+		action = "sns:TagResource"
+	}
+	r.logOf(name).Info("declaration changed tags", slog.String("tags", joinedKeys(tags)))
+	r.auditChange(name, action, joinedKeys(tags))
+	return nil
+}
+
+// uninterrupted makes a change unless ctx has ended. Once begun, the change gets the whole request timeout,
+// because one that is abandoned could take effect without being logged.
+func (r *declarer) uninterrupted(ctx context.Context, change func(context.Context) error) error {
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), r.opts.RequestTimeout)
+	defer cancel()
+	return change(ctx)
+}
+
+// isConflict reports whether the stored state may be the reason why the attributes of a step were rejected.
+// That is not so for a value that exceeds a limit by itself.
+func isConflict(err error, step map[string]string) bool {
+	if _, tooHigh := errors.AsType[*catalog.TopicLimitError](err); tooHigh {
+		return false
+	}
+	if limit, ok := errors.AsType[*catalog.LimitError](err); ok {
+		partitions := max(api.QueueInt(step, api.AttrMinActivePartitions), api.QueueInt(step, api.AttrMaxActivePartitions))
+		return limit.Limit != "partitions_per_queue" || partitions <= int64(limit.Value)
+	}
+	return errors.Is(err, catalog.ErrRejected) || errors.Is(err, catalog.ErrDatabaseLimit)
+}
+
+func (r *declarer) storedAttributes(name string) map[string]string {
+	if entry.Is(name) {
+		q, _, _ := r.opts.Catalog.SNS().Look(name)
+		return q.Attributes
+	}
+	q, _ := r.opts.Catalog.Look(name)
+	return q.Attributes
+}
+
+// valueOrDefault returns an attribute of the named entry. SNS shares only the default of the retention period with queues.
+func valueOrDefault(name string, attributes map[string]string, attribute string) string {
+	if entry.Is(name) && attribute != api.AttrRetention {
+		return attributes[attribute]
+	}
+	return api.QueueValue(attributes, attribute)
+}
+
+// recordChange writes a changed attribute to the log and the audit log. The latter gets no free text.
+func (r *declarer) recordChange(name, attribute, from, to string) {
+	r.logOf(name).Info("declaration changed an attribute", slog.String("attribute", attribute), slog.String("from", from), slog.String("to", to))
+
+	detail := attribute
+	if isNumber(from) && isNumber(to) {
+		detail = fmt.Sprintf("%s from %s to %s", attribute, from, to)
+	}
+	r.auditChange(name, setAction(name), detail)
+}
+
+func isNumber(text string) bool {
+	_, err := strconv.ParseInt(text, 10, 64)
+	return err == nil
+}
+
+func (r *declarer) auditChange(name, action, detail string) {
+	record := audit.Event{Action: action, Outcome: audit.Success, Reason: "declaration", Resource: name, Detail: detail}
+	topic, queue := entry.Split(name)
+	if topic != "" {
+		record.Resource = topic
+	}
+	if queue != "" {
+		record.Detail = r.broker.ARN(queue) + " " + detail
+	}
+	r.opts.Audit.Record(record)
+}
+
+// setAction returns the action with which a client sets attributes of the named entry.
+func setAction(name string) string {
+	switch topic, queue := entry.Split(name); {
+	case queue != "":
+		return "sns:SetSubscriptionAttributes"
+	case topic != "":
+		return "sns:SetTopicAttributes"
+	}
+	return "SetQueueAttributes"
+}
+
+func (r *declarer) warnOfConflict(name string, c declarationConflict) {
+	r.logOf(name).Warn("part of a declaration conflicts with the stored state and is not applied; change the declaration or the stored attributes",
+		slog.String("skipped", c.skipped), slog.Any("error", c.cause))
+}
+
+// logOf returns a logger that names a queue, SNS topic or subscription.
+func (r *declarer) logOf(name string) *slog.Logger {
+	switch topic, queue := entry.Split(name); {
+	case queue != "":
+		return r.opts.Logger.With(slog.String("sns_topic", topic), slog.String("queue", queue))
+	case topic != "":
+		return r.opts.Logger.With(slog.String("sns_topic", topic))
+	}
+	return r.opts.Logger.With(slog.String("queue", name))
+}

@@ -1,0 +1,251 @@
+package gateway
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"sqsgate/gateway/api"
+	"sqsgate/gateway/catalog"
+	"sqsgate/gateway/sns"
+	"sqsgate/gateway/sns/declared"
+	"sqsgate/internal/sns/entry"
+)
+
+// This file compares valid declarations with what is stored. It changes nothing, so the start and sqsgate check share it.
+
+// updatePlan is what a declaration would change in an existing queue, SNS topic or subscription.
+type updatePlan struct {
+	stored catalog.Queue
+	// steps holds the attributes to set. Those of one step depend on each other.
+	steps     []map[string]string
+	tags      map[string]string
+	conflicts []declarationConflict
+}
+
+// declarationConflict is a part of a declaration that the stored state does not allow.
+type declarationConflict struct {
+	skipped string // the names of the attributes or tags
+	cause   error
+}
+
+// planQueue plans all of a queue's declaration but its RedrivePolicy.
+func planQueue(ctx context.Context, c *catalog.Catalog, d *Declaration, stored catalog.Queue) *updatePlan {
+	p := &updatePlan{stored: stored}
+	if stored.FIFO != d.fifo() {
+		p.skip(api.AttrFifoQueue, fixedAtCreation(fmt.Sprint(stored.FIFO)))
+	}
+
+	changes := d.changes(stored.Attributes)
+	delete(changes, api.AttrFifoQueue)
+	delete(changes, api.AttrRedrivePolicy)
+	p.addSteps(changes, func(step map[string]string) error {
+		set, err := api.CheckQueueAttributes(step, stored.Attributes, stored.FIFO)
+		if err != nil {
+			return err
+		}
+		return cmp.Or(api.CheckSameShards(set, stored.Attributes), api.CheckSameDefaultGroup(set, stored.Attributes), partitionConflict(ctx, c, &stored, set))
+	})
+
+	p.addTags(d.Tags)
+	return p
+}
+
+// planRedrive plans the RedrivePolicy of d, which is one of all. A target that is missing, or that its own declaration
+// makes unsuitable, is no conflict but a fault of the declarations. Setting the policy reports it.
+func planRedrive(o *Options, all []Declaration, d *Declaration, stored catalog.Queue) *updatePlan {
+	p := &updatePlan{stored: stored}
+	value, changed := d.changes(stored.Attributes)[api.AttrRedrivePolicy]
+	if changed {
+		p.addSteps(map[string]string{api.AttrRedrivePolicy: value}, func(map[string]string) error {
+			return redriveConflict(o, all, d, &stored)
+		})
+	}
+	return p
+}
+
+func redriveConflict(o *Options, all []Declaration, d *Declaration, source *catalog.Queue) error {
+	names := o.names()
+	value := d.Attributes[api.AttrRedrivePolicy]
+	redrive, _ := api.ParseRedrive(value) // CheckDeclarations has validated it.
+	target, exists := o.Catalog.Look(names.NameOfARN(redrive.TargetARN))
+	if !exists {
+		return nil
+	}
+
+	typeChanged := source.FIFO != d.fifo()
+	allowDeclared := false
+	if other := findDeclaration(o, all, target.Name); other != nil {
+		typeChanged = typeChanged || target.FIFO != other.fifo()
+		_, allowDeclared = other.Attributes[api.AttrRedriveAllowPolicy]
+	}
+	if typeChanged && (target.FIFO != source.FIFO || target.ReceiveOnly()) {
+		return api.RedriveTargetType(value)
+	}
+
+	admitted := api.RedriveAdmitsAny(target.Attributes[api.AttrRedriveAllowPolicy], func(arn string) bool {
+		return names.NameOfARN(arn) == source.Name && o.foreignARN(nil, arn) == ""
+	})
+	if !admitted && !allowDeclared {
+		return api.RedriveRefused(redrive)
+	}
+	return nil
+}
+
+// findDeclaration returns the declaration of the queue with a canonical name, or nil.
+func findDeclaration(o *Options, all []Declaration, name string) *Declaration {
+	suffix := "@" + o.DefaultConsumer
+	for i := range all {
+		if strings.TrimSuffix(all[i].Name, suffix) == name {
+			return &all[i]
+		}
+	}
+	return nil
+}
+
+func planTopic(ctx context.Context, c *catalog.Catalog, d *declared.Topic, stored catalog.Queue) *updatePlan {
+	p := &updatePlan{stored: stored}
+	wanted, _ := sns.CheckNewTopic(d.Name, d.Request().Attributes) // declared.Check has validated them.
+	changes := attributeChanges(d.Attributes, wanted, stored.Attributes)
+
+	for _, name := range []string{sns.AttrYdbTopic, api.AttrDefaultGroup} {
+		fixed := api.QueueValue(stored.Attributes, name)
+		if _, changed := changes[name]; changed && api.QueueValue(changes, name) != fixed {
+			p.skip(name, fixedAtCreation(fixed))
+		}
+		delete(changes, name)
+	}
+
+	p.addSteps(changes, func(step map[string]string) error {
+		_, err := sns.CheckTopicAttributes(d.Name, step, stored.Attributes)
+		return cmp.Or(err, partitionConflict(ctx, c, &stored, step))
+	})
+
+	p.addTags(d.Tags)
+	return p
+}
+
+func planSubscription(d *declared.Subscription, stored catalog.Queue) *updatePlan {
+	p := &updatePlan{stored: stored}
+	wanted, _ := sns.CheckSubscriptionAttributes(d.Attributes, nil) // declared.Check has validated them.
+	p.addSteps(attributeChanges(d.Attributes, wanted, stored.Attributes), func(step map[string]string) error {
+		_, err := sns.CheckSubscriptionAttributes(step, stored.Attributes)
+		return err
+	})
+	return p
+}
+
+// addSteps divides changed attributes into steps, and skips each step for which conflict returns an error.
+func (p *updatePlan) addSteps(changes map[string]string, conflict func(step map[string]string) error) {
+	// The Policy comes first, so that no failure of another attribute holds it back.
+	order := append([]string{api.AttrPolicy}, slices.Sorted(maps.Keys(changes))...)
+	left := maps.Clone(changes)
+	for _, next := range order {
+		step := map[string]string{}
+		for _, name := range dependentAttributes(next) {
+			if value, ok := left[name]; ok {
+				step[name] = value
+				delete(left, name)
+			}
+		}
+		if len(step) == 0 {
+			continue
+		}
+
+		if err := conflict(step); err != nil {
+			p.skip(joinedKeys(step), err)
+		} else {
+			p.steps = append(p.steps, step)
+		}
+	}
+}
+
+// dependentAttributes returns an attribute and those whose validity or value depends on it.
+func dependentAttributes(name string) []string {
+	for _, group := range [][]string{
+		{api.AttrMinActivePartitions, api.AttrMaxActivePartitions},
+		{api.AttrDeduplicationScope, api.AttrThroughputLimit},
+		{api.AttrKmsKey, api.AttrKmsReuse, api.AttrManagedSSE},
+		{sns.AttrFilterPolicy, sns.AttrFilterPolicyScope},
+	} {
+		if slices.Contains(group, name) {
+			return group
+		}
+	}
+	return []string{name}
+}
+
+// addTags plans the declared tags. If the new ones do not fit, it changes only the existing ones.
+func (p *updatePlan) addTags(tags map[string]string) {
+	p.tags = differing(tags, p.stored.Tags)
+	if len(p.tags) == 0 || api.CheckTags(p.tags, p.stored.Tags) == nil {
+		return
+	}
+
+	for _, key := range slices.Sorted(maps.Keys(p.tags)) {
+		if _, exists := p.stored.Tags[key]; !exists {
+			delete(p.tags, key)
+			p.skip(fmt.Sprintf("tag %q", key), fmt.Errorf("the stored and the declared tags exceed the limit of %d", api.MaxTags))
+		}
+	}
+}
+
+func (p *updatePlan) skip(what string, cause error) {
+	p.conflicts = append(p.conflicts, declarationConflict{what, cause})
+}
+
+// partitionConflict returns an error if q or its YDB topic has more partitions than the attributes in set allow.
+// If the topic cannot be described, only the attempt to alter it shows a conflict with the topic.
+func partitionConflict(ctx context.Context, c *catalog.Catalog, q *catalog.Queue, set map[string]string) error {
+	if least := api.QueueInt(set, api.AttrMinActivePartitions); least > 0 {
+		load, err := c.TopicLoad(ctx, q)
+		if err == nil && !load.Splits && !load.Paused && least < load.Active {
+			return fmt.Errorf("the YDB topic has %d partitions, and cannot have fewer", load.Active)
+		}
+	}
+
+	most := api.QueueInt(set, api.AttrMaxActivePartitions)
+	if _, setsMinimum := set[api.AttrMinActivePartitions]; setsMinimum || most == 0 {
+		return nil
+	}
+
+	least := api.QueueInt(q.Attributes, api.AttrMinActivePartitions)
+	if effective, err := c.TopicAttributes(ctx, q); err == nil {
+		least = max(least, api.QueueInt(effective, api.AttrMinActivePartitions))
+	}
+	if most < least {
+		return fmt.Errorf("%d is below the stored %s of %d", most, api.AttrMinActivePartitions, least)
+	}
+	return nil
+}
+
+func fixedAtCreation(value string) error {
+	return fmt.Errorf("the stored value %q cannot be changed", value)
+}
+
+// attributeChanges returns the listed attributes whose wanted value differs from the current one.
+// An empty value removes an attribute.
+func attributeChanges(listed, wanted, current map[string]string) map[string]string {
+	changes := map[string]string{}
+	for name := range listed {
+		if wanted[name] != current[name] {
+			changes[name] = wanted[name]
+		}
+	}
+	return changes
+}
+
+func joinedKeys(m map[string]string) string {
+	return strings.Join(slices.Sorted(maps.Keys(m)), ",")
+}
+
+// describeEntry names the queue, SNS topic or subscription of a catalog entry in a sentence.
+func describeEntry(name string) string {
+	if topic, queue := entry.Split(name); queue != "" {
+		return fmt.Sprintf("the subscription of queue %s to SNS topic %s", queue, topic)
+	}
+	return kindAndName(&catalog.Queue{Name: name})
+}

@@ -1,0 +1,83 @@
+package gateway
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"sqsgate/gateway/api"
+	"sqsgate/gateway/catalog"
+)
+
+// An operator saves a backlog by raising MessageRetentionPeriod. This file keeps the next start from undoing that.
+
+const (
+	// backlogDivisor defines a backlog: it has a message that is older than the declared period divided by this.
+	backlogDivisor = 10
+	// backlogWait bounds the search of one queue or subscription for such a message.
+	backlogWait = 15 * time.Second
+	// shorteningsAtOnce is how many of those searches run concurrently.
+	shorteningsAtOnce = 8
+)
+
+// shortening is a step that lowers the MessageRetentionPeriod of a queue or subscription.
+type shortening struct {
+	stored catalog.Queue
+	step   map[string]string
+	set    attributeSetter
+}
+
+func shortensRetention(step, stored map[string]string) bool {
+	_, sets := step[api.AttrRetention]
+	return sets && api.QueueInt(step, api.AttrRetention) < api.QueueInt(stored, api.AttrRetention)
+}
+
+// shortenRetentions applies the shorter periods of the queues and subscriptions that have no backlog.
+func (r *declarer) shortenRetentions(ctx context.Context) error {
+	var all errgroup.Group
+	all.SetLimit(shorteningsAtOnce)
+	for _, s := range r.shortenings {
+		all.Go(func() error {
+			if err := r.shorten(ctx, &s); err != nil {
+				return fmt.Errorf("shortening the retention period of %s: %w", describeEntry(s.stored.Name), err)
+			}
+			return nil
+		})
+	}
+	return all.Wait()
+}
+
+func (r *declarer) shorten(ctx context.Context, s *shortening) error {
+	name := s.stored.Name
+	seconds := api.QueueInt(s.step, api.AttrRetention)
+
+	searching, cancel := context.WithTimeout(ctx, backlogWait)
+	defer cancel()
+	age, err := r.broker.AgeAbove(searching, &s.stored, time.Duration(seconds)*time.Second/backlogDivisor)
+
+	var reason string
+	switch {
+	case err == nil && age == 0:
+		return r.applyStep(ctx, name, s.step, s.set)
+	case err == nil:
+		reason = fmt.Sprintf("a message is %s old", age.Round(time.Second))
+	case hasEnded(ctx): // The search did not get its time, so the caller must try again.
+		return err
+	default:
+		reason = "the age of the oldest message is unknown: " + err.Error()
+	}
+
+	r.logOf(name).Warn("keeping the stored MessageRetentionPeriod, because the shorter declared one could expire a backlog",
+		slog.Int64("stored", api.QueueInt(s.stored.Attributes, api.AttrRetention)), slog.Int64("declared", seconds),
+		slog.String("reason", reason), slog.String("remedy", "to shorten it anyway, call "+setAction(name)))
+	return nil
+}
+
+// hasEnded reports whether ctx is canceled or past its deadline. A call can fail at the deadline before ctx has an error.
+func hasEnded(ctx context.Context) bool {
+	deadline, bounded := ctx.Deadline()
+	return ctx.Err() != nil || (bounded && time.Until(deadline) <= 0)
+}

@@ -1,0 +1,147 @@
+package gateway
+
+import (
+	"context"
+	"fmt"
+	"maps"
+
+	"sqsgate/gateway/api"
+	"sqsgate/gateway/catalog"
+	"sqsgate/gateway/internal/policy"
+	"sqsgate/gateway/sns"
+	"sqsgate/gateway/sns/declared"
+	"sqsgate/internal/sns/entry"
+)
+
+// ReviewDeclarations returns warnings about valid declarations: their conflicts with what o.Catalog has stored, and
+// the subscriptions whose deliveries the policies deny. It changes nothing, and is meant for the sqsgate command.
+// It needs the options of DeclarationWarnings and ConditionKeys. Catalog is nil if the stored state is unknown.
+func ReviewDeclarations(ctx context.Context, o Options, queues []Declaration, topics []declared.Topic) []string {
+	o = o.withDefaults()
+	r := declarationReview{opts: &o, policies: newPolicies(&o), queues: queues, topics: topics}
+	warnings := r.deniedDeliveries()
+	if o.Catalog == nil {
+		return warnings
+	}
+
+	for _, plan := range r.plans(ctx) {
+		for _, c := range plan.conflicts {
+			warnings = append(warnings, fmt.Sprintf("the declaration of %s conflicts with the stored state, so serve will not apply %s: %v",
+				describeEntry(plan.stored.Name), c.skipped, c.cause))
+		}
+	}
+	return warnings
+}
+
+// declarationReview predicts the effects of declarations.
+type declarationReview struct {
+	opts     *Options
+	policies *policies
+	queues   []Declaration // those that are not applied yet
+	topics   []declared.Topic
+}
+
+// plans returns the updates that a start would make.
+func (r *declarationReview) plans(ctx context.Context) (plans []*updatePlan) {
+	c := r.opts.Catalog
+	for _, d := range r.queues {
+		stored, exists := c.Look(d.Name)
+		if exists {
+			plans = append(plans, planQueue(ctx, c, &d, stored))
+		} else {
+			stored = catalog.Queue{Name: r.policies.canonicalName(d.Name), FIFO: d.fifo()}
+		}
+		plans = append(plans, planRedrive(r.opts, r.queues, &d, stored))
+	}
+
+	for _, t := range r.topics {
+		if stored, _, exists := c.SNS().Look(entry.Topic(t.Name)); exists {
+			plans = append(plans, planTopic(ctx, c, &t, stored))
+		}
+		for _, s := range t.Subscriptions {
+			if stored, _, exists := c.SNS().Look(entry.Subscription(t.Name, s.Queue)); exists {
+				plans = append(plans, planSubscription(&s, stored))
+			}
+		}
+	}
+	return plans
+}
+
+// deniedDeliveries has a warning for each queue and dead-letter queue that does not accept the deliveries of its subscription.
+func (r *declarationReview) deniedDeliveries() (warnings []string) {
+	if r.opts.Policies == policiesOff {
+		return nil
+	}
+
+	for _, t := range r.topics {
+		for _, s := range t.Subscriptions {
+			subscription := describeEntry(entry.Subscription(t.Name, s.Queue))
+			if reason := r.denial(t.Name, s.Queue); reason != "" {
+				warnings = append(warnings, fmt.Sprintf("%s delivers nothing while policies are enforced: %s", subscription, reason))
+			}
+
+			deadLetters := r.policies.names.NameOfARN(sns.DeadLetterARN(s.Attributes))
+			if reason := r.denial(t.Name, deadLetters); reason != "" {
+				warnings = append(warnings, fmt.Sprintf("%s cannot use its dead-letter queue while policies are enforced: %s", subscription, reason))
+			}
+		}
+	}
+	return warnings
+}
+
+// denial returns the reason for which guard.delivery would deny a delivery. It returns "" for an unknown queue.
+func (r *declarationReview) denial(topic, queue string) string {
+	queue = r.policies.canonicalName(queue)
+	own, request, known := r.deliveryTo(topic, queue)
+	if !known {
+		return ""
+	}
+	if s := own.Denies(request); s != nil {
+		return explain(request, s.Name, "denies")
+	}
+
+	path, _ := api.SplitName(queue)
+	inherited, indirect, _ := r.deliveryTo(topic, path)
+	if s := inherited.Denies(indirect); s != nil {
+		return explain(indirect, s.Name, "denies")
+	}
+
+	switch {
+	case own.Allows(request) != nil:
+		return ""
+	case r.opts.Catalog == nil:
+		return explain(request, "no declared statement", "allows")
+	}
+	return explain(request, "no statement", "allows")
+}
+
+// deliveryTo returns the policy that a queue will have after the start, and the request of a delivery to it.
+// known is false if the queue is neither stored nor declared.
+func (r *declarationReview) deliveryTo(topic, queue string) (_ *policy.Policy, _ *policy.Request, known bool) {
+	o := r.opts
+	var stored catalog.Queue
+	if o.Catalog != nil {
+		stored, known = o.Catalog.Look(queue)
+	}
+	text := stored.Attributes[api.AttrPolicy]
+	tags := map[string]string{}
+	maps.Copy(tags, stored.Tags)
+
+	if d := findDeclaration(o, r.queues, queue); d != nil {
+		known = true
+		maps.Copy(tags, d.Tags)
+		if value, listed := d.Attributes[api.AttrPolicy]; listed {
+			text = value
+		}
+	}
+
+	compiled := new(policy.Policy)
+	if text != "" {
+		compiled, _ = policy.CompileWith(sqsService, text, r.policies.canonicalARN) // It is usable despite a defect.
+	}
+	return compiled, &policy.Request{
+		Action: "sqs:SendMessage", Service: "sns.amazonaws.com", SourceARN: sns.TopicARN(o.Region, o.Account, topic),
+		Account: o.Account, Region: o.Region, Time: o.Now(), Secure: true,
+		Resource: r.policies.queueARN(queue), ResourceTags: tags, Constants: r.policies.constants,
+	}, known
+}
