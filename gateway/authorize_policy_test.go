@@ -449,3 +449,18 @@ func BenchmarkSendUnderPolicy(b *testing.B) {
 		})
 	}
 }
+
+func TestAllowWithoutPrincipalGrantsNothing(t *testing.T) {
+	t.Parallel()
+	for _, mode := range []string{"off", "enforce"} {
+		inBubble(t, withPolicies(t, mode), func(_ *testing.T, s *stack) {
+			allow := object{"Policy": accessPolicy(`{"Effect":"Allow","Action":"sqs:*"}`)}
+			s.wantAs("SHOP", "CreateQueue", queueWith("shop", allow), "200")
+			s.wantAs("SHOP", "SendMessage", sendTo("shop"), "200")
+			s.wantAs("GUEST", "SendMessage", sendTo("shop"), "403")
+
+			deny := object{"Policy": accessPolicy(`{"Effect":"Deny","Action":"sqs:*"}`)}
+			s.wantAs("SHOP", "SetQueueAttributes", changeOf("shop", deny), "400 either Principal or NotPrincipal")
+		})
+	}
+}

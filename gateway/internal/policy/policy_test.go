@@ -218,7 +218,8 @@ func TestDefectsFailClosed(t *testing.T) {
 		valid + `"Resource":5`:                                      `Resource cannot be a JSON number`,
 		valid + `"Resource":"a","NotResource":"b"`:                  `both Resource and NotResource`,
 		`"Principal":{"User":"a"},"Action":"*"`:                     `"User" is not a kind of principal`,
-		`"Action":"*"`:                                              `either Principal or NotPrincipal`,
+		`"NotPrincipal":{},"Action":"*"`:                            `either Principal or NotPrincipal`,
+		`"Principal":{},"Action":"*"`:                               `either Principal or NotPrincipal`,
 		`"Principal":"*"`:                                           `either Action or NotAction`,
 	} {
 		allow, deny, err := applies(statement, send())
@@ -236,6 +237,20 @@ func TestDefectsFailClosed(t *testing.T) {
 		r := send(func(r *Request) { r.TagKeys = keys })
 		if allow, deny, _ := applies(valid+`"Condition":{"StringLike":{"aws:TagKeys":"*"}}`, r); allow || !deny {
 			t.Errorf("%d tag keys beyond the bounds: allows %t, denies %t", len(keys), allow, deny)
+		}
+	}
+}
+
+func TestStatementWithoutPrincipal(t *testing.T) {
+	for _, statement := range []string{`"Action":"*"`, `"Principal":null,"Action":"*"`, `"NotPrincipal":null,"Action":"*"`} {
+		for _, r := range []*Request{send(), send(bySNS)} {
+			allow, deny, err := applies(statement, r)
+			if allow || !deny {
+				t.Errorf("%s: allows %t, denies %t", statement, allow, deny)
+			}
+			if err == nil || err.Error() != "statement 2: it needs either Principal or NotPrincipal" {
+				t.Errorf("%s: the error is %v, want one for the Deny only", statement, err)
+			}
 		}
 	}
 }

@@ -54,10 +54,14 @@ func (s *source) check() error {
 			}
 		}
 	}
+
+	// AWS accepts an Allow with neither element, which matches nobody. Such a Deny would only seem to protect.
+	allowsNobody := s.Effect == "Allow" && s.Principal == nil && s.NotPrincipal == nil
+	namesPrincipals := (s.Principal == nil) != (s.NotPrincipal == nil) && principals > 0
 	switch {
 	case s.Effect != "Allow" && s.Effect != "Deny":
 		return errors.New("its Effect must be Allow or Deny")
-	case (s.Principal == nil) == (s.NotPrincipal == nil) || principals == 0:
+	case !namesPrincipals && !allowsNobody:
 		return errors.New("it needs either Principal or NotPrincipal")
 	case (s.Action == nil) == (s.NotAction == nil):
 		return errors.New("it needs either Action or NotAction")
@@ -85,7 +89,7 @@ func (sc *statementCompiler) compile(raw json.RawMessage) (sid string, err error
 		return src.Sid, err
 	}
 
-	sc.notPrincipal = src.Principal == nil
+	sc.notPrincipal = src.NotPrincipal != nil
 	sc.notAction = src.Action == nil
 	sc.notResource = src.Resource == nil // without either element, it applies to the policy's own resource
 	for _, kinds := range []principals{src.Principal, src.NotPrincipal} {
