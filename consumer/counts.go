@@ -36,6 +36,9 @@ func (q *Queue) summarize(ctx context.Context, described []Offsets) (summary, er
 	awaitAncestors(ctx, owners)
 	awaitLoad(ctx, owners)
 	partitions, err := q.client.offsetsOr(ctx, described)
+	if isGone(err) {
+		return summary{}, ErrQueueGone
+	}
 	if err != nil {
 		return summary{}, ErrUnavailable
 	}
