@@ -7,6 +7,7 @@ import (
 	"sqsgate/gateway/api"
 	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/sns"
+	"sqsgate/internal/sns/entry"
 )
 
 // demand is a permission that a call needs.
@@ -73,7 +74,7 @@ func (g *guard) denial(c *call, d demand, named, own bool) error {
 			resource += " on its YDB topic"
 		}
 	case named:
-		resource += " and on the other queues and topics that share its YDB topic"
+		resource += " and on the other queues and topics that share its YDB topic" + g.missingRight(d)
 	case !c.event.sns && d.because == "":
 		return denied(resource)
 	}
@@ -81,6 +82,20 @@ func (g *guard) denial(c *call, d demand, named, own bool) error {
 		resource += ", which is needed because " + d.because
 	}
 	return g.opts.notAuthorized(c, qualified(d.action), resource)
+}
+
+// missingRight names the right that would cover all that a demand writes to, as a remark in a denial.
+func (g *guard) missingRight(d demand) string {
+	q := catalog.Queue{Name: d.name}
+	if d.onTopic() {
+		q, _, _ = g.opts.Catalog.SNS().Look(entry.Topic(d.name))
+	}
+
+	path := topicPath(&q)
+	if path == "" { // the SNS topic has just been deleted
+		return ""
+	}
+	return " (the missing right is sqs:SendMessage on " + g.names.ARN(path) + ", which covers all consumers)"
 }
 
 // keyRights reports whether the caller's own rights cover an action on the named queue or topic, and whether

@@ -95,7 +95,10 @@ func (g *guard) decideCached(c *call, d *demand, named bool) (allowed bool, reas
 		r.Protocol = sqsService
 		r.Endpoint = g.names.ARN(d.endpoint)
 	}
-	allowed, reason = g.decide(c, r, &q, named, d.wholeTopic)
+	allowed, reason, err = g.decideCall(c, r, &q, named, d.wholeTopic)
+	if err != nil {
+		return false, "", err
+	}
 	if exists := q.Topic != ""; allowed && exists && c.event.change == nil {
 		g.mu.Lock()
 		defer g.mu.Unlock()
@@ -131,9 +134,20 @@ func (g *guard) entry(name string, isTopic bool) (catalog.Queue, error) {
 	return q, err
 }
 
+// decideCall is like decide, but also requires the caller's rights on all else that the request writes to.
+func (g *guard) decideCall(c *call, r *policy.Request, q *catalog.Queue, named, wholeTopic bool) (bool, string, error) {
+	allowed, reason := g.decide(r, q, named, wholeTopic)
+	if !allowed {
+		return false, reason, nil
+	}
+
+	allowed, othersReason, err := g.grantedByOthers(c, r, q)
+	return allowed, cmp.Or(othersReason, reason), err
+}
+
 // decide evaluates a request for a queue or topic. named means that the caller's own rights cover q itself.
-// c is nil for an SNS delivery. The reason is empty if the caller's own rights allow the request.
-func (g *guard) decide(c *call, r *policy.Request, q *catalog.Queue, named, wholeTopic bool) (allowed bool, reason string) {
+// The reason is empty if the caller's own rights allow the request.
+func (g *guard) decide(r *policy.Request, q *catalog.Queue, named, wholeTopic bool) (allowed bool, reason string) {
 	p := g.policies.policyFor(r, q)
 	if s := p.Denies(r); s != nil {
 		return false, explain(r, s.Name, "denies")
@@ -148,8 +162,7 @@ func (g *guard) decide(c *call, r *policy.Request, q *catalog.Queue, named, whol
 		}
 		reason = explain(r, s.Name, "allows")
 	}
-	allowed, othersReason := g.grantedByOthers(c, r, q)
-	return allowed, cmp.Or(othersReason, reason)
+	return true, reason
 }
 
 // explain words the reason of a decision.
@@ -158,11 +171,14 @@ func explain(r *policy.Request, subject, verb string) string {
 }
 
 // delivery decides whether an SNS topic may deliver to a queue. SNS has no rights of its own.
+//
+// Only an administrator of the YDB topic can have set the queue's Allow. If the delivery needed one on the other
+// queues too, whoever adds a consumer would make SNS drop the publications for all others.
 func (g *guard) delivery(topicARN string, q *catalog.Queue) fanout.Access {
 	if g.opts.Policies == policiesOff {
 		return fanout.Access{}
 	}
-	allowed, reason := g.decide(nil, &policy.Request{
+	allowed, reason := g.decide(&policy.Request{
 		Action: "sqs:SendMessage", Service: "sns.amazonaws.com", SourceARN: topicARN,
 		Account: g.opts.Account, Region: g.opts.Region, Time: g.opts.Now(), Secure: true,
 	}, q, false, false)

@@ -74,15 +74,29 @@ func (g *guard) isShared(q *catalog.Queue) bool {
 }
 
 // coversOthers reports whether granted holds for all else that gets what is written to q: either for the path
-// of the YDB topic, or for each other queue and SNS topic on it.
-func (g *guard) coversOthers(q *catalog.Queue, granted func(*catalog.Queue) bool) bool {
+// of the YDB topic, or for each other queue and SNS topic on it. On a topic that no gateway has created, each
+// consumer counts as a queue, even if it has never been used as one.
+func (g *guard) coversOthers(q *catalog.Queue, granted func(*catalog.Queue) bool) (bool, error) {
 	path := topicPath(q)
 	if path == "" || path == q.Name {
-		return true
+		return true, nil
 	}
+
 	whole, _ := g.opts.Catalog.Look(path)
 	whole.Name = path
-	return granted(&whole) || !slices.ContainsFunc(g.sharing(q), func(other catalog.Queue) bool { return !granted(&other) })
+	if granted(&whole) {
+		return true, nil
+	}
+	if slices.ContainsFunc(g.sharing(q), func(other catalog.Queue) bool { return !granted(&other) }) {
+		return false, nil
+	}
+
+	unadopted, err := g.opts.Catalog.Unadopted(g.deadlines.context(), path)
+	if err != nil {
+		return false, err
+	}
+	lacksRight := func(name string) bool { return name != q.Name && !granted(&catalog.Queue{Name: name}) }
+	return !slices.ContainsFunc(unadopted, lacksRight), nil
 }
 
 // keyCoversOthers reports whether the caller's own rights cover the other queues and SNS topics that an
@@ -102,7 +116,7 @@ func (g *guard) keyCoversOthers(c *call, action, name string) (bool, error) {
 	return g.coversOthers(&q, func(other *catalog.Queue) bool {
 		action, name := writing.on(other)
 		return g.keyAllows(c, action, name)
-	}), nil
+	})
 }
 
 // deniedByOthers returns the reason if another queue or SNS topic on the YDB topic of q denies the request.
@@ -135,15 +149,13 @@ func (g *guard) deniedByOthers(r *policy.Request, q *catalog.Queue, wholeTopic b
 
 // grantedByOthers reports whether the caller's own rights or policies allow a request on the other queues and
 // SNS topics that it writes to. The reason is empty if no policy was needed.
-func (g *guard) grantedByOthers(c *call, r *policy.Request, q *catalog.Queue) (allowed bool, reason string) {
-	// Only an administrator of the YDB topic can have set the Allow of an SNS delivery. If the delivery needed
-	// more, whoever adds a consumer would make SNS drop the publications for all others.
-	isDelivery := c == nil
-	if useOf(r.Action) != writing || isDelivery {
-		return true, ""
+func (g *guard) grantedByOthers(c *call, r *policy.Request, q *catalog.Queue) (allowed bool, reason string, err error) {
+	if useOf(r.Action) != writing {
+		return true, "", nil
 	}
+
 	var grant, denial string
-	allowed = g.coversOthers(q, func(other *catalog.Queue) bool {
+	allowed, err = g.coversOthers(q, func(other *catalog.Queue) bool {
 		if action, name := writing.on(other); g.keyAllows(c, action, name) {
 			return true
 		}
@@ -157,9 +169,9 @@ func (g *guard) grantedByOthers(c *call, r *policy.Request, q *catalog.Queue) (a
 		return true
 	})
 	if !allowed {
-		return false, denial
+		return false, denial, err
 	}
-	return true, grant
+	return true, grant, nil
 }
 
 // restate returns the request for q as the same use of another queue or SNS topic. To an SNS topic, a
@@ -272,6 +284,13 @@ func (g *guard) mayDelete(ctx context.Context, c *call, q *catalog.Queue) error 
 		}
 	}
 	return g.mayAdminister(c, q, "the deletion removes a Deny from a shared YDB topic")
+}
+
+// mayDropTopic reports whether a caller who may delete the queue q has that right on the path too. No policy is
+// needed for the answer: if the path is another queue, its consumer keeps the YDB topic.
+func (g *guard) mayDropTopic(c *call, q *catalog.Queue) bool {
+	path := topicPath(q)
+	return path == q.Name || g.keyAllows(c, "DeleteQueue", path)
 }
 
 func (g *guard) policyOf(q *catalog.Queue) *policy.Policy {

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"sqsgate/gateway/catalog/internal/appender"
+	"sqsgate/gateway/catalog/internal/consumers"
 	"sqsgate/gateway/catalog/internal/keylock"
 	"sqsgate/gateway/catalog/internal/scheme"
 	"sqsgate/internal/repeats"
@@ -57,6 +58,7 @@ type Catalog struct {
 	stopped    context.CancelFunc
 	level      *recordedLevel
 	watch      *retentionWatch
+	unadopted  *consumers.Cache
 
 	mu        sync.RWMutex
 	state     *state
@@ -102,6 +104,7 @@ func New(o Options) (*Catalog, error) {
 	c.running, c.stopped = context.WithCancel(context.Background())
 	c.level = newRecordedLevel()
 	c.watch = newRetentionWatch()
+	c.unadopted = consumers.New(c.describeUnadopted)
 	if o.ChangeFrom != nil {
 		c.state.assumed = n.with(*o.ChangeFrom)
 	}
@@ -124,6 +127,7 @@ func (c *Catalog) Run(ctx context.Context) error {
 	g.Go(func() error { c.recordUpgrade(ctx); return nil })
 	g.Go(func() error { c.lowerThresholds(ctx); return nil })
 	g.Go(func() error { c.watchRetention(ctx); return nil })
+	g.Go(func() error { c.unadopted.Run(ctx); return nil })
 	return g.Wait()
 }
 

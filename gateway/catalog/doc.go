@@ -60,6 +60,7 @@
 //   - the check of how long topics keep unread messages (retention_watch.go);
 //   - the snapshot writer;
 //   - the write probe;
+//   - the cache of other applications' consumers (package internal/consumers);
 //   - the goroutine that lowers the split thresholds of FIFO topics (split_threshold.go);
 //   - the recorder of an upgrade, which records each format level that the membership allows (upgrade.go).
 //

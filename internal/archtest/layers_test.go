@@ -27,6 +27,7 @@ var layers = []layer{
 	{"gateway/catalog/internal/appender", []string{"codec", "internal/repeats", "internal/retry", "internal/ydb"}, "the write session of the catalog's log; it knows no record"},
 	{"gateway/catalog/internal/scheme", []string{"gateway/catalog/internal/keylock", "internal/retry", "internal/ydb"}, "the catalog's unary calls to YDB; it knows no queue"},
 	{"gateway/catalog/internal/keylock", nil, "a leaf"},
+	{"gateway/catalog/internal/consumers", nil, "a leaf"},
 	{"consumer", []string{"consumer", "partition", "codec", "internal"}, "the shared consumer; the gateway calls it, never the other way"},
 	{"consumer/internal/bodies", []string{"internal/ydb"}, "the cache of messages; it reads nothing, and knows no lease"},
 	{"consumer/internal/commit", []string{"consumer/internal/topology", "internal/retry", "internal/ydb"}, "the committer; it knows offsets and the topology, but no owner"},
