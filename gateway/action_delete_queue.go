@@ -16,6 +16,11 @@ func (s *Server) deleteQueue(ctx context.Context, c *call, r *api.QueueRequest) 
 	if err := s.guard.mayDelete(ctx, c, &q.Queue); err != nil {
 		return nil, err
 	}
-	_, err = s.opts.Catalog.Delete(ctx, q.Name)
+
+	if s.guard.mayDropTopic(c, &q.Queue) {
+		_, err = s.opts.Catalog.Delete(ctx, q.Name)
+	} else {
+		_, err = s.opts.Catalog.DeleteSparingTopic(ctx, q.Name)
+	}
 	return &api.Nothing{}, err
 }

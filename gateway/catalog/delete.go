@@ -42,6 +42,35 @@ func (c *Catalog) Delete(ctx context.Context, name string) (Queue, error) {
 	return c.delete(ctx, e)
 }
 
+// DeleteSparingTopic is like Delete, but does not drop a topic unless a gateway has created it. If it fails, the queue
+// may have lost its consumer, and the call can be repeated.
+func (c *Catalog) DeleteSparingTopic(ctx context.Context, name string) (Queue, error) {
+	e, err := c.catchUpAndResolve(ctx, name)
+	if err != nil {
+		return Queue{}, err
+	}
+
+	e.spareTopic = e.IDSalt == 0 && !c.keepsTopic(&e)
+	return c.delete(ctx, e)
+}
+
+// dropConsumerFirst drops the consumer of e before its delete record is written. The record does not say who has asked
+// for it, and any gateway may complete the deletion. But no release drops a topic that lacks the queue's consumer.
+func (c *Catalog) dropConsumerFirst(ctx context.Context, e entry) error {
+	d := drop{c: c, e: e, keepTopic: true}
+	err := scheme.Retry(ctx, func() error {
+		// No record reserves the name yet, so the consumer could be that of a later queue.
+		if _, err := c.confirmIncarnation(ctx, e); err != nil {
+			return err
+		}
+		return d.attempt(ctx)
+	})
+	if errors.Is(err, ErrNotFound) {
+		return err
+	}
+	return asUnavailable(err)
+}
+
 // delete deletes the incarnation e. It returns ErrNotFound if that has left the catalog.
 func (c *Catalog) delete(ctx context.Context, e entry) (Queue, error) {
 	unlock, err := c.keys.Lock(ctx, e.Name)
@@ -49,6 +78,13 @@ func (c *Catalog) delete(ctx context.Context, e entry) (Queue, error) {
 		return Queue{}, unavailable(err)
 	}
 	defer unlock()
+
+	if e.spareTopic {
+		if err := c.dropConsumerFirst(ctx, e); err != nil {
+			return Queue{}, fmt.Errorf("deleting queue %s: %w", e.Name, err)
+		}
+	}
+
 	announced := time.Now()
 	o, recorded, err := c.recordDeletion(ctx, e)
 	if err == nil && !recorded {
@@ -60,6 +96,8 @@ func (c *Catalog) delete(ctx context.Context, e entry) (Queue, error) {
 	if err != nil {
 		return Queue{}, fmt.Errorf("deleting queue %s: %w", e.Name, err)
 	}
+	o.entry.spareTopic = e.spareTopic
+
 	if c.opts.Deleting != nil {
 		c.opts.Deleting(ctx)
 	}
@@ -67,6 +105,7 @@ func (c *Catalog) delete(ctx context.Context, e entry) (Queue, error) {
 	if o.entry.onlyCursor() {
 		return o.entry.Queue, nil
 	}
+
 	// A gateway that has set a marker may still be dropping the topic. The name then stays reserved
 	// until finishDelete takes over.
 	marked := false

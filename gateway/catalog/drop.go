@@ -33,16 +33,37 @@ type drop struct {
 	keepTopic bool
 	// notFound counts the DropTopic requests that have not found the topic.
 	notFound int
+	// unused means that the topic has stayed, and that its last description shows no consumer.
+	unused bool
 }
 
 // dropData drops the queue's topic, or only its consumer, before the deadline.
 func (c *Catalog) dropData(ctx context.Context, e entry, deadline time.Time) error {
 	ctx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
+
 	// An entry that is being created on the topic may not have added its consumer yet.
 	awaited := slices.ContainsFunc(c.entriesOn(e.Topic), func(other entry) bool { return !other.bound && other.Name != e.Name })
-	d := drop{c: c, e: e, keepTopic: c.keepsTopic(&e) || awaited}
-	return d.run(ctx)
+	d := drop{c: c, e: e, keepTopic: c.keepsTopic(&e) || e.spareTopic || awaited}
+	if err := d.run(ctx); err != nil {
+		return err
+	}
+
+	if d.unused && e.IDSalt != 0 && !awaited {
+		c.logger.LogAttrs(ctx, slog.LevelWarn,
+			"a topic that sqsgate created stays without a queue, and a new queue on it would deliver its messages again; drop it if nothing else uses it",
+			slog.String("queue", e.Name), slog.String("topic", e.Topic), slog.String("remedy", c.dropAdvice(e.Topic)))
+	}
+	return nil
+}
+
+// dropAdvice says how to drop a topic that has no consumer. The second way needs no access to the Topic API.
+func (c *Catalog) dropAdvice(topic string) string {
+	advice := fmt.Sprintf("run 'ydb topic drop %s'", topic)
+	if c.opts.KeepExistingTopics {
+		return advice
+	}
+	return advice + ", or create and delete the queue " + c.names.name(topic)
 }
 
 // keepsTopic reports whether the deletion of e leaves its topic, even if e has the last consumer.
@@ -59,13 +80,16 @@ func (c *Catalog) keepsTopic(e *entry) bool {
 // run succeeds only if the topic or the consumer is known to be gone, because a later queue would otherwise
 // deliver the messages of the entry.
 func (d *drop) run(ctx context.Context) error {
-	return scheme.Retry(ctx, func() error {
-		t, err := d.c.server.Describe(ctx, d.e.Topic)
-		if err != nil {
-			return err
-		}
-		return d.decide(ctx, t, isStamped(t, &d.e))
-	})
+	return scheme.Retry(ctx, func() error { return d.attempt(ctx) })
+}
+
+func (d *drop) attempt(ctx context.Context) error {
+	d.unused = false
+	t, err := d.c.server.Describe(ctx, d.e.Topic)
+	if err != nil {
+		return err
+	}
+	return d.decide(ctx, t, isStamped(t, &d.e))
 }
 
 // decide acts on the description t. trusted means that t may justify dropping the topic.
@@ -80,6 +104,7 @@ func (d *drop) decide(ctx context.Context, t *Ydb_Topic.DescribeTopicResult, tru
 	case pastDeadline(ctx):
 		return context.DeadlineExceeded
 	case consumer == nil:
+		d.unused = len(t.GetConsumers()) == 0
 		return d.confirmNoConsumer(ctx)
 	case d.keepTopic, d.e.sharesTopic(t):
 		return d.confirmNotFound(ctx, d.dropConsumer(ctx))
@@ -162,7 +187,10 @@ func (d *drop) logForeignDrop(ctx context.Context) {
 }
 
 func (d *drop) dropConsumer(ctx context.Context) error {
-	_, err := d.c.server.AlterOnce(ctx, &Ydb_Topic.AlterTopicRequest{Path: d.e.Topic, DropConsumers: []string{d.e.Consumer}})
+	t, err := d.c.server.AlterOnce(ctx, &Ydb_Topic.AlterTopicRequest{Path: d.e.Topic, DropConsumers: []string{d.e.Consumer}})
+	if err == nil {
+		d.unused = len(t.GetConsumers()) == 0
+	}
 	return err
 }
 

@@ -55,6 +55,8 @@ type entry struct {
 	sns       *snsFacts // nil for a queue
 	// generations holds the purge generations by shard. The map is shared and must not be modified.
 	generations map[int]uint64
+	// spareTopic means that the request that deletes the entry may not drop its topic. It is set only in that request's copy.
+	spareTopic bool
 }
 
 // forgotten is a queue that left the catalog without being deleted, and still has a journal.
