@@ -24,16 +24,16 @@ const olderReaders = 16
 var errOlderFound = errors.New("an older message was found")
 
 // SentBefore returns the send time of an unfinished message that was sent before limit, or the zero time if there is
-// none. It reads the first messages of each partition. If deadLetters is set, it reads all of a standard queue,
-// because dead letters keep their send times.
-func (c *Consumer) SentBefore(ctx context.Context, spec Spec, limit time.Time, deadLetters bool) (time.Time, error) {
+// none. It reads the first messages of each partition of a FIFO queue. It may read all of a standard queue, because
+// dead letters keep their send times, and stay after their source's RedrivePolicy has changed.
+func (c *Consumer) SentBefore(ctx context.Context, spec Spec, limit time.Time) (time.Time, error) {
 	return c.newStoredQueue(&spec).findOlder(ctx, limit, func(ctx context.Context, p *storedPartition, _ int64) (int64, error) {
 		if err := p.loadHead(ctx); err != nil {
 			return 0, err
 		}
 
 		oldest := p.machine.Oldest()
-		if oldest < limit.UnixMilli() || !deadLetters || spec.FIFO {
+		if oldest < limit.UnixMilli() || spec.FIFO {
 			return oldest, nil
 		}
 

@@ -98,6 +98,7 @@ func TestDeclarationFindsAnOldDeadLetterBehindYoungMessages(t *testing.T) {
 		s.messages(jobs, nil)
 		s.messages(jobs, nil)
 
+		s.call("DeleteQueue", object{"QueueUrl": jobs}) // Nothing names the dead-letter queue now.
 		s.mustDeclare(declaredQueue("dead", settings{retentionPeriod: "600"}))
 		s.wantAttribute("dead", retentionPeriod, "")
 	})
