@@ -183,7 +183,7 @@ e2e: build ## test the built binary in every deployment; GATEWAYS=3 spreads the 
 	SQSGATE_E2E_GATEWAYS=$(GATEWAYS) $(if $(YDB_PROFILE),SQSGATE_E2E_PROFILE=$(YDB_PROFILE)) SQSGATE_BIN=$(CURDIR)/bin/sqsgate $(PLAIN_TEST) -tags e2e -count=1 -timeout 20m ./e2e/...
 
 .PHONY: e2e-released
-RELEASES ?= ae50e20a cc37f734
+RELEASES ?= ae50e20a cc37f734 f6a11395
 e2e-released: build ## run the end-to-end tests of the releases against the built binary; RELEASES=commit selects one, and ONLY=regexp selects tests
 	@status=0; for commit in $(RELEASES); do tests/releases/run.sh $$commit -run '$(value ONLY)' || status=1; done; exit $$status
 

@@ -26,6 +26,7 @@ func TestDowngradeIsRejected(t *testing.T) {
 		protocol4Release: "unknown format version",
 		protocol5Release: "format level",
 		protocol6Release: "format level",
+		protocol7Release: "format level",
 		latestRelease:    "format level",
 	} {
 		if r.isTested() && r.level < format.Latest {

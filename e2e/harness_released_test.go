@@ -19,7 +19,8 @@ type release struct {
 
 // This version must replace the gateways of these releases one at a time.
 var (
-	latestRelease    = release{"cc37f734", format.DefaultGroups}
+	latestRelease    = release{"f6a11395", format.Bounds}
+	protocol7Release = release{"cc37f734", format.DefaultGroups}
 	protocol6Release = release{"ae50e20a", format.Generations}
 	protocol5Release = release{"f51f5a36", format.Ranges}
 	protocol4Release = release{"28a8a19", format.Cursors}
@@ -27,9 +28,9 @@ var (
 )
 
 // isTested reports whether this run builds and starts the release. Each takes about a minute, so a run with one
-// gateway tests only the oldest, the latest, and the one just below this version's format level.
+// gateway tests only the oldest and the latest.
 func (r release) isTested() bool {
-	return r == latestRelease || r == protocol3Release || r.level == format.Latest-1 || gateways() > 1
+	return r == latestRelease || r == protocol3Release || gateways() > 1
 }
 
 // releasedBinary returns the sqsgate of a released commit. It is built from the git history once, and kept

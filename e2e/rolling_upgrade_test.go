@@ -33,6 +33,11 @@ func TestRollingUpgrade(t *testing.T) {
 	testRollingUpgrade(t, latestRelease, "format level")
 }
 
+// TestRollingUpgradeFromProtocol7 tests a rolling upgrade of gateways that speak peer protocol 7.
+func TestRollingUpgradeFromProtocol7(t *testing.T) {
+	testRollingUpgrade(t, protocol7Release, "format level")
+}
+
 // TestRollingUpgradeFromProtocol6 tests a rolling upgrade of gateways that speak peer protocol 6.
 func TestRollingUpgradeFromProtocol6(t *testing.T) {
 	testRollingUpgrade(t, protocol6Release, "format level")
