@@ -122,7 +122,7 @@ func ReceiveBackup(ctx context.Context, o Options, open func() (archive io.Reade
 
 // extract durably writes the marker of an incomplete backup to dir, and then the files.
 func extract(fsys vfs.FS, dir string, files *tar.Reader) error {
-	if err := fsys.MkdirAll(dir, 0o700); err != nil {
+	if err := createDir(fsys, dir); err != nil {
 		return err
 	}
 	err := errors.Join(writeFile(fsys, fsys.PathJoin(dir, incompleteFile), strings.NewReader("")), syncDir(fsys, dir))

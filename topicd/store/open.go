@@ -24,7 +24,7 @@ func Open(o Options) (*Store, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := s.opts.FS.MkdirAll(o.Dir, 0o700); err != nil {
+	if err := createDir(s.opts.FS, o.Dir); err != nil {
 		return nil, fmt.Errorf("creating data directory %s: %w", o.Dir, err)
 	}
 	if size := s.Usage().Size; o.MemTableBytes == 0 && size > 0 { // logs and flushes must fit a small disk
