@@ -2,10 +2,13 @@ package gateway
 
 import (
 	"context"
+	"encoding/json"
 	"maps"
 	"strconv"
 
 	"sqsgate/gateway/api"
+	"sqsgate/gateway/catalog"
+	"sqsgate/internal/definition"
 )
 
 // getQueueAttributes serves GetQueueAttributes.
@@ -13,7 +16,7 @@ import (
 // A request without names returns no attributes. An unknown name is InvalidAttributeName.
 // An attribute that has no value, or does not apply to the queue's type, is omitted. The Ydb
 // attributes are returned only when requested by name. Their values are those that the topic has,
-// which takes one call to the topic server.
+// which takes one call to the topic server. YdbDefinition has the values that were set instead.
 func (s *Server) getQueueAttributes(ctx context.Context, c *call, r *api.GetQueueAttributesRequest) (*api.AttributesResult, error) {
 	q, err := s.queue(ctx, c, r.QueueURL)
 	if err != nil {
@@ -42,6 +45,9 @@ func (s *Server) getQueueAttributes(ctx context.Context, c *call, r *api.GetQueu
 	add(api.AttrArn, s.broker.ARN(q.Name))
 	add(api.AttrCreated, strconv.FormatInt(q.Created, 10))
 	add(api.AttrModified, strconv.FormatInt(max(q.Modified, q.Created), 10))
+	if want.Has(definition.Attribute) {
+		add(definition.Attribute, definitionOf(&q.Queue))
+	}
 	if want.Has(api.AttrVisible) || want.Has(api.AttrNotVisible) || want.Has(api.AttrDelayed) {
 		counts, err := s.broker.RecentCounts(ctx, q)
 		if err != nil {
@@ -52,4 +58,15 @@ func (s *Server) getQueueAttributes(ctx context.Context, c *call, r *api.GetQueu
 		add(api.AttrDelayed, strconv.FormatInt(counts.Delayed, 10))
 	}
 	return &api.AttributesResult{Attributes: pairs}, nil
+}
+
+// definitionOf returns the value of YdbDefinition.
+func definitionOf(q *catalog.Queue) string {
+	d := definition.Queue{Attributes: q.Attributes, ExistingTopic: q.IDSalt == 0}
+	if q.FIFO {
+		d.DeduplicationScope = q.DeduplicationScope
+	}
+
+	text, _ := json.Marshal(d) // strings always encode
+	return string(text)
 }

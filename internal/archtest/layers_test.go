@@ -18,7 +18,7 @@ type layer struct {
 // The order follows docs/architecture.md. Imports point down, or sideways to a leaf, never up.
 var layers = []layer{
 	{"cmd/sqsgate", []string{"cmd/internal", "config", "gateway", "consumer", "partition", "codec", "cluster", "members", "peers", "topicd", "internal"}, "the commands: they join all parts"},
-	{"cmd/sqsimport", []string{"gateway/api", "cmd/internal/migrate", "internal/human"}, "a client of two SQS endpoints"},
+	{"cmd/sqsimport", []string{"gateway/api", "cmd/internal/migrate", "internal/definition", "internal/human", "internal/retry"}, "a client of two SQS endpoints"},
 	{"cmd/sqsload", []string{"cmd/sqsload", "codec", "internal/certs", "internal/human", "internal/retry", "internal/testca", "internal/uplot", "internal/version", "internal/ydb"}, "a client of any SQS and Topic API server"},
 
 	{"gateway", []string{"gateway", "consumer", "partition", "codec", "members", "peers", "internal"}, "the SQS API; it is given its settings as Options, and the topic server as stubs"},
@@ -45,7 +45,7 @@ var layers = []layer{
 	{"codec", []string{"codec"}, "records and bodies: a leaf, also for other programs"},
 	{"internal/ydb", []string{"internal/ondemand", "internal/repeats", "internal/retry"}, "the one way to the Topic API"},
 	{"internal/ydbsettings", []string{"config", "internal/ydb"}, "translates settings into the options of a connection"},
-	{"cmd/internal/migrate", []string{"gateway/api", "internal/human", "internal/native", "gateway/sns"}, "translates the configuration of other servers"},
+	{"cmd/internal/migrate", []string{"gateway/api", "internal/definition", "internal/human", "internal/native", "gateway/sns"}, "translates the configuration of other servers"},
 	{"internal/follow", []string{"codec"}, "what the shared consumer knows of a reader with its own positions"},
 	{"internal/groupid", []string{"codec"}, "the names of message groups"},
 	{"internal/sns/entry", nil, "a leaf"},
@@ -75,6 +75,7 @@ var layers = []layer{
 	{"internal/testsize", nil, "a leaf"},
 	{"internal/format", nil, "a leaf"},
 	{"internal/human", nil, "a leaf"},
+	{"internal/definition", nil, "a leaf"},
 	{"internal/native", nil, "a leaf"},
 	{"internal/clock", nil, "a leaf"},
 	{"internal/ondemand", nil, "a leaf"},
