@@ -96,14 +96,12 @@ func (e *endpoint) isSqsgate(ctx context.Context, name string) bool {
 
 // topicSetting returns a setting of a queue's topic, or 0 if the server does not report it.
 func (e *endpoint) topicSetting(ctx context.Context, name, attribute string) (int, error) {
-	out, err := e.GetQueueAttributes(ctx, &sqs.GetQueueAttributesInput{
-		QueueUrl: e.urls[name], AttributeNames: []types.QueueAttributeName{types.QueueAttributeName(attribute)},
-	})
+	attributes, err := e.namedAttributes(ctx, e.urls[name], attribute)
 	if err != nil {
 		return 0, err
 	}
 
-	value, _ := strconv.Atoi(out.Attributes[attribute]) // 0 if it is missing
+	value, _ := strconv.Atoi(attributes[attribute]) // 0 if it is missing
 	return value, nil
 }
 

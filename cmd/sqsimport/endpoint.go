@@ -1,12 +1,9 @@
 package main
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"crypto/x509"
-	"encoding/json"
-	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -25,6 +22,7 @@ import (
 
 	"sqsgate/cmd/internal/migrate"
 	"sqsgate/gateway/api"
+	"sqsgate/internal/definition"
 )
 
 const (
@@ -113,9 +111,21 @@ func connectTarget(ctx context.Context, flags *migrate.Flags) (*endpoint, error)
 }
 
 func (e *endpoint) attributes(ctx context.Context, queueURL *string) (map[string]string, error) {
-	out, err := e.GetQueueAttributes(ctx, &sqs.GetQueueAttributesInput{QueueUrl: queueURL, AttributeNames: []types.QueueAttributeName{types.QueueAttributeNameAll}})
+	return e.namedAttributes(ctx, queueURL, api.AttrAll)
+}
+
+func (e *endpoint) namedAttributes(ctx context.Context, queueURL *string, names ...string) (map[string]string, error) {
+	in := &sqs.GetQueueAttributesInput{QueueUrl: queueURL}
+	for _, name := range names {
+		in.AttributeNames = append(in.AttributeNames, types.QueueAttributeName(name))
+	}
+
+	out, err := e.GetQueueAttributes(ctx, in)
 	if err != nil {
 		return nil, err
+	}
+	if out.Attributes == nil {
+		return map[string]string{}, nil
 	}
 	return out.Attributes, nil
 }
@@ -158,7 +168,8 @@ func (e *endpoint) readQueues(ctx context.Context, prefix string) (*migrate.Plan
 
 	plan := &migrate.Plan{RequestedRegion: e.Options().Region}
 	for _, queueURL := range urls {
-		if err := e.readQueue(ctx, plan, queueURL); err != nil {
+		// A queue that was deleted a moment ago can still be listed.
+		if err := e.readQueue(ctx, plan, queueURL); err != nil && !isMissingQueue(err) {
 			return nil, fmt.Errorf("%q: %w", queueURL, err)
 		}
 	}
@@ -190,15 +201,26 @@ func (e *endpoint) noteNoQueues(plan *migrate.Plan, prefix string) {
 
 func (e *endpoint) readQueue(ctx context.Context, plan *migrate.Plan, queueURL string) error {
 	attributes, err := e.attributes(ctx, &queueURL)
-	if missing := new(types.QueueDoesNotExist); errors.As(err, &missing) {
-		return nil // it was deleted a moment ago, and is still listed
-	} else if err != nil {
+	if err != nil {
 		return err
 	}
+
+	if len(e.urls) == 0 { // The first queue shows the kind of server.
+		if plan.FromSqsgate, err = e.hasShards(ctx, queueURL); err != nil {
+			return err
+		}
+	}
+	var defined *definition.Queue
+	if plan.FromSqsgate {
+		if defined, err = e.readDefinition(ctx, queueURL, attributes); err != nil {
+			return err
+		}
+	}
+
 	name := migrate.QueueName(queueURL, attributes[api.AttrArn])
 	plan.LocateByARN(attributes[api.AttrArn])
 	tags, err := e.ListQueueTags(ctx, &sqs.ListQueueTagsInput{QueueUrl: &queueURL})
-	if isTransient(err) {
+	if isTransient(err) || (plan.FromSqsgate && isOutage(err)) {
 		return err
 	}
 	if err != nil {
@@ -215,85 +237,16 @@ func (e *endpoint) readQueue(ctx context.Context, plan *migrate.Plan, queueURL s
 		}
 		e.redrive[name] = policy
 		attributes[api.AttrRedrivePolicy] = migrate.RedrivePolicy(policy.TargetARN, policy.MaxReceive)
+		if defined != nil && defined.Attributes[api.AttrRedrivePolicy] != "" {
+			defined.Attributes[api.AttrRedrivePolicy] = attributes[api.AttrRedrivePolicy]
+		}
 	}
 	delete(tags.Tags, savedCountTag)
-	plan.Add(name, attributes, tags.Tags)
-	return nil
-}
 
-// createQueues creates the queues of a plan that do not exist. Existing queues keep their settings,
-// with two exceptions that complete an interrupted run: a queue without a redrive policy gets the plan's,
-// and one that has the source's Policy gets it with this server's ARNs.
-func (e *endpoint) createQueues(ctx context.Context, plan *migrate.Plan) error {
-	for _, q := range plan.Queues {
-		if err := e.ensureQueue(ctx, q); err != nil {
-			return fmt.Errorf("queue %s: %w", q.Name, err)
-		}
-	}
-	for _, q := range plan.Queues { // policies come last, because they name other queues
-		if err := e.setPolicies(ctx, plan, q); err != nil {
-			return fmt.Errorf("queue %s: %w", q.Name, err)
-		}
+	if plan.FromSqsgate {
+		plan.AddSaved(migrate.SavedQueue{Name: name, Tags: tags.Tags, Effective: attributes, Definition: defined})
+	} else {
+		plan.Add(name, attributes, tags.Tags)
 	}
 	return nil
-}
-
-func isRedrive(key string) bool {
-	return key == api.AttrRedrivePolicy || key == api.AttrRedriveAllowPolicy
-}
-
-func (e *endpoint) ensureQueue(ctx context.Context, q *migrate.Queue) error {
-	found, err := e.GetQueueUrl(ctx, &sqs.GetQueueUrlInput{QueueName: &q.Name})
-	if err == nil {
-		e.urls[q.Name] = found.QueueUrl
-		return nil
-	}
-	if missing := new(types.QueueDoesNotExist); !errors.As(err, &missing) {
-		return err
-	}
-	attributes := map[string]string{}
-	for key, value := range q.Attributes {
-		if !isRedrive(key) {
-			attributes[key] = value
-		}
-	}
-	if q.FIFO {
-		attributes[api.AttrFifoQueue] = "true"
-	}
-	created, err := e.CreateQueue(ctx, &sqs.CreateQueueInput{QueueName: &q.Name, Attributes: attributes, Tags: q.Tags})
-	if err == nil {
-		e.urls[q.Name] = created.QueueUrl
-	}
-	return err
-}
-
-func (e *endpoint) setPolicies(ctx context.Context, plan *migrate.Plan, q *migrate.Queue) error {
-	current, err := e.attributes(ctx, e.urls[q.Name])
-	if err != nil {
-		return err
-	}
-	prefix := strings.TrimSuffix(current[api.AttrArn], q.Name)
-	set := map[string]string{}
-	for key, value := range migrate.WithARNs(q.Attributes, func(name string) string { return prefix + name }) {
-		if isRedrive(key) && current[key] == "" {
-			set[key] = value
-		}
-	}
-	// A queue is created with the source's Policy, because its ARN is unknown until then.
-	if policy := current[api.AttrPolicy]; sameJSON(policy, q.Attributes[api.AttrPolicy]) {
-		if moved := plan.MovePolicy(policy, current[api.AttrArn]); moved != policy {
-			set[api.AttrPolicy] = moved
-		}
-	}
-	if len(set) > 0 {
-		_, err = e.SetQueueAttributes(ctx, &sqs.SetQueueAttributesInput{QueueUrl: e.urls[q.Name], Attributes: set})
-	}
-	return err
-}
-
-// sameJSON reports whether two texts are JSON that differs at most in white space.
-func sameJSON(a, b string) bool {
-	var compactA, compactB bytes.Buffer
-	err := errors.Join(json.Compact(&compactA, []byte(a)), json.Compact(&compactB, []byte(b)))
-	return err == nil && compactA.String() == compactB.String()
 }

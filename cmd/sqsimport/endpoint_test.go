@@ -31,7 +31,7 @@ func TestPoliciesGetTheTargetsAccount(t *testing.T) {
 		plan.Add(name, map[string]string{"Policy": source}, nil)
 	}
 
-	testcheck.Must(t, to.createQueues(t.Context(), plan))
+	testcheck.Must(t, to.createQueues(t.Context(), plan, t.Output()))
 	for name, policy := range want {
 		attributes, err := to.attributes(t.Context(), aws.String(name))
 		if err != nil || attributes["Policy"] != policy {

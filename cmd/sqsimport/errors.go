@@ -7,6 +7,7 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws/retry"
 	awshttp "github.com/aws/aws-sdk-go-v2/aws/transport/http"
+	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
 	"github.com/aws/smithy-go"
 
 	"sqsgate/internal/human"
@@ -33,6 +34,24 @@ func isTransient(err error) bool {
 	_, throttled := retry.DefaultThrottleErrorCodes[rejection.ErrorCode()]
 	return throttled || slices.Contains([]string{"ExpiredToken", "ExpiredTokenException", "RequestExpired"}, rejection.ErrorCode())
 }
+
+// isOutage reports whether a request got no response, or one that says that the server is unavailable.
+func isOutage(err error) bool {
+	response, ok := errors.AsType[*awshttp.ResponseError](err)
+	if !ok {
+		return err != nil
+	}
+
+	status := response.HTTPStatusCode() // 0 without a response
+	return status == 0 || status >= http.StatusBadGateway
+}
+
+func isMissingQueue(err error) bool {
+	_, missing := errors.AsType[*types.QueueDoesNotExist](err)
+	return missing
+}
+
+func isUnknownAttribute(err error) bool { return hasCode(err, "InvalidAttributeName") }
 
 // hasCode reports whether a server has responded with one of the error codes.
 func hasCode(err error, codes ...string) bool {

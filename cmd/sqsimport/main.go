@@ -52,6 +52,11 @@ func run(ctx context.Context, flags *migrate.Flags, stdout, stderr io.Writer) er
 	if err != nil {
 		return err
 	}
+	if flags.Messages {
+		if err := source.checkNotAQueue(ctx); err != nil {
+			return err
+		}
+	}
 	plan, err := source.readQueues(ctx, flags.Prefix)
 	if err != nil {
 		return fmt.Errorf("reading the queues of %s: %w", flags.Source, err)
@@ -78,7 +83,7 @@ func run(ctx context.Context, flags *migrate.Flags, stdout, stderr io.Writer) er
 	if err := checkDistinctDatabases(ctx, plan, source, target); err != nil {
 		return err
 	}
-	if err := target.createQueues(ctx, plan); err != nil {
+	if err := target.createQueues(ctx, plan, stderr); err != nil {
 		return fmt.Errorf("creating the queues at %s: %w", flags.To, err)
 	}
 	return moveAll(ctx, plan, source, target, stderr)

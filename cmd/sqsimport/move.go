@@ -54,15 +54,21 @@ func moveAll(ctx context.Context, plan *migrate.Plan, source, target *endpoint, 
 	}
 
 	errs := []error{source.checkLeftOut(ctx, plan)}
+	var unconfirmed []*move
 	for _, q := range sourcesFirst(plan) {
 		m := &move{name: q.Name, fifo: q.FIFO, published: published, source: source, target: target, kept: map[string]*string{}, blocked: map[string]bool{}}
-		if err := withoutInterruption(m.run(ctx, out)); err != nil {
+		err := withoutInterruption(m.run(ctx, out))
+		if errors.Is(err, errStillCounted) {
+			unconfirmed = append(unconfirmed, m)
+		} else if err != nil {
 			errs = append(errs, fmt.Errorf("queue %s: %w", q.Name, err))
 		}
 		if ctx.Err() != nil {
 			return errors.Join(append(errs, errInterrupted)...)
 		}
 	}
+
+	errs = append(errs, confirmAll(ctx, unconfirmed, out))
 	return errors.Join(errs...)
 }
 
@@ -88,6 +94,7 @@ type move struct {
 	source, target *endpoint
 	progress       *progress
 	backlog        *backlog
+	restoreCount   func() error // restores maxReceiveCount at the source
 
 	mu sync.Mutex
 	// kept has the receipt handles of the messages that stay at the source, by identify. They stay in
@@ -107,7 +114,6 @@ func withoutInterruption(err error) error {
 }
 
 func (m *move) run(ctx context.Context, out io.Writer) error {
-	advice := fmt.Sprintf("if an earlier run was killed, wait %.0f minutes; otherwise stop the source's consumers; then run the command again", visibility.Minutes())
 	visible, inFlight, delayed, err := m.source.counts(ctx, m.name)
 	if err != nil {
 		return err
@@ -123,7 +129,7 @@ func (m *move) run(ctx context.Context, out io.Writer) error {
 	if m.fifo {
 		workers = 1
 		if inFlight > 0 {
-			return fmt.Errorf("nothing was moved, because %d messages are in flight at the source and could be overtaken: %s", inFlight, advice)
+			return fmt.Errorf("nothing was moved, because %d messages are in flight at the source and could be overtaken: %s", inFlight, inFlightAdvice())
 		}
 	}
 
@@ -142,7 +148,7 @@ func (m *move) run(ctx context.Context, out io.Writer) error {
 		return err
 	}
 
-	restore, err := m.source.raiseMaxReceiveCount(ctx, m.name, out)
+	m.restoreCount, err = m.source.raiseMaxReceiveCount(ctx, m.name, out)
 	if err != nil {
 		return err
 	}
@@ -158,15 +164,7 @@ func (m *move) run(ctx context.Context, out io.Writer) error {
 	} else if err != nil {
 		return err
 	}
-	switch visible, inFlight, delayed, err = m.source.counts(ctx, m.name); {
-	case err != nil:
-		return err
-	case inFlight > 0:
-		return fmt.Errorf("%d messages are in flight at the source: %s", inFlight, advice)
-	case visible+delayed > 0:
-		return fmt.Errorf("the source still counts %d visible and %d delayed messages; run the command again later", visible, delayed)
-	}
-	return restore()
+	return m.confirm(ctx)
 }
 
 // drain moves batches until the source returns none, or only the newest arrivals. A batch that has begun is finished
@@ -334,12 +332,29 @@ func (m *move) delete(ctx context.Context, sent []types.Message) error {
 		in.Entries = append(in.Entries, types.DeleteMessageBatchRequestEntry{Id: aws.String(fmt.Sprint(i)), ReceiptHandle: message.ReceiptHandle})
 	}
 	out, err := m.source.DeleteMessageBatch(ctx, in)
-	if err == nil && len(out.Failed) > 0 {
-		err = errors.New(aws.ToString(out.Failed[0].Code))
+	if err == nil {
+		err = m.deleteFailed(ctx, in.Entries, out.Failed)
 	}
 	if err != nil {
 		return fmt.Errorf("up to %d messages are at the target, but could not be deleted at the source: %w", len(sent), err)
 	}
 	m.progress.add(len(sent))
 	return nil
+}
+
+// deleteFailed deletes the failed entries of a batch one by one, because the SDK retries only whole requests.
+func (m *move) deleteFailed(ctx context.Context, entries []types.DeleteMessageBatchRequestEntry, failed []types.BatchResultErrorEntry) error {
+	var first error
+	for _, failure := range failed {
+		i := slices.IndexFunc(entries, func(e types.DeleteMessageBatchRequestEntry) bool { return *e.Id == aws.ToString(failure.Id) })
+		if i < 0 {
+			return fmt.Errorf("an unknown entry has failed with %.64q", aws.ToString(failure.Code))
+		}
+
+		_, err := m.source.DeleteMessage(ctx, &sqs.DeleteMessageInput{QueueUrl: m.source.urls[m.name], ReceiptHandle: entries[i].ReceiptHandle})
+		if first == nil {
+			first = err
+		}
+	}
+	return first
 }

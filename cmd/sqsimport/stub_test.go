@@ -16,6 +16,10 @@ type stubQueue struct {
 	path       string
 	attributes map[string]string
 	messages   []object
+	// staleCounts is how many responses after a delete still count a message in flight.
+	staleCounts int
+	// failedDeletes is how often the delete of a receipt handle fails.
+	failedDeletes map[string]int
 }
 
 // stub is a source with responses that SQS requests cannot make a gateway give. Like YDB's own SQS, it has
@@ -29,8 +33,8 @@ type stub struct {
 
 // stubRequest has the members of all requests that a stub reads.
 type stubRequest struct {
-	QueueURL string
-	Entries  []struct{ ReceiptHandle string }
+	QueueURL, ReceiptHandle string
+	Entries                 []struct{ ID, ReceiptHandle string }
 }
 
 func newStub(t *testing.T, queues ...*stubQueue) *stub {
@@ -75,20 +79,45 @@ func (s *stub) respond(action string, request stubRequest) object {
 	case "ListQueues":
 		return object{"QueueUrls": urls}
 	case "GetQueueAttributes":
+		if queue == nil {
+			return nil
+		}
+		if len(s.deleted) > 0 && queue.staleCounts > 0 {
+			queue.staleCounts--
+			return object{"Attributes": object{"ApproximateNumberOfMessagesNotVisible": "1"}}
+		}
 		return object{"Attributes": queue.attributes}
 	case "ReceiveMessage":
 		messages := queue.messages
 		queue.messages = nil
 		return object{"Messages": messages}
 	case "DeleteMessageBatch":
+		var failed []object
 		for _, entry := range request.Entries {
-			s.deleted = append(s.deleted, entry.ReceiptHandle)
+			if !s.delete(queue, entry.ReceiptHandle) {
+				failed = append(failed, object{"Id": entry.ID, "Code": "InternalError"})
+			}
 		}
-		return object{}
+		return object{"Failed": failed}
+	case "DeleteMessage":
+		if s.delete(queue, request.ReceiptHandle) {
+			return object{}
+		}
 	case "ChangeMessageVisibility", "SetQueueAttributes":
 		return object{}
 	}
 	return nil
+}
+
+// delete reports whether it has deleted the message. s.mu is held.
+func (s *stub) delete(queue *stubQueue, handle string) bool {
+	if queue.failedDeletes[handle] > 0 {
+		queue.failedDeletes[handle]--
+		return false
+	}
+
+	s.deleted = append(s.deleted, handle)
+	return true
 }
 
 func (s *stub) deletedBodies() string {

@@ -63,7 +63,8 @@ func (r topicReader) read(ctx context.Context, prefix string) error {
 		served = true
 		return page.Topics, page.NextToken, nil
 	})
-	if err != nil && !served && !isTransient(err) && ctx.Err() == nil {
+	temporary := isTransient(err) || (r.plan.FromSqsgate && isOutage(err))
+	if err != nil && !served && !temporary && ctx.Err() == nil {
 		// Servers without SNS fail in many ways, including status 500.
 		r.plan.Notef("SNS topics are not imported, because the source does not list them: %.400q", err.Error())
 		return nil

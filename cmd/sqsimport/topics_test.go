@@ -197,7 +197,13 @@ func TestSubscriptionInTheRequestedRegion(t *testing.T) {
 	})
 	testcheck.Must(t, err)
 
-	stdout, stderr, err := runImport(t, migrate.Flags{Source: from.url, FromRegion: "eu-west-2"})
+	stdout, stderr, err := runImport(t, migrate.Flags{Source: from.url, FromRegion: "us-east-1"})
+	if err != nil || !strings.Contains(stdout, "- queue: jobs") || stderr != "" {
+		t.Errorf("from a sqsgate: got %q, %q, %v", stdout, stderr, err)
+	}
+
+	from = from.without("Ydb")
+	stdout, stderr, err = runImport(t, migrate.Flags{Source: from.url, FromRegion: "eu-west-2"})
 	if err != nil || !strings.Contains(stdout, "- queue: jobs") || stderr != "" {
 		t.Errorf("in the subscription's region: got %q, %q, %v", stdout, stderr, err)
 	}

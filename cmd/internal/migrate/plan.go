@@ -29,6 +29,8 @@ type Plan struct {
 	// RequestedRegion is the region that requests to the source were signed for. A source with only one
 	// region accepts ARNs of that region too.
 	RequestedRegion string
+	// FromSqsgate is set if the source is a sqsgate, whose queues are added with AddSaved.
+	FromSqsgate bool
 
 	// sourceRegion and sourceAccount are those in the source's ARNs, even if sqsgate rejects them.
 	sourceRegion, sourceAccount string
@@ -42,6 +44,8 @@ type Queue struct {
 	Tags       map[string]string
 	// DeadLetter is the name of the dead-letter queue, if there is one.
 	DeadLetter string
+	// Saved is nil unless the source is a sqsgate.
+	Saved *SavedQueue
 }
 
 // Notef adds a note.
@@ -88,30 +92,41 @@ func (p *Plan) Add(name string, attributes, tags map[string]string) {
 
 // add implements Add. sources has the names that the attributes have in the source, if those differ.
 func (p *Plan) add(name string, attributes, sources, tags map[string]string) {
+	if q := p.admit(name, attributes); q != nil {
+		p.fill(q, withoutImplied(attributes), sources, tags)
+	}
+}
+
+// admit adds a queue with only its name and type. If it cannot, it notes why and returns nil.
+func (p *Plan) admit(name string, attributes map[string]string) *Queue {
 	if err := api.CheckNewName(name, api.IsFIFOName(name)); err != nil {
 		p.Notef("queue %q is left out: the name is not valid", name)
-		return
+		return nil
 	}
 	if p.Find(name) != nil {
 		p.Notef("queue %q: it is defined twice; the first definition is used", name)
-		return
+		return nil
 	}
 
-	q := &Queue{Name: name, FIFO: IsFIFO(name, attributes), Attributes: map[string]string{}, Tags: tags}
+	q := &Queue{Name: name, FIFO: IsFIFO(name, attributes), Attributes: map[string]string{}}
 	if IsReceiveOnly(name, attributes) {
 		if !strings.HasSuffix(name, ".fifo") {
 			p.Notef("queue %q is left out: it is a FIFO queue, but its name does not end in .fifo", name)
-			return
+			return nil
 		}
 		p.Notef("queue %q: it only receives, because the name of its topic does not end in .fifo", name)
 		q.Attributes[api.AttrFifoQueue] = "true"
 	}
 
+	p.Queues = append(p.Queues, q)
+	return q
+}
+
+// fill gives a queue those of the attributes and tags that sqsgate accepts.
+func (p *Plan) fill(q *Queue, attributes, sources, tags map[string]string) {
+	name := q.Name
 	for _, key := range slices.Sorted(maps.Keys(attributes)) { // DeduplicationScope comes before FifoThroughputLimit, which needs it
 		value := attributes[key]
-		if isImplied(key, value) {
-			continue
-		}
 		if _, err := api.CheckQueueAttributes(map[string]string{key: value}, q.Attributes, q.FIFO); err != nil {
 			p.Notef("queue %q: %q is left out: sqsgate does not accept %.64q = %.200q for this queue", name, cmp.Or(sources[key], key), key, value)
 			continue
@@ -124,11 +139,20 @@ func (p *Plan) add(name string, attributes, sources, tags map[string]string) {
 	if q.Attributes[api.AttrKmsKey] != "" {
 		p.Notef("queue %q: its KmsMasterKeyId is stored, but sqsgate does not encrypt messages", name)
 	}
+
+	q.Tags = tags
 	if err := api.CheckTags(tags, nil); err != nil {
 		p.Notef("queue %q: its tags are left out: %q", name, err.Error())
 		q.Tags = nil
 	}
-	p.Queues = append(p.Queues, q)
+}
+
+// withoutImplied returns a copy of the attributes that must be declared.
+func withoutImplied(attributes map[string]string) map[string]string {
+	needed := make(map[string]string)
+	maps.Copy(needed, attributes)
+	maps.DeleteFunc(needed, isImplied)
+	return needed
 }
 
 // isImplied reports whether an attribute is computed, follows from the name, or has the default value.
@@ -140,11 +164,15 @@ func isImplied(key, value string) bool {
 	return value == "" || value == api.QueueValue(nil, key)
 }
 
-// Link resolves the redrive policies once all queues are added, and gives their ARNs the plan's
-// region and account. With addMissing, a dead-letter queue that is not defined is added.
+// Link resolves the redrive policies once all queues are added, and gives them ARNs that the new
+// server accepts. With addMissing, a dead-letter queue that is not defined is added.
 func (p *Plan) Link(addMissing bool) {
+	if p.FromSqsgate {
+		p.reconcileTopics()
+	}
+
 	for _, q := range p.Queues {
-		q.Attributes = WithARNs(q.Attributes, p.arn)
+		q.Attributes = replaceARNs(q.Attributes, p.declaredARN)
 		policy, _ := api.ParseRedrive(q.Attributes[api.AttrRedrivePolicy]) // Add has checked it
 		if policy.TargetARN == "" {
 			continue
@@ -162,6 +190,8 @@ func (p *Plan) Link(addMissing bool) {
 			p.Notef("queue %q: its redrive policy is left out: the dead-letter queue %q must be another queue of the same type", q.Name, target)
 		case p.Find(target) == nil:
 			p.Notef("queue %q: its redrive policy is left out: the dead-letter queue %q is not among the imported queues", q.Name, target)
+		case p.FromSqsgate && !p.Find(target).allowsSource(q.Name):
+			p.Notef("queue %q: its redrive policy is left out: the RedriveAllowPolicy of the dead-letter queue %q no longer allows it", q.Name, target)
 		default:
 			q.DeadLetter = target
 			continue
@@ -174,12 +204,25 @@ func (p *Plan) arn(name string) string {
 	return "arn:aws:sqs:" + cmp.Or(p.Region, api.DefaultRegion) + ":" + cmp.Or(p.Account, api.DefaultAccount) + ":" + name
 }
 
+// declaredARN returns the ARN to declare for one in a redrive policy of the source.
+func (p *Plan) declaredARN(arn string) string {
+	if p.FromSqsgate {
+		return p.savedARN(arn)
+	}
+	return p.arn(nameOfARN(arn))
+}
+
 // WithARNs returns a copy of valid attributes in which every queue of the redrive policies has the
 // ARN that arn gives its name.
 func WithARNs(attributes map[string]string, arn func(name string) string) map[string]string {
+	return replaceARNs(attributes, func(old string) string { return arn(nameOfARN(old)) })
+}
+
+// replaceARNs returns a copy of valid attributes in which every ARN of the redrive policies is replaced.
+func replaceARNs(attributes map[string]string, replace func(arn string) string) map[string]string {
 	out := maps.Clone(attributes)
 	if policy, _ := api.ParseRedrive(out[api.AttrRedrivePolicy]); policy.TargetARN != "" { // it is valid
-		out[api.AttrRedrivePolicy] = RedrivePolicy(arn(nameOfARN(policy.TargetARN)), policy.MaxReceive)
+		out[api.AttrRedrivePolicy] = RedrivePolicy(replace(policy.TargetARN), policy.MaxReceive)
 	}
 	var allow struct {
 		Permission string   `json:"redrivePermission"`
@@ -187,7 +230,7 @@ func WithARNs(attributes map[string]string, arn func(name string) string) map[st
 	}
 	if json.Unmarshal([]byte(out[api.AttrRedriveAllowPolicy]), &allow) == nil && len(allow.Sources) > 0 {
 		for i, source := range allow.Sources {
-			allow.Sources[i] = arn(nameOfARN(source))
+			allow.Sources[i] = replace(source)
 		}
 		text, _ := json.Marshal(allow) // strings always encode
 		out[api.AttrRedriveAllowPolicy] = string(text)

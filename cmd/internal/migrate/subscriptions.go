@@ -61,7 +61,7 @@ func isImpliedInSubscription(key, value string) bool {
 	return value == "" || value == "{}" || value == "null"
 }
 
-// setSubscriptionRedrive sets a RedrivePolicy whose ARN has the plan's region and account.
+// setSubscriptionRedrive sets a RedrivePolicy whose ARN the new server accepts.
 func (p *Plan) setSubscriptionRedrive(topic string, s declared.Subscription, policy string) {
 	arn := sns.DeadLetterARN(map[string]string{sns.AttrRedrivePolicy: policy})
 	target := p.findSource(arn)
@@ -70,6 +70,11 @@ func (p *Plan) setSubscriptionRedrive(topic string, s declared.Subscription, pol
 			topic, s.Queue, arn, p.whyMissing(arn))
 		return
 	}
+	if p.FromSqsgate && p.savedARN(arn) == arn {
+		p.setSubscriptionAttribute(topic, s, sns.AttrRedrivePolicy, policy)
+		return
+	}
+
 	text, _ := json.Marshal(map[string]string{"deadLetterTargetArn": p.arn(target.Name)}) // strings always encode
 	p.setSubscriptionAttribute(topic, s, sns.AttrRedrivePolicy, string(text))
 }
@@ -89,6 +94,9 @@ func (p *Plan) setSubscriptionAttribute(topic string, s declared.Subscription, k
 func (p *Plan) findSource(address string) *Queue {
 	if strings.HasPrefix(address, "http://") || strings.HasPrefix(address, "https://") { // some emulators accept URLs
 		return p.Find(address[strings.LastIndexByte(address, '/')+1:])
+	}
+	if p.FromSqsgate { // It has one region and one account, under any name.
+		return p.Find(nameOfARN(address))
 	}
 	fields := strings.Split(address, ":")
 	if len(fields) != 6 || !p.isSourceRegion(fields[3]) || fields[4] != p.sourceAccount {

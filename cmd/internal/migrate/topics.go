@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"sqsgate/gateway/api"
 	"sqsgate/gateway/sns"
 	"sqsgate/gateway/sns/declared"
 )
@@ -65,18 +66,17 @@ func (p *Plan) topicAttributes(name string, source Topic) map[string]string {
 	attributes := map[string]string{}
 	for _, key := range slices.Sorted(maps.Keys(source.Attributes)) {
 		value := source.Attributes[key]
-		if source.isImplied(key) {
+		if source.isImplied(key, p.FromSqsgate) {
 			continue
 		}
-		if key == sns.AttrYdbTopic {
-			p.Notef("topic %q: %q is left out: add it if the new server has the YDB topic %.300q too", name, key, value)
-			continue
-		}
-		if _, err := sns.CheckTopicAttributes(name, map[string]string{key: value}, nil); err != nil {
+		if err := checkTopicAttribute(name, key, value); err != nil {
 			p.Notef("topic %q: %.64q is left out: %.400q", name, key, err.Error())
 			continue
 		}
 		attributes[key] = value
+	}
+	if path := attributes[sns.AttrYdbTopic]; path != "" && p.Find(path) == nil {
+		p.Notef("topic %q: restore its YdbTopic %q before you apply the file", name, path)
 	}
 	if attributes[sns.AttrPolicy] != "" {
 		p.Notef("topic %q: its Policy is stored, but sqsgate enforces it only with --auth-policies enforce", name)
@@ -87,8 +87,19 @@ func (p *Plan) topicAttributes(name string, source Topic) map[string]string {
 	return attributes
 }
 
+// checkTopicAttribute checks one attribute of a new topic.
+func checkTopicAttribute(name, key, value string) error {
+	alone := map[string]string{key: value}
+	if key == sns.AttrYdbTopic || key == api.AttrDefaultGroup { // They can be set only at creation.
+		return declared.Check([]declared.Topic{{Name: name, Attributes: alone}})
+	}
+
+	_, err := sns.CheckTopicAttributes(name, alone, nil)
+	return err
+}
+
 // isImplied reports whether an attribute is computed, follows from the name, or has the default value.
-func (t Topic) isImplied(key string) bool {
+func (t Topic) isImplied(key string, fromSqsgate bool) bool {
 	value := t.Attributes[key]
 	switch key {
 	case "TopicArn", "Owner", "EffectiveDeliveryPolicy", "BeginningArchiveTime", sns.AttrFifoTopic,
@@ -97,16 +108,21 @@ func (t Topic) isImplied(key string) bool {
 	case sns.AttrContentBased:
 		return value == "" || strings.EqualFold(value, "false")
 	case sns.AttrPolicy:
-		return value == "" || t.hasDefaultPolicy()
+		return value == "" || t.hasDefaultPolicy(fromSqsgate)
 	}
 	return value == ""
 }
 
 // hasDefaultPolicy reports whether the Policy is the one that every new topic gets. Its actions are
-// not compared, because servers list different ones.
-func (t Topic) hasDefaultPolicy() bool {
+// compared only for a sqsgate, because other servers list different ones.
+func (t Topic) hasDefaultPolicy(fromSqsgate bool) bool {
 	fresh := sns.Topic{ARN: t.ARN, Owner: t.Attributes["Owner"]}
-	want := statementsWithoutActions(fresh.Describe(0)[sns.AttrPolicy])
+	initial := fresh.Describe(0)[sns.AttrPolicy]
+	if fromSqsgate {
+		return t.Attributes[sns.AttrPolicy] == initial
+	}
+
+	want := statementsWithoutActions(initial)
 	got := statementsWithoutActions(t.Attributes[sns.AttrPolicy])
 	return got != nil && reflect.DeepEqual(got, want)
 }

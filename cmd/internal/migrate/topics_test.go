@@ -36,7 +36,7 @@ func TestAddTopic(t *testing.T) {
 		"edited policy":  {attributes(values{"Owner": "111122223333", "Policy": edited}), "[{t map[Policy:" + edited + "] map[] []}]", "--auth-policies enforce"},
 		"key":            {attributes(values{"KmsMasterKeyId": "k"}), "[{t map[KmsMasterKeyId:k] map[] []}]", "does not encrypt"},
 		"archive":        {attributes(values{"ArchivePolicy": `{"MessageRetentionPeriod":"1"}`}), bare, "does not archive"},
-		"YDB topic":      {attributes(values{"YdbTopic": "feed"}), bare, `"YdbTopic" is left out`},
+		"YDB topic":      {attributes(values{"YdbTopic": "feed"}), "[{t map[YdbTopic:feed] map[] []}]", `restore its YdbTopic "feed"`},
 		"unknown":        {attributes(values{"\x1b[2J": "x"}), bare, `"\x1b[2J" is left out`},
 		"invalid tag":    {Topic{ARN: arn, Tags: values{"": "x"}}, bare, "its tags are left out"},
 		"invalid name":   {Topic{ARN: arn + "\x1b[2J"}, "[]", "the name is not valid"},

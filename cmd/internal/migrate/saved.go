@@ -1,0 +1,106 @@
+package migrate
+
+import (
+	"maps"
+	"strings"
+
+	"sqsgate/gateway/api"
+	"sqsgate/internal/definition"
+)
+
+// SavedQueue is a queue of another sqsgate.
+type SavedQueue struct {
+	Name string
+	Tags map[string]string
+	// Effective has the values that GetQueueAttributes returns. It needs only those TopicSettings that may have been set.
+	Effective map[string]string
+	// Definition is nil if the source's release does not report one.
+	Definition *definition.Queue
+}
+
+// TopicSettings returns the queue attributes that are settings of a topic. Their defaults depend on the server.
+func TopicSettings() []string {
+	return []string{api.AttrMinActivePartitions, api.AttrMaxActivePartitions, api.AttrPartitionWriteSpeedBytes, api.AttrTopicRetention}
+}
+
+// AddSaved adds a queue of another sqsgate with the attributes that were set.
+func (p *Plan) AddSaved(source SavedQueue) {
+	q := p.admit(source.Name, source.Effective)
+	if q == nil {
+		return
+	}
+	q.Saved = &source
+
+	if source.Definition == nil {
+		p.fill(q, p.inferAttributes(source), nil, source.Tags)
+		return
+	}
+
+	// A value that equals the default stays, because setting it can have an effect on the topic.
+	set := maps.Clone(source.Definition.Attributes)
+	delete(set, api.AttrFifoQueue)
+	p.fill(q, set, nil, source.Tags)
+	p.checkScope(q, source.Definition.DeduplicationScope)
+
+	if source.Definition.ExistingTopic {
+		p.Notef("queue %q: it reads an existing topic or changefeed; if another application owns that, restore it before you apply the file", q.Name)
+	}
+}
+
+// inferAttributes returns the attributes that must have been set, and notes those that may have been.
+func (p *Plan) inferAttributes(source SavedQueue) map[string]string {
+	set := withoutImplied(source.Effective)
+	if group := source.Effective[api.AttrDefaultGroup]; group != "" && IsReceiveOnly(source.Name, source.Effective) {
+		set[api.AttrDefaultGroup] = group // Such a queue has another default.
+	}
+
+	var unknown []string
+	for _, key := range TopicSettings() {
+		if set[key] != "" {
+			unknown = append(unknown, key+"="+set[key])
+		}
+		delete(set, key)
+	}
+	if len(unknown) > 0 {
+		p.Notef("queue %q: the source's release does not say which of these values were set, so add those that you need: %.400q",
+			source.Name, strings.Join(unknown, " "))
+	}
+
+	if api.QueueInt(set, api.AttrShards) > 1 && IsFIFO(source.Name, source.Effective) {
+		set[api.AttrDeduplicationScope] = api.ScopeMessageGroup // It was created so, whatever it reports now.
+	}
+	return set
+}
+
+// checkScope handles a DeduplicationScope that was set after the queue's creation, and so has had no effect.
+func (p *Plan) checkScope(q *Queue, used string) {
+	reported := api.QueueValue(q.Attributes, api.AttrDeduplicationScope)
+	if !q.FIFO || used == "" || used == reported {
+		return
+	}
+
+	if q.shards() > 1 {
+		q.Attributes[api.AttrDeduplicationScope] = api.ScopeMessageGroup
+		p.Notef("queue %q: its DeduplicationScope is saved as %s instead of %s, because its shards use and need that", q.Name, api.ScopeMessageGroup, reported)
+		return
+	}
+	p.Notef("queue %q: it still uses the DeduplicationScope %.64q of its creation, but a recreated queue will use %s", q.Name, used, reported)
+}
+
+// savedARN returns an ARN from a redrive policy of another sqsgate. A declaration accepts any region, and another spelling
+// would change the policy at the source. So the ARN stays, unless it names a database or a former account.
+func (p *Plan) savedARN(arn string) string {
+	name := nameOfARN(arn)
+	anyAccount := strings.HasPrefix(arn, "yrn:") && strings.HasSuffix(arn, ":"+name)
+	if anyAccount || strings.HasSuffix(arn, ":"+p.sourceAccount+":"+name) {
+		return arn
+	}
+
+	p.Notef("the ARN %.600q in a redrive policy is saved as %.600q", arn, p.arn(name))
+	return p.arn(name)
+}
+
+// allowsSource reports whether the RedriveAllowPolicy of q accepts a new redrive policy of the named queue.
+func (q *Queue) allowsSource(name string) bool {
+	return api.RedriveAdmitsAny(q.Attributes[api.AttrRedriveAllowPolicy], func(arn string) bool { return nameOfARN(arn) == name })
+}
