@@ -124,7 +124,7 @@ func testRollingUpgrade(t *testing.T, from release, reason string) {
 				q.forgetUnmarkedSends()
 			}
 		}
-		d.upgradeMember(t, i)
+		d.replaceMember(t, i, binary)
 		emptied.wantDeduplicated()
 		emptied.WantNone(0)
 		for _, q := range queues {
@@ -258,7 +258,7 @@ func TestRollingUpgradeFromProtocol3(t *testing.T) {
 		purged.wantDeduplicated()
 		purged.wantCleared(i)
 		wantEqual(t, "consumers while a gateway of the release runs", consumersOf(t, d, "ledger.fifo")+consumersOf(t, d, "events"), 2+7)
-		d.upgradeMember(t, i)
+		d.replaceMember(t, i, binary)
 	}
 	testcheck.Eventually(t, time.Minute, "the subscriptions without a backlog are cursors", func() bool {
 		return consumersOf(t, d, "ledger.fifo") == 1 && consumersOf(t, d, "events") <= 2
@@ -326,8 +326,8 @@ func newGatewaysOf(t *testing.T, binary string) *Deployment {
 	return d
 }
 
-// upgradeMember replaces a gateway with the binary under test. The second gateway is killed, and the others stop gracefully.
-func (d *Deployment) upgradeMember(t *testing.T, i int) {
+// replaceMember replaces a gateway with one of the given binary. The second gateway is killed, and the others stop gracefully.
+func (d *Deployment) replaceMember(t *testing.T, i int, binary string) {
 	t.Helper()
 	old := d.member(i)
 	if i == 1 {
