@@ -29,7 +29,9 @@ func (a *queueAPI) backup(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if a.opts.Checkpoint == nil {
-		http.Error(w, "this gateway stores its queues in YDB; back up the database instead", http.StatusNotImplemented)
+		const advice = "this gateway stores its queues in YDB, whose backups hold no messages; " +
+			"save the definitions with `sqsgate import URL`, and see docs/operations.md"
+		http.Error(w, advice, http.StatusNotImplemented)
 		return
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), backupStall)

@@ -72,7 +72,7 @@ type UnsupportedError struct {
 }
 
 func (e *UnsupportedError) Error() string {
-	return fmt.Sprintf("the data has format level %d, but this sqsgate supports only levels up to %d; run a newer release, or restore a backup from before the upgrade",
+	return fmt.Sprintf("the data has format level %d, but this sqsgate supports only levels up to %d; run a newer release, or see Downgrading in docs/upgrading.md",
 		e.Level, Latest)
 }
 

@@ -1,0 +1,215 @@
+//go:build e2e
+
+package e2e
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/service/sns"
+	"github.com/aws/aws-sdk-go-v2/service/sqs"
+	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
+	"github.com/ydb-platform/ydb-go-sdk/v3/topic/topicoptions"
+	"github.com/ydb-platform/ydb-go-sdk/v3/topic/topictypes"
+
+	"sqsgate/internal/testcheck"
+)
+
+// The tests replace these addresses of the manual with their own.
+const (
+	manualDatabase = "grpcs://ydb.example.com:2135/eu/prod"
+	manualGateway  = "gw1:9324"
+)
+
+// sectionCommands returns the shell blocks between a heading and the next one.
+func sectionCommands(t *testing.T, page, title string, count int) []string {
+	t.Helper()
+	text := succeed(os.ReadFile("../docs/" + page))(t)
+	_, section, _ := strings.Cut(string(text), "# "+title+"\n")
+	section, _, _ = strings.Cut(section, "\n#")
+
+	var blocks []string
+	for _, match := range regexp.MustCompile("(?s)```sh\n(.*?)```").FindAllStringSubmatch(section, -1) {
+		blocks = append(blocks, strings.TrimSpace(match[1]))
+	}
+	if len(blocks) != count {
+		t.Fatalf("%q has %d blocks of commands, but the test runs %d", title, len(blocks), count)
+	}
+	return blocks
+}
+
+// newImportTerminal returns a terminal that has sqsimport, and whose default address is that of d.
+func newImportTerminal(t *testing.T, d *Deployment) *terminal {
+	t.Helper()
+	u := newTerminal(t, "false") // The commands need no AWS CLI.
+	u.server = d.member(0)
+
+	if _, err := os.Stat(filepath.Join(filepath.Dir(binary), "sqsimport")); err != nil {
+		if out, err := exec.Command("go", "build", "-o", u.dir, "sqsgate/cmd/sqsimport").CombinedOutput(); err != nil {
+			t.Fatalf("building sqsimport: %v\n%s", err, out)
+		}
+	}
+	return u
+}
+
+// newEmptyDatabase starts a topic server without a gateway.
+func newEmptyDatabase(t *testing.T) *Deployment {
+	t.Helper()
+	if cluster() != "" {
+		t.Skip("the test needs a topic server of its own")
+	}
+
+	d := &Deployment{t: t, split: true, topics: profileFlags(), dataDir: filepath.Join(t.TempDir(), "data")}
+	t.Cleanup(d.Kill)
+	d.StartTopicd()
+	return d
+}
+
+// serveOn runs a command of the manual as the only gateway of a database.
+func (u *terminal) serveOn(d *Deployment, command string) {
+	u.t.Helper()
+	if !strings.Contains(command, manualDatabase) {
+		u.t.Fatalf("%q does not name the database %s", command, manualDatabase)
+	}
+	d.stopGateways(u.t)
+
+	script := u.prelude + "exec " + strings.ReplaceAll(command, manualDatabase, d.TopicDSN()) + ` "$@"`
+	gateway, err := launchCommand(u.t, "gateway", &u.log, "bash", "-c", script, "bash", "--listen", "127.0.0.1:0", "--admin-listen", "127.0.0.1:0")
+	testcheck.Must(u.t, err)
+	d.set(&d.gateway, gateway)
+}
+
+func (d *Deployment) stopGateways(t *testing.T) {
+	t.Helper()
+	for _, p := range append(d.takeOthers(), d.proc(&d.gateway)) {
+		if p != nil {
+			testcheck.Must(t, p.stopWithin(handOffTimeout))
+		}
+	}
+	d.set(&d.gateway, nil)
+}
+
+func existingQueue(t *testing.T, d *Deployment, name string) *Queue {
+	t.Helper()
+	found := succeed(d.SQS(t).GetQueueUrl(t.Context(), &sqs.GetQueueUrlInput{QueueName: &name}))(t)
+	return &Queue{Actions: d.Actions(t, jsonProtocol), t: t, URL: found.QueueUrl}
+}
+
+// createFeed creates another application's topic, which has these consumers.
+func createFeed(t *testing.T, d *Deployment, consumers ...topictypes.Consumer) {
+	t.Helper()
+	testcheck.Must(t, d.YDB(t).Topic().Create(t.Context(), "feed",
+		topicoptions.CreateWithRetentionPeriod(5*time.Hour), topicoptions.CreateWithConsumer(consumers...)))
+}
+
+func dropFeedConsumer(t *testing.T, d *Deployment) {
+	t.Helper()
+	testcheck.Must(t, d.YDB(t).Topic().Alter(t.Context(), "feed", topicoptions.AlterWithDropConsumers("audit.fifo")))
+}
+
+// defineShop creates the definitions that wantShop checks, and a backlog in orders.fifo.
+func defineShop(t *testing.T, d *Deployment) {
+	t.Helper()
+	a := d.Actions(t, jsonProtocol)
+	createFeed(t, d)
+	a.Create(t, "feed@audit.fifo")
+
+	jobs := a.Create(t, "jobs", attributes{"YdbShards": "2", "YdbMinActivePartitions": "8"})
+	createSNSTopic(t, d.SNS(t), "events", nil).subscribe(jobs, attributes{"RawMessageDelivery": "true"})
+
+	orders := a.Create(t, "orders.fifo", attributes{"VisibilityTimeout": "300"})
+	for _, body := range []string{"0/0", "0/1", "0/2"} {
+		orders.Send(body, inGroup("0", body))
+	}
+}
+
+// wantShop checks the definitions of defineShop on a database, whose default retention is a day.
+func wantShop(t *testing.T, d *Deployment) {
+	t.Helper()
+	for name, want := range map[string]map[string]string{
+		"jobs":            {"YdbShards": "2", "YdbMinActivePartitions": "8"},
+		"orders.fifo":     {"VisibilityTimeout": "300"},
+		"feed@audit.fifo": {"FifoQueue": "true", "YdbTopicRetentionSeconds": "18000"},
+	} {
+		in := &sqs.GetQueueAttributesInput{QueueUrl: existingQueue(t, d, name).URL}
+		for key := range want {
+			in.AttributeNames = append(in.AttributeNames, types.QueueAttributeName(key))
+		}
+		wantEqual(t, "attributes of "+name, succeed(d.SQS(t).GetQueueAttributes(t.Context(), in))(t).Attributes, want)
+	}
+	if period := succeed(d.YDB(t).Topic().Describe(t.Context(), "jobs"))(t).RetentionPeriod; period < 24*time.Hour {
+		t.Errorf("the topic of jobs has a retention of %v", period)
+	}
+
+	succeed(d.SNS(t).Publish(t.Context(), &sns.PublishInput{TopicArn: new("arn:aws:sns:us-east-1:000000000000:events"), Message: new("published")}))(t)
+	wantEqual(t, "delivery", *existingQueue(t, d, "jobs").ReceiveOne().Body, "published")
+}
+
+func TestManualRecreatesADeployment(t *testing.T) {
+	t.Parallel()
+	lost, restored := newEmptyDatabase(t), newEmptyDatabase(t)
+	lost.StartGateway()
+	defineShop(t, lost)
+
+	u := newImportTerminal(t, lost)
+	u.run(sectionCommands(t, "operations.md", "Save the definitions", 1)[0])
+	lost.Kill()
+
+	createFeed(t, restored, topictypes.Consumer{Name: "audit.fifo"}) // as from a dump
+	dropFeedConsumer(t, restored)
+	u.serveOn(restored, sectionCommands(t, "operations.md", "Recreate a deployment", 1)[0])
+	wantShop(t, restored)
+}
+
+func TestManualMovesFromTheEmbeddedServer(t *testing.T) {
+	t.Parallel()
+	commands := sectionCommands(t, "migrating.md", "From the embedded server to YDB", 3)
+	from, to := newDeployment(t, embedded), newEmptyDatabase(t)
+	defineShop(t, from)
+	createFeed(t, to)
+
+	u := newImportTerminal(t, from)
+	u.serveOn(to, commands[0])
+	if !strings.Contains(commands[1], manualGateway) {
+		t.Fatalf("%q does not name the gateway %s", commands[1], manualGateway)
+	}
+	u.run(strings.ReplaceAll(commands[1], manualGateway, to.addresses().SQS))
+	u.serveOn(to, commands[2])
+
+	wantShop(t, to)
+	wantPublished(t, existingQueue(t, to, "orders.fifo"), []int{3}, 1)
+	existingQueue(t, from, "orders.fifo").WantNone(0)
+}
+
+// TestManualGoesBackAcrossALevel follows the procedure with the latest release, unless this run builds one of a lower level.
+func TestManualGoesBackAcrossALevel(t *testing.T) {
+	earlier := latestRelease
+	if protocol7Release.isTested() {
+		earlier = protocol7Release
+	}
+	d := newEmptyDatabase(t)
+	released := releasedBinary(t, earlier.commit)
+	t.Parallel()
+
+	commands := sectionCommands(t, "upgrading.md", "Across a level on YDB", 2)
+	d.StartGateway()
+	defineShop(t, d)
+	existingQueue(t, d, "orders.fifo").ReceiveOne()
+
+	u := newImportTerminal(t, d)
+	u.run(commands[0])
+	succeed(d.SQS(t).DeleteQueue(t.Context(), &sqs.DeleteQueueInput{QueueUrl: existingQueue(t, d, "jobs").URL}))(t)
+	d.stopGateways(t)
+	dropFeedConsumer(t, d)
+	testcheck.Must(t, d.YDB(t).Topic().Drop(t.Context(), "sqsgate/catalog"))
+
+	u.install("sqsgate", released)
+	u.serveOn(d, commands[1])
+	wantShop(t, d)
+	wantPublished(t, existingQueue(t, d, "orders.fifo"), []int{3}, 1)
+}
