@@ -303,7 +303,7 @@ func (l *Lanes) assign(ctx context.Context, messages []Numbered) error {
 	return nil
 }
 
-// run runs the busy lanes and waits for all of them. Of several errors, it returns a rejection first.
+// run runs the busy lanes and waits for all of them. Of several errors, it prefers the rejection of the lowest number.
 func (l *Lanes) run(ctx context.Context, tried, write bool) error {
 	if len(l.busy) == 1 {
 		l.busy[0].err = l.busy[0].run(ctx, &l.destination, tried, write)
@@ -320,7 +320,7 @@ func (l *Lanes) run(ctx context.Context, tried, write bool) error {
 	}
 	var err error
 	for _, n := range l.busy {
-		if n.err != nil && (err == nil || requestRejected(n.err)) {
+		if n.err != nil && (err == nil || rejectedBefore(n.err, err)) {
 			err = fmt.Errorf("partition %d: %w", n.partition, n.err)
 		}
 	}

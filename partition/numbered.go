@@ -49,8 +49,8 @@ const maxDoublings = 4
 type destination struct {
 	pool     *Pool
 	path     string
-	producer string // prefix of the producer IDs
-	single   int    // messages still to write one by one after a rejection
+	producer string      // prefix of the producer IDs
+	suspects numberRange // the messages among which to look for a rejected one
 	readOnly readOnly
 	// confirmGone lets only a describe call establish that the topic is gone. A session that was
 	// idle may belong to an earlier topic with the same path.
@@ -97,7 +97,7 @@ func (d *destination) retry(ctx context.Context, messages []Numbered, attempt fu
 		case kind == failureGone:
 			return fmt.Errorf("%w: %w", ErrTopicGone, err)
 		case requestRejected(err):
-			d.single = max(singles, len(messages)) // find the rejected message
+			d.suspects = numbersOf(err)
 			continue
 		case kind == failureOverloaded || !retryable(err): // the map may be out of date
 			if _, err := d.pool.topic(d.path).refresh(ctx, m); err != nil && errors.Is(err, ErrTopicGone) {

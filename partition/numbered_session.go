@@ -66,7 +66,7 @@ func (n *numberedSession) writeAll(ctx context.Context, t *topic, partition int6
 			*silences++
 		}
 		if err != nil {
-			return requestError{err}
+			return requestError{err, numberRange{messages[0].Number, messages[run-1].Number}}
 		}
 		*silences = 0
 		messages = messages[run:]

@@ -3,6 +3,7 @@ package partition
 import (
 	"errors"
 	"fmt"
+	"sort"
 )
 
 // The status with which a session ends does not tell whether the server objects to a message or to the
@@ -49,38 +50,74 @@ func (pr *producer) isolates() bool {
 	return pr.queue.at(0).rejections == isolateAfter || pr.inFlight.at(0).rejections == isolateAfter
 }
 
-// singles is how many numbered messages are written one by one after a rejection, because rejections
-// tend to cluster.
-const singles = 64
+// numberRange has the lowest and the highest number of some messages.
+type numberRange struct{ first, last int64 }
 
-// writeNumbered makes one attempt to write the messages. After a rejection it writes them one by one,
-// in the order of their numbers, until it reaches the rejected one.
+// nextRun returns how many messages at the front to write together, if those in r are suspected of being invalid.
+// The first suspect goes alone, because a request has one codec and a huge message has its own request. The others are halved.
+func (r numberRange) nextRun(messages []Numbered) int {
+	below := func(number int64) int {
+		return sort.Search(len(messages), func(i int) bool { return messages[i].Number >= number })
+	}
+
+	switch next := messages[0].Number; {
+	case next < r.first:
+		return below(r.first)
+	case next == r.first:
+		return 1
+	case next <= r.last:
+		return max(1, below(r.last+1)/2)
+	}
+	return len(messages)
+}
+
+// writeNumbered makes one attempt to write the messages. After a request was rejected, it writes them in
+// runs, in the order of their numbers. Each run that fails narrows the suspects for the next attempt.
 //
 // write must close the sessions on which it fails. tried says that all its messages count as Tried.
 func (d *destination) writeNumbered(messages []Numbered, tried bool, write func(messages []Numbered, tried bool) error) error {
-	for len(messages) > 0 && d.single > 0 {
-		err := write(messages[:1], tried)
-		if requestRejected(err) {
-			err = write(messages[:1], true) // as the first request of a new session
+	for len(messages) > 0 {
+		run := messages[:d.suspects.nextRun(messages)]
+		messages = messages[len(run):]
+		isolated := run[0].Number == d.suspects.first
+
+		err := write(run, tried)
+		if isolated && requestRejected(err) {
+			err = write(run, true) // as the first request of a new session
 		}
-		if requestRejected(err) {
-			return &RefusedError{Number: messages[0].Number, Err: err}
+		if isolated && requestRejected(err) {
+			if len(messages) > 0 { // Rejections tend to cluster.
+				d.suspects = numberRange{messages[0].Number, messages[0].Number}
+			}
+			return &RefusedError{Number: run[0].Number, Err: err}
 		}
 		if err != nil {
 			return err
 		}
-		messages = messages[1:]
-		d.single--
 	}
-	return write(messages, tried)
+	return nil
 }
 
 // requestError marks the failure of a write request, as opposed to the steps that precede it.
-type requestError struct{ error }
+type requestError struct {
+	error
+	numbers numberRange // of the request's messages
+}
 
 func (e requestError) Unwrap() error { return e.error }
 
 // requestRejected reports whether a request has failed with an error that is not retryable.
 func requestRejected(err error) bool {
 	return errors.As(err, new(requestError)) && !retryable(err)
+}
+
+// numbersOf returns the numbers of the request that has failed with err.
+func numbersOf(err error) numberRange {
+	request, _ := errors.AsType[requestError](err)
+	return request.numbers
+}
+
+// rejectedBefore reports whether err is a rejection, and other is not one or concerns later messages.
+func rejectedBefore(err, other error) bool {
+	return requestRejected(err) && (!requestRejected(other) || numbersOf(err).first < numbersOf(other).first)
 }

@@ -4,9 +4,11 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
 	"sqsgate/codec"
@@ -90,7 +92,7 @@ func TestRequestsAfterRejection(t *testing.T) {
 	}
 }
 
-// After the first lost session, messages are written one by one. The second loss hits such a request.
+// Neither a lost session nor the search that it causes rejects a valid message.
 func TestMoveIsResentAfterLostOwnership(t *testing.T) {
 	withNumbered(t, func(r laneRig, w numberedWriter) {
 		disown := disownable(r.control)
@@ -109,4 +111,52 @@ func TestMoveIsResentAfterLostOwnership(t *testing.T) {
 			r.Errorf("the topic has %v", got)
 		}
 	})
+}
+
+// rejectNumber makes the server reject each request that has a number. It returns the count of all write requests.
+func (r laneRig) rejectNumber(number int) *atomic.Int64 {
+	requests := new(atomic.Int64)
+	r.control.Intercept(func(p topicd.Passing) topicd.Fault {
+		m, _ := p.Message.(*Ydb_Topic.StreamWriteMessage_FromClient)
+		messages := m.GetWriteRequest().GetMessages()
+		if len(messages) > 0 {
+			requests.Add(1)
+		}
+		if slices.ContainsFunc(messages, func(d *messageData) bool { return d.GetSeqNo() == int64(number) }) {
+			return topicd.Fault{Status: Ydb.StatusIds_BAD_REQUEST}
+		}
+		return topicd.Fault{}
+	})
+	return requests
+}
+
+func TestRejectedMoveCostsFewRequests(t *testing.T) {
+	numbers := make([]int, 256)
+	for i := range numbers {
+		numbers[i] = i + 1
+	}
+
+	// A message with a codec of its own is alone in its request. Any other takes up to eight halvings of two requests each.
+	for codecID, most := range map[int32]int64{codec.Gzip: 6, codec.Raw: 6 + 2*8} {
+		for _, invalid := range []int{1, 6, 130, 256} {
+			withNumbered(t, func(r laneRig, w numberedWriter) {
+				requests := r.rejectNumber(invalid)
+				batch := inGroup(lowGroup, numbers...)
+				batch[invalid-1].Record.Codec = codecID
+
+				var rejected *RefusedError
+				if err := w.Write(r.Context(), batch); !errors.As(err, &rejected) || rejected.Number != int64(invalid) {
+					r.Fatalf("got %v, want the rejection of message %d", err, invalid)
+				}
+				testcheck.Must(r, w.Write(r.Context(), batch[invalid:]))
+
+				if got := requests.Load(); got > most {
+					r.Errorf("message %d with codec %d cost %d requests, want at most %d", invalid, codecID, got, most)
+				}
+				if got := r.stored(); !slices.Equal(got, slices.Concat(numbers[:invalid-1], numbers[invalid:])) {
+					r.Errorf("after the rejection of message %d, the topic has %v", invalid, got)
+				}
+			})
+		}
+	}
 }
