@@ -3,6 +3,7 @@ package consumer
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -52,7 +53,7 @@ func (q *Queue) moveLoaded(ctx context.Context, target uint64, most int, ends ma
 	rejected := 0
 	var rejection error
 	var empty []*call
-	for _, o := range owners {
+	for _, o := range q.inMoveOrder(owners) {
 		if moved+rejected >= most {
 			break
 		}
@@ -70,9 +71,14 @@ func (q *Queue) moveLoaded(ctx context.Context, target uint64, most int, ends ma
 			continue
 		}
 
-		if err := c.wait(ctx); err != nil {
+		err := c.wait(ctx)
+		if err != nil || c.rejected > 0 {
+			q.moveTurn.Store(o.partition + 1)
+		}
+		if err != nil {
 			return moved, err
 		}
+
 		moved += c.moves - c.rejected
 		rejected += c.rejected
 		if c.rejection != nil {
@@ -94,6 +100,14 @@ func (q *Queue) moveLoaded(ctx context.Context, target uint64, most int, ends ma
 		return moved, ErrQueueGone
 	}
 	return moved, nil
+}
+
+// inMoveOrder returns the owners from the one whose turn it is. A partition loses its turn when a move fails, because
+// rejected messages become visible again and could fill every round.
+func (q *Queue) inMoveOrder(owners []*owner) []*owner {
+	turn := q.moveTurn.Load()
+	first := max(0, slices.IndexFunc(owners, func(o *owner) bool { return o.partition >= turn }))
+	return slices.Concat(owners[first:], owners[:first])
 }
 
 // ReleaseRejected makes the messages visible that are hidden because the target of a move has rejected them.

@@ -54,6 +54,7 @@ type Queue struct {
 
 	used     atomic.Int64 // time of the last request, steady ns
 	lastTurn atomic.Int64 // the partition with messages that the last receive has asked first
+	moveTurn atomic.Int64 // moves begin with the partitions from this ID on
 	// deliveries counts the receives that have got messages.
 	deliveries atomic.Uint64
 }

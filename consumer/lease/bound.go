@@ -7,26 +7,40 @@ import "math/bits"
 
 // moveBelow begins the moves of a MoveOut that has a bound, and returns their number. Messages that a target may have
 // rejected go last, because they would otherwise be tried again and again ahead of the others.
-func (m *Machine) moveBelow(in Input) (count int) {
-	for _, retries := range []bool{false, true} {
-		for from := int64(0); count < in.Max && m.budget > 0; {
-			ref := m.nextMovable(from, in.Upto, retries)
-			if ref == 0 {
-				break
-			}
+// For the same reason they take turns: a target may accept one that it rejected during an earlier task.
+func (m *Machine) moveBelow(in Input) int {
+	count := m.moveFrom(in, 0, in.Max, false)
+	count += m.moveFrom(in, m.rejectedTurn, in.Max-count, true)
+	return count + m.moveFrom(in, 0, in.Max-count, true)
+}
 
-			from = m.window.offset(ref) + 1
-			if m.expired(m.window.at(ref).sent()) {
-				m.remove(ref)
-				continue
-			}
+// moveFrom begins up to most moves from an offset on, and returns their number. retries is as for nextMovable.
+func (m *Machine) moveFrom(in Input, from int64, most int, retries bool) (count int) {
+	for count < most && m.budget > 0 {
+		ref := m.nextMovable(from, in.Upto, retries)
+		if ref == 0 {
+			break
+		}
 
-			m.ensure(ref)
-			m.startMove(ref, destination{target: in.Target})
-			count++
+		from = m.window.offset(ref) + 1
+		if m.expired(m.window.at(ref).sent()) {
+			m.remove(ref)
+			continue
+		}
+
+		m.ensure(ref)
+		m.startMove(ref, destination{target: in.Target})
+		count++
+		if retries {
+			m.rejectedTurn = from
 		}
 	}
 	return count
+}
+
+// wasRejected reports whether a target may have rejected a loaded message since its last receive.
+func (m *Machine) wasRejected(ref uint32) bool {
+	return m.nodes.nodes[m.window.at(ref).node].flags&nodeForced != 0
 }
 
 // nextMovable returns the first message in [from, upto) that is deliverable apart from its body, or 0. Without
@@ -48,7 +62,7 @@ func (m *Machine) nextMovable(from, upto int64, retries bool) uint32 {
 			if offset < from || offset >= upto || !m.movable(ref) {
 				continue
 			}
-			if retries || m.nodes.nodes[w.at(ref).node].flags&nodeForced == 0 {
+			if retries || !m.wasRejected(ref) {
 				return ref
 			}
 		}
@@ -68,7 +82,7 @@ func (m *Machine) movable(ref uint32) bool {
 
 // CensusBelow counts the messages below an offset, for a move task. Unlike in Census, NotVisible has only those that
 // receivers hold. Visible includes those that only wait for their delay to end. Delayed has those that a rejection may keep for
-// good: they are moving, are hidden after a rejection, or wait behind a rejected message or for a parent partition.
+// good: they are moving, were rejected, or wait behind a rejected message or for a parent partition.
 // Until is not set. Step a Sweep first. CensusBelow scans the loaded messages.
 func (m *Machine) CensusBelow(end int64) Census {
 	var c Census
@@ -96,16 +110,19 @@ func (m *Machine) CensusBelow(end int64) Census {
 	return c
 }
 
-// taskStatus returns the status of a loaded message, or held if it waits behind a rejected message or for a parent partition.
+// taskStatus returns the status of a loaded message, or held if it was rejected, or waits behind such a message or for a parent partition.
 func (m *Machine) taskStatus(ref uint32) status {
 	r := m.window.at(ref)
+	if m.wasRejected(ref) && m.movable(ref) {
+		return held
+	}
 	if !m.cfg.FIFO || r.status() != visible {
 		return r.status()
 	}
 
 	x := &m.groups.all[r.group]
 	inParent := x.held && !m.groups.holds.all
-	if inParent || m.window.at(x.messages.first()).status() == held {
+	if inParent || m.wasRejected(x.messages.first()) {
 		return held
 	}
 	return visible

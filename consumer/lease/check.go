@@ -95,7 +95,9 @@ func (m *Machine) checkRetries() error {
 		retries++
 	}
 	for g := m.groups.firstReady(); g != 0; g = m.groups.all[g].next {
-		retries += min(1, m.receives(m.groups.all[g].messages.first()))
+		if first := m.groups.all[g].messages.first(); m.isRetry(first) || m.wasRejected(first) {
+			retries++
+		}
 	}
 
 	if retries != m.retries+m.groups.retries {

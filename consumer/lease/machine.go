@@ -53,6 +53,8 @@ type Machine struct {
 	counts  [statuses]int
 	requeue list // standard queues: nodes of messages that became visible again
 	retries int  // its length
+	// rejectedTurn is the offset from which moveBelow next tries the rejected messages. It is not durable.
+	rejectedTurn int64
 	// requeued counts the deliveries from the ring since the last fresh message.
 	requeued  int
 	owed      int // turns of fresh messages; see freshPerFailure

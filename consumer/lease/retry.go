@@ -8,6 +8,7 @@ package lease
 // A retry holds up nothing:
 //
 //  1. It does not count as queued (Queued, searchesForGroup), or enough of them would end the loading.
+//     The same holds for a message that the target of a move has rejected.
 //  2. It does not postpone the read of another body (deliversOlder, and rereader.retried in package consumer),
 //     or one that returns at once would postpone it for ever.
 //  3. In a FIFO queue, its body is read only when it has been unread for longest (nextUnreadHead). Reading by offset

@@ -22,7 +22,7 @@ type Bounder interface {
 }
 
 // maxRejected ends a task once the rejections in a row exceed its messages by that many. Rejected messages become
-// visible again after a while, so the task might otherwise never end. They go last, so the others have been tried by then.
+// visible again after a while, so the task might otherwise never end. See mayRejectMore for the exception.
 const maxRejected = 1000
 
 // moveRounds is the Rounds of a task that moves messages. Its position is in the source's journal, and its Cursor
@@ -35,6 +35,10 @@ type moveRounds struct {
 	rejection error
 	rejected  int64
 	waits     int // consecutive rounds that found only messages which cannot be moved yet
+	// untried is how many messages were neither moved nor rejected when rejected last reached its limit, or 0.
+	untried int64
+	// onlyRejected means that the last count in awaitRest has found no such message.
+	onlyRejected bool
 }
 
 // Next continues past rejected messages, and fails when the others have moved.
@@ -54,7 +58,7 @@ func (m *moveRounds) Next(ctx context.Context, most int) (moved int, last bool, 
 		m.waits = 0
 	}
 	switch {
-	case m.concernsSomeMessages(err) && m.rejected < m.task.ToMove+maxRejected:
+	case m.concernsSomeMessages(err) && m.mayRejectMore(ctx):
 		m.rejection = err
 		m.rejected += int64(most - moved)
 		return moved, false, nil
@@ -67,6 +71,30 @@ func (m *moveRounds) Next(ctx context.Context, most int) (moved int, last bool, 
 	m.rejected = 0 // The retries during a long wait must not add up.
 	last, err = m.awaitRest(ctx, bounder)
 	return 0, last, err
+}
+
+// mayRejectMore reports whether the task continues after a rejection. The retries in one partition can use the limit up
+// before another has tried all its messages, so the limit begins anew as long as the untried messages become fewer.
+func (m *moveRounds) mayRejectMore(ctx context.Context) bool {
+	if m.rejected < m.task.ToMove+maxRejected {
+		return true
+	}
+	bounder, bounded := m.mover.(Bounder)
+	if !bounded {
+		return false
+	}
+
+	left, err := bounder.CountBelow(ctx, m.task.Source, m.task.Cursor)
+	if err != nil {
+		return !errors.Is(err, consumer.ErrQueueGone) // The next round counts again.
+	}
+	if left.Visible == 0 || (m.untried > 0 && left.Visible >= m.untried) {
+		return false
+	}
+
+	m.untried = left.Visible
+	m.rejected = 0
+	return true
 }
 
 // concernsSomeMessages reports whether an error leaves the other messages movable.
@@ -96,11 +124,14 @@ func (m *moveRounds) awaitRest(ctx context.Context, bounder Bounder) (last bool,
 		return false, err
 	case left == consumer.Counts{}:
 		return true, nil
-	case left.Visible == 0 && m.rejection != nil:
+	case left.Visible == 0 && m.rejection != nil && (m.onlyRejected || left.Delayed == 0):
 		return true, m.rejection
 	case left.Visible == 0 && left.Delayed == 0:
 		return true, nil
 	}
+
+	// Messages that an earlier task left may have been loaded since the round, so one more round precedes the failure.
+	m.onlyRejected = left.Visible == 0
 
 	retry.Backoff{First: 20 * time.Millisecond, Last: time.Second}.Wait(ctx, m.waits)
 	m.waits++

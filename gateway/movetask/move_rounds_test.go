@@ -81,3 +81,30 @@ func TestATaskTriesEveryGroupBeforeItFails(t *testing.T) {
 		}
 	}
 }
+
+// sharedTurns is a rejectedGroups whose untried messages become fewer in each round, unless they are stuck.
+type sharedTurns struct {
+	rejectedGroups
+	stuck bool
+}
+
+func (s *sharedTurns) CountBelow(context.Context, string, string) (consumer.Counts, error) {
+	if s.stuck {
+		return consumer.Counts{Visible: 1, Delayed: 1200}, nil
+	}
+	return consumer.Counts{Visible: int64(s.groups), Delayed: 1200}, nil
+}
+
+func TestRetriesDoNotEndATaskThatStillTriesNewMessages(t *testing.T) {
+	for _, stuck := range []bool{false, true} {
+		source := &sharedTurns{rejectedGroups: rejectedGroups{groups: 80}, stuck: stuck}
+		rounds := &moveRounds{mover: source}
+		var err error
+		for i := 0; i < 100 && err == nil; i++ {
+			_, _, err = rounds.Next(t.Context(), 100)
+		}
+		if source.moved == stuck || !errors.As(err, new(*consumer.UnmovableError)) {
+			t.Errorf("stuck is %t, moved is %t and the error is %v", stuck, source.moved, err)
+		}
+	}
+}

@@ -86,7 +86,7 @@ func (b *Broker) moveCounted(ctx context.Context, q *Queue, op *operation) (int,
 }
 
 // moveShards runs a move at one shard after another until one has moved a message or fails. It skips
-// broken shards.
+// broken shards. A shard that fails loses its turn, because its rejected messages could fill every round.
 func (b *Broker) moveShards(ctx context.Context, q *Queue, op *operation) outcome {
 	if q.sharding == nil {
 		return b.moveShard(ctx, q, op)
@@ -98,7 +98,11 @@ func (b *Broker) moveShards(ctx context.Context, q *Queue, op *operation) outcom
 		if errors.Is(o.err, consumer.ErrBroken) {
 			continue // The count that follows fails if all are broken.
 		}
-		if o.moved > 0 || o.err != nil {
+		if o.err != nil {
+			q.sharding.moving.Store(int64((s.spec.Shard + 1) % len(shards)))
+			return o
+		}
+		if o.moved > 0 {
 			q.sharding.moving.Store(int64(s.spec.Shard))
 			return o
 		}

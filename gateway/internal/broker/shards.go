@@ -21,7 +21,7 @@ import (
 type sharding struct {
 	shards []*Queue
 	polls  *shardPolls
-	moving atomic.Int64 // the shard that a move task last found messages in
+	moving atomic.Int64 // the shard with which the next round of a move task begins
 }
 
 // The build fails if the API accepts more shards than the consumer supports.
