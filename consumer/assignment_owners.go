@@ -49,3 +49,11 @@ func (a *assignment) dropOwners() {
 func sortOwners(list []*owner) {
 	slices.SortFunc(list, func(a, b *owner) int { return int(a.partition - b.partition) })
 }
+
+// withUnserved lists the same owners as all. The list is shared, and costs no lock while all of them serve.
+func (a *assignment) withUnserved() []*owner {
+	if s := a.settled.Load(); s != nil && len(s.served) == len(s.owners) {
+		return s.served
+	}
+	return a.all()
+}

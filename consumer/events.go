@@ -88,6 +88,7 @@ func (e *messagesRead) apply(pl *partitionLoop, now int64) error {
 		return err // The messages may have been written after the step began.
 	}
 
+	pl.owner.draft.emptySessions = 0
 	pl.load(now, e)
 	return nil
 }
@@ -99,6 +100,8 @@ func (e readOpened) apply(pl *partitionLoop, _ int64) error {
 	pl.owner.draft.readErr = nil
 	if e.err != nil {
 		pl.owner.draft.readErr = fmt.Errorf("cannot read partition %d: %w", pl.owner.partition, e.err)
+	} else if pl.readaheadIsBehind() {
+		pl.owner.draft.emptySessions++
 	}
 	return nil
 }

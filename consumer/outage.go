@@ -17,6 +17,9 @@ func (q *Queue) readable(ctx context.Context) error {
 	var failure error
 	for _, o := range owners {
 		s := o.status()
+		if s.readErr == nil && s.sessionsFail() {
+			s.readErr = fmt.Errorf("cannot read partition %d: its read sessions end without a response", o.partition)
+		}
 		if s.readErr == nil && !s.ended {
 			return nil
 		}

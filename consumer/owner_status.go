@@ -19,7 +19,10 @@ type status struct {
 	written   int64 // the offset after the last message that this process saw acknowledged
 	committed int64 // the offset that the server has confirmed
 
-	vain vainWaits // Short polls set it.
+	// These decide whether short polls wait for the partition.
+	vain            vainWaits
+	slow            slowRead
+	unreadableSince time.Time // zero while it can be read
 }
 
 // servingStatus is the part of a status that the owner's goroutine decides.
@@ -27,6 +30,8 @@ type servingStatus struct {
 	serving bool
 	failure error // why the last loop has failed; nil once the next one serves
 	readErr error // why the readahead could not open its last session, or the server has hidden messages from it
+	// emptySessions counts the sessions that the readahead has opened for a backlog since its last response.
+	emptySessions int
 
 	cursor  int64 // the offset of the next message to load
 	durable int64 // the offset that the committer was last given
@@ -41,6 +46,8 @@ type servingStatus struct {
 
 // activity is the part of a status that ends with the loop.
 type activity struct {
+	// running: the loop has published the other fields since it began to serve.
+	running bool
 	// hasReady: a receive would find a message now, or would cause bodies to be read.
 	hasReady bool
 	// awaitsBodies: there are messages that a receive could deliver if their bodies were cached.

@@ -35,6 +35,9 @@ func (q *Queue) Receive(ctx context.Context, r ReceiveRequest) ([]Received, erro
 	if empty && errors.Is(err, ErrUnavailable) && q.spec.Shards > 1 {
 		return nil, fmt.Errorf("%w: %w", ErrBroken, err) // The other shards may be readable.
 	}
+	if errors.Is(err, ErrUnavailable) {
+		q.restartFaultWaits()
+	}
 	return got, err
 }
 
@@ -79,7 +82,7 @@ func (q *Queue) receive(ctx context.Context, r ReceiveRequest) ([]Received, erro
 	}
 
 	// Messages may be loaded after receiveNow has checked and before awaitLoad does.
-	pending := anyPending(owners)
+	pending := anyPending(q.assignment.withUnserved())
 	got, err := q.receiveNow(ctx, owners, r)
 	if err != nil || len(got) > 0 {
 		return got, err

@@ -3,7 +3,7 @@ package consumer
 import "time"
 
 // A backlog that is blocked or delayed looks like any other until it is read, and each short poll would hold its worker
-// for that long. So once a poll has waited in vain, later ones do not wait for the same thing. They do again when the
+// for that long. So once a poll has waited in vain behind such messages, later ones do not wait. They do again when the
 // queue has delivered a message, or when the partition has caught up, because the next backlog may be deliverable.
 
 // backlogGap is how long a partition must have been caught up before more held-up messages are a new backlog. One read can
@@ -13,22 +13,19 @@ const backlogGap = 10 * time.Second
 // deliveryRound numbers the periods between the deliveries of a queue, from 1.
 type deliveryRound uint64
 
-// vainWaits has the rounds in which short polls stopped waiting for a partition, or 0.
+// vainWaits says when short polls stopped waiting for the held-up backlog of a partition.
 type vainWaits struct {
-	backlog deliveryRound // for messages that are not loaded, or for ancestors
-	bodies  deliveryRound // for bodies that are read again
-
-	caughtUp time.Time // since when the partition has had no backlog; zero if it has one
+	backlog  deliveryRound // the round in which they stopped, or 0
+	caughtUp time.Time     // since when the partition has had no backlog; zero if it has one
 }
 
 func (q *Queue) currentRound() deliveryRound { return deliveryRound(q.deliveries.Load() + 1) }
 
 // forgetEndedWaits clears the marks of what a poll would not wait for now.
 func (s *status) forgetEndedWaits() {
+	s.trackReads()
+
 	v := &s.vain
-	if !s.awaitsBodies {
-		v.bodies = 0
-	}
 	if v.backlog == 0 {
 		return
 	}
@@ -45,19 +42,23 @@ func (s *status) forgetEndedWaits() {
 	}
 }
 
-// waitedInVain notes that a poll has used up its time in a round without finding a message.
-func waitedInVain(owners []*owner, round deliveryRound) {
+// backlogHeldUp reports whether the messages that are not loaded yet are probably not deliverable either.
+func (s status) backlogHeldUp() bool { return s.heldUp || s.awaitsAncestors }
+
+// waitedInVain notes that a poll has waited since began without finding a message.
+func waitedInVain(owners []*owner, round deliveryRound, began time.Time) {
+	abandoned(owners, round)
 	for _, o := range owners {
-		o.changeStatus(func(s *status) { s.vain = vainWaits{backlog: round, bodies: round} })
+		o.changeStatus(func(s *status) { s.noteSlowRead(round, began) })
 	}
 }
 
-// abandoned notes that the client of a waiting poll has left. Its timeout may be shorter than one read, and its retry must
-// not end the drain of a deliverable backlog. So this counts only where the backlog is probably held up.
+// abandoned notes that a waiting poll has ended without a message. A slow read or an impatient client must not end the
+// drain of a deliverable backlog, so this counts only where the backlog is held up.
 func abandoned(owners []*owner, round deliveryRound) {
 	for _, o := range owners {
 		o.changeStatus(func(s *status) {
-			if s.heldUp || s.awaitsAncestors {
+			if s.backlogHeldUp() {
 				s.vain.backlog = round
 			}
 		})

@@ -23,7 +23,7 @@ func (q *Queue) receiveBacklog(ctx context.Context, owners []*owner, r ReceiveRe
 	case errors.Is(ctx.Err(), context.Canceled) || r.clientLeft():
 		abandoned(owners, round)
 	case time.Since(began) > readYourWrites:
-		waitedInVain(owners, round)
+		waitedInVain(owners, round, began)
 	}
 	return got, err
 }
@@ -36,14 +36,24 @@ func (q *Queue) receiveLoaded(ctx context.Context, owners []*owner, r ReceiveReq
 		wait = min(wait, time.Until(deadline)/10*9)
 	}
 	lastRound := time.Now().Add(wait - readYourWrites)
-	ends := writtenEnds(owners)
+	ends := make(writtenEnds)
 
 	for {
-		loading, expected := pendingBelow(owners, ends, q.currentRound())
+		loading, expected := pendingBelow(q.assignment.withUnserved(), ends, q.currentRound())
+		served, err := q.assignment.ready(ctx)
+		if err != nil {
+			return nil, err
+		}
+		pending := loading || expected || !slices.Equal(served, owners)
+		owners = served
+
 		got, err := q.receiveNow(ctx, owners, r)
-		mayRetry := (loading || expected) && time.Now().Before(lastRound) && !q.waits.isClosed() && !r.clientLeft()
+		mayRetry := pending && time.Now().Before(lastRound) && !q.waits.isClosed() && !r.clientLeft()
 		if err != nil || len(got) > 0 || !mayRetry {
 			return got, err
+		}
+		if err := q.readable(ctx); err != nil {
+			return nil, err
 		}
 
 		if !expected {
@@ -87,24 +97,26 @@ func (q *Queue) WatchBacklog(ctx context.Context, wait time.Duration) (pending b
 	took := time.Since(began)
 	expired := took > wait-readYourWrites
 	if took > readYourWrites && (expired || !pending) {
-		waitedInVain(owners, round)
+		waitedInVain(owners, round, began)
 	}
 	return pending, nil
 }
 
 // watchUntil is the loop of WatchBacklog.
 func (q *Queue) watchUntil(ctx context.Context, owners []*owner, lastRound time.Time) (pending bool) {
-	ends := writtenEnds(owners)
+	ends := make(writtenEnds)
 
 	for {
 		round := q.currentRound()
 
 		// In the other order, the last messages could be loaded between the two checks, and neither would see them.
-		loading, expected := pendingBelow(owners, ends, round)
+		loading, expected := pendingBelow(q.assignment.withUnserved(), ends, round)
 		ready := anyReady(owners, round)
 		over := !time.Now().Before(lastRound) || ctx.Err() != nil || q.waits.isClosed()
 
 		switch {
+		case !slices.Equal(q.assignment.serving(), owners):
+			return true
 		case !loading && !expected:
 			return ready
 		case over, ready && !expected:
@@ -121,7 +133,10 @@ func (q *Queue) watchUntil(ctx context.Context, owners []*owner, lastRound time.
 func anyReady(owners []*owner, round deliveryRound) bool {
 	return slices.ContainsFunc(owners, func(o *owner) bool {
 		s := o.status()
-		return s.hasReady && s.vain.bodies != round
+		if s.awaitsBodies {
+			return !s.faultLasts(round)
+		}
+		return s.hasReady
 	})
 }
 
@@ -139,27 +154,26 @@ func (q *Queue) watchBriefly(ctx context.Context) bool {
 	}
 }
 
-// writtenEnds returns for each owner the offset after the last message that it knows of.
-func writtenEnds(owners []*owner) []int64 {
-	ends := make([]int64, len(owners))
-	for i, o := range owners {
-		ends[i] = o.status().written
-	}
-	return ends
-}
+// writtenEnds has for each owner the offset after the last message that it knew of when a poll first saw it.
+type writtenEnds map[*owner]int64
 
 // pendingBelow reports whether an owner is loading messages below its offset in ends, and whether one expects messages for another
 // reason. It reads each status only once, because an owner that passes from one reason to the next would otherwise show none.
-// What a poll has waited for in vain in this round does not count.
-func pendingBelow(owners []*owner, ends []int64, round deliveryRound) (loading, expected bool) {
-	for i, o := range owners {
+// What polls have stopped waiting for does not count. It adds the owners that ends lacks.
+func pendingBelow(owners []*owner, ends writtenEnds, round deliveryRound) (loading, expected bool) {
+	for _, o := range owners {
 		s := o.status()
-		if s.vain.backlog != round {
-			loading = loading || (s.wantsMore && s.reading() && s.cursor < ends[i])
-			expected = expected || s.expectsAncestors()
+		if _, seen := ends[o]; !seen {
+			ends[o] = s.written
 		}
-		if s.vain.bodies != round {
-			expected = expected || s.awaitsBodies
+		if s.faultLasts(round) {
+			continue
+		}
+
+		expected = expected || s.awaitsBodies || s.reopensWithMessages()
+		if s.vain.backlog != round || !s.backlogHeldUp() {
+			loading = loading || (s.wantsMore && s.cursor < ends[o])
+			expected = expected || s.expectsAncestors()
 		}
 	}
 	return loading, expected
@@ -169,7 +183,7 @@ func pendingBelow(owners []*owner, ends []int64, round deliveryRound) (loading, 
 func anyPending(owners []*owner) bool {
 	return slices.ContainsFunc(owners, func(o *owner) bool {
 		s := o.status()
-		return s.behind() || s.expectsMessages()
+		return s.behind() || s.expectsMessages() || s.reopensWithMessages()
 	})
 }
 

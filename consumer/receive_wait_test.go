@@ -175,19 +175,14 @@ func TestBodiesThatAPollGaveUpOnAreNotPending(t *testing.T) {
 		}
 		<-time.After(2 * time.Minute)
 
-		left := count
-		for range count {
-			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
-			got, err := q.Receive(ctx, tenForAMinute)
-			cancel()
-			testcheck.Must(t, err)
-			if len(got) == 0 {
-				break
-			}
-			s.c.Free(got)
-			left -= len(got)
+		defer s.control.Stall("StreamRead", topic, 100)()
+		left := count - s.pollUntilEmpty(q, 1)
+		if pending, err := q.WatchBacklog(t.Context(), 0); !pending || err != nil {
+			t.Errorf("after one slow poll, got %t, %v", pending, err)
 		}
 
+		timeEmptyPoll(t, q, time.Minute)
+		timeEmptyPoll(t, q, time.Minute)
 		if pending, err := q.WatchBacklog(t.Context(), 0); pending || err != nil || left == 0 {
 			t.Errorf("with %d messages left, got %t, %v", left, pending, err)
 		}

@@ -9,6 +9,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
+
 	"sqsgate/internal/testsize"
 	"sqsgate/topicd"
 )
@@ -164,4 +167,43 @@ func TestThrottledShardsDelayOnlyOneShortPoll(t *testing.T) {
 			}
 		}
 	})
+}
+
+// failFirstPartition ends the read sessions of a topic, and lets none open for partition 0.
+func (f *fleet) failFirstPartition(topic string) (undo func()) {
+	defer aSecond() // A send whose session ends would need a read to find its message.
+	defer f.control.KillSessions(topic)
+	return f.control.Intercept(func(p topicd.Passing) topicd.Fault {
+		m, _ := p.Message.(*Ydb_Topic.StreamReadMessage_FromServer)
+		session := m.GetStartPartitionSessionRequest().GetPartitionSession()
+		if p.Path == topic && session != nil && session.GetPartitionId() == 0 {
+			return topicd.Fault{Status: Ydb.StatusIds_UNAVAILABLE}
+		}
+		return topicd.Fault{}
+	})
+}
+
+func TestShortPollsWaitOnceForAnUnreadableShard(t *testing.T) {
+	t.Parallel()
+	for gateway := range 2 {
+		synctest.Test(t, func(t *testing.T) {
+			f := newVirtualFleet(t, "a", "b")
+			s := f.all[gateway]
+			q := s.create("q.fifo", sharded("q.fifo", 2))
+			s.messages(q, object{"WaitTimeSeconds": 1})
+
+			time.AfterFunc(3*time.Second, f.failFirstPartition("/local/q.fifo"))
+			s.sendTo(q, 0, 2, "behind a short fault")
+			if got := s.takeAll(q); len(got) != 1 {
+				t.Errorf("the drain got %q, want one message", got)
+			}
+
+			defer f.failFirstPartition("/local/q.fifo")()
+			s.sendTo(q, 0, 2, "behind a lasting fault")
+			s.timeShortPoll(q)
+			if found, took := s.timeShortPoll(q); found > 0 || took > 500*time.Millisecond {
+				t.Errorf("the second poll found %d messages after %v", found, took)
+			}
+		})
+	}
 }

@@ -193,8 +193,9 @@ func (a *attempt) take(o outcome) error {
 	if o.term != 0 {
 		a.learnTerm(o.term)
 	}
-	a.all.moved += o.moved // a move may fail after some messages
-	a.all.depth = o.depth  // a broken shard fails with an estimate
+	a.all.moved += o.moved    // a move may fail after some messages
+	a.all.depth = o.depth     // a broken shard fails with an estimate
+	a.all.pending = o.pending // and may be about to recover
 
 	if o.err != nil {
 		a.all.err = nil
@@ -209,7 +210,6 @@ func (a *attempt) take(o outcome) error {
 	a.all.peeked = o.peeked
 	a.all.report = o.report
 	a.all.writes = o.writes
-	a.all.pending = o.pending
 
 	// n is the index of an entry in this attempt, and i is its index in the original operation.
 	var last error

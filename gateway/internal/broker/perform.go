@@ -2,6 +2,7 @@ package broker
 
 import (
 	"context"
+	"errors"
 	"strings"
 	"time"
 
@@ -43,6 +44,8 @@ func (b *Broker) runReceive(ctx context.Context, q *Queue, op operation) outcome
 	emptyShortPoll := request.Wait <= 0 && o.err == nil && len(o.received) == 0
 	if emptyShortPoll && q.spec.Shards > 1 {
 		o.pending, o.err = queue.WatchBacklog(ctx, 0)
+	} else if q.spec.Shards > 1 && errors.Is(o.err, consumer.ErrBroken) {
+		o.pending, _ = queue.WatchBacklog(ctx, 0) // The shard may be about to recover. The receive's error is the one to report.
 	}
 	return o
 }

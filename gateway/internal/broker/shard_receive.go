@@ -169,16 +169,17 @@ func (p *poll) exhausted() bool {
 
 // take records the outcome of a shard, and reports whether it is the outcome of the poll.
 func (p *poll) take(shard int, o *outcome) (done bool) {
+	p.pending &^= 1 << shard
+	if o.pending {
+		p.pending |= 1 << shard
+	}
+
 	switch {
 	case len(o.received) > 0, IsGone(o.err):
 		return true
 	case o.err == nil:
 		p.empty |= 1 << shard
 		p.broken &^= 1 << shard
-		p.pending &^= 1 << shard
-		if o.pending {
-			p.pending |= 1 << shard
-		}
 	case errors.Is(o.err, consumer.ErrBroken):
 		p.empty |= 1 << shard
 		p.broken |= 1 << shard

@@ -1,0 +1,84 @@
+package consumer
+
+import (
+	"slices"
+	"time"
+)
+
+// A slow read, a failed read and a partition that is reopening say nothing about the messages behind them, so short polls
+// wait for all three. Those waits are bounded, because a lasting fault would keep a worker from its other queues.
+
+const (
+	// faultWait is how long after a partition has become unreadable short polls wait for it. It fits into one poll.
+	faultWait = 8 * time.Second
+	// maxEmptySessions is how many read sessions may open in a row without a response before their partition is unreadable.
+	maxEmptySessions = 3
+)
+
+// slowRead is a period in which short polls have waited for a readable partition that made no progress.
+type slowRead struct {
+	round  deliveryRound
+	cursor int64
+	since  time.Time
+	stuck  bool // it has lasted for over backlogWait
+}
+
+// trackReads notes when the partition has become unreadable, and forgets a slow read that has ended.
+func (s *status) trackReads() {
+	switch {
+	case s.canRead():
+		s.unreadableSince = time.Time{}
+	case s.unreadableSince.IsZero():
+		s.unreadableSince = time.Now()
+	}
+
+	needsRead := s.behind() || s.awaitsBodies
+	if !needsRead || !s.canRead() || s.cursor != s.slow.cursor {
+		s.slow = slowRead{}
+	}
+}
+
+// noteSlowRead records a poll that has waited in vain since began.
+func (s *status) noteSlowRead(round deliveryRound, began time.Time) {
+	if s.slow.round != round {
+		s.slow = slowRead{round: round, cursor: s.cursor, since: began}
+		return
+	}
+	s.slow.stuck = time.Since(s.slow.since) > backlogWait
+}
+
+// sessionsFail reports whether read sessions open, but keep ending before they return the messages that exist.
+func (s status) sessionsFail() bool { return s.emptySessions > maxEmptySessions && s.behind() }
+
+// canRead reports whether the partition's loop runs, and its reads do not fail.
+func (s status) canRead() bool { return s.running && s.reading() && !s.sessionsFail() }
+
+// reopensWithMessages reports whether the partition may have messages, but no loop that could tell.
+func (s status) reopensWithMessages() bool {
+	return !s.running && !s.corrupt() && max(s.committed, s.durable) < max(s.written, s.cursor)
+}
+
+// faultLasts reports whether short polls have stopped waiting for the partition's reads.
+func (s status) faultLasts(round deliveryRound) bool {
+	if !s.unreadableSince.IsZero() {
+		return time.Since(s.unreadableSince) >= faultWait
+	}
+	return s.slow.stuck && s.slow.round == round
+}
+
+// restartFaultWaits begins each faultWait anew if no partition can be read. Receives fail meanwhile instead of waiting,
+// and the partition that recovers first may be an empty one.
+func (q *Queue) restartFaultWaits() {
+	owners := q.assignment.withUnserved()
+	anyReadable := slices.ContainsFunc(owners, func(o *owner) bool {
+		s := o.status()
+		return s.canRead() && !s.ended
+	})
+	if anyReadable {
+		return
+	}
+
+	for _, o := range owners {
+		o.changeStatus(func(s *status) { s.unreadableSince = time.Now() })
+	}
+}
