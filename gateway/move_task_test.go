@@ -270,7 +270,7 @@ func TestRedriveKeepsAGroupBehindARejectedMessage(t *testing.T) {
 		if w.Code != http.StatusConflict || failure.Changed != 3 || failure.Result == nil {
 			t.Fatalf("status %d: %s", w.Code, w.Body)
 		}
-		if r := failure.Result; r.Changed != 3 || r.InFlight+r.Blocked != 3 || r.SkippedGroups == "" {
+		if r := failure.Result; r.Changed != 3 || r.Rejected != 1 || r.InFlight+r.Blocked != 3 || r.SkippedGroups == "" {
 			t.Errorf("the result is %+v", r)
 		}
 		f.wantStored(jobs, "a1", "b1", "b2")

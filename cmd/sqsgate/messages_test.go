@@ -115,7 +115,7 @@ func TestHarmlessCommandsSucceed(t *testing.T) {
 func TestRedriveContinuesPastARejection(t *testing.T) {
 	responses := make(chan string, 2)
 	responses <- `{"version": 1, "error": "the target queue rejected a message", "changed": 2, "result": {"version": 1, "time_ms": 1500,
-		"matched": 4, "changed": 2, "in_flight": 1, "blocked": 1, "skipped_groups": "groups", "next_page_token": "next.ends"}}`
+		"matched": 6, "changed": 2, "in_flight": 3, "rejected": 2, "blocked": 1, "skipped_groups": "groups", "next_page_token": "next.ends"}}`
 	responses <- `{"version": 1, "matched": 1, "changed": 1}`
 	close(responses)
 	web := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -135,6 +135,7 @@ func TestRedriveContinuesPastARejection(t *testing.T) {
 	var stdout, stderr bytes.Buffer
 	status := run(t.Context(), []string{"messages", "redrive", "q", "--admin", web.URL, "--all", "--yes"}, nil, &stdout, &stderr)
 	const want = `Moved 3 messages.
+Skipped 2 messages: rejected by the target queue.
 Skipped 1 message: in flight.
 Skipped 1 message: behind a message of the same group that was in flight or skipped.
 `

@@ -65,6 +65,8 @@ type EditResult struct {
 	Changed int `json:"changed"`
 	// InFlight counts those that were skipped because they are in flight.
 	InFlight int `json:"in_flight"`
+	// Rejected counts those of `in_flight` that are hidden because the target of this redrive has rejected them.
+	Rejected int `json:"rejected"`
 	// NoSource counts those that were skipped because they have no source queue that can take them.
 	NoSource int `json:"no_source"`
 	// Blocked counts those that a redrive has skipped to keep the order of their FIFO group.

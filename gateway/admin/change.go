@@ -48,6 +48,7 @@ func (c *Change) add(r *EditResult) {
 	c.SkippedGroups = r.SkippedGroups
 	c.Tally.Changed += int64(r.Changed)
 	c.Tally.InFlight += int64(r.InFlight)
+	c.Tally.rejected += int64(r.Rejected)
 	c.Tally.NoSource += int64(r.NoSource)
 	c.Tally.Blocked += int64(r.Blocked)
 	c.Tally.Unchanged += int64(r.Gone + r.Matched - r.Changed - r.InFlight - r.NoSource - r.Blocked)
@@ -62,6 +63,7 @@ func (c *Change) add(r *EditResult) {
 type Tally struct {
 	Changed, InFlight, NoSource, Blocked int64
 	Unchanged                            int64 // for the reason in MessageAction.Unchanged
+	rejected                             int64 // a part of InFlight
 }
 
 // Skip is a number of messages that an action has left as they were.
@@ -76,7 +78,8 @@ const SkipNoSource = "no source queue to return to"
 // Skips lists the reasons for which messages were skipped.
 func (t Tally) Skips(action MessageAction) (skips []Skip) {
 	for _, s := range []Skip{
-		{t.InFlight, "in flight"},
+		{t.rejected, "rejected by the target queue"},
+		{t.InFlight - t.rejected, "in flight"},
 		{t.Blocked, "behind a message of the same group that was in flight or skipped"},
 		{t.NoSource, SkipNoSource},
 		{t.Unchanged, action.Unchanged},

@@ -94,6 +94,11 @@ func (e *editor) behind(m *admin.Message) bool {
 // skipRefused counts the entries that the queue's owner has not moved, because their target has rejected one
 // of their group, or a consumer has received one since the search.
 func (e *editor) skipRefused(ctx context.Context, entries []broker.PageEntry) error {
+	receives := make(map[operator.Position]int, len(entries))
+	for i := range entries {
+		receives[entries[i].Message.Position()] = entries[i].Message.ReceiveCount
+	}
+
 	query := admin.MessageQuery{Limit: admin.MaxMessageLimit, BodyLimit: 1}
 	for rest := positionsOf(e.queue, entries); len(rest.List) > 0; {
 		page, left, err := e.overview.peekAt(ctx, e.queue, query, forward.Peek{}, rest)
@@ -107,6 +112,9 @@ func (e *editor) skipRefused(ctx context.Context, entries []broker.PageEntry) er
 				continue
 			case m.State == admin.MessageInFlight:
 				e.result.InFlight++
+				if e.rejection != nil && m.ReceiveCount == receives[m.Position()] { // No consumer has hidden it.
+					e.result.Rejected++
+				}
 			case e.ordered:
 				e.result.Blocked++
 			}
