@@ -65,6 +65,7 @@ var layers = []layer{
 	{"internal/uplot", nil, "a leaf"},
 	{"internal/audit", nil, "a leaf"},
 	{"internal/certs", nil, "a leaf"},
+	{"internal/testbody", nil, "a leaf"},
 	{"internal/testca", nil, "a leaf"},
 	{"internal/testcluster", []string{"config", "internal/ydb", "internal/ydbsettings"}, "only for the cluster test"},
 	{"internal/testcheck", nil, "a leaf"},
