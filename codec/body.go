@@ -1,41 +1,45 @@
 package codec
 
-import (
-	"encoding/binary"
-	"unicode/utf8"
-)
+import "encoding/binary"
 
 // ValidBody reports whether b is UTF-8 text of the characters SQS allows:
 // #x9 #xA #xD #x20-#xD7FF #xE000-#xFFFD #x10000-#x10FFFF. Empty text is valid.
 func ValidBody(b []byte) bool {
-	for len(b) > 0 {
-		if len(b) >= 8 && plainASCII(binary.LittleEndian.Uint64(b)) {
-			b = b[8:]
-			continue
-		}
-		c := b[0]
-		if c < utf8.RuneSelf {
-			whitespace := c == '\t' || c == '\n' || c == '\r'
-			if c < ' ' && !whitespace {
-				return false
-			}
-			b = b[1:]
-			continue
-		}
-		r, n := utf8.DecodeRune(b)
-		malformed := r == utf8.RuneError && n == 1
-		if malformed || r == 0xFFFE || r == 0xFFFF {
+	const block = 16
+
+	state := complete
+	for len(b) > block {
+		if state.is(invalid) {
 			return false
 		}
-		b = b[n:]
+
+		for state.is(complete) && len(b) > 2*block && plainASCII((*[block]byte)(b)) {
+			b = b[block:]
+		}
+
+		state = state.nextFour((*[4]byte)(b))
+		state = state.nextFour((*[4]byte)(b[4:]))
+		state = state.nextFour((*[4]byte)(b[8:]))
+		state = state.nextFour((*[4]byte)(b[12:]))
+		b = b[block:]
 	}
-	return true
+
+	for _, c := range b {
+		state = state.next(c)
+	}
+	return state.is(complete)
 }
 
-// plainASCII reports whether all eight bytes of w lie in 0x20-0x7F. With no high
+// plainASCII reports whether all bytes of b lie in 0x20-0x7F. With no high
 // bit set, subtracting 0x20 from each byte sets one exactly when some byte is
 // smaller: the lowest such byte borrows, whatever the borrow does above it.
-func plainASCII(w uint64) bool {
-	const high = 0x8080808080808080
-	return w&high == 0 && (w-0x2020202020202020)&high == 0
+func plainASCII(b *[16]byte) bool {
+	const (
+		highs  = 0x8080808080808080
+		spaces = 0x2020202020202020
+	)
+
+	v := binary.LittleEndian.Uint64(b[:8])
+	w := binary.LittleEndian.Uint64(b[8:])
+	return (v|w|(v-spaces)|(w-spaces))&highs == 0
 }

@@ -58,26 +58,36 @@ func ResponseBytes(r Record, small int64) int64 {
 // worstEscape is the length of the longest escape sequence for one byte: &quot;
 const worstEscape = 6
 
-// textBytes returns the length of b after escaping, or in base64 if b is not valid text.
+// escapeGrowth is how many bytes the longer of its JSON and XML escapes adds to a byte.
+//
+//nolint:gochecknoglobals // never changed
+var escapeGrowth = [256]uint8{'"': 5, '&': 4, '\r': 4, '<': 3, '>': 3, '\n': 1, '\t': 1, '\\': 1}
+
+// textBytes returns the length of b after escaping, or in base64 if b is not valid text. It checks and
+// counts in one pass.
 func textBytes(b []byte) int64 {
-	if !ValidBody(b) {
+	size := int64(len(b))
+	state := complete
+
+	rest := b
+	for len(rest) > 4 {
+		state = state.nextFour((*[4]byte)(rest))
+		if state.is(invalid) {
+			return base64Bytes(b)
+		}
+		size += int64(escapeGrowth[rest[0]] + escapeGrowth[rest[1]] + escapeGrowth[rest[2]] + escapeGrowth[rest[3]])
+		rest = rest[4:]
+	}
+
+	for _, c := range rest {
+		state = state.next(c)
+		size += int64(escapeGrowth[c])
+	}
+
+	if !state.is(complete) {
 		return base64Bytes(b)
 	}
-	n := int64(len(b))
-	for _, c := range b {
-		// Count the longer of the JSON and XML escapes.
-		switch c {
-		case '"':
-			n += 5
-		case '&', '\r':
-			n += 4
-		case '<', '>':
-			n += 3
-		case '\n', '\t', '\\':
-			n++
-		}
-	}
-	return n
+	return size
 }
 
 func base64Bytes(b []byte) int64 { return int64(base64.StdEncoding.EncodedLen(len(b))) }
