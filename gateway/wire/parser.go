@@ -2,10 +2,7 @@ package wire
 
 import (
 	"encoding/base64"
-	"encoding/binary"
 	"strconv"
-	"unicode/utf16"
-	"unicode/utf8"
 
 	"sqsgate/gateway/api"
 )
@@ -313,127 +310,6 @@ func (p *parser) number() error {
 	return nil
 }
 
-// plain returns the length of the prefix of b that has no quote, backslash or control
-// character. It scans eight bytes at a time.
-func plain(b []byte) int {
-	n := 0
-	for ; len(b)-n >= 8; n += 8 {
-		w := binary.LittleEndian.Uint64(b[n:])
-		if zeroBytes(w^(ones*'"'))|zeroBytes(w^(ones*'\\'))|((w-ones*0x20)&^w)&highs != 0 {
-			break
-		}
-	}
-	for n < len(b) && standsForItself(b[n]) {
-		n++
-	}
-	return n
-}
-
-// quoted reads the string that starts at pos, and unescapes it in place.
-func (p *parser) quoted() ([]byte, error) {
-	p.pos++
-	start := p.pos
-	p.pos += plain(p.buf[p.pos:])
-	if p.next('"') {
-		return p.buf[start : p.pos-1 : p.pos-1], nil
-	}
-	end := p.pos // end of the decoded bytes
-	for {
-		if p.pos >= len(p.buf) || p.buf[p.pos] < 0x20 {
-			return nil, p.malformed()
-		}
-		if p.next('"') {
-			return p.buf[start:end:end], nil
-		}
-		if p.buf[p.pos] == '\\' {
-			n, err := p.escape(end)
-			if err != nil {
-				return nil, err
-			}
-			end += n
-			continue
-		}
-		n := plain(p.buf[p.pos:])
-		end += copy(p.buf[end:], p.buf[p.pos:p.pos+n])
-		p.pos += n
-	}
-}
-
-// escape decodes the escape sequence at pos, writes the result at end and returns its length.
-// The result is never longer than the sequence.
-func (p *parser) escape(end int) (int, error) {
-	if p.pos+1 >= len(p.buf) {
-		return 0, p.malformed()
-	}
-	c := p.buf[p.pos+1]
-	p.pos += 2
-	switch c {
-	case '"', '\\', '/':
-	case 'b':
-		c = '\b'
-	case 'f':
-		c = '\f'
-	case 'n':
-		c = '\n'
-	case 'r':
-		c = '\r'
-	case 't':
-		c = '\t'
-	case 'u':
-		return p.unicode(end)
-	default:
-		return 0, p.malformed()
-	}
-	p.buf[end] = c
-	return 1, nil
-}
-
-func (p *parser) unicode(end int) (int, error) {
-	r, ok := hex4(p.buf[p.pos:])
-	if !ok {
-		return 0, p.malformed()
-	}
-	p.pos += 4
-	if !utf16.IsSurrogate(r) {
-		return utf8.EncodeRune(p.buf[end:p.pos], r), nil
-	}
-	if rest := p.buf[p.pos:]; len(rest) >= 6 && rest[0] == '\\' && rest[1] == 'u' {
-		if low, ok := hex4(rest[2:]); ok {
-			if pair := utf16.DecodeRune(r, low); pair != utf8.RuneError {
-				p.pos += 6
-				return utf8.EncodeRune(p.buf[end:p.pos], pair), nil
-			}
-		}
-	}
-	// A lone surrogate is not a character. Encode it as three bytes of invalid UTF-8, so that
-	// validation rejects it instead of storing a replacement character.
-	p.buf[end] = 0xe0 | byte(r>>12)
-	p.buf[end+1] = 0x80 | byte(r>>6)&0x3f
-	p.buf[end+2] = 0x80 | byte(r)&0x3f
-	return 3, nil
-}
-
-func hex4(b []byte) (rune, bool) {
-	if len(b) < 4 {
-		return 0, false
-	}
-	var r rune
-	for _, c := range b[:4] {
-		switch {
-		case c >= '0' && c <= '9':
-			c -= '0'
-		case c >= 'a' && c <= 'f':
-			c -= 'a' - 10
-		case c >= 'A' && c <= 'F':
-			c -= 'A' - 10
-		default:
-			return 0, false
-		}
-		r = r<<4 | rune(c)
-	}
-	return r, true
-}
-
 func (p *parser) malformed() error {
 	return serialization("The request is not valid JSON, at byte %d.", p.pos)
 }
@@ -464,6 +340,3 @@ func (p *parser) mismatch(want string) error {
 }
 
 func beginsNumber(c byte) bool { return c == '-' || (c >= '0' && c <= '9') }
-
-// standsForItself reports whether a byte may appear in a JSON string without an escape.
-func standsForItself(c byte) bool { return c >= 0x20 && c != '"' && c != '\\' }

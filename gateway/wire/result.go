@@ -1,6 +1,7 @@
 package wire
 
 import (
+	"bytes"
 	"slices"
 
 	"sqsgate/codec"
@@ -178,7 +179,7 @@ func (e *Encoder) failed(failed []api.BatchError) {
 
 // ReceiveMessage writes the result of that action.
 func (e *Encoder) ReceiveMessage(r *api.ReceiveMessageResult) {
-	e.buf = slices.Grow(e.buf, expectedSize(r.Messages))
+	e.buf = slices.Grow(e.buf, expectedSize(r.Messages)+e.quoteGrowth(r.Messages))
 	e.begin()
 	if len(r.Messages) > 0 {
 		if e.format == QueryJSON {
@@ -196,7 +197,7 @@ func (e *Encoder) ReceiveMessage(r *api.ReceiveMessageResult) {
 	e.end()
 }
 
-// expectedSize estimates the encoded size of messages in bytes, assuming little escaping. Growing
+// expectedSize estimates the encoded size of messages in bytes, without escapes. Growing
 // a buffer to 10 MiB by appending would produce several times as much garbage.
 func expectedSize(messages []api.ReceivedMessage) (n int) {
 	const besideBody = 1 << 10
@@ -204,6 +205,20 @@ func expectedSize(messages []api.ReceivedMessage) (n int) {
 		n += len(messages[i].Body) + besideBody
 	}
 	return n
+}
+
+// quoteGrowth returns how many bytes the escapes of quotes add to the bodies. Those are most of the escapes in a JSON
+// body, and counting them costs far less than copying the response to a larger buffer.
+func (e *Encoder) quoteGrowth(messages []api.ReceivedMessage) int {
+	quotes := 0
+	for i := range messages {
+		quotes += bytes.Count(messages[i].Body, []byte{'"'})
+	}
+
+	if e.format == XML {
+		return quotes * (len("&quot;") - 1)
+	}
+	return quotes
 }
 
 func (e *Encoder) message(m *api.ReceivedMessage) {

@@ -21,3 +21,18 @@ func TestLargeResponseIsAllocatedOnce(t *testing.T) {
 		t.Errorf("%v buffers for one answer", buffers)
 	}
 }
+
+func TestQuotesDoNotGrowTheBuffer(t *testing.T) {
+	message := api.ReceivedMessage{Body: bytes.Repeat([]byte(`"a",`), 50_000)}
+	result := &api.ReceiveMessageResult{Messages: []api.ReceivedMessage{message}}
+	for _, format := range []Format{JSON, XML} {
+		buffers := testing.AllocsPerRun(3, func() {
+			var e Encoder
+			e.Reset(format, "ReceiveMessage", "id")
+			e.ReceiveMessage(result)
+		})
+		if buffers > 2 { // slices.Grow takes two under the race detector
+			t.Errorf("%s: %v buffers for one response", format.ContentType(), buffers)
+		}
+	}
+}

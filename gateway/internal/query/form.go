@@ -2,7 +2,6 @@ package query
 
 import (
 	"bytes"
-	"encoding/hex"
 	"strconv"
 
 	"sqsgate/gateway/api"
@@ -63,9 +62,11 @@ func unescape(b []byte) ([]byte, bool) {
 			if i+2 >= len(b) {
 				return nil, false
 			}
-			if _, err := hex.Decode(b[end:], b[i+1:i+3]); err != nil {
+			value := HexByte(b[i+1], b[i+2])
+			if value < 0 {
 				return nil, false
 			}
+			b[end] = byte(value)
 			i += 3
 		default:
 			b[end] = c

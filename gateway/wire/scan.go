@@ -1,0 +1,91 @@
+package wire
+
+import (
+	"encoding/binary"
+	"math/bits"
+)
+
+// Text is scanned in little-endian words of eight bytes. A test marks the bytes that it finds by their high bits.
+// Only the first mark is reliable, because a borrow can mark the bytes above it.
+const (
+	wordBytes = 8
+	ones      = 0x0101010101010101
+	highs     = 0x8080808080808080
+)
+
+// firstMarked returns the index of the first marked byte, or wordBytes if there is none.
+func firstMarked(marks uint64) int { return bits.TrailingZeros64(marks) >> 3 }
+
+// firstMarkedOfPair is firstMarked for two consecutive words.
+func firstMarkedOfPair(first, second uint64) int {
+	if first != 0 {
+		return firstMarked(first)
+	}
+	return wordBytes + firstMarked(second)
+}
+
+// quotesAndControls marks quotes and control characters. Its result is meaningless for bytes that are not ASCII.
+// Flipping one bit turns a quote into 0x20, and leaves exactly the control characters below that.
+func quotesAndControls(w uint64) uint64 { return (w ^ ones*('"'^0x20)) - ones*0x21 }
+
+// equalBytes marks the bytes that equal c. Its result is meaningless for bytes that are not ASCII.
+func equalBytes(w, c uint64) uint64 { return (w ^ ones*c) - ones }
+
+// markJSON marks the bytes for which jsonSpecial is true.
+func markJSON(w uint64) uint64 {
+	return (quotesAndControls(w) | equalBytes(w, '\\')) &^ w & highs
+}
+
+// markXML marks the bytes for which xmlSpecial is true.
+func markXML(w uint64) uint64 {
+	brackets := equalBytes(w|ones*('<'^'>'), '>') // They differ in one bit.
+	return (quotesAndControls(w) | equalBytes(w, '&') | brackets) &^ w & highs
+}
+
+// jsonSpecial reports whether a byte needs an escape in a JSON string.
+func jsonSpecial(c byte) bool { return c < 0x20 || c == '"' || c == '\\' }
+
+// xmlSpecial reports whether a byte is markup or a control character.
+func xmlSpecial(c byte) bool {
+	switch c {
+	case '"', '&', '<', '>':
+		return true
+	}
+	return c < 0x20
+}
+
+// plainJSON returns the length of the prefix of b that has no jsonSpecial byte.
+func plainJSON(b []byte) int {
+	n := 0
+	for ; n <= len(b)-2*wordBytes; n += 2 * wordBytes {
+		pair := (*[2 * wordBytes]byte)(b[n : n+2*wordBytes])
+		first := markJSON(binary.LittleEndian.Uint64(pair[:]))
+		second := markJSON(binary.LittleEndian.Uint64(pair[wordBytes:]))
+		if first|second != 0 {
+			return n + firstMarkedOfPair(first, second)
+		}
+	}
+
+	for n < len(b) && !jsonSpecial(b[n]) {
+		n++
+	}
+	return n
+}
+
+// plainXML returns the length of the prefix of b that has no xmlSpecial byte.
+func plainXML(b []byte) int {
+	n := 0
+	for ; n <= len(b)-2*wordBytes; n += 2 * wordBytes {
+		pair := (*[2 * wordBytes]byte)(b[n : n+2*wordBytes])
+		first := markXML(binary.LittleEndian.Uint64(pair[:]))
+		second := markXML(binary.LittleEndian.Uint64(pair[wordBytes:]))
+		if first|second != 0 {
+			return n + firstMarkedOfPair(first, second)
+		}
+	}
+
+	for n < len(b) && !xmlSpecial(b[n]) {
+		n++
+	}
+	return n
+}
