@@ -220,6 +220,9 @@ func (q *Queue) ask(ctx context.Context, order []*owner, r ReceiveRequest, calls
 		if count > 0 && !ready {
 			break
 		}
+		if r.Wait > 0 && !ready && i > 0 { // The first owner is always asked, so that a closed queue rejects the poll.
+			continue // An owner that gets messages takes the poll from the wait list.
+		}
 		if count == 0 && ready { // An owner that only fills the response up keeps its turn.
 			q.lastTurn.Store(o.partition)
 		}
