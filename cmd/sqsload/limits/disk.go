@@ -27,7 +27,7 @@ func writes(ctx context.Context, o Options, writers int) (out report.Limit, err 
 	defer cancel()
 
 	waiting := make(chan chan struct{}, writers)
-	latency := hdrhistogram.New(1, time.Minute.Microseconds(), 3)
+	latency := hdrhistogram.New(1, report.Longest.Microseconds(), 3)
 	var mu sync.Mutex
 	var all sync.WaitGroup
 	for range writers {
@@ -42,7 +42,7 @@ func writes(ctx context.Context, o Options, writers int) (out report.Limit, err 
 					return
 				}
 				mu.Lock()
-				_ = latency.RecordValue(min(max(time.Since(begin).Microseconds(), 1), time.Minute.Microseconds())) // within the bounds
+				_ = latency.RecordValue(min(max(time.Since(begin).Microseconds(), 1), report.Longest.Microseconds())) // within the bounds
 				mu.Unlock()
 			}
 		})

@@ -60,7 +60,7 @@ func NewCall(calls, messages int64, in time.Duration, latency *hdrhistogram.Hist
 
 const (
 	// Longest is the highest latency that is recorded. Slower calls are clamped to it.
-	Longest     = time.Minute
+	Longest     = 24 * time.Hour
 	significant = 2 // decimal digits of a latency
 )
 

@@ -5,6 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/HdrHistogram/hdrhistogram-go"
+
 	"sqsgate/cmd/sqsload/ledger"
 	"sqsgate/cmd/sqsload/series"
 )
@@ -89,5 +91,25 @@ func TestMergeOfACutRun(t *testing.T) {
 	r, err := Merge([]*Run{a, b})
 	if err != nil || r.Ledger.Missing != 1 || r.Ledger.Lost != 0 || !strings.Contains(r.Cut, "report 2 was: interrupted") {
 		t.Errorf("%v: %+v", err, r)
+	}
+}
+
+// The histograms of earlier releases end at a minute.
+func TestMergeOfDifferentRanges(t *testing.T) {
+	narrow := hdrhistogram.New(1, time.Minute.Microseconds(), significant)
+	if err := narrow.RecordValues(time.Second.Microseconds(), 100); err != nil {
+		t.Fatal(err)
+	}
+	released := alone("a", time.Second, 0)
+	released.Calls["send"] = NewCall(100, 100, 10*time.Second, narrow)
+
+	r, err := Merge([]*Run{released, alone("b", 200*time.Second, 0)})
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	send := r.Calls["send"]
+	if send.P50MS < 1000 || send.P50MS > 1010 || send.P99MS < 200_000 || send.P99MS > 202_000 {
+		t.Errorf("p50 of %g ms and p99 of %g ms, want 1 s and 200 s", send.P50MS, send.P99MS)
 	}
 }

@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	longest     = time.Minute // slower calls are clamped to this
-	significant = 2           // decimal digits of a latency
+	longest     = 24 * time.Hour // slower calls are clamped to this, as in the report
+	significant = 2              // decimal digits of a latency
 	stripes     = 16
 	maxCodes    = 64 // distinct error codes per interval
 	maxCode     = 80 // bytes
