@@ -35,6 +35,7 @@ type meter struct {
 	current  operation
 	outcomes [outcomes]int64 // of the operations that were due in the period
 	achieved int64           // operations that completed within the period
+	partial  float64         // accepted shares of the operations that failed within the period
 	fastest  time.Duration   // shortest response time, including the warm-up
 
 	mu       sync.Mutex

@@ -28,6 +28,18 @@ type operation struct {
 	requested    bool // its first request has ended
 	outcome      outcome
 	skippedWork  time.Duration // processing time that the end of the load cut off
+
+	entries  int // of its largest send or delete
+	rejected int // entries that the server rejected in those calls
+	failures int // calls and entries that did not succeed
+}
+
+// acceptedShare returns the accepted part of an operation whose only failures are rejected entries, and otherwise 0.
+func (op *operation) acceptedShare() float64 {
+	if op.rejected == 0 || op.failures > op.rejected {
+		return 0
+	}
+	return float64(max(op.entries-op.rejected, 0)) / float64(op.entries)
 }
 
 // startOperation begins an operation. Its calls determine its outcome.
@@ -68,7 +80,16 @@ func (m *meter) cycled(due, end time.Time, messages int) {
 }
 
 // degrade records that a call of the operation did not succeed.
-func (m *meter) degrade(to outcome) { m.current.outcome = max(m.current.outcome, to) }
+func (m *meter) degrade(to outcome) {
+	m.current.outcome = max(m.current.outcome, to)
+	m.current.failures++
+}
+
+// countEntries records the size of a send or delete that got a response, and how many of its entries were rejected.
+func (m *meter) countEntries(entries, rejected int) {
+	m.current.entries = max(m.current.entries, entries)
+	m.current.rejected += rejected
+}
 
 // endOperation counts the operation, unless it had nothing to send.
 func (m *meter) endOperation(at time.Time) {
@@ -84,6 +105,9 @@ func (m *meter) endOperation(at time.Time) {
 	if m.period.has(at) && op.outcome == completed {
 		m.achieved++
 	}
+	if m.period.has(at) {
+		m.partial += op.acceptedShare()
+	}
 }
 
 // account adds up the operations after all workers have stopped. scheduled is the number that the schedules
@@ -96,6 +120,7 @@ func (r *run) account(out *report.Run, scheduled int64) *report.Operations {
 		ops.TimedOut += m.outcomes[timedOut]
 		ops.Interrupted += m.outcomes[interrupted]
 		ops.Achieved += m.achieved
+		ops.Partial += m.partial
 		ops.FastestMS = shorter(ops.FastestMS, m.fastest.Seconds()*1000)
 		ops.FastestReceiveMS = shorter(ops.FastestReceiveMS, m.kinds[callReceive].fastest.Seconds()*1000)
 		ops.FastestDeleteMS = shorter(ops.FastestDeleteMS, m.kinds[callDelete].fastest.Seconds()*1000)

@@ -193,6 +193,7 @@ func (w *worker) delete(single bool) (deleted int) {
 		return 0
 	}
 	w.countForeign(rejected)
+	w.meter.countEntries(len(w.incoming), len(rejected))
 	for _, r := range rejected {
 		w.meter.failed(callDelete, r.Code, end)
 		w.names[r.Index] = untracked

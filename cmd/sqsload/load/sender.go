@@ -99,6 +99,7 @@ func (w *worker) sent(due time.Time, err error, rejected []sqs.Refusal) {
 		return
 	}
 	w.responded(callSend, now)
+	w.meter.countEntries(len(w.ids), len(rejected))
 	for _, r := range rejected {
 		w.meter.failed(callSend, r.Code, now)
 		w.run.unsent(w.ids[r.Index], r.SenderFault || r.Code == throttled)

@@ -14,6 +14,9 @@ type Operations struct {
 
 	Target   float64 `json:"target"`   // per second, of all merged processes; 0 means as fast as possible
 	Achieved int64   `json:"achieved"` // completed within the measured time, whenever they were due
+	// Partial adds up the accepted shares of the operations that ended within the measured time and failed only
+	// in some entries of a batch. Three accepted entries of ten count as 0.3.
+	Partial float64 `json:"partial,omitempty"`
 
 	Connections     int     `json:"connections"` // at the end
 	ConnectionLimit int     `json:"connection_limit"`
@@ -51,6 +54,7 @@ func joinOperations(runs []*Run) *Operations {
 		sum.NeverStarted += o.NeverStarted
 		sum.Target += o.Target
 		sum.Achieved += o.Achieved
+		sum.Partial += o.Partial
 		sum.Connections += o.Connections
 		sum.ConnectionLimit += o.ConnectionLimit
 		sum.FastestMS = max(sum.FastestMS, o.FastestMS) // A distant machine must not look like waiting sends.

@@ -33,9 +33,11 @@ func (r *Run) Verdict() Verdict {
 	case o != nil && o.Target > 0 && o.Due > 0:
 		// A load that runs out of messages can take longer than its schedule.
 		expected := max(float64(o.Due), math.Floor(r.Seconds*o.Target))
-		achieved := float64(o.Achieved) / expected * o.Target
-		slow := float64(o.Achieved+1) < reachedShare*expected // One operation may straddle the end.
-		incomplete := float64(o.Completed+o.Interrupted) < reachedShare*float64(o.Due)
+		done := float64(o.Achieved) + o.Partial
+		achieved := done / expected * o.Target
+		slow := done+1 < reachedShare*expected       // One operation may straddle the end.
+		partial := min(o.Partial, float64(o.Failed)) // The rest was due in the warm-up.
+		incomplete := float64(o.Completed+o.Interrupted)+partial < reachedShare*float64(o.Due)
 		v.judge(achieved, o.Target, slow || incomplete || r.receivesLag())
 	case o == nil && r.Rate > 0 && r.Topic == nil && r.Operation().CallsPerSecond > 0:
 		achieved := r.Operation().CallsPerSecond

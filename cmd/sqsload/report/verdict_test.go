@@ -40,3 +40,16 @@ func TestComparisonNamesAMissedRate(t *testing.T) {
 		t.Errorf("%v:\n%s", err, &out)
 	}
 }
+
+// A few rejected entries are a flaw, but do not miss the rate.
+func TestMergedVerdictCountsAcceptedEntries(t *testing.T) {
+	operations := &Operations{Target: 10, Due: 100, Completed: 80, Achieved: 80, Failed: 20, Partial: 18}
+	r, err := Merge([]*Run{{Queue: "a", Operations: operations}, {Queue: "b", Operations: operations}})
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	if v := r.Verdict(); v.Rate != "Target rate reached: 19.6 of 20 operations/s" || !v.Flawed {
+		t.Errorf("%+v", v)
+	}
+}
