@@ -327,3 +327,12 @@ func TestDefinitionIsReadOnlyAndNotInAll(t *testing.T) {
 	_, err = s.SetQueueAttributes(t.Context(), &sqs.SetQueueAttributesInput{QueueUrl: new("jobs"), Attributes: values{definition.Attribute: "{}"}})
 	wantError(t, err, "InvalidAttributeName")
 }
+
+func TestSavingNotesAConsumerThatMayBeAnotherApplications(t *testing.T) {
+	owner, reader := newNeighbors(t)
+	owner.create("feed@theirs", nil)
+	reader.create("feed@theirs", nil)
+
+	_, notes := reader.save()
+	wantNotes(t, notes, `"feed@theirs": if its consumer is another application's`)
+}

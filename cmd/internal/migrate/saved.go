@@ -45,6 +45,12 @@ func (p *Plan) AddSaved(source SavedQueue) {
 	if source.Definition.ExistingTopic {
 		p.Notef("queue %q: it reads an existing topic or changefeed; if another application owns that, restore it before you apply the file", q.Name)
 	}
+
+	// A count is enough to make any consumer a queue, but only its declaration lets the gateway alter it.
+	unconfigured := len(source.Definition.Attributes)+len(source.Tags) == 0
+	if source.Definition.ExistingTopic && unconfigured && strings.Contains(q.Name, "@") {
+		p.Notef("queue %q: if its consumer is another application's, remove it from the file, because a declared consumer gets an availability period", q.Name)
+	}
 }
 
 // inferAttributes returns the attributes that must have been set, and notes those that may have been.
