@@ -317,3 +317,17 @@ func TestDeclaredSubscriptionIsReportedIfItIsDenied(t *testing.T) {
 		})
 	}
 }
+
+func TestDeletedTopicIsDeclaredAgainOnMorePartitions(t *testing.T) {
+	t.Parallel()
+	log := new(logLines)
+	inBubble(t, parts{log: log}, func(t *testing.T, s *stack) {
+		s.create("q", object{"YdbMinActivePartitions": "4"})
+		s.mustDeclare(declarations{topics: []declared.Topic{{Name: "t", Attributes: settings{"YdbTopic": "q", "YdbMaxActivePartitions": "2"}}}})
+
+		s.wantAttribute(entry.Topic("t"), "YdbTopic", "q")
+		if len(log.having(conflictWarning, "YdbMaxActivePartitions")) != 1 {
+			t.Errorf("the log has %q", log.having())
+		}
+	})
+}

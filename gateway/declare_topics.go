@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 
+	"sqsgate/gateway/api"
 	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/internal/sns/topics"
 	"sqsgate/gateway/sns"
@@ -61,7 +62,16 @@ func (r *declarer) declareTopic(ctx context.Context, d *declared.Topic) error {
 	}
 
 	t, created, err := r.sns.topics.CreateTopic(ctx, d.Name, sns.IsFIFO(d.Name), initial, d.Tags)
-	if err != nil || created {
+	if created {
+		return err
+	}
+
+	// A shared YDB topic keeps a raised minimum of partitions after a client has deleted the SNS topic.
+	if _, rejected := errors.AsType[*catalog.AttributeError](err); rejected {
+		delete(initial, api.AttrMaxActivePartitions)
+		t, _, err = r.sns.topics.CreateTopic(ctx, d.Name, sns.IsFIFO(d.Name), initial, d.Tags)
+	}
+	if err != nil {
 		return err
 	}
 	return r.apply(ctx, planTopic(ctx, r.opts.Catalog, d, t.Entry), r.topicSetter(d.Name))
