@@ -20,14 +20,21 @@ import (
 // olderReaders is how many partitions are searched at a time.
 const olderReaders = 16
 
+// deadLetterProbeBytes is how far a queue that no redrive policy names is searched for the dead letters of a former one.
+const deadLetterProbeBytes = 4 << 20
+
 // errOlderFound ends the search of the other partitions.
 var errOlderFound = errors.New("an older message was found")
 
 // SentBefore returns the send time of an unfinished message that was sent before limit, or the zero time if there is
-// none. It reads the first messages of each partition of a FIFO queue. It may read all of a standard queue, because
-// dead letters keep their send times, and stay after their source's RedrivePolicy has changed.
-func (c *Consumer) SentBefore(ctx context.Context, spec Spec, limit time.Time) (time.Time, error) {
+// none. It reads the first messages of each partition. Dead letters keep their send times, so it reads all of a
+// standard queue if deadLetters is set, or if those messages include one.
+func (c *Consumer) SentBefore(ctx context.Context, spec Spec, limit time.Time, deadLetters bool) (time.Time, error) {
 	return c.newStoredQueue(&spec).findOlder(ctx, limit, func(ctx context.Context, p *storedPartition, _ int64) (int64, error) {
+		// loadHead reads by time, and would not notice messages that the server hides.
+		if _, err := p.queue.client.random(p.id).At(ctx, p.machine.Cursor()); err != nil {
+			return 0, err
+		}
 		if err := p.loadHead(ctx); err != nil {
 			return 0, err
 		}
@@ -36,15 +43,24 @@ func (c *Consumer) SentBefore(ctx context.Context, spec Spec, limit time.Time) (
 		if oldest < limit.UnixMilli() || spec.FIFO {
 			return oldest, nil
 		}
-
-		err := p.queue.client.random(p.id).Since(ctx, p.machine.Cursor(), p.end, time.Time{}, func(m *ydb.Message) bool {
-			if _, header := p.headers.peek(m); header.SentMillis > 0 {
-				oldest = min(oldest, header.SentMillis)
-			}
-			return oldest >= limit.UnixMilli()
-		})
-		return oldest, err
+		return p.oldestBehindHead(ctx, limit, deadLetters)
 	})
+}
+
+// oldestBehindHead returns the earliest send time of the loaded messages and of the dead letters that follow them.
+// It stops at one before limit, and after deadLetterProbeBytes if the queue shows no sign of dead letters.
+func (p *storedPartition) oldestBehindHead(ctx context.Context, limit time.Time, deadLetters bool) (int64, error) {
+	oldest := p.machine.Oldest()
+	read := 0
+	err := p.queue.client.random(p.id).Since(ctx, p.machine.Cursor(), p.end, time.Time{}, func(m *ydb.Message) bool {
+		read += len(m.Data)
+		if _, header := p.headers.peek(m); header.SentMillis > 0 {
+			oldest = min(oldest, header.SentMillis)
+			deadLetters = true
+		}
+		return oldest >= limit.UnixMilli() && (deadLetters || read < deadLetterProbeBytes)
+	})
+	return oldest, err
 }
 
 // UnfollowedBefore is SentBefore for the messages that one cursor of the Spec's Follower has not durably passed.

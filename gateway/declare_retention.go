@@ -73,7 +73,21 @@ func (r *declarer) shorten(ctx context.Context, s *shortening) error {
 	r.logOf(name).Warn("keeping the stored MessageRetentionPeriod, because the shorter declared one could expire a backlog",
 		slog.Int64("stored", api.QueueInt(s.stored.Attributes, api.AttrRetention)), slog.Int64("declared", seconds),
 		slog.String("reason", reason), slog.String("remedy", "to shorten it anyway, call "+setAction(name)))
+	r.storeKeptDefault(ctx, s)
 	return nil
+}
+
+// storeKeptDefault sets a kept period that is only the default. Another application's topic is changed only for a
+// period that is set, and could otherwise keep even less than the declared one.
+func (r *declarer) storeKeptDefault(ctx context.Context, s *shortening) {
+	if s.stored.IDSalt != 0 || s.stored.Attributes[api.AttrRetention] != "" {
+		return
+	}
+
+	kept := map[string]string{api.AttrRetention: api.QueueValue(nil, api.AttrRetention)}
+	if err := r.applyStep(ctx, s.stored.Name, kept, s.set); err != nil {
+		r.logOf(s.stored.Name).Warn("cannot make the topic keep messages for the stored MessageRetentionPeriod", slog.Any("error", err))
+	}
 }
 
 // hasEnded reports whether ctx is canceled or past its deadline. A call can fail at the deadline before ctx has an error.

@@ -163,3 +163,31 @@ func TestRestartKeepsTheBacklogOfASubscription(t *testing.T) {
 		})
 	}
 }
+
+func TestDeclarationKeepsRetentionIfMessagesAreHidden(t *testing.T) {
+	t.Parallel()
+	inBubble(t, parts{log: new(logLines)}, func(t *testing.T, s *stack) {
+		u := s.create("q", object{retentionPeriod: "3600"})
+		s.sendBodies(u, "old")
+		elapse(t, 2*time.Minute)
+		s.sendBodies(u, "young")
+		testserver.HideBelow(s.control, "/local/q", 1)
+
+		s.mustDeclare(declaredQueue("q", settings{retentionPeriod: "60"}))
+		s.wantAttribute("q", retentionPeriod, "3600")
+	})
+}
+
+func TestKeptDefaultPeriodReachesAnExistingTopic(t *testing.T) {
+	t.Parallel()
+	inBubble(t, parts{log: new(logLines), profile: topicd.Profile251}, func(t *testing.T, s *stack) {
+		s.makeTopic("/local/q", 1, "c")
+		s.sendBodies(s.url4("q@c"), "old")
+		elapse(t, 2*time.Minute)
+
+		s.mustDeclare(declaredQueue("q@c", settings{retentionPeriod: "600"}))
+		if got := s.describe("/local/q").GetRetentionPeriod().AsDuration(); got != 97*time.Hour {
+			t.Errorf("the topic keeps messages for %v, want four days and an hour", got)
+		}
+	})
+}

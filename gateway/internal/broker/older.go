@@ -24,12 +24,17 @@ func (b *Broker) sentBefore(ctx context.Context, q *catalog.Queue, limit time.Ti
 		return b.Topics.PublishedBefore(ctx, q.Name, limit)
 	}
 
+	deadLetters := false
+	for target := range b.DeadLetterQueues() {
+		deadLetters = deadLetters || SameTopic(target, q.Name)
+	}
+
 	type result struct {
 		sent time.Time
 		err  error
 	}
 	results := eachShard(b.QueueOf(q), func(shard *Queue) result {
-		sent, err := b.Consumer.SentBefore(ctx, shard.spec, limit)
+		sent, err := b.Consumer.SentBefore(ctx, shard.spec, limit, deadLetters)
 		return result{sent, err}
 	})
 	for _, r := range results {

@@ -17,7 +17,7 @@ func (s *Service) PublishedBefore(ctx context.Context, name string, limit time.T
 	case !ok:
 		return time.Time{}, catalog.ErrNotFound
 	case delivery.Stage == entry.OwnConsumer:
-		return s.opts.Consumer.SentBefore(ctx, s.subscriptionSpec(&q), limit)
+		return s.opts.Consumer.SentBefore(ctx, s.subscriptionSpec(&q), limit, false)
 	case delivery.Stage != entry.Cursor:
 		return time.Time{}, errors.New("the subscription is being converted after an upgrade")
 	}
