@@ -46,7 +46,7 @@ func (s *Server) getQueueAttributes(ctx context.Context, c *call, r *api.GetQueu
 	add(api.AttrCreated, strconv.FormatInt(q.Created, 10))
 	add(api.AttrModified, strconv.FormatInt(max(q.Modified, q.Created), 10))
 	if want.Has(definition.Attribute) {
-		add(definition.Attribute, definitionOf(&q.Queue))
+		add(definition.Attribute, s.definitionOf(ctx, &q.Queue))
 	}
 	if want.Has(api.AttrVisible) || want.Has(api.AttrNotVisible) || want.Has(api.AttrDelayed) {
 		counts, err := s.broker.RecentCounts(ctx, q)
@@ -61,8 +61,11 @@ func (s *Server) getQueueAttributes(ctx context.Context, c *call, r *api.GetQueu
 }
 
 // definitionOf returns the value of YdbDefinition.
-func definitionOf(q *catalog.Queue) string {
+func (s *Server) definitionOf(ctx context.Context, q *catalog.Queue) string {
 	d := definition.Queue{Attributes: q.Attributes, ExistingTopic: q.IDSalt == 0}
+	if len(q.Attributes)+len(q.Tags) == 0 {
+		d.UnusedConsumer = s.opts.Catalog.AltersOnUse(ctx, q)
+	}
 	if q.FIFO {
 		d.DeduplicationScope = q.DeduplicationScope
 	}

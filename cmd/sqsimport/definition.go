@@ -42,12 +42,13 @@ func (e *endpoint) readDefinition(ctx context.Context, queueURL string, effectiv
 		return nil, fmt.Errorf("decoding %s: %w", definition.Attribute, err)
 	}
 
-	set := slices.DeleteFunc(migrate.TopicSettings(), func(key string) bool { return defined.Attributes[key] == "" })
-	if len(set) == 0 {
+	settings, err := e.namedAttributes(ctx, &queueURL, migrate.TopicSettings()...)
+	maps.Copy(effective, settings)
+
+	// Unless the queue has set one, they serve only a note. A topic that cannot be described must not end the import then.
+	if !slices.ContainsFunc(migrate.TopicSettings(), func(key string) bool { return defined.Attributes[key] != "" }) {
 		return defined, nil
 	}
-	settings, err := e.namedAttributes(ctx, &queueURL, set...)
-	maps.Copy(effective, settings)
 	return defined, err
 }
 

@@ -70,6 +70,9 @@ func run(ctx context.Context, flags *migrate.Flags, stdout, stderr io.Writer) er
 		plan.Topics = nil
 		plan.Notef("SNS topics are not imported, because they cannot be read: %.400q", err.Error())
 	}
+	if !flags.Messages {
+		plan.DropUnusedConsumers()
+	}
 	if flags.Messages && len(plan.Topics) > 0 {
 		plan.Notef("--messages creates only queues at --to; to create the topics, start sqsgate with the printed configuration")
 	}

@@ -60,6 +60,19 @@ func (c *Catalog) keepUnread(ctx context.Context, e *entry, wait time.Duration) 
 	c.reportShortfall(ctx, &e.Queue, t)
 }
 
+// AltersOnUse reports whether a CreateQueue, a declaration or a receive is known to give a consumer that may be another
+// application's an availability period.
+func (c *Catalog) AltersOnUse(ctx context.Context, q *Queue) bool {
+	if !c.mayBeForeign(q) {
+		return false
+	}
+
+	e := &entry{Queue: *q}
+	own, _ := c.needOf(e) // The attributes were valid when they were recorded.
+	t, err := c.server.Describe(ctx, q.Topic)
+	return err == nil && e.isOn(t) && ydb.SupportsAvailability(t) && own.needsRepair(t)
+}
+
 // needsRepair reports whether the topic removes unread messages too early, and may be given an availability period.
 // That period would let a topic exceed the storage limit that its owner has chosen.
 func (n need) needsRepair(t *Ydb_Topic.DescribeTopicResult) bool {

@@ -179,9 +179,11 @@ func (c *Catalog) NoteReceive(q *Queue) {
 
 // noteUse records that a client uses the queue, and reports whether that permits a repair for the first time.
 func (c *Catalog) noteUse(q *Queue) bool {
-	mayBeForeign := q.IDSalt == 0 && q.Consumer != c.opts.Consumer
-	return mayBeForeign && c.watch.use(q)
+	return c.mayBeForeign(q) && c.watch.use(q)
 }
+
+// mayBeForeign reports whether the queue has a named consumer on another application's topic.
+func (c *Catalog) mayBeForeign(q *Queue) bool { return q.IDSalt == 0 && q.Consumer != c.opts.Consumer }
 
 // watchRetention runs the checks that are due, until ctx ends.
 func (c *Catalog) watchRetention(ctx context.Context) {

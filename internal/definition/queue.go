@@ -9,6 +9,9 @@ type Queue struct {
 	Attributes map[string]string `json:"attributes,omitempty"`
 	// ExistingTopic means that the queue's topic is not known to have been created by this deployment.
 	ExistingTopic bool `json:"existing_topic,omitempty"`
+	// UnusedConsumer means that the queue has no settings, and that its declaration would alter its consumer. No client
+	// has then created it or received from it, unless the gateway may not alter the topic.
+	UnusedConsumer bool `json:"unused_consumer,omitempty"`
 	// DeduplicationScope is the scope that a FIFO queue was created with, and still uses.
 	DeduplicationScope string `json:"deduplication_scope,omitempty"`
 }

@@ -12,7 +12,7 @@ import (
 type SavedQueue struct {
 	Name string
 	Tags map[string]string
-	// Effective has the values that GetQueueAttributes returns. It needs only those TopicSettings that may have been set.
+	// Effective has the values that GetQueueAttributes returns. It may lack the TopicSettings if none was set.
 	Effective map[string]string
 	// Definition is nil if the source's release does not report one.
 	Definition *definition.Queue
@@ -46,9 +46,9 @@ func (p *Plan) AddSaved(source SavedQueue) {
 		p.Notef("queue %q: it reads an existing topic or changefeed; if another application owns that, restore it before you apply the file", q.Name)
 	}
 
-	// A count is enough to make any consumer a queue, but only its declaration lets the gateway alter it.
-	unconfigured := len(source.Definition.Attributes)+len(source.Tags) == 0
-	if source.Definition.ExistingTopic && unconfigured && strings.Contains(q.Name, "@") {
+	// DropUnusedConsumers handles the consumers that are known to be unused.
+	mayBeUnused := len(source.Definition.Attributes)+len(source.Tags) == 0 && !source.Definition.UnusedConsumer
+	if source.Definition.ExistingTopic && mayBeUnused && strings.Contains(q.Name, "@") {
 		p.Notef("queue %q: if its consumer is another application's, remove it from the file, because a declared consumer gets an availability period", q.Name)
 	}
 }

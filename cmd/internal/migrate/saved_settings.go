@@ -3,6 +3,7 @@ package migrate
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"sqsgate/gateway/api"
 )
@@ -23,11 +24,42 @@ func (p *Plan) reconcileTopics() {
 	p.Queues = nil
 	for _, topic := range topics {
 		queues := queuesOf[topic]
+		p.noteUnsetSettings(topic, queues)
 		for _, q := range queues {
 			p.dropOutdatedSettings(q, len(queues) > 1)
 			p.dropUnshardableSettings(q)
 		}
 		p.Queues = append(p.Queues, p.creatorFirst(topic, queues)...)
+	}
+}
+
+// noteUnsetSettings lists the settings of the deployment's own topic that none of its queues has set, if they may come
+// from a deleted queue. Most defaults depend on the server, so only two signs count: the queue with the topic's
+// name is gone, or no queue explains the minimum of partitions.
+func (p *Plan) noteUnsetSettings(topic string, queues []*Queue) {
+	saved := queues[0].Saved
+	if saved == nil || saved.Definition == nil || saved.Definition.ExistingTopic {
+		return
+	}
+
+	minimum := api.QueueInt(saved.Effective, api.AttrMinActivePartitions)
+	named := slices.ContainsFunc(queues, func(q *Queue) bool { return q.Name == topic })
+	explained := slices.ContainsFunc(queues, func(q *Queue) bool {
+		return q.Attributes[api.AttrMinActivePartitions] != "" || q.shards() >= minimum
+	})
+	if named && explained {
+		return
+	}
+
+	var unset []string
+	for _, key := range TopicSettings() {
+		isSet := slices.ContainsFunc(queues, func(q *Queue) bool { return q.Attributes[key] != "" })
+		if !isSet && saved.Effective[key] != "" {
+			unset = append(unset, key+"="+saved.Effective[key])
+		}
+	}
+	if len(unset) > 0 {
+		p.Notef("the YDB topic %q has values that none of its queues has set, so add those that you need: %.400q", topic, strings.Join(unset, " "))
 	}
 }
 
