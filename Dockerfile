@@ -4,7 +4,7 @@ COPY go.mod go.sum ./
 RUN go mod download
 COPY . .
 ARG TARGETOS TARGETARCH
-RUN GOOS=$TARGETOS GOARCH=$TARGETARCH make install DESTDIR=/out && mkdir /out/data
+RUN GOOS=$TARGETOS GOARCH=$TARGETARCH make install BUILDFLAGS=-trimpath PGO=cmd/sqsgate/bench.pgo DESTDIR=/out && mkdir /out/data
 
 FROM scratch
 COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/

@@ -19,7 +19,7 @@ ACTIONLINT ?= $(or $(shell command -v actionlint),$(TOOLS)/actionlint)
 ##@ Packaging and deployment
 
 .PHONY: install
-install: optimized ## install the three programs and shell completion under PREFIX (/usr/local), staged in DESTDIR
+install: build ## install the three programs and shell completion under PREFIX (/usr/local), staged in DESTDIR
 	mkdir -p "$(DEST)/bin" "$(DEST)/share/bash-completion/completions" "$(DEST)/share/zsh/site-functions" "$(DEST)/share/fish/vendor_completions.d"
 	install -m 755 bin/sqsgate bin/sqsload bin/sqsimport "$(DEST)/bin"
 	install -m 644 deploy/completions/sqsgate.bash "$(DEST)/share/bash-completion/completions/sqsgate"
