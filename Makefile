@@ -47,7 +47,7 @@ build: ## build bin/sqsgate, bin/sqsload and bin/sqsimport
 	$(PLAIN_BUILD) $(PROGRAMS)
 
 .PHONY: optimized
-optimized: ## build them with profile-guided optimization, as install and the benchmarks do
+optimized: ## build them with profile-guided optimization, as for the packages, the image and the benchmarks
 	$(OPTIMIZED_BUILD) $(PROGRAMS)
 
 .PHONY: clean
@@ -181,6 +181,7 @@ fuzz-short: ## run every fuzz test for FUZZTIME (5s)
 GATEWAYS ?= 1
 e2e: build ## test the built binary in every deployment; GATEWAYS=3 spreads the requests over three gateways; YDB_PROFILE (26.1) is the profile of a separate topicd, or none
 	SQSGATE_E2E_GATEWAYS=$(GATEWAYS) $(if $(YDB_PROFILE),SQSGATE_E2E_PROFILE=$(YDB_PROFILE)) SQSGATE_BIN=$(CURDIR)/bin/sqsgate $(PLAIN_TEST) -tags e2e -count=1 -timeout 20m ./e2e/...
+	$(PLAIN_TEST) -tags e2e -run '^TestSignedByOldSDK$$' ./gateway/sigv4
 
 .PHONY: e2e-released
 RELEASES ?= ae50e20a cc37f734 f6a11395

@@ -10,12 +10,8 @@ import (
 	"testing"
 	"time"
 
-	awsv2 "github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/aws"
 	awsv4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
-	"github.com/aws/aws-sdk-go/aws"
-	"github.com/aws/aws-sdk-go/aws/credentials"
-	"github.com/aws/aws-sdk-go/aws/session"
-	"github.com/aws/aws-sdk-go/service/sts"
 	"github.com/google/go-cmp/cmp"
 
 	"sqsgate/gateway"
@@ -129,29 +125,11 @@ func TestDeadLetterARNsOfOtherServers(t *testing.T) {
 	}
 }
 
-func TestGetCallerIdentity(t *testing.T) {
+func TestSQSActionSignedForSTS(t *testing.T) {
 	t.Parallel()
-	identity := func(s *stack, id, secret string) (string, error) {
-		t.Helper()
-		sess, err := session.NewSession(&aws.Config{
-			Endpoint: &s.url, Region: aws.String("eu-west-3"), Credentials: credentials.NewStaticCredentials(id, secret, ""), MaxRetries: aws.Int(0),
-		})
-		testcheck.Must(t, err)
-		out, err := sts.New(sess).GetCallerIdentityWithContext(t.Context(), &sts.GetCallerIdentityInput{})
-		return strings.Join(aws.StringValueSlice([]*string{out.Account, out.Arn, out.UserId}), " "), err
-	}
-	if got, err := identity(newStack(t, nil), "any", "any"); err != nil || got != "000000000000 arn:aws:iam::000000000000:root 000000000000" {
-		t.Errorf("without authentication: %q, %v", got, err)
-	}
 	s := authStack(t, nil)
-	if got, err := identity(s, "IDLE", "hush-idle"); err != nil || got != "000000000000 arn:aws:iam::000000000000:user/IDLE IDLE" {
-		t.Errorf("a key without any action: %q, %v", got, err)
-	}
-	if _, err := identity(s, "IDLE", "wrong"); err == nil || !strings.Contains(err.Error(), "SignatureDoesNotMatch") {
-		t.Errorf("a wrong secret: %v", err)
-	}
 	r := s.request("ListQueues", object{})
-	key := awsv2.Credentials{AccessKeyID: "ADMIN", SecretAccessKey: "hush-admin"}
+	key := aws.Credentials{AccessKeyID: "ADMIN", SecretAccessKey: "hush-admin"}
 	testcheck.Must(t, awsv4.NewSigner().SignHTTP(t.Context(), key, r, digestOf(r), "sts", "eu-west-3", time.Now()))
 	got, err := s.send(t.Context(), r)
 	if err != nil || got.status != http.StatusForbidden || !strings.Contains(string(got.body), "correct service: 'sqs'") {

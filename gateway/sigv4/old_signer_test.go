@@ -1,3 +1,5 @@
+//go:build e2e
+
 package sigv4
 
 import (
@@ -11,7 +13,7 @@ import (
 	oldv4 "github.com/aws/aws-sdk-go/aws/signer/v4"
 )
 
-// The signer of the last SDK that speaks the Query protocol.
+// The signer of the last SDK that speaks the Query protocol. `make e2e` runs this test, because it compiles that SDK anyway.
 func TestSignedByOldSDK(t *testing.T) {
 	v := testVerifier(t)
 	signer := oldv4.NewSigner(credentials.NewStaticCredentials(testID, testSecret, "token/+="))
