@@ -42,16 +42,8 @@ func (c *Consumer) Depth(ctx context.Context, spec Spec) (Depth, error) {
 	// Try the cheapest source first: the open queue, then the summary of a closed one, and then the journal.
 	q, closed := c.lookUpAny(&spec)
 	if q != nil {
-		s, err := q.summarize(ctx, nil)
-		if err != nil {
-			d, _ := s.depth() // It is an estimate after ErrBroken.
+		if d, ok, err := q.depth(ctx); ok || err != nil {
 			return d, err
-		}
-		for _, o := range q.assignment.serving() {
-			o.wrote(s.extents[o.partition].end - 1) // LoadedDepth learns what others have written.
-		}
-		if d, ok := s.depth(); ok {
-			return d, nil
 		}
 	}
 
@@ -83,6 +75,31 @@ func (c *Consumer) Depth(ctx context.Context, spec Spec) (Depth, error) {
 	}
 	d, _ := s.depth() // The age is unknown only if the topic lost the messages meanwhile.
 	return d, nil
+}
+
+// DepthIfOpen returns the depth of an open queue from memory and the topic's offsets. Unlike Depth, it reads no
+// messages. It returns false if the queue is not open, has loaded none of its messages, or cannot be counted.
+func (c *Consumer) DepthIfOpen(ctx context.Context, spec Spec) (Depth, bool) {
+	q, _ := c.lookUpAny(&spec)
+	if q == nil {
+		return Depth{}, false
+	}
+
+	d, ok, err := q.depth(ctx)
+	return d, ok && err == nil
+}
+
+// depth returns false if there are messages but none of them has been read yet. With ErrBroken, it returns an estimate.
+func (q *Queue) depth(ctx context.Context) (Depth, bool, error) {
+	s, err := q.summarize(ctx, nil)
+	if err == nil {
+		for _, o := range q.assignment.serving() {
+			o.wrote(s.extents[o.partition].end - 1) // LoadedDepth learns what others have written.
+		}
+	}
+
+	d, ok := s.depth()
+	return d, ok, err
 }
 
 // LoadedDepth returns the depth of an open queue from memory, without a call to the server. It
