@@ -18,8 +18,8 @@ import (
 
 // sendsChart is the data of a queue's chart of sends. A gap reads as 0.
 type sendsChart struct {
-	Time, In, Rejected, Capacity []float64
-	Splits                       [][2]int64
+	Time, In, Rejected, Capacity, Visible []float64
+	Splits                                [][2]int64
 }
 
 func (v *visitor) sendsChart(queue string) (c sendsChart) {

@@ -109,7 +109,10 @@ func TestConsolePromisesNoGrowthAfterABurst(t *testing.T) {
 		url := s.create("q.fifo", object{"FifoQueue": "true", writeSpeed: "14000"})
 		s.sendBatches(t, url, "", 3*time.Second, time.Second/2)
 		elapse(t, 15*time.Second)
-		s.visit(console.Options{}).see(http.StatusOK, "/ui/queues/q.fifo", "The throttling has paused.")
+
+		v := s.visit(console.Options{})
+		v.see(http.StatusOK, "/ui/queues/q.fifo", "Sends were throttled in the last minute. Only a lasting load splits a partition")
+		v.see(http.StatusOK, "/ui/", "Recently throttled Only a lasting load splits a partition")
 	})
 }
 

@@ -104,7 +104,7 @@ func TestConsoleShowsAFIFOQueueAtItsRate(t *testing.T) {
 		send(1, 10) // Some are rejected.
 		v.see(http.StatusOK, "/ui/", atMaximum)
 		elapse(t, time.Minute)
-		if page := v.see(http.StatusOK, "/ui/"); strings.Contains(page, "Throttled") {
+		if page := v.see(http.StatusOK, "/ui/"); strings.Contains(page, "at its maximum") {
 			t.Error("the queue is still throttled after an idle minute")
 		}
 		send(64, 5) // None is rejected, as at a gateway that does not own the queue.

@@ -368,7 +368,7 @@ func TestConsoleChartsAQueueWithoutKeepingItOpen(t *testing.T) {
 		v := s.visit(console.Options{})
 		u := s.create("q", nil)
 		s.create("unused", nil)
-		v.see(http.StatusOK, "/ui/health") // Without a visit, only counts from memory are sampled.
+		v.see(http.StatusOK, "/ui/health") // Without a visit, only open queues are counted.
 		elapse(t, 5*time.Second)           // Act between two samples.
 		consume := func(n int) {
 			for _, m := range s.messages(u, object{"MaxNumberOfMessages": n}) {
@@ -387,7 +387,7 @@ func TestConsoleChartsAQueueWithoutKeepingItOpen(t *testing.T) {
 		}
 		var series struct{ Visible, In, Out []float64 }
 		testcheck.Must(t, json.Unmarshal([]byte(v.attribute("/ui/queues/q", "data-series")), &series))
-		if got, want := fmt.Sprint(series), "{[5 10 15 20 20] [0 1 1 1 0] [0 0.5 0.5 0.5 0]}"; got != want {
+		if got, want := fmt.Sprint(series), "{[0 5 10 15 20 20] [0 1 1 1 1 0] [0 0 0.5 0.5 0.5 0]}"; got != want {
 			t.Errorf("the series are %s, want %s", got, want)
 		}
 		v.see(http.StatusOK, "/ui/queues/q/partitions", "0 split", "1 active child of 0", "2 active child of 0")

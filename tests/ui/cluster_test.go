@@ -28,6 +28,7 @@ func TestCluster(t *testing.T) {
 	b.see("header", "Read-only")
 	b.await(`/Owner of shard 0 (first Owner of shard 1 second|second Owner of shard 1 first)/.test(` + textOf("dl") + `)`)
 	b.await(`!document.querySelector("main :is(button:not([data-copy]), input:not([type=hidden]), select, textarea):enabled")`)
+	b.see("#counted-by", "starting with gateway “second”.")
 	b.inspect("read-only")
 	b.follow(200, "header [href$=health]")
 	b.see("#gateways tbody th", "first this gateway second")

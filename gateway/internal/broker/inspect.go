@@ -83,9 +83,19 @@ func (b *Broker) hasReachableOwner(key string) bool {
 
 // LoadedDepth returns the depth of a queue from memory, or false if that is not enough.
 func (b *Broker) LoadedDepth(ctx context.Context, q *catalog.Queue) (consumer.Depth, bool) {
+	return sumDepths(ctx, q, b.Consumer.LoadedDepth)
+}
+
+// DepthIfOpen returns the depth of a queue from memory and the topic's offsets, or false if that is not enough.
+func (b *Broker) DepthIfOpen(ctx context.Context, q *catalog.Queue) (consumer.Depth, bool) {
+	return sumDepths(ctx, q, b.Consumer.DepthIfOpen)
+}
+
+// sumDepths adds up the shards of a queue. It returns false if one of them cannot be counted.
+func sumDepths(ctx context.Context, q *catalog.Queue, count func(context.Context, consumer.Spec) (consumer.Depth, bool)) (consumer.Depth, bool) {
 	var shards []outcome
 	for spec := range identities(q) {
-		d, ok := b.Consumer.LoadedDepth(ctx, *spec)
+		d, ok := count(ctx, *spec)
 		if !ok {
 			return consumer.Depth{}, false
 		}
@@ -129,6 +139,16 @@ func (b *Broker) IsOpen(q *catalog.Queue) bool {
 	return false
 }
 
+// AllShardsOpen reports whether the whole queue is open on this gateway.
+func (b *Broker) AllShardsOpen(q *catalog.Queue) bool {
+	for spec := range identities(q) {
+		if !b.Consumer.Open(*spec) {
+			return false
+		}
+	}
+	return true
+}
+
 // InUse reports whether this gateway has a queue open or is writing to it.
 func (b *Broker) InUse(q *catalog.Queue) bool { return b.IsOpen(q) || b.Pool.Figures(q.Topic) != nil }
 
@@ -170,6 +190,22 @@ func (b *Broker) ShardOwners(q *catalog.Queue) (names []string) {
 		}
 	}
 	return names
+}
+
+// OtherOwners returns the sorted names of the other gateways that own a queue or some of its shards.
+func (b *Broker) OtherOwners(q *catalog.Queue) (names []string) {
+	if !b.Clustered() {
+		return nil
+	}
+
+	for spec := range identities(q) {
+		if name := b.Homes.Home(spec.Key()); name != "" && !b.Homes.Here(spec.Key()) {
+			names = append(names, name)
+		}
+	}
+
+	slices.Sort(names)
+	return slices.Compact(names)
 }
 
 // Owns reports whether this gateway owns a queue or its first shard. One that is cut off from the others owns none,

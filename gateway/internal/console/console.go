@@ -59,7 +59,7 @@ func New(opts Options, extension Extension) (*Console, error) {
 	c.route()
 	queues := struct {
 		counter
-		reporter
+		Extension
 	}{opts.Gateway, extension}
 	c.sampler = newSampler(queues, opts.Catalog.ServerTime)
 	return c, nil

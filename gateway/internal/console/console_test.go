@@ -22,7 +22,7 @@ import (
 // busyQueues is a counter of queues that are all in use. Those in loaded can be counted in memory.
 type busyQueues struct {
 	queues, serverCalls atomic.Int64
-	loaded              bool
+	loaded, open        bool
 }
 
 func (b *busyQueues) All(yield func(*catalog.Queue) bool) {
@@ -55,6 +55,13 @@ func (b *busyQueues) LoadedDepth(context.Context, *catalog.Queue) (consumer.Dept
 	return consumer.Depth{}, b.loaded
 }
 
+func (b *busyQueues) AllShardsOpen(*catalog.Queue) bool { return b.open }
+
+func (b *busyQueues) DepthIfOpen(context.Context, *catalog.Queue) (consumer.Depth, bool) {
+	b.serverCalls.Add(1)
+	return consumer.Depth{}, b.open
+}
+
 func TestSamplingIsBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		queues := new(busyQueues)
@@ -83,7 +90,7 @@ func TestSamplingIsBounded(t *testing.T) {
 	})
 }
 
-func TestSamplingCallsTheServerOnlyAfterAVisit(t *testing.T) {
+func TestClosedQueuesAreCountedOnlyAfterAVisit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		queues := new(busyQueues)
 		queues.queues.Store(1)

@@ -22,7 +22,8 @@ type growth struct {
 	splits []split
 
 	totals       map[uint64]writes.Totals // the latest of each process
-	rejected     uint32                   // by all processes; it wraps around
+	accepted     uint32                   // by all processes; it wraps around
+	rejected     uint32                   // likewise
 	messageBytes float64                  // the average of the latest sends; 0 if unknown
 }
 
@@ -56,6 +57,7 @@ func (g *growth) count(reports []writes.Report) (senders []uint64) {
 		senders = append(senders, report.Process)
 	}
 
+	g.accepted += uint32(messages)
 	if messages > 0 && bytes > 0 {
 		g.messageBytes = float64(bytes) / float64(messages)
 	}
@@ -98,6 +100,7 @@ func (g *growth) observe(layout writes.Layout, now int64, current bool) (timed b
 
 // fill sets the fields of a sample that describe the sends.
 func (g *growth) fill(s *sample) {
+	s.accepted = g.accepted
 	s.rejected = g.rejected
 	s.active = uint32(g.layout.Active)
 	if g.messageBytes > 0 {
@@ -105,7 +108,7 @@ func (g *growth) fill(s *sample) {
 	}
 }
 
-// addWrites records reports on the sends to a queue. complete means that the queue's owners were asked too.
+// addWrites records reports on the sends to a queue. complete means that no other process is being followed.
 func (h *history) addWrites(key queueKey, reports []writes.Report, complete bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -21,13 +21,17 @@ const (
 	maxRateSpan = 3 * time.Minute
 )
 
-// sample is the depth of a queue at one time.
+// sample is the depth of a queue and the totals of its sends at one time.
 type sample struct {
 	at      int64 // ms since 1970
 	written int64 // consumer.Depth.Written
 	// The counts saturate, and oldest is the age in seconds.
 	visible, inFlight, delayed, oldest uint32
 
+	// sendsOnly means that the queue was not counted, so written and the counts are unknown.
+	sendsOnly bool
+
+	accepted     uint32  // see growth
 	rejected     uint32  // see growth
 	active       uint32  // partitions; 0 if unknown
 	atWriteSpeed float32 // the messages per second that a partition's write speed allows; 0 if unknown

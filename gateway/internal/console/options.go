@@ -70,6 +70,9 @@ type Gateway interface {
 // Extension has the further methods of the Gateway. That interface is released, so it cannot get them.
 type Extension interface {
 	reporter
+	openCounter
+	// OtherOwners returns the names of the other gateways that own a queue or some of its shards.
+	OtherOwners(q *catalog.Queue) []string
 	// Send runs SendMessage as Call does, and Publish runs sns:Publish as CallSNS does. Both also return what has
 	// become of the message.
 	Send(r *http.Request, record audit.Event, params map[string]any) (operator.SendOutcome, error)
@@ -87,9 +90,18 @@ type reporter interface {
 	DepthAndWrites(ctx context.Context, q *catalog.Queue) (consumer.Depth, []writes.Report, error)
 }
 
+// openCounter counts the queues that are open on this gateway, and reads no messages.
+type openCounter interface {
+	// AllShardsOpen uses only memory.
+	AllShardsOpen(q *catalog.Queue) bool
+	// DepthIfOpen asks the topic server for offsets. It returns false if those and memory are not enough.
+	DepthIfOpen(ctx context.Context, q *catalog.Queue) (consumer.Depth, bool)
+}
+
 // source is what the sampler reads.
 type source interface {
 	counter
+	openCounter
 	reporter
 }
 

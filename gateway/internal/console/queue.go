@@ -95,6 +95,8 @@ type queueOverview struct {
 	Series     string   // JSON for the charts
 	Attributes []attributeGroup
 	URL        string
+	// OtherOwners names the other gateways that own the queue or its shards.
+	OtherOwners []string
 }
 
 // MustDrain reports whether further partitions would let new messages overtake those in the queue.
@@ -119,7 +121,7 @@ func (c *Console) queueView(_ context.Context, r *http.Request, p *page) error {
 	series, err := json.Marshal(seriesOf(c.sampler.points(key), c.sampler.splits(key), c.limitsOf(&q)))
 	p.Data = queueOverview{
 		queueStats: c.sampler.stats(key), Scaling: c.scalingOf(&q), Series: string(series),
-		Attributes: attributeGroups(p), URL: c.queueURL(r, q.Name),
+		Attributes: attributeGroups(p), URL: c.queueURL(r, q.Name), OtherOwners: c.extension.OtherOwners(&q),
 	}
 	p.Suggestions = c.suggestions(r, func(other *catalog.Queue) bool { return other.Topic != q.Topic && other.FIFO == q.FIFO })
 	return err

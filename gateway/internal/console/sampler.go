@@ -33,7 +33,8 @@ const (
 //   - every sampleInterval from memory, if the queue is in use on this gateway or was viewed within
 //     chartSpan;
 //   - at its owner, within the limits above, if memory is not enough for such a queue, because it
-//     has a long backlog or no receiver on this gateway;
+//     has a long backlog or no receiver on this gateway. Without a recent visit, sampleUnwatched
+//     applies instead;
 //   - with each live update of a page that shows it;
 //   - otherwise only while the list of queues is shown, as sweepMaxAge describes.
 //
@@ -44,6 +45,7 @@ type sampler struct {
 	*history
 	counter source
 	visited atomic.Int64 // when a page was last shown, steady ns
+	usage   usage        // as of the latest round; only rounds access it
 
 	batches, sweeps, describes, describeSweeps chan struct{} // slots
 
@@ -60,6 +62,7 @@ func newSampler(c source, serverTime func() time.Time) *sampler {
 		batches: make(chan struct{}, maxBatches), sweeps: make(chan struct{}, 1),
 		describes: make(chan struct{}, maxBatches), describeSweeps: make(chan struct{}, 1),
 	}
+	s.usage.at = time.Now()
 	s.lifetime, s.cancel = context.WithCancel(context.Background())
 	s.running.Go(func() {
 		tick := time.NewTicker(sampleInterval)
@@ -86,9 +89,13 @@ func (s *sampler) close() {
 // visit notes that a page is shown.
 func (s *sampler) visit() { s.visited.Store(clock.Steady(time.Now())) }
 
-// round samples the queues that have a chart, and forgets deleted queues. It calls the topic server
-// only if the console was visited recently, because those calls use the database's quotas.
+// round samples the queues that have a chart, and forgets deleted queues. It has messages read
+// only if the console was visited recently, because that uses the database's quotas.
 func (s *sampler) round(ctx context.Context) {
+	watched := time.Since(clock.FromSteady(s.visited.Load())) < chartSpan
+	previous := s.usage
+	s.usage = usage{at: time.Now(), topics: make(map[string]bool)}
+
 	exists := make(map[queueKey]bool)
 	var stored []*catalog.Queue
 	for q := range s.counter.All {
@@ -98,16 +105,29 @@ func (s *sampler) round(ctx context.Context) {
 		throttledAt, _ := s.counter.LastThrottled(q)
 		s.noteThrottling(key, throttledAt)
 
-		if ctx.Err() != nil || !s.follows(key, s.counter.InUse(q)) {
+		inUse := s.counter.InUse(q)
+		if inUse {
+			s.usage.topics[q.Topic] = true
+		}
+		if ctx.Err() != nil || !s.follows(key, inUse) {
 			continue
 		}
-		s.addWrites(key, []writes.Report{s.counter.OwnWrites(q)}, false)
+
+		own := s.counter.OwnWrites(q)
+		if hasSends(own) && !previous.topics[q.Topic] {
+			s.beginSends(key, own.Process, time.Since(previous.at))
+		}
+
+		// Without visits the owners are not asked. Their old totals would turn into a peak at the next visit.
+		s.addWrites(key, []writes.Report{own}, !watched)
 		if !s.countLoaded(ctx, q) {
 			stored = append(stored, q)
 		}
 	}
 	s.keep(exists)
-	if time.Since(clock.FromSteady(s.visited.Load())) >= chartSpan {
+
+	if !watched {
+		s.sampleUnwatched(ctx, stored)
 		return
 	}
 	stored = s.due(stored, storedInterval-time.Second)

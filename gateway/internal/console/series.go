@@ -44,14 +44,17 @@ func seriesOf(points []sample, splits []split, l limits) map[string][]any {
 
 	var previous sample
 	for _, s := range points {
-		values := []any{s.visible, s.inFlight, s.delayed, s.oldest, l.capacity(s)}
-		if r, known := ratesBetween(previous, s); known {
-			rejected := float64(s.rejected-previous.rejected) / s.since(previous).Seconds()
-			values = append(values, float32(r.In), float32(r.Out), float32(rejected))
-		} else if previous.at != 0 && s.since(previous) > maxRateSpan {
+		flow := flowBetween(previous, s)
+		if flow == nil && previous.at != 0 && s.since(previous) > maxRateSpan {
 			add(previous.at + sampleInterval.Milliseconds())
 		}
-		add(s.at, values...)
+
+		values := []any{s.visible, s.inFlight, s.delayed, s.oldest}
+		if s.sendsOnly {
+			clear(values)
+		}
+		values = append(values, l.capacity(s))
+		add(s.at, append(values, flow...)...)
 		previous = s
 	}
 
@@ -59,4 +62,28 @@ func seriesOf(points []sample, splits []split, l limits) map[string][]any {
 		series["splits"] = append(series["splits"], [2]int64{s.at / 1000, s.active})
 	}
 	return series
+}
+
+// flowBetween returns the values of the lines "in", "out" and "rejected", or nil if all are unknown. Unless both samples
+// have the topic's offsets, "in" has only the reported sends.
+func flowBetween(from, to sample) []any {
+	span := to.since(from)
+	if from.at == 0 || span <= 0 {
+		return nil
+	}
+	perSecond := func(n uint32) float32 { return float32(float64(n) / span.Seconds()) }
+	rejected := perSecond(to.rejected - from.rejected)
+
+	if from.sendsOnly || to.sendsOnly {
+		if span > maxRateSpan {
+			return nil
+		}
+		return []any{perSecond(to.accepted - from.accepted), nil, rejected}
+	}
+
+	r, known := ratesBetween(from, to)
+	if !known {
+		return nil
+	}
+	return []any{float32(r.In), float32(r.Out), rejected}
 }

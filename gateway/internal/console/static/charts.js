@@ -19,6 +19,7 @@
   const size = (element) => ({ width: element.clientWidth, height: kinds[element.dataset.chart].marked ? 220 : 170 });
   // A young history is stretched, but to no less than two minutes.
   const span = (from, to) => to == null ? [null, null] : [Math.max(to - 3600, Math.min(from, to - 120)), to];
+  const hasFewValues = (u, series) => u.data[series].filter((value) => value != null).length < 4;
 
   const allSeries = () => JSON.parse(document.getElementById("live").dataset.series);
 
@@ -53,7 +54,7 @@
         { ...axis, size: 48, ...steps && { incrs: steps }, grid: { stroke: color("--line"), width: 1 }, values: (u, values) => values.map(format) },
       ],
       series: [{}, ...lines.map(([, label, name, more]) => ({
-        label, width: 1.75, stroke: color(name), fill: color(name, "14"), points: { show: (u) => u.data[0].length < 4, size: 5, fill: color(name) },
+        label, width: 1.75, stroke: color(name), fill: color(name, "14"), points: { show: hasFewValues, size: 5, fill: color(name) },
         // Without a cursor, the legend shows the latest value.
         value: (u, value, series, at) => (value = at == null ? u.data[series].at(-1) : value) == null ? "–" : format(value),
         ...more,

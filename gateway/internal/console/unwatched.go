@@ -1,0 +1,96 @@
+package console
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"sqsgate/gateway/catalog"
+	"sqsgate/internal/writes"
+)
+
+// usage is the topics that this gateway had in use at one time. Its totals of sends to any other topic were zero.
+type usage struct {
+	at     time.Time
+	topics map[string]bool
+}
+
+func hasSends(r writes.Report) bool { return r.Totals != writes.Totals{} }
+
+// sampleUnwatched samples queues that cannot be counted in memory, and reads no messages. It counts up to
+// storedPerRound open queues with the help of their offsets. Of the others, it records only this gateway's sends.
+func (s *sampler) sampleUnwatched(ctx context.Context, queues []*catalog.Queue) {
+	ctx, cancel := context.WithTimeout(ctx, describeTimeout)
+	defer cancel()
+
+	var counting sync.WaitGroup
+	started := 0
+	for _, q := range queues {
+		if started == storedPerRound || !s.counter.AllShardsOpen(q) {
+			s.sampleSends(q)
+			continue
+		}
+
+		started++
+		counting.Go(func() { s.sampleOpen(ctx, q) })
+	}
+	counting.Wait()
+}
+
+func (s *sampler) sampleOpen(ctx context.Context, q *catalog.Queue) {
+	d, ok := s.counter.DepthIfOpen(ctx, q)
+	if !ok {
+		s.sampleSends(q)
+		return
+	}
+
+	s.addWrites(keyOfQueue(q), []writes.Report{s.counter.OwnWrites(q)}, false)
+	s.add(keyOfQueue(q), d, nil)
+}
+
+// sampleSends leaves a gap if this gateway has sent nothing, because others may have.
+func (s *sampler) sampleSends(q *catalog.Queue) {
+	own := s.counter.OwnWrites(q)
+	if !hasSends(own) {
+		return
+	}
+
+	s.addWrites(keyOfQueue(q), []writes.Report{own}, false)
+	s.addSends(keyOfQueue(q))
+}
+
+// addSends adds a point without a depth to a queue's chart.
+func (h *history) addSends(key queueKey) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if c := h.charts[key]; c != nil {
+		c.add(h.record(key).growth.sampleAt(h.serverTime()))
+	}
+}
+
+// beginSends records that a process had sent nothing some time ago, so that the chart includes its first sends.
+// A chart with a recent point includes them anyway.
+func (h *history) beginSends(key queueKey, process uint64, ago time.Duration) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	c := h.charts[key]
+	if c == nil {
+		return
+	}
+
+	g := &h.record(key).growth
+	first := g.sampleAt(h.serverTime().Add(-ago))
+	if n := len(c.points); n > 0 && first.since(c.points[n-1]) <= storedInterval {
+		return
+	}
+
+	g.totals = map[uint64]writes.Totals{process: {}}
+	c.add(first)
+}
+
+// sampleAt returns a sample without a depth.
+func (g *growth) sampleAt(at time.Time) sample {
+	s := sample{at: at.UnixMilli(), sendsOnly: true}
+	g.fill(&s)
+	return s
+}
