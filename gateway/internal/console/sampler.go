@@ -105,15 +105,14 @@ func (s *sampler) round(ctx context.Context) {
 		throttledAt, _ := s.counter.LastThrottled(q)
 		s.noteThrottling(key, throttledAt)
 
-		inUse := s.counter.InUse(q)
-		if inUse {
+		own := s.counter.OwnWrites(q)
+		if hasSends(own) {
 			s.usage.topics[q.Topic] = true
 		}
-		if ctx.Err() != nil || !s.follows(key, inUse) {
+		if ctx.Err() != nil || !s.follows(key, s.counter.InUse(q)) {
 			continue
 		}
 
-		own := s.counter.OwnWrites(q)
 		if hasSends(own) && !previous.topics[q.Topic] {
 			s.beginSends(key, own.Process, time.Since(previous.at))
 		}

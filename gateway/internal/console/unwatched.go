@@ -9,7 +9,7 @@ import (
 	"sqsgate/internal/writes"
 )
 
-// usage is the topics that this gateway had in use at one time. Its totals of sends to any other topic were zero.
+// usage is the topics for which this gateway had totals of sends at one time.
 type usage struct {
 	at     time.Time
 	topics map[string]bool

@@ -19,7 +19,7 @@ type throttledQueues struct {
 }
 
 func (q *throttledQueues) report(process uint64, perSecond int64) writes.Report {
-	seconds := int64(time.Since(q.began).Seconds())
+	seconds := max(0, int64(time.Since(q.began).Seconds()))
 	return writes.Report{Process: process, Totals: writes.Totals{Rejected: perSecond * seconds}}
 }
 
@@ -54,6 +54,23 @@ func TestUnwatchedSamplingIsBounded(t *testing.T) {
 			if want := "[<nil> 1 1 1] [<nil> <nil> <nil> <nil>]"; got != want {
 				t.Errorf("queue %s has the rejections and depths %s, want %s", q.Name, got, want)
 			}
+		}
+	})
+}
+
+// A queue can be in use without sends or points, for example if only some of its shards are open.
+func TestFirstSendsToAQueueInUseAreCharted(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		queues := &throttledQueues{began: time.Now().Add(time.Minute)}
+		queues.queues.Store(1)
+		s := newSampler(queues, time.Now)
+		defer s.close()
+
+		time.Sleep(time.Minute + sampleInterval + time.Second) //nolint:forbidigo // virtual time
+
+		rejected := seriesOf(s.points(queueKey{name: "0"}), nil, limits{})["rejected"]
+		if got, want := fmt.Sprint(rejected), "[<nil> 1]"; got != want {
+			t.Errorf("the rates are %s, want %s", got, want)
 		}
 	})
 }
