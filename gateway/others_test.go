@@ -20,6 +20,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/types/known/anypb"
 	"google.golang.org/protobuf/types/known/durationpb"
+	"google.golang.org/protobuf/types/known/emptypb"
 
 	"sqsgate/codec"
 	"sqsgate/consumer/journal"
@@ -446,6 +447,12 @@ func TestRemovedConsumer(t *testing.T) {
 
 // External changes to a topic do not disturb its queue.
 func TestAlteredTopic(t *testing.T) {
+	// An important consumer cannot keep the availability period that the gateway has given it.
+	important := &Ydb_Topic.AlterConsumer{
+		Name: defaultConsumer, SetImportant: new(true),
+		AvailabilityPeriodAction: &Ydb_Topic.AlterConsumer_ResetAvailabilityPeriod{ResetAvailabilityPeriod: new(emptypb.Empty)},
+	}
+
 	inBubble(t, parts{}, func(t *testing.T, s *stack) {
 		s.makeTopic("/local/orders", 1, defaultConsumer)
 		u, sent := s.url4("orders"), 0
@@ -455,7 +462,7 @@ func TestAlteredTopic(t *testing.T) {
 				SetMinActivePartitions: new(int64(3)),
 			}},
 			"retention":        {SetRetentionPeriod: durationpb.New(48 * time.Hour)},
-			"important":        {AlterConsumers: []*Ydb_Topic.AlterConsumer{{Name: defaultConsumer, SetImportant: new(true)}}},
+			"important":        {AlterConsumers: []*Ydb_Topic.AlterConsumer{important}},
 			"another consumer": {AddConsumers: []*Ydb_Topic.Consumer{{Name: "reader"}}},
 			"autopartitioning": {AlterPartitioningSettings: &Ydb_Topic.AlterPartitioningSettings{
 				SetMaxActivePartitions: new(int64(10)),
