@@ -8,10 +8,11 @@ import (
 const (
 	// readaheadCredit bounds the bytes of messages in flight to an owner.
 	readaheadCredit = 4 << 20
-	// aheadBytes and aheadMessages bound how far an owner reads ahead while it has deliverable
-	// messages. The larger limit applies.
-	aheadBytes    = 64 << 20
-	aheadMessages = 32
+	// aheadBytes bounds how far an owner reads ahead while it has deliverable messages.
+	aheadBytes = 64 << 20
+	// Without room in the cache, it still reads minAheadMessages or minAheadBytes ahead, whichever is less.
+	minAheadMessages = 32
+	minAheadBytes    = 512 << 10
 	// firstAverage is the assumed size of messages until the first is read. Read credit cannot be
 	// taken back, so a higher guess would load and cache many times the small messages that are wanted.
 	firstAverage = 128
@@ -97,14 +98,11 @@ func (pl *partitionLoop) want() int64 {
 	return min(want, ahead-queued)
 }
 
-// ahead returns how many deliverable messages of the given size the cache should hold. Under a read quota, a body
-// that does not fit uses the quota twice.
+// ahead returns how many deliverable messages of the given size the cache should hold. A body that does not fit is read twice.
 func (pl *partitionLoop) ahead(size int64) int64 {
-	messages := aheadBytes / size
-	if pl.opts.ReadQuota {
-		messages = min(messages, pl.bodies.Room()/2/(size+bodies.MessageOverhead))
-	}
-	return max(aheadMessages, messages)
+	fitting := pl.bodies.Room() / 2 / (size + bodies.MessageOverhead)
+	least := max(1, min(minAheadMessages, minAheadBytes/size))
+	return max(least, min(fitting, aheadBytes/size))
 }
 
 // read grants the readahead as much as the machine wants to load.
