@@ -1,6 +1,7 @@
 package bodies
 
 import (
+	"maps"
 	"math"
 	"slices"
 )
@@ -53,7 +54,24 @@ func (s *Share) Trim(now int64, order func() Order) (evicted []int64) {
 		s.loans = nil
 		s.renewed = now
 	}
+	if ordered != nil {
+		s.compact()
+	}
 	return evicted
+}
+
+// compact replaces a map that evictions have left half empty. The Cache is not charged for its free entries, and each
+// Share would keep enough of them for a whole response. s.mu is held.
+func (s *Share) compact() {
+	count := len(s.messages)
+	if s.peak <= retainedEntries || count > s.peak/2 || count > maxRanked {
+		return
+	}
+
+	messages := make(map[int64]entry, count)
+	maps.Copy(messages, s.messages)
+	s.messages = messages
+	s.peak = count
 }
 
 // Shrinking reports whether the last Trim has left work to the next.

@@ -1,0 +1,37 @@
+package bodies
+
+import (
+	"runtime"
+	"testing"
+
+	"sqsgate/internal/ydb"
+)
+
+// Each Share gets a response of the size of the whole Cache, and keeps a small part of it.
+func TestEvictedMessagesLeaveNoMemoryBehind(t *testing.T) {
+	const shares, count = 20, 4000
+	heap := func() int64 {
+		var m runtime.MemStats
+		runtime.GC()
+		runtime.ReadMemStats(&m)
+		return int64(m.HeapAlloc)
+	}
+
+	before := heap()
+	c := New(count * MessageOverhead)
+	for range shares {
+		response := make([]ydb.Message, count)
+		for i := range response {
+			response[i].Offset = int64(i)
+		}
+
+		s := open(c)
+		s.Put(0, s.Arrived(response), all)
+		s.Trim(0, byOffset)
+	}
+
+	if used := heap() - before; used > 3*c.Limit() {
+		t.Errorf("a cache of %d bytes uses %d", c.Limit(), used)
+	}
+	runtime.KeepAlive(c)
+}
