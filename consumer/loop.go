@@ -88,7 +88,7 @@ func (o *owner) newLoop(ctx context.Context, spawn func(func(context.Context))) 
 		over:    func() bool { return ctx.Err() != nil },
 		source:  o.env.client.source(o.partition),
 		random:  o.env.client.random(o.partition),
-		bodies:  o.env.cache.Open(o.mailbox.poke),
+		bodies:  o.env.cache.OpenYielding(o.mailbox.poke, o.needsNoBodies),
 		average: firstAverage,
 	}
 	pl.mover = mover{

@@ -54,6 +54,7 @@ func (pl *partitionLoop) call(now int64, c *call) {
 		return
 	}
 
+	pl.demand.note()
 	for i, in := range c.inputs {
 		if response := pl.input(now, in); response != nil {
 			c.take(i, response)

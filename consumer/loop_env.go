@@ -77,6 +77,7 @@ type loopEnv struct {
 	window    *dedup.Window
 	pace      *snapshotPace
 	waits     *waitList
+	demand    *demand
 	unused    func() bool // reports whether no client has needed the queue lately
 
 	misplacedWarning *sync.Once

@@ -36,6 +36,7 @@ type Queue struct {
 	ownership    *ownership
 	window       *dedup.Window // used by FIFO queues only
 	waits        *waitList
+	demand       demand
 	pendingMoves *pendingMoves
 	memory       *budget
 	aside        *asideBudget

@@ -60,6 +60,7 @@ func newQueue(c *Consumer, spec Spec) *Queue {
 		window:           queue.window,
 		pace:             new(snapshotPace),
 		waits:            queue.waits,
+		demand:           &queue.demand,
 		unused:           queue.unused,
 		misplacedWarning: new(sync.Once),
 		opts:             queue.opts,

@@ -11,6 +11,8 @@ type Cache struct {
 	limit int64
 	used  atomic.Int64
 	level atomic.Int64 // the size to which the largest Shares had to shrink when the limit was last exceeded
+	// idleLevel is the same for the idle Shares.
+	idleLevel atomic.Int64
 
 	mu     sync.Mutex
 	shares map[*Share]struct{}
@@ -20,6 +22,7 @@ type Cache struct {
 func New(limit int64) *Cache {
 	c := &Cache{limit: limit, shares: make(map[*Share]struct{})}
 	c.level.Store(limit)
+	c.idleLevel.Store(limit)
 	return c
 }
 
@@ -32,7 +35,12 @@ func (c *Cache) Used() int64 { return c.used.Load() }
 // Open returns an empty Share, which the caller must Close. shrink is called when another Share needs some of its room.
 // It must call Trim, or cause that soon.
 func (c *Cache) Open(shrink func()) *Share {
-	s := &Share{cache: c, shrink: shrink, messages: make(map[int64]entry), index: make(index)}
+	return c.OpenYielding(shrink, func() bool { return false })
+}
+
+// OpenYielding returns a Share that yields its room to the others whenever idle returns true. idle must not use the Cache.
+func (c *Cache) OpenYielding(shrink func(), idle func() bool) *Share {
+	s := &Share{cache: c, shrink: shrink, idle: idle, messages: make(map[int64]entry), index: make(index)}
 	s.quota.Store(noQuota)
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -61,15 +69,42 @@ func (c *Cache) balance(caller *Share) {
 func (c *Cache) setQuotas() (above []*Share) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	sizes := make([]int64, 0, len(c.shares))
+
+	var active, idle class
 	for s := range c.shares {
-		if size := s.used.Load(); size > 0 {
-			sizes = append(sizes, size)
+		size := s.used.Load()
+		switch {
+		case size == 0:
+		case s.idle():
+			idle.add(s, size)
+		default:
+			active.add(s, size)
 		}
 	}
-	level := fairLevel(sizes, c.limit)
+
+	level := fairLevel(active.sizes, c.limit)
+	idleLevel := fairLevel(idle.sizes, max(0, c.limit-active.total))
 	c.level.Store(level)
-	for s := range c.shares {
+	c.idleLevel.Store(idleLevel)
+	return append(active.cutTo(level), idle.cutTo(idleLevel)...)
+}
+
+// class is a set of Shares that divide some room equally.
+type class struct {
+	shares []*Share
+	sizes  []int64 // in any order
+	total  int64
+}
+
+func (c *class) add(s *Share, size int64) {
+	c.shares = append(c.shares, s)
+	c.sizes = append(c.sizes, size)
+	c.total += size
+}
+
+// cutTo gives a quota to the Shares that exceed a level, and returns them.
+func (c *class) cutTo(level int64) (above []*Share) {
+	for _, s := range c.shares {
 		if s.used.Load() > level {
 			s.quota.Store(level)
 			above = append(above, s)

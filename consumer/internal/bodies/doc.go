@@ -5,6 +5,7 @@
 // Cache has room. Beyond that, two rules apply:
 //
 //   - The room is divided by max-min fairness: the largest Shares shrink to a common size, and smaller ones keep all.
+//     Idle Shares divide only what is left after that.
 //   - A Share evicts the messages that are needed last, by the Order that its user supplies. A very large one
 //     does that in steps, so that the time for one call of Trim does not grow with the limit.
 //

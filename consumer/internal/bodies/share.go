@@ -13,6 +13,7 @@ const noQuota = -1
 type Share struct {
 	cache  *Cache
 	shrink func()
+	idle   func() bool
 	used   atomic.Int64 // bytes charged to the cache, including the responses that have arrived
 	quota  atomic.Int64 // bytes that Trim must shrink it to, or noQuota
 
@@ -193,7 +194,11 @@ func (s *Share) dropBelow(offset int64) {
 // Room estimates the bytes that the Share could hold, including those that it has.
 func (s *Share) Room() int64 {
 	c := s.cache
-	return max(c.limit-c.used.Load()+s.used.Load(), c.level.Load())
+	level := c.level.Load()
+	if idleLevel := c.idleLevel.Load(); idleLevel < level && s.idle() {
+		level = idleLevel
+	}
+	return max(c.limit-c.used.Load()+s.used.Load(), level)
 }
 
 // Close frees the Share, which stays empty afterwards.

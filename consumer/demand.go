@@ -1,0 +1,29 @@
+package consumer
+
+import (
+	"sync/atomic"
+	"time"
+
+	"sqsgate/internal/clock"
+)
+
+// demandTime is how long after a receive or a move a queue keeps its full share of the body cache.
+const demandTime = 30 * time.Second
+
+// demand records whether anything takes messages from a queue. Counts and sends open a queue too, but need no bodies.
+type demand struct {
+	last atomic.Int64 // steady ns; 0 = never
+}
+
+func (d *demand) note() { d.last.Store(clock.Steady(time.Now())) }
+
+func (d *demand) isRecent() bool {
+	last := d.last.Load()
+	return last != 0 && time.Since(clock.FromSteady(last)) < demandTime
+}
+
+// needsNoBodies reports whether the partition has no receivers, moves or deliveries. Any goroutine may call it.
+func (o *owner) needsNoBodies() bool {
+	env := o.env
+	return !env.demand.isRecent() && !env.spec.keptOpen() && !env.waits.waiting() && !o.status().busy
+}
