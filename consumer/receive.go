@@ -15,6 +15,7 @@ import (
 // If ctx ends early, the messages are returned and the error is ErrUnavailable. Other errors include
 // ErrQueueGone, ErrOverLimit and ErrBusy.
 func (q *Queue) Receive(ctx context.Context, r ReceiveRequest) ([]Received, error) {
+	q.demand.note() // The first partitions read ahead while the others open.
 	got, err := q.receive(ctx, r)
 	if len(got) > 0 {
 		q.deliveries.Add(1)
