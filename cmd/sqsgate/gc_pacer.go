@@ -1,9 +1,9 @@
 package main
 
 import (
+	"math"
 	"runtime"
 	"runtime/debug"
-	"runtime/metrics"
 	"sync"
 )
 
@@ -32,42 +32,50 @@ func gcPercent(live, scanned int64) int {
 	return int(min(max(100*headroom/max(live, 1), minGCPercent), defaultGCPercent))
 }
 
-// gcPacer sets GOGC after each collection.
+// gcPacer sets GOGC and the runtime's memory limit after each collection.
 type gcPacer struct {
+	budget memoryBudget
+
 	mu      sync.Mutex
 	percent int
+	limit   int64
 	stopped bool
 }
 
-// paceGC applies gcPercent until the returned function is called.
-func paceGC() (stop func()) {
-	p := &gcPacer{percent: defaultGCPercent}
+// paceGC applies gcPercent and the budget until the returned function is called.
+func paceGC(budget memoryBudget) (stop func()) {
+	p := &gcPacer{budget: budget, percent: defaultGCPercent, limit: math.MaxInt64}
 	p.adjust()
 	return func() {
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		p.stopped = true
-		p.set(defaultGCPercent)
+		p.set(defaultGCPercent, math.MaxInt64)
 	}
 }
 
-// adjust sets GOGC, and arranges to be called again after the next collection.
+// adjust sets both, and arranges to be called again after the next collection.
 func (p *gcPacer) adjust() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.stopped {
 		return
 	}
-	samples := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/scan/total:bytes"}}
-	metrics.Read(samples)
-	p.set(gcPercent(int64(samples[0].Value.Uint64()), int64(samples[1].Value.Uint64())))
+
+	use := readMemoryUse()
+	p.set(gcPercent(use.live, use.scanned), p.budget.limit(use))
+
 	// The object is garbage at once. It is too large to share a block of the tiny allocator.
 	runtime.AddCleanup(new([32]byte), (*gcPacer).adjust, p)
 }
 
-func (p *gcPacer) set(percent int) {
+func (p *gcPacer) set(percent int, limit int64) {
 	if percent != p.percent { // SetGCPercent stops the world.
 		p.percent = percent
 		debug.SetGCPercent(percent)
+	}
+	if limit != p.limit {
+		p.limit = limit
+		debug.SetMemoryLimit(limit)
 	}
 }

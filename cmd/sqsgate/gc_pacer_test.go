@@ -42,14 +42,14 @@ func TestPaceGC(t *testing.T) {
 		t.Fatalf("GOGC stays at %d", percent())
 	}
 	cache := make([]byte, smallHeap) // never touched
-	stop := paceGC()
+	stop := paceGC(memoryBudget{})
 	await(true)
 	stop()
 	runtime.GC()
 	if percent() != defaultGCPercent {
 		t.Errorf("GOGC is %d after the end", percent())
 	}
-	defer paceGC()()
+	defer paceGC(memoryBudget{})()
 	await(true)
 	runtime.KeepAlive(cache)
 	await(false)

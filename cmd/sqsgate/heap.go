@@ -9,21 +9,21 @@ import (
 // and with --ydb the live heap is about 6 MiB, which a thousand sends double.
 const heapReserve = 32 << 20
 
-// reserveHeap allocates a ballast and paces the collector until the returned function is called.
+// reserveHeap allocates a ballast and paces the collector for the available bytes until the returned function is called.
 // The ballast is never touched, so it takes no physical memory. If GOGC is set, reserveHeap does nothing.
 //
-// GOMEMLIMIT is meant for the real heap, so it rules out the ballast. The pacing stays, because the heap would otherwise
-// grow right up to that limit, which does not cover all memory of the process.
-func reserveHeap() (free func()) {
+// GOMEMLIMIT is meant for the real heap, so it rules out the ballast and any other limit. The pacing stays, because the heap
+// would otherwise grow right up to that limit, which does not cover all memory of the process.
+func reserveHeap(available int64) (free func()) {
 	if os.Getenv("GOGC") != "" {
 		return func() {}
 	}
 	if os.Getenv("GOMEMLIMIT") != "" {
-		return paceGC()
+		return paceGC(memoryBudget{})
 	}
 
 	reserve := make([]byte, heapReserve)
-	stop := paceGC()
+	stop := paceGC(memoryBudget{available: available, ballast: heapReserve})
 	return func() {
 		stop()
 		runtime.KeepAlive(reserve)

@@ -43,7 +43,7 @@ func drainTime(cfg config.Config) time.Duration {
 func (p *process) supervise(ctx context.Context, cfg config.Config, reread func(*commandLine) (config.Config, error),
 	work func(context.Context, *slog.Logger, <-chan config.Config) error,
 ) error {
-	defer reserveHeap()()
+	defer reserveHeap(availableMemory(cfg.AvailableMemory))()
 	lines := newAsyncLog(p.stderr)
 	defer lines.close()
 	level := new(slog.LevelVar)
