@@ -118,6 +118,7 @@ func (s *summary) addTally(partition int64, t *tally) {
 	s.until = min(s.until, t.until)
 	s.extents[partition] = t.extent
 	s.backlog = s.backlog || t.backlog
+	s.notePartial(partition, t)
 }
 
 func (c *Counts) add(o Counts) {

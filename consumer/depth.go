@@ -60,7 +60,7 @@ func (c *Consumer) Depth(ctx context.Context, spec Spec) (Depth, error) {
 		}
 	}
 
-	s, err := stored.summarize(ctx, partitions)
+	s, err := stored.summarize(ctx, partitions, closed.partialUnder(spec.Settings))
 	if err != nil {
 		return Depth{}, err
 	}

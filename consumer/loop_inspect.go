@@ -40,6 +40,16 @@ type tally struct {
 	extent  extent
 	oldest  int64 // sent time of the oldest loaded message, ms; 0 if none is loaded
 	backlog bool  // the owner has stopped reading ahead
+	// partial means that reading has stopped before the end. The rest counts as visible, and so do later messages.
+	partial bool
+}
+
+// extendedTo returns a copy of a partial tally that includes the messages below offset end.
+func (t *tally) extendedTo(end int64) *tally {
+	extended := *t
+	extended.extent.end = max(t.extent.end, end)
+	extended.counts.Visible += extended.extent.end - t.extent.end
+	return &extended
 }
 
 // take counts the messages of a partition that ends at offset end.
@@ -59,6 +69,7 @@ func (o *owner) count(start, end int64) *tally {
 		pl.input(now, lease.Input{Kind: lease.Sweep, Upto: min(start, end)})
 		t.take(pl.machine, end)
 		t.backlog = pl.want() == 0
+		t.partial = t.backlog && !pl.awaitsInheritance && pl.machine.Cursor() < end
 		if !t.backlog && pl.machine.Cursor() < end {
 			t.until = now // the messages that are being loaded may be delayed or expired
 		}

@@ -31,6 +31,8 @@ const (
 	// storedValidity is how long such a count is reused while the offsets do not change. It
 	// corrects a count that raced with the last requests at a previous owner.
 	storedValidity = 5 * time.Minute
+	// backlogValidity replaces it for a backlog that has been counted again, because each count reads a blob.
+	backlogValidity = time.Hour
 )
 
 // storedQueue reads a queue from its topic and journal. It is not safe for concurrent use.
@@ -46,8 +48,8 @@ func (c *Consumer) newStoredQueue(spec *Spec) *storedQueue {
 	return &storedQueue{newRules(spec, &c.opts), c.newTopicClient(spec)}
 }
 
-// summarize counts the messages of the queue.
-func (q *storedQueue) summarize(ctx context.Context, partitions map[int64]*PartitionOverview) (summary, error) {
+// summarize counts the messages of the queue. earlier has the partial tallies of the last count.
+func (q *storedQueue) summarize(ctx context.Context, partitions map[int64]*PartitionOverview, earlier map[int64]*tally) (summary, error) {
 	s := newSummary(q.rules)
 	s.stored = true
 	s.until = q.now() + storedValidity.Milliseconds()
@@ -69,7 +71,7 @@ func (q *storedQueue) summarize(ctx context.Context, partitions map[int64]*Parti
 	g.SetLimit(storedReaders)
 	for _, p := range unfinished {
 		g.Go(func() error {
-			t, err := q.count(ctx, p)
+			t, err := q.count(ctx, p, earlier[p.ID])
 			if err != nil {
 				return fmt.Errorf("counting partition %d of %s: %w", p.ID, q.rules.Topic, err)
 			}
@@ -92,8 +94,16 @@ func (q *storedQueue) describeJournal(ctx context.Context, partitions map[int64]
 	return q.client.locateRecords(ctx, ydb.PartitionCount(described), slices.Collect(maps.Keys(partitions)))
 }
 
-// count counts the messages of one partition.
-func (q *storedQueue) count(ctx context.Context, p *PartitionOverview) (*tally, error) {
+// count counts the messages of one partition. It reads nothing if earlier, a partial tally or nil, still holds.
+func (q *storedQueue) count(ctx context.Context, p *PartitionOverview, earlier *tally) (*tally, error) {
+	validity := storedValidity
+	if earlier != nil && max(p.Start, p.Committed) <= earlier.extent.first {
+		if q.now() < earlier.until {
+			return earlier.extendedTo(p.End), nil
+		}
+		validity = backlogValidity
+	}
+
 	stored, err := q.recoverPartition(ctx, p)
 	if err != nil {
 		return nil, err
@@ -104,6 +114,8 @@ func (q *storedQueue) count(ctx context.Context, p *PartitionOverview) (*tally, 
 	stored.machine.Step(stored.now(), lease.Input{Kind: lease.Sweep})
 	t := new(tally)
 	t.take(stored.machine, stored.end)
+	t.partial = stored.headIsFull() && stored.machine.Cursor() < stored.end
+	t.until = min(t.until, q.now()+validity.Milliseconds())
 	return t, nil
 }
 
@@ -159,20 +171,27 @@ type storedPartition struct {
 
 // loadHead loads messages until it has enough.
 func (p *storedPartition) loadHead(ctx context.Context) error {
-	began := time.Now()
+	var began time.Time
 	since := millis(p.queue.liveSince(p.now()))
 	enough := false
 	err := p.queue.client.random(p.id).Since(ctx, p.machine.Cursor(), p.end, since, func(m *ydb.Message) bool {
+		if began.IsZero() {
+			began = time.Now() // The first response is used, however long it took.
+		}
 		p.loadOne(m)
-		spent := p.bytes > headBytes || p.delayedBytes > headDelayedBytes || time.Since(began) > headTimeout
-		full := p.machine.Counts().Visible >= headMessages
-		enough = (spent || full) && p.machine.Oldest() != 0
+		spent := p.headIsFull() || time.Since(began) > headTimeout
+		enough = spent && p.machine.Oldest() != 0
 		return !enough
 	})
 	if err == nil && !enough {
 		p.machine.Step(p.now(), lease.Input{Kind: lease.Gap, Upto: p.end})
 	}
 	return err
+}
+
+// headIsFull reports whether a bound on the messages or bytes to load is reached.
+func (p *storedPartition) headIsFull() bool {
+	return p.bytes > headBytes || p.delayedBytes > headDelayedBytes || p.machine.Counts().Visible >= headMessages
 }
 
 func (p *storedPartition) loadOne(m *ydb.Message) {

@@ -25,6 +25,7 @@ type summary struct {
 	counts      Counts
 	until       int64            // when the first message expires or becomes visible, ms
 	extents     map[int64]extent // by partition; shared between copies
+	partial     map[int64]*tally // the partial tallies as they were taken, by partition; shared between copies
 	oldest      int64            // sent time of the oldest message that was read, ms; 0 if there is none
 	backlog     bool             // some partition may hold more messages than its owner knows of
 	stored      bool             // it was taken from the journal and the topic, while the queue was closed
@@ -87,15 +88,20 @@ func (c *Consumer) countClosed(ctx context.Context, r *topicClient, s summary, p
 	if s.settings != r.Settings || now >= s.until {
 		return s, false
 	}
-	arrivals := int64(0)
+
+	grown := false
+	arrivals := int64(0) // that must be read
 	for id, p := range partitions {
 		e := s.extents[id]
 		if max(p.Start, p.Committed) > e.first {
 			return s, false // the topic's retention or another reader has removed messages
 		}
-		arrivals += max(0, p.End-e.end)
+		grown = grown || p.End > e.end
+		if s.partial[id] == nil {
+			arrivals += max(0, p.End-e.end)
+		}
 	}
-	if arrivals == 0 {
+	if !grown {
 		return s, true
 	}
 	if arrivals > maxArrivals || s.addArrivals(ctx, r, partitions, now) != nil {
@@ -110,7 +116,7 @@ func (c *Consumer) countClosed(ctx context.Context, r *topicClient, s summary, p
 	return s, true
 }
 
-// addArrivals reads and counts the messages after the summary's extents. now is in ms since the epoch.
+// addArrivals counts the messages after the summary's extents. now is in ms since the epoch.
 func (s *summary) addArrivals(ctx context.Context, r *topicClient, partitions map[int64]*PartitionOverview, now int64) error {
 	ctx, cancel := context.WithTimeout(ctx, arrivalsTimeout)
 	defer cancel()
@@ -118,6 +124,12 @@ func (s *summary) addArrivals(ctx context.Context, r *topicClient, partitions ma
 	var headers headerReader
 	for id, p := range partitions {
 		e := s.extents[id]
+		s.extents[id] = extent{e.first, max(e.end, p.End)}
+		if s.partial[id] != nil {
+			s.counts.Visible += max(0, p.End-e.end)
+			continue
+		}
+
 		err := r.random(id).Since(ctx, e.end, p.End, time.Time{}, func(m *ydb.Message) bool {
 			_, h := headers.peek(m)
 			sent := m.WriteTime
@@ -134,9 +146,30 @@ func (s *summary) addArrivals(ctx context.Context, r *topicClient, partitions ma
 		if err != nil {
 			return err
 		}
-		s.extents[id] = extent{e.first, max(e.end, p.End)}
 	}
 	return nil
+}
+
+// notePartial keeps the tally of a partition if it is partial.
+func (s *summary) notePartial(partition int64, t *tally) {
+	if !t.partial {
+		return
+	}
+
+	if s.partial == nil {
+		s.partial = make(map[int64]*tally)
+	}
+	kept := *t
+	kept.inspection = nil
+	s.partial[partition] = &kept
+}
+
+// partialUnder returns the partial tallies if they were taken under the given settings. s may be nil.
+func (s *summary) partialUnder(settings Settings) map[int64]*tally {
+	if s == nil || s.settings != settings {
+		return nil
+	}
+	return s.partial
 }
 
 // noteSent records the sent time of a counted message, in ms. It ignores 0.
