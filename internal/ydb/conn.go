@@ -29,7 +29,7 @@ func newConn(database string, cc grpc.ClientConnInterface, l *link) *Conn {
 	limiter := &schemaLimiter{ClientConnInterface: cc}
 	return &Conn{
 		database: database,
-		topics:   topicClient{Ydb_Topic_V1.NewTopicServiceClient(limiter), cc},
+		topics:   topicClient{TopicServiceClient: Ydb_Topic_V1.NewTopicServiceClient(limiter), cc: cc},
 		scheme:   Ydb_Scheme_V1.NewSchemeServiceClient(limiter),
 		tables:   Ydb_Table_V1.NewTableServiceClient(cc),
 		limiter:  limiter,
@@ -40,7 +40,8 @@ func newConn(database string, cc grpc.ClientConnInterface, l *link) *Conn {
 // topicClient is the generated client together with its connection, for the methods that it lacks.
 type topicClient struct {
 	Ydb_Topic_V1.TopicServiceClient
-	cc grpc.ClientConnInterface
+	cc    grpc.ClientConnInterface
+	bound ReadBound
 }
 
 // Topics returns the topic service. The caller must check the status in each response, because a

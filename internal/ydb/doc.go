@@ -22,7 +22,7 @@
 //     response does not prove it. They fail with [ErrUnconfirmed], which [Repeat] retries.
 //   - [CommitSession] commits a consumer's offsets in named partitions, and reads no messages.
 //   - [Reader] reads a partition from an offset, without a consumer. The caller's grants limit
-//     its bytes in flight. [Source] uses it to read single messages and ranges.
+//     its bytes in flight, and a [ReadBound] those of many Readers. [Source] uses it to read single messages and ranges.
 //   - [OpenWriter], [SendWrite] and [ReceiveWrite] implement the write session of one producer
 //     in one partition.
 //   - Every wait has a limit and fails with [ErrNoResponse]: unary calls of a Conn, the opening of
@@ -40,8 +40,8 @@
 //     alter that lost to a concurrent one.
 //   - [TopicID] and [SameTopic] distinguish a topic from a later one at its path.
 //
-// Within this module, the package imports only internal/ondemand, internal/repeats and
-// internal/retry. It is the only user of ydb-go-sdk, its credential libraries and grpchan.
+// Within this module, the package imports only internal/ondemand, internal/repeats, internal/retry and
+// internal/turns. It is the only user of ydb-go-sdk, its credential libraries and grpchan.
 //
 // # Goroutines
 //

@@ -66,6 +66,8 @@ type ReadRequest struct {
 	// Idle reports that nobody needs messages at present, so that a silent session is not
 	// probed. It must not block. Nil means never.
 	Idle func() bool
+	// Bound makes large reads wait for their turns.
+	Bound ReadBound
 }
 
 // Reader is one read session. A session that stops responding fails with ErrNoResponse.
@@ -76,9 +78,10 @@ type Reader struct {
 	session int64
 	start   int64
 	end     int64
+	gate    gate
 
 	next      atomic.Int64 // see Position
-	credit    atomic.Int64 // bytes granted and not used
+	credit    atomic.Int64 // bytes granted and not used, without those that gate withholds
 	granted   atomic.Int64 // bytes granted but not yet sent to the server
 	statusDue atomic.Bool  // a status request is to be sent
 	emptiedTo atomic.Int64 // the partition was seen empty with this end
@@ -124,6 +127,8 @@ func OpenReader(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, req
 	r.next.Store(max(r.req.Offset, r.start))
 	r.expected.Store(r.end)
 	r.littleAfter.Store(-1)
+	r.gate.messageBytes = req.Bound.MessageBytes
+	r.gate.endSeen = time.Now()
 	r.sender = ondemand.New(r.sendRequests)
 	r.watch(ctx, topics, time.Since(began))
 	r.watchGaps(ctx, topics)
@@ -207,26 +212,15 @@ func (r *Reader) Bounds() (start, end int64) { return r.start, r.end }
 // Position is the offset below which Read returns no more messages.
 func (r *Reader) Position() int64 { return r.next.Load() }
 
-// Credit returns the bytes that were granted and not used. It is negative after a response that
-// exceeded them. While it is positive and messages are left, the server has a read in flight, which it
-// charges to the read quota even if the Reader is closed.
-func (r *Reader) Credit() int64 { return r.credit.Load() }
-
 // ExpectMessages declares that a message passes ReadRequest.Since, so that the session fails if the
 // server sends none.
 func (r *Reader) ExpectMessages() { r.filtering = false }
-
-// Grant allows the server to send this many more bytes. It does not block.
-func (r *Reader) Grant(bytes int64) {
-	r.credit.Add(bytes)
-	r.granted.Add(bytes)
-	r.sender.Wake()
-}
 
 // sendRequests is the only sender once the session is open. It has its own goroutine because
 // the receiver must never block in a send: the server may itself be blocked sending the reason
 // why it is ending the session.
 func (r *Reader) sendRequests() {
+	r.checkTurn()
 	if bytes := r.granted.Swap(0); bytes != 0 {
 		_ = r.stream.Send(&Ydb_Topic.StreamReadMessage_FromClient{ // Read reports the failure
 			ClientMessage: &Ydb_Topic.StreamReadMessage_FromClient_ReadRequest{
@@ -257,6 +251,7 @@ func statusRequest(partitionSession int64) *Ydb_Topic.StreamReadMessage_FromClie
 // skipping messages that the server still stores.
 func (r *Reader) Read() (messages []Message, cost int64, err error) {
 	for r.ended == nil {
+		r.Processed()
 		r.watchdog.Waiting()
 		msg, err := receiveRead(r.stream)
 		if err := r.watchdog.Heard(err); err != nil {
@@ -271,7 +266,7 @@ func (r *Reader) Read() (messages []Message, cost int64, err error) {
 		case msg.GetPartitionSessionStatusResponse() != nil:
 			err = r.noteStatus(msg.GetPartitionSessionStatusResponse())
 		case msg.GetEndPartitionSession() != nil:
-			err = r.noteEnd(msg.GetEndPartitionSession())
+			err = r.noteSplit(msg.GetEndPartitionSession())
 		case msg.GetStopPartitionSessionRequest() != nil:
 			err = ErrReadStopped
 		}
@@ -286,8 +281,8 @@ func (r *Reader) Read() (messages []Message, cost int64, err error) {
 	return nil, 0, r.ended
 }
 
-// noteEnd handles the end of a split partition. The server does not say at which offset that is.
-func (r *Reader) noteEnd(end *Ydb_Topic.StreamReadMessage_EndPartitionSession) error {
+// noteSplit handles the end of a split partition. The server does not say at which offset that is.
+func (r *Reader) noteSplit(end *Ydb_Topic.StreamReadMessage_EndPartitionSession) error {
 	held, err := r.checkEmptied()
 	if err != nil {
 		r.ended = err
@@ -305,6 +300,7 @@ func (r *Reader) noteEnd(end *Ydb_Topic.StreamReadMessage_EndPartitionSession) e
 func (r *Reader) take(response *Ydb_Topic.StreamReadMessage_ReadResponse) (messages []Message, cost int64, err error) {
 	messages = flatten(response)
 	cost = response.GetBytesSize()
+	r.noteResponse(len(messages), cost)
 	r.credit.Add(-cost)
 	for len(messages) > 0 && messages[0].Offset < r.next.Load() {
 		messages = messages[1:] // in flight when they were reported as removed
@@ -360,6 +356,7 @@ func (r *Reader) Upto(end int64, visit func(*Message) (more bool)) error {
 // Close ends the session and waits for its goroutines. A Read in progress fails.
 func (r *Reader) Close() {
 	r.cancel()
+	r.gate.close()
 	r.watchdog.Stop()
 	if r.firstData != nil {
 		r.firstData.Stop()

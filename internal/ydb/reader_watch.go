@@ -28,6 +28,7 @@ func (r *Reader) watch(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClie
 			return retention{}, err
 		}
 		r.noteSize(held)
+		r.noteMessageBytes(held)
 		if held.start >= held.end {
 			r.emptiedTo.Store(held.end)
 		}
@@ -76,6 +77,10 @@ func (r *Reader) requestStatus() {
 func (r *Reader) noteStatus(status *Ydb_Topic.StreamReadMessage_PartitionSessionStatusResponse) error {
 	end := status.GetPartitionOffsets().GetEnd()
 	r.expected.Store(end)
+	if r.noteEnd() {
+		return nil // The session was not silent.
+	}
+
 	if max(r.next.Load(), r.emptiedTo.Load()) >= end {
 		r.overdrawn.Store(false)
 		r.stalled = time.Time{}

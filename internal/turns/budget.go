@@ -1,0 +1,132 @@
+package turns
+
+import (
+	"maps"
+	"slices"
+	"sort"
+	"sync"
+	"time"
+)
+
+// pruneInterval is how often a Budget forgets the topics and partitions that are no longer read.
+const pruneInterval = time.Minute
+
+// Read describes a read that needs a turn.
+type Read struct {
+	Topic     string
+	Partition int64
+	// Bytes is the most that the read is expected to return.
+	Bytes int64
+	// Rate is the read quota that the server may apply to the partition, in bytes per second; 0 = none.
+	Rate int64
+}
+
+// Budget admits reads while their bytes fit into its limit.
+type Budget struct {
+	limit int64
+
+	mu      sync.Mutex
+	used    int64
+	waiting []*Turn // ordered by finish
+	// virtual is the virtual time of fair queueing, in bytes. finishes has the finish of each topic's last request.
+	virtual  int64
+	finishes map[string]int64
+	quotas   map[partition]quota
+	pruned   time.Time
+	timer    *time.Timer // calls admit when a quota is paid; may be nil
+}
+
+// New returns a Budget with a limit in bytes.
+func New(limit int64) *Budget {
+	return &Budget{limit: limit, finishes: make(map[string]int64), quotas: make(map[partition]quota)}
+}
+
+// Used returns the bytes of the turns that are admitted and have not ended or expired.
+func (b *Budget) Used() int64 {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.used
+}
+
+// Request returns a Turn, which the caller must End. admitted is called when the read may begin, possibly before
+// Request returns. It must not block or use the Budget.
+func (b *Budget) Request(read Read, admitted func()) *Turn {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.prune()
+
+	read.Bytes = min(read.Bytes, b.limit)
+	finish := max(b.virtual, b.finishes[read.Topic]) + read.Bytes
+	b.finishes[read.Topic] = finish
+
+	t := &Turn{budget: b, read: read, notify: admitted, finish: finish, holders: 1}
+	place := sort.Search(len(b.waiting), func(i int) bool { return b.waiting[i].finish > finish })
+	b.waiting = slices.Insert(b.waiting, place, t)
+
+	b.admit()
+	return t
+}
+
+// withdraw removes a waiting turn, and does not count it against its topic. b.mu is held.
+func (b *Budget) withdraw(t *Turn) {
+	b.waiting = slices.DeleteFunc(b.waiting, func(other *Turn) bool { return other == t })
+	b.finishes[t.read.Topic] -= t.read.Bytes
+}
+
+// admit begins the waiting turns that fit. b.mu is held.
+func (b *Budget) admit() {
+	if b.timer != nil {
+		b.timer.Stop()
+	}
+
+	now := time.Now()
+	for len(b.waiting) > 0 {
+		i, delay := b.next(now)
+		t := b.waiting[i]
+
+		if delay > 0 && b.used+t.read.Bytes > b.limit/2 {
+			b.timer = time.AfterFunc(delay, b.retry)
+			return
+		}
+		if b.used+t.read.Bytes > b.limit {
+			return
+		}
+
+		b.waiting = slices.Delete(b.waiting, i, i+1)
+		b.virtual = max(b.virtual, t.finish-t.read.Bytes)
+		t.begin(now, delay)
+	}
+
+	clear(b.finishes) // Reads that kept nobody waiting do not count against their topics.
+}
+
+func (b *Budget) retry() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.admit()
+}
+
+// next returns the first of the waiting turns that their quotas would delay least, and that delay. b.mu is held.
+func (b *Budget) next(now time.Time) (index int, least time.Duration) {
+	for i, t := range b.waiting {
+		delay := b.quotas[t.read.partition()].delay(now)
+		if delay == 0 {
+			return i, 0
+		}
+		if i == 0 || delay < least {
+			index, least = i, delay
+		}
+	}
+	return index, least
+}
+
+// prune drops the entries that no longer affect a turn. b.mu is held.
+func (b *Budget) prune() {
+	if time.Since(b.pruned) < pruneInterval {
+		return
+	}
+
+	b.pruned = time.Now()
+	maps.DeleteFunc(b.finishes, func(_ string, finish int64) bool { return finish <= b.virtual })
+	maps.DeleteFunc(b.quotas, func(_ partition, q quota) bool { return time.Since(q.paid) > pruneInterval })
+}

@@ -1,0 +1,221 @@
+package ydb
+
+import (
+	"cmp"
+	"sync"
+	"time"
+
+	"sqsgate/internal/turns"
+)
+
+// Credit cannot be taken back, and a cluster exceeds it by up to two blobs. So a Reader with a ReadBound withholds the
+// credit for a large read until it has a turn. The server sees a session without credit meanwhile, and responds to its probes.
+
+const (
+	// maxResponseBytes is the size of the largest response of a cluster.
+	maxResponseBytes = 2 * blobBytes
+	// assumedMessageBytes is the size of messages of which nothing is known.
+	assumedMessageBytes = 16 << 10
+	// assumedWriteSpeed is YDB's default, in bytes per second.
+	assumedWriteSpeed = 1 << 20
+	// endValidity is how long a session without credit trusts the end of the partition that it knows.
+	endValidity = time.Second
+)
+
+// gate is the state of a Reader's turns. Its lock is taken before that of the Budget.
+type gate struct {
+	mu       sync.Mutex
+	closed   bool
+	withheld int64       // credit that the server has not been given
+	waiting  *turns.Turn // for that credit; nil if there is none
+	held     *turns.Turn // for the credit that the server has, and for its response; may be nil
+	// processing means that the caller has not finished with the last response.
+	processing bool
+
+	messageBytes int64     // the average; 0 = unknown
+	continues    bool      // the session has had a response, so its next read begins with a blob
+	endSeen      time.Time // when the server last reported the end of the partition
+	// endDoubtful means that any backlog may have built up since then. A status request is under way.
+	endDoubtful bool
+}
+
+// Credit returns the bytes that were granted and not used. It is negative after a response that
+// exceeded them. While it is positive and messages are left, the Reader waits for a turn or the server has a read in
+// flight. The server charges that to the read quota even if the Reader is closed.
+func (r *Reader) Credit() int64 {
+	r.gate.mu.Lock()
+	defer r.gate.mu.Unlock()
+	return r.credit.Load() + r.gate.withheld
+}
+
+// MayBeReading reports whether the server has credit for a read.
+func (r *Reader) MayBeReading() bool { return r.credit.Load() > 0 }
+
+// Grant allows the server to send this many more bytes. It does not block.
+func (r *Reader) Grant(bytes int64) {
+	r.updateGate(func(g *gate) {
+		g.withheld += bytes
+		if r.mustConfirmEnd() {
+			g.endDoubtful = true
+			r.requestStatus()
+		}
+	})
+}
+
+// mustConfirmEnd reports whether the next read may be much larger than it seems. gate.mu is held.
+func (r *Reader) mustConfirmEnd() bool {
+	if r.MayBeReading() || time.Since(r.gate.endSeen) < endValidity {
+		return false
+	}
+
+	most := r.mostBytes(r.credit.Load() + r.gate.withheld)
+	return most >= BacklogBytes && r.unreadBytes() < most
+}
+
+// Processed reports that the caller has finished with the last response. Read and Close imply it.
+func (r *Reader) Processed() {
+	r.updateGate(func(g *gate) { g.processing = false })
+}
+
+// RetainTurn returns the turn of the last response, or nil. It is for a caller that passes the response to
+// another goroutine, which must end the turn.
+func (r *Reader) RetainTurn() *turns.Turn {
+	r.gate.mu.Lock()
+	defer r.gate.mu.Unlock()
+	if r.gate.held != nil {
+		r.gate.held.Retain()
+	}
+	return r.gate.held
+}
+
+// noteResponse keeps the turn for a response that has arrived.
+func (r *Reader) noteResponse(messages int, cost int64) {
+	g := &r.gate
+	g.mu.Lock()
+	defer g.mu.Unlock()
+
+	g.processing = true
+	g.continues = true
+	if messages > 0 {
+		g.messageBytes = cost / int64(messages)
+	}
+	if g.held != nil {
+		g.held.Responded(cost)
+	}
+}
+
+// noteEnd records that r.expected is current. It reports whether Grant has asked for that.
+func (r *Reader) noteEnd() (asked bool) {
+	r.updateGate(func(g *gate) {
+		asked = g.endDoubtful
+		g.endDoubtful = false
+		g.endSeen = time.Now()
+	})
+	return asked
+}
+
+// noteMessageBytes takes the size of the messages from a description, if it is unknown.
+func (r *Reader) noteMessageBytes(held retention) {
+	average := max(1, held.bytesFrom(held.end-1))
+	r.updateGate(func(g *gate) { g.messageBytes = cmp.Or(g.messageBytes, average) })
+}
+
+// checkTurn passes the withheld credit on if its turn has come.
+func (r *Reader) checkTurn() { r.updateGate(func(*gate) {}) }
+
+// updateGate applies a change, and then ends, requests or uses a turn as necessary.
+func (r *Reader) updateGate(change func(*gate)) {
+	g := &r.gate
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.closed {
+		return
+	}
+	change(g)
+
+	if g.held != nil && !g.processing && r.readBytes(r.credit.Load()) < BacklogBytes {
+		g.held.End()
+		g.held = nil
+	}
+
+	if g.withheld != 0 && r.mayRead() {
+		r.credit.Add(g.withheld)
+		r.granted.Add(g.withheld)
+		g.withheld = 0
+		r.sender.Wake()
+	}
+}
+
+// mayRead reports whether the withheld credit has a turn or needs none. Otherwise one is requested. gate.mu is held.
+func (r *Reader) mayRead() bool {
+	g := &r.gate
+	bytes := r.readBytes(r.credit.Load() + g.withheld)
+
+	// A read that turns out to be much smaller gets an earlier turn.
+	if g.waiting != nil && bytes < max(BacklogBytes, g.waiting.Bytes()/2) {
+		g.waiting.End()
+		g.waiting = nil
+	}
+	if bytes < BacklogBytes {
+		return true
+	}
+
+	if g.waiting == nil {
+		g.waiting = r.requestTurn(bytes)
+	}
+	if !g.waiting.Admitted() {
+		return false
+	}
+
+	g.held.End()
+	g.held = g.waiting
+	g.waiting = nil
+	return true
+}
+
+func (r *Reader) requestTurn(bytes int64) *turns.Turn {
+	bound := &r.req.Bound
+	read := turns.Read{Topic: r.req.Path, Partition: r.req.Partition, Bytes: bytes}
+	if bound.Cluster {
+		read.Rate = 2 * cmp.Or(bound.WriteSpeed, assumedWriteSpeed)
+	}
+	return bound.Budget.Request(read, r.sender.Wake)
+}
+
+// readBytes estimates how much the server would send now for some credit. gate.mu is held.
+func (r *Reader) readBytes(credit int64) int64 {
+	if r.gate.endDoubtful {
+		return r.mostBytes(credit)
+	}
+	return min(r.mostBytes(credit), r.unreadBytes())
+}
+
+// mostBytes estimates how much of an endless backlog the server would send. It is 0 without a bound. gate.mu is held.
+func (r *Reader) mostBytes(credit int64) int64 {
+	switch {
+	case credit <= 0 || r.req.Bound.Budget == nil:
+		return 0
+	case !r.req.Bound.Cluster:
+		return credit + r.gate.messageBytes
+	case r.gate.continues:
+		return min(credit+blobBytes, maxResponseBytes)
+	}
+	return maxResponseBytes
+}
+
+// unreadBytes estimates the size of the messages that the server is known to have. gate.mu is held.
+func (r *Reader) unreadBytes() int64 {
+	messages := min(max(0, r.expected.Load()-r.next.Load()), maxResponseBytes)
+	return messages * (cmp.Or(r.gate.messageBytes, assumedMessageBytes) + scanOverhead)
+}
+
+// close ends the turns, and prevents new ones.
+func (g *gate) close() {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+
+	g.closed = true
+	g.waiting.End()
+	g.held.End()
+	g.waiting, g.held = nil, nil
+}
