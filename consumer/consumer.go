@@ -18,6 +18,7 @@ import (
 	"sqsgate/consumer/internal/topology"
 	"sqsgate/consumer/journal"
 	"sqsgate/internal/shard"
+	"sqsgate/internal/ydb"
 )
 
 // Consumer holds the consumers of all queues in use by this process.
@@ -28,6 +29,7 @@ type Consumer struct {
 	journals     journal.Topics // creates the queues' journals
 	bodies       *bodies.Cache
 	reads        *fetch.Pool
+	readBound    ydb.ReadBound
 	describes    *sharedDescribes // for sharded queues
 	aside        *asideBudget
 	memory       *budget // bytes of received messages
@@ -87,6 +89,7 @@ func New(opts Options) (*Consumer, error) {
 		journals:   journal.Topics{Topics: opts.Topics, Scheme: opts.Scheme, Logger: opts.Logger},
 		describes:  new(sharedDescribes),
 		bodies:     bodies.New(opts.BodyCacheBytes),
+		readBound:  readBoundFor(&opts),
 		aside:      &asideBudget{budget: newBudget(opts.MaxDelayed)},
 		memory:     newBudget(opts.MaxReceivedBytes),
 		queues:     make(map[queueKey]*Queue),

@@ -79,7 +79,8 @@ package consumer
 // The readahead (readahead.go) reads as many messages as the machine wants, and continues behind those that
 // are set aside (loop_set_aside.go). Their bodies are in the process's cache (loop_bodies.go, package bodies). Under a read quota,
 // evicted ones are read again in the background (loop_rereader.go), and otherwise on delivery (loop_bodies_reread.go).
-// All reads at arbitrary offsets go through package fetch. ADR 51 has the reasons.
+// All reads at arbitrary offsets go through package fetch. ADR 51 has the reasons. The large reads of all queues
+// take turns (read_bound.go).
 //
 // # Calls
 //

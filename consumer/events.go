@@ -6,6 +6,7 @@ import (
 	"sqsgate/consumer/internal/bodies"
 	"sqsgate/consumer/journal"
 	"sqsgate/consumer/lease"
+	"sqsgate/internal/turns"
 )
 
 // event is a message to a partition's loop, which applies it at the start of a step. Each kind of event is a type.
@@ -79,17 +80,20 @@ func (e committedByOther) apply(pl *partitionLoop, _ int64) error {
 // messagesRead is a response of the readahead.
 type messagesRead struct {
 	response bodies.Response
-	cost     int64 // of the response, bytes
-	start    int64 // the first retained offset, or -1
+	cost     int64       // of the response, bytes
+	start    int64       // the first retained offset, or -1
+	turn     *turns.Turn // in which it was read; may be nil
 }
 
 func (e *messagesRead) apply(pl *partitionLoop, now int64) error {
+	defer e.turn.End()
 	if _, err := pl.checkedNow(); err != nil {
 		return err // The messages may have been written after the step began.
 	}
 
 	pl.owner.draft.emptySessions = 0
 	pl.load(now, e)
+	pl.feed.retain(e.turn)
 	return nil
 }
 

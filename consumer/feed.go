@@ -12,6 +12,7 @@ import (
 	"sqsgate/consumer/internal/bodies"
 	"sqsgate/internal/follow"
 	"sqsgate/internal/format"
+	"sqsgate/internal/turns"
 	"sqsgate/internal/ydb"
 )
 
@@ -35,11 +36,14 @@ type feed struct {
 	ready chan struct{}
 	// nextSkip is when Next checks the follower's start again. Only Next uses it.
 	nextSkip time.Time
+	// taken has the turns of the batches that Next has last returned. Only Next uses it.
+	taken    []*turns.Turn
 	returned atomic.Bool // Follow has returned
 
 	mu      sync.Mutex
 	saved   follow.Checkpoint
 	batches []follow.Batch
+	turns   []*turns.Turn // in which the batches were read
 	bytes   int64
 	ended   bool
 	average int64 // size of the messages, bytes
@@ -93,6 +97,20 @@ func (f *feed) passed(from int64, m *ydb.Message) {
 	f.batches = f.extend(f.batches, from, f.pl.machine.Cursor(), m, m != nil && f.pl.machine.Duplicate(m.Offset))
 }
 
+// retain keeps the turn of a response, if it has one, until the follower has processed its messages.
+func (f *feed) retain(turn *turns.Turn) {
+	if f == nil || turn == nil {
+		return
+	}
+
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if len(f.batches) > 0 {
+		turn.Retain()
+		f.turns = append(f.turns, turn)
+	}
+}
+
 // extend adds the offsets [from, to) to a list of batches. They begin with m, or were removed if m is nil.
 func (f *feed) extend(batches []follow.Batch, from, to int64, m *ydb.Message, duplicate bool) []follow.Batch {
 	if n := len(batches); n == 0 || batches[n-1].Removed != (m == nil) {
@@ -125,6 +143,11 @@ func (f *feed) signal() (credit int64) {
 
 // Next implements follow.Log.
 func (f *feed) Next(ctx context.Context) ([]follow.Batch, error) {
+	for _, turn := range f.taken {
+		turn.End()
+	}
+	f.taken = nil
+
 	if f.farBehind() {
 		f.pl.post(loopAborted{errSkipping})
 		<-ctx.Done()
@@ -136,6 +159,7 @@ func (f *feed) Next(ctx context.Context) ([]follow.Batch, error) {
 		paused := f.bytes >= followCredit/2
 		ended := f.ended
 		f.batches, f.bytes = nil, 0
+		f.taken, f.turns = f.turns, nil
 		f.mu.Unlock()
 		if paused {
 			f.pl.owner.mailbox.poke()

@@ -35,7 +35,8 @@ type Options struct {
 	// Resolve returns the queue for a target of MoveOut, or false if it does not exist. For
 	// TargetSources, sourceARN is the queue that the message came from.
 	Resolve func(target uint64, sourceARN string) (Destination, bool)
-	// BodyCacheBytes bounds the bodies kept in memory, over all queues; default 128 MiB.
+	// BodyCacheBytes bounds the bodies kept in memory, over all queues; default 128 MiB. A quarter of it, but
+	// at least 32 MiB, bounds the reads of backlogs that are in flight.
 	BodyCacheBytes int64
 	// MaxAnswerBytes bounds the total encoded size of the messages in one receive response;
 	// default 16 MiB.

@@ -165,7 +165,7 @@ func (f *readahead) session(ctx context.Context) (read bool, err error) {
 		}
 		f.mu.Unlock()
 
-		f.post(&messagesRead{response: f.cache.Arrived(messages), cost: cost, start: start})
+		f.post(&messagesRead{response: f.cache.Arrived(messages), cost: cost, start: start, turn: reader.RetainTurn()})
 	}
 }
 
@@ -210,7 +210,7 @@ func (f *readahead) skip(offset int64) {
 // move ends the session so that the next one begins at offset. Under a quota, it leaves that to the
 // response which uses up the credit. f.mu is held.
 func (f *readahead) move(offset int64) {
-	if f.quota && f.reader != nil && f.credit > 0 {
+	if f.quota && f.reader != nil && f.credit > 0 && f.reader.MayBeReading() {
 		f.skipTo = max(f.skipTo, offset)
 		return
 	}

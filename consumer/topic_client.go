@@ -27,6 +27,9 @@ type topicClient struct {
 	topics    Ydb_Topic_V1.TopicServiceClient
 	reads     *fetch.Pool
 	describes *sharedDescribes
+	readBound ydb.ReadBound // of the process
+	// messageBytes holds the average size of a message by partition, as last described. The map is immutable.
+	messageBytes atomic.Pointer[map[int64]int64]
 	// writeSpeed is that of a partition, as last described; bytes per second.
 	writeSpeed atomic.Int64
 	readFrom   atomic.Int64 // of the consumer, as last described; ms since the epoch
@@ -72,6 +75,7 @@ func (r *topicClient) describe(ctx context.Context) (*ydb.Description, error) {
 		return nil, err
 	}
 	r.readFrom.Store(max(0, d.ReadFrom.UnixMilli()))
+	r.noteMessageBytes(d)
 	return d, nil
 }
 
@@ -133,7 +137,11 @@ func (r *topicClient) random(partition int64) fetch.Log {
 // source opens sessions of a partition of the queue's topic. Reads through it must be sequential, and
 // must not be repeated after a deadline, because a cluster charges an abandoned read.
 func (r *topicClient) source(partition int64) ydb.Source {
-	return ydb.SourceOf(r.topics, r.Topic, partition)
+	open := ydb.SourceOf(r.topics, r.Topic, partition)
+	return func(ctx context.Context, req ydb.ReadRequest) (*ydb.Reader, error) {
+		req.Bound = r.boundOf(partition)
+		return open(ctx, req)
+	}
 }
 
 func (r *topicClient) journalKey(partition int64) journal.Key {

@@ -123,6 +123,7 @@ func (c *Consumer) newTopicClient(spec *Spec) *topicClient {
 		topics:       c.opts.Topics,
 		describes:    c.describes,
 		reads:        c.reads,
+		readBound:    c.readBound,
 		journals:     &c.journals,
 		journalTopic: c.journalPath(spec),
 	}

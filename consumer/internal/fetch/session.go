@@ -82,6 +82,7 @@ func (f *fetcher) read(ctx context.Context, r *request, from, credit int64, reus
 		}
 	}
 	reader := f.reader
+	defer reader.Processed()
 	_, end := reader.Bounds()
 	if r.from >= end {
 		f.closeSession()

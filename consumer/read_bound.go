@@ -1,0 +1,33 @@
+package consumer
+
+import (
+	"cmp"
+
+	"sqsgate/internal/ydb"
+)
+
+// readBoundFor returns the bound for all reads of the queues' topics. In a gateway, the writers share it.
+func readBoundFor(o *Options) ydb.ReadBound {
+	return cmp.Or(ydb.SharedReadBound(o.Topics), ydb.NewReadBound(o.BodyCacheBytes, o.ReadQuota))
+}
+
+// noteMessageBytes records the average size of each partition's messages, from a description with offsets.
+func (r *topicClient) noteMessageBytes(d *ydb.Description) {
+	sizes := make(map[int64]int64)
+	for i := range d.Partitions {
+		if p := &d.Partitions[i]; p.End > p.Start {
+			sizes[p.ID] = max(1, p.StoredBytes/(p.End-p.Start))
+		}
+	}
+	r.messageBytes.Store(&sizes)
+}
+
+// boundOf returns the bound for a new session of a partition.
+func (r *topicClient) boundOf(partition int64) ydb.ReadBound {
+	bound := r.readBound
+	bound.WriteSpeed = r.writeSpeed.Load()
+	if sizes := r.messageBytes.Load(); sizes != nil {
+		bound.MessageBytes = (*sizes)[partition]
+	}
+	return bound
+}

@@ -1,0 +1,91 @@
+package consumer_test
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"sqsgate/consumer"
+	"sqsgate/internal/testcheck"
+	"sqsgate/internal/turns"
+	"sqsgate/internal/ydb"
+)
+
+// withReadBudget makes a consumer under a read quota take its turns from a budget.
+func withReadBudget(budget *turns.Budget) func(*consumer.Options) {
+	return func(o *consumer.Options) {
+		o.Topics = ydb.ShareReadBound(o.Topics, ydb.ReadBound{Budget: budget, Cluster: true})
+	}
+}
+
+// A read of another queue hangs, and has the whole budget.
+func TestOnlyBacklogsWaitForTurns(t *testing.T) {
+	receive := func(s *stack) {
+		if len(s.receive(s.standard(), 0)) == 0 {
+			s.t.Error("a short poll has found no message")
+		}
+	}
+	count := func(s *stack) {
+		_, err := s.c.Depth(s.t.Context(), spec(false))
+		testcheck.Must(s.t, err)
+	}
+
+	for name, c := range map[string]struct {
+		read    func(*stack)
+		backlog int
+		want    time.Duration
+	}{
+		"a receive from a backlog":     {receive, 32, turns.Timeout},
+		"a count of a backlog":         {count, 32, turns.Timeout},
+		"a receive from a small queue": {receive, 0, 0},
+		"a count of a small queue":     {count, 0, 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inEachMode(t, func(t *testing.T, m mode) {
+				budget := turns.New(quotaBlob)
+				s := openUnderQuota(t, 1, m.apply, withReadBudget(budget))
+				defer s.close()
+				s.writeAtQuota(0, c.backlog, func(*message, int) {})
+				s.write(0, plain(numbered("m", 100)...)...)
+
+				budget.Request(turns.Read{Bytes: quotaBlob}, func() {})
+				began := time.Now()
+				c.read(s)
+				if took := time.Since(began).Truncate(time.Second); took != c.want {
+					t.Errorf("it took %v, want %v", took, c.want)
+				}
+
+				synctest.Wait()
+				if used := budget.Used(); c.backlog > 0 && used != 0 {
+					t.Errorf("%d bytes of the budget are still used", used)
+				}
+			})
+		})
+	}
+}
+
+// The budget has room for one read, but no partition holds it while it waits for its quota.
+func TestPartitionsDrainInParallelWithinTheBound(t *testing.T) {
+	const partitions, each = 4, 3 * quotaBlob / quotaBody
+	const atQuota = each * quotaBody / (2 * quotaSpeed) * time.Second
+
+	inEachMode(t, func(t *testing.T, m mode) {
+		s := openUnderQuota(t, partitions, m.apply, withReadBudget(turns.New(quotaBlob)))
+		defer s.close()
+		for partition := range int64(partitions) {
+			s.writeAtQuota(partition, each, func(*message, int) {})
+		}
+
+		began := time.Now()
+		q := s.standard()
+		for left := partitions * each; left > 0; {
+			got := s.receiveFor(q, time.Minute, time.Minute)
+			if time.Since(began) > atQuota {
+				t.Fatalf("%d messages are left after %v", left, atQuota)
+			}
+			s.c.Free(got)
+			s.delete(q, got...)
+			left -= len(got)
+		}
+	})
+}
