@@ -69,7 +69,8 @@ func (m *queueSink) find(ctx context.Context, topic string, numbers map[int64]bo
 		if p.End == 0 {
 			continue
 		}
-		err := ydb.SourceOf(m.client.topics, topic, p.ID).Since(ctx, 0, millis(since), p.End, func(msg *ydb.Message) {
+		source := ydb.SourceOf(m.client.topics, topic, p.ID).Within(m.client.readBound)
+		err := source.Since(ctx, 0, millis(since), p.End, func(msg *ydb.Message) {
 			if numbers[msg.SeqNo] && strings.HasPrefix(msg.ProducerID, m.writers.producer+"/") {
 				there[msg.SeqNo] = true
 			}

@@ -224,7 +224,8 @@ func (s *markScan) read(ctx context.Context, want stretch, newest landmark) (fin
 		}
 		found.run.upto = m.Offset + 1
 	}
-	source := ydb.SourceOf(s.topic.pool.topics, s.topic.path, s.partition)
+	topics := s.topic.pool.topics
+	source := ydb.SourceOf(topics, s.topic.path, s.partition).Within(ydb.SharedReadBound(topics))
 	since := time.UnixMilli(want.since)
 	var err error
 	found.upto = want.upto

@@ -72,7 +72,7 @@ func Connect(o BackendOptions, log *slog.Logger, reg prometheus.Registerer) (b *
 			return nil, err
 		}
 	}
-	o.Pool.Topics = o.Catalog.Topics
+	o.Pool.Topics = ydb.ShareReadBound(o.Catalog.Topics, ydb.NewReadBound(o.Consumer.BodyCacheBytes, o.Consumer.ReadQuota))
 	o.Pool.Scaler = b.Catalog
 	o.Pool.GroupsMoved = movedGroups{b}
 	o.Pool.Logger = cmp.Or(o.Pool.Logger, log)
@@ -114,7 +114,7 @@ func (b *Backend) catalogOptions(o *BackendOptions, log *slog.Logger, reg promet
 func (b *Backend) consumerOptions(o *BackendOptions, log *slog.Logger, reg prometheus.Registerer) consumer.Options {
 	opts := o.Consumer
 	opts.Clock = b.Clock
-	opts.Topics = o.Catalog.Topics
+	opts.Topics = o.Pool.Topics
 	opts.Scheme = o.Catalog.Scheme
 	opts.Database = o.Catalog.Database
 	opts.StateRoot = cmp.Or(o.Catalog.StateRoot, api.DefaultStateRoot)
