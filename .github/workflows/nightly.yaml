@@ -65,3 +65,22 @@ jobs:
           name: histories-${{ strategy.job-index }}
           path: bin/histories/
           if-no-files-found: ignore
+
+  backlogs:
+    name: backlogs at scale ${{ matrix.scale }}
+    runs-on: ubuntu-24.04
+    timeout-minutes: 120
+    strategy:
+      fail-fast: false
+      matrix:
+        scale: [1, 10]
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/setup-go@v6
+        with:
+          go-version: 1.26.x
+          check-latest: true
+      - run: make optimized
+      - run: bin/sqsload bench --server bin/sqsgate --only backlogs --backlog-scale ${{ matrix.scale }}

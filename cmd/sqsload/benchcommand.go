@@ -25,8 +25,10 @@ type benchCommand struct {
 	Warmup   time.Duration `group:"load" default:"2s" help:"Duration of the warm-up before each measurement."`
 	Repeat   int           `group:"load" default:"3" help:"Number of runs of each benchmark. The tables show the median run."`
 	Messages int           `group:"load" default:"1000000" help:"Backlog size for the memory benchmark, which follows the send and cycle benchmarks; 0 skips it."`
-	Only     []string      `group:"load" placeholder:"NAME" help:"Run only these benchmarks: send, send-batch, cycle (or life), cycle-batch (or life-batch), ydb (those four with a separate topic server), single, round-trips, distance, sns, sns-filters, shards, quota. quota/PREFIX selects the workloads of quota whose names begin with PREFIX."`
+	Only     []string      `group:"load" placeholder:"NAME" help:"Run only these benchmarks: send, send-batch, cycle (or life), cycle-batch (or life-batch), ydb (those four with a separate topic server), single, round-trips, distance, sns, sns-filters, shards, quota, backlogs. quota/PREFIX and backlogs/PREFIX select the workloads whose names begin with PREFIX."`
 	Profiles string        `group:"output" type:"path" placeholder:"DIR" help:"Write the server's CPU and heap profiles to this directory. They come from an extra run that does not count."`
+
+	BacklogScale float64 `group:"load" default:"1" help:"Factor for the sizes of the backlogs in the backlogs benchmark, from 0.01 to 100."`
 }
 
 // aims returns the throughput targets for two cores shared with the load generator.
@@ -64,6 +66,7 @@ func (c *benchCommand) benchmarks() (all []benchmark) {
 		benchmark{"sns-filters", c.filters},
 		benchmark{"shards", c.shards},
 		benchmark{"quota", c.quota},
+		benchmark{"backlogs", c.backlogs},
 	)
 }
 
@@ -78,6 +81,12 @@ func (c *benchCommand) checkOnly() error {
 	for _, only := range c.Only {
 		if prefix, found := strings.CutPrefix(only, quotaPrefix); found {
 			if err := checkQuotaPrefix(prefix); err != nil {
+				return err
+			}
+			continue
+		}
+		if strings.HasPrefix(only, backlogsPrefix) {
+			if err := checkBacklogsSelection(only); err != nil {
 				return err
 			}
 			continue
@@ -98,6 +107,9 @@ const memoryAim = 1 << 30 // bytes
 func (c *benchCommand) Run(ctx context.Context, s *streams) error {
 	if c.Repeat < 1 {
 		return fmt.Errorf("repeat: want at least 1, not %d", c.Repeat)
+	}
+	if inRange := c.BacklogScale >= 0.01 && c.BacklogScale <= 100; !inRange {
+		return usageError{fmt.Errorf("--backlog-scale: want 0.01 to 100, not %g", c.BacklogScale)}
 	}
 	if err := errors.Join(c.checkOnly(), report.Writable(c.Report)); err != nil {
 		return err
@@ -131,6 +143,9 @@ func (c *benchCommand) Run(ctx context.Context, s *streams) error {
 	}
 	if b.Broken() > 0 {
 		return errBroken
+	}
+	if len(c.Only) > 0 && slices.ContainsFunc(b.Backlogs, missesTarget) {
+		return errBacklogsMissed
 	}
 	return nil
 }

@@ -78,6 +78,9 @@ type Bench struct {
 	// Stalls has the workloads of the quota benchmark that send healthy messages beside a backlog. Their
 	// ledgers count only the healthy messages as sent.
 	Stalls []Quota `json:"stalls,omitempty"`
+
+	// Backlogs has the workloads of the backlogs benchmark. Their ledgers are empty, and ReadBytes includes the journals.
+	Backlogs []Quota `json:"backlogs,omitempty"`
 }
 
 // Broken counts the violations in all runs.
@@ -119,6 +122,7 @@ func (b *Bench) broken() (total int64, checked bool) {
 func (b *Bench) Text(w io.Writer) error {
 	var text strings.Builder
 	text.WriteString(b.throughput() + b.single() + b.roundTrips() + b.distant() + b.fanOut() + b.lagging() + b.filters() + b.sharded() + b.quota() + b.stalls())
+	text.WriteString(b.backlogs())
 	if b.Waiting > 0 {
 		fmt.Fprintf(&text, "\nresident memory with %d queued messages: %d MiB (peak %d MiB), target below %d MiB\n",
 			b.Waiting, b.ResidentBytes>>20, b.PeakBytes>>20, b.MemoryAim>>20)

@@ -87,9 +87,7 @@ func quotaTable(title string, workloads []Quota) string {
 	notes := new(strings.Builder)
 	fmt.Fprintf(t, "\n%s\t\tmeasured\ttarget\tverdict\t\n", title)
 	for _, q := range workloads {
-		for _, r := range q.Rows {
-			fmt.Fprintf(t, "%s\t%s\t%.2f\t%s\t%s\t\n", q.Workload, r.Name, r.Measured, r.target(), r.Verdict)
-		}
+		q.writeRows(t)
 		arrived := q.Ledger.Sent - q.Ledger.Missing - q.Ledger.Lost
 		fmt.Fprintf(notes, "%s: %d of %d messages in %.0f s", q.Workload, arrived, q.Ledger.Sent, q.Seconds)
 		if q.Stalled {
@@ -101,4 +99,10 @@ func quotaTable(title string, workloads []Quota) string {
 		notes.WriteByte('\n')
 	}
 	return align(t.String()) + notes.String()
+}
+
+func (q *Quota) writeRows(table *strings.Builder) {
+	for _, r := range q.Rows {
+		fmt.Fprintf(table, "%s\t%s\t%.2f\t%s\t%s\t\n", q.Workload, r.Name, r.Measured, r.target(), r.Verdict)
+	}
 }

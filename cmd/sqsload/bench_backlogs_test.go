@@ -1,0 +1,48 @@
+package main
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"sqsgate/cmd/sqsload/internal/outage"
+	"sqsgate/cmd/sqsload/report"
+	"sqsgate/internal/testcheck"
+)
+
+func TestSelectingBacklogs(t *testing.T) {
+	for only, want := range map[string]int{"backlogs": 12, "backlogs/takeover": 2, "backlogs/cloud-1x10-": 1, "backlogs/none": 0} {
+		selected := 0
+		for _, w := range backlogsWorkloads() {
+			if w.selectedBy(only) {
+				selected++
+			}
+		}
+
+		c := benchCommand{Only: []string{only}}
+		if err := c.checkOnly(); selected != want || (err == nil) != (want > 0) {
+			t.Errorf("%s selects %d workloads, want %d; error: %v", only, selected, want, err)
+		}
+	}
+}
+
+func TestBacklogsVerdicts(t *testing.T) {
+	for name, c := range map[string]struct {
+		run    backlogsRun
+		missed bool
+	}{
+		"within the targets": {backlogsRun{peakBytes: 500 << 20, Result: outage.Result{HealthyWait: time.Second}}, false},
+		"too much memory":    {backlogsRun{peakBytes: 513 << 20}, true},
+		"a long wait":        {backlogsRun{Result: outage.Result{HealthyWait: 2 * time.Second}}, true},
+		"an unserved queue":  {backlogsRun{Result: outage.Result{Unserved: 1}}, true},
+	} {
+		result := backlogsWorkloads()[0].result(c.run)
+		var text strings.Builder
+		b := report.Bench{Backlogs: []report.Quota{result}}
+		testcheck.Must(t, b.Text(&text))
+
+		if missesTarget(result) != c.missed || strings.Contains(text.String(), "missed") != c.missed {
+			t.Errorf("%s: missed is %v, want %v:%s", name, missesTarget(result), c.missed, &text)
+		}
+	}
+}
