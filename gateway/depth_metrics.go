@@ -57,7 +57,8 @@ type DepthOptions struct {
 // A refresh opens no queue and writes nothing. It costs one DescribeConsumer call per queue,
 // refreshWorkers at a time. For a closed queue that has changed, it also spends up to a second reading
 // the journal and, per partition, up to 2,000 visible messages or 1 MiB, and 16 MiB of delayed
-// messages. Later messages count as visible.
+// messages. Later messages count as visible. A cluster returns a whole blob for that, so a backlog that only
+// grows is read again after five minutes, and then once an hour.
 type DepthMetrics struct {
 	broker *broker.Broker
 	log    *slog.Logger
