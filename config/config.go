@@ -103,7 +103,7 @@ type Gateway struct {
 	StopDelay       *time.Duration `name:"stop-delay" placeholder:"DURATION" group:"sqs" help:"Time from SIGTERM to shutdown, for load balancers to notice (at most 10m). Meanwhile /readyz fails, requests are served and responses close their connections. Default: 1s, or 7s with --peer-listen."`
 	RefreshInterval time.Duration  `name:"refresh-interval" default:"10s" group:"queues" help:"Interval between scans for topics that other programs created or changed."`
 	QueueIdle       time.Duration  `name:"queue-idle" default:"10m" group:"queues" help:"Idle time after which a queue without in-flight messages or long polls is unloaded from memory. Reading its counts usually does not load it. At least 1m and twice --request-timeout; 0 disables unloading."`
-	AvailableMemory Bytes          `name:"available-memory" placeholder:"SIZE" group:"limits" help:"Memory that the defaults of the body cache and the deduplication IDs assume, if it is less than the process may use. It is not enforced."`
+	AvailableMemory Bytes          `name:"available-memory" placeholder:"SIZE" group:"limits" help:"Memory that garbage collection and the defaults of the body cache and the deduplication IDs assume, if it is less than the process may use. It is not enforced."`
 	BodyCacheBytes  Bytes          `name:"body-cache-bytes" placeholder:"SIZE" group:"limits" help:"Maximum memory for cached message bodies. Other bodies are read from the topic again when needed. Default: 128MiB. With --ydb or --topicd-profile, an eighth of the available memory if that is more, up to 2GiB."`
 
 	AWSCooldowns     bool `name:"aws-cooldowns" group:"sqs" help:"Enforce AWS's 60-second cooldowns: between two PurgeQueue calls, and between DeleteQueue and CreateQueue with the same name."`
