@@ -51,6 +51,7 @@ type destination struct {
 	path     string
 	producer string      // prefix of the producer IDs
 	suspects numberRange // the messages among which to look for a rejected one
+	cluster  cluster
 	readOnly readOnly
 	// confirmGone lets only a describe call establish that the topic is gone. A session that was
 	// idle may belong to an earlier topic with the same path.

@@ -66,7 +66,8 @@ func (n *numberedSession) writeAll(ctx context.Context, t *topic, partition int6
 			*silences++
 		}
 		if err != nil {
-			return requestError{err, numberRange{messages[0].Number, messages[run-1].Number}}
+			numbers := numberRange{messages[0].Number, messages[run-1].Number}
+			return requestError{error: err, numbers: numbers, firstInSession: n.stored == 0}
 		}
 		*silences = 0
 		messages = messages[run:]

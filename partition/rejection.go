@@ -71,24 +71,55 @@ func (r numberRange) nextRun(messages []Numbered) int {
 	return len(messages)
 }
 
+// clusterGap is the greatest distance between the numbers of two rejected messages that form a cluster. Writing that many
+// messages one by one costs about as much as one search by halving.
+const clusterGap = 16
+
+// cluster predicts rejections from the last one: messages with its codec are suspected up to a number.
+type cluster struct {
+	rejected int64
+	upto     int64
+	codec    int32
+}
+
+// add notes a rejection. One that is far from the previous one casts suspicion only on the next number.
+func (c *cluster) add(m *Numbered) {
+	c.upto = m.Number + 1
+	if c.rejected > 0 && m.Number-c.rejected <= clusterGap {
+		c.upto = m.Number + clusterGap
+	}
+	c.rejected = m.Number
+	c.codec = m.Record.Codec
+}
+
+// nextRun returns how many messages at the front to write together, so that each suspect goes alone.
+func (c *cluster) nextRun(messages []Numbered) int {
+	for i := 0; i < len(messages) && messages[i].Number <= c.upto; i++ {
+		if messages[i].Number > c.rejected && messages[i].Record.Codec == c.codec {
+			return max(1, i)
+		}
+	}
+	return len(messages)
+}
+
 // writeNumbered makes one attempt to write the messages. After a request was rejected, it writes them in
 // runs, in the order of their numbers. Each run that fails narrows the suspects for the next attempt.
 //
 // write must close the sessions on which it fails. tried says that all its messages count as Tried.
 func (d *destination) writeNumbered(messages []Numbered, tried bool, write func(messages []Numbered, tried bool) error) error {
 	for len(messages) > 0 {
-		run := messages[:d.suspects.nextRun(messages)]
+		run := messages[:min(d.suspects.nextRun(messages), d.cluster.nextRun(messages))]
 		messages = messages[len(run):]
-		isolated := run[0].Number == d.suspects.first
+		isolated := len(run) == 1 && run[0].Number <= max(d.suspects.last, d.cluster.upto)
 
 		err := write(run, tried)
-		if isolated && requestRejected(err) {
+		confirmed := tried && d.suspects.failedAgain(err)
+		if isolated && requestRejected(err) && !confirmed {
 			err = write(run, true) // as the first request of a new session
 		}
 		if isolated && requestRejected(err) {
-			if len(messages) > 0 { // Rejections tend to cluster.
-				d.suspects = numberRange{messages[0].Number, messages[0].Number}
-			}
+			d.suspects = numberRange{}
+			d.cluster.add(&run[0])
 			return &RefusedError{Number: run[0].Number, Err: err}
 		}
 		if err != nil {
@@ -98,10 +129,17 @@ func (d *destination) writeNumbered(messages []Numbered, tried bool, write func(
 	return nil
 }
 
+// failedAgain reports whether err is the failure of a session's first request, which had the same numbers as r.
+func (r numberRange) failedAgain(err error) bool {
+	request, _ := errors.AsType[requestError](err)
+	return request.firstInSession && request.numbers == r
+}
+
 // requestError marks the failure of a write request, as opposed to the steps that precede it.
 type requestError struct {
 	error
-	numbers numberRange // of the request's messages
+	numbers        numberRange // of the request's messages
+	firstInSession bool
 }
 
 func (e requestError) Unwrap() error { return e.error }

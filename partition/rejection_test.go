@@ -113,8 +113,8 @@ func TestMoveIsResentAfterLostOwnership(t *testing.T) {
 	})
 }
 
-// rejectNumber makes the server reject each request that has a number. It returns the count of all write requests.
-func (r laneRig) rejectNumber(number int) *atomic.Int64 {
+// rejectNumbers makes the server reject each request that has one of the numbers. It returns the count of all write requests.
+func (r laneRig) rejectNumbers(numbers ...int) *atomic.Int64 {
 	requests := new(atomic.Int64)
 	r.control.Intercept(func(p topicd.Passing) topicd.Fault {
 		m, _ := p.Message.(*Ydb_Topic.StreamWriteMessage_FromClient)
@@ -122,7 +122,7 @@ func (r laneRig) rejectNumber(number int) *atomic.Int64 {
 		if len(messages) > 0 {
 			requests.Add(1)
 		}
-		if slices.ContainsFunc(messages, func(d *messageData) bool { return d.GetSeqNo() == int64(number) }) {
+		if slices.ContainsFunc(messages, func(d *messageData) bool { return slices.Contains(numbers, int(d.GetSeqNo())) }) {
 			return topicd.Fault{Status: Ydb.StatusIds_BAD_REQUEST}
 		}
 		return topicd.Fault{}
@@ -137,10 +137,10 @@ func TestRejectedMoveCostsFewRequests(t *testing.T) {
 	}
 
 	// A message with a codec of its own is alone in its request. Any other takes up to eight halvings of two requests each.
-	for codecID, most := range map[int32]int64{codec.Gzip: 6, codec.Raw: 6 + 2*8} {
+	for codecID, most := range map[int32]int64{codec.Gzip: 4, codec.Raw: 6 + 2*8} {
 		for _, invalid := range []int{1, 6, 130, 256} {
 			withNumbered(t, func(r laneRig, w numberedWriter) {
-				requests := r.rejectNumber(invalid)
+				requests := r.rejectNumbers(invalid)
 				batch := inGroup(lowGroup, numbers...)
 				batch[invalid-1].Record.Codec = codecID
 
@@ -158,5 +158,41 @@ func TestRejectedMoveCostsFewRequests(t *testing.T) {
 				}
 			})
 		}
+	}
+}
+
+func TestClusteredRejectionsCostFewRequests(t *testing.T) {
+	const count = 30
+	var valid, invalid []int
+	for i := range count {
+		valid = append(valid, 3*i+1, 3*i+2)
+		invalid = append(invalid, 3*i+3)
+	}
+	all := slices.Concat(valid, invalid)
+	slices.Sort(all)
+
+	// Each invalid message takes two requests. If its codec does not set it apart, the valid ones go alone too, after two searches.
+	for codecID, most := range map[int32]int64{codec.Gzip: 3 * count, codec.Raw: 4*count + 2*6} {
+		withNumbered(t, func(r laneRig, w numberedWriter) {
+			requests := r.rejectNumbers(invalid...)
+			batch := inGroup(lowGroup, all...)
+			for _, number := range invalid {
+				batch[number-1].Record.Codec = codecID
+			}
+
+			for _, number := range invalid {
+				var rejected *RefusedError
+				if err := w.Write(r.Context(), batch[number-3:]); !errors.As(err, &rejected) || rejected.Number != int64(number) {
+					r.Fatalf("got %v, want the rejection of message %d", err, number)
+				}
+			}
+
+			if got := requests.Load(); got > most {
+				r.Errorf("codec %d cost %d requests, want at most %d", codecID, got, most)
+			}
+			if got := r.stored(); !slices.Equal(got, valid) {
+				r.Errorf("the topic has %v", got)
+			}
+		})
 	}
 }
