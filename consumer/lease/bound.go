@@ -38,9 +38,15 @@ func (m *Machine) moveFrom(in Input, from int64, most int, retries bool) (count 
 	return count
 }
 
-// wasRejected reports whether a target may have rejected a loaded message since its last receive.
-func (m *Machine) wasRejected(ref uint32) bool {
+// maybeRejected reports whether a loaded message was rejected by a target, or released, since its last receive.
+// The journal does not say whether a release has ended a rejection or a delay.
+func (m *Machine) maybeRejected(ref uint32) bool {
 	return m.nodes.nodes[m.window.at(ref).node].flags&nodeForced != 0
+}
+
+// wasRejected is maybeRejected without the released messages, which a task still has to try. Those have no deadline.
+func (m *Machine) wasRejected(ref uint32) bool {
+	return m.maybeRejected(ref) && m.nodes.nodes[m.window.at(ref).node].at != 0
 }
 
 // nextMovable returns the first message in [from, upto) that is deliverable apart from its body, or 0. Without
@@ -62,7 +68,7 @@ func (m *Machine) nextMovable(from, upto int64, retries bool) uint32 {
 			if offset < from || offset >= upto || !m.movable(ref) {
 				continue
 			}
-			if retries || !m.wasRejected(ref) {
+			if retries || !m.maybeRejected(ref) {
 				return ref
 			}
 		}

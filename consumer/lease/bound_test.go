@@ -43,3 +43,16 @@ func TestRejectedMessagesHoldUpNoOthers(t *testing.T) {
 		}
 	}
 }
+
+func TestReleasedMessageCountsAsUntried(t *testing.T) {
+	for _, fifo := range []bool{false, true} {
+		m := lease.New(lease.Config{FIFO: fifo, Delay: 900_000})
+		loadGroups(m, 1, 2)
+		m.Step(0, lease.Input{Kind: lease.ReleasePicks, Picks: []lease.Pick{{Offset: 0}, {Offset: 1}}})
+
+		rejectMoves(m, 0, 1)
+		if c := m.CensusBelow(2); c.Visible != 1 || c.Delayed != 1 {
+			t.Errorf("fifo %v: the census is %+v, want one untried message and one rejected one", fifo, c)
+		}
+	}
+}

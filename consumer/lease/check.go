@@ -95,7 +95,7 @@ func (m *Machine) checkRetries() error {
 		retries++
 	}
 	for g := m.groups.firstReady(); g != 0; g = m.groups.all[g].next {
-		if first := m.groups.all[g].messages.first(); m.isRetry(first) || m.wasRejected(first) {
+		if first := m.groups.all[g].messages.first(); m.isRetry(first) || m.maybeRejected(first) {
 			retries++
 		}
 	}

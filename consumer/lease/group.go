@@ -138,7 +138,7 @@ func (m *Machine) updateReady(g uint32) {
 	if state := m.stateOf(x); state != x.state {
 		m.groups.setState(g, state)
 	}
-	m.groups.setRetry(x, x.state == groupReady && (m.isRetry(first) || m.wasRejected(first)))
+	m.groups.setRetry(x, x.state == groupReady && (m.isRetry(first) || m.maybeRejected(first)))
 	if first == 0 && x.moves == 0 {
 		if m.ended {
 			m.effects = append(m.effects, Effect{Kind: Drained, Group: x.hash})
