@@ -12,26 +12,6 @@ func (m *Machine) SetAside() int {
 	return m.counts[delayed] + m.counts[parked]
 }
 
-// HeldUp reports whether the last few messages that were loaded are all delayed or blocked. The messages after them then
-// probably are too. Call it only while neither Ready nor AwaitsBodies holds, because it takes a visible message for blocked.
-func (m *Machine) HeldUp() bool {
-	const sample = 8 // the fewest messages in a blob
-	if m.cursor < sample {
-		return false
-	}
-
-	for offset := m.cursor - sample; offset < m.cursor; offset++ {
-		ref := m.window.find(offset)
-		if ref == 0 {
-			return false
-		}
-		if status := m.window.at(ref).status(); status != delayed && status != visible {
-			return false
-		}
-	}
-	return true
-}
-
 // Deliverable returns how many messages could be delivered at once, apart from those of noisy tenants. On a FIFO queue,
 // it counts one message of each group.
 func (m *Machine) Deliverable() int {

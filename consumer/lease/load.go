@@ -28,7 +28,13 @@ func (m *Machine) load(msg Message, from loadSource) {
 		m.ForgetAfter(msg.WriteTime) // The log's clock was set back.
 	}
 	m.expireIDs(msg.WriteTime)
+
 	n := m.ahead.take(msg.Offset)
+	m.undelivered.add(msg.Offset, from)
+	if n != 0 { // An earlier owner has delivered or moved it.
+		m.undelivered.cut(msg.Offset)
+	}
+
 	if m.duplicate(msg) && n == 0 { // An operator may have moved or released it before this check.
 		m.emit(Op{Kind: OpDuplicate, Offset: msg.Offset, Count: 1, Time: writeTime(msg.WriteTime)})
 		if !m.dups.add(msg.Offset, msg.Offset+1, writeTime(msg.WriteTime)) {

@@ -53,6 +53,8 @@ type Machine struct {
 	counts  [statuses]int
 	requeue list // standard queues: nodes of messages that became visible again
 	retries int  // its length
+	// undelivered decides HeldUp. It is not durable.
+	undelivered undelivered
 	// rejectedTurn is the offset from which moveBelow next tries the rejected messages. It is not durable.
 	rejectedTurn int64
 	// requeued counts the deliveries from the ring since the last fresh message.
@@ -428,7 +430,9 @@ func (m *Machine) remove(ref uint32) {
 	s := r.status()
 	g := r.group
 	m.tally(r, s, -1)
-	m.sizes.drop(m.window.offset(ref))
+	offset := m.window.offset(ref)
+	m.sizes.drop(offset)
+	m.undelivered.cut(offset)
 	if r.node != 0 {
 		m.detach(r.node)
 		m.unbind(r.node)

@@ -146,6 +146,7 @@ func (m *Machine) deliver(ref uint32, visibility int64) bool {
 		m.again = append(m.again, n)
 	}
 	offset := m.window.offset(ref)
+	m.undelivered.cut(offset)
 	m.emit(Op{Kind: OpLease, Offset: offset, Count: 1, Time: m.now, Deadline: deadline})
 	m.deliveries = append(m.deliveries, Delivery{
 		Offset:        offset,
