@@ -1,8 +1,11 @@
 package consumer
 
 import (
+	"errors"
 	"slices"
 	"time"
+
+	"sqsgate/internal/ydb"
 )
 
 // A slow read, a failed read and a partition that is reopening say nothing about the messages behind them, so short polls
@@ -15,12 +18,12 @@ const (
 	maxEmptySessions = 3
 )
 
-// slowRead is a period in which short polls have waited for a readable partition that made no progress.
+// slowRead is a period in which short polls have waited for a readable partition, and the queue has delivered nothing.
+// Progress does not end it, because heldUp does not recognize every backlog that has nothing to deliver.
 type slowRead struct {
-	round  deliveryRound
-	cursor int64
-	since  time.Time
-	stuck  bool // it has lasted for over backlogWait
+	round deliveryRound
+	since time.Time
+	stuck bool // it has lasted for over backlogWait
 }
 
 // trackReads notes when the partition has become unreadable, and forgets a slow read that has ended.
@@ -32,8 +35,14 @@ func (s *status) trackReads() {
 		s.unreadableSince = time.Now()
 	}
 
+	// A read that hangs looks slow at first, so that wait was for the same fault.
+	waited := s.slow.round != 0 && s.slow.since.Before(s.unreadableSince)
+	if waited && errors.Is(s.readErr, ydb.ErrNoResponse) {
+		s.unreadableSince = s.slow.since
+	}
+
 	needsRead := s.behind() || s.awaitsBodies
-	if !needsRead || !s.canRead() || s.cursor != s.slow.cursor {
+	if !needsRead || !s.canRead() {
 		s.slow = slowRead{}
 	}
 }
@@ -41,7 +50,7 @@ func (s *status) trackReads() {
 // noteSlowRead records a poll that has waited in vain since began.
 func (s *status) noteSlowRead(round deliveryRound, began time.Time) {
 	if s.slow.round != round {
-		s.slow = slowRead{round: round, cursor: s.cursor, since: began}
+		s.slow = slowRead{round: round, since: began}
 		return
 	}
 	s.slow.stuck = time.Since(s.slow.since) > backlogWait

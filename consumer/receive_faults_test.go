@@ -149,3 +149,52 @@ func TestUnreadablePartitionDelaysOneShortPoll(t *testing.T) {
 		}
 	}
 }
+
+// timeEmptyPolls returns how long ten short polls take together. They must find nothing.
+func timeEmptyPolls(t *testing.T, q *consumer.Queue) (total time.Duration) {
+	t.Helper()
+	for range 10 {
+		total += timeEmptyPoll(t, q, time.Minute)
+	}
+	return total
+}
+
+func TestShortPollsStopWaitingOnceAReadIsKnownToHang(t *testing.T) {
+	bubble(t, 2, func(t *testing.T, s *stack) {
+		q := s.standard()
+		s.wantNone(q, time.Second)
+
+		defer s.control.Intercept(func(p topicd.Passing) topicd.Fault {
+			m, _ := p.Message.(*Ydb_Topic.StreamReadMessage_FromServer)
+			session := m.GetStartPartitionSessionRequest().GetPartitionSession()
+			return topicd.Fault{Drop: p.Path == topic && session != nil && session.GetPartitionId() == 0}
+		})()
+		s.control.Silence("StreamRead", topic)
+		s.write(0, plain("a")...)
+
+		// The silence, the probe and the next opening take up to 5 s each.
+		if took := timeEmptyPolls(t, q); took > 16*time.Second {
+			t.Errorf("the polls took %v", took)
+		}
+	})
+}
+
+// Too few messages arrive to show that the backlog is held up.
+func TestShortPollsStopWaitingForATrickle(t *testing.T) {
+	bubble(t, 1, func(t *testing.T, s *stack) {
+		q := s.standard()
+		s.wantNone(q, time.Second)
+		defer s.disturbReads(topicd.Fault{Delay: 4 * time.Second})()
+
+		var took time.Duration
+		s.write(0, message{body: "first", delay: 900})
+		for range 7 {
+			time.AfterFunc(3*time.Second, func() { s.write(0, message{body: "next", delay: 900}) })
+			took = timeEmptyPoll(t, q, time.Minute)
+		}
+		if took > 500*time.Millisecond {
+			t.Errorf("the last poll took %v", took)
+		}
+		after(t, 10*time.Second)
+	})
+}
