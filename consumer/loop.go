@@ -19,6 +19,8 @@ const (
 	// commitDelay and commitBatch bound the lag of the server's committed offset.
 	commitDelay = time.Second
 	commitBatch = 10_000
+	// retainedOps bounds the buffer of ops that a loop keeps between appends.
+	retainedOps = 1024
 )
 
 // partitionLoop is one period of serving a partition, with its state machine, journal and readahead. Only

@@ -46,6 +46,9 @@ func (pl *partitionLoop) flush(now int64) error {
 	}
 	pl.metrics.appends.Inc()
 	pl.metrics.ops.Add(float64(len(pl.ops)))
+	if cap(pl.ops) > retainedOps {
+		pl.ops = nil
+	}
 
 	// Only the oldest append has a timeout. seal comes last, because it makes the pipeline busy and empties pl.pending.
 	if !pl.pipeline.busy() {

@@ -272,9 +272,15 @@ func (op *Op) absorb(next Op) bool {
 func (m *Machine) TakeOps(dst []Op) []Op {
 	dst = append(dst, m.ops...)
 	m.ops = m.ops[:0]
+	if cap(m.ops) > retainedOps {
+		m.ops = nil
+	}
 	m.urgent = 0
 	return dst
 }
+
+// retainedOps bounds the buffer of ops that is reused. Loading one blob of a FIFO queue emits many times as many.
+const retainedOps = 1024
 
 // idBatch is how many IDs and delays may wait for other ops.
 const idBatch = 4096
