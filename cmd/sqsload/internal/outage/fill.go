@@ -6,12 +6,12 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"strconv"
-	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
 	"sqsgate/cmd/sqsload/sqs"
+	"sqsgate/internal/retry"
 )
 
 const (
@@ -20,6 +20,10 @@ const (
 	callTimeout = time.Minute
 	// groupsPerPartition is the number of message groups for each partition of a FIFO queue.
 	groupsPerPartition = 100
+
+	// A gateway with 512 MiB accepts windowIDs deduplication IDs in a window, so no FIFO backlog is sent faster.
+	windowIDs = 2_000_000
+	window    = 5 * time.Minute
 )
 
 // Shape describes a set of equal queues with backlogs.
@@ -30,6 +34,8 @@ type Shape struct {
 	BodyBytes  int
 	TotalBytes int64 // of all bodies in all queues
 }
+
+func (s Shape) batches() int64 { return s.TotalBytes / int64(batchSize*s.BodyBytes) }
 
 // Backlogs is the queues of a Shape, and the healthy one.
 type Backlogs struct {
@@ -45,15 +51,29 @@ func Fill(ctx context.Context, endpoint sqs.Endpoint, shape Shape) (*Backlogs, e
 		return nil, err
 	}
 
-	var taken atomic.Int64
-	group, ctx := errgroup.WithContext(ctx)
-	for range senders {
-		group.Go(func() error { return b.send(ctx, endpoint, &taken) })
+	perRound := shape.batches()
+	if shape.FIFO {
+		perRound = windowIDs / batchSize
 	}
-	if err := group.Wait(); err != nil {
-		return nil, fmt.Errorf("sending the backlogs: %w", err)
+
+	nextRound := time.Now()
+	for from := int64(0); from < shape.batches(); from += perRound {
+		retry.Wait(ctx, time.Until(nextRound), nil) // The sends fail if ctx has ended.
+		nextRound = time.Now().Add(window)
+		if err := b.sendRound(ctx, endpoint, from, min(from+perRound, shape.batches())); err != nil {
+			return nil, fmt.Errorf("sending the backlogs: %w", err)
+		}
 	}
 	return b, nil
+}
+
+// sendRound sends the batches with the numbers [from, upto).
+func (b *Backlogs) sendRound(ctx context.Context, endpoint sqs.Endpoint, from, upto int64) error {
+	group, ctx := errgroup.WithContext(ctx)
+	for i := range int64(senders) {
+		group.Go(func() error { return b.send(ctx, endpoint, from+i, upto) })
+	}
+	return group.Wait()
 }
 
 func (b *Backlogs) create(ctx context.Context, endpoint sqs.Endpoint) (err error) {
@@ -84,14 +104,13 @@ func (b *Backlogs) create(ctx context.Context, endpoint sqs.Endpoint) (err error
 	return err
 }
 
-// send sends batches until the senders have taken them all. They fill one queue after the other.
-func (b *Backlogs) send(ctx context.Context, endpoint sqs.Endpoint, taken *atomic.Int64) error {
+// send sends one sender's part of a round. The batches fill one queue after the other.
+func (b *Backlogs) send(ctx context.Context, endpoint sqs.Endpoint, first, upto int64) error {
 	conn, closeConn := connect(ctx, endpoint)
 	defer closeConn()
 
-	batches := b.shape.TotalBytes / int64(batchSize*b.shape.BodyBytes)
-	for number := taken.Add(1) - 1; number < batches; number = taken.Add(1) - 1 {
-		queue := b.queues[number*int64(len(b.queues))/batches]
+	for number := first; number < upto; number += senders {
+		queue := b.queues[number*int64(len(b.queues))/b.shape.batches()]
 		if err := wholeBatch(conn.SendBatch(queue, b.batch(number))); err != nil {
 			return err
 		}
