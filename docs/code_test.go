@@ -15,9 +15,11 @@ import (
 func TestPaths(t *testing.T) {
 	path := regexp.MustCompile("`([\\w.<>*-]+/[\\w./<>*-]*)`")
 	placeholder := regexp.MustCompile(`<[a-z]+>`)
-	for _, page := range []string{"../CONTRIBUTING.md", "architecture.md"} {
+	minPaths := map[string]int{"../CONTRIBUTING.md": 20, "architecture.md": 20, "extending.md": 5, "testing.md": 15}
+
+	for page, least := range minPaths {
 		matches := path.FindAllStringSubmatch(read(t, page), -1)
-		if len(matches) < 20 {
+		if len(matches) < least {
 			t.Errorf("%s names only %d paths", page, len(matches))
 		}
 		for _, match := range matches {

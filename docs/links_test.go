@@ -84,6 +84,23 @@ func anchors(text string) map[string]bool {
 	return found
 }
 
+func TestReadmeListsEveryPage(t *testing.T) {
+	pages, err := filepath.Glob("*.md")
+	if err != nil || len(pages) == 0 {
+		t.Fatalf("found %d pages: %v", len(pages), err)
+	}
+
+	_, index, _ := strings.Cut(read(t, "../README.md"), "\n## Documentation\n")
+	for _, page := range pages {
+		if page == "CONFIG.md" { // It only points to another page.
+			continue
+		}
+		if !strings.Contains(index, "(docs/"+page+")") {
+			t.Errorf("README.md does not list %s", page)
+		}
+	}
+}
+
 func TestADRIndex(t *testing.T) {
 	records, err := filepath.Glob("adr/[0-9]*.md")
 	if err != nil || len(records) == 0 {

@@ -136,7 +136,7 @@ write_report() {
 	echo "Finished: $(date -u +'%Y-%m-%d %H:%M UTC'), on a machine with $(nproc) cores"
 	echo "Load: 500 messages of 4 KiB per second, for $duration each on a standard and a FIFO queue"
 	echo "Load of small messages: 1,500 of 100 bytes per second, for $duration on a FIFO queue"
-	echo "e2e/CLUSTER.md explains the verdicts and the stages."
+	echo "docs/cluster-test.md explains the verdicts and the stages."
 	awk -v logs="$logs" -f e2e/cluster_report.awk "$work/stages" e2e/verdicts.txt
 }
 

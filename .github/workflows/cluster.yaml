@@ -1,6 +1,6 @@
 # `make cluster-test` against real YDB: each version that has a profile in topicd, the latest release, the next one
 # and the main branch.
-# Each job shows its report on the run's summary page, and keeps it with all logs. See e2e/CLUSTER.md.
+# Each job shows its report on the run's summary page, and keeps it with all logs. See docs/cluster-test.md.
 name: Cluster
 
 on:
