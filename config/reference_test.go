@@ -164,7 +164,7 @@ auth:
     - access_key_id: AKIAORDERS
       secret_env: ORDERS_SECRET
       principal: orders
-      queues: [orders-]
+      queues: [orders]
       actions: [SendMessage, GetQueueUrl]
       limits: {requests_per_second: 500, request_bytes: 32MiB}
 ´´´

@@ -18,6 +18,9 @@ import (
 // manualAddress is the default SQS address, which the test replaces with that of its own server.
 const manualAddress = "127.0.0.1:9324"
 
+// manualAdminAddress is the default admin address, which the test replaces in the same way.
+const manualAdminAddress = "127.0.0.1:9325"
+
 var (
 	codeBlock = regexp.MustCompile("(?ms)^```(\\w+)\n(.*?)^```$")
 	printed   = regexp.MustCompile(`(?m)# prints: (.*)$`)
@@ -186,7 +189,8 @@ func (u *terminal) run(script string) {
 	ctx, cancel := context.WithTimeout(u.t.Context(), 3*time.Minute)
 	defer cancel()
 	admin := "export SQSGATE_ADMIN=http://" + u.server.addr.Admin + "\n"
-	cmd := exec.CommandContext(ctx, "bash", "-c", u.prelude+admin+strings.ReplaceAll(script, manualAddress, u.server.addr.SQS))
+	addresses := strings.NewReplacer(manualAddress, u.server.addr.SQS, manualAdminAddress, u.server.addr.Admin)
+	cmd := exec.CommandContext(ctx, "bash", "-c", u.prelude+admin+addresses.Replace(script))
 	// A script can start a server of its own, so a timeout kills its process group.
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }

@@ -32,7 +32,7 @@ func TestPipelineExample(t *testing.T) {
 	user.serve("sqsgate serve")
 
 	const command = "go -C examples run ./pipeline"
-	if !strings.HasPrefix(example, command+"\n") {
+	if !strings.HasPrefix(example, "CGO_ENABLED=0 "+command+"\n") {
 		t.Fatalf("the page begins with:\n%s", example)
 	}
 	own := "go -C " + shellQuote(examples) + " run ./pipeline -sqs http://" + manualAddress + " -ydb grpc://" + user.server.addr.Topic + "/local"
