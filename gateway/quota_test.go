@@ -136,6 +136,7 @@ func TestFailingJournalSparesTheSchemaQuota(t *testing.T) {
 			inBubble(t, parts{}, func(t *testing.T, s *stack) {
 				s.create("first", nil)
 				s.makeTopic("/local/adopted", 1, "ydb-sqs-consumer")
+				s.call("GetQueueUrl", object{"QueueName": "adopted"}) // Its consumer gets an availability period.
 				repair, operations := c.breakJournal(s), s.control.SchemaOperations()
 				s.wantError("ReceiveMessage", object{"QueueUrl": s.url4("adopted")}, http.StatusServiceUnavailable, "ServiceUnavailable")
 				elapse(t, 8*time.Minute)

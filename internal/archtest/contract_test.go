@@ -49,7 +49,7 @@ func TestYDBContract(t *testing.T) {
 
 	t.Run("detects violations", func(t *testing.T) {
 		bad := loader.check(t, &listedPackage{Dir: filepath.Join(root, "internal/archtest/testdata"), GoFiles: []string{"unchecked.go"}})
-		contract["DescribeTopicResult.attributes"] = true
+		contract["DescribeTopicResult.topic_stats"] = true
 		found := strings.Join(contractBreaches(contract, protocolUses(append(checked, bad))), "\n")
 		for _, want := range []string{
 			"reads DescribeConsumerResult.PartitionInfo.parent_partition_ids,", // a getter
@@ -64,7 +64,7 @@ func TestYDBContract(t *testing.T) {
 			"uses a describe call of the SDK outside",
 			"uses DescribeConsumer outside",
 			"uses DescribeTopicResult.partitions outside",
-			"lists DescribeTopicResult.attributes,",
+			"lists DescribeTopicResult.topic_stats,",
 		} {
 			if !strings.Contains(found, want) {
 				t.Errorf("no breach contains %q:\n%s", want, found)
