@@ -8,7 +8,6 @@ import (
 	"crypto/tls"
 	"net"
 	"net/http"
-	"os"
 	"path/filepath"
 	"regexp"
 	"strconv"
@@ -183,13 +182,4 @@ func podEnvironment(t *testing.T, root, name string, c kubeContainer, secrets ma
 		addresses[port.Name] = "127.0.0.1:" + free
 	}
 	return append(env, "SQSGATE_STOP_DELAY=0s"), addresses
-}
-
-func readFile(t *testing.T, path string) string {
-	t.Helper()
-	raw, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return string(raw)
 }

@@ -138,13 +138,6 @@ func runTool(t *testing.T, name string, args ...string) (string, error) {
 	return string(out), err
 }
 
-func writeFile(t *testing.T, path, content string) {
-	t.Helper()
-	if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, []byte(content), 0o600)); err != nil {
-		t.Fatal(err)
-	}
-}
-
 // renderChart lints and renders the chart, checks which kinds of object it has, and returns them by kind.
 func renderChart(t *testing.T, values string, wantKinds ...string) map[string]kubeObject {
 	t.Helper()

@@ -2,13 +2,18 @@ package main
 
 import (
 	"bytes"
+	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
+	"testing/synctest"
 
 	"sqsgate/config"
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testsize"
 )
 
@@ -88,4 +93,39 @@ func TestRejectedKeyEditsChangeNothing(t *testing.T) {
 			t.Errorf("%s: status %d, output %q, file %q", c.args, status, out, after)
 		}
 	}
+}
+
+func TestKeyCommandsKeepEveryRestrictionAndShowNoSecret(t *testing.T) {
+	t.Parallel()
+	path := filepath.Join(t.TempDir(), "keys.yaml")
+	_, added := command(t, append(strings.Fields(`keys add --id=A --principal=shop --queue=orders --topic=news --action=SendMessage
+		--requests-per-second=3 --request-bytes=8MiB --max-queues=5 --file`), path)...)
+	file, err := openKeysFile(path)
+	testcheck.Must(t, err)
+	key := file.Keys()[0]
+
+	limits := config.KeyLimits{RequestsPerSecond: 3, RequestBytes: 8 << 20, Queues: 5}
+	if key.Principal != "shop" || key.Limits != limits || fmt.Sprint(key.Queues, key.Topics, key.Actions) != "[orders] [news] [SendMessage]" {
+		t.Errorf("the key is %+v", key)
+	}
+
+	_, listed := command(t, "keys", "list", "--file", path)
+	_, revoked := command(t, "keys", "revoke", "--file", path, "A")
+	secret := string(key.Secret)
+	if !strings.Contains(added, secret) || strings.Contains(listed+revoked+readFile(t, path), secret) {
+		t.Errorf("add printed %q, list %q and revoke %q; the file has %q", added, listed, revoked, readFile(t, path))
+	}
+}
+
+func TestKeyEditWaitsForAnother(t *testing.T) {
+	t.Parallel()
+	path := filepath.Join(t.TempDir(), "keys.yaml")
+	synctest.Test(t, func(t *testing.T) {
+		err := editKeysFile(t.Context(), path, true, func(*config.KeysFile) error {
+			return editKeysFile(t.Context(), path, true, func(*config.KeysFile) error { return nil })
+		})
+		if !errors.Is(err, syscall.EWOULDBLOCK) {
+			t.Errorf("an edit during another one returned %v", err)
+		}
+	})
 }

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"fmt"
 	"log/slog"
 	"net"
 	"strings"
@@ -38,6 +39,15 @@ func TestOpenPortsAreNamed(t *testing.T) {
 		p.warnOfOpenPorts()
 		if got := log.String(); !strings.Contains(got, tt.want) || (got == "") != (tt.want == "") {
 			t.Errorf("%s: the log says %q, want %q", tt.name, got, tt.want)
+		}
+
+		// sqsgate check names the same ports without listening.
+		p.cfg.Listen = p.sqs.Addr().String()
+		p.cfg.AdminListen = p.cfg.Listen
+		p.cfg.TopicListen = p.cfg.Listen
+		open := configuredOpenPorts(p.cfg)
+		if len(open) == 0 && tt.want != "" || len(open) > 0 && !strings.Contains(tt.want, fmt.Sprint(open)) {
+			t.Errorf("%s: the check names %v, want %q", tt.name, open, tt.want)
 		}
 	}
 }
