@@ -199,3 +199,11 @@ func TestOptionsAreChecked(t *testing.T) {
 		t.Error("a negative timeout was taken")
 	}
 }
+
+func TestReadinessHidesItsDetailsWithoutAClientCertificate(t *testing.T) {
+	o := Options{ClientCertificate: true}
+	o.Checks = map[string]Check{"database": func(context.Context) error { return errors.New("a detail") }}
+	if w := get(t, o, "/readyz"); w.Code != http.StatusServiceUnavailable || strings.Contains(w.Body.String(), "a detail") {
+		t.Errorf("status %d: %s", w.Code, w.Body)
+	}
+}

@@ -194,3 +194,16 @@ func TestAccepted(t *testing.T) {
 		accept(t, r, "", 0)
 	})
 }
+
+// The allowance for the client's clock does not prolong a link.
+func TestShortLinkExpiresOnTime(t *testing.T) {
+	r := presigned(t, "GET", plainTarget+"&X-Amz-Expires=60", nil, nil, testTime)
+	if _, err := testVerifier(t).Verify(r, nil, testTime.Add(time.Minute)); err != nil {
+		t.Errorf("after 60 s: %v", err)
+	}
+
+	_, err := testVerifier(t).Verify(r, nil, testTime.Add(61*time.Second))
+	if bad, ok := errors.AsType[*Error](err); !ok || bad.Reason != Expired {
+		t.Errorf("after 61 s: got %v, want an expired signature", err)
+	}
+}

@@ -146,10 +146,12 @@ func TestVersions(t *testing.T) {
 	ca := testca.New()
 	s, _ := newStore(t, ca.Issue("server"), ca.PEM)
 	for version, accepted := range map[uint16]bool{tls.VersionTLS11: false, tls.VersionTLS12: true, tls.VersionTLS13: true} {
-		client := ca.Client()
+		client := ca.Client(ca.Issue("client"))
 		client.MinVersion, client.MaxVersion = version, version
-		if _, err := handshake(t, s.Server(tls.NoClientCert), client); (err == nil) != accepted {
-			t.Errorf("%s: %v", tls.VersionName(version), err)
+		for _, server := range []*tls.Config{s.Server(tls.NoClientCert), s.Mutual()} {
+			if _, err := handshake(t, server, client); (err == nil) != accepted {
+				t.Errorf("%s: %v", tls.VersionName(version), err)
+			}
 		}
 	}
 }
@@ -177,5 +179,26 @@ func TestKeyInPlaceOfPathIsNotQuoted(t *testing.T) {
 	f.Key = string(pair.Key)
 	if _, err := Load(f); err == nil || strings.Contains(err.Error(), "PRIVATE") {
 		t.Errorf("Load: %v", err)
+	}
+}
+
+// A store without a CA would accept every client.
+func TestUnusableCAIsAnError(t *testing.T) {
+	ca := testca.New()
+	for name, spoil := range map[string]func(path string) error{
+		"missing": os.Remove,
+		"empty":   func(path string) error { return os.Truncate(path, 0) },
+		"cut":     func(path string) error { return os.Truncate(path, 100) },
+	} {
+		s, f := newStore(t, ca.Issue("server"), ca.PEM)
+		testcheck.Must(t, spoil(f.CA))
+
+		_, loading := Load(f)
+		_, reloading := s.Reload()
+		for _, err := range []error{loading, reloading} {
+			if bad, ok := errors.AsType[*Error](err); !ok || bad.Part != PartCA {
+				t.Errorf("%s: got %v, want an error about the CA", name, err)
+			}
+		}
 	}
 }
