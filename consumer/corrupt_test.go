@@ -84,6 +84,7 @@ func TestCorruptJournal(t *testing.T) {
 			return b
 		}, "checksum"},
 		{"an op of no kind", func() []byte { return forged(1, 7, 0, first, 3, 1, 99, 0) }, "malformed"},
+		{"an op that is out of range", func() []byte { return forged(1, 7, 0, first, 3, 1, byte(lease.OpDelete), 0, 0) }, "count 0 out of range"},
 		{"a snapshot of garbage", func() []byte { return forged(3, 7, 0, first, 3, append([]byte{3, 0, 1}, "garbage"...)...) }, "snapshot"},
 		{"half a snapshot, not the first", func() []byte { return forged(3, 7, 0, first, 3, 3, 1, 2, 'x') }, "out of order"},
 		{"a gap", func() []byte { return forged(1, 7, 0, first, 9, deleteOp(0)...) }, "follows record"},

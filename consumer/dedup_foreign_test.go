@@ -140,3 +140,14 @@ func TestPurgedMessageOfAnotherWriterIsNoOriginalAfterADroppedJournal(t *testing
 		g.drain("purged", "new")
 	})
 }
+
+func TestScopeAppliesToOtherWriters(t *testing.T) {
+	for scope, want := range map[string][]string{"queue": {"first"}, "messageGroup": {"first", "second"}} {
+		inFailover(t, testserver.NoProfile, scope, func(_ *testing.T, f *succession) {
+			second := foreign("second", true)
+			second.group = "h"
+			f.write(0, foreign("first", true), second)
+			f.takeOver().drain(want...)
+		})
+	}
+}

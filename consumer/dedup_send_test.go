@@ -2,6 +2,7 @@ package consumer_test
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"testing"
 	"time"
@@ -239,4 +240,61 @@ func TestBatchKeepsItsOrderIfTheServerKnowsAnID(t *testing.T) {
 			})
 		})
 	}
+}
+
+// The server skips a message whose ID it knows. Only an owner may write it again, and only in the order of its group.
+func TestSkippedSendIsNotAlwaysWrittenAgain(t *testing.T) {
+	for name, tt := range map[string]struct {
+		results  []partition.Result
+		replaced bool
+	}{
+		"behind a failed message":   {results: []partition.Result{{Err: errWriteFailed}, {Err: partition.ErrSkipped}}},
+		"ahead of a stored message": {results: []partition.Result{{Err: partition.ErrSkipped}, {}}},
+		"at a former owner":         {results: []partition.Result{{}, {Err: partition.ErrSkipped}}, replaced: true},
+	} {
+		inFailover(t, topicd.ProfileNewest, "queue", func(t *testing.T, f *succession) {
+			writes := 0
+			written := f.takeOver().q.Send(t.Context(), batchOf("a", "b"), func(records []partition.Message) []partition.Result {
+				writes++
+				if tt.replaced {
+					f.takeOver()
+				}
+				return tt.results[:len(records)]
+			})
+
+			if writes != 1 || !errors.Is(errors.Join(written[0].Err, written[1].Err), partition.ErrSkipped) {
+				t.Errorf("%s: %d writes ended with %+v", name, writes, written)
+			}
+		})
+	}
+}
+
+// An owner that was replaced without notice differs from the current one only in that its appends fail.
+func TestSendFailsWithoutItsProofOfOwnership(t *testing.T) {
+	for _, id := range []string{"known", "new"} {
+		inFailover(t, testserver.NoProfile, "queue", func(t *testing.T, f *succession) {
+			g := f.takeOver()
+			g.send("known", "first")
+			after(t, 2*time.Second)
+
+			f.routing.with(func() { g.home.without = id == "new" })
+			defer f.dropAppends()()
+			wantRejected(t, g.sendAfter(id, "second", func() { t.Error("a write has begun") }))
+		})
+	}
+}
+
+func TestFormerOwnersCopyIsDroppedAfterASplit(t *testing.T) {
+	inFailover(t, topicd.Profile251, "queue", func(t *testing.T, f *succession) {
+		release := f.takeOver().hold("x", "late X")
+		next := f.takeOver()
+		retry := next.send("x", "X")
+		next.drain("X")
+		testcheck.Must(t, f.control.Split(topic, 0))
+
+		release()
+		next.send("y", "Y")
+		next.drain("Y")
+		wantSame(t, next.send("x", "again"), retry)
+	})
 }

@@ -74,6 +74,10 @@ func TestDeadLettersOfAQueueMadeAgain(t *testing.T) {
 		if got := s.stored(t, dead); !slices.Equal(got, []string{"of the first", "of the second"}) {
 			t.Errorf("the dead-letter queue holds %q", got)
 		}
+
+		target := spec(true)
+		target.Topic = dead
+		s.want(s.c.Queue(target), "of the first", "of the second")
 	})
 }
 

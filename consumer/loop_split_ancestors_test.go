@@ -1,12 +1,17 @@
 package consumer_test
 
 import (
+	"context"
+	"errors"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
+	"sqsgate/consumer"
 	"sqsgate/internal/testcheck"
 	"sqsgate/topicd"
 )
@@ -58,4 +63,81 @@ func TestGrandchildWaits(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestGroupWaitsForEveryAncestor(t *testing.T) {
+	splitting(t, func(t *testing.T, s *stack) {
+		s.write(0, grouped("g", "1")...)
+		testcheck.Must(t, s.control.Split(topic, 0))
+		s.write(1, grouped("g", "2")...)
+		testcheck.Must(t, s.control.Split(topic, 1))
+		s.write(3, grouped("g", "3")...)
+
+		q := s.fifo()
+		for _, body := range []string{"1", "2", "3"} {
+			m := s.want(q, body)[body]
+			s.wantNone(q, 5*time.Second)
+			s.delete(q, m)
+		}
+	})
+}
+
+// dropAppends loses all journal appends of the next session that appends.
+func (s *stack) dropAppends() (mend func()) {
+	var session atomic.Uint64
+	return s.control.Intercept(func(p topicd.Passing) topicd.Fault {
+		request, _ := p.Message.(*Ydb_Topic.StreamWriteMessage_FromClient)
+		if p.Path != journalPath() || request.GetWriteRequest() == nil {
+			return topicd.Fault{}
+		}
+
+		session.CompareAndSwap(0, p.Stream)
+		return topicd.Fault{Drop: session.Load() == p.Stream}
+	})
+}
+
+func TestGroupWaitsUntilItsDeleteIsDurable(t *testing.T) {
+	splitting(t, func(t *testing.T, s *stack) {
+		s.write(0, grouped("g", "1")...)
+		testcheck.Must(t, s.control.Split(topic, 0))
+		s.write(1, grouped("g", "2")...)
+		q := s.fifo()
+		first := s.want(q, "1")["1"]
+		s.wantNone(q, 5*time.Second)
+
+		defer s.dropAppends()()
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		if err := q.Delete(ctx, []string{first.Handle})[0]; !errors.Is(err, consumer.ErrUnavailable) {
+			t.Fatalf("a delete whose append was lost returned %v", err)
+		}
+		s.wantNone(q, 20*time.Second)
+		s.wantCommitted(0, 0, 0)
+
+		s.delete(q, first)
+		s.want(q, "2")
+	})
+}
+
+// After a restart the descendants have their IDs, and need only the groups of an ancestor that is slow to load.
+func TestGroupWaitsForAnAncestorThatCannotBeRead(t *testing.T) {
+	splitting(t, func(t *testing.T, s *stack) {
+		s.write(0, grouped("h", "x")...)
+		testcheck.Must(t, s.control.Split(topic, 0))
+		s.write(1, grouped("g", "1")...)
+		testcheck.Must(t, s.control.Split(topic, 1))
+		s.write(3, grouped("g", "2")...)
+		s.wantCounts(s.fifo(), 3, 0, 0)
+		after(t, 11*time.Minute)
+
+		s.restart()
+		mend := s.failReadOpenings(1)
+		q := s.fifo()
+		s.want(q, "x")
+		s.wantNone(q, 5*time.Second)
+
+		mend()
+		s.delete(q, s.want(q, "1")["1"])
+		s.want(q, "2")
+	})
 }

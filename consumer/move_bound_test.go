@@ -23,3 +23,25 @@ func TestCountBelow(t *testing.T) {
 		}
 	})
 }
+
+func TestMoveBelowLeavesLaterArrivalsInEveryPartition(t *testing.T) {
+	bubble(t, 2, func(t *testing.T, s *stack) {
+		s.options.Resolve = func(uint64, string) (consumer.Destination, bool) {
+			return consumer.Destination{Topic: dead, Consumer: shared}, true
+		}
+		s.moving(t)
+		s.write(0, plain("a", "later")...)
+		s.write(1, plain("elsewhere")...)
+		q := s.standard()
+		s.wantCounts(q, 3, 0, 0)
+
+		if moved, err := q.MoveBelow(t.Context(), consumer.TargetOf("x"), 10, []consumer.Offsets{{End: 1}}); moved != 1 || err != nil {
+			t.Errorf("moved %d messages, %v; want 1", moved, err)
+		}
+
+		defer s.failCalls("StreamWrite", journalPath())()
+		if moved, err := q.MoveBelow(t.Context(), consumer.TargetOf("x"), 10, []consumer.Offsets{{End: 2}}); moved != 0 || err == nil {
+			t.Errorf("moved %d messages without a journal, %v", moved, err)
+		}
+	})
+}

@@ -9,6 +9,7 @@ import (
 
 	"sqsgate/consumer"
 	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testserver"
 	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
 )
@@ -102,4 +103,20 @@ func TestSessionWithoutHomeHoldsTheChildren(t *testing.T) {
 			}
 		}
 	}))
+}
+
+func TestOwnershipThatEndsDuringTheOpeningFencesNothing(t *testing.T) {
+	inFailover(t, testserver.NoProfile, "queue", func(t *testing.T, f *succession) {
+		defer f.disturbFences(0, topicd.Fault{Delay: 2 * time.Second})()
+		g := f.beginTakeOver()
+		after(t, time.Second)
+		f.routing.with(func() { g.home.without = true })
+		after(t, 3*time.Second)
+		if _, end := f.bounds(journalPath(), 0); end != 0 {
+			t.Errorf("the journal has %d records", end)
+		}
+
+		f.routing.with(func() { g.home.without = false })
+		f.wantCounts(g.q, 0, 0, 0)
+	})
 }

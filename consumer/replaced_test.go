@@ -11,6 +11,8 @@ import (
 	"google.golang.org/grpc"
 
 	"sqsgate/consumer"
+	"sqsgate/consumer/internal/receipt"
+	"sqsgate/consumer/lease"
 )
 
 // silence is a connection that, after hush, delivers nothing on write sessions, not even their end.
@@ -40,6 +42,14 @@ func (s *silentStream) Recv() (*Ydb_Topic.StreamWriteMessage_FromServer, error) 
 	}
 }
 
+// editDeleted returns an operator's change of a message that is deleted already.
+func editDeleted(kind lease.Kind) func(q *consumer.Queue, over, deleted consumer.Received) error {
+	return func(q *consumer.Queue, _, deleted consumer.Received) error {
+		_, err := q.Edit(context.Background(), kind, 0, []lease.Pick{{Offset: deleted.Offset, Target: consumer.TargetOf("x")}})
+		return err
+	}
+}
+
 // An owner that has been replaced without knowing it reports no message state, because its successor
 // may have changed it. A completed delete stays valid.
 func TestReplacedOwnerReportsNoState(t *testing.T) {
@@ -50,6 +60,25 @@ func TestReplacedOwnerReportsNoState(t *testing.T) {
 		"visibility of a deleted message": func(q *consumer.Queue, _, deleted consumer.Received) error {
 			return q.ChangeVisibility(context.Background(), []consumer.VisibilityChange{{Handle: deleted.Handle, Timeout: time.Minute}})[0]
 		},
+		"delete with a handle of the successor": func(q *consumer.Queue, over, _ consumer.Received) error {
+			later := receipt.Receipt{Offset: over.Offset, Receives: 2, Epoch: 2}
+			return q.Delete(context.Background(), []string{later.Handle(spec(false).Incarnation)})[0]
+		},
+		"return of a deleted message": func(q *consumer.Queue, _, deleted consumer.Received) error {
+			return q.Return(context.Background(), []string{deleted.Handle}, false)[0]
+		},
+		"return of a message that was seen": func(q *consumer.Queue, over, _ consumer.Received) error {
+			return q.Return(context.Background(), []string{over.Handle}, true)[0]
+		},
+		"nothing rejected": func(q *consumer.Queue, _, _ consumer.Received) error {
+			return q.ReleaseRejected(context.Background())
+		},
+		"purge": func(q *consumer.Queue, _, _ consumer.Received) error {
+			return q.Purge(context.Background())
+		},
+		"nothing to discard": editDeleted(lease.Discard),
+		"nothing to redrive": editDeleted(lease.Redrive),
+		"nothing to release": editDeleted(lease.ReleasePicks),
 		"nothing to move": func(q *consumer.Queue, _, _ consumer.Received) error {
 			_, err := q.MoveOut(context.Background(), consumer.TargetOf("x"), 10)
 			return err

@@ -1,0 +1,68 @@
+package partition
+
+import (
+	"errors"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
+
+	"sqsgate/internal/testcheck"
+	"sqsgate/topicd"
+)
+
+// failReads fails every read session.
+func (r laneRig) failReads(status Ydb.StatusIds_StatusCode) (mend func()) {
+	return r.control.Intercept(func(p topicd.Passing) (f topicd.Fault) {
+		if p.Method == "StreamRead" {
+			f.Status = status
+		}
+		return f
+	})
+}
+
+// Only a read can tell what became of a write without an acknowledgement. Until then, it is neither repeated nor confirmed.
+func TestWriteInDoubtWaitsForARead(t *testing.T) {
+	for name, tt := range map[string]struct {
+		split, forget bool
+		status        Ydb.StatusIds_StatusCode
+		want          error
+	}{
+		"new session":         {status: Ydb.StatusIds_UNAVAILABLE},
+		"forgotten numbers":   {forget: true, status: Ydb.StatusIds_UNAVAILABLE},
+		"split":               {split: true, status: Ydb.StatusIds_UNAVAILABLE},
+		"split, reads denied": {split: true, status: Ydb.StatusIds_UNAUTHORIZED, want: ErrUnavailable},
+	} {
+		withLanes(t, topicd.Options{}, Options{}, func(r laneRig) {
+			testcheck.Must(r, one(r.Context(), r.pool, standard, "g", "0").Err)
+			acknowledge := r.control.Intercept(func(p topicd.Passing) topicd.Fault {
+				response, _ := p.Message.(*writeFromServer)
+				return topicd.Fault{Drop: response.GetWriteResponse() != nil}
+			})
+			done := make(chan Result, 1)
+			go func() { done <- one(r.Context(), r.pool, standard, "g", "1") }()
+			<-time.After(100 * time.Millisecond)
+
+			mend := r.failReads(tt.status)
+			acknowledge()
+			if tt.forget {
+				r.control.ForgetProducers(standard.Path, 0)
+			}
+			if tt.split {
+				testcheck.Must(r, r.control.Split(standard.Path, 0))
+			}
+			r.control.KillSessions(standard.Path)
+			<-time.After(3 * time.Second)
+			mend()
+
+			result := <-done
+			if !errors.Is(result.Err, tt.want) || tt.want == nil && (result.Partition != 0 || result.Offset != 1) {
+				r.Errorf("%s: got %+v", name, result)
+			}
+			if stored := r.stored(); !slices.Equal(stored, []int{0, 1}) {
+				r.Errorf("%s: the topic has %v", name, stored)
+			}
+		})
+	}
+}
