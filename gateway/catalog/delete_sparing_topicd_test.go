@@ -10,6 +10,7 @@ import (
 
 	"sqsgate/gateway/catalog"
 	"sqsgate/internal/testcheck"
+	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
 )
 
@@ -65,6 +66,32 @@ func TestSparingDeleteInAFullDatabase(t *testing.T) {
 		testcheck.Must(t, err)
 		if topic := s.describe(q.Topic); topic == nil || len(topic.GetConsumers()) > 0 {
 			t.Errorf("the topic is %v, want it without consumers", topic)
+		}
+	}, topicd.ProfileMain)
+}
+
+func TestRetryOfASparingDeleteLeavesALaterQueue(t *testing.T) {
+	onProfiles(t, func(t *testing.T, s *server) {
+		s.createTopic("/local/theirs", "app")
+		slow, _ := s.gateway(nil)
+		other, _ := s.gateway(nil)
+		q := s.createWith(slow, "theirs@billing", nil)
+
+		s.once("AlterTopic", q.Topic, topicd.Fault{Delay: 2 * time.Second, Status: Ydb.StatusIds_UNAVAILABLE})
+		deleted := make(chan error, 1)
+		go func() {
+			_, err := slow.DeleteSparingTopic(s.ctx(), q.Name)
+			deleted <- err
+		}()
+		elapse(time.Second)
+		s.deleteQueue(other, q.Name)
+		s.createWith(other, q.Name, nil)
+
+		if err := <-deleted; !errors.Is(err, catalog.ErrNotFound) {
+			t.Errorf("the slow deletion returned %v, want ErrNotFound", err)
+		}
+		if ydb.ConsumerOf(s.describe(q.Topic), "billing") == nil {
+			t.Error("the later queue has lost its consumer")
 		}
 	}, topicd.ProfileMain)
 }

@@ -1,6 +1,7 @@
 package catalog_test
 
 import (
+	"context"
 	"errors"
 	"sync/atomic"
 	"testing"
@@ -228,4 +229,22 @@ func TestRollbackKeepsATopicThatAnotherProgramHasJustCreated(t *testing.T) {
 			t.Errorf("the topic is %v, want it to remain without consumers", topic)
 		}
 	}, topicd.ProfileNewest)
+}
+
+func TestDeleteLeavesATopicThatHasReplacedItsOwn(t *testing.T) {
+	onProfiles(t, func(t *testing.T, s *server) {
+		c, _ := s.gateway(func(o *catalog.Options) {
+			o.Deleting = func(context.Context) {
+				s.dropTopic("/local/q")
+				elapse(time.Second)
+				s.createTopic("/local/q", consumer)
+			}
+		})
+		q := s.createWith(c, "q", nil)
+
+		s.deleteQueue(c, "q")
+		if ydb.ConsumerOf(s.describe(q.Topic), consumer) == nil {
+			t.Error("the deletion has removed the new topic or its consumer")
+		}
+	}, topicd.ProfileMain)
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
 	"sqsgate/gateway/catalog"
@@ -100,4 +101,18 @@ func TestRollbackDropsItsOwnTopicDespiteKeepExistingTopics(t *testing.T) {
 			t.Errorf("Create returned %v, and left the topic %v", err, topic)
 		}
 	})
+}
+
+func TestRollbackKeepsATopicThatHasMessages(t *testing.T) {
+	onProfiles(t, func(t *testing.T, s *server) {
+		c, _ := s.gateway(nil)
+		s.control.Intercept(rejectRetention)
+		s.once("AlterTopic", "/local/q", topicd.Fault{Delay: time.Second, Status: Ydb.StatusIds_BAD_REQUEST})
+		time.AfterFunc(time.Second/2, func() { s.publish("/local/q") })
+
+		_, _, err := c.Create(s.ctx(), catalog.CreateRequest{Name: "q", Attributes: attributes{unread: "1209600"}})
+		if topic := s.describe("/local/q"); !errors.Is(err, catalog.ErrRejected) || topic == nil || len(topic.GetConsumers()) > 0 {
+			t.Errorf("Create returned %v, and left the topic %v; want it without consumers", err, topic)
+		}
+	}, topicd.Profile251)
 }
