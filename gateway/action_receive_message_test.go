@@ -1,8 +1,11 @@
 package gateway_test
 
 import (
+	"context"
+	"net/http/httptest"
 	"strings"
 	"testing"
+	"time"
 
 	"sqsgate/gateway"
 	"sqsgate/gateway/catalog"
@@ -47,6 +50,26 @@ func TestDiscardedResponseDoesNotCount(t *testing.T) {
 		s.call("SendMessage", object{"QueueUrl": queue, "MessageBody": body, "MessageGroupId": "g", "MessageDeduplicationId": "d"})
 		s.rejected("ReceiveMessage", object{"QueueUrl": queue, "WaitTimeSeconds": 5, "ReceiveRequestAttemptId": "a"})
 		s.server.SetLimits(100, 64<<20, 64<<20)
+		s.wantFirstReceive(queue)
+	})
+}
+
+func TestReceiveOfAClientThatLeavesDuringTheAppendDoesNotCount(t *testing.T) {
+	inBubble(t, parts{}, func(t *testing.T, s *stack) {
+		queue := s.create("q", nil)
+		s.sendGrouped(queue, "a1")
+		s.wantVisible(queue, 1)
+
+		time.AfterFunc(2*time.Second, s.control.HoldAcks(s.journalOf("q")))
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		r := s.request("ReceiveMessage", object{"QueueUrl": queue}).WithContext(ctx)
+		r.URL.Path = "/"
+		s.handler.ServeHTTP(httptest.NewRecorder(), r)
+		if ctx.Err() == nil {
+			t.Fatal("the receive has not waited for its append")
+		}
+
 		s.wantFirstReceive(queue)
 	})
 }

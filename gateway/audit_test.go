@@ -7,13 +7,18 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
 
 	"sqsgate/gateway"
+	"sqsgate/gateway/admin"
+	"sqsgate/gateway/sns"
 	"sqsgate/internal/audit"
 	"sqsgate/internal/testcheck"
 )
@@ -85,4 +90,82 @@ func auditRecords(t *testing.T, log *audit.Log, path string) (records []audit.Ev
 		records = append(records, e)
 	}
 	return records
+}
+
+func TestAuditRecordsEveryAttemptAtAChange(t *testing.T) {
+	t.Parallel()
+	path := filepath.Join(t.TempDir(), "audit.log")
+	log, err := audit.Open(audit.Options{Path: path})
+	testcheck.Must(t, err)
+	s := assemble(t, func(o *gateway.Options) { o.Audit = log })
+
+	unrecorded := regexp.MustCompile(`^(sns:)?(Get|List|Publish|Confirm|(Send|Receive|Delete|Change)Message)`)
+	var want []string
+	for _, action := range slices.Concat(s.server.Actions(), sns.Actions()) {
+		r := s.request(action, object{})
+		r.URL.Path = "/"
+		if name, ok := strings.CutPrefix(action, sns.ActionPrefix); ok {
+			r = s.snsRequest(name)
+		}
+		s.handler.ServeHTTP(httptest.NewRecorder(), r)
+
+		if !unrecorded.MatchString(action) {
+			want = append(want, action)
+		}
+	}
+
+	wantAuditedActions(t, auditRecords(t, log, path), want)
+}
+
+func TestAuditRecordsEveryOperationOnMessages(t *testing.T) {
+	t.Parallel()
+	path := filepath.Join(t.TempDir(), "audit.log")
+	log, err := audit.Open(audit.Options{Path: path})
+	testcheck.Must(t, err)
+	s := withPolicies(t, "off", withoutKeys).serve(t)
+	s.create("q.fifo", object{"FifoQueue": "true"})
+
+	var want []string
+	for _, tt := range []struct{ method, path, action string }{
+		{http.MethodGet, "messages", "PeekMessages"},
+		{http.MethodGet, "blocked-groups", "PeekMessages"},
+		{http.MethodGet, "replay-preview?all=true", "PeekMessages"},
+		{http.MethodPost, "messages/delete?all=true", "DeleteMessages"},
+		{http.MethodPost, "messages/redrive?all=true", "RedriveMessages"},
+		{http.MethodPost, "messages/release?all=true", "ReleaseMessages"},
+		{http.MethodPost, "replays?all=true", "StartReplay"},
+		{http.MethodDelete, "replays/1", "CancelReplay"},
+	} {
+		s.adminCall(admin.Options{Audit: log}, tt.method, "q.fifo/"+tt.path)
+		want = append(want, tt.action)
+	}
+	wantAuditedActions(t, auditRecords(t, log, path), want)
+}
+
+func wantAuditedActions(t *testing.T, records []audit.Event, want []string) {
+	t.Helper()
+	var got []string
+	for _, e := range records {
+		got = append(got, e.Action)
+	}
+	if diff := cmp.Diff(want, got); diff != "" {
+		t.Errorf("recorded actions (-want +got):\n%s", diff)
+	}
+}
+
+func TestAuditRecordsADeniedDelivery(t *testing.T) {
+	t.Parallel()
+	path := filepath.Join(t.TempDir(), "audit.log")
+	synctest.Test(t, func(t *testing.T) {
+		log, err := audit.Open(audit.Options{Path: path})
+		testcheck.Must(t, err)
+		s := withPolicies(t, "enforce", func(o *gateway.Options) { o.Audit = log }).assemble(t)
+		s.store("q")
+		topic := s.fanOut("t", nil)
+		s.subscribeRaw(topic, "q")
+
+		s.writeBodies(topic, "m")
+		elapse(t, 2*time.Second)
+		wantAuditedActions(t, auditRecords(t, log, path), []string{"SendMessage"})
+	})
 }

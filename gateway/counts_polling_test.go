@@ -6,6 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"sqsgate/codec"
@@ -195,6 +196,28 @@ func TestConcurrentCountsShareADescription(t *testing.T) {
 		// Those that arrive during the first description need a second.
 		if alone == 0 || together > 2*alone {
 			t.Errorf("20 concurrent counts took %d describe calls, and a single one took %d", together, alone)
+		}
+	})
+}
+
+// The owner cannot read the messages, so only the sender's record of its writes can count them.
+func TestPollingCountsAForwardedBatchInEveryPartition(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		l := newLateLink(t)
+		for _, name := range []string{"two", "two.fifo"} {
+			q := l.sender.create(name, sharded(name, 1, "YdbMinActivePartitions", "2"))
+			l.sender.sendTo(q, 0, 2, "first")
+			elapse(t, countsLag)
+			l.sender.messages(q, object{"VisibilityTimeout": 0})
+			l.sender.wantVisible(q, 1)
+
+			l.control.Silence("StreamRead", "/local/"+name)
+			l.sender.call("SendMessageBatch", object{"QueueUrl": q, "Entries": []object{
+				{"Id": "a", "MessageBody": "a", "MessageGroupId": groupIn(0, 2)},
+				{"Id": "b", "MessageBody": "b", "MessageGroupId": groupIn(1, 2)},
+			}})
+			l.sender.wantVisible(q, 3)
 		}
 	})
 }

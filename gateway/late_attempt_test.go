@@ -26,6 +26,7 @@ type lateLink struct {
 	t             *testing.T
 	sender, owner *stack
 	queue         string
+	control       *topicd.Control
 
 	mu      sync.Mutex
 	home    string
@@ -33,6 +34,7 @@ type lateLink struct {
 	holding int    // how many more requests are lost
 	held    []byte // the first of them
 	onHold  func()
+	onLate  func(response []byte) // of the held request; it may be nil
 }
 
 // lateMember is one gateway's side of a lateLink. It implements homes.Cluster and homes.Conns.
@@ -73,7 +75,7 @@ func (lateMember) Ready() error               { return nil }
 func (lateMember) Trouble(string) error       { return nil }
 func (lateMember) Keep([]string)              {}
 
-func (m lateMember) Do(ctx context.Context, to string, request []byte, _ func([]byte)) ([]byte, error) {
+func (m lateMember) Do(ctx context.Context, to string, request []byte, onLate func([]byte)) ([]byte, error) {
 	if to == "sender" {
 		return m.sender.server.PeerHandler(ctx, m.name, request)
 	}
@@ -82,6 +84,7 @@ func (m lateMember) Do(ctx context.Context, to string, request []byte, _ func([]
 	m.holding--
 	if lost && m.held == nil {
 		m.held = request
+		m.onLate = onLate
 	}
 	onHold := m.onHold
 	m.mu.Unlock()
@@ -98,6 +101,7 @@ func newLateLink(t *testing.T) *lateLink {
 	t.Helper()
 	l := &lateLink{t: t, home: "owner", changed: make(chan struct{})}
 	server := testserver.Start(t, topicd.Options{})
+	l.control = server.Control
 	start := func(m lateMember) *stack {
 		s := parts{on: server, join: func(*ydb.Conn) *homes.Homes {
 			h := homes.New(m, m, func(string) []byte { return nil }, slog.New(slog.DiscardHandler), nil)
@@ -190,6 +194,28 @@ func TestLateAttempt(t *testing.T) {
 			l.deliver()
 			l.want("x")
 		},
+		"response to a receive": func(l *lateLink) {
+			l.queue = l.sender.create("q", nil)
+			l.send(l.owner, "x")
+			var response []byte
+			l.hold(1, func() {
+				var err error
+				response, err = l.owner.server.PeerHandler(l.t.Context(), "sender", l.held)
+				testcheck.Must(l.t, err)
+			})
+			l.want()
+			l.onLate(response)
+			l.sender.wantFirstReceive(l.queue)
+		},
+		"send to a queue that was created again": func(l *lateLink) {
+			l.hold(1, func() {
+				l.owner.call("DeleteQueue", object{"QueueUrl": l.queue})
+				l.owner.create("q.fifo", object{"FifoQueue": "true"})
+				l.deliver()
+			})
+			l.sender.rejected("SendMessage", object{"QueueUrl": l.queue, "MessageBody": "x", "MessageGroupId": "g"})
+			l.want()
+		},
 		"send": func(l *lateLink) {
 			l.hold(1, nil)
 			l.send(l.sender, "x")
@@ -205,6 +231,30 @@ func TestLateAttempt(t *testing.T) {
 			l.deliver()
 			l.want("x")
 			l.owner.call("PurgeQueue", object{"QueueUrl": l.queue}) // It is in no cooldown.
+		},
+		"visibility whose response was lost": func(l *lateLink) {
+			l.queue = l.sender.create("q", nil)
+			l.send(l.sender, "x")
+			handle := l.want("x")
+			l.hold(1, func() {
+				l.deliver()
+				l.want("x")
+			})
+			l.hide(l.sender, handle, 0)
+			l.want()
+		},
+		"purge whose response was lost": func(l *lateLink) {
+			l.hold(1, func() {
+				l.deliver()
+				l.send(l.owner, "after")
+			})
+			l.sender.call("PurgeQueue", object{"QueueUrl": l.queue})
+			l.want("after")
+		},
+		"receive whose response was lost": func(l *lateLink) {
+			l.send(l.sender, "x")
+			l.hold(1, l.deliver)
+			l.sender.wantFirstReceive(l.queue)
 		},
 		"purge that was given up": func(l *lateLink) {
 			l.send(l.owner, "before")

@@ -311,7 +311,6 @@ func TestReplayOfAPurgeCanBeCancelled(t *testing.T) {
 }
 
 func TestReplaySkipsDeadLettersAndCoversSplitPartitions(t *testing.T) {
-	testsize.Long(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		f := (&fleet{t: t, net: newNetwork(), before: func() {}}).open(nil)

@@ -136,3 +136,30 @@ func TestARedriveDoesNotPassAMessageWithoutASource(t *testing.T) {
 		}
 	})
 }
+
+func TestAChangeSkipsWhatLiesBetweenItsPositions(t *testing.T) {
+	t.Parallel()
+	inBubble(t, parts{}, func(_ *testing.T, s *stack) {
+		s.sendGrouped(s.create("q", nil), "a1", "b1", "a2")
+		positions := s.preview("q", admin.MessageQuery{Group: "a"})
+		s.sendGrouped("q", "a3")
+
+		s.wantChange("q", admin.Change{Action: admin.ActionDelete, All: true}, func() {}, admin.Tally{}) // Its preview was empty.
+		s.wantEdit("q", "delete?positions="+positions[0], admin.EditResult{Matched: 2, Changed: 2})
+		s.wantBodies("q", "b1", "a3")
+	})
+}
+
+func TestARedriveDoesNotPassAMessageInFlightOutsideItsSelection(t *testing.T) {
+	t.Parallel()
+	inBubble(t, parts{}, func(_ *testing.T, s *stack) {
+		jobs, dead := s.createWithDeadLetters(".fifo", 1)
+		s.sendGrouped(dead, "a1")
+		s.messages(dead, nil)
+		testcheck.Must(s.t, s.control.Split("/local/"+dead, 0))
+		s.sendGrouped(dead, "a2", "b2")
+
+		s.wantEdit(dead, "redrive?contains=2&to="+jobs, admin.EditResult{Matched: 2, Changed: 1, Blocked: 1})
+		s.wantBodies(jobs, "b2")
+	})
+}

@@ -146,7 +146,6 @@ func TestReplayCountsWhatRetentionRemoved(t *testing.T) {
 }
 
 func TestReplayPreviewWarnsOfCopiesAndForgottenMoves(t *testing.T) {
-	testsize.Slow(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		f := newTaskFleet(t, "a", "b")

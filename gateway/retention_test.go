@@ -69,3 +69,43 @@ func TestOwnerWithAStaleCatalogExpiresNothing(t *testing.T) {
 		})
 	}
 }
+
+// Another gateway may have raised the period.
+func TestNothingExpiresWhileTheCatalogIsUnreadable(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		l := newLateLink(t)
+		s := l.owner
+		q := s.create("q", object{"MessageRetentionPeriod": "60"})
+		s.sendGrouped(q, "a1")
+		s.messages(q, object{"VisibilityTimeout": 0})
+		elapse(t, 55*time.Second)
+		wantKept := func(want int64) {
+			t.Helper()
+			elapse(t, 40*time.Second)
+			if kept, err := s.uncommitted("q"); err != nil || kept != want {
+				t.Errorf("the topic keeps %d messages, %v; want %d", kept, err, want)
+			}
+		}
+
+		mend := l.control.Intercept(failing("", catalogLog))
+		wantKept(1)
+		mend()
+		wantKept(0)
+	})
+}
+
+// No receive has opened the queue, so only the catalog knows what had expired.
+func TestRaisedRetentionRestoresNothingInAClosedQueue(t *testing.T) {
+	t.Parallel()
+	inBubble(t, parts{}, func(t *testing.T, s *stack) {
+		s.create("q", object{"MessageRetentionPeriod": "60"})
+		s.write("/local/q", 0, "app", textRecord("expired"))
+		elapse(t, 70*time.Second)
+		s.write("/local/q", 0, "other", textRecord("kept"))
+
+		s.call("SetQueueAttributes", changeOf("q", object{"MessageRetentionPeriod": "3600"}))
+		elapse(t, 70*time.Second)
+		s.wantBodies("q", "kept")
+	})
+}

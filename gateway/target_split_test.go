@@ -3,13 +3,10 @@ package gateway_test
 import (
 	"fmt"
 	"net/http"
-	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
 	"sqsgate/gateway/admin"
 	"sqsgate/internal/format"
@@ -17,7 +14,6 @@ import (
 	"sqsgate/internal/testsize"
 	"sqsgate/internal/ydb"
 	"sqsgate/members"
-	"sqsgate/topicd"
 )
 
 const (
@@ -33,6 +29,14 @@ type transfer struct {
 	level format.Level
 	// begin starts to transfer the messages of transferBodies. It returns a function that keeps the transfer going.
 	begin func(s *stack) (proceed func(*stack))
+}
+
+var transfers = []transfer{
+	{"dead letters", format.Latest, beginDeadLetters},
+	{"dead letters without lanes", format.Settings, beginDeadLetters},
+	{"move task", format.Latest, beginMoveTask},
+	{"replay", format.Latest, beginReplay},
+	{"SNS deliveries", format.Latest, beginDeliveries},
 }
 
 // transferBodies returns the bodies in the order of their sends. Each begins with its group.
@@ -95,13 +99,6 @@ func beginDeliveries(s *stack) func(*stack) {
 func TestTransferIsExactlyOnceWhenItsTargetSplitsDuringAFailover(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()
-	transfers := []transfer{
-		{"dead letters", format.Latest, beginDeadLetters},
-		{"dead letters without lanes", format.Settings, beginDeadLetters},
-		{"move task", format.Latest, beginMoveTask},
-		{"replay", format.Latest, beginReplay},
-		{"SNS deliveries", format.Latest, beginDeliveries},
-	}
 	for _, tr := range transfers {
 		for _, c := range []splitFailover{
 			{shards: 1, splits: 1},
@@ -123,6 +120,7 @@ func TestTransferIsExactlyOnceWhenItsTargetSplitsDuringAFailover(t *testing.T) {
 type splitFailover struct {
 	shards  int  // of the target
 	splits  int  // how often all active partitions split
+	forgets bool // the target forgets the sequence numbers of the former writer
 	resumes bool // the former writer was only paused, and continues after its successor
 }
 
@@ -135,10 +133,7 @@ func (c splitFailover) run(t *testing.T, tr transfer) {
 	first := f.all[0].stack
 	target := first.create(transferTarget, sharded(transferTarget, c.shards))
 
-	acknowledge := f.control.Intercept(func(p topicd.Passing) topicd.Fault {
-		response, _ := p.Message.(*Ydb_Topic.StreamWriteMessage_FromServer)
-		return topicd.Fault{Drop: p.Path == path && response.GetWriteResponse() != nil}
-	})
+	acknowledge := f.control.Intercept(dropAcks(path))
 	proceed := tr.begin(first)
 	for tries := 0; len(f.storedBodies(path)) == 0; tries++ {
 		if tries == 100 {
@@ -150,6 +145,9 @@ func (c splitFailover) run(t *testing.T, tr transfer) {
 	writer, successor := f.all[0], f.all[1]
 	if writer.topics.sessions("StreamWrite")[path] == 0 {
 		writer, successor = successor, writer
+	}
+	if c.forgets {
+		f.control.ForgetProducers(path, 0)
 	}
 	resume := f.suspend(writer, successor)
 	defer resume()
@@ -175,13 +173,7 @@ func (c splitFailover) run(t *testing.T, tr transfer) {
 	if stored := len(f.storedBodies(path)); stored != len(want) || inParents == len(want) {
 		t.Errorf("the target has stored %d of %d messages, and %d of them before its split", stored, len(want), inParents)
 	}
-	got := successor.takeAll(target)
-	byGroup := func(a, b string) int { return strings.Compare(groupOfBody(a), groupOfBody(b)) }
-	slices.SortStableFunc(got, byGroup)
-	slices.SortStableFunc(want, byGroup)
-	if !slices.Equal(got, want) {
-		t.Errorf("the target has delivered %q, want %q", got, want)
-	}
+	wantSameGroups(t, successor.takeAll(target), want)
 }
 
 // suspend holds the links of a gateway to the topic server and to another gateway.

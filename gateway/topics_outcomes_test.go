@@ -46,7 +46,6 @@ func (s *stack) changeSubscription(sub topics.Subscription, attributes settings)
 }
 
 func TestExpiredPublicationsHaveAnOutcome(t *testing.T) {
-	testsize.Slow(t)
 	t.Parallel()
 	log := new(logLines)
 	inBubble(t, parts{log: log}, func(t *testing.T, s *stack) {

@@ -123,7 +123,6 @@ func TestStoredPublicationDoesNotCountAsExpired(t *testing.T) {
 
 // The server keeps no availability period, so the topic's retention of eight minutes is the limit.
 func TestPublicationIsDeadLetteredBeforeItsTopicRemovesIt(t *testing.T) {
-	testsize.Slow(t)
 	t.Parallel()
 	inBubble(t, parts{log: new(logLines), profile: topicd.ProfileStrict}, func(t *testing.T, s *stack) {
 		s.create("q", nil)

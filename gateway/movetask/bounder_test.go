@@ -10,6 +10,7 @@ import (
 
 	"sqsgate/consumer"
 	"sqsgate/gateway/catalog"
+	"sqsgate/internal/testcheck"
 )
 
 // partition is a fake source with offsets. Its messages are those from first up to end.
@@ -114,6 +115,24 @@ func TestATaskWaitsForDelayedMessages(t *testing.T) {
 		pass(3 * time.Second)
 		if task := w.newest(); task.Status != catalog.TaskCompleted || task.Moved != 5 {
 			t.Errorf("after the delay, the task is %+v, want 5 moved", task)
+		}
+	})
+}
+
+func TestATaskFailsAfter36Hours(t *testing.T) {
+	t.Parallel()
+	inBubble(t, func(t *testing.T, pass func(time.Duration)) {
+		w := newWorld(t)
+		started := time.Now().Add(30*time.Second - 36*time.Hour)
+		_, err := w.catalog.StartTask(t.Context(), catalog.Task{ID: "t", Source: "dlq", Owner: "gone", Started: started.UnixMilli()})
+		testcheck.Must(t, err)
+		w.runner(&partition{end: 1, delayedUntil: time.Now().Add(time.Hour)})
+
+		for _, want := range []catalog.TaskStatus{catalog.TaskRunning, catalog.TaskFailed} {
+			pass(20 * time.Second)
+			if task := w.newest(); task.Status != want {
+				t.Errorf("the task is %+v, want %s", task, want)
+			}
 		}
 	})
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"sqsgate/consumer"
+	"sqsgate/gateway/catalog"
 )
 
 // returnable has, for each dead letter, whether it has a source.
@@ -105,6 +106,26 @@ func TestRetriesDoNotEndATaskThatStillTriesNewMessages(t *testing.T) {
 		}
 		if source.moved == stuck || !errors.As(err, new(*consumer.UnmovableError)) {
 			t.Errorf("stuck is %t, moved is %t and the error is %v", stuck, source.moved, err)
+		}
+	}
+}
+
+// uncountable is a source that has nothing to move at the moment, and cannot be counted.
+type uncountable struct{ rejectedGroups }
+
+func (*uncountable) EndOffsets(context.Context, string) (ends string, toMove int64, err error) {
+	return "", 0, consumer.ErrUnavailable
+}
+
+func (*uncountable) CountBelow(context.Context, string, string) (consumer.Counts, error) {
+	return consumer.Counts{}, consumer.ErrUnavailable
+}
+
+func TestAFailedCountCompletesNoTask(t *testing.T) {
+	for _, ends := range []string{"", "ends"} {
+		rounds := &moveRounds{mover: &uncountable{rejectedGroups{moved: true}}, task: catalog.Task{Cursor: ends}}
+		if _, last, err := rounds.Next(t.Context(), 1); last || !errors.Is(err, consumer.ErrUnavailable) {
+			t.Errorf("with the cursor %q, last is %t and the error is %v", ends, last, err)
 		}
 	}
 }

@@ -86,3 +86,23 @@ func TestFailingRoundIsReported(t *testing.T) {
 		}
 	})
 }
+
+func TestRunnerStopsOnceItsTaskIsTakenOver(t *testing.T) {
+	t.Parallel()
+	inBubble(t, func(t *testing.T, pass func(time.Duration)) {
+		w := newWorld(t)
+		source := &heap{left: 100}
+		r, _ := w.runner(source)
+		w.start(r, "t", 1)
+		pass(2500 * time.Millisecond)
+
+		task := w.newest()
+		_, err := w.catalog.ReportTask(t.Context(), task, catalog.Progress{Status: catalog.TaskRunning, Owner: "other", Was: task.Owner})
+		testcheck.Must(t, err)
+		left := source.remaining()
+		pass(5 * time.Second)
+		if moved := left - source.remaining(); moved != 0 {
+			t.Errorf("the former owner has moved %d more messages", moved)
+		}
+	})
+}

@@ -13,6 +13,7 @@ import (
 	"sqsgate/codec"
 	"sqsgate/consumer"
 	"sqsgate/gateway/forward"
+	"sqsgate/gateway/homes"
 	"sqsgate/internal/ydb"
 )
 
@@ -110,5 +111,27 @@ func TestBrokenShardIsForwardedAndNotRetried(t *testing.T) {
 	err := decodeError(encodeError(fmt.Errorf("receiving: %w", consumer.ErrBroken)))
 	if class, _ := Classify(err); !errors.Is(err, consumer.ErrBroken) || class != Unavailable || retryable(err) {
 		t.Errorf("%v has class %v", err, class)
+	}
+}
+
+func TestErrorsKeepTheirMeaningWhenForwarded(t *testing.T) {
+	t.Parallel()
+	for _, want := range sentinels() {
+		if got := decodeError(encodeError(fmt.Errorf("a detail: %w", want))); !errors.Is(got, want) {
+			t.Errorf("%q arrives as %v", want, got)
+		}
+	}
+
+	rejection := decodeError(encodeError(&consumer.UnmovableError{Reason: errors.New("too large")}))
+	if !errors.As(rejection, new(*consumer.UnmovableError)) {
+		t.Errorf("a rejected move arrives as %v", rejection)
+	}
+	if got := decodeError(&forward.Error{Of: len(sentinels())}); !errors.Is(got, consumer.ErrUnavailable) {
+		t.Errorf("the error of a later release arrives as %v", got)
+	}
+
+	purge := attempt{op: operation{kind: opPurge}}
+	if _, err := purge.decode(marshalOutcome(t, &forward.Outcome{Elsewhere: true})); !errors.Is(err, homes.ErrElsewhere) {
+		t.Errorf("a purge that its recipient has not run ends with %v", err)
 	}
 }

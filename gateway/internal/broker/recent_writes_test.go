@@ -70,3 +70,15 @@ func TestUntrackedWritesEndTheReuseOfDescriptions(t *testing.T) {
 		})
 	}
 }
+
+func TestOwnWritesRaiseTheEndsOfAReusedDescription(t *testing.T) {
+	t.Parallel()
+	described := []forward.Offsets{{Partition: 0, End: 2}, {Partition: 1, End: 9}}
+	got, ok := withWrites(described, []forward.Written{{Partition: 0, Offset: 4}, {Partition: 1, Offset: 4}})
+	if !ok || got[0].End != 5 || got[1].End != 9 {
+		t.Errorf("got %+v, %t; want the ends 5 and 9", got, ok)
+	}
+	if _, ok := withWrites(described, []forward.Written{{Partition: 2}}); ok {
+		t.Error("a description is reused although it lacks a partition")
+	}
+}

@@ -1,0 +1,174 @@
+package gateway_test
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
+
+	"sqsgate/codec"
+	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testserver"
+	"sqsgate/topicd"
+)
+
+// Another gateway may have changed a filter, a policy or a retention period, so none applies until the catalog is readable.
+func TestSettingsOfSubscriptionsWaitForTheCatalog(t *testing.T) {
+	t.Parallel()
+	inBubble(t, parts{gateway: enforcePolicies, log: new(logLines)}, func(t *testing.T, s *stack) {
+		s.store("granted", grantToTopic("t"))
+		s.store("denied")
+		topic := s.fanOut("t", nil)
+		s.subscribeRaw(topic, "granted")
+		s.subscribeRaw(topic, "denied")
+		s.subscribeRaw(topic, "expired", "MessageRetentionPeriod", "60")
+		s.subscribeRaw(topic, "filtered", "FilterPolicyScope", "MessageBody", "FilterPolicy", `{"n":[1]}`)
+		elapse(t, 2*time.Second)
+		wantEach := func(n int64) {
+			t.Helper()
+			elapse(t, 15*time.Second)
+			for queue, outcome := range map[string]string{"granted": "delivered", "denied": "dropped", "filtered": "filtered", "expired": "expired"} {
+				if got := s.subscriptionStatus("t", queue).Outcomes; got[outcome] != n {
+					t.Errorf("%s has the outcomes %v, want %d %s", queue, got, n, outcome)
+				}
+			}
+		}
+
+		mend := s.control.Intercept(failing("", catalogLog))
+		s.writeBodies(topic, `{"n":2}`)
+		elapse(t, time.Minute)
+		wantEach(0)
+		mend()
+		wantEach(1)
+	})
+}
+
+func TestQueueThatCannotBeLookedUpIsNotMissing(t *testing.T) {
+	t.Parallel()
+	inBubble(t, parts{log: new(logLines)}, func(t *testing.T, s *stack) {
+		topic := s.fanOut("t", nil)
+		s.subscribeRaw(topic, "q")
+		s.writeBodies(topic, "dropped")
+		elapse(t, 100*time.Millisecond)
+		s.wantOutcomes("t", "q", 0, 0, 0, 1)
+
+		mend := s.control.Intercept(failing("Describe", "/local/q"))
+		s.makeTopic("/local/q", 1, defaultConsumer)
+		s.writeBodies(topic, "kept")
+		elapse(t, 30*time.Second)
+		mend()
+		elapse(t, 15*time.Second)
+		s.wantBodies("q", "kept")
+	})
+}
+
+// The next owner reads the backlog again, after the first publication has left the deduplication window.
+func TestLaggingSubscriptionCatchesUpInOrderAfterARestart(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		server := testserver.Start(t, topicd.Options{})
+		s := startOn(t, server)
+		topic := s.fanOut("t.fifo", nil)
+		s.create("q.fifo", object{"FifoQueue": "true"})
+		s.subscribeRaw(topic, "q.fifo")
+		publish := func(ids ...string) {
+			for _, id := range ids {
+				s.writeTo(topic, codec.Message{Body: []byte(id), GroupID: "g", DeduplicationID: id, PrivateDeduplication: true})
+			}
+		}
+
+		restore := s.control.ThrottleWrites("/local/q.fifo", time.Minute)
+		publish("1", "2", "1")
+		elapse(t, 6*time.Minute)
+		publish("3")
+		testcheck.Must(t, s.control.Split(topic.Entry.Topic, 0))
+		publish("4")
+		elapse(t, 5*time.Second)
+
+		defer s.control.Intercept(failEachReadInTurn(topic.Entry.Topic))()
+		s = s.restartOn(t, server)
+		restore()
+		elapse(t, time.Minute)
+		s.wantBodies("q.fifo", "1", "2", "3", "4")
+	})
+}
+
+// The queue exists by the retry, and at first the dead-letter queue cannot tell what it has stored.
+func TestFIFODeadLetterInDoubtIsNotDeliveredToo(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		const dead = "/local/dead.fifo"
+		server := testserver.Start(t, topicd.Options{})
+		s := startOn(t, server)
+		s.create("dead.fifo", object{"FifoQueue": "true"})
+		topic := s.fanOut("t.fifo", nil)
+		s.subscribeRaw(topic, "q.fifo", "RedrivePolicy", deadLettersTo("dead.fifo"))
+		acknowledge := s.control.Intercept(dropAcks(dead))
+		s.writeTo(topic, codec.Message{Body: []byte("1"), GroupID: "g", DeduplicationID: "1"})
+		elapse(t, time.Second)
+
+		mend := s.control.Intercept(failing("StreamWrite", dead))
+		acknowledge()
+		s.create("q.fifo", object{"FifoQueue": "true"})
+		s = s.restartOn(t, server)
+		elapse(t, 40*time.Second)
+		mend()
+		elapse(t, 15*time.Second)
+
+		s.wantBodies("dead.fifo", "1")
+		s.wantBodies("q.fifo")
+	})
+}
+
+func TestFIFODeliveriesOfAChildWaitForThoseOfItsParent(t *testing.T) {
+	t.Parallel()
+	inBubble(t, parts{log: new(logLines)}, func(t *testing.T, s *stack) {
+		topic := s.fanOut("t.fifo", nil)
+		s.create("q.fifo", object{"FifoQueue": "true"})
+		s.subscribeRaw(topic, "q.fifo")
+		s.writeTo(topic, codec.Message{Body: []byte("0"), GroupID: "g", DeduplicationID: "0"})
+		s.wantBodies("q.fifo", "0")
+
+		defer s.control.Intercept(func(p topicd.Passing) (f topicd.Fault) {
+			request, _ := p.Message.(*Ydb_Topic.StreamWriteMessage_FromClient)
+			for _, m := range request.GetWriteRequest().GetMessages() {
+				if p.Path == "/local/q.fifo" && string(m.GetData()) == "1" {
+					f.Delay = 3 * time.Second
+				}
+			}
+			return f
+		})()
+		s.writeTo(topic, codec.Message{Body: []byte("1"), GroupID: "g", DeduplicationID: "1"})
+		testcheck.Must(t, s.control.Split(topic.Entry.Topic, 0))
+		s.writeTo(topic, codec.Message{Body: []byte("2"), GroupID: "g", DeduplicationID: "2"})
+
+		elapse(t, 10*time.Second)
+		s.wantBodies("q.fifo", "1", "2")
+	})
+}
+
+func TestPublicationsThatTheTopicHasRemovedAreCounted(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		server := testserver.Start(t, topicd.Options{})
+		s := startOn(t, server)
+		s.create("q", nil)
+		topic := s.fanOut("t", nil)
+		s.subscribeRaw(topic, "q")
+		restore := s.rejectSessions("q")
+		s.writeBodies(topic, "1", "2")
+		elapse(t, 2*time.Second)
+
+		testcheck.Must(t, s.control.Expire(topic.Entry.Topic))
+		s = s.restartOn(t, server)
+		restore()
+		s.writeBodies(topic, "3")
+		elapse(t, 10*time.Second)
+
+		s.wantBodies("q", "3")
+		if got := s.subscriptionStatus("t", "q").Outcomes; got["expired"] != 2 {
+			t.Errorf("the outcomes are %v, want 2 expired", got)
+		}
+	})
+}
