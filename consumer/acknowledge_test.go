@@ -112,3 +112,23 @@ func TestRetriedReceiveGetsItsMessageFromAnyPartition(t *testing.T) {
 		}
 	})
 }
+
+// The client may have seen the first response, so a retry that fails must not end its lease.
+func TestRetryThatLosesItsJournalKeepsTheLease(t *testing.T) {
+	bubble(t, 1, func(t *testing.T, s *stack) {
+		q := s.fifo()
+		s.write(0, grouped("g", "m")...)
+		request := consumer.ReceiveRequest{Max: 1, Visibility: time.Hour, AttemptID: "r"}
+		first, err := q.Receive(t.Context(), request)
+		testcheck.Must(t, err)
+		after(t, 2*time.Second)
+
+		defer s.dropAppends()()
+		if got, err := q.Receive(t.Context(), request); !errors.Is(err, consumer.ErrUnavailable) {
+			t.Fatalf("received %v, %v without a journal", bodies(got), err)
+		}
+		after(t, time.Second)
+		s.wantNone(q, 5*time.Second)
+		s.delete(q, first...)
+	})
+}

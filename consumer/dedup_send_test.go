@@ -298,3 +298,13 @@ func TestFormerOwnersCopyIsDroppedAfterASplit(t *testing.T) {
 		wantSame(t, next.send("x", "again"), retry)
 	})
 }
+
+func TestLoadedMessageResolvesASendInDoubt(t *testing.T) {
+	inFailover(t, topicd.Profile251, "queue", func(t *testing.T, f *succession) {
+		g := f.takeOver()
+		first := g.loseResponse("x", "X")
+		after(t, time.Second)
+		wantSame(t, g.send("x", "retry"), first)
+		g.drain("X")
+	})
+}

@@ -1,10 +1,13 @@
 package consumer_test
 
 import (
+	"context"
 	"errors"
 	"testing"
+	"time"
 
 	"sqsgate/consumer"
+	"sqsgate/internal/testserver"
 )
 
 // A partition that the ends lack has only later arrivals, unless the ends claim to be whole.
@@ -44,4 +47,25 @@ func TestMoveBelowLeavesLaterArrivalsInEveryPartition(t *testing.T) {
 			t.Errorf("moved %d messages without a journal, %v", moved, err)
 		}
 	})
+}
+
+func TestCountFailsIfItsQueueClosesMeanwhile(t *testing.T) {
+	for name, count := range map[string]func(context.Context, *consumer.Queue) (consumer.Counts, error){
+		"all": func(ctx context.Context, q *consumer.Queue) (consumer.Counts, error) { return q.Counts(ctx) },
+		"below": func(ctx context.Context, q *consumer.Queue) (consumer.Counts, error) {
+			return q.CountBelow(ctx, []consumer.Offsets{{End: 1}}, false)
+		},
+	} {
+		inFailover(t, testserver.NoProfile, "queue", func(t *testing.T, f *succession) {
+			f.write(0, grouped("g", "m")...)
+			q := f.takeOver().q
+			after(t, 2*time.Second)
+
+			f.control.Delay("DescribeConsumer", 1, time.Second)
+			time.AfterFunc(time.Second/2, func() { f.routing.move("nobody") })
+			if got, err := count(t.Context(), q); !errors.Is(err, consumer.ErrUnavailable) {
+				t.Errorf("%s: counted %+v, %v", name, got, err)
+			}
+		})
+	}
 }

@@ -5,7 +5,6 @@ import (
 	"net/http"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -146,9 +145,8 @@ func TestRightThatCannotBeCheckedIsNotGranted(t *testing.T) {
 		s.store("shop", statementOf("Deny", shopUser, "sqs:SetQueueAttributes"))
 
 		defer s.control.Intercept(failing("DescribeTopic", ordersTopic))()
-		var denied atomic.Bool
 		defer s.control.Intercept(func(p topicd.Passing) (f topicd.Fault) {
-			if p.Method == "DescribeTopic" && p.Path == "/local/shop" && !denied.Swap(true) {
+			if p.Method == "DescribeTopic" && p.Path == "/local/shop" {
 				f.Status = Ydb.StatusIds_UNAUTHORIZED
 			}
 			return f
@@ -174,6 +172,12 @@ func TestTLSAndDeliveriesAreSecureTransports(t *testing.T) {
 		r.TLS = new(tls.ConnectionState)
 		s.wantOutcome(r, "200")
 
+		r = s.signedFor("sqs", "ADMIN", s.snsRequest("ListQueues"))
+		r.TLS = new(tls.ConnectionState)
+		if got := s.serveXML(r).text("QueueUrl"); !strings.HasPrefix(got, "https://") {
+			t.Errorf("over TLS, the queue's URL is %q", got)
+		}
+
 		topic := s.fanOut("t", nil)
 		s.subscribeRaw(topic, "q")
 		s.writeBodies(topic, "m")
@@ -192,5 +196,34 @@ func TestSubscriptionNeedsRoomForTheQueueThatItWouldCreate(t *testing.T) {
 		s.fanOut("shop-news", nil)
 		s.wantOutcome(s.snsAs("SHOP", "Subscribe", newSubscription("shop-news", "shop@third")...), "403")
 		s.wantOutcome(s.snsAs("SHOP", "Subscribe", newSubscription("shop-news", "shop@second")...), "200")
+	})
+}
+
+func TestPoliciesSeeEveryKeyOfACaller(t *testing.T) {
+	t.Parallel()
+	inBubble(t, withPolicies(t, "enforce"), func(_ *testing.T, s *stack) {
+		for key, value := range map[string]string{
+			"PrincipalArn": "arn:aws:iam::000000000000:user/GUEST", "PrincipalAccount": "000000000000", "PrincipalType": "User",
+			"username": "GUEST", "userid": "GUEST", "PrincipalIsAWSService": "false", "ViaAWSService": "false",
+			"RequestedRegion": "us-east-1", "ResourceAccount": "000000000000",
+		} {
+			s.store("q", statementOf("Allow", guest, "sqs:SendMessage", onCondition("StringEquals", "aws:"+key, value)))
+			s.wantAs("GUEST", "SendMessage", object{"QueueUrl": "q", "MessageBody": key}, "200")
+		}
+	})
+}
+
+func TestPoliciesSeeEveryKeyOfADelivery(t *testing.T) {
+	t.Parallel()
+	inBubble(t, parts{gateway: enforcePolicies}, func(_ *testing.T, s *stack) {
+		s.store("q", statementOf("Allow", service, "sqs:SendMessage", `"Condition": {
+			"DateGreaterThan": {"aws:CurrentTime": "1999-12-31"},
+			"StringEquals": {
+				"aws:SourceAccount": "000000000000", "aws:SourceOwner": "000000000000", "aws:RequestedRegion": "us-east-1",
+				"aws:PrincipalServiceName": "sns.amazonaws.com", "aws:PrincipalIsAWSService": "true"}}`))
+		topic := s.fanOut("t", nil)
+		s.subscribeRaw(topic, "q")
+		s.writeBodies(topic, "m")
+		s.wantBodies("q", "m")
 	})
 }

@@ -94,3 +94,15 @@ func TestKeyLimits(t *testing.T) {
 		t.Errorf("another key: %s", got)
 	}
 }
+
+func TestKeyGetsItsBytesBackAfterEachRequest(t *testing.T) {
+	t.Parallel()
+	p := withPolicies(t, "off", func(o *gateway.Options) { o.KeyLimits = map[string]gateway.KeyLimits{"SHOP": {RequestBytes: 100_000}} })
+	inBubble(t, p, func(_ *testing.T, s *stack) {
+		s.store("shop")
+		s.wantAs("SHOP", "SendMessage", object{"QueueUrl": "shop", "MessageBody": strings.Repeat("x", 100_000)}, "403 RequestThrottled")
+		for range 4 {
+			s.wantAs("SHOP", "SendMessage", object{"QueueUrl": "shop", "MessageBody": strings.Repeat("x", 30_000)}, "200")
+		}
+	})
+}

@@ -109,7 +109,11 @@ func TestEverySpellingOfAnARNIsDecidedAlike(t *testing.T) {
 		s.wantAs("ADMIN", "SendMessage", sendTo("jobs"), "403 explicit deny")
 	})
 	inBubble(t, withPolicies(t, "enforce", func(o *gateway.Options) { o.StrictARNs = true }), func(_ *testing.T, s *stack) {
-		for resource, want := range map[string]string{"arn:aws-cn:sqs:us-east-1:000000000000:jobs": "403", "arn:aws:sqs:eu-west-3:000000000000:jobs": "200"} {
+		for resource, want := range map[string]string{
+			"arn:aws-cn:sqs:us-east-1:000000000000:jobs": "403",
+			"arn:aws:sqs:eu-west-3:000000000000:jobs":    "200",
+			"yrn:yc:ymq:ru-central1:folder:jobs":         "200",
+		} {
 			s.store("jobs", statementOf("Deny", anyone, "sqs:SendMessage", `"Resource":"`+resource+`"`))
 			s.wantAs("ADMIN", "SendMessage", sendTo("jobs"), want)
 		}

@@ -97,28 +97,32 @@ func TestLaggingSubscriptionCatchesUpInOrderAfterARestart(t *testing.T) {
 // The queue exists by the retry, and at first the dead-letter queue cannot tell what it has stored.
 func TestFIFODeadLetterInDoubtIsNotDeliveredToo(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		const dead = "/local/dead.fifo"
-		server := testserver.Start(t, topicd.Options{})
-		s := startOn(t, server)
-		s.create("dead.fifo", object{"FifoQueue": "true"})
-		topic := s.fanOut("t.fifo", nil)
-		s.subscribeRaw(topic, "q.fifo", "RedrivePolicy", deadLettersTo("dead.fifo"))
-		acknowledge := s.control.Intercept(dropAcks(dead))
-		s.writeTo(topic, codec.Message{Body: []byte("1"), GroupID: "g", DeduplicationID: "1"})
-		elapse(t, time.Second)
+	for _, restarts := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			const dead = "/local/dead.fifo"
+			server := testserver.Start(t, topicd.Options{})
+			s := startOn(t, server)
+			s.create("dead.fifo", object{"FifoQueue": "true"})
+			topic := s.fanOut("t.fifo", nil)
+			s.subscribeRaw(topic, "q.fifo", "RedrivePolicy", deadLettersTo("dead.fifo"))
+			acknowledge := s.control.Intercept(dropAcks(dead))
+			s.writeTo(topic, codec.Message{Body: []byte("1"), GroupID: "g", DeduplicationID: "1"})
+			elapse(t, time.Second)
 
-		mend := s.control.Intercept(failing("StreamWrite", dead))
-		acknowledge()
-		s.create("q.fifo", object{"FifoQueue": "true"})
-		s = s.restartOn(t, server)
-		elapse(t, 40*time.Second)
-		mend()
-		elapse(t, 15*time.Second)
+			mend := s.control.Intercept(failing("StreamWrite", dead))
+			acknowledge()
+			s.create("q.fifo", object{"FifoQueue": "true"})
+			if restarts {
+				s = s.restartOn(t, server)
+			}
+			elapse(t, 40*time.Second)
+			mend()
+			elapse(t, 15*time.Second)
 
-		s.wantBodies("dead.fifo", "1")
-		s.wantBodies("q.fifo")
-	})
+			s.wantBodies("dead.fifo", "1")
+			s.wantBodies("q.fifo")
+		})
+	}
 }
 
 func TestFIFODeliveriesOfAChildWaitForThoseOfItsParent(t *testing.T) {
@@ -169,6 +173,29 @@ func TestPublicationsThatTheTopicHasRemovedAreCounted(t *testing.T) {
 		s.wantBodies("q", "3")
 		if got := s.subscriptionStatus("t", "q").Outcomes; got["expired"] != 2 {
 			t.Errorf("the outcomes are %v, want 2 expired", got)
+		}
+	})
+}
+
+func TestScopeOfAFIFOTopicAppliesToABatch(t *testing.T) {
+	t.Parallel()
+	inBubble(t, parts{}, func(t *testing.T, s *stack) {
+		for scope, want := range map[string]int{"Topic": 1, "MessageGroup": 2} {
+			name := scope + ".fifo"
+			s.create(name, object{"FifoQueue": "true"})
+			s.subscribeRaw(s.fanOut(name, settings{"FifoThroughputScope": scope}), name)
+
+			params := []string{"TopicArn", topicPrefix + name}
+			for _, n := range []string{"1", "2"} {
+				entry := "PublishBatchRequestEntries.member." + n
+				params = append(params, entry+".Id", n, entry+".Message", n, entry+".MessageGroupId", n, entry+".MessageDeduplicationId", "d")
+			}
+			s.sns("PublishBatch", params...)
+			s.sns("PublishBatch", params...)
+
+			if got := s.drain(name); len(got) != want {
+				t.Errorf("with the scope %s, the queue has %q", scope, got)
+			}
 		}
 	})
 }

@@ -248,3 +248,24 @@ func TestDeleteLeavesATopicThatHasReplacedItsOwn(t *testing.T) {
 		}
 	}, topicd.ProfileMain)
 }
+
+func TestNoQueueJoinsATopicWhoseDropIsUnfinished(t *testing.T) {
+	onProfiles(t, func(t *testing.T, s *server) {
+		c, _ := s.gateway(nil)
+		old := s.createWith(c, "q", nil)
+		s.always("DropTopic", old.Topic, Ydb.StatusIds_UNAVAILABLE)
+		s.deleteQueue(c, "q")
+		s.control.Intercept(func(p topicd.Passing) (f topicd.Fault) {
+			if request, _ := p.Message.(*Ydb_Topic.AlterTopicRequest); len(request.GetDropConsumers()) > 0 {
+				f.Status = Ydb.StatusIds_UNAVAILABLE
+			}
+			return f
+		})
+
+		for _, name := range []string{"q", "q@other"} {
+			if q, _, err := c.Create(s.ctx(), catalog.CreateRequest{Name: name}); !errors.Is(err, catalog.ErrUnavailable) {
+				t.Errorf("creating %s returned %+v, %v", name, q, err)
+			}
+		}
+	}, topicd.ProfileMain)
+}

@@ -300,3 +300,29 @@ func TestScanRestoresRetention(t *testing.T) {
 		}
 	})
 }
+
+func TestLongerRetentionSucceedsOnlyIfTheTopicProvidesIt(t *testing.T) {
+	onProfiles(t, func(t *testing.T, s *server) {
+		c, _ := s.gateway(nil)
+		q := s.createWith(c, "q", nil)
+		s.control.Intercept(func(p topicd.Passing) (f topicd.Fault) {
+			if request, _ := p.Message.(*Ydb_Topic.AlterTopicRequest); len(request.GetAlterConsumers()) > 0 {
+				f.Status = Ydb.StatusIds_BAD_REQUEST // as from a server without availability periods
+			}
+			return f
+		})
+		s.set(c, "q", unread, "432000")
+		s.wantKept(q, 121*time.Hour)
+
+		s.control.Intercept(func(p topicd.Passing) (f topicd.Fault) {
+			if request, _ := p.Message.(*Ydb_Topic.AlterTopicRequest); request.GetSetRetentionPeriod() != nil {
+				f.Status = Ydb.StatusIds_UNAUTHORIZED
+			}
+			return f
+		})
+		_, err := c.SetAttributes(s.ctx(), "q", attributes{unread: "1209600"})
+		if now, _ := c.Look("q"); err == nil || now.Attributes[unread] != "432000" {
+			t.Errorf("a change that the topic has not taken returned %v, and left %v", err, now.Attributes)
+		}
+	}, topicd.Profile251)
+}
