@@ -32,13 +32,20 @@ type Budget struct {
 	virtual  int64
 	finishes map[string]int64
 	quotas   map[partition]quota
+	delayed  map[partition]time.Time // when a turn last began after a long wait
+	silence  silence
 	pruned   time.Time
 	timer    *time.Timer // calls admit when a quota is paid; may be nil
 }
 
 // New returns a Budget with a limit in bytes.
 func New(limit int64) *Budget {
-	return &Budget{limit: limit, finishes: make(map[string]int64), quotas: make(map[partition]quota)}
+	return &Budget{
+		limit:    limit,
+		finishes: make(map[string]int64),
+		quotas:   make(map[partition]quota),
+		delayed:  make(map[partition]time.Time),
+	}
 }
 
 // Used returns the bytes of the turns that are admitted and have not ended or expired.
@@ -59,7 +66,7 @@ func (b *Budget) Request(read Read, admitted func()) *Turn {
 	finish := max(b.virtual, b.finishes[read.Topic]) + read.Bytes
 	b.finishes[read.Topic] = finish
 
-	t := &Turn{budget: b, read: read, notify: admitted, finish: finish, holders: 1}
+	t := &Turn{budget: b, read: read, notify: admitted, finish: finish, requested: time.Now(), holders: 1}
 	place := sort.Search(len(b.waiting), func(i int) bool { return b.waiting[i].finish > finish })
 	b.waiting = slices.Insert(b.waiting, place, t)
 
@@ -128,5 +135,6 @@ func (b *Budget) prune() {
 
 	b.pruned = time.Now()
 	maps.DeleteFunc(b.finishes, func(_ string, finish int64) bool { return finish <= b.virtual })
+	maps.DeleteFunc(b.delayed, func(_ partition, began time.Time) bool { return time.Since(began) > Timeout })
 	maps.DeleteFunc(b.quotas, func(_ partition, q quota) bool { return time.Since(q.paid) > pruneInterval })
 }

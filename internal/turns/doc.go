@@ -7,6 +7,8 @@
 //     smaller read passes the larger ones of other topics.
 //   - A read that would wait for its partition's read quota lets the others pass, and leaves them half of the budget.
 //   - A turn expires after a few seconds, so that a read that hangs cannot stop the others. It counts again when its response comes.
+//   - Every other turn that expires without a response goes to the newest request. While fast responses pass overdue reads,
+//     turns expire sooner.
 //
 // # Goroutines and locks
 //

@@ -2,29 +2,37 @@ package turns
 
 import "time"
 
-// Timeout is how long a turn waits for a response that is due, and then again for its processing.
+// Timeout is the longest that a turn waits for a response that is due, and then again for its processing.
 const Timeout = 3 * time.Second
 
 // Turn is the permission for one read.
 type Turn struct {
-	budget *Budget
-	read   Read
-	notify func()
-	finish int64 // its place in the order; see Budget.virtual
+	budget    *Budget
+	read      Read
+	notify    func()
+	requested time.Time
+	finish    int64 // its place in the order; see Budget.virtual
 
 	holders int       // how many calls of End are to come
 	began   time.Time // zero while it waits
 	paid    time.Time // that of its partition's quota, when it began
 	charged int64     // its part of Budget.used
 	expiry  *time.Timer
+
+	responded bool
+	overdue   bool // it counts in silence.overdue
 }
 
 // begin admits a turn whose response is due after a delay. Budget.mu is held.
 func (t *Turn) begin(now time.Time, delay time.Duration) {
+	if t.hasWaitedLong() {
+		t.budget.delayed[t.read.partition()] = now
+	}
+
 	t.began = now
 	t.paid = t.budget.quotas[t.read.partition()].paid
 	t.charge(t.read.Bytes)
-	t.expiry = time.AfterFunc(delay+Timeout, t.expire)
+	t.expiry = time.AfterFunc(delay+t.budget.silence.timeout(now, t.read.Bytes), t.expire)
 	t.notify()
 }
 
@@ -37,6 +45,10 @@ func (t *Turn) charge(bytes int64) {
 func (t *Turn) expire() {
 	t.budget.mu.Lock()
 	defer t.budget.mu.Unlock()
+
+	if !t.responded && t.holders > 0 {
+		t.budget.noteOverdue(t)
+	}
 	t.charge(0)
 	t.budget.admit()
 }
@@ -56,6 +68,11 @@ func (t *Turn) Responded(bytes int64) {
 	b := t.budget
 	b.mu.Lock()
 	defer b.mu.Unlock()
+
+	if !t.responded {
+		t.responded = true
+		b.silence.noteResponse(t, bytes)
+	}
 
 	t.charge(max(t.charged, bytes))
 	t.expiry.Reset(Timeout)
@@ -91,6 +108,7 @@ func (t *Turn) End() {
 		b.withdraw(t)
 	} else {
 		t.expiry.Stop()
+		b.silence.forget(t)
 		t.charge(0)
 	}
 	b.admit()
