@@ -2,9 +2,13 @@ package consumer
 
 import (
 	"cmp"
+	"fmt"
 
 	"sqsgate/internal/ydb"
 )
+
+// errAwaitsTurn ends a short poll whose time is over. An empty response would say that the backlog has ended.
+var errAwaitsTurn = fmt.Errorf("%w: its messages wait for the reads of other backlogs", ErrUnavailable)
 
 // readBoundFor returns the bound for all reads of the queues' topics. In a gateway, the writers share it.
 func readBoundFor(o *Options) ydb.ReadBound {
@@ -30,4 +34,22 @@ func (r *topicClient) boundOf(partition int64) ydb.ReadBound {
 		bound.MessageBytes = (*sizes)[partition]
 	}
 	return bound
+}
+
+// awaitsTurn reports whether the partition's next messages are late because other backlogs are being read.
+func (o *owner) awaitsTurn() bool {
+	s := o.status()
+	needsRead := s.awaitsBodies || (s.wantsMore && s.behind())
+	client := o.env.client
+	return needsRead && s.canRead() && client.readBound.Budget.Delays(client.Topic, o.partition)
+}
+
+// turnError returns errAwaitsTurn if messages that are probably deliverable wait for a turn.
+func turnError(owners []*owner, round deliveryRound) error {
+	for _, o := range owners {
+		if s := o.status(); !s.backlogHeldUp() && !s.faultLasts(round) && o.awaitsTurn() {
+			return errAwaitsTurn
+		}
+	}
+	return nil
 }

@@ -1,6 +1,7 @@
 package consumer_test
 
 import (
+	"errors"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -86,6 +87,32 @@ func TestPartitionsDrainInParallelWithinTheBound(t *testing.T) {
 			s.c.Free(got)
 			s.delete(q, got...)
 			left -= len(got)
+		}
+	})
+}
+
+// The wait is longer than that after which short polls give up on a slow read.
+func TestShortPollIsNotEmptyWhileItsBacklogAwaitsATurn(t *testing.T) {
+	inEachMode(t, func(t *testing.T, m mode) {
+		budget := turns.New(quotaBlob)
+		s := openUnderQuota(t, 1, m.apply, withReadBudget(budget))
+		defer s.close()
+		s.writeAtQuota(0, 32, func(*message, int) {})
+		for range 16 {
+			budget.Request(turns.Read{Topic: topic, Partition: 1, Bytes: quotaBlob}, func() {})
+		}
+
+		q := s.standard()
+		if _, err := q.WatchBacklog(t.Context(), 9*time.Second); !errors.Is(err, consumer.ErrBroken) {
+			t.Errorf("the watch has ended with the error %v", err)
+		}
+		for i := range 4 {
+			if _, took, err := s.shortPoll(q); !errors.Is(err, consumer.ErrUnavailable) || took < 8*time.Second {
+				t.Fatalf("poll %d has ended after %v with the error %v", i, took, err)
+			}
+		}
+		if found, _, err := s.shortPoll(q); found == 0 {
+			t.Errorf("the last poll got no message and the error %v", err)
 		}
 	})
 }

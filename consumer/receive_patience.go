@@ -45,11 +45,14 @@ func (s *status) forgetEndedWaits() {
 // backlogHeldUp reports whether the messages that are not loaded yet are probably not deliverable either.
 func (s status) backlogHeldUp() bool { return s.heldUp || s.awaitsAncestors }
 
-// waitedInVain notes that a poll has waited since began without finding a message.
+// waitedInVain notes that a poll has waited since began without finding a message. A wait for a turn says nothing
+// about the partition, so it does not count.
 func waitedInVain(owners []*owner, round deliveryRound, began time.Time) {
 	abandoned(owners, round)
 	for _, o := range owners {
-		o.changeStatus(func(s *status) { s.noteSlowRead(round, began) })
+		if !o.awaitsTurn() {
+			o.changeStatus(func(s *status) { s.noteSlowRead(round, began) })
+		}
 	}
 }
 
@@ -57,6 +60,10 @@ func waitedInVain(owners []*owner, round deliveryRound, began time.Time) {
 // drain of a deliverable backlog, so this counts only where the backlog is held up.
 func abandoned(owners []*owner, round deliveryRound) {
 	for _, o := range owners {
+		if o.awaitsTurn() {
+			continue
+		}
+
 		o.changeStatus(func(s *status) {
 			if s.backlogHeldUp() {
 				s.vain.backlog = round

@@ -3,6 +3,7 @@ package consumer
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 
@@ -11,6 +12,9 @@ import (
 
 // backlogWait bounds how long a short poll waits for a backlog to be read. It is the longest wait of a long poll.
 const backlogWait = 20 * time.Second
+
+// turnNotice is how long before its end a watch reports a wait for a turn, so that the poll learns of it in time.
+const turnNotice = 3 * readYourWrites
 
 // receiveBacklog is receiveLoaded for as long as waiting helps.
 func (q *Queue) receiveBacklog(ctx context.Context, owners []*owner, r ReceiveRequest) ([]Received, error) {
@@ -48,9 +52,12 @@ func (q *Queue) receiveLoaded(ctx context.Context, owners []*owner, r ReceiveReq
 		owners = served
 
 		got, err := q.receiveNow(ctx, owners, r)
-		mayRetry := pending && time.Now().Before(lastRound) && !q.waits.isClosed() && !r.clientLeft()
+		mayRetry := pending && !q.waits.isClosed() && !r.clientLeft()
 		if err != nil || len(got) > 0 || !mayRetry {
 			return got, err
+		}
+		if !time.Now().Before(lastRound) {
+			return nil, turnError(owners, q.currentRound())
 		}
 		if err := q.readable(ctx); err != nil {
 			return nil, err
@@ -82,7 +89,7 @@ func (q *Queue) confirmEmpty(ctx context.Context) error {
 // nothing, and waits for about the given time at most. It reports whether a receive may find a message now or after more reading.
 //
 // A short poll of a shard does not wait for a backlog, because the waits of several shards would add up. Its caller
-// watches their backlogs at the same time instead.
+// watches their backlogs at the same time instead. The error is ErrBroken if the time runs out because other backlogs are being read.
 func (q *Queue) WatchBacklog(ctx context.Context, wait time.Duration) (pending bool, err error) {
 	owners, err := q.assignment.ready(ctx)
 	if err != nil {
@@ -91,7 +98,10 @@ func (q *Queue) WatchBacklog(ctx context.Context, wait time.Duration) (pending b
 
 	began := time.Now()
 	round := q.currentRound()
-	pending = q.watchUntil(ctx, owners, began.Add(wait))
+	pending, err = q.watchUntil(ctx, owners, began.Add(wait))
+	if err != nil {
+		return true, fmt.Errorf("%w: %w", ErrBroken, err)
+	}
 
 	// The poll cancels the watch when its own time is over, which can be slightly earlier.
 	took := time.Since(began)
@@ -103,8 +113,9 @@ func (q *Queue) WatchBacklog(ctx context.Context, wait time.Duration) (pending b
 }
 
 // watchUntil is the loop of WatchBacklog.
-func (q *Queue) watchUntil(ctx context.Context, owners []*owner, lastRound time.Time) (pending bool) {
+func (q *Queue) watchUntil(ctx context.Context, owners []*owner, lastRound time.Time) (pending bool, err error) {
 	ends := make(writtenEnds)
+	reportsTurns := time.Until(lastRound) > turnNotice
 
 	for {
 		round := q.currentRound()
@@ -116,15 +127,17 @@ func (q *Queue) watchUntil(ctx context.Context, owners []*owner, lastRound time.
 
 		switch {
 		case !slices.Equal(q.assignment.serving(), owners):
-			return true
+			return true, nil
 		case !loading && !expected:
-			return ready
+			return ready, nil
 		case over, ready && !expected:
-			return true
+			return true, nil
+		case reportsTurns && time.Until(lastRound) < turnNotice && turnError(owners, round) != nil:
+			return true, errAwaitsTurn
 		case !expected:
 			awaitLoad(ctx, owners)
 		case q.watchBriefly(ctx):
-			return true
+			return true, nil
 		}
 	}
 }
