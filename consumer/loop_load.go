@@ -13,6 +13,9 @@ const (
 	// Without room in the cache, it still reads minAheadMessages or minAheadBytes ahead, whichever is less.
 	minAheadMessages = 32
 	minAheadBytes    = 512 << 10
+	// A partition without receivers loads countedBytes of visible messages, but at most one part in countedShare of the cache.
+	countedBytes = 4 << 20
+	countedShare = 32
 	// firstAverage is the assumed size of messages until the first is read. Read credit cannot be
 	// taken back, so a higher guess would load and cache many times the small messages that are wanted.
 	firstAverage = 128
@@ -66,7 +69,7 @@ func (pl *partitionLoop) load(now int64, e *messagesRead) {
 	if n := int64(len(messages)); n > 0 {
 		pl.headers.free()
 		pl.keep(now, e.response, passed)
-		pl.readahead.advance(pl.machine.Cursor(), e.cost/n)
+		pl.readahead.advance(pl.machine.Cursor(), e.cost, n)
 	}
 }
 
@@ -93,9 +96,20 @@ func (pl *partitionLoop) want() int64 {
 	queued := int64(pl.machine.Queued())
 	ahead := pl.ahead(pl.average)
 	if queued > ahead/2 {
-		return 0
+		return min(want, pl.wantForCounts())
 	}
 	return min(want, ahead-queued)
+}
+
+// wantForCounts returns how many more messages a partition without receivers should load, even if the cache drops their
+// bodies. Only loading a message shows that it is delayed.
+func (pl *partitionLoop) wantForCounts() int64 {
+	bytes := min(countedBytes, pl.opts.BodyCacheBytes/countedShare)
+	want := bytes/pl.average - int64(pl.machine.Counts().Visible)
+	if want <= 0 || !pl.owner.needsNoBodies() {
+		return 0
+	}
+	return want
 }
 
 // ahead returns how many deliverable messages of the given size the cache should hold. A body that does not fit is read twice.

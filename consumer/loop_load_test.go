@@ -34,3 +34,20 @@ func TestReadaheadFitsIntoTheCache(t *testing.T) {
 		})
 	}
 }
+
+func TestSmallQueueIsCountedBesideAFullCache(t *testing.T) {
+	inEachMode(t, func(t *testing.T, m mode) {
+		s := openWith(t, topicd.Options{Profile: testserver.NoProfile}, m.apply, func(o *consumer.Options) { o.BodyCacheBytes = 32 << 20 })
+		defer s.close()
+		s.createTopic(topic, 1)
+		s.c.FillBodyCache()
+
+		body := strings.Repeat("m", 10_000)
+		s.write(0, slices.Repeat(plain(body), 75)...)
+		s.write(0, slices.Repeat([]message{{body: body, delay: 900}}, 75)...)
+
+		q := s.standard()
+		after(t, 5*time.Second)
+		s.wantCounts(q, 75, 0, 75)
+	})
+}

@@ -45,6 +45,8 @@ type readahead struct {
 	reset  bool  // next was moved, so the current reader is obsolete
 	// skipTo, if it is above next, is where to continue once the credit is used.
 	skipTo int64
+	// unloaded is the cost of the responses that are on their way to the owner.
+	unloaded int64
 
 	started bool // belongs to the owner's goroutine
 }
@@ -160,6 +162,7 @@ func (f *readahead) session(ctx context.Context) (read bool, err error) {
 			start = f.next
 		}
 		f.credit -= cost
+		f.unloaded += cost
 		if f.skipTo > f.next {
 			f.move(f.skipTo)
 		}
@@ -169,11 +172,12 @@ func (f *readahead) session(ctx context.Context) (read bool, err error) {
 	}
 }
 
-// request tops up the credit to bytes, as far as the limit allows, once half of it is used.
+// request tops up the credit to bytes, as far as the limit allows, once half of it is used. Responses that the owner has
+// not loaded yet count towards bytes, or it would get them twice.
 func (f *readahead) request(bytes int64) {
 	f.mu.Lock()
-	bytes = min(bytes, f.limit)
-	if bytes == 0 || f.credit > bytes/2 || f.skipTo > f.next {
+	bytes = min(bytes-f.unloaded, f.limit)
+	if bytes <= 0 || f.credit > bytes/2 || f.skipTo > f.next {
 		f.mu.Unlock()
 		return
 	}
@@ -186,13 +190,14 @@ func (f *readahead) request(bytes int64) {
 	}
 }
 
-// advance notes that a response with messages of about size bytes each was loaded, and that the
+// advance notes that a response with the given cost and number of messages was loaded, and that the
 // next message needed is at offset. It skips to offset if that saves enough reading.
-func (f *readahead) advance(offset, size int64) {
+func (f *readahead) advance(offset, cost, messages int64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	f.unloaded -= cost
 	f.limit = min(2*f.limit, readaheadCredit)
-	if offset-f.next > skipBytes/max(size, 1) {
+	if offset-f.next > skipBytes/max(cost/messages, 1) {
 		f.limit = skipBytes
 		f.move(offset)
 	}
