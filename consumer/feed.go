@@ -36,7 +36,7 @@ type feed struct {
 	ready chan struct{}
 	// nextSkip is when Next checks the follower's start again. Only Next uses it.
 	nextSkip time.Time
-	// taken has the turns of the batches that Next has last returned. Only Next uses it.
+	// taken has the turns of the batches that Next has last returned. Only the follower uses it.
 	taken    []*turns.Turn
 	returned atomic.Bool // Follow has returned
 
@@ -75,6 +75,7 @@ func (f *feed) start() {
 	pl.spawn(func(ctx context.Context) {
 		pl.spec.Follower.Follow(ctx, p)
 		f.returned.Store(true)
+		f.endTurns()
 		pl.owner.mailbox.poke()
 	})
 }
@@ -105,10 +106,21 @@ func (f *feed) retain(turn *turns.Turn) {
 
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if len(f.batches) > 0 {
+	if len(f.batches) > 0 && !f.stopped() {
 		turn.Retain()
 		f.turns = append(f.turns, turn)
 	}
+}
+
+// endTurns ends the turns of a follower that has stopped.
+func (f *feed) endTurns() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+
+	for _, turn := range slices.Concat(f.taken, f.turns) {
+		turn.End()
+	}
+	f.taken, f.turns = nil, nil
 }
 
 // extend adds the offsets [from, to) to a list of batches. They begin with m, or were removed if m is nil.
