@@ -2,6 +2,7 @@ package broker
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"sqsgate/consumer"
@@ -25,6 +26,7 @@ func (p *poll) backlogWait(ctx context.Context) time.Duration {
 type backlogResult struct {
 	shard    int
 	askAgain bool
+	err      error
 }
 
 // awaitBacklogs keeps a short poll from being empty in the middle of a backlog. It watches all pending shards at the same
@@ -60,6 +62,11 @@ func (p *poll) awaitBacklogs(ctx context.Context, ends time.Time) (askAgain bool
 		select {
 		case <-p.woken:
 		case r := <-results:
+			if errors.Is(r.err, consumer.ErrBroken) {
+				p.err = r.err // The shard has messages, and cannot read them in time.
+				return false
+			}
+
 			p.pending &^= 1 << r.shard
 			if r.askAgain {
 				p.empty &^= 1 << r.shard
@@ -112,5 +119,5 @@ func (p *poll) abandonBacklogs(shards shardSet) {
 func (b *Broker) watchBacklog(ctx context.Context, q *Queue, shard int, wait time.Duration) backlogResult {
 	watch := &operation{kind: opWatch, backlog: true, receive: consumer.ReceiveRequest{Wait: wait}}
 	o := b.dispatchToShard(ctx, q, shard, watch)
-	return backlogResult{shard: shard, askAgain: o.pending || o.err != nil}
+	return backlogResult{shard: shard, askAgain: o.pending || o.err != nil, err: o.err}
 }
