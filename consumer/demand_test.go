@@ -29,6 +29,7 @@ func TestCountedQueuesYieldTheCache(t *testing.T) {
 		after(t, 20*time.Second)
 
 		before := s.control.ChargedReadBytes(topic)
+		s.control.Delay("StreamRead", 10, time.Millisecond) // The queue must not read ahead before the first receive.
 		q := s.standard()
 		for left := messages; left > 0; {
 			got := s.receiveFor(q, time.Minute, time.Minute)
