@@ -132,3 +132,16 @@ func TestRetryThatLosesItsJournalKeepsTheLease(t *testing.T) {
 		s.delete(q, first...)
 	})
 }
+
+func TestDeleteRejectsAHandleThatTheJournalDoesNotKnow(t *testing.T) {
+	bubble(t, 1, func(t *testing.T, s *stack) {
+		s.write(0, plain("m")...)
+		m := s.want(s.standard(), "m")["m"]
+		s.restart()
+		s.dropTopic(journalPath())
+
+		if err := s.standard().Delete(t.Context(), []string{m.Handle})[0]; !errors.Is(err, consumer.ErrHandle) {
+			t.Errorf("got %v, want ErrHandle", err)
+		}
+	})
+}

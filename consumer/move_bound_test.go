@@ -69,3 +69,24 @@ func TestCountFailsIfItsQueueClosesMeanwhile(t *testing.T) {
 		})
 	}
 }
+
+func TestCountBelowReportsADeletedQueue(t *testing.T) {
+	bubble(t, 1, func(t *testing.T, s *stack) {
+		s.dropTopic(topic)
+		if got, err := s.standard().CountBelow(t.Context(), []consumer.Offsets{{End: 1}}, false); !errors.Is(err, consumer.ErrQueueGone) {
+			t.Errorf("counted %+v, %v", got, err)
+		}
+	})
+}
+
+func TestCountIncludesUnloadedWritesThatItsOffsetsLack(t *testing.T) {
+	bubble(t, 1, func(t *testing.T, s *stack) {
+		s.wantNone(s.standard(), time.Second)
+		defer s.failCalls("StreamRead", topic)()
+		s.write(0, plain("m")...)
+
+		if got, err := s.c.CountsAt(t.Context(), spec(false), []consumer.Offsets{{}}); err != nil || got.Visible != 1 {
+			t.Errorf("counted %+v, %v; want one message", got, err)
+		}
+	})
+}

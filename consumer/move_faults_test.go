@@ -1,17 +1,23 @@
 package consumer_test
 
 import (
+	"context"
 	"errors"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
+	"sqsgate/codec"
 	"sqsgate/consumer"
+	"sqsgate/consumer/lease"
+	"sqsgate/internal/format"
 	"sqsgate/internal/testcheck"
 	"sqsgate/internal/ydb"
+	"sqsgate/partition"
 	"sqsgate/topicd"
 )
 
@@ -95,4 +101,205 @@ func TestMoveInDoubtIsResolvedByTheNextOwner(t *testing.T) {
 			})
 		})
 	}
+}
+
+// resolveOnly makes the named move targets lead to the dead-letter topic, from the next consumer on. No other target exists.
+func (s *stack) resolveOnly(names ...string) {
+	s.options.Resolve = func(target uint64, _ string) (consumer.Destination, bool) {
+		exists := slices.ContainsFunc(names, func(name string) bool { return consumer.TargetOf(name) == target })
+		return consumer.Destination{Topic: dead, Consumer: shared}, exists
+	}
+}
+
+// redriveEach moves the first messages of a queue, each to its own target. It waits for at most a second.
+func (s *stack) redriveEach(q *consumer.Queue, targets ...string) (moved int, err error) {
+	s.t.Helper()
+	s.wantCounts(q, int64(len(targets)), 0, 0)
+
+	picks := make([]lease.Pick, len(targets))
+	for i, name := range targets {
+		picks[i] = lease.Pick{Offset: int64(i), Target: consumer.TargetOf(name)}
+	}
+
+	ctx, cancel := context.WithTimeout(s.t.Context(), time.Second)
+	defer cancel()
+	return q.Edit(ctx, lease.Redrive, 0, picks)
+}
+
+func (s *stack) wantMoved(t *testing.T, want ...string) {
+	t.Helper()
+	if got := s.stored(t, dead); !slices.Equal(got, want) {
+		t.Errorf("the target has %q, want %q", got, want)
+	}
+}
+
+func TestRejectionOfAMoveSurvivesTheEndOfItsLoop(t *testing.T) {
+	for name, tt := range map[string]struct {
+		fifo bool
+		lost topicd.Direction
+		want []string
+	}{
+		"the append is lost":          {lost: topicd.FromClient, want: []string{"next"}},
+		"its acknowledgement is lost": {lost: topicd.FromServer, fifo: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			bubble(t, 1, func(t *testing.T, s *stack) {
+				s.resolveOnly("x")
+				s.moving(t)
+				s.onlyRaw()
+				s.write(0, message{body: "rejected", group: "g", codec: codec.Gzip})
+				s.write(0, grouped("g", "next")...)
+
+				var begun atomic.Bool
+				mend := s.control.Intercept(func(p topicd.Passing) topicd.Fault {
+					if p.Path == dead {
+						begun.Store(true)
+					}
+					isAppend := p.Method == "StreamWrite" && p.Path == journalPath()
+					return topicd.Fault{Drop: begun.Load() && isAppend && p.Direction == tt.lost}
+				})
+				q := s.c.Queue(spec(tt.fifo))
+				if _, err := s.redriveEach(q, "x", "x"); !errors.Is(err, consumer.ErrUnavailable) {
+					t.Errorf("without a journal, the moves ended with %v", err)
+				}
+				s.wantMoved(t) // A later number would make the rejected move pass for written.
+
+				mend()
+				s.control.KillSessions(journalPath())
+				after(t, 40*time.Second)
+				s.wantMoved(t, tt.want...)
+				s.wantCounts(q, int64(2-len(tt.want)), 0, 0)
+			})
+		})
+	}
+}
+
+func TestMoveBehindTwoRejectionsIsCountedOnce(t *testing.T) {
+	bubble(t, 1, func(t *testing.T, s *stack) {
+		s.resolveOnly("x")
+		s.moving(t)
+		s.onlyRaw()
+		s.write(0, grouped("g", "moved")...)
+		s.write(0, message{body: "rejected", group: "g", codec: codec.Gzip})
+		s.write(0, grouped("g", "without a target", "follower")...)
+
+		if moved, err := s.redriveEach(s.fifo(), "x", "x", "missing", "x"); moved != 1 || err == nil {
+			t.Errorf("moved %d messages, %v; want 1 and a rejection", moved, err)
+		}
+		s.wantMoved(t, "moved")
+	})
+}
+
+func TestFollowerInDoubtIsNotMovedAfterAFailedSearch(t *testing.T) {
+	bubble(t, 1, func(t *testing.T, s *stack) {
+		s.resolveOnly("x", "y")
+		s.moving(t)
+		s.write(0, grouped("g", "first", "follower")...)
+
+		mend := s.failCalls("StreamWrite", dead)
+		if _, err := s.redriveEach(s.fifo(), "x", "y"); !errors.Is(err, consumer.ErrUnavailable) {
+			t.Errorf("during an outage, the moves ended with %v", err)
+		}
+		s.resolveOnly("y")
+		s.restart()
+		mend()
+
+		// The first description checks the target, and the second begins the search.
+		var described atomic.Int32
+		defer s.control.Intercept(func(p topicd.Passing) (f topicd.Fault) {
+			if _, ok := p.Message.(*Ydb_Topic.DescribeTopicRequest); ok && p.Path == dead && described.Add(1) == 2 {
+				f.Status = unavailable
+			}
+			return f
+		})()
+		s.want(s.fifo(), "first", "follower")
+		s.wantMoved(t)
+	})
+}
+
+// A write to the topic of a deleted queue can arrive until it is fenced. Only the mover's own producer proves that it has.
+func TestUnwrittenMoveReturnsOnlyAfterAFence(t *testing.T) {
+	bubble(t, 1, func(t *testing.T, s *stack) {
+		s.moving(t)
+		q := s.c.Queue(oneReceive())
+		s.write(0, plain("m")...)
+		s.hide(q, s.want(q, "m")["m"], 0)
+
+		var number atomic.Int64
+		mend := s.control.Intercept(func(p topicd.Passing) (f topicd.Fault) {
+			request, _ := p.Message.(*Ydb_Topic.StreamWriteMessage_FromClient)
+			if messages := request.GetWriteRequest().GetMessages(); p.Path == dead && len(messages) > 0 {
+				number.Store(messages[0].GetSeqNo())
+				f.Drop = true
+			}
+			return f
+		})
+		s.wantNone(q, time.Second) // The move begins.
+		s.restart()
+		mend()
+
+		other := s.options.Writers.Lanes(dead, "other")
+		testcheck.Must(t, other.Write(t.Context(), []partition.Numbered{{Number: number.Load(), Record: s.record(message{body: "other"})}}))
+		other.Close()
+		_, err := ydb.AlterTopic(t.Context(), s.conn.Topics(), &Ydb_Topic.AlterTopicRequest{Path: dead, DropConsumers: []string{shared}})
+		testcheck.Must(t, err)
+
+		mend = s.failCalls("StreamWrite", dead)
+		q = s.c.Queue(oneReceive())
+		s.wantNone(q, time.Minute)
+		mend()
+		s.want(q, "m")
+	})
+}
+
+// The target would skip a move whose sequence number was used before.
+func TestMovesContinueAfterTheLossOfAJournal(t *testing.T) {
+	bubble(t, 1, func(t *testing.T, s *stack) {
+		s.options.Level = func() format.Level { return format.Oldest }
+		s.resolveOnly("x")
+		s.moving(t)
+
+		for _, body := range []string{"a", "b"} {
+			s.write(0, plain(body)...)
+			_, err := s.standard().MoveOut(t.Context(), consumer.TargetOf("x"), 1)
+			testcheck.Must(t, err)
+			after(t, 2*time.Second)
+			s.restart()
+			s.dropTopic(journalPath())
+		}
+		s.wantMoved(t, "a", "b")
+	})
+}
+
+// No acknowledgement follows an append that the journal has refused, so nothing may wait for one.
+func TestMoveThatTheJournalRefusesFailsAtOnce(t *testing.T) {
+	bubble(t, 1, func(t *testing.T, s *stack) {
+		var level atomic.Int32
+		level.Store(int32(format.Latest))
+		s.options.Level = func() format.Level { return format.Level(level.Load()) }
+		s.resolveOnly("x")
+		s.moving(t)
+		s.write(0, plain("m")...)
+		s.wantCounts(s.standard(), 1, 0, 0)
+
+		level.Store(int32(format.Oldest))
+		began := time.Now()
+		if _, err := s.redriveEach(s.standard(), "x"); !errors.Is(err, consumer.ErrUnavailable) || time.Since(began) >= time.Second {
+			t.Errorf("the move ended with %v after %v", err, time.Since(began))
+		}
+		s.wantMoved(t)
+	})
+}
+
+func TestCountWaitsForADeadLetterThatHasBegun(t *testing.T) {
+	bubble(t, 1, func(t *testing.T, s *stack) {
+		s.moving(t)
+		q := s.c.Queue(oneReceive())
+		s.write(0, plain("m")...)
+		s.hide(q, s.want(q, "m")["m"], 0)
+
+		time.AfterFunc(10*time.Millisecond, s.control.HoldAcks(dead))
+		s.wantNone(q, time.Millisecond) // The move begins.
+		s.wantCounts(q, 0, 0, 0)
+	})
 }

@@ -1,12 +1,16 @@
 package consumer_test
 
 import (
+	"context"
 	"errors"
 	"testing"
 	"time"
 
+	"sqsgate/codec"
 	"sqsgate/consumer"
+	"sqsgate/internal/format"
 	"sqsgate/internal/testcheck"
+	"sqsgate/partition"
 )
 
 func TestPurgeKeepsToItsOffsets(t *testing.T) {
@@ -59,5 +63,65 @@ func TestFIFOQueueOpensOnlyWithItsPurgeGeneration(t *testing.T) {
 		view.setCut(false)
 		after(t, 10*time.Second)
 		s.want(q, "m")
+	})
+}
+
+// The other partition stays served, so only the proof shows that a journal may have a new owner.
+func TestOneFailedProofStopsPurgesAndDuplicates(t *testing.T) {
+	for name, call := range map[string]func(context.Context, *consumer.Queue) error{
+		"purge": func(ctx context.Context, q *consumer.Queue) error { return q.Purge(ctx) },
+		"duplicate": func(ctx context.Context, q *consumer.Queue) error {
+			return sendWith(ctx, q, failWrite, hidden("copy", "g"))[0].Err
+		},
+	} {
+		bubble(t, 2, func(t *testing.T, s *stack) {
+			q := s.fifo()
+			s.sendTo(q, 0, hidden("a", "g"))
+			s.write(1, grouped("h", "b")...)
+			after(t, 2*time.Second)
+
+			mend := s.dropAppends()
+			err := call(t.Context(), q)
+			mend()
+			if !errors.Is(err, consumer.ErrUnavailable) {
+				t.Errorf("the %s returned %v", name, err)
+			}
+
+			after(t, 5*time.Second)
+			s.want(q, "a", "b")
+		})
+	}
+}
+
+// Another gateway may have completed the upgrade and raised the generation.
+func TestPurgeDuringAnUpgradeNeedsTheGeneration(t *testing.T) {
+	upgrading := func(o *consumer.Options) {
+		o.Level = func() format.Level { return format.Ranges }
+		o.LevelIsFixed = true
+	}
+	bubble(t, 1, func(t *testing.T, s *stack) {
+		view := s.generations.view()
+		of := spec(true)
+		of.Generations = view
+		q := s.c.Queue(of)
+		s.write(0, grouped("g", "m")...)
+		s.wantCounts(q, 1, 0, 0)
+
+		view.setCut(true)
+		if err := q.Purge(t.Context()); !errors.Is(err, consumer.ErrUnavailable) {
+			t.Errorf("the purge returned %v", err)
+		}
+		s.wantCounts(q, 1, 0, 0)
+	}, upgrading)
+}
+
+func TestSendsOfAnEarlierGenerationAreAlwaysKept(t *testing.T) {
+	bubble(t, 1, func(t *testing.T, s *stack) {
+		late := []partition.Message{{Record: s.record(hidden("a", "g"))}, {Record: s.record(hidden("b", "g"))}}
+		q := s.fifo()
+		testcheck.Must(t, q.Purge(t.Context()))
+
+		s.store(0, codec.Raw, late)
+		s.want(q, "a", "b")
 	})
 }

@@ -1,6 +1,7 @@
 package partition
 
 import (
+	"context"
 	"errors"
 	"slices"
 	"testing"
@@ -65,4 +66,51 @@ func TestWriteInDoubtWaitsForARead(t *testing.T) {
 			}
 		})
 	}
+}
+
+// loseWriteInASplit sends a message that never arrives, and splits its partition. It calls beforeSplit in between.
+func (r laneRig) loseWriteInASplit(timeout time.Duration, beforeSplit func()) Result {
+	testcheck.Must(r, one(r.Context(), r.pool, standard, "g", "0").Err)
+	mend := r.control.Intercept(func(p topicd.Passing) topicd.Fault {
+		return topicd.Fault{Drop: p.Method == "StreamWrite"}
+	})
+
+	ctx, cancel := context.WithTimeout(r.Context(), timeout)
+	defer cancel()
+	lost := message("g", "1")
+	lost.Exact = true
+	done := make(chan Result, 1)
+	go func() { done <- r.pool.Write(ctx, standard, []Message{lost})[0] }()
+	<-time.After(100 * time.Millisecond)
+
+	mend()
+	beforeSplit()
+	testcheck.Must(r, r.control.Split(standard.Path, 0))
+	r.control.KillSessions(standard.Path)
+	return <-done
+}
+
+// ErrThrottled would promise that the message is not stored.
+func TestWriteInDoubtIsNeverThrottled(t *testing.T) {
+	withLanes(t, topicd.Options{}, Options{}, func(r laneRig) {
+		result := r.loseWriteInASplit(10*time.Second, func() { reject(r.control, "StreamWrite", Ydb.StatusIds_OVERLOADED) })
+		if !errors.Is(result.Err, ErrUnavailable) || errors.Is(result.Err, ErrThrottled) {
+			r.Errorf("got %+v, want ErrUnavailable", result)
+		}
+	})
+}
+
+func TestWriteThatIsAbandonedDuringASplitFails(t *testing.T) {
+	withLanes(t, topicd.Options{}, Options{}, func(r laneRig) {
+		result := r.loseWriteInASplit(time.Second, func() { r.control.Delay("StreamRead", 1, 2*time.Second) })
+
+		select {
+		case late := <-result.Pending:
+			if !errors.Is(late.Err, ErrUnavailable) {
+				r.Errorf("the late result is %+v, want ErrUnavailable", late)
+			}
+		case <-time.After(time.Minute):
+			r.Errorf("no late result follows %+v", result)
+		}
+	})
 }

@@ -3,6 +3,7 @@ package journal_test
 import (
 	"bytes"
 	"context"
+	"errors"
 	"io"
 	"testing"
 	"testing/synctest"
@@ -27,7 +28,8 @@ const endingPath = "/local/sqsgate/journal"
 type ending struct {
 	Ydb_Topic_V1.TopicServiceClient
 	control  *topicd.Control
-	accepted int // the number of write requests that precede the end
+	accepted int   // the number of write requests that precede the end
+	sendErr  error // what Send returns at the end
 }
 
 // newEnding starts a server that has a journal at endingPath.
@@ -38,7 +40,7 @@ func newEnding(t *testing.T, accepted int) *ending {
 	_, err := topics.Ensure(t.Context(), endingPath)
 	testcheck.Must(t, err)
 
-	return &ending{TopicServiceClient: server.Conn.Topics(), control: server.Control, accepted: accepted}
+	return &ending{TopicServiceClient: server.Conn.Topics(), control: server.Control, accepted: accepted, sendErr: io.EOF}
 }
 
 func (e *ending) StreamWrite(ctx context.Context, opts ...grpc.CallOption) (Ydb_Topic_V1.TopicService_StreamWriteClient, error) {
@@ -60,7 +62,7 @@ func (s endingStream) Send(request *Ydb_Topic.StreamWriteMessage_FromClient) err
 	if request.GetWriteRequest() != nil {
 		if s.of.accepted == 0 {
 			s.of.control.KillSessions(endingPath)
-			return io.EOF
+			return s.of.sendErr
 		}
 		s.of.accepted--
 	}
@@ -136,5 +138,17 @@ func TestLateAppendReportsWhyItsSessionEnded(t *testing.T) {
 		wantUnavailableAck(t, acks)
 
 		wantUnavailable(t, log.AppendAt(format.Latest, 0, nil, nil))
+	})
+}
+
+func TestAppendReportsThatItWasNotSent(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		server := newEnding(t, 1)
+		server.sendErr = errors.New("the request cannot be sent")
+		log, _ := server.open(t)
+
+		if err := log.AppendAt(format.Latest, 0, nil, nil); !errors.Is(err, server.sendErr) {
+			t.Errorf("got %v, want the error of the stream", err)
+		}
 	})
 }
