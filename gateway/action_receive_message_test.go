@@ -2,9 +2,13 @@ package gateway_test
 
 import (
 	"context"
+	"net/http"
 	"net/http/httptest"
+	"os"
 	"strings"
+	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"sqsgate/gateway"
@@ -70,6 +74,65 @@ func TestReceiveOfAClientThatLeavesDuringTheAppendDoesNotCount(t *testing.T) {
 			t.Fatal("the receive has not waited for its append")
 		}
 
+		s.wantFirstReceive(queue)
+	})
+}
+
+func TestReceiveThatLosesItsPartitionMapDoesNotCount(t *testing.T) {
+	upgrading := func(o *catalog.Options) { o.Level = func() format.Level { return format.DefaultGroups } }
+	inBubble(t, parts{catalog: upgrading, gateway: impatient}, func(_ *testing.T, s *stack) {
+		const topic = "/local/q.fifo"
+		queue := s.create("q.fifo", sharded("q.fifo", 1))
+		s.sendGrouped(queue, "a1")
+		s.wantVisible(queue, 1)
+
+		acknowledge := s.control.HoldAcks(s.journalOf("q.fifo"))
+		time.AfterFunc(100*time.Millisecond, func() {
+			s.pool.Forget(topic)
+			acknowledge()
+		})
+		mend := s.control.Intercept(failing("DescribeTopic", topic))
+		s.wantError("ReceiveMessage", object{"QueueUrl": queue, "AttributeNames": []string{"All"}}, 503, "")
+		mend()
+
+		s.wantFirstReceive(queue)
+	})
+}
+
+// timingOutWriter is a connection that accepts no byte, and fails after a second.
+type timingOutWriter struct{ http.ResponseWriter }
+
+func (timingOutWriter) Write([]byte) (int, error) {
+	<-time.After(time.Second)
+	return 0, os.ErrDeadlineExceeded
+}
+
+// Two polls with one attempt ID lease a message each, and neither response arrives. A retry delivers only one of them.
+func TestRetryKeepsNoLeaseInASecondShard(t *testing.T) {
+	inBubble(t, parts{log: new(logLines)}, func(t *testing.T, s *stack) {
+		queue := s.create("q.fifo", sharded("q.fifo", 2))
+		attempt := object{"QueueUrl": queue, "ReceiveRequestAttemptId": "a", "WaitTimeSeconds": 5}
+
+		var polls sync.WaitGroup
+		for range 2 {
+			r := s.request("ReceiveMessage", attempt)
+			r.URL.Path = "/"
+			polls.Go(func() { s.handler.ServeHTTP(timingOutWriter{httptest.NewRecorder()}, r) })
+		}
+		elapse(t, time.Second)
+
+		acknowledge := s.control.HoldAcks(s.journalOf("q.fifo"))
+		for shard, body := range []string{"x", "y"} {
+			s.sendTo(queue, shard, 2, body)
+			elapse(t, 200*time.Millisecond)
+		}
+		acknowledge()
+		synctest.Wait()
+
+		if got := s.messages(queue, attempt); len(got) != 1 {
+			t.Errorf("the retry received %v, want one message", got)
+		}
+		polls.Wait()
 		s.wantFirstReceive(queue)
 	})
 }

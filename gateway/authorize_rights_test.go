@@ -227,3 +227,26 @@ func TestPoliciesSeeEveryKeyOfADelivery(t *testing.T) {
 		s.wantBodies("q", "m")
 	})
 }
+
+func TestNoPolicyGrantsCreateTopic(t *testing.T) {
+	t.Parallel()
+	inBubble(t, withPolicies(t, "enforce"), func(_ *testing.T, s *stack) {
+		s.fanOut("t", settings{"Policy": accessPolicy(statementOf("Allow", shopUser, "sns:*"))})
+		s.wantOutcome(s.snsAs("SHOP", "GetTopicAttributes", "TopicArn", topicPrefix+"t"), "200")
+		s.wantOutcome(s.snsAs("SHOP", "CreateTopic", newTopic("t")...), "403")
+	})
+}
+
+func TestKeyIsNotCheckedAgainstAnOutdatedCatalog(t *testing.T) {
+	t.Parallel()
+	inBubble(t, withKeys(t, "off", sigv4.Key{AccessKeyID: "BILLING", Queues: []string{"orders@"}}), func(_ *testing.T, s *stack) {
+		s.store("orders")
+		s.wantAs("BILLING", "SendMessage", sendTo("orders@new"), "403")
+
+		defer s.control.Intercept(failing("", catalogLog))()
+		s.wantAs("BILLING", "SendMessage", sendTo("orders@new"), "503")
+
+		// The key alone decides on a name that it does not cover.
+		s.wantAs("BILLING", "SendMessage", sendTo("other"), "403 "+s.url4("other"))
+	})
+}

@@ -209,3 +209,24 @@ func TestReceiveFromShardsFailsWithoutItsWrite(t *testing.T) {
 		wantFailure(attempt)
 	})
 }
+
+func TestRetriedAttemptGetsNoOtherMessagesWhileItsShardFails(t *testing.T) {
+	t.Parallel()
+	inBubble(t, parts{log: new(logLines)}, func(t *testing.T, s *stack) {
+		q := s.create("q.fifo", sharded("q.fifo", 2, "VisibilityTimeout", "600"))
+		attempt := object{"QueueUrl": q, "ReceiveRequestAttemptId": "a"}
+		s.sendTo(q, 1, 2, "first")
+		s.messages(q, attempt)
+		s.sendTo(q, 0, 2, "other")
+		elapse(t, 2*time.Second)
+
+		var failed atomic.Bool
+		defer s.control.Intercept(func(p topicd.Passing) (f topicd.Fault) {
+			if p.Method == "StreamWrite" && !failed.Swap(true) {
+				f.Status = Ydb.StatusIds_UNAVAILABLE
+			}
+			return f
+		})()
+		s.wantError("ReceiveMessage", attempt, 503, "")
+	})
+}

@@ -7,12 +7,15 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"sqsgate/gateway"
+	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/homes"
+	"sqsgate/internal/format"
 	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testserver"
 	"sqsgate/internal/ydb"
@@ -27,6 +30,7 @@ type lateLink struct {
 	sender, owner *stack
 	queue         string
 	control       *topicd.Control
+	onLevel       atomic.Pointer[context.CancelFunc] // is called when a gateway checks the format level
 
 	mu      sync.Mutex
 	home    string
@@ -103,7 +107,7 @@ func newLateLink(t *testing.T) *lateLink {
 	server := testserver.Start(t, topicd.Options{})
 	l.control = server.Control
 	start := func(m lateMember) *stack {
-		s := parts{on: server, join: func(*ydb.Conn) *homes.Homes {
+		s := parts{on: server, catalog: func(o *catalog.Options) { o.Level = l.level }, join: func(*ydb.Conn) *homes.Homes {
 			h := homes.New(m, m, func(string) []byte { return nil }, slog.New(slog.DiscardHandler), nil)
 			t.Cleanup(h.Close)
 			return h
@@ -117,6 +121,13 @@ func newLateLink(t *testing.T) *lateLink {
 	l.queue = l.sender.create("q.fifo", object{"FifoQueue": "true", "ContentBasedDeduplication": "true", "VisibilityTimeout": "600"})
 	l.want() // The sender learns the owner's term.
 	return l
+}
+
+func (l *lateLink) level() format.Level {
+	if cancel := l.onLevel.Load(); cancel != nil {
+		(*cancel)()
+	}
+	return format.Latest
 }
 
 // hold loses the next n requests to the owner, and keeps the first for deliver.
@@ -255,6 +266,33 @@ func TestLateAttempt(t *testing.T) {
 			l.send(l.sender, "x")
 			l.hold(1, l.deliver)
 			l.sender.wantFirstReceive(l.queue)
+		},
+		"receive from two partitions whose response was lost": func(l *lateLink) {
+			l.queue = l.sender.create("two.fifo", sharded("two.fifo", 1, "YdbMinActivePartitions", "2"))
+			l.owner.sendTo(l.queue, 0, 2, "x")
+			l.owner.sendTo(l.queue, 1, 2, "y")
+			l.hold(1, l.deliver)
+			l.sender.messages(l.queue, object{"MaxNumberOfMessages": 1})
+			l.sender.wantFirstReceive(l.queue)
+		},
+		"receive that is canceled as it completes": func(l *lateLink) {
+			l.send(l.owner, "x")
+			elapse(l.t, 2*time.Second)
+			l.hold(1, func() {
+				ctx, cancel := context.WithCancel(l.t.Context())
+				defer cancel()
+
+				// The owner checks the format level between the receive and its response.
+				acknowledge := l.control.HoldAcks(l.owner.journalOf("q.fifo"))
+				time.AfterFunc(time.Millisecond, func() {
+					l.onLevel.Store(&cancel)
+					acknowledge()
+				})
+				_, err := l.owner.server.PeerHandler(ctx, "sender", l.held)
+				testcheck.Must(l.t, err)
+				l.owner.wantFirstReceive(l.queue)
+			})
+			l.want()
 		},
 		"purge that was given up": func(l *lateLink) {
 			l.send(l.owner, "before")

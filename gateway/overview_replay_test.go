@@ -11,6 +11,7 @@ import (
 
 	"sqsgate/gateway/admin"
 	"sqsgate/gateway/internal/console"
+	"sqsgate/gateway/internal/operator"
 	"sqsgate/internal/format"
 	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testsize"
@@ -160,6 +161,12 @@ func TestReplayPreviewWarnsOfCopiesAndForgottenMoves(t *testing.T) {
 		<-time.After(time.Minute)
 		for _, s := range f.all {
 			wantWarnings(t, s.previewReplay("q", "contains=backlog"), "For 2 of the 2 messages, the queue no longer knows")
+		}
+
+		// A plan with many gaps would otherwise skip these messages.
+		plan, err := operator.ParseReplayPlan(f.all[0].previewReplay("q", "contains=backlog").Plan)
+		if err != nil || !plan.Doubtful {
+			t.Errorf("the plan is %+v, %v; want a doubtful one", plan, err)
 		}
 	})
 }

@@ -5,6 +5,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
 	"sqsgate/codec"
@@ -105,6 +106,7 @@ func TestFIFODeadLetterInDoubtIsNotDeliveredToo(t *testing.T) {
 			s.create("dead.fifo", object{"FifoQueue": "true"})
 			topic := s.fanOut("t.fifo", nil)
 			s.subscribeRaw(topic, "q.fifo", "RedrivePolicy", deadLettersTo("dead.fifo"))
+			elapse(t, time.Second) // A publication that precedes the dispatcher would be in doubt anyway.
 			acknowledge := s.control.Intercept(dropAcks(dead))
 			s.writeTo(topic, codec.Message{Body: []byte("1"), GroupID: "g", DeduplicationID: "1"})
 			elapse(t, time.Second)
@@ -198,4 +200,43 @@ func TestScopeOfAFIFOTopicAppliesToABatch(t *testing.T) {
 			}
 		}
 	})
+}
+
+// The next owner cannot read the publications at first, so it asks the queues how far they have been written.
+func TestDeadLettersStayInDoubtWhileTheirTopicCannotBeRead(t *testing.T) {
+	t.Parallel()
+	const dead = "/local/dead.fifo"
+	for lane, deadLettersFail := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			server := testserver.Start(t, topicd.Options{})
+			s := startOn(t, server)
+			s.create("dead.fifo", object{"FifoQueue": "true"})
+			topic := s.fanOut("t.fifo", nil)
+			s.subscribeRaw(topic, "q.fifo", "RedrivePolicy", deadLettersTo("dead.fifo"))
+
+			acknowledge := s.control.Intercept(dropAcks(dead))
+			for _, id := range []string{"1", "2"} {
+				s.writeTo(topic, codec.Message{Body: []byte(id), GroupID: groupIn(lane, 2), DeduplicationID: id})
+				elapse(t, 2*time.Second)
+			}
+			s.create("q.fifo", object{"FifoQueue": "true"})
+
+			mend := s.control.Intercept(func(p topicd.Passing) (f topicd.Fault) {
+				read, _ := p.Message.(*Ydb_Topic.StreamReadMessage_FromServer)
+				readsPublications := p.Path == topic.Entry.Topic && read.GetReadResponse() != nil
+				if readsPublications || (deadLettersFail && p.Path == dead && p.Method == "StreamWrite") {
+					f.Status = Ydb.StatusIds_UNAVAILABLE
+				}
+				return f
+			})
+			acknowledge()
+			s = s.restartOn(t, server)
+			elapse(t, 20*time.Second)
+
+			mend()
+			elapse(t, 15*time.Second)
+			s.wantBodies("dead.fifo", "1")
+			s.wantBodies("q.fifo", "2")
+		})
+	}
 }

@@ -1,6 +1,7 @@
 package gateway_test
 
 import (
+	"context"
 	"net/http"
 	"net/url"
 	"slices"
@@ -14,6 +15,8 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
 	"sqsgate/gateway/admin"
+	"sqsgate/gateway/catalog"
+	"sqsgate/gateway/movetask"
 	"sqsgate/internal/format"
 	"sqsgate/internal/testcheck"
 	"sqsgate/members"
@@ -175,4 +178,68 @@ func (s *stack) wantGroupsInTheirPartition(path string, id int64) {
 			s.t.Errorf("%s is in partition %d, want %d", m.Data, id, want)
 		}
 	}
+}
+
+// openReplay deletes the message a1 from a new queue q, and returns the rounds that replay it.
+func (s *stack) openReplay(to string) movetask.Rounds {
+	s.sendGrouped(s.create("q", nil), "a1")
+	s.takeAll("q")
+	s.create(to, nil)
+	return s.server.OpenReplay(catalog.Task{ID: "r", Source: "q", Destination: to, Replay: "state=deleted"}, false)
+}
+
+func TestReplayRepeatsEachRoundThatFails(t *testing.T) {
+	t.Parallel()
+	inBubble(t, parts{log: new(logLines)}, func(t *testing.T, s *stack) {
+		rounds := s.openReplay("to")
+		defer rounds.Close()
+
+		// The first round makes the plan, and the second one writes the copy.
+		for _, fault := range []func(topicd.Passing) topicd.Fault{failing("Describe", "/local/q"), dropAcks("/local/to")} {
+			mend := s.control.Intercept(fault)
+			time.AfterFunc(time.Second/2, func() { s.control.ForgetProducers("/local/to", 0) })
+			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+			_, _, err := rounds.Next(ctx, 10)
+			cancel()
+			mend()
+			if err == nil {
+				t.Fatal("a round has succeeded despite its fault")
+			}
+
+			elapse(t, time.Second)
+			_, _, err = rounds.Next(t.Context(), 10)
+			testcheck.Must(t, err)
+		}
+		s.wantBodies("to", "a1")
+	})
+}
+
+// Until an upgrade is complete, a replay has no plan that would exclude them.
+func TestReplayDoesNotCopyItsOwnCopies(t *testing.T) {
+	t.Parallel()
+	upgrading := func(o *catalog.Options) { o.Level = func() format.Level { return format.Cursors } }
+	inBubble(t, parts{catalog: upgrading}, func(t *testing.T, s *stack) {
+		rounds := s.openReplay("q")
+		defer rounds.Close()
+
+		for _, want := range [][]string{{"a1"}, nil} {
+			_, _, err := rounds.Next(t.Context(), 10)
+			testcheck.Must(t, err)
+			s.wantBodies("q", want...)
+		}
+	})
+}
+
+func TestMoveTaskCountsAMessageThatWasRejected(t *testing.T) {
+	t.Parallel()
+	inBubble(t, parts{log: new(logLines)}, func(t *testing.T, s *stack) {
+		s.sendGrouped(s.create("q", nil), "a1")
+		if moved, err := s.server.MoveMessages(t.Context(), "q", "", 1); moved != 0 || err == nil {
+			t.Fatalf("moved %d messages without a source, %v", moved, err)
+		}
+
+		if _, toMove, err := s.server.EndOffsets(t.Context(), "q"); err != nil || toMove != 1 {
+			t.Errorf("%d messages are to be moved, %v; want 1", toMove, err)
+		}
+	})
 }
