@@ -49,7 +49,7 @@ func TestOnlyBacklogsWaitForTurns(t *testing.T) {
 				s.writeAtQuota(0, c.backlog, func(*message, int) {})
 				s.write(0, plain(numbered("m", 100)...)...)
 
-				budget.Request(turns.Read{Bytes: quotaBlob}, func() {})
+				budget.Request(turns.Read{Bytes: quotaBlob, Cancel: func() {}}, func() {})
 				began := time.Now()
 				c.read(s)
 				if took := time.Since(began).Truncate(time.Second); took != c.want {
@@ -99,7 +99,7 @@ func TestShortPollIsNotEmptyWhileItsBacklogAwaitsATurn(t *testing.T) {
 		defer s.close()
 		s.writeAtQuota(0, 32, func(*message, int) {})
 		for range 16 {
-			budget.Request(turns.Read{Topic: topic, Partition: 1, Bytes: quotaBlob}, func() {})
+			budget.Request(turns.Read{Topic: topic, Partition: 1, Bytes: quotaBlob, Cancel: func() {}}, func() {})
 		}
 
 		q := s.standard()

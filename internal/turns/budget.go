@@ -19,9 +19,13 @@ type Read struct {
 	Bytes int64
 	// Rate is the read quota that the server may apply to the partition, in bytes per second; 0 = none.
 	Rate int64
+
+	// Canary starts a small read of the partition, whose result goes to Turn.CanaryEnded. It may be nil.
+	// Cancel ends the read, so that its response takes no memory. Neither may block or use the Budget.
+	Canary, Cancel func()
 }
 
-// Budget admits reads while their bytes fit into its limit.
+// Budget admits reads while their bytes fit into its limit. Overdue reads may add as much again.
 type Budget struct {
 	limit int64
 
@@ -45,6 +49,7 @@ func New(limit int64) *Budget {
 		finishes: make(map[string]int64),
 		quotas:   make(map[partition]quota),
 		delayed:  make(map[partition]time.Time),
+		silence:  silence{outcomes: make(map[partition]outcome)},
 	}
 }
 
@@ -70,6 +75,9 @@ func (b *Budget) Request(read Read, admitted func()) *Turn {
 	place := sort.Search(len(b.waiting), func(i int) bool { return b.waiting[i].finish > finish })
 	b.waiting = slices.Insert(b.waiting, place, t)
 
+	t.suspect = b.silence.outcomes[read.partition()].late
+	b.silence.startCanary(t)
+
 	b.admit()
 	return t
 }
@@ -89,8 +97,11 @@ func (b *Budget) admit() {
 	now := time.Now()
 	for len(b.waiting) > 0 {
 		i, delay := b.next(now)
-		t := b.waiting[i]
+		if i < 0 {
+			return
+		}
 
+		t := b.waiting[i]
 		if delay > 0 && b.used+t.read.Bytes > b.limit/2 {
 			b.timer = time.AfterFunc(delay, b.retry)
 			return
@@ -99,6 +110,7 @@ func (b *Budget) admit() {
 			return
 		}
 
+		b.cancelOverdueFor(t)
 		b.waiting = slices.Delete(b.waiting, i, i+1)
 		b.virtual = max(b.virtual, t.finish-t.read.Bytes)
 		t.begin(now, delay)
@@ -113,14 +125,20 @@ func (b *Budget) retry() {
 	b.admit()
 }
 
-// next returns the first of the waiting turns that their quotas would delay least, and that delay. b.mu is held.
+// next returns the first of the waiting turns that their quotas would delay least, and that delay. The index is -1 if
+// none is eligible. b.mu is held.
 func (b *Budget) next(now time.Time) (index int, least time.Duration) {
+	index = -1
 	for i, t := range b.waiting {
+		if !b.isEligible(t) {
+			continue
+		}
+
 		delay := b.quotas[t.read.partition()].delay(now)
 		if delay == 0 {
 			return i, 0
 		}
-		if i == 0 || delay < least {
+		if index < 0 || delay < least {
 			index, least = i, delay
 		}
 	}
@@ -137,4 +155,5 @@ func (b *Budget) prune() {
 	maps.DeleteFunc(b.finishes, func(_ string, finish int64) bool { return finish <= b.virtual })
 	maps.DeleteFunc(b.delayed, func(_ partition, began time.Time) bool { return time.Since(began) > Timeout })
 	maps.DeleteFunc(b.quotas, func(_ partition, q quota) bool { return time.Since(q.paid) > pruneInterval })
+	maps.DeleteFunc(b.silence.outcomes, func(_ partition, o outcome) bool { return time.Since(o.at) > pruneInterval })
 }

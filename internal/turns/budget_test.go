@@ -7,7 +7,10 @@ import (
 	"time"
 )
 
-func request(b *Budget, read Read) *Turn { return b.Request(read, func() {}) }
+func request(b *Budget, read Read) *Turn {
+	read.Cancel = func() {}
+	return b.Request(read, func() {})
+}
 
 // admission returns how long a read waits, and its turn.
 func admission(b *Budget, read Read) (time.Duration, *Turn) {

@@ -21,8 +21,12 @@ func (b *Budget) Delays(topic string, id int64) bool {
 	return slices.ContainsFunc(b.waiting, func(t *Turn) bool { return t.read.partition() == key && t.hasWaitedLong() })
 }
 
-// hasWaitedLong leaves out the time for which the read would have waited for its quota anyway. Budget.mu is held.
+// hasWaitedLong is false if the read would have waited anyway, for its quota or like its canary read. Budget.mu is held.
 func (t *Turn) hasWaitedLong() bool {
+	if t.canary.running && time.Since(t.canary.began) >= Timeout {
+		return false
+	}
+
 	since := time.Now().Add(-longWait)
 	return !t.requested.After(since) && t.budget.quotas[t.read.partition()].delay(since) == 0
 }

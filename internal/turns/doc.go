@@ -6,9 +6,16 @@
 //   - Topics get equal bytes, however many partitions they have. The reads of a topic keep their order, and a
 //     smaller read passes the larger ones of other topics.
 //   - A read that would wait for its partition's read quota lets the others pass, and leaves them half of the budget.
-//   - A turn expires after a few seconds, so that a read that hangs cannot stop the others. It counts again when its response comes.
-//   - Every other turn that expires without a response goes to the newest request. While fast responses pass overdue reads,
-//     turns expire sooner.
+//
+// # Reads without a response
+//
+//   - A turn expires after a few seconds, so that a read that hangs cannot stop the others. The read is then overdue.
+//   - All reads together, including the overdue ones, stay within twice the budget. The newest overdue read is cancelled to make room.
+//   - While a read is overdue, the waiting ones test their partitions with small canary reads. A partition that does
+//     not respond, for example because another process has overdrawn its quota, takes no turn meanwhile.
+//   - A partition whose last read was late is suspect. The suspects share half of the budget.
+//   - Large reads can hang although small ones respond. So every other turn that expires goes to the newest request, and a
+//     partition's first turn expires sooner once that has happened.
 //
 // # Goroutines and locks
 //

@@ -5,61 +5,136 @@ import (
 	"time"
 )
 
-// Reads that hang look like reads over a slow link, and admitting more of the latter would exhaust the memory. So silence
-// alone changes only the order of the turns. They expire sooner once another read has shown that responses are fast.
+// An overdue read may hang, wait for a quota, or arrive over a slow link. It must not stop the other reads, but its response
+// can still come at any time. So a few overdue reads are kept beside the budget, and the others are cancelled.
 
 const (
-	// A short timeout is timeoutFactor times as long as the read should take, and at least minTimeout.
+	// A short timeout is timeoutFactor times as long as the canary read took, and at least minTimeout.
 	timeoutFactor = 4
-	minTimeout    = 250 * time.Millisecond
+	minTimeout    = time.Second
 )
 
 // silence is what a Budget knows of the reads that get no response.
 type silence struct {
-	overdue int // turns that have expired, and still wait for a response
-	// promotes alternates with each such expiry, so that the oldest requests advance too.
+	overdue      []*Turn // have expired and still wait for a response; the oldest first
+	overdueBytes int64
+	suspectBytes int64 // the part of Budget.used that suspect turns have
+	outcomes     map[partition]outcome
+
+	// spread is when a turn that was not suspect last became overdue.
+	spread time.Time
+	// promotes alternates with each such turn, so that the oldest requests advance too.
 	promotes bool
-	// passed is when the last response came, if it has passed an overdue read. nanosPerByte is how long it took.
-	passed       time.Time
-	nanosPerByte float64
+	// slow means that overdue reads still get their responses.
+	slow bool
+	// onlyLarge means that a read has become overdue although its canary read got a response.
+	onlyLarge bool
 }
 
-// timeout returns how long a read that begins now may take.
-func (s *silence) timeout(now time.Time, bytes int64) time.Duration {
-	if now.Sub(s.passed) >= Timeout {
+// outcome is the result of a partition's last read.
+type outcome struct {
+	at   time.Time
+	late bool // it got no response in time
+}
+
+// timeout returns how long a turn that begins now may take. While canary reads cannot find the partitions that hang, a
+// partition's first read gets less time.
+func (s *silence) timeout(t *Turn) time.Duration {
+	_, known := s.outcomes[t.read.partition()]
+	hanging := len(s.overdue) > 0 && s.onlyLarge && !s.slow
+	if known || !hanging || !t.canary.responded {
 		return Timeout
 	}
-
-	expected := time.Duration(s.nanosPerByte * float64(bytes))
-	return min(max(timeoutFactor*expected, minTimeout), Timeout)
+	return min(max(timeoutFactor*t.canary.took, minTimeout), Timeout)
 }
 
 // noteResponse records the first response of a turn.
-func (s *silence) noteResponse(t *Turn, bytes int64) {
-	s.passed = time.Time{}
-	if s.overdue > 0 && !t.overdue && bytes > 0 {
-		s.passed = time.Now()
-		s.nanosPerByte = float64(time.Since(t.began)) / float64(bytes)
-	}
+func (s *silence) noteResponse(t *Turn) {
+	late := time.Since(t.due) >= Timeout
+	s.outcomes[t.read.partition()] = outcome{at: time.Now(), late: late}
+
+	s.slow = s.slow || late
 	s.forget(t)
 }
 
-// forget stops counting a turn as overdue.
-func (s *silence) forget(t *Turn) {
-	if t.overdue {
-		t.overdue = false
-		s.overdue--
+// noteEnd records that the reader has ended an admitted turn.
+func (s *silence) noteEnd(t *Turn) {
+	if s.forget(t) {
+		s.noteFailure(t)
+		s.slow = false
 	}
+}
+
+// noteFailure makes the partition's next turn suspect.
+func (s *silence) noteFailure(t *Turn) {
+	s.outcomes[t.read.partition()] = outcome{at: time.Now(), late: true}
+}
+
+// forget stops counting a turn as overdue, and reports whether it was.
+func (s *silence) forget(t *Turn) bool {
+	i := slices.Index(s.overdue, t)
+	if i < 0 {
+		return false
+	}
+
+	s.overdue = slices.Delete(s.overdue, i, i+1)
+	s.overdueBytes -= t.read.Bytes
+	return true
 }
 
 // noteOverdue records that a turn has expired without a response. b.mu is held.
 func (b *Budget) noteOverdue(t *Turn) {
-	t.overdue = true
-	b.silence.overdue++
+	s := &b.silence
+	if len(s.overdue) == 0 { // This silence may have another cause than the last one.
+		s.slow = false
+		s.onlyLarge = false
+	}
+	s.onlyLarge = s.onlyLarge || t.canary.responded
 
-	b.silence.promotes = !b.silence.promotes
-	if b.silence.promotes {
-		b.promoteNewest(t.read.Bytes / 2)
+	s.overdue = append(s.overdue, t)
+	s.overdueBytes += t.read.Bytes
+
+	if !t.suspect {
+		s.spread = time.Now()
+		s.promotes = !s.promotes
+		if s.promotes {
+			b.promoteNewest(t.read.Bytes / 2)
+		}
+	}
+
+	for _, waiting := range b.waiting {
+		s.startCanary(waiting)
+	}
+}
+
+// isEligible reports whether a waiting turn may begin once it fits. Otherwise the later ones pass it. b.mu is held.
+func (b *Budget) isEligible(t *Turn) bool {
+	s := &b.silence
+	switch {
+	case t.canary.running:
+		return false
+	case !t.suspect:
+		return true
+	case s.slow && !b.fitsBesideOverdue(t):
+		return false // It would cancel a read that is no slower than itself.
+	}
+	return s.suspectBytes == 0 || s.suspectBytes+t.read.Bytes <= b.limit/2
+}
+
+// fitsBesideOverdue reports whether a turn can begin while all overdue reads are kept. b.mu is held.
+func (b *Budget) fitsBesideOverdue(t *Turn) bool {
+	return b.used+b.silence.overdueBytes+t.read.Bytes <= 2*b.limit
+}
+
+// cancelOverdueFor makes room for a turn that fits into the limit. The oldest reads are kept, so some complete however slow
+// the link is. b.mu is held.
+func (b *Budget) cancelOverdueFor(t *Turn) {
+	s := &b.silence
+	for !b.fitsBesideOverdue(t) {
+		newest := s.overdue[len(s.overdue)-1]
+		s.forget(newest)
+		s.noteFailure(newest)
+		newest.read.Cancel()
 	}
 }
 
@@ -74,8 +149,8 @@ func (b *Budget) promoteNewest(leastBytes int64) {
 	newest := first
 	seen := make(map[string]bool)
 	for i, t := range b.waiting {
-		eligible := i > first && !seen[t.read.Topic]
-		if eligible && t.requested.After(b.waiting[newest].requested) {
+		candidate := i > first && !seen[t.read.Topic] && !t.suspect
+		if candidate && t.requested.After(b.waiting[newest].requested) {
 			newest = i
 		}
 		seen[t.read.Topic] = true

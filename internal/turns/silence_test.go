@@ -21,15 +21,11 @@ func crowded() (*Budget, []*Turn) {
 func TestHealthyBacklogPassesSilentReads(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b, silent := crowded()
-		for i, most := range []time.Duration{Timeout, 2 * minTimeout, 2 * minTimeout} {
-			waited, turn := admission(b, Read{Topic: "healthy", Bytes: 16 >> i})
-			if waited > most {
-				t.Errorf("read %d has waited %v, want at most %v", i, waited, most)
-			}
-			turn.Responded(16)
-			turn.End()
+		if waited, _ := admission(b, Read{Topic: "healthy", Bytes: 16}); waited != Timeout-time.Second {
+			t.Errorf("the read has waited %v, want it to get the first turn that expires", waited)
 		}
 
+		synctest.Wait()
 		if !silent[2].Admitted() {
 			t.Error("the oldest request still waits")
 		}

@@ -15,12 +15,15 @@ type Turn struct {
 
 	holders int       // how many calls of End are to come
 	began   time.Time // zero while it waits
+	due     time.Time // when its quota was expected to let it run
 	paid    time.Time // that of its partition's quota, when it began
 	charged int64     // its part of Budget.used
 	expiry  *time.Timer
 
 	responded bool
-	overdue   bool // it counts in silence.overdue
+	// suspect means that the partition's last read was late, or that the canary read has failed. It is fixed once the turn begins.
+	suspect bool
+	canary  canary
 }
 
 // begin admits a turn whose response is due after a delay. Budget.mu is held.
@@ -30,15 +33,19 @@ func (t *Turn) begin(now time.Time, delay time.Duration) {
 	}
 
 	t.began = now
+	t.due = now.Add(delay)
 	t.paid = t.budget.quotas[t.read.partition()].paid
 	t.charge(t.read.Bytes)
-	t.expiry = time.AfterFunc(delay+t.budget.silence.timeout(now, t.read.Bytes), t.expire)
+	t.expiry = time.AfterFunc(delay+t.budget.silence.timeout(t), t.expire)
 	t.notify()
 }
 
 // charge sets the turn's part of the budget. Budget.mu is held.
 func (t *Turn) charge(bytes int64) {
 	t.budget.used += bytes - t.charged
+	if t.suspect {
+		t.budget.silence.suspectBytes += bytes - t.charged
+	}
 	t.charged = bytes
 }
 
@@ -71,7 +78,7 @@ func (t *Turn) Responded(bytes int64) {
 
 	if !t.responded {
 		t.responded = true
-		b.silence.noteResponse(t, bytes)
+		b.silence.noteResponse(t)
 	}
 
 	t.charge(max(t.charged, bytes))
@@ -108,7 +115,7 @@ func (t *Turn) End() {
 		b.withdraw(t)
 	} else {
 		t.expiry.Stop()
-		b.silence.forget(t)
+		b.silence.noteEnd(t)
 		t.charge(0)
 	}
 	b.admit()

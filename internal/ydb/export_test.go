@@ -11,3 +11,12 @@ func Retained(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, path 
 	held, err := retained(ctx, topics, path, partition)
 	return held.start, held.end, err
 }
+
+// ReadLastMessage runs the canary read of a topic's first partition.
+func ReadLastMessage(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, path string) error {
+	r := &Reader{req: ReadRequest{Path: path}}
+	return r.readLastMessage(ctx, topics)
+}
+
+// DialForTest returns a connection that is closed when the test ends.
+var DialForTest = dial

@@ -11,6 +11,7 @@ import (
 
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Topic_V1"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
+	"google.golang.org/grpc"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"sqsgate/internal/ondemand"
@@ -100,6 +101,7 @@ type Reader struct {
 	checkEmptied func() (retention, error)
 	describer    *ondemand.Task
 	limiter      *ondemand.Task // sets stallLimit
+	canary       *ondemand.Task // runs runCanary
 	watchdog     *Watchdog
 	firstData    *time.Timer // nil if there was nothing to read at the opening
 
@@ -130,15 +132,16 @@ func OpenReader(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, req
 	r.gate.messageBytes = req.Bound.MessageBytes
 	r.gate.endSeen = time.Now()
 	r.sender = ondemand.New(r.sendRequests)
+	r.canary = ondemand.New(func() { r.runCanary(ctx, topics) })
 	r.watch(ctx, topics, time.Since(began))
 	r.watchGaps(ctx, topics)
 	r.Grant(req.Credit)
 	return r, nil
 }
 
-func (r *Reader) open(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient) error {
+func (r *Reader) open(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, opts ...grpc.CallOption) error {
 	req := &r.req
-	stream, err := topics.StreamRead(ctx)
+	stream, err := topics.StreamRead(ctx, opts...)
 	if err != nil {
 		return err
 	}
@@ -222,14 +225,19 @@ func (r *Reader) ExpectMessages() { r.filtering = false }
 func (r *Reader) sendRequests() {
 	r.checkTurn()
 	if bytes := r.granted.Swap(0); bytes != 0 {
-		_ = r.stream.Send(&Ydb_Topic.StreamReadMessage_FromClient{ // Read reports the failure
-			ClientMessage: &Ydb_Topic.StreamReadMessage_FromClient_ReadRequest{
-				ReadRequest: &Ydb_Topic.StreamReadMessage_ReadRequest{BytesSize: bytes},
-			},
-		})
+		_ = r.stream.Send(creditRequest(bytes)) // Read reports the failure
 	}
 	if r.statusDue.Swap(false) {
 		_ = r.stream.Send(statusRequest(r.session)) // likewise
+	}
+}
+
+// creditRequest allows the server to send this many more bytes.
+func creditRequest(bytes int64) *Ydb_Topic.StreamReadMessage_FromClient {
+	return &Ydb_Topic.StreamReadMessage_FromClient{
+		ClientMessage: &Ydb_Topic.StreamReadMessage_FromClient_ReadRequest{
+			ReadRequest: &Ydb_Topic.StreamReadMessage_ReadRequest{BytesSize: bytes},
+		},
 	}
 }
 
@@ -363,6 +371,7 @@ func (r *Reader) Close() {
 	}
 	r.describer.Close()
 	r.limiter.Close()
+	r.canary.Close()
 	r.sender.Close()
 }
 

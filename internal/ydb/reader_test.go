@@ -36,13 +36,18 @@ func withTopic(t *testing.T, test func(t *testing.T, f *fixture)) {
 		server := testserver.Start(t, topicd.Options{})
 		f := &fixture{t: t, control: server.Control, conn: server.Conn}
 		f.source = ydb.SourceOf(f.conn.Topics(), topic, 0)
-		resp, err := f.conn.Topics().CreateTopic(t.Context(), &Ydb_Topic.CreateTopicRequest{Path: topic})
-		testcheck.Must(f.t, ydb.Operation(resp.GetOperation(), err, nil))
+		f.create(topic)
 		for range 3 {
 			f.write()
 		}
 		test(t, f)
 	})
+}
+
+func (f *fixture) create(path string) {
+	f.t.Helper()
+	resp, err := f.conn.Topics().CreateTopic(f.t.Context(), &Ydb_Topic.CreateTopicRequest{Path: path})
+	testcheck.Must(f.t, ydb.Operation(resp.GetOperation(), err, nil))
 }
 
 func (f *fixture) write() {
@@ -53,9 +58,14 @@ func (f *fixture) write() {
 // writeMany writes n messages in one request.
 func (f *fixture) writeMany(n int, data []byte) {
 	f.t.Helper()
+	f.writeTo(topic, n, data)
+}
+
+func (f *fixture) writeTo(path string, n int, data []byte) {
+	f.t.Helper()
 	ctx, cancel := context.WithCancel(f.t.Context())
 	defer cancel()
-	stream, last, err := ydb.OpenWriter(ctx, f.conn.Topics(), topic, 0, "p")
+	stream, last, err := ydb.OpenWriter(ctx, f.conn.Topics(), path, 0, "p")
 	testcheck.Must(f.t, err)
 	messages := make([]*Ydb_Topic.StreamWriteMessage_WriteRequest_MessageData, n)
 	for i := range messages {

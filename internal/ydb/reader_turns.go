@@ -175,8 +175,9 @@ func (r *Reader) mayRead() bool {
 
 func (r *Reader) requestTurn(bytes int64) *turns.Turn {
 	bound := &r.req.Bound
-	read := turns.Read{Topic: r.req.Path, Partition: r.req.Partition, Bytes: bytes}
+	read := turns.Read{Topic: r.req.Path, Partition: r.req.Partition, Bytes: bytes, Cancel: r.watchdog.expire}
 	if bound.Cluster {
+		read.Canary = r.canary.Wake
 		read.Rate = 2 * cmp.Or(bound.WriteSpeed, assumedWriteSpeed)
 	}
 	return bound.Budget.Request(read, r.sender.Wake)

@@ -18,7 +18,7 @@ func busyBound(timeouts int) ydb.ReadBound {
 
 func occupy(bound ydb.ReadBound, timeouts int) {
 	for range timeouts {
-		bound.Budget.Request(turns.Read{Topic: topic, Bytes: ydb.BacklogBytes}, func() {})
+		bound.Budget.Request(turns.Read{Topic: topic, Bytes: ydb.BacklogBytes, Cancel: func() {}}, func() {})
 	}
 }
 

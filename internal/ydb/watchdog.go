@@ -118,6 +118,11 @@ func (w *Watchdog) checkProbe(waited time.Duration, lastResponse time.Time) {
 	if !w.throttled { // A quota is no reason to suspect other sessions.
 		w.timeouts.Note(lastResponse)
 	}
+	w.expire()
+}
+
+// expire ends the stream with ErrNoResponse. It takes no lock.
+func (w *Watchdog) expire() {
 	w.expired.Store(true)
 	w.hooks.Cancel()
 }
