@@ -75,7 +75,8 @@ func (b *Budget) Request(read Read, admitted func()) *Turn {
 	place := sort.Search(len(b.waiting), func(i int) bool { return b.waiting[i].finish > finish })
 	b.waiting = slices.Insert(b.waiting, place, t)
 
-	t.suspect = b.silence.outcomes[read.partition()].late
+	t.previous = b.silence.outcomes[read.partition()]
+	t.suspect = t.previous.failures > 0
 	b.silence.startCanary(t)
 
 	b.admit()
@@ -128,9 +129,11 @@ func (b *Budget) retry() {
 // next returns the first of the waiting turns that their quotas would delay least, and that delay. The index is -1 if
 // none is eligible. b.mu is held.
 func (b *Budget) next(now time.Time) (index int, least time.Duration) {
+	firstRetryWaits := slices.ContainsFunc(b.waiting, (*Turn).isFirstRetry)
+
 	index = -1
 	for i, t := range b.waiting {
-		if !b.isEligible(t) {
+		if !b.isEligible(t, firstRetryWaits) {
 			continue
 		}
 

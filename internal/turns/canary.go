@@ -13,7 +13,7 @@ type canary struct {
 	took      time.Duration
 }
 
-// startCanary tests the partition of a waiting turn once, if reads are overdue and it has not responded in time since.
+// startCanary tests the partition of a waiting turn once, if reads are overdue and it has not responded since.
 func (s *silence) startCanary(t *Turn) {
 	if len(s.overdue) == 0 || t.read.Canary == nil || !t.canary.began.IsZero() {
 		return

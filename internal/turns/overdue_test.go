@@ -74,31 +74,53 @@ func TestNewestOverdueReadMakesRoom(t *testing.T) {
 	})
 }
 
-func TestSuspectsLeaveHalfOfTheBudget(t *testing.T) {
-	for name, end := range map[string]func(*Turn){"no response": (*Turn).End, "a late response": respond} {
-		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				s := newSilentReads(false)
-				s.request(0, 1)
-				<-time.After(Timeout)
-				end(s.turns[0])
-				end(s.turns[1])
-
-				first := s.request(0)
-				second := s.request(1)
-				healthy := s.request(2)
-				if !first.Admitted() || second.Admitted() || !healthy.Admitted() {
-					t.Fatalf("admitted: %v, %v, %v; want all but the second", first.Admitted(), second.Admitted(), healthy.Admitted())
-				}
-
-				respond(healthy)
-				respond(first)
-				if !second.Admitted() || !s.request(0).Admitted() {
-					t.Error("a partition is still suspect after a response in time")
-				}
-			})
-		})
+// fail lets a read of each topic end without a response.
+func (s *silentReads) fail(topics ...int) {
+	for _, topic := range topics {
+		turn := s.request(topic)
+		<-time.After(Timeout)
+		turn.End()
 	}
+}
+
+func TestSuspectsLeaveHalfOfTheBudget(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSilentReads(false)
+		s.fail(0, 1)
+
+		first := s.request(0)
+		second := s.request(1)
+		healthy := s.request(2)
+		if !first.Admitted() || second.Admitted() || !healthy.Admitted() {
+			t.Fatalf("admitted: %v, %v, %v; want all but the second", first.Admitted(), second.Admitted(), healthy.Admitted())
+		}
+
+		respond(healthy)
+		<-time.After(Timeout)
+		respond(first)
+		if !second.Admitted() || !s.request(0).Admitted() {
+			t.Error("a partition is still suspect after a late response")
+		}
+	})
+}
+
+func TestFirstRetryPassesPartitionsThatKeepFailing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSilentReads(false)
+		s.fail(0, 0, 1, 1, 2)
+
+		failing := s.request(0, 1)
+		retry := s.request(2)
+		<-time.After(Timeout)
+		if !retry.Admitted() || failing.Admitted() {
+			t.Fatalf("admitted: %v and %v, want only the first retry", retry.Admitted(), failing.Admitted())
+		}
+
+		respond(retry)
+		if !failing.Admitted() {
+			t.Error("the other partition gets no turn")
+		}
+	})
 }
 
 func TestSlowReadsDoNotCancelEachOther(t *testing.T) {
@@ -115,12 +137,10 @@ func TestSlowReadsDoNotCancelEachOther(t *testing.T) {
 			t.Error("a slow read has replaced another")
 		}
 
-		// The others may hang after all, once one of them has failed.
-		s.turns[1].End()
-		<-time.After(2 * Timeout)
-		wantCalls(t, s.cancelled)
-		s.request(1)
-		wantCalls(t, s.cancelled, 0)
+		// The others hang after all, because no further response comes.
+		<-time.After(Timeout + time.Second)
+		wantCalls(t, s.cancelled, 4)
+		wantUsed(t, s.Budget, 16)
 	})
 }
 
@@ -182,7 +202,7 @@ func TestFirstReadsExpireSoonerWhileOnlyLargeReadsHang(t *testing.T) {
 
 				c.prepare(s)
 				s.passCanary(3, 0)
-				<-time.After(2 * Timeout)
+				<-time.After(Timeout + time.Second)
 
 				s.passCanary(2, c.canary)
 				wantExpiry(t, s.Budget, c.want)

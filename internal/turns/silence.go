@@ -12,6 +12,8 @@ const (
 	// A short timeout is timeoutFactor times as long as the canary read took, and at least minTimeout.
 	timeoutFactor = 4
 	minTimeout    = time.Second
+	// maxSlowTime is the longest that one late response protects the overdue reads.
+	maxSlowTime = 10 * time.Second
 )
 
 // silence is what a Budget knows of the reads that get no response.
@@ -25,8 +27,8 @@ type silence struct {
 	spread time.Time
 	// promotes alternates with each such turn, so that the oldest requests advance too.
 	promotes bool
-	// slow means that overdue reads still get their responses.
-	slow bool
+	// slowUntil is when the next late response should have come, if the overdue reads are only slow.
+	slowUntil time.Time
 	// onlyLarge means that a read has become overdue although its canary read got a response.
 	onlyLarge bool
 }
@@ -35,39 +37,48 @@ type silence struct {
 type outcome struct {
 	at   time.Time
 	late bool // it got no response in time
+	// failures counts the reads in a row that got no response at all.
+	failures int
 }
+
+func (s *silence) isSlow() bool { return time.Now().Before(s.slowUntil) }
 
 // timeout returns how long a turn that begins now may take. While canary reads cannot find the partitions that hang, a
 // partition's first read gets less time.
 func (s *silence) timeout(t *Turn) time.Duration {
 	_, known := s.outcomes[t.read.partition()]
-	hanging := len(s.overdue) > 0 && s.onlyLarge && !s.slow
+	hanging := len(s.overdue) > 0 && s.onlyLarge && !s.isSlow()
 	if known || !hanging || !t.canary.responded {
 		return Timeout
 	}
 	return min(max(timeoutFactor*t.canary.took, minTimeout), Timeout)
 }
 
-// noteResponse records the first response of a turn.
-func (s *silence) noteResponse(t *Turn) {
-	late := time.Since(t.due) >= Timeout
+// noteResponse records the first response of a turn. b.mu is held.
+func (b *Budget) noteResponse(t *Turn) {
+	s := &b.silence
+	took := time.Since(t.due)
+	late := took >= Timeout
 	s.outcomes[t.read.partition()] = outcome{at: time.Now(), late: late}
-
-	s.slow = s.slow || late
 	s.forget(t)
+
+	if late {
+		slowTime := min(took, maxSlowTime)
+		s.slowUntil = time.Now().Add(slowTime)
+		time.AfterFunc(slowTime, b.retry)
+	}
 }
 
 // noteEnd records that the reader has ended an admitted turn.
 func (s *silence) noteEnd(t *Turn) {
 	if s.forget(t) {
 		s.noteFailure(t)
-		s.slow = false
 	}
 }
 
 // noteFailure makes the partition's next turn suspect.
 func (s *silence) noteFailure(t *Turn) {
-	s.outcomes[t.read.partition()] = outcome{at: time.Now(), late: true}
+	s.outcomes[t.read.partition()] = outcome{at: time.Now(), late: true, failures: t.previous.failures + 1}
 }
 
 // forget stops counting a turn as overdue, and reports whether it was.
@@ -86,7 +97,6 @@ func (s *silence) forget(t *Turn) bool {
 func (b *Budget) noteOverdue(t *Turn) {
 	s := &b.silence
 	if len(s.overdue) == 0 { // This silence may have another cause than the last one.
-		s.slow = false
 		s.onlyLarge = false
 	}
 	s.onlyLarge = s.onlyLarge || t.canary.responded
@@ -107,16 +117,21 @@ func (b *Budget) noteOverdue(t *Turn) {
 	}
 }
 
+// isFirstRetry reports whether a waiting turn follows a single failure, which may have been an accident.
+func (t *Turn) isFirstRetry() bool { return t.previous.failures == 1 && !t.canary.running }
+
 // isEligible reports whether a waiting turn may begin once it fits. Otherwise the later ones pass it. b.mu is held.
-func (b *Budget) isEligible(t *Turn) bool {
+func (b *Budget) isEligible(t *Turn, firstRetryWaits bool) bool {
 	s := &b.silence
 	switch {
 	case t.canary.running:
 		return false
+	case t.previous.late && s.isSlow() && !b.fitsBesideOverdue(t):
+		return false // It would cancel a read that is no slower than itself.
 	case !t.suspect:
 		return true
-	case s.slow && !b.fitsBesideOverdue(t):
-		return false // It would cancel a read that is no slower than itself.
+	case t.previous.failures > 1 && firstRetryWaits:
+		return false
 	}
 	return s.suspectBytes == 0 || s.suspectBytes+t.read.Bytes <= b.limit/2
 }

@@ -21,7 +21,8 @@ type Turn struct {
 	expiry  *time.Timer
 
 	responded bool
-	// suspect means that the partition's last read was late, or that the canary read has failed. It is fixed once the turn begins.
+	previous  outcome // of its partition, when it was requested
+	// suspect means that the partition's last read or the canary read got no response. It is fixed once the turn begins.
 	suspect bool
 	canary  canary
 }
@@ -78,7 +79,7 @@ func (t *Turn) Responded(bytes int64) {
 
 	if !t.responded {
 		t.responded = true
-		b.silence.noteResponse(t)
+		b.noteResponse(t)
 	}
 
 	t.charge(max(t.charged, bytes))
