@@ -26,6 +26,8 @@ const (
 const (
 	// idLifetime is how long a deduplication ID counts.
 	idLifetime = 5 * time.Minute
+	// loadLifetime is for how long a stored send is a duplicate of an earlier one, by rule 6 of ADR 7.
+	loadLifetime = idLifetime - 5*time.Second
 	// nearExpiry is the distance from the end of idLifetime within which a reuse counts as a hit.
 	nearExpiry = 10 * time.Second
 	// describedAfter is how long after its write time a message is certainly below the end of its partition.
@@ -124,8 +126,13 @@ func (r simRecord) lastKnown() time.Time {
 
 // mayRepresent reports whether r is the other record, or could make it a duplicate.
 func (r simRecord) mayRepresent(other simRecord) bool {
+	lifetime := idLifetime
+	if other.otherQueue.Incarnation != 0 { // That queue has accepted it as new.
+		lifetime = loadLifetime
+	}
+
 	age := other.stored.Sub(r.stored)
-	return age >= 0 && age < idLifetime && r.comparedWith(other)
+	return age >= 0 && age < lifetime && r.comparedWith(other)
 }
 
 // comparedWith reports whether both records are sends. If not, they must be in one partition, and both be from Topic API
@@ -198,6 +205,7 @@ func (c idCheck) mayBothBeDelivered(a, b simRecord, at moment) bool {
 	return stalledWrite.covers(overtaken && uncertain) ||
 		missedPurge.covers(a.outdated || b.outdated) ||
 		twoGroups.covers(a.group != b.group && a.place.partition != b.place.partition && uncertain) ||
+		lateRetry.covers(!b.foreign && b.stored.Sub(a.stored) >= loadLifetime && uncertain) ||
 		c.h.journalDroppedBetween(a.queue, a.send.from, at)
 }
 

@@ -35,7 +35,9 @@ const (
 	missedPurge exemption = "D2b | A send overlaps with a purge, follows a failed one, or reaches a former owner after one. | The message can be delivered again by its retry."
 	// Both may also be delivered if they have different groups and partitions (mayBothBeDelivered).
 	twoGroups exemption = "D3 | With the scope `queue`, an ID is sent in two groups during a failover or a lost session. | The message can be delivered in both groups."
-	// A second position, and the copies of D2a and D3, are also possible if a gateway has logged that it missed keys (uncertain).
+	// Both may also be delivered if the second was stored just before the ID expired (mayBothBeDelivered).
+	lateRetry exemption = "D12 | A retry is stored, as in D1 or D9, within the last five seconds of its original's five minutes. | Both are delivered."
+	// A second position, and the copies of D2a, D3 and D12, are also possible if a gateway has logged that it missed keys (uncertain).
 	unreadIDs exemption = "D9 | A gateway that opens a partition cannot read its waiting sends within three seconds, and logs that. | A retry of a send whose ID it has not found can get its own `MessageId`. It is not delivered, unless it names another group."
 	// An ID may be accepted and delivered again after the queue's journal was dropped (journalDroppedBetween).
 	forgottenIDs exemption = "D4a | An operator drops a journal. | The deduplication IDs of its partition are forgotten, so their retries can be delivered again."
@@ -53,7 +55,7 @@ func (exemption) covers(condition bool) bool { return condition }
 
 func TestExemptionsAreDocumented(t *testing.T) {
 	for file, exemptions := range map[string][]exemption{
-		"docs/edge-cases.md": {reopenedPartition, lateReturn, ownMessageID, stalledWrite, missedPurge, twoGroups, unreadIDs, forgottenIDs, deletedTarget, clockBehind},
+		"docs/edge-cases.md": {reopenedPartition, lateReturn, ownMessageID, stalledWrite, missedPurge, twoGroups, lateRetry, unreadIDs, forgottenIDs, deletedTarget, clockBehind},
 		"docs/guarantees.md": {mayTakeEffect, repeatedSend, expiry},
 	} {
 		page, err := os.ReadFile("../" + file)

@@ -16,6 +16,8 @@ const (
 	simLateEffect = time.Minute
 	// simResolution is that of the server's write times.
 	simResolution = time.Millisecond
+	// simLoadWindow is for how long a stored send is a duplicate of an earlier one, by rule 6 of ADR 7.
+	simLoadWindow = simWindow - 5*time.Second
 )
 
 // These kinds of hits show that the clients of a dedupRun reach the cases that its checks are for.
@@ -139,9 +141,14 @@ func (c *dedupCheck) checkWriterNotLost(copies []*storedCopy) {
 	}
 }
 
-// precedes reports whether m was stored no later than another message, and less than five minutes earlier.
+// precedes reports whether m was stored no later than another message, and recently enough to make it a duplicate.
 func (m *storedCopy) precedes(other *storedCopy) bool {
-	return !m.written.After(other.written) && other.written.Sub(m.written) < simWindow
+	window := simWindow
+	if other.otherQueue != (codec.Stamp{}) { // That queue has accepted it as new.
+		window = simLoadWindow
+	}
+
+	return !m.written.After(other.written) && other.written.Sub(m.written) < window
 }
 
 // acknowledgedBy returns the latest time at which a gateway can have learned that a copy is stored.
@@ -227,12 +234,15 @@ func (c *dedupCheck) checkDeliveredOnce(copies []*storedCopy) {
 		for _, first := range delivered[:i] {
 			from := slices.MinFunc([]instant{first.from, second.from}, byOrder)
 			to := slices.MaxFunc([]instant{first.received.to, second.received.to}, byOrder)
+			disturbed := c.disturbed(first.dedupWrite) || c.disturbed(second.dedupWrite)
+
 			switch {
 			case !first.precedes(second):
 			case stalledAcrossPurge.covers(anyBetween(c.purges, from, to)): // or the purge has simply cleared the ID
 			case missedPurge.covers(c.mayMissPurge(first.dedupWrite) || c.mayMissPurge(second.dedupWrite)):
 			case forgottenIDs.covers(anyBetween(c.drops, from, to)):
-			case twoGroups.covers(first.group != second.group && first.partition != second.partition && (c.disturbed(first.dedupWrite) || c.disturbed(second.dedupWrite))):
+			case twoGroups.covers(first.group != second.group && first.partition != second.partition && disturbed):
+			case lateRetry.covers(!second.foreign && second.written.Sub(first.written) >= simLoadWindow && disturbed):
 			default:
 				c.wrong(second.dedupWrite, "it was delivered, although %s was stored %v earlier", first.body, second.written.Sub(first.written))
 			}

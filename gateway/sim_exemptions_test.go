@@ -37,6 +37,8 @@ const (
 	missedPurge exemption = "D2b | A send overlaps with a purge, follows a failed one, or reaches a former owner after one. | The message can be delivered again by its retry."
 	// While there are faults, two partitions may each deliver a message with one ID.
 	twoGroups exemption = "D3 | With the scope `queue`, an ID is sent in two groups during a failover or a lost session. | The message can be delivered in both groups."
+	// While there are faults, a send may be delivered again just before its ID expires.
+	lateRetry exemption = "D12 | A retry is stored, as in D1 or D9, within the last five seconds of its original's five minutes. | Both are delivered."
 	// A retry may be a new message if the journal was dropped after the first send began.
 	forgottenIDs exemption = "D4a | An operator drops a journal. | The deduplication IDs of its partition are forgotten, so their retries can be delivered again."
 	// A delete may be rejected if a journal was dropped during the request or just before it.
@@ -50,7 +52,7 @@ func (exemption) covers(condition bool) bool { return condition }
 
 func TestExemptionsAreDocumented(t *testing.T) {
 	for file, exemptions := range map[string][]exemption{
-		"docs/edge-cases.md": {lostForward, estimatedCounts, laggingCounts, recountedOutcomes, ownMessageID, stalledAcrossPurge, missedPurge, twoGroups, forgottenIDs, forgottenHandles, clockBehind},
+		"docs/edge-cases.md": {lostForward, estimatedCounts, laggingCounts, recountedOutcomes, ownMessageID, stalledAcrossPurge, missedPurge, twoGroups, lateRetry, forgottenIDs, forgottenHandles, clockBehind},
 		"docs/guarantees.md": {mayTakeEffect, lostReceive},
 	} {
 		page, err := os.ReadFile("../" + file)
