@@ -114,6 +114,7 @@ func (b *Budget) admit() {
 		b.cancelOverdueFor(t)
 		b.waiting = slices.Delete(b.waiting, i, i+1)
 		b.virtual = max(b.virtual, t.finish-t.read.Bytes)
+		b.silence.noteBegin(t)
 		t.begin(now, delay)
 	}
 
@@ -129,11 +130,11 @@ func (b *Budget) retry() {
 // next returns the first of the waiting turns that their quotas would delay least, and that delay. The index is -1 if
 // none is eligible. b.mu is held.
 func (b *Budget) next(now time.Time) (index int, least time.Duration) {
-	firstRetryWaits := slices.ContainsFunc(b.waiting, (*Turn).isFirstRetry)
+	firstRetryPasses := !b.silence.inOrder && slices.ContainsFunc(b.waiting, (*Turn).isFirstRetry)
 
 	index = -1
 	for i, t := range b.waiting {
-		if !b.isEligible(t, firstRetryWaits) {
+		if !b.isEligible(t, firstRetryPasses) {
 			continue
 		}
 

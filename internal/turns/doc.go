@@ -13,7 +13,8 @@
 //   - All reads together, including the overdue ones, stay within twice the budget. The newest overdue read is cancelled to make room.
 //   - While a read is overdue, the waiting ones test their partitions with small canary reads. A partition that does
 //     not respond, for example because another process has overdrawn its quota, takes no turn meanwhile.
-//   - A partition whose last read got no response is suspect. The suspects share half of the budget, and first retries go first.
+//   - A partition whose last read got no response is suspect. The suspects share half of the budget, and first retries have
+//     priority for every other turn of it.
 //   - While late responses keep coming, as over a slow link, the partitions that were late cancel no reads.
 //   - Large reads can hang although small ones respond. So every other turn that expires goes to the newest request, and a
 //     partition's first turn expires sooner once that has happened.

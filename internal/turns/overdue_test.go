@@ -123,6 +123,28 @@ func TestFirstRetryPassesPartitionsThatKeepFailing(t *testing.T) {
 	})
 }
 
+func TestFirstRetriesDoNotStarveAnEarlierSuspect(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSilentReads(false)
+		s.fail(0, 0, 1, 1, 2, 3, 4)
+
+		recovered := s.request(0, 1)
+		s.request(2)
+		next := s.request(3)
+		s.request(4)
+		<-time.After(2 * Timeout)
+		synctest.Wait()
+		if !recovered.Admitted() || next.Admitted() {
+			t.Fatalf("admitted: %v and %v, want only the earlier request", recovered.Admitted(), next.Admitted())
+		}
+
+		respond(recovered)
+		if !next.Admitted() {
+			t.Error("the next first retry gets no turn")
+		}
+	})
+}
+
 func TestSlowReadsDoNotCancelEachOther(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSilentReads(false)

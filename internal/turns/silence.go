@@ -27,6 +27,8 @@ type silence struct {
 	spread time.Time
 	// promotes alternates with each such turn, so that the oldest requests advance too.
 	promotes bool
+	// inOrder means that a first retry has just had priority, so the next suspect is the one whose place comes first.
+	inOrder bool
 	// slowUntil is when the next late response should have come, if the overdue reads are only slow.
 	slowUntil time.Time
 	// onlyLarge means that a read has become overdue although its canary read got a response.
@@ -54,6 +56,13 @@ func (s *silence) timeout(t *Turn) time.Duration {
 	return min(max(timeoutFactor*t.canary.took, minTimeout), Timeout)
 }
 
+// noteBegin records that a turn is admitted.
+func (s *silence) noteBegin(t *Turn) {
+	if t.suspect {
+		s.inOrder = !s.inOrder && t.isFirstRetry()
+	}
+}
+
 // noteResponse records the first response of a turn. b.mu is held.
 func (b *Budget) noteResponse(t *Turn) {
 	s := &b.silence
@@ -69,16 +78,11 @@ func (b *Budget) noteResponse(t *Turn) {
 	}
 }
 
-// noteEnd records that the reader has ended an admitted turn.
+// noteEnd records that an admitted turn's read has ended. If it was overdue, the partition's next turn is suspect.
 func (s *silence) noteEnd(t *Turn) {
 	if s.forget(t) {
-		s.noteFailure(t)
+		s.outcomes[t.read.partition()] = outcome{at: time.Now(), late: true, failures: t.previous.failures + 1}
 	}
-}
-
-// noteFailure makes the partition's next turn suspect.
-func (s *silence) noteFailure(t *Turn) {
-	s.outcomes[t.read.partition()] = outcome{at: time.Now(), late: true, failures: t.previous.failures + 1}
 }
 
 // forget stops counting a turn as overdue, and reports whether it was.
@@ -121,7 +125,7 @@ func (b *Budget) noteOverdue(t *Turn) {
 func (t *Turn) isFirstRetry() bool { return t.previous.failures == 1 && !t.canary.running }
 
 // isEligible reports whether a waiting turn may begin once it fits. Otherwise the later ones pass it. b.mu is held.
-func (b *Budget) isEligible(t *Turn, firstRetryWaits bool) bool {
+func (b *Budget) isEligible(t *Turn, firstRetryPasses bool) bool {
 	s := &b.silence
 	switch {
 	case t.canary.running:
@@ -130,7 +134,7 @@ func (b *Budget) isEligible(t *Turn, firstRetryWaits bool) bool {
 		return false // It would cancel a read that is no slower than itself.
 	case !t.suspect:
 		return true
-	case t.previous.failures > 1 && firstRetryWaits:
+	case t.previous.failures > 1 && firstRetryPasses:
 		return false
 	}
 	return s.suspectBytes == 0 || s.suspectBytes+t.read.Bytes <= b.limit/2
@@ -147,8 +151,7 @@ func (b *Budget) cancelOverdueFor(t *Turn) {
 	s := &b.silence
 	for !b.fitsBesideOverdue(t) {
 		newest := s.overdue[len(s.overdue)-1]
-		s.forget(newest)
-		s.noteFailure(newest)
+		s.noteEnd(newest)
 		newest.read.Cancel()
 	}
 }
