@@ -8,18 +8,22 @@ import (
 // A gateway whose estimate of the server's time is wrong stores a repeat just before the five minutes end.
 func TestSendThatWasAcceptedAsNewIsLoaded(t *testing.T) {
 	for name, c := range map[string]struct {
-		pause   time.Duration
-		foreign bool
-		want    []string
+		pause      time.Duration
+		foreign    bool
+		otherQueue bool
+		want       []string
 	}{
-		"a send at the end":     {pause: 299700 * time.Millisecond, want: []string{"first", "again"}},
-		"a send before the end": {pause: 294 * time.Second, want: []string{"first"}},
-		"another writer":        {pause: 299700 * time.Millisecond, foreign: true, want: []string{"first"}},
+		"a send at the end":            {pause: 299700 * time.Millisecond, want: []string{"first", "again"}},
+		"a send before the end":        {pause: 294 * time.Second, want: []string{"first"}},
+		"another queue at the end":     {pause: 295500 * time.Millisecond, otherQueue: true, want: []string{"first", "again"}},
+		"another queue before the end": {pause: 294 * time.Second, otherQueue: true, want: []string{"first"}},
+		"another writer":               {pause: 299700 * time.Millisecond, foreign: true, want: []string{"first"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			bubble(t, 1, func(t *testing.T, s *stack) {
 				m := hidden("first", "g")
 				m.foreign = c.foreign
+				m.otherQueue = c.otherQueue
 				s.write(0, m)
 				after(t, c.pause)
 				m.body = "again"

@@ -92,8 +92,8 @@ func (c *check) deduplication(q *simQueue, messages []*simMessage) {
 }
 
 // noneLost checks the invariant of ADR 7, which has no exemption. An acknowledged send needs a witness: a deliverable send
-// with its key that no purge had removed when it began. The witness is the send itself, or was stored less than five
-// minutes before it. A response from the window names a send that was stored or acknowledged less than five minutes
+// with its key that no purge had removed when it began. The witness is the send itself, or was stored less than
+// loadLifetime before it. A response from the window names a send that was stored or acknowledged less than five minutes
 // earlier, and the witness may be that of the named send.
 //
 // The message of a Topic API writer needs a witness too, which is such a message in its own partition.
@@ -107,10 +107,14 @@ func (c idCheck) noneLost() {
 			c.violation("I1 no loss", c.messages, "%s has reported %v, which is no message of its kind with its ID", s.body, s.reported)
 			continue
 		}
+
 		named := c.records[i]
+		isWitness := func(r simRecord) bool {
+			return r.mayRepresent(named) && !named.inMarginOf(r) && c.deliverable(r, s.send.from)
+		}
 		if age := s.send.from.at.Sub(named.lastKnown()); age > idLifetime+clockStep {
 			c.violation("I1 no loss", c.messages, "%s is a duplicate of %s, which was %v old", s.body, named.body, age)
-		} else if !slices.ContainsFunc(c.records, func(r simRecord) bool { return r.mayRepresent(named) && c.deliverable(r, s.send.from) }) {
+		} else if !slices.ContainsFunc(c.records, isWitness) {
 			c.violation("I1 no loss", c.messages, "%s was acknowledged at %v, and no deliverable message stands for it", s.body, s.reported)
 		}
 	}
@@ -133,6 +137,11 @@ func (r simRecord) mayRepresent(other simRecord) bool {
 
 	age := other.stored.Sub(r.stored)
 	return age >= 0 && age < lifetime && r.comparedWith(other)
+}
+
+// inMarginOf reports whether r is a send to this queue that was stored too long after another to be dropped on load.
+func (r simRecord) inMarginOf(first simRecord) bool {
+	return !r.foreign && r.stored.Sub(first.stored) >= loadLifetime
 }
 
 // comparedWith reports whether both records are sends. If not, they must be in one partition, and both be from Topic API
@@ -205,7 +214,7 @@ func (c idCheck) mayBothBeDelivered(a, b simRecord, at moment) bool {
 	return stalledWrite.covers(overtaken && uncertain) ||
 		missedPurge.covers(a.outdated || b.outdated) ||
 		twoGroups.covers(a.group != b.group && a.place.partition != b.place.partition && uncertain) ||
-		lateRetry.covers(!b.foreign && b.stored.Sub(a.stored) >= loadLifetime && uncertain) ||
+		lateRetry.covers(b.inMarginOf(a) && uncertain) ||
 		c.h.journalDroppedBetween(a.queue, a.send.from, at)
 }
 

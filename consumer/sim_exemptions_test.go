@@ -36,7 +36,7 @@ const (
 	// Both may also be delivered if they have different groups and partitions (mayBothBeDelivered).
 	twoGroups exemption = "D3 | With the scope `queue`, an ID is sent in two groups during a failover or a lost session. | The message can be delivered in both groups."
 	// Both may also be delivered if the second was stored just before the ID expired (mayBothBeDelivered).
-	lateRetry exemption = "D12 | A retry is stored, as in D1 or D9, within the last five seconds of its original's five minutes. | Both are delivered."
+	lateRetry exemption = "D12 | A retry is stored, as in D1 or D9, within the last five seconds of its original's five minutes. | Both are delivered, also by the topic's other queues."
 	// A second position, and the copies of D2a, D3 and D12, are also possible if a gateway has logged that it missed keys (uncertain).
 	unreadIDs exemption = "D9 | A gateway that opens a partition cannot read its waiting sends within three seconds, and logs that. | A retry of a send whose ID it has not found can get its own `MessageId`. It is not delivered, unless it names another group."
 	// An ID may be accepted and delivered again after the queue's journal was dropped (journalDroppedBetween).

@@ -225,6 +225,7 @@ type message struct {
 	delay                      int  // seconds, with or without a group
 	private                    bool // the server does not see the deduplication ID
 	foreign                    bool // its deduplication ID is that of a Topic API writer, and not that of a send
+	otherQueue                 bool // it is a send to another queue of the topic
 	codec                      int32
 }
 
@@ -237,7 +238,11 @@ func (s *stack) record(m message) codec.Record {
 	}
 	record, err := codec.Encode(&out)
 	if m.deduplication != "" && !m.foreign {
-		record, err = codec.EncodeStamped(&out, codec.Stamp{Incarnation: spec(true).Incarnation, Generation: s.generations.current(0)})
+		stamp := codec.Stamp{Incarnation: spec(true).Incarnation, Generation: s.generations.current(0)}
+		if m.otherQueue {
+			stamp.Incarnation++
+		}
+		record, err = codec.EncodeStamped(&out, stamp)
 	}
 	testcheck.Must(s.t, err)
 	return record

@@ -116,15 +116,19 @@ func (c *dedupCheck) readCopies() {
 }
 
 // checkNotLost checks the invariant of ADR 7, which has no exemption. For an acknowledged send s, there is a deliverable
-// send with its ID that no purge removed before s began. That is s itself, or it was stored less than five minutes before
-// a send that was stored or acknowledged less than five minutes before s.
+// send with its ID that no purge removed before s began. That is s itself, or it was stored less than simLoadWindow before
+// the send that the response names, which was stored or acknowledged less than five minutes before s.
 func (c *dedupCheck) checkNotLost(s *dedupWrite) {
 	copies := c.copies[c.scopeOf(s.dedupName)]
 	for _, link := range copies {
-		if link.written.After(s.to.at) || s.from.at.Sub(c.acknowledgedBy(link)) >= simWindow+simResolution {
+		if link.id != s.messageID || link.written.After(s.to.at) || s.from.at.Sub(c.acknowledgedBy(link)) >= simWindow+simResolution {
 			continue
 		}
-		if slices.ContainsFunc(copies, func(m *storedCopy) bool { return m.precedes(link) && c.standsFor(m, s) }) {
+
+		replaces := func(m *storedCopy) bool {
+			return m.precedes(link) && !link.inMarginOf(m) && c.standsFor(m, s)
+		}
+		if slices.ContainsFunc(copies, replaces) {
 			return
 		}
 	}
@@ -149,6 +153,11 @@ func (m *storedCopy) precedes(other *storedCopy) bool {
 	}
 
 	return !m.written.After(other.written) && other.written.Sub(m.written) < window
+}
+
+// inMarginOf reports whether m is a send to this queue that was stored too long after another to be dropped on load.
+func (m *storedCopy) inMarginOf(first *storedCopy) bool {
+	return !m.foreign && m.written.Sub(first.written) >= simLoadWindow
 }
 
 // acknowledgedBy returns the latest time at which a gateway can have learned that a copy is stored.
@@ -242,7 +251,7 @@ func (c *dedupCheck) checkDeliveredOnce(copies []*storedCopy) {
 			case missedPurge.covers(c.mayMissPurge(first.dedupWrite) || c.mayMissPurge(second.dedupWrite)):
 			case forgottenIDs.covers(anyBetween(c.drops, from, to)):
 			case twoGroups.covers(first.group != second.group && first.partition != second.partition && disturbed):
-			case lateRetry.covers(!second.foreign && second.written.Sub(first.written) >= simLoadWindow && disturbed):
+			case lateRetry.covers(second.inMarginOf(first) && disturbed):
 			default:
 				c.wrong(second.dedupWrite, "it was delivered, although %s was stored %v earlier", first.body, second.written.Sub(first.written))
 			}

@@ -38,7 +38,7 @@ const (
 	// While there are faults, two partitions may each deliver a message with one ID.
 	twoGroups exemption = "D3 | With the scope `queue`, an ID is sent in two groups during a failover or a lost session. | The message can be delivered in both groups."
 	// While there are faults, a send may be delivered again just before its ID expires.
-	lateRetry exemption = "D12 | A retry is stored, as in D1 or D9, within the last five seconds of its original's five minutes. | Both are delivered."
+	lateRetry exemption = "D12 | A retry is stored, as in D1 or D9, within the last five seconds of its original's five minutes. | Both are delivered, also by the topic's other queues."
 	// A retry may be a new message if the journal was dropped after the first send began.
 	forgottenIDs exemption = "D4a | An operator drops a journal. | The deduplication IDs of its partition are forgotten, so their retries can be delivered again."
 	// A delete may be rejected if a journal was dropped during the request or just before it.
