@@ -6,7 +6,6 @@ import (
 	"log/slog"
 	"net/http"
 	"os"
-	"runtime"
 	"time"
 
 	"sqsgate/codec"
@@ -99,19 +98,7 @@ func (p *gatewayProcess) backendOptions() gateway.BackendOptions {
 			SkipOversized:      p.cfg.Receive.Oversize == config.OversizeSkip,
 			CheckClock:         !p.cfg.Embedded() || p.cfg.Topics.ClockOffset != 0,
 		},
-		MaxBacklogReads: p.maxBacklogReads(),
 	}
-}
-
-// maxBacklogReads limits the reads of backlogs if they wait for no network and no quota. More of them would only compete
-// with requests for CPU time.
-func (p *gatewayProcess) maxBacklogReads() int {
-	const readsPerProcessor = 2 // one can wait for the disk
-
-	if p.hasReadQuota() || p.cfg.Topics.Latency > 0 {
-		return 0
-	}
-	return readsPerProcessor * runtime.GOMAXPROCS(0)
 }
 
 // hasReadQuota reports whether the topic server may limit reads. Any cluster may.

@@ -2,7 +2,6 @@ package main
 
 import (
 	"fmt"
-	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -52,20 +51,6 @@ func TestFlagsReachTheirComponents(t *testing.T) {
 	} {
 		if fmt.Sprint(option.got) != fmt.Sprint(option.want) {
 			t.Errorf("%s is %v, want %v", name, option.got, option.want)
-		}
-	}
-}
-
-func TestOnlyReadsWithoutWaitsAreLimitedInNumber(t *testing.T) {
-	for flag, want := range map[string]int{
-		"--in-memory":                    2 * runtime.GOMAXPROCS(0),
-		"--topicd-latency=150ms":         0,
-		"--topicd-profile=cloud":         0,
-		"--ydb=grpc://127.0.0.1:1/local": 0,
-	} {
-		p := &gatewayProcess{cfg: served(t, flag)}
-		if got := p.maxBacklogReads(); got != want {
-			t.Errorf("%s: the limit is %d, want %d", flag, got, want)
 		}
 	}
 }

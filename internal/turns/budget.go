@@ -27,14 +27,10 @@ type Read struct {
 
 // Budget admits reads while their bytes fit into its limit. Overdue reads may add as much again.
 type Budget struct {
-	// MaxReads also limits the number of reads that are not overdue; 0 = no limit. It must be set before the first request.
-	MaxReads int
-
 	limit int64
 
 	mu      sync.Mutex
 	used    int64
-	reads   int     // how many turns have a part of used
 	waiting []*Turn // ordered by finish
 	// virtual is the virtual time of fair queueing, in bytes. finishes has the finish of each topic's last request.
 	virtual  int64
@@ -101,10 +97,6 @@ func (b *Budget) admit() {
 
 	now := time.Now()
 	for len(b.waiting) > 0 {
-		if b.MaxReads > 0 && b.reads >= b.MaxReads {
-			return
-		}
-
 		i, delay := b.next(now)
 		if i < 0 {
 			return

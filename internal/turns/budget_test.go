@@ -55,30 +55,6 @@ func TestTopicsTakeFairTurns(t *testing.T) {
 	})
 }
 
-func TestMaxReadsHoldsBackReadsThatFit(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		b := New(100)
-		b.MaxReads = 2
-		first := request(b, Read{Bytes: 1})
-		second := request(b, Read{Bytes: 2})
-		for _, bytes := range []int64{4, 8, 16, 32} {
-			request(b, Read{Bytes: bytes})
-		}
-
-		first.Responded(1)
-		wantUsed(t, b, 1+2)
-
-		first.End()
-		wantUsed(t, b, 2+4)
-
-		<-time.After(Timeout + time.Second)
-		wantUsed(t, b, 8+16)
-
-		second.End() // Its turn has expired, so it makes no room.
-		wantUsed(t, b, 8+16)
-	})
-}
-
 func TestHungReadLosesItsTurn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := New(10)

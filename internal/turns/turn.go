@@ -43,13 +43,6 @@ func (t *Turn) begin(now time.Time, delay time.Duration) {
 
 // charge sets the turn's part of the budget. Budget.mu is held.
 func (t *Turn) charge(bytes int64) {
-	if t.charged > 0 {
-		t.budget.reads--
-	}
-	if bytes > 0 {
-		t.budget.reads++
-	}
-
 	t.budget.used += bytes - t.charged
 	if t.suspect {
 		t.budget.silence.suspectBytes += bytes - t.charged

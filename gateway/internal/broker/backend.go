@@ -54,8 +54,6 @@ type BackendOptions struct {
 	Catalog  catalog.Options
 	Pool     partition.Options
 	Consumer consumer.Options
-	// MaxBacklogReads limits the number of large reads in flight; 0 = only their bytes are limited.
-	MaxBacklogReads int
 	// Join, if set, makes this process one of the gateways of the database.
 	Join func(*catalog.Catalog) (*homes.Homes, error)
 }
@@ -74,11 +72,7 @@ func Connect(o BackendOptions, log *slog.Logger, reg prometheus.Registerer) (b *
 			return nil, err
 		}
 	}
-
-	bound := ydb.NewReadBound(o.Consumer.BodyCacheBytes, o.Consumer.ReadQuota)
-	bound.Budget.MaxReads = o.MaxBacklogReads
-
-	o.Pool.Topics = ydb.ShareReadBound(o.Catalog.Topics, bound)
+	o.Pool.Topics = ydb.ShareReadBound(o.Catalog.Topics, ydb.NewReadBound(o.Consumer.BodyCacheBytes, o.Consumer.ReadQuota))
 	o.Pool.Scaler = b.Catalog
 	o.Pool.GroupsMoved = movedGroups{b}
 	o.Pool.Logger = cmp.Or(o.Pool.Logger, log)
