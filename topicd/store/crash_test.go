@@ -145,6 +145,40 @@ func TestCrashAtEverySync(t *testing.T) {
 	}
 }
 
+// A crash can keep any of the names that were added to a directory since its last sync.
+func TestManifestIsDurableBeforeItsMarker(t *testing.T) {
+	mem := vfs.NewCrashableMem()
+	var markers atomic.Int64
+	fs := errorfs.Wrap(mem, errorfs.InjectorFunc(func(op errorfs.Op) error {
+		if op.Kind != errorfs.OpCreate || !strings.Contains(op.Path, "marker.manifest.") {
+			return nil
+		}
+
+		markers.Add(1)
+		name := strings.TrimPrefix(filepath.Ext(op.Path), ".")
+		crashed := mem.CrashClone(vfs.CrashCloneCfg{})
+		if _, err := crashed.Stat(mem.PathJoin(mem.PathDir(op.Path), name)); err != nil {
+			t.Errorf("%s names a file that a crash can lose: %v", op.Path, err)
+		}
+		return nil
+	}))
+
+	m := &model{p: &testPartition{topic: 7}}
+	for from := range int64(2) {
+		s := mustOpen(t, memOptions(fs))
+		if err := m.put(from, 1).run(t.Context(), s); err != nil {
+			t.Error(err)
+		}
+		if err := s.Close(); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	if got := markers.Load(); got != 2 {
+		t.Errorf("%d markers were created, want one for each start", got)
+	}
+}
+
 func TestReopenKeepsEverything(t *testing.T) {
 	mem := vfs.NewMem()
 	m := &model{p: &testPartition{topic: 7, id: 3}}

@@ -69,6 +69,8 @@ func (l *logFS) Create(path string, category vfs.DiskWriteCategory) (f vfs.File,
 		return l.FS.Create(path, category)
 	case running && strings.HasSuffix(path, ".log"):
 		return l.nextLog(path, func() (vfs.File, error) { return l.FS.Create(path, category) })
+	case strings.HasPrefix(l.PathBase(path), "marker.manifest."):
+		return l.createManifestMarker(path, category)
 	case strings.HasSuffix(path, ".sst"):
 		f, err = l.FS.Create(path, category)
 	case strings.HasSuffix(path, blobSuffix):
@@ -80,6 +82,15 @@ func (l *logFS) Create(path string, category vfs.DiskWriteCategory) (f vfs.File,
 		return nil, err
 	}
 	return newTableFile(f, running && l.shouldPace()), nil
+}
+
+// createManifestMarker creates the file that names the current MANIFEST. Pebble syncs the directory only afterwards, so a
+// crash could keep the marker and lose the MANIFEST.
+func (l *logFS) createManifestMarker(path string, category vfs.DiskWriteCategory) (vfs.File, error) {
+	if err := syncDir(l, l.PathDir(path)); err != nil {
+		return nil, err
+	}
+	return l.FS.Create(path, category)
 }
 
 // Open opens a file for reading. While the database is open, pebble reads logs only to copy them into a
