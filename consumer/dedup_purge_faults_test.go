@@ -6,6 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
@@ -48,6 +49,8 @@ func (f *succession) finishRoot(t *testing.T) (next *fifoGateway, own int64) {
 
 // delayDescription holds back the response to the next description of the consumer, which is then outdated.
 func (s *stack) delayDescription(delay time.Duration) {
+	synctest.Wait() // A description that is under way must not take the delay.
+
 	var used atomic.Bool
 	s.control.Intercept(func(p topicd.Passing) topicd.Fault {
 		if p.Method != "DescribeConsumer" || p.Direction != topicd.FromServer || used.Swap(true) {
