@@ -21,13 +21,22 @@ func (c *Catalog) TopicAttributes(ctx context.Context, q *Queue) (map[string]str
 	return attributes, err
 }
 
-// InspectTopic is TopicAttributes with a warning if the topic can remove unread messages of q before they expire.
-func (c *Catalog) InspectTopic(ctx context.Context, q *Queue) (attributes map[string]string, warning string, err error) {
+// DescribeSettings returns the settings and the consumers of the topic of q, or an error of TopicAttributes.
+func (c *Catalog) DescribeSettings(ctx context.Context, q *Queue) (*Ydb_Topic.DescribeTopicResult, error) {
 	t, err := c.server.Describe(ctx, q.Topic)
 	if err != nil {
-		return nil, "", asUnavailable(err)
+		return nil, asUnavailable(err)
 	}
 	if err := checkTopic(q, t); err != nil {
+		return nil, err
+	}
+	return t, nil
+}
+
+// InspectTopic is TopicAttributes with a warning if the topic can remove unread messages of q before they expire.
+func (c *Catalog) InspectTopic(ctx context.Context, q *Queue) (attributes map[string]string, warning string, err error) {
+	t, err := c.DescribeSettings(ctx, q)
+	if err != nil {
 		return nil, "", err
 	}
 

@@ -22,8 +22,8 @@ var ErrHidden = errors.New("the server hides stored records that are older than 
 	"from readers without a consumer; " + hiddenRemedy)
 
 const (
-	// compactionConsumer is the consumer that YDB adds to a topic that is compacted by key.
-	compactionConsumer = "__ydb_compaction_consumer"
+	// CompactionConsumer is the consumer that YDB adds to a topic that is compacted by key.
+	CompactionConsumer = "__ydb_compaction_consumer"
 	// gapSettingsTime is how long a gapCheck reuses a description. Some topics have a gap before every response.
 	gapSettingsTime = time.Minute
 )
@@ -115,7 +115,7 @@ func (r retention) overlaps(g gap) bool { return max(r.start, g.from) < min(r.en
 
 // isCompacted reports whether the topic is compacted by key. A description can lack the attribute.
 func isCompacted(topic *Ydb_Topic.DescribeTopicResult) bool {
-	return ConsumerOf(topic, compactionConsumer) != nil || topic.GetAttributes()["_cleanup_policy"] == "compact"
+	return ConsumerOf(topic, CompactionConsumer) != nil || topic.GetAttributes()["_cleanup_policy"] == "compact"
 }
 
 // watchGaps makes the Reader check its gaps, unless the request asks the server to skip messages.

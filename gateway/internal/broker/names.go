@@ -100,6 +100,12 @@ func (n *Names) topicOf(name string) (topic, consumer string) {
 	return path + topic, cmp.Or(consumer, n.DefaultConsumer)
 }
 
+// pathOf returns the path of a topic below the queue root.
+func (n *Names) pathOf(topic string) string {
+	root, _ := n.topicOf("")
+	return strings.TrimPrefix(topic, root)
+}
+
 // SameTopic reports whether two queues, which need not exist, are on one YDB topic.
 func SameTopic(a, b string) bool {
 	first, _ := api.SplitName(a)

@@ -1,0 +1,108 @@
+package broker
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
+
+	"sqsgate/gateway/catalog"
+	snsentry "sqsgate/internal/sns/entry"
+	"sqsgate/internal/ydb"
+)
+
+// consumersTimeout bounds the description that lists the consumers of a topic.
+const consumersTimeout = 3 * time.Second
+
+// ConsumerKind says who reads with a consumer.
+type ConsumerKind int
+
+const (
+	// OtherConsumer belongs to another application.
+	OtherConsumer ConsumerKind = iota
+	// QueueConsumer belongs to a queue. If that queue was only looked up, another application may read with it.
+	QueueConsumer
+	// SNSConsumer belongs to an SNS topic or to one of its subscriptions.
+	SNSConsumer
+)
+
+// TopicConsumer is a consumer of a YDB topic.
+type TopicConsumer struct {
+	// Name is the name in YDB. Another application may have chosen it.
+	Name string
+	Kind ConsumerKind
+	// Queue is the name that the consumer has or would have as a queue. It is empty for an SNSConsumer.
+	Queue string
+	// SNSTopic is the name of the SNS topic of an SNSConsumer, if the catalog knows it.
+	SNSTopic string
+	// Entry is the queue or the SNS topic in the catalog. It is nil if there is none, which can be so for every kind.
+	Entry *catalog.Queue
+	// Important and Availability are the settings that keep uncommitted messages beyond the retention period.
+	Important    bool
+	Availability time.Duration
+}
+
+// TopicConsumers lists the consumers of a queue's topic in order of name, including that of the queue itself.
+// It describes the topic once, and neither adopts a consumer nor opens a queue. If the topic is missing, the error
+// is catalog.ErrNotFound.
+func (b *Broker) TopicConsumers(ctx context.Context, q *catalog.Queue) ([]TopicConsumer, error) {
+	topic, err := b.describeSettings(ctx, q)
+	if err != nil {
+		return nil, err
+	}
+	return b.classifyConsumers(q, topic), nil
+}
+
+func (b *Broker) describeSettings(ctx context.Context, q *catalog.Queue) (*Ydb_Topic.DescribeTopicResult, error) {
+	ctx, cancel := context.WithTimeout(ctx, consumersTimeout)
+	defer cancel()
+	return b.Catalog.DescribeSettings(ctx, q)
+}
+
+// classifyConsumers compares the consumers in a description of the topic of q with the catalog. It reads only memory.
+func (b *Broker) classifyConsumers(q *catalog.Queue, topic *Ydb_Topic.DescribeTopicResult) []TopicConsumer {
+	path := b.pathOf(q.Topic)
+	entries := make(map[string]*catalog.Queue)
+	for _, entry := range b.Catalog.SNS().Sharing(path) {
+		entries[entry.Consumer] = &entry
+	}
+
+	var list []TopicConsumer
+	for _, described := range topic.GetConsumers() {
+		name := described.GetName()
+		if name == ydb.CompactionConsumer {
+			continue
+		}
+
+		c := b.classifyConsumer(path, name, entries[name])
+		c.Important = described.GetImportant()
+		c.Availability = described.GetAvailabilityPeriod().AsDuration()
+		list = append(list, c)
+	}
+
+	slices.SortFunc(list, func(a, b TopicConsumer) int { return cmp.Compare(a.Name, b.Name) })
+	return list
+}
+
+// classifyConsumer classifies one consumer of the topic at a path below the queue root. entry may be nil.
+func (b *Broker) classifyConsumer(path, name string, entry *catalog.Queue) TopicConsumer {
+	c := TopicConsumer{Name: name, Entry: entry}
+	switch {
+	case snsentry.IsConsumer(name):
+		c.Kind = SNSConsumer
+		if entry != nil {
+			c.SNSTopic, _ = snsentry.Split(entry.Name)
+		}
+	case entry != nil:
+		c.Kind = QueueConsumer
+		c.Queue = entry.Name
+	case name == b.DefaultConsumer: // The next refresh adopts it.
+		c.Kind = QueueConsumer
+		c.Queue = path
+	default:
+		c.Queue = path + "@" + name
+	}
+	return c
+}
