@@ -86,6 +86,9 @@ type Spec struct {
 	Follower follow.Follower
 }
 
+// onOwnTopic reports whether a gateway is known to have created the topic. Only such a topic has an IDSalt.
+func (s *Spec) onOwnTopic() bool { return s.IDSalt != 0 }
+
 // keptOpen reports whether the queue works without requests. It is then never closed for being idle, and
 // keeps its sessions alive.
 func (s *Spec) keptOpen() bool {

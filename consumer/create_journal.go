@@ -10,10 +10,13 @@ func (c *Consumer) CreateJournal(ctx context.Context, spec Spec) error {
 	return err
 }
 
+// JournalPath returns the path of a queue's journal, which exists once the queue has been created or opened.
+func (c *Consumer) JournalPath(spec Spec) string { return c.journalPath(&spec) }
+
 // activePartitions counts the active partitions of a shard whose topic is older than its queue. It returns 0 if the topic
 // cannot be described, which the creation of the queue reports.
 func (c *Consumer) activePartitions(ctx context.Context, spec *Spec) (active int) {
-	if spec.IDSalt != 0 { // A salt means that the topic is created for the queue.
+	if spec.onOwnTopic() {
 		return 0
 	}
 

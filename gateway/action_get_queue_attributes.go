@@ -62,7 +62,7 @@ func (s *Server) getQueueAttributes(ctx context.Context, c *call, r *api.GetQueu
 
 // definitionOf returns the value of YdbDefinition.
 func (s *Server) definitionOf(ctx context.Context, q *catalog.Queue) string {
-	d := definition.Queue{Attributes: q.Attributes, ExistingTopic: q.IDSalt == 0}
+	d := definition.Queue{Attributes: q.Attributes, ExistingTopic: !q.OnOwnTopic()}
 	if len(q.Attributes)+len(q.Tags) == 0 {
 		d.UnusedConsumer = s.opts.Catalog.AltersOnUse(ctx, q)
 	}

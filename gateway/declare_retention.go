@@ -80,7 +80,7 @@ func (r *declarer) shorten(ctx context.Context, s *shortening) error {
 // storeKeptDefault sets a kept period that is only the default. Another application's topic is changed only for a
 // period that is set, and could otherwise keep even less than the declared one.
 func (r *declarer) storeKeptDefault(ctx context.Context, s *shortening) {
-	if s.stored.IDSalt != 0 || s.stored.Attributes[api.AttrRetention] != "" {
+	if s.stored.OnOwnTopic() || s.stored.Attributes[api.AttrRetention] != "" {
 		return
 	}
 

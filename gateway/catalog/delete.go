@@ -50,7 +50,7 @@ func (c *Catalog) DeleteSparingTopic(ctx context.Context, name string) (Queue, e
 		return Queue{}, err
 	}
 
-	e.spareTopic = e.IDSalt == 0 && !c.keepsTopic(&e)
+	e.spareTopic = !e.OnOwnTopic() && !c.keepsTopic(&e)
 	return c.delete(ctx, e)
 }
 

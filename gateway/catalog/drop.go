@@ -49,7 +49,7 @@ func (c *Catalog) dropData(ctx context.Context, e entry, deadline time.Time) err
 		return err
 	}
 
-	if d.unused && e.IDSalt != 0 && !awaited {
+	if d.unused && e.OnOwnTopic() && !awaited {
 		c.logger.LogAttrs(ctx, slog.LevelWarn,
 			"a topic that sqsgate created stays without a queue, and a new queue on it would deliver its messages again; drop it if nothing else uses it",
 			slog.String("queue", e.Name), slog.String("topic", e.Topic), slog.String("remedy", c.dropAdvice(e.Topic)))
@@ -73,7 +73,7 @@ func (c *Catalog) keepsTopic(e *entry) bool {
 		return e.Changefeed
 	}
 
-	existed := e.IDSalt == 0
+	existed := !e.OnOwnTopic()
 	return e.Changefeed || e.ReceiveOnly() || (existed && c.opts.KeepExistingTopics)
 }
 
@@ -158,7 +158,7 @@ func (d *drop) dropTopic(ctx context.Context, t *Ydb_Topic.DescribeTopicResult) 
 		d.logForeignDrop(ctx)
 		d.removeEmptyDirs(ctx, t.GetSelf().GetOwner())
 	}
-	if !errors.Is(err, ydb.ErrReportedMissing) || d.e.IDSalt != 0 { // a salt means that a gateway has created the topic
+	if !errors.Is(err, ydb.ErrReportedMissing) || d.e.OnOwnTopic() {
 		return err
 	}
 	// YDB responds in this way for a changefeed, which earlier versions did not record as one.

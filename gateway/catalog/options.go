@@ -70,6 +70,8 @@ type Options struct {
 	// CreateState, if set, creates the journal of a new queue before its topic. It is called on any
 	// gateway and any number of times, but not for adopted topics.
 	CreateState func(ctx context.Context, q Queue) error
+	// StatePath, if set, returns the path that the journal of a queue has or would have.
+	StatePath func(q Queue) string
 	// PathsFreed, if set, is called by the tail goroutine after any gateway has removed a queue's
 	// topic and journal. It must return quickly.
 	PathsFreed func()

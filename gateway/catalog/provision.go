@@ -47,7 +47,7 @@ func (c *Catalog) provisionFrom(ctx context.Context, e entry, isNew bool) (entry
 	}
 
 	// The topic is created while the settings of the journal are being checked.
-	t, created, err := c.ensureTopic(ctx, e, isNew && e.IDSalt != 0) // a salt means that there was no topic
+	t, created, err := c.ensureTopic(ctx, e, isNew && e.OnOwnTopic())
 	journalErr := awaitJournal()
 
 	// A rejection or a full disk ends the creation. How far it has come decides what the rollback may remove.

@@ -33,7 +33,7 @@ type need struct {
 
 // needOf returns the need of an entry with the settings s.
 func needOf(e *entry, s settings) need {
-	n := need{consumer: e.Consumer, unread: s.availability, binding: s.retentionAsked || e.IDSalt != 0}
+	n := need{consumer: e.Consumer, unread: s.availability, binding: s.retentionAsked || e.OnOwnTopic()}
 	if e.isSNSTopic() {
 		n.unread = snsTopicAvailability
 		if e.ownsTopic() {

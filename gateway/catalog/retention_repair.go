@@ -63,7 +63,7 @@ func (c *Catalog) keepUnread(ctx context.Context, e *entry, wait time.Duration) 
 // AltersOnUse reports whether a CreateQueue, a declaration or a receive is known to give a consumer that may be another
 // application's an availability period.
 func (c *Catalog) AltersOnUse(ctx context.Context, q *Queue) bool {
-	if !c.mayBeForeign(q) {
+	if !c.repairAwaitsUse(q) {
 		return false
 	}
 

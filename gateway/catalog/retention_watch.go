@@ -55,7 +55,7 @@ func (w *retentionWatch) of(q *Queue) *watchedQueue {
 	}
 
 	watched = &watchedQueue{name: q.Name}
-	if q.IDSalt != 0 {
+	if q.OnOwnTopic() {
 		watched.nextCheck = time.Now().Add(keepCheckInterval)
 	}
 	w.queues[q.Incarnation] = watched
@@ -179,11 +179,11 @@ func (c *Catalog) NoteReceive(q *Queue) {
 
 // noteUse records that a client uses the queue, and reports whether that permits a repair for the first time.
 func (c *Catalog) noteUse(q *Queue) bool {
-	return c.mayBeForeign(q) && c.watch.use(q)
+	return c.repairAwaitsUse(q) && c.watch.use(q)
 }
 
-// mayBeForeign reports whether the queue has a named consumer on another application's topic.
-func (c *Catalog) mayBeForeign(q *Queue) bool { return q.IDSalt == 0 && q.Consumer != c.opts.Consumer }
+// repairAwaitsUse reports whether the queue has a named consumer on another application's topic.
+func (c *Catalog) repairAwaitsUse(q *Queue) bool { return !q.OnOwnTopic() && c.hasNamedConsumer(q) }
 
 // watchRetention runs the checks that are due, until ctx ends.
 func (c *Catalog) watchRetention(ctx context.Context) {

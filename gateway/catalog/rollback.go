@@ -23,7 +23,7 @@ const (
 // madeTopic reports whether the topic was created for e, by this attempt or an earlier one.
 func (p creation) madeTopic(e *entry) bool {
 	if p == createdJournal {
-		return e.IDSalt != 0 // a salt means that there was no topic
+		return e.OnOwnTopic()
 	}
 	return p == createdTopic
 }

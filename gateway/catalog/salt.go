@@ -12,7 +12,7 @@ func (s *state) topicSalt(e *entry) uint64 {
 			return false
 		}
 		bothIdentified := other.TopicCreated != "" && e.TopicCreated != ""
-		return e.IDSalt == 0 || bothIdentified
+		return !e.OnOwnTopic() || bothIdentified
 	}
 	salt, base := e.IDSalt, s.names.name(e.Topic)
 	for _, name := range append(s.list(base+"@", "", len(s.sorted)), base) {

@@ -117,7 +117,7 @@ func (c *Catalog) lowerThreshold(ctx context.Context, report heldBack) error {
 
 // mayHaveCreatedTopic reports whether a gateway may have created the topic of q. A salt proves that. The releases
 // without flat journals recorded no salt, so only the topic's settings tell for their queues.
-func mayHaveCreatedTopic(q *Queue) bool { return q.IDSalt != 0 || !q.FlatJournal }
+func mayHaveCreatedTopic(q *Queue) bool { return q.OnOwnTopic() || !q.FlatJournal }
 
 // managesThreshold reports whether a gateway has created the topic t of q, and nobody else has changed how it splits.
 func managesThreshold(q *Queue, t *Ydb_Topic.DescribeTopicResult) bool {

@@ -20,7 +20,7 @@ func (c *Catalog) Unadopted(ctx context.Context, path string) ([]string, error) 
 		return nil, nil // no topic has this path
 	}
 	sharing := c.SNS().Sharing(path)
-	if slices.ContainsFunc(sharing, func(q Queue) bool { return q.IDSalt != 0 }) {
+	if slices.ContainsFunc(sharing, func(q Queue) bool { return q.OnOwnTopic() }) {
 		return nil, nil
 	}
 

@@ -95,6 +95,7 @@ func (b *Backend) catalogOptions(o *BackendOptions, log *slog.Logger, reg promet
 	opts.Tables = o.Conn.Tables()
 	opts.Database = o.Conn.Database()
 	opts.CreateState = b.CreateJournal
+	opts.StatePath = func(q catalog.Queue) string { return b.Consumer.JournalPath(identity(&q)) }
 	opts.RemoveState = b.DropJournal
 	opts.Deleting = b.BroadcastCatalog
 	opts.PathsFreed = o.Conn.ResumeCreates
