@@ -27,6 +27,7 @@ func TestDowngradeIsRejected(t *testing.T) {
 		protocol5Release: "format level",
 		protocol6Release: "format level",
 		protocol7Release: "format level",
+		protocol8Release: "format level",
 		latestRelease:    "format level",
 	} {
 		if r.isTested() && r.level < format.Latest {

@@ -33,6 +33,11 @@ func TestRollingUpgrade(t *testing.T) {
 	testRollingUpgrade(t, latestRelease, "format level")
 }
 
+// TestRollingUpgradeFromProtocol8 tests a rolling upgrade from the first release that speaks peer protocol 8.
+func TestRollingUpgradeFromProtocol8(t *testing.T) {
+	testRollingUpgrade(t, protocol8Release, "format level")
+}
+
 // TestRollingUpgradeFromProtocol7 tests a rolling upgrade of gateways that speak peer protocol 7.
 func TestRollingUpgradeFromProtocol7(t *testing.T) {
 	testRollingUpgrade(t, protocol7Release, "format level")
