@@ -1,0 +1,35 @@
+package payload
+
+import "math"
+
+// What a message costs of a partition's write speed, beside its body.
+const (
+	standardMetadataBytes = 80
+	fifoMetadataBytes     = 200
+)
+
+// Messages returns how many messages one operation sends, or receives at most in a drain. The scenario
+// has the name that reports use.
+func Messages(scenario string) float64 {
+	switch scenario {
+	case "send-batch", "life-batch", "drain", "backlog", "mixed":
+		return 10
+	}
+	return 1
+}
+
+// MeanBody returns the mean of log-uniform body sizes. least is 0 if all bodies have the same size.
+func MeanBody(least, most int) float64 {
+	if least <= 0 || least >= most {
+		return float64(most)
+	}
+	return float64(most-least) / math.Log(float64(most)/float64(least))
+}
+
+// MetadataBytes returns about what a message costs of the write speed, beside its body.
+func MetadataBytes(fifo bool) float64 {
+	if fifo {
+		return fifoMetadataBytes
+	}
+	return standardMetadataBytes
+}
