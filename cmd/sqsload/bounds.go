@@ -3,6 +3,7 @@ package main
 import (
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -37,6 +38,14 @@ type bounds struct {
 	p99        time.Duration // of an operation; 0 means no bound
 	errorShare float64       // of the calls
 	none       bool          // The load has no bound at all.
+}
+
+// storedP99 returns the latency bound by which a run was judged, or 0 if it had none.
+func storedP99(r *report.Run) time.Duration {
+	if r.Result == nil {
+		return 0
+	}
+	return time.Duration(math.Round(r.Result.P99BoundMS * float64(time.Millisecond)))
 }
 
 // missed returns the names of the bounds that a run missed.
@@ -98,7 +107,7 @@ func (b bounds) judge(r *report.Run) {
 	v := r.Verdict()
 	reasons = append(reasons, v.Rate, v.Held, v.Latency)
 	reasons = append(reasons, v.Details...)
-	result.Reasons = slices.DeleteFunc(reasons, func(s string) bool { return s == "" })
+	result.Reasons = sentences(reasons...)
 }
 
 // overall stores the verdict on a command with several runs in the report of the last one.
@@ -117,6 +126,6 @@ func (b bounds) overall(runs, misses []*report.Run, conclusions ...string) {
 		}
 	}
 
-	result.Reasons = slices.DeleteFunc(slices.Clone(conclusions), func(s string) bool { return s == "" })
+	result.Reasons = sentences(conclusions...)
 	runs[len(runs)-1].Overall = result
 }

@@ -50,12 +50,15 @@ func (*runCommand) Help() string {
 func (*scaleCommand) Help() string {
 	return `The same load runs on one new queue per partition count, and partitions never split. To measure automatic splits, use 'sqsload scaling'.
 
-A count sustains --target if it achieves 95% of that rate within --p99, and at most one call in 1000 fails. A count that may have missed only because of a pause is repeated once. With --fail-on-miss, the command misses if no count sustains --target or --rate.
+A count meets the bounds if it achieves 95% of --target or --rate within --p99, and at most one call in 1000 fails. A count that may have missed only because of a pause is repeated once. With --fail-on-miss, the command misses if no count meets the bounds.
+
+A count is recommended only if its busiest partition also stays within the write speed and the FIFO message rate. To measure that rate, one more queue gets small messages for 8 seconds.
 
 ` + scenarioHelp + `Examples:
 
 	sqsload scale --endpoint http://127.0.0.1:9324 --partitions 1,4
-	sqsload scale --endpoint http://127.0.0.1:9324 --fifo --target 1500`
+	sqsload scale --endpoint http://127.0.0.1:9324 --fifo --target 1500
+	sqsload scale --endpoint 127.0.0.1:9324 --fifo --skew 0.8 --target 1500`
 }
 
 // Help returns the details and examples for --help.

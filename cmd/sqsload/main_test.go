@@ -56,6 +56,7 @@ func TestRejectsOtherMachines(t *testing.T) {
 }
 
 func TestBadLoads(t *testing.T) {
+	endpoint := sendServer(t, false)
 	for args, want := range map[string]string{
 		"--body=10":                       "want 80 to",
 		"--body=1M --scenario=send-batch": "a batch of ten",
@@ -63,7 +64,8 @@ func TestBadLoads(t *testing.T) {
 		"--groups=5":                      "only a FIFO queue",
 		"--visibility=1ms":                "whole seconds",
 		"--skew=2":                        "only a FIFO queue",
-		"--fifo --skew=1":                 "above 1",
+		"--fifo --skew=-1":                "want 0 to 10",
+		"--fifo --skew=NaN":               "want 0 to 10",
 		"--fail=1":                        "below 1",
 		"--rate=-1":                       "negative",
 		"--instance=1/2":                  "need the same --seed",
@@ -76,7 +78,7 @@ func TestBadLoads(t *testing.T) {
 	} {
 		t.Setenv("AWS_ACCESS_KEY_ID", "")
 		var out, stderr bytes.Buffer
-		status := run(t.Context(), append([]string{"run", "--endpoint=http://127.0.0.1:1"}, strings.Fields(args)...), &out, &stderr)
+		status := run(t.Context(), append([]string{"run", "--endpoint=" + endpoint}, strings.Fields(args)...), &out, &stderr)
 		if status == exitOK || !strings.Contains(stderr.String(), want) {
 			t.Errorf("%q: status %d, %q", args, status, stderr.String())
 		}

@@ -3,8 +3,6 @@ package main
 import (
 	"context"
 	"errors"
-	"math"
-	"time"
 
 	"sqsgate/cmd/sqsload/report"
 )
@@ -27,10 +25,6 @@ func (c *mergeCommand) Run(_ context.Context, s *streams) error {
 		return err
 	}
 
-	var b bounds
-	if first := runs[0].Result; first != nil {
-		b.p99 = time.Duration(math.Round(first.P99BoundMS * float64(time.Millisecond)))
-	}
-	b.judge(r)
+	bounds{p99: storedP99(runs[0])}.judge(r)
 	return errors.Join(r.Text(s.out), verdict(r), keep(r, c.Report, c.HTML))
 }

@@ -36,11 +36,11 @@ func TestRampConclusion(t *testing.T) {
 		want     string
 		passed   bool
 	}{
-		{[]*report.Run{good(), good()}, "sustained 200 operations/s. The ramp ran out of steps", true},
-		{[]*report.Run{good(), sized(4, 3000, 2000)}, "sustained 100 operations/s. The step at 200 missed its bounds: p99.", true},
-		{[]*report.Run{good(), stalled(4), stalled(4)}, "sustained 100 operations/s. The result is uncertain", true},
-		{[]*report.Run{sized(4, 1000, 10)}, "sustained no tested rate. The step at 100 missed its bounds: rate.", false},
-		{[]*report.Run{good(), aborted}, "sustained 100 operations/s. The ramp was aborted.", false},
+		{[]*report.Run{good(), good()}, "sustained 2000 messages/s (200 operations/s). The ramp ran out of steps", true},
+		{[]*report.Run{good(), sized(4, 3000, 2000)}, "sustained 1000 messages/s (100 operations/s). The step at 2000 messages/s (200 operations/s) missed its bounds: p99.", true},
+		{[]*report.Run{good(), stalled(4), stalled(4)}, "sustained 1000 messages/s (100 operations/s). The result is uncertain", true},
+		{[]*report.Run{sized(4, 1000, 10)}, "sustained no tested rate. The step at 1000 messages/s (100 operations/s) missed its bounds: rate.", false},
+		{[]*report.Run{good(), aborted}, "sustained 1000 messages/s (100 operations/s). The ramp was aborted.", false},
 	} {
 		loads := 0
 		one, err := c.climb(&streams{live: io.Discard}, func(rate float64) (*report.Run, error) {

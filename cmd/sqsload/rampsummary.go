@@ -8,6 +8,7 @@ import (
 	"strings"
 	"text/tabwriter"
 
+	"sqsgate/cmd/sqsload/internal/payload"
 	"sqsgate/cmd/sqsload/page"
 	"sqsgate/cmd/sqsload/report"
 )
@@ -28,7 +29,7 @@ func (c *rampCommand) summarize(ramps []ramp) *page.Ramp {
 		}
 	}
 
-	p.Warning = quotaWarning(p.Runs)
+	p.Warning = newDemand(p.Runs).quotaWarning(p.Runs)
 	c.bounds().overall(p.Runs, misses, append(p.Conclusions, p.Warning)...)
 	return p
 }
@@ -52,7 +53,7 @@ func (c *rampCommand) conclusion(one ramp) string {
 		queue = fmt.Sprintf("A partition count of %d", last.Partitions)
 	}
 
-	text := fmt.Sprintf("%s sustained %.6g operations/s.", queue, one.highest)
+	text := fmt.Sprintf("%s sustained %s.", queue, stepRate(last, one.highest))
 	if one.highest == 0 {
 		text = queue + " sustained no tested rate."
 	}
@@ -64,10 +65,19 @@ func (c *rampCommand) conclusion(one ramp) string {
 	case missed == "":
 		return text + " The ramp ran out of steps before it found a limit; raise --steps."
 	case c.bounds().paused(last):
-		return fmt.Sprintf("%s The result is uncertain, because each attempt at %.6g had a pause or a short spike of latency.", text, last.Rate)
+		return fmt.Sprintf("%s The result is uncertain, because each attempt at %s had a pause or a short spike of latency.", text, stepRate(last, last.Rate))
 	default:
-		return fmt.Sprintf("%s The step at %.6g missed its bounds: %s.", text, last.Rate, missed)
+		return fmt.Sprintf("%s The step at %s missed its bounds: %s.", text, stepRate(last, last.Rate), missed)
 	}
+}
+
+// stepRate formats operations per second of r's scenario as messages. It adds the operations if they differ.
+func stepRate(r *report.Run, rate float64) string {
+	batch := payload.Messages(r.Scenario)
+	if batch == 1 {
+		return fmt.Sprintf("%.6g messages/s", rate)
+	}
+	return fmt.Sprintf("%.6g messages/s (%.6g operations/s)", rate*batch, rate)
 }
 
 // print prints the verdicts of the steps that fell short, the table, and then the conclusions.
@@ -86,6 +96,9 @@ func (c *rampCommand) print(out io.Writer, ramps []ramp, p *page.Ramp) error {
 		if !one.aborted {
 			fmt.Fprintf(&b, "%s\tsustained: %.0f\t\t\t\t\t\n", asked(one.steps[0].Partitions), one.highest)
 		}
+	}
+	if last := p.Runs[len(p.Runs)-1]; last.BusiestGroup != nil {
+		fmt.Fprintf(&b, "\nLast step: %s\n", last.BusiestGroup)
 	}
 	fmt.Fprintf(&b, "\n%s\n", strings.Join(p.Conclusions, "\n"))
 

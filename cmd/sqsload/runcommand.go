@@ -24,6 +24,11 @@ type endpointFlag struct {
 	Endpoint string `group:"connection" required:"" placeholder:"URL" help:"URL or HOST:PORT of the SQS endpoint, such as http://127.0.0.1:9324. Separate several gateways of the same queues with commas; each request goes to a random one."`
 }
 
+// skewFlag is shared by all commands whose load has groups.
+type skewFlag struct {
+	Skew float64 `group:"queue" default:"0" help:"Zipf exponent, up to 10, for the distribution of messages over groups; 0 means uniform. The busiest of 1000 groups gets 1.6% at 0.5, 6.5% at 0.8, and 23% at 1.2."`
+}
+
 // loadFlags describe a load, independently of its target.
 type loadFlags struct {
 	viewFlags
@@ -41,11 +46,11 @@ type loadFlags struct {
 	Messages    int           `group:"load" default:"0" help:"Maximum number of messages to send; 0 means unlimited. For drain and backlog, the number to prefill; 0 means 100000."`
 	Seed        uint64        `group:"load" default:"0" help:"Seed for the choice of groups and body sizes; 0 means random."`
 
-	Queues     int           `group:"queue" default:"1" help:"Number of queues to create. Each connection rotates over them."`
-	FIFO       bool          `group:"queue" name:"fifo" help:"Use a FIFO queue."`
-	Shards     int           `group:"queue" default:"0" help:"Number of shards of a new queue, which spread it over several gateways (sqsgate only). --partitions must be a multiple of it."`
-	Groups     int           `group:"queue" default:"0" help:"Number of message groups in a FIFO queue; 0 means 1000."`
-	Skew       float64       `group:"queue" default:"0" help:"Zipf exponent, above 1, for the distribution of messages over groups; 0 means uniform."`
+	Queues int  `group:"queue" default:"1" help:"Number of queues to create. Each connection rotates over them."`
+	FIFO   bool `group:"queue" name:"fifo" help:"Use a FIFO queue."`
+	Shards int  `group:"queue" default:"0" help:"Number of shards of a new queue, which spread it over several gateways (sqsgate only). --partitions must be a multiple of it."`
+	Groups int  `group:"queue" default:"0" help:"Number of message groups in a FIFO queue; 0 means 1000."`
+	skewFlag
 	Visibility time.Duration `group:"queue" default:"30s" help:"Visibility timeout of the queue."`
 
 	Fail float64       `group:"receivers" default:"0" help:"Fraction of received messages to leave undeleted, such as 0.01. This simulates a failing consumer."`

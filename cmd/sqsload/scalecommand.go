@@ -62,6 +62,7 @@ func (c *scaleCommand) Run(ctx context.Context, s *streams) error {
 		return broken
 	}
 
+	broken = errors.Join(broken, c.probe(ctx, s, o, runs))
 	summary := c.summarize(runs)
 	err = errors.Join(broken, printScale(s.out, summary), report.Write(c.Report, runs), writeRendered(c.HTML, summary.Render))
 	return c.gate(runs[len(runs)-1].Overall, err)

@@ -27,7 +27,8 @@ type scalingCommand struct {
 	Rate       float64       `group:"load" default:"0" help:"Target operations per second, each of which sends, receives and deletes ten messages. The queue then need not reach its maximum. 0 means as fast as possible."`
 	FIFO       bool          `group:"queue" name:"fifo" help:"Use a FIFO queue."`
 	Groups     int           `group:"queue" default:"0" help:"Number of message groups in a FIFO queue; 0 means 1000."`
-	HTML       string        `group:"output" name:"html" type:"path" placeholder:"FILE" help:"Write a self-contained HTML report with charts to this file."`
+	skewFlag
+	HTML string `group:"output" name:"html" type:"path" placeholder:"FILE" help:"Write a self-contained HTML report with charts to this file."`
 	gateFlag
 }
 
@@ -101,6 +102,7 @@ func (c *scalingCommand) growing(server *process.Server) (load.Options, error) {
 	o.Rate = c.Rate
 	o.FIFO = c.FIFO
 	o.Groups = c.Groups
+	o.Skew = c.Skew
 	o.Partitions = 1
 	o.MaxPartitions = c.Partitions
 	reached := -1.0

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"text/tabwriter"
 
@@ -11,52 +12,100 @@ import (
 	"sqsgate/cmd/sqsload/report"
 )
 
-// sizingErrors is the fraction of calls that may fail in a sustained load.
-const sizingErrors = 0.001
+const (
+	// sizingErrors is the fraction of calls that may fail in a sustained load.
+	sizingErrors = 0.001
+	// countReason begins the reason that the overall verdict gives for each count. Stored reports are recognized by it.
+	countReason = "Partition count "
+
+	// These are the gateway's defaults for YdbMaxActivePartitions and limits.partitions_per_queue.
+	defaultMaximum         = 10
+	defaultMaximumPerShard = 4
+	defaultPartitionLimit  = 100
+)
 
 // summarize builds what scale prints and draws, and stores the overall verdict. There is at least one run.
 func (c *scaleCommand) summarize(runs []*report.Run) *page.Scale {
-	s := &page.Scale{Runs: runs, Table: c.table(runs), Warning: quotaWarning(runs)}
+	d := newDemand(runs)
+	s := &page.Scale{Runs: runs, Table: c.table(runs, d), Target: d.rate, Conclusion: d.hotGroup(), Findings: sentences(d.group.String())}
+	if d.known() {
+		s.Utilization = d.utilization
+	}
 
-	var smallest *report.Run
-	for _, r := range runs {
-		if c.bounds().shortfall(r) == "" && (smallest == nil || r.Partitions < smallest.Partitions) {
-			smallest = r
+	passed := slices.DeleteFunc(slices.Clone(runs), func(r *report.Run) bool { return c.bounds().shortfall(r) != "" })
+	fitting := d.within(runs, 1)
+	behind := d.deliveryWarning(fitting)
+	warnings := []string{d.quotaWarning(runs), d.burstWarning(passed), behind, probeWarning(runs)}
+
+	if c.Target != 0 {
+		smallest := cmp.Or(fewestPartitions(d.within(passed, tightShare)), fewestPartitions(d.within(passed, 1)))
+		c.conclude(s, d, smallest, len(passed) > 0)
+		warnings = append(warnings, d.reserveWarning(passed))
+
+		// Neither a pause nor a busy machine excuses a load that is over a limit.
+		if behind == "" {
+			warnings = append(warnings, c.pauseWarning(fitting, smallest), c.noiseWarning(fitting))
 		}
 	}
-	if c.Target != 0 {
-		c.conclude(s, smallest)
-	}
+	s.Warning = strings.Join(sentences(warnings...), "\n")
 
+	// The exit status judges the tested server, which may accept more than a cluster.
 	var misses []*report.Run
-	if smallest == nil {
+	if len(passed) == 0 {
 		misses = runs
 	}
 
-	reasons := []string{s.Conclusion, s.Warning}
+	reasons := append([]string{s.Conclusion, s.Warning}, s.Findings...)
 	for _, r := range runs {
-		reasons = append(reasons, fmt.Sprintf("Partition count %d: %s.", r.Partitions, cmp.Or(c.bounds().shortfall(r), "ok")))
+		reasons = append(reasons, fmt.Sprintf("%s%d: %s.", countReason, r.Partitions, c.result(r, d)))
 	}
 	c.bounds().overall(runs, misses, reasons...)
 	return s
 }
 
-// conclude adds the answer to --target. smallest is nil if no count sustains it.
-func (c *scaleCommand) conclude(s *page.Scale, smallest *report.Run) {
-	s.Target = c.Target
+// fewestPartitions returns the run with the smallest count, or nil if there is no run.
+func fewestPartitions(runs []*report.Run) *report.Run {
+	if len(runs) == 0 {
+		return nil
+	}
+	return slices.MinFunc(runs, func(a, b *report.Run) int { return cmp.Compare(a.Partitions, b.Partitions) })
+}
+
+// sentences returns those that are not empty.
+func sentences(all ...string) []string {
+	return slices.DeleteFunc(slices.Clone(all), func(s string) bool { return s == "" })
+}
+
+// conclude adds the answer to --target. smallest is nil if no count sustains it, which may be so although a run passed.
+func (c *scaleCommand) conclude(s *page.Scale, d *demand, smallest *report.Run, anyPassed bool) {
 	s.P99MS = milliseconds(c.P99)
-	s.Warning = cmp.Or(s.Warning, c.noiseWarning(s.Runs))
-	s.Warning = strings.TrimSpace(c.pauseWarning(s.Runs, smallest) + "\n" + s.Warning)
 
 	goal := fmt.Sprintf("%.10g messages/s with a p99 of at most %s", c.Target, c.P99)
 	switch {
 	case smallest != nil:
 		s.Conclusion = fmt.Sprintf("The smallest tested partition count that sustains %s is %d.", goal, smallest.Partitions)
-		s.Attributes = queueAttributes(smallest)
+		recommend(s, d, smallest)
 	case s.Runs[len(s.Runs)-1].Cut != "":
 		s.Conclusion = fmt.Sprintf("The test was aborted before it found a partition count that sustains %s.", goal)
+	case anyPassed:
+		s.Conclusion = fmt.Sprintf("No tested partition count sustains %s within the limits of a partition.", goal)
 	default:
 		s.Conclusion = fmt.Sprintf("No tested partition count sustains %s.", goal)
+	}
+
+	if len(d.within(s.Runs, 1)) == 0 {
+		s.Conclusion = strings.Join(sentences(s.Conclusion, d.hotGroup(), d.suggestion()), " ")
+	}
+}
+
+// recommend adds the attributes of a run's queue, and what a user must know about them.
+func recommend(s *page.Scale, d *demand, r *report.Run) {
+	s.Attributes = queueAttributes(r)
+	if d.known() {
+		s.Findings = append(s.Findings, fmt.Sprintf("With a partition count of %d, %s.", r.Partitions, d.busiest(r.Partitions)))
+	}
+	if most := roomToGrow(r); most > defaultPartitionLimit {
+		s.Findings = append(s.Findings, fmt.Sprintf("The attributes need a limits.partitions_per_queue of at least %d.", most))
 	}
 }
 
@@ -80,10 +129,23 @@ func (c *scaleCommand) noiseWarning(runs []*report.Run) string {
 	return ""
 }
 
-// queueAttributes returns the attributes of a run's queue in the syntax of the AWS CLI. It omits the maximum
-// of partitions, so that the queue can grow.
+// roomToGrow returns a maximum of partitions that allows whole rounds of splits, and is not below the default.
+// It stays within the default limit of a gateway if that leaves any room.
+func roomToGrow(r *report.Run) int {
+	most := 2 * r.Partitions
+	for most < max(defaultMaximum, defaultMaximumPerShard*min(r.Shards, r.Partitions)) {
+		most *= 2
+	}
+
+	if r.Partitions < defaultPartitionLimit {
+		return min(most, defaultPartitionLimit)
+	}
+	return most
+}
+
+// queueAttributes returns the attributes of a run's queue in the syntax of the AWS CLI.
 func queueAttributes(r *report.Run) string {
-	attributes := fmt.Sprintf("YdbMinActivePartitions=%d", r.Partitions)
+	attributes := fmt.Sprintf("YdbMinActivePartitions=%d,YdbMaxActivePartitions=%d", r.Partitions, roomToGrow(r))
 	if r.FIFO {
 		attributes = "FifoQueue=true," + attributes
 	}
@@ -96,9 +158,27 @@ func queueAttributes(r *report.Run) string {
 	return attributes
 }
 
+// result says in a few words whether a count sustains the load.
+func (c *scaleCommand) result(r *report.Run, d *demand) string {
+	shortfall := c.bounds().shortfall(r)
+	switch {
+	case shortfall != "":
+		return shortfall
+	case !d.fits(r.Partitions):
+		return "over the limit"
+	case d.utilization(r.Partitions) > tightShare:
+		return "no reserve"
+	}
+	return "ok"
+}
+
 // table returns the headings and a row for each run.
-func (c *scaleCommand) table(runs []*report.Run) [][]string {
+func (c *scaleCommand) table(runs []*report.Run, d *demand) [][]string {
 	rows := [][]string{{"partitions", "messages/s", "p99 ms", "result", "ratio to first", "client us/call", "errors", "violations", "connections"}}
+	if d.known() {
+		rows[0] = append(rows[0], "busiest partition")
+	}
+
 	for _, r := range runs {
 		ratio := 0.0
 		if first := runs[0].Figure(); first > 0 {
@@ -110,9 +190,17 @@ func (c *scaleCommand) table(runs []*report.Run) [][]string {
 			violations = r.Broken()
 		}
 
-		result := cmp.Or(c.bounds().shortfall(r), "ok")
+		var connections int
+		if r.Operations != nil { // The reports of earlier releases lack them.
+			connections = r.Operations.Connections
+		}
+
+		result := c.result(r, d)
 		row := fmt.Sprintf("%d\t%.0f\t%.1f\t%s\t%.2f\t%.1f\t%d\t%d\t%d", r.Partitions, r.Figure(), r.Operation().P99MS, result,
-			ratio, r.Client.CPUMicrosPerCall, r.TotalErrors(), violations, r.Operations.Connections)
+			ratio, r.Client.CPUMicrosPerCall, r.TotalErrors(), violations, connections)
+		if d.known() {
+			row += fmt.Sprintf("\t%.0f%% of limit", 100*d.utilization(r.Partitions))
+		}
 		rows = append(rows, strings.Split(row, "\t"))
 	}
 	return rows
@@ -127,7 +215,7 @@ func printScale(out io.Writer, s *page.Scale) error {
 		fmt.Fprintf(&b, "%s\t\n", strings.Join(row, "\t"))
 	}
 
-	for _, line := range []string{s.Warning, s.Conclusion} {
+	for _, line := range []string{strings.Join(s.Findings, "\n"), s.Warning, s.Conclusion} {
 		if line != "" {
 			fmt.Fprintf(&b, "\n%s\n", line)
 		}

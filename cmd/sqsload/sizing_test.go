@@ -13,6 +13,7 @@ import (
 func sized(partitions int, perSecond, p99 float64) *report.Run {
 	send := report.Call{Messages: int64(10 * perSecond), MessagesPerSecond: perSecond, CallsPerSecond: perSecond / 10, P99MS: p99}
 	return &report.Run{
+		Kind: report.Kind, Version: report.Version, Scenario: "life-batch",
 		Partitions: partitions, Most: partitions, FIFO: true, Rate: 300, BodyBytes: 1024, WriteSpeed: 1 << 20, Checked: true,
 		Operations:  &report.Operations{Target: 300, Due: 3000, Completed: 3000, Achieved: int64(perSecond)},
 		Measurement: report.Measurement{Seconds: 10, Calls: map[string]report.Call{"send": send, "receive": send}},
@@ -33,11 +34,11 @@ func TestSizing(t *testing.T) {
 	}{
 		{
 			runs: []*report.Run{sized(8, 3000, 10), sized(2, 1900, 10), sized(3, 3000, 101), sized(4, 3000, 99)},
-			end:  "is 4.\nCreate the queue with --attributes FifoQueue=true,YdbMinActivePartitions=4\n",
+			end:  "is 4.\nCreate the queue with --attributes FifoQueue=true,YdbMinActivePartitions=4,YdbMaxActivePartitions=16\n",
 		},
 		{runs: []*report.Run{noisy}, end: "may explain a missed p99.\n\nNo tested partition count sustains 3000 messages/s with a p99 of at most 100ms.\n"},
 		{runs: []*report.Run{lossy}, end: "No tested partition count sustains 3000 messages/s with a p99 of at most 100ms.\n"},
-		{runs: []*report.Run{sized(2, 3000, 10)}, end: "YdbMinActivePartitions=2\n", warned: true},
+		{runs: []*report.Run{sized(2, 3000, 10)}, end: "Try --partitions 4, where the busiest partition gets 88% of its write speed of 1 MiB/s.\n", warned: true},
 	} {
 		var out strings.Builder
 		err := printScale(&out, c.summarize(tc.runs))

@@ -19,9 +19,10 @@ type soakCommand struct {
 	Rate     float64       `group:"load" default:"100" help:"Messages per second. Each is sent, received and deleted."`
 	Kill     time.Duration `group:"server" name:"kill-every" default:"0s" help:"Kill and restart the server at this interval; 0s means never."`
 	FIFO     bool          `group:"queue" name:"fifo" help:"Use a FIFO queue."`
-	Fail     float64       `group:"load" default:"0.01" help:"Fraction of received messages to leave undeleted."`
-	Visible  time.Duration `group:"queue" name:"visibility" default:"30s" help:"Visibility timeout of the queue."`
-	HTML     string        `group:"output" name:"html" type:"path" placeholder:"FILE" help:"Write a self-contained HTML report with charts to this file."`
+	skewFlag
+	Fail    float64       `group:"load" default:"0.01" help:"Fraction of received messages to leave undeleted."`
+	Visible time.Duration `group:"queue" name:"visibility" default:"30s" help:"Visibility timeout of the queue."`
+	HTML    string        `group:"output" name:"html" type:"path" placeholder:"FILE" help:"Write a self-contained HTML report with charts to this file."`
 }
 
 // minKillInterval gives the server time to start between two kills.
@@ -47,6 +48,7 @@ func (c *soakCommand) Run(ctx context.Context, s *streams) error {
 		o.Duration = c.Duration
 		o.Rate = c.Rate
 		o.FIFO = c.FIFO
+		o.Skew = c.Skew
 		o.Fail = c.Fail
 		o.Source = topics.Source
 		o.Visibility = c.Visible

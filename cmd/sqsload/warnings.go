@@ -2,17 +2,19 @@ package main
 
 import (
 	"fmt"
-	"math"
+	"slices"
 	"strings"
 
+	"sqsgate/cmd/sqsload/internal/payload"
 	"sqsgate/cmd/sqsload/report"
+	"sqsgate/internal/human"
 )
 
 const (
-	// metadataBytes is the least that a message costs of the write speed, beside its body.
-	metadataBytes = 80
 	// quotaMargin is the multiple of its quota above which a partition is clearly not limited.
 	quotaMargin = 1.2
+	// tightShare is the utilization above which chance, or an error in the limit, can overload a partition.
+	tightShare = 0.95
 )
 
 // flawedRuns returns the verdict of each run that fell short, under its partition count.
@@ -27,28 +29,90 @@ func flawedRuns(runs []*report.Run) string {
 }
 
 // quotaWarning returns a warning if a partition of any run took clearly more than its write speed, and otherwise "".
-func quotaWarning(runs []*report.Run) string {
+func (d *demand) quotaWarning(runs []*report.Run) string {
 	for _, r := range runs {
-		if r.WriteSpeed == 0 || r.Seconds == 0 {
-			continue
-		}
-
-		partitions := float64(r.Most * max(r.Queues, 1))
-		written := float64(r.Calls["send"].Messages) * (meanBody(r) + metadataBytes) / partitions
-		quota := float64(r.WriteSpeed) * (r.Seconds + 1) // A partition may take a burst of one second.
-		if written > quotaMargin*quota {
-			return fmt.Sprintf("Warning: a partition took %.1f times its write speed, so this server does not enforce the quota, and a cluster needs more partitions. "+
-				"Start the server with --topicd-profile cloud.", written/r.Seconds/float64(r.WriteSpeed))
+		if times := d.overQuota(r); times > 0 {
+			return fmt.Sprintf("Warning: a partition took %.1f times its write speed, so this server does not enforce the quota, as a cluster does. "+
+				"Start the server with --topicd-profile cloud.", times)
 		}
 	}
 	return ""
 }
 
-// meanBody returns the mean of a run's log-uniform body sizes.
-func meanBody(r *report.Run) float64 {
-	least, most := float64(r.BodyLeast), float64(r.BodyBytes)
-	if least == 0 {
-		return most
+// overQuota returns the multiple of its write speed that a run's busiest partition took, or 0 if a quota may have limited it.
+func (d *demand) overQuota(r *report.Run) float64 {
+	if r.WriteSpeed == 0 || r.Seconds == 0 || r.Partitions == 0 {
+		return 0
 	}
-	return (most - least) / math.Log(most/least)
+
+	accepted := float64(r.Calls["send"].Messages)
+	tried := accepted
+	if o := r.Operations; o != nil && (r.Rate > 0 || r.TotalErrors() > 0) {
+		tried = max(tried, float64(o.Due-o.NeverStarted)*payload.Messages(r.Scenario))
+	}
+
+	// All messages that were rejected or still waited may have been for the busiest partition.
+	busiest := d.shares[r.Partitions]*tried - (tried - accepted)
+	average := accepted / float64(r.Partitions*max(r.Queues, 1))
+	quotaSeconds := max(busiest, average) * messageBytes(r) / float64(r.WriteSpeed)
+	if quotaSeconds <= quotaMargin*(r.Seconds+1) { // A partition may take a burst of one second.
+		return 0
+	}
+	return quotaSeconds / r.Seconds
+}
+
+// burstWarning returns a warning if a run met its bounds although its load exceeds a partition's limit.
+func (d *demand) burstWarning(passed []*report.Run) string {
+	for _, r := range slices.Backward(passed) {
+		if d.fits(r.Partitions) || d.overQuota(r) > 0 {
+			continue
+		}
+
+		cause := "Only the burst allowance carried this short run"
+		if d.byBytes {
+			cause += ", unless the server does not enforce that speed"
+		}
+		return fmt.Sprintf("Warning: a partition count of %d met the bounds, but %s. %s.", r.Partitions, d.busiest(r.Partitions), cause)
+	}
+	return ""
+}
+
+// reserveWarning returns a warning if the smallest count that passed within its limit is close to that limit.
+func (d *demand) reserveWarning(passed []*report.Run) string {
+	r := fewestPartitions(d.within(passed, 1))
+	if r == nil || d.utilization(r.Partitions) <= tightShare {
+		return ""
+	}
+	return fmt.Sprintf("Warning: a partition count of %d has almost no reserve, so the burst allowance may have carried its run. Prefer a higher count.", r.Partitions)
+}
+
+// deliveryWarning returns a warning if receivers cannot keep up with the busiest group in any run. A group with a
+// small share can fall behind without missing a bound.
+func (d *demand) deliveryWarning(runs []*report.Run) string {
+	if d.group == nil || d.rate == 0 {
+		return ""
+	}
+
+	// The next receive of a group overlaps with the delete that unblocks it.
+	most := 0.0
+	for _, r := range runs {
+		if ms := r.Calls["delete"].P50MS; ms > 0 {
+			most = max(most, payload.Messages(r.Scenario)/(r.Work+ms/1000))
+		}
+	}
+	if most == 0 || d.group.Messages <= most {
+		return ""
+	}
+	return fmt.Sprintf("Warning: the busiest group falls behind, and more partitions cannot help. It has one receiver at a time, "+
+		"and the time to process and delete allows about %.1f of its %.1f messages/s.", most, d.group.Messages)
+}
+
+// probeWarning returns a warning if the last run notes a failed probe.
+func probeWarning(runs []*report.Run) string {
+	for _, note := range runs[len(runs)-1].Notes {
+		if strings.HasPrefix(note, unknownRateNote) {
+			return "Warning: the burst allowance may have carried a short run. " + human.Line(note)
+		}
+	}
+	return ""
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"sqsgate/cmd/sqsload/internal/payload"
 	"sqsgate/cmd/sqsload/series"
 	"sqsgate/cmd/sqsload/sqs"
 )
@@ -60,7 +61,7 @@ type Options struct {
 	Keep   bool   // keep queues with random names
 	FIFO   bool
 	Groups int // of each FIFO queue, default 1000
-	// Skew is the exponent of a Zipf distribution over the groups, above 1; 0: all
+	// Skew is the exponent of a Zipf distribution over the groups, up to 10; 0: all
 	// groups have the same share.
 	Skew       float64
 	Partitions int // sqsgate only: initial number of active partitions; 0 = the server's default
@@ -178,12 +179,12 @@ func (o Options) withTopics() Options {
 
 // batch is how many messages one call carries.
 func (o *Options) batch() int {
-	switch o.Scenario {
-	case SendBatch, LifeBatch, Drain, Backlog, Mixed:
-		return batchSize
-	case Send, Life, Soak, HotKey:
-	}
-	return 1
+	return int(payload.Messages(string(o.Scenario)))
+}
+
+// sqsRate is the part of Rate that the topic writers leave to the connections.
+func (o *Options) sqsRate() float64 {
+	return o.Rate * (float64(o.Connections) / float64(o.Connections+o.TopicWriters))
 }
 
 // fills reports whether the scenario fills the queue before it is measured.

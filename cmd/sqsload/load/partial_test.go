@@ -35,16 +35,16 @@ func TestVerdictCountsAcceptedEntries(t *testing.T) {
 		options Options
 		want    string
 	}{
-		"no sends":     {accepting("SendMessageBatch", 0), Options{Scenario: SendBatch}, "0"},
-		"some sends":   {accepting("SendMessageBatch", 3), Options{Scenario: SendBatch, Warmup: time.Second}, "0.6"},
-		"some deletes": {accepting("DeleteMessageBatch", 8), Options{Scenario: LifeBatch}, "1.6"},
+		"no sends":     {accepting("SendMessageBatch", 0), Options{Scenario: SendBatch}, "0 of 20 messages/s (0"},
+		"some sends":   {accepting("SendMessageBatch", 3), Options{Scenario: SendBatch, Warmup: time.Second}, "6 of 20 messages/s (0.6"},
+		"some deletes": {accepting("DeleteMessageBatch", 8), Options{Scenario: LifeBatch}, "16 of 20 messages/s (1.6"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			tc.options.Rate = 2
 			tc.options.Connections = 1
 			r := runOn(t, tc.server, tc.options)
 
-			want := "Target rate MISSED: " + tc.want + " of 2 operations/s"
+			want := "Target rate MISSED: " + tc.want + " of 2 operations/s)"
 			if got := r.Verdict().Rate; got != want {
 				t.Errorf("%q, want %q", got, want)
 			}

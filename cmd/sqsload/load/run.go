@@ -154,6 +154,7 @@ func (r *run) measure(ctx context.Context, queue string) (*report.Run, error) {
 	sampling.stop()
 
 	results(out)
+	out.BusiestGroup = opts.busiestGroup(out)
 	out.ForeignDeleted = r.foreignDeleted.Load()
 	whole := out.Cut == ""
 	out.Series = r.series.Series()
@@ -194,7 +195,7 @@ func (r *run) load(ctx context.Context, queue string) (results func(*report.Run)
 
 	cancelled := make(chan time.Time, 1)
 	stopWatching := context.AfterFunc(loading, func() { cancelled <- time.Now() })
-	pace := &pacer{start: start, rate: o.Rate * (float64(o.Connections) / float64(o.Connections+o.TopicWriters))}
+	pace := &pacer{start: start, rate: o.sqsRate()}
 	r.phase(loading, pace, w.to, func(worker *worker) func(time.Time) bool {
 		worker.meter.begin(w)
 		return worker.operate

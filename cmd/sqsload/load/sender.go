@@ -4,6 +4,7 @@ import (
 	"strconv"
 	"time"
 
+	"sqsgate/cmd/sqsload/internal/groups"
 	"sqsgate/cmd/sqsload/ledger"
 	"sqsgate/cmd/sqsload/sqs"
 )
@@ -14,17 +15,11 @@ func (w *worker) group() int {
 	o := &w.run.options
 	g := 0
 	if w.skewed != nil {
-		g = int(w.skewed.Uint64())
+		g = int(w.skewed())
 	} else {
 		g = (w.index + w.seq*o.Connections) % o.Groups
 	}
-	if o.shared() {
-		g = o.Instance - 1 + g/o.Instances*o.Instances
-		if g >= o.Groups {
-			g = o.Instance - 1
-		}
-	}
-	return w.at*o.Groups + g
+	return w.at*o.Groups + groups.Own(g, o.Groups, o.Instance, o.Instances)
 }
 
 // hot reports whether a message is in a hot group, which is each process's first group in the queue.
@@ -66,7 +61,7 @@ func (w *worker) prepare(due time.Time, n int) {
 		w.seq++
 		m := sqs.Outgoing{Body: w.cut(func(b []byte) []byte { return w.run.bodies.append(b, id, due) })}
 		if o.FIFO {
-			m.Group = w.cut(func(b []byte) []byte { return appendGroup(b, id.Group) })
+			m.Group = w.cut(func(b []byte) []byte { return groups.AppendID(b, id.Group) })
 			m.Deduplication = w.cut(func(b []byte) []byte {
 				b = strconv.AppendInt(append(append(b, w.run.name...), '-'), int64(id.Producer), 10)
 				return strconv.AppendInt(append(b, '-'), int64(id.Seq), 10)
@@ -75,10 +70,6 @@ func (w *worker) prepare(due time.Time, n int) {
 		w.ids = append(w.ids, id)
 		w.outgoing = append(w.outgoing, m)
 	}
-}
-
-func appendGroup(b []byte, group int) []byte {
-	return strconv.AppendInt(append(b, 'g'), int64(group), 10)
 }
 
 func (w *worker) cut(make func([]byte) []byte) []byte {

@@ -1,6 +1,7 @@
 package load
 
 import (
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -26,6 +27,28 @@ func TestSkew(t *testing.T) {
 			t.Errorf("%d of %d are of the hot group", hot, len(server.deleted))
 		}
 	})
+}
+
+// The report states what the busiest group really gets. The three groups weigh 6, 3 and 2.
+func TestMildSkew(t *testing.T) {
+	server := &fake{fifo: true}
+	r := runOn(t, server, Options{Scenario: LifeBatch, FIFO: true, Groups: 3, Skew: 1, Rate: 5.5, Connections: 1, Seed: 1})
+
+	const want = "The busiest group gets 54.5% of the messages: 30 messages/s and 2.34 KiB/s."
+	var out strings.Builder
+	if err := r.Text(&out); err != nil || !strings.Contains(out.String(), want) {
+		t.Errorf("%v; want %q:\n%s", err, want, &out)
+	}
+
+	hot := 0
+	for _, m := range server.deleted {
+		if m.group == "g0" {
+			hot++
+		}
+	}
+	if hot < 270 || hot > 330 {
+		t.Errorf("the busiest group had %d messages in ten seconds", hot)
+	}
 }
 
 // A backlog shrinks while sends go on.

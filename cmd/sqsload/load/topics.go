@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"sqsgate/cmd/sqsload/internal/groups"
 	"sqsgate/cmd/sqsload/ledger"
 	"sqsgate/cmd/sqsload/report"
 	"sqsgate/cmd/sqsload/sqs"
@@ -255,7 +256,7 @@ func (t *topicSide) writeAll(ctx context.Context, w TopicWriter, producer int, c
 	o := &t.run.options
 	timer := time.NewTimer(0)
 	defer timer.Stop()
-	groups := o.Queues*o.Groups + (producer-o.connectionLimit)*writerGroups
+	firstGroup := o.Queues*o.Groups + (producer-o.connectionLimit)*writerGroups
 	var ids []ledger.ID
 	for seq := 0; ; {
 		due, ok := t.pace.next(ctx, timer, end)
@@ -275,11 +276,11 @@ func (t *topicSide) writeAll(ctx context.Context, w TopicWriter, producer int, c
 		messages := make([]TopicMessage, 0, batchSize) // the writer may keep them
 		ids = ids[:0]
 		for range batchSize {
-			id := ledger.ID{Producer: producer, Seq: seq, Group: groups + seq%writerGroups}
+			id := ledger.ID{Producer: producer, Seq: seq, Group: firstGroup + seq%writerGroups}
 			seq++
 			one := TopicMessage{Body: t.run.bodies.append(nil, id, due)}
 			if o.FIFO {
-				one.Group = string(appendGroup(nil, id.Group))
+				one.Group = string(groups.AppendID(nil, id.Group))
 			}
 			messages = append(messages, one)
 			ids = append(ids, id)

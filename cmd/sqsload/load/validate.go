@@ -44,8 +44,8 @@ func (o *Options) validateQueues() error {
 		return fmt.Errorf("partitions: want 0 <= --partitions <= --partitions-max, not %d and %d", o.Partitions, o.MaxPartitions)
 	case o.Shards < 0:
 		return fmt.Errorf("shards: want at least 0, not %d", o.Shards)
-	case o.Skew != 0 && !(o.Skew > 1 && o.Skew <= 10):
-		return fmt.Errorf("skew: want above 1 and at most 10, not %g", o.Skew)
+	case !(o.Skew >= 0 && o.Skew <= 10):
+		return fmt.Errorf("skew: want 0 to 10, not %g", o.Skew)
 	case o.Skew != 0 && !o.FIFO:
 		return errors.New("skew: only a FIFO queue has groups (--fifo)")
 	case !o.FIFO && o.Groups != 0:

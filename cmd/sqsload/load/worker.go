@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"sqsgate/cmd/sqsload/internal/groups"
 	"sqsgate/cmd/sqsload/ledger"
 	"sqsgate/cmd/sqsload/sqs"
 )
@@ -31,15 +32,15 @@ type worker struct {
 	timer    *time.Timer
 	random   *rand.Rand
 
-	until         time.Time   // end of the phase
-	at            int         // index of the current queue
-	seq           int         // of the next message
-	got           int         // messages in the last receive
-	emptyReceives int         // consecutive empty receives
-	owed          int         // messages this worker sent minus those it received
-	surplus       int         // redelivered or unconfirmed messages in the last receive; counted only with a rate
-	unreceived    map[int]int // by queue, the messages that scheduled cycles have left to later ones
-	skewed        *rand.Zipf
+	until         time.Time     // end of the phase
+	at            int           // index of the current queue
+	seq           int           // of the next message
+	got           int           // messages in the last receive
+	emptyReceives int           // consecutive empty receives
+	owed          int           // messages this worker sent minus those it received
+	surplus       int           // redelivered or unconfirmed messages in the last receive; counted only with a rate
+	unreceived    map[int]int   // by queue, the messages that scheduled cycles have left to later ones
+	skewed        func() uint64 // draws a group; nil without a skew
 	backoff       time.Duration // after failures
 	idlePause     time.Duration // after an empty short poll
 	ids           []ledger.ID   // this run's messages in the last send or receive
@@ -62,7 +63,7 @@ func newWorker(r *run, index int) *worker {
 	w.timer.Stop()
 	w.random = r.newRand(w.producer)
 	if o.Skew > 0 {
-		w.skewed = rand.NewZipf(w.random, o.Skew, 1, uint64(o.Groups-1))
+		w.skewed = groups.NewZipf(w.random, o.Skew, o.Groups)
 	}
 	return w
 }

@@ -22,6 +22,7 @@ type chart struct {
 	Counts  bool   `json:"counts,omitempty"`  // the horizontal axis is the number of partitions
 	Axis    string `json:"axis,omitempty"`    // the label of the horizontal axis, if each of its values is a run
 	Whole   bool   `json:"whole,omitempty"`   // the vertical axis is 0 to 100
+	Wide    bool   `json:"wide,omitempty"`    // the chart spans the page
 }
 
 type line struct {
@@ -30,6 +31,9 @@ type line struct {
 	Dashed bool   `json:"dashed,omitempty"`
 	Values []num  `json:"values"`
 	Parts  []num  `json:"parts,omitempty"`
+	// Target and Count select a neutral color. Count is the number of partitions, which has its own axis.
+	Target bool `json:"target,omitempty"`
+	Count  bool `json:"count,omitempty"`
 	// Bridged lists the indexes of the gaps that are only times of another run. The line passes through them.
 	Bridged []int `json:"bridged,omitempty"`
 }

@@ -33,8 +33,9 @@ func (d difference) Percent() string { return fmt.Sprintf("%+.1f %%", d.Change) 
 
 func compare(a, b *report.Run) *comparison {
 	sameMessages := a.Scenario == b.Scenario && a.FIFO == b.FIFO && a.BodyBytes == b.BodyBytes
+	sameGroups := a.Groups == b.Groups && a.Skew == b.Skew
 	samePace := a.Connections == b.Connections && a.Rate == b.Rate
-	c := &comparison{Same: sameMessages && samePace}
+	c := &comparison{Same: sameMessages && sameGroups && samePace}
 	type metric struct {
 		name, unit string
 		of         func(series.Point) float64

@@ -104,7 +104,12 @@ func charts(runs []*report.Run) (out []*chart) {
 		out = append(out, c)
 		return c
 	}
-	add("rate", "Throughput", "messages/s", (*timeline).rates)
+	rate := add("rate", "Throughput", "messages/s", (*timeline).throughput)
+	rate.Wide = true
+	if !slices.ContainsFunc(rate.Lines, func(l line) bool { return l.Count }) {
+		rate.Note = "The number of partitions is unknown. To record it, run the load with --admin or --topic."
+	}
+
 	for _, t := range all {
 		for _, c := range []*chart{t.tree(), t.shares()} {
 			c.ID += fmt.Sprint(len(out))

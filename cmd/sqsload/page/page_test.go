@@ -122,7 +122,7 @@ func TestStrangeRuns(t *testing.T) {
 			t.Error("the data of the page is no JSON")
 		}
 	}
-	if c := newTimeline(many, "", false).tree(); len(c.Lines) != maxLines || !strings.Contains(c.Note, "941 more") {
+	if c := newTimeline(many, "", false).tree(); len(c.Lines) != maxLines || !strings.Contains(c.Note, "749 more") {
 		t.Errorf("%d lines; %q", len(c.Lines), c.Note)
 	}
 }
@@ -183,7 +183,7 @@ func TestMissedRateIsNotGreen(t *testing.T) {
 
 	html := render(t, r)
 	head, _, _ := strings.Cut(html, "<main>")
-	if !strings.Contains(head, `"verdict bad"`) || !strings.Contains(head, "MISSED: 66 of 130") {
+	if !strings.Contains(head, `"verdict bad"`) || !strings.Contains(head, "MISSED: 660 of 1300 messages/s") {
 		t.Error("the missed rate is not on top")
 	}
 	if strings.Contains(html, ">life") {
@@ -249,7 +249,7 @@ func TestPauseIsAGap(t *testing.T) {
 func TestRamp(t *testing.T) {
 	step := func(partitions int, rate, achieved float64) *report.Run {
 		r := &report.Run{Partitions: partitions, Rate: rate}
-		r.Calls = map[string]report.Call{"life": {CallsPerSecond: achieved, P99MS: 7}}
+		r.Calls = map[string]report.Call{"life": {MessagesPerSecond: achieved, P99MS: 7}}
 		r.Result = &report.Result{P99BoundMS: 50}
 		return r
 	}

@@ -11,7 +11,8 @@ import (
 )
 
 // maxLines limits the lines of a chart. A note gives the number of omitted partitions.
-const maxLines = 64
+// A queue that grows from one partition to 128 has had 255.
+const maxLines = 256
 
 // tree shows each partition as a band whose height is its share of the key range. The bands are stacked in
 // the order of their keys, so children take the place of their parent.

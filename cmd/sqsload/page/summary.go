@@ -11,6 +11,7 @@ import (
 type summary struct {
 	Class       string // of the conclusions
 	Conclusions []string
+	Findings    []string
 	Warning     string
 	Attributes  string
 
@@ -19,6 +20,9 @@ type summary struct {
 	Table [][]string
 	Parts []part
 }
+
+// LoadLine describes the load of all runs.
+func (s *summary) LoadLine() string { return loadLine(s.First) }
 
 // part is the verdict of one run.
 type part struct {
@@ -41,11 +45,15 @@ func overallClass(runs []*report.Run, warning string) string {
 
 // countLabel names the partition count that a run asked for.
 func countLabel(r *report.Run) string {
-	switch r.Partitions {
-	case 0:
+	if r.Partitions == 0 {
 		return "Default partitions"
-	case 1:
+	}
+	return partitionCount(r.Partitions)
+}
+
+func partitionCount(n int) string {
+	if n == 1 {
 		return "1 partition"
 	}
-	return fmt.Sprintf("%d partitions", r.Partitions)
+	return fmt.Sprintf("%d partitions", n)
 }

@@ -1,6 +1,7 @@
 package page
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -15,7 +16,9 @@ import (
 type timeline struct {
 	suffix string // of labels, where there are two runs
 	dashed bool
-	shared bool // with other processes
+	shared bool    // with other processes
+	target float64 // messages per second; 0 without one
+	fixed  int     // the number of partitions if it cannot change, and otherwise 0
 	points []series.Point
 	x      []num
 	marks  []mark
@@ -23,7 +26,10 @@ type timeline struct {
 }
 
 func newTimeline(r *report.Run, suffix string, dashed bool) *timeline {
-	t := &timeline{suffix: suffix, dashed: dashed, shared: r.Instances > 0, s: r.Series}
+	t := &timeline{suffix: suffix, dashed: dashed, shared: r.Instances > 0, target: targetMessages(r), s: r.Series}
+	if r.Partitions == r.Most {
+		t.fixed = r.Partitions
+	}
 	if t.s == nil {
 		t.s = &series.Series{}
 	}
@@ -89,6 +95,30 @@ func (t *timeline) rates() (lines []line) {
 		}
 	}
 	return lines
+}
+
+// throughput returns the rates, with the target and the number of partitions if those are known.
+func (t *timeline) throughput() []line {
+	lines := t.rates()
+	if t.target > 0 {
+		target := t.line("target", 0, func(series.Point) num { return num(t.target) })
+		target.Target = true
+		lines = append(lines, target)
+	}
+
+	if t.fixed > 0 || len(t.s.Tree) > 0 {
+		count := t.line("partitions", 0, t.partitions)
+		count.Count = true
+		lines = append(lines, count)
+	}
+	return lines
+}
+
+func (t *timeline) partitions(p series.Point) num {
+	if n := cmp.Or(t.fixed, p.ActivePartitions()); n > 0 {
+		return num(n)
+	}
+	return gap()
 }
 
 // latencies returns one line per percentile, with gaps where nothing was timed.

@@ -16,6 +16,8 @@ type runView struct {
 	*report.Run
 	Suffix   string
 	Class    string // of the verdict: good, bad, open
+	Headline string // the throughput, unless Load.Rate states it
+	LoadLine string
 	Verdict  string // whether the messages were intact
 	Load     report.Verdict
 	Slow     bool // the latency bound was missed
@@ -101,6 +103,8 @@ func newRunView(run *report.Run, suffix string) runView {
 			view.Notes = append(view.Notes, "Some partition statistics could not be read: "+run.Series.PartitionsError)
 		}
 	}
+	view.Headline = headline(view)
+	view.LoadLine = loadLine(run)
 	view.Settings = settings(run)
 	return view
 }

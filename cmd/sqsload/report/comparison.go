@@ -128,5 +128,13 @@ func (c *Comparison) Text(w io.Writer) error {
 		fmt.Fprintf(t, "%s\t%.3f\t%s\t%s\t%.3f\t%.3f\t\n", r.Name, r.Mean, low, high, r.Least, r.Most)
 	}
 	b.WriteString(align(t.String()))
+
+	if n := len(c.Rounds); n > 0 {
+		for side, r := range c.Rounds[n-1] {
+			if r.BusiestGroup != nil {
+				fmt.Fprintf(&b, "Round %d of %s: %s\n", n, c.Names[side], r.BusiestGroup)
+			}
+		}
+	}
 	return printText(w, b.String())
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"sqsgate/cmd/sqsload/internal/groups"
 	"sqsgate/cmd/sqsload/ledger"
 	"sqsgate/cmd/sqsload/series"
 )
@@ -34,6 +35,7 @@ func Merge(runs []*Run) (*Run, error) {
 	out.Operations = joinOperations(runs)
 	var results []ledger.Result
 	var traces [][]ledger.Trace
+	var busiest []*groups.Busiest
 	var cuts []string
 	for i, r := range runs {
 		name := fmt.Sprintf("report %d", i+1)
@@ -49,7 +51,9 @@ func Merge(runs []*Run) (*Run, error) {
 		out.Readers = append(out.Readers, r.Readers...)
 		results = append(results, r.Ledger)
 		traces = append(traces, r.Traces)
+		busiest = append(busiest, r.BusiestGroup)
 	}
+	out.BusiestGroup = groups.Join(busiest)
 	out.Cut = strings.Join(cuts, "; ")
 	var err error
 	if out.Measurement, err = measurements(runs); err != nil {

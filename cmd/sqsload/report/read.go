@@ -15,6 +15,40 @@ const maxReport = 256 << 20
 // Read reads the report of one run. The error names the file and what is wrong
 // with it.
 func Read(path string) (*Run, error) {
+	runs, list, err := ReadRuns(path)
+	if err != nil {
+		return nil, err
+	}
+	if list {
+		return nil, fmt.Errorf("reading %s: %w; those of scale and ramp cannot be compared or merged", path, errForeign)
+	}
+	return runs[0], nil
+}
+
+// ReadRuns reads the report of one run, or the list of runs that scale and ramp write. It returns at least one run.
+func ReadRuns(path string) (runs []*Run, list bool, err error) {
+	data, err := readFile(path)
+	if err != nil {
+		return nil, false, err
+	}
+
+	var parts []json.RawMessage
+	list = json.Unmarshal(data, &parts) == nil && len(parts) > 0
+	if !list {
+		parts = []json.RawMessage{data}
+	}
+
+	for _, part := range parts {
+		r, err := parse(part)
+		if err != nil {
+			return nil, false, fmt.Errorf("reading %s: %w", path, err)
+		}
+		runs = append(runs, r)
+	}
+	return runs, list, nil
+}
+
+func readFile(path string) ([]byte, error) {
 	f, err := os.Open(path)
 	if err != nil {
 		return nil, fmt.Errorf("reading a report: %w", err)
@@ -26,11 +60,7 @@ func Read(path string) (*Run, error) {
 	if len(data) > maxReport {
 		return nil, fmt.Errorf("reading %s: more than %d MiB", path, maxReport>>20)
 	}
-	r, err := parse(data)
-	if err != nil {
-		return nil, fmt.Errorf("reading %s: %w", path, err)
-	}
-	return r, nil
+	return data, nil
 }
 
 // ReadAll reads several reports.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"sqsgate/cmd/sqsload/internal/groups"
 	"sqsgate/cmd/sqsload/ledger"
 	"sqsgate/cmd/sqsload/series"
 )
@@ -50,6 +51,10 @@ type Run struct {
 	Operations     *Operations `json:"operations,omitempty"`        // nil in the reports of earlier releases
 	ForeignDeleted int64       `json:"foreign_deleted,omitempty"`   // deleted messages that the run did not send
 	WriteSpeed     int64       `json:"write_speed_bytes,omitempty"` // of a partition, per second; known only with Partitions
+
+	BusiestGroup *groups.Busiest `json:"busiest_group,omitempty"` // nil for a standard queue, and in the reports of earlier releases
+	// MessageRate is the messages per second that a FIFO partition accepted when scale measured it. It is 0 if no limit was found.
+	MessageRate float64 `json:"partition_message_rate,omitempty"`
 
 	Result  *Result `json:"verdict,omitempty"`         // nil if the command has no bounds
 	Overall *Result `json:"overall_verdict,omitempty"` // on all runs of ramp or scale; only in the last

@@ -14,6 +14,9 @@ func (r *Run) Text(w io.Writer) error {
 	if r.FIFO {
 		kind = fmt.Sprintf("FIFO, %d groups", r.Groups)
 	}
+	if r.Skew > 0 {
+		kind += fmt.Sprintf(", skew %g", r.Skew)
+	}
 	pace := "as fast as possible"
 	if r.Rate > 0 {
 		pace = fmt.Sprintf("target %g operations/s", r.Rate)
@@ -39,6 +42,9 @@ func (r *Run) Text(w io.Writer) error {
 
 	fmt.Fprintf(&b, "\n%s on %s (%s), %s connections, %s byte bodies, %s, %.1f s measured\n",
 		ShownName(r.Scenario), r.queues(), kind, r.connections(), r.Bodies(), pace, r.Seconds)
+	if r.BusiestGroup != nil {
+		fmt.Fprintln(&b, r.BusiestGroup)
+	}
 	fmt.Fprintf(&b, "%s, %s\n\n", r.Machine, r.usage())
 
 	t := new(strings.Builder)

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"sqsgate/cmd/sqsload/internal/course"
+	"sqsgate/cmd/sqsload/internal/payload"
 )
 
 const (
@@ -38,10 +39,10 @@ func (r *Run) Verdict() Verdict {
 		slow := done+1 < reachedShare*expected       // One operation may straddle the end.
 		partial := min(o.Partial, float64(o.Failed)) // The rest was due in the warm-up.
 		incomplete := float64(o.Completed+o.Interrupted)+partial < reachedShare*float64(o.Due)
-		v.judge(achieved, o.Target, slow || incomplete || r.receivesLag())
+		v.judge(r.rates(achieved, o.Target), slow || incomplete || r.receivesLag())
 	case o == nil && r.Rate > 0 && r.Topic == nil && r.Operation().CallsPerSecond > 0:
 		achieved := r.Operation().CallsPerSecond
-		v.judge(achieved, r.Rate, achieved < reachedShare*r.Rate)
+		v.judge(r.rates(achieved, r.Rate), achieved < reachedShare*r.Rate)
 	}
 
 	if o != nil {
@@ -67,7 +68,7 @@ func (r *Run) Verdict() Verdict {
 	return v
 }
 
-func (v *Verdict) judge(achieved, target float64, missed bool) {
+func (v *Verdict) judge(rates string, missed bool) {
 	result := "reached"
 	if missed {
 		result = "MISSED"
@@ -75,7 +76,23 @@ func (v *Verdict) judge(achieved, target float64, missed bool) {
 
 	v.Missed = missed
 	v.Flawed = missed
-	v.Rate = fmt.Sprintf("Target rate %s: %g of %g operations/s", result, rounded(achieved), rounded(target))
+	v.Rate = fmt.Sprintf("Target rate %s: %s", result, rates)
+}
+
+// rates compares two rates of operations in messages per second. It adds the operations if they differ, because
+// --rate counts those.
+func (r *Run) rates(achieved, target float64) string {
+	operations := fmt.Sprintf("%g of %g operations/s", rounded(achieved), rounded(target))
+	if r.Scenario == "drain" { // A receive need not return a full batch.
+		return fmt.Sprintf("%.10g messages/s (%s)", rounded(r.Figure()), operations)
+	}
+
+	batch := payload.Messages(r.Scenario)
+	messages := fmt.Sprintf("%.10g of %.10g messages/s", rounded(achieved*batch), rounded(target*batch))
+	if batch == 1 {
+		return messages
+	}
+	return fmt.Sprintf("%s (%s)", messages, operations)
 }
 
 // rounded keeps the decimals of low rates only.

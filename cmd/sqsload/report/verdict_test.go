@@ -19,7 +19,7 @@ func TestMergedVerdictComesFirst(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	const want = `Target rate MISSED: 10 of 20 operations/s
+	const want = `Target rate MISSED: 10 of 20 messages/s
 check: nothing lost, duplicated, out of order or corrupt
 Limit: sqsload's CPU. It used 90% of its cores; spread the load with --instance.
 200 operations were due: 100 completed, 0 failed, 0 timed out, 100 never started.
@@ -49,7 +49,7 @@ func TestMergedVerdictCountsAcceptedEntries(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	if v := r.Verdict(); v.Rate != "Target rate reached: 19.6 of 20 operations/s" || !v.Flawed {
+	if v := r.Verdict(); v.Rate != "Target rate reached: 19.6 of 20 messages/s" || !v.Flawed {
 		t.Errorf("%+v", v)
 	}
 }

@@ -1,0 +1,84 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"time"
+
+	"sqsgate/cmd/sqsload/internal/course"
+	"sqsgate/cmd/sqsload/internal/payload"
+	"sqsgate/cmd/sqsload/load"
+	"sqsgate/cmd/sqsload/report"
+)
+
+const (
+	probeDuration  = 8 * time.Second
+	probeBodyBytes = 80
+	// probeFactor is how much more the probe offers than a partition needs. That uses up a burst within a second.
+	probeFactor = 3
+	// minProbeRate, in messages per second, finds the default limit also for a light load.
+	minProbeRate = 2000
+
+	// unknownRateNote begins the note of a probe that failed.
+	unknownRateNote = "The message rate of a partition was not measured"
+)
+
+// probe stores the message rate of a FIFO partition in the runs of a load with a rate. The limit must be
+// measured, because both the gateway and the cluster have one, and no attribute states either.
+// A failed probe only leaves a note, unless the command was interrupted.
+func (c *scaleCommand) probe(ctx context.Context, s *streams, o load.Options, runs []*report.Run) error {
+	last := runs[len(runs)-1]
+	if !last.FIFO || offered(last) == 0 || last.WriteSpeed == 0 || last.Cut != "" {
+		return nil
+	}
+
+	if !c.Quiet {
+		_, _ = fmt.Fprintf(s.live, "Measuring the message rate of one partition for %s.\n", probeDuration) // Progress output is best effort.
+	}
+	rate, err := measureMessageRate(ctx, probeOptions(o, last))
+	for _, r := range runs {
+		r.MessageRate = rate
+	}
+	if err == nil {
+		return nil
+	}
+
+	last.Notes = append(last.Notes, fmt.Sprintf("%s: %v.", unknownRateNote, err))
+	if ctx.Err() != nil {
+		return fmt.Errorf("measuring the message rate: %w", err)
+	}
+	return nil
+}
+
+// probeOptions returns a load of small messages that exceeds any message rate that could limit r.
+func probeOptions(o load.Options, r *report.Run) load.Options {
+	needed := min(offered(r), float64(r.WriteSpeed)/messageBytes(r))
+	return load.Options{
+		Endpoint:   o.Endpoint,
+		Signer:     o.Signer,
+		Timeout:    o.Timeout,
+		Messages:   o.Messages,
+		Scenario:   load.SendBatch,
+		FIFO:       true,
+		Partitions: 1,
+		BodyBytes:  probeBodyBytes,
+		Duration:   probeDuration,
+		Rate:       max(probeFactor*needed, minProbeRate) / payload.Messages(string(load.SendBatch)),
+	}
+}
+
+// measureMessageRate returns the messages per second to which the server limits a load, or 0 if it accepts all.
+func measureMessageRate(ctx context.Context, o load.Options) (float64, error) {
+	r, err := load.Run(ctx, o)
+	switch {
+	case err != nil:
+		return 0, err
+	case r.Seconds < o.Duration.Seconds()-1:
+		return 0, errors.New("--messages is too low for that")
+	case r.Calls["send"].Messages == 0 || r.TotalErrors() > r.Errors["send: RequestThrottled"]:
+		return 0, errors.New("sends failed or got no response")
+	}
+	return math.Round(course.Ceiling(course.Measured(r.Series, r.Seconds), offered(r))), nil
+}
