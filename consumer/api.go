@@ -70,6 +70,9 @@ type Spec struct {
 	FlatJournal bool
 	// IDSalt is the salt of the topic's message IDs; see codec.SaltedMessageID.
 	IDSalt uint64
+	// MayBeForeign means that another application may be reading with the consumer. Counts and overviews then never
+	// open the queue.
+	MayBeForeign bool
 	// Shard selects one of the queue's Shards key ranges. With at most one shard, the Spec names the whole queue.
 	Shard, Shards int
 	// MaxPartitions is how many active partitions the topic may get, or 0. It sizes a new journal, unless the topic has more.

@@ -100,16 +100,20 @@ func (q *Queue) sum(ctx context.Context, owners []*owner, partitions map[int64]*
 		s.addTally(id, t)
 	}
 	for id, p := range partitions {
-		if tallies[id] != nil {
-			continue
-		}
-		s.extents[id] = extent{p.End, p.End}
-		if n := p.uncommitted(); n > 0 {
-			s.counts.Visible += n // only its owner knows more
-			s.until = 0
+		if tallies[id] == nil {
+			s.addEstimate(id, p)
 		}
 	}
 	return s, nil
+}
+
+// addEstimate counts the uncommitted messages of a partition that has no tally as visible.
+func (s *summary) addEstimate(partition int64, p *PartitionOverview) {
+	s.extents[partition] = extent{p.End, p.End}
+	if n := p.uncommitted(); n > 0 {
+		s.counts.Visible += n
+		s.until = 0
+	}
 }
 
 func (s *summary) addTally(partition int64, t *tally) {
@@ -118,7 +122,7 @@ func (s *summary) addTally(partition int64, t *tally) {
 	s.until = min(s.until, t.until)
 	s.extents[partition] = t.extent
 	s.backlog = s.backlog || t.backlog
-	s.notePartial(partition, t)
+	s.keepTally(partition, t)
 }
 
 func (c *Counts) add(o Counts) {

@@ -60,18 +60,13 @@ func (c *Consumer) Depth(ctx context.Context, spec Spec) (Depth, error) {
 		}
 	}
 
-	s, err := stored.summarize(ctx, partitions, closed.partialUnder(spec.Settings))
+	s, err := stored.summarize(ctx, partitions, closed.talliesUnder(spec.Settings))
 	if err != nil {
 		return Depth{}, err
 	}
 
-	// Keep the summary for the next call, unless the queue is open, is stopping or has another owner.
-	key := spec.queueKey()
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	stillClosed := q == nil && c.queues[key] == nil && c.dropping[key] == nil
-	if stillClosed && c.here(&spec) {
-		c.closedQueues[key] = s
+	if q == nil {
+		c.keepSummary(&spec, &s)
 	}
 	d, _ := s.depth() // The age is unknown only if the topic lost the messages meanwhile.
 	return d, nil

@@ -42,6 +42,8 @@ type tally struct {
 	backlog bool  // the owner has stopped reading ahead
 	// partial means that reading has stopped before the end. The rest counts as visible, and so do later messages.
 	partial bool
+	// pauseEnds is when the backlog of a closed queue may be read again, ms; see recountPause.
+	pauseEnds int64
 }
 
 // extendedTo returns a copy of a partial tally that includes the messages below offset end.

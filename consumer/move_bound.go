@@ -28,6 +28,10 @@ func (q *Queue) CountBelow(ctx context.Context, ends []Offsets, whole bool) (Cou
 	var described []Offsets
 	if whole {
 		described = ends
+
+		// The queue may have just opened, and its expired messages count until they are loaded.
+		awaitAncestors(ctx, owners)
+		awaitLoad(ctx, owners)
 	}
 	partitions, err := q.client.offsetsOr(ctx, described)
 	if err != nil {

@@ -52,8 +52,11 @@ func (p *PartitionOverview) Finished() bool {
 	return topology.Partition{Active: p.Active, End: p.End, Committed: p.Committed}.Finished()
 }
 
+// firstUncommitted is the offset of the first stored message that is not committed.
+func (p *PartitionOverview) firstUncommitted() int64 { return max(p.Committed, p.Start) }
+
 // uncommitted is the number of stored messages from the committed offset on.
-func (p *PartitionOverview) uncommitted() int64 { return max(0, p.End-max(p.Committed, p.Start)) }
+func (p *PartitionOverview) uncommitted() int64 { return max(0, p.End-p.firstUncommitted()) }
 
 // offsets describes the partitions of the queue's topic.
 func (r *topicClient) offsets(ctx context.Context) (map[int64]*PartitionOverview, error) {

@@ -32,7 +32,8 @@ type Overview struct {
 }
 
 // Overview describes a queue within 3 s; Troubles lists what could not be learned. It keeps
-// no queue open, and opens only one that was closed as idle and must be counted again.
+// no queue open, and opens only one that was closed as idle and must be counted again. It never opens a queue
+// with Spec.MayBeForeign.
 func (c *Consumer) Overview(ctx context.Context, spec Spec) Overview {
 	ctx, cancel := context.WithTimeout(ctx, overviewTimeout)
 	defer cancel()
@@ -49,11 +50,12 @@ func (c *Consumer) Overview(ctx context.Context, spec Spec) Overview {
 	}
 	if closed != nil {
 		s, ok := c.countClosed(ctx, r, *closed, known)
-		if !ok {
+		if ok {
+			o.Counts = s.counts
+			o.Complete = true
+		} else if !spec.MayBeForeign {
 			return c.Queue(spec).overviewWhenLoaded(ctx)
 		}
-		o.Counts = s.counts
-		o.Complete = true
 	}
 	for _, id := range slices.Sorted(maps.Keys(known)) {
 		o.Partitions = append(o.Partitions, *known[id])

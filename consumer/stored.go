@@ -5,10 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"sync"
 	"time"
-
-	"golang.org/x/sync/errgroup"
 
 	"sqsgate/consumer/lease"
 	"sqsgate/internal/ydb"
@@ -19,8 +16,6 @@ import (
 // queue may be open on another gateway.
 
 const (
-	// storedReaders is how many partitions of a queue are counted at a time.
-	storedReaders = 4
 	// headMessages and headBytes bound what is read of one partition. Delayed messages are
 	// bounded by headDelayedBytes instead, because only reading them shows that they are delayed.
 	headMessages     = 2000
@@ -28,11 +23,6 @@ const (
 	headDelayedBytes = 16 << 20
 	// headTimeout ends the reading of a partition once its oldest message is known.
 	headTimeout = time.Second
-	// storedValidity is how long such a count is reused while the offsets do not change. It
-	// corrects a count that raced with the last requests at a previous owner.
-	storedValidity = 5 * time.Minute
-	// backlogValidity replaces it for a backlog that has been counted again, because each count reads a blob.
-	backlogValidity = time.Hour
 )
 
 // storedQueue reads a queue from its topic and journal. It is not safe for concurrent use.
@@ -42,47 +32,14 @@ const (
 type storedQueue struct {
 	rules  *rules
 	client *topicClient
+	// forClient means that a client waits for the count, and would rather have an estimate than an error.
+	forClient bool
+	// givenOffsets means that the offsets come from the caller, so that client has not described the topic.
+	givenOffsets bool
 }
 
 func (c *Consumer) newStoredQueue(spec *Spec) *storedQueue {
-	return &storedQueue{newRules(spec, &c.opts), c.newTopicClient(spec)}
-}
-
-// summarize counts the messages of the queue. earlier has the partial tallies of the last count.
-func (q *storedQueue) summarize(ctx context.Context, partitions map[int64]*PartitionOverview, earlier map[int64]*tally) (summary, error) {
-	s := newSummary(q.rules)
-	s.stored = true
-	s.until = q.now() + storedValidity.Milliseconds()
-	var unfinished []*PartitionOverview
-	for id, p := range partitions {
-		s.extents[id] = extent{p.End, p.End}
-		if p.uncommitted() > 0 {
-			unfinished = append(unfinished, p)
-		}
-	}
-	if len(unfinished) == 0 {
-		return s, nil
-	}
-	if err := q.describeJournal(ctx, partitions); err != nil {
-		return summary{}, err
-	}
-	var mu sync.Mutex
-	g, ctx := errgroup.WithContext(ctx)
-	g.SetLimit(storedReaders)
-	for _, p := range unfinished {
-		g.Go(func() error {
-			t, err := q.count(ctx, p, earlier[p.ID])
-			if err != nil {
-				return fmt.Errorf("counting partition %d of %s: %w", p.ID, q.rules.Topic, err)
-			}
-			mu.Lock()
-			defer mu.Unlock()
-			s.addTally(p.ID, t)
-			return nil
-		})
-	}
-	err := g.Wait()
-	return s, err
+	return &storedQueue{rules: newRules(spec, &c.opts), client: c.newTopicClient(spec)}
 }
 
 // describeJournal learns where the journal has the records of the partitions.
@@ -92,31 +49,6 @@ func (q *storedQueue) describeJournal(ctx context.Context, partitions map[int64]
 		return fmt.Errorf("describing journal %s: %w", q.client.journalTopic, err)
 	}
 	return q.client.locateRecords(ctx, ydb.PartitionCount(described), slices.Collect(maps.Keys(partitions)))
-}
-
-// count counts the messages of one partition. It reads nothing if earlier, a partial tally or nil, still holds.
-func (q *storedQueue) count(ctx context.Context, p *PartitionOverview, earlier *tally) (*tally, error) {
-	validity := storedValidity
-	if earlier != nil && max(p.Start, p.Committed) <= earlier.extent.first {
-		if q.now() < earlier.until {
-			return earlier.extendedTo(p.End), nil
-		}
-		validity = backlogValidity
-	}
-
-	stored, err := q.recoverPartition(ctx, p)
-	if err != nil {
-		return nil, err
-	}
-	if err := stored.loadHead(ctx); err != nil {
-		return nil, err
-	}
-	stored.machine.Step(stored.now(), lease.Input{Kind: lease.Sweep})
-	t := new(tally)
-	t.take(stored.machine, stored.end)
-	t.partial = stored.headIsFull() && stored.machine.Cursor() < stored.end
-	t.until = min(t.until, q.now()+validity.Milliseconds())
-	return t, nil
 }
 
 // recoverPartition builds the temporary machine of a partition from its journal.

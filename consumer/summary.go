@@ -10,7 +10,7 @@ import (
 
 const (
 	// maxArrivals and arrivalsTimeout bound the reading of messages that arrived in a closed
-	// queue since it was last counted. Beyond either, the queue is opened instead.
+	// queue since it was last counted. Beyond either, the queue is counted again.
 	maxArrivals     = 1000
 	arrivalsTimeout = time.Second
 )
@@ -25,15 +25,17 @@ type summary struct {
 	counts      Counts
 	until       int64            // when the first message expires or becomes visible, ms
 	extents     map[int64]extent // by partition; shared between copies
-	partial     map[int64]*tally // the partial tallies as they were taken, by partition; shared between copies
+	tallies     map[int64]*tally // the reusable tallies as they were taken, by partition; shared between copies
 	oldest      int64            // sent time of the oldest message that was read, ms; 0 if there is none
 	backlog     bool             // some partition may hold more messages than its owner knows of
 	stored      bool             // it was taken from the journal and the topic, while the queue was closed
+	committed   int64            // the sum of the committed offsets at that time; 0 unless stored
 }
 
 // Counts returns the numbers of messages of a queue, as Queue.Counts does. It keeps no queue
 // open. It opens a queue that was closed as idle only if its messages must be counted again:
 // one has expired or become visible, many have arrived, or the settings have changed.
+// It never opens a queue with Spec.MayBeForeign.
 func (c *Consumer) Counts(ctx context.Context, spec Spec) (Counts, error) {
 	return c.CountsAt(ctx, spec, nil)
 }
@@ -46,6 +48,10 @@ func (c *Consumer) CountsAt(ctx context.Context, spec Spec, described []Offsets)
 		q.configure(spec.Settings)
 		return q.countsAt(ctx, described)
 	}
+	if spec.MayBeForeign {
+		return c.countWithoutOpening(ctx, &spec, described)
+	}
+
 	if closed != nil {
 		r := c.newTopicClient(&spec)
 		if partitions, err := r.offsetsOr(ctx, described); err == nil { // otherwise the open queue reports the cause
@@ -81,12 +87,26 @@ func (c *Consumer) lookUpAny(spec *Spec) (*Queue, *summary) {
 	return nil, &s
 }
 
+// keepSummary keeps a summary of the stored state for the next count, unless the queue is open, is stopping or has
+// another owner.
+func (c *Consumer) keepSummary(spec *Spec, s *summary) {
+	key := spec.queueKey()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.queues[key] == nil && c.dropping[key] == nil && c.here(spec) {
+		c.closedQueues[key] = *s
+	}
+}
+
 // countClosed brings the summary of a closed queue up to date. It returns false if the
 // messages must be counted again.
 func (c *Consumer) countClosed(ctx context.Context, r *topicClient, s summary, partitions map[int64]*PartitionOverview) (summary, bool) {
 	now := c.opts.Clock.Now().UnixMilli()
 	if s.settings != r.Settings || now >= s.until {
 		return s, false
+	}
+	if s.counts == (Counts{}) && sumCommitted(partitions) < s.committed {
+		return s, false // another application has rewound the consumer
 	}
 
 	grown := false
@@ -97,7 +117,7 @@ func (c *Consumer) countClosed(ctx context.Context, r *topicClient, s summary, p
 			return s, false // the topic's retention or another reader has removed messages
 		}
 		grown = grown || p.End > e.end
-		if s.partial[id] == nil {
+		if !s.isPartial(id) {
 			arrivals += max(0, p.End-e.end)
 		}
 	}
@@ -125,7 +145,7 @@ func (s *summary) addArrivals(ctx context.Context, r *topicClient, partitions ma
 	for id, p := range partitions {
 		e := s.extents[id]
 		s.extents[id] = extent{e.first, max(e.end, p.End)}
-		if s.partial[id] != nil {
+		if s.isPartial(id) {
 			s.counts.Visible += max(0, p.End-e.end)
 			continue
 		}
@@ -150,26 +170,32 @@ func (s *summary) addArrivals(ctx context.Context, r *topicClient, partitions ma
 	return nil
 }
 
-// notePartial keeps the tally of a partition if it is partial.
-func (s *summary) notePartial(partition int64, t *tally) {
-	if !t.partial {
+// isPartial reports whether the reading of a partition has stopped before its end.
+func (s *summary) isPartial(partition int64) bool {
+	t := s.tallies[partition]
+	return t != nil && t.partial
+}
+
+// keepTally keeps the tally of a partition if it is partial, or has cost a read.
+func (s *summary) keepTally(partition int64, t *tally) {
+	if !t.partial && !s.stored {
 		return
 	}
 
-	if s.partial == nil {
-		s.partial = make(map[int64]*tally)
+	if s.tallies == nil {
+		s.tallies = make(map[int64]*tally)
 	}
 	kept := *t
 	kept.inspection = nil
-	s.partial[partition] = &kept
+	s.tallies[partition] = &kept
 }
 
-// partialUnder returns the partial tallies if they were taken under the given settings. s may be nil.
-func (s *summary) partialUnder(settings Settings) map[int64]*tally {
+// talliesUnder returns the kept tallies if they were taken under the given settings. s may be nil.
+func (s *summary) talliesUnder(settings Settings) map[int64]*tally {
 	if s == nil || s.settings != settings {
 		return nil
 	}
-	return s.partial
+	return s.tallies
 }
 
 // noteSent records the sent time of a counted message, in ms. It ignores 0.

@@ -18,7 +18,8 @@ type describedOffsets struct {
 	offsets []forward.Offsets
 }
 
-// Counts returns the numbers of messages, with those of all writers. Unlike Depth, it may open the queue.
+// Counts returns the numbers of messages, with those of all writers. Unlike Depth, it may open a queue that is
+// certainly not another application's.
 func (b *Broker) Counts(ctx context.Context, q *Queue) (consumer.Counts, error) {
 	b.AwaitPublications(ctx, q)
 	return b.counts(ctx, q)

@@ -139,6 +139,7 @@ func (b *Broker) parse(found catalog.Queue) *Queue {
 		return time.Duration(api.QueueInt(found.Attributes, name)) * time.Second
 	}
 	q := newQueue(found, identity(&found))
+	q.spec.MayBeForeign = b.Catalog.MayBeForeign(&found)
 	q.Rules = api.SendRules{
 		FIFO:         found.FIFO,
 		ContentBased: api.QueueValue(found.Attributes, api.AttrContentBased) == "true",
@@ -210,7 +211,7 @@ func (b *Broker) CreateChecked(ctx context.Context, req catalog.CreateRequest) (
 }
 
 // SetAttributes stores validated attributes, and applies them to the open queue now instead of
-// on its next request.
+// on its next request. It opens no queue that may be another application's.
 func (b *Broker) SetAttributes(ctx context.Context, name string, set map[string]string) error {
 	movesGroups := b.movesGroups(ctx, name, set)
 	changed, err := b.Catalog.SetAttributes(ctx, name, set)
@@ -223,7 +224,9 @@ func (b *Broker) SetAttributes(ctx context.Context, name string, set map[string]
 
 	if q, err := b.Lookup(ctx, name); err == nil {
 		for _, s := range q.Shards() {
-			if b.Homes == nil || b.Homes.Here(s.key) {
+			if s.spec.MayBeForeign {
+				b.Consumer.Configure(s.spec)
+			} else if b.Homes == nil || b.Homes.Here(s.key) {
 				b.Consumer.Queue(s.spec)
 			}
 		}

@@ -1,0 +1,198 @@
+package consumer
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"sqsgate/consumer/lease"
+)
+
+// This file counts a storedQueue. It reads only the partitions whose last tally no longer holds.
+
+const (
+	// storedReaders is how many partitions of a queue are counted at a time for monitoring.
+	storedReaders = 4
+	// storedValidity is how long such a count is reused while the offsets do not change. It
+	// corrects a count that raced with the last requests at a previous owner.
+	storedValidity = 5 * time.Minute
+	// backlogValidity replaces it for a backlog that has been counted again, because each count reads a blob.
+	backlogValidity = time.Hour
+	// recountPause is the least time between two reads of a backlog whose first messages keep expiring, or are being
+	// committed by another application.
+	recountPause = time.Minute
+)
+
+// summarize counts the messages of the queue. earlier has the tallies of the last count.
+func (q *storedQueue) summarize(ctx context.Context, partitions map[int64]*PartitionOverview, earlier map[int64]*tally) (summary, error) {
+	s := newSummary(q.rules)
+	s.stored = true
+	s.until = q.now() + storedValidity.Milliseconds()
+	s.committed = sumCommitted(partitions)
+
+	var unknown []*PartitionOverview
+	for id, p := range partitions {
+		t := earlier[id].updatedTo(p, q.now())
+		switch {
+		case p.uncommitted() == 0:
+			s.extents[id] = extent{p.End, p.End}
+		case t != nil && (q.forClient || !t.lacksAge()):
+			s.addTally(id, t)
+		default:
+			unknown = append(unknown, p)
+		}
+	}
+	if len(unknown) == 0 {
+		return s, nil
+	}
+
+	if q.givenOffsets { // Reading also needs the consumer's read_from and the sizes of the messages.
+		if err := q.client.checkExists(ctx); err != nil {
+			return summary{}, err
+		}
+	}
+	if err := q.describeJournal(ctx, partitions); err != nil {
+		return summary{}, err
+	}
+
+	countEach := q.countAll
+	if q.forClient {
+		countEach = q.countInTime
+	}
+	tallies, err := countEach(ctx, unknown, earlier)
+	if err != nil {
+		return summary{}, err
+	}
+
+	for i, p := range unknown {
+		if tallies[i] == nil {
+			s.addEstimate(p.ID, p)
+		} else {
+			s.addTally(p.ID, tallies[i])
+		}
+	}
+	return s, nil
+}
+
+// countAll returns a tally for each of the partitions, or the first error.
+func (q *storedQueue) countAll(ctx context.Context, partitions []*PartitionOverview, earlier map[int64]*tally) ([]*tally, error) {
+	tallies := make([]*tally, len(partitions))
+	readers, ctx := errgroup.WithContext(ctx)
+	readers.SetLimit(storedReaders)
+	for i, p := range partitions {
+		readers.Go(func() (err error) {
+			if tallies[i], err = q.count(ctx, p, earlier[p.ID]); err != nil {
+				return fmt.Errorf("counting partition %d of %s: %w", p.ID, q.rules.Topic, err)
+			}
+			return nil
+		})
+	}
+	return tallies, readers.Wait()
+}
+
+// countInTime is like countAll, but returns nil for a partition that it has had no time for, and an estimate for one
+// that it cannot read. It fails only if the queue is gone.
+func (q *storedQueue) countInTime(ctx context.Context, partitions []*PartitionOverview, earlier map[int64]*tally) ([]*tally, error) {
+	began := time.Now()
+	ctx, cancel := withClientTimeout(ctx)
+	defer cancel()
+
+	tallies := make([]*tally, len(partitions))
+	var readers errgroup.Group
+	readers.SetLimit(clientReaders)
+	for i, p := range partitions {
+		readers.Go(func() (err error) {
+			if time.Since(began) > clientPatience {
+				return nil
+			}
+
+			tallies[i], err = q.count(ctx, p, earlier[p.ID])
+			if err == nil || isGone(err) {
+				return err
+			}
+
+			q.rules.opts.Logger.LogAttrs(ctx, slog.LevelDebug, "cannot read a partition for a count; its messages count as visible",
+				slog.String("topic", q.rules.Topic), slog.Int64("partition", p.ID), slog.Any("error", err))
+			tallies[i] = q.unreadTally(p)
+			return nil
+		})
+	}
+	return tallies, readers.Wait()
+}
+
+// unreadTally counts all uncommitted messages of a partition as visible. It holds for recountPause, because a cluster
+// also charges a read that has failed.
+func (q *storedQueue) unreadTally(p *PartitionOverview) *tally {
+	retry := q.now() + recountPause.Milliseconds()
+	return &tally{
+		counts:    Counts{Visible: p.uncommitted()},
+		extent:    extent{p.firstUncommitted(), p.End},
+		partial:   true,
+		until:     retry,
+		pauseEnds: retry,
+	}
+}
+
+// count reads and counts the messages of one partition. earlier is its last tally, or nil.
+func (q *storedQueue) count(ctx context.Context, p *PartitionOverview, earlier *tally) (*tally, error) {
+	stored, err := q.recoverPartition(ctx, p)
+	if err != nil {
+		return nil, err
+	}
+	if err := stored.loadHead(ctx); err != nil {
+		return nil, err
+	}
+
+	stored.machine.Step(stored.now(), lease.Input{Kind: lease.Sweep})
+	t := new(tally)
+	t.take(stored.machine, stored.end)
+	t.partial = stored.headIsFull() && stored.machine.Cursor() < stored.end
+
+	validity := storedValidity
+	if earlier != nil && earlier.partial && p.firstUncommitted() <= earlier.extent.first {
+		validity = backlogValidity
+	}
+	t.until = min(t.until, q.now()+validity.Milliseconds())
+
+	if t.partial {
+		t.pauseEnds = q.now() + recountPause.Milliseconds()
+		t.until = max(t.until, t.pauseEnds)
+	}
+	return t, nil
+}
+
+// updatedTo returns the tally for the present offsets of its partition, or nil if the partition must be read again.
+// t may be nil, and now is in ms since the epoch.
+func (t *tally) updatedTo(p *PartitionOverview, now int64) *tally {
+	if t == nil || now >= t.until || (!t.partial && p.End > t.extent.end) {
+		return nil
+	}
+
+	updated := t.extendedTo(p.End)
+	removed := p.firstUncommitted() - t.extent.first
+	if removed <= 0 {
+		return updated
+	}
+
+	// Removed messages can be subtracted only if every offset was counted as visible.
+	if now >= t.pauseEnds || t.counts.Visible != t.extent.end-t.extent.first {
+		return nil
+	}
+	updated.counts.Visible -= removed
+	updated.extent.first += removed
+	updated.until = t.pauseEnds
+	return updated
+}
+
+// lacksAge reports whether messages were counted, but none of them was read.
+func (t *tally) lacksAge() bool { return t.oldest == 0 && t.counts != Counts{} }
+
+func sumCommitted(partitions map[int64]*PartitionOverview) (sum int64) {
+	for _, p := range partitions {
+		sum += p.Committed
+	}
+	return sum
+}
