@@ -105,11 +105,27 @@ func (d *Declaration) changes(stored map[string]string) map[string]string {
 // It returns a *DeclarationError for an invalid declaration, and another error if the topic
 // server is unreachable. After an error, some declarations may have been applied.
 func (s *Server) Declare(ctx context.Context, all []Declaration) error {
+	return s.DeclareAll(ctx, all, nil)
+}
+
+// DeclareAll does the work of [Server.Declare] and then of [Server.DeclareTopics]. It shortens retention periods last,
+// so that its searches for backlogs delay no subscription.
+func (s *Server) DeclareAll(ctx context.Context, queues []Declaration, topics []declared.Topic) error {
+	r := &declarer{Server: s}
+	if err := r.declareQueues(ctx, queues); err != nil {
+		return err
+	}
+	if err := r.declareTopics(ctx, topics); err != nil {
+		return err
+	}
+	return r.shortenRetentions(ctx)
+}
+
+func (r *declarer) declareQueues(ctx context.Context, all []Declaration) error {
 	if err := CheckDeclarations(all); err != nil {
 		return err
 	}
 
-	r := &declarer{Server: s}
 	for _, d := range all {
 		if err := r.declareQueue(ctx, all, &d); err != nil {
 			return declarationError(d.Name, err)
@@ -122,7 +138,7 @@ func (s *Server) Declare(ctx context.Context, all []Declaration) error {
 			return declarationError(d.Name, err)
 		}
 	}
-	return r.shortenRetentions(ctx)
+	return nil
 }
 
 // declarationError wraps err in a DeclarationError if the operator must fix it.

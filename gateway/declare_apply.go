@@ -15,7 +15,7 @@ import (
 	"sqsgate/internal/sns/entry"
 )
 
-// declarer holds the state of one call of Declare or DeclareTopics.
+// declarer holds the state of one call of DeclareAll.
 type declarer struct {
 	*Server
 	// shortenings wait until all else is applied; see shortenRetentions.
@@ -33,7 +33,7 @@ func (r *declarer) apply(ctx context.Context, p *updatePlan, set attributeSetter
 	}
 
 	for _, step := range p.steps {
-		if shortensRetention(step, p.stored.Attributes) {
+		if !p.firstPeriod && shortensRetention(step, p.stored.Attributes) {
 			r.shortenings = append(r.shortenings, shortening{p.stored, step, set})
 			continue
 		}

@@ -41,10 +41,7 @@ func declaredRedrive(target string) string {
 }
 
 func (s *stack) tryDeclare(d declarations) error {
-	if err := s.server.Declare(s.t.Context(), d.queues); err != nil {
-		return err
-	}
-	return s.server.DeclareTopics(s.t.Context(), d.topics)
+	return s.server.DeclareAll(s.t.Context(), d.queues, d.topics)
 }
 
 func (s *stack) mustDeclare(d declarations) {

@@ -24,6 +24,8 @@ type updatePlan struct {
 	steps     []map[string]string
 	tags      map[string]string
 	conflicts []declarationConflict
+	// firstPeriod means that the queue was only found, so that its declared MessageRetentionPeriod needs no guard.
+	firstPeriod bool
 }
 
 // declarationConflict is a part of a declaration that the stored state does not allow.
@@ -42,6 +44,13 @@ func planQueue(ctx context.Context, c *catalog.Catalog, d *Declaration, stored c
 	changes := d.changes(stored.Attributes)
 	delete(changes, api.AttrFifoQueue)
 	delete(changes, api.AttrRedrivePolicy)
+
+	// A first period is stored even if it equals the default, because the topic is changed only for a stored one.
+	if period := d.Attributes[api.AttrRetention]; period != "" && c.OnlyFound(ctx, &stored) {
+		p.firstPeriod = true
+		changes[api.AttrRetention] = period
+	}
+
 	p.addSteps(changes, func(step map[string]string) error {
 		set, err := api.CheckQueueAttributes(step, stored.Attributes, stored.FIFO)
 		if err != nil {
@@ -140,8 +149,9 @@ func planSubscription(d *declared.Subscription, stored catalog.Queue) *updatePla
 
 // addSteps divides changed attributes into steps, and skips each step for which conflict returns an error.
 func (p *updatePlan) addSteps(changes map[string]string, conflict func(step map[string]string) error) {
-	// The Policy comes first, so that no failure of another attribute holds it back.
-	order := append([]string{api.AttrPolicy}, slices.Sorted(maps.Keys(changes))...)
+	// The Policy comes first, so that no failure of another attribute holds it back. The retention period follows,
+	// because messages expire by the old one until then.
+	order := append([]string{api.AttrPolicy, api.AttrRetention}, slices.Sorted(maps.Keys(changes))...)
 	left := maps.Clone(changes)
 	for _, next := range order {
 		step := map[string]string{}

@@ -2,6 +2,7 @@ package gateway
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"time"
@@ -56,14 +57,15 @@ func (r *declarer) shorten(ctx context.Context, s *shortening) error {
 
 	searching, cancel := context.WithTimeout(ctx, backlogWait)
 	defer cancel()
-	age, err := r.broker.AgeAbove(searching, &s.stored, time.Duration(seconds)*time.Second/backlogDivisor)
+	err := r.checkNoBacklog(searching, &s.stored, time.Duration(seconds)*time.Second/backlogDivisor)
+	_, hasBacklog := errors.AsType[*backlogError](err)
 
 	var reason string
 	switch {
-	case err == nil && age == 0:
-		return r.applyStep(ctx, name, s.step, s.set)
 	case err == nil:
-		reason = fmt.Sprintf("a message is %s old", age.Round(time.Second))
+		return r.applyStep(ctx, name, s.step, s.set)
+	case hasBacklog:
+		reason = err.Error()
 	case hasEnded(ctx): // The search did not get its time, so the caller must try again.
 		return err
 	default:
@@ -77,10 +79,45 @@ func (r *declarer) shorten(ctx context.Context, s *shortening) error {
 	return nil
 }
 
+// backlogError reports an old message.
+type backlogError struct{ age time.Duration }
+
+func (e *backlogError) Error() string {
+	return fmt.Sprintf("a message is %s old", e.age.Round(time.Second))
+}
+
+// checkNoBacklog returns a *backlogError if q has a message that is older than limit, or may get one as a dead letter.
+func (r *declarer) checkNoBacklog(ctx context.Context, q *catalog.Queue, limit time.Duration) error {
+	// The sources come first, so that a message that moves to q meanwhile is found there.
+	sources, searching := errgroup.WithContext(ctx)
+	sources.SetLimit(shorteningsAtOnce)
+	for _, source := range r.broker.AgedSources(q) {
+		sources.Go(func() error {
+			if err := r.checkAge(searching, &source, limit); err != nil {
+				return fmt.Errorf("in the source queue %s: %w", source.Name, err)
+			}
+			return nil
+		})
+	}
+	if err := sources.Wait(); err != nil {
+		return err
+	}
+
+	return r.checkAge(ctx, q, limit)
+}
+
+func (r *declarer) checkAge(ctx context.Context, q *catalog.Queue, limit time.Duration) error {
+	age, err := r.broker.AgeAbove(ctx, q, limit)
+	if err == nil && age > 0 {
+		return &backlogError{age}
+	}
+	return err
+}
+
 // storeKeptDefault sets a kept period that is only the default. Another application's topic is changed only for a
 // period that is set, and could otherwise keep even less than the declared one.
 func (r *declarer) storeKeptDefault(ctx context.Context, s *shortening) {
-	if s.stored.OnOwnTopic() || s.stored.Attributes[api.AttrRetention] != "" {
+	if s.stored.OnOwnTopic() || r.storedAttributes(s.stored.Name)[api.AttrRetention] != "" {
 		return
 	}
 

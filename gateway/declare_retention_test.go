@@ -182,6 +182,7 @@ func TestKeptDefaultPeriodReachesAnExistingTopic(t *testing.T) {
 	t.Parallel()
 	inBubble(t, parts{log: new(logLines), profile: topicd.Profile251}, func(t *testing.T, s *stack) {
 		s.makeTopic("/local/q", 1, "c")
+		s.messages(s.url4("q@c"), nil) // The queue is now in use.
 		s.sendBodies(s.url4("q@c"), "old")
 		elapse(t, 2*time.Minute)
 
@@ -189,5 +190,53 @@ func TestKeptDefaultPeriodReachesAnExistingTopic(t *testing.T) {
 		if got := s.describe("/local/q").GetRetentionPeriod().AsDuration(); got != 97*time.Hour {
 			t.Errorf("the topic keeps messages for %v, want four days and an hour", got)
 		}
+	})
+}
+
+func TestDeclarationKeepsRetentionForTheBacklogOfASource(t *testing.T) {
+	t.Parallel()
+	for suffix, want := range map[string]string{"": "3600", ".fifo": "600"} { // A FIFO dead letter gets a new send time.
+		log := new(logLines)
+		inBubble(t, parts{log: log}, func(t *testing.T, s *stack) {
+			dead := "dead" + suffix
+			s.mustDeclare(declaredQueue(dead, settings{retentionPeriod: "3600"}))
+			s.mustDeclare(declaredQueue("retry"+suffix, settings{"RedrivePolicy": declaredRedrive(dead)}))
+			s.mustDeclare(declaredQueue("jobs"+suffix, settings{"RedrivePolicy": declaredRedrive("retry" + suffix)}))
+			s.write("/local/jobs"+suffix, 0, "shop", rawRecord("old"))
+			elapse(t, 2*time.Minute)
+
+			shorter := declaredQueue(dead, settings{retentionPeriod: "600"})
+			s.mustDeclare(shorter)
+			s.wantAttribute(dead, retentionPeriod, want)
+			if warned := len(log.having(keptWarning, "in the source queue jobs: a message is 2m0s old")) == 1; warned != (want == "3600") {
+				t.Errorf("log: %q", log.having())
+			}
+
+			s.drain(s.url4("jobs" + suffix))
+			s.mustDeclare(shorter)
+			s.wantAttribute(dead, retentionPeriod, "600")
+		})
+	}
+}
+
+func TestSearchForABacklogDelaysNoSubscription(t *testing.T) {
+	t.Parallel()
+	inBubble(t, parts{log: new(logLines)}, func(t *testing.T, s *stack) {
+		s.sendBodies(s.create("q", nil), "m")
+		s.control.Intercept(func(p topicd.Passing) topicd.Fault {
+			if p.Direction == topicd.FromClient && p.Method == "StreamRead" && p.Path == "/local/q" {
+				return topicd.Fault{Delay: 2 * time.Second}
+			}
+			return topicd.Fault{}
+		})
+		d := declaredSubscription("t", settings{"RawMessageDelivery": "true"})
+		d.queues[0].Attributes = settings{retentionPeriod: "3600"}
+
+		hurried, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		if s.server.DeclareAll(hurried, d.queues, d.topics) == nil {
+			t.Error("the search has ended in time")
+		}
+		s.wantAttribute(entry.Subscription("t", "q"), "RawMessageDelivery", "true")
 	})
 }

@@ -17,12 +17,15 @@ import (
 // DeclareTopics is [Server.Declare] for SNS topics and their subscriptions. The queues that they
 // name must exist. It is meant for the sqsgate command, and its argument has an internal type.
 func (s *Server) DeclareTopics(ctx context.Context, all []declared.Topic) error {
+	return s.DeclareAll(ctx, nil, all)
+}
+
+func (r *declarer) declareTopics(ctx context.Context, all []declared.Topic) error {
 	if err := declared.Check(all); err != nil || len(all) == 0 {
 		return err
 	}
-	defer s.broker.BroadcastCatalog(ctx)
+	defer r.broker.BroadcastCatalog(ctx)
 
-	r := &declarer{Server: s}
 	for _, t := range all {
 		err := r.declareTopic(ctx, &t)
 		for i := 0; err == nil && i < len(t.Subscriptions); i++ {
@@ -39,11 +42,11 @@ func (s *Server) DeclareTopics(ctx context.Context, all []declared.Topic) error 
 		return &declared.Error{Topic: t.Name, Err: err}
 	}
 
-	review := declarationReview{opts: &s.opts, policies: s.guard.policies, topics: all}
+	review := declarationReview{opts: &r.opts, policies: r.guard.policies, topics: all}
 	for _, warning := range review.deniedDeliveries() {
-		s.opts.Logger.Warn("policy does not allow a declared subscription; allow the SNS topic in the Policy of the queue", slog.String("reason", warning))
+		r.opts.Logger.Warn("policy does not allow a declared subscription; allow the SNS topic in the Policy of the queue", slog.String("reason", warning))
 	}
-	return r.shortenRetentions(ctx)
+	return nil
 }
 
 func (r *declarer) declareTopic(ctx context.Context, d *declared.Topic) error {

@@ -14,10 +14,14 @@ func (s *Server) queue(ctx context.Context, c *call, queueURL string) (*broker.Q
 	return s.queueAt(ctx, c, queueURL, false)
 }
 
-// queueOrAutoCreate returns the queue that a request is for. If Options.AutoCreateQueues is set, it creates a
+// queueOrAutoCreate returns the queue of a send or a receive. If Options.AutoCreateQueues is set, it creates a
 // missing queue and its topic.
 func (s *Server) queueOrAutoCreate(ctx context.Context, c *call, queueURL string) (*broker.Queue, error) {
-	return s.queueAt(ctx, c, queueURL, s.opts.AutoCreateQueues)
+	q, err := s.queueAt(ctx, c, queueURL, s.opts.AutoCreateQueues)
+	if err != nil {
+		return nil, err
+	}
+	return s.withDeclaredPeriod(ctx, q)
 }
 
 func (s *Server) queueAt(ctx context.Context, c *call, queueURL string, createsTopic bool) (*broker.Queue, error) {

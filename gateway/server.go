@@ -38,6 +38,8 @@ type Server struct {
 	// publicHost is the host of PublicURL with its port, if there is one.
 	publicHost string
 	origins    browser.Origins
+	// periods has the periods of Options.Declarations, by queue. The map is immutable.
+	periods map[string]*pendingPeriod
 
 	callers  atomic.Pointer[callers] // nil without authentication
 	inFlight atomic.Int64
@@ -94,6 +96,7 @@ func New(opts Options) (*Server, error) {
 	})
 	s.sns = snsHandler{opts: &s.opts, broker: s.broker, topics: s.broker.Topics, guard: s.guard, lookup: s.lookup, mayAddConsumer: s.mayAddConsumer}
 
+	s.periods = s.pendingPeriods()
 	s.routes = s.table()
 	s.snsRoutes = s.snsTable()
 	s.handler = s.router()

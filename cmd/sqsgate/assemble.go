@@ -58,6 +58,7 @@ func (p *gatewayProcess) assembleGateway() (err error) {
 		return fmt.Errorf("move tasks: %w", err)
 	}
 	opts.MoveTasks = p.moves
+	opts.Declarations = p.declared
 	if p.server, err = gateway.New(opts); err != nil {
 		return fmt.Errorf("gateway: %w", err)
 	}

@@ -194,12 +194,8 @@ func (p *gatewayProcess) awaitSpace(ctx context.Context) {
 	}
 }
 
-// declareOnce applies the queues first, because subscriptions name them.
 func (p *gatewayProcess) declareOnce(ctx context.Context) error {
-	if err := p.server.Declare(ctx, p.declared); err != nil {
-		return err
-	}
-	return p.server.DeclareTopics(ctx, p.cfg.SNSTopics)
+	return p.server.DeclareAll(ctx, p.declared, p.cfg.SNSTopics)
 }
 
 func (p *gatewayProcess) declareLater(ctx context.Context, err error) {

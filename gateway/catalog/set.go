@@ -95,8 +95,10 @@ func (c *Catalog) setAttributes(ctx context.Context, e entry, set map[string]str
 		return entry{}, err
 	}
 
+	// Nothing has expired in a queue that was only found, so its first period reaches all that the topic holds.
+	firstPeriod := setsUnread && c.OnlyFound(ctx, &e.Queue)
 	o, err := c.write(ctx, record{
-		Op: opSet, Name: e.Name, Incarnation: e.Incarnation, Time: c.ServerTime().Unix(), Set: values, Remove: remove, FinalExpiry: true,
+		Op: opSet, Name: e.Name, Incarnation: e.Incarnation, Time: c.ServerTime().Unix(), Set: values, Remove: remove, FinalExpiry: !firstPeriod,
 	})
 	if err != nil {
 		return entry{}, err

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"sqsgate/gateway/api"
 	"sqsgate/gateway/catalog"
 	"sqsgate/internal/sns/entry"
 )
@@ -17,6 +18,33 @@ func (b *Broker) AgeAbove(ctx context.Context, q *catalog.Queue, limit time.Dura
 		return 0, err
 	}
 	return now.Sub(sent), nil
+}
+
+// AgedSources returns the queues whose messages can reach the topic of q as dead letters that keep their age.
+// Those are its standard sources, and the sources of those.
+func (b *Broker) AgedSources(q *catalog.Queue) (sources []catalog.Queue) {
+	if q.FIFO || entry.Is(q.Name) {
+		return nil
+	}
+
+	byTarget := map[string][]catalog.Queue{} // by the path of the target's topic
+	for source := range b.All {
+		policy, err := api.ParseRedrive(source.Attributes[api.AttrRedrivePolicy])
+		if err == nil && policy.MaxReceive > 0 && !source.FIFO && source.Name != q.Name {
+			topic, _ := b.topicOf(b.NameOfARN(policy.TargetARN))
+			byTarget[topic] = append(byTarget[topic], *source)
+		}
+	}
+
+	add := func(topic string) {
+		sources = append(sources, byTarget[topic]...)
+		delete(byTarget, topic) // Policies can form a cycle.
+	}
+	add(q.Topic)
+	for i := 0; i < len(sources); i++ {
+		add(sources[i].Topic)
+	}
+	return sources
 }
 
 func (b *Broker) sentBefore(ctx context.Context, q *catalog.Queue, limit time.Time) (time.Time, error) {
