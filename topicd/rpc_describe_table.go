@@ -36,10 +36,15 @@ func (s *Server) describeTable(ctx context.Context, req *Ydb_Table.DescribeTable
 	return &Ydb_Table.DescribeTableResponse{Operation: operation(result, err)}, nil
 }
 
-// tableService is the Table service with DescribeTable as its only method.
+// tableService is the Table service with only DescribeTable and the methods of a session pool.
 func tableService() *grpc.ServiceDesc {
 	return &grpc.ServiceDesc{
 		ServiceName: Ydb_Table_V1.TableService_ServiceDesc.ServiceName, HandlerType: (*any)(nil),
-		Methods: []grpc.MethodDesc{unaryMethod(Ydb_Table_V1.TableService_DescribeTable_FullMethodName, (*Server).describeTable)},
+		Methods: []grpc.MethodDesc{
+			unaryMethod(Ydb_Table_V1.TableService_DescribeTable_FullMethodName, (*Server).describeTable),
+			unaryMethod(Ydb_Table_V1.TableService_CreateSession_FullMethodName, (*Server).createTableSession),
+			unaryMethod(Ydb_Table_V1.TableService_KeepAlive_FullMethodName, (*Server).keepTableSession),
+			unaryMethod(Ydb_Table_V1.TableService_DeleteSession_FullMethodName, (*Server).deleteTableSession),
+		},
 	}
 }

@@ -18,7 +18,6 @@ let dir, child, exited, endpoint, driver, topics;
 const connect = async (endpoint, clientOptions) => {
   const d = new Driver({
     endpoint, database: "/local", authService: new AnonymousAuthService(), clientOptions,
-    poolSettings: { minLimit: "0", maxLimit: 1 }, // the number 0 would mean the default: no sessions of the table service
   });
   assert.ok(await d.ready(10_000), "the driver is not ready");
   return d;
@@ -123,6 +122,10 @@ test("a writer goes on after its producer's last sequence number", async () => {
   await write("/local/numbers", "q", ["d"]);
   const got = await read("/local/numbers", 4);
   assert.deepEqual(got.map((m) => [text(m), m.producerId, Number(m.seqNo)]), [["a", "p", 1], ["b", "p", 2], ["c", "p", 3], ["d", "q", 1]]);
+});
+
+test("the pool's table session can be kept alive", async () => {
+  await driver.tableClient.withSession((session) => session.keepAlive());
 });
 
 test("describe, alter and drop", async () => {
