@@ -133,6 +133,10 @@ func (s *Server) messages(c *call, q *broker.Queue, r *api.ReceiveMessageRequest
 		m, problems := s.opts.Encodings.Decode(got.Record)
 		if problems > 0 {
 			s.metrics.undecodable.Add(float64(problems))
+			s.warnOfUndecodableAttributes(c.request.Context(), q.Name, got)
+		}
+		if s.opts.MetadataAttributes {
+			m.Attributes = appendMetadataAttributes(m.Attributes, got.Record.Metadata)
 		}
 		if m.GroupID == "" && q.FIFO {
 			m.GroupID = groupid.Shown(got.Record, true)

@@ -51,6 +51,8 @@ type Options struct {
 	ConditionKeys []string
 	// Encodings names the codecs of message bodies.
 	Encodings codec.Encodings
+	// MetadataAttributes makes a receive present the metadata items of Topic API writers as message attributes.
+	MetadataAttributes bool
 
 	// MoveTasks runs message move tasks. Without it, the three move task actions return
 	// UnsupportedOperation.

@@ -18,6 +18,7 @@ import (
 	"sqsgate/gateway/internal/overview"
 	"sqsgate/gateway/sigv4"
 	"sqsgate/gateway/wire"
+	"sqsgate/internal/repeats"
 )
 
 // Server serves the SQS API. It is safe for concurrent use.
@@ -51,6 +52,8 @@ type Server struct {
 	overload    overload
 	dates       dates
 	encoders    sync.Pool // of *wire.Encoder
+	// undecodable limits the warnings about attributes that cannot be decoded.
+	undecodable repeats.Line
 }
 
 // New creates a Server.

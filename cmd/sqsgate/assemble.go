@@ -127,6 +127,7 @@ func (p *gatewayProcess) serverOptions() gateway.Options {
 		DeliveryBytes:      int64(p.cfg.Limits.DeliveryBytes),
 		DeleteCooldown:     cooldown(p.cfg),
 		AutoCreateQueues:   p.cfg.AutoCreateQueues,
+		MetadataAttributes: p.cfg.Receive.MetadataAttributes,
 		MaxInFlight:        p.cfg.Limits.Requests,
 		MaxInFlightBytes:   int64(p.cfg.Limits.RequestBytes),
 		MaxAnswerBytes:     int64(p.cfg.Limits.AnswerBytes),

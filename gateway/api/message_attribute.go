@@ -34,6 +34,9 @@ func checkAttributes(attributes []Attribute) error {
 	return nil
 }
 
+// ValidAttributeName reports whether a send accepts the name for a message attribute.
+func ValidAttributeName(name string) bool { return checkAttributeName(name) == nil }
+
 // checkAttributeName follows AWS's behavior rather than its documentation:
 // non-ASCII letters are accepted.
 func checkAttributeName(name string) error {
