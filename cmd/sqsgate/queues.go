@@ -18,7 +18,7 @@ import (
 // queuesCommand prints the queues from a gateway's admin API as a table.
 type queuesCommand struct {
 	adminPort
-	Name string `arg:"" optional:"" help:"Queue whose topic settings and partitions to list. Default: list all queues."`
+	Name string `arg:"" optional:"" help:"Queue whose topic settings, consumers and partitions to list. Default: list all queues."`
 }
 
 // Run prints one queue, or the list of all.
@@ -75,6 +75,9 @@ func printQueue(out io.Writer, name string, q *admin.Queue) {
 	for _, problem := range q.Troubles {
 		_, _ = fmt.Fprintf(out, "error: %q\n", problem)
 	}
+
+	printConsumers(out, q.Consumers)
+
 	_, _ = fmt.Fprintln(out, "\nPARTITION\tPARENTS\tSTATE\tCOMMITTED\tEND\tVISIBLE\tIN FLIGHT\tDELAYED\tBYTES/S\tTHROTTLED\tOWNER\tERROR")
 	for _, p := range q.Partitions {
 		state := "closed"

@@ -117,9 +117,13 @@ type Queue struct {
 	DeadLetter DeadLetter `json:"dead_letter"`
 	// Partitions lists the partitions, ordered by ID.
 	Partitions []Partition `json:"partitions"`
+	// Consumers lists the consumers of the queue's topic: its own, those of other applications, and then the rest. It is null
+	// if the topic cannot be described.
+	Consumers []TopicConsumer `json:"consumers"`
 	// Warnings describes the policies on the queue's topic that do more or less than they say: a Deny that reaches
 	// another queue, or a redrive policy without effect. It lists at most 20 of those. It also warns if fewer partitions
-	// are active than the minimum, or if the topic can remove unread messages before they expire. It is never null.
+	// are active than the minimum, if the topic can remove unread messages before they expire, or if the queue may lag
+	// because of the read quota. It is never null.
 	Warnings []string `json:"warnings"`
 	// PartitionsOmitted counts the partitions beyond 2,000, which are left out. The oldest finished ones are left out first.
 	PartitionsOmitted int `json:"partitions_omitted"`

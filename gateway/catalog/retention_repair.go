@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"math"
 	"time"
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
@@ -42,7 +41,7 @@ func (c *Catalog) keepUnread(ctx context.Context, e *entry, wait time.Duration) 
 		repaired, err := c.repair(limited, e, own)
 		if repaired {
 			c.logger.LogAttrs(ctx, slog.LevelInfo, "raised the availability period of a queue's consumer",
-				slog.String("queue", e.Name), slog.Duration("kept_before", keptUnread(t, e.Consumer)),
+				slog.String("queue", e.Name), slog.Duration("kept_before", ydb.KeptUnread(t, e.Consumer)),
 				slog.Duration("availability_period", own.unread))
 			c.watch.noteShortfall(&e.Queue, shortfall{})
 			return
@@ -76,7 +75,7 @@ func (c *Catalog) AltersOnUse(ctx context.Context, q *Queue) bool {
 // needsRepair reports whether the topic removes unread messages too early, and may be given an availability period.
 // That period would let a topic exceed the storage limit that its owner has chosen.
 func (n need) needsRepair(t *Ydb_Topic.DescribeTopicResult) bool {
-	return t.GetRetentionStorageMb() == 0 && keptUnread(t, n.consumer) < n.unread
+	return t.GetRetentionStorageMb() == 0 && ydb.KeptUnread(t, n.consumer) < n.unread
 }
 
 // repair gives the consumer of e the availability period that it needs. It returns false without an error if the
@@ -109,19 +108,6 @@ func (c *Catalog) repair(ctx context.Context, e *entry, own need) (repaired bool
 	return true, nil
 }
 
-// keptUnread returns how long the topic is certain to keep the messages that a consumer has not committed.
-func keptUnread(t *Ydb_Topic.DescribeTopicResult, consumer string) time.Duration {
-	described := ydb.ConsumerOf(t, consumer)
-	availability := described.GetAvailabilityPeriod().AsDuration()
-	switch {
-	case described.GetImportant():
-		return math.MaxInt64
-	case t.GetRetentionStorageMb() > 0: // YDB then ignores the retention period.
-		return availability
-	}
-	return max(availability, t.GetRetentionPeriod().AsDuration())
-}
-
 // shortfall describes a topic that can remove unread messages before they expire. The zero value means that it cannot.
 type shortfall struct {
 	promised, kept time.Duration
@@ -129,7 +115,7 @@ type shortfall struct {
 }
 
 func shortfallOf(q *Queue, t *Ydb_Topic.DescribeTopicResult) shortfall {
-	s := shortfall{promised: retention(q.Attributes), kept: keptUnread(t, q.Consumer), storageMiB: t.GetRetentionStorageMb()}
+	s := shortfall{promised: retention(q.Attributes), kept: ydb.KeptUnread(t, q.Consumer), storageMiB: t.GetRetentionStorageMb()}
 	if s.kept >= s.promised || ydb.ConsumerOf(t, q.Consumer) == nil {
 		return shortfall{}
 	}

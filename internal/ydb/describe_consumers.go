@@ -1,7 +1,9 @@
 package ydb
 
 import (
+	"math"
 	"slices"
+	"time"
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 	"google.golang.org/protobuf/encoding/protowire"
@@ -23,6 +25,19 @@ func ConsumerOf(topic *Ydb_Topic.DescribeTopicResult, name string) *Ydb_Topic.Co
 		}
 	}
 	return nil
+}
+
+// KeptUnread returns how long the topic is certain to keep the messages that a consumer has not committed.
+func KeptUnread(t *Ydb_Topic.DescribeTopicResult, consumer string) time.Duration {
+	described := ConsumerOf(t, consumer)
+	availability := described.GetAvailabilityPeriod().AsDuration()
+	switch {
+	case described.GetImportant():
+		return math.MaxInt64
+	case t.GetRetentionStorageMb() > 0: // YDB then ignores the retention period.
+		return availability
+	}
+	return max(availability, t.GetRetentionPeriod().AsDuration())
 }
 
 // SupportsAvailability reports whether a description proves that the server stores availability periods. It does if

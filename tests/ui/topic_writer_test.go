@@ -32,31 +32,40 @@ func (s *server) writeToTopic(path, producer, body string, metadata ...string) {
 	defer cancel()
 	stream, requests := io.Pipe()
 	defer requests.Close()
-	r, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+s.Topic+"/Ydb.Topic.V1.TopicService/StreamWrite", stream)
+
+	send := func(request []byte) {
+		frame := binary.BigEndian.AppendUint32([]byte{0}, uint32(len(request)))
+		_, _ = requests.Write(append(frame, request...)) // The read of the response fails too.
+	}
+
+	go send(initRequest)
+	responses := s.callTopicAPI(ctx, "StreamWrite", stream)
+	defer responses.Close()
+
+	s.skipFrame(responses)
+	send(writeRequest)
+	s.skipFrame(responses)
+}
+
+// callTopicAPI sends gRPC frames to a method, and returns the frames of the response.
+func (s *server) callTopicAPI(ctx context.Context, method string, frames io.Reader) io.ReadCloser {
+	s.t.Helper()
+	r, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+s.Topic+"/Ydb.Topic.V1.TopicService/"+method, frames)
 	if err != nil {
 		s.t.Fatal(err)
 	}
 	r.Header.Set("Content-Type", "application/grpc")
 	r.Header.Set("X-Ydb-Database", "/local")
 
-	send := func(request []byte) {
-		frame := binary.BigEndian.AppendUint32([]byte{0}, uint32(len(request)))
-		_, _ = requests.Write(append(frame, request...)) // The read of the response fails too.
-	}
 	transport := &http.Transport{Protocols: new(http.Protocols)}
 	transport.Protocols.SetUnencryptedHTTP2(true)
-	defer transport.CloseIdleConnections()
+	s.t.Cleanup(transport.CloseIdleConnections)
 
-	go send(initRequest)
 	response, err := transport.RoundTrip(r)
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	defer response.Body.Close()
-
-	s.skipFrame(response.Body)
-	send(writeRequest)
-	s.skipFrame(response.Body)
+	return response.Body
 }
 
 // skipFrame waits for a message of a gRPC stream.
@@ -68,6 +77,6 @@ func (s *server) skipFrame(stream io.Reader) {
 		_, err = io.CopyN(io.Discard, stream, int64(binary.BigEndian.Uint32(header[1:])))
 	}
 	if err != nil {
-		s.t.Fatalf("the write session has ended: %v", err)
+		s.t.Fatalf("the call has ended: %v", err)
 	}
 }

@@ -31,6 +31,8 @@ type Backend struct {
 	Consumer *consumer.Consumer
 	Homes    *homes.Homes // nil with the embedded server
 	Clock    *clock.Clock // of the catalog and the consumer
+	// ReadQuota means that the topic server may limit reads, as in consumer.Options.
+	ReadQuota bool
 	// RequestFailed is set by a request that a full database could have failed. The catalog clears it.
 	RequestFailed atomic.Bool
 
@@ -62,6 +64,7 @@ type BackendOptions struct {
 // those that have none of their own.
 func Connect(o BackendOptions, log *slog.Logger, reg prometheus.Registerer) (b *Backend, err error) {
 	b = &Backend{Clock: cmp.Or(o.Consumer.Clock, &clock.Clock{Remote: o.Consumer.CheckClock})}
+	b.ReadQuota = o.Consumer.ReadQuota
 	b.groupsMoved = func(context.Context, string, int) {}
 	o.Catalog = b.catalogOptions(&o, log, reg)
 	if b.Catalog, err = catalog.New(o.Catalog); err != nil {

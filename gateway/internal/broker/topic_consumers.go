@@ -39,26 +39,25 @@ type TopicConsumer struct {
 	SNSTopic string
 	// Entry is the queue or the SNS topic in the catalog. It is nil if there is none, which can be so for every kind.
 	Entry *catalog.Queue
-	// Important and Availability are the settings that keep uncommitted messages beyond the retention period.
-	Important    bool
-	Availability time.Duration
+	// Important means that uncommitted messages stay. Otherwise the topic is certain to keep them only for the time Kept.
+	Important bool
+	Kept      time.Duration
+	// StorageLimit is the bytes of a partition above which the topic removes older messages, or 0 if it has no limit.
+	StorageLimit int64
 }
 
 // TopicConsumers lists the consumers of a queue's topic in order of name, including that of the queue itself.
 // It describes the topic once, and neither adopts a consumer nor opens a queue. If the topic is missing, the error
 // is catalog.ErrNotFound.
 func (b *Broker) TopicConsumers(ctx context.Context, q *catalog.Queue) ([]TopicConsumer, error) {
-	topic, err := b.describeSettings(ctx, q)
+	ctx, cancel := context.WithTimeout(ctx, consumersTimeout)
+	defer cancel()
+
+	topic, err := b.Catalog.DescribeSettings(ctx, q)
 	if err != nil {
 		return nil, err
 	}
 	return b.classifyConsumers(q, topic), nil
-}
-
-func (b *Broker) describeSettings(ctx context.Context, q *catalog.Queue) (*Ydb_Topic.DescribeTopicResult, error) {
-	ctx, cancel := context.WithTimeout(ctx, consumersTimeout)
-	defer cancel()
-	return b.Catalog.DescribeSettings(ctx, q)
 }
 
 // classifyConsumers compares the consumers in a description of the topic of q with the catalog. It reads only memory.
@@ -78,7 +77,8 @@ func (b *Broker) classifyConsumers(q *catalog.Queue, topic *Ydb_Topic.DescribeTo
 
 		c := b.classifyConsumer(path, name, entries[name])
 		c.Important = described.GetImportant()
-		c.Availability = described.GetAvailabilityPeriod().AsDuration()
+		c.Kept = ydb.KeptUnread(topic, name)
+		c.StorageLimit = topic.GetRetentionStorageMb() << 20
 		list = append(list, c)
 	}
 

@@ -23,6 +23,7 @@ func formats() template.FuncMap {
 		"utc":        func(ms int64) string { return time.UnixMilli(ms).UTC().Format(time.RFC3339) },
 		"absolute":   formatTime,
 		"clock":      formatClock,
+		"kept":       formatKept,
 		"reason":     describeReason,
 		"highlight":  highlight,
 		"relative":   func(ms int64) string { return formatRelative(time.Until(time.UnixMilli(ms))) },
@@ -100,6 +101,24 @@ func formatAge(seconds float64) string {
 		return two(60, 1, "min", "s")
 	}
 	return fmt.Sprintf("%d s", n)
+}
+
+// formatKept says how long a topic keeps uncommitted messages. The arguments are fields of admin.TopicConsumer.
+func formatKept(seconds *int64, storageLimit int64) string {
+	if seconds == nil {
+		return "until committed"
+	}
+
+	period := formatAge(float64(*seconds))
+	if storageLimit == 0 {
+		return period
+	}
+
+	bySize := "until a partition has " + formatSize(storageLimit)
+	if *seconds == 0 {
+		return bySize
+	}
+	return period + ", and then " + bySize
 }
 
 // formatTime formats milliseconds since 1970 in UTC, which the header of every page names. The fields

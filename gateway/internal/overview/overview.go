@@ -50,8 +50,9 @@ type Options struct {
 // Overview implements admin.Queues for one gateway. It never creates a queue or keeps one open.
 // It is safe for concurrent use.
 type Overview struct {
-	broker *broker.Broker
-	opts   Options
+	broker  *broker.Broker
+	opts    Options
+	figures figureCache
 }
 
 // New returns an Overview.
@@ -87,8 +88,10 @@ func (o *Overview) Describe(ctx context.Context, name string) (*admin.Queue, err
 
 	var settings map[string]string
 	var retentionWarning string
+	var consumers []topicConsumer
 	var describing sync.WaitGroup
 	describing.Go(func() { settings, retentionWarning = o.inspectTopic(ctx, &q) })
+	describing.Go(func() { consumers = o.inspectConsumers(ctx, &q) })
 	seen, age := o.inspect(ctx, &q)
 	describing.Wait()
 
@@ -109,13 +112,18 @@ func (o *Overview) Describe(ctx context.Context, name string) (*admin.Queue, err
 	}
 	maps.Copy(out.Attributes, settings)
 	maps.Copy(out.Tags, q.Tags)
+	for i := range consumers {
+		out.Consumers = append(out.Consumers, shownConsumer(&consumers[i]))
+	}
 
 	for _, err := range append([]error{o.broker.Catalog.Ready(), o.broker.Catalog.Trouble(q.Name)}, seen.Troubles...) {
 		if err != nil {
 			out.Troubles = append(out.Troubles, err.Error())
 		}
 	}
-	for _, warning := range []string{retentionWarning, minimumWarning(settings, seen.Partitions)} {
+
+	quotaWarning := o.readQuotaWarning(&q, &seen, age, consumers)
+	for _, warning := range []string{retentionWarning, minimumWarning(settings, seen.Partitions), quotaWarning} {
 		if warning != "" {
 			out.Warnings = append(out.Warnings, warning)
 		}

@@ -95,7 +95,8 @@
   });
 
   // An update would take away the user's focus, click or selection.
-  const inUse = () => live().querySelector(":focus-visible, :active") || !getSelection().isCollapsed && getSelection().containsNode(live(), true);
+  const isUsed = (part) => part.querySelector(":focus-visible, :active") || !getSelection().isCollapsed && getSelection().containsNode(part, true);
+  const inUse = () => [...document.querySelectorAll("#live, #consumers")].some(isUsed);
   const isPoll = ({ detail }) => detail.requestConfig.elt.id === "live";
   document.addEventListener("htmx:beforeRequest", (event) => {
     if (!isPoll(event) || !(paused || document.hidden || inUse())) return;

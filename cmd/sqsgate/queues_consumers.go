@@ -1,0 +1,56 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"strconv"
+
+	"sqsgate/gateway/admin"
+)
+
+// printConsumers prints the consumers of a queue's topic as a table.
+func printConsumers(out io.Writer, consumers []admin.TopicConsumer) {
+	if len(consumers) == 0 {
+		_, _ = fmt.Fprintln(out, "\nconsumers of the topic: unknown")
+		return
+	}
+
+	_, _ = fmt.Fprintln(out, "\nCONSUMER\tUSED BY\tUNCOMMITTED\tKEPT")
+	for i := range consumers {
+		c := &consumers[i]
+		uncommitted := "unknown"
+		if c.Uncommitted != nil {
+			uncommitted = strconv.FormatInt(*c.Uncommitted, 10)
+		}
+		_, _ = fmt.Fprintf(out, "%s\t%s\t%s\t%s\n", quoted(c.Name), usedByColumn(c), uncommitted, keptColumn(c))
+	}
+}
+
+func usedByColumn(c *admin.TopicConsumer) string {
+	switch {
+	case c.OnlyLookedUp:
+		return "queue " + quoted(c.UsedBy) + " (only looked up)"
+	case c.Kind == "queue":
+		return "queue " + quoted(c.UsedBy)
+	case c.Kind == "sns_topic":
+		return "SNS topic " + quoted(c.UsedBy)
+	}
+	return "another application"
+}
+
+func keptColumn(c *admin.TopicConsumer) string {
+	if c.KeptSeconds == nil {
+		return "until committed"
+	}
+
+	period := formatAge(float64(*c.KeptSeconds))
+	if c.StorageLimitBytes == 0 {
+		return period
+	}
+
+	bySize := fmt.Sprintf("until a partition has %d MiB", c.StorageLimitBytes>>20)
+	if *c.KeptSeconds == 0 {
+		return bySize
+	}
+	return period + ", and then " + bySize
+}

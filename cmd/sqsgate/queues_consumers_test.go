@@ -1,0 +1,28 @@
+package main
+
+import (
+	"strings"
+	"testing"
+
+	"sqsgate/gateway/admin"
+)
+
+func TestPrintConsumers(t *testing.T) {
+	t.Parallel()
+	hour := new(int64(3600))
+	for want, consumers := range map[string][]admin.TopicConsumer{
+		"consumers of the topic: unknown":                          nil,
+		"a\\x1b\\t\tanother application\tunknown\tuntil committed": {{Name: "a\x1b\t", Kind: "other"}},
+		"a\tqueue q@a\t7\t1h0m0s":                                  {{Name: "a", Kind: "queue", UsedBy: "q@a", Uncommitted: new(int64(7)), KeptSeconds: hour}},
+		"\tqueue q@a (only looked up)\t":                           {{Kind: "queue", UsedBy: "q@a", OnlyLookedUp: true}},
+		"\tSNS topic news\t":                                       {{Kind: "sns_topic", UsedBy: "news"}},
+		"\tuntil a partition has 5 MiB":                            {{KeptSeconds: new(int64(0)), StorageLimitBytes: 5 << 20}},
+		"\t1h0m0s, and then until":                                 {{KeptSeconds: hour, StorageLimitBytes: 5 << 20}},
+	} {
+		var out strings.Builder
+		printQueue(&out, "q", &admin.Queue{Consumers: consumers})
+		if !strings.Contains(out.String(), want) {
+			t.Errorf("the output lacks %q:\n%s", want, &out)
+		}
+	}
+}

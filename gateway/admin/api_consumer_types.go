@@ -1,0 +1,22 @@
+package admin
+
+// TopicConsumer is one consumer of a queue's topic.
+type TopicConsumer struct {
+	// Name is the consumer's name in YDB.
+	Name string `json:"name"`
+	// Kind is `queue`, `sns_topic`, or `other` for another application's consumer.
+	Kind string `json:"kind"`
+	// UsedBy is the name of the queue or the SNS topic. It is empty if the gateway knows of none.
+	UsedBy string `json:"used_by"`
+	// OnlyLookedUp reports whether the consumer is known to be a queue only because the gateway has found it. No SQS client
+	// has received from it, so another application may be reading with it.
+	OnlyLookedUp bool `json:"only_looked_up"`
+	// Uncommitted counts the stored messages that the consumer has not committed. It can be ten seconds old, and is null if unknown.
+	Uncommitted *int64 `json:"uncommitted"`
+	// KeptSeconds is how long after its write the topic keeps an uncommitted message. It is null for an important consumer,
+	// whose messages stay until it commits them.
+	KeptSeconds *int64 `json:"kept_seconds"`
+	// StorageLimitBytes is the storage limit of a partition, or 0 if there is none. With a limit, messages stay beyond
+	// `kept_seconds` until the partition reaches it.
+	StorageLimitBytes int64 `json:"storage_limit_bytes"`
+}

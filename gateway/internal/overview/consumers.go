@@ -1,0 +1,101 @@
+package overview
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"sqsgate/gateway/admin"
+	"sqsgate/gateway/catalog"
+	"sqsgate/gateway/internal/broker"
+)
+
+// describedConsumers bounds the consumers of a topic whose figures one view asks for.
+const describedConsumers = 20
+
+// topicConsumer is a consumer with as many of its figures as are known.
+type topicConsumer struct {
+	broker.TopicConsumer
+	consumerFigures
+}
+
+// inspectConsumers returns the consumers of a queue's topic, or nil if the topic cannot be described. inspect then
+// reports the cause.
+func (o *Overview) inspectConsumers(ctx context.Context, q *catalog.Queue) []topicConsumer {
+	ctx, cancel := context.WithTimeout(ctx, describeTimeout)
+	defer cancel()
+
+	listed, err := o.broker.TopicConsumers(ctx, q)
+	if err != nil {
+		return nil
+	}
+	slices.SortStableFunc(listed, func(a, b broker.TopicConsumer) int { return cmp.Compare(rank(q, &a), rank(q, &b)) })
+
+	consumers := make([]topicConsumer, len(listed))
+	var describing sync.WaitGroup
+	for i := range listed {
+		c := &consumers[i]
+		c.TopicConsumer = listed[i]
+		if i < describedConsumers {
+			describing.Go(func() { c.consumerFigures = o.figuresOf(ctx, q, &listed[i]) })
+		}
+	}
+	describing.Wait()
+	return consumers
+}
+
+// rank orders the consumers of the topic of q. Those of other applications come early, because no other view has
+// their figures.
+func rank(q *catalog.Queue, c *broker.TopicConsumer) int {
+	switch {
+	case c.Name == q.Consumer:
+		return 0
+	case c.Kind == broker.OtherConsumer:
+		return 1
+	}
+	return 2
+}
+
+// figuresOf returns the figures of a consumer of the topic of q, from the cache if it has them.
+func (o *Overview) figuresOf(ctx context.Context, q *catalog.Queue, c *broker.TopicConsumer) consumerFigures {
+	key := consumerKey{topic: q.Topic, topicCreated: q.TopicCreated, consumer: c.Name}
+	if c.Entry != nil {
+		key.incarnation = c.Entry.Incarnation
+	}
+	return o.figures.get(ctx, key, func() consumerFigures { return o.describeConsumer(ctx, q, c) })
+}
+
+func (o *Overview) describeConsumer(ctx context.Context, q *catalog.Queue, c *broker.TopicConsumer) (figures consumerFigures) {
+	var checking sync.WaitGroup
+	if c.Entry != nil {
+		checking.Go(func() { figures.onlyFound = o.broker.Catalog.OnlyFound(ctx, c.Entry) })
+	}
+
+	if count, err := o.broker.Catalog.Uncommitted(ctx, q, c.Name); err == nil {
+		figures.uncommitted = &count
+	}
+
+	checking.Wait()
+	return figures
+}
+
+func shownConsumer(c *topicConsumer) admin.TopicConsumer {
+	out := admin.TopicConsumer{Name: c.Name, OnlyLookedUp: c.onlyFound, Uncommitted: c.uncommitted, StorageLimitBytes: c.StorageLimit}
+	if !c.Important {
+		out.KeptSeconds = new(int64(c.Kept / time.Second))
+	}
+
+	switch c.Kind {
+	case broker.QueueConsumer:
+		out.Kind = "queue"
+		out.UsedBy = c.Queue
+	case broker.SNSConsumer:
+		out.Kind = "sns_topic"
+		out.UsedBy = c.SNSTopic
+	case broker.OtherConsumer:
+		out.Kind = "other"
+	}
+	return out
+}

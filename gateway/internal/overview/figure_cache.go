@@ -1,0 +1,88 @@
+package overview
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"sync"
+	"time"
+)
+
+const (
+	// figuresAge is how long the figures of a consumer are reused, even if they are unknown.
+	figuresAge = 10 * time.Second
+	// maxFigures bounds the cache. Further consumers are described for each view.
+	maxFigures = 4096
+)
+
+// consumerFigures is what only further descriptions show of a consumer. The zero value means that it is unknown.
+type consumerFigures struct {
+	uncommitted *int64
+	onlyFound   bool
+}
+
+type consumerKey struct {
+	topic, topicCreated, consumer string
+	incarnation                   uint64 // 0 if the catalog has no entry for the consumer
+}
+
+// figureCache lets the views of a topic's queues share the descriptions of its consumers. The zero value is ready for use.
+type figureCache struct {
+	mu      sync.Mutex
+	entries map[consumerKey]*cachedFigures
+}
+
+type cachedFigures struct {
+	began   time.Time
+	done    chan struct{}
+	figures consumerFigures // valid once done is closed
+}
+
+func (e *cachedFigures) expired() bool { return time.Since(e.began) >= figuresAge }
+
+// get returns recent figures, waits for a description in flight, or calls describe, which must end with ctx.
+func (c *figureCache) get(ctx context.Context, key consumerKey, describe func() consumerFigures) consumerFigures {
+	entry, isNew := c.entry(key)
+	if !isNew {
+		select {
+		case <-entry.done:
+			return entry.figures
+		case <-ctx.Done():
+			return consumerFigures{}
+		}
+	}
+
+	defer close(entry.done)
+	entry.figures = describe()
+	if errors.Is(ctx.Err(), context.Canceled) { // The client has disconnected, so the result says nothing about the server.
+		c.forget(key)
+	}
+	return entry.figures
+}
+
+// entry returns the current entry of a consumer, or a new one that the caller must complete.
+func (c *figureCache) entry(key consumerKey) (entry *cachedFigures, isNew bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+
+	if current := c.entries[key]; current != nil && !current.expired() {
+		return current, false
+	}
+
+	if c.entries == nil {
+		c.entries = make(map[consumerKey]*cachedFigures)
+	}
+	maps.DeleteFunc(c.entries, func(_ consumerKey, e *cachedFigures) bool { return e.expired() })
+
+	entry = &cachedFigures{began: time.Now(), done: make(chan struct{})}
+	if len(c.entries) < maxFigures {
+		c.entries[key] = entry
+	}
+	return entry, true
+}
+
+func (c *figureCache) forget(key consumerKey) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	delete(c.entries, key)
+}

@@ -1,0 +1,90 @@
+package overview
+
+import (
+	"fmt"
+	"slices"
+
+	"sqsgate/consumer"
+	"sqsgate/gateway/api"
+	"sqsgate/gateway/catalog"
+)
+
+const (
+	// readQuotaFactor is the read quota of a partition as a multiple of its write speed. Queues and SNS topics read
+	// without a consumer, and all such reads share one quota.
+	readQuotaFactor = 2
+	// lagSeconds is how long the oldest message must have been due for a queue to lag.
+	lagSeconds = 10
+)
+
+// readQuotaWarning explains that a queue may lag because the readers of its topic need more than the read quota.
+// It returns "" otherwise. age is that of the oldest message in seconds, or nil if it is unknown.
+func (o *Overview) readQuotaWarning(q *catalog.Queue, seen *consumer.Overview, age *float64, consumers []topicConsumer) string {
+	if !o.broker.ReadQuota || !lags(q, seen, age) {
+		return ""
+	}
+
+	readers := o.readersAmong(consumers)
+	reading := slices.ContainsFunc(readers, func(r *catalog.Queue) bool { return r.Name == q.Name })
+	busiest := busiestPartition(seen.Partitions)
+	if !reading || busiest == nil {
+		return ""
+	}
+
+	written := busiest.BytesLastMinute / 60
+	needed := int64(len(readers)) * written
+	if needed/readQuotaFactor <= busiest.WriteLimit {
+		return ""
+	}
+
+	warning := fmt.Sprintf("the queue lags, and the topic's read quota may be the cause. "+
+		"Partition %d gets %d bytes/s, so the %d queues or SNS topics in use must read %d bytes/s, but a cluster may allow them only %d together. "+
+		"Fan out with SNS, whose subscriptions share their reads, or add partitions by raising %s",
+		busiest.ID, written, len(readers), needed, readQuotaFactor*busiest.WriteLimit, api.AttrMinActivePartitions)
+	if slices.ContainsFunc(consumers, func(c topicConsumer) bool { return c.Entry != nil && c.Entry.FIFO }) {
+		warning += ". If the topic has no autopartitioning, drain its FIFO queues first, because their groups move to other partitions " +
+			"and lose their order. Resume the senders ten seconds after the change"
+	}
+	return warning
+}
+
+// lags reports whether messages wait in a queue. An unknown age counts, because finding it can need the exhausted quota.
+func lags(q *catalog.Queue, seen *consumer.Overview, age *float64) bool {
+	if seen.Counts.Visible == 0 {
+		return false
+	}
+
+	delay := api.QueueInt(q.Attributes, api.AttrDelaySeconds)
+	return age == nil || *age >= float64(delay+lagSeconds)
+}
+
+// readersAmong returns the queues and SNS topics that are in use. Only its owner knows whether a queue is open, so
+// one that another gateway owns counts unless it was only found.
+func (o *Overview) readersAmong(consumers []topicConsumer) (readers []*catalog.Queue) {
+	for i := range consumers {
+		c := &consumers[i]
+		if c.Entry == nil {
+			continue
+		}
+
+		ownedElsewhere := len(o.broker.OtherOwners(c.Entry)) > 0
+		if o.broker.IsOpen(c.Entry) || (ownedElsewhere && !c.onlyFound) {
+			readers = append(readers, c.Entry)
+		}
+	}
+	return readers
+}
+
+// busiestPartition returns the active partition with the highest write rate, or nil if none has a known write speed.
+func busiestPartition(partitions []consumer.PartitionOverview) (busiest *consumer.PartitionOverview) {
+	for i := range partitions {
+		p := &partitions[i]
+		if !p.Active || p.WriteLimit == 0 {
+			continue
+		}
+		if busiest == nil || p.BytesLastMinute > busiest.BytesLastMinute {
+			busiest = p
+		}
+	}
+	return busiest
+}

@@ -1,0 +1,196 @@
+package gateway_test
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
+	"google.golang.org/protobuf/types/known/durationpb"
+
+	"sqsgate/codec"
+	"sqsgate/consumer"
+	"sqsgate/gateway/admin"
+	"sqsgate/gateway/internal/console"
+	"sqsgate/internal/testcheck"
+	"sqsgate/internal/ydb"
+)
+
+// ordersWith creates the queue orders with three messages, and adds consumers to its topic.
+func (s *stack) ordersWith(consumers ...*Ydb_Topic.Consumer) {
+	s.t.Helper()
+	queue := s.create("orders", object{"YdbTopicRetentionSeconds": "3600"})
+	s.alter(&Ydb_Topic.AlterTopicRequest{Path: "/local/orders", AddConsumers: consumers})
+	for range 3 {
+		s.call("SendMessage", object{"QueueUrl": queue, "MessageBody": "m"})
+	}
+}
+
+func (s *stack) viewOf(name string) *admin.Queue {
+	s.t.Helper()
+	q, err := s.server.Overview().Describe(s.t.Context(), name)
+	testcheck.Must(s.t, err)
+	return q
+}
+
+// wantUncommitted checks the counts of the consumers of orders. -1 stands for an unknown count.
+func (s *stack) wantUncommitted(when string, want ...int64) {
+	s.t.Helper()
+	var got []int64
+	for _, c := range s.viewOf("orders").Consumers {
+		count := int64(-1)
+		if c.Uncommitted != nil {
+			count = *c.Uncommitted
+		}
+		got = append(got, count)
+	}
+	if !slices.Equal(got, want) {
+		s.t.Errorf("%s: the counts are %v, want %v", when, got, want)
+	}
+}
+
+func TestTopicConsumersAreClassified(t *testing.T) {
+	t.Parallel()
+	inBubble(t, parts{}, func(t *testing.T, s *stack) {
+		s.ordersWith(
+			&Ydb_Topic.Consumer{Name: "analytics"},
+			&Ydb_Topic.Consumer{Name: "archive", Important: true},
+			&Ydb_Topic.Consumer{Name: "shop", AvailabilityPeriod: durationpb.New(200 * time.Hour)},
+			&Ydb_Topic.Consumer{Name: ydb.CompactionConsumer},
+		)
+		s.create("orders@billing", nil)
+		s.call("GetQueueUrl", object{"QueueName": "orders@shop"})
+		resp, err := s.conn.Topics().CommitOffset(t.Context(), &Ydb_Topic.CommitOffsetRequest{Path: "/local/orders", Consumer: "analytics", Offset: 1})
+		testcheck.Must(t, ydb.Operation(resp.GetOperation(), err, nil))
+		queues := s.queueNames()
+
+		all := new(int64(3))
+		hours := func(n int64) *int64 { return new(n * 3600) }
+		want := []admin.TopicConsumer{
+			{Name: "ydb-sqs-consumer", Kind: "queue", UsedBy: "orders", Uncommitted: all, KeptSeconds: hours(97)},
+			{Name: "analytics", Kind: "other", Uncommitted: new(int64(2)), KeptSeconds: hours(1)},
+			{Name: "archive", Kind: "other", Uncommitted: all},
+			{Name: "billing", Kind: "queue", UsedBy: "orders@billing", Uncommitted: all, KeptSeconds: hours(97)},
+			{Name: "shop", Kind: "queue", UsedBy: "orders@shop", OnlyLookedUp: true, Uncommitted: all, KeptSeconds: hours(200)},
+		}
+		if diff := cmp.Diff(want, describeDirectly(t, directAdmin(t, s), "orders").Consumers); diff != "" {
+			t.Errorf("consumers (-want +got):\n%s", diff)
+		}
+		if after := s.queueNames(); !slices.Equal(after, queues) {
+			t.Errorf("the view has changed the queues from %v to %v", queues, after)
+		}
+
+		s.fanOut("news", settings{"YdbTopic": "orders"})
+		s.visit(console.Options{}).see(http.StatusOK, "/ui/queues/orders",
+			"analytics another application 2 1 h", "3 until committed", "orders@shop It was only looked up", "SNS topic news")
+	})
+}
+
+func TestTopicConsumersUnderAStorageLimit(t *testing.T) {
+	t.Parallel()
+	inBubble(t, parts{}, func(_ *testing.T, s *stack) {
+		s.makeTopic("/local/orders", 1)
+		s.ordersWith(&Ydb_Topic.Consumer{Name: "analytics"})
+		s.alter(&Ydb_Topic.AlterTopicRequest{Path: "/local/orders", SetRetentionStorageMb: new(int64(50))})
+
+		s.visit(console.Options{}).see(http.StatusOK, "/ui/queues/orders",
+			"another application 3 until a partition has 50 MiB", "4 d 1 h, and then until a partition has 50 MiB")
+	})
+}
+
+func TestTopicConsumersAreCachedAndBounded(t *testing.T) {
+	t.Parallel()
+	inBubble(t, parts{}, func(t *testing.T, s *stack) {
+		var consumers []*Ydb_Topic.Consumer
+		for i := range 21 {
+			consumers = append(consumers, &Ydb_Topic.Consumer{Name: fmt.Sprint("reader", i)})
+		}
+		s.ordersWith(consumers...)
+		twenty := func(count int64) []int64 { return append(slices.Repeat([]int64{count}, 20), -1, -1) }
+		s.wantUncommitted("at first", twenty(3)...)
+
+		s.call("SendMessage", object{"QueueUrl": s.url4("orders"), "MessageBody": "m"})
+		elapse(t, 9*time.Second)
+		s.wantUncommitted("after 9 s", twenty(3)...)
+
+		elapse(t, time.Second)
+		s.wantUncommitted("after 10 s", twenty(4)...)
+	})
+}
+
+func TestTopicConsumersWhileDescriptionsHang(t *testing.T) {
+	t.Parallel()
+	inBubble(t, parts{}, func(t *testing.T, s *stack) {
+		s.ordersWith(&Ydb_Topic.Consumer{Name: "analytics"})
+		resume := s.control.Stall("DescribeConsumer", "/local/orders", 100)
+
+		began := time.Now()
+		s.wantUncommitted("during the stall", -1, -1)
+		if took := time.Since(began); took > 3*time.Second {
+			t.Errorf("the view took %v, want at most 3 s", took)
+		}
+		s.visit(console.Options{}).see(http.StatusOK, "/ui/queues/orders", "another application unknown 1 h")
+
+		elapse(t, 10*time.Second)
+		ctx, disconnect := context.WithCancel(t.Context())
+		time.AfterFunc(time.Second, disconnect)
+		_, err := s.server.Overview().Describe(ctx, "orders")
+		testcheck.Must(t, err)
+
+		resume()
+		s.wantUncommitted("after an abandoned view", 3, 3)
+	})
+}
+
+func TestReadQuotaWarning(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		name, topic string
+		quota       bool
+		inUse       int
+		behind      time.Duration
+		want        bool
+	}{
+		{"four queues", "orders", true, 4, 15 * time.Second, true},
+		{"four FIFO queues", "orders.fifo", true, 4, 15 * time.Second, true},
+		{"one of them unused", "orders", true, 3, 15 * time.Second, false},
+		{"no lag", "orders", true, 4, 2 * time.Second, false},
+		{"no quota", "orders", false, 4, 15 * time.Second, false},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			t.Parallel()
+			inBubble(t, parts{consumer: func(o *consumer.Options) { o.ReadQuota = c.quota }}, func(t *testing.T, s *stack) {
+				fifo := strings.HasSuffix(c.topic, ".fifo")
+				var attributes object
+				if fifo {
+					attributes = object{"FifoQueue": "true"}
+				}
+				for i, suffix := range []string{"", "@a", "@b", "@c"} {
+					queue := s.create(c.topic+suffix, attributes)
+					if i < c.inUse {
+						s.messages(queue, object{"WaitTimeSeconds": 0})
+					}
+				}
+
+				// Over a minute, that is 60% of the write speed.
+				s.write("/local/"+c.topic, 0, "writer", codec.Record{Codec: codec.Raw, Data: make([]byte, 36_000)})
+				s.alter(&Ydb_Topic.AlterTopicRequest{Path: "/local/" + c.topic, SetPartitionWriteSpeedBytesPerSecond: new(int64(1000))})
+				elapse(t, c.behind)
+
+				warnings := strings.Join(s.viewOf(c.topic).Warnings, "\n")
+				for text, want := range map[string]bool{
+					"read quota": c.want, "the 4 queues": c.want, "with SNS": c.want, "add partitions": c.want, "lose their order": fifo,
+				} {
+					if strings.Contains(warnings, text) != want {
+						t.Errorf("the warnings are %q; want %q in them: %t", warnings, text, want)
+					}
+				}
+			})
+		})
+	}
+}
