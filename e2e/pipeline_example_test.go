@@ -91,4 +91,12 @@ func TestPipelineExampleKeepsItsGroupTogether(t *testing.T) {
 	if !slices.Equal(lengths, []int64{4}) {
 		t.Errorf("the partitions in use have %v messages, want one partition with 4", lengths)
 	}
+
+	topic, err := d.YDB(t).Topic().Describe(t.Context(), "events")
+	testcheck.Must(t, err)
+	for _, c := range topic.Consumers {
+		if c.Important || c.AvailabilityPeriod == nil {
+			t.Errorf("the consumer %s does not keep unread messages for a limited time: %+v", c.Name, c)
+		}
+	}
 }

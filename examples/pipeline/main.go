@@ -31,6 +31,8 @@ const (
 	consumer = "analytics"
 	group    = "customer-17"
 	sqsBody  = "hello from SQS"
+	// keepUnread is how long the topic keeps the messages that the reader has not committed.
+	keepUnread = 7 * 24 * time.Hour
 )
 
 func main() {
@@ -97,7 +99,11 @@ func addConsumer(ctx context.Context, db *ydb.Driver) error {
 	if slices.ContainsFunc(topic.Consumers, func(c topictypes.Consumer) bool { return c.Name == consumer }) {
 		return nil
 	}
-	return db.Topic().Alter(ctx, name, topicoptions.AlterWithAddConsumers(topictypes.Consumer{Name: consumer}))
+
+	// Without an availability period, unread messages stay only for the topic's retention period. An important
+	// consumer would keep them forever, even after this program is abandoned. YDB before 25.4 ignores the period.
+	added := topictypes.Consumer{Name: consumer, AvailabilityPeriod: new(keepUnread)}
+	return db.Topic().Alter(ctx, name, topicoptions.AlterWithAddConsumers(added))
 }
 
 // write stores one message, which the SDK compresses with the codec. A real program keeps its writer open.
