@@ -35,7 +35,7 @@ func decodeQueue(node *yaml.Node) (q Queue, err error) {
 		case "name":
 			q.Name, err = text(value)
 		case "attributes":
-			q.Attributes, err = textMap(value, attributeText)
+			q.Attributes, err = textMap(value, resourceAttributeText)
 		case "tags":
 			q.Tags, err = textMap(value, text)
 		default:

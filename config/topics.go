@@ -29,7 +29,7 @@ func decodeTopic(node *yaml.Node) (t declared.Topic, err error) {
 		case "name":
 			t.Name, err = text(value)
 		case "attributes":
-			t.Attributes, err = textMap(value, attributeText)
+			t.Attributes, err = textMap(value, resourceAttributeText)
 		case "tags":
 			t.Tags, err = textMap(value, text)
 		case "subscriptions":
@@ -74,8 +74,7 @@ func decodeSubscription(node *yaml.Node) (s declared.Subscription, err error) {
 // does not have, because YAML reads 01234 as 668, and a filter policy would silently match other messages.
 func subscriptionAttributeText(n *yaml.Node) (string, error) {
 	for value := range policyNodes(n) {
-		number := value.Tag == "!!int" || value.Tag == "!!float"
-		if number && value != n && !json.Valid([]byte(value.Value)) {
+		if isNumber(value) && value != n && !json.Valid([]byte(value.Value)) {
 			return "", fmt.Errorf("%.64s on line %d is ambiguous: quote it, or write it as a plain decimal number", value.Value, value.Line)
 		}
 	}
