@@ -112,6 +112,8 @@ type Gateway struct {
 	AutoCreateConsumer bool `name:"auto-create-consumer" group:"queues" help:"Add the consumer to an existing topic when a request names that topic as a queue."`
 	KeepExistingTopics bool `name:"keep-existing-topics" group:"queues" help:"Never drop a topic that sqsgate did not create: DeleteQueue then removes only the queue's consumer. Recommended for a database that other applications use."`
 
+	Definitions string `name:"definitions" placeholder:"FILE" yaml:"-" group:"general" help:"File that sqsgate import has printed. Its queues, SNS topics and subscriptions are declared in addition to those of --config."`
+
 	Queues Queues `name:"queues" yaml:"only" hidden:"" group:"queues" help:"Queues to create or update at startup; see Declared queues."`
 
 	SNSTopics SNSTopics `name:"topics" yaml:"only" hidden:"" group:"queues" help:"SNS topics and subscriptions to create or update at startup; see Declared topics."`

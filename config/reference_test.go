@@ -61,6 +61,8 @@ echo 'fifo: {throttle_wait: 2s}' > sqsgate.yaml && sqsgate serve --config sqsgat
 A flag overrides a variable, and a variable overrides the file. The tables give the YAML key, here ´fifo.throttle_wait´. A dot in a key
 stands for nesting, and you may write dashes instead of underscores. Merge keys (´<<´) work; put the anchor where its values are first used. The page ends with a [complete example](#example).
 
+Only the last ´--config´ is read. The start and ´sqsgate check´ warn of each file that it replaces, including that of ´SQSGATE_CONFIG´.
+
 To validate the settings and print them with secrets masked, run ´sqsgate check --config sqsgate.yaml´. An unknown flag or key, an invalid
 value or an address in use stops sqsgate with exit status 2. Empty ´SQSGATE_*´ variables are ignored, and unknown ones get a warning.
 
@@ -137,6 +139,19 @@ or exist already. If policies are enforced, they must also [allow the delivery](
 
 Removing something from the file does not remove it from the server. To reset an attribute, set it to ´""´. To remove a subscription
 or a topic, call Unsubscribe or DeleteTopic.
+
+## Saved definitions
+
+´--definitions FILE´ or ´SQSGATE_DEFINITIONS´ adds the output of [´sqsgate import´](operations.md#save-the-definitions) to your settings. ´sqsgate check´ prints the result.
+
+| In that file | Effect |
+|---|---|
+| ´queues´, ´topics´ | They are merged with those of ´--config´ by attribute, tag and subscription. Where both files give a value, that of ´--config´ applies. A policy is one value. |
+| ´region´, ´account´ | They replace the defaults. A different value in a flag, a variable or ´--config´ is an error. |
+| ´auto_create_queues´ | It applies unless it is set elsewhere. |
+| Any other setting, or nothing at all | It is an error. |
+
+The merged attributes must fit together. For example, a configured maximum of partitions below the saved minimum is an error.
 
 ## Example
 

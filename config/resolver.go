@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"reflect"
 	"slices"
 	"strings"
@@ -16,20 +15,24 @@ import (
 )
 
 // Resolver supplies the command line parser with values for the flags that were not given: first
-// from SQSGATE_* variables, then from the YAML file of --config or SQSGATE_CONFIG.
+// from SQSGATE_* variables, then from the YAML file of --config or SQSGATE_CONFIG, and then from that
+// of --definitions. The queues and topics of the two files are merged.
 //
 // Empty variables are ignored. So are unknown ones, because orchestrators inject variables that
 // are named after a service, such as SQSGATE_PORT. Unknown keys in the file are errors.
 type Resolver struct {
 	env     map[string]string
-	file    string
 	values  map[string]fileValue // by flag name; nil until the file is read
 	sources map[string]string
+	ignored []Warning
 }
 
 type fileValue struct {
 	value any // string, map[string]any, or *yaml.Node
+	file  string
 	line  int
+	// merged is the list of the definitions that value includes, if both files have one.
+	merged *fileValue
 }
 
 var _ kong.Resolver = (*Resolver)(nil)
@@ -48,13 +51,13 @@ func NewResolver(environ []string) *Resolver {
 // Validate has nothing to check: the file is not known yet.
 func (r *Resolver) Validate(*kong.Application) error { return nil }
 
-// Load reads the configuration file, unless it has been read. Pass it to kong.WithBeforeResolve.
-// Otherwise Resolve reads the file, and the parser attributes its errors to the first flag, --help.
+// Load reads the files, unless they have been read. Pass it to kong.WithBeforeResolve.
+// Otherwise Resolve reads them, and the parser attributes their errors to the first flag, --help.
 func (r *Resolver) Load(ctx *kong.Context) error {
 	if r.values != nil {
 		return nil
 	}
-	return r.readFile(ctx)
+	return r.readFiles(ctx)
 }
 
 // Resolve is called once for every flag that was not given.
@@ -89,7 +92,7 @@ func (r *Resolver) lookUp(name string) (value any, source string) {
 		}
 	}
 	if v, ok := r.values[name]; ok {
-		return v.value, r.place(v.line)
+		return v.value, v.place(v.line)
 	}
 	return nil, ""
 }
@@ -115,30 +118,23 @@ func (r *Resolver) Lookalikes() []string {
 	return found
 }
 
-func (r *Resolver) readFile(ctx *kong.Context) error {
+func (r *Resolver) readFiles(ctx *kong.Context) error {
 	r.values = map[string]fileValue{}
-	r.file = r.env[envName("config")]
-	for _, flag := range ctx.Flags() {
-		if flag.Name != "config" {
-			continue
+	if file := r.chooseFile(ctx, "config"); file != "" {
+		values, err := readValues(file)
+		if err != nil {
+			return &Error{Key: "config", Value: file, Err: err}
 		}
-		if given, ok := ctx.FlagValue(flag).(string); ok && given != "" {
-			r.file = given
-		}
+		r.values = values
 	}
-	if r.file == "" {
+
+	file := r.chooseFile(ctx, definitionsFlag)
+	if file == "" || !hasFlag(ctx, definitionsFlag) {
 		return nil
 	}
-	f, err := os.Open(r.file)
-	if err != nil {
-		return &Error{Key: "config", Value: r.file, Err: err}
+	if err := r.addDefinitions(ctx, file); err != nil {
+		return &Error{Key: definitionsFlag, Value: file, Err: err}
 	}
-	defer func() { _ = f.Close() }() // it was only read
-	values, err := parseFile(f)
-	if err != nil {
-		return &Error{Key: "config", Value: r.file, Err: err}
-	}
-	r.values = values
 	return nil
 }
 

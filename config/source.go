@@ -17,21 +17,22 @@ import (
 // "" for a flag or a default. If the attribute ends with a comma or a space, the result says so.
 func (r *Resolver) Source(e *Error) string {
 	name := strings.ReplaceAll(e.Key, ".", "-")
-	list, ok := r.values[name].value.(*yaml.Node)
+	setting := r.values[name]
+	list, ok := setting.value.(*yaml.Node)
 	if !ok {
 		return r.sources[name]
 	}
 	key, _ := blame(list, e)
 	if key == nil {
-		return r.place(r.values[name].line)
+		return setting.place(setting.line)
 	}
 
 	// A block of text ends with a line break.
 	value := strings.TrimRight(valueOf(list, key), "\n")
 	if stray := human.Trailing(value); stray != "" && value != e.Value { // The error explains its own Value.
-		return r.place(key.Line) + ", whose value ends with " + stray
+		return setting.placeOf(key) + ", whose value ends with " + stray
 	}
-	return r.place(key.Line)
+	return setting.placeOf(key)
 }
 
 // valueOf returns the text of the value that belongs to a key below root.
@@ -57,7 +58,18 @@ func (r *Resolver) Suggestion(e *Error) string {
 	return human.Closest(key.Value, valid)
 }
 
-func (r *Resolver) place(line int) string { return fmt.Sprintf("%s line %d", r.file, line) }
+func (v fileValue) place(line int) string { return fmt.Sprintf("%s line %d", v.file, line) }
+
+// placeOf returns the file and line of a key in a list of declarations.
+func (v fileValue) placeOf(key *yaml.Node) string {
+	if v.merged != nil {
+		saved, _ := v.merged.value.(*yaml.Node)
+		if slices.Contains(slices.Collect(policyNodes(saved)), key) {
+			return v.merged.place(key.Line)
+		}
+	}
+	return v.place(key.Line)
+}
 
 // blame returns the key in a list of declarations that e is about, or nil. If it is the key of an attribute,
 // valid lists the attributes to suggest. The errors are those that clients get, so only their text names the attribute.

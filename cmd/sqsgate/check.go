@@ -18,7 +18,7 @@ type checkCommand struct {
 // Run prints the settings that serve would use as YAML, and the features of the --ydb database as
 // comments. It ends with the warnings and the verdict, which is another comment or the error.
 func (c *checkCommand) Run(ctx context.Context, p *process) error {
-	warnings := p.variableWarnings(c.Auth)
+	warnings := p.ignoredWarnings(c.Auth)
 	warn := func(text string) { warnings = append(warnings, text) }
 	err := c.check(ctx, p.stdout, warn)
 

@@ -56,7 +56,7 @@ func examples() map[string][]string {
 func ownFlags(command string) []string {
 	switch command {
 	case "check":
-		return []string{"config", "offline"}
+		return []string{"config", "definitions", "offline"}
 	case "health":
 		return []string{"config", "listen", "admin-listen"}
 	}

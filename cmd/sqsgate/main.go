@@ -58,6 +58,8 @@ type process struct {
 	stderr io.Writer
 	// unknownVariables returns the SQSGATE_* variables that nothing reads.
 	unknownVariables func(config.Auth) []string
+	// ignoredFiles warns of the named files that are not read.
+	ignoredFiles []config.Warning
 	// again rereads the command's settings.
 	again func() (*commandLine, error)
 }
@@ -67,16 +69,19 @@ func (p *process) warn(text string) {
 	_, _ = fmt.Fprintln(p.stderr, "sqsgate: warning:", text) // There is nowhere else to report a failure.
 }
 
-// warnOfVariables prints the unknown variables for a command that has no log. They may explain an invalid configuration.
-func (p *process) warnOfVariables(auth config.Auth) {
-	for _, text := range p.variableWarnings(auth) {
+// warnOfIgnored prints the unknown variables and ignored files for a command that has no log. They may explain an invalid configuration.
+func (p *process) warnOfIgnored(auth config.Auth) {
+	for _, text := range p.ignoredWarnings(auth) {
 		p.warn(text)
 	}
 }
 
-func (p *process) variableWarnings(auth config.Auth) (warnings []string) {
+func (p *process) ignoredWarnings(auth config.Auth) (warnings []string) {
 	for _, name := range p.unknownVariables(auth) {
 		warnings = append(warnings, "unknown environment variable is ignored: "+name)
+	}
+	for _, w := range p.ignoredFiles {
+		warnings = append(warnings, w.Setting()+" "+w.Text)
 	}
 	return warnings
 }
@@ -101,7 +106,7 @@ func run(ctx context.Context, args, env []string, stdout, stderr io.Writer) int 
 	if err != nil {
 		return fail(stderr, settings, err, exitUsage)
 	}
-	p := &process{stdout: stdout, stderr: stderr}
+	p := &process{stdout: stdout, stderr: stderr, ignoredFiles: settings.IgnoredFiles()}
 	p.unknownVariables = func(auth config.Auth) []string { return settings.UnknownVariables(parser.Model, auth) }
 	p.again = func() (*commandLine, error) { return parseAgain(args, env) }
 	if err := line.Run(p); err != nil {

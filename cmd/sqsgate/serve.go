@@ -16,7 +16,7 @@ type serveCommand struct {
 func (c *serveCommand) Run(ctx context.Context, p *process) error {
 	cfg, err := c.Resolved()
 	if err != nil {
-		p.warnOfVariables(c.Auth)
+		p.warnOfIgnored(c.Auth)
 		return err
 	}
 	reread := func(line *commandLine) (config.Config, error) { return line.Serve.Resolved() }

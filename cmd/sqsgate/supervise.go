@@ -53,6 +53,9 @@ func (p *process) supervise(ctx context.Context, cfg config.Config, reread func(
 	for _, name := range p.unknownVariables(cfg.Auth) {
 		log.Warn("unknown environment variable is ignored", slog.String("variable", name))
 	}
+	for _, w := range p.ignoredFiles {
+		log.Warn("a file is ignored", slog.String("reason", w.Setting()+" "+w.Text))
+	}
 	logWarnings(log, cfg)
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

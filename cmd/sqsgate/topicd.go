@@ -17,7 +17,7 @@ type topicdCommand struct {
 func (c *topicdCommand) Run(ctx context.Context, p *process) error {
 	cfg, err := c.resolved()
 	if err != nil {
-		p.warnOfVariables(config.Auth{})
+		p.warnOfIgnored(config.Auth{})
 		return err
 	}
 	reread := func(line *commandLine) (config.Config, error) { return line.Topicd.resolved() }

@@ -1,0 +1,83 @@
+package config
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/alecthomas/kong"
+	"go.yaml.in/yaml/v3"
+)
+
+const definitionsFlag = "definitions"
+
+// addDefinitions adds a file that `sqsgate import` has printed to the values of the configuration file.
+func (r *Resolver) addDefinitions(ctx *kong.Context, file string) error {
+	saved, err := readValues(file)
+	if err != nil {
+		return err
+	}
+	if len(saved) == 0 {
+		return errors.New("the file is empty, as after an import that has failed")
+	}
+
+	byLine := func(a, b string) int { return cmp.Or(saved[a].line-saved[b].line, cmp.Compare(a, b)) }
+	for _, name := range slices.SortedFunc(maps.Keys(saved), byLine) {
+		if err := r.checkDefinition(ctx, name, saved[name]); err != nil {
+			return err
+		}
+		r.addDefinition(name, saved[name])
+	}
+	return nil
+}
+
+// checkDefinition checks one setting of the definitions before it is merged, so that the error names the right file.
+func (r *Resolver) checkDefinition(ctx *kong.Context, name string, saved fileValue) (err error) {
+	list, _ := saved.value.(*yaml.Node)
+	switch name {
+	case queuesPath:
+		_, err = decodeItems(list, name, decodeQueue)
+	case topicsPath:
+		_, err = decodeItems(list, name, decodeTopic)
+	case "region", "account":
+		err = r.checkSameValue(ctx, name, saved)
+	case "auto-create-queues":
+	default:
+		err = fmt.Errorf("line %d: the setting %s belongs in the --config file; "+
+			"definitions have only queues, topics, region, account and auto_create_queues", saved.line, name)
+	}
+	return err
+}
+
+// checkSameValue rejects another region or account than that of the definitions, whose policies would no longer match.
+func (r *Resolver) checkSameValue(ctx *kong.Context, name string, saved fileValue) error {
+	value, source := r.lookUp(name)
+	if given := flagArguments(ctx, name); len(given) > 0 {
+		value = given[len(given)-1]
+		source = "--" + name
+	}
+
+	if source == "" || value == saved.value {
+		return nil
+	}
+	return fmt.Errorf("line %d: the %s is %q, but %s sets %q; use the saved one, or replace it throughout the file, including its ARNs",
+		saved.line, name, saved.value, source, value)
+}
+
+func (r *Resolver) addDefinition(name string, saved fileValue) {
+	own, configured := r.values[name]
+	if !configured {
+		r.values[name] = saved
+		return
+	}
+
+	ownList, isList := own.value.(*yaml.Node)
+	savedList, _ := saved.value.(*yaml.Node)
+	if isList {
+		own.value = overlayList(ownList, savedList, "name")
+		own.merged = &saved
+		r.values[name] = own
+	}
+}
