@@ -2,12 +2,10 @@ package gateway
 
 import (
 	"context"
-	"encoding/json"
 	"maps"
 	"strconv"
 
 	"sqsgate/gateway/api"
-	"sqsgate/gateway/catalog"
 	"sqsgate/internal/definition"
 )
 
@@ -46,7 +44,7 @@ func (s *Server) getQueueAttributes(ctx context.Context, c *call, r *api.GetQueu
 	add(api.AttrCreated, strconv.FormatInt(q.Created, 10))
 	add(api.AttrModified, strconv.FormatInt(max(q.Modified, q.Created), 10))
 	if want.Has(definition.Attribute) {
-		add(definition.Attribute, s.definitionOf(ctx, &q.Queue))
+		add(definition.Attribute, s.definitionOf(ctx, c, &q.Queue))
 	}
 	if want.Has(api.AttrVisible) || want.Has(api.AttrNotVisible) || want.Has(api.AttrDelayed) {
 		counts, err := s.broker.RecentCounts(ctx, q)
@@ -58,18 +56,4 @@ func (s *Server) getQueueAttributes(ctx context.Context, c *call, r *api.GetQueu
 		add(api.AttrDelayed, strconv.FormatInt(counts.Delayed, 10))
 	}
 	return &api.AttributesResult{Attributes: pairs}, nil
-}
-
-// definitionOf returns the value of YdbDefinition.
-func (s *Server) definitionOf(ctx context.Context, q *catalog.Queue) string {
-	d := definition.Queue{Attributes: q.Attributes, ExistingTopic: !q.OnOwnTopic()}
-	if len(q.Attributes)+len(q.Tags) == 0 {
-		d.UnusedConsumer = s.opts.Catalog.AltersOnUse(ctx, q)
-	}
-	if q.FIFO {
-		d.DeduplicationScope = q.DeduplicationScope
-	}
-
-	text, _ := json.Marshal(d) // strings always encode
-	return string(text)
 }

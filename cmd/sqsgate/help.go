@@ -39,7 +39,7 @@ func examples() map[string][]string {
 		"store verify": {"sqsgate store verify ./sqsgate-data"},
 		"import": {
 			"sqsgate import elasticmq.conf > sqsgate.yaml",
-			"sqsgate import http://127.0.0.1:9324 > definitions.yaml",
+			"sqsgate import http://127.0.0.1:9324 > definitions-$(date +%FT%H%M%S).yaml",
 			"sqsgate import http://localhost:4566 --messages --to http://127.0.0.1:9324",
 		},
 		"version": {"sqsgate version"},

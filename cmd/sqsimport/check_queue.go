@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"slices"
 	"strings"
 
@@ -18,7 +17,7 @@ var errUnmovable = errors.New("its messages stay at the source")
 
 // checkMovable returns errUnmovable with the reason, if there is one. It receives no message.
 func (m *move) checkMovable(ctx context.Context, out io.Writer) error {
-	attributes, err := m.target.attributes(ctx, m.target.urls[m.name])
+	attributes, err := m.target.settings(ctx, m.target.urls[m.name])
 	if err != nil {
 		return err
 	}
@@ -44,7 +43,7 @@ func (m *move) checkMovable(ctx context.Context, out io.Writer) error {
 func (e *endpoint) checkUnshared(ctx context.Context, name, role string, out io.Writer) error {
 	topic, _ := api.SplitName(name)
 	listed, err := e.listQueues(ctx, topic)
-	if hasCode(err, "AccessDenied", "AccessDeniedException") {
+	if isDenial(err) {
 		// A move does not require this right, and a line that cannot be written must not stop it.
 		_, _ = fmt.Fprintf(out, "note: queue %q: the %s denies ListQueues, so other queues of its topic are not detected\n", name, role)
 		return nil
@@ -76,8 +75,8 @@ func topicOfURL(queueURL string) string {
 // checkLeftOut returns an error for each queue that has messages, but is not in the plan.
 func (e *endpoint) checkLeftOut(ctx context.Context, plan *migrate.Plan) error {
 	var errs []error
-	for _, name := range slices.Sorted(maps.Keys(e.urls)) {
-		if plan.Find(name) == nil && !e.isEmpty(ctx, name) {
+	for _, name := range e.names() {
+		if plan.Find(name) == nil && e.mayOpen(name) && !e.isEmpty(ctx, name) {
 			errs = append(errs, fmt.Errorf("queue %q: %w, because the queue is left out", name, errUnmovable))
 		}
 	}

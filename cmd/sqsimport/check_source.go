@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"sqsgate/cmd/internal/migrate"
+	"sqsgate/gateway/api"
 )
 
 var errQueueAsSource = errors.New("nothing was moved, because the source is the URL of a queue, and --messages moves all queues of a server; " +
@@ -33,7 +34,7 @@ func (e *endpoint) checkNotAQueue(ctx context.Context) error {
 	}
 
 	// Any other path can also be a database or a proxy's prefix, so the server decides.
-	attributes, err := e.attributes(ctx, &address)
+	attributes, err := e.namedAttributes(ctx, &address, api.AttrArn, api.AttrVisibilityTimeout)
 	if isTransient(err) || isOutage(err) {
 		return fmt.Errorf("checking whether the source is the URL of a queue: %w", err)
 	}

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
@@ -20,8 +19,15 @@ import (
 // with two exceptions that complete an interrupted run: a queue without a redrive policy gets the plan's,
 // and one that has the source's Policy gets it with this server's ARNs.
 func (e *endpoint) createQueues(ctx context.Context, plan *migrate.Plan, out io.Writer) error {
-	for _, q := range plan.Queues {
-		if err := e.ensureQueue(ctx, q, out); err != nil {
+	var notes migrate.Notes
+	defer func() { _ = notes.WriteNotes(out) }() // A line that cannot be written must not stop the move.
+
+	for i, q := range plan.Queues {
+		err := e.ensureQueue(ctx, q, &notes)
+		if err == nil && i == 0 { // The first queue shows the kind of server.
+			e.kind, err = e.detectKind(ctx, *e.urls[q.Name])
+		}
+		if err != nil {
 			return fmt.Errorf("queue %s: %w", q.Name, err)
 		}
 	}
@@ -37,10 +43,11 @@ func isRedrive(key string) bool {
 	return key == api.AttrRedrivePolicy || key == api.AttrRedriveAllowPolicy
 }
 
-func (e *endpoint) ensureQueue(ctx context.Context, q *migrate.Queue, out io.Writer) error {
+func (e *endpoint) ensureQueue(ctx context.Context, q *migrate.Queue, notes *migrate.Notes) error {
 	found, err := e.GetQueueUrl(ctx, &sqs.GetQueueUrlInput{QueueName: &q.Name})
 	if err == nil {
 		e.urls[q.Name] = found.QueueUrl
+		e.noteShorterRetention(ctx, q, notes)
 		return nil
 	}
 	if !isMissingQueue(err) {
@@ -57,27 +64,15 @@ func (e *endpoint) ensureQueue(ctx context.Context, q *migrate.Queue, out io.Wri
 	}
 
 	in := &sqs.CreateQueueInput{QueueName: &q.Name, Attributes: attributes, Tags: q.Tags}
-	created, err := e.CreateQueue(ctx, in)
-	if isUnknownAttribute(err) && removeExtensions(attributes) {
-		// The target is another kind of server. A line that cannot be written must not stop the move.
-		_, _ = fmt.Fprintf(out, "note: queue %q: its Ydb attributes are left out at the target: %.400q\n", q.Name, err.Error())
-		created, err = e.CreateQueue(ctx, in)
-	}
+	created, err := e.createAccepted(ctx, in, notes)
 	if err == nil {
 		e.urls[q.Name] = created.QueueUrl
 	}
 	return err
 }
 
-// removeExtensions removes the attributes that only sqsgate has, and reports whether there were any.
-func removeExtensions(attributes map[string]string) bool {
-	before := len(attributes)
-	maps.DeleteFunc(attributes, func(key, _ string) bool { return strings.HasPrefix(key, "Ydb") })
-	return len(attributes) < before
-}
-
 func (e *endpoint) setPolicies(ctx context.Context, plan *migrate.Plan, q *migrate.Queue) error {
-	current, err := e.attributes(ctx, e.urls[q.Name])
+	current, err := e.settings(ctx, e.urls[q.Name])
 	if err != nil {
 		return err
 	}

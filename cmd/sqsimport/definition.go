@@ -6,40 +6,71 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"sqsgate/cmd/internal/migrate"
 	"sqsgate/gateway/api"
 	"sqsgate/internal/definition"
 )
 
-// hasShards reports whether a queue has the attribute YdbShards, and so belongs to a sqsgate. Other servers ignore or
-// reject the name, each in its own way. An outage is an error, because the import would lose attributes without a note.
-func (e *endpoint) hasShards(ctx context.Context, queueURL string) (bool, error) {
+// serverKind says how the queues of an endpoint are read.
+type serverKind int
+
+const (
+	otherServer          serverKind = iota
+	sqsgateWithoutShards            // before release 0.4; its queues are translated like those of other servers
+	sqsgateWithShards
+)
+
+// detectKind recognizes a sqsgate by the attributes that it knows. Other servers ignore or reject their names, each in its
+// own way. An outage is an error, because the import would lose attributes without a note.
+func (e *endpoint) detectKind(ctx context.Context, queueURL string) (serverKind, error) {
 	if _, region := parseAmazon(*e.Options().BaseEndpoint); region != "" {
-		return false, nil
+		return otherServer, nil
 	}
 
 	attributes, err := e.namedAttributes(ctx, &queueURL, api.AttrShards)
-	if isTransient(err) || isOutage(err) || isMissingQueue(err) {
-		return false, err
+	if attributes[api.AttrShards] != "" {
+		return sqsgateWithShards, nil
 	}
-	return attributes[api.AttrShards] != "", nil
+	if isUnknownAttribute(err) {
+		if _, err = e.namedAttributes(ctx, &queueURL, api.AttrMinActivePartitions); err == nil {
+			return sqsgateWithoutShards, nil
+		}
+	}
+
+	if isTransient(err) || isOutage(err) || isMissingQueue(err) {
+		return otherServer, err
+	}
+	return otherServer, nil
 }
+
+// definingAttributes returns the names to request for the SQS attributes of a queue. A sqsgate is not asked for All, because
+// a count can open the queue. That expires messages, even if the consumer is another application's.
+func (k serverKind) definingAttributes() []string {
+	if k == otherServer {
+		return []string{api.AttrAll}
+	}
+	return append(slices.DeleteFunc(api.QueueAttributeNames(), isExtension), api.AttrArn)
+}
+
+// settings returns the SQS attributes of a queue without opening it.
+func (e *endpoint) settings(ctx context.Context, queueURL *string) (map[string]string, error) {
+	return e.namedAttributes(ctx, queueURL, e.kind.definingAttributes()...)
+}
+
+// isExtension reports whether only sqsgate has an attribute.
+func isExtension(attribute string) bool { return strings.HasPrefix(attribute, "Ydb") }
 
 // readDefinition returns the definition of a sqsgate's queue, or nil if its release reports none. It adds the Ydb
 // attributes that the plan needs to effective.
 func (e *endpoint) readDefinition(ctx context.Context, queueURL string, effective map[string]string) (*definition.Queue, error) {
-	reported, err := e.namedAttributes(ctx, &queueURL, definition.Attribute)
+	defined, err := e.reportedDefinition(ctx, &queueURL)
 	if isUnknownAttribute(err) {
 		return nil, e.readExtensions(ctx, queueURL, effective)
 	}
 	if err != nil {
 		return nil, err
-	}
-
-	defined := new(definition.Queue)
-	if err := json.Unmarshal([]byte(reported[definition.Attribute]), defined); err != nil {
-		return nil, fmt.Errorf("decoding %s: %w", definition.Attribute, err)
 	}
 
 	settings, err := e.namedAttributes(ctx, &queueURL, migrate.TopicSettings()...)
@@ -50,6 +81,19 @@ func (e *endpoint) readDefinition(ctx context.Context, queueURL string, effectiv
 		return defined, nil
 	}
 	return defined, err
+}
+
+func (e *endpoint) reportedDefinition(ctx context.Context, queueURL *string) (*definition.Queue, error) {
+	reported, err := e.namedAttributes(ctx, queueURL, definition.Attribute)
+	if err != nil {
+		return nil, err
+	}
+
+	defined := new(definition.Queue)
+	if err := json.Unmarshal([]byte(reported[definition.Attribute]), defined); err != nil {
+		return nil, fmt.Errorf("decoding %s: %w", definition.Attribute, err)
+	}
+	return defined, nil
 }
 
 // readExtensions adds all Ydb attributes of a queue to effective.

@@ -275,6 +275,9 @@ func TestSavedDefinitionsLeaveAnotherApplicationsTopic(t *testing.T) {
 	owner, reader = newNeighbors(t)
 	owner.create("feed", settings)
 	want := owner.describeAll()
+	feed := want[signedARN+"feed"]
+	feed[definition.Attribute] = strings.Replace(feed[definition.Attribute], `"other_consumers":{}`, `"other_consumers":{"names":["reader"]}`, 1)
+
 	reader.apply(plan)
 	wantSame(t, "the owner's topic", owner.describeAll(), want)
 }
@@ -313,7 +316,7 @@ func TestMoveCreatesQueuesWithTheExtensionsThatTheTargetKnows(t *testing.T) {
 	var notes strings.Builder
 	to = newServer(t, "")
 	testcheck.Must(t, to.without("Ydb").createQueues(t.Context(), plan, &notes))
-	wantSame(t, "the queue of another server", to.describeAll()[signedARN+"jobs"][definition.Attribute], `{"attributes":{"DelaySeconds":"5"}}`)
+	wantSame(t, "the queue of another server", to.describeAll()[signedARN+"jobs"][definition.Attribute], `{"attributes":{"DelaySeconds":"5"},"other_consumers":{}}`)
 	wantNotes(t, notes.String(), "its Ydb attributes are left out at the target")
 }
 
@@ -366,4 +369,36 @@ func TestSavingNotesTheSettingsOfADeletedQueue(t *testing.T) {
 
 	_, notes := s.save()
 	wantNotes(t, notes, "none of its queues has set", "YdbMinActivePartitions=8")
+}
+
+func TestDeniedQueueIsNamedAndTheOthersAreSaved(t *testing.T) {
+	s := newServer(t, "")
+	s.create("closed", nil)
+	s.create("jobs", values{"YdbShards": "2"})
+	from := s.filtered(func(_, request string) (int, string) {
+		if strings.Contains(request, "/closed") {
+			return http.StatusForbidden, `{"__type":"AccessDenied"}`
+		}
+		return 0, ""
+	})
+
+	file, notes, err := runImport(t, migrate.Flags{Source: from.url})
+	wantError(t, err, "the output lacks 1 of the source's queues")
+	wantNotes(t, notes, `closed" is left out: "sqs:GetQueueAttributes is denied"`, "losses: 1")
+	wantNotes(t, file, "name: jobs", "YdbShards")
+}
+
+func TestSavedSNSTopicLeavesAnotherApplicationsSettings(t *testing.T) {
+	owner, reader := newNeighbors(t)
+	owner.create("feed", nil)
+	reader.createTopic("events", values{"YdbTopic": "feed", "YdbTopicRetentionSeconds": "7200", "YdbMaxActivePartitions": "5"})
+	owner.set("feed", values{"YdbTopicRetentionSeconds": "604800"})
+
+	plan, notes := reader.save()
+	wantSame(t, "the attributes", plan.Topics[0].Attributes, values{"YdbTopic": "feed"})
+	wantNotes(t, notes, "YdbTopicRetentionSeconds = 7200 is left out")
+
+	reader.create("feed", nil) // It shows which values the topic still has.
+	plan, _ = reader.save()
+	wantSame(t, "the attributes beside a queue", plan.Topics[0].Attributes, values{"YdbTopic": "feed", "YdbMaxActivePartitions": "5"})
 }

@@ -5,9 +5,11 @@ import (
 	"context"
 	"crypto/x509"
 	"fmt"
+	"maps"
 	"net/http"
 	"net/url"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -38,10 +40,15 @@ type endpoint struct {
 	urls map[string]*string
 	// redrive has the redrive policies of a source, as they were before any move raised them.
 	redrive map[string]api.Redrive
+	// saved has the queues of a source that is a sqsgate, including those that its plan leaves out.
+	saved map[string]*migrate.SavedQueue
+	// denied counts the queues of a source that the credentials may list, but not read.
+	denied int
+	kind   serverKind
 }
 
 func newEndpoint(cfg aws.Config, address string) *endpoint {
-	return &endpoint{urls: map[string]*string{}, redrive: map[string]api.Redrive{}, Client: sqs.NewFromConfig(cfg, func(o *sqs.Options) {
+	client := sqs.NewFromConfig(cfg, func(o *sqs.Options) {
 		o.BaseEndpoint = &address
 		o.Region = cmp.Or(o.Region, api.DefaultRegion)
 		o.RetryMaxAttempts = 5
@@ -49,8 +56,12 @@ func newEndpoint(cfg aws.Config, address string) *endpoint {
 		if client, ok := cfg.HTTPClient.(*awshttp.BuildableClient); ok { // it may have a CA bundle
 			o.HTTPClient = client.WithTimeout(requestTimeout)
 		}
-	})}
+	})
+	return &endpoint{Client: client, urls: map[string]*string{}, redrive: map[string]api.Redrive{}, saved: map[string]*migrate.SavedQueue{}}
 }
+
+// names returns the names of the known queues in order.
+func (e *endpoint) names() []string { return slices.Sorted(maps.Keys(e.urls)) }
 
 func placeholderCredentials() aws.CredentialsProvider {
 	return credentials.NewStaticCredentialsProvider("test", "test", "")
@@ -110,6 +121,7 @@ func connectTarget(ctx context.Context, flags *migrate.Flags) (*endpoint, error)
 	return newEndpoint(cfg, flags.To), nil
 }
 
+// attributes includes the counts, for which a sqsgate may open the queue.
 func (e *endpoint) attributes(ctx context.Context, queueURL *string) (map[string]string, error) {
 	return e.namedAttributes(ctx, queueURL, api.AttrAll)
 }
@@ -168,17 +180,29 @@ func (e *endpoint) readQueues(ctx context.Context, prefix string) (*migrate.Plan
 
 	plan := &migrate.Plan{RequestedRegion: e.Options().Region}
 	for _, queueURL := range urls {
-		// A queue that was deleted a moment ago can still be listed.
-		if err := e.readQueue(ctx, plan, queueURL); err != nil && !isMissingQueue(err) {
+		switch err := e.readQueue(ctx, plan, queueURL); {
+		case isMissingQueue(err): // A queue that was deleted a moment ago can still be listed.
+		case isDenial(err):
+			e.denied++
+			plan.Lossf("queue %q is left out: %q", queueURL, reasonOf(err))
+		case err != nil:
 			return nil, fmt.Errorf("%q: %w", queueURL, err)
 		}
 	}
 
-	if len(e.urls) == 0 {
+	if len(e.urls)+e.denied == 0 {
 		e.noteNoQueues(plan, prefix)
 	}
 	plan.Link(false)
 	return plan, nil
+}
+
+// checkDenied returns an error if readQueues has left out queues for lack of rights.
+func (e *endpoint) checkDenied() error {
+	if e.denied == 0 {
+		return nil
+	}
+	return fmt.Errorf("the output lacks %d of the source's queues; allow these credentials GetQueueAttributes on them, and exempt them from any Deny", e.denied)
 }
 
 // noteNoQueues names the region that was asked, because Amazon and LocalStack keep queues per region.
@@ -199,17 +223,19 @@ func (e *endpoint) noteNoQueues(plan *migrate.Plan, prefix string) {
 	plan.Notef("the source has no %s in the region %q; %s selects another region", queues, e.Options().Region, selector)
 }
 
-func (e *endpoint) readQueue(ctx context.Context, plan *migrate.Plan, queueURL string) error {
-	attributes, err := e.attributes(ctx, &queueURL)
+func (e *endpoint) readQueue(ctx context.Context, plan *migrate.Plan, queueURL string) (err error) {
+	if len(e.urls) == 0 { // The first queue shows the kind of server.
+		if e.kind, err = e.detectKind(ctx, queueURL); err != nil {
+			return err
+		}
+		plan.FromSqsgate = e.kind == sqsgateWithShards
+	}
+
+	attributes, err := e.settings(ctx, &queueURL)
 	if err != nil {
 		return err
 	}
 
-	if len(e.urls) == 0 { // The first queue shows the kind of server.
-		if plan.FromSqsgate, err = e.hasShards(ctx, queueURL); err != nil {
-			return err
-		}
-	}
 	var defined *definition.Queue
 	if plan.FromSqsgate {
 		if defined, err = e.readDefinition(ctx, queueURL, attributes); err != nil {
@@ -224,7 +250,7 @@ func (e *endpoint) readQueue(ctx context.Context, plan *migrate.Plan, queueURL s
 		return err
 	}
 	if err != nil {
-		plan.Notef("queue %q: its tags cannot be read: %q", name, err.Error())
+		plan.Lossf("queue %q: its tags cannot be read: %q", name, reasonOf(err))
 		tags = new(sqs.ListQueueTagsOutput)
 	}
 	if _, ok := migrate.NativeQueue(queueURL); ok && len(e.urls) == 0 {
@@ -243,8 +269,12 @@ func (e *endpoint) readQueue(ctx context.Context, plan *migrate.Plan, queueURL s
 	}
 	delete(tags.Tags, savedCountTag)
 
+	saved := migrate.SavedQueue{Name: name, Tags: tags.Tags, Effective: attributes, Definition: defined}
+	if e.kind != otherServer {
+		e.saved[name] = &saved
+	}
 	if plan.FromSqsgate {
-		plan.AddSaved(migrate.SavedQueue{Name: name, Tags: tags.Tags, Effective: attributes, Definition: defined})
+		plan.AddSaved(saved)
 	} else {
 		plan.Add(name, attributes, tags.Tags)
 	}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"net/http"
 	"slices"
+	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/aws/retry"
 	awshttp "github.com/aws/aws-sdk-go-v2/aws/transport/http"
@@ -57,4 +58,20 @@ func isUnknownAttribute(err error) bool { return hasCode(err, "InvalidAttributeN
 func hasCode(err error, codes ...string) bool {
 	rejection, ok := errors.AsType[smithy.APIError](err)
 	return ok && slices.Contains(codes, rejection.ErrorCode())
+}
+
+func isDenial(err error) bool {
+	return hasCode(err, "AccessDenied", "AccessDeniedException", "AuthorizationError")
+}
+
+// reasonOf returns the text of an error for a note. A rejection that many queues can get has no request ID,
+// so that their notes are joined.
+func reasonOf(err error) string {
+	if call, ok := errors.AsType[*smithy.OperationError](err); ok && isDenial(err) {
+		return strings.ToLower(call.Service()) + ":" + call.Operation() + " is denied"
+	}
+	if rejection, ok := errors.AsType[smithy.APIError](err); ok && isUnknownAttribute(err) {
+		return rejection.ErrorMessage()
+	}
+	return err.Error()
 }

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -29,7 +30,7 @@ func parseFlags(args []string, stderr io.Writer, exit func(int)) *migrate.Flags 
 	flags := new(migrate.Flags)
 	parser := kong.Must(flags,
 		kong.Name("sqsimport"),
-		kong.Description("Print the queues and SNS topics of an endpoint as a file for `sqsgate serve --config`, or move the queues with their messages."),
+		kong.Description("Print the queues and SNS topics of an endpoint as a file for `sqsgate serve --definitions`, or move the queues with their messages."),
 		kong.Writers(os.Stdout, stderr),
 		kong.Exit(exit),
 	)
@@ -68,17 +69,29 @@ func run(ctx context.Context, flags *migrate.Flags, stdout, stderr io.Writer) er
 		}
 		// A move needs no topics.
 		plan.Topics = nil
-		plan.Notef("SNS topics are not imported, because they cannot be read: %.400q", err.Error())
+		plan.Lossf("SNS topics are not imported, because they cannot be read: %.400q", err.Error())
 	}
-	if !flags.Messages {
-		plan.DropUnusedConsumers()
+	plan.DropUnusedConsumers()
+
+	if flags.Messages {
+		err = runMove(ctx, flags, plan, source, stdout, stderr)
+	} else {
+		source.noteSourceConsumers(plan, consumersOfSave)
+		err = plan.WriteYAML(stdout, stderr)
 	}
-	if flags.Messages && len(plan.Topics) > 0 {
-		plan.Notef("--messages creates only queues at --to; to create the topics, start sqsgate with the printed configuration")
+	return errors.Join(err, source.checkDenied())
+}
+
+// runMove prints the plan, creates its queues at the target, and moves their messages.
+func runMove(ctx context.Context, flags *migrate.Flags, plan *migrate.Plan, source *endpoint, stdout, stderr io.Writer) error {
+	source.noteSourceConsumers(plan, consumersOfSource)
+	if len(plan.Topics) > 0 {
+		plan.Notef("--messages creates only queues at --to; to create the topics, give the output to sqsgate serve --definitions")
 	}
-	if err := plan.WriteYAML(stdout, stderr); err != nil || !flags.Messages {
+	if err := plan.WriteYAML(stdout, stderr); err != nil {
 		return err
 	}
+
 	target, err := connectTarget(ctx, flags)
 	if err != nil {
 		return err
@@ -86,8 +99,17 @@ func run(ctx context.Context, flags *migrate.Flags, stdout, stderr io.Writer) er
 	if err := checkDistinctDatabases(ctx, plan, source, target); err != nil {
 		return err
 	}
+
+	// Even a lookup would make another application's consumer a queue of the target.
+	plan.DropUnreferenced(func(q *migrate.Queue) bool { return !source.mayOpen(q.Name) })
 	if err := target.createQueues(ctx, plan, stderr); err != nil {
+		if flags.ToProfile == "" && hasCode(err, "InvalidClientTokenId") {
+			err = fmt.Errorf("%w; name an AWS profile that has the target's key with --to-profile", err)
+		}
 		return fmt.Errorf("creating the queues at %s: %w", flags.To, err)
 	}
-	return moveAll(ctx, plan, source, target, stderr)
+	target.noteTargetConsumers(ctx, stderr)
+
+	err = moveAll(ctx, plan, source, target, stderr)
+	return errors.Join(err, source.reportUnopened(stderr))
 }

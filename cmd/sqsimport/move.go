@@ -20,8 +20,8 @@ import (
 )
 
 const (
-	// maxWorkers is how many batches of a standard queue are in flight. A FIFO queue has one, because
-	// the group locks of some servers do not withstand parallel receives.
+	// maxWorkers is how many batches of a queue are in flight. A FIFO queue has one unless its source is a sqsgate,
+	// because the group locks of some servers do not withstand parallel receives.
 	maxWorkers = 8
 	// maxKept bounds how often messages are kept back, so that a move ends although they reappear.
 	maxKept = 10_000
@@ -56,6 +56,10 @@ func moveAll(ctx context.Context, plan *migrate.Plan, source, target *endpoint, 
 	errs := []error{source.checkLeftOut(ctx, plan)}
 	var unconfirmed []*move
 	for _, q := range sourcesFirst(plan) {
+		if !source.mayOpen(q.Name) {
+			continue
+		}
+
 		m := &move{name: q.Name, fifo: q.FIFO, published: published, source: source, target: target, kept: map[string]*string{}, blocked: map[string]bool{}}
 		err := withoutInterruption(m.run(ctx, out))
 		if errors.Is(err, errStillCounted) {
@@ -95,6 +99,7 @@ type move struct {
 	progress       *progress
 	backlog        *backlog
 	restoreCount   func() error // restores maxReceiveCount at the source
+	checkTopics    func() error // runs checkDistinctTopics once
 
 	mu sync.Mutex
 	// kept has the receipt handles of the messages that stay at the source, by identify. They stay in
@@ -125,12 +130,8 @@ func (m *move) run(ctx context.Context, out io.Writer) error {
 
 	m.backlog = &backlog{start: start, began: time.Now(), advanced: start, left: visible}
 
-	workers := maxWorkers
-	if m.fifo {
-		workers = 1
-		if inFlight > 0 {
-			return fmt.Errorf("nothing was moved, because %d messages are in flight at the source and could be overtaken: %s", inFlight, inFlightAdvice())
-		}
+	if m.fifo && inFlight > 0 {
+		return fmt.Errorf("nothing was moved, because %d messages are in flight at the source and could be overtaken: %s", inFlight, inFlightAdvice())
 	}
 
 	if err := m.checkDistinctQueues(ctx); err != nil {
@@ -144,8 +145,13 @@ func (m *move) run(ctx context.Context, out io.Writer) error {
 		return err
 	}
 	m.fromSqsgate = m.source.isSqsgate(ctx, m.name)
-	if err := m.checkDistinctTopics(ctx, out); err != nil {
-		return err
+
+	// The check leaves an attribute at the target, so an empty queue gets it only if a message arrives.
+	m.checkTopics = sync.OnceValue(func() error { return m.checkDistinctTopics(ctx, out) })
+	if visible+inFlight+delayed > 0 {
+		if err := m.checkTopics(); err != nil {
+			return err
+		}
 	}
 
 	m.restoreCount, err = m.source.raiseMaxReceiveCount(ctx, m.name, out)
@@ -155,7 +161,7 @@ func (m *move) run(ctx context.Context, out io.Writer) error {
 	m.progress = newProgress(out, m.name, visible+inFlight+delayed)
 	defer m.progress.finish()
 	group, running := errgroup.WithContext(ctx)
-	for range workers {
+	for range m.workers() {
 		group.Go(func() error { return m.drain(running) })
 	}
 	err = group.Wait()
@@ -165,6 +171,13 @@ func (m *move) run(ctx context.Context, out io.Writer) error {
 		return err
 	}
 	return m.confirm(ctx)
+}
+
+func (m *move) workers() int {
+	if m.fifo && !m.fromSqsgate {
+		return 1
+	}
+	return maxWorkers
 }
 
 // drain moves batches until the source returns none, or only the newest arrivals. A batch that has begun is finished
@@ -206,12 +219,15 @@ func (m *move) drain(ctx context.Context) error {
 // send sends messages one after the other, so that none overtakes another of its FIFO group. It
 // returns those that the target has confirmed, and keeps the others.
 func (m *move) send(ctx context.Context, messages []types.Message) (sent []types.Message, failure error) {
+	if len(messages) > 0 {
+		failure = m.checkTopics()
+	}
+
 	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
 	for _, message := range messages {
 		var err error
-		// Only FIFO queues block groups, and they have one worker.
-		if failure == nil && !m.blocked[message.Attributes["MessageGroupId"]] {
+		if failure == nil && !m.isBlocked(message) {
 			if err = m.sendOne(ctx, message); err == nil {
 				sent = append(sent, message)
 				continue
@@ -225,6 +241,14 @@ func (m *move) send(ctx context.Context, messages []types.Message) (sent []types
 		}
 	}
 	return sent, failure
+}
+
+// isBlocked reports whether an earlier message of the same FIFO group stays. The source gives a group to one worker
+// at a time, and that worker blocks the group before it deletes anything.
+func (m *move) isBlocked(message types.Message) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.blocked[message.Attributes["MessageGroupId"]]
 }
 
 func (m *move) sendOne(ctx context.Context, message types.Message) error {

@@ -231,17 +231,20 @@ func TestRejectedMessageBlocksOnlyItsGroup(t *testing.T) {
 		from.send(sqs.SendMessageInput{QueueUrl: aws.String("q.fifo"), MessageBody: &body, MessageGroupId: aws.String(body[:1])})
 	}
 	var receives atomic.Int32
-	from.before.Store(new(func(action string) bool {
+	otherKind := from.filtered(func(action, request string) (int, string) {
 		if action == "ReceiveMessage" {
 			receives.Add(1)
 		}
-		return true
-	}))
-	if _, _, err := moveMessages(t.Context(), from, to); err == nil || !strings.Contains(err.Error(), "later messages of their groups") {
+		if strings.Contains(request, `"Ydb`) {
+			return http.StatusOK, "{}"
+		}
+		return 0, ""
+	})
+	if _, _, err := moveMessages(t.Context(), otherKind, to); err == nil || !strings.Contains(err.Error(), "later messages of their groups") {
 		t.Errorf("error: %v", err)
 	}
 	if n := receives.Load(); n >= maxWorkers {
-		t.Errorf("%d receives; a FIFO queue must have one worker", n)
+		t.Errorf("%d receives; a FIFO queue of another server must have one worker", n)
 	}
 	if moved, left := bodies(to.drain("q.fifo")), bodies(from.drain("q.fifo")); moved != "a1 b1 b2" || left != "a2 a3" {
 		t.Errorf("the target has %q, and the source %q", moved, left)

@@ -66,7 +66,11 @@ func (r topicReader) read(ctx context.Context, prefix string) error {
 	temporary := isTransient(err) || (r.plan.FromSqsgate && isOutage(err))
 	if err != nil && !served && !temporary && ctx.Err() == nil {
 		// Servers without SNS fail in many ways, including status 500.
-		r.plan.Notef("SNS topics are not imported, because the source does not list them: %.400q", err.Error())
+		note := r.plan.Notef
+		if isDenial(err) {
+			note = r.plan.Lossf
+		}
+		note("SNS topics are not imported, because the source does not list them: %.400q", reasonOf(err))
 		return nil
 	}
 	if err != nil {
@@ -172,7 +176,7 @@ func (r topicReader) noteRejection(err error, arn, effect string) error {
 	if !rejected || isTransient(err) {
 		return err
 	}
-	r.plan.Notef("topic %.300q: %s: %.400q", migrate.TopicName(arn), effect, err.Error())
+	r.plan.Lossf("topic %.300q: %s: %.400q", migrate.TopicName(arn), effect, reasonOf(err))
 	return nil
 }
 

@@ -137,8 +137,9 @@ queues: []
 topics:
   - name: shop-orders
 note: the source has no queues that start with "shop-" in the region "eu-west-2"; --from-region selects another region
-note: topic "shop-orders": the subscription of "arn:aws:sqs:eu-west-2:000000000000:other" is left out: that queue is not among the imported queues
 note: 1 of 2 topics are left out with their subscriptions: their names do not start with "shop-"
+note: lost: topic "shop-orders": the subscription of "arn:aws:sqs:eu-west-2:000000000000:other" is left out: that queue is not among the imported queues
+note: the output is incomplete; losses: 1
 `
 	if diff := cmp.Diff(want, stdout+stderr); diff != "" {
 		t.Errorf("output (-want +got):\n%s", diff)
@@ -258,6 +259,8 @@ func TestSourcesThatPageOrFail(t *testing.T) {
 			if !strings.Contains(queues, "name: billing") || topics != c.topics {
 				t.Errorf("output:\n%s", stdout)
 			}
+			stderr, counted := strings.CutSuffix(stderr, "note: the output is incomplete; losses: 1\n")
+			wantSame(t, "whether a loss is counted", counted, c.topics != "")
 			if !strings.Contains(stderr, c.note) || strings.Count(stderr, "\n") != 1 || strings.Contains(stderr, "secret") {
 				t.Errorf("want one note with %q, got:\n%s", c.note, stderr)
 			}

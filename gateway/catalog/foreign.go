@@ -19,24 +19,31 @@ func (c *Catalog) MayBeForeign(q *Queue) bool { return !q.OnOwnTopic() || c.hasN
 // Such a queue has neither a stored MessageRetentionPeriod nor a journal. OnlyFound returns false if it cannot
 // establish that.
 func (c *Catalog) OnlyFound(ctx context.Context, q *Queue) bool {
+	onlyFound, _ := c.CheckOnlyFound(ctx, q) // It is false with an error.
+	return onlyFound
+}
+
+// CheckOnlyFound is OnlyFound for a caller to whom a queue in use is not the safe assumption. It also returns the error
+// of the search for the journal.
+func (c *Catalog) CheckOnlyFound(ctx context.Context, q *Queue) (bool, error) {
 	if !c.MayBeForeign(q) || snsentry.Is(q.Name) || q.Attributes[attrRetention] != "" {
-		return false
+		return false, nil
 	}
 
 	// The releases without flat journals did not record who had created a topic.
 	if !q.FlatJournal || c.opts.StatePath == nil {
-		return false
+		return false, nil
 	}
 
 	journal := c.opts.StatePath(*q)
 	described, err := c.server.Describe(ctx, journal)
 	if err != nil || described != nil {
-		return false
+		return false, err
 	}
 
 	// The server also reports a topic as missing if the gateway may not describe it.
 	listed, err := c.server.Listed(ctx, journal)
-	return err == nil && !listed
+	return err == nil && !listed, err
 }
 
 func (c *Catalog) hasNamedConsumer(q *Queue) bool { return q.Consumer != c.opts.Consumer }

@@ -14,4 +14,29 @@ type Queue struct {
 	UnusedConsumer bool `json:"unused_consumer,omitempty"`
 	// DeduplicationScope is the scope that a FIFO queue was created with, and still uses.
 	DeduplicationScope string `json:"deduplication_scope,omitempty"`
+	// Use is set for a queue with a named consumer, except by release 0.9.
+	Use Use `json:"use,omitempty"`
+	// Others are the consumers that other applications have on the queue's topic. Release 0.9 leaves it nil.
+	Others *Consumers `json:"other_consumers,omitempty"`
+}
+
+// Use says whether a consumer is used as a queue.
+type Use string
+
+const (
+	// Unknown means that the use could not be established.
+	Unknown Use = "unknown"
+	// LookedUp means that a request has named the consumer, but that it may be another application's.
+	LookedUp Use = "looked_up"
+	// Used means that the consumer belongs to the queue.
+	Used Use = "used"
+)
+
+// Consumers are consumers of one topic.
+type Consumers struct {
+	// Names are those of the consumers that the caller could list if they were queues. Hidden counts the others.
+	Names  []string `json:"names,omitempty"`
+	Hidden int      `json:"hidden,omitempty"`
+	// Unknown means that the topic could not be described.
+	Unknown bool `json:"unknown,omitempty"`
 }

@@ -20,7 +20,7 @@ func readElasticMQ(text string) (*Plan, error) {
 	if err != nil {
 		return nil, fmt.Errorf("not an ElasticMQ configuration: %w", err)
 	}
-	p := &Plan{Notes: notes}
+	p := &Plan{Notes: Notes{remarks: notes}}
 	aws := root.section("aws")
 	p.SetLocation(aws.text("region"), cmp.Or(aws.text("accountId"), aws.text("account-id")))
 	if aws.text("region") == "" {
@@ -31,7 +31,7 @@ func readElasticMQ(text string) (*Plan, error) {
 		if keys := queues.section(name); keys != nil {
 			p.addElasticMQ(name, keys)
 		} else {
-			p.Notef("queue %q is left out: it is not a { ... } section", name)
+			p.Lossf("queue %q is left out: it is not a { ... } section", name)
 		}
 	}
 	if len(queues) == 0 {
@@ -46,7 +46,7 @@ func (p *Plan) addElasticMQSettings(root object) {
 	auto := root.section("auto-create-queues")
 	p.AutoCreate = isTrue(auto.text("enabled"))
 	if p.AutoCreate && len(auto.section("template")) > 0 {
-		p.Notef("auto-create-queues.template is left out: queues that are created on demand get the default attributes")
+		p.Lossf("auto-create-queues.template is left out: queues that are created on demand get the default attributes")
 	}
 	if strings.EqualFold(root.section("rest-sqs").text("sqs-limits"), "relaxed") {
 		p.Notef("rest-sqs.sqs-limits is relaxed, but sqsgate applies the limits of SQS, and messages expire after MessageRetentionPeriod")
@@ -108,7 +108,7 @@ func (p *Plan) addElasticMQ(name string, keys object) {
 			keys.section(key).flatten("", tags)
 		case "copyTo", "copy-to", "moveTo", "move-to":
 			if keys.text(key) != "" {
-				p.Notef("queue %q: %q is left out: sqsgate does not pass messages on to %q", name, key, keys.text(key))
+				p.Lossf("queue %q: %q is left out: sqsgate does not pass messages on to %q", name, key, keys.text(key))
 			}
 		default:
 			if section := keys.section(key); section != nil {

@@ -31,7 +31,7 @@ func translate(t *testing.T, name, text string) (queues, notes string, err error
 			}
 		}
 	}
-	return strings.Join(words, " "), strings.Join(p.Notes, "\n"), nil
+	return strings.Join(words, " "), strings.Join(p.all(), "\n"), nil
 }
 
 func TestFiles(t *testing.T) {

@@ -139,7 +139,7 @@ func (p *Plan) goAWSAttributes(where string, keys map[string]yaml.Node, defaults
 		switch {
 		case key == "Name" || value == "0": // GoAWS takes 0 for "not set"
 		case value == "":
-			p.Notef("%s: %q is left out: its value is not a text or a number", where, key)
+			p.Lossf("%s: %q is left out: its value is not a text or a number", where, key)
 		case slices.Contains(known, key):
 			attributes[key] = value
 		case err != nil:
@@ -160,7 +160,7 @@ func (p *Plan) addGoAWSTopic(topic goAWSTopic, defaults map[string]string) {
 		// GoAWS takes any protocol but HTTP for sqs.
 		lacksQueue := s.Protocol != "" && s.Queue == ""
 		if strings.Contains(s.Protocol, "http") || lacksQueue {
-			p.Notef("topic %q: a subscription with the Protocol %q is left out: sqsgate delivers only to queues", topic.Name, s.Protocol)
+			p.Lossf("topic %q: a subscription with the Protocol %q is left out: sqsgate delivers only to queues", topic.Name, s.Protocol)
 			continue
 		}
 		if s.Queue != "" && p.Find(s.Queue) == nil {

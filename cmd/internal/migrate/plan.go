@@ -3,7 +3,6 @@ package migrate
 import (
 	"cmp"
 	"encoding/json"
-	"fmt"
 	"maps"
 	"regexp"
 	"slices"
@@ -15,6 +14,8 @@ import (
 
 // Plan is a set of queues and SNS topics in sqsgate's terms.
 type Plan struct {
+	Notes
+
 	// Region and Account are the source's, so that the ARNs in applications stay valid. They are
 	// empty if the source has none that sqsgate accepts.
 	Region  string
@@ -24,8 +25,6 @@ type Plan struct {
 	Queues     []*Queue
 	// Topics are the SNS topics. Their subscriptions name only queues of the plan.
 	Topics []declared.Topic
-	// Notes name what was left out or renamed, or will behave differently. Text from the source is quoted in them.
-	Notes []string
 	// RequestedRegion is the region that requests to the source were signed for. A source with only one
 	// region accepts ARNs of that region too.
 	RequestedRegion string
@@ -46,11 +45,6 @@ type Queue struct {
 	DeadLetter string
 	// Saved is nil unless the source is a sqsgate.
 	Saved *SavedQueue
-}
-
-// Notef adds a note.
-func (p *Plan) Notef(format string, args ...any) {
-	p.Notes = append(p.Notes, fmt.Sprintf(format, args...))
 }
 
 // Find returns the queue with a name, or nil.
@@ -100,7 +94,7 @@ func (p *Plan) add(name string, attributes, sources, tags map[string]string) {
 // admit adds a queue with only its name and type. If it cannot, it notes why and returns nil.
 func (p *Plan) admit(name string, attributes map[string]string) *Queue {
 	if err := api.CheckNewName(name, api.IsFIFOName(name)); err != nil {
-		p.Notef("queue %q is left out: the name is not valid", name)
+		p.Lossf("queue %q is left out: the name is not valid", name)
 		return nil
 	}
 	if p.Find(name) != nil {
@@ -111,7 +105,7 @@ func (p *Plan) admit(name string, attributes map[string]string) *Queue {
 	q := &Queue{Name: name, FIFO: IsFIFO(name, attributes), Attributes: map[string]string{}}
 	if IsReceiveOnly(name, attributes) {
 		if !strings.HasSuffix(name, ".fifo") {
-			p.Notef("queue %q is left out: it is a FIFO queue, but its name does not end in .fifo", name)
+			p.Lossf("queue %q is left out: it is a FIFO queue, but its name does not end in .fifo", name)
 			return nil
 		}
 		p.Notef("queue %q: it only receives, because the name of its topic does not end in .fifo", name)
@@ -128,7 +122,7 @@ func (p *Plan) fill(q *Queue, attributes, sources, tags map[string]string) {
 	for _, key := range slices.Sorted(maps.Keys(attributes)) { // DeduplicationScope comes before FifoThroughputLimit, which needs it
 		value := attributes[key]
 		if _, err := api.CheckQueueAttributes(map[string]string{key: value}, q.Attributes, q.FIFO); err != nil {
-			p.Notef("queue %q: %q is left out: sqsgate does not accept %.64q = %.200q for this queue", name, cmp.Or(sources[key], key), key, value)
+			p.Lossf("queue %q: %q is left out: sqsgate does not accept %.64q = %.200q for this queue", name, cmp.Or(sources[key], key), key, value)
 			continue
 		}
 		q.Attributes[key] = value
@@ -142,7 +136,7 @@ func (p *Plan) fill(q *Queue, attributes, sources, tags map[string]string) {
 
 	q.Tags = tags
 	if err := api.CheckTags(tags, nil); err != nil {
-		p.Notef("queue %q: its tags are left out: %q", name, err.Error())
+		p.Lossf("queue %q: its tags are left out: %q", name, err.Error())
 		q.Tags = nil
 	}
 }
@@ -187,11 +181,11 @@ func (p *Plan) Link(addMissing bool) {
 		}
 		switch {
 		case !usable:
-			p.Notef("queue %q: its redrive policy is left out: the dead-letter queue %q must be another queue of the same type", q.Name, target)
+			p.Lossf("queue %q: its redrive policy is left out: the dead-letter queue %q must be another queue of the same type", q.Name, target)
 		case p.Find(target) == nil:
-			p.Notef("queue %q: its redrive policy is left out: the dead-letter queue %q is not among the imported queues", q.Name, target)
+			p.Lossf("queue %q: its redrive policy is left out: the dead-letter queue %q is not among the imported queues", q.Name, target)
 		case p.FromSqsgate && !p.Find(target).allowsSource(q.Name):
-			p.Notef("queue %q: its redrive policy is left out: the RedriveAllowPolicy of the dead-letter queue %q no longer allows it", q.Name, target)
+			p.Lossf("queue %q: its redrive policy is left out: the RedriveAllowPolicy of the dead-letter queue %q no longer allows it", q.Name, target)
 		default:
 			q.DeadLetter = target
 			continue

@@ -47,8 +47,8 @@ func (p *Plan) AddSaved(source SavedQueue) {
 	}
 
 	// DropUnusedConsumers handles the consumers that are known to be unused.
-	mayBeUnused := len(source.Definition.Attributes)+len(source.Tags) == 0 && !source.Definition.UnusedConsumer
-	if source.Definition.ExistingTopic && mayBeUnused && strings.Contains(q.Name, "@") {
+	mayBeUnused := source.Definition.ExistingTopic && !source.hasSettings() && strings.Contains(q.Name, "@")
+	if (mayBeUnused || source.Definition.Use == definition.LookedUp) && !source.Definition.UnusedConsumer {
 		p.Notef("queue %q: if its consumer is another application's, remove it from the file, because a declared consumer gets an availability period", q.Name)
 	}
 }

@@ -85,13 +85,40 @@ func (p *Plan) dropOutdatedSettings(q *Queue, shared bool) {
 	}
 }
 
+// reconcileYdbTopic removes the settings of an SNS topic that could undo another user's change of its YdbTopic, which is at
+// path. SNS reports only what was set, so the current values are known only from a queue of that topic.
+func (p *Plan) reconcileYdbTopic(name, path string, attributes map[string]string) {
+	if p.Find(path) == nil {
+		p.Notef("topic %q: restore its YdbTopic %q, with the consumers of other applications, before you apply the file", name, path)
+	}
+
+	var effective map[string]string
+	own := false
+	for _, q := range p.Queues {
+		if topic, _ := api.SplitName(q.Name); topic == path && q.Saved != nil {
+			effective = q.Saved.Effective
+			own = q.Saved.Definition != nil && !q.Saved.Definition.ExistingTopic
+		}
+	}
+
+	for _, key := range TopicSettings() {
+		switch set := attributes[key]; {
+		case set == "" || set == effective[key]:
+		case key == api.AttrTopicRetention && own: // The gateway gives its topic the longest period that is needed.
+		default:
+			delete(attributes, key)
+			p.Notef("topic %q: %s = %s is left out: its YdbTopic has other users, who may have changed the value", name, key, set)
+		}
+	}
+}
+
 // dropUnshardableSettings removes the numbers of partitions that a sharded queue accepts only after its creation.
 func (p *Plan) dropUnshardableSettings(q *Queue) {
 	for _, key := range []string{api.AttrMinActivePartitions, api.AttrMaxActivePartitions} {
 		alone := map[string]string{api.AttrShards: q.Attributes[api.AttrShards], key: q.Attributes[key]}
 		if api.CheckNewShards(alone, false) != nil {
 			delete(q.Attributes, key)
-			p.Notef("queue %q: %s = %s is left out: a queue with %d shards cannot start with it, so set it with SetQueueAttributes",
+			p.Lossf("queue %q: %s = %s is left out: a queue with %d shards cannot start with it, so set it with SetQueueAttributes",
 				q.Name, key, alone[key], q.shards())
 		}
 	}

@@ -23,12 +23,12 @@ type Subscription struct {
 func (p *Plan) translateSubscription(topic string, source Subscription) (declared.Subscription, bool) {
 	if source.Protocol != sns.Protocol {
 		// The note omits the endpoint, because a URL can contain a password.
-		p.Notef("topic %q: a subscription with the Protocol %.64q is left out: sqsgate delivers only to queues", topic, source.Protocol)
+		p.Lossf("topic %q: a subscription with the Protocol %.64q is left out: sqsgate delivers only to queues", topic, source.Protocol)
 		return declared.Subscription{}, false
 	}
 	queue := p.findSource(source.Endpoint)
 	if queue == nil {
-		p.Notef("topic %q: the subscription of %.300q is left out: %s", topic, source.Endpoint, p.whyMissing(source.Endpoint))
+		p.Lossf("topic %q: the subscription of %.300q is left out: %s", topic, source.Endpoint, p.whyMissing(source.Endpoint))
 		return declared.Subscription{}, false
 	}
 	s := declared.Subscription{Queue: queue.Name, Attributes: map[string]string{}}
@@ -66,7 +66,7 @@ func (p *Plan) setSubscriptionRedrive(topic string, s declared.Subscription, pol
 	arn := sns.DeadLetterARN(map[string]string{sns.AttrRedrivePolicy: policy})
 	target := p.findSource(arn)
 	if target == nil {
-		p.Notef("topic %q: the redrive policy of queue %q's subscription is left out: its dead-letter queue is %.300q, and %s",
+		p.Lossf("topic %q: the redrive policy of queue %q's subscription is left out: its dead-letter queue is %.300q, and %s",
 			topic, s.Queue, arn, p.whyMissing(arn))
 		return
 	}
@@ -83,7 +83,7 @@ func (p *Plan) setSubscriptionRedrive(topic string, s declared.Subscription, pol
 func (p *Plan) setSubscriptionAttribute(topic string, s declared.Subscription, key, value string) {
 	alone := declared.Subscription{Queue: s.Queue, Attributes: map[string]string{key: value}}
 	if err := alone.Check(topic); err != nil {
-		p.Notef("topic %q: %.64q of queue %q's subscription is left out: %.400q", topic, key, s.Queue, err.Error())
+		p.Lossf("topic %q: %.64q of queue %q's subscription is left out: %.400q", topic, key, s.Queue, err.Error())
 		return
 	}
 	s.Attributes[key] = value
@@ -129,13 +129,13 @@ func (p *Plan) acceptedSubscriptions(topic string, all []declared.Subscription) 
 	for _, s := range all {
 		switch err := s.Check(topic); {
 		case p.Find(s.Queue) == nil:
-			p.Notef("topic %q: the subscription of queue %q is left out: the queue is not valid", topic, s.Queue)
+			p.Lossf("topic %q: the subscription of queue %q is left out: the queue is not valid", topic, s.Queue)
 		case err != nil:
-			p.Notef("topic %q: the subscription of queue %q is left out: %.400q", topic, s.Queue, err.Error())
+			p.Lossf("topic %q: the subscription of queue %q is left out: %.400q", topic, s.Queue, err.Error())
 		case subscribed[s.Queue]:
 			p.Notef("topic %q: queue %q is subscribed twice; the first subscription is used", topic, s.Queue)
 		case len(accepted) == maxSubscriptions:
-			p.Notef("topic %q: the subscription of queue %q is left out: a topic can have at most %d subscriptions", topic, s.Queue, maxSubscriptions)
+			p.Lossf("topic %q: the subscription of queue %q is left out: a topic can have at most %d subscriptions", topic, s.Queue, maxSubscriptions)
 		default:
 			subscribed[s.Queue] = true
 			accepted = append(accepted, s)

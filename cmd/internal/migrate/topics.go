@@ -28,7 +28,7 @@ func (p *Plan) AddTopic(source Topic) {
 	t := declared.Topic{Name: TopicName(source.ARN), Tags: source.Tags}
 	t.Attributes = p.topicAttributes(t.Name, source)
 	if err := sns.CheckTags(t.Tags, nil); err != nil {
-		p.Notef("topic %q: its tags are left out: %q", t.Name, err.Error())
+		p.Lossf("topic %q: its tags are left out: %q", t.Name, err.Error())
 		t.Tags = nil
 	}
 	var subscriptions []declared.Subscription
@@ -51,7 +51,7 @@ func (p *Plan) addTopic(name string, subscriptions []declared.Subscription) {
 // AdmitTopic reports whether a topic of that name can be added, and otherwise notes why not.
 func (p *Plan) AdmitTopic(name string) bool {
 	if !sns.ValidName(name) {
-		p.Notef("topic %.300q is left out: the name is not valid", name)
+		p.Lossf("topic %.300q is left out: the name is not valid", name)
 		return false
 	}
 	if slices.ContainsFunc(p.Topics, func(t declared.Topic) bool { return t.Name == name }) {
@@ -70,13 +70,13 @@ func (p *Plan) topicAttributes(name string, source Topic) map[string]string {
 			continue
 		}
 		if err := checkTopicAttribute(name, key, value); err != nil {
-			p.Notef("topic %q: %.64q is left out: %.400q", name, key, err.Error())
+			p.Lossf("topic %q: %.64q is left out: %.400q", name, key, err.Error())
 			continue
 		}
 		attributes[key] = value
 	}
-	if path := attributes[sns.AttrYdbTopic]; path != "" && p.Find(path) == nil {
-		p.Notef("topic %q: restore its YdbTopic %q before you apply the file", name, path)
+	if path := attributes[sns.AttrYdbTopic]; path != "" {
+		p.reconcileYdbTopic(name, path, attributes)
 	}
 	if attributes[sns.AttrPolicy] != "" {
 		p.Notef("topic %q: its Policy is stored, but sqsgate enforces it only with --auth-policies enforce", name)

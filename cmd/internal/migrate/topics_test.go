@@ -63,7 +63,7 @@ func TestAddTopic(t *testing.T) {
 			if got := fmt.Sprint(p.Topics); got != c.want {
 				t.Errorf("got %s, want %s", got, c.want)
 			}
-			notes := strings.Join(p.Notes, " ")
+			notes := strings.Join(p.all(), " ")
 			if !strings.Contains(notes, c.note) || (c.note == "") != (notes == "") || strings.Contains(notes, "\x1b") {
 				t.Errorf("got the notes %q, want %q", notes, c.note)
 			}
@@ -80,7 +80,7 @@ func TestSubscriptionsAboveTheLimitAreLeftOut(t *testing.T) {
 		all = append(all, declared.Subscription{Queue: name})
 	}
 	p.addTopic("t", all)
-	if got := len(p.Topics[0].Subscriptions); got != 1000 || len(p.Notes) != 1 {
-		t.Errorf("%d subscriptions, and the notes %q", got, p.Notes)
+	if got := len(p.Topics[0].Subscriptions); got != 1000 || len(p.all()) != 1 {
+		t.Errorf("%d subscriptions, and the notes %q", got, p.all())
 	}
 }

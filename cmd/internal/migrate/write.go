@@ -11,13 +11,8 @@ import (
 	"sqsgate/internal/human"
 )
 
-// WriteYAML prints the plan as a file for --config to out, and its notes to notes.
+// WriteYAML prints the plan as a file for --definitions or --config to out, and then its notes to notes.
 func (p *Plan) WriteYAML(out, notes io.Writer) error {
-	for _, note := range p.Notes {
-		if _, err := fmt.Fprintln(notes, "note:", note); err != nil {
-			return err
-		}
-	}
 	var file strings.Builder
 	enc := yaml.NewEncoder(&file)
 	enc.SetIndent(2)
@@ -30,7 +25,7 @@ func (p *Plan) WriteYAML(out, notes io.Writer) error {
 	if _, err := io.WriteString(out, escapeSpecialSpaces(file.String())); err != nil {
 		return fmt.Errorf("writing the configuration: %w", err)
 	}
-	return nil
+	return p.WriteNotes(notes)
 }
 
 // document is the configuration file for a Plan.

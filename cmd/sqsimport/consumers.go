@@ -1,0 +1,103 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"strings"
+
+	"sqsgate/cmd/internal/migrate"
+	"sqsgate/internal/definition"
+)
+
+// These texts say what an import means for the consumers of other applications.
+const (
+	consumersOfSave   = "the file does not recreate them"
+	consumersOfSource = "neither they nor their unread messages are moved, so let them catch up, and add them at the target after the move"
+	consumersOfTarget = "they will read the moved messages too"
+)
+
+// noteConsumers names the other applications' consumers of a queue's topic. role names the server, which is a sqsgate.
+// defined is nil if its release reports no definitions.
+func noteConsumers(notes *migrate.Notes, queue string, defined *definition.Queue, role, effect string) {
+	if defined == nil || defined.Others == nil {
+		notes.Notef("the %s's release does not report whether other applications have consumers on its topics; if so, %s", role, effect)
+		return
+	}
+
+	others := defined.Others
+	if others.Unknown {
+		notes.Notef("queue %q: the %s cannot list the consumers of its topic; if other applications have some, %s", queue, role, effect)
+		return
+	}
+
+	var list []string
+	for _, name := range others.Names {
+		list = append(list, fmt.Sprintf("%.300q", name))
+	}
+	if others.Hidden > 0 {
+		list = append(list, fmt.Sprintf("%d that the key may not list", others.Hidden))
+	}
+	if len(list) > 0 {
+		notes.Notef("queue %q: its topic at the %s has consumers of other applications (%s); %s", queue, role, strings.Join(list, ", "), effect)
+	}
+}
+
+// noteSourceConsumers adds the notes about the consumers at the source to its plan.
+func (e *endpoint) noteSourceConsumers(plan *migrate.Plan, effect string) {
+	for _, name := range e.names() {
+		if saved := e.saved[name]; saved != nil {
+			noteConsumers(&plan.Notes, name, saved.Definition, "source", effect)
+		}
+	}
+}
+
+// noteTargetConsumers prints the notes about the consumers at the target. A move does not depend on them.
+func (e *endpoint) noteTargetConsumers(ctx context.Context, out io.Writer) {
+	if e.kind == otherServer {
+		return
+	}
+
+	var notes migrate.Notes
+	for _, name := range e.names() {
+		defined, err := e.reportedDefinition(ctx, e.urls[name])
+		if err != nil && !isUnknownAttribute(err) {
+			defined = &definition.Queue{Others: &definition.Consumers{Unknown: true}}
+		}
+		noteConsumers(&notes, name, defined, "target", consumersOfTarget)
+	}
+
+	if ctx.Err() == nil {
+		_ = notes.WriteNotes(out) // A line that cannot be written must not stop the move.
+	}
+}
+
+// mayOpen reports whether a move may count a queue of the source and receive from it. Either can commit the
+// consumer, which another application would then find past its unread messages.
+func (e *endpoint) mayOpen(name string) bool {
+	saved := e.saved[name]
+	return saved == nil || saved.Use() == definition.Used
+}
+
+// reportUnopened notes the consumers that were only looked up. It returns an error for those that may be queues with messages.
+func (e *endpoint) reportUnopened(out io.Writer) error {
+	var notes migrate.Notes
+	var doubtful []string
+	for _, name := range e.names() {
+		switch {
+		case e.mayOpen(name):
+		case e.saved[name].Use() == definition.LookedUp:
+			notes.Notef("queue %q: its messages are not moved, because its consumer was only looked up and may be another application's; "+
+				"if the queue is yours, set its MessageRetentionPeriod at the source, and run the command again", name)
+		default:
+			doubtful = append(doubtful, name)
+		}
+	}
+	_ = notes.WriteNotes(out) // The move has ended either way.
+
+	if len(doubtful) == 0 {
+		return nil
+	}
+	return fmt.Errorf("the messages of %q are not moved, because the source cannot say whether those consumers are other applications'; "+
+		"give each queue that is yours any tag at the source, and run the command again", doubtful)
+}

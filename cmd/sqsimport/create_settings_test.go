@@ -1,0 +1,30 @@
+package main
+
+import (
+	"testing"
+
+	"sqsgate/gateway"
+	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testserver"
+	"sqsgate/topicd"
+)
+
+func TestMoveToADatabaseThatRejectsSettings(t *testing.T) {
+	from := newServer(t, "")
+	from.create("fast", values{"YdbPartitionWriteSpeedBytes": "4194304", "YdbTopicRetentionSeconds": "7200"})
+	from.create("long", values{"YdbTopicRetentionSeconds": "259200"})
+	to := newServerOn(t, "", gateway.BackendOptions{Conn: testserver.Start(t, topicd.Options{Profile: topicd.ProfileCloud}).Conn})
+
+	_, notes, err := moveMessages(t.Context(), from, to)
+	wantNotes(t, notes, `"fast": YdbPartitionWriteSpeedBytes = 4194304 is left out`)
+	wantError(t, err, "does not lower a retention period (YdbTopicRetentionSeconds = 259200); create the queue at the target")
+
+	to.create("long", values{"YdbTopicRetentionSeconds": "86400"})
+	_, notes, err = moveMessages(t.Context(), from, to)
+	testcheck.Must(t, err)
+	wantNotes(t, notes, "keeps its YdbTopicRetentionSeconds of 86400 instead of 259200")
+
+	// The queue was empty, so no comparison of topics has left an attribute.
+	plan, _ := to.save()
+	wantSame(t, "the attributes", plan.Find("fast").Attributes, values{"YdbTopicRetentionSeconds": "7200"})
+}

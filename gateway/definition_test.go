@@ -1,0 +1,35 @@
+package gateway_test
+
+import (
+	"testing"
+
+	"sqsgate/gateway"
+	"sqsgate/gateway/sigv4"
+	"sqsgate/internal/testcheck"
+)
+
+func TestDefinitionNamesOnlyTheConsumersThatTheKeyMayList(t *testing.T) {
+	t.Parallel()
+	verifier, err := sigv4.New(sigv4.Options{Keys: []sigv4.Key{
+		{AccessKeyID: "ADMIN", Secret: "hush"},
+		{AccessKeyID: "TEAM", Secret: "hush", Queues: []string{"orders@b"}},
+		{AccessKeyID: "MONITOR", Secret: "hush", Actions: []string{"GetQueueAttributes"}},
+	}})
+	testcheck.Must(t, err)
+	s := newStack(t, func(o *gateway.Options) { o.Auth = verifier })
+
+	s.store("orders")
+	s.store("orders@billing")
+	for _, name := range []string{"books", "found", "shop"} {
+		s.addOrdersConsumer(name)
+	}
+	want := func(key, queue, part string) {
+		t.Helper()
+		s.wantAs(key, "GetQueueAttributes", object{"QueueUrl": queue, "AttributeNames": []string{"YdbDefinition"}}, "200 "+part)
+	}
+
+	want("ADMIN", "orders@found", `\"use\":\"looked_up\"`)
+	want("ADMIN", "orders@billing", `\"use\":\"used\",\"other_consumers\":{\"names\":[\"books\",\"shop\"]}`)
+	want("TEAM", "orders@billing", `{\"names\":[\"books\"],\"hidden\":2}`)
+	want("MONITOR", "orders@billing", `{\"hidden\":3}`)
+}
