@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/sns"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
@@ -23,8 +24,46 @@ import (
 // The tests replace these addresses of the manual with their own.
 const (
 	manualDatabase = "grpcs://ydb.example.com:2135/eu/prod"
+	manualScratch  = "grpcs://ydb.example.com:2135/eu/scratch"
 	manualGateway  = "gw1:9324"
 )
+
+// securedSettings have the key of the tests' clients, and one with only the actions that the manual lists for saving.
+const securedSettings = `
+auth:
+  mode: sigv4
+  policies: enforce
+  keys:
+    - {access_key_id: test, secret: test}
+    - access_key_id: saver
+      secret: test
+      actions: [ListQueues, GetQueueAttributes, ListQueueTags, "sns:ListTopics", "sns:GetTopicAttributes",
+        "sns:ListTagsForResource", "sns:ListSubscriptionsByTopic", "sns:GetSubscriptionAttributes"]
+`
+
+// writeSettings writes sqsgate.yaml, and returns the flags that name it.
+func writeSettings(t *testing.T, dir, settings string) []string {
+	t.Helper()
+	path := filepath.Join(dir, "sqsgate.yaml")
+	testcheck.Must(t, os.WriteFile(path, []byte(settings), 0o600))
+	return []string{"--config", path}
+}
+
+// saveAs saves the definitions as the manual says, and copies the dated file.
+func (u *terminal) saveAs(file string) {
+	u.t.Helper()
+	u.run("export AWS_ACCESS_KEY_ID=saver AWS_SECRET_ACCESS_KEY=test\n" + sectionCommands(u.t, "operations.md", "Save the definitions", 1)[0])
+	u.run("cp definitions-2*Z.yaml " + file)
+}
+
+func wantSignaturesRequired(t *testing.T, d *Deployment) {
+	t.Helper()
+	unsigned := d.SQS(t, func(o *sqs.Options) { o.Credentials = aws.AnonymousCredentials{} })
+	_, err := unsigned.SendMessage(t.Context(), &sqs.SendMessageInput{QueueUrl: new("jobs"), MessageBody: new("unsigned")})
+	if err == nil || !strings.Contains(err.Error(), "MissingAuthenticationToken") {
+		t.Errorf("an unsigned send got the error %v", err)
+	}
+}
 
 // sectionCommands returns the shell blocks between a heading and the next one.
 func sectionCommands(t *testing.T, page, title string, count int) []string {
@@ -119,7 +158,8 @@ func defineShop(t *testing.T, d *Deployment) {
 	createFeed(t, d)
 	a.Create(t, "feed@audit.fifo")
 
-	jobs := a.Create(t, "jobs", attributes{"YdbShards": "2", "YdbMinActivePartitions": "8"})
+	const policy = `{"Statement":[{"Effect":"Allow","Principal":{"Service":"sns.amazonaws.com"},"Action":"sqs:SendMessage","Resource":"*"}]}`
+	jobs := a.Create(t, "jobs", attributes{"Policy": policy, "YdbShards": "2", "YdbMinActivePartitions": "8"})
 	createSNSTopic(t, d.SNS(t), "events", nil).subscribe(jobs, attributes{"RawMessageDelivery": "true"})
 
 	orders := a.Create(t, "orders.fifo", attributes{"VisibilityTimeout": "300"})
@@ -153,34 +193,61 @@ func wantShop(t *testing.T, d *Deployment) {
 func TestManualRecreatesADeployment(t *testing.T) {
 	t.Parallel()
 	lost, restored := newEmptyDatabase(t), newEmptyDatabase(t)
+	lost.flags = writeSettings(t, t.TempDir(), securedSettings)
 	lost.StartGateway()
 	defineShop(t, lost)
 
 	u := newImportTerminal(t, lost)
-	u.run(sectionCommands(t, "operations.md", "Save the definitions", 1)[0])
+	writeSettings(t, u.dir, securedSettings+"queues: [{name: jobs}]\n") // The bare name must not discard the saved Policy.
+	u.saveAs("definitions.yaml")
+	wantSignaturesRequired(t, lost)
 	lost.Kill()
 
 	createFeed(t, restored, topictypes.Consumer{Name: "audit.fifo"}) // as from a dump
 	dropFeedConsumer(t, restored)
-	u.serveOn(restored, sectionCommands(t, "operations.md", "Recreate a deployment", 1)[0])
+	command := sectionCommands(t, "operations.md", "Recreate a deployment", 1)[0]
+	u.serveOn(restored, command)
+	wantSignaturesRequired(t, restored)
+	restored.awaitReady(t)
+
+	usual, _, _ := strings.Cut(command, " --definitions")
+	u.serveOn(restored, usual)
+	wantSignaturesRequired(t, restored)
 	wantShop(t, restored)
 }
 
 func TestManualMovesFromTheEmbeddedServer(t *testing.T) {
 	t.Parallel()
-	commands := sectionCommands(t, "migrating.md", "From the embedded server to YDB", 3)
-	from, to := newDeployment(t, embedded), newEmptyDatabase(t)
+	commands := sectionCommands(t, "migrating.md", "From the embedded server to YDB", 4)
+	from := newDeployment(t, embedded, writeSettings(t, t.TempDir(), securedSettings)...)
+	scratch, to := newEmptyDatabase(t), newEmptyDatabase(t)
 	defineShop(t, from)
-	createFeed(t, to)
 
 	u := newImportTerminal(t, from)
-	u.serveOn(to, commands[0])
-	if !strings.Contains(commands[1], manualGateway) {
-		t.Fatalf("%q does not name the gateway %s", commands[1], manualGateway)
-	}
-	u.run(strings.ReplaceAll(commands[1], manualGateway, to.addresses().SQS))
-	u.serveOn(to, commands[2])
+	writeSettings(t, u.dir, securedSettings)
+	u.saveAs("rehearsal.yaml")
+	createFeed(t, scratch)
+	u.serveOn(scratch, strings.ReplaceAll(commands[0], manualScratch, manualDatabase))
+	wantSignaturesRequired(t, scratch)
+	wantShop(t, scratch)
+	scratch.Kill()
 
+	createFeed(t, to)
+	u.serveOn(to, commands[1])
+	wantSignaturesRequired(t, to)
+
+	if !strings.Contains(commands[2], manualGateway) {
+		t.Fatalf("%q does not name the gateway %s", commands[2], manualGateway)
+	}
+	const keys = `printf '[target]\naws_access_key_id=test\naws_secret_access_key=test\n' > profiles
+export AWS_SHARED_CREDENTIALS_FILE=profiles AWS_ACCESS_KEY_ID=test AWS_SECRET_ACCESS_KEY=test
+`
+	u.run(keys + strings.ReplaceAll(commands[2], manualGateway, to.addresses().SQS))
+	wantSignaturesRequired(t, from)
+	wantSignaturesRequired(t, to)
+
+	u.serveOn(to, commands[3])
+	wantSignaturesRequired(t, to)
 	wantShop(t, to)
 	wantPublished(t, existingQueue(t, to, "orders.fifo"), []int{3}, 1)
 	existingQueue(t, from, "orders.fifo").WantNone(0)
