@@ -10,7 +10,7 @@ import (
 
 const (
 	// clientReaders is how many partitions are counted at a time while a client waits.
-	clientReaders = 16
+	clientReaders = 32
 	// clientPatience is for how long such a count begins to read further partitions.
 	clientPatience = 2 * time.Second
 	// clientReadTimeout ends the reads that have begun. It covers the two blobs of a count under a cluster's read quota.
@@ -34,12 +34,18 @@ func (c *Consumer) countWithoutOpening(ctx context.Context, spec *Spec, describe
 	stored := c.newStoredQueue(spec)
 	stored.forClient = true
 	stored.givenOffsets = len(described) > 0
+	_, closed := c.lookUpAny(spec)
 	partitions, err := stored.client.offsetsOr(ctx, described)
+	if err == nil && stored.givenOffsets && closed.isRewound(partitions) { // They may only be older than the summary.
+		partitions, err = stored.client.offsets(ctx)
+	}
 	if err != nil {
 		return Counts{}, searchError(err)
 	}
 
-	_, closed := c.lookUpAny(spec)
+	if closed.isRewound(partitions) {
+		closed = nil
+	}
 	if closed != nil {
 		if s, ok := c.countClosed(ctx, stored.client, *closed, partitions); ok {
 			return s.counts, nil

@@ -49,6 +49,9 @@ func TestForeignCountsFollowTheOtherApplication(t *testing.T) {
 
 		s.commit(t, 0, 2)
 		s.wantClosedCounts(of, consumer.Counts{Delayed: 1})
+
+		s.commit(t, 0, 1)
+		s.wantClosedCounts(of, consumer.Counts{Visible: 1, Delayed: 1})
 	})
 }
 
@@ -111,5 +114,49 @@ func TestForeignCountsAndOverviewsDoNotReopenAQueue(t *testing.T) {
 
 		s.c.Overview(t.Context(), of)
 		s.wantClosedCounts(of, consumer.Counts{Visible: 1})
+	})
+}
+
+func TestForeignCountsPauseBetweenReadsOfDelayedMessages(t *testing.T) {
+	const backlog = 80
+
+	inEachMode(t, func(t *testing.T, m mode) {
+		s := openUnderQuota(t, 1, m.apply)
+		defer s.close()
+		of := foreignSpec(time.Hour)
+		s.writeAtQuota(0, backlog, func(m *message, _ int) { m.delay = 30 })
+		first, err := s.c.Counts(t.Context(), of)
+		testcheck.Must(t, err)
+
+		after(t, 45*time.Second)
+		before := s.control.ChargedReadBytes(topic)
+		s.wantClosedCounts(of, first)
+		if read := s.control.ChargedReadBytes(topic) - before; read > 0 {
+			t.Errorf("the count has read %d bytes", read)
+		}
+
+		after(t, 15*time.Second)
+		s.wantClosedCounts(of, consumer.Counts{Visible: backlog})
+	})
+}
+
+func TestForeignCountsReadArrivalsConcurrently(t *testing.T) {
+	const partitions = 10
+
+	inEachMode(t, func(t *testing.T, m mode) {
+		s := openUnderQuota(t, partitions, m.apply)
+		defer s.close()
+		of := foreignSpec(time.Hour)
+		s.wantClosedCounts(of, consumer.Counts{})
+		for id := range int64(partitions) {
+			s.write(id, plain("m")...)
+		}
+		s.control.Intercept(func(topicd.Passing) topicd.Fault { return topicd.Fault{Delay: 50 * time.Millisecond} })
+
+		began := time.Now()
+		s.wantClosedCounts(of, consumer.Counts{Visible: partitions})
+		if took := time.Since(began); took > time.Second {
+			t.Errorf("the count took %s", took)
+		}
 	})
 }

@@ -52,6 +52,9 @@ func (c *Consumer) Depth(ctx context.Context, spec Spec) (Depth, error) {
 	if err != nil {
 		return Depth{}, err
 	}
+	if closed.isRewound(partitions) {
+		closed = nil
+	}
 	if closed != nil {
 		if s, ok := c.countClosed(ctx, stored.client, *closed, partitions); ok {
 			if d, ok := s.depth(); ok {

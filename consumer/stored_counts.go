@@ -21,8 +21,8 @@ const (
 	storedValidity = 5 * time.Minute
 	// backlogValidity replaces it for a backlog that has been counted again, because each count reads a blob.
 	backlogValidity = time.Hour
-	// recountPause is the least time between two reads of a backlog whose first messages keep expiring, or are being
-	// committed by another application.
+	// recountPause is the least time between two reads of a backlog whose messages keep expiring, becoming visible, or
+	// being committed by another application.
 	recountPause = time.Minute
 )
 
@@ -157,7 +157,8 @@ func (q *storedQueue) count(ctx context.Context, p *PartitionOverview, earlier *
 	}
 	t.until = min(t.until, q.now()+validity.Milliseconds())
 
-	if t.partial {
+	isBacklog := stored.machine.Cursor() < stored.end || stored.bytes+stored.delayedBytes > headBytes
+	if isBacklog {
 		t.pauseEnds = q.now() + recountPause.Milliseconds()
 		t.until = max(t.until, t.pauseEnds)
 	}
@@ -167,18 +168,19 @@ func (q *storedQueue) count(ctx context.Context, p *PartitionOverview, earlier *
 // updatedTo returns the tally for the present offsets of its partition, or nil if the partition must be read again.
 // t may be nil, and now is in ms since the epoch.
 func (t *tally) updatedTo(p *PartitionOverview, now int64) *tally {
-	if t == nil || now >= t.until || (!t.partial && p.End > t.extent.end) {
+	if t == nil || now >= t.until {
 		return nil
 	}
 
 	updated := t.extendedTo(p.End)
-	removed := p.firstUncommitted() - t.extent.first
-	if removed <= 0 {
+	removed := max(0, p.firstUncommitted()-t.extent.first)
+	if removed == 0 && (t.partial || p.End <= t.extent.end) {
 		return updated
 	}
 
-	// Removed messages can be subtracted only if every offset was counted as visible.
-	if now >= t.pauseEnds || t.counts.Visible != t.extent.end-t.extent.first {
+	// Any other change is estimated during the pause. Removed messages can be subtracted only if all were visible.
+	allVisible := t.counts.Visible == t.extent.end-t.extent.first
+	if now >= t.pauseEnds || (removed > 0 && !allVisible) {
 		return nil
 	}
 	updated.counts.Visible -= removed

@@ -3,7 +3,10 @@ package consumer
 import (
 	"context"
 	"maps"
+	"sync"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"sqsgate/internal/ydb"
 )
@@ -12,7 +15,9 @@ const (
 	// maxArrivals and arrivalsTimeout bound the reading of messages that arrived in a closed
 	// queue since it was last counted. Beyond either, the queue is counted again.
 	maxArrivals     = 1000
-	arrivalsTimeout = time.Second
+	arrivalsTimeout = 2 * time.Second
+	// arrivalsReaders is in how many partitions they are read at a time.
+	arrivalsReaders = 64
 )
 
 // summary is the counts of a queue and the conditions under which they hold. A queue that is
@@ -105,9 +110,6 @@ func (c *Consumer) countClosed(ctx context.Context, r *topicClient, s summary, p
 	if s.settings != r.Settings || now >= s.until {
 		return s, false
 	}
-	if s.counts == (Counts{}) && sumCommitted(partitions) < s.committed {
-		return s, false // another application has rewound the consumer
-	}
 
 	grown := false
 	arrivals := int64(0) // that must be read
@@ -140,34 +142,53 @@ func (c *Consumer) countClosed(ctx context.Context, r *topicClient, s summary, p
 func (s *summary) addArrivals(ctx context.Context, r *topicClient, partitions map[int64]*PartitionOverview, now int64) error {
 	ctx, cancel := context.WithTimeout(ctx, arrivalsTimeout)
 	defer cancel()
-	s.extents = maps.Clone(s.extents)
-	var headers headerReader
+
+	counted := s.extents
+	s.extents = maps.Clone(counted)
+	var grown []int64
 	for id, p := range partitions {
-		e := s.extents[id]
+		e := counted[id]
 		s.extents[id] = extent{e.first, max(e.end, p.End)}
 		if s.isPartial(id) {
 			s.counts.Visible += max(0, p.End-e.end)
-			continue
-		}
-
-		err := r.random(id).Since(ctx, e.end, p.End, time.Time{}, func(m *ydb.Message) bool {
-			_, h := headers.peek(m)
-			sent := m.WriteTime
-			delay := s.settings.Delay
-			if !r.FIFO && h.SentMillis > 0 {
-				sent = h.SentMillis
-			}
-			if !r.FIFO && h.Delay >= 0 {
-				delay = time.Duration(h.Delay) * time.Second
-			}
-			s.add(now, sent, min(m.WriteTime, now)+delay.Milliseconds())
-			return true
-		})
-		if err != nil {
-			return err
+		} else if p.End > e.end {
+			grown = append(grown, id)
 		}
 	}
-	return nil
+
+	var mu sync.Mutex // guards s and headers
+	var headers headerReader
+	visit := func(m *ydb.Message) bool {
+		mu.Lock()
+		defer mu.Unlock()
+		s.addArrival(r, &headers, m, now)
+		return true
+	}
+
+	readers, ctx := errgroup.WithContext(ctx)
+	readers.SetLimit(arrivalsReaders)
+	for _, id := range grown {
+		readers.Go(func() error { return r.random(id).Since(ctx, counted[id].end, partitions[id].End, time.Time{}, visit) })
+	}
+	return readers.Wait()
+}
+
+func (s *summary) addArrival(r *topicClient, headers *headerReader, m *ydb.Message, now int64) {
+	_, h := headers.peek(m)
+	sent := m.WriteTime
+	delay := s.settings.Delay
+	if !r.FIFO && h.SentMillis > 0 {
+		sent = h.SentMillis
+	}
+	if !r.FIFO && h.Delay >= 0 {
+		delay = time.Duration(h.Delay) * time.Second
+	}
+	s.add(now, sent, min(m.WriteTime, now)+delay.Milliseconds())
+}
+
+// isRewound reports whether the consumer's offsets are lower than when the summary was taken. s may be nil.
+func (s *summary) isRewound(partitions map[int64]*PartitionOverview) bool {
+	return s != nil && sumCommitted(partitions) < s.committed
 }
 
 // isPartial reports whether the reading of a partition has stopped before its end.
