@@ -33,7 +33,7 @@ func (r *declarer) apply(ctx context.Context, p *updatePlan, set attributeSetter
 	}
 
 	for _, step := range p.steps {
-		if !p.firstPeriod && shortensRetention(step, p.stored.Attributes) {
+		if r.needsGuard(step, &p.stored, p.onlyFound) {
 			r.shortenings = append(r.shortenings, shortening{p.stored, step, set})
 			continue
 		}

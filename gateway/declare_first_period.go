@@ -59,9 +59,10 @@ func (s *Server) settlePeriod(ctx context.Context, q *broker.Queue, period *pend
 		return nil
 	}
 
-	if s.opts.Catalog.OnlyFound(ctx, &q.Queue) {
-		r := &declarer{Server: s}
-		step := map[string]string{api.AttrRetention: period.value}
+	r := &declarer{Server: s}
+	step := map[string]string{api.AttrRetention: period.value}
+	onlyFound := s.opts.Catalog.OnlyFound(ctx, &q.Queue)
+	if onlyFound && !r.needsGuard(step, &q.Queue, onlyFound) {
 		if err := r.applyStep(ctx, q.Name, step, r.queueSetter(q.Name)); err != nil {
 			return err
 		}

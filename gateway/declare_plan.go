@@ -24,8 +24,8 @@ type updatePlan struct {
 	steps     []map[string]string
 	tags      map[string]string
 	conflicts []declarationConflict
-	// firstPeriod means that the queue was only found, so that its declared MessageRetentionPeriod needs no guard.
-	firstPeriod bool
+	// onlyFound means that the plan sets the first MessageRetentionPeriod of a queue that was only found.
+	onlyFound bool
 }
 
 // declarationConflict is a part of a declaration that the stored state does not allow.
@@ -47,7 +47,7 @@ func planQueue(ctx context.Context, c *catalog.Catalog, d *Declaration, stored c
 
 	// A first period is stored even if it equals the default, because the topic is changed only for a stored one.
 	if period := d.Attributes[api.AttrRetention]; period != "" && c.OnlyFound(ctx, &stored) {
-		p.firstPeriod = true
+		p.onlyFound = true
 		changes[api.AttrRetention] = period
 	}
 

@@ -31,9 +31,12 @@ type shortening struct {
 	set    attributeSetter
 }
 
-func shortensRetention(step, stored map[string]string) bool {
+// needsGuard reports whether a step shortens the period of a queue or subscription that is in use. A queue that gets
+// dead letters or publications is in use even if nothing has opened it.
+func (r *declarer) needsGuard(step map[string]string, stored *catalog.Queue, onlyFound bool) bool {
 	_, sets := step[api.AttrRetention]
-	return sets && api.QueueInt(step, api.AttrRetention) < api.QueueInt(stored, api.AttrRetention)
+	shortens := sets && api.QueueInt(step, api.AttrRetention) < api.QueueInt(stored.Attributes, api.AttrRetention)
+	return shortens && (!onlyFound || r.broker.IsTarget(stored.Name))
 }
 
 // shortenRetentions applies the shorter periods of the queues and subscriptions that have no backlog.

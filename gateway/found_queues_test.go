@@ -160,3 +160,16 @@ func TestFoundQueueIsCountedThroughAnyGateway(t *testing.T) {
 		first.wantNeverOpened("q@shop")
 	})
 }
+
+func TestFoundQueueKeepsTheGuardIfItIsATarget(t *testing.T) {
+	t.Parallel()
+	for _, source := range []declarations{declaredQueue("jobs", settings{"RedrivePolicy": declaredRedrive("q")}), declaredSubscription("t", nil)} {
+		withHistory(t, parts{}, func(t *testing.T, s *stack) {
+			s.mustDeclare(source)
+			elapse(t, 2*time.Minute)
+
+			s.mustDeclare(declaredQueue("q", settings{retentionPeriod: "60"}))
+			s.wantDrained("q", "new")
+		})
+	}
+}

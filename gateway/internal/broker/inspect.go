@@ -170,6 +170,11 @@ func (b *Broker) DeadLetterQueues() map[string]bool {
 	return targets
 }
 
+// IsTarget reports whether a redrive policy or a subscription names the queue.
+func (b *Broker) IsTarget(name string) bool {
+	return len(b.subscribed.topicsOf(b.Catalog, name)) > 0 || b.DeadLetterQueues()[name]
+}
+
 // Owner returns the name of the queue owner, or "" in standalone mode.
 func (b *Broker) Owner(q *catalog.Queue) string {
 	if !b.Clustered() {
