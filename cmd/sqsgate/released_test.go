@@ -66,6 +66,7 @@ var releases = []struct {
 	{commit: "ae50e20a", level: format.Generations, validHandles: true},
 	{commit: "cc37f734", level: format.DefaultGroups, validHandles: true},
 	{commit: "f6a11395", level: format.Bounds, validHandles: true},
+	{commit: "04349f1a", level: format.Bounds, validHandles: true},
 }
 
 // TestReleasedData serves a data directory that a released binary wrote. Virtual time starts when it
