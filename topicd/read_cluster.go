@@ -154,14 +154,22 @@ func (s *readSession) sendAfterRead(ps *partSession, m *readFromServer) error {
 	return nil
 }
 
-// outliveTopic ends a session without a consumer some time after its topic was dropped. No balancer tells it about the
-// drop, so YDB tries to reach the partition's tablet 100 times, 100 ms apart (partition_actor.cpp RestartPipe).
+// outliveTopic ends a session some time after its topic was dropped. Without a consumer, YDB tries to reach the partition's
+// tablet 100 times, 100 ms apart (partition_actor.cpp RestartPipe). With one, it tries to reach the balancer for about
+// a minute (read_session_actor.cpp ProcessBalancerDead, RetryPolicyForPipes).
 func (s *readSession) outliveTopic() {
-	timer := time.NewTimer(10 * time.Second)
+	retries := 10 * time.Second
+	reason := "too much attempts to restart pipe"
+	if s.consumer != "" {
+		retries = time.Minute
+		reason = "unable to connect to one of topics"
+	}
+
+	timer := time.NewTimer(retries)
 	defer timer.Stop()
 	select {
 	case <-timer.C:
-		s.end(statusf(Ydb.StatusIds_UNAVAILABLE, "too much attempts to restart pipe"))
+		s.end(statusf(Ydb.StatusIds_UNAVAILABLE, "%s", reason))
 	case <-s.srv.closed:
 		s.end(errShutdown())
 	case <-s.ending:

@@ -191,13 +191,21 @@ func TestSessionOutlivesDroppedTopic(t *testing.T) {
 		consumer.recvStart()
 		wantStatus(t, Ydb.StatusIds_SUCCESS)(ts.client.DropTopic(t.Context(), &Ydb_Topic.DropTopicRequest{Path: "t"}))
 		begin := time.Now()
-		consumer.wantEnd(Ydb.StatusIds_BAD_REQUEST, "one of topics is deleted")
+		if stop := consumer.recv().GetStopPartitionSessionRequest(); stop == nil || stop.GetGraceful() || time.Since(begin) > 0 {
+			t.Errorf("the consumer got the stop request %v after %v, want a forced one at once", stop, time.Since(begin))
+		}
+
 		direct.credit(1 << 20)
 		synctest.Wait()
 		direct.wantNothing(id)
 		direct.wantEnd(Ydb.StatusIds_UNAVAILABLE, "restart pipe")
 		if got := time.Since(begin).Round(time.Second); got != 10*time.Second {
 			t.Errorf("the session ended after %v, want 10s", got)
+		}
+
+		consumer.wantEnd(Ydb.StatusIds_UNAVAILABLE, "unable to connect")
+		if got := time.Since(begin).Round(time.Second); got != time.Minute {
+			t.Errorf("the consumer's session ended after %v, want 1m", got)
 		}
 	})
 }

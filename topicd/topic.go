@@ -179,7 +179,7 @@ func (t *topic) errDroppedWriter() error {
 	return statusf(Ydb.StatusIds_UNAVAILABLE, "pipe to partition of dropped topic %q is dead", t.entry.path)
 }
 
-// errDroppedReader is the status of an open read session (YDB, read_session_actor.cpp TEvClientConnected).
+// errDroppedReader is the status of an open read session without a profile.
 func (t *topic) errDroppedReader() error {
 	return badRequest("topic %q: one of topics is deleted", t.entry.path)
 }
@@ -187,6 +187,12 @@ func (t *topic) errDroppedReader() error {
 // endDropped ends every session of a dropped topic.
 func (t *topic) endDropped() {
 	t.srv.metrics.chargedBytes.DeleteLabelValues(t.entry.path)
+	if t.srv.rules.cluster {
+		for _, g := range t.allGroups() {
+			g.restart() // It assigns nothing again.
+		}
+	}
+
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for s := range t.sessions {
@@ -194,7 +200,7 @@ func (t *topic) endDropped() {
 		switch {
 		case !reads:
 			s.end(t.errDroppedWriter())
-		case r.consumer == "" && t.srv.rules.cluster:
+		case t.srv.rules.cluster:
 			t.srv.handlers.Go(r.outliveTopic)
 		default:
 			s.end(t.errDroppedReader())

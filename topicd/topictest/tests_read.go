@@ -136,7 +136,7 @@ func readTests() []behaviour {
 				s.Errorf("partition %d", got)
 			}
 		}},
-		// read_session_actor.cpp Handle(TEvClientConnected)
+		// read_session_actor.cpp ProcessBalancerDead. YDB revokes the partition at once, and ends the session a minute later.
 		{"dropping the topic ends its readers", func(s *subject) {
 			s.create(nil)
 			r := s.read("c")
@@ -147,12 +147,15 @@ func readTests() []behaviour {
 				m, err := r.stream.Recv()
 				switch {
 				case status.Code(err) == codes.DeadlineExceeded || s.ctx.Err() != nil:
-					s.Fatal("the session outlives its topic")
+					s.Fatal("the session keeps the partition of a dropped topic")
 				case err != nil:
 					s.saw("dropping a topic ends a read session with %v", err)
 					return
 				case m.GetStatus() != Ydb.StatusIds_SUCCESS:
 					s.saw("dropping a topic ends a read session with %v", m.GetStatus())
+					return
+				case m.GetStopPartitionSessionRequest() != nil:
+					s.saw("dropping a topic revokes the partition of a read session")
 					return
 				}
 			}
