@@ -108,6 +108,7 @@ func New(opts Options) (*Consumer, error) {
 	c.reads = fetch.NewPool(randomReads)
 
 	c.metrics = newMetrics(opts.Registerer, c.unserved, c.aside, c.bodies, c.ids)
+	registerReadMetrics(opts.Registerer, c.readBound.Budget)
 	if opts.Registerer != nil {
 		opts.Registerer.MustRegister(newQueueMetrics(c))
 	}

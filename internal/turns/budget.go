@@ -31,25 +31,28 @@ type Budget struct {
 
 	mu      sync.Mutex
 	used    int64
-	waiting []*Turn // ordered by finish
-	// virtual is the virtual time of fair queueing, in bytes. finishes has the finish of each topic's last request.
-	virtual  int64
-	finishes map[string]int64
-	quotas   map[partition]quota
-	delayed  map[partition]time.Time // when a turn last began after a long wait
-	silence  silence
-	pruned   time.Time
-	timer    *time.Timer // calls admit when a quota is paid; may be nil
+	waiting []*Turn // ordered by finishTag
+
+	// virtualTime is the clock of fair queueing, in bytes. lastFinishTags has the finishTag of each topic's last request.
+	virtualTime    int64
+	lastFinishTags map[string]int64
+
+	quotas    map[partition]quota
+	delayedAt map[partition]time.Time // when a turn was last admitted after a long wait
+	health    health
+	totals    Stats // only the counters, and without the waits in progress
+	prunedAt  time.Time
+	timer     *time.Timer // calls admit when a quota is paid; may be nil
 }
 
 // New returns a Budget with a limit in bytes.
 func New(limit int64) *Budget {
 	return &Budget{
-		limit:    limit,
-		finishes: make(map[string]int64),
-		quotas:   make(map[partition]quota),
-		delayed:  make(map[partition]time.Time),
-		silence:  silence{outcomes: make(map[partition]outcome)},
+		limit:          limit,
+		lastFinishTags: make(map[string]int64),
+		quotas:         make(map[partition]quota),
+		delayedAt:      make(map[partition]time.Time),
+		health:         health{outcomes: make(map[partition]outcome)},
 	}
 }
 
@@ -68,16 +71,16 @@ func (b *Budget) Request(read Read, admitted func()) *Turn {
 	b.prune()
 
 	read.Bytes = min(read.Bytes, b.limit)
-	finish := max(b.virtual, b.finishes[read.Topic]) + read.Bytes
-	b.finishes[read.Topic] = finish
+	finish := max(b.virtualTime, b.lastFinishTags[read.Topic]) + read.Bytes
+	b.lastFinishTags[read.Topic] = finish
 
-	t := &Turn{budget: b, read: read, notify: admitted, finish: finish, requested: time.Now(), holders: 1}
-	place := sort.Search(len(b.waiting), func(i int) bool { return b.waiting[i].finish > finish })
+	t := &Turn{budget: b, read: read, onAdmitted: admitted, finishTag: finish, requestedAt: time.Now(), holders: 1}
+	place := sort.Search(len(b.waiting), func(i int) bool { return b.waiting[i].finishTag > finish })
 	b.waiting = slices.Insert(b.waiting, place, t)
 
-	t.previous = b.silence.outcomes[read.partition()]
-	t.suspect = t.previous.failures > 0
-	b.silence.startCanary(t)
+	t.lastOutcome = b.health.outcomes[read.partition()]
+	t.suspect = t.lastOutcome.failures > 0
+	b.health.startCanary(t)
 
 	b.admit()
 	return t
@@ -86,7 +89,8 @@ func (b *Budget) Request(read Read, admitted func()) *Turn {
 // withdraw removes a waiting turn, and does not count it against its topic. b.mu is held.
 func (b *Budget) withdraw(t *Turn) {
 	b.waiting = slices.DeleteFunc(b.waiting, func(other *Turn) bool { return other == t })
-	b.finishes[t.read.Topic] -= t.read.Bytes
+	b.lastFinishTags[t.read.Topic] -= t.read.Bytes
+	b.totals.Waited += time.Since(t.requestedAt)
 }
 
 // admit begins the waiting turns that fit. b.mu is held.
@@ -113,12 +117,12 @@ func (b *Budget) admit() {
 
 		b.cancelOverdueFor(t)
 		b.waiting = slices.Delete(b.waiting, i, i+1)
-		b.virtual = max(b.virtual, t.finish-t.read.Bytes)
-		b.silence.noteBegin(t)
+		b.virtualTime = max(b.virtualTime, t.finishTag-t.read.Bytes)
+		b.health.recordAdmission(t)
 		t.begin(now, delay)
 	}
 
-	clear(b.finishes) // Reads that kept nobody waiting do not count against their topics.
+	clear(b.lastFinishTags) // Reads that kept nobody waiting do not count against their topics.
 }
 
 func (b *Budget) retry() {
@@ -130,11 +134,11 @@ func (b *Budget) retry() {
 // next returns the first of the waiting turns that their quotas would delay least, and that delay. The index is -1 if
 // none is eligible. b.mu is held.
 func (b *Budget) next(now time.Time) (index int, least time.Duration) {
-	firstRetryPasses := !b.silence.inOrder && slices.ContainsFunc(b.waiting, (*Turn).isFirstRetry)
+	firstRetryHasPriority := !b.health.firstRetryWentLast && slices.ContainsFunc(b.waiting, (*Turn).isFirstRetry)
 
 	index = -1
 	for i, t := range b.waiting {
-		if !b.isEligible(t, firstRetryPasses) {
+		if !b.isEligible(t, firstRetryHasPriority) {
 			continue
 		}
 
@@ -151,13 +155,13 @@ func (b *Budget) next(now time.Time) (index int, least time.Duration) {
 
 // prune drops the entries that no longer affect a turn. b.mu is held.
 func (b *Budget) prune() {
-	if time.Since(b.pruned) < pruneInterval {
+	if time.Since(b.prunedAt) < pruneInterval {
 		return
 	}
 
-	b.pruned = time.Now()
-	maps.DeleteFunc(b.finishes, func(_ string, finish int64) bool { return finish <= b.virtual })
-	maps.DeleteFunc(b.delayed, func(_ partition, began time.Time) bool { return time.Since(began) > Timeout })
-	maps.DeleteFunc(b.quotas, func(_ partition, q quota) bool { return time.Since(q.paid) > pruneInterval })
-	maps.DeleteFunc(b.silence.outcomes, func(_ partition, o outcome) bool { return time.Since(o.at) > pruneInterval })
+	b.prunedAt = time.Now()
+	maps.DeleteFunc(b.lastFinishTags, func(_ string, finish int64) bool { return finish <= b.virtualTime })
+	maps.DeleteFunc(b.delayedAt, func(_ partition, began time.Time) bool { return time.Since(began) > Timeout })
+	maps.DeleteFunc(b.quotas, func(_ partition, q quota) bool { return time.Since(q.paidAt) > pruneInterval })
+	maps.DeleteFunc(b.health.outcomes, func(_ partition, o outcome) bool { return time.Since(o.at) > pruneInterval })
 }

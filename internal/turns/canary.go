@@ -14,11 +14,11 @@ type canary struct {
 }
 
 // startCanary tests the partition of a waiting turn once, if reads are overdue and it has not responded since.
-func (s *silence) startCanary(t *Turn) {
-	if len(s.overdue) == 0 || t.read.Canary == nil || !t.canary.began.IsZero() {
+func (h *health) startCanary(t *Turn) {
+	if len(h.overdue) == 0 || t.read.Canary == nil || !t.canary.began.IsZero() {
 		return
 	}
-	if !t.suspect && s.outcomes[t.read.partition()].at.After(s.spread) {
+	if !t.suspect && h.outcomes[t.read.partition()].at.After(h.lastNewOverdueAt) {
 		return
 	}
 

@@ -5,17 +5,17 @@ import (
 	"time"
 )
 
-// longWait is the shortest wait for a turn that Delays reports.
+// longWait is the shortest wait for a turn that IsDelayed reports.
 const longWait = time.Second
 
-// Delays reports whether a read of a partition is late because of other reads: it has waited long for its turn, and still
+// IsDelayed reports whether a read of a partition is late because of other reads: it has waited long for its turn, and still
 // waits or has only just begun.
-func (b *Budget) Delays(topic string, id int64) bool {
+func (b *Budget) IsDelayed(topic string, id int64) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 
 	key := partition{topic, id}
-	if time.Since(b.delayed[key]) < Timeout {
+	if time.Since(b.delayedAt[key]) < Timeout {
 		return true
 	}
 	return slices.ContainsFunc(b.waiting, func(t *Turn) bool { return t.read.partition() == key && t.hasWaitedLong() })
@@ -28,5 +28,5 @@ func (t *Turn) hasWaitedLong() bool {
 	}
 
 	since := time.Now().Add(-longWait)
-	return !t.requested.After(since) && t.budget.quotas[t.read.partition()].delay(since) == 0
+	return !t.requestedAt.After(since) && t.budget.quotas[t.read.partition()].delay(since) == 0
 }

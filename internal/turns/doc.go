@@ -7,6 +7,25 @@
 //     smaller read passes the larger ones of other topics.
 //   - A read that would wait for its partition's read quota lets the others pass, and leaves them half of the budget.
 //
+// # States of a turn
+//
+//	state       its bytes count as  event                                next state
+//	----------  ------------------  -----------------------------------  ----------
+//	waiting     nothing             it is next, and fits into the limit  reading
+//	                                another read is overdue              testing
+//	testing     nothing             Turn.CanaryEnded                     waiting
+//	reading     used                Turn.Responded                       processing
+//	                                its timeout passes                   overdue
+//	overdue     overdue             Turn.Responded                       processing
+//	                                another turn needs its room          cancelled
+//	processing  used                Timeout passes                       expired
+//	expired     nothing             Turn.Responded                       processing
+//	cancelled   nothing             Turn.Responded, before the cancel    processing
+//	                                has taken effect
+//
+// The last call of [Turn.End] ends a turn in any state. A turn is testing at most once. An admission keeps the used bytes
+// within the limit, but a response that is late or larger than expected can exceed it.
+//
 // # Reads without a response
 //
 //   - A turn expires after a few seconds, so that a read that hangs cannot stop the others. The read is then overdue.

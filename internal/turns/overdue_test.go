@@ -196,7 +196,7 @@ func TestSilentCanaryIsNoDelayByOthers(t *testing.T) {
 		s.request(0, 1, 2)
 		for i, want := range []bool{true, false} {
 			<-time.After(Timeout)
-			if got := s.Delays("2", 0); got != want {
+			if got := s.IsDelayed("2", 0); got != want {
 				t.Errorf("after %d timeouts: got %v, want %v", i+1, got, want)
 			}
 		}

@@ -5,23 +5,23 @@ import "time"
 // Timeout is the longest that a turn waits for a response that is due, and then again for its processing.
 const Timeout = 3 * time.Second
 
-// Turn is the permission for one read.
+// Turn is the permission for one read. The package documentation lists its states.
 type Turn struct {
-	budget    *Budget
-	read      Read
-	notify    func()
-	requested time.Time
-	finish    int64 // its place in the order; see Budget.virtual
+	budget      *Budget
+	read        Read
+	onAdmitted  func()
+	requestedAt time.Time
+	finishTag   int64 // the Budget.virtualTime at which the read would finish; the lowest goes first
 
-	holders int       // how many calls of End are to come
-	began   time.Time // zero while it waits
-	due     time.Time // when its quota was expected to let it run
-	paid    time.Time // that of its partition's quota, when it began
-	charged int64     // its part of Budget.used
-	expiry  *time.Timer
+	holders     int       // how many calls of End are to come
+	admittedAt  time.Time // zero while the turn waits
+	dueAt       time.Time // when the read quota was expected to let the read run
+	quotaPaidAt time.Time // the partition's quota.paidAt at the admission
+	usedBytes   int64     // the turn's part of Budget.used
+	expiry      *time.Timer
 
-	responded bool
-	previous  outcome // of its partition, when it was requested
+	responded   bool
+	lastOutcome outcome // of the partition's last read before the request
 	// suspect means that the partition's last read or the canary read got no response. It is fixed once the turn begins.
 	suspect bool
 	canary  canary
@@ -30,24 +30,25 @@ type Turn struct {
 // begin admits a turn whose response is due after a delay. Budget.mu is held.
 func (t *Turn) begin(now time.Time, delay time.Duration) {
 	if t.hasWaitedLong() {
-		t.budget.delayed[t.read.partition()] = now
+		t.budget.delayedAt[t.read.partition()] = now
 	}
 
-	t.began = now
-	t.due = now.Add(delay)
-	t.paid = t.budget.quotas[t.read.partition()].paid
+	t.budget.totals.Waited += time.Since(t.requestedAt)
+	t.admittedAt = now
+	t.dueAt = now.Add(delay)
+	t.quotaPaidAt = t.budget.quotas[t.read.partition()].paidAt
 	t.charge(t.read.Bytes)
-	t.expiry = time.AfterFunc(delay+t.budget.silence.timeout(t), t.expire)
-	t.notify()
+	t.expiry = time.AfterFunc(delay+t.budget.health.timeout(t), t.expire)
+	t.onAdmitted()
 }
 
 // charge sets the turn's part of the budget. Budget.mu is held.
 func (t *Turn) charge(bytes int64) {
-	t.budget.used += bytes - t.charged
+	t.budget.used += bytes - t.usedBytes
 	if t.suspect {
-		t.budget.silence.suspectBytes += bytes - t.charged
+		t.budget.health.suspectBytes += bytes - t.usedBytes
 	}
-	t.charged = bytes
+	t.usedBytes = bytes
 }
 
 func (t *Turn) expire() {
@@ -55,7 +56,7 @@ func (t *Turn) expire() {
 	defer t.budget.mu.Unlock()
 
 	if !t.responded && t.holders > 0 {
-		t.budget.noteOverdue(t)
+		t.budget.markOverdue(t)
 	}
 	t.charge(0)
 	t.budget.admit()
@@ -68,7 +69,7 @@ func (t *Turn) Bytes() int64 { return t.read.Bytes }
 func (t *Turn) Admitted() bool {
 	t.budget.mu.Lock()
 	defer t.budget.mu.Unlock()
-	return !t.began.IsZero()
+	return !t.admittedAt.IsZero()
 }
 
 // Responded reports the size of a response. The turn must be admitted, and must not have ended.
@@ -79,10 +80,10 @@ func (t *Turn) Responded(bytes int64) {
 
 	if !t.responded {
 		t.responded = true
-		b.noteResponse(t)
+		b.recordResponse(t)
 	}
 
-	t.charge(max(t.charged, bytes))
+	t.charge(max(t.usedBytes, bytes))
 	t.expiry.Reset(Timeout)
 
 	if t.read.Rate > 0 {
@@ -112,11 +113,11 @@ func (t *Turn) End() {
 		return
 	}
 
-	if t.began.IsZero() {
+	if t.admittedAt.IsZero() {
 		b.withdraw(t)
 	} else {
 		t.expiry.Stop()
-		b.silence.noteEnd(t)
+		b.health.recordEnd(t)
 		t.charge(0)
 	}
 	b.admit()

@@ -46,12 +46,12 @@ func TestSlowResponsesShortenNoTurn(t *testing.T) {
 	})
 }
 
-func TestDelaysLastsUntilTheResponseIsOverdue(t *testing.T) {
+func TestDelayLastsUntilTheResponseIsOverdue(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b, _ := crowded()
 		for i, want := range []bool{true, true, false} {
-			if got := b.Delays("2", 0); got != want || b.Delays("0", 0) {
-				t.Errorf("after %d timeouts: got %v and %v, want %v and false", i, got, b.Delays("0", 0), want)
+			if got := b.IsDelayed("2", 0); got != want || b.IsDelayed("0", 0) {
+				t.Errorf("after %d timeouts: got %v and %v, want %v and false", i, got, b.IsDelayed("0", 0), want)
 			}
 			<-time.After(Timeout)
 		}

@@ -16,23 +16,23 @@ const (
 	maxSlowTime = 10 * time.Second
 )
 
-// silence is what a Budget knows of the reads that get no response.
-type silence struct {
+// health is what a Budget knows of which reads and partitions respond.
+type health struct {
 	overdue      []*Turn // have expired and still wait for a response; the oldest first
 	overdueBytes int64
 	suspectBytes int64 // the part of Budget.used that suspect turns have
 	outcomes     map[partition]outcome
 
-	// spread is when a turn that was not suspect last became overdue.
-	spread time.Time
-	// promotes alternates with each such turn, so that the oldest requests advance too.
-	promotes bool
-	// inOrder means that a first retry has just had priority, so the next suspect is the one whose place comes first.
-	inOrder bool
+	// lastNewOverdueAt is when a turn that was not suspect last became overdue.
+	lastNewOverdueAt time.Time
+	// promotedLastTime means that the newest request was promoted then. It alternates, so that the oldest requests advance too.
+	promotedLastTime bool
+	// firstRetryWentLast means that a first retry has just had priority, so the next suspect is the one whose place comes first.
+	firstRetryWentLast bool
 	// slowUntil is when the next late response should have come, if the overdue reads are only slow.
 	slowUntil time.Time
-	// onlyLarge means that a read has become overdue although its canary read got a response.
-	onlyLarge bool
+	// canariesMissHangs means that a read has become overdue although its canary read got a response.
+	canariesMissHangs bool
 }
 
 // outcome is the result of a partition's last read.
@@ -43,116 +43,118 @@ type outcome struct {
 	failures int
 }
 
-func (s *silence) isSlow() bool { return time.Now().Before(s.slowUntil) }
+func (h *health) isSlow() bool { return time.Now().Before(h.slowUntil) }
 
 // timeout returns how long a turn that begins now may take. While canary reads cannot find the partitions that hang, a
 // partition's first read gets less time.
-func (s *silence) timeout(t *Turn) time.Duration {
-	_, known := s.outcomes[t.read.partition()]
-	hanging := len(s.overdue) > 0 && s.onlyLarge && !s.isSlow()
+func (h *health) timeout(t *Turn) time.Duration {
+	_, known := h.outcomes[t.read.partition()]
+	hanging := len(h.overdue) > 0 && h.canariesMissHangs && !h.isSlow()
 	if known || !hanging || !t.canary.responded {
 		return Timeout
 	}
 	return min(max(timeoutFactor*t.canary.took, minTimeout), Timeout)
 }
 
-// noteBegin records that a turn is admitted.
-func (s *silence) noteBegin(t *Turn) {
+// recordAdmission records that a turn is admitted.
+func (h *health) recordAdmission(t *Turn) {
 	if t.suspect {
-		s.inOrder = !s.inOrder && t.isFirstRetry()
+		h.firstRetryWentLast = !h.firstRetryWentLast && t.isFirstRetry()
 	}
 }
 
-// noteResponse records the first response of a turn. b.mu is held.
-func (b *Budget) noteResponse(t *Turn) {
-	s := &b.silence
-	took := time.Since(t.due)
+// recordResponse records the first response of a turn. b.mu is held.
+func (b *Budget) recordResponse(t *Turn) {
+	h := &b.health
+	took := time.Since(t.dueAt)
 	late := took >= Timeout
-	s.outcomes[t.read.partition()] = outcome{at: time.Now(), late: late}
-	s.forget(t)
+	h.outcomes[t.read.partition()] = outcome{at: time.Now(), late: late}
+	h.removeOverdue(t)
 
 	if late {
 		slowTime := min(took, maxSlowTime)
-		s.slowUntil = time.Now().Add(slowTime)
+		h.slowUntil = time.Now().Add(slowTime)
 		time.AfterFunc(slowTime, b.retry)
 	}
 }
 
-// noteEnd records that an admitted turn's read has ended. If it was overdue, the partition's next turn is suspect.
-func (s *silence) noteEnd(t *Turn) {
-	if s.forget(t) {
-		s.outcomes[t.read.partition()] = outcome{at: time.Now(), late: true, failures: t.previous.failures + 1}
+// recordEnd records that an admitted turn's read has ended. If it was overdue, the partition's next turn is suspect.
+func (h *health) recordEnd(t *Turn) {
+	if h.removeOverdue(t) {
+		h.outcomes[t.read.partition()] = outcome{at: time.Now(), late: true, failures: t.lastOutcome.failures + 1}
 	}
 }
 
-// forget stops counting a turn as overdue, and reports whether it was.
-func (s *silence) forget(t *Turn) bool {
-	i := slices.Index(s.overdue, t)
+// removeOverdue stops counting a turn as overdue, and reports whether it was.
+func (h *health) removeOverdue(t *Turn) bool {
+	i := slices.Index(h.overdue, t)
 	if i < 0 {
 		return false
 	}
 
-	s.overdue = slices.Delete(s.overdue, i, i+1)
-	s.overdueBytes -= t.read.Bytes
+	h.overdue = slices.Delete(h.overdue, i, i+1)
+	h.overdueBytes -= t.read.Bytes
 	return true
 }
 
-// noteOverdue records that a turn has expired without a response. b.mu is held.
-func (b *Budget) noteOverdue(t *Turn) {
-	s := &b.silence
-	if len(s.overdue) == 0 { // This silence may have another cause than the last one.
-		s.onlyLarge = false
+// markOverdue records that a turn has expired without a response. b.mu is held.
+func (b *Budget) markOverdue(t *Turn) {
+	h := &b.health
+	if len(h.overdue) == 0 { // This silence may have another cause than the last one.
+		h.canariesMissHangs = false
 	}
-	s.onlyLarge = s.onlyLarge || t.canary.responded
+	h.canariesMissHangs = h.canariesMissHangs || t.canary.responded
 
-	s.overdue = append(s.overdue, t)
-	s.overdueBytes += t.read.Bytes
+	h.overdue = append(h.overdue, t)
+	h.overdueBytes += t.read.Bytes
+	b.totals.Overdue++
 
 	if !t.suspect {
-		s.spread = time.Now()
-		s.promotes = !s.promotes
-		if s.promotes {
+		h.lastNewOverdueAt = time.Now()
+		h.promotedLastTime = !h.promotedLastTime
+		if h.promotedLastTime {
 			b.promoteNewest(t.read.Bytes / 2)
 		}
 	}
 
 	for _, waiting := range b.waiting {
-		s.startCanary(waiting)
+		h.startCanary(waiting)
 	}
 }
 
 // isFirstRetry reports whether a waiting turn follows a single failure, which may have been an accident.
-func (t *Turn) isFirstRetry() bool { return t.previous.failures == 1 && !t.canary.running }
+func (t *Turn) isFirstRetry() bool { return t.lastOutcome.failures == 1 && !t.canary.running }
 
 // isEligible reports whether a waiting turn may begin once it fits. Otherwise the later ones pass it. b.mu is held.
-func (b *Budget) isEligible(t *Turn, firstRetryPasses bool) bool {
-	s := &b.silence
+func (b *Budget) isEligible(t *Turn, firstRetryHasPriority bool) bool {
+	h := &b.health
 	switch {
 	case t.canary.running:
 		return false
-	case t.previous.late && s.isSlow() && !b.fitsBesideOverdue(t):
+	case t.lastOutcome.late && h.isSlow() && !b.fitsBesideOverdue(t):
 		return false // It would cancel a read that is no slower than itself.
 	case !t.suspect:
 		return true
-	case t.previous.failures > 1 && firstRetryPasses:
+	case t.lastOutcome.failures > 1 && firstRetryHasPriority:
 		return false
 	}
-	return s.suspectBytes == 0 || s.suspectBytes+t.read.Bytes <= b.limit/2
+	return h.suspectBytes == 0 || h.suspectBytes+t.read.Bytes <= b.limit/2
 }
 
 // fitsBesideOverdue reports whether a turn can begin while all overdue reads are kept. b.mu is held.
 func (b *Budget) fitsBesideOverdue(t *Turn) bool {
-	return b.used+b.silence.overdueBytes+t.read.Bytes <= 2*b.limit
+	return b.used+b.health.overdueBytes+t.read.Bytes <= 2*b.limit
 }
 
 // cancelOverdueFor makes room for a turn that fits into the limit. The oldest reads are kept, so some complete however slow
 // the link is. b.mu is held.
 func (b *Budget) cancelOverdueFor(t *Turn) {
-	s := &b.silence
+	h := &b.health
 	for !b.fitsBesideOverdue(t) {
-		newest := s.overdue[len(s.overdue)-1]
-		s.noteEnd(newest)
+		newest := h.overdue[len(h.overdue)-1]
+		h.recordEnd(newest)
 		newest.read.Cancel()
+		b.totals.Cancelled++
 	}
 }
 
@@ -168,14 +170,14 @@ func (b *Budget) promoteNewest(leastBytes int64) {
 	seen := make(map[string]bool)
 	for i, t := range b.waiting {
 		candidate := i > first && !seen[t.read.Topic] && !t.suspect
-		if candidate && t.requested.After(b.waiting[newest].requested) {
+		if candidate && t.requestedAt.After(b.waiting[newest].requestedAt) {
 			newest = i
 		}
 		seen[t.read.Topic] = true
 	}
 
 	t := b.waiting[newest]
-	t.finish = b.waiting[first].finish
+	t.finishTag = b.waiting[first].finishTag
 	copy(b.waiting[first+1:], b.waiting[first:newest])
 	b.waiting[first] = t
 }
