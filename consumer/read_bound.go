@@ -19,9 +19,8 @@ func readBoundFor(o *Options) ydb.ReadBound {
 func (r *topicClient) noteMessageBytes(d *ydb.Description) {
 	sizes := make(map[int64]int64)
 	for i := range d.Partitions {
-		if p := &d.Partitions[i]; p.End > p.Start {
-			sizes[p.ID] = max(1, p.StoredBytes/(p.End-p.Start))
-		}
+		p := &d.Partitions[i]
+		sizes[p.ID] = r.readBound.AverageBytes(p.StoredBytes, p.End-p.Start)
 	}
 	r.messageBytes.Store(&sizes)
 }

@@ -46,8 +46,8 @@ func TestOnlyBacklogsWaitForTurns(t *testing.T) {
 				budget := turns.New(quotaBlob)
 				s := openUnderQuota(t, 1, m.apply, withReadBudget(budget))
 				defer s.close()
-				s.writeAtQuota(0, c.backlog, func(*message, int) {})
 				s.write(0, plain(numbered("m", 100)...)...)
+				s.writeAtQuota(0, c.backlog, func(*message, int) {})
 
 				budget.Request(turns.Read{Bytes: quotaBlob, Cancel: func() {}}, func() {})
 				began := time.Now()

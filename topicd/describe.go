@@ -66,9 +66,22 @@ func (c *consumerConfig) describe(r *rules) *Ydb_Topic.Consumer {
 	return out
 }
 
-// storeSize rounds down to whole KiB. A YDB cluster counts only finished blobs, so it omits the last few bytes
-// too.
-func storeSize(bytes int64) int64 { return bytes &^ 1023 }
+// storeSize returns store_size_bytes. In YDB, that is a figure for billing: it is 0 below two complete blobs, and then omits
+// the first (ydb/core/persqueue/pqtablet/partition/partition.cpp, UserDataSize). The caller holds mu.
+func (p *partition) storeSize() int64 {
+	srv := p.topic.srv
+	retained := p.bytes - p.dropped
+	switch {
+	case !srv.rules.cluster:
+		return retained
+	case retained < 2*srv.opts.BlobBytes:
+		return 0
+	}
+	return retained - srv.opts.BlobBytes
+}
+
+// wholeKiB rounds a size down, so that a few bytes are described as 0 even without a profile.
+func wholeKiB(bytes int64) int64 { return bytes &^ 1023 }
 
 func (p *partition) location() *Ydb_Topic.PartitionLocation {
 	return &Ydb_Topic.PartitionLocation{NodeId: nodeID, Generation: generation}
@@ -92,7 +105,7 @@ func (p *partition) stats() *Ydb_Topic.PartitionStats {
 	defer p.mu.Unlock()
 	return &Ydb_Topic.PartitionStats{
 		PartitionOffsets: &Ydb_Topic.OffsetsRange{Start: p.start, End: p.end},
-		StoreSizeBytes:   storeSize(p.bytes - p.dropped), LastWriteTime: millis(p.lastWriteMs()), MaxWriteTimeLag: noLag(),
+		StoreSizeBytes:   wholeKiB(p.storeSize()), LastWriteTime: millis(p.lastWriteMs()), MaxWriteTimeLag: noLag(),
 		BytesWritten: p.written.describe(time.Now()),
 	}
 }
@@ -135,7 +148,7 @@ func (t *topic) describe(req *Ydb_Topic.DescribeTopicRequest) *Ydb_Topic.Describ
 		}
 		out.Partitions = append(out.Partitions, info)
 		p.mu.Lock()
-		size += p.bytes - p.dropped
+		size += p.storeSize()
 		w := p.written.describe(now)
 		perMinute += w.GetPerMinute()
 		perHour += w.GetPerHour()
@@ -154,7 +167,7 @@ func (t *topic) describe(req *Ydb_Topic.DescribeTopicRequest) *Ydb_Topic.Describ
 	}
 	if req.GetIncludeStats() {
 		out.TopicStats = &Ydb_Topic.DescribeTopicResult_TopicStats{
-			StoreSizeBytes: storeSize(size), MinLastWriteTime: millis(last), MaxWriteTimeLag: noLag(),
+			StoreSizeBytes: wholeKiB(size), MinLastWriteTime: millis(last), MaxWriteTimeLag: noLag(),
 			BytesWritten: &Ydb_Topic.MultipleWindowsStat{PerMinute: perMinute, PerHour: perHour, PerDay: perDay},
 		}
 	}

@@ -57,7 +57,7 @@ type Partition struct {
 	// Start and End are the offset of the first retained message and the offset after the last one. The End
 	// of an inactive partition is final. They are set with Stats, as are the next three fields.
 	Start, End      int64
-	StoredBytes     int64
+	StoredBytes     int64     // 0 = unknown; see ReadBound.AverageBytes
 	LastWrite       time.Time // zero if unknown; it restarts with the partition's tablet
 	BytesLastMinute int64
 

@@ -47,7 +47,7 @@
 //
 // Each dialled Conn has one goroutine that opens the driver, with backoff, and then probes the
 // cluster every few seconds. Until the driver is open, every call fails with codes.Unavailable. A
-// second goroutine refreshes the token, and a third probes the nodes. A Reader has one while it sends a request, one during a canary read, and one while it
-// describes its partition. A CommitSession has one that receives. Close stops them and waits
-// for them.
+// second goroutine refreshes the token, and a third probes the nodes. A Reader has one while it sends a request, one during a canary read,
+// one while it samples a message, and one while it describes its partition. A CommitSession has one that receives.
+// Close stops them and waits for them.
 package ydb

@@ -14,15 +14,17 @@ const describePartitionMethod = "/Ydb.Topic.V1.TopicService/DescribePartition"
 // the server has removed it.
 type retention struct {
 	start, end int64
-	bytes      int64
+	bytes      int64 // as described; 0 = unknown
 }
 
-// bytesFrom estimates the size of the messages from an offset on.
-func (r retention) bytesFrom(offset int64) int64 {
-	if offset >= r.end || r.start >= r.end {
-		return 0
+// bytesFrom estimates the size of the messages from an offset on. If the description has no size, each counts as messageBytes.
+func (r retention) bytesFrom(offset, messageBytes int64) int64 {
+	messages := max(0, r.end-max(offset, r.start))
+	if messages == 0 || r.bytes == 0 {
+		return min(messages, maxResponseBytes) * messageBytes
 	}
-	share := float64(r.end-max(offset, r.start)) / float64(r.end-r.start)
+
+	share := float64(messages) / float64(r.end-r.start)
 	return int64(share * float64(r.bytes))
 }
 

@@ -102,6 +102,8 @@ type Reader struct {
 	describer    *ondemand.Task
 	limiter      *ondemand.Task // sets stallLimit
 	canary       *ondemand.Task // runs runCanary
+	sampler      *ondemand.Task // runs runSample
+	samples      int            // the attempts of sampler
 	watchdog     *Watchdog
 	firstData    *time.Timer // nil if there was nothing to read at the opening
 
@@ -133,6 +135,7 @@ func OpenReader(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, req
 	r.gate.endSeen = time.Now()
 	r.sender = ondemand.New(r.sendRequests)
 	r.canary = ondemand.New(func() { r.runCanary(ctx, topics) })
+	r.sampler = ondemand.New(func() { r.runSample(ctx, topics) })
 	r.watch(ctx, topics, time.Since(began))
 	r.watchGaps(ctx, topics)
 	r.Grant(req.Credit)
@@ -372,6 +375,7 @@ func (r *Reader) Close() {
 	r.describer.Close()
 	r.limiter.Close()
 	r.canary.Close()
+	r.sampler.Close()
 	r.sender.Close()
 }
 

@@ -2,6 +2,7 @@ package ydb
 
 import (
 	"context"
+	"time"
 
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Topic_V1"
 	"google.golang.org/grpc"
@@ -11,29 +12,34 @@ import (
 
 // runCanary tells the waiting turn whether the partition responds to reads.
 func (r *Reader) runCanary(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient) {
-	err := r.readLastMessage(ctx, topics)
-	tooLarge := status.Code(err) == codes.ResourceExhausted
-	r.updateGate(func(g *gate) { g.waiting.CanaryEnded(err == nil || tooLarge) })
+	_, err := r.readLastMessage(ctx, topics, stallLimitOf(r.req.Bound.WriteSpeed))
+	r.updateGate(func(g *gate) { g.waiting.CanaryEnded(err == nil) })
 }
 
-// readLastMessage reads the partition's last message in a session of its own, and discards it. That read waits for
-// the tablet and the read quota as any other does, but no blob follows the message. It has no turn, so gRPC rejects a large response.
-func (r *Reader) readLastMessage(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient) error {
+// readLastMessage reads the partition's last message in a session of its own, and returns its size. That read waits for
+// the tablet and the read quota as any other does, but no blob follows the message. It has no turn, so gRPC rejects a large
+// response, which then counts as assumedMessageBytes.
+func (r *Reader) readLastMessage(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, timeout time.Duration) (bytes int64, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 
 	last := &Reader{req: ReadRequest{Path: r.req.Path, Partition: r.req.Partition}}
 	last.req.AwaitOffset = func() (int64, error) { return max(0, last.end-1), nil }
-	err := Await(cancel, func() error { return last.open(ctx, topics, grpc.MaxCallRecvMsgSize(BacklogBytes)) })
+	err = Await(cancel, func() error { return last.open(ctx, topics, grpc.MaxCallRecvMsgSize(BacklogBytes)) })
 	if err != nil {
-		return err
+		return 0, err
 	}
 
-	return AwaitFor(stallLimitOf(r.req.Bound.WriteSpeed), cancel, func() error {
+	err = AwaitFor(timeout, cancel, func() error {
 		if err := last.send(creditRequest(1)); err != nil {
 			return err
 		}
-		_, err := receiveRead(last.stream)
+		msg, err := receiveRead(last.stream)
+		bytes = msg.GetReadResponse().GetBytesSize()
 		return err
 	})
+	if status.Code(err) == codes.ResourceExhausted {
+		return assumedMessageBytes, nil
+	}
+	return bytes, err
 }

@@ -65,14 +65,20 @@ func (r *Reader) mayReadMuch() bool {
 	if !r.behind() || r.littleAfter.Load() == r.next.Load() {
 		return false
 	}
-	r.describer.Wake() // The last description may have failed.
+	r.estimateSize() // The last attempt may have failed.
 	return true
+}
+
+// estimateSize finds out in the background whether little is left to read.
+func (r *Reader) estimateSize() {
+	r.describer.Wake()
+	r.sampler.Wake()
 }
 
 // noteSize records whether little is left to read, according to a description of the partition.
 func (r *Reader) noteSize(held retention) {
 	next := r.next.Load()
-	if held.bytesFrom(next) < BacklogBytes {
+	if held.bytesFrom(next, cmp.Or(r.messageBytes(), assumedMessageBytes)) < BacklogBytes {
 		r.littleAfter.Store(next)
 	} else {
 		r.littleAfter.Store(-1)

@@ -14,8 +14,6 @@ import (
 const (
 	// maxResponseBytes is the size of the largest response of a cluster.
 	maxResponseBytes = 2 * blobBytes
-	// assumedMessageBytes is the size of messages of which nothing is known.
-	assumedMessageBytes = 16 << 10
 	// assumedWriteSpeed is YDB's default, in bytes per second.
 	assumedWriteSpeed = 1 << 20
 	// endValidity is how long a session without credit trusts the end of the partition that it knows.
@@ -114,12 +112,6 @@ func (r *Reader) noteEnd() (asked bool) {
 	return asked
 }
 
-// noteMessageBytes takes the size of the messages from a description, if it is unknown.
-func (r *Reader) noteMessageBytes(held retention) {
-	average := max(1, held.bytesFrom(held.end-1))
-	r.updateGate(func(g *gate) { g.messageBytes = cmp.Or(g.messageBytes, average) })
-}
-
 // checkTurn passes the withheld credit on if its turn has come.
 func (r *Reader) checkTurn() { r.updateGate(func(*gate) {}) }
 
@@ -164,6 +156,9 @@ func (r *Reader) mayRead() bool {
 		g.waiting = r.requestTurn(bytes)
 	}
 	if !g.waiting.Admitted() {
+		if g.messageBytes == 0 && !r.MayBeReading() {
+			r.sampler.Wake()
+		}
 		return false
 	}
 

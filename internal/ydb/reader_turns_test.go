@@ -58,8 +58,8 @@ func TestSmallReadNeedsNoTurn(t *testing.T) {
 		messageBytes int64
 		most         time.Duration
 	}{
-		"the size is known":          {10, 0},
-		"the size must be described": {0, 100 * time.Millisecond},
+		"the size is known":        {10, 0},
+		"the size must be sampled": {0, 100 * time.Millisecond},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withTopic(t, func(t *testing.T, f *fixture) {

@@ -28,7 +28,7 @@ func (r *Reader) watch(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClie
 			return retention{}, err
 		}
 		r.noteSize(held)
-		r.noteMessageBytes(held)
+		r.noteMessageBytes(r.req.Bound.AverageBytes(held.bytes, held.end-held.start))
 		if held.start >= held.end {
 			r.emptiedTo.Store(held.end)
 		}
@@ -63,7 +63,7 @@ func (r *Reader) probe() bool {
 	}
 	r.requestStatus()
 	if r.credit.Load() > 0 && r.behind() && r.littleAfter.Load() != r.next.Load() {
-		r.describer.Wake() // for throttled
+		r.estimateSize() // for throttled
 	}
 	return true
 }

@@ -1,0 +1,95 @@
+package ydb_test
+
+import (
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
+
+	"sqsgate/internal/turns"
+	"sqsgate/internal/ydb"
+	"sqsgate/topicd"
+)
+
+// countSessions counts the read sessions that open from now on. It drops their messages if hang is set.
+func (f *fixture) countSessions(hang bool) *atomic.Int64 {
+	sessions := new(atomic.Int64)
+	f.control.Intercept(func(p topicd.Passing) topicd.Fault {
+		m, _ := p.Message.(*Ydb_Topic.StreamReadMessage_FromServer)
+		if m.GetInitResponse() != nil {
+			sessions.Add(1)
+		}
+		return topicd.Fault{Drop: hang && m.GetReadResponse() != nil}
+	})
+	return sessions
+}
+
+// The partition is described as 0 bytes in each case. Another read takes the whole budget for a second, or none of it.
+func TestOnlyAWaitingReaderSamples(t *testing.T) {
+	for name, c := range map[string]struct {
+		unread, size int
+		busy         bool
+		wantWait     time.Duration
+		wantSessions int64
+	}{
+		"tiny messages":      {unread: 16, size: 1, busy: true, wantSessions: 2},
+		"few large messages": {unread: 2, size: 200_000, busy: true, wantWait: time.Second, wantSessions: 2},
+		"a free turn":        {unread: 16, size: 1, wantSessions: 1},
+		"caught up":          {busy: true, wantSessions: 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withTopic(t, func(t *testing.T, f *fixture) {
+				if c.unread > 0 {
+					f.writeMany(c.unread, make([]byte, c.size))
+				}
+				bound := busyBound(0)
+				if c.busy {
+					other := bound.Budget.Request(turns.Read{Bytes: ydb.BacklogBytes}, func() {})
+					time.AfterFunc(time.Second, other.End)
+				}
+
+				sessions := f.countSessions(false)
+				reader := f.open(ydb.ReadRequest{Offset: 3, Bound: bound})
+				if c.unread == 0 {
+					reader.Grant(1)
+					f.write()
+				}
+
+				if took := f.timeToRead(reader); took != c.wantWait || sessions.Load() != c.wantSessions {
+					t.Errorf("the read took %v and %d sessions, want %v and %d", took, sessions.Load(), c.wantWait, c.wantSessions)
+				}
+			})
+		})
+	}
+}
+
+func TestHungPartitionIsSampledThreeTimes(t *testing.T) {
+	withTopic(t, func(t *testing.T, f *fixture) {
+		reader := f.open(ydb.ReadRequest{})
+		sessions := f.countSessions(true)
+		reader.Grant(1)
+
+		if _, _, err := reader.Read(); err == nil || sessions.Load() != 3 {
+			t.Errorf("got the error %v after %d samples", err, sessions.Load())
+		}
+	})
+}
+
+func TestAverageBytes(t *testing.T) {
+	for name, c := range map[string]struct {
+		cluster                   bool
+		described, messages, want int64
+	}{
+		"unknown":                  {true, 0, 13, 0},
+		"empty":                    {true, 1024, 0, 0},
+		"without the first blob":   {true, 9 << 20, 17, 1 << 20},
+		"too small to omit a blob": {true, 1024, 16, 128},
+		"the embedded server":      {false, 9 << 20, 9, 1 << 20},
+	} {
+		bound := ydb.ReadBound{Cluster: c.cluster}
+		if got := bound.AverageBytes(c.described, c.messages); got != c.want {
+			t.Errorf("%s: got %d, want %d", name, got, c.want)
+		}
+	}
+}
