@@ -12,6 +12,7 @@ import (
 	"sqsgate/consumer/journal"
 	"sqsgate/consumer/lease"
 	"sqsgate/internal/format"
+	"sqsgate/internal/turns"
 	"sqsgate/internal/ydb"
 )
 
@@ -283,3 +284,9 @@ const WindowWait = windowWait
 
 // UnreadIDs is logged when sends stop waiting for such keys.
 const UnreadIDs = unreadIDs
+
+// SetReadBudget replaces the budget for the reads of the queues that are opened later.
+func (c *Consumer) SetReadBudget(budget *turns.Budget) { c.readBound.Budget = budget }
+
+// CachedBytes returns the size of the body cache.
+func (c *Consumer) CachedBytes() int64 { return c.bodies.Used() }

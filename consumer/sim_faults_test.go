@@ -54,6 +54,9 @@ func (f *faults) run(ctx context.Context) {
 			fifo := f.w.queues[1]
 			f.splitTopic(fifo, fifo.topic)
 		}
+		if step == hungReadsStep && f.w.plan.oneTurn {
+			f.hangLargeReads(ctx)
+		}
 		if f.rnd.IntN(3) == 0 {
 			f.in.inspect(ctx)
 		}

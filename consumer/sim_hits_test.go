@@ -20,7 +20,7 @@ func simFaults() []string {
 		"IncompleteDescriptions queue", "StaleDescriptions queue", splitInDescription, namedEarly, failover,
 		staleGeneration, failedCatchUp, failedRaise, lostRaise, dropJournal, purgeInSplit, purgeInFailover, sendAtFormerOwner, reuseInBacklog,
 		sendAfterWriter, writerAfterSend, writerAfterWriter, otherQueueSecond, reuseBeforeExpiry, reuseAfterExpiry, reuseAfterPurge, droppedOnLoad,
-		noisyTakenOver, blockedTakenOver, bodiesAwaited, setClock,
+		noisyTakenOver, blockedTakenOver, bodiesAwaited, setClock, cancelledTurn,
 	}
 	for _, profile := range simProfiles() {
 		kinds = append(kinds, orderAcrossSplit(profile))

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"sync"
+	"sync/atomic"
 
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Scheme_V1"
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Topic_V1"
@@ -26,6 +27,8 @@ type wire struct {
 	// to a topic.
 	hit  func(fault string)
 	uses func(path string)
+	// hung is nil unless large reads hang.
+	hung atomic.Pointer[hungReads]
 
 	mu      sync.Mutex
 	down    bool
@@ -171,10 +174,11 @@ func (t *wiredTopics) CommitOffset(ctx context.Context, in *Ydb_Topic.CommitOffs
 	return invoke(ctx, t.w, t.w.conn().Topics(), in, topicService.CommitOffset)
 }
 
-func (t *wiredTopics) StreamRead(ctx context.Context, _ ...grpc.CallOption) (Ydb_Topic_V1.TopicService_StreamReadClient, error) {
+func (t *wiredTopics) StreamRead(ctx context.Context, opts ...grpc.CallOption) (Ydb_Topic_V1.TopicService_StreamReadClient, error) {
 	return openWired[*Ydb_Topic.StreamReadMessage_FromClient, *Ydb_Topic.StreamReadMessage_FromServer](ctx, t.w,
 		func(ctx context.Context) (Ydb_Topic_V1.TopicService_StreamReadClient, error) {
-			return t.w.conn().Topics().StreamRead(ctx)
+			s, err := t.w.conn().Topics().StreamRead(ctx)
+			return &hangingRead{TopicService_StreamReadClient: s, w: t.w, ended: ctx.Done(), limited: len(opts) > 0}, err
 		})
 }
 

@@ -19,6 +19,7 @@ import (
 	"sqsgate/consumer"
 	"sqsgate/internal/testfault"
 	"sqsgate/internal/testserver"
+	"sqsgate/internal/turns"
 	"sqsgate/internal/ydb"
 	"sqsgate/partition"
 	"sqsgate/topicd"
@@ -76,6 +77,7 @@ type plan struct {
 	purged     bool          // in the end the queues are purged rather than drained
 	crowds     bool          // each queue has a large group, and a client that backs off
 	purges     bool          // the FIFO queue is often purged during splits and failovers
+	oneTurn    bool          // a gateway has room for one large read, and those reads hang once
 	newIDs     int           // new producer IDs allowed per second
 	latency    time.Duration // of the topic server; with it, appends overlap
 
@@ -122,6 +124,7 @@ func (p *plan) addTraits(seed uint64) {
 	p.readQuota = seed%3 != 0
 	p.namesAll = seed%5 == 0
 	p.keepsOrder = seed%4 == 2
+	p.oneTurn = seed%3 == 1
 	p.purges = seed%4 == 3
 	p.crowds = seed%4 == 1 && p.duration < 20*time.Minute // Backing off for that long takes most of a run's time.
 	if p.readQuota && p.backlog > 0 {
@@ -254,6 +257,7 @@ func (w *world) resolve(target uint64, _ string) (consumer.Destination, bool) {
 type gateway struct {
 	name     string
 	wire     *wire
+	reads    *turns.Budget // nil unless plan.oneTurn is set
 	clock    *gatewayClock
 	consumer *consumer.Consumer
 	pool     *partition.Pool
@@ -358,6 +362,10 @@ func (w *world) addGateway() {
 	})
 	if err != nil {
 		w.t.Fatal(err)
+	}
+	if w.plan.oneTurn {
+		g.reads = turns.New(ydb.BacklogBytes)
+		g.consumer.SetReadBudget(g.reads)
 	}
 	if w.plan.namesAll {
 		g.consumer.NameAllPartitions()
