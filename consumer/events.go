@@ -94,6 +94,7 @@ func (e *messagesRead) apply(pl *partitionLoop, now int64) error {
 	pl.owner.draft.emptySessions = 0
 	pl.load(now, e)
 	pl.feed.retain(e.turn)
+	pl.retainWhileEvicting(e.turn)
 	return nil
 }
 

@@ -11,6 +11,7 @@ import (
 	"sqsgate/consumer/internal/fetch"
 	"sqsgate/consumer/journal"
 	"sqsgate/consumer/lease"
+	"sqsgate/internal/turns"
 	"sqsgate/internal/ydb"
 )
 
@@ -41,6 +42,7 @@ type partitionLoop struct {
 	readahead *readahead
 	feed      *feed // nil without a follower
 	bodies    *bodies.Share
+	evicting  []*turns.Turn // of the responses for which bodies is still making room
 	rereader  rereader
 	average   int64      // average message size, bytes
 	charged   asideCount // the set-aside messages that are charged to the process's budget
@@ -124,6 +126,7 @@ func (o *owner) serveOnce(ctx context.Context) error {
 		}
 		wait()
 		pl.bodies.Close()
+		pl.endEvictingTurns()
 		pl.chargeSetAside(asideCount{})
 		o.draft.activity = activity{}
 		o.publish()

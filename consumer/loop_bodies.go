@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"sqsgate/consumer/internal/bodies"
+	"sqsgate/internal/turns"
 	"sqsgate/internal/ydb"
 )
 
@@ -33,6 +34,7 @@ func (pl *partitionLoop) trimBodies(now int64) (finished bool) {
 	if pl.bodies.Shrinking() {
 		return false
 	}
+	pl.endEvictingTurns()
 
 	for _, offset := range r.arrived {
 		if _, kept := pl.bodies.Get(offset); kept {
@@ -41,6 +43,22 @@ func (pl *partitionLoop) trimBodies(now int64) (finished bool) {
 	}
 	r.arrived = nil
 	return true
+}
+
+// retainWhileEvicting keeps the turn of a response, if it has one, until the cache has evicted what does not fit. That takes
+// several steps for a blob of tiny messages, and the responses of other partitions would pile up meanwhile.
+func (pl *partitionLoop) retainWhileEvicting(turn *turns.Turn) {
+	if turn != nil && pl.bodies.Shrinking() {
+		turn.Retain()
+		pl.evicting = append(pl.evicting, turn)
+	}
+}
+
+func (pl *partitionLoop) endEvictingTurns() {
+	for _, turn := range pl.evicting {
+		turn.End()
+	}
+	pl.evicting = nil
 }
 
 // bodyOrder ranks the cached bodies for eviction. Two kinds of bodies are pinned, so that every read leads to a delivery: those

@@ -2,12 +2,15 @@ package consumer_test
 
 import (
 	"errors"
+	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"sqsgate/consumer"
 	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testsize"
 	"sqsgate/internal/turns"
 	"sqsgate/internal/ydb"
 )
@@ -113,6 +116,34 @@ func TestShortPollIsNotEmptyWhileItsBacklogAwaitsATurn(t *testing.T) {
 		}
 		if found, _, err := s.shortPoll(q); found == 0 {
 			t.Errorf("the last poll got no message and the error %v", err)
+		}
+	})
+}
+
+// The cache takes several steps to evict a blob of tiny messages.
+func TestTurnLastsUntilTheCacheHasMadeRoom(t *testing.T) {
+	testsize.Slow(t)
+	inEachMode(t, func(t *testing.T, m mode) {
+		const cacheBytes = 1 << 20
+		budget := turns.New(quotaBlob)
+		s := openUnderQuota(t, 1, m.apply, withReadBudget(budget), func(o *consumer.Options) { o.BodyCacheBytes = cacheBytes })
+		defer s.close()
+		for range 12 {
+			s.write(0, slices.Repeat(plain(strings.Repeat("m", 25)), 4000)...)
+		}
+
+		other := turns.Read{Topic: topic, Partition: 1, Bytes: quotaBlob, Cancel: func() {}}
+		before := budget.Request(other, func() {})
+		s.receive(s.standard(), time.Second)
+
+		cached := make(chan int64, 1)
+		after := budget.Request(other, func() { cached <- s.c.CachedBytes() })
+		defer after.End()
+		began := time.Now()
+		before.End()
+
+		if bytes := <-cached; bytes == 0 || bytes > cacheBytes || time.Since(began) >= turns.Timeout {
+			t.Errorf("the next read began after %v, with %d bytes in a cache of %d", time.Since(began), bytes, cacheBytes)
 		}
 	})
 }

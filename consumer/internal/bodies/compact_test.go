@@ -4,6 +4,7 @@ import (
 	"runtime"
 	"testing"
 
+	"sqsgate/internal/testsize"
 	"sqsgate/internal/ydb"
 )
 
@@ -34,4 +35,27 @@ func TestEvictedMessagesLeaveNoMemoryBehind(t *testing.T) {
 		t.Errorf("a cache of %d bytes uses %d", c.Limit(), used)
 	}
 	runtime.KeepAlive(c)
+}
+
+// The Share keeps more messages than one step ranks.
+func TestLongEvictionCopiesOnlyWhatStays(t *testing.T) {
+	testsize.Slow(t)
+	response := make([]ydb.Message, 5*maxRanked/2)
+	for i := range response {
+		response[i].Offset = int64(i)
+	}
+	s := open(New(5 * maxRanked / 4 * MessageOverhead))
+	s.Put(0, s.Arrived(response), all)
+
+	s.Trim(0, byOffset)
+	if !s.Shrinking() || len(s.loans) != 1 {
+		t.Error("the first step has copied the response")
+	}
+
+	for range 10 {
+		s.Trim(0, byOffset)
+	}
+	if kept := len(s.messages); kept <= maxRanked || s.peak != kept || len(s.loans) != 0 {
+		t.Errorf("%d messages are kept in a map for %d, with %d loans", kept, s.peak, len(s.loans))
+	}
 }

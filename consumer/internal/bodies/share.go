@@ -29,9 +29,9 @@ type Share struct {
 	renewed  int64     // when the map was last replaced, ms
 }
 
-// entry is a cached message.
+// entry is a cached message. It is small, because the map grows to hold a whole response and is not charged for its free entries.
 type entry struct {
-	ydb.Message
+	*ydb.Message
 	bytes int64 // its Size
 	loan  *loan // nil = it is a copy
 }
@@ -45,7 +45,7 @@ type loan struct {
 
 // Response is the result of a read. It counts towards the Share until that is closed, unless it is passed to Put.
 type Response struct {
-	Messages []ydb.Message // in offset order
+	Messages []ydb.Message // in offset order; they must not be changed
 	bytes    int64
 }
 
@@ -85,7 +85,7 @@ func (s *Share) borrow(l *loan, wanted func(offset int64) bool) {
 	for i := range l.Messages {
 		m := &l.Messages[i]
 		if _, there := s.messages[m.Offset]; !there && wanted(m.Offset) {
-			e := entry{Message: *m, bytes: Size(m), loan: l}
+			e := entry{Message: m, bytes: Size(m), loan: l}
 			l.used += e.bytes
 			s.messages[m.Offset] = e
 			s.index.add(m.Offset)
@@ -112,7 +112,10 @@ func (s *Share) Get(offset int64) (ydb.Message, bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	e, ok := s.messages[offset]
-	return e.Message, ok
+	if !ok {
+		return ydb.Message{}, false
+	}
+	return *e.Message, true
 }
 
 // Run returns the messages at the consecutive offsets of [from, upto) that begin at from. It ends with the message
@@ -126,7 +129,7 @@ func (s *Share) Run(from, upto, bytes int64) []ydb.Message {
 		if !ok {
 			break
 		}
-		run = append(run, e.Message)
+		run = append(run, *e.Message)
 		bytes -= e.bytes
 	}
 	return run
@@ -137,10 +140,12 @@ func (s *Share) Take(offset int64) (ydb.Message, bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	e, ok := s.messages[offset]
-	if ok {
-		s.drop(&e)
+	if !ok {
+		return ydb.Message{}, false
 	}
-	return e.Message, ok
+
+	s.drop(&e)
+	return *e.Message, true
 }
 
 // drop removes a message. s.mu is held.

@@ -17,6 +17,8 @@ const (
 	slackShare = 8
 	// maxRanked is about the most messages that one Trim ranks, because the user of the Share waits for it.
 	maxRanked = 1 << 15
+	// maxCompacted is the same for the entries that it copies to a new map, which is quicker.
+	maxCompacted = 8 * maxRanked
 	// An empty map with room for more than retainedEntries is replaced, at most once in renewInterval ms.
 	retainedEntries = 64
 	renewInterval   = 1000
@@ -45,6 +47,9 @@ func (s *Share) Trim(now int64, order func() Order) (evicted []int64) {
 	if ordered != nil && s.eviction != nil {
 		evicted = s.evict(ordered)
 	}
+	if s.eviction != nil {
+		return evicted // The next steps may evict most of what would be copied now.
+	}
 	s.endLoans(now, ordered != nil)
 
 	if len(s.messages) == 0 && s.peak > retainedEntries && now >= s.renewed+renewInterval {
@@ -64,7 +69,7 @@ func (s *Share) Trim(now int64, order func() Order) (evicted []int64) {
 // Share would keep enough of them for a whole response. s.mu is held.
 func (s *Share) compact() {
 	count := len(s.messages)
-	if s.peak <= retainedEntries || count > s.peak/2 || count > maxRanked {
+	if s.peak <= retainedEntries || count > s.peak/2 || count > maxCompacted {
 		return
 	}
 
@@ -103,7 +108,7 @@ func (s *Share) endLoans(now int64, all bool) {
 		}
 		for i := range l.Messages {
 			if e := s.messages[l.Messages[i].Offset]; e.loan == l {
-				s.messages[e.Offset] = entry{Message: Detach(&e.Message), bytes: e.bytes}
+				s.messages[e.Offset] = entry{Message: new(Detach(e.Message)), bytes: e.bytes}
 			}
 		}
 		copied := l.used
