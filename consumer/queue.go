@@ -54,7 +54,7 @@ type Queue struct {
 	pendingWrites tasks       // they wait for the writes that have outlived their sends
 
 	used     atomic.Int64 // time of the last request, steady ns
-	lastTurn atomic.Int64 // the partition with messages that the last receive has asked first
+	lastTurn atomic.Int64 // the partition that last had its turn in a receive
 	moveTurn atomic.Int64 // moves begin with the partitions from this ID on
 	// deliveries counts the receives that have got messages.
 	deliveries atomic.Uint64

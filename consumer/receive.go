@@ -224,7 +224,13 @@ func (q *Queue) ask(ctx context.Context, order []*owner, r ReceiveRequest, calls
 		if r.Wait > 0 && !ready && i > 0 { // The first owner is always asked, so that a closed queue rejects the poll.
 			continue // An owner that gets messages takes the poll from the wait list.
 		}
-		if count == 0 && ready { // An owner that only fills the response up keeps its turn.
+
+		// The owner that only fills the response up keeps its turn. Those before it have given all that they had. If they
+		// kept their turns too, the same owner would fill up a response for each of them.
+		switch {
+		case count > 0:
+			q.lastTurn.Store(order[i-1].partition)
+		case ready:
 			q.lastTurn.Store(o.partition)
 		}
 

@@ -268,3 +268,40 @@ func TestFillingAResponseUpCostsNoTurn(t *testing.T) {
 		}
 	})
 }
+
+// Each of the first four partitions has one new message for every receive, and the last two have backlogs.
+func TestQuietPartitionsShareOneReceive(t *testing.T) {
+	inEachMode(t, func(t *testing.T, m mode) {
+		const quiet, rounds = 4, 3
+		s := open(t, nil, m.apply)
+		defer s.close()
+		s.createTopic(topic, quiet+2)
+		s.write(quiet, plain(numbered("a", 100)...)...)
+		s.write(quiet+1, plain(numbered("b", 100)...)...)
+		q := s.standard()
+		testcheck.Must(t, q.Watch(t.Context(), time.Second))
+
+		var waiting [quiet + 2]int
+		var fromLast int
+		for range 3 * rounds {
+			for p := range int64(quiet) {
+				if waiting[p] == 0 {
+					s.write(p, plain("quiet")...)
+					waiting[p]++
+				}
+			}
+			<-time.After(time.Second)
+
+			for _, got := range s.receive(q, 0) {
+				waiting[got.Partition]--
+				if got.Partition == quiet+1 {
+					fromLast++
+				}
+			}
+		}
+
+		if fromLast != 10*rounds {
+			t.Errorf("the last partition has delivered %d messages, want every third response", fromLast)
+		}
+	})
+}
