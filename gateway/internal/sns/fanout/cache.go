@@ -30,6 +30,7 @@ type chunk struct {
 	removed      bool // retention has removed all of them
 	cheap        bool // each publication is quick to filter
 	bytes        int64
+	reserved     int64 // the part of bytes that the cache has counted before the chunk is added
 
 	// cache.mu guards the rest.
 	shelf       *shelf
@@ -97,6 +98,17 @@ func (c *cache) tryReserve(bytes, limit int64) bool {
 	return true
 }
 
+// tryReserveUnused is like tryReserve, but evicts nothing.
+func (c *cache) tryReserveUnused(bytes, limit int64) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.bytes >= limit {
+		return false
+	}
+	c.bytes += bytes
+	return true
+}
+
 // remove removes a chunk. c.mu is held.
 func (c *cache) remove(k *chunk) {
 	i := k.shelf.find(k.from)
@@ -117,7 +129,7 @@ func (c *cache) add(s *shelf, k *chunk) {
 	k.shelf = s
 	k.element = c.order.PushBack(k)
 	s.chunks = slices.Insert(s.chunks, s.find(k.from), k)
-	c.bytes += k.bytes
+	c.bytes += k.bytes - k.reserved
 }
 
 // dropBelow removes the chunks that end at or below an offset.

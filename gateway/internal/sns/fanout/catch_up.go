@@ -140,11 +140,17 @@ func (d *dispatcher) readTurn(ctx context.Context, r *reread, headIsLate bool) (
 	}
 	batches, err := d.Reread(ctx, follow.Range{From: r.offset, Upto: upto, Bytes: bytes, Yield: headIsLate})
 	next = r.offset
-	for i := range batches {
-		k := d.newChunk(&batches[i])
-		k.pinnedUntil = time.Now().Add(pinTime)
+	for i, b := range splitBatches(batches) {
+		if i > 0 && !d.cache.tryReserve(0, d.cache.limit) {
+			break // A cluster returns a whole blob, which may be far more than was reserved.
+		}
+
+		k := d.newChunk(&b)
+		if i == 0 {
+			k.pinnedUntil = time.Now().Add(pinTime)
+		}
 		d.cache.add(&d.shelf, k)
-		next = batches[i].To
+		next = b.To
 	}
 	return next, err
 }

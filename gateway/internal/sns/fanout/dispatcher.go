@@ -1,13 +1,11 @@
 package fanout
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"io"
 	"math"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -152,8 +150,11 @@ func (d *dispatcher) run(ctx context.Context) {
 			d.dirty.send()
 			<-ctx.Done()
 		}
-		for i := range batches {
-			d.dispatch(&batches[i])
+		for i, b := range splitBatches(batches) {
+			if i > 0 && d.cache.reserve(ctx, 0, d.cache.limit) != nil {
+				return
+			}
+			d.dispatch(&b)
 		}
 	}
 }
@@ -264,9 +265,14 @@ func (d *dispatcher) noteRead(k *chunk) {
 	}
 	written := k.publications[len(k.publications)-1].Millis
 	d.clock.observe(written)
-	if d.topic.opts.Clock.Server().Sub(time.UnixMilli(written)) > lateAfter {
+	if d.isLate(written) {
 		d.lateAt = time.Now()
 	}
+}
+
+// isLate reports whether a write time, in ms, is more than lateAfter ago.
+func (d *dispatcher) isLate(written int64) bool {
+	return d.topic.opts.Clock.Server().Sub(time.UnixMilli(written)) > lateAfter
 }
 
 // dropPassed removes the chunks that every subscription has passed from the cache. d.mu is held.
@@ -291,29 +297,6 @@ func (c *cursor) skips(k *chunk) bool {
 		}
 	}
 	return true
-}
-
-// newChunk copies and decodes the publications of a batch.
-func (d *dispatcher) newChunk(b *follow.Batch) *chunk {
-	o := &d.topic.opts
-	k := &chunk{from: b.From, to: b.To, removed: b.Removed, cheap: true, bytes: recordOverhead, publications: make([]Publication, len(b.Messages))}
-	for i, m := range b.Messages {
-		// Without the copies, the record of a raw delivery would keep the whole read response alive.
-		m.Record.Data = bytes.Clone(m.Record.Data)
-		m.Record.ProducerID = strings.Clone(m.Record.ProducerID)
-		for j := range m.Record.Metadata {
-			m.Record.Metadata[j].Value = bytes.Clone(m.Record.Metadata[j].Value)
-		}
-		p := &k.publications[i]
-		p.Offset = m.Offset
-		p.Record = m.Record
-		p.Millis = m.Millis
-		p.MessageID = o.MessageID(d.ID, m.Offset)
-		k.bytes += int64(p.Decode(o.Encodings) + recordOverhead)
-		p.signature = p.Signature()
-		k.cheap = k.cheap && p.Cheap(cheapPublication)
-	}
-	return k
 }
 
 // refresh applies the current subscriptions to the cursors. d.mu is held.

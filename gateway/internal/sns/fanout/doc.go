@@ -5,9 +5,10 @@
 // Create a [Topic] with [New] for each SNS topic, and call [Topic.Changed] when its subscriptions change.
 //
 // A Topic is the follow.Follower of an SNS topic's consumer. It runs a dispatcher for each
-// partition (dispatcher.go), which reads at the head and passes over the subscriptions whose filters
-// match nothing. A subscription with work gets a worker (worker.go). The worker takes publications from
-// a cache (cache.go) or has them read again (catch_up.go), decides the outcome of each (delivery.go)
+// partition (dispatcher.go), which reads at the head, decodes the publications (decode.go) and passes over the
+// subscriptions whose filters match nothing. A subscription with work gets a worker (worker.go).
+// The worker takes publications from a cache (cache.go) or has them read again (catch_up.go),
+// decides the outcome of each (delivery.go)
 // and writes to its queue (writer.go), in runs that fit the queue's speed (pace.go) and the memory
 // (budget.go). A retry first checks what earlier attempts have stored (settled.go, doubt.go). The
 // dispatcher saves all cursors once a second and before a hand-off (checkpoint.go).

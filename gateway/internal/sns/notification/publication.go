@@ -49,10 +49,25 @@ func (p *Publication) Decode(e codec.Encodings) (bytes int) {
 		bytes += 2 * (len(item.Key) + len(item.Value))
 	}
 	if c.BodyEncoding != "" {
-		c.plain = c.decompress(min(keptExpansion*(len(p.Record.Data)+64), maxDecodedBytes))
-		bytes += len(c.Body) + len(c.plain)
+		bytes += len(c.Body)
 	}
 	return bytes + 64*len(c.Attributes)
+}
+
+// KeepText decompresses a decoded publication for many subscriptions, which would otherwise each do that. It keeps the text
+// if reserve grants its bytes, and returns false if reserve does not.
+func (p *Publication) KeepText(reserve func(bytes int) bool) bool {
+	c := p.decoded
+	if c.BodyEncoding == "" {
+		return true
+	}
+
+	plain := c.decompress(min(keptExpansion*(len(p.Record.Data)+64), maxDecodedBytes))
+	if plain != nil && !reserve(cap(plain)) {
+		return false
+	}
+	c.plain = plain
+	return true
 }
 
 // Signature returns the filter signature of a decoded publication.
