@@ -179,17 +179,38 @@ func (r *relay) powerOff() {
 	r.forget()
 }
 
-// dropPackets attaches a socket filter, which needs no privileges.
+// dropPackets discards all that a socket receives. The test must begin with requireSocketFilters.
 func (r *relay) dropPackets(socket syscall.Conn) {
 	r.t.Helper()
-	raw, err := socket.SyscallConn()
-	testcheck.Must(r.t, err)
-
-	dropAll := unix.SockFilter{Code: unix.BPF_RET | unix.BPF_K, K: 0}
-	err = raw.Control(func(fd uintptr) {
-		testcheck.Must(r.t, unix.SetsockoptSockFprog(int(fd), unix.SOL_SOCKET, unix.SO_ATTACH_FILTER, &unix.SockFprog{Len: 1, Filter: &dropAll}))
-	})
-	if !errors.Is(err, net.ErrClosed) {
+	if err := attachDropFilter(socket); !errors.Is(err, net.ErrClosed) {
 		testcheck.Must(r.t, err)
 	}
+}
+
+// requireSocketFilters skips the test if the process may not filter the packets of a TCP socket.
+func requireSocketFilters(t *testing.T) {
+	t.Helper()
+	listener, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
+	testcheck.Must(t, err)
+
+	err = attachDropFilter(listener)
+	testcheck.Must(t, listener.Close())
+	if errors.Is(err, unix.EPERM) {
+		t.Skip("the test drops TCP packets, for which this kernel requires CAP_NET_ADMIN; see docs/testing.md#privileges")
+	}
+	testcheck.Must(t, err)
+}
+
+func attachDropFilter(socket syscall.Conn) error {
+	raw, err := socket.SyscallConn()
+	if err != nil {
+		return err
+	}
+
+	dropAll := unix.SockFilter{Code: unix.BPF_RET | unix.BPF_K, K: 0}
+	var attachErr error
+	err = raw.Control(func(fd uintptr) {
+		attachErr = unix.SetsockoptSockFprog(int(fd), unix.SOL_SOCKET, unix.SO_ATTACH_FILTER, &unix.SockFprog{Len: 1, Filter: &dropAll})
+	})
+	return errors.Join(err, attachErr)
 }

@@ -19,6 +19,7 @@ import (
 
 // A NAT forgets all connections to the topic server. The requests that meet them succeed without a retry of the client.
 func TestConnectionsAreDroppedSilently(t *testing.T) {
+	requireSocketFilters(t)
 	t.Parallel()
 	f, topicAddress := newEmptyFleet(t)
 	nat := newRelay(t, topicAddress)

@@ -132,6 +132,7 @@ func (l *steadyLoad) await(what string, cycles int64) {
 
 // Each of three nodes fails in its own way, and then returns. No request may fail, and no gateway may lose the cluster.
 func TestOneBadNodeFailsNoRequest(t *testing.T) {
+	requireSocketFilters(t)
 	t.Parallel()
 	f, topicAddress := newEmptyFleet(t)
 	nodes, dsn := startNodes(t, topicAddress)

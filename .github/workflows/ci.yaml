@@ -14,6 +14,9 @@ concurrency:
   group: ci-${{ github.ref }}
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
+env:
+  CHROMIUM: /usr/bin/google-chrome # The runner's Chromium cannot start its sandbox.
+
 jobs:
   make:
     name: ${{ matrix.target }}
@@ -43,7 +46,7 @@ jobs:
         with:
           go-version: 1.26.x
           check-latest: true
-      - run: make ${{ matrix.target }} GOTEST="go run ./internal/slowest"
+      - run: ${{ startsWith(matrix.target, 'e2e') && '.github/with-net-admin' || '' }} make ${{ matrix.target }} GOTEST="go run ./internal/slowest"
       - name: Keep the histories of failed simulations
         if: failure()
         uses: actions/upload-artifact@v4

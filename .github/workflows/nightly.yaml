@@ -45,7 +45,7 @@ jobs:
         with:
           go-version: 1.26.x
           check-latest: true
-      - run: make ${{ matrix.target }} BUILDFLAGS=-trimpath PGO=cmd/sqsgate/bench.pgo
+      - run: ${{ startsWith(matrix.target, 'e2e') && '.github/with-net-admin' || '' }} make ${{ matrix.target }} BUILDFLAGS=-trimpath PGO=cmd/sqsgate/bench.pgo
       - name: Keep the input that failed a fuzz test
         if: failure() && startsWith(matrix.target, 'fuzz')
         uses: actions/upload-artifact@v4

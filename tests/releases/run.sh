@@ -35,5 +35,12 @@ rm cmd/sqsgate/main.go
 mkdir -p "$root/bin"
 ln -s "$root/bin" bin
 
+# In the releases, the tests that drop TCP packets fail if the kernel denies that. Bit 12 is CAP_NET_ADMIN.
+if [ -r /proc/self/status ] && ! ((0x$(awk '/^CapEff/ { print $2 }' /proc/self/status) >> 12 & 1)); then
+	privileged='TestConnectionsAreDroppedSilently|TestOneBadNodeFailsNoRequest'
+	echo "skipping $privileged, which need CAP_NET_ADMIN; see docs/testing.md#privileges"
+	set -- -skip "^($privileged)\$" "$@"
+fi
+
 echo "testing $version with the end-to-end tests of $commit"
 CGO_ENABLED=0 GIT_DIR=$history SQSGATE_BIN=$bin go test -vet=off -tags e2e -count=1 -timeout 30m ./e2e "$@"
