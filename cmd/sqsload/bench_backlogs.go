@@ -1,13 +1,16 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"sqsgate/cmd/sqsload/internal/outage"
+	"sqsgate/cmd/sqsload/ledger"
 	"sqsgate/cmd/sqsload/report"
 )
 
@@ -16,11 +19,15 @@ const (
 	backlogsPrefix = "backlogs/"
 	// backlogsMiB is the memory that the gateway has, and the target for its peak.
 	backlogsMiB = 512
-	// healthySeconds is the target for the waits of the healthy queue.
+	// healthySeconds is the target for the waits of the healthy queue. They depend on the machine, so a miss is only reported.
 	healthySeconds = 1
+	// stallTime is the wait of the healthy queue that counts as a stall on any machine.
+	stallTime = 10 * time.Second
+
+	peakRow = "peak memory, MiB"
 )
 
-var errBacklogsMissed = errors.New("the backlogs benchmark has missed a target")
+var errBacklogsMissed = errors.New("the backlogs benchmark has exceeded its memory, lost a message or stalled")
 
 // deployment says where a gateway's topics are, and how it comes to serve the backlogs.
 type deployment string
@@ -54,11 +61,16 @@ func backlogsWorkloads() (all []backlogsWorkload) {
 			all = append(all, backlogsWorkload{shape, d})
 		}
 	}
+
+	tiny := outage.Shape{Queues: 2, Partitions: 10, Records: outage.TinyRecords, BodyBytes: 50, TotalBytes: 180 << 20}
+	compressed := outage.Shape{Queues: 1, Partitions: 10, Records: outage.GzipPublications, BodyBytes: 8000, TotalBytes: 90 << 20}
+	all = append(all, backlogsWorkload{tiny, cloudRestart}, backlogsWorkload{compressed, cloudRestart})
+
 	return append(all, backlogsWorkload{standard, cloudTakeover}, backlogsWorkload{fifo, cloudTakeover})
 }
 
 func (w backlogsWorkload) name() string {
-	kind := "standard"
+	kind := cmp.Or(string(w.Records), "standard")
 	if w.FIFO {
 		kind = "fifo"
 	}
@@ -110,11 +122,12 @@ func (w backlogsWorkload) result(run backlogsRun) report.Quota {
 		ReadBytes:      run.readBytes,
 		Errors:         run.Errors,
 		LastError:      run.LastError,
-		Stalled:        run.Unserved > 0,
+		Stalled:        run.Unserved > 0 || run.HealthyWait > stallTime,
+		Ledger:         ledger.Result{Lost: run.lost},
 	}
 
 	if run.peakBytes > 0 { // It is unknown without /proc.
-		q.Add(report.QuotaRow{Name: "peak memory, MiB", Measured: float64(run.peakBytes) / (1 << 20), AtMost: backlogsMiB})
+		q.Add(report.QuotaRow{Name: peakRow, Measured: float64(run.peakBytes) / (1 << 20), AtMost: backlogsMiB})
 	}
 	q.Add(report.QuotaRow{Name: "bytes read per byte delivered", Measured: float64(q.ReadBytes) / float64(max(1, q.DeliveredBytes))})
 	q.Add(report.QuotaRow{Name: "longest healthy wait, s", Measured: run.HealthyWait.Seconds(), AtMost: healthySeconds})
@@ -122,7 +135,8 @@ func (w backlogsWorkload) result(run backlogsRun) report.Quota {
 	return q
 }
 
-// missesTarget reports whether a workload has missed any of its targets.
-func missesTarget(q report.Quota) bool {
-	return slices.ContainsFunc(q.Rows, func(row report.QuotaRow) bool { return row.Verdict == "missed" })
+// showsFault reports whether a workload has exceeded its memory, lost a message or stalled.
+func showsFault(q report.Quota) bool {
+	exceedsMemory := func(row report.QuotaRow) bool { return row.Name == peakRow && row.Measured > row.AtMost }
+	return q.Stalled || q.Ledger.Lost > 0 || slices.ContainsFunc(q.Rows, exceedsMemory)
 }

@@ -12,6 +12,8 @@ import (
 	"sqsgate/cmd/sqsload/internal/outage"
 	"sqsgate/cmd/sqsload/process"
 	"sqsgate/cmd/sqsload/sqs"
+	"sqsgate/cmd/sqsload/topic"
+	"sqsgate/internal/ydb"
 )
 
 const (
@@ -19,9 +21,10 @@ const (
 	backlogsDurations = 3
 
 	// The gateway that sends the backlogs needs memory for their deduplication IDs, which arrive unusually fast.
-	fillingMemory = "--available-memory=8GiB"
-	fastFIFO      = "--fifo-messages-per-second-per-partition=1000000"
-	readBytes     = "sqsgate_topicd_read_bytes"
+	fillingMemory   = "--available-memory=8GiB"
+	fastFIFO        = "--fifo-messages-per-second-per-partition=1000000"
+	readBytes       = "sqsgate_topicd_read_bytes"
+	subscriptionLag = "sqsgate_subscription_lag_messages"
 )
 
 // backlogsRun is what was measured of a workload.
@@ -29,6 +32,7 @@ type backlogsRun struct {
 	outage.Result
 	peakBytes int64
 	readBytes int64
+	lost      int64 // messages
 }
 
 // backlogsServers is the processes of a workload. With the embedded server, they are the same one.
@@ -54,10 +58,13 @@ func (c *benchCommand) measureBacklogs(ctx context.Context, w backlogsWorkload) 
 		return run, err
 	}
 
-	if w.deployment == cloudTakeover {
+	switch {
+	case w.Records != "":
+		err = servers.writeRecords(ctx, backlogs)
+	case w.deployment == cloudTakeover:
 		backlogs.Work(ctx, endpoint, 0) // The gateway is killed with its queues open.
 		err = servers.takeOver(ctx)
-	} else {
+	default:
 		servers.gateway.ReplaceFlag(fillingMemory, measuredMemory())
 		err = servers.gateway.RestartGracefully(ctx)
 	}
@@ -107,9 +114,30 @@ func (s *backlogsServers) takeOver(ctx context.Context) error {
 	return err
 }
 
+// writeRecords stops the gateway, writes the backlogs through the Topic API, and starts another gateway.
+func (s *backlogsServers) writeRecords(ctx context.Context, backlogs *outage.Backlogs) error {
+	first := s.gateway
+	s.gateway = nil
+	if err := first.Close(); err != nil {
+		return err
+	}
+
+	topics, err := topic.Connect(ctx, topic.Options{Connection: ydb.Options{DSN: s.topics.TopicDSN()}})
+	if err != nil {
+		return err
+	}
+	defer topics.Close()
+	if err := backlogs.WriteRecords(ctx, topics); err != nil {
+		return err
+	}
+
+	s.gateway, err = s.topics.StartGateway(ctx, s.secret, measuredMemory())
+	return err
+}
+
 func (s *backlogsServers) close() error {
-	if s.gateway == s.topics {
-		return s.gateway.Close()
+	if s.gateway == nil || s.gateway == s.topics {
+		return s.topics.Close()
 	}
 	return errors.Join(s.gateway.Close(), s.topics.Close())
 }
@@ -127,9 +155,25 @@ func (c *benchCommand) workOnBacklogs(ctx context.Context, s *backlogsServers, b
 	run.Result = backlogs.Work(ctx, endpoint, backlogsDurations*c.Duration)
 
 	after, err := s.bytesRead(ctx)
+	if err != nil {
+		return run, err
+	}
 	run.readBytes = after - before
 	_, run.peakBytes = process.Resident(s.gateway.PID())
+
+	run.lost, err = backlogs.Lost(ctx, endpoint, s.undelivered)
 	return run, err
+}
+
+// undelivered returns the lag of all subscriptions.
+func (s *backlogsServers) undelivered(ctx context.Context) (int64, error) {
+	ctx, cancel := context.WithTimeout(ctx, metricsTimeout)
+	defer cancel()
+	lag, err := s.gateway.Metric(ctx, subscriptionLag)
+	if errors.Is(err, process.ErrNoMetric) {
+		return 0, nil
+	}
+	return lag, err
 }
 
 // bytesRead scrapes the gateway's metrics, which makes it count its queues, and returns what it has read. A separate topic server has

@@ -11,7 +11,7 @@ import (
 )
 
 func TestSelectingBacklogs(t *testing.T) {
-	for only, want := range map[string]int{"backlogs": 12, "backlogs/takeover": 2, "backlogs/cloud-1x10-": 1, "backlogs/none": 0} {
+	for only, want := range map[string]int{"backlogs": 14, "backlogs/takeover": 2, "backlogs/cloud-1x10-": 2, "backlogs/none": 0} {
 		selected := 0
 		for _, w := range backlogsWorkloads() {
 			if w.selectedBy(only) {
@@ -28,21 +28,23 @@ func TestSelectingBacklogs(t *testing.T) {
 
 func TestBacklogsVerdicts(t *testing.T) {
 	for name, c := range map[string]struct {
-		run    backlogsRun
-		missed bool
+		run           backlogsRun
+		missed, fails bool
 	}{
-		"within the targets": {backlogsRun{peakBytes: 500 << 20, Result: outage.Result{HealthyWait: time.Second}}, false},
-		"too much memory":    {backlogsRun{peakBytes: 513 << 20}, true},
-		"a long wait":        {backlogsRun{Result: outage.Result{HealthyWait: 2 * time.Second}}, true},
-		"an unserved queue":  {backlogsRun{Result: outage.Result{Unserved: 1}}, true},
+		"within the targets": {backlogsRun{peakBytes: 500 << 20, Result: outage.Result{HealthyWait: time.Second}}, false, false},
+		"too much memory":    {backlogsRun{peakBytes: 513 << 20}, true, true},
+		"a long wait":        {backlogsRun{Result: outage.Result{HealthyWait: 2 * time.Second}}, true, false},
+		"a stall":            {backlogsRun{Result: outage.Result{HealthyWait: 11 * time.Second}}, true, true},
+		"a loss":             {backlogsRun{lost: 1}, true, true},
+		"an unserved queue":  {backlogsRun{Result: outage.Result{Unserved: 1}}, true, true},
 	} {
 		result := backlogsWorkloads()[0].result(c.run)
 		var text strings.Builder
 		b := report.Bench{Backlogs: []report.Quota{result}}
 		testcheck.Must(t, b.Text(&text))
 
-		if missesTarget(result) != c.missed || strings.Contains(text.String(), "missed") != c.missed {
-			t.Errorf("%s: missed is %v, want %v:%s", name, missesTarget(result), c.missed, &text)
+		if showsFault(result) != c.fails || strings.Contains(text.String(), "missed") != c.missed {
+			t.Errorf("%s: the command fails: %v, want %v; want a miss: %v%s", name, showsFault(result), c.fails, c.missed, &text)
 		}
 	}
 }

@@ -144,7 +144,7 @@ func (c *benchCommand) Run(ctx context.Context, s *streams) error {
 	if b.Broken() > 0 {
 		return errBroken
 	}
-	if len(c.Only) > 0 && slices.ContainsFunc(b.Backlogs, missesTarget) {
+	if len(c.Only) > 0 && slices.ContainsFunc(b.Backlogs, showsFault) {
 		return errBacklogsMissed
 	}
 	return nil

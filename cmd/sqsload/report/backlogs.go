@@ -19,7 +19,10 @@ func (b *Bench) backlogs() string {
 
 		fmt.Fprintf(notes, "%s: %d of %d MiB in %.0f s", q.Workload, q.DeliveredBytes>>20, q.BacklogBytes>>20, q.Seconds)
 		if q.Stalled {
-			notes.WriteString("; a queue has delivered nothing")
+			notes.WriteString("; a queue has stalled")
+		}
+		if q.Ledger.Lost > 0 {
+			fmt.Fprintf(notes, "; %d messages are lost", q.Ledger.Lost)
 		}
 		if q.Errors > 0 {
 			fmt.Fprintf(notes, "; %d errors, the last: %s", q.Errors, q.LastError)

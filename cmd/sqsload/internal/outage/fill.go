@@ -31,8 +31,9 @@ type Shape struct {
 	Queues     int
 	Partitions int // of each queue
 	FIFO       bool
-	BodyBytes  int
-	TotalBytes int64 // of all bodies in all queues
+	Records    Records // if set, the Topic API writes the backlogs
+	BodyBytes  int     // before compression
+	TotalBytes int64   // of all bodies in all queues, as stored
 }
 
 func (s Shape) batches() int64 { return s.TotalBytes / int64(batchSize*s.BodyBytes) }
@@ -42,15 +43,24 @@ type Backlogs struct {
 	shape   Shape
 	queues  []sqs.Queue
 	healthy sqs.Queue
+
+	storedBytes int   // of one body
+	sent        int64 // messages
+	deleted     int64 // messages for which a delete was attempted
 }
 
-// Fill creates the queues and sends the backlogs. Any failed call is an error.
+// Fill creates the queues and sends the backlogs. Any failed call is an error. A Shape with Records is left to
+// WriteRecords.
 func Fill(ctx context.Context, endpoint sqs.Endpoint, shape Shape) (*Backlogs, error) {
-	b := &Backlogs{shape: shape}
+	b := &Backlogs{shape: shape, storedBytes: shape.BodyBytes}
 	if err := b.create(ctx, endpoint); err != nil {
 		return nil, err
 	}
+	if shape.Records != "" {
+		return b, nil
+	}
 
+	b.sent = shape.batches() * batchSize
 	perRound := shape.batches()
 	if shape.FIFO {
 		perRound = windowIDs / batchSize
@@ -93,7 +103,10 @@ func (b *Backlogs) create(ctx context.Context, endpoint sqs.Endpoint) (err error
 	}
 
 	for i := range b.shape.Queues {
-		queue, err := conn.CreateQueue("backlog-"+strconv.Itoa(i)+suffix, attributes)
+		queue, err := conn.CreateQueue(queueName(i)+suffix, attributes)
+		if err == nil && b.shape.Records == GzipPublications {
+			queue, err = subscribeTo(conn, queueName(i))
+		}
 		if err != nil {
 			return err
 		}
@@ -103,6 +116,8 @@ func (b *Backlogs) create(ctx context.Context, endpoint sqs.Endpoint) (err error
 	b.healthy, err = conn.CreateQueue("healthy", nil)
 	return err
 }
+
+func queueName(i int) string { return "backlog-" + strconv.Itoa(i) }
 
 // send sends one sender's part of a round. The batches fill one queue after the other.
 func (b *Backlogs) send(ctx context.Context, endpoint sqs.Endpoint, first, upto int64) error {

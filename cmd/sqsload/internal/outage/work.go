@@ -76,7 +76,10 @@ func (r *run) work(ctx context.Context, queue sqs.Queue) {
 	for ctx.Err() == nil {
 		if messages := r.receive(ctx, conn, queue); len(messages) > 0 {
 			served()
-			r.record(func(result *Result) { result.DeliveredBytes += int64(len(messages) * r.shape.BodyBytes) })
+			r.record(func(result *Result) {
+				result.DeliveredBytes += int64(len(messages) * r.storedBytes)
+				r.deleted += int64(len(messages))
+			})
 			r.check(ctx, wholeBatch(conn.DeleteBatch(queue, messages)))
 		}
 		retry.Wait(ctx, interval, nil)

@@ -1,0 +1,77 @@
+package outage
+
+import (
+	"bytes"
+	"compress/gzip"
+	"context"
+	"fmt"
+
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
+
+	"sqsgate/cmd/sqsload/sqs"
+	"sqsgate/cmd/sqsload/topic"
+)
+
+// Records is a kind of backlog that only a Topic API writer can make.
+type Records string
+
+const (
+	// TinyRecords have no metadata, so a blob holds the most of them.
+	TinyRecords Records = "tiny"
+	// GzipPublications are compressed JSON. An SNS topic delivers them to the queue that the worker receives from.
+	GzipPublications Records = "sns-gzip"
+)
+
+// subscribeTo returns a new queue, to which an SNS topic delivers the records of another queue's topic.
+func subscribeTo(conn *sqs.Conn, source string) (sqs.Queue, error) {
+	queue, err := conn.CreateQueue(source+"-subscriber", nil)
+	if err != nil {
+		return queue, err
+	}
+
+	fanOut, err := conn.CreateTopicWith(source+"-fan-out", map[string]string{"YdbTopic": source})
+	if err != nil {
+		return queue, err
+	}
+	return queue, conn.Subscribe(fanOut, queue)
+}
+
+// WriteRecords writes the backlogs of a Shape with Records. No gateway may be running, or it would deliver the publications.
+func (b *Backlogs) WriteRecords(ctx context.Context, topics *topic.Connection) error {
+	codec := Ydb_Topic.Codec_CODEC_RAW
+	data := events(b.shape.BodyBytes)
+	if b.shape.Records == GzipPublications {
+		codec = Ydb_Topic.Codec_CODEC_GZIP
+		data = compress(data)
+	}
+	b.storedBytes = len(data)
+
+	count := b.shape.TotalBytes / int64(b.shape.Queues*b.shape.Partitions*len(data))
+	for i := range b.shape.Queues {
+		for partition := range int64(b.shape.Partitions) {
+			if err := topics.Fill(ctx, queueName(i), partition, codec, data, count); err != nil {
+				return err
+			}
+			b.sent += count
+		}
+	}
+	return nil
+}
+
+// events returns the first bytes of a log of JSON lines. At 8 kB, it compresses about 15 times.
+func events(size int) (text []byte) {
+	const line = `{"type":"order_updated","order":%d,"item":%d,"state":"awaiting_payment","currency":"EUR",` +
+		`"warehouse":"central","channel":"mobile","carrier":"standard_post"}` + "\n"
+	for i := 1; len(text) < size; i++ {
+		text = fmt.Appendf(text, line, i*i*7919%1_000_000, i*i*613%1000)
+	}
+	return text[:size]
+}
+
+func compress(text []byte) []byte {
+	var compressed bytes.Buffer
+	writer := gzip.NewWriter(&compressed)
+	_, _ = writer.Write(text) // A buffer accepts every write.
+	_ = writer.Close()        // likewise
+	return compressed.Bytes()
+}
