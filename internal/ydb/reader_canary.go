@@ -5,9 +5,11 @@ import (
 	"time"
 
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Topic_V1"
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
 )
 
 // runCanary tells the waiting turn whether the partition responds to reads.
@@ -35,11 +37,23 @@ func (r *Reader) readLastMessage(ctx context.Context, topics Ydb_Topic_V1.TopicS
 			return err
 		}
 		msg, err := receiveRead(last.stream)
-		bytes = msg.GetReadResponse().GetBytesSize()
+		bytes = firstMessageBytes(msg.GetReadResponse())
 		return err
 	})
 	if status.Code(err) == codes.ResourceExhausted {
 		return assumedMessageBytes, nil
 	}
 	return bytes, err
+}
+
+// firstMessageBytes returns the encoded size of a response's first message, or 0 if it has none.
+func firstMessageBytes(response *Ydb_Topic.StreamReadMessage_ReadResponse) int64 {
+	for _, p := range response.GetPartitionData() {
+		for _, b := range p.GetBatches() {
+			if messages := b.GetMessageData(); len(messages) > 0 {
+				return int64(proto.Size(messages[0]))
+			}
+		}
+	}
+	return 0
 }

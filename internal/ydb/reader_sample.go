@@ -1,7 +1,6 @@
 package ydb
 
 import (
-	"cmp"
 	"context"
 
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Topic_V1"
@@ -38,7 +37,17 @@ func (r *Reader) messageBytes() int64 {
 
 // noteMessageBytes records an estimate of that size, unless it is known already.
 func (r *Reader) noteMessageBytes(bytes int64) {
-	r.updateGate(func(g *gate) { g.messageBytes = cmp.Or(g.messageBytes, bytes) })
+	r.updateGate(func(g *gate) {
+		if g.messageBytes != 0 {
+			return
+		}
+
+		g.messageBytes = bytes
+		if g.hasTinyMessages() { // The turn that was requested may be too small.
+			g.waiting.End()
+			g.waiting = nil
+		}
+	})
 }
 
 // runSample takes the size of the unread messages from the last one, if it is unknown.

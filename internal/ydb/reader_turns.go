@@ -14,6 +14,8 @@ import (
 const (
 	// maxResponseBytes is the size of the largest response of a cluster.
 	maxResponseBytes = 2 * blobBytes
+	// minMessageWeight is the least that a message of a blob counts for, in bytes. Decoding a smaller one takes no less memory.
+	minMessageWeight = 128
 	// assumedWriteSpeed is YDB's default, in bytes per second.
 	assumedWriteSpeed = 1 << 20
 	// endValidity is how long a session without credit trusts the end of the partition that it knows.
@@ -194,10 +196,20 @@ func (r *Reader) mostBytes(credit int64) int64 {
 	case !r.req.Bound.Cluster:
 		return credit + r.gate.messageBytes
 	case r.gate.continues:
-		return min(credit+blobBytes, maxResponseBytes)
+		return r.gate.weigh(min(credit+blobBytes, maxResponseBytes))
 	}
-	return maxResponseBytes
+	return r.gate.weigh(maxResponseBytes)
 }
+
+// weigh returns what some bytes of messages count for in a turn. g.mu is held.
+func (g *gate) weigh(bytes int64) int64 {
+	if !g.hasTinyMessages() {
+		return bytes
+	}
+	return bytes / g.messageBytes * minMessageWeight
+}
+
+func (g *gate) hasTinyMessages() bool { return g.messageBytes > 0 && g.messageBytes < minMessageWeight }
 
 // unreadBytes estimates the size of the messages that the server is known to have. gate.mu is held.
 func (r *Reader) unreadBytes() int64 {
