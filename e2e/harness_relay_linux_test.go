@@ -40,13 +40,20 @@ func newRelay(t *testing.T, target string) *relay {
 	return newRelayAt(t, "127.0.0.1:0", target)
 }
 
-func newRelayAt(t *testing.T, address, target string) *relay {
+// listenFilterable opens a listener whose sockets accept a filter.
+func listenFilterable(t *testing.T, address string) *net.TCPListener {
 	t.Helper()
 	var config net.ListenConfig
 	config.SetMultipathTCP(false) // Such a socket accepts no filter.
 	opened, err := config.Listen(t.Context(), "tcp", address)
 	testcheck.Must(t, err)
 	lis, _ := opened.(*net.TCPListener)
+	return lis
+}
+
+func newRelayAt(t *testing.T, address, target string) *relay {
+	t.Helper()
+	lis := listenFilterable(t, address)
 
 	r := &relay{t: t, address: lis.Addr().String(), target: target, listener: lis, clients: make(map[*net.TCPConn][]byte)}
 	r.running.Go(func() {
@@ -190,10 +197,8 @@ func (r *relay) dropPackets(socket syscall.Conn) {
 // requireSocketFilters skips the test if the process may not filter the packets of a TCP socket.
 func requireSocketFilters(t *testing.T) {
 	t.Helper()
-	listener, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
-	testcheck.Must(t, err)
-
-	err = attachDropFilter(listener)
+	listener := listenFilterable(t, "127.0.0.1:0")
+	err := attachDropFilter(listener)
 	testcheck.Must(t, listener.Close())
 	if errors.Is(err, unix.EPERM) {
 		t.Skip("the test drops TCP packets, for which this kernel requires CAP_NET_ADMIN; see docs/testing.md#privileges")
