@@ -84,6 +84,7 @@ func TestRoomToGrow(t *testing.T) {
 
 func TestReportRendersScale(t *testing.T) {
 	runs := skewed(0.8, 100, 1000, 2, 8)
+	runs[0].BusiestGroup = newDemand(runs).group
 	want, err := (&scaleCommand{Target: 3000, P99: time.Second}).summarize(runs).Render()
 	if err != nil {
 		t.Fatal(err)
@@ -99,6 +100,13 @@ func TestReportRendersScale(t *testing.T) {
 	}
 	if got, err := os.ReadFile(c.HTML); err != nil || string(got) != string(want) {
 		t.Errorf("the page differs from that of scale: %v", err)
+	}
+}
+
+func TestReleasedScaleReportHasNoMessageRate(t *testing.T) {
+	s, err := restoreScale(skewed(1.2, 100, 0, 8))
+	if err != nil || !strings.Contains(s.Warning, unknownRateNote) || !strings.Contains(s.Findings[0], "23.1%") {
+		t.Errorf("%+v, %v", s, err)
 	}
 }
 

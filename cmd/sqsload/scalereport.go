@@ -27,6 +27,11 @@ func restoreScale(runs []*report.Run) (*page.Scale, error) {
 	}
 
 	first := runs[0]
+	if first.FIFO && first.BusiestGroup == nil && offered(first) > 0 {
+		last := runs[len(runs)-1]
+		last.Notes = append(last.Notes, unknownRateNote+", because the report is from an earlier release.")
+	}
+
 	c := &scaleCommand{P99: storedP99(first)}
 	c.Rate = first.Rate
 	if c.P99 > 0 {

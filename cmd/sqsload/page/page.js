@@ -91,7 +91,7 @@
       width, height: heightOf(c), axes,
       scales: {
         x: { time: false, ...x.scale },
-        y: c.log ? { distr: 3 } : { range: (u, lo, hi) => c.whole ? [0, 100] : [0, (hi || 1) * 1.05] },
+        y: c.log ? { distr: 3 } : { range: (u, lo, hi) => c.whole ? [0, 100] : [0, (hi || 1) * 1.12] },
         count: { range: (u, lo, hi) => [0, (hi || 1) * 1.25] },
       },
       series: [x.series, ...c.lines.map((l) => series(c, l))],
