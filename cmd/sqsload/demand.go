@@ -10,8 +10,12 @@ import (
 	"sqsgate/cmd/sqsload/report"
 )
 
-// maxSuggested is the highest partition count that scale suggests for another test.
-const maxSuggested = 1024
+const (
+	// maxSuggested is the highest partition count that scale suggests for another test.
+	maxSuggested = 1024
+	// dominantShare is the share of a partition from which one group explains that no count has a reserve.
+	dominantShare = 0.8
+)
 
 // demand is what one load asks of a partition, at any partition count. It is calculated, so it also holds
 // for a short run, and for a server that does not enforce the write speed.
@@ -24,6 +28,8 @@ type demand struct {
 	capacity float64 // this load's messages per second that a partition accepts; 0 if unknown
 	limit    string  // names the limit that sets the capacity
 	byBytes  bool    // that limit is the write speed
+
+	lagging string // the verdict on a group that its receivers cannot keep up with, or ""
 }
 
 // newDemand describes the load that the runs have in common. There is at least one run.
@@ -57,6 +63,8 @@ func newDemand(runs []*report.Run) *demand {
 		d.capacity = r.MessageRate
 		d.limit = fmt.Sprintf("message rate of about %.0f messages/s", r.MessageRate)
 	}
+
+	d.lagging = d.laggingGroup(d.within(runs, 1))
 	return d
 }
 
@@ -92,14 +100,43 @@ func (d *demand) hotGroup() string {
 	return fmt.Sprintf("One group exceeds a partition, so more partitions cannot help: it needs %.0f%% of the %s.", 100*d.group.Messages/d.capacity, d.limit)
 }
 
-// suggestion names a count that the load fits into, or returns "".
-func (d *demand) suggestion() string {
+// laggingGroup returns a verdict if receivers cannot keep up with the busiest group in any run. A group with a
+// small share can fall behind without missing a bound.
+func (d *demand) laggingGroup(runs []*report.Run) string {
+	if d.group == nil || d.rate == 0 {
+		return ""
+	}
+
+	// The next receive of a group overlaps with the delete that unblocks it.
+	most := 0.0
+	for _, r := range runs {
+		if ms := r.Calls["delete"].P50MS; ms > 0 {
+			most = max(most, payload.Messages(r.Scenario)/(r.Work+ms/1000))
+		}
+	}
+	if most == 0 || d.group.Messages <= most {
+		return ""
+	}
+	return fmt.Sprintf("The busiest group falls behind, and more partitions cannot help. It has one receiver at a time, "+
+		"and the time to process and delete allows about %.1f of its %.1f messages/s.", most, d.group.Messages)
+}
+
+// advice says what to do about a load that fits into no tested count.
+func (d *demand) advice() string {
+	if hot := d.hotGroup(); hot != "" {
+		return hot
+	}
+
 	for _, n := range d.others {
 		if d.utilization(n) <= tightShare {
 			return fmt.Sprintf("Try --partitions %d, where %s.", n, d.busiest(n))
 		}
 	}
-	return ""
+
+	if d.group != nil && d.group.Messages > dominantShare*d.capacity {
+		return fmt.Sprintf("One group almost fills a partition, so more partitions hardly help: it needs %.0f%% of the %s.", 100*d.group.Messages/d.capacity, d.limit)
+	}
+	return fmt.Sprintf("Even %d partitions would leave no reserve.", maxSuggested)
 }
 
 // offered returns the messages per second that a run was to send, or 0 if its sends had no rate.

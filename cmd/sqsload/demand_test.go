@@ -34,6 +34,7 @@ func TestSizingJudgesTheBusiestPartition(t *testing.T) {
 		"burst":              {skewed(0, 100, 2800, 1, 2), "is 2.", "107% of its message rate of about 2800 messages/s. Only the burst allowance"},
 		"no reserve":         {skewed(0, 100, 3050, 1, 2), "is 2.", "of 1 has almost no reserve"},
 		"no alternative":     {skewed(0, 100, 3050, 1), "is 1.", "of 1 has almost no reserve"},
+		"almost full":        {skewed(2, 100, 1880, 2), "more partitions hardly help: it needs 97%", "burst allowance"},
 		"too few":            {skewed(0, 1024, 1000, 1), "Try --partitions 4,", "does not enforce the quota"},
 		"a group's bytes":    {skewed(2, 1024, 0, 8), "more partitions cannot help: it needs 213% of the write speed of 1 MiB/s.", "took 2.3 times"},
 		"a group's messages": {skewed(2, 100, 1700, 8), "more partitions cannot help: it needs 107% of the message rate", "burst allowance"},
@@ -67,9 +68,9 @@ func TestGroupThatReceiversCannotKeepUpWith(t *testing.T) {
 		runs[0].Work = work
 		runs[0].Calls["delete"] = report.Call{P50MS: 150}
 
-		warning := (&scaleCommand{Target: 3000, P99: time.Second}).summarize(runs).Warning
-		if (warning != "") != want || strings.Contains(warning, "40.0 of its 48.5 messages/s") != want {
-			t.Errorf("%g s of work: the warning is %q", work, warning)
+		s := (&scaleCommand{Target: 3000, P99: time.Second}).summarize(runs)
+		if (s.Attributes == "") != want || strings.Contains(s.Conclusion, "40.0 of its 48.5 messages/s") != want {
+			t.Errorf("%g s of work: %q with %q", work, s.Conclusion, s.Attributes)
 		}
 	}
 }

@@ -11,11 +11,12 @@ import (
 	"sqsgate/cmd/sqsload/internal/payload"
 	"sqsgate/cmd/sqsload/load"
 	"sqsgate/cmd/sqsload/report"
+	"sqsgate/cmd/sqsload/series"
 )
 
 const (
-	probeDuration  = 8 * time.Second
-	probeBodyBytes = 80
+	maxProbeDuration = 30 * time.Second
+	probeBodyBytes   = 80
 	// probeFactor is how much more the probe offers than a partition needs. That uses up a burst within a second.
 	probeFactor = 3
 	// minProbeRate, in messages per second, finds the default limit also for a light load.
@@ -35,7 +36,7 @@ func (c *scaleCommand) probe(ctx context.Context, s *streams, o load.Options, ru
 	}
 
 	if !c.Quiet {
-		_, _ = fmt.Fprintf(s.live, "Measuring the message rate of one partition for %s.\n", probeDuration) // Progress output is best effort.
+		_, _ = fmt.Fprintf(s.live, "Measuring the message rate of one partition for up to %s.\n", maxProbeDuration) // Progress output is best effort.
 	}
 	rate, err := measureMessageRate(ctx, probeOptions(o, last))
 	for _, r := range runs {
@@ -64,21 +65,35 @@ func probeOptions(o load.Options, r *report.Run) load.Options {
 		FIFO:       true,
 		Partitions: 1,
 		BodyBytes:  probeBodyBytes,
-		Duration:   probeDuration,
+		Duration:   maxProbeDuration,
 		Rate:       max(probeFactor*needed, minProbeRate) / payload.Messages(string(load.SendBatch)),
 	}
 }
 
 // measureMessageRate returns the messages per second to which the server limits a load, or 0 if it accepts all.
+// It ends the load as soon as the result is steady.
 func measureMessageRate(ctx context.Context, o load.Options) (float64, error) {
+	var points []series.Point
+	var rate float64
+	steady := false
+	o.Enough = func(now series.Snapshot) bool {
+		if !steady {
+			points = append(points, now.Point)
+			rate, steady = course.Ceiling(points, o.Rate*payload.Messages(string(o.Scenario)))
+		}
+		return steady
+	}
+
 	r, err := load.Run(ctx, o)
 	switch {
 	case err != nil:
 		return 0, err
-	case r.Seconds < o.Duration.Seconds()-1:
-		return 0, errors.New("--messages is too low for that")
-	case r.Calls["send"].Messages == 0 || r.TotalErrors() > r.Errors["send: RequestThrottled"]:
+	case r.TotalErrors() > r.Errors["send: RequestThrottled"]:
 		return 0, errors.New("sends failed or got no response")
+	case steady:
+		return math.Round(rate), nil
+	case o.Messages > 0 && float64(o.Messages) < offered(r)*o.Duration.Seconds():
+		return 0, errors.New("--messages is too low for that")
 	}
-	return math.Round(course.Ceiling(course.Measured(r.Series, r.Seconds), offered(r))), nil
+	return 0, errors.New("the server's responses were too irregular")
 }

@@ -27,15 +27,13 @@ const (
 // summarize builds what scale prints and draws, and stores the overall verdict. There is at least one run.
 func (c *scaleCommand) summarize(runs []*report.Run) *page.Scale {
 	d := newDemand(runs)
-	s := &page.Scale{Runs: runs, Table: c.table(runs, d), Target: d.rate, Conclusion: d.hotGroup(), Findings: sentences(d.group.String())}
+	s := &page.Scale{Runs: runs, Table: c.table(runs, d), Target: d.rate, Conclusion: cmp.Or(d.hotGroup(), d.lagging), Findings: sentences(d.group.String())}
 	if d.known() {
 		s.Utilization = d.utilization
 	}
 
 	passed := slices.DeleteFunc(slices.Clone(runs), func(r *report.Run) bool { return c.bounds().shortfall(r) != "" })
-	fitting := d.within(runs, 1)
-	behind := d.deliveryWarning(fitting)
-	warnings := []string{d.quotaWarning(runs), d.burstWarning(passed), behind, probeWarning(runs)}
+	warnings := []string{d.quotaWarning(runs), d.burstWarning(passed), probeWarning(runs)}
 
 	if c.Target != 0 {
 		smallest := cmp.Or(fewestPartitions(d.within(passed, tightShare)), fewestPartitions(d.within(passed, 1)))
@@ -43,7 +41,8 @@ func (c *scaleCommand) summarize(runs []*report.Run) *page.Scale {
 		warnings = append(warnings, d.reserveWarning(passed))
 
 		// Neither a pause nor a busy machine excuses a load that is over a limit.
-		if behind == "" {
+		if d.lagging == "" {
+			fitting := d.within(runs, 1)
 			warnings = append(warnings, c.pauseWarning(fitting, smallest), c.noiseWarning(fitting))
 		}
 	}
@@ -82,6 +81,8 @@ func (c *scaleCommand) conclude(s *page.Scale, d *demand, smallest *report.Run, 
 
 	goal := fmt.Sprintf("%.10g messages/s with a p99 of at most %s", c.Target, c.P99)
 	switch {
+	case d.lagging != "":
+		s.Conclusion = fmt.Sprintf("No tested partition count sustains %s. %s", goal, d.lagging)
 	case smallest != nil:
 		s.Conclusion = fmt.Sprintf("The smallest tested partition count that sustains %s is %d.", goal, smallest.Partitions)
 		recommend(s, d, smallest)
@@ -94,7 +95,7 @@ func (c *scaleCommand) conclude(s *page.Scale, d *demand, smallest *report.Run, 
 	}
 
 	if len(d.within(s.Runs, 1)) == 0 {
-		s.Conclusion = strings.Join(sentences(s.Conclusion, d.hotGroup(), d.suggestion()), " ")
+		s.Conclusion += " " + d.advice()
 	}
 }
 
@@ -166,6 +167,8 @@ func (c *scaleCommand) result(r *report.Run, d *demand) string {
 		return shortfall
 	case !d.fits(r.Partitions):
 		return "over the limit"
+	case d.lagging != "":
+		return "group falls behind"
 	case d.utilization(r.Partitions) > tightShare:
 		return "no reserve"
 	}

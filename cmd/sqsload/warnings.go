@@ -86,27 +86,6 @@ func (d *demand) reserveWarning(passed []*report.Run) string {
 	return fmt.Sprintf("Warning: a partition count of %d has almost no reserve, so the burst allowance may have carried its run. Prefer a higher count.", r.Partitions)
 }
 
-// deliveryWarning returns a warning if receivers cannot keep up with the busiest group in any run. A group with a
-// small share can fall behind without missing a bound.
-func (d *demand) deliveryWarning(runs []*report.Run) string {
-	if d.group == nil || d.rate == 0 {
-		return ""
-	}
-
-	// The next receive of a group overlaps with the delete that unblocks it.
-	most := 0.0
-	for _, r := range runs {
-		if ms := r.Calls["delete"].P50MS; ms > 0 {
-			most = max(most, payload.Messages(r.Scenario)/(r.Work+ms/1000))
-		}
-	}
-	if most == 0 || d.group.Messages <= most {
-		return ""
-	}
-	return fmt.Sprintf("Warning: the busiest group falls behind, and more partitions cannot help. It has one receiver at a time, "+
-		"and the time to process and delete allows about %.1f of its %.1f messages/s.", most, d.group.Messages)
-}
-
 // probeWarning returns a warning if the last run notes a failed probe.
 func probeWarning(runs []*report.Run) string {
 	for _, note := range runs[len(runs)-1].Notes {

@@ -1,44 +1,61 @@
 package course
 
 import (
-	"sqsgate/cmd/sqsload/internal/median"
+	"slices"
+
 	"sqsgate/cmd/sqsload/series"
 )
 
 const (
-	// limitedShare is the share of the offered messages below which an interval counts as limited.
-	limitedShare = 0.9
-	// minLimited is the number of intervals that tell a limit from a pause.
-	minLimited = 3
+	// burstIntervals is the number of intervals, from the first response, that the burst allowance may affect.
+	burstIntervals = 2
+	// minSteadyIntervals is the number of further intervals that a steady rate needs.
+	minSteadyIntervals = 6
+	// steadySpread is by how much the quartiles of a steady rate may differ.
+	steadySpread = 0.03
+
+	// A cluster that delays writes acknowledges them in lumps. The median of a long load is accurate despite that spread.
+	longIntervals = 27
+	longSpread    = 0.2
 )
 
-// Ceiling returns the messages per second to which a server limited the sends of a load that offered more.
-// It returns 0 if the server kept up.
-func Ceiling(points []series.Point, offered float64) float64 {
-	var limited []series.Point
-	for _, p := range points {
-		sent := float64(p.Calls["send"].Messages)
-		throttled := p.Errors["send: RequestThrottled"] > 0
-		switch {
-		case !throttled && sent >= limitedShare*offered*(p.To-p.From):
-			limited = nil
-		case sent > 0 || limited != nil: // A new queue may take seconds to open.
-			limited = append(limited, p)
-		}
+// Ceiling returns the messages per second to which a server limited the sends of a load, or 0 if it kept up with
+// the offered rate. steady is false if the intervals are too few or too irregular to tell.
+func Ceiling(points []series.Point, offered float64) (rate float64, steady bool) {
+	// A new queue may take seconds to open.
+	opened := slices.IndexFunc(points, func(p series.Point) bool { return p.Calls["send"].Messages > 0 })
+	if opened < 0 || len(points)-opened < burstIntervals+minSteadyIntervals {
+		return 0, false
 	}
-	if len(limited) <= minLimited {
-		return 0
-	}
-	limited = limited[1:] // The first interval has the rest of the burst.
 
-	// The median over all spans is less affected by a late response than the mean or any one interval.
-	var rates []float64
-	for i, first := range limited {
+	tolerance := steadySpread
+	if len(points) >= longIntervals {
+		tolerance = longSpread
+	}
+
+	rates := spanRates(points[opened+burstIntervals:])
+	rate = rates[len(rates)/2]
+	spread := rates[len(rates)*3/4] - rates[len(rates)/4]
+	switch {
+	case spread >= tolerance*rate:
+		return 0, false
+	case rate >= ReachedShare*offered:
+		return 0, true
+	}
+	return rate, true
+}
+
+// spanRates returns the sorted send rates of all spans of consecutive intervals. Late responses distort only the
+// spans that begin or end near them, so the rates converge as the load goes on.
+func spanRates(points []series.Point) (rates []float64) {
+	for i, first := range points {
 		var sent int64
-		for _, last := range limited[i:] {
+		for _, last := range points[i:] {
 			sent += last.Calls["send"].Messages
 			rates = append(rates, float64(sent)/(last.To-first.From))
 		}
 	}
-	return median.High(rates)
+
+	slices.Sort(rates)
+	return rates
 }
