@@ -19,8 +19,12 @@ const (
 	probeBodyBytes   = 80
 	// probeFactor is how much more the probe offers than a partition needs. That uses up a burst within a second.
 	probeFactor = 3
-	// minProbeRate, in messages per second, finds the default limit also for a light load.
-	minProbeRate = 2000
+	// usualProbeRate, in messages per second, also finds the default limit if the load is well below it.
+	usualProbeRate = 2000
+	// maxProbeFactor keeps the probe of a light load light. A limit that it misses is far above that load.
+	maxProbeFactor = 10
+	// minProbeRate gives each interval several batches.
+	minProbeRate = 50
 
 	// unknownRateNote begins the note of a probe that failed.
 	unknownRateNote = "The message rate of a partition was not measured"
@@ -56,6 +60,7 @@ func (c *scaleCommand) probe(ctx context.Context, s *streams, o load.Options, ru
 // probeOptions returns a load of small messages that exceeds any message rate that could limit r.
 func probeOptions(o load.Options, r *report.Run) load.Options {
 	needed := min(offered(r), float64(r.WriteSpeed)/messageBytes(r))
+	rate := min(max(probeFactor*needed, usualProbeRate), maxProbeFactor*needed)
 	return load.Options{
 		Endpoint:   o.Endpoint,
 		Signer:     o.Signer,
@@ -66,7 +71,7 @@ func probeOptions(o load.Options, r *report.Run) load.Options {
 		Partitions: 1,
 		BodyBytes:  probeBodyBytes,
 		Duration:   maxProbeDuration,
-		Rate:       max(probeFactor*needed, minProbeRate) / payload.Messages(string(load.SendBatch)),
+		Rate:       max(rate, minProbeRate) / payload.Messages(string(load.SendBatch)),
 	}
 }
 

@@ -34,8 +34,8 @@ func restoreScale(runs []*report.Run) (*page.Scale, error) {
 
 	c := &scaleCommand{P99: storedP99(first)}
 	c.Rate = first.Rate
-	if c.P99 > 0 {
-		c.FailOnMiss = true // It keeps the bound of a load that has no target.
+	c.FailOnMiss = c.P99 > 0 // It keeps the bound of a load that has no target.
+	if hasReason(runs, goalPhrase) {
 		c.Target = offered(first)
 	}
 	return c.summarize(runs), nil
@@ -50,8 +50,13 @@ func fromScale(runs []*report.Run) bool {
 	}
 
 	// A ramp that ends at its first step has only one rate too.
+	return runs[len(runs)-1].Overall == nil || hasReason(runs, countReason)
+}
+
+// hasReason reports whether the overall verdict contains a phrase.
+func hasReason(runs []*report.Run, phrase string) bool {
 	overall := runs[len(runs)-1].Overall
-	return overall == nil || slices.ContainsFunc(overall.Reasons, func(s string) bool { return strings.HasPrefix(s, countReason) })
+	return overall != nil && slices.ContainsFunc(overall.Reasons, func(s string) bool { return strings.Contains(s, phrase) })
 }
 
 func checkScaleSize(runs []*report.Run) error {

@@ -15,8 +15,10 @@ import (
 const (
 	// sizingErrors is the fraction of calls that may fail in a sustained load.
 	sizingErrors = 0.001
-	// countReason begins the reason that the overall verdict gives for each count. Stored reports are recognized by it.
-	countReason = "Partition count "
+
+	// Stored reports are recognized by these phrases of the overall verdict, so they must not change.
+	countReason = "Partition count "                 // begins the reason for each count
+	goalPhrase  = "messages/s with a p99 of at most" // is in the answer to --target
 
 	// These are the gateway's defaults for YdbMaxActivePartitions and limits.partitions_per_queue.
 	defaultMaximum         = 10
@@ -79,7 +81,7 @@ func sentences(all ...string) []string {
 func (c *scaleCommand) conclude(s *page.Scale, d *demand, smallest *report.Run, anyPassed bool) {
 	s.P99MS = milliseconds(c.P99)
 
-	goal := fmt.Sprintf("%.10g messages/s with a p99 of at most %s", c.Target, c.P99)
+	goal := fmt.Sprintf("%.10g %s %s", c.Target, goalPhrase, c.P99)
 	switch {
 	case d.lagging != "":
 		s.Conclusion = fmt.Sprintf("No tested partition count sustains %s. %s", goal, d.lagging)
@@ -104,6 +106,9 @@ func recommend(s *page.Scale, d *demand, r *report.Run) {
 	s.Attributes = queueAttributes(r)
 	if d.known() {
 		s.Findings = append(s.Findings, fmt.Sprintf("With a partition count of %d, %s.", r.Partitions, d.busiest(r.Partitions)))
+	}
+	if r.Skew > 0 && r.Partitions > 1 {
+		s.Findings = append(s.Findings, "Other group IDs can put more busy groups on one partition, which must then split.")
 	}
 	if most := roomToGrow(r); most > defaultPartitionLimit {
 		s.Findings = append(s.Findings, fmt.Sprintf("The attributes need a limits.partitions_per_queue of at least %d.", most))

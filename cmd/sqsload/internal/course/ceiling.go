@@ -15,16 +15,15 @@ const (
 	steadySpread = 0.03
 
 	// A cluster that delays writes acknowledges them in lumps. The median of a long load is accurate despite that spread.
-	longIntervals = 27
+	longIntervals = 24
 	longSpread    = 0.2
 )
 
 // Ceiling returns the messages per second to which a server limited the sends of a load, or 0 if it kept up with
 // the offered rate. steady is false if the intervals are too few or too irregular to tell.
 func Ceiling(points []series.Point, offered float64) (rate float64, steady bool) {
-	// A new queue may take seconds to open.
-	opened := slices.IndexFunc(points, func(p series.Point) bool { return p.Calls["send"].Messages > 0 })
-	if opened < 0 || len(points)-opened < burstIntervals+minSteadyIntervals {
+	points = sinceLastPause(points)
+	if len(points) < burstIntervals+minSteadyIntervals {
 		return 0, false
 	}
 
@@ -33,16 +32,27 @@ func Ceiling(points []series.Point, offered float64) (rate float64, steady bool)
 		tolerance = longSpread
 	}
 
-	rates := spanRates(points[opened+burstIntervals:])
+	rates := spanRates(points[burstIntervals:])
 	rate = rates[len(rates)/2]
 	spread := rates[len(rates)*3/4] - rates[len(rates)/4]
 	switch {
-	case spread >= tolerance*rate:
-		return 0, false
 	case rate >= ReachedShare*offered:
 		return 0, true
+	case spread >= tolerance*rate:
+		return 0, false
 	}
 	return rate, true
+}
+
+// sinceLastPause returns the intervals after the last one without a response. A pause, such as the opening
+// of a new queue, wastes some of the rate and renews the burst allowance.
+func sinceLastPause(points []series.Point) []series.Point {
+	for i, p := range slices.Backward(points) {
+		if p.Calls["send"].Messages == 0 && len(p.Errors) == 0 {
+			return points[i+1:]
+		}
+	}
+	return points
 }
 
 // spanRates returns the sorted send rates of all spans of consecutive intervals. Late responses distort only the

@@ -19,8 +19,8 @@ func TestCeiling(t *testing.T) {
 		"too short":      {[]int64{0, 0, 200, 100, 100, 100, 100, 100}, 0, false},
 		"pause":          {[]int64{200, 100, 0, 0, 0, 0, 0, 0}, 0, false},
 		"late responses": {[]int64{20, 80, 220, 170, 110, 100, 100, 100}, 0, false},
-		"lumps":          {slices.Repeat([]int64{0, 74, 176, 74, 176}, 6), 100, true},
-		"recovered":      {[]int64{200, 100, 100, 0, 200, 100, 100, 100, 100, 100}, 100, true},
+		"lumps":          {slices.Repeat([]int64{2, 73, 176, 73, 176}, 6), 100, true},
+		"recovered":      {[]int64{200, 100, 100, 0, 0, 0, 200, 100, 100, 100, 100, 100, 100, 100}, 100, true},
 	} {
 		var points []series.Point
 		for i, n := range tc.sent {
