@@ -24,6 +24,7 @@ const (
 	keyOriginSubscription   = "__sqs_dlq_subscription"
 	keyOriginQueue          = "__sqs_dlq_queue"
 	keyOriginReason         = "__sqs_dlq_reason"
+	keyRecipient            = "__sqs_recipient"
 )
 
 const (

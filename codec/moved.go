@@ -43,7 +43,7 @@ func Moved(r Record, p Provenance) Record {
 	for _, item := range r.Metadata {
 		switch item.Key {
 		case keyMessageID, keySentMillis, keyDeadLetterSource, keyReceiveCount, keyFirstReceivedMillis, keyDelay,
-			keyOriginSubscription, keyOriginQueue, keyOriginReason, keyChecked, keyStamp:
+			keyOriginSubscription, keyOriginQueue, keyOriginReason, keyChecked, keyStamp, keyRecipient:
 			continue
 		case keyDeduplication, keyPrivateDeduplication, keyAppliedDeduplication:
 			// A server that deduplicates by keyDeduplication would drop a different
@@ -139,7 +139,7 @@ func Redriven(r Record, deduplicationID string) Record {
 	for _, item := range r.Metadata {
 		switch item.Key {
 		case keyMessageID, keySentMillis, keyDeadLetterSource, keyReceiveCount, keyFirstReceivedMillis,
-			keyOriginSubscription, keyOriginQueue, keyOriginReason, keyChecked, keyStamp:
+			keyOriginSubscription, keyOriginQueue, keyOriginReason, keyChecked, keyStamp, keyRecipient:
 			continue
 		case keyDeduplication, keyPrivateDeduplication, keyAppliedDeduplication:
 			if deduplicationID != "" {

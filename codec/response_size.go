@@ -22,6 +22,10 @@ func ResponseBytes(r Record, small int64) int64 {
 	overhead := int64(responseOverhead)
 	for i := range r.Metadata {
 		item := &r.Metadata[i]
+		if item.Key == keyRecipient { // No response has it, and it must not make a copy too large for its queue.
+			continue
+		}
+
 		overhead += worstEscape * int64(len(item.Key)+len(item.Value))
 		if item.Key == keyAttributes {
 			overhead += attributeOverhead

@@ -114,6 +114,8 @@ type Gateway struct {
 
 	Definitions string `name:"definitions" placeholder:"FILE" yaml:"-" group:"general" help:"File that sqsgate import has printed. Its queues, SNS topics and subscriptions are declared in addition to those of --config."`
 
+	CopiesToAllQueues bool `name:"copies-to-all-queues" group:"queues" help:"Let every queue and SNS topic on a YDB topic deliver the messages that a redrive or a replay writes back to one of its queues. Set it on every gateway."`
+
 	Queues Queues `name:"queues" yaml:"only" hidden:"" group:"queues" help:"Queues to create or update at startup; see Declared queues."`
 
 	SNSTopics SNSTopics `name:"topics" yaml:"only" hidden:"" group:"queues" help:"SNS topics and subscriptions to create or update at startup; see Declared topics."`

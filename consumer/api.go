@@ -58,6 +58,9 @@ type Spec struct {
 	FIFO        bool
 	// SingleGroup puts all messages of a FIFO queue that name no group into one, instead of one for each producer ID.
 	SingleGroup bool
+	// Created is when the queue was created, in Unix seconds. The queue skips a copy that is meant for another queue of the
+	// topic only if it is as old as the original. With 0, it skips none.
+	Created int64
 	// TopicCreated distinguishes the topic from a later one at the same path (ydb.TopicID), so
 	// that its state is never applied to the later one. "" = unknown.
 	TopicCreated string

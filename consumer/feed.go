@@ -130,8 +130,13 @@ func (f *feed) extend(batches []follow.Batch, from, to int64, m *ydb.Message, du
 	}
 	b := &batches[len(batches)-1]
 	b.To = to
-	if m != nil && !duplicate {
-		b.Messages = append(b.Messages, follow.Message{Offset: m.Offset, Millis: m.WriteTime, Record: f.pl.spec.record(m)})
+	if m == nil || duplicate {
+		return batches
+	}
+
+	record := f.pl.spec.record(m)
+	if !f.pl.spec.isForOtherQueue(record, m.SeqNo) {
+		b.Messages = append(b.Messages, follow.Message{Offset: m.Offset, Millis: m.WriteTime, Record: record})
 	}
 	return batches
 }

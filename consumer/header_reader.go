@@ -75,6 +75,8 @@ func (p *headerReader) message(rules *rules, partition int64, m *ydb.Message) (m
 		Delay:     -1,
 		Size:      codec.ResponseBytes(r, lease.Small(rules.opts.MaxAnswerBytes)),
 		Immovable: h.DeadLetter || len(m.Data) > maxMovedBytes,
+
+		ForOtherQueue: rules.isForOtherQueue(r, m.SeqNo),
 	}
 	if rules.FIFO {
 		msg.SentTime = 0 // a move restarts the retention period

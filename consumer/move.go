@@ -101,11 +101,7 @@ func (r *rules) destination(partition int64, v move, m *ydb.Message, s Settings)
 		if !ok {
 			return Destination{}, codec.Record{}, errNoTarget
 		}
-		id := ""
-		if r.FIFO {
-			id = r.deadLetterID(partition, m.Offset)
-		}
-		return to, codec.Redriven(original, id), nil
+		return to, r.redriven(partition, v, m, original, to), nil
 	}
 	to, ok := r.deadLetters(v.target, s)
 	if !ok {

@@ -40,10 +40,15 @@ type sequences struct {
 	open     map[writerKey]numberedWriter
 }
 
-// newSequences returns the writers of a mover. The producer IDs are a stored format: a gateway of any
-// version may repeat a move, and the target recognizes that only under the same ID.
+// newSequences returns the writers of a mover.
 func newSequences(m *mover) sequences {
-	return sequences{pool: m.opts.Writers, producer: fmt.Sprintf("dlq/%016x/%d", m.spec.Incarnation, m.partition)}
+	return sequences{pool: m.opts.Writers, producer: m.spec.moveProducer(m.partition)}
+}
+
+// moveProducer returns the prefix of the producer IDs of a partition's moves. The IDs are a stored format: a gateway of any
+// version may repeat a move, and the target recognizes that only under the same ID.
+func (s *Spec) moveProducer(partition int64) string {
+	return fmt.Sprintf("dlq/%016x/%d", s.Incarnation, partition)
 }
 
 // write writes numbered messages to a topic, with a timeout that allows for size bytes. The numbers must all be on

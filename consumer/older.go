@@ -31,11 +31,11 @@ var errOlderFound = errors.New("an older message was found")
 // standard queue if deadLetters is set, or if those messages include one.
 func (c *Consumer) SentBefore(ctx context.Context, spec Spec, limit time.Time, deadLetters bool) (time.Time, error) {
 	return c.newStoredQueue(&spec).findOlder(ctx, limit, func(ctx context.Context, p *storedPartition, _ int64) (int64, error) {
-		// loadHead reads by time, and would not notice messages that the server hides.
+		// loadUntil reads by time, and would not notice messages that the server hides.
 		if _, err := p.queue.client.random(p.id).At(ctx, p.machine.Cursor()); err != nil {
 			return 0, err
 		}
-		if err := p.loadHead(ctx); err != nil {
+		if err := p.loadUntil(ctx, p.knowsOldest); err != nil {
 			return 0, err
 		}
 

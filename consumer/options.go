@@ -35,6 +35,9 @@ type Options struct {
 	// Resolve returns the queue for a target of MoveOut, or false if it does not exist. For
 	// TargetSources, sourceARN is the queue that the message came from.
 	Resolve func(target uint64, sourceARN string) (Destination, bool)
+	// CopiesToAllQueues omits the codec.Recipient of a copy that goes back to the queue of its original, so that every queue
+	// of the topic delivers it.
+	CopiesToAllQueues bool
 	// BodyCacheBytes bounds the bodies kept in memory, over all queues; default 128 MiB. A quarter of it, but
 	// at least 32 MiB, bounds the reads of backlogs that are in flight.
 	BodyCacheBytes int64

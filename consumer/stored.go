@@ -16,8 +16,8 @@ import (
 // queue may be open on another gateway.
 
 const (
-	// headMessages and headBytes bound what is read of one partition. Delayed messages are
-	// bounded by headDelayedBytes instead, because only reading them shows that they are delayed.
+	// headMessages and headBytes bound what is read of one partition. Delayed messages and the copies for other
+	// queues are bounded by headDelayedBytes instead, because only reading them shows that they are not visible.
 	headMessages     = 2000
 	headBytes        = 1 << 20
 	headDelayedBytes = 16 << 20
@@ -98,11 +98,19 @@ type storedPartition struct {
 	machine             *lease.Machine
 	headers             headerReader
 	end                 int64 // offset after the partition's last message
+	lastCopy            int64 // write time of the last copy for another queue that was read, ms; 0 = none
 	bytes, delayedBytes int
 }
 
-// loadHead loads messages until it has enough.
+// loadHead loads messages until it has enough. It can stop within a long run of copies for other queues.
 func (p *storedPartition) loadHead(ctx context.Context) error {
+	return p.loadUntil(ctx, func() bool { return p.knowsOldest() || p.lastCopy != 0 })
+}
+
+func (p *storedPartition) knowsOldest() bool { return p.machine.Oldest() != 0 }
+
+// loadUntil loads messages until a bound is reached and mayStop returns true.
+func (p *storedPartition) loadUntil(ctx context.Context, mayStop func() bool) error {
 	var began time.Time
 	since := millis(p.queue.liveSince(p.now()))
 	enough := false
@@ -112,7 +120,7 @@ func (p *storedPartition) loadHead(ctx context.Context) error {
 		}
 		p.loadOne(m)
 		spent := p.headIsFull() || time.Since(began) > headTimeout
-		enough = spent && p.machine.Oldest() != 0
+		enough = spent && mayStop()
 		return !enough
 	})
 	if err == nil && !enough {
@@ -133,7 +141,13 @@ func (p *storedPartition) loadOne(m *ydb.Message) {
 	if m.Offset == p.machine.Cursor() {
 		msg, _ := p.headers.message(p.queue.rules, p.id, m)
 		p.machine.Step(now, lease.Input{Kind: lease.Load, Offset: m.Offset, Message: msg})
+		if msg.ForOtherQueue {
+			p.lastCopy = m.WriteTime
+			p.delayedBytes += storedSize(m)
+			return
+		}
 	}
+
 	if p.machine.Counts().Delayed > delayed {
 		p.delayedBytes += len(m.Data)
 	} else {

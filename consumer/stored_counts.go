@@ -150,6 +150,9 @@ func (q *storedQueue) count(ctx context.Context, p *PartitionOverview, earlier *
 	t := new(tally)
 	t.take(stored.machine, stored.end)
 	t.partial = stored.headIsFull() && stored.machine.Cursor() < stored.end
+	if t.lacksAge() { // Only copies for other queues were read, and no counted message has arrived before them.
+		t.oldest = stored.lastCopy
+	}
 
 	validity := storedValidity
 	if earlier != nil && earlier.partial && p.firstUncommitted() <= earlier.extent.first {

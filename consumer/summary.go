@@ -174,7 +174,11 @@ func (s *summary) addArrivals(ctx context.Context, r *topicClient, partitions ma
 }
 
 func (s *summary) addArrival(r *topicClient, headers *headerReader, m *ydb.Message, now int64) {
-	_, h := headers.peek(m)
+	record, h := headers.peek(m)
+	if r.isForOtherQueue(record, m.SeqNo) {
+		return
+	}
+
 	sent := m.WriteTime
 	delay := s.settings.Delay
 	if !r.FIFO && h.SentMillis > 0 {

@@ -97,6 +97,7 @@ func (p *gatewayProcess) backendOptions() gateway.BackendOptions {
 			ReadQuota:          p.hasReadQuota(),
 			MaxDelayed:         int64(p.cfg.Limits.DelayedMessages),
 			SkipOversized:      p.cfg.Receive.Oversize == config.OversizeSkip,
+			CopiesToAllQueues:  p.cfg.CopiesToAllQueues,
 			CheckClock:         !p.cfg.Embedded() || p.cfg.Topics.ClockOffset != 0,
 		},
 	}

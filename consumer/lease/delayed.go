@@ -1,6 +1,9 @@
 package lease
 
-import "math/bits"
+import (
+	"math/bits"
+	"sort"
+)
 
 // A delayed message of a standard queue has only a record. Each chunk with such messages has
 // one timer, for the first that is due. They are set aside (aside.go), and journaled (OpDelay) so that
@@ -177,6 +180,15 @@ func (s *delays) add(offset, count, sent, due int64, group Hash) {
 		}
 	}
 	s.runs = append(s.runs, delayRun{offset: offset, sent: sent, due: due, count: uint32(count), group: g})
+}
+
+// find returns the run that contains offset.
+func (s *delays) find(offset int64) (delayRun, bool) {
+	i := sort.Search(len(s.runs), func(i int) bool { return offset < s.runs[i].offset+int64(s.runs[i].count) })
+	if i == len(s.runs) || offset < s.runs[i].offset {
+		return delayRun{}, false
+	}
+	return s.runs[i], true
 }
 
 // at returns the run that contains offset, and drops the earlier runs.

@@ -137,6 +137,9 @@ type Message struct {
 	Size int64
 	// Immovable means that the message is not dead-lettered for being too large.
 	Immovable bool
+	// ForOtherQueue means that the message is a copy for another queue of the topic. It is deleted when it is loaded,
+	// unless the journal has a state for it.
+	ForOtherQueue bool
 	// Deduplication is the hash of the deduplication ID (and of the group, where
 	// the queue's scope is the group); FIFO queues only.
 	Deduplication Hash

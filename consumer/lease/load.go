@@ -57,8 +57,27 @@ func (m *Machine) load(msg Message, from loadSource) {
 		m.skip(msg.Offset + 1)
 		return
 	}
+
+	if n == 0 && m.skipsCopy(&msg) {
+		// Without the op, a release that delivers such copies would deliver this one after later messages of its group.
+		m.emit(Op{Kind: OpDelete, Offset: msg.Offset, Count: 1})
+		m.delaysKnown(msg.Offset)
+		m.skip(msg.Offset + 1)
+		return
+	}
+
 	m.enter(msg, sent, n, from)
 	m.skip(msg.Offset + 1)
+}
+
+// skipsCopy reports whether an unloaded message without a node is left to another queue. One that the journal lists among
+// the delays is not, because it can be loaded without being read.
+func (m *Machine) skipsCopy(msg *Message) bool {
+	if !msg.ForOtherQueue {
+		return false
+	}
+	_, journaled := m.ahead.delays.find(msg.Offset)
+	return !journaled
 }
 
 // enter creates the record of a live message. nodeID is its journaled state.

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"iter"
 	"math/bits"
-	"sort"
 )
 
 // A peek has two steps, and neither changes the machine. Candidates lists the offsets that are
@@ -109,7 +108,7 @@ func (f Filter) passes(s Status) bool {
 func (m *Machine) Peek(now int64, msg Message, f Filter) (Status, bool) {
 	if f.State == StateDeleted {
 		s := Status{State: StateDeleted, MaybeMoved: m.departed.mayHaveDropped(msg.Offset)}
-		return s, m.deleted(msg.Offset) && !m.outlived(now, &msg)
+		return s, m.deleted(msg.Offset) && !m.outlived(now, &msg) && !msg.ForOtherQueue
 	}
 	if msg.Offset >= m.cursor {
 		return m.peekAhead(now, &msg, f)
@@ -156,6 +155,8 @@ func (m *Machine) peekAhead(now int64, msg *Message, f Filter) (Status, bool) {
 	s := delayedUntil(now, m.dueAhead(msg))
 	if n := m.ahead.states[msg.Offset]; n != 0 {
 		s = m.nodeStatus(now, n, m.nodes.nodes[n].status)
+	} else if m.skipsCopy(msg) {
+		return Status{}, false
 	}
 	if !s.Moving && m.outlived(now, msg) {
 		return Status{}, false
@@ -224,10 +225,8 @@ func (m *Machine) dueAhead(msg *Message) int64 {
 	if m.cfg.FIFO {
 		return m.due(*msg)
 	}
-	runs := m.ahead.delays.runs
-	i := sort.Search(len(runs), func(i int) bool { return msg.Offset < runs[i].offset+int64(runs[i].count) })
-	if i < len(runs) && msg.Offset >= runs[i].offset {
-		return m.journaledDue(runs[i], m.delayOf(*msg))
+	if run, ok := m.ahead.delays.find(msg.Offset); ok {
+		return m.journaledDue(run, m.delayOf(*msg))
 	}
 	if large := m.cfg.MaxBytes > 0 && msg.Size > Small(m.cfg.MaxBytes); msg.Offset < m.checked && !m.unknownDelays && !large {
 		return 0

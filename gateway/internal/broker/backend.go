@@ -33,6 +33,8 @@ type Backend struct {
 	Clock    *clock.Clock // of the catalog and the consumer
 	// ReadQuota means that the topic server may limit reads, as in consumer.Options.
 	ReadQuota bool
+	// CopiesToAllQueues is the consumer's option of that name, which applies to replays too.
+	CopiesToAllQueues bool
 	// RequestFailed is set by a request that a full database could have failed. The catalog clears it.
 	RequestFailed atomic.Bool
 
@@ -65,6 +67,7 @@ type BackendOptions struct {
 func Connect(o BackendOptions, log *slog.Logger, reg prometheus.Registerer) (b *Backend, err error) {
 	b = &Backend{Clock: cmp.Or(o.Consumer.Clock, &clock.Clock{Remote: o.Consumer.CheckClock})}
 	b.ReadQuota = o.Consumer.ReadQuota
+	b.CopiesToAllQueues = o.Consumer.CopiesToAllQueues
 	b.groupsMoved = func(context.Context, string, int) {}
 	o.Catalog = b.catalogOptions(&o, log, reg)
 	if b.Catalog, err = catalog.New(o.Catalog); err != nil {

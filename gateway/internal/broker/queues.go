@@ -179,7 +179,7 @@ func (b *Broker) parse(found catalog.Queue) *Queue {
 // identity returns the spec of a queue, or of its first shard, without its settings.
 func identity(q *catalog.Queue) consumer.Spec {
 	return consumer.Spec{
-		Topic: q.Topic, Consumer: q.Consumer, Incarnation: q.Incarnation, FIFO: q.FIFO,
+		Topic: q.Topic, Consumer: q.Consumer, Incarnation: q.Incarnation, FIFO: q.FIFO, Created: q.Created,
 		TopicCreated: q.TopicCreated, OwnJournal: q.OwnJournal, FlatJournal: q.FlatJournal, IDSalt: q.IDSalt,
 		SingleGroup:   q.Attributes[api.AttrDefaultGroup] == api.GroupSingle,
 		Shards:        int(api.QueueInt(q.Attributes, api.AttrShards)),

@@ -34,6 +34,8 @@ type Copier struct {
 	producer string
 	earliest int64 // no copy was written before this time, ms
 	tried    bool  // an earlier attempt may have written some of the next copies
+	// namesRecipient means that the copies go to the queue of their originals, and that its topic's other queues skip them.
+	namesRecipient bool
 }
 
 // NewCopier returns the Copier of a task, which the caller closes. resumed means that the task had
@@ -45,6 +47,7 @@ func (b *Broker) NewCopier(t *catalog.Task, to *Queue, resumed bool) *Copier {
 	return &Copier{
 		broker: b, to: to, lanes: lanes, producer: producer,
 		earliest: t.Started - replayClockLead.Milliseconds(), tried: resumed,
+		namesRecipient: to.Incarnation == t.Incarnation && !b.CopiesToAllQueues,
 	}
 }
 
@@ -61,7 +64,8 @@ func (c *Copier) Copy(ctx context.Context, entries []PageEntry) (int, error) {
 		}
 		err := c.broker.Consumer.Records(ctx, run[0].shard.spec, id, offsets, func(offset int64, r codec.Record) {
 			if !strings.HasPrefix(r.ProducerID, c.producer+"/") { // A consumer may have deleted a copy already.
-				list = append(list, c.numbered(id, offset, r, run[0].Message.Arrived))
+				i, _ := slices.BinarySearch(offsets, offset)
+				list = append(list, c.numbered(id, offset, r, run[i].Message.Arrived))
 			}
 		})
 		if err != nil {
@@ -97,15 +101,23 @@ func (c *Copier) countSent(ctx context.Context, list []partition.Numbered, rejec
 	return sent
 }
 
-// numbered returns the copy of a record that arrived no earlier than the given time.
+// numbered returns the copy of a record that arrived at the given time.
 func (c *Copier) numbered(id, offset int64, r codec.Record, arrived int64) partition.Numbered {
 	deduplicationID := ""
 	if c.to.FIFO {
 		deduplicationID = fmt.Sprintf("%s/%d/%d", c.producer, id, offset)
 	}
 	r = codec.Redriven(r, deduplicationID)
+
+	number := id<<offsetBits + offset + 1
+	if c.namesRecipient {
+		r = codec.WithRecipient(r, codec.Recipient{
+			Topic: c.to.Topic, Consumer: c.to.Consumer, SentMillis: arrived, ProducerPrefix: c.producer, SeqNo: number,
+		})
+	}
+
 	return partition.Numbered{
-		Number: id<<offsetBits + offset + 1, Record: r, Tried: c.tried, Since: max(c.earliest, arrived),
+		Number: number, Record: r, Tried: c.tried, Since: max(c.earliest, arrived),
 		Group: codec.Peek(r).GroupID, Key: fmt.Sprintf("%d/%d", id, offset/replayRun),
 	}
 }
