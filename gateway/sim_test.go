@@ -39,12 +39,13 @@ var (
 // A second part of each seed reuses deduplication IDs; see dedupRun. To run it alone, use -run TestSimulation//deduplication.
 // A third part, growth, lets FIFO queues split at their message rate; see growthRun.
 // A fourth part, bystander, changes the queues of a topic that another application reads; see bystanderRun.
+// A fifth part, neighbors, redrives and replays on a topic that several queues share; see neighborsRun.
 // A run of two or more seeds also fails if a kind of fault never took effect.
 // A seed does not fix the order of goroutines, so testfault.KeepHistory writes the history of a failure to a file.
 func TestSimulation(t *testing.T) {
 	testsize.Long(t)
-	var hits, dedupHits, bystanderHits testfault.Hits
-	var ran, dedupRan, bystanderRan int
+	var hits, dedupHits, bystanderHits, neighborHits testfault.Hits
+	var ran, dedupRan, bystanderRan, neighborsRan int
 	for seed := *simFirst; seed < *simFirst+uint64(*simSeeds); seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Run("all features", func(t *testing.T) {
@@ -69,11 +70,19 @@ func TestSimulation(t *testing.T) {
 				keep := testfault.KeepHistory(t)
 				synctest.Test(t, func(t *testing.T) { newBystanderRun(t, seed, &bystanderHits, keep).run() })
 			})
+			t.Run("neighbors", func(t *testing.T) {
+				neighborsRan++
+				keep := testfault.KeepHistory(t)
+				synctest.Test(t, func(t *testing.T) { newNeighborsRun(t, seed, &neighborHits, keep).run() })
+			})
 		})
 	}
 	// Only one version of YDB splits for a raised minimum. The default seeds have it, and so do any ten in a row.
 	if (bystanderRan >= simDefaultSeeds && *simFirst == 1) || bystanderRan >= 2*simDefaultSeeds {
 		bystanderHits.Require(t, hitBehindRaise, hitBehindSplit, hitBehindPurge, hitBehindDelete, hitBystanderRestart)
+	}
+	if neighborsRan >= 2 {
+		neighborHits.Require(t, hitRedrivenCopy, hitReplayedCopy, hitCopyInChild, hitCopierChanged)
 	}
 	if dedupRan >= simDefaultSeeds { // A seed has time for only some of its faults.
 		dedupHits.Require(t)

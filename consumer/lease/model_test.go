@@ -184,7 +184,7 @@ func (q *model) delay(m *message) {
 func (q *model) load(msg lease.Message) {
 	m := &message{Message: msg}
 	m.repeat = q.duplicate(msg)
-	m.gone = m.repeat
+	m.gone = m.repeat || msg.ForOtherQueue
 	q.msgs = append(q.msgs, m)
 	q.cursor = msg.Offset + 1
 	if q.expired(m) {

@@ -284,6 +284,7 @@ func (d *driver) load(t *rapid.T) {
 			DeduplicationMargin: rapid.SampledFrom([]int64{0, 30}).Draw(t, "margin"),
 			Size:                rapid.SampledFrom([]int64{0, 0, 0, 10, 11, 320, 640, 641}).Draw(t, "size"),
 			Immovable:           rapid.IntRange(0, 3).Draw(t, "immovable") == 0,
+			ForOtherQueue:       rapid.IntRange(0, 7).Draw(t, "for another queue") == 7,
 		}
 		if rapid.IntRange(0, 5).Draw(t, "moved") == 0 {
 			msg.SentTime = max(1, d.write-rapid.Int64Range(0, 600).Draw(t, "sent"))
