@@ -4,6 +4,8 @@ import (
 	"context"
 
 	"sqsgate/consumer"
+	"sqsgate/gateway/catalog"
+	"sqsgate/gateway/internal/overview"
 	"sqsgate/gateway/movetask"
 )
 
@@ -63,4 +65,9 @@ func (s *Server) VisibleMessages(ctx context.Context, name string) (int64, error
 	}
 	counts, err := s.broker.Counts(ctx, q)
 	return counts.Visible, err
+}
+
+// TaskWarnings says in sentences who else gets the messages of a move task or a replay. A movetask.Runner logs them.
+func (s *Server) TaskWarnings(ctx context.Context, t catalog.Task) []string {
+	return overview.TaskWarnings(ctx, s.overview, &t)
 }

@@ -43,7 +43,7 @@ var (
 	describingRoutes = []string{"GET /metrics", "GET /queuez", "GET /api/queues", "GET /api/queues/q", "GET /api/gateways"}
 	readingRoutes    = []string{
 		"GET /ui/", "POST /api/backup", "GET /api/queues/q/messages", "GET /api/queues/q/blocked-groups",
-		"GET /api/queues/q/replays", "GET /api/queues/q/replay-preview?all=true",
+		"GET /api/queues/q/replays", "GET /api/queues/q/replay-preview?all=true", "GET /api/queues/q/redrive-warnings",
 	}
 	changingRoutes = []string{
 		"POST /api/queues/q/messages/delete?all=true", "POST /api/queues/q/messages/redrive?all=true",

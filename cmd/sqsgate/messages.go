@@ -159,7 +159,7 @@ func (c *editCommand) edit(ctx context.Context, p *process, action admin.Message
 	if c.asks(p) {
 		preview, err := c.preview(ctx, p)
 		if err == nil {
-			err = ask(p, preview, action, to)
+			err = c.ask(ctx, p, preview, action, to)
 		}
 		if err != nil || preview.Count == 0 {
 			return err
@@ -207,7 +207,7 @@ func (s *editSender) send(ctx context.Context, e *admin.Edit) (*admin.EditResult
 }
 
 // ask describes a selection. Unless that is empty, it returns an error if the user does not confirm it.
-func ask(p *process, preview *admin.Preview, action admin.MessageAction, to string) error {
+func (c *editCommand) ask(ctx context.Context, p *process, preview *admin.Preview, action admin.MessageAction, to string) error {
 	_, _ = fmt.Fprintf(p.stdout, "Selected %s, with %d in flight.\n", messageCount(int(preview.Count)), preview.InFlight)
 	if preview.Count == 0 {
 		return nil
@@ -215,11 +215,31 @@ func ask(p *process, preview *admin.Preview, action admin.MessageAction, to stri
 	if action.Destructive {
 		_, _ = fmt.Fprintln(p.stdout, preview.ReplayWarning(formatMillis))
 	}
+	if action.Moves {
+		for _, warning := range c.redriveWarnings(ctx, preview, to) {
+			_, _ = fmt.Fprintln(p.stderr, "Warning:", human.Line(warning))
+		}
+	}
+
 	question := action.Verb() + " the selection"
 	if to != "" {
 		question += " to " + human.Line(to)
 	}
 	return confirm(p, question+"?")
+}
+
+// redriveWarnings says who else would get the selection. A failure is a warning too, because earlier releases lack the route.
+func (c *editCommand) redriveWarnings(ctx context.Context, preview *admin.Preview, to string) []string {
+	values := url.Values{"origins": {preview.Origins.String()}}
+	if to != "" {
+		values.Set("to", to)
+	}
+
+	response, err := request[admin.RedriveWarnings](ctx, &c.selection, http.MethodGet, "redrive-warnings", values)
+	if err != nil {
+		return []string{"The other consumers of the destination are not known: " + err.Error()}
+	}
+	return response.Warnings
 }
 
 // editValues returns the parameters of an edit.

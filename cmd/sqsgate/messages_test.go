@@ -143,3 +143,26 @@ Skipped 1 message: behind a message of the same group that was in flight or skip
 		t.Errorf("status %d with\n%s%s", status, &stdout, &stderr)
 	}
 }
+
+func TestRedriveWarnsOfOtherConsumers(t *testing.T) {
+	for status, want := range map[int]string{
+		http.StatusOK:       "Warning: orders:5 to retry\n",
+		http.StatusNotFound: "Warning: The other consumers of the destination are not known: ",
+	} {
+		web := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if r.URL.Path == "/api/queues/q/messages" {
+				_, _ = io.WriteString(w, `{"version": 1, "positions": "p", "messages": [{"dead_letter_source": "orders", "sent_ms": 5, "arrived_ms": 9}]}`)
+				return
+			}
+			w.WriteHeader(status)
+			_, _ = io.WriteString(w, `{"version": 1, "warnings": ["`+r.FormValue("origins")+" to "+r.FormValue("to")+`"]}`)
+		}))
+
+		var stderr bytes.Buffer
+		run(t.Context(), []string{"messages", "redrive", "q", "--admin", web.URL, "--all", "--to", "retry"}, nil, io.Discard, &stderr)
+		web.Close()
+		if !strings.Contains(stderr.String(), want) || !strings.Contains(stderr.String(), "add --yes to proceed") {
+			t.Errorf("after status %d, the output is %q, want %q and the question", status, &stderr, want)
+		}
+	}
+}

@@ -54,7 +54,8 @@ type ReplayPreview struct {
 	Plan string `json:"plan"`
 	// MinRate is the rate below which retention would overtake the replay.
 	MinRate int64 `json:"min_rate"`
-	// Warnings lists the sentences to show before the user confirms. It is never null.
+	// Warnings lists the sentences to show before the user confirms. It is never null. Only the last page names the other
+	// consumers that would get the copies.
 	Warnings []string `json:"warnings"`
 }
 

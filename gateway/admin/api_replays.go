@@ -7,6 +7,7 @@ import (
 
 	"github.com/gorilla/mux"
 
+	"sqsgate/gateway/internal/operator"
 	"sqsgate/internal/audit"
 )
 
@@ -46,6 +47,16 @@ func (a *queueAPI) previewReplay(previewer ReplayPreviewer) func(context.Context
 		if err != nil {
 			return nil, err
 		}
+
+		warner, warns := previewer.(copyWarner)
+		if warns && page.NextPageToken == "" && page.Total > 0 {
+			others, err := warner.CopyWarnings(ctx, name, operator.Copies{To: request.To, Replay: true, Since: request.Since})
+			if err != nil {
+				return nil, err
+			}
+			page.Warnings = append(page.Warnings, others...)
+		}
+
 		a.recordPeek(r, name, &request.MessageQuery, len(page.Sample))
 		return page, nil
 	})

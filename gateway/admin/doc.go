@@ -19,6 +19,7 @@
 //	/messages         a page of messages, which are not received
 //	/blocked-groups   a page of the FIFO groups that cannot deliver a message
 //	/messages/ACTION  POST: applies one of [MessageActions] to a page of messages
+//	/redrive-warnings the other consumers that would get the messages of a redrive
 //	/replay-preview   a page of what a replay would send, if it is a [ReplayPreviewer] too
 //	/replays          the latest replays; POST starts one
 //	/replays/ID       DELETE: cancels a replay

@@ -39,6 +39,8 @@ type Preview struct {
 	ReplayableSince, ReplayableUntil int64
 	// Retention is for how long after its arrival a message can be replayed, in milliseconds.
 	Retention int64
+	// Origins sums up where the messages come from. Its String is the parameter origins of the warnings of a redrive.
+	Origins operator.Origins
 
 	bytes int
 }
@@ -60,7 +62,12 @@ func (p *Preview) Add(page *MessageList) error {
 		return errPreviewTooLarge
 	}
 	p.Positions = append(p.Positions, page.Positions)
+
+	if p.Origins == nil {
+		p.Origins = operator.Origins{}
+	}
 	for i := range page.Messages {
+		p.Origins.Add(&page.Messages[i])
 		p.count(&page.Messages[i], page.Lifetime)
 	}
 	return nil

@@ -40,6 +40,7 @@ var sections = []section{
 	{"Message", "`sqsgate peek --json` prints one on each line.", reflect.TypeFor[Message]()},
 	{"Page of blocked groups", "`GET /api/queues/NAME/blocked-groups` returns it.", reflect.TypeFor[BlockedGroupList]()},
 	{"Result of a change", "`POST /api/queues/NAME/messages/ACTION` returns it.", reflect.TypeFor[EditResult]()},
+	{"Warnings of a redrive", "`GET /api/queues/NAME/redrive-warnings` returns them.", reflect.TypeFor[RedriveWarnings]()},
 	{"Preview of a replay", "`GET /api/queues/NAME/replay-preview` returns it.", reflect.TypeFor[ReplayPreview]()},
 	{"Replay", "`POST /api/queues/NAME/replays` and `DELETE /api/queues/NAME/replays/ID` return it.", reflect.TypeFor[Replay]()},
 	{"List of replays", "`GET /api/queues/NAME/replays` returns it.", reflect.TypeFor[ReplayList]()},

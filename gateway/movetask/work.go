@@ -62,6 +62,10 @@ func (r *Runner) work(ctx context.Context, mover Mover, task catalog.Task, inter
 	w.moved.confirmed = w.task.Moved
 	w.reported = time.Now()
 
+	if !resumed {
+		w.logWarnings(ctx, mover)
+	}
+
 	// An earlier owner or an interrupted round may have left rejected messages hidden. The task would miss
 	// them and still report success.
 	w.releaseRejected(ctx, mover)

@@ -35,7 +35,10 @@ type confirmation struct {
 	Positions    string
 	Warning      string
 	Destinations destinations
+	Copies       copyWarnings
 	Tally        tally
+
+	origins operator.Origins // of the messages of all steps so far
 }
 
 // isSingle reports whether a query is the link of one message, so that the first match ends it.
@@ -95,10 +98,19 @@ func (c *Console) confirmView(ctx context.Context, r *http.Request, p *page) err
 	if action.Moves {
 		shown.Destinations = c.destinationsOf(p.Queue)
 	}
-	err = c.count(r, query, source, shown)
+	if err := c.count(r, query, source, shown); err != nil {
+		return err
+	}
+
 	p.keepChoices(shown.Search)
-	return err
+	if action.Moves && p.asksToConfirm(shown.Search) {
+		shown.Copies = c.warnOfCopies(ctx, r, operator.Copies{To: p.Chosen("change", "to"), Origins: shown.origins})
+	}
+	return nil
 }
+
+// asksToConfirm reports whether a step of a search is the one that offers to change the selection.
+func (p *page) asksToConfirm(s *search) bool { return s.More == "" && s.Found > 0 && !p.ReadOnly }
 
 // count runs a step of the search that counts a selection and collects its positions.
 func (c *Console) count(r *http.Request, query admin.MessageQuery, source pageSource, into *confirmation) (err error) {
@@ -129,6 +141,7 @@ func (c *Console) count(r *http.Request, query admin.MessageQuery, source pageSo
 	if into.Search.More != "" {
 		into.Search.More = withParameter(into.Search.More, "counted", state.String())
 	}
+	into.origins = state.Origins
 	if into.Action.Destructive {
 		into.Warning = state.ReplayWarning(formatZonedTime)
 	}
@@ -142,12 +155,15 @@ type counted struct {
 }
 
 func (c *counted) String() string {
-	return fmt.Sprint(c.Count, c.Unreplayable, c.ReplayableSince, c.ReplayableUntil, c.Retention, c.bytes)
+	return fmt.Sprint(c.Count, c.Unreplayable, c.ReplayableSince, c.ReplayableUntil, c.Retention, c.bytes) + ";" + c.Origins.String()
 }
 
 func parseCounted(text string) *counted {
 	c := new(counted)
-	_, _ = fmt.Sscan(text, &c.Count, &c.Unreplayable, &c.ReplayableSince, &c.ReplayableUntil, &c.Retention, &c.bytes) // The first step has none.
+	numbers, origins, _ := strings.Cut(text, ";")
+	c.Origins, _ = operator.ParseOrigins(origins) // String has encoded them.
+
+	_, _ = fmt.Sscan(numbers, &c.Count, &c.Unreplayable, &c.ReplayableSince, &c.ReplayableUntil, &c.Retention, &c.bytes) // The first step has none.
 	return c
 }
 

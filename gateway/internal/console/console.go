@@ -86,6 +86,7 @@ func (c *Console) route() {
 	c.mux.Handle("/ui/queues/{name}/messages/{change}", c.page(c.ofQueue(c.confirmView), actions))
 	c.mux.Handle("/ui/queues/{name}/messages/replay", c.page(c.ofQueue(c.confirmReplayView), actions))
 	c.mux.Handle("/ui/queues/{name}/messages/purge", c.page(c.ofQueue(c.purgeView), nil))
+	c.mux.Handle("/ui/queues/{name}/messages/copy-warnings", c.page(c.copyWarningsView, nil))
 	c.mux.HandleFunc("GET /ui/queues/{name}/messages.jsonl", c.export)
 	c.mux.Handle(root, c.page(func(_ context.Context, r *http.Request, _ *page) error {
 		return c.findUnescaped(r, errNoPage)

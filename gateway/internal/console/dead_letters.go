@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"sqsgate/gateway/catalog"
+	"sqsgate/gateway/internal/operator"
 	"sqsgate/gateway/internal/sns/topics"
 )
 
@@ -17,6 +18,7 @@ type deadLetters struct {
 	List         *messageList
 	Tasks        []catalog.Task // newest first
 	Destinations destinations
+	Copies       copyWarnings
 	// OwnTopic reports that the queue's redrive policy has no effect, because it targets the queue's own topic.
 	OwnTopic bool
 	// Republished reports that it has no effect, because an SNS topic would deliver the dead letters to the queue again.
@@ -56,6 +58,7 @@ func (c *Console) deadLettersView(ctx context.Context, r *http.Request, p *page)
 	d.IsTarget = len(p.Queue.DeadLetter.Sources)+len(p.Queue.DeadLetter.Subscriptions)+len(d.Tasks) > 0
 	if d.IsTarget && !isLiveUpdate(r) {
 		d.Destinations = c.destinationsOf(p.Queue)
+		d.Copies = copyWarnings{Link: copyWarningsLink(p.Queue.Name, operator.Copies{}), Deferred: true}
 		d.List, err = c.listMessages(ctx, r, p, "")
 	}
 	p.Data = d

@@ -73,6 +73,8 @@ type Extension interface {
 	openCounter
 	// OtherOwners returns the names of the other gateways that own a queue or some of its shards.
 	OtherOwners(q *catalog.Queue) []string
+	// CopyWarnings says in sentences who else gets the copies that a redrive or a replay of a queue writes.
+	CopyWarnings(ctx context.Context, queue string, c operator.Copies) ([]string, error)
 	// Send runs SendMessage as Call does, and Publish runs sns:Publish as CallSNS does. Both also return what has
 	// become of the message.
 	Send(r *http.Request, record audit.Event, params map[string]any) (operator.SendOutcome, error)

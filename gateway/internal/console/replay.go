@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"sqsgate/gateway/admin"
+	"sqsgate/gateway/internal/operator"
 	"sqsgate/internal/audit"
 )
 
@@ -40,6 +41,7 @@ type replayConfirmation struct {
 	Preview      *admin.ReplayPreview // the last page so far
 	Shown        int64                // the size of the sample
 	Destinations destinations
+	Copies       copyWarnings
 }
 
 func (c *Console) confirmReplayView(ctx context.Context, r *http.Request, p *page) error {
@@ -55,9 +57,15 @@ func (c *Console) confirmReplayView(ctx context.Context, r *http.Request, p *pag
 	if shown.Selection, err = c.pinTimes(r, p, &query); err != nil {
 		return err
 	}
-	err = c.previewReplay(ctx, r, query, shown)
+	if err := c.previewReplay(ctx, r, query, shown); err != nil {
+		return err
+	}
+
 	p.keepChoices(shown.Search)
-	return err
+	if p.asksToConfirm(shown.Search) {
+		shown.Copies = c.warnOfCopies(ctx, r, operator.Copies{To: p.Chosen("replay", "to"), Replay: true, Since: query.Since})
+	}
+	return nil
 }
 
 // previewReplay runs a step of the preview.

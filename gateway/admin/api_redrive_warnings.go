@@ -1,0 +1,42 @@
+package admin
+
+import (
+	"context"
+	"net/http"
+
+	"sqsgate/gateway/internal/operator"
+)
+
+// RedriveWarnings is the response to GET /api/queues/<name>/redrive-warnings.
+type RedriveWarnings struct {
+	Version int `json:"version"`
+	// Warnings lists the sentences that name the other consumers that would get the messages. It is never null.
+	Warnings []string `json:"warnings"`
+}
+
+// copyWarner is an optional interface of Queues. Its rules and errors are those of Peeker.
+type copyWarner interface {
+	// CopyWarnings says in sentences who else gets the copies that a redrive or a replay of a queue writes.
+	CopyWarnings(ctx context.Context, queue string, c operator.Copies) ([]string, error)
+}
+
+func (a *queueAPI) redriveWarnings(warner copyWarner) func(context.Context, *http.Request) (any, error) {
+	return a.read(func(ctx context.Context, r *http.Request, name string) (any, error) {
+		known := []string{"to", "origins"}
+		values, err := parameters(r, known...)
+		if err == nil {
+			err = rejectEmpty(values, known)
+		}
+		if err != nil {
+			return nil, err
+		}
+
+		origins, err := operator.ParseOrigins(values.Get("origins"))
+		if err != nil {
+			return nil, badRequest("origins is %s, but %v", quoted(values.Get("origins")), err)
+		}
+
+		warnings, err := warner.CopyWarnings(ctx, name, operator.Copies{To: values.Get("to"), Origins: origins})
+		return &RedriveWarnings{Version: APIVersion, Warnings: warnings}, err
+	})
+}

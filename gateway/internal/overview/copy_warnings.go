@@ -1,0 +1,149 @@
+package overview
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"net/url"
+	"slices"
+	"sync"
+	"time"
+
+	"sqsgate/gateway/admin"
+	"sqsgate/gateway/api"
+	"sqsgate/gateway/catalog"
+	"sqsgate/gateway/forward"
+	"sqsgate/gateway/internal/broker"
+	"sqsgate/gateway/internal/operator"
+)
+
+// originsTimeout bounds the reads that show how old the originals are. Without them, more queues are named.
+const originsTimeout = 2 * time.Second
+
+// CopyWarnings says in sentences who else gets the copies that a redrive or a replay of a queue writes. It fails only if the
+// queue is unknown or the destination is invalid. Otherwise the result is never nil.
+func (o *Overview) CopyWarnings(ctx context.Context, name string, c operator.Copies) ([]string, error) {
+	q, err := o.queue(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+
+	check := o.checkRedrive
+	if c.Replay {
+		check = o.checkTarget
+	}
+	if c.To != "" {
+		if err := check(q, c.To); err != nil {
+			return nil, err
+		}
+	}
+
+	destinations := o.destinationsOf(o.originsOf(ctx, q, c), c.To)
+	names := slices.Sorted(maps.Keys(destinations))
+	found := make([][]string, min(len(names), operator.MaxOrigins))
+	var describing sync.WaitGroup
+	for i := range found {
+		to, exists := o.broker.Catalog.Look(names[i])
+		if exists && check(q, to.Name) == nil { // Otherwise its messages stay where they are.
+			describing.Go(func() { found[i] = o.warnOfOthers(ctx, &to, destinations[names[i]]) })
+		}
+	}
+	describing.Wait()
+
+	warnings := append([]string{}, slices.Concat(found...)...)
+	if len(names) > len(found) {
+		warnings = append(warnings, fmt.Sprintf("The messages have more than %d source queues, and only that many were checked for other consumers.", len(found)))
+	}
+	return warnings, nil
+}
+
+// TaskWarnings returns the CopyWarnings of a move task or a replay. An invalid task has none, and fails in its first round.
+func TaskWarnings(ctx context.Context, o *Overview, t *catalog.Task) []string {
+	values, _ := url.ParseQuery(t.Replay)
+	query, _ := admin.ParseMessageQuery(values, time.Time{})
+	warnings, _ := o.CopyWarnings(ctx, t.Source, operator.Copies{To: t.Destination, Replay: t.Replay != "", Since: query.Since})
+	return warnings
+}
+
+// destinationsOf maps the queues that get copies to the earliest send time of the originals. The time is 0 if some of them
+// come from elsewhere.
+func (o *Overview) destinationsOf(origins operator.Origins, destination string) map[string]int64 {
+	if destination == "" || len(origins) == 0 {
+		return origins
+	}
+
+	to, _ := o.broker.Catalog.Look(destination) // The name may spell out the default consumer.
+	if len(origins) > 1 {
+		return map[string]int64{to.Name: 0}
+	}
+	return map[string]int64{to.Name: origins[to.Name]}
+}
+
+// originsOf returns where the messages come from. Its times can be too early.
+func (o *Overview) originsOf(ctx context.Context, q *broker.Queue, c operator.Copies) operator.Origins {
+	ctx, cancel := context.WithTimeout(ctx, originsTimeout)
+	defer cancel()
+
+	switch {
+	case c.Replay:
+		since := max(c.Since, o.opts.Now().UnixMilli()-lifetimeOf(q))
+		if o.sharesTopic(q.Name) {
+			reach, _ := o.broker.Reach(ctx, q) // It is 0 after a failure.
+			since = max(since, reach)
+		}
+		return operator.Origins{q.Name: since}
+	case len(c.Origins) > 0:
+		return c.Origins
+	}
+	return o.originsOfAll(ctx, q)
+}
+
+// originsOfAll returns the origins of all messages of a dead-letter queue. It reads one page of them, and only if their times
+// matter. The redrive policies stand for the rest.
+func (o *Overview) originsOfAll(ctx context.Context, q *broker.Queue) operator.Origins {
+	origins := operator.Origins{}
+	sources := o.broker.Catalog.Select("", operator.MaxOrigins+1, o.broker.RedrivesTo(q.Name))
+	if len(sources) == 0 || slices.ContainsFunc(sources, o.sharesTopic) {
+		if o.addFirstPage(ctx, q, origins) {
+			return origins
+		}
+	}
+
+	for _, source := range sources {
+		origins.Include(source, o.earliestDeadLetter(q, source))
+	}
+	if len(origins) == 0 {
+		origins.Include("", 0)
+	}
+	return origins
+}
+
+// addFirstPage adds the first messages of a queue to origins, and reports whether those are all.
+func (o *Overview) addFirstPage(ctx context.Context, q *broker.Queue, origins operator.Origins) bool {
+	query := admin.MessageQuery{Limit: admin.MaxMessageLimit, BodyLimit: 1}
+	page, err := o.peek(ctx, q, &query, forward.Peek{Share: copyShare})
+	if err != nil {
+		return false
+	}
+
+	for i := range page.Entries {
+		origins.Add(&page.Entries[i].Message)
+	}
+	return len(page.Cursor) == 0
+}
+
+// earliestDeadLetter returns the earliest send time that the retention periods allow for a dead letter of a source.
+func (o *Overview) earliestDeadLetter(q *broker.Queue, source string) int64 {
+	earliest := o.opts.Now().UnixMilli() - lifetimeOf(q)
+	if q.FIFO { // The period begins again with the move.
+		from, _ := o.broker.Catalog.Look(source)
+		earliest -= 1000 * api.QueueInt(from.Attributes, api.AttrRetention)
+	}
+	return earliest
+}
+
+// sharesTopic reports whether the catalog has another queue or an SNS topic on the topic of a queue.
+func (o *Overview) sharesTopic(name string) bool {
+	path, _ := api.SplitName(name)
+	return len(o.broker.Catalog.SNS().Sharing(path)) > 1
+}

@@ -1,0 +1,74 @@
+package overview
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"sqsgate/codec"
+	"sqsgate/gateway/catalog"
+	"sqsgate/gateway/internal/broker"
+)
+
+// namedConsumers bounds the names in one warning.
+const namedConsumers = 20
+
+// warnOfOthers names the other consumers that get the copies for a queue. sent is when the oldest original was sent to that
+// queue, in milliseconds since 1970, or 0 if some originals come from elsewhere.
+func (o *Overview) warnOfOthers(ctx context.Context, to *catalog.Queue, sent int64) []string {
+	consumers, err := o.broker.TopicConsumers(ctx, to)
+	if err != nil {
+		return []string{fmt.Sprintf("The copies for %s may reach other consumers too. Its topic could not be described: %v.", to.Name, err)}
+	}
+
+	recipient := codec.Recipient{Consumer: to.Consumer, SentMillis: sent}
+	reachesAll := sent == 0 || o.broker.CopiesToAllQueues
+	var always, younger []string
+	for _, c := range consumers {
+		switch {
+		case c.Name == to.Consumer:
+		case c.Entry == nil || reachesAll:
+			always = append(always, consumerPhrase(&c))
+		case !recipient.MaySkip(c.Name, c.Entry.Created):
+			created := time.Unix(c.Entry.Created, 0).UTC().Format(time.RFC3339)
+			younger = append(younger, fmt.Sprintf("%s (created %s)", consumerPhrase(&c), created))
+		}
+	}
+
+	var warnings []string
+	if len(always) > 0 {
+		warnings = append(warnings, fmt.Sprintf("The copies for %s also reach %s. "+
+			"To avoid that, send them to a retry queue that has its own topic.", to.Name, enumerate(always)))
+	}
+	if len(younger) > 0 {
+		warnings = append(warnings, fmt.Sprintf("A copy for %s also reaches any consumer that is younger than its original. "+
+			"That can apply to %s.", to.Name, enumerate(younger)))
+	}
+	return warnings
+}
+
+// consumerPhrase returns a phrase such as "the queue orders".
+func consumerPhrase(c *broker.TopicConsumer) string {
+	switch c.Kind {
+	case broker.QueueConsumer:
+		return "the queue " + c.Queue
+	case broker.SNSConsumer:
+		return "the SNS topic " + cmp.Or(c.SNSTopic, "with the consumer "+c.Name)
+	case broker.OtherConsumer:
+	}
+	return "the Topic API consumer " + c.Name
+}
+
+// enumerate joins at least one phrase, as in "a, b and c".
+func enumerate(phrases []string) string {
+	last := len(phrases) - 1
+	switch {
+	case last == 0:
+		return phrases[0]
+	case last >= namedConsumers:
+		return fmt.Sprintf("%s and %d more", strings.Join(phrases[:namedConsumers], ", "), len(phrases)-namedConsumers)
+	}
+	return strings.Join(phrases[:last], ", ") + " and " + phrases[last]
+}
