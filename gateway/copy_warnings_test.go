@@ -54,6 +54,8 @@ func TestWarningsNameWhoElseGetsTheCopies(t *testing.T) {
 			s.peek("dead/redrive-warnings?"+query, http.StatusBadRequest, nil)
 		}
 
+		// A lookup makes a queue of the reader's consumer, which does not stop the reader from getting the copies.
+		s.call("GetQueueUrl", object{"QueueName": "orders@analytics"})
 		s.moveOne("")
 		s.wantBodies(s.billing, "paid")
 		wantWarnings(t, s.previewReplay(s.billing, "all=true"), warnsOfReader, warnsOfYounger)

@@ -7,18 +7,25 @@ import (
 	"strings"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"sqsgate/codec"
 	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/internal/broker"
 )
 
-// namedConsumers bounds the names in one warning.
-const namedConsumers = 20
+const (
+	// namedConsumers bounds the names in one warning.
+	namedConsumers = 20
+	// readersTimeout bounds the calls that show who reads a topic, and readerChecks those that run at a time.
+	readersTimeout = 3 * time.Second
+	readerChecks   = 8
+)
 
 // warnOfOthers names the other consumers that get the copies for a queue. sent is when the oldest original was sent to that
 // queue, in milliseconds since 1970, or 0 if some originals come from elsewhere.
 func (o *Overview) warnOfOthers(ctx context.Context, to *catalog.Queue, sent int64) []string {
-	consumers, err := o.broker.TopicConsumers(ctx, to)
+	consumers, err := o.readersOf(ctx, to)
 	if err != nil {
 		return []string{fmt.Sprintf("The copies for %s may reach other consumers too. Its topic could not be described: %v.", to.Name, err)}
 	}
@@ -47,6 +54,33 @@ func (o *Overview) warnOfOthers(ctx context.Context, to *catalog.Queue, sent int
 			"That can apply to %s.", to.Name, enumerate(younger)))
 	}
 	return warnings
+}
+
+// readersOf lists the consumers of a queue's topic. A named consumer that was only looked up as a queue counts as another
+// application's.
+func (o *Overview) readersOf(ctx context.Context, q *catalog.Queue) ([]broker.TopicConsumer, error) {
+	ctx, cancel := context.WithTimeout(ctx, readersTimeout)
+	defer cancel()
+
+	consumers, err := o.broker.TopicConsumers(ctx, q)
+	if err != nil {
+		return nil, err
+	}
+
+	var checks errgroup.Group
+	checks.SetLimit(readerChecks)
+	for i, c := range consumers {
+		if c.Entry == nil || c.Name == q.Consumer || c.Name == o.broker.DefaultConsumer {
+			continue
+		}
+		checks.Go(func() error {
+			if o.broker.Catalog.OnlyFound(ctx, c.Entry) {
+				consumers[i] = broker.TopicConsumer{Name: c.Name, Kind: broker.OtherConsumer}
+			}
+			return ctx.Err()
+		})
+	}
+	return consumers, checks.Wait()
 }
 
 // consumerPhrase returns a phrase such as "the queue orders".
