@@ -73,10 +73,9 @@ func TestConsoleNamesWhoElseGetsTheCopies(t *testing.T) {
 		s.poison("paid")
 		s.addReaderAndYoungerQueue()
 		v := s.visit(console.Options{})
-		pinned := func(path string) string { return v.location(path, v.request(http.StatusFound, path, nil)) }
 
-		v.see(http.StatusOK, pinned("/ui/queues/dead/messages/redrive"), warnsOfReader, warnsOfYounger)
-		v.see(http.StatusOK, pinned("/ui/queues/orders/messages/replay"), "for orders also reach the Topic API consumer analytics.", warnsOfYounger)
+		v.see(http.StatusOK, v.pinned("/ui/queues/dead/messages/redrive"), warnsOfReader, warnsOfYounger)
+		v.see(http.StatusOK, v.pinned("/ui/queues/orders/messages/replay"), "for orders also reach the Topic API consumer analytics.", warnsOfYounger)
 
 		link := "/ui/" + strings.TrimPrefix(v.attribute("/ui/queues/dead/dead-letters", `aria-live="polite" hx-get`), "./")
 		v.see(http.StatusOK, link, warnsOfReader, warnsOfYounger)

@@ -38,6 +38,7 @@ func TestWarningsFollowTheDestination(t *testing.T) {
 
 	b.open(200, "/ui/queues/failed/dead-letters")
 	b.click("[data-dialog=redrive]")
+	b.await(`performance.getEntriesByType("resource").some(({ name }) => name.includes("/copy-warnings?"))`)
 	changeDestination("redrive-all-warning")
 
 	b.open(200, "/ui/queues/failed/messages/redrive")
