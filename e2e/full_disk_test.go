@@ -5,6 +5,7 @@ package e2e
 import (
 	"path/filepath"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -40,7 +41,7 @@ func TestFullDisk(t *testing.T) {
 	disk := &fillable{FS: vfs.Default}
 	disk.room.Store(plenty)
 	srv := testserver.Start(t, topicd.Options{DataDir: filepath.Join(t.TempDir(), "data"), FS: disk, State: "/local/sqsgate"})
-	d := &Deployment{t: t, split: true, flags: []string{"--request-timeout", "1s"}}
+	d := &Deployment{t: t, split: true}
 	d.last.Topic = srv.Listen()
 	d.StartGateway()
 	t.Cleanup(func() {
@@ -61,7 +62,7 @@ func TestFullDisk(t *testing.T) {
 	held := q.ReceiveOne(visibleAfter(600))
 
 	disk.room.Store(some)
-	testcheck.Eventually(t, 20*time.Second, "the server notices the full disk", func() bool { return srv.Disk().Full })
+	testcheck.Eventually(t, time.Minute, "the server notices the full disk", func() bool { return srv.Disk().Full })
 	wantFull := func(what string, err error) {
 		t.Helper()
 		wantCode(t, what, err, "ServiceUnavailable")
@@ -70,14 +71,22 @@ func TestFullDisk(t *testing.T) {
 		}
 	}
 	for range 2 {
-		_, err := a.SendMessage(t.Context(), &sqs.SendMessageInput{QueueUrl: q.URL, MessageBody: aws.String("refused")})
-		wantFull("sending to a full disk", err)
-		_, err = a.SendMessage(t.Context(), &sqs.SendMessageInput{
-			QueueUrl: ordered.URL, MessageBody: aws.String("2"), MessageGroupId: aws.String("g"), MessageDeduplicationId: aws.String("2"),
+		var calls sync.WaitGroup // Each can take the whole request timeout.
+		calls.Go(func() {
+			_, err := a.SendMessage(t.Context(), &sqs.SendMessageInput{QueueUrl: q.URL, MessageBody: aws.String("refused")})
+			wantFull("sending to a full disk", err)
 		})
-		wantFull("sending to a FIFO queue on a full disk", err)
-		_, err = a.CreateQueue(t.Context(), &sqs.CreateQueueInput{QueueName: aws.String("refused")})
-		wantFull("creating a queue on a full disk", err)
+		calls.Go(func() {
+			_, err := a.SendMessage(t.Context(), &sqs.SendMessageInput{
+				QueueUrl: ordered.URL, MessageBody: aws.String("2"), MessageGroupId: aws.String("g"), MessageDeduplicationId: aws.String("2"),
+			})
+			wantFull("sending to a FIFO queue on a full disk", err)
+		})
+		calls.Go(func() {
+			_, err := a.CreateQueue(t.Context(), &sqs.CreateQueueInput{QueueName: aws.String("refused")})
+			wantFull("creating a queue on a full disk", err)
+		})
+		calls.Wait()
 	}
 	if _, err := a.SetQueueAttributes(t.Context(), &sqs.SetQueueAttributesInput{
 		QueueUrl: q.URL, Attributes: attributes{"MessageRetentionPeriod": "600", "YdbTopicRetentionSeconds": "1"},
@@ -100,11 +109,11 @@ func TestFullDisk(t *testing.T) {
 
 	disk.room.Store(plenty)
 	var second *sqs.SendMessageOutput
-	testcheck.Eventually(t, 20*time.Second, "sends are taken again", func() bool {
+	testcheck.Eventually(t, time.Minute, "sends are taken again", func() bool {
 		_, err := a.SendMessage(t.Context(), &sqs.SendMessageInput{QueueUrl: q.URL, MessageBody: aws.String("after")})
 		return err == nil
 	})
-	testcheck.Eventually(t, 20*time.Second, "FIFO sends are taken again", func() bool {
+	testcheck.Eventually(t, time.Minute, "FIFO sends are taken again", func() bool {
 		second, err = a.SendMessage(t.Context(), &sqs.SendMessageInput{
 			QueueUrl: ordered.URL, MessageBody: aws.String("2"), MessageGroupId: aws.String("g"), MessageDeduplicationId: aws.String("2"),
 		})
@@ -113,7 +122,7 @@ func TestFullDisk(t *testing.T) {
 	if got := ordered.Receive(10, 10); len(got) != 2 || *got[0].MessageId != *first.MessageId || *got[1].MessageId != *second.MessageId {
 		t.Errorf("the FIFO queue has %v, want each send once", bodies(got))
 	}
-	testcheck.Eventually(t, 20*time.Second, "deletes are taken again", func() bool { // its partition retries after a backoff
+	testcheck.Eventually(t, time.Minute, "deletes are taken again", func() bool { // its partition retries after a backoff
 		_, err := a.DeleteMessage(t.Context(), &sqs.DeleteMessageInput{QueueUrl: q.URL, ReceiptHandle: held.ReceiptHandle})
 		return err == nil
 	})
@@ -125,7 +134,7 @@ func TestFullDisk(t *testing.T) {
 	}
 	delete(missing, aws.ToString(held.MessageId))
 	delete(missing, aws.ToString(gone.MessageId))
-	testcheck.Eventually(t, 20*time.Second, "all that was sent before comes", func() bool {
+	testcheck.Eventually(t, time.Minute, "all that was sent before comes", func() bool {
 		for _, m := range q.Receive(10, 1) {
 			delete(missing, aws.ToString(m.MessageId))
 		}

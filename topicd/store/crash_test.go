@@ -87,7 +87,7 @@ func TestCrashAtEverySync(t *testing.T) {
 	var mu sync.Mutex
 	var crashes []crash
 	history := testfault.RecordEvents(t)
-	rng := rand.New(rand.NewPCG(1, 2)) // reproducible
+	rng := rand.New(rand.NewPCG(1, 2)) // The seed does not fix the order of goroutines, so runs still differ.
 	fs := errorfs.Wrap(mem, errorfs.InjectorFunc(func(op errorfs.Op) error {
 		if op.Kind != errorfs.OpFileSync && op.Kind != errorfs.OpFileSyncData && op.Kind != errorfs.OpFileSyncTo {
 			return nil
