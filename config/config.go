@@ -98,7 +98,7 @@ type Gateway struct {
 	YDBClientKeyFile       string `name:"ydb-client-key-file" placeholder:"FILE" group:"ydb" help:"PEM private key of --ydb-client-cert-file."`
 	YDBBalancer            string `name:"ydb-balancer" placeholder:"POLICY" group:"ydb" help:"Nodes to use: random (any discovered node), nearest-dc (prefer the nearest data center) or single (only the address in --ydb, for a port forward or a mapped container port). Default: random."`
 
-	TopicRetention  time.Duration  `name:"topic-retention" placeholder:"DURATION" group:"queues" help:"Retention of new topics in addition to what the queue needs. Default: 24h with --ydb, otherwise 1h."`
+	TopicRetention  time.Duration  `name:"topic-retention" placeholder:"DURATION" group:"queues" help:"Retention period of new topics, unless their queue needs a longer one. Default: 24h with --ydb, otherwise 1h."`
 	RequestTimeout  time.Duration  `name:"request-timeout" default:"10s" group:"sqs" help:"Maximum time to process a request, excluding the wait of a long poll. Slower requests fail with ServiceUnavailable."`
 	StopDelay       *time.Duration `name:"stop-delay" placeholder:"DURATION" group:"sqs" help:"Time from SIGTERM to shutdown, for load balancers to notice (at most 10m). Meanwhile /readyz fails, requests are served and responses close their connections. Default: 1s, or 7s with --peer-listen."`
 	RefreshInterval time.Duration  `name:"refresh-interval" default:"10s" group:"queues" help:"Interval between scans for topics that other programs created or changed."`

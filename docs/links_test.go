@@ -84,18 +84,18 @@ func anchors(text string) map[string]bool {
 	return found
 }
 
-func TestReadmeListsEveryPage(t *testing.T) {
+func TestIndexListsEveryPage(t *testing.T) {
 	pages, err := filepath.Glob("*.md")
 	if err != nil || len(pages) == 0 {
 		t.Fatalf("found %d pages: %v", len(pages), err)
 	}
 
-	_, index, _ := strings.Cut(read(t, "../README.md"), "\n## Documentation\n")
+	index := read(t, "README.md")
 	for _, page := range pages {
-		if page == "CONFIG.md" { // It only points to another page.
+		if page == "README.md" || page == "CONFIG.md" { // They only point to other pages.
 			continue
 		}
-		if !strings.Contains(index, "(docs/"+page+")") {
+		if !strings.Contains(index, "("+page+")") {
 			t.Errorf("README.md does not list %s", page)
 		}
 	}
