@@ -29,6 +29,7 @@ type chunk struct {
 	publications []Publication
 	removed      bool // retention has removed all of them
 	cheap        bool // each publication is quick to filter
+	continues    bool // it was read together with the chunk before it
 	bytes        int64
 	reserved     int64 // the part of bytes that the cache has counted before the chunk is added
 
@@ -158,10 +159,29 @@ type page struct {
 	removed, cheap bool
 }
 
+// touchRead marks the chunks as used that were read together with the one at an offset, and follow it. Reading any of them again
+// would cost the whole blob. The one that is needed last will be evicted first. c.mu is held.
+func (c *cache) touchRead(s *shelf, offset int64) {
+	chunks := s.chunks[s.find(offset):]
+	if len(chunks) == 0 || chunks[0].from > offset {
+		return
+	}
+
+	n := 1
+	for n < len(chunks) && chunks[n].continues && chunks[n].from == chunks[n-1].to {
+		n++
+	}
+	for _, k := range slices.Backward(chunks[1:n]) {
+		c.order.MoveToBack(k.element)
+	}
+}
+
 // get returns a page that begins at an offset, or false if that is not cached.
 func (c *cache) get(s *shelf, offset int64) (found page, ok bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	c.touchRead(s, offset)
+
 	bytes := int64(0)
 	found.to = offset
 	found.cheap = true

@@ -146,6 +146,7 @@ func (d *dispatcher) readTurn(ctx context.Context, r *reread, headIsLate bool) (
 		}
 
 		k := d.newChunk(&b)
+		k.continues = i > 0
 		if i == 0 {
 			k.pinnedUntil = time.Now().Add(pinTime)
 		}

@@ -154,7 +154,7 @@ func (d *dispatcher) run(ctx context.Context) {
 			if i > 0 && d.cache.reserve(ctx, 0, d.cache.limit) != nil {
 				return
 			}
-			d.dispatch(&b)
+			d.dispatch(&b, i > 0)
 		}
 	}
 }
@@ -223,12 +223,13 @@ func (d *dispatcher) awaitRoom(ctx context.Context) bool {
 }
 
 // dispatch advances the head over a batch, and starts the workers of the subscriptions that may want
-// any of it.
-func (d *dispatcher) dispatch(b *follow.Batch) {
+// any of it. continues means that the batch was read together with the previous one.
+func (d *dispatcher) dispatch(b *follow.Batch, continues bool) {
 	k := &chunk{from: b.From, to: b.To}
 	wanted := len(d.topic.list().entries) > 0
 	if wanted {
 		k = d.newChunk(b)
+		k.continues = continues
 		d.cache.add(&d.shelf, k)
 	}
 	d.mu.Lock()
