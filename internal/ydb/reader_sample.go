@@ -56,6 +56,7 @@ func (r *Reader) runSample(ctx context.Context, topics Ydb_Topic_V1.TopicService
 		return
 	}
 	r.samples++
+	r.describer.Wake() // The partition may have grown. A described size is better than a sample, and arrives first.
 
 	bytes, err := r.readLastMessage(ctx, topics, ResponseTimeout)
 	if err != nil {

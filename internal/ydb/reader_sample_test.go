@@ -3,10 +3,12 @@ package ydb_test
 import (
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
+	"sqsgate/internal/testserver"
 	"sqsgate/internal/turns"
 	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
@@ -72,6 +74,23 @@ func TestHungPartitionIsSampledThreeTimes(t *testing.T) {
 
 		if _, _, err := reader.Read(); err == nil || sessions.Load() != 3 {
 			t.Errorf("got the error %v after %d samples", err, sessions.Load())
+		}
+	})
+}
+
+func TestDescribedSizeGoesBeforeTheSample(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		server := testserver.Start(t, topicd.Options{BlobBytes: 1})
+		f := &fixture{t: t, control: server.Control, conn: server.Conn, source: ydb.SourceOf(server.Conn.Topics(), topic, 0)}
+		f.create(topic)
+		f.writeBacklog()
+		f.write()
+		f.onData(func(*Ydb_Topic.StreamReadMessage_FromServer) topicd.Fault {
+			return topicd.Fault{Delay: time.Millisecond}
+		})
+
+		if took := f.timeToRead(f.open(ydb.ReadRequest{Bound: busyBound(1)})); took < turns.Timeout {
+			t.Errorf("a backlog with a tiny last message was read after %v, without a turn", took)
 		}
 	})
 }
