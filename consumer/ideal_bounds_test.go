@@ -90,6 +90,20 @@ func (c *comparison) reachTimes() []time.Duration {
 	return times
 }
 
+// addBlockedTimes adds the failures in a FIFO group to the reachTimes of its jobs. A message cannot fail before it is reached, and
+// its group is blocked until it is visible again (docs/guarantees.md).
+func (c *comparison) addBlockedTimes(times []time.Duration) {
+	if c.w.kind != fifoQueue {
+		return
+	}
+
+	unblocked := make([]time.Duration, c.w.groups)
+	for _, j := range c.jobs {
+		times[j.id] = max(times[j.id], unblocked[j.group]) + time.Duration(j.failures)*c.w.hiddenTime(0)
+		unblocked[j.group] = times[j.id]
+	}
+}
+
 // checkRates compares how long the queues take for half and for nine tenths of the healthy messages. checkWaits covers the rest.
 func (c *comparison) checkRates(t *testing.T) {
 	early := leastRate
@@ -103,6 +117,7 @@ func (c *comparison) checkRates(t *testing.T) {
 func (c *comparison) checkRate(t *testing.T, percent int, least float64) {
 	start := c.w.workersStart()
 	possible := c.reachTimes()
+	c.addBlockedTimes(possible)
 	for id, reached := range possible {
 		possible[id] = max(c.ideal.served[id], reached)
 	}
