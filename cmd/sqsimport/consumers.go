@@ -99,5 +99,5 @@ func (e *endpoint) reportUnopened(out io.Writer) error {
 		return nil
 	}
 	return fmt.Errorf("the messages of %q are not moved, because the source cannot say whether those consumers are other applications'; "+
-		"give each queue that is yours any tag at the source, and run the command again", doubtful)
+		"give each queue that is yours any tag at the source, and run the command again; the others need no action", doubtful)
 }

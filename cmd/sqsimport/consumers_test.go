@@ -12,6 +12,7 @@ import (
 	"sqsgate/internal/definition"
 	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testserver"
+	"sqsgate/internal/testsize"
 	"sqsgate/topicd"
 )
 
@@ -61,6 +62,7 @@ func TestConsumerThatWasOnlyLookedUpIsNotOpened(t *testing.T) {
 }
 
 func TestClaimedConsumerMoves(t *testing.T) {
+	testsize.Slow(t)
 	for _, release := range []string{"current", "0.9"} {
 		source, to := newServerBeside(t, "ours"), newServer(t, "")
 		source.sendBody("feed@ours", "m1")

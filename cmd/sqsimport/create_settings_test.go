@@ -6,10 +6,12 @@ import (
 	"sqsgate/gateway"
 	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testserver"
+	"sqsgate/internal/testsize"
 	"sqsgate/topicd"
 )
 
 func TestMoveToADatabaseThatRejectsSettings(t *testing.T) {
+	testsize.Slow(t)
 	from := newServer(t, "")
 	from.create("fast", values{"YdbPartitionWriteSpeedBytes": "4194304", "YdbTopicRetentionSeconds": "7200"})
 	from.create("long", values{"YdbTopicRetentionSeconds": "259200"})

@@ -9,9 +9,12 @@ import (
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
+
+	"sqsgate/internal/testsize"
 )
 
 func TestFIFOGroupsMoveInParallel(t *testing.T) {
+	testsize.Slow(t)
 	from, to := newServer(t, ""), newServer(t, "")
 	from.create("q.fifo", values{"FifoQueue": "true", "ContentBasedDeduplication": "true"})
 	to.create("q.fifo", values{"FifoQueue": "true", "MaximumMessageSize": "1024"})
