@@ -2,7 +2,7 @@ package config
 
 import (
 	"encoding/json"
-	"strings"
+	"regexp"
 
 	"go.yaml.in/yaml/v3"
 )
@@ -15,9 +15,10 @@ func resourceAttributeText(n *yaml.Node) (string, error) {
 	}
 
 	tags := make(map[*yaml.Node]string)
-	quantities := quantitiesOf(n)
+	quantities := nodesBelow(n, regexp.MustCompile(`^(ForAnyValue:|ForAllValues:)?(Numeric|Date)`))
+	names := nodesBelow(n, regexp.MustCompile(`^(Principal|NotPrincipal|Sid)$`)) // They cannot be numbers.
 	for node := range policyNodes(n) {
-		if isNumber(node) && !quantities[node] && !keepsSpelling(node) {
+		if isNumber(node) && !quantities[node] && (names[node] || !keepsSpelling(node)) {
 			tags[node] = node.Tag
 			node.Tag = "!!str"
 		}
@@ -30,24 +31,22 @@ func resourceAttributeText(n *yaml.Node) (string, error) {
 	return policy, err
 }
 
-// quantitiesOf returns the nodes of a policy that belong to its Numeric and Date conditions.
-func quantitiesOf(policy *yaml.Node) map[*yaml.Node]bool {
-	operands := new(yaml.Node)
+// nodesBelow returns all nodes in the values of a policy's matching keys.
+func nodesBelow(policy *yaml.Node, key *regexp.Regexp) map[*yaml.Node]bool {
+	values := new(yaml.Node)
 	for n := range policyNodes(policy) {
 		for i := 0; n.Kind == yaml.MappingNode && i < len(n.Content); i += 2 {
-			operator := strings.TrimPrefix(n.Content[i].Value, "ForAnyValue:")
-			operator = strings.TrimPrefix(operator, "ForAllValues:")
-			if strings.HasPrefix(operator, "Numeric") || strings.HasPrefix(operator, "Date") {
-				operands.Content = append(operands.Content, n.Content[i+1])
+			if key.MatchString(n.Content[i].Value) {
+				values.Content = append(values.Content, n.Content[i+1])
 			}
 		}
 	}
 
-	quantities := make(map[*yaml.Node]bool)
-	for n := range policyNodes(operands) {
-		quantities[n] = true
+	below := make(map[*yaml.Node]bool)
+	for n := range policyNodes(values) {
+		below[n] = true
 	}
-	return quantities
+	return below
 }
 
 func isNumber(n *yaml.Node) bool { return n.Tag == "!!int" || n.Tag == "!!float" }

@@ -11,6 +11,7 @@ queues:
       Policy: &policy
         Statement:
           - Sid: &count 05
+            Principal: {AWS: 123456789012}
             Condition:
               StringEquals: {a: [000000000000, 012345678901, 012345670123, 123456789012, 1.10, 12e3, 0x1f]}
               ForAnyValue:NumericLessThan: {b: [1_000, 1.50, 7]}
@@ -22,7 +23,7 @@ topics:
     subscriptions: [{queue: 007, attributes: {FilterPolicy: {Statement: [1.50]}}}]
 `
 	const policy = `{"Statement":[{"Condition":{"DateLessThan":{"c":1900000000},"ForAnyValue:NumericLessThan":{"b":[1000,1.5,7]},` +
-		`"StringEquals":{"a":["000000000000","012345678901","012345670123",123456789012,"1.10","12e3","0x1f"]}},"Sid":"05"}]}`
+		`"StringEquals":{"a":["000000000000","012345678901","012345670123",123456789012,"1.10","12e3","0x1f"]}},"Principal":{"AWS":"123456789012"},"Sid":"05"}]}`
 
 	c, _, err := parse(t, []string{"--config", "{file}"}, nil, file)
 	if err != nil {
