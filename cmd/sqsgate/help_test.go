@@ -50,7 +50,7 @@ func TestCheckAndHealthListOnlyTheirOwnFlags(t *testing.T) {
 			accepted[leaf.Path()] = append(accepted[leaf.Path()], flag.Name)
 		}
 	}
-	for name, want := range map[string]string{"check": "config help offline version", "health": "admin-listen config help listen version"} {
+	for name, want := range map[string]string{"check": "config definitions help offline version", "health": "admin-listen config help listen version"} {
 		_, help := command(t, name, "--help")
 		var listed []string
 		for _, match := range regexp.MustCompile(`(?m)^ {2,6}(?:-\w, )?--([\w-]+)`).FindAllStringSubmatch(help, -1) {

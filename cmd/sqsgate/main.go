@@ -8,6 +8,7 @@ import (
 	"os"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/alecthomas/kong"
 
@@ -135,7 +136,18 @@ func newParser(line *commandLine, settings *config.Resolver, options ...kong.Opt
 }
 
 // parseAgain parses the command line again, with the current contents of the --config file.
+// Definitions matter only at the start, so a file that has gone since must not keep a revoked key valid.
 func parseAgain(args, env []string) (*commandLine, error) {
+	line, err := parseQuietly(args, env)
+	if bad, ok := errors.AsType[*config.Error](err); !ok || bad.Key != "definitions" {
+		return line, err
+	}
+
+	env = slices.DeleteFunc(slices.Clone(env), func(pair string) bool { return strings.HasPrefix(pair, "SQSGATE_DEFINITIONS=") })
+	return parseQuietly(slices.Concat(args, []string{"--definitions", ""}), env)
+}
+
+func parseQuietly(args, env []string) (*commandLine, error) {
 	line := new(commandLine)
 	_, err := newParser(line, config.NewResolver(env), kong.Writers(io.Discard, io.Discard), kong.Exit(func(int) {})).Parse(args)
 	return line, err

@@ -142,3 +142,11 @@ func TestReloadErrorNamesTheFile(t *testing.T) {
 		}
 	}
 }
+
+func TestReloadDoesNotNeedTheDefinitions(t *testing.T) {
+	gone := t.TempDir() + "/gone.yaml"
+	line, err := parseAgain([]string{"serve", "--definitions", gone}, []string{"SQSGATE_DEFINITIONS=" + gone, "SQSGATE_LOG_LEVEL=debug"})
+	if err != nil || line.Serve.LogLevel != "debug" {
+		t.Errorf("got the level %q and the error %v", line.Serve.LogLevel, err)
+	}
+}
