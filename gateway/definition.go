@@ -3,11 +3,21 @@ package gateway
 import (
 	"context"
 	"encoding/json"
+	"slices"
+	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"sqsgate/gateway/api"
 	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/internal/broker"
 	"sqsgate/internal/definition"
+)
+
+const (
+	// usesTimeout bounds the search for the journals of a topic's other queues, and maxUseChecks its parallel calls.
+	usesTimeout  = 3 * time.Second
+	maxUseChecks = 8
 )
 
 // definitionOf returns the value of YdbDefinition. It opens no queue, and does not fail if the topic cannot be described.
@@ -40,23 +50,43 @@ func (s *Server) useOf(ctx context.Context, q *catalog.Queue) definition.Use {
 	return definition.Used
 }
 
-// consumersOfOthers returns the consumers that other applications have on the topic of q. It omits one that was looked
-// up if the caller may list it, because the definition of that queue says so.
+// consumersOfOthers returns the consumers that other applications have on the topic of q, including those that were only
+// looked up.
 func (s *Server) consumersOfOthers(ctx context.Context, c *call, q *catalog.Queue) *definition.Consumers {
 	all, err := s.broker.TopicConsumers(ctx, q)
-	others := &definition.Consumers{Unknown: err != nil}
+	all = slices.DeleteFunc(all, func(one broker.TopicConsumer) bool { return one.Name == q.Consumer })
+	uses := s.usesOf(ctx, all)
 
-	for _, one := range all {
-		listable := c.caller == nil || c.caller.Allows("ListQueues", one.Queue)
-		isOtherQueue := one.Kind == broker.QueueConsumer && one.Entry != nil && one.Name != q.Consumer
+	others := &definition.Consumers{Unknown: err != nil || slices.Contains(uses, definition.Unknown)}
+	for i, one := range all {
 		switch {
-		case one.Kind == broker.OtherConsumer && listable:
+		case one.Kind != broker.OtherConsumer && uses[i] != definition.LookedUp:
+		case c.caller == nil || c.caller.Allows("ListQueues", one.Queue):
 			others.Names = append(others.Names, one.Name)
-		case one.Kind == broker.OtherConsumer:
-			others.Hidden++
-		case isOtherQueue && !listable && s.useOf(ctx, one.Entry) == definition.LookedUp:
+		default:
 			others.Hidden++
 		}
 	}
 	return others
+}
+
+// usesOf returns the use of each consumer that is a queue.
+func (s *Server) usesOf(ctx context.Context, consumers []broker.TopicConsumer) []definition.Use {
+	ctx, cancel := context.WithTimeout(ctx, usesTimeout)
+	defer cancel()
+
+	uses := make([]definition.Use, len(consumers))
+	var group errgroup.Group
+	group.SetLimit(maxUseChecks)
+	for i, one := range consumers {
+		if one.Kind == broker.QueueConsumer && one.Entry != nil {
+			group.Go(func() error {
+				uses[i] = s.useOf(ctx, one.Entry)
+				return nil
+			})
+		}
+	}
+
+	_ = group.Wait() // A failure is the use Unknown.
+	return uses
 }

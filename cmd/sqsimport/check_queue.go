@@ -55,7 +55,10 @@ func (e *endpoint) checkUnshared(ctx context.Context, name, role string, out io.
 	own := topicOfURL(*e.urls[name])
 	sharing := slices.DeleteFunc(listed, func(queueURL string) bool { return topicOfURL(queueURL) != own })
 	slices.Sort(sharing)
-	if count := len(slices.Compact(sharing)); count > 1 {
+	sharing = slices.Compact(sharing)
+
+	isOtherQueue := func(queueURL string) bool { return queueURL != *e.urls[name] && !e.isOthersConsumer(ctx, queueURL) }
+	if count := len(sharing); count > 1 && slices.ContainsFunc(sharing, isOtherQueue) {
 		return fmt.Errorf("%w, because %d queues share the topic %s at the %s, and each would get every moved message", errUnmovable, count, topic, role)
 	}
 	return nil

@@ -2,9 +2,12 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"strings"
+
+	"github.com/aws/aws-sdk-go-v2/service/sqs"
 
 	"sqsgate/cmd/internal/migrate"
 	"sqsgate/internal/definition"
@@ -27,8 +30,7 @@ func noteConsumers(notes *migrate.Notes, queue string, defined *definition.Queue
 
 	others := defined.Others
 	if others.Unknown {
-		notes.Notef("queue %q: the %s cannot list the consumers of its topic; if other applications have some, %s", queue, role, effect)
-		return
+		notes.Notef("queue %q: the %s cannot list all consumers of its topic; if other applications have some, %s", queue, role, effect)
 	}
 
 	var list []string
@@ -45,6 +47,7 @@ func noteConsumers(notes *migrate.Notes, queue string, defined *definition.Queue
 
 // noteSourceConsumers adds the notes about the consumers at the source to its plan.
 func (e *endpoint) noteSourceConsumers(plan *migrate.Plan, effect string) {
+	plan.NoteDoubtfulConsumers()
 	for _, name := range e.names() {
 		if saved := e.saved[name]; saved != nil {
 			noteConsumers(&plan.Notes, name, saved.Definition, "source", effect)
@@ -80,24 +83,42 @@ func (e *endpoint) mayOpen(name string) bool {
 }
 
 // reportUnopened notes the consumers that were only looked up. It returns an error for those that may be queues with messages.
-func (e *endpoint) reportUnopened(out io.Writer) error {
+func (e *endpoint) reportUnopened(plan *migrate.Plan, out io.Writer) error {
+	const remedy = "if the queue is yours, set its MessageRetentionPeriod at the source, and run the command again"
+
 	var notes migrate.Notes
+	var errs []error
 	var doubtful []string
 	for _, name := range e.names() {
-		switch {
+		switch saved := e.saved[name]; {
 		case e.mayOpen(name):
-		case e.saved[name].Use() == definition.LookedUp:
-			notes.Notef("queue %q: its messages are not moved, because its consumer was only looked up and may be another application's; "+
-				"if the queue is yours, set its MessageRetentionPeriod at the source, and run the command again", name)
-		default:
+		case saved.Use() == definition.Unknown:
 			doubtful = append(doubtful, name)
+		case saved.OnlyLookedUp() && plan.Find(name) == nil:
+			notes.Notef("queue %q: its messages are not moved, because its consumer was only looked up and may be another application's; %s", name, remedy)
+		default:
+			errs = append(errs, fmt.Errorf("queue %q: %w, because its consumer was added in YDB, and no client has received from it; %s", name, errUnmovable, remedy))
 		}
 	}
 	_ = notes.WriteNotes(out) // The move has ended either way.
 
-	if len(doubtful) == 0 {
-		return nil
+	if len(doubtful) > 0 {
+		errs = append(errs, fmt.Errorf("the messages of %q are not moved, because the source cannot say whether those consumers are other applications'; "+
+			"give each queue that is yours any tag at the source, and run the command again; for the others, this error is expected", doubtful))
 	}
-	return fmt.Errorf("the messages of %q are not moved, because the source cannot say whether those consumers are other applications'; "+
-		"give each queue that is yours any tag at the source, and run the command again; the others need no action", doubtful)
+	return errors.Join(errs...)
+}
+
+// isOthersConsumer reports whether a listed queue is known to be a consumer that was only looked up.
+func (e *endpoint) isOthersConsumer(ctx context.Context, queueURL string) bool {
+	if e.kind != sqsgateWithShards {
+		return false
+	}
+
+	defined, err := e.reportedDefinition(ctx, &queueURL)
+	if err != nil || defined.Use != definition.LookedUp || len(defined.Attributes) > 0 {
+		return false
+	}
+	tags, err := e.ListQueueTags(ctx, &sqs.ListQueueTagsInput{QueueUrl: &queueURL})
+	return err == nil && len(tags.Tags) == 0
 }

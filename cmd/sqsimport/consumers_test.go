@@ -59,6 +59,27 @@ func TestConsumerThatWasOnlyLookedUpIsNotOpened(t *testing.T) {
 		}
 	}
 	wantSame(t, "the number of definitions at the target", len(to.describeAll()), 0)
+
+	source.set("feed@theirs", values{"VisibilityTimeout": "60"})
+	_, _, err := moveMessages(t.Context(), source, to)
+	wantError(t, err, "no client has received from it")
+	source.wantBodies("feed@theirs", "m1")
+}
+
+func TestLookedUpConsumersDoNotStopTheMoveOfTheirTopic(t *testing.T) {
+	testsize.Slow(t)
+	from, to := newServerBeside(t, "analytics"), newServerBeside(t, "early")
+	from.create("feed", nil)
+	from.sendBody("feed@analytics", "m1")
+	_, err := to.GetQueueUrl(t.Context(), &sqs.GetQueueUrlInput{QueueName: new("feed@early")})
+	testcheck.Must(t, err)
+
+	file, notes, err := moveMessages(t.Context(), from, to)
+	testcheck.Must(t, err)
+	wantNotes(t, notes, `other applications ("analytics")`, `other applications ("early")`)
+	wantSame(t, "whether the file declares the consumer", strings.Contains(file, "analytics"), false)
+	to.wantBodies("feed", "m1")
+	from.wantBodies("feed@analytics", "m1")
 }
 
 func TestClaimedConsumerMoves(t *testing.T) {

@@ -30,7 +30,9 @@ func (e *endpoint) createQueues(ctx context.Context, plan *migrate.Plan, out io.
 		if err != nil {
 			return fmt.Errorf("queue %s: %w", q.Name, err)
 		}
+		e.noteShorterRetention(ctx, q, &notes)
 	}
+
 	for _, q := range plan.Queues { // policies come last, because they name other queues
 		if err := e.setPolicies(ctx, plan, q); err != nil {
 			return fmt.Errorf("queue %s: %w", q.Name, err)
@@ -47,7 +49,6 @@ func (e *endpoint) ensureQueue(ctx context.Context, q *migrate.Queue, notes *mig
 	found, err := e.GetQueueUrl(ctx, &sqs.GetQueueUrlInput{QueueName: &q.Name})
 	if err == nil {
 		e.urls[q.Name] = found.QueueUrl
-		e.noteShorterRetention(ctx, q, notes)
 		return nil
 	}
 	if !isMissingQueue(err) {

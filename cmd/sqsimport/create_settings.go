@@ -47,21 +47,16 @@ func isRejectedSetting(err error) bool {
 	return hasCode(err, "InvalidParameterValue") && strings.Contains(err.Error(), "these settings")
 }
 
-// retentionsIn returns the names of the retention periods among attributes.
-func retentionsIn(attributes map[string]string) (names []string) {
-	for _, name := range []string{api.AttrTopicRetention, api.AttrRetention} {
-		if attributes[name] != "" {
-			names = append(names, name)
-		}
-	}
-	return names
-}
+// retentionAttributes returns the names of the two retention periods.
+func retentionAttributes() []string { return []string{api.AttrTopicRetention, api.AttrRetention} }
 
 // explainRetention adds the remedy to a rejection that a retention period may have caused.
 func explainRetention(rejection error, attributes map[string]string) error {
 	var periods []string
-	for _, name := range retentionsIn(attributes) {
-		periods = append(periods, name+" = "+attributes[name])
+	for _, name := range retentionAttributes() {
+		if attributes[name] != "" {
+			periods = append(periods, name+" = "+attributes[name])
+		}
 	}
 	if len(periods) == 0 {
 		return rejection
@@ -72,12 +67,23 @@ func explainRetention(rejection error, attributes map[string]string) error {
 		rejection, strings.Join(periods, ", "))
 }
 
-// noteShorterRetention compares the periods of a queue that the target already has with those that the source has set.
+// noteShorterRetention compares the periods of a queue at the target with those at the source. The target may have
+// had the queue before, and the period of the source's topic may be a default or have been raised in YDB.
 func (e *endpoint) noteShorterRetention(ctx context.Context, q *migrate.Queue, notes *migrate.Notes) {
-	for _, name := range retentionsIn(q.Attributes) {
-		current, _ := e.namedAttributes(ctx, e.urls[q.Name], name) // Other servers do not have both attributes.
-		if current[name] != "" && api.QueueInt(current, name) < api.QueueInt(q.Attributes, name) {
-			notes.Notef("queue %q: it exists at the target, and keeps its %s of %d instead of %s", q.Name, name, api.QueueInt(current, name), q.Attributes[name])
+	atSource := q.Attributes
+	if q.Saved != nil {
+		atSource = q.Saved.Effective
+	}
+
+	for _, name := range retentionAttributes() {
+		before := api.QueueInt(atSource, name)
+		if before == 0 {
+			continue
+		}
+
+		atTarget, _ := e.namedAttributes(ctx, e.urls[q.Name], name) // Other servers do not have both attributes.
+		if after := api.QueueInt(atTarget, name); after > 0 && after < before {
+			notes.Notef("queue %q: its %s is %d at the target, but %d at the source; raise it if you need that period", q.Name, name, after, before)
 		}
 	}
 }

@@ -21,10 +21,10 @@ func TestMoveToADatabaseThatRejectsSettings(t *testing.T) {
 	wantNotes(t, notes, `"fast": YdbPartitionWriteSpeedBytes = 4194304 is left out`)
 	wantError(t, err, "does not lower a retention period (YdbTopicRetentionSeconds = 259200); create the queue at the target")
 
-	to.create("long", values{"YdbTopicRetentionSeconds": "86400"})
+	to.create("long", values{"YdbTopicRetentionSeconds": "86400", "MessageRetentionPeriod": "60"})
 	_, notes, err = moveMessages(t.Context(), from, to)
 	testcheck.Must(t, err)
-	wantNotes(t, notes, "keeps its YdbTopicRetentionSeconds of 86400 instead of 259200")
+	wantNotes(t, notes, "YdbTopicRetentionSeconds is 86400 at the target, but 259200", "MessageRetentionPeriod is 60 at the target, but 345600")
 
 	// The queue was empty, so no comparison of topics has left an attribute.
 	plan, _ := to.save()

@@ -84,6 +84,7 @@ func run(ctx context.Context, flags *migrate.Flags, stdout, stderr io.Writer) er
 
 // runMove prints the plan, creates its queues at the target, and moves their messages.
 func runMove(ctx context.Context, flags *migrate.Flags, plan *migrate.Plan, source *endpoint, stdout, stderr io.Writer) error {
+	plan.DropLookedUpConsumers()
 	source.noteSourceConsumers(plan, consumersOfSource)
 	if len(plan.Topics) > 0 {
 		plan.Notef("--messages creates only queues at --to; to create the topics, give the output to sqsgate serve --definitions")
@@ -111,5 +112,5 @@ func runMove(ctx context.Context, flags *migrate.Flags, plan *migrate.Plan, sour
 	target.noteTargetConsumers(ctx, stderr)
 
 	err = moveAll(ctx, plan, source, target, stderr)
-	return errors.Join(err, source.reportUnopened(stderr))
+	return errors.Join(err, source.reportUnopened(plan, stderr))
 }

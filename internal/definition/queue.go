@@ -37,6 +37,6 @@ type Consumers struct {
 	// Names are those of the consumers that the caller could list if they were queues. Hidden counts the others.
 	Names  []string `json:"names,omitempty"`
 	Hidden int      `json:"hidden,omitempty"`
-	// Unknown means that the topic could not be described.
+	// Unknown means that there may be more, because a description has failed.
 	Unknown bool `json:"unknown,omitempty"`
 }

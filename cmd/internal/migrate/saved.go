@@ -45,12 +45,6 @@ func (p *Plan) AddSaved(source SavedQueue) {
 	if source.Definition.ExistingTopic {
 		p.Notef("queue %q: it reads an existing topic or changefeed; if another application owns that, restore it before you apply the file", q.Name)
 	}
-
-	// DropUnusedConsumers handles the consumers that are known to be unused.
-	mayBeUnused := source.Definition.ExistingTopic && !source.hasSettings() && strings.Contains(q.Name, "@")
-	if (mayBeUnused || source.Definition.Use == definition.LookedUp) && !source.Definition.UnusedConsumer {
-		p.Notef("queue %q: if its consumer is another application's, remove it from the file, because a declared consumer gets an availability period", q.Name)
-	}
 }
 
 // inferAttributes returns the attributes that must have been set, and notes those that may have been.

@@ -28,6 +28,9 @@ func (s *SavedQueue) Use() definition.Use {
 	return definition.Unknown
 }
 
+// OnlyLookedUp reports whether the source says that nothing but a lookup has made the consumer a queue.
+func (s *SavedQueue) OnlyLookedUp() bool { return s.Use() == definition.LookedUp && !s.hasSettings() }
+
 // hasSettings reports whether the queue is known to have been given an attribute or a tag.
 func (s *SavedQueue) hasSettings() bool {
 	if s.Definition != nil {
@@ -52,6 +55,14 @@ func (p *Plan) DropUnusedConsumers() {
 	}
 }
 
+// DropLookedUpConsumers leaves out the consumers that a move treats as other applications'. Declared at the target, they
+// would read the moved messages of their topics again.
+func (p *Plan) DropLookedUpConsumers() {
+	for _, name := range p.DropUnreferenced(func(q *Queue) bool { return q.Saved != nil && q.Saved.OnlyLookedUp() }) {
+		p.Notef("queue %q is left out: add its consumer at the target after the move", name)
+	}
+}
+
 // DropUnreferenced removes the matching queues that no redrive policy or subscription names, and returns their names.
 func (p *Plan) DropUnreferenced(match func(*Queue) bool) (dropped []string) {
 	targets := make(map[string]bool)
@@ -73,4 +84,13 @@ func (p *Plan) DropUnreferenced(match func(*Queue) bool) (dropped []string) {
 		return true
 	})
 	return dropped
+}
+
+// NoteDoubtfulConsumers notes the remaining queues whose consumers may be other applications'.
+func (p *Plan) NoteDoubtfulConsumers() {
+	for _, q := range p.Queues {
+		if q.Saved != nil && q.Saved.Use() != definition.Used {
+			p.Notef("queue %q: if its consumer is another application's, remove it from the file, because a declared consumer gets an availability period", q.Name)
+		}
+	}
 }
