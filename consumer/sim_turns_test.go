@@ -34,11 +34,13 @@ type hangingRead struct {
 	ended   <-chan struct{}
 	limited bool // it rejects a large response, as samples and canary reads do
 	path    string
+	early   bool // it was opened before the fault
 }
 
 func (s *hangingRead) Send(m *Ydb_Topic.StreamReadMessage_FromClient) error {
 	if request := m.GetInitRequest(); request != nil {
 		s.path = request.GetTopicsReadSettings()[0].GetPath()
+		s.early = s.w.hung.Load() == nil
 	}
 	return s.TopicService_StreamReadClient.Send(m)
 }
@@ -51,6 +53,9 @@ func (s *hangingRead) Recv() (*Ydb_Topic.StreamReadMessage_FromServer, error) {
 	}
 	if s.limited {
 		return nil, status.Error(codes.ResourceExhausted, "the response is too large")
+	}
+	if s.early { // Only a session that opens with unread messages takes a turn.
+		return nil, status.Error(codes.Unavailable, "the session has failed")
 	}
 
 	select {
@@ -67,19 +72,11 @@ func (f *faults) hangLargeReads(ctx context.Context) {
 	w.h.note("large reads hang")
 	w.h.silenceReads()
 	hung := &hungReads{topics: []string{w.queues[0].topic, w.queues[1].topic}, over: make(chan struct{})}
-	for _, g := range w.gateways {
-		g.wire.hung.Store(hung)
-	}
 
-	// Only a session that opens with unread messages takes a turn.
-	sleep(ctx, time.Second)
 	var competitors sync.WaitGroup
 	for _, g := range w.gateways {
+		g.wire.hung.Store(hung)
 		competitors.Go(func() { g.competeForTurns(ctx) })
-	}
-	sleep(ctx, time.Second)
-	for _, path := range hung.topics {
-		w.kill(path)
 	}
 	competitors.Wait()
 
