@@ -19,9 +19,17 @@ const (
 
 // AverageBytes estimates the size of a message from the described size of its partition. It returns 0 if that is unknown.
 func (b ReadBound) AverageBytes(describedBytes, messages int64) int64 {
-	if describedBytes <= 0 || messages <= 0 {
+	if messages <= 0 {
 		return 0
 	}
+
+	if describedBytes <= 0 {
+		if most := 2 * blobBytes / messages; most < minMessageWeight {
+			return max(1, most) // So many messages fit into two blobs only if they are tiny, whatever a sample says.
+		}
+		return 0
+	}
+
 	if b.Cluster {
 		describedBytes += min(describedBytes, blobBytes) // A cluster omits the first of at least two blobs.
 	}

@@ -101,6 +101,7 @@ func TestAverageBytes(t *testing.T) {
 		described, messages, want int64
 	}{
 		"unknown":                  {true, 0, 13, 0},
+		"too many to be large":     {true, 0, 1 << 18, 64},
 		"empty":                    {true, 1024, 0, 0},
 		"without the first blob":   {true, 9 << 20, 17, 1 << 20},
 		"too small to omit a blob": {true, 1024, 16, 128},
