@@ -109,7 +109,9 @@ In two cases, a start logs a warning, applies the rest of the declaration, and s
 * **A shorter ´MessageRetentionPeriod´ could expire a backlog.** The stored period stays if the oldest message is older than a tenth of the declared period,
   or if its age cannot be found within 15 s. The next start tries again. To shorten the period anyway, call SetQueueAttributes, or SetSubscriptionAttributes for a subscription.
 
-A shorter ´YdbTopicRetentionSeconds´ is applied whatever the topic holds.
+The period of a dead-letter queue also stays if a standard queue that leads to it has such a message, because dead letters keep their age. Shorter periods are applied after all other declarations.
+
+A shorter ´YdbTopicRetentionSeconds´ is applied whatever the topic holds. So is [the first period of a queue that was only found](retention.md#the-first-period-of-a-found-queue).
 
 ## Declared topics
 
