@@ -10,8 +10,10 @@ import (
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
+	"sqsgate/codec"
 	"sqsgate/gateway/admin"
 	"sqsgate/gateway/internal/console"
+	"sqsgate/internal/testsize"
 )
 
 const (
@@ -47,7 +49,8 @@ func TestWarningsNameWhoElseGetsTheCopies(t *testing.T) {
 		s.wantRedriveWarnings("", warnsOfReader, warnsOfYounger)
 		s.wantRedriveWarnings("to=orders@billing", warnsOfReader, warnsOfYounger)
 		s.wantRedriveWarnings(recent, warnsOfReader)
-		s.wantRedriveWarnings(recent+",deleted:1&to=orders@billing", "and the queue orders.")
+		s.wantRedriveWarnings(recent+",deleted:1&to=orders@billing", warnsOfReader,
+			"not a dead letter of orders@billing also reaches the SNS topic events, the queue orders@v2 and the queue orders.")
 		s.wantRedriveWarnings("to=orders", "consumer analytics, the queue orders@billing, the SNS topic events and the queue orders@v2.")
 		s.wantRedriveWarnings("to=retry")
 		for _, query := range []string{"to=missing", "to=dead", "to=", "origins=orders", "origins=orders:-1", "all=true"} {
@@ -64,6 +67,21 @@ func TestWarningsNameWhoElseGetsTheCopies(t *testing.T) {
 		if lines := s.taskLog.having("move task can reach other consumers", warnsOfReader, warnsOfYounger); len(lines) != 2 {
 			t.Errorf("the task and the replay have logged %q", lines)
 		}
+	})
+}
+
+func TestWarningsOfAQueueThatIsTooLargeToRead(t *testing.T) {
+	testsize.Slow(t)
+	t.Parallel()
+	withNeighbors(t, parts{}, "", func(t *testing.T, s *neighbors) {
+		s.create("jobs", object{"RedrivePolicy": redrivePolicy(s.dead, 1)})
+		provenance := codec.Provenance{SourceARN: queuePrefix + s.billing, SentMillis: time.Now().UnixMilli()}
+		letter := codec.Moved(codec.Record{Codec: codec.Raw, Data: []byte("m")}, provenance)
+		s.write("/local/dead", 0, "mover", slices.Repeat([]codec.Record{letter}, admin.MaxMessageLimit+1)...)
+		elapse(t, time.Second)
+
+		s.wantRedriveWarnings("")
+		s.wantRedriveWarnings("to=orders@billing", "Any message that is not a dead letter of orders@billing also reaches the queue orders.")
 	})
 }
 

@@ -228,7 +228,7 @@ func (c *editCommand) ask(ctx context.Context, p *process, preview *admin.Previe
 	return confirm(p, question+"?")
 }
 
-// redriveWarnings says who else would get the selection. A failure is a warning too, because earlier releases lack the route.
+// redriveWarnings says who else would get the selection. A failure is only a warning too.
 func (c *editCommand) redriveWarnings(ctx context.Context, preview *admin.Preview, to string) []string {
 	values := url.Values{"origins": {preview.Origins.String()}}
 	if to != "" {
@@ -236,6 +236,9 @@ func (c *editCommand) redriveWarnings(ctx context.Context, preview *admin.Previe
 	}
 
 	response, err := request[admin.RedriveWarnings](ctx, &c.selection, http.MethodGet, "redrive-warnings", values)
+	if err != nil && strings.Contains(err.Error(), "this path takes no parameters") { // It has taken the path for a queue's name.
+		return []string{"The gateway runs an earlier release, so any other consumer of the destination's topic can get the messages too."}
+	}
 	if err != nil {
 		return []string{"The other consumers of the destination are not known: " + err.Error()}
 	}

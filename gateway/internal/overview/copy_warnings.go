@@ -38,14 +38,19 @@ func (o *Overview) CopyWarnings(ctx context.Context, name string, c operator.Cop
 		}
 	}
 
-	destinations := o.destinationsOf(o.originsOf(ctx, q, c), c.To)
-	names := slices.Sorted(maps.Keys(destinations))
+	origins := o.originsOf(ctx, q, c)
+	names := slices.Sorted(maps.Keys(origins))
+	if c.To != "" && len(origins) > 0 {
+		names = []string{c.To}
+	}
+	mixed := c.To != "" && len(origins) > 1
+
 	found := make([][]string, min(len(names), operator.MaxOrigins))
 	var describing sync.WaitGroup
 	for i := range found {
 		to, exists := o.broker.Catalog.Look(names[i])
 		if exists && check(q, to.Name) == nil { // Otherwise its messages stay where they are.
-			describing.Go(func() { found[i] = o.warnOfOthers(ctx, &to, destinations[names[i]]) })
+			describing.Go(func() { found[i] = o.warnOfOthers(ctx, &to, origins[to.Name], mixed) })
 		}
 	}
 	describing.Wait()
@@ -63,20 +68,6 @@ func TaskWarnings(ctx context.Context, o *Overview, t *catalog.Task) []string {
 	query, _ := admin.ParseMessageQuery(values, time.Time{})
 	warnings, _ := o.CopyWarnings(ctx, t.Source, operator.Copies{To: t.Destination, Replay: t.Replay != "", Since: query.Since})
 	return warnings
-}
-
-// destinationsOf maps the queues that get copies to the earliest send time of the originals. The time is 0 if some of them
-// come from elsewhere.
-func (o *Overview) destinationsOf(origins operator.Origins, destination string) map[string]int64 {
-	if destination == "" || len(origins) == 0 {
-		return origins
-	}
-
-	to, _ := o.broker.Catalog.Look(destination) // The name may spell out the default consumer.
-	if len(origins) > 1 {
-		return map[string]int64{to.Name: 0}
-	}
-	return map[string]int64{to.Name: origins[to.Name]}
 }
 
 // originsOf returns where the messages come from. Its times can be too early.
@@ -132,14 +123,18 @@ func (o *Overview) addFirstPage(ctx context.Context, q *broker.Queue, origins op
 	return len(page.Cursor) == 0
 }
 
-// earliestDeadLetter returns the earliest send time that the retention periods allow for a dead letter of a source.
+// earliestDeadLetter returns the earliest send time that the retention periods and the age of its topic allow for a dead
+// letter of a source. Those of an earlier topic are at the head of the queue, where addFirstPage finds them.
 func (o *Overview) earliestDeadLetter(q *broker.Queue, source string) int64 {
+	from, _ := o.broker.Catalog.Look(source)
 	earliest := o.opts.Now().UnixMilli() - lifetimeOf(q)
 	if q.FIFO { // The period begins again with the move.
-		from, _ := o.broker.Catalog.Look(source)
 		earliest -= 1000 * api.QueueInt(from.Attributes, api.AttrRetention)
 	}
-	return earliest
+
+	var topicCreated int64
+	_, _ = fmt.Sscanf(from.TopicCreated, "%d/", &topicCreated) // A ydb.TopicID is empty, or begins with that time.
+	return max(earliest, topicCreated)
 }
 
 // sharesTopic reports whether the catalog has another queue or an SNS topic on the topic of a queue.

@@ -23,8 +23,9 @@ const (
 )
 
 // warnOfOthers names the other consumers that get the copies for a queue. sent is when the oldest original was sent to that
-// queue, in milliseconds since 1970, or 0 if some originals come from elsewhere.
-func (o *Overview) warnOfOthers(ctx context.Context, to *catalog.Queue, sent int64) []string {
+// queue, in milliseconds since 1970, or 0 if the originals were never there. mixed means that messages of other queues
+// may be moved along with them.
+func (o *Overview) warnOfOthers(ctx context.Context, to *catalog.Queue, sent int64, mixed bool) []string {
 	consumers, err := o.readersOf(ctx, to)
 	if err != nil {
 		return []string{fmt.Sprintf("The copies for %s may reach other consumers too. Its topic could not be described: %v.", to.Name, err)}
@@ -32,22 +33,28 @@ func (o *Overview) warnOfOthers(ctx context.Context, to *catalog.Queue, sent int
 
 	recipient := codec.Recipient{Consumer: to.Consumer, SentMillis: sent}
 	reachesAll := sent == 0 || o.broker.CopiesToAllQueues
-	var always, younger []string
+	var always, younger, skipping []string
 	for _, c := range consumers {
 		switch {
 		case c.Name == to.Consumer:
+			continue
 		case c.Entry == nil || reachesAll:
 			always = append(always, consumerPhrase(&c))
+			continue
 		case !recipient.MaySkip(c.Name, c.Entry.Created):
 			created := time.Unix(c.Entry.Created, 0).UTC().Format(time.RFC3339)
 			younger = append(younger, fmt.Sprintf("%s (created %s)", consumerPhrase(&c), created))
 		}
+		skipping = append(skipping, consumerPhrase(&c))
 	}
 
 	var warnings []string
 	if len(always) > 0 {
 		warnings = append(warnings, fmt.Sprintf("The copies for %s also reach %s. "+
 			"To avoid that, send them to a retry queue that has its own topic.", to.Name, enumerate(always)))
+	}
+	if mixed && len(skipping) > 0 {
+		warnings = append(warnings, fmt.Sprintf("Any message that is not a dead letter of %s also reaches %s.", to.Name, enumerate(skipping)))
 	}
 	if len(younger) > 0 {
 		warnings = append(warnings, fmt.Sprintf("A copy for %s also reaches any consumer that is younger than its original. "+
