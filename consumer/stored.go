@@ -16,8 +16,8 @@ import (
 // queue may be open on another gateway.
 
 const (
-	// headMessages and headBytes bound what is read of one partition. Delayed messages and the copies for other
-	// queues are bounded by headDelayedBytes instead, because only reading them shows that they are not visible.
+	// headMessages and headBytes bound what is read of one partition. Delayed messages are
+	// bounded by headDelayedBytes instead, because only reading them shows that they are delayed.
 	headMessages     = 2000
 	headBytes        = 1 << 20
 	headDelayedBytes = 16 << 20
@@ -142,8 +142,7 @@ func (p *storedPartition) loadOne(m *ydb.Message) {
 		msg, _ := p.headers.message(p.queue.rules, p.id, m)
 		p.machine.Step(now, lease.Input{Kind: lease.Load, Offset: m.Offset, Message: msg})
 		if msg.ForOtherQueue {
-			p.lastCopy = m.WriteTime
-			p.delayedBytes += storedSize(m)
+			p.noteCopy(m)
 			return
 		}
 	}
@@ -152,5 +151,16 @@ func (p *storedPartition) loadOne(m *ydb.Message) {
 		p.delayedBytes += len(m.Data)
 	} else {
 		p.bytes += len(m.Data)
+	}
+}
+
+// noteCopy accounts for a copy for another queue. Like a delayed message, it counts as visible unless it is read. But its
+// own queue needs the read quota, if there is one.
+func (p *storedPartition) noteCopy(m *ydb.Message) {
+	p.lastCopy = m.WriteTime
+	if p.queue.rules.opts.ReadQuota {
+		p.bytes += storedSize(m)
+	} else {
+		p.delayedBytes += storedSize(m)
 	}
 }

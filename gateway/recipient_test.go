@@ -219,20 +219,31 @@ func TestClosedQueueNeitherCountsNorListsCopies(t *testing.T) {
 func TestClosedQueueReadsOnlySomeOfManyCopies(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()
-	const count = 40
-	p := parts{consumer: func(o *consumer.Options) { o.IdleAfter = time.Minute }}
+	t.Run("without a read quota", func(t *testing.T) { countManyCopies(t, false, 16<<20) })
+	t.Run("with a read quota", func(t *testing.T) { countManyCopies(t, true, 1<<20) })
+}
+
+// countManyCopies checks that the count of a closed queue stops reading copies after the given bytes.
+func countManyCopies(t *testing.T, readQuota bool, bytes int) {
+	const size, unread = 512 << 10, 2
+	count := bytes/size + unread
+	p := parts{consumer: func(o *consumer.Options) {
+		o.IdleAfter = time.Minute
+		o.ReadQuota = readQuota
+	}}
+
 	withNeighbors(t, p, "", func(t *testing.T, s *neighbors) {
-		s.write(ordersTopic, 0, "program", numbered(0, count, 512<<10)...)
+		s.write(ordersTopic, 0, "program", numbered(0, count, size)...)
 		s.drain(s.orders)
 		s.drain(s.billing)
 		elapse(t, 3*time.Minute)
-		s.replay(s.billing, "all=true", count)
+		s.replay(s.billing, "all=true", int64(count))
 
 		// New settings void the summary that the queue has left.
 		_, err := s.catalog.SetAttributes(t.Context(), s.orders, settings{"DelaySeconds": "1"})
 		testcheck.Must(t, err)
-		if got := s.depthOf(s.orders); got.Visible != 8 || got.Oldest.IsZero() {
-			t.Errorf("the depth is %+v, want the 8 copies beyond 16 MiB", got)
+		if got := s.depthOf(s.orders); got.Visible != unread || got.Oldest.IsZero() {
+			t.Errorf("the depth is %+v, want %d unread copies and an age", got, unread)
 		}
 
 		s.wantBodies(s.orders)
