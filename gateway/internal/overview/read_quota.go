@@ -13,6 +13,8 @@ const (
 	// readQuotaFactor is the read quota of a partition as a multiple of its write speed. Queues and SNS topics read
 	// without a consumer, and all such reads share one quota.
 	readQuotaFactor = 2
+	// plannedPercent is the share of the read quota at which a partition should split.
+	plannedPercent = 80
 	// lagSeconds is how long the oldest message must have been due for a queue to lag.
 	lagSeconds = 10
 )
@@ -27,7 +29,7 @@ func (o *Overview) readQuotaWarning(q *catalog.Queue, seen *consumer.Overview, a
 	readers := o.readersAmong(consumers)
 	reading := slices.ContainsFunc(readers, func(r *catalog.Queue) bool { return r.Name == q.Name })
 	busiest := busiestPartition(seen.Partitions)
-	if !reading || busiest == nil {
+	if !reading || len(readers) < 2 || busiest == nil {
 		return ""
 	}
 
@@ -37,10 +39,12 @@ func (o *Overview) readQuotaWarning(q *catalog.Queue, seen *consumer.Overview, a
 		return ""
 	}
 
+	splitPercent := max(1, readQuotaFactor*plannedPercent/len(readers))
 	warning := fmt.Sprintf("the queue lags, and the topic's read quota may be the cause. "+
 		"Partition %d gets %d bytes/s, so the %d queues or SNS topics in use must read %d bytes/s, but a cluster may allow them only %d together. "+
-		"Fan out with SNS, whose subscriptions share their reads, or add partitions by raising %s",
-		busiest.ID, written, len(readers), needed, readQuotaFactor*busiest.WriteLimit, api.AttrMinActivePartitions)
+		"Fan out with SNS, whose subscriptions share their reads, or add partitions by raising %s. "+
+		"Before 26.3, YDB only stores that minimum if the topic has autopartitioning, so lower its up_utilization_percent to %d in YDB instead",
+		busiest.ID, written, len(readers), needed, readQuotaFactor*busiest.WriteLimit, api.AttrMinActivePartitions, splitPercent)
 	if slices.ContainsFunc(consumers, func(c topicConsumer) bool { return c.Entry != nil && c.Entry.FIFO }) {
 		warning += ". If the topic has no autopartitioning, drain its FIFO queues first, because their groups move to other partitions " +
 			"and lose their order. Resume the senders ten seconds after the change"
