@@ -130,7 +130,7 @@ func (a *assignment) knownEnds() ([]*owner, map[int64]*PartitionOverview) {
 	ends := make(map[int64]*PartitionOverview, len(a.owners))
 	for id, p := range a.partitions {
 		switch o := a.owners[id]; {
-		case o != nil && o.status().reading():
+		case o != nil && o.status().seesNewMessages():
 			owners = append(owners, o)
 			ends[id] = &PartitionOverview{End: max(p.End, o.status().written)}
 		case p.Finished():

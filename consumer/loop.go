@@ -287,7 +287,7 @@ func (pl *partitionLoop) publish() {
 	cursor := pl.machine.Cursor()
 	counts := pl.machine.Counts()
 	s := &pl.owner.draft
-	s.running = s.serving
+	s.published = s.serving
 	s.cursor = cursor
 	s.awaitsBodies = pl.machine.AwaitsBodies()
 	s.hasReady = s.awaitsBodies || pl.machine.Ready()

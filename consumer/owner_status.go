@@ -27,6 +27,7 @@ type status struct {
 
 // servingStatus is the part of a status that the owner's goroutine decides.
 type servingStatus struct {
+	// serving means that the owner has recovered the partition and accepts calls.
 	serving bool
 	failure error // why the last loop has failed; nil once the next one serves
 	readErr error // why the readahead could not open its last session, or the server has hidden messages from it
@@ -46,8 +47,8 @@ type servingStatus struct {
 
 // activity is the part of a status that ends with the loop.
 type activity struct {
-	// running: the loop has published the other fields since it began to serve.
-	running bool
+	// published: the loop has filled in the other fields since it began to serve.
+	published bool
 	// hasReady: a receive would find a message now, or would cause bodies to be read.
 	hasReady bool
 	// awaitsBodies: there are messages that a receive could deliver if their bodies were cached.
@@ -82,8 +83,8 @@ func (s status) expectsAncestors() bool {
 // opening reports whether the partition is neither served nor known to have failed.
 func (s status) opening() bool { return !s.serving && s.failure == nil }
 
-// reading reports whether the partition is served and can see new messages.
-func (s status) reading() bool { return s.serving && s.readErr == nil }
+// seesNewMessages reports whether the partition is served and can see new messages.
+func (s status) seesNewMessages() bool { return s.serving && s.readErr == nil }
 
 // corrupt reports whether the partition is not served because its journal is corrupt.
 func (s status) corrupt() bool { return errors.Is(s.failure, journal.ErrDamaged) }

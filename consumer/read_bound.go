@@ -40,7 +40,7 @@ func (o *owner) awaitsTurn() bool {
 	s := o.status()
 	needsRead := s.awaitsBodies || (s.wantsMore && s.behind())
 	client := o.env.client
-	return needsRead && s.canRead() && client.readBound.Budget.IsDelayed(client.Topic, o.partition)
+	return needsRead && s.readsSucceed() && client.readBound.Budget.IsDelayed(client.Topic, o.partition)
 }
 
 // turnError returns errAwaitsTurn if messages that are probably deliverable wait for a turn.

@@ -29,7 +29,7 @@ type slowRead struct {
 // trackReads notes when the partition has become unreadable, and forgets a slow read that has ended.
 func (s *status) trackReads() {
 	switch {
-	case s.canRead():
+	case s.readsSucceed():
 		s.unreadableSince = time.Time{}
 	case s.unreadableSince.IsZero():
 		s.unreadableSince = time.Now()
@@ -42,7 +42,7 @@ func (s *status) trackReads() {
 	}
 
 	needsRead := s.behind() || s.awaitsBodies
-	if !needsRead || !s.canRead() {
+	if !needsRead || !s.readsSucceed() {
 		s.slow = slowRead{}
 	}
 }
@@ -59,12 +59,12 @@ func (s *status) noteSlowRead(round deliveryRound, began time.Time) {
 // sessionsFail reports whether read sessions open, but keep ending before they return the messages that exist.
 func (s status) sessionsFail() bool { return s.emptySessions > maxEmptySessions && s.behind() }
 
-// canRead reports whether the partition's loop runs, and its reads do not fail.
-func (s status) canRead() bool { return s.running && s.reading() && !s.sessionsFail() }
+// readsSucceed reports whether the partition's loop runs, and its reads do not fail.
+func (s status) readsSucceed() bool { return s.published && s.seesNewMessages() && !s.sessionsFail() }
 
 // reopensWithMessages reports whether the partition may have messages, but no loop that could tell.
 func (s status) reopensWithMessages() bool {
-	return !s.running && !s.corrupt() && max(s.committed, s.durable) < max(s.written, s.cursor)
+	return !s.published && !s.corrupt() && max(s.committed, s.durable) < max(s.written, s.cursor)
 }
 
 // faultLasts reports whether short polls have stopped waiting for the partition's reads.
@@ -81,7 +81,7 @@ func (q *Queue) restartFaultWaits() {
 	owners := q.assignment.withUnserved()
 	anyReadable := slices.ContainsFunc(owners, func(o *owner) bool {
 		s := o.status()
-		return s.canRead() && !s.ended
+		return s.readsSucceed() && !s.ended
 	})
 	if anyReadable {
 		return

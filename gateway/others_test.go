@@ -1,131 +1,25 @@
 package gateway_test
 
 import (
-	"context"
-	"encoding/json"
 	"fmt"
 	"net/http"
-	"net/http/httptest"
 	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
-	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
-	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Operations"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
-	"google.golang.org/protobuf/encoding/protowire"
-	"google.golang.org/protobuf/types/known/anypb"
 	"google.golang.org/protobuf/types/known/durationpb"
 	"google.golang.org/protobuf/types/known/emptypb"
 
 	"sqsgate/codec"
-	"sqsgate/consumer/journal"
 	"sqsgate/gateway/catalog"
 	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testsize"
-	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
 )
-
-const defaultConsumer = "ydb-sqs-consumer"
-
-// direct is an HTTP transport without a network, for virtual time.
-type direct struct{ handler http.Handler }
-
-func (d direct) RoundTrip(r *http.Request) (*http.Response, error) {
-	w := httptest.NewRecorder()
-	d.handler.ServeHTTP(w, r)
-	return w.Result(), nil
-}
-
-// inBubble runs a test against a stack in virtual time.
-func inBubble(t *testing.T, p parts, test func(t *testing.T, s *stack)) {
-	t.Helper()
-	synctest.Test(t, func(t *testing.T) {
-		s := p.assemble(t)
-		s.url, s.client = "http://127.0.0.1:9324", &http.Client{Transport: direct{s.handler}}
-		test(t, s)
-	})
-}
-
-func elapse(t *testing.T, d time.Duration) {
-	t.Helper()
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	<-timer.C
-	synctest.Wait()
-}
-
-func (s *stack) makeTopic(path string, partitions int64, consumers ...string) {
-	s.t.Helper()
-	req := &Ydb_Topic.CreateTopicRequest{Path: path, PartitioningSettings: &Ydb_Topic.PartitioningSettings{MinActivePartitions: partitions}}
-	for _, name := range consumers {
-		req.Consumers = append(req.Consumers, &Ydb_Topic.Consumer{Name: name})
-	}
-	resp, err := s.conn.Topics().CreateTopic(s.t.Context(), req)
-	testcheck.Must(s.t, ydb.Operation(resp.GetOperation(), err, nil))
-}
-
-func (s *stack) dropTopic(path string) {
-	s.t.Helper()
-	resp, err := s.conn.Topics().DropTopic(s.t.Context(), &Ydb_Topic.DropTopicRequest{Path: path})
-	testcheck.Must(s.t, ydb.Operation(resp.GetOperation(), err, nil))
-}
-
-func (s *stack) alter(req *Ydb_Topic.AlterTopicRequest) {
-	s.t.Helper()
-	resp, err := s.conn.Topics().AlterTopic(s.t.Context(), req)
-	testcheck.Must(s.t, ydb.Operation(resp.GetOperation(), err, nil))
-}
-
-// describe returns nil if the topic does not exist.
-func (s *stack) describe(path string) *Ydb_Topic.DescribeTopicResult {
-	s.t.Helper()
-	var result Ydb_Topic.DescribeTopicResult
-	resp, err := s.conn.Topics().DescribeTopic(context.WithoutCancel(s.t.Context()), &Ydb_Topic.DescribeTopicRequest{Path: path})
-	err = ydb.Operation(resp.GetOperation(), err, &result)
-	if ydb.Is(err, Ydb.StatusIds_SCHEME_ERROR) {
-		return nil
-	}
-	testcheck.Must(s.t, err)
-	return &result
-}
-
-func (s *stack) queueNames() []string {
-	s.t.Helper()
-	var list []string
-	urls, _ := s.call("ListQueues", object{})["QueueUrls"].([]any)
-	for _, u := range urls {
-		_, name, _ := strings.Cut(text(u), "/000000000000/")
-		list = append(list, name)
-	}
-	return list
-}
-
-// drain receives and deletes until nothing comes for a second, and returns the bodies.
-func (s *stack) drain(queueURL string) []string {
-	s.t.Helper()
-	var got []string
-	for {
-		messages, _ := s.again("ReceiveMessage", object{
-			"QueueUrl": queueURL, "MaxNumberOfMessages": 10, "WaitTimeSeconds": 1,
-		})["Messages"].([]any)
-		if len(messages) == 0 {
-			return got
-		}
-		for i := range messages {
-			m, _ := messages[i].(object)
-			got = append(got, text(m["Body"]))
-			s.call("DeleteMessage", object{"QueueUrl": queueURL, "ReceiptHandle": m["ReceiptHandle"]})
-		}
-	}
-}
-
-func (s *stack) url4(name string) string { return s.url + "/000000000000/" + name }
 
 func TestConsumerIsSupplied(t *testing.T) {
 	for _, on := range []bool{false, true} {
@@ -171,40 +65,6 @@ func TestConsumerIsSupplied(t *testing.T) {
 			}
 		})
 	}
-}
-
-// showShared makes the server report the default consumer of a topic as a shared consumer.
-func (s *stack) showShared(topic string) {
-	s.control.Intercept(func(p topicd.Passing) topicd.Fault {
-		resp, ok := p.Message.(*Ydb_Topic.DescribeTopicResponse)
-		if !ok || p.Direction != topicd.FromServer {
-			return topicd.Fault{}
-		}
-		var result Ydb_Topic.DescribeTopicResult
-		if resp.GetOperation().GetResult().UnmarshalTo(&result) != nil || result.GetSelf().GetName() != topic {
-			return topicd.Fault{}
-		}
-		for _, c := range result.GetConsumers() {
-			kind := protowire.Number(9) // streaming
-			if c.GetName() == defaultConsumer {
-				kind = 10
-			}
-			c.ProtoReflect().SetUnknown(protowire.AppendBytes(protowire.AppendTag(nil, kind, protowire.BytesType), nil))
-		}
-		packed, err := anypb.New(&result)
-		testcheck.Must(s.t, err)
-		return topicd.Fault{Answer: &Ydb_Topic.DescribeTopicResponse{
-			Operation: &Ydb_Operations.Operation{Ready: true, Status: Ydb.StatusIds_SUCCESS, Result: packed},
-		}}
-	})
-}
-
-// journalOf is the path of a queue's journal.
-func (s *stack) journalOf(name string) string {
-	s.t.Helper()
-	q, err := s.catalog.Get(s.t.Context(), name)
-	testcheck.Must(s.t, err)
-	return journal.FlatPath("/local/sqsgate", strings.TrimPrefix(q.Topic, "/local"), q.Consumer, q.Incarnation)
 }
 
 // If another application replaces a queue's consumer with a shared one, the queue and its state
@@ -391,25 +251,6 @@ func TestTopicRecreated(t *testing.T) {
 	}
 }
 
-// again retries a call while the queue is unavailable, as SDKs do.
-func (s *stack) again(action string, params object) (out object) {
-	s.t.Helper()
-	for range 20 {
-		got, err := s.send(s.t.Context(), s.request(action, params))
-		testcheck.Must(s.t, err)
-		switch {
-		case got.status == http.StatusOK:
-			testcheck.Must(s.t, json.Unmarshal(got.body, &out))
-			return out
-		case got.status != http.StatusServiceUnavailable:
-			s.t.Fatalf("%s: %d %s", action, got.status, got.body)
-		}
-		<-time.After(100 * time.Millisecond)
-	}
-	s.t.Fatal("the queue does not come back")
-	return nil
-}
-
 // A queue without its consumer does not exist until the consumer is added again.
 func TestRemovedConsumer(t *testing.T) {
 	for _, supplied := range []bool{false, true} {
@@ -514,15 +355,6 @@ func TestSendsBesideADeletedQueue(t *testing.T) {
 	}
 	stop.Store(true)
 	sends.Wait()
-}
-
-// limitCodecs restricts the topic of a queue to these codecs.
-func (s *stack) limitCodecs(topic string, codecs ...int32) {
-	s.t.Helper()
-	resp, err := s.conn.Topics().AlterTopic(s.t.Context(), &Ydb_Topic.AlterTopicRequest{
-		Path: topic, SetSupportedCodecs: &Ydb_Topic.SupportedCodecs{Codecs: codecs},
-	})
-	testcheck.Must(s.t, ydb.Operation(resp.GetOperation(), err, nil))
 }
 
 // If a topic accepts only some codecs, a message in another codec is rejected with a sender

@@ -46,7 +46,7 @@ func (a *assembly) add(l logged) (snapshot *record, rest []logged) {
 	whole.Part++
 	whole.Queues = append(whole.Queues, r.Queues...)
 	whole.Deleting = append(whole.Deleting, r.Deleting...)
-	whole.Forgotten = append(whole.Forgotten, r.Forgotten...)
+	whole.Orphaned = append(whole.Orphaned, r.Orphaned...)
 	whole.Tasks = append(whole.Tasks, r.Tasks...)
 	if whole.Part < r.Parts {
 		return nil, nil

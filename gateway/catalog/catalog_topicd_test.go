@@ -456,7 +456,7 @@ func TestTopicsOfOthers(t *testing.T) {
 		return err == nil && again.Incarnation != late.Incarnation
 	})
 	s.dropTopic("/local/early")
-	testcheck.Eventually(s.t, 10*time.Second, "a dropped topic is forgotten", func() bool { return !slices.Contains(names(c), "early") })
+	testcheck.Eventually(s.t, 10*time.Second, "a dropped topic is orphaned", func() bool { return !slices.Contains(names(c), "early") })
 }
 
 // Check reports a missing topic immediately, but forgets the queue only after several checks.
@@ -477,7 +477,7 @@ func TestCheck(t *testing.T) {
 	if len(names(c)) != 1 {
 		t.Error("one look was enough to forget the queue")
 	}
-	testcheck.Eventually(s.t, 10*time.Second, "the queue is forgotten", func() bool {
+	testcheck.Eventually(s.t, 10*time.Second, "the queue is orphaned", func() bool {
 		if _, err := c.Check(s.ctx(), "q"); !errors.Is(err, catalog.ErrNotFound) {
 			t.Errorf("a queue whose topic is gone: %v", err)
 		}

@@ -165,8 +165,8 @@ func (c *Catalog) tryCreate(ctx context.Context, want *wantedQueue, noTopic bool
 		}
 	}
 
-	if earlier, ok := c.recallable(want.Name, topic); ok {
-		if err := c.decideRecall(ctx, want, &earlier); err != nil {
+	if earlier, ok := c.restorable(want.Name, topic); ok {
+		if err := c.decideRestore(ctx, want, &earlier); err != nil {
 			return entry{}, false, err
 		}
 		return entry{}, false, errTryAgain
@@ -221,12 +221,12 @@ func (c *Catalog) existingEntry(ctx context.Context, name string) (e entry, foun
 	return e, true, err
 }
 
-// decideRecall handles an earlier queue of the wanted name that was forgotten, and whose topic and journal remain.
-// If it matches the request, it gets its consumer back, and the next attempt recalls it with its state. Otherwise
-// its recall is ruled out, and the next attempt creates a new queue.
-func (c *Catalog) decideRecall(ctx context.Context, want *wantedQueue, earlier *forgotten) error {
+// decideRestore handles an earlier queue of the wanted name that was orphaned, and whose topic and journal remain.
+// If it matches the request, it gets its consumer back, and the next attempt restores it with its state. Otherwise
+// its restore is ruled out, and the next attempt creates a new queue.
+func (c *Catalog) decideRestore(ctx context.Context, want *wantedQueue, earlier *orphaned) error {
 	if earlier.FIFO != want.FIFO || api.Differs(want.Attributes, earlier.Attributes) != "" {
-		return c.endRecall(ctx, earlier)
+		return c.ruleOutRestore(ctx, earlier)
 	}
 	return c.restoreConsumer(ctx, &earlier.entry)
 }
@@ -281,7 +281,7 @@ func (c *Catalog) claimName(ctx context.Context, want *wantedQueue, r record, jo
 // overtake a gateway that created the topic: a topic is created after its create record, so that
 // record precedes this one in the log.
 //
-// The queue has default attributes, unless it was forgotten with this topic and is now recalled.
+// The queue has default attributes, unless it was orphaned with this topic and is now restored.
 func (c *Catalog) adopt(ctx context.Context, name, topic, consumer string) (entry, error) {
 	if _, ok := c.deleting(name); ok {
 		return entry{}, ErrNotFound
@@ -324,7 +324,7 @@ func (c *Catalog) adopt(ctx context.Context, name, topic, consumer string) (entr
 		Op: opCreate, Name: name, Incarnation: newIncarnation(), Time: now, FIFO: fifo(topic),
 		Bound: true, OwnJournal: true, FlatJournal: true, TopicCreated: ydb.TopicID(described.GetSelf()), Changefeed: changefeed,
 	}
-	c.recall(ctx, &r, described)
+	c.restoreOrphaned(ctx, &r, described)
 	o, err := c.write(ctx, r)
 	unreserve()
 	if err != nil {
@@ -357,7 +357,7 @@ func (c *Catalog) adopt(ctx context.Context, name, topic, consumer string) (entr
 	return entry{}, ErrNotFound
 }
 
-// retainAdopted makes the topic of an adopted or recalled queue keep its messages, as far as the topic may
+// retainAdopted makes the topic of an adopted or restored queue keep its messages, as far as the topic may
 // be changed for it. A consumer that another program has added has no availability period, which is how
 // long YDB keeps the consumer's uncommitted messages regardless of the topic's retention period.
 func (c *Catalog) retainAdopted(ctx context.Context, e *entry) {

@@ -83,23 +83,23 @@ func (s *state) deploy(r *record) (outcome, []change) {
 	}
 	// Every queue keeps its topic, consumer and incarnation, and so its journal.
 	renamed := record{Deployment: r.Deployment, Protocol: s.level}
-	add := func(list *[]storedQueue, f forgotten) {
+	add := func(list *[]storedQueue, f orphaned) {
 		if name, ok := to.nameOf(&f.Queue); ok {
 			q := stored(f.entry)
 			q.Name = name
 			q.Since = f.since
-			q.Recall = f.recall
+			q.Restore = f.restore
 			*list = append(*list, q)
 		}
 	}
 	for _, name := range slices.Concat(s.sorted, s.sns) {
-		add(&renamed.Queues, forgotten{entry: s.queues[name]})
+		add(&renamed.Queues, orphaned{entry: s.queues[name]})
 	}
 	for _, e := range s.deleting {
-		add(&renamed.Deleting, forgotten{entry: e})
+		add(&renamed.Deleting, orphaned{entry: e})
 	}
-	for _, f := range s.forgotten {
-		add(&renamed.Forgotten, f)
+	for _, f := range s.orphaned {
+		add(&renamed.Orphaned, f)
 	}
 	return outcome{verdict: applied}, s.restore(&renamed)
 }

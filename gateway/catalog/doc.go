@@ -38,8 +38,8 @@
 //
 // A topic created by another application, including a table's changefeed, is adopted as a queue if
 // it has the consumer: the periodic scan or Get appends a record for it. A queue whose topic or
-// consumer was dropped externally is "forgotten": it leaves the catalog, but its journal is kept
-// for an hour. If the topic has the consumer again by then, the queue is "recalled" with its state.
+// consumer was dropped externally is "orphaned": it leaves the catalog, but its journal is kept
+// for an hour. If the topic has the consumer again by then, the queue is restored with its state.
 //
 // SNS topics and subscriptions are entries of the same kind under reserved names. Only Catalog.SNS
 // finds them (sns.go).

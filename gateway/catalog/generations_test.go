@@ -11,8 +11,8 @@ func TestPurgeRecordsRaiseGenerations(t *testing.T) {
 	purge := func(shard int, after uint64, written int64) record {
 		return record{Op: opPurge, Name: "q.fifo", Incarnation: 1, Shard: shard, After: after, written: written}
 	}
-	forget := record{Op: opForget, Name: "q.fifo", Incarnation: 1, Left: true, Recall: true}
-	recall := record{Op: opCreate, Name: "q.fifo", Incarnation: 1, FIFO: true, Bound: true, Recall: true}
+	forget := record{Op: opForget, Name: "q.fifo", Incarnation: 1, Left: true, Restore: true}
+	restore := record{Op: opCreate, Name: "q.fifo", Incarnation: 1, FIFO: true, Bound: true, Restore: true}
 	successor := record{Op: opCreate, Name: "q.fifo", Incarnation: 2, FIFO: true}
 	for name, tt := range map[string]struct {
 		log  []record
@@ -22,7 +22,7 @@ func TestPurgeRecordsRaiseGenerations(t *testing.T) {
 		"of one shard":                 {[]record{create, purge(0, 0, 500), purge(2, 0, 600)}, map[int]uint64{0: 500, 2: 600}},
 		"even if the clock falls back": {[]record{create, purge(0, 0, 500), purge(0, 500, 400)}, map[int]uint64{0: 501}},
 		"but not behind their retry":   {[]record{create, purge(0, 0, 500), purge(0, 0, 600)}, map[int]uint64{0: 500}},
-		"which survive a recall":       {[]record{create, purge(0, 0, 500), forget, recall}, map[int]uint64{0: 500}},
+		"which survive a restore":      {[]record{create, purge(0, 0, 500), forget, restore}, map[int]uint64{0: 500}},
 		"of one incarnation":           {[]record{create, purge(0, 0, 500), forget, successor, purge(0, 0, 600)}, nil},
 	} {
 		e, ok := folded(t, tt.log...).queues["q.fifo"]

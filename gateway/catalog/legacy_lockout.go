@@ -15,8 +15,8 @@ import (
 // upgradedConsumer is the placeholder. It appears in the error with which those releases exit.
 const upgradedConsumer = "THE-DEPLOYMENT-IS-UPGRADED-AND-NEEDS-A-NEWER-SQSGATE"
 
-// disguised returns the record as it is stored.
-func (r record) disguised() record {
+// storedForm returns the record as it is stored.
+func (r record) storedForm() record {
 	if r.Protocol == 0 || r.Deployment == nil {
 		return r
 	}
@@ -29,8 +29,8 @@ func (r record) disguised() record {
 	return r
 }
 
-// undisguise is the inverse of disguised.
-func (r *record) undisguise() {
+// fromStoredForm is the inverse of storedForm.
+func (r *record) fromStoredForm() {
 	consumer := cmp.Or(r.DefaultConsumer, r.Consumer)
 	if consumer == "" || r.Deployment == nil {
 		return

@@ -121,10 +121,10 @@ func (c *Catalog) removeMarker(ctx context.Context, name string) error {
 		}
 	}
 	c.mu.RLock()
-	f := c.state.forgotten[incarnation]
+	f := c.state.orphaned[incarnation]
 	c.mu.RUnlock()
-	if f.recall { // a gateway that ignores markers has forgotten the queue
-		if err := c.endRecall(ctx, &f); err != nil {
+	if f.restore { // a gateway that ignores markers has orphaned the queue
+		if err := c.ruleOutRestore(ctx, &f); err != nil {
 			return err
 		}
 	}

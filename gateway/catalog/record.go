@@ -27,8 +27,8 @@ const (
 	opDropping op = "dropping"  // a gateway announces that it will drop a deleted queue's topic
 	opDeleted  op = "deleted"   // the topic has been dropped
 	opForget   op = "forget"    // the topic or consumer was dropped externally
-	opFreeing  op = "releasing" // a forgotten queue can no longer be recalled
-	opFreed    op = "released"  // the journal of a forgotten queue has been removed
+	opFreeing  op = "releasing" // an orphaned queue can no longer be restored
+	opFreed    op = "released"  // the journal of an orphaned queue has been removed
 	opStage    op = "stage"     // a subscription enters its next stage
 	opRetired  op = "retired"   // the consumer and the journal of a converted subscription have been removed
 	opTask     op = "task"      // a move task starts
@@ -70,13 +70,13 @@ type record struct {
 	// Announced of dropping is the offset of the previous announcement. The record has no effect
 	// if another announcement has followed that one.
 	Announced int64 `json:"announced,omitempty"`
-	// Scope of create: the deduplication scope of a recalled queue, as in a snapshot.
+	// Scope of create: the deduplication scope of a restored queue, as in a snapshot.
 	// Left of forget: the queue's journal still exists.
-	// Recall of forget: the queue is recalled if its topic and consumer return. Recall of create:
-	// the record recalls a forgotten queue.
-	Scope  string `json:"scope,omitempty"`
-	Left   bool   `json:"left,omitempty"`
-	Recall bool   `json:"recall,omitempty"`
+	// Restore of forget: the queue is restored if its topic and consumer return. Restore of create:
+	// the record restores an orphaned queue.
+	Scope   string `json:"scope,omitempty"`
+	Left    bool   `json:"left,omitempty"`
+	Restore bool   `json:"recall,omitempty"`
 	// Tags of create.
 	Tags map[string]string `json:"tags,omitempty"`
 	// SNS of create and discard is set for an SNS topic or subscription.
@@ -93,7 +93,7 @@ type record struct {
 	Deployment *Deployment `json:"deployment,omitempty"`
 	Replaces   *Deployment `json:"replaces,omitempty"`
 	// Protocol of settings and snapshot is the format level that a gateway needs to use the log, or 0 for any.
-	// Consumer and DefaultConsumer are set only in the stored form of such a record; see record.disguised.
+	// Consumer and DefaultConsumer are set only in the stored form of such a record; see record.storedForm.
 	Protocol        format.Level `json:"protocol,omitempty"`
 	Consumer        string       `json:"consumer,omitempty"`
 	DefaultConsumer string       `json:"default_consumer,omitempty"`
@@ -101,7 +101,7 @@ type record struct {
 	// Task of task, progress and cancel.
 	Task *taskRecord `json:"task,omitempty"`
 
-	// Upto, Queues, Deleting, Forgotten and Tasks form a snapshot. It is split into Parts records
+	// Upto, Queues, Deleting, Orphaned and Tasks form a snapshot. It is split into Parts records
 	// with the same Snapshot ID. A record without Parts is a complete snapshot.
 	Upto     int64         `json:"upto,omitempty"`
 	Snapshot string        `json:"snapshot,omitempty"`
@@ -109,9 +109,9 @@ type record struct {
 	Parts    int           `json:"parts,omitempty"`
 	Queues   []storedQueue `json:"queues,omitempty"`
 	Deleting []storedQueue `json:"deleting,omitempty"`
-	// Forgotten lists the forgotten queues whose journal still exists.
-	Forgotten []storedQueue `json:"forgotten,omitempty"`
-	Tasks     []Task        `json:"tasks,omitempty"`
+	// Orphaned lists the orphaned queues whose journal still exists.
+	Orphaned []storedQueue `json:"forgotten,omitempty"`
+	Tasks    []Task        `json:"tasks,omitempty"`
 
 	// written is when the server stored the record, in epoch milliseconds. Messages get their
 	// write times from the same clock.
@@ -135,8 +135,8 @@ type storedQueue struct {
 	RetentionRaised int64             `json:"retention_raised,omitempty"` // epoch milliseconds
 	Changefeed      bool              `json:"changefeed,omitempty"`
 	Announced       int64             `json:"announced,omitempty"`
-	Since           int64             `json:"since,omitempty"`  // forgotten queues only; epoch seconds
-	Recall          bool              `json:"recall,omitempty"` // forgotten queues only
+	Since           int64             `json:"since,omitempty"`  // orphaned queues only; epoch seconds
+	Restore         bool              `json:"recall,omitempty"` // orphaned queues only
 	Attributes      map[string]string `json:"attributes,omitempty"`
 	Tags            map[string]string `json:"tags,omitempty"`
 	SNS             *snsFacts         `json:"sns,omitempty"`
@@ -148,7 +148,7 @@ var errUnknownRecord = errors.New("unknown record kind or version")
 // encode returns the stored form of r. Writers use Catalog.encode, which checks the format level.
 func (r *record) encode() ([]byte, error) {
 	r.Version = formatVersion
-	b, err := json.Marshal(r.disguised())
+	b, err := json.Marshal(r.storedForm())
 	if err != nil {
 		return nil, fmt.Errorf("encoding a %s record: %w", r.Op, err)
 	}
@@ -164,7 +164,7 @@ func decodeRecord(b []byte) (record, error) {
 		return record{}, fmt.Errorf("%w: version %d", errUnknownRecord, r.Version)
 	}
 
-	r.undisguise()
+	r.fromStoredForm()
 	if r.Deployment != nil && !r.Deployment.valid() {
 		return record{}, fmt.Errorf("%w: settings %q", errUnknownRecord, r.Deployment)
 	}

@@ -30,7 +30,7 @@ func (p creation) madeTopic(e *entry) bool {
 
 // rollBack removes a queue that cannot be completed, and returns the error for its creator. If another gateway
 // has completed the queue already, rollBack returns the queue instead. If that happens during the rollback,
-// rollBack still returns the error. The queue then leaves the catalog with its data, and the next Get recalls it.
+// rollBack still returns the error. The queue then leaves the catalog with its data, and the next Get restores it.
 func (c *Catalog) rollBack(ctx context.Context, e entry, cause error, progress creation) (entry, error) {
 	switch now, err := c.confirmIncarnation(ctx, e); {
 	case errors.Is(err, ErrNotFound):
@@ -60,11 +60,11 @@ func (c *Catalog) undo(ctx context.Context, e entry, progress creation) error {
 		}
 	}
 
-	// Left makes a later scan remove the journal if this gateway fails to. Recall lets the queue be recalled
+	// Left makes a later scan remove the journal if this gateway fails to. Restore lets the queue be restored
 	// if another gateway has just completed it.
 	left := c.opts.CreateState != nil && e.OwnJournal && !e.onlyCursor()
 	o, err := c.write(ctx, record{
-		Op: opForget, Name: e.Name, Incarnation: e.Incarnation, Time: c.ServerTime().Unix(), Left: left, Recall: left,
+		Op: opForget, Name: e.Name, Incarnation: e.Incarnation, Time: c.ServerTime().Unix(), Left: left, Restore: left,
 	})
 	if err != nil || o.verdict != applied || o.entry.bound {
 		return err
@@ -79,7 +79,7 @@ func (c *Catalog) undo(ctx context.Context, e entry, progress creation) error {
 }
 
 // removeCreated removes what was created for e, whose forget record is in the log. d describes its topic, and left
-// means that e stays among the forgotten entries until this is done.
+// means that e stays among the orphaned entries until this is done.
 func (c *Catalog) removeCreated(ctx context.Context, e entry, d *ydb.Description, progress creation, left bool) error {
 	// The topic goes with the consumer only if it was created for the queue and has never had a message.
 	if consumer := ydb.ConsumerOf(d.Topic, e.Consumer); consumer != nil && !ydb.Shared(consumer) {
@@ -97,7 +97,7 @@ func (c *Catalog) removeCreated(ctx context.Context, e entry, d *ydb.Description
 
 // rollingBack reports whether f is a queue whose rollback is not complete. Its consumer may still exist, and
 // must not be adopted as a queue with default attributes.
-func (f *forgotten) rollingBack() bool { return !f.bound && f.recall }
+func (f *orphaned) rollingBack() bool { return !f.bound && f.restore }
 
 // finishRollback completes the rollback of a queue with this name, because the gateway that began it may have
 // stopped. It reports whether there was one. The caller holds the lock of the name.
@@ -114,22 +114,22 @@ func (c *Catalog) finishRollback(ctx context.Context, name string) (bool, error)
 	return true, c.removeCreated(ctx, f.entry, d, createdJournal, true)
 }
 
-func (c *Catalog) findRollback(name string) (forgotten, bool) {
+func (c *Catalog) findRollback(name string) (orphaned, bool) {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
-	for _, f := range c.state.forgotten {
+	for _, f := range c.state.orphaned {
 		if f.Name == name && f.rollingBack() {
 			return f, true
 		}
 	}
-	return forgotten{}, false
+	return orphaned{}, false
 }
 
 // finishRollbacks completes the rollbacks that began at least creationGrace ago.
 func (w *scanner) finishRollbacks(ctx context.Context) (failed []error) {
 	w.c.mu.RLock()
 	var names []string
-	for _, f := range w.c.state.forgotten {
+	for _, f := range w.c.state.orphaned {
 		if f.rollingBack() && w.c.ServerTime().Sub(time.Unix(f.since, 0)).Abs() >= creationGrace {
 			names = append(names, f.Name)
 		}
@@ -202,14 +202,14 @@ func (c *Catalog) logFailedDiscard(ctx context.Context, e entry, err error) {
 }
 
 // discardJournal removes a journal that may have been created after its queue was deleted. The
-// journal of a forgotten queue stays, because the queue may return.
+// journal of an orphaned queue stays, because the queue may return.
 func (c *Catalog) discardJournal(ctx context.Context, e entry) {
 	c.mu.RLock()
-	_, forgotten := c.state.forgotten[e.Incarnation]
+	_, orphaned := c.state.orphaned[e.Incarnation]
 	now := c.state.queues[e.Name]
 	c.mu.RUnlock()
 	hasJournal := c.opts.CreateState != nil && e.OwnJournal
-	if forgotten || now.Incarnation == e.Incarnation || !hasJournal {
+	if orphaned || now.Incarnation == e.Incarnation || !hasJournal {
 		return
 	}
 	if err := c.removeJournal(ctx, e); err != nil {

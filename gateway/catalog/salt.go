@@ -27,7 +27,7 @@ func (s *state) topicSalt(e *entry) uint64 {
 	if salt != 0 {
 		return salt
 	}
-	for _, f := range s.forgotten {
+	for _, f := range s.orphaned {
 		if sharesTopic(&f.entry) {
 			salt = max(salt, f.IDSalt) // independent of the map's order
 		}

@@ -104,7 +104,7 @@ func (w *scanner) scan(ctx context.Context) (failed []error) {
 		w.finishDeletes,
 		func(ctx context.Context) []error { return w.checkKnown(ctx, found) },
 		func(ctx context.Context) []error { return w.adoptNew(ctx, found) },
-		w.c.removeForgotten,
+		w.c.removeOrphaned,
 		w.c.dropFutureCutoffs,
 		w.retireAll,
 		w.c.recheckRetention,

@@ -152,9 +152,9 @@ func split(whole *record, id string) []record {
 		p := room(whole.Deleting[i].size())
 		p.Deleting = append(p.Deleting, whole.Deleting[i])
 	}
-	for i := range whole.Forgotten {
-		p := room(whole.Forgotten[i].size())
-		p.Forgotten = append(p.Forgotten, whole.Forgotten[i])
+	for i := range whole.Orphaned {
+		p := room(whole.Orphaned[i].size())
+		p.Orphaned = append(p.Orphaned, whole.Orphaned[i])
 	}
 	for i := range whole.Tasks {
 		p := room(whole.Tasks[i].size())

@@ -105,8 +105,8 @@ func (n names) place(q *storedQueue) (name, topic, consumer string, err error) {
 	return q.Name, path.Join(n.database, q.SNS.Topic), q.SNS.Consumer, nil
 }
 
-// orphan reports whether r creates a subscription whose SNS topic no longer exists.
-func (s *state) orphan(r *record) bool {
+// lacksTopic reports whether r creates a subscription whose SNS topic no longer exists.
+func (s *state) lacksTopic(r *record) bool {
 	if r.SNS == nil || r.SNS.Parent == 0 {
 		return false
 	}

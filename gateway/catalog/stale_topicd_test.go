@@ -340,7 +340,7 @@ func TestDeleteOnAFullDisk(t *testing.T) {
 	})
 }
 
-func TestCreateWithOtherAttributesDoesNotRecall(t *testing.T) {
+func TestCreateWithOtherAttributesDoesNotRestore(t *testing.T) {
 	inBubble(t, func(t *testing.T, s *server) {
 		c, _ := s.gateway(nil)
 		old := s.createWith(c, "q", attributes{"VisibilityTimeout": "111"})

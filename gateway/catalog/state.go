@@ -38,9 +38,9 @@ type state struct {
 	// deleting holds queues whose delete record has been read and whose topic may still exist.
 	// Their names cannot be reused until the deletion is complete.
 	deleting map[string]entry
-	// forgotten holds, by incarnation, queues whose topic or consumer was dropped externally and
+	// orphaned holds, by incarnation, queues whose topic or consumer was dropped externally and
 	// whose journal still exists.
-	forgotten map[uint64]forgotten
+	orphaned map[uint64]orphaned
 	// tasks holds the move tasks by queue name, newest first. No list is empty.
 	tasks map[string][]Task
 }
@@ -59,15 +59,15 @@ type entry struct {
 	spareTopic bool
 }
 
-// forgotten is a queue that left the catalog without being deleted, and still has a journal.
-type forgotten struct {
+// orphaned is a queue that left the catalog without being deleted, and still has a journal.
+type orphaned struct {
 	entry
-	since  int64 // epoch seconds
-	recall bool  // it is recalled if its topic and consumer return
+	since   int64 // epoch seconds
+	restore bool  // it is restored if its topic and consumer return
 }
 
-// maxForgotten bounds state.forgotten.
-const maxForgotten = 20_000
+// maxOrphaned bounds state.orphaned.
+const maxOrphaned = 20_000
 
 // verdict is the result of applying a record.
 type verdict uint8
@@ -97,7 +97,7 @@ type change struct {
 func newState(n names) *state {
 	return &state{
 		names: n, assumed: n, queues: map[string]entry{}, guests: map[string][]string{}, targets: map[uint64]string{},
-		deleting: map[string]entry{}, forgotten: map[uint64]forgotten{}, tasks: map[string][]Task{},
+		deleting: map[string]entry{}, orphaned: map[uint64]orphaned{}, tasks: map[string][]Task{},
 	}
 }
 
@@ -167,8 +167,8 @@ func (s *state) apply(offset int64, r *record) (outcome, []change) {
 		if e.bound && e.stage() == snsentry.Cursor { // the writer missed a consumer that is no longer needed
 			return outcome{verdict: outdated, entry: e}, nil
 		}
-		if r.Left && len(s.forgotten) < maxForgotten {
-			s.forgotten[e.Incarnation] = forgotten{entry: e, since: r.Time, recall: r.Recall && e.sns == nil}
+		if r.Left && len(s.orphaned) < maxOrphaned {
+			s.orphaned[e.Incarnation] = orphaned{entry: e, since: r.Time, restore: r.Restore && e.sns == nil}
 		}
 		s.remove(r.Name)
 		return outcome{verdict: applied, entry: e}, append(s.deleteSubscriptions(offset, &e), change{queue: e.Queue, deleted: true})
@@ -199,17 +199,17 @@ func (s *state) create(r *record) (outcome, []change) {
 	if e, ok := s.deleting[r.Name]; ok {
 		return outcome{verdict: busy, entry: e}, nil
 	}
-	if r.Recall && !s.forgotten[r.Incarnation].recall {
+	if r.Restore && !s.orphaned[r.Incarnation].restore {
 		return outcome{verdict: absent}, nil // its journal is being removed
 	}
-	if s.orphan(r) {
+	if s.lacksTopic(r) {
 		return outcome{verdict: absent}, nil
 	}
 	e, err := s.entry(&storedQueue{
 		Name: r.Name, Incarnation: r.Incarnation, FIFO: r.FIFO, Created: r.Time, Modified: r.Time,
 		TopicCreated: r.TopicCreated, Bound: r.Bound, OwnJournal: r.OwnJournal, Scope: r.Scope, Attributes: r.Set, Tags: r.Tags,
 		FlatJournal: r.FlatJournal, IDSalt: r.IDSalt, ExpiredBefore: r.ExpiredBefore, RetentionRaised: r.RetentionRaised, Changefeed: r.Changefeed,
-		SNS: r.SNS, Generations: s.forgotten[r.Incarnation].generations,
+		SNS: r.SNS, Generations: s.orphaned[r.Incarnation].generations,
 	})
 	if err != nil {
 		return outcome{verdict: absent}, nil
@@ -217,7 +217,7 @@ func (s *state) create(r *record) (outcome, []change) {
 	if e.bound {
 		e.IDSalt = s.topicSalt(&e)
 	}
-	delete(s.forgotten, r.Incarnation) // it is recalled
+	delete(s.orphaned, r.Incarnation) // it is restored
 	s.queues[r.Name] = e
 	s.partitions += minPartitions(e.Attributes)
 	index := s.index(r.Name)
@@ -267,17 +267,17 @@ func (s *state) advanceDeletion(offset int64, r *record) outcome {
 	return outcome{verdict: applied, entry: e}
 }
 
-// free applies an opFreeing or opFreed record to a forgotten queue.
+// free applies an opFreeing or opFreed record to an orphaned queue.
 func (s *state) free(r *record) outcome {
-	f, ok := s.forgotten[r.Incarnation]
+	f, ok := s.orphaned[r.Incarnation]
 	switch {
 	case !ok:
 		return outcome{verdict: absent}
 	case r.Op == opFreed:
-		delete(s.forgotten, r.Incarnation)
+		delete(s.orphaned, r.Incarnation)
 	default:
-		f.recall = false
-		s.forgotten[r.Incarnation] = f
+		f.restore = false
+		s.orphaned[r.Incarnation] = f
 	}
 	return outcome{verdict: applied, entry: f.entry}
 }
@@ -317,7 +317,7 @@ func (s *state) restore(r *record) []change {
 	s.level = r.Protocol
 	s.queues = make(map[string]entry, len(r.Queues))
 	s.deleting = make(map[string]entry, len(r.Deleting))
-	s.forgotten = make(map[uint64]forgotten, len(r.Forgotten))
+	s.orphaned = make(map[uint64]orphaned, len(r.Orphaned))
 
 	var changes []change
 	for i := range r.Queues {
@@ -360,9 +360,9 @@ func (s *state) restore(r *record) []change {
 			s.deleting[e.Name] = e
 		}
 	}
-	for i := range r.Forgotten {
-		if e, err := s.entry(&r.Forgotten[i]); err == nil {
-			s.forgotten[e.Incarnation] = forgotten{entry: e, since: r.Forgotten[i].Since, recall: r.Forgotten[i].Recall}
+	for i := range r.Orphaned {
+		if e, err := s.entry(&r.Orphaned[i]); err == nil {
+			s.orphaned[e.Incarnation] = orphaned{entry: e, since: r.Orphaned[i].Since, restore: r.Orphaned[i].Restore}
 		}
 	}
 	s.restoreTasks(r.Tasks)
@@ -385,12 +385,12 @@ func (s *state) snapshot(upto int64) record {
 	for _, name := range slices.Sorted(maps.Keys(s.deleting)) {
 		r.Deleting = append(r.Deleting, stored(s.deleting[name]))
 	}
-	for _, incarnation := range slices.Sorted(maps.Keys(s.forgotten)) {
-		f := s.forgotten[incarnation]
+	for _, incarnation := range slices.Sorted(maps.Keys(s.orphaned)) {
+		f := s.orphaned[incarnation]
 		q := stored(f.entry)
 		q.Since = f.since
-		q.Recall = f.recall
-		r.Forgotten = append(r.Forgotten, q)
+		q.Restore = f.restore
+		r.Orphaned = append(r.Orphaned, q)
 	}
 	return r
 }

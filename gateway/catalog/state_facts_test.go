@@ -80,7 +80,7 @@ func TestQueuesOfATopicShareItsSalt(t *testing.T) {
 		"adopted later":            {[]record{create("q", 7), bind("q", "1/1"), adopt("q@b", "1/1")}, 7},
 		"adopted before bind":      {[]record{create("q", 7), adopt("q@b", "1/1"), bind("q", "1/1")}, 7},
 		"created together":         {[]record{create("q@a", 7), create("q@b", 8), bind("q@a", "1/1"), bind("q@b", "1/1")}, 7},
-		"beside a forgotten one":   {[]record{create("q", 7), bind("q", "1/1"), forget, adopt("q@b", "1/1")}, 7},
+		"beside an orphaned one":   {[]record{create("q", 7), bind("q", "1/1"), forget, adopt("q@b", "1/1")}, 7},
 		"on a later topic":         {[]record{create("q", 7), bind("q", "1/1"), create("q@b", 8), bind("q@b", "2/2")}, 8},
 		"on another's later topic": {[]record{create("q", 7), bind("q", "1/1"), adopt("q@b", "2/2")}, 0},
 		"on an older topic":        {[]record{create("q", 0), bind("q", "1/1"), create("q@b", 0), bind("q@b", "1/1")}, 0},
@@ -91,17 +91,17 @@ func TestQueuesOfATopicShareItsSalt(t *testing.T) {
 	}
 }
 
-// The log decides between recalling a queue and removing its journal.
-func TestRecallOrRelease(t *testing.T) {
+// The log decides between restoring a queue and removing its journal.
+func TestRestoreOrRelease(t *testing.T) {
 	create := record{Op: opCreate, Name: "q", Incarnation: 1, Bound: true}
-	forget := record{Op: opForget, Name: "q", Incarnation: 1, Left: true, Recall: true}
-	recall := record{Op: opCreate, Name: "q", Incarnation: 1, Bound: true, Recall: true}
+	forget := record{Op: opForget, Name: "q", Incarnation: 1, Left: true, Restore: true}
+	restore := record{Op: opCreate, Name: "q", Incarnation: 1, Bound: true, Restore: true}
 	releasing := record{Op: opFreeing, Name: "q", Incarnation: 1}
-	if o, _ := folded(t, create, forget, recall).apply(3, &releasing); o.verdict != absent {
-		t.Errorf("releasing a recalled queue: verdict %d", o.verdict)
+	if o, _ := folded(t, create, forget, restore).apply(3, &releasing); o.verdict != absent {
+		t.Errorf("releasing a restored queue: verdict %d", o.verdict)
 	}
-	if o, _ := folded(t, create, forget, releasing).apply(3, &recall); o.verdict != absent {
-		t.Errorf("recalling a released queue: verdict %d", o.verdict)
+	if o, _ := folded(t, create, forget, releasing).apply(3, &restore); o.verdict != absent {
+		t.Errorf("restoring a released queue: verdict %d", o.verdict)
 	}
 }
 

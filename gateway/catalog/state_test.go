@@ -234,7 +234,7 @@ func randomLog(t *testing.T, rng *rand.Rand) (log []logged, starts []int64) {
 		default:
 			r = record{
 				Op: ops[rng.IntN(len(ops))], Name: string(rune('a' + rng.IntN(3))), Incarnation: 1 + rng.Uint64N(2), Time: offset,
-				Left: rng.IntN(4) > 0, Recall: rng.IntN(2) == 0,
+				Left: rng.IntN(4) > 0, Restore: rng.IntN(2) == 0,
 				Set: map[string]string{string(rune('k' + rng.IntN(3))): "v"}, Remove: []string{string(rune('k' + rng.IntN(3)))}, TopicCreated: "1/1",
 				Task: &taskRecord{ID: string(rune('t' + rng.IntN(2))), Status: status[rng.IntN(len(status))], Owner: string(rune('o' + rng.IntN(2))), Moved: offset},
 			}
@@ -267,7 +267,7 @@ func equalStates(t *testing.T, whole, cut *state) {
 	t.Helper()
 	wantEqual(t, whole.queues, cut.queues, cmp.AllowUnexported(entry{}), emptyMaps())
 	wantEqual(t, whole.deleting, cut.deleting, cmp.AllowUnexported(entry{}), emptyMaps())
-	wantEqual(t, whole.forgotten, cut.forgotten, cmp.AllowUnexported(entry{}, forgotten{}), emptyMaps())
+	wantEqual(t, whole.orphaned, cut.orphaned, cmp.AllowUnexported(entry{}, orphaned{}), emptyMaps())
 	wantEqual(t, whole.tasks, cut.tasks)
 	if !slices.Equal(whole.sorted, cut.sorted) {
 		t.Fatalf("names %v and %v", whole.sorted, cut.sorted)

@@ -11,7 +11,7 @@ import (
 
 // Check returns the queue after verifying on the server that its topic and consumer still exist.
 // Call it after an operation has failed to find the topic. If either is missing, Check returns
-// ErrNotFound, and the queue is forgotten once enough checks have confirmed that. If the topic was
+// ErrNotFound, and the queue is orphaned once enough checks have confirmed that. If the topic was
 // recreated, Check returns the new incarnation of the queue.
 func (c *Catalog) Check(ctx context.Context, name string) (Queue, error) {
 	e, err := c.resolve(ctx, name)

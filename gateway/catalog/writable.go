@@ -49,8 +49,8 @@ func (c *Catalog) probeWrites(ctx context.Context) {
 
 // recordDeletion appends the delete record of e. If the log is blocked, it drops the queue's data
 // without waiting for the record, because that is how a full database regains space; recorded is
-// then false. The record stays queued. If it is lost with this process, the queue is forgotten like
-// any whose topic is gone, and its marker prevents a recall.
+// then false. The record stays queued. If it is lost with this process, the queue is orphaned like
+// any whose topic is gone, and its marker prevents a restore.
 func (c *Catalog) recordDeletion(ctx context.Context, e entry) (o outcome, recorded bool, err error) {
 	data, err := c.encode(&record{Op: opDelete, Name: e.Name, Incarnation: e.Incarnation})
 	if err != nil {

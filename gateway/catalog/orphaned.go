@@ -13,12 +13,15 @@ import (
 	"sqsgate/internal/ydb"
 )
 
+// A queue is orphaned once another application has dropped its topic or consumer. Its name is free, but its journal stays
+// for a while, so that the queue can be restored. The stored records call these steps "forget" and "recall".
+
 const (
 	// confirmations is how many checks, Options.LookAgain apart, must fail to find a queue's topic
-	// or consumer before the queue is forgotten. A single response may come from a stale cache.
+	// or consumer before the queue is orphaned. A single response may come from a stale cache.
 	confirmations = 3
-	// keptState is how long the journal of a forgotten queue stays. A queue whose topic and
-	// consumer return by then is recalled with its attributes, tags and journal.
+	// keptState is how long the journal of an orphaned queue stays. A queue whose topic and
+	// consumer return by then is restored with its attributes, tags and journal.
 	keptState = time.Hour
 )
 
@@ -60,7 +63,7 @@ func (c *Catalog) clearMisses(name string) {
 }
 
 // forget takes the queue out of the catalog. Its journal stays for keptState, and until then the
-// queue is recalled if its topic and consumer return, unless a marker shows that it was deleted.
+// queue is restored if its topic and consumer return, unless a marker shows that it was deleted.
 func (c *Catalog) forget(ctx context.Context, e entry, why string) error {
 	deleted, err := c.marked(ctx, e)
 	if err != nil {
@@ -70,7 +73,7 @@ func (c *Catalog) forget(ctx context.Context, e entry, why string) error {
 		why = "it was deleted while the database did not accept writes"
 	}
 	o, err := c.write(ctx, record{
-		Op: opForget, Name: e.Name, Incarnation: e.Incarnation, Time: c.ServerTime().Unix(), Left: e.bound, Recall: !deleted,
+		Op: opForget, Name: e.Name, Incarnation: e.Incarnation, Time: c.ServerTime().Unix(), Left: e.bound, Restore: !deleted,
 	})
 	if err != nil || o.verdict != applied {
 		return err
@@ -81,16 +84,16 @@ func (c *Catalog) forget(ctx context.Context, e entry, why string) error {
 	return nil
 }
 
-// recallable returns the queue of this name that was last forgotten with the topic t.
-func (c *Catalog) recallable(name string, t *Ydb_Topic.DescribeTopicResult) (last forgotten, ok bool) {
+// restorable returns the queue of this name that was last orphaned with the topic t.
+func (c *Catalog) restorable(name string, t *Ydb_Topic.DescribeTopicResult) (last orphaned, ok bool) {
 	identity := ydb.TopicID(t.GetSelf())
 	if identity == "" {
-		return forgotten{}, false
+		return orphaned{}, false
 	}
 	c.mu.RLock()
 	defer c.mu.RUnlock()
-	for _, f := range c.state.forgotten {
-		matches := f.Name == name && f.TopicCreated == identity && f.recall
+	for _, f := range c.state.orphaned {
+		matches := f.Name == name && f.TopicCreated == identity && f.restore
 		if matches && (!ok || f.since > last.since) {
 			last, ok = f, true
 		}
@@ -98,14 +101,14 @@ func (c *Catalog) recallable(name string, t *Ydb_Topic.DescribeTopicResult) (las
 	return last, ok
 }
 
-// recall turns the create record of an adopted topic into one that restores the queue that was
-// forgotten with this topic, if there is one.
-func (c *Catalog) recall(ctx context.Context, r *record, t *Ydb_Topic.DescribeTopicResult) {
-	f, ok := c.recallable(r.Name, t)
+// restoreOrphaned turns the create record of an adopted topic into one that restores the queue that was
+// orphaned with this topic, if there is one.
+func (c *Catalog) restoreOrphaned(ctx context.Context, r *record, t *Ydb_Topic.DescribeTopicResult) {
+	f, ok := c.restorable(r.Name, t)
 	if !ok {
 		return
 	}
-	r.Recall = true
+	r.Restore = true
 	r.Incarnation = f.Incarnation
 	r.Time = f.Created
 	r.FIFO = f.FIFO
@@ -120,13 +123,13 @@ func (c *Catalog) recall(ctx context.Context, r *record, t *Ydb_Topic.DescribeTo
 	c.logger.LogAttrs(ctx, slog.LevelWarn, "restoring a removed queue because its topic and consumer exist again", slog.String("queue", r.Name))
 }
 
-// endRecall prevents the recall of a forgotten queue.
-func (c *Catalog) endRecall(ctx context.Context, f *forgotten) error {
+// ruleOutRestore prevents the restore of an orphaned queue.
+func (c *Catalog) ruleOutRestore(ctx context.Context, f *orphaned) error {
 	_, err := c.write(ctx, record{Op: opFreeing, Name: f.Name, Incarnation: f.Incarnation})
 	return err
 }
 
-// restoreConsumer adds the consumer of the forgotten queue e to its topic again.
+// restoreConsumer adds the consumer of the orphaned queue e to its topic again.
 func (c *Catalog) restoreConsumer(ctx context.Context, e *entry) error {
 	n, err := c.needOf(e)
 	if err == nil {
@@ -135,23 +138,23 @@ func (c *Catalog) restoreConsumer(ctx context.Context, e *entry) error {
 	return err
 }
 
-// removeForgotten removes the journals of queues that were forgotten at least keptState ago.
+// removeOrphaned removes the journals of queues that were orphaned at least keptState ago.
 // It is idempotent, and every gateway runs it.
-func (c *Catalog) removeForgotten(ctx context.Context) (failed []error) {
+func (c *Catalog) removeOrphaned(ctx context.Context) (failed []error) {
 	if c.opts.RemoveState == nil {
 		return nil
 	}
 	c.mu.RLock()
-	list := slices.Collect(maps.Values(c.state.forgotten))
+	list := slices.Collect(maps.Values(c.state.orphaned))
 	c.mu.RUnlock()
 	for i := range list {
 		f := &list[i]
 		if c.opts.Clock.Now().Sub(time.Unix(f.since, 0)) < keptState {
 			continue
 		}
-		err := c.recallIfBack(ctx, f)
+		err := c.restoreIfBack(ctx, f)
 		if err == nil {
-			err = c.removeForgottenJournal(ctx, f)
+			err = c.removeOrphanedJournal(ctx, f)
 		}
 		if err == nil {
 			continue
@@ -164,9 +167,9 @@ func (c *Catalog) removeForgotten(ctx context.Context) (failed []error) {
 	return failed
 }
 
-// recallIfBack recalls the queue if its topic and consumer exist again. The scan alone is not
+// restoreIfBack restores the queue if its topic and consumer exist again. The scan alone is not
 // enough: it finds only queues of the default consumer, and with a delay.
-func (c *Catalog) recallIfBack(ctx context.Context, f *forgotten) error {
+func (c *Catalog) restoreIfBack(ctx context.Context, f *orphaned) error {
 	unlock, err := c.keys.Lock(ctx, f.Name)
 	if err != nil {
 		return unavailable(err)
@@ -176,7 +179,7 @@ func (c *Catalog) recallIfBack(ctx context.Context, f *forgotten) error {
 		return nil
 	}
 	t, err := c.server.Describe(ctx, f.Topic)
-	if _, ok := c.recallable(f.Name, t); !ok {
+	if _, ok := c.restorable(f.Name, t); !ok {
 		return err
 	}
 	if _, err := c.adopt(ctx, f.Name, f.Topic, f.Consumer); !gone(err) {
@@ -185,10 +188,10 @@ func (c *Catalog) recallIfBack(ctx context.Context, f *forgotten) error {
 	return nil
 }
 
-// removeForgottenJournal removes the journal of a forgotten queue, unless the queue is recalled first. The log
+// removeOrphanedJournal removes the journal of an orphaned queue, unless the queue is restored first. The log
 // decides between the two.
-func (c *Catalog) removeForgottenJournal(ctx context.Context, f *forgotten) error {
-	if f.recall {
+func (c *Catalog) removeOrphanedJournal(ctx context.Context, f *orphaned) error {
+	if f.restore {
 		o, err := c.write(ctx, record{Op: opFreeing, Name: f.Name, Incarnation: f.Incarnation})
 		if err != nil || o.verdict != applied {
 			return err

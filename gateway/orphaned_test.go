@@ -67,8 +67,8 @@ func TestTopicOutOfSight(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()
 	for name, c := range map[string]struct {
-		away      time.Duration
-		forgotten bool
+		away     time.Duration
+		orphaned bool
 	}{"a moment": {time.Second, false}, "minutes": {10 * time.Minute, true}} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -81,8 +81,8 @@ func TestTopicOutOfSight(t *testing.T) {
 					s.attempt("ReceiveMessage", object{"QueueUrl": u}, 400, 503)
 				}
 				elapse(t, c.away)
-				if s.catalog.Has("orders") == c.forgotten {
-					t.Errorf("forgotten: %v", !c.forgotten)
+				if s.catalog.Has("orders") == c.orphaned {
+					t.Errorf("forgotten: %v", !c.orphaned)
 				}
 				show()
 				elapse(t, time.Minute)
@@ -130,7 +130,7 @@ func TestConsumerReturns(t *testing.T) {
 					t.Fatal("the queue is not forgotten")
 				}
 				c.restore(s)
-				elapse(t, 70*time.Minute) // past the removal of forgotten journals, without a request
+				elapse(t, 70*time.Minute) // past the removal of orphaned journals, without a request
 				if after, _ := s.catalog.Look(before.Name); !cmp.Equal(before, after) {
 					t.Error(cmp.Diff(before, after))
 				}
