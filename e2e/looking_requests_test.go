@@ -13,6 +13,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"sqsgate/internal/testcheck"
 )
 
 // This file makes the requests of TestLookingHarmsNoOtherApplication. It reads the tables of actions and routes from
@@ -125,7 +127,8 @@ func wantServed(t *testing.T, address string) {
 	t.Helper()
 	request := succeed(http.NewRequestWithContext(t.Context(), http.MethodGet, address, http.NoBody))(t)
 	client := http.Client{Timeout: time.Minute}
-	response := succeed(client.Do(request))(t)
+	response, err := client.Do(request)
+	testcheck.Must(t, err)
 	defer func() { _ = response.Body.Close() }() // It was only read.
 
 	body := succeed(io.ReadAll(response.Body))(t)
