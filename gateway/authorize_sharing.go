@@ -278,12 +278,20 @@ func (g *guard) mayDelete(ctx context.Context, c *call, q *catalog.Queue) error 
 	if topicPath(q) == "" || !g.policyOf(q).HasDeny() {
 		return nil
 	}
-	if !g.isShared(q) {
-		if stays, err := g.opts.Catalog.OutlivedByTopic(ctx, q.Name); err != nil || !stays {
-			return err
-		}
+
+	const because = "the deletion removes a Deny from a shared YDB topic"
+	if g.isShared(q) {
+		return g.mayAdminister(c, q, because)
 	}
-	return g.mayAdminister(c, q, "the deletion removes a Deny from a shared YDB topic")
+
+	stays, err := g.opts.Catalog.OutlivedByTopic(ctx, q.Name)
+	switch {
+	case stays:
+		return g.mayAdminister(c, q, because)
+	case err != nil && g.mayAdminister(c, q, because) == nil: // This caller may delete the queue in either case.
+		return nil
+	}
+	return err
 }
 
 // mayDropTopic reports whether a caller who may delete the queue q has that right on the path too. No policy is

@@ -2,8 +2,11 @@ package catalog
 
 import (
 	"context"
+	"errors"
 	"math"
 	"slices"
+
+	"sqsgate/gateway/catalog/internal/consumers"
 )
 
 // Sharing returns the queues and the SNS topics that use the topic at a path below the queue root, including
@@ -44,7 +47,10 @@ func (c *Catalog) OutlivedByTopic(ctx context.Context, name string) (bool, error
 	}
 
 	t, err := c.server.Describe(ctx, e.Topic)
-	if err != nil {
+	if err == nil && t == nil {
+		err = c.explainUndescribed(ctx, e.Topic)
+	}
+	if err != nil && !errors.Is(err, consumers.ErrNoTopic) {
 		return false, asUnavailable(err)
 	}
 	return e.sharesTopic(t), nil
