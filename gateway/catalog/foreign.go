@@ -43,7 +43,10 @@ func (c *Catalog) CheckOnlyFound(ctx context.Context, q *Queue) (bool, error) {
 
 	// The server also reports a topic as missing if the gateway may not describe it.
 	listed, err := c.server.Listed(ctx, journal)
-	return err == nil && !listed, err
+	if listed { // Listed also returns true if it could not look into the journal's directory.
+		return false, &HiddenError{Queue: q.Name, Topic: journal}
+	}
+	return err == nil, err
 }
 
 func (c *Catalog) hasNamedConsumer(q *Queue) bool { return q.Consumer != c.opts.Consumer }
