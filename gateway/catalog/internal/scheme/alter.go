@@ -2,6 +2,7 @@ package scheme
 
 import (
 	"context"
+	"fmt"
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
@@ -44,6 +45,7 @@ func (c *Client) Change(ctx context.Context, topic string, plan AlterPlan) error
 // ChangeDescribed alters the topic with the request of plan. The first attempt uses described, unless that is nil.
 // Every other attempt describes the topic itself.
 func (c *Client) ChangeDescribed(ctx context.Context, topic string, described *Ydb_Topic.DescribeTopicResult, plan AlterPlan) error {
+	wasMissing := false
 	return Retry(ctx, func() error {
 		return c.exclusively(ctx, topic, func() (err error) {
 			t := described
@@ -57,7 +59,13 @@ func (c *Client) ChangeDescribed(ctx context.Context, topic string, described *Y
 			if req == nil || err != nil {
 				return err
 			}
+
+			// A failed lookup also says "not found". Callers would take that for a rejection of their settings.
 			_, err = ydb.AlterTopic(ctx, c.topics, req)
+			if ydb.Missing(err) && !ydb.OverLimit(err) && !wasMissing {
+				wasMissing = true
+				return fmt.Errorf("altering topic %s: %w", topic, ErrStaleDescription)
+			}
 			return asConflict(err)
 		})
 	})
