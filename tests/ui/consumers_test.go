@@ -11,7 +11,7 @@ import (
 
 func TestLaggingConsumer(t *testing.T) {
 	t.Parallel()
-	s := serve(t)
+	s := serve(t, storage(t)...)
 	s.create("orders", nil)
 	s.create("orders@billing", nil)
 	s.addConsumer("orders", "analytics")
