@@ -2,6 +2,7 @@ package gateway
 
 import (
 	"cmp"
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 	"net/url"
 	"strings"
 
+	"sqsgate/gateway/admin"
 	"sqsgate/gateway/api"
 	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/internal/broker"
@@ -47,6 +49,10 @@ type consoleView struct {
 func (s *Server) Console() console.Gateway { return consoleView{s.overview, s.broker, s} }
 
 func (v consoleView) TopicARN(name string) string { return v.server.sns.topicARN(name) }
+
+func (v consoleView) DescribeWithoutConsumers(ctx context.Context, name string) (*admin.Queue, error) {
+	return overview.DescribeWithoutConsumers(ctx, v.Overview, name)
+}
 
 func (v consoleView) Call(r *http.Request, record audit.Event, params map[string]any) error {
 	return v.runSQS(&call{request: r}, record, params)

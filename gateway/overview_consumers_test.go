@@ -111,6 +111,13 @@ func TestTopicConsumersAreCachedAndBounded(t *testing.T) {
 			consumers = append(consumers, &Ydb_Topic.Consumer{Name: fmt.Sprint("reader", i)})
 		}
 		s.ordersWith(consumers...)
+
+		before := s.control.Calls("DescribeConsumer")
+		s.visit(console.Options{}).see(http.StatusOK, "/ui/queues/orders/partitions")
+		if calls := s.control.Calls("DescribeConsumer") - before; calls >= 20 {
+			t.Errorf("a page without consumers has described %d", calls)
+		}
+
 		twenty := func(count int64) []int64 { return append(slices.Repeat([]int64{count}, 20), -1, -1) }
 		s.wantUncommitted("at first", twenty(3)...)
 

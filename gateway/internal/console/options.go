@@ -71,6 +71,8 @@ type Gateway interface {
 type Extension interface {
 	reporter
 	openCounter
+	// DescribeWithoutConsumers is like Describe, but saves the descriptions of the topic's consumers.
+	DescribeWithoutConsumers(ctx context.Context, name string) (*admin.Queue, error)
 	// OtherOwners returns the names of the other gateways that own a queue or some of its shards.
 	OtherOwners(q *catalog.Queue) []string
 	// CopyWarnings says in sentences who else gets the copies that a redrive or a replay of a queue writes.

@@ -50,7 +50,7 @@ func (c *Console) ofQueue(show view) view {
 		if err := c.awaitCatalog(ctx); err != nil {
 			return err
 		}
-		p.Queue, err = c.opts.Gateway.Describe(ctx, queueName(r))
+		p.Queue, err = c.describeQueue(ctx, r)
 		if errors.Is(err, admin.ErrNoQueue) { // The tab may be the end of a name, as in dir/messages.
 			return c.findUnescaped(r, err)
 		}
@@ -68,6 +68,15 @@ func (c *Console) ofQueue(show view) view {
 		}
 		return show(ctx, r, p)
 	}
+}
+
+// describeQueue describes the queue that the path names. Only its first page shows the consumers of its topic.
+func (c *Console) describeQueue(ctx context.Context, r *http.Request) (*admin.Queue, error) {
+	name := queueName(r)
+	if r.URL.Path == "/ui/queues/"+name {
+		return c.opts.Gateway.Describe(ctx, name)
+	}
+	return c.extension.DescribeWithoutConsumers(ctx, name)
 }
 
 // receiveOnly reports whether no message can be sent or moved to a queue.

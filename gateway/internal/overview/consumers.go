@@ -73,8 +73,9 @@ func (o *Overview) describeConsumer(ctx context.Context, q *catalog.Queue, c *br
 		checking.Go(func() { figures.onlyFound = o.broker.Catalog.OnlyFound(ctx, c.Entry) })
 	}
 
-	if count, err := o.broker.Catalog.Uncommitted(ctx, q, c.Name); err == nil {
+	if count, hasSession, err := o.broker.Catalog.Uncommitted(ctx, q, c.Name); err == nil {
 		figures.uncommitted = &count
+		figures.hasSession = hasSession
 	}
 
 	checking.Wait()

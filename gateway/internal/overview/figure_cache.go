@@ -18,6 +18,7 @@ const (
 // consumerFigures is what only further descriptions show of a consumer. The zero value means that it is unknown.
 type consumerFigures struct {
 	uncommitted *int64
+	hasSession  bool
 	onlyFound   bool
 }
 

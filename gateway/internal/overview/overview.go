@@ -78,6 +78,15 @@ func (o *Overview) List(ctx context.Context, prefix, after string, most int) (li
 
 // Describe implements admin.Queues.
 func (o *Overview) Describe(ctx context.Context, name string) (*admin.Queue, error) {
+	return o.describe(ctx, name, true)
+}
+
+// DescribeWithoutConsumers is Overview.Describe without the consumers and the warning that depends on them.
+func DescribeWithoutConsumers(ctx context.Context, o *Overview, name string) (*admin.Queue, error) {
+	return o.describe(ctx, name, false)
+}
+
+func (o *Overview) describe(ctx context.Context, name string, withConsumers bool) (*admin.Queue, error) {
 	if err := o.broker.Catalog.Await(ctx); err != nil {
 		return nil, errors.Join(admin.ErrNotReady, err)
 	}
@@ -91,7 +100,9 @@ func (o *Overview) Describe(ctx context.Context, name string) (*admin.Queue, err
 	var consumers []topicConsumer
 	var describing sync.WaitGroup
 	describing.Go(func() { settings, retentionWarning = o.inspectTopic(ctx, &q) })
-	describing.Go(func() { consumers = o.inspectConsumers(ctx, &q) })
+	if withConsumers {
+		describing.Go(func() { consumers = o.inspectConsumers(ctx, &q) })
+	}
 	seen, age := o.inspect(ctx, &q)
 	describing.Wait()
 

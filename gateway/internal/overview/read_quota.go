@@ -63,7 +63,7 @@ func lags(q *catalog.Queue, seen *consumer.Overview, age *float64) bool {
 }
 
 // readersAmong returns the queues and SNS topics that are in use. Only its owner knows whether a queue is open, so
-// one that another gateway owns counts unless it was only found.
+// one that another gateway owns counts while it has a commit session, which lasts for 30 s after each commit.
 func (o *Overview) readersAmong(consumers []topicConsumer) (readers []*catalog.Queue) {
 	for i := range consumers {
 		c := &consumers[i]
@@ -72,7 +72,7 @@ func (o *Overview) readersAmong(consumers []topicConsumer) (readers []*catalog.Q
 		}
 
 		ownedElsewhere := len(o.broker.OtherOwners(c.Entry)) > 0
-		if o.broker.IsOpen(c.Entry) || (ownedElsewhere && !c.onlyFound) {
+		if o.broker.IsOpen(c.Entry) || (ownedElsewhere && c.hasSession && !c.onlyFound) {
 			readers = append(readers, c.Entry)
 		}
 	}
