@@ -24,7 +24,7 @@ func TestTopicSettingsAreReturned(t *testing.T) {
 		}
 		shown := describeQueue(t, web, queue).Attributes
 		for name, value := range values {
-			got := s.call("GetQueueAttributes", object{"QueueUrl": s.url4(queue), "AttributeNames": []string{name}})
+			got := s.call("GetQueueAttributes", object{"QueueUrl": s.urlOf(queue), "AttributeNames": []string{name}})
 			if diff := cmp.Diff(object{"Attributes": object{name: value}}, got); diff != "" {
 				t.Errorf("GetQueueAttributes of %s (-want +got):\n%s", queue, diff)
 			}

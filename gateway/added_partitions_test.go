@@ -26,7 +26,7 @@ func eachWayToAddPartitions(t *testing.T, test func(t *testing.T, s *stack, log 
 	t.Helper()
 	for name, add := range map[string]func(*stack){
 		"SetQueueAttributes": func(s *stack) {
-			s.call("SetQueueAttributes", object{"QueueUrl": s.url4("q.fifo"), "Attributes": object{minPartitions: "4"}})
+			s.call("SetQueueAttributes", object{"QueueUrl": s.urlOf("q.fifo"), "Attributes": object{minPartitions: "4"}})
 		},
 		"AlterTopic": func(s *stack) {
 			settings := &Ydb_Topic.AlterPartitioningSettings{SetMinActivePartitions: new(int64(4))}
@@ -54,7 +54,7 @@ func (s *stack) wantInLastPartition() {
 
 func TestDrainedQueueUsesAddedPartitions(t *testing.T) {
 	eachWayToAddPartitions(t, func(t *testing.T, s *stack, log *logLines, add func()) {
-		queue := s.url4("q.fifo")
+		queue := s.urlOf("q.fifo")
 		s.sendNumbered(queue, groupIn(3, 4), "before")
 		s.takeNumbered(queue)
 
@@ -93,13 +93,13 @@ func TestAddedPartitionsWarnOfAQueueThatIsNotEmpty(t *testing.T) {
 			t.Error("the console warns of an empty queue")
 		}
 
-		s.sendNumbered(s.url4("q.fifo"), "g", "before")
+		s.sendNumbered(s.urlOf("q.fifo"), "g", "before")
 		elapse(t, addedWait)
 		v.see(http.StatusOK, "/ui/queues/q.fifo", warning, "ten seconds")
 
 		add()
 		elapse(t, addedWait)
-		s.sendNumbered(s.url4("q.fifo"), "g", "after")
+		s.sendNumbered(s.urlOf("q.fifo"), "g", "after")
 		elapse(t, 2*addedWait)
 		if len(log.having(notDrained)) != 1 || len(log.having(notDrained, "queue=q.fifo", "messages=1")) != 1 {
 			t.Errorf("want one warning of one message, got the log %q", log.having())

@@ -39,7 +39,7 @@ func TestRequestsNeedEachOfTheirFurtherRights(t *testing.T) {
 		subscription := topicPrefix + "feed:" + s.subscribeRaw(feed, "jobs").ID
 
 		s.wantAs("ADMIN", "CreateQueue", queueWith("orders@own", redriveTo("dead")), "200")
-		s.wantAs("BILLING", "ListDeadLetterSourceQueues", object{"QueueUrl": "dead"}, `200 ["`+s.url4("orders@own")+`"]`)
+		s.wantAs("BILLING", "ListDeadLetterSourceQueues", object{"QueueUrl": "dead"}, `200 ["`+s.urlOf("orders@own")+`"]`)
 
 		for _, key := range []string{"no-ReceiveMessage", "no-DeleteMessage", "no-SendMessage"} {
 			s.wantAs(key, "StartMessageMoveTask", object{"SourceArn": queuePrefix + "dead"}, "403 AccessDenied")
@@ -247,6 +247,6 @@ func TestKeyIsNotCheckedAgainstAnOutdatedCatalog(t *testing.T) {
 		s.wantAs("BILLING", "SendMessage", sendTo("orders@new"), "503")
 
 		// The key alone decides on a name that it does not cover.
-		s.wantAs("BILLING", "SendMessage", sendTo("other"), "403 "+s.url4("other"))
+		s.wantAs("BILLING", "SendMessage", sendTo("other"), "403 "+s.urlOf("other"))
 	})
 }

@@ -59,7 +59,7 @@ func TestChangefeedIsAQueue(t *testing.T) {
 		if names := s.queueNames(); !slices.Equal(names, []string{name}) {
 			t.Fatalf("queues: %q", names)
 		}
-		feed, dead := s.url4(name), s.create("dead", nil)
+		feed, dead := s.urlOf(name), s.create("dead", nil)
 		attributes := redriveTo("dead")
 		attributes["MessageRetentionPeriod"] = "86400"
 		s.call("SetQueueAttributes", object{"QueueUrl": feed, "Attributes": attributes})
@@ -132,7 +132,7 @@ func TestDeleteQueueOfAnUnrecognizedChangefeed(t *testing.T) {
 		if q, err := s.catalog.Get(t.Context(), "orders/feed"); err != nil || q.Changefeed {
 			t.Fatalf("got %+v, %v", q, err)
 		}
-		s.call("DeleteQueue", object{"QueueUrl": s.url4("orders/feed")})
+		s.call("DeleteQueue", object{"QueueUrl": s.urlOf("orders/feed")})
 		if left := s.describe("/local/orders/feed").GetConsumers(); len(left) != 0 {
 			t.Errorf("consumers: %v", left)
 		}

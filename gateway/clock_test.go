@@ -112,10 +112,10 @@ func TestRetentionThatWasRaisedWhileTheClockWasAhead(t *testing.T) {
 		u := s.create("q", object{"MessageRetentionPeriod": "60"})
 		s.call("SetQueueAttributes", object{"QueueUrl": u, "Attributes": object{"MessageRetentionPeriod": "3600"}})
 		s.create("open", object{"MessageRetentionPeriod": "60"})
-		s.call("SetQueueAttributes", object{"QueueUrl": s.url4("open"), "Attributes": object{"MessageRetentionPeriod": "3600"}})
+		s.call("SetQueueAttributes", object{"QueueUrl": s.urlOf("open"), "Attributes": object{"MessageRetentionPeriod": "3600"}})
 		wall.Set(0)
 
-		s.sendBodies(s.url4("open"), "m")
+		s.sendBodies(s.urlOf("open"), "m")
 		s.wantBodies("open", "m")
 
 		s.sendBodies(u, "m")

@@ -308,7 +308,7 @@ func TestDeclaredSubscriptionIsReportedIfItIsDenied(t *testing.T) {
 			}
 
 			s.sns("Publish", "TopicArn", topicPrefix+"t", "Message", "m")
-			if got := s.messages(s.url4("q@a"), nil); len(got) != 1-c.warnings {
+			if got := s.messages(s.urlOf("q@a"), nil); len(got) != 1-c.warnings {
 				t.Errorf("%s: %d deliveries, but %d warnings", name, len(got), c.warnings)
 			}
 		})

@@ -102,7 +102,7 @@ func (c *meddlingClient) trySNS(action string, params ...string) {
 
 func (c *meddlingClient) changeQueue() {
 	name := choiceOf(c.random, "jobs", "jobs@audit", "dead", "jobs.fifo")
-	u := c.url4(name)
+	u := c.urlOf(name)
 	number := fmt.Sprint(1 + c.random.IntN(6))
 	attributes := choiceOf(c.random,
 		object{"YdbMinActivePartitions": number},

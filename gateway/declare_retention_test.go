@@ -182,8 +182,8 @@ func TestKeptDefaultPeriodReachesAnExistingTopic(t *testing.T) {
 	t.Parallel()
 	inBubble(t, parts{log: new(logLines), profile: topicd.Profile251}, func(t *testing.T, s *stack) {
 		s.makeTopic("/local/q", 1, "c")
-		s.messages(s.url4("q@c"), nil) // The queue is now in use.
-		s.sendBodies(s.url4("q@c"), "old")
+		s.messages(s.urlOf("q@c"), nil) // The queue is now in use.
+		s.sendBodies(s.urlOf("q@c"), "old")
 		elapse(t, 2*time.Minute)
 
 		s.mustDeclare(declaredQueue("q@c", settings{retentionPeriod: "600"}))
@@ -212,7 +212,7 @@ func TestDeclarationKeepsRetentionForTheBacklogOfASource(t *testing.T) {
 				t.Errorf("log: %q", log.having())
 			}
 
-			s.drain(s.url4("jobs" + suffix))
+			s.drain(s.urlOf("jobs" + suffix))
 			s.mustDeclare(shorter)
 			s.wantAttribute(dead, retentionPeriod, "600")
 		})

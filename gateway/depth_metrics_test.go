@@ -311,7 +311,7 @@ func TestDepthCostWhenIdle(t *testing.T) {
 		for _, name := range []string{"used", "backlog"} {
 			s.call("SendMessage", object{"QueueUrl": s.create(name, object{"VisibilityTimeout": "1"}), "MessageBody": "a"})
 		}
-		s.messages(s.url4("used"), nil)
+		s.messages(s.urlOf("used"), nil)
 		for range 8 {
 			metrics.scrape()
 			elapse(t, 15*time.Second)

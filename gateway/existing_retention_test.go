@@ -66,7 +66,7 @@ func TestExistingTopicKeepsItsMessagesForDays(t *testing.T) {
 		s = startOn(t, server)
 
 		client := sqs.New(sqs.Options{Region: "us-east-1", BaseEndpoint: &s.url, HTTPClient: s.client, Credentials: aws.AnonymousCredentials{}})
-		out, err := client.ReceiveMessage(t.Context(), &sqs.ReceiveMessageInput{QueueUrl: new(s.url4("orders")), MaxNumberOfMessages: 10, WaitTimeSeconds: 5})
+		out, err := client.ReceiveMessage(t.Context(), &sqs.ReceiveMessageInput{QueueUrl: new(s.urlOf("orders")), MaxNumberOfMessages: 10, WaitTimeSeconds: 5})
 		testcheck.Must(t, err)
 		var got []string
 		for _, m := range out.Messages {
@@ -84,7 +84,7 @@ func TestNamedConsumerIsReportedUntilAReceiveRepairsIt(t *testing.T) {
 	log := &logLines{}
 	inBubble(t, parts{log: log}, func(t *testing.T, s *stack) {
 		s.makeTopic("/local/orders", 1, "billing")
-		s.attributes(s.url4("orders@billing"))
+		s.attributes(s.urlOf("orders@billing"))
 		elapse(t, time.Minute)
 
 		var q admin.Queue
@@ -96,7 +96,7 @@ func TestNamedConsumerIsReportedUntilAReceiveRepairsIt(t *testing.T) {
 			t.Errorf("the log has %d warnings, want 1", n)
 		}
 
-		s.messages(s.url4("orders@billing"), nil)
+		s.messages(s.urlOf("orders@billing"), nil)
 		if kept := ydb.KeptFor(s.describe("/local/orders"), "billing"); kept != 97*time.Hour {
 			t.Errorf("unread messages are kept for %v after a receive", kept)
 		}

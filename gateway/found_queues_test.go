@@ -50,7 +50,7 @@ func withHistory(t *testing.T, p parts, test func(t *testing.T, s *stack)) {
 
 func (s *stack) wantDrained(name string, want ...string) {
 	s.t.Helper()
-	if got := s.drain(s.url4(name)); !slices.Equal(got, want) {
+	if got := s.drain(s.urlOf(name)); !slices.Equal(got, want) {
 		s.t.Errorf("%s delivers %q, want %q", name, got, want)
 	}
 }
@@ -66,7 +66,7 @@ func TestFoundQueueKeepsItsHistoryUntilItsFirstPeriod(t *testing.T) {
 	t.Parallel()
 	withHistory(t, parts{}, func(t *testing.T, s *stack) {
 		for _, name := range []string{"q", "q@shop"} {
-			u := s.url4(name)
+			u := s.urlOf(name)
 			s.call("SetQueueAttributes", object{"QueueUrl": u, "Attributes": object{"VisibilityTimeout": "60"}})
 			if got := s.attributes(u)["ApproximateNumberOfMessages"]; got != "1" {
 				t.Errorf("%s counts %v messages of the last four days, want 1", name, got)
@@ -125,7 +125,7 @@ func TestFoundQueueIsInUseIfItsJournalCannotBeDescribed(t *testing.T) {
 	t.Parallel()
 	for _, status := range []Ydb.StatusIds_StatusCode{Ydb.StatusIds_UNAUTHORIZED, Ydb.StatusIds_SCHEME_ERROR} {
 		withHistory(t, parts{}, func(t *testing.T, s *stack) {
-			s.messages(s.url4("q"), nil)
+			s.messages(s.urlOf("q"), nil)
 			journal := s.journalOf("q")
 			s.control.Intercept(func(p topicd.Passing) topicd.Fault {
 				if p.Direction == topicd.FromClient && p.Method == "DescribeTopic" && p.Path == journal {
@@ -152,8 +152,8 @@ func TestFoundQueueIsCountedThroughAnyGateway(t *testing.T) {
 		first.alter(&Ydb_Topic.AlterTopicRequest{Path: "/local/q", AddConsumers: []*Ydb_Topic.Consumer{{Name: "shop"}}})
 
 		for i, m := range f.all {
-			m.sendBodies(m.url4("q"), "m")
-			if got := m.count(m.url4("q@shop"), "ApproximateNumberOfMessages"); got != i+1 {
+			m.sendBodies(m.urlOf("q"), "m")
+			if got := m.count(m.urlOf("q@shop"), "ApproximateNumberOfMessages"); got != i+1 {
 				t.Errorf("gateway %d counts %d messages, want %d", i, got, i+1)
 			}
 		}

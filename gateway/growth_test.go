@@ -58,7 +58,7 @@ func (l *growthLoad) offer(seconds, perSecond int) (rejected int) {
 			entries = append(entries, object{"Id": id, "MessageBody": l.body, "MessageGroupId": l.group(l.sent), "MessageDeduplicationId": id})
 		}
 
-		failed, _ := l.call("SendMessageBatch", object{"QueueUrl": l.url4("q.fifo"), "Entries": entries})["Failed"].([]any)
+		failed, _ := l.call("SendMessageBatch", object{"QueueUrl": l.urlOf("q.fifo"), "Entries": entries})["Failed"].([]any)
 		rejected += len(failed)
 		elapse(l.t, time.Until(next))
 	}
@@ -66,7 +66,7 @@ func (l *growthLoad) offer(seconds, perSecond int) (rejected int) {
 }
 
 func (l *growthLoad) set(attribute string, value int) {
-	l.call("SetQueueAttributes", object{"QueueUrl": l.url4("q.fifo"), "Attributes": object{attribute: fmt.Sprint(value)}})
+	l.call("SetQueueAttributes", object{"QueueUrl": l.urlOf("q.fifo"), "Attributes": object{attribute: fmt.Sprint(value)}})
 }
 
 func (l *growthLoad) wantActive(least, most int) {
@@ -267,7 +267,7 @@ func TestSplitThresholdIsLeftAlone(t *testing.T) {
 // replaceTopic puts the queue on a topic with the same settings that the gateway has not created.
 func (l *growthLoad) replaceTopic() {
 	partitioning := l.describe(growthTopic).GetPartitioningSettings()
-	l.call("DeleteQueue", object{"QueueUrl": l.url4("q.fifo")})
+	l.call("DeleteQueue", object{"QueueUrl": l.urlOf("q.fifo")})
 	elapse(l.t, 2*time.Minute)
 
 	response, err := l.conn.Topics().CreateTopic(l.t.Context(), &Ydb_Topic.CreateTopicRequest{

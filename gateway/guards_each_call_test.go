@@ -133,7 +133,7 @@ func TestNoFailedCallExpiresTheHistoryOfAFoundQueue(t *testing.T) {
 
 			// The send applies the declared period as a receive does, and is then rejected for its empty body.
 			s.sendDuring(fault, s.request("SendMessage", object{"QueueUrl": "q", "MessageBody": ""}))
-			got := s.drain(s.url4("q"))
+			got := s.drain(s.urlOf("q"))
 
 			// A queue counts as in use if the server rejects the search for its journal (docs/retention.md).
 			mayBeInUse := fault.Rejected() == "DescribeTopic "+journal || strings.HasPrefix(fault.Rejected(), "ListDirectory ")

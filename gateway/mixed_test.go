@@ -108,7 +108,7 @@ func TestWhatTopicAPIWritersWrite(t *testing.T) {
 		}}, func(t *testing.T, s *stack) {
 			s.makeTopic("/local/dir/orders", 1, defaultConsumer)
 			s.write("/local/dir/orders", 0, test.producer, test.record)
-			u := s.url4("dir/orders")
+			u := s.urlOf("dir/orders")
 			got := s.messages(u, object{"MessageSystemAttributeNames": []string{"MessageGroupId"}, "MessageAttributeNames": []string{"All"}})
 			if len(got) != 1 {
 				t.Fatalf("%s: received %v", name, got)
@@ -150,7 +150,7 @@ func TestWhatNativeYDBWrites(t *testing.T) {
 			item("__key", "g"), item("message_deduplication_id", nativeID), item("__message_attributes", nativeAttributes),
 		}}
 		s.write("/local/orders.fifo", 0, "", native)
-		got := s.messages(s.url4("orders.fifo"), object{"MessageSystemAttributeNames": []string{"All"}, "MessageAttributeNames": []string{"All"}})
+		got := s.messages(s.urlOf("orders.fifo"), object{"MessageSystemAttributeNames": []string{"All"}, "MessageAttributeNames": []string{"All"}})
 		if len(got) != 1 || got[0]["Body"] != "hello" {
 			t.Fatalf("received %v", got)
 		}
@@ -169,7 +169,7 @@ func TestWhatNativeYDBWrites(t *testing.T) {
 		s.makeTopic("/local/later", 1, defaultConsumer)
 		s.write("/local/later", 0, "", codec.Record{Codec: codec.Raw, Data: []byte("hello"), Metadata: []codec.Item{item("__delay_seconds", "60")}})
 		begun := time.Now()
-		for len(s.messages(s.url4("later"), nil)) == 0 {
+		for len(s.messages(s.urlOf("later"), nil)) == 0 {
 			if time.Since(begun) > 2*time.Minute {
 				t.Fatal("the delayed message does not come")
 			}
@@ -228,7 +228,7 @@ func TestWhatNativeYDBReads(t *testing.T) {
 func TestFixedPartitions(t *testing.T) {
 	inBubble(t, parts{}, func(t *testing.T, s *stack) {
 		s.makeTopic("/local/orders.fifo", 2, defaultConsumer)
-		u := s.url4("orders.fifo")
+		u := s.urlOf("orders.fifo")
 		want := map[string][]string{}
 		for i := range 12 {
 			group := []string{"message_group_id_1", "message_group_id_2", "c"}[i%3]

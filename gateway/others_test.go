@@ -50,7 +50,7 @@ func TestConsumerIsSupplied(t *testing.T) {
 			if n := alters.Load(); n != 1 {
 				t.Errorf("the topic was altered %d times, want once", n)
 			}
-			if got := s.drain(s.url4("dir/orders")); !slices.Equal(got, []string{"early"}) {
+			if got := s.drain(s.urlOf("dir/orders")); !slices.Equal(got, []string{"early"}) {
 				t.Errorf("received %q", got)
 			}
 			if got := s.queueNames(); !slices.Equal(got, []string{"dir/orders"}) {
@@ -59,8 +59,8 @@ func TestConsumerIsSupplied(t *testing.T) {
 			if code := s.rejected("GetQueueUrl", object{"QueueName": "dir/none"}); code != "AWS.SimpleQueueService.NonExistentQueue" {
 				t.Errorf("no topic at all: %s", code)
 			}
-			s.call("SendMessage", object{"QueueUrl": s.url4("dir/orders@second"), "MessageBody": "both"})
-			if got := s.drain(s.url4("dir/orders@second")); !slices.Contains(got, "both") {
+			s.call("SendMessage", object{"QueueUrl": s.urlOf("dir/orders@second"), "MessageBody": "both"})
+			if got := s.drain(s.urlOf("dir/orders@second")); !slices.Contains(got, "both") {
 				t.Errorf("received %q with another consumer", got)
 			}
 		})
@@ -74,8 +74,8 @@ func TestConsumerBecomesShared(t *testing.T) {
 	inBubble(t, parts{}, func(t *testing.T, s *stack) {
 		s.makeTopic("/local/orders", 1, defaultConsumer)
 		journal := s.journalOf("orders")
-		s.call("SendMessage", object{"QueueUrl": s.url4("orders"), "MessageBody": "x"})
-		s.call("ReceiveMessage", object{"QueueUrl": s.url4("orders")})
+		s.call("SendMessage", object{"QueueUrl": s.urlOf("orders"), "MessageBody": "x"})
+		s.call("ReceiveMessage", object{"QueueUrl": s.urlOf("orders")})
 		if s.describe(journal) == nil {
 			t.Fatal("there is no journal")
 		}
@@ -103,8 +103,8 @@ func TestSharedConsumerIsRejected(t *testing.T) {
 		for action, params := range map[string]object{
 			"GetQueueUrl":    {"QueueName": "orders"},
 			"CreateQueue":    {"QueueName": "orders"},
-			"SendMessage":    {"QueueUrl": s.url4("orders"), "MessageBody": "x"},
-			"ReceiveMessage": {"QueueUrl": s.url4("orders")},
+			"SendMessage":    {"QueueUrl": s.urlOf("orders"), "MessageBody": "x"},
+			"ReceiveMessage": {"QueueUrl": s.urlOf("orders")},
 			"ListQueueTags":  {"QueueUrl": "http://ydb/v1/6//local/6/orders/16/ydb-sqs-consumer"}, // as sqsimport asks
 		} {
 			got, err := s.send(t.Context(), s.request(action, params))
@@ -118,8 +118,8 @@ func TestSharedConsumerIsRejected(t *testing.T) {
 		if got := s.queueNames(); len(got) != 0 {
 			t.Errorf("queues %q", got)
 		}
-		s.call("SendMessage", object{"QueueUrl": s.url4("orders@other"), "MessageBody": "x"})
-		if got := s.drain(s.url4("orders@other")); !slices.Equal(got, []string{"x"}) {
+		s.call("SendMessage", object{"QueueUrl": s.urlOf("orders@other"), "MessageBody": "x"})
+		if got := s.drain(s.urlOf("orders@other")); !slices.Equal(got, []string{"x"}) {
 			t.Errorf("received %q with the streaming consumer", got)
 		}
 	})
@@ -129,7 +129,7 @@ func TestSharedConsumerIsRejected(t *testing.T) {
 func TestConsumersOfOneTopic(t *testing.T) {
 	inBubble(t, parts{}, func(t *testing.T, s *stack) {
 		s.makeTopic("/local/orders", 2, defaultConsumer, "b", "c")
-		q, b, c := s.url4("orders"), s.url4("orders@b"), s.url4("orders@c")
+		q, b, c := s.urlOf("orders"), s.urlOf("orders@b"), s.urlOf("orders@c")
 		for i := range 6 {
 			s.call("SendMessage", object{"QueueUrl": b, "MessageBody": fmt.Sprint(i)})
 		}
@@ -225,7 +225,7 @@ func TestTopicRecreated(t *testing.T) {
 		inBubble(t, parts{}, func(t *testing.T, s *stack) {
 			name := "orders" + fifo
 			params := func(i int) object {
-				p := object{"QueueUrl": s.url4(name), "MessageBody": fmt.Sprint(i)}
+				p := object{"QueueUrl": s.urlOf(name), "MessageBody": fmt.Sprint(i)}
 				if fifo != "" {
 					p["MessageGroupId"], p["MessageDeduplicationId"] = "g", fmt.Sprint(i)
 				}
@@ -235,7 +235,7 @@ func TestTopicRecreated(t *testing.T) {
 			for i := range 5 {
 				s.call("SendMessage", params(i))
 			}
-			if got := s.drain(s.url4(name)); len(got) != 5 {
+			if got := s.drain(s.urlOf(name)); len(got) != 5 {
 				t.Fatalf("received %q", got)
 			}
 			s.dropTopic("/local/" + name)
@@ -244,7 +244,7 @@ func TestTopicRecreated(t *testing.T) {
 			for i := range 5 {
 				s.again("SendMessage", params(i))
 			}
-			if got := s.drain(s.url4(name)); !slices.Equal(got, []string{"0", "1", "2", "3", "4"}) {
+			if got := s.drain(s.urlOf(name)); !slices.Equal(got, []string{"0", "1", "2", "3", "4"}) {
 				t.Errorf("%s: received %q of the new topic", name, got)
 			}
 		})
@@ -256,7 +256,7 @@ func TestRemovedConsumer(t *testing.T) {
 	for _, supplied := range []bool{false, true} {
 		inBubble(t, parts{catalog: func(o *catalog.Options) { o.AutoCreateConsumer = supplied }}, func(t *testing.T, s *stack) {
 			s.makeTopic("/local/orders", 1, defaultConsumer)
-			u := s.url4("orders")
+			u := s.urlOf("orders")
 			s.call("SendMessage", object{"QueueUrl": u, "MessageBody": "first"})
 			if got := s.drain(u); len(got) != 1 {
 				t.Fatalf("received %q", got)
@@ -296,7 +296,7 @@ func TestAlteredTopic(t *testing.T) {
 
 	inBubble(t, parts{}, func(t *testing.T, s *stack) {
 		s.makeTopic("/local/orders", 1, defaultConsumer)
-		u, sent := s.url4("orders"), 0
+		u, sent := s.urlOf("orders"), 0
 		for name, req := range map[string]*Ydb_Topic.AlterTopicRequest{
 			"nothing": nil,
 			"partitions": {AlterPartitioningSettings: &Ydb_Topic.AlterPartitioningSettings{

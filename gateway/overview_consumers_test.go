@@ -121,7 +121,7 @@ func TestTopicConsumersAreCachedAndBounded(t *testing.T) {
 		twenty := func(count int64) []int64 { return append(slices.Repeat([]int64{count}, 20), -1, -1) }
 		s.wantUncommitted("at first", twenty(3)...)
 
-		s.call("SendMessage", object{"QueueUrl": s.url4("orders"), "MessageBody": "m"})
+		s.call("SendMessage", object{"QueueUrl": s.urlOf("orders"), "MessageBody": "m"})
 		elapse(t, 9*time.Second)
 		s.wantUncommitted("after 9 s", twenty(3)...)
 

@@ -138,14 +138,14 @@ func TestFailingJournalSparesTheSchemaQuota(t *testing.T) {
 				s.makeTopic("/local/adopted", 1, "ydb-sqs-consumer")
 				s.call("GetQueueUrl", object{"QueueName": "adopted"}) // Its consumer gets an availability period.
 				repair, operations := c.breakJournal(s), s.control.SchemaOperations()
-				s.wantError("ReceiveMessage", object{"QueueUrl": s.url4("adopted")}, http.StatusServiceUnavailable, "ServiceUnavailable")
+				s.wantError("ReceiveMessage", object{"QueueUrl": s.urlOf("adopted")}, http.StatusServiceUnavailable, "ServiceUnavailable")
 				elapse(t, 8*time.Minute)
 				if n := s.control.SchemaOperations() - operations; n == 0 || n > c.most {
 					t.Errorf("%d schema operations in 8 minutes, want 1 to %d", n, c.most)
 				}
 				repair()
 				elapse(t, 5*time.Minute)
-				s.sendAndReceive(s.url4("adopted"))
+				s.sendAndReceive(s.urlOf("adopted"))
 				if s.describe(s.journalOf("adopted")) == nil {
 					t.Error("the journal is not in the shared directory")
 				}
@@ -173,9 +173,9 @@ func TestSchemaQuota(t *testing.T) {
 		if n := s.control.SchemaOperations() - operations; n > 10 {
 			t.Errorf("%d schema operations", n)
 		}
-		s.sendAndReceive(s.url4("first"))
+		s.sendAndReceive(s.urlOf("first"))
 		s.control.SetQuotas(topicd.Quotas{})
-		s.call("DeleteQueue", object{"QueueUrl": s.url4("first")})
+		s.call("DeleteQueue", object{"QueueUrl": s.urlOf("first")})
 		if s.describe("/local/first") != nil {
 			t.Error("the backoff of creates held back a drop")
 		}

@@ -37,9 +37,9 @@ func TestSuffixOfAConsumerAloneMakesNoFIFOQueue(t *testing.T) {
 
 		for _, name := range []string{"jobs@adopted.fifo", "jobs@created.fifo"} {
 			s.wantError("CreateQueue", object{"QueueName": name, "Attributes": object{"FifoQueue": "true"}}, http.StatusBadRequest, "attribute FifoQueue")
-			s.sendBodies(s.url4(name), "without a group")
+			s.sendBodies(s.urlOf(name), "without a group")
 		}
-		if n := len(s.drain(s.url4("jobs@adopted.fifo"))); n != 2 {
+		if n := len(s.drain(s.urlOf("jobs@adopted.fifo"))); n != 2 {
 			t.Errorf("received %d of 2 messages", n)
 		}
 	})

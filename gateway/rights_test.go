@@ -76,7 +76,7 @@ func TestNoQueueMayBeCreated(t *testing.T) {
 		allow()
 		s.create("a", nil)
 		elapse(t, 5*time.Minute)
-		s.call("SendMessage", object{"QueueUrl": s.url4("below/b"), "MessageBody": "x"})
+		s.call("SendMessage", object{"QueueUrl": s.urlOf("below/b"), "MessageBody": "x"})
 	})
 }
 

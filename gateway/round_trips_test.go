@@ -63,7 +63,7 @@ func (q coldQueue) create(s *stack) {
 }
 
 func (q coldQueue) send(s *stack, body string) {
-	request := object{"QueueUrl": s.url4(string(q)), "MessageBody": body}
+	request := object{"QueueUrl": s.urlOf(string(q)), "MessageBody": body}
 	if q.fifo() {
 		request["MessageGroupId"], request["MessageDeduplicationId"] = body, body
 	}
@@ -72,7 +72,7 @@ func (q coldQueue) send(s *stack, body string) {
 
 func (q coldQueue) receive(s *stack, body string) (receipt any) {
 	s.t.Helper()
-	got := s.messages(s.url4(string(q)), object{"MaxNumberOfMessages": 1})
+	got := s.messages(s.urlOf(string(q)), object{"MaxNumberOfMessages": 1})
 	if len(got) != 1 || got[0]["Body"] != body {
 		s.t.Fatalf("received %v, want %q", got, body)
 	}
@@ -83,7 +83,7 @@ func (q coldQueue) receive(s *stack, body string) (receipt any) {
 func (q coldQueue) use(s *stack) {
 	q.create(s)
 	q.send(s, "finished")
-	s.call("DeleteMessage", object{"QueueUrl": s.url4(string(q)), "ReceiptHandle": q.receive(s, "finished")})
+	s.call("DeleteMessage", object{"QueueUrl": s.urlOf(string(q)), "ReceiptHandle": q.receive(s, "finished")})
 	q.send(s, "waiting")
 	for i := range 12 {
 		q.send(s, strconv.Itoa(i))
@@ -99,7 +99,7 @@ func checkFirstUses(t *testing.T, control *topicd.Control, owner func(coldQueue)
 	}
 	for i, q := range []coldQueue{"new", "new.fifo"} { // A FIFO partition reads the catalog after its fence.
 		s := owner(q)
-		s.call("TagQueue", object{"QueueUrl": s.url4(string(used[0])), "Tags": object{"opens": "the catalog write session"}})
+		s.call("TagQueue", object{"QueueUrl": s.urlOf(string(used[0])), "Tags": object{"opens": "the catalog write session"}})
 		roundTrips(t, control, "CreateQueue, send and receive on "+string(q), 14+i, func() {
 			q.create(s)
 			q.send(s, "first")
@@ -187,7 +187,7 @@ func TestRoundTripsOfFIFOSends(t *testing.T) {
 			for _, id := range ids {
 				entries = append(entries, object{"Id": id, "MessageBody": id, "MessageGroupId": "g", "MessageDeduplicationId": id})
 			}
-			s.call("SendMessageBatch", object{"QueueUrl": s.url4(string(q)), "Entries": entries})
+			s.call("SendMessageBatch", object{"QueueUrl": s.urlOf(string(q)), "Entries": entries})
 		}
 		send("first")
 		roundTrips(t, s.control, "a new message", 1, func() { send("second") })

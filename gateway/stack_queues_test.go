@@ -39,7 +39,7 @@ func (s *stack) drain(queueURL string) []string {
 	}
 }
 
-func (s *stack) url4(name string) string { return s.url + "/000000000000/" + name }
+func (s *stack) urlOf(name string) string { return s.url + "/000000000000/" + name }
 
 // again retries a call while the queue is unavailable, as SDKs do.
 func (s *stack) again(action string, params object) (out object) {

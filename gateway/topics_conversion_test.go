@@ -82,7 +82,7 @@ func (c *conversion) publish(n int) {
 // wantPublished checks that a queue has each publication once, and in the order of its group if ordered is set.
 func (c *conversion) wantPublished(s *stack, queue string, ordered bool) {
 	c.t.Helper()
-	got := s.drain(s.url4(queue))
+	got := s.drain(s.urlOf(queue))
 	slices.SortStableFunc(got, func(a, b string) int { return strings.Compare(a[:1], b[:1]) })
 	if !ordered {
 		slices.Sort(got)

@@ -108,7 +108,7 @@ func TestQueueSizeLimitDoesNotApplyToDeliveries(t *testing.T) {
 		elapse(t, 2*time.Second)
 		s.wantBodies("q")
 		for _, name := range []string{"dead", "undeliverable"} {
-			got := s.drain(s.url4(name))
+			got := s.drain(s.urlOf(name))
 			if len(got) != 1 || strings.Count(got[0], `\"`) != quotes {
 				t.Errorf("%s received %.80q", name, got)
 			}
@@ -158,7 +158,7 @@ func TestDeliveryWhileTheQueueIsGone(t *testing.T) {
 		s.writeBodies(topic, "4")
 		elapse(t, 15*time.Second)
 		s.wantBodies("dead", "4")
-		s.call("DeleteQueue", object{"QueueUrl": s.url4("dead")})
+		s.call("DeleteQueue", object{"QueueUrl": s.urlOf("dead")})
 		s.writeBodies(topic, "5")
 		elapse(t, time.Second)
 		s.wantOutcomes("t", "q", 2, 0, 2, 1)
@@ -329,7 +329,7 @@ func TestFIFODeliveryThroughSplits(t *testing.T) {
 		elapse(t, 30*time.Second)
 		s.wantBodies("q.fifo", numbers(0, 20)...)
 
-		bodies := s.drain(s.url4("std"))
+		bodies := s.drain(s.urlOf("std"))
 		if len(bodies) != 20 {
 			t.Fatalf("%d messages were delivered", len(bodies))
 		}
@@ -361,7 +361,7 @@ func TestDeliveryTakesTwoRoundTrips(t *testing.T) {
 		before := calls()
 		s.writeBodies(topic, "second")
 		published := time.Now()
-		got := s.messages(s.url4("9"), nil)
+		got := s.messages(s.urlOf("9"), nil)
 		if took := time.Since(published); len(got) != 1 || took > 2*roundTrip {
 			t.Errorf("received %v after %v", got, took)
 		}

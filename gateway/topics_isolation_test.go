@@ -239,7 +239,7 @@ func TestCountsDoNotWaitForALaggingSubscription(t *testing.T) {
 		s.writeBodies(topic, bodiesOf(40, 20_000)...)
 		elapse(t, 5*time.Second)
 		began := time.Now()
-		s.call("GetQueueAttributes", object{"QueueUrl": s.url4("slow"), "AttributeNames": []string{"All"}})
+		s.call("GetQueueAttributes", object{"QueueUrl": s.urlOf("slow"), "AttributeNames": []string{"All"}})
 		if took := time.Since(began); took > 100*time.Millisecond {
 			t.Errorf("the count took %s", took)
 		}

@@ -220,7 +220,7 @@ func TestRestartSearchesOnlyWhatWasInDoubt(t *testing.T) {
 		}
 
 		elapse(t, 30*time.Second)
-		if got := len(s.drain(s.url4("q"))); got != count {
+		if got := len(s.drain(s.urlOf("q"))); got != count {
 			t.Errorf("the queue has %d of %d publications", got, count)
 		}
 	})

@@ -71,7 +71,7 @@ func (s *stack) writeBodies(topic topics.Topic, bodies ...string) {
 // wantBodies drains a queue and compares its messages, in order.
 func (s *stack) wantBodies(queue string, want ...string) {
 	s.t.Helper()
-	if got := s.drain(s.url4(queue)); !slices.Equal(got, want) {
+	if got := s.drain(s.urlOf(queue)); !slices.Equal(got, want) {
 		s.t.Errorf("%s received %.80q, want %.80q", queue, got, want)
 	}
 }
@@ -122,7 +122,7 @@ func TestSubscriptionGetsOnlyLaterPublications(t *testing.T) {
 		s.writeBodies(topic, "2")
 		late := s.subscribeRaw(topic, "late")
 		s.writeBodies(topic, "3")
-		got := s.drain(s.url4("early"))
+		got := s.drain(s.urlOf("early"))
 		slices.Sort(got)
 		if !slices.Equal(got, []string{"1", "2", "3"}) {
 			t.Errorf("early received %q", got)
