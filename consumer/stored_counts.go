@@ -21,8 +21,8 @@ const (
 	storedValidity = 5 * time.Minute
 	// backlogValidity replaces it for a backlog that has been counted again, because each count reads a blob.
 	backlogValidity = time.Hour
-	// recountPause is the least time between two reads of a backlog whose messages keep expiring, becoming visible, or
-	// being committed by another application.
+	// recountPause is the least time between two reads of a backlog for clients, which can poll at any rate. Its messages
+	// may keep expiring, becoming visible, or being committed by another application.
 	recountPause = time.Minute
 )
 
@@ -161,7 +161,7 @@ func (q *storedQueue) count(ctx context.Context, p *PartitionOverview, earlier *
 	t.until = min(t.until, q.now()+validity.Milliseconds())
 
 	isBacklog := stored.machine.Cursor() < stored.end || stored.bytes+stored.delayedBytes > headBytes
-	if isBacklog {
+	if isBacklog && q.forClient {
 		t.pauseEnds = q.now() + recountPause.Milliseconds()
 		t.until = max(t.until, t.pauseEnds)
 	}
