@@ -95,7 +95,7 @@ PACKAGES_AT_ONCE = $$((2 * $$(getconf _NPROCESSORS_ONLN)))
 
 # With the default of 100, the linker, the linter and the tests spend over a third of their time collecting garbage.
 # The targets with tests that measure memory keep that default.
-test test-repeat test-simulations sim workloads lint: export GOGC ?= 300
+test test-repeat test-simulations sim workloads lint fmt-check compat: export GOGC ?= 300
 
 # The property tests draw the same cases in every run. With SLOW=1 and in the other targets, they draw new ones.
 ifdef SLOW
