@@ -10,9 +10,9 @@ import (
 	"sqsgate/internal/retry"
 )
 
-// countAncestorWait is how long after the start of a loop counts wait for its ancestors. An ancestor that has a backlog
-// or is not served can take any time.
-const countAncestorWait = time.Second
+// countOpeningWait is how long after the start of a loop counts wait for its ancestors and its first reads. An ancestor
+// that has a backlog or is not served can take any time, and so can the turn of a read.
+const countOpeningWait = time.Second
 
 // Counts returns the numbers of messages, loaded or not. Every message that is not deleted,
 // expired or moved is in exactly one count; one that waits for the target of its move counts
@@ -33,8 +33,7 @@ func (q *Queue) summarize(ctx context.Context, described []Offsets) (summary, er
 		return summary{}, unserved
 	}
 	q.awaitMoves(ctx, owners)
-	awaitAncestors(ctx, owners)
-	awaitLoad(ctx, owners)
+	awaitCountable(ctx, owners)
 	partitions, err := q.client.offsetsOr(ctx, described)
 	if isGone(err) {
 		return summary{}, ErrQueueGone
@@ -59,14 +58,22 @@ func (q *Queue) summarize(ctx context.Context, described []Offsets) (summary, er
 	return s, cmp.Or(err, unserved)
 }
 
-// awaitAncestors waits briefly for the FIFO partitions that have just opened and still depend on their ancestors. Such a
-// partition loads nothing until it has inherited, so awaitLoad would not wait for it, and its expired and delayed
-// messages would count as visible.
-func awaitAncestors(ctx context.Context, owners []*owner) {
+// awaitCountable waits briefly for the owners to load their messages. Expired and delayed ones count as visible until then.
+func awaitCountable(ctx context.Context, owners []*owner) {
+	// A FIFO partition loads nothing until it has inherited, so awaitLoad would not wait for it.
+	awaitOpening(ctx, owners, func(s status) bool { return s.awaitsAncestors })
+	awaitLoad(ctx, owners)
+
+	// Even a few messages may need a turn or a sample if their size is unknown, which takes further round trips.
+	awaitOpening(ctx, owners, func(s status) bool { return s.wantsMore })
+}
+
+// awaitOpening waits for the partitions that have just opened, as long as they have unloaded messages and are pending.
+func awaitOpening(ctx context.Context, owners []*owner, pending func(status) bool) {
 	for _, o := range owners {
 		for {
 			s := o.status()
-			waiting := s.awaitsAncestors && s.behind() && time.Since(s.opened) < countAncestorWait
+			waiting := pending(s) && s.behind() && time.Since(s.opened) < countOpeningWait
 			if !waiting || !retry.Wait(ctx, countedInterval, nil) {
 				break
 			}

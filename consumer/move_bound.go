@@ -30,8 +30,7 @@ func (q *Queue) CountBelow(ctx context.Context, ends []Offsets, whole bool) (Cou
 		described = ends
 
 		// The queue may have just opened, and its expired messages count until they are loaded.
-		awaitAncestors(ctx, owners)
-		awaitLoad(ctx, owners)
+		awaitCountable(ctx, owners)
 	}
 	partitions, err := q.client.offsetsOr(ctx, described)
 	if err != nil {

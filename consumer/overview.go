@@ -71,8 +71,7 @@ func (q *Queue) overviewWhenLoaded(ctx context.Context) Overview {
 	opening, cancel := context.WithTimeout(ctx, reopenTimeout)
 	defer cancel()
 	if owners, err := q.assignment.ready(opening); err == nil { // otherwise the overview shows the cause
-		awaitAncestors(opening, owners)
-		awaitLoad(opening, owners)
+		awaitCountable(opening, owners)
 	}
 	return q.overview(ctx)
 }
