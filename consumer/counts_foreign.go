@@ -18,7 +18,7 @@ const (
 )
 
 // countWithoutOpening counts a closed queue as Depth does. A partition that cannot be read in time is estimated, as
-// in an open queue, and the next count tries it again.
+// in an open queue, and a later count tries it again.
 func (c *Consumer) countWithoutOpening(ctx context.Context, spec *Spec, described []Offsets) (Counts, error) {
 	switch {
 	case isClosed(c.closing):

@@ -15,7 +15,7 @@ func (q *Queue) OnOwnTopic() bool { return q.IDSalt != 0 }
 // named consumer, and for any consumer of a topic that no gateway has created.
 func (c *Catalog) MayBeForeign(q *Queue) bool { return !q.OnOwnTopic() || c.hasNamedConsumer(q) }
 
-// OnlyFound reports whether the queue's consumer was found on an existing topic, and has not been used as a queue since.
+// OnlyFound reports whether the queue's consumer was found on an existing topic, and the queue was never opened.
 // Such a queue has neither a stored MessageRetentionPeriod nor a journal. OnlyFound returns false if it cannot
 // establish that.
 func (c *Catalog) OnlyFound(ctx context.Context, q *Queue) bool {

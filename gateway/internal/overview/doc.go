@@ -9,7 +9,7 @@
 // The client carries the state of a search in tokens: the page token
 // (peek.go), the positions (positions.go), the skipped groups (redrive_order.go) and the plan (replay_preview.go).
 //
-// AddDepths and Describe call the server on goroutines of their own, and wait for them before they return. All
-// other work runs on the caller's goroutine. The only lock is that of the cache, and it is not held during I/O.
+// AddDepths, Describe and CopyWarnings call the server on goroutines of their own, and wait for them before they return.
+// All other work runs on the caller's goroutine. The only lock is that of the cache, and it is not held during I/O.
 // The rounds of one replay must not be used concurrently.
 package overview
