@@ -111,7 +111,7 @@ func (q *storedQueue) findOlder(ctx context.Context, limit time.Time, oldest old
 				return fmt.Errorf("reading the journal of partition %d: %w", p.ID, err)
 			}
 
-			sent, err := oldest(ctx, stored, max(p.Start, p.Committed))
+			sent, err := oldest(ctx, stored, p.firstUncommitted())
 			if err != nil {
 				return fmt.Errorf("reading partition %d: %w", p.ID, err)
 			}

@@ -213,7 +213,7 @@ func (p *PartitionOverview) first(state lease.State) int64 {
 	if state == lease.StateDeleted {
 		return p.Start
 	}
-	return max(p.Start, p.Committed)
+	return p.firstUncommitted()
 }
 
 // scan searches the offsets [from, end) of a partition, and returns the offset at which it stopped.

@@ -137,7 +137,7 @@ func TestTurnLastsUntilTheCacheHasMadeRoom(t *testing.T) {
 		s.receive(s.standard(), time.Second)
 
 		cached := make(chan int64, 1)
-		after := budget.Request(other, func() { cached <- s.c.CachedBytes() })
+		after := budget.Request(other, func() { cached <- s.c.CachedBodyBytes() })
 		defer after.End()
 		began := time.Now()
 		before.End()

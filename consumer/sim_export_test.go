@@ -287,6 +287,3 @@ const UnreadIDs = unreadIDs
 
 // SetReadBudget replaces the budget for the reads of the queues that are opened later.
 func (c *Consumer) SetReadBudget(budget *turns.Budget) { c.readBound.Budget = budget }
-
-// CachedBytes returns the size of the body cache.
-func (c *Consumer) CachedBytes() int64 { return c.bodies.Used() }

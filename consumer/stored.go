@@ -70,7 +70,7 @@ func (q *storedQueue) start(m *lease.Machine, p *PartitionOverview) *storedParti
 	now := machineClock.now()
 	end := max(p.End, m.Known()) // The journal is newer than p.
 	m.Recovered(now)
-	m.Step(now, lease.Input{Kind: lease.Gap, Upto: max(p.Start, p.Committed)})
+	m.Step(now, lease.Input{Kind: lease.Gap, Upto: p.firstUncommitted()})
 	m.StartLoading()
 	return &storedPartition{queue: q, id: p.ID, machine: m, machineClock: machineClock, end: end}
 }

@@ -115,7 +115,7 @@ func (c *Consumer) countClosed(ctx context.Context, r *topicClient, s summary, p
 	arrivals := int64(0) // that must be read
 	for id, p := range partitions {
 		e := s.extents[id]
-		if max(p.Start, p.Committed) > e.first {
+		if p.firstUncommitted() > e.first {
 			return s, false // the topic's retention or another reader has removed messages
 		}
 		grown = grown || p.End > e.end
