@@ -7,7 +7,7 @@ import (
 )
 
 // A cluster describes the size of a partition as 0 until it has two blobs, so a description cannot tell a few tiny messages from
-// a few huge ones. Until its first response, a Reader then assumes that they are huge. It samples the last message only if that
+// a few huge ones. Until its first response, a Reader then assumes that they are huge. It samples the last messages only if that
 // assumption has a cost: the read must wait for a turn, or a silent session would be kept for a minute.
 
 const (
@@ -15,6 +15,10 @@ const (
 	assumedMessageBytes = 1 << 20
 	// maxSamples bounds the attempts of a session, because the server also charges those that time out.
 	maxSamples = 3
+	// minSampleMessages keeps a short last message, such as the end marker of a batch, from deciding alone.
+	minSampleMessages = 2
+	// maxSampleMessages bounds the cost of sampling a large partition that has not been described yet.
+	maxSampleMessages = 8
 )
 
 // AverageBytes estimates the size of a message from the described size of its partition. It returns 0 if that is unknown.
@@ -58,7 +62,7 @@ func (r *Reader) noteMessageBytes(bytes int64) {
 	})
 }
 
-// runSample takes the size of the unread messages from the last one, if it is unknown.
+// runSample takes the size of the unread messages from the last ones, if it is unknown.
 func (r *Reader) runSample(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient) {
 	if !r.behind() || r.messageBytes() != 0 || r.samples == maxSamples {
 		return
@@ -66,7 +70,7 @@ func (r *Reader) runSample(ctx context.Context, topics Ydb_Topic_V1.TopicService
 	r.samples++
 	r.describer.Wake() // The partition may have grown. A described size is better than a sample, and arrives first.
 
-	bytes, err := r.readLastMessage(ctx, topics, ResponseTimeout)
+	bytes, err := r.readLastMessages(ctx, topics, r.sampleMessages(), ResponseTimeout)
 	if err != nil {
 		return // It is retried after the next probe.
 	}
@@ -76,4 +80,12 @@ func (r *Reader) runSample(ctx context.Context, topics Ydb_Topic_V1.TopicService
 	if isSilent {
 		r.describer.Wake() // for noteSize
 	}
+}
+
+// sampleMessages returns how many messages a sample reads. The unread ones fit into two blobs, so their number shows
+// how many make a small read.
+func (r *Reader) sampleMessages() int64 {
+	unread := max(1, r.expected.Load()-r.next.Load())
+	inSmallRead := unread * BacklogBytes / (2 * blobBytes)
+	return min(unread, max(minSampleMessages, inSmallRead), maxSampleMessages)
 }

@@ -31,20 +31,27 @@ func (f *fixture) countSessions(hang bool) *atomic.Int64 {
 func TestOnlyAWaitingReaderSamples(t *testing.T) {
 	for name, c := range map[string]struct {
 		unread, size int
+		markers      int // tiny messages that follow the others
 		busy         bool
 		wantWait     time.Duration
 		wantSessions int64
 	}{
-		"tiny messages":      {unread: 16, size: 1, busy: true, wantSessions: 2},
-		"few large messages": {unread: 2, size: 200_000, busy: true, wantWait: time.Second, wantSessions: 2},
-		"a free turn":        {unread: 16, size: 1, wantSessions: 1},
-		"caught up":          {busy: true, wantSessions: 1},
+		"tiny messages":               {unread: 16, size: 1, busy: true, wantSessions: 2},
+		"few large messages":          {unread: 2, size: 200_000, busy: true, wantWait: time.Second, wantSessions: 2},
+		"large messages and a marker": {unread: 4, size: 200_000, markers: 1, busy: true, wantWait: time.Second, wantSessions: 2},
+		"many messages and markers":   {unread: 400, size: 5000, markers: 3, busy: true, wantWait: time.Second, wantSessions: 2},
+		"a free turn":                 {unread: 16, size: 1, wantSessions: 1},
+		"caught up":                   {busy: true, wantSessions: 1},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withTopic(t, func(t *testing.T, f *fixture) {
 				if c.unread > 0 {
 					f.writeMany(c.unread, make([]byte, c.size))
 				}
+				for range c.markers {
+					f.write()
+				}
+
 				bound := busyBound(0)
 				if c.busy {
 					other := bound.Budget.Request(turns.Read{Bytes: ydb.BacklogBytes}, func() {})
@@ -62,6 +69,27 @@ func TestOnlyAWaitingReaderSamples(t *testing.T) {
 					t.Errorf("the read took %v and %d sessions, want %v and %d", took, sessions.Load(), c.wantWait, c.wantSessions)
 				}
 			})
+		})
+	}
+}
+
+// The server charges a sample to the read quota.
+func TestSampleReadsFewUnreadMessages(t *testing.T) {
+	for unread, want := range map[int]int64{1: 1, 13: 2, 320: 5, 900: 8} {
+		withTopic(t, func(t *testing.T, f *fixture) {
+			f.writeMany(unread, []byte("x"))
+
+			var sampled atomic.Int64
+			f.onData(func(m *Ydb_Topic.StreamReadMessage_FromServer) topicd.Fault {
+				first := m.GetReadResponse().GetPartitionData()[0].GetBatches()[0].GetMessageData()[0]
+				sampled.CompareAndSwap(0, int64(3+unread)-first.GetOffset())
+				return topicd.Fault{}
+			})
+			f.timeToRead(f.open(ydb.ReadRequest{Offset: 3, Bound: busyBound(1)}))
+
+			if got := sampled.Load(); got != want {
+				t.Errorf("%d of %d messages were sampled, want %d", got, unread, want)
+			}
 		})
 	}
 }
@@ -84,13 +112,13 @@ func TestDescribedSizeGoesBeforeTheSample(t *testing.T) {
 		f := &fixture{t: t, control: server.Control, conn: server.Conn, source: ydb.SourceOf(server.Conn.Topics(), topic, 0)}
 		f.create(topic)
 		f.writeBacklog()
-		f.write()
+		f.writeMany(8, []byte("x"))
 		f.onData(func(*Ydb_Topic.StreamReadMessage_FromServer) topicd.Fault {
 			return topicd.Fault{Delay: time.Millisecond}
 		})
 
 		if took := f.timeToRead(f.open(ydb.ReadRequest{Bound: busyBound(1)})); took < turns.Timeout {
-			t.Errorf("a backlog with a tiny last message was read after %v, without a turn", took)
+			t.Errorf("a backlog that ends with tiny messages was read after %v, without a turn", took)
 		}
 	})
 }
