@@ -68,6 +68,25 @@ func TestOnlyBacklogsWaitForTurns(t *testing.T) {
 	}
 }
 
+// A message counts as visible until it is loaded.
+func TestCountOfAnOpeningQueueAwaitsItsTurn(t *testing.T) {
+	inEachMode(t, func(t *testing.T, m mode) {
+		budget := turns.New(quotaBlob)
+		s := openUnderQuota(t, 1, m.apply, withReadBudget(budget))
+		defer s.close()
+		s.writeAtQuota(0, 32, func(m *message, _ int) { m.delay = 900 })
+
+		other := budget.Request(turns.Read{Bytes: quotaBlob, Cancel: func() {}}, func() {})
+		time.AfterFunc(800*time.Millisecond, other.End)
+
+		got, err := s.standard().Counts(t.Context())
+		testcheck.Must(t, err)
+		if want := (consumer.Counts{Delayed: 32}); got != want {
+			t.Errorf("got %+v, want %+v", got, want)
+		}
+	})
+}
+
 // The budget has room for one read, but no partition holds it while it waits for its quota.
 func TestPartitionsDrainInParallelWithinTheBound(t *testing.T) {
 	const partitions, each = 4, 3 * quotaBlob / quotaBody
