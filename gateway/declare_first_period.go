@@ -61,14 +61,15 @@ func (s *Server) settlePeriod(ctx context.Context, q *broker.Queue, period *pend
 
 	r := &declarer{Server: s}
 	step := map[string]string{api.AttrRetention: period.value}
-	onlyFound := s.opts.Catalog.OnlyFound(ctx, &q.Queue)
-	if onlyFound && !r.needsGuard(step, &q.Queue, onlyFound) {
+	onlyFound, err := s.opts.Catalog.CheckOnlyFound(ctx, &q.Queue)
+	mayBeOnlyFound := onlyFound || err != nil
+	if mayBeOnlyFound && !r.needsGuard(step, &q.Queue, onlyFound) {
 		if err := r.applyStep(ctx, q.Name, step, r.queueSetter(q.Name)); err != nil {
 			return err
 		}
 	}
 
-	if hasEnded(ctx) { // OnlyFound may not have got its time.
+	if hasEnded(ctx) { // CheckOnlyFound may not have got its time.
 		return catalog.ErrUnavailable
 	}
 	period.settled.Store(true)

@@ -46,9 +46,12 @@ func planQueue(ctx context.Context, c *catalog.Catalog, d *Declaration, stored c
 	delete(changes, api.AttrRedrivePolicy)
 
 	// A first period is stored even if it equals the default, because the topic is changed only for a stored one.
-	if period := d.Attributes[api.AttrRetention]; period != "" && c.OnlyFound(ctx, &stored) {
-		p.onlyFound = true
-		changes[api.AttrRetention] = period
+	if period := d.Attributes[api.AttrRetention]; period != "" {
+		onlyFound, err := c.CheckOnlyFound(ctx, &stored)
+		p.onlyFound = onlyFound
+		if onlyFound || err != nil {
+			changes[api.AttrRetention] = period
+		}
 	}
 
 	p.addSteps(changes, func(step map[string]string) error {

@@ -1,6 +1,7 @@
 package gateway_test
 
 import (
+	"errors"
 	"net/http"
 	"slices"
 	"testing"
@@ -121,22 +122,50 @@ func TestFoundQueueChangesItsTopicOnlyAsDeclared(t *testing.T) {
 	}
 }
 
-func TestFoundQueueIsInUseIfItsJournalCannotBeDescribed(t *testing.T) {
+// rejectJournal fails the descriptions of a queue's journal until restore is called.
+func (s *stack) rejectJournal(name string, status Ydb.StatusIds_StatusCode) (restore func()) {
+	journal := s.journalOf(name)
+	return s.control.Intercept(func(p topicd.Passing) topicd.Fault {
+		if p.Direction == topicd.FromClient && p.Method == "DescribeTopic" && p.Path == journal {
+			return topicd.Fault{Status: status}
+		}
+		return topicd.Fault{}
+	})
+}
+
+func TestLongerFirstPeriodFailsUntilTheJournalCanBeDescribed(t *testing.T) {
 	t.Parallel()
 	for _, status := range []Ydb.StatusIds_StatusCode{Ydb.StatusIds_UNAUTHORIZED, Ydb.StatusIds_SCHEME_ERROR} {
 		withHistory(t, parts{}, func(t *testing.T, s *stack) {
 			s.messages(s.urlOf("q"), nil)
-			journal := s.journalOf("q")
-			s.control.Intercept(func(p topicd.Passing) topicd.Fault {
-				if p.Direction == topicd.FromClient && p.Method == "DescribeTopic" && p.Path == journal {
-					return topicd.Fault{Status: status}
-				}
-				return topicd.Fault{}
-			})
+			restore := s.rejectJournal("q", status)
 
-			s.mustDeclare(declaredQueue("q", settings{retentionPeriod: fortnight}))
+			d := declaredQueue("q", settings{retentionPeriod: fortnight})
+			err := s.tryDeclare(d)
+			if _, final := errors.AsType[*gateway.DeclarationError](err); err == nil || final {
+				t.Errorf("after %s, got %v, want an error that the start retries", status, err)
+			}
+
+			restore()
+			s.mustDeclare(d)
 			if s.storedEntry("q").ExpiredBefore.IsZero() {
 				t.Errorf("after %s, the raise restores expired messages", status)
+			}
+		})
+	}
+}
+
+func TestOtherFirstPeriodsKeepTheDefaultIfTheJournalCannotBeDescribed(t *testing.T) {
+	t.Parallel()
+	for _, period := range []string{"60", "345600"} {
+		withHistory(t, parts{}, func(t *testing.T, s *stack) {
+			s.urlOf("q")
+			s.rejectJournal("q", Ydb.StatusIds_UNAUTHORIZED)
+			elapse(t, 2*time.Minute)
+
+			s.mustDeclare(declaredQueue("q", settings{retentionPeriod: period}))
+			if got := s.storedEntry("q").Attributes[retentionPeriod]; got != "345600" {
+				t.Errorf("with a declared period of %s s, the stored one is %q, want 345600", period, got)
 			}
 		})
 	}

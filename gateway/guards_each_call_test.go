@@ -129,17 +129,10 @@ func TestNoFailedCallExpiresTheHistoryOfAFoundQueue(t *testing.T) {
 
 	testserver.FailEachCall(t, func(t *testing.T, fault *testserver.CallFault) {
 		withHistory(t, starting, func(t *testing.T, s *stack) {
-			journal := s.journalOf("q")
-
 			// The send applies the declared period as a receive does, and is then rejected for its empty body.
 			s.sendDuring(fault, s.request("SendMessage", object{"QueueUrl": "q", "MessageBody": ""}))
 			got := s.drain(s.urlOf("q"))
 
-			// A queue counts as in use if the server rejects the search for its journal (docs/retention.md).
-			mayBeInUse := fault.Rejected() == "DescribeTopic "+journal || strings.HasPrefix(fault.Rejected(), "ListDirectory ")
-			if mayBeInUse && slices.Equal(got, []string{"new"}) {
-				return
-			}
 			if !slices.Equal(got, []string{"old", "new"}) {
 				t.Errorf("the queue delivers %q, want old and new", got)
 			}

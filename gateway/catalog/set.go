@@ -95,10 +95,13 @@ func (c *Catalog) setAttributes(ctx context.Context, e entry, set map[string]str
 		return entry{}, err
 	}
 
-	// Nothing has expired in a queue that was only found, so its first period reaches all that the topic holds.
-	firstPeriod := setsUnread && c.OnlyFound(ctx, &e.Queue)
+	final, err := c.isExpiryFinal(ctx, &e.Queue, set)
+	if err != nil {
+		return entry{}, err
+	}
+
 	o, err := c.write(ctx, record{
-		Op: opSet, Name: e.Name, Incarnation: e.Incarnation, Time: c.ServerTime().Unix(), Set: values, Remove: remove, FinalExpiry: !firstPeriod,
+		Op: opSet, Name: e.Name, Incarnation: e.Incarnation, Time: c.ServerTime().Unix(), Set: values, Remove: remove, FinalExpiry: final,
 	})
 	if err != nil {
 		return entry{}, err
@@ -120,6 +123,21 @@ func (c *Catalog) setAttributes(ctx context.Context, e entry, set map[string]str
 		err = c.retainAfterSet(ctx, &o.entry, setsAll)
 	}
 	return o.entry, err
+}
+
+// isExpiryFinal returns the FinalExpiry of a record that sets attributes. Nothing has expired in a queue that was only
+// found, so its first period reaches all that the topic holds. A wrong guess about a longer period would lose those
+// messages, or restore expired ones.
+func (c *Catalog) isExpiryFinal(ctx context.Context, q *Queue, set map[string]string) (bool, error) {
+	if _, setsPeriod := set[attrRetention]; !setsPeriod {
+		return true, nil
+	}
+
+	onlyFound, err := c.CheckOnlyFound(ctx, q)
+	if err != nil && retention(set) > retention(q.Attributes) {
+		return false, asUnavailable(err)
+	}
+	return !onlyFound, nil
 }
 
 // needAfterSet returns the need of e. setsAll means that the change sets or removes
