@@ -23,16 +23,25 @@ func FailEachCall(t *testing.T, test func(t *testing.T, fault *CallFault)) {
 		{status: Ydb.StatusIds_UNAUTHORIZED},
 		{status: Ydb.StatusIds_SCHEME_ERROR}, // YDB also says "not found" for a failed lookup or a missing right.
 	} {
-		for number := 1; ; number++ {
-			if number > maxCalls {
-				t.Fatalf("the step makes more than %d calls", maxCalls)
-			}
+		failEachCallIn(t, way, test)
+	}
+}
 
-			fault := &CallFault{failure: way, number: number}
-			t.Run(fmt.Sprint(way.status, " at call ", number), func(t *testing.T) { test(t, fault) })
-			if !fault.Hit() {
-				break
-			}
+func failEachCallIn(t *testing.T, way failure, test func(t *testing.T, fault *CallFault)) {
+	t.Helper()
+	for number := 1; number <= maxCalls; number++ {
+		fault := &CallFault{failure: way, number: number}
+		selected := false // by the flag -run
+		t.Run(fmt.Sprint(way.status, " at call ", number), func(t *testing.T) {
+			selected = true
+			test(t, fault)
+		})
+
+		if selected && !fault.Hit() {
+			return
+		}
+		if selected && number == maxCalls {
+			t.Fatalf("the step makes %d calls or more", maxCalls)
 		}
 	}
 }
@@ -72,18 +81,6 @@ func (f *CallFault) Hit() bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.failed != ""
-}
-
-// Rejected returns the method and the path of the call that was denied or not found, separated by a space.
-// It returns "" for an outage.
-func (f *CallFault) Rejected() string {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-
-	if f.lasting {
-		return ""
-	}
-	return f.failed
 }
 
 func (f *CallFault) intercept(p topicd.Passing) topicd.Fault {
