@@ -139,7 +139,7 @@ func TestDeleteQueueOfAnUnrecognizedChangefeed(t *testing.T) {
 	})
 }
 
-func TestHiddenChangefeedIsNotForgotten(t *testing.T) {
+func TestHiddenChangefeedIsNotOrphaned(t *testing.T) {
 	t.Parallel()
 	for name, methods := range map[string][]string{
 		"feed":           {"DescribeTopic"},

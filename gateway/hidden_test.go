@@ -54,7 +54,7 @@ func TestPermissionsRevokedAndRestored(t *testing.T) {
 		}
 		<-time.After(100 * time.Millisecond) // scans continue meanwhile
 		if !s.catalog.Has("orders") {
-			t.Fatal("the queue was forgotten")
+			t.Fatal("the queue was orphaned")
 		}
 		restore()
 		testcheck.Eventually(t, 10*time.Second, "the queue is served", func() bool { return s.catalog.Troubles() == nil })

@@ -82,7 +82,7 @@ func TestTopicOutOfSight(t *testing.T) {
 				}
 				elapse(t, c.away)
 				if s.catalog.Has("orders") == c.orphaned {
-					t.Errorf("forgotten: %v", !c.orphaned)
+					t.Errorf("orphaned: %v", !c.orphaned)
 				}
 				show()
 				elapse(t, time.Minute)
@@ -127,7 +127,7 @@ func TestConsumerReturns(t *testing.T) {
 					s.attempt("ReceiveMessage", object{"QueueUrl": u}, 400, 503)
 				}
 				if s.catalog.Has(before.Name) {
-					t.Fatal("the queue is not forgotten")
+					t.Fatal("the queue is not orphaned")
 				}
 				c.restore(s)
 				elapse(t, 70*time.Minute) // past the removal of orphaned journals, without a request
