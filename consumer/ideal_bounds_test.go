@@ -126,11 +126,23 @@ func (c *comparison) checkRate(t *testing.T, percent int, least float64) {
 	count := len(actual) * percent / 100
 	took := actual[count] - start
 	want := c.healthy(possible)[count] - start
+	if c.w.kind != fifoQueue && c.w.hiddenTime(0) < want {
+		want = max(want, c.timeBehindPoison(count))
+	}
+
 	rate := want.Seconds() / took.Seconds()
 	t.Logf("rate %.2f at %d%%: %d messages took %v, and ideally %v", rate, percent, count, took.Round(time.Second), want.Round(time.Second))
 	if rate < least {
 		t.Errorf("the rate at %d%% is below %v", percent, least)
 	}
+}
+
+// timeBehindPoison returns how long the workers need for some healthy messages after two deliveries of each poison message.
+// The consumer slows a message down only once it has failed twice (docs/compatibility.md), but the ideal queue puts it last at once.
+func (c *comparison) timeBehindPoison(healthy int) time.Duration {
+	failing := time.Duration(2*c.w.poison) * c.w.batchTime(0) / 10
+	succeeding := time.Duration(healthy) * c.w.batchTime(10) / 10
+	return (failing + succeeding) / time.Duration(c.w.workers)
 }
 
 // round returns how long the workers need to give each group of a FIFO queue one turn, which is one batch.
@@ -156,29 +168,39 @@ func (c *comparison) round() (round time.Duration) {
 
 // checkWaits compares the longest time for which a message of each healthy group was due while the workers were running.
 func (c *comparison) checkWaits(t *testing.T) {
-	c.checkLongest(t, "a message", func(j job, r jobResults) time.Duration {
+	c.checkLongest(t, "a message", func(j job, r *jobResults) time.Duration {
 		return r.served[j.id] - max(j.sent+j.delay, c.w.workersStart())
 	})
 }
 
 // checkRetries does the same for the waits after failures, which the backlog of their group would hide in checkWaits.
+//
+// The retry of a noisy tenant waits for the backlog that is left (docs/compatibility.md), so an early first delivery
+// lengthens its wait. The time by which such a message succeeds earlier than in the ideal queue is therefore deducted.
 func (c *comparison) checkRetries(t *testing.T) {
-	c.checkLongest(t, "a retry", func(j job, r jobResults) time.Duration { return r.retryWait[j.id] })
+	c.checkLongest(t, "a retry", func(j job, r *jobResults) time.Duration {
+		if c.w.kind != fairQueue || r != &c.actual {
+			return r.retryWait[j.id]
+		}
+
+		lead := max(0, c.ideal.served[j.id]-r.served[j.id])
+		return r.retryWait[j.id] - lead
+	})
 }
 
 // checkLongest compares the longest wait in each healthy group.
-func (c *comparison) checkLongest(t *testing.T, what string, wait func(job, jobResults) time.Duration) {
+func (c *comparison) checkLongest(t *testing.T, what string, wait func(job, *jobResults) time.Duration) {
 	healthy := slices.DeleteFunc(slices.Clone(c.jobs), func(j job) bool { return j.blocked })
 	reads := c.readTimes()
 	ideal := make([]time.Duration, c.w.groups)
 	actual := make([]time.Duration, c.w.groups)
 	read := make([]time.Duration, c.w.groups)
 	for _, j := range healthy {
-		ideal[j.group] = max(ideal[j.group], wait(j, c.ideal))
+		ideal[j.group] = max(ideal[j.group], wait(j, &c.ideal))
 		for _, results := range c.inTurns {
-			ideal[j.group] = max(ideal[j.group], wait(j, results))
+			ideal[j.group] = max(ideal[j.group], wait(j, &results))
 		}
-		actual[j.group] = max(actual[j.group], wait(j, c.actual))
+		actual[j.group] = max(actual[j.group], wait(j, &c.actual))
 		read[j.group] = max(read[j.group], reads[j.id])
 	}
 
