@@ -26,6 +26,7 @@ type comparison struct {
 	subject       *subjectQueue
 	ideal, actual jobResults
 	inTurns       []jobResults // of the ideal queue in its other orders
+	similar       jobResults   // of the order among those that is closest to the consumer's
 }
 
 // healthy returns the sorted times of the jobs that can succeed.
@@ -116,20 +117,10 @@ func (c *comparison) checkRates(t *testing.T) {
 
 func (c *comparison) checkRate(t *testing.T, percent int, least float64) {
 	start := c.w.workersStart()
-	possible := c.reachTimes()
-	c.addBlockedTimes(possible)
-	for id, reached := range possible {
-		possible[id] = max(c.ideal.served[id], reached)
-	}
-
 	actual := c.healthy(c.actual.served)
 	count := len(actual) * percent / 100
 	took := actual[count] - start
-	want := c.healthy(possible)[count] - start
-	if c.w.kind != fifoQueue && c.w.hiddenTime(0) < want {
-		want = max(want, c.timeBehindPoison(count))
-	}
-
+	want := max(c.possibleTimes(c.ideal)[count], c.possibleTimes(c.similar)[count]) - start
 	rate := want.Seconds() / took.Seconds()
 	t.Logf("rate %.2f at %d%%: %d messages took %v, and ideally %v", rate, percent, count, took.Round(time.Second), want.Round(time.Second))
 	if rate < least {
@@ -137,12 +128,14 @@ func (c *comparison) checkRate(t *testing.T, percent int, least float64) {
 	}
 }
 
-// timeBehindPoison returns how long the workers need for some healthy messages after two deliveries of each poison message.
-// The consumer slows a message down only once it has failed twice (docs/compatibility.md), but the ideal queue puts it last at once.
-func (c *comparison) timeBehindPoison(healthy int) time.Duration {
-	failing := time.Duration(2*c.w.poison) * c.w.batchTime(0) / 10
-	succeeding := time.Duration(healthy) * c.w.batchTime(10) / 10
-	return (failing + succeeding) / time.Duration(c.w.workers)
+// possibleTimes returns the sorted times of an ideal queue's healthy jobs, delayed until the quota lets a drain reach them.
+func (c *comparison) possibleTimes(ideal jobResults) []time.Duration {
+	possible := c.reachTimes()
+	c.addBlockedTimes(possible)
+	for id, reached := range possible {
+		possible[id] = max(ideal.served[id], reached)
+	}
+	return c.healthy(possible)
 }
 
 // round returns how long the workers need to give each group of a FIFO queue one turn, which is one batch.

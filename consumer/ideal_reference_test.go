@@ -18,6 +18,19 @@ const (
 	partitionsInTurn
 	// groupsInTurn lets the partitions take turns, and the groups within each.
 	groupsInTurn
+	// retriesFirst lets the partitions of a standard queue take turns, and goes by idealRank within each.
+	retriesFirst
+)
+
+// idealRank is the priority that docs/compatibility.md gives a message. The lowest goes first.
+type idealRank int
+
+const (
+	rankFailingInItsTurn idealRank = iota // It has failed twice, and gets every fifth delivery.
+	rankFirstRetry
+	rankNew
+	rankNoisy
+	rankFailing
 )
 
 const leastNoisyEffort = 10 * time.Second
@@ -55,6 +68,7 @@ type idealGroup struct {
 
 type idealMessage struct {
 	id        int
+	receives  int
 	group     *idealGroup
 	partition *idealShare
 	visibleAt time.Time
@@ -117,6 +131,7 @@ func (q *idealQueue) take() (batch []leasedJob) {
 		batch = append(batch, leasedJob{id: m.id})
 		q.hideFor(m, q.w.visibility())
 		m.leasedAt = time.Now()
+		m.receives++
 		q.served++
 		for _, share := range []*idealShare{&m.group.idealShare, m.partition} {
 			share.served++
@@ -140,8 +155,15 @@ func (q *idealQueue) next() (best *idealMessage) {
 		if g.taken == len(g.messages) {
 			continue
 		}
-		if m := g.messages[g.taken]; !m.visibleAt.After(now) && (best == nil || q.precedes(m, best)) {
-			best = m
+
+		candidates := g.messages[g.taken : g.taken+1]
+		if q.order == retriesFirst {
+			candidates = g.messages
+		}
+		for _, m := range candidates {
+			if !m.visibleAt.After(now) && (best == nil || q.precedes(m, best)) {
+				best = m
+			}
 		}
 	}
 	return best
@@ -153,6 +175,10 @@ func (q *idealQueue) precedes(a, b *idealMessage) bool {
 		return a.group.taken > b.group.taken
 	case a.partition.turn != b.partition.turn:
 		return a.partition.turn < b.partition.turn
+	case q.order == retriesFirst && q.rank(a) != q.rank(b):
+		return q.rank(a) < q.rank(b)
+	case q.order == retriesFirst && q.rank(a) == rankNew:
+		return a.id < b.id
 	case q.noisy(a) != q.noisy(b):
 		return q.noisy(b)
 	case a.group.turn != b.group.turn && (q.noisy(a) || q.order == groupsInTurn):
@@ -163,10 +189,25 @@ func (q *idealQueue) precedes(a, b *idealMessage) bool {
 	return a.visibleAt.Before(b.visibleAt)
 }
 
-// noisy reports whether the tenant of a message has had more than a tenth of its partition's deliveries. One order also
-// waits for the least processing time that docs/compatibility.md names, which quick failures take long to reach.
+func (q *idealQueue) rank(m *idealMessage) idealRank {
+	switch {
+	case q.noisy(m):
+		return rankNoisy
+	case m.receives == 0:
+		return rankNew
+	case m.receives == 1:
+		return rankFirstRetry
+	case m.partition.served%5 == 0:
+		return rankFailingInItsTurn
+	}
+	return rankFailing
+}
+
+// noisy reports whether the tenant of a message has had more than a tenth of its partition's deliveries. Two orders also
+// wait for the least processing time that docs/compatibility.md names, which quick failures take long to reach.
 func (q *idealQueue) noisy(m *idealMessage) bool {
-	if q.order == partitionsInTurn && m.group.effort < leastNoisyEffort {
+	needsEffort := q.order == partitionsInTurn || q.order == retriesFirst
+	if needsEffort && m.group.effort < leastNoisyEffort {
 		return false
 	}
 	return q.w.kind == fairQueue && m.group.served*10 > m.partition.served

@@ -108,8 +108,14 @@ func (w workload) compare(t *testing.T) {
 		c.actual = runJobs(t, w, c.jobs, c.subject, limit)
 		t.Logf("read %d MiB", c.subject.s.control.ChargedReadBytes(topic)>>20)
 
-		for _, order := range []idealOrder{partitionsInTurn, groupsInTurn} {
-			c.inTurns = append(c.inTurns, runJobs(t, w, c.jobs, newIdealQueue(w, order, c.subject.partition), time.Hour))
+		runIdeal := func(order idealOrder) jobResults {
+			return runJobs(t, w, c.jobs, newIdealQueue(w, order, c.subject.partition), time.Hour)
+		}
+		c.similar = runIdeal(groupsInTurn)
+		c.inTurns = []jobResults{runIdeal(partitionsInTurn), c.similar}
+		if w.kind != fifoQueue && w.poison > 0 {
+			c.similar = runIdeal(retriesFirst)
+			c.inTurns = append(c.inTurns, c.similar)
 		}
 
 		c.checkRates(t)
