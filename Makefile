@@ -179,8 +179,10 @@ fuzz-short: ## run every fuzz test for FUZZTIME (5s)
 
 .PHONY: e2e
 GATEWAYS ?= 1
+# With several gateways, the tests also build more releases and upgrade from them.
+E2E_TIMEOUT = $(if $(filter 1,$(GATEWAYS)),20m,45m)
 e2e: build ## test the built binary in every deployment; GATEWAYS=3 spreads the requests over three gateways; YDB_PROFILE (26.1) is the profile of a separate topicd, or none
-	SQSGATE_E2E_GATEWAYS=$(GATEWAYS) $(if $(YDB_PROFILE),SQSGATE_E2E_PROFILE=$(YDB_PROFILE)) SQSGATE_BIN=$(CURDIR)/bin/sqsgate $(PLAIN_TEST) -tags e2e -count=1 -timeout 20m ./e2e/...
+	SQSGATE_E2E_GATEWAYS=$(GATEWAYS) $(if $(YDB_PROFILE),SQSGATE_E2E_PROFILE=$(YDB_PROFILE)) SQSGATE_BIN=$(CURDIR)/bin/sqsgate $(PLAIN_TEST) -tags e2e -count=1 -timeout $(E2E_TIMEOUT) ./e2e/...
 	$(PLAIN_TEST) -tags e2e -run '^TestSignedByOldSDK$$' ./gateway/sigv4
 
 .PHONY: e2e-released
