@@ -161,7 +161,7 @@ func (c *comparison) round() (round time.Duration) {
 
 // checkWaits compares the longest time for which a message of each healthy group was due while the workers were running.
 func (c *comparison) checkWaits(t *testing.T) {
-	c.checkLongest(t, "a message", func(j job, r *jobResults) time.Duration {
+	c.checkLongest(t, "a message", c.actual, func(j job, r jobResults) time.Duration {
 		return r.served[j.id] - max(j.sent+j.delay, c.w.workersStart())
 	})
 }
@@ -171,29 +171,29 @@ func (c *comparison) checkWaits(t *testing.T) {
 // The retry of a noisy tenant waits for the backlog that is left (docs/compatibility.md), so an early first delivery
 // lengthens its wait. The time by which such a message succeeds earlier than in the ideal queue is therefore deducted.
 func (c *comparison) checkRetries(t *testing.T) {
-	c.checkLongest(t, "a retry", func(j job, r *jobResults) time.Duration {
-		if c.w.kind != fairQueue || r != &c.actual {
-			return r.retryWait[j.id]
+	credited := jobResults{retryWait: slices.Clone(c.actual.retryWait)}
+	if c.w.kind == fairQueue {
+		for id, served := range c.actual.served {
+			credited.retryWait[id] -= max(0, c.ideal.served[id]-served)
 		}
+	}
 
-		lead := max(0, c.ideal.served[j.id]-r.served[j.id])
-		return r.retryWait[j.id] - lead
-	})
+	c.checkLongest(t, "a retry", credited, func(j job, r jobResults) time.Duration { return r.retryWait[j.id] })
 }
 
 // checkLongest compares the longest wait in each healthy group.
-func (c *comparison) checkLongest(t *testing.T, what string, wait func(job, *jobResults) time.Duration) {
+func (c *comparison) checkLongest(t *testing.T, what string, got jobResults, wait func(job, jobResults) time.Duration) {
 	healthy := slices.DeleteFunc(slices.Clone(c.jobs), func(j job) bool { return j.blocked })
 	reads := c.readTimes()
 	ideal := make([]time.Duration, c.w.groups)
 	actual := make([]time.Duration, c.w.groups)
 	read := make([]time.Duration, c.w.groups)
 	for _, j := range healthy {
-		ideal[j.group] = max(ideal[j.group], wait(j, &c.ideal))
+		ideal[j.group] = max(ideal[j.group], wait(j, c.ideal))
 		for _, results := range c.inTurns {
-			ideal[j.group] = max(ideal[j.group], wait(j, &results))
+			ideal[j.group] = max(ideal[j.group], wait(j, results))
 		}
-		actual[j.group] = max(actual[j.group], wait(j, &c.actual))
+		actual[j.group] = max(actual[j.group], wait(j, got))
 		read[j.group] = max(read[j.group], reads[j.id])
 	}
 
