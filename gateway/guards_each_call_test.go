@@ -3,7 +3,6 @@ package gateway_test
 import (
 	"context"
 	"net/http"
-	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -128,14 +127,10 @@ func TestNoFailedCallExpiresTheHistoryOfAFoundQueue(t *testing.T) {
 	starting := parts{gateway: func(o *gateway.Options) { o.Declarations = d.queues }}
 
 	testserver.FailEachCall(t, func(t *testing.T, fault *testserver.CallFault) {
-		withHistory(t, starting, func(t *testing.T, s *stack) {
+		withHistory(t, starting, func(_ *testing.T, s *stack) {
 			// The send applies the declared period as a receive does, and is then rejected for its empty body.
 			s.sendDuring(fault, s.request("SendMessage", object{"QueueUrl": "q", "MessageBody": ""}))
-			got := s.drain(s.urlOf("q"))
-
-			if !slices.Equal(got, []string{"old", "new"}) {
-				t.Errorf("the queue delivers %q, want old and new", got)
-			}
+			s.wantDrained("q", "old", "new")
 		})
 	})
 }
