@@ -93,7 +93,7 @@ func measureMessageRate(ctx context.Context, o load.Options) (float64, error) {
 	switch {
 	case err != nil:
 		return 0, err
-	case r.TotalErrors() > r.Errors["send: RequestThrottled"]:
+	case r.TotalErrors() > throttledSends(r.Errors):
 		return 0, errors.New("sends failed or got no response")
 	case steady:
 		return math.Round(rate), nil

@@ -136,10 +136,15 @@ func (c *scalingCommand) write(out io.Writer, r *report.Run) error {
 	return err
 }
 
-// lastThrottling says when a send was last rejected with RequestThrottled.
+// throttledSends returns how many of the counted errors are sends that were throttled, wholly or in part.
+func throttledSends(counts map[string]int64) int64 {
+	return counts["send: RequestThrottled"] + counts["send: PartlyThrottled"]
+}
+
+// lastThrottling says when a send was last throttled.
 func lastThrottling(s *series.Series) string {
 	for _, p := range slices.Backward(s.Points) {
-		if p.Errors["send: RequestThrottled"] > 0 {
+		if throttledSends(p.Errors) > 0 {
 			return fmt.Sprintf("The last RequestThrottled was in second %.0f of %.0f.", p.To, s.Points[len(s.Points)-1].To)
 		}
 	}

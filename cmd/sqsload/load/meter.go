@@ -155,7 +155,13 @@ func (m *meter) failed(c call, code string, end time.Time) {
 	}
 }
 
-func (m *meter) failedCall(c call, err error, end time.Time) { m.failed(c, sqs.Code(err), end) }
+func (m *meter) failedCall(c call, err error, end time.Time) {
+	code := sqs.Code(err)
+	if isPartlyThrottled(err) {
+		code = partlyThrottled
+	}
+	m.failed(c, code, end)
+}
 
 // summarize adds up the meters of stopped workers. The measured time is the period, which ends at the last message if
 // stopAtLast is set.

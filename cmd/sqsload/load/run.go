@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"runtime"
 	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -340,3 +341,12 @@ func definite(err error) bool {
 
 // throttled is the error code of a send that was rejected because of load. Nothing of it may be stored.
 const throttled = "RequestThrottled"
+
+// partlyThrottled is the name under which reports count a batch that was stored in part, and otherwise throttled.
+const partlyThrottled = "PartlyThrottled"
+
+// isPartlyThrottled recognizes such a batch by the text of its error, because its code is that of an outage.
+func isPartlyThrottled(err error) bool {
+	f, ok := errors.AsType[*sqs.Failure](err)
+	return ok && strings.HasPrefix(f.Code, "ServiceUnavailable") && strings.Contains(f.Message, "throttled")
+}

@@ -26,3 +26,24 @@ func TestThrottledSendIsStored(t *testing.T) {
 		})
 	}
 }
+
+func TestPartlyThrottledBatchIsThrottledAndUnconfirmed(t *testing.T) {
+	for text, want := range map[string]string{
+		"A part of the batch was stored, and the rest was throttled.": "send: PartlyThrottled",
+		"The queue is temporarily unavailable.":                       "send: ServiceUnavailableException",
+	} {
+		server := &fake{before: func(w http.ResponseWriter, _ *http.Request, action string) bool {
+			if action != "SendMessageBatch" {
+				return false
+			}
+			http.Error(w, `{"__type":"com.amazon.coral.service#ServiceUnavailableException","message":"`+text+`"}`, http.StatusServiceUnavailable)
+			return true
+		}}
+
+		r := runOn(t, server, Options{Scenario: LifeBatch, Connections: 1, Messages: 20, Duration: time.Minute})
+
+		if l := r.Ledger; r.Errors[want] != 2 || l.Sent != 0 || l.Rejected != 0 || l.Unsure != 20 {
+			t.Errorf("the errors are %v and the ledger is %+v, want two of %q and 20 unconfirmed messages", r.Errors, l, want)
+		}
+	}
+}
