@@ -116,6 +116,8 @@ type Gateway struct {
 
 	CopiesToAllQueues bool `name:"copies-to-all-queues" group:"queues" help:"Let every queue and SNS topic on a YDB topic deliver the messages that a redrive or a replay writes back to one of its queues. Set it on every gateway."`
 
+	SendResultsByEntry bool `name:"send-results-by-entry" group:"sqs" help:"Throttle each entry of SendMessageBatch and PublishBatch separately, and list throttled entries in Failed instead of failing the request. SDKs do not retry those entries, so every sender must."`
+
 	Queues Queues `name:"queues" yaml:"only" hidden:"" group:"queues" help:"Queues to create or update at startup; see Declared queues."`
 
 	SNSTopics SNSTopics `name:"topics" yaml:"only" hidden:"" group:"queues" help:"SNS topics and subscriptions to create or update at startup; see Declared topics."`

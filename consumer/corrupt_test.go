@@ -138,15 +138,5 @@ func deleted(t *testing.T, offset int64) []byte {
 
 func unserved(t *testing.T, r *prometheus.Registry) float64 {
 	t.Helper()
-	families, err := r.Gather()
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, f := range families {
-		if f.GetName() == "sqsgate_consumer_partitions_unserved" {
-			return f.GetMetric()[0].GetGauge().GetValue()
-		}
-	}
-	t.Fatal("no such metric")
-	return 0
+	return testcheck.MetricSum(t, r, "sqsgate_consumer_partitions_unserved")
 }

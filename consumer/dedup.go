@@ -34,7 +34,7 @@ func (q *Queue) PrivateDeduplication() bool {
 //
 // Deprecated: Use [Queue.Send]. Reserve responds from memory, which is stale at a former owner.
 func (q *Queue) Reserve(ctx context.Context, ids []DeduplicationID) ([]Reservation, error) {
-	reserved, _, err := q.reserve(ctx, ids)
+	reserved, _, err := q.reserve(ctx, ids, false)
 	if err != nil {
 		return nil, err
 	}
@@ -62,7 +62,7 @@ func (q *Queue) Complete(reservations []Reservation, written []Written) {
 }
 
 // reserve looks IDs up in the window and reserves the new ones. It also returns the generation of their keys.
-func (q *Queue) reserve(ctx context.Context, ids []DeduplicationID) (_ []dedup.Reservation, generation uint64, _ error) {
+func (q *Queue) reserve(ctx context.Context, ids []DeduplicationID, resent bool) (_ []dedup.Reservation, generation uint64, _ error) {
 	if err := q.awaitWindow(ctx); err != nil {
 		return nil, 0, err
 	}
@@ -74,6 +74,11 @@ func (q *Queue) reserve(ctx context.Context, ids []DeduplicationID) (_ []dedup.R
 	keys := few[:0]
 	for _, id := range ids {
 		keys = append(keys, dedup.SendKey(generation, id.ID, q.rules.keyGroup(id.Group)))
+	}
+
+	if resent {
+		reservations, err := q.window.ReserveAgain(ctx, keys)
+		return reservations, generation, q.windowError(err)
 	}
 	reservations, err := q.window.Reserve(ctx, keys)
 	return reservations, generation, q.windowError(err)

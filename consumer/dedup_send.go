@@ -28,7 +28,16 @@ var (
 // The errors are ErrQueueGone, ErrUnavailable, ErrThrottled if the new IDs exceed the queue's share of
 // Options.DeduplicationBytes, and those of codec.Encode and of write. A send of new IDs takes one round trip.
 func (q *Queue) Send(ctx context.Context, messages []codec.Message, write func([]partition.Message) []partition.Result) []Written {
-	s, err := q.beginSend(ctx, messages)
+	return q.sendMessages(ctx, messages, false, write)
+}
+
+// Resend is Send for messages that were throttled before. The metrics do not count them as throttled again.
+func (q *Queue) Resend(ctx context.Context, messages []codec.Message, write func([]partition.Message) []partition.Result) []Written {
+	return q.sendMessages(ctx, messages, true, write)
+}
+
+func (q *Queue) sendMessages(ctx context.Context, messages []codec.Message, resent bool, write func([]partition.Message) []partition.Result) []Written {
+	s, err := q.beginSend(ctx, messages, resent)
 	if err != nil {
 		return slices.Repeat([]Written{{Err: err}}, len(messages))
 	}
@@ -53,7 +62,7 @@ type send struct {
 
 // beginSend reserves the new IDs, and confirms the duplicates. No message is written before that, because the retry of
 // an unconfirmed duplicate could store it behind a later message of its group.
-func (q *Queue) beginSend(ctx context.Context, messages []codec.Message) (*send, error) {
+func (q *Queue) beginSend(ctx context.Context, messages []codec.Message, resent bool) (*send, error) {
 	if q.opts.Writers == nil {
 		return nil, errNoWriters
 	}
@@ -63,7 +72,7 @@ func (q *Queue) beginSend(ctx context.Context, messages []codec.Message) (*send,
 		ids = append(ids, DeduplicationID{ID: messages[i].DeduplicationID, Group: messages[i].GroupID})
 	}
 	for {
-		reservations, generation, err := q.reserve(ctx, ids)
+		reservations, generation, err := q.reserve(ctx, ids, resent)
 		if err != nil {
 			return nil, err
 		}

@@ -8,8 +8,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
+	"sqsgate/codec"
 	"sqsgate/consumer"
 	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testsize"
@@ -260,6 +262,32 @@ func TestSendsAtTheDeduplicationBudget(t *testing.T) {
 			t.Errorf("%d sends were accepted after five minutes, want at least 300", n)
 		}
 	}, func(o *consumer.Options) { o.DeduplicationBytes = 600 * 64 })
+}
+
+func TestResendAtTheBudgetIsNotCountedAgain(t *testing.T) {
+	bubble(t, 1, func(t *testing.T, s *stack) {
+		registry, _ := s.options.Registerer.(*prometheus.Registry)
+		q := s.fifo()
+		var batch []codec.Message
+		for i := range 400 {
+			batch = append(batch, codec.Message{Body: []byte("m"), GroupID: "g", DeduplicationID: fmt.Sprint(i), DelaySeconds: -1})
+		}
+		q.Send(t.Context(), batch[:310], s.writeTo(0))
+
+		first := q.Send(t.Context(), batch[390:], s.writeTo(0))[0].Err
+		again := q.Resend(t.Context(), batch[390:], s.writeTo(0))[0].Err
+
+		if !errors.Is(first, consumer.ErrThrottled) || !errors.Is(again, consumer.ErrThrottled) {
+			t.Fatalf("the attempts got %v and %v, want both throttled", first, again)
+		}
+		const name = "sqsgate_consumer_deduplication_throttled_total"
+		if got := testcheck.MetricSum(t, registry, name); got != 10 {
+			t.Errorf("%s is %v, want 10", name, got)
+		}
+	}, func(o *consumer.Options) {
+		o.DeduplicationBytes = 600 * 64
+		o.Registerer = prometheus.NewRegistry()
+	})
 }
 
 // The budget gives the memory of expired IDs to other queues, so a large queue frees them as they

@@ -67,10 +67,14 @@ func (c *call) send(ctx context.Context, b *broker.Broker, q *broker.Queue, mess
 		sent = b.Send(ctx, q, messages, cap(c.body))
 	}
 
+	c.traceSent(sent, messages)
+	return sent
+}
+
+func (c *call) traceSent(sent []broker.Sent, messages []codec.Message) {
 	for i := range sent {
 		c.traceMessage(sent[i].MessageID, &messages[i])
 	}
-	return sent
 }
 
 // newMessage builds the message of a valid entry, and its result with the digests. sender is its

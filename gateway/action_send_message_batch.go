@@ -11,9 +11,8 @@ import (
 //
 // Limits: 1-10 entries, 1 MiB in total regardless of the queue's own limit. An invalid batch
 // fails the request (api.CheckSendBatch); an invalid entry fails only that entry.
-// Divergence: if every entry fails because the queue is unavailable, the request fails with
-// ServiceUnavailable so that clients retry it. If the queue was deleted, the request fails
-// with QueueDoesNotExist.
+// Divergence: an entry that is throttled or unavailable can fail the request, so that clients
+// retry it (sendBatch). If the queue was deleted, the request fails with QueueDoesNotExist.
 func (s *Server) sendMessageBatch(ctx context.Context, c *call, r *api.SendMessageBatchRequest) (*api.SendMessageBatchResult, error) {
 	q, err := s.queueForSend(ctx, c, r.QueueURL)
 	if err != nil {
@@ -22,6 +21,7 @@ func (s *Server) sendMessageBatch(ctx context.Context, c *call, r *api.SendMessa
 	if err := api.CheckSendBatch(r.Entries, q.FIFO, q.Rules.ContentBased); err != nil {
 		return nil, err
 	}
+
 	b := newBatch(len(r.Entries))
 	messages := make([]codec.Message, 0, api.MaxBatchEntries)
 	results := make([]api.SendResult, 0, len(r.Entries))
@@ -32,8 +32,14 @@ func (s *Server) sendMessageBatch(ctx context.Context, c *call, r *api.SendMessa
 			results = append(results, result)
 		}
 	}
+
+	all, err := c.sendBatch(ctx, &s.opts, s.broker, q, messages)
+	if err != nil {
+		return nil, err
+	}
+
 	res := &api.SendMessageBatchResult{Successful: results[:0]}
-	for n, sent := range c.send(ctx, s.broker, q, messages) {
+	for n, sent := range all {
 		b.errs[b.valid[n]] = sent.Err
 		if sent.Err == nil {
 			results[n].MessageID = sent.MessageID

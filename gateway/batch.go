@@ -34,7 +34,8 @@ func (b *batch) failures(id func(entry int) string) (failed []api.BatchError, er
 			unavailable++
 		}
 		f := faultOf(e.Kind)
-		failed = append(failed, api.BatchError{ID: id(i), Code: f.Code, Message: e.Message, SenderFault: f.Sender})
+		senderFault := f.Sender && !isThrottled(err) // Senders do not retry an entry that is their fault.
+		failed = append(failed, api.BatchError{ID: id(i), Code: f.Code, Message: e.Message, SenderFault: senderFault})
 	}
 	if unavailable == len(b.errs) {
 		return nil, b.errs[0]

@@ -37,16 +37,21 @@ func (c sendsChart) total(rates []float64) int {
 	return int(math.Round(sum))
 }
 
-// sendTen sends a batch of ten groups to a FIFO queue, and returns how many of its messages were rejected.
-func (s *stack) sendTen(queueURL string, batch int) int {
+// sendTen sends ten groups to a FIFO queue, in batches of four and six. It returns how many messages were rejected.
+func (s *stack) sendTen(queueURL string, round int) (rejected int) {
 	s.t.Helper()
 	var entries []object
 	for i := range 10 {
-		id := fmt.Sprint(batch, "-", i)
+		id := fmt.Sprint(round, "-", i)
 		entries = append(entries, object{"Id": id, "MessageBody": "x", "MessageGroupId": id, "MessageDeduplicationId": id})
 	}
-	failed, _ := s.call("SendMessageBatch", object{"QueueUrl": queueURL, "Entries": entries})["Failed"].([]any)
-	return len(failed)
+
+	for _, batch := range [][]object{entries[:4], entries[4:]} {
+		if s.offerBatch(queueURL, batch) {
+			rejected += len(batch)
+		}
+	}
+	return rejected
 }
 
 func TestConsoleChartsAGrowingQueue(t *testing.T) {
@@ -126,7 +131,14 @@ func TestConsoleChartsTheRejectionsOfAllShards(t *testing.T) {
 		const batches = 600
 		results := make(chan int, batches)
 		for batch := range batches {
-			go func() { results <- f.all[batch%2].sendTen(url, batch) }()
+			go func() { // A batch of one group has one shard, so its sender learns of every rejection.
+				entries := entriesIn(fmt.Sprint(batch, "-"), repeated(fmt.Sprint(batch), 10)...)
+				if f.all[batch%2].offerBatch(url, entries) {
+					results <- len(entries)
+				} else {
+					results <- 0
+				}
+			}()
 		}
 		rejected := 0
 		for range batches {

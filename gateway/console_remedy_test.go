@@ -32,7 +32,7 @@ func (s *stack) sendBatches(t *testing.T, queueURL, group string, span, pause ti
 			id := fmt.Sprint(time.Now().UnixMilli(), "-", i)
 			entries = append(entries, object{"Id": id, "MessageBody": strings.Repeat("x", 100), "MessageGroupId": cmp.Or(group, id), "MessageDeduplicationId": id})
 		}
-		s.call("SendMessageBatch", object{"QueueUrl": queueURL, "Entries": entries})
+		s.offerBatch(queueURL, entries)
 		elapse(t, pause)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -96,7 +97,9 @@ func TestConsoleShowsAFIFOQueueAtItsRate(t *testing.T) {
 					entries = append(entries, object{"Id": id, "MessageBody": strings.Repeat("x", 1024), "MessageGroupId": id, "MessageDeduplicationId": id})
 				}
 				elapse(t, time.Second/2) // Samples and views fall on whole seconds, between the sends.
-				s.call("SendMessageBatch", object{"QueueUrl": url, "Entries": entries})
+				for batch := range slices.Chunk(entries, 7) {
+					s.offerBatch(url, batch)
+				}
 				elapse(t, time.Second-time.Since(began)%time.Second)
 			}
 		}
@@ -172,7 +175,7 @@ func TestConsoleWarnsOfMovingGroups(t *testing.T) {
 	t.Parallel()
 	inBubble(t, parts{pool: func(o *partition.Options) { o.FIFORate = 5 }}, func(t *testing.T, s *stack) {
 		s.createFixedTopic("/local/q.fifo", 1)
-		s.flood(t, s.create("q.fifo", object{"FifoQueue": "true"}), "", 1, 1024, 0)()
+		s.flood(t, s.create("q.fifo", object{"FifoQueue": "true"}), "", 2, 1024, 0)()
 		s.visit(console.Options{}).see(http.StatusOK, "/ui/queues/q.fifo", "Raise YdbMinActivePartitions. Drain the queue first")
 	})
 }

@@ -115,6 +115,8 @@ func (s *Server) trackOutage(ctx context.Context, e *event, now time.Time) (repo
 	switch {
 	case e.queue == "", e.action == "CreateQueue": // there is no queue to serve yet
 		return ydb.DiskFull(e.cause) // the topic server logs it
+	case errors.Is(e.cause, errPartlyThrottled): // The queue is available, and the metrics of throttling report it.
+		return true
 	case e.status == http.StatusOK:
 		s.broker.Outages.Succeeded(ctx, e.queue, e.action)
 	// A client that left says nothing about the queue.

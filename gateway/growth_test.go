@@ -58,8 +58,9 @@ func (l *growthLoad) offer(seconds, perSecond int) (rejected int) {
 			entries = append(entries, object{"Id": id, "MessageBody": l.body, "MessageGroupId": l.group(l.sent), "MessageDeduplicationId": id})
 		}
 
-		failed, _ := l.call("SendMessageBatch", object{"QueueUrl": l.urlOf("q.fifo"), "Entries": entries})["Failed"].([]any)
-		rejected += len(failed)
+		if l.offerBatch(l.urlOf("q.fifo"), entries) {
+			rejected += len(entries)
+		}
 		elapse(l.t, time.Until(next))
 	}
 	return rejected

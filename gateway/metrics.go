@@ -2,6 +2,7 @@ package gateway
 
 import (
 	"cmp"
+	"errors"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -26,7 +27,7 @@ func newMetrics(r prometheus.Registerer) *metrics {
 	return &metrics{
 		requests: f.NewCounterVec(prometheus.CounterOpts{
 			Name: "sqsgate_gateway_requests_total",
-			Help: "Completed requests, by action, protocol and error code. SNS actions have the prefix sns:. Alert on the codes ServiceUnavailable and InternalError.",
+			Help: "Completed requests, by action, protocol and error code. SNS actions have the prefix sns:. Alert on the codes ServiceUnavailable and InternalError. A FIFO batch that was stored in part and otherwise throttled has the code PartlyThrottled.",
 		}, []string{"action", "protocol", "code"}),
 		durations: f.NewHistogramVec(prometheus.HistogramOpts{
 			Name: "sqsgate_gateway_request_seconds", Help: "Request duration, including the wait of long polls.",
@@ -56,6 +57,10 @@ func newMetrics(r prometheus.Registerer) *metrics {
 func (m *metrics) observe(e *event, took time.Duration) {
 	action := cmp.Or(e.action, "unknown")
 	code := cmp.Or(e.code, "OK")
+	if errors.Is(e.cause, errPartlyThrottled) {
+		code = partlyThrottledCode
+	}
+
 	m.requests.WithLabelValues(action, protocolName(e.format), code).Inc()
 	m.durations.WithLabelValues(action).Observe(took.Seconds())
 	if e.messages > 0 {

@@ -254,24 +254,19 @@ func TestAdminCountsThrottledSends(t *testing.T) {
 		client := directAdmin(t, s)
 		q := s.create("a.fifo", object{"FifoQueue": "true", "ContentBasedDeduplication": "true"})
 		const batches = 130 // more than one second's quota plus what may wait for 200 ms
-		results := make(chan []byte)
+		results := make(chan bool)
 		for i := range batches {
 			var entries []object
 			for k := range 10 {
 				entries = append(entries, object{"Id": fmt.Sprint(k), "MessageBody": fmt.Sprint(i, "/", k), "MessageGroupId": fmt.Sprint(i)})
 			}
-			r := s.request("SendMessageBatch", object{"QueueUrl": q, "Entries": entries})
-			go func() {
-				got, err := s.send(t.Context(), r)
-				if err != nil {
-					t.Error(err)
-				}
-				results <- got.body
-			}()
+			go func() { results <- s.offerBatch(q, entries) }()
 		}
 		rejected := 0
 		for range batches {
-			rejected += strings.Count(string(<-results), `"SenderFault"`)
+			if <-results {
+				rejected += 10
+			}
 		}
 		got := describeDirectly(t, client, "a.fifo")
 		if n := got.Partitions[0].Write.ThrottledSends; rejected < 10 || n != int64(rejected) {

@@ -40,8 +40,8 @@ func (h *snsHandler) publish(ctx context.Context, c *call, r *sns.PublishRequest
 // publishBatch serves PublishBatch.
 //
 // Limits: 1-10 entries with a total size of up to the topic's MaximumMessageSize. As at AWS, an
-// invalid entry fails the request. An entry that cannot be stored fails alone, unless every entry
-// fails: then the request does, so that clients retry it.
+// invalid entry fails the request. So can an entry that is throttled or unavailable, so that clients
+// retry it (sendBatch). Any other entry that cannot be stored fails alone, unless every entry fails.
 func (h *snsHandler) publishBatch(ctx context.Context, c *call, r *sns.PublishBatchRequest) (*api.SendMessageBatchResult, error) {
 	q, err := h.publishTarget(ctx, c, r.TopicARN)
 	if err != nil {
@@ -56,7 +56,12 @@ func (h *snsHandler) publishBatch(ctx context.Context, c *call, r *sns.PublishBa
 			return nil, err
 		}
 	}
-	sent := c.send(ctx, h.broker, q, messages)
+
+	sent, err := c.sendBatch(ctx, h.opts, h.broker, q, messages)
+	if err != nil {
+		return nil, err
+	}
+
 	res := &api.SendMessageBatchResult{Successful: make([]api.SendResult, 0, len(sent))}
 	for i, m := range sent {
 		if m.Err == nil {
@@ -64,7 +69,8 @@ func (h *snsHandler) publishBatch(ctx context.Context, c *call, r *sns.PublishBa
 			continue
 		}
 		f := snsFault(m.Err, c.event.action)
-		res.Failed = append(res.Failed, api.BatchError{ID: r.Entries[i].ID, Code: f.Code, Message: f.Message, SenderFault: f.Sender})
+		senderFault := f.Sender && !isThrottled(m.Err)
+		res.Failed = append(res.Failed, api.BatchError{ID: r.Entries[i].ID, Code: f.Code, Message: f.Message, SenderFault: senderFault})
 	}
 	if len(res.Successful) == 0 {
 		return nil, h.recheckTopic(ctx, c, sent[0].Err)

@@ -2,7 +2,6 @@ package gateway_test
 
 import (
 	"fmt"
-	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -29,12 +28,10 @@ func TestThrottledSendCanBeRetried(t *testing.T) {
 				t.Errorf("%s responds with %s", m.name, code)
 			}
 		}
-		batch := home.call("SendMessageBatch", object{"QueueUrl": q, "Entries": []object{
+		batch := home.tryBatch(t.Context(), q, []object{
 			{"Id": "a", "MessageBody": "second", "MessageGroupId": "g"}, {"Id": "b", "MessageBody": "never", "MessageGroupId": "g"},
-		}})
-		if n := strings.Count(fmt.Sprint(batch["Failed"]), "Code:RequestThrottled"); n != 2 {
-			t.Errorf("the batch has %v", batch)
-		}
+		})
+		wantReply(t, batch, "RequestThrottled")
 		if took := time.Since(began); took > 10*time.Second {
 			t.Errorf("three rejections took %v", took)
 		}

@@ -147,6 +147,7 @@ type call struct {
 	began   time.Time
 	timeout time.Duration // 0 without a deadline
 	fifo    bool
+	opts    WriteOptions
 
 	// tickets await their verdicts; only the caller's goroutine uses the list.
 	tickets  []*ticket

@@ -35,7 +35,7 @@ func newMetrics(r prometheus.Registerer) *metrics {
 			Name: "sqsgate_partition_failed_messages_total", Help: "Messages whose write failed, by reason.",
 		}, []string{"reason"}),
 		throttled: auto.NewCounterVec(prometheus.CounterOpts{
-			Name: "sqsgate_partition_throttled_sends_total", Help: "Messages rejected with RequestThrottled and not written, by cause. See docs/troubleshooting.md#throttling.",
+			Name: "sqsgate_partition_throttled_sends_total", Help: "Messages that were throttled and not written, by cause. The entry of a batch counts once in its request, even if the gateway then stores it. See docs/troubleshooting.md#throttling.",
 		}, []string{"cause"}),
 		admission: auto.NewHistogram(prometheus.HistogramOpts{
 			Name:    "sqsgate_partition_admission_wait_seconds",

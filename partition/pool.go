@@ -24,6 +24,15 @@ type Topic struct {
 	FIFO bool
 }
 
+// WriteOptions changes how Pool.WriteWith throttles a call. The zero value gives the behavior of Pool.Write.
+type WriteOptions struct {
+	// Whole makes the FIFO rate admit or reject all messages of the call together. The other limits can
+	// still reject a part.
+	Whole bool
+	// Resent means that the messages were throttled before, so the statistics do not count them as throttled again.
+	Resent bool
+}
+
 // Pool writes to topics. It is safe for concurrent use.
 type Pool struct {
 	opts    Options
@@ -80,11 +89,17 @@ func New(opts Options) (*Pool, error) {
 // A message that is not expected to be stored before the deadline of ctx gets ErrThrottled
 // and is never written; neither are the later messages of its group in the call.
 func (p *Pool) Write(ctx context.Context, target Topic, msgs []Message) []Result {
+	return p.WriteWith(ctx, target, msgs, WriteOptions{})
+}
+
+// WriteWith is Write with options.
+func (p *Pool) WriteWith(ctx context.Context, target Topic, msgs []Message, opts WriteOptions) []Result {
 	if len(msgs) == 0 {
 		return nil
 	}
 	c := newCall(ctx, msgs)
 	c.fifo = target.FIFO
+	c.opts = opts
 	if !p.enter() {
 		c.fail(fmt.Errorf("pool is closed: %w", ErrUnavailable))
 		return c.results
@@ -102,7 +117,7 @@ func (p *Pool) Write(ctx context.Context, target Topic, msgs []Message) []Result
 			t.explain(c)
 		}
 	}
-	p.count(c.results)
+	p.count(c)
 	return c.results
 }
 
@@ -321,10 +336,10 @@ func (p *Pool) sweep() {
 	}
 }
 
-func (p *Pool) count(results []Result) {
-	for i := range results {
-		err := results[i].Err
-		if err == nil {
+func (p *Pool) count(c *call) {
+	for i := range c.results {
+		err := c.results[i].Err
+		if err == nil || (c.opts.Resent && errors.Is(err, ErrThrottled)) {
 			continue
 		}
 		reason := "other"

@@ -8,18 +8,38 @@ import (
 	"sqsgate/internal/retry"
 )
 
-// throttle takes a token from the partition's limiter for every message, waiting at most
-// ThrottleWait. A message whose token would take longer gets ErrThrottled. So do the later
-// messages of its group in the call, which preserves their order. throttle returns false if ctx
-// ended during the wait.
+// throttle applies the FIFO rate to a call. Each message takes a token from its partition's limiter or gets
+// ErrThrottled, and the call waits at most ThrottleWait for its tokens. throttle returns false if ctx ended
+// during the wait.
 func (t *topic) throttle(ctx context.Context, c *call) bool {
 	now := time.Now()
 	limit := max(t.pool.opts.ThrottleWait, 0)
 	if deadline, ok := ctx.Deadline(); ok {
 		limit = max(min(limit, deadline.Sub(now)), 0)
 	}
+
 	var wait time.Duration
-	var rejected []position
+	var rejected bool
+	if c.opts.Whole {
+		wait, rejected = t.reserveWhole(c, now, limit)
+	} else {
+		wait, rejected = t.reserveEach(c, now, limit)
+	}
+
+	if wait > 0 || rejected {
+		t.renew(t.known(), min(contendedMapAge, t.pool.opts.MapAge))
+	}
+	if wait == 0 {
+		return true
+	}
+	retry.Wait(ctx, wait, nil)
+	return ctx.Err() == nil
+}
+
+// reserveEach rejects the messages whose tokens would take longer than limit. It also rejects the later messages
+// of their groups, which preserves their order.
+func (t *topic) reserveEach(c *call, now time.Time, limit time.Duration) (wait time.Duration, rejected bool) {
+	var rejectedKeys []position
 	for i := range c.items {
 		w := t.limited(&c.items[i])
 		if w == nil {
@@ -30,23 +50,69 @@ func (t *topic) throttle(ctx context.Context, c *call) bool {
 		if delay > 0 {
 			w.gate.rateLimited(now)
 		}
-		if key := c.items[i].key; delay > limit || slices.Contains(rejected, key) {
-			rejected = append(rejected, key)
+		if key := c.items[i].key; delay > limit || slices.Contains(rejectedKeys, key) {
+			rejectedKeys = append(rejectedKeys, key)
 			r.CancelAt(now)
 			w.reject([]*pending{&c.items[i]}, ErrThrottled)
 			continue
 		}
 		wait = max(wait, delay)
 	}
+	return wait, len(rejectedKeys) > 0
+}
 
-	if wait > 0 || len(rejected) > 0 {
-		t.renew(t.known(), min(contendedMapAge, t.pool.opts.MapAge))
+// reserveWhole rejects all messages if one of their partitions is full, which means that its next token would take
+// longer than limit. Otherwise it takes all tokens, even those that are due after limit. Later calls repay that
+// overdraft, so the rate holds, and a call can be larger than the burst.
+func (t *topic) reserveWhole(c *call, now time.Time, limit time.Duration) (wait time.Duration, rejected bool) {
+	var fewWriters, fewFull [usualBatch]*writer
+	writers := fewWriters[:0] // of each message
+	full := fewFull[:0]
+	for i := range c.items {
+		w := t.limited(&c.items[i])
+		if w == nil {
+			return 0, false // place reports the error
+		}
+		if !slices.Contains(writers, w) && w.isFull(now, limit) {
+			full = append(full, w)
+		}
+		writers = append(writers, w)
 	}
-	if wait == 0 {
-		return true
+
+	if len(full) > 0 {
+		rejectWhole(c, writers, full, now)
+		return 0, true
 	}
-	retry.Wait(ctx, wait, nil)
-	return ctx.Err() == nil
+
+	for _, w := range writers {
+		delay := w.limiter.ReserveN(now, 1).DelayFrom(now)
+		if delay > 0 {
+			w.gate.rateLimited(now)
+		}
+		wait = max(wait, delay)
+	}
+	return min(wait, limit), false
+}
+
+// isFull reports whether the partition's next token would take longer than limit.
+func (w *writer) isFull(now time.Time, limit time.Duration) bool {
+	refill := limit.Seconds() * float64(w.limiter.Limit())
+	return w.limiter.TokensAt(now)+refill < 1
+}
+
+// rejectWhole rejects all messages of a call. They all count at the full partitions, because the others must
+// neither split nor look throttled.
+func rejectWhole(c *call, writers, full []*writer, now time.Time) {
+	for _, w := range full {
+		w.gate.rateLimited(now)
+	}
+
+	for i, w := range writers {
+		if !slices.Contains(full, w) {
+			w = full[0]
+		}
+		w.reject([]*pending{&c.items[i]}, ErrThrottled)
+	}
 }
 
 // limited returns the writer whose rate a message counts against.

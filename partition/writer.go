@@ -85,14 +85,16 @@ func (w *writer) spread(size int64) *producer {
 
 // reject gives err to messages that are certain not to have been written.
 func (w *writer) reject(items []*pending, err error) {
-	if errors.Is(err, ErrThrottled) {
-		w.stats.throttled.Add(int64(len(items)))
-		if atLimit, byFIFORate := AtLimit(err); atLimit {
-			w.stats.byFIFORate.Store(byFIFORate)
-			w.stats.atLimit.Store(clock.Steady(time.Now()))
-		}
+	if atLimit, byFIFORate := AtLimit(err); atLimit {
+		w.stats.byFIFORate.Store(byFIFORate)
+		w.stats.atLimit.Store(clock.Steady(time.Now()))
 	}
+
+	throttled := errors.Is(err, ErrThrottled)
 	for _, p := range items {
+		if throttled && !p.call.opts.Resent {
+			w.stats.throttled.Add(1)
+		}
 		p.finish(Result{Err: err})
 	}
 }

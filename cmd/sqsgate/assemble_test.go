@@ -14,6 +14,7 @@ func TestFlagsReachTheirComponents(t *testing.T) {
 	t.Parallel()
 	flags := strings.Fields(`--in-memory --queue-root=team --state-root=state --consumer=reader --topic-retention=3h
 		--auto-create-consumer --keep-existing-topics --auto-create-queues --aws-cooldowns --strict-arns --copies-to-all-queues
+		--send-results-by-entry
 		--fifo-messages-per-second-per-partition=7 --fifo-throttle-wait=3s --request-timeout=17s
 		--region=eu-west-1 --account=111111111111 --public-url=https://sqs.test --cors-origins=https://app.test
 		--limits-requests=30000 --limits-request-bytes=65MiB --limits-response-bytes=129MiB --limits-delivery-bytes=33MiB
@@ -37,6 +38,7 @@ func TestFlagsReachTheirComponents(t *testing.T) {
 		"CopiesToAllQueues":  {backend.Consumer.CopiesToAllQueues, true},
 		"SkipOversized":      {backend.Consumer.SkipOversized, false},
 		"AutoCreateQueues":   {server.AutoCreateQueues, true},
+		"SendResultsByEntry": {server.SendResultsByEntry, true},
 		"PurgeCooldown":      {server.PurgeCooldown, time.Minute},
 		"DeleteCooldown":     {server.DeleteCooldown, time.Minute},
 		"StrictARNs":         {server.StrictARNs, true},

@@ -49,6 +49,11 @@ type Operation struct {
 	// Without a wait, it reports that the client of a short poll has left. Release 0.7 responds at once and changes nothing.
 	Backlog bool `msg:"bl,omitempty"`
 
+	// WholeSend and Resent are the partition.WriteOptions of a send. Gateways of 0.10 and earlier ignore both: they
+	// admit each message separately, and count every rejection.
+	WholeSend bool `msg:"ws,omitempty"`
+	Resent    bool `msg:"rs,omitempty"`
+
 	// Depth asks for the depth of the queue. Kind and View then request position 0 of the catalog,
 	// so a gateway that does not know this field returns an empty response and raises no alert.
 	Depth bool `msg:"e,omitempty"`

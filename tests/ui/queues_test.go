@@ -124,9 +124,7 @@ func TestScaling(t *testing.T) {
 	b.open(200, "/ui/") // The browser starts before the minute in which the queue counts as throttled.
 	b.submit(200, "create", "name", "events", "YdbMinActivePartitions", "4", "YdbMaxActivePartitions", "16")
 	s.create("orders.fifo", object{"FifoQueue": "true", "ContentBasedDeduplication": "true", "YdbMaxActivePartitions": "1"})
-	s.expect("SendMessageBatch", object{"QueueUrl": "orders.fifo", "Entries": []object{
-		{"Id": "a", "MessageBody": "a", "MessageGroupId": "g"}, {"Id": "b", "MessageBody": "b", "MessageGroupId": "g"},
-	}}, "RequestThrottled")
+	s.throttle("orders.fifo", "first")
 	b.open(200, "/ui/")
 	b.see("tbody", "4 of 16 0 B/s of 4 MiB/s")
 	b.see("tbody", "Throttled at its maximum Raise YdbMaxActivePartitions.")
@@ -146,9 +144,7 @@ func TestScaling(t *testing.T) {
 
 	// The open page charts rejections, and then a split.
 	run(b, chromedp.Evaluate[chromedp.Void](`getSelection().removeAllRanges()`))
-	s.expect("SendMessageBatch", object{"QueueUrl": "orders.fifo", "Entries": []object{
-		{"Id": "c", "MessageBody": "c", "MessageGroupId": "g"}, {"Id": "d", "MessageBody": "d", "MessageGroupId": "g"},
-	}}, "RequestThrottled")
+	s.throttle("orders.fifo", "second")
 	b.await(`JSON.parse(document.getElementById("live").dataset.series).rejected.some((rate) => rate > 0)`)
 	b.see("#growth .u-label", "Accepted Rejected Capacity")
 	b.await(`/^[\d.]+ [\d.]+ 1$/.test(` + textOf("#growth .u-value") + `)`)

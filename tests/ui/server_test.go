@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/json"
+	"fmt"
 	"io"
 	"net/http"
 	"os"
@@ -62,6 +63,11 @@ func (s *server) browse() *browser { return newBrowser(s.t, "http://"+s.Admin) }
 // call calls an SQS action and returns the response.
 func (s *server) call(action string, params object) string {
 	s.t.Helper()
+	return s.do(s.request(action, params))
+}
+
+func (s *server) request(action string, params object) *http.Request {
+	s.t.Helper()
 	body, err := json.Marshal(params)
 	if err != nil {
 		s.t.Fatal(err)
@@ -72,7 +78,24 @@ func (s *server) call(action string, params object) string {
 	}
 	r.Header.Set("Content-Type", "application/x-amz-json-1.0")
 	r.Header.Set("X-Amz-Target", "AmazonSQS."+action)
-	return s.do(r)
+	return r
+}
+
+// throttle sends to a FIFO queue with a low message rate until a send is throttled.
+func (s *server) throttle(queue, prefix string) {
+	s.t.Helper()
+	for n := range 10 {
+		r := s.request("SendMessage", object{"QueueUrl": queue, "MessageBody": fmt.Sprint(prefix, n), "MessageGroupId": "g"})
+		response, err := (&http.Client{Timeout: patience}).Do(r)
+		if err != nil {
+			s.t.Fatal(err)
+		}
+		_ = response.Body.Close() // Only the header matters.
+		if strings.HasPrefix(response.Header.Get("X-Amzn-Query-Error"), "RequestThrottled") {
+			return
+		}
+	}
+	s.t.Fatal("no send was throttled")
 }
 
 func (s *server) do(r *http.Request) string {

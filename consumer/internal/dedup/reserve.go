@@ -26,6 +26,15 @@ type Reservation struct {
 // Reserve looks distinct keys up, and reserves those that have no entry. It waits for a complete window, and for other
 // reservations of the keys. After an error, which is one of the package's, nothing is reserved.
 func (w *Window) Reserve(ctx context.Context, keys []Key) ([]Reservation, error) {
+	return w.reserve(ctx, keys, true)
+}
+
+// ReserveAgain is Reserve for the keys of a send that was throttled before. It does not count them as throttled again.
+func (w *Window) ReserveAgain(ctx context.Context, keys []Key) ([]Reservation, error) {
+	return w.reserve(ctx, keys, false)
+}
+
+func (w *Window) reserve(ctx context.Context, keys []Key, countThrottled bool) ([]Reservation, error) {
 	if err := w.AwaitComplete(ctx); err != nil {
 		return nil, err
 	}
@@ -47,7 +56,9 @@ func (w *Window) Reserve(ctx context.Context, keys []Key) ([]Reservation, error)
 		}
 	}
 	if len(reserved) > 0 && !w.account.admit(len(reserved), clock.SteadyMillis()) {
-		w.opts.Throttled.Add(float64(len(reserved)))
+		if countThrottled {
+			w.opts.Throttled.Add(float64(len(reserved)))
+		}
 		w.unreserve(reserved)
 		return nil, ErrThrottled
 	}

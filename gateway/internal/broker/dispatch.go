@@ -12,6 +12,7 @@ import (
 	"sqsgate/gateway/internal/sns/topics"
 	"sqsgate/internal/tracing"
 	"sqsgate/internal/writes"
+	"sqsgate/partition"
 )
 
 // operation is one request to the owner of a queue. kind determines which fields apply.
@@ -32,6 +33,8 @@ type operation struct {
 	below, whole bool              // see forward.Operation
 	noWait       bool              // see forward.Operation
 	backlog      bool              // see forward.Operation
+	// writeOptions applies to the messages.
+	writeOptions partition.WriteOptions
 	// stamp is set if another gateway has sent the operation with one.
 	stamp *forward.Stamp
 	// longPoll marks a receive that is part of a long poll, even if it does not wait at the owner.

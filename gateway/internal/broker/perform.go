@@ -124,7 +124,7 @@ func (b *Broker) runDepth(ctx context.Context, q *Queue, _ operation) outcome {
 }
 
 func (b *Broker) runSend(ctx context.Context, q *Queue, op operation) outcome {
-	return outcome{sent: b.sendFIFO(ctx, q, op.messages, op.requestBytes)}
+	return outcome{sent: b.sendFIFO(ctx, q, op.messages, op.requestBytes, op.writeOptions)}
 }
 
 func (b *Broker) runMove(ctx context.Context, q *Queue, op operation) outcome {

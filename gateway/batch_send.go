@@ -1,0 +1,132 @@
+package gateway
+
+import (
+	"context"
+	"time"
+
+	"sqsgate/codec"
+	"sqsgate/gateway/api"
+	"sqsgate/gateway/internal/broker"
+	"sqsgate/internal/retry"
+	"sqsgate/partition"
+)
+
+// SDKs retry a failed request, but never the failed entries of a successful one. This file has the rules by which
+// SendMessageBatch and PublishBatch turn transient failures of entries into the failure of the request (ADR 57).
+
+const (
+	// resendWindow is how long the throttled rest of a partly stored batch is sent again.
+	resendWindow = 2 * time.Second
+	// resendPause is well below the default wait for the FIFO rate, so that the rest competes with new requests.
+	resendPause = 50 * time.Millisecond
+
+	// partlyThrottledCode is the label of errPartlyThrottled in the metrics, where ServiceUnavailable means an outage.
+	partlyThrottledCode = "PartlyThrottled"
+)
+
+// errPartlyThrottled is not RequestThrottled, which promises that nothing was stored. sqsload recognizes it by
+// the word "throttled".
+var errPartlyThrottled = api.Errorf(api.ServiceUnavailable,
+	"A part of the batch was stored, and the rest was throttled. Send the batch again with the same deduplication IDs.")
+
+// sendBatch stores and traces the messages of a batch. It returns their results, or an error if the request must fail.
+func (c *call) sendBatch(ctx context.Context, opts *Options, b *broker.Broker, q *broker.Queue, messages []codec.Message) ([]broker.Sent, error) {
+	if opts.SendResultsByEntry {
+		return c.send(ctx, b, q, messages), nil
+	}
+
+	sent := b.SendWith(ctx, q, messages, cap(c.body), partition.WriteOptions{Whole: true})
+	result := summarizeSends(sent)
+	if result.needsResend(q.FIFO) {
+		result = c.resendThrottled(ctx, b, q, messages, sent, resendDeadline(ctx, opts.RequestTimeout))
+	}
+
+	c.traceSent(sent, messages)
+	return sent, result.requestError(q.FIFO)
+}
+
+// resendDeadline returns when the last resend may begin. That is within the first half of the request's timeout,
+// because a resend that timed out would make a certain failure uncertain, and would look like an outage.
+func resendDeadline(ctx context.Context, timeout time.Duration) time.Time {
+	window := resendWindow
+	if deadline, ok := ctx.Deadline(); ok {
+		window = min(window, time.Until(deadline)-timeout/2)
+	}
+	return time.Now().Add(window)
+}
+
+// resendThrottled sends the throttled messages again until none is left or the deadline has passed, and updates sent.
+// Otherwise a saturated queue would spend its rate on parts of requests that fail.
+func (c *call) resendThrottled(ctx context.Context, b *broker.Broker, q *broker.Queue, messages []codec.Message, sent []broker.Sent, deadline time.Time) sendSummary {
+	result := summarizeSends(sent)
+	for result.needsResend(q.FIFO) && time.Until(deadline) >= resendPause {
+		// A client that has left may send later messages of these groups.
+		if !retry.Wait(c.request.Context(), resendPause, nil) {
+			break
+		}
+
+		var rest []codec.Message
+		var indexes []int
+		for i := range sent {
+			if isThrottled(sent[i].Err) {
+				rest = append(rest, messages[i])
+				indexes = append(indexes, i)
+			}
+		}
+
+		again := b.SendWith(ctx, q, rest, cap(c.body), partition.WriteOptions{Whole: true, Resent: true})
+		for n, i := range indexes {
+			sent[i] = again[n]
+		}
+		result = summarizeSends(sent)
+	}
+	return result
+}
+
+// sendSummary is what has become of the messages of a batch. It ignores permanent errors, which a retry would repeat.
+type sendSummary struct {
+	stored    bool  // some message is stored, perhaps by an earlier request
+	throttled error // of a message that is certainly not stored
+	failed    error // of a message with any other transient error, which may be stored
+}
+
+func summarizeSends(sent []broker.Sent) sendSummary {
+	var summary sendSummary
+	for i := range sent {
+		switch err := sent[i].Err; {
+		case err == nil:
+			summary.stored = true
+		case isThrottled(err):
+			summary.throttled = err
+		case !faultOf(toAPIError(err).Kind).Sender:
+			summary.failed = err
+		}
+	}
+	return summary
+}
+
+// needsResend reports whether the throttled messages should be sent again within the request. In a FIFO queue, they
+// must not overtake a failed message of their group, which only the client's retry sends again.
+func (s sendSummary) needsResend(fifo bool) bool {
+	if fifo && s.failed != nil {
+		return false
+	}
+	return s.stored && s.throttled != nil
+}
+
+// requestError returns the error of the whole request, or nil if each entry gets its own result.
+func (s sendSummary) requestError(fifo bool) error {
+	switch {
+	case s.stored && !fifo: // Without deduplication, a retry would store those messages again.
+		return nil
+	case s.failed != nil:
+		return s.failed
+	case s.stored && s.throttled != nil:
+		return errPartlyThrottled
+	}
+	return s.throttled
+}
+
+func isThrottled(err error) bool {
+	return err != nil && toAPIError(err).Kind == api.RequestThrottled
+}
