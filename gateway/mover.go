@@ -6,12 +6,9 @@ import (
 	"sqsgate/consumer"
 	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/internal/overview"
-	"sqsgate/gateway/movetask"
 )
 
 // This file has the methods with which a movetask.Runner moves messages.
-
-var _ movetask.Bounder = (*Server)(nil)
 
 // MoveMessages moves up to most visible messages of a queue. It implements movetask.Mover.
 func (s *Server) MoveMessages(ctx context.Context, source, destination string, most int) (int, error) {

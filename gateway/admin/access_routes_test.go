@@ -13,6 +13,7 @@ import (
 
 	"github.com/gorilla/mux"
 
+	"sqsgate/gateway/internal/operator"
 	"sqsgate/gateway/internal/sns/topics"
 	"sqsgate/internal/testcheck"
 )
@@ -22,7 +23,7 @@ type lockedQueues struct {
 	secretQueues
 	Editor
 	ReplayPreviewer
-	copyWarner
+	operator.CopyWarner
 }
 
 func (lockedQueues) SNS() *topics.Service { return nil }

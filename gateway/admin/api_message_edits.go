@@ -18,7 +18,7 @@ func (a *queueAPI) registerEdits(r *mux.Router, editor Editor) {
 	for _, action := range operator.Actions() {
 		r.HandleFunc(queue+"/"+action.Route(), a.serve(a.change(editor, a.edit(action.Name)))).Methods(http.MethodPost)
 	}
-	if warner, ok := editor.(copyWarner); ok {
+	if warner, ok := editor.(operator.CopyWarner); ok {
 		r.HandleFunc(queue+"/{list:redrive-warnings}", a.serve(a.redriveWarnings(warner)))
 	}
 	a.registerReplays(r, editor)

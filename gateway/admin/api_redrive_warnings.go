@@ -14,13 +14,7 @@ type RedriveWarnings struct {
 	Warnings []string `json:"warnings"`
 }
 
-// copyWarner is an optional interface of Queues. Its rules and errors are those of Peeker.
-type copyWarner interface {
-	// CopyWarnings says in sentences who else gets the copies that a redrive or a replay of a queue writes.
-	CopyWarnings(ctx context.Context, queue string, c operator.Copies) ([]string, error)
-}
-
-func (a *queueAPI) redriveWarnings(warner copyWarner) func(context.Context, *http.Request) (any, error) {
+func (a *queueAPI) redriveWarnings(warner operator.CopyWarner) func(context.Context, *http.Request) (any, error) {
 	return a.read(func(ctx context.Context, r *http.Request, name string) (any, error) {
 		known := []string{"to", "origins"}
 		values, err := parameters(r, known...)

@@ -48,7 +48,7 @@ func (a *queueAPI) previewReplay(previewer ReplayPreviewer) func(context.Context
 			return nil, err
 		}
 
-		warner, warns := previewer.(copyWarner)
+		warner, warns := previewer.(operator.CopyWarner)
 		if warns && page.NextPageToken == "" && page.Total > 0 {
 			others, err := warner.CopyWarnings(ctx, name, operator.Copies{To: request.To, Replay: true, Since: request.Since})
 			if err != nil {

@@ -14,9 +14,6 @@ import (
 	"sqsgate/gateway/sns"
 )
 
-// topicSource is an optional interface of Queues that provides the SNS topics.
-type topicSource interface{ SNS() *topics.Service }
-
 // topicList is the response of /api/topics.
 type topicList struct {
 	Version int `json:"version"`
@@ -36,7 +33,7 @@ type topicDescription struct {
 type topicAPI struct{ topics *topics.Service }
 
 func (a *queueAPI) registerTopics(r *mux.Router) {
-	if source, ok := a.queues.(topicSource); ok {
+	if source, ok := a.queues.(topics.Source); ok {
 		t := topicAPI{source.SNS()}
 		r.HandleFunc("/api/topics", a.serve(t.list))
 		r.HandleFunc("/api/topics/{name}", a.serve(t.describe))

@@ -8,15 +8,15 @@ import (
 	"sqsgate/gateway/catalog"
 )
 
-// warner is an optional interface of a Mover.
-type warner interface {
+// Warner is an optional interface of a Mover.
+type Warner interface {
 	// TaskWarnings says in sentences who else gets the messages of a task. It returns well within takeoverAfter.
 	TaskWarnings(ctx context.Context, t catalog.Task) []string
 }
 
 // logWarnings names the other consumers that get the messages. It precedes the first round, which takes messages away.
 func (w *worker) logWarnings(ctx context.Context, mover Mover) {
-	source, ok := mover.(warner)
+	source, ok := mover.(Warner)
 	if !ok {
 		return
 	}

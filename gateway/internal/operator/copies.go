@@ -1,5 +1,13 @@
 package operator
 
+import "context"
+
+// CopyWarner is an optional interface of admin.Queues. Its rules and errors are those of admin.Peeker.
+type CopyWarner interface {
+	// CopyWarnings says in sentences who else gets the copies that a redrive or a replay of a queue writes.
+	CopyWarnings(ctx context.Context, queue string, c Copies) ([]string, error)
+}
+
 // Copies describes what a redrive or a replay is about to write.
 type Copies struct {
 	// To is the destination. "" stands for the source of each dead letter, or for the queue that is replayed.

@@ -147,6 +147,9 @@ func (r *replay) plannedPage(ctx context.Context, q *broker.Queue, query admin.M
 
 func (r *replay) Cursor() string { return r.task.Cursor }
 
+// The worker looks for this optional interface at run time.
+var _ movetask.Planner = (*replay)(nil)
+
 // Plan implements movetask.Planner.
 func (r *replay) Plan() (plan string, total int64) { return r.task.Plan, r.task.ToMove }
 

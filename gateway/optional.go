@@ -1,0 +1,25 @@
+package gateway
+
+import (
+	"sqsgate/gateway/admin"
+	"sqsgate/gateway/internal/operator"
+	"sqsgate/gateway/internal/sns/topics"
+	"sqsgate/gateway/movetask"
+)
+
+// Released interfaces cannot grow, so the admin API and the move tasks look for these optional ones at run time.
+// Without the assertions, a changed signature would compile and turn a feature off.
+var (
+	_ admin.Peeker          = (*Overview)(nil)
+	_ admin.Editor          = (*Overview)(nil)
+	_ admin.DepthCounter    = (*Overview)(nil)
+	_ admin.ReplayPreviewer = (*Overview)(nil)
+	_ operator.CopyWarner   = (*Overview)(nil)
+	_ topics.Source         = (*Overview)(nil)
+
+	_ movetask.Bounder  = (*Server)(nil)
+	_ movetask.Counter  = (*Server)(nil)
+	_ movetask.Releaser = (*Server)(nil)
+	_ movetask.Replayer = (*Server)(nil)
+	_ movetask.Warner   = (*Server)(nil)
+)
