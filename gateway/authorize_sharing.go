@@ -236,7 +236,7 @@ func (g *guard) mayConfigureShared(c *call, q *catalog.Queue, set map[string]str
 	for _, name := range slices.Sorted(maps.Keys(set)) {
 		var err error
 		switch {
-		case name == api.AttrPolicy, sns.AltersYdbTopic(name):
+		case name == api.AttrPolicy, slices.Contains(api.TopicSettingNames(), name):
 			err = g.mayAdminister(c, q, name+" applies to all users of the YDB topic")
 		case name == api.AttrRedrivePolicy && set[name] != "" && !entry.Is(q.Name):
 			err = g.require(c, demand{action: "ReceiveMessage", name: q.Name}, copiesShared)

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 
-	"sqsgate/cmd/internal/migrate"
 	"sqsgate/gateway/api"
 	"sqsgate/internal/definition"
 )
@@ -62,6 +61,12 @@ func (e *endpoint) settings(ctx context.Context, queueURL *string) (map[string]s
 // isExtension reports whether only sqsgate has an attribute.
 func isExtension(attribute string) bool { return strings.HasPrefix(attribute, "Ydb") }
 
+// releasedTopicSettings returns the topic settings that every release has. The list is frozen, because a gateway
+// rejects a whole request for one name that it does not know.
+func releasedTopicSettings() []string {
+	return []string{api.AttrMinActivePartitions, api.AttrMaxActivePartitions, api.AttrPartitionWriteSpeedBytes, api.AttrTopicRetention}
+}
+
 // readDefinition returns the definition of a sqsgate's queue, or nil if its release reports none. It adds the Ydb
 // attributes that the plan needs to effective.
 func (e *endpoint) readDefinition(ctx context.Context, queueURL string, effective map[string]string) (*definition.Queue, error) {
@@ -73,11 +78,11 @@ func (e *endpoint) readDefinition(ctx context.Context, queueURL string, effectiv
 		return nil, err
 	}
 
-	settings, err := e.namedAttributes(ctx, &queueURL, migrate.TopicSettings()...)
+	settings, err := e.namedAttributes(ctx, &queueURL, releasedTopicSettings()...)
 	maps.Copy(effective, settings)
 
 	// Unless the queue has set one, they serve only a note. A topic that cannot be described must not end the import then.
-	if !slices.ContainsFunc(migrate.TopicSettings(), func(key string) bool { return defined.Attributes[key] != "" }) {
+	if !slices.ContainsFunc(releasedTopicSettings(), func(key string) bool { return defined.Attributes[key] != "" }) {
 		return defined, nil
 	}
 	return defined, err
@@ -98,7 +103,7 @@ func (e *endpoint) reportedDefinition(ctx context.Context, queueURL *string) (*d
 
 // readExtensions adds all Ydb attributes of a queue to effective.
 func (e *endpoint) readExtensions(ctx context.Context, queueURL string, effective map[string]string) error {
-	names := append(migrate.TopicSettings(), api.AttrShards)
+	names := append(releasedTopicSettings(), api.AttrShards)
 	values, err := e.namedAttributes(ctx, &queueURL, append(names, api.AttrDefaultGroup)...)
 	if isUnknownAttribute(err) { // Releases before 0.7 have no default group.
 		values, err = e.namedAttributes(ctx, &queueURL, names...)

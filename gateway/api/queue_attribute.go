@@ -125,12 +125,18 @@ func ruleOf(name string) (attrRule, bool) {
 
 // QueueAttributeNames returns the attributes that can be set, which have a stored value or a default.
 func QueueAttributeNames() []string {
-	return []string{
+	ofSQS := []string{
 		AttrVisibilityTimeout, AttrDelaySeconds, AttrRetention, AttrMaximumMessageSize, AttrWait,
 		AttrFifoQueue, AttrContentBased, AttrDeduplicationScope, AttrThroughputLimit,
 		AttrPolicy, AttrRedrivePolicy, AttrRedriveAllowPolicy, AttrKmsKey, AttrKmsReuse, AttrManagedSSE,
-		AttrMinActivePartitions, AttrMaxActivePartitions, AttrPartitionWriteSpeedBytes, AttrTopicRetention, AttrShards, AttrDefaultGroup,
 	}
+	return slices.Concat(ofSQS, TopicSettingNames(), []string{AttrShards, AttrDefaultGroup})
+}
+
+// TopicSettingNames returns the attributes that are settings of a YDB topic. They apply to all queues and SNS topics
+// on that topic, so changing one needs the right to configure the whole topic. Their defaults depend on the server.
+func TopicSettingNames() []string {
+	return []string{AttrMinActivePartitions, AttrMaxActivePartitions, AttrPartitionWriteSpeedBytes, AttrTopicRetention}
 }
 
 // FIFOAsked reports whether the attributes of a CreateQueue request a FIFO queue.
@@ -300,7 +306,7 @@ func (s Selection) Has(name string) bool {
 
 // HasTopicSetting reports whether an attribute is requested whose value is a setting of the queue's topic.
 func (s Selection) HasTopicSetting() bool {
-	return s.Has(AttrMinActivePartitions) || s.Has(AttrMaxActivePartitions) || s.Has(AttrPartitionWriteSpeedBytes) || s.Has(AttrTopicRetention)
+	return slices.ContainsFunc(TopicSettingNames(), s.Has)
 }
 
 // Stored returns the selected attributes that have a value. The caller adds the computed ones.

@@ -9,20 +9,21 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 	"google.golang.org/protobuf/types/known/durationpb"
 
+	"sqsgate/gateway/api"
 	"sqsgate/internal/ydb"
 )
 
 // These attributes determine the settings of a queue's topic. Those that start with Ydb are
 // sqsgate extensions.
 const (
-	attrRetention      = "MessageRetentionPeriod"
-	attrMinPartitions  = "YdbMinActivePartitions"
-	attrMaxPartitions  = "YdbMaxActivePartitions"
-	attrWriteSpeed     = "YdbPartitionWriteSpeedBytes"
-	attrTopicRetention = "YdbTopicRetentionSeconds"
-	attrShards         = "YdbShards"
+	attrRetention      = api.AttrRetention
+	attrMinPartitions  = api.AttrMinActivePartitions
+	attrMaxPartitions  = api.AttrMaxActivePartitions
+	attrWriteSpeed     = api.AttrPartitionWriteSpeedBytes
+	attrTopicRetention = api.AttrTopicRetention
+	attrShards         = api.AttrShards
 
-	attrScope = "DeduplicationScope" // does not affect the topic, but is fixed at creation
+	attrScope = api.AttrDeduplicationScope // does not affect the topic, but is fixed at creation
 )
 
 const (

@@ -92,11 +92,11 @@ func CheckTopicAttributes(topic string, set, current map[string]string) (map[str
 
 // TopicAttributeNames returns the attributes of a topic that can be set, except those of delivery status logging.
 func TopicAttributeNames() []string {
-	return []string{
+	own := []string{
 		AttrContentBased, AttrThroughputScope, AttrFifoTopic, AttrYdbTopic, AttrMaximumMessageSize, AttrDisplayName, AttrPolicy,
 		AttrDeliveryPolicy, "KmsMasterKeyId", "SignatureVersion", "TracingConfig",
-		api.AttrMinActivePartitions, api.AttrMaxActivePartitions, api.AttrPartitionWriteSpeedBytes, api.AttrTopicRetention, api.AttrDefaultGroup,
 	}
+	return slices.Concat(own, api.TopicSettingNames(), []string{api.AttrDefaultGroup})
 }
 
 func checkTopicAttribute(name, value string, fifo bool) (string, error) {
@@ -147,7 +147,7 @@ func checkTopicAttribute(name, value string, fifo bool) (string, error) {
 
 // AltersYdbTopic reports whether a topic attribute is a setting of the YDB topic.
 func AltersYdbTopic(name string) bool {
-	return slices.Contains([]string{api.AttrMinActivePartitions, api.AttrMaxActivePartitions, api.AttrPartitionWriteSpeedBytes, api.AttrTopicRetention}, name)
+	return slices.Contains(api.TopicSettingNames(), name)
 }
 
 // isFeedback reports whether name is a delivery status attribute with the given suffix.

@@ -12,15 +12,10 @@ import (
 type SavedQueue struct {
 	Name string
 	Tags map[string]string
-	// Effective has the values that GetQueueAttributes returns. It may lack the TopicSettings if none was set.
+	// Effective has the values that GetQueueAttributes returns. It may lack the topic settings if none was set.
 	Effective map[string]string
 	// Definition is nil if the source's release does not report one.
 	Definition *definition.Queue
-}
-
-// TopicSettings returns the queue attributes that are settings of a topic. Their defaults depend on the server.
-func TopicSettings() []string {
-	return []string{api.AttrMinActivePartitions, api.AttrMaxActivePartitions, api.AttrPartitionWriteSpeedBytes, api.AttrTopicRetention}
 }
 
 // AddSaved adds a queue of another sqsgate with the attributes that were set.
@@ -55,7 +50,7 @@ func (p *Plan) inferAttributes(source SavedQueue) map[string]string {
 	}
 
 	var unknown []string
-	for _, key := range TopicSettings() {
+	for _, key := range api.TopicSettingNames() {
 		if set[key] != "" {
 			unknown = append(unknown, key+"="+set[key])
 		}

@@ -52,7 +52,7 @@ func (p *Plan) noteUnsetSettings(topic string, queues []*Queue) {
 	}
 
 	var unset []string
-	for _, key := range TopicSettings() {
+	for _, key := range api.TopicSettingNames() {
 		isSet := slices.ContainsFunc(queues, func(q *Queue) bool { return q.Attributes[key] != "" })
 		if !isSet && saved.Effective[key] != "" {
 			unset = append(unset, key+"="+saved.Effective[key])
@@ -71,7 +71,7 @@ func (p *Plan) dropOutdatedSettings(q *Queue, shared bool) {
 	}
 
 	existing := q.Saved.Definition.ExistingTopic
-	for _, key := range TopicSettings() {
+	for _, key := range api.TopicSettingNames() {
 		set, effective := q.Attributes[key], q.Saved.Effective[key]
 		switch {
 		case set == "" || set == effective:
@@ -101,7 +101,7 @@ func (p *Plan) reconcileYdbTopic(name, path string, attributes map[string]string
 		}
 	}
 
-	for _, key := range TopicSettings() {
+	for _, key := range api.TopicSettingNames() {
 		switch set := attributes[key]; {
 		case set == "" || set == effective[key]:
 		case key == api.AttrTopicRetention && own: // The gateway gives its topic the longest period that is needed.

@@ -38,7 +38,7 @@ func (s *SavedQueue) hasSettings() bool {
 	}
 
 	set := withoutImplied(s.Effective)
-	for _, key := range TopicSettings() {
+	for _, key := range api.TopicSettingNames() {
 		delete(set, key)
 	}
 	return len(set)+len(s.Tags) > 0

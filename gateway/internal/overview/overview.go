@@ -225,10 +225,7 @@ func minimumWarning(settings map[string]string, partitions []consumer.PartitionO
 
 // shownAttributes returns the attributes that have a stored value or a default.
 func shownAttributes(q *catalog.Queue) map[string]string {
-	selection, err := api.SelectQueueAttributes([]string{
-		api.AttrAll, api.AttrMinActivePartitions, api.AttrMaxActivePartitions, api.AttrPartitionWriteSpeedBytes, api.AttrTopicRetention, api.AttrShards,
-		api.AttrDefaultGroup,
-	})
+	selection, err := api.SelectQueueAttributes(api.QueueAttributeNames())
 	if err != nil {
 		panic("gateway: an attribute of the list is unknown: " + err.Error())
 	}
