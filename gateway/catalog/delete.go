@@ -183,7 +183,7 @@ func (c *Catalog) awaitDrops(ctx context.Context, e entry) error {
 	deleting := slices.Collect(maps.Values(c.state.deleting))
 	c.mu.RUnlock()
 	for i := range deleting {
-		if other := &deleting[i]; other.Topic == e.Topic && other.ownsTopic() {
+		if other := &deleting[i]; other.Topic == e.Topic && other.mayCreateOrDropTopic() {
 			if err := c.finishDelete(ctx, *other, true); err != nil {
 				return err
 			}

@@ -71,7 +71,7 @@ func (c *Catalog) marked(ctx context.Context, e entry) (bool, error) {
 
 // awaitMarked waits until no gateway that has set a marker for another entry can drop the topic of e.
 func (c *Catalog) awaitMarked(ctx context.Context, e entry) error {
-	others := slices.DeleteFunc(c.entriesOn(e.Topic), func(other entry) bool { return other.Name == e.Name || !other.ownsTopic() })
+	others := slices.DeleteFunc(c.entriesOn(e.Topic), func(other entry) bool { return other.Name == e.Name || !other.mayCreateOrDropTopic() })
 	if len(others) == 0 {
 		return nil
 	}

@@ -153,7 +153,7 @@ func (c *Catalog) ensureTopic(ctx context.Context, e entry, noTopic bool) (t *Yd
 		}
 	}
 	// An SNS entry that only uses a topic must find the one for which it was recorded.
-	if !e.ownsTopic() && (t == nil || !ydb.SameTopic(e.TopicCreated, ydb.TopicID(t.GetSelf()))) {
+	if !e.mayCreateOrDropTopic() && (t == nil || !ydb.SameTopic(e.TopicCreated, ydb.TopicID(t.GetSelf()))) {
 		return nil, false, errNoTopic(e.Topic)
 	}
 

@@ -36,7 +36,7 @@ func needOf(e *entry, s settings) need {
 	n := need{consumer: e.Consumer, unread: s.availability, binding: s.retentionAsked || e.OnOwnTopic()}
 	if e.isSNSTopic() {
 		n.unread = snsTopicAvailability
-		if e.ownsTopic() {
+		if e.mayCreateOrDropTopic() {
 			n.base = s.topicRetention
 		}
 	}

@@ -173,14 +173,15 @@ func (c *Catalog) lowerRetention(ctx context.Context, e *entry, own need) error 
 		req := &Ydb_Topic.AlterTopicRequest{Path: e.Topic}
 		consumer := ydb.ConsumerOf(p.topic, e.Consumer)
 		availability := consumer.GetAvailabilityPeriod().AsDuration()
-		if own.adjusts(consumer) && availability > own.unread {
+		if own.adjusts(consumer) && availability > own.unread && c.mayLowerFor(ctx, &e.Queue) {
 			req.AlterConsumers = []*Ydb_Topic.AlterConsumer{alterAvailability(e.Consumer, own.unread)}
 		}
 		floor := own.all
 		if floor == 0 && availability == 0 { // the period was raised in place of an availability period
 			floor = own.base
 		}
-		if period := max(floor, p.shortestPeriod()); floor > 0 && period < p.period() {
+		period := max(floor, p.shortestPeriod())
+		if floor > 0 && period < p.period() && c.mayLowerPeriod(ctx, p, e.Topic) {
 			req.SetRetentionPeriod = durationpb.New(period)
 		}
 		if req.AlterConsumers == nil && req.SetRetentionPeriod == nil {

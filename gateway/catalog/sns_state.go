@@ -86,13 +86,10 @@ func (f *snsFacts) delivery() snsentry.Delivery {
 	return snsentry.Delivery{Stage: f.Stage, Start: f.Start, Cut: f.Cut, Blocks: f.Blocks}
 }
 
-// ownsTopic reports whether the entry may create and drop its topic.
-func (e *entry) ownsTopic() bool { return e.sns == nil || e.sns.Owner }
-
 // sharesTopic reports whether the topic t, which has the entry's consumer, must outlive the entry.
 // The subscriptions of an SNS topic are deleted with it, so their consumers do not count.
 func (e *entry) sharesTopic(t *Ydb_Topic.DescribeTopicResult) bool {
-	return !e.ownsTopic() || slices.ContainsFunc(t.GetConsumers(), func(c *Ydb_Topic.Consumer) bool {
+	return !e.mayCreateOrDropTopic() || slices.ContainsFunc(t.GetConsumers(), func(c *Ydb_Topic.Consumer) bool {
 		return c.GetName() != e.Consumer && (e.sns == nil || !snsentry.IsConsumer(c.GetName()))
 	})
 }

@@ -115,10 +115,6 @@ func (c *Catalog) lowerThreshold(ctx context.Context, report heldBack) error {
 	return err
 }
 
-// mayHaveCreatedTopic reports whether a gateway may have created the topic of q. A salt proves that. The releases
-// without flat journals recorded no salt, so only the topic's settings tell for their queues.
-func mayHaveCreatedTopic(q *Queue) bool { return q.OnOwnTopic() || !q.FlatJournal }
-
 // managesThreshold reports whether a gateway has created the topic t of q, and nobody else has changed how it splits.
 func managesThreshold(q *Queue, t *Ydb_Topic.DescribeTopicResult) bool {
 	auto := t.GetPartitioningSettings().GetAutoPartitioningSettings()

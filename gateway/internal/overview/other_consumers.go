@@ -64,7 +64,7 @@ func (o *Overview) warnOfOthers(ctx context.Context, to *catalog.Queue, sent int
 }
 
 // readersOf lists the consumers of a queue's topic. A named consumer that was only looked up as a queue counts as another
-// application's.
+// application's. So does one whose use cannot be established.
 func (o *Overview) readersOf(ctx context.Context, q *catalog.Queue) ([]broker.TopicConsumer, error) {
 	ctx, cancel := context.WithTimeout(ctx, readersTimeout)
 	defer cancel()
@@ -81,7 +81,8 @@ func (o *Overview) readersOf(ctx context.Context, q *catalog.Queue) ([]broker.To
 			continue
 		}
 		checks.Go(func() error {
-			if o.broker.Catalog.OnlyFound(ctx, c.Entry) {
+			onlyFound, err := o.broker.Catalog.CheckOnlyFound(ctx, c.Entry)
+			if onlyFound || err != nil {
 				consumers[i] = broker.TopicConsumer{Name: c.Name, Kind: broker.OtherConsumer}
 			}
 			return ctx.Err()
