@@ -46,6 +46,7 @@ type page struct {
 	Queue       *admin.Queue // nil unless the page belongs to a queue
 	ReceiveOnly bool         // of the Queue
 	Deletes     string       // see deletionOf
+	Doubt       string       // see doubtAbout
 	Data        any          // belongs to the view
 }
 

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"sqsgate/gateway/admin"
+	"sqsgate/gateway/api"
 	"sqsgate/gateway/catalog"
 )
 
@@ -65,6 +66,7 @@ func (c *Console) ofQueue(show view) view {
 		p.ReceiveOnly = receiveOnly(&q)
 		if !c.opts.ReadOnly && !isLiveUpdate(r) { // The others do not show the dialog.
 			p.Deletes = c.deletionOf(ctx, p.Queue.Name)
+			p.Doubt = c.doubtAbout(ctx, &q)
 		}
 		return show(ctx, r, p)
 	}
@@ -95,6 +97,24 @@ func (c *Console) deletionOf(ctx context.Context, name string) string {
 		return "consumer"
 	}
 	return "topic"
+}
+
+// doubtAbout says in a sentence why the named consumer of a queue may be another application's, or returns "".
+func (c *Console) doubtAbout(ctx context.Context, q *catalog.Queue) string {
+	if _, consumer := api.SplitName(q.Name); consumer == "" {
+		return ""
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, queueCountWait)
+	defer cancel()
+
+	switch onlyFound, err := c.opts.Catalog.CheckOnlyFound(ctx, q); {
+	case err != nil:
+		return "The gateway could not check whether it was only looked up."
+	case onlyFound:
+		return "It was only looked up, and no SQS client has received from it."
+	}
+	return ""
 }
 
 // queueOverview is the data of a queue's first page.
