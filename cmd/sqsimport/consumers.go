@@ -5,11 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 
 	"sqsgate/cmd/internal/migrate"
+	"sqsgate/gateway/api"
 	"sqsgate/internal/definition"
 )
 
@@ -50,9 +52,25 @@ func (e *endpoint) noteSourceConsumers(plan *migrate.Plan, effect string) {
 	plan.NoteDoubtfulConsumers()
 	for _, name := range e.names() {
 		if saved := e.saved[name]; saved != nil {
-			noteConsumers(&plan.Notes, name, saved.Definition, "source", effect)
+			noteConsumers(&plan.Notes, name, withoutDeclared(plan, name, saved.Definition), "source", effect)
 		}
 	}
+}
+
+// withoutDeclared returns the definition of a queue without the other consumers that the plan declares as queues.
+// Those have a note of their own.
+func withoutDeclared(plan *migrate.Plan, queue string, defined *definition.Queue) *definition.Queue {
+	if defined == nil || defined.Others == nil {
+		return defined
+	}
+
+	topic, _ := api.SplitName(queue)
+	others := *defined.Others
+	others.Names = slices.DeleteFunc(slices.Clone(others.Names), func(consumer string) bool { return plan.Find(topic+"@"+consumer) != nil })
+
+	rest := *defined
+	rest.Others = &others
+	return &rest
 }
 
 // noteTargetConsumers prints the notes about the consumers at the target. A move does not depend on them.

@@ -121,3 +121,15 @@ func TestOtherApplicationsConsumersAreNamed(t *testing.T) {
 		wantSame(t, "general notes about the "+role, strings.Count(notes, role+"'s release does not report"), 1)
 	}
 }
+
+func TestNotesDoNotCallADeclaredConsumerOmitted(t *testing.T) {
+	s := newServerBeside(t, "analytics") // It is important, so a declaration would not alter it.
+	s.create("feed", nil)
+	_, err := s.GetQueueUrl(t.Context(), &sqs.GetQueueUrlInput{QueueName: new("feed@analytics")})
+	testcheck.Must(t, err)
+
+	plan, notes := s.save()
+	wantSame(t, "whether the file declares the consumer", plan.Find("feed@analytics") != nil, true)
+	wantNotes(t, notes, `"feed@analytics": if its consumer is another application's, remove it from the file`)
+	wantSame(t, "whether a note says that the file omits it", strings.Contains(notes, consumersOfSave), false)
+}
