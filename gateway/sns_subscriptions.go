@@ -92,8 +92,9 @@ func (h *snsHandler) checkDeliveryTarget(c *call, topic, queue string) error {
 		return err
 	}
 
+	// A file that subscribes a changefeed must still start, so its declaration only gets a warning.
 	q, exists := h.opts.Catalog.Look(queue)
-	if q.ReceiveOnly() {
+	if q.ReceiveOnly() || (q.Changefeed && c != nil) {
 		return sns.Invalid("Endpoint Reason: %s is %s.", queue, broker.Unwritable(&q))
 	}
 	if exists || !h.opts.Catalog.DefersConsumers() {
