@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"sqsgate/gateway/api"
 	"sqsgate/gateway/catalog"
@@ -102,7 +103,7 @@ func (d *Declaration) changes(stored map[string]string) map[string]string {
 // Declare creates the missing queues and sets the declared attributes and tags on existing ones.
 // It is idempotent, and it never deletes, purges or resets anything that is not declared. It logs each change.
 // It skips, with a warning, what conflicts with the stored state, and a shorter retention period for a backlog.
-// It returns a *DeclarationError for an invalid declaration, and another error if the topic
+// It returns a *DeclarationError for an invalid declaration, [ErrPeriodDenied], or another error if the topic
 // server is unreachable. After an error, some declarations may have been applied.
 func (s *Server) Declare(ctx context.Context, all []Declaration) error {
 	return s.DeclareAll(ctx, all, nil)
@@ -111,14 +112,17 @@ func (s *Server) Declare(ctx context.Context, all []Declaration) error {
 // DeclareAll does the work of [Server.Declare] and then of [Server.DeclareTopics]. It shortens retention periods last,
 // so that its searches for backlogs delay no subscription.
 func (s *Server) DeclareAll(ctx context.Context, queues []Declaration, topics []declared.Topic) error {
-	r := &declarer{Server: s}
+	r := &declarer{Server: s, reported: time.Now()}
 	if err := r.declareQueues(ctx, queues); err != nil {
 		return err
 	}
 	if err := r.declareTopics(ctx, topics); err != nil {
 		return err
 	}
-	return r.shortenRetentions(ctx)
+	if err := r.shortenRetentions(ctx); err != nil {
+		return err
+	}
+	return r.postponedError()
 }
 
 func (r *declarer) declareQueues(ctx context.Context, all []Declaration) error {
@@ -126,14 +130,16 @@ func (r *declarer) declareQueues(ctx context.Context, all []Declaration) error {
 		return err
 	}
 
-	for _, d := range all {
+	for i, d := range all {
+		r.noteProgress("queues", i, len(all))
 		if err := r.declareQueue(ctx, all, &d); err != nil {
 			return declarationError(d.Name, err)
 		}
 	}
 
 	// Redrive policies can name other queues of the list, which exist now.
-	for _, d := range all {
+	for i, d := range all {
+		r.noteProgress("redrive policies of the queues", i, len(all))
 		if err := r.declareRedrive(ctx, all, &d); err != nil {
 			return declarationError(d.Name, err)
 		}

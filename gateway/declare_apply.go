@@ -8,6 +8,8 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"sync"
+	"time"
 
 	"sqsgate/gateway/api"
 	"sqsgate/gateway/catalog"
@@ -20,6 +22,24 @@ type declarer struct {
 	*Server
 	// shortenings wait until all else is applied; see shortenRetentions.
 	shortenings []shortening
+	// reported is when the call began, or last logged its progress.
+	reported time.Time
+
+	mu        sync.Mutex
+	postponed []error // see applyDeclared
+}
+
+// progressInterval is the least time between two log lines about the progress of the declarations.
+const progressInterval = 5 * time.Second
+
+// noteProgress logs how far a stage has come, if the declarations are slow.
+func (r *declarer) noteProgress(stage string, done, total int) {
+	if time.Since(r.reported) < progressInterval {
+		return
+	}
+
+	r.reported = time.Now()
+	r.opts.Logger.Info("applying the declarations", slog.String("stage", stage), slog.Int("done", done), slog.Int("total", total))
 }
 
 // attributeSetter validates and stores attributes of one queue, SNS topic or subscription.
@@ -37,7 +57,7 @@ func (r *declarer) apply(ctx context.Context, p *updatePlan, set attributeSetter
 			r.shortenings = append(r.shortenings, shortening{p.stored, step, set})
 			continue
 		}
-		if err := r.applyStep(ctx, name, step, set); err != nil {
+		if err := r.applyDeclared(ctx, name, step, set); err != nil {
 			return err
 		}
 	}
@@ -50,9 +70,9 @@ func (r *declarer) apply(ctx context.Context, p *updatePlan, set attributeSetter
 
 // applyStep sets attributes and records what has changed. A conflict is only logged.
 func (r *declarer) applyStep(ctx context.Context, name string, step map[string]string, set attributeSetter) error {
-	before := r.storedAttributes(name)
+	before := r.storedEntry(name).Attributes
 	err := r.uninterrupted(ctx, func(ctx context.Context) error { return set(ctx, step) })
-	after := r.storedAttributes(name) // An error can follow the change.
+	after := r.storedEntry(name).Attributes // An error can follow the change.
 
 	// An attribute can change those that depend on it.
 	first := slices.Sorted(maps.Keys(step))[0]
@@ -112,13 +132,14 @@ func isConflict(err error, step map[string]string) bool {
 	return errors.Is(err, catalog.ErrRejected) || errors.Is(err, catalog.ErrDatabaseLimit)
 }
 
-func (r *declarer) storedAttributes(name string) map[string]string {
+// storedEntry returns a queue, SNS topic or subscription, or the zero value if it does not exist.
+func (s *Server) storedEntry(name string) catalog.Queue {
 	if entry.Is(name) {
-		q, _, _ := r.opts.Catalog.SNS().Look(name)
-		return q.Attributes
+		q, _, _ := s.opts.Catalog.SNS().Look(name)
+		return q
 	}
-	q, _ := r.opts.Catalog.Look(name)
-	return q.Attributes
+	q, _ := s.opts.Catalog.Look(name)
+	return q
 }
 
 // valueOrDefault returns an attribute of the named entry. SNS shares only the default of the retention period with queues.

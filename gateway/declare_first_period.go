@@ -4,23 +4,29 @@ import (
 	"context"
 	"fmt"
 	"sync/atomic"
+	"time"
 
 	"golang.org/x/sync/semaphore"
 
 	"sqsgate/gateway/api"
 	"sqsgate/gateway/catalog"
-	"sqsgate/gateway/internal/broker"
 )
 
 // A gateway in front of a cluster serves requests while it applies its declarations. A worker that is already polling
 // could open a queue that was only found, and expire messages by the default MessageRetentionPeriod. Such a request
 // therefore applies the declared period itself.
 
+// deniedPause is how long requests fail without a call to the topic server after it has denied a first period.
+const deniedPause = time.Second
+
 // pendingPeriod is a period of Options.Declarations.
 type pendingPeriod struct {
 	value   string
-	turn    *semaphore.Weighted // lets one request at a time apply the period
 	settled atomic.Bool
+
+	turn     *semaphore.Weighted // lets one request at a time apply the period, and guards the fields below
+	denial   error
+	deniedAt time.Time
 }
 
 // pendingPeriods returns the declared periods by the canonical names of their queues.
@@ -34,22 +40,19 @@ func (s *Server) pendingPeriods() map[string]*pendingPeriod {
 	return periods
 }
 
-// withDeclaredPeriod returns a queue that a request may open. It applies the first period if the start has yet to.
-func (s *Server) withDeclaredPeriod(ctx context.Context, q *broker.Queue) (*broker.Queue, error) {
+// applyFirstPeriod implements broker.Options.BeforeOpening. It applies the first period if the start has yet to.
+func (s *Server) applyFirstPeriod(ctx context.Context, q *catalog.Queue) (declared bool, err error) {
 	period := s.periods[q.Name]
-	if period == nil || q.Attributes[api.AttrRetention] != "" {
-		return q, nil
+	if period == nil {
+		return false, nil
 	}
-
-	if !period.settled.Load() {
-		if err := s.settlePeriod(ctx, q, period); err != nil {
-			return nil, err
-		}
+	if period.settled.Load() {
+		return true, nil
 	}
-	return s.broker.Lookup(ctx, q.Name)
+	return true, s.settlePeriod(ctx, q, period)
 }
 
-func (s *Server) settlePeriod(ctx context.Context, q *broker.Queue, period *pendingPeriod) error {
+func (s *Server) settlePeriod(ctx context.Context, q *catalog.Queue, period *pendingPeriod) error {
 	if err := period.turn.Acquire(ctx, 1); err != nil {
 		return fmt.Errorf("%w: %w", catalog.ErrUnavailable, err)
 	}
@@ -58,17 +61,25 @@ func (s *Server) settlePeriod(ctx context.Context, q *broker.Queue, period *pend
 	if period.settled.Load() {
 		return nil
 	}
+	if time.Since(period.deniedAt) < deniedPause {
+		return period.denial
+	}
 
 	r := &declarer{Server: s}
 	step := map[string]string{api.AttrRetention: period.value}
-	onlyFound, err := s.opts.Catalog.CheckOnlyFound(ctx, &q.Queue)
+	onlyFound, err := s.opts.Catalog.CheckOnlyFound(ctx, q)
 	mayBeOnlyFound := onlyFound || err != nil
-	if mayBeOnlyFound && !r.needsGuard(step, &q.Queue, onlyFound) {
-		if err := r.applyStep(ctx, q.Name, step, r.queueSetter(q.Name)); err != nil {
+	if mayBeOnlyFound && !r.needsGuard(step, q, onlyFound) {
+		if err := r.applyDeclared(ctx, q.Name, step, r.queueSetter(q.Name)); err != nil {
 			return err
 		}
 	}
 
+	if err := r.postponedError(); err != nil {
+		period.denial = err
+		period.deniedAt = time.Now()
+		return err
+	}
 	if hasEnded(ctx) { // CheckOnlyFound may not have got its time.
 		return catalog.ErrUnavailable
 	}

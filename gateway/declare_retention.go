@@ -43,7 +43,8 @@ func (r *declarer) needsGuard(step map[string]string, stored *catalog.Queue, onl
 func (r *declarer) shortenRetentions(ctx context.Context) error {
 	var all errgroup.Group
 	all.SetLimit(shorteningsAtOnce)
-	for _, s := range r.shortenings {
+	for i, s := range r.shortenings {
+		r.noteProgress("shorter retention periods", max(0, i-shorteningsAtOnce), len(r.shortenings))
 		all.Go(func() error {
 			if err := r.shorten(ctx, &s); err != nil {
 				return fmt.Errorf("shortening the retention period of %s: %w", describeEntry(s.stored.Name), err)
@@ -66,7 +67,7 @@ func (r *declarer) shorten(ctx context.Context, s *shortening) error {
 	var reason string
 	switch {
 	case err == nil:
-		return r.applyStep(ctx, name, s.step, s.set)
+		return r.applyDeclared(ctx, name, s.step, s.set)
 	case hasBacklog:
 		reason = err.Error()
 	case hasEnded(ctx): // The search did not get its time, so the caller must try again.
@@ -120,7 +121,7 @@ func (r *declarer) checkAge(ctx context.Context, q *catalog.Queue, limit time.Du
 // storeKeptDefault sets a kept period that is only the default. Another application's topic is changed only for a
 // period that is set, and could otherwise keep even less than the declared one.
 func (r *declarer) storeKeptDefault(ctx context.Context, s *shortening) {
-	if s.stored.OnOwnTopic() || r.storedAttributes(s.stored.Name)[api.AttrRetention] != "" {
+	if s.stored.OnOwnTopic() || r.storedEntry(s.stored.Name).Attributes[api.AttrRetention] != "" {
 		return
 	}
 

@@ -7,6 +7,7 @@ import (
 
 	"sqsgate/gateway/api"
 	"sqsgate/gateway/catalog"
+	"sqsgate/gateway/internal/broker"
 	"sqsgate/gateway/internal/policy"
 	"sqsgate/gateway/sns"
 	"sqsgate/gateway/sns/declared"
@@ -14,7 +15,7 @@ import (
 )
 
 // ReviewDeclarations returns warnings about valid declarations: their conflicts with what o.Catalog has stored, and
-// the subscriptions whose deliveries the policies deny. It changes nothing, and is meant for the sqsgate command.
+// the subscriptions that cannot deliver. It changes nothing, and is meant for the sqsgate command.
 // It needs the options of DeclarationWarnings and ConditionKeys. Catalog is nil if the stored state is unknown.
 func ReviewDeclarations(ctx context.Context, o Options, queues []Declaration, topics []declared.Topic) []string {
 	o = o.withDefaults()
@@ -24,6 +25,7 @@ func ReviewDeclarations(ctx context.Context, o Options, queues []Declaration, to
 		return warnings
 	}
 
+	warnings = append(warnings, r.unwritableTargets()...)
 	for _, plan := range r.plans(ctx) {
 		for _, c := range plan.conflicts {
 			warnings = append(warnings, fmt.Sprintf("the declaration of %s conflicts with the stored state, so serve will not apply %s: %v",
@@ -87,6 +89,30 @@ func (r *declarationReview) deniedDeliveries() (warnings []string) {
 		}
 	}
 	return warnings
+}
+
+// unwritableTargets has a warning for each queue and dead-letter queue of a subscription that can never be written.
+func (r *declarationReview) unwritableTargets() (warnings []string) {
+	for _, t := range r.topics {
+		for _, s := range t.Subscriptions {
+			subscription := describeEntry(entry.Subscription(t.Name, s.Queue))
+			if what := r.unwritable(s.Queue); what != "" {
+				warnings = append(warnings, fmt.Sprintf("%s delivers nothing: the queue is %s", subscription, what))
+			}
+
+			deadLetters := r.policies.names.NameOfARN(sns.DeadLetterARN(s.Attributes))
+			if what := r.unwritable(deadLetters); what != "" {
+				warnings = append(warnings, fmt.Sprintf("%s cannot use its dead-letter queue: %s is %s", subscription, deadLetters, what))
+			}
+		}
+	}
+	return warnings
+}
+
+// unwritable returns broker.Unwritable of a stored queue, and "" for any other name.
+func (r *declarationReview) unwritable(queue string) string {
+	stored, _ := r.opts.Catalog.Look(queue)
+	return broker.Unwritable(&stored)
 }
 
 // denial returns the reason for which guard.delivery would deny a delivery. It returns "" for an unknown queue.

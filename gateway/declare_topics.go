@@ -26,9 +26,12 @@ func (r *declarer) declareTopics(ctx context.Context, all []declared.Topic) erro
 	}
 	defer r.broker.BroadcastCatalog(ctx)
 
-	for _, t := range all {
+	const stage = "SNS topics with their subscriptions"
+	for done, t := range all {
+		r.noteProgress(stage, done, len(all))
 		err := r.declareTopic(ctx, &t)
 		for i := 0; err == nil && i < len(t.Subscriptions); i++ {
+			r.noteProgress(stage, done, len(all))
 			if err = r.declareSubscription(ctx, t.Name, &t.Subscriptions[i]); err != nil {
 				err = t.Subscriptions[i].Wrap(err)
 			}
@@ -45,6 +48,9 @@ func (r *declarer) declareTopics(ctx context.Context, all []declared.Topic) erro
 	review := declarationReview{opts: &r.opts, policies: r.guard.policies, topics: all}
 	for _, warning := range review.deniedDeliveries() {
 		r.opts.Logger.Warn("policy does not allow a declared subscription; allow the SNS topic in the Policy of the queue", slog.String("reason", warning))
+	}
+	for _, warning := range review.unwritableTargets() {
+		r.opts.Logger.Warn("a declared subscription names a queue that cannot be written; name another queue", slog.String("reason", warning))
 	}
 	return nil
 }

@@ -127,9 +127,10 @@ func TestNoFailedCallExpiresTheHistoryOfAFoundQueue(t *testing.T) {
 	starting := parts{gateway: func(o *gateway.Options) { o.Declarations = d.queues }}
 
 	testserver.FailEachCall(t, func(t *testing.T, fault *testserver.CallFault) {
-		withHistory(t, starting, func(_ *testing.T, s *stack) {
-			// The send applies the declared period as a receive does, and is then rejected for its empty body.
-			s.sendDuring(fault, s.request("SendMessage", object{"QueueUrl": "q", "MessageBody": ""}))
+		withHistory(t, starting, func(t *testing.T, s *stack) {
+			// The delete applies the declared period as a receive does, and is then rejected for its handle.
+			s.sendDuring(fault, s.request("DeleteMessage", object{"QueueUrl": "q", "ReceiptHandle": "x"}))
+			elapse(t, 5*time.Second)
 			s.wantDrained("q", "old", "new")
 		})
 	})

@@ -104,8 +104,8 @@ type Options struct {
 	// AutoCreateQueues creates a missing queue when SendMessage, SendMessageBatch,
 	// ReceiveMessage or GetQueueUrl names it, provided that the name is valid.
 	AutoCreateQueues bool
-	// Declarations are those that the caller is about to pass to Declare. A send or a receive that comes earlier
-	// applies the declared MessageRetentionPeriod to a queue that was only found.
+	// Declarations are those that the caller is about to pass to Declare. An earlier request that would open
+	// a queue that was only found applies its declared MessageRetentionPeriod first.
 	Declarations []Declaration
 	// MaxInFlight bounds the requests in flight, including waiting long polls;
 	// default 20,000. Further requests fail with ServiceUnavailable.

@@ -17,11 +17,7 @@ func (s *Server) queue(ctx context.Context, c *call, queueURL string) (*broker.Q
 // queueOrAutoCreate returns the queue of a send or a receive. If Options.AutoCreateQueues is set, it creates a
 // missing queue and its topic.
 func (s *Server) queueOrAutoCreate(ctx context.Context, c *call, queueURL string) (*broker.Queue, error) {
-	q, err := s.queueAt(ctx, c, queueURL, s.opts.AutoCreateQueues)
-	if err != nil {
-		return nil, err
-	}
-	return s.withDeclaredPeriod(ctx, q)
+	return s.queueAt(ctx, c, queueURL, s.opts.AutoCreateQueues)
 }
 
 func (s *Server) queueAt(ctx context.Context, c *call, queueURL string, createsTopic bool) (*broker.Queue, error) {

@@ -41,6 +41,7 @@ type Server struct {
 	origins    browser.Origins
 	// periods has the periods of Options.Declarations, by queue. The map is immutable.
 	periods map[string]*pendingPeriod
+	denials periodDenials
 
 	callers  atomic.Pointer[callers] // nil without authentication
 	inFlight atomic.Int64
@@ -90,7 +91,7 @@ func New(opts Options) (*Server, error) {
 		Names:     opts.names(),
 		PublicURL: opts.PublicURL, Encodings: opts.Encodings,
 		RequestTimeout: opts.RequestTimeout, PurgeCooldown: opts.PurgeCooldown, DeleteCooldown: opts.DeleteCooldown,
-		DeliveryBytes: opts.DeliveryBytes, DeliveryAccess: s.guard.delivery,
+		DeliveryBytes: opts.DeliveryBytes, DeliveryAccess: s.guard.delivery, BeforeOpening: s.applyFirstPeriod,
 		Tracer: opts.Tracer, Logger: opts.Logger, Registerer: opts.Registerer, Now: opts.Now,
 	})
 	s.overview = overview.New(overview.Options{

@@ -127,3 +127,31 @@ func TestSettingsOfAQueuesTopicNeedSetQueueAttributes(t *testing.T) {
 	s.wantOutcome(set("ADMIN", "shop", speed, "131072"), "200")
 	s.wantOutcome(s.snsAs("WORKER", "CreateTopic", newTopic("own", speed, "131072")...), "200")
 }
+
+func TestChangefeedCannotBeSubscribedButADeclarationStarts(t *testing.T) {
+	t.Parallel()
+	log := new(logLines)
+	inBubble(t, parts{log: log}, func(t *testing.T, s *stack) {
+		const feed = "orders/feed"
+		s.addChangefeed("/local/" + feed)
+		s.create(feed, nil)
+		s.sns("CreateTopic", newTopic("t")...)
+
+		const invalid, reason = "400 InvalidParameter Invalid parameter: ", "Endpoint Reason: orders/feed is a changefeed"
+		s.wantOutcome(s.snsRequest("Subscribe", newSubscription("t", feed)...), invalid+reason)
+		s.wantOutcome(s.snsRequest("Subscribe", newSubscription("t", "q", "RedrivePolicy", deadLettersTo(feed))...), invalid+"Attributes Reason: "+reason)
+
+		d := declaredSubscription("t", settings{"RedrivePolicy": deadLettersTo(feed)})
+		d.topics[0].Subscriptions = append(d.topics[0].Subscriptions, declared.Subscription{Queue: feed})
+		if got := s.review(d, "off"); len(got) != 2 {
+			t.Errorf("the review warns of %q", got)
+		}
+
+		s.mustDeclare(d)
+		for _, effect := range []string{"delivers nothing", "cannot use its dead-letter queue"} {
+			if got := log.having("cannot be written", effect, "a changefeed"); len(got) != 1 {
+				t.Errorf("the warnings with %q are %q", effect, got)
+			}
+		}
+	})
+}

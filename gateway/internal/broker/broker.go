@@ -9,6 +9,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
 	"sqsgate/codec"
+	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/internal/sns/topics"
 	"sqsgate/internal/tracing"
 )
@@ -21,6 +22,9 @@ type Options struct {
 	DeliveryBytes int64
 	// DeliveryAccess applies queue policies to SNS deliveries.
 	DeliveryAccess topics.Access
+	// BeforeOpening, if set, applies the declared MessageRetentionPeriod to a queue that may have been only found.
+	// It reports whether a period is declared. After an error, the queue is not opened.
+	BeforeOpening func(context.Context, *catalog.Queue) (declared bool, err error)
 
 	RequestTimeout, PurgeCooldown, DeleteCooldown time.Duration
 

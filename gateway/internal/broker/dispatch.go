@@ -89,6 +89,11 @@ func (o *outcome) trace(wait *tracing.Timer, component, operation string) {
 
 // dispatch runs an operation at the gateway that owns the queue, or the shard that q is.
 func (b *Broker) dispatch(ctx context.Context, q *Queue, op *operation) outcome {
+	q, err := b.withFirstPeriod(ctx, q, op)
+	if err != nil {
+		return op.failed(err)
+	}
+
 	if b.Homes == nil {
 		return b.perform(ctx, q, op)
 	}

@@ -1,0 +1,154 @@
+package gateway
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"sqsgate/gateway/api"
+	"sqsgate/gateway/catalog"
+	"sqsgate/internal/retry"
+	"sqsgate/internal/ydb"
+)
+
+// A gateway may have the right to read and write a topic, but not to alter it. A declared MessageRetentionPeriod is then
+// denied. This file keeps that from holding up the other declarations.
+
+// ErrPeriodDenied means that all declarations are applied, except for a longer MessageRetentionPeriod for which the
+// gateway lacks a right. [Server.RetryDeniedPeriods] applies the rest.
+var ErrPeriodDenied = errors.New("a declared MessageRetentionPeriod is denied")
+
+// deniedPeriod is a declared period that the topic server has denied.
+type deniedPeriod struct {
+	stored catalog.Queue // at the time of the denial
+	step   map[string]string
+	set    attributeSetter
+}
+
+// isLonger reports whether messages can expire that the period would keep.
+func (d *deniedPeriod) isLonger() bool {
+	return api.QueueInt(d.step, api.AttrRetention) > api.QueueInt(d.stored.Attributes, api.AttrRetention)
+}
+
+// isOutdated reports whether the entry has been deleted or given a period since the denial.
+func (d *deniedPeriod) isOutdated(now *catalog.Queue) bool {
+	return now.Incarnation != d.stored.Incarnation || now.Attributes[api.AttrRetention] != d.stored.Attributes[api.AttrRetention]
+}
+
+// periodDenials has the latest denial for each queue or subscription.
+type periodDenials struct {
+	mu     sync.Mutex
+	byName map[string]deniedPeriod
+}
+
+// note records a denial, and reports whether it is new.
+func (p *periodDenials) note(d deniedPeriod) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+
+	if p.byName == nil {
+		p.byName = map[string]deniedPeriod{}
+	}
+	earlier, known := p.byName[d.stored.Name]
+	p.byName[d.stored.Name] = d
+	return !known || earlier.isOutdated(&d.stored) || !maps.Equal(earlier.step, d.step)
+}
+
+func (p *periodDenials) all() []deniedPeriod {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return slices.Collect(maps.Values(p.byName))
+}
+
+// unappliedPeriods returns the denials that still matter.
+func (s *Server) unappliedPeriods() []deniedPeriod {
+	return slices.DeleteFunc(s.denials.all(), func(d deniedPeriod) bool { return d.isOutdated(new(s.storedEntry(d.stored.Name))) })
+}
+
+// DeniedPeriods names the queues and subscriptions whose declared MessageRetentionPeriod was denied, and has not been
+// applied since.
+func (s *Server) DeniedPeriods() []string {
+	var names []string
+	for _, d := range s.unappliedPeriods() {
+		names = append(names, describeEntry(d.stored.Name))
+	}
+	slices.Sort(names)
+	return names
+}
+
+// RetryDeniedPeriods returns once the periods of an [ErrPeriodDenied] are applied, or ctx ends. It repeats no other part
+// of the declarations, and leaves a period that a client has set meanwhile.
+func (s *Server) RetryDeniedPeriods(ctx context.Context) {
+	backoff := retry.Backoff{First: 2 * time.Second, Last: 30 * time.Second}
+	r := &declarer{Server: s}
+
+	for round, left := 0, true; left && backoff.Wait(ctx, round); round++ {
+		left = false
+		for _, d := range s.unappliedPeriods() {
+			if !d.isLonger() {
+				continue
+			}
+
+			err := r.applyStep(ctx, d.stored.Name, d.step, d.set)
+			left = left || err != nil
+			if err != nil && !lacksRight(err) && ctx.Err() == nil {
+				r.logOf(d.stored.Name).Warn("cannot apply the declared MessageRetentionPeriod; retrying", slog.Any("error", err))
+			}
+		}
+	}
+}
+
+// applyDeclared is applyStep for a step of a declaration. A denied period is no error, so that the other steps go on.
+// If it is longer than the present one, postponedError reports it.
+func (r *declarer) applyDeclared(ctx context.Context, name string, step map[string]string, set attributeSetter) error {
+	d := deniedPeriod{stored: r.storedEntry(name), step: step, set: set}
+	err := r.applyStep(ctx, name, step, set)
+	if _, setsPeriod := step[api.AttrRetention]; !setsPeriod || !lacksRight(err) {
+		return err
+	}
+
+	// The topic's retention is lowered only after the period has been stored.
+	if d.isOutdated(new(r.storedEntry(name))) {
+		r.logOf(name).Warn("cannot shorten the retention of a topic", slog.Any("error", err))
+		return nil
+	}
+
+	if r.denials.note(d) {
+		r.warnOfDenial(&d, err)
+	}
+	if d.isLonger() {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		r.postponed = append(r.postponed, fmt.Errorf("%w for %s: %w", ErrPeriodDenied, describeEntry(name), err))
+	}
+	return nil
+}
+
+// postponedError returns an ErrPeriodDenied if a longer period was denied.
+func (r *declarer) postponedError() error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return errors.Join(r.postponed...)
+}
+
+// lacksRight reports whether the gateway lacks a right on a topic or on a queue's journal.
+func lacksRight(err error) bool {
+	_, hidden := errors.AsType[*catalog.HiddenError](err)
+	return hidden || ydb.Denied(err)
+}
+
+func (r *declarer) warnOfDenial(d *deniedPeriod, cause error) {
+	effect := "the stored period applies, and the next start tries again"
+	if d.isLonger() {
+		effect = "the gateway keeps trying; until then, a queue that was never opened rejects receives and all else that would open it"
+	}
+
+	r.logOf(d.stored.Name).Warn("the declared MessageRetentionPeriod is denied; grant the gateway the right that it lacks",
+		slog.Int64("stored", api.QueueInt(d.stored.Attributes, api.AttrRetention)), slog.Int64("declared", api.QueueInt(d.step, api.AttrRetention)),
+		slog.String("effect", effect), slog.Any("error", cause))
+}

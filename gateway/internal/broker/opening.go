@@ -1,0 +1,55 @@
+package broker
+
+import (
+	"context"
+
+	"sqsgate/consumer"
+	"sqsgate/gateway/api"
+)
+
+// opens reports whether the operation opens a closed queue whose consumer may be another application's.
+func (op *operation) opens() bool {
+	switch op.kind {
+	case opReceive, opDelete, opVisibility, opReturn, opPurge, opSend, opMove, opWatch, opRepeat, opEdit, opReleaseRejected:
+		return true
+	case opCounts:
+		return op.below
+	case opCatalog, opHandOff, opPeek, opDepth, opReport:
+	}
+	return false
+}
+
+// withFirstPeriod returns the queue or shard q as an operation may open it. Opening expires messages, so a declared
+// MessageRetentionPeriod must be applied before.
+func (b *Broker) withFirstPeriod(ctx context.Context, q *Queue, op *operation) (*Queue, error) {
+	mayBeOnlyFound := q.spec.MayBeForeign && q.Attributes[api.AttrRetention] == ""
+	if !mayBeOnlyFound || !op.opens() || b.opts.BeforeOpening == nil {
+		return q, nil
+	}
+
+	declared, err := b.opts.BeforeOpening(ctx, &q.Queue)
+	if err != nil || !declared {
+		return q, err
+	}
+
+	now, err := b.Lookup(ctx, q.Name)
+	if err != nil {
+		return nil, err
+	}
+	if now.Incarnation != q.Incarnation {
+		return nil, consumer.ErrQueueGone
+	}
+	return now.Shards()[q.spec.Shard], nil
+}
+
+// failed returns the outcome of an operation that was not run.
+func (op *operation) failed(err error) outcome {
+	o := outcome{err: err}
+	for range len(op.handles) + len(op.changes) {
+		o.errs = append(o.errs, err)
+	}
+	for range op.messages {
+		o.sent = append(o.sent, Sent{Err: err})
+	}
+	return o
+}
