@@ -20,7 +20,7 @@ import (
 // declareRetry is the interval between attempts to create the declared queues and topics.
 const declareRetry = 2 * time.Second
 
-// embeddedDeclareWait bounds the first attempt with the embedded server. That server is reachable, so the
+// embeddedDeclareWait bounds the wait for the first attempt with the embedded server. That server is reachable, so the
 // attempt is slow only if there are thousands of declarations.
 const embeddedDeclareWait = time.Minute
 
@@ -104,26 +104,85 @@ func (p *gatewayProcess) holdClients() (admit func()) {
 	return sync.OnceFunc(p.starting.Done)
 }
 
-// declare creates or updates the declared queues and topics. If the topic server is unreachable, it
-// retries in the background.
+// declare starts to create or update the declared queues and topics, and waits a bounded time for the first attempt.
+// The work continues in the background until it is done or ctx ends.
 func (p *gatewayProcess) declare(ctx context.Context) error {
 	if !p.hasDeclarations() {
 		p.declaredAll.Store(true)
 		return nil
 	}
+
 	wait := startWait
 	if p.cfg.Embedded() {
 		wait = embeddedDeclareWait
 	}
-	first, cancel := context.WithTimeout(ctx, wait)
-	err := p.declareOnce(first)
-	cancel()
-	p.declaredAll.Store(err == nil)
-	if wrong := declarationError(err); err == nil || wrong != nil {
-		return wrong
+	waiting, endWait := context.WithTimeout(ctx, wait)
+	defer endWait()
+
+	working, cancel := context.WithCancel(ctx)
+	var running sync.WaitGroup
+	running.Go(func() { p.declareUntilDone(working, waiting.Done(), endWait) })
+	p.stopDeclare = func() {
+		cancel()
+		running.Wait()
 	}
-	p.stopDeclare = inBackground(func(ctx context.Context) { p.declareLater(ctx, err) })
-	return nil
+
+	select {
+	case <-waiting.Done():
+		return nil
+	case err := <-p.failed:
+		return err
+	}
+}
+
+// declareUntilDone applies the declarations, and retries after an outage. It calls endWait after an attempt that lets
+// the start go on. waited is closed once the start has gone on.
+func (p *gatewayProcess) declareUntilDone(ctx context.Context, waited <-chan struct{}, endWait func()) {
+	err := p.declareOnce(ctx)
+	for !isApplied(err) {
+		if ctx.Err() != nil {
+			return
+		}
+		if wrong := declarationError(err); wrong != nil {
+			p.failed <- wrong
+			return
+		}
+
+		p.log.LogAttrs(ctx, slog.LevelWarn, "cannot create the declared queues or topics; retrying", slog.Any("error", err))
+		endWait()
+		if !retry.Wait(ctx, declareRetry, nil) {
+			return
+		}
+		err = p.declareOnce(ctx)
+	}
+
+	p.retryingPeriods.Store(err != nil)
+	p.declaredAll.Store(true)
+	select {
+	case <-waited: // The warnings of the start did not cover all declarations.
+		p.server.LogWarnings(ctx)
+	default:
+		endWait()
+	}
+
+	if err != nil {
+		p.server.RetryDeniedPeriods(ctx)
+		p.retryingPeriods.Store(false)
+	}
+}
+
+// isApplied reports whether an attempt has applied all declarations, apart from denied periods.
+func isApplied(err error) bool { return err == nil || errors.Is(err, gateway.ErrPeriodDenied) }
+
+// warnOfUnfinishedDeclarations tells the operator of a stopping process what the next start must still apply.
+func (p *gatewayProcess) warnOfUnfinishedDeclarations() {
+	if p.hasDeclarations() && !p.declaredAll.Load() {
+		p.log.Warn("stopping before all declared queues and topics are applied; start again with the same files")
+	}
+	if denied := p.server.DeniedPeriods(); len(denied) > 0 {
+		p.log.Warn("stopping while a declared MessageRetentionPeriod is denied; grant the right, and start again with the same files",
+			slog.String("denied", strings.Join(denied, ", ")))
+	}
 }
 
 func (p *gatewayProcess) hasDeclarations() bool {
@@ -196,22 +255,4 @@ func (p *gatewayProcess) awaitSpace(ctx context.Context) {
 
 func (p *gatewayProcess) declareOnce(ctx context.Context) error {
 	return p.server.DeclareAll(ctx, p.declared, p.cfg.SNSTopics)
-}
-
-func (p *gatewayProcess) declareLater(ctx context.Context, err error) {
-	for {
-		p.log.LogAttrs(ctx, slog.LevelWarn, "cannot create the declared queues or topics; retrying", slog.Any("error", err))
-		if !retry.Wait(ctx, declareRetry, nil) {
-			return
-		}
-		if err = p.declareOnce(ctx); err == nil || ctx.Err() != nil {
-			p.declaredAll.Store(err == nil)
-			p.server.LogWarnings(ctx)
-			return
-		}
-		if wrong := declarationError(err); wrong != nil {
-			p.failed <- wrong
-			return
-		}
-	}
 }

@@ -74,6 +74,8 @@ type gatewayProcess struct {
 	declared   []gateway.Declaration
 	// declaredAll is set while the declared queues and topics exist.
 	declaredAll atomic.Bool
+	// retryingPeriods is set while the process retries a declared period that was denied.
+	retryingPeriods atomic.Bool
 	// draining is set once the process has been told to stop.
 	draining atomic.Bool
 	// starting delays the first accept on the SQS port; see holdClients.
@@ -118,6 +120,12 @@ func runServe(ctx context.Context, cfg config.Config, log *slog.Logger, reloads 
 			return err
 		}
 	}
+
+	// The warning does not wait for the shutdown, which a second signal cuts short.
+	warnOfUnfinished := sync.OnceFunc(p.warnOfUnfinishedDeclarations)
+	defer warnOfUnfinished()
+	defer context.AfterFunc(ctx, warnOfUnfinished)()
+
 	if err := p.awaitCatalog(ctx); err != nil {
 		return err
 	}

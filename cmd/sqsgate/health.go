@@ -19,8 +19,17 @@ const readyPoll = 50 * time.Millisecond
 
 var errNotDeclared = errors.New("the declared queues and topics do not exist yet")
 
-// checks returns the checks of /readyz by name.
+// checks returns the checks of /readyz by name. A restore from saved definitions is ready only when it is complete.
 func (p *gatewayProcess) checks() map[string]admin.Check {
+	checks := p.servingChecks()
+	if p.cfg.Definitions != "" {
+		checks["declarations"] = func(context.Context) error { return p.declarationsExist() }
+	}
+	return checks
+}
+
+// servingChecks returns the checks that do not depend on the declarations.
+func (p *gatewayProcess) servingChecks() map[string]admin.Check {
 	checks := map[string]admin.Check{
 		"connection": func(context.Context) error { return p.conn.Ready() },
 		"catalog":    func(context.Context) error { return p.catalogLoaded() },
@@ -69,7 +78,7 @@ func (p *gatewayProcess) healthy(ctx context.Context) bool {
 
 // notReady returns the errors of the failed checks, or errNotDeclared.
 func (p *gatewayProcess) notReady(ctx context.Context) error {
-	checks := p.checks()
+	checks := p.servingChecks()
 	var errs []error
 	for _, name := range slices.Sorted(maps.Keys(checks)) {
 		if err := checks[name](ctx); err != nil {
@@ -102,7 +111,13 @@ func (p *gatewayProcess) announceReady(ctx context.Context) (stop func()) {
 		p.log.Info("ready", attrs...)
 		return func() {}
 	}
-	p.log.Warn("listening, but unable to serve yet", append(slices.Clip(attrs), slog.Any("error", why))...)
+
+	level, cause := slog.LevelWarn, slog.Any("error", why)
+	if errors.Is(why, errNotDeclared) { // Nothing need have failed, and a failed attempt has its own warning.
+		level, cause = slog.LevelInfo, slog.Any("reason", why)
+	}
+	p.log.Log(ctx, level, "listening, but unable to serve yet", append(slices.Clip(attrs), cause)...)
+
 	return inBackground(func(waiting context.Context) {
 		for retry.Wait(waiting, readyPoll, nil) && ctx.Err() == nil {
 			if p.healthy(waiting) {

@@ -4,6 +4,8 @@ import (
 	"context"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"sqsgate/gateway"
 )
 
 // exportReadiness registers a gauge for each check of /readyz, and one for the declarations, on which the health paths of the
@@ -11,7 +13,12 @@ import (
 // A gateway that was told to stop fails its checks on purpose, so its gauges are 0.
 func (p *gatewayProcess) exportReadiness() {
 	checks := p.checks()
-	checks["declarations"] = func(context.Context) error { return p.declarationsExist() }
+	checks["declarations"] = func(context.Context) error {
+		if p.retryingPeriods.Load() { // The gateway is ready, but a queue lacks its period until an operator acts.
+			return gateway.ErrPeriodDenied
+		}
+		return p.declarationsExist()
+	}
 
 	for name, check := range checks {
 		opts := prometheus.GaugeOpts{
