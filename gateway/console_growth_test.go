@@ -154,3 +154,29 @@ func TestConsoleChartsTheRejectionsOfAllShards(t *testing.T) {
 		}
 	})
 }
+
+// The server counts 64 bytes for each message besides its body and metadata, which matters most for small ones.
+func TestConsoleCapacityCountsTheOverheadOfAMessage(t *testing.T) {
+	t.Parallel()
+	inBubble(t, parts{}, func(t *testing.T, s *stack) {
+		const speed, overhead = 100_000, 64
+		v := s.visit(console.Options{})
+		url := s.create("q", object{writeSpeed: fmt.Sprint(speed)})
+		for range 4 {
+			s.sendBodies(url, "x")
+			elapse(t, 6*time.Second)
+		}
+
+		stored := s.read("/local/q", 0)[0]
+		size := len(stored.Data) + overhead
+		for _, item := range stored.Metadata {
+			size += len(item.Key) + len(item.Value)
+		}
+
+		c := v.sendsChart("q")
+		want := float64(speed) / float64(size)
+		if got := c.Capacity[len(c.Capacity)-1]; math.Abs(got-want) > 1 {
+			t.Errorf("the capacity is %v messages of %d bytes, want %.0f", got, size, want)
+		}
+	})
+}

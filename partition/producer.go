@@ -388,7 +388,7 @@ func (pr *producer) countWritten(acks []*Ydb_Topic.StreamWriteMessage_WriteRespo
 		if ack.GetWritten() != nil {
 			written++
 			bytes += len(p.data.GetData())
-			quotaBytes += p.size - messageOverhead
+			quotaBytes += p.size - messageOverhead + storedOverhead
 		}
 	}
 

@@ -24,7 +24,7 @@ type Figures struct {
 // counters holds the counters behind a partition's Figures. It outlives the partition's writer.
 type counters struct {
 	messages, bytes, throttled atomic.Int64
-	// quotaBytes is bytes plus the metadata, as the write speed counts them.
+	// quotaBytes is bytes plus the metadata and storedOverhead, as the write speed counts them.
 	quotaBytes atomic.Int64
 	// atLimit is when a limit of the partition last throttled a message, in steady ns.
 	atLimit atomic.Int64

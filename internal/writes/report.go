@@ -11,7 +11,7 @@ type Report struct {
 // Totals counts the sends of a process. It restarts at zero when the topic has been idle.
 type Totals struct {
 	Messages int64 `json:"messages"` // stored
-	Bytes    int64 `json:"bytes"`    // of the stored messages, with their metadata
+	Bytes    int64 `json:"bytes"`    // of the stored messages, as the write speed counts them
 	Rejected int64 `json:"rejected"` // messages that were throttled
 }
 
