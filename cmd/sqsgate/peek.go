@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"sqsgate/config"
 	"sqsgate/gateway/admin"
 	"sqsgate/internal/human"
 )
@@ -20,11 +21,25 @@ import (
 // peekCommand prints the messages of a queue from a gateway's admin API.
 type peekCommand struct {
 	selection
-	Blocked   bool   `help:"Print the blocked groups of a FIFO queue, each with the message that blocks it."`
-	Limit     int    `default:"10" placeholder:"N" help:"Maximum number of messages to print, or 0 for all. Default: 10."`
-	BodyLimit int    `default:"65536" placeholder:"BYTES" help:"Maximum number of bytes to print of each body, up to 2097152. Default: 65536."`
-	PageToken string `placeholder:"TOKEN" help:"Continue where an earlier call stopped."`
-	JSON      bool   `name:"json" help:"Print one JSON object per line."`
+	Blocked   bool      `help:"Print the blocked groups of a FIFO queue, each with the message that blocks it."`
+	Limit     int       `default:"10" placeholder:"N" help:"Maximum number of messages to print, or 0 for all. Default: 10."`
+	BodyLimit bodyLimit `default:"64KiB" placeholder:"SIZE" help:"Maximum size to print of each body, up to 2MiB. Default: 64KiB."`
+	PageToken string    `placeholder:"TOKEN" help:"Continue where an earlier call stopped."`
+	JSON      bool      `name:"json" help:"Print one JSON object per line."`
+}
+
+// bodyLimit is a size like those of the server's settings, or an integer in any form that other flags accept.
+type bodyLimit config.Bytes
+
+// UnmarshalText is called by the parser.
+func (l *bodyLimit) UnmarshalText(text []byte) error {
+	n, err := strconv.ParseInt(string(text), 0, 64)
+	if err != nil {
+		return (*config.Bytes)(l).UnmarshalText(text)
+	}
+
+	*l = bodyLimit(n)
+	return nil
 }
 
 // Validate is called by the parser. The gateway checks the other flags.
@@ -41,7 +56,7 @@ func (c *peekCommand) Validate() error {
 // Run prints pages until it has reached the limit or the end of the queue.
 func (c *peekCommand) Run(ctx context.Context, p *process) error {
 	w := &admin.Walk{Query: c.query, Limit: int64(c.Limit)}
-	w.Query.BodyLimit = c.BodyLimit
+	w.Query.BodyLimit = int(c.BodyLimit)
 	w.Query.PageToken = c.PageToken
 	truncated := false
 	var err error

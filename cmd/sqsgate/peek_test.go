@@ -52,3 +52,34 @@ Message B (partition 0, offset 1)
 		t.Errorf("JSON: %q", got)
 	}
 }
+
+// peekAt runs peek for the queue q against an admin port that responds with the result of respond.
+func peekAt(t *testing.T, respond func(*http.Request) string, env []string, flags ...string) (status int, stdout, stderr string) {
+	t.Helper()
+	web := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { _, _ = io.WriteString(w, respond(r)) }))
+	defer web.Close()
+
+	var out, errOut bytes.Buffer
+	status = run(t.Context(), append([]string{"peek", "q", "--admin", web.URL}, flags...), env, &out, &errOut)
+	return status, out.String(), errOut.String()
+}
+
+func TestBodyLimitTakesUnits(t *testing.T) {
+	echo := func(r *http.Request) string {
+		return `{"version": 1, "messages": [{"id": "limit-` + r.FormValue("body_limit") + `-"}]}`
+	}
+	for limit, want := range map[string]string{"2MiB": "2097152", "1kb": "1000", "2097152": "2097152", "0x10": "16", "1_000": "1000"} {
+		if _, out, errOut := peekAt(t, echo, nil, "--body-limit", limit); !strings.Contains(out, "limit-"+want+"-") {
+			t.Errorf("--body-limit %s: %s%s", limit, out, errOut)
+		}
+	}
+	if _, out, errOut := peekAt(t, echo, []string{"SQSGATE_BODY_LIMIT=100"}); !strings.Contains(out, "limit-100-") {
+		t.Errorf("with a variable: %s%s", out, errOut)
+	}
+
+	for limit, want := range map[string]string{"0": "at least 1", "-1": "at least 1", "big": "is not a size"} {
+		if status, _, errOut := peekAt(t, echo, nil, "--body-limit="+limit); status != exitUsage || !strings.Contains(errOut, want) {
+			t.Errorf("--body-limit %s: status %d: %s", limit, status, errOut)
+		}
+	}
+}
