@@ -2,13 +2,13 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/hex"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -25,7 +25,7 @@ type peekCommand struct {
 	Limit     int       `default:"10" placeholder:"N" help:"Maximum number of messages to print, or 0 for all. Default: 10."`
 	BodyLimit bodyLimit `default:"64KiB" placeholder:"SIZE" help:"Maximum size to print of each body, up to 2MiB. Default: 64KiB."`
 	PageToken string    `placeholder:"TOKEN" help:"Continue where an earlier call stopped."`
-	JSON      bool      `name:"json" help:"Print one JSON object per line."`
+	JSON      bool      `name:"json" help:"Print one JSON object per line. With --body-limit 2MiB, fail if a message is truncated."`
 }
 
 // bodyLimit is a size like those of the server's settings, or an integer in any form that other flags accept.
@@ -58,25 +58,18 @@ func (c *peekCommand) Run(ctx context.Context, p *process) error {
 	w := &admin.Walk{Query: c.query, Limit: int64(c.Limit)}
 	w.Query.BodyLimit = int(c.BodyLimit)
 	w.Query.PageToken = c.PageToken
-	truncated := false
+
+	var truncated truncations
 	var err error
 	if c.Blocked {
-		pages := admin.Pages(w, func(query admin.MessageQuery) (*admin.BlockedGroupList, error) {
-			return request[admin.BlockedGroupList](ctx, &c.selection, http.MethodGet, "blocked-groups", query.Values())
-		})
-		err = follow(p, w, pages, func(page *admin.BlockedGroupList) error { return printList(p.stdout, c.JSON, page.Groups, printGroup) })
+		err = c.printGroups(ctx, p, w, &truncated)
 	} else {
-		err = follow(p, w, admin.Pages(w, c.messages(ctx)), func(page *admin.MessageList) error {
-			truncated = truncated || slices.ContainsFunc(page.Messages, func(m admin.Message) bool { return m.Body.Truncated })
-			return printList(p.stdout, c.JSON, page.Messages, printMessage)
-		})
+		err = c.printMessages(ctx, p, w, &truncated)
 	}
 	if err != nil {
 		return err
 	}
-	if truncated && c.JSON {
-		_, _ = fmt.Fprintln(p.stderr, "Some bodies are truncated. Raise --body-limit to export them whole.")
-	}
+
 	switch {
 	case w.Query.PageToken != "":
 		_, _ = fmt.Fprintf(p.stderr, "More may follow. Raise --limit, or continue with --page-token %s\n", human.Line(w.Query.PageToken))
@@ -85,7 +78,58 @@ func (c *peekCommand) Run(ctx context.Context, p *process) error {
 	case w.Found == 0:
 		_, _ = fmt.Fprintln(p.stderr, "No messages were found.")
 	}
-	return nil
+	return c.checkExport(p, truncated)
+}
+
+func (c *peekCommand) printMessages(ctx context.Context, p *process, w *admin.Walk, truncated *truncations) error {
+	return follow(p, w, admin.Pages(w, c.messages(ctx)), func(page *admin.MessageList) error {
+		for i := range page.Messages {
+			truncated.note(&page.Messages[i])
+		}
+		return printList(p.stdout, c.JSON, page.Messages, printMessage)
+	})
+}
+
+func (c *peekCommand) printGroups(ctx context.Context, p *process, w *admin.Walk, truncated *truncations) error {
+	pages := admin.Pages(w, func(query admin.MessageQuery) (*admin.BlockedGroupList, error) {
+		return request[admin.BlockedGroupList](ctx, &c.selection, http.MethodGet, "blocked-groups", query.Values())
+	})
+	return follow(p, w, pages, func(page *admin.BlockedGroupList) error {
+		for i := range page.Groups {
+			truncated.note(&page.Groups[i].Message)
+		}
+		return printList(p.stdout, c.JSON, page.Groups, printGroup)
+	})
+}
+
+// truncations counts the messages that were not printed whole.
+type truncations struct {
+	count   int
+	firstID string
+}
+
+func (t *truncations) note(m *admin.Message) {
+	if m.Truncated() {
+		t.count++
+		t.firstID = cmp.Or(t.firstID, m.ID)
+	}
+}
+
+// checkExport fails if even the highest body limit has not saved every message whole, so that a script does not go on
+// to delete them. A lower limit asks for parts of messages, so it gets only a warning.
+func (c *peekCommand) checkExport(p *process, truncated truncations) error {
+	if !c.JSON || truncated.count == 0 {
+		return nil
+	}
+	if c.BodyLimit < admin.MaxBodyLimit {
+		_, _ = fmt.Fprintln(p.stderr, "Some messages are truncated. Raise --body-limit to 2MiB to export them whole.")
+		return nil
+	}
+
+	return fmt.Errorf("the export is incomplete: it truncates %s, beginning with %s. "+
+		"It holds at most 2 MiB of a body, 1 MiB of attributes and 64 KiB of metadata. "+
+		"Save larger messages with an SQS or Topic API client before you delete them",
+		messageCount(truncated.count), human.Line(truncated.firstID))
 }
 
 // printList prints the entries of a page as lines of JSON, or else with printEntry.

@@ -83,3 +83,43 @@ func TestBodyLimitTakesUnits(t *testing.T) {
 		}
 	}
 }
+
+func TestExportFailsIfItIsTruncatedAtTheHighestLimit(t *testing.T) {
+	const (
+		body      = `"body": {"truncated": true}`
+		attribute = `"attributes": [{"name": "a"}, {"name": "b", "truncated": true}]`
+		metadata  = `"metadata_omitted": 1`
+		whole     = `"body": {"text": "x"}`
+		failure   = "it truncates 1 message, beginning with A."
+		warning   = "Raise --body-limit to 2MiB"
+	)
+	for _, tt := range []struct {
+		fields, flags, stderr string
+		status                int
+	}{
+		{body, "--json --body-limit 2097152", failure, exitError},
+		{attribute, "--json --body-limit 2MiB", failure, exitError},
+		{metadata, "--json --body-limit 2MiB", failure, exitError},
+		{body, "--json --body-limit 2MiB --blocked", failure, exitError},
+		{body, "--json --body-limit 2097151", warning, exitOK},
+		{body, "--json", warning, exitOK},
+		{body, "--body-limit 2MiB", "", exitOK},
+		{whole, "--json --body-limit 2MiB", "", exitOK},
+	} {
+		respond := func(r *http.Request) string {
+			if r.FormValue("page_token") != "" {
+				return `{"version": 1, "messages": [{"id": "LAST"}], "groups": [{"message": {"id": "LAST"}}]}`
+			}
+			message := `{"id": "A", ` + tt.fields + `}`
+			return `{"version": 1, "next_page_token": "next", "messages": [` + message + `], "groups": [{"message": ` + message + `}]}`
+		}
+
+		status, out, errOut := peekAt(t, respond, nil, strings.Fields(tt.flags)...)
+		if status != tt.status || !strings.Contains(errOut, tt.stderr) || (errOut == "") != (tt.stderr == "") {
+			t.Errorf("%s with %s: status %d and %q, want %d and %q", tt.fields, tt.flags, status, errOut, tt.status, tt.stderr)
+		}
+		if !strings.Contains(out, "LAST") {
+			t.Errorf("%s with %s: the later message is not printed", tt.fields, tt.flags)
+		}
+	}
+}

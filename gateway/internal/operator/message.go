@@ -1,5 +1,7 @@
 package operator
 
+import "slices"
+
 // The states of a message.
 const (
 	StateVisible  = "visible"   // includes messages whose group is blocked
@@ -63,6 +65,12 @@ type Message struct {
 	MetadataOmitted int `json:"metadata_omitted,omitempty"`
 	// Body is its body, decompressed if possible.
 	Body Body `json:"body"`
+}
+
+// Truncated reports whether a part of the body, the attributes or the metadata is left out.
+func (m *Message) Truncated() bool {
+	cutsAttribute := slices.ContainsFunc(m.Attributes, func(a MessageAttribute) bool { return a.Truncated })
+	return m.Body.Truncated || cutsAttribute || m.MetadataOmitted > 0
 }
 
 // MessageAttribute is an attribute that the sender gave a message.
