@@ -1,11 +1,14 @@
 package console
 
 import (
+	"fmt"
+	"log/slog"
 	"net/http"
 	"strconv"
 	"time"
 
 	"sqsgate/gateway/admin"
+	"sqsgate/internal/human"
 )
 
 const (
@@ -36,6 +39,9 @@ func (c *Console) export(w http.ResponseWriter, r *http.Request) {
 		}
 	}()
 	for page, err := range admin.Pages(&admin.Walk{Query: query}, c.messagesOf(r.Context(), r)) {
+		if err == nil {
+			err = checkWhole(page.Messages)
+		}
 		if err != nil && !begun {
 			c.fail(w, r, p, err)
 			return
@@ -51,7 +57,20 @@ func (c *Console) export(w http.ResponseWriter, r *http.Request) {
 			err = admin.WriteLines(w, page.Messages)
 		}
 		if err != nil {
+			c.opts.Logger.Warn("an export was aborted", slog.String("queue", queueName(r)), slog.Any("error", err))
 			panic(http.ErrAbortHandler) // The browser must not take a part for the whole.
 		}
 	}
+}
+
+// checkWhole rejects a message that an export would truncate, because the user may delete it afterwards.
+func checkWhole(messages []admin.Message) error {
+	for i := range messages {
+		if m := &messages[i]; m.Truncated() {
+			text := fmt.Sprintf("The message %s exceeds 2 MiB of body, 1 MiB of attributes or 64 KiB of metadata. "+
+				"Save it with an SQS or Topic API client before you delete it. sqsgate peek can export the other messages.", human.Line(m.ID))
+			return &failure{http.StatusConflict, "The export would be incomplete", text}
+		}
+	}
+	return nil
 }
