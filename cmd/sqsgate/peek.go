@@ -21,7 +21,7 @@ import (
 // peekCommand prints the messages of a queue from a gateway's admin API.
 type peekCommand struct {
 	selection
-	Blocked   bool      `help:"Print the blocked groups of a FIFO queue, each with the message that blocks it."`
+	Blocked   bool      `help:"Print the blocked groups of a FIFO queue, each with the message that blocks it. Those with the most receives come first."`
 	Limit     int       `default:"10" placeholder:"N" help:"Maximum number of messages to print, or 0 for all. Default: 10."`
 	BodyLimit bodyLimit `default:"64KiB" placeholder:"SIZE" help:"Maximum size to print of each body, up to 2MiB. Default: 64KiB."`
 	PageToken string    `placeholder:"TOKEN" help:"Continue where an earlier call stopped."`
@@ -91,15 +91,43 @@ func (c *peekCommand) printMessages(ctx context.Context, p *process, w *admin.Wa
 }
 
 func (c *peekCommand) printGroups(ctx context.Context, p *process, w *admin.Walk, truncated *truncations) error {
-	pages := admin.Pages(w, func(query admin.MessageQuery) (*admin.BlockedGroupList, error) {
-		return request[admin.BlockedGroupList](ctx, &c.selection, http.MethodGet, "blocked-groups", query.Values())
-	})
-	return follow(p, w, pages, func(page *admin.BlockedGroupList) error {
+	status := newStatusLine(p.stderr)
+	read := 0
+	fetch := func(query admin.MessageQuery) (*admin.BlockedGroupList, error) {
+		if read > 0 {
+			status.show("Read %d blocked groups", read)
+		}
+		page, err := request[admin.BlockedGroupList](ctx, &c.selection, http.MethodGet, "blocked-groups", query.Values())
+		status.clear()
+		if err == nil {
+			read += len(page.Groups)
+		}
+		return page, err
+	}
+
+	var rankingNote string
+	ranked := func(query admin.MessageQuery) (*admin.BlockedGroupList, error) {
+		page, note, err := admin.RankGroups(ctx, query, fetch)
+		rankingNote = cmp.Or(rankingNote, note)
+		return page, err
+	}
+
+	for page, err := range admin.Pages(w, ranked) {
+		if err != nil {
+			return err
+		}
 		for i := range page.Groups {
 			truncated.note(&page.Groups[i].Message)
 		}
-		return printList(p.stdout, c.JSON, page.Groups, printGroup)
-	})
+		if err := printList(p.stdout, c.JSON, page.Groups, printGroup); err != nil {
+			return err
+		}
+	}
+
+	if rankingNote != "" {
+		_, _ = fmt.Fprintln(p.stderr, rankingNote, "Use --partition to rank the groups of one partition.")
+	}
+	return nil
 }
 
 // truncations counts the messages that were not printed whole.

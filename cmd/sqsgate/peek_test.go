@@ -123,3 +123,31 @@ func TestExportFailsIfItIsTruncatedAtTheHighestLimit(t *testing.T) {
 		}
 	}
 }
+
+func TestPeekRanksBlockedGroups(t *testing.T) {
+	const healthy = `{"group": "healthy", "message": {"receive_count": 1}}`
+	respond := func(r *http.Request) string {
+		if r.FormValue("page_token") == "" {
+			return `{"version": 1, "next_page_token": "next", "groups": [` + healthy + `]}`
+		}
+		return `{"version": 1, "groups": [{"group": "poison", "message": {"offset": 1, "receive_count": 9}}]}`
+	}
+
+	_, out, errOut := peekAt(t, respond, nil, "--blocked", "--limit", "1")
+	_, token, found := strings.Cut(strings.TrimSpace(errOut), "--page-token ")
+	if !strings.HasPrefix(out, "Group poison") || strings.Contains(out, "healthy") || !found || strings.Contains(errOut, "ranked") {
+		t.Fatalf("the first page: %s%s", out, errOut)
+	}
+
+	_, out, errOut = peekAt(t, respond, nil, "--blocked", "--page-token", token)
+	if !strings.HasPrefix(out, "Group healthy") || strings.Contains(out, "poison") || errOut != "" {
+		t.Errorf("the second page: %s%s", out, errOut)
+	}
+
+	endless := func(*http.Request) string {
+		return `{"version": 1, "next_page_token": "next", "groups": [` + strings.Repeat(healthy+",", 499) + healthy + `]}`
+	}
+	if _, _, errOut = peekAt(t, endless, nil, "--blocked"); !strings.Contains(errOut, "Only the first 1000 blocked groups were ranked.") {
+		t.Errorf("with more groups: %s", errOut)
+	}
+}

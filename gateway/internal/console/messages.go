@@ -18,7 +18,6 @@ import (
 
 const (
 	messagesPerPage = 25
-	groupsPerPage   = 10
 	// A list shows listedBodyBytes of each body, and the page of one message singleBodyBytes.
 	listedBodyBytes = 4 << 10
 	singleBodyBytes = 1 << 20
@@ -27,11 +26,10 @@ const (
 // messageList is a page of messages, and of the blocked groups of a FIFO queue.
 type messageList struct {
 	*search
-	queue, back  string
-	Invalid      string // why the selection was rejected
-	Links        pageLinks
-	Blocked      []blockedGroup
-	BlockedLinks pageLinks
+	queue, back string
+	Invalid     string // why the selection was rejected
+	Links       pageLinks
+	Blocked     blockedGroups
 	// Tickable means that the rows have checkboxes.
 	Tickable bool
 	// earlier counts the matches on the pages before this one.
@@ -132,12 +130,6 @@ func (m message) Path() string {
 	return strings.TrimSuffix(path+"?"+params.Encode(), "?")
 }
 
-type blockedGroup struct {
-	admin.BlockedGroup
-	First   message
-	Release string // a link
-}
-
 func (c *Console) messagesView(ctx context.Context, r *http.Request, p *page) error {
 	p.template = "messages"
 	p.Tab = "messages"
@@ -149,24 +141,8 @@ func (c *Console) messagesView(ctx context.Context, r *http.Request, p *page) er
 	if !p.Queue.FIFO || list.Invalid != "" || polling(r) {
 		return nil
 	}
-	query := admin.MessageQuery{
-		Group: list.Query.Group, Partition: list.Query.Partition, Limit: groupsPerPage, BodyLimit: listedBodyBytes, PageToken: p.Params.Get("groups_after"),
-	}
-	blocked, err := c.opts.Gateway.BlockedGroups(ctx, p.Queue.Name, query)
-	if err != nil {
-		return err
-	}
-	release, _ := operator.Find(operator.Release)
-	for _, g := range blocked.Groups {
-		blocking := admin.MessageQuery{Group: g.Group, State: g.Message.State}
-		list.Blocked = append(list.Blocked, blockedGroup{
-			BlockedGroup: g,
-			First:        newMessage(p.Queue.Name, g.Message, &query),
-			Release:      selectionLink(p.Queue.Name, release.Route(), blocking, p.Self),
-		})
-	}
-	list.BlockedLinks = linksOf(r, "groups_after", blocked.NextPageToken)
-	return nil
+	list.Blocked, err = c.listBlockedGroups(ctx, r, p, &list.Query)
+	return err
 }
 
 // listMessages returns the page of messages that the request's parameters select, in the given state
