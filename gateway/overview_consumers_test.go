@@ -202,3 +202,40 @@ func TestReadQuotaWarning(t *testing.T) {
 		})
 	}
 }
+
+func TestTopicConsumersShowRemovedMessages(t *testing.T) {
+	t.Parallel()
+	inBubble(t, parts{}, func(t *testing.T, s *stack) {
+		committed := map[string]int64{"behind": 1, "done": 3, "shop": 2}
+		s.ordersWith(&Ydb_Topic.Consumer{Name: "behind"}, &Ydb_Topic.Consumer{Name: "done"}, &Ydb_Topic.Consumer{Name: "idle"}, &Ydb_Topic.Consumer{Name: "shop"})
+		s.call("GetQueueUrl", object{"QueueName": "orders@shop"})
+		for name, offset := range committed {
+			resp, err := s.conn.Topics().CommitOffset(t.Context(), &Ydb_Topic.CommitOffsetRequest{Path: "/local/orders", Consumer: name, Offset: offset})
+			testcheck.Must(t, ydb.Operation(resp.GetOperation(), err, nil))
+		}
+		removed := func() map[string][2]int64 {
+			counts := make(map[string][2]int64)
+			for _, c := range s.viewOf("orders").Consumers {
+				if c.Removed+c.MaybeRemoved > 0 {
+					counts[c.Name] = [2]int64{c.Removed, c.MaybeRemoved}
+				}
+			}
+			return counts
+		}
+		if got := removed(); len(got) > 0 {
+			t.Errorf("the topic has all messages, but these count as removed: %v", got)
+		}
+
+		testcheck.Must(t, s.control.Expire("/local/orders"))
+		elapse(t, 10*time.Second) // The counts are cached.
+
+		want := map[string][2]int64{"behind": {2, 0}, "idle": {0, 3}, "shop": {1, 0}}
+		if diff := cmp.Diff(want, removed()); diff != "" {
+			t.Errorf("removed messages (-want +got):\n%s", diff)
+		}
+		s.visit(console.Options{}).see(http.StatusOK, "/ui/queues/orders",
+			"behind another application The topic has removed 2 messages that this consumer had not committed.",
+			"done another application 0",
+			"idle another application In partitions where it has never committed, the topic has removed 3 messages")
+	})
+}

@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 
 	"sqsgate/gateway/admin"
@@ -18,12 +19,26 @@ func printConsumers(out io.Writer, consumers []admin.TopicConsumer) {
 	_, _ = fmt.Fprintln(out, "\nCONSUMER\tUSED BY\tUNCOMMITTED\tKEPT")
 	for i := range consumers {
 		c := &consumers[i]
-		uncommitted := "unknown"
-		if c.Uncommitted != nil {
-			uncommitted = strconv.FormatInt(*c.Uncommitted, 10)
-		}
-		_, _ = fmt.Fprintf(out, "%s\t%s\t%s\t%s\n", quoted(c.Name), usedByColumn(c), uncommitted, keptColumn(c))
+		_, _ = fmt.Fprintf(out, "%s\t%s\t%s\t%s\n", quoted(c.Name), usedByColumn(c), uncommittedColumn(c), keptColumn(c))
 	}
+
+	if slices.ContainsFunc(consumers, func(c admin.TopicConsumer) bool { return c.Removed > 0 }) {
+		_, _ = fmt.Fprintln(out, "A consumer can no longer read the removed messages. To keep messages longer, give it an availability period, or raise YdbTopicRetentionSeconds.")
+	}
+}
+
+func uncommittedColumn(c *admin.TopicConsumer) string {
+	switch {
+	case c.Uncommitted == nil:
+		return "unknown"
+	case c.Removed > 0 && c.MaybeRemoved > 0:
+		return fmt.Sprintf("%d (and %d to %d removed)", *c.Uncommitted, c.Removed, c.Removed+c.MaybeRemoved)
+	case c.Removed > 0:
+		return fmt.Sprintf("%d (and %d removed)", *c.Uncommitted, c.Removed)
+	case c.MaybeRemoved > 0:
+		return fmt.Sprintf("%d (and up to %d removed)", *c.Uncommitted, c.MaybeRemoved)
+	}
+	return strconv.FormatInt(*c.Uncommitted, 10)
 }
 
 func usedByColumn(c *admin.TopicConsumer) string {

@@ -13,6 +13,12 @@ type TopicConsumer struct {
 	OnlyLookedUp bool `json:"only_looked_up"`
 	// Uncommitted counts the stored messages that the consumer has not committed. It can be ten seconds old, and is null if unknown.
 	Uncommitted *int64 `json:"uncommitted"`
+	// Removed counts the messages after the consumer's last commit that the topic has removed. It is 0 if unknown, and for a
+	// consumer that sqsgate reads with. See docs/topic-api.md#see-a-topics-consumers.
+	Removed int64 `json:"removed"`
+	// MaybeRemoved is the same count for the partitions in which the consumer has never committed. Those messages may be older
+	// than the consumer.
+	MaybeRemoved int64 `json:"maybe_removed"`
 	// KeptSeconds is how long after its write the topic keeps an uncommitted message. It is null for an important consumer,
 	// whose messages stay until it commits them.
 	KeptSeconds *int64 `json:"kept_seconds"`

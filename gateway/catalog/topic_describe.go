@@ -51,25 +51,6 @@ func (c *Catalog) InspectTopic(ctx context.Context, q *Queue) (attributes map[st
 	}, warning, nil
 }
 
-// Uncommitted counts the stored messages that a consumer of the topic of q has not committed. The consumer need not
-// be a queue's. hasSession means that a read session holds a partition with that consumer.
-// Uncommitted returns the errors of TopicAttributes.
-func (c *Catalog) Uncommitted(ctx context.Context, q *Queue, consumer string) (count int64, hasSession bool, err error) {
-	d, err := c.server.DescribePartitions(ctx, ydb.DescribeRequest{Path: q.Topic, Consumer: consumer})
-	if err != nil {
-		return 0, false, asUnavailable(err)
-	}
-	if err := checkTopic(q, d.Topic); err != nil {
-		return 0, false, err
-	}
-
-	for _, p := range d.Partitions {
-		count += max(0, p.End-max(p.Committed, p.Start))
-		hasSession = hasSession || p.Reader != ""
-	}
-	return count, hasSession, nil
-}
-
 // TopicLoad is the number of a topic's partitions, and the rate of all its writers.
 type TopicLoad struct {
 	// Active is the number of partitions that accept writes. It can grow to Max.

@@ -73,9 +73,11 @@ func (o *Overview) describeConsumer(ctx context.Context, q *catalog.Queue, c *br
 		checking.Go(func() { figures.onlyFound = o.broker.Catalog.OnlyFound(ctx, c.Entry) })
 	}
 
-	if count, hasSession, err := o.broker.Catalog.Uncommitted(ctx, q, c.Name); err == nil {
-		figures.uncommitted = &count
-		figures.hasSession = hasSession
+	if lag, err := o.broker.Catalog.Lag(ctx, q, c.Name); err == nil {
+		figures.uncommitted = &lag.Uncommitted
+		figures.removed = lag.Removed
+		figures.maybeRemoved = lag.MaybeRemoved
+		figures.hasSession = lag.HasSession
 	}
 
 	checking.Wait()
@@ -86,6 +88,12 @@ func shownConsumer(c *topicConsumer) admin.TopicConsumer {
 	out := admin.TopicConsumer{Name: c.Name, OnlyLookedUp: c.onlyFound, Uncommitted: c.uncommitted, StorageLimitBytes: c.StorageLimit}
 	if !c.Important {
 		out.KeptSeconds = new(int64(c.Kept / time.Second))
+	}
+
+	// A queue or an SNS topic can have finished messages that it has not committed, so its gap proves no loss.
+	if c.Kind == broker.OtherConsumer || c.onlyFound {
+		out.Removed = c.removed
+		out.MaybeRemoved = c.maybeRemoved
 	}
 
 	switch c.Kind {

@@ -17,9 +17,10 @@ const (
 
 // consumerFigures is what only further descriptions show of a consumer. The zero value means that it is unknown.
 type consumerFigures struct {
-	uncommitted *int64
-	hasSession  bool
-	onlyFound   bool
+	uncommitted           *int64
+	removed, maybeRemoved int64 // as in catalog.Lag
+	hasSession            bool
+	onlyFound             bool
 }
 
 type consumerKey struct {

@@ -1,0 +1,50 @@
+package catalog
+
+import (
+	"context"
+
+	"sqsgate/internal/ydb"
+)
+
+// Lag counts the messages of a topic that a consumer has not committed.
+type Lag struct {
+	// Uncommitted counts those that the topic stores.
+	Uncommitted int64
+	// Removed counts those that the topic has removed, in the partitions where the consumer has committed others.
+	Removed int64
+	// MaybeRemoved counts the removed messages of the other partitions. A new consumer's offset is 0, so they may have
+	// been removed before it existed.
+	MaybeRemoved int64
+	// HasSession means that a read session holds a partition with the consumer.
+	HasSession bool
+}
+
+// Lag describes a consumer of the topic of q, which need not be a queue's. It returns the errors of TopicAttributes.
+func (c *Catalog) Lag(ctx context.Context, q *Queue, consumer string) (lag Lag, err error) {
+	d, err := c.server.DescribePartitions(ctx, ydb.DescribeRequest{Path: q.Topic, Consumer: consumer})
+	if err != nil {
+		return lag, asUnavailable(err)
+	}
+	if err := checkTopic(q, d.Topic); err != nil {
+		return lag, err
+	}
+
+	for _, p := range d.Partitions {
+		lag.Uncommitted += max(0, p.End-max(p.Committed, p.Start))
+		lag.HasSession = lag.HasSession || p.Reader != ""
+		if p.Committed > 0 {
+			lag.Removed += max(0, p.Start-p.Committed)
+		} else {
+			lag.MaybeRemoved += p.Start
+		}
+	}
+	return lag, nil
+}
+
+// Uncommitted returns two fields of a consumer's Lag.
+//
+// Deprecated: Use [Catalog.Lag].
+func (c *Catalog) Uncommitted(ctx context.Context, q *Queue, consumer string) (count int64, hasSession bool, err error) {
+	lag, err := c.Lag(ctx, q, consumer)
+	return lag.Uncommitted, lag.HasSession, err
+}
