@@ -24,6 +24,7 @@ const (
 	adminTimeout     = 15 * time.Second
 	maxAdminResponse = 32 << 20 // bytes
 	defaultAdminURL  = "http://127.0.0.1:9325"
+	adminPortHint    = "pass the admin port with --admin, which is port 9325 by default"
 )
 
 // adminPort holds the flags of the commands that call the admin API.
@@ -85,19 +86,32 @@ func (c *adminPort) open(ctx context.Context, method, path string) (*http.Respon
 	if failed, ok := errors.AsType[*net.OpError](err); ok && failed.Op == "dial" {
 		return nil, fmt.Errorf("cannot connect to the admin port at %s (%w): start the server, or pass its URL with --admin", c.url(), failed.Err)
 	}
+	if err != nil && strings.Contains(err.Error(), "malformed HTTP") {
+		return nil, fmt.Errorf("%s gave a malformed HTTP response, as the peer port and the Topic API port do; %s", c.url(), adminPortHint)
+	}
 	if err != nil || res.StatusCode == http.StatusOK {
 		return res, err
 	}
+	return nil, c.errorOf(res, token != "")
+}
+
+// errorOf reads and closes an error response.
+func (c *adminPort) errorOf(res *http.Response, sentToken bool) error {
 	raw, _ := readResponse(res) // The status is reported even without a body.
 	var failure admin.Failure
 	switch {
-	case res.StatusCode == http.StatusUnauthorized && token == "":
+	case res.StatusCode == http.StatusUnauthorized && !sentToken:
 		failure.Error = "the admin token is required; set SQSGATE_ADMIN_TOKEN, or pass --token-file or the server's --config"
 	case json.Unmarshal(raw, &failure) != nil && strings.HasPrefix(res.Header.Get("Content-Type"), "text/plain"):
 		failure.Error = fmt.Sprintf("%.300s", bytes.TrimSpace(raw))
+	case failure.Error == "" && res.Header.Get("X-Amzn-Requestid") != "":
+		failure.Error = "this is the SQS port; " + adminPortHint
+	case failure.Error == "":
+		failure.Error = "the response is not from an admin port; check the address in --admin, and any proxy in front of it"
 	}
+
 	text := fmt.Sprintf("%s returned %s: %s", c.url(), human.Line(res.Status), human.Line(failure.Error))
-	return nil, &responseError{text: text, failure: failure}
+	return &responseError{text: text, failure: failure}
 }
 
 // responseError is an error response of the admin port.
