@@ -17,6 +17,7 @@ import (
 	"github.com/gorilla/mux"
 
 	"sqsgate/gateway/api"
+	"sqsgate/gateway/internal/operator"
 	"sqsgate/internal/human"
 )
 
@@ -248,10 +249,13 @@ func pathName(r *http.Request) (string, error) {
 
 // withName turns ErrNoQueue into a response that names the queue.
 func withName(err error, name string) error {
-	if errors.Is(err, ErrNoQueue) {
-		return &statusError{http.StatusNotFound, fmt.Sprintf("queue %s does not exist", quoted(name))}
+	if !errors.Is(err, ErrNoQueue) {
+		return err
 	}
-	return err
+	if hint := operator.NameHint(name); hint != "" {
+		return &statusError{http.StatusNotFound, quoted(name) + " " + hint}
+	}
+	return &statusError{http.StatusNotFound, fmt.Sprintf("queue %s does not exist", quoted(name))}
 }
 
 // integer returns a parameter that must be in [least, most], or fallback if it is absent.

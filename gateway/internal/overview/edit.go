@@ -227,6 +227,9 @@ func (o *Overview) checkEdit(q *broker.Queue, action operator.Action, e *admin.E
 
 // checkRedrive checks that messages can be moved from source to the named queue.
 func (o *Overview) checkRedrive(source *broker.Queue, name string) error {
+	if err := checkIsName(name); err != nil {
+		return err
+	}
 	if err := o.opts.CheckRedrive(&source.Queue, name); err != nil {
 		return invalidQuery("to must name another queue: %v", err)
 	}
@@ -235,6 +238,10 @@ func (o *Overview) checkRedrive(source *broker.Queue, name string) error {
 
 // checkTarget checks that a queue can take the messages of another.
 func (o *Overview) checkTarget(source *broker.Queue, name string) error {
+	if err := checkIsName(name); err != nil {
+		return err
+	}
+
 	to, ok := o.broker.Catalog.Look(name)
 	switch {
 	case !ok:
@@ -245,6 +252,14 @@ func (o *Overview) checkTarget(source *broker.Queue, name string) error {
 
 	if what := broker.Unwritable(&to); what != "" {
 		return invalidQuery("%s is %s", name, what)
+	}
+	return nil
+}
+
+// checkIsName rejects a URL or an ARN as the target.
+func checkIsName(target string) error {
+	if hint := operator.NameHint(target); hint != "" {
+		return invalidQuery("the target %.200q %s", target, hint)
 	}
 	return nil
 }
