@@ -2,6 +2,7 @@ package migrate
 
 import (
 	"bytes"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -35,6 +36,8 @@ func readFile(path, environment string) (*Plan, error) {
 	switch {
 	case err != nil:
 		return nil, err
+	case isExport(raw):
+		return nil, errors.New("the file is an export of messages, but import reads only the settings of queues; send the messages with an SQS client")
 	case len(raw) > maxFileBytes:
 		return nil, fmt.Errorf("the file is larger than %d MiB", maxFileBytes>>20)
 	case bytes.IndexByte(raw, 0) >= 0: // UTF-16 or binary
@@ -52,4 +55,23 @@ func readFile(path, environment string) (*Plan, error) {
 		return nil, errors.New("not an ElasticMQ configuration, but a script: run it against sqsgate, or import the URL of a server on which it has run")
 	}
 	return plan, err
+}
+
+// isExport reports whether a file begins with a message or a blocked group as sqsgate peek --json prints it.
+// JSON is valid HOCON, so it would pass for an ElasticMQ file without queues.
+func isExport(raw []byte) bool {
+	type message struct {
+		ID   *string   `json:"id"`
+		Body *struct{} `json:"body"`
+	}
+	var first struct {
+		message
+		Blocking message `json:"message"`
+	}
+	if json.NewDecoder(bytes.NewReader(raw)).Decode(&first) != nil {
+		return false
+	}
+
+	isMessage := func(m message) bool { return m.ID != nil && m.Body != nil }
+	return isMessage(first.message) || isMessage(first.Blocking)
 }

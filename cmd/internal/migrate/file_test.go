@@ -119,3 +119,17 @@ func TestSubstitutionsAreBounded(t *testing.T) {
 		t.Errorf("error: %v", err)
 	}
 }
+
+func TestExportOfMessagesIsRejected(t *testing.T) {
+	const message = `{"id":"A","partition":0,"offset":0,"state":"visible","attributes":[],"body":{"text":"x","size":1}}`
+	for _, text := range []string{message + "\n", message + "\n" + message + "\n", `{"group":"g","message":` + message + "}\n"} {
+		if _, _, err := translate(t, "export.jsonl", text); err == nil || !strings.Contains(err.Error(), "is an export of messages") {
+			t.Errorf("%s: %v", text, err)
+		}
+	}
+
+	queues, _, err := translate(t, "settings.jsonl", `{"id": "A", "queues": {"body": {}}}`)
+	if err != nil || queues != "body" {
+		t.Errorf("settings in JSON give the queues %q and the error %v", queues, err)
+	}
+}
