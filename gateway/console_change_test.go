@@ -176,3 +176,21 @@ func TestConsoleKeepsTheDestinationAfterAFailure(t *testing.T) {
 		}
 	})
 }
+
+func TestConsoleNamesTheSourcesBeforeDeletingADeadLetterQueue(t *testing.T) {
+	t.Parallel()
+	inBubble(t, parts{}, func(t *testing.T, s *stack) {
+		const target = `"deadLetterTargetArn": "arn:aws:sqs:us-east-1:000000000000:dead"`
+		s.create("dead", nil)
+		s.create("a", object{"RedrivePolicy": `{"maxReceiveCount": 1, ` + target + `}`})
+		s.create("b", object{"RedrivePolicy": `{"maxReceiveCount": 1, ` + target + `}`})
+
+		v := s.visit(console.Options{})
+		for _, tab := range []string{"", "/messages", "/replay"} {
+			v.see(http.StatusOK, "/ui/queues/dead"+tab, "This cannot be undone. This is the dead-letter queue of a , b . Without it")
+		}
+		if page := v.see(http.StatusOK, "/ui/queues/a"); strings.Contains(page, "Without it") {
+			t.Error("the dialog of a source queue warns too")
+		}
+	})
+}
