@@ -77,6 +77,22 @@ func (b bounds) first(r *report.Run) string {
 	return ""
 }
 
+// cause is first for a table. It says "throttling" if the other errors alone would have met their bound.
+func (b bounds) cause(r *report.Run) string {
+	var others int64
+	for code, n := range r.Errors {
+		if !strings.Contains(code, "Throttl") {
+			others += n
+		}
+	}
+
+	bound := b.first(r)
+	if bound == "errors" && float64(others) <= b.errorShare*float64(r.TotalCalls) {
+		return "throttling"
+	}
+	return bound
+}
+
 // unmeasured reports whether a load ran out of messages during its warm-up.
 func unmeasured(r *report.Run) bool { return r.Operations != nil && r.Operations.Due == 0 }
 

@@ -35,7 +35,7 @@ func (c *rampCommand) summarize(ramps []ramp) *page.Ramp {
 }
 
 func (c *rampCommand) row(r *report.Run) []string {
-	why := c.bounds().first(r)
+	why := c.bounds().cause(r)
 	if r.Cut != "" {
 		why = "ABORTED"
 	}

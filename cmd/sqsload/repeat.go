@@ -48,7 +48,7 @@ func (b bounds) measure(s *streams, load func() (*report.Run, error)) (*report.R
 
 // shortfall says why a run did not sustain its load, or returns "".
 func (b bounds) shortfall(r *report.Run) string {
-	bound := b.first(r)
+	bound := b.cause(r)
 	switch {
 	case r.Cut != "":
 		return "ABORTED: " + r.Cut

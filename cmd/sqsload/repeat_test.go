@@ -52,3 +52,21 @@ func TestUncertainSizing(t *testing.T) {
 		}
 	}
 }
+
+func TestTableNamesThrottling(t *testing.T) {
+	b := bounds{errorShare: 0.001}
+	for _, tt := range []struct {
+		throttled, failed int64
+		want              string
+	}{{50, 0, "missed: throttling"}, {50, 1, "missed: throttling"}, {50, 2, "missed: errors"}, {0, 2, "missed: errors"}, {1, 0, ""}} {
+		r := sized(4, 3000, 10)
+		r.TotalCalls = 1000
+		r.Errors = map[string]int64{"send: RequestThrottled": tt.throttled, "send: InternalFailure": tt.failed}
+		if got := b.shortfall(r); got != tt.want {
+			t.Errorf("%+v: got %q", tt, got)
+		}
+		if got := b.first(r); tt.want != "" && got != "errors" {
+			t.Errorf("%+v: the report names the bound %q", tt, got)
+		}
+	}
+}
