@@ -328,7 +328,7 @@ func TestConsoleChangesSelectedMessages(t *testing.T) {
 	if !strings.Contains(skipped, `class="note warn" role="status"`) {
 		t.Error("a change that has skipped every message is reported as a success")
 	}
-	v.see(http.StatusOK, "/ui/queues/q/replay", "The oldest one that the topic retains", "deleted hush 2")
+	v.see(http.StatusOK, "/ui/queues/q/replay", "It reaches those that arrived", "deleted hush 2")
 	v.see(http.StatusOK, "/ui/queues/q/messages/0/1?state=deleted", "hush 2", "Replay message")
 	v.see(http.StatusNotFound, "/ui/queues/q/messages/erase", "Page not found")
 	v.see(http.StatusBadRequest, "/ui/queues/q/messages.jsonl?filter=%7B", "Filter is not a valid filter policy")

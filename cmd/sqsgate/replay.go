@@ -129,7 +129,7 @@ func (c *replayCommand) start(ctx context.Context, p *process) (r admin.Replay, 
 	return r, nil
 }
 
-// previewReplay prints how far back the topic reaches and, without --yes, a sample. It returns the last page.
+// previewReplay prints how far back a replay reaches and, without --yes, a sample. It returns the last page.
 func (c *replayCommand) previewReplay(ctx context.Context, p *process) (last *admin.ReplayPreview, err error) {
 	w := &admin.Walk{Query: c.query, Pin: true}
 	w.Query.BodyLimit = sampleBytes
@@ -161,7 +161,7 @@ func describeReach(first *admin.ReplayPreview) string {
 		return "The topic has no messages left to replay."
 	}
 	age := time.Duration(first.Time-first.Reach) * time.Millisecond
-	return fmt.Sprintf("The topic reaches back to %s (%v ago).", formatMillis(first.Reach), age.Round(time.Second))
+	return fmt.Sprintf("A replay reaches back to %s (%v ago).", formatMillis(first.Reach), age.Round(time.Second))
 }
 
 // values returns the parameters of a replay of a query.
