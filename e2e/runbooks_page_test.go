@@ -136,8 +136,10 @@ func TestRunbookForAPoisonMessage(t *testing.T) {
 			t.Parallel()
 			r := openRunbook(t, "A poison message", 5)
 			dead := r.create("orders-dlq.fifo", attributes{"FifoQueue": "true"})
-			policy := fmt.Sprintf(`{"deadLetterTargetArn": %q, "maxReceiveCount": 5}`, dead.Attributes()["QueueArn"])
-			q := r.create("orders.fifo", attributes{"FifoQueue": "true", "VisibilityTimeout": "600", "RedrivePolicy": policy})
+			policy := func(maxReceiveCount int) string {
+				return fmt.Sprintf(`{"deadLetterTargetArn": %q, "maxReceiveCount": %d}`, dead.Attributes()["QueueArn"], maxReceiveCount)
+			}
+			q := r.create("orders.fifo", attributes{"FifoQueue": "true", "VisibilityTimeout": "600", "RedrivePolicy": policy(1)})
 			for _, body := range []string{"poison", "pay", "ship"} {
 				q.Send(body, inGroup("customer-7", body))
 			}
@@ -147,9 +149,11 @@ func TestRunbookForAPoisonMessage(t *testing.T) {
 			q.Send("other", inGroup("customer-8", "other"))
 			testcheck.Eventually(t, 30*time.Second, "the other group is processed", func() bool { return len(ledger.bodies()) == 1 })
 
-			_, id, _ := strings.Cut(r.run(0, "", "Group customer-7 is blocked"), "Message ")
-			id, _, _ = strings.Cut(id, " ")
+			id := firstMessageID(r.run(0, "", "Group customer-7 is blocked"))
 			stop()
+			// Step 2 keeps the rest of the batch, which has reached the limit too, from becoming dead letters.
+			_, err := r.client.SetQueueAttributes(t.Context(), &sqs.SetQueueAttributesInput{QueueUrl: q.URL, Attributes: attributes{"RedrivePolicy": policy(10)}})
+			testcheck.Must(t, err)
 			r.run(1, id, "Moved 1 message.")
 			stop = r.consume(q, ledger, "nothing")
 			testcheck.Eventually(t, 30*time.Second, "the group is processed", func() bool { return isEmpty(q) })
@@ -169,9 +173,46 @@ func TestRunbookForAPoisonMessage(t *testing.T) {
 	}
 }
 
+// firstMessageID returns the first ID in the output of peek.
+func firstMessageID(output string) string {
+	_, id, _ := strings.Cut(output, "Message ")
+	id, _, _ = strings.Cut(id, " ")
+	return id
+}
+
+func TestRunbookForAPoisonMessageWithoutAPolicy(t *testing.T) {
+	t.Parallel()
+	r := openRunbook(t, "A poison message", 5)
+	r.create("orders-dlq.fifo", attributes{"FifoQueue": "true"})
+	q := r.create("orders.fifo", attributes{"FifoQueue": "true", "VisibilityTimeout": "600"})
+	for _, body := range []string{"poison", "pay"} {
+		q.Send(body, inGroup("customer-7", body))
+	}
+	ledger := new(runbookLedger)
+	stop := r.consume(q, ledger, "poison")
+	testcheck.Eventually(t, 30*time.Second, "the group is in flight", func() bool { return q.Counts()[1] != "0" })
+
+	id := firstMessageID(r.run(0, "", "Group customer-7 is blocked"))
+	stop()
+	r.run(1, id, "Moved 1 message.")
+
+	// The text of steps 4 and 5 changes their commands.
+	r.blocks[2] = strings.Replace(r.blocks[2], "--id MESSAGE_ID", "--contains poison", 1)
+	r.blocks[3] = strings.TrimSpace(r.blocks[3]) + " --to orders.fifo"
+	id = firstMessageID(r.run(2, "", "| poison"))
+	r.run(3, id, "Moved 1 message.")
+
+	stop = r.consume(q, ledger, "nothing")
+	testcheck.Eventually(t, 30*time.Second, "both messages are processed", func() bool { return len(ledger.bodies()) == 2 })
+	stop()
+	if got := ledger.bodies(); !slices.Equal(got, []string{"pay", "poison"}) {
+		t.Errorf("processed %v", got)
+	}
+}
+
 func TestRunbookKeepsALongerRetention(t *testing.T) {
 	t.Parallel()
-	r := openRunbook(t, "A consumer deleted messages by mistake", 5, "--topic-retention", "72h")
+	r := openRunbook(t, "A worker deleted messages by mistake", 5, "--topic-retention", "72h")
 	buildStandIn(t, filepath.Join(r.dir, "aws"))
 	r.create("orders", nil)
 	r.run(0, "", "was 259200 seconds")
@@ -180,7 +221,7 @@ func TestRunbookKeepsALongerRetention(t *testing.T) {
 
 func TestRunbookForMistakenDeletions(t *testing.T) {
 	t.Parallel()
-	r := openRunbook(t, "A consumer deleted messages by mistake", 5)
+	r := openRunbook(t, "A worker deleted messages by mistake", 5)
 	buildStandIn(t, filepath.Join(r.dir, "aws"))
 	q := r.create("orders", attributes{"VisibilityTimeout": "600"})
 	want := map[string]int{}
