@@ -5,10 +5,10 @@ import (
 	"strconv"
 )
 
-// Metrics selects the queues whose depth and age are exported.
+// Metrics selects the queues whose depth, age and traffic are exported.
 type Metrics struct {
-	MaxQueues int    `name:"max-queues" default:"1000" help:"Maximum number of queues whose depth and age this gateway exports on /metrics. Queues with messages and dead-letter queues come first."`
-	Queues    string `name:"queues" placeholder:"REGEXP" help:"Export depth and age only for queues whose whole name matches this regular expression, such as 'orders-.*|billing'. Default: all queues."`
+	MaxQueues int    `name:"max-queues" default:"1000" help:"Maximum number of queues whose depth and age this gateway exports on /metrics. Queues with messages and dead-letter queues come first. The counters of traffic cover as many queues."`
+	Queues    string `name:"queues" placeholder:"REGEXP" help:"Export depth, age and traffic only for queues whose whole name matches this regular expression, such as 'orders-.*|billing'. Default: all queues."`
 }
 
 // Filter compiles Queues. It returns nil if all queues are selected.

@@ -25,6 +25,7 @@ func (s *Server) changeMessageVisibility(ctx context.Context, c *call, r *api.Ch
 	errs := s.broker.ChangeVisibility(ctx, q, []consumer.VisibilityChange{
 		{Handle: r.ReceiptHandle, Timeout: time.Duration(r.Visibility.Value) * time.Second},
 	})
+	s.countExpiredHandles(q, errs)
 	if errs[0] != nil {
 		return nil, handleError(errs[0], r.ReceiptHandle, r.Visibility.Value)
 	}

@@ -23,5 +23,9 @@ func (s *Server) deleteMessageBatch(ctx context.Context, c *call, r *api.HandleB
 			handles = append(handles, r.Entries[i].ReceiptHandle)
 		}
 	}
-	return b.handleResult(c, r.Entries, s.broker.Delete(ctx, q, handles))
+
+	errs := s.broker.Delete(ctx, q, handles)
+	c.tally.noteDeleted(q, errs)
+	s.countExpiredHandles(q, errs)
+	return b.handleResult(c, r.Entries, errs)
 }

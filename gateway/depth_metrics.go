@@ -15,8 +15,10 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"sqsgate/consumer"
+	"sqsgate/gateway/api"
 	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/internal/broker"
+	"sqsgate/gateway/internal/traffic"
 )
 
 const (
@@ -41,7 +43,7 @@ const (
 // DepthOptions configures DepthMetrics.
 type DepthOptions struct {
 	// MaxQueues bounds the exported queues. 0 exports none. Queues with messages come first, then
-	// dead-letter queues, then queues in use.
+	// dead-letter queues, then queues in use. The counters of traffic have as many places of their own.
 	MaxQueues int
 	// Filter selects queues by name. Nil selects all.
 	Filter *regexp.Regexp
@@ -52,7 +54,8 @@ type DepthOptions struct {
 
 // DepthMetrics is a prometheus.Collector of the depth and age of the queues that this gateway owns.
 // A scrape counts open queues in memory and starts a refresh in the background, which counts the
-// queues with the server's help. Nothing runs without scrapes.
+// queues with the server's help. Nothing runs without scrapes. It also exports each queue's traffic
+// at this gateway, whichever gateway owns the queue.
 //
 // A refresh opens no queue and writes nothing. It costs one DescribeConsumer call per queue,
 // refreshWorkers at a time. For a closed queue that has changed, it also spends up to a second reading
@@ -64,7 +67,9 @@ type DepthMetrics struct {
 	log    *slog.Logger
 	opts   DepthOptions
 
-	messages, age, info, omitted, unknown *prometheus.Desc
+	messages, age, retention, info, omitted, unknown *prometheus.Desc
+
+	traffic *traffic.Collector
 
 	mu      sync.Mutex
 	samples map[depthKey]depthSample
@@ -98,23 +103,28 @@ func (s *Server) NewDepthMetrics(opts DepthOptions) *DepthMetrics {
 	}
 	return &DepthMetrics{
 		broker: s.broker, log: s.opts.Logger, opts: opts, samples: make(map[depthKey]depthSample),
-		messages: desc("sqsgate_queue_messages", "Messages in a queue, by state: visible, in_flight, delayed.", "queue", "state"),
-		age:      desc("sqsgate_queue_oldest_message_age_seconds", "Age of the oldest message of a queue in any state, or 0 if it is empty. Alert before it reaches the retention period.", "queue"),
-		info:     desc("sqsgate_queue_info", "Always 1. dead_letter is true if the redrive policy of a queue or subscription names the queue.", "queue", "fifo", "dead_letter"),
-		omitted:  desc("sqsgate_queue_depth_omitted", "Queues whose depth is not exported because of metrics.max_queues. Alert above 0."),
-		unknown:  desc("sqsgate_queue_depth_unknown", "Queues whose depth is not exported because they have not been counted in the last three minutes."),
+		messages:  desc("sqsgate_queue_messages", "Messages in a queue, by state: visible, in_flight, delayed.", "queue", "state"),
+		age:       desc("sqsgate_queue_oldest_message_age_seconds", "Age of the oldest message of a queue in any state, or 0 if it is empty. Alert before it reaches sqsgate_queue_retention_seconds.", "queue"),
+		retention: desc("sqsgate_queue_retention_seconds", "MessageRetentionPeriod of a queue, which is the age at which its messages expire.", "queue"),
+		info:      desc("sqsgate_queue_info", "Always 1. dead_letter is true if the redrive policy of a queue or subscription names the queue.", "queue", "fifo", "dead_letter"),
+		omitted:   desc("sqsgate_queue_depth_omitted", "Queues whose depth is not exported because of metrics.max_queues. Alert above 0."),
+		unknown:   desc("sqsgate_queue_depth_unknown", "Queues whose depth is not exported because they have not been counted in the last three minutes."),
+		traffic:   traffic.NewCollector(s.broker.Traffic, opts.MaxQueues, opts.Filter),
 	}
 }
 
 // Describe implements prometheus.Collector.
 func (m *DepthMetrics) Describe(out chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{m.messages, m.age, m.info, m.omitted, m.unknown} {
+	for _, d := range []*prometheus.Desc{m.messages, m.age, m.retention, m.info, m.omitted, m.unknown} {
 		out <- d
 	}
+	m.traffic.Describe(out)
 }
 
 // Collect implements prometheus.Collector.
 func (m *DepthMetrics) Collect(out chan<- prometheus.Metric) {
+	m.traffic.Collect(out)
+
 	gauge := func(d *prometheus.Desc, value float64, labels ...string) {
 		out <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, value, labels...)
 	}
@@ -132,6 +142,7 @@ func (m *DepthMetrics) Collect(out chan<- prometheus.Metric) {
 	unknown := 0
 	for _, q := range queues[:exported] {
 		gauge(m.info, 1, q.Name, strconv.FormatBool(q.FIFO), strconv.FormatBool(deadLetters[q.Name]))
+		gauge(m.retention, float64(api.QueueInt(q.Attributes, api.AttrRetention)), q.Name)
 		d, at, ok := m.current(ctx, q)
 		if !ok {
 			unknown++

@@ -39,9 +39,16 @@ func newScraper(t *testing.T, s *stack, opts gateway.DepthOptions) scraper {
 	return scraper{t, registry}
 }
 
-// scrape returns the values by the metric's short name and its label values, such as
-// "messages orders visible". It fails if the scrape waits.
+// scrape returns the values of the gauges.
 func (s scraper) scrape() map[string]float64 {
+	s.t.Helper()
+	gauges, _ := s.gather()
+	return gauges
+}
+
+// gather returns the values by the metric's short name and its label values, such as
+// "messages orders visible". It fails if the scrape waits.
+func (s scraper) gather() (gauges, counters map[string]float64) {
 	s.t.Helper()
 	began := time.Now()
 	families, err := s.registry.Gather()
@@ -49,17 +56,22 @@ func (s scraper) scrape() map[string]float64 {
 	if waited := time.Since(began); waited > 0 {
 		s.t.Errorf("the scrape waited %s", waited)
 	}
-	values := make(map[string]float64)
+	gauges = make(map[string]float64)
+	counters = make(map[string]float64)
 	for _, family := range families {
 		for _, m := range family.GetMetric() {
 			key := []string{strings.TrimPrefix(family.GetName(), "sqsgate_queue_")}
 			for _, label := range m.GetLabel() {
 				key = append(key, label.GetValue())
 			}
-			values[strings.Join(key, " ")] = m.GetGauge().GetValue()
+			if m.GetCounter() != nil {
+				counters[strings.Join(key, " ")] = m.GetCounter().GetValue()
+			} else {
+				gauges[strings.Join(key, " ")] = m.GetGauge().GetValue()
+			}
 		}
 	}
-	return values
+	return gauges, counters
 }
 
 // refreshed scrapes twice, so that the values are those of the present moment.
@@ -230,8 +242,9 @@ func TestDepthBoundAndFilter(t *testing.T) {
 		s.create("c", nil)
 		s.create("Filtered", redriveTo("a"))
 		values := newScraper(t, s, gateway.DepthOptions{MaxQueues: 2, Filter: regexp.MustCompile("^[a-z]")}).refreshed()
-		want := map[string]float64{"info true false a": 1, "info false true b.fifo": 1, "depth_omitted": 1, "depth_unknown": 0}
+		want := map[string]float64{"info true false a": 1, "info false true b.fifo": 1, "depth_omitted": 1, "depth_unknown": 0, "traffic_omitted": 0}
 		for _, name := range []string{"a", "b.fifo"} {
+			want["retention_seconds "+name] = 345600
 			for _, key := range []string{"messages %s visible", "messages %s in_flight", "messages %s delayed", "oldest_message_age_seconds %s"} {
 				want[fmt.Sprintf(key, name)] = 0
 			}
@@ -356,6 +369,7 @@ func TestStaleDepthIsNotExported(t *testing.T) {
 		wantDepth(t, metrics.scrape(), "closed", admin.QueueDepth{Waiting: 1})
 		elapse(t, 4*time.Minute)
 		want := map[string]float64{"info false false closed": 1, "info false false open": 1, "depth_omitted": 0, "depth_unknown": 2}
+		maps.Copy(want, map[string]float64{"retention_seconds closed": 345600, "retention_seconds open": 345600, "traffic_omitted": 0})
 		if diff := cmp.Diff(want, metrics.scrape()); diff != "" {
 			t.Errorf("metrics (-want +got):\n%s", diff)
 		}
@@ -374,7 +388,7 @@ func TestOnlyTheOwnerExportsDepth(t *testing.T) {
 		want := admin.QueueDepth{Waiting: 5, InFlight: 1, OldestAgeSeconds: 7}
 		wantDepth(t, newScraper(t, owner.stack, allDepths()).refreshed(), "orders", want)
 		values := newScraper(t, others[0].stack, allDepths()).refreshed()
-		if want := map[string]float64{"depth_omitted": 0, "depth_unknown": 0}; !maps.Equal(values, want) {
+		if want := map[string]float64{"depth_omitted": 0, "depth_unknown": 0, "traffic_omitted": 0}; !maps.Equal(values, want) {
 			t.Errorf("the other gateway exports %v", values)
 		}
 		wantAdminDepth(t, others[0].stack, want)

@@ -72,10 +72,10 @@ func TestTopicConsumersAreClassified(t *testing.T) {
 		all := new(int64(3))
 		hours := func(n int64) *int64 { return new(n * 3600) }
 		want := []admin.TopicConsumer{
-			{Name: "ydb-sqs-consumer", Kind: "queue", UsedBy: "orders", Uncommitted: all, KeptSeconds: hours(97)},
+			{Name: "ydb-sqs-consumer", Kind: "queue", UsedBy: "orders", Uncommitted: all, KeptSeconds: hours(97), ExpirySeconds: hours(96)},
 			{Name: "analytics", Kind: "other", Uncommitted: new(int64(2)), KeptSeconds: hours(1)},
 			{Name: "archive", Kind: "other", Uncommitted: all},
-			{Name: "billing", Kind: "queue", UsedBy: "orders@billing", Uncommitted: all, KeptSeconds: hours(97)},
+			{Name: "billing", Kind: "queue", UsedBy: "orders@billing", Uncommitted: all, KeptSeconds: hours(97), ExpirySeconds: hours(96)},
 			{Name: "shop", Kind: "queue", UsedBy: "orders@shop", OnlyLookedUp: true, Uncommitted: all, KeptSeconds: hours(200)},
 		}
 		if diff := cmp.Diff(want, describeDirectly(t, directAdmin(t, s), "orders").Consumers); diff != "" {
@@ -95,11 +95,11 @@ func TestTopicConsumersUnderAStorageLimit(t *testing.T) {
 	t.Parallel()
 	inBubble(t, parts{}, func(_ *testing.T, s *stack) {
 		s.makeTopic("/local/orders", 1)
-		s.ordersWith(&Ydb_Topic.Consumer{Name: "analytics"})
+		s.ordersWith(&Ydb_Topic.Consumer{Name: "analytics"}, &Ydb_Topic.Consumer{Name: "audit", AvailabilityPeriod: durationpb.New(97 * time.Hour)})
 		s.alter(&Ydb_Topic.AlterTopicRequest{Path: "/local/orders", SetRetentionStorageMb: new(int64(50))})
 
 		s.visit(console.Options{}).see(http.StatusOK, "/ui/queues/orders",
-			"another application 3 until a partition has 50 MiB", "4 d 1 h, and then until a partition has 50 MiB")
+			"another application 3 until a partition has 50 MiB", "4 d 1 h, and then until a partition has 50 MiB", "4 d, and then they expire")
 	})
 }
 

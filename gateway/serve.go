@@ -124,7 +124,13 @@ func (s *Server) runAction(x *exchange, signed string) error {
 	if err != nil {
 		return s.recheckQueue(c, err)
 	}
-	return s.respond(x, out.Bytes(), out.Cap())
+
+	clientWaits := r.Context().Err() == nil // Once it has the response, it may disconnect at any time.
+	err = s.respond(x, out.Bytes(), out.Cap())
+	if err == nil && clientWaits && x.event.unsent == nil {
+		s.countTraffic(&c.tally)
+	}
+	return err
 }
 
 // route finds the action in the table.

@@ -25,4 +25,7 @@ type TopicConsumer struct {
 	// StorageLimitBytes is the storage limit of a partition, or 0 if there is none. With a limit, messages stay beyond
 	// `kept_seconds` until the partition reaches it.
 	StorageLimitBytes int64 `json:"storage_limit_bytes"`
+	// ExpirySeconds is the `MessageRetentionPeriod` of the consumer's queue, after which a message expires even if the topic
+	// keeps it. It is null unless the consumer is a queue's, and for a queue that was only looked up.
+	ExpirySeconds *int64 `json:"expiry_seconds"`
 }

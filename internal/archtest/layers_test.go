@@ -22,8 +22,8 @@ var layers = []layer{
 	{"cmd/sqsload", []string{"cmd/sqsload", "codec", "internal/certs", "internal/human", "internal/retry", "internal/testca", "internal/uplot", "internal/version", "internal/ydb"}, "a client of any SQS and Topic API server"},
 
 	{"gateway", []string{"gateway", "consumer", "partition", "codec", "members", "peers", "internal"}, "the SQS API; it is given its settings as Options, and the topic server as stubs"},
-	{"gateway/internal/broker", []string{"gateway/api", "gateway/catalog", "gateway/forward", "gateway/homes", "gateway/internal/operator", "gateway/internal/sns", "gateway/sns", "consumer", "partition", "codec", "internal"}, "the queue operations that all APIs share"},
-	{"gateway/internal/overview", []string{"gateway/admin", "gateway/api", "gateway/catalog", "gateway/forward", "gateway/internal/broker", "gateway/internal/operator", "gateway/internal/sns", "gateway/movetask", "consumer", "partition", "codec", "internal"}, "the operator's view of the queues; it reaches them through the broker"},
+	{"gateway/internal/broker", []string{"gateway/api", "gateway/catalog", "gateway/forward", "gateway/homes", "gateway/internal/operator", "gateway/internal/sns", "gateway/internal/traffic", "gateway/sns", "consumer", "partition", "codec", "internal"}, "the queue operations that all APIs share"},
+	{"gateway/internal/overview", []string{"gateway/admin", "gateway/api", "gateway/catalog", "gateway/forward", "gateway/internal/broker", "gateway/internal/operator", "gateway/internal/sns", "gateway/internal/traffic", "gateway/movetask", "consumer", "partition", "codec", "internal"}, "the operator's view of the queues; it reaches them through the broker"},
 	{"gateway/catalog/internal/appender", []string{"codec", "internal/repeats", "internal/retry", "internal/ydb"}, "the write session of the catalog's log; it knows no record"},
 	{"gateway/catalog/internal/scheme", []string{"gateway/catalog/internal/keylock", "internal/retry", "internal/ydb"}, "the catalog's unary calls to YDB; it knows no queue"},
 	{"gateway/catalog/internal/keylock", nil, "a leaf"},
@@ -53,6 +53,7 @@ var layers = []layer{
 	{"internal/sns/relay", []string{"codec"}, "what the shared consumer knows of a subscription"},
 	{"gateway/internal/sns/topics", []string{"gateway/api", "gateway/catalog", "gateway/homes", "gateway/internal/sns", "gateway/sns", "consumer", "partition", "codec", "internal"}, "the state and the delivery of SNS topics"},
 	{"gateway/internal/operator", []string{"consumer/lease", "internal/format"}, "the view of a message, and the table of actions on messages"},
+	{"gateway/internal/traffic", nil, "the counters of each queue's requests"},
 	{"gateway/internal/query", []string{"gateway/api"}, "the parameters of the Query protocol"},
 	{"gateway/internal/policy", nil, "the pure evaluation of access policies"},
 	{"gateway/sns", []string{"codec", "gateway/api", "gateway/internal/policy", "gateway/internal/sns/filter", "gateway/internal/sns/notification", "internal/native"}, "the pure rules of the SNS API"},

@@ -11,6 +11,7 @@ import (
 	"sqsgate/codec"
 	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/internal/sns/topics"
+	"sqsgate/gateway/internal/traffic"
 	"sqsgate/internal/tracing"
 )
 
@@ -40,6 +41,8 @@ type Broker struct {
 	Names
 	Topics  *topics.Service
 	Outages *Outages
+	// Traffic counts the requests of this gateway's own clients.
+	Traffic *traffic.Table
 
 	opts            Options
 	queues          queueCache
@@ -65,6 +68,7 @@ func New(backend *Backend, o Options) *Broker {
 		queues:  queueCache{parsed: map[string]*Queue{}},
 		purged:  newCooldown(o.PurgeCooldown, o.Now), deleted: newCooldown(o.DeleteCooldown, o.Now),
 	}
+	b.Traffic = traffic.NewTable(b.inCatalog)
 	b.stamps.sender = randomID()
 	b.watcher = b.QueueChanged
 	b.groupsMoved = b.warnUnlessDrained

@@ -248,6 +248,7 @@ func (b *Broker) QueueChanged(q catalog.Queue, deleted bool) {
 	b.queues.forget(q.Name)
 	b.purged.clear(q.Name)
 	b.Outages.forget(q.Name)
+	b.Traffic.Forget(TrafficKey(&q))
 	if b.Catalog.Ready() == nil { // otherwise the deletion may be an old one that is read at startup
 		b.deleted.mark(q.Name)
 	}

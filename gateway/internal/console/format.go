@@ -103,8 +103,11 @@ func formatAge(seconds float64) string {
 	return fmt.Sprintf("%d s", n)
 }
 
-// formatKept says how long a topic keeps uncommitted messages. The arguments are fields of admin.TopicConsumer.
-func formatKept(seconds *int64, storageLimit int64) string {
+// formatKept says how long a consumer can read its uncommitted messages. The arguments are fields of admin.TopicConsumer.
+func formatKept(seconds *int64, storageLimit int64, expiry *int64) string {
+	if expiry != nil && (seconds == nil || *expiry <= *seconds) {
+		return formatAge(float64(*expiry)) + ", and then they expire"
+	}
 	if seconds == nil {
 		return "until committed"
 	}

@@ -124,6 +124,7 @@ type queueOverview struct {
 	Series     string   // JSON for the charts
 	Attributes []attributeGroup
 	URL        string
+	Retention  float64 // MessageRetentionPeriod in seconds
 	// OtherOwners names the other gateways that own the queue or its shards.
 	OtherOwners []string
 }
@@ -151,6 +152,7 @@ func (c *Console) queueView(_ context.Context, r *http.Request, p *page) error {
 	p.Data = queueOverview{
 		queueStats: c.sampler.stats(key), Scaling: c.scalingOf(&q), Series: string(series),
 		Attributes: attributeGroups(p), URL: c.queueURL(r, q.Name), OtherOwners: c.extension.OtherOwners(&q),
+		Retention: float64(api.QueueInt(q.Attributes, api.AttrRetention)),
 	}
 	p.Suggestions = c.suggestions(r, func(other *catalog.Queue) bool { return other.Topic != q.Topic && other.FIFO == q.FIFO })
 	return err

@@ -10,6 +10,7 @@ import (
 
 	"sqsgate/gateway/api"
 	"sqsgate/gateway/catalog"
+	"sqsgate/gateway/internal/operator"
 )
 
 const (
@@ -67,6 +68,11 @@ type queueRow struct {
 
 // RejectsSends reports whether the queue is receive-only.
 func (r queueRow) RejectsSends() bool { return receiveOnly(r.Queue) }
+
+// Expiring reports whether the oldest message nears the queue's retention period.
+func (r queueRow) Expiring() bool {
+	return operator.NearsExpiry(r.Oldest, api.QueueInt(r.Attributes, api.AttrRetention))
+}
 
 // heading is the heading of a column, which links to the list sorted by it.
 type heading struct {

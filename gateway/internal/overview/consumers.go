@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"sqsgate/gateway/admin"
+	"sqsgate/gateway/api"
 	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/internal/broker"
 )
@@ -88,6 +89,9 @@ func shownConsumer(c *topicConsumer) admin.TopicConsumer {
 	out := admin.TopicConsumer{Name: c.Name, OnlyLookedUp: c.onlyFound, Uncommitted: c.uncommitted, StorageLimitBytes: c.StorageLimit}
 	if !c.Important {
 		out.KeptSeconds = new(int64(c.Kept / time.Second))
+	}
+	if c.Kind == broker.QueueConsumer && c.Entry != nil && !c.onlyFound {
+		out.ExpirySeconds = new(api.QueueInt(c.Entry.Attributes, api.AttrRetention))
 	}
 
 	// A queue or an SNS topic can have finished messages that it has not committed, so its gap proves no loss.

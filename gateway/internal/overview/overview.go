@@ -133,6 +133,7 @@ func (o *Overview) describe(ctx context.Context, name string, withConsumers bool
 		}
 	}
 
+	out.Warnings = append(out.Warnings, o.workerWarnings(&q, out)...)
 	quotaWarning := o.readQuotaWarning(&q, &seen, age, consumers)
 	for _, warning := range []string{retentionWarning, minimumWarning(settings, seen.Partitions), quotaWarning} {
 		if warning != "" {

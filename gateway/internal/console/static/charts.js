@@ -7,12 +7,12 @@
   const whole = [0, 1, 2, 3, 4, 5, 6, 7, 8, 9].flatMap((power) => [1, 2, 5].map((n) => n * 10 ** power));
   const durations = [1, 2, 5, 10, 30, 60, 120, 300, 600, 1800, 3600, 7200, 21600, 43200, 86400, 172800, 432000];
   // Each line is its series, its label, its color, and further options of uPlot.
-  const limit = { fill: undefined, dash: [6, 4], paths: uPlot.paths.stepped({ align: 1 }) };
+  const limit = { auto: false, fill: undefined, dash: [6, 4], paths: uPlot.paths.stepped({ align: 1 }) };
   const kinds = {
     sends: { format: number, marked: true, lines: [["in", "Accepted", "--accent"], ["rejected", "Rejected", "--bad"], ["capacity", "Capacity", "--faint", limit]] },
     writes: { format: number, marked: true, lines: [["in", "Written", "--accent"]] },
     depth: { format: number, steps: whole, lines: [["visible", "Visible", "--visible"], ["inFlight", "In flight", "--in_flight"], ["delayed", "Delayed", "--delayed"]] },
-    rates: { format: number, lines: [["in", "In", "--accent"], ["out", "Out", "--good"]] },
+    rates: { format: number, lines: [["in", "In", "--accent"], ["out", "Out, including expired", "--faint"]] },
     age: { format: age, steps: durations, lines: [["oldest", "Oldest", "--warn"]] },
   };
   const color = (name, alpha = "") => () => getComputedStyle(document.documentElement).getPropertyValue(name).trim() + alpha;
@@ -20,6 +20,12 @@
   // A young history is stretched, but to no less than two minutes.
   const span = (from, to) => to == null ? [null, null] : [Math.max(to - 3600, Math.min(from, to - 120)), to];
   const hasFewValues = (u, series) => u.data[series].filter((value) => value != null).length < 4;
+
+  // top returns the highest value that a chart must show. A limit far above the other lines would flatten them.
+  function top(u, high) {
+    const limits = u.series.flatMap((series, i) => i > 0 && !series.auto ? u.data[i] : []);
+    return Math.max(high ?? 0, ...limits.filter((value) => value <= 5 * high));
+  }
 
   const allSeries = () => JSON.parse(document.getElementById("live").dataset.series);
 
@@ -47,7 +53,7 @@
       hooks: { draw: marked ? [markSplits] : [] },
       scales: {
         x: { range: (u) => span(u.data[0][0], u.data[0].at(-1)) }, // uPlot's own range for one point is a day.
-        y: { range: (u, low, high) => [0, Math.max(high * 1.1, 1)] },
+        y: { range: (u, low, high) => [0, Math.max(top(u, high) * 1.1, 1)] },
       },
       axes: [
         { ...axis, size: 28, space: 56, incrs: [60, 120, 300, 600, 900, 1800], grid: { show: false }, values: (u, times) => times.map(clock) },

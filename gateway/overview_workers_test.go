@@ -1,0 +1,113 @@
+package gateway_test
+
+import (
+	"fmt"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"sqsgate/gateway/internal/console"
+)
+
+// wantWarning checks that a queue has one warning with all the given parts, or no warning if there are no parts.
+func wantWarning(t *testing.T, s *stack, name string, parts ...string) (warning string) {
+	t.Helper()
+	warnings := describeDirectly(t, directAdmin(t, s), name).Warnings
+	if len(warnings) != min(len(parts), 1) {
+		t.Fatalf("%s has the warnings %q, want %q", name, warnings, parts)
+	}
+
+	for _, part := range parts {
+		warning = warnings[0]
+		if !strings.Contains(warning, part) {
+			t.Errorf("the warning of %s lacks %q: %s", name, part, warning)
+		}
+	}
+	return warning
+}
+
+func TestExpiryIsAnnounced(t *testing.T) {
+	t.Parallel()
+	inBubble(t, parts{}, func(t *testing.T, s *stack) {
+		for _, name := range []string{"closed", "dead", "held"} {
+			url := s.create(name, object{"MessageRetentionPeriod": "100"})
+			s.call("SendMessage", object{"QueueUrl": url, "MessageBody": "a"})
+		}
+		s.create("idle", redriveTo("dead"))
+		s.messages(s.urlOf("held"), object{"VisibilityTimeout": 600})
+
+		elapse(t, 79*time.Second)
+		for _, name := range []string{"closed", "dead", "held"} {
+			wantWarning(t, s, name)
+		}
+
+		elapse(t, 2*time.Second)
+		wantWarning(t, s, "closed", "The oldest is 1m21s old, and a message is lost at 1m40s", "Raise MessageRetentionPeriod", "workers are running")
+		wantWarning(t, s, "dead", "about to expire", "Redrive or export")
+		wantWarning(t, s, "held", "about to expire", "Add workers")
+		wantWarning(t, s, "idle")
+
+		v := s.visit(console.Options{})
+		v.see(http.StatusOK, "/ui/queues/closed", "about to expire", "retention is 1 min 40 s", "1 min 40 s, and then they expire", "includes expired")
+		v.see(http.StatusOK, "/ui/", "closed Expiring", "dead DLQ Expiring", "idle 0")
+		if got := newScraper(t, s, allDepths()).refreshed()["retention_seconds closed"]; got != 100 {
+			t.Errorf("the exported period is %.0f, want 100", got)
+		}
+		if isOpen(s, "closed") || isOpen(s, "dead") {
+			t.Error("a view or a scrape has opened a queue")
+		}
+
+		s.call("SetQueueAttributes", object{"QueueUrl": s.urlOf("closed"), "Attributes": object{"MessageRetentionPeriod": "600"}})
+		wantWarning(t, s, "closed")
+	})
+}
+
+// work sends and deletes some messages, of which the first ones are delivered twice.
+func work(s *stack, url string, messages, retried int) {
+	s.t.Helper()
+	for i := range messages {
+		s.call("SendMessage", object{"QueueUrl": url, "MessageBody": fmt.Sprint(i)})
+		if i < retried {
+			s.messages(url, object{"VisibilityTimeout": 0})
+		}
+		s.call("DeleteMessage", object{"QueueUrl": url, "ReceiptHandle": s.messages(url, nil)[0]["ReceiptHandle"]})
+	}
+}
+
+func TestRedeliveriesAreNamed(t *testing.T) {
+	t.Parallel()
+	inBubble(t, parts{}, func(t *testing.T, s *stack) {
+		work(s, s.create("few", nil), 4, 4)
+		wantWarning(t, s, "few")
+
+		work(s, s.create("rare", nil), 16, 5)
+		wantWarning(t, s, "rare")
+
+		work(s, s.create("slow", nil), 15, 5)
+		warning := wantWarning(t, s, "slow", "5 of the 20 messages", "VisibilityTimeout of 30s", "handlers are probably failing")
+		if strings.Contains(warning, "share") || strings.Contains(warning, "handles") {
+			t.Errorf("the only gateway of a standard queue warns: %s", warning)
+		}
+		s.visit(console.Options{}).see(http.StatusOK, "/ui/queues/slow", warning)
+
+		elapse(t, 5*time.Minute)
+		wantWarning(t, s, "slow")
+	})
+}
+
+func TestRedeliveryWarningOfOneOfSeveralGateways(t *testing.T) {
+	t.Parallel()
+	inShardFleet(t, func(t *testing.T, f *fleet) {
+		s := f.all[0].stack
+		url := s.create("slow.fifo", sharded("slow.fifo", 1, "VisibilityTimeout", "1"))
+		s.sendTo(url, 0, 1, "a")
+		for range 6 {
+			handle := s.messages(url, nil)[0]["ReceiptHandle"]
+			elapse(t, 2*time.Second)
+			s.rejected("DeleteMessage", object{"QueueUrl": url, "ReceiptHandle": handle})
+		}
+
+		wantWarning(t, s, "slow.fifo", "5 of the 6 messages", "failed for 6 expired receipt handles", "only this gateway's share")
+	})
+}

@@ -1,0 +1,71 @@
+package gateway
+
+import (
+	"errors"
+
+	"sqsgate/consumer"
+	"sqsgate/gateway/api"
+	"sqsgate/gateway/internal/broker"
+	"sqsgate/gateway/internal/traffic"
+)
+
+// tally is the traffic of one request. It counts only if the client gets a successful response, so a batch that fails
+// as a whole counts nothing even if some of its entries were stored. Forwarded operations have no tally.
+type tally struct {
+	queue  *broker.Queue // nil if the request has no traffic
+	counts traffic.Counts
+}
+
+// noteSent records a message that the response confirms.
+func (t *tally) noteSent(q *broker.Queue, e *api.SendEntry) {
+	t.queue = q
+	t.counts.Sent++
+	t.counts.SentBytes += int64(e.Size())
+}
+
+// noteReceived records the result of a receive.
+func (t *tally) noteReceived(q *broker.Queue, received []consumer.Received) {
+	t.queue = q
+	t.counts.Received = int64(len(received))
+	if len(received) == 0 {
+		t.counts.EmptyReceives = 1
+	}
+
+	for i := range received {
+		if received[i].ReceiveCount > 1 {
+			t.counts.Redelivered++
+		}
+	}
+}
+
+// noteDeleted records the deletes that have succeeded. errs has the result of each handle.
+func (t *tally) noteDeleted(q *broker.Queue, errs []error) {
+	for _, err := range errs {
+		if err == nil {
+			t.queue = q
+			t.counts.Deleted++
+		}
+	}
+}
+
+// countTraffic adds the tally of a successful request to the counters of its queue.
+func (s *Server) countTraffic(t *tally) {
+	if t.queue != nil {
+		s.broker.Traffic.Add(broker.TrafficKey(&t.queue.Queue), t.counts)
+	}
+}
+
+// countExpiredHandles counts the expired handles among the results of deletes or visibility changes. They bypass the
+// tally, because they can fail their request.
+func (s *Server) countExpiredHandles(q *broker.Queue, errs []error) {
+	var counts traffic.Counts
+	for _, err := range errs {
+		if errors.Is(err, consumer.ErrExpired) {
+			counts.ExpiredHandles++
+		}
+	}
+
+	if counts.ExpiredHandles > 0 {
+		s.broker.Traffic.Add(broker.TrafficKey(&q.Queue), counts)
+	}
+}

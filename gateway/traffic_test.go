@@ -1,0 +1,238 @@
+package gateway_test
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"net/http"
+	"regexp"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"sqsgate/gateway"
+	"sqsgate/gateway/internal/console"
+	"sqsgate/internal/testcheck"
+)
+
+// wantTraffic checks the sums of the gateways' counters that are not 0.
+func wantTraffic(t *testing.T, want map[string]float64, gateways ...scraper) {
+	t.Helper()
+	got := make(map[string]float64)
+	for _, g := range gateways {
+		_, counters := g.gather()
+		for key, value := range counters {
+			got[key] += value
+		}
+	}
+
+	maps.DeleteFunc(got, func(_ string, value float64) bool { return value == 0 })
+	if diff := cmp.Diff(want, got); diff != "" {
+		t.Errorf("counters (-want +got):\n%s", diff)
+	}
+}
+
+// countingClient calls the gateways in turn, and counts what their responses say.
+type countingClient struct {
+	fleet   *fleet
+	queue   string
+	calls   int
+	seen    map[string]bool // message IDs
+	counted map[string]float64
+}
+
+func (c *countingClient) next() (*stack, string) {
+	c.calls++
+	s := c.fleet.all[c.calls%len(c.fleet.all)].stack
+	return s, s.urlOf(c.queue)
+}
+
+func (c *countingClient) count(metric string, n int) {
+	if n > 0 {
+		c.counted[metric+"_total "+c.queue] += float64(n)
+	}
+}
+
+// send sends one message alone, and a batch with one for each shard behind an invalid entry.
+func (c *countingClient) send(round, shards int) {
+	s, url := c.next()
+	body := fmt.Sprint("alone ", round)
+	attributes := object{"key": object{"DataType": "String", "StringValue": "value"}}
+	s.call("SendMessage", object{"QueueUrl": url, "MessageBody": body, "MessageGroupId": body[6:], "MessageAttributes": attributes})
+	c.count("sent_messages", 1)
+	c.count("sent_bytes", len(body+"key"+"String"+"value"))
+
+	entries := []object{{"Id": "invalid", "MessageBody": "\x00", "MessageGroupId": "g"}}
+	bodies := make(map[string]string)
+	for shard := range shards {
+		id := fmt.Sprint(shard)
+		bodies[id] = fmt.Sprint(round, strings.Repeat("x", shard+1))
+		entries = append(entries, object{"Id": id, "MessageBody": bodies[id], "MessageGroupId": groupIn(shard, shards)})
+	}
+
+	s, url = c.next()
+	successful, _ := s.call("SendMessageBatch", object{"QueueUrl": url, "Entries": entries})["Successful"].([]any)
+	for _, entry := range successful {
+		result, _ := entry.(object)
+		c.count("sent_messages", 1)
+		c.count("sent_bytes", len(bodies[text(result["Id"])]))
+	}
+}
+
+// receive returns the entries of a batch for the received messages.
+func (c *countingClient) receive() (entries []object) {
+	s, url := c.next()
+	messages := s.messages(url, object{"WaitTimeSeconds": 1})
+	if len(messages) == 0 {
+		c.count("empty_receives", 1)
+	}
+
+	for i, m := range messages {
+		c.count("received_messages", 1)
+		if c.seen[text(m["MessageId"])] {
+			c.count("redelivered_messages", 1)
+		}
+		c.seen[text(m["MessageId"])] = true
+		entries = append(entries, object{"Id": fmt.Sprint(i), "ReceiptHandle": m["ReceiptHandle"], "VisibilityTimeout": 0})
+	}
+	return entries
+}
+
+// apply calls a delete or a visibility change for the first entry, and its batch action for the others.
+func (c *countingClient) apply(action string, entries []object) {
+	s, url := c.next()
+	single := object{"QueueUrl": url, "ReceiptHandle": entries[0]["ReceiptHandle"], "VisibilityTimeout": 0}
+	got, err := s.send(s.t.Context(), s.request(action, single))
+	testcheck.Must(s.t, err)
+	expired := strings.Count(string(got.body), "has expired")
+	succeeded := 0
+	if got.status == http.StatusOK {
+		succeeded++
+	}
+
+	if len(entries) > 1 {
+		s, url = c.next()
+		result := s.call(action+"Batch", object{"QueueUrl": url, "Entries": entries[1:]})
+		successful, _ := result["Successful"].([]any)
+		succeeded += len(successful)
+		expired += strings.Count(fmt.Sprint(result["Failed"]), "has expired")
+	}
+
+	c.count("expired_handles", expired)
+	if action == "DeleteMessage" {
+		c.count("deleted_messages", succeeded)
+	}
+}
+
+func TestSummedTrafficEqualsWhatClientCounted(t *testing.T) {
+	t.Parallel()
+	for name, kinds := range map[string]int{"orders": 6, "orders.fifo": 7} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			inShardFleet(t, func(t *testing.T, f *fleet) {
+				const shards, rounds = 4, 3
+				f.all[0].create(name, sharded(name, shards))
+				c := &countingClient{fleet: f, queue: name, seen: map[string]bool{}, counted: map[string]float64{}}
+				for round := range rounds {
+					c.send(round, shards)
+				}
+
+				// The worker is too slow for its first messages.
+				late := append(c.receive(), c.receive()...)
+				late = late[:min(len(late), 10)]
+				for i := range late {
+					late[i]["Id"] = fmt.Sprint(i)
+				}
+				elapse(t, 32*time.Second)
+				c.apply("ChangeMessageVisibility", late)
+				c.apply("DeleteMessage", late[:2])
+
+				for range 2 * rounds * shards {
+					if entries := c.receive(); len(entries) > 0 {
+						c.apply("DeleteMessage", entries)
+					}
+				}
+
+				if len(c.counted) != kinds || c.counted["deleted_messages_total "+name] != rounds*(shards+1) {
+					t.Fatalf("the client has missed a kind of traffic or a message: %v", c.counted)
+				}
+
+				var gateways []scraper
+				for _, m := range f.all {
+					gateways = append(gateways, newScraper(t, m.stack, allDepths()))
+				}
+				wantTraffic(t, c.counted, gateways...)
+			})
+		})
+	}
+}
+
+func TestTrafficHasItsOwnPlaces(t *testing.T) {
+	t.Parallel()
+	inBubble(t, parts{}, func(t *testing.T, s *stack) {
+		metrics := newScraper(t, s, gateway.DepthOptions{MaxQueues: 1, Filter: regexp.MustCompile("^[a-z]")})
+		poll := func(url string) { s.messages(url, object{"WaitTimeSeconds": 0}) }
+		want := func(exported string, polls, omitted float64) {
+			t.Helper()
+			wantTraffic(t, map[string]float64{"empty_receives_total " + exported: polls}, metrics)
+			if got := metrics.scrape()["traffic_omitted"]; got != omitted {
+				t.Errorf("%.0f queues are omitted, want %.0f", got, omitted)
+			}
+		}
+
+		s.rejected("SendMessage", object{"QueueUrl": s.urlOf("absent"), "MessageBody": "a"})
+		poll(s.create("Filtered", nil))
+		first := s.create("z", nil)
+		poll(first)
+		poll(first)
+		want("z", 2, 0)
+
+		second := s.create("b", nil)
+		poll(second)
+		want("z", 2, 1)
+
+		s.call("DeleteQueue", object{"QueueUrl": first})
+		want("b", 1, 0)
+
+		s.call("DeleteQueue", object{"QueueUrl": second})
+		poll(s.create("b", nil))
+		want("b", 1, 0)
+	})
+}
+
+func TestOnlyConfirmedTrafficCounts(t *testing.T) {
+	t.Parallel()
+	inBubble(t, parts{}, func(t *testing.T, s *stack) {
+		metrics := newScraper(t, s, allDepths())
+		q := s.create("orders", nil)
+		s.call("SendMessage", object{"QueueUrl": q, "MessageBody": "a"})
+		s.visit(console.Options{}).post("/ui/queues/orders", "do", "send", "body", "bb")
+
+		gone, disconnect := context.WithCancel(t.Context())
+		disconnect()
+		s.handler.ServeHTTP(unwritable{http.Header{}}, s.request("SendMessage", object{"QueueUrl": q, "MessageBody": "unwritten"}))
+		s.handler.ServeHTTP(unwritable{http.Header{}}, s.request("ReceiveMessage", object{"QueueUrl": q}))
+		_, err := direct{s.handler}.RoundTrip(s.request("SendMessage", object{"QueueUrl": q, "MessageBody": "abandoned"}).WithContext(gone)) //nolint:bodyclose // It is in memory.
+		testcheck.Must(t, err)
+		s.rejected("DeleteMessage", object{"QueueUrl": q, "ReceiptHandle": "invalid"})
+		synctest.Wait()
+
+		if got := s.takeAll(q); len(got) != 4 {
+			t.Fatalf("the queue has %q, want all four messages", got)
+		}
+		wantTraffic(t, map[string]float64{
+			"sent_messages_total orders": 2, "sent_bytes_total orders": 3,
+			"received_messages_total orders": 4, "deleted_messages_total orders": 4, "empty_receives_total orders": 1,
+		}, metrics)
+	})
+}
+
+// unwritable is the connection of a client that has left unnoticed.
+type unwritable struct{ header http.Header }
+
+func (u unwritable) Header() http.Header       { return u.header }
+func (u unwritable) WriteHeader(int)           {}
+func (u unwritable) Write([]byte) (int, error) { return 0, http.ErrAbortHandler }
