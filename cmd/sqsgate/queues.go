@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"sqsgate/gateway/admin"
+	"sqsgate/gateway/api"
 )
 
 // queuesCommand prints the queues from a gateway's admin API as a table.
@@ -59,13 +60,17 @@ func depthColumns(d *admin.QueueDepth) string {
 func formatAge(seconds float64) string { return (time.Duration(seconds) * time.Second).String() }
 
 func printQueue(out io.Writer, name string, q *admin.Queue) {
+	state := q.State
+	if state == admin.StateClosed { // It still accepts requests, and may be busy at another gateway.
+		state = "not loaded here"
+	}
 	_, _ = fmt.Fprintf(out, "%s is %s: %d visible, %d in flight, %d delayed; all partitions counted: %t\n",
-		name, q.State, q.Counts.Waiting, q.Counts.InFlight, q.Counts.Delayed, q.Counts.Complete)
+		name, state, q.Counts.Waiting, q.Counts.InFlight, q.Counts.Delayed, q.Counts.Complete)
 	if q.OldestAgeSeconds != nil && *q.OldestAgeSeconds > 0 {
 		_, _ = fmt.Fprintf(out, "age of the oldest message: %s\n", formatAge(*q.OldestAgeSeconds))
 	}
 	for _, attribute := range slices.Sorted(maps.Keys(q.Attributes)) {
-		if strings.HasPrefix(attribute, "Ydb") {
+		if strings.HasPrefix(attribute, "Ydb") || attribute == api.AttrRetention || attribute == api.AttrVisibilityTimeout {
 			_, _ = fmt.Fprintf(out, "%s: %s\n", quoted(attribute), quoted(q.Attributes[attribute]))
 		}
 	}
@@ -77,17 +82,7 @@ func printQueue(out io.Writer, name string, q *admin.Queue) {
 	}
 
 	printConsumers(out, q.Consumers)
-
-	_, _ = fmt.Fprintln(out, "\nPARTITION\tPARENTS\tSTATE\tCOMMITTED\tEND\tVISIBLE\tIN FLIGHT\tDELAYED\tBYTES/S\tTHROTTLED\tOWNER\tERROR")
-	for _, p := range q.Partitions {
-		state := "closed"
-		if p.Active {
-			state = "active"
-		}
-		parents := strings.Trim(strings.ReplaceAll(fmt.Sprint(p.Parents), " ", ","), "[]")
-		_, _ = fmt.Fprintf(out, "%d\t%s\t%s\t%d\t%d\t%s\t%s\t%s\t%.0f\t%d\t%s\t%s\n", p.ID, parents, state, p.CommittedOffset, p.EndOffset,
-			countOrDash(p.Waiting), countOrDash(p.InFlight), countOrDash(p.Delayed), p.Write.BytesPerSecond, p.Write.ThrottledSends, p.Owner, quoted(p.Trouble))
-	}
+	printPartitions(out, q)
 }
 
 // quoted escapes the control characters in text from the server, so that it is safe for a terminal.

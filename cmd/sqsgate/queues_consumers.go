@@ -54,6 +54,9 @@ func usedByColumn(c *admin.TopicConsumer) string {
 }
 
 func keptColumn(c *admin.TopicConsumer) string {
+	if c.ExpirySeconds != nil && (c.KeptSeconds == nil || *c.ExpirySeconds <= *c.KeptSeconds) {
+		return formatAge(float64(*c.ExpirySeconds)) + ", and then they expire"
+	}
 	if c.KeptSeconds == nil {
 		return "until committed"
 	}

@@ -38,8 +38,9 @@ func TestQueuePrintsTopicSettings(t *testing.T) {
 	var out bytes.Buffer
 	printQueue(&out, "a", &admin.Queue{Attributes: map[string]string{
 		"YdbTopicRetentionSeconds": "3600", "YdbMaxActivePartitions": "10\x1b", "DelaySeconds": "0",
+		"MessageRetentionPeriod": "600", "VisibilityTimeout": "30",
 	}})
-	const want = "counted: false\nYdbMaxActivePartitions: 10\\x1b\nYdbTopicRetentionSeconds: 3600\n\n"
+	const want = "counted: false\nMessageRetentionPeriod: 600\nVisibilityTimeout: 30\nYdbMaxActivePartitions: 10\\x1b\nYdbTopicRetentionSeconds: 3600\n\n"
 	if !strings.Contains(out.String(), want) {
 		t.Errorf("got\n%swant\n%s", &out, want)
 	}
@@ -51,5 +52,14 @@ func TestQueueShowsItsWarnings(t *testing.T) {
 	printQueue(&out, "a", &admin.Queue{Warnings: []string{"too few\x1b"}})
 	if want := `warning: "too few\x1b"`; !strings.Contains(out.String(), want) {
 		t.Errorf("the output lacks %s:\n%s", want, &out)
+	}
+}
+
+func TestClosedQueueIsNotLoadedHere(t *testing.T) {
+	t.Parallel()
+	var out strings.Builder
+	printQueue(&out, "a", &admin.Queue{State: admin.StateClosed})
+	if want := "a is not loaded here: 0 visible"; !strings.HasPrefix(out.String(), want) {
+		t.Errorf("the output does not begin with %q:\n%s", want, &out)
 	}
 }
