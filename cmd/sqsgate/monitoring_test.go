@@ -50,6 +50,17 @@ func TestMonitoringNamesExistingMetrics(t *testing.T) {
 	}
 }
 
+// The tests of the manual check that these sections exist.
+func TestEveryAlertNamesItsRunbook(t *testing.T) {
+	t.Parallel()
+	section := regexp.MustCompile(`^docs/[\w-]+\.md#[\w-]+$`)
+	for _, rule := range alertRules(t) {
+		if !section.MatchString(rule.Annotations.Runbook) {
+			t.Errorf("%s names no section of the manual", rule.Alert)
+		}
+	}
+}
+
 // metricDesc describes a registered metric.
 type metricDesc struct {
 	help   string
@@ -109,21 +120,30 @@ func dashboardQueries(t *testing.T) (queries []string) {
 
 func alertQueries(t *testing.T) (queries []string) {
 	t.Helper()
+	for _, rule := range alertRules(t) {
+		queries = append(queries, rule.Expr)
+	}
+	return queries
+}
+
+type alertRule struct {
+	Alert, Expr string
+	Annotations struct{ Runbook string }
+}
+
+func alertRules(t *testing.T) (rules []alertRule) {
+	t.Helper()
 	var alerts struct {
-		Groups []struct {
-			Rules []struct{ Expr string }
-		}
+		Groups []struct{ Rules []alertRule }
 	}
 	readMonitoringFile(t, "alerts.yaml", yaml.Unmarshal, &alerts)
 	for _, group := range alerts.Groups {
-		for _, rule := range group.Rules {
-			queries = append(queries, rule.Expr)
-		}
+		rules = append(rules, group.Rules...)
 	}
-	if len(queries) == 0 {
+	if len(rules) == 0 {
 		t.Fatal("there are no alert rules")
 	}
-	return queries
+	return rules
 }
 
 func readMonitoringFile(t *testing.T, name string, unmarshal func([]byte, any) error, into any) {

@@ -1,6 +1,7 @@
 # Prometheus alert rules for sqsgate. A deployment is identified by its job and, in Kubernetes, its namespace.
 # Queue metrics are aggregated with max, so that an alert survives its queue's move to another gateway.
 # increase() misses what a counter counted before its first scrape, so rules for single events also match new series above zero.
+# The annotation runbook names the section of the manual that says what to do.
 groups:
   - name: sqsgate
     rules:
@@ -10,6 +11,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} cannot be scraped."
+          runbook: docs/troubleshooting.md#the-process-exits
 
       - alert: SqsgateAbsent
         # A pod that is never scheduled is no target. If one Prometheus watches several deployments, copy this rule for each.
@@ -18,6 +20,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: Prometheus has no sqsgate to scrape.
+          runbook: docs/monitoring.md#alerts-for-outages
 
       - alert: SqsgateNotReady
         # Unlike the rules about requests, this one keeps firing after a load balancer has removed the gateway.
@@ -29,6 +32,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} fails its readiness check {{ $labels.check }}. /readyz on its admin port or the log has the cause."
+          runbook: docs/monitoring.md#health
 
       - alert: SqsgateBacklogOld
         # The age includes a message's delay, which is at most 15 minutes.
@@ -39,6 +43,56 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The oldest message in {{ $labels.queue }} is {{ $value | humanizeDuration }} old. Check its consumers."
+          runbook: docs/troubleshooting.md#daily-incidents
+
+      - alert: SqsgateBacklogExpiring
+        # It fires at once, because a short period leaves little time.
+        expr: |
+          max by (namespace, job, queue) (sqsgate_queue_oldest_message_age_seconds / sqsgate_queue_retention_seconds) >= 0.8
+        labels: {severity: warning}
+        annotations:
+          summary: "The oldest message in {{ $labels.queue }} has used {{ $value | humanizePercentage }} of its retention period, and is lost at its end. Raise MessageRetentionPeriod."
+          runbook: docs/troubleshooting.md#a-backlog-nears-its-retention-period
+
+      - alert: SqsgateWorkersDead
+        # Each evaluation looks back 5 minutes, so it fires after 15.
+        # The age exempts a queue whose consumer another application reads through the Topic API.
+        # The last clause trusts the counters only if no gateway omits any, or if every gateway exports those of the queue.
+        expr: |
+          (
+            max by (namespace, job, queue) (sqsgate_queue_messages{state="visible"}) > 0
+            and on (namespace, job, queue) sqsgate_queue_messages{state="visible"} offset 5m > 0
+            unless on (namespace, job, queue) (
+              max_over_time(sqsgate_queue_messages{state="in_flight"}[5m]) > 0
+              or increase(sqsgate_queue_received_messages_total[5m]) > 0
+              or (sqsgate_queue_received_messages_total > 0 unless sqsgate_queue_received_messages_total offset 5m)
+              or sqsgate_queue_oldest_message_age_seconds < 30
+              or sqsgate_queue_info{dead_letter="true"}
+            )
+          )
+          and on (namespace, job, queue) (
+            sqsgate_queue_messages{state="visible"} and on (namespace, job) (
+              count by (namespace, job) (sqsgate_queue_traffic_omitted == 0) == count by (namespace, job) (up)
+            )
+            or count by (namespace, job, queue) (sqsgate_queue_received_messages_total)
+              == on (namespace, job) group_left count by (namespace, job) (up)
+          )
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.queue }} has {{ $value }} visible messages, but none has been received for 15 minutes. Check that its workers are running."
+          runbook: docs/troubleshooting.md#no-worker-receives
+
+      - alert: SqsgateRedeliveries
+        expr: |
+          sum by (namespace, job, queue) (increase(sqsgate_queue_redelivered_messages_total[5m]))
+          / sum by (namespace, job, queue) (increase(sqsgate_queue_received_messages_total[5m])) >= 0.25
+          and sum by (namespace, job, queue) (increase(sqsgate_queue_redelivered_messages_total[5m])) >= 5
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value | humanizePercentage }} of the messages received from {{ $labels.queue }} are redeliveries. Its VisibilityTimeout is too short, or its handlers fail."
+          runbook: docs/troubleshooting.md#messages-arrive-twice
 
       - alert: SqsgateDeadLetters
         expr: |
@@ -48,6 +102,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The dead-letter queue {{ $labels.queue }} holds {{ $value }} messages."
+          runbook: docs/runbooks.md#a-poison-message
 
       - alert: SqsgateDeadLettersNotMoved
         expr: |
@@ -59,6 +114,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: A dead-letter queue is missing or rejects messages. The log names it.
+          runbook: docs/troubleshooting.md#messages-do-not-arrive-or-do-not-move
 
       - alert: SqsgateQueuesOmitted
         expr: sqsgate_queue_depth_omitted > 0
@@ -66,6 +122,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} omits {{ $value }} queues from its metrics, so their alerts can be late or missing. Raise metrics.max_queues or set metrics.queues."
+          runbook: docs/monitoring.md#with-many-queues
 
       - alert: SqsgateQueueDepthUnknown
         expr: sqsgate_queue_depth_unknown > 0
@@ -73,6 +130,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} cannot count the messages of {{ $value }} queues, so their alerts cannot fire. The log has the cause."
+          runbook: docs/troubleshooting.md#the-gateway-cannot-use-the-cluster
 
       - alert: SqsgateSubscriptionsOmitted
         expr: sqsgate_subscription_omitted > 0
@@ -80,6 +138,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} omits {{ $value }} subscriptions from its metrics, so their alerts cannot fire. The console shows their state."
+          runbook: docs/metrics.md#sns-subscriptions
 
       - alert: SqsgateSubscriptionLagging
         expr: max by (namespace, job, sns_topic, queue) (sqsgate_subscription_lag_seconds) > 900
@@ -87,6 +146,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Delivery from {{ $labels.sns_topic }} to {{ $labels.queue }} is {{ $value | humanizeDuration }} behind. The topic's page in the console has the cause."
+          runbook: docs/sns.md#keep-undeliverable-messages
 
       - alert: SqsgatePublicationsUndelivered
         expr: |
@@ -98,6 +158,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.queue }} is missing, rejects or is too slow for messages from {{ $labels.sns_topic }} ({{ $labels.outcome }}). The log has the cause."
+          runbook: docs/sns.md#keep-undeliverable-messages
 
       - alert: SqsgateDeliveriesDenied
         expr: |
@@ -109,13 +170,24 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: A queue's policy denies deliveries from an SNS topic. SqsgatePublicationsUndelivered names the queue.
+          runbook: docs/sns.md#allow-the-delivery
 
       - alert: SqsgateThrottling
-        expr: sum by (namespace, job, cause) (rate(sqsgate_partition_throttled_sends_total[5m])) > 0
+        # The second clause covers batches that failed in part, unless the first one already names a cause.
+        expr: |
+          sum by (namespace, job, cause) (rate(sqsgate_partition_throttled_sends_total[5m])) > 0
+          or on (namespace, job) label_replace(
+            sum by (namespace, job) (rate(sqsgate_gateway_requests_total{code="PartlyThrottled"}[5m])) > 0,
+            "cause", "partly_throttled", "", ""
+          )
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "Sends are being throttled ({{ $labels.cause }}). The dashboard shows the topics."
+          summary: >-
+            Sends are being throttled ({{ $labels.cause }}).
+            {{ range printf "topk(1, sum by (topic) (rate(sqsgate_partition_throttled_messages_total{namespace=%q, job=%q}[5m])) > 0)" $labels.namespace $labels.job | query -}}
+            {{ .Labels.topic }} has the most rejections. {{ end }}The dashboard shows the topics.
+          runbook: docs/troubleshooting.md#throttling
 
       - alert: SqsgateDeduplicationBudget
         expr: rate(sqsgate_consumer_deduplication_throttled_total[5m]) > 0
@@ -123,6 +195,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} throttles FIFO sends for lack of memory. Raise limits.deduplication_bytes."
+          runbook: docs/limits.md#deduplication-ids
 
       - alert: SqsgateQueuesUnserved
         expr: sqsgate_gateway_queues_unserved > 0
@@ -130,6 +203,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} cannot serve {{ $value }} queues. /queuez on its admin port lists the causes."
+          runbook: docs/troubleshooting.md#serviceunavailable
 
       - alert: SqsgatePartitionsUnserved
         expr: sqsgate_consumer_partitions_unserved > 0
@@ -137,6 +211,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} cannot serve {{ $value }} partitions. /queuez on its admin port lists the causes."
+          runbook: docs/troubleshooting.md#serviceunavailable
 
       - alert: SqsgateCommitsStalled
         # A stall is counted once a minute.
@@ -145,8 +220,10 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} cannot commit finished messages, so their topics keep them. The log has the cause."
+          runbook: docs/troubleshooting.md#the-log-says-that-commits-are-stalled
 
       - alert: SqsgateServerErrors
+        # PartlyThrottled has the status 503 too, but is no outage.
         expr: |
           sum by (namespace, job) (rate(sqsgate_gateway_requests_total{code=~"ServiceUnavailable|InternalError"}[5m]))
           / sum by (namespace, job) (rate(sqsgate_gateway_requests_total[5m])) > 0.01
@@ -154,6 +231,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $value | humanizePercentage }} of requests fail with a server error."
+          runbook: docs/troubleshooting.md#serviceunavailable
 
       - alert: SqsgateCatalogUnavailable
         expr: sqsgate_catalog_ready == 0
@@ -161,6 +239,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} cannot read the queue catalog. /queuez on its admin port has the cause."
+          runbook: docs/troubleshooting.md#the-gateway-cannot-use-the-cluster
 
       - alert: SqsgateDiskLow
         # Free space is no guide, because finished messages fill the disk until their space is needed.
@@ -169,6 +248,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has room for only {{ $value | humanize1024 }}B of further messages. Drain the backlog or grow the disk."
+          runbook: docs/operations.md#size-the-disk
 
       - alert: SqsgateDiskFilling
         expr: |
@@ -178,6 +258,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "At the current rate, the disk of {{ $labels.instance }} will be full within four hours."
+          runbook: docs/operations.md#size-the-disk
 
       - alert: SqsgateDiskFull
         expr: sqsgate_topicd_store_disk_full > 0
@@ -185,6 +266,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} rejects messages because its disk is full."
+          runbook: docs/operations.md#a-full-disk
 
       - alert: SqsgateFileFailing
         expr: sqsgate_file_failing > 0
@@ -192,6 +274,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} cannot use the file of --{{ $labels.file }}. The log has the cause."
+          runbook: docs/security.md#renew-a-certificate
 
       - alert: SqsgateCertificateExpiring
         expr: sqsgate_tls_certificate_expiry_timestamp_seconds - time() < 7 * 86400
@@ -199,3 +282,4 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The certificate of the {{ $labels.port }} port of {{ $labels.instance }} expires within a week."
+          runbook: docs/security.md#renew-a-certificate

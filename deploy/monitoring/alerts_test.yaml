@@ -17,7 +17,140 @@ tests:
         eval_time: 10m
         exp_alerts:
           - exp_labels: {severity: warning, job: a, queue: orders}
-            exp_annotations: {summary: "The oldest message in orders is 1h 0m 0s old. Check its consumers."}
+            exp_annotations:
+              summary: "The oldest message in orders is 1h 0m 0s old. Check its consumers."
+              runbook: docs/troubleshooting.md#daily-incidents
+
+  - name: a backlog fires at 80% of its retention period until that is raised, also in a dead-letter queue
+    interval: 1m
+    input_series:
+      - {series: 'sqsgate_queue_oldest_message_age_seconds{queue="orders"}', values: 0+60x12}
+      - {series: 'sqsgate_queue_retention_seconds{queue="orders"}', values: 600x9 86400x3}
+      - {series: 'sqsgate_queue_oldest_message_age_seconds{queue="dead"}', values: 0+60x12}
+      - {series: 'sqsgate_queue_retention_seconds{queue="dead"}', values: 800x12}
+      - {series: 'sqsgate_queue_info{queue="dead",dead_letter="true"}', values: 1x12}
+      - {series: 'sqsgate_queue_oldest_message_age_seconds{queue="idle"}', values: 0x12}
+      - {series: 'sqsgate_queue_retention_seconds{queue="idle"}', values: 60x12}
+      - {series: 'sqsgate_queue_oldest_message_age_seconds{queue="delayed"}', values: 900x12}
+      - {series: 'sqsgate_queue_retention_seconds{queue="delayed"}', values: 3600x12}
+    alert_rule_test:
+      - {alertname: SqsgateBacklogExpiring, eval_time: 7m, exp_alerts: []}
+      - alertname: SqsgateBacklogExpiring
+        eval_time: 8m
+        exp_alerts:
+          - exp_labels: {severity: warning, queue: orders}
+            exp_annotations:
+              summary: "The oldest message in orders has used 80% of its retention period, and is lost at its end. Raise MessageRetentionPeriod."
+              runbook: docs/troubleshooting.md#a-backlog-nears-its-retention-period
+      - alertname: SqsgateBacklogExpiring
+        eval_time: 12m
+        exp_alerts:
+          - exp_labels: {severity: warning, queue: dead}
+            exp_annotations:
+              summary: "The oldest message in dead has used 90% of its retention period, and is lost at its end. Raise MessageRetentionPeriod."
+              runbook: docs/troubleshooting.md#a-backlog-nears-its-retention-period
+
+  - name: workers are dead 15 minutes after the last receive, or after the first message if there was none
+    interval: 1m
+    input_series:
+      - {series: 'up{job="a",instance="1"}', values: 1x30}
+      - {series: 'sqsgate_queue_traffic_omitted{job="a",instance="1"}', values: 0x30}
+      - {series: 'up{job="a",instance="2"}', values: 1x30}
+      - {series: 'sqsgate_queue_traffic_omitted{job="a",instance="2"}', values: 0x30}
+      - {series: 'sqsgate_queue_messages{job="a",instance="1",queue="abandoned",state="visible"}', values: 40x30}
+      - {series: 'sqsgate_queue_messages{job="a",instance="1",queue="abandoned",state="in_flight"}', values: 0x30}
+      - {series: 'sqsgate_queue_received_messages_total{job="a",instance="2",queue="abandoned"}', values: 0+10x5 50x25}
+      - {series: 'sqsgate_queue_messages{job="a",instance="1",queue="unread",state="visible"}', values: 0x4 40x25}
+    alert_rule_test:
+      - {alertname: SqsgateWorkersDead, eval_time: 19m, exp_alerts: []}
+      - alertname: SqsgateWorkersDead
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: a, queue: abandoned}
+            exp_annotations:
+              summary: "abandoned has 40 visible messages, but none has been received for 15 minutes. Check that its workers are running."
+              runbook: docs/troubleshooting.md#no-worker-receives
+          - exp_labels: {severity: warning, job: a, queue: unread}
+            exp_annotations:
+              summary: "unread has 40 visible messages, but none has been received for 15 minutes. Check that its workers are running."
+              runbook: docs/troubleshooting.md#no-worker-receives
+
+  - name: workers are not dead if any gateway or the Topic API serves them, or if there is nothing to receive
+    interval: 1m
+    input_series:
+      - {series: 'up{job="a",instance="1"}', values: 1x30}
+      - {series: 'sqsgate_queue_traffic_omitted{job="a",instance="1"}', values: 0x30}
+      - {series: 'up{job="a",instance="2"}', values: 1x30}
+      - {series: 'sqsgate_queue_traffic_omitted{job="a",instance="2"}', values: 0x30}
+      - {series: 'sqsgate_queue_messages{job="a",instance="1",queue="busy",state="visible"}', values: 40x30}
+      - {series: 'sqsgate_queue_received_messages_total{job="a",instance="1",queue="busy"}', values: 0x30}
+      - {series: 'sqsgate_queue_received_messages_total{job="a",instance="2",queue="busy"}', values: 0+1x30}
+      - {series: 'sqsgate_queue_messages{job="a",instance="1",queue="resumed",state="visible"}', values: 40x30}
+      - {series: 'sqsgate_queue_received_messages_total{job="a",instance="2",queue="resumed"}', values: _x14 7x16}
+      - {series: 'sqsgate_queue_messages{job="a",instance="1",queue="long-job",state="visible"}', values: 40x30}
+      - {series: 'sqsgate_queue_messages{job="a",instance="1",queue="long-job",state="in_flight"}', values: 1x30}
+      - {series: 'sqsgate_queue_messages{job="a",instance="1",queue="idle",state="visible"}', values: 0x30}
+      - {series: 'sqsgate_queue_messages{job="a",instance="1",queue="delayed",state="visible"}', values: 0x30}
+      - {series: 'sqsgate_queue_messages{job="a",instance="1",queue="delayed",state="delayed"}', values: 40x30}
+      - {series: 'sqsgate_queue_messages{job="a",instance="1",queue="events@shop",state="visible"}', values: 40x30}
+      - {series: 'sqsgate_queue_oldest_message_age_seconds{job="a",instance="1",queue="events@shop"}', values: 2x30}
+      - {series: 'sqsgate_queue_messages{job="a",instance="1",queue="dead",state="visible"}', values: 40x30}
+      - {series: 'sqsgate_queue_info{job="a",instance="1",queue="dead",dead_letter="true"}', values: 1x30}
+    alert_rule_test:
+      - {alertname: SqsgateWorkersDead, eval_time: 15m, exp_alerts: []}
+      - {alertname: SqsgateWorkersDead, eval_time: 25m, exp_alerts: []}
+
+  - name: a counter that is omitted, or that a gateway lacks, is not a zero
+    interval: 1m
+    input_series:
+      - {series: 'up{job="omits",instance="1"}', values: 1x30}
+      - {series: 'sqsgate_queue_traffic_omitted{job="omits",instance="1"}', values: 0x30}
+      - {series: 'up{job="omits",instance="2"}', values: 1x30}
+      - {series: 'sqsgate_queue_traffic_omitted{job="omits",instance="2"}', values: 3x30}
+      - {series: 'sqsgate_queue_messages{job="omits",instance="1",queue="unknown",state="visible"}', values: 40x30}
+      - {series: 'sqsgate_queue_received_messages_total{job="omits",instance="1",queue="unknown"}', values: 0x30}
+      - {series: 'sqsgate_queue_messages{job="omits",instance="1",queue="known",state="visible"}', values: 40x30}
+      - {series: 'sqsgate_queue_received_messages_total{job="omits",instance="1",queue="known"}', values: 0x30}
+      - {series: 'sqsgate_queue_received_messages_total{job="omits",instance="2",queue="known"}', values: 0x30}
+      - {series: 'up{job="upgrading",instance="1"}', values: 1x30}
+      - {series: 'sqsgate_queue_traffic_omitted{job="upgrading",instance="1"}', values: 0x30}
+      - {series: 'up{job="upgrading",instance="2"}', values: 1x30}
+      - {series: 'sqsgate_queue_messages{job="upgrading",instance="1",queue="unknown",state="visible"}', values: 40x30}
+      - {series: 'sqsgate_queue_received_messages_total{job="upgrading",instance="1",queue="unknown"}', values: 0x30}
+    alert_rule_test:
+      - alertname: SqsgateWorkersDead
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: omits, queue: known}
+            exp_annotations:
+              summary: "known has 40 visible messages, but none has been received for 15 minutes. Check that its workers are running."
+              runbook: docs/troubleshooting.md#no-worker-receives
+      - {alertname: SqsgateQueuesOmitted, eval_time: 20m, exp_alerts: []}
+
+  - name: lasting redeliveries fire, but a burst, a few, or one retry in twenty do not
+    interval: 1m
+    input_series:
+      - {series: 'sqsgate_queue_received_messages_total{instance="1",queue="slow"}', values: 0+100x20}
+      - {series: 'sqsgate_queue_redelivered_messages_total{instance="1",queue="slow"}', values: 0+100x20}
+      - {series: 'sqsgate_queue_received_messages_total{instance="2",queue="slow"}', values: 0+100x20}
+      - {series: 'sqsgate_queue_redelivered_messages_total{instance="2",queue="slow"}', values: 0x20}
+      - {series: 'sqsgate_queue_received_messages_total{instance="1",queue="burst"}', values: 0 500x20}
+      - {series: 'sqsgate_queue_redelivered_messages_total{instance="1",queue="burst"}', values: 0 500x20}
+      - {series: 'sqsgate_queue_received_messages_total{instance="1",queue="few"}', values: 0+0.5x20}
+      - {series: 'sqsgate_queue_redelivered_messages_total{instance="1",queue="few"}', values: 0+0.5x20}
+      - {series: 'sqsgate_queue_received_messages_total{instance="1",queue="healthy"}', values: 0+2100x20}
+      - {series: 'sqsgate_queue_redelivered_messages_total{instance="1",queue="healthy"}', values: 0+100x20}
+      - {series: 'sqsgate_queue_received_messages_total{instance="1",queue="idle"}', values: 9x20}
+      - {series: 'sqsgate_queue_redelivered_messages_total{instance="1",queue="idle"}', values: 9x20}
+    alert_rule_test:
+      - {alertname: SqsgateRedeliveries, eval_time: 10m, exp_alerts: []}
+      - alertname: SqsgateRedeliveries
+        eval_time: 11m
+        exp_alerts:
+          - exp_labels: {severity: warning, queue: slow}
+            exp_annotations:
+              summary: "50% of the messages received from slow are redeliveries. Its VisibilityTimeout is too short, or its handlers fail."
+              runbook: docs/troubleshooting.md#messages-arrive-twice
 
   - name: a subscription fires if it lags or cannot deliver, but not if it filters
     interval: 1m
@@ -33,13 +166,17 @@ tests:
         eval_time: 5m
         exp_alerts:
           - exp_labels: {severity: warning, sns_topic: t, queue: slow}
-            exp_annotations: {summary: "Delivery from t to slow is 20m 0s behind. The topic's page in the console has the cause."}
+            exp_annotations:
+              summary: "Delivery from t to slow is 20m 0s behind. The topic's page in the console has the cause."
+              runbook: docs/sns.md#keep-undeliverable-messages
       - {alertname: SqsgatePublicationsUndelivered, eval_time: 5m, exp_alerts: []}
       - alertname: SqsgatePublicationsUndelivered
         eval_time: 6m
         exp_alerts:
           - exp_labels: {severity: warning, sns_topic: t, queue: gone, outcome: dropped}
-            exp_annotations: {summary: "gone is missing, rejects or is too slow for messages from t (dropped). The log has the cause."}
+            exp_annotations:
+              summary: "gone is missing, rejects or is too slow for messages from t (dropped). The log has the cause."
+              runbook: docs/sns.md#keep-undeliverable-messages
 
   - name: a counter that starts above zero fires once, and not again after a gap in the scrapes
     interval: 1m
@@ -53,14 +190,18 @@ tests:
         eval_time: 5m
         exp_alerts:
           - exp_labels: {severity: warning, sns_topic: t, queue: gone, outcome: dropped}
-            exp_annotations: {summary: "gone is missing, rejects or is too slow for messages from t (dropped). The log has the cause."}
+            exp_annotations:
+              summary: "gone is missing, rejects or is too slow for messages from t (dropped). The log has the cause."
+              runbook: docs/sns.md#keep-undeliverable-messages
       - {alertname: SqsgatePublicationsUndelivered, eval_time: 21m, exp_alerts: []}
       - {alertname: SqsgatePublicationsUndelivered, eval_time: 49m, exp_alerts: []}
       - alertname: SqsgateDeadLettersNotMoved
         eval_time: 5m
         exp_alerts:
           - exp_labels: {severity: warning}
-            exp_annotations: {summary: "A dead-letter queue is missing or rejects messages. The log names it."}
+            exp_annotations:
+              summary: "A dead-letter queue is missing or rejects messages. The log names it."
+              runbook: docs/troubleshooting.md#messages-do-not-arrive-or-do-not-move
       - {alertname: SqsgateDeadLettersNotMoved, eval_time: 21m, exp_alerts: []}
 
   - name: only enforced denials of deliveries fire
@@ -74,7 +215,9 @@ tests:
         eval_time: 2m
         exp_alerts:
           - exp_labels: {severity: warning, job: a}
-            exp_annotations: {summary: "A queue's policy denies deliveries from an SNS topic. SqsgatePublicationsUndelivered names the queue."}
+            exp_annotations:
+              summary: "A queue's policy denies deliveries from an SNS topic. SqsgatePublicationsUndelivered names the queue."
+              runbook: docs/sns.md#allow-the-delivery
       - {alertname: SqsgateDeliveriesDenied, eval_time: 20m, exp_alerts: []}
 
   - name: queues and subscriptions without metrics fire
@@ -89,19 +232,25 @@ tests:
         eval_time: 16m
         exp_alerts:
           - exp_labels: {severity: warning, instance: gw}
-            exp_annotations: {summary: "gw omits 1009 queues from its metrics, so their alerts can be late or missing. Raise metrics.max_queues or set metrics.queues."}
+            exp_annotations:
+              summary: "gw omits 1009 queues from its metrics, so their alerts can be late or missing. Raise metrics.max_queues or set metrics.queues."
+              runbook: docs/monitoring.md#with-many-queues
       - {alertname: SqsgateQueueDepthUnknown, eval_time: 15m, exp_alerts: []}
       - alertname: SqsgateQueueDepthUnknown
         eval_time: 16m
         exp_alerts:
           - exp_labels: {severity: warning, instance: gw}
-            exp_annotations: {summary: "gw cannot count the messages of 2 queues, so their alerts cannot fire. The log has the cause."}
+            exp_annotations:
+              summary: "gw cannot count the messages of 2 queues, so their alerts cannot fire. The log has the cause."
+              runbook: docs/troubleshooting.md#the-gateway-cannot-use-the-cluster
       - {alertname: SqsgateSubscriptionsOmitted, eval_time: 15m, exp_alerts: []}
       - alertname: SqsgateSubscriptionsOmitted
         eval_time: 16m
         exp_alerts:
           - exp_labels: {severity: warning, instance: gw}
-            exp_annotations: {summary: "gw omits 7 subscriptions from its metrics, so their alerts cannot fire. The console shows their state."}
+            exp_annotations:
+              summary: "gw omits 7 subscriptions from its metrics, so their alerts cannot fire. The console shows their state."
+              runbook: docs/metrics.md#sns-subscriptions
 
   - name: only dead-letter queues with messages fire
     interval: 1m
@@ -119,13 +268,17 @@ tests:
         eval_time: 6m
         exp_alerts:
           - exp_labels: {severity: warning, queue: dead}
-            exp_annotations: {summary: "The dead-letter queue dead holds 3 messages."}
+            exp_annotations:
+              summary: "The dead-letter queue dead holds 3 messages."
+              runbook: docs/runbooks.md#a-poison-message
       - {alertname: SqsgateDeadLettersNotMoved, eval_time: 5m, exp_alerts: []}
       - alertname: SqsgateDeadLettersNotMoved
         eval_time: 6m
         exp_alerts:
           - exp_labels: {severity: warning}
-            exp_annotations: {summary: "A dead-letter queue is missing or rejects messages. The log names it."}
+            exp_annotations:
+              summary: "A dead-letter queue is missing or rejects messages. The log names it."
+              runbook: docs/troubleshooting.md#messages-do-not-arrive-or-do-not-move
 
   - name: lasting throttling fires, a burst does not
     interval: 1m
@@ -138,7 +291,31 @@ tests:
         eval_time: 11m
         exp_alerts:
           - exp_labels: {severity: warning, cause: fifo_rate}
-            exp_annotations: {summary: "Sends are being throttled (fifo_rate). The dashboard shows the topics."}
+            exp_annotations:
+              summary: "Sends are being throttled (fifo_rate). The dashboard shows the topics."
+              runbook: docs/troubleshooting.md#throttling
+
+  - name: partly throttled batches fire once as throttling, and not as server errors
+    interval: 1m
+    input_series:
+      - {series: 'sqsgate_gateway_requests_total{job="a",code="PartlyThrottled"}', values: 0+60x15}
+      - {series: 'sqsgate_gateway_requests_total{job="b",code="PartlyThrottled"}', values: 0+60x15}
+      - {series: 'sqsgate_partition_throttled_sends_total{job="b",cause="fifo_rate"}', values: 0+60x15}
+      - {series: 'sqsgate_partition_throttled_messages_total{job="b",topic="/local/clicks.fifo",partition="0"}', values: 0+50x15}
+      - {series: 'sqsgate_partition_throttled_messages_total{job="b",topic="/local/other.fifo",partition="0"}', values: 0+10x15}
+    alert_rule_test:
+      - {alertname: SqsgateServerErrors, eval_time: 11m, exp_alerts: []}
+      - alertname: SqsgateThrottling
+        eval_time: 11m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: a, cause: partly_throttled}
+            exp_annotations:
+              summary: "Sends are being throttled (partly_throttled). The dashboard shows the topics."
+              runbook: docs/troubleshooting.md#throttling
+          - exp_labels: {severity: warning, job: b, cause: fifo_rate}
+            exp_annotations:
+              summary: "Sends are being throttled (fifo_rate). /local/clicks.fifo has the most rejections. The dashboard shows the topics."
+              runbook: docs/troubleshooting.md#throttling
 
   - name: a lasting lack of memory for deduplication IDs fires
     interval: 1m
@@ -150,7 +327,9 @@ tests:
         eval_time: 12m
         exp_alerts:
           - exp_labels: {severity: warning, instance: "1"}
-            exp_annotations: {summary: "1 throttles FIFO sends for lack of memory. Raise limits.deduplication_bytes."}
+            exp_annotations:
+              summary: "1 throttles FIFO sends for lack of memory. Raise limits.deduplication_bytes."
+              runbook: docs/limits.md#deduplication-ids
 
   - name: server errors fire, client errors do not
     interval: 1m
@@ -167,7 +346,9 @@ tests:
         eval_time: 11m
         exp_alerts:
           - exp_labels: {severity: critical, job: a}
-            exp_annotations: {summary: "10% of requests fail with a server error."}
+            exp_annotations:
+              summary: "10% of requests fail with a server error."
+              runbook: docs/troubleshooting.md#serviceunavailable
 
   - name: a disk fires well before it is full, but not for a steady backlog or with 10 GiB left
     interval: 1m
@@ -184,13 +365,17 @@ tests:
         eval_time: 5m
         exp_alerts:
           - exp_labels: {severity: warning, instance: low}
-            exp_annotations: {summary: "low has room for only 1GiB of further messages. Drain the backlog or grow the disk."}
+            exp_annotations:
+              summary: "low has room for only 1GiB of further messages. Drain the backlog or grow the disk."
+              runbook: docs/operations.md#size-the-disk
       - {alertname: SqsgateDiskFilling, eval_time: 30m, exp_alerts: []}
       - alertname: SqsgateDiskFilling
         eval_time: 31m
         exp_alerts:
           - exp_labels: {severity: warning, instance: filling}
-            exp_annotations: {summary: "At the current rate, the disk of filling will be full within four hours."}
+            exp_annotations:
+              summary: "At the current rate, the disk of filling will be full within four hours."
+              runbook: docs/operations.md#size-the-disk
 
   - name: failures of one gateway
     interval: 1m
@@ -209,43 +394,57 @@ tests:
         eval_time: 3m
         exp_alerts:
           - exp_labels: {severity: critical, instance: gw, job: sqsgate-admin}
-            exp_annotations: {summary: "gw cannot be scraped."}
+            exp_annotations:
+              summary: "gw cannot be scraped."
+              runbook: docs/troubleshooting.md#the-process-exits
       - {alertname: SqsgateQueuesUnserved, eval_time: 5m, exp_alerts: []}
       - alertname: SqsgateQueuesUnserved
         eval_time: 6m
         exp_alerts:
           - exp_labels: {severity: critical, instance: gw}
-            exp_annotations: {summary: "gw cannot serve 2 queues. /queuez on its admin port lists the causes."}
+            exp_annotations:
+              summary: "gw cannot serve 2 queues. /queuez on its admin port lists the causes."
+              runbook: docs/troubleshooting.md#serviceunavailable
       - {alertname: SqsgatePartitionsUnserved, eval_time: 5m, exp_alerts: []}
       - alertname: SqsgatePartitionsUnserved
         eval_time: 6m
         exp_alerts:
           - exp_labels: {severity: critical, instance: gw}
-            exp_annotations: {summary: "gw cannot serve 4 partitions. /queuez on its admin port lists the causes."}
+            exp_annotations:
+              summary: "gw cannot serve 4 partitions. /queuez on its admin port lists the causes."
+              runbook: docs/troubleshooting.md#serviceunavailable
       - {alertname: SqsgateCatalogUnavailable, eval_time: 2m, exp_alerts: []}
       - alertname: SqsgateCatalogUnavailable
         eval_time: 3m
         exp_alerts:
           - exp_labels: {severity: critical, instance: gw}
-            exp_annotations: {summary: "gw cannot read the queue catalog. /queuez on its admin port has the cause."}
+            exp_annotations:
+              summary: "gw cannot read the queue catalog. /queuez on its admin port has the cause."
+              runbook: docs/troubleshooting.md#the-gateway-cannot-use-the-cluster
       - {alertname: SqsgateDiskFull, eval_time: 1m, exp_alerts: []}
       - alertname: SqsgateDiskFull
         eval_time: 2m
         exp_alerts:
           - exp_labels: {severity: critical, instance: gw}
-            exp_annotations: {summary: "gw rejects messages because its disk is full."}
+            exp_annotations:
+              summary: "gw rejects messages because its disk is full."
+              runbook: docs/operations.md#a-full-disk
       - {alertname: SqsgateFileFailing, eval_time: 5m, exp_alerts: []}
       - alertname: SqsgateFileFailing
         eval_time: 6m
         exp_alerts:
           - exp_labels: {severity: warning, instance: gw, file: sqs-tls-cert}
-            exp_annotations: {summary: "gw cannot use the file of --sqs-tls-cert. The log has the cause."}
+            exp_annotations:
+              summary: "gw cannot use the file of --sqs-tls-cert. The log has the cause."
+              runbook: docs/security.md#renew-a-certificate
       - {alertname: SqsgateCertificateExpiring, eval_time: 10m, exp_alerts: []}
       - alertname: SqsgateCertificateExpiring
         eval_time: 11m
         exp_alerts:
           - exp_labels: {severity: warning, instance: gw, port: sqs}
-            exp_annotations: {summary: "The certificate of the sqs port of gw expires within a week."}
+            exp_annotations:
+              summary: "The certificate of the sqs port of gw expires within a week."
+              runbook: docs/security.md#renew-a-certificate
 
   - name: a full database fires until it has room, although the load balancer has stopped the requests
     interval: 1m
@@ -260,12 +459,16 @@ tests:
         eval_time: 3m
         exp_alerts:
           - exp_labels: {severity: critical, instance: gw, check: database}
-            exp_annotations: {summary: "gw fails its readiness check database. /readyz on its admin port or the log has the cause."}
+            exp_annotations:
+              summary: "gw fails its readiness check database. /readyz on its admin port or the log has the cause."
+              runbook: docs/monitoring.md#health
       - alertname: SqsgateNotReady
         eval_time: 60m
         exp_alerts:
           - exp_labels: {severity: critical, instance: gw, check: database}
-            exp_annotations: {summary: "gw fails its readiness check database. /readyz on its admin port or the log has the cause."}
+            exp_annotations:
+              summary: "gw fails its readiness check database. /readyz on its admin port or the log has the cause."
+              runbook: docs/monitoring.md#health
       - {alertname: SqsgateNotReady, eval_time: 61m, exp_alerts: []}
 
   - name: a gateway that was never ready fires, also across a failed scrape
@@ -279,17 +482,23 @@ tests:
         eval_time: 2m
         exp_alerts:
           - exp_labels: {severity: critical, instance: gw, check: gateways}
-            exp_annotations: {summary: "gw fails its readiness check gateways. /readyz on its admin port or the log has the cause."}
+            exp_annotations:
+              summary: "gw fails its readiness check gateways. /readyz on its admin port or the log has the cause."
+              runbook: docs/monitoring.md#health
       - alertname: SqsgateNotReady
         eval_time: 10m
         exp_alerts:
           - exp_labels: {severity: critical, instance: gw, check: gateways}
-            exp_annotations: {summary: "gw fails its readiness check gateways. /readyz on its admin port or the log has the cause."}
+            exp_annotations:
+              summary: "gw fails its readiness check gateways. /readyz on its admin port or the log has the cause."
+              runbook: docs/monitoring.md#health
       - alertname: SqsgateNotReady
         eval_time: 11m
         exp_alerts:
           - exp_labels: {severity: critical, instance: gw, check: gateways}
-            exp_annotations: {summary: "gw fails its readiness check gateways. /readyz on its admin port or the log has the cause."}
+            exp_annotations:
+              summary: "gw fails its readiness check gateways. /readyz on its admin port or the log has the cause."
+              runbook: docs/monitoring.md#health
 
   - name: a lost cluster, lost rights, missing declarations, overload and a hung disk fire
     interval: 1m
@@ -304,15 +513,25 @@ tests:
         eval_time: 30m
         exp_alerts:
           - exp_labels: {severity: critical, instance: gw, check: catalog}
-            exp_annotations: {summary: "gw fails its readiness check catalog. /readyz on its admin port or the log has the cause."}
+            exp_annotations:
+              summary: "gw fails its readiness check catalog. /readyz on its admin port or the log has the cause."
+              runbook: docs/monitoring.md#health
           - exp_labels: {severity: critical, instance: gw, check: connection}
-            exp_annotations: {summary: "gw fails its readiness check connection. /readyz on its admin port or the log has the cause."}
+            exp_annotations:
+              summary: "gw fails its readiness check connection. /readyz on its admin port or the log has the cause."
+              runbook: docs/monitoring.md#health
           - exp_labels: {severity: critical, instance: gw, check: declarations}
-            exp_annotations: {summary: "gw fails its readiness check declarations. /readyz on its admin port or the log has the cause."}
+            exp_annotations:
+              summary: "gw fails its readiness check declarations. /readyz on its admin port or the log has the cause."
+              runbook: docs/monitoring.md#health
           - exp_labels: {severity: critical, instance: gw, check: edge}
-            exp_annotations: {summary: "gw fails its readiness check edge. /readyz on its admin port or the log has the cause."}
+            exp_annotations:
+              summary: "gw fails its readiness check edge. /readyz on its admin port or the log has the cause."
+              runbook: docs/monitoring.md#health
           - exp_labels: {severity: critical, instance: gw, check: store}
-            exp_annotations: {summary: "gw fails its readiness check store. /readyz on its admin port or the log has the cause."}
+            exp_annotations:
+              summary: "gw fails its readiness check store. /readyz on its admin port or the log has the cause."
+              runbook: docs/monitoring.md#health
 
   - name: a rolling restart fires nothing, whether a gateway keeps its address or is replaced
     interval: 1m
@@ -337,12 +556,16 @@ tests:
         eval_time: 4m
         exp_alerts:
           - exp_labels: {severity: critical}
-            exp_annotations: {summary: "Prometheus has no sqsgate to scrape."}
+            exp_annotations:
+              summary: "Prometheus has no sqsgate to scrape."
+              runbook: docs/monitoring.md#alerts-for-outages
       - alertname: SqsgateAbsent
         eval_time: 60m
         exp_alerts:
           - exp_labels: {severity: critical}
-            exp_annotations: {summary: "Prometheus has no sqsgate to scrape."}
+            exp_annotations:
+              summary: "Prometheus has no sqsgate to scrape."
+              runbook: docs/monitoring.md#alerts-for-outages
 
   - name: commits that stay stalled fire, a single stall does not
     interval: 1m
@@ -355,4 +578,6 @@ tests:
         eval_time: 11m
         exp_alerts:
           - exp_labels: {severity: warning, instance: gw}
-            exp_annotations: {summary: "gw cannot commit finished messages, so their topics keep them. The log has the cause."}
+            exp_annotations:
+              summary: "gw cannot commit finished messages, so their topics keep them. The log has the cause."
+              runbook: docs/troubleshooting.md#the-log-says-that-commits-are-stalled
