@@ -56,7 +56,7 @@ func (s *Server) checkRedrive(ctx context.Context, c *call, source string, fifo 
 	case target.FIFO != fifo:
 		return api.RedriveTargetType(value)
 	case !api.RedriveAdmitsAny(target.Attributes[api.AttrRedriveAllowPolicy], func(arn string) bool {
-		return s.broker.NameOfARN(arn) == source && s.opts.foreignARN(c, arn) == ""
+		return s.broker.NameOfARN(arn) == s.guard.canonical(source) && s.opts.foreignARN(c, arn) == ""
 	}):
 		return api.RedriveRefused(policy)
 	}

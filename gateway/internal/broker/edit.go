@@ -25,7 +25,7 @@ func (b *Broker) Edit(ctx context.Context, q *Queue, action operator.Action, ent
 		for i := range run {
 			p := forward.Pick{Offset: run[i].Message.Offset, Receives: run[i].Receives}
 			if action.Moves {
-				p.Target = consumer.TargetOf(target(&run[i].Message))
+				p.Target = consumer.TargetOf(b.canonical(target(&run[i].Message)))
 			}
 			e.Picks = append(e.Picks, p)
 		}

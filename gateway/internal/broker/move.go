@@ -31,7 +31,7 @@ func (b *Broker) Move(ctx context.Context, source, destination string, most int)
 	if err != nil {
 		return 0, err
 	}
-	moved, err := b.moveCounted(ctx, q, &operation{kind: opMove, target: targetOf(destination), most: most, noWait: true})
+	moved, err := b.moveCounted(ctx, q, &operation{kind: opMove, target: b.targetOf(destination), most: most, noWait: true})
 	if err != nil {
 		return moved, fmt.Errorf("moving messages of %s: %w", source, err)
 	}
@@ -39,11 +39,11 @@ func (b *Broker) Move(ctx context.Context, source, destination string, most int)
 }
 
 // targetOf returns the target of a move to a queue or, if destination is "", back to the sources.
-func targetOf(destination string) uint64 {
+func (b *Broker) targetOf(destination string) uint64 {
 	if destination == "" {
 		return consumer.TargetSources
 	}
-	return consumer.TargetOf(destination)
+	return consumer.TargetOf(b.canonical(destination))
 }
 
 // ReleaseRejected makes the messages of a queue visible that the target of a move has rejected. It does

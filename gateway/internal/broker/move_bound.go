@@ -45,7 +45,7 @@ func (b *Broker) MoveBelow(ctx context.Context, source, destination, ends string
 		return 0, err
 	}
 
-	o := b.moveShards(ctx, q, &operation{kind: opMove, target: targetOf(destination), most: most, noWait: true, offsets: offsets, below: true})
+	o := b.moveShards(ctx, q, &operation{kind: opMove, target: b.targetOf(destination), most: most, noWait: true, offsets: offsets, below: true})
 	if o.err != nil {
 		return o.moved, fmt.Errorf("moving messages of %s: %w", source, o.err)
 	}

@@ -38,7 +38,7 @@ func (n *Names) ARN(name string) string {
 	return "arn:aws:sqs:" + n.Region + ":" + n.Account + ":" + name
 }
 
-// NameOfARN returns the queue name in an ARN of any region and account, or "" if the text is not
+// NameOfARN returns the canonical queue name in an ARN of any region and account, or "" if the text is not
 // a queue's ARN. The caller checks the region and the account of a client's ARN.
 func (n *Names) NameOfARN(text string) string {
 	a, ok := ParseARN(text)
@@ -49,7 +49,16 @@ func (n *Names) NameOfARN(text string) string {
 		name, _ := n.NativeName(a.name)
 		return name
 	}
-	return a.name
+	return n.canonical(a.name)
+}
+
+// canonical removes the default consumer from a queue's name, as the catalog does. It leaves an invalid name invalid.
+func (n *Names) canonical(name string) string {
+	path, consumer, _ := strings.Cut(name, "@")
+	if path != "" && consumer != "" && consumer == n.DefaultConsumer {
+		return path
+	}
+	return name
 }
 
 // NativeName returns the name of the queue whose native URL has this path. It returns false if

@@ -28,10 +28,14 @@ func (o *Overview) StartReplay(ctx context.Context, name string, r admin.ReplayR
 	if err != nil {
 		return nil, err
 	}
-	t := catalog.Task{ID: o.opts.NewTaskID(), Source: name, Destination: cmp.Or(r.To, name), Rate: r.Rate, Plan: r.Plan}
-	if err := o.checkTarget(q, t.Destination); err != nil {
+	destination := cmp.Or(r.To, name)
+	if err := o.checkTarget(q, destination); err != nil {
 		return nil, err
 	}
+	if to, ok := o.broker.Catalog.Look(destination); ok {
+		destination = to.Name
+	}
+	t := catalog.Task{ID: o.opts.NewTaskID(), Source: q.Name, Destination: destination, Rate: r.Rate, Plan: r.Plan}
 
 	if r.Plan != "" {
 		plan, err := parsePlan(q, &query, "plan", r.Plan)
@@ -82,11 +86,13 @@ func (o *Overview) replayQuery(r *admin.ReplayRequest) (admin.MessageQuery, erro
 
 // Replays implements admin.Editor.
 func (o *Overview) Replays(ctx context.Context, name string) (*admin.ReplayList, error) {
-	if _, err := o.queue(ctx, name); err != nil {
+	q, err := o.queue(ctx, name)
+	if err != nil {
 		return nil, err
 	}
+
 	list := &admin.ReplayList{Version: admin.APIVersion, Replays: []admin.Replay{}}
-	for _, t := range o.broker.Catalog.Tasks(name) {
+	for _, t := range o.broker.Catalog.Tasks(q.Name) {
 		if t.Replay != "" {
 			list.Replays = append(list.Replays, *shownReplay(&t))
 		}
