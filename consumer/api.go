@@ -73,8 +73,8 @@ type Spec struct {
 	FlatJournal bool
 	// IDSalt is the salt of the topic's message IDs; see codec.SaltedMessageID.
 	IDSalt uint64
-	// MayBeForeign means that another application may be reading with the consumer. Counts and overviews then never
-	// open the queue.
+	// MayBeForeign means that another application may be reading with the consumer. Overviews then never open the
+	// queue, and counts do so only to complete a move.
 	MayBeForeign bool
 	// Shard selects one of the queue's Shards key ranges. With at most one shard, the Spec names the whole queue.
 	Shard, Shards int

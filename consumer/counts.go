@@ -129,6 +129,7 @@ func (s *summary) addTally(partition int64, t *tally) {
 	s.until = min(s.until, t.until)
 	s.extents[partition] = t.extent
 	s.backlog = s.backlog || t.backlog
+	s.hasMoves = s.hasMoves || t.hasMoves
 	s.keepTally(partition, t)
 }
 

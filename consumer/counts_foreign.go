@@ -19,12 +19,12 @@ const (
 
 // countWithoutOpening counts a closed queue as Depth does. A partition that cannot be read in time is estimated, as
 // in an open queue, and a later count tries it again.
-func (c *Consumer) countWithoutOpening(ctx context.Context, spec *Spec, described []Offsets) (Counts, error) {
+func (c *Consumer) countWithoutOpening(ctx context.Context, spec *Spec, described []Offsets) (summary, error) {
 	switch {
 	case isClosed(c.closing):
-		return Counts{}, ErrUnavailable
+		return summary{}, ErrUnavailable
 	case !c.here(spec):
-		return Counts{}, ErrMoved
+		return summary{}, ErrMoved
 	}
 
 	if c.pendingMoves.await(ctx, spec.Topic, spec.Shard) {
@@ -40,7 +40,7 @@ func (c *Consumer) countWithoutOpening(ctx context.Context, spec *Spec, describe
 		partitions, err = stored.client.offsets(ctx)
 	}
 	if err != nil {
-		return Counts{}, searchError(err)
+		return summary{}, searchError(err)
 	}
 
 	if closed.isRewound(partitions) {
@@ -48,16 +48,16 @@ func (c *Consumer) countWithoutOpening(ctx context.Context, spec *Spec, describe
 	}
 	if closed != nil {
 		if s, ok := c.countClosed(ctx, stored.client, *closed, partitions); ok {
-			return s.counts, nil
+			return s, nil
 		}
 	}
 
 	s, err := stored.summarize(ctx, partitions, closed.talliesUnder(spec.Settings))
 	if err != nil {
-		return Counts{}, searchError(err)
+		return summary{}, searchError(err)
 	}
 	c.keepSummary(spec, &s)
-	return s.counts, nil
+	return s, nil
 }
 
 // withClientTimeout bounds the reads of a count, and leaves time to respond with an estimate.

@@ -1,6 +1,7 @@
 package consumer_test
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -159,4 +160,35 @@ func TestForeignCountsReadArrivalsConcurrently(t *testing.T) {
 			t.Errorf("the count took %s", took)
 		}
 	})
+}
+
+func TestOnlyAClientsCountCompletesAMove(t *testing.T) {
+	for name, wait := range map[string]time.Duration{"at once": 0, "after the message has expired": 2 * time.Hour} {
+		t.Run(name, func(t *testing.T) {
+			withAged(t, func(t *testing.T, a *aged) {
+				a.allowMoves()
+				a.write(0, plain("m")...)
+				a.interruptMove()()
+				after(t, wait)
+
+				_, err := a.c.Depth(t.Context(), a.of)
+				testcheck.Must(t, err)
+				a.c.Overview(t.Context(), a.of)
+				a.search(0)
+				if a.c.Open(a.of) {
+					t.Fatal("monitoring has opened the queue")
+				}
+
+				_, err = a.c.Counts(t.Context(), a.of)
+				testcheck.Must(t, err)
+				after(t, time.Minute)
+				if got := a.stored(t, dead); !slices.Equal(got, []string{"m"}) {
+					t.Errorf("the target has %q", got)
+				}
+
+				a.restart()
+				a.wantClosedCounts(a.of, consumer.Counts{})
+			})
+		})
+	}
 }

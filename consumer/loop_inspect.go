@@ -42,6 +42,8 @@ type tally struct {
 	backlog bool  // the owner has stopped reading ahead
 	// partial means that reading has stopped before the end. The rest counts as visible, and so do later messages.
 	partial bool
+	// hasMoves means that the journal of a closed queue has a move that is not complete.
+	hasMoves bool
 	// pauseEnds is when the backlog of a closed queue may be read again, ms; see recountPause.
 	pauseEnds int64
 }

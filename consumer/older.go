@@ -47,16 +47,18 @@ func (c *Consumer) SentBefore(ctx context.Context, spec Spec, limit time.Time, d
 	})
 }
 
-// oldestBehindHead returns the earliest send time of the loaded messages and of the dead letters that follow them.
+// oldestBehindHead returns the earliest send time of the loaded messages and of the unfinished dead letters that follow them.
 // It stops at one before limit, and after deadLetterProbeBytes if the queue shows no sign of dead letters.
 func (p *storedPartition) oldestBehindHead(ctx context.Context, limit time.Time, deadLetters bool) (int64, error) {
 	oldest := p.machine.Oldest()
 	read := 0
-	err := p.queue.client.random(p.id).Since(ctx, p.machine.Cursor(), p.end, time.Time{}, func(m *ydb.Message) bool {
+	err := p.log().Since(ctx, p.machine.Cursor(), p.end, time.Time{}, func(m *ydb.Message) bool {
 		read += len(m.Data)
 		if _, header := p.headers.peek(m); header.SentMillis > 0 {
-			oldest = min(oldest, header.SentMillis)
 			deadLetters = true
+			if header.SentMillis < oldest && p.nextUnfinished(m.Offset) == m.Offset {
+				oldest = header.SentMillis
+			}
 		}
 		return oldest >= limit.UnixMilli() && (deadLetters || read < deadLetterProbeBytes)
 	})

@@ -223,13 +223,18 @@ func (s *search) scan(ctx context.Context, with withMachine, partition, from, en
 		// The machine is asked twice, for the offsets and then for the states. The read in between must not block the
 		// partition's loop.
 		var offsets []int64
-		var next int64
-		err := with(func(m *lease.Machine, now int64) { offsets, next = m.Candidates(now, from, end, batch, s.filter) })
+		var next, liveSince int64
+		err := with(func(m *lease.Machine, now int64) {
+			offsets, next = m.Candidates(now, from, end, batch, s.filter)
+			if !s.Newest && !m.MoveWaits() { // A message that is being moved does not expire.
+				liveSince = s.stored.liveSince(now)
+			}
+		})
 		if err != nil {
 			return 0, err
 		}
 
-		read, err := s.read(ctx, partition, offsets, next)
+		read, err := s.read(ctx, partition, offsets, next, liveSince)
 		if err != nil {
 			return 0, err
 		}

@@ -30,8 +30,9 @@ type reading struct {
 }
 
 // read reads the messages at the ascending offsets until the search is exhausted, and keeps those whose
-// contents match. next is where the search continues after the last offset.
-func (s *search) read(ctx context.Context, partition int64, offsets []int64, next int64) (reading, error) {
+// contents match. next is where the search continues after the last offset. It also stops at a message that was written
+// before liveSince, in ms, if the next one is far away: a seek costs less than a blob for each expired message.
+func (s *search) read(ctx context.Context, partition int64, offsets []int64, next, liveSince int64) (reading, error) {
 	out := reading{next: next}
 	var headers headerReader
 	rest := offsets // not read yet
@@ -47,6 +48,10 @@ func (s *search) read(ctx context.Context, partition int64, offsets []int64, nex
 		out.lastWritten = m.WriteTime
 		if s.exhausted() {
 			out.next = m.Offset + 1
+			return false
+		}
+		if m.WriteTime < liveSince && len(rest) > 0 && !s.log.Near(m.Offset, rest[0]) {
+			out.next = rest[0]
 			return false
 		}
 		return true

@@ -7,13 +7,14 @@ import (
 	"slices"
 	"time"
 
+	"sqsgate/consumer/internal/fetch"
 	"sqsgate/consumer/lease"
 	"sqsgate/internal/ydb"
 )
 
 // A queue that is not open here is counted and listed with temporary lease machines: each recovers from the journal
-// of a partition and loads its first unfinished messages. Nothing is written or fenced, so the
-// queue may be open on another gateway.
+// of a partition and loads its first unfinished messages. It skips the long ranges that the journal has as finished.
+// Nothing is written or fenced, so the queue may be open on another gateway.
 
 const (
 	// headMessages and headBytes bound what is read of one partition. Delayed messages are
@@ -109,16 +110,40 @@ func (p *storedPartition) loadHead(ctx context.Context) error {
 
 func (p *storedPartition) knowsOldest() bool { return p.machine.Oldest() != 0 }
 
+// log returns the partition's log for scans of the unfinished messages.
+func (p *storedPartition) log() fetch.Log {
+	return p.queue.client.random(p.id).Skipping(p.nextUnfinished)
+}
+
+// nextUnfinished returns the first offset, from the given one on, whose message is neither loaded nor known to be finished.
+func (p *storedPartition) nextUnfinished(offset int64) int64 {
+	offsets, next := p.machine.Candidates(p.now(), max(offset, p.machine.Cursor()), p.end, 1, lease.Filter{})
+	if len(offsets) == 0 {
+		return next
+	}
+	return offsets[0]
+}
+
+// moves returns the number of moves that are not complete.
+func (p *storedPartition) moves() int64 {
+	return int64(p.machine.Counts().Moving) + p.machine.Ahead().Moving
+}
+
 // loadUntil loads messages until a bound is reached and mayStop returns true.
 func (p *storedPartition) loadUntil(ctx context.Context, mayStop func() bool) error {
 	var began time.Time
 	since := millis(p.queue.liveSince(p.now()))
 	enough := false
-	err := p.queue.client.random(p.id).Since(ctx, p.machine.Cursor(), p.end, since, func(m *ydb.Message) bool {
+	err := p.log().Since(ctx, p.machine.Cursor(), p.end, since, func(m *ydb.Message) bool {
+		now := p.now()
+		p.machine.Step(now, lease.Input{Kind: lease.Gap, Upto: m.Offset})
 		if began.IsZero() {
+			if m.Offset < p.machine.Cursor() {
+				return true // The bounds apply from the first message that the journal does not account for.
+			}
 			began = time.Now() // The first response is used, however long it took.
 		}
-		p.loadOne(m)
+		p.loadOne(now, m)
 		spent := p.headIsFull() || time.Since(began) > headTimeout
 		enough = spent && mayStop()
 		return !enough
@@ -134,9 +159,8 @@ func (p *storedPartition) headIsFull() bool {
 	return p.bytes > headBytes || p.delayedBytes > headDelayedBytes || p.machine.Counts().Visible >= headMessages
 }
 
-func (p *storedPartition) loadOne(m *ydb.Message) {
-	now := p.now()
-	p.machine.Step(now, lease.Input{Kind: lease.Gap, Upto: m.Offset})
+// loadOne loads a message if it is at the cursor, and counts its bytes. The machine has been stepped up to it.
+func (p *storedPartition) loadOne(now int64, m *ydb.Message) {
 	delayed := p.machine.Counts().Delayed
 	if m.Offset == p.machine.Cursor() {
 		msg, _ := p.headers.message(p.queue.rules, p.id, m)

@@ -114,41 +114,41 @@ func (q *storedQueue) countInTime(ctx context.Context, partitions []*PartitionOv
 				return err
 			}
 
-			q.rules.opts.Logger.LogAttrs(ctx, slog.LevelDebug, "cannot read a partition for a count; its messages count as visible",
+			q.rules.opts.Logger.LogAttrs(ctx, slog.LevelDebug, "cannot read a partition for a count; its unread messages count as visible",
 				slog.String("topic", q.rules.Topic), slog.Int64("partition", p.ID), slog.Any("error", err))
-			tallies[i] = q.unreadTally(p)
+			tallies[i] = q.estimate(p, tallies[i])
 			return nil
 		})
 	}
 	return tallies, readers.Wait()
 }
 
-// unreadTally counts all uncommitted messages of a partition as visible. It holds for recountPause, because a cluster
-// also charges a read that has failed.
-func (q *storedQueue) unreadTally(p *PartitionOverview) *tally {
-	retry := q.now() + recountPause.Milliseconds()
-	return &tally{
-		counts:    Counts{Visible: p.uncommitted()},
-		extent:    extent{p.firstUncommitted(), p.End},
-		partial:   true,
-		until:     retry,
-		pauseEnds: retry,
+// estimate completes the tally of a count that has failed. If t is nil, all uncommitted messages count as visible. The
+// result holds for recountPause, because a cluster also charges a read that has failed.
+func (q *storedQueue) estimate(p *PartitionOverview, t *tally) *tally {
+	if t == nil {
+		t = &tally{counts: Counts{Visible: p.uncommitted()}, extent: extent{p.firstUncommitted(), p.End}}
 	}
+
+	t.partial = true
+	t.pauseEnds = q.now() + recountPause.Milliseconds()
+	t.until = t.pauseEnds
+	return t
 }
 
-// count reads and counts the messages of one partition. earlier is its last tally, or nil.
+// count reads and counts the messages of one partition. earlier is its last tally, or nil. If only the read of the topic
+// fails, the error comes with a tally of what the journal and the messages so far have shown.
 func (q *storedQueue) count(ctx context.Context, p *PartitionOverview, earlier *tally) (*tally, error) {
 	stored, err := q.recoverPartition(ctx, p)
 	if err != nil {
 		return nil, err
 	}
-	if err := stored.loadHead(ctx); err != nil {
-		return nil, err
+
+	t, err := stored.tally(ctx)
+	if err != nil {
+		return t, err
 	}
 
-	stored.machine.Step(stored.now(), lease.Input{Kind: lease.Sweep})
-	t := new(tally)
-	t.take(stored.machine, stored.end)
 	t.partial = stored.headIsFull() && stored.machine.Cursor() < stored.end
 	if t.lacksAge() { // Only copies for other queues were read, and no counted message has arrived before them.
 		t.oldest = stored.lastCopy
@@ -166,6 +166,23 @@ func (q *storedQueue) count(ctx context.Context, p *PartitionOverview, earlier *
 		t.until = max(t.until, t.pauseEnds)
 	}
 	return t, nil
+}
+
+// tally loads the first messages and counts the partition. After an error, it counts what is known.
+func (p *storedPartition) tally(ctx context.Context) (*tally, error) {
+	moves := p.moves()
+	err := p.loadHead(ctx)
+	p.machine.Step(p.now(), lease.Input{Kind: lease.Sweep})
+
+	t := &tally{hasMoves: moves > 0}
+	t.take(p.machine, p.end)
+
+	// Loading skips what is past the retention period, but a message that is being moved does not expire.
+	if skipped := moves - p.moves(); skipped > 0 {
+		t.counts.InFlight += skipped
+		t.oldest = p.queue.liveSince(p.now())
+	}
+	return t, err
 }
 
 // updatedTo returns the tally for the present offsets of its partition, or nil if the partition must be read again.

@@ -34,13 +34,14 @@ type summary struct {
 	oldest      int64            // sent time of the oldest message that was read, ms; 0 if there is none
 	backlog     bool             // some partition may hold more messages than its owner knows of
 	stored      bool             // it was taken from the journal and the topic, while the queue was closed
+	hasMoves    bool             // that journal has a move that is not complete
 	committed   int64            // the sum of the committed offsets at that time; 0 unless stored
 }
 
 // Counts returns the numbers of messages of a queue, as Queue.Counts does. It keeps no queue
 // open. It opens a queue that was closed as idle only if its messages must be counted again:
 // one has expired or become visible, many have arrived, or the settings have changed.
-// It never opens a queue with Spec.MayBeForeign.
+// It opens a queue with Spec.MayBeForeign only to complete a move that was interrupted.
 func (c *Consumer) Counts(ctx context.Context, spec Spec) (Counts, error) {
 	return c.CountsAt(ctx, spec, nil)
 }
@@ -54,7 +55,12 @@ func (c *Consumer) CountsAt(ctx context.Context, spec Spec, described []Offsets)
 		return q.countsAt(ctx, described)
 	}
 	if spec.MayBeForeign {
-		return c.countWithoutOpening(ctx, &spec, described)
+		s, err := c.countWithoutOpening(ctx, &spec, described)
+		if !s.hasMoves {
+			return s.counts, err
+		}
+		// Only the open queue completes a move. Until then, the message is in flight, so no autoscaler starts a receiver.
+		return c.Queue(spec).countsAt(ctx, described)
 	}
 
 	if closed != nil {

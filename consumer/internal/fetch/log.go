@@ -22,6 +22,7 @@ type Log struct {
 	source ydb.Source
 	pace   int64
 	keeper func(from int64, got Result)
+	needed func(offset int64) int64 // the argument of Skipping, or nil
 	// below and searches are the arguments of Backwards; searches is 0 without it.
 	below    int64
 	searches int64
@@ -46,6 +47,13 @@ func (l Log) KeptBy(keeper func(from int64, got Result)) Log {
 func (l Log) Backwards(below int64, searches int) Log {
 	l.below = below
 	l.searches = int64(max(1, searches))
+	return l
+}
+
+// Skipping returns a Log whose Since and Seek do not read long ranges that the caller has no use for. needed returns the
+// first useful offset at or after the given one. The messages of a response are all visited, because they are paid for.
+func (l Log) Skipping(needed func(offset int64) int64) Log {
+	l.needed = needed
 	return l
 }
 
@@ -103,7 +111,7 @@ func (l Log) Each(ctx context.Context, offsets []int64, visit func(*ydb.Message)
 // endOfRun returns the end of the first offsets that are near enough to each other to be read together.
 func (l Log) endOfRun(offsets []int64) int64 {
 	average := l.average()
-	gap := min(runGap, runGapBytes/average+1)
+	gap := maxGap(average)
 	last := offsets[0]
 	for _, offset := range offsets[1:] {
 		if offset-last > gap || (last-offsets[0])*average > maxCredit {
@@ -113,6 +121,12 @@ func (l Log) endOfRun(offsets []int64) int64 {
 	}
 	return last + 1
 }
+
+// Near reports whether Each reads an offset together with a lower one.
+func (l Log) Near(lower, offset int64) bool { return offset-lower <= maxGap(l.average()) }
+
+// maxGap returns how far apart two offsets may be to be read together, if messages have the given size.
+func maxGap(average int64) int64 { return min(runGap, runGapBytes/average+1) }
 
 // average returns the recent size of the partition's messages in bytes, and 1 if that is unknown.
 func (l Log) average() int64 {
@@ -173,10 +187,24 @@ func (l Log) scan(ctx context.Context, from, upto, since int64, visit func(*ydb.
 				return min(m.Offset, upto), nil
 			}
 		}
-		from = got.Next
+		from = l.continueAt(got.Next, upto)
 		if got.since >= filter {
 			filter = 0 // The server has skipped what it can.
 		}
 	}
 	return upto, nil
+}
+
+// continueAt returns where a scan that has read up to an offset reads next. It reads through a short range that is not
+// needed, because skipping takes a new session.
+func (l Log) continueAt(offset, upto int64) int64 {
+	if l.needed == nil || offset >= upto {
+		return offset
+	}
+
+	needed := l.needed(offset)
+	if needed < upto && needed-offset <= runGapBytes/l.average() {
+		return offset
+	}
+	return needed
 }
