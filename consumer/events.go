@@ -150,6 +150,17 @@ func (e rereadEnded) apply(pl *partitionLoop, now int64) error {
 	return nil
 }
 
+// expirySearched has the result of a search for the end of an expired backlog.
+type expirySearched struct {
+	first int64 // the messages below it have expired
+	err   error
+}
+
+func (e expirySearched) apply(pl *partitionLoop, now int64) error {
+	pl.endExpirySearch(now, e.first, e.err)
+	return nil
+}
+
 // appendAcked is the journal's acknowledgement of the oldest append, or its failure.
 type appendAcked journal.Ack
 

@@ -1,9 +1,15 @@
 package consumer_test
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
+
+	"sqsgate/internal/testsize"
+	"sqsgate/topicd"
 )
 
 func TestSkipOfExpiredMessagesStopsAtAYoungOne(t *testing.T) {
@@ -18,5 +24,65 @@ func TestSkipOfExpiredMessagesStopsAtAYoungOne(t *testing.T) {
 		after(t, 30*time.Second)
 		s.wantCommitted(count)
 		s.want(q, "young")
+	})
+}
+
+// scatteredFailures is the number of messages that expireScatteredFailures lets expire.
+const scatteredFailures = 8
+
+// expireScatteredFailures leaves a closed queue with expired failures far apart, a visible failure that has not expired,
+// and a new message.
+func (a *aged) expireScatteredFailures(t *testing.T) {
+	t.Helper()
+	for range scatteredFailures {
+		a.fail()
+		a.pass(rangeReads)
+	}
+
+	after(t, 30*time.Minute)
+	a.fail()
+	a.hide(a.c.Queue(a.of), a.failures[scatteredFailures], 0)
+	a.restart()
+	after(t, 40*time.Minute)
+	a.write(0, plain("new")...)
+}
+
+func TestExpiredFailuresDoNotEachCostARead(t *testing.T) {
+	testsize.Slow(t)
+	withAged(t, func(t *testing.T, a *aged) {
+		a.expireScatteredFailures(t)
+		wantSkipped := func(what string, run func()) {
+			t.Helper()
+			// The first reads show the size of the messages, and the seek ends in the last range.
+			if between := a.readsOf(run)[2 : scatteredFailures-1]; slices.Max(between) > 0 {
+				t.Errorf("%s has read these numbers of messages behind the later failures: %v", what, between)
+			}
+		}
+
+		wantSkipped("a search", func() {
+			if got := a.search(0); len(got) != 2 {
+				t.Errorf("found the offsets %v, want two", got)
+			}
+		})
+		wantSkipped("a receive", func() { a.want(a.c.Queue(a.of), "bad", "new") })
+	})
+}
+
+func TestExpiredFailuresAreReadIfTheSearchHangs(t *testing.T) {
+	testsize.Slow(t)
+	withAged(t, func(t *testing.T, a *aged) {
+		a.expireScatteredFailures(t)
+
+		// Only the search reads by time.
+		defer a.control.Intercept(func(p topicd.Passing) (f topicd.Fault) {
+			m, _ := p.Message.(*Ydb_Topic.StreamReadMessage_FromClient)
+			for _, settings := range m.GetInitRequest().GetTopicsReadSettings() {
+				if settings.GetReadFrom().GetSeconds() > 0 {
+					f.Delay = time.Hour
+				}
+			}
+			return f
+		})()
+		a.want(a.c.Queue(a.of), "bad", "new")
 	})
 }

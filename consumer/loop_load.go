@@ -125,6 +125,9 @@ func (pl *partitionLoop) read() {
 		pl.readahead.request(pl.feed.signal())
 		return
 	}
+	if pl.expiry.pausesReading() {
+		return
+	}
 
 	want := pl.want()
 	if pl.spec.FIFO && pl.machine.Queued() == 0 {

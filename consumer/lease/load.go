@@ -288,7 +288,7 @@ func (m *Machine) note(msg *Message) bool {
 
 // gap skips offsets that the log does not have.
 func (m *Machine) gap(upto int64) {
-	m.expiry.run = 0
+	m.expiry.run = span{}
 	if upto <= m.cursor {
 		return
 	}

@@ -18,9 +18,10 @@ type expiry struct {
 	// the loaded messages were checked against it.
 	raised  int64
 	pending bool
-	// run counts the consecutive messages that had expired when they were loaded, and
-	// written is the write time of the last one.
-	run, written int64
+	// run spans the consecutive messages that had expired when they were loaded, with the finished ones between
+	// them. It is zero if there are none. written is the write time of the last one.
+	run          span
+	written      int64
 	confirmation confirmation
 	future       futureMark
 }
@@ -56,10 +57,14 @@ func (m *Machine) expiredOnLoad(msg *Message, sent int64) bool {
 		e.raised = msg.Offset + 1
 	}
 	if !m.expired(sent) && !m.expiredEarlier(msg.Offset, sent) {
-		e.run = 0
+		e.run = span{}
 		return false
 	}
-	e.run++
+
+	if e.run == (span{}) {
+		e.run.from = msg.Offset
+	}
+	e.run.to = msg.Offset + 1
 	e.written = msg.WriteTime
 	return true
 }
@@ -138,8 +143,10 @@ func (m *Machine) removeExpired(start int64) {
 // ExpiredRun returns how many consecutive messages had expired when they were loaded, and a
 // time in ms. The shell may skip all messages written before that time with a Gap
 // instead of reading them. The count is 0 if the log has to be read.
+//
+// The count includes the finished messages between expired ones, because a cluster returns those too.
 func (m *Machine) ExpiredRun() (count, before int64) {
-	if m.expiry.run == 0 || m.moves.unannounced() {
+	if m.expiry.run == (span{}) || m.moves.unannounced() {
 		return 0, 0
 	}
 	before = m.cfg.ExpiredBefore
@@ -152,7 +159,12 @@ func (m *Machine) ExpiredRun() (count, before int64) {
 	if m.expiry.written >= before {
 		return 0, 0
 	}
-	return m.expiry.run, before
+
+	run := m.expiry.run
+	if next, recorded := m.ahead.delays.find(m.cursor); recorded && next.sent < before {
+		run.to = m.cursor // The journal shows that the run continues.
+	}
+	return run.to - run.from, before
 }
 
 // JournalFinished emits an op that deletes the messages in [from, CommitOffset). It makes
