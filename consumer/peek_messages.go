@@ -271,7 +271,7 @@ func (s *search) scan(ctx context.Context, with withMachine, partition, from, en
 		case s.Until != 0 && read.lastWritten > s.Until:
 			return end, nil
 		case read.lastWritten < since: // Skip the earlier and the expired messages instead of reading them.
-			if from, _, err = s.seek(ctx, from, end, since); err != nil {
+			if from, _, err = s.seek(ctx, s.candidateLog(with, end), from, end, since); err != nil {
 				return 0, err
 			}
 		}

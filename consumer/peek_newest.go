@@ -90,7 +90,7 @@ func (s *search) backwards(ctx context.Context, part *PartitionOverview) (*Posit
 // endAt returns the offset in [first, end] from which messages were written after Until. If the page
 // ends first, it returns end.
 func (s *search) endAt(ctx context.Context, first, end int64) (int64, error) {
-	offset, complete, err := s.seek(ctx, first, end, s.Until+1)
+	offset, complete, err := s.seek(ctx, s.log, first, end, s.Until+1)
 	if !complete {
 		return end, err
 	}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"sqsgate/consumer/internal/bodies"
+	"sqsgate/consumer/internal/fetch"
 	"sqsgate/consumer/lease"
 	"sqsgate/internal/ydb"
 )
@@ -113,14 +114,34 @@ func (s *search) examine(partition int64, m *ydb.Message, headers *headerReader)
 
 // seek returns the first offset in [from, end) whose message was written at or after a time in ms, or else
 // end. If the page ends first, the result is a lower offset and complete is false.
-func (s *search) seek(ctx context.Context, from, end, since int64) (offset int64, complete bool, err error) {
+func (s *search) seek(ctx context.Context, log fetch.Log, from, end, since int64) (offset int64, complete bool, err error) {
 	ctx, cancel := s.extendPage(ctx)
 	defer cancel()
-	offset, err = s.log.Seek(ctx, from, end, millis(since))
+	offset, err = log.Seek(ctx, from, end, millis(since))
 	if err != nil && s.pageEnded(ctx) {
 		return offset, false, nil
 	}
 	return offset, err == nil, err
+}
+
+// candidateLog returns the partition's log for a seek that need not read what the machine rules out below offset end.
+func (s *search) candidateLog(with withMachine, end int64) fetch.Log {
+	return s.log.Skipping(func(offset int64) int64 {
+		var next int64
+		if err := with(func(m *lease.Machine, now int64) { next = nextCandidate(m, now, offset, end, s.filter) }); err != nil {
+			return offset // The next question to the machine reports the error.
+		}
+		return next
+	})
+}
+
+// nextCandidate returns an offset such that no message in the range from offset from up to it passes a filter.
+func nextCandidate(m *lease.Machine, now, from, end int64, f lease.Filter) int64 {
+	offsets, next := m.Candidates(now, from, end, 1, f)
+	if len(offsets) == 0 {
+		return next
+	}
+	return offsets[0]
 }
 
 // matches checks the write time and the contents of a message.

@@ -3,6 +3,7 @@ package consumer_test
 import (
 	"context"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -31,6 +32,7 @@ const (
 type aged struct {
 	*stack
 	of       consumer.Spec
+	sent     int // messages
 	failures []consumer.Received
 	ranges   []consumer.Span // that the worker has deleted
 }
@@ -79,9 +81,23 @@ func (a *aged) work(last int64) {
 	}
 }
 
+// send writes messages, and returns the offset of the first. In a FIFO queue they have a group of their own.
+func (a *aged) send(messages ...message) int64 {
+	a.t.Helper()
+	if a.of.FIFO {
+		for i := range messages {
+			messages[i].group = strconv.Itoa(a.sent)
+			messages[i].deduplication = strconv.Itoa(a.sent + i)
+		}
+	}
+
+	a.sent += len(messages)
+	return a.write(0, messages...)
+}
+
 func (a *aged) fail() {
 	a.t.Helper()
-	a.work(a.write(0, plain("bad")...))
+	a.work(a.send(plain("bad")...))
 }
 
 // pass sends and deletes a range of messages.
@@ -91,7 +107,7 @@ func (a *aged) pass(count int64) {
 	var end int64
 	for left := count; left > 0; left -= int64(len(batch)) {
 		batch = batch[:min(left, int64(len(batch)))]
-		end = a.write(0, batch...) + int64(len(batch))
+		end = a.send(batch...) + int64(len(batch))
 		a.work(end - 1)
 	}
 	a.ranges = append(a.ranges, consumer.Span{From: end - count, End: end})
@@ -195,4 +211,3 @@ func (a *aged) closeWithoutSnapshot() {
 	_ = a.c.Close(context.Background()) // The last append fails.
 	a.c = a.another("after the crash")
 }
-

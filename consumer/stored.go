@@ -117,11 +117,7 @@ func (p *storedPartition) log() fetch.Log {
 
 // nextUnfinished returns the first offset, from the given one on, whose message is neither loaded nor known to be finished.
 func (p *storedPartition) nextUnfinished(offset int64) int64 {
-	offsets, next := p.machine.Candidates(p.now(), max(offset, p.machine.Cursor()), p.end, 1, lease.Filter{})
-	if len(offsets) == 0 {
-		return next
-	}
-	return offsets[0]
+	return nextCandidate(p.machine, p.now(), max(offset, p.machine.Cursor()), p.end, lease.Filter{})
 }
 
 // moves returns the number of moves that are not complete.

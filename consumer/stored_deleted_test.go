@@ -54,9 +54,11 @@ func TestFailedCountSubtractsDeletes(t *testing.T) {
 	})
 }
 
-// Without a snapshot, the search has to read the failure that precedes the deleted messages.
+// Without a snapshot, the search has to read the failures that precede the deleted messages.
 func TestSearchForOldMessagesSkipsDeletedOnes(t *testing.T) {
 	withAged(t, func(t *testing.T, a *aged) {
+		a.fail()
+		a.pass(rangeReads) // The first messages end here.
 		a.fail()
 		a.deadLetter("deleted", 50*time.Minute)
 		a.pass(longRange)
@@ -80,4 +82,3 @@ func TestSearchForOldMessagesSkipsDeletedOnes(t *testing.T) {
 		}
 	})
 }
-

@@ -25,7 +25,9 @@ type closedHistory struct {
 	rnd     *rand.Rand
 	began   time.Time
 	crashed bool
-	moving  bool // a move is interrupted
+	// moving means that a move was interrupted, at the given time.
+	moving      bool
+	interrupted time.Time
 }
 
 // A closed queue has the counts that it has after opening, and neither they nor a search read its deleted ranges.
@@ -38,6 +40,7 @@ func TestClosedCountsOfRandomHistories(t *testing.T) {
 			m.run(t, func(t *testing.T, m mode) {
 				h := &closedHistory{aged: openAged(t, m, rnd.IntN(2) == 0), rnd: rnd, began: time.Now()}
 				defer h.close()
+				h.of.FIFO = seed%4 == 3
 				h.allowMoves()
 
 				for range 4 + rnd.IntN(8) {
@@ -69,10 +72,10 @@ func (h *closedHistory) act() {
 		h.fail()
 	case 5:
 		h.t.Log("a message is delayed")
-		h.write(0, message{body: "bad and delayed", delay: 900})
+		h.send(message{body: "bad and delayed", delay: 900})
 	case 6:
 		h.t.Log("a message is moved")
-		h.write(0, plain("bad and moved")...)
+		h.send(plain("bad and moved")...)
 		_, err := h.c.Queue(h.of).MoveOut(h.t.Context(), consumer.TargetOf("x"), 1)
 		testcheck.Must(h.t, err)
 	default:
@@ -93,7 +96,8 @@ func (h *closedHistory) closeQueue() {
 	case 0:
 		h.t.Log("a move is interrupted")
 		h.moving = true
-		h.write(0, plain("moving")...)
+		h.interrupted = time.Now()
+		h.send(plain("moving")...)
 		h.interruptMove()
 	case 1, 2:
 		h.t.Log("the gateway crashes")
@@ -109,7 +113,7 @@ func (h *closedHistory) closeQueue() {
 	for range h.rnd.IntN(4) {
 		delay := 900 * h.rnd.IntN(2)
 		h.t.Logf("a message arrives with a delay of %d s", delay)
-		h.write(0, message{body: "new", delay: delay})
+		h.send(message{body: "new", delay: delay})
 	}
 	<-time.After(countedAt - time.Since(h.began)%historySlot)
 }
@@ -146,7 +150,11 @@ func (h *closedHistory) compare() {
 			h.t.Errorf("%s returned %+v, but the open queue has %+v", what, got, want)
 		}
 	}
-	if int64(len(found)) != want.Visible+want.InFlight+want.Delayed {
+
+	// A message that is being moved counts even if it is past the retention period, but a search may skip it then.
+	missing := want.Visible + want.InFlight + want.Delayed - int64(len(found))
+	skippedMove := missing == 1 && h.moving && time.Since(h.interrupted) > h.of.Settings.Retention
+	if missing != 0 && !skippedMove {
 		h.t.Errorf("a search found the offsets %v, but the open queue has %+v", found, want)
 	}
 }
