@@ -28,6 +28,7 @@ func TestDowngradeIsRejected(t *testing.T) {
 		protocol6Release: "format level",
 		protocol7Release: "format level",
 		protocol8Release: "format level",
+		release09:        "format level",
 		latestRelease:    "format level",
 	} {
 		if r.isTested() && r.level < format.Latest {

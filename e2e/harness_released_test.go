@@ -19,7 +19,8 @@ type release struct {
 
 // This version must replace the gateways of these releases one at a time.
 var (
-	latestRelease    = release{"04349f1a", format.Bounds}
+	latestRelease    = release{"8f7ee287", format.Bounds}
+	release09        = release{"04349f1a", format.Bounds} // the second with protocol 8
 	protocol8Release = release{"f6a11395", format.Bounds}
 	protocol7Release = release{"cc37f734", format.DefaultGroups}
 	protocol6Release = release{"ae50e20a", format.Generations}

@@ -33,6 +33,11 @@ func TestRollingUpgrade(t *testing.T) {
 	testRollingUpgrade(t, latestRelease, "format level")
 }
 
+// TestRollingUpgradeFromRelease09 tests a rolling upgrade from release 0.9.
+func TestRollingUpgradeFromRelease09(t *testing.T) {
+	testRollingUpgrade(t, release09, "format level")
+}
+
 // TestRollingUpgradeFromProtocol8 tests a rolling upgrade from the first release that speaks peer protocol 8.
 func TestRollingUpgradeFromProtocol8(t *testing.T) {
 	testRollingUpgrade(t, protocol8Release, "format level")

@@ -41,7 +41,7 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
-          fetch-depth: 0 # e2e builds earlier releases from the history
+          fetch-depth: 0 # e2e and check-source need earlier releases from the history
       - uses: actions/setup-go@v6
         with:
           go-version: 1.26.x

@@ -75,6 +75,24 @@ func (g *embeddedGateway) checkReceiveOnly() {
 	}
 }
 
+// secondQueues are in the archives of release 0.10 and later. The topic of each has a copy for another queue.
+var secondQueues = []string{"stopped-copies@other", "killed-copies@other"}
+
+// checkSecondQueues checks that those queues go on behind the copy. Call it after checkNewMessages, which sends one
+// message to each of their topics.
+func (g *embeddedGateway) checkSecondQueues(data releasedData) {
+	g.t.Helper()
+	for _, name := range secondQueues {
+		if _, archived := data.Queues[name]; !archived {
+			continue
+		}
+
+		if got := g.drain(name); len(got) != 1 || got[0].Body != "new" {
+			g.t.Errorf("%s delivered %+v, want only the new message", name, got)
+		}
+	}
+}
+
 // countStamps returns the number of messages with each stamp in the first partition of a topic.
 func (g *embeddedGateway) countStamps(topic string) map[string]int {
 	g.t.Helper()

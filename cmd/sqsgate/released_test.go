@@ -67,6 +67,7 @@ var releases = []struct {
 	{commit: "cc37f734", level: format.DefaultGroups, validHandles: true},
 	{commit: "f6a11395", level: format.Bounds, validHandles: true},
 	{commit: "04349f1a", level: format.Bounds, validHandles: true},
+	{commit: "8f7ee287", level: format.Bounds, validHandles: true},
 }
 
 // TestReleasedData serves a data directory that a released binary wrote. Virtual time starts when it
@@ -125,6 +126,7 @@ func TestReleasedData(t *testing.T) {
 				if release.level >= format.DefaultGroups {
 					g.checkReceiveOnly()
 				}
+				g.checkSecondQueues(want)
 				g.checkCursors(want.SNS)
 				g.checkNewPublications(want.SNS)
 			})
@@ -337,7 +339,7 @@ func compareUnordered(a, b delivery) int {
 func (g *embeddedGateway) checkNewMessages(data releasedData) {
 	g.t.Helper()
 	for name, q := range data.Queues {
-		if slices.Contains(receiveOnlyQueues, name) {
+		if slices.Contains(receiveOnlyQueues, name) || slices.Contains(secondQueues, name) {
 			continue
 		}
 

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Compares the tree and its built binaries with the release; see README.md.
-# Usage: run.sh APIDIFF [record]. With "record", the tree becomes the release.
+# Usage: run.sh APIDIFF [record]. With "record", the current commit becomes the release.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 export LC_ALL=C
@@ -45,8 +45,8 @@ metrics | missing $lists/metrics.txt | report "metric removed" || status=1
 json_fields | missing $lists/json.txt | report "JSON field removed" || status=1
 go run ./$lists/statuses $lists/statuses.txt bin/sqsgate || status=1
 
-gzip -dc $lists/api.export.gz >"$scratch/api.export"
-"$apidiff" -m -incompatible "$scratch/api.export" "$(go list -m)" >"$scratch/changes" 2>"$scratch/log" || { cat "$scratch/log" >&2; exit 1; }
+released=$($lists/released_api.sh "$apidiff")
+"$apidiff" -m -incompatible "$released" "$(go list -m)" >"$scratch/changes" 2>"$scratch/log" || { cat "$scratch/log" >&2; exit 1; }
 comm -23 <(grep '^- ' "$scratch/changes" | sort) <(sort $lists/api.allowed) | report "Go API changed" || status=1
 go run ./$lists/names $lists/names.txt $lists/names.allowed || status=1
 
@@ -54,9 +54,7 @@ if [ "${2:-}" = record ] && [ $status = 0 ]; then
 	flags | sort -u -o $lists/flags.txt
 	metrics | sort -u -o $lists/metrics.txt
 	json_fields | sort -u -o $lists/json.txt
-	# Without -trimpath, the export would name the directories of the machine that records it.
-	GOFLAGS=-trimpath "$apidiff" -m -w "$scratch/api.export" "$(go list -m)" 2>"$scratch/log" || { cat "$scratch/log" >&2; exit 1; }
-	gzip -9n <"$scratch/api.export" >$lists/api.export.gz
+	git rev-parse HEAD >$lists/api.commit
 	echo "# Reports of apidiff that break no program, each after a comment with the reason." >$lists/api.allowed
 	go run ./$lists/names >"$scratch/names"
 	cp "$scratch/names" $lists/names.txt

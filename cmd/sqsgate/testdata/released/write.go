@@ -108,6 +108,7 @@ func (w *writer) session(dir, prefix string, end syscall.Signal) {
 	w.fillPurges(prefix)
 	w.fillBacklogs(prefix)
 	w.fillDefaultGroups(prefix)
+	w.fillCopies(prefix)
 	w.create(prefix+"-gone", object{})
 	w.send(prefix+"-gone", "deleted", object{})
 	w.call("DeleteQueue", prefix+"-gone", object{}, nil)
