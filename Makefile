@@ -1,8 +1,12 @@
 # Every target works from a clean clone with Go, make and git.
 # The race detector also needs a C compiler.
 
+# The path of the checkout can have spaces, which make takes for separators. Targets therefore have relative names.
+# A recipe that needs an absolute path gets it from this function, which quotes it for the shell.
+absolute = '$(subst ','\'',$(if $(filter /%,$(firstword $(1))),,$(CURDIR)/)$(1))'
+
 GOLANGCI_VERSION := v2.15.0
-TOOLS            := $(CURDIR)/.tools
+TOOLS            := .tools
 GOLANGCI         := $(TOOLS)/golangci-lint
 APIDIFF_VERSION  := v0.0.0-20261211212107-2c960c75c82f
 APIDIFF          := $(TOOLS)/apidiff
@@ -13,6 +17,8 @@ BENCHTIME        ?= 1s
 BENCHFLAGS       ?=
 SCALINGFLAGS     ?=
 BENCHED          := ./codec/... ./consumer/... ./gateway/... ./partition/... ./topicd/... ./internal/ydb
+
+$(if $(word 2,$(TOOLS)),$(error TOOLS must not contain a space; use a relative path))
 
 PROGRAMS := ./cmd/sqsgate ./cmd/sqsload ./cmd/sqsimport
 
@@ -177,12 +183,14 @@ fuzz-short: ## run every fuzz test for FUZZTIME (5s)
 
 ##@ Tests of the built binary
 
+TEST_BIN = SQSGATE_BIN=$(call absolute,bin/sqsgate)
+
 .PHONY: e2e
 GATEWAYS ?= 1
 # With several gateways, the tests also build more releases and upgrade from them.
 E2E_TIMEOUT = $(if $(filter 1,$(GATEWAYS)),20m,45m)
 e2e: build ## test the built binary in every deployment; GATEWAYS=3 spreads the requests over three gateways; YDB_PROFILE (26.1) is the profile of a separate topicd, or none
-	SQSGATE_E2E_GATEWAYS=$(GATEWAYS) $(if $(YDB_PROFILE),SQSGATE_E2E_PROFILE=$(YDB_PROFILE)) SQSGATE_BIN=$(CURDIR)/bin/sqsgate $(PLAIN_TEST) -tags e2e -count=1 -timeout $(E2E_TIMEOUT) ./e2e/...
+	SQSGATE_E2E_GATEWAYS=$(GATEWAYS) $(if $(YDB_PROFILE),SQSGATE_E2E_PROFILE=$(YDB_PROFILE)) $(TEST_BIN) $(PLAIN_TEST) -tags e2e -count=1 -timeout $(E2E_TIMEOUT) ./e2e/...
 	$(PLAIN_TEST) -tags e2e -run '^TestSignedByOldSDK$$' ./gateway/sigv4
 
 .PHONY: e2e-released
@@ -192,19 +200,19 @@ e2e-released: build ## run the end-to-end tests of the releases against the buil
 
 .PHONY: ui-test
 ui-test: build ## test the web console in headless Chromium; SCREENSHOTS=dir saves every page
-	cd tests/ui && SCREENSHOTS="$(abspath $(SCREENSHOTS))" SQSGATE_BIN=$(CURDIR)/bin/sqsgate go test -count=1 -parallel 3 -timeout 5m .
+	cd tests/ui && SCREENSHOTS=$(if $(SCREENSHOTS),$(call absolute,$(SCREENSHOTS))) $(TEST_BIN) go test -count=1 -parallel 3 -timeout 5m .
 
 .PHONY: hostile
 hostile: build ## run the end-to-end tests with malformed and abusive clients
-	SQSGATE_BIN=$(CURDIR)/bin/sqsgate go test -tags e2e -count=1 -timeout 5m -run '^TestHostile' -v ./e2e/
+	$(TEST_BIN) go test -tags e2e -count=1 -timeout 5m -run '^TestHostile' -v ./e2e/
 
 .PHONY: faults
 faults: build ## run a load through stalled, throttled and cut sessions for DURATION (2m), chosen by SEED (1)
-	SQSGATE_E2E_FAULTS=$(or $(DURATION),2m) SQSGATE_E2E_SEED=$(or $(SEED),1) SQSGATE_BIN=$(CURDIR)/bin/sqsgate go test -tags e2e -count=1 -timeout 0 -run '^TestClusterFaults$$' -v ./e2e/
+	SQSGATE_E2E_FAULTS=$(or $(DURATION),2m) SQSGATE_E2E_SEED=$(or $(SEED),1) $(TEST_BIN) go test -tags e2e -count=1 -timeout 0 -run '^TestClusterFaults$$' -v ./e2e/
 
 .PHONY: limits
 limits: build ## run each count in docs/limits.md at its stated value; ONLY=regexp selects subtests
-	SQSGATE_E2E_LIMITS=1 SQSGATE_BIN=$(CURDIR)/bin/sqsgate go test -tags e2e -count=1 -timeout 60m -run '^TestCounts$$/^($(or $(ONLY),.*))$$' -v ./e2e/
+	SQSGATE_E2E_LIMITS=1 $(TEST_BIN) go test -tags e2e -count=1 -timeout 60m -run '^TestCounts$$/^($(or $(ONLY),.*))$$' -v ./e2e/
 
 .PHONY: cluster-test
 cluster-test: build ## test the cluster YDB=grpc://host:port/database, with loads of DURATION (2m); report in bin/cluster-report.txt
@@ -221,8 +229,8 @@ gocloud-suite: build ## run the pubsub conformance tests of gocloud.dev against 
 .PHONY: npm-suite
 npm-suite: build ## run @aws-sdk/client-sqs, sqs-consumer and ydb-sdk against the built binary; needs Node 20
 	@if command -v npm >/dev/null; then \
-		cd $(CURDIR)/tests/npm && npm install --no-package-lock --silent && SQSGATE_BIN=$(CURDIR)/bin/sqsgate npm test && \
-		cd $(CURDIR)/tests/npm/topic && npm install --no-package-lock --silent && SQSGATE_BIN=$(CURDIR)/bin/sqsgate npm test; \
+		cd tests/npm && npm install --no-package-lock --silent && $(TEST_BIN) npm test && \
+		cd topic && npm install --no-package-lock --silent && $(TEST_BIN) npm test; \
 	else \
 		echo "npm-suite skipped: npm is not installed"; \
 	fi
@@ -307,13 +315,13 @@ scaling: optimized ## split a queue from 1 to 8 partitions under load, in about 
 # The marker file next to a tool names its installed version.
 $(GOLANGCI)-$(GOLANGCI_VERSION):
 	@mkdir -p $(TOOLS)
-	GOBIN=$(TOOLS) go install github.com/golangci/golangci-lint/v2/cmd/golangci-lint@$(GOLANGCI_VERSION)
+	GOBIN=$(call absolute,$(TOOLS)) go install github.com/golangci/golangci-lint/v2/cmd/golangci-lint@$(GOLANGCI_VERSION)
 	@rm -f $(GOLANGCI)-v*
 	@touch $@
 
 $(APIDIFF)-$(APIDIFF_VERSION):
 	@mkdir -p $(TOOLS)
-	GOBIN=$(TOOLS) go install golang.org/x/exp/cmd/apidiff@$(APIDIFF_VERSION)
+	GOBIN=$(call absolute,$(TOOLS)) go install golang.org/x/exp/cmd/apidiff@$(APIDIFF_VERSION)
 	@rm -f $(APIDIFF)-v*
 	@touch $@
 

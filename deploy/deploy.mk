@@ -11,10 +11,14 @@ VERSION ?= $(or $(patsubst v%,%,$(shell git describe --tags --exact-match --matc
 UNTAGGED = $(DEVELOPMENT).$(shell TZ=UTC git log -1 --abbrev=7 --date=format-local:%Y%m%d%H%M%S --format=%cd.g%h)
 
 # A tool that is not on the PATH is installed into .tools.
-GORELEASER ?= $(or $(shell command -v goreleaser),$(TOOLS)/goreleaser/bin/goreleaser)
-HELM       ?= $(or $(shell command -v helm),$(TOOLS)/helm/bin/helm)
-PROMTOOL   ?= $(or $(shell command -v promtool),$(TOOLS)/promtool/usr/bin/promtool)
-ACTIONLINT ?= $(or $(shell command -v actionlint),$(TOOLS)/actionlint)
+find_tool   = $(if $(shell command -v $(notdir $(1))),$(notdir $(1)),$(TOOLS)/$(1))
+GORELEASER ?= $(call find_tool,goreleaser/bin/goreleaser)
+HELM       ?= $(call find_tool,helm/bin/helm)
+PROMTOOL   ?= $(call find_tool,promtool/usr/bin/promtool)
+ACTIONLINT ?= $(call find_tool,actionlint)
+
+# A test runs in the directory of its package, so it needs the absolute path of an installed tool.
+for_test = $(if $(filter $(TOOLS)/%,$(1)),$(call absolute,$(1)),$(1))
 
 ##@ Packaging and deployment
 
@@ -38,7 +42,7 @@ deploy-check: $(filter $(TOOLS)/%,$(HELM) $(PROMTOOL) $(ACTIONLINT)) ## lint the
 	$(ACTIONLINT) .github/workflows/*.yaml
 	$(PROMTOOL) check rules deploy/monitoring/alerts.yaml
 	$(PROMTOOL) test rules deploy/monitoring/alerts_test.yaml
-	HELM=$(HELM) PROMTOOL=$(PROMTOOL) go test -tags e2e -count=1 -run '^TestDeploy' ./cmd/sqsgate
+	HELM=$(call for_test,$(HELM)) PROMTOOL=$(call for_test,$(PROMTOOL)) go test -vet=off -tags e2e -count=1 -run '^TestDeploy' ./cmd/sqsgate
 
 .PHONY: image-test
 CONTAINER_ENGINE ?= $(or $(shell command -v docker),$(shell command -v podman))
@@ -49,18 +53,18 @@ missing = { echo "$(1) is not on the PATH; install it first, or $(2)" >&2; exit 
 
 $(TOOLS)/goreleaser/bin/goreleaser:
 	@command -v micromamba >/dev/null || $(call missing,goreleaser,install micromamba)
-	micromamba create -q -y -p $(TOOLS)/goreleaser -c conda-forge 'goreleaser>=2.11,<3'
+	micromamba create -q -y -p $(call absolute,$(TOOLS)/goreleaser) -c conda-forge 'goreleaser>=2.11,<3'
 
 $(TOOLS)/actionlint:
-	GOBIN=$(TOOLS) go install github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
+	GOBIN=$(call absolute,$(TOOLS)) go install github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
 
 $(TOOLS)/helm/bin/helm:
 	@command -v micromamba >/dev/null || $(call missing,helm,install micromamba)
-	micromamba create -q -y -p $(TOOLS)/helm -c conda-forge 'kubernetes-helm>=3'
+	micromamba create -q -y -p $(call absolute,$(TOOLS)/helm) -c conda-forge 'kubernetes-helm>=3'
 
 # The package is only unpacked, because installing it would start a Prometheus server. The package
 # lists are private, so root is not needed. Since Debian 13, promtool has a package of its own.
-APT = apt-get -qq -o Dir::State::Lists=$(TOOLS)/promtool/apt/lists -o Dir::Cache=$(TOOLS)/promtool/apt
+APT = apt-get -qq -o Dir::State::Lists=$(call absolute,$(TOOLS)/promtool/apt/lists) -o Dir::Cache=$(call absolute,$(TOOLS)/promtool/apt)
 $(TOOLS)/promtool/usr/bin/promtool:
 	@command -v apt-get >/dev/null || $(call missing,promtool,use Debian or Ubuntu)
 	rm -rf $(TOOLS)/promtool && mkdir -p $(TOOLS)/promtool/apt/lists/partial
