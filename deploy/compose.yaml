@@ -11,6 +11,8 @@ services:
       GRPC_PORT: "2136"
       YDB_USE_IN_MEMORY_PDISKS: "true"
     ports: ["127.0.0.1:2136:2136"]
+    # A stop empties the disks in memory. The image formats them again only if it finds this directory empty too.
+    tmpfs: [/ydb_data]
 
   sqsgate:
     build: ..

@@ -1,0 +1,76 @@
+//go:build e2e
+
+package main
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"go.yaml.in/yaml/v3"
+
+	"sqsgate/internal/testcheck"
+)
+
+// The shell would take the first word of an unquoted path for a directory beside the checkout.
+func TestDeployRecipesQuoteTheCheckout(t *testing.T) {
+	parent, err := filepath.EvalSymlinks(t.TempDir())
+	testcheck.Must(t, err)
+	neighbor := filepath.Join(parent, "sqsgate")
+	checkout := neighbor + " copy"
+	testcheck.Must(t, os.MkdirAll(filepath.Join(checkout, "deploy"), 0o700))
+
+	// The variables select the tools that make installs.
+	args := []string{
+		"--dry-run", "--no-print-directory", "SCREENSHOTS=" + checkout + "/shots", "HELM=.tools/helm/bin/helm",
+		"PROMTOOL=.tools/promtool/usr/bin/promtool", "ACTIONLINT=.tools/actionlint", "GORELEASER=.tools/goreleaser/bin/goreleaser",
+	}
+	for _, name := range []string{"Makefile", "deploy/deploy.mk"} {
+		text, err := os.ReadFile(filepath.Join("../..", name))
+		testcheck.Must(t, err)
+		writeFile(t, filepath.Join(checkout, name), string(text))
+
+		for _, match := range regexp.MustCompile(`(?m)^\.PHONY: (\S+)$`).FindAllStringSubmatch(string(text), -1) {
+			if match[1] != "bench-compare" { // It calls make, even in a dry run.
+				args = append(args, match[1])
+			}
+		}
+	}
+
+	dryRun := exec.CommandContext(t.Context(), "make", args...)
+	dryRun.Dir = checkout
+	dryRun.Env = []string{"PATH=" + os.Getenv("PATH")}
+	out, err := dryRun.CombinedOutput()
+	if err != nil || strings.Contains(string(out), "warning:") || !strings.Contains(string(out), "rm -rf .tools/promtool") {
+		t.Fatalf("%v:\n%s", err, out)
+	}
+
+	quoted := regexp.MustCompile(`'` + regexp.QuoteMeta(checkout) + `/[^' ]+'`)
+	for line := range strings.Lines(string(out)) {
+		if strings.Contains(quoted.ReplaceAllString(line, ""), neighbor) {
+			t.Errorf("the path is not quoted in %s", line)
+		}
+	}
+}
+
+// YDB's image sets up its storage only if /ydb_data is empty, and disks in memory need that at each start.
+func TestDeployComposeStartsAgain(t *testing.T) {
+	text, err := os.ReadFile("../../deploy/compose.yaml")
+	testcheck.Must(t, err)
+	var file struct {
+		Services map[string]struct {
+			Environment map[string]string
+			Tmpfs       []string
+		}
+	}
+	testcheck.Must(t, yaml.Unmarshal(text, &file))
+
+	ydb := file.Services["ydb"]
+	if ydb.Environment["YDB_USE_IN_MEMORY_PDISKS"] != "true" || !slices.Contains(ydb.Tmpfs, "/ydb_data") {
+		t.Errorf("want the disks and /ydb_data in memory, got %+v", ydb)
+	}
+}
