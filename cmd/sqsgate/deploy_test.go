@@ -97,6 +97,38 @@ func TestDeployChartBudgetFollowsTheRequest(t *testing.T) {
 	}
 }
 
+func TestDeployChartImageTag(t *testing.T) {
+	const rejected = "put the tag in quotes"
+	file := filepath.Join(t.TempDir(), "values.yaml")
+	for _, c := range []struct {
+		tag, want string
+		warns     bool
+	}{
+		{tag: `"0.10"`, want: `image: "sqsgate:0.10"`},
+		{tag: `"1"`, want: `image: "sqsgate:1"`},
+		{tag: "0.10", want: rejected},
+		{tag: "1.0", want: rejected},
+		{tag: "0.9", want: `image: "sqsgate:0.9"`, warns: true},
+		{tag: "20270101120000", want: `image: "sqsgate:20270101120000"`, warns: true},
+	} {
+		writeFile(t, file, "image: {tag: "+c.tag+"}")
+
+		// Unlike helm template, a dry run prints the notes.
+		out, err := runTool(t, "helm", "install", "sqsgate", chartDir, "--dry-run=client", "--values", file)
+		if (err != nil) != (c.want == rejected) || !strings.Contains(out, c.want) || strings.Contains(out, "WARNING: image.tag") != c.warns {
+			t.Errorf("%s: got %v and:\n%s", c.tag, err, out)
+		}
+	}
+
+	// Helm does not read the command line as YAML.
+	for _, tag := range []string{"0.10", "1", "20270101"} {
+		out, err := runTool(t, "helm", "template", chartDir, "--set", "image.tag="+tag)
+		if err != nil || !strings.Contains(out, `image: "sqsgate:`+tag+`"`) {
+			t.Errorf("--set %s: got %v and:\n%s", tag, err, out)
+		}
+	}
+}
+
 func TestDeployChartRejectsBadValues(t *testing.T) {
 	for values, want := range map[string]string{
 		"ydb=grpc://ydb:2136/local":                      "gateways.peerSecret must name",

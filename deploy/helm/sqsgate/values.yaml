@@ -1,6 +1,7 @@
 # Build the image from the repository's Dockerfile and push it to your registry.
 image:
   repository: sqsgate
+  # Give each build its own tag, because a node pulls a tag only once. Quote a tag that looks like a number.
   tag: latest
   pullPolicy: IfNotPresent
 imagePullSecrets: []

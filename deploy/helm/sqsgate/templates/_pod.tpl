@@ -30,7 +30,7 @@ spec:
   {{- end }}
   containers:
     - name: sqsgate
-      image: "{{ .Values.image.repository }}:{{ .Values.image.tag }}"
+      image: "{{ .Values.image.repository }}:{{ include "sqsgate.tag" . }}"
       imagePullPolicy: {{ .Values.image.pullPolicy }}
       args: [serve]
       env: {{- include "sqsgate.env" . | nindent 8 }}
