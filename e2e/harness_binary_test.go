@@ -9,6 +9,8 @@ import (
 	"os/exec"
 	"path/filepath"
 	"testing"
+
+	"sqsgate/internal/testenv"
 )
 
 // binary is the sqsgate under test; TestMain sets it before any test runs.
@@ -22,6 +24,10 @@ func TestMain(m *testing.M) {
 	if url := os.Getenv(workerQueue); url != "" {
 		os.Exit(workerProcess(url))
 	}
+	if cluster() == "" {
+		testenv.UnsetYDB()
+	}
+
 	flag.Parse()
 	chosen := false
 	flag.Visit(func(f *flag.Flag) { chosen = chosen || f.Name == "test.parallel" })

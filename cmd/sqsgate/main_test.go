@@ -20,11 +20,20 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"sqsgate/config"
+	"sqsgate/internal/testenv"
 	"sqsgate/internal/testsize"
 )
 
 func TestMain(m *testing.M) {
-	testscript.Main(m, map[string]func(){"sqsgate": main})
+	testscript.Main(localTests{m}, map[string]func(){"sqsgate": main})
+}
+
+// localTests runs the tests without the developer's credentials. A command of a script keeps its variables.
+type localTests struct{ *testing.M }
+
+func (l localTests) Run() int {
+	testenv.UnsetYDB()
+	return l.M.Run()
 }
 
 func TestScripts(t *testing.T) {

@@ -70,6 +70,7 @@ var layers = []layer{
 	{"internal/testca", nil, "a leaf"},
 	{"internal/testcluster", []string{"config", "internal/ydb", "internal/ydbsettings"}, "only for the cluster test"},
 	{"internal/testcheck", nil, "a leaf"},
+	{"internal/testenv", nil, "a leaf"},
 	{"internal/testpipe", nil, "a leaf"},
 	{"internal/testport", []string{"internal/testcheck"}, "only for tests"},
 	{"internal/testfault", nil, "a leaf"},

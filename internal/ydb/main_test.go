@@ -21,9 +21,12 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/types/known/anypb"
+
+	"sqsgate/internal/testenv"
 )
 
 func TestMain(m *testing.M) {
+	testenv.UnsetYDB()
 	goleak.VerifyTestMain(m)
 }
 

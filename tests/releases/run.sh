@@ -4,6 +4,7 @@
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 shopt -s nullglob
+unset "${!YDB_@}" # The credentials of YDB's SDKs are for a real cluster.
 
 commit=${1:?usage: run.sh COMMIT [FLAGS OF GO TEST]}
 shift

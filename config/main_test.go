@@ -1,0 +1,12 @@
+package config
+
+import (
+	"testing"
+
+	"sqsgate/internal/testenv"
+)
+
+func TestMain(m *testing.M) {
+	testenv.UnsetYDB()
+	m.Run()
+}

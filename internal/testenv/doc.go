@@ -1,0 +1,2 @@
+// Package testenv keeps the developer's environment out of tests.
+package testenv
