@@ -83,6 +83,10 @@ func TestPollingASubscribedQueueDescribesNothing(t *testing.T) {
 			publish()
 			elapse(t, countsLag)
 			m.wantVisible(q, published)
+			// The first count opens the queue. That abandons the prefetch of an empty journal, whose
+			// DescribeConsumer can reach the server after the count has returned.
+			synctest.Wait()
+
 			remove := f.control.Intercept(func(p topicd.Passing) topicd.Fault {
 				if p.Direction == topicd.FromClient && p.Method == "StreamWrite" && p.Path == "/local/q" {
 					return topicd.Fault{Delay: 100 * time.Millisecond}
