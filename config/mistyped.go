@@ -17,6 +17,10 @@ const placeholderPattern = `\$\{[A-Za-z_][\w.]*([-:?][^}]*)?\}|^\$\([A-Za-z_]\w*
 func (s Secret) mistake() string {
 	text := string(s)
 	switch {
+	case strings.HasPrefix(text, "\ufeff"):
+		return "begins with a byte order mark"
+	case strings.HasPrefix(text, "\xff\xfe"), strings.HasPrefix(text, "\xfe\xff"):
+		return "begins with the byte order mark of UTF-16"
 	case strings.Contains(text, "$") && matches(placeholderPattern, text):
 		return "looks like ${NAME}, but sqsgate does not expand variables"
 	case human.Trailing(text) != "":

@@ -16,6 +16,9 @@ func TestSecretMistakes(t *testing.T) {
 	for want, secrets := range map[string][]Secret{
 		"looks like ${NAME}, but sqsgate does not expand variables": {"${A}", "${a_1:-x}", "${A:?unset}", `"${A}"`, "$(A)", "$MY_TOKEN"},
 
+		"begins with a byte order mark":             {"\ufeffhush", "\ufeffhush "},
+		"begins with the byte order mark of UTF-16": {"\xff\xfeh\x00", "\xfe\xff\x00h"},
+
 		"ends with a comma":   {"hush,"},
 		"ends with a space":   {"hush ", "hush\t", "hush\u00a0"},
 		"begins with a space": {" hush"},
