@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"net/url"
 	"slices"
-	"strconv"
 	"strings"
 
 	"sqsgate/internal/human"
@@ -135,28 +134,4 @@ func (c Config) sentSecret() string {
 func plaintextRemote(address string) bool {
 	u, err := url.Parse(address)
 	return err == nil && u.Scheme == "grpc" && !loopback(u.Host)
-}
-
-// declaredOverLimits warns of declared queues that cannot be created within the limits. Existing
-// queues are not affected.
-func (c Config) declaredOverLimits() (all []Warning) {
-	beyond := func(format string, args ...any) {
-		all = append(all, Warning{Key: queuesPath, Text: fmt.Sprintf(format, args...) + ": missing queues over the limit cannot be created"})
-	}
-	if l := c.Limits.Queues; l > 0 && len(c.Queues) > l {
-		beyond("has %d entries, more than limits.queues (%d)", len(c.Queues), l)
-	}
-	for _, q := range c.Queues {
-		depth := strings.Count(q.Name, "/") + 1
-		if l := c.Limits.NameDepth; l > 0 && depth > l {
-			beyond("has the name %q with %d segments, more than limits.name_depth (%d)", q.Name, depth, l)
-		}
-		for _, attribute := range []string{"YdbMaxActivePartitions", "YdbMinActivePartitions"} {
-			n, err := strconv.Atoi(q.Attributes[attribute])
-			if l := c.Limits.PartitionsPerQueue; err == nil && l > 0 && n > l {
-				beyond("sets %s of %q to %d, more than limits.partitions_per_queue (%d)", attribute, q.Name, n, l)
-			}
-		}
-	}
-	return all
 }
