@@ -183,7 +183,13 @@ func (k *Key) yaml(secret string) *yaml.Node {
 	if k.SecretFile != "" || k.SecretEnv != "" { // The secret was read from there.
 		shown.Secret = ""
 	}
+
 	item := encoded(shown)
+	for _, value := range item.Content {
+		if value.Kind != yaml.ScalarNode {
+			value.Style = yaml.FlowStyle
+		}
+	}
 	item.Content[1].LineComment = k.scopeComment()
 	return item
 }

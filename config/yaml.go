@@ -5,6 +5,7 @@ import (
 	"io"
 	"reflect"
 	"strings"
+	"unicode"
 
 	"go.yaml.in/yaml/v3"
 )
@@ -52,6 +53,7 @@ func valueNode(v reflect.Value) *yaml.Node {
 	case string:
 		n := scalar(value)
 		n.Tag = "!!str" // quotes what would read as a number, such as an account
+		quoteIfMisread(n)
 		return n
 	case List, map[int32]string:
 		n := encoded(value)
@@ -66,13 +68,43 @@ func valueNode(v reflect.Value) *yaml.Node {
 	}
 }
 
-// encoded returns the YAML form of plain data.
+// encoded returns the YAML form of plain data, in block style.
 func encoded(value any) *yaml.Node {
-	n := new(yaml.Node)
-	if err := n.Encode(value); err != nil {
+	// Encode parses its own output, which fails for some texts in block style. In flow style, it quotes them.
+	wrapped := struct {
+		Values []any `yaml:"values,flow"`
+	}{[]any{value}}
+
+	var root yaml.Node
+	if err := root.Encode(wrapped); err != nil {
 		panic(fmt.Sprintf("config: %T has no YAML form: %v", value, err))
 	}
+
+	n := root.Content[1].Content[0]
+	toBlockStyle(n)
 	return n
+}
+
+// toBlockStyle removes the brackets below n, and the quotes that only flow style needs.
+func toBlockStyle(n *yaml.Node) {
+	n.Style &^= yaml.FlowStyle | yaml.SingleQuotedStyle
+	if strings.Contains(n.Value, "\n") {
+		n.Style &^= yaml.DoubleQuotedStyle
+	}
+	quoteIfMisread(n)
+
+	for _, child := range n.Content {
+		toBlockStyle(child)
+	}
+}
+
+// quoteIfMisread quotes a text that would not be read back as the encoder writes it: a block that starts with a tab
+// or an empty line, and the merge key.
+func quoteIfMisread(n *yaml.Node) {
+	if strings.IndexFunc(n.Value, unicode.IsSpace) == 0 || n.Value == "<<" {
+		n.Tag = "!!str"
+		n.Style = yaml.DoubleQuotedStyle
+	}
 }
 
 func scalar(s string) *yaml.Node {
