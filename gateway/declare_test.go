@@ -4,6 +4,7 @@ import (
 	"errors"
 	"strings"
 	"testing"
+	"time"
 
 	"sqsgate/gateway"
 	"sqsgate/internal/testcheck"
@@ -44,6 +45,20 @@ func TestDeclare(t *testing.T) {
 	if got := s.messages(kept, nil); len(got) != 1 {
 		t.Errorf("messages of kept: %v", got)
 	}
+}
+
+// An open queue takes memory and sessions, which a file with thousands of queues would multiply.
+func TestDeclaredRedrivePolicyOpensNoQueue(t *testing.T) {
+	t.Parallel()
+	inBubble(t, parts{}, func(t *testing.T, s *stack) {
+		redrive := settings{"RedrivePolicy": `{"deadLetterTargetArn":"` + queuePrefix + `dead","maxReceiveCount":1}`}
+		testcheck.Must(t, s.server.Declare(t.Context(), []gateway.Declaration{{Name: "work", Attributes: redrive}, {Name: "dead"}}))
+
+		elapse(t, time.Second)
+		if isOpen(s, "work") || isOpen(s, "dead") {
+			t.Error("the declarations have opened a queue")
+		}
+	})
 }
 
 func TestDeclareRejects(t *testing.T) {

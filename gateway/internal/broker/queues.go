@@ -211,7 +211,8 @@ func (b *Broker) CreateChecked(ctx context.Context, req catalog.CreateRequest) (
 }
 
 // SetAttributes stores validated attributes, and applies them to the open queue now instead of
-// on its next request. It opens no queue that may be another application's.
+// on its next request. It opens no queue that may be another application's. Nor does it open one for only a
+// RedrivePolicy, which waits for receives anyway: a restore would otherwise hold every queue that has one in memory.
 func (b *Broker) SetAttributes(ctx context.Context, name string, set map[string]string) error {
 	movesGroups := b.movesGroups(ctx, name, set)
 	changed, err := b.Catalog.SetAttributes(ctx, name, set)
@@ -222,9 +223,11 @@ func (b *Broker) SetAttributes(ctx context.Context, name string, set map[string]
 		b.warnUnlessDrained(ctx, changed.Topic, int(api.QueueInt(set, api.AttrMinActivePartitions)))
 	}
 
+	_, setsRedrive := set[api.AttrRedrivePolicy]
+	onlyRedrive := setsRedrive && len(set) == 1
 	if q, err := b.Lookup(ctx, name); err == nil {
 		for _, s := range q.Shards() {
-			if s.spec.MayBeForeign {
+			if s.spec.MayBeForeign || onlyRedrive {
 				b.Consumer.Configure(s.spec)
 			} else if b.Homes == nil || b.Homes.Here(s.key) {
 				b.Consumer.Queue(s.spec)
