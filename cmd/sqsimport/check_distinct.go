@@ -24,11 +24,15 @@ func (m *move) checkDistinctQueues(ctx context.Context) error {
 	if _, err := m.target.TagQueue(ctx, &sqs.TagQueueInput{QueueUrl: queueURL, Tags: map[string]string{key: value}}); err != nil {
 		return err
 	}
-	tags, err := m.source.ListQueueTags(ctx, &sqs.ListQueueTagsInput{QueueUrl: m.source.urls[m.name]})
-	same := err == nil && tags.Tags[key] == value // a source without tags is another server
-	_, err = m.target.UntagQueue(context.WithoutCancel(ctx), &sqs.UntagQueueInput{QueueUrl: queueURL, TagKeys: []string{key}})
-	if same {
+	tags, listErr := m.source.ListQueueTags(ctx, &sqs.ListQueueTagsInput{QueueUrl: m.source.urls[m.name]})
+	_, err := m.target.UntagQueue(context.WithoutCancel(ctx), &sqs.UntagQueueInput{QueueUrl: queueURL, TagKeys: []string{key}})
+
+	// A source of another kind, or one without tags, is another server.
+	switch {
+	case listErr == nil && tags.Tags[key] == value:
 		return errors.New("the source and the target are the same queue")
+	case m.source.kind == m.target.kind && m.source.isInconclusive(listErr):
+		return fmt.Errorf("nothing was moved, because the source's queue could not be compared with the target's: %w", listErr)
 	}
 	return err
 }
@@ -70,9 +74,15 @@ func (m *move) checkUnsharedSetting(ctx context.Context, attribute string) error
 	}
 
 	ctx = context.WithoutCancel(ctx)
-	if err := m.target.setTopicSetting(ctx, m.name, attribute, value+1); err != nil {
+	err = m.target.setTopicSetting(ctx, m.name, attribute, value+1)
+	if m.target.isInconclusive(err) { // The change may have been made.
+		err = errors.Join(err, m.target.setTopicSetting(ctx, m.name, attribute, value))
+		return fmt.Errorf("comparing the topics: %w", err)
+	}
+	if err != nil {
 		return fmt.Errorf("%w: %w", errFixedSetting, err)
 	}
+
 	raised, targetErr := m.target.topicSetting(ctx, m.name, attribute)
 	seen, sourceErr := m.source.topicSetting(ctx, m.name, attribute)
 	err = errors.Join(targetErr, sourceErr, m.target.setTopicSetting(ctx, m.name, attribute, value))
@@ -89,9 +99,12 @@ func (m *move) checkUnsharedSetting(ctx context.Context, attribute string) error
 }
 
 // isSqsgate reports whether a queue has the settings of a topic. Other servers ignore or reject the attribute, each in its own way.
-func (e *endpoint) isSqsgate(ctx context.Context, name string) bool {
+func (e *endpoint) isSqsgate(ctx context.Context, name string) (bool, error) {
 	speed, err := e.topicSetting(ctx, name, api.AttrPartitionWriteSpeedBytes)
-	return err == nil && speed > 0
+	if e.isInconclusive(err) || (err != nil && e.kind == sqsgateWithShards) {
+		return false, err
+	}
+	return speed > 0, nil
 }
 
 // topicSetting returns a setting of a queue's topic, or 0 if the server does not report it.

@@ -47,6 +47,14 @@ func isOutage(err error) bool {
 	return status == 0 || status >= http.StatusBadGateway
 }
 
+// isInconclusive reports whether a request has failed for a reason that says nothing about what the server supports
+// or permits. Only other servers respond to what they do not know with an internal error.
+func (e *endpoint) isInconclusive(err error) bool {
+	response, ok := errors.AsType[*awshttp.ResponseError](err)
+	internal := ok && response.HTTPStatusCode() == http.StatusInternalServerError
+	return isTransient(err) || isOutage(err) || (internal && e.kind != otherServer)
+}
+
 func isMissingQueue(err error) bool {
 	_, missing := errors.AsType[*types.QueueDoesNotExist](err)
 	return missing

@@ -1,0 +1,52 @@
+package main
+
+import (
+	"io"
+	"net/http"
+	"strings"
+	"testing"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+
+	"sqsgate/cmd/internal/migrate"
+	"sqsgate/internal/testcheck"
+)
+
+// A request of a check fails at one end. Nothing may be moved, because both ends could be one topic.
+func TestMoveStopsAfterAFailedCheck(t *testing.T) {
+	from, to := newServer(t, ""), newServer(t, "")
+	from.create("q", nil)
+	from.sendBody("q", "m1")
+	to.create("q", nil)
+
+	for _, c := range []struct{ end, action, request, want string }{
+		{"source", "GetQueueAttributes", `["YdbPartitionWriteSpeedBytes"]`, "did not say whether it is a sqsgate"},
+		{"source", "ListQueueTags", "", "could not be compared"},
+		{"target", "SetQueueAttributes", "YdbMaxActivePartitions", "comparing the topics"},
+		{"target", "", "Action=ListTopics", "listing the target's SNS topics"},
+	} {
+		for _, status := range []int{http.StatusTooManyRequests, http.StatusInternalServerError, http.StatusServiceUnavailable} {
+			ends := map[string]*endpoint{}
+			for name, s := range map[string]*server{"source": from, "target": to} {
+				e := s.filtered(func(action, request string) (int, string) {
+					if name == c.end && action == c.action && strings.Contains(request, c.request) {
+						return status, ""
+					}
+					return 0, ""
+				}).endpoint
+				e.kind = sqsgateWithShards
+				e.urls["q"] = aws.String(s.url + "/000000000000/q")
+				ends[name] = e
+			}
+
+			plan := new(migrate.Plan)
+			plan.Add("q", nil, nil)
+			wantError(t, moveAll(t.Context(), plan, ends["source"], ends["target"], io.Discard), c.want)
+		}
+	}
+	to.wantBodies("q", "")
+
+	_, _, err := moveMessages(t.Context(), from, to)
+	testcheck.Must(t, err)
+	to.wantBodies("q", "m1")
+}
