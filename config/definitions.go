@@ -9,9 +9,14 @@ import (
 
 	"github.com/alecthomas/kong"
 	"go.yaml.in/yaml/v3"
+
+	"sqsgate/gateway/api"
 )
 
 const definitionsFlag = "definitions"
+
+// DefinitionWarnings returns a warning if only the file of --definitions changes the account.
+func (r *Resolver) DefinitionWarnings() []Warning { return r.changes }
 
 // addDefinitions adds a file that `sqsgate import` has printed to the values of the configuration file.
 func (r *Resolver) addDefinitions(ctx *kong.Context, file string) error {
@@ -52,11 +57,18 @@ func (r *Resolver) checkDefinition(ctx *kong.Context, name string, saved fileVal
 }
 
 // checkSameValue rejects another region or account than that of the definitions, whose policies would no longer match.
+// It warns if the saved account replaces the default, which stored policies may name.
 func (r *Resolver) checkSameValue(ctx *kong.Context, name string, saved fileValue) error {
 	value, source := r.lookUp(name)
 	if given := flagArguments(ctx, name); len(given) > 0 {
 		value = given[len(given)-1]
 		source = "--" + name
+	}
+
+	if source == "" && name == "account" && saved.value != api.DefaultAccount {
+		text := fmt.Sprintf("changes the account from %s to %q, so stored policies that name the default stop matching, even a Deny; "+
+			"put the account into your own settings, or replace it throughout the file", api.DefaultAccount, saved.value)
+		r.changes = append(r.changes, Warning{Key: definitionsFlag, Text: text})
 	}
 
 	if source == "" || value == saved.value {

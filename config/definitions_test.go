@@ -86,3 +86,23 @@ func TestInvalidDefinitions(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyAnAccountOfTheDefinitionsAloneGetsAWarning(t *testing.T) {
+	const other = "account: '111122223333'"
+	for _, c := range []struct {
+		saved, own, flag, variable string
+		warnings                   int
+	}{
+		{saved: other, warnings: 1},
+		{saved: other, own: other},
+		{saved: other, flag: "--account=111122223333"},
+		{saved: other, variable: "SQSGATE_ACCOUNT=111122223333"},
+		{saved: "account: 000000000000\nregion: eu-west-2"},
+	} {
+		_, r, err := parse(t, withDefinitions(t, c.saved, strings.Fields(c.flag)...), []string{c.variable}, c.own)
+		testcheck.Must(t, err)
+		if got := r.DefinitionWarnings(); len(got) != c.warnings {
+			t.Errorf("%+v: the warnings are %v", c, got)
+		}
+	}
+}

@@ -149,7 +149,7 @@ or a topic, call Unsubscribe or DeleteTopic.
 | In that file | Effect |
 |---|---|
 | ´queues´, ´topics´ | They are merged with those of ´--config´ by attribute, tag and subscription. Where both files give a value, that of ´--config´ applies. A policy is one value. |
-| ´region´, ´account´ | They replace the defaults. A different value in a flag, a variable or ´--config´ is an error. |
+| ´region´, ´account´ | They replace the defaults, with a warning for the account, because stored policies then stop matching. A different value in a flag, a variable or ´--config´ is an error. |
 | ´auto_create_queues´ | It applies unless it is set elsewhere. |
 | Any other setting, or nothing at all | It is an error. |
 

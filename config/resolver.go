@@ -25,6 +25,7 @@ type Resolver struct {
 	values  map[string]fileValue // by flag name; nil until the file is read
 	sources map[string]string
 	ignored []Warning
+	changes []Warning // of the definitions
 }
 
 type fileValue struct {

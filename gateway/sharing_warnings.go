@@ -37,10 +37,11 @@ func (s *Server) LogWarnings(ctx context.Context) {
 	for _, warning := range s.guard.policies.allWarnings(all) {
 		s.guard.policies.logWarning(warning)
 	}
+	s.guard.policies.warnOfStored(all)
 }
 
-// DeclarationWarnings returns what LogWarnings would log for a server that has only the declared queues and
-// topics. It is meant for the sqsgate command. Of the options, it needs only Policies and those that form ARNs.
+// DeclarationWarnings returns what LogWarnings would log about shared YDB topics for a server that has only the declared
+// queues and topics. It is meant for the sqsgate command. Of the options, it needs only Policies and those that form ARNs.
 func DeclarationWarnings(o Options, queues []Declaration, topics []declared.Topic) []string {
 	o = o.withDefaults()
 	p := newPolicies(&o)

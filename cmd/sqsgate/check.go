@@ -20,6 +20,9 @@ type checkCommand struct {
 func (c *checkCommand) Run(ctx context.Context, p *process) error {
 	warnings := p.ignoredWarnings(c.Auth)
 	warn := func(text string) { warnings = append(warnings, text) }
+	for _, w := range p.definitionWarnings {
+		warn(w.Setting() + " " + w.Text)
+	}
 	err := c.check(ctx, p.stdout, warn)
 
 	for _, text := range warnings {

@@ -61,6 +61,8 @@ type process struct {
 	unknownVariables func(config.Auth) []string
 	// ignoredFiles warns of the named files that are not read.
 	ignoredFiles []config.Warning
+	// definitionWarnings are about the settings that only the file of --definitions changes.
+	definitionWarnings []config.Warning
 	// again rereads the command's settings.
 	again func() (*commandLine, error)
 }
@@ -107,7 +109,7 @@ func run(ctx context.Context, args, env []string, stdout, stderr io.Writer) int 
 	if err != nil {
 		return fail(stderr, settings, err, exitUsage)
 	}
-	p := &process{stdout: stdout, stderr: stderr, ignoredFiles: settings.IgnoredFiles()}
+	p := &process{stdout: stdout, stderr: stderr, ignoredFiles: settings.IgnoredFiles(), definitionWarnings: settings.DefinitionWarnings()}
 	p.unknownVariables = func(auth config.Auth) []string { return settings.UnknownVariables(parser.Model, auth) }
 	p.again = func() (*commandLine, error) { return parseAgain(args, env) }
 	if err := line.Run(p); err != nil {

@@ -56,6 +56,9 @@ func (p *process) supervise(ctx context.Context, cfg config.Config, reread func(
 	for _, w := range p.ignoredFiles {
 		log.Warn("a file is ignored", slog.String("reason", w.Setting()+" "+w.Text))
 	}
+	for _, w := range p.definitionWarnings {
+		logWarning(log, w)
+	}
 	logWarnings(log, cfg)
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

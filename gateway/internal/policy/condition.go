@@ -44,12 +44,14 @@ func (sc *statementCompiler) newCondition(operator, key string, values []json.Ra
 	c.every = forAll || (negated && !forAny)
 	c.ifAbsent = c.every || (ifExists && !forAny)
 	keys := []string{key}
+	var wanted []string
 	for _, raw := range values {
 		want := string(raw) // a number or a Boolean
 		_ = json.Unmarshal(raw, &want)
 		if holdsARN(c.key) {
 			want = sc.canonical(want)
 		}
+		wanted = append(wanted, want)
 		t, ok := compile(want, sc.variables)
 		if !ok || strings.ContainsRune("[{n", rune(raw[0])) {
 			return condition{invalid: true}, fmt.Errorf("invalid condition: %s cannot take the value %.100s", operator, raw)
@@ -64,6 +66,9 @@ func (sc *statementCompiler) newCondition(operator, key string, values []json.Ra
 			t = p.match
 		}
 		c.tests = append(c.tests, t)
+	}
+	if holdsAccount(c.key) {
+		sc.noteAccounts(wanted)
 	}
 	c.needsAddress = slices.ContainsFunc(keys, func(key string) bool { return strings.EqualFold(key, "aws:SourceIp") })
 	sc.keys = append(sc.keys, keys...)

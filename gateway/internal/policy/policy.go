@@ -40,7 +40,8 @@ type Statement struct {
 	users, services, actions, resources  patterns
 	notPrincipal, notAction, notResource bool
 	conditions                           []condition
-	keys                                 []string // of its conditions and variables, as they are written
+	keys                                 []string   // of its conditions and variables, as they are written
+	accounts                             [][]string // of each element or condition that names any
 }
 
 // Compile compiles the policy of a resource of a service, "sqs" or "sns". The error describes the first

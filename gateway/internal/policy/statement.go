@@ -125,6 +125,9 @@ func (sc *statementCompiler) matchGivesAccess(negated bool) bool { return sc.Den
 
 func (sc *statementCompiler) addPrincipals(kind string, names []string) {
 	sc.Principals += len(names)
+	if kind == "aws" {
+		sc.noteAccounts(names)
+	}
 	for _, name := range names {
 		if name != "*" && hasWildcard(name) {
 			sc.noteAmbiguity("a wildcard cannot be part of the principal %.100q; use a condition on aws:PrincipalArn", name)
@@ -132,7 +135,7 @@ func (sc *statementCompiler) addPrincipals(kind string, names []string) {
 				continue
 			}
 		}
-		if len(name) == 12 && strings.Trim(name, "0123456789") == "" {
+		if isAccount(name) {
 			name = rootARN(name)
 		}
 		if kind == "aws" {
@@ -156,6 +159,9 @@ func (sc *statementCompiler) addActions(actions []string) (err error) {
 }
 
 func (sc *statementCompiler) addResources(resources []string) {
+	if sc.notResource { // Inapplicable reports a Resource.
+		sc.noteAccounts(resources)
+	}
 	for _, resource := range resources {
 		before, _, hasVariable := strings.Cut(resource, "${")
 		if sc.variables && hasVariable && strings.Count(before, ":") < arnColons {

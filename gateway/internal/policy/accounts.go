@@ -1,0 +1,52 @@
+package policy
+
+import (
+	"slices"
+	"strings"
+)
+
+// OfOtherAccounts returns the names of the statements with an element or a condition that names accounts, but not
+// the given one. A server has one account, so such a list matches nothing, and its Not form excludes nothing.
+func (p *Policy) OfOtherAccounts(account string) (names []string) {
+	omitsAccount := func(named []string) bool { return !slices.Contains(named, account) }
+	for i := range p.Statements {
+		if s := &p.Statements[i]; slices.ContainsFunc(s.accounts, omitsAccount) {
+			names = append(names, s.Name)
+		}
+	}
+	return names
+}
+
+// noteAccounts records the accounts in the values of one element or condition.
+func (sc *statementCompiler) noteAccounts(values []string) {
+	var accounts []string
+	for _, value := range values {
+		account := accountOf(value)
+		if hasWildcard(account) { // It may match every account.
+			return
+		}
+		if isAccount(account) {
+			accounts = append(accounts, account)
+		}
+	}
+
+	if len(accounts) > 0 {
+		sc.accounts = append(sc.accounts, accounts)
+	}
+}
+
+// accountOf returns the account field of an ARN, and any other text unchanged.
+func accountOf(value string) string {
+	const accountField = 4
+	if fields := strings.SplitN(value, ":", arnColons+1); len(fields) > accountField {
+		return fields[accountField]
+	}
+	return value
+}
+
+func isAccount(text string) bool { return len(text) == 12 && strings.Trim(text, "0123456789") == "" }
+
+// holdsAccount reports whether requests have the account, alone or in an ARN, for a key that is given in lower case.
+func holdsAccount(key string) bool {
+	return holdsARN(key) || slices.Contains([]string{"aws:principalaccount", "aws:resourceaccount", "aws:sourceaccount", "aws:sourceowner"}, key)
+}
