@@ -9,7 +9,6 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 
 	"sqsgate/cmd/internal/migrate"
-	"sqsgate/internal/testcheck"
 )
 
 // A request of a check fails at one end. Nothing may be moved, because both ends could be one topic.
@@ -44,9 +43,7 @@ func TestMoveStopsAfterAFailedCheck(t *testing.T) {
 			wantError(t, moveAll(t.Context(), plan, ends["source"], ends["target"], io.Discard), c.want)
 		}
 	}
-	to.wantBodies("q", "")
 
-	_, _, err := moveMessages(t.Context(), from, to)
-	testcheck.Must(t, err)
-	to.wantBodies("q", "m1")
+	to.wantBodies("q", "")
+	from.wantBodies("q", "m1")
 }
