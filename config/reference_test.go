@@ -102,7 +102,7 @@ written as mappings, and FifoQueue may be omitted. A missing queue is created. A
 and tags at every start of any gateway, and keeps its other ones. The log has each changed attribute with its old and new value,
 and the [audit log](security.md#audit-log) records the change. If a declaration is invalid or its queue cannot be created, sqsgate exits with status 2.
 
-In two cases, a start logs a warning, applies the rest of the declaration, and serves:
+For a [denied period](retention.md#a-denied-period) and in two other cases, a start logs a warning, applies the rest of the declaration, and serves:
 
 * **An attribute or tag conflicts with the stored queue, or the database rejects its change.** For example, a client has raised ´YdbMinActivePartitions´ above the declared maximum.
   Attributes that depend on each other are applied together or not at all. ´sqsgate check --ydb´ warns of conflicts with stored attributes and tags.
