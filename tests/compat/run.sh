@@ -45,9 +45,14 @@ metrics | missing $lists/metrics.txt | report "metric removed" || status=1
 json_fields | missing $lists/json.txt | report "JSON field removed" || status=1
 go run ./$lists/statuses $lists/statuses.txt bin/sqsgate || status=1
 
-released=$($lists/released_api.sh "$apidiff")
-"$apidiff" -m -incompatible "$released" "$(go list -m)" >"$scratch/changes" 2>"$scratch/log" || { cat "$scratch/log" >&2; exit 1; }
-comm -23 <(grep '^- ' "$scratch/changes" | sort) <(sort $lists/api.allowed) | report "Go API changed" || status=1
+# Like the upgrade tests, the comparison of the Go API is skipped without the history. A recording must not skip it.
+if [ "${2:-}" = record ] || git cat-file -e "$(<$lists/api.commit)^{commit}" 2>/dev/null; then
+	released=$($lists/released_api.sh "$apidiff")
+	"$apidiff" -m -incompatible "$released" "$(go list -m)" >"$scratch/changes" 2>"$scratch/log" || { cat "$scratch/log" >&2; exit 1; }
+	comm -23 <(grep '^- ' "$scratch/changes" | sort) <(sort $lists/api.allowed) | report "Go API changed" || status=1
+else
+	echo "SKIPPED: the Go API was not compared, because the git history lacks the release; use a clone, and run git fetch --unshallow" >&2
+fi
 go run ./$lists/names $lists/names.txt $lists/names.allowed || status=1
 
 if [ "${2:-}" = record ] && [ $status = 0 ]; then
