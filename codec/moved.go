@@ -28,8 +28,8 @@ type Provenance struct {
 // Moved returns the record to write when r moves to another queue. It keeps the data and
 // all metadata that does not depend on the queue. A message that has moved before keeps its
 // first message ID and timestamps, and its receive counts add up. If the metadata would
-// exceed MaxMetadataBytes, the attributes go into an envelope. If that is not possible, the
-// least important items are omitted; the message itself is never dropped.
+// exceed MaxMetadataBytes, the attributes go into an envelope. If that does not suffice, the
+// provenance is omitted, or else the writer's largest items; see [Omitted].
 func Moved(r Record, p Provenance) Record {
 	h := Header{}
 	var m Message
@@ -72,49 +72,7 @@ func Moved(r Record, p Provenance) Record {
 	if m.FirstReceivedMillis > 0 {
 		add(keyFirstReceivedMillis, strconv.FormatInt(m.FirstReceivedMillis, 10))
 	}
-	return fit(out)
-}
-
-// fit shrinks the metadata of a moved record to MaxMetadataBytes.
-func fit(r Record) Record {
-	if metadataSize(r.Metadata) <= MaxMetadataBytes {
-		return r
-	}
-	if r.Codec == Raw {
-		for i, item := range r.Metadata {
-			if item.Key != keyAttributes {
-				continue
-			}
-			if attributes, err := decodeAttributes(item.Value); err == nil {
-				r.Codec, r.Data = Envelope, seal(attributes, r.Data)
-				r.Metadata = append(r.Metadata[:i:i], r.Metadata[i+1:]...)
-			}
-			break
-		}
-	}
-	for _, key := range []string{
-		keyOriginReason, keyOriginSubscription, keyOriginQueue,
-		keyFirstReceivedMillis, keyReceiveCount, keyDelay, keyDeadLetterSource, keySentMillis, keyMessageID,
-	} {
-		if metadataSize(r.Metadata) <= MaxMetadataBytes {
-			break
-		}
-		for i, item := range r.Metadata {
-			if item.Key == key {
-				r.Metadata = append(r.Metadata[:i:i], r.Metadata[i+1:]...)
-				break
-			}
-		}
-	}
-	return r
-}
-
-func metadataSize(items []Item) int {
-	n := 0
-	for _, item := range items {
-		n += len(item.Key) + len(item.Value)
-	}
-	return n
+	return fit(out, 0)
 }
 
 // DeadLetterSource returns the ARN of the queue that a dead letter came from, or "".
@@ -133,7 +91,7 @@ func (r *Record) text(key string) string {
 // Redriven returns the record to write when a dead letter leaves the dead-letter queue. It
 // is a new message, without its provenance. For a FIFO queue, deduplicationID must be unique
 // to this message: another message may have used the original ID in the last five minutes.
-// For a standard queue, deduplicationID is "".
+// For a standard queue, deduplicationID is "". Like [Moved], it can omit items.
 func Redriven(r Record, deduplicationID string) Record {
 	out := Record{Codec: r.Codec, Data: r.Data, ProducerID: r.ProducerID}
 	for _, item := range r.Metadata {
@@ -155,5 +113,5 @@ func Redriven(r Record, deduplicationID string) Record {
 			out.Metadata = append(out.Metadata, Item{Key: keyGroup, Value: []byte(r.ProducerID)})
 		}
 	}
-	return fit(out)
+	return fit(out, recipientBytes)
 }

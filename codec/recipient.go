@@ -8,6 +8,9 @@ import (
 	"strings"
 )
 
+// recipientBytes is the room for a recipient in a copy that must omit its writer's items anyway.
+const recipientBytes = 512
+
 // Recipient names the queue that a copy is meant for. A redrive or a replay stores it when it writes a message back to
 // the queue of its original, because the topic's other consumers have had that original.
 type Recipient struct {

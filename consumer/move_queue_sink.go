@@ -4,10 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
+	"strings"
 	"time"
 
+	"sqsgate/codec"
 	"sqsgate/consumer/lease"
+	"sqsgate/internal/repeats"
 	"sqsgate/internal/ydb"
 	"sqsgate/partition"
 )
@@ -16,6 +20,7 @@ import (
 type queueSink struct {
 	*mover
 	writers sequences
+	omitted repeats.Line // by the keys
 }
 
 func (m *queueSink) began(e *lease.Effect) {
@@ -135,6 +140,21 @@ func (m *queueSink) plan(ctx context.Context, batch []move, records map[int64]yd
 			since = max(since, v.queued-maxClockLead.Milliseconds())
 		}
 		p.messages[to.Topic] = append(p.messages[to.Topic], m.numbered(v, record, since))
+		m.warnOfOmittedItems(&original, record)
 	}
 	return p, nil
+}
+
+// warnOfOmittedItems logs the keys of the metadata items for which the copy of a message has no room.
+func (m *queueSink) warnOfOmittedItems(original *ydb.Message, copied codec.Record) {
+	keys := codec.Omitted(m.rules.record(original), copied)
+	if len(keys) == 0 {
+		return
+	}
+
+	list := fmt.Sprintf("%.1000s", strings.Join(keys, ", "))
+	if m.omitted.ShouldLog(errors.New(list)) {
+		m.log.Warn("a message's metadata exceeds 4096 bytes; it is moved without its largest items",
+			slog.Int64("offset", original.Offset), slog.String("omitted", list))
+	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"strings"
 	"time"
@@ -11,6 +12,7 @@ import (
 	"sqsgate/codec"
 	"sqsgate/consumer"
 	"sqsgate/gateway/catalog"
+	"sqsgate/internal/repeats"
 	"sqsgate/partition"
 )
 
@@ -36,6 +38,7 @@ type Copier struct {
 	tried    bool  // an earlier attempt may have written some of the next copies
 	// namesRecipient means that the copies go to the queue of their originals, and that its topic's other queues skip them.
 	namesRecipient bool
+	omitted        repeats.Line // by the keys
 }
 
 // NewCopier returns the Copier of a task, which the caller closes. resumed means that the task had
@@ -102,12 +105,13 @@ func (c *Copier) countSent(ctx context.Context, list []partition.Numbered, rejec
 }
 
 // numbered returns the copy of a record that arrived at the given time.
-func (c *Copier) numbered(id, offset int64, r codec.Record, arrived int64) partition.Numbered {
+func (c *Copier) numbered(id, offset int64, original codec.Record, arrived int64) partition.Numbered {
 	deduplicationID := ""
 	if c.to.FIFO {
 		deduplicationID = fmt.Sprintf("%s/%d/%d", c.producer, id, offset)
 	}
-	r = codec.Redriven(r, deduplicationID)
+	r := codec.Redriven(original, deduplicationID)
+	c.warnOfOmittedItems(id, offset, codec.Omitted(original, r))
 
 	number := id<<offsetBits + offset + 1
 	if c.namesRecipient {
@@ -119,6 +123,19 @@ func (c *Copier) numbered(id, offset int64, r codec.Record, arrived int64) parti
 	return partition.Numbered{
 		Number: number, Record: r, Tried: c.tried, Since: max(c.earliest, arrived),
 		Group: codec.Peek(r).GroupID, Key: fmt.Sprintf("%d/%d", id, offset/replayRun),
+	}
+}
+
+// warnOfOmittedItems logs the keys of the metadata items for which the copy of a record has no room.
+func (c *Copier) warnOfOmittedItems(id, offset int64, keys []string) {
+	if len(keys) == 0 {
+		return
+	}
+
+	list := fmt.Sprintf("%.1000s", strings.Join(keys, ", "))
+	if c.omitted.ShouldLog(errors.New(list)) {
+		c.broker.opts.Logger.Warn("a message's metadata exceeds 4096 bytes; it is replayed without its largest items",
+			slog.String("target", c.to.Name), slog.Int64("partition", id), slog.Int64("offset", offset), slog.String("omitted", list))
 	}
 }
 
