@@ -70,3 +70,18 @@ func TestChangefeed(t *testing.T) {
 		t.Errorf("the directory alone takes %+v", used)
 	}
 }
+
+func TestDescribePartitionOfAChangefeed(t *testing.T) {
+	for profile, want := range map[Profile]Ydb.StatusIds_StatusCode{
+		"":            Ydb.StatusIds_SUCCESS,
+		ProfileMain:   Ydb.StatusIds_SUCCESS,
+		Profile244:    Ydb.StatusIds_SCHEME_ERROR,
+		ProfileNewest: Ydb.StatusIds_SCHEME_ERROR,
+	} {
+		ts, control := startControlled(t, Options{FS: vfs.NewMem(), Profile: profile})
+		if err := control.CreateChangefeed("table/feed", 1); err != nil {
+			t.Fatal(err)
+		}
+		wantStatus(t, want)(ts.DescribePartition(t.Context(), &Ydb_Topic.DescribePartitionRequest{Path: "table/feed"}))
+	}
+}

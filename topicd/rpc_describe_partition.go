@@ -13,7 +13,8 @@ import (
 // parents, children or key range, and the profiles of stable releases mark the partition as active.
 // Source: ydb/services/persqueue_v1/actors/schema_actors.cpp, TDescribePartitionActor.
 //
-// Errors: SCHEME_ERROR when there is no such topic or partition.
+// Errors: SCHEME_ERROR when there is no such topic or partition. The profiles of stable releases also return it for a
+// changefeed (ydb/services/lib/actors/pq_schema_actor.h, ProcessCdc).
 func (s *Server) DescribePartition(ctx context.Context, req *Ydb_Topic.DescribePartitionRequest) (*Ydb_Topic.DescribePartitionResponse, error) {
 	var result *Ydb_Topic.DescribePartitionResult
 	err := s.unary(ctx, "DescribePartition", func(ctx context.Context) error {
@@ -22,6 +23,10 @@ func (s *Server) DescribePartition(ctx context.Context, req *Ydb_Topic.DescribeP
 			return err
 		}
 		cfg := t.config.Load()
+		if cfg.Changefeed && s.rules.stableDescriptions {
+			return schemeError("path '%s' is not compatible scheme object", t.entry.path)
+		}
+
 		id := req.GetPartitionId()
 		if id < 0 || id >= int64(len(cfg.parts)) {
 			return schemeError("no partition %d in topic", id)
