@@ -30,7 +30,7 @@ type Consumer struct {
 	bodies       *bodies.Cache
 	reads        *fetch.Pool
 	readBound    ydb.ReadBound
-	describes    *sharedDescribes // for sharded queues
+	describes    *ydb.SharedDescribes // for sharded queues
 	aside        *asideBudget
 	memory       *budget // bytes of received messages
 	ids          *dedup.Budget
@@ -87,7 +87,7 @@ func New(opts Options) (*Consumer, error) {
 		confirmer:  &confirmer{source: opts.Retention, log: opts.Logger},
 		ids:        dedup.NewBudget(opts.DeduplicationBytes, opts.Logger),
 		journals:   journal.Topics{Topics: opts.Topics, Scheme: opts.Scheme, Logger: opts.Logger},
-		describes:  new(sharedDescribes),
+		describes:  new(ydb.SharedDescribes),
 		bodies:     bodies.New(opts.BodyCacheBytes),
 		readBound:  readBoundFor(&opts),
 		aside:      &asideBudget{budget: newBudget(opts.MaxDelayed)},

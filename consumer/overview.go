@@ -178,7 +178,7 @@ func (c *Consumer) inUse(spec *Spec) *Queue {
 func (c *Consumer) Offsets(ctx context.Context, spec Spec) ([][]Offsets, error) {
 	shards := spec.shards()
 	req := ydb.DescribeRequest{Path: spec.Topic, Consumer: spec.Consumer}
-	d, err := c.describes.do(ctx, req, func() (*ydb.Description, error) { return ydb.Describe(ctx, c.opts.Topics, req) })
+	d, err := c.describes.Describe(ctx, c.opts.Topics, req)
 	if err == nil {
 		err = checkIdentity(spec.TopicCreated, d.Topic)
 	}

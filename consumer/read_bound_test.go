@@ -37,20 +37,31 @@ func TestOnlyBacklogsWaitForTurns(t *testing.T) {
 	for name, c := range map[string]struct {
 		read    func(*stack)
 		backlog int
+		first   bool // the backlog precedes the small messages
 		want    time.Duration
 	}{
-		"a receive from a backlog":     {receive, 32, turns.Timeout},
-		"a count of a backlog":         {count, 32, turns.Timeout},
-		"a receive from a small queue": {receive, 0, 0},
-		"a count of a small queue":     {count, 0, 0},
+		"a receive from a backlog":                               {receive, 32, false, turns.Timeout},
+		"a count of a backlog":                                   {count, 32, false, turns.Timeout},
+		"a receive from a backlog that ends with small messages": {receive, 32, true, turns.Timeout},
+		"a count of a backlog that ends with small messages":     {count, 32, true, turns.Timeout},
+		"a receive from a small queue":                           {receive, 0, false, 0},
+		"a count of a small queue":                               {count, 0, false, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			inEachMode(t, func(t *testing.T, m mode) {
 				budget := turns.New(quotaBlob)
 				s := openUnderQuota(t, 1, m.apply, withReadBudget(budget))
 				defer s.close()
-				s.write(0, plain(numbered("m", 100)...)...)
-				s.writeAtQuota(0, c.backlog, func(*message, int) {})
+				writes := []func(){
+					func() { s.write(0, plain(numbered("m", 100)...)...) },
+					func() { s.writeAtQuota(0, c.backlog, func(*message, int) {}) },
+				}
+				if c.first {
+					slices.Reverse(writes)
+				}
+				for _, write := range writes {
+					write()
+				}
 
 				budget.Request(turns.Read{Bytes: quotaBlob, Cancel: func() {}}, func() {})
 				began := time.Now()

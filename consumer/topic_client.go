@@ -26,7 +26,7 @@ type topicClient struct {
 	*Spec
 	topics    Ydb_Topic_V1.TopicServiceClient
 	reads     *fetch.Pool
-	describes *sharedDescribes
+	describes *ydb.SharedDescribes
 	readBound ydb.ReadBound // of the process
 	// messageBytes holds the average size of a message by partition, as last described. The map is immutable.
 	messageBytes atomic.Pointer[map[int64]int64]
@@ -118,11 +118,10 @@ func (r *topicClient) describeJournal(ctx context.Context) (*Ydb_Topic.DescribeT
 
 // describeShared describes a topic. The shards of a queue share their concurrent calls.
 func (r *topicClient) describeShared(ctx context.Context, req ydb.DescribeRequest) (*ydb.Description, error) {
-	describe := func() (*ydb.Description, error) { return ydb.Describe(ctx, r.topics, req) }
 	if r.Shards <= 1 {
-		return describe()
+		return ydb.Describe(ctx, r.topics, req)
 	}
-	return r.describes.do(ctx, req, describe)
+	return r.describes.Describe(ctx, r.topics, req)
 }
 
 // random reads a partition of the queue's topic at arbitrary offsets.

@@ -29,7 +29,7 @@ func newConn(database string, cc grpc.ClientConnInterface, l *link) *Conn {
 	limiter := &schemaLimiter{ClientConnInterface: cc}
 	return &Conn{
 		database: database,
-		topics:   topicClient{TopicServiceClient: Ydb_Topic_V1.NewTopicServiceClient(limiter), cc: cc},
+		topics:   topicClient{TopicServiceClient: Ydb_Topic_V1.NewTopicServiceClient(limiter), cc: cc, whole: new(wholeTopics)},
 		scheme:   Ydb_Scheme_V1.NewSchemeServiceClient(limiter),
 		tables:   Ydb_Table_V1.NewTableServiceClient(cc),
 		limiter:  limiter,
@@ -42,6 +42,7 @@ type topicClient struct {
 	Ydb_Topic_V1.TopicServiceClient
 	cc    grpc.ClientConnInterface
 	bound ReadBound
+	whole *wholeTopics
 }
 
 // Topics returns the topic service. The caller must check the status in each response, because a

@@ -16,7 +16,8 @@
 //   - [Check] and [Operation] convert statuses to errors, and predicates such as [Retryable]
 //     classify them.
 //   - [Describe] returns a complete description of a topic, and retries while YDB omits a partition
-//     or fails to look up the path. [DescribeSettings] serves callers that need no partitions.
+//     or fails to look up the path. [DescribeSettings] serves callers that need no partitions, and
+//     [SharedDescribes] those that would describe the same topic at the same time.
 //     CONTRACT.md lists every response field that the gateway reads, and when YDB fills it.
 //   - [DropTopic], [AlterTopic] and [RemoveDirectory] check their result, because the server's
 //     response does not prove it. They fail with [ErrUnconfirmed], which [Repeat] retries.

@@ -15,7 +15,8 @@ func Retained(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, path 
 // ReadLastMessage runs the canary read of a topic's first partition.
 func ReadLastMessage(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, path string) (bytes int64, err error) {
 	r := &Reader{req: ReadRequest{Path: path}}
-	return r.readLastMessages(ctx, topics, 1, ResponseTimeout)
+	last, err := r.readLastMessages(ctx, topics, 1, ResponseTimeout)
+	return last.average, err
 }
 
 // DialForTest returns a connection that is closed when the test ends.

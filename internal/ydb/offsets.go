@@ -28,29 +28,34 @@ func (r retention) bytesFrom(offset, messageBytes int64) int64 {
 	return int64(share * float64(r.bytes))
 }
 
-// retained returns what a partition still holds.
-//
-// It asks only the partition's tablet if it can. DescribeTopic asks every tablet and gathers the statistics of
-// every consumer, and each of a topic's throttled readers would repeat that.
+// retained returns what a partition still holds, from a description that begins after the call.
 func retained(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, path string, partition int64) (retention, error) {
-	if client, ok := topics.(topicClient); ok { // the generated client lacks the method
-		held, found, err := client.describePartition(ctx, path, partition)
-		if found {
-			return held, nil
-		}
-		if Retryable(err) {
-			return retention{}, fmt.Errorf("describing partition %d of %s: %w", partition, path, err)
-		}
-		// The response does not tell a missing topic from a failed lookup or from a partition that is splitting.
+	return retainedOrRecent(ctx, topics, path, partition, func(*retention) bool { return false })
+}
+
+// retainedOrRecent asks only the partition's tablet if it can. DescribeTopic asks every tablet and gathers the statistics of
+// every consumer, and each of a topic's readers would repeat that. So it first offers a recent result of that call to
+// accept, which may amend it.
+func retainedOrRecent(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, path string, partition int64, accept func(*retention) bool) (retention, error) {
+	client, ok := topics.(topicClient)
+	if !ok { // The generated client lacks the method.
+		return new(wholeTopics).retained(ctx, topics, path, partition)
 	}
-	d, err := Describe(ctx, topics, DescribeRequest{Path: path, Stats: true})
-	if err != nil {
-		return retention{}, err
+
+	held, found, err := client.describePartition(ctx, path, partition)
+	if found {
+		return held, nil
 	}
-	if p := d.Partition(partition); p != nil {
-		return retention{start: p.Start, end: p.End, bytes: p.StoredBytes}, nil
+	if Retryable(err) {
+		return retention{}, fmt.Errorf("describing partition %d of %s: %w", partition, path, err)
 	}
-	return retention{}, nil
+
+	// The response does not tell a missing topic from a changefeed, a failed lookup or a partition that is splitting.
+	held, found = client.whole.lastRetained(path, partition)
+	if found && accept(&held) {
+		return held, nil
+	}
+	return client.whole.retained(ctx, topics, path, partition)
 }
 
 // describePartition returns what a partition holds. found is false if the response does not say.

@@ -97,9 +97,9 @@ type Reader struct {
 	// stallLimit is the time.Duration for which the server may withhold messages; 0 = not determined yet.
 	stallLimit atomic.Int64
 	sender     *ondemand.Task
-	// checkEmptied describes the topic and sets emptiedTo; describer runs it in the background.
+	// checkEmptied describes the partition anew, and sets emptiedTo.
 	checkEmptied func() (retention, error)
-	describer    *ondemand.Task
+	describer    *ondemand.Task // runs runDescriber
 	limiter      *ondemand.Task // sets stallLimit
 	canary       *ondemand.Task // runs runCanary
 	sampler      *ondemand.Task // runs runSample

@@ -18,49 +18,86 @@ func (r *Reader) runCanary(ctx context.Context, topics Ydb_Topic_V1.TopicService
 	r.updateGate(func(g *gate) { g.waiting.CanaryEnded(err == nil) })
 }
 
-// readLastMessages reads the partition's last messages in a session of its own, and returns their average size. That read waits for
-// the tablet and the read quota as any other does, but no blob follows the messages. It has no turn, so gRPC rejects a large
-// response. The size is then assumedMessageBytes.
-func (r *Reader) readLastMessages(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, count int64, timeout time.Duration) (bytes int64, err error) {
+// sample is the result of reading a partition's last messages.
+type sample struct {
+	wanted   int64 // messages that were requested
+	omitted  int64 // unread messages in front of those
+	average  int64 // encoded size of the messages that have arrived; 0 = none has
+	complete bool  // all unread messages have arrived
+}
+
+// readLastMessages reads up to count of the last unread messages in a session of its own. That read waits for the tablet and
+// the read quota as any other does, but no blob follows the messages. It has no turn, so gRPC rejects a large response. The
+// average is then assumedMessageBytes.
+func (r *Reader) readLastMessages(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, count int64, timeout time.Duration) (sample, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 
+	next := r.next.Load()
 	last := &Reader{req: ReadRequest{Path: r.req.Path, Partition: r.req.Partition}}
-	last.req.AwaitOffset = func() (int64, error) { return max(0, last.end-count), nil }
-	err = Await(cancel, func() error { return last.open(ctx, topics, grpc.MaxCallRecvMsgSize(BacklogBytes)) })
+	last.req.AwaitOffset = func() (int64, error) {
+		wanted := min(count, max(1, last.end-next))
+		return max(0, last.end-wanted), nil
+	}
+	err := Await(cancel, func() error { return last.open(ctx, topics, grpc.MaxCallRecvMsgSize(BacklogBytes)) })
 	if err != nil {
-		return 0, err
+		return sample{}, err
 	}
 
+	result := sample{wanted: last.end - last.req.Offset, omitted: max(0, last.req.Offset-next)}
 	credit := int64(1) // A response has at least one message.
-	if count > 1 {
+	if result.wanted > 1 {
 		credit = BacklogBytes
 	}
 
-	err = AwaitFor(timeout, cancel, func() error {
-		if err := last.send(creditRequest(credit)); err != nil {
-			return err
-		}
-		msg, err := receiveRead(last.stream)
-		bytes = averageMessageBytes(msg.GetReadResponse())
-		return err
-	})
+	var got received
+	err = AwaitFor(timeout, cancel, func() error { return last.receiveToEnd(credit, &got) })
 	if status.Code(err) == codes.ResourceExhausted {
-		return assumedMessageBytes, nil
+		result.average = assumedMessageBytes
+		return result, nil
 	}
-	return bytes, err
+
+	result.average = got.bytes / max(1, got.messages)
+	result.complete = result.omitted == 0 && got.end >= last.end
+	return result, err
 }
 
-// averageMessageBytes returns the average encoded size of a response's messages, or 0 if it has none.
-func averageMessageBytes(response *Ydb_Topic.StreamReadMessage_ReadResponse) int64 {
-	var bytes, messages int64
+// receiveToEnd grants a credit, and receives until that is used or the partition's end is reached.
+func (r *Reader) receiveToEnd(credit int64, got *received) error {
+	if err := r.send(creditRequest(credit)); err != nil {
+		return err
+	}
+
+	for {
+		msg, err := receiveRead(r.stream)
+		response := msg.GetReadResponse()
+		if response == nil {
+			return err
+		}
+
+		got.add(response)
+		credit -= max(1, response.GetBytesSize())
+		if credit <= 0 || got.end >= r.end {
+			return nil
+		}
+	}
+}
+
+// received sums up the messages of some responses.
+type received struct {
+	messages int64
+	bytes    int64 // encoded
+	end      int64 // the offset after the last message
+}
+
+func (r *received) add(response *Ydb_Topic.StreamReadMessage_ReadResponse) {
 	for _, p := range response.GetPartitionData() {
 		for _, b := range p.GetBatches() {
 			for _, m := range b.GetMessageData() {
-				bytes += int64(proto.Size(m))
-				messages++
+				r.messages++
+				r.bytes += int64(proto.Size(m))
+				r.end = m.GetOffset() + 1
 			}
 		}
 	}
-	return bytes / max(1, messages)
 }

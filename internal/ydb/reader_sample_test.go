@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
+	"google.golang.org/protobuf/proto"
 
 	"sqsgate/internal/testserver"
 	"sqsgate/internal/turns"
@@ -36,7 +37,11 @@ func TestOnlyAWaitingReaderSamples(t *testing.T) {
 		wantWait     time.Duration
 		wantSessions int64
 	}{
-		"tiny messages":               {unread: 16, size: 1, busy: true, wantSessions: 2},
+		"two tiny messages":           {unread: 2, size: 1, busy: true, wantSessions: 2},
+		"tiny messages":               {unread: 16, size: 1, busy: true, wantSessions: 3},
+		"many tiny messages":          {unread: 900, size: 1, busy: true, wantSessions: 5},
+		"too many tiny messages":      {unread: 1100, size: 1, busy: true, wantWait: time.Second, wantSessions: 2},
+		"a rare large message":        {unread: 1, size: 500_000, markers: 12, busy: true, wantWait: time.Second, wantSessions: 3},
 		"few large messages":          {unread: 2, size: 200_000, busy: true, wantWait: time.Second, wantSessions: 2},
 		"large messages and a marker": {unread: 4, size: 200_000, markers: 1, busy: true, wantWait: time.Second, wantSessions: 2},
 		"many messages and markers":   {unread: 400, size: 5000, markers: 3, busy: true, wantWait: time.Second, wantSessions: 2},
@@ -48,8 +53,8 @@ func TestOnlyAWaitingReaderSamples(t *testing.T) {
 				if c.unread > 0 {
 					f.writeMany(c.unread, make([]byte, c.size))
 				}
-				for range c.markers {
-					f.write()
+				if c.markers > 0 {
+					f.writeMany(c.markers, []byte("x"))
 				}
 
 				bound := busyBound(0)
@@ -74,7 +79,7 @@ func TestOnlyAWaitingReaderSamples(t *testing.T) {
 }
 
 // The server charges a sample to the read quota.
-func TestSampleReadsFewUnreadMessages(t *testing.T) {
+func TestFirstSampleReadsFewUnreadMessages(t *testing.T) {
 	for unread, want := range map[int]int64{1: 1, 13: 2, 320: 5, 900: 8} {
 		withTopic(t, func(t *testing.T, f *fixture) {
 			f.writeMany(unread, []byte("x"))
@@ -92,6 +97,43 @@ func TestSampleReadsFewUnreadMessages(t *testing.T) {
 			}
 		})
 	}
+}
+
+// The last messages suggest a read of 1 MB.
+func TestPartialSampleLeavesTheTurnAsItIs(t *testing.T) {
+	withTopic(t, func(t *testing.T, f *fixture) {
+		f.writeMany(2000, make([]byte, 200))
+		const largest = 16 << 20
+		bound := ydb.ReadBound{Budget: turns.New(largest), Cluster: true}
+		other := bound.Budget.Request(turns.Read{Bytes: largest}, func() {})
+		f.open(ydb.ReadRequest{Bound: bound, Credit: 1})
+
+		synctest.Wait()
+		other.End()
+		if used := bound.Budget.Used(); used != largest {
+			t.Errorf("the turn has %d bytes, want %d", used, largest)
+		}
+	})
+}
+
+// The sample's response lacks the last message, which could be large.
+func TestShortenedSampleSavesNoTurn(t *testing.T) {
+	withTopic(t, func(t *testing.T, f *fixture) {
+		f.write()
+		f.writeMany(1, make([]byte, 1000))
+		f.onData(func(m *Ydb_Topic.StreamReadMessage_FromServer) topicd.Fault {
+			first := m.GetReadResponse().GetPartitionData()[0].GetBatches()[0]
+			shortened := proto.CloneOf(m)
+			only := proto.CloneOf(first)
+			only.MessageData = only.GetMessageData()[:1]
+			shortened.GetReadResponse().GetPartitionData()[0].Batches = []*Ydb_Topic.StreamReadMessage_ReadResponse_Batch{only}
+			return topicd.Fault{Answer: shortened}
+		})
+
+		if took := f.timeToRead(f.open(ydb.ReadRequest{Offset: 3, Bound: busyBound(1)})); took != turns.Timeout {
+			t.Errorf("the read took %v, want %v", took, turns.Timeout)
+		}
+	})
 }
 
 func TestHungPartitionIsSampledThreeTimes(t *testing.T) {

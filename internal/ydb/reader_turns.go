@@ -33,6 +33,7 @@ type gate struct {
 	processing bool
 
 	messageBytes int64     // the average; 0 = unknown
+	partial      bool      // messageBytes is from a sample that has left out unread messages
 	continues    bool      // the session has had a response, so its next read begins with a blob
 	endSeen      time.Time // when the server last reported the end of the partition
 	// endDoubtful means that any backlog may have built up since then. A status request is under way.
@@ -98,6 +99,7 @@ func (r *Reader) noteResponse(messages int, cost int64) {
 	g.continues = true
 	if messages > 0 {
 		g.messageBytes = cost / int64(messages)
+		g.partial = false
 	}
 	if g.held != nil {
 		g.held.Responded(cost)
@@ -214,6 +216,9 @@ func (g *gate) hasTinyMessages() bool { return g.messageBytes > 0 && g.messageBy
 // unreadBytes estimates the size of the messages that the server is known to have. gate.mu is held.
 func (r *Reader) unreadBytes() int64 {
 	messages := min(max(0, r.expected.Load()-r.next.Load()), maxResponseBytes)
+	if r.gate.partial { // Any of the others may be huge.
+		return messages * assumedMessageBytes
+	}
 	return messages * (cmp.Or(r.gate.messageBytes, assumedMessageBytes) + scanOverhead)
 }
 

@@ -22,24 +22,13 @@ const minFirstData = 20 * time.Millisecond
 // watch starts watching an open session. opening is how long the server took to open it.
 func (r *Reader) watch(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, opening time.Duration) {
 	r.checkEmptied = func() (retention, error) {
-		// While any message is retained, the server skips a gap by itself.
 		held, err := retained(ctx, topics, r.req.Path, r.req.Partition)
-		if err != nil {
-			return retention{}, err
+		if err == nil {
+			r.noteRetention(held)
 		}
-		r.noteSize(held)
-		r.noteMessageBytes(r.req.Bound.AverageBytes(held.bytes, held.end-held.start))
-		if held.start >= held.end {
-			r.emptiedTo.Store(held.end)
-		}
-		return held, nil
+		return held, err
 	}
-	r.describer = ondemand.New(func() {
-		// A failure is retried after the next probe.
-		if _, err := r.checkEmptied(); err == nil && r.emptiedTo.Load() > r.next.Load() {
-			r.requestStatus() // the response wakes Read
-		}
-	})
+	r.describer = ondemand.New(func() { r.runDescriber(ctx, topics) })
 	r.limiter = ondemand.New(func() {
 		// A failure is retried while the session stays silent.
 		if topic, err := DescribeSettings(ctx, topics, r.req.Path); err == nil {
@@ -53,6 +42,40 @@ func (r *Reader) watch(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClie
 				r.describer.Wake()
 			}
 		})
+	}
+}
+
+// runDescriber finds out why the session has no messages yet, and how large they are.
+func (r *Reader) runDescriber(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient) {
+	held, err := retainedOrRecent(ctx, topics, r.req.Path, r.req.Partition, r.acceptRecent)
+	if err != nil {
+		return // It is retried after the next probe.
+	}
+
+	r.noteRetention(held)
+	if r.emptiedTo.Load() > r.next.Load() {
+		r.requestStatus() // The response wakes Read.
+	}
+}
+
+// acceptRecent lets an earlier description serve for estimates, and adds the messages that were written since. The Reader
+// never skips messages by it, because it may be of an earlier topic at the same path.
+func (r *Reader) acceptRecent(held *retention) bool {
+	if held.start >= held.end && held.end > r.next.Load() {
+		return false
+	}
+
+	held.end = max(held.end, r.expected.Load())
+	return true
+}
+
+// noteRetention records what a description shows.
+func (r *Reader) noteRetention(held retention) {
+	r.noteSize(held)
+	r.noteMessageBytes(r.req.Bound.AverageBytes(held.bytes, held.end-held.start), false)
+
+	if held.start >= held.end { // While any message is retained, the server skips a gap by itself.
+		r.emptiedTo.Store(held.end)
 	}
 }
 

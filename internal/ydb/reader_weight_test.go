@@ -20,7 +20,7 @@ func TestBlobsOfTinyMessagesTakeLargerTurns(t *testing.T) {
 			r := &Reader{req: ReadRequest{Bound: ReadBound{Budget: budget, Cluster: true}}, sender: idle, sampler: idle, canary: idle}
 			r.expected.Store(1_000_000)
 			r.Grant(1)
-			r.noteMessageBytes(size)
+			r.noteMessageBytes(size, true)
 
 			other.End()
 			if used := budget.Used(); used != want {
