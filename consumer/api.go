@@ -58,6 +58,8 @@ type Spec struct {
 	FIFO        bool
 	// SingleGroup puts all messages of a FIFO queue that name no group into one, instead of one for each producer ID.
 	SingleGroup bool
+	// Changefeed means that only a table writes to the topic.
+	Changefeed bool
 	// Created is when the queue was created, in Unix seconds. The queue skips a copy that is meant for another queue of the
 	// topic only if it is as old as the original. With 0, it skips none.
 	Created int64

@@ -11,8 +11,9 @@ import (
 // partition than SQS senders do breaks that order, and nothing else would show it.
 
 // orderedKeys returns the range in which the keys of the partition's messages belong. A standard queue accepts all keys.
+// So does a changefeed, whose table keeps each row in order, but places it by another hash than that of its key.
 func (pl *partitionLoop) orderedKeys() topology.KeyRange {
-	if !pl.spec.FIFO {
+	if !pl.spec.FIFO || pl.spec.Changefeed {
 		return topology.KeyRange{}
 	}
 	placed, _, _ := pl.partitions.lookup(pl.owner.partition)

@@ -182,6 +182,7 @@ func identity(q *catalog.Queue) consumer.Spec {
 		Topic: q.Topic, Consumer: q.Consumer, Incarnation: q.Incarnation, FIFO: q.FIFO, Created: q.Created,
 		TopicCreated: q.TopicCreated, OwnJournal: q.OwnJournal, FlatJournal: q.FlatJournal, IDSalt: q.IDSalt,
 		SingleGroup:   q.Attributes[api.AttrDefaultGroup] == api.GroupSingle,
+		Changefeed:    q.Changefeed,
 		Shards:        int(api.QueueInt(q.Attributes, api.AttrShards)),
 		MaxPartitions: max(api.QueueInt(q.Attributes, api.AttrMinActivePartitions), api.QueueInt(q.Attributes, api.AttrMaxActivePartitions)),
 	}

@@ -38,6 +38,7 @@ func specOf(q *catalog.Queue, settings consumer.Settings) consumer.Spec {
 		Topic: q.Topic, Consumer: q.Consumer, Incarnation: q.Incarnation, FIFO: q.FIFO, TopicCreated: q.TopicCreated,
 		OwnJournal: q.OwnJournal, FlatJournal: q.FlatJournal, IDSalt: q.IDSalt, Settings: settings,
 		SingleGroup: q.Attributes[api.AttrDefaultGroup] == api.GroupSingle,
+		Changefeed:  q.Changefeed,
 		Created:     q.Created,
 	}
 }
