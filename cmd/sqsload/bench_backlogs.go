@@ -64,7 +64,10 @@ func backlogsWorkloads() (all []backlogsWorkload) {
 
 	tiny := outage.Shape{Queues: 2, Partitions: 10, Records: outage.TinyRecords, BodyBytes: 50, TotalBytes: 180 << 20}
 	compressed := outage.Shape{Queues: 1, Partitions: 10, Records: outage.GzipPublications, BodyBytes: 8000, TotalBytes: 90 << 20}
-	all = append(all, backlogsWorkload{tiny, cloudRestart}, backlogsWorkload{compressed, cloudRestart})
+	mixed := outage.Shape{Queues: 4, Partitions: 10, Records: outage.MixedRecords, BodyBytes: 200, TotalBytes: 380 << 20}
+	for _, shape := range []outage.Shape{tiny, compressed, mixed} {
+		all = append(all, backlogsWorkload{shape, cloudRestart})
+	}
 
 	return append(all, backlogsWorkload{standard, cloudTakeover}, backlogsWorkload{fifo, cloudTakeover})
 }
@@ -126,8 +129,9 @@ func (w backlogsWorkload) result(run backlogsRun) report.Quota {
 		Ledger:         ledger.Result{Lost: run.lost},
 	}
 
-	if run.peakBytes > 0 { // It is unknown without /proc.
+	if run.peakBytes > 0 { // Both are unknown without /proc.
 		q.Add(report.QuotaRow{Name: peakRow, Measured: float64(run.peakBytes) / (1 << 20), AtMost: backlogsMiB})
+		q.Add(report.QuotaRow{Name: "CPU time, s", Measured: run.cpu.Seconds()})
 	}
 	q.Add(report.QuotaRow{Name: "bytes read per byte delivered", Measured: float64(q.ReadBytes) / float64(max(1, q.DeliveredBytes))})
 	q.Add(report.QuotaRow{Name: "longest healthy wait, s", Measured: run.HealthyWait.Seconds(), AtMost: healthySeconds})

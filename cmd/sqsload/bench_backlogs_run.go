@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"syscall"
+	"time"
 
 	"sqsgate/cmd/sqsload/internal/outage"
 	"sqsgate/cmd/sqsload/process"
@@ -31,6 +32,7 @@ const (
 type backlogsRun struct {
 	outage.Result
 	peakBytes int64
+	cpu       time.Duration // of the gateway, since its start
 	readBytes int64
 	lost      int64 // messages
 }
@@ -160,6 +162,7 @@ func (c *benchCommand) workOnBacklogs(ctx context.Context, s *backlogsServers, b
 	}
 	run.readBytes = after - before
 	_, run.peakBytes = process.Resident(s.gateway.PID())
+	run.cpu, _ = process.CPU(s.gateway.PID())
 
 	run.lost, err = backlogs.Lost(ctx, endpoint, s.undelivered)
 	return run, err

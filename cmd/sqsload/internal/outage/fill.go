@@ -44,7 +44,7 @@ type Backlogs struct {
 	queues  []sqs.Queue
 	healthy sqs.Queue
 
-	storedBytes int   // of one body
+	storedBytes int   // of one body, on average
 	sent        int64 // messages
 	deleted     int64 // messages for which a delete was attempted
 }

@@ -5,6 +5,8 @@ import (
 	"compress/gzip"
 	"context"
 	"fmt"
+	"math/rand/v2"
+	"slices"
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
@@ -12,7 +14,7 @@ import (
 	"sqsgate/cmd/sqsload/topic"
 )
 
-// Records is a kind of backlog that only a Topic API writer can make.
+// Records is a kind of backlog that a Topic API writer makes.
 type Records string
 
 const (
@@ -20,6 +22,14 @@ const (
 	TinyRecords Records = "tiny"
 	// GzipPublications are compressed JSON. An SNS topic delivers them to the queue that the worker receives from.
 	GzipPublications Records = "sns-gzip"
+	// MixedRecords are mostly small, so the last ones of a partition say little about its size.
+	MixedRecords Records = "mixed"
+)
+
+// One of largeEvery MixedRecords has largeBytes, at random.
+const (
+	largeEvery = 25
+	largeBytes = 500_000
 )
 
 // subscribeTo returns a new queue, to which an SNS topic delivers the records of another queue's topic.
@@ -44,18 +54,50 @@ func (b *Backlogs) WriteRecords(ctx context.Context, topics *topic.Connection) e
 		codec = Ydb_Topic.Codec_CODEC_GZIP
 		data = compress(data)
 	}
-	b.storedBytes = len(data)
 
-	count := b.shape.TotalBytes / int64(b.shape.Queues*b.shape.Partitions*len(data))
+	b.storedBytes = len(data)
+	var large []byte
+	if b.shape.Records == MixedRecords {
+		large = events(largeBytes)
+		b.storedBytes += (largeBytes - len(data)) / largeEvery
+	}
+
+	count := b.shape.TotalBytes / int64(b.shape.Queues*b.shape.Partitions*b.storedBytes)
+	random := rand.New(rand.NewPCG(1, 1))
 	for i := range b.shape.Queues {
 		for partition := range int64(b.shape.Partitions) {
-			if err := topics.Fill(ctx, queueName(i), partition, codec, data, count); err != nil {
-				return err
+			for _, s := range mix(random, count, data, large) {
+				if err := topics.Fill(ctx, queueName(i), partition, codec, s.data, s.count); err != nil {
+					return err
+				}
+				b.sent += s.count
 			}
-			b.sent += count
 		}
 	}
 	return nil
+}
+
+// series is a number of equal records in a row.
+type series struct {
+	data  []byte
+	count int64
+}
+
+// mix returns count records. Unless large is nil, one in largeEvery has that data, at random positions.
+func mix(random *rand.Rand, count int64, usual, large []byte) (all []series) {
+	if large == nil {
+		return []series{{usual, count}}
+	}
+
+	positions := random.Perm(int(count))[:count/largeEvery]
+	slices.Sort(positions)
+
+	var next int64
+	for _, position := range positions {
+		all = append(all, series{usual, int64(position) - next}, series{large, 1})
+		next = int64(position) + 1
+	}
+	return append(all, series{usual, count - next})
 }
 
 // events returns the first bytes of a log of JSON lines. At 8 kB, it compresses about 15 times.
