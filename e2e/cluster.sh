@@ -7,7 +7,7 @@
 #   YDB         address, grpc[s]://host:port/database
 #   SQSGATE_YDB_*  the gateway's credentials and TLS files; the test's own clients use them too
 #   DURATION    of each load; default 2m
-#   CHANGEFEED  absolute path of a disposable changefeed; without it, changefeeds are not tried
+#   CHANGEFEED  absolute path of a disposable changefeed with a recent change; without it, changefeeds are not tried
 #   SERVER      description of the cluster for the report; default: its address
 #   REPORT      default bin/cluster-report.txt; the output of every stage goes to cluster-logs next to it
 #   BIN, LOAD   default bin/sqsgate and bin/sqsload
@@ -39,7 +39,7 @@ end_to_end=(
 	TestQueues TestMessages TestFIFO TestQueuesSurviveRestart TestPurge TestTags TestWaiting TestParallelReceivers
 	TestParallelGroups TestMoveTasks TestDeadLetterSources TestBadParameters TestBadHandles TestBadBatches
 	TestStateSurvives TestStopEndsPolls TestListQueues TestTypedErrors TestShardedCommits TestOrderAcrossSplit
-	TestCommitsAcrossSplit
+	TestCommitsAcrossSplit TestChangefeedDelivers
 )
 
 # record PASS|FAIL|SKIP NAME [NOTE] adds the result of a stage.
@@ -55,7 +55,7 @@ end_stage() {
 
 # stage NAME SECONDS COMMAND... runs a command in its own process group, which timeout creates.
 stage() {
-	local name=$1 limit=${LIMIT:-$2} began=$SECONDS status
+	local name=$1 limit=${LIMIT:-$2} began=$SECONDS status reason
 	shift 2
 	echo "cluster-test: $name" >&2
 	# After SIGQUIT, a Go program prints its goroutines.
@@ -73,7 +73,8 @@ stage() {
 	elif [ $status != 0 ]; then
 		record FAIL "$name" "exit status $status after $((SECONDS - began)) s"
 	elif [[ $name = Test* ]] && ! grep -q "^--- PASS: $name " "$logs/$name.log"; then
-		record SKIP "$name" "the test was skipped or does not exist"
+		reason=$(sed -n 's/^ *[a-z_]*\.go:[0-9]*: not tried: //p' "$logs/$name.log" | head -n 1)
+		record SKIP "$name" "${reason:-the test was skipped or does not exist}"
 	else
 		record PASS "$name" "$((SECONDS - began)) s"
 	fi
@@ -156,7 +157,8 @@ finish() {
 }
 
 suite=(env SQSGATE_TEST_YDB="$YDB" SQSGATE_TEST_PREFIX="$root-" SQSGATE_TEST_CHANGEFEED="${CHANGEFEED:-}" "$work/suite" -test.v)
-e2e=(env -C e2e SQSGATE_E2E_YDB="$YDB" SQSGATE_E2E_ROOT="$root-" SQSGATE_E2E_SWEEP="$root-" SQSGATE_BIN="$bin" "$work/e2e" -test.v -test.parallel 4)
+e2e=(env -C e2e SQSGATE_E2E_YDB="$YDB" SQSGATE_E2E_ROOT="$root-" SQSGATE_E2E_SWEEP="$root-" SQSGATE_BIN="$bin"
+	SQSGATE_TEST_CHANGEFEED="${CHANGEFEED:-}" "$work/e2e" -test.v -test.parallel 4)
 mkdir -p "$logs"
 rm -f "$report" "$logs"/*.log
 trap finish EXIT

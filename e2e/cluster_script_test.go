@@ -57,6 +57,7 @@ check*) echo "cannot list the database"; exit 2 ;;
 *'^TestMessages$') exec sleep 60 ;;
 *acks_come_in_order) exit 1 ;;
 *'^TestShardedCommits$') exit 0 ;;
+*'^TestChangefeedDelivers$') echo '    changefeed_test.go:1: not tried: no recent change'; exit 0 ;;
 *'^TestCluster$') cat <<END
 === RUN   TestCluster/scheme/describe_tells
     tests_scheme.go:1: wrong leaf name
@@ -88,6 +89,7 @@ esac`
 		`\n35 +not tried .*\n.*did not run`,
 		`\n49 +not tried`,
 		`\n51 +confirmed`,
+		`\nC3 +not tried .*\n.*no recent change`,
 		`\nD4 +not tried`,
 		`\nD5 +confirmed`, // the name of its test begins with that of a failed one
 		`\nD8 +confirmed`,

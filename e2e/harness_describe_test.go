@@ -21,12 +21,15 @@ func (d *Deployment) topicOf(queue string) string {
 	return path.Join(d.root, "queues", queue)
 }
 
+func topicsOf(db *sdk.Driver) Ydb_Topic_V1.TopicServiceClient {
+	return Ydb_Topic_V1.NewTopicServiceClient(sdk.GRPCConn(db))
+}
+
 // describePartitions returns the partitions of a topic, with their offsets if a consumer is given. It returns nil if
 // the context has ended or the server has no complete description at the moment, as during a split.
 func describePartitions(ctx context.Context, t *testing.T, db *sdk.Driver, topic, consumer string) []ydb.Partition {
 	t.Helper()
-	topics := Ydb_Topic_V1.NewTopicServiceClient(sdk.GRPCConn(db))
-	described, err := ydb.Describe(ctx, topics, ydb.DescribeRequest{Path: path.Join(db.Name(), topic), Consumer: consumer})
+	described, err := ydb.Describe(ctx, topicsOf(db), ydb.DescribeRequest{Path: path.Join(db.Name(), topic), Consumer: consumer})
 	if err == nil {
 		return described.Partitions
 	}

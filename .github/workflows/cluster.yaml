@@ -39,7 +39,7 @@ jobs:
         with:
           go-version: 1.26.x
           check-latest: true
-      - name: Create a changefeed
+      - name: Create a changefeed with a change
         continue-on-error: true # the report then marks changefeeds as not tried
         timeout-minutes: 3
         env:
@@ -51,6 +51,7 @@ jobs:
           until yql 'CREATE TABLE changes (id Uint64, PRIMARY KEY (id))'; do sleep 2; done
           yql "ALTER TABLE changes ADD CHANGEFEED feed WITH (FORMAT = 'JSON', MODE = 'UPDATES')"
           echo CHANGEFEED=/local/changes/feed >>"$GITHUB_ENV"
+          until yql 'UPSERT INTO changes (id) VALUES (1)'; do sleep 2; done
       - name: Run the cluster test
         env:
           CONTAINER: ${{ job.services.ydb.id }}
