@@ -1,0 +1,48 @@
+package migrate
+
+import (
+	"slices"
+	"testing"
+
+	"sqsgate/gateway/sns/declared"
+	"sqsgate/internal/definition"
+)
+
+// Without its target, a saved redrive policy or subscription could not be declared.
+func TestEachKindOfReferenceKeepsAQueue(t *testing.T) {
+	policy := map[string]string{"RedrivePolicy": `{"deadLetterTargetArn":"arn:aws:sqs:us-east-1:000000000000:feed@undelivered"}`}
+	p := &Plan{
+		Queues: []*Queue{{Name: "jobs", DeadLetter: "feed@dead"}, {Name: "feed@dead"}, {Name: "feed@subscribed"}, {Name: "feed@undelivered"}, {Name: "feed@other"}},
+		Topics: []declared.Topic{{Name: "t", Subscriptions: []declared.Subscription{{Queue: "feed@subscribed", Attributes: policy}}}},
+	}
+
+	dropped := p.DropUnreferenced(func(q *Queue) bool { return q.Name != "jobs" })
+	if !slices.Equal(dropped, []string{"feed@other"}) {
+		t.Errorf("dropped %q, want only feed@other", dropped)
+	}
+}
+
+// A move receives only from a consumer that is Used.
+func TestUseOfASavedQueue(t *testing.T) {
+	tags := map[string]string{"team": "shop"}
+	delayed := map[string]string{"DelaySeconds": "5"}
+	for name, tt := range map[string]struct {
+		saved SavedQueue
+		want  definition.Use
+	}{
+		"used":                       {SavedQueue{Definition: &definition.Queue{Use: definition.Used}}, definition.Used},
+		"used, but not yet altered":  {SavedQueue{Definition: &definition.Queue{Use: definition.Used, UnusedConsumer: true}}, definition.Unknown},
+		"looked up and tagged":       {SavedQueue{Definition: &definition.Queue{Use: definition.LookedUp}, Tags: tags}, definition.LookedUp},
+		"in doubt":                   {SavedQueue{Definition: &definition.Queue{Use: definition.Unknown}}, definition.Unknown},
+		"unreported, with a tag":     {SavedQueue{Definition: new(definition.Queue), Tags: tags}, definition.Used},
+		"unreported, with a setting": {SavedQueue{Definition: &definition.Queue{Attributes: delayed}}, definition.Used},
+		"undefined, with a tag":      {SavedQueue{Tags: tags}, definition.Used},
+		"undefined, with a setting":  {SavedQueue{Effective: delayed}, definition.Used},
+		"undefined, with defaults":   {SavedQueue{Effective: map[string]string{"DelaySeconds": "0", "YdbTopicRetentionSeconds": "7200"}}, definition.Unknown},
+	} {
+		tt.saved.Name = "feed@shop"
+		if got := tt.saved.Use(); got != tt.want {
+			t.Errorf("%s: the use is %q, want %q", name, got, tt.want)
+		}
+	}
+}
