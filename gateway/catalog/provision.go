@@ -115,11 +115,17 @@ func (c *Catalog) beginJournal(ctx context.Context, e entry, isNew bool) (await 
 		ctx = ydb.ExpectNew(ctx, func() { close(exists) })
 	}
 	go func() { result <- c.createJournal(ctx, e) }()
+
 	select {
 	case <-exists:
 		return func() error { return <-result }, nil
-	case err := <-result:
-		return func() error { return nil }, err
+	case ended := <-result:
+		select {
+		case <-exists: // The error is that of the check, and must not fail the creation.
+			return func() error { return ended }, nil
+		default:
+			return func() error { return nil }, ended
+		}
 	}
 }
 
