@@ -17,7 +17,7 @@ import (
 const (
 	// resendWindow is how long the throttled rest of a partly stored batch is sent again.
 	resendWindow = 2 * time.Second
-	// resendPause is well below the default wait for the FIFO rate, so that the rest competes with new requests.
+	// resendPause is the time before each resend.
 	resendPause = 50 * time.Millisecond
 
 	// partlyThrottledCode is the label of errPartlyThrottled in the metrics, where ServiceUnavailable means an outage.

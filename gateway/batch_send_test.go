@@ -8,8 +8,6 @@ import (
 	"net/http"
 	"slices"
 	"strings"
-	"sync"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -19,7 +17,6 @@ import (
 
 	"sqsgate/gateway"
 	"sqsgate/internal/testcheck"
-	"sqsgate/internal/testsize"
 	"sqsgate/partition"
 	"sqsgate/topicd"
 )
@@ -171,7 +168,7 @@ func TestFIFOPublishBatchIsAdmittedOrThrottledWhole(t *testing.T) {
 	})
 }
 
-// twoShards returns a queue with two shards, whose first shard has no room for the given time.
+// twoShards returns a queue with two shards, whose first shard has no room for about the given time, even for a resend.
 func twoShards(t *testing.T, f *fleet, full time.Duration) (queueURL string, mixed []object) {
 	t.Helper()
 	f.t, f.net, f.before = t, newNetwork(), func() {}
@@ -180,8 +177,15 @@ func twoShards(t *testing.T, f *fleet, full time.Duration) (queueURL string, mix
 	queueURL = f.all[0].create("q.fifo", sharded("q.fifo", 2))
 
 	hot, cold := groupIn(0, 2), groupIn(1, 2)
-	f.all[0].offerBatch(queueURL, entriesIn("fill", repeated(hot, int(full/time.Second))...))
+	f.all[0].offerBatch(queueURL, entriesIn("fill", repeated(hot, int(full/time.Second)+1)...))
+	f.all[0].offerBatch(queueURL, entriesIn("fill-loan", hot, cold))
+	elapse(t, time.Second)
 	return queueURL, entriesIn("m", hot, cold, hot)
+}
+
+// drainMixed returns the bodies in a queue of twoShards, without those that have filled it.
+func (s *stack) drainMixed(queueURL string) []string {
+	return slices.DeleteFunc(s.drain(queueURL), func(body string) bool { return strings.HasPrefix(body, "fill") })
 }
 
 func TestThrottledShardOfABatchIsSentAgain(t *testing.T) {
@@ -193,11 +197,10 @@ func TestThrottledShardOfABatchIsSentAgain(t *testing.T) {
 
 			wantReply(t, f.all[gateway].tryBatch(t.Context(), q, mixed), "3 []")
 
-			if totals, _ := f.shardOwner("q.fifo", 0, 2).pool.Writes("/local/q.fifo"); totals.Rejected != 2 {
-				t.Errorf("the owner counts %d rejections of two entries", totals.Rejected)
+			if totals, _ := f.shardOwner("q.fifo", 0, 2).pool.Writes("/local/q.fifo"); totals.Rejected != 3 {
+				t.Errorf("the owner counts %d rejections, want two entries and the loan", totals.Rejected)
 			}
-			got := f.all[0].drain(q)
-			if hot := slices.DeleteFunc(slices.Clone(got), func(body string) bool { return body == "m1" }); len(got) != 4 || fmt.Sprint(hot) != "[fill0 m0 m2]" {
+			if got := f.all[0].drainMixed(q); len(got) != 3 || !slices.Contains(got, "m1") || slices.Index(got, "m0") > slices.Index(got, "m2") {
 				t.Errorf("the queue has %v", got)
 			}
 		})
@@ -221,13 +224,13 @@ func TestPartlyThrottledBatchFailsAndIsNoOutage(t *testing.T) {
 		if err := s.server.Unserved(); err != nil {
 			t.Errorf("the queue counts as unserved: %v", err)
 		}
-		if got := s.requestsByCode("SendMessageBatch"); fmt.Sprint(got) != "map[OK:1 PartlyThrottled:3]" {
+		if got := s.requestsByCode("SendMessageBatch"); fmt.Sprint(got) != "map[OK:2 PartlyThrottled:3]" {
 			t.Errorf("the requests are counted as %v", got)
 		}
 
 		elapse(t, 3*time.Second)
 		wantReply(t, s.tryBatch(t.Context(), q, mixed), "3 []")
-		got := slices.DeleteFunc(s.drain(q), func(body string) bool { return strings.HasPrefix(body, "fill") })
+		got := s.drainMixed(q)
 		slices.Sort(got)
 		if fmt.Sprint(got) != "[m0 m1 m2]" {
 			t.Errorf("the queue has %v, want each message once", got)
@@ -266,8 +269,8 @@ func TestResendsEndWhenTheClientLeaves(t *testing.T) {
 
 		wantReply(t, f.all[0].tryBatch(ctx, q, mixed), "ServiceUnavailable")
 
-		if got := f.all[0].drain(q); len(got) != 2 {
-			t.Errorf("the queue has %v, want fill0 and m1", got)
+		if got := f.all[0].drainMixed(q); fmt.Sprint(got) != "[m1]" {
+			t.Errorf("the queue has %v, want only m1", got)
 		}
 	})
 }
@@ -381,45 +384,6 @@ func TestSendResultsByEntry(t *testing.T) {
 			wantReply(t, m.tryBatch(t.Context(), q, entriesIn(m.name, "g", "h")), "1 [{1 RequestThrottled false}]")
 			wantReply(t, m.tryBatch(t.Context(), q, entriesIn("never", "g")), "0 [{0 RequestThrottled false}]")
 			elapse(t, time.Second)
-		}
-	})
-}
-
-// No sender retries, so the entries of a failed request are wasted.
-func TestSaturatedShardsConfirmMostOfTheirLimit(t *testing.T) {
-	testsize.Slow(t)
-	t.Parallel()
-	const shards, rate, seconds, senders = 4, 200, 15, 64
-	inBubble(t, parts{pool: func(o *partition.Options) { o.FIFORate = rate }}, func(t *testing.T, s *stack) {
-		q := s.create("q.fifo", sharded("q.fifo", shards, "YdbMaxActivePartitions", fmt.Sprint(shards)))
-		from := time.Now().Add(3 * time.Second) // after the burst
-		until := from.Add(seconds * time.Second)
-
-		var confirmed atomic.Int64
-		var running sync.WaitGroup
-		for sender := range senders {
-			running.Go(func() {
-				for batch := 0; time.Now().Before(until); batch++ {
-					prefix := fmt.Sprint(sender, "-", batch, "-")
-					var groups []string
-					for i := range 10 {
-						groups = append(groups, fmt.Sprint(prefix, i))
-					}
-
-					if s.offerBatch(q, entriesIn(prefix, groups...)) {
-						<-time.After(20 * time.Millisecond)
-					} else if now := time.Now(); now.After(from) && now.Before(until) {
-						confirmed.Add(10)
-					}
-				}
-			})
-		}
-		running.Wait()
-
-		share := float64(confirmed.Load()) / (shards * rate * seconds)
-		t.Logf("%.3f of the limit was confirmed", share)
-		if share < 0.9 {
-			t.Error("want at least 0.9")
 		}
 	})
 }

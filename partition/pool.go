@@ -29,7 +29,10 @@ type WriteOptions struct {
 	// Whole makes the FIFO rate admit or reject all messages of the call together. The other limits can
 	// still reject a part.
 	Whole bool
+	// Part means that other calls write the rest of the batch. With Whole, the call leaves the rate to resent messages.
+	Part bool
 	// Resent means that the messages were throttled before, so the statistics do not count them as throttled again.
+	// With Whole, they may borrow up to a burst from a full partition.
 	Resent bool
 }
 

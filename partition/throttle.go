@@ -61,60 +61,6 @@ func (t *topic) reserveEach(c *call, now time.Time, limit time.Duration) (wait t
 	return wait, len(rejectedKeys) > 0
 }
 
-// reserveWhole rejects all messages if one of their partitions is full, which means that its next token would take
-// longer than limit. Otherwise it takes all tokens, even those that are due after limit. Later calls repay that
-// overdraft, so the rate holds, and a call can be larger than the burst.
-func (t *topic) reserveWhole(c *call, now time.Time, limit time.Duration) (wait time.Duration, rejected bool) {
-	var fewWriters, fewFull [usualBatch]*writer
-	writers := fewWriters[:0] // of each message
-	full := fewFull[:0]
-	for i := range c.items {
-		w := t.limited(&c.items[i])
-		if w == nil {
-			return 0, false // place reports the error
-		}
-		if !slices.Contains(writers, w) && w.isFull(now, limit) {
-			full = append(full, w)
-		}
-		writers = append(writers, w)
-	}
-
-	if len(full) > 0 {
-		rejectWhole(c, writers, full, now)
-		return 0, true
-	}
-
-	for _, w := range writers {
-		delay := w.limiter.ReserveN(now, 1).DelayFrom(now)
-		if delay > 0 {
-			w.gate.rateLimited(now)
-		}
-		wait = max(wait, delay)
-	}
-	return min(wait, limit), false
-}
-
-// isFull reports whether the partition's next token would take longer than limit.
-func (w *writer) isFull(now time.Time, limit time.Duration) bool {
-	refill := limit.Seconds() * float64(w.limiter.Limit())
-	return w.limiter.TokensAt(now)+refill < 1
-}
-
-// rejectWhole rejects all messages of a call. They all count at the full partitions, because the others must
-// neither split nor look throttled.
-func rejectWhole(c *call, writers, full []*writer, now time.Time) {
-	for _, w := range full {
-		w.gate.rateLimited(now)
-	}
-
-	for i, w := range writers {
-		if !slices.Contains(full, w) {
-			w = full[0]
-		}
-		w.reject([]*pending{&c.items[i]}, ErrThrottled)
-	}
-}
-
 // limited returns the writer whose rate a message counts against.
 func (t *topic) limited(item *pending) *writer {
 	for range 2 {

@@ -141,6 +141,7 @@ func TestResentMessagesAreNotCountedAgain(t *testing.T) {
 		defer closePool(t, p)
 		two := messagesTo(1, 0, 0)
 		countThrottled(t, p, two, WriteOptions{Whole: true})
+		countThrottled(t, p, two, WriteOptions{Whole: true, Resent: true}) // It borrows all that it can.
 
 		first := countThrottled(t, p, two, WriteOptions{Whole: true})
 		<-time.After(time.Second)
@@ -154,6 +155,40 @@ func TestResentMessagesAreNotCountedAgain(t *testing.T) {
 		}
 		if last, _ := p.LastThrottled(fifo.Path); time.Since(last) != 0 {
 			t.Errorf("the partition was last throttled %v ago, want the resend", time.Since(last))
+		}
+	})
+}
+
+func TestResendsBorrowAndLaterPartsRepay(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newPool(t, evenPartitions(1), Options{FIFORate: 4, ThrottleWait: -1})
+		defer closePool(t, p)
+		batch := WriteOptions{Whole: true}
+		part := WriteOptions{Whole: true, Part: true}
+		resend := WriteOptions{Whole: true, Resent: true}
+
+		for i, step := range []struct {
+			after    time.Duration
+			opts     WriteOptions
+			messages int
+			admitted bool
+		}{
+			{0, part, 4, true},
+			{0, part, 1, false},
+			{0, resend, 3, true},
+			{0, resend, 1, true},
+			{0, resend, 1, false}, // A burst is lent.
+			{500 * time.Millisecond, WriteOptions{}, 1, true},
+			{0, batch, 1, true},
+			{time.Second, part, 1, false}, // It repays the four tokens.
+			{0, batch, 1, false},
+			{250 * time.Millisecond, part, 1, true},
+		} {
+			<-time.After(step.after)
+			throttled := countThrottled(t, p, messagesTo(1, make([]int, step.messages)...), step.opts)
+			if admitted := throttled == 0; admitted != step.admitted {
+				t.Errorf("step %d, %+v: admitted is %t", i, step, admitted)
+			}
 		}
 	})
 }

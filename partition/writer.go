@@ -29,6 +29,7 @@ type writer struct {
 	singleUntil time.Time   // when there last was only one
 
 	limiter *rate.Limiter
+	lent    atomic.Int64 // tokens that resends have borrowed; see throttle_whole.go
 	stats   *counters
 	gate    gate
 	spreads atomic.Int64 // bytes placed without a group

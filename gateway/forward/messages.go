@@ -49,9 +49,10 @@ type Operation struct {
 	// Without a wait, it reports that the client of a short poll has left. Release 0.7 responds at once and changes nothing.
 	Backlog bool `msg:"bl,omitempty"`
 
-	// WholeSend and Resent are the partition.WriteOptions of a send. Gateways of 0.10 and earlier ignore both: they
+	// WholeSend, Part and Resent are the partition.WriteOptions of a send. Gateways of 0.10 and earlier ignore them: they
 	// admit each message separately, and count every rejection.
 	WholeSend bool `msg:"ws,omitempty"`
+	Part      bool `msg:"pa,omitempty"`
 	Resent    bool `msg:"rs,omitempty"`
 
 	// Depth asks for the depth of the queue. Kind and View then request position 0 of the catalog,

@@ -328,8 +328,8 @@ func (z *Offsets) Msgsize() (s int) {
 func (z *Operation) MarshalMsg(b []byte) (o []byte, err error) {
 	o = msgp.Require(b, z.Msgsize())
 	// check for omitted fields
-	zb0001Len := uint32(29)
-	var zb0001Mask uint32 /* 29 bits */
+	zb0001Len := uint32(30)
+	var zb0001Mask uint32 /* 30 bits */
 	_ = zb0001Mask
 	if z.Shard == 0 {
 		zb0001Len--
@@ -423,13 +423,17 @@ func (z *Operation) MarshalMsg(b []byte) (o []byte, err error) {
 		zb0001Len--
 		zb0001Mask |= 0x4000000
 	}
-	if z.Resent == false {
+	if z.Part == false {
 		zb0001Len--
 		zb0001Mask |= 0x8000000
 	}
-	if z.Depth == false {
+	if z.Resent == false {
 		zb0001Len--
 		zb0001Mask |= 0x10000000
+	}
+	if z.Depth == false {
+		zb0001Len--
+		zb0001Mask |= 0x20000000
 	}
 	// variable map header, size zb0001Len
 	o = msgp.AppendMapHeader(o, zb0001Len)
@@ -617,11 +621,16 @@ func (z *Operation) MarshalMsg(b []byte) (o []byte, err error) {
 			o = msgp.AppendBool(o, z.WholeSend)
 		}
 		if (zb0001Mask & 0x8000000) == 0 { // if not omitted
+			// string "pa"
+			o = append(o, 0xa2, 0x70, 0x61)
+			o = msgp.AppendBool(o, z.Part)
+		}
+		if (zb0001Mask & 0x10000000) == 0 { // if not omitted
 			// string "rs"
 			o = append(o, 0xa2, 0x72, 0x73)
 			o = msgp.AppendBool(o, z.Resent)
 		}
-		if (zb0001Mask & 0x10000000) == 0 { // if not omitted
+		if (zb0001Mask & 0x20000000) == 0 { // if not omitted
 			// string "e"
 			o = append(o, 0xa1, 0x65)
 			o = msgp.AppendBool(o, z.Depth)
@@ -937,6 +946,12 @@ func (z *Operation) UnmarshalMsg(bts []byte) (o []byte, err error) {
 				err = msgp.WrapError(err, "WholeSend")
 				return
 			}
+		case "pa":
+			z.Part, bts, err = msgp.ReadBoolBytes(bts)
+			if err != nil {
+				err = msgp.WrapError(err, "Part")
+				return
+			}
 		case "rs":
 			z.Resent, bts, err = msgp.ReadBoolBytes(bts)
 			if err != nil {
@@ -993,7 +1008,7 @@ func (z *Operation) Msgsize() (s int) {
 	for za0005 := range z.Offsets {
 		s += z.Offsets[za0005].Msgsize()
 	}
-	s += 3 + msgp.BoolSize + 3 + msgp.BoolSize + 3 + msgp.BoolSize + 3 + msgp.BoolSize + 3 + msgp.BoolSize + 3 + msgp.BoolSize + 2 + msgp.BoolSize
+	s += 3 + msgp.BoolSize + 3 + msgp.BoolSize + 3 + msgp.BoolSize + 3 + msgp.BoolSize + 3 + msgp.BoolSize + 3 + msgp.BoolSize + 3 + msgp.BoolSize + 2 + msgp.BoolSize
 	return
 }
 

@@ -77,7 +77,7 @@ func (b *Broker) encodeOperation(q *Queue, op *operation, relayed bool) ([]byte,
 		Repeated: op.repeated, Handles: op.handles, Messages: op.messages, Seen: op.seen, Target: op.target, Most: op.most, Peek: op.peek, Edit: op.edit,
 		Max: op.receive.Max, Visibility: op.receive.Visibility, Wait: op.ownerRequest().Wait, AttemptID: op.receive.AttemptID,
 		Stamp: op.stamp, Offsets: op.offsets, NoWait: op.noWait, Backlog: op.backlog, Below: op.below, Whole: op.whole,
-		WholeSend: op.writeOptions.Whole, Resent: op.writeOptions.Resent,
+		WholeSend: op.writeOptions.Whole, Part: op.writeOptions.Part, Resent: op.writeOptions.Resent,
 	}
 	w.Wrote = b.ownWrites(q, op)
 	if op.kind == opDepth { // see forward.Operation.Depth
@@ -130,7 +130,7 @@ func operationOf(w *forward.Operation) *operation {
 		}
 	case messageBatch:
 		op.messages = w.Messages
-		op.writeOptions = partition.WriteOptions{Whole: w.WholeSend, Resent: w.Resent}
+		op.writeOptions = partition.WriteOptions{Whole: w.WholeSend, Part: w.Part, Resent: w.Resent}
 	case plainArguments:
 	}
 	if described.readsOwnWrites == recentPublications {

@@ -116,7 +116,7 @@ func goldenExchanges() []exchange {
 		{"depth with writes", operation{kind: opDepth}, outcome{writes: written}},
 		{"send", operation{kind: opSend, messages: []codec.Message{sent, sent}}, outcome{sent: []Sent{{MessageID: "id", SequenceNumber: "1"}, {Err: consumer.ErrThrottled}}}},
 		{"send with position", operation{kind: opSend, messages: []codec.Message{sent}}, outcome{sent: []Sent{{MessageID: "id", SequenceNumber: "1", partition: 2, end: 3}}}},
-		{"resent batch", operation{kind: opSend, messages: []codec.Message{sent}, writeOptions: partition.WriteOptions{Whole: true, Resent: true}}, outcome{sent: []Sent{{Err: partition.ErrThrottled}}}},
+		{"resent batch", operation{kind: opSend, messages: []codec.Message{sent}, writeOptions: partition.WriteOptions{Whole: true, Part: true, Resent: true}}, outcome{sent: []Sent{{Err: partition.ErrThrottled}}}},
 		{"move", operation{kind: opMove, target: 5, most: 6}, outcome{moved: 4, err: consumer.ErrInDoubt}},
 		{"peek", operation{kind: opPeek, peek: &forward.Peek{Max: 1, BodyLimit: 1}}, outcome{peeked: &Page{}}},
 		{"search", operation{kind: opPeek, peek: search}, outcome{peeked: page}},

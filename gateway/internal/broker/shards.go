@@ -120,6 +120,7 @@ func (b *Broker) dispatchBatch(ctx context.Context, q *Queue, op *operation) out
 		part.handles = pick(op.handles, which)
 		part.changes = pick(op.changes, which)
 		part.messages = pick(op.messages, which)
+		part.writeOptions.Part = op.writeOptions.Whole
 		wg.Go(func() {
 			o := b.dispatch(ctx, shards[s], &part)
 			for n, i := range which {
