@@ -23,8 +23,10 @@ const (
 	usualProbeRate = 2000
 	// maxProbeFactor keeps the probe of a light load light. A limit that it misses is far above that load.
 	maxProbeFactor = 10
-	// minProbeRate gives each interval several batches.
+	// minProbeRate gives each interval enough sends.
 	minProbeRate = 50
+	// maxSingleRate is the highest rate that the probe offers without batches. A low limit admits batches too unevenly.
+	maxSingleRate = 200
 
 	// unknownRateNote begins the note of a probe that failed.
 	unknownRateNote = "The message rate of a partition was not measured"
@@ -61,17 +63,24 @@ func (c *scaleCommand) probe(ctx context.Context, s *streams, o load.Options, ru
 func probeOptions(o load.Options, r *report.Run) load.Options {
 	needed := min(offered(r), float64(r.WriteSpeed)/messageBytes(r))
 	rate := min(max(probeFactor*needed, usualProbeRate), maxProbeFactor*needed)
+	rate = max(rate, minProbeRate)
+
+	scenario := load.SendBatch
+	if rate <= maxSingleRate {
+		scenario = load.Send
+	}
+
 	return load.Options{
 		Endpoint:   o.Endpoint,
 		Signer:     o.Signer,
 		Timeout:    o.Timeout,
 		Messages:   o.Messages,
-		Scenario:   load.SendBatch,
+		Scenario:   scenario,
 		FIFO:       true,
 		Partitions: 1,
 		BodyBytes:  probeBodyBytes,
 		Duration:   maxProbeDuration,
-		Rate:       max(rate, minProbeRate) / payload.Messages(string(load.SendBatch)),
+		Rate:       rate / payload.Messages(string(scenario)),
 	}
 }
 
