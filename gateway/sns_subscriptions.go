@@ -47,9 +47,15 @@ func (h *snsHandler) subscribe(ctx context.Context, c *call, r *sns.SubscribeReq
 		return nil, err
 	}
 	defer done()
-	if err := h.addConsumers(ctx, c, queue, h.broker.NameOfARN(sns.DeadLetterARN(stored))); err != nil {
+
+	deadLetters := h.broker.NameOfARN(sns.DeadLetterARN(stored))
+	if err := h.addConsumers(ctx, c, queue, deadLetters); err != nil {
 		return nil, err
 	}
+	if err := h.rejectChangefeeds(ctx, c, queue, deadLetters); err != nil {
+		return nil, err
+	}
+
 	stored[sns.AttrEndpoint] = r.Endpoint
 	stored[sns.AttrPrincipal] = h.opts.callerARN(c)
 	sub, created, err := h.topics.Subscribe(ctx, topic, queue, stored)
@@ -95,12 +101,30 @@ func (h *snsHandler) checkDeliveryTarget(c *call, topic, queue string) error {
 	// A file that subscribes a changefeed must still start, so its declaration only gets a warning.
 	q, exists := h.opts.Catalog.Look(queue)
 	if q.ReceiveOnly() || (q.Changefeed && c != nil) {
-		return sns.Invalid("Endpoint Reason: %s is %s.", queue, broker.Unwritable(&q))
+		return unwritableTarget(queue, &q)
 	}
 	if exists || !h.opts.Catalog.DefersConsumers() {
 		return nil
 	}
 	return h.mayAddConsumer(c, queue) // The first delivery would add it.
+}
+
+// rejectChangefeeds looks up those of a subscription's queues that may be changefeeds, which the catalog need not know
+// yet. It ignores failed lookups, because the queues need not exist. The caller has checked the rights.
+func (h *snsHandler) rejectChangefeeds(ctx context.Context, c *call, queues ...string) error {
+	for _, name := range queues {
+		if !strings.Contains(name, "/") { // A changefeed lies below its table.
+			continue
+		}
+		if q, err := h.broker.Lookup(ctx, name); err == nil && q.Changefeed && c != nil {
+			return unwritableTarget(name, &q.Queue)
+		}
+	}
+	return nil
+}
+
+func unwritableTarget(name string, q *catalog.Queue) error {
+	return sns.Invalid("Endpoint Reason: %s is %s.", name, broker.Unwritable(q))
 }
 
 // addConsumers creates those of a subscription's queues that the catalog defers to a request, so that they
@@ -195,9 +219,13 @@ func (h *snsHandler) setSubscriptionAttributes(ctx context.Context, c *call, r *
 			}
 		}
 		stored, err := h.checkSubscription(c, sub.Topic, sub.Queue, map[string]string{r.Name: r.Value}, sub.Attributes)
+		if err != nil {
+			return nil, err
+		}
+
 		set := map[string]string{r.Name: stored[r.Name]}
 		deadLetters = h.broker.NameOfARN(sns.DeadLetterARN(set))
-		return set, err
+		return set, h.rejectChangefeeds(ctx, c, deadLetters)
 	})
 	if err == nil {
 		err = h.addConsumers(ctx, c, deadLetters)

@@ -8,8 +8,11 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
+
 	"sqsgate/gateway"
 	"sqsgate/gateway/sns/declared"
+	"sqsgate/internal/sns/entry"
 	"sqsgate/internal/testcheck"
 )
 
@@ -152,6 +155,31 @@ func TestChangefeedCannotBeSubscribedButADeclarationStarts(t *testing.T) {
 			if got := log.having("cannot be written", effect, "a changefeed"); len(got) != 1 {
 				t.Errorf("the warnings with %q are %q", effect, got)
 			}
+		}
+	})
+}
+
+func TestChangefeedIsRecognizedBeforeItsFirstUse(t *testing.T) {
+	t.Parallel()
+	log := new(logLines)
+	inBubble(t, parts{log: log}, func(t *testing.T, s *stack) {
+		s.sns("CreateTopic", newTopic("t")...)
+		for _, feed := range []string{"orders/feed", "users/feed", "items/feed"} {
+			s.addChangefeed("/local/" + feed)
+			s.alter(&Ydb_Topic.AlterTopicRequest{Path: "/local/" + feed, AddConsumers: []*Ydb_Topic.Consumer{{Name: "billing"}}})
+		}
+
+		s.wantOutcome(s.snsRequest("Subscribe", newSubscription("t", "orders/feed@billing")...), "400 InvalidParameter")
+		arn := s.sns("Subscribe", newSubscription("t", "team/later")...).text("SubscriptionArn")
+		policy := []string{"SubscriptionArn", arn, "AttributeName", "RedrivePolicy", "AttributeValue", deadLettersTo("items/feed@billing")}
+		s.wantOutcome(s.snsRequest("SetSubscriptionAttributes", policy...), "400 InvalidParameter")
+		if stored := s.storedEntry(entry.Subscription("t", "team/later")).Attributes["RedrivePolicy"]; stored != "" {
+			t.Errorf("the rejected policy is stored: %s", stored)
+		}
+
+		s.mustDeclare(declarations{topics: []declared.Topic{{Name: "t", Subscriptions: []declared.Subscription{{Queue: "users/feed@billing"}}}}})
+		if got := log.having("cannot be written", "users/feed@billing"); len(got) != 1 {
+			t.Errorf("the warnings are %q", got)
 		}
 	})
 }
