@@ -35,6 +35,7 @@ func TestStartWarnsOfStoredPoliciesOfAnotherAccount(t *testing.T) {
 		"both-accounts": deny(`{"AWS":[` + otherUser + `,"000000000000"]}`),
 		"also-anyone":   deny(`{"AWS":[` + otherUser + `,"*"]}`),
 		"any-account":   when("ArnLike", "aws:PrincipalArn", `[`+otherUser+`,"arn:aws:iam::*:user/shop"]`),
+		"cross-account": statementOf("Allow", `{"AWS":"111122223333"}`, "*"),
 		"tag":           when("StringEquals", "aws:ResourceTag/order", `"111122223333"`),
 	}
 

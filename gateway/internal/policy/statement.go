@@ -125,7 +125,7 @@ func (sc *statementCompiler) matchGivesAccess(negated bool) bool { return sc.Den
 
 func (sc *statementCompiler) addPrincipals(kind string, names []string) {
 	sc.Principals += len(names)
-	if kind == "aws" {
+	if kind == "aws" && (sc.Deny || sc.notPrincipal) { // An Allow for another account is usual, and its failure shows.
 		sc.noteAccounts(names)
 	}
 	for _, name := range names {
