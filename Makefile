@@ -3,7 +3,7 @@
 
 # The path of the checkout can have spaces, which make takes for separators. Targets therefore have relative names.
 # A recipe that needs an absolute path gets it from this function, which quotes it for the shell.
-absolute = '$(subst ','\'',$(if $(filter /%,$(firstword $(1))),,$(CURDIR)/)$(1))'
+absolute = '$(subst ','\'',$(if $(filter /% ~/%,$(firstword $(1))),$(patsubst ~/%,$(HOME)/%,$(1)),$(CURDIR)/$(1)))'
 
 GOLANGCI_VERSION := v2.15.0
 TOOLS            := .tools

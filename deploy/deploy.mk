@@ -17,6 +17,9 @@ HELM       ?= $(call find_tool,helm/bin/helm)
 PROMTOOL   ?= $(call find_tool,promtool/usr/bin/promtool)
 ACTIONLINT ?= $(call find_tool,actionlint)
 
+# These of the given tools are installed by make. A user may name one by its absolute path.
+installed = $(sort $(filter $(TOOLS)/%,$(1) $(patsubst $(CURDIR)/%,%,$(1))))
+
 # A test runs in the directory of its package, so it needs the absolute path of an installed tool.
 for_test = $(if $(filter $(TOOLS)/%,$(1)),$(call absolute,$(1)),$(1))
 
@@ -32,13 +35,13 @@ install: build ## install the three programs and shell completion under PREFIX (
 
 # Parallel builds would enter the archives in the order in which they finish.
 .PHONY: dist
-dist: $(filter $(TOOLS)/%,$(GORELEASER)) ## build archives, .deb and .rpm packages and checksums in bin/dist
+dist: $(call installed,$(GORELEASER)) ## build archives, .deb and .rpm packages and checksums in bin/dist
 	VERSION=$(VERSION) SOURCE_DATE_EPOCH=$$(git log -1 --format=%ct) \
 		COMMIT_DATE=$$(TZ=UTC git log -1 --date=format-local:%Y-%m-%dT%H:%M:%SZ --format=%cd) \
 		$(GORELEASER) release --snapshot --clean --parallelism 1 --timeout 2h $(DISTFLAGS)
 
 .PHONY: deploy-check
-deploy-check: $(filter $(TOOLS)/%,$(HELM) $(PROMTOOL) $(ACTIONLINT)) ## lint the workflows; test the alert rules; lint and render the Helm chart and start what it renders
+deploy-check: $(call installed,$(HELM) $(PROMTOOL) $(ACTIONLINT)) ## lint the workflows; test the alert rules; lint and render the Helm chart and start what it renders
 	$(ACTIONLINT) .github/workflows/*.yaml
 	$(PROMTOOL) check rules deploy/monitoring/alerts.yaml
 	$(PROMTOOL) test rules deploy/monitoring/alerts_test.yaml
