@@ -59,6 +59,18 @@ func (p *periodDenials) note(d deniedPeriod) bool {
 	return !known || earlier.isOutdated(&d.stored) || !maps.Equal(earlier.step, d.step)
 }
 
+// periodOf implements broker.Options.DeniedPeriod.
+func (p *periodDenials) periodOf(q *catalog.Queue) time.Duration {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+
+	d, denied := p.byName[q.Name]
+	if !denied || d.isOutdated(q) {
+		return 0
+	}
+	return time.Duration(api.QueueInt(d.step, api.AttrRetention)) * time.Second
+}
+
 func (p *periodDenials) all() []deniedPeriod {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -116,8 +116,12 @@ func TestDeniedLongerPeriodHoldsBackOnlyWhatOpensTheQueue(t *testing.T) {
 
 		u := s.urlOf("q")
 		s.sendBodies(u, "sent")
-		if got := s.attributes(u)["ApproximateNumberOfMessages"]; got != "2" {
-			t.Errorf("the queue counts %v messages, want 2", got)
+		if got := s.attributes(u)["ApproximateNumberOfMessages"]; got != "3" {
+			t.Errorf("the queue counts %v messages, want the 3 that it will deliver", got)
+		}
+		s.wantFound("q", "", "old", "new", "sent")
+		if got := s.viewOf("q").Counts.Waiting; got != 3 {
+			t.Errorf("the view counts %d messages, want 3", got)
 		}
 
 		before := denied.Load()

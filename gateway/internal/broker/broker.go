@@ -26,6 +26,8 @@ type Options struct {
 	// BeforeOpening, if set, applies the declared MessageRetentionPeriod to a queue that may have been only found.
 	// It reports whether a period is declared. After an error, the queue is not opened.
 	BeforeOpening func(context.Context, *catalog.Queue) (declared bool, err error)
+	// DeniedPeriod, if set, returns the declared MessageRetentionPeriod of a queue while it is denied, and otherwise 0.
+	DeniedPeriod func(*catalog.Queue) time.Duration
 
 	RequestTimeout, PurgeCooldown, DeleteCooldown time.Duration
 

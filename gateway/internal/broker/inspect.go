@@ -69,7 +69,7 @@ func (b *Broker) count(ctx context.Context, q *catalog.Queue, spec consumer.Spec
 		}
 	}
 
-	depth, err := b.Consumer.Depth(ctx, spec)
+	depth, err := b.Consumer.Depth(ctx, b.specForLooking(ctx, q, spec))
 	return outcome{depth: depth, err: err}
 }
 
@@ -107,7 +107,9 @@ func sumDepths(ctx context.Context, q *catalog.Queue, count func(context.Context
 
 // Partitions returns the partitions of a queue as this gateway sees them, without opening it.
 func (b *Broker) Partitions(ctx context.Context, q *catalog.Queue) consumer.Overview {
-	shards := eachShard(b.QueueOf(q), func(s *Queue) consumer.Overview { return b.Consumer.Overview(ctx, s.spec) })
+	shards := eachShard(b.QueueOf(q), func(s *Queue) consumer.Overview {
+		return b.Consumer.Overview(ctx, b.specForLooking(ctx, q, s.spec))
+	})
 	return mergeOverviews(shards)
 }
 

@@ -5,6 +5,7 @@ import (
 
 	"sqsgate/consumer"
 	"sqsgate/gateway/api"
+	"sqsgate/gateway/catalog"
 )
 
 // opens reports whether the operation opens a closed queue whose consumer may be another application's.
@@ -40,6 +41,19 @@ func (b *Broker) withFirstPeriod(ctx context.Context, q *Queue, op *operation) (
 		return nil, consumer.ErrQueueGone
 	}
 	return now.Shards()[q.spec.Shard], nil
+}
+
+// specForLooking returns the spec by which counts and searches go. A queue that is held back for a longer period has
+// expired nothing, so they must show the messages that it will deliver.
+func (b *Broker) specForLooking(ctx context.Context, q *catalog.Queue, spec consumer.Spec) consumer.Spec {
+	if !spec.MayBeForeign || b.opts.DeniedPeriod == nil {
+		return spec
+	}
+
+	if period := b.opts.DeniedPeriod(q); period > spec.Settings.Retention && b.Catalog.OnlyFound(ctx, q) {
+		spec.Settings.Retention = period
+	}
+	return spec
 }
 
 // failed returns the outcome of an operation that was not run.

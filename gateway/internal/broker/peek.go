@@ -64,7 +64,7 @@ func (b *Broker) peek(ctx context.Context, q *Queue, p *forward.Peek) (*Page, er
 		return nil, err
 	}
 
-	found, err := b.Consumer.Search(ctx, q.spec, consumer.PeekRequest{
+	found, err := b.Consumer.Search(ctx, b.specForLooking(ctx, &q.Queue, q.spec), consumer.PeekRequest{
 		From: consumer.Position{Partition: p.Partition, Offset: p.Offset}, OnePartition: p.OnePartition,
 		State: lease.State(p.State), Group: p.Group, Blocking: p.Blocking, Max: p.Max,
 		Since: p.Selection.Since, Until: p.Selection.Until, Matcher: matcher, Newest: p.Newest, Share: p.Share,
