@@ -102,7 +102,7 @@ written as mappings, and FifoQueue may be omitted. A missing queue is created. A
 and tags at every start of any gateway, and keeps its other ones. The log has each changed attribute with its old and new value,
 and the [audit log](security.md#audit-log) records the change. If a declaration is invalid or its queue cannot be created, sqsgate exits with status 2.
 
-For a [denied period](retention.md#a-denied-period) and in two other cases, a start logs a warning, applies the rest of the declaration, and serves:
+For a [denied period](existing-topics.md#a-denied-period) and in two other cases, a start logs a warning, applies the rest of the declaration, and serves:
 
 * **An attribute or tag conflicts with the stored queue, or the database rejects its change.** For example, a client has raised ´YdbMinActivePartitions´ above the declared maximum.
   Attributes that depend on each other are applied together or not at all. ´sqsgate check --ydb´ warns of conflicts with stored attributes and tags.
@@ -111,7 +111,7 @@ For a [denied period](retention.md#a-denied-period) and in two other cases, a st
 
 The period of a dead-letter queue also stays if a standard queue that leads to it has such a message, because dead letters keep their age. Shorter periods are applied after all other declarations.
 
-A shorter ´YdbTopicRetentionSeconds´ is applied whatever the topic holds. So is [the first period of a queue that was only found](retention.md#the-first-period-of-a-found-queue).
+A shorter ´YdbTopicRetentionSeconds´ is applied whatever the topic holds. So is [the first period of a queue that was only found](existing-topics.md#the-first-period-of-a-found-queue).
 
 ## Declared topics
 

@@ -11,9 +11,11 @@ import (
 // changed any more.
 var releasedLinks = []string{
 	"CONFIG.md",
+	"cluster-test.md",
 	"configuration.md",
 	"limits.md#deduplication-ids",
 	"limits.md#how-far-a-queue-looks-ahead",
+	"limits.md#reads-of-backlogs",
 	"migrating.md#from-ydbs-own-sqs",
 	"monitoring.md#health",
 	"operations.md#memory-and-cpu",
@@ -22,6 +24,7 @@ var releasedLinks = []string{
 	"policies.md#enforce-policies",
 	"queues.md",
 	"topic-api.md#choosing-a-partition",
+	"troubleshooting.md#backlogs-are-read-slowly",
 	"troubleshooting.md#the-log-says-that-commits-are-stalled",
 	"troubleshooting.md#throttling",
 	"upgrading.md#downgrading",

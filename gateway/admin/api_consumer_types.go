@@ -14,7 +14,7 @@ type TopicConsumer struct {
 	// Uncommitted counts the stored messages that the consumer has not committed. It can be ten seconds old, and is null if unknown.
 	Uncommitted *int64 `json:"uncommitted"`
 	// Removed counts the messages after the consumer's last commit that the topic has removed. It is 0 if unknown, and for a
-	// consumer that sqsgate reads with. See docs/topic-api.md#see-a-topics-consumers.
+	// consumer that sqsgate reads with. See docs/existing-topics.md#see-a-topics-consumers.
 	Removed int64 `json:"removed"`
 	// MaybeRemoved is the same count for the partitions in which the consumer has never committed. Those messages may be older
 	// than the consumer.
