@@ -14,7 +14,11 @@ import (
 // A read session receives nothing in three cases that look alike: there is nothing to read, the
 // session is dead, or retention has removed everything from the read offset on. A status request
 // distinguishes the first two. For the third the partition must be described, because a session
-// without a consumer always reports 0 as the start of the partition.
+// without a consumer always reports 0 as the start of the partition. Retention empties a partition
+// under the feature flag EnableTopicRetentionDeleteLastBlob.
+//
+// A queue's read sessions are probed only while a long poll waits, or for 30 s after a request. A commit
+// session is never probed, because an unconfirmed commit replaces it.
 
 // minFirstData is the minimum wait for the first messages before the partition is described.
 const minFirstData = 20 * time.Millisecond

@@ -2,7 +2,8 @@ package console
 
 import "time"
 
-// The template "remedy" chooses the advice for a throttled queue by the methods in this file.
+// The template "remedy" chooses the advice for a throttled queue by the methods in this file. YDB reports no groups or
+// producers, so they infer the cause from the bytes of the last minute.
 
 const (
 	// The load is uneven if the busiest partition has over unevenRatio times the bytes of the idlest one, and over
@@ -52,7 +53,7 @@ func (s *scaling) BelowForeignThreshold() bool {
 
 // StaysBelowThreshold reports whether sends have long been held back without a partition getting the bytes for a split.
 // At the message rate, the owner has then kept the threshold, as it does for one group, or has failed to lower it.
-// Otherwise the server accepts less than the write speed.
+// Frequent short bursts look the same. Below the message rate, the server accepts less than the write speed.
 func (s *scaling) StaysBelowThreshold() bool {
 	return s.settled() && s.heldBackFor >= splitPatience && s.BusiestBytes < s.SplitBytes
 }
