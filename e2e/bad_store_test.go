@@ -26,6 +26,7 @@ func rejected(t *testing.T, status int, names string, args ...string) {
 	cmd := exec.CommandContext(t.Context(), binary, args...)
 	cmd.Stdout, cmd.Stderr = log, log
 	began := time.Now()
+	endWithTests(cmd)
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}

@@ -64,6 +64,7 @@ func launchCommand(t testing.TB, name string, log *tail, command ...string) (*pr
 	cmd.Stdout, cmd.Stderr = log, log
 	cmd.Env = append(os.Environ(), "SQSGATE_STOP_DELAY=200ms") // there is no load balancer
 	_, _ = fmt.Fprintf(log, "--- %s %v\n", name, cmd.Args[1:]) // writing to a tail never fails
+	endWithTests(cmd)
 	if err := cmd.Start(); err != nil {
 		return nil, err
 	}

@@ -112,6 +112,7 @@ func startWorker(t *testing.T, url string, h *handled) (kill func()) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	endWithTests(cmd)
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}

@@ -164,6 +164,7 @@ func startExampleWriter(t *testing.T, program string, args []string) *exampleWri
 	output, err := cmd.StdoutPipe()
 	testcheck.Must(t, err)
 
+	endWithTests(cmd)
 	testcheck.Must(t, cmd.Start())
 	t.Cleanup(func() { _ = cmd.Wait() }) // stop reports the status, unless the test has failed earlier
 	return &exampleWriter{cmd: cmd, input: input, output: bufio.NewScanner(output)}
