@@ -36,7 +36,7 @@ func TestGettingStarted(t *testing.T) {
 	if cli, err := exec.LookPath("aws"); err == nil {
 		clients["cli"] = cli
 	}
-	sqsload := buildLoadGenerator(t)
+	sqsload := buildLoad(t)
 	for name, aws := range clients {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -68,16 +68,6 @@ func buildStandIn(t *testing.T, path string) {
 	if out, err := exec.Command("go", "build", "-o", path, "./testdata/aws").CombinedOutput(); err != nil {
 		t.Fatalf("building the stand-in for the AWS CLI: %v\n%s", err, out)
 	}
-}
-
-// buildLoadGenerator returns the path of a new sqsload.
-func buildLoadGenerator(t *testing.T) string {
-	t.Helper()
-	path := filepath.Join(t.TempDir(), "sqsload")
-	if out, err := exec.Command("go", "build", "-o", path, "sqsgate/cmd/sqsload").CombinedOutput(); err != nil {
-		t.Fatalf("building sqsload: %v\n%s", err, out)
-	}
-	return path
 }
 
 type pageBlock struct{ language, text string }

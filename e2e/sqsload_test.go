@@ -47,9 +47,15 @@ func TestLoad(t *testing.T) {
 	})
 }
 
+// buildLoad returns the path of sqsload.
 func buildLoad(t *testing.T) string {
 	t.Helper()
-	load := filepath.Join(t.TempDir(), "sqsload")
+	load := filepath.Join(filepath.Dir(binary), "sqsload")
+	if _, err := os.Stat(load); err == nil { // make has built it with the server
+		return load
+	}
+
+	load = filepath.Join(t.TempDir(), "sqsload")
 	if out, err := exec.CommandContext(t.Context(), "go", "build", "-o", load, "sqsgate/cmd/sqsload").CombinedOutput(); err != nil {
 		t.Fatalf("building sqsload: %v\n%s", err, out)
 	}
