@@ -81,11 +81,11 @@ func TestRedeliveriesAreNamed(t *testing.T) {
 		work(s, s.create("few", nil), 4, 4)
 		wantWarning(t, s, "few")
 
-		work(s, s.create("rare", nil), 16, 5)
+		work(s, s.create("rare", nil), 10, 6)
 		wantWarning(t, s, "rare")
 
-		work(s, s.create("slow", nil), 15, 5)
-		warning := wantWarning(t, s, "slow", "5 of the 20 messages", "VisibilityTimeout of 30s", "handlers are probably failing")
+		work(s, s.create("slow", nil), 9, 6)
+		warning := wantWarning(t, s, "slow", "6 of the 15 messages", "VisibilityTimeout of 30s", "handlers are probably failing")
 		if strings.Contains(warning, "share") || strings.Contains(warning, "handles") {
 			t.Errorf("the only gateway of a standard queue warns: %s", warning)
 		}
@@ -93,6 +93,28 @@ func TestRedeliveriesAreNamed(t *testing.T) {
 
 		elapse(t, 5*time.Minute)
 		wantWarning(t, s, "slow")
+	})
+}
+
+// The first message of every other batch fails, so all ten are delivered again.
+func TestRetryOfOneMessageInTwentyOfAGroupRaisesNoWarning(t *testing.T) {
+	t.Parallel()
+	inBubble(t, parts{}, func(t *testing.T, s *stack) {
+		url := s.create("q.fifo", object{"FifoQueue": "true"})
+		for i := range 20 {
+			s.call("SendMessage", object{"QueueUrl": url, "MessageBody": "m", "MessageGroupId": "g", "MessageDeduplicationId": fmt.Sprint(i)})
+		}
+
+		if failed := s.messages(url, object{"MaxNumberOfMessages": 10, "VisibilityTimeout": 0}); len(failed) != 10 {
+			t.Fatalf("the first batch has %d messages", len(failed))
+		}
+		for range 2 {
+			for _, m := range s.messages(url, object{"MaxNumberOfMessages": 10}) {
+				s.call("DeleteMessage", object{"QueueUrl": url, "ReceiptHandle": m["ReceiptHandle"]})
+			}
+		}
+
+		wantWarning(t, s, "q.fifo")
 	})
 }
 

@@ -86,7 +86,7 @@ groups:
       - alert: SqsgateRedeliveries
         expr: |
           sum by (namespace, job, queue) (increase(sqsgate_queue_redelivered_messages_total[5m]))
-          / sum by (namespace, job, queue) (increase(sqsgate_queue_received_messages_total[5m])) >= 0.25
+          / sum by (namespace, job, queue) (increase(sqsgate_queue_received_messages_total[5m])) >= 0.4
           and sum by (namespace, job, queue) (increase(sqsgate_queue_redelivered_messages_total[5m])) >= 5
         for: 10m
         labels: {severity: warning}

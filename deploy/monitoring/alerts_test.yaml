@@ -140,6 +140,13 @@ tests:
       - {series: 'sqsgate_queue_redelivered_messages_total{instance="1",queue="few"}', values: 0+0.5x20}
       - {series: 'sqsgate_queue_received_messages_total{instance="1",queue="healthy"}', values: 0+2100x20}
       - {series: 'sqsgate_queue_redelivered_messages_total{instance="1",queue="healthy"}', values: 0+100x20}
+      # One retry in twenty delivers a whole batch of ten again.
+      - {series: 'sqsgate_queue_received_messages_total{instance="1",queue="batches.fifo"}', values: 0+300x20}
+      - {series: 'sqsgate_queue_redelivered_messages_total{instance="1",queue="batches.fifo"}', values: 0+100x20}
+      - {series: 'sqsgate_queue_received_messages_total{instance="1",queue="below"}', values: 0+100x20}
+      - {series: 'sqsgate_queue_redelivered_messages_total{instance="1",queue="below"}', values: 0+39x20}
+      - {series: 'sqsgate_queue_received_messages_total{instance="1",queue="above"}', values: 0+100x20}
+      - {series: 'sqsgate_queue_redelivered_messages_total{instance="1",queue="above"}', values: 0+41x20}
       - {series: 'sqsgate_queue_received_messages_total{instance="1",queue="idle"}', values: 9x20}
       - {series: 'sqsgate_queue_redelivered_messages_total{instance="1",queue="idle"}', values: 9x20}
     alert_rule_test:
@@ -147,6 +154,10 @@ tests:
       - alertname: SqsgateRedeliveries
         eval_time: 11m
         exp_alerts:
+          - exp_labels: {severity: warning, queue: above}
+            exp_annotations:
+              summary: "41% of the messages received from above are redeliveries. Its VisibilityTimeout is too short, or its handlers fail."
+              runbook: docs/troubleshooting.md#messages-arrive-twice
           - exp_labels: {severity: warning, queue: slow}
             exp_annotations:
               summary: "50% of the messages received from slow are redeliveries. Its VisibilityTimeout is too short, or its handlers fail."

@@ -13,8 +13,11 @@ import (
 )
 
 // A queue has a warning if its recent redeliveries reach both limits. The alert SqsgateRedeliveries has them too.
+//
+// A FIFO group that retries one message in twenty reaches up to a third, because the rest of a batch of ten is delivered
+// again too. Workers that need a second delivery for every message reach half.
 const (
-	redeliveredPercent = 25
+	redeliveredPercent = 40
 	leastRedeliveries  = 5
 )
 
