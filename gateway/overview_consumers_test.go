@@ -237,5 +237,14 @@ func TestTopicConsumersShowRemovedMessages(t *testing.T) {
 			"behind another application The topic has removed 2 messages that this consumer had not committed.",
 			"done another application 0",
 			"idle another application In partitions where it has never committed, the topic has removed 3 messages")
+
+		top, _, _ := strings.Cut(s.visit(console.Options{}).see(http.StatusOK, "/ui/queues/orders"), `class="tiles"`)
+		for text, want := range map[string]bool{
+			"The consumer behind can no longer read 2 messages.": true, "Restart its reader": true, "The consumer idle": false, "The consumer done": false,
+		} {
+			if strings.Contains(pageText(top), text) != want {
+				t.Errorf("the top of the page is %q; want %q in it: %t", pageText(top), text, want)
+			}
+		}
 	})
 }

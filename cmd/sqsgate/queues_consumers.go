@@ -23,7 +23,8 @@ func printConsumers(out io.Writer, consumers []admin.TopicConsumer) {
 	}
 
 	if slices.ContainsFunc(consumers, func(c admin.TopicConsumer) bool { return c.Removed > 0 }) {
-		_, _ = fmt.Fprintln(out, "A consumer can no longer read the removed messages. To keep messages longer, give it an availability period, or raise YdbTopicRetentionSeconds.")
+		_, _ = fmt.Fprintln(out, "A consumer can no longer read the removed messages. Restart its reader if that has stopped, or make it faster. "+
+			"To keep messages longer, give the consumer an availability period, or raise YdbTopicRetentionSeconds.")
 	}
 }
 

@@ -22,10 +22,10 @@ func TestPrintConsumers(t *testing.T) {
 		"\tuntil a partition has 5 MiB":                            {{KeptSeconds: new(int64(0)), StorageLimitBytes: 5 << 20}},
 		"\t1h0m0s, and then until":                                 {{KeptSeconds: hour, StorageLimitBytes: 5 << 20}},
 
-		"\t2 (and 17 removed)\t":         {{Uncommitted: new(int64(2)), Removed: 17}},
-		"\t2 (and up to 5 removed)\t":    {{Uncommitted: new(int64(2)), MaybeRemoved: 5}},
-		"\t2 (and 17 to 22 removed)\t":   {{Uncommitted: new(int64(2)), Removed: 17, MaybeRemoved: 5}},
-		"give it an availability period": {{Uncommitted: new(int64(2)), Removed: 17}},
+		"\t2 (and 17 removed)\t":       {{Uncommitted: new(int64(2)), Removed: 17}},
+		"\t2 (and up to 5 removed)\t":  {{Uncommitted: new(int64(2)), MaybeRemoved: 5}},
+		"\t2 (and 17 to 22 removed)\t": {{Uncommitted: new(int64(2)), Removed: 17, MaybeRemoved: 5}},
+		"make it faster. To keep messages longer, give the consumer an availability period": {{Uncommitted: new(int64(2)), Removed: 17}},
 	} {
 		var out strings.Builder
 		printQueue(&out, "q", &admin.Queue{Consumers: consumers})
