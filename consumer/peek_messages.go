@@ -93,8 +93,17 @@ func (c *Consumer) Peek(ctx context.Context, spec Spec, r PeekRequest) ([]Peeked
 // partitions that are served here, and recovers the others from their journals. The errors are
 // ErrNoPartition, ErrQueueGone and ErrUnavailable.
 func (c *Consumer) Search(ctx context.Context, spec Spec, r PeekRequest) (Found, error) {
+	s := c.newSearch(&spec, r)
+	next, err := s.run(ctx)
+	if err != nil {
+		return Found{}, searchError(err)
+	}
+	return Found{Messages: s.found, Next: next, Scanned: s.messages, Horizon: s.horizon}, nil
+}
+
+func (c *Consumer) newSearch(spec *Spec, r PeekRequest) *search {
 	r.Share = max(r.Share, 1)
-	s := &search{PeekRequest: r, stored: c.newStoredQueue(&spec), horizon: math.MaxInt64}
+	s := &search{PeekRequest: r, stored: c.newStoredQueue(spec), horizon: math.MaxInt64}
 	s.period = peekTime / time.Duration(max(1, r.Share/ConcurrentSearches))
 	s.ends = time.Now().Add(s.period)
 	s.maxBytes = peekBytes
@@ -102,16 +111,12 @@ func (c *Consumer) Search(ctx context.Context, spec Spec, r PeekRequest) (Found,
 		// The next page reads again what this one finds beyond its limit, so that must stay cached.
 		s.maxBytes = int(min(peekBytes, c.opts.BodyCacheBytes/8+1))
 	}
-	s.open, _ = c.lookUp(&spec)
+	s.open, _ = c.lookUp(spec)
 	s.filter = lease.Filter{State: r.State, Blocking: r.Blocking}
 	if r.Group != "" {
 		s.filter.Group = groupid.Hash(r.Group)
 	}
-	next, err := s.run(ctx)
-	if err != nil {
-		return Found{}, searchError(err)
-	}
-	return Found{Messages: s.found, Next: next, Scanned: s.messages, Horizon: s.horizon}, nil
+	return s
 }
 
 // searchError converts an error of the topic server to those of Search.
@@ -162,29 +167,39 @@ func (s *search) leaveTime() {
 	}
 }
 
-func (s *search) run(ctx context.Context) (*Position, error) {
-	partitions, err := s.stored.client.offsets(ctx)
-	if err != nil {
-		return nil, err
+// describe learns the partitions of the queue.
+func (s *search) describe(ctx context.Context) (err error) {
+	s.partitions, err = s.stored.client.offsets(ctx)
+	if err == nil && s.OnePartition && s.partitions[s.From.Partition] == nil {
+		return ErrNoPartition
 	}
-	s.partitions = partitions
-	if s.OnePartition && partitions[s.From.Partition] == nil {
-		return nil, ErrNoPartition
+	return err
+}
+
+// startIn returns where the search begins in a partition, or false if the partition has nothing to search.
+func (s *search) startIn(p *PartitionOverview) (Position, bool) {
+	at := Position{Partition: p.ID}
+	if p.ID == s.From.Partition {
+		at = s.From
+	}
+	selected := p.ID == s.From.Partition || (p.ID > s.From.Partition && !s.OnePartition)
+	return at, selected && max(at.Offset, p.first(s.State)) < p.End
+}
+
+func (s *search) run(ctx context.Context) (*Position, error) {
+	if err := s.describe(ctx); err != nil {
+		return nil, err
 	}
 
 	if s.Newest {
-		return s.backwards(ctx, partitions[s.From.Partition])
+		return s.backwards(ctx, s.partitions[s.From.Partition])
 	}
 
 	begun := false
-	for _, id := range slices.Sorted(maps.Keys(partitions)) {
-		p := partitions[id]
-		at := Position{Partition: id}
-		if id == s.From.Partition {
-			at = s.From
-		}
-		selected := id == s.From.Partition || (id > s.From.Partition && !s.OnePartition)
-		if !selected || max(at.Offset, p.first(s.State)) >= p.End {
+	for _, id := range slices.Sorted(maps.Keys(s.partitions)) {
+		p := s.partitions[id]
+		at, ok := s.startIn(p)
+		if !ok {
 			continue
 		}
 
@@ -289,11 +304,7 @@ type withMachine func(ask func(m *lease.Machine, now int64)) error
 // machineOf gives access to the machine of the partition's owner, or else to a temporary one.
 func (s *search) machineOf(ctx context.Context, p *PartitionOverview, from int64) (withMachine, error) {
 	defer s.leaveTime()
-	s.log = s.stored.client.random(p.ID)
-	s.drained = p.Finished()
-	if o := s.ownerOf(ctx, p.ID); o != nil {
-		s.log = s.log.Paced(s.pace(p))
-		awaitLoad(ctx, []*owner{o})
+	if o := s.enter(ctx, p); o != nil {
 		return func(ask func(*lease.Machine, int64)) error { return o.ask(ctx, ask) }, nil
 	}
 	if s.stored.client.journalPartitions == 0 {
@@ -301,6 +312,24 @@ func (s *search) machineOf(ctx context.Context, p *PartitionOverview, from int64
 			return nil, err
 		}
 	}
+	return s.temporaryMachine(ctx, p, from)
+}
+
+// enter makes a partition the current one. It returns the owner that serves it here, or nil.
+func (s *search) enter(ctx context.Context, p *PartitionOverview) *owner {
+	s.log = s.stored.client.random(p.ID)
+	s.drained = p.Finished()
+
+	o := s.ownerOf(ctx, p.ID)
+	if o != nil {
+		s.log = s.log.Paced(s.pace(p))
+		awaitLoad(ctx, []*owner{o})
+	}
+	return o
+}
+
+// temporaryMachine recovers the machine of a partition from the journal, which must have been described.
+func (s *search) temporaryMachine(ctx context.Context, p *PartitionOverview, from int64) (withMachine, error) {
 	head, err := s.stored.recoverPartition(ctx, p)
 	if p.Finished() && errors.Is(err, journal.ErrDamaged) { // The records of such a partition are trimmed.
 		head = s.stored.start(lease.New(s.stored.rules.config()), p)

@@ -1,6 +1,7 @@
 package gateway_test
 
 import (
+	"context"
 	"fmt"
 	"html"
 	"net/http"
@@ -9,9 +10,11 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"sqsgate/gateway/admin"
 	"sqsgate/gateway/internal/console"
+	"sqsgate/internal/testcheck"
 )
 
 var blockedRow = regexp.MustCompile(`<th scope="row"><a [^>]*>([^<]*)</a>`)
@@ -70,4 +73,103 @@ func TestConsoleRanksBlockedGroupsAcrossShards(t *testing.T) {
 			t.Errorf("the admin API ends with %+v, want the group %s", last, poison)
 		}
 	})
+}
+
+// blockGroups blocks groups of a FIFO queue, each with one message that was received once.
+func (s *stack) blockGroups(url string, groups int) {
+	s.t.Helper()
+	for i := range groups {
+		group := fmt.Sprint("g", i)
+		s.call("SendMessage", object{"QueueUrl": url, "MessageBody": group, "MessageGroupId": group, "MessageDeduplicationId": group})
+	}
+	for received := 0; received < groups; {
+		received += max(1, len(s.messages(url, object{"MaxNumberOfMessages": 10, "VisibilityTimeout": 3600, "WaitTimeSeconds": 5})))
+	}
+}
+
+// blockWithReceives blocks a group with a message that was received the given number of times.
+func (s *stack) blockWithReceives(url, group string, receives int) {
+	s.t.Helper()
+	s.call("SendMessage", object{"QueueUrl": url, "MessageBody": group, "MessageGroupId": group, "MessageDeduplicationId": group})
+	for range receives - 1 {
+		s.messages(url, object{"VisibilityTimeout": 0, "WaitTimeSeconds": 5})
+	}
+	s.messages(url, object{"VisibilityTimeout": 3600, "WaitTimeSeconds": 5})
+}
+
+func TestConsoleMarksAPoisonMessage(t *testing.T) {
+	t.Parallel()
+	inBubble(t, parts{}, func(t *testing.T, s *stack) {
+		url := s.create("q.fifo", object{"FifoQueue": "true"})
+		v := s.visit(console.Options{})
+
+		s.blockWithReceives(url, "retried", 7)
+		if page := v.see(http.StatusOK, "/ui/queues/q.fifo/messages", "retried"); strings.Contains(page, "poison") {
+			t.Errorf("a healthy queue has a mark: %s", pageText(page))
+		}
+
+		s.blockWithReceives(url, "stuck", 8)
+		page := v.see(http.StatusOK, "/ui/queues/q.fifo/messages", "stuck Possible poison message", "handler probably fails", "redrive it to a dead-letter queue")
+		if marks := strings.Count(page, "Possible poison message"); marks != 1 {
+			t.Errorf("the page has %d marks, want 1", marks)
+		}
+	})
+}
+
+func TestRankingOfManyDistantPartitionsIsCompleteInTime(t *testing.T) {
+	t.Parallel()
+	for _, shards := range []int{1, 4} {
+		synctest.Test(t, func(t *testing.T) {
+			f := &fleet{t: t, net: newNetwork(), before: func() {}, latency: 150 * time.Millisecond}
+			s := f.open([]string{"a", "b"}).all[0].stack
+			url := s.create("q.fifo", sharded("q.fifo", shards, "YdbMinActivePartitions", "16", "YdbMaxActivePartitions", "16"))
+			s.blockGroups(url, 40)
+			s.blockWithReceives(url, "stuck", 3)
+
+			v := s.visit(console.Options{})
+			page := v.see(http.StatusOK, "/ui/queues/q.fifo/messages", "This page has those with the most receives.")
+			if rows := blockedRow.FindAllStringSubmatch(page, -1); len(rows) != 10 || rows[0][1] != "stuck" {
+				t.Errorf("%d shards: the page has the groups %q", shards, rows)
+			}
+		})
+	}
+}
+
+// stalledGroups is a gateway that does not respond to a ranking, or to any request for blocked groups.
+type stalledGroups struct {
+	console.Gateway
+	onlyRanking bool
+}
+
+func (g stalledGroups) BlockedGroups(ctx context.Context, queue string, query admin.MessageQuery) (*admin.BlockedGroupList, error) {
+	if g.onlyRanking && !query.Ranked {
+		return g.Gateway.BlockedGroups(ctx, queue, query)
+	}
+
+	<-ctx.Done()
+	return nil, ctx.Err()
+}
+
+func TestConsoleKeepsItsMessagesIfTheBlockedGroupsStall(t *testing.T) {
+	t.Parallel()
+	for onlyRanking, want := range map[bool]string{true: "so they are listed by partition. Group Blocked by", false: "Not all blocked groups could be listed."} {
+		inBubble(t, parts{}, func(t *testing.T, s *stack) {
+			url := s.create("q.fifo", object{"FifoQueue": "true"})
+			s.blockGroups(url, 1)
+			s.call("SendMessage", object{"QueueUrl": url, "MessageBody": "a later body", "MessageGroupId": "g0", "MessageDeduplicationId": "later"})
+
+			extension, _ := s.server.Console().(console.Extension) // New needs it, and the page calls it.
+			c, err := console.New(console.Options{Gateway: stalledGroups{s.server.Console(), onlyRanking}, Catalog: s.catalog}, extension)
+			testcheck.Must(t, err)
+			t.Cleanup(c.Close)
+			handler, err := admin.New(admin.Options{Console: c, Local: true})
+			testcheck.Must(t, err)
+
+			began := time.Now()
+			(&visitor{t, handler, http.Header{}}).see(http.StatusOK, "/ui/queues/q.fifo/messages", want, "a later body")
+			if took := time.Since(began); took > 5100*time.Millisecond {
+				t.Errorf("the page took %s", took)
+			}
+		})
+	}
 }

@@ -107,7 +107,7 @@ func (c *peekCommand) printGroups(ctx context.Context, p *process, w *admin.Walk
 
 	var rankingNote string
 	ranked := func(query admin.MessageQuery) (*admin.BlockedGroupList, error) {
-		page, note, err := admin.RankGroups(ctx, query, fetch)
+		page, note, err := admin.RankGroups(query, fetch)
 		rankingNote = cmp.Or(rankingNote, note)
 		return page, err
 	}
@@ -173,8 +173,15 @@ func printList[T admin.Message | admin.BlockedGroup](to io.Writer, asJSON bool, 
 	return err
 }
 
+const poisonAdvice = `  Possible poison message: it is received again and again, so its handler probably fails or outlasts the visibility timeout.
+  To set it aside, stop the workers, release the group, and redrive the message to a dead-letter queue. Follow docs/runbooks.md#a-poison-message.
+`
+
 func printGroup(out *bytes.Buffer, g *admin.BlockedGroup) {
 	printLine(out, "Group %s is blocked (%s); later messages: %d", g.Group, g.Reason, g.Waiting)
+	if g.MaybePoison {
+		out.WriteString(poisonAdvice)
+	}
 	printMessage(out, &g.Message)
 }
 

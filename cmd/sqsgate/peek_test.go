@@ -125,12 +125,15 @@ func TestExportFailsIfItIsTruncatedAtTheHighestLimit(t *testing.T) {
 }
 
 func TestPeekRanksBlockedGroups(t *testing.T) {
-	const healthy = `{"group": "healthy", "message": {"receive_count": 1}}`
+	const (
+		healthy = `{"group": "healthy", "message": {"receive_count": 1}}`
+		poison  = `{"group": "poison", "maybe_poison": true, "message": {"offset": 1, "receive_count": 9}}`
+	)
 	respond := func(r *http.Request) string {
-		if r.FormValue("page_token") == "" {
-			return `{"version": 1, "next_page_token": "next", "groups": [` + healthy + `]}`
+		if r.FormValue("ranked") == "true" {
+			return `{"version": 1, "next_page_token": "start", "groups": [` + poison + `]}`
 		}
-		return `{"version": 1, "groups": [{"group": "poison", "message": {"offset": 1, "receive_count": 9}}]}`
+		return `{"version": 1, "groups": [` + healthy + `,` + poison + `]}`
 	}
 
 	_, out, errOut := peekAt(t, respond, nil, "--blocked", "--limit", "1")
@@ -138,16 +141,24 @@ func TestPeekRanksBlockedGroups(t *testing.T) {
 	if !strings.HasPrefix(out, "Group poison") || strings.Contains(out, "healthy") || !found || strings.Contains(errOut, "ranked") {
 		t.Fatalf("the first page: %s%s", out, errOut)
 	}
+	if !strings.Contains(out, "Possible poison message") || !strings.Contains(out, "redrive the message") {
+		t.Errorf("the poison message has no mark or no remedy: %s", out)
+	}
 
 	_, out, errOut = peekAt(t, respond, nil, "--blocked", "--page-token", token)
 	if !strings.HasPrefix(out, "Group healthy") || strings.Contains(out, "poison") || errOut != "" {
 		t.Errorf("the second page: %s%s", out, errOut)
 	}
 
-	endless := func(*http.Request) string {
-		return `{"version": 1, "next_page_token": "next", "groups": [` + strings.Repeat(healthy+",", 499) + healthy + `]}`
+	_, out, _ = peekAt(t, respond, nil, "--blocked", "--limit", "0")
+	if strings.Count(out, "Group poison") != 1 || strings.Count(out, "Group healthy") != 1 {
+		t.Errorf("without a limit: %s", out)
 	}
-	if _, _, errOut = peekAt(t, endless, nil, "--blocked"); !strings.Contains(errOut, "Only the first 1000 blocked groups were ranked.") {
-		t.Errorf("with more groups: %s", errOut)
+
+	incomplete := func(*http.Request) string {
+		return `{"version": 1, "ranking_incomplete": true, "groups": [` + healthy + `]}`
+	}
+	if _, _, errOut = peekAt(t, incomplete, nil, "--blocked"); !strings.Contains(errOut, "Not all blocked groups could be ranked.") {
+		t.Errorf("with an incomplete ranking: %s", errOut)
 	}
 }

@@ -85,6 +85,15 @@ func (m *Machine) Candidates(now, from, end int64, most int, f Filter) (offsets 
 	return offsets, end
 }
 
+// Receives returns how often an unfinished message was received, whether or not it is loaded.
+func (m *Machine) Receives(offset int64) uint32 {
+	n := m.ahead.states[offset]
+	if ref := m.window.find(offset); ref != 0 {
+		n = m.window.at(ref).node
+	}
+	return uint32(m.nodes.nodes[n].receives)
+}
+
 // mayPass reports whether the journaled state of an unloaded message is consistent with a filter.
 func (m *Machine) mayPass(now, offset int64, f Filter) bool {
 	if n := m.ahead.states[offset]; n != 0 {

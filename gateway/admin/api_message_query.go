@@ -73,6 +73,9 @@ func (q *MessageQuery) Values() url.Values {
 	if q.Newest {
 		values.Set("newest", "true")
 	}
+	if q.Ranked {
+		values.Set("ranked", "true")
+	}
 	for pair := range strings.SplitSeq(q.Attributes, "&") {
 		pair, _ = url.QueryUnescape(pair)
 		if pair != "" {

@@ -56,6 +56,9 @@ type MessageQuery struct {
 	// DefaultMessageLimit and DefaultBodyLimit.
 	Limit, BodyLimit int
 	PageToken        string // NextPageToken of the previous page
+	// Ranked asks BlockedGroups for a first page with the most received groups. If that leaves out any, its NextPageToken
+	// is the start of the list in the default order.
+	Ranked bool
 }
 
 // Selection selects messages by their contents and their time of arrival. Empty fields select all.
@@ -112,8 +115,10 @@ type BlockedGroupList struct {
 	Version int `json:"version"`
 	// Time is the time of the request, in milliseconds since 1970.
 	Time int64 `json:"time_ms"`
-	// Groups lists the blocked groups, in the order of their first messages. It is never null.
+	// Groups lists the blocked groups, in the order of their first messages, or by receives with `ranked=true`. It is never null.
 	Groups []BlockedGroup `json:"groups"`
+	// RankingIncomplete reports whether `ranked=true` has left out groups that may have more receives.
+	RankingIncomplete bool `json:"ranking_incomplete,omitempty"`
 	// NextPageToken is the `page_token` of the next page. It is empty on the last page. The size of a page and the search for
 	// it are bounded, so an earlier page may be short or empty.
 	NextPageToken string `json:"next_page_token"`
@@ -136,6 +141,9 @@ type BlockedGroup struct {
 	Reason string `json:"reason"`
 	// Waiting counts the group's later messages in the partition, as far as they have been read.
 	Waiting int `json:"waiting"`
+	// MaybePoison reports whether the first message was received at least 8 times in this queue. See
+	// docs/runbooks.md#a-poison-message.
+	MaybePoison bool `json:"maybe_poison,omitempty"`
 	// Message is the group's first message in the partition.
 	Message Message `json:"message"`
 }

@@ -15,16 +15,22 @@ import (
 // peek serves /api/queues/NAME/messages and /api/queues/NAME/blocked-groups.
 func (a *queueAPI) peek(peeker Peeker) func(context.Context, *http.Request) (any, error) {
 	return a.read(func(ctx context.Context, r *http.Request, name string) (any, error) {
-		query, p := messageQuery(r, a.opts.Now())
-		if p.err != nil {
-			return nil, p.err
-		}
 		if mux.Vars(r)["list"] == "messages" {
+			query, p := messageQuery(r, a.opts.Now())
+			if p.err != nil {
+				return nil, p.err
+			}
 			page, err := peeker.Messages(ctx, name, query)
 			if err == nil {
 				a.recordPeek(r, name, &query, len(page.Messages))
 			}
 			return page, err
+		}
+
+		query, p := messageQuery(r, a.opts.Now(), "ranked")
+		query.Ranked = p.bool("ranked")
+		if p.err != nil {
+			return nil, p.err
 		}
 		page, err := peeker.BlockedGroups(ctx, name, query)
 		if err == nil {

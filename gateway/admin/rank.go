@@ -1,73 +1,56 @@
 package admin
 
 import (
-	"cmp"
-	"context"
 	"fmt"
 	"slices"
 	"strconv"
 	"strings"
 )
 
-// rankedGroups is how many blocked groups are compared for the first page.
-const rankedGroups = 1000
+// The notes on a first page that may lack the groups with the most receives.
+const (
+	incompleteNote = "Not all blocked groups could be ranked. Others may have more receives."
+	unrankedNote   = "The blocked groups could not be ranked, so they are listed by partition."
+)
 
-// groupSource returns a page of blocked groups in the order of the admin API.
+// groupSource returns a page of blocked groups from the admin API.
 type groupSource = func(MessageQuery) (*BlockedGroupList, error)
 
-// RankGroups returns a page of a list of blocked groups that begins with the most received ones. query.Limit must be
-// positive.
+// RankGroups returns a page of a list of blocked groups that begins with the most received ones.
 //
-// The first page has the top of the first 1,000 groups, or of those that are fetched before ctx ends. If more may
-// follow them, note says so. The later pages have all other groups in the order of the admin API, because receive counts
-// change between requests, and pages in their order would skip groups. Only RankGroups accepts the page tokens.
-func RankGroups(ctx context.Context, query MessageQuery, fetch groupSource) (page *BlockedGroupList, note string, err error) {
+// The gateway ranks the first page. If it cannot, the page is in the default order, and note says so. The later pages
+// have all other groups in the default order, because receive counts change between requests, and pages in their order
+// would skip groups. Only RankGroups accepts the page tokens.
+func RankGroups(query MessageQuery, fetch groupSource) (page *BlockedGroupList, note string, err error) {
 	if query.PageToken == "" {
-		return topGroups(ctx, query, fetch)
+		return topGroups(query, fetch)
 	}
 
 	page, err = otherGroups(query, fetch)
 	return page, "", err
 }
 
-func topGroups(ctx context.Context, query MessageQuery, fetch groupSource) (top *BlockedGroupList, note string, err error) {
-	w := &Walk{Query: query, Limit: rankedGroups}
-	for page, err := range Pages(w, fetch) {
-		if err != nil && (top == nil || ctx.Err() == nil) {
-			return nil, "", err
-		}
-		if err == nil {
-			top = keepTop(top, page, query.Limit)
-		}
-		if ctx.Err() != nil {
-			break
-		}
+func topGroups(query MessageQuery, fetch groupSource) (top *BlockedGroupList, note string, err error) {
+	ranked := query
+	ranked.Ranked = true
+	top, err = fetch(ranked)
+	if err != nil { // The ranking is slow, or the gateway is of an earlier release. Any other error occurs again.
+		top, err = fetch(query)
+		return top, unrankedNote, err
 	}
 
-	top.NextPageToken = w.Query.PageToken
-	if w.Found > int64(len(top.Groups)) { // The next page starts over, for the groups that were left out.
-		var next groupCursor
+	if top.NextPageToken != "" {
+		next := groupCursor{token: top.NextPageToken}
 		for i := range top.Groups {
 			next.shown = append(next.shown, top.Groups[i].Message.Position())
 		}
 		top.NextPageToken = next.String()
 	}
 
-	if w.Query.PageToken != "" {
-		note = fmt.Sprintf("Only the first %d blocked groups were ranked. Later ones may have more receives.", w.Found)
+	if top.RankingIncomplete {
+		note = incompleteNote
 	}
 	return top, note, nil
-}
-
-// keepTop merges the groups of earlier, which may be nil, into page, and keeps the most received ones.
-func keepTop(earlier, page *BlockedGroupList, most int) *BlockedGroupList {
-	if earlier != nil {
-		page.Groups = append(earlier.Groups, page.Groups...)
-	}
-
-	slices.SortStableFunc(page.Groups, func(a, b BlockedGroup) int { return cmp.Compare(b.Message.ReceiveCount, a.Message.ReceiveCount) })
-	page.Groups = slices.Delete(page.Groups, min(most, len(page.Groups)), len(page.Groups))
-	return page
 }
 
 // otherGroups returns a page without the groups of the first one.

@@ -1,11 +1,10 @@
 package admin
 
 import (
-	"context"
+	"cmp"
 	"errors"
 	"slices"
 	"strconv"
-	"strings"
 	"testing"
 
 	"sqsgate/internal/testcheck"
@@ -16,6 +15,10 @@ type fakeGroups []int
 
 // fetch returns short pages, as a gateway may. A token is the offset at which its page begins.
 func (f fakeGroups) fetch(query MessageQuery) (*BlockedGroupList, error) {
+	if query.Ranked {
+		return f.top(query.Limit), nil
+	}
+
 	const pageSize = 300
 	page := new(BlockedGroupList)
 	from, _ := strconv.Atoi(query.PageToken) // The first page has no token.
@@ -31,6 +34,20 @@ func (f fakeGroups) fetch(query MessageQuery) (*BlockedGroupList, error) {
 	return page, nil
 }
 
+func (f fakeGroups) top(limit int) *BlockedGroupList {
+	page := new(BlockedGroupList)
+	for offset, receives := range f {
+		page.Groups = append(page.Groups, BlockedGroup{Message: Message{Offset: int64(offset), ReceiveCount: receives}})
+	}
+
+	slices.SortStableFunc(page.Groups, func(a, b BlockedGroup) int { return cmp.Compare(b.Message.ReceiveCount, a.Message.ReceiveCount) })
+	if len(page.Groups) > limit {
+		page.Groups = page.Groups[:limit]
+		page.NextPageToken = "0"
+	}
+	return page
+}
+
 func offsetsOf(page *BlockedGroupList) (offsets []int64) {
 	for _, g := range page.Groups {
 		offsets = append(offsets, g.Message.Offset)
@@ -38,16 +55,16 @@ func offsetsOf(page *BlockedGroupList) (offsets []int64) {
 	return offsets
 }
 
-func TestRankGroupsBeginsWithTheMostReceived(t *testing.T) {
-	for count, wantNote := range map[int]string{1000: "", 1001: "Only the first 1000 blocked groups were ranked. Later ones may have more receives."} {
-		groups := slices.Repeat(fakeGroups{1}, count)
-		groups[400] = 5
-		groups[999] = 9
-
-		page, note, err := RankGroups(t.Context(), MessageQuery{Limit: 4}, groups.fetch)
+func TestRankGroupsSaysIfTheRankingIsIncomplete(t *testing.T) {
+	for incomplete, wantNote := range map[bool]string{false: "", true: incompleteNote} {
+		page, note, err := RankGroups(MessageQuery{Limit: 2}, func(query MessageQuery) (*BlockedGroupList, error) {
+			page, err := fakeGroups{1, 5, 9}.fetch(query)
+			page.RankingIncomplete = incomplete
+			return page, err
+		})
 		testcheck.Must(t, err)
-		if got := offsetsOf(page); !slices.Equal(got, []int64{999, 400, 0, 1}) || note != wantNote {
-			t.Errorf("%d groups: got %v and the note %q", count, got, note)
+		if got := offsetsOf(page); !slices.Equal(got, []int64{2, 1}) || note != wantNote {
+			t.Errorf("incomplete is %t: got %v and the note %q", incomplete, got, note)
 		}
 	}
 }
@@ -66,7 +83,7 @@ func TestRankedPagesReachEveryGroupOnce(t *testing.T) {
 		shown := make([]int, tt.count)
 		query := MessageQuery{Limit: tt.limit}
 		for range 100 {
-			page, _, err := RankGroups(t.Context(), query, groups.fetch)
+			page, _, err := RankGroups(query, groups.fetch)
 			testcheck.Must(t, err)
 			if len(page.Groups) > tt.limit {
 				t.Errorf("%+v: a page has %d groups", tt, len(page.Groups))
@@ -97,43 +114,30 @@ func TestRankedPagesReachEveryGroupOnce(t *testing.T) {
 	}
 }
 
-func TestRankGroupsAfterAFailedPage(t *testing.T) {
-	groups := slices.Repeat(fakeGroups{1}, 500)
-	for _, tt := range []struct {
-		failingToken string
-		timedOut     bool
-		note         string // "" if the ranking fails
-	}{{"300", true, "Only the first 300 "}, {"300", false, ""}, {"", true, ""}} {
-		ctx, cancel := context.WithCancel(t.Context())
-		_, note, err := RankGroups(ctx, MessageQuery{Limit: 10}, func(query MessageQuery) (*BlockedGroupList, error) {
-			if query.PageToken != tt.failingToken {
-				return groups.fetch(query)
-			}
-			if tt.timedOut {
-				cancel()
-			}
+func TestRankGroupsListsByPartitionIfTheRankingFails(t *testing.T) {
+	fetch := func(query MessageQuery) (*BlockedGroupList, error) {
+		if query.Ranked {
 			return nil, ErrUnavailable
-		})
-		cancel()
-
-		if errors.Is(err, ErrUnavailable) != (tt.note == "") || !strings.HasPrefix(note, tt.note) {
-			t.Errorf("%+v: got the note %q and the error %v", tt, note, err)
 		}
+		return fakeGroups{1, 5, 9}.fetch(query)
 	}
-}
 
-func TestRankGroupsStopsWhenTheContextEnds(t *testing.T) {
-	ctx, cancel := context.WithCancel(t.Context())
-	cancel()
-	_, note, err := RankGroups(ctx, MessageQuery{Limit: 10}, slices.Repeat(fakeGroups{1}, 500).fetch)
-	if err != nil || !strings.HasPrefix(note, "Only the first 300 ") {
-		t.Errorf("got the note %q and the error %v", note, err)
+	page, note, err := RankGroups(MessageQuery{Limit: 2}, fetch)
+	testcheck.Must(t, err)
+	if got := offsetsOf(page); !slices.Equal(got, []int64{0, 1}) || note != unrankedNote {
+		t.Errorf("the first page has %v and the note %q", got, note)
+	}
+
+	page, _, err = RankGroups(MessageQuery{Limit: 2, PageToken: page.NextPageToken}, fetch)
+	testcheck.Must(t, err)
+	if got := offsetsOf(page); !slices.Equal(got, []int64{2}) {
+		t.Errorf("the second page has %v", got)
 	}
 }
 
 func TestRankGroupsRejectsAnInvalidToken(t *testing.T) {
 	for _, token := range []string{".", ".1", ".1.x", "a.1.2.3"} {
-		if _, _, err := RankGroups(t.Context(), MessageQuery{Limit: 1, PageToken: token}, fakeGroups{}.fetch); !errors.Is(err, ErrInvalidQuery) {
+		if _, _, err := RankGroups(MessageQuery{Limit: 1, PageToken: token}, fakeGroups{}.fetch); !errors.Is(err, ErrInvalidQuery) {
 			t.Errorf("%q: %v", token, err)
 		}
 	}

@@ -92,6 +92,11 @@ type Peek struct {
 	Selection Selection `msg:"e"`
 	Newest    bool      `msg:"w,omitempty"`
 	Share     int       `msg:"h,omitempty"`
+
+	// Ranked asks for consumer.Consumer.Rank, and CountOnly is its argument. An owner that ignores them searches in order
+	// of position, and its page does not say that it is ranked.
+	Ranked    bool `msg:"r,omitempty"`
+	CountOnly bool `msg:"c,omitempty"`
 }
 
 // Selection is the wire form of admin.Selection.

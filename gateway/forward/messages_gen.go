@@ -1501,8 +1501,8 @@ func (z *Outcome) Msgsize() (s int) {
 func (z *Peek) MarshalMsg(b []byte) (o []byte, err error) {
 	o = msgp.Require(b, z.Msgsize())
 	// check for omitted fields
-	zb0001Len := uint32(11)
-	var zb0001Mask uint16 /* 11 bits */
+	zb0001Len := uint32(13)
+	var zb0001Mask uint16 /* 13 bits */
 	_ = zb0001Mask
 	if z.Newest == false {
 		zb0001Len--
@@ -1511,6 +1511,14 @@ func (z *Peek) MarshalMsg(b []byte) (o []byte, err error) {
 	if z.Share == 0 {
 		zb0001Len--
 		zb0001Mask |= 0x400
+	}
+	if z.Ranked == false {
+		zb0001Len--
+		zb0001Mask |= 0x800
+	}
+	if z.CountOnly == false {
+		zb0001Len--
+		zb0001Mask |= 0x1000
 	}
 	// variable map header, size zb0001Len
 	o = append(o, 0x80|uint8(zb0001Len))
@@ -1557,6 +1565,16 @@ func (z *Peek) MarshalMsg(b []byte) (o []byte, err error) {
 			// string "h"
 			o = append(o, 0xa1, 0x68)
 			o = msgp.AppendInt(o, z.Share)
+		}
+		if (zb0001Mask & 0x800) == 0 { // if not omitted
+			// string "r"
+			o = append(o, 0xa1, 0x72)
+			o = msgp.AppendBool(o, z.Ranked)
+		}
+		if (zb0001Mask & 0x1000) == 0 { // if not omitted
+			// string "c"
+			o = append(o, 0xa1, 0x63)
+			o = msgp.AppendBool(o, z.CountOnly)
 		}
 	}
 	return
@@ -1646,6 +1664,18 @@ func (z *Peek) UnmarshalMsg(bts []byte) (o []byte, err error) {
 				err = msgp.WrapError(err, "Share")
 				return
 			}
+		case "r":
+			z.Ranked, bts, err = msgp.ReadBoolBytes(bts)
+			if err != nil {
+				err = msgp.WrapError(err, "Ranked")
+				return
+			}
+		case "c":
+			z.CountOnly, bts, err = msgp.ReadBoolBytes(bts)
+			if err != nil {
+				err = msgp.WrapError(err, "CountOnly")
+				return
+			}
 		default:
 			bts, err = msgp.Skip(bts)
 			if err != nil {
@@ -1660,7 +1690,7 @@ func (z *Peek) UnmarshalMsg(bts []byte) (o []byte, err error) {
 
 // Msgsize returns an upper bound estimate of the number of bytes occupied by the serialized message
 func (z *Peek) Msgsize() (s int) {
-	s = 1 + 2 + msgp.Int64Size + 2 + msgp.Int64Size + 2 + msgp.BoolSize + 2 + msgp.Uint8Size + 2 + msgp.StringPrefixSize + len(z.Group) + 2 + msgp.BoolSize + 2 + msgp.IntSize + 2 + msgp.IntSize + 2 + z.Selection.Msgsize() + 2 + msgp.BoolSize + 2 + msgp.IntSize
+	s = 1 + 2 + msgp.Int64Size + 2 + msgp.Int64Size + 2 + msgp.BoolSize + 2 + msgp.Uint8Size + 2 + msgp.StringPrefixSize + len(z.Group) + 2 + msgp.BoolSize + 2 + msgp.IntSize + 2 + msgp.IntSize + 2 + z.Selection.Msgsize() + 2 + msgp.BoolSize + 2 + msgp.IntSize + 2 + msgp.BoolSize + 2 + msgp.BoolSize
 	return
 }
 

@@ -39,6 +39,9 @@ type Page struct {
 	Next    *consumer.Position `json:"next"` // nil on the last page
 	Scanned int                `json:"scanned"`
 	Horizon int64              `json:"horizon"` // see consumer.Found
+	// Ranked means that the page is a result of consumer.Consumer.Rank, and Incomplete that it has reached a bound.
+	Ranked     bool `json:"ranked,omitempty"`
+	Incomplete bool `json:"incomplete,omitempty"`
 }
 
 // PageEntry is one message of a Page.
@@ -64,15 +67,25 @@ func (b *Broker) peek(ctx context.Context, q *Queue, p *forward.Peek) (*Page, er
 		return nil, err
 	}
 
-	found, err := b.Consumer.Search(ctx, b.specForLooking(ctx, &q.Queue, q.spec), consumer.PeekRequest{
+	spec := b.specForLooking(ctx, &q.Queue, q.spec)
+	request := consumer.PeekRequest{
 		From: consumer.Position{Partition: p.Partition, Offset: p.Offset}, OnePartition: p.OnePartition,
 		State: lease.State(p.State), Group: p.Group, Blocking: p.Blocking, Max: p.Max,
 		Since: p.Selection.Since, Until: p.Selection.Until, Matcher: matcher, Newest: p.Newest, Share: p.Share,
-	})
+	}
+	if p.Ranked {
+		return b.rank(ctx, q, spec, request, p, decoder)
+	}
+
+	found, err := b.Consumer.Search(ctx, spec, request)
 	if err != nil {
 		return nil, err
 	}
+	return b.pageOf(q, p, &found, decoder), nil
+}
 
+// pageOf returns as many of the messages that were found as fit a page.
+func (b *Broker) pageOf(q *Queue, p *forward.Peek, found *consumer.Found, decoder *codec.Decoder) *Page {
 	page := &Page{Next: found.Next, Scanned: found.Scanned, Horizon: found.Horizon}
 	share := max(p.Share, 1)
 	var size, decoded int
@@ -100,7 +113,7 @@ func (b *Broker) peek(ctx context.Context, q *Queue, p *forward.Peek) (*Page, er
 			Message: shown, Waiting: got.Waiting, Receives: got.Receives, MaybeMoved: got.MaybeMoved, Replayed: isCopy(got.Record),
 		})
 	}
-	return page, nil
+	return page
 }
 
 // shownMessage describes a message as a receive would, without its body.

@@ -25,6 +25,8 @@ type Peeked struct {
 	Cursor []consumer.Position
 	// Scanned counts the messages that were read, and Remaining the offsets that are left.
 	Scanned, Remaining int64
+	// Incomplete means that a ranking has left out groups that may have more receives than its entries.
+	Incomplete bool
 }
 
 // span is the offsets that a peek has yet to search in a partition.
@@ -47,6 +49,10 @@ func (b *Broker) Peek(ctx context.Context, q *Queue, p forward.Peek, cursor []co
 	if err != nil {
 		return nil, err
 	}
+	if p.Ranked {
+		return b.peekRanked(ctx, p, spans)
+	}
+
 	out := new(Peeked)
 	if p.Newest {
 		err = b.peekNewest(ctx, p, spans, out)

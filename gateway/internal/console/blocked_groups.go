@@ -3,7 +3,9 @@ package console
 import (
 	"cmp"
 	"context"
+	"errors"
 	"net/http"
+	"slices"
 	"time"
 
 	"sqsgate/gateway/admin"
@@ -12,9 +14,9 @@ import (
 
 const (
 	groupsPerPage = 10
-	// groupsTime is how long a view keeps asking for blocked groups. Ranking them reads their bodies, which can be
-	// large and wait for the read quota.
-	groupsTime = 3 * time.Second
+	// groupsTime bounds all requests of a view for blocked groups. rankingTime is the part that their ranking may take.
+	groupsTime  = 5 * time.Second
+	rankingTime = 3500 * time.Millisecond
 )
 
 // blockedGroups is a page of the blocked groups of a FIFO queue.
@@ -22,6 +24,13 @@ type blockedGroups struct {
 	Groups []blockedGroup
 	Note   string // says that not all groups were ranked
 	Links  pageLinks
+	// Failure says why the list is missing or short.
+	Failure string
+}
+
+// HasPoison reports whether the page has a group that may be blocked by a poison message.
+func (l blockedGroups) HasPoison() bool {
+	return slices.ContainsFunc(l.Groups, func(g blockedGroup) bool { return g.MaybePoison })
 }
 
 type blockedGroup struct {
@@ -31,29 +40,42 @@ type blockedGroup struct {
 }
 
 // listBlockedGroups returns the requested page of the blocked groups in the group and the partition of a selection.
+// It returns only the error of an invalid request. Any other is part of the list, so that the view keeps its messages.
 func (c *Console) listBlockedGroups(ctx context.Context, r *http.Request, p *page, selected *admin.MessageQuery) (list blockedGroups, err error) {
+	ctx, cancel := context.WithTimeout(ctx, groupsTime)
+	defer cancel()
+	ranking, cancelRanking := context.WithTimeout(ctx, rankingTime)
+	defer cancelRanking()
+
 	fetch := func(query admin.MessageQuery) (*admin.BlockedGroupList, error) {
+		if query.Ranked {
+			return c.opts.Gateway.BlockedGroups(ranking, p.Queue.Name, query)
+		}
 		return c.opts.Gateway.BlockedGroups(ctx, p.Queue.Name, query)
 	}
-
-	asking, cancel := context.WithTimeout(ctx, groupsTime)
-	defer cancel()
 	ranked := func(query admin.MessageQuery) (*admin.BlockedGroupList, error) {
-		page, note, err := admin.RankGroups(asking, query, fetch)
-		list.Note = cmp.Or(list.Note, note)
+		page, note, err := admin.RankGroups(query, fetch)
+		if err == nil {
+			list.Note = cmp.Or(list.Note, note)
+		}
 		return page, err
 	}
 
 	query := admin.MessageQuery{Group: selected.Group, Partition: selected.Partition, BodyLimit: listedBodyBytes, PageToken: p.Params.Get("groups_after")}
 	w := &admin.Walk{Query: query, Limit: groupsPerPage}
 	for page, err := range admin.Pages(w, ranked) {
-		if err != nil {
+		if errors.Is(err, admin.ErrInvalidQuery) {
 			return list, err
 		}
+		if err != nil {
+			list.Failure = describe(err)
+			break
+		}
+
 		for _, g := range page.Groups {
 			list.Groups = append(list.Groups, newBlockedGroup(p, g, &query))
 		}
-		if asking.Err() != nil {
+		if ranking.Err() != nil {
 			break
 		}
 	}

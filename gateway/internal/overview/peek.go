@@ -28,6 +28,10 @@ const peekTimeout = 8 * time.Second
 // maxSelectionBytes bounds the texts of a selection, which a replay stores in the catalog.
 const maxSelectionBytes = 4096
 
+// poisonReceives is the number of receives in its queue from which a blocking message is marked. A healthy message has
+// several too if earlier ones of its batch were retried.
+const poisonReceives = 8
+
 // Messages implements admin.Peeker.
 func (o *Overview) Messages(ctx context.Context, name string, query admin.MessageQuery) (*admin.MessageList, error) {
 	ctx, cancel := context.WithTimeout(ctx, peekTimeout)
@@ -71,11 +75,12 @@ func (o *Overview) BlockedGroups(ctx context.Context, name string, query admin.M
 		return nil, err
 	}
 	o.awaitPublications(ctx, q, &query)
-	page, err := o.peek(ctx, q, &query, forward.Peek{Blocking: true})
+	page, err := o.peek(ctx, q, &query, forward.Peek{Blocking: true, Ranked: query.Ranked && query.PageToken == ""})
 	if err != nil {
 		return nil, adminError(err)
 	}
 	list := &admin.BlockedGroupList{Version: admin.APIVersion, Time: o.opts.Now().UnixMilli(), Groups: []admin.BlockedGroup{}, NextPageToken: pageToken(q, &query, page)}
+	list.RankingIncomplete = page.Incomplete
 	for i := range page.Entries {
 		e := &page.Entries[i]
 		reason := admin.BlockedByParent // Nothing else stops a visible first message.
@@ -85,7 +90,10 @@ func (o *Overview) BlockedGroups(ctx context.Context, name string, query admin.M
 		case admin.MessageDelayed:
 			reason = admin.BlockedDelayed
 		}
-		list.Groups = append(list.Groups, admin.BlockedGroup{Group: e.Message.Group, Reason: reason, Waiting: e.Waiting, Message: e.Message})
+		list.Groups = append(list.Groups, admin.BlockedGroup{
+			Group: e.Message.Group, Reason: reason, Waiting: e.Waiting, Message: e.Message,
+			MaybePoison: e.Receives >= poisonReceives && !e.Message.Moving,
+		})
 	}
 	return list, nil
 }

@@ -1,0 +1,213 @@
+package consumer
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"sqsgate/consumer/lease"
+)
+
+const (
+	// rankedOwners is how many open partitions a ranking asks or reads at a time.
+	rankedOwners = 32
+	// firstRankedBatch is how many messages a ranking reads first. If they exhaust its bounds, it has the top ones.
+	firstRankedBatch = 16
+)
+
+// Rank returns the messages that block FIFO groups, with the most receives first. The lease machines know the counts, so
+// it reads only the messages that it returns, and those that the request rejects by their contents. With countOnly it
+// reads none of an open queue: the messages have only a position and their receives, and may not match the request.
+//
+// Found.Next is r.From if groups were left out. complete is false if a bound was reached, so that those may have more
+// receives. Rank ignores r.State, r.Blocking and r.Newest. Otherwise it is like Search.
+func (c *Consumer) Rank(ctx context.Context, spec Spec, r PeekRequest, countOnly bool) (found Found, complete bool, err error) {
+	r.State = 0
+	r.Blocking = true
+	k := &ranking{search: c.newSearch(&spec, r)}
+
+	err = k.survey(ctx)
+	if err == nil && !countOnly {
+		err = k.readTop(ctx)
+	}
+	if err != nil {
+		return Found{}, false, searchError(err)
+	}
+
+	if countOnly {
+		for _, b := range k.take(r.Max) {
+			k.found = append(k.found, Peeked{Position: b.Position, Status: lease.Status{Receives: b.receives}})
+		}
+	}
+
+	found = Found{Messages: k.found[:min(len(k.found), r.Max)], Scanned: k.messages}
+	if k.incomplete || len(k.blockers) > 0 || len(k.found) > r.Max {
+		found.Next = &r.From
+	}
+	return found, !k.incomplete, nil
+}
+
+// ranking is the state of one Rank.
+type ranking struct {
+	*search
+	blockers   []blocker // not read yet, with the most receives first
+	incomplete bool
+}
+
+// blocker is a message that may block a group.
+type blocker struct {
+	Position
+	receives uint32
+	in       *rankedPartition
+}
+
+// survey collects the blockers of all partitions. It leaves out the partitions that fail or are slow, unless all do.
+func (k *ranking) survey(ctx context.Context) error {
+	parts, err := k.selectPartitions(ctx)
+	if err != nil {
+		return err
+	}
+
+	wait := firstReadTime
+	if deadline, ok := ctx.Deadline(); ok {
+		wait = min(wait, time.Until(deadline)*2/3) // The rest is for the reads.
+	}
+	ctx, cancel := context.WithTimeout(ctx, wait)
+	defer cancel()
+
+	eachPartition(parts, rankedOwners, func(p *rankedPartition) { p.surveyOwner(ctx) })
+
+	closed := slices.DeleteFunc(slices.Clone(parts), func(p *rankedPartition) bool { return p.owner != nil })
+	if len(closed) > 0 {
+		if err := k.stored.describeJournal(ctx, k.partitions); err != nil {
+			return err
+		}
+	}
+	eachPartition(closed, ConcurrentSearches, func(p *rankedPartition) { p.surveyJournal(ctx) })
+
+	return k.collect(parts)
+}
+
+// selectPartitions returns the requested partitions that have unfinished messages.
+func (k *ranking) selectPartitions(ctx context.Context) (parts []*rankedPartition, err error) {
+	if err := k.describe(ctx); err != nil {
+		return nil, err
+	}
+
+	for _, overview := range k.partitions {
+		if at, ok := k.startIn(overview); ok {
+			p := &rankedPartition{search: *k.search, overview: overview, listed: make(map[lease.Hash]bool)}
+			p.From = Position{Partition: at.Partition, Offset: max(at.Offset, overview.Start)}
+			parts = append(parts, p)
+		}
+	}
+	return parts, nil
+}
+
+// collect ranks what the survey has found in the partitions.
+func (k *ranking) collect(parts []*rankedPartition) error {
+	var err error
+	failed := 0
+	for _, p := range parts {
+		if p.err != nil {
+			failed++
+			err = p.failure()
+			continue
+		}
+		k.blockers = append(k.blockers, p.blockers...)
+		p.blockers = nil
+	}
+	if failed == len(parts) {
+		return err
+	}
+
+	k.incomplete = failed > 0
+	slices.SortFunc(k.blockers, func(a, b blocker) int {
+		return cmp.Or(cmp.Compare(b.receives, a.receives), comparePositions(a.Position, b.Position))
+	})
+	return nil
+}
+
+// take removes the first blockers, and returns them.
+func (k *ranking) take(most int) []blocker {
+	taken := k.blockers[:min(most, len(k.blockers))]
+	k.blockers = k.blockers[len(taken):]
+	return taken
+}
+
+// readTop reads blockers until it has found enough. Some may not match, or be finished by the time they are read.
+func (k *ranking) readTop(ctx context.Context) error {
+	reads, cancel := k.extendPage(ctx)
+	defer cancel()
+
+	k.ends = time.Now().Add(k.period)
+	byContents := k.Matcher != nil || k.Since != 0 || k.Until != 0
+	for batch := firstRankedBatch; len(k.found) < k.Max && len(k.blockers) > 0; batch = min(4*batch, peekMessages) {
+		if k.exhausted() {
+			k.incomplete = true
+			break
+		}
+
+		most := batch
+		if !byContents {
+			most = min(batch, k.Max-len(k.found))
+		}
+		if err := k.readBatch(ctx, reads, k.take(most)); err != nil {
+			return err
+		}
+	}
+
+	slices.SortFunc(k.found, func(a, b Peeked) int {
+		return cmp.Or(cmp.Compare(b.Receives, a.Receives), comparePositions(a.Position, b.Position))
+	})
+	return nil
+}
+
+// readBatch reads blockers from all their partitions at once. reads is the context for the topic.
+func (k *ranking) readBatch(ctx, reads context.Context, batch []blocker) error {
+	var parts []*rankedPartition
+	for _, b := range batch {
+		if len(b.in.blockers) == 0 {
+			parts = append(parts, b.in)
+		}
+		b.in.blockers = append(b.in.blockers, b)
+	}
+
+	eachPartition(parts, rankedOwners, func(p *rankedPartition) {
+		p.Share = k.Share * len(parts)
+		p.ends = k.ends
+		p.err = p.readBlockers(ctx, reads)
+	})
+
+	for _, p := range parts {
+		if p.err != nil {
+			return p.failure()
+		}
+		k.found = append(k.found, p.found...)
+		k.messages += p.messages
+		k.bytes += p.bytes
+		k.timedOut = k.timedOut || p.timedOut
+		p.endBatch()
+	}
+	k.incomplete = k.incomplete || k.timedOut
+	return nil
+}
+
+func eachPartition(parts []*rankedPartition, atOnce int, visit func(*rankedPartition)) {
+	var visits errgroup.Group
+	visits.SetLimit(atOnce)
+	for _, p := range parts {
+		visits.Go(func() error {
+			visit(p)
+			return nil
+		})
+	}
+	_ = visits.Wait() // No visit returns an error.
+}
+
+func comparePositions(a, b Position) int {
+	return cmp.Or(cmp.Compare(a.Partition, b.Partition), cmp.Compare(a.Offset, b.Offset))
+}

@@ -1,0 +1,206 @@
+package broker
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"sqsgate/codec"
+	"sqsgate/consumer"
+	"sqsgate/gateway/forward"
+	"sqsgate/gateway/internal/operator"
+)
+
+const (
+	// olderOwnerGroups is how many groups are compared of a shard whose owner cannot rank them.
+	olderOwnerGroups = 1000
+	// countTime bounds the first step of a ranking, if its context has no deadline.
+	countTime = 4 * time.Second
+)
+
+// rank runs a ranked peek in this process.
+func (b *Broker) rank(ctx context.Context, q *Queue, spec consumer.Spec, r consumer.PeekRequest, p *forward.Peek, decoder *codec.Decoder) (*Page, error) {
+	found, complete, err := b.Consumer.Rank(ctx, spec, r, p.CountOnly)
+	if err != nil {
+		return nil, err
+	}
+
+	page := &Page{Next: found.Next}
+	if p.CountOnly {
+		for i := range found.Messages {
+			m := &found.Messages[i]
+			page.Entries = append(page.Entries, PageEntry{Message: operator.Message{Partition: m.Partition, Offset: m.Offset}, Receives: m.Receives})
+		}
+	} else {
+		page = b.pageOf(q, p, &found, decoder)
+	}
+
+	page.Ranked = true
+	page.Incomplete = !complete || len(page.Entries) < len(found.Messages)
+	return page, nil
+}
+
+// shardRanking is one shard's part of a ranking.
+type shardRanking struct {
+	shard      *Queue
+	entries    []PageEntry // with the most receives first
+	counted    bool        // the entries have only positions and receives
+	more       bool        // groups were left out
+	incomplete bool        // they may have more receives
+	err        error
+}
+
+// peekRanked returns the blocked groups with the most receives. If it leaves out any, the cursor is the start of the
+// list in order of position. A shard that fails makes the ranking incomplete, unless all do.
+func (b *Broker) peekRanked(ctx context.Context, p forward.Peek, spans []span) (*Peeked, error) {
+	var shards []*shardRanking
+	for _, s := range spans {
+		if !slices.ContainsFunc(shards, func(r *shardRanking) bool { return r.shard == s.shard }) {
+			shards = append(shards, &shardRanking{shard: s.shard})
+		}
+	}
+
+	// Several shards count first, so that each reads only its share of the top. Counts cannot tell what a selection matches.
+	p.CountOnly = len(shards) > 1 && p.Selection == forward.Selection{}
+	p.Share = len(shards)
+	b.askShards(ctx, p, shards)
+	if p.CountOnly {
+		b.readShares(ctx, p, shards)
+	}
+
+	out := new(Peeked)
+	more := false
+	failed := 0
+	for _, r := range shards {
+		if r.err != nil {
+			failed++
+		}
+		if failed == len(shards) {
+			return nil, r.err
+		}
+		out.Incomplete = out.Incomplete || r.incomplete || r.err != nil
+		more = more || r.more
+	}
+
+	out.Entries = rankedEntries(shards)
+	if more || out.Incomplete || len(out.Entries) > p.Max {
+		out.Cursor = []consumer.Position{{Partition: p.Partition, Offset: p.Offset}}
+	}
+	out.Entries = out.Entries[:min(len(out.Entries), p.Max)]
+	return out, nil
+}
+
+// askShards asks all shards at once. A count gets half of the time, so that a slow shard leaves some for the reads.
+func (b *Broker) askShards(ctx context.Context, p forward.Peek, shards []*shardRanking) {
+	if p.CountOnly {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, halfOfTheTime(ctx))
+		defer cancel()
+	}
+
+	var asking sync.WaitGroup
+	for _, r := range shards {
+		asking.Go(func() { r.ask(ctx, p, b.peekShard) })
+	}
+	asking.Wait()
+}
+
+func halfOfTheTime(ctx context.Context) time.Duration {
+	if deadline, ok := ctx.Deadline(); ok {
+		return time.Until(deadline) / 2
+	}
+	return countTime
+}
+
+// readShares replaces the counts of each shard by as many messages as it has among the top.
+func (b *Broker) readShares(ctx context.Context, p forward.Peek, shards []*shardRanking) {
+	all := rankedEntries(shards)
+	shares := make(map[*Queue]int)
+	for i := range min(len(all), p.Max) {
+		shares[all[i].shard]++
+	}
+
+	var reading sync.WaitGroup
+	for _, r := range shards {
+		if !r.counted {
+			continue
+		}
+
+		own := p
+		own.CountOnly = false
+		own.Max = shares[r.shard]
+		own.Share = len(shares)
+		r.more = r.more || len(r.entries) > own.Max
+		r.entries = nil
+		if own.Max > 0 {
+			reading.Go(func() { r.ask(ctx, own, b.peekShard) })
+		}
+	}
+	reading.Wait()
+}
+
+// pageSource gets a page from the owner of a shard.
+type pageSource func(ctx context.Context, shard *Queue, p forward.Peek) (*Page, error)
+
+// ask gets the top of the shard from its owner.
+func (r *shardRanking) ask(ctx context.Context, p forward.Peek, fetch pageSource) {
+	page, err := fetch(ctx, r.shard, p)
+	if err != nil {
+		r.err = err
+		return
+	}
+
+	r.entries = page.Entries
+	r.counted = page.Ranked && p.CountOnly
+	r.more = page.Next != nil
+	r.incomplete = r.incomplete || page.Incomplete
+	if !page.Ranked {
+		r.rankPages(ctx, p, page.Next, fetch)
+	}
+}
+
+// rankPages follows the pages of an owner that has ignored Ranked, and keeps the top of their entries.
+func (r *shardRanking) rankPages(ctx context.Context, p forward.Peek, next *consumer.Position, fetch pageSource) {
+	most := p.Max
+	compared := len(r.entries)
+	p.Ranked = false
+	p.CountOnly = false
+
+	slices.SortFunc(r.entries, byReceives)
+	for next != nil && compared < olderOwnerGroups {
+		p.Partition, p.Offset = next.Partition, next.Offset
+		p.Max = olderOwnerGroups - compared
+		page, err := fetch(ctx, r.shard, p)
+		if err != nil { // The ranking is incomplete, and the list in order of position reports a lasting error.
+			break
+		}
+
+		next = page.Next
+		compared += len(page.Entries)
+		r.entries = append(r.entries, page.Entries...)
+		slices.SortFunc(r.entries, byReceives)
+		r.entries = slices.Delete(r.entries, min(most, len(r.entries)), len(r.entries))
+	}
+
+	r.more = compared > len(r.entries)
+	r.incomplete = r.incomplete || next != nil
+}
+
+// rankedEntries returns the entries of all shards, with the most receives first.
+func rankedEntries(shards []*shardRanking) (all []PageEntry) {
+	for _, r := range shards {
+		all = append(all, r.entries...)
+	}
+	slices.SortFunc(all, byReceives)
+	return all
+}
+
+func byReceives(a, b PageEntry) int {
+	return cmp.Or(
+		cmp.Compare(b.Receives, a.Receives),
+		cmp.Compare(a.Message.Partition, b.Message.Partition),
+		cmp.Compare(a.Message.Offset, b.Message.Offset),
+	)
+}
