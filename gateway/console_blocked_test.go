@@ -152,7 +152,7 @@ func (g stalledGroups) BlockedGroups(ctx context.Context, queue string, query ad
 
 func TestConsoleKeepsItsMessagesIfTheBlockedGroupsStall(t *testing.T) {
 	t.Parallel()
-	for onlyRanking, want := range map[bool]string{true: "so they are listed by partition. Group Blocked by", false: "Not all blocked groups could be listed."} {
+	for onlyRanking, want := range map[bool]string{true: "so they are listed by partition. The cause: context deadline exceeded. Group Blocked by", false: "Not all blocked groups could be listed."} {
 		inBubble(t, parts{}, func(t *testing.T, s *stack) {
 			url := s.create("q.fifo", object{"FifoQueue": "true"})
 			s.blockGroups(url, 1)

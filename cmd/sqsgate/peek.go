@@ -125,7 +125,7 @@ func (c *peekCommand) printGroups(ctx context.Context, p *process, w *admin.Walk
 	}
 
 	if rankingNote != "" {
-		_, _ = fmt.Fprintln(p.stderr, rankingNote, "Use --partition to rank the groups of one partition.")
+		_, _ = fmt.Fprintln(p.stderr, human.Line(rankingNote))
 	}
 	return nil
 }

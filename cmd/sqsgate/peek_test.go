@@ -108,7 +108,7 @@ func TestExportFailsIfItIsTruncatedAtTheHighestLimit(t *testing.T) {
 	} {
 		respond := func(r *http.Request) string {
 			if r.FormValue("page_token") != "" {
-				return `{"version": 1, "messages": [{"id": "LAST"}], "groups": [{"message": {"id": "LAST"}}]}`
+				return `{"version": 1, "messages": [{"id": "LAST"}], "groups": [{"message": {"id": "LAST", "offset": 1}}]}`
 			}
 			message := `{"id": "A", ` + tt.fields + `}`
 			return `{"version": 1, "next_page_token": "next", "messages": [` + message + `], "groups": [{"message": ` + message + `}]}`

@@ -9,8 +9,8 @@ import (
 
 // The notes on a first page that may lack the groups with the most receives.
 const (
-	incompleteNote = "Not all blocked groups could be ranked. Others may have more receives."
-	unrankedNote   = "The blocked groups could not be ranked, so they are listed by partition."
+	incompleteNote = "Not all blocked groups could be ranked. Others may have more receives. Select one partition to rank fewer groups."
+	unrankedNote   = "The blocked groups could not be ranked, so they are listed by partition. The cause: %v."
 )
 
 // groupSource returns a page of blocked groups from the admin API.
@@ -35,8 +35,9 @@ func topGroups(query MessageQuery, fetch groupSource) (top *BlockedGroupList, no
 	ranked.Ranked = true
 	top, err = fetch(ranked)
 	if err != nil { // The ranking is slow, or the gateway is of an earlier release. Any other error occurs again.
+		note = fmt.Sprintf(unrankedNote, err)
 		top, err = fetch(query)
-		return top, unrankedNote, err
+		return top, note, err
 	}
 
 	if top.NextPageToken != "" {

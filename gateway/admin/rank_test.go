@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
 
 	"sqsgate/internal/testcheck"
@@ -124,7 +125,7 @@ func TestRankGroupsListsByPartitionIfTheRankingFails(t *testing.T) {
 
 	page, note, err := RankGroups(MessageQuery{Limit: 2}, fetch)
 	testcheck.Must(t, err)
-	if got := offsetsOf(page); !slices.Equal(got, []int64{0, 1}) || note != unrankedNote {
+	if got := offsetsOf(page); !slices.Equal(got, []int64{0, 1}) || !strings.Contains(note, "listed by partition. The cause: the messages cannot be read.") {
 		t.Errorf("the first page has %v and the note %q", got, note)
 	}
 
