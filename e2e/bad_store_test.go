@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -23,10 +22,9 @@ const exitUsage = 2 // exit status for an invalid setting
 func rejected(t *testing.T, status int, names string, args ...string) {
 	t.Helper()
 	log := &tail{}
-	cmd := exec.CommandContext(t.Context(), binary, args...)
+	cmd := tiedCommand(t.Context(), binary, args...)
 	cmd.Stdout, cmd.Stderr = log, log
 	began := time.Now()
-	endWithTests(cmd)
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}

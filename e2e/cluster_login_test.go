@@ -30,7 +30,7 @@ func TestClusterTestWithALoginAndTLS(t *testing.T) {
 	env := append(os.Environ(), "SQSGATE_E2E_YDB="+dsn, "SQSGATE_BIN="+binary, "SQSGATE_E2E_GATEWAYS=1", "SQSGATE_E2E_ROOT=test-", "SQSGATE_E2E_SWEEP=test-",
 		"SQSGATE_YDB_USER=root", "SQSGATE_YDB_PASSWORD_FILE="+file("password"), "SQSGATE_YDB_CA_FILE="+file("ca"))
 	stage := func(name string, more ...string) (string, error) {
-		cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.v", "-test.run", "^"+name+"$")
+		cmd := tiedCommand(t.Context(), os.Args[0], "-test.v", "-test.run", "^"+name+"$")
 		cmd.Env = slices.Concat(env, more)
 		out, err := cmd.CombinedOutput()
 		return string(out), err

@@ -5,7 +5,6 @@ package e2e
 import (
 	"context"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -44,7 +43,7 @@ func TestDowngradeIsRejected(t *testing.T) {
 	before := filesOf(t, d.dataDir)
 	for released, reason := range reasons {
 		ctx, cancel := context.WithTimeout(t.Context(), readyTimeout)
-		cmd := exec.CommandContext(ctx, released, d.command()...)
+		cmd := tiedCommand(ctx, released, d.command()...)
 		out, err := cmd.CombinedOutput()
 		cancel()
 		if cmd.ProcessState.ExitCode() != exitUsage || !strings.Contains(string(out), reason) {

@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"os"
@@ -39,6 +40,13 @@ type proc struct {
 
 	exited chan struct{} // closed when the process is gone; err is set then
 	err    error
+}
+
+// tiedCommand is exec.CommandContext for a server, or a program that starts one. It also ends with the tests.
+func tiedCommand(ctx context.Context, name string, args ...string) *exec.Cmd {
+	cmd := exec.CommandContext(ctx, name, args...)
+	endWithTests(cmd)
+	return cmd
 }
 
 // launch starts sqsgate with args and waits until it is ready.

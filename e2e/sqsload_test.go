@@ -110,7 +110,7 @@ func TestSoak(t *testing.T) {
 	}
 	load := buildLoad(t)
 	for _, queue := range []string{"--fifo=false", "--fifo"} {
-		out, err := exec.CommandContext(t.Context(), load, "soak", "--server="+server, "--data-root="+t.TempDir(),
+		out, err := tiedCommand(t.Context(), load, "soak", "--server="+server, "--data-root="+t.TempDir(),
 			"--duration=8s", "--kill-every=3s", "--connections=16", "--visibility=2s", queue, "--plain").CombinedOutput()
 		if err != nil || !strings.Contains(string(out), "check: nothing lost") || !strings.Contains(string(out), "kill 2") {
 			t.Errorf("%s: %v\n%s", queue, err, out)
@@ -126,7 +126,7 @@ func TestScaling(t *testing.T) {
 		t.Skip("SQSGATE_BIN names no binary to start")
 	}
 	page := filepath.Join(t.TempDir(), "scaling.html")
-	out, err := exec.CommandContext(t.Context(), buildLoad(t), "scaling", "--server="+server, "--data-root="+t.TempDir(), "--html="+page,
+	out, err := tiedCommand(t.Context(), buildLoad(t), "scaling", "--server="+server, "--data-root="+t.TempDir(), "--html="+page,
 		"--partitions-max=2", "--hold=2s", "--limit=2m", "--connections=16", "--plain").CombinedOutput()
 	if err != nil || !strings.Contains(string(out), "check: nothing lost") {
 		t.Errorf("%v\n%s", err, out)
