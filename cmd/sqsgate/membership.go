@@ -26,6 +26,12 @@ import (
 	"sqsgate/peers"
 )
 
+// Package homes looks for these methods at run time. Without them, the format level would never rise.
+var _ interface {
+	RequiredProtocol() (uint32, bool)
+	OnLatestProtocol() bool
+} = (*cluster.Cluster)(nil)
+
 const (
 	// peerConnections bounds the connections from other gateways, which open one each.
 	peerConnections = 1000
