@@ -8,8 +8,8 @@ import (
 
 // This file says whether the topic and the consumer of a queue may belong to another application. The rule is:
 //
-// A topic is sqsgate's if sqsgate created it. topic@consumer is a queue once sqsgate has added the consumer, or a client
-// has received from it or set its period. Until then, looking takes nothing from it.
+// A topic is sqsgate's if sqsgate created it. topic@consumer is a queue once CreateQueue or a declaration has added the
+// consumer, or a client has received from it or set its period. Until then, looking takes nothing from it.
 //
 // That is OnOwnTopic and CheckOnlyFound. The other checks serve where the rule would cost a call, or is not known to hold.
 //
