@@ -15,7 +15,7 @@ func Retained(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, path 
 // ReadLastMessage runs the canary read of a topic's first partition.
 func ReadLastMessage(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, path string) (bytes int64, err error) {
 	r := &Reader{req: ReadRequest{Path: path}}
-	last, err := r.readLastMessages(ctx, topics, 1, ResponseTimeout)
+	last, err := r.openSample(ctx, topics, BacklogBytes).read(1, ResponseTimeout)
 	return last.average, err
 }
 

@@ -1,6 +1,7 @@
 package ydb
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Topic_V1"
@@ -28,6 +29,14 @@ type ReadBound struct {
 func NewReadBound(cacheBytes int64, cluster bool) ReadBound {
 	limit := max(cacheBytes/cachePerReadByte, 2*maxResponseBytes)
 	return ReadBound{Budget: turns.New(limit), Cluster: cluster}
+}
+
+// readRate returns the read quota that the server may apply to the partition, in bytes per second; 0 = none.
+func (b ReadBound) readRate() int64 {
+	if !b.Cluster {
+		return 0
+	}
+	return 2 * cmp.Or(b.WriteSpeed, assumedWriteSpeed)
 }
 
 // ShareReadBound returns a copy of a Conn's client that carries a bound to all its users. The bound applies only to the

@@ -142,7 +142,15 @@ func OpenReader(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, req
 	return r, nil
 }
 
-func (r *Reader) open(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, opts ...grpc.CallOption) error {
+func (r *Reader) open(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient) error {
+	if err := r.requestPartition(ctx, topics); err != nil {
+		return err
+	}
+	return r.acceptPartition()
+}
+
+// requestPartition begins the session without waiting for the server.
+func (r *Reader) requestPartition(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, opts ...grpc.CallOption) error {
 	req := &r.req
 	stream, err := topics.StreamRead(ctx, opts...)
 	if err != nil {
@@ -155,7 +163,7 @@ func (r *Reader) open(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClien
 	if !req.Since.IsZero() {
 		settings.ReadFrom = timestamppb.New(readFrom(req.Since))
 	}
-	err = r.send(&Ydb_Topic.StreamReadMessage_FromClient{
+	return r.send(&Ydb_Topic.StreamReadMessage_FromClient{
 		ClientMessage: &Ydb_Topic.StreamReadMessage_FromClient_InitRequest{
 			InitRequest: &Ydb_Topic.StreamReadMessage_InitRequest{
 				TopicsReadSettings:      []*Ydb_Topic.StreamReadMessage_InitRequest_TopicReadSettings{settings},
@@ -163,9 +171,11 @@ func (r *Reader) open(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClien
 			},
 		},
 	})
-	if err != nil {
-		return err
-	}
+}
+
+// acceptPartition waits until the server offers the partition, and tells it the offset.
+func (r *Reader) acceptPartition() error {
+	req := &r.req
 	for {
 		msg, err := receiveRead(r.stream)
 		if err != nil {

@@ -14,7 +14,7 @@ import (
 
 // runCanary tells the waiting turn whether the partition responds to reads.
 func (r *Reader) runCanary(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient) {
-	_, err := r.readLastMessages(ctx, topics, 1, stallLimitOf(r.req.Bound.WriteSpeed))
+	_, err := r.openSample(ctx, topics, BacklogBytes).read(1, stallLimitOf(r.req.Bound.WriteSpeed))
 	r.updateGate(func(g *gate) { g.waiting.CanaryEnded(err == nil) })
 }
 
@@ -22,41 +22,63 @@ func (r *Reader) runCanary(ctx context.Context, topics Ydb_Topic_V1.TopicService
 type sample struct {
 	wanted   int64 // messages that were requested
 	omitted  int64 // unread messages in front of those
-	average  int64 // encoded size of the messages that have arrived; 0 = none has
+	bytes    int64 // encoded size of the messages that have arrived, or the limit if gRPC has rejected them
+	average  int64 // encoded size of one; 0 = none has arrived
+	rejected bool  // the response was too large, and average is assumedMessageBytes
 	complete bool  // all unread messages have arrived
 }
 
-// readLastMessages reads up to count of the last unread messages in a session of its own. That read waits for the tablet and
-// the read quota as any other does, but no blob follows the messages. It has no turn, so gRPC rejects a large response. The
-// average is then assumedMessageBytes.
-func (r *Reader) readLastMessages(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, count int64, timeout time.Duration) (sample, error) {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
+// sampleSession reads the last unread messages once. That read waits for the tablet and the read quota as any other does, but
+// no blob follows the messages.
+type sampleSession struct {
+	reader *Reader
+	cancel context.CancelFunc
+	next   int64 // the first unread offset
+	limit  int64 // gRPC rejects a response of more bytes
+	err    error // of the opening
+}
 
-	next := r.next.Load()
-	last := &Reader{req: ReadRequest{Path: r.req.Path, Partition: r.req.Partition}}
+// openSample begins a session without waiting for the server, so it can open while another one is read. It ends with its
+// read or with ctx.
+func (r *Reader) openSample(ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, limit int64) *sampleSession {
+	ctx, cancel := context.WithCancel(ctx)
+	reader := &Reader{req: ReadRequest{Path: r.req.Path, Partition: r.req.Partition}}
+	err := Await(cancel, func() error { return reader.requestPartition(ctx, topics, grpc.MaxCallRecvMsgSize(int(limit))) })
+	return &sampleSession{reader: reader, cancel: cancel, next: r.next.Load(), limit: limit, err: err}
+}
+
+// read reads up to count messages, and ends the session.
+func (s *sampleSession) read(count int64, timeout time.Duration) (sample, error) {
+	defer s.cancel()
+	if s.err != nil {
+		return sample{}, s.err
+	}
+
+	last := s.reader
 	last.req.AwaitOffset = func() (int64, error) {
-		wanted := min(count, max(1, last.end-next))
+		wanted := min(count, max(1, last.end-s.next))
 		return max(0, last.end-wanted), nil
 	}
-	err := Await(cancel, func() error { return last.open(ctx, topics, grpc.MaxCallRecvMsgSize(BacklogBytes)) })
-	if err != nil {
+	if err := Await(s.cancel, last.acceptPartition); err != nil {
 		return sample{}, err
 	}
 
-	result := sample{wanted: last.end - last.req.Offset, omitted: max(0, last.req.Offset-next)}
+	result := sample{wanted: last.end - last.req.Offset, omitted: max(0, last.req.Offset-s.next)}
 	credit := int64(1) // A response has at least one message.
 	if result.wanted > 1 {
-		credit = BacklogBytes
+		credit = s.limit
 	}
 
 	var got received
-	err = AwaitFor(timeout, cancel, func() error { return last.receiveToEnd(credit, &got) })
+	err := AwaitFor(timeout, s.cancel, func() error { return last.receiveToEnd(credit, &got) })
 	if status.Code(err) == codes.ResourceExhausted {
+		result.bytes = s.limit
 		result.average = assumedMessageBytes
+		result.rejected = true
 		return result, nil
 	}
 
+	result.bytes = got.bytes
 	result.average = got.bytes / max(1, got.messages)
 	result.complete = result.omitted == 0 && got.end >= last.end
 	return result, err

@@ -2,16 +2,25 @@ package ydb
 
 import (
 	"context"
+	"math"
 
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Topic_V1"
+
+	"sqsgate/internal/turns"
 )
 
 // A cluster describes the size of a partition as 0 until it has two blobs, so a description cannot tell a few tiny messages from
 // a few huge ones. Until its first response, a Reader then assumes that they are huge. It samples the last messages only if that
 // assumption has a cost: the read must wait for a turn, or a silent session would be kept for a minute.
 //
-// Large messages may be rare, so only a sample of all unread messages reduces or saves a turn. The server charges a sample
-// to the read quota even if gRPC rejects it. So it begins with a few messages, and grows only while they are small.
+// Large messages may be rare, so only a sample of all unread messages reduces or saves a turn. The server sends a sample and
+// charges it to the read quota even if gRPC rejects it. So there are up to three, and each must suggest a small backlog:
+//
+//  1. A few messages rule out a backlog of large ones.
+//  2. Some dozens rule out most backlogs of mixed sizes.
+//  3. All messages give the true size. If they seem to need a turn, this sample holds one, and gRPC rejects what exceeds it.
+//
+// Each session opens during the previous sample, so the second and the third cost one round trip each.
 
 const (
 	// assumedMessageBytes is the size of messages of which nothing is known. It is the largest that SQS allows.
@@ -22,8 +31,12 @@ const (
 	minSampleMessages = 2
 	// maxSampleMessages bounds the first sample of a large partition that has not been described yet.
 	maxSampleMessages = 8
-	// sampleGrowth is the factor by which a sample of small messages grows.
-	sampleGrowth = 8
+	// secondSampleMessages finds one large message in 25 more than nine times out of ten.
+	secondSampleMessages = 64
+	// maxSampledBytes is the largest turn that is worth reading a backlog twice.
+	maxSampledBytes = maxResponseBytes / 2
+	// sampleMargin is the factor by which the average of all messages may exceed that of the last ones.
+	sampleMargin = 2
 )
 
 // AverageBytes estimates the size of a message from the described size of its partition. It returns 0 if that is unknown.
@@ -77,31 +90,156 @@ func (r *Reader) runSample(ctx context.Context, topics Ydb_Topic_V1.TopicService
 	r.samples++
 	r.describer.Wake() // The partition may have grown. A described size is better than a sample.
 
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+
 	count := r.sampleMessages()
-	last, err := r.readLastMessages(ctx, topics, count, ResponseTimeout)
-	for err == nil && r.wantsLargerSample(last) {
-		count *= sampleGrowth
-		last, err = r.readLastMessages(ctx, topics, count, ResponseTimeout)
+	first := r.openSample(ctx, topics, BacklogBytes)
+	var second *sampleSession
+	if r.awaitsSize() && count < r.expected.Load()-r.next.Load() {
+		second = r.openSample(ctx, topics, BacklogBytes)
 	}
+
+	last, err := first.read(count, ResponseTimeout)
 	if err != nil {
 		return // It is retried after the next probe.
 	}
 
+	var all *sampleSession
+	if second != nil {
+		last, all = r.takeSecondSample(ctx, topics, second, last)
+	}
+	if all != nil {
+		r.takeWholeSample(ctx, all, last)
+		return
+	}
+	r.noteSample(last)
+}
+
+// takeSecondSample returns the best sample so far, and the session for all unread messages if those are worth reading.
+func (r *Reader) takeSecondSample(
+	ctx context.Context, topics Ydb_Topic_V1.TopicServiceClient, second *sampleSession, last sample,
+) (best sample, all *sampleSession) {
+	defer second.cancel()
+	if !r.wantsLargerSample(last) {
+		return last, nil
+	}
+
+	count := min(secondSampleMessages, BacklogBytes/(sampleMargin*last.average))
+	if count < last.unread() {
+		all = r.openSample(ctx, topics, last.wholeLimit())
+	}
+	if count <= last.wanted {
+		return last, all
+	}
+
+	larger, err := second.read(count, ResponseTimeout)
+	if err != nil {
+		return last, nil
+	}
+	if !r.wantsLargerSample(larger) {
+		return larger, nil
+	}
+
+	if all == nil || all.limit < larger.unreadBytes() { // The first sample has misled.
+		all = r.openSample(ctx, topics, larger.wholeLimit())
+	}
+	return larger, all
+}
+
+// takeWholeSample reads all unread messages, and records the result. It records last if that fails.
+func (r *Reader) takeWholeSample(ctx context.Context, all *sampleSession, last sample) {
+	var turn *turns.Turn
+	if all.limit > BacklogBytes {
+		turn = r.awaitSampleTurn(ctx, all)
+		if turn == nil {
+			r.noteSample(last)
+			return
+		}
+	}
+	defer turn.End() // The Reader requests its own turn first, so that no backlog takes the room.
+
+	whole, err := all.read(math.MaxInt64, ResponseTimeout)
+	if err != nil {
+		r.noteSample(last)
+		return
+	}
+
+	if turn != nil {
+		turn.Responded(whole.bytes)
+	}
+	r.noteSample(whole)
+}
+
+// awaitSampleTurn replaces the turn for which the Reader waits by one for a sample, which would otherwise wait behind it. It
+// returns nil if the Reader no longer waits.
+func (r *Reader) awaitSampleTurn(ctx context.Context, session *sampleSession) *turns.Turn {
+	var turn *turns.Turn
+	admitted := make(chan struct{})
+	r.updateGate(func(g *gate) {
+		if g.waiting == nil || g.waiting.Admitted() {
+			return
+		}
+
+		g.waiting.End()
+		g.waiting = nil
+		g.sampling = true
+
+		read := turns.Read{Topic: r.req.Path, Partition: r.req.Partition, Bytes: session.limit, Cancel: session.cancel}
+		read.Rate = r.req.Bound.readRate()
+		turn = r.req.Bound.Budget.Request(read, func() { close(admitted) })
+	})
+	if turn == nil {
+		return nil
+	}
+
+	select {
+	case <-admitted:
+		return turn
+	case <-ctx.Done():
+		turn.End()
+		return nil
+	}
+}
+
+// noteSample records the last sample of an attempt, and lets the Reader request turns again.
+func (r *Reader) noteSample(last sample) {
 	isSilent := r.MayBeReading()
 	r.noteMessageBytes(last.average, !last.complete)
+	r.updateGate(func(g *gate) { g.sampling = false })
 	if isSilent {
 		r.describer.Wake() // for noteSize
 	}
 }
 
-// wantsLargerSample reports whether the Reader still waits for a turn that a sample of more messages may save.
+// awaitsSize reports whether the Reader waits for a turn without knowing the size of its messages.
+func (r *Reader) awaitsSize() bool { return !r.MayBeReading() && r.messageBytes() == 0 }
+
+// wantsLargerSample reports whether a sample of more messages may reduce or save the turn for which the Reader waits.
 func (r *Reader) wantsLargerSample(last sample) bool {
-	if last.omitted == 0 || last.average == 0 || r.MayBeReading() || r.messageBytes() != 0 {
+	if last.omitted == 0 || last.average == 0 || last.rejected || !r.awaitsSize() {
 		return false
 	}
 
-	unread := min(last.omitted+last.wanted, maxResponseBytes)
-	return unread*(last.average+scanOverhead) < BacklogBytes
+	// The quota has a burst of a second. The samples may delay the Reader by about another one.
+	if rate := r.req.Bound.readRate(); rate > 0 && last.unread()*last.average > 2*rate {
+		return false
+	}
+	return last.unreadBytes() <= maxSampledBytes
+}
+
+// unread returns the number of unread messages, up to more than a response can hold.
+func (s sample) unread() int64 { return min(s.omitted+s.wanted, maxResponseBytes) }
+
+// unreadBytes estimates their size, if all are like the sampled ones.
+func (s sample) unreadBytes() int64 { return s.unread() * (s.average + scanOverhead) }
+
+// wholeLimit returns the limit for a sample of all of them. It is BacklogBytes if they seem to need no turn.
+func (s sample) wholeLimit() int64 {
+	if s.unreadBytes() < BacklogBytes {
+		return BacklogBytes
+	}
+	return s.unread() * (sampleMargin*s.average + scanOverhead)
 }
 
 // sampleMessages returns how many messages the first sample reads. The unread ones fit into two blobs, so their number shows

@@ -39,12 +39,12 @@ func TestOnlyAWaitingReaderSamples(t *testing.T) {
 	}{
 		"two tiny messages":           {unread: 2, size: 1, busy: true, wantSessions: 2},
 		"tiny messages":               {unread: 16, size: 1, busy: true, wantSessions: 3},
-		"many tiny messages":          {unread: 900, size: 1, busy: true, wantSessions: 5},
-		"too many tiny messages":      {unread: 1100, size: 1, busy: true, wantWait: time.Second, wantSessions: 2},
+		"many tiny messages":          {unread: 900, size: 1, busy: true, wantSessions: 4},
+		"too many tiny messages":      {unread: 1100, size: 1, busy: true, wantWait: time.Second, wantSessions: 4},
 		"a rare large message":        {unread: 1, size: 500_000, markers: 12, busy: true, wantWait: time.Second, wantSessions: 3},
 		"few large messages":          {unread: 2, size: 200_000, busy: true, wantWait: time.Second, wantSessions: 2},
-		"large messages and a marker": {unread: 4, size: 200_000, markers: 1, busy: true, wantWait: time.Second, wantSessions: 2},
-		"many messages and markers":   {unread: 400, size: 5000, markers: 3, busy: true, wantWait: time.Second, wantSessions: 2},
+		"large messages and a marker": {unread: 4, size: 200_000, markers: 1, busy: true, wantWait: time.Second, wantSessions: 4},
+		"many messages and markers":   {unread: 400, size: 5000, markers: 3, busy: true, wantWait: time.Second, wantSessions: 4},
 		"a free turn":                 {unread: 16, size: 1, wantSessions: 1},
 		"caught up":                   {busy: true, wantSessions: 1},
 	} {
@@ -99,19 +99,132 @@ func TestFirstSampleReadsFewUnreadMessages(t *testing.T) {
 	}
 }
 
+// run is a number of messages of one size.
+type run struct{ count, size int }
+
+const (
+	roundTrip   = 150 * time.Millisecond
+	largestTurn = 16 << 20
+)
+
+// besideBacklogs writes runs of messages to a distant server. The bound has room for half of the largest turn, for which
+// other reads wait. The rest is taken for turns.Timeout.
+func besideBacklogs(t *testing.T, runs []run, test func(*fixture, ydb.ReadBound)) {
+	t.Helper()
+	synctest.Test(t, func(t *testing.T) {
+		server := testserver.Start(t, topicd.Options{Latency: roundTrip})
+		f := &fixture{t: t, control: server.Control, conn: server.Conn, source: ydb.SourceOf(server.Conn.Topics(), topic, 0)}
+		f.create(topic)
+		for _, r := range runs {
+			f.writeMany(r.count, make([]byte, r.size))
+		}
+
+		bound := ydb.ReadBound{Budget: turns.New(largestTurn * 3 / 2), Cluster: true}
+		for _, other := range []string{"reading", "waiting"} {
+			bound.Budget.Request(turns.Read{Topic: other, Bytes: largestTurn, Cancel: func() {}}, func() {})
+		}
+		test(f, bound)
+	})
+}
+
+// The first sample takes two round trips, each further one takes one, and so does the read.
+func TestSmallBacklogPassesLargeOnes(t *testing.T) {
+	for name, c := range map[string]struct {
+		runs       []run
+		roundTrips time.Duration
+	}{
+		"10 of 200 bytes":          {[]run{{10, 200}}, 4},
+		"20 of 200 bytes":          {[]run{{20, 200}}, 4},
+		"500 of 200 bytes":         {[]run{{500, 200}}, 5},
+		"600 of 200 bytes":         {[]run{{600, 200}}, 5},
+		"1,502 of 200 bytes":       {[]run{{1502, 200}}, 5},
+		"3,000 of 30 bytes":        {[]run{{3000, 30}}, 5},
+		"5,000 of 5 bytes":         {[]run{{5000, 5}}, 5},
+		"150 of 10 kB":             {[]run{{150, 10_000}}, 5},
+		"larger ones in the front": {[]run{{500, 1800}, {100, 1000}}, 5},
+		"markers at the end":       {[]run{{300, 1000}, {8, 1}}, 6},
+	} {
+		t.Run(name, func(t *testing.T) {
+			besideBacklogs(t, c.runs, func(f *fixture, bound ydb.ReadBound) {
+				reader := f.open(ydb.ReadRequest{Bound: bound})
+				if took := f.timeToRead(reader); took != c.roundTrips*roundTrip {
+					f.t.Errorf("the read took %v, want %v", took, c.roundTrips*roundTrip)
+				}
+
+				reader.Close()
+				if used := bound.Budget.Used(); used != largestTurn {
+					f.t.Errorf("%d bytes are used, want only the %d of another read", used, largestTurn)
+				}
+			})
+		})
+	}
+}
+
+// The read needs the largest turn in each case.
+func TestWhenAllUnreadMessagesAreSampled(t *testing.T) {
+	for name, c := range map[string]struct {
+		runs        []run
+		writeSpeed  int64
+		wantSamples int64
+	}{
+		"large messages before the third sample":   {runs: []run{{2, 500_000}, {600, 200}}, wantSamples: 3},
+		"a large message in the second sample":     {runs: []run{{600, 200}, {1, 500_000}, {20, 200}}, wantSamples: 2},
+		"more than the quota allows to read twice": {runs: []run{{600, 200}}, writeSpeed: 16 << 10, wantSamples: 1},
+		"too many to reduce the turn much":         {runs: []run{{32_000, 5}}, wantSamples: 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			besideBacklogs(t, c.runs, func(f *fixture, bound ydb.ReadBound) {
+				var samples atomic.Int64
+				f.control.Intercept(func(p topicd.Passing) topicd.Fault {
+					if m, _ := p.Message.(*Ydb_Topic.StreamReadMessage_FromClient); m.GetReadRequest() != nil {
+						samples.Add(1)
+					}
+					return topicd.Fault{}
+				})
+
+				bound.WriteSpeed = c.writeSpeed
+				reader := f.open(ydb.ReadRequest{Bound: bound, Credit: 1})
+				<-time.After(turns.Timeout / 2)
+				if reader.MayBeReading() || samples.Load() != c.wantSamples {
+					f.t.Errorf("reading: %v after %d samples, want a wait after %d", reader.MayBeReading(), samples.Load(), c.wantSamples)
+				}
+
+				f.timeToRead(reader)
+			})
+		})
+	}
+}
+
+// The sample of all messages needs a turn, and the budget is taken.
+func TestReaderClosesWhileItsSampleAwaitsATurn(t *testing.T) {
+	withTopic(t, func(t *testing.T, f *fixture) {
+		f.writeMany(2000, make([]byte, 200))
+		bound := busyBound(1)
+		reader := f.open(ydb.ReadRequest{Bound: bound, Credit: 1})
+		synctest.Wait()
+		reader.Close()
+
+		<-time.After(turns.Timeout + time.Second)
+		if used := bound.Budget.Used(); used != 0 {
+			t.Errorf("%d bytes are still used", used)
+		}
+	})
+}
+
 // The last messages suggest a read of 1 MB.
 func TestPartialSampleLeavesTheTurnAsItIs(t *testing.T) {
 	withTopic(t, func(t *testing.T, f *fixture) {
+		f.writeMany(4, make([]byte, 500_000))
 		f.writeMany(2000, make([]byte, 200))
-		const largest = 16 << 20
-		bound := ydb.ReadBound{Budget: turns.New(largest), Cluster: true}
-		other := bound.Budget.Request(turns.Read{Bytes: largest}, func() {})
+		bound := ydb.ReadBound{Budget: turns.New(largestTurn), Cluster: true}
+		other := bound.Budget.Request(turns.Read{Bytes: largestTurn}, func() {})
 		f.open(ydb.ReadRequest{Bound: bound, Credit: 1})
 
 		synctest.Wait()
 		other.End()
-		if used := bound.Budget.Used(); used != largest {
-			t.Errorf("the turn has %d bytes, want %d", used, largest)
+		synctest.Wait()
+		if used := bound.Budget.Used(); used != largestTurn {
+			t.Errorf("the turn has %d bytes, want %d", used, largestTurn)
 		}
 	})
 }

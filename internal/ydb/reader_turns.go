@@ -31,6 +31,8 @@ type gate struct {
 	held     *turns.Turn // for the credit that the server has, and for its response; may be nil
 	// processing means that the caller has not finished with the last response.
 	processing bool
+	// sampling means that a sample has or awaits a turn in place of the withheld credit.
+	sampling bool
 
 	messageBytes int64     // the average; 0 = unknown
 	partial      bool      // messageBytes is from a sample that has left out unread messages
@@ -155,6 +157,9 @@ func (r *Reader) mayRead() bool {
 	if bytes < BacklogBytes {
 		return true
 	}
+	if g.sampling {
+		return false
+	}
 
 	if g.waiting == nil {
 		g.waiting = r.requestTurn(bytes)
@@ -174,10 +179,9 @@ func (r *Reader) mayRead() bool {
 
 func (r *Reader) requestTurn(bytes int64) *turns.Turn {
 	bound := &r.req.Bound
-	read := turns.Read{Topic: r.req.Path, Partition: r.req.Partition, Bytes: bytes, Cancel: r.watchdog.expire}
+	read := turns.Read{Topic: r.req.Path, Partition: r.req.Partition, Bytes: bytes, Rate: bound.readRate(), Cancel: r.watchdog.expire}
 	if bound.Cluster {
 		read.Canary = r.canary.Wake
-		read.Rate = 2 * cmp.Or(bound.WriteSpeed, assumedWriteSpeed)
 	}
 	return bound.Budget.Request(read, r.sender.Wake)
 }
