@@ -15,14 +15,16 @@ import (
 	"sqsgate/topicd"
 )
 
-// countSessions counts the read sessions that open from now on. It drops their messages if hang is set.
+// countSessions counts the read sessions that accept their partition from now on. It drops their messages if hang is set.
 func (f *fixture) countSessions(hang bool) *atomic.Int64 {
 	sessions := new(atomic.Int64)
 	f.control.Intercept(func(p topicd.Passing) topicd.Fault {
-		m, _ := p.Message.(*Ydb_Topic.StreamReadMessage_FromServer)
-		if m.GetInitResponse() != nil {
+		request, _ := p.Message.(*Ydb_Topic.StreamReadMessage_FromClient)
+		if request.GetStartPartitionSessionResponse() != nil {
 			sessions.Add(1)
 		}
+
+		m, _ := p.Message.(*Ydb_Topic.StreamReadMessage_FromServer)
 		return topicd.Fault{Drop: hang && m.GetReadResponse() != nil}
 	})
 	return sessions
@@ -43,7 +45,7 @@ func TestOnlyAWaitingReaderSamples(t *testing.T) {
 		"too many tiny messages":      {unread: 1100, size: 1, busy: true, wantWait: time.Second, wantSessions: 4},
 		"a rare large message":        {unread: 1, size: 500_000, markers: 12, busy: true, wantWait: time.Second, wantSessions: 3},
 		"few large messages":          {unread: 2, size: 200_000, busy: true, wantWait: time.Second, wantSessions: 2},
-		"large messages and a marker": {unread: 4, size: 200_000, markers: 1, busy: true, wantWait: time.Second, wantSessions: 4},
+		"large messages and a marker": {unread: 4, size: 200_000, markers: 1, busy: true, wantWait: time.Second, wantSessions: 3},
 		"many messages and markers":   {unread: 400, size: 5000, markers: 3, busy: true, wantWait: time.Second, wantSessions: 4},
 		"a free turn":                 {unread: 16, size: 1, wantSessions: 1},
 		"caught up":                   {busy: true, wantSessions: 1},
