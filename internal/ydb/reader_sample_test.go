@@ -1,6 +1,7 @@
 package ydb_test
 
 import (
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -9,6 +10,7 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 	"google.golang.org/protobuf/proto"
 
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testserver"
 	"sqsgate/internal/turns"
 	"sqsgate/internal/ydb"
@@ -221,14 +223,52 @@ func TestPartialSampleLeavesTheTurnAsItIs(t *testing.T) {
 		bound := ydb.ReadBound{Budget: turns.New(largestTurn), Cluster: true}
 		other := bound.Budget.Request(turns.Read{Bytes: largestTurn}, func() {})
 		f.open(ydb.ReadRequest{Bound: bound, Credit: 1})
-
 		synctest.Wait()
+
+		var sampleTurn atomic.Int64
+		f.onData(func(*Ydb_Topic.StreamReadMessage_FromServer) topicd.Fault {
+			sampleTurn.CompareAndSwap(0, bound.Budget.Used())
+			return topicd.Fault{}
+		})
 		other.End()
 		synctest.Wait()
+
+		if got := sampleTurn.Load(); got < 1_000_000 || got > 2_000_000 {
+			t.Errorf("the sample of all messages had a turn of %d bytes, want 1 to 2 MB", got)
+		}
 		if used := bound.Budget.Used(); used != largestTurn {
 			t.Errorf("the turn has %d bytes, want %d", used, largestTurn)
 		}
 	})
+}
+
+// Only a network connection limits the size of a response. The server exceeds the credit, as a cluster does.
+func TestSampleIsRejectedIfItExceedsItsTurn(t *testing.T) {
+	server := testserver.Start(t, topicd.Options{})
+	conn := ydb.DialForTest(t, ydb.Options{DSN: "grpc://" + server.Listen() + "/local"})
+	testcheck.Must(t, conn.AwaitReady(t.Context(), time.Minute))
+	f := &fixture{t: t, control: server.Control, conn: conn, source: ydb.SourceOf(conn.Topics(), topic, 0)}
+	f.create(topic)
+	f.writeMany(600, make([]byte, 200))
+
+	bound := ydb.ReadBound{Budget: turns.New(largestTurn), Cluster: true}
+	other := bound.Budget.Request(turns.Read{Bytes: 1, Cancel: func() {}}, func() {})
+	endOther := sync.OnceFunc(other.End)
+	f.onData(func(m *Ydb_Topic.StreamReadMessage_FromServer) topicd.Fault {
+		if bound.Budget.Used() <= 1 {
+			return topicd.Fault{}
+		}
+
+		endOther()
+		enlarged := proto.CloneOf(m)
+		enlarged.GetReadResponse().GetPartitionData()[0].GetBatches()[0].GetMessageData()[0].Data = make([]byte, 500_000)
+		return topicd.Fault{Answer: enlarged}
+	})
+
+	f.timeToRead(f.open(ydb.ReadRequest{Bound: bound}))
+	if used := bound.Budget.Used(); used != largestTurn {
+		t.Errorf("the turn has %d bytes, want %d", used, largestTurn)
+	}
 }
 
 // The sample's response lacks the last message, which could be large.
@@ -254,6 +294,7 @@ func TestShortenedSampleSavesNoTurn(t *testing.T) {
 func TestHungPartitionIsSampledThreeTimes(t *testing.T) {
 	withTopic(t, func(t *testing.T, f *fixture) {
 		reader := f.open(ydb.ReadRequest{})
+		synctest.Wait()
 		sessions := f.countSessions(true)
 		reader.Grant(1)
 
