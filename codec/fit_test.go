@@ -86,3 +86,15 @@ func TestCopyThatOmitsItemsHasRoomForItsRecipient(t *testing.T) {
 		t.Errorf("the recipient is %+v, want %+v", got, to)
 	}
 }
+
+// A copy drops the recipient of its original on purpose, so the log must not name it as a lost item.
+func TestEarlierRecipientIsNotReportedAsOmitted(t *testing.T) {
+	to := Recipient{Topic: "/local/events", Consumer: "billing", SentMillis: 1, ProducerPrefix: "replay/1", SeqNo: 7}
+	original := WithRecipient(Record{Codec: Raw}, to)
+
+	for kind, copied := range map[string]Record{"dead letter": Moved(original, Provenance{}), "replay": Redriven(original, "")} {
+		if got := Omitted(original, copied); len(got) > 0 {
+			t.Errorf("the %s omits %q, want nothing", kind, got)
+		}
+	}
+}
