@@ -47,3 +47,25 @@ func TestMoveStopsAfterAFailedCheck(t *testing.T) {
 	to.wantBodies("q", "")
 	from.wantBodies("q", "m1")
 }
+
+// Only another server may reject the settings of a topic. Taking a sqsgate for one would skip the comparison of the topics.
+func TestMoveStopsIfAKnownSqsgateRejectsTheCheck(t *testing.T) {
+	from, to := newServer(t, ""), newServer(t, "")
+	from.create("q", nil)
+	from.sendBody("q", "m1")
+	to.create("q", nil)
+
+	source := from.without("YdbPartitionWriteSpeedBytes").endpoint
+	source.kind = sqsgateWithShards
+	source.urls["q"] = aws.String(from.url + "/000000000000/q")
+	target := to.without().endpoint
+	target.kind = sqsgateWithShards
+	target.urls["q"] = aws.String(to.url + "/000000000000/q")
+
+	plan := new(migrate.Plan)
+	plan.Add("q", nil, nil)
+	wantError(t, moveAll(t.Context(), plan, source, target, io.Discard), "did not say whether it is a sqsgate")
+
+	to.wantBodies("q", "")
+	from.wantBodies("q", "m1")
+}
