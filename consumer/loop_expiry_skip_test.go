@@ -73,16 +73,31 @@ func TestExpiredFailuresAreReadIfTheSearchHangs(t *testing.T) {
 	withAged(t, func(t *testing.T, a *aged) {
 		a.expireScatteredFailures(t)
 
-		// Only the search reads by time.
-		defer a.control.Intercept(func(p topicd.Passing) (f topicd.Fault) {
-			m, _ := p.Message.(*Ydb_Topic.StreamReadMessage_FromClient)
-			for _, settings := range m.GetInitRequest().GetTopicsReadSettings() {
-				if settings.GetReadFrom().GetSeconds() > 0 {
-					f.Delay = time.Hour
-				}
-			}
-			return f
-		})()
+		defer a.control.Intercept(hangingSearches)()
 		a.want(a.c.Queue(a.of), "bad", "new")
+	})
+}
+
+// hangingSearches delays each search for the end of an expired backlog. Nothing else reads by time.
+func hangingSearches(p topicd.Passing) (f topicd.Fault) {
+	m, _ := p.Message.(*Ydb_Topic.StreamReadMessage_FromClient)
+	for _, settings := range m.GetInitRequest().GetTopicsReadSettings() {
+		if settings.GetReadFrom().GetSeconds() > 0 {
+			f.Delay = time.Hour
+		}
+	}
+	return f
+}
+
+func TestOnlyTheFirstSearchPausesReading(t *testing.T) {
+	bubbleWithoutBlobs(t, func(t *testing.T, s *stack) {
+		const count = 160
+		s.write(0, plain(numbered(strings.Repeat(".", 32<<10), count)...)...)
+		after(t, 2*time.Minute)
+		s.write(0, plain("young")...)
+
+		defer s.control.Intercept(slowReads)()
+		defer s.control.Intercept(hangingSearches)()
+		s.want(s.c.Queue(retaining(false, time.Minute)), "young")
 	})
 }
