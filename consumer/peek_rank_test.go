@@ -6,9 +6,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
+
 	"sqsgate/codec"
 	"sqsgate/consumer"
 	"sqsgate/internal/testcheck"
+	"sqsgate/topicd"
 )
 
 // exceptBody matches all messages but one.
@@ -56,5 +60,36 @@ func TestRankReadsOnlyWhatItReturns(t *testing.T) {
 				}
 			}
 		})
+	})
+}
+
+func TestRankWithoutAFailedPartitionIsIncomplete(t *testing.T) {
+	bubble(t, 2, func(t *testing.T, s *stack) {
+		q := s.fifo()
+		for partition, body := range []string{"readable", "unreadable"} {
+			s.write(int64(partition), grouped(body, body)...)
+			s.hide(q, s.want(q, body)[body], time.Hour)
+		}
+		s.restart()
+		s.write(1, grouped("later", "later")...) // The journal does not know it, so the survey must read the topic.
+
+		defer s.control.Intercept(func(p topicd.Passing) (f topicd.Fault) {
+			m, _ := p.Message.(*Ydb_Topic.StreamReadMessage_FromClient)
+			for _, read := range m.GetInitRequest().GetTopicsReadSettings() {
+				if p.Path == topic && slices.Contains(read.GetPartitionIds(), 1) {
+					f.Status = Ydb.StatusIds_UNAUTHORIZED
+				}
+			}
+			return f
+		})()
+
+		found, complete, err := s.c.Rank(t.Context(), spec(true), consumer.PeekRequest{Max: 10}, false)
+		testcheck.Must(t, err)
+		if len(found.Messages) != 1 || string(found.Messages[0].Record.Data) != "readable" {
+			t.Errorf("found %+v, want the readable message", found.Messages)
+		}
+		if complete || found.Next == nil {
+			t.Errorf("complete is %t and next is %v, although a partition was left out", complete, found.Next)
+		}
 	})
 }

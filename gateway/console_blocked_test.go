@@ -12,9 +12,13 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
+
 	"sqsgate/gateway/admin"
 	"sqsgate/gateway/internal/console"
 	"sqsgate/internal/testcheck"
+	"sqsgate/topicd"
 )
 
 var blockedRow = regexp.MustCompile(`<th scope="row"><a [^>]*>([^<]*)</a>`)
@@ -133,6 +137,31 @@ func TestRankingOfManyDistantPartitionsIsCompleteInTime(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestRankingWithoutAFailedShardIsIncomplete(t *testing.T) {
+	t.Parallel()
+	inBubble(t, parts{log: new(logLines)}, func(t *testing.T, s *stack) {
+		url := s.create("q.fifo", sharded("q.fifo", 2))
+		s.blockWithReceives(url, groupIn(0, 2), 1)
+		s.blockWithReceives(url, groupIn(1, 2), 3)
+
+		defer s.control.Intercept(func(p topicd.Passing) (f topicd.Fault) {
+			m, _ := p.Message.(*Ydb_Topic.StreamReadMessage_FromClient)
+			for _, read := range m.GetInitRequest().GetTopicsReadSettings() {
+				if p.Path == "/local/q.fifo" && slices.Contains(read.GetPartitionIds(), 1) {
+					f.Status = Ydb.StatusIds_UNAUTHORIZED
+				}
+			}
+			return f
+		})()
+
+		var listed admin.BlockedGroupList
+		body := s.peek("q.fifo/blocked-groups?ranked=true", http.StatusOK, &listed)
+		if len(listed.Groups) != 1 || listed.Groups[0].Group != groupIn(0, 2) || !listed.RankingIncomplete {
+			t.Errorf("got %s, want an incomplete ranking with the group of the first shard", body)
+		}
+	})
 }
 
 // stalledGroups is a gateway that does not respond to a ranking, or to any request for blocked groups.
