@@ -155,6 +155,26 @@ func TestDeniedLongerPeriodHoldsBackOnlyWhatOpensTheQueue(t *testing.T) {
 	})
 }
 
+// A task that resumes after a restart begins with a move, and not with EndOffsets.
+func TestDeniedLongerPeriodHoldsBackMoves(t *testing.T) {
+	t.Parallel()
+	d := declaredQueue("q", settings{retentionPeriod: fortnight})
+	withHistory(t, startingWith(d, nil), func(t *testing.T, s *stack) {
+		s.create("target", nil)
+		_, allow := s.denyAltering("/local/q")
+		s.declareDenied(d)
+
+		if moved, err := s.server.MoveMessages(t.Context(), "q", "target", 10); !errors.Is(err, gateway.ErrPeriodDenied) {
+			t.Errorf("moved %d messages with the error %v, want ErrPeriodDenied", moved, err)
+		}
+		elapse(t, 10*time.Second)
+		s.wantNeverOpened("q")
+
+		allow()
+		s.wantDrained("q", "old", "new")
+	})
+}
+
 func TestDeniedLongerPeriodHoldsBackFIFOSends(t *testing.T) {
 	t.Parallel()
 	d := declaredQueue("q.fifo", settings{retentionPeriod: fortnight})
@@ -189,6 +209,32 @@ func TestDeniedPeriodIsRetriedAlone(t *testing.T) {
 		s.wantAttribute("q", retentionPeriod, fortnight)
 		s.wantAttribute("q", "VisibilityTimeout", "5")
 		s.wantDeniedPeriods()
+	})
+}
+
+func TestAppliedPeriodDoesNotEndTheRetriesOfAnother(t *testing.T) {
+	t.Parallel()
+	inBubble(t, parts{log: new(logLines)}, func(t *testing.T, s *stack) {
+		var d declarations
+		for _, name := range []string{"a", "b"} {
+			s.create(name, nil)
+			d.queues = append(d.queues, gateway.Declaration{Name: name, Attributes: settings{retentionPeriod: fortnight}})
+		}
+
+		// Both declarations are denied, and so is the first retry, whichever queue it is for.
+		var attempts atomic.Int64
+		s.control.Intercept(func(p topicd.Passing) (f topicd.Fault) {
+			if p.Direction == topicd.FromClient && p.Method == "AlterTopic" && attempts.Add(1) <= 3 {
+				f.Status = Ydb.StatusIds_UNAUTHORIZED
+			}
+			return f
+		})
+		s.declareDenied(d)
+		s.wantDeniedPeriods("queue a", "queue b")
+
+		s.server.RetryDeniedPeriods(t.Context())
+		s.wantAttribute("a", retentionPeriod, fortnight)
+		s.wantAttribute("b", retentionPeriod, fortnight)
 	})
 }
 
