@@ -22,6 +22,7 @@ type countCheck struct {
 
 func countChecks() []countCheck {
 	const budget, topicAPI = "a byte budget: ", "a limit of the Topic API: "
+	const file = "the size of a file: TestFilesAboveTheirStatedSizeAreRejected"
 	return []countCheck{
 		{row: "limits.queues:", subtest: "queues", run: countQueues, deploy: withoutDatabaseQuotas},
 		{row: "limits.partitions_per_queue:", subtest: "partitions_per_queue", run: countPartitionsPerQueue},
@@ -51,6 +52,10 @@ func countChecks() []countCheck {
 		{row: "limits.requests:", reason: "the default limits.connections is lower, and its subtest has a request in progress on each connection"},
 		{row: "limits.request_bytes:", reason: budget + "TestChunkedBodiesCountAsTheyAre, TestHostile"},
 		{row: "limits.response_bytes:", reason: budget + "TestResponsesAreBounded"},
+
+		{row: "Size of settings:", reason: file},
+		{row: "Size of an import:", reason: file},
+		{row: "Size of a report:", reason: file},
 
 		{row: "limits.connections:", subtest: "connections", run: countConnections},
 		{row: "limits.connections_per_address:", subtest: "connections_per_address", run: countConnectionsPerAddress},

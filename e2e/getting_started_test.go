@@ -36,7 +36,7 @@ func TestGettingStarted(t *testing.T) {
 	if cli, err := exec.LookPath("aws"); err == nil {
 		clients["cli"] = cli
 	}
-	sqsload := buildLoad(t)
+	sqsload := buildTool(t, "sqsload")
 	for name, aws := range clients {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -60,3 +60,18 @@ func withBinary(run func() int) int {
 	}
 	return run()
 }
+
+// buildTool returns the path of sqsload or sqsimport. It builds the program unless make has put it beside the server.
+func buildTool(t *testing.T, name string) string {
+	t.Helper()
+	path := filepath.Join(filepath.Dir(binary), name)
+	if _, err := os.Stat(path); err == nil {
+		return path
+	}
+
+	path = filepath.Join(t.TempDir(), name)
+	if out, err := exec.CommandContext(t.Context(), "go", "build", "-o", path, "sqsgate/cmd/"+name).CombinedOutput(); err != nil {
+		t.Fatalf("building %s: %v\n%s", name, err, out)
+	}
+	return path
+}

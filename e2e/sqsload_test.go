@@ -17,7 +17,7 @@ import (
 // TestLoad runs every scenario of sqsload briefly. sqsload itself fails if a message is
 // lost, duplicated or out of order. The test also verifies that messages were sent and checked.
 func TestLoad(t *testing.T) {
-	load := buildLoad(t)
+	load := buildTool(t, "sqsload")
 	scenarios := map[string][]string{
 		"send":            {"--scenario=send"},
 		"send-batch":      {"--scenario=send-batch"},
@@ -45,21 +45,6 @@ func TestLoad(t *testing.T) {
 		shareLoad(t, d, load)
 		compareLoads(t, d, load)
 	})
-}
-
-// buildLoad returns the path of sqsload.
-func buildLoad(t *testing.T) string {
-	t.Helper()
-	load := filepath.Join(filepath.Dir(binary), "sqsload")
-	if _, err := os.Stat(load); err == nil { // make has built it with the server
-		return load
-	}
-
-	load = filepath.Join(t.TempDir(), "sqsload")
-	if out, err := exec.CommandContext(t.Context(), "go", "build", "-o", load, "sqsgate/cmd/sqsload").CombinedOutput(); err != nil {
-		t.Fatalf("building sqsload: %v\n%s", err, out)
-	}
-	return load
 }
 
 // shareLoad runs one load from two processes on one queue and merges their reports.
@@ -108,7 +93,7 @@ func TestSoak(t *testing.T) {
 	if server == "" {
 		t.Skip("SQSGATE_BIN names no binary to start")
 	}
-	load := buildLoad(t)
+	load := buildTool(t, "sqsload")
 	for _, queue := range []string{"--fifo=false", "--fifo"} {
 		out, err := tiedCommand(t.Context(), load, "soak", "--server="+server, "--data-root="+t.TempDir(),
 			"--duration=8s", "--kill-every=3s", "--connections=16", "--visibility=2s", queue, "--plain").CombinedOutput()
@@ -126,7 +111,7 @@ func TestScaling(t *testing.T) {
 		t.Skip("SQSGATE_BIN names no binary to start")
 	}
 	page := filepath.Join(t.TempDir(), "scaling.html")
-	out, err := tiedCommand(t.Context(), buildLoad(t), "scaling", "--server="+server, "--data-root="+t.TempDir(), "--html="+page,
+	out, err := tiedCommand(t.Context(), buildTool(t, "sqsload"), "scaling", "--server="+server, "--data-root="+t.TempDir(), "--html="+page,
 		"--partitions-max=2", "--hold=2s", "--limit=2m", "--connections=16", "--plain").CombinedOutput()
 	if err != nil || !strings.Contains(string(out), "check: nothing lost") {
 		t.Errorf("%v\n%s", err, out)

@@ -364,7 +364,7 @@ func TestTLSClientCertificates(t *testing.T) {
 	}
 	g.run(append([]string{"gateways"}, flags...)...)
 
-	load := exec.Command(buildLoad(t), append([]string{"run", "--endpoint=https://" + g.addr.SQS, "--sign", "--quiet", "--connections=2", "--warmup=0s", "--duration=300ms"}, flags...)...)
+	load := exec.Command(buildTool(t, "sqsload"), append([]string{"run", "--endpoint=https://" + g.addr.SQS, "--sign", "--quiet", "--connections=2", "--warmup=0s", "--duration=300ms"}, flags...)...)
 	load.Env = append(os.Environ(), "AWS_REGION=us-east-1", "AWS_ACCESS_KEY_ID="+g.key.AccessKeyID, "AWS_SECRET_ACCESS_KEY="+g.key.SecretAccessKey)
 	if out, err := load.CombinedOutput(); err != nil || !strings.Contains(string(out), "check: nothing lost") {
 		t.Errorf("sqsload: %v: %s", err, out)
