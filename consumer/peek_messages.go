@@ -70,6 +70,8 @@ type Found struct {
 	// Horizon is set by a search for the newest messages: what is left was written no later, and
 	// Messages no earlier. It is in ms since the epoch, and math.MaxInt64 if nothing was read.
 	Horizon int64
+	// Counted is set by a Rank that has only counted: Messages have only their positions and receives.
+	Counted bool
 }
 
 // Peeked is a message that a search has found.

@@ -21,6 +21,7 @@ const (
 // Rank returns the messages that block FIFO groups, with the most receives first. The lease machines know the counts, so
 // it reads only the messages that it returns, and those that the request rejects by their contents. With countOnly it
 // reads none of an open queue: the messages have only a position and their receives, and may not match the request.
+// A closed queue ignores countOnly, because a second call would have to recover it again.
 //
 // Found.Next is r.From if groups were left out. complete is false if a bound was reached, so that those may have more
 // receives. Rank ignores r.State, r.Blocking and r.Newest. Otherwise it is like Search.
@@ -28,6 +29,7 @@ func (c *Consumer) Rank(ctx context.Context, spec Spec, r PeekRequest, countOnly
 	r.State = 0
 	r.Blocking = true
 	k := &ranking{search: c.newSearch(&spec, r)}
+	countOnly = countOnly && k.open != nil
 
 	err = k.survey(ctx)
 	if err == nil && !countOnly {
@@ -43,7 +45,7 @@ func (c *Consumer) Rank(ctx context.Context, spec Spec, r PeekRequest, countOnly
 		}
 	}
 
-	found = Found{Messages: k.found[:min(len(k.found), r.Max)], Scanned: k.messages}
+	found = Found{Messages: k.found[:min(len(k.found), r.Max)], Scanned: k.messages, Counted: countOnly}
 	if k.incomplete || len(k.blockers) > 0 || len(k.found) > r.Max {
 		found.Next = &r.From
 	}

@@ -34,6 +34,7 @@ func TestRankReadsOnlyWhatItReturns(t *testing.T) {
 			s.hide(q, s.want(q, body)[body], time.Hour)
 		}
 
+		counted, read := []string{" x4", " x3"}, 0
 		s.openAndClosed(of, func() {
 			for _, tt := range []struct {
 				request   consumer.PeekRequest
@@ -43,7 +44,7 @@ func TestRankReadsOnlyWhatItReturns(t *testing.T) {
 				more      bool
 			}{
 				{consumer.PeekRequest{Max: 4}, false, []string{"m5 x4", "m6 x3", "m2 x2", "m0 x1"}, 4, true},
-				{consumer.PeekRequest{Max: 2}, true, []string{" x4", " x3"}, 0, true},
+				{consumer.PeekRequest{Max: 2}, true, counted, read, true},
 				{consumer.PeekRequest{Max: 4, OnePartition: true}, false, []string{"m2 x2", "m0 x1", "m1 x1", "m3 x1"}, 4, false},
 				{consumer.PeekRequest{Max: 4, Group: "m6"}, false, []string{"m6 x3"}, 1, false},
 				{consumer.PeekRequest{Max: 1, Matcher: exceptBody("m5")}, false, []string{"m6 x3"}, 8, true},
@@ -58,7 +59,11 @@ func TestRankReadsOnlyWhatItReturns(t *testing.T) {
 				if !slices.Equal(got, tt.want) || found.Scanned != tt.read || (found.Next != nil) != tt.more || !complete {
 					t.Errorf("%+v: got %q after %d reads; next is %v, and complete %t", tt, got, found.Scanned, found.Next, complete)
 				}
+				if found.Counted != (tt.read == 0) {
+					t.Errorf("%+v: Counted is %t", tt, found.Counted)
+				}
 			}
+			counted, read = []string{"m5 x4", "m6 x3"}, 2 // The closed queue is recovered only once.
 		})
 	})
 }

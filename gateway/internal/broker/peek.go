@@ -42,6 +42,7 @@ type Page struct {
 	// Ranked means that the page is a result of consumer.Consumer.Rank, and Incomplete that it has reached a bound.
 	Ranked     bool `json:"ranked,omitempty"`
 	Incomplete bool `json:"incomplete,omitempty"`
+	Counted    bool `json:"counted,omitempty"` // see consumer.Found
 }
 
 // PageEntry is one message of a Page.

@@ -27,8 +27,8 @@ func (b *Broker) rank(ctx context.Context, q *Queue, spec consumer.Spec, r consu
 		return nil, err
 	}
 
-	page := &Page{Next: found.Next}
-	if p.CountOnly {
+	page := &Page{Next: found.Next, Counted: found.Counted}
+	if found.Counted {
 		for i := range found.Messages {
 			m := &found.Messages[i]
 			page.Entries = append(page.Entries, PageEntry{Message: operator.Message{Partition: m.Partition, Offset: m.Offset}, Receives: m.Receives})
@@ -92,11 +92,11 @@ func (b *Broker) peekRanked(ctx context.Context, p forward.Peek, spans []span) (
 	return out, nil
 }
 
-// askShards asks all shards at once. A count gets half of the time, so that a slow shard leaves some for the reads.
+// askShards asks all shards at once. A count does not get all the time, so that a slow shard leaves some for the reads.
 func (b *Broker) askShards(ctx context.Context, p forward.Peek, shards []*shardRanking) {
 	if p.CountOnly {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, halfOfTheTime(ctx))
+		ctx, cancel = context.WithTimeout(ctx, timeForCounts(ctx))
 		defer cancel()
 	}
 
@@ -107,9 +107,9 @@ func (b *Broker) askShards(ctx context.Context, p forward.Peek, shards []*shardR
 	asking.Wait()
 }
 
-func halfOfTheTime(ctx context.Context) time.Duration {
+func timeForCounts(ctx context.Context) time.Duration {
 	if deadline, ok := ctx.Deadline(); ok {
-		return time.Until(deadline) / 2
+		return time.Until(deadline) * 4 / 5 // A closed shard is read in this step too.
 	}
 	return countTime
 }
@@ -153,7 +153,7 @@ func (r *shardRanking) ask(ctx context.Context, p forward.Peek, fetch pageSource
 	}
 
 	r.entries = page.Entries
-	r.counted = page.Ranked && p.CountOnly
+	r.counted = page.Counted
 	r.more = page.Next != nil
 	r.incomplete = r.incomplete || page.Incomplete
 	if !page.Ranked {
