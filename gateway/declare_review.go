@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"strings"
 
 	"sqsgate/gateway/api"
 	"sqsgate/gateway/catalog"
@@ -25,7 +26,7 @@ func ReviewDeclarations(ctx context.Context, o Options, queues []Declaration, to
 		return warnings
 	}
 
-	warnings = append(warnings, r.unwritableTargets()...)
+	warnings = append(warnings, r.unwritableTargets(ctx)...)
 	for _, plan := range r.plans(ctx) {
 		for _, c := range plan.conflicts {
 			warnings = append(warnings, fmt.Sprintf("the declaration of %s conflicts with the stored state, so serve will not apply %s: %v",
@@ -92,16 +93,16 @@ func (r *declarationReview) deniedDeliveries() (warnings []string) {
 }
 
 // unwritableTargets has a warning for each queue and dead-letter queue of a subscription that can never be written.
-func (r *declarationReview) unwritableTargets() (warnings []string) {
+func (r *declarationReview) unwritableTargets(ctx context.Context) (warnings []string) {
 	for _, t := range r.topics {
 		for _, s := range t.Subscriptions {
 			subscription := describeEntry(entry.Subscription(t.Name, s.Queue))
-			if what := r.unwritable(s.Queue); what != "" {
+			if what := r.unwritable(ctx, s.Queue); what != "" {
 				warnings = append(warnings, fmt.Sprintf("%s delivers nothing: the queue is %s", subscription, what))
 			}
 
 			deadLetters := r.policies.names.NameOfARN(sns.DeadLetterARN(s.Attributes))
-			if what := r.unwritable(deadLetters); what != "" {
+			if what := r.unwritable(ctx, deadLetters); what != "" {
 				warnings = append(warnings, fmt.Sprintf("%s cannot use its dead-letter queue: %s is %s", subscription, deadLetters, what))
 			}
 		}
@@ -109,9 +110,12 @@ func (r *declarationReview) unwritableTargets() (warnings []string) {
 	return warnings
 }
 
-// unwritable returns broker.Unwritable of a stored queue, and "" for any other name.
-func (r *declarationReview) unwritable(queue string) string {
-	stored, _ := r.opts.Catalog.Look(queue)
+// unwritable returns broker.Unwritable of a stored queue or a changefeed, and "" for any other name.
+func (r *declarationReview) unwritable(ctx context.Context, queue string) string {
+	stored, known := r.opts.Catalog.Look(queue)
+	if !known && strings.Contains(queue, "/") {
+		stored.Changefeed, _ = r.opts.Catalog.IsChangefeed(ctx, queue) // A failure costs only the warning.
+	}
 	return broker.Unwritable(&stored)
 }
 

@@ -49,7 +49,7 @@ func (r *declarer) declareTopics(ctx context.Context, all []declared.Topic) erro
 	for _, warning := range review.deniedDeliveries() {
 		r.opts.Logger.Warn("policy does not allow a declared subscription; allow the SNS topic in the Policy of the queue", slog.String("reason", warning))
 	}
-	for _, warning := range review.unwritableTargets() {
+	for _, warning := range review.unwritableTargets(ctx) {
 		r.opts.Logger.Warn("a declared subscription names a queue that cannot be written; name another queue", slog.String("reason", warning))
 	}
 	return nil

@@ -49,10 +49,10 @@ func (h *snsHandler) subscribe(ctx context.Context, c *call, r *sns.SubscribeReq
 	defer done()
 
 	deadLetters := h.broker.NameOfARN(sns.DeadLetterARN(stored))
-	if err := h.addConsumers(ctx, c, queue, deadLetters); err != nil {
+	if err := h.rejectChangefeeds(ctx, c, queue, deadLetters); err != nil {
 		return nil, err
 	}
-	if err := h.rejectChangefeeds(ctx, c, queue, deadLetters); err != nil {
+	if err := h.addConsumers(ctx, c, queue, deadLetters); err != nil {
 		return nil, err
 	}
 
@@ -109,15 +109,19 @@ func (h *snsHandler) checkDeliveryTarget(c *call, topic, queue string) error {
 	return h.mayAddConsumer(c, queue) // The first delivery would add it.
 }
 
-// rejectChangefeeds looks up those of a subscription's queues that may be changefeeds, which the catalog need not know
-// yet. It ignores failed lookups, because the queues need not exist. The caller has checked the rights.
+// rejectChangefeeds completes checkDeliveryTarget for the changefeeds that the catalog does not know yet.
 func (h *snsHandler) rejectChangefeeds(ctx context.Context, c *call, queues ...string) error {
 	for _, name := range queues {
-		if !strings.Contains(name, "/") { // A changefeed lies below its table.
+		if c == nil || !strings.Contains(name, "/") { // A changefeed lies below its table.
 			continue
 		}
-		if q, err := h.broker.Lookup(ctx, name); err == nil && q.Changefeed && c != nil {
-			return unwritableTarget(name, &q.Queue)
+
+		changefeed, err := h.opts.Catalog.IsChangefeed(ctx, name)
+		if err != nil && isTransient(err) {
+			return err
+		}
+		if changefeed {
+			return unwritableTarget(name, &catalog.Queue{Changefeed: true})
 		}
 	}
 	return nil

@@ -8,8 +8,6 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
-
 	"sqsgate/gateway"
 	"sqsgate/gateway/sns/declared"
 	"sqsgate/internal/sns/entry"
@@ -162,11 +160,10 @@ func TestChangefeedCannotBeSubscribedButADeclarationStarts(t *testing.T) {
 func TestChangefeedIsRecognizedBeforeItsFirstUse(t *testing.T) {
 	t.Parallel()
 	log := new(logLines)
-	inBubble(t, parts{log: log}, func(t *testing.T, s *stack) {
+	inBubble(t, parts{log: log, catalog: addConsumers}, func(t *testing.T, s *stack) {
 		s.sns("CreateTopic", newTopic("t")...)
 		for _, feed := range []string{"orders/feed", "users/feed", "items/feed"} {
 			s.addChangefeed("/local/" + feed)
-			s.alter(&Ydb_Topic.AlterTopicRequest{Path: "/local/" + feed, AddConsumers: []*Ydb_Topic.Consumer{{Name: "billing"}}})
 		}
 
 		s.wantOutcome(s.snsRequest("Subscribe", newSubscription("t", "orders/feed@billing")...), "400 InvalidParameter")
@@ -176,6 +173,8 @@ func TestChangefeedIsRecognizedBeforeItsFirstUse(t *testing.T) {
 		if stored := s.storedEntry(entry.Subscription("t", "team/later")).Attributes["RedrivePolicy"]; stored != "" {
 			t.Errorf("the rejected policy is stored: %s", stored)
 		}
+		s.wantConsumers("/local/orders/feed", defaultConsumer)
+		s.wantConsumers("/local/items/feed", defaultConsumer)
 
 		s.mustDeclare(declarations{topics: []declared.Topic{{Name: "t", Subscriptions: []declared.Subscription{{Queue: "users/feed@billing"}}}}})
 		if got := log.having("cannot be written", "users/feed@billing"); len(got) != 1 {
