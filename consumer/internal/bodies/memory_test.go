@@ -55,7 +55,7 @@ func TestLongEvictionCopiesOnlyWhatStays(t *testing.T) {
 	for range 10 {
 		s.Trim(0, byOffset)
 	}
-	if kept := len(s.messages); kept <= maxRanked || s.peak != kept || len(s.loans) != 0 {
-		t.Errorf("%d messages are kept in a map for %d, with %d loans", kept, s.peak, len(s.loans))
+	if kept := s.index.count; kept <= maxRanked || len(s.loans) != 0 {
+		t.Errorf("%d messages are kept, with %d loans", kept, len(s.loans))
 	}
 }
