@@ -10,9 +10,8 @@ import (
 	"runtime"
 	"testing"
 
-	"sqsgate/internal/testcheck"
-
 	"sqsgate/internal/format"
+	"sqsgate/internal/testcheck"
 )
 
 // release is a released version of sqsgate.
