@@ -263,7 +263,7 @@ func TestManualGoesBackAcrossALevel(t *testing.T) {
 	released := releasedBinary(t, earlier.commit)
 	t.Parallel()
 
-	commands := sectionCommands(t, "upgrading.md", "Across a level on YDB", 2)
+	commands := sectionCommands(t, "upgrading-early-releases.md", "Across a level on YDB", 2)
 	d.StartGateway()
 	defineShop(t, d)
 	existingQueue(t, d, "orders.fifo").ReceiveOne()
