@@ -15,7 +15,7 @@ import (
 // because the new session uses the same connection. So the connection itself has to end, and sooner than a session
 // gives up. The operating system does that: it probes an idle connection, and closes any connection whose packets go
 // unacknowledged. All dead connections therefore end at the same time, whether they are in use or not.
-// docs/ydb-connection.md#timeouts has the resulting times.
+// TIMEOUTS.md has the resulting times.
 
 const (
 	// deadAfter is how long a connection may go without a TCP acknowledgement. It allows for three TCP probes, and is
