@@ -93,8 +93,8 @@ func TestLeave(t *testing.T) {
 
 func TestFailover(t *testing.T) {
 	for name, c := range map[string]struct {
-		fault func(*site, *gateway)
-		most  time.Duration
+		fault  func(*site, *gateway)
+		within time.Duration
 	}{
 		"killed":   {(*site).kill, 1200 * time.Millisecond},
 		"hung":     {func(_ *site, g *gateway) { g.hung.Store(true); g.link.hold(time.Minute) }, 2600 * time.Millisecond},
@@ -105,7 +105,7 @@ func TestFailover(t *testing.T) {
 			onSite(t, func(t *testing.T, s *site) {
 				a, b, failed := s.start("a"), s.start("b"), s.start("c")
 				c.fault(s, failed)
-				testcheck.Eventually(t, c.most, "both gateways see each other", func() bool { return a.sees("a", "b") && b.sees("a", "b") })
+				testcheck.Eventually(t, c.within, "both gateways see each other", func() bool { return a.sees("a", "b") && b.sees("a", "b") })
 				wantServing(t, a, b)
 				if others, n := a.Others(), a.counter(t, evictions); len(others) != 1 || n != 1 {
 					t.Errorf("others %+v, %v evictions", others, n)

@@ -50,8 +50,8 @@ func (s *site) earlierGateway() (write func(members.Kind)) {
 
 func TestWaitsForEarlierVersion(t *testing.T) {
 	for name, c := range map[string]struct {
-		last members.Kind
-		most time.Duration
+		last   members.Kind
+		within time.Duration
 	}{"stopped": {members.Leave, 1500 * time.Millisecond}, "killed": {members.Beat, 7500 * time.Millisecond}} {
 		t.Run(name, func(t *testing.T) {
 			onSite(t, func(t *testing.T, s *site) {
@@ -69,7 +69,7 @@ func TestWaitsForEarlierVersion(t *testing.T) {
 				}
 				alone.Close()
 				write(c.last)
-				testcheck.Eventually(t, c.most, "a has all mandates", func() bool { return a.mandates() == 100 })
+				testcheck.Eventually(t, c.within, "a has all mandates", func() bool { return a.mandates() == 100 })
 				<-a.Upgraded()
 			})
 		})

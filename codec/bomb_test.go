@@ -62,7 +62,7 @@ func TestBombs(t *testing.T) {
 	d := mustDecoder(t, DecoderOptions{MaxBytes: limit})
 	tests := []struct {
 		encoding string
-		most     uint64 // bytes allocated in addition to the stored data
+		maxBytes uint64 // bytes allocated in addition to the stored data
 	}{
 		{encodingGzip, 4 << 20},
 		{encodingZstd, 4 << 20},
@@ -78,7 +78,7 @@ func TestBombs(t *testing.T) {
 			if !errors.Is(err, ErrTooLarge) || !strings.Contains(err.Error(), tt.encoding) {
 				t.Errorf("error %v", err)
 			}
-			if n > uint64(len(stored))+tt.most {
+			if n > uint64(len(stored))+tt.maxBytes {
 				t.Errorf("%d bytes allocated for %d stored and a limit of %d", n, len(stored), limit)
 			}
 			t.Logf("%d bytes stored, %d allocated", len(stored), n)
@@ -134,7 +134,7 @@ func TestClaimsTakeNoMemory(t *testing.T) {
 	be32 := func(n uint32) string { return string(binary.BigEndian.AppendUint32(nil, n)) }
 	tests := []struct {
 		name, encoding, stored string
-		most                   uint64
+		maxBytes               uint64
 	}{
 		{"zstd content size", encodingZstd, "\x28\xb5\x2f\xfd\xa0\x00\x00\x00\x04\x02\x00\x00a", 1 << 20},
 		{"zstd content size and window", encodingZstd, "\x28\xb5\x2f\xfd\x80\xff\x00\x00\x00\x04\x02\x00\x00a", 1 << 20},
@@ -153,7 +153,7 @@ func TestClaimsTakeNoMemory(t *testing.T) {
 			body := string(base64Body([]byte(tt.stored)))
 			var err error
 			n := allocated(func() { _, err = d.Decode(body, tt.encoding) })
-			if n > tt.most {
+			if n > tt.maxBytes {
 				t.Errorf("%d bytes allocated for %d", n, len(tt.stored))
 			}
 			t.Logf("%d bytes allocated: %v", n, err)

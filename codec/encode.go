@@ -14,8 +14,8 @@ var ErrMetadataTooLarge = errors.New("metadata of the message is too large")
 // [ErrMetadataTooLarge].
 func Encode(m *Message) (Record, error) { return encode(m, Checked{}, nil) }
 
-// encode converts a message to a record. For a FIFO send, one of the last two arguments is set, and is stored as a
-// metadata item.
+// encode converts a message to a record. For a FIFO send, either checked or stamp is set, and is stored as a metadata
+// item.
 func encode(m *Message, checked Checked, stamp *Stamp) (Record, error) {
 	d := newMetadata(m, checked.Valid || stamp != nil)
 	d.text(keyGroup, m.GroupID)

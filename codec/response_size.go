@@ -15,9 +15,9 @@ const (
 func AnswerBytes(r Record, small int64) int64 { return ResponseBytes(r, small) }
 
 // ResponseBytes returns an upper bound on the size of r in a ReceiveMessage response, in either protocol. It counts the
-// body after base64 encoding or escaping, and every attribute that a client can request. If the size cannot exceed the
-// second argument, it returns 0 without scanning the record.
-func ResponseBytes(r Record, small int64) int64 {
+// body after base64 encoding or escaping, and every attribute that a client can request. If the size cannot exceed
+// threshold, it returns 0 without scanning the record.
+func ResponseBytes(r Record, threshold int64) int64 {
 	overhead := int64(responseOverhead)
 	for i := range r.Metadata {
 		item := &r.Metadata[i]
@@ -33,7 +33,7 @@ func ResponseBytes(r Record, small int64) int64 {
 	if r.Codec == Envelope {
 		overhead += attributeOverhead
 	}
-	if worstEscape*int64(len(r.Data))+overhead <= small {
+	if worstEscape*int64(len(r.Data))+overhead <= threshold {
 		return 0
 	}
 	switch r.Codec {

@@ -77,7 +77,7 @@ func checkDrainOrder(delivered []int64, count int) error {
 		// A reread begins at the oldest missing body, and pins it. Only two can have begun before a body was evicted and
 		// still pass it: the one that is running, and the last one with its pinned body (rereader.pins).
 		maxRereadsLate = 2
-		// A read begins only while at most aheadMessages/2 older messages wait (partitionLoop.want and rereadBodies).
+		// A read begins only while at most minAheadMessages/2 older messages wait (partitionLoop.want and rereadBodies).
 		// That count can lack one blob, which the readahead has received and the owner has not loaded yet.
 		maxPassed = 32/2 + quotaBlob/quotaBody
 		// An eviction keeps 7/8 of at least a fifth of the cache (bodies.slackShare), and each body has an overhead of

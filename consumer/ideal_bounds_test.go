@@ -200,8 +200,8 @@ func (c *comparison) checkLongest(t *testing.T, what string, got jobResults, wai
 	t.Logf("%s waited up to %v, and ideally %v", what, slices.Max(actual).Round(time.Second), slices.Max(ideal).Round(time.Second))
 	margin := waitMargin + c.round()
 	for g := range actual {
-		if most := waitFactor*ideal[g] + margin + read[g]; actual[g] > most {
-			t.Errorf("%s of group %d waited %.0f s, want at most %.0f s; ideally it waits %.0f s", what, g, actual[g].Seconds(), most.Seconds(), ideal[g].Seconds())
+		if maxWait := waitFactor*ideal[g] + margin + read[g]; actual[g] > maxWait {
+			t.Errorf("%s of group %d waited %.0f s, want at most %.0f s; ideally it waits %.0f s", what, g, actual[g].Seconds(), maxWait.Seconds(), ideal[g].Seconds())
 			return
 		}
 	}

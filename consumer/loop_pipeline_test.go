@@ -117,8 +117,8 @@ func TestCallsTakeOneRoundTrip(t *testing.T) {
 			})
 		}
 		all.Wait()
-		if most := int64(8 * time.Since(began) / roundTrip); appends.Load() > most {
-			t.Errorf("%d appends, want at most %d", appends.Load(), most)
+		if limit := int64(8 * time.Since(began) / roundTrip); appends.Load() > limit {
+			t.Errorf("%d appends, want at most %d", appends.Load(), limit)
 		}
 	})
 }
@@ -304,8 +304,8 @@ func TestReadaheadCoversARoundTrip(t *testing.T) {
 			return nil
 		})
 		testcheck.Must(s.t, errors.Join(wait()...))
-		if took, most := time.Since(began), (rounds+3)*roundTrip; took > most {
-			t.Errorf("%d rounds of receives took %v, want at most %v", rounds, took, most)
+		if took, limit := time.Since(began), (rounds+3)*roundTrip; took > limit {
+			t.Errorf("%d rounds of receives took %v, want at most %v", rounds, took, limit)
 		}
 	})
 }

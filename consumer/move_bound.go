@@ -10,8 +10,8 @@ import (
 
 // MoveBelow is like MoveLoaded, but moves only the messages below the given end offsets, in offset order within each
 // partition. It uses only the fields Partition and End.
-func (q *Queue) MoveBelow(ctx context.Context, target uint64, most int, ends []Offsets) (moved int, err error) {
-	return q.moveLoaded(ctx, target, most, endsOf(ends))
+func (q *Queue) MoveBelow(ctx context.Context, target uint64, maxMessages int, ends []Offsets) (moved int, err error) {
+	return q.moveLoaded(ctx, target, maxMessages, endsOf(ends))
 }
 
 // CountBelow counts the messages that MoveBelow has yet to move; see lease.Machine.CensusBelow. The messages of a

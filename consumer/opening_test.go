@@ -27,7 +27,7 @@ func TestOpeningManyPartitions(t *testing.T) {
 					s.hide(q, s.want(q, "m")["m"], 0)
 					goOn(s)
 					_, records := s.bounds(journalPath(), 0)
-					var looks, opening, most, read atomic.Int32
+					var looks, opening, peak, read atomic.Int32
 					defer s.control.Intercept(func(p topicd.Passing) topicd.Fault {
 						switch m := p.Message.(type) {
 						case *Ydb_Topic.DescribeConsumerRequest:
@@ -46,7 +46,7 @@ func TestOpeningManyPartitions(t *testing.T) {
 							if m.GetInitRequest().GetPath() != journalPath() {
 								break
 							}
-							most.Store(max(most.Load(), opening.Add(1)))
+							peak.Store(max(peak.Load(), opening.Add(1)))
 							time.AfterFunc(slow-time.Millisecond, func() { opening.Add(-1) })
 							return topicd.Fault{Delay: slow}
 						}
@@ -66,7 +66,7 @@ func TestOpeningManyPartitions(t *testing.T) {
 					if n := int64(read.Load()); n > 10*records {
 						t.Errorf("%d records were read of a journal of %d", n, records)
 					}
-					if n := most.Load(); n > 32 {
+					if n := peak.Load(); n > 32 {
 						t.Errorf("%d partitions were opened at the same time", n)
 					}
 				})

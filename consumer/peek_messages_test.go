@@ -98,8 +98,8 @@ func TestPeekShowsEveryStateAndChangesNothing(t *testing.T) {
 				return end
 			}
 			before := journalEnd()
-			for _, most := range []int{1, 3, 4} {
-				s.wantPeek(of, consumer.PeekRequest{Max: most}, "leased in flight 60m x1", "returned x1", "late delayed 10m", "tenant")
+			for _, maxMessages := range []int{1, 3, 4} {
+				s.wantPeek(of, consumer.PeekRequest{Max: maxMessages}, "leased in flight 60m x1", "returned x1", "late delayed 10m", "tenant")
 			}
 			s.wantPeek(of, consumer.PeekRequest{State: lease.StateVisible}, "returned x1", "tenant")
 			s.wantPeek(of, consumer.PeekRequest{State: lease.StateInFlight}, "leased in flight 60m x1")

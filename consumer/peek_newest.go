@@ -17,7 +17,7 @@ const strideMessages = 1024
 // message, so every search that can read makes progress.
 func (s *search) backwards(ctx context.Context, part *PartitionOverview) (*Position, error) {
 	first, end := part.first(s.State), min(s.From.Offset, part.End)
-	most := s.Max
+	maxMessages := s.Max
 	if end <= first {
 		return nil, nil
 	}
@@ -36,7 +36,7 @@ func (s *search) backwards(ctx context.Context, part *PartitionOverview) (*Posit
 	var found []Peeked
 	s.Max = peekMessages
 	stride := int64(1)
-	for end > first && len(found) < most && s.horizon >= since {
+	for end > first && len(found) < maxMessages && s.horizon >= since {
 		if stride > 1 && s.exhausted() {
 			break
 		}
@@ -76,9 +76,9 @@ func (s *search) backwards(ctx context.Context, part *PartitionOverview) (*Posit
 
 	// The next page begins with the first match that exceeds the limit.
 	s.found = found
-	if len(found) > most {
-		s.found = found[:most]
-		end = found[most].Offset + 1
+	if len(found) > maxMessages {
+		s.found = found[:maxMessages]
+		end = found[maxMessages].Offset + 1
 		s.horizon = slices.MinFunc(s.found, func(a, b Peeked) int { return a.Written.Compare(b.Written) }).Written.UnixMilli()
 	}
 	if end <= first || s.horizon < since {

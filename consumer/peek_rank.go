@@ -136,8 +136,8 @@ func (k *ranking) collect(parts []*rankedPartition) error {
 }
 
 // take removes the blocking messages with the highest receive counts from k.blockers, and returns them.
-func (k *ranking) take(most int) []blocker {
-	taken := k.blockers[:min(most, len(k.blockers))]
+func (k *ranking) take(maxMessages int) []blocker {
+	taken := k.blockers[:min(maxMessages, len(k.blockers))]
 	k.blockers = k.blockers[len(taken):]
 	return taken
 }
@@ -156,11 +156,11 @@ func (k *ranking) readTop(ctx context.Context) error {
 			break
 		}
 
-		most := batch
+		maxMessages := batch
 		if !byContents {
-			most = min(batch, k.Max-len(k.found))
+			maxMessages = min(batch, k.Max-len(k.found))
 		}
-		if err := k.readBatch(ctx, reads, k.take(most)); err != nil {
+		if err := k.readBatch(ctx, reads, k.take(maxMessages)); err != nil {
 			return err
 		}
 	}

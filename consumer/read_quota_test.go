@@ -87,11 +87,11 @@ func (s *stack) drain(q *consumer.Queue, n int64) time.Duration {
 }
 
 // wantRead checks the cost of all reads, relative to the backlog.
-func (s *stack) wantRead(most float64) {
+func (s *stack) wantRead(maxRatio float64) {
 	s.t.Helper()
 	<-time.After(time.Minute) // Abandoned reads are charged later.
-	if ratio := float64(s.control.ChargedReadBytes(topic)) / quotaBacklog; ratio > most {
-		s.t.Errorf("the reads cost %.2f times the backlog, want at most %v", ratio, most)
+	if ratio := float64(s.control.ChargedReadBytes(topic)) / quotaBacklog; ratio > maxRatio {
+		s.t.Errorf("the reads cost %.2f times the backlog, want at most %v", ratio, maxRatio)
 	}
 }
 

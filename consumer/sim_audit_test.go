@@ -250,7 +250,7 @@ func (a *audit) check() {
 	for _, i := range a.rnd.Perm(len(sources)) {
 		a.dropMoved()
 		a.dropExpired(time.Now())
-		most := int64(len(a.unfinished))
+		maxCount := int64(len(a.unfinished))
 		var counts consumer.Counts
 		a.retry("counts", func(ctx context.Context) (err error) {
 			counts, err = sources[i](ctx)
@@ -258,15 +258,15 @@ func (a *audit) check() {
 		})
 		a.dropExpired(time.Now())
 		a.dropMoved()
-		least := int64(0)
+		minCount := int64(0)
 		for _, m := range a.unfinished {
 			if !m.doubtful {
-				least++
+				minCount++
 			}
 		}
-		if n := counts.Visible + counts.InFlight + counts.Delayed; n < least || n > most {
+		if n := counts.Visible + counts.InFlight + counts.Delayed; n < minCount || n > maxCount {
 			a.w.t.Errorf("seed %d: %s counts %+v (overview: %v), but %d to %d messages are unfinished%s",
-				a.w.seed, a.q.name, counts, i == 1, least, most, a.w.h.timeline(&simMessage{queue: a.q}))
+				a.w.seed, a.q.name, counts, i == 1, minCount, maxCount, a.w.h.timeline(&simMessage{queue: a.q}))
 			return
 		}
 	}

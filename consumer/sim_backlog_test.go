@@ -77,28 +77,28 @@ func (w *world) counted(q *simQueue) {
 			ids[m.id()] = append(ids[m.id()], m)
 		}
 	}
-	least, most := int64(0), int64(0)
+	minCount, maxCount := int64(0), int64(0)
 	for _, m := range w.h.order {
 		if m.queue.name != q.name || m.duplicate || m.send.verdict == refused {
 			continue
 		}
 		if m.queue != q { // sent while the queue was being recreated, so it may be in the new topic
 			if m.send.verdict == unknown || !m.send.over(q.born) {
-				most++
+				maxCount++
 			}
 			continue
 		}
 		expired := !m.written.IsZero() && c.surelyExpired(m, counting)
 		if !m.surelyDeleted() && !c.surelyPurged(m, counting.from) && !expired {
-			most++
+			maxCount++
 		}
 		if m.send.verdict != done || m.mayBeDeleted(now) || c.mayBePurged(m, now) || c.mayBeExpired(m, now) || m.mayHaveMoved(w.h) || q.fifo && m.mayBeRepeated(ids) {
 			continue
 		}
-		least++
+		minCount++
 	}
-	if n := counts.Visible + counts.InFlight + counts.Delayed; err != nil || n < least || n > most {
-		w.t.Errorf("seed %d: %s counts %+v, %v; from %d to %d messages are there%s", w.seed, q.name, counts, err, least, most, w.h.timeline(&simMessage{queue: q}))
+	if n := counts.Visible + counts.InFlight + counts.Delayed; err != nil || n < minCount || n > maxCount {
+		w.t.Errorf("seed %d: %s counts %+v, %v; from %d to %d messages are there%s", w.seed, q.name, counts, err, minCount, maxCount, w.h.timeline(&simMessage{queue: q}))
 	}
 }
 

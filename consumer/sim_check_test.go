@@ -149,14 +149,14 @@ func (c *check) message(m *simMessage) {
 		}
 		if i > 0 {
 			c.redelivery(m.deliveries[i-1], d)
-		} else if most := 1 + c.unseen(m.send.from, d); d.count > most {
-			c.violation("I4 receive count", self, "the first count is %d, at most %d receives may have got it", d.count, most)
+		} else if maxReceives := 1 + c.unseen(m.send.from, d); d.count > maxReceives {
+			c.violation("I4 receive count", self, "the first count is %d, at most %d receives may have got it", d.count, maxReceives)
 		}
 	}
 	if n := len(m.dead); n > 1 && !c.h.droppedBetween(m.queue, m.dead[0].seen, m.dead[n-1].seen) {
 		c.violation("I9 dead letters", self, "moved %d times", n)
 	}
-	if most := m.queue.spec.Settings.MaxReceiveCount; len(m.dead) > 0 && !c.h.mayBeMovedOut(m) && (most == 0 || !m.mayHaveCount(c.h, most)) {
+	if maxReceives := m.queue.spec.Settings.MaxReceiveCount; len(m.dead) > 0 && !c.h.mayBeMovedOut(m) && (maxReceives == 0 || !m.mayHaveCount(c.h, maxReceives)) {
 		c.violation("I9 dead letters", self, "moved too early")
 	}
 }
@@ -191,8 +191,8 @@ func (c *check) redelivery(first, second *simDelivery) {
 		c.violation("I4 receive count", self, "the count went from %d to %d", first.count, second.count)
 		return
 	}
-	if most := 1 + c.unseen(first.call.from, second); second.count-first.count > most {
-		c.violation("I4 receive count", self, "the count went from %d to %d, at most %d receives may have got it", first.count, second.count, most)
+	if maxReceives := 1 + c.unseen(first.call.from, second); second.count-first.count > maxReceives {
+		c.violation("I4 receive count", self, "the count went from %d to %d, at most %d receives may have got it", first.count, second.count, maxReceives)
 	}
 	early := c.h.mayEndEarly(first.call.from.at, second.call.to.at)
 	if until := first.leased(second.call.to, early); second.call.to.at.Before(until) {
@@ -406,6 +406,6 @@ func (c *check) inFront(m *simMessage, d *simDelivery) bool {
 // mayHaveMoved reports whether the message may have left its group for a dead-letter queue. It returns
 // to the group only if that queue is deleted.
 func (m *simMessage) mayHaveMoved(h *history) bool {
-	most := m.queue.spec.Settings.MaxReceiveCount
-	return h.mayBeMovedOut(m) || most > 0 && (len(m.dead) > 0 || m.mayHaveCount(h, most))
+	maxReceives := m.queue.spec.Settings.MaxReceiveCount
+	return h.mayBeMovedOut(m) || maxReceives > 0 && (len(m.dead) > 0 || m.mayHaveCount(h, maxReceives))
 }

@@ -91,8 +91,8 @@ func (w *world) keepInUse(ctx context.Context) {
 	}
 }
 
-func (f *faults) later(most time.Duration, what string, lost bool, apply func()) {
-	d := time.Duration(f.rnd.Int64N(int64(most)))
+func (f *faults) later(maxDelay time.Duration, what string, lost bool, apply func()) {
+	d := time.Duration(f.rnd.Int64N(int64(maxDelay)))
 	f.w.h.note("%s for %v", what, d)
 	f.undo = append(f.undo, undo{time.Now().Add(d), what, apply, lost})
 }
@@ -210,11 +210,11 @@ func (f *faults) one(ctx context.Context) {
 	case 9, 10:
 		i := f.gateway()
 		g := w.gateways[i]
-		most := 15 * time.Second
+		maxDelay := 15 * time.Second
 		if w.plan.drops || w.plan.remakes {
-			most = 75 * time.Second // longer than every timeout
+			maxDelay = 75 * time.Second // longer than every timeout
 		}
-		f.later(most, "stall "+g.name, false, g.wire.stall())
+		f.later(maxDelay, "stall "+g.name, false, g.wire.stall())
 		if rnd.IntN(2) == 0 { // as the server does with a silent client
 			for _, q := range w.queues {
 				w.kill(q.topic)
@@ -421,9 +421,9 @@ func (f *faults) closed(q *simQueue) bool {
 }
 
 // breakDeadLetterTopic records the fault of q's dead-letter topic, and repairs it later.
-func (f *faults) breakDeadLetterTopic(q *simQueue, most time.Duration, fault string, repair func()) {
+func (f *faults) breakDeadLetterTopic(q *simQueue, maxDelay time.Duration, fault string, repair func()) {
 	f.w.broken.Store(q.dead, fault)
-	f.later(most, fault+" "+q.dead, false, func() {
+	f.later(maxDelay, fault+" "+q.dead, false, func() {
 		repair()
 		f.w.broken.Delete(q.dead)
 	})

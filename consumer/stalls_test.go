@@ -110,10 +110,10 @@ func (s *stack) kill() {
 }
 
 // wantWait checks the longest wait of a healthy message.
-func (r traffic) wantWait(t *testing.T, most time.Duration) {
+func (r traffic) wantWait(t *testing.T, maxWait time.Duration) {
 	t.Helper()
-	if r.worst > most {
-		t.Errorf("a healthy message waited %v, want at most %v; %d others were delivered, and %d KiB read", r.worst, most, r.others, r.read>>10)
+	if r.worst > maxWait {
+		t.Errorf("a healthy message waited %v, want at most %v; %d others were delivered, and %d KiB read", r.worst, maxWait, r.others, r.read>>10)
 	}
 }
 

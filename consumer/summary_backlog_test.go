@@ -17,14 +17,14 @@ func TestDepthDoesNotReadABacklogAgain(t *testing.T) {
 	inEachMode(t, func(t *testing.T, m mode) {
 		s := openUnderQuota(t, 2, m.apply)
 		defer s.close()
-		scrape := func(wait time.Duration, want consumer.Counts, mostBytes int64) {
+		scrape := func(wait time.Duration, want consumer.Counts, maxBytes int64) {
 			t.Helper()
 			after(t, wait)
 			before := s.control.ChargedReadBytes(topic)
 			got, err := s.c.Depth(t.Context(), spec(false))
 			testcheck.Must(t, err)
-			if read := s.control.ChargedReadBytes(topic) - before; got.Counts != want || read > mostBytes {
-				t.Errorf("counted %+v with %d bytes, want %+v with at most %d", got.Counts, read, want, mostBytes)
+			if read := s.control.ChargedReadBytes(topic) - before; got.Counts != want || read > maxBytes {
+				t.Errorf("counted %+v with %d bytes, want %+v with at most %d", got.Counts, read, want, maxBytes)
 			}
 		}
 

@@ -198,8 +198,8 @@ func (s *faultyServer) anyScope() string {
 }
 
 // last lets a fault last for a random number of seconds in the range, and returns that time.
-func (s *faultyServer) last(least, most int) time.Duration {
-	d := time.Duration(least+s.chance.IntN(most-least+1)) * time.Second
+func (s *faultyServer) last(minSeconds, maxSeconds int) time.Duration {
+	d := time.Duration(minSeconds+s.chance.IntN(maxSeconds-minSeconds+1)) * time.Second
 	s.pause(d)
 	return d
 }

@@ -31,8 +31,8 @@ func TestMessagesAndReplayAtEveryGateway(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	receive := func(most int32) (bodies []string) {
-		got, err := client.ReceiveMessage(t.Context(), &sqs.ReceiveMessageInput{QueueUrl: url, WaitTimeSeconds: 10, MaxNumberOfMessages: most})
+	receive := func(maxMessages int32) (bodies []string) {
+		got, err := client.ReceiveMessage(t.Context(), &sqs.ReceiveMessageInput{QueueUrl: url, WaitTimeSeconds: 10, MaxNumberOfMessages: maxMessages})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -16,10 +16,10 @@ func TestTopicSettingsAreReturned(t *testing.T) {
 	t.Parallel()
 	s := parts{catalog: func(o *catalog.Options) { o.TopicRetention = 72 * time.Hour }}.serve(t)
 	web := adminPort(t, s)
-	want := func(queue, least, most, speed, retention string) {
+	want := func(queue, minimum, maximum, speed, retention string) {
 		t.Helper()
 		values := object{
-			"YdbMinActivePartitions": least, "YdbMaxActivePartitions": most, "YdbPartitionWriteSpeedBytes": speed,
+			"YdbMinActivePartitions": minimum, "YdbMaxActivePartitions": maximum, "YdbPartitionWriteSpeedBytes": speed,
 			"YdbTopicRetentionSeconds": retention, "YdbShards": "1",
 		}
 		shown := describeQueue(t, web, queue).Attributes

@@ -11,7 +11,7 @@ import (
 // tasks of a queue, newest first. Only a RUNNING task includes its handle.
 // Errors: ResourceNotFoundException.
 func (s *Server) listMessageMoveTasks(ctx context.Context, c *call, r *api.ListMoveTasksRequest) (*api.ListMoveTasksResult, error) {
-	most, err := api.CheckListMoveTasks(r)
+	maxResults, err := api.CheckListMoveTasks(r)
 	if err != nil {
 		return nil, err
 	}
@@ -22,7 +22,7 @@ func (s *Server) listMessageMoveTasks(ctx context.Context, c *call, r *api.ListM
 	c.event.queue = source.Name
 	res := &api.ListMoveTasksResult{}
 	tasks := s.opts.Catalog.MoveTasks(source.Name)
-	for _, t := range tasks[:min(most, len(tasks))] {
+	for _, t := range tasks[:min(maxResults, len(tasks))] {
 		shown := api.MoveTask{
 			Status: string(t.Status), SourceARN: s.broker.ARN(t.Source), Rate: int64(t.Rate),
 			Moved: t.Moved, ToMove: t.ToMove, Started: t.Started,

@@ -51,9 +51,9 @@ func TestAllocs(t *testing.T) {
 		return h
 	}
 	for _, a := range []struct {
-		name string
-		most float64
-		run  func()
+		name      string
+		maxAllocs float64
+		run       func()
 	}{
 		{"SendMessage", 85, func() { call("SendMessage", `"MessageBody":"`+body+`"`) }},
 		{"SendMessageBatch", 145, func() { call("SendMessageBatch", batch) }},
@@ -68,8 +68,8 @@ func TestAllocs(t *testing.T) {
 			call("DeleteMessageBatch", `"Entries":[`+strings.Join(out, ",")+"]")
 		}},
 	} {
-		if got := testing.AllocsPerRun(runs, a.run); got > a.most {
-			t.Errorf("%s allocates %.0f times, more than %.0f", a.name, got, a.most)
+		if got := testing.AllocsPerRun(runs, a.run); got > a.maxAllocs {
+			t.Errorf("%s allocates %.0f times, more than %.0f", a.name, got, a.maxAllocs)
 		}
 	}
 }

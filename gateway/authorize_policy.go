@@ -71,9 +71,9 @@ func (g *guard) enforced() bool { return g.opts.Policies == policiesEnforce }
 
 // decideCached reports whether the policies and the caller's access key together grant the permission d. It caches
 // positive decisions, so that a busy queue's policy is evaluated once a second.
-func (g *guard) decideCached(c *call, d *demand, named bool) (allowed bool, reason string, err error) {
+func (g *guard) decideCached(c *call, d *demand, keyAllowsResource bool) (allowed bool, reason string, err error) {
 	key := grantKey{decisionKey: decisionKey{
-		action: d.action, name: d.name, source: d.source, user: c.sender(), own: named,
+		action: d.action, name: d.name, source: d.source, user: c.sender(), own: keyAllowsResource,
 		second: c.event.start.Unix(), position: g.opts.Catalog.Position(),
 	}}
 	key.client, key.secure = g.opts.clientOf(c.request)
@@ -95,7 +95,7 @@ func (g *guard) decideCached(c *call, d *demand, named bool) (allowed bool, reas
 		r.Protocol = sqsService
 		r.Endpoint = g.names.ARN(d.endpoint)
 	}
-	allowed, reason, err = g.decideCall(c, r, &q, named, d.wholeTopic)
+	allowed, reason, err = g.decideCall(c, r, &q, keyAllowsResource, d.wholeTopic)
 	if err != nil {
 		return false, "", err
 	}
@@ -136,8 +136,8 @@ func (g *guard) entry(name string, isTopic bool) (catalog.Queue, error) {
 
 // decideCall is like decide, but for a write it also requires permission on the other queues and SNS topics
 // that share the YDB topic.
-func (g *guard) decideCall(c *call, r *policy.Request, q *catalog.Queue, named, wholeTopic bool) (bool, string, error) {
-	allowed, reason := g.decide(r, q, named, wholeTopic)
+func (g *guard) decideCall(c *call, r *policy.Request, q *catalog.Queue, keyAllowsResource, wholeTopic bool) (bool, string, error) {
+	allowed, reason := g.decide(r, q, keyAllowsResource, wholeTopic)
 	if !allowed {
 		return false, reason, nil
 	}
@@ -146,9 +146,9 @@ func (g *guard) decideCall(c *call, r *policy.Request, q *catalog.Queue, named, 
 	return allowed, cmp.Or(othersReason, reason), err
 }
 
-// decide evaluates the policies for a request on the queue or SNS topic q. The first flag says that the caller's access
-// key allows the action on q itself. The reason is empty if the request is allowed without the help of a policy.
-func (g *guard) decide(r *policy.Request, q *catalog.Queue, named, wholeTopic bool) (allowed bool, reason string) {
+// decide evaluates the policies for a request on the queue or SNS topic q. keyAllowsResource says that the caller's
+// access key allows the action on q itself. The reason is empty if the request is allowed without the help of a policy.
+func (g *guard) decide(r *policy.Request, q *catalog.Queue, keyAllowsResource, wholeTopic bool) (allowed bool, reason string) {
 	p := g.policies.policyFor(r, q)
 	if s := p.Denies(r); s != nil {
 		return false, explain(r, s.Name, "denies")
@@ -156,7 +156,7 @@ func (g *guard) decide(r *policy.Request, q *catalog.Queue, named, wholeTopic bo
 	if denial := g.deniedByOthers(r, q, wholeTopic); denial != "" {
 		return false, denial
 	}
-	if !named {
+	if !keyAllowsResource {
 		s := p.Allows(r)
 		if s == nil || r.Action == "sqs:CreateQueue" || r.Action == "sns:CreateTopic" {
 			return false, explain(r, "no statement", "allows")

@@ -191,16 +191,16 @@ func (g *guard) restate(r *policy.Request, u use, q, other *catalog.Queue) polic
 	return indirect
 }
 
-// mayAddQueue checks the permissions that creating a queue needs in addition to CreateQueue. The last argument is true
-// if the queue's YDB topic already exists.
-func (g *guard) mayAddQueue(c *call, name string, attributes map[string]string, joins bool) error {
-	if joins {
+// mayAddQueue checks the permissions that creating a queue needs in addition to CreateQueue. topicExists refers to the
+// queue's YDB topic.
+func (g *guard) mayAddQueue(c *call, name string, attributes map[string]string, topicExists bool) error {
+	if topicExists {
 		if err := g.require(c, demand{action: "ReceiveMessage", name: name}, "the YDB topic exists"); err != nil {
 			return err
 		}
 	}
 	q := &catalog.Queue{Name: g.canonical(name)}
-	if !joins && !g.isShared(q) {
+	if !topicExists && !g.isShared(q) {
 		return nil
 	}
 	return g.mayConfigureShared(c, q, withValues(attributes))

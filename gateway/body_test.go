@@ -154,8 +154,8 @@ func TestBodiesInPieces(t *testing.T) {
 // The largest message in its largest legal escape is a legal request.
 func TestLargestEscapedBody(t *testing.T) {
 	t.Parallel()
-	if most := 6<<20 + 1000; most > maxBody {
-		t.Errorf("a message of a MiB, each byte escaped, has %d bytes; %d are taken", most, maxBody)
+	if maxBytes := 6<<20 + 1000; maxBytes > maxBody {
+		t.Errorf("a message of a MiB, each byte escaped, has %d bytes; %d are taken", maxBytes, maxBody)
 	}
 }
 

@@ -265,15 +265,15 @@ func TestDepthExportsImportantQueuesFirst(t *testing.T) {
 		s.call("SendMessage", object{"QueueUrl": s.create("y-dlq", nil), "MessageBody": "m"})
 		s.create("z-idle", redriveTo("y-dlq"))
 		order := []string{"y-dlq", "x-backlog", "w-empty-dlq", "v-open", "a-idle"}
-		for most := 1; most <= len(order); most++ {
-			values := newScraper(t, s, gateway.DepthOptions{MaxQueues: most}).refreshed()
+		for maxQueues := 1; maxQueues <= len(order); maxQueues++ {
+			values := newScraper(t, s, gateway.DepthOptions{MaxQueues: maxQueues}).refreshed()
 			for i, name := range order {
-				if _, exported := values["messages "+name+" visible"]; exported != (i < most) {
-					t.Errorf("with room for %d queues, %s is exported: %t", most, name, exported)
+				if _, exported := values["messages "+name+" visible"]; exported != (i < maxQueues) {
+					t.Errorf("with room for %d queues, %s is exported: %t", maxQueues, name, exported)
 				}
 			}
-			if got := values["depth_omitted"]; got != float64(6-most) {
-				t.Errorf("with room for %d queues, %v are omitted", most, got)
+			if got := values["depth_omitted"]; got != float64(6-maxQueues) {
+				t.Errorf("with room for %d queues, %v are omitted", maxQueues, got)
 			}
 		}
 	})

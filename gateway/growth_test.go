@@ -70,10 +70,10 @@ func (l *growthLoad) set(attribute string, value int) {
 	l.call("SetQueueAttributes", object{"QueueUrl": l.urlOf("q.fifo"), "Attributes": object{attribute: fmt.Sprint(value)}})
 }
 
-func (l *growthLoad) wantActive(least, most int) {
+func (l *growthLoad) wantActive(minPartitions, maxPartitions int) {
 	l.t.Helper()
-	if n := l.activePartitions(growthTopic); n < least || n > most {
-		l.t.Errorf("%d partitions are active, want %d to %d", n, least, most)
+	if n := l.activePartitions(growthTopic); n < minPartitions || n > maxPartitions {
+		l.t.Errorf("%d partitions are active, want %d to %d", n, minPartitions, maxPartitions)
 	}
 }
 

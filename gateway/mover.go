@@ -10,15 +10,15 @@ import (
 
 // This file has the methods with which a movetask.Runner moves messages.
 
-// MoveMessages moves up to the given count of a queue's visible messages. It implements movetask.Mover.
-func (s *Server) MoveMessages(ctx context.Context, source, destination string, most int) (int, error) {
-	return s.moveForTask(source, destination, func(to string) (int, error) { return s.broker.Move(ctx, source, to, most) })
+// MoveMessages moves up to maxMessages of a queue's visible messages. It implements movetask.Mover.
+func (s *Server) MoveMessages(ctx context.Context, source, destination string, maxMessages int) (int, error) {
+	return s.moveForTask(source, destination, func(to string) (int, error) { return s.broker.Move(ctx, source, to, maxMessages) })
 }
 
 // MoveBelow is like MoveMessages, but moves only messages below the given end offsets, which come from EndOffsets. It
 // implements movetask.Bounder.
-func (s *Server) MoveBelow(ctx context.Context, source, destination, ends string, most int) (int, error) {
-	return s.moveForTask(source, destination, func(to string) (int, error) { return s.broker.MoveBelow(ctx, source, to, ends, most) })
+func (s *Server) MoveBelow(ctx context.Context, source, destination, ends string, maxMessages int) (int, error) {
+	return s.moveForTask(source, destination, func(to string) (int, error) { return s.broker.MoveBelow(ctx, source, to, ends, maxMessages) })
 }
 
 // moveForTask calls move after checking that the messages would not loop back to the source. For a task marked

@@ -117,7 +117,7 @@ func TestFailingJournalSparesTheSchemaQuota(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
 		breakJournal func(s *stack) (repair func())
-		most         int
+		limit        int
 	}{
 		"path limit": {func(s *stack) func() {
 			s.control.SetQuotas(topicd.Quotas{Paths: len(s.pathsBelow("/local"))})
@@ -140,8 +140,8 @@ func TestFailingJournalSparesTheSchemaQuota(t *testing.T) {
 				repair, operations := c.breakJournal(s), s.control.SchemaOperations()
 				s.wantError("ReceiveMessage", object{"QueueUrl": s.urlOf("adopted")}, http.StatusServiceUnavailable, "ServiceUnavailable")
 				elapse(t, 8*time.Minute)
-				if n := s.control.SchemaOperations() - operations; n == 0 || n > c.most {
-					t.Errorf("%d schema operations in 8 minutes, want 1 to %d", n, c.most)
+				if n := s.control.SchemaOperations() - operations; n == 0 || n > c.limit {
+					t.Errorf("%d schema operations in 8 minutes, want 1 to %d", n, c.limit)
 				}
 				repair()
 				elapse(t, 5*time.Minute)

@@ -132,9 +132,9 @@ func TestBacklogOfOneShardDoesNotDelayAnother(t *testing.T) {
 		s.sendTo(q, 1, throttledShards, "behind 5 s of reading")
 		s.sendTo(q, 2, throttledShards, "visible")
 
-		for _, most := range []time.Duration{throttledShards * 200 * time.Millisecond, 6 * time.Second} {
-			if found, took := s.timeShortPoll(q); found != 1 || took > most {
-				t.Errorf("found %d messages after %v, want one within %v", found, took, most)
+		for _, limit := range []time.Duration{throttledShards * 200 * time.Millisecond, 6 * time.Second} {
+			if found, took := s.timeShortPoll(q); found != 1 || took > limit {
+				t.Errorf("found %d messages after %v, want one within %v", found, took, limit)
 			}
 		}
 	})

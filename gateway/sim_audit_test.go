@@ -20,7 +20,7 @@ type simCopy struct {
 
 // audit checks the copies of every publication in the queues of the audited subscriptions.
 func (w *simulation) audit() {
-	const most = 5
+	const maxReported = 5
 	violations := 0
 	for _, t := range w.topics {
 		byBody := make(map[string]*publication, len(t.published))
@@ -32,7 +32,7 @@ func (w *simulation) audit() {
 		for _, s := range t.all {
 			wrong := func(p *publication, format string, args ...any) {
 				violations++
-				if violations <= most {
+				if violations <= maxReported {
 					w.t.Errorf("%s for %s: %s%s", p.body, s.queue, fmt.Sprintf(format, args...), w.h.story(&p.message))
 				}
 			}

@@ -48,22 +48,22 @@ func (w *simulation) sampleCounts(ctx context.Context, rnd *rand.Rand) {
 // than those that may have been.
 func (h *history) checkCounts(wrong func(*message, string, ...any)) {
 	for _, c := range h.counts {
-		least, most := 0, 0
+		minCount, maxCount := 0, 0
 		for _, m := range h.order {
 			if m.queue != c.queue || m.send.verdict == rejected || m.send.from.n > c.to.n {
 				continue
 			}
 			if !m.hasDelete(func(a *ask) bool { return a.verdict == done && a.over(c.from) }) {
-				most++
+				maxCount++
 			}
 			if h.mustCount(c, m) && !m.hasDelete(func(a *ask) bool { return a.verdict != rejected && a.from.n < c.to.n }) {
-				least++
+				minCount++
 			}
 		}
-		tooHigh := c.total() > most && !estimatedCounts.covers(h.troubled(c.from.at, c.to.at))
-		if c.total() < least || tooHigh {
+		tooHigh := c.total() > maxCount && !estimatedCounts.covers(h.troubled(c.from.at, c.to.at))
+		if c.total() < minCount || tooHigh {
 			wrong(&message{queue: c.queue, body: "the count", send: c.ask}, "it is %d visible, %d not visible and %d delayed, but %d to %d messages were unfinished",
-				c.visible, c.inFlight, c.delayed, least, most)
+				c.visible, c.inFlight, c.delayed, minCount, maxCount)
 		}
 	}
 }

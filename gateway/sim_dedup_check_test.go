@@ -312,9 +312,9 @@ func (c *dedupCheck) countCases() {
 
 // wrong reports the first few violations, because one cause may have many.
 func (c *dedupCheck) wrong(write *dedupWrite, format string, args ...any) {
-	const most = 3
+	const maxReported = 3
 	c.violations++
-	if c.violations <= most {
+	if c.violations <= maxReported {
 		c.w.t.Errorf("%s with the ID %s in %s: %s%s", write.body, write.id, c.name, fmt.Sprintf(format, args...), c.story(write.id))
 	}
 }

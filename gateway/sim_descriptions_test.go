@@ -67,8 +67,8 @@ func (w *simulation) splitDuringDescription(hit func(int)) {
 		return
 	}
 	rest(context.Background(), simDescribeGap-time.Millisecond)
-	const most = 20 // more partitions than the queue can have
-	for partition := range int64(most) {
+	const maxPartitions = 20 // more partitions than the queue can have
+	for partition := range int64(maxPartitions) {
 		if w.control.Split(q.path(), partition) == nil {
 			w.h.note("partition %d of %s is split during a description", partition, q.name)
 			hit(1)

@@ -80,13 +80,13 @@ func (w *simulation) serverHit(h topicd.Hit) {
 }
 
 // pause waits for a random time.
-func (w *simulation) pause(most time.Duration) {
-	rest(context.Background(), time.Duration(w.faults.Int64N(int64(most))))
+func (w *simulation) pause(maxDelay time.Duration) {
+	rest(context.Background(), time.Duration(w.faults.Int64N(int64(maxDelay))))
 }
 
 // later repairs a fault after a random time.
-func (w *simulation) later(most time.Duration, what string, mend func()) {
-	d := time.Duration(w.faults.Int64N(int64(most)))
+func (w *simulation) later(maxDelay time.Duration, what string, mend func()) {
+	d := time.Duration(w.faults.Int64N(int64(maxDelay)))
 	w.h.note("%s for %v", what, d)
 	w.mends = append(w.mends, mend)
 	time.AfterFunc(d, mend)

@@ -70,9 +70,9 @@ func (r growthRun) run() {
 	r.growTo(3)
 
 	// Each change of the maximum changes the number of producers, if the owner sees it.
-	for _, most := range []int{5, 3, 5} {
+	for _, maximum := range []int{5, 3, 5} {
 		r.pause(8 * time.Second)
-		r.setMaximum(most)
+		r.setMaximum(maximum)
 	}
 	r.growTo(5)
 
@@ -103,10 +103,10 @@ func (r growthRun) produce(ctx context.Context, rnd *rand.Rand, q simulated, sen
 	}
 }
 
-func (r growthRun) setMaximum(most int) {
+func (r growthRun) setMaximum(maximum int) {
 	for _, q := range r.queues {
 		m, _ := r.pair()
-		r.mustDo(r.setAttribute(m, q, maxPartitions, most), nil)
+		r.mustDo(r.setAttribute(m, q, maxPartitions, maximum), nil)
 	}
 }
 

@@ -153,11 +153,11 @@ func (a *ask) over(i instant) bool { return a.to.n > 0 && a.to.n < i.n }
 func (h *history) check(t testing.TB) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	const most = 5
+	const maxReported = 5
 	violations := 0
 	wrong := func(m *message, format string, args ...any) {
 		violations++
-		if violations <= most {
+		if violations <= maxReported {
 			t.Errorf("%s in %s: %s%s", m.body, m.queue, fmt.Sprintf(format, args...), h.story(m))
 		}
 	}
@@ -172,7 +172,7 @@ func (h *history) check(t testing.TB) {
 		}
 	}
 	for _, m := range h.order {
-		if violations >= most {
+		if violations >= maxReported {
 			return
 		}
 		deleted := slices.ContainsFunc(m.got, func(d *delivery) bool { return len(d.deletes) > 0 })

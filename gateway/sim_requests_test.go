@@ -121,8 +121,8 @@ func isExpected(action, code string, body []byte) bool {
 
 // fail reports the first few failed requests, because one cause may have many.
 func (w *simulation) fail(format string, args ...any) {
-	const most = 5
-	if w.failed.Add(1) <= most {
+	const maxReported = 5
+	if w.failed.Add(1) <= maxReported {
 		w.t.Errorf(format+"%s", append(args, w.h.lockedStory())...)
 	}
 }

@@ -46,13 +46,13 @@ type outcome struct {
 }
 
 // withRig runs test in virtual time, and then checks the log against the results.
-func withRig(t *testing.T, enforce bool, partitions, most int64, test func(*rig, *Pool)) {
+func withRig(t *testing.T, enforce bool, partitions, maxPartitions int64, test func(*rig, *Pool)) {
 	synctest.Test(t, func(t *testing.T) {
 		r := &rig{t: t, control: topicd.NewControl()}
 		r.topics = embedded(t, topicd.Options{Control: r.control, EnforceQuota: enforce}, "/local/other", 1)
 		settings := &Ydb_Topic.PartitioningSettings{MinActivePartitions: partitions}
-		if most > partitions {
-			settings.MaxActivePartitions = most
+		if maxPartitions > partitions {
+			settings.MaxActivePartitions = maxPartitions
 			settings.AutoPartitioningSettings = &Ydb_Topic.AutoPartitioningSettings{
 				Strategy: Ydb_Topic.AutoPartitioningStrategy_AUTO_PARTITIONING_STRATEGY_SCALE_UP,
 				PartitionWriteSpeed: &Ydb_Topic.AutoPartitioningWriteSpeedStrategy{

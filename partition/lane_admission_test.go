@@ -105,8 +105,8 @@ func TestLaneTimeoutStartsAfterAdmission(t *testing.T) {
 func TestLanesShareAPartitionWithSends(t *testing.T) {
 	const span = 8 * time.Second // too short for a split
 	for name, tt := range map[string]struct {
-		senders, size int
-		least, most   float64 // the lanes' share of the quota
+		senders, size      int
+		minShare, maxShare float64 // the lanes' share of the quota
 	}{
 		"overload":    {20, 10_000, 0.35, 0.7},
 		"small sends": {2, 10, 0.75, 1.2},
@@ -127,7 +127,7 @@ func TestLanesShareAPartitionWithSends(t *testing.T) {
 				<-time.After(span)
 				share := float64(stop()) / (span.Seconds() * laneSpeed)
 				senders.Wait()
-				if share < tt.least || share > tt.most {
+				if share < tt.minShare || share > tt.maxShare {
 					r.Errorf("the lanes got %.2f of the quota", share)
 				}
 			})

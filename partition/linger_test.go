@@ -24,7 +24,7 @@ const syncTime = 400 * time.Microsecond
 
 // syncsWaited lets load write to an embedded server in virtual time, and returns how long a write
 // took on average and at most, in syncs of its disk.
-func syncsWaited(t *testing.T, load func(write func(), callers *sync.WaitGroup)) (mean, most float64) {
+func syncsWaited(t *testing.T, load func(write func(), callers *sync.WaitGroup)) (mean, longest float64) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		var slow atomic.Bool
@@ -49,7 +49,7 @@ func syncsWaited(t *testing.T, load func(write func(), callers *sync.WaitGroup))
 			took := float64(time.Since(began)) / float64(syncTime)
 			mu.Lock()
 			defer mu.Unlock()
-			sum, n, most = sum+took, n+1, max(most, took)
+			sum, n, longest = sum+took, n+1, max(longest, took)
 		}
 		write() // opens the session
 		slow.Store(true)
@@ -61,14 +61,14 @@ func syncsWaited(t *testing.T, load func(write func(), callers *sync.WaitGroup))
 			t.Error(err)
 		}
 	})
-	return mean, most
+	return mean, longest
 }
 
 // Closed-loop callers share each sync, and the last ones do not wait for those that have stopped.
 func TestFewCallersShareASync(t *testing.T) {
 	for _, n := range []int{1, 2, 4, maxLingerMessages} {
 		t.Run(fmt.Sprint(n), func(t *testing.T) {
-			mean, most := syncsWaited(t, func(write func(), callers *sync.WaitGroup) {
+			mean, longest := syncsWaited(t, func(write func(), callers *sync.WaitGroup) {
 				for c := range n {
 					callers.Go(func() {
 						for range 100 + c {
@@ -78,8 +78,8 @@ func TestFewCallersShareASync(t *testing.T) {
 					})
 				}
 			})
-			if mean < 0.9 || mean > 1.3 || most > 6 {
-				t.Errorf("a write waits for %.2f syncs, at most for %.2f", mean, most)
+			if mean < 0.9 || mean > 1.3 || longest > 6 {
+				t.Errorf("a write waits for %.2f syncs, at most for %.2f", mean, longest)
 			}
 		})
 	}

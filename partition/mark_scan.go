@@ -247,9 +247,9 @@ func (s *markScan) read(ctx context.Context, want stretch, newest landmark) (fin
 	return found, err
 }
 
-// finish merges the results of a read into the shared state. The last two arguments are from when the read began: the
-// value of s.tails, and whether the partition was inactive.
-func (s *markScan) finish(r *markRead, found findings, tail int, inactive bool) {
+// finish merges the results of a read into the shared state. tailsAtStart is the value of s.tails when the read began,
+// and inactiveAtStart says whether the partition was inactive then.
+func (s *markScan) finish(r *markRead, found findings, tailsAtStart int, inactiveAtStart bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.reads = slices.DeleteFunc(s.reads, func(other *markRead) bool { return other == r })
@@ -271,10 +271,10 @@ func (s *markScan) finish(r *markRead, found findings, tail int, inactive bool) 
 	s.covered.add(found.run)
 	s.covered.add(stretch{0, found.first.offset, found.first.millis + 1}) // Lower offsets cannot have a later write time.
 	s.covered.add(stretch{r.from, found.upto, r.since})
-	if r.err == nil && r.upto == toTheEnd && tail > s.endOf {
+	if r.err == nil && r.upto == toTheEnd && tailsAtStart > s.endOf {
 		s.end = found.upto
-		s.endOf = tail
-		s.final = inactive
+		s.endOf = tailsAtStart
+		s.final = inactiveAtStart
 	}
 }
 

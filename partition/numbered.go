@@ -62,15 +62,15 @@ type destination struct {
 	source       *Source // nil = none
 }
 
-// retry calls attempt with the current map until it succeeds, fails permanently or ctx ends. The callback's second
-// argument is true for a retry. An attempt must close the sessions on which it fails.
-func (d *destination) retry(ctx context.Context, messages []Numbered, attempt func(m *Map, again bool) error) error {
+// retry calls attempt with the current map until it succeeds, fails permanently or ctx ends. isRetry is false only for
+// the first attempt. An attempt must close the sessions on which it fails.
+func (d *destination) retry(ctx context.Context, messages []Numbered, attempt func(m *Map, isRetry bool) error) error {
 	hasGroups := slices.ContainsFunc(messages, func(n Numbered) bool { return n.Group != "" })
 	failures := 0
-	for again := false; ; again = true {
+	for isRetry := false; ; isRetry = true {
 		m, err := d.pool.mapFor(ctx, d.path, hasGroups)
 		if err == nil {
-			err = attempt(m, again)
+			err = attempt(m, isRetry)
 		}
 		if err == nil {
 			d.readOnly = readOnly{}

@@ -16,15 +16,15 @@ type readOnly struct {
 	since time.Time // time of the first of consecutive rejections; zero if there is none
 }
 
-// check returns an ErrReadOnly if a session's error shows that the topic is read-only. The second argument says that a
-// later DescribeTopic call has found the partition.
+// check returns an ErrReadOnly if a session's error shows that the topic is read-only. partitionFound says that a later
+// DescribeTopic call has found the partition.
 //
 // The matched error texts come from YDB's persqueue_utils.cpp, ProcessMetaCacheTopicResponse. An unknown text counts
 // only if the error persists for schemeLag.
-func (r *readOnly) check(err error, described bool) error {
+func (r *readOnly) check(err error, partitionFound bool) error {
 	lagging := hasIssue(err, Ydb.StatusIds_SCHEME_ERROR, "no path") || hasIssue(err, Ydb.StatusIds_SCHEME_ERROR, "has no balancer")
 	schemeError := isInit(err) && hasIssue(err, Ydb.StatusIds_SCHEME_ERROR, "")
-	if !described || !schemeError || lagging {
+	if !partitionFound || !schemeError || lagging {
 		r.since = time.Time{}
 		return nil
 	}

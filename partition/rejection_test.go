@@ -137,7 +137,7 @@ func TestRejectedMoveCostsFewRequests(t *testing.T) {
 	}
 
 	// A message with a codec of its own is alone in its request. Any other takes up to eight halvings of two requests each.
-	for codecID, most := range map[int32]int64{codec.Gzip: 4, codec.Raw: 6 + 2*8} {
+	for codecID, limit := range map[int32]int64{codec.Gzip: 4, codec.Raw: 6 + 2*8} {
 		for _, invalid := range []int{1, 6, 130, 256} {
 			withNumbered(t, func(r laneRig, w numberedWriter) {
 				requests := r.rejectNumbers(invalid)
@@ -150,8 +150,8 @@ func TestRejectedMoveCostsFewRequests(t *testing.T) {
 				}
 				testcheck.Must(r, w.Write(r.Context(), batch[invalid:]))
 
-				if got := requests.Load(); got > most {
-					r.Errorf("message %d with codec %d cost %d requests, want at most %d", invalid, codecID, got, most)
+				if got := requests.Load(); got > limit {
+					r.Errorf("message %d with codec %d cost %d requests, want at most %d", invalid, codecID, got, limit)
 				}
 				if got := r.stored(); !slices.Equal(got, slices.Concat(numbers[:invalid-1], numbers[invalid:])) {
 					r.Errorf("after the rejection of message %d, the topic has %v", invalid, got)
@@ -172,7 +172,7 @@ func TestClusteredRejectionsCostFewRequests(t *testing.T) {
 	slices.Sort(all)
 
 	// Each invalid message takes two requests. If its codec does not set it apart, the valid ones go alone too, after two searches.
-	for codecID, most := range map[int32]int64{codec.Gzip: 3 * count, codec.Raw: 4*count + 2*6} {
+	for codecID, limit := range map[int32]int64{codec.Gzip: 3 * count, codec.Raw: 4*count + 2*6} {
 		withNumbered(t, func(r laneRig, w numberedWriter) {
 			requests := r.rejectNumbers(invalid...)
 			batch := inGroup(lowGroup, all...)
@@ -187,8 +187,8 @@ func TestClusteredRejectionsCostFewRequests(t *testing.T) {
 				}
 			}
 
-			if got := requests.Load(); got > most {
-				r.Errorf("codec %d cost %d requests, want at most %d", codecID, got, most)
+			if got := requests.Load(); got > limit {
+				r.Errorf("codec %d cost %d requests, want at most %d", codecID, got, limit)
 			}
 			if got := r.stored(); !slices.Equal(got, valid) {
 				r.Errorf("the topic has %v", got)

@@ -221,9 +221,9 @@ func TestWholeCallsReachTheRateOfAllPartitions(t *testing.T) {
 			}
 			senders.Wait()
 
-			most := limit + partitions*(rate/5+10) // with the wait and one overdraft
-			if n := int(stored.Load()); n < limit || n > most {
-				t.Errorf("%d partitions stored %d messages, want %d to %d", partitions, n, limit, most)
+			maxCount := limit + partitions*(rate/5+10) // with the wait and one overdraft
+			if n := int(stored.Load()); n < limit || n > maxCount {
+				t.Errorf("%d partitions stored %d messages, want %d to %d", partitions, n, limit, maxCount)
 			}
 		})
 	}

@@ -587,8 +587,8 @@ func TestRequestsAreSpreadOverTheWay(t *testing.T) {
 		}
 		all.Wait()
 		// The first response reveals the latency.
-		if most := slices.Max(took[100:]); most > far+far/maxRequests+time.Millisecond {
-			t.Errorf("a message took %v", most)
+		if longest := slices.Max(took[100:]); longest > far+far/maxRequests+time.Millisecond {
+			t.Errorf("a message took %v", longest)
 		}
 		closePool(t, p)
 	})

@@ -320,8 +320,8 @@ func TestResponsesAreReserved(t *testing.T) {
 	for range 1000 {
 		sum += s.reserve()
 	}
-	if most := int64(sendBytes + 1000*minResponseBytes); sum > most || sum != s.sending.Load() {
-		t.Errorf("%d bytes are reserved of %d, %d counted", sum, most, s.sending.Load())
+	if maxBytes := int64(sendBytes + 1000*minResponseBytes); sum > maxBytes || sum != s.sending.Load() {
+		t.Errorf("%d bytes are reserved of %d, %d counted", sum, maxBytes, s.sending.Load())
 	}
 	r := &readSession{srv: s}
 	before := s.sending.Load()

@@ -26,7 +26,7 @@ type order struct {
 	busy   map[string]bool
 	next   map[string]int // first message of a group that is not done
 	atOnce int
-	most   int
+	peak   int
 	tries  int
 }
 
@@ -43,7 +43,7 @@ func (o *order) enter(m worker.Message) (n int) {
 	defer o.mu.Unlock()
 	o.tries++
 	o.atOnce++
-	o.most = max(o.most, o.atOnce)
+	o.peak = max(o.peak, o.atOnce)
 	if o.busy[m.GroupID] {
 		o.t.Errorf("two handlers of group %s", m.GroupID)
 	}
@@ -133,8 +133,8 @@ func TestOrderUnderRetries(t *testing.T) {
 				if got := check.done(); got != groups*each {
 					t.Errorf("%d of %d messages are done", got, groups*each)
 				}
-				if check.most < 4 {
-					t.Errorf("at most %d groups were handled at once", check.most)
+				if check.peak < 4 {
+					t.Errorf("at most %d groups were handled at once", check.peak)
 				}
 				if check.tries < groups*each*5/4 {
 					t.Errorf("only %d tries", check.tries)
@@ -266,12 +266,12 @@ func TestStandardQueuesAreParallel(t *testing.T) {
 			return nil, nil
 		}}
 		var mu sync.Mutex
-		atOnce, most := 0, 0
+		atOnce, peak := 0, 0
 		seen := newJournal()
 		s.run(worker.Options{Client: f, QueueURL: url, Concurrency: 20, Handler: func(ctx context.Context, m worker.Message) worker.Outcome {
 			mu.Lock()
 			atOnce++
-			most = max(most, atOnce)
+			peak = max(peak, atOnce)
 			mu.Unlock()
 			seen.add(m)
 			testcheck.Must(t, pass(ctx, time.Second))
@@ -284,8 +284,8 @@ func TestStandardQueuesAreParallel(t *testing.T) {
 		s.expect(url, "0", "0")
 		mu.Lock()
 		defer mu.Unlock()
-		if most != 20 {
-			t.Errorf("%d handlers at once", most)
+		if peak != 20 {
+			t.Errorf("%d handlers at once", peak)
 		}
 		if took := seen.all()[n-1].at; len(seen.all()) != n || took > 5*time.Second {
 			t.Errorf("%d messages in %s", len(seen.all()), took)

@@ -177,9 +177,9 @@ func (s *stack) create(name string, attributes map[string]string) string {
 }
 
 // redrive returns the attributes of a queue with the named dead-letter queue.
-func redrive(deadLetters string, most int) map[string]string {
+func redrive(deadLetters string, maxReceives int) map[string]string {
 	return map[string]string{
-		"RedrivePolicy": `{"deadLetterTargetArn":"arn:aws:sqs:us-east-1:000000000000:` + deadLetters + `","maxReceiveCount":` + strconv.Itoa(most) + `}`,
+		"RedrivePolicy": `{"deadLetterTargetArn":"arn:aws:sqs:us-east-1:000000000000:` + deadLetters + `","maxReceiveCount":` + strconv.Itoa(maxReceives) + `}`,
 	}
 }
 

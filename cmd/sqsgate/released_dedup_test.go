@@ -72,14 +72,14 @@ func (g *embeddedGateway) checkDeduplication(name string, q releasedQueue) {
 // The released number has the offset, and the message ID tells the partition.
 func (g *embeddedGateway) renumbered(name string, m releasedMessage) string {
 	g.t.Helper()
-	const offsetMask, mostPartitions = 1<<48 - 1, 3
+	const offsetMask, maxPartitions = 1<<48 - 1, 3
 	released, err := strconv.ParseInt(m.Sequence, 10, 64)
 	testcheck.Must(g.t, err)
 	q, err := g.process.catalog.Get(g.t.Context(), name)
 	testcheck.Must(g.t, err)
 
 	offset := released & offsetMask
-	for partition := range int64(mostPartitions) {
+	for partition := range int64(maxPartitions) {
 		switch {
 		case codec.SaltedMessageID("/local", q.Topic, q.IDSalt, partition, offset) != m.MessageID:
 		case partition == 0:

@@ -74,7 +74,7 @@ func (p *process) supervise(ctx context.Context, cfg config.Config, reread func(
 	signal.Notify(pipes, syscall.SIGPIPE)
 	defer signal.Stop(pipes)
 
-	most := drainTime(cfg) + stopTimeout
+	maxWait := drainTime(cfg) + stopTimeout
 	done := make(chan error, 1)
 	reloads := make(chan config.Config, 1)
 	go func() { done <- work(ctx, log, reloads) }()
@@ -85,7 +85,7 @@ func (p *process) supervise(ctx context.Context, cfg config.Config, reread func(
 			return err
 		case s := <-stops:
 			running = false
-			log.Info("stopping", slog.String("signal", s.String()), slog.Duration("at_most", most))
+			log.Info("stopping", slog.String("signal", s.String()), slog.Duration("at_most", maxWait))
 		case <-hangups:
 			again, err := p.settings(reread)
 			if err != nil {
@@ -104,12 +104,12 @@ func (p *process) supervise(ctx context.Context, cfg config.Config, reread func(
 		}
 	}
 	cancel()
-	return awaitStop(done, stops, most)
+	return awaitStop(done, stops, maxWait)
 }
 
-// awaitStop waits for a graceful stop that has just begun, for at most the given time.
-func awaitStop(done <-chan error, stops <-chan os.Signal, most time.Duration) error {
-	timeout := time.NewTimer(most)
+// awaitStop waits for a graceful stop that has just begun, for at most maxWait.
+func awaitStop(done <-chan error, stops <-chan os.Signal, maxWait time.Duration) error {
+	timeout := time.NewTimer(maxWait)
 	defer timeout.Stop()
 	for stopping := time.Now(); ; {
 		select {
@@ -120,7 +120,7 @@ func awaitStop(done <-chan error, stops <-chan os.Signal, most time.Duration) er
 				return errSecondSignal
 			}
 		case <-timeout.C:
-			return fmt.Errorf("%w after %s", errStopTimeout, most)
+			return fmt.Errorf("%w after %s", errStopTimeout, maxWait)
 		}
 	}
 }

@@ -114,8 +114,8 @@ func TestMoveWithinOneTopicIsRejected(t *testing.T) {
 	from.wantBodies("q", "m1")
 
 	to.urls["q"] = aws.String("q")
-	if most, err := to.topicSetting(t.Context(), "q", "YdbMaxActivePartitions"); err != nil || most != 10 {
-		t.Errorf("the maximum is %d, %v; want 10", most, err)
+	if maxPartitions, err := to.topicSetting(t.Context(), "q", "YdbMaxActivePartitions"); err != nil || maxPartitions != 10 {
+		t.Errorf("the maximum is %d, %v; want 10", maxPartitions, err)
 	}
 }
 

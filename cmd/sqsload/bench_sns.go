@@ -144,18 +144,18 @@ func (r *fanOutRun) load(ctx context.Context, connections int, duration time.Dur
 // awaitAll fails if a queue gets too many messages, or stops getting the missing ones.
 func (r *fanOutRun) awaitAll(ctx context.Context, conn *sqs.Conn, q sqs.Queue) error {
 	want := int(r.sent.Load())
-	most := 0
+	highest := 0
 	progress := time.Now()
 	for {
 		have, err := conn.Visible(q)
-		stalled := have <= most && time.Since(progress) > deliveryTimeout
+		stalled := have <= highest && time.Since(progress) > deliveryTimeout
 		switch {
 		case err != nil || have == want:
 			return err
 		case have > want || stalled:
 			return fmt.Errorf("%s has %d messages, but %d were acknowledged", q.URL, have, want)
-		case have > most:
-			most = have
+		case have > highest:
+			highest = have
 			progress = time.Now()
 		}
 		if !retry.Wait(ctx, deliveryPoll, nil) {

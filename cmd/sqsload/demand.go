@@ -108,17 +108,17 @@ func (d *demand) laggingGroup(runs []*report.Run) string {
 	}
 
 	// The next receive of a group overlaps with the delete that unblocks it.
-	most := 0.0
+	maxRate := 0.0
 	for _, r := range runs {
 		if ms := r.Calls["delete"].P50MS; ms > 0 {
-			most = max(most, payload.Messages(r.Scenario)/(r.Work+ms/1000))
+			maxRate = max(maxRate, payload.Messages(r.Scenario)/(r.Work+ms/1000))
 		}
 	}
-	if most == 0 || d.group.Messages <= most {
+	if maxRate == 0 || d.group.Messages <= maxRate {
 		return ""
 	}
 	return fmt.Sprintf("The busiest group falls behind, and more partitions cannot help. It has one receiver at a time, "+
-		"and the time to process and delete allows about %.1f of its %.1f messages/s.", most, d.group.Messages)
+		"and the time to process and delete allows about %.1f of its %.1f messages/s.", maxRate, d.group.Messages)
 }
 
 // advice says what to do about a load that fits into no tested count.

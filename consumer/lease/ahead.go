@@ -92,14 +92,14 @@ func (m *Machine) Ahead() Ahead {
 	return a
 }
 
-// leasable returns how many of the requested number of messages may be received without exceeding MaxInFlight. In-flight
+// leasable returns how many messages, up to maxMessages, may be received without exceeding MaxInFlight. In-flight
 // messages that are known only from the journal count too.
-func (m *Machine) leasable(most int) int {
+func (m *Machine) leasable(maxMessages int) int {
 	free := m.cfg.MaxInFlight - m.inFlight()
-	if free < most+len(m.ahead.states) && len(m.ahead.states) > 0 {
+	if free < maxMessages+len(m.ahead.states) && len(m.ahead.states) > 0 {
 		free -= int(m.Ahead().InFlight)
 	}
-	return min(most, free)
+	return min(maxMessages, free)
 }
 
 // count returns how many offsets at or above offset are in the set.

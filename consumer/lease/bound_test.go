@@ -8,8 +8,8 @@ import (
 )
 
 // rejectMoves runs a round of a move task whose target rejects everything, and returns the offsets that it has tried.
-func rejectMoves(m *lease.Machine, now int64, most int) (offsets []int64) {
-	effects := m.Step(now, lease.Input{Kind: lease.MoveOut, Max: most, Target: 1, Upto: m.Cursor()})
+func rejectMoves(m *lease.Machine, now int64, maxMessages int) (offsets []int64) {
+	effects := m.Step(now, lease.Input{Kind: lease.MoveOut, Max: maxMessages, Target: 1, Upto: m.Cursor()})
 	for _, e := range effects {
 		if e.Kind == lease.Move {
 			offsets = append(offsets, e.Offset)

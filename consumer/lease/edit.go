@@ -69,8 +69,9 @@ func (m *Machine) edit(in Input) {
 	m.effects = append(m.effects, response)
 }
 
-// rejected returns a limited number of the messages that are invisible because another queue has rejected them, in offset order.
-func (m *Machine) rejected(most int) []Pick {
+// rejected returns up to maxMessages of the messages that are invisible because another queue has rejected them, in
+// offset order.
+func (m *Machine) rejected(maxMessages int) []Pick {
 	var picks []Pick
 	pickIfHeld := func(offset int64) {
 		n, s, _ := m.lookup(offset)
@@ -90,7 +91,7 @@ func (m *Machine) rejected(most int) []Pick {
 	}
 
 	slices.SortFunc(picks, func(a, b Pick) int { return cmp.Compare(a.Offset, b.Offset) })
-	return picks[:min(len(picks), most)]
+	return picks[:min(len(picks), maxMessages)]
 }
 
 // redriveOrder preserves FIFO order during a Redrive. A message must stay if an earlier message of its group is in

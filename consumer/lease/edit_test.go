@@ -177,16 +177,16 @@ func (d *editDriver) endMove(t *rapid.T) {
 }
 
 func (d *editDriver) releaseRejected(t *rapid.T) {
-	most := rapid.IntRange(1, 3).Draw(t, "most")
+	maxMessages := rapid.IntRange(1, 3).Draw(t, "most")
 	want := 0
 	for i := range d.log {
 		e := &d.log[i]
-		if e.until == editNow+editHold && want < most {
+		if e.until == editNow+editHold && want < maxMessages {
 			e.flying, e.until = false, 0
 			want++
 		}
 	}
-	if got := d.step(lease.Input{Kind: lease.ReleaseRejected, Max: most}).Moves; got != want {
+	if got := d.step(lease.Input{Kind: lease.ReleaseRejected, Max: maxMessages}).Moves; got != want {
 		t.Fatalf("released %d messages, want %d", got, want)
 	}
 }

@@ -100,7 +100,7 @@ func newDriver(t *rapid.T, cfg lease.Config) *driver {
 	return d
 }
 
-// ancestorMessage is a message of partition 1, or of its descendant 3.
+// elderMessage is a message of partition 1, or of its descendant 3.
 type elderMessage struct {
 	partition int64
 	lease.Message

@@ -4,8 +4,8 @@ package lease
 // taken to be that limit, so ten small messages always fit in a response.
 const smallShare = 64
 
-// Small returns the largest message size that the machine does not track individually. most is Config.MaxBytes.
-func Small(most int64) int64 { return most / smallShare }
+// Small returns the largest message size that the machine does not track individually.
+func Small(maxBytes int64) int64 { return maxBytes / smallShare }
 
 // sizes enforces the size limit of a response. It stores only the sizes of large messages.
 type sizes struct {
@@ -20,9 +20,9 @@ type large struct {
 	immovable bool
 }
 
-// note stores the size of a loaded message if the message is large. most is Config.MaxBytes.
-func (s *sizes) note(msg Message, most int64) {
-	if most > 0 && msg.Size > Small(most) {
+// note stores the size of a loaded message if the message is large.
+func (s *sizes) note(msg Message, maxBytes int64) {
+	if maxBytes > 0 && msg.Size > Small(maxBytes) {
 		s.large[msg.Offset] = large{bytes: msg.Size, immovable: msg.Immovable}
 	}
 }
@@ -38,11 +38,10 @@ func (s *sizes) drop(offset int64) {
 	}
 }
 
-// begin starts a response with the given room in bytes. The second argument is Config.MaxBytes, which is the default and
-// the maximum.
-func (s *sizes) begin(room, most int64) {
-	if room <= 0 || room > most {
-		room = most
+// begin starts a response with the given room in bytes. maxBytes is the default and the maximum.
+func (s *sizes) begin(room, maxBytes int64) {
+	if room <= 0 || room > maxBytes {
+		room = maxBytes
 	}
 	s.given = room
 	s.room = room
@@ -52,19 +51,19 @@ func (s *sizes) begin(room, most int64) {
 // fits reports whether the next message fits in the response, and reserves its space. A message
 // that fits in no response leaves the queue.
 func (m *Machine) fits(ref uint32) bool {
-	most := m.cfg.MaxBytes
-	if most <= 0 {
+	maxBytes := m.cfg.MaxBytes
+	if maxBytes <= 0 {
 		return true
 	}
 	s := &m.sizes
 	offset := m.window.offset(ref)
 	known, isLarge := s.large[offset]
-	size := Small(most)
+	size := Small(maxBytes)
 	if isLarge {
 		size = known.bytes
 	}
 	switch {
-	case size > most:
+	case size > maxBytes:
 		m.discard(ref, offset, known)
 		return false
 	case size > s.room:

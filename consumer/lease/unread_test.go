@@ -27,8 +27,8 @@ func loadGroups(m *lease.Machine, groups ...int) {
 	}
 }
 
-func receiveOffsets(m *lease.Machine, now int64, most int) (offsets []int64) {
-	for _, e := range m.Step(now, lease.Input{Kind: lease.Receive, Max: most, Visibility: 1000}) {
+func receiveOffsets(m *lease.Machine, now int64, maxMessages int) (offsets []int64) {
+	for _, e := range m.Step(now, lease.Input{Kind: lease.Receive, Max: maxMessages, Visibility: 1000}) {
 		for _, d := range e.Deliveries {
 			offsets = append(offsets, d.Offset)
 		}
@@ -294,9 +294,9 @@ func TestRandomEvictions(t *testing.T) {
 		var groups []int
 		evicted := make(map[int64]bool)
 		finished := make(map[int64]bool)
-		receive := func(most int, visibility int64, finish bool) {
+		receive := func(maxMessages int, visibility int64, finish bool) {
 			var deliveries []lease.Delivery
-			for _, e := range m.Step(now, lease.Input{Kind: lease.Receive, Max: most, Visibility: visibility}) {
+			for _, e := range m.Step(now, lease.Input{Kind: lease.Receive, Max: maxMessages, Visibility: visibility}) {
 				deliveries = append(deliveries, e.Deliveries...)
 			}
 			seen := make(map[int64]bool)

@@ -31,9 +31,9 @@ var (
 // Queues provides the data for the admin API. Its methods must be safe for concurrent use and
 // must return when ctx ends.
 type Queues interface {
-	// List returns the queues that have the prefix and sort after the given name, in order and up to the given count.
-	// The second result explains why the list may be stale. List may return ErrNotReady.
-	List(ctx context.Context, prefix, after string, most int) (list []QueueEntry, problem string, err error)
+	// List returns the queues that have the prefix and sort after the given name, in order and up to limit. The second
+	// result explains why the list may be stale. List may return ErrNotReady.
+	List(ctx context.Context, prefix, after string, limit int) (list []QueueEntry, problem string, err error)
 	// Describe returns one queue, even if it has errors. It may return ErrNoQueue or ErrNotReady.
 	Describe(ctx context.Context, name string) (*Queue, error)
 	// Gateways lists the gateways of the database and how many queues each owns. It may return
@@ -257,14 +257,14 @@ func withName(err error, name string) error {
 	return &statusError{http.StatusNotFound, fmt.Sprintf("queue %s does not exist", quoted(name))}
 }
 
-// integer returns a parameter that must be in [least, most], or fallback if it is absent.
-func integer[T int | int64](query url.Values, name string, least, most, fallback T) (T, error) {
+// integer returns a parameter that must be in [minimum, maximum], or fallback if it is absent.
+func integer[T int | int64](query url.Values, name string, minimum, maximum, fallback T) (T, error) {
 	if !query.Has(name) {
 		return fallback, nil
 	}
 	n, err := strconv.ParseInt(query.Get(name), 10, 64)
-	if err != nil || n < int64(least) || n > int64(most) {
-		return 0, badRequest("%s is %s and must be an integer from %d to %d", name, quoted(query.Get(name)), least, most)
+	if err != nil || n < int64(minimum) || n > int64(maximum) {
+		return 0, badRequest("%s is %s and must be an integer from %d to %d", name, quoted(query.Get(name)), minimum, maximum)
 	}
 	return T(n), nil
 }
@@ -292,9 +292,9 @@ func parameters(r *http.Request, known ...string) (url.Values, error) {
 
 // quoted quotes and truncates text from a request for use in an error message.
 func quoted(s string) string {
-	const most = 200
-	if len(s) > most {
-		return strconv.Quote(s[:most]) + "..."
+	const maxBytes = 200
+	if len(s) > maxBytes {
+		return strconv.Quote(s[:maxBytes]) + "..."
 	}
 	return strconv.Quote(s)
 }

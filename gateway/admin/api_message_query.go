@@ -118,11 +118,11 @@ type parser struct {
 	err    error
 }
 
-func (p *parser) integer(name string, least, most int64) int64 {
+func (p *parser) integer(name string, minimum, maximum int64) int64 {
 	if p.values.Get(name) == "" {
 		return 0
 	}
-	n, err := integer(p.values, name, least, most, 0)
+	n, err := integer(p.values, name, minimum, maximum, 0)
 	if err != nil {
 		p.err = err
 	}

@@ -76,11 +76,10 @@ func (a *queueAPI) mayUseMessages(r *http.Request) error {
 	return nil
 }
 
-// messageQuery parses a MessageQuery from a request. The last argument names the additional parameters to accept. Any
-// error is in p.err.
-func messageQuery(r *http.Request, now time.Time, others ...string) (q MessageQuery, p *parser) {
+// messageQuery parses a MessageQuery from a request. It also accepts extraParameters. Any error is in p.err.
+func messageQuery(r *http.Request, now time.Time, extraParameters ...string) (q MessageQuery, p *parser) {
 	p = new(parser)
-	p.values, p.err = parameters(r, queryParameters(others...)...)
+	p.values, p.err = parameters(r, queryParameters(extraParameters...)...)
 	if p.err == nil {
 		q, p.err = ParseMessageQuery(p.values, now.UTC())
 	}

@@ -27,9 +27,9 @@ func (a *queueAPI) registerReplays(r *mux.Router, editor Editor) {
 	}
 }
 
-// replayRequest parses a ReplayRequest. The last argument names the additional parameters to accept.
-func replayRequest(r *http.Request, now time.Time, others ...string) (ReplayRequest, error) {
-	query, p := changeQuery(r, now, append(others, "to", "all", "rate")...)
+// replayRequest parses a ReplayRequest. It also accepts extraParameters.
+func replayRequest(r *http.Request, now time.Time, extraParameters ...string) (ReplayRequest, error) {
+	query, p := changeQuery(r, now, append(extraParameters, "to", "all", "rate")...)
 	request := ReplayRequest{
 		MessageQuery: query, To: p.values.Get("to"), Rate: int(p.integer("rate", 0, MaxReplayRate)), All: p.bool("all"),
 		Plan: p.values.Get("plan"),

@@ -154,19 +154,19 @@ func (c *Catalog) Get(ctx context.Context, name string) (Queue, error) {
 	return e.Queue, err
 }
 
-// List returns the queue names that have the prefix and sort after the given name, in order and up to the given count.
-func (c *Catalog) List(prefix, after string, most int) []string {
+// List returns the queue names that have the prefix and sort after the given name, in order and up to limit.
+func (c *Catalog) List(prefix, after string, limit int) []string {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
-	return c.state.list(prefix, after, most)
+	return c.state.list(prefix, after, limit)
 }
 
-// Select returns the names of the queues that match a filter and sort after the given name, in order and up to the
-// given count. The filter must be fast and must not call the Catalog.
-func (c *Catalog) Select(after string, most int, keep func(Queue) bool) []string {
+// Select returns the names of the queues that match a filter and sort after the given name, in order and up to limit.
+// The filter must be fast and must not call the Catalog.
+func (c *Catalog) Select(after string, limit int, keep func(Queue) bool) []string {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
-	return c.state.selected(after, most, keep)
+	return c.state.selected(after, limit, keep)
 }
 
 // Has reports whether the catalog has a queue with this canonical name. It reads only memory, and the

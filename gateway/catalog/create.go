@@ -235,10 +235,9 @@ func (c *Catalog) decideRestore(ctx context.Context, want *wantedQueue, earlier 
 	return c.restoreConsumer(ctx, &earlier.entry)
 }
 
-// claimName checks the limits, and reserves the queue's name by writing the create record r. The last argument is true
-// if the topic already exists. It returns errTryAgain if another request has taken the name first. Otherwise the caller
-// must pass the result to provision.
-func (c *Catalog) claimName(ctx context.Context, want *wantedQueue, r record, joins bool) (entry, error) {
+// claimName checks the limits, and reserves the queue's name by writing the create record r. It returns errTryAgain if
+// another request has taken the name first. Otherwise the caller must pass the result to provision.
+func (c *Catalog) claimName(ctx context.Context, want *wantedQueue, r record, topicExists bool) (entry, error) {
 	// A FIFO queue on a non-FIFO topic, such as events@app.fifo, always has the attribute YdbDefaultGroup. Add it
 	// before the attributes are checked.
 	if r.FIFO && fifoByConsumer(want.topic, want.consumer) {
@@ -256,7 +255,7 @@ func (c *Catalog) claimName(ctx context.Context, want *wantedQueue, r record, jo
 		return entry{}, err
 	}
 
-	if joins {
+	if topicExists {
 		if err := c.checkRanges(ctx, want.settings, want.topic); err != nil {
 			return entry{}, err
 		}

@@ -6,10 +6,10 @@ import "errors"
 var errUnbound = errors.New("the queue's topic has not been created yet")
 
 // Entries is like List, but returns the queues instead of their names.
-func (c *Catalog) Entries(prefix, after string, most int) []Queue {
+func (c *Catalog) Entries(prefix, after string, limit int) []Queue {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
-	names := c.state.list(prefix, after, most)
+	names := c.state.list(prefix, after, limit)
 	list := make([]Queue, len(names))
 	for i, name := range names {
 		list[i] = c.state.queues[name].Queue

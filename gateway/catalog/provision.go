@@ -50,8 +50,8 @@ func (c *Catalog) provisionFrom(ctx context.Context, e entry, isNew bool) (entry
 	t, created, err := c.ensureTopic(ctx, e, isNew && e.OnOwnTopic())
 	journalErr := awaitJournal()
 
-	// Roll back if the server rejects the request or the disk is full. The last argument tells rollBack what it may
-	// remove.
+	// Roll back if the server rejects the request or the disk is full. The progress of the creation tells rollBack what
+	// it may remove.
 	switch final := rejected(err) || ydb.DiskFull(err); {
 	case final && created:
 		return c.rollBack(ctx, e, err, createdTopic)

@@ -107,15 +107,14 @@ func (p retentionPlan) assume(changes []*Ydb_Topic.AlterConsumer) {
 
 // longerAvailability returns the changes that extend each consumer's availability period (its retention of unread
 // messages) where needed. The server may not support the setting, and each attempt uses schema operation quota. So a
-// consumer that lacks the setting gets it only if the topic's retention is too short, or if the argument names that
-// consumer.
-func (p retentionPlan) longerAvailability(first string) (changes []*Ydb_Topic.AlterConsumer) {
+// consumer that lacks the setting gets it only if the topic's retention is too short, or if it is forcedConsumer.
+func (p retentionPlan) longerAvailability(forcedConsumer string) (changes []*Ydb_Topic.AlterConsumer) {
 	for _, c := range p.topic.GetConsumers() {
 		n := p.needs[c.GetName()]
 		if !n.adjusts(c) || n.metBy(c) {
 			continue
 		}
-		if c.GetAvailabilityPeriod().AsDuration() > 0 || p.period() < n.unread || n.consumer == first {
+		if c.GetAvailabilityPeriod().AsDuration() > 0 || p.period() < n.unread || n.consumer == forcedConsumer {
 			changes = append(changes, alterAvailability(n.consumer, n.unread))
 		}
 	}

@@ -78,9 +78,9 @@ func (c *Catalog) undo(ctx context.Context, e entry, progress creation) error {
 	return nil
 }
 
-// removeCreated removes what a failed CreateQueue has created, once e has left the catalog. d describes the topic. The
-// last argument says that e stays in state.orphaned until this cleanup is done.
-func (c *Catalog) removeCreated(ctx context.Context, e entry, d *ydb.Description, progress creation, left bool) error {
+// removeCreated removes what a failed CreateQueue has created, once e has left the catalog. d describes the topic.
+// isOrphan says that e stays in state.orphaned until this cleanup is done.
+func (c *Catalog) removeCreated(ctx context.Context, e entry, d *ydb.Description, progress creation, isOrphan bool) error {
 	// Drop the consumer. Drop the topic too only if it was created for the queue and has never had a message.
 	if consumer := ydb.ConsumerOf(d.Topic, e.Consumer); consumer != nil && !ydb.Shared(consumer) {
 		keepTopic := !progress.madeTopic(&e) || wasWritten(d)
@@ -89,7 +89,7 @@ func (c *Catalog) removeCreated(ctx context.Context, e entry, d *ydb.Description
 		}
 	}
 
-	if !left {
+	if !isOrphan {
 		return nil
 	}
 	return c.freeJournal(ctx, e, progress != createdNothing)

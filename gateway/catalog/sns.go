@@ -108,13 +108,13 @@ func (s SNS) Subscriptions(prefix string) iter.Seq2[Queue, snsentry.Delivery] {
 }
 
 // List returns the fully created SNS topics and subscriptions whose names have the prefix and sort after the given
-// name, in order and up to the given count.
-func (s SNS) List(prefix, after string, most int) []Queue {
+// name, in order and up to limit.
+func (s SNS) List(prefix, after string, limit int) []Queue {
 	s.c.mu.RLock()
 	defer s.c.mu.RUnlock()
 	var list []Queue
-	for len(list) < most {
-		names := listSorted(s.c.state.sns, prefix, after, most-len(list))
+	for len(list) < limit {
+		names := listSorted(s.c.state.sns, prefix, after, limit-len(list))
 		if len(names) == 0 {
 			break
 		}

@@ -394,19 +394,19 @@ func (s *state) snapshot(upto int64) record {
 	return r
 }
 
-func (s *state) list(prefix, after string, most int) []string {
-	return listSorted(s.sorted, prefix, after, most)
+func (s *state) list(prefix, after string, limit int) []string {
+	return listSorted(s.sorted, prefix, after, limit)
 }
 
-// listSorted returns up to the given count of names that have the prefix and sort after the given name.
-func listSorted(sorted []string, prefix, after string, most int) []string {
+// listSorted returns up to limit names that have the prefix and sort after the given name.
+func listSorted(sorted []string, prefix, after string, limit int) []string {
 	from := max(prefix, after)
 	at, found := slices.BinarySearch(sorted, from)
 	if found && from == after {
 		at++
 	}
 	var list []string
-	for ; at < len(sorted) && len(list) < most; at++ {
+	for ; at < len(sorted) && len(list) < limit; at++ {
 		if !strings.HasPrefix(sorted[at], prefix) {
 			break
 		}
@@ -415,13 +415,13 @@ func listSorted(sorted []string, prefix, after string, most int) []string {
 	return list
 }
 
-func (s *state) selected(after string, most int, keep func(Queue) bool) []string {
+func (s *state) selected(after string, limit int, keep func(Queue) bool) []string {
 	at, found := slices.BinarySearch(s.sorted, after)
 	if found {
 		at++
 	}
 	var names []string
-	for ; at < len(s.sorted) && len(names) < most; at++ {
+	for ; at < len(s.sorted) && len(names) < limit; at++ {
 		if name := s.sorted[at]; keep(s.queues[name].Queue) {
 			names = append(names, name)
 		}

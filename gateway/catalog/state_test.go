@@ -159,11 +159,11 @@ func TestStateSelected(t *testing.T) {
 	notC := func(q Queue) bool { return q.Attributes["odd"] != "c" }
 	for _, tt := range []struct {
 		after string
-		most  int
+		limit int
 		want  []string
 	}{{"", 9, []string{"a", "b", "d"}}, {"a", 1, []string{"b"}}, {"bb", 9, []string{"d"}}, {"d", 9, nil}} {
-		if got := s.selected(tt.after, tt.most, notC); !slices.Equal(got, tt.want) {
-			t.Errorf("selected(%q, %d) = %v, want %v", tt.after, tt.most, got, tt.want)
+		if got := s.selected(tt.after, tt.limit, notC); !slices.Equal(got, tt.want) {
+			t.Errorf("selected(%q, %d) = %v, want %v", tt.after, tt.limit, got, tt.want)
 		}
 	}
 }
@@ -326,7 +326,7 @@ func TestStateList(t *testing.T) {
 	}
 	tests := []struct {
 		prefix, after string
-		most          int
+		limit         int
 		want          []string
 	}{
 		{"", "", 10, []string{"a", "a1", "a10", "a2", "b", "c"}},
@@ -340,8 +340,8 @@ func TestStateList(t *testing.T) {
 		{"", "", 0, nil},
 	}
 	for _, tt := range tests {
-		if got := s.list(tt.prefix, tt.after, tt.most); !slices.Equal(got, tt.want) {
-			t.Errorf("list(%q, %q, %d) = %v, want %v", tt.prefix, tt.after, tt.most, got, tt.want)
+		if got := s.list(tt.prefix, tt.after, tt.limit); !slices.Equal(got, tt.want) {
+			t.Errorf("list(%q, %q, %d) = %v, want %v", tt.prefix, tt.after, tt.limit, got, tt.want)
 		}
 	}
 }

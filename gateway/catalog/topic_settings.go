@@ -101,9 +101,9 @@ func settingsOf(attributes map[string]string, topicRetention time.Duration) (set
 
 // minimumExceedsMaximum reports whether the attributes have both numbers of partitions, and the minimum is the larger.
 func minimumExceedsMaximum(attributes map[string]string) bool {
-	least, leastErr := strconv.Atoi(attributes[attrMinPartitions])
-	most, mostErr := strconv.Atoi(attributes[attrMaxPartitions])
-	return leastErr == nil && mostErr == nil && least > most
+	minPartitions, minErr := strconv.Atoi(attributes[attrMinPartitions])
+	maxPartitions, maxErr := strconv.Atoi(attributes[attrMaxPartitions])
+	return minErr == nil && maxErr == nil && minPartitions > maxPartitions
 }
 
 // CheckTopicSettings returns the ErrRejected that Create returns for invalid topic settings in the attributes, or nil.
@@ -147,18 +147,18 @@ func (s settings) request(topic string) *Ydb_Topic.CreateTopicRequest {
 // minimum. Retention is handled in retention.go, because it depends on all consumers.
 func (s settings) alter(topic string, t *Ydb_Topic.DescribeTopicResult, named []string) (*Ydb_Topic.AlterTopicRequest, error) {
 	has := t.GetPartitioningSettings()
-	least := has.GetMinActivePartitions()
+	minimum := has.GetMinActivePartitions()
 	var counts Ydb_Topic.AlterPartitioningSettings
-	if slices.Contains(named, attrMinPartitions) && s.minPartitions != least {
-		least = s.minPartitions
-		counts.SetMinActivePartitions = &least
-		if most := has.GetMaxActivePartitions(); most > 0 && most < least {
-			counts.SetMaxActivePartitions = &least
+	if slices.Contains(named, attrMinPartitions) && s.minPartitions != minimum {
+		minimum = s.minPartitions
+		counts.SetMinActivePartitions = &minimum
+		if maximum := has.GetMaxActivePartitions(); maximum > 0 && maximum < minimum {
+			counts.SetMaxActivePartitions = &minimum
 		}
 	}
 	if slices.Contains(named, attrMaxPartitions) && s.maxPartitions != maxPartitionsOf(t) {
-		if s.maxPartitions < least {
-			return nil, &AttributeError{fmt.Sprintf("%s is below the topic's %s of %d", attrMaxPartitions, attrMinPartitions, least)}
+		if s.maxPartitions < minimum {
+			return nil, &AttributeError{fmt.Sprintf("%s is below the topic's %s of %d", attrMaxPartitions, attrMinPartitions, minimum)}
 		}
 		counts.SetMaxActivePartitions = &s.maxPartitions
 	}

@@ -142,9 +142,9 @@ func (h *Homes) HandOff(ctx context.Context, queue string) {
 }
 
 // Tell sends a request to all other gateways, including those that are leaving, and waits for their responses, but no
-// longer than the given duration.
-func (h *Homes) Tell(ctx context.Context, request []byte, most time.Duration) {
-	ctx, cancel := context.WithTimeout(ctx, most)
+// longer than timeout.
+func (h *Homes) Tell(ctx context.Context, request []byte, timeout time.Duration) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	var asked sync.WaitGroup
 	for _, m := range h.cluster.Others() {

@@ -32,7 +32,7 @@ func (p *partition) EndOffsets(context.Context, string) (ends string, toMove int
 	return strconv.Itoa(p.end), int64(p.end - p.first), nil
 }
 
-func (p *partition) MoveBelow(_ context.Context, _, _, ends string, most int) (int, error) {
+func (p *partition) MoveBelow(_ context.Context, _, _, ends string, maxMessages int) (int, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 
@@ -41,7 +41,7 @@ func (p *partition) MoveBelow(_ context.Context, _, _, ends string, most int) (i
 		return 0, err
 	}
 
-	moved := min(most, end-p.first)
+	moved := min(maxMessages, end-p.first)
 	p.first += moved
 	return moved, nil
 }

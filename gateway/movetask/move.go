@@ -18,7 +18,7 @@ type Bounder interface {
 	EndOffsets(ctx context.Context, source string) (ends string, toMove int64, err error)
 	// MoveBelow is like MoveMessages, but moves only messages below the given end offsets. It returns 0 if none
 	// can be moved at present.
-	MoveBelow(ctx context.Context, source, destination, ends string, most int) (moved int, err error)
+	MoveBelow(ctx context.Context, source, destination, ends string, maxMessages int) (moved int, err error)
 	// CountBelow counts the messages below the given end offsets, as consumer.Queue.CountBelow does.
 	CountBelow(ctx context.Context, source, ends string) (consumer.Counts, error)
 }
@@ -46,15 +46,15 @@ type moveRounds struct {
 
 // Next moves one batch. It skips messages that the destination rejects, and returns that error only after all
 // other messages have moved.
-func (m *moveRounds) Next(ctx context.Context, most int) (moved int, last bool, err error) {
+func (m *moveRounds) Next(ctx context.Context, maxMessages int) (moved int, last bool, err error) {
 	bounder, bounded := m.mover.(Bounder)
 	switch {
 	case !bounded:
-		moved, err = m.mover.MoveMessages(ctx, m.task.Source, m.task.Destination, most)
+		moved, err = m.mover.MoveMessages(ctx, m.task.Source, m.task.Destination, maxMessages)
 	case m.task.Cursor == "":
 		return 0, false, m.bound(ctx, bounder)
 	default:
-		moved, err = bounder.MoveBelow(ctx, m.task.Source, m.task.Destination, m.task.Cursor, most)
+		moved, err = bounder.MoveBelow(ctx, m.task.Source, m.task.Destination, m.task.Cursor, maxMessages)
 	}
 
 	if moved > 0 {
@@ -64,7 +64,7 @@ func (m *moveRounds) Next(ctx context.Context, most int) (moved int, last bool, 
 	switch {
 	case m.concernsSomeMessages(err) && m.mayRejectMore(ctx):
 		m.rejection = err
-		m.rejected += int64(most - moved)
+		m.rejected += int64(maxMessages - moved)
 		return moved, false, nil
 	case moved > 0 || err != nil:
 		return moved, false, err

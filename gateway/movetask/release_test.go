@@ -17,11 +17,11 @@ type stray struct {
 	hidden atomic.Bool
 }
 
-func (s *stray) MoveMessages(ctx context.Context, source, destination string, most int) (int, error) {
+func (s *stray) MoveMessages(ctx context.Context, source, destination string, maxMessages int) (int, error) {
 	if !s.hidden.Swap(true) {
 		return 0, consumer.ErrQueueGone
 	}
-	return s.heap.MoveMessages(ctx, source, destination, most)
+	return s.heap.MoveMessages(ctx, source, destination, maxMessages)
 }
 
 func (s *stray) ReleaseRejected(context.Context, string) error {

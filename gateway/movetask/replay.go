@@ -15,9 +15,9 @@ type Replayer interface {
 
 // Rounds does the work of one task in batches, which are called rounds.
 type Rounds interface {
-	// Next moves or sends one batch of at most the given size, and reports whether it was the last. The errors are
-	// those of Mover.
-	Next(ctx context.Context, most int) (count int, last bool, err error)
+	// Next moves or sends one batch of at most maxMessages, and reports whether it was the last. The errors are those
+	// of Mover.
+	Next(ctx context.Context, maxMessages int) (count int, last bool, err error)
 	// Cursor returns the position at which another gateway would continue the task.
 	Cursor() string
 	Close()

@@ -26,12 +26,12 @@ const (
 // Mover moves messages.
 type Mover interface {
 	// MoveMessages moves visible messages from source to destination, or back to their source queues if destination is
-	// "". The last argument limits their number. When the call returns, the moves are durable. It returns 0 and no
-	// error if no message is visible. It may move some messages before it fails.
+	// "". maxMessages limits their number. When the call returns, the moves are durable. It returns 0 and no error if
+	// no message is visible. It may move some messages before it fails.
 	//
 	// Errors: catalog.ErrNotFound if the source does not exist, consumer.ErrQueueGone if a
 	// destination does not exist, and *consumer.UnmovableError if the destination rejects a message.
-	MoveMessages(ctx context.Context, source, destination string, most int) (moved int, err error)
+	MoveMessages(ctx context.Context, source, destination string, maxMessages int) (moved int, err error)
 }
 
 // Options configures a Runner. Catalog is required.

@@ -34,7 +34,7 @@ type call struct {
 	moved               int
 }
 
-func (h *heap) MoveMessages(_ context.Context, source, destination string, most int) (int, error) {
+func (h *heap) MoveMessages(_ context.Context, source, destination string, maxMessages int) (int, error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.err != nil {
@@ -44,13 +44,13 @@ func (h *heap) MoveMessages(_ context.Context, source, destination string, most 
 		h.failures--
 		return 0, errors.New("out of order")
 	}
-	moved := min(most, h.left)
+	moved := min(maxMessages, h.left)
 	h.left -= moved
 	h.calls = append(h.calls, call{time.Since(epoch()), source, destination, moved})
 	return moved, nil
 }
 
-// remaining and made are safe to call while a runner is running.
+// remaining and recorded are safe to call while a runner is running.
 func (h *heap) remaining() int {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -16,8 +16,8 @@ type lossy struct {
 	lost int
 }
 
-func (l *lossy) MoveMessages(ctx context.Context, source, destination string, most int) (int, error) {
-	moved, err := l.heap.MoveMessages(ctx, source, destination, most)
+func (l *lossy) MoveMessages(ctx context.Context, source, destination string, maxMessages int) (int, error) {
+	moved, err := l.heap.MoveMessages(ctx, source, destination, maxMessages)
 	if len(l.recorded()) <= l.lost {
 		return 0, consumer.ErrInDoubt
 	}

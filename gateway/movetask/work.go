@@ -22,11 +22,11 @@ const (
 // worker runs one task. Its fields belong to the goroutine of work.
 type worker struct {
 	*Runner
-	log       *slog.Logger
-	task      catalog.Task
-	interrupt <-chan struct{}
-	rounds    Rounds
-	most      int // maximum messages in a batch
+	log         *slog.Logger
+	task        catalog.Task
+	interrupt   <-chan struct{}
+	rounds      Rounds
+	maxMessages int // maximum messages in a batch
 
 	moved     movedCount
 	cursor    string // where a replay continues after the last batch
@@ -44,7 +44,7 @@ func (r *Runner) work(ctx context.Context, mover Mover, task catalog.Task, inter
 		return
 	}
 
-	w := &worker{Runner: r, task: task, interrupt: interrupt, most: batch(task.Rate)}
+	w := &worker{Runner: r, task: task, interrupt: interrupt, maxMessages: batch(task.Rate)}
 	w.log = r.logger.With(slog.String("task", task.ID), slog.String("source", task.Source), slog.String("destination", task.Destination))
 	resumed := task.Owner != r.owner
 	if resumed && !w.takeOver(ctx) {
@@ -55,7 +55,7 @@ func (r *Runner) work(ctx context.Context, mover Mover, task catalog.Task, inter
 	if task.Replay != "" {
 		w.rounds = replayer.OpenReplay(w.task, resumed)
 		if task.Rate == 0 {
-			w.most = unlimitedReplay
+			w.maxMessages = unlimitedReplay
 		}
 	}
 	defer w.rounds.Close()
@@ -117,7 +117,7 @@ func (w *worker) run(ctx context.Context) (decision, bool) {
 		// After a transient error or an interruption, more messages may have moved than were confirmed. An error that
 		// fails the task has an exact count.
 		if did.err != nil && next.status != catalog.TaskFailed {
-			w.moved.unconfirmed += int64(w.most - did.moved)
+			w.moved.unconfirmed += int64(w.maxMessages - did.moved)
 		}
 		if !next.status.Active() {
 			return next, true
@@ -144,7 +144,7 @@ func (w *worker) supervise(ctx context.Context) (did round, owned bool) {
 	go func() {
 		var r round
 		began := time.Now()
-		r.moved, r.last, r.err = w.rounds.Next(roundCtx, w.most)
+		r.moved, r.last, r.err = w.rounds.Next(roundCtx, w.maxMessages)
 		r.took = time.Since(began)
 		done <- r
 	}()

@@ -42,10 +42,10 @@ func reject(reason Reason, format string, args ...any) *Error {
 	return &Error{Reason: reason, Message: fmt.Sprintf(format, args...)}
 }
 
-// clip truncates text from a request to the given number of bytes, for use in an error.
-func clip(s string, most int) string {
-	if len(s) > most {
-		return s[:most] + "..."
+// clip truncates text from a request to maxBytes, for use in an error.
+func clip(s string, maxBytes int) string {
+	if len(s) > maxBytes {
+		return s[:maxBytes] + "..."
 	}
 	return s
 }

@@ -26,7 +26,7 @@ func derive(secret, date, region, service string) digest {
 
 // derived is a bounded cache of derived keys.
 type derived struct {
-	most int
+	maxKeys int
 
 	mu   sync.RWMutex
 	keys map[derivedID]digest
@@ -39,8 +39,8 @@ func (id derivedID) clone() derivedID {
 	return derivedID{strings.Clone(id.accessKeyID), strings.Clone(id.date), strings.Clone(id.region), strings.Clone(id.service)}
 }
 
-func newDerived(most int) *derived {
-	return &derived{most: most, keys: make(map[derivedID]digest)}
+func newDerived(maxKeys int) *derived {
+	return &derived{maxKeys: maxKeys, keys: make(map[derivedID]digest)}
 }
 
 func (d *derived) get(id derivedID) (digest, bool) {
@@ -56,7 +56,7 @@ func (d *derived) put(id derivedID, key digest) {
 	id = id.clone()
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if len(d.keys) >= d.most {
+	if len(d.keys) >= d.maxKeys {
 		for other := range d.keys {
 			delete(d.keys, other)
 			break

@@ -24,14 +24,14 @@ func TestCallersShareDescriptions(t *testing.T) {
 		second, later topicd.Fault
 		cancelLeader  bool
 		wantFailures  int64
-		mostCalls     int64
+		maxCalls      int64
 	}{
-		"success":             {second: slow, later: slow, mostCalls: 2},
-		"the leader leaves":   {second: slow, later: slow, cancelLeader: true, wantFailures: 1, mostCalls: 4},
-		"one failure":         {second: denied, later: slow, wantFailures: 1, mostCalls: 4},
-		"a lasting failure":   {second: denied, later: denied, wantFailures: callers, mostCalls: 4},
-		"a call that hangs":   {second: topicd.Fault{Drop: true}, later: slow, wantFailures: 1, mostCalls: 4},
-		"a very slow cluster": {second: topicd.Fault{Delay: 4 * time.Second}, later: topicd.Fault{Delay: 4 * time.Second}, mostCalls: 4},
+		"success":             {second: slow, later: slow, maxCalls: 2},
+		"the leader leaves":   {second: slow, later: slow, cancelLeader: true, wantFailures: 1, maxCalls: 4},
+		"one failure":         {second: denied, later: slow, wantFailures: 1, maxCalls: 4},
+		"a lasting failure":   {second: denied, later: denied, wantFailures: callers, maxCalls: 4},
+		"a call that hangs":   {second: topicd.Fault{Drop: true}, later: slow, wantFailures: 1, maxCalls: 4},
+		"a very slow cluster": {second: topicd.Fault{Delay: 4 * time.Second}, later: topicd.Fault{Delay: 4 * time.Second}, maxCalls: 4},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withTopic(t, func(t *testing.T, f *fixture) {
@@ -71,8 +71,8 @@ func TestCallersShareDescriptions(t *testing.T) {
 				}
 
 				running.Wait()
-				if calls.Load() > c.mostCalls || failures.Load() != c.wantFailures {
-					t.Errorf("%d calls and %d failures, want at most %d and %d", calls.Load(), failures.Load(), c.mostCalls, c.wantFailures)
+				if calls.Load() > c.maxCalls || failures.Load() != c.wantFailures {
+					t.Errorf("%d calls and %d failures, want at most %d and %d", calls.Load(), failures.Load(), c.maxCalls, c.wantFailures)
 				}
 			})
 		})

@@ -56,8 +56,8 @@ func (b ReadBound) AverageBytes(describedBytes, messages int64) int64 {
 	}
 
 	if describedBytes <= 0 {
-		if most := 2 * blobBytes / messages; most < minMessageWeight {
-			return max(1, most) // A partition that reports no size has at most two storage blobs, so these messages are tiny.
+		if maxWeight := 2 * blobBytes / messages; maxWeight < minMessageWeight {
+			return max(1, maxWeight) // A partition that reports no size has at most two storage blobs, so these messages are tiny.
 		}
 		return 0
 	}

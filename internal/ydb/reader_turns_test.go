@@ -56,7 +56,7 @@ func TestBacklogWaitsForItsTurn(t *testing.T) {
 func TestSmallReadNeedsNoTurn(t *testing.T) {
 	for name, c := range map[string]struct {
 		messageBytes int64
-		most         time.Duration
+		limit        time.Duration
 	}{
 		"the size is known":        {10, 0},
 		"the size must be sampled": {0, 100 * time.Millisecond},
@@ -66,8 +66,8 @@ func TestSmallReadNeedsNoTurn(t *testing.T) {
 				f.writeMany(100, make([]byte, 10))
 				bound := busyBound(1)
 				bound.MessageBytes = c.messageBytes
-				if took := f.timeToRead(f.open(ydb.ReadRequest{Bound: bound})); took > c.most {
-					t.Errorf("the read took %v, want at most %v", took, c.most)
+				if took := f.timeToRead(f.open(ydb.ReadRequest{Bound: bound})); took > c.limit {
+					t.Errorf("the read took %v, want at most %v", took, c.limit)
 				}
 			})
 		})

@@ -275,11 +275,11 @@ func (s *Store) Read(dst []*Message, topic uint64, part uint32, from, to int64, 
 // blockFor returns the size of a new block that begins with a record of n bytes, when about
 // expected bytes are still to come. A large record gets a block of its own.
 func blockFor(n, expected int) int {
-	const most = 64 << 10
-	if n > most/8 {
+	const maxBytes = 64 << 10
+	if n > maxBytes/8 {
 		return n
 	}
-	return max(n, min(expected, most))
+	return max(n, min(expected, maxBytes))
 }
 
 // Seek returns the first offset in [from, to) whose message was written at or after ms (Unix milliseconds), or

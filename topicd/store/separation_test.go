@@ -122,10 +122,10 @@ func TestCompactionsDoNotRewriteMessages(t *testing.T) {
 // Deleted messages that share a blob file with retained ones are tolerated up to a share, unless the disk is full.
 func TestSharedBlobFilesAreRewritten(t *testing.T) {
 	for _, tc := range []struct {
-		name        string
-		free        uint64
-		dropped     uint64
-		least, most int64 // percent of the bytes that are left
+		name                   string
+		free                   uint64
+		dropped                uint64
+		minPercent, maxPercent int64 // percent of the bytes that are left
 	}{
 		{"little garbage", 1 << 40, 1, 100, 100},
 		{"much garbage", 1 << 40, 8, 20, 25},
@@ -142,8 +142,8 @@ func TestSharedBlobFilesAreRewritten(t *testing.T) {
 				fsys.avail.Store(tc.free)
 				dropShared(t, s, tc.dropped)
 				<-time.After(time.Minute)
-				if _, after := blobFiles(t, s.opts); after*100/before < tc.least || after*100/before > tc.most {
-					t.Errorf("%d of %d bytes are left, want %d to %d %%", after, before, tc.least, tc.most)
+				if _, after := blobFiles(t, s.opts); after*100/before < tc.minPercent || after*100/before > tc.maxPercent {
+					t.Errorf("%d of %d bytes are left, want %d to %d %%", after, before, tc.minPercent, tc.maxPercent)
 				}
 				if got, want := verifyShared(t, s), int(sharedTopics-tc.dropped)*4*sharedRun; got != want {
 					t.Errorf("%d messages are left, want %d", got, want)

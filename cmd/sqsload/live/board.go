@@ -169,10 +169,10 @@ func (b *board) partitions(room int) []string {
 	if len(active) == 0 || room < 3 {
 		return nil
 	}
-	var all, most int64
+	var all, highest int64
 	for _, s := range active {
 		all += s.Written
-		most = max(most, s.Written)
+		highest = max(highest, s.Written)
 	}
 	out := []string{"", b.faint.Render(plural(len(active), "partition"))}
 	for i, s := range active {
@@ -183,7 +183,7 @@ func (b *board) partitions(room int) []string {
 		width := 0
 		if all > 0 {
 			share = 100 * float64(s.Written) / float64(all)
-			width = int(barWidth * s.Written / most)
+			width = int(barWidth * s.Written / highest)
 		}
 		line := fmt.Sprintf("%6d %s%s %5.1f %%  %9s/s", s.ID, b.good.Render(strings.Repeat("█", width)), b.faint.Render(strings.Repeat("·", barWidth-width)), share, grouped(float64(s.Written)/(p.To-p.From)))
 		if s.Backlog > 0 {
@@ -197,15 +197,15 @@ func (b *board) partitions(room int) []string {
 // sparks draws values as a sparkline, scaled to the largest.
 func sparks(values []float64) string {
 	const bars = "▁▂▃▄▅▆▇█"
-	most := 0.0
+	highest := 0.0
 	for _, v := range values {
-		most = max(most, v)
+		highest = max(highest, v)
 	}
 	var out strings.Builder
 	for _, v := range values {
 		i := 0
-		if most > 0 {
-			i = min(int(v/most*8), 7)
+		if highest > 0 {
+			i = min(int(v/highest*8), 7)
 		}
 		out.WriteString(string([]rune(bars)[i]))
 	}

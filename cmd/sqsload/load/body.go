@@ -34,15 +34,15 @@ const (
 	sizeSpots   = 1 << 10
 )
 
-// newBodies creates a generator of bodies with log-uniform sizes from least to most bytes. Processes
-// with the same random source can verify each other's bodies.
-func newBodies(run string, least, most int, r *rand.Rand) *bodies {
-	b := &bodies{prefix: []byte(bodyPrefix + run + "/"), sizes: make([]int, sizeSpots), filler: make([]byte, fillerSpots+most)}
+// newBodies creates a generator of bodies with log-uniform sizes from minBytes to maxBytes. Processes with the same
+// random source can verify each other's bodies.
+func newBodies(run string, minBytes, maxBytes int, r *rand.Rand) *bodies {
+	b := &bodies{prefix: []byte(bodyPrefix + run + "/"), sizes: make([]int, sizeSpots), filler: make([]byte, fillerSpots+maxBytes)}
 	for i := range b.filler {
 		b.filler[i] = alphabet[r.IntN(len(alphabet))]
 	}
 	for i := range b.sizes {
-		b.sizes[i] = int(math.Round(float64(least) * math.Pow(float64(most)/float64(least), float64(i)/(sizeSpots-1))))
+		b.sizes[i] = int(math.Round(float64(minBytes) * math.Pow(float64(maxBytes)/float64(minBytes), float64(i)/(sizeSpots-1))))
 	}
 	return b
 }

@@ -10,8 +10,8 @@ import (
 	"sqsgate/cmd/sqsload/ledger"
 )
 
-func someBodies(run string, least, most int) *bodies {
-	return newBodies(run, least, most, rand.New(rand.NewPCG(1, 2)))
+func someBodies(run string, minBytes, maxBytes int) *bodies {
+	return newBodies(run, minBytes, maxBytes, rand.New(rand.NewPCG(1, 2)))
 }
 
 func TestBodies(t *testing.T) {

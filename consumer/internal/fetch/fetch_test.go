@@ -109,11 +109,11 @@ func (f *fixture) at(log fetch.Log, offset int64) {
 }
 
 // wantBlobs checks what all reads have cost, including those that are still waiting for the quota.
-func (f *fixture) wantBlobs(least, most float64) {
+func (f *fixture) wantBlobs(minBlobs, maxBlobs float64) {
 	f.t.Helper()
 	<-time.After(10 * time.Minute)
-	if blobs := float64(f.control.ChargedReadBytes(topic)) / blobBytes; blobs < least || blobs > most {
-		f.t.Errorf("the reads cost %.2f blobs, want %v to %v", blobs, least, most)
+	if blobs := float64(f.control.ChargedReadBytes(topic)) / blobBytes; blobs < minBlobs || blobs > maxBlobs {
+		f.t.Errorf("the reads cost %.2f blobs, want %v to %v", blobs, minBlobs, maxBlobs)
 	}
 }
 

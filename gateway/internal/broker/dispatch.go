@@ -26,7 +26,7 @@ type operation struct {
 	requestBytes int               // size of the request buffer; see Broker.Send
 	target       uint64            // destination of opMove, or the subscription of opReport
 	published    []forward.Written // for opReport: the SNS messages whose delivery to wait for
-	most         int
+	maxMessages  int
 	peek         *forward.Peek
 	edit         *forward.Edit
 	offsets      []forward.Offsets // for a purge, count or move; a purge or count fetches them if nil

@@ -119,9 +119,9 @@ func rejectionReason(err error) string {
 	if !ok || status.Issues == "" {
 		return "the topic's codecs or limits do not allow it"
 	}
-	const most = 200
-	if len(status.Issues) > most {
-		return status.Issues[:most] + "..."
+	const maxBytes = 200
+	if len(status.Issues) > maxBytes {
+		return status.Issues[:maxBytes] + "..."
 	}
 	return status.Issues
 }

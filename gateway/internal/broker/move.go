@@ -22,17 +22,17 @@ const (
 	moveGrace = 3 * time.Second
 )
 
-// Move moves a limited number of visible messages to the destination queue. If the destination is empty, each message
+// Move moves up to maxMessages visible messages to the destination queue. If the destination is empty, each message
 // returns to the queue that it was dead-lettered from. A result of 0 without an error means that no message can be
 // moved.
-func (b *Broker) Move(ctx context.Context, source, destination string, most int) (int, error) {
+func (b *Broker) Move(ctx context.Context, source, destination string, maxMessages int) (int, error) {
 	ctx, cancel := context.WithTimeout(ctx, moveRoundTimeout)
 	defer cancel()
 	q, err := b.Lookup(ctx, source)
 	if err != nil {
 		return 0, err
 	}
-	moved, err := b.moveCounted(ctx, q, &operation{kind: opMove, target: b.targetOf(destination), most: most, noWait: true})
+	moved, err := b.moveCounted(ctx, q, &operation{kind: opMove, target: b.targetOf(destination), maxMessages: maxMessages, noWait: true})
 	if err != nil {
 		return moved, fmt.Errorf("moving messages of %s: %w", source, err)
 	}

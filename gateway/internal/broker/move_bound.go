@@ -39,7 +39,7 @@ func (b *Broker) Ends(ctx context.Context, q *Queue) (ends string, counts consum
 
 // MoveBelow moves messages like Move, but only those below the end offsets that Ends has returned. It
 // does not wait for messages that cannot be moved yet.
-func (b *Broker) MoveBelow(ctx context.Context, source, destination, ends string, most int) (int, error) {
+func (b *Broker) MoveBelow(ctx context.Context, source, destination, ends string, maxMessages int) (int, error) {
 	ctx, cancel := context.WithTimeout(ctx, moveRoundTimeout)
 	defer cancel()
 	q, offsets, err := b.lookupBounded(ctx, source, ends)
@@ -47,7 +47,7 @@ func (b *Broker) MoveBelow(ctx context.Context, source, destination, ends string
 		return 0, err
 	}
 
-	o := b.moveShards(ctx, q, &operation{kind: opMove, target: b.targetOf(destination), most: most, noWait: true, offsets: offsets, belowEnds: true})
+	o := b.moveShards(ctx, q, &operation{kind: opMove, target: b.targetOf(destination), maxMessages: maxMessages, noWait: true, offsets: offsets, belowEnds: true})
 	if o.err != nil {
 		return o.moved, fmt.Errorf("moving messages of %s: %w", source, o.err)
 	}

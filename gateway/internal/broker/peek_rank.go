@@ -170,7 +170,7 @@ func (r *shardRanking) ask(ctx context.Context, p forward.Peek, fetch pageSource
 // rankPages is the fallback for a gateway that is too old to sort blocked FIFO groups. It pages through that gateway's
 // results, and keeps the entries with the highest receive counts.
 func (r *shardRanking) rankPages(ctx context.Context, p forward.Peek, next *consumer.Position, fetch pageSource) {
-	most := p.Max
+	maxMessages := p.Max
 	compared := len(r.entries)
 	p.Ranked = false
 	p.CountOnly = false
@@ -188,7 +188,7 @@ func (r *shardRanking) rankPages(ctx context.Context, p forward.Peek, next *cons
 		compared += len(page.Entries)
 		r.entries = append(r.entries, page.Entries...)
 		slices.SortFunc(r.entries, byReceives)
-		r.entries = slices.Delete(r.entries, min(most, len(r.entries)), len(r.entries))
+		r.entries = slices.Delete(r.entries, min(maxMessages, len(r.entries)), len(r.entries))
 	}
 
 	r.more = compared > len(r.entries)

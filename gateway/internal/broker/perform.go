@@ -129,7 +129,7 @@ func (b *Broker) runSend(ctx context.Context, q *Queue, op operation) outcome {
 
 func (b *Broker) runMove(ctx context.Context, q *Queue, op operation) outcome {
 	if op.belowEnds {
-		moved, err := b.Consumer.Queue(q.spec).MoveBelow(ctx, op.target, op.most, consumerOffsets(q, op.offsets))
+		moved, err := b.Consumer.Queue(q.spec).MoveBelow(ctx, op.target, op.maxMessages, consumerOffsets(q, op.offsets))
 		return outcome{moved: moved, err: err}
 	}
 
@@ -137,7 +137,7 @@ func (b *Broker) runMove(ctx context.Context, q *Queue, op operation) outcome {
 	if op.noWait {
 		move = b.Consumer.Queue(q.spec).MoveLoaded
 	}
-	moved, err := move(ctx, op.target, op.most)
+	moved, err := move(ctx, op.target, op.maxMessages)
 	return outcome{moved: moved, err: err}
 }
 

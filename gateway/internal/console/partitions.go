@@ -127,11 +127,11 @@ func rowOf(p *admin.Partition) partitionRow {
 }
 
 // keyPercent returns the position of a hexadecimal key in the key space, in percent. An empty key is an unbounded end
-// of a range, and yields the second argument.
-func keyPercent(key string, open float64) float64 {
+// of a range, and yields ifUnbounded.
+func keyPercent(key string, ifUnbounded float64) float64 {
 	n, err := strconv.ParseUint((key + "0000")[:4], 16, 16)
 	if key == "" || err != nil {
-		return open
+		return ifUnbounded
 	}
 	return float64(n) * 100 / (1 << 16)
 }

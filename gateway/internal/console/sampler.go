@@ -188,13 +188,13 @@ func inBatch(ctx context.Context, queues []*catalog.Queue, do func(*catalog.Queu
 	_ = g.Wait() // No call returns an error.
 }
 
-// refresh updates the message counts that are older than maxAge, for a limited number of queues. It does nothing if the
+// refresh updates the message counts that are older than maxAge, for up to maxQueues queues. It does nothing if the
 // semaphore is full. If the wait time runs out, counting continues in the background, and the page's next refresh shows
 // the results.
-func (s *sampler) refresh(slots chan struct{}, queues []*catalog.Queue, most int, maxAge, wait time.Duration) {
+func (s *sampler) refresh(slots chan struct{}, queues []*catalog.Queue, maxQueues int, maxAge, wait time.Duration) {
 	s.start(slots, wait, func() {
 		due := s.due(queues, maxAge)
-		s.count(s.lifetime, due[:min(len(due), most)], maxAge)
+		s.count(s.lifetime, due[:min(len(due), maxQueues)], maxAge)
 	})
 }
 

@@ -9,7 +9,7 @@ import (
 )
 
 func TestPositionsAreCompactAndSurviveTheirToken(t *testing.T) {
-	for step, most := range map[int64]int{1: 30, 2: 1400, 5000: 2700} {
+	for step, maxBytes := range map[int64]int{1: 30, 2: 1400, 5000: 2700} {
 		list := []Position{{Partition: 7, Offset: 0}}
 		for i := range int64(MaxMessageLimit - 1) {
 			list = append(list, Position{Offset: 1<<30 - i*step})
@@ -20,7 +20,7 @@ func TestPositionsAreCompactAndSurviveTheirToken(t *testing.T) {
 		if err != nil || got.Incarnation != want.Incarnation || !slices.Equal(got.List, want.List) {
 			t.Errorf("step %d: got %d positions, %v", step, len(got.List), err)
 		}
-		if len(token) > most+8 {
+		if len(token) > maxBytes+8 {
 			t.Errorf("step %d: the token has %d bytes", step, len(token))
 		}
 		if _, err := ParsePositions(token[:len(token)-4]); err == nil {

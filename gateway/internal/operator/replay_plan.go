@@ -51,16 +51,15 @@ type offsetRange struct {
 	afterFinished bool
 }
 
-// Add appends a message, whose position must be above all earlier ones. The second argument is the partition's
-// committed offset, read before the first message of that partition was found. It tells Compact which gaps hold no
-// pending messages.
-func (p *ReplayPlan) Add(at Position, finished int64) {
+// Add appends a message, whose position must be above all earlier ones. The partition's committedOffset must have been
+// read before the first message of that partition was found. It tells Compact which gaps hold no pending messages.
+func (p *ReplayPlan) Add(at Position, committedOffset int64) {
 	p.Count++
 	if n := len(p.ranges); n > 0 && p.ranges[n-1].partition == at.Partition && p.ranges[n-1].to == at.Offset {
 		p.ranges[n-1].to++
 		return
 	}
-	p.ranges = append(p.ranges, offsetRange{at.Partition, at.Offset, at.Offset + 1, at.Offset <= finished})
+	p.ranges = append(p.ranges, offsetRange{at.Partition, at.Offset, at.Offset + 1, at.Offset <= committedOffset})
 }
 
 // Compact merges neighboring offset ranges until at most MaxPlanGaps gaps remain between them. It first closes the

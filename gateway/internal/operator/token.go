@@ -27,9 +27,9 @@ type varints struct {
 	failed bool
 }
 
-func (r *varints) next(most uint64) uint64 {
+func (r *varints) next(maximum uint64) uint64 {
 	value, size := binary.Uvarint(r.rest)
-	if size <= 0 || value > most {
+	if size <= 0 || value > maximum {
 		*r = varints{failed: true}
 		return 0
 	}

@@ -38,16 +38,16 @@ func (o *Overview) standardDeadLetterQueue(q *catalog.Queue, name string) *catal
 	return &target
 }
 
-// expiryWarning returns the warning for a queue whose oldest message is about to expire. The second argument is its
-// dead-letter queue, or nil.
-func expiryWarning(q, target *catalog.Queue, shown *admin.Queue) string {
+// expiryWarning returns the warning for a queue whose oldest message is about to expire. deadLetterQueue is nil if the
+// queue has none.
+func expiryWarning(q, deadLetterQueue *catalog.Queue, shown *admin.Queue) string {
 	warning := fmt.Sprintf("messages are about to expire, or are expiring already. The oldest is %s old, and a message is lost at %s. ",
 		time.Duration(*shown.OldestAgeSeconds)*time.Second, time.Duration(retentionSeconds(q))*time.Second)
 
 	if canRetainLonger(q) {
 		warning += "Raise " + api.AttrRetention + " to keep them, to at most 14 days. "
-		if target != nil && canRetainLonger(target) {
-			warning += "The dead-letter queue " + target.Name + " needs at least the same retention period. "
+		if deadLetterQueue != nil && canRetainLonger(deadLetterQueue) {
+			warning += "The dead-letter queue " + deadLetterQueue.Name + " needs at least the same retention period. "
 		}
 	}
 

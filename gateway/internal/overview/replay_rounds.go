@@ -38,7 +38,7 @@ type replay struct {
 	copier   *broker.Copier // nil before the first copy
 }
 
-func (r *replay) Next(ctx context.Context, most int) (sent int, last bool, err error) {
+func (r *replay) Next(ctx context.Context, maxMessages int) (sent int, last bool, err error) {
 	ctx, cancel := partition.WithTimeout(ctx, replayRoundTimeout)
 	defer cancel()
 	b := r.overview.broker
@@ -59,7 +59,7 @@ func (r *replay) Next(ctx context.Context, most int) (sent int, last bool, err e
 	if r.task.Plan == "" && b.Catalog.Level() >= format.Ranges {
 		err = r.countPage(ctx, q, query)
 	} else {
-		query.Limit = most
+		query.Limit = maxMessages
 		sent, last, err = r.copyPage(ctx, q, query)
 	}
 	if broker.IsGone(err) {

@@ -76,12 +76,12 @@ func (sc *statementCompiler) newCondition(operator, key string, values []json.Ra
 	return c, nil
 }
 
-// holds evaluates the condition for a request. If that is impossible, it returns its second argument.
-func (c *condition) holds(r *Request, unknown bool) bool {
+// holds evaluates the condition for a request. If that is impossible, it returns ifUnknown.
+func (c *condition) holds(r *Request, ifUnknown bool) bool {
 	tooManyTags := len(r.TagKeys) > maxValues && strings.Contains(c.key, "tag")
 	unknownAddress := c.needsAddress && r.Service == "" && !r.SourceIP.IsValid()
 	if c.invalid || tooManyTags || unknownAddress {
-		return unknown
+		return ifUnknown
 	}
 	values := r.values(c.key, make([]string, 0, 1))
 	if c.null {
@@ -92,7 +92,7 @@ func (c *condition) holds(r *Request, unknown bool) bool {
 	}
 	for _, value := range values {
 		if len(value) > maxValueBytes {
-			return unknown
+			return ifUnknown
 		}
 		if matches := slices.ContainsFunc(c.tests, func(t test) bool { return t(value, r) }) != c.negated; matches != c.every {
 			return matches

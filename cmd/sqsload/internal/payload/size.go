@@ -18,12 +18,12 @@ func Messages(scenario string) float64 {
 	return 1
 }
 
-// MeanBody returns the mean of log-uniform body sizes. least is 0 if all bodies have the same size.
-func MeanBody(least, most int) float64 {
-	if least <= 0 || least >= most {
-		return float64(most)
+// MeanBody returns the mean of log-uniform body sizes. minBytes is 0 if all bodies have the same size.
+func MeanBody(minBytes, maxBytes int) float64 {
+	if minBytes <= 0 || minBytes >= maxBytes {
+		return float64(maxBytes)
 	}
-	return float64(most-least) / math.Log(float64(most)/float64(least))
+	return float64(maxBytes-minBytes) / math.Log(float64(maxBytes)/float64(minBytes))
 }
 
 // MetadataBytes returns about what a message costs of the write speed, beside its body.

@@ -47,16 +47,16 @@ func TestTextsStayWithinTheCache(t *testing.T) {
 	testcheck.Must(t, writer.Close())
 
 	for name, c := range map[string]struct {
-		age         time.Duration
-		count       int
-		other       int64 // bytes of another partition's chunk
-		least, most int   // texts
-		evicts      bool
+		age                time.Duration
+		count              int
+		other              int64 // bytes of another partition's chunk
+		minCount, maxCount int   // texts
+		evicts             bool
 	}{
-		"caught up, beside a stalled subscription": {count: 100, other: limit, least: 100, most: 100, evicts: true},
-		"a burst":                         {count: 600, least: 1, most: limit / 2 / textBytes},
-		"a small backlog":                 {age: time.Hour, count: 100, least: 100, most: 100},
-		"a large backlog":                 {age: time.Hour, count: 600, least: 100, most: limit / 4 / textBytes},
+		"caught up, beside a stalled subscription": {count: 100, other: limit, minCount: 100, maxCount: 100, evicts: true},
+		"a burst":                         {count: 600, minCount: 1, maxCount: limit / 2 / textBytes},
+		"a small backlog":                 {age: time.Hour, count: 100, minCount: 100, maxCount: 100},
+		"a large backlog":                 {age: time.Hour, count: 600, minCount: 100, maxCount: limit / 4 / textBytes},
 		"a backlog beside other backlogs": {age: time.Hour, count: 100, other: limit},
 	} {
 		synctest.Test(t, func(t *testing.T) {
@@ -75,8 +75,8 @@ func TestTextsStayWithinTheCache(t *testing.T) {
 					texts++
 				}
 			}
-			if evicted := len(other.chunks) == 0; texts < c.least || texts > c.most || evicted != c.evicts {
-				t.Errorf("%s: %d texts are kept, want %d to %d; the other chunk is evicted: %v", name, texts, c.least, c.most, evicted)
+			if evicted := len(other.chunks) == 0; texts < c.minCount || texts > c.maxCount || evicted != c.evicts {
+				t.Errorf("%s: %d texts are kept, want %d to %d; the other chunk is evicted: %v", name, texts, c.minCount, c.maxCount, evicted)
 			}
 
 			d.cache.dropBelow(&other, math.MaxInt64)

@@ -125,14 +125,14 @@ func (m *matcher) value(c *cursor, at candidates) {
 }
 
 // testAbsence is called after reading an object inside an array. It marks {"exists": false} as met for the fields that
-// the object lacks. The last argument is what m.values was at the start of the object.
-func (m *matcher) testAbsence(at candidates, before int32) {
+// the object lacks. valuesAtStart is what m.values was at the start of the object.
+func (m *matcher) testAbsence(at candidates, valuesAtStart int32) {
 	for _, f := range at.fields {
 		if len(f.path) == at.depth {
 			continue // the field is the array itself
 		}
 		for _, t := range f.terms {
-			if state := &m.states[t.index]; t.absent && state.lastSeen <= before {
+			if state := &m.states[t.index]; t.absent && state.lastSeen <= valuesAtStart {
 				state.met = true
 			}
 		}

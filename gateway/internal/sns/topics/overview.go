@@ -84,8 +84,8 @@ type Lag struct {
 }
 
 // Summaries returns one page of SNS topics in name order, starting after the given name.
-func (s *Service) Summaries(ctx context.Context, after string, most int) ([]Summary, error) {
-	topics, err := s.Topics(ctx, after, most)
+func (s *Service) Summaries(ctx context.Context, after string, limit int) ([]Summary, error) {
+	topics, err := s.Topics(ctx, after, limit)
 	list := make([]Summary, len(topics))
 	for i := range topics {
 		list[i] = s.summary(&topics[i], len(s.subscriptionEntries(topics[i].Name)))

@@ -84,7 +84,7 @@ func (s *Service) subscriptionEntry(ctx context.Context, topic, id string) (cata
 
 // Subscriptions returns one page of a topic's subscriptions, starting after the given pagination key
 // (Subscription.Cursor). An empty topic name lists all topics.
-func (s *Service) Subscriptions(ctx context.Context, topic, after string, most int) ([]Subscription, error) {
+func (s *Service) Subscriptions(ctx context.Context, topic, after string, limit int) ([]Subscription, error) {
 	prefix := entry.Subscriptions
 	err := s.opts.Catalog.Await(ctx)
 	if topic != "" && err == nil {
@@ -95,7 +95,7 @@ func (s *Service) Subscriptions(ctx context.Context, topic, after string, most i
 		return nil, err
 	}
 	var list []Subscription
-	for _, q := range s.entries.List(prefix, entry.Subscriptions+after, most) {
+	for _, q := range s.entries.List(prefix, entry.Subscriptions+after, limit) {
 		list = append(list, subscriptionOf(q))
 	}
 	return list, nil
