@@ -32,7 +32,7 @@ linters:
     forbidigo:
       analyze-types: true
       forbid:
-        - {pattern: '^time\.Sleep$', msg: "use a timer and ctx; in tests only inside synctest"}
+        - {pattern: '^time\.Sleep$', msg: "use a timer and ctx; in tests, use testcheck.Sleep inside synctest"}
         - {pattern: '^time\.Now$', msg: "pure code takes now as an argument", pkg: '^time$'}
         - {pattern: '^fmt\.Print', msg: "log with slog, or write to the given io.Writer"}
         - {pattern: '^prometheus\.(MustRegister|DefaultRegisterer)$', msg: "register with the Registerer of the Options"}

@@ -19,7 +19,7 @@ const evictions = "sqsgate_gateways_expelled_total"
 func TestMembersAgree(t *testing.T) {
 	onSite(t, func(t *testing.T, s *site) {
 		all := []*gateway{s.launch("a"), s.launch("b"), s.launch("c")}
-		pause(time.Second)
+		testcheck.Sleep(time.Second)
 		wantServing(t, all...)
 		for i := range 100 {
 			queue := fmt.Sprint("q", i)
@@ -44,7 +44,7 @@ func TestOnlyTheFirstGatewayCallsTheSchema(t *testing.T) {
 		operations, sessions := s.control.SchemaOperations(), s.control.Calls("Session")
 		b := s.start("b")
 		reads := s.control.Calls("StreamRead")
-		pause(time.Minute)
+		testcheck.Sleep(time.Minute)
 		wantServing(t, a, b)
 		for what, n := range map[string]int{
 			"schema operations": s.control.SchemaOperations() - operations, "write sessions": s.control.Calls("StreamWrite"),
@@ -61,13 +61,13 @@ func TestJoinWaitsForAfter(t *testing.T) {
 	onSite(t, func(t *testing.T, s *site) {
 		after := make(chan struct{})
 		a := s.launch("a", func(o *cluster.Options) { o.After = after })
-		pause(time.Minute)
+		testcheck.Sleep(time.Minute)
 		wantExcluded(t, a, "not registered yet")
 		if n := s.control.Calls("Session"); n != 0 {
 			t.Errorf("%d sessions", n)
 		}
 		close(after)
-		pause(time.Second)
+		testcheck.Sleep(time.Second)
 		wantServing(t, a)
 	})
 }
@@ -77,14 +77,14 @@ func TestLeave(t *testing.T) {
 		a, b := s.start("a"), s.start("b")
 		view := a.Next()
 		testcheck.Must(t, b.Leave(t.Context()))
-		pause(50 * time.Millisecond)
+		testcheck.Sleep(50 * time.Millisecond)
 		wantServing(t, a)
 		wantExcluded(t, b, "has left")
 		if others := a.Others(); len(others) != 1 || others[0].Name != "b" || !b.sees("a") || a.Next() <= view {
 			t.Errorf("a has the others %+v and view %d after %d; b sees %v", others, a.Next(), view, b.names())
 		}
 		b.Close()
-		pause(50 * time.Millisecond)
+		testcheck.Sleep(50 * time.Millisecond)
 		if others, n := a.Others(), a.counter(t, evictions); len(others) != 0 || n != 0 {
 			t.Errorf("after Close: others %+v, %v evictions", others, n)
 		}
@@ -120,7 +120,7 @@ func TestSuspectSpeedsUpEviction(t *testing.T) {
 		a, b, c := s.start("a"), s.start("b"), s.start("c")
 		for range 2000 {
 			a.Suspect(c.opts.ID)
-			pause(time.Millisecond)
+			testcheck.Sleep(time.Millisecond)
 		}
 		wantServing(t, a, b, c)
 		s.kill(c)
@@ -139,7 +139,7 @@ func TestUnreachableGatewayOwnsNothing(t *testing.T) {
 		s.blocked.Store([2]string{"b", "c"}, true)
 		c := s.launch("c")
 		for range 300 {
-			pause(10 * time.Millisecond)
+			testcheck.Sleep(10 * time.Millisecond)
 			wantServing(t, a, b)
 		}
 		wantExcluded(t, closed, "its own advertised address closed:1: connection refused")
@@ -147,10 +147,10 @@ func TestUnreachableGatewayOwnsNothing(t *testing.T) {
 		wantExcluded(t, c, `cannot connect to it at "c:1": "connection refused"`)
 
 		s.blocked.Delete([2]string{"b", "c"}) // b can relay for a
-		pause(time.Second)
+		testcheck.Sleep(time.Second)
 		wantServing(t, a, b, c)
 		s.blocked.Store([2]string{"b", "c"}, true)
-		pause(1200 * time.Millisecond)
+		testcheck.Sleep(1200 * time.Millisecond)
 		wantServing(t, a, b)
 		wantExcluded(t, c, "cannot connect to it")
 	})
@@ -161,11 +161,11 @@ func TestOneOfTwoPartitionedGatewaysServes(t *testing.T) {
 		a, b := s.start("a"), s.start("b")
 		s.blocked.Store([2]string{"a", "b"}, true)
 		s.blocked.Store([2]string{"b", "a"}, true)
-		pause(2 * time.Second)
+		testcheck.Sleep(2 * time.Second)
 		wantServing(t, a)
 		wantExcluded(t, b, "cannot connect to it")
 		s.blocked.Clear()
-		pause(time.Second)
+		testcheck.Sleep(time.Second)
 		wantServing(t, a, b)
 	})
 }
@@ -175,11 +175,11 @@ func TestNewerProcessTakesTheName(t *testing.T) {
 		first := s.start("a")
 		second := s.start("a", func(o *cluster.Options) { o.Peer = "other:1" })
 		first.link.hold(10 * time.Second) // a new session does not win the name back
-		pause(time.Minute)
+		testcheck.Sleep(time.Minute)
 		wantServing(t, second)
 		wantExcluded(t, first, `another process has its name, "a", at "other:1"`)
 		testcheck.Must(t, second.Leave(t.Context()))
-		pause(50 * time.Millisecond)
+		testcheck.Sleep(50 * time.Millisecond)
 		wantServing(t, first)
 	})
 }
@@ -191,7 +191,7 @@ func TestRestartOfAllGateways(t *testing.T) {
 		s.kill(b)
 		testcheck.Must(t, s.control.RestartCoordinationNode(node, 0)) // their sessions outlive them by the grace period
 		a, b = s.launch("a"), s.launch("b")
-		pause(time.Second)
+		testcheck.Sleep(time.Second)
 		wantServing(t, a, b)
 	})
 }
@@ -200,7 +200,7 @@ func TestIncompatibleProtocol(t *testing.T) {
 	onSite(t, func(t *testing.T, s *site) {
 		a := s.start("a")
 		b := s.launch("b", func(o *cluster.Options) { o.Protocols = members.Protocols{Min: 2, Max: 3} })
-		pause(time.Second)
+		testcheck.Sleep(time.Second)
 		wantServing(t, a)
 		wantExcluded(t, b, "peer protocols 2 to 3")
 	})
@@ -211,7 +211,7 @@ func TestStandalone(t *testing.T) {
 		lost := s.start("lost", standalone)
 		lost.link.hold(time.Minute)
 		successor := s.launch("successor", standalone)
-		pause(100 * time.Millisecond)
+		testcheck.Sleep(100 * time.Millisecond)
 		wantServing(t, successor)
 
 		a := s.start("a")
@@ -220,7 +220,7 @@ func TestStandalone(t *testing.T) {
 			t.Errorf("beside a group: ready %v, %d mandates", err, successor.mandates())
 		}
 		testcheck.Must(t, a.Leave(t.Context()))
-		pause(50 * time.Millisecond)
+		testcheck.Sleep(50 * time.Millisecond)
 		wantServing(t, successor)
 	})
 }
@@ -232,7 +232,7 @@ func TestForeignOwnerIsIgnored(t *testing.T) {
 		foreign.SetData("not a registration")
 		done := make(chan error)
 		go func() { done <- foreign.Hold(t.Context(), func(ydb.Observation) {}) }()
-		pause(time.Second)
+		testcheck.Sleep(time.Second)
 		b := s.start("b")
 		wantServing(t, a, b)
 		if n := a.counter(t, "sqsgate_gateways_skipped_records_total"); n != 1 {

@@ -42,7 +42,7 @@ func (s *site) earlierGateway() (write func(members.Kind)) {
 		}}))
 		_, err = ydb.ReceiveWrite(stream)
 		testcheck.Must(s.t, err)
-		pause(200 * time.Millisecond)
+		testcheck.Sleep(200 * time.Millisecond)
 	}
 	write(members.Join)
 	return write
@@ -78,7 +78,7 @@ func TestWaitsForEarlierVersion(t *testing.T) {
 
 func TestUnusedHeartbeatLogDelaysNothing(t *testing.T) {
 	for name, age := range map[string]func(*site){
-		"old":     func(*site) { pause(2 * time.Minute) },
+		"old":     func(*site) { testcheck.Sleep(2 * time.Minute) },
 		"emptied": func(s *site) { testcheck.Must(s.t, s.control.Expire(heartbeatLog)) },
 	} {
 		t.Run(name, func(t *testing.T) {

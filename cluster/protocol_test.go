@@ -27,20 +27,20 @@ func TestProtocolRisesAfterTheLastOlderGateway(t *testing.T) {
 	onSite(t, func(t *testing.T, s *site) {
 		old := s.start("old")
 		a, b := s.start("a", newer), s.start("b", newer)
-		pause(time.Minute)
+		testcheck.Sleep(time.Minute)
 		s.wantLatest(false, a, b)
 
 		testcheck.Must(t, old.Leave(t.Context()))
-		pause(time.Minute)
+		testcheck.Sleep(time.Minute)
 		s.wantLatest(false, a, b) // it may still be handing over
 		old.Close()
-		pause(5 * time.Second)
+		testcheck.Sleep(5 * time.Second)
 		s.wantLatest(false, a, b) // a gateway that has lost its session would still be let in
-		pause(5 * time.Second)
+		testcheck.Sleep(5 * time.Second)
 		s.wantLatest(true, a, b)
 
 		late := s.launch("late")
-		pause(time.Minute)
+		testcheck.Sleep(time.Minute)
 		if err := late.Ready(); err == nil || !strings.Contains(err.Error(), "supports peer protocols 1 to 1") {
 			t.Errorf("an older gateway after the raise: %v", err)
 		}
@@ -56,7 +56,7 @@ func TestProtocolRisesToTheHighestOfAllGateways(t *testing.T) {
 		}
 		wantRequired := func(want uint32, g *gateway) {
 			t.Helper()
-			pause(10 * time.Second)
+			testcheck.Sleep(10 * time.Second)
 			if got, ok := g.RequiredProtocol(); !ok || got != want {
 				t.Fatalf("%s: RequiredProtocol() = %d, %v, want %d", g.opts.Name, got, ok, want)
 			}
@@ -87,11 +87,11 @@ func TestStandaloneProtocol(t *testing.T) {
 		first.Close()
 
 		second := s.start("second", standalone, newer)
-		pause(time.Minute)
+		testcheck.Sleep(time.Minute)
 		s.wantLatest(false, second) // the older gateway would take over again if this one stopped
 		testcheck.Must(t, old.Leave(t.Context()))
 		old.Close()
-		pause(10 * time.Second)
+		testcheck.Sleep(10 * time.Second)
 		s.wantLatest(true, second)
 	})
 }
@@ -101,7 +101,7 @@ func TestOutageDoesNotRaiseTheProtocol(t *testing.T) {
 		old, a := s.start("old"), s.start("a", newer)
 		a.link.hold(time.Minute)
 		old.link.hold(time.Minute + 3*time.Second)
-		for end := time.Now().Add(2 * time.Minute); time.Now().Before(end); pause(100 * time.Millisecond) {
+		for end := time.Now().Add(2 * time.Minute); time.Now().Before(end); testcheck.Sleep(100 * time.Millisecond) {
 			s.wantLatest(false, a)
 		}
 		wantServing(t, a, old)
@@ -113,10 +113,10 @@ func TestRejoinBehindAnOlderGateway(t *testing.T) {
 		a := s.start("a", newer)
 		s.wantLatest(true, a)
 		a.link.hold(time.Minute)
-		pause(10 * time.Second)
+		testcheck.Sleep(10 * time.Second)
 		s.wantLatest(false, a)
 		old := s.start("old")
-		pause(2 * time.Minute)
+		testcheck.Sleep(2 * time.Minute)
 		wantServing(t, a, old)
 		s.wantLatest(false, a)
 	})

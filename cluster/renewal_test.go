@@ -35,7 +35,7 @@ func (s *site) strand(gateways ...*gateway) {
 	for _, g := range gateways {
 		s.kill(g)
 	}
-	pause(50 * time.Millisecond)
+	testcheck.Sleep(50 * time.Millisecond)
 	for _, g := range gateways {
 		testcheck.Must(s.t, s.control.StrandCoordinationSession(node, s.sessionOf(g.opts.Name)))
 	}
@@ -45,7 +45,7 @@ func (s *site) strand(gateways ...*gateway) {
 func (s *site) loseSession(g *gateway) {
 	s.t.Helper()
 	testcheck.Must(s.t, s.control.ExpireCoordinationSession(node, s.sessionOf(g.opts.Name)))
-	pause(time.Second)
+	testcheck.Sleep(time.Second)
 }
 
 // registerReleased registers as a release that never renews, and keeps the session until stop.
@@ -61,7 +61,7 @@ func (s *site) registerReleased(name, peer string) (id members.ID, stop func()) 
 		defer close(ended)
 		_ = holder.Hold(ctx, func(ydb.Observation) {}) // it ends with ctx
 	}()
-	pause(time.Second)
+	testcheck.Sleep(time.Second)
 	return self.ID, func() {
 		cancel()
 		<-ended
@@ -82,12 +82,12 @@ func TestStrandedSessionLocksNobodyOut(t *testing.T) {
 			onSite(t, func(t *testing.T, s *site) {
 				s.strand(s.start("a", c.dead))
 				successor := s.launch(c.successorName, c.successor)
-				pause(time.Second)
+				testcheck.Sleep(time.Second)
 				s.loseSession(successor)
 				if successor.Ready() == nil {
 					t.Fatal("the stranded session does not outrank its successor")
 				}
-				pause(silenceLimit)
+				testcheck.Sleep(silenceLimit)
 				wantServing(t, successor)
 
 				s.loseSession(successor)
@@ -102,11 +102,11 @@ func TestTwoStrandedSessionsDoNotVouchForEachOther(t *testing.T) {
 	onSite(t, func(t *testing.T, s *site) {
 		a, b, c := s.start("a"), s.start("b"), s.start("c")
 		s.strand(b, c)
-		pause(5 * time.Second)
+		testcheck.Sleep(5 * time.Second)
 		if !a.sees("a", "b", "c") {
 			t.Fatalf("a sees %v before the limit", a.names())
 		}
-		pause(silenceLimit)
+		testcheck.Sleep(silenceLimit)
 		wantServing(t, a)
 
 		d := s.start("d") // it takes over the verdicts
@@ -114,9 +114,9 @@ func TestTwoStrandedSessionsDoNotVouchForEachOther(t *testing.T) {
 
 		s.strand(a, d)
 		e := s.launch("e")
-		pause(silenceLimit)
+		testcheck.Sleep(silenceLimit)
 		wantServing(t, e)
-		pause(time.Minute)
+		testcheck.Sleep(time.Minute)
 		wantServing(t, e)
 	})
 }
@@ -127,20 +127,20 @@ func TestGatewaysJoinBesideAStrandedRelease(t *testing.T) {
 		for _, name := range []string{"old", "older"} {
 			_, stop := s.registerReleased(name, name+":1")
 			stop()
-			pause(50 * time.Millisecond)
+			testcheck.Sleep(50 * time.Millisecond)
 			testcheck.Must(t, s.control.StrandCoordinationSession(node, s.sessionOf(name)))
 		}
 		a := s.launch("a", newer)
-		pause(silenceLimit)
+		testcheck.Sleep(silenceLimit)
 		wantServing(t, a)
-		pause(10 * time.Second)
+		testcheck.Sleep(10 * time.Second)
 		s.wantLatest(true, a)
 
 		b := s.start("b", newer)
 		wantServing(t, a, b)
 		testcheck.Must(t, a.Leave(t.Context()))
 		a.Close()
-		pause(time.Minute)
+		testcheck.Sleep(time.Minute)
 		wantServing(t, b)
 	})
 }
@@ -151,7 +151,7 @@ func TestStrandedSessionOfAReleaseDoesNotHoldTheProtocol(t *testing.T) {
 			onSite(t, func(t *testing.T, s *site) {
 				_, stop := s.registerReleased("old", peer)
 				stop()
-				pause(50 * time.Millisecond)
+				testcheck.Sleep(50 * time.Millisecond)
 				testcheck.Must(t, s.control.StrandCoordinationSession(node, s.sessionOf("old")))
 				changes := []func(*cluster.Options){newer}
 				if peer == "" {
@@ -159,7 +159,7 @@ func TestStrandedSessionOfAReleaseDoesNotHoldTheProtocol(t *testing.T) {
 				}
 				successor := s.start("old", changes...)
 				s.wantLatest(false, successor)
-				pause(silenceLimit + 8*time.Second)
+				testcheck.Sleep(silenceLimit + 8*time.Second)
 				s.wantLatest(true, successor)
 				s.loseSession(successor)
 				wantServing(t, successor)
@@ -176,18 +176,18 @@ func TestLiveReleaseIsNotIgnored(t *testing.T) {
 		defer stop()
 		s.ports.Store("old:1", &gateway{opts: cluster.Options{ID: id}})
 		s.blocked.Store([2]string{"a", "old"}, true)
-		pause(time.Minute)
+		testcheck.Sleep(time.Minute)
 		if !a.sees("a", "b", "old") || !b.sees("a", "b", "old") {
 			t.Fatalf("with one failed link, a sees %v and b sees %v", a.names(), b.names())
 		}
 
 		s.blocked.Store([2]string{"b", "old"}, true)
-		pause(time.Minute)
+		testcheck.Sleep(time.Minute)
 		if !a.sees("a", "b") {
 			t.Fatalf("with two failed links, a sees %v", a.names())
 		}
 		s.blocked.Clear()
-		pause(2 * time.Second)
+		testcheck.Sleep(2 * time.Second)
 		if !a.sees("a", "b", "old") || !b.sees("a", "b", "old") {
 			t.Errorf("after the cut, a sees %v and b sees %v", a.names(), b.names())
 		}
@@ -204,7 +204,7 @@ func TestLiveRivalsKeepTheirRanks(t *testing.T) {
 			replaced := s.start("a", standalone)
 			successor := s.start("b", standalone, func(o *cluster.Options) { o.SessionTimeout = successorTimeout })
 			changed := []<-chan struct{}{replaced.Changed(), successor.Changed()}
-			pause(10 * time.Minute)
+			testcheck.Sleep(10 * time.Minute)
 			for _, c := range changed {
 				select {
 				case <-c:
@@ -216,7 +216,7 @@ func TestLiveRivalsKeepTheirRanks(t *testing.T) {
 			wantExcluded(t, replaced, "has taken over")
 
 			s.strand(successor)
-			pause(silenceLimit)
+			testcheck.Sleep(silenceLimit)
 			wantServing(t, replaced)
 		})
 	}
@@ -226,7 +226,7 @@ func TestHealthyGatewaysDoNotRenew(t *testing.T) {
 	onSite(t, func(t *testing.T, s *site) {
 		a, b := s.start("a"), s.start("b")
 		before := a.link.acquires.Load() + b.link.acquires.Load()
-		pause(10 * time.Minute)
+		testcheck.Sleep(10 * time.Minute)
 		if after := a.link.acquires.Load() + b.link.acquires.Load(); after != before || before == 0 {
 			t.Errorf("%d writes after the start, and %d ten minutes later", before, after)
 		}
@@ -237,21 +237,21 @@ func TestGatewayThatCannotCallItsPeersIsCutOff(t *testing.T) {
 	onSite(t, func(t *testing.T, s *site) {
 		a, b, c := s.start("a"), s.start("b"), s.start("c")
 		s.blocked.Store([2]string{"a", "c"}, true)
-		pause(2 * time.Second)
+		testcheck.Sleep(2 * time.Second)
 		testcheck.Must(t, a.CutOff()) // b relays
 
 		s.blocked.Store([2]string{"a", "b"}, true)
-		pause(5 * time.Second) // a probe, and then a renewal
+		testcheck.Sleep(5 * time.Second) // a probe, and then a renewal
 		if err := a.CutOff(); err == nil || !strings.Contains(err.Error(), `cannot connect to gateway "b"`) {
 			t.Errorf("a reaches no peer, and reports %v", err)
 		}
 		testcheck.Must(t, b.CutOff())
 		testcheck.Must(t, c.CutOff())
-		pause(time.Minute)
+		testcheck.Sleep(time.Minute)
 		wantServing(t, a, b, c) // it still serves its queues to the others
 
 		s.blocked.Clear()
-		pause(time.Second)
+		testcheck.Sleep(time.Second)
 		testcheck.Must(t, a.CutOff())
 	})
 }
@@ -262,7 +262,7 @@ func TestFailureOfOneGatewayCutsOffNoOther(t *testing.T) {
 		healthy := []*gateway{s.start("a"), s.start("b"), s.start("c"), s.start("d")}
 		s.start("e").hung.Store(true)
 		for range 500 {
-			pause(10 * time.Millisecond)
+			testcheck.Sleep(10 * time.Millisecond)
 			for _, g := range healthy {
 				testcheck.Must(t, g.CutOff())
 			}
@@ -285,7 +285,7 @@ func TestDeadGatewaysCutOffNoSurvivor(t *testing.T) {
 			testcheck.Must(t, s.control.RestartCoordinationNode(node, 0)) // The grace period prolongs their sessions.
 
 			for range 200 {
-				pause(100 * time.Millisecond)
+				testcheck.Sleep(100 * time.Millisecond)
 				for _, g := range survivors {
 					testcheck.Must(t, g.CutOff())
 				}

@@ -21,7 +21,7 @@ func wantNoTakeover(t *testing.T, d time.Duration, fault func(), all ...*gateway
 		shares = append(shares, g.mandates())
 	}
 	fault()
-	for end := time.Now().Add(d); time.Now().Before(end); pause(250 * time.Millisecond) {
+	for end := time.Now().Add(d); time.Now().Before(end); testcheck.Sleep(250 * time.Millisecond) {
 		for i, g := range all {
 			if n := g.mandates(); n > shares[i] {
 				t.Fatalf("%s has %d queues instead of %d; it sees %v", g.opts.Name, n, shares[i], g.names())
@@ -67,12 +67,12 @@ func TestSlowRoundTrips(t *testing.T) {
 					g.link.roundTrip.Store(int64(700 * time.Millisecond))
 				}
 				for range 100 {
-					pause(170 * time.Millisecond)
+					testcheck.Sleep(170 * time.Millisecond)
 					wantServing(t, all...)
 				}
 				d := s.launch("d")
 				d.link.roundTrip.Store(int64(700 * time.Millisecond))
-				pause(10 * time.Second)
+				testcheck.Sleep(10 * time.Second)
 				wantServing(t, append(all, d)...)
 			})
 		})
@@ -85,11 +85,11 @@ func TestCutOffGatewayStopsBeforeItIsEvicted(t *testing.T) {
 		b.link.hold(35 * time.Second)
 		testcheck.Eventually(t, 2*timeout, "a sees only itself", func() bool { return a.sees("a") })
 		wantExcluded(t, b, "no session on coordination node "+node)
-		pause(25 * time.Second)
+		testcheck.Sleep(25 * time.Second)
 		if !b.sees() {
 			t.Errorf("without a session b still sees %v", b.names())
 		}
-		pause(7 * time.Second)
+		testcheck.Sleep(7 * time.Second)
 		wantServing(t, a, b)
 	})
 }
@@ -99,11 +99,11 @@ func TestLastGatewayRejoinsAtOnce(t *testing.T) {
 		a, b := s.start("a"), s.start("b")
 		for range 5 {
 			a.link.hold(5 * time.Second)
-			pause(5500 * time.Millisecond)
+			testcheck.Sleep(5500 * time.Millisecond)
 			wantServing(t, a, b)
 		}
 		a.link.hold(5 * time.Second)
-		pause(4500 * time.Millisecond)
+		testcheck.Sleep(4500 * time.Millisecond)
 		s.kill(b)
 		testcheck.Eventually(t, 2*time.Second, "a has all mandates", func() bool { return a.mandates() == 100 })
 	})
@@ -115,9 +115,9 @@ func TestExpiredSessionIsReplaced(t *testing.T) {
 		sessions, err := s.control.CoordinationSessions(node)
 		testcheck.Must(t, err)
 		testcheck.Must(t, s.control.ExpireCoordinationSession(node, sessions[1].GetSessionId()))
-		pause(8 * time.Millisecond)
+		testcheck.Sleep(8 * time.Millisecond)
 		wantExcluded(t, b, "SESSION_EXPIRED")
-		pause(200 * time.Millisecond)
+		testcheck.Sleep(200 * time.Millisecond)
 		wantServing(t, a, b)
 	})
 }
@@ -152,7 +152,7 @@ func TestRejectedCreateIsReportedAndRetriedRarely(t *testing.T) {
 	onSite(t, func(t *testing.T, s *site) {
 		s.control.Fail("CreateNode", 1000, Ydb.StatusIds_UNAUTHORIZED)
 		a := s.launch("a")
-		pause(time.Minute)
+		testcheck.Sleep(time.Minute)
 		wantExcluded(t, a, "creating coordination node "+node+": ydb: UNAUTHORIZED")
 		if n := s.control.Calls("CreateNode"); n > 8 {
 			t.Errorf("%d attempts in a minute", n)

@@ -117,7 +117,7 @@ func (s *site) start(name string, changes ...func(*cluster.Options)) *gateway {
 	ctx, cancel := context.WithTimeout(s.t.Context(), 10*time.Second)
 	defer cancel()
 	testcheck.Must(s.t, g.Await(ctx))
-	pause(200 * time.Millisecond)
+	testcheck.Sleep(200 * time.Millisecond)
 	return g
 }
 
@@ -186,8 +186,6 @@ func wantExcluded(t *testing.T, g *gateway, reason string) {
 		t.Errorf("%s has %d mandates and is ready: %v; want none and %q", g.opts.Name, g.mandates(), err, reason)
 	}
 }
-
-func pause(d time.Duration) { <-time.After(d) }
 
 // link is a gateway's network path to the coordination service. It delays the messages of a session
 // in both directions, without blocking the sender.

@@ -93,10 +93,10 @@ func TestCountsAfterARestart(t *testing.T) {
 				s.delete(q, s.receiveMany(q, 8_000)...)
 				s.receiveMany(q, 2_000)
 				s.releaseAll(q, back)
-				after(t, time.Second)
+				testcheck.Elapse(time.Second)
 				goOn(s)
 				q = s.standard()
-				after(t, time.Minute)
+				testcheck.Elapse(time.Minute)
 				s.wantCounts(q, 10_000, 2_000, 0)
 			})
 		})
@@ -142,7 +142,7 @@ func TestRestartSkipsFinishedMessages(t *testing.T) {
 					q := s.c.Queue(spec(fifo))
 					s.receiveMany(q, 1)
 					s.delete(q, s.receiveMany(q, 9_998)...)
-					after(t, time.Second)
+					testcheck.Elapse(time.Second)
 					goOn(s)
 					read, stop := s.countReads()
 					defer stop()
@@ -209,7 +209,7 @@ func TestPurgeOfASplitWithABacklog(t *testing.T) {
 				splitting(t, func(t *testing.T, s *stack) {
 					s.writeBacklog(count)
 					s.fifo()
-					after(t, time.Second)
+					testcheck.Elapse(time.Second)
 					testcheck.Must(s.t, s.control.Split(topic, 0))
 					s.write(1, grouped("x", numbered("c", 700)...)...)
 					testcheck.Must(s.t, s.control.Split(topic, 1))
@@ -217,7 +217,7 @@ func TestPurgeOfASplitWithABacklog(t *testing.T) {
 					s.write(3, grouped("x", numbered("e", 50)...)...)
 					goOn(s)
 					q := s.fifo()
-					after(t, time.Second)
+					testcheck.Elapse(time.Second)
 					s.wantCounts(q, int64(count+1550), 0, 0)
 					testcheck.Must(s.t, q.Purge(t.Context()))
 					s.wantCounts(q, 0, 0, 0)
@@ -225,7 +225,7 @@ func TestPurgeOfASplitWithABacklog(t *testing.T) {
 					goOn(s)
 					q = s.fifo()
 					s.delete(q, s.want(q, "sent after the purge")["sent after the purge"])
-					after(t, time.Minute)
+					testcheck.Elapse(time.Minute)
 					for p, end := range []int64{int64(count), 700, 800, 51} {
 						if at := s.committed(topic, shared, int64(p)); at != end {
 							t.Errorf("partition %d is committed to %d of %d", p, at, end)
@@ -245,7 +245,7 @@ func TestChildIsServedWhileItsAncestorsAreRead(t *testing.T) {
 				s.write(0, hidden("first", "g"))
 				q := s.fifo()
 				s.delete(q, s.want(q, "first")["first"])
-				after(t, 2*time.Second)
+				testcheck.Elapse(2 * time.Second)
 				testcheck.Must(s.t, s.control.Split(topic, 0))
 				s.write(1, message{body: "next", group: "h", deduplication: "e"})
 				s.hide(q, s.want(q, "next")["next"], 0)
@@ -285,9 +285,9 @@ func TestJournalIsTrimmedWhileChildrenWait(t *testing.T) {
 			splitting(t, func(t *testing.T, s *stack) {
 				s.writeBacklog(count)
 				q := s.fifo()
-				after(t, time.Second)
+				testcheck.Elapse(time.Second)
 				testcheck.Must(s.t, s.control.Split(topic, 0))
-				after(t, time.Second)
+				testcheck.Elapse(time.Second)
 				// Extensions write to the journal without reading the backlog's large blobs again.
 				var changes []consumer.VisibilityChange
 				for _, m := range s.receive(q, time.Second) {
@@ -296,9 +296,9 @@ func TestJournalIsTrimmedWhileChildrenWait(t *testing.T) {
 				records := 10_000 / slowness
 				for range records {
 					testcheck.Must(t, errors.Join(q.ChangeVisibility(t.Context(), changes)...))
-					after(t, time.Millisecond)
+					testcheck.Elapse(time.Millisecond)
 				}
-				after(t, 10*time.Minute)
+				testcheck.Elapse(10 * time.Minute)
 				_, end := s.bounds(journalPath(), 0)
 				if end < int64(records) {
 					t.Fatalf("the journal got %d records, want at least %d", end, records)
@@ -333,13 +333,13 @@ func TestOrderOverSplitsWithABacklog(t *testing.T) {
 				}
 				put(0, 6000, 0, 40)
 				s.fifo()
-				after(t, time.Second)
+				testcheck.Elapse(time.Second)
 				testcheck.Must(s.t, s.control.Split(topic, 0))
 				put(1, 3000, 0, 20)
 				put(2, 300, 20, 20)
 				goOn(s)
 				q := s.fifo()
-				after(t, time.Second)
+				testcheck.Elapse(time.Second)
 				testcheck.Must(s.t, s.control.Split(topic, 1))
 				put(3, 300, 0, 10)
 				put(4, 300, 10, 10)
@@ -380,12 +380,12 @@ func TestRecreatedJournalIsTrimmed(t *testing.T) {
 			for range n {
 				list, err := q.Receive(t.Context(), tenForAMinute)
 				if err != nil {
-					after(t, time.Second)
+					testcheck.Elapse(time.Second)
 					continue
 				}
 				s.releaseAll(q, list)
 			}
-			after(t, 10*time.Minute)
+			testcheck.Elapse(10 * time.Minute)
 		}
 		work(5000)
 		s.dropTopic(journalPath())
@@ -406,7 +406,7 @@ func TestSmallMessagesAreNotReadFarAhead(t *testing.T) {
 		s.wantNone(s.fifo(), time.Second)
 		for i := range 200 {
 			s.write(0, grouped("g", numbered(fmt.Sprintf("%090d-", i), 100)...)...)
-			after(t, 10*time.Millisecond)
+			testcheck.Elapse(10 * time.Millisecond)
 		}
 		if n := read.Load(); n > 4000 {
 			t.Errorf("%d of 20000 messages were read ahead, want about 2000", n)

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -37,7 +36,7 @@ func (s *skewedServer) DescribeTopic(ctx context.Context, r *Ydb_Topic.DescribeT
 	}
 	stats := result.GetPartitions()[0].GetPartitionStats()
 	stats.LastWriteTime = timestamppb.New(stats.GetLastWriteTime().AsTime().Add(-time.Duration(s.behind.Load())))
-	<-time.After(2 * time.Second)
+	testcheck.Sleep(2 * time.Second)
 	return resp, resp.GetOperation().GetResult().MarshalFrom(&result)
 }
 
@@ -62,8 +61,7 @@ func TestClockSkewIsMeasured(t *testing.T) {
 			server.behind.Store(int64(step.ahead))
 			s.write(0, plain("m")...)
 			s.delete(q, s.receive(q, time.Second)...)
-			<-time.After(61 * time.Second)
-			synctest.Wait()
+			testcheck.Elapse(61 * time.Second)
 			families, err := reg.Gather()
 			testcheck.Must(s.t, err)
 			var gauge float64

@@ -46,7 +46,7 @@ func TestClosedQueueCountsNoMessageAsDelayed(t *testing.T) {
 		s.wall.Set(-900 * time.Millisecond)
 		s.wantCounts(s.queue(), 0, 0, 0)
 		s.c.CloseIdle()
-		after(t, time.Second)
+		testcheck.Elapse(time.Second)
 
 		s.write(0, plain("m")...)
 		counts, err := s.c.Counts(t.Context(), s.spec())
@@ -105,7 +105,7 @@ func TestCorrectedClockLeavesNoFutureTime(t *testing.T) {
 			s.wantNone(s.queue(), 29*time.Second) // The lease is not moved back a second time.
 			s.wantWithin("new", time.Second)
 
-			after(t, s.settings.Retention)
+			testcheck.Elapse(s.settings.Retention)
 			s.wantCounts(s.queue(), 0, 0, 0)
 		})
 	}
@@ -117,10 +117,10 @@ func TestLeaseOfAnIdleQueueEndsOnTimeAfterACorrection(t *testing.T) {
 		s.setBoth(time.Hour)
 		s.sendOne("m", "id")
 		s.wantNow("m", 20*time.Second)
-		after(t, 5*time.Second)
+		testcheck.Elapse(5 * time.Second)
 
 		s.setBoth(0)
-		after(t, 15*time.Second+time.Millisecond)
+		testcheck.Elapse(15*time.Second + time.Millisecond)
 		s.wantNow("m", time.Minute)
 	})
 }
@@ -133,7 +133,7 @@ func TestJournalOfAGatewayThatWasAhead(t *testing.T) {
 		s.sendOne("m", "id")
 		s.wantNow("m", 30*time.Second)
 		s.closeConsumer(s.c)
-		after(t, 20*time.Second)
+		testcheck.Elapse(20 * time.Second)
 
 		s.wall.Set(0)
 		s.options.Clock.Remote = true
@@ -151,9 +151,9 @@ func TestGatewayThatIsAheadExpiresNothing(t *testing.T) {
 		s.wantCounts(s.queue(), 1, 0, 0)
 		s.restartProcess()
 
-		after(t, s.settings.Retention-time.Second)
+		testcheck.Elapse(s.settings.Retention - time.Second)
 		s.wantCounts(s.queue(), 1, 0, 0)
-		after(t, time.Second)
+		testcheck.Elapse(time.Second)
 		s.wantCounts(s.queue(), 0, 0, 0)
 	})
 }
@@ -166,12 +166,12 @@ func TestClockThatWasBehindForAMomentLosesNothing(t *testing.T) {
 		s.restartProcess()
 		s.sendOne("meanwhile", "2")
 		s.receiveFor(s.queue(), 0, time.Second)
-		after(t, time.Minute)
+		testcheck.Elapse(time.Minute)
 		s.restartProcess() // Its snapshot has the times of the messages that were received.
 		s.wantCounts(s.queue(), 2, 0, 0)
 
 		s.setBoth(0)
-		after(t, time.Second)
+		testcheck.Elapse(time.Second)
 		s.wantCounts(s.queue(), 2, 0, 0)
 		s.want(s.queue(), "before", "meanwhile")
 	})
@@ -209,9 +209,9 @@ func TestMessageFromTheFutureExpires(t *testing.T) {
 		s.restartProcess()
 		s.wantCounts(s.queue(), 1, 0, 0)
 
-		after(t, s.settings.Retention)
+		testcheck.Elapse(s.settings.Retention)
 		s.wantCounts(s.queue(), 1, 0, 0)
-		after(t, time.Second)
+		testcheck.Elapse(time.Second)
 		s.wantCounts(s.queue(), 0, 0, 0)
 	})
 }
@@ -223,12 +223,12 @@ func TestReusedIDsFromTheFutureAreAllDelivered(t *testing.T) {
 		s.setBoth(time.Hour)
 		for _, body := range []string{"first", "second"} {
 			s.write(0, message{body: body, group: body, deduplication: "id", private: true})
-			after(t, 10*time.Minute)
+			testcheck.Elapse(10 * time.Minute)
 		}
 
 		s.setBoth(0)
 		s.delete(s.queue(), mapValues(s.want(s.queue(), "first", "second"))...)
-		after(t, 52*time.Minute)
+		testcheck.Elapse(52 * time.Minute)
 		s.sendOne("third", "id")
 		s.wantNow("third", time.Minute)
 	})
@@ -247,14 +247,14 @@ func TestDeduplicationIDFromTheFutureDoesNotCount(t *testing.T) {
 			if restart {
 				s.restartProcess()
 			}
-			after(t, 10*time.Minute)
+			testcheck.Elapse(10 * time.Minute)
 			s.sendOne("second", "early")
 			s.delete(s.queue(), s.wantNow("second", time.Minute))
 			if !s.sendOne("retry", "early") {
 				t.Error("a retry after the correction was not a duplicate")
 			}
 
-			after(t, 52*time.Minute) // The clock has reached the time of the first sends.
+			testcheck.Elapse(52 * time.Minute) // The clock has reached the time of the first sends.
 			s.sendOne("third", "late")
 			s.wantNow("third", time.Minute)
 		})
@@ -280,7 +280,7 @@ func TestGatewayThatIsBehindAcceptsAnExpiredID(t *testing.T) {
 		s.sendOne("first", "id")
 		s.delete(s.queue(), s.wantNow("first", time.Minute))
 		s.closeConsumer(s.c)
-		after(t, 10*time.Minute)
+		testcheck.Elapse(10 * time.Minute)
 
 		s.wall.Set(-8 * time.Minute)
 		s.restartProcess()

@@ -36,7 +36,7 @@ func TestIdleQueueIsClosed(t *testing.T) {
 					s.hide(q, m, 0)
 				}
 			}
-			after(t, 150*time.Second)
+			testcheck.Elapse(150 * time.Second)
 			if n := s.c.OpenQueues(); n != 0 {
 				t.Fatalf("fifo %v: %d queues are open after two and a half minutes", fifo, n)
 			}
@@ -55,7 +55,7 @@ func TestIdleQueueIsClosed(t *testing.T) {
 				if !s.probe(open(), "gtwice", "g").duplicate {
 					t.Error("an id was forgotten with the queue")
 				}
-				after(t, 3*time.Minute)
+				testcheck.Elapse(3 * time.Minute)
 			}
 			s.wantCounts(open(), 3, 0, 0)
 			for body, m := range s.want(open(), "twice", "left", "new") {
@@ -74,7 +74,7 @@ func TestBusyQueueStaysOpen(t *testing.T) {
 		s.write(0, plain("m")...)
 		got, err := q.Receive(t.Context(), consumer.ReceiveRequest{Max: 1, Visibility: 5 * time.Minute})
 		testcheck.Must(s.t, err)
-		after(t, 4*time.Minute)
+		testcheck.Elapse(4 * time.Minute)
 		if n := s.c.OpenQueues(); n != 1 {
 			t.Fatalf("%d queues are open while a message is in flight", n)
 		}
@@ -87,7 +87,7 @@ func TestBusyQueueStaysOpen(t *testing.T) {
 			}
 			done <- got
 		}()
-		after(t, 4*time.Minute)
+		testcheck.Elapse(4 * time.Minute)
 		s.write(0, plain("late")...)
 		if got := <-done; len(got) != 1 {
 			t.Errorf("the poll got %v", bodies(got))
@@ -119,11 +119,11 @@ func TestQueueWithUnloadedLeasesStaysOpen(t *testing.T) {
 			}
 			s.restart()
 			s.wantCounts(s.c.Queue(spec(fifo)), returned, count-returned, 0)
-			after(t, 5*time.Minute)
+			testcheck.Elapse(5 * time.Minute)
 			if n := s.c.OpenQueues(); n != 1 {
 				t.Fatalf("fifo %v: %d queues are open while messages are in flight", fifo, n)
 			}
-			after(t, 7*time.Minute)
+			testcheck.Elapse(7 * time.Minute)
 			if n := s.c.OpenQueues(); n != 0 {
 				t.Errorf("fifo %v: %d queues are open when none is in flight any more", fifo, n)
 			}
@@ -148,13 +148,13 @@ func TestFailingQueueStaysOpen(t *testing.T) {
 			})
 
 			s.standard()
-			after(t, 2*time.Minute)
+			testcheck.Elapse(2 * time.Minute)
 			if n := unserved(t, registry); n != 1 {
 				t.Errorf("while %s fails, %v partitions are unserved, want 1", method, n)
 			}
 
 			allow()
-			after(t, time.Minute)
+			testcheck.Elapse(time.Minute)
 			if n, open := unserved(t, registry), s.c.OpenQueues(); n != 0 || open != 0 {
 				t.Errorf("after %s has recovered, %v partitions are unserved and %d queues are open", method, n, open)
 			}

@@ -1,7 +1,6 @@
 package consumer_test
 
 import (
-	"bytes"
 	"fmt"
 	"log/slog"
 	"slices"
@@ -28,16 +27,16 @@ func TestChildCommitKeepsParentMessages(t *testing.T) {
 		s.write(1, plain("child")...)
 		q := s.standard()
 		s.delete(q, s.want(q, "parent", "child")["child"])
-		after(t, 30*time.Second)
+		testcheck.Elapse(30 * time.Second)
 		if got := s.committed(topic, shared, 0); got != 0 {
 			t.Errorf("the parent is committed to %d while its message is in flight", got)
 		}
 
 		s.restart()
-		after(t, time.Minute)
+		testcheck.Elapse(time.Minute)
 		q = s.standard()
 		s.delete(q, s.want(q, "parent")["parent"])
-		after(t, 30*time.Second)
+		testcheck.Elapse(30 * time.Second)
 		if parent, child := s.committed(topic, shared, 0), s.committed(topic, shared, 1); parent != 1 || child != 1 {
 			t.Errorf("the parent is committed to %d and the child to %d, want 1 and 1", parent, child)
 		}
@@ -94,10 +93,10 @@ func TestCommitsFollowTheFrontier(t *testing.T) {
 		q := s.fifo()
 		got := s.want(q, "parent's", "1", "2")
 		s.delete(q, got["1"], got["2"])
-		after(t, 20*time.Second)
+		testcheck.Elapse(20 * time.Second)
 		s.wantCommitted(0, 0, 0)
 		s.delete(q, got["parent's"])
-		after(t, 2*time.Second)
+		testcheck.Elapse(2 * time.Second)
 		s.wantCommitted(1, 1, 1)
 		if got := named(); got != "[[0] [1 2]]" {
 			t.Errorf("the commit sessions named %s, want the parent and then its children", got)
@@ -115,7 +114,7 @@ func TestChildrenAreCommittedBesideABusyPartition(t *testing.T) {
 				s.write(partition, plain("m")...)
 				s.delete(q, s.want(q, "m")["m"])
 			}
-			after(t, 2*time.Second)
+			testcheck.Elapse(2 * time.Second)
 		}
 		consume(1, 2)
 		s.write(1, plain("last")...)
@@ -147,7 +146,7 @@ func TestGroupInFlightBlocksItsMessagesInAChild(t *testing.T) {
 // observed restarts the consumer with a log and a registry, and returns a function that counts the stalls in both.
 func (s *stack) observed() (stalls func() (logged, counted int)) {
 	registry := prometheus.NewRegistry()
-	log := new(stallLog)
+	log := new(testcheck.Log)
 	s.options.Registerer = registry
 	s.options.Logger = slog.New(slog.NewTextHandler(log, nil))
 	s.restart()
@@ -159,18 +158,8 @@ func (s *stack) observed() (stalls func() (logged, counted int)) {
 				counted = int(f.GetMetric()[0].GetCounter().GetValue())
 			}
 		}
-		return int(log.lines.Load()), counted
+		return log.Count("commits are stalled"), counted
 	}
-}
-
-// stallLog counts the log lines about stalled commits.
-type stallLog struct{ lines atomic.Int64 }
-
-func (l *stallLog) Write(line []byte) (int, error) {
-	if bytes.Contains(line, []byte("commits are stalled")) {
-		l.lines.Add(1)
-	}
-	return len(line), nil
 }
 
 func TestStalledCommitIsReported(t *testing.T) {
@@ -181,15 +170,15 @@ func TestStalledCommitIsReported(t *testing.T) {
 			return topicd.Fault{Drop: m.GetCommitOffsetRequest() != nil}
 		})
 		s.serves(s.standard, "a")
-		after(t, 55*time.Second)
+		testcheck.Elapse(55 * time.Second)
 		if logged, counted := stalls(); logged != 0 || counted != 0 {
 			t.Errorf("within a minute, %d stalls were logged and %d counted", logged, counted)
 		}
 		s.serves(s.standard, "b")
-		after(t, 25*time.Second)
+		testcheck.Elapse(25 * time.Second)
 		repair()
 		s.commits(0, 2)
-		after(t, 5*time.Minute)
+		testcheck.Elapse(5 * time.Minute)
 		if logged, counted := stalls(); logged != 1 || counted != 1 {
 			t.Errorf("%d stalls were logged and %d counted, want 1", logged, counted)
 		}
@@ -204,7 +193,7 @@ func TestChildThatWaitsForItsParentIsNotStalled(t *testing.T) {
 		s.write(1, plain("child")...)
 		q := s.standard()
 		s.delete(q, s.want(q, "parent", "child")["child"])
-		after(t, 5*time.Minute)
+		testcheck.Elapse(5 * time.Minute)
 		if logged, counted := stalls(); logged != 0 || counted != 0 {
 			t.Errorf("%d stalls were logged and %d counted", logged, counted)
 		}
@@ -219,11 +208,11 @@ func TestRewoundParentIsCommittedAgain(t *testing.T) {
 		s.write(1, plain("1")...)
 		q := s.standard()
 		s.delete(q, mapValues(s.want(q, "parent", "1"))...)
-		after(t, time.Minute)
+		testcheck.Elapse(time.Minute)
 		s.commit(t, 0, 0)
 		s.write(1, plain("2")...)
 		s.delete(q, s.want(q, "2")["2"])
-		after(t, recovery)
+		testcheck.Elapse(recovery)
 		if got := s.committed(topic, shared, 1); got != 2 {
 			t.Errorf("the child is committed to %d, want 2", got)
 		}
@@ -252,7 +241,7 @@ func TestNoCommitReachesARecreatedTopic(t *testing.T) {
 		s.dropTopic(topic)
 		s.createTopic(topic, 1)
 		s.writeElsewhere(0, "new")
-		after(t, recovery)
+		testcheck.Elapse(recovery)
 		s.wantCommitted(0)
 	})
 }
@@ -273,7 +262,7 @@ func TestLostConfirmationIsNotAStall(t *testing.T) {
 		})
 		q := s.standard()
 		s.delete(q, s.want(q, "parent")["parent"])
-		after(t, 5*time.Minute)
+		testcheck.Elapse(5 * time.Minute)
 		s.wantCommitted(1)
 		if logged, counted := stalls(); logged != 0 || counted != 0 || !lost.Load() {
 			t.Errorf("%d stalls were logged and %d counted; a confirmation was lost: %v", logged, counted, lost.Load())
@@ -288,7 +277,7 @@ func TestParentThatAnotherClientFinishesDeliversNothing(t *testing.T) {
 		s.write(1, grouped("g", "3")...)
 		q := s.fifo()
 		s.wantCounts(q, 3, 0, 0)
-		after(t, time.Second)
+		testcheck.Elapse(time.Second)
 		s.commit(t, 0, 2)
 		s.delete(q, s.want(q, "3")["3"])
 		s.wantNone(q, time.Second)

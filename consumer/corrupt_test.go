@@ -111,7 +111,7 @@ func TestCorruptJournal(t *testing.T) {
 				s.c = s.another("last")
 				q = s.standard()
 				s.delete(q, s.want(q, "x")["x"])
-				after(t, time.Minute)
+				testcheck.Elapse(time.Minute)
 				s.wantNone(q, 0)
 				err := s.c.Ready()
 				if err == nil || !strings.Contains(err.Error(), test.reason) || !errors.Is(err, journal.ErrDamaged) {

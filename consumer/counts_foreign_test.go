@@ -39,7 +39,7 @@ func TestForeignCountsFollowTheOtherApplication(t *testing.T) {
 		defer s.close()
 		of := foreignSpec(time.Hour)
 		s.write(0, plain("before read_from")...)
-		after(t, 2*time.Second)
+		testcheck.Elapse(2 * time.Second)
 		s.alter(&Ydb_Topic.AlterTopicRequest{Path: topic, AlterConsumers: []*Ydb_Topic.AlterConsumer{{Name: shared, SetReadFrom: timestamppb.Now()}}})
 
 		s.write(0, message{body: "a"}, message{body: "b", delay: 900})
@@ -64,11 +64,11 @@ func TestForeignCountsDoNotReadABacklogEachTime(t *testing.T) {
 		defer s.close()
 		of := foreignSpec(time.Minute)
 		s.writeAtQuota(0, backlog, func(*message, int) {})
-		after(t, 20*time.Second)
+		testcheck.Elapse(20 * time.Second)
 		s.wantClosedCounts(of, consumer.Counts{Visible: backlog})
 
 		// The other application commits, and then the messages begin to expire.
-		after(t, 10*time.Second)
+		testcheck.Elapse(10 * time.Second)
 		before := s.control.ChargedReadBytes(topic)
 		for committed := range int64(25) {
 			s.commit(t, 0, committed)
@@ -78,7 +78,7 @@ func TestForeignCountsDoNotReadABacklogEachTime(t *testing.T) {
 			t.Errorf("the counts have read %d bytes", read)
 		}
 
-		after(t, 30*time.Second)
+		testcheck.Elapse(30 * time.Second)
 		s.wantClosedCounts(of, consumer.Counts{})
 	})
 }
@@ -98,7 +98,7 @@ func TestForeignCountsEstimateAPartitionThatHangs(t *testing.T) {
 		})
 		s.wantClosedCounts(of, consumer.Counts{Visible: 1})
 
-		after(t, time.Minute)
+		testcheck.Elapse(time.Minute)
 		s.wantClosedCounts(of, consumer.Counts{Delayed: 1})
 	})
 }
@@ -111,7 +111,7 @@ func TestForeignCountsAndOverviewsDoNotReopenAQueue(t *testing.T) {
 		s.write(0, message{body: "a", delay: 150}, message{body: "b"})
 		q := s.c.Queue(of)
 		s.delete(q, s.want(q, "b")["b"])
-		after(t, 3*time.Minute)
+		testcheck.Elapse(3 * time.Minute)
 
 		s.c.Overview(t.Context(), of)
 		s.wantClosedCounts(of, consumer.Counts{Visible: 1})
@@ -129,14 +129,14 @@ func TestForeignCountsPauseBetweenReadsOfDelayedMessages(t *testing.T) {
 		first, err := s.c.Counts(t.Context(), of)
 		testcheck.Must(t, err)
 
-		after(t, 45*time.Second)
+		testcheck.Elapse(45 * time.Second)
 		before := s.control.ChargedReadBytes(topic)
 		s.wantClosedCounts(of, first)
 		if read := s.control.ChargedReadBytes(topic) - before; read > 0 {
 			t.Errorf("the count has read %d bytes", read)
 		}
 
-		after(t, 15*time.Second)
+		testcheck.Elapse(15 * time.Second)
 		s.wantClosedCounts(of, consumer.Counts{Visible: backlog})
 	})
 }
@@ -169,7 +169,7 @@ func TestOnlyAClientsCountCompletesAMove(t *testing.T) {
 				a.allowMoves()
 				a.write(0, plain("m")...)
 				a.interruptMove()()
-				after(t, wait)
+				testcheck.Elapse(wait)
 
 				_, err := a.c.Depth(t.Context(), a.of)
 				testcheck.Must(t, err)
@@ -181,7 +181,7 @@ func TestOnlyAClientsCountCompletesAMove(t *testing.T) {
 
 				_, err = a.c.Counts(t.Context(), a.of)
 				testcheck.Must(t, err)
-				after(t, time.Minute)
+				testcheck.Elapse(time.Minute)
 				if got := a.stored(t, dead); !slices.Equal(got, []string{"m"}) {
 					t.Errorf("the target has %q", got)
 				}

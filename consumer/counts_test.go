@@ -27,10 +27,10 @@ func TestCountsWaitForAChildThatOpens(t *testing.T) {
 				s.delete(q, s.want(q, "parent")["parent"])
 				testcheck.Must(t, s.control.Split(topic, 0))
 				s.write(1, message{body: "expired", group: "g", deduplication: "2"})
-				after(t, 10*time.Second)
+				testcheck.Elapse(10 * time.Second)
 
 				s.c.CloseIdle()
-				after(t, time.Minute)
+				testcheck.Elapse(time.Minute)
 				s.write(1, message{body: "live", group: "g", deduplication: "3"})
 				if s.c.Open(of) {
 					t.Fatal("the queue is still open")

@@ -13,6 +13,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"sqsgate/consumer"
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testfault"
 	"sqsgate/internal/testsize"
 )
@@ -210,7 +211,7 @@ func TestPowerFailures(t *testing.T) {
 					s.goOn(disk)
 					events.Notef("restarted")
 					l.failed = false
-					after(t, time.Duration(rnd.IntN(8000))*time.Millisecond)
+					testcheck.Elapse(time.Duration(rnd.IntN(8000)) * time.Millisecond)
 				}
 				events.Notef("draining the queue")
 				drain(s, l, s.c.Queue(spec(fifo)))

@@ -46,12 +46,12 @@ func TestSendBehindOthersTakesOneRoundTrip(t *testing.T) {
 		g := f.takeOver()
 		f.fillReadahead(0)
 		g.send("finds the others", "m")
-		after(t, 2*time.Second)
+		testcheck.Elapse(2 * time.Second)
 		f.writeForeign()
 		// An append that begins after the write is not acknowledged.
 		var began time.Time
 		written := g.sendAfter("next", "m", func() {
-			after(t, 10*time.Millisecond)
+			testcheck.Elapse(10 * time.Millisecond)
 			t.Cleanup(f.control.HoldAcks(journalPath()))
 			began = time.Now()
 		})
@@ -72,7 +72,7 @@ func TestOtherWritersMessageSuppressesNoSend(t *testing.T) {
 			inEachFailover(t, func(t *testing.T, f *succession) {
 				g := f.takeOver()
 				f.write(0, foreign("foreign", false))
-				after(t, time.Second)
+				testcheck.Elapse(time.Second)
 				if then == "a split" {
 					testcheck.Must(t, f.control.Split(topic, 0))
 				}
@@ -135,7 +135,7 @@ func TestPurgedMessageOfAnotherWriterIsNoOriginalAfterADroppedJournal(t *testing
 		g.purge()
 		f.dropTopic(journalPath())
 		g = f.takeOver()
-		after(t, time.Millisecond)
+		testcheck.Elapse(time.Millisecond)
 		f.write(0, foreign("new", true))
 		g.drain("purged", "new")
 	})

@@ -3,6 +3,8 @@ package consumer_test
 import (
 	"testing"
 	"time"
+
+	"sqsgate/internal/testcheck"
 )
 
 // A gateway whose estimate of the server's time is wrong stores a repeat just before the five minutes end.
@@ -25,7 +27,7 @@ func TestSendThatWasAcceptedAsNewIsLoaded(t *testing.T) {
 				m.foreign = c.foreign
 				m.otherQueue = c.otherQueue
 				s.write(0, m)
-				after(t, c.pause)
+				testcheck.Elapse(c.pause)
 				m.body = "again"
 				s.write(0, m)
 
@@ -43,15 +45,15 @@ func TestSendsKeepTheirFiveMinutes(t *testing.T) {
 				s.sends(s.fifo(), 0, "first", "g")
 				sent := time.Now()
 				s.delete(s.fifo(), s.want(s.fifo(), "first")["first"])
-				after(t, 297*time.Second-time.Since(sent))
+				testcheck.Elapse(297*time.Second - time.Since(sent))
 				goOn(s)
 
-				after(t, 299*time.Second-time.Since(sent))
+				testcheck.Elapse(299*time.Second - time.Since(sent))
 				if !s.sends(s.fifo(), 0, "dropped", "g") {
 					t.Error("a repeat at 299 s is no duplicate")
 				}
 
-				after(t, 301*time.Second-time.Since(sent))
+				testcheck.Elapse(301*time.Second - time.Since(sent))
 				s.sends(s.fifo(), 0, "again", "g")
 				s.want(s.fifo(), "again")
 			})

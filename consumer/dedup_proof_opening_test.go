@@ -25,7 +25,7 @@ func TestDuplicateWaitsForAChildThatIsOpening(t *testing.T) {
 			defer f.disturbFences(child, topicd.Fault{Delay: 2 * time.Second})()
 		}
 		testcheck.Must(t, f.control.Split(topic, 0))
-		after(t, 100*time.Millisecond)
+		testcheck.Elapse(100 * time.Millisecond)
 
 		original := release()
 		wantSame(t, <-duplicate, original)

@@ -40,7 +40,7 @@ func (f *succession) finishRoot(t *testing.T) (next *fifoGateway, own int64) {
 	g.send("d", "before")
 	g.drain("before")
 	testcheck.Must(t, f.control.Split(topic, 0))
-	after(t, 20*time.Second)
+	testcheck.Elapse(20 * time.Second)
 	layout, err := g.pool.MapWith(t.Context(), topic, 2)
 	testcheck.Must(t, err)
 	own, _ = layout.ForGroup("g")
@@ -70,7 +70,7 @@ func (g *fifoGateway) purgeSlowly(t *testing.T) <-chan error {
 		defer cancel()
 		result <- g.q.Purge(ctx)
 	}()
-	after(t, time.Millisecond)
+	testcheck.Elapse(time.Millisecond)
 	return result
 }
 
@@ -92,12 +92,12 @@ func TestPurgeNeedsAnEmptiedPartitionThatIsNotServed(t *testing.T) {
 		g := f.takeOver()
 		own := g.send("d", "before").Partition
 		g.drain("before")
-		after(t, 5*time.Second)
+		testcheck.Elapse(5 * time.Second)
 		mend := f.failFences(own)
 		g = f.takeOver()
 		purged := g.q.Purge(t.Context())
 		mend()
-		after(t, time.Minute)
+		testcheck.Elapse(time.Minute)
 		g.wantNewUnlessFailed(purged)
 	})
 }
@@ -123,11 +123,11 @@ func TestPurgeAtAFormerOwnerMissesNoChildOfTheSuccessor(t *testing.T) {
 		former := f.takeOver()
 		former.send("d", "before")
 		former.drain("before")
-		after(t, 5*time.Second)
+		testcheck.Elapse(5 * time.Second)
 		purged := former.purgeSlowly(t)
 		f.delayDescription(10 * time.Second) // The former owner learns of the split late.
 		testcheck.Must(t, f.control.Split(topic, 0))
-		after(t, 100*time.Millisecond)
+		testcheck.Elapse(100 * time.Millisecond)
 		next := f.takeOver()
 		next.wantNewUnlessFailed(<-purged)
 	})
@@ -143,7 +143,7 @@ func TestPurgeReachesTheChildrenOfAnEmptyPartition(t *testing.T) {
 				testcheck.Must(t, f.control.Split(topic, own))
 				result := <-purged
 				stop()
-				after(t, 10*time.Second)
+				testcheck.Elapse(10 * time.Second)
 				if sender == "the next owner" {
 					g = f.takeOver()
 				}
@@ -216,7 +216,7 @@ func TestOldPurgeBlocksNoSendToAChildThatIsNotServed(t *testing.T) {
 	inFailover(t, testserver.NoProfile, "messageGroup", func(t *testing.T, f *succession) {
 		g, own := f.finishRoot(t)
 		g.purge()
-		after(t, time.Hour)
+		testcheck.Elapse(time.Hour)
 		f.failFences(own)
 		wantSame(t, f.takeOver().send("d", "after"), consumer.Written{Partition: own})
 	})
@@ -228,11 +228,11 @@ func TestPurgeDuringAHandOffDoesNotReturnErrMoved(t *testing.T) {
 		stall := f.delayAppends(0, 50*time.Millisecond)
 		g := f.takeOver()
 		g.send("d", "before")
-		after(t, 3*time.Second)
+		testcheck.Elapse(3 * time.Second)
 		stall()
 		purged := make(chan error, 1)
 		go func() { purged <- g.q.Purge(t.Context()) }()
-		after(t, 10*time.Millisecond)
+		testcheck.Elapse(10 * time.Millisecond)
 		f.routing.move("nobody")
 		if err := <-purged; errors.Is(err, consumer.ErrMoved) {
 			t.Errorf("the purge returned %v", err)
@@ -250,13 +250,13 @@ func TestPurgeReachesTheChildrenOfAFinishedPartitionThatNeverInherited(t *testin
 		testcheck.Must(t, f.control.Split(topic, 1))
 		stop := f.delayReads(4 * time.Second)
 		g := f.takeOver()
-		after(t, time.Second)
+		testcheck.Elapse(time.Second)
 		g.purge()
 		f.routing.move("nobody")
-		after(t, 10*time.Second)
+		testcheck.Elapse(10 * time.Second)
 		stop()
 		g = f.takeOver()
-		after(t, 10*time.Second)
+		testcheck.Elapse(10 * time.Second)
 		wantSame(t, g.sendTo(2, "d", "after"), consumer.Written{Partition: 2})
 		g.drain("after")
 	})
@@ -268,7 +268,7 @@ func TestOldPurgeMakesNoSendWaitForADescription(t *testing.T) {
 		g.send("d", "before")
 		g.purge()
 		g = f.takeOver()
-		after(t, time.Second)
+		testcheck.Elapse(time.Second)
 		f.control.Intercept(func(p topicd.Passing) topicd.Fault {
 			if p.Method != "DescribeConsumer" {
 				return topicd.Fault{}
@@ -296,7 +296,7 @@ func TestPurgeRemovesNothingWhileAnActivePartitionIsNotServed(t *testing.T) {
 		g := f.takeOver()
 		g.send("d", "before")
 		testcheck.Must(t, f.control.Split(topic, 0))
-		after(t, 20*time.Second)
+		testcheck.Elapse(20 * time.Second)
 		purged := g.purgeSlowly(t)
 		f.fence(1)
 		mend := f.failFences(1)
@@ -311,9 +311,9 @@ func TestPurgeClearsTheIDsOfACorruptJournal(t *testing.T) {
 		g, own := f.finishRoot(t)
 		g.send("x", "old")
 		g.drain("old")
-		after(t, 10*time.Second)
+		testcheck.Elapse(10 * time.Second)
 		f.routing.move("nobody")
-		after(t, time.Second)
+		testcheck.Elapse(time.Second)
 		f.forgeFor(own, []byte("garbage"))
 		f.takeOver().purge()
 		g = f.dropJournal(t)
@@ -328,7 +328,7 @@ func TestPurgeEndsWithAHandOff(t *testing.T) {
 	inFailover(t, testserver.NoProfile, "messageGroup", func(t *testing.T, f *succession) {
 		g := f.takeOver()
 		g.send("d", "before")
-		after(t, 3*time.Second)
+		testcheck.Elapse(3 * time.Second)
 		purged := g.purgeSlowly(t)
 		f.routing.move("nobody")
 		wantFailedPurge(t, <-purged)

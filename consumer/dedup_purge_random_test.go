@@ -262,7 +262,7 @@ func TestReusedIDReturnsAfterAFailoverOutlastsItsLease(t *testing.T) {
 			t.Fatalf("received %q, want one message", bodies(received))
 		}
 
-		after(t, reuseLease)
+		testcheck.Elapse(reuseLease)
 		next := f.takeOver()
 		err := next.q.Delete(t.Context(), []string{received[0].Handle})[0]
 		if !errors.Is(err, consumer.ErrExpired) {

@@ -37,23 +37,23 @@ func TestReturningOwnerDoesNotAcknowledgeAPurgedID(t *testing.T) {
 					former.drain("before")
 				}
 				testcheck.Must(t, f.control.Split(topic, 0))
-				after(t, 3*time.Second)
+				testcheck.Elapse(3 * time.Second)
 				own := former.send("finds the partition", "m").Partition
 				if firstAt == "former owner" {
 					former.send("d", "before")
 				}
 				next := f.takeOver()
-				after(t, time.Second)
+				testcheck.Elapse(time.Second)
 				next.send("d", "before")
 				next.purge()
 				f.disturbFences(own, topicd.Fault{Delay: time.Second})
 				f.routing.with(func() { former.home.frozen = "" })
 				f.routing.move(former.home.name)
-				after(t, 200*time.Millisecond) // The other partition is served again.
-				written := former.sendAfter("d", "after", func() { after(t, 2*time.Second) })
+				testcheck.Elapse(200 * time.Millisecond) // The other partition is served again.
+				written := former.sendAfter("d", "after", func() { testcheck.Elapse(2 * time.Second) })
 				if written.Err != nil {
 					wantRejected(t, written)
-					after(t, 2*time.Second)
+					testcheck.Elapse(2 * time.Second)
 					former.send("d", "after")
 				}
 				former.drain("after")
@@ -70,7 +70,7 @@ func TestPurgeClearsIDsThatAChildHasYetToInherit(t *testing.T) {
 				g.send("d", "before")
 				g.drain("before")
 				f.routing.move("nobody")
-				after(t, time.Second)
+				testcheck.Elapse(time.Second)
 				testcheck.Must(t, f.control.Split(topic, 0))
 				f.delayReads(time.Second)
 				g = f.takeOver()
@@ -79,7 +79,7 @@ func TestPurgeClearsIDsThatAChildHasYetToInherit(t *testing.T) {
 					g = f.takeOver()
 				}
 				g.send("d", "after")
-				after(t, 5*time.Second)
+				testcheck.Elapse(5 * time.Second)
 				g.drain("after")
 			})
 		})
@@ -96,7 +96,7 @@ func TestPurgeClearsIDsThatNewChildrenHaveInherited(t *testing.T) {
 					q := s.perGroup()
 					s.delete(q, s.want(q, "done")["done"])
 					testcheck.Must(t, s.control.Split(topic, 0))
-					after(t, 20*time.Second)
+					testcheck.Elapse(20 * time.Second)
 					s.restart()
 					q = s.perGroup()
 					s.wantNone(q, 2*time.Second)
@@ -107,7 +107,7 @@ func TestPurgeClearsIDsThatNewChildrenHaveInherited(t *testing.T) {
 					s.delayDescription(3 * time.Second)
 					purged := make(chan error)
 					go func() { purged <- q.Purge(t.Context()) }()
-					after(t, time.Millisecond)
+					testcheck.Elapse(time.Millisecond)
 					testcheck.Must(t, s.control.Split(topic, 1))
 					testcheck.Must(t, <-purged)
 					goOn(s)
@@ -148,7 +148,7 @@ func TestFormerOwnerOfAFinishedPartitionLearnsOfAPurge(t *testing.T) {
 		former := f.takeOver()
 		former.send("d", "before")
 		former.drain("before")
-		after(t, 5*time.Second)
+		testcheck.Elapse(5 * time.Second)
 		f.control.Silence("StreamRead", topic) // The former owner does not notice the split.
 		testcheck.Must(t, f.control.Split(topic, 0))
 		next := f.takeOver()
@@ -198,7 +198,7 @@ func TestDroppedJournalBringsBackNoPurgedID(t *testing.T) {
 				g := f.takeOver()
 				g.send("d", "purged")
 				g.purge()
-				after(t, 5*time.Second)
+				testcheck.Elapse(5 * time.Second)
 				if reused == "before" {
 					g.send("d", "new")
 				}

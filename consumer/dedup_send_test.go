@@ -46,7 +46,7 @@ func TestGatewayWithoutAMandateWritesOnlyAfterAProof(t *testing.T) {
 		former := f.takeOver()
 		f.routing.with(func() { former.home.without = true })
 		former.send("owned", "owned")
-		after(t, 2*time.Second) // Its ID is journaled, so no append reveals the takeover.
+		testcheck.Elapse(2 * time.Second) // Its ID is journaled, so no append reveals the takeover.
 		next := f.takeOver()
 		wantRejected(t, former.sendAfter("lost", "lost", func() { t.Error("the former owner began a write") }))
 		next.drain("owned")
@@ -70,7 +70,7 @@ func TestDuplicateOfAJournaledIDIsNotStored(t *testing.T) {
 		g := f.takeOver()
 		f.fillReadahead(0)
 		first := g.send("x", "first")
-		after(t, 10*time.Second)
+		testcheck.Elapse(10 * time.Second)
 		g = f.takeOver()
 		wantSame(t, g.send("x", "duplicate"), first)
 		wantSame(t, g.send("y", "next"), consumer.Written{Offset: first.Offset + 1})
@@ -85,7 +85,7 @@ func TestLateCopyIsDropped(t *testing.T) {
 				splitIf := func(when string) {
 					if split == when {
 						testcheck.Must(t, f.control.Split(topic, 0))
-						after(t, time.Second)
+						testcheck.Elapse(time.Second)
 					}
 				}
 				var next *fifoGateway
@@ -136,7 +136,7 @@ func TestRetryAfterAnUnknownOutcome(t *testing.T) {
 		inEachFailover(t, func(t *testing.T, f *succession) {
 			g := f.takeOver()
 			first := g.loseResponse("x", "X")
-			after(t, time.Second)
+			testcheck.Elapse(time.Second)
 			wantSame(t, g.send("x", "retry"), first)
 			g.drain("X")
 		})
@@ -193,7 +193,7 @@ func TestWriteThatStaysPendingFreesItsID(t *testing.T) {
 			return []partition.Result{{Err: partition.ErrUnavailable, Pending: make(chan partition.Result)}}
 		})
 		wantRejected(t, g.sendAfter("x", "waits for 30 s", func() {}))
-		after(t, 30*time.Second)
+		testcheck.Elapse(30 * time.Second)
 		g.send("x", "retry")
 		g.drain("retry")
 	})
@@ -275,7 +275,7 @@ func TestSendFailsWithoutItsProofOfOwnership(t *testing.T) {
 		inFailover(t, testserver.NoProfile, "queue", func(t *testing.T, f *succession) {
 			g := f.takeOver()
 			g.send("known", "first")
-			after(t, 2*time.Second)
+			testcheck.Elapse(2 * time.Second)
 
 			f.routing.with(func() { g.home.without = id == "new" })
 			defer f.dropAppends()()
@@ -303,7 +303,7 @@ func TestLoadedMessageResolvesASendInDoubt(t *testing.T) {
 	inFailover(t, topicd.Profile251, "queue", func(t *testing.T, f *succession) {
 		g := f.takeOver()
 		first := g.loseResponse("x", "X")
-		after(t, time.Second)
+		testcheck.Elapse(time.Second)
 		wantSame(t, g.send("x", "retry"), first)
 		g.drain("X")
 	})

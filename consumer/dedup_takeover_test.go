@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"sqsgate/consumer"
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testsize"
 	"sqsgate/topicd"
 )
@@ -35,7 +36,7 @@ func TestTakeoverWithinTheReadQuota(t *testing.T) {
 				s.delete(q, got...)
 				left -= len(got)
 			}
-			after(t, time.Second)
+			testcheck.Elapse(time.Second)
 		}
 		s.crash()
 		began := time.Now()
@@ -83,7 +84,7 @@ func TestTakeoverOfABacklog(t *testing.T) {
 				const second, foreign = 1000, 10_999
 				q, body := s.fifo(), strings.Repeat("m", 950)
 				for n := 0; n < *takeoverIDs; n += second {
-					after(t, time.Second)
+					testcheck.Elapse(time.Second)
 					if n+second-1 != foreign {
 						s.send(q, 0, body, n, n+second)
 						continue
@@ -105,7 +106,7 @@ func TestTakeoverOfABacklog(t *testing.T) {
 				if took > min(reading/2, 30*time.Second) {
 					t.Errorf("sends are accepted after %v; to read all messages takes %v", took, reading)
 				}
-				after(t, 5*time.Minute)
+				testcheck.Elapse(5 * time.Minute)
 				if c := s.probe(q, strconv.Itoa(*takeoverIDs-2*second), "g"); c.duplicate {
 					t.Errorf("five minutes later: %+v", c)
 				}
@@ -123,14 +124,14 @@ func TestSendsDoNotWaitForTheBacklogOfAWriter(t *testing.T) {
 		q := s.fifo()
 		for n := 0; n < 6000; n += 1000 { // These fill the readahead.
 			s.send(q, 0, "m", n+sends, n+sends+1000)
-			after(t, time.Second)
+			testcheck.Elapse(time.Second)
 		}
 		var offsets []int64
 		for n := range sends {
 			offset := s.write(0, message{body: strings.Repeat("w", 1<<20), group: "writer"})
 			s.send(q, 0, "m", n, n+1)
 			offsets = append(offsets, offset+1)
-			after(t, time.Second)
+			testcheck.Elapse(time.Second)
 		}
 
 		s.restart()

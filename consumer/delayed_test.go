@@ -36,13 +36,13 @@ func TestReadyBehindDelayed(t *testing.T) {
 				s.delayedBacklog(count)
 				s.wantCounts(s.standard(), 1, 0, count)
 				s.want(s.standard(), "ready")
-				after(t, 10*time.Second)
+				testcheck.Elapse(10 * time.Second)
 				goOn(s)
 				q := s.standard()
 				s.wantCounts(q, 0, 1, count)
-				after(t, 30*time.Second)
+				testcheck.Elapse(30 * time.Second)
 				s.delete(q, mapValues(s.want(q, "ready"))...)
-				after(t, 15*time.Minute-time.Since(began)+time.Second)
+				testcheck.Elapse(15*time.Minute - time.Since(began) + time.Second)
 				if got := s.receive(q, 0); len(got) != 10 {
 					t.Errorf("received %d messages when their delay was over", len(got))
 				}
@@ -83,7 +83,7 @@ func TestChangedDelayIsNotAppliedOnReopen(t *testing.T) {
 				of.Settings.Delay = 10*time.Minute - before
 				if crash {
 					s.c.Configure(of)
-					after(t, time.Second)
+					testcheck.Elapse(time.Second)
 					s.crash()
 				} else {
 					s.restart()

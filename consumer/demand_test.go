@@ -26,7 +26,7 @@ func TestCountedQueuesYieldTheCache(t *testing.T) {
 			_, err := s.c.Counts(t.Context(), counted)
 			testcheck.Must(t, err)
 		}
-		after(t, 20*time.Second)
+		testcheck.Elapse(20 * time.Second)
 
 		before := s.control.ChargedReadBytes(topic)
 		s.control.Delay("StreamRead", 10, time.Millisecond) // The queue must not read ahead before the first receive.

@@ -37,7 +37,7 @@ func TestRestartKeepsLeases(t *testing.T) {
 				s.hide(q, got["extended"], time.Hour)
 				s.hide(q, got["given back"], 0)
 				s.hide(q, got["waiting"], 0)
-				after(t, 20*time.Second)
+				testcheck.Elapse(20 * time.Second)
 
 				restart(s)
 
@@ -56,7 +56,7 @@ func TestRestartKeepsLeases(t *testing.T) {
 				}
 				s.delete(q, held...)
 				s.delete(q, got["extended"]) // an unexpired lease, with the first owner's handle
-				after(t, 2*time.Hour)
+				testcheck.Elapse(2 * time.Hour)
 				s.wantNone(q, 0)
 				s.wantCounts(q, 0, 0, 0)
 			})
@@ -90,7 +90,7 @@ func TestSnapshots(t *testing.T) {
 				}
 				s.wantCounts(q, 0, int64(len(want)), 0)
 				s.wantNone(q, 20*time.Second)
-				after(t, time.Hour)
+				testcheck.Elapse(time.Hour)
 				for body, m := range s.want(q, want...) {
 					if m.ReceiveCount != 2 {
 						t.Errorf("%s: count %d, want 2", body, m.ReceiveCount)
@@ -117,7 +117,7 @@ func TestJournalIsTrimmedPastIdlePartitions(t *testing.T) {
 		for _, m := range mapValues(s.want(q, batch...)) { // one record each
 			s.delete(q, m)
 		}
-		after(t, 2*time.Second)
+		testcheck.Elapse(2 * time.Second)
 		if trimmed := s.committed(journalPath(), "journal", 0); trimmed < 400 {
 			t.Errorf("the journal is needed from offset %d on, after more than 1500 records", trimmed)
 		}
@@ -134,7 +134,7 @@ func TestJournalIsTrimmedPastIdlePartitions(t *testing.T) {
 			s.crash()
 			q = s.standard()
 			s.wantCounts(q, 0, 1, 0)
-			after(t, time.Hour)
+			testcheck.Elapse(time.Hour)
 			if m := s.want(q, "kept")["kept"]; m.ReceiveCount != 2 {
 				t.Errorf("count %d, want 2", m.ReceiveCount)
 			}
@@ -145,9 +145,9 @@ func TestJournalIsTrimmedPastIdlePartitions(t *testing.T) {
 			s.write(0, plain("done")...)
 			q := s.standard()
 			s.delete(q, s.want(q, "done")["done"])
-			after(t, 2*time.Second)
+			testcheck.Elapse(2 * time.Second)
 			testcheck.Must(s.t, s.control.Split(topic, 0))
-			after(t, 2*time.Second)
+			testcheck.Elapse(2 * time.Second)
 			busy(t, s, 1)
 			s.restart()
 			s.write(2, plain("new")...)
@@ -186,7 +186,7 @@ func TestFencedOwnerAcknowledgesNothing(t *testing.T) {
 		for deadline := time.Now().Add(50 * time.Second); time.Now().Before(deadline); {
 			got, err := q.Receive(t.Context(), consumer.ReceiveRequest{Max: 10, Visibility: time.Minute, Wait: time.Second})
 			if err != nil {
-				after(t, 100*time.Millisecond)
+				testcheck.Elapse(100 * time.Millisecond)
 				continue
 			}
 			for _, m := range got {
@@ -280,10 +280,10 @@ func TestJournalLost(t *testing.T) {
 					}
 				}
 				repair()
-				after(t, 10*time.Second)
+				testcheck.Elapse(10 * time.Second)
 				testcheck.Must(s.t, s.c.Ready())
 				s.wantNone(q, 0) // every one-minute lease is still valid
-				after(t, time.Minute)
+				testcheck.Elapse(time.Minute)
 				back := map[string]bool{}
 				for range 5 {
 					for _, m := range s.receive(q, 0) {
@@ -311,11 +311,11 @@ func TestReady(t *testing.T) {
 		testcheck.Must(s.t, s.c.Ready())
 		s.control.Fail("StreamWrite", 3, unavailable)
 		s.control.KillSessions(journalPath())
-		after(t, 10*time.Millisecond)
+		testcheck.Elapse(10 * time.Millisecond)
 		if err := s.c.Ready(); err == nil {
 			t.Error("ready without a journal")
 		}
-		after(t, 10*time.Second)
+		testcheck.Elapse(10 * time.Second)
 		testcheck.Must(s.t, s.c.Ready())
 	})
 }
@@ -349,14 +349,14 @@ func TestSnapshotDueWhileAppending(t *testing.T) {
 		s.write(0, plain("a", "b")...)
 		q := s.standard()
 		got := s.want(q, "a", "b")
-		after(t, 5*time.Minute-2*time.Second)
+		testcheck.Elapse(5*time.Minute - 2*time.Second)
 		release := s.control.HoldAcks(journalPath())
 		deleted := make(chan error, 1)
 		go func() { deleted <- q.Delete(t.Context(), []string{got["a"].Handle})[0] }()
-		after(t, 4*time.Second) // virtual time would not advance if a goroutine were spinning
+		testcheck.Elapse(4 * time.Second) // virtual time would not advance if a goroutine were spinning
 		release()
 		testcheck.Must(s.t, <-deleted)
-		after(t, time.Minute)
+		testcheck.Elapse(time.Minute)
 		s.delete(q, s.want(q, "b")["b"])
 	})
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testserver"
 )
 
@@ -23,7 +24,7 @@ func TestNoFailedCallCommitsAnUndeletedMessage(t *testing.T) {
 				ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
 				defer cancel()
 				err = s.standard().Delete(ctx, []string{received["first"].Handle})[0]
-				after(t, 5*time.Second)
+				testcheck.Elapse(5 * time.Second)
 			})
 
 			s.restart()

@@ -105,17 +105,17 @@ func TestReservations(t *testing.T) {
 					t.Errorf("the second send: %+v", c)
 				}
 				s.delete(q, s.want(q, "m")["m"]) // deleting the message does not free its ID
-				after(t, 4*time.Minute)
+				testcheck.Elapse(4 * time.Minute)
 				restart(s)
 				q = s.fifo()
 				if c := s.probe(q, "d", "g"); !c.duplicate || c.Offset != offset {
 					t.Errorf("after the restart: %+v", c)
 				}
-				after(t, 5*time.Minute-time.Since(began)-time.Second)
+				testcheck.Elapse(5*time.Minute - time.Since(began) - time.Second)
 				if c := s.probe(q, "d", "g"); !c.duplicate {
 					t.Error("forgotten within the five minutes")
 				}
-				after(t, 2*time.Second)
+				testcheck.Elapse(2 * time.Second)
 				if s.probe(q, "d", "g").duplicate {
 					t.Error("remembered beyond the five minutes")
 				}
@@ -132,7 +132,7 @@ func TestReservationWaitsForTheSendInFlight(t *testing.T) {
 		second := make(chan sendResult, 1)
 		failAfterSecondSend := func(records []partition.Message) []partition.Result {
 			go func() { second <- sendWith(t.Context(), q, s.writeTo(0), m)[0] }()
-			after(t, time.Second)
+			testcheck.Elapse(time.Second)
 			if len(second) > 0 {
 				t.Fatalf("the second send did not wait: %+v", <-second)
 			}
@@ -236,7 +236,7 @@ func TestReservationsInDifferentOrders(t *testing.T) {
 	bubble(t, 1, func(t *testing.T, s *stack) {
 		q := s.fifo()
 		failSlowly := func(records []partition.Message) []partition.Result {
-			<-time.After(100 * time.Millisecond)
+			testcheck.Sleep(100 * time.Millisecond)
 			return failWrite(records) // All IDs stay free.
 		}
 		send := func(order []int) {
@@ -280,7 +280,7 @@ func TestDelayedGroupIsDeliveredTogether(t *testing.T) {
 		began := time.Now()
 		for i := range 5 {
 			s.write(0, grouped("g", fmt.Sprint(i))...)
-			after(t, 2*time.Millisecond)
+			testcheck.Elapse(2 * time.Millisecond)
 		}
 		got := s.receive(q, 6*time.Second)
 		if took := time.Since(began); len(got) != 5 || took < 2*time.Second || took > 2050*time.Millisecond {
@@ -294,7 +294,7 @@ func TestDelayedGroupIsDeliveredTogether(t *testing.T) {
 			defer close(sent)
 			for i := range 100 {
 				s.write(0, grouped("h", fmt.Sprint(i))...)
-				<-time.After(50 * time.Millisecond)
+				testcheck.Sleep(50 * time.Millisecond)
 			}
 		}()
 		got = s.receive(q, 6*time.Second)

@@ -22,12 +22,12 @@ func TestRepeatedDeleteInAFinishedPartition(t *testing.T) {
 					q := s.c.Queue(spec(fifo))
 					m := s.want(q, "1")["1"]
 					testcheck.Must(s.t, s.control.Split(topic, 0))
-					after(t, time.Second)
+					testcheck.Elapse(time.Second)
 					s.delete(q, m)
-					after(t, 10*time.Second)
+					testcheck.Elapse(10 * time.Second)
 					goOn(s)
 					q = s.c.Queue(spec(fifo))
-					after(t, 10*time.Second)
+					testcheck.Elapse(10 * time.Second)
 					began := time.Now()
 					s.delete(q, m)
 					err := q.ChangeVisibility(t.Context(), []consumer.VisibilityChange{{Handle: m.Handle, Timeout: time.Minute}})[0]
@@ -59,22 +59,22 @@ func TestDeadLettersOverASplitOfTheTarget(t *testing.T) {
 				for range count / 10 {
 					s.receiveFor(q, time.Second, time.Second)
 				}
-				after(t, 5*time.Second)
+				testcheck.Elapse(5 * time.Second)
 				release := s.control.HoldAcks(dead)
 				for range 3 { // moves begin
 					s.receiveFor(q, time.Second, time.Second)
-					after(t, 200*time.Millisecond)
+					testcheck.Elapse(200 * time.Millisecond)
 				}
 				testcheck.Must(s.t, s.control.Split(dead, 0))
 				s.control.KillSessions(dead)
-				after(t, 50*time.Millisecond)
+				testcheck.Elapse(50 * time.Millisecond)
 				s.control.KillSessions(dead)
 				release()
 				goOn(s)
 				q = s.c.Queue(oneReceive())
 				for s.committed(topic, shared, 0) < count {
 					s.receiveFor(q, time.Second, time.Second)
-					after(t, time.Second)
+					testcheck.Elapse(time.Second)
 				}
 				var got []string
 				for p := range int64(3) {

@@ -26,7 +26,7 @@ func (s *stack) commit(t *testing.T, partition, offset int64) {
 		Path: topic, PartitionId: partition, Consumer: shared, Offset: offset,
 	})
 	testcheck.Must(s.t, ydb.Operation(resp.GetOperation(), err, nil))
-	after(t, time.Second)
+	testcheck.Elapse(time.Second)
 }
 
 func offsets(messages []consumer.Received) []int64 {
@@ -66,13 +66,13 @@ func TestExternalCommitForward(t *testing.T) {
 			if want := []int64{5, 6, 7}; !slices.Equal(offsets(rest), want) {
 				t.Errorf("fifo %v: received %v behind a commit of 5, want %v", fifo, offsets(rest), want)
 			}
-			after(t, time.Minute) // the first leases expire without a redelivery
+			testcheck.Elapse(time.Minute) // the first leases expire without a redelivery
 			again := s.receive(q, time.Second)
 			if want := []int64{5, 6, 7}; !slices.Equal(offsets(again), want) {
 				t.Errorf("fifo %v: received %v when leases had ended, want %v", fifo, offsets(again), want)
 			}
 			s.delete(q, again...)
-			after(t, 2*time.Second)
+			testcheck.Elapse(2 * time.Second)
 			if at := s.committed(topic, shared, 0); at != 8 {
 				t.Errorf("fifo %v: committed to %d, want 8", fifo, at)
 			}
@@ -96,7 +96,7 @@ func TestExternalOffsetReset(t *testing.T) {
 			s.write(0, sent...)
 			got := s.want(q, numbered("m", 6)...)
 			s.delete(q, got["m0"], got["m1"], got["m2"], got["m4"])
-			after(t, 2*time.Second)
+			testcheck.Elapse(2 * time.Second)
 			if at := s.committed(topic, shared, 0); at != 3 {
 				t.Fatalf("committed to %d, want 3", at)
 			}
@@ -107,7 +107,7 @@ func TestExternalOffsetReset(t *testing.T) {
 					s.crash()
 					q = s.c.Queue(spec(fifo))
 				}
-				after(t, 2*time.Minute)
+				testcheck.Elapse(2 * time.Minute)
 				left := s.receive(q, time.Second)
 				if want := []int64{3, 5}; !slices.Equal(offsets(left), want) {
 					t.Errorf("fifo %v: received %v, want %v", fifo, offsets(left), want)
@@ -118,9 +118,9 @@ func TestExternalOffsetReset(t *testing.T) {
 					}
 				}
 			}
-			after(t, 2*time.Minute)
+			testcheck.Elapse(2 * time.Minute)
 			s.delete(q, s.receive(q, time.Second)...)
-			after(t, 2*time.Second)
+			testcheck.Elapse(2 * time.Second)
 			if at := s.committed(topic, shared, 0); at != 6 {
 				t.Errorf("fifo %v: committed to %d, want all 6", fifo, at)
 			}
@@ -183,7 +183,7 @@ func TestTopicIsDropped(t *testing.T) {
 			_, err := q.Receive(context.WithoutCancel(t.Context()), consumer.ReceiveRequest{Max: 1, Wait: 20 * time.Second})
 			ended <- err
 		}()
-		after(t, time.Second)
+		testcheck.Elapse(time.Second)
 		s.dropTopic(topic)
 		if err := <-ended; !errors.Is(err, consumer.ErrQueueGone) || time.Since(begun) > 3*time.Second {
 			t.Errorf("the poll ended with %v after %v", err, time.Since(begun))
@@ -195,12 +195,12 @@ func TestTopicIsDropped(t *testing.T) {
 			}
 			return topicd.Fault{}
 		})
-		after(t, 5*time.Minute)
+		testcheck.Elapse(5 * time.Minute)
 		if n := looks.Load(); n == 0 || n > 40 {
 			t.Errorf("%d calls for a topic that is gone", n)
 		}
 		looks.Store(0)
-		after(t, 10*time.Minute)
+		testcheck.Elapse(10 * time.Minute)
 		if n := looks.Load(); n != 0 {
 			t.Errorf("%d calls when the queue should have ended", n)
 		}
@@ -217,12 +217,12 @@ func TestTopicIsDropped(t *testing.T) {
 		if err := s.c.Drop(t.Context(), first); err != nil {
 			t.Error(err)
 		}
-		after(t, time.Minute)
+		testcheck.Elapse(time.Minute)
 		s.want(s.c.Queue(next), "new")
 		if err := s.c.Drop(t.Context(), next); err != nil {
 			t.Error(err)
 		}
-		after(t, time.Minute)
+		testcheck.Elapse(time.Minute)
 		if s.has(journalPath()) {
 			t.Error("the journal of a dropped queue is there")
 		}
@@ -251,7 +251,7 @@ func TestReadFrom(t *testing.T) {
 				})
 				testcheck.Must(s.t, ydb.Operation(resp.GetOperation(), err, nil))
 				s.write(0, plain("old", "old, too")...)
-				after(t, 10*time.Second)
+				testcheck.Elapse(10 * time.Second)
 				want := numbered("new", late)
 				if late > 0 {
 					s.write(0, plain(want...)...)

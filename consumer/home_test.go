@@ -110,7 +110,7 @@ func TestQueueMoves(t *testing.T) {
 					_, err := q.Receive(t.Context(), consumer.ReceiveRequest{Max: 1, Visibility: time.Minute, Wait: 20 * time.Second})
 					waiting <- err
 				}()
-				after(t, 2*time.Second)
+				testcheck.Elapse(2 * time.Second)
 				if committed := s.committed(topic, shared, 0); committed != 1 {
 					t.Errorf("committed %d, want 1", committed)
 				}
@@ -118,7 +118,7 @@ func TestQueueMoves(t *testing.T) {
 				if err := <-waiting; !errors.Is(err, consumer.ErrMoved) {
 					t.Errorf("a poll that waits: %v, want ErrMoved", err)
 				}
-				after(t, time.Second)
+				testcheck.Elapse(time.Second)
 				if err := q.Delete(t.Context(), []string{got["two"].Handle})[0]; !errors.Is(err, consumer.ErrMoved) {
 					t.Errorf("a delete at the old home: %v, want ErrMoved", err)
 				}
@@ -127,7 +127,7 @@ func TestQueueMoves(t *testing.T) {
 				s.delete(moved, got["two"])
 				s.wantNone(moved, 2*time.Minute)
 				s.wantCounts(moved, 0, 0, 0)
-				after(t, 2*time.Second)
+				testcheck.Elapse(2 * time.Second)
 				if committed := s.committed(topic, shared, partitions-1); committed < 1 {
 					t.Errorf("committed %d by the new home, want 1", committed)
 				}
@@ -147,15 +147,15 @@ func TestPausedOwnerDoesNotFenceItsSuccessor(t *testing.T) {
 		w.move("b")
 		next := b.Queue(spec(false))
 		s.delete(next, got["one"])
-		after(t, 5*time.Second)
+		testcheck.Elapse(5 * time.Second)
 		if err := q.Delete(t.Context(), []string{got["two"].Handle})[0]; !errors.Is(err, consumer.ErrUnavailable) {
 			t.Errorf("a delete at the sleeper: %v, want ErrUnavailable", err)
 		}
-		after(t, 5*time.Second)
+		testcheck.Elapse(5 * time.Second)
 		s.delete(next, got["two"])
 		w.with(func() { at["a"].frozen = "" })
 		w.move("b")
-		after(t, time.Second)
+		testcheck.Elapse(time.Second)
 		if err := q.Delete(t.Context(), []string{got["three"].Handle})[0]; !errors.Is(err, consumer.ErrMoved) {
 			t.Errorf("a delete at the sleeper, awake: %v, want ErrMoved", err)
 		}
@@ -173,9 +173,9 @@ func TestReopenedQueueMoves(t *testing.T) {
 		a.Forget(topic, shared, 7)
 		a.Queue(spec(false))
 		w.move("b")
-		after(t, time.Second)
+		testcheck.Elapse(time.Second)
 		release()
-		after(t, 10*time.Second)
+		testcheck.Elapse(10 * time.Second)
 		if err := a.Ready(); err != nil {
 			t.Errorf("after the queue has moved: %v", err)
 		}
@@ -192,7 +192,7 @@ func TestMoveAllWaitsForTheLastSnapshot(t *testing.T) {
 			began := time.Now()
 			time.AfterFunc(slow, s.control.HoldAcks(journalPath()))
 			w.move("b")
-			after(t, head)
+			testcheck.Elapse(head)
 			a.MoveAll(t.Context())
 			if took := time.Since(began); took != slow {
 				t.Errorf("MoveAll has returned after %v, want %v", took, slow)
@@ -208,7 +208,7 @@ func TestNoMandateNoFence(t *testing.T) {
 		w.with(func() { at["a"].without = true })
 		began := time.Now()
 		go func() {
-			after(t, 3*time.Second)
+			testcheck.Elapse(3 * time.Second)
 			w.with(func() { at["a"].without = false })
 		}()
 		s.want(a.Queue(spec(false)), "one")
@@ -229,14 +229,14 @@ func TestServedWithoutSession(t *testing.T) {
 			t.Errorf("%q has a read session open with nothing to commit", reader)
 		}
 		s.delete(q, got["one"])
-		after(t, 2*time.Second)
+		testcheck.Elapse(2 * time.Second)
 		if reader := s.reader(t); reader != "home/a" {
 			t.Errorf("%q has a read session open to commit, want home/a", reader)
 		}
 		s.control.Fail("StreamRead", 3, unavailable)
 		s.control.KillSessions(topic)
 		s.delete(q, got["two"])
-		after(t, 10*time.Second)
+		testcheck.Elapse(10 * time.Second)
 		if committed := s.committed(topic, shared, 0); committed != 2 {
 			t.Errorf("committed %d after the read session ended, want 2", committed)
 		}
@@ -250,7 +250,7 @@ func TestIdleSessionEnds(t *testing.T) {
 		for n := range int64(2) {
 			s.write(0, plain("one")...)
 			s.delete(q, s.want(q, "one")["one"])
-			after(t, 40*time.Second)
+			testcheck.Elapse(40 * time.Second)
 			if reader, committed := s.reader(t), s.committed(topic, shared, 0); reader != "" || committed != n+1 {
 				t.Errorf("reader %q, committed %d; want none and %d", reader, committed, n+1)
 			}
@@ -272,7 +272,7 @@ func TestLostCommitIsRetried(t *testing.T) {
 			s.write(0, plain("one")...)
 			q := a.Queue(spec(false))
 			s.delete(q, s.want(q, "one")["one"])
-			after(t, 40*time.Second)
+			testcheck.Elapse(40 * time.Second)
 			if committed := s.committed(topic, shared, 0); committed != 1 || !lost.Load() {
 				t.Errorf("%+v: committed %d, want 1; one was lost: %v", fault, committed, lost.Load())
 			}
@@ -292,7 +292,7 @@ func TestSplitQueueMoves(t *testing.T) {
 			testcheck.Must(s.t, s.control.Split(topic, 0))
 			s.write(1, grouped("h", "three")...)
 			s.write(2, grouped("i", "four")...)
-			after(t, time.Second)
+			testcheck.Elapse(time.Second)
 			got = append(got, mapValues(s.want(q, missing(got, "one", "two", "three", "four")...))...)
 			s.delete(q, got[0])
 			w.move("b")
@@ -300,7 +300,7 @@ func TestSplitQueueMoves(t *testing.T) {
 			s.wantCounts(next, 0, 3, 0)
 			s.delete(next, got[1:]...)
 			s.wantNone(next, 2*time.Minute)
-			after(t, 20*time.Second)
+			testcheck.Elapse(20 * time.Second)
 			for partition, want := range []int64{2, 1, 1} {
 				if committed := s.committed(topic, shared, int64(partition)); committed != want {
 					t.Errorf("fifo %v: committed %d of partition %d, want %d", fifo, committed, partition, want)

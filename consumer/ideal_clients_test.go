@@ -6,6 +6,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"sqsgate/internal/testcheck"
 )
 
 // jobQueue is what the clients of a workload need of a queue. Only send is not called concurrently with itself.
@@ -70,7 +72,7 @@ func runJobs(t *testing.T, w workload, jobs []job, queue jobQueue, limit time.Du
 	var workers sync.WaitGroup
 	for i := range w.workers {
 		workers.Go(func() {
-			<-time.After(w.workersStart() + time.Duration(i+1)*time.Millisecond)
+			testcheck.Sleep(w.workersStart() + time.Duration(i+1)*time.Millisecond)
 			c.consume(ctx)
 			stop()
 		})
@@ -84,7 +86,7 @@ func runJobs(t *testing.T, w workload, jobs []job, queue jobQueue, limit time.Du
 func (c *jobClients) produce() {
 	rest := c.jobs
 	for now := time.Duration(0); len(rest) > 0; now += sendEvery {
-		<-time.After(now - time.Since(c.began))
+		testcheck.Sleep(now - time.Since(c.began))
 		due := 0
 		for due < len(rest) && rest[due].sent <= now {
 			due++
@@ -105,7 +107,7 @@ func (c *jobClients) consume(ctx context.Context) {
 		if finished {
 			return
 		}
-		<-time.After(c.w.batchTime(len(succeeded)))
+		testcheck.Sleep(c.w.batchTime(len(succeeded)))
 
 		c.queue.delete(succeeded)
 		switch c.w.failure {

@@ -6,6 +6,8 @@ import (
 	"sort"
 	"sync"
 	"time"
+
+	"sqsgate/internal/testcheck"
 )
 
 // idealOrder is an order of delivery. SQS leaves the order among groups open, and a group can be lucky in any single one.
@@ -117,7 +119,7 @@ func (q *idealQueue) group(id, partition int) *idealGroup {
 func (q *idealQueue) receive(context.Context) []leasedJob {
 	batch := q.take()
 	if len(batch) == 0 {
-		<-time.After(50 * time.Millisecond)
+		testcheck.Sleep(50 * time.Millisecond)
 	}
 	return batch
 }

@@ -139,7 +139,7 @@ func (q *subjectQueue) call(request func(*subjectGateway) error) {
 		if err == nil {
 			return
 		}
-		<-time.After(50 * time.Millisecond)
+		testcheck.Sleep(50 * time.Millisecond)
 	}
 	q.s.t.Errorf("a request keeps failing: %v", err)
 }
@@ -149,7 +149,7 @@ func (q *subjectQueue) receive(ctx context.Context) (batch []leasedJob) {
 	got, _ := g.queue.Receive(ctx, consumer.ReceiveRequest{Max: 10, Visibility: q.w.visibility(), Wait: 20 * time.Second}) // Errors show as waits.
 	defer g.consumer.Free(got)
 	if len(got) == 0 {
-		<-time.After(50 * time.Millisecond)
+		testcheck.Sleep(50 * time.Millisecond)
 	}
 
 	for _, m := range got {

@@ -55,7 +55,7 @@ func TestJournalEnlargedBetweenSplits(t *testing.T) {
 		for parent := range int64(3) {
 			s.raiseMinimum(journalPath(), 2*parent+2)
 			testcheck.Must(t, s.control.Split(topic, parent))
-			after(t, 5*time.Second)
+			testcheck.Elapse(5 * time.Second)
 
 			s.write(2*parent+1, plain("left")...)
 			s.write(2*parent+2, plain("right")...)

@@ -54,7 +54,7 @@ func TestPurgeByMarksClearsIDs(t *testing.T) {
 				if strings.Contains(then, "split") {
 					testcheck.Must(t, f.control.Split(topic, 0))
 				}
-				after(t, 5*time.Second)
+				testcheck.Elapse(5 * time.Second)
 				if strings.Contains(then, "takeover") {
 					g = f.takeOver()
 				}
@@ -168,13 +168,13 @@ func TestRetryGetsTheFirstPositionAfterADroppedJournal(t *testing.T) {
 		former := f.takeOver()
 		former.send("d", "finished")
 		former.drain("finished")
-		after(t, 2*time.Second)
+		testcheck.Elapse(2 * time.Second)
 		f.dropTopic(journalPath())
 		next := f.takeOver()
 		next.send("e", "in the parent")
 		testcheck.Must(t, f.control.Split(topic, 0))
 		next.drain("in the parent")
-		after(t, 20*time.Second)
+		testcheck.Elapse(20 * time.Second)
 		f.routing.with(func() { former.home.frozen = "" })
 		f.routing.move(former.home.name)
 		former.keepInUse(t, time.Minute)

@@ -46,7 +46,7 @@ func TestDuplicateAfterASplit(t *testing.T) {
 					m := s.want(q, "m")["m"]
 					if parent == "done before" {
 						s.delete(q, m)
-						after(t, 2*time.Second) // committed
+						testcheck.Elapse(2 * time.Second) // committed
 						goOn(s)
 					}
 					testcheck.Must(s.t, s.control.Split(topic, 0))
@@ -64,7 +64,7 @@ func TestDuplicateAfterASplit(t *testing.T) {
 					goOn(s)
 					q = s.perGroup()
 					s.wantNone(q, 10*time.Second)
-					after(t, time.Minute)
+					testcheck.Elapse(time.Minute)
 					s.write(3, hidden("later", "g")) // the window has passed
 					s.delete(q, s.want(q, "later")["later"])
 					s.wantCounts(q, 0, 0, 0)
@@ -93,7 +93,7 @@ func TestChildrenDoNotRereadTheParent(t *testing.T) {
 			n += len(got)
 		}
 		for _, parent := range []int64{0, 1} { // the children are 1 and 2, then 3 and 4
-			after(t, time.Minute) // refills the read quota's burst
+			testcheck.Elapse(time.Minute) // refills the read quota's burst
 			testcheck.Must(s.t, s.control.Split(topic, parent))
 			began := time.Now()
 			id := strconv.Itoa(int(megabytes + parent))
@@ -129,7 +129,7 @@ func TestNextOwnerOfAChildDoesNotRereadTheParent(t *testing.T) {
 				testcheck.Must(s.t, s.control.Split(topic, 0))
 				s.write(1, message{body: "first", group: "g", deduplication: "first"})
 				s.delete(q, s.want(q, "first")["first"])
-				after(t, time.Second)
+				testcheck.Elapse(time.Second)
 				goOnWith[how](s)
 				began := time.Now()
 				q = s.fifo()
@@ -155,12 +155,12 @@ func TestDuplicateOfADuplicateAfterASplit(t *testing.T) {
 				s.write(0, hidden("first", "g"))
 				q := s.perGroup()
 				s.delete(q, s.want(q, "first")["first"])
-				after(t, 4*time.Minute)
+				testcheck.Elapse(4 * time.Minute)
 				s.write(0, hidden("copy", "g"))
 				s.wantNone(q, 2*time.Second)
 				goOn(s)
 				testcheck.Must(s.t, s.control.Split(topic, 0))
-				after(t, time.Minute)
+				testcheck.Elapse(time.Minute)
 				s.write(1, hidden("second", "g"))
 				q = s.perGroup()
 				s.delete(q, s.want(q, "second")["second"])
@@ -185,12 +185,12 @@ func TestPurgeForgetsIDsOverASplit(t *testing.T) {
 					s.want(q, "purged")
 					if when == "before the split" {
 						testcheck.Must(s.t, q.Purge(t.Context()))
-						after(t, 2*time.Second)
+						testcheck.Elapse(2 * time.Second)
 						goOn(s)
 						q = s.perGroup()
 					}
 					testcheck.Must(s.t, s.control.Split(topic, 0))
-					after(t, time.Second)
+					testcheck.Elapse(time.Second)
 					if when == "after the split" {
 						s.wantCounts(q, 0, 1, 0)
 						testcheck.Must(s.t, q.Purge(t.Context()))
@@ -199,7 +199,7 @@ func TestPurgeForgetsIDsOverASplit(t *testing.T) {
 						s.write(1, message{body: "kept", group: "h", deduplication: "e"})
 						s.want(q, "kept")
 						testcheck.Must(s.t, q.Purge(t.Context()))
-						after(t, 2*time.Second)
+						testcheck.Elapse(2 * time.Second)
 						goOn(s)
 						q = s.perGroup()
 						s.wantCounts(q, 0, 0, 0)
@@ -238,9 +238,9 @@ func TestPurgeDuringASplit(t *testing.T) {
 				s.control.Delay("DescribeConsumer", 1, 4*time.Second)
 				done := make(chan error, 1)
 				go func() { done <- q.Purge(t.Context()) }()
-				after(t, time.Second)
+				testcheck.Elapse(time.Second)
 				testcheck.Must(s.t, s.control.Split(topic, 0))
-				after(t, time.Second) // the children have inherited
+				testcheck.Elapse(time.Second) // the children have inherited
 				testcheck.Must(s.t, <-done)
 				if crash {
 					s.crash()
@@ -266,7 +266,7 @@ func TestPurgeForgetsIDsOfFinishedPartitions(t *testing.T) {
 				s.write(0, hidden("done", "g"))
 				q := s.perGroup()
 				s.delete(q, s.want(q, "done")["done"])
-				after(t, 2*time.Second)
+				testcheck.Elapse(2 * time.Second)
 				testcheck.Must(s.t, s.control.Split(topic, 0))
 				goOn(s)
 				q = s.perGroup()
@@ -300,11 +300,11 @@ func TestPurgeInTheMiddleOfAParent(t *testing.T) {
 					kept := s.want(q, "kept")["kept"]
 					if done {
 						s.delete(q, kept)
-						after(t, 2*time.Second)
+						testcheck.Elapse(2 * time.Second)
 						goOn(s)
 					}
 					testcheck.Must(s.t, s.control.Split(topic, 0))
-					after(t, time.Second)
+					testcheck.Elapse(time.Second)
 					s.write(1, hidden("copy", "g"), message{body: "new", group: "h", deduplication: "e", private: true})
 					goOn(s)
 					q = s.perGroup()
@@ -324,14 +324,14 @@ func TestSiblingDoesNotTrimTheIDsOfTheParent(t *testing.T) {
 		g.send("d", "first")
 		g.drain("first")
 		f.routing.move("nobody")
-		after(t, 2*time.Second)
+		testcheck.Elapse(2 * time.Second)
 		testcheck.Must(t, f.control.Split(topic, 0))
 		allowFences := f.failFences(1)
 		g = f.takeOver()
-		after(t, 5*time.Second)
+		testcheck.Elapse(5 * time.Second)
 		allowFences()
 		f.write(1, hidden("copy", "g"), message{body: "next", group: "g", deduplication: "e"})
-		after(t, 30*time.Second)
+		testcheck.Elapse(30 * time.Second)
 		g.drain("next")
 	})
 }

@@ -48,7 +48,7 @@ func (f *succession) finishParent(t *testing.T) *fifoGateway {
 		f.delete(g.q, got...)
 		n += len(got)
 	}
-	after(t, 2*time.Second) // committed
+	testcheck.Elapse(2 * time.Second) // committed
 	return g
 }
 
@@ -93,7 +93,7 @@ func (g *fifoGateway) trimsJournal(t *testing.T, leased consumer.Received) bool 
 	for i := range 2000 {
 		g.s.hide(g.q, leased, time.Hour+time.Duration(i)*time.Second)
 	}
-	after(t, time.Second)
+	testcheck.Elapse(time.Second)
 	return g.s.committed(journalPath(), "journal", 0) >= end
 }
 
@@ -231,7 +231,7 @@ func TestSharedIDsOutlastABacklog(t *testing.T) {
 				f.hide(g.q, busy, time.Hour)
 
 				testcheck.Must(t, f.control.Split(topic, 1))
-				after(t, 2*time.Second)
+				testcheck.Elapse(2 * time.Second)
 				f.fillReadahead(3)
 				f.write(3, copyOf(1), message{body: "next", group: "g"})
 				if name == "unserved" {
@@ -272,7 +272,7 @@ func TestUnservedChildrenDropRetriesOfTheirParent(t *testing.T) {
 
 		mendFirst()
 		mendSecond()
-		after(t, 10*time.Second)
+		testcheck.Elapse(10 * time.Second)
 		g.drain("last")
 	})
 }

@@ -35,7 +35,7 @@ func TestTakeoverReadsNoBodies(t *testing.T) {
 					}
 					s.write(0, list...)
 					s.delete(q, s.receiveMany(q, 100)...)
-					after(t, time.Second)
+					testcheck.Elapse(time.Second)
 				}
 				goOn(s)
 				read, stop := s.countReads()
@@ -74,7 +74,7 @@ func TestIDsOfAnIdleQueueAreFreed(t *testing.T) {
 				if n := q.IDs(); n < 4000 {
 					t.Errorf("%d ids are held a moment after the last send, want 4000", n)
 				}
-				after(t, 10*time.Minute)
+				testcheck.Elapse(10 * time.Minute)
 				if n := q.IDs(); n > 0 {
 					t.Errorf("%d ids are held ten minutes after the last send", n)
 				}
@@ -88,12 +88,12 @@ func TestIDsOfAnIdleQueueAreFreed(t *testing.T) {
 func TestLateCopyCountsForSendsUntilItExpires(t *testing.T) {
 	bubble(t, 1, func(t *testing.T, s *stack) {
 		s.write(0, hidden("first", "g"))
-		after(t, 250*time.Second)
+		testcheck.Elapse(250 * time.Second)
 		s.write(0, grouped("h", numbered("h", 2500)...)...)
 		s.write(0, hidden("copy", "g"))
-		after(t, 70*time.Second)
+		testcheck.Elapse(70 * time.Second)
 		q := s.fifo()
-		after(t, 3*time.Second)
+		testcheck.Elapse(3 * time.Second)
 		for left := 2501; left > 0; {
 			got := s.receive(q, time.Second)
 			s.delete(q, got...)
@@ -103,7 +103,7 @@ func TestLateCopyCountsForSendsUntilItExpires(t *testing.T) {
 		if !s.probe(q, "d", "g").duplicate {
 			t.Fatal("a send is no duplicate 73 s after the copy")
 		}
-		after(t, 230*time.Second)
+		testcheck.Elapse(230 * time.Second)
 		if s.probe(s.fifo(), "d", "g").duplicate {
 			t.Error("a send is a duplicate five minutes after the copy")
 		}
@@ -125,9 +125,9 @@ func TestWindowHoldsChildrenThatWait(t *testing.T) {
 				splitting(t, func(t *testing.T, s *stack) {
 					s.writeBacklog(count)
 					q := s.fifo()
-					after(t, time.Second)
+					testcheck.Elapse(time.Second)
 					testcheck.Must(s.t, s.control.Split(topic, 0))
-					after(t, time.Second)
+					testcheck.Elapse(time.Second)
 					if s.sends(q, 1, "first", "x") {
 						t.Error("the first is a duplicate")
 					}
@@ -136,7 +136,7 @@ func TestWindowHoldsChildrenThatWait(t *testing.T) {
 					if !s.sends(q, 2, "second", "y") {
 						t.Error("the id of a message that was sent a moment ago is free")
 					}
-					after(t, 5*time.Minute)
+					testcheck.Elapse(5 * time.Minute)
 					if s.sends(q, 2, "third", "y") {
 						t.Error("the id is taken after the window")
 					}
@@ -201,7 +201,7 @@ func TestUnreadablePartitionDoesNotBlockSends(t *testing.T) {
 				}
 
 				mend()
-				after(t, 10*time.Second) // longer than any backoff
+				testcheck.Elapse(10 * time.Second) // longer than any backoff
 				s.delete(q, s.want(q, "first")["first"])
 				s.wantNone(q, 10*time.Second)
 			})
@@ -252,11 +252,11 @@ func TestSendsAtTheDeduplicationBudget(t *testing.T) {
 		if !s.probe(q, "a0", "g").duplicate {
 			t.Error("a retry is not recognized at the budget")
 		}
-		after(t, 2*time.Second)
+		testcheck.Elapse(2 * time.Second)
 		if err := send("a999"); err != nil {
 			t.Errorf("a throttled send fails again two seconds later: %v", err)
 		}
-		after(t, 5*time.Minute+2*time.Second)
+		testcheck.Elapse(5*time.Minute + 2*time.Second)
 		q = s.fifo()
 		if n := burst("b"); n < 300 {
 			t.Errorf("%d sends were accepted after five minutes, want at least 300", n)
@@ -304,7 +304,7 @@ func TestManyIDsAreFreedAsTheyExpire(t *testing.T) {
 			}
 			s.write(0, list...)
 			s.delete(q, s.receiveMany(q, len(list))...)
-			after(t, 200*time.Second)
+			testcheck.Elapse(200 * time.Second)
 		}
 		if n := q.IDs(); n != 2*10_000 {
 			t.Errorf("%d IDs are held, want only the late ones, in the window and in the machine", n)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"sqsgate/consumer"
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testsize"
 )
 
@@ -26,7 +27,7 @@ func (a *authority) CatchUp(ctx context.Context) error {
 		return ctx.Err()
 	}
 	period := a.period.Load()
-	<-time.After(5 * time.Millisecond)
+	testcheck.Sleep(5 * time.Millisecond)
 	a.read.Store(period)
 	return nil
 }
@@ -50,16 +51,16 @@ func TestCatchUpsAreSharedAndOnlyForExpiry(t *testing.T) {
 		q := s.c.Queue(retaining(false, time.Minute))
 		for i := range int64(100) {
 			s.write(i%4, plain("m")...)
-			after(t, 100*time.Millisecond)
+			testcheck.Elapse(100 * time.Millisecond)
 		}
-		after(t, 49*time.Second)
+		testcheck.Elapse(49 * time.Second)
 		s.wantCounts(q, 100, 0, 0)
 		if n := a.calls.Load(); n != 0 {
 			t.Errorf("%d catch-ups before any message was due", n)
 		}
-		after(t, 12*time.Second)
+		testcheck.Elapse(12 * time.Second)
 		s.wantCounts(q, 0, 0, 0)
-		after(t, time.Hour)
+		testcheck.Elapse(time.Hour)
 		if n := a.calls.Load(); n > 11 {
 			t.Errorf("%d catch-ups for 10 s of expiry", n)
 		}
@@ -70,7 +71,7 @@ func TestExpiredMessagesAreNotDeliveredBeforeTheCatchUp(t *testing.T) {
 	for _, fifo := range []bool{false, true} {
 		withAuthority(t, 1, func(t *testing.T, s *stack, _ *authority) {
 			s.write(0, grouped("a", "expired")...)
-			after(t, time.Minute+time.Millisecond)
+			testcheck.Elapse(time.Minute + time.Millisecond)
 			s.write(0, grouped("a", "young")...)
 			s.want(s.c.Queue(retaining(fifo, time.Minute)), "young")
 		})
@@ -83,12 +84,12 @@ func TestExpiryUsesTheConfirmedPeriod(t *testing.T) {
 		q := s.c.Queue(retaining(false, time.Minute))
 		s.write(0, plain("expired")...)
 		s.wantCounts(q, 1, 0, 0)
-		after(t, 30*time.Second)
+		testcheck.Elapse(30 * time.Second)
 		s.write(0, plain("kept")...)
-		after(t, 30*time.Second+100*time.Millisecond)
+		testcheck.Elapse(30*time.Second + 100*time.Millisecond)
 		a.period.Store(int64(time.Hour))
 		s.deadLetter("written after the catch-up", 10*time.Minute)
-		after(t, 5*time.Minute)
+		testcheck.Elapse(5 * time.Minute)
 		s.want(q, "kept", "written after the catch-up")
 	})
 }
@@ -101,7 +102,7 @@ func TestDeadLetterBehindAYoungerMessageExpires(t *testing.T) {
 		q := s.c.Queue(retaining(false, time.Minute))
 		s.receiveFor(q, time.Second, 0)
 		s.wantCounts(q, 2, 0, 0)
-		after(t, 11*time.Second)
+		testcheck.Elapse(11 * time.Second)
 		s.want(q, "young")
 	})
 }
@@ -113,10 +114,10 @@ func TestBacklogIsSkippedOnlyAfterACatchUp(t *testing.T) {
 		for part := range slices.Chunk(numbered(strings.Repeat(".", 32<<10), count), 50) {
 			s.write(0, plain(part...)...)
 		}
-		after(t, 2*time.Minute)
+		testcheck.Elapse(2 * time.Minute)
 		a.hangs.Store(true)
 		s.c.Queue(retaining(false, time.Minute))
-		after(t, time.Minute)
+		testcheck.Elapse(time.Minute)
 		s.restart()
 		q := s.c.Queue(retaining(false, time.Minute))
 		s.wantCounts(q, count, 0, 0)
@@ -124,7 +125,7 @@ func TestBacklogIsSkippedOnlyAfterACatchUp(t *testing.T) {
 			t.Errorf("committed offset %d without a catch-up", got)
 		}
 		a.hangs.Store(false)
-		after(t, 30*time.Second)
+		testcheck.Elapse(30 * time.Second)
 		s.wantCounts(q, 0, 0, 0)
 		if got := s.committed(topic, shared, 0); got != count {
 			t.Errorf("committed offset %d, want %d", got, count)

@@ -53,12 +53,12 @@ func TestExpiryIsFinal(t *testing.T) {
 			s.write(0, message{body: "delayed", group: "b", deduplication: "1", delay: 900}, message{body: "waiting", group: "c", deduplication: "2"})
 			s.receiveFor(s.c.Queue(of), time.Second, 0)
 			s.restart()
-			after(t, 40*time.Second)
+			testcheck.Elapse(40 * time.Second)
 			s.write(0, grouped("d", "young")...)
-			after(t, 40*time.Second)
+			testcheck.Elapse(40 * time.Second)
 			q := s.c.Queue(raised(of))
 			s.wantCounts(q, 1, 0, 0)
-			after(t, time.Minute)
+			testcheck.Elapse(time.Minute)
 			s.want(q, "young")
 		})
 	}
@@ -69,9 +69,9 @@ func TestRaisedRetentionAppliesToLaterDeadLetters(t *testing.T) {
 	bubble(t, 1, func(t *testing.T, s *stack) {
 		s.write(0, plain("first")...)
 		s.deadLetter("before", 10*time.Minute)
-		after(t, time.Second)
+		testcheck.Elapse(time.Second)
 		of := raised(retaining(false, time.Minute))
-		after(t, time.Second)
+		testcheck.Elapse(time.Second)
 		s.deadLetter("after", 10*time.Minute)
 		s.want(s.c.Queue(of), "first", "after")
 	})
@@ -82,11 +82,11 @@ func TestExpiryIsCommitted(t *testing.T) {
 	bubble(t, 1, func(t *testing.T, s *stack) {
 		s.c.Queue(retaining(false, time.Minute))
 		s.write(0, plain("a", "b")...)
-		after(t, time.Second)
+		testcheck.Elapse(time.Second)
 		s.write(0, plain("c")...)
-		after(t, 30*time.Second)
+		testcheck.Elapse(30 * time.Second)
 		s.write(0, plain("young")...)
-		after(t, 40*time.Second)
+		testcheck.Elapse(40 * time.Second)
 		if got := s.committed(topic, shared, 0); got != 3 {
 			t.Errorf("committed offset %d, want 3", got)
 		}
@@ -99,10 +99,10 @@ func TestExpiryAppendsArePaced(t *testing.T) {
 		s.c.Queue(retaining(false, time.Minute))
 		for range 50 {
 			s.write(0, plain("m")...)
-			after(t, 100*time.Millisecond)
+			testcheck.Elapse(100 * time.Millisecond)
 		}
 		_, before := s.bounds(journalPath(), 0)
-		after(t, 2*time.Minute)
+		testcheck.Elapse(2 * time.Minute)
 		if _, end := s.bounds(journalPath(), 0); end-before > 2 || s.committed(topic, shared, 0) != 50 {
 			t.Errorf("%d journal records, committed offset %d; want at most 2 and 50", end-before, s.committed(topic, shared, 0))
 		}
@@ -121,7 +121,7 @@ func TestConfigureReachesAnOpenQueue(t *testing.T) {
 		s.wantCounts(s.c.Queue(of), 1, 0, 0)
 		of = raised(of)
 		s.c.Configure(of)
-		after(t, 2*time.Minute)
+		testcheck.Elapse(2 * time.Minute)
 		s.want(s.c.Queue(of), "m")
 	})
 }
@@ -133,7 +133,7 @@ func TestExpiredDeadLetterIsNotCounted(t *testing.T) {
 		s.write(0, plain("young")...)
 		s.deadLetter("old", 59*time.Minute)
 		s.wantCounts(q, 2, 0, 0)
-		after(t, 2*time.Minute)
+		testcheck.Elapse(2 * time.Minute)
 		s.wantCounts(q, 1, 0, 0)
 	})
 }
@@ -159,7 +159,7 @@ func TestExpiredBacklogIsSkipped(t *testing.T) {
 			for part := range slices.Chunk(numbered(strings.Repeat(".", 32<<10), count), 50) {
 				s.write(0, plain(part...)...)
 			}
-			after(t, 2*time.Minute)
+			testcheck.Elapse(2 * time.Minute)
 			if young != nil {
 				s.write(0, plain(young...)...)
 			}
@@ -167,7 +167,7 @@ func TestExpiredBacklogIsSkipped(t *testing.T) {
 			read, stop := s.countReads()
 			defer stop()
 			q := s.c.Queue(retaining(false, time.Minute))
-			after(t, 30*time.Second)
+			testcheck.Elapse(30 * time.Second)
 			s.wantCounts(q, int64(len(young)), 0, 0)
 			if got := s.committed(topic, shared, 0); got != count || read.Load() > count/2 {
 				t.Errorf("committed offset %d after reading %d of %d expired messages", got, read.Load(), count)
@@ -186,7 +186,7 @@ func TestSlowRequestKeepsRaisedRetention(t *testing.T) {
 		now := raised(before)
 		s.c.Configure(now)
 		s.c.Queue(before)
-		after(t, 2*time.Minute)
+		testcheck.Elapse(2 * time.Minute)
 		s.want(s.c.Queue(now), "m")
 	})
 }

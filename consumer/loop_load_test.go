@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"sqsgate/consumer"
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testserver"
 	"sqsgate/topicd"
 )
@@ -24,7 +25,7 @@ func TestReadaheadFitsIntoTheCache(t *testing.T) {
 				s.write(0, slices.Repeat(plain(strings.Repeat("m", size)), backlog/size)...)
 
 				s.standard()
-				after(t, 5*time.Second)
+				testcheck.Elapse(5 * time.Second)
 
 				// A readahead that has gone too far leaves a full cache.
 				if used := s.c.CachedBodyBytes(); used < cache/4 || used > cache*2/3 {
@@ -47,7 +48,7 @@ func TestSmallQueueIsCountedBesideAFullCache(t *testing.T) {
 		s.write(0, slices.Repeat([]message{{body: body, delay: 900}}, 75)...)
 
 		q := s.standard()
-		after(t, 5*time.Second)
+		testcheck.Elapse(5 * time.Second)
 		s.wantCounts(q, 75, 0, 75)
 	})
 }

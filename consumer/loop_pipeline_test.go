@@ -42,7 +42,7 @@ func distant(t *testing.T, latency time.Duration, partitions int64, count int, t
 		for p := range partitions {
 			s.write(p, plain(numbered("m", count)...)...)
 		}
-		after(t, 2*time.Second)
+		testcheck.Elapse(2 * time.Second)
 		test(t, s, q)
 	})
 }
@@ -75,7 +75,7 @@ func staggered(t *testing.T, gap time.Duration, n int, call func(i int) error) (
 	var calls sync.WaitGroup
 	for i := range n {
 		calls.Go(func() { errs[i] = call(i) })
-		after(t, gap)
+		testcheck.Elapse(gap)
 	}
 	return func() []error {
 		calls.Wait()
@@ -159,7 +159,7 @@ func TestThrottledAppendsDoNotOverlap(t *testing.T) {
 				t.Errorf("%d appends in flight, want %d", got, want)
 			}
 			testcheck.Must(s.t, errors.Join(wait()...))
-			after(t, time.Second)
+			testcheck.Elapse(time.Second)
 		}
 	})
 }
@@ -196,14 +196,14 @@ func TestNothingTakesEffectAfterALostAppend(t *testing.T) {
 				if _, end, err := ydb.SourceOf(s.conn.Topics(), journalPath(), 0).Bounds(t.Context()); err != nil || end < before+3 {
 					t.Fatalf("the server stored %d records, want 3: %v", end-before, err)
 				}
-				after(t, 10*time.Second)
+				testcheck.Elapse(10 * time.Second)
 				s.wantCounts(q, 0, 3, 0)
 				if offset := s.committed(topic, shared, 0); offset != got[1].Offset {
 					t.Errorf("committed offset %d, want %d", offset, got[1].Offset)
 				}
 				s.delete(q, got[2])
 				s.crash()
-				after(t, time.Minute)
+				testcheck.Elapse(time.Minute)
 				s.want(s.standard(), "m1", "m3")
 			})
 		})
@@ -221,7 +221,7 @@ func TestSilenceAfterOneOfSeveralAppends(t *testing.T) {
 			}
 			return q.Delete(t.Context(), []string{got[i].Handle})[0]
 		})
-		after(t, 3*time.Second)
+		testcheck.Elapse(3 * time.Second)
 		if offset := s.committed(topic, shared, 0); offset != got[1].Offset {
 			t.Errorf("committed offset %d, want %d", offset, got[1].Offset)
 		}
@@ -253,7 +253,7 @@ func TestReceiveFromSeveralPartitionsWithAFailure(t *testing.T) {
 		if got := s.receive(q, 0); len(got) != 6 {
 			t.Errorf("received %d messages, want 6", len(got))
 		}
-		after(t, 10*time.Second)
+		testcheck.Elapse(10 * time.Second)
 		s.wantCounts(q, 3, 6, 0)
 	})
 }
@@ -275,7 +275,7 @@ func TestCancellingAReceiveFromSeveralPartitions(t *testing.T) {
 			if got, err := q.Receive(ctx, tenForAMinute); len(got) > 0 || !errors.Is(err, consumer.ErrUnavailable) {
 				t.Fatalf("received %d messages after leaving: %v", len(got), err)
 			}
-			after(t, time.Second)
+			testcheck.Elapse(time.Second)
 			got := s.receive(q, 0)
 			if len(got) != 9 || slices.ContainsFunc(got, func(m consumer.Received) bool { return m.ReceiveCount != 1 }) {
 				t.Errorf("after %v: received %+v, want 9 messages for the first time", leaveAfter, got)
@@ -290,7 +290,7 @@ func TestReadaheadCoversARoundTrip(t *testing.T) {
 	const clients, each, rounds = 60, 50, 6
 	distant(t, roundTrip, 1, 1, func(t *testing.T, s *stack, q *consumer.Queue) {
 		s.write(0, slices.Repeat(plain(strings.Repeat("x", 700)), clients*each*rounds)...)
-		after(t, time.Second)
+		testcheck.Elapse(time.Second)
 		began := time.Now()
 		wait := staggered(t, 0, clients, func(int) error {
 			for left := each * rounds; left > 0; {

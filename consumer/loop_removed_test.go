@@ -20,7 +20,7 @@ func TestRestartUnblocksGroupOfRemovedMessages(t *testing.T) {
 		s.restart()
 		testcheck.Must(s.t, s.control.Expire(topic))
 		s.write(0, message{body: "new", group: "g0", deduplication: "new"})
-		after(t, time.Hour)
+		testcheck.Elapse(time.Hour)
 		if got := bodies(s.receive(s.fifo(), time.Second)); len(got) != 1 || got[0] != "new" {
 			t.Errorf("received %v, want [new]", got)
 		}
@@ -34,7 +34,7 @@ func TestRemovedMessageDoesNotBlockItsGroup(t *testing.T) {
 		s.write(0, message{body: "old", group: "g", deduplication: "old"})
 		s.want(s.fifo(), "old")
 		testcheck.Must(s.t, s.control.Expire(topic))
-		after(t, 2*time.Minute)
+		testcheck.Elapse(2 * time.Minute)
 		s.wantNone(s.fifo(), time.Second)
 		s.write(0, message{body: "new", group: "g", deduplication: "new"})
 		if got := bodies(s.receive(s.fifo(), time.Second)); len(got) != 1 || got[0] != "new" {
@@ -62,7 +62,7 @@ func TestCompactedMessagesAreFinished(t *testing.T) {
 
 				s.compact()
 				s.restart()
-				after(t, 2*time.Minute)
+				testcheck.Elapse(2 * time.Minute)
 
 				q := s.c.Queue(spec(c.fifo))
 				var got []consumer.Received
@@ -88,7 +88,7 @@ func TestCompactedMessageInFlightKeepsItsGroupInOrder(t *testing.T) {
 		s.write(0, grouped("b", "old")...)
 		got := s.want(q, "first", "old")
 		s.write(0, grouped("b", "latest")...)
-		after(t, time.Second)
+		testcheck.Elapse(time.Second)
 
 		s.compact()
 		s.hide(q, got["first"], 0)

@@ -45,7 +45,7 @@ func TestDeadLetterQueueGoneInBetween(t *testing.T) {
 				testcheck.Must(s.t, ydb.Operation(resp.GetOperation(), err, nil))
 				s.control.KillSessions(dead)
 				release()
-				after(t, 15*time.Minute)
+				testcheck.Elapse(15 * time.Minute)
 				got := s.receive(q, time.Minute)
 				if arrived && len(got) > 0 {
 					t.Errorf("%v is in the dead-letter topic and here", bodies(got))

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"sqsgate/consumer"
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testserver"
 )
 
@@ -59,7 +60,7 @@ func TestCountFailsIfItsQueueClosesMeanwhile(t *testing.T) {
 		inFailover(t, testserver.NoProfile, "queue", func(t *testing.T, f *succession) {
 			f.write(0, grouped("g", "m")...)
 			q := f.takeOver().q
-			after(t, 2*time.Second)
+			testcheck.Elapse(2 * time.Second)
 
 			f.control.Delay("DescribeConsumer", 1, time.Second)
 			time.AfterFunc(time.Second/2, func() { f.routing.move("nobody") })

@@ -42,14 +42,14 @@ func TestMoveOutlastsAnOutageOfEachStep(t *testing.T) {
 
 			mend := s.failCalls(outage.method, outage.path)
 			s.wantNone(q, time.Second) // The move begins.
-			after(t, time.Minute)
+			testcheck.Elapse(time.Minute)
 			s.wantCounts(q, 0, 1, 0)
 			if err := q.Delete(t.Context(), []string{m.Handle})[0]; !errors.Is(err, consumer.ErrUnavailable) {
 				t.Errorf("%v: deleting a message that is being moved returned %v", outage, err)
 			}
 
 			mend()
-			after(t, time.Minute)
+			testcheck.Elapse(time.Minute)
 			s.wantCounts(q, 0, 0, 0)
 			if got := s.stored(t, dead); !slices.Equal(got, []string{"m"}) {
 				t.Errorf("%v: the dead letters are %q", outage, got)
@@ -166,7 +166,7 @@ func TestRejectionOfAMoveSurvivesTheEndOfItsLoop(t *testing.T) {
 
 				mend()
 				s.control.KillSessions(journalPath())
-				after(t, 40*time.Second)
+				testcheck.Elapse(40 * time.Second)
 				s.wantMoved(t, tt.want...)
 				s.wantCounts(q, int64(2-len(tt.want)), 0, 0)
 			})
@@ -263,7 +263,7 @@ func TestMovesContinueAfterTheLossOfAJournal(t *testing.T) {
 			s.write(0, plain(body)...)
 			_, err := s.standard().MoveOut(t.Context(), consumer.TargetOf("x"), 1)
 			testcheck.Must(t, err)
-			after(t, 2*time.Second)
+			testcheck.Elapse(2 * time.Second)
 			s.restart()
 			s.dropTopic(journalPath())
 		}

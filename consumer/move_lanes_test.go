@@ -35,7 +35,7 @@ func TestMovesSwitchToLanes(t *testing.T) {
 		s.restart()
 		kill("new")
 		release()
-		after(t, time.Minute)
+		testcheck.Elapse(time.Minute)
 
 		// An owner that has not learned of the upgrade yet follows the journal.
 		upgraded.Store(false)
@@ -85,7 +85,7 @@ func TestMovesSplitTheirTarget(t *testing.T) {
 				}
 				left -= moved
 			}
-			after(t, time.Second)
+			testcheck.Elapse(time.Second)
 		}
 		described, err := s.conn.Topics().DescribeTopic(t.Context(), &Ydb_Topic.DescribeTopicRequest{Path: target, IncludeStats: true})
 		var result Ydb_Topic.DescribeTopicResult

@@ -41,7 +41,7 @@ func TestGroupStaysBehindARejectionAfterACrash(t *testing.T) {
 		// The rejection is the last append before the crash.
 		s.control.HoldAcks(journalPath())
 		mend()
-		after(t, 4*time.Second)
+		testcheck.Elapse(4 * time.Second)
 		s.crash()
 
 		pool, err := partition.New(partition.Options{Topics: s.conn.Topics()})

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"sqsgate/consumer"
+	"sqsgate/internal/testcheck"
 )
 
 // deadLetterQueue is the queue on the topic of stack.moving.
@@ -28,7 +29,7 @@ func TestShortPollFindsANewDeadLetter(t *testing.T) {
 			if others != nil {
 				s.write(0, plain(others...)...)
 			}
-			after(t, time.Second)
+			testcheck.Elapse(time.Second)
 			defer s.control.Intercept(slowReads)()
 			if got := bodies(s.receive(source, 0)); !slices.Equal(got, others) {
 				t.Fatalf("received %q from the source, want %q", got, others)

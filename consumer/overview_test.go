@@ -31,10 +31,10 @@ func TestOverviewOfSplitQueue(t *testing.T) {
 			}
 			testcheck.Must(s.t, s.control.Split(topic, 0))
 			s.write(1, grouped("i", "in a child")...)
-			after(t, 5*time.Second)
+			testcheck.Elapse(5 * time.Second)
 			if !fifo {
 				s.write(2, message{body: "delayed", delay: 60})
-				after(t, time.Second)
+				testcheck.Elapse(time.Second)
 			}
 			got := s.c.Overview(t.Context(), spec(fifo))
 			counts, err := q.Counts(t.Context())
@@ -83,7 +83,7 @@ func TestOverviewOpensNothing(t *testing.T) {
 		s.hide(s.standard(), all["a"], 0)
 		s.hide(s.standard(), all["c"], 0)
 		for range 150 {
-			after(t, time.Second)
+			testcheck.Elapse(time.Second)
 			s.c.Overview(t.Context(), spec(false))
 		}
 		if n := s.c.OpenQueues(); n != 0 {
@@ -118,7 +118,7 @@ func TestOverviewReportsFailures(t *testing.T) {
 			t.Errorf("%+v", got)
 		}
 		restore()
-		after(t, time.Minute)
+		testcheck.Elapse(time.Minute)
 		if got = s.c.Overview(t.Context(), spec(false)); len(got.Troubles) != 0 || !got.Complete {
 			t.Errorf("afterwards: %+v", got)
 		}

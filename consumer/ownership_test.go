@@ -34,7 +34,7 @@ func TestQueueOfAProcessWithoutHomeIsRejected(t *testing.T) {
 			of.Shards = shards
 			s.write(0, plain("once")...)
 			s.want(s.c.Queue(of), "once")
-			after(t, 5*time.Minute)
+			testcheck.Elapse(5 * time.Minute)
 			s.options.StateRoot = "other"
 			s.options.Home = soleHome{}
 			other := s.another("other")
@@ -48,7 +48,7 @@ func TestStandbyWaitsAndTakesOver(t *testing.T) {
 	bubbleIn(t, soleMode, 2, func(t *testing.T, s *stack) {
 		s.write(0, plain("a")...)
 		got := s.want(s.standard(), "a")
-		after(t, time.Second)         // Only the commit session shows that the queue is served, and a receive does not wait for it.
+		testcheck.Elapse(time.Second) // Only the commit session shows that the queue is served, and a receive does not wait for it.
 		standby := s.another("first") // The address does not tell them apart.
 		defer s.closeConsumer(standby)
 		fences := s.control.Calls("StreamWrite")
@@ -94,7 +94,7 @@ func TestSessionWithoutHomeHoldsTheChildren(t *testing.T) {
 	soleMode.run(t, withSplittingStack(topicd.ProfileNewest, func(t *testing.T, s *stack) {
 		s.serves(s.standard, "a")
 		testcheck.Must(s.t, s.control.Split(topic, 0))
-		after(t, 5*time.Second)
+		testcheck.Elapse(5 * time.Second)
 		d, err := ydb.Describe(t.Context(), s.conn.Topics(), ydb.DescribeRequest{Path: topic, Consumer: shared})
 		testcheck.Must(s.t, err)
 		for _, child := range d.Partition(0).Children {
@@ -109,9 +109,9 @@ func TestOwnershipThatEndsDuringTheOpeningFencesNothing(t *testing.T) {
 	inFailover(t, testserver.NoProfile, "queue", func(t *testing.T, f *succession) {
 		defer f.disturbFences(0, topicd.Fault{Delay: 2 * time.Second})()
 		g := f.beginTakeOver()
-		after(t, time.Second)
+		testcheck.Elapse(time.Second)
 		f.routing.with(func() { g.home.without = true })
-		after(t, 3*time.Second)
+		testcheck.Elapse(3 * time.Second)
 		if _, end := f.bounds(journalPath(), 0); end != 0 {
 			t.Errorf("the journal has %d records", end)
 		}

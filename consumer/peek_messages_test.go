@@ -91,7 +91,7 @@ func TestPeekShowsEveryStateAndChangesNothing(t *testing.T) {
 		s.hide(q, got["returned"], 0)
 		s.write(1, message{body: "late", delay: 600}, message{body: "tenant", group: "t"})
 		s.openAndClosed(of, func() {
-			after(t, 5*time.Second)
+			testcheck.Elapse(5 * time.Second)
 			journalEnd := func() int64 {
 				end, err := ydb.SourceOf(s.conn.Topics(), journalPath(), 0).End(t.Context())
 				testcheck.Must(s.t, err)
@@ -106,7 +106,7 @@ func TestPeekShowsEveryStateAndChangesNothing(t *testing.T) {
 			s.wantPeek(of, consumer.PeekRequest{State: lease.StateDelayed}, "late delayed 10m")
 			s.wantPeek(of, consumer.PeekRequest{Group: "t"}, "tenant")
 			s.wantPeek(of, consumer.PeekRequest{From: consumer.Position{Offset: 2}, OnePartition: true}, "returned x1")
-			after(t, 5*time.Second)
+			testcheck.Elapse(5 * time.Second)
 			if end := journalEnd(); end != before {
 				t.Errorf("the journal grew from %d to %d records", before, end)
 			}
@@ -122,10 +122,10 @@ func TestPeekOmitsPurgedAndExpiredMessages(t *testing.T) {
 		of := retaining(false, 10*time.Minute)
 		s.write(0, plain("old")...)
 		s.wantPeek(of, consumer.PeekRequest{}, "old") // The queue has no journal yet.
-		after(t, 6*time.Minute)
+		testcheck.Elapse(6 * time.Minute)
 		s.write(0, plain("young")...)
 		s.deadLetter("expired in its source queue", time.Hour)
-		after(t, 6*time.Minute)
+		testcheck.Elapse(6 * time.Minute)
 		s.wantPeek(of, consumer.PeekRequest{}, "young")
 		q := s.c.Queue(of)
 		s.wantCounts(q, 1, 0, 0)
@@ -170,7 +170,7 @@ func TestPeekSearchesABacklogInBoundedPages(t *testing.T) {
 				t.Errorf("found %d messages in flight in %d pages, want none without reading the backlog", len(found), pages)
 			}
 		})
-		after(t, 2*time.Hour)
+		testcheck.Elapse(2 * time.Hour)
 		s.write(0, plain("fresh")...)
 		if found, pages := s.peekAll(of, consumer.PeekRequest{}); len(found) != 1 || pages != 1 {
 			t.Errorf("found %d messages in %d pages, want one without reading the expired backlog", len(found), pages)
@@ -211,11 +211,11 @@ func TestPeekFollowsAGroupAcrossASplit(t *testing.T) {
 		first := s.want(q, "parent")["parent"]
 		testcheck.Must(s.t, s.control.Split(topic, 0))
 		s.write(1, append(grouped("g", "child"), grouped("h", "free")...)...)
-		after(t, time.Second)
+		testcheck.Elapse(time.Second)
 		s.wantPeek(of, consumer.PeekRequest{Group: "g"}, "parent in flight 1m x1", "child")
 		s.wantPeek(of, consumer.PeekRequest{Blocking: true}, "parent in flight 1m x1", "child")
 		s.delete(q, first)
-		after(t, time.Second)
+		testcheck.Elapse(time.Second)
 		s.wantPeek(of, consumer.PeekRequest{Blocking: true})
 	})
 }
@@ -262,7 +262,7 @@ func TestFormerOwnerFindsWhatItsSuccessorHasDeleted(t *testing.T) {
 		former := f.takeOver()
 		testcheck.Must(t, former.sendInGroup("h", "e", "holds the commit back", func() {}).Err)
 		former.send("d", "deleted")
-		after(t, 5*time.Second)
+		testcheck.Elapse(5 * time.Second)
 		f.control.Silence("StreamWrite", journalPath()) // The former owner does not notice the fence.
 		next := f.takeOver()
 		f.delete(next.q, f.want(next.q, "holds the commit back", "deleted")["deleted"])
@@ -278,7 +278,7 @@ func TestSearchShowsNoEarlierChangeThatIsNotDurable(t *testing.T) {
 	inFailover(t, testserver.NoProfile, "queue", func(t *testing.T, f *succession) {
 		g := f.takeOver()
 		g.send("d", "stays")
-		after(t, 5*time.Second)
+		testcheck.Elapse(5 * time.Second)
 		f.control.Silence("StreamWrite", journalPath())
 		ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 		defer cancel()

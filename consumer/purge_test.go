@@ -61,7 +61,7 @@ func TestFIFOQueueOpensOnlyWithItsPurgeGeneration(t *testing.T) {
 			t.Errorf("received %v, %v", bodies(got), err)
 		}
 		view.setCut(false)
-		after(t, 10*time.Second)
+		testcheck.Elapse(10 * time.Second)
 		s.want(q, "m")
 	})
 }
@@ -78,7 +78,7 @@ func TestOneFailedProofStopsPurgesAndDuplicates(t *testing.T) {
 			q := s.fifo()
 			s.sendTo(q, 0, hidden("a", "g"))
 			s.write(1, grouped("h", "b")...)
-			after(t, 2*time.Second)
+			testcheck.Elapse(2 * time.Second)
 
 			mend := s.dropAppends()
 			err := call(t.Context(), q)
@@ -87,7 +87,7 @@ func TestOneFailedProofStopsPurgesAndDuplicates(t *testing.T) {
 				t.Errorf("the %s returned %v", name, err)
 			}
 
-			after(t, 5*time.Second)
+			testcheck.Elapse(5 * time.Second)
 			s.want(q, "a", "b")
 		})
 	}

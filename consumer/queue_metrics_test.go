@@ -54,11 +54,11 @@ func TestQueueMetrics(t *testing.T) {
 		testcheck.Must(s.t, s.control.Split(topic, 0))
 		s.write(1, plain("a")...)
 		s.want(q, "a")
-		after(t, 10*time.Second)
+		testcheck.Elapse(10 * time.Second)
 		testcheck.Must(s.t, s.control.Split(topic, 1))
 		s.write(3, plain("b")...)
 		s.want(q, "b")
-		after(t, 10*time.Second)
+		testcheck.Elapse(10 * time.Second)
 		want(3, 2, 2)
 		for i := range 502 {
 			other := spec(false)

@@ -24,9 +24,9 @@ func TestReadMetrics(t *testing.T) {
 		for range 5 {
 			requested = append(requested, budget.Request(turns.Read{Bytes: 90, Cancel: func() {}}, func() {}))
 		}
-		<-time.After(7 * time.Second)
+		testcheck.Sleep(7 * time.Second)
 		requested[3].End()
-		<-time.After(time.Second)
+		testcheck.Sleep(time.Second)
 
 		families, err := registry.Gather()
 		testcheck.Must(t, err)

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"sqsgate/consumer"
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testsize"
 )
 
@@ -63,7 +64,7 @@ func TestRereadCachesTheOtherVisibleMessages(t *testing.T) {
 			if err != nil || len(got) != 1 {
 				t.Fatalf("received %d messages, %v", len(got), err)
 			}
-			after(t, time.Minute)
+			testcheck.Elapse(time.Minute)
 			charged = append(charged, s.control.ChargedReadBytes(topic))
 		}
 		if charged[1] == charged[0] || charged[2] != charged[1] {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"sqsgate/consumer"
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testsize"
 	"sqsgate/topicd"
 )
@@ -34,7 +35,7 @@ func TestBlockedGroupMakesRoomInALargeCache(t *testing.T) {
 				}
 			}
 			s.write(0, batch...)
-			<-time.After(time.Second)
+			testcheck.Sleep(time.Second)
 		}
 
 		q := s.fifo()
@@ -49,7 +50,7 @@ func TestBlockedGroupMakesRoomInALargeCache(t *testing.T) {
 			healthy := slices.DeleteFunc(got, func(m consumer.Received) bool { return m.Offset%2 == 0 })
 			s.delete(q, healthy...)
 			left -= len(healthy)
-			<-time.After(10 * time.Millisecond)
+			testcheck.Sleep(10 * time.Millisecond)
 		}
 
 		// Reading the backlog once costs 78 MiB.

@@ -60,7 +60,7 @@ func (s *stack) writeAtQuota(partition int64, count int, shape func(m *message, 
 			shape(&batch[i], from+i)
 		}
 		s.write(partition, batch...)
-		<-time.After(time.Second)
+		testcheck.Sleep(time.Second)
 	}
 }
 
@@ -89,7 +89,7 @@ func (s *stack) drain(q *consumer.Queue, n int64) time.Duration {
 // wantRead checks the cost of all reads, relative to the backlog.
 func (s *stack) wantRead(maxRatio float64) {
 	s.t.Helper()
-	<-time.After(time.Minute) // Abandoned reads are charged later.
+	testcheck.Sleep(time.Minute) // Abandoned reads are charged later.
 	if ratio := float64(s.control.ChargedReadBytes(topic)) / quotaBacklog; ratio > maxRatio {
 		s.t.Errorf("the reads cost %.2f times the backlog, want at most %v", ratio, maxRatio)
 	}
@@ -154,7 +154,7 @@ func TestReceiveThatWaitsForTheQuotaIsNotCounted(t *testing.T) {
 					got, _ := q.Receive(ctx, consumer.ReceiveRequest{Max: 1, Visibility: c.visibility})
 					cancel()
 					if len(got) == 0 {
-						after(t, 100*time.Millisecond)
+						testcheck.Elapse(100 * time.Millisecond)
 						continue
 					}
 					counts, err := q.Counts(t.Context())
@@ -212,7 +212,7 @@ func TestSearchLeavesReceiversHalfOfTheQuota(t *testing.T) {
 				if found.Next != nil {
 					r.From = *found.Next
 				} else {
-					<-time.After(time.Second)
+					testcheck.Sleep(time.Second)
 				}
 			}
 			scanned <- total
@@ -255,7 +255,7 @@ func TestSkipWaitsForTheReadInFlight(t *testing.T) {
 	underQuota(t, func(t *testing.T, s *stack) {
 		q := s.standard()
 		s.c.Free(s.receive(q, time.Minute))
-		after(t, time.Second)
+		testcheck.Elapse(time.Second)
 		read, stop := s.countReads()
 		defer stop()
 		charged := s.control.ChargedReadBytes(topic)
@@ -264,7 +264,7 @@ func TestSkipWaitsForTheReadInFlight(t *testing.T) {
 		if got := s.receive(q, time.Minute); len(got) != 1 || got[0].Offset != quotaMessages {
 			t.Errorf("received %d messages, want the one after the purge", len(got))
 		}
-		after(t, time.Minute)
+		testcheck.Elapse(time.Minute)
 		if charged = s.control.ChargedReadBytes(topic) - charged; charged > (read.Load()+1)*quotaBody*101/100 {
 			t.Errorf("%d bytes were charged, but only %d messages were received", charged, read.Load())
 		}

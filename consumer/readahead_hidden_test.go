@@ -23,10 +23,10 @@ func TestHiddenMessagesAreNotCommitted(t *testing.T) {
 		s.write(0, grouped("g", "old", "new")...)
 		show := testserver.HideBelow(s.control, topic, 1)
 		s.wantUnavailable(s.standard())
-		after(t, time.Minute)
+		testcheck.Elapse(time.Minute)
 
 		show()
-		after(t, 30*time.Second)
+		testcheck.Elapse(30 * time.Second)
 		s.want(s.standard(), "old", "new")
 	})
 }
@@ -39,7 +39,7 @@ func TestHiddenEndOfASplitPartitionIsNotSkipped(t *testing.T) {
 		s.wantNone(s.standard(), 20*time.Second)
 
 		show()
-		after(t, 30*time.Second)
+		testcheck.Elapse(30 * time.Second)
 		s.want(s.standard(), "old")
 	})
 }
@@ -55,7 +55,7 @@ func TestHiddenJournalIsNotRecovered(t *testing.T) {
 		s.wantUnavailable(s.standard())
 
 		show()
-		after(t, 30*time.Second)
+		testcheck.Elapse(30 * time.Second)
 		s.want(s.standard(), "visible")
 	})
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
 	"sqsgate/consumer"
+	"sqsgate/internal/testcheck"
 	"sqsgate/topicd"
 )
 
@@ -30,7 +31,7 @@ func (s *stack) pollUntilEmpty(q *consumer.Queue, emptyPolls int) (total int) {
 		found, _, err := s.shortPoll(q)
 		total += found
 		if err != nil {
-			<-time.After(100 * time.Millisecond)
+			testcheck.Sleep(100 * time.Millisecond)
 		} else if found == 0 {
 			emptyPolls--
 		}
@@ -142,7 +143,7 @@ func TestUnreadablePartitionDelaysOneShortPoll(t *testing.T) {
 				}
 
 				undo()
-				after(t, 10*time.Second)
+				testcheck.Elapse(10 * time.Second)
 				s.want(q, "a")
 				s.wantNone(q, 0)
 			})
@@ -195,6 +196,6 @@ func TestShortPollsStopWaitingForATrickle(t *testing.T) {
 		if took > 500*time.Millisecond {
 			t.Errorf("the last poll took %v", took)
 		}
-		after(t, 10*time.Second)
+		testcheck.Elapse(10 * time.Second)
 	})
 }

@@ -28,12 +28,12 @@ func TestReceiveAndDelete(t *testing.T) {
 		s.delete(q, got["a"], got["c"])
 		s.wantCounts(q, 0, 1, 0)
 		s.delete(q, got["a"]) // a second delete succeeds
-		after(t, 2*time.Second)
+		testcheck.Elapse(2 * time.Second)
 		if got := []int64{s.committed(topic, shared, 0), s.committed(topic, shared, 1), s.committed(topic, shared, 2)}; !slices.Equal(got, []int64{1, 0, 1}) {
 			t.Errorf("committed %v, want what is deleted from the front", got)
 		}
 		s.delete(q, got["b"])
-		after(t, 2*time.Second)
+		testcheck.Elapse(2 * time.Second)
 		if got := s.committed(topic, shared, 0); got != 2 {
 			t.Errorf("committed %d, want 2", got)
 		}
@@ -53,7 +53,7 @@ func TestLeaseEnds(t *testing.T) {
 				q := s.standard()
 				first := s.receiveFor(q, 0, visibility)
 				began := time.Now()
-				after(t, visibility-time.Millisecond)
+				testcheck.Elapse(visibility - time.Millisecond)
 				s.wantNone(q, 0)
 				second := s.receiveFor(q, 20*time.Second, visibility)
 				if took := time.Since(began); len(second) != 1 || took < visibility || took > visibility+100*time.Millisecond {
@@ -78,7 +78,7 @@ func TestVisibilityLimit(t *testing.T) {
 		s.write(0, plain("m")...)
 		q := s.standard()
 		m := s.receiveFor(q, 0, 12*time.Hour)[0]
-		after(t, time.Hour)
+		testcheck.Elapse(time.Hour)
 		err := q.ChangeVisibility(t.Context(), []consumer.VisibilityChange{{Handle: m.Handle, Timeout: 12 * time.Hour}})[0]
 		if !errors.Is(err, consumer.ErrTooLong) {
 			t.Errorf("13 hours in all: %v", err)
@@ -97,13 +97,13 @@ func TestVisibilityTimeoutNeverEndsEarly(t *testing.T) {
 			func() { s.hide(q, m, time.Second) },
 			func() { s.hide(q, m, 0); m = s.receiveFor(q, 0, time.Second)[0] },
 		} {
-			after(t, time.Until(time.Now().Truncate(time.Second).Add(time.Second+900*time.Microsecond)))
+			testcheck.Elapse(time.Until(time.Now().Truncate(time.Second).Add(time.Second + 900*time.Microsecond)))
 			hide()
-			after(t, time.Second-time.Microsecond)
+			testcheck.Elapse(time.Second - time.Microsecond)
 			if len(s.receiveFor(q, 0, time.Hour)) > 0 {
 				t.Fatal("the message is visible before its timeout has ended")
 			}
-			after(t, time.Millisecond)
+			testcheck.Elapse(time.Millisecond)
 			got := s.receiveFor(q, 0, time.Hour)
 			if len(got) != 1 {
 				t.Fatal("the message is still hidden 1 ms after its timeout")
@@ -120,9 +120,9 @@ func TestRetention(t *testing.T) {
 		s.write(0, plain("old")...)
 		q := s.c.Queue(short)
 		held := s.receiveFor(q, 0, time.Hour)
-		after(t, 30*time.Second)
+		testcheck.Elapse(30 * time.Second)
 		s.write(0, plain("new")...)
-		after(t, 31*time.Second)
+		testcheck.Elapse(31 * time.Second)
 		s.want(q, "new")
 		s.wantCounts(q, 0, 1, 0)
 		s.delete(q, held...) // deleting a removed message succeeds
@@ -249,11 +249,11 @@ func TestAttributesChangeDuringTheOpening(t *testing.T) {
 		// One call comes before the journal is opened, and one after the machine is created.
 		s.control.Delay("DescribeConsumer", 2, 20*time.Second)
 		s.control.KillSessions(journalPath())
-		after(t, 30*time.Second)
+		testcheck.Elapse(30 * time.Second)
 		changed := spec(false)
 		changed.Settings.Retention = time.Minute
 		s.c.Queue(changed)
-		after(t, 2*time.Minute)
+		testcheck.Elapse(2 * time.Minute)
 		s.wantNone(q, 0)
 	})
 }
@@ -268,9 +268,9 @@ func TestPollTimesOutDuringItsAppend(t *testing.T) {
 		defer release()
 		got := make(chan []consumer.Received, 1)
 		go func() { got <- s.receive(q, 10*time.Second) }()
-		after(t, 9*time.Second)
+		testcheck.Elapse(9 * time.Second)
 		s.write(0, plain("m")...)
-		after(t, 2*time.Second)
+		testcheck.Elapse(2 * time.Second)
 		select {
 		case m := <-got:
 			t.Fatalf("the poll was answered with %v before its lease was durable", bodies(m))
@@ -289,7 +289,7 @@ func TestEndWaits(t *testing.T) {
 		q := s.standard()
 		done := make(chan int, 1)
 		go func() { done <- len(s.receive(q, 20*time.Second)) }()
-		after(t, time.Second)
+		testcheck.Elapse(time.Second)
 		began := time.Now()
 		s.c.EndWaits()
 		if n := <-done; n != 0 || time.Since(began) > 0 {
@@ -372,7 +372,7 @@ func TestPurge(t *testing.T) {
 		s.write(1, plain("later")...)
 		s.delete(q, s.want(q, "later")["later"])
 		s.wantNone(q, 20*time.Second)
-		after(t, 2*time.Minute)
+		testcheck.Elapse(2 * time.Minute)
 		s.wantNone(q, 0)
 		s.crash()
 		q = s.standard()

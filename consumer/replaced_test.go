@@ -13,6 +13,7 @@ import (
 	"sqsgate/consumer"
 	"sqsgate/consumer/internal/receipt"
 	"sqsgate/consumer/lease"
+	"sqsgate/internal/testcheck"
 )
 
 // silence is a connection that, after hush, delivers nothing on write sessions, not even their end.
@@ -98,7 +99,7 @@ func TestReplacedOwnerReportsNoState(t *testing.T) {
 				got := s.want(q, "over", "deleted", "long")
 				s.delete(q, got["deleted"])
 				s.hide(q, got["over"], time.Second)
-				after(t, 2*time.Second)
+				testcheck.Elapse(2 * time.Second)
 				if name == "nothing to move" {
 					s.delete(q, got["over"])
 				}

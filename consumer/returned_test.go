@@ -26,7 +26,7 @@ func TestLeaseOfAFailedEpochIsReleased(t *testing.T) {
 				t.Fatalf("received %v, %v while the journal was silent", bodies(got), err)
 			}
 			release()
-			after(t, time.Second)
+			testcheck.Elapse(time.Second)
 			for body, m := range s.want(q, "a", "b") {
 				if m.ReceiveCount != 1 {
 					t.Errorf("fifo %v: the count of %s is %d", fifo, body, m.ReceiveCount)
@@ -60,7 +60,7 @@ func TestFailedRereadDoesNotCountAsAReceive(t *testing.T) {
 					if got, err := q.Receive(context.Background(), request); !errors.Is(err, consumer.ErrUnavailable) {
 						t.Fatalf("received %v, %v without a body", bodies(got), err)
 					}
-					after(t, time.Second)
+					testcheck.Elapse(time.Second)
 					goOn(s)
 					q = s.c.Queue(spec(c.fifo))
 					m := s.want(q, "m")["m"]
@@ -89,7 +89,7 @@ func TestReceivedMessagesAreBounded(t *testing.T) {
 		}
 		s.delete(q, first...)
 		s.write(0, plain("small")...)
-		after(t, time.Second)
+		testcheck.Elapse(time.Second)
 		s.c.Free(first)
 		s.c.Free(first) // a second release has no effect
 		second, err := q.Receive(t.Context(), one)
@@ -153,7 +153,7 @@ func TestReceiveOfACallerThatLeftDoesNotCount(t *testing.T) {
 				t.Fatalf("%s: received %v, %v while the journal was silent", name, bodies(got), err)
 			}
 			release()
-			after(t, time.Second)
+			testcheck.Elapse(time.Second)
 			s.restart()
 			if m := s.want(s.c.Queue(spec(c.fifo)), "m")["m"]; m.ReceiveCount != 1 {
 				t.Errorf("%s: the count is %d", name, m.ReceiveCount)

@@ -63,9 +63,9 @@ func TestRestartWithScatteredMessages(t *testing.T) {
 			t.Run(fmt.Sprintf("%s, fifo %v", name, fifo), func(t *testing.T) {
 				bubble(t, 1, func(t *testing.T, s *stack) {
 					inFlight := s.scatter(fifo, count, 100)
-					after(t, 6*time.Minute) // for a snapshot, which a crash does not write
+					testcheck.Elapse(6 * time.Minute) // for a snapshot, which a crash does not write
 					s.write(0, message{body: "waits", group: "new", deduplication: "new"})
-					after(t, 2*time.Second)
+					testcheck.Elapse(2 * time.Second)
 					goOn(s)
 					read, stop := s.countReads()
 					defer stop()
@@ -197,7 +197,7 @@ func TestLockedGroupHoldsOnlyItsBodies(t *testing.T) {
 		for range count / 20 {
 			s.delete(q, s.receiveMany(q, 19)...)
 		}
-		after(t, 2*time.Second)
+		testcheck.Elapse(2 * time.Second)
 		heap() // The next collection empties the sync.Pools.
 		open := int64(heap())
 		s.restart()

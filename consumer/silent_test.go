@@ -99,7 +99,7 @@ func TestServingSurvivesSilentSessions(t *testing.T) {
 		t.Run(method, func(t *testing.T) {
 			bubble(t, 1, func(t *testing.T, s *stack) {
 				s.serves(s.standard, "a")
-				after(t, 5*time.Minute)
+				testcheck.Elapse(5 * time.Minute)
 				if s.control.Silence(method, "") == 0 {
 					t.Fatal("no session was open")
 				}
@@ -113,7 +113,7 @@ func TestServingSurvivesSilentSessions(t *testing.T) {
 func TestOnlyQueuesInUseAreProbed(t *testing.T) {
 	bubble(t, 1, func(t *testing.T, s *stack) {
 		s.serves(s.standard, "a")
-		after(t, time.Minute)
+		testcheck.Elapse(time.Minute)
 		probes := make(chan struct{}, 100)
 		s.control.Intercept(func(p topicd.Passing) topicd.Fault {
 			if m, _ := p.Message.(*Ydb_Topic.StreamReadMessage_FromClient); m.GetPartitionSessionStatusRequest() != nil {
@@ -122,7 +122,7 @@ func TestOnlyQueuesInUseAreProbed(t *testing.T) {
 			return topicd.Fault{}
 		})
 		sessions := s.control.Calls("StreamRead")
-		after(t, 5*time.Minute)
+		testcheck.Elapse(5 * time.Minute)
 		if len(probes) != 0 {
 			t.Errorf("an unused queue sent %d probes", len(probes))
 		}
@@ -161,7 +161,7 @@ func TestTimeoutsDoNotAddUp(t *testing.T) {
 			by   time.Duration
 		}{{"a", 5500 * time.Millisecond}, {"b", 7500 * time.Millisecond}} {
 			for time.Since(began) < recovery && s.standard().Delete(t.Context(), []string{got[c.body].Handle})[0] != nil {
-				after(t, 100*time.Millisecond)
+				testcheck.Elapse(100 * time.Millisecond)
 			}
 			if took := time.Since(began); took > c.by {
 				t.Errorf("%q was deleted after %v, want at most %v", c.body, took, c.by)
@@ -174,15 +174,15 @@ func TestTimeoutsDoNotAddUp(t *testing.T) {
 func TestFencedOwnerProbesItsReadSession(t *testing.T) {
 	bubbleIn(t, soleMode, 1, func(t *testing.T, s *stack) {
 		s.serves(s.standard, "a")
-		after(t, 5*time.Minute)
+		testcheck.Elapse(5 * time.Minute)
 		s.control.Silence("StreamRead", "")
 		s.control.KillSessions(topic)
 		other := s.another("other:1")
 		defer s.closeConsumer(other)
 		other.Queue(spec(false))
-		after(t, 2*recovery)
+		testcheck.Elapse(2 * recovery)
 		sessions := s.control.Calls("StreamWrite")
-		after(t, time.Minute)
+		testcheck.Elapse(time.Minute)
 		if n := s.control.Calls("StreamWrite") - sessions; n != 0 {
 			t.Errorf("the gateways took the journal from each other %d times in a minute", n)
 		}

@@ -43,7 +43,7 @@ func TestSplitsWithASlowJournal(t *testing.T) {
 			if took := time.Since(began); took > 6*time.Second {
 				t.Fatalf("messages up to %d, of partition %d, took %v", sent, partition, took)
 			}
-			after(t, time.Second)
+			testcheck.Elapse(time.Second)
 		}
 		for range 30 {
 			lives(0, 1000)
@@ -56,7 +56,7 @@ func TestSplitsWithASlowJournal(t *testing.T) {
 				lives(p, 10)
 			}
 		}
-		after(t, time.Minute)
+		testcheck.Elapse(time.Minute)
 		s.crash()
 		began := time.Now()
 		if c := s.probe(s.fifo(), "0", "g"); !c.duplicate {

@@ -63,10 +63,10 @@ func TestAddedPartitionIsFound(t *testing.T) {
 func TestOnlyQueuesInUseArePolled(t *testing.T) {
 	bubble(t, 1, func(t *testing.T, s *stack) {
 		s.serves(s.standard, "a")
-		after(t, time.Minute)
+		testcheck.Elapse(time.Minute)
 		topics := s.control.Calls("DescribeTopic")
 		consumers := s.control.Calls("DescribeConsumer")
-		after(t, 2*time.Minute)
+		testcheck.Elapse(2 * time.Minute)
 		if n := s.control.Calls("DescribeTopic") - topics; n != 0 {
 			t.Errorf("an unused queue was described %d times", n)
 		}

@@ -117,10 +117,10 @@ func (a *aged) pass(count int64) {
 func (a *aged) expireFailureBeforeRange(t *testing.T) {
 	t.Helper()
 	a.fail()
-	after(t, 30*time.Minute)
+	testcheck.Elapse(30 * time.Minute)
 	a.pass(longRange)
 	a.restart()
-	after(t, 40*time.Minute)
+	testcheck.Elapse(40 * time.Minute)
 }
 
 // readsOf calls run on a new consumer, and returns how many messages of each deleted range the server has sent.

@@ -7,7 +7,6 @@ import (
 	"path"
 	"slices"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -434,18 +433,6 @@ func (s *stack) fence(partition int64) {
 	log.Close()
 }
 
-// after advances virtual time.
-func after(t *testing.T, d time.Duration) {
-	t.Helper()
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-	case <-t.Context().Done():
-	}
-	synctest.Wait()
-}
-
 func bodies(messages []consumer.Received) []string {
 	list := make([]string, len(messages))
 	for i, m := range messages {
@@ -477,3 +464,5 @@ const unavailable = Ydb.StatusIds_UNAVAILABLE
 
 // tenForAMinute is a receive that does not wait.
 var tenForAMinute = consumer.ReceiveRequest{Max: 10, Visibility: time.Minute}
+
+func after(_ *testing.T, d time.Duration) { testcheck.Elapse(d) }

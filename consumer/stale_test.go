@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"sqsgate/consumer"
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/ydb"
 )
 
@@ -57,7 +58,7 @@ func pauseThrough(t *testing.T, s *stack, a, b *consumer.Consumer, replace func(
 		t.Fatalf("received %v", old)
 	}
 	s.delete(q, old["two"])
-	after(t, 2*time.Second) // the leases have ended, as a knows
+	testcheck.Elapse(2 * time.Second) // the leases have ended, as a knows
 	replace()
 	next := b.Queue(spec(false))
 	now := s.want(next, "one", "three")

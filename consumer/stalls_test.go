@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"sqsgate/consumer"
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testsize"
 )
 
@@ -60,7 +61,7 @@ func (s *stack) traffic(q *consumer.Queue, fifo bool, duration, work time.Durati
 					}
 				}
 				mu.Unlock()
-				<-time.After(busy)
+				testcheck.Sleep(busy)
 				if len(got) > 0 {
 					s.delete(q, got...)
 				}
@@ -76,7 +77,7 @@ func (s *stack) traffic(q *consumer.Queue, fifo bool, duration, work time.Durati
 		waiting[m.body] = time.Now()
 		mu.Unlock()
 		s.c.Wrote(topic, 0, s.write(0, m))
-		<-time.After(500 * time.Millisecond)
+		testcheck.Sleep(500 * time.Millisecond)
 	}
 	ended := time.Now() // From here on, no worker begins a receive.
 	workers.Wait()

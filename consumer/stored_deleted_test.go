@@ -49,7 +49,7 @@ func TestFailedCountSubtractsDeletes(t *testing.T) {
 		}
 
 		mend()
-		after(t, time.Minute)
+		testcheck.Elapse(time.Minute)
 		a.wantClosedCounts(a.of, consumer.Counts{InFlight: 1, Delayed: 1})
 	})
 }

@@ -56,7 +56,7 @@ func TestClosedCountsOfRandomHistories(t *testing.T) {
 // awaitSlot waits for the start of the n-th next slot.
 func (h *closedHistory) awaitSlot(n int) {
 	h.t.Logf("%d slots pass", n)
-	<-time.After(time.Duration(n)*historySlot - time.Since(h.began)%historySlot)
+	testcheck.Sleep(time.Duration(n)*historySlot - time.Since(h.began)%historySlot)
 }
 
 func (h *closedHistory) act() {
@@ -115,7 +115,7 @@ func (h *closedHistory) closeQueue() {
 		h.t.Logf("a message arrives with a delay of %d s", delay)
 		h.send(message{body: "new", delay: delay})
 	}
-	<-time.After(countedAt - time.Since(h.began)%historySlot)
+	testcheck.Sleep(countedAt - time.Since(h.began)%historySlot)
 }
 
 // compare counts and searches the closed queue, and then opens it.
@@ -141,7 +141,7 @@ func (h *closedHistory) compare() {
 	}
 
 	q := h.c.Queue(h.of)
-	<-time.After(time.Minute)
+	testcheck.Sleep(time.Minute)
 	want, err := q.Counts(ctx)
 	testcheck.Must(h.t, err)
 

@@ -249,7 +249,7 @@ func (g *fifoGateway) keepInUse(t *testing.T, d time.Duration) {
 	t.Helper()
 	const interval = 30 * time.Second
 	for range d / interval {
-		after(t, interval)
+		testcheck.Elapse(interval)
 		_, err := g.q.Counts(t.Context())
 		testcheck.Must(t, err)
 	}
@@ -276,7 +276,7 @@ func (g *fifoGateway) loseResponse(id, body string) (stored consumer.Written) {
 func (f *succession) dropJournal(t *testing.T) *fifoGateway {
 	t.Helper()
 	f.routing.move("nobody")
-	after(t, 2*time.Second)
+	testcheck.Elapse(2 * time.Second)
 	f.dropTopic(journalPath())
 	return f.takeOver()
 }

@@ -19,7 +19,7 @@ func TestDepthDoesNotReadABacklogAgain(t *testing.T) {
 		defer s.close()
 		scrape := func(wait time.Duration, want consumer.Counts, maxBytes int64) {
 			t.Helper()
-			after(t, wait)
+			testcheck.Elapse(wait)
 			before := s.control.ChargedReadBytes(topic)
 			got, err := s.c.Depth(t.Context(), spec(false))
 			testcheck.Must(t, err)
@@ -54,7 +54,7 @@ func TestCountsDoNotOpenAGrowingBacklog(t *testing.T) {
 		defer s.close()
 		s.writeAtQuota(0, backlog, func(*message, int) {})
 		s.standard()
-		after(t, 2*time.Minute)
+		testcheck.Elapse(2 * time.Minute)
 
 		s.write(0, plain(numbered("m", manyArrivals)...)...)
 		got, err := s.c.Counts(t.Context(), spec(false))

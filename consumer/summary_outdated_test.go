@@ -15,13 +15,13 @@ func TestCountsOfAClosedQueueAreNotOutdated(t *testing.T) {
 		"the delay of an arrival ends": func(t *testing.T, s *stack, of *consumer.Spec) consumer.Counts {
 			s.write(0, message{body: "delayed", delay: 5})
 			count(s, *of)
-			after(t, 6*time.Second)
+			testcheck.Elapse(6 * time.Second)
 			return consumer.Counts{Visible: 2}
 		},
 		"an arrival expires": func(t *testing.T, s *stack, of *consumer.Spec) consumer.Counts {
 			s.deadLetter("old", time.Hour-5*time.Second)
 			count(s, *of)
-			after(t, 6*time.Second)
+			testcheck.Elapse(6 * time.Second)
 			return consumer.Counts{Visible: 1}
 		},
 		"an arrival cannot be read": func(_ *testing.T, s *stack, _ *consumer.Spec) consumer.Counts {
@@ -45,7 +45,7 @@ func TestCountsOfAClosedQueueAreNotOutdated(t *testing.T) {
 				of := retaining(false, time.Hour)
 				s.write(0, plain("m")...)
 				s.wantCounts(s.c.Queue(of), 1, 0, 0)
-				after(t, 2*time.Minute)
+				testcheck.Elapse(2 * time.Minute)
 				if s.c.Open(of) {
 					t.Fatal("the queue is still open")
 				}

@@ -38,7 +38,7 @@ func TestCountsOfAClosedQueue(t *testing.T) {
 				at := func(minute time.Duration, want consumer.Counts) {
 					t.Helper()
 					for time.Since(began) < minute*time.Minute {
-						after(t, 10*time.Second)
+						testcheck.Elapse(10 * time.Second)
 						watch(s, of)
 					}
 					if got := watch(s, of); got != want || s.c.Open(of) {
@@ -73,7 +73,7 @@ func TestMovingMessagesAreCounted(t *testing.T) {
 				of := oneReceive()
 				want := func(counts consumer.Counts) {
 					t.Helper()
-					after(t, time.Second)
+					testcheck.Elapse(time.Second)
 					if got := watch(s, of); got != counts {
 						t.Errorf("counts %+v, want %+v", got, counts)
 					}
@@ -87,7 +87,7 @@ func TestMovingMessagesAreCounted(t *testing.T) {
 				testcheck.Must(s.t, s.c.Queue(of).Purge(t.Context())) // a purge does not cancel moves
 				want(consumer.Counts{InFlight: 3})
 				remove()
-				after(t, time.Minute)
+				testcheck.Elapse(time.Minute)
 				want(consumer.Counts{})
 				if got := s.stored(t, dead); len(got) != 3 {
 					t.Errorf("the dead-letter queue holds %q", got)

@@ -109,13 +109,13 @@ func (s *stack) behindLaggingNode() (*consumer.Queue, *laggingNode) {
 func TestSplitIsFoundOnceItIsDescribed(t *testing.T) {
 	splitting(t, func(t *testing.T, s *stack) {
 		q, node := s.behindLaggingNode()
-		after(t, time.Minute)
+		testcheck.Elapse(time.Minute)
 		node.frozen.Store(true)
 		testcheck.Must(s.t, s.control.Split(topic, 0))
 		s.writeElsewhere(1, "child")
-		after(t, 3*time.Second)
+		testcheck.Elapse(3 * time.Second)
 		node.frozen.Store(false)
-		after(t, 2*time.Second)
+		testcheck.Elapse(2 * time.Second)
 		if got := bodies(s.receive(q, 0)); len(got) != 1 {
 			t.Errorf("received %v, want the child's message", got)
 		}
@@ -127,7 +127,7 @@ func TestPurgeRejectsADescriptionFromBeforeAKnownSplit(t *testing.T) {
 		q, node := s.behindLaggingNode()
 		testcheck.Must(s.t, s.control.Split(topic, 0))
 		s.write(1, plain("child")...)
-		after(t, time.Second)
+		testcheck.Elapse(time.Second)
 		node.frozen.Store(true)
 		if err := q.Purge(t.Context()); !errors.Is(err, consumer.ErrUnavailable) {
 			t.Errorf("the purge returned %v, want ErrUnavailable", err)

@@ -14,6 +14,7 @@ import (
 	"sqsgate/gateway"
 	"sqsgate/gateway/catalog"
 	"sqsgate/internal/format"
+	"sqsgate/internal/testcheck"
 )
 
 // wantFirstReceive checks that the queue's only message is delivered, and that no earlier receive has counted.
@@ -103,13 +104,13 @@ func TestReceiveThatLosesItsPartitionMapDoesNotCount(t *testing.T) {
 type timingOutWriter struct{ http.ResponseWriter }
 
 func (timingOutWriter) Write([]byte) (int, error) {
-	<-time.After(time.Second)
+	testcheck.Sleep(time.Second)
 	return 0, os.ErrDeadlineExceeded
 }
 
 // Two polls with one attempt ID lease a message each, and neither response arrives. A retry delivers only one of them.
 func TestRetryKeepsNoLeaseInASecondShard(t *testing.T) {
-	inBubble(t, parts{log: new(logLines)}, func(t *testing.T, s *stack) {
+	inBubble(t, parts{log: new(testcheck.Log)}, func(t *testing.T, s *stack) {
 		queue := s.create("q.fifo", sharded("q.fifo", 2))
 		attempt := object{"QueueUrl": queue, "ReceiveRequestAttemptId": "a", "WaitTimeSeconds": 5}
 
@@ -119,12 +120,12 @@ func TestRetryKeepsNoLeaseInASecondShard(t *testing.T) {
 			r.URL.Path = "/"
 			polls.Go(func() { s.handler.ServeHTTP(timingOutWriter{httptest.NewRecorder()}, r) })
 		}
-		elapse(t, time.Second)
+		testcheck.Elapse(time.Second)
 
 		acknowledge := s.control.HoldAcks(s.journalOf("q.fifo"))
 		for shard, body := range []string{"x", "y"} {
 			s.sendTo(queue, shard, 2, body)
-			elapse(t, 200*time.Millisecond)
+			testcheck.Elapse(200 * time.Millisecond)
 		}
 		acknowledge()
 		synctest.Wait()

@@ -153,7 +153,7 @@ func TestFailedSendIsNoDuplicate(t *testing.T) {
 			if got.status != http.StatusServiceUnavailable || time.Now().After(end) {
 				t.Fatalf("after %d failures: %d %s", failures, got.status, got.body)
 			}
-			elapse(t, 10*time.Millisecond) // A send fails at once while its session waits to reconnect.
+			testcheck.Elapse(10 * time.Millisecond) // A send fails at once while its session waits to reconnect.
 		}
 		if failures == 0 {
 			t.Error("no send has failed")

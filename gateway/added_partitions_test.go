@@ -10,6 +10,7 @@ import (
 
 	"sqsgate/codec"
 	"sqsgate/gateway/internal/console"
+	"sqsgate/internal/testcheck"
 	"sqsgate/topicd"
 )
 
@@ -22,7 +23,7 @@ const (
 
 // eachWayToAddPartitions runs a test on the queue q.fifo, whose topic has one partition and no autopartitioning.
 // add raises that to four.
-func eachWayToAddPartitions(t *testing.T, test func(t *testing.T, s *stack, log *logLines, add func())) {
+func eachWayToAddPartitions(t *testing.T, test func(t *testing.T, s *stack, log *testcheck.Log, add func())) {
 	t.Helper()
 	for name, add := range map[string]func(*stack){
 		"SetQueueAttributes": func(s *stack) {
@@ -34,7 +35,7 @@ func eachWayToAddPartitions(t *testing.T, test func(t *testing.T, s *stack, log 
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			log := new(logLines)
+			log := new(testcheck.Log)
 			inBubble(t, parts{log: log}, func(t *testing.T, s *stack) {
 				s.makeTopic("/local/q.fifo", 1)
 				s.create("q.fifo", object{"FifoQueue": "true"})
@@ -53,23 +54,23 @@ func (s *stack) wantInLastPartition() {
 }
 
 func TestDrainedQueueUsesAddedPartitions(t *testing.T) {
-	eachWayToAddPartitions(t, func(t *testing.T, s *stack, log *logLines, add func()) {
+	eachWayToAddPartitions(t, func(t *testing.T, s *stack, log *testcheck.Log, add func()) {
 		queue := s.urlOf("q.fifo")
 		s.sendNumbered(queue, groupIn(3, 4), "before")
 		s.takeNumbered(queue)
 
 		add()
-		elapse(t, addedWait)
+		testcheck.Elapse(addedWait)
 		s.sendNumbered(queue, groupIn(3, 4), "after")
 		s.wantInLastPartition()
-		if warnings := log.having(notDrained); len(warnings) > 0 {
+		if warnings := log.Lines(notDrained); len(warnings) > 0 {
 			t.Errorf("a drained queue got the warnings %q", warnings)
 		}
 	})
 }
 
 func TestDeliveriesUseAddedPartitions(t *testing.T) {
-	eachWayToAddPartitions(t, func(t *testing.T, s *stack, _ *logLines, add func()) {
+	eachWayToAddPartitions(t, func(t *testing.T, s *stack, _ *testcheck.Log, add func()) {
 		topic := s.fanOut("t.fifo", nil)
 		s.subscribeRaw(topic, "q.fifo")
 		publish := func(body string) {
@@ -79,14 +80,14 @@ func TestDeliveriesUseAddedPartitions(t *testing.T) {
 		publish("before")
 
 		add()
-		elapse(t, addedWait)
+		testcheck.Elapse(addedWait)
 		publish("after")
 		s.wantInLastPartition()
 	})
 }
 
 func TestAddedPartitionsWarnOfAQueueThatIsNotEmpty(t *testing.T) {
-	eachWayToAddPartitions(t, func(t *testing.T, s *stack, log *logLines, add func()) {
+	eachWayToAddPartitions(t, func(t *testing.T, s *stack, log *testcheck.Log, add func()) {
 		const warning = "The queue is not empty, and its topic has no autopartitioning"
 		v := s.visit(console.Options{})
 		if page := v.see(http.StatusOK, "/ui/queues/q.fifo"); strings.Contains(page, warning) {
@@ -94,26 +95,26 @@ func TestAddedPartitionsWarnOfAQueueThatIsNotEmpty(t *testing.T) {
 		}
 
 		s.sendNumbered(s.urlOf("q.fifo"), "g", "before")
-		elapse(t, addedWait)
+		testcheck.Elapse(addedWait)
 		v.see(http.StatusOK, "/ui/queues/q.fifo", warning, "ten seconds")
 
 		add()
-		elapse(t, addedWait)
+		testcheck.Elapse(addedWait)
 		s.sendNumbered(s.urlOf("q.fifo"), "g", "after")
-		elapse(t, 2*addedWait)
-		if len(log.having(notDrained)) != 1 || len(log.having(notDrained, "queue=q.fifo", "messages=1")) != 1 {
-			t.Errorf("want one warning of one message, got the log %q", log.having())
+		testcheck.Elapse(2 * addedWait)
+		if len(log.Lines(notDrained)) != 1 || len(log.Lines(notDrained, "queue=q.fifo", "messages=1")) != 1 {
+			t.Errorf("want one warning of one message, got the log %q", log.Lines())
 		}
 	})
 }
 
 func TestSendsToAFixedTopicSurviveFailedChecks(t *testing.T) {
-	inBubble(t, parts{log: new(logLines)}, func(t *testing.T, s *stack) {
+	inBubble(t, parts{log: new(testcheck.Log)}, func(t *testing.T, s *stack) {
 		s.makeTopic("/local/q.fifo", 1)
 		queue := s.create("q.fifo", object{"FifoQueue": "true"})
 		s.sendNumbered(queue, "g", "first")
 
-		elapse(t, addedWait)
+		testcheck.Elapse(addedWait)
 		time.AfterFunc(3*time.Second, s.control.FailLookups("/local/q.fifo", 1000))
 		s.sendNumbered(queue, "g", "second")
 		s.wantBodies("q.fifo", "first", "second")
@@ -121,7 +122,7 @@ func TestSendsToAFixedTopicSurviveFailedChecks(t *testing.T) {
 }
 
 func TestAddedPartitionsWarnOfAReceiveOnlyQueue(t *testing.T) {
-	log := new(logLines)
+	log := new(testcheck.Log)
 	inBubble(t, parts{log: log}, func(t *testing.T, s *stack) {
 		s.makeTopic("/local/t", 1)
 		queue := s.create("t@c.fifo", object{"FifoQueue": "true", "VisibilityTimeout": "600"})
@@ -133,14 +134,14 @@ func TestAddedPartitionsWarnOfAReceiveOnlyQueue(t *testing.T) {
 		s.alter(&Ydb_Topic.AlterTopicRequest{Path: "/local/t", AlterPartitioningSettings: settings})
 		s.call("ReceiveMessage", receive)
 		s.call("ReceiveMessage", receive)
-		if got := log.having(notDrained, "t@c.fifo", "messages=1"); len(got) != 1 {
-			t.Errorf("want one warning, got the log %q", log.having())
+		if got := log.Lines(notDrained, "t@c.fifo", "messages=1"); len(got) != 1 {
+			t.Errorf("want one warning, got the log %q", log.Lines())
 		}
 	})
 }
 
 func TestSteadySendsToAFixedTopicWaitForNoCheck(t *testing.T) {
-	inBubble(t, parts{log: new(logLines)}, func(t *testing.T, s *stack) {
+	inBubble(t, parts{log: new(testcheck.Log)}, func(t *testing.T, s *stack) {
 		const latency = 500 * time.Millisecond
 		s.makeTopic("/local/q.fifo", 1)
 		queue := s.create("q.fifo", object{"FifoQueue": "true"})
@@ -153,7 +154,7 @@ func TestSteadySendsToAFixedTopicWaitForNoCheck(t *testing.T) {
 		})
 
 		for _, body := range numbers(0, 12) {
-			elapse(t, time.Second)
+			testcheck.Elapse(time.Second)
 			began := time.Now()
 			s.sendNumbered(queue, "g", body)
 			if took := time.Since(began); took >= latency/2 {

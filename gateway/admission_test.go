@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"sqsgate/gateway"
+	"sqsgate/internal/testcheck"
 	"sqsgate/partition"
 )
 
@@ -41,7 +42,7 @@ func TestSingleSendsOfABusyGroupLeaveRoom(t *testing.T) {
 				},
 			} {
 				send("first")
-				elapse(t, time.Second)
+				testcheck.Elapse(time.Second)
 
 				var confirmed atomic.Int64
 				var senders sync.WaitGroup
@@ -76,7 +77,7 @@ func TestRestOfAStandardBatchIsAdmittedPartitionByPartition(t *testing.T) {
 
 		var other sync.WaitGroup
 		other.Go(func() {
-			<-time.After(25 * time.Millisecond)
+			testcheck.Sleep(25 * time.Millisecond)
 			s.tryBatch(t.Context(), q, []object{{"Id": "0", "MessageBody": "stuck", "MessageGroupId": groupIn(0, 2)}})
 		})
 		wantReply(t, s.tryBatch(t.Context(), q, entries), "3 [{2 RequestThrottled false}]")

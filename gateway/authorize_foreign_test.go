@@ -9,6 +9,7 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
 	"sqsgate/gateway/sigv4"
+	"sqsgate/internal/testcheck"
 	"sqsgate/topicd"
 )
 
@@ -53,11 +54,11 @@ func TestSendNeedsRightsOnForeignConsumers(t *testing.T) {
 		}
 
 		s.alter(&Ydb_Topic.AlterTopicRequest{Path: ordersTopic, DropConsumers: []string{"shop"}})
-		elapse(t, 10*time.Second)
+		testcheck.Elapse(10 * time.Second)
 		s.wantAs("BILLING", "SendMessage", send, "200")
 
 		s.addOrdersConsumer("ydb-sqs-consumer")
-		elapse(t, 10*time.Second)
+		testcheck.Elapse(10 * time.Second)
 		s.wantAs("CONSUMERS", "SendMessage", send, lacksPathRight)
 	})
 }
@@ -89,7 +90,7 @@ func TestConsumerOfAnSNSTopicCountsAsThatTopic(t *testing.T) {
 
 		s.fanOut("feed", settings{"YdbTopic": "orders"})
 		s.addOrdersConsumer("shop")
-		elapse(t, 10*time.Second)
+		testcheck.Elapse(10 * time.Second)
 		s.wantOutcome(s.snsAs("BILLING", "Publish", publish...), "403")
 	})
 }
@@ -128,7 +129,7 @@ func TestSendsWhileDescriptionsFail(t *testing.T) {
 		s.wantAs("CONSUMERS", "SendMessage", send, "200")
 
 		failing.Store(true)
-		elapse(t, 10*time.Second)
+		testcheck.Elapse(10 * time.Second)
 		s.wantAs("CONSUMERS", "SendMessage", send, "200")
 		s.wantAs("BILLING", "SendMessage", send, lacksPathRight)
 	})

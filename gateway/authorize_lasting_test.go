@@ -101,7 +101,7 @@ func TestDeclaredRedrivePolicyOnItsOwnTopicHasNoEffect(t *testing.T) {
 			if got := s.messages("jobs", object{"VisibilityTimeout": 0}); len(got) != 1 {
 				t.Fatalf("receive %d returns %v", receive, got)
 			}
-			elapse(t, time.Second)
+			testcheck.Elapse(time.Second)
 		}
 		if stored := s.read("/local/jobs", 0); len(stored) != 1 {
 			t.Errorf("the topic has %d messages, want 1", len(stored))
@@ -144,7 +144,7 @@ func TestRedrivePolicyHasNoEffectOnceSNSLeadsBack(t *testing.T) {
 
 		for range 4 {
 			s.messages("jobs", object{"VisibilityTimeout": 0})
-			elapse(t, time.Second)
+			testcheck.Elapse(time.Second)
 		}
 		if stored := s.read("/local/jobs", 0); len(stored) != 1 {
 			t.Errorf("the topic has %d messages, want 1", len(stored))

@@ -59,7 +59,7 @@ func withPolicies(t testing.TB, mode string, change ...func(*gateway.Options)) p
 		{AccessKeyID: "GUEST", Secret: "hush", Actions: []string{}},
 	}})
 	testcheck.Must(t, err)
-	return parts{log: new(logLines), gateway: func(o *gateway.Options) {
+	return parts{log: new(testcheck.Log), gateway: func(o *gateway.Options) {
 		o.Auth, o.Policies, o.Registerer = v, mode, prometheus.NewRegistry()
 		o.MoveTasks, err = movetask.New(movetask.Options{Catalog: o.Catalog})
 		testcheck.Must(t, err)
@@ -138,14 +138,14 @@ func TestPolicyModes(t *testing.T) {
 			topic := s.fanOut("t", nil)
 			s.subscribeRaw(topic, "ungranted")
 			s.writeBodies(topic, "1", "2")
-			elapse(t, 5*time.Second)
+			testcheck.Elapse(5 * time.Second)
 			s.wantOutcomes("t", "ungranted", int64(len(want.delivered)), 0, 0, int64(2-len(want.delivered)))
 			if diff := cmp.Diff(want.decisions, s.decisions()); diff != "" {
 				t.Errorf("%s: decisions (-want +got):\n%s", mode, diff)
 			}
 		})
-		if len(p.log.having(want.warning)) == 0 {
-			t.Errorf("%s: the log lacks %s: %q", mode, want.warning, p.log.having(""))
+		if len(p.log.Lines(want.warning)) == 0 {
+			t.Errorf("%s: the log lacks %s: %q", mode, want.warning, p.log.Lines(""))
 		}
 	}
 }
@@ -264,7 +264,7 @@ func TestPolicyConditionsSeeTheRequest(t *testing.T) {
 		s.wantAs("GUEST", "SendMessage", sendTo("timed"), "403")
 		s.wantAs("ADMIN", "UntagQueue", object{"QueueUrl": "timed", "TagKeys": []string{"env"}}, "200")
 		s.wantAs("GUEST", "SendMessage", sendTo("timed"), "200")
-		elapse(t, time.Minute)
+		testcheck.Elapse(time.Minute)
 		s.wantAs("GUEST", "SendMessage", sendTo("timed"), "403")
 
 		s.store("regional", statementOf("Deny", anyone, "sqs:*", `"Resource":"arn:aws:sqs:eu-west-3:000000000000:regional"`))
@@ -342,7 +342,7 @@ func TestRestrictedTaskSparesFormerSources(t *testing.T) {
 		source := object{"SourceArn": queuePrefix + "shop-dead"}
 		for _, step := range []struct{ key, task, bank string }{{"SHOP", "no longer uses this dead-letter queue", "0"}, {"ADMIN", "COMPLETED", "1"}} {
 			s.wantAs(step.key, "StartMessageMoveTask", source, "200")
-			elapse(t, time.Minute)
+			testcheck.Elapse(time.Minute)
 			s.wantAs(step.key, "ListMessageMoveTasks", source, "200 "+step.task)
 			for queue, want := range map[string]string{"shop": "1", "bank": step.bank} {
 				s.wantAs("ADMIN", "GetQueueAttributes", object{"QueueUrl": queue, "AttributeNames": []string{"All"}}, `200 "ApproximateNumberOfMessages":"`+want+`"`)
@@ -370,7 +370,7 @@ func TestDeniedPublicationsAreDeadLetters(t *testing.T) {
 		sub := s.subscribeRaw(topic, "kept", "RedrivePolicy", deadLettersTo("dead"))
 		s.subscribeRaw(topic, "lost", "RedrivePolicy", deadLettersTo("kept"))
 		s.writeBodies(topic, "1")
-		elapse(t, 5*time.Second)
+		testcheck.Elapse(5 * time.Second)
 		s.wantOutcomes("t", "lost", 0, 0, 0, 1)
 		if got := s.subscriptionStatus("t", "lost").LastRejection; !strings.HasPrefix(got, "statement 2 in") || !strings.Contains(got, "dead-letter queue, because no statement") {
 			t.Errorf("the last rejection is %q", got)
@@ -388,7 +388,7 @@ func TestDeniedPublicationsAreDeadLetters(t *testing.T) {
 		}
 		s.store("kept", grantToTopic("t"))
 		s.writeBodies(topic, "2")
-		elapse(t, 5*time.Second)
+		testcheck.Elapse(5 * time.Second)
 		s.wantBodies("granted", "1", "2")
 		s.wantBodies("dead", "1")
 		s.wantBodies("kept", "2", "2") // one is the dead letter of lost
@@ -406,15 +406,15 @@ func TestDeliveriesWaitForTheCurrentPolicy(t *testing.T) {
 		topic := f.all[0].fanOut("t", nil)
 		f.all[0].subscribeRaw(topic, "revoked")
 		f.all[0].subscribeRaw(topic, "granted")
-		elapse(t, 5*time.Second)
+		testcheck.Elapse(5 * time.Second)
 		owner, other := f.topicOwner("t", "granted")
 		mend := owner.blindToTheCatalog()
 		other.store("revoked", grantToTopic("other"))
 		other.store("granted", grantToTopic("t"))
 		other.writeBodies(topic, "1")
-		elapse(t, time.Minute)
+		testcheck.Elapse(time.Minute)
 		mend()
-		elapse(t, time.Minute)
+		testcheck.Elapse(time.Minute)
 		other.wantBodies("revoked")
 		other.wantBodies("granted", "1")
 	})

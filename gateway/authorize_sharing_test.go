@@ -114,7 +114,7 @@ func TestOnlyTheQueueAndThePathDecideOnADelivery(t *testing.T) {
 		s.subscribeRaw(topic, "orders@billing")
 		publish := func(body string) {
 			s.writeBodies(topic, body)
-			elapse(t, 5*time.Second)
+			testcheck.Elapse(5 * time.Second)
 		}
 		publish("ungranted")
 		s.store("orders", statementOf("Allow", shopUser, "sqs:ReceiveMessage"))
@@ -145,7 +145,7 @@ func TestDeletionLiftsNoDenyFromMessagesThatStay(t *testing.T) {
 		s.control.Delay("DropTopic", 1, time.Second)
 		var deleting sync.WaitGroup
 		deleting.Go(func() { s.wantAs("SHOP", "DeleteQueue", object{"QueueUrl": "pay"}, "200") })
-		elapse(t, 500*time.Millisecond)
+		testcheck.Elapse(500 * time.Millisecond)
 		if s.catalog.Has("pay") || s.describe("/local/pay") == nil {
 			t.Error("the deletion is not between its record and the drop")
 		}

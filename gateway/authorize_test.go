@@ -154,7 +154,7 @@ func TestSignatureErrors(t *testing.T) {
 // request's log line.
 func TestPrincipal(t *testing.T) {
 	t.Parallel()
-	var log lines
+	var log testcheck.Log
 	s := authStack(t, func(o *gateway.Options) {
 		o.Logger = slog.New(slog.NewJSONHandler(&log, &slog.HandlerOptions{Level: slog.LevelDebug}))
 	})
@@ -179,10 +179,8 @@ func TestPrincipal(t *testing.T) {
 	if diff := cmp.Diff(map[string]string{"ORDERS": "shop", "SENDER": "SENDER", "ADMIN": "root"}, got); diff != "" {
 		t.Error(diff)
 	}
-	log.mu.Lock()
-	defer log.mu.Unlock()
-	if !strings.Contains(log.buf.String(), `"principal":"shop"`) || strings.Contains(log.buf.String(), "hush") {
-		t.Errorf("the log:\n%s", log.buf.String())
+	if !strings.Contains(log.String(), `"principal":"shop"`) || strings.Contains(log.String(), "hush") {
+		t.Errorf("the log:\n%s", log.String())
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testsize"
 	"sqsgate/partition"
 )
@@ -43,7 +44,7 @@ func TestSaturatedShardsConfirmMostOfTheirLimit(t *testing.T) {
 				}
 			})
 
-			<-time.After(10 * time.Second / (3 * shards * rate))
+			testcheck.Sleep(10 * time.Second / (3 * shards * rate))
 			if batch%10 == 0 {
 				confirm(&singles, 1)
 				request := s.request("SendMessage", object{"QueueUrl": q, "MessageBody": prefix, "MessageGroupId": prefix})

@@ -54,7 +54,7 @@ func TestChangefeedTakesFewDescriptions(t *testing.T) {
 }
 
 func TestKeysOfAChangefeedAreNeverMisplaced(t *testing.T) {
-	log := new(logLines)
+	log := new(testcheck.Log)
 	inBubble(t, parts{log: log}, func(t *testing.T, s *stack) {
 		const feed = "/local/orders/feed"
 		resp, err := s.conn.Topics().CreateTopic(t.Context(), &Ydb_Topic.CreateTopicRequest{
@@ -81,7 +81,7 @@ func TestKeysOfAChangefeedAreNeverMisplaced(t *testing.T) {
 		s.write(feed, 0, topicd.ChangefeedProducer, textRecord("change", "__key", groupIn(1, 2)))
 		s.wantInOrder(direct, "change")
 		s.wantInOrder(subscribed, "change")
-		if lines := log.having("level=WARN", "__key"); len(lines) > 0 {
+		if lines := log.Lines("level=WARN", "__key"); len(lines) > 0 {
 			t.Errorf("got the warnings %q", lines)
 		}
 	})

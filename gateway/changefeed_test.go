@@ -55,7 +55,7 @@ func TestChangefeedIsAQueue(t *testing.T) {
 		const name, topic = "shop/orders/feed", "/local/shop/orders/feed"
 		s.addChangefeed(topic)
 		testcheck.Must(t, s.control.AppendChangefeed(topic, 0, []byte(`{"key":[1]}`), []byte(`{"key":[2]}`)))
-		elapse(t, 31*time.Second)
+		testcheck.Elapse(31 * time.Second)
 		if names := s.queueNames(); !slices.Equal(names, []string{name}) {
 			t.Fatalf("queues: %q", names)
 		}
@@ -69,7 +69,7 @@ func TestChangefeedIsAQueue(t *testing.T) {
 			t.Fatalf("received %v", got)
 		}
 		s.call("DeleteMessage", object{"QueueUrl": feed, "ReceiptHandle": got[0]["ReceiptHandle"]})
-		elapse(t, time.Minute)
+		testcheck.Elapse(time.Minute)
 		if again := s.messages(feed, nil); len(again) != 0 {
 			t.Errorf("received %v again", again)
 		}
@@ -91,7 +91,7 @@ func TestChangefeedIsAQueue(t *testing.T) {
 		if left := s.describe(topic); left == nil || len(left.GetConsumers()) != 0 || s.describe(journal) != nil {
 			t.Errorf("after DeleteQueue the changefeed is %v, the journal %v", left, s.describe(journal))
 		}
-		elapse(t, time.Minute)
+		testcheck.Elapse(time.Minute)
 		s.wantError("GetQueueUrl", object{"QueueName": name}, http.StatusBadRequest, "QueueDoesNotExist")
 	})
 }
@@ -154,15 +154,15 @@ func TestHiddenChangefeedIsNotOrphaned(t *testing.T) {
 					if _, err := s.catalog.Check(t.Context(), "orders/feed"); err == nil || s.catalog.Troubles() == nil {
 						t.Fatalf("Check: %v; troubles: %v", err, s.catalog.Troubles())
 					}
-					elapse(t, time.Minute)
+					testcheck.Elapse(time.Minute)
 				}
 				restore()
-				elapse(t, time.Minute)
+				testcheck.Elapse(time.Minute)
 				if !s.catalog.Has("orders/feed") || s.catalog.Troubles() != nil {
 					t.Fatalf("the queue is not served again: %v", s.catalog.Troubles())
 				}
 				testcheck.Must(t, s.control.DropChangefeed("orders/feed"))
-				elapse(t, 2*time.Minute)
+				testcheck.Elapse(2 * time.Minute)
 				if s.catalog.Has("orders/feed") {
 					t.Error("a dropped changefeed is still a queue")
 				}
@@ -174,13 +174,13 @@ func TestHiddenChangefeedIsNotOrphaned(t *testing.T) {
 func TestWalkDescribesABoundedNumberOfTables(t *testing.T) {
 	t.Parallel()
 	inBubble(t, parts{}, func(t *testing.T, s *stack) {
-		elapse(t, time.Second)
+		testcheck.Elapse(time.Second)
 		for i := range 150 {
 			testcheck.Must(t, s.control.CreateChangefeed(fmt.Sprintf("t%d/unused", i), 1))
 		}
 		s.addChangefeed("z/feed")
 		for walk := 1; walk <= 2; walk++ {
-			elapse(t, 30*time.Second)
+			testcheck.Elapse(30 * time.Second)
 			if n := s.control.Calls("DescribeTable"); n != 100*walk {
 				t.Errorf("%d walks described %d tables", walk, n)
 			}

@@ -7,6 +7,7 @@ import (
 	"sqsgate/consumer"
 	"sqsgate/gateway/admin"
 	"sqsgate/internal/clock"
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testfault"
 	"sqsgate/topicd"
 )
@@ -36,7 +37,7 @@ func TestGatewayThatIsAheadShowsAClosedQueue(t *testing.T) {
 	t.Parallel()
 	inBubble(t, aheadOfTheServer(), func(t *testing.T, s *stack) {
 		s.sendBodies(s.create("q", nil), "m")
-		elapse(t, 30*time.Second)
+		testcheck.Elapse(30 * time.Second)
 
 		s.wantFound("q", "", "m")
 		list := []admin.QueueEntry{{Name: "q"}}
@@ -56,13 +57,13 @@ func TestGatewayThatIsAheadDeliversPublications(t *testing.T) {
 
 		restore := s.rejectSessions("q")
 		s.writeBodies(topic, "m")
-		elapse(t, 30*time.Second)
+		testcheck.Elapse(30 * time.Second)
 		if lag := s.subscriptionStatus("t", "q").Lag; lag.Messages != 1 || lag.Seconds != 30 {
 			t.Errorf("the lag is %+v", lag)
 		}
 
 		restore()
-		elapse(t, time.Minute)
+		testcheck.Elapse(time.Minute)
 		s.wantBodies("q", "m")
 	})
 }
@@ -83,7 +84,7 @@ func TestServerClockThatIsSetBackExpiresNoPublication(t *testing.T) {
 
 		wall.Set(-time.Hour)
 		s.writeBodies(topic, "after")
-		elapse(t, 5*time.Second)
+		testcheck.Elapse(5 * time.Second)
 		s.wantBodies("q", "after")
 	})
 }
@@ -119,7 +120,7 @@ func TestRetentionThatWasRaisedWhileTheClockWasAhead(t *testing.T) {
 		s.wantBodies("open", "m")
 
 		s.sendBodies(u, "m")
-		elapse(t, 11*time.Minute) // The time of the raise is no longer in the future.
+		testcheck.Elapse(11 * time.Minute) // The time of the raise is no longer in the future.
 		s.wantBodies("q", "m")
 	})
 }

@@ -47,7 +47,7 @@ type fleet struct {
 	net *network
 	// before is called ahead of each call to the topic server, in virtual time.
 	before func()
-	log    *logLines // the gateways' log; nil means the test's output
+	log    *testcheck.Log // the gateways' log; nil means the test's output
 	tracer *tracing.Tracer
 	// deliveryBytes is each gateway's Options.DeliveryBytes.
 	deliveryBytes int64
@@ -89,7 +89,7 @@ func newFleet(t testing.TB, names ...string) *fleet {
 	return newFleetLogging(t, nil, names...)
 }
 
-func newFleetLogging(t testing.TB, log *logLines, names ...string) *fleet {
+func newFleetLogging(t testing.TB, log *testcheck.Log, names ...string) *fleet {
 	t.Helper()
 	return (&fleet{t: t, log: log}).open(names)
 }
@@ -347,7 +347,7 @@ func TestPollsWaitAtTheOwner(t *testing.T) {
 				sent := make(chan struct{})
 				go func() {
 					defer close(sent)
-					<-time.After(200 * time.Millisecond)
+					testcheck.Sleep(200 * time.Millisecond)
 					from.call("SendMessage", object{"QueueUrl": q, "MessageBody": "x"})
 				}()
 				began := time.Now()
@@ -474,7 +474,7 @@ func TestOverviewOfGateways(t *testing.T) {
 func TestDeletionElsewhereIsQuiet(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()
-	var log logLines
+	var log testcheck.Log
 	f := newFleetLogging(t, &log, "a", "b")
 	for i := range 10 {
 		name := fmt.Sprint("gone", i)
@@ -486,7 +486,7 @@ func TestDeletionElsewhereIsQuiet(t *testing.T) {
 		}
 		others[0].call("DeleteQueue", object{"QueueUrl": q})
 	}
-	if lines := log.having("level="); len(lines) > 0 {
+	if lines := log.Lines("level="); len(lines) > 0 {
 		t.Errorf("logged %q", lines)
 	}
 }
@@ -502,7 +502,7 @@ func TestOwnerReportsDeletion(t *testing.T) {
 			defer close(response)
 			response <- others[0].rejected("ReceiveMessage", object{"QueueUrl": q, "WaitTimeSeconds": 20})
 		}()
-		<-time.After(time.Second)
+		testcheck.Sleep(time.Second)
 		others[0].topics.lag.Store(int64(50 * time.Millisecond))
 		home.call("DeleteQueue", object{"QueueUrl": q})
 		if got := <-response; !strings.Contains(got, "NonExistentQueue") {
@@ -524,7 +524,7 @@ func TestCreateAndDeleteCatchUp(t *testing.T) {
 			defer close(deleted)
 			a.call("DeleteQueue", object{"QueueUrl": q})
 		}()
-		<-time.After(100 * time.Millisecond)
+		testcheck.Sleep(100 * time.Millisecond)
 		a.rejected("GetQueueUrl", object{"QueueName": "again"}) // its topic still exists
 		behind.create("again", nil)
 		<-deleted

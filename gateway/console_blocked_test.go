@@ -141,7 +141,7 @@ func TestRankingOfManyDistantPartitionsIsCompleteInTime(t *testing.T) {
 
 func TestRankingWithoutAFailedShardIsIncomplete(t *testing.T) {
 	t.Parallel()
-	inBubble(t, parts{log: new(logLines)}, func(t *testing.T, s *stack) {
+	inBubble(t, parts{log: new(testcheck.Log)}, func(t *testing.T, s *stack) {
 		url := s.create("q.fifo", sharded("q.fifo", 2))
 		s.blockWithReceives(url, groupIn(0, 2), 1)
 		s.blockWithReceives(url, groupIn(1, 2), 3)

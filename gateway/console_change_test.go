@@ -13,6 +13,7 @@ import (
 
 	"sqsgate/codec"
 	"sqsgate/gateway/internal/console"
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testsize"
 )
 
@@ -78,7 +79,7 @@ func TestConsoleChangesOnlyWhatItHasCounted(t *testing.T) {
 		if text := pageText(counted); !strings.Contains(text, "Delete 1 message") || !strings.Contains(text, "can be replayed until") {
 			t.Errorf("the confirmation is %s", text)
 		}
-		elapse(t, 6*time.Second)
+		testcheck.Elapse(6 * time.Second)
 		rejected := v.request(http.StatusBadRequest, path, url.Values{"do": {"change"}, "csrf": {v.csrf()}})
 		if text := pageText(rejected.Body.String()); !strings.Contains(text, "No message was confirmed") {
 			t.Errorf("a form without positions gets %s", text)

@@ -66,10 +66,10 @@ func TestConsoleChartsAGrowingQueue(t *testing.T) {
 		v.sendsChart("q.fifo")
 
 		rejected := s.sendTen(url, 0)
-		elapse(t, 12*time.Second)
+		testcheck.Elapse(12 * time.Second)
 		v.sendsChart("q.fifo")
 		testcheck.Must(t, s.control.Split("/local/q.fifo", 0))
-		elapse(t, 3*time.Second)
+		testcheck.Elapse(3 * time.Second)
 
 		split := time.Now()
 		c := v.sendsChart("q.fifo")
@@ -99,10 +99,10 @@ func TestConsoleTimesASplitWithoutAVisit(t *testing.T) {
 				testcheck.Must(t, s.control.Split("/local/q", 0))
 			}
 			s.sendBodies(url, strings.Repeat("x", 1000))
-			elapse(t, 6*time.Second)
+			testcheck.Elapse(6 * time.Second)
 		}
 
-		elapse(t, 2*time.Minute)
+		testcheck.Elapse(2 * time.Minute)
 		v.see(http.StatusOK, "/ui/queues/q/partitions", "0 split at about "+began.Add(30*time.Second).UTC().Format(time.TimeOnly))
 
 		// Metadata counts against the write speed too.
@@ -144,7 +144,7 @@ func TestConsoleChartsTheRejectionsOfAllShards(t *testing.T) {
 		for range batches {
 			rejected += <-results
 		}
-		elapse(t, 5*time.Second-time.Since(began))
+		testcheck.Elapse(5*time.Second - time.Since(began))
 
 		for i, v := range visitors {
 			c := v.sendsChart("q.fifo")
@@ -164,7 +164,7 @@ func TestConsoleCapacityCountsTheOverheadOfAMessage(t *testing.T) {
 		url := s.create("q", object{writeSpeed: fmt.Sprint(speed)})
 		for range 4 {
 			s.sendBodies(url, "x")
-			elapse(t, 6*time.Second)
+			testcheck.Elapse(6 * time.Second)
 		}
 
 		stored := s.read("/local/q", 0)[0]

@@ -369,7 +369,7 @@ func TestConsoleChartsAQueueWithoutKeepingItOpen(t *testing.T) {
 		u := s.create("q", nil)
 		s.create("unused", nil)
 		v.see(http.StatusOK, "/ui/health") // Without a visit, only open queues are counted.
-		elapse(t, 5*time.Second)           // Act between two samples.
+		testcheck.Elapse(5 * time.Second)  // Act between two samples.
 		consume := func(n int) {
 			for _, m := range s.messages(u, object{"MaxNumberOfMessages": n}) {
 				s.call("DeleteMessage", object{"QueueUrl": u, "ReceiptHandle": m["ReceiptHandle"]})
@@ -383,7 +383,7 @@ func TestConsoleChartsAQueueWithoutKeepingItOpen(t *testing.T) {
 				s.call("SendMessage", object{"QueueUrl": u, "MessageBody": "m"})
 			}
 			consume(5)
-			elapse(t, 10*time.Second)
+			testcheck.Elapse(10 * time.Second)
 		}
 		var series struct{ Visible, In, Out []float64 }
 		testcheck.Must(t, json.Unmarshal([]byte(v.attribute("/ui/queues/q", "data-series")), &series))
@@ -393,7 +393,7 @@ func TestConsoleChartsAQueueWithoutKeepingItOpen(t *testing.T) {
 		v.see(http.StatusOK, "/ui/queues/q/partitions", "0 split", "1 active child of 0", "2 active child of 0")
 
 		for range 3 {
-			elapse(t, 30*time.Second)
+			testcheck.Elapse(30 * time.Second)
 			v.see(http.StatusOK, "/ui/queues/q", "Visible 20")
 			v.see(http.StatusOK, "/ui/?sort=visible&order=asc", "unused 0 0 0", "q 20 0 0")
 		}
@@ -405,9 +405,9 @@ func TestConsoleChartsAQueueWithoutKeepingItOpen(t *testing.T) {
 
 func TestConsoleExplainsThatTheDatabaseIsAway(t *testing.T) {
 	t.Parallel()
-	away := parts{log: new(logLines), control: func(c *topicd.Control) { c.Fail("DescribeTopic", 1<<30, Ydb.StatusIds_UNAVAILABLE) }}
+	away := parts{log: new(testcheck.Log), control: func(c *topicd.Control) { c.Fail("DescribeTopic", 1<<30, Ydb.StatusIds_UNAVAILABLE) }}
 	inBubble(t, away, func(t *testing.T, s *stack) {
-		elapse(t, time.Minute) // The catalog reports the cause once it has given up its first attempt.
+		testcheck.Elapse(time.Minute) // The catalog reports the cause once it has given up its first attempt.
 		v := s.visit(console.Options{Checks: map[string]admin.Check{"catalog": func(context.Context) error { return s.catalog.Ready() }}})
 		for _, path := range []string{"/ui/", "/ui/queues/q", "/ui/topics"} {
 			v.see(http.StatusServiceUnavailable, path, "The database is unavailable", "UNAVAILABLE")

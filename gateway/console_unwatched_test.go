@@ -13,6 +13,7 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
 	"sqsgate/gateway/internal/console"
+	"sqsgate/internal/testcheck"
 	"sqsgate/partition"
 	"sqsgate/topicd"
 )
@@ -43,11 +44,11 @@ func TestConsoleChartsUnwatchedBursts(t *testing.T) {
 	inBubble(t, parts{pool: slow}, func(t *testing.T, s *stack) {
 		v := s.visit(console.Options{})
 		url := s.create("q.fifo", object{"FifoQueue": "true"})
-		elapse(t, 15*time.Second)
+		testcheck.Elapse(15 * time.Second)
 
 		for burst := range 2 {
 			s.sendTen(url, burst)
-			elapse(t, 2*time.Minute)
+			testcheck.Elapse(2 * time.Minute)
 		}
 
 		if c := v.sendsChart("q.fifo"); c.total(c.Rejected) != 12 || c.total(c.In) != 8 {
@@ -62,11 +63,11 @@ func TestConsoleChartsUnwatchedSendsToAClosedQueue(t *testing.T) {
 		v := s.visit(console.Options{})
 		url := s.create("q", nil)
 		sessions := s.countReadSessions("/local/q")
-		elapse(t, 5*time.Second)
+		testcheck.Elapse(5 * time.Second)
 
 		for round := range 3 {
 			s.sendBodies(url, slices.Repeat([]string{"x"}, round+1)...)
-			elapse(t, 10*time.Second)
+			testcheck.Elapse(10 * time.Second)
 		}
 		if sessions.Load() != 0 || isOpen(s, "q") {
 			t.Errorf("sampling has opened the queue, or started %d read sessions", sessions.Load())
@@ -93,12 +94,12 @@ func TestConsoleChartsAnUnwatchedBacklog(t *testing.T) {
 		}
 		send(210) // This is more than a partition reads ahead.
 		s.messages(url, object{"MaxNumberOfMessages": 1})
-		elapse(t, 5*time.Second)
+		testcheck.Elapse(5 * time.Second)
 
 		sessions := s.countReadSessions("/local/q")
 		for range 3 {
 			send(1)
-			elapse(t, 10*time.Second)
+			testcheck.Elapse(10 * time.Second)
 		}
 		if n := sessions.Load(); n != 0 {
 			t.Errorf("sampling has started %d read sessions", n)
@@ -117,7 +118,7 @@ func TestConsoleNamesTheGatewayThatCountsSends(t *testing.T) {
 		f.all[0].create("q.fifo", object{"FifoQueue": "true"})
 		f.all[0].create("sharded.fifo", object{"FifoQueue": "true", "YdbShards": "4", "DeduplicationScope": "messageGroup"})
 		f.all[0].create("q", nil)
-		elapse(t, 5*time.Second)
+		testcheck.Elapse(5 * time.Second)
 		see := func(m *fleetMember, queue string, texts ...string) string {
 			t.Helper()
 			return m.visit(console.Options{}).see(http.StatusOK, "/ui/queues/"+queue, texts...)

@@ -13,6 +13,7 @@ import (
 	"sqsgate/codec"
 	"sqsgate/gateway/admin"
 	"sqsgate/gateway/internal/console"
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testsize"
 )
 
@@ -64,7 +65,7 @@ func TestWarningsNameWhoElseGetsTheCopies(t *testing.T) {
 		wantWarnings(t, s.previewReplay(s.billing, "all=true"), warnsOfReader, warnsOfYounger)
 		wantWarnings(t, s.previewReplay(s.billing, "all=true&to=retry"))
 		s.replay(s.billing, "all=true", 1)
-		if lines := s.taskLog.having("move task can reach other consumers", warnsOfReader, warnsOfYounger); len(lines) != 2 {
+		if lines := s.taskLog.Lines("move task can reach other consumers", warnsOfReader, warnsOfYounger); len(lines) != 2 {
 			t.Errorf("the task and the replay have logged %q", lines)
 		}
 	})
@@ -78,7 +79,7 @@ func TestWarningsOfAQueueThatIsTooLargeToRead(t *testing.T) {
 		provenance := codec.Provenance{SourceARN: queuePrefix + s.billing, SentMillis: time.Now().UnixMilli()}
 		letter := codec.Moved(codec.Record{Codec: codec.Raw, Data: []byte("m")}, provenance)
 		s.write("/local/dead", 0, "mover", slices.Repeat([]codec.Record{letter}, admin.MaxMessageLimit+1)...)
-		elapse(t, time.Second)
+		testcheck.Elapse(time.Second)
 
 		s.wantRedriveWarnings("")
 		s.wantRedriveWarnings("to=orders@billing", "Any message that is not a dead letter of orders@billing also reaches the queue orders.")
@@ -110,13 +111,13 @@ func TestFailedDescriptionFailsNoRedrive(t *testing.T) {
 		resume := s.control.Stall("DescribeTopic", ordersTopic, 100)
 		s.wantRedriveWarnings("", unknown)
 		s.startMove(s.dead, "", 0)
-		elapse(t, 5*time.Second)
+		testcheck.Elapse(5 * time.Second)
 		resume()
 
 		s.wantMove(s.dead, "COMPLETED 1/1", aSecond)
 		s.wantBodies(s.billing, "paid")
 		s.wantBodies(s.orders)
-		if lines := s.taskLog.having(unknown); len(lines) != 1 {
+		if lines := s.taskLog.Lines(unknown); len(lines) != 1 {
 			t.Errorf("the task has logged %q", lines)
 		}
 	})

@@ -6,6 +6,7 @@ import (
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
+	"sqsgate/internal/testcheck"
 	"sqsgate/topicd"
 )
 
@@ -15,7 +16,7 @@ func TestCountOfAnIdleQueueWithoutItsConsumer(t *testing.T) {
 		inBubble(t, parts{profile: profile}, func(t *testing.T, s *stack) {
 			queue := s.create("q@c", nil)
 			s.wantVisible(queue, 0)
-			elapse(t, 70*time.Second) // The read session has ended, so only a description can show the loss.
+			testcheck.Elapse(70 * time.Second) // The read session has ended, so only a description can show the loss.
 
 			s.alter(&Ydb_Topic.AlterTopicRequest{Path: "/local/q", DropConsumers: []string{"c"}})
 			s.wantError("GetQueueAttributes", object{"QueueUrl": queue, "AttributeNames": []string{"All"}}, 400, "QueueDoesNotExist")

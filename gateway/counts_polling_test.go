@@ -48,7 +48,7 @@ func TestPollingDescribesNothing(t *testing.T) {
 				inShardFleet(t, func(t *testing.T, f *fleet) {
 					q := f.all[0].create(name, sharded(name, shards))
 					f.all[0].wantVisible(q, 0)
-					elapse(t, time.Second)
+					testcheck.Elapse(time.Second)
 					f.control.Silence("StreamRead", "/local/"+name) // The owners cannot load the messages.
 					sent := 0
 					for _, m := range f.all {
@@ -62,7 +62,7 @@ func TestPollingDescribesNothing(t *testing.T) {
 						if calls != 0 {
 							t.Errorf("20 counts at %s took %d describe calls, want none", m.name, calls)
 						}
-						elapse(t, countsLag)
+						testcheck.Elapse(countsLag)
 					}
 				})
 			})
@@ -81,7 +81,7 @@ func TestPollingASubscribedQueueDescribesNothing(t *testing.T) {
 				published++
 			}
 			publish()
-			elapse(t, countsLag)
+			testcheck.Elapse(countsLag)
 			m.wantVisible(q, published)
 			// The first count opens the queue. That abandons the prefetch of an empty journal, whose
 			// DescribeConsumer can reach the server after the count has returned.
@@ -122,7 +122,7 @@ func TestPollingAClosedQueue(t *testing.T) {
 	inBubble(t, parts{consumer: func(o *consumer.Options) { o.IdleAfter = time.Minute }}, func(t *testing.T, s *stack) {
 		q := s.create("q", nil)
 		s.wantVisible(q, 0)
-		elapse(t, 2*time.Minute)
+		testcheck.Elapse(2 * time.Minute)
 		s.wantVisible(q, 0)
 		s.sendTo(q, 0, 1, "x")
 		s.wantVisible(q, 1)
@@ -134,13 +134,13 @@ func TestSendsOfOtherGatewaysAreCounted(t *testing.T) {
 		q := f.all[0].create("q", nil)
 		owner, others := f.home("q")
 		owner.wantVisible(q, 0)
-		elapse(t, time.Second)
+		testcheck.Elapse(time.Second)
 		f.control.Silence("StreamRead", "/local/q")
 		others[0].sendTo(q, 0, 1, "x")
 		if n, err := owner.server.VisibleMessages(t.Context(), "q"); n != 1 || err != nil {
 			t.Errorf("a move task counts %d messages, want 1: %v", n, err)
 		}
-		elapse(t, countsLag-time.Second)
+		testcheck.Elapse(countsLag - time.Second)
 		owner.wantVisible(q, 1)
 	})
 }
@@ -170,7 +170,7 @@ func TestZeroCountsMeanAnEmptyQueue(t *testing.T) {
 			inBubble(t, parts{consumer: func(o *consumer.Options) { o.IdleAfter = time.Minute }}, func(t *testing.T, s *stack) {
 				q := s.create("q", nil)
 				s.wantVisible(q, 0)
-				elapse(t, idle)
+				testcheck.Elapse(idle)
 				s.wantVisible(q, 0)
 
 				s.control.Silence("StreamRead", "/local/q") // The owner cannot load the message.
@@ -185,7 +185,7 @@ func TestConcurrentCountsShareADescription(t *testing.T) {
 	inBubble(t, parts{}, func(t *testing.T, s *stack) {
 		q := s.create("q", nil)
 		s.wantVisible(q, 0)
-		elapse(t, time.Second)
+		testcheck.Elapse(time.Second)
 		s.control.Delay("DescribeConsumer", 100, 100*time.Millisecond)
 		alone := describesDuring(s.control, func() { s.wantVisible(q, 0) })
 
@@ -212,7 +212,7 @@ func TestPollingCountsAForwardedBatchInEveryPartition(t *testing.T) {
 		for _, name := range []string{"two", "two.fifo"} {
 			q := l.sender.create(name, sharded(name, 1, "YdbMinActivePartitions", "2"))
 			l.sender.sendTo(q, 0, 2, "first")
-			elapse(t, countsLag)
+			testcheck.Elapse(countsLag)
 			l.sender.messages(q, object{"VisibilityTimeout": 0})
 			l.sender.wantVisible(q, 1)
 

@@ -27,7 +27,7 @@ func TestCredentialsThatEnd(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			log := new(logLines)
+			log := new(testcheck.Log)
 			p := parts{
 				log:     log,
 				gateway: func(o *gateway.Options) { o.RequestTimeout = 200 * time.Millisecond },
@@ -86,10 +86,10 @@ func TestCredentialsThatEnd(t *testing.T) {
 						t.Errorf("%s is answered %d %s", r.action, got.status, got.body)
 					}
 				}
-				<-time.After(500 * time.Millisecond) // every operation is retried meanwhile
+				testcheck.Sleep(500 * time.Millisecond) // every operation is retried meanwhile
 				restore()
 				for _, topic := range []string{"/local/orders", "/local/orders.fifo", "/local/sqsgate/catalog"} {
-					lines := log.having("topic="+topic+" ", denial)
+					lines := log.Lines("topic="+topic+" ", denial)
 					if len(lines) == 0 || len(distinctEvents(lines)) < len(lines) {
 						t.Errorf("%d lines say why %s is not served, want each failure once:\n%s", len(lines), topic, strings.Join(lines, "\n"))
 					}

@@ -5,6 +5,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"sqsgate/internal/testcheck"
 )
 
 // A request's context expires no later than the timeout and not much earlier, and many requests share few
@@ -26,7 +28,7 @@ func TestDeadlinesAreSharedAndKept(t *testing.T) {
 			if ctx.Err() != nil {
 				t.Fatal("a context had ended when it was given out")
 			}
-			<-time.After(time.Millisecond)
+			testcheck.Sleep(time.Millisecond)
 		}
 		if n := len(contexts); n > 10 {
 			t.Errorf("%d contexts in a second, want 7", n)

@@ -70,14 +70,14 @@ func (s *stack) wantAttribute(name, attribute, want string) {
 }
 
 // wantSkipped expects the review to predict one conflict, and the start to warn of it.
-func (s *stack) wantSkipped(log *logLines, d declarations, skipped string) {
+func (s *stack) wantSkipped(log *testcheck.Log, d declarations, skipped string) {
 	s.t.Helper()
 	if got := s.review(d, "off"); len(got) != 1 || !strings.Contains(got[0], skipped) {
 		s.t.Errorf("the review warns of %q, want only %s", got, skipped)
 	}
 
 	s.mustDeclare(d)
-	if got := log.having(conflictWarning); len(got) != 1 || !strings.Contains(got[0], skipped) {
+	if got := log.Lines(conflictWarning); len(got) != 1 || !strings.Contains(got[0], skipped) {
 		s.t.Errorf("the start warns of %q, want only %s", got, skipped)
 	}
 }
@@ -94,7 +94,7 @@ func TestDeclaredQueueSkipsOnlyItsConflict(t *testing.T) {
 		"YdbDefaultGroup":        {"single", object{}},
 		"RedrivePolicy":          {declaredRedrive("dead.fifo"), object{}},
 	} {
-		log := new(logLines)
+		log := new(testcheck.Log)
 		inBubble(t, parts{log: log}, func(t *testing.T, s *stack) {
 			s.create("dead.fifo", object{"FifoQueue": "true", "RedriveAllowPolicy": `{"redrivePermission":"denyAll"}`})
 			c.stored["FifoQueue"] = "true"
@@ -113,7 +113,7 @@ func TestDeclaredQueueSkipsOnlyItsConflict(t *testing.T) {
 
 func TestDeclaredPartitionsAreSkippedTogether(t *testing.T) {
 	t.Parallel()
-	log := new(logLines)
+	log := new(testcheck.Log)
 	inBubble(t, parts{log: log}, func(_ *testing.T, s *stack) {
 		s.makeTopic("/local/q", 4)
 		s.create("q", nil)
@@ -126,14 +126,14 @@ func TestDeclaredPartitionsAreSkippedTogether(t *testing.T) {
 
 func TestDeclaredQueueRejoinsATopicWithMorePartitions(t *testing.T) {
 	t.Parallel()
-	log := new(logLines)
+	log := new(testcheck.Log)
 	inBubble(t, parts{log: log}, func(t *testing.T, s *stack) {
 		s.create("q@other", object{"YdbMinActivePartitions": "4"})
 
 		s.mustDeclare(declaredQueue("q", settings{"YdbMaxActivePartitions": "2", "DelaySeconds": "1"}))
 		s.wantAttribute("q", "DelaySeconds", "1")
-		if len(log.having(conflictWarning, "YdbMaxActivePartitions")) != 1 {
-			t.Errorf("log: %q", log.having())
+		if len(log.Lines(conflictWarning, "YdbMaxActivePartitions")) != 1 {
+			t.Errorf("log: %q", log.Lines())
 		}
 	})
 }
@@ -148,7 +148,7 @@ func fullTags() object {
 
 func TestDeclaredTagsThatDoNotFitAreSkipped(t *testing.T) {
 	t.Parallel()
-	log := new(logLines)
+	log := new(testcheck.Log)
 	inBubble(t, parts{log: log}, func(t *testing.T, s *stack) {
 		s.call("TagQueue", object{"QueueUrl": s.create("q", nil), "Tags": fullTags()})
 
@@ -164,7 +164,7 @@ func TestDeclaredTagsThatDoNotFitAreSkipped(t *testing.T) {
 func TestDeclaredTopicSkipsOnlyItsConflict(t *testing.T) {
 	t.Parallel()
 	for attribute, value := range (settings{"FifoThroughputScope": "Topic", "YdbTopic": "q", "YdbDefaultGroup": "single", "YdbMaxActivePartitions": "2"}) {
-		log := new(logLines)
+		log := new(testcheck.Log)
 		inBubble(t, parts{log: log}, func(_ *testing.T, s *stack) {
 			s.sns("CreateTopic", newTopic("t.fifo", "FifoThroughputScope", "MessageGroup", "YdbMinActivePartitions", "4")...)
 			name := entry.Topic("t.fifo")
@@ -180,7 +180,7 @@ func TestDeclaredTopicSkipsOnlyItsConflict(t *testing.T) {
 
 func TestDeclaredSubscriptionSkipsOnlyItsConflict(t *testing.T) {
 	t.Parallel()
-	log := new(logLines)
+	log := new(testcheck.Log)
 	inBubble(t, parts{log: log}, func(t *testing.T, s *stack) {
 		s.sns("CreateTopic", newTopic("t")...)
 		s.sns("Subscribe", newSubscription("t", "q", "FilterPolicyScope", "MessageBody", "FilterPolicy", `{"a":{"b":[1]}}`)...)
@@ -199,8 +199,8 @@ func TestDeclaredSubscriptionSkipsOnlyItsConflict(t *testing.T) {
 
 		s.call("DeleteQueue", object{"QueueUrl": "q"})
 		s.mustDeclare(declarations{topics: d.topics})
-		if len(log.having(conflictWarning, "RedrivePolicy")) != 1 || len(log.having("may not deliver", "does not exist")) != 1 {
-			t.Errorf("log: %q", log.having())
+		if len(log.Lines(conflictWarning, "RedrivePolicy")) != 1 || len(log.Lines("may not deliver", "does not exist")) != 1 {
+			t.Errorf("log: %q", log.Lines())
 		}
 	})
 }
@@ -239,10 +239,10 @@ func TestDeclaredChangesAreLoggedAndAudited(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "audit.log")
 	records, err := audit.Open(audit.Options{Path: path})
 	testcheck.Must(t, err)
-	log := new(logLines)
+	log := new(testcheck.Log)
 	s := assemble(t, func(o *gateway.Options) {
 		o.Audit = records
-		o.Logger = slog.New(slog.NewTextHandler(log, nil))
+		o.Logger = slog.New(slog.NewTextHandler(withoutRequests{log}, nil))
 	})
 	s.mustDeclare(declaredSubscription("t", settings{"RawMessageDelivery": "false"}))
 
@@ -264,11 +264,11 @@ func TestDeclaredChangesAreLoggedAndAudited(t *testing.T) {
 		"sns_topic=t queue=q attribute=RawMessageDelivery from=false to=true": "sns:SetSubscriptionAttributes" + success + `"resource":"t","detail":"` + queuePrefix + `q RawMessageDelivery"`,
 	}
 	for line, record := range changes {
-		if len(log.having(line)) != 1 || strings.Count(string(content), record) != 1 {
-			t.Errorf("want %s in %q, and %s in %s", line, log.having(), record, content)
+		if len(log.Lines(line)) != 1 || strings.Count(string(content), record) != 1 {
+			t.Errorf("want %s in %q, and %s in %s", line, log.Lines(), record, content)
 		}
 	}
-	if got := log.having("declaration changed"); len(got) != len(changes) {
+	if got := log.Lines("declaration changed"); len(got) != len(changes) {
 		t.Errorf("log: %q", got)
 	}
 }
@@ -287,7 +287,7 @@ func TestDeclaredSubscriptionIsReportedIfItIsDenied(t *testing.T) {
 		"a Deny":             {accessPolicy(allow, deny), "", 1},
 		"a Deny of the path": {accessPolicy(allow), accessPolicy(deny), 1},
 	} {
-		log := new(logLines)
+		log := new(testcheck.Log)
 		inBubble(t, parts{log: log, gateway: enforcePolicies}, func(t *testing.T, s *stack) {
 			d := declarations{
 				queues: []gateway.Declaration{{Name: "q", Attributes: settings{"Policy": c.ofPath}}, {Name: "q@a", Attributes: settings{"Policy": c.own}}},
@@ -295,7 +295,7 @@ func TestDeclaredSubscriptionIsReportedIfItIsDenied(t *testing.T) {
 			}
 			s.mustDeclare(d)
 			for source, got := range map[string][]string{
-				"the start":             log.having("queue q@a to SNS topic t delivers nothing"),
+				"the start":             log.Lines("queue q@a to SNS topic t delivers nothing"),
 				"the declared policies": gateway.ReviewDeclarations(t.Context(), gateway.Options{Policies: "enforce"}, d.queues, d.topics),
 				"the stored policies":   s.review(declarations{queues: []gateway.Declaration{{Name: "q@a"}}, topics: d.topics}, "audit"),
 			} {
@@ -317,14 +317,14 @@ func TestDeclaredSubscriptionIsReportedIfItIsDenied(t *testing.T) {
 
 func TestDeletedTopicIsDeclaredAgainOnMorePartitions(t *testing.T) {
 	t.Parallel()
-	log := new(logLines)
+	log := new(testcheck.Log)
 	inBubble(t, parts{log: log}, func(t *testing.T, s *stack) {
 		s.create("q", object{"YdbMinActivePartitions": "4"})
 		s.mustDeclare(declarations{topics: []declared.Topic{{Name: "t", Attributes: settings{"YdbTopic": "q", "YdbMaxActivePartitions": "2"}}}})
 
 		s.wantAttribute(entry.Topic("t"), "YdbTopic", "q")
-		if len(log.having(conflictWarning, "YdbMaxActivePartitions")) != 1 {
-			t.Errorf("the log has %q", log.having())
+		if len(log.Lines(conflictWarning, "YdbMaxActivePartitions")) != 1 {
+			t.Errorf("the log has %q", log.Lines())
 		}
 	})
 }

@@ -16,6 +16,7 @@ import (
 	"sqsgate/gateway/admin"
 	"sqsgate/gateway/sns/declared"
 	"sqsgate/internal/sns/entry"
+	"sqsgate/internal/testcheck"
 	"sqsgate/topicd"
 )
 
@@ -56,7 +57,7 @@ func (s *stack) wantRestApplied(queue string) {
 }
 
 // startingWith returns the parts of a gateway that is about to apply d.
-func startingWith(d declarations, log *logLines) parts {
+func startingWith(d declarations, log *testcheck.Log) parts {
 	return parts{log: log, gateway: func(o *gateway.Options) { o.Declarations = d.queues }}
 }
 
@@ -79,7 +80,7 @@ func TestDeniedFirstPeriodOnlyWarnsUnlessItIsLonger(t *testing.T) {
 	for _, period := range []string{"3600", "345600"} {
 		for _, receivesFirst := range []bool{false, true} {
 			d := withPeriodFirst("q", period)
-			log := new(logLines)
+			log := new(testcheck.Log)
 
 			// The topic keeps only a day, which does not matter.
 			inBubble(t, startingWith(d, log), func(t *testing.T, s *stack) {
@@ -97,7 +98,7 @@ func TestDeniedFirstPeriodOnlyWarnsUnlessItIsLonger(t *testing.T) {
 
 				s.wantRestApplied("q")
 				s.wantDeniedPeriods("queue q")
-				if got := log.having(deniedWarning, "declared="+period); len(got) != 1 {
+				if got := log.Lines(deniedWarning, "declared="+period); len(got) != 1 {
 					t.Errorf("with a period of %s s, the warnings are %q", period, got)
 				}
 			})
@@ -146,7 +147,7 @@ func TestDeniedLongerPeriodHoldsBackOnlyWhatOpensTheQueue(t *testing.T) {
 			t.Errorf("the requests have caused %d attempts to alter the topic, want 1", n)
 		}
 
-		elapse(t, 10*time.Second)
+		testcheck.Elapse(10 * time.Second)
 		s.wantNeverOpened("q")
 
 		allow()
@@ -167,7 +168,7 @@ func TestDeniedLongerPeriodHoldsBackMoves(t *testing.T) {
 		if moved, err := s.server.MoveMessages(t.Context(), "q", "target", 10); !errors.Is(err, gateway.ErrPeriodDenied) {
 			t.Errorf("moved %d messages with the error %v, want ErrPeriodDenied", moved, err)
 		}
-		elapse(t, 10*time.Second)
+		testcheck.Elapse(10 * time.Second)
 		s.wantNeverOpened("q")
 
 		allow()
@@ -178,7 +179,7 @@ func TestDeniedLongerPeriodHoldsBackMoves(t *testing.T) {
 func TestDeniedLongerPeriodHoldsBackFIFOSends(t *testing.T) {
 	t.Parallel()
 	d := declaredQueue("q.fifo", settings{retentionPeriod: fortnight})
-	inBubble(t, startingWith(d, new(logLines)), func(t *testing.T, s *stack) {
+	inBubble(t, startingWith(d, new(testcheck.Log)), func(t *testing.T, s *stack) {
 		s.denyAltering("/local/q.fifo")
 		s.makeTopic("/local/q.fifo", 1, defaultConsumer)
 		s.declareDenied(d)
@@ -194,7 +195,7 @@ func TestDeniedLongerPeriodHoldsBackFIFOSends(t *testing.T) {
 func TestDeniedPeriodIsRetriedAlone(t *testing.T) {
 	t.Parallel()
 	d := withPeriodFirst("q", fortnight)
-	inBubble(t, startingWith(d, new(logLines)), func(t *testing.T, s *stack) {
+	inBubble(t, startingWith(d, new(testcheck.Log)), func(t *testing.T, s *stack) {
 		s.create("q", nil)
 		s.sendBodies(s.urlOf("q"), "m")
 		_, allow := s.denyAltering("/local/q")
@@ -214,7 +215,7 @@ func TestDeniedPeriodIsRetriedAlone(t *testing.T) {
 
 func TestAppliedPeriodDoesNotEndTheRetriesOfAnother(t *testing.T) {
 	t.Parallel()
-	inBubble(t, parts{log: new(logLines)}, func(t *testing.T, s *stack) {
+	inBubble(t, parts{log: new(testcheck.Log)}, func(t *testing.T, s *stack) {
 		var d declarations
 		for _, name := range []string{"a", "b"} {
 			s.create(name, nil)

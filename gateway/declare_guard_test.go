@@ -14,7 +14,7 @@ import (
 
 func TestBacklogAnywhereInAChainOfSourcesKeepsThePeriod(t *testing.T) {
 	t.Parallel()
-	inBubble(t, parts{log: new(logLines)}, func(t *testing.T, s *stack) {
+	inBubble(t, parts{log: new(testcheck.Log)}, func(t *testing.T, s *stack) {
 		chain := []string{"dead", "first", "second", "third", "fourth"}
 		s.create("dead", object{retentionPeriod: "3600"})
 		for i, source := range chain[1:] {
@@ -24,7 +24,7 @@ func TestBacklogAnywhereInAChainOfSourcesKeepsThePeriod(t *testing.T) {
 		shorter := declaredQueue("dead", settings{retentionPeriod: "60"})
 		for _, source := range chain[1:] {
 			s.sendBodies(s.urlOf(source), "old")
-			elapse(t, 10*time.Second)
+			testcheck.Elapse(10 * time.Second)
 
 			s.mustDeclare(shorter)
 			s.wantAttribute("dead", retentionPeriod, "3600")
@@ -39,11 +39,11 @@ func TestBacklogAnywhereInAChainOfSourcesKeepsThePeriod(t *testing.T) {
 // A dead letter reaches every queue on the topic of its target.
 func TestBacklogOfANeighborsSourceKeepsThePeriod(t *testing.T) {
 	t.Parallel()
-	inBubble(t, parts{log: new(logLines)}, func(t *testing.T, s *stack) {
+	inBubble(t, parts{log: new(testcheck.Log)}, func(t *testing.T, s *stack) {
 		s.create("dead", nil)
 		s.create("dead@audit", object{retentionPeriod: "3600"})
 		s.sendBodies(s.create("jobs", redriveTo("dead")), "old")
-		elapse(t, 10*time.Second)
+		testcheck.Elapse(10 * time.Second)
 
 		s.mustDeclare(declaredQueue("dead@audit", settings{retentionPeriod: "60"}))
 		s.wantAttribute("dead@audit", retentionPeriod, "3600")
@@ -71,7 +71,7 @@ func TestEarlyReceiveDoesNotShortenThePeriodOfAQueueThatMayBeInUse(t *testing.T)
 	} {
 		t.Run(name, func(t *testing.T) {
 			withHistory(t, starting, func(t *testing.T, s *stack) {
-				elapse(t, 2*time.Minute)
+				testcheck.Elapse(2 * time.Minute)
 				use(s)
 				s.wantDrained("q", "new")
 			})
@@ -99,7 +99,7 @@ func TestFoundQueueKeepsTheGuardOnceItIsUsed(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			withHistory(t, parts{}, func(t *testing.T, s *stack) {
 				use(s)
-				elapse(t, 2*time.Minute)
+				testcheck.Elapse(2 * time.Minute)
 
 				s.mustDeclare(declaredQueue("q", settings{retentionPeriod: "60"}))
 				s.wantDrained("q", "new")

@@ -33,11 +33,11 @@ func TestDeclarationShortensRetentionOnlyWithoutABacklog(t *testing.T) {
 		"in flight": {age: 61 * time.Second, received: true, want: "3600"},
 		"deleted":   {age: 61 * time.Second, deleted: true, want: "600"},
 	} {
-		log := new(logLines)
+		log := new(testcheck.Log)
 		inBubble(t, parts{log: log}, func(t *testing.T, s *stack) {
 			u := s.create("q", object{retentionPeriod: "3600", "YdbTopicRetentionSeconds": "7200"})
 			s.sendBodies(u, "m")
-			elapse(t, c.age)
+			testcheck.Elapse(c.age)
 			if c.received {
 				s.messages(u, nil)
 			}
@@ -48,9 +48,9 @@ func TestDeclarationShortensRetentionOnlyWithoutABacklog(t *testing.T) {
 			s.mustDeclare(declaredQueue("q", settings{retentionPeriod: "600", "YdbTopicRetentionSeconds": "3600"}))
 			s.wantAttribute("q", retentionPeriod, c.want)
 			s.wantAttribute("q", "YdbTopicRetentionSeconds", "3600")
-			warned := len(log.having(keptWarning, "stored=3600 declared=600", "1m1s old", "SetQueueAttributes")) == 1
+			warned := len(log.Lines(keptWarning, "stored=3600 declared=600", "1m1s old", "SetQueueAttributes")) == 1
 			if warned != (c.want == "3600") {
-				t.Errorf("%s: log: %q", name, log.having())
+				t.Errorf("%s: log: %q", name, log.Lines())
 			}
 		})
 	}
@@ -58,7 +58,7 @@ func TestDeclarationShortensRetentionOnlyWithoutABacklog(t *testing.T) {
 
 func TestDeclarationKeepsRetentionIfTheAgeIsUnknown(t *testing.T) {
 	t.Parallel()
-	log := new(logLines)
+	log := new(testcheck.Log)
 	inBubble(t, parts{log: log}, func(t *testing.T, s *stack) {
 		s.sendBodies(s.create("q", nil), "m")
 		s.control.Intercept(func(p topicd.Passing) topicd.Fault {
@@ -78,8 +78,8 @@ func TestDeclarationKeepsRetentionIfTheAgeIsUnknown(t *testing.T) {
 		began := time.Now()
 		s.mustDeclare(d)
 		s.wantAttribute("q", retentionPeriod, "")
-		if took := time.Since(began); took > 16*time.Second || len(log.having(keptWarning, "unknown")) != 1 {
-			t.Errorf("after %s, the log has %q", took, log.having())
+		if took := time.Since(began); took > 16*time.Second || len(log.Lines(keptWarning, "unknown")) != 1 {
+			t.Errorf("after %s, the log has %q", took, log.Lines())
 		}
 	})
 }
@@ -87,11 +87,11 @@ func TestDeclarationKeepsRetentionIfTheAgeIsUnknown(t *testing.T) {
 // A dead letter keeps its send time, so an old one can follow any amount of young ones.
 func TestDeclarationFindsAnOldDeadLetterBehindYoungMessages(t *testing.T) {
 	t.Parallel()
-	inBubble(t, parts{log: new(logLines)}, func(t *testing.T, s *stack) {
+	inBubble(t, parts{log: new(testcheck.Log)}, func(t *testing.T, s *stack) {
 		dead := s.create("dead", nil)
 		jobs := s.create("jobs", object{"RedrivePolicy": declaredRedrive("dead"), "VisibilityTimeout": "0"})
 		s.sendBodies(jobs, "old")
-		elapse(t, 2*time.Minute)
+		testcheck.Elapse(2 * time.Minute)
 		large := fmt.Sprintf("%600000s", "young")
 		s.sendBodies(dead, large)
 		s.sendBodies(dead, large)
@@ -107,11 +107,11 @@ func TestDeclarationFindsAnOldDeadLetterBehindYoungMessages(t *testing.T) {
 func TestJoiningGatewayKeepsTheBacklogOfOneShard(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		f := &fleet{t: t, net: newNetwork(), before: func() {}, log: new(logLines), latency: 150 * time.Millisecond, profile: topicd.ProfileCloud}
+		f := &fleet{t: t, net: newNetwork(), before: func() {}, log: new(testcheck.Log), latency: 150 * time.Millisecond, profile: topicd.ProfileCloud}
 		first := f.open([]string{"a"}).all[0]
 		u := first.create("q.fifo", sharded("q.fifo", 2, retentionPeriod, "3600"))
 		first.sendTo(u, 1, 2, "saved")
-		elapse(t, 40*time.Second)
+		testcheck.Elapse(40 * time.Second)
 		first.sendTo(u, 0, 2, "young")
 
 		f.add("b")
@@ -150,7 +150,7 @@ func TestRestartKeepsTheBacklogOfASubscription(t *testing.T) {
 				publication = append(publication, "MessageGroupId", "g", "MessageDeduplicationId", "d")
 			}
 			s.sns("Publish", publication...)
-			elapse(t, 70*time.Second)
+			testcheck.Elapse(70 * time.Second)
 
 			s = s.restartOn(t, server)
 			testcheck.Must(t, s.server.DeclareTopics(t.Context(), []declared.Topic{d}))
@@ -158,7 +158,7 @@ func TestRestartKeepsTheBacklogOfASubscription(t *testing.T) {
 			s.wantAttribute(entry.Subscription(name, "healthy"), retentionPeriod, "60")
 
 			restore()
-			elapse(t, time.Minute)
+			testcheck.Elapse(time.Minute)
 			s.wantBodies("stalled", "saved")
 		})
 	}
@@ -166,10 +166,10 @@ func TestRestartKeepsTheBacklogOfASubscription(t *testing.T) {
 
 func TestDeclarationKeepsRetentionIfMessagesAreHidden(t *testing.T) {
 	t.Parallel()
-	inBubble(t, parts{log: new(logLines)}, func(t *testing.T, s *stack) {
+	inBubble(t, parts{log: new(testcheck.Log)}, func(t *testing.T, s *stack) {
 		u := s.create("q", object{retentionPeriod: "3600"})
 		s.sendBodies(u, "old")
-		elapse(t, 2*time.Minute)
+		testcheck.Elapse(2 * time.Minute)
 		s.sendBodies(u, "young")
 		testserver.HideBelow(s.control, "/local/q", 1)
 
@@ -180,11 +180,11 @@ func TestDeclarationKeepsRetentionIfMessagesAreHidden(t *testing.T) {
 
 func TestKeptDefaultPeriodReachesAnExistingTopic(t *testing.T) {
 	t.Parallel()
-	inBubble(t, parts{log: new(logLines), profile: topicd.Profile251}, func(t *testing.T, s *stack) {
+	inBubble(t, parts{log: new(testcheck.Log), profile: topicd.Profile251}, func(t *testing.T, s *stack) {
 		s.makeTopic("/local/q", 1, "c")
 		s.messages(s.urlOf("q@c"), nil) // The queue is now in use.
 		s.sendBodies(s.urlOf("q@c"), "old")
-		elapse(t, 2*time.Minute)
+		testcheck.Elapse(2 * time.Minute)
 
 		s.mustDeclare(declaredQueue("q@c", settings{retentionPeriod: "600"}))
 		if got := s.describe("/local/q").GetRetentionPeriod().AsDuration(); got != 97*time.Hour {
@@ -196,20 +196,20 @@ func TestKeptDefaultPeriodReachesAnExistingTopic(t *testing.T) {
 func TestDeclarationKeepsRetentionForTheBacklogOfASource(t *testing.T) {
 	t.Parallel()
 	for suffix, want := range map[string]string{"": "3600", ".fifo": "600"} { // A FIFO dead letter gets a new send time.
-		log := new(logLines)
+		log := new(testcheck.Log)
 		inBubble(t, parts{log: log}, func(t *testing.T, s *stack) {
 			dead := "dead" + suffix
 			s.mustDeclare(declaredQueue(dead, settings{retentionPeriod: "3600"}))
 			s.mustDeclare(declaredQueue("retry"+suffix, settings{"RedrivePolicy": declaredRedrive(dead)}))
 			s.mustDeclare(declaredQueue("jobs"+suffix, settings{"RedrivePolicy": declaredRedrive("retry" + suffix)}))
 			s.write("/local/jobs"+suffix, 0, "shop", rawRecord("old"))
-			elapse(t, 2*time.Minute)
+			testcheck.Elapse(2 * time.Minute)
 
 			shorter := declaredQueue(dead, settings{retentionPeriod: "600"})
 			s.mustDeclare(shorter)
 			s.wantAttribute(dead, retentionPeriod, want)
-			if warned := len(log.having(keptWarning, "in the source queue jobs: a message is 2m0s old")) == 1; warned != (want == "3600") {
-				t.Errorf("log: %q", log.having())
+			if warned := len(log.Lines(keptWarning, "in the source queue jobs: a message is 2m0s old")) == 1; warned != (want == "3600") {
+				t.Errorf("log: %q", log.Lines())
 			}
 
 			s.drain(s.urlOf("jobs" + suffix))
@@ -221,7 +221,7 @@ func TestDeclarationKeepsRetentionForTheBacklogOfASource(t *testing.T) {
 
 func TestSearchForABacklogDelaysNoSubscription(t *testing.T) {
 	t.Parallel()
-	inBubble(t, parts{log: new(logLines)}, func(t *testing.T, s *stack) {
+	inBubble(t, parts{log: new(testcheck.Log)}, func(t *testing.T, s *stack) {
 		s.sendBodies(s.create("q", nil), "m")
 		s.control.Intercept(func(p topicd.Passing) topicd.Fault {
 			if p.Direction == topicd.FromClient && p.Method == "StreamRead" && p.Path == "/local/q" {

@@ -54,7 +54,7 @@ func TestDeclaredRedrivePolicyOpensNoQueue(t *testing.T) {
 		redrive := settings{"RedrivePolicy": `{"deadLetterTargetArn":"` + queuePrefix + `dead","maxReceiveCount":1}`}
 		testcheck.Must(t, s.server.Declare(t.Context(), []gateway.Declaration{{Name: "work", Attributes: redrive}, {Name: "dead"}}))
 
-		elapse(t, time.Second)
+		testcheck.Elapse(time.Second)
 		if isOpen(s, "work") || isOpen(s, "dead") {
 			t.Error("the declarations have opened a queue")
 		}

@@ -126,7 +126,7 @@ func holdOneOfSeven(t *testing.T, s *stack, name string) {
 			m["MessageGroupId"] = fmt.Sprint(i)
 		}
 		s.call("SendMessage", m)
-		elapse(t, time.Second)
+		testcheck.Elapse(time.Second)
 	}
 	received := s.messages(q, object{"MaxNumberOfMessages": 2})
 	s.call("DeleteMessage", object{"QueueUrl": q, "ReceiptHandle": received[1]["ReceiptHandle"]})
@@ -158,7 +158,7 @@ func TestDepthOfOpenQueueAndAfterRestart(t *testing.T) {
 			metrics := newScraper(t, s, allDepths())
 			wantDepth(t, metrics.refreshed(), name, want)
 			wantAdminDepth(t, s, want)
-			elapse(t, 600*time.Second)
+			testcheck.Elapse(600 * time.Second)
 			wantDepth(t, metrics.refreshed(), name, admin.QueueDepth{Waiting: 6, OldestAgeSeconds: 607})
 			if isOpen(s, name) {
 				t.Error("monitoring opened the queue")
@@ -175,7 +175,7 @@ func TestDepthWithoutConsumer(t *testing.T) {
 		q := s.create("orders", object{"MessageRetentionPeriod": "120"})
 		wantDepth(t, metrics.refreshed(), "orders", admin.QueueDepth{})
 		s.call("SendMessage", object{"QueueUrl": q, "MessageBody": "later", "DelaySeconds": 60})
-		elapse(t, 10*time.Second)
+		testcheck.Elapse(10 * time.Second)
 		wantDepth(t, metrics.refreshed(), "orders", admin.QueueDepth{Delayed: 1, OldestAgeSeconds: 10})
 		records := make([]codec.Record, 2500)
 		for i := range records {
@@ -183,11 +183,11 @@ func TestDepthWithoutConsumer(t *testing.T) {
 		}
 		s.write("/local/orders", 0, "writer", records...)
 		wantDepth(t, metrics.refreshed(), "orders", admin.QueueDepth{Waiting: 2500, Delayed: 1, OldestAgeSeconds: 10})
-		elapse(t, 55*time.Second)
+		testcheck.Elapse(55 * time.Second)
 		wantDepth(t, metrics.refreshed(), "orders", admin.QueueDepth{Waiting: 2501, OldestAgeSeconds: 65})
-		elapse(t, 60*time.Second)
+		testcheck.Elapse(60 * time.Second)
 		wantDepth(t, metrics.refreshed(), "orders", admin.QueueDepth{Waiting: 2500, OldestAgeSeconds: 115})
-		elapse(t, 10*time.Second)
+		testcheck.Elapse(10 * time.Second)
 		wantDepth(t, metrics.refreshed(), "orders", admin.QueueDepth{})
 		if isOpen(s, "orders") {
 			t.Error("monitoring opened the queue")
@@ -204,7 +204,7 @@ func TestDepthAfterSplit(t *testing.T) {
 				testcheck.Must(t, s.control.Split("/local/a.fifo", 0))
 			}
 			s.call("SendMessage", object{"QueueUrl": q, "MessageBody": fmt.Sprint(i), "MessageGroupId": fmt.Sprint(i)})
-			elapse(t, time.Second)
+			testcheck.Elapse(time.Second)
 		}
 		metrics, want := newScraper(t, s, allDepths()), admin.QueueDepth{Waiting: 8, OldestAgeSeconds: 8}
 		wantDepth(t, metrics.refreshed(), "a.fifo", want)
@@ -223,11 +223,11 @@ func TestDepthOfDeadLetters(t *testing.T) {
 			"RedrivePolicy":     `{"deadLetterTargetArn":"arn:aws:sqs:us-east-1:000000000000:dead","maxReceiveCount":1}`,
 		})
 		s.call("SendMessage", object{"QueueUrl": q, "MessageBody": "old"})
-		elapse(t, 30*time.Second)
+		testcheck.Elapse(30 * time.Second)
 		s.call("SendMessage", object{"QueueUrl": dead, "MessageBody": "new"})
 		s.messages(q, nil)
 		s.messages(q, object{"WaitTimeSeconds": 0})
-		elapse(t, 5*time.Second)
+		testcheck.Elapse(5 * time.Second)
 		values := newScraper(t, s, allDepths()).refreshed()
 		wantDepth(t, values, "orders", admin.QueueDepth{})
 		wantDepth(t, values, "dead", admin.QueueDepth{Waiting: 2, OldestAgeSeconds: 35})
@@ -327,7 +327,7 @@ func TestDepthCostWhenIdle(t *testing.T) {
 		s.messages(s.urlOf("used"), nil)
 		for range 8 {
 			metrics.scrape()
-			elapse(t, 15*time.Second)
+			testcheck.Elapse(15 * time.Second)
 		}
 		if isOpen(s, "used") {
 			t.Error("scrapes kept the queue open")
@@ -347,7 +347,7 @@ func TestDepthCostWhenIdle(t *testing.T) {
 			return topicd.Fault{}
 		})()
 		metrics.scrape()
-		elapse(t, 10*time.Minute)
+		testcheck.Elapse(10 * time.Minute)
 		mu.Lock()
 		defer mu.Unlock()
 		if want := map[string]int{"DescribeConsumer": 2}; !maps.Equal(calls, want) {
@@ -365,16 +365,16 @@ func TestStaleDepthIsNotExported(t *testing.T) {
 		metrics.refreshed()
 		synctest.Wait()
 		restore := s.control.Intercept(func(p topicd.Passing) topicd.Fault { return topicd.Fault{Drop: p.Method == "DescribeConsumer"} })
-		elapse(t, time.Minute)
+		testcheck.Elapse(time.Minute)
 		wantDepth(t, metrics.scrape(), "closed", admin.QueueDepth{Waiting: 1})
-		elapse(t, 4*time.Minute)
+		testcheck.Elapse(4 * time.Minute)
 		want := map[string]float64{"info false false closed": 1, "info false false open": 1, "depth_omitted": 0, "depth_unknown": 2}
 		maps.Copy(want, map[string]float64{"retention_seconds closed": 345600, "retention_seconds open": 345600, "traffic_omitted": 0})
 		if diff := cmp.Diff(want, metrics.scrape()); diff != "" {
 			t.Errorf("metrics (-want +got):\n%s", diff)
 		}
 		restore()
-		elapse(t, time.Minute)
+		testcheck.Elapse(time.Minute)
 		wantDepth(t, metrics.refreshed(), "closed", admin.QueueDepth{Waiting: 1, OldestAgeSeconds: 360})
 	})
 }

@@ -14,6 +14,7 @@ import (
 
 	"sqsgate/gateway"
 	"sqsgate/gateway/admin"
+	"sqsgate/internal/testcheck"
 	"sqsgate/topicd"
 )
 
@@ -33,7 +34,7 @@ func impatient(o *gateway.Options) { o.RequestTimeout = time.Second }
 func TestNoChangeOfMessagesSucceedsWithoutItsWrite(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{"q", "q.fifo"} {
-		inBubble(t, parts{gateway: impatient, log: new(logLines)}, func(_ *testing.T, s *stack) {
+		inBubble(t, parts{gateway: impatient, log: new(testcheck.Log)}, func(_ *testing.T, s *stack) {
 			s.create(name, sharded(name, 2, "VisibilityTimeout", "600"))
 			s.fanOut(name, nil)
 			s.sendTo(name, 0, 2, "in flight")
@@ -138,7 +139,7 @@ func TestSlowPurgeLeavesLaterMessagesInEveryShard(t *testing.T) {
 		})
 		var purge sync.WaitGroup
 		purge.Go(func() { s.call("PurgeQueue", object{"QueueUrl": q}) })
-		elapse(t, time.Second/2)
+		testcheck.Elapse(time.Second / 2)
 		s.sendTo(q, 0, 2, "after")
 		s.sendTo(q, 1, 2, "after")
 		purge.Wait()
@@ -152,7 +153,7 @@ func TestPurgeFailsIfAnyShardKeepsItsMessages(t *testing.T) {
 	t.Parallel()
 	for broken := range 2 {
 		cooldown := func(o *gateway.Options) { o.PurgeCooldown = time.Minute }
-		inBubble(t, parts{gateway: cooldown, log: new(logLines)}, func(_ *testing.T, s *stack) {
+		inBubble(t, parts{gateway: cooldown, log: new(testcheck.Log)}, func(_ *testing.T, s *stack) {
 			q := s.create("q", sharded("q", 2))
 			s.corruptShard("q", int64(broken))
 			s.sendTo(q, broken, 2, "kept")
@@ -165,7 +166,7 @@ func TestPurgeFailsIfAnyShardKeepsItsMessages(t *testing.T) {
 
 func TestOperatorsChangeNeedsItsQueueAndItsWrite(t *testing.T) {
 	t.Parallel()
-	inBubble(t, parts{log: new(logLines)}, func(t *testing.T, s *stack) {
+	inBubble(t, parts{log: new(testcheck.Log)}, func(t *testing.T, s *stack) {
 		s.sendGrouped(s.create("q", nil), "a1")
 		positions := s.preview("q", admin.MessageQuery{})[0]
 		s.call("DeleteQueue", object{"QueueUrl": "q"})
@@ -188,13 +189,13 @@ func TestOperatorsChangeNeedsItsQueueAndItsWrite(t *testing.T) {
 // An empty response would tell the client that its attempt has leased nothing.
 func TestReceiveFromShardsFailsWithoutItsWrite(t *testing.T) {
 	t.Parallel()
-	inBubble(t, parts{log: new(logLines)}, func(t *testing.T, s *stack) {
+	inBubble(t, parts{log: new(testcheck.Log)}, func(t *testing.T, s *stack) {
 		q := s.create("q.fifo", sharded("q.fifo", 2, "VisibilityTimeout", "600"))
 		s.sendTo(q, 1, 2, "m")
 		s.wantVisible(q, 1)
 		wantFailure := func(params object) {
 			t.Helper()
-			elapse(t, 5*time.Second)
+			testcheck.Elapse(5 * time.Second)
 			defer s.control.Intercept(failing("StreamWrite", s.journalOf("q.fifo")))()
 			s.wantError("ReceiveMessage", params, 503, "")
 		}
@@ -202,7 +203,7 @@ func TestReceiveFromShardsFailsWithoutItsWrite(t *testing.T) {
 		attempt := object{"QueueUrl": q, "ReceiveRequestAttemptId": "a"}
 		wantFailure(object{"QueueUrl": q})
 		wantFailure(attempt)
-		elapse(t, 5*time.Second)
+		testcheck.Elapse(5 * time.Second)
 		if got := s.messages(q, attempt); len(got) != 1 {
 			t.Fatalf("received %v", got)
 		}
@@ -212,13 +213,13 @@ func TestReceiveFromShardsFailsWithoutItsWrite(t *testing.T) {
 
 func TestRetriedAttemptGetsNoOtherMessagesWhileItsShardFails(t *testing.T) {
 	t.Parallel()
-	inBubble(t, parts{log: new(logLines)}, func(t *testing.T, s *stack) {
+	inBubble(t, parts{log: new(testcheck.Log)}, func(t *testing.T, s *stack) {
 		q := s.create("q.fifo", sharded("q.fifo", 2, "VisibilityTimeout", "600"))
 		attempt := object{"QueueUrl": q, "ReceiveRequestAttemptId": "a"}
 		s.sendTo(q, 1, 2, "first")
 		s.messages(q, attempt)
 		s.sendTo(q, 0, 2, "other")
-		elapse(t, 2*time.Second)
+		testcheck.Elapse(2 * time.Second)
 
 		var failed atomic.Bool
 		defer s.control.Intercept(func(p topicd.Passing) (f topicd.Fault) {

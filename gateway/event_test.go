@@ -1,11 +1,9 @@
 package gateway_test
 
 import (
-	"bytes"
 	"encoding/json"
 	"log/slog"
 	"strings"
-	"sync"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -15,22 +13,10 @@ import (
 	"sqsgate/internal/testcheck"
 )
 
-// lines is a log in memory.
-type lines struct {
-	mu  sync.Mutex
-	buf bytes.Buffer
-}
-
-func (l *lines) Write(p []byte) (int, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.buf.Write(p)
-}
-
 // Each request produces one log line, without message contents, and one metric sample.
 func TestOneLineARequest(t *testing.T) {
 	t.Parallel()
-	var log lines
+	var log testcheck.Log
 	metrics := prometheus.NewRegistry()
 	s := newStack(t, func(o *gateway.Options) {
 		o.Logger = slog.New(slog.NewJSONHandler(&log, &slog.HandlerOptions{Level: slog.LevelDebug}))
@@ -41,9 +27,7 @@ func TestOneLineARequest(t *testing.T) {
 	s.messages(q, nil)
 	s.rejected("DeleteMessage", object{"QueueUrl": q, "ReceiptHandle": "confidential"})
 
-	log.mu.Lock()
-	text := log.buf.String()
-	log.mu.Unlock()
+	text := log.String()
 	if strings.Contains(text, "confidential") {
 		t.Errorf("the log repeats what clients sent:\n%s", text)
 	}
@@ -96,14 +80,12 @@ func TestOneLineARequest(t *testing.T) {
 // A line does not grow with the name in the request.
 func TestLineOfLongName(t *testing.T) {
 	t.Parallel()
-	var log lines
+	var log testcheck.Log
 	s := newStack(t, func(o *gateway.Options) {
 		o.Logger = slog.New(slog.NewJSONHandler(&log, &slog.HandlerOptions{Level: slog.LevelDebug}))
 	})
 	s.rejected("CreateQueue", object{"QueueName": strings.Repeat("n", 500_000)})
-	log.mu.Lock()
-	defer log.mu.Unlock()
-	if text := log.buf.String(); !strings.Contains(text, `"action":"CreateQueue"`) || len(text) > 4096 {
+	if text := log.String(); !strings.Contains(text, `"action":"CreateQueue"`) || len(text) > 4096 {
 		t.Errorf("%d bytes were logged: %.300s", len(text), text)
 	}
 }

@@ -41,11 +41,11 @@ func TestExistingTopicKeepsItsMessagesForDays(t *testing.T) {
 		s := startOn(t, server)
 		want := numbers(0, 10)
 		createAndWriteWithSDK(t, server, "orders", want)
-		elapse(t, time.Minute) // A scan finds the topic.
+		testcheck.Elapse(time.Minute) // A scan finds the topic.
 
 		testcheck.Must(t, errors.Join(s.pool.Close(t.Context()), s.consumer.Close(t.Context())))
 		s.stopCatalog()
-		elapse(t, 72*time.Hour)
+		testcheck.Elapse(72 * time.Hour)
 		s = startOn(t, server)
 
 		client := sqs.New(sqs.Options{Region: "us-east-1", BaseEndpoint: &s.url, HTTPClient: s.client, Credentials: aws.AnonymousCredentials{}})
@@ -64,18 +64,18 @@ func TestExistingTopicKeepsItsMessagesForDays(t *testing.T) {
 func TestNamedConsumerIsReportedUntilAReceiveRepairsIt(t *testing.T) {
 	t.Parallel()
 	const warning = "MessageRetentionPeriod is 345600 s, but the topic keeps unread messages for only 86400 s"
-	log := &logLines{}
+	log := new(testcheck.Log)
 	inBubble(t, parts{log: log}, func(t *testing.T, s *stack) {
 		s.makeTopic("/local/orders", 1, "billing")
 		s.attributes(s.urlOf("orders@billing"))
-		elapse(t, time.Minute)
+		testcheck.Elapse(time.Minute)
 
 		var q admin.Queue
 		s.adminChange(http.MethodGet, "orders@billing", &q)
 		if len(q.Warnings) != 1 || !strings.Contains(q.Warnings[0], warning) {
 			t.Errorf("the warnings are %q", q.Warnings)
 		}
-		if n := len(log.having(warning)); n != 1 {
+		if n := len(log.Lines(warning)); n != 1 {
 			t.Errorf("the log has %d warnings, want 1", n)
 		}
 

@@ -7,6 +7,7 @@ import (
 
 	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/internal/console"
+	"sqsgate/internal/testcheck"
 )
 
 func TestDeleteQueueDropsWhatTheConsoleSays(t *testing.T) {
@@ -31,7 +32,7 @@ func TestDeleteQueueDropsWhatTheConsoleSays(t *testing.T) {
 		{name: "receive-only on its own topic", queue: "t@c.fifo", want: onlyConsumer},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			log := new(logLines)
+			log := new(testcheck.Log)
 			p := parts{log: log, catalog: func(o *catalog.Options) { o.KeepExistingTopics = c.keep }}
 			inBubble(t, p, func(t *testing.T, s *stack) {
 				if c.exists {
@@ -43,14 +44,14 @@ func TestDeleteQueueDropsWhatTheConsoleSays(t *testing.T) {
 				}
 				queue := s.create(c.queue, attributes)
 				s.write("/local/t", 0, "app", textRecord("kept"))
-				warnings := log.having("created the missing topic of a receive-only queue", "topic=/local/t")
+				warnings := log.Lines("created the missing topic of a receive-only queue", "topic=/local/t")
 				if want := isFIFO(c.queue) && !c.exists; (len(warnings) == 1) != want {
 					t.Errorf("the creation has logged the warnings %q", warnings)
 				}
 
 				s.visit(console.Options{}).see(http.StatusOK, "/ui/queues/"+c.queue, c.want)
 				s.call("DeleteQueue", object{"QueueUrl": queue})
-				if warnings = log.having("dropped a topic that existed before its queue", "topic=/local/t"); (len(warnings) == 1) != c.warns {
+				if warnings = log.Lines("dropped a topic that existed before its queue", "topic=/local/t"); (len(warnings) == 1) != c.warns {
 					t.Errorf("the log has the warnings %q", warnings)
 				}
 

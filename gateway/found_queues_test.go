@@ -14,6 +14,7 @@ import (
 
 	"sqsgate/codec"
 	"sqsgate/gateway"
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testfault"
 	"sqsgate/internal/testserver"
 	"sqsgate/topicd"
@@ -40,7 +41,7 @@ func withHistory(t *testing.T, p parts, test func(t *testing.T, s *stack)) {
 		clock.Set(0)
 		application.write("/local/q", 0, "later", rawRecord("new"))
 
-		p.log = new(logLines)
+		p.log = new(testcheck.Log)
 		s := p.assemble(t)
 		s.control = p.on.Control
 		s.url = "http://127.0.0.1:9324"
@@ -72,7 +73,7 @@ func TestFoundQueueKeepsItsHistoryUntilItsFirstPeriod(t *testing.T) {
 			if got := s.attributes(u)["ApproximateNumberOfMessages"]; got != "1" {
 				t.Errorf("%s counts %v messages of the last four days, want 1", name, got)
 			}
-			elapse(t, 10*time.Second)
+			testcheck.Elapse(10 * time.Second)
 			s.wantNeverOpened(name)
 
 			s.call("SetQueueAttributes", object{"QueueUrl": u, "Attributes": object{retentionPeriod: fortnight}})
@@ -91,7 +92,7 @@ func TestFoundQueueGetsALongerDeclaredPeriod(t *testing.T) {
 		s.mustDeclare(declaredQueue("q", settings{retentionPeriod: fortnight, "DelaySeconds": "30", "Policy": policy}))
 		s.wantDrained("q", "old")
 
-		elapse(t, 30*time.Second)
+		testcheck.Elapse(30 * time.Second)
 		s.wantDrained("q", "new")
 	})
 }
@@ -108,10 +109,10 @@ func TestFoundQueueGetsItsDeclaredPeriodBeforeAnEarlyReceive(t *testing.T) {
 func TestFoundQueueChangesItsTopicOnlyAsDeclared(t *testing.T) {
 	t.Parallel()
 	for period, want := range map[string]time.Duration{"60": 24 * time.Hour, "345600": 97 * time.Hour} {
-		inBubble(t, parts{log: new(logLines), profile: topicd.Profile251}, func(t *testing.T, s *stack) {
+		inBubble(t, parts{log: new(testcheck.Log), profile: topicd.Profile251}, func(t *testing.T, s *stack) {
 			s.makeTopic("/local/q", 1, defaultConsumer)
 			s.write("/local/q", 0, "shop", rawRecord("m"))
-			elapse(t, 2*time.Minute)
+			testcheck.Elapse(2 * time.Minute)
 
 			s.mustDeclare(declaredQueue("q", settings{retentionPeriod: period, "DelaySeconds": "1"}))
 			s.wantAttribute("q", retentionPeriod, period)
@@ -161,7 +162,7 @@ func TestOtherFirstPeriodsKeepTheDefaultIfTheJournalCannotBeDescribed(t *testing
 		withHistory(t, parts{}, func(t *testing.T, s *stack) {
 			s.urlOf("q")
 			s.rejectJournal("q", Ydb.StatusIds_UNAUTHORIZED)
-			elapse(t, 2*time.Minute)
+			testcheck.Elapse(2 * time.Minute)
 
 			s.mustDeclare(declaredQueue("q", settings{retentionPeriod: period}))
 			if got := s.storedEntry("q").Attributes[retentionPeriod]; got != "345600" {
@@ -175,7 +176,7 @@ func TestOtherFirstPeriodsKeepTheDefaultIfTheJournalCannotBeDescribed(t *testing
 func TestFoundQueueIsCountedThroughAnyGateway(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		f := &fleet{t: t, net: newNetwork(), before: func() {}, log: new(logLines), latency: 150 * time.Millisecond, profile: topicd.ProfileCloud}
+		f := &fleet{t: t, net: newNetwork(), before: func() {}, log: new(testcheck.Log), latency: 150 * time.Millisecond, profile: topicd.ProfileCloud}
 		first := f.open([]string{"a", "b"}).all[0]
 		first.create("q", nil)
 		first.alter(&Ydb_Topic.AlterTopicRequest{Path: "/local/q", AddConsumers: []*Ydb_Topic.Consumer{{Name: "shop"}}})
@@ -195,7 +196,7 @@ func TestFoundQueueKeepsTheGuardIfItIsATarget(t *testing.T) {
 	for _, source := range []declarations{declaredQueue("jobs", settings{"RedrivePolicy": declaredRedrive("q")}), declaredSubscription("t", nil)} {
 		withHistory(t, parts{}, func(t *testing.T, s *stack) {
 			s.mustDeclare(source)
-			elapse(t, 2*time.Minute)
+			testcheck.Elapse(2 * time.Minute)
 
 			s.mustDeclare(declaredQueue("q", settings{retentionPeriod: "60"}))
 			s.wantDrained("q", "new")

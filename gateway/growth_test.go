@@ -61,7 +61,7 @@ func (l *growthLoad) offer(seconds, perSecond int) (rejected int) {
 		if l.offerBatch(l.urlOf("q.fifo"), entries) {
 			rejected += len(entries)
 		}
-		elapse(l.t, time.Until(next))
+		testcheck.Elapse(time.Until(next))
 	}
 	return rejected
 }
@@ -135,7 +135,7 @@ func TestFIFOTopicOfSNSGrows(t *testing.T) {
 		for n := range 25 * growthRate { // Each publication waits for its turn, and none is rejected.
 			id := fmt.Sprint(n)
 			s.sns("Publish", "TopicArn", topicPrefix+topic.Name, "Message", strings.Repeat("x", growthBody), "MessageGroupId", id, "MessageDeduplicationId", id)
-			elapse(t, time.Second/growthRate/2)
+			testcheck.Elapse(time.Second / growthRate / 2)
 		}
 
 		if n := s.activePartitions(topic.Entry.Topic); n < 2 {
@@ -181,7 +181,7 @@ func TestFIFOQueueGrowsUnderRecurringBursts(t *testing.T) {
 		l := newGrowthLoad(t, s, 1, "YdbMaxActivePartitions", "2")
 		for range 7 {
 			l.offer(3, 40)
-			elapse(t, 3*time.Second)
+			testcheck.Elapse(3 * time.Second)
 		}
 		l.wantActive(2, 2)
 	})
@@ -269,7 +269,7 @@ func TestSplitThresholdIsLeftAlone(t *testing.T) {
 func (l *growthLoad) replaceTopic() {
 	partitioning := l.describe(growthTopic).GetPartitioningSettings()
 	l.call("DeleteQueue", object{"QueueUrl": l.urlOf("q.fifo")})
-	elapse(l.t, 2*time.Minute)
+	testcheck.Elapse(2 * time.Minute)
 
 	response, err := l.conn.Topics().CreateTopic(l.t.Context(), &Ydb_Topic.CreateTopicRequest{
 		Path: growthTopic, PartitioningSettings: partitioning, PartitionWriteSpeedBytesPerSecond: growthSpeed,

@@ -9,6 +9,7 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 
 	"sqsgate/gateway/sigv4"
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testserver"
 	"sqsgate/topicd"
 )
@@ -51,20 +52,20 @@ func TestNoFailedCallMovesACheckpointPastAnUnknownSubscription(t *testing.T) {
 			f.all[0].create("late", nil)
 			topic := f.all[0].fanOut("t", nil)
 			f.all[0].subscribeRaw(topic, "early")
-			elapse(t, time.Second)
+			testcheck.Elapse(time.Second)
 
 			owner, other := f.topicOwner("t", "early")
 			owner.blindToTheCatalog()
 			other.subscribeRaw(topic, "late")
 			other.writeBodies(topic, "m")
-			elapse(t, time.Second)
+			testcheck.Elapse(time.Second)
 			f.wantStored("early", "m")
 
 			fault.During(t, f.control, func() {
 				_ = owner.consumer.Close(t.Context()) // The next owner must deliver after a failure too.
 			})
 			f.lose(owner)
-			elapse(t, 10*time.Second)
+			testcheck.Elapse(10 * time.Second)
 			other.wantBodies("late", "m")
 		})
 	})

@@ -20,7 +20,7 @@ import (
 // sendDuring sends a request with a fault, once the gateway is idle.
 func (s *stack) sendDuring(fault *testserver.CallFault, r *http.Request) (got reply) {
 	s.t.Helper()
-	<-time.After(time.Second)
+	testcheck.Sleep(time.Second)
 
 	fault.During(s.t, s.control, func() {
 		var err error
@@ -33,7 +33,7 @@ func (s *stack) sendDuring(fault *testserver.CallFault, r *http.Request) (got re
 // declareDuring applies declarations with a fault, once the gateway is idle.
 func (s *stack) declareDuring(fault *testserver.CallFault, d declarations) {
 	s.t.Helper()
-	<-time.After(time.Second)
+	testcheck.Sleep(time.Second)
 
 	ctx, cancel := context.WithTimeout(s.t.Context(), 20*time.Second)
 	defer cancel()
@@ -72,7 +72,7 @@ func TestAdministratorDeletesAQueueWhoseTopicIsNotFoundAtFirst(t *testing.T) {
 	t.Parallel()
 	inBubble(t, withPolicies(t, "enforce"), func(t *testing.T, s *stack) {
 		s.store("orders", statementOf("Deny", guest, "sqs:ReceiveMessage"))
-		elapse(t, time.Second)
+		testcheck.Elapse(time.Second)
 
 		s.control.Fail("DescribeTopic", 1, Ydb.StatusIds_SCHEME_ERROR)
 		s.wantAs("ADMIN", "DeleteQueue", object{"QueueUrl": "orders"}, "200")
@@ -96,7 +96,7 @@ func TestNoFailedCallTakesAnotherApplicationsConsumer(t *testing.T) {
 				t.Errorf("the definition lets an import receive from the queue: %s", got.body)
 			}
 
-			elapse(t, 10*time.Second)
+			testcheck.Elapse(10 * time.Second)
 			s.wantNeverOpened("q@shop")
 		})
 	})
@@ -107,11 +107,11 @@ func TestNoFailedCallShortensThePeriodOfABacklog(t *testing.T) {
 	for _, holder := range []string{"dead", "jobs"} {
 		t.Run(holder, func(t *testing.T) {
 			testserver.FailEachCall(t, func(t *testing.T, fault *testserver.CallFault) {
-				inBubble(t, parts{log: new(logLines)}, func(t *testing.T, s *stack) {
+				inBubble(t, parts{log: new(testcheck.Log)}, func(t *testing.T, s *stack) {
 					s.create("dead", object{retentionPeriod: "3600"})
 					s.create("jobs", redriveTo("dead"))
 					s.write("/local/"+holder, 0, "shop", rawRecord("old"))
-					elapse(t, 10*time.Second)
+					testcheck.Elapse(10 * time.Second)
 
 					s.declareDuring(fault, declaredQueue("dead", settings{retentionPeriod: "60"}))
 					s.wantAttribute("dead", retentionPeriod, "3600")
@@ -130,7 +130,7 @@ func TestNoFailedCallExpiresTheHistoryOfAFoundQueue(t *testing.T) {
 		withHistory(t, starting, func(t *testing.T, s *stack) {
 			// The delete applies the declared period as a receive does, and is then rejected for its handle.
 			s.sendDuring(fault, s.request("DeleteMessage", object{"QueueUrl": "q", "ReceiptHandle": "x"}))
-			elapse(t, 5*time.Second)
+			testcheck.Elapse(5 * time.Second)
 			s.wantDrained("q", "old", "new")
 		})
 	})
@@ -146,7 +146,7 @@ func TestNoFailedCallMovesACheckpointPastAPublication(t *testing.T) {
 			s.create("q", nil)
 			topic := s.fanOut("t", nil)
 			s.subscribeRaw(topic, "q")
-			elapse(t, time.Second)
+			testcheck.Elapse(time.Second)
 
 			// The publication is stored before the fault begins, and reaches the gateway afterwards.
 			stopDelaying := server.Control.Intercept(func(p topicd.Passing) (f topicd.Fault) {
@@ -158,10 +158,10 @@ func TestNoFailedCallMovesACheckpointPastAPublication(t *testing.T) {
 			s.writeBodies(topic, "m")
 			synctest.Wait()
 			stopDelaying()
-			fault.During(t, server.Control, func() { elapse(t, 3*time.Second) })
+			fault.During(t, server.Control, func() { testcheck.Elapse(3 * time.Second) })
 
 			s = s.restartOn(t, server)
-			elapse(t, 5*time.Second)
+			testcheck.Elapse(5 * time.Second)
 			s.wantBodies("q", "m")
 		})
 	})

@@ -91,7 +91,7 @@ func TestRequestNeedsItsRightOnEachQueue(t *testing.T) {
 
 func TestBacklogInEachPartitionOfEachSourceKeepsThePeriod(t *testing.T) {
 	t.Parallel()
-	inBubble(t, parts{log: new(logLines)}, func(t *testing.T, s *stack) {
+	inBubble(t, parts{log: new(testcheck.Log)}, func(t *testing.T, s *stack) {
 		const partitions = 2
 		queues := []string{"dead", "a", "b"}
 		for _, name := range queues {
@@ -106,7 +106,7 @@ func TestBacklogInEachPartitionOfEachSourceKeepsThePeriod(t *testing.T) {
 		for _, name := range queues {
 			for partition := range int64(partitions) {
 				s.write("/local/"+name, partition, fmt.Sprint("shop-", partition), rawRecord("old"))
-				elapse(t, 10*time.Second)
+				testcheck.Elapse(10 * time.Second)
 
 				s.mustDeclare(shorter)
 				s.wantAttribute("dead", retentionPeriod, "3600")

@@ -52,7 +52,7 @@ func TestPermissionsRevokedAndRestored(t *testing.T) {
 		if hidden.Topic != topic {
 			t.Errorf("hidden: %v", hidden)
 		}
-		<-time.After(100 * time.Millisecond) // scans continue meanwhile
+		testcheck.Sleep(100 * time.Millisecond) // scans continue meanwhile
 		if !s.catalog.Has("orders") {
 			t.Fatal("the queue was orphaned")
 		}

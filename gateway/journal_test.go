@@ -25,7 +25,7 @@ func TestJournalOfADeletedQueueIsRemoved(t *testing.T) {
 		}
 		_, err := s.catalog.Delete(t.Context(), "q") // the first thing that DeleteQueue does
 		testcheck.Must(t, err)
-		elapse(t, 5*time.Minute)
+		testcheck.Elapse(5 * time.Minute)
 		if s.describe(journal) != nil {
 			t.Error("the journal is there five minutes after the queue was deleted")
 		}

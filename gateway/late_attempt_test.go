@@ -151,7 +151,7 @@ func (l *lateLink) moveHome(to string) {
 	close(l.changed)
 	l.changed = make(chan struct{})
 	l.mu.Unlock()
-	<-time.After(time.Second) // The former owner closes the queue.
+	testcheck.Sleep(time.Second) // The former owner closes the queue.
 }
 
 func (l *lateLink) send(at *stack, body string) { at.sendTo(l.queue, 0, 1, body) }
@@ -184,7 +184,7 @@ func TestLateAttempt(t *testing.T) {
 			l.hide(l.sender, handle, 5)
 			l.hide(l.owner, handle, 300)
 			l.deliver()
-			elapse(l.t, 10*time.Second)
+			testcheck.Elapse(10 * time.Second)
 			l.want()
 		},
 		"visibility whose retry ran at another owner": func(l *lateLink) {
@@ -195,7 +195,7 @@ func TestLateAttempt(t *testing.T) {
 			l.hide(l.sender, handle, 300)
 			l.moveHome("owner")
 			l.deliver()
-			elapse(l.t, 10*time.Second)
+			testcheck.Elapse(10 * time.Second)
 			l.want()
 		},
 		"receive": func(l *lateLink) {
@@ -238,7 +238,7 @@ func TestLateAttempt(t *testing.T) {
 			l.hold(1, nil)
 			l.sender.call("PurgeQueue", object{"QueueUrl": l.queue})
 			l.send(l.owner, "x")
-			elapse(l.t, time.Minute)
+			testcheck.Elapse(time.Minute)
 			l.deliver()
 			l.want("x")
 			l.owner.call("PurgeQueue", object{"QueueUrl": l.queue}) // It is in no cooldown.
@@ -277,7 +277,7 @@ func TestLateAttempt(t *testing.T) {
 		},
 		"receive that is canceled as it completes": func(l *lateLink) {
 			l.send(l.owner, "x")
-			elapse(l.t, 2*time.Second)
+			testcheck.Elapse(2 * time.Second)
 			l.hold(1, func() {
 				ctx, cancel := context.WithCancel(l.t.Context())
 				defer cancel()

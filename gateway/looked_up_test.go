@@ -12,6 +12,7 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	"sqsgate/gateway/internal/console"
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/ydb"
 )
 
@@ -50,7 +51,7 @@ func TestTopicPeriodFallsOnlyForConsumersInUse(t *testing.T) {
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			log := new(logLines)
+			log := new(testcheck.Log)
 			inBubble(t, parts{log: log}, func(t *testing.T, s *stack) {
 				s.create("q", nil)
 				s.create("q@billing", nil)
@@ -64,7 +65,7 @@ func TestTopicPeriodFallsOnlyForConsumersInUse(t *testing.T) {
 				if got := s.describe("/local/q").GetRetentionPeriod().AsDuration(); got != c.want {
 					t.Errorf("the topic keeps messages for %v, want %v", got, c.want)
 				}
-				if got := log.having("keeping the retention of a topic", "queue=q@shop"); (len(got) == 1) != (c.want == kept) {
+				if got := log.Lines("keeping the retention of a topic", "queue=q@shop"); (len(got) == 1) != (c.want == kept) {
 					t.Errorf("the warnings are %q", got)
 				}
 			})
@@ -86,7 +87,7 @@ func TestNewQueueKeepsThePeriodForALookedUpConsumer(t *testing.T) {
 func TestLookedUpConsumerKeepsItsAvailabilityPeriod(t *testing.T) {
 	t.Parallel()
 	const kept = 14 * 24 * time.Hour
-	inBubble(t, parts{log: new(logLines)}, func(t *testing.T, s *stack) {
+	inBubble(t, parts{log: new(testcheck.Log)}, func(t *testing.T, s *stack) {
 		s.create("q", nil)
 		s.lookUpShop(&Ydb_Topic.Consumer{Name: "shop", AvailabilityPeriod: durationpb.New(kept)})
 
@@ -99,7 +100,7 @@ func TestLookedUpConsumerKeepsItsAvailabilityPeriod(t *testing.T) {
 
 func TestDialogsWarnOfALookedUpConsumer(t *testing.T) {
 	t.Parallel()
-	inBubble(t, parts{log: new(logLines)}, func(t *testing.T, s *stack) {
+	inBubble(t, parts{log: new(testcheck.Log)}, func(t *testing.T, s *stack) {
 		s.create("q", nil)
 		s.create("q@billing", nil)
 		s.lookUpShop(&Ydb_Topic.Consumer{Name: "shop"})

@@ -6,6 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testsize"
 )
 
@@ -35,7 +36,7 @@ func (l *lostResponse) lose(ask, meanwhile func()) {
 		defer close(responded)
 		ask()
 	}()
-	<-time.After(100 * time.Millisecond)
+	testcheck.Sleep(100 * time.Millisecond)
 	meanwhile()
 	<-responded
 }
@@ -68,7 +69,7 @@ func TestLostResponse(t *testing.T) {
 		},
 		"a lease is extended": func(l *lostResponse) {
 			l.lose(func() { l.other.call("ChangeMessageVisibility", l.change(120)) }, func() {})
-			<-time.After(90 * time.Second)
+			testcheck.Sleep(90 * time.Second)
 			l.receives(0)
 		},
 		"what may have been extended is deleted": func(l *lostResponse) {

@@ -64,7 +64,7 @@ func TestLoweredLimits(t *testing.T) {
 		for _, of := range []string{"queue", "journal", "catalogue"} {
 			t.Run(fmt.Sprint(name, " of the ", of), func(t *testing.T) {
 				t.Parallel()
-				log := new(logLines)
+				log := new(testcheck.Log)
 				inBubble(t, parts{log: log, server: func(o *topicd.Options) { o.EnforceQuota, o.BlobBytes = true, 1 }}, func(t *testing.T, s *stack) {
 					u := s.create("orders", object{"VisibilityTimeout": "0"})
 					s.call("SendMessage", object{"QueueUrl": u, "MessageBody": "deleted"})
@@ -90,17 +90,17 @@ func TestLoweredLimits(t *testing.T) {
 						}
 						troubled = !s.attempt("ReceiveMessage", object{"QueueUrl": u}, 503) || troubled
 						troubled = !s.attempt("SetQueueAttributes", object{"QueueUrl": u, "Attributes": object{"DelaySeconds": "0"}}, 503) || troubled
-						elapse(t, 20*time.Second)
+						testcheck.Elapse(20 * time.Second)
 					}
-					lines := log.having(topic)
+					lines := log.Lines(topic)
 					if troubled && of != "queue" && len(lines) == 0 {
 						t.Errorf("no line names %s", topic)
 					}
-					if len(log.having()) > 6 {
-						t.Errorf("%d lines:\n%s", len(log.having()), strings.Join(log.having(), "\n"))
+					if len(log.Lines()) > 6 {
+						t.Errorf("%d lines:\n%s", len(log.Lines()), strings.Join(log.Lines(), "\n"))
 					}
 					s.alter(up)
-					elapse(t, 20*time.Minute) // writes delayed by the write speed complete
+					testcheck.Elapse(20 * time.Minute) // writes delayed by the write speed complete
 					var got []string
 					for _, m := range s.messages(u, object{"MaxNumberOfMessages": 10, "AttributeNames": []string{"All"}}) {
 						got = append(got, text(m["Body"]))
@@ -108,7 +108,7 @@ func TestLoweredLimits(t *testing.T) {
 							t.Error("receives were forgotten")
 						}
 					}
-					t.Logf("troubled %v, sent %d, lines:\n%s", troubled, sent, strings.Join(log.having(), "\n"))
+					t.Logf("troubled %v, sent %d, lines:\n%s", troubled, sent, strings.Join(log.Lines(), "\n"))
 					if len(got) < sent || got[0] != "kept" {
 						t.Errorf("%d messages sent, received %q", sent, got)
 					}

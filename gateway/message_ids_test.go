@@ -3,6 +3,8 @@ package gateway_test
 import (
 	"testing"
 	"time"
+
+	"sqsgate/internal/testcheck"
 )
 
 // Every queue that has a name issues its own IDs, and every action reports the same one for a message.
@@ -36,7 +38,7 @@ func TestMessageIDsNeverRepeat(t *testing.T) {
 				other := s.create("q.fifo@other", object{"FifoQueue": "true"})
 				receive(other)
 				receive(u)
-				elapse(t, 2*time.Second)
+				testcheck.Elapse(2 * time.Second)
 				s.messages(u, nil)
 				s.call("DeleteMessage", object{"QueueUrl": dead, "ReceiptHandle": receive(dead)["ReceiptHandle"]})
 				s.call("DeleteQueue", object{"QueueUrl": other})

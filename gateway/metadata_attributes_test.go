@@ -80,7 +80,7 @@ func TestMetadataAttributesAreOffByDefault(t *testing.T) {
 
 func TestUndecodableAttributesAreLogged(t *testing.T) {
 	t.Parallel()
-	log := new(logLines)
+	log := new(testcheck.Log)
 	inBubble(t, parts{log: log}, func(t *testing.T, s *stack) {
 		queue := s.create("orders", nil)
 		deliver := func(key string, wantLines int) {
@@ -89,7 +89,7 @@ func TestUndecodableAttributesAreLogged(t *testing.T) {
 			if got := s.drain(queue); len(got) != 1 {
 				t.Fatalf("received %q, want one message", got)
 			}
-			if lines := log.having("__message_attributes", "queue=orders"); len(lines) != wantLines {
+			if lines := log.Lines("__message_attributes", "queue=orders"); len(lines) != wantLines {
 				t.Errorf("the log has %q, want %d lines", lines, wantLines)
 			}
 		}
@@ -97,7 +97,7 @@ func TestUndecodableAttributesAreLogged(t *testing.T) {
 		deliver("__delay_seconds", 0)
 		deliver("__message_attributes", 1)
 		deliver("__message_attributes", 1)
-		elapse(t, 10*time.Minute)
+		testcheck.Elapse(10 * time.Minute)
 		deliver("__message_attributes", 2)
 	})
 }

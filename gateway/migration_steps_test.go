@@ -35,7 +35,7 @@ func TestMigratedReaderCommitsAfterSplits(t *testing.T) {
 				for partition := range int64(2) {
 					s.sendToOwnGroups(queue, "a", "b", "c", "d")
 					testcheck.Must(t, server.Control.Split("events", partition))
-					elapse(t, time.Minute)
+					testcheck.Elapse(time.Minute)
 				}
 
 				addConsumerWithSDK(t, db, "events", topictypes.Consumer{Name: "analytics", ReadFrom: time.Now()})
@@ -86,10 +86,10 @@ func TestMigrationFromNativeSQSKeepsDeadLetters(t *testing.T) {
 		jobs, dead := s.urlOf("jobs"), s.urlOf("dead")
 
 		// These are the manual's steps, in its order.
-		elapse(t, 5*time.Second)
+		testcheck.Elapse(5 * time.Second)
 		addConsumerWithSDK(t, db, "jobs", topictypes.Consumer{Name: defaultConsumer, ReadFrom: time.Now()})
 		addConsumerWithSDK(t, db, "dead", topictypes.Consumer{Name: defaultConsumer})
-		elapse(t, time.Minute) // The gateway discovers the queues while the operator types.
+		testcheck.Elapse(time.Minute) // The gateway discovers the queues while the operator types.
 		s.call("SetQueueAttributes", object{"QueueUrl": dead, "Attributes": object{"MessageRetentionPeriod": "1209600"}})
 		for _, topic := range topics {
 			testcheck.Must(t, db.Topic().Alter(t.Context(), topic, topicoptions.AlterWithSupportedCodecs()))

@@ -97,7 +97,7 @@ func TestDeadLettersKeepTheSingleGroup(t *testing.T) {
 
 		for range 3 {
 			s.receiveAll(q)
-			elapse(t, time.Minute)
+			testcheck.Elapse(time.Minute)
 		}
 		s.wantInOrder(dead, "created", "paid")
 	})
@@ -174,7 +174,7 @@ func TestEveryFIFOMessageShowsItsGroup(t *testing.T) {
 }
 
 func TestMisplacedKeysAreCounted(t *testing.T) {
-	log := new(logLines)
+	log := new(testcheck.Log)
 	registry := prometheus.NewRegistry()
 	inBubble(t, parts{log: log, consumer: func(o *consumer.Options) { o.Registerer = registry }}, func(t *testing.T, s *stack) {
 		s.metrics = registry
@@ -194,7 +194,7 @@ func TestMisplacedKeysAreCounted(t *testing.T) {
 		if n := s.counted("sqsgate_consumer_misplaced_messages_total"); n != 4 {
 			t.Errorf("%d messages are counted, want the 4 of the FIFO queue", n)
 		}
-		if lines := log.having("level=WARN", "__key", "MD5"); len(lines) != 1 {
+		if lines := log.Lines("level=WARN", "__key", "MD5"); len(lines) != 1 {
 			t.Errorf("the warnings are %q, want one", lines)
 		}
 	})

@@ -10,6 +10,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"sqsgate/gateway/admin"
+	"sqsgate/internal/testcheck"
 	"sqsgate/topicd"
 )
 
@@ -39,7 +40,7 @@ func TestRecordsWithLargeHeadersAreCopied(t *testing.T) {
 			s.call("SetQueueAttributes", object{"QueueUrl": q, "Attributes": redriveTo(target)})
 			for range 3 {
 				s.receiveAll(q)
-				<-time.After(time.Minute)
+				testcheck.Sleep(time.Minute)
 			}
 		},
 		"a move task": func(s *stack, _ string) {
@@ -54,7 +55,7 @@ func TestRecordsWithLargeHeadersAreCopied(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			log := new(logLines)
+			log := new(testcheck.Log)
 			runningTasks(t, parts{log: log}, log, func(t *testing.T, s *stack) {
 				q := s.create(source, object{"FifoQueue": "true"})
 				copies := s.create(target, object{"FifoQueue": "true"})
@@ -63,7 +64,7 @@ func TestRecordsWithLargeHeadersAreCopied(t *testing.T) {
 
 				makeCopies(s, q)
 				s.wantInOrder(copies, "created", "paid")
-				if lines := log.having("level=WARN", "omitted=stacktrace"); len(lines) != 1 {
+				if lines := log.Lines("level=WARN", "omitted=stacktrace"); len(lines) != 1 {
 					t.Errorf("the warnings are %q, want one", lines)
 				}
 			})

@@ -78,7 +78,7 @@ func (s *stack) wantMove(source, want string, meanwhile func()) {
 	}
 }
 
-func aSecond() { <-time.After(time.Second) }
+func aSecond() { testcheck.Sleep(time.Second) }
 
 // wantStored compares the bodies in the topic of a queue. Only those with the same first letter must be in order.
 func (f *fleet) wantStored(queue string, want ...string) {
@@ -185,7 +185,7 @@ func TestMoveTaskWaitsForBlockedAndDelayedMessages(t *testing.T) {
 				s.sendGrouped(dead, "a2", "b1")
 
 				handle := s.startMove(dead, jobs, 0)
-				<-time.After(10 * time.Second)
+				testcheck.Sleep(10 * time.Second)
 				if got := s.moveState(dead); got != tt.after10s {
 					t.Errorf("after 10 s the task is %s, want %s", got, tt.after10s)
 				}

@@ -25,7 +25,7 @@ func TestRejectionPassesTheTurnOfAMove(t *testing.T) {
 				if moved, err := s.server.MoveBelow(t.Context(), dead, "", ends, 1); moved != want {
 					t.Errorf("%d shards: round %d moved %d messages, want %d: %v", shards, round, moved, want, err)
 				}
-				<-time.After(31 * time.Second) // The rejected message is visible again.
+				testcheck.Sleep(31 * time.Second) // The rejected message is visible again.
 			}
 		})
 	}

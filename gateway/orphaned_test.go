@@ -80,14 +80,14 @@ func TestTopicOutOfSight(t *testing.T) {
 				for range 5 {
 					s.attempt("ReceiveMessage", object{"QueueUrl": u}, 400, 503)
 				}
-				elapse(t, c.away)
+				testcheck.Elapse(c.away)
 				if s.catalog.Has("orders") == c.orphaned {
 					t.Errorf("orphaned: %v", !c.orphaned)
 				}
 				show()
-				elapse(t, time.Minute)
+				testcheck.Elapse(time.Minute)
 				s.asUsed(u)
-				elapse(t, 2*time.Hour)
+				testcheck.Elapse(2 * time.Hour)
 				if s.describe(journal) == nil {
 					t.Error("the journal was removed")
 				}
@@ -123,14 +123,14 @@ func TestConsumerReturns(t *testing.T) {
 				before, _ := s.catalog.Look("orders@" + c.consumer)
 				s.alter(&Ydb_Topic.AlterTopicRequest{Path: "/local/orders", DropConsumers: []string{c.consumer}})
 				for range 3 {
-					elapse(t, time.Minute)
+					testcheck.Elapse(time.Minute)
 					s.attempt("ReceiveMessage", object{"QueueUrl": u}, 400, 503)
 				}
 				if s.catalog.Has(before.Name) {
 					t.Fatal("the queue is not orphaned")
 				}
 				c.restore(s)
-				elapse(t, 70*time.Minute) // past the removal of orphaned journals, without a request
+				testcheck.Elapse(70 * time.Minute) // past the removal of orphaned journals, without a request
 				if after, _ := s.catalog.Look(before.Name); !cmp.Equal(before, after) {
 					t.Error(cmp.Diff(before, after))
 				}
@@ -157,11 +157,11 @@ func TestDirectoryInPlaceOfATopic(t *testing.T) {
 		s.dropTopic("/local/orders")
 		resp, err := s.conn.Scheme().MakeDirectory(t.Context(), &Ydb_Scheme.MakeDirectoryRequest{Path: "/local/orders"})
 		testcheck.Must(t, ydb.Operation(resp.GetOperation(), err, nil))
-		elapse(t, 5*time.Minute)
+		testcheck.Elapse(5 * time.Minute)
 		if s.catalog.Has("orders") || s.catalog.Troubles() != nil {
 			t.Errorf("the queue is there; troubles: %v", s.catalog.Troubles())
 		}
-		elapse(t, 65*time.Minute)
+		testcheck.Elapse(65 * time.Minute)
 		if s.describe(journal) != nil {
 			t.Error("the journal stays")
 		}
@@ -180,7 +180,7 @@ func TestJournalIsDroppedAfterARestart(t *testing.T) {
 				s.used("orders")
 				journal := s.journalOf("orders")
 				s.dropTopic("/local/orders")
-				elapse(t, 5*time.Minute)
+				testcheck.Elapse(5 * time.Minute)
 				var removed atomic.Int64
 				other, err := catalog.New(catalog.Options{
 					Topics: s.conn.Topics(), Scheme: s.conn.Scheme(),
@@ -195,11 +195,11 @@ func TestJournalIsDroppedAfterARestart(t *testing.T) {
 				done := make(chan error, 1)
 				s.stopCatalog() // the one that noticed
 				go func() { done <- other.Run(ctx) }()
-				elapse(t, 30*time.Minute)
+				testcheck.Elapse(30 * time.Minute)
 				if removed.Load() > 0 {
 					t.Error("the journal was removed too early")
 				}
-				elapse(t, 2*time.Hour)
+				testcheck.Elapse(2 * time.Hour)
 				if n := removed.Load(); n != 1 {
 					t.Errorf("the journal was removed %d times", n)
 				}

@@ -81,11 +81,11 @@ func TestConsumerBecomesShared(t *testing.T) {
 		}
 		s.showShared("orders")
 		s.rejected("CreateQueue", object{"QueueName": "orders"})
-		elapse(t, 59*time.Minute)
+		testcheck.Elapse(59 * time.Minute)
 		if s.describe(journal) == nil {
 			t.Error("the journal is gone already")
 		}
-		elapse(t, 5*time.Minute)
+		testcheck.Elapse(5 * time.Minute)
 		if s.describe(journal) != nil {
 			t.Error("the journal is still there")
 		}
@@ -114,7 +114,7 @@ func TestSharedConsumerIsRejected(t *testing.T) {
 				t.Errorf("%s: %s %s", action, code, got.body)
 			}
 		}
-		elapse(t, 2*time.Minute) // scans for new topics
+		testcheck.Elapse(2 * time.Minute) // scans for new topics
 		if got := s.queueNames(); len(got) != 0 {
 			t.Errorf("queues %q", got)
 		}
@@ -146,7 +146,7 @@ func TestConsumersOfOneTopic(t *testing.T) {
 		if got := s.drain(c); len(got) != 0 {
 			t.Errorf("received %q after the purge", got)
 		}
-		elapse(t, 30*time.Second)
+		testcheck.Elapse(30 * time.Second)
 		if got := s.drain(q); !slices.Equal(slices.Sorted(slices.Values(got)), want) {
 			t.Errorf("received %q by the default consumer", got)
 		}
@@ -180,7 +180,7 @@ func TestDroppedTopic(t *testing.T) {
 		go func() {
 			ended <- s.rejected("ReceiveMessage", object{"QueueUrl": u, "WaitTimeSeconds": 20})
 		}()
-		elapse(t, time.Second)
+		testcheck.Elapse(time.Second)
 		s.dropTopic("/local/orders.fifo")
 		if code := <-ended; code != "AWS.SimpleQueueService.NonExistentQueue" || time.Since(begun) > 5*time.Second {
 			t.Errorf("the long poll ended with %q after %v", code, time.Since(begun))
@@ -198,7 +198,7 @@ func TestDroppedTopic(t *testing.T) {
 				t.Errorf("%s: %s", action, code)
 			}
 		}
-		elapse(t, 2*time.Minute) // several scans
+		testcheck.Elapse(2 * time.Minute) // several scans
 		if got := s.queueNames(); len(got) != 0 {
 			t.Errorf("queues %q", got)
 		}
@@ -211,7 +211,7 @@ func TestDroppedTopic(t *testing.T) {
 		if code := s.rejected("DeleteMessage", object{"QueueUrl": u, "ReceiptHandle": old[0]["ReceiptHandle"]}); code != "ReceiptHandleIsInvalid" {
 			t.Errorf("a handle of the dropped topic: %s", code)
 		}
-		elapse(t, 65*time.Minute)
+		testcheck.Elapse(65 * time.Minute)
 		if s.describe(journal) != nil {
 			t.Error("the journal of the dropped topic is still there")
 		}
@@ -240,7 +240,7 @@ func TestTopicRecreated(t *testing.T) {
 			}
 			s.dropTopic("/local/" + name)
 			s.makeTopic("/local/"+name, 1, defaultConsumer)
-			elapse(t, time.Second) // until the server has ended the read session
+			testcheck.Elapse(time.Second) // until the server has ended the read session
 			for i := range 5 {
 				s.again("SendMessage", params(i))
 			}
@@ -262,12 +262,12 @@ func TestRemovedConsumer(t *testing.T) {
 				t.Fatalf("received %q", got)
 			}
 			s.alter(&Ydb_Topic.AlterTopicRequest{Path: "/local/orders", DropConsumers: []string{defaultConsumer}})
-			elapse(t, time.Second)
+			testcheck.Elapse(time.Second)
 			if !supplied {
 				if code := s.rejected("ReceiveMessage", object{"QueueUrl": u}); code != "AWS.SimpleQueueService.NonExistentQueue" {
 					t.Errorf("receive: %s", code)
 				}
-				elapse(t, 2*time.Minute) // several scans
+				testcheck.Elapse(2 * time.Minute) // several scans
 				if got := s.queueNames(); len(got) != 0 {
 					t.Errorf("queues %q", got)
 				}
@@ -277,7 +277,7 @@ func TestRemovedConsumer(t *testing.T) {
 			if code := s.rejected("ReceiveMessage", object{"QueueUrl": u}); code != "AWS.SimpleQueueService.NonExistentQueue" {
 				t.Errorf("receive: %s", code)
 			}
-			elapse(t, 2*time.Minute) // several scans
+			testcheck.Elapse(2 * time.Minute) // several scans
 			s.call("SendMessage", object{"QueueUrl": u, "MessageBody": "second"})
 			if got := s.drain(u); !slices.Equal(got, []string{"second"}) {
 				t.Errorf("received %q", got)
@@ -316,7 +316,7 @@ func TestAlteredTopic(t *testing.T) {
 				req.Path = "/local/orders"
 				s.alter(req)
 			}
-			elapse(t, 2*time.Second)
+			testcheck.Elapse(2 * time.Second)
 			var want []string
 			for range 12 {
 				want = append(want, fmt.Sprintf("%04d", sent))

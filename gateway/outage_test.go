@@ -59,7 +59,7 @@ func TestLongPollReportsOutage(t *testing.T) {
 				for _, m := range f.all {
 					m.topics.mend()
 				}
-				<-time.After(10 * time.Second)
+				testcheck.Sleep(10 * time.Second)
 				if err := at.server.Unserved(); err != nil {
 					t.Errorf("unserved after the outage: %v", err)
 				}
@@ -74,22 +74,22 @@ func TestUnservedQueueIsReported(t *testing.T) {
 	for name, end := range map[string]func(s *stack, q string, resume func()){
 		"until it is deleted": func(s *stack, q string, resume func()) {
 			resume()
-			<-time.After(10 * time.Second) // The catalog's log was blocked too.
+			testcheck.Sleep(10 * time.Second) // The catalog's log was blocked too.
 			if s.catalog.Writable() != nil || s.server.Unserved() == nil {
 				s.t.Fatalf("before the deletion: catalog %v, unserved %v", s.catalog.Writable(), s.server.Unserved())
 			}
 			s.call("DeleteQueue", object{"QueueUrl": q})
 		},
-		"until requests cease": func(*stack, string, func()) { <-time.After(2 * time.Minute) },
+		"until requests cease": func(*stack, string, func()) { testcheck.Sleep(2 * time.Minute) },
 		"until sends work again": func(s *stack, q string, resume func()) {
 			resume()
-			<-time.After(10 * time.Second)
+			testcheck.Sleep(10 * time.Second)
 			s.call("SendMessageBatch", object{"QueueUrl": q, "Entries": []object{{"Id": "a", "MessageBody": "x"}}})
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				log, reg := new(logLines), prometheus.NewRegistry()
+				log, reg := new(testcheck.Log), prometheus.NewRegistry()
 				s := parts{log: log, gateway: func(o *gateway.Options) { o.Registerer = reg }}.assemble(t)
 				s.url, s.client = "http://127.0.0.1:9324", &http.Client{Transport: direct{s.handler}}
 				wantGauge := func(want float64) {
@@ -122,7 +122,7 @@ func TestUnservedQueueIsReported(t *testing.T) {
 					t.Errorf("unserved: %v", err)
 				}
 				wantGauge(1)
-				if lines := log.having("queue is unavailable", "queue=q", "injected fault"); len(lines) != 1 {
+				if lines := log.Lines("queue is unavailable", "queue=q", "injected fault"); len(lines) != 1 {
 					t.Errorf("logged %q, want one line", lines)
 				}
 				end(s, q, resume)

@@ -122,10 +122,10 @@ func TestTopicConsumersAreCachedAndBounded(t *testing.T) {
 		s.wantUncommitted("at first", twenty(3)...)
 
 		s.call("SendMessage", object{"QueueUrl": s.urlOf("orders"), "MessageBody": "m"})
-		elapse(t, 9*time.Second)
+		testcheck.Elapse(9 * time.Second)
 		s.wantUncommitted("after 9 s", twenty(3)...)
 
-		elapse(t, time.Second)
+		testcheck.Elapse(time.Second)
 		s.wantUncommitted("after 10 s", twenty(4)...)
 	})
 }
@@ -143,7 +143,7 @@ func TestTopicConsumersWhileDescriptionsHang(t *testing.T) {
 		}
 		s.visit(console.Options{}).see(http.StatusOK, "/ui/queues/orders", "another application unknown 1 h")
 
-		elapse(t, 10*time.Second)
+		testcheck.Elapse(10 * time.Second)
 		ctx, disconnect := context.WithCancel(t.Context())
 		time.AfterFunc(time.Second, disconnect)
 		_, err := s.server.Overview().Describe(ctx, "orders")
@@ -187,7 +187,7 @@ func TestReadQuotaWarning(t *testing.T) {
 				// Over a minute, that is 60% of the write speed.
 				s.write("/local/"+c.topic, 0, "writer", codec.Record{Codec: codec.Raw, Data: make([]byte, 36_000)})
 				s.alter(&Ydb_Topic.AlterTopicRequest{Path: "/local/" + c.topic, SetPartitionWriteSpeedBytesPerSecond: new(int64(1000))})
-				elapse(t, c.behind)
+				testcheck.Elapse(c.behind)
 
 				warnings := strings.Join(s.viewOf(c.topic).Warnings, "\n")
 				for text, want := range map[string]bool{
@@ -227,7 +227,7 @@ func TestTopicConsumersShowRemovedMessages(t *testing.T) {
 		}
 
 		testcheck.Must(t, s.control.Expire("/local/orders"))
-		elapse(t, 10*time.Second) // The counts are cached.
+		testcheck.Elapse(10 * time.Second) // The counts are cached.
 
 		want := map[string][2]int64{"behind": {2, 0}, "idle": {0, 3}, "shop": {1, 0}}
 		if diff := cmp.Diff(want, removed()); diff != "" {

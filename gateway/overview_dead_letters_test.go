@@ -30,14 +30,14 @@ func TestFollowingTheExpiryAdviceKeepsDeadLetters(t *testing.T) {
 		}
 		s.createWithDeadLetterQueue("emails", "60", "100")
 
-		elapse(t, 50*time.Second)
+		testcheck.Elapse(50 * time.Second)
 		wantWarning(t, s, "emails", "to at most 14 days", "The dead-letter queue dead-emails needs at least the same retention period")
 		raise("emails")
 
-		elapse(t, 29*time.Second)
+		testcheck.Elapse(29 * time.Second)
 		wantWarning(t, s, "emails")
 
-		elapse(t, 2*time.Second)
+		testcheck.Elapse(2 * time.Second)
 		warning := wantWarning(t, s, "emails", "is 1m21s old", "at 1m40s", "Raise the MessageRetentionPeriod of dead-emails, to at most 14 days")
 		s.visit(console.Options{}).see(http.StatusOK, "/ui/queues/emails", warning)
 		if isOpen(s, "dead-emails") {
@@ -47,7 +47,7 @@ func TestFollowingTheExpiryAdviceKeepsDeadLetters(t *testing.T) {
 		raise("dead-emails")
 		wantWarning(t, s, "emails")
 
-		elapse(t, 30*time.Second)
+		testcheck.Elapse(30 * time.Second)
 		for range 2 {
 			s.messages(s.urlOf("emails"), object{"VisibilityTimeout": 0})
 		}
@@ -61,7 +61,7 @@ func TestExpiryAdviceOmitsADeadLetterQueueThatNeedsNoChange(t *testing.T) {
 		s.createWithDeadLetterQueue("orders.fifo", "60", "60")
 		s.createWithDeadLetterQueue("emails", "60", fourteenDays)
 
-		elapse(t, 50*time.Second)
+		testcheck.Elapse(50 * time.Second)
 		for _, name := range []string{"orders.fifo", "emails"} {
 			if warning := wantWarning(t, s, name, "about to expire"); strings.Contains(warning, "dead-letter") {
 				t.Errorf("%s warns: %s", name, warning)

@@ -110,7 +110,7 @@ func TestEditsReachBeyondTheReadaheadAndSurviveAFailover(t *testing.T) {
 		s.wantEdit("q", "redrive?contains=m8999&to=other", admin.EditResult{Matched: 1, Changed: 1})
 		s.wantEdit("q", "release?contains=released", admin.EditResult{Matched: 1, Changed: 1})
 		f.lose(home)
-		<-time.After(5 * time.Second)
+		testcheck.Sleep(5 * time.Second)
 		if n := s.count(u, "ApproximateNumberOfMessagesNotVisible"); n != 1 {
 			t.Errorf("%d messages are in flight", n)
 		}
@@ -231,7 +231,7 @@ func (s *stack) awaitReplay(queue string) admin.Replay {
 	s.t.Helper()
 	var list admin.ReplayList
 	for range 300 {
-		<-time.After(time.Second)
+		testcheck.Sleep(time.Second)
 		s.peek(queue+"/replays", http.StatusOK, &list)
 		if list.Replays[0].Status != "RUNNING" && list.Replays[0].Status != "CANCELLING" {
 			break
@@ -249,7 +249,7 @@ func TestReplaySurvivesAKillWithoutASecondCopy(t *testing.T) {
 		u := s.create("q.fifo", sharded("q.fifo", 2))
 		s.sendTo(u, 0, 2, "too old")
 		first := time.Now().UnixMilli()
-		<-time.After(time.Minute)
+		testcheck.Sleep(time.Minute)
 		want := map[bool][]string{}
 		for i := range 40 {
 			want[i%2 == 0] = append(want[i%2 == 0], fmt.Sprint(i%2, "-", i))
@@ -265,7 +265,7 @@ func TestReplaySurvivesAKillWithoutASecondCopy(t *testing.T) {
 		if w := s.adminCall(admin.Options{}, http.MethodPost, "q.fifo/replays?all=true"); w.Code != http.StatusConflict {
 			t.Errorf("a second replay: status %d with %s", w.Code, w.Body)
 		}
-		<-time.After(2550 * time.Millisecond) // between two reports
+		testcheck.Sleep(2550 * time.Millisecond) // between two reports
 		if copies, _ := s.search("q.fifo", "contains=-"); len(copies) < 24 || len(copies) > 27 {
 			t.Errorf("%d messages were sent in 2.55 s at 10 a second", len(copies))
 		}
@@ -295,12 +295,12 @@ func TestReplayOfAPurgeCanBeCancelled(t *testing.T) {
 		u := s.create("q", object{"MessageRetentionPeriod": "60"})
 		s.create("other", nil)
 		s.write("/local/q", 0, "expired", numbered(100, 103, 0)...)
-		<-time.After(2 * time.Minute)
+		testcheck.Sleep(2 * time.Minute)
 		s.write("/local/q", 0, "purged", numbered(0, 10, 0)...)
 		s.call("PurgeQueue", object{"QueueUrl": u})
 		var r admin.Replay
 		s.adminChange(http.MethodPost, "q/replays?all=true&to=other&rate=1", &r)
-		<-time.After(2500 * time.Millisecond)
+		testcheck.Sleep(2500 * time.Millisecond)
 		s.adminChange(http.MethodDelete, "q/replays/"+r.ID, &r)
 		if r = s.awaitReplay("q"); r.Status != "CANCELLED" || r.Sent != 3 {
 			t.Errorf("the replay is %+v", r)
@@ -328,7 +328,7 @@ func TestReplaySkipsDeadLettersAndCoversSplitPartitions(t *testing.T) {
 		send("in the child")
 		s.takeAll(u)
 		s.wantFound("q", "state=deleted", "in the parent", "in the child")
-		<-time.After(30 * time.Minute) // The queue closes.
+		testcheck.Sleep(30 * time.Minute) // The queue closes.
 		s.adminChange(http.MethodPost, "q/replays?all=true", new(admin.Replay))
 		s.awaitReplay("q")
 		s.wantFound("q", "", "in the parent", "in the child")
@@ -355,11 +355,11 @@ func TestEditsOfAFIFOBacklogAcrossASplit(t *testing.T) {
 		s.wantEdit("q.fifo", "delete?contains=deleted", admin.EditResult{Matched: 2, Changed: 2})
 		s.wantEdit("q.fifo", "redrive?contains=moved&to=other.fifo", admin.EditResult{Matched: 2, Changed: 2})
 		f.lose(home)
-		<-time.After(5 * time.Second)
+		testcheck.Sleep(5 * time.Second)
 		s.sendTo(u, 0, 1, "child kept") // a duplicate
 		s.sendTo(u, 0, 1, "new")
 		s.wantEdit("q.fifo", "delete?contains=m&limit=1000", admin.EditResult{Matched: 5000, Changed: 5000})
-		<-time.After(time.Second)
+		testcheck.Sleep(time.Second)
 		if kept, moved := s.takeAll(u), s.takeAll(other); fmt.Sprint(kept, moved) != "[child kept new] [parent moved child moved]" {
 			t.Errorf("the queue has %q, and the target %q", kept, moved)
 		}

@@ -57,7 +57,7 @@ func TestAChangeTouchesOnlyThePreviewedPositions(t *testing.T) {
 			query := admin.MessageQuery{State: admin.MessageVisible, Newest: newest}
 			positions := s.preview("q", query)
 			s.wantEdit("q", "delete?contains=m4", admin.EditResult{Matched: 1, Changed: 1})
-			<-time.After(2 * time.Minute)
+			testcheck.Sleep(2 * time.Minute)
 			s.wantChange("q", admin.Change{Action: admin.ActionDelete, All: true}, func() {}, admin.Tally{})
 			change := admin.Change{Walk: admin.Walk{Query: query}, Action: admin.ActionDelete, Positions: positions}
 			s.wantChange("q", change, func() {}, admin.Tally{Changed: 4, Unchanged: 1})
@@ -85,7 +85,7 @@ func TestARedriveKeepsTheOrderOfGroupsAcrossPages(t *testing.T) {
 		s.messages(u, object{"MaxNumberOfMessages": 1, "VisibilityTimeout": 30})
 		s.wantEdit("q.fifo", "redrive?contains=a3&to=target.fifo", admin.EditResult{Matched: 1, Blocked: 1})
 		change := admin.Change{Action: admin.ActionRedrive, To: "target.fifo", Positions: s.preview("q.fifo", admin.MessageQuery{})}
-		s.wantChange("q.fifo", change, func() { <-time.After(time.Minute) }, admin.Tally{Changed: 1, InFlight: 1, Blocked: 2})
+		s.wantChange("q.fifo", change, func() { testcheck.Sleep(time.Minute) }, admin.Tally{Changed: 1, InFlight: 1, Blocked: 2})
 		s.wantChange("q.fifo", change, func() {}, admin.Tally{Changed: 3, Unchanged: 1})
 		got := slices.DeleteFunc(s.takeAll(target), func(body string) bool { return body == "b1" })
 		if !slices.Equal(got, []string{"a1", "a2", "a3"}) {

@@ -66,10 +66,10 @@ func TestReplaySendsOnlyWhatWasCounted(t *testing.T) {
 					wantWarnings(t, preview)
 					start += "&plan=" + preview.Plan
 					s.takeAll(u)
-					<-time.After(11 * time.Minute) // The age no longer selects anything.
+					testcheck.Sleep(11 * time.Minute) // The age no longer selects anything.
 				}
 				doomed.adminChange(http.MethodPost, start, new(admin.Replay))
-				<-time.After(1500 * time.Millisecond)
+				testcheck.Sleep(1500 * time.Millisecond)
 				doomed.topics.cut()
 				defer doomed.topics.mend()
 				f.lose(doomed)
@@ -135,7 +135,7 @@ func TestReplayCountsWhatRetentionRemoved(t *testing.T) {
 		s.call("PurgeQueue", object{"QueueUrl": u})
 		wantWarnings(t, s.previewReplay("q", "rate=2"))
 		wantWarnings(t, s.previewReplay("q", "rate=1"), "at least 2 messages per second")
-		<-time.After(110500 * time.Millisecond)
+		testcheck.Sleep(110500 * time.Millisecond)
 		wantWarnings(t, s.previewReplay("q", "rate=1"), "ends within a minute, for 100 of the 100 messages")
 		s.adminChange(http.MethodPost, "q/replays?all=true&rate=1&to=copies", new(admin.Replay))
 		r := s.awaitReplay("q")
@@ -158,7 +158,7 @@ func TestReplayPreviewWarnsOfCopiesAndForgottenMoves(t *testing.T) {
 			wantWarnings(t, s.previewReplay("q", "limit=5"), "An earlier replay wrote 2 of the 6 messages")
 		}
 		testcheck.Must(t, f.control.Split("/local/q", 0))
-		<-time.After(time.Minute)
+		testcheck.Sleep(time.Minute)
 		for _, s := range f.all {
 			wantWarnings(t, s.previewReplay("q", "contains=backlog"), "For 2 of the 2 messages, the queue no longer knows")
 		}

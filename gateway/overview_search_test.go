@@ -74,7 +74,7 @@ func TestSearchSelects(t *testing.T) {
 		home, others := f.home("q")
 		const first, second, zipped = `{"order":"ORD-1","total":5}`, `{"order":"ORD-2","total":50}`, `{"order":"ORD-3","total":500}`
 		send := func(body, tenant string) string {
-			defer func() { <-time.After(10 * time.Minute) }()
+			defer func() { testcheck.Sleep(10 * time.Minute) }()
 			return text(home.call("SendMessage", object{"QueueUrl": u, "MessageBody": body, "MessageAttributes": object{
 				"tenant": object{"DataType": "String", "StringValue": tenant}, "key": object{"DataType": "Binary", "BinaryValue": "AP8="},
 			}})["MessageId"])
@@ -123,7 +123,7 @@ func TestSearchSkipsByTime(t *testing.T) {
 		s.create("q", nil)
 		for i := range 3 {
 			s.write("/local/q", 0, fmt.Sprint("writer", i), numbered(i*300, (i+1)*300, 0)...)
-			<-time.After(time.Hour)
+			testcheck.Sleep(time.Hour)
 		}
 		for query, want := range map[string]string{"since=90m": "m600", "newest=true&until=150m": "m299", "newest=true": "m899"} {
 			if page := s.peekMessages("q/messages?limit=1&" + query); len(page.Messages) != 1 || page.Messages[0].Body.Text != want || page.Scanned > 10 {
@@ -149,7 +149,7 @@ func TestSearchMergesShards(t *testing.T) {
 		for i := range 40 {
 			sent = append(sent, fmt.Sprintf("m%02d", i))
 			s.sendTo(u, i*i%7%3, 3, sent[i])
-			<-time.After(time.Second)
+			testcheck.Sleep(time.Second)
 		}
 		if got, _ := s.search("q.fifo", "limit=7"); !slices.Equal(slices.Sorted(slices.Values(got)), sent) {
 			t.Errorf("the pages have %q", got)
@@ -189,7 +189,7 @@ func TestSearchLeavesHalfOfTheReadQuota(t *testing.T) {
 		u := s.create("q", nil)
 		s.write("/local/q", 0, "writer", numbered(0, 12, 1<<19)...)
 		s.messages(u, object{"MaxNumberOfMessages": 1})
-		<-time.After(10 * time.Second)
+		testcheck.Sleep(10 * time.Second)
 		began := time.Now()
 		s.wantFound("q", "contains=x")
 		if took := time.Since(began); took < 4500*time.Millisecond || took > 6*time.Second { // 6 MiB, less a burst of one
@@ -206,7 +206,7 @@ func TestDeadLettersShowTheirOrigin(t *testing.T) {
 		u := s.create("source", object{"RedrivePolicy": `{"maxReceiveCount": 1, "deadLetterTargetArn": "arn:aws:sqs:us-east-1:000000000000:dead"}`})
 		s.call("SendMessage", object{"QueueUrl": u, "MessageBody": "poison"})
 		s.messages(u, object{"VisibilityTimeout": 60})
-		<-time.After(time.Minute + time.Second)
+		testcheck.Sleep(time.Minute + time.Second)
 		moved := time.Now().UnixMilli()
 		s.messages(u, object{"WaitTimeSeconds": 1})
 		s.write("/local/dead", 0, "writer", codec.Undelivered(numbered(0, 1, 0)[0], codec.Origin{Subscription: "arn", Queue: "source", Reason: "why"}))

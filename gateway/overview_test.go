@@ -290,7 +290,7 @@ func TestAdminOpensNothing(t *testing.T) {
 			t.Fatalf("received %d", n)
 		}
 		for range 30 {
-			elapse(t, 5*time.Second)
+			testcheck.Elapse(5 * time.Second)
 			describeDirectly(t, client, "orders")
 		}
 		want := admin.QueueCounts{Waiting: 1, Complete: true}
@@ -318,7 +318,7 @@ func describesProblems(t *testing.T, s *stack) {
 	q := s.create("orders", object{"VisibilityTimeout": "300"})
 	s.call("SendMessage", object{"QueueUrl": q, "MessageBody": "a"})
 	s.messages(q, nil)
-	elapse(t, time.Second) // The queue would close at once if one of its own descriptions met the fault.
+	testcheck.Elapse(time.Second) // The queue would close at once if one of its own descriptions met the fault.
 
 	restore := s.control.Intercept(func(p topicd.Passing) topicd.Fault {
 		of, ok := p.Message.(interface{ GetPath() string })

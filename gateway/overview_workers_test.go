@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"sqsgate/gateway/internal/console"
+	"sqsgate/internal/testcheck"
 )
 
 // wantWarning checks that a queue has one warning with all the given parts, or no warning if there are no parts.
@@ -37,12 +38,12 @@ func TestExpiryIsAnnounced(t *testing.T) {
 		s.create("idle", redriveTo("dead"))
 		s.messages(s.urlOf("held"), object{"VisibilityTimeout": 600})
 
-		elapse(t, 79*time.Second)
+		testcheck.Elapse(79 * time.Second)
 		for _, name := range []string{"closed", "dead", "held"} {
 			wantWarning(t, s, name)
 		}
 
-		elapse(t, 2*time.Second)
+		testcheck.Elapse(2 * time.Second)
 		wantWarning(t, s, "closed", "The oldest is 1m21s old, and a message is lost at 1m40s", "Raise MessageRetentionPeriod", "workers are running")
 		wantWarning(t, s, "closed", "If only the topic's other consumers need these messages")
 		wantWarning(t, s, "dead", "about to expire", "Redrive or export")
@@ -92,7 +93,7 @@ func TestRedeliveriesAreNamed(t *testing.T) {
 		}
 		s.visit(console.Options{}).see(http.StatusOK, "/ui/queues/slow", warning)
 
-		elapse(t, 5*time.Minute)
+		testcheck.Elapse(5 * time.Minute)
 		wantWarning(t, s, "slow")
 	})
 }
@@ -127,7 +128,7 @@ func TestRedeliveryWarningOfOneOfSeveralGateways(t *testing.T) {
 		s.sendTo(url, 0, 1, "a")
 		for range 6 {
 			handle := s.messages(url, nil)[0]["ReceiptHandle"]
-			elapse(t, 2*time.Second)
+			testcheck.Elapse(2 * time.Second)
 			s.rejected("DeleteMessage", object{"QueueUrl": url, "ReceiptHandle": handle})
 		}
 

@@ -49,12 +49,12 @@ func TestStartWarnsOfStoredPoliciesOfAnotherAccount(t *testing.T) {
 		s.sns("CreateTopic", newTopic("events", "Policy", accessPolicy(warned["principal"]))...)
 		s.server.LogWarnings(t.Context())
 
-		lines := p.log.having("level=WARN", warning)
-		if len(lines) != len(warned)+1 || len(p.log.having(warning, topicPrefix+"events ")) != 1 {
+		lines := p.log.Lines("level=WARN", warning)
+		if len(lines) != len(warned)+1 || len(p.log.Lines(warning, topicPrefix+"events ")) != 1 {
 			t.Errorf("want a line for the topic and for %d queues, got:\n%s", len(warned), strings.Join(lines, "\n"))
 		}
 		for name := range warned {
-			if len(p.log.having(warning, queuePrefix+name+" ")) != 1 {
+			if len(p.log.Lines(warning, queuePrefix+name+" ")) != 1 {
 				t.Errorf("the log does not name the queue %s", name)
 			}
 		}
@@ -67,7 +67,7 @@ func TestStartWarnsOfStoredPoliciesOfAnotherAccount(t *testing.T) {
 		testcheck.Must(t, err)
 
 		s.server.LogWarnings(t.Context())
-		if got := off.log.having("level=WARN", warning); len(got) > 0 {
+		if got := off.log.Lines("level=WARN", warning); len(got) > 0 {
 			t.Errorf("without policies, the log has %q", got)
 		}
 	})

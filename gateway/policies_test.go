@@ -57,7 +57,7 @@ func TestOnlyEnforceRejectsDefectivePolicies(t *testing.T) {
 		if mode == "enforce" {
 			want = 0
 		}
-		if got := p.log.having("enforce would reject it"); len(got) != want {
+		if got := p.log.Lines("enforce would reject it"); len(got) != want {
 			t.Errorf("%s: %d warnings, want %d: %q", mode, len(got), want, got)
 		}
 	}
@@ -176,10 +176,10 @@ func TestConstantKeysAndWarnings(t *testing.T) {
 			s.wantAs("ADMIN", "CreateQueue", object{"QueueName": "q", "Attributes": object{"Policy": policy}}, "200")
 			s.wantAs("ADMIN", "SendMessage", sendTo("q"), tt.want)
 		})
-		if got := p.log.having("aws:PrincipalOrgID"); len(got) != tt.warnings {
+		if got := p.log.Lines("aws:PrincipalOrgID"); len(got) != tt.warnings {
 			t.Errorf("with %q, the warnings of the key are %q", tt.keys, got)
 		}
-		if got := p.log.having("Resource cannot match"); len(got) != 1 || !strings.Contains(got[0], "foreign") || strings.Contains(got[0], "statement 1") {
+		if got := p.log.Lines("Resource cannot match"); len(got) != 1 || !strings.Contains(got[0], "foreign") || strings.Contains(got[0], "statement 1") {
 			t.Errorf("the warnings of resources are %q", got)
 		}
 	}

@@ -50,7 +50,7 @@ func TestLookupAddsAConsumerUnderTheRulesOfCreateQueue(t *testing.T) {
 		s.wantOutcome(s.snsAs("USER", "Subscribe", newSubscription("t", "orders@a")...), mayNotCreate)
 		s.wantOutcome(s.snsAs("USER", "Subscribe", newSubscription("t", "jobs", "RedrivePolicy", deadLettersTo("orders@a"))...), mayNotCreate)
 		s.writeBodies(topic, "for nobody")
-		elapse(t, 5*time.Second)
+		testcheck.Elapse(5 * time.Second)
 		s.wantAs("MAKER", "GetQueueUrl", object{"QueueName": "orders@a"}, missing) // It may not receive.
 		s.wantConsumers("/local/orders")
 
@@ -82,7 +82,7 @@ func TestDeliveryAddsAConsumer(t *testing.T) {
 			s.catalog.RestrictLookups(keys)
 			s.makeTopic("/local/orders", 1)
 			s.writeBodies(topic, "published")
-			elapse(t, 5*time.Second)
+			testcheck.Elapse(5 * time.Second)
 			s.wantConsumers("/local/orders", "late")
 			s.wantBodies("orders@late", "published")
 		})

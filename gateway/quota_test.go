@@ -86,7 +86,7 @@ func TestCreateQueueAtThePathLimit(t *testing.T) {
 				s.control.SetQuotas(topicd.Quotas{Paths: len(paths) + free})
 				for range 60 {
 					s.wantError("CreateQueue", object{"QueueName": "dir/second"}, http.StatusForbidden, "paths count limit exceeded")
-					elapse(t, 10*time.Second)
+					testcheck.Elapse(10 * time.Second)
 				}
 				if n := s.control.SchemaOperations() - operations; n > 15 {
 					t.Errorf("60 requests in 10 minutes took %d schema operations", n)
@@ -139,12 +139,12 @@ func TestFailingJournalSparesTheSchemaQuota(t *testing.T) {
 				s.call("GetQueueUrl", object{"QueueName": "adopted"}) // Its consumer gets an availability period.
 				repair, operations := c.breakJournal(s), s.control.SchemaOperations()
 				s.wantError("ReceiveMessage", object{"QueueUrl": s.urlOf("adopted")}, http.StatusServiceUnavailable, "ServiceUnavailable")
-				elapse(t, 8*time.Minute)
+				testcheck.Elapse(8 * time.Minute)
 				if n := s.control.SchemaOperations() - operations; n == 0 || n > c.limit {
 					t.Errorf("%d schema operations in 8 minutes, want 1 to %d", n, c.limit)
 				}
 				repair()
-				elapse(t, 5*time.Minute)
+				testcheck.Elapse(5 * time.Minute)
 				s.sendAndReceive(s.urlOf("adopted"))
 				if s.describe(s.journalOf("adopted")) == nil {
 					t.Error("the journal is not in the shared directory")
@@ -168,7 +168,7 @@ func TestSchemaQuota(t *testing.T) {
 		operations := s.control.SchemaOperations()
 		for range 20 {
 			s.wantError("CreateQueue", object{"QueueName": "late"}, http.StatusServiceUnavailable, "quota of schema operations")
-			elapse(t, 10*time.Second)
+			testcheck.Elapse(10 * time.Second)
 		}
 		if n := s.control.SchemaOperations() - operations; n > 10 {
 			t.Errorf("%d schema operations", n)
@@ -179,7 +179,7 @@ func TestSchemaQuota(t *testing.T) {
 		if s.describe("/local/first") != nil {
 			t.Error("the backoff of creates held back a drop")
 		}
-		elapse(t, 90*time.Second)
+		testcheck.Elapse(90 * time.Second)
 		s.sendAndReceive(s.create("late", nil))
 	})
 }
@@ -193,7 +193,7 @@ func TestDeleteQueueInAFullDatabase(t *testing.T) {
 				s.sendAndReceive(backlog)
 				journal := s.journalOf("backlog")
 				position := s.catalog.Position()
-				elapse(t, time.Minute)
+				testcheck.Elapse(time.Minute)
 				if err := s.catalog.Writable(); err != nil || s.catalog.Position() != position {
 					t.Fatalf("a healthy gateway wrote %d records; Writable: %v", s.catalog.Position()-position, err)
 				}
@@ -202,12 +202,12 @@ func TestDeleteQueueInAFullDatabase(t *testing.T) {
 				if s.attempt("SendMessage", object{"QueueUrl": backlog, "MessageBody": "x"}, http.StatusServiceUnavailable, http.StatusForbidden) {
 					t.Fatal("the full database accepted a message")
 				}
-				elapse(t, 15*time.Second)
+				testcheck.Elapse(15 * time.Second)
 				for range 10 {
 					if s.catalog.Writable() == nil {
 						t.Fatal("the full database counts as writable")
 					}
-					elapse(t, 7*time.Second)
+					testcheck.Elapse(7 * time.Second)
 				}
 				s.call("DeleteQueue", object{"QueueUrl": backlog})
 				if s.describe("/local/backlog") != nil || s.describe(journal) != nil {
@@ -215,7 +215,7 @@ func TestDeleteQueueInAFullDatabase(t *testing.T) {
 				}
 
 				release()
-				elapse(t, 20*time.Second)
+				testcheck.Elapse(20 * time.Second)
 				testcheck.Must(t, s.catalog.Writable())
 				if names := s.queueNames(); !slices.Equal(names, []string{"other"}) {
 					t.Errorf("queues: %q", names)

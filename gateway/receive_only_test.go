@@ -78,7 +78,7 @@ func TestEarlierSourcesDoNotWriteToAReceiveOnlyQueue(t *testing.T) {
 		topic := s.fanOut("t", nil)
 		s.subscribeRaw(topic, name, "RedrivePolicy", `{"deadLetterTargetArn":"`+arnPrefix+`undelivered"}`)
 		s.call("DeleteQueue", object{"QueueUrl": target})
-		elapse(t, 2*time.Minute)
+		testcheck.Elapse(2 * time.Minute)
 		s.create(name, object{"FifoQueue": "true"})
 
 		s.writeBodies(topic, "publication")
@@ -87,7 +87,7 @@ func TestEarlierSourcesDoNotWriteToAReceiveOnlyQueue(t *testing.T) {
 			if got := s.messages(source, nil); len(got) != 1 {
 				t.Fatalf("the source queue has delivered %v", got)
 			}
-			elapse(t, time.Minute)
+			testcheck.Elapse(time.Minute)
 		}
 
 		s.wantBodies("undelivered", "publication")

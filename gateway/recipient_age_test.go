@@ -18,7 +18,7 @@ func TestClaimedSendTimeDoesNotHideACopyFromAYoungerQueue(t *testing.T) {
 		s.write(ordersTopic, 0, "program", record)
 		s.failAll(s.billing)
 
-		elapse(t, 2*time.Second)
+		testcheck.Elapse(2 * time.Second)
 		s.create(younger, nil)
 		s.drain(younger)
 
@@ -31,7 +31,7 @@ func TestSNSTopicYoungerThanTheOriginalPublishesItsCopy(t *testing.T) {
 	t.Parallel()
 	withNeighbors(t, parts{}, "", func(t *testing.T, s *neighbors) {
 		s.poison("paid")
-		elapse(t, 2*time.Second)
+		testcheck.Elapse(2 * time.Second)
 		s.create("audit", nil)
 		s.subscribeRaw(s.fanOut("events", settings{"YdbTopic": s.orders}), "audit")
 

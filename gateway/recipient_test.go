@@ -21,11 +21,11 @@ import (
 type neighbors struct {
 	*stack
 	orders, billing, dead string
-	taskLog               logLines
+	taskLog               testcheck.Log
 }
 
 // runningTasks is inBubble for a gateway that runs move tasks and replays. They write to log.
-func runningTasks(t *testing.T, p parts, log *logLines, test func(t *testing.T, s *stack)) {
+func runningTasks(t *testing.T, p parts, log *testcheck.Log, test func(t *testing.T, s *stack)) {
 	t.Helper()
 	var tasks *movetask.Runner
 	configure := p.gateway
@@ -120,7 +120,7 @@ func TestCopiesReachOnlyTheirOwnQueue(t *testing.T) {
 			s.wantBodies(s.orders)
 			s.wantBodies(audit, "paid")
 			s.wantFound(s.orders, "state=deleted", "paid")
-			if lines := s.taskLog.having("other consumers"); len(lines) > 0 {
+			if lines := s.taskLog.Lines("other consumers"); len(lines) > 0 {
 				t.Errorf("the tasks have logged %q", lines)
 			}
 		})
@@ -236,7 +236,7 @@ func countManyCopies(t *testing.T, readQuota bool, bytes int) {
 		s.write(ordersTopic, 0, "program", numbered(0, count, size)...)
 		s.drain(s.orders)
 		s.drain(s.billing)
-		elapse(t, 3*time.Minute)
+		testcheck.Elapse(3 * time.Minute)
 		s.replay(s.billing, "all=true", int64(count))
 
 		// New settings void the summary that the queue has left.
@@ -255,7 +255,7 @@ func countManyCopies(t *testing.T, readQuota bool, bytes int) {
 
 func TestConfinedTaskSparesTheOtherQueues(t *testing.T) {
 	t.Parallel()
-	runningTasks(t, withPolicies(t, "enforce"), new(logLines), func(t *testing.T, s *stack) {
+	runningTasks(t, withPolicies(t, "enforce"), new(testcheck.Log), func(t *testing.T, s *stack) {
 		const billing = "orders@billing"
 		s.store("dead", statementOf("Allow", guest, "sqs:*"))
 		s.store("orders")

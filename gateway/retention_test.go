@@ -17,13 +17,13 @@ func TestRetentionRaisedElsewhere(t *testing.T) {
 	inBubble(t, parts{}, func(t *testing.T, s *stack) {
 		u := s.create("orders", object{"MessageRetentionPeriod": "60", "VisibilityTimeout": "0"})
 		s.call("SendMessage", object{"QueueUrl": u, "MessageBody": "expired"})
-		elapse(t, 40*time.Second)
+		testcheck.Elapse(40 * time.Second)
 		s.call("SendMessage", object{"QueueUrl": u, "MessageBody": "kept"})
 		s.messages(u, nil) // opens the queue
-		elapse(t, 30*time.Second)
+		testcheck.Elapse(30 * time.Second)
 		_, err := s.catalog.SetAttributes(t.Context(), "orders", map[string]string{"MessageRetentionPeriod": "3600"})
 		testcheck.Must(t, err)
-		elapse(t, 2*time.Minute)
+		testcheck.Elapse(2 * time.Minute)
 		if got := s.messages(u, object{"MaxNumberOfMessages": 10}); len(got) != 1 || got[0]["Body"] != "kept" {
 			t.Errorf("received %v, want only the younger message", got)
 		}
@@ -40,9 +40,9 @@ func TestOwnerWithAStaleCatalogExpiresNothing(t *testing.T) {
 			owner, others := f.home("orders")
 			u := owner.create("orders", object{"MessageRetentionPeriod": "60", "VisibilityTimeout": "0"})
 			owner.call("SendMessage", object{"QueueUrl": u, "MessageBody": "expired"})
-			elapse(t, 40*time.Second)
+			testcheck.Elapse(40 * time.Second)
 			owner.call("SendMessage", object{"QueueUrl": u, "MessageBody": "kept"})
-			elapse(t, 21*time.Second)
+			testcheck.Elapse(21 * time.Second)
 			if opened {
 				if got := owner.messages(u, object{"MaxNumberOfMessages": 10}); len(got) != 1 || got[0]["Body"] != "kept" {
 					t.Errorf("with a readable catalog: received %v, want only the younger message", got)
@@ -55,14 +55,14 @@ func TestOwnerWithAStaleCatalogExpiresNothing(t *testing.T) {
 				return nil
 			})
 			others[0].call("SetQueueAttributes", object{"QueueUrl": u, "Attributes": object{"MessageRetentionPeriod": "3600"}})
-			elapse(t, 2*time.Minute)
+			testcheck.Elapse(2 * time.Minute)
 			owner.messages(u, nil)
-			elapse(t, time.Minute)
+			testcheck.Elapse(time.Minute)
 			if q, err := owner.catalog.Get(t.Context(), "orders"); err != nil || q.Attributes["MessageRetentionPeriod"] != "60" {
 				t.Fatalf("the owner's catalog is not stale: %v, %v", q.Attributes, err)
 			}
 			mend()
-			elapse(t, time.Minute)
+			testcheck.Elapse(time.Minute)
 			if got := owner.messages(u, object{"MaxNumberOfMessages": 10}); len(got) != 1 || got[0]["Body"] != "kept" {
 				t.Errorf("opened early: %v: received %v, want only the younger message", opened, got)
 			}
@@ -79,10 +79,10 @@ func TestNothingExpiresWhileTheCatalogIsUnreadable(t *testing.T) {
 		q := s.create("q", object{"MessageRetentionPeriod": "60"})
 		s.sendGrouped(q, "a1")
 		s.messages(q, object{"VisibilityTimeout": 0})
-		elapse(t, 55*time.Second)
+		testcheck.Elapse(55 * time.Second)
 		wantKept := func(want int64) {
 			t.Helper()
-			elapse(t, 40*time.Second)
+			testcheck.Elapse(40 * time.Second)
 			if kept, err := s.uncommitted("q"); err != nil || kept != want {
 				t.Errorf("the topic keeps %d messages, %v; want %d", kept, err, want)
 			}
@@ -101,11 +101,11 @@ func TestRaisedRetentionRestoresNothingInAClosedQueue(t *testing.T) {
 	inBubble(t, parts{}, func(t *testing.T, s *stack) {
 		s.create("q", object{"MessageRetentionPeriod": "60"})
 		s.write("/local/q", 0, "app", textRecord("expired"))
-		elapse(t, 70*time.Second)
+		testcheck.Elapse(70 * time.Second)
 		s.write("/local/q", 0, "other", textRecord("kept"))
 
 		s.call("SetQueueAttributes", changeOf("q", object{"MessageRetentionPeriod": "3600"}))
-		elapse(t, 70*time.Second)
+		testcheck.Elapse(70 * time.Second)
 		s.wantBodies("q", "kept")
 	})
 }

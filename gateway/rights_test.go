@@ -12,6 +12,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"sqsgate/gateway/catalog"
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testsize"
 	"sqsgate/topicd"
 )
@@ -30,22 +31,22 @@ func deny(methods ...string) func(topicd.Passing) topicd.Fault {
 // what it could not create.
 func TestNothingMayBeCreated(t *testing.T) {
 	t.Parallel()
-	log, allow := new(logLines), func() {}
+	log, allow := new(testcheck.Log), func() {}
 	inBubble(t, parts{log: log, control: func(c *topicd.Control) {
 		allow = c.Intercept(deny("MakeDirectory", "CreateTopic", "AlterTopic"))
 	}}, func(t *testing.T, s *stack) {
 		for range 3 {
 			s.attempt("CreateQueue", object{"QueueName": "orders"}, http.StatusServiceUnavailable)
-			elapse(t, 20*time.Second)
+			testcheck.Elapse(20 * time.Second)
 		}
 		if err := s.catalog.Ready(); err == nil || !strings.Contains(err.Error(), "creating topic /local/sqsgate/catalog: ") {
 			t.Errorf("ready: %v", err)
 		}
-		if lines := log.having("creating topic /local/sqsgate/catalog: ", "UNAUTHORIZED"); len(lines) != 1 || len(log.having()) != 1 {
-			t.Errorf("log:\n%s", strings.Join(log.having(), "\n"))
+		if lines := log.Lines("creating topic /local/sqsgate/catalog: ", "UNAUTHORIZED"); len(lines) != 1 || len(log.Lines()) != 1 {
+			t.Errorf("log:\n%s", strings.Join(log.Lines(), "\n"))
 		}
 		allow()
-		elapse(t, 5*time.Second)
+		testcheck.Elapse(5 * time.Second)
 		s.create("orders", nil)
 	})
 }
@@ -53,7 +54,7 @@ func TestNothingMayBeCreated(t *testing.T) {
 // If only the creation of a queue is denied, a later request or the gateway itself completes it.
 func TestNoQueueMayBeCreated(t *testing.T) {
 	t.Parallel()
-	log := new(logLines)
+	log := new(testcheck.Log)
 	inBubble(t, parts{log: log}, func(t *testing.T, s *stack) {
 		s.create("first", nil)
 		allow := s.control.Intercept(deny("MakeDirectory", "CreateTopic"))
@@ -63,19 +64,19 @@ func TestNoQueueMayBeCreated(t *testing.T) {
 					t.Errorf("%s was made", name)
 				}
 			}
-			elapse(t, 5*time.Minute)
+			testcheck.Elapse(5 * time.Minute)
 		}
 		for _, path := range []string{"creating topic /local/sqsgate/journal/a__", "creating topic /local/sqsgate/journal/below_2fb__"} {
-			if len(log.having(path, "UNAUTHORIZED")) == 0 {
+			if len(log.Lines(path, "UNAUTHORIZED")) == 0 {
 				t.Errorf("no line says that %s could not be made", path)
 			}
 		}
-		if n := len(log.having()); n > 6 {
-			t.Errorf("%d lines:\n%s", n, strings.Join(log.having(), "\n"))
+		if n := len(log.Lines()); n > 6 {
+			t.Errorf("%d lines:\n%s", n, strings.Join(log.Lines(), "\n"))
 		}
 		allow()
 		s.create("a", nil)
-		elapse(t, 5*time.Minute)
+		testcheck.Elapse(5 * time.Minute)
 		s.call("SendMessage", object{"QueueUrl": s.urlOf("below/b"), "MessageBody": "x"})
 	})
 }
@@ -97,7 +98,7 @@ func TestStateIsHidden(t *testing.T) {
 	for _, of := range []string{"journal", "catalogue"} {
 		t.Run(of, func(t *testing.T) {
 			t.Parallel()
-			log := new(logLines)
+			log := new(testcheck.Log)
 			inBubble(t, parts{log: log, catalog: func(o *catalog.Options) { o.RefreshInterval = time.Second }}, func(t *testing.T, s *stack) {
 				u := s.create("orders", object{"VisibilityTimeout": "0"})
 				s.call("SendMessage", object{"QueueUrl": u, "MessageBody": "deleted"})
@@ -110,19 +111,19 @@ func TestStateIsHidden(t *testing.T) {
 				for range 10 {
 					s.attempt("ReceiveMessage", object{"QueueUrl": u}, http.StatusServiceUnavailable)
 					s.attempt("SetQueueAttributes", object{"QueueUrl": u, "Attributes": object{"DelaySeconds": "0"}}, http.StatusServiceUnavailable)
-					elapse(t, time.Minute)
+					testcheck.Elapse(time.Minute)
 				}
-				if lines := log.having(topic); len(lines) == 0 || len(log.having()) > 12 {
-					t.Errorf("log:\n%s", strings.Join(log.having(), "\n"))
+				if lines := log.Lines(topic); len(lines) == 0 || len(log.Lines()) > 12 {
+					t.Errorf("log:\n%s", strings.Join(log.Lines(), "\n"))
 				}
 				show()
-				elapse(t, time.Minute)
+				testcheck.Elapse(time.Minute)
 				s.attempt("SetQueueAttributes", object{"QueueUrl": u, "Attributes": object{"DelaySeconds": "0"}})
 				list := s.messages(u, object{"MaxNumberOfMessages": 10, "AttributeNames": []string{"All"}})
 				if len(list) != 1 || list[0]["Body"] != "kept" || member(list[0], "Attributes")["ApproximateReceiveCount"] == "1" {
 					t.Errorf("received %v", list)
 				}
-				t.Logf("log:\n%s", strings.Join(log.having(), "\n"))
+				t.Logf("log:\n%s", strings.Join(log.Lines(), "\n"))
 			})
 		})
 	}

@@ -126,7 +126,7 @@ func TestRoundTripsStandalone(t *testing.T) {
 				s := start()
 				checkFirstUses(t, server.Control, func(coldQueue) *stack { return s }, func() *stack {
 					if pause > 0 {
-						elapse(t, pause)
+						testcheck.Elapse(pause)
 						return s
 					}
 					testcheck.Must(t, s.consumer.Close(t.Context()))
@@ -147,7 +147,7 @@ func TestRoundTripsOfTenPartitions(t *testing.T) {
 		const q = coldQueue("wide")
 		u := s.create(string(q), object{"YdbMinActivePartitions": "10"})
 		s.messages(u, nil)
-		elapse(t, 2*time.Minute)
+		testcheck.Elapse(2 * time.Minute)
 		q.send(s, "waiting")
 		roundTrips(t, s.control, "the first receive", 5, func() { q.receive(s, "waiting") })
 	})
@@ -155,7 +155,7 @@ func TestRoundTripsOfTenPartitions(t *testing.T) {
 
 func TestRoundTripsOfATakeover(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := (&fleet{t: t, net: newNetwork(), before: func() {}, latency: roundTrip, log: new(logLines)}).open([]string{"a", "b"})
+		f := (&fleet{t: t, net: newNetwork(), before: func() {}, latency: roundTrip, log: new(testcheck.Log)}).open([]string{"a", "b"})
 		lost := f.all[0]
 		owner := func(q coldQueue) *stack {
 			home, _ := f.home(string(q))
@@ -171,7 +171,7 @@ func TestRoundTripsOfATakeover(t *testing.T) {
 			lost.topics.cut()
 			f.lose(lost)
 			f.agree()
-			elapse(t, time.Second)
+			testcheck.Elapse(time.Second)
 			return f.all[0].stack
 		}, used, 9)
 	})

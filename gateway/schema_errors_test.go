@@ -10,6 +10,7 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
+	"sqsgate/internal/testcheck"
 	"sqsgate/topicd"
 )
 
@@ -47,7 +48,7 @@ func TestParallelSubscribesWithSlowAlters(t *testing.T) {
 		var calls sync.WaitGroup
 		for i := range n {
 			calls.Go(func() { s.wantOutcome(s.snsRequest("Subscribe", newSubscription("t", fmt.Sprint("q", i))...), "200") })
-			<-time.After(70 * time.Millisecond)
+			testcheck.Sleep(70 * time.Millisecond)
 		}
 		calls.Wait()
 		if got := s.sns("ListSubscriptions").texts["SubscriptionArn"]; len(got) != n {
@@ -100,7 +101,7 @@ func TestConsumerLimitIsOverLimit(t *testing.T) {
 // YDB rejects reserved storage on a topic with autopartitioning, so trying it would only cost calls.
 func TestQueueNeverAsksForReservedStorage(t *testing.T) {
 	t.Parallel()
-	inBubble(t, parts{profile: topicd.ProfileStrict, log: new(logLines)}, func(t *testing.T, s *stack) {
+	inBubble(t, parts{profile: topicd.ProfileStrict, log: new(testcheck.Log)}, func(t *testing.T, s *stack) {
 		s.control.Intercept(func(p topicd.Passing) topicd.Fault {
 			create, _ := p.Message.(*Ydb_Topic.CreateTopicRequest)
 			alter, _ := p.Message.(*Ydb_Topic.AlterTopicRequest)

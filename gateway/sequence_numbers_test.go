@@ -85,7 +85,7 @@ func TestPublicationsHaveDifferentSequenceNumbers(t *testing.T) {
 			bodies[response.Number] = n
 		}
 
-		elapse(t, 5*time.Second)
+		testcheck.Elapse(5 * time.Second)
 		delivered := s.drain(queue)
 		if len(bodies) != groups || len(delivered) != groups {
 			t.Fatalf("%d publications have %d numbers, and %d were delivered", groups, len(bodies), len(delivered))

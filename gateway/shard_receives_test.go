@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"sqsgate/consumer/journal"
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testsize"
 	"sqsgate/topicd"
 )
@@ -28,7 +29,7 @@ func TestSlowShardsCountOnlySeenReceives(t *testing.T) {
 				s.sendTo(q, i, 4, fmt.Sprint(i))
 			}
 			s.attributes(q) // opens the shards
-			elapse(t, 2*time.Second)
+			testcheck.Elapse(2 * time.Second)
 			counts := map[string]string{}
 			for range 12 {
 				for _, m := range s.messages(q, object{"VisibilityTimeout": 0, "AttributeNames": []string{"ApproximateReceiveCount"}}) {
@@ -55,13 +56,13 @@ func TestReceiveRecoversTheLeaseOfALostShard(t *testing.T) {
 		var got []object
 		var poll sync.WaitGroup
 		poll.Go(func() { got = at.messages(q, ask) })
-		elapse(t, 200*time.Millisecond)
+		testcheck.Elapse(200 * time.Millisecond)
 		thaw := f.net.way(lost.name, at.name).hold()
 		release()
 		at.sendTo(q, 0, 3, "other")
-		elapse(t, 200*time.Millisecond)
+		testcheck.Elapse(200 * time.Millisecond)
 		lost.cluster.Close()
-		elapse(t, 200*time.Millisecond)
+		testcheck.Elapse(200 * time.Millisecond)
 		thaw()
 		f.lose(lost)
 		poll.Wait()
@@ -84,14 +85,14 @@ func TestDistantShardDoesNotStarve(t *testing.T) {
 			at.sendTo(q, i%3, 3, fmt.Sprint(i%3))
 		}
 		at.attributes(q)
-		elapse(t, time.Second)
+		testcheck.Elapse(time.Second)
 		served := 0
 		for range 15 {
 			time.AfterFunc(150*time.Millisecond, f.net.way(far.name, at.name).hold())
 			if at.messages(q, object{"MaxNumberOfMessages": 1})[0]["Body"] == "1" {
 				served++
 			}
-			elapse(t, 200*time.Millisecond)
+			testcheck.Elapse(200 * time.Millisecond)
 		}
 		if served < 2 {
 			t.Errorf("the distant shard served %d of 15 receives", served)
@@ -151,7 +152,7 @@ func TestOwnerWithoutDatabaseDelaysOnlyItsShard(t *testing.T) {
 				at.call("SendMessageBatch", object{"QueueUrl": q, "Entries": entries})
 			}
 			at.attributes(q)
-			elapse(t, 2*time.Second)
+			testcheck.Elapse(2 * time.Second)
 			var received atomic.Int64
 			var stop atomic.Bool
 			var running sync.WaitGroup
@@ -165,7 +166,7 @@ func TestOwnerWithoutDatabaseDelaysOnlyItsShard(t *testing.T) {
 			}
 			count := func(roundTrips time.Duration) int64 {
 				before := received.Load()
-				elapse(t, roundTrips*latency)
+				testcheck.Elapse(roundTrips * latency)
 				return received.Load() - before
 			}
 			count(8)

@@ -40,7 +40,7 @@ func (s *stack) corruptShard(name string, shard int64) {
 
 func TestBrokenShardLeavesTheOthersServed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m := (&fleet{t: t, net: newNetwork(), before: func() {}, log: new(logLines)}).open([]string{"a", "b", "c"}).all[0]
+		m := (&fleet{t: t, net: newNetwork(), before: func() {}, log: new(testcheck.Log)}).open([]string{"a", "b", "c"}).all[0]
 		q := m.create("q", sharded("q", 3))
 		to := m.create("to", nil)
 		m.corruptShard("q", 0)
@@ -97,7 +97,7 @@ func TestShardsShareDescriptions(t *testing.T) {
 		if n := calls.Swap(0); n > 4 {
 			t.Errorf("opening and counting took %d calls", n)
 		}
-		elapse(t, countsLag)
+		testcheck.Elapse(countsLag)
 		calls.Store(0)
 		s.call("GetQueueAttributes", counts)
 		if n := calls.Load(); n != 1 {
@@ -108,7 +108,7 @@ func TestShardsShareDescriptions(t *testing.T) {
 
 func TestShardsFollowAJournalOfAnotherSize(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := (&fleet{t: t, net: newNetwork(), before: func() {}, log: new(logLines)}).open([]string{"a", "b"})
+		f := (&fleet{t: t, net: newNetwork(), before: func() {}, log: new(testcheck.Log)}).open([]string{"a", "b"})
 		m := f.all[0]
 		q := m.create("q", sharded("q", 2, "YdbMinActivePartitions", "4"))
 		m.count(q, visibleCount)
@@ -121,7 +121,7 @@ func TestShardsFollowAJournalOfAnotherSize(t *testing.T) {
 			for g := range 4 {
 				m.sendTo(q, g, 4, "x")
 			}
-			elapse(t, 5*time.Second)
+			testcheck.Elapse(5 * time.Second)
 			if got := m.takeAll(q); len(got) != 4 {
 				t.Fatalf("received %d messages, want 4", len(got))
 			}
@@ -143,7 +143,7 @@ func TestOperationsSeeEarlierPublications(t *testing.T) {
 			m.count(q, visibleCount)
 			topic := publisher.fanOut(name+"-topic", nil)
 			publisher.subscribeRaw(topic, name)
-			elapse(t, countsLag)
+			testcheck.Elapse(countsLag)
 			publisher.writeBodies(topic, "x")
 			return q
 		}
@@ -156,7 +156,7 @@ func TestOperationsSeeEarlierPublications(t *testing.T) {
 		}
 		q := publish("purged")
 		m.call("PurgeQueue", object{"QueueUrl": q})
-		elapse(t, time.Second)
+		testcheck.Elapse(time.Second)
 		if got := m.takeAll(q); len(got) > 0 {
 			t.Errorf("%q survived the purge", got)
 		}

@@ -397,9 +397,9 @@ func (w *sharingRun) move(a *actor) {
 	}
 	w.ended = append(w.ended, "task ")
 	// Dead letters or deliveries can keep feeding the source of a task.
-	elapse(w.t, time.Second)
+	testcheck.Elapse(time.Second)
 	w.callSQS(w.keys[0], "CancelMessageMoveTask", object{"TaskHandle": res.handle})
-	elapse(w.t, 2*time.Second)
+	testcheck.Elapse(2 * time.Second)
 }
 
 func (w *sharingRun) subscribe(a *actor) {

@@ -218,7 +218,7 @@ func (w *sharingRun) step() {
 	if !w.succeeded {
 		return // the next observation shows any effect of a failed call
 	}
-	elapse(w.t, 50*time.Millisecond)
+	testcheck.Elapse(50 * time.Millisecond)
 	w.observe()
 	for _, prefix := range w.ended {
 		maps.DeleteFunc(w.routes, func(name string, _ route) bool { return strings.HasPrefix(name, prefix) })

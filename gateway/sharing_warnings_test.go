@@ -59,7 +59,7 @@ func TestWarningsAreLoggedAndShown(t *testing.T) {
 	inBubble(t, p, func(t *testing.T, s *stack) {
 		wantLines := func(text string, want int) {
 			t.Helper()
-			if got := p.log.having("level=WARN", text); len(got) != want {
+			if got := p.log.Lines("level=WARN", text); len(got) != want {
 				t.Errorf("the log has %q, want %d lines with %q", got, want, text)
 			}
 		}
@@ -112,7 +112,7 @@ func TestManyWarningsStaySmall(t *testing.T) {
 		}
 		s.create("pay", nil)
 		s.create("pay@audit", readOnly)
-		if got := p.log.having("level=WARN", "of queue pay@audit also applies"); len(got) != 1 {
+		if got := p.log.Lines("level=WARN", "of queue pay@audit also applies"); len(got) != 1 {
 			t.Errorf("the warning about another topic was logged as %q", got)
 		}
 		described, err := s.server.Overview().Describe(t.Context(), "orders@c0")

@@ -131,7 +131,7 @@ func TestSettingsOfAQueuesTopicNeedSetQueueAttributes(t *testing.T) {
 
 func TestChangefeedCannotBeSubscribedButADeclarationStarts(t *testing.T) {
 	t.Parallel()
-	log := new(logLines)
+	log := new(testcheck.Log)
 	inBubble(t, parts{log: log}, func(t *testing.T, s *stack) {
 		const feed = "orders/feed"
 		s.addChangefeed("/local/" + feed)
@@ -150,7 +150,7 @@ func TestChangefeedCannotBeSubscribedButADeclarationStarts(t *testing.T) {
 
 		s.mustDeclare(d)
 		for _, effect := range []string{"delivers nothing", "cannot use its dead-letter queue"} {
-			if got := log.having("cannot be written", effect, "a changefeed"); len(got) != 1 {
+			if got := log.Lines("cannot be written", effect, "a changefeed"); len(got) != 1 {
 				t.Errorf("the warnings with %q are %q", effect, got)
 			}
 		}
@@ -159,7 +159,7 @@ func TestChangefeedCannotBeSubscribedButADeclarationStarts(t *testing.T) {
 
 func TestChangefeedIsRecognizedBeforeItsFirstUse(t *testing.T) {
 	t.Parallel()
-	log := new(logLines)
+	log := new(testcheck.Log)
 	inBubble(t, parts{log: log, catalog: addConsumers}, func(t *testing.T, s *stack) {
 		s.sns("CreateTopic", newTopic("t")...)
 		for _, feed := range []string{"orders/feed", "users/feed", "items/feed"} {
@@ -177,7 +177,7 @@ func TestChangefeedIsRecognizedBeforeItsFirstUse(t *testing.T) {
 		s.wantConsumers("/local/items/feed", defaultConsumer)
 
 		s.mustDeclare(declarations{topics: []declared.Topic{{Name: "t", Subscriptions: []declared.Subscription{{Queue: "users/feed@billing"}}}}})
-		if got := log.having("cannot be written", "users/feed@billing"); len(got) != 1 {
+		if got := log.Lines("cannot be written", "users/feed@billing"); len(got) != 1 {
 			t.Errorf("the warnings are %q", got)
 		}
 	})

@@ -5,7 +5,6 @@ import (
 	"net/http/httptest"
 	"testing"
 	"testing/synctest"
-	"time"
 )
 
 // direct is an HTTP transport without a network, for virtual time.
@@ -25,12 +24,4 @@ func inBubble(t *testing.T, p parts, test func(t *testing.T, s *stack)) {
 		s.url, s.client = "http://127.0.0.1:9324", &http.Client{Transport: direct{s.handler}}
 		test(t, s)
 	})
-}
-
-func elapse(t *testing.T, d time.Duration) {
-	t.Helper()
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	<-timer.C
-	synctest.Wait()
 }

@@ -54,7 +54,7 @@ func (s *stack) again(action string, params object) (out object) {
 		case got.status != http.StatusServiceUnavailable:
 			s.t.Fatalf("%s: %d %s", action, got.status, got.body)
 		}
-		<-time.After(100 * time.Millisecond)
+		testcheck.Sleep(100 * time.Millisecond)
 	}
 	s.t.Fatal("the queue does not come back")
 	return nil

@@ -63,7 +63,7 @@ type parts struct {
 	profile  topicd.Profile
 	// remote puts gRPC between the gateway and the topic server.
 	remote bool
-	log    *logLines // nil for the test's own output
+	log    *testcheck.Log // nil for the test's own output
 	// between intercepts the gateway's calls to the topic server; nil means no interception.
 	between func(grpc.ServiceRegistrar) grpc.ServiceRegistrar
 	// on is a shared topic server that outlives this stack; nil means that the stack has its own.
@@ -107,7 +107,7 @@ func (p parts) assemble(t testing.TB) *stack {
 	t.Helper()
 	out := t.Output()
 	if p.log != nil {
-		out = p.log
+		out = withoutRequests{p.log}
 	}
 	log := slog.New(slog.NewTextHandler(out, &slog.HandlerOptions{Level: slog.LevelWarn}))
 	control := topicd.NewControl()
@@ -285,3 +285,16 @@ func member(o object, name string) object {
 }
 
 var gzipped = codec.Record{Codec: codec.Gzip, Data: []byte{0x1f, 0x8b, 0}, ProducerID: ""}
+
+// withoutRequests writes a log without the line that each request produces.
+type withoutRequests struct{ log io.Writer }
+
+func (w withoutRequests) Write(line []byte) (int, error) {
+	if bytes.Contains(line, []byte("msg=request ")) {
+		return len(line), nil
+	}
+
+	return w.log.Write(line)
+}
+
+func elapse(_ *testing.T, d time.Duration) { testcheck.Elapse(d) }

@@ -126,7 +126,7 @@ type splitFailover struct {
 
 func (c splitFailover) run(t *testing.T, tr transfer) {
 	const path = "/local/" + transferTarget
-	f := (&fleet{t: t, net: newNetwork(), before: func() {}, log: new(logLines)}).open(nil)
+	f := (&fleet{t: t, net: newNetwork(), before: func() {}, log: new(testcheck.Log)}).open(nil)
 	f.protocols = members.Protocols{Min: uint32(tr.level), Max: uint32(tr.level)}
 	f.all = []*fleetMember{f.withTasks("a"), f.withTasks("b")}
 	f.agree()
@@ -140,7 +140,7 @@ func (c splitFailover) run(t *testing.T, tr transfer) {
 			t.Fatal("the target has stored nothing")
 		}
 		proceed(first)
-		elapse(t, 100*time.Millisecond)
+		testcheck.Elapse(100 * time.Millisecond)
 	}
 	writer, successor := f.all[0], f.all[1]
 	if writer.topics.sessions("StreamWrite")[path] == 0 {
@@ -156,7 +156,7 @@ func (c splitFailover) run(t *testing.T, tr transfer) {
 		defer writer.topics.mend()
 		f.lose(writer)
 	}
-	elapse(t, time.Millisecond)
+	testcheck.Elapse(time.Millisecond)
 	inParents := len(f.storedBodies(path))
 	for partition := range c.shards * (1<<c.splits - 1) {
 		testcheck.Must(t, f.control.Split(path, int64(partition)))
@@ -166,10 +166,10 @@ func (c splitFailover) run(t *testing.T, tr transfer) {
 	want := transferBodies()
 	for tries := 0; tries < 120 && len(f.storedBodies(path)) < len(want); tries++ {
 		proceed(successor.stack)
-		elapse(t, time.Second)
+		testcheck.Elapse(time.Second)
 	}
 	resume()
-	elapse(t, time.Minute)
+	testcheck.Elapse(time.Minute)
 	if stored := len(f.storedBodies(path)); stored != len(want) || inParents == len(want) {
 		t.Errorf("the target has stored %d of %d messages, and %d of them before its split", stored, len(want), inParents)
 	}

@@ -6,12 +6,13 @@ import (
 	"time"
 
 	"sqsgate/gateway/internal/console"
+	"sqsgate/internal/testcheck"
 )
 
 // The publications are more than five minutes apart, or in different topics, but they reach the queue together.
 func TestFIFOQueueKeepsDistinctPublicationsWithOneID(t *testing.T) {
 	t.Parallel()
-	inBubble(t, parts{log: new(logLines)}, func(t *testing.T, s *stack) {
+	inBubble(t, parts{log: new(testcheck.Log)}, func(t *testing.T, s *stack) {
 		q := s.create("q.fifo", object{"FifoQueue": "true", "ContentBasedDeduplication": "true"})
 		s.subscribeRaw(s.fanOut("a.fifo", nil), "q.fifo")
 		s.subscribeRaw(s.fanOut("b.fifo", nil), "q.fifo")
@@ -21,10 +22,10 @@ func TestFIFOQueueKeepsDistinctPublicationsWithOneID(t *testing.T) {
 		release := s.control.ThrottleWrites("/local/q.fifo", time.Minute)
 		publish("a.fifo", "1")
 		publish("a.fifo", "duplicate")
-		elapse(t, 6*time.Minute)
+		testcheck.Elapse(6 * time.Minute)
 		publish("a.fifo", "2")
 		release()
-		elapse(t, 2*time.Minute)
+		testcheck.Elapse(2 * time.Minute)
 		s.wantBodies("q.fifo", "1", "2")
 
 		publish("b.fifo", "3")
@@ -40,17 +41,17 @@ func TestFIFOQueueKeepsDistinctPublicationsWithOneID(t *testing.T) {
 
 func TestConsoleShowsTheLagOfASubscription(t *testing.T) {
 	t.Parallel()
-	inBubble(t, parts{log: new(logLines)}, func(t *testing.T, s *stack) {
+	inBubble(t, parts{log: new(testcheck.Log)}, func(t *testing.T, s *stack) {
 		s.create("q", nil)
 		topic := s.fanOut("t", nil)
 		s.subscribeRaw(topic, "q")
 		release := s.control.ThrottleWrites("/local/q", time.Hour)
 		s.writeBodies(topic, numbers(0, 7)...)
-		elapse(t, 40*time.Second)
+		testcheck.Elapse(40 * time.Second)
 		v := s.visit(console.Options{})
 		v.see(http.StatusOK, "/ui/topics/t", "delivering from SNS topic t to queue q", " 7 40 s 0 0 0 0 0 ")
 		release()
-		elapse(t, time.Minute)
+		testcheck.Elapse(time.Minute)
 		v.see(http.StatusOK, "/ui/topics/t", " 7 0 0 0 0 ")
 	})
 }

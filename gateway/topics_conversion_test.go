@@ -75,7 +75,7 @@ func (c *conversion) publish(n int) {
 		c.published = append(c.published, fmt.Sprintf("%d/%03d", i%5, i))
 		c.publisher.writeTo(c.fifo, message(i), message(i), message(i/2))
 		c.publisher.writeBodies(c.standard, c.published[i])
-		elapse(c.t, 50*time.Millisecond)
+		testcheck.Elapse(50 * time.Millisecond)
 	}
 }
 
@@ -167,7 +167,7 @@ func convertWithKill(t *testing.T, begins func(any) bool) {
 	testcheck.Must(t, c.control.Split(c.fifo.Entry.Topic, 1))
 	c.publish(40)
 	if killed.Load() != (begins != nil) {
-		elapse(t, 10*time.Second)
+		testcheck.Elapse(10 * time.Second)
 		if !killed.Load() {
 			t.Fatal("the conversion did not reach the step")
 		}
@@ -182,7 +182,7 @@ func convertWithKill(t *testing.T, begins func(any) bool) {
 		release()
 	}
 	c.publish(100)
-	elapse(t, time.Minute) // two scans
+	testcheck.Elapse(time.Minute) // two scans
 	c.publish(5)
 
 	c.wantPublished(s, "ordered.fifo", true)
@@ -220,11 +220,11 @@ func TestConversionSkipsWhatWasDelivered(t *testing.T) {
 		for range 15 {
 			s.writeBodies(topic, slices.Repeat([]string{"old" + strings.Repeat(" ", 500)}, 1000)...)
 		}
-		elapse(t, time.Minute)
+		testcheck.Elapse(time.Minute)
 		s.control = c.control
 		read := s.countPublicationReads("old")
 		c.upgraded.Store(true)
-		elapse(t, time.Minute)
+		testcheck.Elapse(time.Minute)
 		s.writeBodies(topic, `{"new":true}`)
 		s.wantBodies("q", `{"new":true}`)
 		if _, isCursor := s.fanOuts().CursorOf("t", "q"); !isCursor || read.Load() > 5000 {

@@ -52,9 +52,9 @@ func TestCostOfAPublicationIgnoresSubscriptionsThatFilterIt(t *testing.T) {
 			}
 			for range 20 {
 				s.writeBodies(topic, `{"k":0}`)
-				elapse(t, 210*time.Millisecond)
+				testcheck.Elapse(210 * time.Millisecond)
 			}
-			elapse(t, 2*time.Second)
+			testcheck.Elapse(2 * time.Second)
 			costs[subscriptions] = cost{
 				int(read.Load()), s.counted("sqsgate_journal_appends_total"), s.control.Calls("StreamRead") + s.control.Calls("StreamWrite"),
 			}
@@ -72,7 +72,7 @@ func TestStalledQueuesStayWithinTheDeliveryBudget(t *testing.T) {
 	testsize.Large(t)
 	const budget, queues, publications = 16 << 20, 30, 48
 	registry := prometheus.NewRegistry()
-	p := parts{log: new(logLines), gateway: func(o *gateway.Options) { o.Registerer, o.DeliveryBytes = registry, budget }}
+	p := parts{log: new(testcheck.Log), gateway: func(o *gateway.Options) { o.Registerer, o.DeliveryBytes = registry, budget }}
 	inBubble(t, p, func(t *testing.T, s *stack) {
 		topic := s.fanOut("t", nil)
 		for _, n := range append(numbers(0, queues), "fast") {
@@ -83,7 +83,7 @@ func TestStalledQueuesStayWithinTheDeliveryBudget(t *testing.T) {
 		release := s.control.ThrottleWrites("/local/slow", time.Hour)
 		watch := func(d time.Duration) {
 			for range d / (250 * time.Millisecond) {
-				elapse(t, 250*time.Millisecond)
+				testcheck.Elapse(250 * time.Millisecond)
 				if used := s.counted("sqsgate_subscription_delivery_bytes"); used > budget {
 					t.Fatalf("deliveries use %d bytes", used)
 				}
@@ -122,7 +122,7 @@ func TestSubscriptionsShareOneRead(t *testing.T) {
 		}
 		for range 100 { // 0.5 MiB/s
 			s.writeBodies(topic, strings.Repeat("x", 100<<10))
-			elapse(t, 200*time.Millisecond)
+			testcheck.Elapse(200 * time.Millisecond)
 		}
 		for _, n := range numbers(0, 10) {
 			s.wantOutcomes("t", n, 100, 0, 0, 0)
@@ -133,7 +133,7 @@ func TestSubscriptionsShareOneRead(t *testing.T) {
 // The envelopes exceed the queue's write speed, although the topic is far from busy.
 func TestQueueOfASubscriptionSplits(t *testing.T) {
 	testsize.Large(t)
-	inBubble(t, parts{log: new(logLines), server: func(o *topicd.Options) { o.EnforceQuota = true }}, func(t *testing.T, s *stack) {
+	inBubble(t, parts{log: new(testcheck.Log), server: func(o *topicd.Options) { o.EnforceQuota = true }}, func(t *testing.T, s *stack) {
 		s.create("q", object{"YdbPartitionWriteSpeedBytes": "131072"})
 		topic := s.fanOut("t", nil)
 		_, _, err := s.fanOuts().Subscribe(t.Context(), "t", "q", nil)
@@ -141,7 +141,7 @@ func TestQueueOfASubscriptionSplits(t *testing.T) {
 		// The queue splits about every 25 s. It has caught up after 80 to 130 s, depending on which partitions split.
 		for range 2000 {
 			s.writeBodies(topic, numbers(0, 40)...)
-			elapse(t, 100*time.Millisecond)
+			testcheck.Elapse(100 * time.Millisecond)
 		}
 		m, err := s.pool.Map(t.Context(), "/local/q")
 		testcheck.Must(t, err)

@@ -6,13 +6,14 @@ import (
 	"testing"
 	"time"
 
+	"sqsgate/internal/testcheck"
 	"sqsgate/topicd"
 )
 
 // Each drop needs a check of the queue that follows the publication. Many subscriptions share a bounded rate of those.
 func TestDeliveriesToDeletedQueuesDescribeThemAtABoundedRate(t *testing.T) {
 	t.Parallel()
-	inBubble(t, parts{log: new(logLines)}, func(t *testing.T, s *stack) {
+	inBubble(t, parts{log: new(testcheck.Log)}, func(t *testing.T, s *stack) {
 		const (
 			subscriptions = 10
 			publications  = 40
@@ -33,13 +34,13 @@ func TestDeliveriesToDeletedQueuesDescribeThemAtABoundedRate(t *testing.T) {
 
 		for _, body := range numbers(0, publications) {
 			s.writeBodies(topic, body)
-			elapse(t, interval)
+			testcheck.Elapse(interval)
 		}
 		if got := described.Load(); got > subscriptions+2*checkRate {
 			t.Errorf("%d drops in a second made %d calls", subscriptions*publications, got)
 		}
 
-		elapse(t, time.Second)
+		testcheck.Elapse(time.Second)
 		s.wantOutcomes("t", "q0", 0, 0, 0, publications)
 		s.create("q0", nil)
 		s.writeBodies(topic, "created")
@@ -50,16 +51,16 @@ func TestDeliveriesToDeletedQueuesDescribeThemAtABoundedRate(t *testing.T) {
 func TestPublicationsReachAQueueThatAnotherApplicationHasJustCreated(t *testing.T) {
 	t.Parallel()
 	for _, created := range []string{"q", "dead"} {
-		inBubble(t, parts{log: new(logLines)}, func(t *testing.T, s *stack) {
+		inBubble(t, parts{log: new(testcheck.Log)}, func(t *testing.T, s *stack) {
 			topic := s.fanOut("t", nil)
 			s.subscribeRaw(topic, "q", "RedrivePolicy", `{"deadLetterTargetArn":"arn:aws:sqs:us-east-1:000000000000:dead"}`)
 			s.writeBodies(topic, "before")
-			elapse(t, 100*time.Millisecond)
+			testcheck.Elapse(100 * time.Millisecond)
 			s.wantOutcomes("t", "q", 0, 0, 0, 1)
 
 			s.makeTopic("/local/"+created, 1, "ydb-sqs-consumer")
 			s.writeBodies(topic, "after")
-			elapse(t, 100*time.Millisecond)
+			testcheck.Elapse(100 * time.Millisecond)
 			s.wantBodies(created, "after")
 		})
 	}
@@ -67,7 +68,7 @@ func TestPublicationsReachAQueueThatAnotherApplicationHasJustCreated(t *testing.
 
 func TestDeadLettersOfAMissingQueueNeedFewChecksAndDoNotWaitBehindDrops(t *testing.T) {
 	t.Parallel()
-	inBubble(t, parts{log: new(logLines)}, func(t *testing.T, s *stack) {
+	inBubble(t, parts{log: new(testcheck.Log)}, func(t *testing.T, s *stack) {
 		const (
 			others       = 20 // Together they want more turns than there are.
 			publications = 60
@@ -90,9 +91,9 @@ func TestDeadLettersOfAMissingQueueNeedFewChecksAndDoNotWaitBehindDrops(t *testi
 
 		for _, body := range numbers(0, publications) {
 			s.writeBodies(topic, body)
-			elapse(t, interval)
+			testcheck.Elapse(interval)
 		}
-		elapse(t, 250*time.Millisecond)
+		testcheck.Elapse(250 * time.Millisecond)
 		if got := len(s.read("/local/dead", 0)); got != publications {
 			t.Errorf("%d dead letters have arrived, want %d", got, publications)
 		}
@@ -100,7 +101,7 @@ func TestDeadLettersOfAMissingQueueNeedFewChecksAndDoNotWaitBehindDrops(t *testi
 			t.Errorf("the queue was described %d times, want at most %d", got, checks)
 		}
 
-		elapse(t, 400*time.Millisecond) // one turn for each of the others
+		testcheck.Elapse(400 * time.Millisecond) // one turn for each of the others
 		for _, n := range numbers(0, others) {
 			s.wantOutcomes("t", "q"+n, 0, 0, 0, publications)
 		}

@@ -55,7 +55,7 @@ func numbers(from, to int) (list []string) {
 
 func TestDeliveryFollowsTheQueuesRules(t *testing.T) {
 	t.Parallel()
-	inBubble(t, parts{log: new(logLines)}, func(t *testing.T, s *stack) {
+	inBubble(t, parts{log: new(testcheck.Log)}, func(t *testing.T, s *stack) {
 		s.create("raw", nil)
 		s.create("raw2", nil)
 		s.create("delayed", object{"DelaySeconds": "30"})
@@ -69,7 +69,7 @@ func TestDeliveryFollowsTheQueuesRules(t *testing.T) {
 		s.wantBodies("raw2", "1", "2", "3")
 		s.wantBodies("dead", "a", "b")
 		s.wantBodies("delayed")
-		elapse(t, 30*time.Second)
+		testcheck.Elapse(30 * time.Second)
 		s.wantBodies("delayed", "1", "2", "3")
 		s.wantOutcomes("t", "raw", 3, 0, 2, 0)
 		s.wantOutcomes("t", "raw2", 3, 0, 0, 2)
@@ -91,7 +91,7 @@ func attributed(body string, n int) codec.Message {
 func TestQueueSizeLimitDoesNotApplyToDeliveries(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()
-	inBubble(t, parts{log: new(logLines)}, func(t *testing.T, s *stack) {
+	inBubble(t, parts{log: new(testcheck.Log)}, func(t *testing.T, s *stack) {
 		s.create("dead", object{"MaximumMessageSize": "1024"})
 		s.create("undeliverable", object{"MaximumMessageSize": "1024"})
 		redrive := redrivePolicy("dead", 1)
@@ -105,7 +105,7 @@ func TestQueueSizeLimitDoesNotApplyToDeliveries(t *testing.T) {
 		if len(received) != 1 {
 			t.Fatalf("the queue returned %d messages", len(received))
 		}
-		elapse(t, 2*time.Second)
+		testcheck.Elapse(2 * time.Second)
 		s.wantBodies("q")
 		for _, name := range []string{"dead", "undeliverable"} {
 			got := s.drain(s.urlOf(name))
@@ -139,7 +139,7 @@ func TestChangedFilterAppliesToTheNextPublication(t *testing.T) {
 
 func TestDeliveryWhileTheQueueIsGone(t *testing.T) {
 	t.Parallel()
-	inBubble(t, parts{log: new(logLines)}, func(t *testing.T, s *stack) {
+	inBubble(t, parts{log: new(testcheck.Log)}, func(t *testing.T, s *stack) {
 		q := s.create("q", nil)
 		s.create("dead", nil)
 		topic := s.fanOut("t", nil)
@@ -156,18 +156,18 @@ func TestDeliveryWhileTheQueueIsGone(t *testing.T) {
 
 		s.dropTopic("/local/q") // by another application
 		s.writeBodies(topic, "4")
-		elapse(t, 15*time.Second)
+		testcheck.Elapse(15 * time.Second)
 		s.wantBodies("dead", "4")
 		s.call("DeleteQueue", object{"QueueUrl": s.urlOf("dead")})
 		s.writeBodies(topic, "5")
-		elapse(t, time.Second)
+		testcheck.Elapse(time.Second)
 		s.wantOutcomes("t", "q", 2, 0, 2, 1)
 	})
 }
 
 func TestRecordThatTheQueuesTopicRejects(t *testing.T) {
 	t.Parallel()
-	inBubble(t, parts{log: new(logLines)}, func(_ *testing.T, s *stack) {
+	inBubble(t, parts{log: new(testcheck.Log)}, func(_ *testing.T, s *stack) {
 		topic := s.fanOut("t", nil)
 		for _, name := range []string{"q", "q2", "dead"} {
 			s.create(name, nil)
@@ -189,11 +189,11 @@ func TestRecordThatTheQueuesTopicRejects(t *testing.T) {
 
 func TestDeniedWriteIsRetried(t *testing.T) {
 	t.Parallel()
-	inBubble(t, parts{log: new(logLines)}, func(t *testing.T, s *stack) {
+	inBubble(t, parts{log: new(testcheck.Log)}, func(t *testing.T, s *stack) {
 		s.create("q", nil)
 		topic := s.fanOut("t", nil)
 		s.subscribeRaw(topic, "q")
-		elapse(t, time.Second)
+		testcheck.Elapse(time.Second)
 		restore := s.control.Intercept(func(p topicd.Passing) topicd.Fault {
 			if p.Direction == topicd.FromClient && p.Method == "StreamWrite" && p.Path == "/local/q" {
 				return topicd.Fault{Status: Ydb.StatusIds_UNAUTHORIZED}
@@ -201,9 +201,9 @@ func TestDeniedWriteIsRetried(t *testing.T) {
 			return topicd.Fault{}
 		})
 		s.writeBodies(topic, "1", "2")
-		elapse(t, 10*time.Second)
+		testcheck.Elapse(10 * time.Second)
 		restore()
-		elapse(t, 5*time.Second)
+		testcheck.Elapse(5 * time.Second)
 		s.wantBodies("q", "1", "2")
 	})
 }
@@ -213,7 +213,7 @@ func TestFullQueueDelaysNoOtherSubscription(t *testing.T) {
 	t.Parallel()
 	registry := prometheus.NewPedanticRegistry()
 	p := parts{
-		log: new(logLines), gateway: func(o *gateway.Options) { o.Registerer = registry },
+		log: new(testcheck.Log), gateway: func(o *gateway.Options) { o.Registerer = registry },
 		consumer: func(o *consumer.Options) { o.IdleAfter = time.Minute },
 	}
 	inBubble(t, p, func(t *testing.T, s *stack) {
@@ -223,10 +223,10 @@ func TestFullQueueDelaysNoOtherSubscription(t *testing.T) {
 			s.create(name, nil)
 			s.subscribeRaw(topic, name)
 		}
-		elapse(t, 2*time.Minute) // an idle queue would be closed
+		testcheck.Elapse(2 * time.Minute) // an idle queue would be closed
 		release := s.control.ThrottleWrites("/local/full", time.Minute)
 		s.writeBodies(topic, numbers(0, n)...)
-		elapse(t, 20*time.Second)
+		testcheck.Elapse(20 * time.Second)
 		s.wantOutcomes("t", "fast", n, 0, 0, 0)
 
 		families, err := registry.Gather()
@@ -251,7 +251,7 @@ func TestFullQueueDelaysNoOtherSubscription(t *testing.T) {
 		}
 
 		release()
-		elapse(t, 20*time.Second)
+		testcheck.Elapse(20 * time.Second)
 		s.wantOutcomes("t", "full", n, 0, 0, 0)
 		if stored := s.read("/local/full", 0); len(stored) != n {
 			t.Errorf("the queue has %d records", len(stored))
@@ -262,7 +262,7 @@ func TestFullQueueDelaysNoOtherSubscription(t *testing.T) {
 func TestStalledSubscriptionFreesTheBodyCache(t *testing.T) {
 	t.Parallel()
 	registry := prometheus.NewRegistry()
-	p := parts{log: new(logLines), consumer: func(o *consumer.Options) { o.BodyCacheBytes, o.Registerer = 64<<10, registry }}
+	p := parts{log: new(testcheck.Log), consumer: func(o *consumer.Options) { o.BodyCacheBytes, o.Registerer = 64<<10, registry }}
 	inBubble(t, p, func(t *testing.T, s *stack) {
 		s.metrics = registry
 		s.create("full", nil)
@@ -270,9 +270,9 @@ func TestStalledSubscriptionFreesTheBodyCache(t *testing.T) {
 		s.subscribeRaw(topic, "full")
 		defer s.control.ThrottleWrites("/local/full", time.Minute)()
 		s.writeBodies(topic, numbers(0, 2048)...) // as many as a partition moves at once
-		elapse(t, time.Second)
+		testcheck.Elapse(time.Second)
 		s.writeBodies(topic, numbers(0, 500)...)
-		elapse(t, 30*time.Second)
+		testcheck.Elapse(30 * time.Second)
 		s.call("SendMessage", object{"QueueUrl": q, "MessageBody": strings.Repeat("x", 4096)})
 		if got, rereads := s.messages(q, nil), s.counted("sqsgate_consumer_rereads_total"); len(got) != 1 || rereads > 0 {
 			t.Errorf("received %d messages with %d cache misses", len(got), rereads)
@@ -293,11 +293,11 @@ func TestFIFOSubscriptionBeginsAfterASplit(t *testing.T) {
 		publish("1")
 		testcheck.Must(t, s.control.Split(topic.Entry.Topic, 0))
 		publish("2")
-		elapse(t, 2*time.Minute) // the topic's own consumer lets the messages expire, but not their IDs
+		testcheck.Elapse(2 * time.Minute) // the topic's own consumer lets the messages expire, but not their IDs
 		s.subscribeRaw(topic, "q")
 		publish("1", "3", "2", "4")
 		s.wantBodies("q", "3", "4")
-		elapse(t, 4*time.Minute)
+		testcheck.Elapse(4 * time.Minute)
 		publish("1", "4")
 		s.wantBodies("q", "1")
 	})
@@ -305,7 +305,7 @@ func TestFIFOSubscriptionBeginsAfterASplit(t *testing.T) {
 
 func TestFIFODeliveryThroughSplits(t *testing.T) {
 	t.Parallel()
-	inBubble(t, parts{log: new(logLines)}, func(t *testing.T, s *stack) {
+	inBubble(t, parts{log: new(testcheck.Log)}, func(t *testing.T, s *stack) {
 		s.create("q.fifo", object{"FifoQueue": "true"})
 		s.create("std", nil)
 		topic := s.fanOut("t.fifo", nil)
@@ -320,13 +320,13 @@ func TestFIFODeliveryThroughSplits(t *testing.T) {
 		}
 		release := s.control.HoldAcks("/local/q.fifo")
 		write(0, 10)
-		elapse(t, time.Second)
+		testcheck.Elapse(time.Second)
 		testcheck.Must(t, s.control.Split("/local/q.fifo", 0))
 		testcheck.Must(t, s.control.Split(topic.Entry.Topic, 0))
 		last := write(5, 20) // the first five are duplicates, as from a stalled gateway
-		elapse(t, 30*time.Second)
+		testcheck.Elapse(30 * time.Second)
 		release()
-		elapse(t, 30*time.Second)
+		testcheck.Elapse(30 * time.Second)
 		s.wantBodies("q.fifo", numbers(0, 20)...)
 
 		bodies := s.drain(s.urlOf("std"))
@@ -354,7 +354,7 @@ func TestDeliveryTakesTwoRoundTrips(t *testing.T) {
 		}
 		s.writeBodies(topic, "first")
 		s.wantBodies("9", "first")
-		elapse(t, 5*time.Second)
+		testcheck.Elapse(5 * time.Second)
 		calls := func() int {
 			return s.control.Calls("StreamRead") + s.control.Calls("DescribeConsumer") + s.control.Calls("StreamWrite")
 		}
@@ -375,7 +375,7 @@ func TestDeliveryResumesAtAnotherGateway(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		f := (&fleet{t: t, net: newNetwork(), before: func() {}, log: new(logLines)}).open([]string{"a", "b"})
+		f := (&fleet{t: t, net: newNetwork(), before: func() {}, log: new(testcheck.Log)}).open([]string{"a", "b"})
 		f.all[0].create("q", nil)
 		f.all[0].makeTopic("/local/events", 1)
 		topic := f.all[0].fanOut("t", settings{"YdbTopic": "events"})
@@ -386,12 +386,12 @@ func TestDeliveryResumesAtAnotherGateway(t *testing.T) {
 		}
 		release := f.control.HoldAcks("/local/q") // the messages are stored, but their owner never learns it
 		other.writeBodies(topic, "1", "2")
-		elapse(t, time.Second)
+		testcheck.Elapse(time.Second)
 		owner.topics.cut()
 		f.lose(owner)
 		release()
 		other.writeBodies(topic, "3")
-		elapse(t, 10*time.Minute)
+		testcheck.Elapse(10 * time.Minute)
 
 		// A new partition is found without a request.
 		two := int64(2)
@@ -399,7 +399,7 @@ func TestDeliveryResumesAtAnotherGateway(t *testing.T) {
 			Path: "/local/events", AlterPartitioningSettings: &Ydb_Topic.AlterPartitioningSettings{SetMinActivePartitions: &two},
 		})
 		other.write("/local/events", 1, "writer", codec.Record{Codec: codec.Raw, Data: []byte("4")})
-		elapse(t, time.Second)
+		testcheck.Elapse(time.Second)
 		if stored := other.read("/local/q", 0); len(stored) != 4 {
 			t.Errorf("the queue has %d records before any receive", len(stored))
 		}

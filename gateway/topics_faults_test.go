@@ -17,7 +17,7 @@ import (
 // Another gateway may have changed a filter, a policy or a retention period, so none applies until the catalog is readable.
 func TestSettingsOfSubscriptionsWaitForTheCatalog(t *testing.T) {
 	t.Parallel()
-	inBubble(t, parts{gateway: enforcePolicies, log: new(logLines)}, func(t *testing.T, s *stack) {
+	inBubble(t, parts{gateway: enforcePolicies, log: new(testcheck.Log)}, func(t *testing.T, s *stack) {
 		s.store("granted", grantToTopic("t"))
 		s.store("denied")
 		topic := s.fanOut("t", nil)
@@ -25,10 +25,10 @@ func TestSettingsOfSubscriptionsWaitForTheCatalog(t *testing.T) {
 		s.subscribeRaw(topic, "denied")
 		s.subscribeRaw(topic, "expired", "MessageRetentionPeriod", "60")
 		s.subscribeRaw(topic, "filtered", "FilterPolicyScope", "MessageBody", "FilterPolicy", `{"n":[1]}`)
-		elapse(t, 2*time.Second)
+		testcheck.Elapse(2 * time.Second)
 		wantEach := func(n int64) {
 			t.Helper()
-			elapse(t, 15*time.Second)
+			testcheck.Elapse(15 * time.Second)
 			for queue, outcome := range map[string]string{"granted": "delivered", "denied": "dropped", "filtered": "filtered", "expired": "expired"} {
 				if got := s.subscriptionStatus("t", queue).Outcomes; got[outcome] != n {
 					t.Errorf("%s has the outcomes %v, want %d %s", queue, got, n, outcome)
@@ -38,7 +38,7 @@ func TestSettingsOfSubscriptionsWaitForTheCatalog(t *testing.T) {
 
 		mend := s.control.Intercept(failing("", catalogLog))
 		s.writeBodies(topic, `{"n":2}`)
-		elapse(t, time.Minute)
+		testcheck.Elapse(time.Minute)
 		wantEach(0)
 		mend()
 		wantEach(1)
@@ -47,19 +47,19 @@ func TestSettingsOfSubscriptionsWaitForTheCatalog(t *testing.T) {
 
 func TestQueueThatCannotBeLookedUpIsNotMissing(t *testing.T) {
 	t.Parallel()
-	inBubble(t, parts{log: new(logLines)}, func(t *testing.T, s *stack) {
+	inBubble(t, parts{log: new(testcheck.Log)}, func(t *testing.T, s *stack) {
 		topic := s.fanOut("t", nil)
 		s.subscribeRaw(topic, "q")
 		s.writeBodies(topic, "dropped")
-		elapse(t, 100*time.Millisecond)
+		testcheck.Elapse(100 * time.Millisecond)
 		s.wantOutcomes("t", "q", 0, 0, 0, 1)
 
 		mend := s.control.Intercept(failing("Describe", "/local/q"))
 		s.makeTopic("/local/q", 1, defaultConsumer)
 		s.writeBodies(topic, "kept")
-		elapse(t, 30*time.Second)
+		testcheck.Elapse(30 * time.Second)
 		mend()
-		elapse(t, 15*time.Second)
+		testcheck.Elapse(15 * time.Second)
 		s.wantBodies("q", "kept")
 	})
 }
@@ -81,16 +81,16 @@ func TestLaggingSubscriptionCatchesUpInOrderAfterARestart(t *testing.T) {
 
 		restore := s.control.ThrottleWrites("/local/q.fifo", time.Minute)
 		publish("1", "2", "1")
-		elapse(t, 6*time.Minute)
+		testcheck.Elapse(6 * time.Minute)
 		publish("3")
 		testcheck.Must(t, s.control.Split(topic.Entry.Topic, 0))
 		publish("4")
-		elapse(t, 5*time.Second)
+		testcheck.Elapse(5 * time.Second)
 
 		defer s.control.Intercept(failEachReadInTurn(topic.Entry.Topic))()
 		s = s.restartOn(t, server)
 		restore()
-		elapse(t, time.Minute)
+		testcheck.Elapse(time.Minute)
 		s.wantBodies("q.fifo", "1", "2", "3", "4")
 	})
 }
@@ -106,10 +106,10 @@ func TestFIFODeadLetterInDoubtIsNotDeliveredToo(t *testing.T) {
 			s.create("dead.fifo", object{"FifoQueue": "true"})
 			topic := s.fanOut("t.fifo", nil)
 			s.subscribeRaw(topic, "q.fifo", "RedrivePolicy", deadLettersTo("dead.fifo"))
-			elapse(t, time.Second) // A publication that precedes the dispatcher would be in doubt anyway.
+			testcheck.Elapse(time.Second) // A publication that precedes the dispatcher would be in doubt anyway.
 			acknowledge := s.control.Intercept(dropAcks(dead))
 			s.writeTo(topic, codec.Message{Body: []byte("1"), GroupID: "g", DeduplicationID: "1"})
-			elapse(t, time.Second)
+			testcheck.Elapse(time.Second)
 
 			mend := s.control.Intercept(failing("StreamWrite", dead))
 			acknowledge()
@@ -117,9 +117,9 @@ func TestFIFODeadLetterInDoubtIsNotDeliveredToo(t *testing.T) {
 			if restarts {
 				s = s.restartOn(t, server)
 			}
-			elapse(t, 40*time.Second)
+			testcheck.Elapse(40 * time.Second)
 			mend()
-			elapse(t, 15*time.Second)
+			testcheck.Elapse(15 * time.Second)
 
 			s.wantBodies("dead.fifo", "1")
 			s.wantBodies("q.fifo")
@@ -129,7 +129,7 @@ func TestFIFODeadLetterInDoubtIsNotDeliveredToo(t *testing.T) {
 
 func TestFIFODeliveriesOfAChildWaitForThoseOfItsParent(t *testing.T) {
 	t.Parallel()
-	inBubble(t, parts{log: new(logLines)}, func(t *testing.T, s *stack) {
+	inBubble(t, parts{log: new(testcheck.Log)}, func(t *testing.T, s *stack) {
 		topic := s.fanOut("t.fifo", nil)
 		s.create("q.fifo", object{"FifoQueue": "true"})
 		s.subscribeRaw(topic, "q.fifo")
@@ -149,7 +149,7 @@ func TestFIFODeliveriesOfAChildWaitForThoseOfItsParent(t *testing.T) {
 		testcheck.Must(t, s.control.Split(topic.Entry.Topic, 0))
 		s.writeTo(topic, codec.Message{Body: []byte("2"), GroupID: "g", DeduplicationID: "2"})
 
-		elapse(t, 10*time.Second)
+		testcheck.Elapse(10 * time.Second)
 		s.wantBodies("q.fifo", "1", "2")
 	})
 }
@@ -164,13 +164,13 @@ func TestPublicationsThatTheTopicHasRemovedAreCounted(t *testing.T) {
 		s.subscribeRaw(topic, "q")
 		restore := s.rejectSessions("q")
 		s.writeBodies(topic, "1", "2")
-		elapse(t, 2*time.Second)
+		testcheck.Elapse(2 * time.Second)
 
 		testcheck.Must(t, s.control.Expire(topic.Entry.Topic))
 		s = s.restartOn(t, server)
 		restore()
 		s.writeBodies(topic, "3")
-		elapse(t, 10*time.Second)
+		testcheck.Elapse(10 * time.Second)
 
 		s.wantBodies("q", "3")
 		if got := s.subscriptionStatus("t", "q").Outcomes; got["expired"] != 2 {
@@ -217,7 +217,7 @@ func TestDeadLettersStayInDoubtWhileTheirTopicCannotBeRead(t *testing.T) {
 			acknowledge := s.control.Intercept(dropAcks(dead))
 			for _, id := range []string{"1", "2"} {
 				s.writeTo(topic, codec.Message{Body: []byte(id), GroupID: groupIn(lane, 2), DeduplicationID: id})
-				elapse(t, 2*time.Second)
+				testcheck.Elapse(2 * time.Second)
 			}
 			s.create("q.fifo", object{"FifoQueue": "true"})
 
@@ -231,10 +231,10 @@ func TestDeadLettersStayInDoubtWhileTheirTopicCannotBeRead(t *testing.T) {
 			})
 			acknowledge()
 			s = s.restartOn(t, server)
-			elapse(t, 20*time.Second)
+			testcheck.Elapse(20 * time.Second)
 
 			mend()
-			elapse(t, 15*time.Second)
+			testcheck.Elapse(15 * time.Second)
 			s.wantBodies("dead.fifo", "1")
 			s.wantBodies("q.fifo", "2")
 		})

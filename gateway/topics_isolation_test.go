@@ -11,6 +11,7 @@ import (
 
 	"sqsgate/codec"
 	"sqsgate/gateway"
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testsize"
 	"sqsgate/partition"
 	"sqsgate/topicd"
@@ -19,7 +20,7 @@ import (
 // withQuotas enforces the write quotas, and gives deliveries the given memory.
 func withQuotas(deliveryBytes int64) parts {
 	return parts{
-		log:     new(logLines),
+		log:     new(testcheck.Log),
 		server:  func(o *topicd.Options) { o.EnforceQuota = true },
 		gateway: func(o *gateway.Options) { o.DeliveryBytes = deliveryBytes },
 	}
@@ -54,12 +55,12 @@ func TestLaggingQueuesEachGetTheirOwnSpeed(t *testing.T) {
 		for range 32 {
 			s.writeBodies(topic, bodiesOf(32, size)...)
 		}
-		elapse(t, 5*time.Second)
+		testcheck.Elapse(5 * time.Second)
 		before := map[string]int64{}
 		for name := range speeds {
 			before[name] = s.delivered("t", name)
 		}
-		elapse(t, seconds*time.Second)
+		testcheck.Elapse(seconds * time.Second)
 		for name, speed := range speeds {
 			share := float64(s.delivered("t", name)-before[name]) * size / seconds / float64(speed)
 			if share < 0.8 {
@@ -85,7 +86,7 @@ func TestHealthySubscriptionIgnoresSlowOnesAfterAPause(t *testing.T) {
 		publish := func(when string) {
 			s.writeBodies(other, "prompt")
 			published++
-			elapse(t, 100*time.Millisecond)
+			testcheck.Elapse(100 * time.Millisecond)
 			if got := s.delivered("other", "healthy"); got != published {
 				t.Fatalf("%s, the healthy queue has %d of %d publications", when, got, published)
 			}
@@ -95,7 +96,7 @@ func TestHealthySubscriptionIgnoresSlowOnesAfterAPause(t *testing.T) {
 			acknowledge := s.control.HoldAcks("/local/healthy")
 			s.writeBodies(other, "paused")
 			published++
-			elapse(t, 1300*time.Millisecond)
+			testcheck.Elapse(1300 * time.Millisecond)
 			acknowledge()
 			publish("after a pause")
 		}
@@ -122,11 +123,11 @@ func TestNewSubscriptionIgnoresTheBacklogOfAnother(t *testing.T) {
 			}
 			for _, n := range numbers(0, 40) {
 				publish(n, strings.Repeat("x", 250_000))
-				elapse(t, 250*time.Millisecond)
+				testcheck.Elapse(250 * time.Millisecond)
 			}
 			s.subscribeRaw(topic, "new")
 			publish("first", "first")
-			elapse(t, 200*time.Millisecond)
+			testcheck.Elapse(200 * time.Millisecond)
 			s.wantOutcomes(topic.Name, "new", 1, 0, 0, 0)
 		})
 	}
@@ -146,9 +147,9 @@ func TestHealthySubscriptionIgnoresQueuesThatTurnSlow(t *testing.T) {
 		s.subscribeRaw(other, "healthy")
 		s.writeBodies(bulk, bodiesOf(3, 250_000)...)
 		for n := range int64(3) {
-			elapse(t, time.Second)
+			testcheck.Elapse(time.Second)
 			s.writeBodies(other, "prompt")
-			elapse(t, 100*time.Millisecond)
+			testcheck.Elapse(100 * time.Millisecond)
 			if got := s.delivered("other", "healthy"); got != n+1 {
 				t.Fatalf("the healthy queue has %d of %d publications", got, n+1)
 			}
@@ -171,14 +172,14 @@ func TestBacklogOfAPauseDoesNotWaitForSlowQueues(t *testing.T) {
 		s.create("healthy", nil)
 		s.subscribeRaw(other, "healthy")
 		s.writeBodies(bulk, bodiesOf(2, 250_000)...)
-		elapse(t, time.Second)
+		testcheck.Elapse(time.Second)
 		acknowledge := s.control.HoldAcks("/local/healthy")
 		s.writeBodies(other, "paused")
-		elapse(t, 1300*time.Millisecond)
+		testcheck.Elapse(1300 * time.Millisecond)
 		s.writeBodies(other, bodiesOf(800, 10)...)
-		elapse(t, 100*time.Millisecond)
+		testcheck.Elapse(100 * time.Millisecond)
 		acknowledge()
-		elapse(t, 200*time.Millisecond)
+		testcheck.Elapse(200 * time.Millisecond)
 		s.wantOutcomes("other", "healthy", 801, 0, 0, 0)
 	})
 }
@@ -209,16 +210,16 @@ func TestSubscriptionsWaitForProducerIDsWithoutMemory(t *testing.T) {
 				s.create(n, nil)
 				s.subscribeRaw(bulk, n)
 			}
-			elapse(t, 5*time.Second)
+			testcheck.Elapse(5 * time.Second)
 			for range small {
 				s.writeBodies(bulk, "small")
 			}
-			elapse(t, 100*time.Millisecond)
+			testcheck.Elapse(100 * time.Millisecond)
 			s.writeBodies(bulk, bodiesOf(1, 100_000)...)
 			for n := range int64(crowd + 2) {
-				elapse(t, 2*time.Second)
+				testcheck.Elapse(2 * time.Second)
 				s.writeBodies(other, "prompt")
-				elapse(t, 100*time.Millisecond)
+				testcheck.Elapse(100 * time.Millisecond)
 				if got := s.delivered("other", "healthy"); got != n+2 {
 					t.Fatalf("after %d small publications, the healthy queue has %d of %d", small, got, n+2)
 				}
@@ -237,7 +238,7 @@ func TestCountsDoNotWaitForALaggingSubscription(t *testing.T) {
 		topic := s.fanOut("t", nil)
 		s.subscribeRaw(topic, "slow")
 		s.writeBodies(topic, bodiesOf(40, 20_000)...)
-		elapse(t, 5*time.Second)
+		testcheck.Elapse(5 * time.Second)
 		began := time.Now()
 		s.call("GetQueueAttributes", object{"QueueUrl": s.urlOf("slow"), "AttributeNames": []string{"All"}})
 		if took := time.Since(began); took > 100*time.Millisecond {
@@ -255,7 +256,7 @@ func TestNewSubscriptionSkipsAnUnreadBacklog(t *testing.T) {
 		topic := s.fanOut("t.fifo", settings{"YdbMaxActivePartitions": "1"})
 		for range 60 {
 			s.writeTo(topic, slices.Repeat([]codec.Message{{Body: []byte("old"), GroupID: "g"}}, 500)...)
-			elapse(t, time.Second)
+			testcheck.Elapse(time.Second)
 		}
 		s.subscribeRaw(topic, "q")
 		s.sns("Publish", "TopicArn", topicPrefix+topic.Name, "Message", "new", "MessageGroupId", "g", "MessageDeduplicationId", "new")
@@ -273,12 +274,12 @@ func TestNewSubscriptionTakesNoEarlierCopyForAnOriginal(t *testing.T) {
 			s.writeTo(topic, codec.Message{Body: []byte(body), GroupID: "g", DeduplicationID: id})
 		}
 		write("first", "x")
-		elapse(t, 20*time.Second)
+		testcheck.Elapse(20 * time.Second)
 		write("second", "x")
-		elapse(t, 285*time.Second)
+		testcheck.Elapse(285 * time.Second)
 		write("last before the subscription", "y")
 		s.subscribeRaw(topic, "q")
-		elapse(t, 2*time.Second)
+		testcheck.Elapse(2 * time.Second)
 		write("third", "x")
 		s.wantBodies("q", "third")
 	})

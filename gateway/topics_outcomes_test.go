@@ -26,7 +26,7 @@ func (f *fleet) topicOwner(topic, queue string) (owner, other *fleetMember) {
 // controlledFleet is two gateways in virtual time whose server can inject faults.
 func controlledFleet(t *testing.T) *fleet {
 	t.Helper()
-	return (&fleet{t: t, net: newNetwork(), before: func() {}, log: new(logLines)}).open([]string{"a", "b"})
+	return (&fleet{t: t, net: newNetwork(), before: func() {}, log: new(testcheck.Log)}).open([]string{"a", "b"})
 }
 
 // blindToTheCatalog keeps a gateway from reading the catalog.
@@ -47,7 +47,7 @@ func (s *stack) changeSubscription(sub topics.Subscription, attributes settings)
 
 func TestExpiredPublicationsHaveAnOutcome(t *testing.T) {
 	t.Parallel()
-	log := new(logLines)
+	log := new(testcheck.Log)
 	inBubble(t, parts{log: log}, func(t *testing.T, s *stack) {
 		for _, name := range []string{"kept", "lost", "dead"} {
 			s.create(name, nil)
@@ -57,12 +57,12 @@ func TestExpiredPublicationsHaveAnOutcome(t *testing.T) {
 		s.subscribeRaw(topic, "lost", "MessageRetentionPeriod", "60")
 		restoreKept, restoreLost := s.rejectSessions("kept"), s.rejectSessions("lost")
 		s.writeBodies(topic, "1", "2")
-		elapse(t, 4*time.Minute)
+		testcheck.Elapse(4 * time.Minute)
 		s.writeBodies(topic, "3")
-		elapse(t, 20*time.Second)
+		testcheck.Elapse(20 * time.Second)
 		restoreLost()
 		restoreKept()
-		elapse(t, 30*time.Second)
+		testcheck.Elapse(30 * time.Second)
 		s.wantBodies("dead", "1", "2")
 		s.wantBodies("kept", "3")
 		s.wantBodies("lost", "3")
@@ -71,7 +71,7 @@ func TestExpiredPublicationsHaveAnOutcome(t *testing.T) {
 			t.Errorf("outcomes %v, last rejection %q; want 2 expired", got.Outcomes, got.LastRejection)
 		}
 	})
-	if len(log.having("outcome=expired")) == 0 {
+	if len(log.Lines("outcome=expired")) == 0 {
 		t.Error("there is no warning about the expired publications")
 	}
 }
@@ -88,20 +88,20 @@ func TestStaleOwnerDiscardsNoPublication(t *testing.T) {
 		topic := f.all[0].fanOut("t", nil)
 		f.all[0].subscribeRaw(topic, "all")
 		sub := f.all[0].subscribeRaw(topic, "filtered", "FilterPolicyScope", "MessageBody", "FilterPolicy", `{"n":[1]}`)
-		elapse(t, 5*time.Second)
+		testcheck.Elapse(5 * time.Second)
 		owner, other := f.topicOwner("t", "all")
 		mend := owner.blindToTheCatalog()
 		other.changeSubscription(sub, settings{"FilterPolicy": `{"n":[1,2]}`})
 		other.subscribeRaw(topic, "late")
 		other.writeBodies(topic, `{"n":2}`)
-		elapse(t, 10*time.Second)
+		testcheck.Elapse(10 * time.Second)
 		other.writeBodies(topic, `{"n":3}`, `{"n":1}`)
-		elapse(t, time.Minute)
+		testcheck.Elapse(time.Minute)
 		if stored := other.read("/local/all", 0); len(stored) != 3 {
 			t.Errorf("the subscription without a filter has %d of 3 publications", len(stored))
 		}
 		mend()
-		elapse(t, time.Minute)
+		testcheck.Elapse(time.Minute)
 		other.wantBodies("filtered", `{"n":2}`, `{"n":1}`)
 		other.wantBodies("late", `{"n":2}`, `{"n":3}`, `{"n":1}`)
 		other.wantOutcomes("t", "filtered", 2, 1, 0, 0)
@@ -128,13 +128,13 @@ func TestLaggingSubscriptionGetsNoDuplicates(t *testing.T) {
 		}
 		release := f.control.ThrottleWrites("/local/slow.fifo", time.Minute)
 		write("1", "2", "1", "3", "2")
-		elapse(t, time.Hour)
+		testcheck.Elapse(time.Hour)
 		write("1", "4")
-		elapse(t, 10*time.Second)
+		testcheck.Elapse(10 * time.Second)
 		f.lose(owner)
-		elapse(t, time.Minute)
+		testcheck.Elapse(time.Minute)
 		release()
-		elapse(t, 2*time.Minute)
+		testcheck.Elapse(2 * time.Minute)
 		other.wantBodies("slow.fifo", "1", "2", "3", "1", "4")
 		other.wantBodies("fast.fifo", "1", "2", "3", "1", "4")
 	})
@@ -151,13 +151,13 @@ func TestRetryDoesNotDeliverADeadLetter(t *testing.T) {
 		owner, other := f.topicOwner("t", "q")
 		release := f.control.HoldAcks("/local/dead")
 		other.writeBodies(topic, "1")
-		elapse(t, 2*time.Second)
+		testcheck.Elapse(2 * time.Second)
 		owner.topics.cut()
 		release()
 		other.create("q", nil)
 		f.lose(owner)
 		other.writeBodies(topic, "2")
-		elapse(t, time.Minute)
+		testcheck.Elapse(time.Minute)
 		other.wantBodies("dead", "1")
 		other.wantBodies("q", "2")
 	})

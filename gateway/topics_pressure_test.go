@@ -9,12 +9,13 @@ import (
 
 	"sqsgate/codec"
 	"sqsgate/gateway"
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testsize"
 	"sqsgate/topicd"
 )
 
 func withDeliveryBytes(bytes int64) parts {
-	return parts{log: new(logLines), gateway: func(o *gateway.Options) { o.DeliveryBytes = bytes }}
+	return parts{log: new(testcheck.Log), gateway: func(o *gateway.Options) { o.DeliveryBytes = bytes }}
 }
 
 // megabyte returns the bodies of a backlog of that size.
@@ -31,7 +32,7 @@ func TestCacheCountsTheAttributesOfPublications(t *testing.T) {
 		m := codec.Message{Body: []byte("!"), Attributes: []codec.Attribute{{Name: "a", DataType: "String", Value: []byte(strings.Repeat("x", 3000))}}}
 		for n := 1; n <= 10; n++ {
 			s.writeTo(topic, slices.Repeat([]codec.Message{m}, 100)...)
-			elapse(t, 100*time.Millisecond)
+			testcheck.Elapse(100 * time.Millisecond)
 			least := min(int64(n)*100*3000, budget/4)
 			if used := s.fanOuts().DeliveryBytes(); used < least || used > budget {
 				t.Fatalf("%d publications for a blocked queue count as %d bytes", n*100, used)
@@ -43,19 +44,19 @@ func TestCacheCountsTheAttributesOfPublications(t *testing.T) {
 func TestExpiryDoesNotHideTheTroubleOfABlockedQueue(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()
-	inBubble(t, parts{log: new(logLines)}, func(t *testing.T, s *stack) {
+	inBubble(t, parts{log: new(testcheck.Log)}, func(t *testing.T, s *stack) {
 		s.create("q", nil)
 		topic := s.fanOut("t", nil)
 		s.subscribeRaw(topic, "q", "MessageRetentionPeriod", "60")
 		defer s.control.ThrottleWrites("/local/q", time.Hour)()
 		for n := range 120 {
 			s.writeBodies(topic, "x")
-			elapse(t, time.Second)
+			testcheck.Elapse(time.Second)
 			if got := s.subscriptionStatus("t", "q"); n > 15 && got.Trouble == "" {
 				t.Fatalf("there is no trouble after %d s, with the outcomes %v", n, got.Outcomes)
 			}
 		}
-		elapse(t, 2*time.Minute)
+		testcheck.Elapse(2 * time.Minute)
 		if got := s.subscriptionStatus("t", "q"); got.Outcomes["expired"] != 120 || got.Trouble != "" {
 			t.Errorf("outcomes %v, trouble %q; want 120 expired and no trouble", got.Outcomes, got.Trouble)
 		}
@@ -81,9 +82,9 @@ func TestFewBlockedQueuesLeaveMemoryInASmallBudget(t *testing.T) {
 		write, release := s.blockSubscribers(20)
 		defer release()
 		write(megabyte()...)
-		elapse(t, time.Second)
+		testcheck.Elapse(time.Second)
 		write(megabyte()...)
-		elapse(t, 2*time.Second)
+		testcheck.Elapse(2 * time.Second)
 		s.wantOutcomes("t", "fast", 200, 0, 0, 0)
 	})
 }
@@ -96,13 +97,13 @@ func TestFailingQueuesLeaveMemoryForOneThatRecovers(t *testing.T) {
 		write, release := s.blockSubscribers(80)
 		defer release()
 		write(megabyte()...)
-		elapse(t, time.Minute)
+		testcheck.Elapse(time.Minute)
 		acknowledge := s.control.HoldAcks("/local/fast")
 		write("slow")
-		elapse(t, 2*time.Second)
+		testcheck.Elapse(2 * time.Second)
 		acknowledge()
 		write("prompt")
-		elapse(t, 100*time.Millisecond)
+		testcheck.Elapse(100 * time.Millisecond)
 		s.wantOutcomes("t", "fast", 102, 0, 0, 0)
 	})
 }
@@ -112,7 +113,7 @@ func TestFailingQueuesLeaveMemoryForOneThatRecovers(t *testing.T) {
 func TestRetryChecksTheDeadLetterQueueAgainAfterAnOutage(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()
-	inBubble(t, parts{log: new(logLines)}, func(t *testing.T, s *stack) {
+	inBubble(t, parts{log: new(testcheck.Log)}, func(t *testing.T, s *stack) {
 		s.create("q", nil)
 		s.create("dead", nil)
 		topic := s.fanOut("t", nil)
@@ -121,19 +122,19 @@ func TestRetryChecksTheDeadLetterQueueAgainAfterAnOutage(t *testing.T) {
 			restore = s.rejectSessions("dead")
 			release := s.control.ThrottleWrites("/local/q", time.Hour)
 			s.writeBodies(topic, body)
-			elapse(t, 15*time.Second)
+			testcheck.Elapse(15 * time.Second)
 			release()
-			elapse(t, wait)
+			testcheck.Elapse(wait)
 			return restore
 		}
 		retry("1", 2*time.Minute)()
 		s.writeBodies(topic, "2")
-		elapse(t, time.Hour)
+		testcheck.Elapse(time.Hour)
 		s.wantBodies("q", "1", "2")
 		restore := retry("3", 30*time.Second)
 		s.wantBodies("q")
 		restore()
-		elapse(t, 15*time.Second)
+		testcheck.Elapse(15 * time.Second)
 		s.wantBodies("q", "3")
 	})
 }
@@ -150,12 +151,12 @@ func TestTopicsCatchUpTogetherWithinTheBudget(t *testing.T) {
 			topic := s.fanOut(n, nil)
 			s.subscribeRaw(topic, "slow/"+n)
 			s.writeBodies(topic, megabyte()...)
-			elapse(t, time.Second)
+			testcheck.Elapse(time.Second)
 		}
-		elapse(t, 2*time.Minute)
+		testcheck.Elapse(2 * time.Minute)
 		release()
 		for range 4000 {
-			elapse(t, 5*time.Millisecond)
+			testcheck.Elapse(5 * time.Millisecond)
 			if used := s.fanOuts().DeliveryBytes(); used > budget {
 				t.Fatalf("deliveries use %d bytes", used)
 			}

@@ -21,7 +21,7 @@ import (
 // startOn starts a single gateway on a topic server that outlives it, in virtual time.
 func startOn(t *testing.T, server *testserver.Server) *stack {
 	t.Helper()
-	s := parts{on: server, log: new(logLines)}.assemble(t)
+	s := parts{on: server, log: new(testcheck.Log)}.assemble(t)
 	s.control = server.Control
 	s.url = "http://127.0.0.1:9324"
 	s.client = &http.Client{Transport: direct{s.handler}}
@@ -41,10 +41,10 @@ func (s *stack) publishWithADeadLetter(t *testing.T) {
 	t.Helper()
 	topic := s.fanOut("t", nil)
 	s.writeBodies(topic, "first")
-	elapse(t, 200*time.Millisecond) // a checkpoint is saved, and the next one is due in a second
+	testcheck.Elapse(200 * time.Millisecond) // a checkpoint is saved, and the next one is due in a second
 	s.writeBodies(topic, numbers(0, 9)...)
 	s.writeTo(topic, attributed("unacceptable", 11)) // A raw delivery allows ten attributes.
-	elapse(t, 100*time.Millisecond)
+	testcheck.Elapse(100 * time.Millisecond)
 	s.wantOutcomes("t", "q", 10, 0, 1, 0)
 }
 
@@ -53,7 +53,7 @@ func (s *stack) subscribeWithDeadLetters(t *testing.T) {
 	s.create("q", nil)
 	s.create("dead", nil)
 	s.subscribeRaw(s.fanOut("t", nil), "q", "RedrivePolicy", deadLettersTo("dead"))
-	elapse(t, 5*time.Second)
+	testcheck.Elapse(5 * time.Second)
 }
 
 func TestGracefulRestartCountsNothingAgain(t *testing.T) {
@@ -64,20 +64,20 @@ func TestGracefulRestartCountsNothingAgain(t *testing.T) {
 		s.subscribeWithDeadLetters(t)
 		s.publishWithADeadLetter(t)
 		s = s.restartOn(t, server)
-		elapse(t, 5*time.Second)
+		testcheck.Elapse(5 * time.Second)
 		s.wantOutcomes("t", "q", 0, 0, 0, 0)
 	})
 }
 
 func TestReopenedPartitionCountsNothingAgain(t *testing.T) {
 	t.Parallel()
-	inBubble(t, parts{log: new(logLines)}, func(t *testing.T, s *stack) {
+	inBubble(t, parts{log: new(testcheck.Log)}, func(t *testing.T, s *stack) {
 		s.subscribeWithDeadLetters(t)
 		s.publishWithADeadLetter(t)
 		release := s.control.ThrottleWrites("/local/sqsgate/journal", time.Hour)
-		elapse(t, time.Minute)
+		testcheck.Elapse(time.Minute)
 		release()
-		elapse(t, time.Minute)
+		testcheck.Elapse(time.Minute)
 		s.wantOutcomes("t", "q", 10, 0, 1, 0)
 	})
 }
@@ -92,7 +92,7 @@ func TestCrashCountsNoDeliveryAsADeadLetter(t *testing.T) {
 		owner.publishWithADeadLetter(t)
 		owner.topics.cut()
 		f.lose(owner)
-		elapse(t, time.Minute)
+		testcheck.Elapse(time.Minute)
 		other.wantOutcomes("t", "q", 0, 0, 1, 0) // the dead letter is counted again
 		other.wantBodies("dead", "unacceptable")
 	})
@@ -100,19 +100,19 @@ func TestCrashCountsNoDeliveryAsADeadLetter(t *testing.T) {
 
 func TestStoredPublicationDoesNotCountAsExpired(t *testing.T) {
 	t.Parallel()
-	inBubble(t, parts{log: new(logLines)}, func(t *testing.T, s *stack) {
+	inBubble(t, parts{log: new(testcheck.Log)}, func(t *testing.T, s *stack) {
 		s.create("q", nil)
 		topic := s.fanOut("t", nil)
 		s.subscribeRaw(topic, "q", "MessageRetentionPeriod", "60")
 		acknowledge := s.control.HoldAcks("/local/q")
 		s.writeBodies(topic, "1", "2", "3")
-		elapse(t, time.Second)
+		testcheck.Elapse(time.Second)
 		restore := s.rejectSessions("q")
 		s.writeBodies(topic, "4")
-		elapse(t, 90*time.Second)
+		testcheck.Elapse(90 * time.Second)
 		restore()
 		acknowledge()
-		elapse(t, 30*time.Second)
+		testcheck.Elapse(30 * time.Second)
 		want := map[string]int64{"delivered": 3, "filtered": 0, "dead_lettered": 0, "dropped": 0, "expired": 1}
 		if got := s.subscriptionStatus("t", "q").Outcomes; !maps.Equal(got, want) {
 			t.Errorf("the outcomes are %v, want %v", got, want)
@@ -124,7 +124,7 @@ func TestStoredPublicationDoesNotCountAsExpired(t *testing.T) {
 // The server keeps no availability period, so the topic's retention of eight minutes is the limit.
 func TestPublicationIsDeadLetteredBeforeItsTopicRemovesIt(t *testing.T) {
 	t.Parallel()
-	inBubble(t, parts{log: new(logLines), profile: topicd.ProfileStrict}, func(t *testing.T, s *stack) {
+	inBubble(t, parts{log: new(testcheck.Log), profile: topicd.ProfileStrict}, func(t *testing.T, s *stack) {
 		s.create("q", nil)
 		s.create("dead", nil)
 		s.makeTopic("/local/events", 1)
@@ -133,9 +133,9 @@ func TestPublicationIsDeadLetteredBeforeItsTopicRemovesIt(t *testing.T) {
 		s.subscribeRaw(topic, "q", "RedrivePolicy", deadLettersTo("dead"))
 		defer s.rejectSessions("q")()
 		s.writeBodies(topic, "1")
-		elapse(t, 5*time.Minute)
+		testcheck.Elapse(5 * time.Minute)
 		s.wantBodies("dead")
-		elapse(t, 150*time.Second)
+		testcheck.Elapse(150 * time.Second)
 		s.wantBodies("dead", "1")
 	})
 }
@@ -165,7 +165,7 @@ func (s *stack) deliverUntilSplit(t *testing.T, limit time.Duration, topic, queu
 	delivered := s.delivered(topic, queue)
 
 	testcheck.Eventually(t, limit, "the queue splits", func() bool {
-		elapse(t, 250*time.Millisecond)
+		testcheck.Elapse(250 * time.Millisecond)
 
 		if now := s.delivered(topic, queue); now > delivered {
 			delivered = now
@@ -201,7 +201,7 @@ func TestRestartSearchesOnlyWhatWasInDoubt(t *testing.T) {
 
 		earliest := s.earliestReadOf("/local/q")
 		s = s.restartOn(t, server)
-		elapse(t, 3*time.Second)
+		testcheck.Elapse(3 * time.Second)
 		if s.delivered("t", "q") == 0 {
 			t.Error("nothing was delivered within 3 s")
 		}
@@ -219,7 +219,7 @@ func TestRestartSearchesOnlyWhatWasInDoubt(t *testing.T) {
 			t.Errorf("the search began %v before the interrupted run", back)
 		}
 
-		elapse(t, 30*time.Second)
+		testcheck.Elapse(30 * time.Second)
 		if got := len(s.drain(s.urlOf("q"))); got != count {
 			t.Errorf("the queue has %d of %d publications", got, count)
 		}

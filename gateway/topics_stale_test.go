@@ -17,7 +17,7 @@ func TestOldSubscriptionIDDeletesNothing(t *testing.T) {
 		a.create("q", nil)
 		topic := a.fanOut("t", nil)
 		old := a.subscribeRaw(topic, "q")
-		elapse(t, time.Second)
+		testcheck.Elapse(time.Second)
 		behind.topics.lag.Store(int64(700 * time.Millisecond))
 		testcheck.Must(t, a.fanOuts().Unsubscribe(t.Context(), "t", old.ID))
 		a.subscribeRaw(topic, "q")
@@ -26,7 +26,7 @@ func TestOldSubscriptionIDDeletesNothing(t *testing.T) {
 		}
 		behind.topics.lag.Store(0)
 		a.writeBodies(topic, "delivered")
-		elapse(t, 5*time.Second)
+		testcheck.Elapse(5 * time.Second)
 		a.wantBodies("q", "delivered")
 	})
 }

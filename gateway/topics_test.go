@@ -96,7 +96,7 @@ func TestSNSEntriesAreNotQueues(t *testing.T) {
 		if topic.Entry.Topic != "/local/sqsgate/sns/orders" {
 			t.Errorf("the YDB topic is %s", topic.Entry.Topic)
 		}
-		elapse(t, time.Minute) // two scans
+		testcheck.Elapse(time.Minute) // two scans
 		if names := s.queueNames(); !slices.Equal(names, []string{"orders"}) {
 			t.Errorf("queues: %q", names)
 		}
@@ -144,14 +144,14 @@ func TestSubscriptionGetsOnlyLaterPublications(t *testing.T) {
 
 func TestDeletedSNSTopicLeavesNothing(t *testing.T) {
 	t.Parallel()
-	log := new(logLines)
+	log := new(testcheck.Log)
 	inBubble(t, parts{log: log}, func(t *testing.T, s *stack) {
 		s.create("a.fifo", object{"FifoQueue": "true"})
 		s.create("b", nil)
 		topic := s.fanOut("t.fifo", nil)
 		s.subscribeRaw(topic, "a.fifo")
 		s.subscribeRaw(topic, "b")
-		elapse(t, time.Second)
+		testcheck.Elapse(time.Second)
 		testcheck.Must(t, s.fanOuts().DeleteTopic(t.Context(), topic.Name))
 		if s.describe(topic.Entry.Topic) != nil || s.journalCount() != 2 {
 			t.Errorf("the YDB topic or a journal is left: %d journals", s.journalCount())
@@ -164,7 +164,7 @@ func TestDeletedSNSTopicLeavesNothing(t *testing.T) {
 		s.writeTo(topic, codec.Message{Body: []byte("new"), GroupID: "g", DeduplicationID: "1"})
 		s.wantBodies("a.fifo")
 		s.wantBodies("b", "new")
-		if lines := log.having(); len(lines) > 0 {
+		if lines := log.Lines(); len(lines) > 0 {
 			t.Errorf("logged %q", lines)
 		}
 	})
@@ -220,7 +220,7 @@ func TestSNSEntriesFollowExternalChanges(t *testing.T) {
 		}
 		return fmt.Sprint(names)
 	}
-	inBubble(t, parts{log: new(logLines)}, func(t *testing.T, s *stack) {
+	inBubble(t, parts{log: new(testcheck.Log)}, func(t *testing.T, s *stack) {
 		s.create("q", nil)
 		s.makeTopic("/local/events", 1)
 		s.subscribeRaw(s.fanOut("recreated", settings{"YdbTopic": "events"}), "q")
@@ -231,7 +231,7 @@ func TestSNSEntriesFollowExternalChanges(t *testing.T) {
 		s.dropTopic("/local/events")
 		s.makeTopic("/local/events", 1)
 		s.alter(&Ydb_Topic.AlterTopicRequest{Path: lost.Entry.Topic, DropConsumers: []string{lost.Entry.Consumer}})
-		elapse(t, 4*time.Minute)
+		testcheck.Elapse(4 * time.Minute)
 		if _, err := s.fanOuts().Topic(t.Context(), "recreated"); !errors.Is(err, catalog.ErrNotFound) {
 			t.Errorf("the SNS topic of a recreated topic: %v", err)
 		}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"sqsgate/gateway/internal/console"
+	"sqsgate/internal/testcheck"
 )
 
 func wantDuplicates(t *testing.T, s *stack, want float64) {
@@ -66,7 +67,7 @@ func TestDuplicatesWithinABatchCountOnlyIfItSucceeds(t *testing.T) {
 		wantReply(t, s.tryBatch(t.Context(), url, entries), "RequestThrottled")
 		wantDuplicates(t, s, 0)
 
-		elapse(t, 3*time.Second)
+		testcheck.Elapse(3 * time.Second)
 		wantReply(t, s.tryBatch(t.Context(), url, entries), "3 []")
 		wantDuplicates(t, s, 2)
 	})

@@ -146,7 +146,7 @@ func TestSummedTrafficEqualsWhatClientCounted(t *testing.T) {
 				for i := range late {
 					late[i]["Id"] = fmt.Sprint(i)
 				}
-				elapse(t, 32*time.Second)
+				testcheck.Elapse(32 * time.Second)
 				c.apply("ChangeMessageVisibility", late)
 				c.apply("DeleteMessage", late[:2])
 

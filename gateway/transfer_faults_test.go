@@ -38,7 +38,7 @@ func TestTransferInDoubtOutlastsOutages(t *testing.T) {
 	for _, tr := range transfers {
 		t.Run(tr.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				f := (&fleet{t: t, net: newNetwork(), before: func() {}, log: new(logLines)}).open(nil)
+				f := (&fleet{t: t, net: newNetwork(), before: func() {}, log: new(testcheck.Log)}).open(nil)
 				f.protocols = members.Protocols{Min: uint32(tr.level), Max: uint32(tr.level)}
 				s := f.withTasks("a").stack
 				s.create(transferTarget, sharded(transferTarget, 1))
@@ -61,13 +61,13 @@ func TestTransferInDoubtOutlastsOutages(t *testing.T) {
 					if i == 0 {
 						testcheck.Must(t, f.control.Split(path, 0))
 					}
-					elapse(t, 35*time.Second) // longer than an attempt
+					testcheck.Elapse(35 * time.Second) // longer than an attempt
 				}
 				mend()
 
 				want := transferBodies()
 				awaitStored(len(want))
-				elapse(t, 5*time.Second)
+				testcheck.Elapse(5 * time.Second)
 				wantSameGroups(t, f.storedBodies(path), want)
 				s.wantGroupsInTheirPartition(path, 1)
 				s.wantGroupsInTheirPartition(path, 2)
@@ -126,7 +126,7 @@ func TestReplaySendsItsPreviewDespiteFailedReads(t *testing.T) {
 		query := "all=true&to=" + jobs
 		preview := s.previewReplay(dead, query)
 		s.call("DeleteMessage", object{"QueueUrl": dead, "ReceiptHandle": later["ReceiptHandle"]})
-		elapse(t, 30*time.Second)
+		testcheck.Elapse(30 * time.Second)
 		defer f.control.Intercept(failEachReadInTurn("/local/" + dead))()
 		s.adminChange(http.MethodPost, dead+"/replays?"+query+"&plan="+url.QueryEscape(preview.Plan), new(admin.Replay))
 
@@ -190,7 +190,7 @@ func (s *stack) openReplay(to string) movetask.Rounds {
 
 func TestReplayRepeatsEachRoundThatFails(t *testing.T) {
 	t.Parallel()
-	inBubble(t, parts{log: new(logLines)}, func(t *testing.T, s *stack) {
+	inBubble(t, parts{log: new(testcheck.Log)}, func(t *testing.T, s *stack) {
 		rounds := s.openReplay("to")
 		defer rounds.Close()
 
@@ -206,7 +206,7 @@ func TestReplayRepeatsEachRoundThatFails(t *testing.T) {
 				t.Fatal("a round has succeeded despite its fault")
 			}
 
-			elapse(t, time.Second)
+			testcheck.Elapse(time.Second)
 			_, _, err = rounds.Next(t.Context(), 10)
 			testcheck.Must(t, err)
 		}
@@ -232,7 +232,7 @@ func TestReplayDoesNotCopyItsOwnCopies(t *testing.T) {
 
 func TestMoveTaskCountsAMessageThatWasRejected(t *testing.T) {
 	t.Parallel()
-	inBubble(t, parts{log: new(logLines)}, func(t *testing.T, s *stack) {
+	inBubble(t, parts{log: new(testcheck.Log)}, func(t *testing.T, s *stack) {
 		s.sendGrouped(s.create("q", nil), "a1")
 		if moved, err := s.server.MoveMessages(t.Context(), "q", "", 1); moved != 0 || err == nil {
 			t.Fatalf("moved %d messages without a source, %v", moved, err)

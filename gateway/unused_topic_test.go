@@ -3,6 +3,7 @@ package gateway_test
 import (
 	"testing"
 
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/ydb"
 )
 
@@ -29,7 +30,7 @@ func TestWarningOfATopicThatStaysWithoutAQueue(t *testing.T) {
 		{name: "foreign topic", queues: []string{"t@a.fifo"}, foreign: true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			log := new(logLines)
+			log := new(testcheck.Log)
 			inBubble(t, parts{log: log}, func(t *testing.T, s *stack) {
 				if c.foreign {
 					s.makeTopic("/local/t", 1)
@@ -49,7 +50,7 @@ func TestWarningOfATopicThatStaysWithoutAQueue(t *testing.T) {
 					s.call("DeleteQueue", object{"QueueUrl": name})
 				}
 				s.sns("DeleteTopic", "TopicArn", topicPrefix+"feed")
-				got := log.having("stays without a queue", "'ydb topic drop /local/t', or create and delete the queue t")
+				got := log.Lines("stays without a queue", "'ydb topic drop /local/t', or create and delete the queue t")
 				if len(got) != c.warnings {
 					t.Errorf("the log has the warnings %q, want %d", got, c.warnings)
 				}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 
+	"sqsgate/internal/testcheck"
 	"sqsgate/topicd"
 )
 
@@ -21,16 +22,16 @@ func (s *stack) rejectSessions(queue string) (restore func()) {
 
 func TestPublicationOutlastsRejectedWriteSessions(t *testing.T) {
 	t.Parallel()
-	inBubble(t, parts{log: new(logLines)}, func(t *testing.T, s *stack) {
+	inBubble(t, parts{log: new(testcheck.Log)}, func(t *testing.T, s *stack) {
 		s.create("q", nil)
 		s.create("dead", nil)
 		topic := s.fanOut("t", nil)
 		s.subscribeRaw(topic, "q", "RedrivePolicy", deadLettersTo("dead"))
 		restore := s.rejectSessions("q")
 		s.writeBodies(topic, "1", "2")
-		elapse(t, 5*time.Minute)
+		testcheck.Elapse(5 * time.Minute)
 		restore()
-		elapse(t, time.Minute)
+		testcheck.Elapse(time.Minute)
 		s.wantBodies("q", "1", "2")
 		s.wantOutcomes("t", "q", 2, 0, 0, 0)
 	})
@@ -38,7 +39,7 @@ func TestPublicationOutlastsRejectedWriteSessions(t *testing.T) {
 
 func TestDeadLetterOutlastsRejectedWriteSessions(t *testing.T) {
 	t.Parallel()
-	log := new(logLines)
+	log := new(testcheck.Log)
 	inBubble(t, parts{log: log}, func(t *testing.T, s *stack) {
 		s.create("dead", nil)
 		q := s.create("q", object{"VisibilityTimeout": "1", "RedrivePolicy": `{"maxReceiveCount":1,"deadLetterTargetArn":"` + queuePrefix + `dead"}`})
@@ -48,12 +49,12 @@ func TestDeadLetterOutlastsRejectedWriteSessions(t *testing.T) {
 			if got := s.messages(q, nil); len(got) != want {
 				t.Fatalf("receive %d returned %v", i, got)
 			}
-			elapse(t, 3*time.Second)
+			testcheck.Elapse(3 * time.Second)
 		}
 		restore()
-		elapse(t, 5*time.Second)
+		testcheck.Elapse(5 * time.Second)
 		s.wantBodies("dead", "1")
-		if lines := log.having("cannot move message"); len(lines) > 0 {
+		if lines := log.Lines("cannot move message"); len(lines) > 0 {
 			t.Errorf("the move was abandoned: %q", lines)
 		}
 	})

@@ -8,6 +8,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"sqsgate/internal/testcheck"
 )
 
 // fillWindow admits bytes that leave only room bytes of a partition's window free. The caller must call free.
@@ -86,7 +88,7 @@ func TestHeldBackSendsRefreshThePartitionMap(t *testing.T) {
 			defer fillWindow(&w.gate, 1000)()
 			w.gate.fence()
 			s.split(0, []byte{0x80}, 1, 2)
-			<-time.After(contendedMapAge + time.Second)
+			testcheck.Sleep(contendedMapAge + time.Second)
 
 			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 			defer cancel()
@@ -105,7 +107,7 @@ func TestWaitsForTokensCountAsDelays(t *testing.T) {
 		withScripted(t, Options{FIFORate: 10, FIFOBurst: 1}, func(t *testing.T, s *scripted, p *Pool) {
 			for range 100 {
 				s.check(t, p.WriteWith(t.Context(), fifo, []Message{message("g", "1")}, WriteOptions{Whole: true})[0], "1")
-				<-time.After(pause)
+				testcheck.Sleep(pause)
 			}
 
 			last, _ := openWriter(t, p, fifo, 0).gate.lastDelayed()

@@ -17,6 +17,7 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	"sqsgate/codec"
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
 )
@@ -68,7 +69,7 @@ func withRig(t *testing.T, enforce bool, partitions, maxPartitions int64, test f
 			t.Fatal(err)
 		}
 		test(r, r.pool(Options{}))
-		<-time.After(time.Minute) // lets all pending writes finish
+		testcheck.Sleep(time.Minute) // lets all pending writes finish
 		r.audit()
 	})
 }
@@ -122,7 +123,7 @@ func (r *rig) offer(p *Pool, n, size int, gap time.Duration) {
 	for range n {
 		senders.Go(func() { r.send(p, size, "") })
 		if gap > 0 {
-			<-time.After(gap)
+			testcheck.Sleep(gap)
 		}
 	}
 	senders.Wait()
@@ -280,7 +281,7 @@ func TestBusyPartitionIsAvoided(t *testing.T) {
 				senders.Go(func() { r.send(p, large, groups[id]) })
 			}
 		}
-		<-time.After(time.Second)
+		testcheck.Sleep(time.Second)
 		for range 4 {
 			if o := r.send(p, 100, "")[0]; o.Err != nil || o.Partition != 3 {
 				r.t.Errorf("a message without a group has %+v, want partition 3", o.Result)
@@ -355,7 +356,7 @@ func TestOutageIsNotThrottling(t *testing.T) {
 		}
 		end()
 		r.offer(p, 6, large, 0)
-		<-time.After(time.Minute)
+		testcheck.Sleep(time.Minute)
 		if stored, _, _, _ := r.tally(); stored != 10 || len(r.log()) != 10 {
 			r.t.Errorf("the log has %d messages, want the 4 before and the 6 after the outage", len(r.log()))
 		}
@@ -366,7 +367,7 @@ func TestMovesPassAnOverloadedPartition(t *testing.T) {
 	withRig(t, true, 1, 1, func(r *rig, p *Pool) {
 		var senders sync.WaitGroup
 		senders.Go(func() { r.offer(p, 100, large, 300*time.Millisecond) })
-		<-time.After(5 * time.Second)
+		testcheck.Sleep(5 * time.Second)
 		var moves []Numbered
 		for i := range int64(16) {
 			body := fmt.Sprint("move", i, " ", strings.Repeat("x", large/4))

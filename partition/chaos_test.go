@@ -13,6 +13,7 @@ import (
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testfault"
 	"sqsgate/internal/testsize"
 )
@@ -52,7 +53,7 @@ func chaos(t *testing.T, events *testfault.Events, seed uint64, patient bool) {
 		return nil
 	}
 	s.onWrite = func(producer string, _ *Ydb_Topic.StreamWriteMessage_WriteRequest) fate {
-		<-time.After(time.Duration(roll(3000)) * time.Microsecond)
+		testcheck.Sleep(time.Duration(roll(3000)) * time.Microsecond)
 		loss := []error{errNetworkLoss, errRestart, errBusy, errKilled, errNetworkLoss}[roll(5)]
 		switch roll(12) {
 		case 0:
@@ -76,7 +77,7 @@ func chaos(t *testing.T, events *testfault.Events, seed uint64, patient bool) {
 	var wg sync.WaitGroup
 	wg.Go(func() {
 		for next := int64(1); next < 15 && splitting.Err() == nil; next += 2 {
-			<-time.After(time.Duration(roll(60)) * time.Millisecond)
+			testcheck.Sleep(time.Duration(roll(60)) * time.Millisecond)
 			events.Notef("a split creates the partitions %d and %d", next, next+1)
 			s.splitMiddle(roll(1000), next)
 		}

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
+
+	"sqsgate/internal/testcheck"
 )
 
 func TestMapIsDescribedOnceAndRenewed(t *testing.T) {
@@ -32,7 +34,7 @@ func TestMapIsDescribedOnceAndRenewed(t *testing.T) {
 		s.mu.Lock()
 		s.addPart(Info{ID: 1, Active: true})
 		s.mu.Unlock()
-		<-time.After(61 * time.Second)
+		testcheck.Sleep(61 * time.Second)
 		for _, want := range []int{1, 2, 2} {
 			m, err := p.Map(t.Context(), standard.Path)
 			if err != nil {
@@ -102,7 +104,7 @@ func TestBrokenMapIsFetchedAgain(t *testing.T) {
 			t.Errorf("got %v", r.Err)
 		}
 		go func() {
-			<-time.After(time.Second)
+			testcheck.Sleep(time.Second)
 			s.mu.Lock()
 			defer s.mu.Unlock()
 			s.addPart(Info{ID: 1, Active: true, From: []byte{0x80}})

@@ -81,7 +81,7 @@ func TestManyLanesSplitAPartitionBesideSends(t *testing.T) {
 			if metSplit := len(r.described().Active()) > 1; !metSplit && took > 2*time.Second {
 				r.Errorf("a send took %v, %v after the start", took, began.Sub(start))
 			}
-			<-time.After(100 * time.Millisecond)
+			testcheck.Sleep(100 * time.Millisecond)
 		}
 	})
 }
@@ -117,14 +117,14 @@ func TestLanesShareAPartitionWithSends(t *testing.T) {
 				began := time.Now()
 				for i := range tt.senders {
 					senders.Go(func() {
-						<-time.After(time.Duration(i) * 7 * time.Millisecond)
+						testcheck.Sleep(time.Duration(i) * 7 * time.Millisecond)
 						for time.Since(began) < span {
 							testcheck.Must(r, r.send(tt.size))
 						}
 					})
 				}
 				stop := r.flood(4)
-				<-time.After(span)
+				testcheck.Sleep(span)
 				share := float64(stop()) / (span.Seconds() * laneSpeed)
 				senders.Wait()
 				if share < tt.minShare || share > tt.maxShare {

@@ -48,13 +48,13 @@ func TestLanesWithFaults(t *testing.T) {
 				}
 				random := rand.New(rand.NewPCG(seed, 2))
 				for range 12 {
-					<-time.After(time.Duration(random.IntN(40)) * time.Millisecond)
+					testcheck.Sleep(time.Duration(random.IntN(40)) * time.Millisecond)
 					events.Notef("the sessions lose their ownership")
 					disown()
-					<-time.After(time.Duration(random.IntN(20)) * time.Millisecond)
+					testcheck.Sleep(time.Duration(random.IntN(20)) * time.Millisecond)
 					events.Notef("acknowledgements are held")
 					release := r.control.HoldAcks(standard.Path)
-					<-time.After(5 * time.Millisecond)
+					testcheck.Sleep(5 * time.Millisecond)
 					active := r.described().Active()
 					id := active[random.IntN(len(active))]
 					switch {

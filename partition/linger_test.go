@@ -15,6 +15,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
 	"sqsgate/codec"
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testfault"
 	"sqsgate/internal/testsize"
 	"sqsgate/topicd"
@@ -30,7 +31,7 @@ func syncsWaited(t *testing.T, load func(write func(), callers *sync.WaitGroup))
 		var slow atomic.Bool
 		disk := errorfs.Wrap(vfs.NewMem(), errorfs.InjectorFunc(func(op errorfs.Op) error {
 			if slow.Load() && op.Kind == errorfs.OpFileWrite && strings.HasSuffix(op.Path, ".log") {
-				<-time.After(syncTime) // errorfs does not report SyncData, which follows each write
+				testcheck.Sleep(syncTime) // errorfs does not report SyncData, which follows each write
 			}
 			return nil
 		}))
@@ -72,7 +73,7 @@ func TestFewCallersShareASync(t *testing.T) {
 				for c := range n {
 					callers.Go(func() {
 						for range 100 + c {
-							<-time.After(time.Duration(c+1) * syncTime / 50)
+							testcheck.Sleep(time.Duration(c+1) * syncTime / 50)
 							write()
 						}
 					})
@@ -92,7 +93,7 @@ func TestCallersByChanceAreNotHeldUp(t *testing.T) {
 	mean, _ := syncsWaited(t, func(write func(), callers *sync.WaitGroup) {
 		rnd := rand.New(rand.NewPCG(1, 2))
 		for n := range 500 {
-			<-time.After(time.Duration(rnd.ExpFloat64() * float64(syncTime)))
+			testcheck.Sleep(time.Duration(rnd.ExpFloat64() * float64(syncTime)))
 			callers.Go(func() {
 				events.Notef("write %d begins", n)
 				write()

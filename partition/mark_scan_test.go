@@ -60,7 +60,7 @@ func TestScanGrowsInBothDirections(t *testing.T) {
 		}
 		early := tried(inGroup(lowGroup, 1))
 		write(r.pool, "early", early)
-		<-time.After(time.Minute)
+		testcheck.Sleep(time.Minute)
 		middle := tried(inGroup(lowGroup, 2))
 		write(r.pool, "middle", middle)
 		restarted := r.newPool(Options{})
@@ -192,7 +192,7 @@ func TestScanUsesWholeBlobs(t *testing.T) {
 			batch := sized(lowGroup, n, 100, 10_000)
 			testcheck.Must(r, l.Write(r.Context(), batch))
 			all = append(all, batch...)
-			<-time.After(3 * time.Second)
+			testcheck.Sleep(3 * time.Second)
 		}
 		testcheck.Must(r, r.control.Split(standard.Path, 0))
 		pool := r.newPool(Options{})

@@ -74,7 +74,7 @@ func TestOneSourceDelaysNoOtherWriter(t *testing.T) {
 		r.faultOpenings("crowd", topicd.Fault{Delay: 500 * time.Millisecond})
 		sends, _ := r.faultOpenings("sqsgate/", topicd.Fault{})
 		wait := r.crowd(r.Context(), 300, NewSource())
-		<-time.After(100 * time.Millisecond)
+		testcheck.Sleep(100 * time.Millisecond)
 		other := r.pool.Lanes(standard.Path, "other")
 		other.WriteFor(NewSource())
 		if took := r.timeWrite(other, 1); took > 100*time.Millisecond {
@@ -95,7 +95,7 @@ func TestSendsAndKnownLanesNeedNoPermit(t *testing.T) {
 		known.Close()
 		r.faultOpenings("crowd", topicd.Fault{Delay: 500 * time.Millisecond})
 		wait := r.crowd(r.Context(), 10, nil)
-		<-time.After(100 * time.Millisecond)
+		testcheck.Sleep(100 * time.Millisecond)
 		began := time.Now()
 		r.timeWrite(known, 2)
 		testcheck.Must(r, one(r.Context(), r.pool, standard, "g", "3").Err)
@@ -112,7 +112,7 @@ func TestSlowOpeningsFreeTheirPermits(t *testing.T) {
 	withLanes(t, topicd.Options{}, Options{NewIDs: limit}, func(r laneRig) {
 		r.faultOpenings("crowd", topicd.Fault{Delay: 4 * time.Second})
 		wait := r.crowd(r.Context(), limit, nil)
-		<-time.After(100 * time.Millisecond)
+		testcheck.Sleep(100 * time.Millisecond)
 		if took := r.timeWrite(r.pool.Lanes(standard.Path, "other"), 1); took > permitTime {
 			r.Errorf("another lane waited %v", took)
 		}
@@ -126,7 +126,7 @@ func TestOverloadSlowsNewLanesDown(t *testing.T) {
 		end := r.control.OverloadProducerIDs()
 		openings, _ := r.faultOpenings("crowd", topicd.Fault{}) // It only counts them.
 		wait := r.crowd(r.Context(), writers, NewSource())
-		<-time.After(seconds*time.Second - time.Millisecond)
+		testcheck.Sleep(seconds*time.Second - time.Millisecond)
 		if n := openings.Load(); n != limit*seconds {
 			r.Errorf("%d openings in %d s of overload, want %d a second", n, seconds, limit)
 		}
@@ -155,7 +155,7 @@ func TestLastingOverloadFailsNewLanesInTime(t *testing.T) {
 			r.Errorf("the writes failed after %v", took)
 		}
 		end()
-		<-time.After(permitTime)
+		testcheck.Sleep(permitTime)
 		synctest.Wait() // The last permits expire at this instant.
 		if len(source.permits) != 0 || len(r.pool.newIDs) != 0 {
 			r.Errorf("%d permits of the source and %d of the pool are still in use", len(source.permits), len(r.pool.newIDs))

@@ -172,7 +172,7 @@ func TestUnclaimedOpeningEnds(t *testing.T) {
 		if err := move(r.Context(), w, inGroup(lowGroup, 1), 1); !errors.Is(err, ErrUnavailable) {
 			r.Fatalf("got %v", err)
 		}
-		<-time.After(detachedTimeout + time.Second)
+		testcheck.Sleep(detachedTimeout + time.Second)
 		if n := r.control.KillSessions(standard.Path); n != 0 {
 			r.Errorf("%d sessions are still open", n)
 		}

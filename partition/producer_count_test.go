@@ -64,7 +64,7 @@ func TestProducersReturnInTwoSteps(t *testing.T) {
 				t.Errorf("the producers are %q, want %d", s.opened, want)
 			}
 
-			<-time.After(balanceSpan)
+			testcheck.Sleep(balanceSpan)
 			s.showMaximum(t, p.existing(fifo.Path), 2)
 		}
 	})
@@ -87,7 +87,7 @@ func TestGroupKeepsItsOrderWhenTheProducersChange(t *testing.T) {
 			s.maxActive = maxima[0]
 			s.onWrite = func(_ string, r *Ydb_Topic.StreamWriteMessage_WriteRequest) fate {
 				if string(r.GetMessages()[0].GetData()) == "early" {
-					<-time.After(3 * time.Second)
+					testcheck.Sleep(3 * time.Second)
 				}
 				return fate{}
 			}

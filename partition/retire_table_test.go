@@ -31,7 +31,7 @@ var scriptGroups = []string{"c", highGroup, "c", lowGroup, "c", "", highGroup}
 // writeFaults has what can happen to a write request. Each function runs when the request reaches the server.
 var writeFaults = map[string]func() fate{
 	"late request": func() fate {
-		<-time.After(scriptDelay)
+		testcheck.Sleep(scriptDelay)
 		return fate{}
 	},
 	"lost request":            func() fate { return fate{before: errNetworkLoss} },
@@ -123,14 +123,14 @@ func (script splitScript) run(t *testing.T) {
 	}
 	r.server.maxActive = r.maxPartitions
 	r.server.onWrite = r.onWrite
-	r.server.onRead = func() { <-time.After(scriptLatency) }
+	r.server.onRead = func() { testcheck.Sleep(scriptLatency) }
 	r.pool = newPool(t, r.server, Options{Producers: 4})
 	defer closePool(t, r.pool)
 
 	parent := openWriter(t, r.pool, r.target, 0)
 	for call, group := range scriptGroups {
 		r.beginCall(call, group)
-		<-time.After(scriptCallInterval)
+		testcheck.Sleep(scriptCallInterval)
 	}
 	r.calls.Wait()
 

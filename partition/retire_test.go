@@ -45,7 +45,7 @@ func TestWriteInDoubtWaitsForARead(t *testing.T) {
 			})
 			done := make(chan Result, 1)
 			go func() { done <- one(r.Context(), r.pool, standard, "g", "1") }()
-			<-time.After(100 * time.Millisecond)
+			testcheck.Sleep(100 * time.Millisecond)
 
 			mend := r.failReads(tt.status)
 			acknowledge()
@@ -57,10 +57,10 @@ func TestWriteInDoubtWaitsForARead(t *testing.T) {
 			}
 			r.control.KillSessions(standard.Path)
 			if tt.splitLater {
-				<-time.After(time.Second)
+				testcheck.Sleep(time.Second)
 				testcheck.Must(r, r.control.Split(standard.Path, 0))
 			}
-			<-time.After(3 * time.Second)
+			testcheck.Sleep(3 * time.Second)
 			mend()
 
 			result := <-done
@@ -87,7 +87,7 @@ func (r laneRig) loseWriteInASplit(timeout time.Duration, beforeSplit func()) Re
 	lost.Exact = true
 	done := make(chan Result, 1)
 	go func() { done <- r.pool.Write(ctx, standard, []Message{lost})[0] }()
-	<-time.After(100 * time.Millisecond)
+	testcheck.Sleep(100 * time.Millisecond)
 
 	mend()
 	beforeSplit()

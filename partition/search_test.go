@@ -130,7 +130,7 @@ func TestLanesWriteNothingWhileTheParentIsUnreadable(t *testing.T) {
 		time.AfterFunc(time.Second, r.failReads(Ydb.StatusIds_UNAVAILABLE))
 		restarted := r.newPool(Options{}).Lanes(standard.Path, "p")
 		testcheck.Must(r, restarted.Write(r.Context(), inGroup(lowGroup, 1, 2)))
-		<-time.After(time.Second)
+		testcheck.Sleep(time.Second)
 		r.want(1, 2)
 	})
 }
@@ -141,7 +141,7 @@ func TestLanesRememberTheirMarksAcrossASplit(t *testing.T) {
 		l := r.pool.Lanes(standard.Path, "p")
 		testcheck.Must(r, l.Write(r.Context(), inGroup(lowGroup, 1)))
 		testcheck.Must(r, r.control.Split(standard.Path, 0))
-		<-time.After(2 * clockSkew)
+		testcheck.Sleep(2 * clockSkew)
 
 		testcheck.Must(r, l.Write(r.Context(), inGroup(lowGroup, 1, 2)))
 		r.want(1, 2)

@@ -10,6 +10,7 @@ import (
 	dto "github.com/prometheus/client_model/go"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
 )
@@ -115,7 +116,7 @@ func TestLookupInEmptiedPartition(t *testing.T) {
 		loseAck(r.control)
 		done := make(chan Result)
 		go func() { done <- one(r.t.Context(), p, standard, "g", "expires") }()
-		<-time.After(time.Second)
+		testcheck.Sleep(time.Second)
 		if err := r.control.Expire(standard.Path); err != nil {
 			r.t.Fatal(err)
 		}

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+
+	"sqsgate/internal/testcheck"
 )
 
 // Written and rejected messages are counted per partition. The counts outlive an idle writer and
@@ -35,7 +37,7 @@ func TestStats(t *testing.T) {
 		}
 		// The idle writer is closed while the topic is in use, and its counts stay.
 		for range 3 {
-			<-time.After(4 * time.Minute)
+			testcheck.Sleep(4 * time.Minute)
 			if _, err := p.Map(t.Context(), fifo.Path); err != nil {
 				t.Fatal(err)
 			}
@@ -46,8 +48,7 @@ func TestStats(t *testing.T) {
 		}
 		// Reading the statistics does not keep the topic in memory.
 		for range 5 {
-			<-time.After(4 * time.Minute)
-			synctest.Wait()
+			testcheck.Elapse(4 * time.Minute)
 			p.Figures(fifo.Path)
 		}
 		if got := p.Figures(fifo.Path); got != nil {

@@ -72,11 +72,11 @@ func TestWholeCallOverdrawsTheRate(t *testing.T) {
 		}
 
 		// Five tokens were owed, so the next one is due after 1.2 s. A call may wait for the last 200 ms.
-		<-time.After(time.Until(began.Add(990 * time.Millisecond)))
+		testcheck.Sleep(time.Until(began.Add(990 * time.Millisecond)))
 		if n := countThrottled(t, p, ten, whole); n != 10 {
 			t.Errorf("%d of ten messages were throttled before the overdraft was repaid, want all", n)
 		}
-		<-time.After(20 * time.Millisecond)
+		testcheck.Sleep(20 * time.Millisecond)
 		if n := countThrottled(t, p, ten, whole); n != 0 {
 			t.Errorf("%d of ten messages were throttled after the overdraft was repaid, want none", n)
 		}
@@ -125,7 +125,7 @@ func TestRejectedWholeCallsCountAsDelays(t *testing.T) {
 		whole := WriteOptions{Whole: true}
 		countThrottled(t, p, messagesTo(1, make([]int, 10)...), whole)
 
-		<-time.After(5 * time.Second)
+		testcheck.Sleep(5 * time.Second)
 		countThrottled(t, p, messagesTo(1, 0), whole)
 
 		if at := p.existing(fifo.Path).writers[0].gate.pressure.delayedAt; !at.Equal(time.Now()) {
@@ -144,7 +144,7 @@ func TestResentMessagesAreNotCountedAgain(t *testing.T) {
 		countThrottled(t, p, two, WriteOptions{Whole: true, Resent: true}) // It borrows all that it can.
 
 		first := countThrottled(t, p, two, WriteOptions{Whole: true})
-		<-time.After(time.Second)
+		testcheck.Sleep(time.Second)
 		again := countThrottled(t, p, two, WriteOptions{Whole: true, Resent: true})
 
 		figure := p.Figures(fifo.Path)[0].Throttled
@@ -184,7 +184,7 @@ func TestResendsBorrowAndLaterPartsRepay(t *testing.T) {
 			{0, batch, 1, false},
 			{250 * time.Millisecond, part, 1, true},
 		} {
-			<-time.After(step.after)
+			testcheck.Sleep(step.after)
 			throttled := countThrottled(t, p, messagesTo(1, make([]int, step.messages)...), step.opts)
 			if admitted := throttled == 0; admitted != step.admitted {
 				t.Errorf("step %d, %+v: admitted is %t", i, step, admitted)
@@ -217,7 +217,7 @@ func TestWholeCallsReachTheRateOfAllPartitions(t *testing.T) {
 					}
 					stored.Add(int64(len(batch) - throttled))
 				})
-				<-time.After(seconds * time.Second / time.Duration(calls))
+				testcheck.Sleep(seconds * time.Second / time.Duration(calls))
 			}
 			senders.Wait()
 

@@ -15,6 +15,7 @@ import (
 	"go.uber.org/goleak"
 
 	"sqsgate/codec"
+	"sqsgate/internal/testcheck"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -227,7 +228,7 @@ func TestSplitMovesMessagesInOrder(t *testing.T) {
 					s.split(0, []byte{0x80}, 1, 2)
 					close(write)
 				}
-				<-time.After(time.Second)
+				testcheck.Sleep(time.Second)
 				if !reading.Load() {
 					t.Fatal("nothing is looked up")
 				}
@@ -291,7 +292,7 @@ func TestOldIDOnTheWireOfASplitPartition(t *testing.T) {
 		s := newScripted(Info{ID: 0, Active: true})
 		p := newPool(t, s, Options{})
 		s.check(t, p.Write(t.Context(), standard, withID("x"))[0], "x")
-		<-time.After(5*time.Minute + 30*time.Second)
+		testcheck.Sleep(5*time.Minute + 30*time.Second)
 		s.mu.Lock()
 		first := true
 		s.onWrite = func(string, *Ydb_Topic.StreamWriteMessage_WriteRequest) fate {
@@ -462,12 +463,11 @@ func TestIdleSessionEndsAndReopens(t *testing.T) {
 			t, ok := p.byPath[standard.Path]
 			return ok && t.writers[0] != nil && !t.writers[0].idle()
 		}
-		<-time.After(59 * time.Second)
+		testcheck.Sleep(59 * time.Second)
 		if !running() {
 			t.Error("the session ended early")
 		}
-		<-time.After(2 * time.Second)
-		synctest.Wait()
+		testcheck.Elapse(2 * time.Second)
 		if running() {
 			t.Error("the session is still open")
 		}
@@ -475,8 +475,7 @@ func TestIdleSessionEndsAndReopens(t *testing.T) {
 		if len(s.opened) != 2 || s.opened[0] != s.opened[1] {
 			t.Errorf("sessions %v", s.opened)
 		}
-		<-time.After(5 * time.Minute)
-		synctest.Wait()
+		testcheck.Elapse(5 * time.Minute)
 		if n := len(p.byPath); n != 0 {
 			t.Errorf("%d topics kept", n)
 		}
@@ -583,7 +582,7 @@ func TestRequestsAreSpreadOverTheWay(t *testing.T) {
 				}
 				took[i] = time.Since(start)
 			})
-			<-time.After(time.Millisecond)
+			testcheck.Sleep(time.Millisecond)
 		}
 		all.Wait()
 		// The first response reveals the latency.

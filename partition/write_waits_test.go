@@ -68,7 +68,7 @@ func TestRejectedSendsTakeNoTokens(t *testing.T) {
 			}
 		}
 
-		<-time.After(time.Second)
+		testcheck.Sleep(time.Second)
 		s.check(t, one(t.Context(), p, fifo, "g", "2"), "2")
 	})
 }
@@ -109,7 +109,7 @@ func TestSessionAfterASilentOneWaitsLonger(t *testing.T) {
 		var first sync.Once
 		s.onWrite = func(string, *Ydb_Topic.StreamWriteMessage_WriteRequest) (f fate) {
 			first.Do(func() { f.before = errNetworkLoss })
-			<-time.After(ackTimeout + maxQuotaGrace/2)
+			testcheck.Sleep(ackTimeout + maxQuotaGrace/2)
 			return f
 		}
 

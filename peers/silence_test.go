@@ -115,7 +115,7 @@ func TestSilentConnection(t *testing.T) {
 			_, err := c.Do(t.Context(), address, []byte("wait"), nil)
 			failed <- err
 		}()
-		<-time.After(serverLimit + pingInterval/2)
+		testcheck.Sleep(serverLimit + pingInterval/2)
 		if len(failed) > 0 || len(left) > 0 {
 			t.Fatal("the request was abandoned although its pings were answered")
 		}
@@ -146,7 +146,7 @@ type slowReader struct{ net.Conn }
 
 // Read implements io.Reader.
 func (c slowReader) Read(b []byte) (int, error) {
-	<-time.After(50 * time.Millisecond)
+	testcheck.Sleep(50 * time.Millisecond)
 	return c.Conn.Read(b)
 }
 
@@ -257,7 +257,7 @@ type slow struct{ net.Conn }
 
 // Write implements io.Writer.
 func (s slow) Write(b []byte) (int, error) {
-	<-time.After(time.Duration(len(b)) * time.Second / (400 << 10))
+	testcheck.Sleep(time.Duration(len(b)) * time.Second / (400 << 10))
 	return s.Conn.Write(b)
 }
 

@@ -83,7 +83,7 @@ func TestWaitingCommitProceedsWhenReaderOfEmptiedParentLeaves(t *testing.T) {
 
 func TestNamedChildCommitsIfConsumerSkipsParent(t *testing.T) {
 	withLineage(t, func(t *testing.T, ts *testServer, _ *Control) {
-		pass(time.Second)
+		testcheck.Sleep(time.Second)
 		wantStatus(t, success)(ts.client.AlterTopic(t.Context(), &Ydb_Topic.AlterTopicRequest{
 			Path: "t", AlterConsumers: []*Ydb_Topic.AlterConsumer{{Name: "c", SetReadFrom: timestamppb.Now()}},
 		}))

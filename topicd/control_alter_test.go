@@ -10,6 +10,8 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Operations"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 	"google.golang.org/protobuf/proto"
+
+	"sqsgate/internal/testcheck"
 )
 
 func addConsumer(name string) *Ydb_Topic.AlterTopicRequest {
@@ -34,11 +36,11 @@ func TestConcurrentAltersConflict(t *testing.T) {
 			control.SlowAlters(time.Second)
 			var calls sync.WaitGroup
 			calls.Go(func() { wantStatus(t, Ydb.StatusIds_SUCCESS)(ts.client.AlterTopic(t.Context(), addConsumer("a"))) })
-			pass(200 * time.Millisecond)
+			testcheck.Sleep(200 * time.Millisecond)
 			calls.Go(func() {
 				wantIssue(t, wantStatus(t, Ydb.StatusIds_OVERLOADED)(ts.client.AlterTopic(t.Context(), addConsumer("b"))), texts[0])
 			})
-			pass(600 * time.Millisecond)
+			testcheck.Sleep(600 * time.Millisecond)
 			wantIssue(t, wantStatus(t, Ydb.StatusIds_PRECONDITION_FAILED)(ts.client.AlterTopic(t.Context(), addConsumer("c"))), texts[1])
 			calls.Wait()
 			wantStatus(t, Ydb.StatusIds_SUCCESS)(ts.client.AlterTopic(t.Context(), addConsumer("c")))

@@ -8,6 +8,8 @@ import (
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
+
+	"sqsgate/internal/testcheck"
 )
 
 // wantSilence fails if recv returns within an hour of virtual time.
@@ -105,7 +107,7 @@ func TestFullDatabase(t *testing.T) {
 		}
 		w = ts.mustWriter(t, "state/journal", "p", 0)
 		w.request(1, message(1, "held"))
-		pass(time.Second)
+		testcheck.Sleep(time.Second)
 		release()
 		if at := w.acks()[0].GetWritten(); at == nil || at.GetOffset() != 0 {
 			t.Errorf("the held write was acknowledged with %v", at)

@@ -8,6 +8,7 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testsize"
 )
 
@@ -47,11 +48,11 @@ func TestSchemaOperationQuota(t *testing.T) {
 		create(Ydb.StatusIds_ALREADY_EXISTS)
 		create(Ydb.StatusIds_OVERLOADED)
 		ts.describe(t, "t")
-		pass(time.Minute)
+		testcheck.Sleep(time.Minute)
 		create(Ydb.StatusIds_ALREADY_EXISTS)
-		pass(time.Hour)
+		testcheck.Sleep(time.Hour)
 		create(Ydb.StatusIds_OVERLOADED)
-		pass(8 * time.Hour)
+		testcheck.Sleep(8 * time.Hour)
 		create(Ydb.StatusIds_ALREADY_EXISTS)
 		if n := control.SchemaOperations(); n != 6 {
 			t.Errorf("%d schema operations counted, want 6", n)

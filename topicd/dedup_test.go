@@ -11,6 +11,7 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testsize"
 	"sqsgate/topicd/store"
 )
@@ -49,11 +50,11 @@ func TestDeduplicationByID(t *testing.T) {
 		if got := ts.mustWriter(t, "t", "p", 0).init.GetLastSeqNo(); got != 1 {
 			t.Errorf("last seqno %d, want the one written", got)
 		}
-		pass(4*time.Minute + 59*time.Second)
+		testcheck.Sleep(4*time.Minute + 59*time.Second)
 		if other.writeID(2, "a") {
 			t.Error("written again within five minutes")
 		}
-		pass(time.Second)
+		testcheck.Sleep(time.Second)
 		if !other.writeID(3, "a") || other.writeID(4, "a") {
 			t.Error("after five minutes the id is not written exactly once")
 		}
@@ -118,7 +119,7 @@ func TestExpiredIDsAreDeleted(t *testing.T) {
 			w.writeID(i+1, fmt.Sprint(i))
 		}
 		horizon := time.Now().UnixMilli()
-		pass(6 * time.Minute)
+		testcheck.Sleep(6 * time.Minute)
 		w.writeID(201, "0")
 		p := ts.tree.topics()[0].partition(0)
 		if err := p.deleteIDs([]store.DedupID{dedupID([]byte("0"))}, horizon); err != nil {

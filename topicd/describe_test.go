@@ -12,6 +12,8 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 	"google.golang.org/protobuf/types/known/timestamppb"
+
+	"sqsgate/internal/testcheck"
 )
 
 // imitatesStable reports whether a profile has the descriptions of YDB's stable releases.
@@ -149,19 +151,19 @@ func TestDescribeLastWriteTime(t *testing.T) {
 		}
 		virtual(t, options, func(t *testing.T, ts *testServer) {
 			ts.createTopic(t, "t", 1)
-			pass(time.Minute)
+			testcheck.Sleep(time.Minute)
 			written = time.Now()
 			ts.fill(t, "t", 0, 1)
 			wantSince(t, ts)
 
-			pass(time.Minute)
+			testcheck.Sleep(time.Minute)
 			control.RestartPartition("t", 0, false)
 			wantSince(t, ts)
 
 			if err := ts.Close(); err != nil {
 				t.Fatal(err)
 			}
-			pass(time.Minute)
+			testcheck.Sleep(time.Minute)
 			restarted := newServer(t, options)
 			wantSince(t, &testServer{Server: restarted})
 			if err := restarted.Close(); err != nil {

@@ -15,6 +15,7 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 	"google.golang.org/protobuf/types/known/durationpb"
 
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testsize"
 )
 
@@ -81,7 +82,7 @@ func TestFinishedMessagesMakeRoom(t *testing.T) {
 		var consumer sync.WaitGroup
 		consumer.Go(func() {
 			for range n { // each second makes room for many messages
-				pass(time.Second)
+				testcheck.Sleep(time.Second)
 				offset := written.Load()
 				ts.commitTo(t, "t", "c", offset)
 				if offset == n {
@@ -135,19 +136,19 @@ func TestEvictionKeepsWhatIsNeeded(t *testing.T) {
 			ts.fillTopic(t, path, 10, "c")
 			ts.commitTo(t, path, "c", offset)
 		}
-		pass(time.Minute)
+		testcheck.Sleep(time.Minute)
 		ts.wantStarts(t, map[string]int64{"done": 0, "two": 0})
 
 		disk.size.Store(7 << 20)
-		pass(time.Minute)
+		testcheck.Sleep(time.Minute)
 		want := map[string]int64{cut: 0, "no-consumer": 0, "two": 12, "done": 10, "state/journal/q__c": 4, "q.fifo": 0, "state/journal/q.fifo__c": 0, "state/catalog": 0}
 		ts.wantStarts(t, want)
 		if d := ts.Disk(); !d.Full || !d.Low || d.Available != 0 {
 			t.Errorf("the disk is %+v, want it full", d)
 		}
-		pass(3 * time.Minute) // the deduplication window ends now
+		testcheck.Sleep(3 * time.Minute) // the deduplication window ends now
 		ts.wantStarts(t, want)
-		pass(time.Minute)
+		testcheck.Sleep(time.Minute)
 		want[cut], want["q.fifo"], want["state/journal/q.fifo__c"], want["state/catalog"] = 10, 10, 4, 9
 		ts.wantStarts(t, want)
 	})
@@ -159,14 +160,14 @@ func TestEvictionTakesTheOldestFirst(t *testing.T) {
 		for _, path := range []string{"c-old", "a-middle", "b-new"} {
 			ts.fillTopic(t, path, 48, "c")
 			ts.commitTo(t, path, "c", 48)
-			pass(time.Minute)
+			testcheck.Sleep(time.Minute)
 		}
 		d := ts.Disk()
 		if finished := d.Available - (d.Free - o.MinFreeBytes); d.Low || finished>>20 != 18 || d.Used < finished || d.Size != 1<<30 {
 			t.Errorf("with 18 MiB of finished messages, the disk is %+v", d)
 		}
 		disk.size.Store(d.Size - d.Free + o.MinFreeBytes)
-		pass(time.Minute)
+		testcheck.Sleep(time.Minute)
 		ts.wantStarts(t, map[string]int64{"c-old": 48, "a-middle": 0, "b-new": 0})
 	})
 }
@@ -192,7 +193,7 @@ func TestFullDiskFailsFast(t *testing.T) {
 			t.Errorf("the first write is rejected after %v, and the second after %v", first, second)
 		}
 		wantStatus(t, Ydb.StatusIds_SUCCESS)(ts.client.AlterTopic(t.Context(), &Ydb_Topic.AlterTopicRequest{Path: "t", SetRetentionPeriod: durationpb.New(time.Second)}))
-		pass(time.Minute)
+		testcheck.Sleep(time.Minute)
 		ts.mustWriter(t, "t", "p", 0).write(49, "x")
 	})
 }

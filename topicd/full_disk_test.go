@@ -12,6 +12,8 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Scheme"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
+
+	"sqsgate/internal/testcheck"
 )
 
 // usageFS reports the free space that the test sets.
@@ -99,7 +101,7 @@ func TestDropFreesDisk(t *testing.T) {
 	fs := vfs.NewMem()
 	virtual(t, Options{FS: fs, DataDir: "data", MemTableBytes: 1 << 20}, func(t *testing.T, ts *testServer) {
 		tables := func() (bytes int64) {
-			pass(10 * time.Second)
+			testcheck.Sleep(10 * time.Second)
 			names, err := fs.List("data")
 			if err != nil {
 				t.Fatal(err)

@@ -164,7 +164,7 @@ func TestUnfinishedRequestsAreBounded(t *testing.T) {
 			}
 			sent <- n
 		}()
-		time.Sleep(ingress.MaxPause / 2) //nolint:forbidigo // virtual time
+		testcheck.Sleep(ingress.MaxPause / 2)
 		if used := s.ingress.Used(); used < 4<<20 || used > 5<<20 {
 			t.Errorf("%d MiB of unfinished requests are in memory, want 4", used>>20)
 		}
@@ -216,7 +216,7 @@ func TestIngressForgets(t *testing.T) {
 			t.Errorf("%d bytes are counted of the streams that are open, want 60", used)
 		}
 		step(bad.Close())
-		time.Sleep(time.Second) //nolint:forbidigo // virtual time
+		testcheck.Sleep(time.Second)
 		if used := s.ingress.Used(); used != 0 {
 			t.Errorf("%d bytes stay counted", used)
 		}

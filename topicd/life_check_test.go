@@ -59,12 +59,12 @@ func (c *consumer) check(retained []storedMessage, deadline time.Time) {
 	if c.commit == ownOffsets && c.client != defaultReader {
 		for range c.life.generations() {
 			c.restart()
-			elapse(settleTime)
+			testcheck.Sleep(settleTime)
 		}
 	}
 	testcheck.EventuallySucceeds(c.life.t, patience, c.name+" to catch up", func() error {
 		err := c.findUnfinished(due)
-		elapse(settleTime)
+		testcheck.Sleep(settleTime)
 		return err
 	})
 

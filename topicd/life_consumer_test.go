@@ -12,6 +12,8 @@ import (
 	"github.com/ydb-platform/ydb-go-sdk/v3/topic/topicoptions"
 	"github.com/ydb-platform/ydb-go-sdk/v3/topic/topicreader"
 	"github.com/ydb-platform/ydb-go-sdk/v3/topic/topictypes"
+
+	"sqsgate/internal/testcheck"
 )
 
 type (
@@ -207,9 +209,9 @@ func (c *consumer) OnReadMessages(ctx context.Context, event *topiclistener.Read
 
 // handle records and commits a batch, unless the member has lost its partition.
 func (c *consumer) handle(ctx context.Context, batch *topicreader.Batch, commit func() error) {
-	elapse(handlingTime)
+	testcheck.Sleep(handlingTime)
 	for batch.PartitionID() < c.pausedBelow.Load() && ctx.Err() == nil {
-		elapse(500 * time.Millisecond)
+		testcheck.Sleep(500 * time.Millisecond)
 	}
 	if ctx.Err() != nil || batch.Context().Err() != nil {
 		return

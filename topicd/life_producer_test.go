@@ -16,6 +16,8 @@ import (
 	"github.com/ydb-platform/ydb-go-sdk/v3/topic/topicoptions"
 	"github.com/ydb-platform/ydb-go-sdk/v3/topic/topictypes"
 	"github.com/ydb-platform/ydb-go-sdk/v3/topic/topicwriter"
+
+	"sqsgate/internal/testcheck"
 )
 
 type producerKind string
@@ -97,7 +99,7 @@ func (p *producer) write(ctx context.Context, bodies []string) error {
 		if err := p.writer.Write(ctx, m); err != nil {
 			return err
 		}
-		elapse(time.Millisecond) // Each message gets its own request.
+		testcheck.Sleep(time.Millisecond) // Each message gets its own request.
 	}
 	return p.writer.Flush(ctx)
 }

@@ -65,7 +65,7 @@ func (r randomLife) run() {
 		if r.t.Failed() {
 			r.t.FailNow()
 		}
-		elapse(oneOf(r.rng, 0, 10*time.Millisecond, 2*time.Second))
+		testcheck.Sleep(oneOf(r.rng, 0, 10*time.Millisecond, 2*time.Second))
 	}
 
 	r.write()
@@ -90,7 +90,7 @@ func (r randomLife) plan() (plan []randomStep) {
 		{"restore", 1, func() { r.restoreAfter(r.amidWrites(r.splitOne)) }},
 		{"purge", 1, r.purge},
 		{"replace the writers", 1, r.closeWriters},
-		{"exceed max_lag", 1, func() { elapse(maxLag) }},
+		{"exceed max_lag", 1, func() { testcheck.Sleep(maxLag) }},
 		{"check", 3, r.check},
 	} {
 		for range step.times {
@@ -106,7 +106,7 @@ func (r randomLife) plan() (plan []randomStep) {
 func (r randomLife) amidWrites(step func()) func() {
 	return func() {
 		r.writeDuring(func() {
-			elapse(time.Duration(r.rng.IntN(10)) * time.Millisecond)
+			testcheck.Sleep(time.Duration(r.rng.IntN(10)) * time.Millisecond)
 			step()
 		})
 	}

@@ -55,7 +55,7 @@ type ports struct {
 }
 
 func deploy(t *testing.T, latency time.Duration) *deployment {
-	t.Cleanup(func() { elapse(patience) }) // The SDK's last backoffs must end before virtual time does.
+	t.Cleanup(func() { testcheck.Sleep(patience) }) // The SDK's last backoffs must end before virtual time does.
 
 	d := &deployment{t: t, disk: vfs.NewCrashableMem()}
 	d.server = testserver.Start(t, topicd.Options{
@@ -185,9 +185,6 @@ func spawn(ctx context.Context, run func(context.Context)) (stop func()) {
 		<-done
 	}
 }
-
-// elapse lets virtual time pass.
-func elapse(d time.Duration) { <-time.After(d) }
 
 // closeClient closes a driver, a reader, a listener or a writer.
 func closeClient(client interface{ Close(context.Context) error }) {

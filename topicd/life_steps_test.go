@@ -90,7 +90,7 @@ func (l *life) writeDuring(step func()) {
 // write lets all producers write, and gives the readers time to receive the messages.
 func (l *life) write() {
 	l.writeDuring(func() {})
-	elapse(time.Second)
+	testcheck.Sleep(time.Second)
 }
 
 // raiseMinimum splits partitions until the given number of them is active.
@@ -110,7 +110,7 @@ func (l *life) alter(change topicoptions.AlterOption) {
 // expire lets retention remove the messages above an age. The queue's own consumer protects those that it still needs.
 func (l *life) expire(age time.Duration) {
 	l.alter(topicoptions.AlterWithRetentionPeriod(age))
-	elapse(2 * retentionEvery)
+	testcheck.Sleep(2 * retentionEvery)
 	l.alter(topicoptions.AlterWithRetentionPeriod(24 * time.Hour)) // longer than any history
 }
 
@@ -121,7 +121,7 @@ func (l *life) purge() {
 	for _, p := range l.producers {
 		p.acknowledged = nil
 	}
-	elapse(time.Minute) // SQS allows one purge a minute.
+	testcheck.Sleep(time.Minute) // SQS allows one purge a minute.
 }
 
 // restoreAfter takes a backup, runs a step, and then returns the server and the ledgers to the time of the backup.

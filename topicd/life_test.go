@@ -66,7 +66,7 @@ func TestLifeStartingTimeSkipsParent(t *testing.T) {
 			runLife(t, "events", 0, func(l *life) {
 				l.write()
 				l.raiseMinimum(2)
-				elapse(maxLag)
+				testcheck.Sleep(maxLag)
 
 				l.addConsumer(defaultReader, asyncCommits, start)
 				l.addConsumer(listener, syncCommits, start)
@@ -88,17 +88,17 @@ func TestLifeSuccessorStartsBeforeLastCommitIsStored(t *testing.T) {
 		defer close(unblock)
 		l.server.Control.OnCommit(func(topicd.CommitEvent) { <-unblock })
 		other.join(0)
-		elapse(time.Second)
+		testcheck.Sleep(time.Second)
 
 		c.join(0)
-		elapse(time.Second)
+		testcheck.Sleep(time.Second)
 		c.leave(0)
 
 		// The successor receives the same messages, and commits them one by one during the final check.
 		c.batchSize = 1
 		c.pausedBelow.Store(allPartitions)
 		c.join(1)
-		elapse(time.Second)
+		testcheck.Sleep(time.Second)
 	})
 }
 

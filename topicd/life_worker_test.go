@@ -7,6 +7,8 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
+
+	"sqsgate/internal/testcheck"
 )
 
 // worker receives and deletes the queue's messages through the SQS API.
@@ -34,7 +36,7 @@ func (w *worker) run(ctx context.Context) {
 		if err := w.receiveAndDelete(ctx); err != nil {
 			w.life.events.Notef("SQS worker: %v", err)
 		}
-		elapse(20 * time.Millisecond)
+		testcheck.Sleep(20 * time.Millisecond)
 	}
 }
 

@@ -10,6 +10,8 @@ import (
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
+
+	"sqsgate/internal/testcheck"
 )
 
 // Without the write quota, twenty times the write speed is not delayed and splits a partition no sooner than the
@@ -23,7 +25,7 @@ func TestSplitWithoutWriteQuota(t *testing.T) {
 		writers := []*writer{ts.mustWriter(t, "t", "a", 0), ts.mustWriter(t, "t", "b", 0)}
 		begin := time.Now()
 		for i := int64(1); i < 1000 && len(ts.describe(t, "t").GetPartitions()) == 1; i++ {
-			pass(10 * time.Millisecond)
+			testcheck.Sleep(10 * time.Millisecond)
 			writers[i%2].write(i, strings.Repeat("x", 200))
 			synctest.Wait()
 		}

@@ -7,6 +7,7 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Auth"
 
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testsize"
 )
 
@@ -18,7 +19,7 @@ func TestProfileLocksUser(t *testing.T) {
 			try := func(n int, user, password string, want Ydb.StatusIds_StatusCode) {
 				t.Helper()
 				for range n {
-					pass(time.Second) // An address may fail one login a second.
+					testcheck.Sleep(time.Second) // An address may fail one login a second.
 					wantStatus(t, want)(ts.Login(t.Context(), &Ydb_Auth.LoginRequest{User: user, Password: password}))
 				}
 			}
@@ -28,9 +29,9 @@ func TestProfileLocksUser(t *testing.T) {
 				try(1, "root", "right", accepted)
 			}
 			try(4, "root", "wrong", rejected)
-			pass(59 * time.Minute)
+			testcheck.Sleep(59 * time.Minute)
 			try(1, "root", "right", afterFour)
-			pass(time.Minute)
+			testcheck.Sleep(time.Minute)
 			try(1, "root", "right", accepted)
 		})
 	}

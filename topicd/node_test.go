@@ -21,6 +21,7 @@ import (
 	"google.golang.org/grpc/test/bufconn"
 	"google.golang.org/protobuf/encoding/prototext"
 
+	"sqsgate/internal/testcheck"
 	"sqsgate/topicd/store"
 )
 
@@ -171,10 +172,10 @@ func TestSessionsSurviveCrash(t *testing.T) {
 		ns.member("protection_key:'k'")
 		ns.member("")
 		crashed := fs.CrashClone(vfs.CrashCloneCfg{})
-		pass(time.Minute)
+		testcheck.Sleep(time.Minute)
 
 		ns = startNodeServer(t, Options{FS: crashed})
-		pass(8*time.Second - time.Millisecond)
+		testcheck.Sleep(8*time.Second - time.Millisecond)
 		ns.session("session_id:1").wantEnd(Ydb.StatusIds_BAD_SESSION)
 		c := ns.session("session_id:1 protection_key:'k'").started()
 		m := c.call("describe_semaphore{name:'m' include_owners:true watch_owners:true}")
@@ -234,7 +235,7 @@ func TestIdleSessionWritesNothing(t *testing.T) {
 			return string(data)
 		}
 		before := lastBatch()
-		pass(time.Minute)
+		testcheck.Sleep(time.Minute)
 		c.call("ping{}")
 		c.call("describe_semaphore{name:'m' watch_owners:true}")
 
@@ -259,12 +260,12 @@ func TestRestartCoordinationNode(t *testing.T) {
 		}
 		a.wantEnd(Ydb.StatusIds_UNAVAILABLE)
 		b.wantEnd(Ydb.StatusIds_UNAVAILABLE)
-		pass(59 * time.Second)
+		testcheck.Sleep(59 * time.Second)
 		ns.session("session_id:1").wantEnd(Ydb.StatusIds_UNAVAILABLE)
-		pass(13 * time.Second)
+		testcheck.Sleep(13 * time.Second)
 		a = ns.session("session_id:1").started()
 		ns.wantSessions("within the grace period", 1, 1)
-		pass(time.Second)
+		testcheck.Sleep(time.Second)
 		ns.wantSessions("after the grace period", 1, 0)
 
 		if err := ns.control.ExpireCoordinationSession(testNode, 1); err != nil {
@@ -286,11 +287,11 @@ func TestSilentSessionExpires(t *testing.T) {
 		if n := ns.control.Silence("Session", "dir"); n != 1 {
 			t.Fatalf("%d streams were silenced", n)
 		}
-		pass(2*time.Second - 1)
+		testcheck.Sleep(2*time.Second - 1)
 		ns.wantSessions("before the second ping", 1, 0)
-		pass(3 * time.Second)
+		testcheck.Sleep(3 * time.Second)
 		ns.wantSessions("before the timeout", 0, 1)
-		pass(1)
+		testcheck.Sleep(1)
 		ns.wantSessions("after the timeout", 0, 0)
 	})
 }
@@ -338,7 +339,7 @@ func TestSessionThatDoesNotRead(t *testing.T) {
 		if n := queued.Load(); n == 0 || n > nodeRequestWindow*32 {
 			t.Errorf("%d bytes are queued, want at most %d responses of 32 bytes", n, nodeRequestWindow)
 		}
-		pass(5 * time.Second)
+		testcheck.Sleep(5 * time.Second)
 		ns.wantSessions("after the timeout", 0, 0)
 		for range c.inbox { // until the stream ends
 		}
@@ -363,7 +364,7 @@ func TestSessionOutlastsBusyStore(t *testing.T) {
 			synctest.Wait()
 		}
 		c.send("describe_semaphore{name:'m'}")
-		pass(time.Minute)
+		testcheck.Sleep(time.Minute)
 		close(resume)
 		if m := <-c.inbox; m.GetDescribeSemaphoreResult().GetStatus() != Ydb.StatusIds_SUCCESS {
 			t.Errorf("got %v, want the description", m)

@@ -11,6 +11,8 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 	"google.golang.org/protobuf/types/known/timestamppb"
+
+	"sqsgate/internal/testcheck"
 )
 
 // fillBlobs creates the topic "t" with a write speed of 128 KiB/s and 14 messages. With blobs of 1 MiB, they form
@@ -160,7 +162,7 @@ func TestReadFromAfterRestart(t *testing.T) {
 		w := ts.mustWriter(t, "t", "p", 0)
 		second := time.Now().Truncate(time.Second).Add(time.Second)
 		for i, ms := range []time.Duration{200, 700, 1200} {
-			pass(time.Until(second.Add(ms * time.Millisecond)))
+			testcheck.Sleep(time.Until(second.Add(ms * time.Millisecond)))
 			w.write(int64(i+1), "x")
 		}
 		first := func() int64 {

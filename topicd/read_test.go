@@ -11,6 +11,8 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 	"google.golang.org/protobuf/types/known/durationpb"
+
+	"sqsgate/internal/testcheck"
 )
 
 type (
@@ -380,7 +382,7 @@ func TestMaxLagSkipsOldMessages(t *testing.T) {
 		ts, _ := startInMemory(t, Options{BlobBytes: 1})
 		ts.createTopic(t, "t", 1, "c")
 		ts.fill(t, "t", 0, 50)
-		pass(60 * time.Millisecond)
+		testcheck.Sleep(60 * time.Millisecond)
 		w := ts.mustWriter(t, "t", "late", 0)
 		w.write(1, "late")
 		r, _ := ts.openReader(t, &readInit{Consumer: "c", TopicsReadSettings: []*topicToRead{{Path: "t", MaxLag: durationpb.New(50 * time.Millisecond)}}})

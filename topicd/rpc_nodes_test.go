@@ -17,6 +17,7 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testsize"
 )
 
@@ -78,7 +79,7 @@ func TestDroppedNodeLeavesNothing(t *testing.T) {
 		c.wantEnd(Ydb.StatusIds_UNAVAILABLE)
 		wantStatus(t, Ydb.StatusIds_SUCCESS)(ns.create(testNode))
 		ns.session("session_id:1").wantEnd(Ydb.StatusIds_SESSION_EXPIRED)
-		pass(time.Minute)
+		testcheck.Sleep(time.Minute)
 		if err := ns.store.Records(id, func(key, _ []byte) error { t.Errorf("record %x is left", key); return nil }); err != nil {
 			t.Error(err)
 		}

@@ -9,6 +9,8 @@ import (
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
+
+	"sqsgate/internal/testcheck"
 )
 
 func (ts *testServer) awareReader(tb testing.TB, consumer string, partitions ...int64) *reader {
@@ -307,7 +309,7 @@ func TestStaleMap(t *testing.T) {
 		if p := ts.describe(t, "t").GetPartitions(); len(p) != 1 || !p[0].GetActive() {
 			t.Errorf("right after the split: %v", p)
 		}
-		pass(2 * time.Second)
+		testcheck.Sleep(2 * time.Second)
 		if p := ts.describe(t, "t").GetPartitions(); len(p) != 3 {
 			t.Errorf("later: %v", p)
 		}

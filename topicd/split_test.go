@@ -14,6 +14,8 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 	"google.golang.org/protobuf/types/known/durationpb"
+
+	"sqsgate/internal/testcheck"
 )
 
 const (
@@ -197,7 +199,7 @@ func TestSplitByLoad(t *testing.T) {
 				data := string(bytes.Repeat([]byte{'x'}, 600))
 				for i := range tc.producers {
 					ts.mustWriter(t, "t", fmt.Sprint("p", i), 0).write(1, data)
-					pass(3 * time.Second) // within the write speed
+					testcheck.Sleep(3 * time.Second) // within the write speed
 				}
 				if tc.producers == 1 {
 					ts.mustWriter(t, "t", "p0", 0).write(2, data)

@@ -83,12 +83,12 @@ func TestWriteTimesReturnFromTheFuture(t *testing.T) {
 		s.write()
 
 		s.wall.Set(0)
-		pass(10 * time.Second)
+		testcheck.Sleep(10 * time.Second)
 		s.write()
 		s.restart()
 		s.wantTimes(0, 30*time.Minute, 10*time.Second)
 
-		pass(40 * time.Minute) // The clock runs past the time that it once had.
+		testcheck.Sleep(40 * time.Minute) // The clock runs past the time that it once had.
 		s.restart()
 		s.wantTimes(0, 30*time.Minute, 10*time.Second)
 	})
@@ -105,13 +105,13 @@ func TestClockThatWasBehindExpiresNothing(t *testing.T) {
 			s.write()
 			s.wall.Set(behind - 30*time.Second)
 			s.write()
-			pass(5 * time.Minute)
+			testcheck.Sleep(5 * time.Minute)
 			s.write()
 
 			s.wall.Set(0)
 			s.restart()
 			s.write()
-			pass(5 * time.Minute)
+			testcheck.Sleep(5 * time.Minute)
 			s.wantTimes(ahead, ahead, ahead-30*time.Second, ahead+270*time.Second, 5*time.Minute)
 		})
 	}
@@ -140,7 +140,7 @@ func TestDeduplicationIDFromTheFutureHasExpired(t *testing.T) {
 		s.wall.Set(time.Hour)
 		skipped()
 		s.wall.Set(0)
-		pass(10 * time.Minute)
+		testcheck.Sleep(10 * time.Minute)
 		reuse, retry := skipped(), skipped()
 		if reuse || !retry {
 			t.Errorf("skipped: the reuse %v, its retry %v", reuse, retry)

@@ -126,9 +126,9 @@ func TestOrderUnderRetries(t *testing.T) {
 					if check.done() == groups*each {
 						break
 					}
-					s.pass(time.Minute)
+					testcheck.Sleep(time.Minute)
 				}
-				s.pass(time.Minute)
+				testcheck.Sleep(time.Minute)
 				s.expect(url, "0", "0")
 				if got := check.done(); got != groups*each {
 					t.Errorf("%d of %d messages are done", got, groups*each)
@@ -162,7 +162,7 @@ func TestPoisonMessageAffectsNoOthers(t *testing.T) {
 			}
 			return worker.Ack()
 		}})
-		s.pass(2 * time.Minute)
+		testcheck.Sleep(2 * time.Minute)
 		if got := seen.bodies(); got != "poison poison 1 2 3" {
 			t.Errorf("handled %s", got)
 		}
@@ -199,18 +199,18 @@ func TestFailedDeleteKeepsOrder(t *testing.T) {
 			seen.add(m)
 			return worker.Ack()
 		}})
-		s.pass(20 * time.Second)
+		testcheck.Sleep(20 * time.Second)
 		if got := seen.bodies(); got != "1 x" && got != "x 1" {
 			t.Errorf("handled %s while nothing could be deleted", got)
 		}
-		s.pass(30 * time.Second) // the leases have expired
-		if got := r.log.count("failed to settle"); got != 2 {
+		testcheck.Sleep(30 * time.Second) // the leases have expired
+		if got := r.log.Count("failed to settle"); got != 2 {
 			t.Errorf("%d failures", got)
 		}
 		mu.Lock()
 		broken = false
 		mu.Unlock()
-		s.pass(time.Minute)
+		testcheck.Sleep(time.Minute)
 		s.expect(url, "0", "0")
 		inGroup := strings.ReplaceAll(seen.bodies(), "x", "")
 		if got := strings.Join(strings.Fields(inGroup), " "); got != "1 1 2 3 4" {
@@ -242,7 +242,7 @@ func TestLostHeadKeepsOrder(t *testing.T) {
 			}
 			return worker.Ack()
 		}})
-		s.pass(5 * time.Minute)
+		testcheck.Sleep(5 * time.Minute)
 		s.expect(url, "0", "0")
 		if got := seen.bodies(); got != "1 1 2 3" {
 			t.Errorf("handled %s", got)
@@ -262,7 +262,7 @@ func TestStandardQueuesAreParallel(t *testing.T) {
 			s.send(url, fmt.Sprint(i))
 		}
 		f := &faulty{Client: s.client, onDelete: func(*sqs.DeleteMessageBatchInput) (*sqs.DeleteMessageBatchOutput, error) {
-			<-time.After(time.Millisecond) // Batches form only while the senders are busy.
+			testcheck.Sleep(time.Millisecond) // Batches form only while the senders are busy.
 			return nil, nil
 		}}
 		var mu sync.Mutex
@@ -280,7 +280,7 @@ func TestStandardQueuesAreParallel(t *testing.T) {
 			mu.Unlock()
 			return worker.Ack()
 		}})
-		s.pass(time.Minute)
+		testcheck.Sleep(time.Minute)
 		s.expect(url, "0", "0")
 		mu.Lock()
 		defer mu.Unlock()

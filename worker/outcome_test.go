@@ -49,7 +49,7 @@ func TestOutcomes(t *testing.T) {
 				}
 				r := s.run(o)
 				s.send(url, "x")
-				s.pass(max(test.back, 0) + 2*time.Minute)
+				testcheck.Sleep(max(test.back, 0) + 2*time.Minute)
 				s.expect(url, "0", "0")
 				notes := seen.all()
 				want := 2
@@ -67,7 +67,7 @@ func TestOutcomes(t *testing.T) {
 						t.Errorf("came back with receive count %d", notes[1].count)
 					}
 				}
-				if got := r.log.count("retry delay shortened"); got != 0 {
+				if got := r.log.Count("retry delay shortened"); got != 0 {
 					t.Errorf("%d warnings of a cut", got)
 				}
 				if err := r.end(); err != nil {
@@ -108,12 +108,12 @@ func TestRetryAfterIsCut(t *testing.T) {
 				r := s.run(o)
 				<-started
 				testcheck.Must(t, r.end()) // nobody receives while the hours pass
-				if got := r.log.count("level=WARN msg=\"retry delay shortened to end 12 hours"); got != 1 {
+				if got := r.log.Count("level=WARN msg=\"retry delay shortened to end 12 hours"); got != 1 {
 					t.Errorf("%d warnings", got)
 				}
-				s.pass(12*time.Hour - 5*time.Second - time.Since(begin))
+				testcheck.Sleep(12*time.Hour - 5*time.Second - time.Since(begin))
 				s.expect(url, "0", "1")
-				s.pass(6 * time.Second)
+				testcheck.Sleep(6 * time.Second)
 				s.expect(url, "1", "0")
 			})
 		})
@@ -144,7 +144,7 @@ func TestDropAtTheLastReceive(t *testing.T) {
 						s.sendGroup(url, "g", body)
 					}
 				}
-				s.pass(time.Hour)
+				testcheck.Sleep(time.Hour)
 				s.expect(url, "0", "0")
 				if got := len(seen.all()); got != 1+3+3 {
 					t.Errorf("handled %d times: %s", got, seen.bodies())
@@ -165,16 +165,16 @@ func TestPolicyIsReadAgain(t *testing.T) {
 		s.run(worker.Options{QueueURL: url, Handler: func(context.Context, worker.Message) worker.Outcome { return worker.Drop() }})
 		set := func(attributes map[string]string) {
 			setAttributes(t, s.client, url, attributes)
-			s.pass(2 * time.Minute)
+			testcheck.Sleep(2 * time.Minute)
 		}
 		s.send(url, "before")
-		s.pass(time.Minute)
+		testcheck.Sleep(time.Minute)
 		set(redrive("dead", 1))
 		s.send(url, "during")
-		s.pass(time.Minute)
+		testcheck.Sleep(time.Minute)
 		set(map[string]string{"RedrivePolicy": ""})
 		s.send(url, "after")
-		s.pass(time.Minute)
+		testcheck.Sleep(time.Minute)
 		s.expect(url, "0", "0")
 		if got := s.drain(dead); len(got) != 1 || got[0] != "during" {
 			t.Errorf("the dead-letter queue has %v", got)
@@ -229,12 +229,12 @@ func (s *stack) dropAll(url, suffix string, want int, sendTo ...string) {
 		}
 		return worker.Drop()
 	}})
-	s.pass(3 * time.Minute)
+	testcheck.Sleep(3 * time.Minute)
 	s.expect(url, "0", "0")
 	if got := len(seen.all()); got != want {
 		s.t.Errorf("handled %d times, want %d", got, want)
 	}
-	if got := r.log.count("level=WARN msg=\"deleting dropped message because the queue does not move it"); got != 1 {
+	if got := r.log.Count("level=WARN msg=\"deleting dropped message because the queue does not move it"); got != 1 {
 		s.t.Errorf("%d warnings", got)
 	}
 }

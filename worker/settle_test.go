@@ -12,6 +12,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
 
+	"sqsgate/internal/testcheck"
 	"sqsgate/worker"
 )
 
@@ -29,7 +30,7 @@ func TestEntriesFailAlone(t *testing.T) {
 		f := &faulty{}
 		f.Client = s.client
 		f.onDelete = func(in *sqs.DeleteMessageBatchInput) (*sqs.DeleteMessageBatchOutput, error) {
-			<-time.After(time.Millisecond) // Batches form only while the senders are busy.
+			testcheck.Sleep(time.Millisecond) // Batches form only while the senders are busy.
 
 			rest := keep(in, func(e types.DeleteMessageBatchRequestEntry) bool {
 				mu.Lock()
@@ -72,7 +73,7 @@ func TestEntriesFailAlone(t *testing.T) {
 			<-received
 		}
 		close(start)
-		s.pass(time.Minute)
+		testcheck.Sleep(time.Minute)
 		s.expect(url, "0", "1")
 		mu.Lock()
 		defer mu.Unlock()
@@ -85,7 +86,7 @@ func TestEntriesFailAlone(t *testing.T) {
 				t.Errorf("message %s: %d tries to delete it, want %d", body, got, want)
 			}
 		}
-		if got := r.log.count("failed to settle"); got != 1 {
+		if got := r.log.Count("failed to settle"); got != 1 {
 			t.Errorf("%d failures logged", got)
 		}
 		if deletes, _, _ := f.calls(); deletes > n/3 {
@@ -152,7 +153,7 @@ func TestLostResponse(t *testing.T) {
 			seen.add(m)
 			return worker.Ack()
 		}})
-		s.pass(10 * time.Second)
+		testcheck.Sleep(10 * time.Second)
 		if got := seen.bodies(); got != "1 2" {
 			t.Errorf("handled %q", got)
 		}
@@ -186,7 +187,7 @@ func TestDeletesAreRepeated(t *testing.T) {
 			seen.add(m)
 			return worker.Ack()
 		}})
-		s.pass(2 * time.Minute)
+		testcheck.Sleep(2 * time.Minute)
 		s.expect(url, "0", "0")
 		if got := seen.bodies(); got != "1 2" {
 			t.Errorf("handled %s", got)
@@ -194,7 +195,7 @@ func TestDeletesAreRepeated(t *testing.T) {
 		if deletes, _, _ := f.calls(); deletes > 20 {
 			t.Errorf("%d calls in an outage of 20 s", deletes)
 		}
-		if got := r.log.count("failed to settle"); got != 0 {
+		if got := r.log.Count("failed to settle"); got != 0 {
 			t.Errorf("%d failures", got)
 		}
 	})
@@ -213,23 +214,23 @@ func TestOutage(t *testing.T) {
 			seen.add(m)
 			return worker.Ack()
 		}})
-		s.pass(10 * time.Minute)
-		if tries := r.log.count("queue is unreachable"); tries < 10 || tries > 200 {
+		testcheck.Sleep(10 * time.Minute)
+		if tries := r.log.Count("queue is unreachable"); tries < 10 || tries > 200 {
 			t.Errorf("%d tries in ten minutes", tries)
 		}
 		f.set(s.client)
-		s.pass(20 * time.Second)
+		testcheck.Sleep(20 * time.Second)
 		if got := seen.bodies(); got != "x" {
 			t.Errorf("handled %q", got)
 		}
 		f.set(client)
-		s.pass(10 * time.Minute)
-		if tries := r.log.count("failed to receive messages"); tries < 10 || tries > 200 {
+		testcheck.Sleep(10 * time.Minute)
+		if tries := r.log.Count("failed to receive messages"); tries < 10 || tries > 200 {
 			t.Errorf("%d receives in ten minutes", tries)
 		}
 		s.send(url, "y")
 		f.set(s.client)
-		s.pass(20 * time.Second)
+		testcheck.Sleep(20 * time.Second)
 		if got := seen.bodies(); got != "x y" {
 			t.Errorf("handled %q", got)
 		}
@@ -275,7 +276,7 @@ func TestDeletesOfManyHandlers(t *testing.T) {
 			s.send(url, fmt.Sprint(i))
 		}
 		f := &faulty{Client: s.client, onDelete: func(*sqs.DeleteMessageBatchInput) (*sqs.DeleteMessageBatchOutput, error) {
-			s.pass(time.Second) // network latency
+			testcheck.Sleep(time.Second) // network latency
 			return nil, nil
 		}}
 		start := make(chan struct{})
@@ -289,7 +290,7 @@ func TestDeletesOfManyHandlers(t *testing.T) {
 			<-received
 		}
 		close(start)
-		s.pass(4 * time.Second)
+		testcheck.Sleep(4 * time.Second)
 		s.expect(url, "0", "0")
 		if deletes, _, _ := f.calls(); deletes > n/4 {
 			t.Errorf("%d calls for %d deletes", deletes, n)

@@ -10,6 +10,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
 
+	"sqsgate/internal/testcheck"
 	"sqsgate/worker"
 )
 
@@ -47,7 +48,7 @@ func TestShardedQueueGetsNoAttemptID(t *testing.T) {
 					seen.add(m)
 					return worker.Ack()
 				}})
-				s.pass(30 * time.Second)
+				testcheck.Sleep(30 * time.Second)
 				if got := seen.bodies(); got != "1 2" {
 					t.Errorf("handled %q", got)
 				}

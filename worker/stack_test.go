@@ -243,7 +243,7 @@ type running struct {
 	worker *worker.Worker
 	stop   context.CancelFunc
 	result chan error
-	log    *lines
+	log    *testcheck.Log
 }
 
 // run starts a Worker, by default with the stack's client. The Worker is stopped at the end of the
@@ -253,7 +253,7 @@ func (s *stack) run(o worker.Options) *running {
 	if o.Client == nil {
 		o.Client = s.client
 	}
-	r := &running{t: s.t, result: make(chan error, 1), log: &lines{}}
+	r := &running{t: s.t, result: make(chan error, 1), log: new(testcheck.Log)}
 	o.Logger = slog.New(slog.NewTextHandler(io.MultiWriter(r.log, s.t.Output()), nil))
 	var err error
 	r.worker, err = worker.New(o)
@@ -272,30 +272,6 @@ func (s *stack) run(o worker.Options) *running {
 func (r *running) end() error {
 	r.stop()
 	return <-r.result
-}
-
-// lines captures a log.
-type lines struct {
-	mu  sync.Mutex
-	all strings.Builder
-}
-
-func (l *lines) Write(p []byte) (int, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.all.Write(p)
-}
-
-// count returns the number of lines that contain text.
-func (l *lines) count(text string) (n int) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	for line := range strings.Lines(l.all.String()) {
-		if strings.Contains(line, text) {
-			n++
-		}
-	}
-	return n
 }
 
 // journal records what handlers see, with the time since its creation.
@@ -350,11 +326,6 @@ func pass(ctx context.Context, d time.Duration) error {
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	}
-}
-
-func (s *stack) pass(d time.Duration) {
-	s.t.Helper()
-	testcheck.Must(s.t, pass(s.t.Context(), d))
 }
 
 // pipes is a listener in memory.

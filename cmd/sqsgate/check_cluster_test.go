@@ -11,6 +11,7 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 	"google.golang.org/protobuf/proto"
 
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testserver"
 	"sqsgate/internal/testsize"
 	"sqsgate/topicd"
@@ -28,12 +29,10 @@ func runOn(t *testing.T, cluster, command string, flags ...string) (status int, 
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 	defer cancel()
-	out := new(lines)
+	out := new(testcheck.Log)
 	args := append([]string{command, "--ydb", cluster, "--listen=127.0.0.1:0", "--admin-listen=127.0.0.1:0"}, flags...)
 	status = run(ctx, args, nil, out, out)
-	out.mu.Lock()
-	defer out.mu.Unlock()
-	return status, out.all.String()
+	return status, out.String()
 }
 
 func TestWrongPasswordEndsTheCommandAndLocksNobodyOut(t *testing.T) {

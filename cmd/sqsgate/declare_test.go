@@ -72,7 +72,7 @@ func TestConfiguredQueuesAreCreatedAfterAFailure(t *testing.T) {
 			t.Errorf("startup waited %v, although the first attempt had failed", took)
 		}
 
-		<-time.After(2 * declareRetry)
+		testcheck.Sleep(2 * declareRetry)
 		if p.healthy(t.Context()) {
 			t.Error("the gateway is ready without its configured queue")
 		}

@@ -44,12 +44,12 @@ func TestReadinessGaugesFollowAnOutageWithoutRequests(t *testing.T) {
 		allowWrites := silence(control, "StreamWrite", "")
 		g.createInVain()
 		for range 3 {
-			<-time.After(time.Minute)
+			testcheck.Sleep(time.Minute)
 			want("during the outage", "database")
 		}
 
 		allowWrites()
-		<-time.After(20 * time.Second)
+		testcheck.Sleep(20 * time.Second)
 		want("after the outage", "")
 	})
 }

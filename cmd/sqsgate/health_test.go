@@ -48,7 +48,7 @@ func (g *embeddedGateway) failedChecks() string {
 // wantServing checks for a while that the gateway is ready, and that a message passes through q.
 func (g *embeddedGateway) wantServing(d time.Duration) {
 	g.t.Helper()
-	for began := time.Now(); time.Since(began) < d; <-time.After(250 * time.Millisecond) {
+	for began := time.Now(); time.Since(began) < d; testcheck.Sleep(250 * time.Millisecond) {
 		if failed := g.failedChecks(); failed != "" {
 			g.t.Fatalf("after %v these checks fail: %s", time.Since(began), failed)
 		}

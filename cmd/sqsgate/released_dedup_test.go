@@ -25,7 +25,7 @@ func TestPurgeClearsReleasedIDs(t *testing.T) {
 
 			dir, want := unpackRelease(t, release.commit)
 			synctest.Test(t, func(t *testing.T) {
-				<-time.After(time.Until(want.Written))
+				testcheck.Sleep(time.Until(want.Written))
 				g := startEmbedded(t, dir)
 				for name, q := range want.Queues {
 					sends := q.deduplicated()

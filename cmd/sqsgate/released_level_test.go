@@ -11,6 +11,7 @@ import (
 
 	"sqsgate/config"
 	"sqsgate/internal/format"
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testserver"
 	"sqsgate/internal/testsize"
 	"sqsgate/topicd"
@@ -33,10 +34,10 @@ func TestServeMarksItsLevel(t *testing.T) {
 		t.Fatalf("before the start: %v", err)
 	}
 	synctest.Test(t, func(t *testing.T) {
-		<-time.After(time.Until(want.Written))
+		testcheck.Sleep(time.Until(want.Written))
 		g := startEmbedded(t, dir)
 		g.checkReplays(want.Replays) // the record waits for the replay that the directory has in progress
-		<-time.After(10 * time.Second)
+		testcheck.Sleep(10 * time.Second)
 		if got := g.process.catalog.RecordedLevel(); got != format.Latest {
 			t.Errorf("the catalog has level %d", got)
 		}

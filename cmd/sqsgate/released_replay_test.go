@@ -10,6 +10,7 @@ import (
 
 	"sqsgate/gateway/admin"
 	"sqsgate/gateway/catalog"
+	"sqsgate/internal/testcheck"
 )
 
 // releasedReplay is a replay in expected.json. It was running when the release stopped.
@@ -47,7 +48,7 @@ func (g *embeddedGateway) awaitReplay(queue string) admin.Replay {
 	deadline := time.Now().Add(2 * time.Minute)
 	r := g.onlyReplay(queue)
 	for catalog.TaskStatus(r.Status).Active() && time.Now().Before(deadline) {
-		<-time.After(time.Second)
+		testcheck.Sleep(time.Second)
 		r = g.onlyReplay(queue)
 	}
 	return r

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -10,7 +9,6 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -19,24 +17,6 @@ import (
 	"sqsgate/config"
 	"sqsgate/internal/testcheck"
 )
-
-// lines is a log that may be read while it is written.
-type lines struct {
-	mu  sync.Mutex
-	all bytes.Buffer
-}
-
-func (l *lines) Write(p []byte) (int, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.all.Write(p)
-}
-
-func (l *lines) has(part string) bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return strings.Contains(l.all.String(), part)
-}
 
 // served parses the flags of serve on free ports.
 func served(t *testing.T, flags ...string) config.Config {
@@ -62,7 +42,7 @@ func TestReloadLimits(t *testing.T) {
 	dir := t.TempDir()
 	ready := filepath.Join(dir, "ready")
 	before := served(t, "--data-dir", filepath.Join(dir, "data"), "--ready-file", ready, "--limits-queues=1")
-	log := new(lines)
+	log := new(testcheck.Log)
 	reloads := make(chan config.Config)
 	ctx, stop := context.WithCancel(t.Context())
 	done := make(chan error, 1)
@@ -93,9 +73,9 @@ func TestReloadLimits(t *testing.T) {
 	after := before
 	after.Limits.Queues, after.Limits.HeaderBytes, after.Limits.AnswerBytes, after.Region = 2, 8<<10, 128<<20, "eu-west-1"
 	reloads <- after
-	testcheck.Eventually(t, 20*time.Second, "the log", func() bool { return log.has("need a restart") })
-	if !log.has(`changed="limits-queues limits-response-bytes"`) || !log.has(`settings="region limits-header-bytes"`) {
-		t.Errorf("the log: %s", log.all.String())
+	testcheck.Eventually(t, 20*time.Second, "the log", func() bool { return log.Has("need a restart") })
+	if !log.Has(`changed="limits-queues limits-response-bytes"`) || !log.Has(`settings="region limits-header-bytes"`) {
+		t.Errorf("the log: %s", log.String())
 	}
 	if two, three := create("two"), create("three"); two != 200 || three == 200 {
 		t.Errorf("statuses %d and %d with room for two queues", two, three)
@@ -104,7 +84,7 @@ func TestReloadLimits(t *testing.T) {
 	worse := after
 	worse.Limits.Queues, worse.Limits.Connections = 3, 1<<30
 	reloads <- worse
-	testcheck.Eventually(t, 20*time.Second, "the log", func() bool { return log.has("cannot reload") })
+	testcheck.Eventually(t, 20*time.Second, "the log", func() bool { return log.Has("cannot reload") })
 	if three := create("three"); three == 200 {
 		t.Error("a limit was taken beside one that cannot be")
 	}
@@ -113,7 +93,7 @@ func TestReloadLimits(t *testing.T) {
 	last.Limits.ConnectionsPerAddress, last.Limits.Connections, last.Limits.Requests = 1, 1, 1
 	reloads <- last
 	testcheck.Eventually(t, 20*time.Second, "the log", func() bool {
-		return log.has(`changed="limits-connections limits-connections-per-address limits-requests"`)
+		return log.Has(`changed="limits-connections limits-connections-per-address limits-requests"`)
 	})
 	stop()
 	if err := <-done; err != nil {

@@ -28,12 +28,6 @@ const (
 	deniedStop     = "stopping while a declared MessageRetentionPeriod is denied"
 )
 
-func (l *lines) text() string {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.all.String()
-}
-
 // savedDefinitions returns a file in which each service has a queue, a dead-letter queue and a subscription.
 // The lines of first precede those queues.
 func savedDefinitions(t *testing.T, first string) string {
@@ -52,9 +46,9 @@ func savedDefinitions(t *testing.T, first string) string {
 }
 
 // startLogged starts a gateway in front of a server, and lets it begin its declarations.
-func startLogged(t *testing.T, server *testserver.Server, flags ...string) (*embeddedGateway, *lines) {
+func startLogged(t *testing.T, server *testserver.Server, flags ...string) (*embeddedGateway, *testcheck.Log) {
 	t.Helper()
-	log := new(lines)
+	log := new(testcheck.Log)
 	connect := func(p *gatewayProcess, _ context.Context) error {
 		p.conn = ydb.InProcess("/local", server.Register)
 		p.log = slog.New(slog.NewTextHandler(log, nil))
@@ -98,7 +92,7 @@ func TestSlowRestoreIsReadyOnlyWhenItIsComplete(t *testing.T) {
 
 		g.awaitReady()
 		g.process.warnOfUnfinishedDeclarations()
-		if text := log.text(); !log.has("applying the declarations") || strings.Contains(text, "error=") || log.has(unfinishedStop) {
+		if text := log.String(); !log.Has("applying the declarations") || strings.Contains(text, "error=") || log.Has(unfinishedStop) {
 			t.Errorf("the log is:\n%s", text)
 		}
 		g.stop()
@@ -126,10 +120,10 @@ func TestStopReportsUnfinishedDeclarations(t *testing.T) {
 	ctx, stop := context.WithCancel(t.Context())
 	stop()
 
-	log := new(lines)
+	log := new(testcheck.Log)
 	testcheck.Must(t, runServe(ctx, cfg, slog.New(slog.NewTextHandler(log, nil)), nil))
-	if n := strings.Count(log.text(), unfinishedStop); n != 1 {
-		t.Errorf("the log has %d warnings:\n%s", n, log.text())
+	if n := strings.Count(log.String(), unfinishedStop); n != 1 {
+		t.Errorf("the log has %d warnings:\n%s", n, log.String())
 	}
 }
 
@@ -156,12 +150,12 @@ func TestDeniedPeriodLeavesARestoreReady(t *testing.T) {
 			}
 
 			g.process.warnOfUnfinishedDeclarations()
-			if !log.has(deniedStop) || !log.has(`denied="queue orders@shop"`) || log.has(unfinishedStop) {
-				t.Errorf("with a period of %s s, the log is:\n%s", period, log.text())
+			if !log.Has(deniedStop) || !log.Has(`denied="queue orders@shop"`) || log.Has(unfinishedStop) {
+				t.Errorf("with a period of %s s, the log is:\n%s", period, log.String())
 			}
 
 			allow()
-			<-time.After(5 * time.Second)
+			testcheck.Sleep(5 * time.Second)
 			q, _ := g.process.catalog.Look("orders@shop")
 			failing, _ := g.failingGauges()
 			if (q.Attributes["MessageRetentionPeriod"] == period) != retried || failing != "" {

@@ -99,7 +99,7 @@ func TestEveryRestrictionOfAKeyApplies(t *testing.T) {
 		}
 
 		g.wantAs("LISTER", "Action=PurgeQueue&QueueUrl=shop", "403 AccessDenied")
-		<-time.After(time.Second)
+		testcheck.Sleep(time.Second)
 		g.wantAs("LISTER", listQueues, "200")
 		g.wantAs("LISTER", listQueues, "200")
 		g.wantAs("LISTER", listQueues, "403 RequestThrottled")
@@ -118,8 +118,7 @@ func TestChangedKeysApplyWithoutARestart(t *testing.T) {
 		replace := func(content, failing string) {
 			t.Helper()
 			writeFile(t, keys, content)
-			<-time.After(2 * watchInterval)
-			synctest.Wait()
+			testcheck.Elapse(2 * watchInterval)
 			wantResponse(t, p.adminServer, adminRequest("GET /metrics"), `200 sqsgate_file_failing{file="auth-keys-file"} `+failing)
 		}
 

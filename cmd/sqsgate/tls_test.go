@@ -137,8 +137,7 @@ func TestRenewedCertificatesAreLoaded(t *testing.T) {
 		testcheck.Must(t, p.watchFiles(t.Context()))
 
 		testcheck.Must(t, f.Issue("renewed").Write(f.cert, f.key))
-		<-time.After(watchInterval)
-		synctest.Wait()
+		testcheck.Elapse(watchInterval)
 
 		for _, c := range []certificate{p.certs.sqs, p.certs.admin, p.certs.topic} {
 			if name := c.Leaf().Subject.CommonName; name != "renewed" {
@@ -153,23 +152,23 @@ func TestSeparateTopicServerUsesAndReloadsItsCertificate(t *testing.T) {
 	first, second := newTLSFiles(t), newTLSFiles(t)
 	ready := filepath.Join(t.TempDir(), "ready")
 	cfg := served(t, append(first.flags("--tls"), "--in-memory", "--ready-file", ready)...)
-	log := new(lines)
+	log := new(testcheck.Log)
 	reloads := make(chan config.Config, 1)
 	done := make(chan error, 1)
 	go func() { done <- runTopicd(t.Context(), cfg, slog.New(slog.NewTextHandler(log, nil)), reloads) }()
 	t.Cleanup(func() { testcheck.Must(t, <-done) })
 
-	testcheck.Eventually(t, 20*time.Second, "the start", func() bool { return log.has("msg=ready") })
+	testcheck.Eventually(t, 20*time.Second, "the start", func() bool { return log.Has("msg=ready") })
 	var listening addresses
 	testcheck.Must(t, json.Unmarshal([]byte(readFile(t, ready)), &listening))
 	testcheck.Must(t, createTopicAt(t, listening.Topic, credentials.NewTLS(first.Client()), "/local/first"))
-	if !log.has("TLS certificate loaded") {
+	if !log.Has("TLS certificate loaded") {
 		t.Error("the certificate's files are not watched")
 	}
 
 	changed := cfg
 	changed.TLSCert, changed.TLSKey = second.cert, second.key
 	reloads <- changed
-	testcheck.Eventually(t, 20*time.Second, "the reload", func() bool { return log.has("settings reloaded") })
+	testcheck.Eventually(t, 20*time.Second, "the reload", func() bool { return log.Has("settings reloaded") })
 	testcheck.Must(t, createTopicAt(t, listening.Topic, credentials.NewTLS(second.Client()), "/local/second"))
 }

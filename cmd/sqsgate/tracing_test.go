@@ -17,7 +17,7 @@ import (
 
 func TestServeExportsTraces(t *testing.T) {
 	t.Parallel()
-	exported := new(lines)
+	exported := new(testcheck.Log)
 	collector := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/custom/traces" {
 			_, _ = io.Copy(exported, r.Body) // A partial copy fails the test below.
@@ -47,6 +47,6 @@ func TestServeExportsTraces(t *testing.T) {
 	}
 	_ = response.Body.Close() // Only the header is needed.
 	testcheck.Eventually(t, 20*time.Second, "the export", func() bool {
-		return exported.has("CreateQueue orders") && exported.has(response.Header.Get("X-Amzn-Requestid")) && exported.has(at.SQS)
+		return exported.Has("CreateQueue orders") && exported.Has(response.Header.Get("X-Amzn-Requestid")) && exported.Has(at.SQS)
 	})
 }

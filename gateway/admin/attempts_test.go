@@ -10,6 +10,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"sqsgate/internal/testcheck"
 )
 
 const rightToken = "0123456789abcdef"
@@ -70,7 +72,7 @@ func TestWrongTokensAreLimited(t *testing.T) {
 		p.expect("192.0.2.2", "", rightToken, http.StatusOK, 0)
 		flood.Wait()
 
-		<-time.After(failureInterval)
+		testcheck.Sleep(failureInterval)
 		p.expect("192.0.2.1", "", rightToken, http.StatusOK, 0)
 	})
 }

@@ -15,6 +15,7 @@ import (
 
 	"sqsgate/consumer/journal"
 	"sqsgate/gateway/catalog"
+	"sqsgate/internal/testcheck"
 )
 
 // deployed is a running catalog that records its settings.
@@ -129,7 +130,7 @@ func TestWrongSettingsChangeNothing(t *testing.T) {
 	fromRecordsAndSnapshots(t, func(t *testing.T, s *server, snapshots func(*catalog.Options)) {
 		first := s.admitted("team@right", snapshots)
 		s.create(first.Catalog, "orders")
-		<-time.After(time.Second)
+		testcheck.Sleep(time.Second)
 		first.stop()
 		end := s.logEnd()
 		s.rejected(s.deploy("team@wrong", snapshots), "consumer", `"wrong"`, `"right"`, "--change-settings-from team@right")
@@ -169,7 +170,7 @@ func TestSettingsOfAnEarlierVersionAreAdopted(t *testing.T) {
 		}
 		s.createTopic("/local/team/orders", "audit")
 		want := s.create(old.Catalog, "orders")
-		<-time.After(time.Second)
+		testcheck.Sleep(time.Second)
 		old.stop()
 		s.dropTopic("/local/team/dropped")
 		s.createTopic(journal.Path("/local/sqsgate", "team/orders", consumer, want.Incarnation))
@@ -197,7 +198,7 @@ func TestStoredNameContradictsTheConsumer(t *testing.T) {
 		old := s.admitted("@a", unrecorded, snapshots)
 		s.create(old.Catalog, "orders@audit")
 		s.create(old.Catalog, "orders")
-		<-time.After(time.Second)
+		testcheck.Sleep(time.Second)
 		old.stop()
 		s.rejected(s.deploy("@audit"), "consumer", "orders@audit")
 		s.rejected(s.deploy("@a", stateRoot("typo")), "state-root")
@@ -226,7 +227,7 @@ func TestUpgradeWithAFullDatabase(t *testing.T) {
 		release := s.control.FillDatabase()
 		s.admitted("@a")
 		release()
-		<-time.After(time.Minute)
+		testcheck.Sleep(time.Minute)
 		s.rejected(s.deploy("@b"), "consumer", "belongs to a deployment")
 	})
 }
@@ -250,7 +251,7 @@ func TestChangedSettingsRenameQueues(t *testing.T) {
 		s.rejected(s.deploy("elsewhere@a", from("team", "a")), "queue-root", "/local/team/orders", "outside")
 
 		check(s.admitted("@b", from("team", "a"), snapshots), "team/orders@a", "team/orders")
-		<-time.After(time.Second)
+		testcheck.Sleep(time.Second)
 		select {
 		case <-old.ended:
 		default:

@@ -83,7 +83,7 @@ func TestRetryOfASparingDeleteLeavesALaterQueue(t *testing.T) {
 			_, err := slow.DeleteSparingTopic(s.ctx(), q.Name)
 			deleted <- err
 		}()
-		elapse(time.Second)
+		testcheck.Sleep(time.Second)
 		s.deleteQueue(other, q.Name)
 		s.createWith(other, q.Name, nil)
 

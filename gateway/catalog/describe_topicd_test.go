@@ -92,7 +92,7 @@ func TestScanPassesTopicsThatCannotBeDescribed(t *testing.T) {
 		s.createTopic("/local/splitting", consumer)
 		s.control.IncompleteDescriptions("/local/splitting", 0, 1000)
 		c, _ := s.gateway(nil)
-		elapse(10 * time.Second)
+		testcheck.Sleep(10 * time.Second)
 		if got := c.List("", "", 10); len(got) != 1 {
 			t.Errorf("the scan found %v, want the queue of the splitting topic", got)
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Scheme"
 
 	"sqsgate/gateway/catalog"
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testsize"
 	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
@@ -103,7 +104,7 @@ func TestBareDirectoriesRest(t *testing.T) {
 			return topicd.Fault{}
 		})
 		c, _ := s.gateway(func(o *catalog.Options) { o.RefreshInterval = 10 * time.Second })
-		elapse(time.Hour)
+		testcheck.Sleep(time.Hour)
 		mu.Lock()
 		if bare, used := listed["bare"], listed["used"]; used < 350 || bare > 200*360/maxRest+200*6 {
 			t.Errorf("in an hour bare directories were listed %d times, the used one %d times", bare, used)
@@ -114,7 +115,7 @@ func TestBareDirectoriesRest(t *testing.T) {
 			t.Errorf("a queue in a directory that rests: %v", err)
 		}
 		s.createTopic("/local/bare8/x/late", consumer)
-		elapse(maxRest * 11 * time.Second)
+		testcheck.Sleep(maxRest * 11 * time.Second)
 		if !c.Has("bare8/x/late") {
 			t.Error("a topic in a directory that rested is not found")
 		}

@@ -166,7 +166,7 @@ func TestEarlierTopicDoesNotConfirmADrop(t *testing.T) {
 		s.createTopic("/local/t")
 		earlier := s.currentDescription("/local/t")
 		s.dropTopic("/local/t")
-		elapse(time.Second)
+		testcheck.Sleep(time.Second)
 		s.createTopic("/local/t")
 		id := ydb.TopicID(s.describe("/local/t").GetSelf())
 		s.control.SkipChanges("/local/t", 1)
@@ -194,7 +194,7 @@ func TestCreateDoesNotBindTheDroppedTopic(t *testing.T) {
 		old := s.createWith(c, "q", nil)
 		stale := s.currentDescription(old.Topic)
 		s.deleteQueue(c, "q")
-		elapse(time.Second)
+		testcheck.Sleep(time.Second)
 		s.beforeCreate(old.Topic, func() topicd.Fault {
 			s.injectInOrder(old.Topic, stale, "DescribeTopic")
 			return topicd.Fault{}
@@ -236,7 +236,7 @@ func TestDeleteLeavesATopicThatHasReplacedItsOwn(t *testing.T) {
 		c, _ := s.gateway(func(o *catalog.Options) {
 			o.Deleting = func(context.Context) {
 				s.dropTopic("/local/q")
-				elapse(time.Second)
+				testcheck.Sleep(time.Second)
 				s.createTopic("/local/q", consumer)
 			}
 		})

@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	"sqsgate/gateway/catalog"
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testserver"
 	"sqsgate/topicd"
 )
@@ -22,7 +23,7 @@ func TestResetPeriodIsRepairedForEachKindOfQueue(t *testing.T) {
 		for _, name := range []string{"own", "own@added", "theirs", "theirs@found", "theirs@added"} {
 			queues = append(queues, s.createWith(c, name, nil))
 		}
-		elapse(2 * time.Minute)
+		testcheck.Sleep(2 * time.Minute)
 
 		reset := &Ydb_Topic.AlterConsumer_SetAvailabilityPeriod{SetAvailabilityPeriod: durationpb.New(time.Second)}
 		for _, q := range queues {
@@ -30,7 +31,7 @@ func TestResetPeriodIsRepairedForEachKindOfQueue(t *testing.T) {
 			s.alter(&Ydb_Topic.AlterTopicRequest{Path: q.Topic, AlterConsumers: []*Ydb_Topic.AlterConsumer{change}})
 		}
 
-		elapse(16 * time.Minute)
+		testcheck.Sleep(16 * time.Minute)
 		for _, q := range queues {
 			s.wantKept(q, fourDays)
 		}
@@ -47,11 +48,11 @@ func TestNoFailedCallChangesWhatADeletionDrops(t *testing.T) {
 					for _, other := range others {
 						s.alter(&Ydb_Topic.AlterTopicRequest{Path: q.Topic, AddConsumers: []*Ydb_Topic.Consumer{{Name: other}}})
 					}
-					elapse(time.Second)
+					testcheck.Sleep(time.Second)
 
 					var err error
 					fault.During(t, s.control, func() { _, err = c.Delete(s.ctx(), "q") })
-					elapse(2 * time.Minute) // A scan completes a drop that has failed.
+					testcheck.Sleep(2 * time.Minute) // A scan completes a drop that has failed.
 
 					var left []string
 					for _, described := range s.describe(q.Topic).GetConsumers() {

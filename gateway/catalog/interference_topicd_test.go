@@ -12,6 +12,7 @@ import (
 
 	"sqsgate/gateway/catalog"
 	snsentry "sqsgate/internal/sns/entry"
+	"sqsgate/internal/testcheck"
 	"sqsgate/topicd"
 )
 
@@ -23,7 +24,7 @@ func TestNoQueueJoinsATopicThatAnotherGatewayBeginsToDrop(t *testing.T) {
 		old := s.createWith(first, "q", nil)
 		s.always("DropTopic", old.Topic, Ydb.StatusIds_UNAVAILABLE)
 		s.deleteQueue(first, "q")
-		elapse(5 * time.Second)
+		testcheck.Sleep(5 * time.Second)
 
 		s.control.Intercept(func(p topicd.Passing) (f topicd.Fault) {
 			if alter, _ := p.Message.(*Ydb_Topic.AlterTopicRequest); len(alter.GetDropConsumers()) > 0 {
@@ -56,7 +57,7 @@ func TestChangeLeavesAQueueThatHasReplacedItsOwn(t *testing.T) {
 
 			_, err := c.Update(s.ctx(), "q", func(catalog.Queue) (map[string]string, error) {
 				s.deleteQueue(other, "q")
-				elapse(time.Second)
+				testcheck.Sleep(time.Second)
 				s.createTopic(q.Topic, consumer)
 				return change, nil
 			})
@@ -134,12 +135,12 @@ func TestRetentionOfASubscriptionIsRestoredAfterALateAlter(t *testing.T) {
 	onProfiles(t, func(_ *testing.T, s *server) {
 		c, _ := s.gateway(func(o *catalog.Options) { o.RefreshInterval = time.Minute })
 		topic := s.createWith(c, snsentry.Topic("t"), nil)
-		elapse(4 * time.Minute)
+		testcheck.Sleep(4 * time.Minute)
 		s.createWith(c, snsentry.Subscription("t", "q"), attributes{unread: "1209600"})
 		needed := s.describe(topic.Topic).GetRetentionPeriod().AsDuration()
 
 		s.alter(&Ydb_Topic.AlterTopicRequest{Path: topic.Topic, SetRetentionPeriod: durationpb.New(time.Hour)})
-		elapse(4 * time.Minute)
+		testcheck.Sleep(4 * time.Minute)
 		s.wantPeriod(topic.Topic, needed)
 	}, topicd.Profile251)
 }
@@ -171,7 +172,7 @@ func TestSplitThresholdOfAnOperatorIsNotLowered(t *testing.T) {
 		}})
 
 		c.HeldBack(q.Topic, s.describe(q.Topic).GetPartitionWriteSpeedBytesPerSecond()/10)
-		elapse(time.Second)
+		testcheck.Sleep(time.Second)
 		thresholds := s.describe(q.Topic).GetPartitioningSettings().GetAutoPartitioningSettings().GetPartitionWriteSpeed()
 		if got := thresholds.GetUpUtilizationPercent(); got != 77 {
 			t.Errorf("the threshold is %d, want 77", got)

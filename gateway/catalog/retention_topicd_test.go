@@ -268,7 +268,7 @@ func TestSlowAlterIsRepaired(t *testing.T) {
 						t.Error(err)
 					}
 				})
-				elapse(time.Second)
+				testcheck.Sleep(time.Second)
 				s.set(a, "q@two", unread, "1209600")
 				requests.Wait()
 				s.wantKept(two, 337*time.Hour)
@@ -283,7 +283,7 @@ func TestScanRestoresRetention(t *testing.T) {
 		c, _ := s.gateway(func(o *catalog.Options) { o.RefreshInterval = 30 * time.Second })
 		q := s.createWith(c, "q", nil)
 		s.set(c, "q", unread, "1209600")
-		elapse(50 * time.Second)
+		testcheck.Sleep(50 * time.Second)
 		s.alter(&Ydb_Topic.AlterTopicRequest{
 			Path: q.Topic, SetRetentionPeriod: durationpb.New(time.Hour),
 			AlterConsumers: []*Ydb_Topic.AlterConsumer{{
@@ -291,10 +291,10 @@ func TestScanRestoresRetention(t *testing.T) {
 			}},
 		})
 		s.once("AlterTopic", q.Topic, topicd.Fault{Status: Ydb.StatusIds_UNAUTHORIZED})
-		elapse(3 * time.Minute)
+		testcheck.Sleep(3 * time.Minute)
 		s.wantKept(q, 337*time.Hour)
 		describes := s.control.Calls("DescribeTopic")
-		elapse(10 * time.Minute)
+		testcheck.Sleep(10 * time.Minute)
 		if s.control.Calls("DescribeTopic") != describes {
 			t.Errorf("%d further describe calls", s.control.Calls("DescribeTopic")-describes)
 		}

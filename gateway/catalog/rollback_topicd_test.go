@@ -70,7 +70,7 @@ func TestScanCompletesAnInterruptedRollback(t *testing.T) {
 	onProfiles(t, func(t *testing.T, s *server) {
 		s.interruptRollback("theirs")
 		c, _ := s.gateway(withJournals)
-		elapse(2 * time.Minute)
+		testcheck.Sleep(2 * time.Minute)
 		if topic := s.describe("/local/theirs"); topic == nil || len(topic.GetConsumers()) > 0 || len(names(c)) > 0 {
 			t.Fatalf("the topic is %v, and the queues are %v", topic, names(c))
 		}

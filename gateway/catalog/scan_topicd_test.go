@@ -16,6 +16,7 @@ import (
 	"google.golang.org/protobuf/types/known/anypb"
 
 	"sqsgate/gateway/catalog"
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
 )
@@ -64,7 +65,7 @@ func TestOtherApplicationsObjectsStopNoScan(t *testing.T) {
 				})
 				deleted := s.leaveDropToScan(gateway)
 				s.createTopic("/local/shop/external", consumer)
-				elapse(45 * time.Second)
+				testcheck.Sleep(45 * time.Second)
 				if got := gateway.List("", "", 10); !slices.Equal(got, []string{"shop/external"}) {
 					t.Errorf("the scans found %v", got)
 				}
@@ -87,7 +88,7 @@ func TestScanWithoutAListingFinishesDeletions(t *testing.T) {
 		s.createWith(c, "kept", nil)
 		s.always("ListDirectory", "/local", Ydb.StatusIds_UNAUTHORIZED)
 		deleted := s.leaveDropToScan(c)
-		elapse(30 * time.Second)
+		testcheck.Sleep(30 * time.Second)
 		if s.describe(deleted) != nil || !c.Has("kept") {
 			t.Errorf("the deleted queue's topic is %v, and the queues are %v", s.describe(deleted), c.List("", "", 10))
 		}
@@ -132,7 +133,7 @@ func TestStandardQueueOnAnOrderedTopicIsLoggedOnce(t *testing.T) {
 			o.Logger = slog.New(slog.NewTextHandler(&log, nil))
 		})
 		s.createWith(c, "joined", nil)
-		elapse(time.Minute)
+		testcheck.Sleep(time.Minute)
 		stop()
 		var warned []string
 		for line := range strings.Lines(log.String()) {

@@ -21,6 +21,7 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	"sqsgate/gateway/catalog"
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testfault"
 	"sqsgate/internal/testsize"
 	"sqsgate/internal/ydb"
@@ -165,7 +166,7 @@ func (h *heldUp) wait(ctx context.Context, before string) error {
 			return ctx.Err()
 		}
 		h.g.w.hits.Add("stall before a "+before, 1)
-		elapse(d)
+		testcheck.Sleep(d)
 	}
 }
 
@@ -193,13 +194,6 @@ func (g *simGateway) holdUp(d time.Duration) {
 	}
 }
 
-// elapse waits unconditionally.
-func elapse(d time.Duration) {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	<-timer.C
-}
-
 const privateTopic = "/local/billing/events"
 
 const simTime = 3 * time.Minute
@@ -217,7 +211,7 @@ func (w *simulation) run() {
 		clients.Go(func() { w.misreport("/local/" + name) })
 	}
 	for w.calm() {
-		elapse(time.Duration(w.roll(20000)) * time.Millisecond)
+		testcheck.Sleep(time.Duration(w.roll(20000)) * time.Millisecond)
 		g := w.any()
 		if w.roll(2) == 0 {
 			w.note("%s ends and starts anew", g.name)
@@ -228,7 +222,7 @@ func (w *simulation) run() {
 		}
 	}
 	clients.Wait()
-	elapse(2 * time.Minute) // for what the scans do
+	testcheck.Sleep(2 * time.Minute) // for what the scans do
 	allow()
 	w.checkTopics()
 	for _, g := range w.gateways {
@@ -240,7 +234,7 @@ func (w *simulation) run() {
 // or split, so no description can be stale.
 func (w *simulation) misdescribe(topic string) {
 	for w.calm() {
-		elapse(time.Duration(w.roll(20000)) * time.Millisecond)
+		testcheck.Sleep(time.Duration(w.roll(20000)) * time.Millisecond)
 		count := 1 + w.roll(10) // it may exceed the attempts of one ydb.Describe
 		var release func()
 		if w.roll(2) == 0 {
@@ -250,7 +244,7 @@ func (w *simulation) misdescribe(topic string) {
 			w.note("%d lookups of %s fail", count, topic)
 			release = w.control.FailLookups(topic, count)
 		}
-		elapse(time.Duration(w.roll(10000)) * time.Millisecond)
+		testcheck.Sleep(time.Duration(w.roll(10000)) * time.Millisecond)
 		release()
 	}
 }
@@ -258,7 +252,7 @@ func (w *simulation) misdescribe(topic string) {
 // misreport injects one fault after another into the drops of a topic.
 func (w *simulation) misreport(topic string) {
 	for w.calm() {
-		elapse(time.Duration(w.roll(20000)) * time.Millisecond)
+		testcheck.Sleep(time.Duration(w.roll(20000)) * time.Millisecond)
 		count := 1 + w.roll(8) // it may exceed the attempts of one announcement
 		var release func()
 		if w.roll(2) == 0 {
@@ -268,7 +262,7 @@ func (w *simulation) misreport(topic string) {
 			w.note("%d drops of %s meet a failed lookup", count, topic)
 			release = w.control.FailChangeLookups(topic, count)
 		}
-		elapse(time.Duration(w.roll(20000)) * time.Millisecond)
+		testcheck.Sleep(time.Duration(w.roll(20000)) * time.Millisecond)
 		release()
 	}
 }
@@ -330,14 +324,14 @@ type simClient struct {
 
 func (c *simClient) run() {
 	for c.w.calm() {
-		elapse(time.Duration(c.w.roll(3000)) * time.Millisecond)
+		testcheck.Sleep(time.Duration(c.w.roll(3000)) * time.Millisecond)
 		q, ok := c.create()
 		if !ok {
 			continue
 		}
 		for range c.w.roll(4) {
 			c.check(q)
-			elapse(time.Duration(c.w.roll(4000)) * time.Millisecond)
+			testcheck.Sleep(time.Duration(c.w.roll(4000)) * time.Millisecond)
 		}
 		c.check(q)
 		c.delete(q)
@@ -365,7 +359,7 @@ func (c *simClient) create() (catalog.Queue, bool) {
 		})
 		q, ok := c.await(done)
 		if !ok {
-			elapse(time.Duration(c.w.roll(1000)) * time.Millisecond)
+			testcheck.Sleep(time.Duration(c.w.roll(1000)) * time.Millisecond)
 			continue
 		}
 		if c.hadTopicOf(q) {
@@ -394,7 +388,7 @@ func (c *simClient) await(done chan catalog.Queue) (catalog.Queue, bool) {
 			return q, ok
 		default:
 		}
-		elapse(50 * time.Millisecond)
+		testcheck.Sleep(50 * time.Millisecond)
 		if other, life := c.w.any().now(); other.Ready() == nil && other.Has(c.name) {
 			ctx, cancel := context.WithTimeout(life, time.Second)
 			q, err := other.Get(ctx, c.name)
@@ -465,7 +459,7 @@ func (c *simClient) delete(q catalog.Queue) {
 				c.w.note("%s %x is gone for another gateway", q.Name, q.Incarnation)
 				return
 			}
-			elapse(50 * time.Millisecond)
+			testcheck.Sleep(50 * time.Millisecond)
 		}
 	}
 	c.w.t.Errorf("%s cannot be deleted", c.name)

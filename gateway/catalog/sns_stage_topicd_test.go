@@ -80,7 +80,7 @@ func TestCursorsNeedNoSchemaOperations(t *testing.T) {
 		s.wantConsumers(topic.Topic, 1)
 		s.wantKept(topic, fourDays)
 
-		elapse(time.Second) // for the snapshot
+		testcheck.Sleep(time.Second) // for the snapshot
 		later, _ := s.gateway(nil)
 		s.wantStage(later, again, snsentry.Cursor)
 		if n := alters.Load(); n != 0 {
@@ -172,7 +172,7 @@ func TestConversionRecords(t *testing.T) {
 			t.Error("EndConversion did not report that the journal is left")
 		}
 		journalStays.Store(false)
-		elapse(5 * time.Minute)
+		testcheck.Sleep(5 * time.Minute)
 		d := s.wantStage(c, sub, snsentry.Cursor)
 		if !maps.Equal(d.Start, map[int64]int64{0: 1}) || !maps.Equal(d.Cut, map[int64]int64{0: 2}) || removed.Load() != 1 {
 			t.Errorf("delivery %+v; the journal was removed %d times", d, removed.Load())

@@ -56,7 +56,7 @@ type laggingReader struct {
 
 func (r laggingReader) Recv() (*Ydb_Topic.StreamReadMessage_FromServer, error) {
 	m, err := r.TopicService_StreamReadClient.Recv()
-	elapse(time.Until(time.Unix(0, r.link.lagsUntil.Load())))
+	testcheck.Sleep(time.Until(time.Unix(0, r.link.lagsUntil.Load())))
 	return m, err
 }
 
@@ -210,7 +210,7 @@ func TestBlockedGatewaySparesLaterQueues(t *testing.T) {
 				link.blocked.Store(true)
 				s.control.Delay(c.slow, 1, 1500*time.Millisecond)
 				wait := s.deleteMeanwhile(b, "q")
-				elapse(2700 * time.Millisecond)
+				testcheck.Sleep(2700 * time.Millisecond)
 				if c.deleted {
 					s.delete(a, "q")
 				}
@@ -230,7 +230,7 @@ func TestDropSparesANewQueueOnTheTopic(t *testing.T) {
 			s.createWith(a, "q", nil)
 			s.once("DropTopic", "/local/q", topicd.Fault{Delay: time.Second})
 			wait := s.deleteMeanwhile(b, "q")
-			elapse(100 * time.Millisecond)
+			testcheck.Sleep(100 * time.Millisecond)
 			two := s.createWith(a, "q@two", nil)
 			wait()
 			s.wantIntact(two)
@@ -245,7 +245,7 @@ func TestDropSparesANewQueueOnTheTopic(t *testing.T) {
 			s.control.Delay("DropTopic", 1, time.Second)
 			var request sync.WaitGroup
 			request.Go(func() {
-				elapse(100 * time.Millisecond)
+				testcheck.Sleep(100 * time.Millisecond)
 				s.deleteMeanwhile(b, "q")()
 			})
 			two := s.createWith(a, "q@two", nil)
@@ -267,7 +267,7 @@ func TestLostDeleteRecordDoesNotRestoreTheQueue(t *testing.T) {
 		if q := s.createWith(a, "q", nil); q.Incarnation == old.Incarnation || len(q.Attributes) > 0 {
 			t.Errorf("the deleted queue is back: %+v", q)
 		}
-		elapse(2 * time.Minute)
+		testcheck.Sleep(2 * time.Minute)
 		if s.markers() > 0 {
 			t.Error("the marker was not removed")
 		}
@@ -289,7 +289,7 @@ func TestScanResolvesMarkers(t *testing.T) {
 		s.delete(b, "q@deleted")
 		link.stop()
 		before := s.markers()
-		elapse(5 * time.Minute)
+		testcheck.Sleep(5 * time.Minute)
 		if got := names(a); before != 2 || s.markers() > 0 || !slices.Equal(got, []string{"q"}) {
 			t.Errorf("%d markers, then %d; queues %q", before, s.markers(), got)
 		}
@@ -332,7 +332,7 @@ func TestDeleteOnAFullDisk(t *testing.T) {
 		c, _ := s.gateway(nil)
 		q := s.createWith(c, "q", nil)
 		disk.full.Store(true)
-		elapse(time.Minute)
+		testcheck.Sleep(time.Minute)
 		s.delete(c, "q")
 		if s.hasData(q) || c.Writable() == nil {
 			t.Errorf("the topic exists: %v; Writable: %v", s.hasData(q), c.Writable())
@@ -394,7 +394,7 @@ func TestRollbackSparesACompletedEntry(t *testing.T) {
 		var request sync.WaitGroup
 		var q catalog.Queue
 		request.Go(func() {
-			elapse(100 * time.Millisecond)
+			testcheck.Sleep(100 * time.Millisecond)
 			link.lag(2 * time.Second)
 			q, _ = a.Get(s.ctx(), "q")
 		})
@@ -415,7 +415,7 @@ func TestStaleDescriptionDeletesNothing(t *testing.T) {
 		previous, err := s.topics.DescribeTopic(s.ctx(), &Ydb_Topic.DescribeTopicRequest{Path: path})
 		testcheck.Must(s.t, err)
 		testcheck.Must(s.t, c.SNS().Delete(s.ctx(), name))
-		elapse(time.Second)
+		testcheck.Sleep(time.Second)
 		s.createWith(c, name, nil)
 		s.once("DescribeTopic", path, topicd.Fault{Answer: previous})
 		if err := c.SNS().Check(s.ctx(), name); !errors.Is(err, catalog.ErrNotFound) {
@@ -436,7 +436,7 @@ func TestSessionThatWithholdsAReportedChangeIsReplaced(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
 		defer cancel()
 		b.AwaitPosition(ctx, a.Position())
-		elapse(4 * time.Second)
+		testcheck.Sleep(4 * time.Second)
 		if q, _ := b.Look("q"); q.Attributes[unread] != "3600" {
 			t.Errorf("the attributes are still %v", q.Attributes)
 		}

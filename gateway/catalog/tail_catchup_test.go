@@ -7,6 +7,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"sqsgate/internal/testcheck"
 )
 
 // Callers that arrive during a request share the next one. A request that hangs fails only its caller.
@@ -21,7 +23,7 @@ func TestCallersShareARequestThatBeganLater(t *testing.T) {
 					<-ctx.Done()
 					return 0, ctx.Err()
 				}
-				<-time.After(time.Second)
+				testcheck.Sleep(time.Second)
 				return requests, nil
 			}
 			got, want := make([]int64, 4), []int64{1, 2, 2, 2}

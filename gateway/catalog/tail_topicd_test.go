@@ -58,14 +58,14 @@ func TestRecordsRemovedDuringAnOutage(t *testing.T) {
 		behind := s.admitted("@a", func(o *catalog.Options) { o.Topics, o.RefreshInterval = link, 1000*time.Hour })
 		writer := s.admitted("@a", func(o *catalog.Options) { o.SnapshotAfter = 1 })
 		s.create(writer.Catalog, "deleted")
-		<-time.After(time.Second)
+		testcheck.Sleep(time.Second)
 		link.cut.Store(true)
 		s.control.KillSessions("/local/sqsgate/catalog")
 		if _, err := writer.Delete(s.ctx(), "deleted"); err != nil {
 			t.Fatal(err)
 		}
 		s.create(writer.Catalog, "new")
-		<-time.After(time.Second)
+		testcheck.Sleep(time.Second)
 		if err := s.control.Expire("/local/sqsgate/catalog"); err != nil {
 			t.Fatal(err)
 		}
@@ -73,9 +73,9 @@ func TestRecordsRemovedDuringAnOutage(t *testing.T) {
 		if _, err := writer.SetTags(s.ctx(), "new", map[string]string{"k": strings.Repeat("v", 4096)}, nil); err != nil {
 			t.Fatal(err)
 		}
-		<-time.After(time.Second)
+		testcheck.Sleep(time.Second)
 		link.cut.Store(false)
-		<-time.After(time.Minute)
+		testcheck.Sleep(time.Minute)
 		if got := names(behind.Catalog); !slices.Equal(got, []string{"new"}) || behind.Ready() != nil {
 			t.Errorf("queues %q, ready: %v", got, behind.Ready())
 		}

@@ -11,6 +11,7 @@ import (
 
 	"sqsgate/gateway/catalog"
 	"sqsgate/internal/format"
+	"sqsgate/internal/testcheck"
 )
 
 func upgradeRecorded(c *catalog.Catalog) bool {
@@ -37,19 +38,19 @@ func TestUpgradeIsRecordedForGood(t *testing.T) {
 		})
 		b, stopB := s.gateway(nil)
 		q := s.createWith(a, "q", nil)
-		elapse(time.Minute)
+		testcheck.Sleep(time.Minute)
 		if upgradeRecorded(a) {
 			t.Fatal("the upgrade was recorded before the membership allowed it")
 		}
 		close(allowed)
-		elapse(time.Second)
+		testcheck.Sleep(time.Second)
 		if !upgradeRecorded(a) || !upgradeRecorded(b) {
 			t.Fatal("the upgrade has not reached both gateways")
 		}
 		for range 50 {
 			s.set(a, "q", "VisibilityTimeout", "5")
 		}
-		elapse(time.Second) // for the snapshot
+		testcheck.Sleep(time.Second) // for the snapshot
 		stop()
 		stopB()
 
@@ -102,7 +103,7 @@ func TestLevelInUseDoesNotWaitForATask(t *testing.T) {
 				o.RecordSettings = true
 				o.AwaitLevel = func(context.Context, format.Level) (format.Level, bool) { return format.Cursors, true }
 			})
-			elapse(time.Second)
+			testcheck.Sleep(time.Second)
 			if c.RecordedLevel() != format.Settings || c.UsableLevel() != want {
 				t.Errorf("%s shards: level %d is recorded and %d usable, want 3 and %d", shards, c.RecordedLevel(), c.UsableLevel(), want)
 			}
@@ -126,7 +127,7 @@ func TestAWaitingUpgradeLogsTheQueuesWithTasks(t *testing.T) {
 			o.Level = func() format.Level { return format.Settings }
 			o.AwaitLevel = func(context.Context, format.Level) (format.Level, bool) { return format.Latest, true }
 		})
-		elapse(time.Minute)
+		testcheck.Sleep(time.Minute)
 		stop()
 
 		if strings.Count(log.String(), "queues=[dead]") != 1 {
@@ -188,7 +189,7 @@ func TestFirstQueueOfAGatewayThatHasNotJoined(t *testing.T) {
 
 		s.gateway(func(o *catalog.Options) {
 			o.AwaitLevel = func(context.Context, format.Level) (format.Level, bool) {
-				<-time.After(5 * time.Second)
+				testcheck.Sleep(5 * time.Second)
 				return format.Latest, true
 			}
 		})
@@ -219,7 +220,7 @@ func TestOnlyAnExistingDeploymentLogsAnUpgrade(t *testing.T) {
 					o.Level = func() format.Level { return format.Oldest }
 					o.AwaitLevel = func(context.Context, format.Level) (format.Level, bool) { return format.Latest, true }
 				})
-				elapse(time.Second)
+				testcheck.Sleep(time.Second)
 				stop()
 
 				if c.RecordedLevel() != format.Latest || strings.Contains(log.String(), "deployment upgraded") != tt.logged {

@@ -17,6 +17,7 @@ import (
 	"google.golang.org/grpc/test/bufconn"
 
 	"sqsgate/internal/testca"
+	"sqsgate/internal/testcheck"
 )
 
 const testHandshakeTimeout = 10 * time.Second
@@ -144,7 +145,7 @@ func TestTLSDisconnectCancelsTheRequest(t *testing.T) {
 			s.status(c)
 			s.send(c, "/poll")
 			poll := <-polls
-			time.Sleep(2 * testHandshakeTimeout) //nolint:forbidigo // virtual time
+			testcheck.Sleep(2 * testHandshakeTimeout)
 			if poll.Err() != nil {
 				t.Fatal("the deadline of the handshake ended a request")
 			}
@@ -166,8 +167,7 @@ func TestTLSSlowHandshakeIsCutOff(t *testing.T) {
 		// The header of a handshake record, followed by one byte per second.
 		_, err := c.Write([]byte{22, 3, 1, 2, 0})
 		for i := 0; err == nil && i < 100; i++ {
-			time.Sleep(time.Second) //nolint:forbidigo // virtual time
-			synctest.Wait()
+			testcheck.Elapse(time.Second)
 			_, err = c.Write([]byte{1})
 		}
 		if took := time.Since(begin); took != testHandshakeTimeout || !s.table.empty() {
@@ -202,8 +202,7 @@ func TestTLSClientThatDoesNotReadIsReleased(t *testing.T) {
 		})
 		c := tls.Client(s.dial(), s.ca.Client())
 		s.send(c, "/")
-		time.Sleep(time.Second + closeNotifyTimeout) //nolint:forbidigo // virtual time
-		synctest.Wait()
+		testcheck.Elapse(time.Second + closeNotifyTimeout)
 		if _, err := c.NetConn().Write([]byte{0}); err == nil || !s.table.empty() {
 			t.Error("the connection is still open")
 		}

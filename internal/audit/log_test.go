@@ -10,15 +10,9 @@ import (
 	"syscall"
 	"testing"
 	"testing/synctest"
-	"time"
 
 	"sqsgate/internal/testcheck"
 )
-
-func advance(d time.Duration) {
-	time.Sleep(d) //nolint:forbidigo // virtual time
-	synctest.Wait()
-}
 
 // disk is a destination that can be full or stalled.
 type disk struct {
@@ -76,7 +70,7 @@ func TestFloodIsBoundedAndCounted(t *testing.T) {
 			l.Record(Event{Action: "spread", Outcome: Denied, Source: fmt.Sprintf("[2001:db8::%x]:1", i)})
 		}
 		l.Record(Event{Action: "change", Outcome: Success, Source: "192.0.2.1:1"})
-		advance(tick)
+		testcheck.Elapse(tick)
 		l.Record(Event{Action: "later", Outcome: Denied, Source: "192.0.2.1:1"})
 		testcheck.Must(t, l.Close())
 		want := map[string]int{"loud": 20, "quiet": 1, "spread": 79, "change": 1, "later": 1, "RecordsSuppressed": 1901}
@@ -92,7 +86,7 @@ func TestFullDiskIsReportedAndLosesNothing(t *testing.T) {
 		l := d.log(t)
 		for range 10 {
 			l.Record(Event{Action: "change", Outcome: Success})
-			advance(tick)
+			testcheck.Elapse(tick)
 		}
 		if err := l.Err(); err == nil || !strings.Contains(err.Error(), "no space") {
 			t.Errorf("Err: %v", err)
@@ -100,7 +94,7 @@ func TestFullDiskIsReportedAndLosesNothing(t *testing.T) {
 		d.mu.Lock()
 		d.room = 1 << 30
 		d.mu.Unlock()
-		advance(tick)
+		testcheck.Elapse(tick)
 		testcheck.Must(t, l.Err())
 		testcheck.Must(t, l.Close())
 		if got := count(t, d.text); got["change"] != 10 || len(got) != 1 || d.synced != len(d.text) {
@@ -118,7 +112,7 @@ func TestStalledLogBlocksNoCaller(t *testing.T) {
 			l.Record(Event{Action: "change", Outcome: Success, Detail: strings.Repeat("x", 10_000)})
 			synctest.Wait()
 		}
-		advance(stallAfter)
+		testcheck.Elapse(stallAfter)
 		if l.Err() == nil || l.Close() == nil {
 			t.Error("the stall is not reported")
 		}
@@ -141,12 +135,12 @@ func TestReopen(t *testing.T) {
 		l.Reopen()
 		synctest.Wait()
 		l.Record(Event{Action: "old", Outcome: Success, Resource: "a\n{\"action\":\"forged\"}\xff"})
-		advance(tick)
+		testcheck.Elapse(tick)
 		if l.Err() == nil {
 			t.Error("the failure to reopen is not reported")
 		}
 		testcheck.Must(t, os.Remove(path))
-		advance(tick)
+		testcheck.Elapse(tick)
 		l.Record(Event{Action: "new", Outcome: Success})
 		testcheck.Must(t, l.Close())
 		for file, action := range map[string]string{rotated: "old", path: "new"} {

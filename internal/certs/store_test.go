@@ -115,7 +115,7 @@ func TestExpiryInUseIsReported(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ca := testca.New()
 		s, _ := newStore(t, ca.IssueBetween("short", time.Now(), time.Now().Add(time.Hour)), ca.PEM)
-		time.Sleep(2 * time.Hour) //nolint:forbidigo // virtual time
+		testcheck.Sleep(2 * time.Hour)
 		if _, err := s.Reload(); err == nil || !strings.Contains(err.Error(), "expired at") {
 			t.Errorf("Reload: %v", err)
 		}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"sqsgate/internal/clock"
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testfault"
 )
 
@@ -14,9 +15,9 @@ const day = 24 * time.Hour
 // measure measures a server with the right time, whose write takes a second in each direction.
 func measure(c *clock.Clock) time.Duration {
 	m := c.Measure()
-	<-time.After(time.Second)
+	testcheck.Sleep(time.Second)
 	written := time.Now()
-	<-time.After(time.Second)
+	testcheck.Sleep(time.Second)
 	return m.End(written)
 }
 
@@ -33,7 +34,7 @@ func TestMeasurement(t *testing.T) {
 			measured := &clock.Clock{Wall: wall.Now, Remote: true}
 
 			skew := measure(measured)
-			<-time.After(day)
+			testcheck.Sleep(day)
 
 			now, server := time.Until(measured.Now()), time.Until(measured.Server())
 			if skew != c.skew || now != c.now || server != c.server {

@@ -5,6 +5,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"sqsgate/internal/testcheck"
 )
 
 func TestTask(t *testing.T) {
@@ -12,14 +14,14 @@ func TestTask(t *testing.T) {
 		began := time.Now()
 		var ends []time.Duration
 		task := New(func() {
-			<-time.After(time.Second)
+			testcheck.Sleep(time.Second)
 			ends = append(ends, time.Since(began))
 		})
 		task.Wake()
 		synctest.Wait()
 		task.Wake() // these two share a run
 		task.Wake()
-		<-time.After(10 * time.Second)
+		testcheck.Sleep(10 * time.Second)
 		task.Wake()
 		task.Close()
 		closed := time.Since(began)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"sqsgate/internal/repeats"
+	"sqsgate/internal/testcheck"
 )
 
 func TestLine(t *testing.T) {
@@ -31,7 +32,7 @@ func TestLine(t *testing.T) {
 			{b, 0, true},
 			{a, time.Minute, false},
 		} {
-			<-time.After(step.wait)
+			testcheck.Sleep(step.wait)
 			if got := l.ShouldLog(step.err); got != step.shouldLog {
 				t.Errorf("step %d: shouldLog %v", i, got)
 			}
@@ -58,7 +59,7 @@ func TestLineIsBounded(t *testing.T) {
 		if reported != 100 {
 			t.Errorf("%d were told", reported)
 		}
-		<-time.After(10 * time.Minute)
+		testcheck.Sleep(10 * time.Minute)
 		if !l.ShouldLog(errors.New("another")) {
 			t.Error("a failure is not logged ten minutes after all others")
 		}

@@ -1,3 +1,3 @@
-// Package testcheck has the assertions that the tests of all packages share. It imports nothing of this module, so
-// any test can use it. Only tests import it.
+// Package testcheck has what the tests of all packages share: assertions, a log buffer, and the passing of virtual time.
+// It imports nothing of this module, so any test can use it. Only tests import it.
 package testcheck

@@ -5,6 +5,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"sqsgate/internal/testcheck"
 )
 
 // crowded returns a Budget for two reads, from which 20 topics have requested a turn a second ago.
@@ -14,7 +16,7 @@ func crowded() (*Budget, []*Turn) {
 	for i := range all {
 		all[i] = request(b, Read{Topic: strconv.Itoa(i), Bytes: 16})
 	}
-	<-time.After(time.Second)
+	testcheck.Sleep(time.Second)
 	return b, all
 }
 
@@ -35,10 +37,10 @@ func TestHealthyBacklogPassesSilentReads(t *testing.T) {
 func TestSlowResponsesShortenNoTurn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, all := crowded()
-		<-time.After(3 * Timeout)
+		testcheck.Sleep(3 * Timeout)
 		all[0].Responded(16)
 		all[0].End()
-		<-time.After(Timeout)
+		testcheck.Sleep(Timeout)
 
 		if !all[9].Admitted() || all[10].Admitted() {
 			t.Errorf("admitted: %v and %v, want two reads for each timeout", all[9].Admitted(), all[10].Admitted())
@@ -53,7 +55,7 @@ func TestDelayLastsUntilTheResponseIsOverdue(t *testing.T) {
 			if got := b.IsDelayed("2", 0); got != want || b.IsDelayed("0", 0) {
 				t.Errorf("after %d timeouts: got %v and %v, want %v and false", i, got, b.IsDelayed("0", 0), want)
 			}
-			<-time.After(Timeout)
+			testcheck.Sleep(Timeout)
 		}
 	})
 }

@@ -6,6 +6,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"sqsgate/internal/testcheck"
 )
 
 // silentReads requests turns for numbered topics from a Budget for two reads, and records what it asks of the readers.
@@ -32,7 +34,7 @@ func (s *silentReads) request(topics ...int) (last *Turn) {
 
 		last = s.Request(read, func() {})
 		s.turns = append(s.turns, last)
-		<-time.After(time.Millisecond)
+		testcheck.Sleep(time.Millisecond)
 	}
 	return last
 }
@@ -60,7 +62,7 @@ func TestNewestOverdueReadMakesRoom(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSilentReads(false)
 		s.request(0, 1, 2, 3)
-		<-time.After(10 * Timeout)
+		testcheck.Sleep(10 * Timeout)
 		wantCalls(t, s.cancelled) // Nobody needs the room.
 
 		s.request(4, 5)
@@ -78,7 +80,7 @@ func TestNewestOverdueReadMakesRoom(t *testing.T) {
 func (s *silentReads) fail(topics ...int) {
 	for _, topic := range topics {
 		turn := s.request(topic)
-		<-time.After(Timeout)
+		testcheck.Sleep(Timeout)
 		turn.End()
 	}
 }
@@ -96,7 +98,7 @@ func TestSuspectsLeaveHalfOfTheBudget(t *testing.T) {
 		}
 
 		respond(healthy)
-		<-time.After(Timeout)
+		testcheck.Sleep(Timeout)
 		respond(first)
 		if !second.Admitted() || !s.request(0).Admitted() {
 			t.Error("a partition is still suspect after a late response")
@@ -111,7 +113,7 @@ func TestFirstRetryPassesPartitionsThatKeepFailing(t *testing.T) {
 
 		failing := s.request(0, 1)
 		retry := s.request(2)
-		<-time.After(Timeout)
+		testcheck.Sleep(Timeout)
 		if !retry.Admitted() || failing.Admitted() {
 			t.Fatalf("admitted: %v and %v, want only the first retry", retry.Admitted(), failing.Admitted())
 		}
@@ -132,8 +134,7 @@ func TestFirstRetriesDoNotStarveAnEarlierSuspect(t *testing.T) {
 		s.request(2)
 		next := s.request(3)
 		s.request(4)
-		<-time.After(2 * Timeout)
-		synctest.Wait()
+		testcheck.Elapse(2 * Timeout)
 		if !recovered.Admitted() || next.Admitted() {
 			t.Fatalf("admitted: %v and %v, want only the earlier request", recovered.Admitted(), next.Admitted())
 		}
@@ -149,10 +150,10 @@ func TestSlowReadsDoNotCancelEachOther(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSilentReads(false)
 		s.request(0, 1, 2, 3)
-		<-time.After(2 * Timeout)
+		testcheck.Sleep(2 * Timeout)
 		respond(s.turns[0])
 		s.request(4)
-		<-time.After(Timeout)
+		testcheck.Sleep(Timeout)
 
 		again := s.request(0)
 		if again.Admitted() {
@@ -160,7 +161,7 @@ func TestSlowReadsDoNotCancelEachOther(t *testing.T) {
 		}
 
 		// The others hang after all, because no further response comes.
-		<-time.After(Timeout + time.Second)
+		testcheck.Sleep(Timeout + time.Second)
 		wantCalls(t, s.cancelled, 4)
 		wantUsed(t, s.Budget, 16)
 	})
@@ -172,7 +173,7 @@ func TestOnlyPartitionsThatRespondTakeTurns(t *testing.T) {
 		s.request(0, 1, 2, 3, 4, 5)
 		wantCalls(t, s.canaries)
 
-		<-time.After(Timeout)
+		testcheck.Sleep(Timeout)
 		wantCalls(t, s.canaries, 2, 3, 4, 5)
 		wantUsed(t, s.Budget, 0)
 
@@ -195,7 +196,7 @@ func TestSilentCanaryIsNoDelayByOthers(t *testing.T) {
 		s := newSilentReads(true)
 		s.request(0, 1, 2)
 		for i, want := range []bool{true, false} {
-			<-time.After(Timeout)
+			testcheck.Sleep(Timeout)
 			if got := s.IsDelayed("2", 0); got != want {
 				t.Errorf("after %d timeouts: got %v, want %v", i+1, got, want)
 			}
@@ -218,13 +219,13 @@ func TestFirstReadsExpireSoonerWhileOnlyLargeReadsHang(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				s := newSilentReads(true)
 				s.request(0)
-				<-time.After(Timeout)
+				testcheck.Sleep(Timeout)
 				s.passCanary(1, 0)
 				wantExpiry(t, s.Budget, Timeout)
 
 				c.prepare(s)
 				s.passCanary(3, 0)
-				<-time.After(Timeout + time.Second)
+				testcheck.Sleep(Timeout + time.Second)
 
 				s.passCanary(2, c.canary)
 				wantExpiry(t, s.Budget, c.want)
@@ -236,7 +237,7 @@ func TestFirstReadsExpireSoonerWhileOnlyLargeReadsHang(t *testing.T) {
 // passCanary requests a turn whose canary read responds after some time.
 func (s *silentReads) passCanary(topic int, after time.Duration) *Turn {
 	turn := s.request(topic)
-	<-time.After(after)
+	testcheck.Sleep(after)
 	turn.CanaryEnded(true)
 	return turn
 }
@@ -252,9 +253,9 @@ func wantExpiry(t *testing.T, b *Budget, after time.Duration) {
 	t.Helper()
 	const margin = 10 * time.Millisecond
 
-	<-time.After(after - margin)
+	testcheck.Sleep(after - margin)
 	wantUsed(t, b, 16)
 
-	<-time.After(2 * margin)
+	testcheck.Sleep(2 * margin)
 	wantUsed(t, b, 0)
 }

@@ -90,7 +90,7 @@ func TestCredentialsRevokedAndRestored(t *testing.T) {
 	for name, login := range logins() {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			i, s, log := &issuer{}, &server{}, new(lockedBuffer)
+			i, s, log := &issuer{}, &server{}, new(testcheck.Log)
 			cluster := i.serveGRPC(t, s, nil)
 			o, host := login(t, i, cluster)
 			o.DSN, o.Logger = "grpc://"+cluster+"/?database=/local", slog.New(slog.NewTextHandler(log, nil))
@@ -147,7 +147,7 @@ func TestIAMCertificateIsVerified(t *testing.T) {
 
 func TestTokenFileIsReadAgain(t *testing.T) {
 	t.Parallel()
-	s, log, path := &server{}, new(lockedBuffer), tempFile(t, "one\n")
+	s, log, path := &server{}, new(testcheck.Log), tempFile(t, "one\n")
 	c := dial(t, Options{DSN: "grpc://" + new(issuer).serveGRPC(t, s, nil) + "/local", TokenFile: path, Logger: slog.New(slog.NewTextHandler(log, nil))})
 	wantTicket(t, c, s, "one")
 	rewrite(t, path, "two")

@@ -10,7 +10,6 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"syscall"
 	"testing"
@@ -168,29 +167,11 @@ func TestDialRejectsInvalidOptions(t *testing.T) {
 	}
 }
 
-// lockedBuffer captures a log and is safe for concurrent use.
-type lockedBuffer struct {
-	mu  sync.Mutex
-	buf strings.Builder
-}
-
-func (b *lockedBuffer) Write(p []byte) (int, error) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.buf.Write(p)
-}
-
-func (b *lockedBuffer) String() string {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.buf.String()
-}
-
 // A connection error is logged once, with the cluster's own text, however often it is retried.
 func TestDialSaysWhyOnce(t *testing.T) {
 	t.Parallel()
 	t.Run("database that is not there", func(t *testing.T) {
-		s, log := &server{}, new(lockedBuffer)
+		s, log := &server{}, new(testcheck.Log)
 		addr, stop := s.start(t, "127.0.0.1:0")
 		defer stop()
 		c := dial(t, Options{DSN: "grpc://" + addr + "/nodb", Logger: slog.New(slog.NewTextHandler(log, nil))})
@@ -210,7 +191,7 @@ func TestDialSaysWhyOnce(t *testing.T) {
 		}
 	})
 	t.Run("token that ends", func(t *testing.T) {
-		s, log := &server{}, new(lockedBuffer)
+		s, log := &server{}, new(testcheck.Log)
 		addr, stop := s.start(t, "127.0.0.1:0")
 		defer stop()
 		c := dial(t, Options{DSN: "grpc://" + addr + "/local", Token: "t", Logger: slog.New(slog.NewTextHandler(log, nil))})

@@ -72,7 +72,7 @@ type virtualCluster struct {
 	nodeAt  map[uint16]int32
 	address atomic.Int32 // the node that the address leads to
 	conn    *Conn
-	log     lockedBuffer
+	log     testcheck.Log
 	ended   atomic.Int32 // sessions that were ended for a silent node
 	reading sync.WaitGroup
 }
@@ -151,7 +151,7 @@ func (c *virtualCluster) openSessions() {
 func (c *virtualCluster) wantReady(d time.Duration) {
 	c.t.Helper()
 	for range d / (100 * time.Millisecond) {
-		<-time.After(100 * time.Millisecond)
+		testcheck.Sleep(100 * time.Millisecond)
 		testcheck.Must(c.t, c.conn.Ready())
 	}
 	synctest.Wait()
@@ -192,7 +192,7 @@ func TestSlowClusterKeepsItsSessions(t *testing.T) {
 				c.nodes[i+1].delay.Store(int64(delay))
 			}
 
-			<-time.After(time.Minute)
+			testcheck.Sleep(time.Minute)
 			if n := c.ended.Load(); n != 0 {
 				t.Errorf("with the delays %v, %d sessions have ended", delays, n)
 			}

@@ -2,7 +2,6 @@ package ydb_test
 
 import (
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"sqsgate/internal/testcheck"
@@ -27,8 +26,7 @@ func (f *fixture) openIdle(partition int64) *ydb.Reader {
 	testcheck.Must(f.t, err)
 	f.t.Cleanup(reader.Close)
 
-	<-time.After(100 * time.Millisecond)
-	synctest.Wait()
+	testcheck.Elapse(100 * time.Millisecond)
 	return reader
 }
 
@@ -42,7 +40,7 @@ func TestReadersOfAChangefeedReuseADescription(t *testing.T) {
 			t.Errorf("%d descriptions, want 1", n)
 		}
 
-		<-time.After(5 * time.Second)
+		testcheck.Sleep(5 * time.Second)
 		f.openIdle(0)
 		if n := f.control.Calls("DescribeTopic"); n != 2 {
 			t.Errorf("%d descriptions after the first has expired, want 2", n)

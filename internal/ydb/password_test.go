@@ -48,7 +48,7 @@ func TestRejectedPasswordIsHeldBack(t *testing.T) {
 				if err := a.login(t.Context(), "new", func() error { return nil }); err != nil {
 					t.Fatalf("%s: another password: %v", name, err)
 				}
-				<-time.After(5 * time.Minute)
+				testcheck.Sleep(5 * time.Minute)
 			}
 			if !slices.Equal(sent, c.want) {
 				t.Errorf("%s: sent in the minutes %v, want %v", name, sent, c.want)

@@ -188,7 +188,7 @@ func TestWhenAllUnreadMessagesAreSampled(t *testing.T) {
 
 				bound.WriteSpeed = c.writeSpeed
 				reader := f.open(ydb.ReadRequest{Bound: bound, Credit: 1})
-				<-time.After(turns.Timeout / 2)
+				testcheck.Sleep(turns.Timeout / 2)
 				if reader.MayBeReading() || samples.Load() != c.wantSamples {
 					f.t.Errorf("reading: %v after %d samples, want a wait after %d", reader.MayBeReading(), samples.Load(), c.wantSamples)
 				}
@@ -208,7 +208,7 @@ func TestReaderClosesWhileItsSampleAwaitsATurn(t *testing.T) {
 		synctest.Wait()
 		reader.Close()
 
-		<-time.After(turns.Timeout + time.Second)
+		testcheck.Sleep(turns.Timeout + time.Second)
 		if used := bound.Budget.Used(); used != 0 {
 			t.Errorf("%d bytes are still used", used)
 		}

@@ -151,11 +151,11 @@ func TestWaitsHaveLimits(t *testing.T) {
 func TestHealthyReaderOutlastsSilence(t *testing.T) {
 	withTopic(t, func(t *testing.T, f *fixture) {
 		reader := f.open(ydb.ReadRequest{Offset: 3, Credit: 1})
-		<-time.After(time.Minute) // the caller is busy, and would not see the response to a probe
+		testcheck.Sleep(time.Minute) // the caller is busy, and would not see the response to a probe
 		var writing sync.WaitGroup
 		defer writing.Wait()
 		writing.Go(func() {
-			<-time.After(10 * time.Minute)
+			testcheck.Sleep(10 * time.Minute)
 			f.write()
 		})
 		if messages, _, err := reader.Read(); err != nil || len(messages) != 1 {
@@ -190,7 +190,7 @@ func TestEmptiedPartition(t *testing.T) {
 func TestPartitionEmptiedDuringARead(t *testing.T) {
 	withTopic(t, func(t *testing.T, f *fixture) {
 		reader := f.open(ydb.ReadRequest{})
-		<-time.After(time.Second)
+		testcheck.Sleep(time.Second)
 		testcheck.Must(f.t, f.control.Expire(topic))
 		f.control.Fail("DescribePartition", 1, Ydb.StatusIds_UNAVAILABLE)
 		reader.Grant(1)
@@ -220,7 +220,7 @@ func TestLateReaderDescribesOnlyItsPartition(t *testing.T) {
 func TestSinceLooksPastAnOlderLastMessage(t *testing.T) {
 	withTopic(t, func(t *testing.T, f *fixture) {
 		since := time.Now()
-		<-time.After(time.Second)
+		testcheck.Sleep(time.Second)
 		f.write()
 		f.onData(func(m *Ydb_Topic.StreamReadMessage_FromServer) topicd.Fault {
 			m = proto.CloneOf(m)
@@ -255,7 +255,7 @@ func TestTimeoutMakesSilentSessionsSuspect(t *testing.T) {
 		if old, recent := timeouts.Limit(began), timeouts.Limit(began.Add(2*time.Second)); old != ydb.SuspectTimeout || recent != ydb.ResponseTimeout {
 			t.Errorf("limits %v and %v, want the short one only for the session that was silent throughout", old, recent)
 		}
-		<-time.After(59 * time.Second) // a minute after the first timeout; the reader's did not count
+		testcheck.Sleep(59 * time.Second) // a minute after the first timeout; the reader's did not count
 		if limit := timeouts.Limit(began); limit != ydb.ResponseTimeout {
 			t.Errorf("the limit is still %v", limit)
 		}

@@ -92,7 +92,7 @@ func TestSessionAtTheEndWaitsOnlyForARecentDebt(t *testing.T) {
 			f.writeMany(1, make([]byte, ydb.BacklogBytes))
 			_, _, err := f.open(ydb.ReadRequest{Offset: 3, Credit: 1}).Read()
 			testcheck.Must(t, err)
-			<-time.After(age)
+			testcheck.Sleep(age)
 			reader := f.open(ydb.ReadRequest{Offset: 4})
 			f.control.Silence("StreamRead", "")
 			reader.Grant(1)

@@ -85,7 +85,7 @@ func TestPausedReaderChecksForABacklog(t *testing.T) {
 				if want > 0 {
 					f.writeBacklog()
 				}
-				<-time.After(2 * time.Second)
+				testcheck.Sleep(2 * time.Second)
 
 				occupy(bound, 1)
 				if took := f.timeToRead(reader); took != want {

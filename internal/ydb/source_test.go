@@ -21,7 +21,7 @@ func TestTail(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			withTopic(t, func(t *testing.T, f *fixture) {
-				<-time.After(time.Hour)
+				testcheck.Sleep(time.Hour)
 				since := time.Now()
 				var want, got []int64
 				for i := range tc.recent {

@@ -107,7 +107,7 @@ func TestConnectionsFollowTheStreamLimit(t *testing.T) {
 				cancel()
 				want(0, connections)
 				concurrently(t, 1, func() error { return exchange(t.Context(), c) })
-				<-time.After(sessionConnIdle + time.Second)
+				testcheck.Sleep(sessionConnIdle + time.Second)
 				want(1, 1)
 			})
 		})

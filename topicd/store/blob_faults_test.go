@@ -121,7 +121,7 @@ func TestNoSpaceForABlobFile(t *testing.T) {
 		broken.Store(true)
 		flushed, err := s.db.AsyncFlush()
 		testcheck.Must(t, err)
-		<-time.After(time.Minute)
+		testcheck.Sleep(time.Minute)
 		verify(t, s, []*model{m}, []int64{200})
 		if paths, size := blobFiles(t, s.opts); len(paths) != 1 || size != 0 || s.Err() != nil {
 			t.Errorf("on the full disk there are %d bytes in %v, and the store has the error %v", size, paths, s.Err())
@@ -192,7 +192,7 @@ func TestFailedRewriteIsPaused(t *testing.T) {
 		broken.Store(false)
 		for _, wantRewritten := range []bool{false, true} {
 			testcheck.Must(t, s.db.Flush())
-			<-time.After(rewritePause)
+			testcheck.Sleep(rewritePause)
 			if _, size := blobFiles(t, s.opts); size < before != wantRewritten || s.Err() != nil {
 				t.Errorf("%d of %d bytes are left (%v); want rewritten: %v", size, before, s.Err(), wantRewritten)
 			}
@@ -208,7 +208,7 @@ func TestCompactionLeavesTheReserve(t *testing.T) {
 	withStore(t, fsys, func(t *testing.T, s *Store) {
 		testcheck.Must(t, errors.Join(s.db.Set(partitionKey(sharedTopics, kindProducer, 0, "p"), nil, nil), s.db.Flush()))
 		for want := range 2 {
-			<-time.After(time.Second + retryDelay/2) // between two attempts
+			testcheck.Sleep(time.Second + retryDelay/2) // between two attempts
 			if paths, _ := blobFiles(t, s.opts); len(paths) != want {
 				t.Errorf("with %d bytes free there are the blob files %v, want %d", fsys.avail.Load(), paths, want)
 			}

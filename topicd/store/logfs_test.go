@@ -13,6 +13,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
+
+	"sqsgate/internal/testcheck"
 )
 
 // noFiles is a file system that temporarily cannot create files.
@@ -53,7 +55,7 @@ func TestNoFileForTheNextLog(t *testing.T) {
 				}
 				written <- nil
 			}()
-			time.Sleep(time.Minute) //nolint:forbidigo // virtual time
+			testcheck.Sleep(time.Minute)
 			select {
 			case err := <-written:
 				t.Fatalf("%v: the writes did not wait: %v", cause, err)

@@ -10,6 +10,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
+
+	"sqsgate/internal/testcheck"
 )
 
 // The disk space of deleted messages is reclaimed without further writes.
@@ -58,7 +60,7 @@ func TestDeletionDuringACompaction(t *testing.T) {
 		var slow atomic.Bool // the next table takes a minute
 		o := memOptions(errorfs.Wrap(vfs.NewMem(), errorfs.InjectorFunc(func(op errorfs.Op) error {
 			if op.Kind == errorfs.OpCreate && strings.HasSuffix(op.Path, ".sst") && slow.Swap(false) {
-				<-time.After(time.Minute)
+				testcheck.Sleep(time.Minute)
 			}
 			return nil
 		})))
@@ -81,7 +83,7 @@ func TestDeletionDuringACompaction(t *testing.T) {
 		r.DeletedMessages(1, 0, 0, 2, 2*size)
 		for range 4 {
 			r.Step()
-			<-time.After(30 * time.Second)
+			testcheck.Sleep(30 * time.Second)
 		}
 		kept, err := s.Read(nil, 1, 0, 0, 3, 3*size)
 		if err := errors.Join(err, <-compacted); err != nil || len(kept) != 1 || kept[0].Offset != 2 {

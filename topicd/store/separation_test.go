@@ -141,7 +141,7 @@ func TestSharedBlobFilesAreRewritten(t *testing.T) {
 				_, before := blobFiles(t, s.opts)
 				fsys.avail.Store(tc.free)
 				dropShared(t, s, tc.dropped)
-				<-time.After(time.Minute)
+				testcheck.Sleep(time.Minute)
 				if _, after := blobFiles(t, s.opts); after*100/before < tc.minPercent || after*100/before > tc.maxPercent {
 					t.Errorf("%d of %d bytes are left, want %d to %d %%", after, before, tc.minPercent, tc.maxPercent)
 				}
@@ -262,10 +262,10 @@ func TestSpaceReturnsAfterRestart(t *testing.T) {
 				testcheck.Must(t, s.Close())
 				s = mustOpen(t, s.opts)
 				defer func() { testcheck.Must(t, s.Close()) }()
-				<-time.After(time.Minute)
+				testcheck.Sleep(time.Minute)
 				_, before := blobFiles(t, s.opts)
 				s.NewReclaimer().Step()
-				<-time.After(time.Minute)
+				testcheck.Sleep(time.Minute)
 				if _, after := blobFiles(t, s.opts); after > before*6/10 || verifyShared(t, s) < 4*4*sharedRun {
 					t.Errorf("%d of %d bytes are left", after, before)
 				}

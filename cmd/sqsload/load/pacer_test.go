@@ -11,6 +11,7 @@ import (
 	"sqsgate/cmd/sqsload/report"
 	"sqsgate/cmd/sqsload/series"
 	"sqsgate/cmd/sqsload/sqs"
+	"sqsgate/internal/testcheck"
 )
 
 func TestPacerCountsWhatIsDue(t *testing.T) {
@@ -66,7 +67,7 @@ func TestWorkKeepsTheSchedule(t *testing.T) {
 		newTestWorker().work(t.Context(), &pacer{start: start, rate: 10}, start.Add(time.Hour), func(due time.Time) bool {
 			begun = append(begun, time.Since(start))
 			late = append(late, time.Since(due))
-			time.Sleep(slow[len(begun)-1]) //nolint:forbidigo // virtual time
+			testcheck.Sleep(slow[len(begun)-1])
 			return len(begun) < len(slow)
 		})
 		ms := time.Millisecond

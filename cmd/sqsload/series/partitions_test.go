@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+
+	"sqsgate/internal/testcheck"
 )
 
 func TestFamily(t *testing.T) {
@@ -73,7 +75,7 @@ func TestWatcher(t *testing.T) {
 			case 3:
 				return nil, errors.New("no rights")
 			case 5:
-				time.Sleep(2 * time.Second) //nolint:forbidigo // virtual time
+				testcheck.Sleep(2 * time.Second)
 			}
 			return []Partition{{ID: 0, Active: true, End: 10 * n}}, nil
 		}))

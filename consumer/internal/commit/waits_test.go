@@ -6,6 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/ydb"
 )
 
@@ -16,12 +17,12 @@ func TestCommitWaitOutlastsDueCommit(t *testing.T) {
 		if _, err := waits.update(map[int64]int64{0: 20}); err != nil {
 			t.Fatal(err)
 		}
-		<-time.After(time.Second)
+		testcheck.Sleep(time.Second)
 		left, err := waits.update(nil)
 		if want := commitTimeout - time.Second; left != want || err != nil {
 			t.Fatalf("the session has %v left, %v; want %v", left, err, want)
 		}
-		<-time.After(left)
+		testcheck.Sleep(left)
 		if _, err := waits.update(nil); !errors.Is(err, ydb.ErrNoResponse) {
 			t.Errorf("got %v, want %v", err, ydb.ErrNoResponse)
 		}

@@ -27,11 +27,6 @@ func inWindow(t *testing.T, bytes int64, test func(*testing.T, *Window)) {
 	})
 }
 
-func pass(d time.Duration) {
-	<-time.After(d)
-	synctest.Wait()
-}
-
 func entryAt(key Key, offset int64, age time.Duration) Entry {
 	return Entry{Key: key, Position: Position{Offset: offset}, Time: time.Now().Add(-age).UnixMilli()}
 }
@@ -61,11 +56,11 @@ func TestEntryLastsFiveMinutesFromItsAcknowledgement(t *testing.T) {
 	inWindow(t, 0, func(t *testing.T, w *Window) {
 		key := numberedID(1)
 		wantNew(t, w, key)
-		pass(time.Minute)
+		testcheck.Elapse(time.Minute)
 		w.Complete(key, Position{Offset: 7})
-		pass(Interval - time.Millisecond)
+		testcheck.Elapse(Interval - time.Millisecond)
 		wantDuplicate(t, w, key, 7)
-		pass(time.Millisecond) // The duplicate has not prolonged it.
+		testcheck.Elapse(time.Millisecond) // The duplicate has not prolonged it.
 		wantNew(t, w, key)
 	})
 }
@@ -80,7 +75,7 @@ func TestAddedEntryLastsFiveMinutesFromItsTime(t *testing.T) {
 			t.Errorf("the window has %d entries, want 1", n)
 		}
 		wantDuplicate(t, w, key, 7)
-		pass(time.Second)
+		testcheck.Elapse(time.Second)
 		w.Expire()
 		if n := w.Len(); n != 0 {
 			t.Errorf("the window has %d entries after they have expired", n)
@@ -103,7 +98,7 @@ func TestSendWaitsForAReservedKey(t *testing.T) {
 				wantNew(t, w, key)
 				second := make(chan Reservation, 1)
 				go func() { second <- reserve(t, w, key) }()
-				pass(time.Hour)
+				testcheck.Elapse(time.Hour)
 				if len(second) > 0 {
 					t.Fatal("the second send did not wait")
 				}
@@ -190,7 +185,7 @@ func TestThrottledKeysAreNotReserved(t *testing.T) {
 			_, err := w.Reserve(t.Context(), []Key{key})
 			if errors.Is(err, ErrThrottled) {
 				wantDuplicate(t, w, numberedID(0), 0)
-				pass(Interval + time.Minute)
+				testcheck.Elapse(Interval + time.Minute)
 				wantNew(t, w, key)
 				return
 			}
@@ -223,7 +218,7 @@ func TestSuspendAffectsOnlyAWindowThatSendsHaveUsed(t *testing.T) {
 		wantDuplicate(t, w, key, 7)
 		w.Suspend()
 		wantNew(t, w, key)
-		pass(2 * Interval)
+		testcheck.Elapse(2 * Interval)
 		w.Complete(key, Position{Offset: 8})
 		wantDuplicate(t, w, key, 8)
 	})

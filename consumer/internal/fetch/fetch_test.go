@@ -68,7 +68,7 @@ func withBacklogAt(t *testing.T, speed, cacheBytes int64, test func(t *testing.T
 		testcheck.Must(f.t, err)
 		for first := int64(0); first < count; first += 16 {
 			writeMessages(t, stream, first, 16, messageBytes)
-			<-time.After(time.Second)
+			testcheck.Sleep(time.Second)
 		}
 		endWriting()
 		f.topics = topics
@@ -111,7 +111,7 @@ func (f *fixture) at(log fetch.Log, offset int64) {
 // wantBlobs checks what all reads have cost, including those that are still waiting for the quota.
 func (f *fixture) wantBlobs(minBlobs, maxBlobs float64) {
 	f.t.Helper()
-	<-time.After(10 * time.Minute)
+	testcheck.Sleep(10 * time.Minute)
 	if blobs := float64(f.control.ChargedReadBytes(topic)) / blobBytes; blobs < minBlobs || blobs > maxBlobs {
 		f.t.Errorf("the reads cost %.2f blobs, want %v to %v", blobs, minBlobs, maxBlobs)
 	}
@@ -121,7 +121,7 @@ func TestOneResponseServesItsOffsets(t *testing.T) {
 	withBacklog(t, 64<<20, func(_ *testing.T, f *fixture) {
 		for _, offset := range []int64{0, 50, 3, 100} {
 			f.at(f.log, offset)
-			<-time.After(20 * time.Second)
+			testcheck.Sleep(20 * time.Second)
 		}
 		f.wantBlobs(0.8, 1.1)
 		f.at(f.log, 0) // The response has expired.

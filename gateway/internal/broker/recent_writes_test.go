@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"sqsgate/gateway/forward"
+	"sqsgate/internal/testcheck"
 )
 
 // Only recent writes are tracked, in bounded memory.
@@ -19,7 +20,7 @@ func TestRecentWrites(t *testing.T) {
 		if got := r.of("a"); len(got) != 1 || got[0] != (forward.Written{Offset: 7}) || r.of("b") != nil {
 			t.Errorf("%v", got)
 		}
-		<-time.After(recentFor + time.Second)
+		testcheck.Sleep(recentFor + time.Second)
 		if got := r.of("a"); got != nil {
 			t.Errorf("%v is recent after %v", got, recentFor)
 		}
@@ -43,7 +44,7 @@ func TestRecentWrites(t *testing.T) {
 func TestUntrackedWritesEndTheReuseOfDescriptions(t *testing.T) {
 	t.Parallel()
 	for name, overflow := range map[string]func(*Broker){
-		"expiry": func(*Broker) { <-time.After(recentFor) },
+		"expiry": func(*Broker) { testcheck.Sleep(recentFor) },
 		"too many topics": func(b *Broker) {
 			for i := range recentTopics {
 				b.recent.note(fmt.Sprint("t", i), 0, 1)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"sqsgate/consumer"
+	"sqsgate/internal/testcheck"
 )
 
 // A receive that finds messages wakes the next two, which find none and wait again.
@@ -41,10 +42,9 @@ func TestOverdueReceiveStallsItsShard(t *testing.T) {
 			s.watched = 1 << 1
 			p := &poll{polls: s, woken: make(chan struct{}, 1)}
 			found := &outcome{received: make([]consumer.Received, 1)}
-			pass := func(d time.Duration) { <-time.After(d) }
 			receive := func(took time.Duration) {
 				r := s.beginReceive(0)
-				pass(took)
+				testcheck.Sleep(took)
 				s.asked(0, r, found, 0)
 			}
 			for range 20 {
@@ -53,11 +53,11 @@ func TestOverdueReceiveStallsItsShard(t *testing.T) {
 			receive(5 * time.Second) // a failover
 
 			hanging := s.beginReceive(0)
-			pass(2 * usual)
+			testcheck.Sleep(2 * usual)
 			if _, ok := s.choose(p); !ok {
 				t.Errorf("a shard that usually takes %v is skipped after twice that", usual)
 			}
-			pass(usual + 2*stallTime)
+			testcheck.Sleep(usual + 2*stallTime)
 			s.beginProbe(0)
 			s.probed(0, true, 0)
 			s.asked(0, s.beginReceive(0), &outcome{}, 0)

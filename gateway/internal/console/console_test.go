@@ -16,6 +16,7 @@ import (
 	"sqsgate/consumer"
 	"sqsgate/gateway/admin"
 	"sqsgate/gateway/catalog"
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/writes"
 )
 
@@ -69,7 +70,7 @@ func TestSamplingIsBounded(t *testing.T) {
 		s := newSampler(queues, time.Now)
 		defer s.close()
 		s.visit()
-		time.Sleep(3*sampleInterval + time.Second) //nolint:forbidigo // virtual time
+		testcheck.Sleep(3*sampleInterval + time.Second)
 		if calls := queues.serverCalls.Load(); calls != 3*storedPerRound {
 			t.Errorf("%d calls to the server in three rounds, want %d", calls, 3*storedPerRound)
 		}
@@ -83,7 +84,7 @@ func TestSamplingIsBounded(t *testing.T) {
 			t.Errorf("%d charts after a view of one more queue, want %d with that queue", charts, maxCharts)
 		}
 		queues.queues.Store(1)
-		time.Sleep(sampleInterval) //nolint:forbidigo // virtual time
+		testcheck.Sleep(sampleInterval)
 		if charts, records := sizes(); charts > 1 || records > 1 {
 			t.Errorf("%d charts and %d records remain for one queue", charts, records)
 		}
@@ -97,7 +98,7 @@ func TestClosedQueuesAreCountedOnlyAfterAVisit(t *testing.T) {
 		s := newSampler(queues, time.Now)
 		defer s.close()
 		callsInAnHour := func() int64 {
-			time.Sleep(time.Hour + time.Second) //nolint:forbidigo // virtual time
+			testcheck.Sleep(time.Hour + time.Second)
 			return queues.serverCalls.Swap(0)
 		}
 		before := callsInAnHour()
@@ -129,7 +130,7 @@ func TestAChartCoversAnHour(t *testing.T) {
 		queues.queues.Store(1)
 		s := newSampler(queues, time.Now)
 		defer s.close()
-		time.Sleep(2*time.Hour + time.Second) //nolint:forbidigo // virtual time
+		testcheck.Sleep(2*time.Hour + time.Second)
 		key := queueKey{name: "0"}
 		if points := s.points(key); len(points) != 361 || points[360].since(points[0]) != time.Hour || queues.serverCalls.Load() != 0 {
 			t.Errorf("%d points after %d calls to the server, want 361 without calls", len(points), queues.serverCalls.Load())
@@ -158,9 +159,9 @@ func TestSessionsExpire(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, r := newSessions("token"), httptest.NewRequest(http.MethodGet, root, nil)
 		r.AddCookie(&http.Cookie{Name: cookieName(r), Value: s.begin()})
-		time.Sleep(sessionLifetime - time.Second) //nolint:forbidigo // virtual time
+		testcheck.Sleep(sessionLifetime - time.Second)
 		_, before := s.check(r)
-		time.Sleep(time.Second) //nolint:forbidigo // virtual time
+		testcheck.Sleep(time.Second)
 		if _, after := s.check(r); before != nil || after == nil {
 			t.Errorf("the session has the error %v before its end, and %v at its end", before, after)
 		}

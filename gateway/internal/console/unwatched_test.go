@@ -9,6 +9,7 @@ import (
 
 	"sqsgate/consumer"
 	"sqsgate/gateway/catalog"
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/writes"
 )
 
@@ -43,7 +44,7 @@ func TestUnwatchedSamplingIsBounded(t *testing.T) {
 		s := newSampler(queues, time.Now)
 		defer s.close()
 
-		time.Sleep(3*sampleInterval + describeTimeout + time.Second) //nolint:forbidigo // virtual time
+		testcheck.Sleep(3*sampleInterval + describeTimeout + time.Second)
 
 		if calls := queues.serverCalls.Load(); calls != 3*storedPerRound {
 			t.Errorf("%d calls to the server in three rounds, want %d", calls, 3*storedPerRound)
@@ -66,7 +67,7 @@ func TestFirstSendsToAQueueInUseAreCharted(t *testing.T) {
 		s := newSampler(queues, time.Now)
 		defer s.close()
 
-		time.Sleep(time.Minute + sampleInterval + time.Second) //nolint:forbidigo // virtual time
+		testcheck.Sleep(time.Minute + sampleInterval + time.Second)
 
 		rejected := seriesOf(s.points(queueKey{name: "0"}), nil, limits{})["rejected"]
 		if got, want := fmt.Sprint(rejected), "[<nil> 1]"; got != want {
@@ -83,9 +84,9 @@ func TestALaterVisitAddsNoPeak(t *testing.T) {
 		defer s.close()
 
 		s.visit()
-		time.Sleep(2*chartSpan + time.Second) //nolint:forbidigo // virtual time
+		testcheck.Sleep(2*chartSpan + time.Second)
 		s.visit()
-		time.Sleep(time.Minute) //nolint:forbidigo // virtual time
+		testcheck.Sleep(time.Minute)
 
 		rejected := seriesOf(s.points(queueKey{name: "0"}), nil, limits{})["rejected"]
 		if got, want := fmt.Sprint(rejected[len(rejected)-3:]), "[1 1 3]"; got != want {

@@ -4,6 +4,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"sqsgate/internal/testcheck"
 )
 
 func always(Key) bool { return true }
@@ -22,7 +24,7 @@ func TestRecentCountsLapse(t *testing.T) {
 			if got := table.Recent(key).Received; got != want {
 				t.Errorf("minute %d: %d recent messages, want %d", minute, got, want)
 			}
-			<-time.After(time.Minute)
+			testcheck.Sleep(time.Minute)
 		}
 
 		if got := table.find(key).totals().Received; got != 7 {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testserver"
 	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
@@ -124,8 +125,7 @@ func TestAppenderWaitsForTheQuota(t *testing.T) {
 			defer close(done)
 			a.Run(ctx)
 		}()
-		<-time.After(records * 300 << 10 / speed * time.Second)
-		synctest.Wait()
+		testcheck.Elapse(records * 300 << 10 / speed * time.Second)
 		if left := len(a.batch()); left > 0 {
 			t.Errorf("%d records are not written", left)
 		}

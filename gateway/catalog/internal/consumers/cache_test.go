@@ -10,6 +10,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"sqsgate/internal/testcheck"
 )
 
 const roundTrip = 150 * time.Millisecond
@@ -27,7 +29,7 @@ func (s *server) describe(ctx context.Context, _ string) ([]string, error) {
 		return nil, ctx.Err()
 	}
 
-	<-time.After(roundTrip)
+	testcheck.Sleep(roundTrip)
 	return []string{strconv.FormatInt(n, 10)}, nil
 }
 
@@ -58,12 +60,12 @@ func TestOnlyRequestsAfterAPauseWait(t *testing.T) {
 		}
 		first.Wait()
 
-		<-time.After(refreshAge)
+		testcheck.Sleep(refreshAge)
 		wantGet(t, c, "1", 0)
-		<-time.After(2 * roundTrip)
+		testcheck.Sleep(2 * roundTrip)
 		wantGet(t, c, "2", 0)
 
-		<-time.After(time.Hour)
+		testcheck.Sleep(time.Hour)
 		wantGet(t, c, "3", roundTrip)
 	})
 }
@@ -73,10 +75,10 @@ func TestFailedRefreshKeepsTheList(t *testing.T) {
 		wantGet(t, c, "1", roundTrip)
 		s.silent.Store(true)
 
-		<-time.After(staleAge)
+		testcheck.Sleep(staleAge)
 		wantGet(t, c, "1", refreshWait)
 		for range 60 {
-			<-time.After(time.Second)
+			testcheck.Sleep(time.Second)
 			wantGet(t, c, "1", 0)
 		}
 	})

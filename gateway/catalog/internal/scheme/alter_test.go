@@ -14,6 +14,7 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 	"google.golang.org/protobuf/types/known/durationpb"
 
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testserver"
 	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
@@ -70,7 +71,7 @@ func TestLoserOfAlterRaceKeepsLongerRetention(t *testing.T) {
 				}
 			}
 			go raise(winner, "a", 2*week)
-			<-time.After(behind)
+			testcheck.Sleep(behind)
 			raise(loser, "b", week)
 			got, err := loser.Describe(t.Context(), alteredTopic)
 			if err != nil || len(got.GetConsumers()) != 2 || got.GetRetentionPeriod().AsDuration() != 2*week {
