@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -34,8 +35,10 @@ func run(args []string, out io.Writer) error {
 		return err
 	}
 	show := func(text string) { _, _ = io.WriteString(out, text) } // The exit status does not depend on the output.
-	show(summarize(events, show))
-	return test.Wait()
+	slowest, skipped := summarize(events, show)
+	show(slowest)
+
+	return errors.Join(test.Wait(), reportSkipped(skipped, show))
 }
 
 // event is a line of "go test -json".
@@ -44,9 +47,9 @@ type event struct {
 	Elapsed                       float64 // seconds
 }
 
-// summarize reads events to their end, and returns the list of the slowest tests. Meanwhile it shows the output of the
-// tests that fail or do not end, and the result of each package.
-func summarize(events io.Reader, show func(string)) string {
+// summarize reads events to their end, and returns the lists of the slowest and of the skipped tests. Meanwhile it shows
+// the output of the tests that fail or do not end, and the result of each package.
+func summarize(events io.Reader, show func(string)) (slowest string, skipped []string) {
 	var ended []event
 	output := make(map[string][]event) // by package
 	lines := bufio.NewReader(events)
@@ -57,7 +60,7 @@ func summarize(events io.Reader, show func(string)) string {
 			show(string(line))
 		}
 		if err != nil {
-			return list(ended)
+			return list(ended), skipped
 		}
 		switch e.Action {
 		case "build-output":
@@ -73,6 +76,9 @@ func summarize(events io.Reader, show func(string)) string {
 			own := func(o event) bool { return o.Test == e.Test }
 			if e.Action == "fail" { // With -count, the test may pass later.
 				show(textOf(slices.DeleteFunc(slices.Clone(output[e.Package]), func(o event) bool { return !own(o) })))
+			}
+			if e.Action == "skip" {
+				skipped = appendSkipped(skipped, e, output[e.Package])
 			}
 			output[e.Package] = slices.DeleteFunc(output[e.Package], own)
 			if !strings.Contains(e.Test, "/") {
