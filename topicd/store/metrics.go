@@ -28,7 +28,7 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 		}),
 		commitSeconds: auto.NewHistogram(prometheus.HistogramOpts{
 			Name: "sqsgate_topicd_store_commit_seconds", Help: "Duration of a group commit, from building the batch to the end of its sync.",
-			Buckets: prometheus.ExponentialBuckets(0.0001, 2, 15),
+			Buckets: prometheus.ExponentialBuckets(0.0001, 2, 20),
 		}),
 		diskFull: auto.NewGauge(prometheus.GaugeOpts{
 			Name: "sqsgate_topicd_store_disk_full", Help: "1 while messages are rejected for lack of disk space, 2 while all writes are rejected, otherwise 0. Alert above 0.",
