@@ -86,7 +86,8 @@ func (s *Store) checkAcked(acked uint64, recovered []string) error {
 	case len(recovered) == 0:
 		return &DamagedError{
 			File: s.opts.FS.PathJoin(s.opts.Dir, "*.log"),
-			Err:  fmt.Errorf("batch %d was acknowledged, but the tables end at batch %d and the current write-ahead log is missing", acked, s.round),
+			Err: fmt.Errorf("batch %d was acknowledged, but the tables end at batch %d: the current write-ahead log is missing, or the MANIFEST is truncated",
+				acked, s.round),
 		}
 	default:
 		return &DamagedError{
