@@ -71,3 +71,21 @@ func unknownKey(name *yaml.Node, valid ...string) error {
 	}
 	return fmt.Errorf("line %d: unknown key %q", name.Line, name.Value)
 }
+
+// unknownSetting is like unknownKey, but also recognizes a valid key whose words were written as nested keys.
+func unknownSetting(name, value *yaml.Node, valid []string) error {
+	if value.Kind != yaml.MappingNode {
+		return unknownKey(name, valid...)
+	}
+
+	for _, path := range valid {
+		rest, begins := strings.CutPrefix(flagName(path), flagName(name.Value)+"-")
+		if !begins {
+			continue
+		}
+		if nested, _ := entryOf(value, rest); nested != nil {
+			return fmt.Errorf("line %d: unknown key %q (did you mean the single key %q?)", name.Line, name.Value, path)
+		}
+	}
+	return unknownKey(name, valid...)
+}

@@ -14,7 +14,8 @@ import (
 
 // Source returns where an invalid setting was read: a variable, or a file and line. For a queue, a topic or
 // an access key, the line is that of the attribute that the error names, or else that of its name. It returns
-// "" for a flag or a default. If the attribute ends with a comma or a space, the result says so.
+// "" for a flag or a default. If the attribute ends with a comma or a space, or is not a plain number
+// of seconds or bytes, the result says so.
 func (r *Resolver) Source(e *Error) string {
 	name := strings.ReplaceAll(e.Key, ".", "-")
 	setting := r.values[name]
@@ -22,7 +23,7 @@ func (r *Resolver) Source(e *Error) string {
 	if !ok {
 		return r.sources[name]
 	}
-	key, _ := blame(list, e)
+	key, valid := blame(list, e)
 	if key == nil {
 		return setting.place(setting.line)
 	}
@@ -32,7 +33,22 @@ func (r *Resolver) Source(e *Error) string {
 	if stray := human.Trailing(value); stray != "" && value != e.Value { // The error explains its own Value.
 		return setting.placeOf(key) + ", whose value ends with " + stray
 	}
+	if unit := unitOf(key.Value); unit != "" && slices.Contains(valid, key.Value) && !matches(`^[-+]?\d+$`, value) {
+		return setting.placeOf(key) + ", whose value must be a whole number of " + unit + ", without a unit"
+	}
 	return setting.placeOf(key)
+}
+
+// unitOf returns the unit of an attribute that is a duration or a size, or "". Unlike a setting, an attribute is
+// written without its unit, as in the SQS API.
+func unitOf(attribute string) string {
+	switch attribute {
+	case api.AttrVisibilityTimeout, api.AttrDelaySeconds, api.AttrRetention, api.AttrWait, api.AttrKmsReuse, api.AttrTopicRetention:
+		return "seconds"
+	case api.AttrMaximumMessageSize, api.AttrPartitionWriteSpeedBytes:
+		return "bytes"
+	}
+	return ""
 }
 
 // valueOf returns the text of the value that belongs to a key below root.

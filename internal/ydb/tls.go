@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -49,6 +50,26 @@ func (o *Options) tlsConfig(secure bool) (*tls.Config, error) {
 		config.GetClientCertificate = c.get
 	}
 	return config, nil
+}
+
+// explainScheme adds the remedy to a connection error if only one side seems to use TLS. gRPC keeps only the text
+// of such an error.
+func (t target) explainScheme(err error) error {
+	switch text := err.Error(); {
+	case !t.secure && strings.Contains(text, "error reading server preface"):
+		return fmt.Errorf("%w; if this port uses TLS, begin the address with grpcs://", err)
+	case t.secure && strings.Contains(text, "does not look like a TLS handshake"):
+		return fmt.Errorf("%w; grpcs:// needs the server's TLS port, and a port without TLS needs grpc://", err)
+	}
+	return err
+}
+
+// explainUntrusted adds the remedy to an error about a certificate from an unknown CA.
+func explainUntrusted(err error) error {
+	if err == nil || !strings.Contains(err.Error(), x509.UnknownAuthorityError{}.Error()) {
+		return err
+	}
+	return fmt.Errorf("%w; to trust the cluster's CA, name its certificate file in --ydb-ca-file, which is read at startup", err)
 }
 
 // clientCertificate reads its files at every handshake, so that they can be rotated.
