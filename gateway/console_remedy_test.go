@@ -112,7 +112,7 @@ func TestConsolePromisesNoGrowthAfterABurst(t *testing.T) {
 
 		v := s.visit(console.Options{})
 		v.see(http.StatusOK, "/ui/queues/q.fifo", "Sends were throttled in the last minute. Only a lasting load splits a partition")
-		v.see(http.StatusOK, "/ui/", "Recently throttled Only a lasting load splits a partition")
+		v.see(http.StatusOK, "/ui/", "Recently throttled")
 	})
 }
 
@@ -121,7 +121,10 @@ func TestConsoleShowsOneProducerAtTheWriteSpeed(t *testing.T) {
 	inBubble(t, withQuotas(0), func(t *testing.T, s *stack) {
 		url := s.create("q.fifo", object{"FifoQueue": "true", writeSpeed: "4096"})
 		s.sendBatches(t, url, "hot", 75*time.Second, time.Millisecond)
-		s.visit(console.Options{}).see(http.StatusOK, "/ui/", "Throttled One message group or one producer causes the load", "1 of 10")
+
+		v := s.visit(console.Options{})
+		v.see(http.StatusOK, "/ui/", "Throttled", "1 of 10")
+		v.see(http.StatusOK, "/ui/queues/q.fifo", "Sends are throttled. One message group or one producer causes the load")
 	})
 }
 
@@ -148,8 +151,8 @@ func TestConsoleListsAQueueThatItsOwnerThrottlesFirst(t *testing.T) {
 		owner.flood(t, url, "", 200, 1, 0)()
 
 		v := others[0].visit(console.Options{})
-		v.see(http.StatusOK, "/ui/?sort=throughput", "Dead-letter queue q.fifo FIFO Throttled The queue is growing.",
-			"fewer concurrent requests", "fifo.throttle_wait")
+		v.see(http.StatusOK, "/ui/?sort=throughput", "Dead-letter queue q.fifo FIFO Throttled")
+		v.see(http.StatusOK, "/ui/queues/q.fifo", atMessageRate, "fewer concurrent requests", "fifo.throttle_wait")
 
 		elapse(t, time.Minute)
 		if page := v.see(http.StatusOK, "/ui/"); strings.Contains(page, "Throttled") {
@@ -170,6 +173,6 @@ func TestConsoleDoesNotBlameGroupsForAWidePartition(t *testing.T) {
 		testcheck.Must(t, s.control.Split("/local/q.fifo", 5))
 
 		s.flood(t, url, "", 300, 1, 0)()
-		s.visit(console.Options{}).see(http.StatusOK, "/ui/", "Throttled at its maximum Raise YdbMaxActivePartitions.")
+		s.visit(console.Options{}).see(http.StatusOK, "/ui/queues/q.fifo", raiseMaximum)
 	})
 }

@@ -22,7 +22,8 @@ import (
 )
 
 const (
-	atMessageRate = "Sends are throttled. The queue is growing."
+	atMessageRate = "Sends are throttled. The queue is adding partitions."
+	raiseMaximum  = "Sends are throttled, and the queue has its maximum number of partitions. Raise YdbMaxActivePartitions."
 	tooSmall      = "The messages are too small for a split at this write speed. Lower YdbPartitionWriteSpeedBytes"
 )
 
@@ -37,8 +38,8 @@ func TestConsoleShowsAQueueAtItsWriteSpeed(t *testing.T) {
 		for range 130 { // The server paces each send.
 			s.call("SendMessage", object{"QueueUrl": url, "MessageBody": strings.Repeat("x", 10240)})
 		}
-		v.see(http.StatusOK, "/ui/", "q Throttled at its maximum Raise YdbMaxActivePartitions. ")
-		v.see(http.StatusOK, "/ui/queues/q", "Sends are throttled, and the queue has its maximum number of partitions. Raise YdbMaxActivePartitions. ")
+		v.see(http.StatusOK, "/ui/", "q Throttled at its maximum 130 ") // No advice precedes the count.
+		v.see(http.StatusOK, "/ui/queues/q", raiseMaximum)
 
 		v.post("/ui/queues/q", "do", "attributes", "YdbMaxActivePartitions", "2")
 		if page := v.see(http.StatusOK, "/ui/queues/q", "Sends are throttled. Wait for a split"); strings.Contains(page, "throttle_wait") {
@@ -105,7 +106,7 @@ func TestConsoleShowsAFIFOQueueAtItsRate(t *testing.T) {
 				elapse(t, time.Second-time.Since(began)%time.Second)
 			}
 		}
-		const atMaximum = "Throttled at its maximum Raise YdbMaxActivePartitions."
+		const atMaximum = "Throttled at its maximum"
 		send(1, 10) // Some are rejected.
 		v.see(http.StatusOK, "/ui/", atMaximum)
 		elapse(t, time.Minute)
@@ -113,7 +114,8 @@ func TestConsoleShowsAFIFOQueueAtItsRate(t *testing.T) {
 			t.Error("the queue is still throttled after an idle minute")
 		}
 		send(64, 5) // None is rejected, as at a gateway that does not own the queue.
-		v.see(http.StatusOK, "/ui/", atMaximum+" "+tooSmall, "5.0 of 5.0 messages/s")
+		v.see(http.StatusOK, "/ui/", atMaximum, "5.0 of 5.0 messages/s")
+		v.see(http.StatusOK, "/ui/queues/q.fifo", raiseMaximum+" "+tooSmall)
 
 		v.post("/ui/queues/q.fifo", "do", "attributes", "YdbMaxActivePartitions", "2")
 		send(40, 5)

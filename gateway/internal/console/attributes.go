@@ -39,7 +39,7 @@ func (a attribute) Unit() string {
 type attributeGroup struct {
 	Title      string
 	Attributes []attribute
-	Folded     bool
+	Edited     bool // The group has a change that was rejected, so it is shown expanded.
 }
 
 // editableAttributes lists the fields for a type of queue, without values.
@@ -69,7 +69,7 @@ func editableAttributes(fifo bool) []attributeGroup {
 			field(api.AttrThroughputLimit, "choice", "Stored for compatibility. The limit of messages per second applies to each partition.", "perQueue", "perMessageGroupId"),
 		}})
 	}
-	return append(groups, attributeGroup{Title: "Policies and encryption", Folded: true, Attributes: []attribute{
+	return append(groups, attributeGroup{Title: "Policies and encryption", Attributes: []attribute{
 		field(api.AttrRedriveAllowPolicy, "json", "Which queues may use this one as their dead-letter queue. Empty allows all."),
 		field(api.AttrPolicy, "json", "Who may use the queue, if the gateway runs with --auth-policies enforce. It never applies to the console."),
 		field(api.AttrManagedSSE, "choice", "Stored for compatibility. The gateway does not encrypt messages.", "false", "true"),
@@ -94,7 +94,7 @@ func attributeGroups(p *page) []attributeGroup {
 			}
 			a.Stored = p.Entered("attributes", "was."+a.Name, stored)
 			a.Value = p.Entered("attributes", a.Name, stored)
-			groups[g].Folded = groups[g].Folded && a.Value == a.Stored
+			groups[g].Edited = groups[g].Edited || a.Value != a.Stored
 		}
 	}
 	return groups
