@@ -221,7 +221,8 @@ func (p *gatewayProcess) listen(ctx context.Context) (err error) {
 	if err != nil {
 		return &config.Error{Key: "trusted-proxies", Err: err}
 	}
-	p.clients = peer.New(peer.Options{Port: "gateway", Connections: shares.sqs, ConnectionsPerAddress: shares.sqsPerAddress, Proxies: proxies, GiveWay: true, Registerer: p.reg})
+	atLimit := connectionLimitLogger(p.log, "sqs", "--limits-connections")
+	p.clients = peer.New(peer.Options{Port: "gateway", Connections: shares.sqs, ConnectionsPerAddress: shares.sqsPerAddress, Proxies: proxies, GiveWay: true, AtLimit: atLimit, Registerer: p.reg})
 	p.forwarders = proxies
 	if len(proxies) == 0 {
 		p.forwarders = loopbacks()
@@ -236,7 +237,7 @@ func (p *gatewayProcess) listen(ctx context.Context) (err error) {
 		return err
 	}
 	if p.cfg.Embedded() {
-		if p.topic, err = listenTopic(ctx, p.cfg, shares, p.reg); err != nil {
+		if p.topic, err = listenTopic(ctx, p.cfg, shares, p.log, p.reg); err != nil {
 			return err
 		}
 		p.storeFiles = shares.store
@@ -270,7 +271,7 @@ func (p *gatewayProcess) serve(context.Context) error {
 		}
 	})
 	if p.cfg.Several() {
-		go p.run("the peer port", p.membership.serve)
+		go p.run("the peer port", func() error { return p.membership.serve(p.log) })
 	}
 	if p.store != nil {
 		go p.run("Topic API", func() error { return p.store.Serve(p.topic) })

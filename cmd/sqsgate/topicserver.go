@@ -86,12 +86,13 @@ func (p *gatewayProcess) markStore(ctx context.Context) error {
 }
 
 // listenTopic opens the Topic API listener with its connection limits.
-func listenTopic(ctx context.Context, cfg config.Config, shares fileShares, reg prometheus.Registerer) (net.Listener, error) {
+func listenTopic(ctx context.Context, cfg config.Config, shares fileShares, log *slog.Logger, reg prometheus.Registerer) (net.Listener, error) {
 	lis, err := listen(ctx, "topic-listen", cfg.TopicAddress())
 	if err != nil {
 		return nil, err
 	}
-	clients := peer.New(peer.Options{Port: "topicd", Connections: shares.topic, ConnectionsPerAddress: shares.topicPerAddress, Registerer: reg})
+	atLimit := connectionLimitLogger(log, "topic", "--topicd-limits-connections")
+	clients := peer.New(peer.Options{Port: "topicd", Connections: shares.topic, ConnectionsPerAddress: shares.topicPerAddress, AtLimit: atLimit, Registerer: reg})
 	return clients.Listener(lis), nil
 }
 
@@ -117,7 +118,7 @@ func runTopicd(ctx context.Context, cfg config.Config, log *slog.Logger, reloads
 	if err != nil {
 		return err
 	}
-	lis, err := listenTopic(ctx, cfg, shares, nil)
+	lis, err := listenTopic(ctx, cfg, shares, log, nil)
 	if err != nil {
 		return err
 	}

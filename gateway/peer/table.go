@@ -28,6 +28,9 @@ type Options struct {
 	// GiveWay makes a new connection at the total limit evict the oldest connection whose client has not been accepted
 	// yet (see Known). Idle connections then cannot lock clients out, however many addresses they come from.
 	GiveWay bool
+	// AtLimit, unless nil, is called for each connection that a limit rejects or evicts, with that connection's
+	// address and the limit's value. The Table is locked meanwhile, so the function must not block or use it.
+	AtLimit func(client netip.Addr, limit int, perAddress bool)
 	// Registerer registers the metrics; nil leaves them unregistered.
 	Registerer prometheus.Registerer
 }
@@ -98,12 +101,14 @@ func (t *Table) add(c *conn) bool {
 	if p == nil {
 		p = &Peer{address: key, proxy: proxy}
 	}
+
 	addressFull := t.own > 0 && !p.proxy && p.connections >= t.own
 	tableFull := t.all > 0 && t.connections >= t.all
 	if addressFull || (tableFull && !t.evictOldest()) {
-		t.rejected.Inc()
+		t.noteRejected(c, addressFull)
 		return false
 	}
+
 	t.connections++
 	t.open.Inc()
 	p.connections++
@@ -122,10 +127,24 @@ func (t *Table) evictOldest() bool {
 		return false
 	}
 	c, _ := oldest.Value.(*conn) // the list holds no other type
-	t.rejected.Inc()
+	t.noteRejected(c, false)
 	t.removeLocked(c)
 	_ = c.socket.Close() // the server notices on its next read or write
 	return true
+}
+
+// noteRejected reports a connection that the total or the per-address limit closes. The caller holds t.mu.
+func (t *Table) noteRejected(c *conn, perAddress bool) {
+	t.rejected.Inc()
+	if t.opts.AtLimit == nil {
+		return
+	}
+
+	limit := t.all
+	if perAddress {
+		limit = t.own
+	}
+	t.opts.AtLimit(addressOf(c.socket.RemoteAddr()), limit, perAddress)
 }
 
 func (t *Table) remove(c *conn) {
