@@ -52,6 +52,7 @@ var releasedLinks = []string{
 	"topic-api.md",
 	"topic-api.md#choosing-a-partition",
 	"topic-api.md#run-a-mixed-pipeline",
+	"topic-api.md#send-with-sqs-read-with-the-topic-api",
 	"troubleshooting.md#a-backlog-nears-its-retention-period",
 	"troubleshooting.md#backlogs-are-read-slowly",
 	"troubleshooting.md#daily-incidents",

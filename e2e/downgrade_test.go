@@ -29,6 +29,7 @@ func TestDowngradeIsRejected(t *testing.T) {
 		protocol8Release: "format level",
 		release09:        "format level",
 		release010:       "format level",
+		release011:       "format level",
 		latestRelease:    "format level",
 	} {
 		if r.isTested() && r.level < format.Latest {

@@ -22,7 +22,8 @@ type release struct {
 
 // This version must replace the gateways of these releases one at a time.
 var (
-	latestRelease    = release{"b7d56747", format.Bounds}
+	latestRelease    = release{"cac85294", format.Bounds}
+	release011       = release{"b7d56747", format.Bounds} // the fourth with protocol 8
 	release010       = release{"8f7ee287", format.Bounds} // the third with protocol 8
 	release09        = release{"04349f1a", format.Bounds} // the second with protocol 8
 	protocol8Release = release{"f6a11395", format.Bounds}

@@ -33,6 +33,11 @@ func TestRollingUpgrade(t *testing.T) {
 	testRollingUpgrade(t, latestRelease, "format level")
 }
 
+// TestRollingUpgradeFromRelease011 tests a rolling upgrade from release 0.11.
+func TestRollingUpgradeFromRelease011(t *testing.T) {
+	testRollingUpgrade(t, release011, "format level")
+}
+
 // TestRollingUpgradeFromRelease010 tests a rolling upgrade from release 0.10.
 func TestRollingUpgradeFromRelease010(t *testing.T) {
 	testRollingUpgrade(t, release010, "format level")
