@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -18,7 +19,7 @@ import (
 	"github.com/aws/smithy-go"
 
 	"sqsgate/gateway"
-	"sqsgate/internal/ydb"
+	"sqsgate/internal/testserver"
 	"sqsgate/partition"
 	"sqsgate/topicd"
 )
@@ -42,6 +43,7 @@ type overload struct {
 	standard    bool
 	partitions  int // 0 lets the queue grow from one
 	shards      int
+	gateways    int // 0 means one, outside cluster mode
 	seconds     int // 0 if the only sender is a job
 	senders     []overloadSender
 }
@@ -52,7 +54,10 @@ type overloadSender struct {
 	rate        float64 // messages per second; calls do not wait for each other
 	job         int     // calls that all begin at the start
 	connections int     // limits the job's requests in flight
-	single      bool    // it calls SendMessage instead of sending batches of ten
+	single      bool    // it calls SendMessage instead of sending batches
+	entries     int     // of a batch; 0 means ten
+	body        int     // the size of each body; 0 selects that of the workload
+	gateway     int     // the index of the gateway that it calls
 	hotShare    float64 // of the messages, which then have the call's hot group
 	hotGroups   int     // from which each call draws its hot group; 0 means one
 	groups      int     // from which the other messages draw theirs; 0 means 5,000
@@ -70,7 +75,8 @@ type overloadCall struct {
 // overloadRun is one run of a workload.
 type overloadRun struct {
 	overload
-	stack    *stack
+	stack    *stack // the first gateway
+	all      []*stack
 	queue    string
 	queueURL string
 	start    time.Time
@@ -83,6 +89,26 @@ type overloadRun struct {
 // measure runs the workload, and returns its figures by name. The seed fixes the groups, the times of the calls, and
 // the pauses before their retries.
 func (o overload) measure(t *testing.T, seed uint64) (figures map[string]float64) {
+	o.withGateways(t, func(all []*stack) {
+		r := &overloadRun{overload: o, stack: all[0], all: all}
+		r.createQueue()
+		r.start = time.Now()
+
+		for i, sender := range o.senders {
+			r.running.Go(func() { r.offer(sender, seed, uint64(i)) })
+		}
+		<-time.After(r.length())
+		partitions, _ := r.describe()
+		r.running.Wait()
+
+		figures = r.figures()
+		figures[activePartitions] = float64(partitions)
+	})
+	return figures
+}
+
+// withGateways calls run in virtual time, with gateways that have the workload's limits and share one topic server.
+func (o overload) withGateways(t *testing.T, run func([]*stack)) {
 	limits := parts{
 		gateway: func(opts *gateway.Options) { opts.RequestTimeout = cmp.Or(o.timeout, 10*time.Second) },
 		server:  func(opts *topicd.Options) { opts.EnforceQuota = o.speed },
@@ -98,22 +124,24 @@ func (o overload) measure(t *testing.T, seed uint64) (figures map[string]float64
 		limits.profile = topicd.Profile251
 	}
 
-	inBubble(t, limits, func(_ *testing.T, s *stack) {
-		r := &overloadRun{overload: o, stack: s}
-		r.createQueue()
-		r.start = time.Now()
+	if o.gateways == 0 {
+		inBubble(t, limits, func(_ *testing.T, s *stack) { run([]*stack{s}) })
+		return
+	}
 
-		for i, sender := range o.senders {
-			r.running.Go(func() { r.offer(sender, seed, uint64(i)) })
+	synctest.Test(t, func(t *testing.T) {
+		f := &fleet{t: t, net: newNetwork(), before: func() {}, configure: limits.gateway, configurePool: limits.pool}
+		f.server = testserver.Start(t, topicd.Options{EnforceQuota: o.speed, Profile: limits.profile})
+
+		var all []*stack
+		for i := range o.gateways {
+			f.add(fmt.Sprint("gateway-", i))
+			all = append(all, f.all[i].stack)
 		}
-		<-time.After(r.length())
-		partitions, _ := r.describe()
-		r.running.Wait()
+		f.agree()
 
-		figures = r.figures()
-		figures[activePartitions] = float64(partitions)
+		run(all)
 	})
-	return figures
 }
 
 func (o overload) length() time.Duration { return time.Duration(o.seconds) * time.Second }
@@ -162,12 +190,13 @@ func (l limitedConnections) Do(request *http.Request) (*http.Response, error) {
 }
 
 func (r *overloadRun) newClient(sender overloadSender) *sqs.Client {
-	opts := sqs.Options{Region: "us-east-1", BaseEndpoint: &r.stack.url, HTTPClient: r.stack.client, Credentials: aws.AnonymousCredentials{}}
+	s := r.all[sender.gateway]
+	opts := sqs.Options{Region: "us-east-1", BaseEndpoint: &s.url, HTTPClient: s.client, Credentials: aws.AnonymousCredentials{}}
 	if sender.noRetries {
 		opts.RetryMaxAttempts = 1
 	}
 	if sender.connections > 0 {
-		opts.HTTPClient = limitedConnections{r.stack.client, make(chan struct{}, sender.connections)}
+		opts.HTTPClient = limitedConnections{s.client, make(chan struct{}, sender.connections)}
 	}
 	return sqs.New(opts)
 }
@@ -230,11 +259,13 @@ func (r *overloadRun) offer(sender overloadSender, seed, index uint64) {
 }
 
 func (r *overloadRun) drawEntries(sender overloadSender, random *rand.Rand) []types.SendMessageBatchRequestEntry {
-	body := strings.Repeat("x", overloadBody)
-	if !r.speed {
-		body = body[:100]
+	size := 100
+	if r.speed {
+		size = overloadBody
 	}
-	entries := make([]types.SendMessageBatchRequestEntry, 10)
+	body := strings.Repeat("x", cmp.Or(sender.body, size))
+
+	entries := make([]types.SendMessageBatchRequestEntry, cmp.Or(sender.entries, 10))
 	if sender.single {
 		entries = entries[:1]
 	}
@@ -294,63 +325,4 @@ func (r *overloadRun) send(client *sqs.Client, entries []types.SendMessageBatchR
 		return 0, err
 	}
 	return len(out.Failed), nil
-}
-
-// describe returns the numbers of the topic's active partitions and of its messages.
-func (r *overloadRun) describe() (active, stored int) {
-	request := ydb.DescribeRequest{Path: "/local/" + r.queue, Stats: true}
-	topic, err := ydb.Describe(r.stack.t.Context(), r.stack.conn.Topics(), request)
-	if err != nil {
-		r.stack.t.Fatal(err)
-	}
-
-	for _, p := range topic.Partitions {
-		stored += int(p.End)
-		if p.Active {
-			active++
-		}
-	}
-	return active, stored
-}
-
-// sum adds up the calls that match.
-func (r *overloadRun) sum(matches func(overloadCall) bool) (total overloadCall) {
-	for _, c := range r.calls {
-		if matches(c) {
-			total.offered += c.offered
-			total.confirmed += c.confirmed
-			total.failed += c.failed
-		}
-	}
-	return total
-}
-
-// figures evaluates the calls. Rates and the senders' figures omit the first two fifths of the run, in which the
-// partitions fill up.
-func (r *overloadRun) figures() map[string]float64 {
-	percent := func(part, whole int) float64 { return 100 * float64(part) / float64(max(1, whole)) }
-	warmUp := r.length() * 2 / 5
-	end := cmp.Or(r.length(), time.Since(r.start))
-	seconds := (end - warmUp).Seconds()
-
-	all := r.sum(func(overloadCall) bool { return true })
-	steady := r.sum(func(c overloadCall) bool { return c.ended >= warmUp && c.ended <= end })
-	_, stored := r.describe()
-	if stored < all.confirmed {
-		r.stack.t.Errorf("%d messages were confirmed, but only %d are stored", all.confirmed, stored)
-	}
-
-	figures := map[string]float64{
-		ofCapacity:  100 * float64(steady.confirmed) / seconds / r.capacity(),
-		ofStored:    percent(all.confirmed, stored),
-		ofResponses: percent(all.confirmed, all.confirmed+all.failed),
-	}
-	for _, sender := range r.senders {
-		own := r.sum(func(c overloadCall) bool { return c.sender == sender.name && (sender.job > 0 || c.began >= warmUp) })
-		figures[sender.name] = percent(own.confirmed, own.offered)
-		if sender.rate == 0 && sender.job == 0 {
-			figures[sender.name] = float64(own.confirmed) / seconds
-		}
-	}
-	return figures
 }

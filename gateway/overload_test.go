@@ -37,6 +37,10 @@ func quietSingles() overloadSender {
 	return overloadSender{name: "singles", rate: 6, single: true, noRetries: true}
 }
 
+func largeBatches() overloadSender {
+	return overloadSender{name: "large", rate: 100, body: 3 * overloadBody, noRetries: true}
+}
+
 func checkOverloads(t *testing.T, rows []overloadRow) {
 	for _, row := range rows {
 		t.Run(row.name, func(t *testing.T) {
@@ -354,6 +358,35 @@ func TestOverloadMatrix(t *testing.T) {
 				quietSingles(),
 			}},
 			atLeast{ofCapacity: 95, "singles": 70},
+		},
+
+		// A bulk job on a queue that has split once. About a fifth of its messages fit.
+		{
+			"34 small sends beside large batches",
+			overload{speed: true, partitions: 2, seconds: 60, senders: []overloadSender{
+				largeBatches(),
+				{name: "small", rate: 4, single: true, body: 20, noRetries: true},
+			}},
+			atLeast{ofStored: 95, "large": 15, "small": 90},
+		},
+		{
+			"35 small standard batches beside large ones",
+			overload{speed: true, standard: true, partitions: 2, seconds: 60, senders: []overloadSender{
+				largeBatches(),
+				{name: "small", rate: 6, entries: 3, body: 20, noRetries: true},
+			}},
+			atLeast{ofStored: 100, ofResponses: 95, "large": 15, "small": 90},
+		},
+
+		// Gateways share the write speed, so the rate that each one measures fluctuates.
+		{
+			"36 standard batches through three gateways",
+			overload{speed: true, standard: true, gateways: 3, partitions: 2, seconds: 180, senders: []overloadSender{
+				{name: "first", rate: 40, noRetries: true},
+				{name: "second", gateway: 1, rate: 40, noRetries: true},
+				{name: "third", gateway: 2, rate: 40, noRetries: true},
+			}},
+			atLeast{ofCapacity: 90, ofStored: 100, ofResponses: 95},
 		},
 	})
 }

@@ -240,3 +240,38 @@ func TestFullPartitionInAnOutageIsNotThrottled(t *testing.T) {
 		c.want(ErrOverloaded, c.elsewhere, c.busy)
 	})
 }
+
+// wantAdmitted starts a call, which must wait instead of being rejected. It ignores the result, because the measured
+// rate depends on the order of the producers' requests, and a dip rejects the last waiting calls.
+func (c *crowd) wantAdmitted(groups ...string) {
+	c.t.Helper()
+	result := make(chan error, 1)
+	c.running.Go(func() { result <- c.write(WriteOptions{Whole: true}, groups...)[0].Err })
+	synctest.Wait()
+
+	if len(result) > 0 {
+		c.t.Errorf("%v got %v, want the call to wait", groups, <-result)
+	}
+}
+
+func TestSmallCallIsAdmittedBesideLargeBatches(t *testing.T) {
+	for _, isFIFO := range []bool{false, true} {
+		withCrowd(t, isFIFO, Options{FIFOBurst: 1000}, func(c *crowd) {
+			withOthers := func(group string, n int) []string { return append(slices.Repeat([]string{c.elsewhere}, n), group) }
+
+			// Each batch has 20 messages for partition 0. Six of them take 75% of the timeout.
+			c.useUpBurst()
+			large := slices.Concat(slices.Repeat([]string{c.busy}, 4), c.quietGroups(16), []string{c.elsewhere})
+			for range 6 {
+				c.wantAdmitted(large...)
+			}
+
+			c.want(errBacklog, withOthers(c.neighbor, 9)...)              // half the size of a waiting request
+			c.want(errBacklog, withOthers(c.busy, 4)...)                  // the same with the group's penalty of five
+			c.want(errBacklog, slices.Repeat([]string{c.neighbor}, 9)...) // small, but beyond 80%
+
+			c.wantAdmitted(withOthers(c.neighbor, 8)...)
+			c.wantAdmitted(c.neighbor)
+		})
+	}
+}
