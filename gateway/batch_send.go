@@ -55,13 +55,12 @@ func resendDeadline(ctx context.Context, timeout time.Duration) time.Time {
 
 // resendThrottled sends the throttled messages of a partly stored batch again, until none is left or the deadline has
 // passed. It updates the results in sent, and returns their summary. Without resends, a saturated queue would spend
-// its rate limit on storing parts of batches that then fail as a whole.
+// its rate limit on storing parts of batches that then fail as a whole. Like the first attempt, the resends continue if
+// the client disconnects.
 func (c *call) resendThrottled(ctx context.Context, b *broker.Broker, q *broker.Queue, messages []codec.Message, sent []broker.Sent, deadline time.Time) sendSummary {
 	result := summarizeSends(sent)
 	for result.needsResend(q.FIFO) && time.Until(deadline) >= resendPause {
-		// Stop if the client has disconnected. It may already be sending later messages of these groups, and a resend
-		// would arrive out of order.
-		if !retry.Wait(c.request.Context(), resendPause, nil) {
+		if !retry.Wait(ctx, resendPause, nil) {
 			break
 		}
 

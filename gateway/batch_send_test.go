@@ -259,22 +259,6 @@ func (s *stack) requestsByCode(action string) map[string]float64 {
 	return counts
 }
 
-func TestResendsEndWhenTheClientLeaves(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		f := new(fleet)
-		q, mixed := twoShards(t, f, time.Second)
-		ctx, leave := context.WithTimeout(t.Context(), 300*time.Millisecond)
-		defer leave()
-
-		wantReply(t, f.all[0].tryBatch(ctx, q, mixed), "ServiceUnavailable")
-
-		if got := f.all[0].drainMixed(q); fmt.Sprint(got) != "[m1]" {
-			t.Errorf("the queue has %v, want only m1", got)
-		}
-	})
-}
-
 func TestResendsEndAtHalfOfTheRequestTimeout(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
