@@ -40,7 +40,7 @@ func newMetrics(r prometheus.Registerer) *metrics {
 		admission: auto.NewHistogram(prometheus.HistogramOpts{
 			Name:    "sqsgate_partition_admission_wait_seconds",
 			Help:    "Time that a send to a contended partition waited to be admitted or rejected. Waits of seconds mean that the partition is at its write speed.",
-			Buckets: prometheus.ExponentialBuckets(0.001, 4, 8),
+			Buckets: prometheus.ExponentialBuckets(0.001, 2, 15),
 		}),
 		batch: auto.NewHistogram(prometheus.HistogramOpts{
 			Name: "sqsgate_partition_request_messages", Help: "Messages per write request.",
@@ -48,7 +48,7 @@ func newMetrics(r prometheus.Registerer) *metrics {
 		}),
 		latency: auto.NewHistogram(prometheus.HistogramOpts{
 			Name: "sqsgate_partition_ack_seconds", Help: "Time from a write request to its acknowledgement, which is the topic server's write latency.",
-			Buckets: prometheus.ExponentialBuckets(0.0001, 4, 9),
+			Buckets: prometheus.ExponentialBuckets(0.0001, 2, 19),
 		}),
 		producers: auto.NewGauge(prometheus.GaugeOpts{
 			Name: "sqsgate_partition_producers", Help: "Write sessions in use.",
