@@ -5,7 +5,8 @@
 //
 // A client sees responses, not the moments at which the server acted. Each rule therefore counts only
 // violations that no timing can explain. A lease is certainly held from the arrival of the receive's
-// response until one visibility timeout after its request was sent, or until a delete starts.
+// response until one visibility timeout after its request was sent. A delete frees the group as soon as it
+// starts, but never permits another delivery of its message.
 //
 // A Ledger is safe for concurrent use. It has one lock per producer for the messages and one per group
 // for the lease, and never holds both. It uses 16 bytes per undeleted message, plus 24 bytes per 1,024

@@ -133,6 +133,41 @@ func TestRules(t *testing.T) {
 			},
 			Result{Sent: 1, Received: 1, Deleted: 1, Again: 1},
 		},
+		"a copy during a delete within the lease": {
+			func(s story) {
+				s.receive(1, 2, message0(0))
+				s.Deleting(message0(0))
+				s.receive(3, 4, message0(0))
+			},
+			Result{Received: 1, Duplicates: 1},
+		},
+		"a copy whose receive overlapped with a delete within the lease": {
+			func(s story) {
+				s.receive(1, 2, message0(0))
+				s.remove(3, 5, message0(0))
+				s.receive(4, 6, message0(0))
+			},
+			Result{Received: 1, Deleted: 1, Duplicates: 1},
+		},
+		"a copy of a message whose memory was freed": {
+			func(s story) {
+				for seq := range chunkSize {
+					s.receive(1, 2, message0(seq))
+					s.remove(3, 5, message0(seq))
+				}
+				s.receive(4, 6, message0(0))
+			},
+			Result{Received: chunkSize, Deleted: chunkSize, Duplicates: 1},
+		},
+		"responses that arrive after their own leases": {
+			func(s story) {
+				s.receive(32, 33, message0(0), message0(1))
+				s.remove(33, 34, message0(0))
+				s.Deleting(message0(1))
+				s.receive(1, 35, message0(0), message0(1))
+			},
+			Result{Received: 2, Deleted: 1, Again: 2},
+		},
 		"deleted twice": {
 			func(s story) {
 				s.send(message0(0))

@@ -40,6 +40,7 @@ func BenchmarkCycle(b *testing.B) {
 	seq := 0
 	for b.Loop() {
 		id := ID{Seq: seq, Group: seq % 1000}
+		l.Sending([]ID{id})
 		l.Sent(id)
 		l.Received([]ID{id}, start, start)
 		l.Deleting(id)

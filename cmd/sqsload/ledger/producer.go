@@ -21,6 +21,10 @@ const (
 // message is the state of one message. Times are relative to the ledger's start.
 type message struct {
 	until time.Duration // end of the lease; after a delete, the time of its response
+
+	predecessors uint32 // acknowledged sends of its group when its own send began
+	distance     uint16 // the number of its own acknowledgement minus predecessors; 0 if unknown
+
 	state state
 }
 
@@ -29,7 +33,8 @@ const chunkSize = 1024
 // chunk is a range of consecutive messages. It is freed when all of them are deleted.
 type chunk struct {
 	messages *[chunkSize]message // nil if not started or already freed
-	deleted  int
+	deleted  int32
+	clean    int32         // of the deleted messages
 	gone     time.Duration // when the last message was deleted; 0 while any remains
 }
 
@@ -40,10 +45,12 @@ type producer struct {
 	chunks  []chunk
 	keep    bool        // chunks are never freed, because Traces needs them
 	last    map[int]int // per group, the highest sequence number received
+	orders  []order     // by group; shared by all producers
 	missing int64
 	result  Result
 
 	unfinished int64 // received, and neither deleting nor deleted
+	compared   int64 // see Ledger.Compared
 }
 
 func (p *producer) count(add func(*Result)) {
@@ -68,7 +75,7 @@ func (p *producer) at(seq int) *message {
 	return &c.messages[seq%chunkSize]
 }
 
-func (p *producer) note(seq int, what state) {
+func (p *producer) note(id ID, what state) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	switch what {
@@ -80,11 +87,14 @@ func (p *producer) note(seq int, what state) {
 		p.result.Rejected++
 	case received, deleting, deleted, again, clean:
 	}
-	m := p.at(seq)
+	m := p.at(id.Seq)
 	if m == nil {
 		return // It was received and deleted before its send was recorded.
 	}
 	m.state |= what
+	if what == sent && id.Group >= 0 && id.Group < len(p.orders) {
+		p.orders[id.Group].acknowledge(m)
+	}
 	if m.state&received == 0 && what == sent {
 		p.missing++
 	}
@@ -98,27 +108,24 @@ func (p *producer) received(id ID, asked, responded, until time.Duration) {
 	defer p.mu.Unlock()
 	m := p.at(id.Seq)
 	if m == nil {
-		if asked > p.chunks[id.Seq/chunkSize].gone {
-			p.result.CameBack++
-		} else {
-			p.result.Again++
-		}
+		c := &p.chunks[id.Seq/chunkSize]
+		p.receivedDeleted(asked, until, c.gone, c.clean == chunkSize)
 		return
 	}
+
 	if m.state&received != 0 {
 		m.state |= again
 	}
 	switch {
 	case m.state&received == 0:
-		p.first(id, m)
-	case m.state&deleted != 0:
-		if asked > m.until {
-			p.result.CameBack++
-		} else {
-			p.result.Again++ // The receive overlapped with the delete.
+		p.first(m)
+		if id.Group >= 0 {
+			p.checkOrder(id, m, responded < until)
 		}
+	case m.state&deleted != 0:
+		p.receivedDeleted(asked, until, m.until, m.state&clean != 0)
 		return
-	case m.state&deleting == 0 && responded < m.until:
+	case responded < min(m.until, until): // Either receive may have been the first, so both leases must last.
 		p.result.Duplicates++
 	default:
 		p.result.Again++
@@ -126,7 +133,20 @@ func (p *producer) received(id ID, asked, responded, until time.Duration) {
 	m.until = until
 }
 
-func (p *producer) first(id ID, m *message) {
+// receivedDeleted counts a receive of a message whose delete was acknowledged at the time gone. If the receive
+// overlapped with the delete, only the end of a lease explains it: that of the deleting receiver, or its own.
+func (p *producer) receivedDeleted(asked, until, gone time.Duration, deletedInLease bool) {
+	switch {
+	case asked > gone:
+		p.result.CameBack++
+	case deletedInLease && gone < until:
+		p.result.Duplicates++
+	default:
+		p.result.Again++
+	}
+}
+
+func (p *producer) first(m *message) {
 	m.state |= received
 	p.result.Received++
 	if m.state&(deleting|deleted) == 0 {
@@ -138,14 +158,6 @@ func (p *producer) first(id ID, m *message) {
 	if m.state&rejected != 0 {
 		p.result.Unsent++
 	}
-	if id.Group < 0 {
-		return
-	}
-	if last, ok := p.last[id.Group]; ok && id.Seq < last {
-		p.result.Disorder++
-		return
-	}
-	p.last[id.Group] = id.Seq
 }
 
 func (p *producer) deleting(seq int) {
@@ -192,7 +204,7 @@ func (p *producer) deadLettered(seq int, at time.Duration) {
 		p.result.Again++
 		return
 	case m.state&received == 0:
-		p.first(ID{Seq: seq, Group: -1}, m) // order is promised only within a queue
+		p.first(m) // order is promised only within a queue
 	case m.state&deleting == 0 && at < m.until:
 		p.result.Duplicates++
 	}
@@ -206,6 +218,9 @@ func (p *producer) remove(seq int, m *message, responded time.Duration) {
 	m.until = responded
 	c := &p.chunks[seq/chunkSize]
 	c.deleted++
+	if m.state&clean != 0 {
+		c.clean++
+	}
 	if c.deleted == chunkSize && !p.keep {
 		c.messages = nil
 		c.gone = max(responded, 1)
