@@ -282,5 +282,6 @@ func (r *Recorder) Series() *Series {
 		s.Points = append(s.Points, p.show(r.calls))
 	}
 	r.tree.show(s)
+	s.Recorded = s.stages(r.sendPercentiles)
 	return s
 }

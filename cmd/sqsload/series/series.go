@@ -12,6 +12,11 @@ type Series struct {
 	Omitted int     `json:"partitions_omitted,omitempty"`
 	// PartitionsError is the last error from reading the partitions.
 	PartitionsError string `json:"partitions_error,omitempty"`
+
+	// Recorded has the result of Stages with true percentiles. Merged reports and those of earlier releases lack it.
+	Recorded []Stage `json:"stages,omitempty"`
+	// Merged means that each point has the highest percentiles of several processes, which are upper bounds.
+	Merged bool `json:"merged,omitempty"`
 }
 
 // Phase is a part of the run, like warm-up or settle.

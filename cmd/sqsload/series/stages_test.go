@@ -52,3 +52,36 @@ func TestStages(t *testing.T) {
 		t.Errorf("of nothing: %+v", got)
 	}
 }
+
+// One second of ten is slow. It counts wherever it falls, even in an interval that the rate leaves out.
+func TestStagePercentilesCoverEverySend(t *testing.T) {
+	for _, slow := range []int{1, 5, 10} {
+		start := time.Unix(1000, 0)
+		r := New(Options{Start: start, Calls: []string{"send"}})
+		r.Phase("measured", start)
+		r.Phase("settle", start.Add(9100*time.Millisecond))
+
+		for second := 1; second <= 10; second++ {
+			latency := 10 * time.Millisecond
+			if second == slow {
+				latency = 3 * time.Second
+			}
+
+			now := start.Add(time.Duration(second) * time.Second)
+			r.Observe(now, []Partition{{Active: true}})
+			r.Done(0, 0, latency, 1, true)
+			r.Cut(now, Gauges{})
+		}
+
+		s := r.Series()
+		exact := s.Stages()[0]
+		if exact.P50 < 10 || exact.P50 > 10.1 || exact.P99 < 3000 || exact.P99 > 3030 {
+			t.Errorf("slow second %d: %+v", slow, exact)
+		}
+
+		s.Recorded = nil
+		if bound := s.Stages()[0]; bound.P50 < exact.P50 || bound.P99 < exact.P99 {
+			t.Errorf("slow second %d: %+v is no upper bound", slow, bound)
+		}
+	}
+}
