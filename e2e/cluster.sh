@@ -114,7 +114,24 @@ run_load() {
 }
 export -f await_write run_load
 
-# load_stage KIND FLAGS... runs a load, and records whether it split a partition.
+# record_rate KIND records whether a load sustained its rate at its end. A cluster may be correct and yet too slow
+# for the load, so a missed rate is not a failure.
+record_rate() {
+	local kind=$1 rate errors
+	rate=$(sed -n 's/^Target rate [A-Za-z]*: \(.* messages\/s\).*/\1/p' "$logs/load-$kind.log")
+	errors=$(awk 'sub(/^error /, "") { printf "%s%s", separator, $0; separator = ", " }' "$logs/load-$kind.log")
+	local figures="average rate: ${rate:-unknown}; errors: ${errors:-none}"
+
+	if [ ! -s "$work/$kind/load.json" ]; then
+		record SKIP "rate-$kind" "the load did not finish"
+	elif grep -q '"held": *{' "$work/$kind/load.json"; then
+		record PASS "rate-$kind" "$figures"
+	else
+		record SKIP "rate-$kind" "load-$kind did not sustain its rate for its last 10 s; $figures"
+	fi
+}
+
+# load_stage KIND FLAGS... runs a load, and records whether it split a partition and sustained its rate.
 load_stage() {
 	local kind=$1
 	shift
@@ -129,6 +146,7 @@ load_stage() {
 	else
 		record FAIL "split-$kind" "no partition split in $duration"
 	fi
+	record_rate "$kind"
 }
 
 write_report() {

@@ -108,7 +108,7 @@ func TestClusterScriptRequiresSmallMessagesToSplit(t *testing.T) {
 	t.Parallel()
 	const faults = `[[ $* =~ --report\ ([^ ]+) ]] && case "$*" in
 *--fifo*'--body 100B'*) echo '{}' >"${BASH_REMATCH[1]}" ;;
-*) echo '{"splits":[{}]}' >"${BASH_REMATCH[1]}" ;;
+*) echo '{"splits":[{}],"verdict":{"held":{}}}' >"${BASH_REMATCH[1]}" ;;
 esac`
 	report, status := runClusterScript(t, faults, "DURATION=90s")
 	if status != 1 {
@@ -116,6 +116,31 @@ esac`
 	}
 
 	for _, want := range []string{`FAILED +split-small-fifo +no partition split`, `\nD4 +confirmed`, `\nD9 +NOT CONFIRMED`} {
+		if !regexp.MustCompile(want).MatchString(report) {
+			t.Errorf("the report does not match %q:\n%s", want, report)
+		}
+	}
+}
+
+// A load that splits a partition but does not sustain its rate confirms nothing, and fails nothing.
+func TestClusterScriptRequiresASustainedRate(t *testing.T) {
+	t.Parallel()
+	const faults = `[[ $* =~ --report\ ([^ ]+) ]] && case "$*" in
+*--fifo*) echo '{"splits": [{}], "verdict": {"held": {}}}' >"${BASH_REMATCH[1]}" ;;
+*) echo '{"splits": [{}], "verdict": {}}' >"${BASH_REMATCH[1]}"
+	echo 'Target rate MISSED: 90 of 500 messages/s (9 of 50 operations/s)'
+	echo 'error send: RequestThrottled: 530'
+	echo 'error send: timeout: 2' ;;
+esac`
+	report, status := runClusterScript(t, faults, "DURATION=90s")
+	if status != 0 {
+		t.Errorf("exit status %d, want 0", status)
+	}
+
+	for _, want := range []string{
+		`\nD4 +not tried .*\n.*90 of 500 messages/s; errors: send: RequestThrottled: 530, send: timeout: 2`,
+		`\nD9 +confirmed`,
+	} {
 		if !regexp.MustCompile(want).MatchString(report) {
 			t.Errorf("the report does not match %q:\n%s", want, report)
 		}
