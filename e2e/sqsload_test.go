@@ -167,7 +167,7 @@ func runLoad(t *testing.T, d *Deployment, load, name string, flags []string) {
 		t.Errorf("%s: %d sends over time, %d in the ledger; partitions %v", name, sent, l.Sent, report.Series.Partitions)
 	}
 	sends := name == "send" || name == "send-batch"
-	if l.Sent < 10 || (!sends && (l.Received < l.Sent || (l.Deleted+l.DeadLettered < l.Sent && name != "failing"))) ||
+	if l.Sent < 10 || (!sends && (l.Received < l.Sent || l.Deleted+l.DeadLettered < l.Sent)) ||
 		(l.DeadLettered > 0) != (name == "dead letters") {
 		t.Errorf("%s: %+v\n%s", name, l, out)
 	}

@@ -122,8 +122,9 @@ func (b bounds) judge(r *report.Run) {
 	}
 
 	v := r.Verdict()
-	reasons = append(reasons, v.Rate, v.Held, v.Latency)
+	reasons = append(reasons, v.Rate, v.Held, v.Latency, v.Late)
 	reasons = append(reasons, v.Details...)
+	reasons = append(reasons, v.Unchecked...)
 	result.Reasons = sentences(reasons...)
 }
 

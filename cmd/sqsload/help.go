@@ -52,7 +52,7 @@ func (*scaleCommand) Help() string {
 
 A count meets the bounds if it achieves 95% of --target or --rate within --p99, and at most one call in 1000 fails. A count that may have missed only because of a pause is repeated once. With --fail-on-miss, the command misses if no count meets the bounds.
 
-A count is recommended only if its busiest partition also stays within the write speed and the FIFO message rate. To measure that rate, one more queue gets small messages at up to ten times the target, for 8 to 30 seconds.
+A count is recommended only if the p99 from send to receive is also within --p99, and its busiest partition stays within the write speed and the FIFO message rate. To measure that rate, one more queue gets small messages at up to ten times the target, for 8 to 30 seconds.
 
 ` + scenarioHelp + `Examples:
 

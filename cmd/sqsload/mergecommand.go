@@ -3,7 +3,9 @@ package main
 import (
 	"context"
 	"errors"
+	"fmt"
 
+	"sqsgate/cmd/sqsload/load"
 	"sqsgate/cmd/sqsload/report"
 )
 
@@ -26,5 +28,8 @@ func (c *mergeCommand) Run(_ context.Context, s *streams) error {
 	}
 
 	bounds{p99: storedP99(runs[0])}.judge(r)
-	return errors.Join(r.Text(s.out), verdict(r), keep(r, c.Report, c.HTML))
+	if r.Cut != "" {
+		err = fmt.Errorf("%w: %s", load.ErrCut, r.Cut)
+	}
+	return errors.Join(err, r.Text(s.out), verdict(r), keep(r, c.Report, c.HTML))
 }

@@ -17,6 +17,7 @@ import (
 func (c *rampCommand) summarize(ramps []ramp) *page.Ramp {
 	p := &page.Ramp{Table: [][]string{{"partitions", "target/s", "achieved/s", "p99 ms", "errors", "bound missed"}}}
 	var misses []*report.Run
+	var warnings []string
 	for _, one := range ramps {
 		for _, r := range one.steps {
 			p.Runs = append(p.Runs, r)
@@ -24,12 +25,14 @@ func (c *rampCommand) summarize(ramps []ramp) *page.Ramp {
 		}
 
 		p.Conclusions = append(p.Conclusions, c.conclusion(one))
+		warnings = append(warnings, one.lateWarning())
 		if one.highest == 0 {
 			misses = append(misses, one.steps[0])
 		}
 	}
 
-	p.Warning = newDemand(p.Runs).quotaWarning(p.Runs)
+	warnings = append(warnings, newDemand(p.Runs).quotaWarning(p.Runs))
+	p.Warning = strings.Join(sentences(warnings...), "\n")
 	c.bounds().overall(p.Runs, misses, append(p.Conclusions, p.Warning)...)
 	return p
 }

@@ -42,7 +42,7 @@ type loadFlags struct {
 	Body        sizes         `group:"load" default:"1KiB" help:"Message body size, or a range such as 100B..64KiB. Sizes in a range are distributed log-uniformly."`
 	Duration    time.Duration `group:"load" default:"10s" help:"Duration of the measurement. The drain scenario ends earlier if the queue is empty."`
 	Warmup      time.Duration `group:"load" default:"2s" help:"Duration of the warm-up before the measurement."`
-	Rate        float64       `group:"load" default:"0" help:"Target operations per second over all connections. The schedule does not wait for slow responses. 0 means as fast as possible."`
+	Rate        float64       `group:"load" default:"0" help:"Target operations per second over all connections of this process. The schedule does not wait for slow responses. 0 means as fast as possible."`
 	Messages    int           `group:"load" default:"0" help:"Maximum number of messages to send; 0 means unlimited. For drain and backlog, the number to prefill; 0 means 100000."`
 	Seed        uint64        `group:"load" default:"0" help:"Seed for the choice of groups and body sizes; 0 means random."`
 
@@ -180,7 +180,7 @@ func keep(r *report.Run, json, html string) error {
 
 // verdict returns why a completed run failed, or nil. Individual request errors do not fail a run.
 func verdict(r *report.Run) error {
-	if r.Checked && r.Broken() > 0 {
+	if r.Broken() > 0 {
 		return errBroken
 	}
 	codes := slices.Sorted(maps.Keys(r.Errors))

@@ -37,10 +37,15 @@ func (c *scaleCommand) summarize(runs []*report.Run) *page.Scale {
 	passed := slices.DeleteFunc(slices.Clone(runs), func(r *report.Run) bool { return c.bounds().shortfall(r) != "" })
 	warnings := []string{d.quotaWarning(runs), d.burstWarning(passed), probeWarning(runs)}
 
-	if c.Target != 0 {
-		smallest := cmp.Or(fewestPartitions(d.within(passed, tightShare)), fewestPartitions(d.within(passed, 1)))
-		c.conclude(s, d, smallest, len(passed) > 0)
-		warnings = append(warnings, d.reserveWarning(passed))
+	lateness := c.lateCounts(runs, d)
+	if c.Target == 0 {
+		warnings = append(warnings, lateness)
+	} else {
+		punctual := slices.DeleteFunc(slices.Clone(passed), late)
+		smallest := cmp.Or(fewestPartitions(d.within(punctual, tightShare)), fewestPartitions(d.within(punctual, 1)))
+		c.conclude(s, d, smallest, len(punctual) > 0)
+		s.Conclusion = strings.Join(sentences(s.Conclusion, lateness), " ")
+		warnings = append(warnings, d.reserveWarning(punctual))
 
 		// Neither a pause nor a busy machine excuses a load that is over a limit.
 		if d.lagging == "" {
@@ -170,10 +175,14 @@ func (c *scaleCommand) result(r *report.Run, d *demand) string {
 	switch {
 	case shortfall != "":
 		return shortfall
+	case r.Operation().P99MS == 0:
+		return "nothing completed"
 	case !d.fits(r.Partitions):
 		return "over the limit"
 	case d.lagging != "":
 		return "group falls behind"
+	case late(r):
+		return lateResult
 	case d.utilization(r.Partitions) > tightShare:
 		return "no reserve"
 	}
@@ -193,11 +202,6 @@ func (c *scaleCommand) table(runs []*report.Run, d *demand) [][]string {
 			ratio = r.Figure() / first
 		}
 
-		var violations int64
-		if r.Checked {
-			violations = r.Broken()
-		}
-
 		var connections int
 		if r.Operations != nil { // The reports of earlier releases lack them.
 			connections = r.Operations.Connections
@@ -205,7 +209,7 @@ func (c *scaleCommand) table(runs []*report.Run, d *demand) [][]string {
 
 		result := c.result(r, d)
 		row := fmt.Sprintf("%d\t%.0f\t%.1f\t%s\t%.2f\t%.1f\t%d\t%d\t%d", r.Partitions, r.Figure(), r.Operation().P99MS, result,
-			ratio, r.Client.CPUMicrosPerCall, r.TotalErrors(), violations, connections)
+			ratio, r.Client.CPUMicrosPerCall, r.TotalErrors(), r.Broken(), connections)
 		if d.known() {
 			row += fmt.Sprintf("\t%.0f%% of limit", 100*d.utilization(r.Partitions))
 		}

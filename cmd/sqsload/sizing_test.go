@@ -16,7 +16,7 @@ func sized(partitions int, perSecond, p99 float64) *report.Run {
 		Kind: report.Kind, Version: report.Version, Scenario: "life-batch",
 		Partitions: partitions, Most: partitions, FIFO: true, Rate: 300, BodyBytes: 1024, WriteSpeed: 1 << 20, Checked: true,
 		Operations:  &report.Operations{Target: 300, Due: 3000, Completed: 3000, Achieved: int64(perSecond)},
-		Measurement: report.Measurement{Seconds: 10, Calls: map[string]report.Call{"send": send, "receive": send}},
+		Measurement: report.Measurement{Seconds: 10, Calls: map[string]report.Call{"send": send, "receive": send, "life": send}},
 	}
 }
 
@@ -100,5 +100,15 @@ func TestUncheckedLoadHasNoViolations(t *testing.T) {
 	}
 	if html, err := s.Render(); err != nil || !strings.Contains(string(html), `class="verdict good"`) {
 		t.Errorf("the conclusion is not shown as good: %v", err)
+	}
+}
+
+func TestSendsDoNotStandInForCycles(t *testing.T) {
+	r := sized(4, 3000, 10)
+	delete(r.Calls, "life")
+
+	row := new(scaleCommand).summarize([]*report.Run{r}).Table[1]
+	if !slices.Equal(row[:4], []string{"4", "0", "0.0", "nothing completed"}) {
+		t.Errorf("the row is %q", row)
 	}
 }

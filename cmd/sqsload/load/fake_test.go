@@ -29,13 +29,18 @@ type fake struct {
 	reject func(n int) bool
 	// throttleStatus, if set, makes that error RequestThrottled with this HTTP status.
 	throttleStatus int
+	// hide returns how long a send stays invisible. Later messages overtake it, even in its group.
+	hide func(n int) time.Duration
+	// vanish loses the messages whose lease ends.
+	vanish bool
 	// history, if set, records what happens to each message.
 	history *testfault.Events
 
 	mu       sync.Mutex
 	messages []*stored
 	deleted  []*stored
-	log      []string // bodies of all messages ever stored
+	log      []string        // bodies of all messages ever stored
+	waits    []time.Duration // from the storing to each delivery
 	sent     int
 	renewed  int
 	queues   int // number created; all share one store
@@ -51,6 +56,7 @@ func (f *fake) record(event string, m *stored) {
 type stored struct {
 	body, group, receipt string
 	until                time.Time // the lease
+	at, visible          time.Time // when it was stored, and from when it is delivered
 }
 
 type entry struct {
@@ -145,7 +151,10 @@ func (f *fake) send(e entry) (n int) {
 	defer f.mu.Unlock()
 	f.sent++
 	if f.drop == nil || !f.drop(f.sent) {
-		m := &stored{body: e.MessageBody, group: e.MessageGroupId}
+		m := &stored{body: e.MessageBody, group: e.MessageGroupId, at: time.Now()}
+		if f.hide != nil {
+			m.visible = m.at.Add(f.hide(f.sent))
+		}
 		f.record("stored", m)
 		f.messages = append(f.messages, m)
 		f.log = append(f.log, e.MessageBody)
@@ -169,6 +178,10 @@ func (f *fake) take(limit int) (out []*stored) {
 	held := map[string]bool{}
 	for _, m := range f.messages {
 		leased := m.until.After(time.Now())
+		vanished := f.vanish && !leased && m.receipt != ""
+		if vanished || m.visible.After(time.Now()) {
+			continue
+		}
 		if leased || (f.fifo && held[m.group]) || len(out) == limit {
 			held[m.group] = held[m.group] || leased
 			continue
@@ -180,6 +193,7 @@ func (f *fake) take(limit int) (out []*stored) {
 	}
 	for _, m := range out {
 		f.record("delivered", m)
+		f.waits = append(f.waits, time.Since(m.at))
 		m.until = time.Now().Add(f.lease())
 		m.receipt = strconv.Itoa(f.sent) + "-" + strconv.Itoa(len(m.body)) + m.body[len(bodyPrefix):min(len(m.body), 60)]
 	}

@@ -33,6 +33,7 @@ func (w *worker) send(due time.Time, n int) (tried int) {
 		return 0
 	}
 	w.prepare(due, n)
+	w.run.ledger.Sending(w.ids)
 	if n == 1 {
 		err := w.conn.Send(w.queue(), w.outgoing[0])
 		w.sent(due, err, nil)

@@ -17,13 +17,23 @@ const (
 	// settleLimit bounds settling while messages still arrive. A longer load may leave
 	// a larger backlog, so its own duration is the bound.
 	settleLimit = 2 * time.Minute
+	// maxAwaitedVisibility is the longest visibility timeout for which a run waits until undeleted messages return.
+	maxAwaitedVisibility = time.Minute
 )
 
 // Reasons for aborting a run. They are values of the JSON field "cut".
 const (
-	silent = "the server no longer answered when the rest was to be fetched"
-	behind = "messages still came when the time to fetch the rest was over"
+	stopped = "interrupted"
+	silent  = "the server no longer answered when the rest was to be fetched"
+	behind  = "messages still came when the time to fetch the rest was over"
 )
+
+// awaitsUndeleted reports whether a message that was left undeleted counts as lost unless it returns. That cannot be
+// required if another process may receive the message, or if the queue may have a redrive policy of its own.
+func (o *Options) awaitsUndeleted() bool {
+	ownQueue := o.Queue == "" && !o.shared()
+	return o.MaxReceives > 0 || (ownQueue && o.Visibility <= maxAwaitedVisibility)
+}
 
 // finish receives the remaining messages if the scenario receives. It returns why the
 // run was aborted, or "".
@@ -32,13 +42,13 @@ func (r *run) finish(ctx context.Context) (cut string) {
 		cut = r.settle(ctx)
 	}
 	if ctx.Err() != nil {
-		return "interrupted"
+		return stopped
 	}
 	return cut
 }
 
 // outstanding tracks the messages that have not arrived yet. The wait is over when none
-// is left, or when their number has not fallen for longer than any visibility timeout.
+// is left, or when their number has not fallen for the time in patience.
 type outstanding struct {
 	patience time.Duration
 	missing  func() int64

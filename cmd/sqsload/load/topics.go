@@ -154,6 +154,9 @@ func (t *topicSide) dueIn(w period) int64 {
 	if t == nil {
 		return 0
 	}
+	if end := t.pace.exhausted.Load(); end != nil {
+		w = w.until(*end)
+	}
 	return t.pace.dueIn(w)
 }
 
@@ -263,7 +266,7 @@ func (t *topicSide) writeAll(ctx context.Context, w TopicWriter, producer int, c
 		if !ok {
 			return
 		}
-		for t.ahead() > maxAhead && time.Now().Before(end) {
+		for t.ahead() > maxAhead && t.run.left.Load() > 0 && time.Now().Before(end) {
 			if !pause(ctx, timer, time.Now().Add(aheadLap)) {
 				return
 			}
@@ -272,10 +275,16 @@ func (t *topicSide) writeAll(ctx context.Context, w TopicWriter, producer int, c
 			return
 		}
 
+		n := t.run.reserve(batchSize)
+		if n == 0 {
+			t.pace.exhaust(due)
+			return
+		}
+
 		calls.startOperation(due, o.Rate > 0)
 		messages := make([]TopicMessage, 0, batchSize) // the writer may keep them
 		ids = ids[:0]
-		for range batchSize {
+		for range n {
 			id := ledger.ID{Producer: producer, Seq: seq, Group: firstGroup + seq%writerGroups}
 			seq++
 			one := TopicMessage{Body: t.run.bodies.append(nil, id, due)}
@@ -320,7 +329,8 @@ func (t *topicSide) report(out *report.Run, whole bool) {
 		return
 	}
 	o := &t.run.options
-	out.Topic = &report.Topic{Writers: o.TopicWriters, Readers: o.TopicReaders, Codecs: o.Codecs}
+	written := o.Codecs[:min(len(o.Codecs), o.TopicWriters)]
+	out.Topic = &report.Topic{Writers: o.TopicWriters, Readers: o.TopicReaders, Codecs: written}
 	for _, c := range t.readers {
 		out.Readers = append(out.Readers, report.Reader{Consumer: c.name, Ledger: c.ledger.Result(whole)})
 	}

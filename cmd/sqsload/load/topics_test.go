@@ -2,6 +2,7 @@ package load
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -16,6 +17,7 @@ type fakeTopics struct {
 
 	mu        sync.Mutex
 	consumers map[string]*fakeConsumer
+	codecs    []string // of the writers
 }
 
 type fakeConsumer struct {
@@ -45,7 +47,10 @@ func (f *fakeTopics) DropConsumers(ctx context.Context, _ string, consumers []st
 	return nil
 }
 
-func (f *fakeTopics) Writer(context.Context, string, string, string) (TopicWriter, error) {
+func (f *fakeTopics) Writer(_ context.Context, _, _, codec string) (TopicWriter, error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.codecs = append(f.codecs, codec)
 	return &fakeWriter{f}, nil
 }
 
@@ -211,4 +216,26 @@ func TestMixedDropsItsConsumers(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestMixedReportsTheCodecsThatItWrites(t *testing.T) {
+	for writers, want := range map[int][]string{0: Codecs(), 2: {"raw", "gzip"}} {
+		synctest.Test(t, func(t *testing.T) {
+			topics := &fakeTopics{queue: &fake{}}
+			o := Options{Scenario: Mixed, Connections: 1, Duration: 300 * time.Millisecond, Topics: topics, TopicWriters: writers, Codecs: Codecs()}
+			reported := runShown(t, topics.queue, o).json.Topic.Codecs
+			if !slices.Equal(topics.codecs, want) || !slices.Equal(reported, want) {
+				t.Errorf("wrote %v and reported %v, want %v", topics.codecs, reported, want)
+			}
+		})
+	}
+}
+
+func TestMixedEndsAtItsMessageLimit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := runShown(t, &fake{}, Options{Scenario: Mixed, Connections: 4, Messages: 195}).json
+		if r.Ledger.Sent != 195 || r.Operations.Completed != 20 || r.Operations.Due != 20 {
+			t.Errorf("%+v, %+v", r.Ledger, r.Operations)
+		}
+	})
 }

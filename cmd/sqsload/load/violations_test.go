@@ -99,6 +99,7 @@ func TestLies(t *testing.T) {
 				if found < 1 || (name != "honest" && found != r.Ledger.Broken() && name != "doubles for another") {
 					t.Errorf("%+v", r.Ledger)
 				}
+				show(t, r)
 			})
 		})
 	}

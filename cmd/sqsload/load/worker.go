@@ -146,7 +146,10 @@ func (w *worker) step(due time.Time) (more bool) {
 // backlog sends one batch and receives up to two. The second receive is a short poll, because waiting
 // would delay the next operation.
 func (w *worker) backlog(due time.Time) (more bool) {
-	w.send(due, batchSize)
+	if w.send(due, batchSize) == 0 {
+		return false
+	}
+
 	w.take(time.Now(), batchSize)
 	if w.got == batchSize {
 		w.receive(time.Now(), batchSize, 0)

@@ -36,36 +36,46 @@ func compare(a, b *report.Run) *comparison {
 	sameGroups := a.Groups == b.Groups && a.Skew == b.Skew
 	samePace := a.Connections == b.Connections && a.Rate == b.Rate
 	c := &comparison{Same: sameMessages && sameGroups && samePace}
-	type metric struct {
-		name, unit string
-		of         func(series.Point) float64
-	}
-	var metrics []metric
-	for _, kind := range kinds() {
-		call := func(value func(series.Call, float64) float64) func(series.Point) float64 {
-			return func(p series.Point) float64 { return value(p.Calls[kind], p.To-p.From) }
-		}
-		metrics = append(metrics,
-			metric{kind, "messages/s", call(func(c series.Call, s float64) float64 { return float64(c.Messages) / s })},
-			metric{kind + " p50", "ms", call(func(c series.Call, _ float64) float64 { return timed(c.P50MS) })},
-			metric{kind + " p99", "ms", call(func(c series.Call, _ float64) float64 { return timed(c.P99MS) })},
-		)
-	}
-	metrics = append(metrics,
-		metric{"sqsload CPU usage", "cores", func(p series.Point) float64 { return cores(p.Client) }},
-		metric{"server CPU usage", "cores", func(p series.Point) float64 { return cores(p.Server) }},
-	)
+
 	pa, pb := measured(a), measured(b)
-	for _, f := range metrics {
-		if d := diff(pa, pb, f.of); d.A != 0 || d.B != 0 {
-			d.Name, d.Unit = f.name, f.unit
-			c.Rows = append(c.Rows, d)
-		}
+	for _, kind := range kinds() {
+		rate := func(p series.Point) float64 { return float64(p.Calls[kind].Messages) / (p.To - p.From) }
+		c.add(kind, "messages/s", diff(pa, pb, rate))
+		c.add(kind+" p50", "ms", change(a.Calls[kind].P50MS, b.Calls[kind].P50MS))
+		c.add(kind+" p99", "ms", change(a.Calls[kind].P99MS, b.Calls[kind].P99MS))
 	}
+
+	c.add("sqsload CPU usage", "cores", diff(pa, pb, func(p series.Point) float64 { return cores(p.Client) }))
+	c.add("server CPU usage", "cores", diff(pa, pb, func(p series.Point) float64 { return cores(p.Server) }))
 	return c
 }
 
-// timed returns NaN for an interval without latencies, which excludes the interval.
+// add appends a row, unless neither run has a value for it.
+func (c *comparison) add(name, unit string, d difference) {
+	if d.A != 0 || d.B != 0 {
+		d.Name, d.Unit = name, unit
+		c.Rows = append(c.Rows, d)
+	}
+}
+
+// change compares two values whose noise is unknown.
+func change(a, b float64) difference {
+	d := difference{A: a, B: b}
+	if a > 0 {
+		d.Change = 100 * (b/a - 1)
+	}
+	return d
+}
+
+// figure formats a value with at least four significant digits, and a large one without an exponent.
+func figure(value float64) string {
+	if value >= 1000 {
+		return fmt.Sprintf("%.0f", value)
+	}
+	return fmt.Sprintf("%.4g", value)
+}
+
+// timed returns NaN if nothing was timed, which leaves a gap in a chart.
 func timed(ms float64) float64 {
 	if ms == 0 {
 		return math.NaN()
@@ -85,10 +95,8 @@ func diff(a, b []series.Point, of func(series.Point) float64) difference {
 	meanA, errorA := mean(valuesA)
 	meanB, errorB := mean(valuesB)
 	enoughValues := len(valuesA) > 4 && len(valuesB) > 4
-	d := difference{A: meanA, B: meanB, Known: enoughValues && meanA > 0 && meanB > 0}
-	if meanA > 0 {
-		d.Change = 100 * (meanB/meanA - 1)
-	}
+	d := change(meanA, meanB)
+	d.Known = enoughValues && meanA > 0 && meanB > 0
 	if d.Known {
 		d.Noise = 200 * meanB / meanA * math.Hypot(errorA/meanA, errorB/meanB)
 	}

@@ -26,11 +26,7 @@ func headline(v runView) string {
 
 // targetMessages returns the target of all merged processes in messages per second, or 0 without one.
 func targetMessages(r *report.Run) float64 {
-	rate := r.Rate
-	if r.Operations != nil {
-		rate = r.Operations.Target
-	}
-	return rate * payload.Messages(r.Scenario)
+	return r.Target() * payload.Messages(r.Scenario)
 }
 
 // loadLine says which load ran against which server, and when.

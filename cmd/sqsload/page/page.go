@@ -65,6 +65,8 @@ func (v view) render() ([]byte, error) {
 		*into = string(data)
 	}
 	t, err := template.New("page.html").Funcs(template.FuncMap{
+		"figure": figure,
+
 		// Both are for the page's own embedded files.
 		"css": func(s string) template.CSS { return template.CSS(s) }, //nolint:gosec // our own file
 		"js":  func(s string) template.JS { return template.JS(s) },   //nolint:gosec // our own file
@@ -101,6 +103,9 @@ func charts(runs []*report.Run) (out []*chart) {
 	}
 	add := func(id, title, unit string, lines func(*timeline) []line) *chart {
 		c := merged(id, title, unit, all, lines)
+		if unit == "ms" && slices.ContainsFunc(runs, isMerged) {
+			c.Note = "The percentiles of a merged report are upper bounds: each is that of the slowest process."
+		}
 		out = append(out, c)
 		return c
 	}
@@ -142,6 +147,13 @@ func charts(runs []*report.Run) (out []*chart) {
 		return t.uses(func(u *series.Use) float64 { return float64(u.Resident) / (1 << 20) })
 	})
 	return out
+}
+
+// isMerged reports whether a run combines several processes. Earlier releases did not mark the series of such a run.
+func isMerged(r *report.Run) bool {
+	marked := r.Series != nil && r.Series.Merged
+	allInstances := r.Instances > 0 && r.Instance == 0
+	return marked || allInstances || r.Target() > r.Rate
 }
 
 // merged puts the lines of all timelines into one chart, over the times of both.

@@ -263,3 +263,13 @@ func TestRamp(t *testing.T) {
 		}
 	}
 }
+
+// Earlier releases stored every message of a run that only sends as lost.
+func TestReleasedSendReportShowsNoLoss(t *testing.T) {
+	r := sample(1)
+	r.Checked = false
+	r.Ledger.Lost = 50
+	if html := render(t, r); strings.Contains(html, "Check failed") || strings.Contains(html, "</b> lost") {
+		t.Error("the page shows a loss")
+	}
+}

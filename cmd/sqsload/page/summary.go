@@ -32,7 +32,7 @@ type part struct {
 
 // overallClass returns the class of the conclusions on at least one run.
 func overallClass(runs []*report.Run, warning string) string {
-	broken := slices.ContainsFunc(runs, func(r *report.Run) bool { return r.Checked && r.Broken() > 0 })
+	broken := slices.ContainsFunc(runs, func(r *report.Run) bool { return r.Broken() > 0 })
 	overall := runs[len(runs)-1].Overall
 	switch {
 	case broken || (overall != nil && !overall.Passed):

@@ -46,8 +46,8 @@ type setting struct{ Name, Value string }
 
 func newRunView(run *report.Run, suffix string) runView {
 	view := runView{Run: run, Suffix: suffix, Notes: slices.Clone(run.Notes)}
-	view.Class, view.Verdict = verdict(run)
 	view.Load = run.Verdict()
+	view.Class, view.Verdict = verdict(run, view.Load.Checks)
 	view.Slow = run.Result != nil && slices.Contains(run.Result.Missed, "p99")
 	passed := run.Result != nil && run.Result.Passed
 	switch {
@@ -58,6 +58,9 @@ func newRunView(run *report.Run, suffix string) runView {
 	}
 
 	l := run.Ledger
+	if !run.Checked {
+		l.Lost, l.Missing = 0, 0 // Earlier releases counted every message of such a run.
+	}
 	view.Counts = []count{
 		{"sent", l.Sent, false},
 		{"unconfirmed", l.Unsure, false},
@@ -109,7 +112,7 @@ func newRunView(run *report.Run, suffix string) runView {
 	return view
 }
 
-func verdict(r *report.Run) (class, text string) {
+func verdict(r *report.Run, checks string) (class, text string) {
 	switch {
 	case r.Broken() > 0:
 		return "bad", fmt.Sprintf("Check failed: %d violations of the delivery guarantees", r.Broken())
@@ -120,7 +123,7 @@ func verdict(r *report.Run) (class, text string) {
 	case r.Instance > 0:
 		return "open", fmt.Sprintf("One of %d instances: merge their reports to check for loss", r.Instances)
 	}
-	return "good", "Nothing lost, duplicated, out of order or corrupt"
+	return "good", "Nothing " + checks
 }
 
 // settings lists all scalar fields of the report, so that new fields appear automatically.

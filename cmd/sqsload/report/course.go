@@ -63,3 +63,18 @@ func (r *Run) latency() (text string, missed bool) {
 	}
 	return fmt.Sprintf("Latency bound met: p99 of %.1f ms, within %g ms", p99, bound), false
 }
+
+// lateDeliveries returns a sentence if the delivery p99 exceeds the latency bound. An operation can meet that bound
+// all the same, because it need not receive its own message. Loads that delay messages on purpose are exempt.
+func (r *Run) lateDeliveries() string {
+	delayed := r.Fail > 0 || r.Scenario == "drain" || r.Scenario == "backlog"
+	if delayed || r.Result == nil || r.Result.P99BoundMS == 0 {
+		return ""
+	}
+
+	p99 := r.Calls["delivery"].P99MS
+	if p99 <= r.Result.P99BoundMS {
+		return ""
+	}
+	return fmt.Sprintf("Late deliveries: the p99 from send to receive was %.1f ms, above %g ms.", p99, r.Result.P99BoundMS)
+}

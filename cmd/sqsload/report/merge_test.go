@@ -113,3 +113,38 @@ func TestMergeOfDifferentRanges(t *testing.T) {
 		t.Errorf("p50 of %g ms and p99 of %g ms, want 1 s and 200 s", send.P50MS, send.P99MS)
 	}
 }
+
+func TestMergeNotesRunsThatDidNotCoincide(t *testing.T) {
+	for late, want := range map[time.Duration]string{time.Second: "", 4 * time.Second: "only 6 of 10 s", -time.Minute: "only 0 of 10 s"} {
+		r, err := Merge([]*Run{alone("a", 1, 0), alone("b", 1, late)})
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		notes := strings.Join(r.Notes, " ")
+		if !strings.Contains(notes, want) || (notes == "") != (want == "") {
+			t.Errorf("%s apart: the notes are %q, want %q", late, notes, want)
+		}
+	}
+}
+
+func TestMergeOfRunsThatOnlySend(t *testing.T) {
+	runs := []*Run{alone("q", 1, 0), alone("q", 1, 0)}
+	for i, r := range runs {
+		r.Instance, r.Instances = i+1, 2
+		r.Checked = false
+		r.Rate = 10
+		r.Operations = &Operations{Target: 10}
+		r.Traces = []ledger.Trace{{Producer: i, Sent: []byte{3}}}
+	}
+
+	r, err := Merge(runs)
+	if err != nil || r.Ledger.Lost+r.Ledger.Missing != 0 || !r.Series.Merged {
+		t.Fatalf("%v: %+v", err, r)
+	}
+
+	var out strings.Builder
+	if err := r.Text(&out); err != nil || !strings.Contains(out.String(), "target 20 operations/s") {
+		t.Errorf("%v:\n%s", err, &out)
+	}
+}

@@ -13,7 +13,7 @@ import (
 // first run that has them.
 func joinSeries(runs []*Run) *series.Series {
 	begin := time.Time{}
-	out := &series.Series{}
+	out := &series.Series{Merged: true}
 	for _, r := range runs {
 		if r.Series == nil {
 			return nil

@@ -28,6 +28,14 @@ type Operations struct {
 	FastestDeleteMS  float64 `json:"fastest_delete_ms,omitempty"`
 }
 
+// Target returns the operations per second that all processes of the run were to reach, or 0 without a rate.
+func (r *Run) Target() float64 {
+	if r.Operations != nil {
+		return r.Operations.Target
+	}
+	return r.Rate
+}
+
 func (o *Operations) text() string {
 	text := fmt.Sprintf("%d operations were due: %d completed, %d failed, %d timed out, %d never started",
 		o.Due, o.Completed, o.Failed, o.TimedOut, o.NeverStarted)

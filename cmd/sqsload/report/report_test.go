@@ -161,3 +161,10 @@ func TestTextUsesTheNamesOfTheManual(t *testing.T) {
 		t.Errorf("the report is:\n%s", got)
 	}
 }
+
+func TestFailedCheckIncludesTopicConsumers(t *testing.T) {
+	r := &Run{Checked: true, Readers: []Reader{{Ledger: ledger.Result{Lost: 3}}}}
+	if got := r.check(r.Verdict()); !strings.HasPrefix(got, "check FAILED: lost 3,") {
+		t.Error(got)
+	}
+}

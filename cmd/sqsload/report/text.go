@@ -19,7 +19,7 @@ func (r *Run) Text(w io.Writer) error {
 	}
 	pace := "as fast as possible"
 	if r.Rate > 0 {
-		pace = fmt.Sprintf("target %g operations/s", r.Rate)
+		pace = fmt.Sprintf("target %g operations/s", r.Target())
 	}
 	var b strings.Builder
 	if r.Cut != "" {
@@ -27,13 +27,13 @@ func (r *Run) Text(w io.Writer) error {
 	}
 
 	v := r.Verdict()
-	for _, line := range []string{v.Rate, v.Held, v.Latency} {
+	for _, line := range []string{v.Rate, v.Held, v.Latency, v.Late} {
 		if line != "" {
 			fmt.Fprintln(&b, line)
 		}
 	}
-	b.WriteString(r.check())
-	for _, line := range v.Details {
+	b.WriteString(r.check(v))
+	for _, line := range slices.Concat(v.Unchecked, v.Details) {
 		fmt.Fprintln(&b, line)
 	}
 	for _, note := range r.Notes {
@@ -117,25 +117,6 @@ func (r *Run) counts() string {
 		text += fmt.Sprintf("dead-lettered %d (maxReceiveCount %d)\n", l.DeadLettered, r.MaxReceives)
 	}
 	return text
-}
-
-// check says whether the messages were intact.
-func (r *Run) check() string {
-	l := r.Ledger
-	if !r.Checked {
-		return "check: this scenario does not receive, so delivery is not checked\n"
-	}
-	if r.Instance > 0 && r.Cut == "" && r.Broken() == 0 {
-		return fmt.Sprintf("check so far: nothing duplicated, out of order or corrupt; to check for loss, merge the reports of all %d instances (sqsload merge)\n", r.Instances)
-	}
-	if r.Broken() == 0 && r.Cut != "" {
-		return fmt.Sprintf("check INCOMPLETE: the run was aborted with %d messages not yet received; loss was not checked\n", l.Missing)
-	}
-	if r.Broken() == 0 {
-		return "check: nothing lost, duplicated, out of order or corrupt\n"
-	}
-	return fmt.Sprintf("check FAILED: lost %d, duplicate %d, redelivered after delete %d, out of order %d, concurrent group %d, corrupt %d, rejected but delivered %d\n",
-		l.Lost, l.Duplicates, l.CameBack, l.Disorder, l.GroupTwice, l.Corrupt, l.Unsent)
 }
 
 // String describes the machine in one line.

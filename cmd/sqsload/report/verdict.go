@@ -3,6 +3,7 @@ package report
 import (
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 
 	"sqsgate/cmd/sqsload/internal/course"
@@ -21,9 +22,13 @@ type Verdict struct {
 	Rate    string   // whether the target rate was reached; empty without a target
 	Held    string   // from when the rate held; empty unless it did so only for the last part of the run
 	Latency string   // whether the latency bound was met; empty without a bound
+	Late    string   // that the delivery p99 exceeds that bound; empty otherwise
 	Missed  bool     // the target rate was not reached
-	Flawed  bool     // the rate or the latency bound was missed, an operation did not complete, or other applications lost messages
+	Flawed  bool     // the rate or the latency bound was missed, deliveries were late, an operation did not complete, or other applications lost messages
 	Details []string // sentences on the limits, the operations and other applications' messages
+
+	Checks    string   // the faults that the run looked for, such as "lost, duplicated or corrupt"; empty if it does not receive
+	Unchecked []string // sentences on the checks that the run could not make
 }
 
 // Verdict judges the run.
@@ -56,7 +61,8 @@ func (r *Run) Verdict() Verdict {
 
 	latency, slow := r.latency()
 	v.Latency = latency
-	v.Flawed = v.Flawed || slow
+	v.Late = r.lateDeliveries()
+	v.Flawed = v.Flawed || slow || v.Late != ""
 	if v.Flawed && o != nil && o.Target > 0 {
 		v.Held = r.held()
 	}
@@ -64,6 +70,11 @@ func (r *Run) Verdict() Verdict {
 	if r.ForeignDeleted > 0 {
 		v.Details = append(v.Details, fmt.Sprintf("Warning: sqsload deleted %d messages of other applications.", r.ForeignDeleted))
 		v.Flawed = true
+	}
+
+	if r.Checked {
+		v.Checks = checkedFaults(r.Instance == 0 && r.Cut == "", r.ordered())
+		v.Unchecked = r.unchecked()
 	}
 	return v
 }
@@ -182,7 +193,7 @@ func waiting(requests string, c Call, fastestMS float64) []string {
 // String returns the verdict as indented lines, to follow a line that names the run.
 func (v Verdict) String() string {
 	var b strings.Builder
-	for _, line := range append([]string{v.Rate, v.Held, v.Latency}, v.Details...) {
+	for _, line := range slices.Concat([]string{v.Rate, v.Held, v.Latency, v.Late}, v.Unchecked, v.Details) {
 		if line != "" {
 			fmt.Fprintf(&b, "  %s\n", line)
 		}

@@ -20,7 +20,7 @@ func TestMergedVerdictComesFirst(t *testing.T) {
 	}
 
 	const want = `Target rate MISSED: 10 of 20 messages/s
-check: nothing lost, duplicated, out of order or corrupt
+check: nothing lost, duplicated or corrupt
 Limit: sqsload's CPU. It used 90% of its cores; spread the load with --instance.
 200 operations were due: 100 completed, 0 failed, 0 timed out, 100 never started.
 Warning: sqsload deleted 2 messages of other applications.
