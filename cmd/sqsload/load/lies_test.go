@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"sqsgate/cmd/sqsload/report"
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testsize"
 )
 
@@ -88,7 +89,7 @@ func checkSlowSends(t *testing.T, o Options) {
 	var sends atomic.Int64
 	f := &fake{fifo: o.Scenario == HotKey, before: func(_ http.ResponseWriter, _ *http.Request, action string) bool {
 		if strings.HasPrefix(action, "Send") && sends.Add(1)%20 == 0 {
-			time.Sleep(300 * time.Millisecond) //nolint:forbidigo // virtual time
+			testcheck.Sleep(300 * time.Millisecond)
 		}
 		return false
 	}}
