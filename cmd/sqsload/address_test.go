@@ -40,3 +40,14 @@ func TestAdminWithoutAScheme(t *testing.T) {
 	testcheck.Must(t, err)
 	conn.Close()
 }
+
+func TestUntrustedCertificateNamesTheFlag(t *testing.T) {
+	web := httptest.NewTLSServer(http.NotFoundHandler())
+	defer web.Close()
+
+	var out strings.Builder
+	status := run(t.Context(), []string{"run", "--quiet", "--endpoint", web.URL}, io.Discard, &out)
+	if status != exitError || !strings.Contains(out.String(), "--ca-file") {
+		t.Errorf("exit status %d: %s", status, &out)
+	}
+}
