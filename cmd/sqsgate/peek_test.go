@@ -163,6 +163,24 @@ func TestPeekRanksBlockedGroups(t *testing.T) {
 	}
 }
 
+func TestPeekNamesThePartitionsOfABlockedGroup(t *testing.T) {
+	afterSplit := func(*http.Request) string {
+		return `{"version": 1, "groups": [
+			{"group": "g", "reason": "in_flight", "waiting": 0, "message": {"partition": 1}},
+			{"group": "g", "reason": "parent_partition", "waiting": 49, "message": {"partition": 4}}]}`
+	}
+
+	_, out, _ := peekAt(t, afterSplit, nil, "--blocked")
+	for _, want := range []string{
+		"Group g is blocked (in_flight); later messages: 0 in partition 1\n",
+		"Group g must first finish its messages from before a split (parent_partition); later messages: 49 in partition 4\n",
+	} {
+		if !strings.Contains(out, want) {
+			t.Errorf("the output lacks %q:\n%s", want, out)
+		}
+	}
+}
+
 func TestPeekWithoutBlockedGroupsPointsToTheRunbook(t *testing.T) {
 	empty := func(*http.Request) string { return `{"version": 1, "groups": []}` }
 
