@@ -69,13 +69,15 @@ package consumer
 //
 // Both layers use these packages, which know neither layer:
 //
-//	lease              the state machine of a partition; pure
+//	lease              the state machine of a partition; pure; uses fairness
 //	journal            the durable log of that machine; uses lease
 //	internal/bodies    the cache of messages
 //	internal/commit    offset commits; uses topology
 //	internal/dedup     the deduplication window of FIFO sends; uses lease
+//	internal/fairness  the usage of message groups, and what a partition offers; pure
 //	internal/fetch     reads at arbitrary offsets; uses bodies
 //	internal/receipt   receipt handles; pure
+//	internal/rotation  the order in which a receive asks the partitions; uses fairness
 //	internal/topology  partitions and their ancestry; pure
 //
 // # Who may touch which state

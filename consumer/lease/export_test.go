@@ -3,12 +3,6 @@ package lease
 // Nodes returns the number of nodes in the pool.
 func (m *Machine) Nodes() int { return len(m.nodes.nodes) }
 
-// Effort returns the processing time at the time to, given ms of it at the time from and flight
-// messages in flight since then.
-func Effort(ms, from, to int64, flight int) int64 {
-	return effort{ms: ms, at: from}.upto(to, flight)
-}
-
 // Records returns the number of messages that the window has room for.
 func (m *Machine) Records() int {
 	n := 0

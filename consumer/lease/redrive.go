@@ -3,6 +3,8 @@ package lease
 import (
 	"cmp"
 	"slices"
+
+	"sqsgate/consumer/internal/fairness"
 )
 
 // maxMovesPerStep bounds the dead-letter moves that one step starts, so that a queue full of
@@ -140,7 +142,7 @@ func (m *Machine) nextDeliverable() uint32 {
 	if m.cfg.FIFO {
 		return m.groups.all[m.groups.firstReady()].messages.first()
 	}
-	return m.nextStandard()
+	return m.nextStandard(fairness.Any)
 }
 
 // startMove starts moving a visible message to another queue, and returns the move's sequence number. The message no longer

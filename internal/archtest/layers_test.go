@@ -32,11 +32,13 @@ var layers = []layer{
 	{"consumer/internal/bodies", []string{"internal/ydb"}, "the cache of messages; it reads nothing, and knows no lease"},
 	{"consumer/internal/commit", []string{"consumer/internal/topology", "internal/retry", "internal/ydb"}, "the committer; it knows offsets and the topology, but no owner"},
 	{"consumer/internal/fetch", []string{"consumer/internal/bodies", "internal/clock", "internal/retry", "internal/ydb"}, "the reads at arbitrary offsets; it knows no queue"},
+	{"consumer/internal/fairness", nil, "the pure measures of fair queuing"},
+	{"consumer/internal/rotation", []string{"consumer/internal/fairness"}, "the order of a receive's partitions; it knows only their published states"},
 	{"consumer/internal/receipt", nil, "the pure encoding of receipt handles"},
 	{"consumer/internal/dedup", []string{"consumer/lease", "internal/clock"}, "the keys and the window of FIFO sends; it knows no owner, log or journal"},
 	{"consumer/internal/topology", nil, "the pure description of a topic's partitions"},
 	{"consumer/journal", []string{"consumer/lease", "internal"}, "the log of a queue's state"},
-	{"consumer/lease", []string{"internal/format"}, "the pure state machine of a partition"},
+	{"consumer/lease", []string{"consumer/internal/fairness", "internal/format"}, "the pure state machine of a partition"},
 	{"partition", []string{"partition", "codec", "internal"}, "writing to the partitions of a topic"},
 	{"cluster", []string{"members", "codec", "internal"}, "this process as one of several gateways"},
 	{"members", []string{"internal/shard"}, "the pure view of the gateways"},
@@ -224,10 +226,11 @@ func TestPureCore(t *testing.T) {
 	allowed := []string{
 		"bytes", "cmp", "container/heap", "crypto/md5", "encoding/binary", "errors", "fmt", "hash", "hash/crc32", "hash/maphash", "iter",
 		"maps", "math", "math/big", "math/bits", "slices", "sort", "strconv", "strings", "time", module + "/internal/format",
+		module + "/consumer/internal/fairness",
 	}
 	found := 0
 	for _, s := range tree(t) {
-		purePackage := slices.Contains([]string{"consumer/lease", "consumer/internal/topology", "internal/format"}, s.pkg)
+		purePackage := slices.Contains([]string{"consumer/lease", "consumer/internal/fairness", "consumer/internal/topology", "internal/format"}, s.pkg)
 		pure := purePackage || s.path == "partition/map.go" || s.path == "partition/hash.go"
 		if s.test || !pure {
 			continue
