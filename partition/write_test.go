@@ -16,6 +16,7 @@ import (
 
 	"sqsgate/codec"
 	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testsize"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -27,6 +28,8 @@ var (
 
 func newPool(t *testing.T, s *scripted, o Options) *Pool {
 	t.Helper()
+	testsize.LimitVirtualTime(t)
+
 	o.Topics = s.client()
 	p, err := New(o)
 	if err != nil {

@@ -242,7 +242,7 @@ func TestSessionLimit(t *testing.T) {
 	if err := w.stream.CloseSend(); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := w.stream.Recv(); !errors.Is(err, io.EOF) {
+	if _, err := recvInTime(w.tb, w.stream.Recv); !errors.Is(err, io.EOF) {
 		t.Fatal(err)
 	}
 	ts.mustWriter(t, "t", "e", 0)

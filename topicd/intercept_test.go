@@ -114,7 +114,7 @@ func TestInterceptStream(t *testing.T) {
 	}
 	control.Intercept(once("StreamWrite", FromClient, isWrite, Fault{Err: status.Error(codes.Unavailable, "cut")}))
 	w.request(1, message(6, "f"))
-	if _, err := w.stream.Recv(); status.Code(err) != codes.Unavailable {
+	if _, err := recvInTime(w.tb, w.stream.Recv); status.Code(err) != codes.Unavailable {
 		t.Errorf("the stream ends with %v", err)
 	}
 

@@ -208,7 +208,7 @@ func TestProfileCommitOnChild(t *testing.T) {
 			}
 			committed, ended := 0, false
 			for !ended && committed < 2 {
-				m, err := r.stream.Recv()
+				m, err := recvInTime(r.tb, r.stream.Recv)
 				switch {
 				case errors.Is(err, io.EOF):
 					t.Fatal("the stream ended without a status")

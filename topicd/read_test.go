@@ -309,7 +309,7 @@ func TestCommitBeforeLettingGo(t *testing.T) {
 		t.Fatal(err)
 	}
 	for { // the stream ends after the messages in flight
-		if _, err := b.stream.Recv(); err != nil {
+		if _, err := recvInTime(b.tb, b.stream.Recv); err != nil {
 			break
 		}
 	}

@@ -23,6 +23,7 @@ import (
 	"google.golang.org/grpc/test/bufconn"
 
 	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testsize"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -49,6 +50,8 @@ func (ts *testServer) hold(stream any) {
 // The tests of this package cannot use internal/testserver, which imports it.
 func newServer(tb testing.TB, o Options) *Server {
 	tb.Helper()
+	testsize.LimitVirtualTime(tb)
+
 	if o.FS == nil && o.DataDir == "" {
 		o.FS = vfs.NewMem()
 	}
@@ -230,7 +233,7 @@ func (w *writer) send(m *Ydb_Topic.StreamWriteMessage_FromClient) {
 
 func (w *writer) recv() *Ydb_Topic.StreamWriteMessage_FromServer {
 	w.tb.Helper()
-	m, err := w.stream.Recv()
+	m, err := recvInTime(w.tb, w.stream.Recv)
 	if err != nil {
 		w.tb.Fatal(err)
 	}
@@ -320,7 +323,7 @@ func (r *reader) send(m *Ydb_Topic.StreamReadMessage_FromClient) {
 
 func (r *reader) recv() *Ydb_Topic.StreamReadMessage_FromServer {
 	r.tb.Helper()
-	m, err := r.stream.Recv()
+	m, err := recvInTime(r.tb, r.stream.Recv)
 	if err != nil {
 		r.tb.Fatal(err)
 	}
@@ -417,4 +420,34 @@ func TestSilentConnectionIsClosed(t *testing.T) {
 			t.Error("the connection is still open after a minute")
 		}
 	})
+}
+
+// recvInTime returns the next message of a stream, or ends the test if none arrives. A bubble would not report that
+// deadlock, because the server's tickers keep its clock running.
+func recvInTime[M any](tb testing.TB, recv func() (M, error)) (M, error) {
+	tb.Helper()
+	if _, isBenchmark := tb.(*testing.B); isBenchmark {
+		return recv()
+	}
+
+	limit := 30 * time.Second
+	if testcheck.InBubble() {
+		limit = time.Hour // longer than any deliberate wait
+	}
+
+	var m M
+	var err error
+	received := make(chan struct{})
+	go func() {
+		defer close(received)
+		m, err = recv() // The stream ends with the test.
+	}()
+
+	select {
+	case <-received:
+	case <-time.After(limit):
+		tb.Fatalf("the stream was silent for %v, want a message", limit)
+	}
+
+	return m, err
 }

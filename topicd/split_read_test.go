@@ -286,7 +286,7 @@ func TestRestartPartition(t *testing.T) {
 		if n := control.RestartPartition("t", 0, silently); n != 1 {
 			t.Fatalf("%d writers were hit", n)
 		}
-		m, err := hit.stream.Recv()
+		m, err := recvInTime(hit.tb, hit.stream.Recv)
 		switch {
 		case silently && !errors.Is(err, io.EOF):
 			t.Errorf("got %v, %v, want the end of the stream", m, err)

@@ -39,7 +39,7 @@ func (w *writer) checkEnd(m *Ydb_Topic.StreamWriteMessage_FromServer, code Ydb.S
 	if m.GetStatus() != code || !strings.Contains(m.GetIssues()[0].GetMessage(), text) {
 		w.tb.Fatalf("got %v, want %v %q", m, code, text)
 	}
-	if m, err := w.stream.Recv(); !errors.Is(err, io.EOF) {
+	if m, err := recvInTime(w.tb, w.stream.Recv); !errors.Is(err, io.EOF) {
 		w.tb.Fatalf("after the error came %v, %v", m, err)
 	}
 }
@@ -383,7 +383,7 @@ func TestCloseSendFlushes(t *testing.T) {
 			t.Fatalf("ack %d is %v", i, a)
 		}
 	}
-	if _, err := w.stream.Recv(); !errors.Is(err, io.EOF) {
+	if _, err := recvInTime(w.tb, w.stream.Recv); !errors.Is(err, io.EOF) {
 		t.Errorf("the stream ends with %v", err)
 	}
 }

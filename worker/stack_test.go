@@ -26,6 +26,7 @@ import (
 	"sqsgate/gateway/catalog"
 	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testserver"
+	"sqsgate/internal/testsize"
 	"sqsgate/partition"
 	"sqsgate/topicd"
 	"sqsgate/worker"
@@ -51,6 +52,8 @@ func bubble(t *testing.T, test func(t *testing.T, s *stack)) {
 
 func newStack(t testing.TB) *stack {
 	t.Helper()
+	testsize.LimitVirtualTime(t)
+
 	s, closeAll, err := open(slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn})))
 	testcheck.Must(t, err)
 	s.t = t

@@ -8,7 +8,7 @@ import (
 // Sleep blocks the calling goroutine for d of virtual time. It panics outside a synctest bubble, where a test must wait
 // for a condition instead.
 func Sleep(d time.Duration) {
-	if !inBubble() {
+	if !InBubble() {
 		panic("testcheck: cannot sleep in real time; use synctest.Test or Eventually")
 	}
 
@@ -22,8 +22,8 @@ func Elapse(d time.Duration) {
 	synctest.Wait()
 }
 
-// inBubble reports whether the caller's clock is virtual. Only the real clock has a monotonic reading, which Round strips.
-func inBubble() bool {
+// InBubble reports whether the caller's clock is virtual. Only the real clock has a monotonic reading, which Round strips.
+func InBubble() bool {
 	now := time.Now()
 
 	return now == now.Round(0) //nolint:staticcheck // Equal would ignore the difference.

@@ -9,6 +9,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testsize"
 	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
 )
@@ -38,6 +39,8 @@ type Server struct {
 // The server is closed by a cleanup, so it outlives everything that the test starts later.
 func Start(t testing.TB, o topicd.Options) *Server {
 	t.Helper()
+	testsize.LimitVirtualTime(t)
+
 	_, benchmark := t.(*testing.B)
 	if o.Control == nil && !benchmark {
 		o.Control = topicd.NewControl()

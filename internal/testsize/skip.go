@@ -10,7 +10,7 @@ import (
 // which draw faults or delays at random while goroutines race, and for tests that take over a quarter of a second.
 func Slow(t *testing.T) {
 	t.Helper()
-	if testing.Short() && os.Getenv("TESTSIZE_SLOW") == "" {
+	if onlyQuick() {
 		t.Skip("slow; run `make test-bulk`")
 	}
 }
@@ -36,3 +36,6 @@ func Large(t *testing.T) {
 		t.Skip("too large for the race detector; run `make test-long`")
 	}
 }
+
+// onlyQuick reports whether this run skips all slow tests.
+func onlyQuick() bool { return testing.Short() && os.Getenv("TESTSIZE_SLOW") == "" }
