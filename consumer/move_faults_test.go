@@ -303,3 +303,56 @@ func TestCountWaitsForADeadLetterThatHasBegun(t *testing.T) {
 		s.wantCounts(q, 0, 0, 0)
 	})
 }
+
+// Two target queues are deleted when a batch of moves has reached only one of them. Only the messages that reached no
+// partition of their target may return to the source.
+func TestMovesInDoubtAreResolvedForEachTargetAndPartition(t *testing.T) {
+	testcheck.InBothOrders(t, []string{dead, "/local/other"}, func(t *testing.T, paths []string) {
+		bubble(t, 1, func(t *testing.T, s *stack) {
+			reached, unreached := paths[0], paths[1]
+			s.createSplittingWith(reached, 4)
+			s.createTopic(unreached, 1)
+			s.options.Resolve = func(target uint64, _ string) (consumer.Destination, bool) {
+				topics := map[uint64]string{consumer.TargetOf(reached): reached, consumer.TargetOf(unreached): unreached}
+				return consumer.Destination{Topic: topics[target], Consumer: shared}, true
+			}
+			s.restart()
+
+			// The groups b and e belong to the last two of four partitions.
+			for _, group := range []string{"b", "x", "e", "y"} {
+				s.write(0, grouped(group, group)...)
+			}
+			mend := s.failCalls("StreamWrite", unreached)
+			if _, err := s.redriveEach(s.standard(), reached, unreached, reached, unreached); !errors.Is(err, consumer.ErrUnavailable) {
+				t.Errorf("the moves ended with %v, want ErrUnavailable", err)
+			}
+
+			s.kill()
+			mend()
+			for _, path := range paths {
+				_, err := ydb.AlterTopic(t.Context(), s.conn.Topics(), &Ydb_Topic.AlterTopicRequest{Path: path, DropConsumers: []string{shared}})
+				testcheck.Must(t, err)
+			}
+
+			s.wantOnly(s.standard(), "x", "y")
+			s.wantCounts(s.standard(), 0, 2, 0)
+		})
+	})
+}
+
+// Two groups each lose the target of their first message, and a third group is not affected.
+func TestEachRejectedMoveStopsItsOwnGroup(t *testing.T) {
+	bubble(t, 1, func(t *testing.T, s *stack) {
+		s.resolveOnly("x")
+		s.moving(t)
+		for _, body := range []string{"a1", "b1", "c1", "b2", "a2", "c2"} {
+			s.write(0, grouped(body[:1], body)...)
+		}
+
+		if moved, err := s.redriveEach(s.fifo(), "missing", "missing", "x", "x", "x", "x"); moved != 2 || err == nil {
+			t.Errorf("moved %d messages, %v; want 2 and a rejection", moved, err)
+		}
+		s.wantMoved(t, "c1", "c2")
+		s.wantOnly(s.fifo(), "a1", "a2", "b1", "b2")
+	})
+}

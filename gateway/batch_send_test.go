@@ -146,7 +146,7 @@ func TestFIFOBatchIsAdmittedOrThrottledWhole(t *testing.T) {
 		}
 		s.wantDrainedInOrder(q, "a0 a1 a2 a3")
 
-		elapse(t, 2*time.Second)
+		testcheck.Elapse(2 * time.Second)
 		wantReply(t, s.tryBatch(t.Context(), q, second), "2 [{1 InvalidMessageContents true}]")
 		s.wantDrainedInOrder(q, "b0 b2")
 	})
@@ -179,7 +179,7 @@ func twoShards(t *testing.T, f *fleet, full time.Duration) (queueURL string, mix
 	hot, cold := groupIn(0, 2), groupIn(1, 2)
 	f.all[0].offerBatch(queueURL, entriesIn("fill", repeated(hot, int(full/time.Second)+1)...))
 	f.all[0].offerBatch(queueURL, entriesIn("fill-loan", hot, cold))
-	elapse(t, time.Second)
+	testcheck.Elapse(time.Second)
 	return queueURL, entriesIn("m", hot, cold, hot)
 }
 
@@ -228,7 +228,7 @@ func TestPartlyThrottledBatchFailsAndIsNoOutage(t *testing.T) {
 			t.Errorf("the requests are counted as %v", got)
 		}
 
-		elapse(t, 3*time.Second)
+		testcheck.Elapse(3 * time.Second)
 		wantReply(t, s.tryBatch(t.Context(), q, mixed), "3 []")
 		got := s.drainMixed(q)
 		slices.Sort(got)
@@ -354,6 +354,9 @@ func TestThrottledEntryIsNotTheSendersFault(t *testing.T) {
 		if len(published.texts["MessageId"]) < 2 || !strings.HasPrefix(published.text("Code"), "Throttling") || strings.Contains(published.text("SenderFault"), "true") {
 			t.Errorf("PublishBatch got %+v", published)
 		}
+		if ids := slices.Sorted(slices.Values(published.texts["Id"])); len(slices.Compact(ids)) != 10 {
+			t.Errorf("PublishBatch has results for %s, want one for each of the ten entries", published.text("Id"))
+		}
 
 		s.fanOut("events.fifo", settings{"FifoTopic": "true"})
 		if got := s.publishBatch("events.fifo", entriesIn("m", repeated("g", 10)...)).outcome(); !strings.HasPrefix(got, "503 ServiceUnavailable "+partlyThrottled) {
@@ -372,7 +375,7 @@ func TestSendResultsByEntry(t *testing.T) {
 		for _, m := range f.all {
 			wantReply(t, m.tryBatch(t.Context(), q, entriesIn(m.name, "g", "h")), "1 [{1 RequestThrottled false}]")
 			wantReply(t, m.tryBatch(t.Context(), q, entriesIn("never", "g")), "0 [{0 RequestThrottled false}]")
-			elapse(t, time.Second)
+			testcheck.Elapse(time.Second)
 		}
 	})
 }

@@ -1,6 +1,9 @@
 package gateway_test
 
 import (
+	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -8,13 +11,14 @@ import (
 
 	"sqsgate/gateway"
 	"sqsgate/internal/testcheck"
+	"sqsgate/topicd"
 )
 
 // In each test of this file, one condition alone keeps a declared period from expiring messages.
 
 func TestBacklogAnywhereInAChainOfSourcesKeepsThePeriod(t *testing.T) {
 	t.Parallel()
-	inBubble(t, parts{log: new(testcheck.Log)}, func(t *testing.T, s *stack) {
+	inBubble(t, parts{log: new(testcheck.Log)}, func(_ *testing.T, s *stack) {
 		chain := []string{"dead", "first", "second", "third", "fourth"}
 		s.create("dead", object{retentionPeriod: "3600"})
 		for i, source := range chain[1:] {
@@ -39,7 +43,7 @@ func TestBacklogAnywhereInAChainOfSourcesKeepsThePeriod(t *testing.T) {
 // A dead letter reaches every queue on the topic of its target.
 func TestBacklogOfANeighborsSourceKeepsThePeriod(t *testing.T) {
 	t.Parallel()
-	inBubble(t, parts{log: new(testcheck.Log)}, func(t *testing.T, s *stack) {
+	inBubble(t, parts{log: new(testcheck.Log)}, func(_ *testing.T, s *stack) {
 		s.create("dead", nil)
 		s.create("dead@audit", object{retentionPeriod: "3600"})
 		s.sendBodies(s.create("jobs", redriveTo("dead")), "old")
@@ -70,7 +74,7 @@ func TestEarlyReceiveDoesNotShortenThePeriodOfAQueueThatMayBeInUse(t *testing.T)
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			withHistory(t, starting, func(t *testing.T, s *stack) {
+			withHistory(t, starting, func(_ *testing.T, s *stack) {
 				testcheck.Elapse(2 * time.Minute)
 				use(s)
 				s.wantDrained("q", "new")
@@ -97,7 +101,7 @@ func TestFoundQueueKeepsTheGuardOnceItIsUsed(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			withHistory(t, parts{}, func(t *testing.T, s *stack) {
+			withHistory(t, parts{}, func(_ *testing.T, s *stack) {
 				use(s)
 				testcheck.Elapse(2 * time.Minute)
 
@@ -121,5 +125,33 @@ func TestQueueOfAnEarlyReleaseIsNeverOnlyFound(t *testing.T) {
 				t.Errorf("with FlatJournal %t, got %t, %v", flat, got, err)
 			}
 		}
+	})
+}
+
+// The check of the source is held open until its old message has become a dead letter.
+func TestDeadLetterThatMovesDuringTheCheckKeepsThePeriod(t *testing.T) {
+	t.Parallel()
+	inBubble(t, parts{log: new(testcheck.Log)}, func(_ *testing.T, s *stack) {
+		s.create("dead", object{retentionPeriod: "3600"})
+		jobs := s.create("jobs", redriveTo("dead"))
+		s.sendBodies(jobs, "old")
+		s.messages(jobs, object{"VisibilityTimeout": 0})
+		testcheck.Elapse(10 * time.Second)
+
+		var held atomic.Bool
+		s.control.Intercept(func(p topicd.Passing) topicd.Fault {
+			if strings.HasPrefix(p.Method, "Describe") && p.Path == "/local/jobs" && !held.Swap(true) {
+				return topicd.Fault{Delay: 2 * time.Second}
+			}
+			return topicd.Fault{}
+		})
+		var declaring sync.WaitGroup
+		declaring.Go(func() { s.mustDeclare(declaredQueue("dead", settings{retentionPeriod: "60"})) })
+		testcheck.Elapse(100 * time.Millisecond)
+		s.failAll(jobs)
+		declaring.Wait()
+
+		s.wantAttribute("dead", retentionPeriod, "3600")
+		s.wantBodies("dead", "old")
 	})
 }

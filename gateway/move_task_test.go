@@ -311,3 +311,61 @@ func TestFailedReplayCountsWhatItHasSent(t *testing.T) {
 		}
 	})
 }
+
+// Each source has its own task, with its own rate and destination, and its messages are spread unevenly over two shards.
+func TestConcurrentMoveTasksKeepToTheirQueues(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		f := newTaskFleet(t, "a")
+		s := f.all[0]
+		slowJobs, slow := s.createWithDeadLetters("-slow", 2)
+		fastJobs, fast := s.createWithDeadLetters("-fast.fifo", 2)
+		s.sendGrouped(slow, "a1", "a2", "a3", "a4", "a5", "a6", "b1", "b2")
+		s.sendGrouped(fast, "c1", "e1", "e2")
+
+		s.startMove(slow, slowJobs, 1)
+		s.startMove(fast, fastJobs, 0)
+		s.wantMove(fast, "COMPLETED 3/3", aSecond)
+		if got := s.moveState(slow); !strings.HasPrefix(got, "RUNNING") {
+			t.Errorf("the slow task is %s, want it to be running", got)
+		}
+		s.wantMove(slow, "COMPLETED 8/8", aSecond)
+
+		f.wantStored(slowJobs, "a1", "a2", "a3", "a4", "a5", "a6", "b1", "b2")
+		f.wantStored(fastJobs, "c1", "e1", "e2")
+	})
+}
+
+func TestEachDeadLetterReturnsToItsOwnSource(t *testing.T) {
+	t.Parallel()
+	for name, redrive := range map[string]func(s *fleetMember){
+		"move task": func(s *fleetMember) {
+			s.startMove("dead", "", 0)
+			s.wantMove("dead", "COMPLETED 5/5", aSecond)
+		},
+		"admin API": func(s *fleetMember) {
+			s.adminChange(http.MethodPost, "dead/messages/redrive?all=true", new(admin.EditResult))
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				f := newTaskFleet(t, "a")
+				s := f.all[0]
+				jobs, dead := s.createWithDeadLetters("", 2)
+				s.create("mails", object{"RedrivePolicy": redrivePolicy(dead, 1)})
+				for _, m := range []struct{ queue, body string }{{jobs, "a1"}, {"mails", "a2"}, {"mails", "b1"}, {jobs, "b2"}, {jobs, "a3"}} {
+					s.sendGrouped(m.queue, m.body)
+					s.failAll(m.queue)
+				}
+
+				redrive(s)
+
+				for queue, want := range map[string][]string{jobs: {"a1", "a3", "b2"}, "mails": {"a2", "b1"}} {
+					if got := slices.Sorted(slices.Values(s.takeAll(queue))); !slices.Equal(got, want) {
+						t.Errorf("%s has %v, want %v", queue, got, want)
+					}
+				}
+			})
+		})
+	}
+}

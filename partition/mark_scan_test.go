@@ -2,6 +2,7 @@ package partition
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 	"testing"
@@ -133,6 +134,14 @@ func TestLanesHighestAndStored(t *testing.T) {
 		testcheck.Must(r, l.Write(r.Context(), inGroup(lowGroup, 6)))
 		r.control.ForgetProducers(standard.Path, 1)
 		check(6)
+
+		// The highest number is in the last of several ancestors, behind an active partition.
+		testcheck.Must(r, l.Write(r.Context(), slices.Concat(inGroup(lowGroup, 7), inGroup(highGroup, 8, 9))))
+		if got, want := maps.Collect(l.Last()), map[int64]int64{1: 3, 2: 1}; !maps.Equal(got, want) {
+			r.Errorf("the last offsets are %v, want %v", got, want)
+		}
+		testcheck.Must(r, r.control.Split(standard.Path, 2))
+		check(9)
 	})
 }
 

@@ -1,0 +1,233 @@
+package consumer_test
+
+import (
+	"errors"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
+
+	"sqsgate/consumer"
+	"sqsgate/consumer/lease"
+	"sqsgate/internal/testcheck"
+	"sqsgate/topicd"
+)
+
+// Each test in this file holds one step open, and checks that a step which depends on it waits.
+
+// wantToWait runs an operation, and checks that it returns only after release has been called, and without an error.
+func wantToWait(t *testing.T, what string, release func(), operation func() error) {
+	t.Helper()
+	result := make(chan error, 1)
+	go func() { result <- operation() }()
+
+	testcheck.Elapse(500 * time.Millisecond)
+	if len(result) > 0 {
+		t.Errorf("%s has returned, want it to wait", what)
+	}
+
+	release()
+	if err := <-result; err != nil {
+		t.Errorf("%s returned %v, want no error", what, err)
+	}
+}
+
+// faultAppendsOf applies a fault to the later journal appends of one partition. The function appendOnce
+// must make only that partition append.
+func (s *stack) faultAppendsOf(appendOnce func(), fault topicd.Fault) {
+	var session atomic.Uint64
+	s.control.Intercept(func(p topicd.Passing) topicd.Fault {
+		request, _ := p.Message.(*Ydb_Topic.StreamWriteMessage_FromClient)
+		if p.Path != journalPath() || request.GetWriteRequest() == nil {
+			return topicd.Fault{}
+		}
+
+		if session.CompareAndSwap(0, p.Stream) || session.Load() != p.Stream {
+			return topicd.Fault{}
+		}
+		return fault
+	})
+	appendOnce()
+}
+
+func TestOperationsWaitForTheSlowestPartition(t *testing.T) {
+	withUnequalPartitions(t, func(t *testing.T, s unequal) {
+		q := s.fifo()
+		m := s.want(q, unequalBodies...)
+		s.faultAppendsOf(func() { s.delete(q, m["c0"]) }, topicd.Fault{Delay: time.Second})
+		release := func() { testcheck.Elapse(time.Second) }
+
+		wantToWait(t, "a delete", release, func() error {
+			return errors.Join(q.Delete(t.Context(), []string{m["a0"].Handle, m["c1"].Handle, m["b0"].Handle})...)
+		})
+		wantToWait(t, "a send of duplicates", release, func() error {
+			duplicates := slices.Concat(grouped("a1", "a1"), grouped("c2", "c2"), grouped("b1", "b1"))
+			return sendWith(t.Context(), q, s.writeTo(0), duplicates...)[1].Err
+		})
+		wantToWait(t, "a move that finds nothing", release, func() error {
+			_, err := q.MoveLoaded(t.Context(), consumer.TargetOf("x"), 1)
+			return err
+		})
+		wantToWait(t, "a release of rejected messages", release, func() error { return q.ReleaseRejected(t.Context()) })
+		wantToWait(t, "a purge", release, func() error { return q.Purge(t.Context()) })
+	})
+}
+
+// A move has three steps: the journal records it, the target stores the message, and the journal records the outcome.
+func TestEachStepOfAMoveWaitsForThePreviousOne(t *testing.T) {
+	bubble(t, 1, func(t *testing.T, s *stack) {
+		s.resolveOnly("x")
+		s.moving(t)
+		s.write(0, plain("m")...)
+		q := s.standard()
+		s.wantCounts(q, 1, 0, 0)
+
+		recordStart := s.control.HoldAcks(journalPath())
+		store := s.control.HoldAcks(dead)
+		result := make(chan error, 1)
+		go func() {
+			_, err := q.Edit(t.Context(), lease.Redrive, 0, []lease.Pick{{Target: consumer.TargetOf("x")}})
+			result <- err
+		}()
+		testcheck.Elapse(time.Second)
+		s.wantMoved(t)
+
+		recordStart()
+		testcheck.Elapse(1500 * time.Millisecond)
+		s.wantMoved(t, "m")
+		s.wantCounts(q, 0, 1, 0)
+
+		recordOutcome := s.control.HoldAcks(journalPath())
+		store()
+		testcheck.Elapse(1200 * time.Millisecond)
+		s.wantCommitted(0)
+
+		wantToWait(t, "the move", recordOutcome, func() error { return <-result })
+		s.commits(0, 1)
+	})
+}
+
+// The second delete is applied in memory before the append of the first is acknowledged.
+func TestCommitCoversOnlyDurableDeletes(t *testing.T) {
+	bubble(t, 1, func(t *testing.T, s *stack) {
+		q := s.standard()
+		s.write(0, plain("a", "b")...)
+		m := s.want(q, "a", "b")
+
+		var deletes sync.WaitGroup
+		defer deletes.Wait()
+		acknowledge := s.control.HoldAcks(journalPath())
+		for _, body := range []string{"a", "b"} {
+			deletes.Go(func() { q.Delete(t.Context(), []string{m[body].Handle}) })
+			synctest.Wait()
+		}
+		s.dropAppends()
+		acknowledge()
+
+		testcheck.Elapse(2 * time.Second)
+		s.wantCommitted(1)
+	})
+}
+
+// lapsingHome owns every queue, but its ownership lease can lapse.
+type lapsingHome struct {
+	soleHome
+	lapsed atomic.Bool
+}
+
+func (h *lapsingHome) Mandate(string) bool { return !h.lapsed.Load() }
+
+// The lease lapses when the partition fences its journal, which holds the opening at its last step.
+func TestOpeningPartitionWaitsForItsLeaseAndGetsNewSettings(t *testing.T) {
+	bubbleIn(t, homeMode, 1, func(t *testing.T, s *stack) {
+		s.write(0, plain("m")...)
+		s.hide(s.standard(), s.want(s.standard(), "m")["m"], 0)
+
+		home := new(lapsingHome)
+		s.options.Home = home
+		s.moving(t)
+		stopWatching := s.control.Intercept(func(p topicd.Passing) topicd.Fault {
+			if response, _ := p.Message.(*Ydb_Topic.StreamWriteMessage_FromServer); response.GetWriteResponse() != nil {
+				home.lapsed.Store(true)
+			}
+			return topicd.Fault{}
+		})
+		s.standard()
+		testcheck.Elapse(time.Second)
+		stopWatching()
+
+		q := s.c.Queue(oneReceive())
+		wantToWait(t, "a count", func() { home.lapsed.Store(false) }, func() error {
+			_, err := q.Counts(t.Context())
+			return err
+		})
+
+		s.wantNone(q, time.Second)
+		s.wantMoved(t, "m")
+	})
+}
+
+// The child opens while the parent's last message of a group is deleted only in memory.
+func TestNewChildWaitsUntilItsParentsDeleteIsDurable(t *testing.T) {
+	splitting(t, func(t *testing.T, s *stack) {
+		q := s.fifo()
+		s.write(0, grouped("g", "1")...)
+		first := s.want(q, "1")["1"]
+
+		s.dropAppends()
+		result := make(chan error, 1)
+		go func() { result <- q.Delete(t.Context(), []string{first.Handle})[0] }()
+		synctest.Wait()
+		testcheck.Must(t, s.control.Split(topic, 0))
+		s.write(1, grouped("g", "2")...)
+
+		s.wantNone(q, 2*time.Second)
+		if err := <-result; !errors.Is(err, consumer.ErrUnavailable) {
+			t.Errorf("the lost delete returned %v, want ErrUnavailable", err)
+		}
+
+		testcheck.Elapse(time.Minute)
+		s.delete(q, s.wantOnly(q, "1")["1"])
+		s.wantOnly(q, "2")
+	})
+}
+
+// The parent is served but cannot be read, so it does not know its last deduplication ID yet.
+func TestChildWaitsForAllDeduplicationIDsOfItsParent(t *testing.T) {
+	splitting(t, func(t *testing.T, s *stack) {
+		q := s.fifo()
+		s.write(0, grouped("h", "read")...)
+		s.want(q, "read")
+
+		mend := s.failReadOpenings(0)
+		s.write(0, message{body: "original", group: "g", deduplication: "d", private: true})
+		testcheck.Must(t, s.control.Split(topic, 0))
+		s.write(1, message{body: "duplicate", group: "g", deduplication: "d", private: true})
+		s.write(1, grouped("g", "next")...)
+		testcheck.Elapse(3 * time.Second)
+		mend()
+		testcheck.Elapse(10 * time.Second)
+
+		s.delete(q, s.wantOnly(q, "original")["original"])
+		s.wantOnly(q, "next")
+	})
+}
+
+// Opening would fence the journal before the queue that is closing has stored its last changes.
+func TestReopenedQueueWaitsUntilItHasClosed(t *testing.T) {
+	bubbleIn(t, homeMode, 1, func(t *testing.T, s *stack) {
+		q := s.standard()
+		s.write(0, plain("a", "b")...)
+		m := s.want(q, "a", "b")
+		s.faultAppendsOf(func() { s.delete(q, m["a"]) }, topicd.Fault{Delay: 800 * time.Millisecond})
+
+		s.c.Forget(topic, shared, 7)
+		wantToWait(t, "a delete in the reopened queue", func() {}, func() error {
+			return s.standard().Delete(t.Context(), []string{m["b"].Handle})[0]
+		})
+	})
+}
