@@ -84,7 +84,7 @@ func TestCountsAfterARestart(t *testing.T) {
 	testsize.Large(t)
 	for name, goOn := range goOnWith {
 		t.Run(name, func(t *testing.T) {
-			bubble(t, 1, func(t *testing.T, s *stack) {
+			bubble(t, 1, func(_ *testing.T, s *stack) {
 				for range 20 {
 					s.write(0, plain(numbered(strings.Repeat("m", 1000), 1000)...)...)
 				}

@@ -113,7 +113,7 @@ func TestCorrectedClockLeavesNoFutureTime(t *testing.T) {
 
 // The loop notices the correction only when its timer fires.
 func TestLeaseOfAnIdleQueueEndsOnTimeAfterACorrection(t *testing.T) {
-	withClocks(t, false, func(t *testing.T, s *clockStack) {
+	withClocks(t, false, func(_ *testing.T, s *clockStack) {
 		s.setBoth(time.Hour)
 		s.sendOne("m", "id")
 		s.wantNow("m", 20*time.Second)
@@ -127,7 +127,7 @@ func TestLeaseOfAnIdleQueueEndsOnTimeAfterACorrection(t *testing.T) {
 
 // A gateway that does not measure the server's clock writes the journal that release 0.7 does.
 func TestJournalOfAGatewayThatWasAhead(t *testing.T) {
-	withClocks(t, false, func(t *testing.T, s *clockStack) {
+	withClocks(t, false, func(_ *testing.T, s *clockStack) {
 		s.settings.Retention = 14 * 24 * time.Hour
 		s.wall.Set(fiveDays)
 		s.sendOne("m", "id")
@@ -144,7 +144,7 @@ func TestJournalOfAGatewayThatWasAhead(t *testing.T) {
 }
 
 func TestGatewayThatIsAheadExpiresNothing(t *testing.T) {
-	withClocks(t, true, func(t *testing.T, s *clockStack) {
+	withClocks(t, true, func(_ *testing.T, s *clockStack) {
 		s.sendOne("m", "id")
 		s.wantCounts(s.queue(), 1, 0, 0)
 		s.wall.Set(fiveDays)
@@ -160,7 +160,7 @@ func TestGatewayThatIsAheadExpiresNothing(t *testing.T) {
 
 // A machine without a battery starts in the past, and gets the right time soon after.
 func TestClockThatWasBehindForAMomentLosesNothing(t *testing.T) {
-	withClocks(t, false, func(t *testing.T, s *clockStack) {
+	withClocks(t, false, func(_ *testing.T, s *clockStack) {
 		s.sendOne("before", "1")
 		s.setBoth(-10 * 365 * 24 * time.Hour)
 		s.restartProcess()
@@ -202,7 +202,7 @@ func TestServerClockThatIsSetBackLosesNothing(t *testing.T) {
 }
 
 func TestMessageFromTheFutureExpires(t *testing.T) {
-	withClocks(t, false, func(t *testing.T, s *clockStack) {
+	withClocks(t, false, func(_ *testing.T, s *clockStack) {
 		s.setBoth(time.Hour)
 		s.sendOne("m", "id")
 		s.setBoth(0)
@@ -218,7 +218,7 @@ func TestMessageFromTheFutureExpires(t *testing.T) {
 
 // The messages are checked for duplicates only after the correction. The last one is sent when the clock has reached their times.
 func TestReusedIDsFromTheFutureAreAllDelivered(t *testing.T) {
-	withClocksOn(t, false, true, func(t *testing.T, s *clockStack) {
+	withClocksOn(t, false, true, func(_ *testing.T, s *clockStack) {
 		s.settings.Retention = fiveDays
 		s.setBoth(time.Hour)
 		for _, body := range []string{"first", "second"} {
@@ -276,7 +276,7 @@ func TestRetryIsADuplicateAfterASmallStep(t *testing.T) {
 
 // The key was journaled ten minutes ago, which is two minutes before the present on the gateway's clock.
 func TestGatewayThatIsBehindAcceptsAnExpiredID(t *testing.T) {
-	withClocksOn(t, true, true, func(t *testing.T, s *clockStack) {
+	withClocksOn(t, true, true, func(_ *testing.T, s *clockStack) {
 		s.sendOne("first", "id")
 		s.delete(s.queue(), s.wantNow("first", time.Minute))
 		s.closeConsumer(s.c)

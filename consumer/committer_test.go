@@ -106,7 +106,7 @@ func TestCommitsFollowTheFrontier(t *testing.T) {
 
 // Commits on another partition keep the session busy while a partition that it has named splits.
 func TestChildrenAreCommittedBesideABusyPartition(t *testing.T) {
-	onEveryVersion(t, func(t *testing.T, s *stack) {
+	onEveryVersion(t, func(_ *testing.T, s *stack) {
 		testcheck.Must(s.t, s.control.Split(topic, 0))
 		q := s.standard()
 		consume := func(partitions ...int64) {

@@ -129,7 +129,7 @@ func TestSendRepeatsTheIDOfAnotherWritersDroppedCopy(t *testing.T) {
 
 // The purged message comes back, because its offset was not committed. Its ID must stay cleared.
 func TestPurgedMessageOfAnotherWriterIsNoOriginalAfterADroppedJournal(t *testing.T) {
-	inFailover(t, testserver.NoProfile, "queue", func(t *testing.T, f *succession) {
+	inFailover(t, testserver.NoProfile, "queue", func(_ *testing.T, f *succession) {
 		g := f.takeOver()
 		f.write(0, foreign("purged", true))
 		g.purge()

@@ -22,7 +22,7 @@ func TestSendThatWasAcceptedAsNewIsLoaded(t *testing.T) {
 		"another writer":               {pause: 299700 * time.Millisecond, foreign: true, want: []string{"first"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			bubble(t, 1, func(t *testing.T, s *stack) {
+			bubble(t, 1, func(_ *testing.T, s *stack) {
 				m := hidden("first", "g")
 				m.foreign = c.foreign
 				m.otherQueue = c.otherQueue

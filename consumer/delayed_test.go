@@ -75,7 +75,7 @@ func TestTooManyDelayed(t *testing.T) {
 func TestChangedDelayIsNotAppliedOnReopen(t *testing.T) {
 	for _, crash := range []bool{false, true} {
 		for before, want := range map[time.Duration]consumer.Counts{0: {Visible: 1}, 10 * time.Minute: {Delayed: 1}} {
-			bubble(t, 1, func(t *testing.T, s *stack) {
+			bubble(t, 1, func(_ *testing.T, s *stack) {
 				of := spec(false)
 				of.Settings.Delay = before
 				s.write(0, plain("m")...)

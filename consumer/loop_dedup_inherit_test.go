@@ -40,7 +40,7 @@ func TestDuplicateAfterASplit(t *testing.T) {
 	for name, goOn := range goOnWith {
 		for _, parent := range []string{"in flight", "done before", "done after"} {
 			t.Run(parent+", "+name, func(t *testing.T) {
-				splitting(t, func(t *testing.T, s *stack) {
+				splitting(t, func(_ *testing.T, s *stack) {
 					s.write(0, hidden("m", "g"))
 					q := s.perGroup()
 					m := s.want(q, "m")["m"]
@@ -151,7 +151,7 @@ func TestNextOwnerOfAChildDoesNotRereadTheParent(t *testing.T) {
 func TestDuplicateOfADuplicateAfterASplit(t *testing.T) {
 	for name, goOn := range goOnWith {
 		t.Run(name, func(t *testing.T) {
-			splitting(t, func(t *testing.T, s *stack) {
+			splitting(t, func(_ *testing.T, s *stack) {
 				s.write(0, hidden("first", "g"))
 				q := s.perGroup()
 				s.delete(q, s.want(q, "first")["first"])

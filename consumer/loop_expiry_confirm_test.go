@@ -69,7 +69,7 @@ func TestCatchUpsAreSharedAndOnlyForExpiry(t *testing.T) {
 
 func TestExpiredMessagesAreNotDeliveredBeforeTheCatchUp(t *testing.T) {
 	for _, fifo := range []bool{false, true} {
-		withAuthority(t, 1, func(t *testing.T, s *stack, _ *authority) {
+		withAuthority(t, 1, func(_ *testing.T, s *stack, _ *authority) {
 			s.write(0, grouped("a", "expired")...)
 			testcheck.Elapse(time.Minute + time.Millisecond)
 			s.write(0, grouped("a", "young")...)
@@ -80,7 +80,7 @@ func TestExpiredMessagesAreNotDeliveredBeforeTheCatchUp(t *testing.T) {
 
 // The queue is never given the raised period, as if it had been opened by a slow request.
 func TestExpiryUsesTheConfirmedPeriod(t *testing.T) {
-	withAuthority(t, 1, func(t *testing.T, s *stack, a *authority) {
+	withAuthority(t, 1, func(_ *testing.T, s *stack, a *authority) {
 		q := s.c.Queue(retaining(false, time.Minute))
 		s.write(0, plain("expired")...)
 		s.wantCounts(q, 1, 0, 0)
@@ -95,7 +95,7 @@ func TestExpiryUsesTheConfirmedPeriod(t *testing.T) {
 }
 
 func TestDeadLetterBehindAYoungerMessageExpires(t *testing.T) {
-	withAuthority(t, 1, func(t *testing.T, s *stack, _ *authority) {
+	withAuthority(t, 1, func(_ *testing.T, s *stack, _ *authority) {
 		s.write(0, plain("young")...)
 		s.deadLetter("expired on arrival", 2*time.Minute)
 		s.deadLetter("expires later", 50*time.Second)

@@ -46,7 +46,7 @@ func (s *stack) deadLetter(body string, age time.Duration) {
 // whether they were visible, delayed or in flight.
 func TestExpiryIsFinal(t *testing.T) {
 	for _, fifo := range []bool{false, true} {
-		bubble(t, 1, func(t *testing.T, s *stack) {
+		bubble(t, 1, func(_ *testing.T, s *stack) {
 			of := retaining(fifo, time.Minute)
 			s.write(0, grouped("a", "in flight")...)
 			s.receiveFor(s.c.Queue(of), time.Second, 30*time.Minute)
@@ -66,7 +66,7 @@ func TestExpiryIsFinal(t *testing.T) {
 
 // A dead letter that arrives after a raise is subject to the new period only.
 func TestRaisedRetentionAppliesToLaterDeadLetters(t *testing.T) {
-	bubble(t, 1, func(t *testing.T, s *stack) {
+	bubble(t, 1, func(_ *testing.T, s *stack) {
 		s.write(0, plain("first")...)
 		s.deadLetter("before", 10*time.Minute)
 		testcheck.Elapse(time.Second)
@@ -128,7 +128,7 @@ func TestConfigureReachesAnOpenQueue(t *testing.T) {
 
 // A dead letter expires before the younger messages that precede it.
 func TestExpiredDeadLetterIsNotCounted(t *testing.T) {
-	bubble(t, 1, func(t *testing.T, s *stack) {
+	bubble(t, 1, func(_ *testing.T, s *stack) {
 		q := s.c.Queue(retaining(false, time.Hour))
 		s.write(0, plain("young")...)
 		s.deadLetter("old", 59*time.Minute)
@@ -179,7 +179,7 @@ func TestExpiredBacklogIsSkipped(t *testing.T) {
 
 // A request that looked up the queue before a raise does not restore the shorter period.
 func TestSlowRequestKeepsRaisedRetention(t *testing.T) {
-	bubble(t, 1, func(t *testing.T, s *stack) {
+	bubble(t, 1, func(_ *testing.T, s *stack) {
 		before := retaining(false, time.Minute)
 		s.write(0, plain("m")...)
 		s.wantCounts(s.c.Queue(before), 1, 0, 0)

@@ -70,7 +70,7 @@ func (s *stack) countAppends() *atomic.Int64 {
 }
 
 // staggered starts n calls, gap apart. The returned function waits for their errors.
-func staggered(t *testing.T, gap time.Duration, n int, call func(i int) error) (wait func() []error) {
+func staggered(gap time.Duration, n int, call func(i int) error) (wait func() []error) {
 	errs := make([]error, n)
 	var calls sync.WaitGroup
 	for i := range n {
@@ -128,7 +128,7 @@ func TestAppendsInFlight(t *testing.T) {
 	for latency, want := range map[time.Duration]int64{0: 1, 900 * time.Microsecond: 1, time.Millisecond: 4, roundTrip: 8} {
 		distant(t, latency, 1, 20, func(t *testing.T, s *stack, q *consumer.Queue) {
 			appends, release := s.countAppends(), s.control.HoldAcks(journalPath())
-			wait := staggered(t, roundTrip/4, 20, func(int) error { _, err := receiveOne(t.Context(), q); return err })
+			wait := staggered(roundTrip/4, 20, func(int) error { _, err := receiveOne(t.Context(), q); return err })
 			if got := appends.Load(); got != want {
 				t.Errorf("latency %v: %d appends in flight, want %d", latency, got, want)
 			}
@@ -154,7 +154,7 @@ func TestThrottledAppendsDoNotOverlap(t *testing.T) {
 		appends := s.countAppends()
 		for _, want := range []int64{1, 3} {
 			appends.Store(0)
-			wait := staggered(t, roundTrip/4, 3, func(int) error { _, err := receiveOne(t.Context(), q); return err })
+			wait := staggered(roundTrip/4, 3, func(int) error { _, err := receiveOne(t.Context(), q); return err })
 			if got := appends.Load(); got != want {
 				t.Errorf("%d appends in flight, want %d", got, want)
 			}
@@ -181,7 +181,7 @@ func TestNothingTakesEffectAfterALostAppend(t *testing.T) {
 				got := s.receive(q, 0)
 				_, before, err := ydb.SourceOf(s.conn.Topics(), journalPath(), 0).Bounds(t.Context())
 				testcheck.Must(s.t, err)
-				errs := staggered(t, roundTrip/4, 5, func(i int) error {
+				errs := staggered(roundTrip/4, 5, func(i int) error {
 					if i == 1 {
 						defer lose(s)()
 					}
@@ -215,7 +215,7 @@ func TestNothingTakesEffectAfterALostAppend(t *testing.T) {
 func TestSilenceAfterOneOfSeveralAppends(t *testing.T) {
 	distant(t, roundTrip, 1, 3, func(t *testing.T, s *stack, q *consumer.Queue) {
 		got, began := s.receive(q, 0), time.Now()
-		wait := staggered(t, roundTrip/4, 3, func(i int) error {
+		wait := staggered(roundTrip/4, 3, func(i int) error {
 			if i == 1 {
 				s.control.Silence("StreamWrite", journalPath())
 			}
@@ -292,7 +292,7 @@ func TestReadaheadCoversARoundTrip(t *testing.T) {
 		s.write(0, slices.Repeat(plain(strings.Repeat("x", 700)), clients*each*rounds)...)
 		testcheck.Elapse(time.Second)
 		began := time.Now()
-		wait := staggered(t, 0, clients, func(int) error {
+		wait := staggered(0, clients, func(int) error {
 			for left := each * rounds; left > 0; {
 				got, err := q.Receive(t.Context(), consumer.ReceiveRequest{Max: min(each, left), Visibility: time.Hour, Wait: time.Second})
 				if err != nil || len(got) == 0 {

@@ -82,7 +82,7 @@ func TestCompactedMessagesAreFinished(t *testing.T) {
 }
 
 func TestCompactedMessageInFlightKeepsItsGroupInOrder(t *testing.T) {
-	bubble(t, 1, func(t *testing.T, s *stack) {
+	bubble(t, 1, func(_ *testing.T, s *stack) {
 		q := s.fifo()
 		s.write(0, grouped("a", "first")...)
 		s.write(0, grouped("b", "old")...)

@@ -11,11 +11,11 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
-	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"sqsgate/codec"
 	"sqsgate/consumer"
 	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testserver"
 	"sqsgate/internal/testsize"
 	"sqsgate/internal/ydb"
 	"sqsgate/partition"
@@ -27,36 +27,7 @@ const kib = 1 << 10
 // put stores records of a writer with or without a producer ID.
 func (s *stack) put(path string, partition int64, producer string, records ...codec.Record) {
 	s.t.Helper()
-	ctx, cancel := context.WithCancel(s.t.Context())
-	defer cancel()
-	stream, err := s.conn.Topics().StreamWrite(ctx)
-	testcheck.Must(s.t, err)
-	next := func() {
-		m, err := stream.Recv()
-		if err == nil {
-			err = ydb.Check(m.GetStatus(), m.GetIssues())
-		}
-		testcheck.Must(s.t, err)
-	}
-	testcheck.Must(s.t, stream.Send(&Ydb_Topic.StreamWriteMessage_FromClient{
-		ClientMessage: &Ydb_Topic.StreamWriteMessage_FromClient_InitRequest{InitRequest: &Ydb_Topic.StreamWriteMessage_InitRequest{
-			Path: path, ProducerId: producer,
-			Partitioning: &Ydb_Topic.StreamWriteMessage_InitRequest_PartitionId{PartitionId: partition},
-		}},
-	}))
-	next()
-	for i, r := range records {
-		data := &Ydb_Topic.StreamWriteMessage_WriteRequest_MessageData{SeqNo: int64(i + 1), CreatedAt: timestamppb.Now(), Data: r.Data}
-		for _, item := range r.Metadata {
-			data.MetadataItems = append(data.MetadataItems, &Ydb_Topic.MetadataItem{Key: item.Key, Value: item.Value})
-		}
-		testcheck.Must(s.t, stream.Send(&Ydb_Topic.StreamWriteMessage_FromClient{
-			ClientMessage: &Ydb_Topic.StreamWriteMessage_FromClient_WriteRequest{WriteRequest: &Ydb_Topic.StreamWriteMessage_WriteRequest{
-				Codec: r.Codec, Messages: []*Ydb_Topic.StreamWriteMessage_WriteRequest_MessageData{data},
-			}},
-		}))
-		next()
-	}
+	testserver.Write(s.t, s.conn, path, partition, producer, records...)
 }
 
 // text returns a record that repeats one letter.
@@ -153,7 +124,7 @@ func TestResponsesAreBounded(t *testing.T) {
 			if skipped, moved := s.oversized(); skipped != 2 || moved != 0 {
 				t.Errorf("%d skipped and %d moved, want 2 and none", skipped, moved)
 			}
-			after(t, 2*time.Second)
+			testcheck.Elapse(2 * time.Second)
 			if at := s.committed(topic, shared, 0); at != 7 {
 				t.Errorf("committed to %d, want all 7", at)
 			}
@@ -207,16 +178,16 @@ func TestOversizedDeadLetters(t *testing.T) {
 		if got := letters(s.receive(s.c.Queue(source), time.Second)); got != "ab" {
 			t.Errorf("received %q, want ab", got)
 		}
-		after(t, time.Second)
+		testcheck.Elapse(time.Second)
 		if skipped, moved := s.oversized(); skipped != 0 || moved != 1 {
 			t.Errorf("%d skipped and %d moved of the queue, want one moved", skipped, moved)
 		}
 		s.restart() // the write is stored but was not acknowledged
 		release()
 		s.c.Queue(source)
-		after(t, time.Second) // the move counts until the new owner has finished it
+		testcheck.Elapse(time.Second) // the move counts until the new owner has finished it
 		s.wantCounts(s.c.Queue(source), 0, 2, 0)
-		after(t, time.Minute)
+		testcheck.Elapse(time.Minute)
 		s.wantCounts(s.c.Queue(back), 1, 0, 0)
 		s.wantNone(s.c.Queue(back), time.Minute)
 		s.wantCounts(s.c.Queue(back), 0, 0, 0)
@@ -248,7 +219,7 @@ func TestLargeMessagesAhead(t *testing.T) {
 		})
 		q := s.standard()
 		s.wantCounts(q, count, 0, 0)
-		after(t, time.Minute)
+		testcheck.Elapse(time.Minute)
 		if n := read.Load(); n < 30*size || n > 80*size {
 			t.Errorf("%d MiB were read before anybody asked, want 32 to 64", n>>20)
 		}

@@ -205,7 +205,7 @@ func TestPeekShowsWhatBlocksAGroup(t *testing.T) {
 }
 
 func TestPeekFollowsAGroupAcrossASplit(t *testing.T) {
-	splitting(t, func(t *testing.T, s *stack) {
+	splitting(t, func(_ *testing.T, s *stack) {
 		of, q := spec(true), s.fifo()
 		s.write(0, grouped("g", "parent")...)
 		first := s.want(q, "parent")["parent"]

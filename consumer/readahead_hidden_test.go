@@ -19,7 +19,7 @@ func (s *stack) wantUnavailable(q *consumer.Queue) {
 }
 
 func TestHiddenMessagesAreNotCommitted(t *testing.T) {
-	bubble(t, 1, func(t *testing.T, s *stack) {
+	bubble(t, 1, func(_ *testing.T, s *stack) {
 		s.write(0, grouped("g", "old", "new")...)
 		show := testserver.HideBelow(s.control, topic, 1)
 		s.wantUnavailable(s.standard())
@@ -45,7 +45,7 @@ func TestHiddenEndOfASplitPartitionIsNotSkipped(t *testing.T) {
 }
 
 func TestHiddenJournalIsNotRecovered(t *testing.T) {
-	bubble(t, 1, func(t *testing.T, s *stack) {
+	bubble(t, 1, func(_ *testing.T, s *stack) {
 		s.write(0, grouped("g", "leased")...)
 		s.receiveFor(s.standard(), time.Second, time.Hour)
 		s.write(0, grouped("g", "visible")...)

@@ -114,7 +114,7 @@ func TestVisibilityTimeoutNeverEndsEarly(t *testing.T) {
 }
 
 func TestRetention(t *testing.T) {
-	bubble(t, 1, func(t *testing.T, s *stack) {
+	bubble(t, 1, func(_ *testing.T, s *stack) {
 		short := spec(false)
 		short.Settings.Retention = time.Minute
 		s.write(0, plain("old")...)
@@ -242,7 +242,7 @@ func TestCancelledReceiveReleasesItsMessage(t *testing.T) {
 
 // An attribute change also applies to a partition that is being opened.
 func TestAttributesChangeDuringTheOpening(t *testing.T) {
-	bubble(t, 1, func(t *testing.T, s *stack) {
+	bubble(t, 1, func(_ *testing.T, s *stack) {
 		s.write(0, plain("m")...)
 		q := s.standard()
 		s.hide(q, s.want(q, "m")["m"], 0)

@@ -464,5 +464,3 @@ const unavailable = Ydb.StatusIds_UNAVAILABLE
 
 // tenForAMinute is a receive that does not wait.
 var tenForAMinute = consumer.ReceiveRequest{Max: 10, Visibility: time.Minute}
-
-func after(_ *testing.T, d time.Duration) { testcheck.Elapse(d) }

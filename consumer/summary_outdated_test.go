@@ -12,13 +12,13 @@ import (
 func TestCountsOfAClosedQueueAreNotOutdated(t *testing.T) {
 	count := watchers()["counts"]
 	for name, story := range map[string]func(*testing.T, *stack, *consumer.Spec) consumer.Counts{
-		"the delay of an arrival ends": func(t *testing.T, s *stack, of *consumer.Spec) consumer.Counts {
+		"the delay of an arrival ends": func(_ *testing.T, s *stack, of *consumer.Spec) consumer.Counts {
 			s.write(0, message{body: "delayed", delay: 5})
 			count(s, *of)
 			testcheck.Elapse(6 * time.Second)
 			return consumer.Counts{Visible: 2}
 		},
-		"an arrival expires": func(t *testing.T, s *stack, of *consumer.Spec) consumer.Counts {
+		"an arrival expires": func(_ *testing.T, s *stack, of *consumer.Spec) consumer.Counts {
 			s.deadLetter("old", time.Hour-5*time.Second)
 			count(s, *of)
 			testcheck.Elapse(6 * time.Second)

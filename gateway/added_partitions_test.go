@@ -70,7 +70,7 @@ func TestDrainedQueueUsesAddedPartitions(t *testing.T) {
 }
 
 func TestDeliveriesUseAddedPartitions(t *testing.T) {
-	eachWayToAddPartitions(t, func(t *testing.T, s *stack, _ *testcheck.Log, add func()) {
+	eachWayToAddPartitions(t, func(_ *testing.T, s *stack, _ *testcheck.Log, add func()) {
 		topic := s.fanOut("t.fifo", nil)
 		s.subscribeRaw(topic, "q.fifo")
 		publish := func(body string) {
@@ -109,7 +109,7 @@ func TestAddedPartitionsWarnOfAQueueThatIsNotEmpty(t *testing.T) {
 }
 
 func TestSendsToAFixedTopicSurviveFailedChecks(t *testing.T) {
-	inBubble(t, parts{log: new(testcheck.Log)}, func(t *testing.T, s *stack) {
+	inBubble(t, parts{log: new(testcheck.Log)}, func(_ *testing.T, s *stack) {
 		s.makeTopic("/local/q.fifo", 1)
 		queue := s.create("q.fifo", object{"FifoQueue": "true"})
 		s.sendNumbered(queue, "g", "first")

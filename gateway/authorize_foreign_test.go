@@ -77,7 +77,7 @@ func TestOnlyQueuesCountOnTheGatewaysTopic(t *testing.T) {
 
 func TestConsumerOfAnSNSTopicCountsAsThatTopic(t *testing.T) {
 	t.Parallel()
-	withOrderKeys(t, func(t *testing.T, s *stack) {
+	withOrderKeys(t, func(_ *testing.T, s *stack) {
 		publish := []string{"TopicArn", topicPrefix + "feed", "Message", "m"}
 		s.makeTopic(ordersTopic, 1, "billing")
 		s.fanOut("feed", settings{"YdbTopic": "orders"})
@@ -110,7 +110,7 @@ func TestAllowOnOneConsumerDoesNotCoverForeignOnes(t *testing.T) {
 
 func TestSendsWhileDescriptionsFail(t *testing.T) {
 	t.Parallel()
-	withOrderKeys(t, func(t *testing.T, s *stack) {
+	withOrderKeys(t, func(_ *testing.T, s *stack) {
 		var failing atomic.Bool
 		s.control.Intercept(func(p topicd.Passing) topicd.Fault {
 			if failing.Load() && p.Method == "DescribeTopic" && p.Path == ordersTopic {

@@ -107,7 +107,7 @@ func TestCachedGrantsBelongToOneKey(t *testing.T) {
 
 func TestOnlyTheQueueAndThePathDecideOnADelivery(t *testing.T) {
 	t.Parallel()
-	inBubble(t, parts{gateway: enforcePolicies}, func(t *testing.T, s *stack) {
+	inBubble(t, parts{gateway: enforcePolicies}, func(_ *testing.T, s *stack) {
 		s.store("orders", grantToTopic("t"))
 		s.store("orders@billing")
 		topic := s.fanOut("t", nil)

@@ -75,7 +75,7 @@ func TestServerClockThatIsSetBackExpiresNoPublication(t *testing.T) {
 		server:   func(o *topicd.Options) { o.Clock = &wall },
 		consumer: func(o *consumer.Options) { o.CheckClock = true },
 	}
-	inBubble(t, p, func(t *testing.T, s *stack) {
+	inBubble(t, p, func(_ *testing.T, s *stack) {
 		s.create("q", nil)
 		topic := s.fanOut("t", nil)
 		s.subscribeRaw(topic, "q", "MessageRetentionPeriod", "300")
@@ -109,7 +109,7 @@ func TestRetentionThatWasRaisedWhileTheClockWasAhead(t *testing.T) {
 	t.Parallel()
 	var wall testfault.Clock
 	wall.Set(10 * time.Minute)
-	inBubble(t, onOneMachine(&wall), func(t *testing.T, s *stack) {
+	inBubble(t, onOneMachine(&wall), func(_ *testing.T, s *stack) {
 		u := s.create("q", object{"MessageRetentionPeriod": "60"})
 		s.call("SetQueueAttributes", object{"QueueUrl": u, "Attributes": object{"MessageRetentionPeriod": "3600"}})
 		s.create("open", object{"MessageRetentionPeriod": "60"})

@@ -33,7 +33,7 @@ func (s *stack) sendBatches(t *testing.T, queueURL, group string, span, pause ti
 			entries = append(entries, object{"Id": id, "MessageBody": strings.Repeat("x", 100), "MessageGroupId": cmp.Or(group, id), "MessageDeduplicationId": id})
 		}
 		s.offerBatch(queueURL, entries)
-		elapse(t, pause)
+		testcheck.Elapse(pause)
 	}
 }
 
@@ -108,7 +108,7 @@ func TestConsolePromisesNoGrowthAfterABurst(t *testing.T) {
 	inBubble(t, fivePerSecond(), func(t *testing.T, s *stack) {
 		url := s.create("q.fifo", object{"FifoQueue": "true", writeSpeed: "14000"})
 		s.sendBatches(t, url, "", 3*time.Second, time.Second/2)
-		elapse(t, 15*time.Second)
+		testcheck.Elapse(15 * time.Second)
 
 		v := s.visit(console.Options{})
 		v.see(http.StatusOK, "/ui/queues/q.fifo", "Sends were throttled in the last minute. Only a lasting load splits a partition")
@@ -154,7 +154,7 @@ func TestConsoleListsAQueueThatItsOwnerThrottlesFirst(t *testing.T) {
 		v.see(http.StatusOK, "/ui/?sort=throughput", "Dead-letter queue q.fifo FIFO Throttled")
 		v.see(http.StatusOK, "/ui/queues/q.fifo", atMessageRate, "fewer concurrent requests", "fifo.throttle_wait")
 
-		elapse(t, time.Minute)
+		testcheck.Elapse(time.Minute)
 		if page := v.see(http.StatusOK, "/ui/"); strings.Contains(page, "Throttled") {
 			t.Error("the queue is still throttled after an idle minute")
 		}

@@ -48,7 +48,7 @@ func TestConsoleShowsAQueueAtItsWriteSpeed(t *testing.T) {
 		for range 40 {
 			s.call("SendMessage", object{"QueueUrl": url, "MessageBody": strings.Repeat("x", 10240)})
 		}
-		elapse(t, time.Minute)
+		testcheck.Elapse(time.Minute)
 		if page := v.see(http.StatusOK, "/ui/queues/q", "2 of at most 2", "/s of 20 KiB/s"); strings.Contains(page, "throttled") {
 			t.Error("the queue is still throttled after its partition has split")
 		}
@@ -61,7 +61,7 @@ func TestConsoleIgnoresAWriteSpeedThatIsOff(t *testing.T) {
 		url := s.create("q", object{maxPartitions: "1", writeSpeed: "10240"})
 		for range 130 {
 			s.sendBodies(url, strings.Repeat("x", 10240))
-			elapse(t, time.Second/2)
+			testcheck.Elapse(time.Second / 2)
 		}
 
 		if page := s.visit(console.Options{WriteSpeedOff: true}).see(http.StatusOK, "/ui/queues/q", "This server accepts more"); strings.Contains(page, "throttled") {
@@ -99,17 +99,17 @@ func TestConsoleShowsAFIFOQueueAtItsRate(t *testing.T) {
 					id := fmt.Sprint(sent)
 					entries = append(entries, object{"Id": id, "MessageBody": strings.Repeat("x", 1024), "MessageGroupId": id, "MessageDeduplicationId": id})
 				}
-				elapse(t, time.Second/2) // Samples and views fall on whole seconds, between the sends.
+				testcheck.Elapse(time.Second / 2) // Samples and views fall on whole seconds, between the sends.
 				for batch := range slices.Chunk(entries, 7) {
 					s.offerBatch(url, batch)
 				}
-				elapse(t, time.Second-time.Since(began)%time.Second)
+				testcheck.Elapse(time.Second - time.Since(began)%time.Second)
 			}
 		}
 		const atMaximum = "Throttled at its maximum"
 		send(1, 10) // Some are rejected.
 		v.see(http.StatusOK, "/ui/", atMaximum)
-		elapse(t, time.Minute)
+		testcheck.Elapse(time.Minute)
 		if page := v.see(http.StatusOK, "/ui/"); strings.Contains(page, "at its maximum") {
 			t.Error("the queue is still throttled after an idle minute")
 		}
@@ -143,7 +143,7 @@ func (s *stack) flood(t *testing.T, queueURL, group string, batches, size int, p
 				t.Error(err)
 			}
 		})
-		elapse(t, pause)
+		testcheck.Elapse(pause)
 	}
 	return senders.Wait
 }
@@ -194,7 +194,7 @@ func TestConsoleShowsForwardedRejections(t *testing.T) {
 		others[0].flood(t, url, "", 200, 1, 0)()
 		v := others[0].visit(console.Options{})
 		v.see(http.StatusOK, "/ui/queues/q.fifo", atMessageRate)
-		elapse(t, time.Minute)
+		testcheck.Elapse(time.Minute)
 		if page := v.see(http.StatusOK, "/ui/queues/q.fifo"); strings.Contains(page, "throttled") {
 			t.Error("the queue is still throttled after an idle minute")
 		}
@@ -209,7 +209,7 @@ func TestConsoleListBoundsItsDescriptions(t *testing.T) {
 		s.create("shown", nil)
 		s.create("other", nil)
 		v.see(http.StatusOK, "/ui/?q=shown", "1 of 10")
-		elapse(t, time.Second)
+		testcheck.Elapse(time.Second)
 		var described atomic.Int64
 		defer s.control.Intercept(func(p topicd.Passing) topicd.Fault {
 			if _, ok := p.Message.(*Ydb_Topic.DescribeConsumerRequest); ok {
@@ -224,7 +224,7 @@ func TestConsoleListBoundsItsDescriptions(t *testing.T) {
 		if n := described.Load(); n != 0 {
 			t.Errorf("repeated views have caused %d descriptions", n)
 		}
-		elapse(t, 15*time.Second)
+		testcheck.Elapse(15 * time.Second)
 		v.see(http.StatusOK, "/ui/?q=shown", "2 of 10")
 	})
 }

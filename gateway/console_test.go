@@ -406,7 +406,7 @@ func TestConsoleChartsAQueueWithoutKeepingItOpen(t *testing.T) {
 func TestConsoleExplainsThatTheDatabaseIsAway(t *testing.T) {
 	t.Parallel()
 	away := parts{log: new(testcheck.Log), control: func(c *topicd.Control) { c.Fail("DescribeTopic", 1<<30, Ydb.StatusIds_UNAVAILABLE) }}
-	inBubble(t, away, func(t *testing.T, s *stack) {
+	inBubble(t, away, func(_ *testing.T, s *stack) {
 		testcheck.Elapse(time.Minute) // The catalog reports the cause once it has given up its first attempt.
 		v := s.visit(console.Options{Checks: map[string]admin.Check{"catalog": func(context.Context) error { return s.catalog.Ready() }}})
 		for _, path := range []string{"/ui/", "/ui/queues/q", "/ui/topics"} {

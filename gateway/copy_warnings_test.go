@@ -74,7 +74,7 @@ func TestWarningsNameWhoElseGetsTheCopies(t *testing.T) {
 func TestWarningsOfAQueueThatIsTooLargeToRead(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()
-	withNeighbors(t, parts{}, "", func(t *testing.T, s *neighbors) {
+	withNeighbors(t, parts{}, "", func(_ *testing.T, s *neighbors) {
 		s.create("jobs", object{"RedrivePolicy": redrivePolicy(s.dead, 1)})
 		provenance := codec.Provenance{SourceARN: queuePrefix + s.billing, SentMillis: time.Now().UnixMilli()}
 		letter := codec.Moved(codec.Record{Codec: codec.Raw, Data: []byte("m")}, provenance)

@@ -13,7 +13,7 @@ import (
 func TestCountOfAnIdleQueueWithoutItsConsumer(t *testing.T) {
 	t.Parallel()
 	for _, profile := range []topicd.Profile{topicd.Profile251, topicd.ProfileMain} {
-		inBubble(t, parts{profile: profile}, func(t *testing.T, s *stack) {
+		inBubble(t, parts{profile: profile}, func(_ *testing.T, s *stack) {
 			queue := s.create("q@c", nil)
 			s.wantVisible(queue, 0)
 			testcheck.Elapse(70 * time.Second) // The read session has ended, so only a description can show the loss.

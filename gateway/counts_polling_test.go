@@ -119,7 +119,7 @@ func TestPollingCountsOwnSendsToNewPartitions(t *testing.T) {
 }
 
 func TestPollingAClosedQueue(t *testing.T) {
-	inBubble(t, parts{consumer: func(o *consumer.Options) { o.IdleAfter = time.Minute }}, func(t *testing.T, s *stack) {
+	inBubble(t, parts{consumer: func(o *consumer.Options) { o.IdleAfter = time.Minute }}, func(_ *testing.T, s *stack) {
 		q := s.create("q", nil)
 		s.wantVisible(q, 0)
 		testcheck.Elapse(2 * time.Minute)
@@ -167,7 +167,7 @@ func TestPollingForgetsRemovedMessages(t *testing.T) {
 func TestZeroCountsMeanAnEmptyQueue(t *testing.T) {
 	for name, idle := range map[string]time.Duration{"open": time.Second, "closed": 2 * time.Minute} {
 		t.Run(name, func(t *testing.T) {
-			inBubble(t, parts{consumer: func(o *consumer.Options) { o.IdleAfter = time.Minute }}, func(t *testing.T, s *stack) {
+			inBubble(t, parts{consumer: func(o *consumer.Options) { o.IdleAfter = time.Minute }}, func(_ *testing.T, s *stack) {
 				q := s.create("q", nil)
 				s.wantVisible(q, 0)
 				testcheck.Elapse(idle)

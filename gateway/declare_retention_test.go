@@ -87,7 +87,7 @@ func TestDeclarationKeepsRetentionIfTheAgeIsUnknown(t *testing.T) {
 // A dead letter keeps its send time, so an old one can follow any amount of young ones.
 func TestDeclarationFindsAnOldDeadLetterBehindYoungMessages(t *testing.T) {
 	t.Parallel()
-	inBubble(t, parts{log: new(testcheck.Log)}, func(t *testing.T, s *stack) {
+	inBubble(t, parts{log: new(testcheck.Log)}, func(_ *testing.T, s *stack) {
 		dead := s.create("dead", nil)
 		jobs := s.create("jobs", object{"RedrivePolicy": declaredRedrive("dead"), "VisibilityTimeout": "0"})
 		s.sendBodies(jobs, "old")
@@ -166,7 +166,7 @@ func TestRestartKeepsTheBacklogOfASubscription(t *testing.T) {
 
 func TestDeclarationKeepsRetentionIfMessagesAreHidden(t *testing.T) {
 	t.Parallel()
-	inBubble(t, parts{log: new(testcheck.Log)}, func(t *testing.T, s *stack) {
+	inBubble(t, parts{log: new(testcheck.Log)}, func(_ *testing.T, s *stack) {
 		u := s.create("q", object{retentionPeriod: "3600"})
 		s.sendBodies(u, "old")
 		testcheck.Elapse(2 * time.Minute)

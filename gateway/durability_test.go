@@ -124,7 +124,7 @@ func TestWholeQueueOperationsNeedADescription(t *testing.T) {
 
 func TestSlowPurgeLeavesLaterMessagesInEveryShard(t *testing.T) {
 	t.Parallel()
-	inBubble(t, parts{}, func(t *testing.T, s *stack) {
+	inBubble(t, parts{}, func(_ *testing.T, s *stack) {
 		q := s.create("q", sharded("q", 2))
 		s.sendTo(q, 1, 2, "before")
 		s.wantVisible(q, 1)
@@ -213,7 +213,7 @@ func TestReceiveFromShardsFailsWithoutItsWrite(t *testing.T) {
 
 func TestRetriedAttemptGetsNoOtherMessagesWhileItsShardFails(t *testing.T) {
 	t.Parallel()
-	inBubble(t, parts{log: new(testcheck.Log)}, func(t *testing.T, s *stack) {
+	inBubble(t, parts{log: new(testcheck.Log)}, func(_ *testing.T, s *stack) {
 		q := s.create("q.fifo", sharded("q.fifo", 2, "VisibilityTimeout", "600"))
 		attempt := object{"QueueUrl": q, "ReceiveRequestAttemptId": "a"}
 		s.sendTo(q, 1, 2, "first")

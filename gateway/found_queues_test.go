@@ -88,7 +88,7 @@ func TestFoundQueueKeepsItsHistoryUntilItsFirstPeriod(t *testing.T) {
 func TestFoundQueueGetsALongerDeclaredPeriod(t *testing.T) {
 	t.Parallel()
 	const policy = `{"Statement":[{"Effect":"Allow","Principal":"*","Action":"sqs:SendMessage","Resource":"*"}]}`
-	withHistory(t, parts{}, func(t *testing.T, s *stack) {
+	withHistory(t, parts{}, func(_ *testing.T, s *stack) {
 		s.mustDeclare(declaredQueue("q", settings{retentionPeriod: fortnight, "DelaySeconds": "30", "Policy": policy}))
 		s.wantDrained("q", "old")
 
@@ -194,7 +194,7 @@ func TestFoundQueueIsCountedThroughAnyGateway(t *testing.T) {
 func TestFoundQueueKeepsTheGuardIfItIsATarget(t *testing.T) {
 	t.Parallel()
 	for _, source := range []declarations{declaredQueue("jobs", settings{"RedrivePolicy": declaredRedrive("q")}), declaredSubscription("t", nil)} {
-		withHistory(t, parts{}, func(t *testing.T, s *stack) {
+		withHistory(t, parts{}, func(_ *testing.T, s *stack) {
 			s.mustDeclare(source)
 			testcheck.Elapse(2 * time.Minute)
 

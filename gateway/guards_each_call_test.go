@@ -70,7 +70,7 @@ func TestNoFailedCallGrantsARight(t *testing.T) {
 
 func TestAdministratorDeletesAQueueWhoseTopicIsNotFoundAtFirst(t *testing.T) {
 	t.Parallel()
-	inBubble(t, withPolicies(t, "enforce"), func(t *testing.T, s *stack) {
+	inBubble(t, withPolicies(t, "enforce"), func(_ *testing.T, s *stack) {
 		s.store("orders", statementOf("Deny", guest, "sqs:ReceiveMessage"))
 		testcheck.Elapse(time.Second)
 
@@ -107,7 +107,7 @@ func TestNoFailedCallShortensThePeriodOfABacklog(t *testing.T) {
 	for _, holder := range []string{"dead", "jobs"} {
 		t.Run(holder, func(t *testing.T) {
 			testserver.FailEachCall(t, func(t *testing.T, fault *testserver.CallFault) {
-				inBubble(t, parts{log: new(testcheck.Log)}, func(t *testing.T, s *stack) {
+				inBubble(t, parts{log: new(testcheck.Log)}, func(_ *testing.T, s *stack) {
 					s.create("dead", object{retentionPeriod: "3600"})
 					s.create("jobs", redriveTo("dead"))
 					s.write("/local/"+holder, 0, "shop", rawRecord("old"))
@@ -127,7 +127,7 @@ func TestNoFailedCallExpiresTheHistoryOfAFoundQueue(t *testing.T) {
 	starting := parts{gateway: func(o *gateway.Options) { o.Declarations = d.queues }}
 
 	testserver.FailEachCall(t, func(t *testing.T, fault *testserver.CallFault) {
-		withHistory(t, starting, func(t *testing.T, s *stack) {
+		withHistory(t, starting, func(_ *testing.T, s *stack) {
 			// The delete applies the declared period as a receive does, and is then rejected for its handle.
 			s.sendDuring(fault, s.request("DeleteMessage", object{"QueueUrl": "q", "ReceiptHandle": "x"}))
 			testcheck.Elapse(5 * time.Second)

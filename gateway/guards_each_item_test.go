@@ -91,7 +91,7 @@ func TestRequestNeedsItsRightOnEachQueue(t *testing.T) {
 
 func TestBacklogInEachPartitionOfEachSourceKeepsThePeriod(t *testing.T) {
 	t.Parallel()
-	inBubble(t, parts{log: new(testcheck.Log)}, func(t *testing.T, s *stack) {
+	inBubble(t, parts{log: new(testcheck.Log)}, func(_ *testing.T, s *stack) {
 		const partitions = 2
 		queues := []string{"dead", "a", "b"}
 		for _, name := range queues {

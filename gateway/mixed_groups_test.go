@@ -88,7 +88,7 @@ func TestSingleGroupKeepsTheOrderOfTheLog(t *testing.T) {
 }
 
 func TestDeadLettersKeepTheSingleGroup(t *testing.T) {
-	inBubble(t, parts{}, func(t *testing.T, s *stack) {
+	inBubble(t, parts{}, func(_ *testing.T, s *stack) {
 		dead := s.create("dead.fifo", object{"FifoQueue": "true", "YdbMinActivePartitions": "4"})
 		q := s.create("q.fifo", fifoWithGroup("single"))
 		s.call("SetQueueAttributes", object{"QueueUrl": q, "Attributes": redriveTo("dead.fifo")})

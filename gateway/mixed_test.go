@@ -2,7 +2,6 @@ package gateway_test
 
 import (
 	"bytes"
-	"context"
 	"encoding/base64"
 	"slices"
 	"testing"
@@ -10,47 +9,18 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
-	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"sqsgate/codec"
 	"sqsgate/gateway"
 	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testserver"
 	"sqsgate/internal/ydb"
 )
 
 // write stores records as a Topic API writer with or without a producer id.
 func (s *stack) write(path string, partition int64, producer string, records ...codec.Record) {
 	s.t.Helper()
-	ctx, cancel := context.WithCancel(s.t.Context())
-	defer cancel()
-	stream, err := s.conn.Topics().StreamWrite(ctx)
-	testcheck.Must(s.t, err)
-	next := func() {
-		m, err := stream.Recv()
-		if err == nil {
-			err = ydb.Check(m.GetStatus(), m.GetIssues())
-		}
-		testcheck.Must(s.t, err)
-	}
-	testcheck.Must(s.t, stream.Send(&Ydb_Topic.StreamWriteMessage_FromClient{
-		ClientMessage: &Ydb_Topic.StreamWriteMessage_FromClient_InitRequest{InitRequest: &Ydb_Topic.StreamWriteMessage_InitRequest{
-			Path: path, ProducerId: producer,
-			Partitioning: &Ydb_Topic.StreamWriteMessage_InitRequest_PartitionId{PartitionId: partition},
-		}},
-	}))
-	next()
-	for i, r := range records {
-		data := &Ydb_Topic.StreamWriteMessage_WriteRequest_MessageData{SeqNo: int64(i + 1), CreatedAt: timestamppb.Now(), Data: r.Data}
-		for _, item := range r.Metadata {
-			data.MetadataItems = append(data.MetadataItems, &Ydb_Topic.MetadataItem{Key: item.Key, Value: item.Value})
-		}
-		testcheck.Must(s.t, stream.Send(&Ydb_Topic.StreamWriteMessage_FromClient{
-			ClientMessage: &Ydb_Topic.StreamWriteMessage_FromClient_WriteRequest{WriteRequest: &Ydb_Topic.StreamWriteMessage_WriteRequest{
-				Codec: r.Codec, Messages: []*Ydb_Topic.StreamWriteMessage_WriteRequest_MessageData{data},
-			}},
-		}))
-		next()
-	}
+	testserver.Write(s.t, s.conn, path, partition, producer, records...)
 }
 
 // read is what a Topic API reader gets of a partition.

@@ -19,6 +19,7 @@ import (
 	"github.com/aws/smithy-go"
 
 	"sqsgate/gateway"
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testserver"
 	"sqsgate/partition"
 	"sqsgate/topicd"
@@ -97,7 +98,7 @@ func (o overload) measure(t *testing.T, seed uint64) (figures map[string]float64
 		for i, sender := range o.senders {
 			r.running.Go(func() { r.offer(sender, seed, uint64(i)) })
 		}
-		<-time.After(r.length())
+		testcheck.Sleep(r.length())
 		partitions, _ := r.describe()
 		r.running.Wait()
 
@@ -240,7 +241,7 @@ func (r *overloadRun) offer(sender overloadSender, seed, index uint64) {
 		entries := r.drawEntries(sender, random)
 		pauses := drawPauses(pauseSeeds)
 		r.running.Go(func() { r.call(client, sender, entries, pauses) })
-		<-time.After(time.Microsecond) // The calls get their connections in a fixed order.
+		testcheck.Sleep(time.Microsecond) // The calls get their connections in a fixed order.
 	}
 
 	for sender.job == 0 && time.Since(r.start) < r.length() {
@@ -248,13 +249,13 @@ func (r *overloadRun) offer(sender overloadSender, seed, index uint64) {
 		pauses := drawPauses(pauseSeeds)
 		if sender.rate == 0 {
 			r.call(client, sender, entries, pauses)
-			<-time.After(100 * time.Millisecond)
+			testcheck.Sleep(100 * time.Millisecond)
 			continue
 		}
 
 		r.running.Go(func() { r.call(client, sender, entries, pauses) })
 		meanGap := float64(len(entries)) / sender.rate * float64(time.Second)
-		<-time.After(time.Duration(random.ExpFloat64() * meanGap))
+		testcheck.Sleep(time.Duration(random.ExpFloat64() * meanGap))
 	}
 }
 

@@ -76,7 +76,7 @@ func TestLookupAddsAConsumerUnderTheRulesOfCreateQueue(t *testing.T) {
 func TestDeliveryAddsAConsumer(t *testing.T) {
 	t.Parallel()
 	for _, keys := range []bool{false, true} {
-		inBubble(t, parts{catalog: addConsumers}, func(t *testing.T, s *stack) {
+		inBubble(t, parts{catalog: addConsumers}, func(_ *testing.T, s *stack) {
 			topic := s.fanOut("t", nil)
 			s.subscribeRaw(topic, "orders@late")
 			s.catalog.RestrictLookups(keys)

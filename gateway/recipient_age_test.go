@@ -29,7 +29,7 @@ func TestClaimedSendTimeDoesNotHideACopyFromAYoungerQueue(t *testing.T) {
 
 func TestSNSTopicYoungerThanTheOriginalPublishesItsCopy(t *testing.T) {
 	t.Parallel()
-	withNeighbors(t, parts{}, "", func(t *testing.T, s *neighbors) {
+	withNeighbors(t, parts{}, "", func(_ *testing.T, s *neighbors) {
 		s.poison("paid")
 		testcheck.Elapse(2 * time.Second)
 		s.create("audit", nil)

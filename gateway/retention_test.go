@@ -98,7 +98,7 @@ func TestNothingExpiresWhileTheCatalogIsUnreadable(t *testing.T) {
 // No receive has opened the queue, so only the catalog knows what had expired.
 func TestRaisedRetentionRestoresNothingInAClosedQueue(t *testing.T) {
 	t.Parallel()
-	inBubble(t, parts{}, func(t *testing.T, s *stack) {
+	inBubble(t, parts{}, func(_ *testing.T, s *stack) {
 		s.create("q", object{"MessageRetentionPeriod": "60"})
 		s.write("/local/q", 0, "app", textRecord("expired"))
 		testcheck.Elapse(70 * time.Second)

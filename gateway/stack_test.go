@@ -296,5 +296,3 @@ func (w withoutRequests) Write(line []byte) (int, error) {
 
 	return w.log.Write(line)
 }
-
-func elapse(_ *testing.T, d time.Duration) { testcheck.Elapse(d) }

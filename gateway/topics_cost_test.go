@@ -43,7 +43,7 @@ func TestCostOfAPublicationIgnoresSubscriptionsThatFilterIt(t *testing.T) {
 	costs := map[int]cost{}
 	for _, subscriptions := range []int{2, 200} {
 		registry := prometheus.NewRegistry()
-		inBubble(t, parts{consumer: func(o *consumer.Options) { o.Registerer = registry }}, func(t *testing.T, s *stack) {
+		inBubble(t, parts{consumer: func(o *consumer.Options) { o.Registerer = registry }}, func(_ *testing.T, s *stack) {
 			s.metrics = registry
 			s.create("0", nil)
 			topic, read := s.fanOut("t", nil), s.countPublicationReads(`{"k"`)
@@ -114,7 +114,7 @@ func TestStalledQueuesStayWithinTheDeliveryBudget(t *testing.T) {
 func TestSubscriptionsShareOneRead(t *testing.T) {
 	testsize.Large(t)
 	p := parts{profile: topicd.ProfileCloud, server: func(o *topicd.Options) { o.EnforceQuota = true }}
-	inBubble(t, p, func(t *testing.T, s *stack) {
+	inBubble(t, p, func(_ *testing.T, s *stack) {
 		topic := s.fanOut("t", nil)
 		for _, n := range numbers(0, 10) {
 			s.create(n, nil)

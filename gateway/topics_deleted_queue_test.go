@@ -51,7 +51,7 @@ func TestDeliveriesToDeletedQueuesDescribeThemAtABoundedRate(t *testing.T) {
 func TestPublicationsReachAQueueThatAnotherApplicationHasJustCreated(t *testing.T) {
 	t.Parallel()
 	for _, created := range []string{"q", "dead"} {
-		inBubble(t, parts{log: new(testcheck.Log)}, func(t *testing.T, s *stack) {
+		inBubble(t, parts{log: new(testcheck.Log)}, func(_ *testing.T, s *stack) {
 			topic := s.fanOut("t", nil)
 			s.subscribeRaw(topic, "q", "RedrivePolicy", `{"deadLetterTargetArn":"arn:aws:sqs:us-east-1:000000000000:dead"}`)
 			s.writeBodies(topic, "before")

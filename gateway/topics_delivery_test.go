@@ -139,7 +139,7 @@ func TestChangedFilterAppliesToTheNextPublication(t *testing.T) {
 
 func TestDeliveryWhileTheQueueIsGone(t *testing.T) {
 	t.Parallel()
-	inBubble(t, parts{log: new(testcheck.Log)}, func(t *testing.T, s *stack) {
+	inBubble(t, parts{log: new(testcheck.Log)}, func(_ *testing.T, s *stack) {
 		q := s.create("q", nil)
 		s.create("dead", nil)
 		topic := s.fanOut("t", nil)
@@ -189,7 +189,7 @@ func TestRecordThatTheQueuesTopicRejects(t *testing.T) {
 
 func TestDeniedWriteIsRetried(t *testing.T) {
 	t.Parallel()
-	inBubble(t, parts{log: new(testcheck.Log)}, func(t *testing.T, s *stack) {
+	inBubble(t, parts{log: new(testcheck.Log)}, func(_ *testing.T, s *stack) {
 		s.create("q", nil)
 		topic := s.fanOut("t", nil)
 		s.subscribeRaw(topic, "q")

@@ -47,7 +47,7 @@ func TestSettingsOfSubscriptionsWaitForTheCatalog(t *testing.T) {
 
 func TestQueueThatCannotBeLookedUpIsNotMissing(t *testing.T) {
 	t.Parallel()
-	inBubble(t, parts{log: new(testcheck.Log)}, func(t *testing.T, s *stack) {
+	inBubble(t, parts{log: new(testcheck.Log)}, func(_ *testing.T, s *stack) {
 		topic := s.fanOut("t", nil)
 		s.subscribeRaw(topic, "q")
 		s.writeBodies(topic, "dropped")

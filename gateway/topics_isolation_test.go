@@ -109,7 +109,7 @@ func TestNewSubscriptionIgnoresTheBacklogOfAnother(t *testing.T) {
 	for _, suffix := range []string{"", ".fifo"} {
 		p := withQuotas(0)
 		p.profile = topicd.ProfileCloud // reads have a quota too
-		inBubble(t, p, func(t *testing.T, s *stack) {
+		inBubble(t, p, func(_ *testing.T, s *stack) {
 			s.limitedQueue("slow", 128<<10)
 			s.create("new", nil)
 			topic := s.fanOut("t"+suffix, settings{"YdbMaxActivePartitions": "1"})
@@ -162,7 +162,7 @@ func TestHealthySubscriptionIgnoresQueuesThatTurnSlow(t *testing.T) {
 func TestBacklogOfAPauseDoesNotWaitForSlowQueues(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()
-	inBubble(t, withQuotas(64<<20), func(t *testing.T, s *stack) {
+	inBubble(t, withQuotas(64<<20), func(_ *testing.T, s *stack) {
 		bulk := s.fanOut("bulk", settings{"YdbPartitionWriteSpeedBytes": fmt.Sprint(16 << 20)})
 		for _, n := range numbers(0, 80) {
 			s.limitedQueue(n, 16<<10)
@@ -251,7 +251,7 @@ func TestCountsDoNotWaitForALaggingSubscription(t *testing.T) {
 func TestNewSubscriptionSkipsAnUnreadBacklog(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()
-	inBubble(t, parts{}, func(t *testing.T, s *stack) {
+	inBubble(t, parts{}, func(_ *testing.T, s *stack) {
 		s.create("q", nil)
 		topic := s.fanOut("t.fifo", settings{"YdbMaxActivePartitions": "1"})
 		for range 60 {
@@ -267,7 +267,7 @@ func TestNewSubscriptionSkipsAnUnreadBacklog(t *testing.T) {
 // The second message is a duplicate. The third is none, although it follows the second within five minutes.
 func TestNewSubscriptionTakesNoEarlierCopyForAnOriginal(t *testing.T) {
 	t.Parallel()
-	inBubble(t, parts{profile: topicd.Profile253}, func(t *testing.T, s *stack) {
+	inBubble(t, parts{profile: topicd.Profile253}, func(_ *testing.T, s *stack) {
 		s.create("q", nil)
 		topic := s.fanOut("t.fifo", nil)
 		write := func(body, id string) {

@@ -78,7 +78,7 @@ func (s *stack) blockSubscribers(n int) (write func(...string), release func()) 
 func TestFewBlockedQueuesLeaveMemoryInASmallBudget(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()
-	inBubble(t, withDeliveryBytes(32<<20), func(t *testing.T, s *stack) {
+	inBubble(t, withDeliveryBytes(32<<20), func(_ *testing.T, s *stack) {
 		write, release := s.blockSubscribers(20)
 		defer release()
 		write(megabyte()...)
@@ -93,7 +93,7 @@ func TestFewBlockedQueuesLeaveMemoryInASmallBudget(t *testing.T) {
 func TestFailingQueuesLeaveMemoryForOneThatRecovers(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()
-	inBubble(t, withDeliveryBytes(32<<20), func(t *testing.T, s *stack) {
+	inBubble(t, withDeliveryBytes(32<<20), func(_ *testing.T, s *stack) {
 		write, release := s.blockSubscribers(80)
 		defer release()
 		write(megabyte()...)
@@ -113,7 +113,7 @@ func TestFailingQueuesLeaveMemoryForOneThatRecovers(t *testing.T) {
 func TestRetryChecksTheDeadLetterQueueAgainAfterAnOutage(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()
-	inBubble(t, parts{log: new(testcheck.Log)}, func(t *testing.T, s *stack) {
+	inBubble(t, parts{log: new(testcheck.Log)}, func(_ *testing.T, s *stack) {
 		s.create("q", nil)
 		s.create("dead", nil)
 		topic := s.fanOut("t", nil)

@@ -124,7 +124,7 @@ func TestStoredPublicationDoesNotCountAsExpired(t *testing.T) {
 // The server keeps no availability period, so the topic's retention of eight minutes is the limit.
 func TestPublicationIsDeadLetteredBeforeItsTopicRemovesIt(t *testing.T) {
 	t.Parallel()
-	inBubble(t, parts{log: new(testcheck.Log), profile: topicd.ProfileStrict}, func(t *testing.T, s *stack) {
+	inBubble(t, parts{log: new(testcheck.Log), profile: topicd.ProfileStrict}, func(_ *testing.T, s *stack) {
 		s.create("q", nil)
 		s.create("dead", nil)
 		s.makeTopic("/local/events", 1)

@@ -22,7 +22,7 @@ func (s *stack) rejectSessions(queue string) (restore func()) {
 
 func TestPublicationOutlastsRejectedWriteSessions(t *testing.T) {
 	t.Parallel()
-	inBubble(t, parts{log: new(testcheck.Log)}, func(t *testing.T, s *stack) {
+	inBubble(t, parts{log: new(testcheck.Log)}, func(_ *testing.T, s *stack) {
 		s.create("q", nil)
 		s.create("dead", nil)
 		topic := s.fanOut("t", nil)

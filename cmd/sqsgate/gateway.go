@@ -199,10 +199,10 @@ func (p *gatewayProcess) drain() {
 }
 
 // awaitClients stops accepting connections and serves the open ones until they have been idle for
-// quiet, or until most has passed.
-func (p *gatewayProcess) awaitClients(quiet, most time.Duration) {
+// quiet, or until timeout has passed.
+func (p *gatewayProcess) awaitClients(quiet, timeout time.Duration) {
 	_ = p.sqs.Close() // it may be closed already
-	ctx, cancel := context.WithTimeout(context.Background(), most)
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
 	p.clients.AwaitQuiet(ctx, quiet)
 }

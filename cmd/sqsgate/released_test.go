@@ -27,6 +27,7 @@ import (
 	"google.golang.org/grpc/test/bufconn"
 
 	"sqsgate/internal/format"
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testsize"
 	"sqsgate/topicd"
 )
@@ -83,7 +84,7 @@ func TestReleasedData(t *testing.T) {
 				t.Fatal(err)
 			}
 			synctest.Test(t, func(t *testing.T) {
-				<-time.After(time.Until(want.Written))
+				testcheck.Sleep(time.Until(want.Written))
 				g := startEmbedded(t, dir)
 				if release.level >= format.Generations {
 					g.checkCompactSnapshots()
@@ -120,9 +121,9 @@ func TestReleasedData(t *testing.T) {
 					g.checkClearedIDs(name, everyOther(q.inState("purged"), 1))
 				}
 				g.checkReceives(want)
-				<-time.After(time.Until(want.Written.Add(400 * time.Second)))
+				testcheck.Sleep(time.Until(want.Written.Add(400 * time.Second)))
 				g.checkReceives(want, "delayed")
-				<-time.After(time.Until(want.Written.Add(600 * time.Second)))
+				testcheck.Sleep(time.Until(want.Written.Add(600 * time.Second)))
 				g.checkReceives(want, returning...)
 				g.checkNewMessages(want)
 				if release.level >= format.DefaultGroups {

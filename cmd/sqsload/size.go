@@ -12,7 +12,7 @@ import (
 type size int
 
 // sizes is one size or a range: 1KiB, 100B..64KiB.
-type sizes struct{ least, most int }
+type sizes struct{ minBytes, maxBytes int }
 
 // UnmarshalText reads sizes.
 func (s *sizes) UnmarshalText(text []byte) error {
@@ -20,14 +20,14 @@ func (s *sizes) UnmarshalText(text []byte) error {
 	if !two {
 		last = first
 	}
-	var least, most size
-	if err := errors.Join(least.UnmarshalText([]byte(first)), most.UnmarshalText([]byte(last))); err != nil {
+	var minBytes, maxBytes size
+	if err := errors.Join(minBytes.UnmarshalText([]byte(first)), maxBytes.UnmarshalText([]byte(last))); err != nil {
 		return err
 	}
-	if least > most {
+	if minBytes > maxBytes {
 		return fmt.Errorf("%q: the minimum must come first", text)
 	}
-	*s = sizes{int(least), int(most)}
+	*s = sizes{int(minBytes), int(maxBytes)}
 	return nil
 }
 

@@ -115,8 +115,8 @@ func recommend(s *page.Scale, d *demand, r *report.Run) {
 	if r.Skew > 0 && r.Partitions > 1 {
 		s.Findings = append(s.Findings, "Other group IDs can put more busy groups on one partition, which must then split.")
 	}
-	if most := roomToGrow(r); most > defaultPartitionLimit {
-		s.Findings = append(s.Findings, fmt.Sprintf("The attributes need a limits.partitions_per_queue of at least %d.", most))
+	if maxPartitions := roomToGrow(r); maxPartitions > defaultPartitionLimit {
+		s.Findings = append(s.Findings, fmt.Sprintf("The attributes need a limits.partitions_per_queue of at least %d.", maxPartitions))
 	}
 }
 
@@ -143,15 +143,15 @@ func (c *scaleCommand) noiseWarning(runs []*report.Run) string {
 // roomToGrow returns a maximum of partitions that allows whole rounds of splits, and is not below the default.
 // It stays within the default limit of a gateway if that leaves any room.
 func roomToGrow(r *report.Run) int {
-	most := 2 * r.Partitions
-	for most < max(defaultMaximum, defaultMaximumPerShard*min(r.Shards, r.Partitions)) {
-		most *= 2
+	maxPartitions := 2 * r.Partitions
+	for maxPartitions < max(defaultMaximum, defaultMaximumPerShard*min(r.Shards, r.Partitions)) {
+		maxPartitions *= 2
 	}
 
 	if r.Partitions < defaultPartitionLimit {
-		return min(most, defaultPartitionLimit)
+		return min(maxPartitions, defaultPartitionLimit)
 	}
-	return most
+	return maxPartitions
 }
 
 // queueAttributes returns the attributes of a run's queue in the syntax of the AWS CLI.

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"sqsgate/cmd/sqsload/sqs"
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testfault"
 	"sqsgate/internal/testpipe"
 )
@@ -104,7 +105,7 @@ func (f *fake) serve(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, err.Error(), http.StatusBadRequest)
 		return
 	}
-	time.Sleep(5 * time.Millisecond) //nolint:forbidigo // virtual time
+	testcheck.Sleep(5 * time.Millisecond)
 	if f.before != nil && f.before(w, r, action) {
 		return
 	}
@@ -167,7 +168,7 @@ func (f *fake) receive(limit int, wait time.Duration) (out []map[string]string) 
 		out = append(out, map[string]string{"Body": m.body, "ReceiptHandle": m.receipt})
 	}
 	if len(out) == 0 {
-		time.Sleep(wait) //nolint:forbidigo // virtual time
+		testcheck.Sleep(wait)
 	}
 	return out
 }

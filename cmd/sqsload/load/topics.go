@@ -317,11 +317,11 @@ func (t *topicSide) writeAll(ctx context.Context, w TopicWriter, producer int, c
 
 // ahead returns the largest backlog of the queue and the topic consumers.
 func (t *topicSide) ahead() int64 {
-	most := t.run.ledger.Missing()
+	highest := t.run.ledger.Missing()
 	for _, c := range t.readers {
-		most = max(most, c.ledger.Missing())
+		highest = max(highest, c.ledger.Missing())
 	}
-	return most
+	return highest
 }
 
 func (t *topicSide) report(out *report.Run, whole bool) {

@@ -8,6 +8,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"sqsgate/internal/testcheck"
 )
 
 // fakeTopics is the topic of a fake queue: what one side writes, both sides read.
@@ -61,7 +63,7 @@ func (f *fakeTopics) Reader(_ context.Context, _, consumer string) (TopicReader,
 type fakeWriter struct{ topics *fakeTopics }
 
 func (w *fakeWriter) Write(_ context.Context, messages []TopicMessage) error {
-	time.Sleep(3 * time.Millisecond) //nolint:forbidigo // virtual time
+	testcheck.Sleep(3 * time.Millisecond)
 	for _, m := range messages {
 		w.topics.queue.send(entry{MessageBody: string(m.Body), MessageGroupId: m.Group})
 	}
@@ -78,7 +80,7 @@ type fakeReader struct {
 
 func (r *fakeReader) Read(ctx context.Context) (out [][]byte, err error) {
 	for {
-		time.Sleep(2 * time.Millisecond) //nolint:forbidigo // virtual time
+		testcheck.Sleep(2 * time.Millisecond)
 		if ctx.Err() != nil {
 			return nil, ctx.Err()
 		}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"sqsgate/cmd/sqsload/ledger"
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testfault"
 	"sqsgate/internal/testsize"
 )
@@ -134,7 +135,7 @@ func TestStallCountsForAllThatWasDue(t *testing.T) {
 		begin := time.Now()
 		endpoint, stop := (&fake{before: func(http.ResponseWriter, *http.Request, string) bool {
 			if at := time.Since(begin); at >= 2*time.Second && at < 3*time.Second {
-				time.Sleep(3*time.Second - at) //nolint:forbidigo // virtual time
+				testcheck.Sleep(3*time.Second - at)
 			}
 			return false
 		}}).start(t)
