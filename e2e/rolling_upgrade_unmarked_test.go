@@ -15,7 +15,8 @@ import (
 )
 
 // forgetUnmarkedSends removes the sends from q.sent that look like the messages of a Topic API writer. Release 0.4 stores
-// such sends while it is at its limit on new producer IDs. docs/upgrading.md says that their retries can be delivered again.
+// such sends while it is at its limit on new producer IDs. docs/upgrading-early-releases.md says that their retries
+// can be delivered again.
 func (q *splitQueue) forgetUnmarkedSends() {
 	q.t.Helper()
 	var described []ydb.Partition
