@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"sqsgate/consumer/internal/fairness"
 	"sqsgate/consumer/journal"
 	"sqsgate/consumer/lease"
 	"sqsgate/internal/repeats"
@@ -41,9 +42,10 @@ type owner struct {
 	done         chan struct{}
 
 	// Only the owner's goroutine uses these fields.
-	draft    servingStatus // the status that publish makes visible next
-	attempts int64
-	skipping bool // the last loop ended in order to skip unneeded messages (errSkipping)
+	draft      servingStatus  // the status that publish makes visible next
+	draftOffer fairness.Offer // the offer that goes with it
+	attempts   int64
+	skipping   bool // the last loop ended in order to skip unneeded messages (errSkipping)
 	// formerClock is the clock of the last event loop that has served the partition, or nil.
 	formerClock *machineClock
 }

@@ -30,7 +30,7 @@ var partitionBoundary = boundary{
 	constructors:   []string{"newOwner"},
 	upper:          []string{"Consumer", "Queue", "session", "assignment"},
 	private:        "partitionLoop",
-	privateFields:  []string{"draft", "board", "attempts", "skipping"},
+	privateFields:  []string{"draft", "draftOffer", "board", "attempts", "skipping"},
 	privateMethods: []string{"owner.publish", "owner.run", "owner.serveOnce", "owner.newLoop", "mailbox.take", "mailbox.close"},
 }
 
