@@ -83,6 +83,28 @@ func TestQuietGroupsGoBeforeANoisyParent(t *testing.T) {
 	})
 }
 
+// The parent has more messages in flight, and the quiet messages move the round-robin to the partition that was just served.
+func TestPartitionsOfANoisyGroupTakeTurns(t *testing.T) {
+	beforeSplit(t, func(t *testing.T, s *stack) {
+		q := s.standard()
+		s.write(0, alike("abandoned", "importer", 40)...)
+		s.receiveMany(q, 40)
+		s.write(0, alike("old", "importer", 20)...)
+		testcheck.Must(t, s.control.Split(topic, 0))
+		s.write(2, alike("noisy", "importer", 30)...)
+		s.wantDeliveries(q, map[string]int{"noisy": 30})
+		s.wantDeliveries(q, map[string]int{"old": 1})
+		s.write(2, alike("new", "importer", 20)...)
+
+		for range 3 {
+			s.write(2, plain("quiet")...)
+			s.wantDeliveries(q, map[string]int{"quiet": 1, "new": 1})
+			s.write(1, plain("quiet")...)
+			s.wantDeliveries(q, map[string]int{"quiet": 1, "old": 1})
+		}
+	})
+}
+
 func TestPoisonInAParentGetsAFifth(t *testing.T) {
 	for name, open := range map[string]func(*stack) *consumer.Queue{"standard": (*stack).standard, "FIFO": (*stack).fifo} {
 		t.Run(name, func(t *testing.T) {
@@ -147,7 +169,10 @@ func TestFailingMessagesThatSucceedGetMoreTurns(t *testing.T) {
 		s.write(0, alike("healthy", "", 100)...)
 
 		s.wantDeliveries(q, map[string]int{"healthy": 4, "failed": 1})
-		s.wantDeliveries(q, map[string]int{"healthy": 12, "failed": 5, "poison": 1})
+		s.wantDeliveries(q, map[string]int{"healthy": 10, "failed": 5})
+
+		// Sixteen failures in a row end that.
+		s.wantDeliveries(q, map[string]int{"healthy": 32, "poison": 16})
 		s.wantDeliveries(q, map[string]int{"healthy": 16, "poison": 4})
 	})
 }
