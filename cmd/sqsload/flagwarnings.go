@@ -59,7 +59,7 @@ func (c *runCommand) flagWarnings(given map[string]bool) []string {
 	}
 
 	if c.Messages > 0 {
-		out = append(out, "--messages counts SQS sends and Topic API writes together, so the load may end before every topic writer has written")
+		out = append(out, "--messages counts SQS sends and Topic API writes together, so the load may end during --warmup, or before every topic writer has written")
 	}
 
 	chosen := c.Writers > 0 || (c.Writers == 0 && c.Readers > 0)

@@ -35,7 +35,7 @@ func (c *scaleCommand) summarize(runs []*report.Run) *page.Scale {
 	}
 
 	passed := slices.DeleteFunc(slices.Clone(runs), func(r *report.Run) bool { return c.bounds().shortfall(r) != "" })
-	warnings := []string{d.quotaWarning(runs), d.burstWarning(passed), probeWarning(runs)}
+	warnings := []string{d.quotaWarning(runs), d.burstWarning(passed), probeWarning(runs), unmeasuredWarning(runs)}
 
 	lateness := c.lateCounts(runs, d)
 	if c.Target == 0 {
@@ -175,7 +175,7 @@ func (c *scaleCommand) result(r *report.Run, d *demand) string {
 	switch {
 	case shortfall != "":
 		return shortfall
-	case r.Operation().P99MS == 0:
+	case nothingCompleted(r):
 		return "nothing completed"
 	case !d.fits(r.Partitions):
 		return "over the limit"

@@ -107,7 +107,12 @@ func TestSendsDoNotStandInForCycles(t *testing.T) {
 	r := sized(4, 3000, 10)
 	delete(r.Calls, "life")
 
-	row := new(scaleCommand).summarize([]*report.Run{r}).Table[1]
+	summary := new(scaleCommand).summarize([]*report.Run{r})
+	if want := "no operation completed"; !strings.Contains(summary.Warning, want) {
+		t.Errorf("the warning is %q, want %q in it", summary.Warning, want)
+	}
+
+	row := summary.Table[1]
 	if !slices.Equal(row[:4], []string{"4", "0", "0.0", "nothing completed"}) {
 		t.Errorf("the row is %q", row)
 	}

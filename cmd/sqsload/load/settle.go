@@ -14,6 +14,8 @@ const (
 	settleExtra = 15 * time.Second
 	// silence is how long settling waits for an unresponsive server.
 	silence = 10 * time.Second
+	// maxSettleWait limits the long polls while settling, so that an empty queue does not look like an unresponsive server.
+	maxSettleWait = time.Second
 	// settleLimit bounds settling while messages still arrive. A longer load may leave
 	// a larger backlog, so its own duration is the bound.
 	settleLimit = 2 * time.Minute
@@ -56,6 +58,7 @@ type outstanding struct {
 	mu     sync.Mutex
 	fewest int64
 	since  time.Time // when fewest last decreased
+	failed time.Time // see noteFailedReceive
 }
 
 func newOutstanding(missing func() int64, patience time.Duration, now time.Time) *outstanding {
@@ -71,6 +74,23 @@ func (l *outstanding) over(now time.Time) bool {
 		l.since = now
 	}
 	return n == 0 || now.Sub(l.since) >= l.patience
+}
+
+// noteFailedReceive records a receive whose messages may now be in flight, although they did not arrive. Failures after
+// the end of patience are ignored, so they can at most double the wait.
+func (l *outstanding) noteFailedReceive(now time.Time) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if now.Sub(l.since) < l.patience {
+		l.failed = now
+	}
+}
+
+// mayReturn reports whether the messages of a failed receive can still arrive.
+func (l *outstanding) mayReturn(now time.Time) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.fewest > 0 && now.Sub(l.failed) < l.patience
 }
 
 // settle receives until every acknowledged message has arrived or can no longer arrive.
@@ -95,7 +115,8 @@ func (r *run) settle(ctx context.Context) (cut string) {
 	r.phase(ctx, &pacer{}, end, func(w *worker) func(time.Time) bool {
 		empty := 0 // consecutive responses without a message of this run
 		return func(due time.Time) bool {
-			drained := queue.over(time.Now()) && empty >= sweep
+			now := time.Now()
+			drained := queue.over(now) && !queue.mayReturn(now) && empty >= sweep
 			if drained || w.conn.Interrupted() {
 				return false
 			}
@@ -105,6 +126,8 @@ func (r *run) settle(ctx context.Context) (cut string) {
 				empty = 0
 			case w.backoff == 0:
 				empty++
+			default:
+				queue.noteFailedReceive(time.Now())
 			}
 			return true
 		}

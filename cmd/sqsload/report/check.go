@@ -61,7 +61,7 @@ func (r *Run) unchecked() (out []string) {
 		out = append(out, fmt.Sprintf("Redelivery was not checked for %d of the messages, which were left undeleted or whose delete failed.", undeleted))
 	}
 	if r.FIFO && !r.ordered() {
-		out = append(out, "Order was not checked: the report has no two messages of one group that could be compared.")
+		out = append(out, "Order was not checked, as far as the report shows: it records no comparison between two messages of one group.")
 	}
 	if r.Topic != nil && r.Topic.Readers == 0 {
 		out = append(out, "Topic API reads were not checked: no topic reader ran. Add --topic-readers.")
