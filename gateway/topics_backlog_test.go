@@ -41,7 +41,7 @@ func TestFIFOQueueKeepsDistinctPublicationsWithOneID(t *testing.T) {
 
 func TestConsoleShowsTheLagOfASubscription(t *testing.T) {
 	t.Parallel()
-	inBubble(t, parts{log: new(testcheck.Log)}, func(t *testing.T, s *stack) {
+	inBubble(t, parts{log: new(testcheck.Log)}, func(_ *testing.T, s *stack) {
 		s.create("q", nil)
 		topic := s.fanOut("t", nil)
 		s.subscribeRaw(topic, "q")

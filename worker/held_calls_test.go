@@ -56,14 +56,14 @@ func TestOutcomeWaitsForARenewalInFlight(t *testing.T) {
 	}
 }
 
-// The Worker stops while it renews a message that waits for a handler.
+// The Worker stops while it renews a message that waits for its group. The high concurrency leaves a sender free.
 func TestReturnWaitsForARenewalInFlight(t *testing.T) {
 	bubble(t, func(t *testing.T, s *stack) {
-		url := s.create("q", nil)
-		s.send(url, "handled", "waiting")
+		url := s.create("q.fifo", nil)
+		s.sendGroup(url, "g", "handled", "waiting")
 		client := s.delayChanges(20, 4*time.Second)
 		r := s.run(worker.Options{
-			Client: client, QueueURL: url, Concurrency: 1, Prefetch: 1, Visibility: 20 * time.Second,
+			Client: client, QueueURL: url, Concurrency: 100, Visibility: 20 * time.Second,
 			Handler: func(context.Context, worker.Message) worker.Outcome {
 				testcheck.Sleep(12 * time.Second)
 				return worker.Ack()
@@ -71,8 +71,13 @@ func TestReturnWaitsForARenewalInFlight(t *testing.T) {
 		})
 
 		testcheck.Sleep(11 * time.Second)
-		testcheck.Must(t, r.end())
+		r.stop()
+		testcheck.Elapse(2 * time.Second)
+		if _, _, got := client.calls(); !slices.Equal(got, []int32{20, 20}) {
+			t.Errorf("the Worker has set the visibility timeouts %v, want only the two renewals", got)
+		}
 
+		testcheck.Must(t, r.end())
 		s.expect(url, "1", "0")
 	})
 }
@@ -111,7 +116,8 @@ func TestEachEntryOfABatchKeepsItsDelay(t *testing.T) {
 				delay, _ := time.ParseDuration(m.Body) // Each body is a duration.
 				return worker.RetryAfter(delay)
 			}
-			s.run(worker.Options{Client: s.delayChanges(1, 2*time.Second), QueueURL: url, Concurrency: 10, Visibility: time.Hour, Handler: handler})
+			client := s.delayChanges(1, 2*time.Second)
+			s.run(worker.Options{Client: client, QueueURL: url, Concurrency: 10, Visibility: time.Hour, Handler: handler})
 
 			for _, body := range append([]string{"1s", "1s"}, delays...) {
 				s.send(url, body)
@@ -119,6 +125,9 @@ func TestEachEntryOfABatchKeepsItsDelay(t *testing.T) {
 			}
 			testcheck.Sleep(70 * time.Second)
 
+			if _, _, got := client.calls(); len(got) != 6 {
+				t.Errorf("the Worker has set the visibility timeouts %v, want one for each of the six messages", got)
+			}
 			if got, want := seen.bodies(), "1s 1s 20s 30s 40s 60s"; got != want {
 				t.Errorf("the messages came back as %q, want %q", got, want)
 			}
