@@ -4,9 +4,13 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
+	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 
 	"sqsgate/internal/testcheck"
@@ -118,5 +122,63 @@ func TestWriteThatIsAbandonedDuringASplitFails(t *testing.T) {
 		case <-time.After(time.Minute):
 			r.Errorf("no late result follows %+v", result)
 		}
+	})
+}
+
+// Callers give up while the producer searches the parent for a write in doubt, so their messages are still in its queue
+// afterwards. The first letter of a body is its message group.
+func TestSplitMovesOnlyMessagesWhoseCallersWait(t *testing.T) {
+	bodies := []string{"a abandoned", "b1", "a22", "b also abandoned", "a333", "b4444"}
+	testcheck.InBothOrders(t, bodies, func(t *testing.T, bodies []string) {
+		registry := prometheus.NewRegistry()
+		withScripted(t, Options{Registerer: registry}, func(t *testing.T, s *scripted, p *Pool) {
+			read := make(chan struct{})
+			s.onRead = func() { <-read }
+			s.maxActive = 1 // All groups then share one producer.
+			parent := openWriter(t, p, standard, 0)
+			s.check(t, one(t.Context(), p, standard, lowGroup, "stored"), "stored")
+
+			var senders sync.WaitGroup
+			send := func(ctx context.Context, body string, want error) {
+				senders.Go(func() {
+					ctx, cancel := context.WithTimeout(ctx, time.Minute)
+					defer cancel()
+					if err := one(ctx, p, standard, body[:1], body).Err; !errors.Is(err, want) {
+						t.Errorf("the send of %q returned %v, want %v", body, err, want)
+					}
+				})
+				synctest.Wait()
+			}
+			s.split(0, []byte{0x80}, 1, 2)
+			send(t.Context(), "a in doubt", nil)
+			testcheck.Elapse(time.Second)
+
+			impatient, giveUp := context.WithCancel(t.Context())
+			want := map[string][]string{lowGroup: {"a in doubt"}}
+			for _, body := range bodies {
+				if strings.HasSuffix(body, "abandoned") {
+					send(impatient, body, ErrUnavailable)
+					continue
+				}
+				send(t.Context(), body, nil)
+				want[body[:1]] = append(want[body[:1]], body)
+			}
+
+			giveUp()
+			synctest.Wait()
+			close(read)
+			senders.Wait()
+			testcheck.Elapse(time.Second)
+
+			for child, group := range map[int64]string{1: lowGroup, 2: highGroup} {
+				if got := s.bodies(child); !slices.Equal(got, want[group]) {
+					t.Errorf("partition %d has %q, want %q", child, got, want[group])
+				}
+			}
+			if moved := testcheck.MetricSum(t, registry, "sqsgate_partition_rerouted_messages_total"); moved != 5 {
+				t.Errorf("%v messages were rerouted, want 5", moved)
+			}
+			wantRetired(t, parent)
+		})
 	})
 }
