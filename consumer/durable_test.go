@@ -104,6 +104,32 @@ func TestSnapshots(t *testing.T) {
 	}
 }
 
+// One partition fills the journal. It can be trimmed only once each of the other three has written a new snapshot.
+func TestEachIdlePartitionRenewsItsSnapshot(t *testing.T) {
+	const (
+		maxLag          = 1024 // records that may follow an idle partition's snapshot
+		snapshotRecords = 256  // records between the busy partition's snapshots
+	)
+	withUnequalPartitions(t, func(t *testing.T, s unequal) {
+		q := s.standard()
+		m := s.want(q, unequalBodies...)
+		s.delete(q, m["b1"], m["b3"], m["c2"])
+		s.hide(q, m["c0"], 0)
+
+		for i := range maxLag + snapshotRecords {
+			s.hide(q, m["a0"], time.Hour+time.Duration(i)*time.Second)
+		}
+		testcheck.Elapse(2 * time.Second)
+		if trimmed := s.committed(journalPath(), "journal", 0); trimmed < maxLag {
+			t.Errorf("the journal is trimmed up to offset %d, want at least %d", trimmed, maxLag)
+		}
+
+		s.crash()
+		s.wantCounts(s.standard(), 1, 6, 0)
+		s.wantOnly(s.standard(), "c0")
+	})
+}
+
 // Neither an idle nor a finished partition prevents the journal from being trimmed.
 func TestJournalIsTrimmedPastIdlePartitions(t *testing.T) {
 	testsize.Slow(t)

@@ -231,3 +231,84 @@ func TestReopenedQueueWaitsUntilItHasClosed(t *testing.T) {
 		})
 	})
 }
+
+// The new owner fences the journal as soon as Move returns. The change of ownership has already begun to close the queue.
+func TestHandOffWaitsForTheSlowestPartition(t *testing.T) {
+	testcheck.InBothOrders(t, []int64{0, 1}, func(t *testing.T, ids []int64) {
+		twoGateways(t, 2, func(t *testing.T, s *stack, w *routing, a, b *consumer.Consumer, _ map[string]*gatewayHome) {
+			s.write(ids[0], plain("first", "pending", "kept")...)
+			s.write(ids[1], plain("other")...)
+			q := a.Queue(spec(false))
+			m := s.want(q, "first", "pending", "kept", "other")
+
+			// The delete and the last snapshot are each delayed.
+			s.faultAppendsOf(func() { s.delete(q, m["first"]) }, topicd.Fault{Delay: 400 * time.Millisecond})
+			deleted := make(chan error, 1)
+			go func() { deleted <- q.Delete(t.Context(), []string{m["pending"].Handle})[0] }()
+			synctest.Wait()
+			w.move("b")
+			synctest.Wait()
+
+			wantToWait(t, "Move", func() {}, func() error {
+				a.Move(topic, shared)
+				return nil
+			})
+			if err := <-deleted; err != nil {
+				t.Errorf("the pending delete returned %v, want no error", err)
+			}
+			s.wantCounts(b.Queue(spec(false)), 0, 2, 0)
+		})
+	})
+}
+
+// A Consumer looks for idle queues every 15 seconds. With idleLimit, the check at closingCheck is the first to find one.
+const (
+	idleLimit    = 65 * time.Second
+	closingCheck = 75 * time.Second
+)
+
+// The check has found the queue idle, and is waiting for one partition to report its in-flight messages.
+func TestRequestDuringTheIdleCheckKeepsTheQueueOpen(t *testing.T) {
+	bubble(t, 2, func(t *testing.T, s *stack) {
+		q := s.standard()
+		s.write(1, plain("m")...)
+		testcheck.Elapse(closingCheck - time.Second)
+
+		resume := make(chan struct{})
+		q.Loops(t.Context())[0].Park(resume)
+		testcheck.Elapse(2 * time.Second)
+		q = s.standard()
+		close(resume)
+		testcheck.Elapse(time.Second)
+
+		if n := s.c.OpenQueues(); n != 1 {
+			t.Fatalf("%d queues are open just after a request, want 1", n)
+		}
+		s.delete(q, s.wantOnly(q, "m")["m"])
+
+		testcheck.Elapse(closingCheck)
+		if n := s.c.OpenQueues(); n != 0 {
+			t.Errorf("%d queues are open after another idle period, want 0", n)
+		}
+	}, idleAfter(idleLimit))
+}
+
+// The idle queue is writing its last snapshot, which a reopened queue would fence.
+func TestRequestWaitsUntilAnIdleQueueHasClosed(t *testing.T) {
+	bubbleIn(t, homeMode, 2, func(t *testing.T, s *stack) {
+		q := s.standard()
+		s.write(1, plain("returned", "deleted")...)
+		m := s.want(q, "returned", "deleted")
+		s.hide(q, m["returned"], 0)
+		s.faultAppendsOf(func() { s.delete(q, m["deleted"]) }, topicd.Fault{Delay: 2 * time.Second})
+		testcheck.Elapse(closingCheck)
+
+		wantToWait(t, "a count in the reopened queue", func() {}, func() error {
+			_, err := s.standard().Counts(t.Context())
+			return err
+		})
+		if got := s.wantOnly(s.standard(), "returned")["returned"].ReceiveCount; got != 2 {
+			t.Errorf("the receive count is %d, want 2", got)
+		}
+	}, idleAfter(idleLimit))
+}
