@@ -139,6 +139,28 @@ func TestVisibilityChangesAlternateBetweenPartitions(t *testing.T) {
 	})
 }
 
+// A change that finds its message deleted succeeds only if it is a retry that would have ended the visibility timeout.
+func TestEachRetriedVisibilityChangeGetsItsOwnResult(t *testing.T) {
+	withUnequalPartitions(t, func(t *testing.T, s unequal) {
+		q := s.standard()
+		m := s.want(q, unequalBodies...)
+		for _, body := range []string{"a1", "b1", "b3", "c2"} {
+			s.delete(q, m[body])
+		}
+
+		changes := []consumer.VisibilityChange{
+			{Handle: m["b1"].Handle, Repeated: true},
+			{Handle: m["a1"].Handle},
+			{Handle: m["b3"].Handle, Timeout: time.Second, Repeated: true},
+			{Handle: m["c2"].Handle, Timeout: time.Second},
+		}
+		wantEntryErrors(t, q.ChangeVisibility(t.Context(), changes), nil, consumer.ErrGone, consumer.ErrInDoubt, consumer.ErrGone)
+
+		slices.Reverse(changes)
+		wantEntryErrors(t, q.ChangeVisibility(t.Context(), changes), consumer.ErrGone, consumer.ErrInDoubt, consumer.ErrGone, nil)
+	})
+}
+
 func TestPurgeStopsAtTheEndOfEachPartition(t *testing.T) {
 	withUnequalPartitions(t, func(t *testing.T, s unequal) {
 		q := s.standard()

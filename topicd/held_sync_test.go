@@ -93,8 +93,15 @@ func TestNothingShowsASplitBeforeItsSync(t *testing.T) {
 	})
 }
 
-// The second commit waits behind the sync of the first while the reader releases its partition.
+// The reader releases its partition during the sync of its first commit. A second commit waits behind that sync.
 func TestNextReaderStartsAfterTheCommitsInFlight(t *testing.T) {
+	t.Run("one commit", func(t *testing.T) { releaseDuringCommits(t, 3) })
+	t.Run("two commits", func(t *testing.T) { releaseDuringCommits(t, 1, 3) })
+}
+
+// releaseDuringCommits commits up to each of the ends, releases the partition, and checks how the next reader starts.
+func releaseDuringCommits(t *testing.T, ends ...int64) {
+	t.Helper()
 	onSlowDisk(t, func(t *testing.T, ts *testServer, slowDown func()) {
 		ts.createTopic(t, "t", 2, "c")
 		ts.fill(t, "t", 0, 3)
@@ -109,16 +116,20 @@ func TestNextReaderStartsAfterTheCommitsInFlight(t *testing.T) {
 		session := first.recv().GetStopPartitionSessionRequest().GetPartitionSessionId()
 		slowDown()
 		began := time.Now()
-		first.commit(session, 0, 1)
-		testcheck.Elapse(heldSync / 2)
-		first.commit(session, 1, 3)
+		var from int64
+		for _, end := range ends {
+			first.commit(session, from, end)
+			from = end
+			testcheck.Elapse(heldSync / 4)
+		}
 		first.send(&readFromClient{ClientMessage: &Ydb_Topic.StreamReadMessage_FromClient_StopPartitionSessionResponse{
 			StopPartitionSessionResponse: &Ydb_Topic.StreamReadMessage_StopPartitionSessionResponse{PartitionSessionId: session},
 		}})
 
 		got := next.recvStart().GetCommittedOffset()
-		if took := time.Since(began); got != 3 || took < 2*heldSync {
-			t.Errorf("the next reader starts at %d after %v, want 3 after two syncs of %v", got, took, heldSync)
+		syncs := time.Duration(len(ends)) * heldSync
+		if took := time.Since(began); got != 3 || took < syncs {
+			t.Errorf("the next reader starts at %d after %v, want 3 after at least %v", got, took, syncs)
 		}
 	})
 }
