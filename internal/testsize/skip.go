@@ -10,9 +10,11 @@ import (
 // which draw faults or delays at random while goroutines race, and for tests that take over a quarter of a second.
 func Slow(t *testing.T) {
 	t.Helper()
-	if onlyQuick() {
+	if testing.Short() && os.Getenv("TESTSIZE_SLOW") == "" {
 		t.Skip("slow; run `make test-bulk`")
 	}
+
+	slowTests.Store(topLevelName(t), true)
 }
 
 // Long skips the test under -short. It is for slow tests, such as simulations, that take too long under the race
@@ -36,6 +38,3 @@ func Large(t *testing.T) {
 		t.Skip("too large for the race detector; run `make test-long`")
 	}
 }
-
-// onlyQuick reports whether this run skips all slow tests.
-func onlyQuick() bool { return testing.Short() && os.Getenv("TESTSIZE_SLOW") == "" }
