@@ -16,6 +16,7 @@ import (
 
 	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testport"
+	"sqsgate/internal/testsize"
 	"sqsgate/peers"
 )
 
@@ -59,6 +60,8 @@ func listening(t *testing.T, o peers.Options, h peers.Handler) string {
 
 func dial(t *testing.T, o peers.Options) *peers.Conns {
 	t.Helper()
+	testsize.LimitVirtualTime(t)
+
 	c, err := peers.NewConns(o)
 	if err != nil {
 		t.Fatal(err)

@@ -50,6 +50,8 @@ func passUnless(swallows *atomic.Bool, to, from net.Conn) {
 // listeningInMemory serves h in memory, so that it can run in virtual time.
 func listeningInMemory(t *testing.T, h peers.Handler) *bufconn.Listener {
 	t.Helper()
+	testsize.LimitVirtualTime(t)
+
 	server, err := peers.NewServer(options(), h)
 	testcheck.Must(t, err)
 

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"sqsgate/consumer"
+	"sqsgate/internal/testsize"
 	"sqsgate/members"
 	"sqsgate/peers"
 )
@@ -127,6 +128,8 @@ func (w *wires) Keep([]string) {}
 // ask runs a request for at most ten seconds and returns the result.
 func ask(t *testing.T, g *gateways, w *wires, here func() error) (string, error) {
 	t.Helper()
+	testsize.LimitVirtualTime(t)
+
 	h := New(g, w, func(string) []byte { return nil }, slog.New(slog.DiscardHandler), nil)
 	defer h.Close()
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)

@@ -18,6 +18,7 @@ import (
 
 	"sqsgate/internal/testca"
 	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testsize"
 )
 
 const testHandshakeTimeout = 10 * time.Second
@@ -77,6 +78,8 @@ func (s *socket) Read(p []byte) (int, error) {
 }
 
 func serveTLS(t *testing.T, o Options, handler http.HandlerFunc) *secured {
+	testsize.LimitVirtualTime(t)
+
 	s := &secured{t: t, ca: testca.New(), lis: bufconn.Listen(16 << 10), table: New(o)}
 	s.server = &http.Server{Handler: handler, ConnContext: ConnContext, ConnState: ConnState}
 	config := &tls.Config{Certificates: []tls.Certificate{s.ca.Issue("server").TLS()}}

@@ -12,6 +12,7 @@ import (
 	"testing/synctest"
 
 	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testsize"
 )
 
 // disk is a destination that can be full or stalled.
@@ -41,6 +42,8 @@ func (d *disk) Sync() error  { d.synced = len(d.text); return nil }
 func (d *disk) Close() error { return nil }
 
 func (d *disk) log(t *testing.T) *Log {
+	testsize.LimitVirtualTime(t)
+
 	l, err := start(nil, func() (destination, error) { return d, nil })
 	testcheck.Must(t, err)
 	return l

@@ -7,6 +7,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"go.uber.org/goleak"
+
+	"sqsgate/internal/testsize"
 )
 
 // abandoning is set for a process whose tests abandon many stores after fatal pebble errors.
@@ -99,6 +101,8 @@ func apply(tb testing.TB, s *Store, f func(*Batch)) {
 
 func mustOpen(tb testing.TB, o Options) *Store {
 	tb.Helper()
+	testsize.LimitVirtualTime(tb)
+
 	s, err := Open(o)
 	if err != nil {
 		tb.Fatal(err)

@@ -13,6 +13,7 @@ import (
 	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testfault"
 	"sqsgate/internal/testpipe"
+	"sqsgate/internal/testsize"
 )
 
 // fake is an in-memory queue that responds to each request after five milliseconds of virtual time.
@@ -71,6 +72,8 @@ type entry struct {
 // start serves until stop, in the bubble of the test.
 func (f *fake) start(t *testing.T) (e sqs.Endpoint, stop func()) {
 	t.Helper()
+	testsize.LimitVirtualTime(t)
+
 	p := testpipe.Listen()
 	server := &http.Server{Handler: http.HandlerFunc(f.serve)} //nolint:gosec // no stranger reaches it
 	ended := make(chan struct{})

@@ -17,6 +17,7 @@ import (
 	"sqsgate/gateway/admin"
 	"sqsgate/gateway/catalog"
 	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testsize"
 	"sqsgate/internal/writes"
 )
 
@@ -67,8 +68,7 @@ func TestSamplingIsBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		queues := new(busyQueues)
 		queues.queues.Store(2 * maxCharts)
-		s := newSampler(queues, time.Now)
-		defer s.close()
+		s := startSampler(t, queues)
 		s.visit()
 		testcheck.Sleep(3*sampleInterval + time.Second)
 		if calls := queues.serverCalls.Load(); calls != 3*storedPerRound {
@@ -95,8 +95,7 @@ func TestClosedQueuesAreCountedOnlyAfterAVisit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		queues := new(busyQueues)
 		queues.queues.Store(1)
-		s := newSampler(queues, time.Now)
-		defer s.close()
+		s := startSampler(t, queues)
 		callsInAnHour := func() int64 {
 			testcheck.Sleep(time.Hour + time.Second)
 			return queues.serverCalls.Swap(0)
@@ -112,8 +111,7 @@ func TestClosedQueuesAreCountedOnlyAfterAVisit(t *testing.T) {
 func TestARefreshIsBoundedAndContinues(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		counter := new(busyQueues)
-		s := newSampler(counter, time.Now)
-		defer s.close()
+		s := startSampler(t, counter)
 		queues := []*catalog.Queue{{Name: "a"}, {Name: "b"}, {Name: "c"}}
 		for _, want := range []int64{2, 1, 0} {
 			s.refresh(s.sweeps, queues, 2, time.Minute, time.Second)
@@ -128,8 +126,7 @@ func TestAChartCoversAnHour(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		queues := &busyQueues{loaded: true}
 		queues.queues.Store(1)
-		s := newSampler(queues, time.Now)
-		defer s.close()
+		s := startSampler(t, queues)
 		testcheck.Sleep(2*time.Hour + time.Second)
 		key := queueKey{name: "0"}
 		if points := s.points(key); len(points) != 361 || points[360].since(points[0]) != time.Hour || queues.serverCalls.Load() != 0 {
@@ -215,4 +212,14 @@ func TestMalformedJSONIsNotIndented(t *testing.T) {
 	if worthIndenting([]byte(text)) {
 		t.Errorf("%d bytes would be indented to %d", len(text), 2*depth*items)
 	}
+}
+
+// startSampler starts a sampler that stops when the test ends.
+func startSampler(t *testing.T, queues source) *sampler {
+	t.Helper()
+	testsize.LimitVirtualTime(t)
+
+	s := newSampler(queues, time.Now)
+	t.Cleanup(s.close)
+	return s
 }

@@ -41,8 +41,7 @@ func TestUnwatchedSamplingIsBounded(t *testing.T) {
 		queues := &throttledQueues{began: time.Now()}
 		queues.open = true
 		queues.queues.Store(2 * storedPerRound)
-		s := newSampler(queues, time.Now)
-		defer s.close()
+		s := startSampler(t, queues)
 
 		testcheck.Sleep(3*sampleInterval + describeTimeout + time.Second)
 
@@ -64,8 +63,7 @@ func TestFirstSendsToAQueueInUseAreCharted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		queues := &throttledQueues{began: time.Now().Add(time.Minute)}
 		queues.queues.Store(1)
-		s := newSampler(queues, time.Now)
-		defer s.close()
+		s := startSampler(t, queues)
 
 		testcheck.Sleep(time.Minute + sampleInterval + time.Second)
 
@@ -80,8 +78,7 @@ func TestALaterVisitAddsNoPeak(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		queues := &throttledQueues{began: time.Now()}
 		queues.queues.Store(1)
-		s := newSampler(queues, time.Now)
-		defer s.close()
+		s := startSampler(t, queues)
 
 		s.visit()
 		testcheck.Sleep(2*chartSpan + time.Second)

@@ -13,6 +13,7 @@ import (
 
 	"sqsgate/cmd/sqsload/sqs"
 	"sqsgate/internal/testpipe"
+	"sqsgate/internal/testsize"
 )
 
 // fake is the queues of a workload in memory. A receive takes a second of virtual time.
@@ -46,6 +47,8 @@ type request struct {
 // start serves until the end of the test.
 func (f *fake) start(t *testing.T) sqs.Endpoint {
 	t.Helper()
+	testsize.LimitVirtualTime(t)
+
 	listener := testpipe.Listen()
 	server := &http.Server{Handler: f, ReadHeaderTimeout: time.Hour}
 	go func() { _ = server.Serve(listener) }()
