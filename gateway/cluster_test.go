@@ -390,40 +390,42 @@ func TestQueuesOutliveGateways(t *testing.T) {
 	} {
 		t.Run(how, func(t *testing.T) {
 			t.Parallel()
-			f := newFleet(t, "a", "b", "c")
-			q := f.all[0].create("moves.fifo", object{"FifoQueue": "true"})
-			home, others := f.home("moves.fifo")
-			send := func(m *fleetMember, id string) object {
-				return m.call("SendMessage", object{"QueueUrl": q, "MessageBody": id, "MessageGroupId": id, "MessageDeduplicationId": id})
-			}
-			first := send(others[0], "one")
-			got := others[0].messages(q, nil)
-			if len(got) != 1 {
-				t.Fatalf("received %v", got)
-			}
-			polled := make(chan []object, 1)
-			go func() { polled <- others[1].messages(q, object{"WaitTimeSeconds": 15}) }()
-			<-time.After(300 * time.Millisecond)
-			lose(f, home)
-			began := time.Now()
-			if again := send(others[1], "one"); again["MessageId"] != first["MessageId"] {
-				t.Errorf("a message sent again is %v, not %v", again, first)
-			}
-			took := time.Since(began)
-			t.Logf("served again after %v", took)
-			send(others[0], "two")
-			if list := <-polled; len(list) != 1 || list[0]["Body"] != "two" {
-				t.Errorf("the poll that moved got %v", list)
-			}
-			others[1].call("DeleteMessage", object{"QueueUrl": q, "ReceiptHandle": got[0]["ReceiptHandle"]})
-			if n := others[0].count(q, "ApproximateNumberOfMessagesNotVisible"); n != 1 {
-				t.Errorf("%d messages are in flight, want 1", n)
-			}
-			if how == "leaves" { // it still has clients
-				if n := home.count(q, "ApproximateNumberOfMessagesNotVisible"); n != 1 {
-					t.Errorf("%d messages are in flight, as the one that left says", n)
+			synctest.Test(t, func(t *testing.T) {
+				f := newVirtualFleet(t, "a", "b", "c")
+				q := f.all[0].create("moves.fifo", object{"FifoQueue": "true"})
+				home, others := f.home("moves.fifo")
+				send := func(m *fleetMember, id string) object {
+					return m.call("SendMessage", object{"QueueUrl": q, "MessageBody": id, "MessageGroupId": id, "MessageDeduplicationId": id})
 				}
-			}
+				first := send(others[0], "one")
+				got := others[0].messages(q, nil)
+				if len(got) != 1 {
+					t.Fatalf("received %v", got)
+				}
+				polled := make(chan []object, 1)
+				go func() { polled <- others[1].messages(q, object{"WaitTimeSeconds": 15}) }()
+				testcheck.Elapse(300 * time.Millisecond)
+				lose(f, home)
+				began := time.Now()
+				if again := send(others[1], "one"); again["MessageId"] != first["MessageId"] {
+					t.Errorf("a message sent again is %v, not %v", again, first)
+				}
+				took := time.Since(began)
+				t.Logf("served again after %v", took)
+				send(others[0], "two")
+				if list := <-polled; len(list) != 1 || list[0]["Body"] != "two" {
+					t.Errorf("the poll that moved got %v", list)
+				}
+				others[1].call("DeleteMessage", object{"QueueUrl": q, "ReceiptHandle": got[0]["ReceiptHandle"]})
+				if n := others[0].count(q, "ApproximateNumberOfMessagesNotVisible"); n != 1 {
+					t.Errorf("%d messages are in flight, want 1", n)
+				}
+				if how == "leaves" { // it still has clients
+					if n := home.count(q, "ApproximateNumberOfMessagesNotVisible"); n != 1 {
+						t.Errorf("%d messages are in flight, as the one that left says", n)
+					}
+				}
+			})
 		})
 	}
 }

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"testing"
-	"time"
 
 	"github.com/ydb-platform/ydb-go-genproto/Ydb_Topic_V1"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
@@ -64,9 +63,7 @@ func TestSequenceOverSplits(t *testing.T) {
 	ended := make(chan error)
 	first := pool.Sequence(standard.Path, "moves/1")
 	go func() { ended <- first.Write(ctx, batchOf(1, lost, false)) }()
-	for len(contents(t, topics, 0)) < lost {
-		<-time.After(time.Millisecond)
-	}
+	awaitStored(t, topics, lost)
 	cancel()
 	if err := <-ended; !errors.Is(err, ErrUnavailable) {
 		t.Fatalf("without an acknowledgement: %v", err)

@@ -17,6 +17,7 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
 	"sqsgate/codec"
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testfault"
 	"sqsgate/internal/testserver"
 	"sqsgate/internal/testsize"
@@ -66,6 +67,14 @@ func contents(t *testing.T, topics Ydb_Topic_V1.TopicServiceClient, id int64) []
 		}
 	}
 	return all
+}
+
+// awaitStored waits until partition 0 has at least count messages.
+func awaitStored(t *testing.T, topics Ydb_Topic_V1.TopicServiceClient, count int) {
+	t.Helper()
+	testcheck.Eventually(t, 30*time.Second, fmt.Sprintf("partition 0 has %d messages", count), func() bool {
+		return len(contents(t, topics, 0)) >= count
+	})
 }
 
 // Sessions repeatedly break and fail to open under load. Each message is in the log once, at the
@@ -158,9 +167,7 @@ func TestEmbeddedServerLosesAcknowledgement(t *testing.T) {
 		release := control.HoldAcks(standard.Path)
 		done := make(chan []Result)
 		go func() { done <- p.Write(t.Context(), standard, []Message{message("g", "a"), message("g", "b")}) }()
-		for len(contents(t, topics, 0)) < 2*i+2 {
-			<-time.After(time.Millisecond)
-		}
+		awaitStored(t, topics, 2*i+2)
 		control.KillSessions(standard.Path)
 		release()
 		results := <-done

@@ -206,6 +206,7 @@ func TestDroppingOneThatReadsNothing(t *testing.T) {
 	t.Parallel()
 	to := listening(t, options(), nil)
 	through, swallows := behindHole(t, to)
+	var blocked atomic.Bool
 	stuck := options()
 	stuck.Dial = func(ctx context.Context, address string) (net.Conn, error) {
 		conn, err := new(net.Dialer).DialContext(ctx, "tcp", address)
@@ -213,7 +214,7 @@ func TestDroppingOneThatReadsNothing(t *testing.T) {
 			return conn, err
 		}
 		open, end := context.WithCancel(context.Background())
-		return &full{Conn: conn, full: swallows, open: open, end: end}, nil
+		return &full{Conn: conn, full: swallows, blocked: &blocked, open: open, end: end}, nil
 	}
 	c := dial(t, stuck)
 	for _, address := range []string{through, to} {
@@ -223,7 +224,8 @@ func TestDroppingOneThatReadsNothing(t *testing.T) {
 	}
 	swallows.Store(true)
 	go func() { _, _ = c.Do(t.Context(), through, []byte("x"), nil) }()
-	<-time.After(100 * time.Millisecond)
+	testcheck.Eventually(t, 30*time.Second, "a write blocks", blocked.Load)
+
 	began := time.Now()
 	c.Keep([]string{to})
 	if _, err := c.Do(t.Context(), to, []byte("x"), nil); err != nil || time.Since(began) > time.Second {
@@ -234,14 +236,16 @@ func TestDroppingOneThatReadsNothing(t *testing.T) {
 // full is a connection whose writes can be made to block.
 type full struct {
 	net.Conn
-	full *atomic.Bool
-	open context.Context
-	end  context.CancelFunc
+	full    *atomic.Bool
+	blocked *atomic.Bool // set when a write blocks
+	open    context.Context
+	end     context.CancelFunc
 }
 
 // Write implements io.Writer.
 func (f *full) Write(b []byte) (int, error) {
 	if f.full.Load() {
+		f.blocked.Store(true)
 		<-f.open.Done()
 		return 0, net.ErrClosed
 	}

@@ -206,7 +206,7 @@ func TestSecondSignalStopsAtOnce(t *testing.T) {
 	err := p.supervise(t.Context(), config.Config{}, nil, func(ctx context.Context, _ *slog.Logger, _ <-chan config.Config) error {
 		signalSelf(t, syscall.SIGTERM)
 		<-ctx.Done()
-		<-time.After(10 * duplicateSignal)
+		<-time.After(10 * duplicateSignal) // Signals arrive only in real time.
 		signalSelf(t, syscall.SIGTERM)
 		<-release
 		return nil

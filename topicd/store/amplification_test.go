@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"testing"
 	"time"
+
+	"sqsgate/internal/testcheck"
 )
 
 var loadMiB = flag.Int64("load-mib", 256, "MiB of 1 KiB messages that BenchmarkAmplification writes; other sizes are scaled")
@@ -101,9 +103,10 @@ func (l load) write(b *testing.B, s *Store, total int64) []State {
 		if l.mode != "backlog" {
 			l.retain(b, s, reclaimer, states, total/8/l.partitions/l.size)
 		}
-		for m := s.db.Metrics(); m.Flush.NumInProgress+m.Compact.NumInProgress > 0 || reclaimer.running.Load(); m = s.db.Metrics() {
-			<-time.After(10 * time.Millisecond)
-		}
+		testcheck.Eventually(b, 10*time.Minute, "flushes and compactions end", func() bool {
+			m := s.db.Metrics()
+			return m.Flush.NumInProgress+m.Compact.NumInProgress == 0 && !reclaimer.running.Load()
+		})
 	}
 	return states
 }
