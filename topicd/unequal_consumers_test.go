@@ -125,6 +125,24 @@ func TestCommitsReachEveryGenerationOfPartitions(t *testing.T) {
 	})
 }
 
+// Otherwise a later consumer with the same name would skip the messages of the partitions that have split.
+func TestDroppedConsumerLosesItsOffsetsInEveryGeneration(t *testing.T) {
+	control := NewControl()
+	virtual(t, Options{Control: control}, func(t *testing.T, ts *testServer) {
+		ts.createLineage(t, control)
+		ts.commitOffsetOf(t, 1, 1)
+		ts.wantOffsetsOf(t, "c", 3, 1, 0)
+
+		drop := &Ydb_Topic.AlterTopicRequest{Path: "t", DropConsumers: []string{"c"}}
+		wantStatus(t, success)(ts.client.AlterTopic(t.Context(), drop))
+
+		add := &Ydb_Topic.AlterTopicRequest{Path: "t", AddConsumers: []*Ydb_Topic.Consumer{{Name: "c"}}}
+		wantStatus(t, success)(ts.client.AlterTopic(t.Context(), add))
+
+		ts.wantOffsetsOf(t, "c", 0, 0, 0)
+	})
+}
+
 func TestSplitOfSeveralPartitionsEndsEachForEachConsumer(t *testing.T) {
 	virtual(t, Options{}, func(t *testing.T, ts *testServer) {
 		ts.createAuto(t, "t", scaleUp, 2, 8, "a", "b")
