@@ -2,7 +2,6 @@ package topicd
 
 import (
 	"context"
-	"fmt"
 	"io"
 	"runtime"
 	"strings"
@@ -17,7 +16,6 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/protobuf/proto"
 
-	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testsize"
 )
 
@@ -301,12 +299,14 @@ func TestHostileReaderNeverReads(t *testing.T) {
 	}
 	// Responses in flight are in memory both as messages and as bytes, and buffers are larger than their
 	// contents. Other allocations of the process are temporary.
-	testcheck.EventuallySucceeds(t, 10*time.Second, "temporary allocations are freed", func() error {
-		if grown := heap() - before; grown > 6*sendBytes {
-			return fmt.Errorf("the heap has grown by %d MiB, want at most %d MiB", grown>>20, 6*sendBytes>>20)
-		}
-		return nil
-	})
+	grown := heap() - before
+	for i := 0; i < 100 && grown > 6*sendBytes; i++ {
+		<-time.After(100 * time.Millisecond)
+		grown = heap() - before
+	}
+	if grown > 6*sendBytes {
+		t.Errorf("the heap has grown by %d MiB", grown>>20)
+	}
 	_ = conn.Close() // a stop would wait for its readers
 	ts.stop()
 	<-sent
