@@ -71,7 +71,7 @@ func TestRetentionIsRaisedBeforeItsRecordAndLoweredAfterIt(t *testing.T) {
 func TestUpdateWaitsForTheUpdateInFlight(t *testing.T) {
 	inBubble(t, func(t *testing.T, s *server) {
 		c, _ := s.gateway(nil)
-		s.createWith(c, "q", attributes{"VisibilityTimeout": "5"})
+		s.createWith(c, "q", nil)
 		isAlter := func(p topicd.Passing) bool { return p.Method == "AlterTopic" }
 
 		var seen string

@@ -30,7 +30,7 @@ func TestNoQueueJoinsATopicThatAnotherGatewayBeginsToDrop(t *testing.T) {
 			if alter, _ := p.Message.(*Ydb_Topic.AlterTopicRequest); len(alter.GetDropConsumers()) > 0 {
 				f.Status = Ydb.StatusIds_UNAVAILABLE
 			}
-			if write, _ := p.Message.(*Ydb_Topic.StreamWriteMessage_FromClient); write.GetWriteRequest() != nil {
+			if isRecord(p) {
 				f.Delay = 100 * time.Millisecond
 			}
 			return f
