@@ -10,7 +10,7 @@
 //
 // A Ledger is safe for concurrent use. It has one lock per producer for the messages and one per group
 // for the lease, and never holds both. It uses 16 bytes per undeleted message, plus 24 bytes per 1,024
-// deleted messages.
+// deleted messages. Each producer also keeps 16 KiB for its recently deleted messages.
 //
 // Several processes may share a load. Each keeps its own ledger, and [Join] combines their traces to
 // find violations that no single process can detect.

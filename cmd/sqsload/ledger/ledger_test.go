@@ -151,13 +151,40 @@ func TestRules(t *testing.T) {
 		},
 		"a copy of a message whose memory was freed": {
 			func(s story) {
-				for seq := range chunkSize {
+				for seq := range 2 * chunkSize {
 					s.receive(1, 2, message0(seq))
 					s.remove(3, 5, message0(seq))
 				}
 				s.receive(4, 6, message0(0))
 			},
-			Result{Received: chunkSize, Deleted: chunkSize, Duplicates: 1},
+			Result{Received: 2 * chunkSize, Deleted: 2 * chunkSize, Duplicates: 1},
+		},
+		"a deleted message comes back during the last delete of its chunk": {
+			func(s story) {
+				for seq := range chunkSize - 1 {
+					s.receive(1, 2, message0(seq))
+					s.remove(2, 3, message0(seq))
+				}
+
+				last := message0(chunkSize - 1)
+				s.receive(4, 5, last)
+				s.remove(5, 7, last)
+				s.receive(6, 8, message0(0))
+			},
+			Result{Received: chunkSize, Deleted: chunkSize, CameBack: 1},
+		},
+		"a redelivery during a late delete, which is recorded before earlier ones": {
+			func(s story) {
+				s.receive(1, 2, message0(0))
+				s.remove(40, 43, message0(0))
+
+				for seq := 1; seq < 2*chunkSize; seq++ {
+					s.receive(39, 40, message0(seq))
+					s.remove(40, 41, message0(seq))
+				}
+				s.receive(42, 44, message0(0))
+			},
+			Result{Received: 2 * chunkSize, Deleted: 2 * chunkSize, Again: 1},
 		},
 		"responses that arrive after their own leases": {
 			func(s story) {
@@ -257,7 +284,7 @@ func TestRenewed(t *testing.T) {
 // Deleting messages frees their memory, but the ledger still knows that they were deleted.
 func TestForgetsDeletedMessages(t *testing.T) {
 	s := newStory(1, 0)
-	const n = 3 * chunkSize
+	const n = 4 * chunkSize
 	for i := range n {
 		s.send(message0(i))
 		s.receive(1, 2, message0(i))
@@ -265,10 +292,14 @@ func TestForgetsDeletedMessages(t *testing.T) {
 			s.remove(3, 4, message0(i))
 		}
 	}
-	p := &s.producers[0]
-	if p.chunks[0].messages != nil || p.chunks[1].messages == nil || p.chunks[2].messages != nil {
-		t.Error("not exactly the chunks without a message are gone")
+
+	// The second chunk has an undeleted message, and the fourth was the last to be completed.
+	for i, want := range []bool{true, false, true, false} {
+		if freed := s.producers[0].chunks[i].messages == nil; freed != want {
+			t.Errorf("chunk %d is freed: %t, want %t", i, freed, want)
+		}
 	}
+
 	s.receive(5, 6, message0(7))
 	s.remove(7, 8, message0(7))
 	want := Result{Sent: n, Received: n, Deleted: n - 1, CameBack: 1}

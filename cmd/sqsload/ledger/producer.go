@@ -30,12 +30,12 @@ type message struct {
 
 const chunkSize = 1024
 
-// chunk is a range of consecutive messages. It is freed when all of them are deleted.
+// chunk is a range of consecutive messages. It is complete when all of them are deleted.
 type chunk struct {
 	messages *[chunkSize]message // nil if not started or already freed
 	deleted  int32
 	clean    int32         // of the deleted messages
-	gone     time.Duration // when the last message was deleted; 0 while any remains
+	gone     time.Duration // the latest time at which one of its messages was deleted
 }
 
 // producer holds the messages of one producer by sequence number. A send may be recorded after its
@@ -51,6 +51,8 @@ type producer struct {
 
 	unfinished int64 // received, and neither deleting nor deleted
 	compared   int64 // see Ledger.Compared
+
+	lastCompleted *int // index of the chunk that was completed last; nil if none is complete
 }
 
 func (p *producer) count(add func(*Result)) {
@@ -66,7 +68,7 @@ func (p *producer) at(seq int) *message {
 		p.chunks = append(p.chunks, make([]chunk, n+1-len(p.chunks))...)
 	}
 	c := &p.chunks[n]
-	if c.gone > 0 {
+	if c.messages == nil && c.deleted == chunkSize {
 		return nil
 	}
 	if c.messages == nil {
@@ -212,19 +214,31 @@ func (p *producer) deadLettered(seq int, at time.Duration) {
 	p.remove(seq, m, at)
 }
 
-// remove records that a message has left the queue, and frees its chunk if it was the last.
+// remove records that a message has left the queue.
 func (p *producer) remove(seq int, m *message, responded time.Duration) {
 	p.finish(m, deleted)
 	m.until = responded
+
 	c := &p.chunks[seq/chunkSize]
 	c.deleted++
+	c.gone = max(c.gone, responded)
 	if m.state&clean != 0 {
 		c.clean++
 	}
+
 	if c.deleted == chunkSize && !p.keep {
-		c.messages = nil
-		c.gone = max(responded, 1)
+		p.complete(seq / chunkSize)
 	}
+}
+
+// complete records that a chunk is complete, and frees the one that was completed before it. Freeing lags because
+// the receives in flight overlap with the chunk's last delete. Only the delete time of each message shows whether
+// such a receive began after that message was deleted.
+func (p *producer) complete(index int) {
+	if p.lastCompleted != nil {
+		p.chunks[*p.lastCompleted].messages = nil
+	}
+	p.lastCompleted = &index
 }
 
 // renewed records that a lease was extended.
