@@ -105,7 +105,7 @@ test test-repeat test-simulations sim workloads lint fmt-check compat: export GO
 
 # The property tests draw the same cases in every run. With SLOW=1 and in the other targets, they draw new ones.
 ifdef SLOW
-test: export TESTSIZE_SLOW = 1
+test test-repeat: export TESTSIZE_SLOW = 1
 else
 test: export RAPID_SEED ?= 1
 endif
@@ -117,7 +117,7 @@ test: ## run the quick unit tests; SLOW=1 adds the slow ones that are not long; 
 .PHONY: test-repeat
 ROUNDS   ?= 20
 PACKAGES ?= ./...
-test-repeat: ## find flaky tests: run the quick ones ROUNDS (20) times, shuffled, with 1, 2 and 8 threads and beside a busy CPU; PACKAGES and ONLY=regexp select tests
+test-repeat: ## find flaky tests: run the quick ones ROUNDS (20) times, shuffled, with 1, 2 and 8 threads and beside a busy CPU; PACKAGES and ONLY=regexp select tests; SLOW=1 adds the slow ones that are not long
 	rm -rf bin/repeat
 	go run ./internal/flaky -rounds $(ROUNDS) -run '$(value ONLY)' -logs bin/repeat $(PACKAGES)
 

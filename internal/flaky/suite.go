@@ -79,7 +79,7 @@ func (s suite) build(ctx context.Context) error {
 	return nil
 }
 
-// run runs the quick tests that match only. A failed test is not an error.
+// run runs the tests that match only, with -short. A failed test is not an error.
 func (s suite) run(ctx context.Context, r round, only string) (result, error) {
 	args := []string{"-test.v", "-test.short", "-test.shuffle=on", "-test.paniconexit0", "-test.timeout=" + runTimeout.String(), "-test.run=" + only}
 	tests := exec.CommandContext(ctx, s.binary, args...) //nolint:gosec // this command has built the binary
