@@ -12,6 +12,10 @@
 // for the lease, and never holds both. It uses 16 bytes per undeleted message, plus 24 bytes per 1,024
 // deleted messages. Each producer also keeps 16 KiB for its recently deleted messages.
 //
+// Older deleted messages are judged in ranges of 1,024, so two violations can go unreported unless every message
+// of the range was received once and deleted within its lease. One is a deleted message in the dead-letter queue.
+// The other is a deleted message in a receive that began before the last delete of its range.
+//
 // Several processes may share a load. Each keeps its own ledger, and [Join] combines their traces to
 // find violations that no single process can detect.
 package ledger

@@ -159,6 +159,27 @@ func TestRules(t *testing.T) {
 			},
 			Result{Received: 2 * chunkSize, Deleted: 2 * chunkSize, Duplicates: 1},
 		},
+		"a dead letter of a deleted message whose memory was freed": {
+			func(s story) {
+				for seq := range 2 * chunkSize {
+					s.receive(1, 2, message0(seq))
+					s.remove(3, 5, message0(seq))
+				}
+				s.DeadLettered(message0(0), s.at(6))
+			},
+			Result{Received: 2 * chunkSize, Deleted: 2 * chunkSize, CameBack: 1},
+		},
+		"a repeated dead letter whose memory was freed": {
+			func(s story) {
+				s.DeadLettered(message0(0), s.at(1))
+				for seq := 1; seq < 2*chunkSize; seq++ {
+					s.receive(1, 2, message0(seq))
+					s.remove(3, 5, message0(seq))
+				}
+				s.DeadLettered(message0(0), s.at(6))
+			},
+			Result{Received: 2 * chunkSize, Deleted: 2*chunkSize - 1, DeadLettered: 1, Again: 1},
+		},
 		"a deleted message comes back during the last delete of its chunk": {
 			func(s story) {
 				for seq := range chunkSize - 1 {

@@ -77,6 +77,14 @@ func (p *producer) at(seq int) *message {
 	return &c.messages[seq%chunkSize]
 }
 
+// deletedInLease reports whether a message is known to be clean. In a freed chunk, that requires all to be clean.
+func (p *producer) deletedInLease(seq int) bool {
+	if m := p.at(seq); m != nil {
+		return m.state&clean != 0
+	}
+	return p.chunks[seq/chunkSize].clean == chunkSize
+}
+
 func (p *producer) note(id ID, what state) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -110,8 +118,7 @@ func (p *producer) received(id ID, asked, responded, until time.Duration) {
 	defer p.mu.Unlock()
 	m := p.at(id.Seq)
 	if m == nil {
-		c := &p.chunks[id.Seq/chunkSize]
-		p.receivedDeleted(asked, until, c.gone, c.clean == chunkSize)
+		p.receivedDeleted(asked, until, p.chunks[id.Seq/chunkSize].gone, p.deletedInLease(id.Seq))
 		return
 	}
 
@@ -125,7 +132,7 @@ func (p *producer) received(id ID, asked, responded, until time.Duration) {
 			p.checkOrder(id, m, responded < until)
 		}
 	case m.state&deleted != 0:
-		p.receivedDeleted(asked, until, m.until, m.state&clean != 0)
+		p.receivedDeleted(asked, until, m.until, p.deletedInLease(id.Seq))
 		return
 	case responded < min(m.until, until): // Either receive may have been the first, so both leases must last.
 		p.result.Duplicates++
@@ -199,7 +206,7 @@ func (p *producer) deadLettered(seq int, at time.Duration) {
 	defer p.mu.Unlock()
 	m := p.at(seq)
 	switch {
-	case m != nil && m.state&clean != 0:
+	case p.deletedInLease(seq):
 		p.result.CameBack++
 		return
 	case m == nil || m.state&deleted != 0: // a delete after the end of its lease may come too late
