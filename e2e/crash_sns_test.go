@@ -127,4 +127,8 @@ func wantPublished(t *testing.T, q *Queue, published []int, step int) {
 		}
 	}
 	wantEqual(t, *q.URL, got, want)
+
+	if left > 0 { // If the response to a receive was lost, its messages are still in flight.
+		t.Logf("%d messages are missing; visible, in flight and delayed: %v", left, q.Counts())
+	}
 }
