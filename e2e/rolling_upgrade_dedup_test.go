@@ -160,7 +160,7 @@ func (q *splitQueue) wantRaisedGeneration() {
 
 // inBackground calls step with 0, 1, 2 and so on until it fails. stop waits for the current call, and returns the
 // number of successful ones.
-func inBackground(t *testing.T, pause time.Duration, step func(n int) error) (stop func() int) {
+func inBackground(t testing.TB, pause time.Duration, step func(n int) error) (stop func() int) {
 	var stopping atomic.Bool
 	var running sync.WaitGroup
 	t.Cleanup(running.Wait)

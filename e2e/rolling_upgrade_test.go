@@ -3,19 +3,16 @@
 package e2e
 
 import (
-	"context"
 	"fmt"
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
-	"github.com/aws/aws-sdk-go-v2/service/sns"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 
 	"sqsgate/internal/format"
@@ -101,7 +98,7 @@ func testRollingUpgrade(t *testing.T, from release, reason string) {
 
 	events := createSNSTopic(t, d.SNS(t), "events", nil)
 	fast := a.Create(t, "fast", hidden, shards)
-	slow := a.Create(t, "slow", hidden, attributes{"YdbPartitionWriteSpeedBytes": "32768", "YdbMaxActivePartitions": "1"})
+	slow := a.Create(t, "slow", hidden, lagging)
 	events.subscribe(fast, raw)
 	events.subscribe(slow, raw)
 	wantEqual(t, "consumers of topics with cursors", consumersOf(t, d, "ledger.fifo")+consumersOf(t, d, "events"), 2)
@@ -195,9 +192,7 @@ func testRollingUpgrade(t *testing.T, from release, reason string) {
 	published := stopLedger()
 	acknowledged := stopEvents()
 	t.Logf("published %v to the FIFO topic and %d to the standard topic", published, len(acknowledged))
-	if delivered := succeed(strconv.Atoi(slow.Counts()[0]))(t); delivered >= len(acknowledged) {
-		t.Errorf("slow has %d of %d events, so its subscription does not lag", delivered, len(acknowledged))
-	}
+	wantLagging(t, slow, acknowledged)
 	succeed(a.SetQueueAttributes(t.Context(), &sqs.SetQueueAttributesInput{
 		QueueUrl: slow.URL, Attributes: attributes{"YdbPartitionWriteSpeedBytes": "4194304"},
 	}))(t)
@@ -254,7 +249,7 @@ func TestRollingUpgradeFromProtocol3(t *testing.T) {
 
 	events := createSNSTopic(t, d.SNS(t), "events", nil)
 	fast := a.Create(t, "fast", hidden)
-	slow := a.Create(t, "slow", hidden, attributes{"YdbPartitionWriteSpeedBytes": "32768", "YdbMaxActivePartitions": "1"})
+	slow := a.Create(t, "slow", hidden, lagging)
 	events.subscribe(fast, raw)
 	events.subscribe(slow, raw)
 
@@ -389,54 +384,4 @@ func consumersOf(t *testing.T, d *Deployment, topic string) int {
 	db := d.YDB(t)
 	defer func() { _ = db.Close(t.Context()) }() // this function is polled
 	return len(succeed(db.Topic().Describe(t.Context(), "sqsgate/sns/"+topic))(t).Consumers)
-}
-
-// publishEvents publishes numbered messages of 8 KiB to a standard topic, each in one attempt. stop returns
-// for each number whether its publication was acknowledged.
-func publishEvents(topic *snsTopic) (stop func() []bool) {
-	running, cancel := context.WithCancel(topic.t.Context())
-	var acknowledged []bool
-	var publisher sync.WaitGroup
-	topic.t.Cleanup(publisher.Wait)
-	publisher.Go(func() {
-		for ; running.Err() == nil; rest(running, 20*time.Millisecond) {
-			body := fmt.Sprintf("%-8192d", len(acknowledged))
-			_, err := topic.client.Publish(topic.t.Context(), &sns.PublishInput{TopicArn: topic.ARN, Message: &body},
-				func(o *sns.Options) { o.Retryer = aws.NopRetryer{} })
-			acknowledged = append(acknowledged, err == nil)
-		}
-	})
-	return func() []bool {
-		cancel()
-		publisher.Wait()
-		return acknowledged
-	}
-}
-
-// wantEvents checks that a queue has each acknowledged event once, and every other one at most once.
-func wantEvents(t *testing.T, q *Queue, acknowledged []bool) {
-	t.Helper()
-	copies := make([]int, len(acknowledged))
-	missing := func() (numbers []int) {
-		for n, must := range acknowledged {
-			if must && copies[n] == 0 {
-				numbers = append(numbers, n)
-			}
-		}
-		return numbers
-	}
-	for deadline := time.Now().Add(30 * time.Second); time.Now().Before(deadline); {
-		received := q.Receive(10, 1)
-		for _, m := range received {
-			n := succeed(strconv.Atoi(strings.TrimSpace(*m.Body)))(t)
-			copies[n]++
-			if copies[n] > 1 {
-				t.Errorf("%s has event %d twice", *q.URL, n)
-			}
-		}
-		if len(received) == 0 && len(missing()) == 0 {
-			return
-		}
-	}
-	t.Errorf("%s lacks the events %v", *q.URL, missing())
 }
