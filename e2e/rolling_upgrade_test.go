@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -81,6 +82,7 @@ func testRollingUpgrade(t *testing.T, from release, reason string) {
 	}
 	released := releasedBinary(t, from.commit)
 	t.Parallel()
+	awaitUpgradeSlot(t)
 	d := newGatewaysOf(t, released)
 	db := d.YDB(t)
 	a := d.Actions(t, jsonProtocol)
@@ -228,6 +230,7 @@ func TestRollingUpgradeFromProtocol3(t *testing.T) {
 	}
 	released := releasedBinary(t, protocol3Release.commit)
 	t.Parallel()
+	awaitUpgradeSlot(t)
 	d := newGatewaysOf(t, released)
 	a, hidden, raw := d.Actions(t, jsonProtocol), attributes{"VisibilityTimeout": "600"}, attributes{"RawMessageDelivery": "true"}
 	redriveTo := func(q *Queue, more string) string {
@@ -302,6 +305,15 @@ func TestRollingUpgradeFromProtocol3(t *testing.T) {
 	d.wantRejected(t, released, needsNewer, "beside the new ones")
 	d.KillGateway()
 	d.wantRejected(t, released, needsNewer, "alone")
+}
+
+// upgradeSlots limits the rolling upgrades that run at once. Unlike most tests, each keeps a CPU busy.
+var upgradeSlots = make(chan struct{}, runtime.GOMAXPROCS(0))
+
+// awaitUpgradeSlot takes one of upgradeSlots until the test has ended.
+func awaitUpgradeSlot(t *testing.T) {
+	upgradeSlots <- struct{}{}
+	t.Cleanup(func() { <-upgradeSlots })
 }
 
 // awaitLatestLevel waits until the deployment has reached the format level of the binary under test.
