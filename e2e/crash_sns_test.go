@@ -80,7 +80,7 @@ func publishGroups(topic *snsTopic, groups int) (stop func() []int) {
 					MessageAttributes: kindOf(strconv.Itoa(counts[group] % 2)),
 				}, func(o *sns.Options) { o.Retryer = aws.NopRetryer{} })
 				if err != nil {
-					if code := errorCode(err); code != "ServiceUnavailable" && code != "Throttling" && !strings.HasPrefix(code, "not of the API") {
+					if !isTransientPublishError(err) {
 						topic.t.Errorf("publishing %s: %v", body, err)
 						return
 					}
@@ -102,6 +102,12 @@ func publishGroups(topic *snsTopic, groups int) (stop func() []int) {
 		publishers.Wait()
 		return counts
 	}
+}
+
+// isTransientPublishError reports whether a failover or an overload can cause the error.
+func isTransientPublishError(err error) bool {
+	code := errorCode(err)
+	return code == "ServiceUnavailable" || code == "Throttling" || strings.HasPrefix(code, "not of the API")
 }
 
 // wantPublished checks that a queue has every step-th message of each group once, and in order if it is FIFO.
@@ -129,6 +135,6 @@ func wantPublished(t *testing.T, q *Queue, published []int, step int) {
 	wantEqual(t, *q.URL, got, want)
 
 	if left > 0 { // If the response to a receive was lost, its messages are still in flight.
-		t.Logf("%d messages are missing; visible, in flight and delayed: %v", left, q.Counts())
+		t.Logf("received %d messages, and %d are missing; visible, in flight and delayed: %v", len(slices.Concat(got...)), left, q.Counts())
 	}
 }

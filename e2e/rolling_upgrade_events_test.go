@@ -12,6 +12,8 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/sns"
+
+	"sqsgate/internal/testcheck"
 )
 
 const (
@@ -30,8 +32,8 @@ const (
 var lagging = attributes{"YdbPartitionWriteSpeedBytes": strconv.Itoa(laggingRate * eventBytes), "YdbMaxActivePartitions": "1"}
 
 // publishEvents publishes numbered messages to a standard topic. If it falls behind minEventRate, it publishes several
-// at once, so that a lagging queue has a backlog on a busy machine too. stop returns for each number whether its
-// publication was acknowledged.
+// at once, so that a lagging queue has a backlog on a busy machine too. stop waits for one more acknowledgement, and
+// returns for each number whether its publication was acknowledged.
 func publishEvents(topic *snsTopic) (stop func() []bool) {
 	var acknowledged []bool
 	began := time.Now()
@@ -52,6 +54,12 @@ func publishEvents(topic *snsTopic) (stop func() []bool) {
 
 	return func() []bool {
 		stopPublishing()
+
+		testcheck.Eventually(topic.t, 30*time.Second, "the acknowledgement of a last event", func() bool {
+			ok := publishEvent(topic, len(acknowledged))
+			acknowledged = append(acknowledged, ok)
+			return ok
+		})
 		return acknowledged
 	}
 }
@@ -62,6 +70,9 @@ func publishEvent(topic *snsTopic, number int) bool {
 	noRetries := func(o *sns.Options) { o.Retryer = aws.NopRetryer{} }
 
 	_, err := topic.client.Publish(topic.t.Context(), &sns.PublishInput{TopicArn: topic.ARN, Message: &body}, noRetries)
+	if err != nil && !isTransientPublishError(err) {
+		topic.t.Errorf("publishing event %d: %v", number, err)
+	}
 	return err == nil
 }
 
@@ -114,5 +125,5 @@ func wantEvents(t *testing.T, q *Queue, acknowledged []bool) {
 			return
 		}
 	}
-	t.Errorf("%s lacks the events %v", *q.URL, missing())
+	t.Errorf("%s lacks the events %v of %d; visible, in flight and delayed: %v", *q.URL, missing(), countAcknowledged(acknowledged), q.Counts())
 }

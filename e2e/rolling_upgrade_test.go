@@ -204,8 +204,8 @@ func testRollingUpgrade(t *testing.T, from release, reason string) {
 	}
 	wantPublished(t, retried, sent, 1)
 	retried.WantNone(0)
-	if got := partitions(t.Context(), t, db, "retried.fifo"); got == 3 {
-		t.Error("retried.fifo has not split")
+	if got := len(succeed(db.Topic().Describe(t.Context(), "retried.fifo"))(t).Partitions); got <= 3 {
+		t.Errorf("retried.fifo has %d partitions, want more than its first 3", got)
 	}
 	wantEvents(t, fast, acknowledged)
 	wantEvents(t, slow, acknowledged)
