@@ -134,6 +134,8 @@ func wokenInOrder(t *testing.T, d *Deployment) {
 		})
 	}
 	q := a.Create(t, "woken-in-order")
+	q.WantNone(0) // loads the queue, which can take longer than parked
+
 	var polls []*poll
 	for range 3 {
 		polls = append(polls, q.poll(t.Context(), 20))
@@ -147,6 +149,7 @@ func wokenInOrder(t *testing.T, d *Deployment) {
 		case <-time.After(5 * time.Second):
 			t.Fatalf("poll %d is passed over", i)
 		}
+		pass(t, parked) // On a sharded queue, the next polls now look for more messages.
 	}
 }
 

@@ -30,7 +30,7 @@ type shardPolls struct {
 	shards  []shardHistory
 	next    int       // the next shard in round-robin order
 	waiting list.List // of *poll, in order of arrival
-	// arrivals counts the receives that have waited.
+	// arrivals counts the receives.
 	arrivals uint64
 }
 
@@ -123,6 +123,12 @@ func (s *shardPolls) anyWatched() bool {
 func (s *shardPolls) choose(p *poll) (shard int, ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
+	if p.arrival == 0 {
+		s.arrivals++
+		p.arrival = s.arrivals
+	}
+
 	now := time.Now()
 	open := s.all() &^ (s.stalled(now) | p.failed)
 	candidates := open &^ s.watched
@@ -176,24 +182,28 @@ func (s *shardPolls) leastBusy(candidates shardSet) (best int) {
 	return best
 }
 
-// enlist adds a poll to the waiting list. A poll that was woken and must wait again gets its original position back, so
-// that polls are served in order of arrival. s.mu is held.
+// enlist adds a poll to the waiting list at the position of its arrival. It searches from both ends, because a new poll
+// belongs near the back, and a woken one near the front. s.mu is held.
 func (s *shardPolls) enlist(p *poll) {
 	if p.place != nil {
 		return
 	}
-	if p.arrival == 0 {
-		s.arrivals++
-		p.arrival = s.arrivals
-		p.place = s.waiting.PushBack(p)
-		return
-	}
-	for e := s.waiting.Front(); e != nil; e = e.Next() {
-		if other, _ := e.Value.(*poll); other.arrival > p.arrival {
-			p.place = s.waiting.InsertBefore(p, e)
+
+	front := s.waiting.Front()
+	back := s.waiting.Back()
+	for front != nil {
+		if other, _ := front.Value.(*poll); other.arrival > p.arrival {
+			p.place = s.waiting.InsertBefore(p, front)
 			return
 		}
+		if other, _ := back.Value.(*poll); other.arrival < p.arrival {
+			p.place = s.waiting.InsertAfter(p, back)
+			return
+		}
+		front = front.Next()
+		back = back.Prev()
 	}
+
 	p.place = s.waiting.PushBack(p)
 }
 

@@ -34,6 +34,32 @@ func TestWokenPollsKeepTheirOrder(t *testing.T) {
 	}
 }
 
+// The polls ask the shards before they wait, which takes longer for some than for others.
+func TestPollsWaitInTheirOrderOfArrival(t *testing.T) {
+	for _, waitOrder := range [][]int{{0, 1, 2, 3, 4}, {4, 3, 2, 1, 0}, {0, 4, 2, 1, 3}, {1, 0, 4, 3, 2}} {
+		s := newShardPolls(2)
+		polls := make([]*poll, len(waitOrder))
+		for i := range polls {
+			polls[i] = &poll{polls: s, woken: make(chan struct{}, 1)}
+			if _, ok := s.choose(polls[i]); !ok {
+				t.Fatalf("poll %d waits, want it to ask a shard", i)
+			}
+		}
+
+		s.watched = s.all()
+		for _, i := range waitOrder {
+			s.choose(polls[i])
+		}
+
+		for i, p := range polls {
+			s.wake(1)
+			if len(p.woken) != 1 {
+				t.Errorf("the polls began to wait in the order %v: poll %d is passed over, want it woken next", waitOrder, i)
+			}
+		}
+	}
+}
+
 // The shard is the only one with messages, and it responds to everything that needs no journal.
 func TestOverdueReceiveStallsItsShard(t *testing.T) {
 	for _, usual := range []time.Duration{time.Millisecond, 150 * time.Millisecond} {

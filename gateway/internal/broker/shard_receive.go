@@ -49,7 +49,7 @@ type poll struct {
 	err                   error    // error of the first shard that failed
 	woken                 chan struct{}
 	place                 *list.Element // in polls.waiting, whose lock guards it
-	arrival               uint64        // the poll's order among waiting receives; 0 until it has waited
+	arrival               uint64        // the poll's order among the receives; set by its first shardPolls.choose
 }
 
 // receive runs one receive at the gateways that own the queue or its shards.
