@@ -120,16 +120,19 @@ func wantPublished(t *testing.T, q *Queue, published []int, step int) {
 		}
 	}
 	for deadline := time.Now().Add(30 * time.Second); left > 0 && time.Now().Before(deadline); {
-		for _, m := range q.Receive(10, 1) {
+		received := q.Receive(10, 1)
+		for _, m := range received {
 			var group, n int
 			succeed(fmt.Sscanf(*m.Body, "%d/%d", &group, &n))(t)
 			got[group], left = append(got[group], n), left-1
 			deadline = time.Now().Add(30 * time.Second) // It limits a pause, because a busy machine drains slowly.
-			if q.isFIFO() {
-				q.Delete(m)
-			} else {
+			if !q.isFIFO() {
 				slices.Sort(got[group])
 			}
+		}
+
+		if q.isFIFO() {
+			q.DeleteBatch(received)
 		}
 	}
 	wantEqual(t, *q.URL, got, want)

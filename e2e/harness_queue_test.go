@@ -148,6 +148,27 @@ func (q *Queue) Delete(messages ...types.Message) {
 	}
 }
 
+// DeleteBatch deletes up to 10 messages with one request.
+func (q *Queue) DeleteBatch(messages []types.Message) {
+	q.t.Helper()
+	if len(messages) == 0 {
+		return
+	}
+
+	in := &sqs.DeleteMessageBatchInput{QueueUrl: q.URL}
+	for i, m := range messages {
+		in.Entries = append(in.Entries, types.DeleteMessageBatchRequestEntry{Id: aws.String(strconv.Itoa(i)), ReceiptHandle: m.ReceiptHandle})
+	}
+
+	out, err := q.DeleteMessageBatch(q.t.Context(), in)
+	if err != nil {
+		q.t.Fatalf("deleting %d messages: %v", len(messages), err)
+	}
+	if len(out.Failed) > 0 {
+		q.t.Fatalf("%d of %d deletes have failed, the first with %s", len(out.Failed), len(messages), aws.ToString(out.Failed[0].Code))
+	}
+}
+
 // Hide sets the visibility timeout of a message, in seconds; 0 releases it.
 func (q *Queue) Hide(m types.Message, seconds int32) {
 	q.t.Helper()

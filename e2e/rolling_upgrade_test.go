@@ -217,6 +217,9 @@ func testRollingUpgrade(t *testing.T, from release, reason string) {
 		d.wantRejected(t, released, reason, "beside the new ones")
 		return
 	}
+
+	emptied.purge()
+	emptied.wantCleared(2) // The earlier IDs can have expired while the queues were drained.
 	d.setMember(3, succeed(d.launchMember(released, 3))(t))
 	emptied.wantDeduplicated()
 }
