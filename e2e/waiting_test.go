@@ -134,7 +134,9 @@ func wokenInOrder(t *testing.T, d *Deployment) {
 		})
 	}
 	q := a.Create(t, "woken-in-order")
-	q.WantNone(0) // loads the queue, which can take longer than parked
+	if d.shards > 0 { // Load the shards now, so that no poll is still asking them at the first send.
+		q.WantNone(0)
+	}
 
 	var polls []*poll
 	for range 3 {
@@ -149,7 +151,9 @@ func wokenInOrder(t *testing.T, d *Deployment) {
 		case <-time.After(5 * time.Second):
 			t.Fatalf("poll %d is passed over", i)
 		}
-		pass(t, parked) // On a sharded queue, the next polls now look for more messages.
+		if d.shards > 0 { // The next polls now ask the shards for more messages.
+			pass(t, parked)
+		}
 	}
 }
 

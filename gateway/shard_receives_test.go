@@ -183,3 +183,28 @@ func TestOwnerWithoutDatabaseDelaysOnlyItsShard(t *testing.T) {
 		})
 	}
 }
+
+// The first poll is busy with shards that are still loading, while the second skips them and begins to wait.
+func TestSlowShardsKeepTheOrderOfLongPolls(t *testing.T) {
+	for _, first := range []object{{"WaitTimeSeconds": 20}, {"WaitTimeSeconds": 20, "ReceiveRequestAttemptId": "r"}} {
+		inBubble(t, distant(), func(t *testing.T, s *stack) {
+			q := s.create("q.fifo", sharded("q.fifo", 3))
+
+			var polls sync.WaitGroup
+			for i, request := range []object{first, {"WaitTimeSeconds": 20}} {
+				polls.Go(func() {
+					if got := s.messages(q, request); len(got) != 1 || got[0]["Body"] != fmt.Sprint(i) {
+						t.Errorf("poll %d, %v: received %v, want message %d", i, request, got, i)
+					}
+				})
+				testcheck.Elapse(150 * time.Millisecond)
+			}
+
+			for i := range 2 {
+				testcheck.Elapse(5 * time.Second)
+				s.sendTo(q, i, 3, fmt.Sprint(i))
+			}
+			polls.Wait()
+		})
+	}
+}

@@ -7,6 +7,7 @@ import (
 	"math"
 	"math/rand/v2"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"sqsgate/consumer"
@@ -22,6 +23,8 @@ func (s shardSet) has(shard int) bool { return s&(1<<shard) != 0 }
 // and the list of waiting receives. A receive waits only while every shard is empty or unresponsive. When that
 // changes, the first waiting receive is woken, and every receive that ends wakes the next.
 type shardPolls struct {
+	arrivals atomic.Uint64 // counts the receives
+
 	mu sync.Mutex
 	// watched holds the shards that were found empty. Each has a request in flight (opWatch) that returns when it gets messages.
 	watched shardSet
@@ -30,8 +33,6 @@ type shardPolls struct {
 	shards  []shardHistory
 	next    int       // the next shard in round-robin order
 	waiting list.List // of *poll, in order of arrival
-	// arrivals counts the receives.
-	arrivals uint64
 }
 
 type shardHistory struct {
@@ -123,12 +124,6 @@ func (s *shardPolls) anyWatched() bool {
 func (s *shardPolls) choose(p *poll) (shard int, ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-
-	if p.arrival == 0 {
-		s.arrivals++
-		p.arrival = s.arrivals
-	}
-
 	now := time.Now()
 	open := s.all() &^ (s.stalled(now) | p.failed)
 	candidates := open &^ s.watched

@@ -16,7 +16,7 @@ func TestWokenPollsKeepTheirOrder(t *testing.T) {
 		s.watched = s.all()
 		var polls []*poll
 		for range 3 {
-			p := &poll{polls: s, woken: make(chan struct{}, 1)}
+			p := &poll{polls: s, woken: make(chan struct{}, 1), arrival: s.arrivals.Add(1)}
 			polls = append(polls, p)
 			s.choose(p)
 		}
@@ -40,10 +40,7 @@ func TestPollsWaitInTheirOrderOfArrival(t *testing.T) {
 		s := newShardPolls(2)
 		polls := make([]*poll, len(waitOrder))
 		for i := range polls {
-			polls[i] = &poll{polls: s, woken: make(chan struct{}, 1)}
-			if _, ok := s.choose(polls[i]); !ok {
-				t.Fatalf("poll %d waits, want it to ask a shard", i)
-			}
+			polls[i] = &poll{polls: s, woken: make(chan struct{}, 1), arrival: s.arrivals.Add(1)}
 		}
 
 		s.watched = s.all()

@@ -49,7 +49,7 @@ type poll struct {
 	err                   error    // error of the first shard that failed
 	woken                 chan struct{}
 	place                 *list.Element // in polls.waiting, whose lock guards it
-	arrival               uint64        // the poll's order among the receives; set by its first shardPolls.choose
+	arrival               uint64        // the poll's number in polls.arrivals, which orders polls.waiting
 }
 
 // receive runs one receive at the gateways that own the queue or its shards.
@@ -60,6 +60,8 @@ func (b *Broker) receive(ctx context.Context, q *Queue, r consumer.ReceiveReques
 		}
 		return b.dispatch(ctx, q, &operation{kind: opReceive, receive: r, longPoll: r.Wait > 0})
 	}
+
+	arrival := q.sharding.polls.arrivals.Add(1)
 	if r.AttemptID != "" {
 		o = b.repeat(ctx, q, r)
 		if o.err != nil || len(o.received) > 0 {
@@ -69,7 +71,7 @@ func (b *Broker) receive(ctx context.Context, q *Queue, r consumer.ReceiveReques
 	wait := b.opts.Tracer.StartWait(ctx)
 	p := &poll{
 		broker: b, queue: q, polls: q.sharding.polls, request: r, short: r.Wait <= 0 || b.waits.Err() != nil,
-		woken: make(chan struct{}, 1),
+		woken: make(chan struct{}, 1), arrival: arrival,
 	}
 	o = p.run(ctx)
 	p.polls.leave(p, len(o.received) > 0)
