@@ -16,6 +16,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/sns"
 	"github.com/ydb-platform/ydb-go-sdk/v3/topic/topicoptions"
+
+	"sqsgate/internal/testcheck"
 )
 
 // TestKillFanOut kills the gateway while a FIFO topic fans out and splits. Publishers retry with
@@ -131,8 +133,8 @@ func wantPublished(t *testing.T, q *Queue, published []int, step int) {
 			}
 		}
 
-		if q.isFIFO() {
-			q.DeleteBatch(received)
+		if q.isFIFO() && len(received) > 0 {
+			testcheck.Must(t, deleteAll(t.Context(), q, received))
 		}
 	}
 	wantEqual(t, *q.URL, got, want)

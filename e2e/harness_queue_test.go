@@ -148,25 +148,18 @@ func (q *Queue) Delete(messages ...types.Message) {
 	}
 }
 
-// DeleteBatch deletes up to 10 messages with one request.
-func (q *Queue) DeleteBatch(messages []types.Message) {
-	q.t.Helper()
-	if len(messages) == 0 {
-		return
-	}
-
+// deleteAll deletes 1 to 10 messages with one request. A failed entry is an error.
+func deleteAll(ctx context.Context, q *Queue, messages []types.Message) error {
 	in := &sqs.DeleteMessageBatchInput{QueueUrl: q.URL}
 	for i, m := range messages {
 		in.Entries = append(in.Entries, types.DeleteMessageBatchRequestEntry{Id: aws.String(strconv.Itoa(i)), ReceiptHandle: m.ReceiptHandle})
 	}
 
-	out, err := q.DeleteMessageBatch(q.t.Context(), in)
-	if err != nil {
-		q.t.Fatalf("deleting %d messages: %v", len(messages), err)
+	out, err := q.DeleteMessageBatch(ctx, in)
+	if err == nil && len(out.Failed) > 0 {
+		err = fmt.Errorf("deleting: %s", aws.ToString(out.Failed[0].Message))
 	}
-	if len(out.Failed) > 0 {
-		q.t.Fatalf("%d of %d deletes have failed, the first with %s", len(out.Failed), len(messages), aws.ToString(out.Failed[0].Code))
-	}
+	return err
 }
 
 // Hide sets the visibility timeout of a message, in seconds; 0 releases it.

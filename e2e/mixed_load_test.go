@@ -201,7 +201,7 @@ func (l *mixedLoad) receiveOnce(ctx context.Context, q *Queue, led *ledger, resp
 		return l.giveBack(ctx, q, out.Messages)
 	}
 	led.finish(got)
-	return l.deleteAll(ctx, q, out.Messages)
+	return deleteAll(ctx, q, out.Messages)
 }
 
 func (l *mixedLoad) giveBack(ctx context.Context, q *Queue, messages []types.Message) error {
@@ -212,18 +212,6 @@ func (l *mixedLoad) giveBack(ctx context.Context, q *Queue, messages []types.Mes
 	out, err := q.ChangeMessageVisibilityBatch(ctx, in)
 	if err == nil && len(out.Failed) > 0 {
 		err = fmt.Errorf("giving back: %s", aws.ToString(out.Failed[0].Message))
-	}
-	return err
-}
-
-func (l *mixedLoad) deleteAll(ctx context.Context, q *Queue, messages []types.Message) error {
-	in := &sqs.DeleteMessageBatchInput{QueueUrl: q.URL}
-	for i, m := range messages {
-		in.Entries = append(in.Entries, types.DeleteMessageBatchRequestEntry{Id: aws.String(strconv.Itoa(i)), ReceiptHandle: m.ReceiptHandle})
-	}
-	out, err := q.DeleteMessageBatch(ctx, in)
-	if err == nil && len(out.Failed) > 0 {
-		err = fmt.Errorf("deleting: %s", aws.ToString(out.Failed[0].Message))
 	}
 	return err
 }

@@ -204,7 +204,7 @@ func testRollingUpgrade(t *testing.T, from release, reason string) {
 	}
 	wantPublished(t, retried, sent, 1)
 	retried.WantNone(0)
-	if got := len(succeed(db.Topic().Describe(t.Context(), "retried.fifo"))(t).Partitions); got <= 3 {
+	if got := partitions(t.Context(), t, db, "retried.fifo"); got <= 3 {
 		t.Errorf("retried.fifo has %d partitions, want more than its first 3", got)
 	}
 	wantEvents(t, fast, acknowledged)
