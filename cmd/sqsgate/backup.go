@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"time"
 
+	"sqsgate/cmd/sqsgate/internal/client"
 	"sqsgate/topicd"
 )
 
@@ -18,7 +19,7 @@ const (
 
 // backupCommand copies the embedded store of a running server.
 type backupCommand struct {
-	adminPort
+	client.AdminPort
 	Dir string `arg:"" help:"Directory for the backup, which must be empty or missing."`
 }
 
@@ -29,12 +30,12 @@ func (c *backupCommand) Run(ctx context.Context, p *process) error {
 	silence := time.AfterFunc(backupSilence, func() { cancel(fmt.Errorf("no data has arrived for %v", backupSilence)) })
 	defer silence.Stop()
 	found, err := topicd.ReceiveBackup(ctx, c.Dir, func() (io.Reader, error) {
-		res, err := c.open(download, http.MethodPost, "/api/backup") //nolint:bodyclose // cancel closes the connection
+		res, err := c.Open(download, http.MethodPost, "/api/backup") //nolint:bodyclose // cancel closes the connection
 		if err != nil {
 			return nil, err
 		}
 		if res.Header.Get("Content-Type") != "application/x-tar" {
-			return nil, fmt.Errorf("the response from %s is not a backup", c.url())
+			return nil, fmt.Errorf("the response from %s is not a backup", c.URL())
 		}
 		return &progress{r: res.Body, out: p.stderr, total: res.ContentLength, silence: silence}, nil
 	})

@@ -1,6 +1,7 @@
 // Command sqsgate serves the Amazon SQS API on top of YDB topics.
 //
 // main calls run. Each command is a struct with its flags and a Run method, in its own file.
+// The commands that only call the admin API are in internal/client.
 // gateway.go and topicserver.go create and connect the components of serve and topicd, and contain
 // none of their logic. help.go has the examples of each command.
 //

@@ -3,13 +3,11 @@ package main
 import (
 	"context"
 	"crypto/tls"
-	"errors"
 	"fmt"
-	"net"
 	"net/http"
-	"net/url"
 	"time"
 
+	"sqsgate/cmd/sqsgate/internal/client"
 	"sqsgate/config"
 )
 
@@ -34,11 +32,11 @@ func (c *healthCommand) Run(ctx context.Context, p *process) error {
 	if err != nil {
 		return err
 	}
-	client := http.Client{Transport: &http.Transport{
+	prober := http.Client{Transport: &http.Transport{
 		DisableKeepAlives: true,
 		TLSClientConfig:   &tls.Config{InsecureSkipVerify: true}, // The certificate does not name the local address, and no secret is sent.
 	}}
-	response, err := client.Do(request)
+	response, err := prober.Do(request)
 	if err != nil {
 		return fmt.Errorf("not healthy: %w", err)
 	}
@@ -61,28 +59,9 @@ func healthURL(cfg config.Config) (string, error) {
 
 // probeURL returns the URL of a path on the port that a flag configures.
 func probeURL(flag, address, cert, path string) (string, error) {
-	base, err := localURL(address, cert != "")
+	base, err := client.LocalURL(address, cert != "")
 	if err != nil {
 		return "", &config.Error{Key: flag, Value: address, Err: err}
 	}
 	return base + path, nil
-}
-
-// localURL returns the URL at which a process on the same machine reaches a listen address.
-func localURL(address string, secure bool) (string, error) {
-	host, port, err := net.SplitHostPort(address)
-	if err != nil {
-		return "", err
-	}
-	if port == "0" {
-		return "", errors.New("the server picks this port at random; pass the address from its log")
-	}
-	if host == "" || net.ParseIP(host).IsUnspecified() {
-		host = "127.0.0.1" // A wildcard listener accepts both IPv4 and IPv6.
-	}
-	target := url.URL{Scheme: "http", Host: net.JoinHostPort(host, port)}
-	if secure {
-		target.Scheme = "https"
-	}
-	return target.String(), nil
 }

@@ -9,6 +9,7 @@ import (
 	"text/tabwriter"
 
 	"sqsgate/config"
+	"sqsgate/internal/human"
 )
 
 // keysCommand manages the file of --auth-keys-file. Running gateways pick up its changes.
@@ -114,7 +115,7 @@ func listOrAll(list []string) string {
 	if list == nil {
 		return "*"
 	}
-	return quoted(strings.Join(list, ","))
+	return human.Escaped(strings.Join(list, ","))
 }
 
 func describeLimits(l config.KeyLimits) string {

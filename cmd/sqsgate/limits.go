@@ -69,7 +69,7 @@ func bodyCacheBytes(set config.Bytes, memory int64, readQuota bool) int64 {
 // availableMemory returns the lowest of the container's memory limit, the machine's memory, GOMEMLIMIT and the setting.
 func availableMemory(set config.Bytes) int64 {
 	lowest := uint64(math.MaxInt64)
-	if os.Getenv("GOMEMLIMIT") != "" { // Otherwise the runtime's limit comes from gcPacer.
+	if os.Getenv("GOMEMLIMIT") != "" { // Otherwise the runtime's limit comes from tuning.ReserveHeap.
 		lowest = uint64(debug.SetMemoryLimit(-1))
 	}
 	if set > 0 {

@@ -1,8 +1,11 @@
 package main
 
 import (
+	"math"
+	"runtime/debug"
 	"testing"
 
+	"sqsgate/cmd/sqsgate/internal/tuning"
 	"sqsgate/config"
 	"sqsgate/gateway/catalog"
 )
@@ -90,5 +93,25 @@ func TestSettingOnlyLowersTheAvailableMemory(t *testing.T) {
 		if got := availableMemory(config.Bytes(set)); got != want {
 			t.Errorf("set to %d: %d, want %d", set, got, want)
 		}
+	}
+}
+
+// The caches are sized by the available memory, so the limit must not lower it.
+func TestMemoryLimitFollowsTheAvailableMemory(t *testing.T) {
+	t.Setenv("GOGC", "")
+	t.Setenv("GOMEMLIMIT", "")
+	available := availableMemory(0)
+
+	free := tuning.ReserveHeap(available)
+	if limit := debug.SetMemoryLimit(-1); limit >= available || limit < available/2 {
+		t.Errorf("the limit is %d of %d bytes", limit, available)
+	}
+	if got := availableMemory(0); got != available {
+		t.Errorf("%d bytes are available under the limit, want %d", got, available)
+	}
+
+	free()
+	if limit := debug.SetMemoryLimit(-1); limit != math.MaxInt64 {
+		t.Errorf("the limit is %d after the end", limit)
 	}
 }

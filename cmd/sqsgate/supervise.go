@@ -10,6 +10,8 @@ import (
 	"syscall"
 	"time"
 
+	"sqsgate/cmd/sqsgate/internal/asynclog"
+	"sqsgate/cmd/sqsgate/internal/tuning"
 	"sqsgate/config"
 )
 
@@ -43,9 +45,9 @@ func drainTime(cfg config.Config) time.Duration {
 func (p *process) supervise(ctx context.Context, cfg config.Config, reread func(*commandLine) (config.Config, error),
 	work func(context.Context, *slog.Logger, <-chan config.Config) error,
 ) error {
-	defer reserveHeap(availableMemory(cfg.AvailableMemory))()
-	lines := newAsyncLog(p.stderr)
-	defer lines.close()
+	defer tuning.ReserveHeap(availableMemory(cfg.AvailableMemory))()
+	lines := asynclog.New(p.stderr)
+	defer lines.Close()
 	level := new(slog.LevelVar)
 	level.Set(logLevel(cfg.Process))
 	log := newLogger(cfg.Process, level, lines)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"sqsgate/cmd/sqsgate/internal/tuning"
 	"sqsgate/config"
 	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/peer"
@@ -58,7 +59,7 @@ func openTopicd(cfg config.Config, state string, private bool, files int, server
 		opts.MemoryBytes = int64(cfg.InMemoryBytes)
 		log.Warn("the store is in memory; nothing is durable", slog.String("size", cfg.InMemoryBytes.String()))
 	} else {
-		addProcessor(runtime.NumCPU())
+		tuning.AddProcessor(runtime.NumCPU())
 	}
 	if private {
 		opts.Private = opts.State

@@ -17,7 +17,10 @@ type layer struct {
 
 // The order follows docs/architecture.md. Imports point down, or sideways to a leaf, never up.
 var layers = []layer{
-	{"cmd/sqsgate", []string{"cmd/internal", "config", "gateway", "consumer", "partition", "codec", "cluster", "members", "peers", "topicd", "internal"}, "the commands: they join all parts"},
+	{"cmd/sqsgate", []string{"cmd/sqsgate/internal", "cmd/internal", "config", "gateway", "consumer", "partition", "codec", "cluster", "members", "peers", "topicd", "internal"}, "the commands: they join all parts"},
+	{"cmd/sqsgate/internal/client", []string{"config", "gateway/admin", "gateway/api", "gateway/catalog", "internal/certs", "internal/human", "internal/retry"}, "a client of the admin API"},
+	{"cmd/sqsgate/internal/asynclog", nil, "a leaf"},
+	{"cmd/sqsgate/internal/tuning", nil, "a leaf"},
 	{"cmd/sqsimport", []string{"gateway/api", "cmd/internal/migrate", "internal/definition", "internal/human", "internal/retry"}, "a client of two SQS endpoints"},
 	{"cmd/sqsload", []string{"cmd/sqsload", "codec", "internal/certs", "internal/human", "internal/retry", "internal/testca", "internal/uplot", "internal/version", "internal/ydb"}, "a client of any SQS and Topic API server"},
 

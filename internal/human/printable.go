@@ -19,6 +19,10 @@ func Line(s string) string { return escape(s, "") }
 // Lines is like Line, but keeps line feeds and tabs.
 func Lines(s string) string { return escape(s, "\n\t") }
 
+// Escaped returns s as in a Go string literal, without the quotation marks, so that it is safe for a terminal.
+// Unlike Line, it also escapes backslashes and quotation marks.
+func Escaped(s string) string { return strings.Trim(strconv.Quote(s), `"`) }
+
 // JSON replaces the characters in encoded JSON that are not graphic with JSON's escape sequences.
 // The encoder has already replaced invalid UTF-8 and the control characters below U+0020.
 func JSON(encoded []byte) []byte {

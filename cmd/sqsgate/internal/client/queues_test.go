@@ -1,4 +1,4 @@
-package main
+package client
 
 import (
 	"bytes"
@@ -22,7 +22,7 @@ func TestQueuesPrintsDepth(t *testing.T) {
 	}))
 	defer web.Close()
 	var out bytes.Buffer
-	if err := (&queuesCommand{adminPort: adminPort{Admin: web.URL}}).Run(t.Context(), &process{stdout: &out}); err != nil {
+	if err := (&QueuesCommand{AdminPort: AdminPort{Admin: web.URL}}).Run(t.Context(), Streams{Stdout: &out}); err != nil {
 		t.Fatal(err)
 	}
 	const want = `QUEUE  TOPIC     OWNER  OPEN   VISIBLE  IN FLIGHT  DELAYED  OLDEST  ERROR

@@ -1,4 +1,4 @@
-package main
+package client
 
 import (
 	"context"
@@ -14,17 +14,18 @@ import (
 
 	"sqsgate/gateway/admin"
 	"sqsgate/gateway/api"
+	"sqsgate/internal/human"
 )
 
-// queuesCommand prints the queues from a gateway's admin API as a table.
-type queuesCommand struct {
-	adminPort
+// QueuesCommand prints the queues from a gateway's admin API as a table.
+type QueuesCommand struct {
+	AdminPort
 	Name string `arg:"" optional:"" help:"Queue whose topic settings, consumers and partitions to list. Default: list all queues."`
 }
 
 // Run prints one queue, or the list of all.
-func (c *queuesCommand) Run(ctx context.Context, p *process) error {
-	out := tabwriter.NewWriter(p.stdout, 0, 0, 2, ' ', 0)
+func (c *QueuesCommand) Run(ctx context.Context, streams Streams) error {
+	out := tabwriter.NewWriter(streams.Stdout, 0, 0, 2, ' ', 0)
 	if c.Name != "" {
 		var q admin.Queue
 		if err := c.fetch(ctx, "/api/queues/"+url.PathEscape(c.Name), &q); err != nil {
@@ -40,7 +41,7 @@ func (c *queuesCommand) Run(ctx context.Context, p *process) error {
 			return err
 		}
 		for _, q := range page.Queues {
-			_, _ = fmt.Fprintf(out, "%s\t%s\t%s\t%t\t%s\t%s\n", q.Name, q.Topic, orDash(q.Home), q.Open, depthColumns(q.Depth), quoted(q.Trouble))
+			_, _ = fmt.Fprintf(out, "%s\t%s\t%s\t%t\t%s\t%s\n", q.Name, q.Topic, orDash(q.Home), q.Open, depthColumns(q.Depth), human.Escaped(q.Trouble))
 		}
 		token = page.NextPageToken
 		if token == "" {
@@ -71,7 +72,7 @@ func printQueue(out io.Writer, name string, q *admin.Queue) {
 	}
 	for _, attribute := range slices.Sorted(maps.Keys(q.Attributes)) {
 		if strings.HasPrefix(attribute, "Ydb") || attribute == api.AttrRetention || attribute == api.AttrVisibilityTimeout {
-			_, _ = fmt.Fprintf(out, "%s: %s\n", quoted(attribute), quoted(q.Attributes[attribute]))
+			_, _ = fmt.Fprintf(out, "%s: %s\n", human.Escaped(attribute), human.Escaped(q.Attributes[attribute]))
 		}
 	}
 	for _, warning := range q.Warnings {
@@ -85,15 +86,12 @@ func printQueue(out io.Writer, name string, q *admin.Queue) {
 	printPartitions(out, q)
 }
 
-// quoted escapes the control characters in text from the server, so that it is safe for a terminal.
-func quoted(s string) string { return strings.Trim(strconv.Quote(s), `"`) }
-
 // orDash returns the escaped text, or a dash if it is empty.
 func orDash(s string) string {
 	if s == "" {
 		return "-"
 	}
-	return quoted(s)
+	return human.Escaped(s)
 }
 
 // countOrDash formats a number, or returns a dash if it is unknown.

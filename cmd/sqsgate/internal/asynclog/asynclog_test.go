@@ -1,4 +1,4 @@
-package main
+package asynclog
 
 import (
 	"bytes"
@@ -25,7 +25,7 @@ func (p *pipe) Write(b []byte) (int, error) {
 func TestUnreadLog(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := &pipe{read: make(chan struct{})}
-		l := newAsyncLog(p)
+		l := New(p)
 		line := strings.Repeat("x", 99) + "\n"
 		const lines = 2 * maxLogBytes / 100
 		for range lines {
@@ -37,7 +37,7 @@ func TestUnreadLog(t *testing.T) {
 			t.Errorf("%d bytes wait", len(l.waiting))
 		}
 		begin := time.Now()
-		l.close()
+		l.Close()
 		if took := time.Since(begin); took != flushTimeout {
 			t.Errorf("the end took %v", took)
 		}
@@ -55,13 +55,13 @@ func TestUnreadLog(t *testing.T) {
 func TestLogIsFlushed(t *testing.T) {
 	p := &pipe{read: make(chan struct{})}
 	close(p.read)
-	l := newAsyncLog(p)
+	l := New(p)
 	var want strings.Builder
 	for i := range 1000 {
 		fmt.Fprintf(&want, "line %d\n", i)
 		_, _ = fmt.Fprintf(l, "line %d\n", i) // never fails
 	}
-	l.close()
+	l.Close()
 	if got := p.got.String(); got != want.String() {
 		t.Errorf("got %.200q", got)
 	}

@@ -1,4 +1,4 @@
-package main
+package tuning
 
 import (
 	"os"
@@ -9,12 +9,12 @@ import (
 // and with --ydb the live heap is about 6 MiB, which a thousand sends double.
 const heapReserve = 32 << 20
 
-// reserveHeap allocates a ballast and paces the collector for the available bytes until the returned function is called.
-// The ballast is never touched, so it takes no physical memory. If GOGC is set, reserveHeap does nothing.
+// ReserveHeap allocates a ballast and paces the collector for the available bytes until the returned function is called.
+// The ballast is never touched, so it takes no physical memory. If GOGC is set, ReserveHeap does nothing.
 //
 // GOMEMLIMIT is meant for the real heap, so it rules out the ballast and any other limit. The pacing stays, because the heap
 // would otherwise grow right up to that limit, which does not cover all memory of the process.
-func reserveHeap(available int64) (free func()) {
+func ReserveHeap(available int64) (free func()) {
 	if os.Getenv("GOGC") != "" {
 		return func() {}
 	}

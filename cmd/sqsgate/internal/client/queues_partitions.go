@@ -1,4 +1,4 @@
-package main
+package client
 
 import (
 	"cmp"
@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"sqsgate/gateway/admin"
+	"sqsgate/internal/human"
 )
 
 // printPartitions prints the partitions of a queue as a table.
@@ -28,7 +29,7 @@ func printPartitions(out io.Writer, q *admin.Queue) {
 		parents := strings.Trim(strings.ReplaceAll(fmt.Sprint(p.Parents), " ", ","), "[]")
 		_, _ = fmt.Fprintf(out, "%d\t%s\t%s\t%d\t%d\t%s\t%s\t%s\t%.0f\t%s\t%s\t%s\n", p.ID, parents, state, p.CommittedOffset, p.EndOffset,
 			countOrDash(p.Waiting), countOrDash(p.InFlight), countOrDash(p.Delayed), p.Write.BytesPerSecond, countOrDash(throttled),
-			quoted(ownerColumn(q, p)), quoted(p.Trouble))
+			human.Escaped(ownerColumn(q, p)), human.Escaped(p.Trouble))
 	}
 
 	switch {

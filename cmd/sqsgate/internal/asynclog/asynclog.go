@@ -1,4 +1,4 @@
-package main
+package asynclog
 
 import (
 	"fmt"
@@ -14,9 +14,9 @@ const (
 	flushTimeout = time.Second
 )
 
-// asyncLog writes log lines from its own goroutine, so that a blocked standard error does not
+// Writer writes log lines from its own goroutine, so that a blocked standard error does not
 // stall the service. Lines beyond maxLogBytes are dropped and counted.
-type asyncLog struct {
+type Writer struct {
 	w    io.Writer
 	done chan struct{} // closed when the goroutine has ended
 
@@ -27,15 +27,16 @@ type asyncLog struct {
 	closed  bool
 }
 
-func newAsyncLog(w io.Writer) *asyncLog {
-	l := &asyncLog{w: w, done: make(chan struct{})}
+// New starts the goroutine that writes to w. Close ends it.
+func New(w io.Writer) *Writer {
+	l := &Writer{w: w, done: make(chan struct{})}
 	l.more.L = &l.mu
 	go l.run()
 	return l
 }
 
 // Write takes one line, as slog's handlers write them. It never fails.
-func (l *asyncLog) Write(line []byte) (int, error) {
+func (l *Writer) Write(line []byte) (int, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if len(l.waiting)+len(line) > maxLogBytes {
@@ -47,7 +48,7 @@ func (l *asyncLog) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
-func (l *asyncLog) run() {
+func (l *Writer) run() {
 	defer close(l.done)
 	for {
 		lines, ok := l.take()
@@ -60,7 +61,7 @@ func (l *asyncLog) run() {
 }
 
 // take waits for lines. It returns false once the log is closed and empty.
-func (l *asyncLog) take() (lines []byte, ok bool) {
+func (l *Writer) take() (lines []byte, ok bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for len(l.waiting) == 0 && l.dropped == 0 {
@@ -77,8 +78,8 @@ func (l *asyncLog) take() (lines []byte, ok bool) {
 	return lines, true
 }
 
-// close waits at most flushTimeout for the lines to be written.
-func (l *asyncLog) close() {
+// Close waits at most flushTimeout for the lines to be written.
+func (l *Writer) Close() {
 	l.mu.Lock()
 	l.closed = true
 	l.more.Signal()

@@ -1,4 +1,4 @@
-package main
+package client
 
 import (
 	"bytes"
@@ -18,8 +18,8 @@ import (
 	"sqsgate/internal/human"
 )
 
-// peekCommand prints the messages of a queue from a gateway's admin API.
-type peekCommand struct {
+// PeekCommand prints the messages of a queue from a gateway's admin API.
+type PeekCommand struct {
 	selection
 	Blocked   bool      `help:"Print the blocked groups of a FIFO queue, each with the message that blocks it. Those with the most receives come first."`
 	Limit     int       `default:"10" placeholder:"N" help:"Maximum number of messages to print, or 0 for all. Default: 10."`
@@ -43,7 +43,7 @@ func (l *bodyLimit) UnmarshalText(text []byte) error {
 }
 
 // Validate is called by the parser. The gateway checks the other flags.
-func (c *peekCommand) Validate() error {
+func (c *PeekCommand) Validate() error {
 	if c.Limit < 0 {
 		return errors.New("--limit must not be negative")
 	}
@@ -54,7 +54,7 @@ func (c *peekCommand) Validate() error {
 }
 
 // Run prints pages until it has reached the limit or the end of the queue.
-func (c *peekCommand) Run(ctx context.Context, p *process) error {
+func (c *PeekCommand) Run(ctx context.Context, streams Streams) error {
 	w := &admin.Walk{Query: c.query, Limit: int64(c.Limit)}
 	w.Query.BodyLimit = int(c.BodyLimit)
 	w.Query.PageToken = c.PageToken
@@ -62,9 +62,9 @@ func (c *peekCommand) Run(ctx context.Context, p *process) error {
 	var truncated truncations
 	var err error
 	if c.Blocked {
-		err = c.printGroups(ctx, p, w, &truncated)
+		err = c.printGroups(ctx, streams, w, &truncated)
 	} else {
-		err = c.printMessages(ctx, p, w, &truncated)
+		err = c.printMessages(ctx, streams, w, &truncated)
 	}
 	if err != nil {
 		return err
@@ -72,26 +72,26 @@ func (c *peekCommand) Run(ctx context.Context, p *process) error {
 
 	switch {
 	case w.Query.PageToken != "":
-		_, _ = fmt.Fprintf(p.stderr, "More may follow. Raise --limit, or continue with --page-token %s\n", human.Line(w.Query.PageToken))
+		_, _ = fmt.Fprintf(streams.Stderr, "More may follow. Raise --limit, or continue with --page-token %s\n", human.Line(w.Query.PageToken))
 	case w.Found == 0 && c.Blocked:
-		_, _ = fmt.Fprintln(p.stderr, noBlockedGroups)
+		_, _ = fmt.Fprintln(streams.Stderr, noBlockedGroups)
 	case w.Found == 0:
-		_, _ = fmt.Fprintln(p.stderr, "No messages were found.")
+		_, _ = fmt.Fprintln(streams.Stderr, "No messages were found.")
 	}
-	return c.checkExport(p, truncated)
+	return c.checkExport(streams, truncated)
 }
 
-func (c *peekCommand) printMessages(ctx context.Context, p *process, w *admin.Walk, truncated *truncations) error {
-	return follow(p, w, admin.Pages(w, c.messages(ctx)), func(page *admin.MessageList) error {
+func (c *PeekCommand) printMessages(ctx context.Context, streams Streams, w *admin.Walk, truncated *truncations) error {
+	return follow(streams, w, admin.Pages(w, c.messages(ctx)), func(page *admin.MessageList) error {
 		for i := range page.Messages {
 			truncated.note(&page.Messages[i])
 		}
-		return printList(p.stdout, c.JSON, page.Messages, printMessage)
+		return printList(streams.Stdout, c.JSON, page.Messages, printMessage)
 	})
 }
 
-func (c *peekCommand) printGroups(ctx context.Context, p *process, w *admin.Walk, truncated *truncations) error {
-	status := newStatusLine(p.stderr)
+func (c *PeekCommand) printGroups(ctx context.Context, streams Streams, w *admin.Walk, truncated *truncations) error {
+	status := newStatusLine(streams.Stderr)
 	read := 0
 	fetch := func(query admin.MessageQuery) (*admin.BlockedGroupList, error) {
 		if read > 0 {
@@ -119,13 +119,13 @@ func (c *peekCommand) printGroups(ctx context.Context, p *process, w *admin.Walk
 		for i := range page.Groups {
 			truncated.note(&page.Groups[i].Message)
 		}
-		if err := printList(p.stdout, c.JSON, page.Groups, printGroup); err != nil {
+		if err := printList(streams.Stdout, c.JSON, page.Groups, printGroup); err != nil {
 			return err
 		}
 	}
 
 	if rankingNote != "" {
-		_, _ = fmt.Fprintln(p.stderr, human.Line(rankingNote))
+		_, _ = fmt.Fprintln(streams.Stderr, human.Line(rankingNote))
 	}
 	return nil
 }
@@ -145,12 +145,12 @@ func (t *truncations) note(m *admin.Message) {
 
 // checkExport fails if even the highest body limit has not saved every message whole, so that a script does not go on
 // to delete them. A lower limit asks for parts of messages, so it gets only a warning.
-func (c *peekCommand) checkExport(p *process, truncated truncations) error {
+func (c *PeekCommand) checkExport(streams Streams, truncated truncations) error {
 	if !c.JSON || truncated.count == 0 {
 		return nil
 	}
 	if c.BodyLimit < admin.MaxBodyLimit {
-		_, _ = fmt.Fprintln(p.stderr, "Some messages are truncated. Raise --body-limit to 2MiB to export them whole.")
+		_, _ = fmt.Fprintln(streams.Stderr, "Some messages are truncated. Raise --body-limit to 2MiB to export them whole.")
 		return nil
 	}
 

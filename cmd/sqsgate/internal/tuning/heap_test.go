@@ -1,4 +1,4 @@
-package main
+package tuning
 
 import (
 	"os"
@@ -24,13 +24,13 @@ func TestReserveHeap(t *testing.T) {
 		return m.NextGC
 	}
 	before := next()
-	free := reserveHeap(0)
+	free := ReserveHeap(0)
 	if got := next(); got < before+heapReserve {
 		t.Errorf("with the reserve the next collection comes at %d bytes, without at %d", got, before)
 	}
 	free()
 	t.Setenv("GOGC", "100")
-	free = reserveHeap(0)
+	free = ReserveHeap(0)
 	if got := next(); got > before+heapReserve {
 		t.Errorf("with GOGC set the next collection comes at %d bytes, before at %d", got, before)
 	}
@@ -43,7 +43,7 @@ func TestCollectorIsPacedUnderAMemoryLimit(t *testing.T) {
 	cache := make([]byte, smallHeap)
 	runtime.GC()
 
-	defer reserveHeap(0)()
+	defer ReserveHeap(0)()
 	var m runtime.MemStats
 	runtime.ReadMemStats(&m)
 	if m.NextGC > m.HeapAlloc*3/2 {

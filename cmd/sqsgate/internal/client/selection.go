@@ -1,4 +1,4 @@
-package main
+package client
 
 import (
 	"context"
@@ -18,7 +18,7 @@ import (
 
 // selection holds the queue and the flags that select its messages.
 type selection struct {
-	adminPort
+	AdminPort
 	Queue      string   `arg:"" help:"Name of the queue."`
 	Contains   string   `placeholder:"TEXT" help:"Select messages whose decompressed body contains this text."`
 	Filter     string   `placeholder:"POLICY" help:"Select messages whose JSON body matches this SNS filter policy."`
@@ -73,8 +73,8 @@ func (c *selection) messages(ctx context.Context) func(admin.MessageQuery) (*adm
 }
 
 // follow passes the pages of a walk to visit, and shows the progress.
-func follow[P any](p *process, w *admin.Walk, pages iter.Seq2[P, error], visit func(P) error) error {
-	status := newStatusLine(p.stderr)
+func follow[P any](streams Streams, w *admin.Walk, pages iter.Seq2[P, error], visit func(P) error) error {
+	status := newStatusLine(streams.Stderr)
 	for page, err := range pages {
 		status.clear()
 		if err == nil {

@@ -1,4 +1,4 @@
-package main
+package client
 
 import (
 	"fmt"
@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"sqsgate/gateway/admin"
+	"sqsgate/internal/human"
 )
 
 // printConsumers prints the consumers of a queue's topic as a table.
@@ -19,7 +20,7 @@ func printConsumers(out io.Writer, consumers []admin.TopicConsumer) {
 	_, _ = fmt.Fprintln(out, "\nCONSUMER\tUSED BY\tUNCOMMITTED\tKEPT")
 	for i := range consumers {
 		c := &consumers[i]
-		_, _ = fmt.Fprintf(out, "%s\t%s\t%s\t%s\n", quoted(c.Name), usedByColumn(c), uncommittedColumn(c), keptColumn(c))
+		_, _ = fmt.Fprintf(out, "%s\t%s\t%s\t%s\n", human.Escaped(c.Name), usedByColumn(c), uncommittedColumn(c), keptColumn(c))
 	}
 
 	if slices.ContainsFunc(consumers, func(c admin.TopicConsumer) bool { return c.Removed > 0 }) {
@@ -45,11 +46,11 @@ func uncommittedColumn(c *admin.TopicConsumer) string {
 func usedByColumn(c *admin.TopicConsumer) string {
 	switch {
 	case c.OnlyLookedUp:
-		return "queue " + quoted(c.UsedBy) + " (only looked up)"
+		return "queue " + human.Escaped(c.UsedBy) + " (only looked up)"
 	case c.Kind == "queue":
-		return "queue " + quoted(c.UsedBy)
+		return "queue " + human.Escaped(c.UsedBy)
 	case c.Kind == "sns_topic":
-		return "SNS topic " + quoted(c.UsedBy)
+		return "SNS topic " + human.Escaped(c.UsedBy)
 	}
 	return "another application"
 }

@@ -1,4 +1,4 @@
-package main
+package client
 
 import (
 	"bytes"
@@ -21,8 +21,8 @@ import (
 // replayPoll is the interval at which the progress of a replay is requested.
 const replayPoll = 250 * time.Millisecond
 
-// replayCommand starts a replay and follows it. The replay runs in the gateways.
-type replayCommand struct {
+// ReplayCommand starts a replay and follows it. The replay runs in the gateways.
+type ReplayCommand struct {
 	confirmedSelection
 	To     string `placeholder:"QUEUE" help:"Queue to send the messages to. Default: the same queue."`
 	Rate   int    `placeholder:"N" help:"Maximum messages per second, up to 10000. Default: no limit."`
@@ -31,7 +31,7 @@ type replayCommand struct {
 }
 
 // Validate is called by the parser. The gateway checks the other flags.
-func (c *replayCommand) Validate() error {
+func (c *ReplayCommand) Validate() error {
 	switch {
 	case c.Status || c.Cancel:
 		return nil
@@ -45,12 +45,12 @@ func (c *replayCommand) Validate() error {
 }
 
 // Run starts, finds or cancels a replay, and waits for its end.
-func (c *replayCommand) Run(ctx context.Context, p *process) (err error) {
+func (c *ReplayCommand) Run(ctx context.Context, streams Streams) (err error) {
 	var r admin.Replay
 	if c.Status || c.Cancel {
 		r, err = c.find(ctx, "")
 	} else {
-		r, err = c.start(ctx, p)
+		r, err = c.start(ctx, streams)
 	}
 	if err == nil && c.Cancel {
 		err = c.call(ctx, http.MethodDelete, c.path("replays/"+r.ID), &r)
@@ -58,17 +58,17 @@ func (c *replayCommand) Run(ctx context.Context, p *process) (err error) {
 	if err != nil || r.ID == "" {
 		return err
 	}
-	return c.await(ctx, p, r)
+	return c.await(ctx, streams, r)
 }
 
 // await shows the progress of a replay until it ends, and then its result.
-func (c *replayCommand) await(ctx context.Context, p *process, r admin.Replay) (err error) {
-	status := newStatusLine(p.stderr)
+func (c *ReplayCommand) await(ctx context.Context, streams Streams, r admin.Replay) (err error) {
+	status := newStatusLine(streams.Stderr)
 	lastError := ""
 	for catalog.TaskStatus(r.Status).Active() && err == nil {
 		if r.Trouble != lastError && r.Trouble != "" {
 			status.clear()
-			_, _ = fmt.Fprintln(p.stderr, human.Line(r.Trouble))
+			_, _ = fmt.Fprintln(streams.Stderr, human.Line(r.Trouble))
 		}
 		lastError = r.Trouble
 		status.show("Sent %s", sentCount(&r))
@@ -82,7 +82,7 @@ func (c *replayCommand) await(ctx context.Context, p *process, r admin.Replay) (
 	if err != nil {
 		return fmt.Errorf("cannot follow the replay, which continues; use --status: %w", err)
 	}
-	_, _ = fmt.Fprintf(p.stdout, "The replay is %s. It sent %s to %s.\n", human.Line(r.Status), sentCount(&r), human.Line(r.To))
+	_, _ = fmt.Fprintf(streams.Stdout, "The replay is %s. It sent %s to %s.\n", human.Line(r.Status), sentCount(&r), human.Line(r.To))
 	if r.Trouble != "" {
 		return errors.New(human.Line(r.Trouble))
 	}
@@ -101,20 +101,20 @@ func sentCount(r *admin.Replay) string {
 }
 
 // start starts a replay of what the preview counts, unless that is nothing.
-func (c *replayCommand) start(ctx context.Context, p *process) (r admin.Replay, err error) {
-	preview, err := c.previewReplay(ctx, p)
+func (c *ReplayCommand) start(ctx context.Context, streams Streams) (r admin.Replay, err error) {
+	preview, err := c.previewReplay(ctx, streams)
 	if err != nil {
 		return r, err
 	}
-	_, err = fmt.Fprintf(p.stdout, "Selected %s.\n", messageCount(int(preview.Total)))
+	_, err = fmt.Fprintf(streams.Stdout, "Selected %s.\n", messageCount(int(preview.Total)))
 	if preview.Total == 0 {
 		return r, err
 	}
 	for _, warning := range preview.Warnings {
-		_, _ = fmt.Fprintln(p.stderr, "Warning:", human.Line(warning))
+		_, _ = fmt.Fprintln(streams.Stderr, "Warning:", human.Line(warning))
 	}
-	if c.asks(p) {
-		if err := confirm(p, "Send the selection to "+human.Line(cmp.Or(c.To, c.Queue))+"?"); err != nil {
+	if c.asks(streams) {
+		if err := confirm(streams, "Send the selection to "+human.Line(cmp.Or(c.To, c.Queue))+"?"); err != nil {
 			return r, err
 		}
 	}
@@ -125,18 +125,18 @@ func (c *replayCommand) start(ctx context.Context, p *process) (r admin.Replay, 
 	if err := c.call(ctx, http.MethodPost, c.path("replays?"+values.Encode()), &r); err != nil {
 		return r, err
 	}
-	_, _ = fmt.Fprintln(p.stderr, "The replay has started, and continues if this command is interrupted. Use --cancel to stop it.")
+	_, _ = fmt.Fprintln(streams.Stderr, "The replay has started, and continues if this command is interrupted. Use --cancel to stop it.")
 	return r, nil
 }
 
 // previewReplay prints how far back a replay reaches and, without --yes, a sample. It returns the last page.
-func (c *replayCommand) previewReplay(ctx context.Context, p *process) (last *admin.ReplayPreview, err error) {
+func (c *ReplayCommand) previewReplay(ctx context.Context, streams Streams) (last *admin.ReplayPreview, err error) {
 	w := &admin.Walk{Query: c.query, Pin: true}
 	w.Query.BodyLimit = sampleBytes
 	fetch := func(query admin.MessageQuery) (*admin.ReplayPreview, error) {
 		return request[admin.ReplayPreview](ctx, &c.selection, http.MethodGet, "replay-preview", c.values(query))
 	}
-	err = follow(p, w, admin.Pages(w, fetch), func(page *admin.ReplayPreview) error {
+	err = follow(streams, w, admin.Pages(w, fetch), func(page *admin.ReplayPreview) error {
 		var out bytes.Buffer
 		if last == nil {
 			printLine(&out, "%s", describeReach(page))
@@ -149,7 +149,7 @@ func (c *replayCommand) previewReplay(ctx context.Context, p *process) (last *ad
 		if w.Done && !c.Yes && page.Total > admin.ReplaySampleSize {
 			printLine(&out, "... and %d more", page.Total-admin.ReplaySampleSize)
 		}
-		_, err := p.stdout.Write(out.Bytes())
+		_, err := streams.Stdout.Write(out.Bytes())
 		return err
 	})
 	c.query.Until = w.Query.Until
@@ -165,7 +165,7 @@ func describeReach(first *admin.ReplayPreview) string {
 }
 
 // values returns the parameters of a replay of a query.
-func (c *replayCommand) values(query admin.MessageQuery) url.Values {
+func (c *ReplayCommand) values(query admin.MessageQuery) url.Values {
 	values := query.Values()
 	if c.To != "" {
 		values.Set("to", c.To)
@@ -176,7 +176,7 @@ func (c *replayCommand) values(query admin.MessageQuery) url.Values {
 }
 
 // find returns a replay of the queue, or the latest one if id is "".
-func (c *replayCommand) find(ctx context.Context, id string) (admin.Replay, error) {
+func (c *ReplayCommand) find(ctx context.Context, id string) (admin.Replay, error) {
 	var list admin.ReplayList
 	if err := c.fetch(ctx, c.path("replays"), &list); err != nil {
 		return admin.Replay{}, err

@@ -1,4 +1,4 @@
-package main
+package client
 
 import (
 	"fmt"
@@ -8,12 +8,9 @@ import (
 	"github.com/alecthomas/kong"
 )
 
-// environment has the variables of the process, in the form of os.Environ.
-type environment []string
-
 // BeforeApply is called by the parser. It rejects an empty value that selects messages or names their
 // destination. An unset shell variable gives such a value, and ignoring it would select more messages.
-func (*confirmedSelection) BeforeApply(line *kong.Context, env environment) error {
+func (*confirmedSelection) BeforeApply(line *kong.Context, env Environment) error {
 	if !usesSelection(line) {
 		return nil
 	}
@@ -57,9 +54,9 @@ func (c *confirmedSelection) AfterApply(line *kong.Context) error { //nolint:unp
 }
 
 // asks reports whether the user is to confirm the selection. It says so if a variable prevents that.
-func (c *confirmedSelection) asks(p *process) bool {
+func (c *confirmedSelection) asks(streams Streams) bool {
 	if c.Yes && c.yesFromVariable {
-		_, _ = fmt.Fprintln(p.stderr, "SQSGATE_YES is set, so this command does not ask for confirmation.")
+		_, _ = fmt.Fprintln(streams.Stderr, "SQSGATE_YES is set, so this command does not ask for confirmation.")
 	}
 	return !c.Yes
 }

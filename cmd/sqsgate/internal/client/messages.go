@@ -1,4 +1,4 @@
-package main
+package client
 
 import (
 	"bufio"
@@ -22,14 +22,14 @@ import (
 	"sqsgate/internal/human"
 )
 
-// messagesCommand changes the selected messages of a queue. It has a command for each action of the
+// MessagesCommand changes the selected messages of a queue. It has a command for each action of the
 // admin API.
-type messagesCommand struct{ kong.Plugins }
+type MessagesCommand struct{ kong.Plugins }
 
-// newMessagesCommand defines the commands. The parser reads them from struct tags, so each becomes the
+// NewMessagesCommand defines the commands. The parser reads them from struct tags, so each becomes the
 // only field of a struct type.
-func newMessagesCommand() messagesCommand {
-	var c messagesCommand
+func NewMessagesCommand() MessagesCommand {
+	var c MessagesCommand
 	for _, action := range admin.MessageActions() {
 		field := reflect.StructField{
 			Name: action.Verb(),
@@ -45,8 +45,8 @@ func newMessagesCommand() messagesCommand {
 	return c
 }
 
-// messageVerbs returns the actions as the beginning of a sentence, such as "Delete, redrive or release".
-func messageVerbs() string {
+// MessageVerbs returns the actions as the beginning of a sentence, such as "Delete, redrive or release".
+func MessageVerbs() string {
 	actions := admin.MessageActions()
 	last := len(actions) - 1
 	text := actions[0].Verb()
@@ -87,36 +87,36 @@ func (c *confirmedSelection) parse() error {
 const sampleMessages, sampleBytes = 5, 100
 
 // preview prints a sample of the selection, and counts it.
-func (c *editCommand) preview(ctx context.Context, p *process) (*admin.Preview, error) {
+func (c *editCommand) preview(ctx context.Context, streams Streams) (*admin.Preview, error) {
 	preview := new(admin.Preview)
 	shown := 0
 	w := &admin.Walk{Query: c.query, Limit: int64(c.Limit), Pin: true}
 	w.Query.BodyLimit = sampleBytes
-	err := follow(p, w, admin.Pages(w, c.messages(ctx)), func(page *admin.MessageList) error {
+	err := follow(streams, w, admin.Pages(w, c.messages(ctx)), func(page *admin.MessageList) error {
 		var out bytes.Buffer
 		for i := range min(len(page.Messages), sampleMessages-shown) {
 			m := &page.Messages[i]
 			shown++
 			printLine(&out, "%s  %s  %-9s  %s", m.ID, formatMillis(m.Arrived), m.State, cmp.Or(m.Body.Text, describeBody(&m.Body)))
 		}
-		if _, err := p.stdout.Write(out.Bytes()); err != nil {
+		if _, err := streams.Stdout.Write(out.Bytes()); err != nil {
 			return err
 		}
 		return preview.Add(page)
 	})
 	count := int(w.Found)
 	if err == nil && count > shown {
-		_, err = fmt.Fprintf(p.stdout, "... and %d more\n", count-shown)
+		_, err = fmt.Fprintf(streams.Stdout, "... and %d more\n", count-shown)
 	}
 	return preview, err
 }
 
 // confirm asks a question on the terminal, and returns an error unless the user agrees.
-func confirm(p *process, question string) error {
+func confirm(streams Streams, question string) error {
 	if !term.IsTerminal(os.Stdin.Fd()) {
 		return errors.New("nothing was changed; add --yes to proceed")
 	}
-	_, _ = fmt.Fprintf(p.stderr, "%s [y/N] ", question)
+	_, _ = fmt.Fprintf(streams.Stderr, "%s [y/N] ", question)
 	line, _ := bufio.NewReader(os.Stdin).ReadString('\n') // No input means no.
 	if reply := strings.ToLower(strings.TrimSpace(line)); reply != "y" && reply != "yes" {
 		return errors.New("nothing was changed")
@@ -145,21 +145,21 @@ func (c *editCommand) Validate() error {
 }
 
 // Run changes the messages.
-func (c *editCommand) Run(ctx context.Context, p *process, line *kong.Context) error {
-	return c.edit(ctx, p, selectedAction(line), "")
+func (c *editCommand) Run(ctx context.Context, streams Streams, line *kong.Context) error {
+	return c.edit(ctx, streams, selectedAction(line), "")
 }
 
 // Run moves the messages.
-func (c *moveCommand) Run(ctx context.Context, p *process, line *kong.Context) error {
-	return c.edit(ctx, p, selectedAction(line), c.To)
+func (c *moveCommand) Run(ctx context.Context, streams Streams, line *kong.Context) error {
+	return c.edit(ctx, streams, selectedAction(line), c.To)
 }
 
-func (c *editCommand) edit(ctx context.Context, p *process, action admin.MessageAction, to string) error {
+func (c *editCommand) edit(ctx context.Context, streams Streams, action admin.MessageAction, to string) error {
 	change := &admin.Change{Action: action.Name, To: to, All: c.All}
-	if c.asks(p) {
-		preview, err := c.preview(ctx, p)
+	if c.asks(streams) {
+		preview, err := c.preview(ctx, streams)
 		if err == nil {
-			err = c.ask(ctx, p, preview, action, to)
+			err = c.ask(ctx, streams, preview, action, to)
 		}
 		if err != nil || preview.Count == 0 {
 			return err
@@ -172,10 +172,10 @@ func (c *editCommand) edit(ctx context.Context, p *process, action admin.Message
 	}
 	sender := &editSender{selection: &c.selection, action: action}
 	pages := change.Pages(func(e admin.Edit) (*admin.EditResult, error) { return sender.send(ctx, &e) })
-	err := follow(p, &change.Walk, pages, func(*admin.EditResult) error { return nil })
+	err := follow(streams, &change.Walk, pages, func(*admin.EditResult) error { return nil })
 	err = cmp.Or(err, sender.rejection)
 	if err == nil || change.Found > 0 || change.Tally.Changed > 0 {
-		printTally(p, action, change.Tally)
+		printTally(streams, action, change.Tally)
 	}
 	if err == nil && change.Tally.SkippedAll() && !action.SkipsSucceed {
 		return errors.New("nothing was changed: every selected message was skipped")
@@ -207,17 +207,17 @@ func (s *editSender) send(ctx context.Context, e *admin.Edit) (*admin.EditResult
 }
 
 // ask describes a selection. Unless that is empty, it returns an error if the user does not confirm it.
-func (c *editCommand) ask(ctx context.Context, p *process, preview *admin.Preview, action admin.MessageAction, to string) error {
-	_, _ = fmt.Fprintf(p.stdout, "Selected %s, with %d in flight.\n", messageCount(int(preview.Count)), preview.InFlight)
+func (c *editCommand) ask(ctx context.Context, streams Streams, preview *admin.Preview, action admin.MessageAction, to string) error {
+	_, _ = fmt.Fprintf(streams.Stdout, "Selected %s, with %d in flight.\n", messageCount(int(preview.Count)), preview.InFlight)
 	if preview.Count == 0 {
 		return nil
 	}
 	if action.Destructive {
-		_, _ = fmt.Fprintln(p.stdout, preview.ReplayWarning(formatMillis))
+		_, _ = fmt.Fprintln(streams.Stdout, preview.ReplayWarning(formatMillis))
 	}
 	if action.Moves {
 		for _, warning := range c.redriveWarnings(ctx, preview, to) {
-			_, _ = fmt.Fprintln(p.stderr, "Warning:", human.Line(warning))
+			_, _ = fmt.Fprintln(streams.Stderr, "Warning:", human.Line(warning))
 		}
 	}
 
@@ -225,7 +225,7 @@ func (c *editCommand) ask(ctx context.Context, p *process, preview *admin.Previe
 	if to != "" {
 		question += " to " + human.Line(to)
 	}
-	return confirm(p, question+"?")
+	return confirm(streams, question+"?")
 }
 
 // redriveWarnings says who else would get the selection. A failure is only a warning too.
@@ -257,12 +257,12 @@ func editValues(e *admin.Edit) url.Values {
 	return values
 }
 
-func printTally(p *process, action admin.MessageAction, t admin.Tally) {
-	_, _ = fmt.Fprintf(p.stdout, "%s %s.\n", action.PastTense, messageCount(int(t.Changed)))
+func printTally(streams Streams, action admin.MessageAction, t admin.Tally) {
+	_, _ = fmt.Fprintf(streams.Stdout, "%s %s.\n", action.PastTense, messageCount(int(t.Changed)))
 	for _, skip := range t.Skips(action) {
 		if skip.Reason == admin.SkipNoSource {
 			skip.Reason += "; use --to"
 		}
-		_, _ = fmt.Fprintf(p.stdout, "Skipped %s: %s.\n", messageCount(int(skip.Count)), skip.Reason)
+		_, _ = fmt.Fprintf(streams.Stdout, "Skipped %s: %s.\n", messageCount(int(skip.Count)), skip.Reason)
 	}
 }

@@ -1,4 +1,4 @@
-package main
+package client
 
 import (
 	"bytes"
@@ -10,6 +10,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/url"
 	"os"
 	"strings"
 	"time"
@@ -27,8 +28,8 @@ const (
 	adminPortHint    = "pass the admin port with --admin, which is port 9325 by default"
 )
 
-// adminPort holds the flags of the commands that call the admin API.
-type adminPort struct {
+// AdminPort holds the flags of the commands that call the admin API.
+type AdminPort struct {
 	Admin     string `name:"admin" placeholder:"URL" help:"URL or HOST:PORT of the gateway's admin port. Default: the server's admin_listen setting, or http://127.0.0.1:9325."`
 	TokenFile string `name:"token-file" placeholder:"FILE" help:"File that contains the admin token. Default: the server's admin_token or admin_token_file setting."`
 	CAFile    string `name:"ca-file" placeholder:"FILE" help:"PEM CA certificates to trust for an https:// address. Default: the system's certificates."`
@@ -43,15 +44,15 @@ type adminPort struct {
 	AdminTokenFile string        `name:"admin-token-file" hidden:""`
 }
 
-// url returns the base URL of the admin port.
-func (c *adminPort) url() string {
-	local, _ := localURL(c.AdminListen, c.AdminTLSCert != "") // empty if the server's address is unknown
+// URL returns the base URL of the admin port.
+func (c *AdminPort) URL() string {
+	local, _ := LocalURL(c.AdminListen, c.AdminTLSCert != "") // empty if the server's address is unknown
 	secure := c.AdminTLSCert != "" || c.CAFile != "" || c.CertFile != ""
 	return strings.TrimRight(cmp.Or(human.HTTPURL(c.Admin, secure), local, defaultAdminURL), "/")
 }
 
 // token returns the admin token, or "" if none is set.
-func (c *adminPort) token() (string, error) {
+func (c *AdminPort) token() (string, error) {
 	if c.TokenFile == "" {
 		token, err := config.AdminToken(c.AdminToken, c.AdminTokenFile)
 		return string(token), err
@@ -63,10 +64,10 @@ func (c *adminPort) token() (string, error) {
 	return strings.TrimSpace(string(raw)), nil
 }
 
-// open sends a request without a body, and returns an error for any status but 200. Only ctx limits
+// Open sends a request without a body, and returns an error for any status but 200. Only ctx limits
 // its time. The caller closes the body of the response.
-func (c *adminPort) open(ctx context.Context, method, path string) (*http.Response, error) {
-	r, err := http.NewRequestWithContext(ctx, method, c.url()+path, http.NoBody)
+func (c *AdminPort) Open(ctx context.Context, method, path string) (*http.Response, error) {
+	r, err := http.NewRequestWithContext(ctx, method, c.URL()+path, http.NoBody)
 	if err != nil {
 		return nil, fmt.Errorf("--admin: %w", human.ExplainTrailing(err, c.Admin))
 	}
@@ -84,10 +85,10 @@ func (c *adminPort) open(ctx context.Context, method, path string) (*http.Respon
 	client := http.Client{Transport: &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: trust, DisableKeepAlives: true}}
 	res, err := client.Do(r)
 	if failed, ok := errors.AsType[*net.OpError](err); ok && failed.Op == "dial" {
-		return nil, fmt.Errorf("cannot connect to the admin port at %s (%w): start the server, or pass its URL with --admin", c.url(), failed.Err)
+		return nil, fmt.Errorf("cannot connect to the admin port at %s (%w): start the server, or pass its URL with --admin", c.URL(), failed.Err)
 	}
 	if err != nil && strings.Contains(err.Error(), "malformed HTTP") {
-		return nil, fmt.Errorf("%s gave a malformed HTTP response, as the peer port and the Topic API port do; %s", c.url(), adminPortHint)
+		return nil, fmt.Errorf("%s gave a malformed HTTP response, as the peer port and the Topic API port do; %s", c.URL(), adminPortHint)
 	}
 	if err != nil {
 		return nil, human.ExplainUntrusted(err, "--ca-file")
@@ -99,7 +100,7 @@ func (c *adminPort) open(ctx context.Context, method, path string) (*http.Respon
 }
 
 // errorOf reads and closes an error response.
-func (c *adminPort) errorOf(res *http.Response, sentToken bool) error {
+func (c *AdminPort) errorOf(res *http.Response, sentToken bool) error {
 	raw, _ := readResponse(res) // The status is reported even without a body.
 	var failure admin.Failure
 	switch {
@@ -113,7 +114,7 @@ func (c *adminPort) errorOf(res *http.Response, sentToken bool) error {
 		failure.Error = "the response is not from an admin port; check the address in --admin, and any proxy in front of it"
 	}
 
-	text := fmt.Sprintf("%s returned %s: %s", c.url(), human.Line(res.Status), human.Line(failure.Error))
+	text := fmt.Sprintf("%s returned %s: %s", c.URL(), human.Line(res.Status), human.Line(failure.Error))
 	return &responseError{text: text, failure: failure}
 }
 
@@ -130,26 +131,45 @@ func readResponse(res *http.Response) ([]byte, error) {
 	return io.ReadAll(io.LimitReader(res.Body, maxAdminResponse))
 }
 
-// call sends a request as open does, and decodes the JSON response within adminTimeout.
-func (c *adminPort) call(ctx context.Context, method, path string, into any) error {
+// call sends a request as Open does, and decodes the JSON response within adminTimeout.
+func (c *AdminPort) call(ctx context.Context, method, path string, into any) error {
 	ctx, cancel := context.WithTimeout(ctx, adminTimeout)
 	defer cancel()
-	res, err := c.open(ctx, method, path) //nolint:bodyclose // readResponse closes it
+	res, err := c.Open(ctx, method, path) //nolint:bodyclose // readResponse closes it
 	if err != nil {
 		return err
 	}
 	raw, err := readResponse(res)
 	if err != nil {
-		return fmt.Errorf("reading the response from %s: %w", c.url(), err)
+		return fmt.Errorf("reading the response from %s: %w", c.URL(), err)
 	}
 	var head admin.Failure // Every JSON response has its version.
 	if json.Unmarshal(raw, &head) != nil || head.Version != admin.APIVersion || json.Unmarshal(raw, into) != nil {
-		return fmt.Errorf("the response from %s is not version 1 of the admin API", c.url())
+		return fmt.Errorf("the response from %s is not version 1 of the admin API", c.URL())
 	}
 	return nil
 }
 
 // fetch decodes the response to a GET request.
-func (c *adminPort) fetch(ctx context.Context, path string, into any) error {
+func (c *AdminPort) fetch(ctx context.Context, path string, into any) error {
 	return c.call(ctx, http.MethodGet, path, into)
+}
+
+// LocalURL returns the URL at which a process on the same machine reaches a listen address.
+func LocalURL(address string, secure bool) (string, error) {
+	host, port, err := net.SplitHostPort(address)
+	if err != nil {
+		return "", err
+	}
+	if port == "0" {
+		return "", errors.New("the server picks this port at random; pass the address from its log")
+	}
+	if host == "" || net.ParseIP(host).IsUnspecified() {
+		host = "127.0.0.1" // A wildcard listener accepts both IPv4 and IPv6.
+	}
+	target := url.URL{Scheme: "http", Host: net.JoinHostPort(host, port)}
+	if secure {
+		target.Scheme = "https"
+	}
+	return target.String(), nil
 }

@@ -1,4 +1,4 @@
-package main
+package tuning
 
 import (
 	"runtime"
@@ -19,7 +19,7 @@ func TestAddProcessor(t *testing.T) {
 	} {
 		t.Setenv("GOMAXPROCS", tt.variable)
 		runtime.GOMAXPROCS(tt.before)
-		addProcessor(tt.cores)
+		AddProcessor(tt.cores)
 		if got := runtime.GOMAXPROCS(0); got != tt.want {
 			t.Errorf("%s: GOMAXPROCS is %d, want %d", tt.name, got, tt.want)
 		}
