@@ -13,90 +13,79 @@ import (
 
 	"sqsgate/gateway"
 	"sqsgate/gateway/catalog"
+	"sqsgate/gateway/internal/teststack"
 	"sqsgate/internal/format"
 	"sqsgate/internal/testcheck"
 )
 
-// wantFirstReceive checks that the queue's only message is delivered, and that no earlier receive has counted.
-func (s *stack) wantFirstReceive(queueURL string) {
-	s.t.Helper()
-	got := s.messages(queueURL, object{"AttributeNames": []string{"All"}})
-	if len(got) != 1 {
-		s.t.Fatalf("received %d messages, want 1", len(got))
-	}
-	if attributes, _ := got[0]["Attributes"].(object); attributes["ApproximateReceiveCount"] != "1" {
-		s.t.Errorf("the message has the attributes %v, want a receive count of 1", attributes)
-	}
-}
-
 // Until an upgrade is complete, the sequence numbers need a description, which fails for longer than the visibility timeout.
 func TestReceiveWithoutSequenceNumbersDoesNotCount(t *testing.T) {
 	upgrading := func(o *catalog.Options) { o.Level = func() format.Level { return format.DefaultGroups } }
-	inBubble(t, parts{catalog: upgrading}, func(t *testing.T, s *stack) {
+	teststack.InBubble(t, teststack.Parts{Catalog: upgrading}, func(t *testing.T, s *teststack.Stack) {
 		const topic = "/local/q.fifo"
-		queue := s.create("q.fifo", object{"FifoQueue": "true", "VisibilityTimeout": "1"})
-		s.call("SendMessage", object{"QueueUrl": queue, "MessageBody": "x", "MessageGroupId": "g", "MessageDeduplicationId": "d"})
-		s.attributes(queue) // opens the queue
-		s.pool.Forget(topic)
-		release := s.control.FailLookups(topic, 1000)
-		if code := s.rejected("ReceiveMessage", object{"QueueUrl": queue, "AttributeNames": []string{"All"}}); code != "ServiceUnavailable" {
+		queue := s.Create("q.fifo", object{"FifoQueue": "true", "VisibilityTimeout": "1"})
+		s.Call("SendMessage", object{"QueueUrl": queue, "MessageBody": "x", "MessageGroupId": "g", "MessageDeduplicationId": "d"})
+		s.Attributes(queue) // opens the queue
+		s.Pool.Forget(topic)
+		release := s.Control.FailLookups(topic, 1000)
+		if code := s.Rejected("ReceiveMessage", object{"QueueUrl": queue, "AttributeNames": []string{"All"}}); code != "ServiceUnavailable" {
 			t.Errorf("the receive failed with %s", code)
 		}
 		release()
-		s.wantFirstReceive(queue)
+		s.WantFirstReceive(queue)
 	})
 }
 
 func TestDiscardedResponseDoesNotCount(t *testing.T) {
 	little := func(o *gateway.Options) { o.MaxAnswerBytes = 1 << 20 }
-	inBubble(t, parts{gateway: little}, func(_ *testing.T, s *stack) {
-		queue := s.create("q.fifo", object{"FifoQueue": "true"})
+	teststack.InBubble(t, teststack.Parts{Gateway: little}, func(_ *testing.T, s *teststack.Stack) {
+		queue := s.Create("q.fifo", object{"FifoQueue": "true"})
 		body := strings.Repeat("x", 1<<20)
-		s.call("SendMessage", object{"QueueUrl": queue, "MessageBody": body, "MessageGroupId": "g", "MessageDeduplicationId": "d"})
-		s.rejected("ReceiveMessage", object{"QueueUrl": queue, "WaitTimeSeconds": 5, "ReceiveRequestAttemptId": "a"})
-		s.server.SetLimits(100, 64<<20, 64<<20)
-		s.wantFirstReceive(queue)
+		s.Call("SendMessage", object{"QueueUrl": queue, "MessageBody": body, "MessageGroupId": "g", "MessageDeduplicationId": "d"})
+		s.Rejected("ReceiveMessage", object{"QueueUrl": queue, "WaitTimeSeconds": 5, "ReceiveRequestAttemptId": "a"})
+		s.Server.SetLimits(100, 64<<20, 64<<20)
+		s.WantFirstReceive(queue)
 	})
 }
 
 func TestReceiveOfAClientThatLeavesDuringTheAppendDoesNotCount(t *testing.T) {
-	inBubble(t, parts{}, func(t *testing.T, s *stack) {
-		queue := s.create("q", nil)
-		s.sendGrouped(queue, "a1")
-		s.wantVisible(queue, 1)
+	teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
+		queue := s.Create("q", nil)
+		s.SendGrouped(queue, "a1")
+		s.WantVisible(queue, 1)
 
-		time.AfterFunc(2*time.Second, s.control.HoldAcks(s.journalOf("q")))
+		time.AfterFunc(2*time.Second, s.Control.HoldAcks(s.JournalOf("q")))
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		r := s.request("ReceiveMessage", object{"QueueUrl": queue}).WithContext(ctx)
+		r := s.Request("ReceiveMessage", object{"QueueUrl": queue}).WithContext(ctx)
 		r.URL.Path = "/"
-		s.handler.ServeHTTP(httptest.NewRecorder(), r)
+		s.Handler.ServeHTTP(httptest.NewRecorder(), r)
 		if ctx.Err() == nil {
 			t.Fatal("the receive has not waited for its append")
 		}
 
-		s.wantFirstReceive(queue)
+		s.WantFirstReceive(queue)
 	})
 }
 
 func TestReceiveThatLosesItsPartitionMapDoesNotCount(t *testing.T) {
 	upgrading := func(o *catalog.Options) { o.Level = func() format.Level { return format.DefaultGroups } }
-	inBubble(t, parts{catalog: upgrading, gateway: impatient}, func(_ *testing.T, s *stack) {
+	teststack.InBubble(t, teststack.Parts{Catalog: upgrading, Gateway: teststack.Impatient}, func(_ *testing.T, s *teststack.Stack) {
 		const topic = "/local/q.fifo"
-		queue := s.create("q.fifo", sharded("q.fifo", 1))
-		s.sendGrouped(queue, "a1")
-		s.wantVisible(queue, 1)
+		queue := s.Create("q.fifo", teststack.Sharded("q.fifo", 1))
+		s.SendGrouped(queue, "a1")
+		s.WantVisible(queue, 1)
 
-		acknowledge := s.control.HoldAcks(s.journalOf("q.fifo"))
+		acknowledge := s.Control.HoldAcks(s.JournalOf("q.fifo"))
 		time.AfterFunc(100*time.Millisecond, func() {
-			s.pool.Forget(topic)
+			s.Pool.Forget(topic)
 			acknowledge()
 		})
-		mend := s.control.Intercept(failing("DescribeTopic", topic))
-		s.wantError("ReceiveMessage", object{"QueueUrl": queue, "AttributeNames": []string{"All"}}, 503, "")
+		mend := s.Control.Intercept(teststack.Failing("DescribeTopic", topic))
+		s.WantError("ReceiveMessage", object{"QueueUrl": queue, "AttributeNames": []string{"All"}}, 503, "")
 		mend()
 
-		s.wantFirstReceive(queue)
+		s.WantFirstReceive(queue)
 	})
 }
 
@@ -110,30 +99,30 @@ func (timingOutWriter) Write([]byte) (int, error) {
 
 // Two polls with one attempt ID lease a message each, and neither response arrives. A retry delivers only one of them.
 func TestRetryKeepsNoLeaseInASecondShard(t *testing.T) {
-	inBubble(t, parts{log: new(testcheck.Log)}, func(t *testing.T, s *stack) {
-		queue := s.create("q.fifo", sharded("q.fifo", 2))
+	teststack.InBubble(t, teststack.Parts{Log: new(testcheck.Log)}, func(t *testing.T, s *teststack.Stack) {
+		queue := s.Create("q.fifo", teststack.Sharded("q.fifo", 2))
 		attempt := object{"QueueUrl": queue, "ReceiveRequestAttemptId": "a", "WaitTimeSeconds": 5}
 
 		var polls sync.WaitGroup
 		for range 2 {
-			r := s.request("ReceiveMessage", attempt)
+			r := s.Request("ReceiveMessage", attempt)
 			r.URL.Path = "/"
-			polls.Go(func() { s.handler.ServeHTTP(timingOutWriter{httptest.NewRecorder()}, r) })
+			polls.Go(func() { s.Handler.ServeHTTP(timingOutWriter{httptest.NewRecorder()}, r) })
 		}
 		testcheck.Elapse(time.Second)
 
-		acknowledge := s.control.HoldAcks(s.journalOf("q.fifo"))
+		acknowledge := s.Control.HoldAcks(s.JournalOf("q.fifo"))
 		for shard, body := range []string{"x", "y"} {
-			s.sendTo(queue, shard, 2, body)
+			s.SendTo(queue, shard, 2, body)
 			testcheck.Elapse(200 * time.Millisecond)
 		}
 		acknowledge()
 		synctest.Wait()
 
-		if got := s.messages(queue, attempt); len(got) != 1 {
+		if got := s.Messages(queue, attempt); len(got) != 1 {
 			t.Errorf("the retry received %v, want one message", got)
 		}
 		polls.Wait()
-		s.wantFirstReceive(queue)
+		s.WantFirstReceive(queue)
 	})
 }

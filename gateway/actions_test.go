@@ -19,72 +19,73 @@ import (
 
 	"sqsgate/codec"
 	"sqsgate/gateway"
+	"sqsgate/gateway/internal/teststack"
 	"sqsgate/internal/testcheck"
 	"sqsgate/partition"
 )
 
 func TestMessageLifecycleInJSON(t *testing.T) {
 	t.Parallel()
-	s := newStack(t, nil)
-	q := s.create("orders", nil)
-	if want := s.url + "/000000000000/orders"; q != want {
+	s := teststack.NewStack(t, nil)
+	q := s.Create("orders", nil)
+	if want := s.URL + "/000000000000/orders"; q != want {
 		t.Errorf("queue URL %s, want %s", q, want)
 	}
-	r := s.request("SendMessage", object{"QueueUrl": q, "MessageBody": "a\r\n\"é", "MessageAttributes": object{
+	r := s.Request("SendMessage", object{"QueueUrl": q, "MessageBody": "a\r\n\"é", "MessageAttributes": object{
 		"k": object{"DataType": "String", "StringValue": "x"}, "b": object{"DataType": "Binary", "BinaryValue": "AP8="},
 	}})
 	r.Header.Set("X-Amzn-Trace-Id", "Root=1-5759e988-bd862e3fe1be46a994272793")
-	sent, err := s.send(t.Context(), r)
+	sent, err := s.Send(t.Context(), r)
 	testcheck.Must(t, err)
-	if sent.status != 200 || !strings.Contains(string(sent.body), `"MD5OfMessageBody":"`+codec.BodyMD5([]byte("a\r\n\"é"))) ||
-		strings.Contains(string(sent.body), "MD5OfMessageSystemAttributes") || strings.Contains(string(sent.body), "SequenceNumber") {
-		t.Errorf("sent: %s", sent.body)
+	if sent.Status != 200 || !strings.Contains(string(sent.Body), `"MD5OfMessageBody":"`+codec.BodyMD5([]byte("a\r\n\"é"))) ||
+		strings.Contains(string(sent.Body), "MD5OfMessageSystemAttributes") || strings.Contains(string(sent.Body), "SequenceNumber") {
+		t.Errorf("sent: %s", sent.Body)
 	}
-	got := s.messages(q, object{"MessageAttributeNames": []string{"k"}, "AttributeNames": []string{"All"}})
+	got := s.Messages(q, object{"MessageAttributeNames": []string{"k"}, "AttributeNames": []string{"All"}})
 	if len(got) != 1 {
 		t.Fatalf("received %v", got)
 	}
 	m := got[0]
-	if m["Body"] != "a\r\n\"é" || m["MD5OfMessageAttributes"] != "a45daa70926828a2f0a1db3418e6feb4" || len(member(m, "MessageAttributes")) != 1 {
+	if m["Body"] != "a\r\n\"é" || m["MD5OfMessageAttributes"] != "a45daa70926828a2f0a1db3418e6feb4" || len(teststack.Member(m, "MessageAttributes")) != 1 {
 		t.Errorf("received %v", m)
 	}
-	attributes := member(m, "Attributes")
+	attributes := teststack.Member(m, "Attributes")
 	if attributes["AWSTraceHeader"] != "Root=1-5759e988-bd862e3fe1be46a994272793" || attributes["ApproximateReceiveCount"] != "1" || attributes["SenderId"] != "000000000000" {
 		t.Errorf("attributes %v", attributes)
 	}
-	if text(m["MessageId"]) == "" || !strings.Contains(string(sent.body), text(m["MessageId"])) {
-		t.Errorf("sent %s, received the id %v", sent.body, m["MessageId"])
+	if teststack.Text(m["MessageId"]) == "" || !strings.Contains(string(sent.Body), teststack.Text(m["MessageId"])) {
+		t.Errorf("sent %s, received the id %v", sent.Body, m["MessageId"])
 	}
-	s.call("DeleteMessage", object{"QueueUrl": q, "ReceiptHandle": m["ReceiptHandle"]})
-	counts := member(s.call("GetQueueAttributes", object{"QueueUrl": q, "AttributeNames": []string{"All"}}), "Attributes")
+	s.Call("DeleteMessage", object{"QueueUrl": q, "ReceiptHandle": m["ReceiptHandle"]})
+	counts := teststack.Member(s.Call("GetQueueAttributes", object{"QueueUrl": q, "AttributeNames": []string{"All"}}), "Attributes")
 	if counts["ApproximateNumberOfMessages"] != "0" || counts["ApproximateNumberOfMessagesNotVisible"] != "0" {
 		t.Errorf("after the delete %v", counts)
 	}
-	if code := s.rejected("DeleteMessage", object{"QueueUrl": q, "ReceiptHandle": "garbage"}); code != "ReceiptHandleIsInvalid" {
+	if code := s.Rejected("DeleteMessage", object{"QueueUrl": q, "ReceiptHandle": "garbage"}); code != "ReceiptHandleIsInvalid" {
 		t.Errorf("a made-up handle: %s", code)
 	}
-	s.call("DeleteQueue", object{"QueueUrl": q})
-	if code := s.rejected("SendMessage", object{"QueueUrl": q, "MessageBody": "x"}); code != "AWS.SimpleQueueService.NonExistentQueue" {
+	s.Call("DeleteQueue", object{"QueueUrl": q})
+	if code := s.Rejected("SendMessage", object{"QueueUrl": q, "MessageBody": "x"}); code != "AWS.SimpleQueueService.NonExistentQueue" {
 		t.Errorf("after DeleteQueue: %s", code)
 	}
 }
 
 func TestMessageLifecycleInQuery(t *testing.T) {
 	t.Parallel()
-	s := newStack(t, nil)
-	s.create("orders", nil)
+	s := teststack.NewStack(t, nil)
+	s.Create("orders", nil)
 	const path = "/000000000000/orders"
-	sent := s.query(path, url.Values{"Action": {"SendMessage"}, "MessageBody": {"a\rb\n<&>\""}})
-	if sent.status != 200 || sent.header.Get("Content-Type") != "text/xml" || !strings.Contains(string(sent.body), "<SendMessageResponse xmlns=") {
-		t.Fatalf("sent: %d %s", sent.status, sent.body)
+	sent := s.Query(path, url.Values{"Action": {"SendMessage"}, "MessageBody": {"a\rb\n<&>\""}})
+	if sent.Status != 200 || sent.Header.Get("Content-Type") != "text/xml" || !strings.Contains(string(sent.Body), "<SendMessageResponse xmlns=") {
+		t.Fatalf("sent: %d %s", sent.Status, sent.Body)
 	}
-	got := s.query(path, url.Values{"Action": {"ReceiveMessage"}, "WaitTimeSeconds": {"5"}, "AttributeName.1": {"SentTimestamp"}})
-	if !strings.Contains(string(got.body), "<Body>a&#xD;b\n&lt;&amp;&gt;&quot;</Body>") || !strings.Contains(string(got.body), "<Attribute><Name>SentTimestamp</Name>") {
-		t.Errorf("received: %s", got.body)
+	got := s.Query(path, url.Values{"Action": {"ReceiveMessage"}, "WaitTimeSeconds": {"5"}, "AttributeName.1": {"SentTimestamp"}})
+	if !strings.Contains(string(got.Body), "<Body>a&#xD;b\n&lt;&amp;&gt;&quot;</Body>") || !strings.Contains(string(got.Body), "<Attribute><Name>SentTimestamp</Name>") {
+		t.Errorf("received: %s", got.Body)
 	}
-	missing := s.query("/000000000000/missing", url.Values{"Action": {"ReceiveMessage"}})
-	if missing.status != 400 || !strings.Contains(string(missing.body), "<Code>AWS.SimpleQueueService.NonExistentQueue</Code><Message>The specified queue does not exist for this wsdl version.</Message>") {
-		t.Errorf("a queue that is not there: %d %s", missing.status, missing.body)
+	missing := s.Query("/000000000000/missing", url.Values{"Action": {"ReceiveMessage"}})
+	if missing.Status != 400 || !strings.Contains(string(missing.Body), "<Code>AWS.SimpleQueueService.NonExistentQueue</Code><Message>The specified queue does not exist for this wsdl version.</Message>") {
+		t.Errorf("a queue that is not there: %d %s", missing.Status, missing.Body)
 	}
 }
 
@@ -92,10 +93,10 @@ func TestMessageLifecycleInQuery(t *testing.T) {
 // own body, also within one batch.
 func TestFIFODuplicates(t *testing.T) {
 	t.Parallel()
-	inBubble(t, parts{}, func(t *testing.T, s *stack) {
-		q := s.create("a.fifo", object{"FifoQueue": "true"})
+	teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
+		q := s.Create("a.fifo", object{"FifoQueue": "true"})
 		send := func(body, id string) object {
-			return s.call("SendMessage", object{"QueueUrl": q, "MessageBody": body, "MessageGroupId": "g", "MessageDeduplicationId": id})
+			return s.Call("SendMessage", object{"QueueUrl": q, "MessageBody": body, "MessageGroupId": "g", "MessageDeduplicationId": id})
 		}
 		first, second, repeated := send("a", "1"), send("b", "2"), send("c", "1")
 		if repeated["MessageId"] != first["MessageId"] || repeated["SequenceNumber"] != first["SequenceNumber"] {
@@ -104,13 +105,13 @@ func TestFIFODuplicates(t *testing.T) {
 		if repeated["MD5OfMessageBody"] != codec.BodyMD5([]byte("c")) {
 			t.Errorf("the digest of the duplicate is %v", repeated["MD5OfMessageBody"])
 		}
-		if a, b := text(first["SequenceNumber"]), text(second["SequenceNumber"]); len(a) != 20 || a >= b {
+		if a, b := teststack.Text(first["SequenceNumber"]), teststack.Text(second["SequenceNumber"]); len(a) != 20 || a >= b {
 			t.Errorf("sequence numbers %q, %q", a, b)
 		}
 		entry := func(id, body, dedup string) object {
 			return object{"Id": id, "MessageBody": body, "MessageGroupId": "g", "MessageDeduplicationId": dedup}
 		}
-		batch := s.call("SendMessageBatch", object{"QueueUrl": q, "Entries": []object{
+		batch := s.Call("SendMessageBatch", object{"QueueUrl": q, "Entries": []object{
 			entry("x", "d", "3"), entry("y", "e", "3"), entry("z", "f", "2"), entry("bad", "\x01", "4"), entry("w", "g", "4"),
 		}})
 		list, _ := batch["Successful"].([]any)
@@ -123,9 +124,9 @@ func TestFIFODuplicates(t *testing.T) {
 			t.Errorf("batch %v", batch)
 		}
 		var bodies []string
-		for _, m := range s.messages(q, object{"AttributeNames": []string{"SequenceNumber", "MessageDeduplicationId"}}) {
-			bodies = append(bodies, text(m["Body"]))
-			if len(bodies) == 1 && member(m, "Attributes")["SequenceNumber"] != first["SequenceNumber"] {
+		for _, m := range s.Messages(q, object{"AttributeNames": []string{"SequenceNumber", "MessageDeduplicationId"}}) {
+			bodies = append(bodies, teststack.Text(m["Body"]))
+			if len(bodies) == 1 && teststack.Member(m, "Attributes")["SequenceNumber"] != first["SequenceNumber"] {
 				t.Errorf("received %v, sent %v", m, first)
 			}
 		}
@@ -138,28 +139,28 @@ func TestFIFODuplicates(t *testing.T) {
 // A failed send leaves no deduplication ID behind, so its retry is stored.
 func TestFailedSendIsNoDuplicate(t *testing.T) {
 	t.Parallel()
-	p := parts{gateway: func(o *gateway.Options) { o.RequestTimeout = 500 * time.Millisecond }}
-	inBubble(t, p, func(t *testing.T, s *stack) {
-		q := s.create("a.fifo", object{"FifoQueue": "true"})
+	p := teststack.Parts{Gateway: func(o *gateway.Options) { o.RequestTimeout = 500 * time.Millisecond }}
+	teststack.InBubble(t, p, func(t *testing.T, s *teststack.Stack) {
+		q := s.Create("a.fifo", object{"FifoQueue": "true"})
 		ask := object{"QueueUrl": q, "MessageBody": "x", "MessageGroupId": "g", "MessageDeduplicationId": "d"}
-		s.control.Fail("StreamWrite", 4, Ydb.StatusIds_UNAVAILABLE)
+		s.Control.Fail("StreamWrite", 4, Ydb.StatusIds_UNAVAILABLE)
 		failures := 0
 		for end := time.Now().Add(20 * time.Second); ; failures++ {
-			got, err := s.send(t.Context(), s.request("SendMessage", ask))
+			got, err := s.Send(t.Context(), s.Request("SendMessage", ask))
 			testcheck.Must(t, err)
-			if got.status == http.StatusOK {
+			if got.Status == http.StatusOK {
 				break
 			}
-			if got.status != http.StatusServiceUnavailable || time.Now().After(end) {
-				t.Fatalf("after %d failures: %d %s", failures, got.status, got.body)
+			if got.Status != http.StatusServiceUnavailable || time.Now().After(end) {
+				t.Fatalf("after %d failures: %d %s", failures, got.Status, got.Body)
 			}
 			testcheck.Elapse(10 * time.Millisecond) // A send fails at once while its session waits to reconnect.
 		}
 		if failures == 0 {
 			t.Error("no send has failed")
 		}
-		s.call("SendMessage", ask)
-		if got := s.messages(q, nil); len(got) != 1 {
+		s.Call("SendMessage", ask)
+		if got := s.Messages(q, nil); len(got) != 1 {
 			t.Errorf("received %v, want the message once", got)
 		}
 	})
@@ -169,22 +170,22 @@ func TestFailedSendIsNoDuplicate(t *testing.T) {
 // does not hide messages already sent.
 func TestDelayIsNotRetroactive(t *testing.T) {
 	t.Parallel()
-	s := newStack(t, nil)
-	q := s.create("orders", nil)
-	s.call("SendMessage", object{"QueueUrl": q, "MessageBody": "before"})
-	s.call("SetQueueAttributes", object{"QueueUrl": q, "Attributes": object{"DelaySeconds": "900"}})
-	s.call("SendMessage", object{"QueueUrl": q, "MessageBody": "after"})
-	s.call("SendMessage", object{"QueueUrl": q, "MessageBody": "own", "DelaySeconds": 0})
+	s := teststack.NewStack(t, nil)
+	q := s.Create("orders", nil)
+	s.Call("SendMessage", object{"QueueUrl": q, "MessageBody": "before"})
+	s.Call("SetQueueAttributes", object{"QueueUrl": q, "Attributes": object{"DelaySeconds": "900"}})
+	s.Call("SendMessage", object{"QueueUrl": q, "MessageBody": "after"})
+	s.Call("SendMessage", object{"QueueUrl": q, "MessageBody": "own", "DelaySeconds": 0})
 	var bodies []string
 	for range 2 {
-		for _, m := range s.messages(q, object{"MaxNumberOfMessages": 1}) {
-			bodies = append(bodies, text(m["Body"]))
+		for _, m := range s.Messages(q, object{"MaxNumberOfMessages": 1}) {
+			bodies = append(bodies, teststack.Text(m["Body"]))
 		}
 	}
 	if fmt.Sprint(bodies) != "[before own]" {
 		t.Errorf("received %v", bodies)
 	}
-	counts := member(s.call("GetQueueAttributes", object{"QueueUrl": q, "AttributeNames": []string{"ApproximateNumberOfMessagesDelayed"}}), "Attributes")
+	counts := teststack.Member(s.Call("GetQueueAttributes", object{"QueueUrl": q, "AttributeNames": []string{"ApproximateNumberOfMessagesDelayed"}}), "Attributes")
 	if counts["ApproximateNumberOfMessagesDelayed"] != "1" {
 		t.Errorf("delayed: %v", counts)
 	}
@@ -193,16 +194,16 @@ func TestDelayIsNotRetroactive(t *testing.T) {
 // A message that a Topic API writer compressed is delivered as it is stored.
 func TestBodyEncodingIsAlwaysReturned(t *testing.T) {
 	t.Parallel()
-	s := newStack(t, nil)
-	q := s.create("orders", nil)
-	res := s.pool.Write(t.Context(), partition.Topic{Path: "/local/orders"}, []partition.Message{{Record: gzipped}})
+	s := teststack.NewStack(t, nil)
+	q := s.Create("orders", nil)
+	res := s.Pool.Write(t.Context(), partition.Topic{Path: "/local/orders"}, []partition.Message{{Record: teststack.Gzipped}})
 	testcheck.Must(t, res[0].Err)
-	got := s.messages(q, nil)
+	got := s.Messages(q, nil)
 	if len(got) != 1 {
 		t.Fatalf("received %v", got)
 	}
-	body := base64.StdEncoding.EncodeToString(gzipped.Data)
-	if got[0]["Body"] != body || member(got[0], "Attributes")["BodyEncoding"] != "gzip" || got[0]["MD5OfBody"] != codec.BodyMD5([]byte(body)) {
+	body := base64.StdEncoding.EncodeToString(teststack.Gzipped.Data)
+	if got[0]["Body"] != body || teststack.Member(got[0], "Attributes")["BodyEncoding"] != "gzip" || got[0]["MD5OfBody"] != codec.BodyMD5([]byte(body)) {
 		t.Errorf("received %v", got[0])
 	}
 }
@@ -210,25 +211,25 @@ func TestBodyEncodingIsAlwaysReturned(t *testing.T) {
 // A client that disconnects during its long poll must not consume a message.
 func TestMessageOfALostClientIsNotLost(t *testing.T) {
 	t.Parallel()
-	s := newStack(t, nil)
-	q := s.create("orders", nil)
+	s := teststack.NewStack(t, nil)
+	q := s.Create("orders", nil)
 	gone, leave := context.WithCancel(t.Context())
 	defer leave()
 	noticed := make(chan struct{})
 	web := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		time.AfterFunc(300*time.Millisecond, leave)
 		context.AfterFunc(r.Context(), func() { close(noticed) })
-		s.handler.ServeHTTP(w, r)
+		s.Handler.ServeHTTP(w, r)
 	}))
 	defer web.Close()
-	poll := s.request("ReceiveMessage", object{"QueueUrl": q, "WaitTimeSeconds": 20})
+	poll := s.Request("ReceiveMessage", object{"QueueUrl": q, "WaitTimeSeconds": 20})
 	poll.URL.Host = web.Listener.Addr().String()
-	if _, err := s.send(gone, poll); !errors.Is(err, context.Canceled) {
+	if _, err := s.Send(gone, poll); !errors.Is(err, context.Canceled) {
 		t.Fatalf("the poll of an empty queue ended with %v", err)
 	}
 	<-noticed // Until net/http has seen the disconnect, a response to the client seems to succeed.
-	s.call("SendMessage", object{"QueueUrl": q, "MessageBody": "a"})
-	got := s.messages(q, object{"AttributeNames": []string{"ApproximateReceiveCount"}})
+	s.Call("SendMessage", object{"QueueUrl": q, "MessageBody": "a"})
+	got := s.Messages(q, object{"AttributeNames": []string{"ApproximateReceiveCount"}})
 	if len(got) != 1 || got[0]["Body"] != "a" {
 		t.Errorf("the second client received %v", got)
 	}
@@ -244,7 +245,8 @@ type brokenWriter struct {
 }
 
 func (w *brokenWriter) Header() http.Header { return w.header }
-func (w *brokenWriter) WriteHeader(int)     {}
+
+func (w *brokenWriter) WriteHeader(int) {}
 
 func (w *brokenWriter) Write(p []byte) (int, error) {
 	if w.late {
@@ -276,31 +278,31 @@ func TestMessagesOfAnUnwrittenResponse(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			inBubble(t, parts{}, func(t *testing.T, s *stack) {
+			teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
 				queue, attributes := "orders", object{}
 				if c.fifo {
 					queue, attributes = "orders.fifo", object{"FifoQueue": "true", "ContentBasedDeduplication": "true"}
 				}
-				q := s.create(queue, attributes)
+				q := s.Create(queue, attributes)
 				for i := range 6 {
 					message := object{"QueueUrl": q, "MessageBody": fmt.Sprint(i, strings.Repeat(".", 100))}
 					if c.fifo {
 						message["MessageGroupId"] = "g"
 					}
-					s.call("SendMessage", message)
+					s.Call("SendMessage", message)
 				}
 				c.w.header = http.Header{}
-				s.handler.ServeHTTP(&c.w, s.request("ReceiveMessage", object{"QueueUrl": q, "WaitTimeSeconds": 5, "MaxNumberOfMessages": 10}))
+				s.Handler.ServeHTTP(&c.w, s.Request("ReceiveMessage", object{"QueueUrl": q, "WaitTimeSeconds": 5, "MaxNumberOfMessages": 10}))
 				seen := len(regexp.MustCompile(`"ReceiptHandle":"[^"]*"`).FindAll(c.w.taken, -1))
 				counts := map[string]int{}
 				for got := 0; got < 6; {
-					list := s.messages(q, object{"AttributeNames": []string{"ApproximateReceiveCount"}, "MaxNumberOfMessages": 10})
+					list := s.Messages(q, object{"AttributeNames": []string{"ApproximateReceiveCount"}, "MaxNumberOfMessages": 10})
 					if len(list) == 0 {
 						t.Fatalf("%d messages came back", got)
 					}
 					got += len(list)
 					for _, m := range list {
-						counts[fmt.Sprint(member(m, "Attributes")["ApproximateReceiveCount"])]++
+						counts[fmt.Sprint(teststack.Member(m, "Attributes")["ApproximateReceiveCount"])]++
 					}
 				}
 				if counts["2"] != seen || counts["1"] != 6-seen || (c.w.taken != nil) != (seen > 0) {
@@ -313,50 +315,50 @@ func TestMessagesOfAnUnwrittenResponse(t *testing.T) {
 
 func TestConcurrentCreatesGetTheSameQueue(t *testing.T) {
 	t.Parallel()
-	s := newStack(t, nil)
+	s := teststack.NewStack(t, nil)
 	var wg sync.WaitGroup
-	got := make([]reply, 32)
+	got := make([]teststack.Reply, 32)
 	for i := range got {
 		wg.Go(func() {
 			var err error
-			if got[i], err = s.send(t.Context(), s.request("CreateQueue", object{"QueueName": "orders", "Attributes": object{"DelaySeconds": "1"}})); err != nil {
+			if got[i], err = s.Send(t.Context(), s.Request("CreateQueue", object{"QueueName": "orders", "Attributes": object{"DelaySeconds": "1"}})); err != nil {
 				t.Error(err)
 			}
 		})
 	}
 	wg.Wait()
 	for _, r := range got {
-		if r.status != 200 || string(r.body) != string(got[0].body) {
-			t.Errorf("%d %s", r.status, r.body)
+		if r.Status != 200 || string(r.Body) != string(got[0].Body) {
+			t.Errorf("%d %s", r.Status, r.Body)
 		}
 	}
-	if code := s.rejected("CreateQueue", object{"QueueName": "orders", "Attributes": object{"DelaySeconds": "2"}}); code != "QueueAlreadyExists" {
+	if code := s.Rejected("CreateQueue", object{"QueueName": "orders", "Attributes": object{"DelaySeconds": "2"}}); code != "QueueAlreadyExists" {
 		t.Errorf("another delay: %s", code)
 	}
 }
 
 func TestTagsAreReadAsWritten(t *testing.T) {
 	t.Parallel()
-	s := newStack(t, nil)
-	q := s.create("orders", nil)
-	if got := s.call("ListQueueTags", object{"QueueUrl": q}); len(got) != 0 {
+	s := teststack.NewStack(t, nil)
+	q := s.Create("orders", nil)
+	if got := s.Call("ListQueueTags", object{"QueueUrl": q}); len(got) != 0 {
 		t.Errorf("no tags: %v", got)
 	}
-	s.call("TagQueue", object{"QueueUrl": q, "Tags": object{"a": "1", "b": ""}})
-	if got := member(s.call("ListQueueTags", object{"QueueUrl": q}), "Tags"); len(got) != 2 || got["a"] != "1" || got["b"] != "" {
+	s.Call("TagQueue", object{"QueueUrl": q, "Tags": object{"a": "1", "b": ""}})
+	if got := teststack.Member(s.Call("ListQueueTags", object{"QueueUrl": q}), "Tags"); len(got) != 2 || got["a"] != "1" || got["b"] != "" {
 		t.Errorf("tags: %v", got)
 	}
-	s.call("UntagQueue", object{"QueueUrl": q, "TagKeys": []string{"a", "none"}})
-	if got := member(s.call("ListQueueTags", object{"QueueUrl": q}), "Tags"); len(got) != 1 {
+	s.Call("UntagQueue", object{"QueueUrl": q, "TagKeys": []string{"a", "none"}})
+	if got := teststack.Member(s.Call("ListQueueTags", object{"QueueUrl": q}), "Tags"); len(got) != 1 {
 		t.Errorf("tags: %v", got)
 	}
 }
 
 func TestListQueuesPages(t *testing.T) {
 	t.Parallel()
-	s := newStack(t, nil)
+	s := teststack.NewStack(t, nil)
 	for _, name := range []string{"b-2", "b-1", "a", "b-3"} {
-		s.create(name, nil)
+		s.Create(name, nil)
 	}
 	var names []string
 	token := ""
@@ -365,38 +367,38 @@ func TestListQueuesPages(t *testing.T) {
 		if token != "" {
 			ask["NextToken"] = token
 		}
-		got := s.call("ListQueues", ask)
+		got := s.Call("ListQueues", ask)
 		list, _ := got["QueueUrls"].([]any)
 		for _, u := range list {
-			names = append(names, text(u)[strings.LastIndexByte(text(u), '/')+1:])
+			names = append(names, teststack.Text(u)[strings.LastIndexByte(teststack.Text(u), '/')+1:])
 		}
-		if token = text(got["NextToken"]); token == "" || pages > 5 {
+		if token = teststack.Text(got["NextToken"]); token == "" || pages > 5 {
 			break
 		}
 	}
 	if fmt.Sprint(names) != "[b-1 b-2 b-3]" {
 		t.Errorf("pages hold %v", names)
 	}
-	if got := s.call("ListQueues", object{"QueueNamePrefix": "none"}); len(got) != 0 {
+	if got := s.Call("ListQueues", object{"QueueNamePrefix": "none"}); len(got) != 0 {
 		t.Errorf("no match: %v", got)
 	}
-	if code := s.rejected("ListQueues", object{"NextToken": "!"}); code != "InvalidParameterValue" {
+	if code := s.Rejected("ListQueues", object{"NextToken": "!"}); code != "InvalidParameterValue" {
 		t.Errorf("a bad token: %s", code)
 	}
 }
 
 func TestRedrivePolicyIsChecked(t *testing.T) {
 	t.Parallel()
-	s := newStack(t, nil)
-	q := s.create("orders", nil)
-	s.create("dlq", object{"RedriveAllowPolicy": `{"redrivePermission":"byQueue","sourceQueueArns":["arn:aws:sqs:us-east-1:000000000000:orders"]}`})
-	s.create("dlq.fifo", object{"FifoQueue": "true"})
-	other := s.create("other", nil)
+	s := teststack.NewStack(t, nil)
+	q := s.Create("orders", nil)
+	s.Create("dlq", object{"RedriveAllowPolicy": `{"redrivePermission":"byQueue","sourceQueueArns":["arn:aws:sqs:us-east-1:000000000000:orders"]}`})
+	s.Create("dlq.fifo", object{"FifoQueue": "true"})
+	other := s.Create("other", nil)
 	policy := func(name string) object {
 		return object{"RedrivePolicy": `{"deadLetterTargetArn":"arn:aws:sqs:us-east-1:000000000000:` + name + `","maxReceiveCount":"3"}`}
 	}
-	s.call("SetQueueAttributes", object{"QueueUrl": q, "Attributes": policy("dlq")})
-	got := member(s.call("GetQueueAttributes", object{"QueueUrl": q, "AttributeNames": []string{"RedrivePolicy"}}), "Attributes")
+	s.Call("SetQueueAttributes", object{"QueueUrl": q, "Attributes": policy("dlq")})
+	got := teststack.Member(s.Call("GetQueueAttributes", object{"QueueUrl": q, "AttributeNames": []string{"RedrivePolicy"}}), "Attributes")
 	if got["RedrivePolicy"] != `{"deadLetterTargetArn":"arn:aws:sqs:us-east-1:000000000000:dlq","maxReceiveCount":3}` {
 		t.Errorf("stored %v", got)
 	}
@@ -407,12 +409,12 @@ func TestRedrivePolicyIsChecked(t *testing.T) {
 		"not admitted":  {"QueueUrl": other, "Attributes": policy("dlq")},
 		"other account": {"QueueUrl": q, "Attributes": object{"RedrivePolicy": `{"deadLetterTargetArn":"arn:aws:sqs:us-east-1:000000000001:dlq","maxReceiveCount":3}`}},
 	} {
-		if code := s.rejected("SetQueueAttributes", ask); code != "InvalidParameterValue" {
+		if code := s.Rejected("SetQueueAttributes", ask); code != "InvalidParameterValue" {
 			t.Errorf("%s: %s", name, code)
 		}
 	}
-	s.call("SetQueueAttributes", object{"QueueUrl": q, "Attributes": object{"RedrivePolicy": ""}})
-	if got := s.call("GetQueueAttributes", object{"QueueUrl": q, "AttributeNames": []string{"RedrivePolicy"}}); len(got) != 0 {
+	s.Call("SetQueueAttributes", object{"QueueUrl": q, "Attributes": object{"RedrivePolicy": ""}})
+	if got := s.Call("GetQueueAttributes", object{"QueueUrl": q, "AttributeNames": []string{"RedrivePolicy"}}); len(got) != 0 {
 		t.Errorf("after the removal: %v", got)
 	}
 }
@@ -421,7 +423,7 @@ func TestCooldowns(t *testing.T) {
 	t.Parallel()
 	now := time.Now()
 	var mu sync.Mutex
-	s := newStack(t, func(o *gateway.Options) {
+	s := teststack.NewStack(t, func(o *gateway.Options) {
 		o.PurgeCooldown, o.DeleteCooldown = time.Minute, time.Minute
 		o.Now = func() time.Time {
 			mu.Lock()
@@ -429,35 +431,35 @@ func TestCooldowns(t *testing.T) {
 			return now
 		}
 	})
-	q := s.create("orders", nil)
-	s.call("PurgeQueue", object{"QueueUrl": q})
-	if code := s.rejected("PurgeQueue", object{"QueueUrl": q}); code != "AWS.SimpleQueueService.PurgeQueueInProgress" {
+	q := s.Create("orders", nil)
+	s.Call("PurgeQueue", object{"QueueUrl": q})
+	if code := s.Rejected("PurgeQueue", object{"QueueUrl": q}); code != "AWS.SimpleQueueService.PurgeQueueInProgress" {
 		t.Errorf("second purge: %s", code)
 	}
-	s.call("DeleteQueue", object{"QueueUrl": q})
-	if code := s.rejected("CreateQueue", object{"QueueName": "orders"}); code != "AWS.SimpleQueueService.QueueDeletedRecently" {
+	s.Call("DeleteQueue", object{"QueueUrl": q})
+	if code := s.Rejected("CreateQueue", object{"QueueName": "orders"}); code != "AWS.SimpleQueueService.QueueDeletedRecently" {
 		t.Errorf("create after delete: %s", code)
 	}
 	mu.Lock()
 	now = now.Add(time.Minute)
 	mu.Unlock()
-	s.create("orders", nil)
-	s.call("PurgeQueue", object{"QueueUrl": q})
+	s.Create("orders", nil)
+	s.Call("PurgeQueue", object{"QueueUrl": q})
 }
 
 // Old clients send to the native URL, and to the bare name.
 func TestOtherAddresses(t *testing.T) {
 	t.Parallel()
-	s := newStack(t, nil)
-	s.create("dir/orders", nil)
+	s := teststack.NewStack(t, nil)
+	s.Create("dir/orders", nil)
 	for _, address := range []string{"dir/orders", "/v1/6//local/10/dir/orders/16/ydb-sqs-consumer", "https://elsewhere/999999999999/dir/orders"} {
-		s.call("SendMessage", object{"QueueUrl": address, "MessageBody": address})
+		s.Call("SendMessage", object{"QueueUrl": address, "MessageBody": address})
 	}
-	sent := s.query("/v1/6//local/10/dir/orders/16/ydb-sqs-consumer", url.Values{"Action": {"SendMessage"}, "MessageBody": {"x"}})
-	if sent.status != http.StatusOK {
-		t.Errorf("by path: %d %s", sent.status, sent.body)
+	sent := s.Query("/v1/6//local/10/dir/orders/16/ydb-sqs-consumer", url.Values{"Action": {"SendMessage"}, "MessageBody": {"x"}})
+	if sent.Status != http.StatusOK {
+		t.Errorf("by path: %d %s", sent.Status, sent.Body)
 	}
-	counts := member(s.call("GetQueueAttributes", object{"QueueUrl": "dir/orders", "AttributeNames": []string{"All"}}), "Attributes")
+	counts := teststack.Member(s.Call("GetQueueAttributes", object{"QueueUrl": "dir/orders", "AttributeNames": []string{"All"}}), "Attributes")
 	if counts["ApproximateNumberOfMessages"] != "4" || counts["QueueArn"] != "arn:aws:sqs:us-east-1:000000000000:dir/orders" {
 		t.Errorf("attributes %v", counts)
 	}
@@ -467,28 +469,28 @@ func TestOtherAddresses(t *testing.T) {
 // escaped.
 func TestLargestMessage(t *testing.T) {
 	t.Parallel()
-	s := newStack(t, nil)
-	q := s.create("orders", nil)
+	s := teststack.NewStack(t, nil)
+	q := s.Create("orders", nil)
 	body := strings.Repeat("é", 1<<19)
-	r, err := http.NewRequestWithContext(t.Context(), http.MethodPost, s.url,
+	r, err := http.NewRequestWithContext(t.Context(), http.MethodPost, s.URL,
 		strings.NewReader(`{"QueueUrl":"orders","MessageBody":"`+strings.Repeat(`\u00e9`, 1<<19)+`"}`))
 	testcheck.Must(t, err)
 	r.Header.Set("X-Amz-Target", "AmazonSQS.SendMessage")
-	for name, got := range map[string]func() (reply, error){
-		"JSON": func() (reply, error) { return s.send(t.Context(), r) },
-		"Query": func() (reply, error) {
-			return s.query("/", url.Values{"Action": {"SendMessage"}, "QueueUrl": {"orders"}, "MessageBody": {body}}), nil
+	for name, got := range map[string]func() (teststack.Reply, error){
+		"JSON": func() (teststack.Reply, error) { return s.Send(t.Context(), r) },
+		"Query": func() (teststack.Reply, error) {
+			return s.Query("/", url.Values{"Action": {"SendMessage"}, "QueueUrl": {"orders"}, "MessageBody": {body}}), nil
 		},
 	} {
-		if sent, err := got(); err != nil || sent.status != http.StatusOK || !strings.Contains(string(sent.body), codec.BodyMD5([]byte(body))) {
-			t.Errorf("%s: %d %.200s %v", name, sent.status, sent.body, err)
+		if sent, err := got(); err != nil || sent.Status != http.StatusOK || !strings.Contains(string(sent.Body), codec.BodyMD5([]byte(body))) {
+			t.Errorf("%s: %d %.200s %v", name, sent.Status, sent.Body, err)
 		}
 	}
-	if code := s.rejected("SendMessage", object{"QueueUrl": q, "MessageBody": body + "a"}); code != "InvalidParameterValue" {
+	if code := s.Rejected("SendMessage", object{"QueueUrl": q, "MessageBody": body + "a"}); code != "InvalidParameterValue" {
 		t.Errorf("one byte more: %s", code)
 	}
 	for range 2 {
-		got := s.messages(q, object{"MaxNumberOfMessages": 1})
+		got := s.Messages(q, object{"MaxNumberOfMessages": 1})
 		if len(got) != 1 || got[0]["Body"] != body {
 			t.Errorf("received %d messages", len(got))
 		}
@@ -497,10 +499,10 @@ func TestLargestMessage(t *testing.T) {
 
 // In a batch an expired handle has a code and a text of its own.
 func TestExpiredHandlesOfABatch(t *testing.T) {
-	s := newStack(t, nil)
-	u := s.create("q.fifo", object{"FifoQueue": "true"})
-	s.call("SendMessage", object{"QueueUrl": u, "MessageBody": "x", "MessageGroupId": "g", "MessageDeduplicationId": "d"})
-	got := s.messages(u, object{"VisibilityTimeout": 0})
+	s := teststack.NewStack(t, nil)
+	u := s.Create("q.fifo", object{"FifoQueue": "true"})
+	s.Call("SendMessage", object{"QueueUrl": u, "MessageBody": "x", "MessageGroupId": "g", "MessageDeduplicationId": "d"})
+	got := s.Messages(u, object{"VisibilityTimeout": 0})
 	if len(got) != 1 {
 		t.Fatalf("received %v", got)
 	}
@@ -509,7 +511,7 @@ func TestExpiredHandlesOfABatch(t *testing.T) {
 		"DeleteMessageBatch":           {"Id": "1", "ReceiptHandle": handle},
 		"ChangeMessageVisibilityBatch": {"Id": "1", "ReceiptHandle": handle, "VisibilityTimeout": 5},
 	} {
-		failed, _ := s.call(action, object{"QueueUrl": u, "Entries": []object{entry}})["Failed"].([]any)
+		failed, _ := s.Call(action, object{"QueueUrl": u, "Entries": []object{entry}})["Failed"].([]any)
 		if len(failed) != 1 {
 			t.Fatalf("%s: %v", action, failed)
 		}
@@ -517,7 +519,7 @@ func TestExpiredHandlesOfABatch(t *testing.T) {
 			t.Errorf("%s: %v", action, e)
 		}
 	}
-	if code := s.rejected("DeleteMessage", object{"QueueUrl": u, "ReceiptHandle": handle}); code != "InvalidParameterValue" {
+	if code := s.Rejected("DeleteMessage", object{"QueueUrl": u, "ReceiptHandle": handle}); code != "InvalidParameterValue" {
 		t.Errorf("the single action: %s", code)
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"sqsgate/gateway"
+	"sqsgate/gateway/internal/teststack"
 	"sqsgate/internal/testcheck"
 	"sqsgate/partition"
 )
@@ -18,27 +19,27 @@ import (
 func TestSingleSendsOfABusyGroupLeaveRoom(t *testing.T) {
 	t.Parallel()
 	for byEntry, want := range map[bool]int64{false: 9, true: 11} {
-		limits := parts{
-			gateway: func(o *gateway.Options) { o.SendResultsByEntry = byEntry },
-			pool: func(o *partition.Options) {
+		limits := teststack.Parts{
+			Gateway: func(o *gateway.Options) { o.SendResultsByEntry = byEntry },
+			Pool: func(o *partition.Options) {
 				o.FIFORate = 10
 				o.FIFOBurst = 1
 				o.ThrottleWait = time.Second
 			},
 		}
-		inBubble(t, limits, func(t *testing.T, s *stack) {
-			q := s.create("q.fifo", object{"FifoQueue": "true"})
-			s.fanOut("events.fifo", settings{"FifoTopic": "true"})
+		teststack.InBubble(t, limits, func(t *testing.T, s *teststack.Stack) {
+			q := s.Create("q.fifo", object{"FifoQueue": "true"})
+			s.FanOut("events.fifo", teststack.Settings{"FifoTopic": "true"})
 
 			for action, send := range map[string]func(id string) bool{
 				"SendMessage": func(id string) bool {
 					message := object{"QueueUrl": q, "MessageBody": "m", "MessageGroupId": "g", "MessageDeduplicationId": id}
-					got, err := s.send(t.Context(), s.request("SendMessage", message))
-					return err == nil && got.status == http.StatusOK
+					got, err := s.Send(t.Context(), s.Request("SendMessage", message))
+					return err == nil && got.Status == http.StatusOK
 				},
 				"Publish": func(id string) bool {
-					request := s.snsRequest("Publish", "TopicArn", topicPrefix+"events.fifo", "Message", "m", "MessageGroupId", "g", "MessageDeduplicationId", id)
-					return s.serveXML(request).text("MessageId") != ""
+					request := s.SNSRequest("Publish", "TopicArn", teststack.TopicPrefix+"events.fifo", "Message", "m", "MessageGroupId", "g", "MessageDeduplicationId", id)
+					return s.ServeXML(request).Text("MessageId") != ""
 				},
 			} {
 				send("first")
@@ -67,20 +68,20 @@ func TestSingleSendsOfABusyGroupLeaveRoom(t *testing.T) {
 // Each partition stores the batch's first entry. Before the resend, another request fills partition 0 for good.
 func TestRestOfAStandardBatchIsAdmittedPartitionByPartition(t *testing.T) {
 	t.Parallel()
-	inBubble(t, oneAtATime(0), func(t *testing.T, s *stack) {
-		q := s.create("q", object{"YdbMinActivePartitions": "2"})
-		entries := standardEntries(4)
+	teststack.InBubble(t, teststack.OneAtATime(0), func(t *testing.T, s *teststack.Stack) {
+		q := s.Create("q", object{"YdbMinActivePartitions": "2"})
+		entries := teststack.StandardEntries(4)
 		for i, entry := range entries {
-			entry["MessageGroupId"] = groupIn(i%2, 2)
+			entry["MessageGroupId"] = teststack.GroupIn(i%2, 2)
 		}
-		undo := s.dropWritesOf("stuck")
+		undo := s.DropWritesOf("stuck")
 
 		var other sync.WaitGroup
 		other.Go(func() {
 			testcheck.Sleep(25 * time.Millisecond)
-			s.tryBatch(t.Context(), q, []object{{"Id": "0", "MessageBody": "stuck", "MessageGroupId": groupIn(0, 2)}})
+			s.TryBatch(t.Context(), q, []object{{"Id": "0", "MessageBody": "stuck", "MessageGroupId": teststack.GroupIn(0, 2)}})
 		})
-		wantReply(t, s.tryBatch(t.Context(), q, entries), "3 [{2 RequestThrottled false}]")
+		teststack.WantReply(t, s.TryBatch(t.Context(), q, entries), "3 [{2 RequestThrottled false}]")
 
 		undo()
 		other.Wait()

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"sqsgate/gateway/internal/teststack"
 	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testsize"
 )
@@ -15,10 +16,10 @@ import (
 // bounds have about a sixth of headroom.
 func TestAllocs(t *testing.T) {
 	testsize.Large(t)
-	s := newStack(t, nil)
-	s.create("orders", nil)
+	s := teststack.NewStack(t, nil)
+	s.Create("orders", nil)
 	call := func(action, input string) map[string]any {
-		response := s.handle(action, ordersURL+","+input)
+		response := s.Handle(action, teststack.OrdersURL+","+input)
 		if !strings.HasPrefix(action, "Receive") {
 			return nil
 		}

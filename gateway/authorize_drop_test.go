@@ -1,29 +1,33 @@
 package gateway_test
 
-import "testing"
+import (
+	"testing"
+
+	"sqsgate/gateway/internal/teststack"
+)
 
 func TestDroppingAForeignTopicNeedsTheRightOnThePath(t *testing.T) {
 	t.Parallel()
-	withOrderKeys(t, func(_ *testing.T, s *stack) {
+	withOrderKeys(t, func(_ *testing.T, s *teststack.Stack) {
 		queue := object{"QueueUrl": "orders@billing"}
-		s.makeTopic(ordersTopic, 1)
-		s.write(ordersTopic, 0, "app", textRecord("kept"))
+		s.MakeTopic(teststack.OrdersTopic, 1)
+		s.Write(teststack.OrdersTopic, 0, "app", teststack.TextRecord("kept"))
 
-		s.fanOut("feed", settings{"YdbTopic": "orders"})
-		s.wantOutcome(s.snsAs("BILLING", "DeleteTopic", "TopicArn", topicPrefix+"feed"), "200")
+		s.FanOut("feed", teststack.Settings{"YdbTopic": "orders"})
+		s.WantOutcome(s.SNSAs("BILLING", "DeleteTopic", "TopicArn", teststack.TopicPrefix+"feed"), "200")
 
 		for _, key := range []string{"BILLING", "CONSUMERS", "PATH"} {
-			s.wantConsumers(ordersTopic)
-			s.wantAs(key, "CreateQueue", queueWith("orders@billing", nil), "200")
-			s.wantAs(key, "ReceiveMessage", object{"QueueUrl": "orders@billing", "WaitTimeSeconds": 1}, `200 "Body":"kept"`)
-			s.wantAs(key, "DeleteQueue", queue, "200")
-			s.wantAs(key, "ReceiveMessage", queue, "400 QueueDoesNotExist")
+			s.WantConsumers(teststack.OrdersTopic)
+			s.WantAs(key, "CreateQueue", queueWith("orders@billing", nil), "200")
+			s.WantAs(key, "ReceiveMessage", object{"QueueUrl": "orders@billing", "WaitTimeSeconds": 1}, `200 "Body":"kept"`)
+			s.WantAs(key, "DeleteQueue", queue, "200")
+			s.WantAs(key, "ReceiveMessage", queue, "400 QueueDoesNotExist")
 		}
-		s.wantNoTopic(ordersTopic)
+		s.WantNoTopic(teststack.OrdersTopic)
 
 		// The gateway creates the topic this time.
-		s.wantAs("BILLING", "CreateQueue", queueWith("orders@billing", nil), "200")
-		s.wantAs("BILLING", "DeleteQueue", queue, "200")
-		s.wantNoTopic(ordersTopic)
+		s.WantAs("BILLING", "CreateQueue", queueWith("orders@billing", nil), "200")
+		s.WantAs("BILLING", "DeleteQueue", queue, "200")
+		s.WantNoTopic(teststack.OrdersTopic)
 	})
 }

@@ -8,129 +8,125 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
+	"sqsgate/gateway/internal/teststack"
 	"sqsgate/gateway/sigv4"
 	"sqsgate/internal/testcheck"
 	"sqsgate/topicd"
 )
 
-const (
-	ordersTopic    = "/local/orders"
-	lacksPathRight = "403 the missing right is sqs:SendMessage on " + queuePrefix + "orders,"
-)
-
 // withOrderKeys runs a test in each policy mode, with keys for one consumer of orders, for all, and for the path.
-func withOrderKeys(t *testing.T, test func(t *testing.T, s *stack)) {
+func withOrderKeys(t *testing.T, test func(t *testing.T, s *teststack.Stack)) {
 	t.Helper()
 	for _, mode := range []string{"off", "audit", "enforce"} {
 		t.Run(mode, func(t *testing.T) {
-			p := withKeys(t, mode,
+			p := teststack.WithKeys(t, mode,
 				sigv4.Key{AccessKeyID: "BILLING", Queues: []string{"orders@billing"}, Topics: []string{"feed"}},
 				sigv4.Key{AccessKeyID: "CONSUMERS", Queues: []string{"orders@"}, Topics: []string{"other"}},
 				sigv4.Key{AccessKeyID: "PATH", Queues: []string{"orders"}})
-			inBubble(t, p, test)
+			teststack.InBubble(t, p, test)
 		})
 	}
 }
 
-func (s *stack) addOrdersConsumer(name string) {
-	s.t.Helper()
-	s.alter(&Ydb_Topic.AlterTopicRequest{Path: ordersTopic, AddConsumers: []*Ydb_Topic.Consumer{{Name: name}}})
+func addOrdersConsumer(s *teststack.Stack, name string) {
+	s.T.Helper()
+	s.Alter(&Ydb_Topic.AlterTopicRequest{Path: teststack.OrdersTopic, AddConsumers: []*Ydb_Topic.Consumer{{Name: name}}})
 }
 
 func TestSendNeedsRightsOnForeignConsumers(t *testing.T) {
 	t.Parallel()
-	withOrderKeys(t, func(t *testing.T, s *stack) {
-		send := sendTo("orders@billing")
-		s.wantAs("BILLING", "SendMessage", send, "400 QueueDoesNotExist")
+	withOrderKeys(t, func(t *testing.T, s *teststack.Stack) {
+		send := teststack.SendTo("orders@billing")
+		s.WantAs("BILLING", "SendMessage", send, "400 QueueDoesNotExist")
 
-		s.makeTopic(ordersTopic, 1, "shop", "billing")
-		s.wantAs("BILLING", "SendMessage", send, lacksPathRight) // before the queue is adopted
-		s.wantAs("CONSUMERS", "SendMessage", send, "200")
-		s.wantAs("PATH", "SendMessage", send, "200")
+		s.MakeTopic(teststack.OrdersTopic, 1, "shop", "billing")
+		s.WantAs("BILLING", "SendMessage", send, teststack.LacksPathRight) // before the queue is adopted
+		s.WantAs("CONSUMERS", "SendMessage", send, "200")
+		s.WantAs("PATH", "SendMessage", send, "200")
 		batch := object{"QueueUrl": "orders@billing", "Entries": []object{{"Id": "a", "MessageBody": "m"}}}
-		s.wantAs("BILLING", "SendMessageBatch", batch, lacksPathRight)
-		if s.catalog.Has("orders@shop") {
+		s.WantAs("BILLING", "SendMessageBatch", batch, teststack.LacksPathRight)
+		if s.Catalog.Has("orders@shop") {
 			t.Error("the check has adopted the other application's consumer")
 		}
 
-		s.alter(&Ydb_Topic.AlterTopicRequest{Path: ordersTopic, DropConsumers: []string{"shop"}})
+		s.Alter(&Ydb_Topic.AlterTopicRequest{Path: teststack.OrdersTopic, DropConsumers: []string{"shop"}})
 		testcheck.Elapse(10 * time.Second)
-		s.wantAs("BILLING", "SendMessage", send, "200")
+		s.WantAs("BILLING", "SendMessage", send, "200")
 
-		s.addOrdersConsumer("ydb-sqs-consumer")
+		addOrdersConsumer(s, "ydb-sqs-consumer")
 		testcheck.Elapse(10 * time.Second)
-		s.wantAs("CONSUMERS", "SendMessage", send, lacksPathRight)
+		s.WantAs("CONSUMERS", "SendMessage", send, teststack.LacksPathRight)
 	})
 }
 
 func TestOnlyQueuesCountOnTheGatewaysTopic(t *testing.T) {
 	t.Parallel()
-	withOrderKeys(t, func(_ *testing.T, s *stack) {
-		s.store("orders@billing")
-		s.addOrdersConsumer("shop")
-		s.wantAs("BILLING", "SendMessage", sendTo("orders@billing"), "200")
+	withOrderKeys(t, func(_ *testing.T, s *teststack.Stack) {
+		s.Store("orders@billing")
+		addOrdersConsumer(s, "shop")
+		s.WantAs("BILLING", "SendMessage", teststack.SendTo("orders@billing"), "200")
 
-		s.wantAs("ADMIN", "GetQueueUrl", object{"QueueName": "orders@shop"}, "200")
-		s.wantAs("BILLING", "SendMessage", sendTo("orders@billing"), lacksPathRight)
+		s.WantAs("ADMIN", "GetQueueUrl", object{"QueueName": "orders@shop"}, "200")
+		s.WantAs("BILLING", "SendMessage", teststack.SendTo("orders@billing"), teststack.LacksPathRight)
 	})
 }
 
 func TestConsumerOfAnSNSTopicCountsAsThatTopic(t *testing.T) {
 	t.Parallel()
-	withOrderKeys(t, func(_ *testing.T, s *stack) {
-		publish := []string{"TopicArn", topicPrefix + "feed", "Message", "m"}
-		s.makeTopic(ordersTopic, 1, "billing")
-		s.fanOut("feed", settings{"YdbTopic": "orders"})
-		s.wantOutcome(s.snsAs("BILLING", "Publish", publish...), "200")
-		s.wantAs("BILLING", "SendMessage", sendTo("orders@billing"), "200")
-		s.wantAs("CONSUMERS", "SendMessage", sendTo("orders@billing"), lacksPathRight)
+	withOrderKeys(t, func(_ *testing.T, s *teststack.Stack) {
+		publish := []string{"TopicArn", teststack.TopicPrefix + "feed", "Message", "m"}
+		s.MakeTopic(teststack.OrdersTopic, 1, "billing")
+		s.FanOut("feed", teststack.Settings{"YdbTopic": "orders"})
+		s.WantOutcome(s.SNSAs("BILLING", "Publish", publish...), "200")
+		s.WantAs("BILLING", "SendMessage", teststack.SendTo("orders@billing"), "200")
+		s.WantAs("CONSUMERS", "SendMessage", teststack.SendTo("orders@billing"), teststack.LacksPathRight)
 
-		s.wantOutcome(s.snsAs("BILLING", "DeleteTopic", "TopicArn", topicPrefix+"feed"), "200")
-		s.wantAs("BILLING", "SendMessage", sendTo("orders@billing"), "200")
+		s.WantOutcome(s.SNSAs("BILLING", "DeleteTopic", "TopicArn", teststack.TopicPrefix+"feed"), "200")
+		s.WantAs("BILLING", "SendMessage", teststack.SendTo("orders@billing"), "200")
 
-		s.fanOut("feed", settings{"YdbTopic": "orders"})
-		s.addOrdersConsumer("shop")
+		s.FanOut("feed", teststack.Settings{"YdbTopic": "orders"})
+		addOrdersConsumer(s, "shop")
 		testcheck.Elapse(10 * time.Second)
-		s.wantOutcome(s.snsAs("BILLING", "Publish", publish...), "403")
+		s.WantOutcome(s.SNSAs("BILLING", "Publish", publish...), "403")
 	})
 }
 
 func TestAllowOnOneConsumerDoesNotCoverForeignOnes(t *testing.T) {
 	t.Parallel()
-	inBubble(t, withPolicies(t, "enforce"), func(_ *testing.T, s *stack) {
-		allow := statementOf("Allow", guest, "sqs:SendMessage")
-		s.makeTopic(ordersTopic, 1, "shop")
-		s.store("orders@billing", allow)
-		s.wantAs("GUEST", "SendMessage", sendTo("orders@billing"), "403")
+	teststack.InBubble(t, teststack.WithPolicies(t, "enforce"), func(_ *testing.T, s *teststack.Stack) {
+		allow := teststack.StatementOf("Allow", teststack.Guest, "sqs:SendMessage")
+		s.MakeTopic(teststack.OrdersTopic, 1, "shop")
+		s.Store("orders@billing", allow)
+		s.WantAs("GUEST", "SendMessage", teststack.SendTo("orders@billing"), "403")
 
-		s.store("orders@shop", allow)
-		s.wantAs("GUEST", "SendMessage", sendTo("orders@billing"), "200")
+		s.Store("orders@shop", allow)
+		s.WantAs("GUEST", "SendMessage", teststack.SendTo("orders@billing"), "200")
 	})
 }
 
 func TestSendsWhileDescriptionsFail(t *testing.T) {
 	t.Parallel()
-	withOrderKeys(t, func(_ *testing.T, s *stack) {
+	withOrderKeys(t, func(_ *testing.T, s *teststack.Stack) {
 		var failing atomic.Bool
-		s.control.Intercept(func(p topicd.Passing) topicd.Fault {
-			if failing.Load() && p.Method == "DescribeTopic" && p.Path == ordersTopic {
+		s.Control.Intercept(func(p topicd.Passing) topicd.Fault {
+			if failing.Load() && p.Method == "DescribeTopic" && p.Path == teststack.OrdersTopic {
 				return topicd.Fault{Status: Ydb.StatusIds_SCHEME_ERROR}
 			}
 			return topicd.Fault{}
 		})
-		send := sendTo("orders@billing")
-		s.makeTopic(ordersTopic, 1, "shop", "billing")
-		s.wantAs("PATH", "SendMessage", send, "200")
+		send := teststack.SendTo("orders@billing")
+		s.MakeTopic(teststack.OrdersTopic, 1, "shop", "billing")
+		s.WantAs("PATH", "SendMessage", send, "200")
 
 		failing.Store(true)
-		s.wantAs("PATH", "SendMessage", send, "200")
-		s.wantAs("BILLING", "SendMessage", send, "503")
+		s.WantAs("PATH", "SendMessage", send, "200")
+		s.WantAs("BILLING", "SendMessage", send, "503")
 		failing.Store(false)
-		s.wantAs("CONSUMERS", "SendMessage", send, "200")
+		s.WantAs("CONSUMERS", "SendMessage", send, "200")
 
 		failing.Store(true)
 		testcheck.Elapse(10 * time.Second)
-		s.wantAs("CONSUMERS", "SendMessage", send, "200")
-		s.wantAs("BILLING", "SendMessage", send, lacksPathRight)
+		s.WantAs("CONSUMERS", "SendMessage", send, "200")
+		s.WantAs("BILLING", "SendMessage", send, teststack.LacksPathRight)
 	})
 }

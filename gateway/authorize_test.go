@@ -2,8 +2,6 @@ package gateway_test
 
 import (
 	"bytes"
-	"crypto/sha256"
-	"encoding/hex"
 	"encoding/json"
 	"io"
 	"log/slog"
@@ -19,6 +17,7 @@ import (
 
 	"sqsgate/gateway"
 	"sqsgate/gateway/api"
+	"sqsgate/gateway/internal/teststack"
 	"sqsgate/gateway/movetask"
 	"sqsgate/gateway/sigv4"
 	"sqsgate/internal/testcheck"
@@ -26,7 +25,7 @@ import (
 
 // authStack is a stack with an administrator's key, a key for the queues whose
 // names begin with orders-, and one that may only send.
-func authStack(t *testing.T, change func(*gateway.Options)) *stack {
+func authStack(t *testing.T, change func(*gateway.Options)) *teststack.Stack {
 	t.Helper()
 	v, err := sigv4.New(sigv4.Options{OtherServices: []string{"sts"}, Keys: []sigv4.Key{
 		{AccessKeyID: "ADMIN", Secret: "hush-admin", Principal: "root"},
@@ -37,7 +36,7 @@ func authStack(t *testing.T, change func(*gateway.Options)) *stack {
 		{AccessKeyID: "IDLE", Secret: "hush-idle", Actions: []string{}},
 	}})
 	testcheck.Must(t, err)
-	return newStack(t, func(o *gateway.Options) {
+	return teststack.NewStack(t, func(o *gateway.Options) {
 		o.Auth = v
 		if change != nil {
 			change(o)
@@ -45,39 +44,21 @@ func authStack(t *testing.T, change func(*gateway.Options)) *stack {
 	})
 }
 
-func digestOf(r *http.Request) string {
-	body := []byte(nil)
-	if r.GetBody != nil {
-		copied, _ := r.GetBody() // cannot fail for a bytes.Reader
-		body, _ = io.ReadAll(copied)
-	}
-	sum := sha256.Sum256(body)
-	return hex.EncodeToString(sum[:])
-}
-
 // as signs a request with a key of the stack.
-func (s *stack) as(id string, r *http.Request, at time.Time) *http.Request {
-	s.t.Helper()
+func as(s *teststack.Stack, id string, r *http.Request, at time.Time) *http.Request {
+	s.T.Helper()
 	c := aws.Credentials{AccessKeyID: id, SecretAccessKey: "hush-" + strings.ToLower(id)}
-	testcheck.Must(s.t, awsv4.NewSigner().SignHTTP(r.Context(), c, r, digestOf(r), "sqs", "eu-west-3", at))
+	testcheck.Must(s.T, awsv4.NewSigner().SignHTTP(r.Context(), c, r, teststack.DigestOf(r), "sqs", "eu-west-3", at))
 	return r
 }
 
-func (s *stack) signedCall(id, action string, params object) (reply, object) {
-	s.t.Helper()
-	got, err := s.send(s.t.Context(), s.as(id, s.request(action, params), time.Now()))
-	testcheck.Must(s.t, err)
+func signedCall(s *teststack.Stack, id, action string, params object) (teststack.Reply, object) {
+	s.T.Helper()
+	got, err := s.Send(s.T.Context(), as(s, id, s.Request(action, params), time.Now()))
+	testcheck.Must(s.T, err)
 	var out object
-	testcheck.Must(s.t, json.Unmarshal(got.body, &out))
+	testcheck.Must(s.T, json.Unmarshal(got.Body, &out))
 	return got, out
-}
-
-func (s *stack) form(path string, params url.Values) *http.Request {
-	s.t.Helper()
-	r, err := http.NewRequestWithContext(s.t.Context(), http.MethodPost, s.url+path, strings.NewReader(params.Encode()))
-	testcheck.Must(s.t, err)
-	r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
-	return r
 }
 
 // Each rejection has the right error code in both protocols.
@@ -99,12 +80,12 @@ func TestSignatureErrors(t *testing.T) {
 			400, "IncompleteSignatureException", "IncompleteSignature", "Unsupported AWS 'algorithm': 'Bearer'",
 		},
 		"unknown key": {
-			func(r *http.Request) *http.Request { return s.as("NOBODY", r, now) },
+			func(r *http.Request) *http.Request { return as(s, "NOBODY", r, now) },
 			403, "UnrecognizedClientException", "InvalidClientTokenId", "The security token included in the request is invalid.",
 		},
 		"another body": {
 			func(r *http.Request) *http.Request {
-				r = s.as("ADMIN", r, now)
+				r = as(s, "ADMIN", r, now)
 				other := []byte("Action=DeleteQueue")
 				r.Body, r.ContentLength = io.NopCloser(bytes.NewReader(other)), int64(len(other))
 				return r
@@ -112,39 +93,39 @@ func TestSignatureErrors(t *testing.T) {
 			403, "InvalidSignatureException", "SignatureDoesNotMatch", "The request signature we calculated does not match the signature you provided.",
 		},
 		"expired": {
-			func(r *http.Request) *http.Request { return s.as("ADMIN", r, now.Add(-16*time.Minute)) },
+			func(r *http.Request) *http.Request { return as(s, "ADMIN", r, now.Add(-16*time.Minute)) },
 			403, "InvalidSignatureException", "SignatureDoesNotMatch", "Signature expired: ",
 		},
 		"from the future": {
-			func(r *http.Request) *http.Request { return s.as("ADMIN", r, now.Add(16*time.Minute)) },
+			func(r *http.Request) *http.Request { return as(s, "ADMIN", r, now.Add(16*time.Minute)) },
 			403, "InvalidSignatureException", "SignatureDoesNotMatch", "Signature not yet current: ",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			got, err := s.send(t.Context(), test.sign(s.request("ListQueues", object{})))
+			got, err := s.Send(t.Context(), test.sign(s.Request("ListQueues", object{})))
 			testcheck.Must(t, err)
 			var out object
-			testcheck.Must(t, json.Unmarshal(got.body, &out))
-			if got.status != test.status || text(out["__type"]) != "com.amazon.coral.service#"+test.shape || !strings.HasPrefix(text(out["message"]), test.text) {
-				t.Errorf("JSON: %d %s", got.status, got.body)
+			testcheck.Must(t, json.Unmarshal(got.Body, &out))
+			if got.Status != test.status || teststack.Text(out["__type"]) != "com.amazon.coral.service#"+test.shape || !strings.HasPrefix(teststack.Text(out["message"]), test.text) {
+				t.Errorf("JSON: %d %s", got.Status, got.Body)
 			}
-			if code := got.header.Get("X-Amzn-Query-Error"); code != test.code+";Sender" {
+			if code := got.Header.Get("X-Amzn-Query-Error"); code != test.code+";Sender" {
 				t.Errorf("JSON: the code is %q", code)
 			}
-			if strings.Contains(text(out["message"]), "String-to-Sign") {
-				t.Errorf("JSON shows the canonical strings: %s", got.body)
+			if strings.Contains(teststack.Text(out["message"]), "String-to-Sign") {
+				t.Errorf("JSON shows the canonical strings: %s", got.Body)
 			}
-			got, err = s.send(t.Context(), test.sign(s.form("/", url.Values{"Action": {"ListQueues"}})))
+			got, err = s.Send(t.Context(), test.sign(s.QueryRequest("/", url.Values{"Action": {"ListQueues"}})))
 			testcheck.Must(t, err)
-			if got.status != test.status || !bytes.Contains(got.body, []byte("<Code>"+test.code+"</Code>")) {
-				t.Errorf("Query: %d %s", got.status, got.body)
+			if got.Status != test.status || !bytes.Contains(got.Body, []byte("<Code>"+test.code+"</Code>")) {
+				t.Errorf("Query: %d %s", got.Status, got.Body)
 			}
 			wanted := strings.HasPrefix(test.text, "The request signature")
-			if shown := bytes.Contains(got.body, []byte("The Canonical String for this request should have been\n")); shown != wanted {
-				t.Errorf("Query shows the canonical strings: %v: %s", shown, got.body)
+			if shown := bytes.Contains(got.Body, []byte("The Canonical String for this request should have been\n")); shown != wanted {
+				t.Errorf("Query shows the canonical strings: %v: %s", shown, got.Body)
 			}
-			if bytes.Contains(got.body, []byte("hush")) {
-				t.Errorf("a secret shows: %s", got.body)
+			if bytes.Contains(got.Body, []byte("hush")) {
+				t.Errorf("a secret shows: %s", got.Body)
 			}
 		})
 	}
@@ -158,19 +139,19 @@ func TestPrincipal(t *testing.T) {
 	s := authStack(t, func(o *gateway.Options) {
 		o.Logger = slog.New(slog.NewJSONHandler(&log, &slog.HandlerOptions{Level: slog.LevelDebug}))
 	})
-	_, created := s.signedCall("ADMIN", "CreateQueue", object{"QueueName": "orders-1"})
-	q := text(created["QueueUrl"])
+	_, created := signedCall(s, "ADMIN", "CreateQueue", object{"QueueName": "orders-1"})
+	q := teststack.Text(created["QueueUrl"])
 	for _, id := range []string{"ORDERS", "SENDER"} {
-		s.signedCall(id, "SendMessage", object{"QueueUrl": q, "MessageBody": id})
+		signedCall(s, id, "SendMessage", object{"QueueUrl": q, "MessageBody": id})
 	}
-	s.signedCall("ADMIN", "SendMessageBatch", object{"QueueUrl": q, "Entries": []object{{"Id": "a", "MessageBody": "ADMIN"}}})
+	signedCall(s, "ADMIN", "SendMessageBatch", object{"QueueUrl": q, "Entries": []object{{"Id": "a", "MessageBody": "ADMIN"}}})
 	got := map[string]string{}
 	for range 30 {
-		_, out := s.signedCall("ORDERS", "ReceiveMessage", object{"QueueUrl": q, "MaxNumberOfMessages": 10, "WaitTimeSeconds": 1, "AttributeNames": []string{"SenderId"}})
+		_, out := signedCall(s, "ORDERS", "ReceiveMessage", object{"QueueUrl": q, "MaxNumberOfMessages": 10, "WaitTimeSeconds": 1, "AttributeNames": []string{"SenderId"}})
 		list, _ := out["Messages"].([]any)
 		for _, m := range list {
 			m, _ := m.(object)
-			got[text(m["Body"])] = text(member(m, "Attributes")["SenderId"])
+			got[teststack.Text(m["Body"])] = teststack.Text(teststack.Member(m, "Attributes")["SenderId"])
 		}
 		if len(got) == 3 {
 			break
@@ -198,37 +179,37 @@ func TestQueuesOfAKey(t *testing.T) {
 		actions = server.Actions()
 	})
 	for _, name := range []string{"orders-1", "orders-2", "bills-1"} {
-		s.signedCall("ADMIN", "CreateQueue", object{"QueueName": name})
+		signedCall(s, "ADMIN", "CreateQueue", object{"QueueName": name})
 	}
 	for _, name := range []string{"bills-1", "bills-not-there"} {
-		address := s.url + "/000000000000/" + name
+		address := s.URL + "/000000000000/" + name
 		arn := "arn:aws:sqs:us-east-1:000000000000:" + name
 		for _, action := range actions {
 			if action == "ListQueues" {
 				continue
 			}
-			got, out := s.signedCall("ORDERS", action, object{
+			got, out := signedCall(s, "ORDERS", action, object{
 				"QueueUrl": address, "QueueName": name, "SourceArn": arn,
 				"TaskHandle":  api.TaskHandle{TaskID: "t", SourceARN: arn}.String(),
 				"Entries":     []object{{"Id": "a", "MessageBody": "x", "ReceiptHandle": "h", "VisibilityTimeout": 1}},
 				"MessageBody": "x", "ReceiptHandle": "h", "VisibilityTimeout": 1, "Attributes": object{"DelaySeconds": "1"},
 				"Label": "l", "AWSAccountIds": []string{"111111111111"}, "Actions": []string{"SendMessage"},
 			})
-			if got.status != 403 || text(out["__type"]) != "com.amazon.coral.service#AccessDeniedException" || !strings.Contains(text(out["message"]), "is denied.") {
-				t.Errorf("%s on %s: %d %s", action, name, got.status, got.body)
+			if got.Status != 403 || teststack.Text(out["__type"]) != "com.amazon.coral.service#AccessDeniedException" || !strings.Contains(teststack.Text(out["message"]), "is denied.") {
+				t.Errorf("%s on %s: %d %s", action, name, got.Status, got.Body)
 			}
 		}
 	}
 	for id, want := range map[string][]any{
-		"ADMIN":  {s.url + "/000000000000/bills-1", s.url + "/000000000000/orders-1", s.url + "/000000000000/orders-2"},
-		"ORDERS": {s.url + "/000000000000/orders-1", s.url + "/000000000000/orders-2"},
+		"ADMIN":  {s.URL + "/000000000000/bills-1", s.URL + "/000000000000/orders-1", s.URL + "/000000000000/orders-2"},
+		"ORDERS": {s.URL + "/000000000000/orders-1", s.URL + "/000000000000/orders-2"},
 	} {
-		_, out := s.signedCall(id, "ListQueues", object{})
+		_, out := signedCall(s, id, "ListQueues", object{})
 		if diff := cmp.Diff(want, out["QueueUrls"]); diff != "" {
 			t.Errorf("ListQueues of %s: %s", id, diff)
 		}
 	}
-	if _, out := s.signedCall("ORDERS", "ListQueues", object{"QueueNamePrefix": "bills"}); out["QueueUrls"] != nil {
+	if _, out := signedCall(s, "ORDERS", "ListQueues", object{"QueueNamePrefix": "bills"}); out["QueueUrls"] != nil {
 		t.Errorf("ListQueues of a prefix: %v", out)
 	}
 }
@@ -236,15 +217,15 @@ func TestQueuesOfAKey(t *testing.T) {
 func TestActionsOfAKey(t *testing.T) {
 	t.Parallel()
 	s := authStack(t, nil)
-	_, created := s.signedCall("ADMIN", "CreateQueue", object{"QueueName": "q"})
-	q := text(created["QueueUrl"])
-	if got, _ := s.signedCall("SENDER", "SendMessageBatch", object{"QueueUrl": q, "Entries": []object{{"Id": "a", "MessageBody": "x"}}}); got.status != 200 {
-		t.Errorf("SendMessageBatch: %d %s", got.status, got.body)
+	_, created := signedCall(s, "ADMIN", "CreateQueue", object{"QueueName": "q"})
+	q := teststack.Text(created["QueueUrl"])
+	if got, _ := signedCall(s, "SENDER", "SendMessageBatch", object{"QueueUrl": q, "Entries": []object{{"Id": "a", "MessageBody": "x"}}}); got.Status != 200 {
+		t.Errorf("SendMessageBatch: %d %s", got.Status, got.Body)
 	}
 	for _, action := range []string{"ReceiveMessage", "ListQueues", "PurgeQueue"} {
-		got, out := s.signedCall("SENDER", action, object{"QueueUrl": q})
-		if got.status != 403 || text(out["message"]) != "Access to the resource "+s.url+"/ is denied." {
-			t.Errorf("%s: %d %s", action, got.status, got.body)
+		got, out := signedCall(s, "SENDER", action, object{"QueueUrl": q})
+		if got.Status != 403 || teststack.Text(out["message"]) != "Access to the resource "+s.URL+"/ is denied." {
+			t.Errorf("%s: %d %s", action, got.Status, got.Body)
 		}
 	}
 }
@@ -253,12 +234,12 @@ func TestActionsOfAKey(t *testing.T) {
 func TestEmptyListsAllowNothing(t *testing.T) {
 	t.Parallel()
 	s := authStack(t, nil)
-	s.signedCall("ADMIN", "CreateQueue", object{"QueueName": "q"})
+	signedCall(s, "ADMIN", "CreateQueue", object{"QueueName": "q"})
 	for _, id := range []string{"NOTHING", "IDLE"} {
 		for _, action := range []string{"CreateQueue", "GetQueueUrl", "DeleteQueue"} {
-			got, _ := s.signedCall(id, action, object{"QueueName": "q", "QueueUrl": s.url + "/000000000000/q"})
-			if got.status != 403 || !bytes.Contains(got.body, []byte("AccessDenied")) {
-				t.Errorf("%s by %s: %d %s", action, id, got.status, got.body)
+			got, _ := signedCall(s, id, action, object{"QueueName": "q", "QueueUrl": s.URL + "/000000000000/q"})
+			if got.Status != 403 || !bytes.Contains(got.Body, []byte("AccessDenied")) {
+				t.Errorf("%s by %s: %d %s", action, id, got.Status, got.Body)
 			}
 		}
 	}
@@ -280,7 +261,7 @@ func TestPermissionsOfEachOperation(t *testing.T) {
 		return object{"RedrivePolicy": `{"deadLetterTargetArn":"` + arn(target) + `","maxReceiveCount":1}`}
 	}
 	for _, name := range []string{"orders-dead", "bills-dead", "orders-1", "bills-1"} {
-		s.signedCall("ADMIN", "CreateQueue", object{"QueueName": name})
+		signedCall(s, "ADMIN", "CreateQueue", object{"QueueName": name})
 	}
 	for _, tt := range []struct {
 		id, action string
@@ -303,10 +284,10 @@ func TestPermissionsOfEachOperation(t *testing.T) {
 		{"SENDER", "SendMessage", object{"QueueUrl": "new", "MessageBody": "x"}, 400, "QueueDoesNotExist"},
 		{"ORDERS", "SendMessage", object{"QueueUrl": "orders-new", "MessageBody": "x"}, 200, ""},
 	} {
-		got, err := s.send(t.Context(), s.as(tt.id, s.request(tt.action, tt.params), time.Now()))
+		got, err := s.Send(t.Context(), as(s, tt.id, s.Request(tt.action, tt.params), time.Now()))
 		testcheck.Must(t, err)
-		if got.status != tt.status || !bytes.Contains(got.body, []byte(tt.says)) {
-			t.Errorf("%s by %s with %v: %d %s, want %d with %q", tt.action, tt.id, tt.params, got.status, got.body, tt.status, tt.says)
+		if got.Status != tt.status || !bytes.Contains(got.Body, []byte(tt.says)) {
+			t.Errorf("%s by %s with %v: %d %s, want %d with %q", tt.action, tt.id, tt.params, got.Status, got.Body, tt.status, tt.says)
 		}
 	}
 }
@@ -315,25 +296,25 @@ func TestPermissionsOfEachOperation(t *testing.T) {
 func TestPresignedLink(t *testing.T) {
 	t.Parallel()
 	s := authStack(t, nil)
-	s.signedCall("ADMIN", "CreateQueue", object{"QueueName": "q"})
-	r, err := http.NewRequestWithContext(t.Context(), http.MethodGet, s.url+"/000000000000/q?Action=SendMessage&MessageBody=a+b%21&X-Amz-Expires=60", http.NoBody)
+	signedCall(s, "ADMIN", "CreateQueue", object{"QueueName": "q"})
+	r, err := http.NewRequestWithContext(t.Context(), http.MethodGet, s.URL+"/000000000000/q?Action=SendMessage&MessageBody=a+b%21&X-Amz-Expires=60", http.NoBody)
 	testcheck.Must(t, err)
 	c := aws.Credentials{AccessKeyID: "ADMIN", SecretAccessKey: "hush-admin", SessionToken: "a/b+c="}
-	link, _, err := awsv4.NewSigner().PresignHTTP(t.Context(), c, r, digestOf(r), "sqs", "eu-west-3", time.Now().Add(-50*time.Second))
+	link, _, err := awsv4.NewSigner().PresignHTTP(t.Context(), c, r, teststack.DigestOf(r), "sqs", "eu-west-3", time.Now().Add(-50*time.Second))
 	testcheck.Must(t, err)
-	get := func(link string) reply {
+	get := func(link string) teststack.Reply {
 		r, err := http.NewRequestWithContext(t.Context(), http.MethodGet, link, http.NoBody)
 		testcheck.Must(t, err)
-		got, err := s.send(t.Context(), r)
+		got, err := s.Send(t.Context(), r)
 		testcheck.Must(t, err)
 		return got
 	}
-	if got := get(link); got.status != 200 || !bytes.Contains(got.body, []byte("<MessageId>")) {
-		t.Errorf("%d %s", got.status, got.body)
+	if got := get(link); got.Status != 200 || !bytes.Contains(got.Body, []byte("<MessageId>")) {
+		t.Errorf("%d %s", got.Status, got.Body)
 	}
 	for _, change := range [][2]string{{"Action=SendMessage", "Action=PurgeQueue"}, {"/q?", "/r?"}, {"Expires=60", "Expires=61"}} {
-		if got := get(strings.Replace(link, change[0], change[1], 1)); got.status != 403 || !bytes.Contains(got.body, []byte("SignatureDoesNotMatch")) {
-			t.Errorf("with %s: %d %s", change[1], got.status, got.body)
+		if got := get(strings.Replace(link, change[0], change[1], 1)); got.Status != 403 || !bytes.Contains(got.Body, []byte("SignatureDoesNotMatch")) {
+			t.Errorf("with %s: %d %s", change[1], got.Status, got.Body)
 		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"sqsgate/gateway/internal/teststack"
 	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testsize"
 	"sqsgate/partition"
@@ -19,8 +20,8 @@ func TestSaturatedShardsConfirmMostOfTheirLimit(t *testing.T) {
 	t.Parallel()
 	const shards, rate, seconds = 8, 25, 15
 	const burst = 5 * time.Second
-	inBubble(t, parts{pool: func(o *partition.Options) { o.FIFORate = rate }}, func(t *testing.T, s *stack) {
-		q := s.create("q.fifo", sharded("q.fifo", shards, "YdbMaxActivePartitions", fmt.Sprint(shards)))
+	teststack.InBubble(t, teststack.Parts{Pool: func(o *partition.Options) { o.FIFORate = rate }}, func(t *testing.T, s *teststack.Stack) {
+		q := s.Create("q.fifo", teststack.Sharded("q.fifo", shards, "YdbMaxActivePartitions", fmt.Sprint(shards)))
 		from := time.Now().Add(burst)
 		until := from.Add(seconds * time.Second)
 
@@ -39,7 +40,7 @@ func TestSaturatedShardsConfirmMostOfTheirLimit(t *testing.T) {
 				groups = append(groups, fmt.Sprint(prefix, i))
 			}
 			running.Go(func() {
-				if !s.offerBatch(q, entriesIn(prefix, groups...)) {
+				if !s.OfferBatch(q, teststack.EntriesIn(prefix, groups...)) {
 					confirm(&confirmed, 10)
 				}
 			})
@@ -47,9 +48,9 @@ func TestSaturatedShardsConfirmMostOfTheirLimit(t *testing.T) {
 			testcheck.Sleep(10 * time.Second / (3 * shards * rate))
 			if batch%10 == 0 {
 				confirm(&singles, 1)
-				request := s.request("SendMessage", object{"QueueUrl": q, "MessageBody": prefix, "MessageGroupId": prefix})
+				request := s.Request("SendMessage", object{"QueueUrl": q, "MessageBody": prefix, "MessageGroupId": prefix})
 				running.Go(func() {
-					if got, err := s.send(t.Context(), request); err == nil && got.status == http.StatusOK {
+					if got, err := s.Send(t.Context(), request); err == nil && got.Status == http.StatusOK {
 						confirm(&confirmedSingles, 1)
 					}
 				})

@@ -1,11 +1,7 @@
 package gateway_test
 
 import (
-	"bytes"
-	"context"
-	"encoding/json"
 	"fmt"
-	"net/http"
 	"slices"
 	"strings"
 	"testing"
@@ -13,194 +9,85 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
 	"sqsgate/gateway"
+	"sqsgate/gateway/internal/teststack"
 	"sqsgate/internal/testcheck"
-	"sqsgate/partition"
-	"sqsgate/topicd"
 )
 
-const partlyThrottled = "A part of the batch was stored, and the rest was throttled."
-
-// batchReply is the response to a SendMessageBatch.
-type batchReply struct {
-	Code       string `json:"-"` // "OK" for status 200
-	Message    string
-	Successful []struct{ ID string }
-	Failed     []struct {
-		ID, Code    string
-		SenderFault bool
-	}
-}
-
-// String gives the code of a failed request, or else the number of successful entries and the failed ones.
-func (r batchReply) String() string {
-	if r.Code != "OK" {
-		return r.Code
-	}
-	return fmt.Sprint(len(r.Successful), " ", r.Failed)
-}
-
-// tryBatch sends a batch that may fail. It may be called from any goroutine.
-func (s *stack) tryBatch(ctx context.Context, queueURL string, entries []object) (r batchReply) {
-	s.t.Helper()
-	got, err := s.send(ctx, s.request("SendMessageBatch", object{"QueueUrl": queueURL, "Entries": entries}))
-	if err == nil {
-		err = json.Unmarshal(got.body, &r)
-	}
-	if err != nil {
-		s.t.Error(err)
-	}
-
-	r.Code = "OK"
-	if got.status != http.StatusOK {
-		r.Code, _, _ = strings.Cut(got.header.Get("X-Amzn-Query-Error"), ";")
-	}
-	return r
-}
-
-// offerBatch sends a batch to a FIFO queue, and reports whether it was throttled. Any other failure is an error.
-func (s *stack) offerBatch(queueURL string, entries []object) (throttled bool) {
-	s.t.Helper()
-	r := s.tryBatch(s.t.Context(), queueURL, entries)
-	throttled = r.Code == "RequestThrottled" || strings.HasPrefix(r.Message, partlyThrottled)
-	if !throttled && len(r.Successful) != len(entries) {
-		s.t.Errorf("a batch got %v: %s", r, r.Message)
-	}
-	return throttled
-}
-
-// entriesIn returns an entry for each group. Its body and deduplication ID are the prefix and its index.
-func entriesIn(prefix string, groups ...string) (entries []object) {
-	for i, group := range groups {
-		body := fmt.Sprint(prefix, i)
-		entries = append(entries, object{"Id": fmt.Sprint(i), "MessageBody": body, "MessageGroupId": group, "MessageDeduplicationId": body})
-	}
-	return entries
-}
-
-// repeated returns the group n times.
-func repeated(group string, n int) []string { return slices.Repeat([]string{group}, n) }
-
 // publishBatch publishes entries of SendMessageBatch.
-func (s *stack) publishBatch(topic string, entries []object) snsReply {
-	params := []string{"TopicArn", topicPrefix + topic}
+func publishBatch(s *teststack.Stack, topic string, entries []object) teststack.SNSReply {
+	params := []string{"TopicArn", teststack.TopicPrefix + topic}
 	for i, e := range entries {
 		for name, value := range e {
-			params = append(params, fmt.Sprint("PublishBatchRequestEntries.member.", i+1, ".", strings.TrimSuffix(name, "Body")), text(value))
+			params = append(params, fmt.Sprint("PublishBatchRequestEntries.member.", i+1, ".", strings.TrimSuffix(name, "Body")), teststack.Text(value))
 		}
 	}
-	return s.serveXML(s.snsRequest("PublishBatch", params...))
+	return s.ServeXML(s.SNSRequest("PublishBatch", params...))
 }
 
-// atRate limits each FIFO partition, and lets no send wait.
-func atRate(perSecond int) func(*partition.Options) {
-	return func(o *partition.Options) {
-		o.FIFORate = perSecond
-		o.ThrottleWait = -1
-	}
-}
-
-// oneAtATime makes a partition throttle all messages of a call but the first. A call takes the given time.
-func oneAtATime(latency time.Duration) parts {
-	return parts{
-		pool:   func(o *partition.Options) { o.MaxQueuedBytes = 1 },
-		server: func(o *topicd.Options) { o.Latency = latency },
-	}
-}
-
-func standardEntries(n int) (entries []object) {
-	for i := range n {
-		entries = append(entries, object{"Id": fmt.Sprint(i), "MessageBody": fmt.Sprint("m", i)})
-	}
-	return entries
-}
-
-func wantReply(t *testing.T, got batchReply, want string) {
-	t.Helper()
-	if got.String() != want {
-		t.Errorf("the batch got %v (%s), want %s", got, got.Message, want)
-	}
-}
-
-func (s *stack) wantDrainedInOrder(queueURL, want string) {
-	s.t.Helper()
-	if got := strings.Join(s.drain(queueURL), " "); got != want {
-		s.t.Errorf("the queue has %q, want %q", got, want)
+func wantDrainedInOrder(s *teststack.Stack, queueURL, want string) {
+	s.T.Helper()
+	if got := strings.Join(s.Drain(queueURL), " "); got != want {
+		s.T.Errorf("the queue has %q, want %q", got, want)
 	}
 }
 
 func TestFIFOBatchIsAdmittedOrThrottledWhole(t *testing.T) {
 	t.Parallel()
-	inBubble(t, parts{pool: atRate(2)}, func(t *testing.T, s *stack) {
-		q := s.create("q.fifo", object{"FifoQueue": "true"})
-		wantReply(t, s.tryBatch(t.Context(), q, entriesIn("a", repeated("g", 4)...)), "4 []")
+	teststack.InBubble(t, teststack.Parts{Pool: teststack.AtRate(2)}, func(t *testing.T, s *teststack.Stack) {
+		q := s.Create("q.fifo", object{"FifoQueue": "true"})
+		teststack.WantReply(t, s.TryBatch(t.Context(), q, teststack.EntriesIn("a", teststack.Repeated("g", 4)...)), "4 []")
 
-		second := entriesIn("b", repeated("g", 3)...)
+		second := teststack.EntriesIn("b", teststack.Repeated("g", 3)...)
 		second[1]["MessageBody"] = "\x00"
 		began := time.Now()
-		wantReply(t, s.tryBatch(t.Context(), q, second), "RequestThrottled")
+		teststack.WantReply(t, s.TryBatch(t.Context(), q, second), "RequestThrottled")
 		if took := time.Since(began); took > 0 {
 			t.Errorf("the rejection took %v", took)
 		}
-		s.wantDrainedInOrder(q, "a0 a1 a2 a3")
+		wantDrainedInOrder(s, q, "a0 a1 a2 a3")
 
 		testcheck.Elapse(2 * time.Second)
-		wantReply(t, s.tryBatch(t.Context(), q, second), "2 [{1 InvalidMessageContents true}]")
-		s.wantDrainedInOrder(q, "b0 b2")
+		teststack.WantReply(t, s.TryBatch(t.Context(), q, second), "2 [{1 InvalidMessageContents true}]")
+		wantDrainedInOrder(s, q, "b0 b2")
 	})
 }
 
 func TestFIFOPublishBatchIsAdmittedOrThrottledWhole(t *testing.T) {
 	t.Parallel()
-	inBubble(t, parts{pool: atRate(2)}, func(t *testing.T, s *stack) {
-		q := s.create("q.fifo", object{"FifoQueue": "true"})
-		s.subscribeRaw(s.fanOut("events.fifo", settings{"FifoTopic": "true"}), "q.fifo")
+	teststack.InBubble(t, teststack.Parts{Pool: teststack.AtRate(2)}, func(t *testing.T, s *teststack.Stack) {
+		q := s.Create("q.fifo", object{"FifoQueue": "true"})
+		s.SubscribeRaw(s.FanOut("events.fifo", teststack.Settings{"FifoTopic": "true"}), "q.fifo")
 
-		if r := s.publishBatch("events.fifo", entriesIn("a", repeated("g", 4)...)); len(r.texts["MessageId"]) != 4 {
+		if r := publishBatch(s, "events.fifo", teststack.EntriesIn("a", teststack.Repeated("g", 4)...)); len(r.Texts["MessageId"]) != 4 {
 			t.Errorf("the first batch got %+v, want four IDs", r)
 		}
-		if got := s.publishBatch("events.fifo", entriesIn("b", "g", "g")).outcome(); !strings.HasPrefix(got, "400 Throttling") {
+		if got := publishBatch(s, "events.fifo", teststack.EntriesIn("b", "g", "g")).Outcome(); !strings.HasPrefix(got, "400 Throttling") {
 			t.Errorf("the second batch got %s", got)
 		}
-		s.wantDrainedInOrder(q, "a0 a1 a2 a3")
+		wantDrainedInOrder(s, q, "a0 a1 a2 a3")
 	})
 }
 
-// twoShards returns a queue with two shards, whose first shard has no room for about the given time, even for a resend.
-func twoShards(t *testing.T, f *fleet, full time.Duration) (queueURL string, mixed []object) {
-	t.Helper()
-	f.t, f.net, f.before = t, newNetwork(), func() {}
-	f.configurePool = atRate(1)
-	f.open([]string{"a", "b"})
-	queueURL = f.all[0].create("q.fifo", sharded("q.fifo", 2))
-
-	hot, cold := groupIn(0, 2), groupIn(1, 2)
-	f.all[0].offerBatch(queueURL, entriesIn("fill", repeated(hot, int(full/time.Second)+1)...))
-	f.all[0].offerBatch(queueURL, entriesIn("fill-loan", hot, cold))
-	testcheck.Elapse(time.Second)
-	return queueURL, entriesIn("m", hot, cold, hot)
-}
-
 // drainMixed returns the bodies in a queue of twoShards, without those that have filled it.
-func (s *stack) drainMixed(queueURL string) []string {
-	return slices.DeleteFunc(s.drain(queueURL), func(body string) bool { return strings.HasPrefix(body, "fill") })
+func drainMixed(s *teststack.Stack, queueURL string) []string {
+	return slices.DeleteFunc(s.Drain(queueURL), func(body string) bool { return strings.HasPrefix(body, "fill") })
 }
 
 func TestThrottledShardOfABatchIsSentAgain(t *testing.T) {
 	t.Parallel()
 	for gateway := range 2 { // One of them forwards to the shard's owner.
 		synctest.Test(t, func(t *testing.T) {
-			f := new(fleet)
-			q, mixed := twoShards(t, f, time.Second)
+			f := new(teststack.Fleet)
+			q, mixed := teststack.TwoShards(t, f, time.Second)
 
-			wantReply(t, f.all[gateway].tryBatch(t.Context(), q, mixed), "3 []")
+			teststack.WantReply(t, f.All[gateway].TryBatch(t.Context(), q, mixed), "3 []")
 
-			if totals, _ := f.shardOwner("q.fifo", 0, 2).pool.Writes("/local/q.fifo"); totals.Rejected != 3 {
+			if totals, _ := f.ShardOwner("q.fifo", 0, 2).Pool.Writes("/local/q.fifo"); totals.Rejected != 3 {
 				t.Errorf("the owner counts %d rejections, want two entries and the loan", totals.Rejected)
 			}
-			if got := f.all[0].drainMixed(q); len(got) != 3 || !slices.Contains(got, "m1") || slices.Index(got, "m0") > slices.Index(got, "m2") {
+			if got := drainMixed(f.All[0].Stack, q); len(got) != 3 || !slices.Contains(got, "m1") || slices.Index(got, "m0") > slices.Index(got, "m2") {
 				t.Errorf("the queue has %v", got)
 			}
 		})
@@ -210,27 +97,27 @@ func TestThrottledShardOfABatchIsSentAgain(t *testing.T) {
 func TestPartlyThrottledBatchFailsAndIsNoOutage(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		f := &fleet{configure: func(o *gateway.Options) { o.Registerer = prometheus.NewRegistry() }}
-		q, mixed := twoShards(t, f, 9*time.Second)
-		s := f.all[0]
+		f := &teststack.Fleet{Configure: func(o *gateway.Options) { o.Registerer = prometheus.NewRegistry() }}
+		q, mixed := teststack.TwoShards(t, f, 9*time.Second)
+		s := f.All[0]
 
 		for range 3 { // The stored entry is a duplicate in the retries.
 			began := time.Now()
-			r := s.tryBatch(t.Context(), q, mixed)
-			if took := time.Since(began); r.Code != "ServiceUnavailable" || !strings.HasPrefix(r.Message, partlyThrottled) || took != 2*time.Second {
+			r := s.TryBatch(t.Context(), q, mixed)
+			if took := time.Since(began); r.Code != "ServiceUnavailable" || !strings.HasPrefix(r.Message, teststack.PartlyThrottled) || took != 2*time.Second {
 				t.Errorf("the batch got %v (%s) after %v, want the error of a partly throttled batch after 2 s", r, r.Message, took)
 			}
 		}
-		if err := s.server.Unserved(); err != nil {
+		if err := s.Server.Unserved(); err != nil {
 			t.Errorf("the queue counts as unserved: %v", err)
 		}
-		if got := s.requestsByCode("SendMessageBatch"); fmt.Sprint(got) != "map[OK:2 PartlyThrottled:3]" {
+		if got := requestsByCode(s.Stack, "SendMessageBatch"); fmt.Sprint(got) != "map[OK:2 PartlyThrottled:3]" {
 			t.Errorf("the requests are counted as %v", got)
 		}
 
 		testcheck.Elapse(3 * time.Second)
-		wantReply(t, s.tryBatch(t.Context(), q, mixed), "3 []")
-		got := s.drainMixed(q)
+		teststack.WantReply(t, s.TryBatch(t.Context(), q, mixed), "3 []")
+		got := drainMixed(s.Stack, q)
 		slices.Sort(got)
 		if fmt.Sprint(got) != "[m0 m1 m2]" {
 			t.Errorf("the queue has %v, want each message once", got)
@@ -239,11 +126,11 @@ func TestPartlyThrottledBatchFailsAndIsNoOutage(t *testing.T) {
 }
 
 // requestsByCode returns the counts of sqsgate_gateway_requests_total for an action.
-func (s *stack) requestsByCode(action string) map[string]float64 {
-	s.t.Helper()
-	registry, _ := s.metrics.(*prometheus.Registry)
+func requestsByCode(s *teststack.Stack, action string) map[string]float64 {
+	s.T.Helper()
+	registry, _ := s.Metrics.(*prometheus.Registry)
 	families, err := registry.Gather()
-	testcheck.Must(s.t, err)
+	testcheck.Must(s.T, err)
 
 	counts := map[string]float64{}
 	for _, family := range families {
@@ -262,13 +149,13 @@ func (s *stack) requestsByCode(action string) map[string]float64 {
 func TestResendsEndAtHalfOfTheRequestTimeout(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		f := &fleet{configure: func(o *gateway.Options) { o.RequestTimeout = time.Second }}
-		q, mixed := twoShards(t, f, 9*time.Second)
+		f := &teststack.Fleet{Configure: func(o *gateway.Options) { o.RequestTimeout = time.Second }}
+		q, mixed := teststack.TwoShards(t, f, 9*time.Second)
 
 		began := time.Now()
-		r := f.all[0].tryBatch(t.Context(), q, mixed)
+		r := f.All[0].TryBatch(t.Context(), q, mixed)
 
-		if took := time.Since(began); !strings.HasPrefix(r.Message, partlyThrottled) || took < 400*time.Millisecond || took > 700*time.Millisecond {
+		if took := time.Since(began); !strings.HasPrefix(r.Message, teststack.PartlyThrottled) || took < 400*time.Millisecond || took > 700*time.Millisecond {
 			t.Errorf("the batch got %v (%s) after %v", r, r.Message, took)
 		}
 	})
@@ -276,70 +163,61 @@ func TestResendsEndAtHalfOfTheRequestTimeout(t *testing.T) {
 
 func TestResentEntriesKeepTheirOrder(t *testing.T) {
 	t.Parallel()
-	inBubble(t, oneAtATime(0), func(t *testing.T, s *stack) {
-		q := s.create("q.fifo", object{"FifoQueue": "true"})
-		wantReply(t, s.tryBatch(t.Context(), q, entriesIn("m", repeated("g", 4)...)), "4 []")
-		s.wantDrainedInOrder(q, "m0 m1 m2 m3")
-	})
-}
-
-// dropWritesOf makes the topic server ignore the write requests whose first message has the body.
-func (s *stack) dropWritesOf(body string) (undo func()) {
-	return s.control.Intercept(func(p topicd.Passing) topicd.Fault {
-		request, _ := p.Message.(*Ydb_Topic.StreamWriteMessage_FromClient)
-		messages := request.GetWriteRequest().GetMessages()
-		return topicd.Fault{Drop: len(messages) > 0 && bytes.Equal(messages[0].GetData(), []byte(body))}
+	teststack.InBubble(t, teststack.OneAtATime(0), func(t *testing.T, s *teststack.Stack) {
+		q := s.Create("q.fifo", object{"FifoQueue": "true"})
+		teststack.WantReply(t, s.TryBatch(t.Context(), q, teststack.EntriesIn("m", teststack.Repeated("g", 4)...)), "4 []")
+		wantDrainedInOrder(s, q, "m0 m1 m2 m3")
 	})
 }
 
 func TestUnavailablePartitionFailsAFIFOBatch(t *testing.T) {
 	t.Parallel()
-	inBubble(t, parts{}, func(t *testing.T, s *stack) {
-		q := s.create("q.fifo", object{"FifoQueue": "true", "YdbMinActivePartitions": "2"})
-		entries := entriesIn("m", groupIn(0, 2), groupIn(1, 2))
-		undo := s.dropWritesOf("m1")
+	teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
+		q := s.Create("q.fifo", object{"FifoQueue": "true", "YdbMinActivePartitions": "2"})
+		entries := teststack.EntriesIn("m", teststack.GroupIn(0, 2), teststack.GroupIn(1, 2))
+		undo := s.DropWritesOf("m1")
 
-		r := s.tryBatch(t.Context(), q, entries)
+		r := s.TryBatch(t.Context(), q, entries)
 		if r.Code != "ServiceUnavailable" || strings.Contains(r.Message, "throttled") {
 			t.Errorf("the batch got %v (%s), want an outage", r, r.Message)
 		}
-		s.wantDrainedInOrder(q, "m0")
+		wantDrainedInOrder(s, q, "m0")
 
 		undo()
-		s.again("SendMessageBatch", object{"QueueUrl": q, "Entries": entries})
-		s.wantDrainedInOrder(q, "m1")
+		s.Again("SendMessageBatch", object{"QueueUrl": q, "Entries": entries})
+		wantDrainedInOrder(s, q, "m1")
 	})
 }
 
 func TestStandardBatchFailsOnlyIfNothingIsStored(t *testing.T) {
 	t.Parallel()
-	inBubble(t, parts{}, func(t *testing.T, s *stack) {
-		q := s.create("q", nil)
-		entries := standardEntries(3)
+	teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
+		q := s.Create("q", nil)
+		entries := teststack.StandardEntries(3)
 		entries[0]["MessageBody"] = "\x00"
-		undo := s.control.ThrottleWrites("q", 0)
+		undo := s.Control.ThrottleWrites("q", 0)
 
-		wantReply(t, s.tryBatch(t.Context(), q, entries), "RequestThrottled")
+		teststack.WantReply(t, s.TryBatch(t.Context(), q, entries), "RequestThrottled")
 
 		undo()
-		s.wantDrainedInOrder(q, "")
+		wantDrainedInOrder(s, q, "")
 	})
 }
 
 func TestThrottledRestOfAStandardBatchIsSentAgain(t *testing.T) {
 	t.Parallel()
-	inBubble(t, oneAtATime(0), func(t *testing.T, s *stack) {
-		q := s.create("q", nil)
-		wantReply(t, s.tryBatch(t.Context(), q, standardEntries(3)), "3 []")
-		s.wantDrainedInOrder(q, "m0 m1 m2")
+	teststack.InBubble(t, teststack.OneAtATime(0), func(t *testing.T, s *teststack.Stack) {
+		q := s.Create("q", nil)
+		teststack.WantReply(t, s.TryBatch(t.Context(), q, teststack.StandardEntries(3)), "3 []")
+		wantDrainedInOrder(s, q, "m0 m1 m2")
 	})
 }
 
 // The time for resends suffices for only some entries.
 func TestThrottledEntryIsNotTheSendersFault(t *testing.T) {
 	t.Parallel()
-	inBubble(t, oneAtATime(400*time.Millisecond), func(t *testing.T, s *stack) {
-		r := s.tryBatch(t.Context(), s.create("q", nil), standardEntries(10))
+	teststack.InBubble(t, teststack.OneAtATime(400*time.Millisecond), func(t *testing.T, s *teststack.Stack) {
+		r := s.TryBatch(t.Context(), s.Create("q", nil), teststack.StandardEntries(10))
 		if len(r.Successful) < 2 || len(r.Failed) == 0 || len(r.Successful)+len(r.Failed) != 10 {
 			t.Errorf("the batch got %v, want some of each result", r)
 		}
@@ -349,17 +227,17 @@ func TestThrottledEntryIsNotTheSendersFault(t *testing.T) {
 			}
 		}
 
-		s.fanOut("events", nil)
-		published := s.publishBatch("events", standardEntries(10))
-		if len(published.texts["MessageId"]) < 2 || !strings.HasPrefix(published.text("Code"), "Throttling") || strings.Contains(published.text("SenderFault"), "true") {
+		s.FanOut("events", nil)
+		published := publishBatch(s, "events", teststack.StandardEntries(10))
+		if len(published.Texts["MessageId"]) < 2 || !strings.HasPrefix(published.Text("Code"), "Throttling") || strings.Contains(published.Text("SenderFault"), "true") {
 			t.Errorf("PublishBatch got %+v", published)
 		}
-		if ids := slices.Sorted(slices.Values(published.texts["Id"])); len(slices.Compact(ids)) != 10 {
-			t.Errorf("PublishBatch has results for %s, want one for each of the ten entries", published.text("Id"))
+		if ids := slices.Sorted(slices.Values(published.Texts["Id"])); len(slices.Compact(ids)) != 10 {
+			t.Errorf("PublishBatch has results for %s, want one for each of the ten entries", published.Text("Id"))
 		}
 
-		s.fanOut("events.fifo", settings{"FifoTopic": "true"})
-		if got := s.publishBatch("events.fifo", entriesIn("m", repeated("g", 10)...)).outcome(); !strings.HasPrefix(got, "503 ServiceUnavailable "+partlyThrottled) {
+		s.FanOut("events.fifo", teststack.Settings{"FifoTopic": "true"})
+		if got := publishBatch(s, "events.fifo", teststack.EntriesIn("m", teststack.Repeated("g", 10)...)).Outcome(); !strings.HasPrefix(got, "503 ServiceUnavailable "+teststack.PartlyThrottled) {
 			t.Errorf("a FIFO PublishBatch got %s", got)
 		}
 	})
@@ -369,12 +247,12 @@ func TestSendResultsByEntry(t *testing.T) {
 	t.Parallel()
 	byEntry := func(o *gateway.Options) { o.SendResultsByEntry = true }
 	synctest.Test(t, func(t *testing.T) {
-		f := (&fleet{t: t, net: newNetwork(), before: func() {}, configure: byEntry, configurePool: atRate(1)}).open([]string{"a", "b"})
-		q := f.all[0].create("q.fifo", object{"FifoQueue": "true"})
+		f := (&teststack.Fleet{T: t, Net: teststack.NewNetwork(), Before: func() {}, Configure: byEntry, ConfigurePool: teststack.AtRate(1)}).Open([]string{"a", "b"})
+		q := f.All[0].Create("q.fifo", object{"FifoQueue": "true"})
 
-		for _, m := range f.all {
-			wantReply(t, m.tryBatch(t.Context(), q, entriesIn(m.name, "g", "h")), "1 [{1 RequestThrottled false}]")
-			wantReply(t, m.tryBatch(t.Context(), q, entriesIn("never", "g")), "0 [{0 RequestThrottled false}]")
+		for _, m := range f.All {
+			teststack.WantReply(t, m.TryBatch(t.Context(), q, teststack.EntriesIn(m.Name, "g", "h")), "1 [{1 RequestThrottled false}]")
+			teststack.WantReply(t, m.TryBatch(t.Context(), q, teststack.EntriesIn("never", "g")), "0 [{0 RequestThrottled false}]")
 			testcheck.Elapse(time.Second)
 		}
 	})

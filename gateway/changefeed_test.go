@@ -9,30 +9,13 @@ import (
 	"time"
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
-	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
 	"sqsgate/gateway"
+	"sqsgate/gateway/internal/teststack"
 	"sqsgate/gateway/movetask"
 	"sqsgate/internal/testcheck"
-	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
 )
-
-const arnPrefix = "arn:aws:sqs:us-east-1:000000000000:"
-
-// addChangefeed creates a changefeed with the queue's consumer, as the owner of the table would.
-func (s *stack) addChangefeed(feed string) {
-	s.t.Helper()
-	testcheck.Must(s.t, s.control.CreateChangefeed(feed, 1))
-	resp, err := s.conn.Topics().AlterTopic(s.t.Context(), &Ydb_Topic.AlterTopicRequest{
-		Path: feed, AddConsumers: []*Ydb_Topic.Consumer{{Name: "ydb-sqs-consumer"}},
-	})
-	testcheck.Must(s.t, ydb.Operation(resp.GetOperation(), err, nil))
-}
-
-func redriveTo(name string) object {
-	return object{"RedrivePolicy": fmt.Sprintf(`{"deadLetterTargetArn":%q,"maxReceiveCount":1}`, arnPrefix+name)}
-}
 
 // rejectBelow makes the server respond SCHEME_ERROR to some methods for a path and what lies below it.
 func rejectBelow(prefix string, methods ...string) func(topicd.Passing) topicd.Fault {
@@ -46,53 +29,53 @@ func rejectBelow(prefix string, methods ...string) func(topicd.Passing) topicd.F
 
 func TestChangefeedIsAQueue(t *testing.T) {
 	t.Parallel()
-	withTasks := parts{gateway: func(o *gateway.Options) {
+	withTasks := teststack.Parts{Gateway: func(o *gateway.Options) {
 		tasks, err := movetask.New(movetask.Options{Catalog: o.Catalog})
 		testcheck.Must(t, err)
 		o.MoveTasks = tasks
 	}}
-	inBubble(t, withTasks, func(t *testing.T, s *stack) {
+	teststack.InBubble(t, withTasks, func(t *testing.T, s *teststack.Stack) {
 		const name, topic = "shop/orders/feed", "/local/shop/orders/feed"
-		s.addChangefeed(topic)
-		testcheck.Must(t, s.control.AppendChangefeed(topic, 0, []byte(`{"key":[1]}`), []byte(`{"key":[2]}`)))
+		s.AddChangefeed(topic)
+		testcheck.Must(t, s.Control.AppendChangefeed(topic, 0, []byte(`{"key":[1]}`), []byte(`{"key":[2]}`)))
 		testcheck.Elapse(31 * time.Second)
-		if names := s.queueNames(); !slices.Equal(names, []string{name}) {
+		if names := s.QueueNames(); !slices.Equal(names, []string{name}) {
 			t.Fatalf("queues: %q", names)
 		}
-		feed, dead := s.urlOf(name), s.create("dead", nil)
-		attributes := redriveTo("dead")
+		feed, dead := s.URLOf(name), s.Create("dead", nil)
+		attributes := teststack.RedriveTo("dead")
 		attributes["MessageRetentionPeriod"] = "86400"
-		s.call("SetQueueAttributes", object{"QueueUrl": feed, "Attributes": attributes})
+		s.Call("SetQueueAttributes", object{"QueueUrl": feed, "Attributes": attributes})
 
-		got := s.messages(feed, nil)
+		got := s.Messages(feed, nil)
 		if len(got) != 2 || got[0]["Body"] != `{"key":[1]}` {
 			t.Fatalf("received %v", got)
 		}
-		s.call("DeleteMessage", object{"QueueUrl": feed, "ReceiptHandle": got[0]["ReceiptHandle"]})
+		s.Call("DeleteMessage", object{"QueueUrl": feed, "ReceiptHandle": got[0]["ReceiptHandle"]})
 		testcheck.Elapse(time.Minute)
-		if again := s.messages(feed, nil); len(again) != 0 {
+		if again := s.Messages(feed, nil); len(again) != 0 {
 			t.Errorf("received %v again", again)
 		}
-		if got := s.messages(dead, nil); len(got) != 1 || got[0]["Body"] != `{"key":[2]}` {
+		if got := s.Messages(dead, nil); len(got) != 1 || got[0]["Body"] != `{"key":[2]}` {
 			t.Errorf("dead letters: %v", got)
 		}
 
 		began := time.Now()
-		s.wantError("SendMessage", object{"QueueUrl": feed, "MessageBody": "x"}, http.StatusBadRequest, "changefeed")
+		s.WantError("SendMessage", object{"QueueUrl": feed, "MessageBody": "x"}, http.StatusBadRequest, "changefeed")
 		if took := time.Since(began); took > time.Second {
 			t.Errorf("the send was rejected after %v", took)
 		}
-		s.wantError("CreateQueue", object{"QueueName": "q", "Attributes": redriveTo(name)}, http.StatusBadRequest, "changefeed")
-		s.wantError("StartMessageMoveTask", object{"SourceArn": arnPrefix + "dead"}, http.StatusBadRequest, "changefeed")
-		s.wantError("StartMessageMoveTask", object{"SourceArn": arnPrefix + "dead", "DestinationArn": arnPrefix + name}, http.StatusBadRequest, "changefeed")
+		s.WantError("CreateQueue", object{"QueueName": "q", "Attributes": teststack.RedriveTo(name)}, http.StatusBadRequest, "changefeed")
+		s.WantError("StartMessageMoveTask", object{"SourceArn": teststack.ARNPrefix + "dead"}, http.StatusBadRequest, "changefeed")
+		s.WantError("StartMessageMoveTask", object{"SourceArn": teststack.ARNPrefix + "dead", "DestinationArn": teststack.ARNPrefix + name}, http.StatusBadRequest, "changefeed")
 
-		journal := s.journalOf(name)
-		s.call("DeleteQueue", object{"QueueUrl": feed})
-		if left := s.describe(topic); left == nil || len(left.GetConsumers()) != 0 || s.describe(journal) != nil {
-			t.Errorf("after DeleteQueue the changefeed is %v, the journal %v", left, s.describe(journal))
+		journal := s.JournalOf(name)
+		s.Call("DeleteQueue", object{"QueueUrl": feed})
+		if left := s.Describe(topic); left == nil || len(left.GetConsumers()) != 0 || s.Describe(journal) != nil {
+			t.Errorf("after DeleteQueue the changefeed is %v, the journal %v", left, s.Describe(journal))
 		}
 		testcheck.Elapse(time.Minute)
-		s.wantError("GetQueueUrl", object{"QueueName": name}, http.StatusBadRequest, "QueueDoesNotExist")
+		s.WantError("GetQueueUrl", object{"QueueName": name}, http.StatusBadRequest, "QueueDoesNotExist")
 	})
 }
 
@@ -100,22 +83,22 @@ func TestCreateQueueOnAChangefeed(t *testing.T) {
 	t.Parallel()
 	for _, profile := range topicd.Profiles() {
 		t.Run(string(profile), func(t *testing.T) {
-			inBubble(t, parts{profile: profile}, func(t *testing.T, s *stack) {
-				testcheck.Must(t, s.control.CreateChangefeed("orders/feed", 2))
-				before := s.describe("/local/orders/feed").GetRetentionPeriod().AsDuration()
-				feed := s.create("orders/feed", nil)
-				testcheck.Must(t, s.control.AppendChangefeed("orders/feed", 1, []byte("{}")))
-				if got := s.messages(feed, nil); len(got) != 1 {
+			teststack.InBubble(t, teststack.Parts{Profile: profile}, func(t *testing.T, s *teststack.Stack) {
+				testcheck.Must(t, s.Control.CreateChangefeed("orders/feed", 2))
+				before := s.Describe("/local/orders/feed").GetRetentionPeriod().AsDuration()
+				feed := s.Create("orders/feed", nil)
+				testcheck.Must(t, s.Control.AppendChangefeed("orders/feed", 1, []byte("{}")))
+				if got := s.Messages(feed, nil); len(got) != 1 {
 					t.Errorf("received %v", got)
 				}
-				if after := s.describe("/local/orders/feed").GetRetentionPeriod().AsDuration(); after != before {
+				if after := s.Describe("/local/orders/feed").GetRetentionPeriod().AsDuration(); after != before {
 					t.Errorf("the retention changed from %v to %v", before, after)
 				}
-				s.wantError("CreateQueue", object{"QueueName": "q", "Attributes": redriveTo("orders/feed")}, http.StatusBadRequest, "changefeed")
+				s.WantError("CreateQueue", object{"QueueName": "q", "Attributes": teststack.RedriveTo("orders/feed")}, http.StatusBadRequest, "changefeed")
 
-				paths := s.pathsBelow("/local")
-				s.wantError("CreateQueue", object{"QueueName": "orders/missing"}, http.StatusBadRequest, "A changefeed must exist")
-				if left := s.pathsBelow("/local"); !slices.Equal(left, paths) {
+				paths := s.PathsBelow("/local")
+				s.WantError("CreateQueue", object{"QueueName": "orders/missing"}, http.StatusBadRequest, "A changefeed must exist")
+				if left := s.PathsBelow("/local"); !slices.Equal(left, paths) {
 					t.Errorf("a rejected CreateQueue left %q", left)
 				}
 			})
@@ -126,14 +109,14 @@ func TestCreateQueueOnAChangefeed(t *testing.T) {
 // Earlier versions did not record that a topic is a changefeed, and neither does a gateway that may not describe the table.
 func TestDeleteQueueOfAnUnrecognizedChangefeed(t *testing.T) {
 	t.Parallel()
-	inBubble(t, parts{}, func(t *testing.T, s *stack) {
-		defer s.control.Intercept(rejectBelow("/local/orders", "DescribePath"))()
-		s.addChangefeed("orders/feed")
-		if q, err := s.catalog.Get(t.Context(), "orders/feed"); err != nil || q.Changefeed {
+	teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
+		defer s.Control.Intercept(rejectBelow("/local/orders", "DescribePath"))()
+		s.AddChangefeed("orders/feed")
+		if q, err := s.Catalog.Get(t.Context(), "orders/feed"); err != nil || q.Changefeed {
 			t.Fatalf("got %+v, %v", q, err)
 		}
-		s.call("DeleteQueue", object{"QueueUrl": s.urlOf("orders/feed")})
-		if left := s.describe("/local/orders/feed").GetConsumers(); len(left) != 0 {
+		s.Call("DeleteQueue", object{"QueueUrl": s.URLOf("orders/feed")})
+		if left := s.Describe("/local/orders/feed").GetConsumers(); len(left) != 0 {
 			t.Errorf("consumers: %v", left)
 		}
 	})
@@ -146,24 +129,24 @@ func TestHiddenChangefeedIsNotOrphaned(t *testing.T) {
 		"feed and table": {"DescribeTopic", "DescribeTable", "ListDirectory"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			inBubble(t, parts{}, func(t *testing.T, s *stack) {
-				s.addChangefeed("orders/feed")
-				s.call("GetQueueUrl", object{"QueueName": "orders/feed"})
-				restore := s.control.Intercept(rejectBelow("/local/orders", methods...))
+			teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
+				s.AddChangefeed("orders/feed")
+				s.Call("GetQueueUrl", object{"QueueName": "orders/feed"})
+				restore := s.Control.Intercept(rejectBelow("/local/orders", methods...))
 				for range 5 {
-					if _, err := s.catalog.Check(t.Context(), "orders/feed"); err == nil || s.catalog.Troubles() == nil {
-						t.Fatalf("Check: %v; troubles: %v", err, s.catalog.Troubles())
+					if _, err := s.Catalog.Check(t.Context(), "orders/feed"); err == nil || s.Catalog.Troubles() == nil {
+						t.Fatalf("Check: %v; troubles: %v", err, s.Catalog.Troubles())
 					}
 					testcheck.Elapse(time.Minute)
 				}
 				restore()
 				testcheck.Elapse(time.Minute)
-				if !s.catalog.Has("orders/feed") || s.catalog.Troubles() != nil {
-					t.Fatalf("the queue is not served again: %v", s.catalog.Troubles())
+				if !s.Catalog.Has("orders/feed") || s.Catalog.Troubles() != nil {
+					t.Fatalf("the queue is not served again: %v", s.Catalog.Troubles())
 				}
-				testcheck.Must(t, s.control.DropChangefeed("orders/feed"))
+				testcheck.Must(t, s.Control.DropChangefeed("orders/feed"))
 				testcheck.Elapse(2 * time.Minute)
-				if s.catalog.Has("orders/feed") {
+				if s.Catalog.Has("orders/feed") {
 					t.Error("a dropped changefeed is still a queue")
 				}
 			})
@@ -173,19 +156,19 @@ func TestHiddenChangefeedIsNotOrphaned(t *testing.T) {
 
 func TestWalkDescribesABoundedNumberOfTables(t *testing.T) {
 	t.Parallel()
-	inBubble(t, parts{}, func(t *testing.T, s *stack) {
+	teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
 		testcheck.Elapse(time.Second)
 		for i := range 150 {
-			testcheck.Must(t, s.control.CreateChangefeed(fmt.Sprintf("t%d/unused", i), 1))
+			testcheck.Must(t, s.Control.CreateChangefeed(fmt.Sprintf("t%d/unused", i), 1))
 		}
-		s.addChangefeed("z/feed")
+		s.AddChangefeed("z/feed")
 		for walk := 1; walk <= 2; walk++ {
 			testcheck.Elapse(30 * time.Second)
-			if n := s.control.Calls("DescribeTable"); n != 100*walk {
+			if n := s.Control.Calls("DescribeTable"); n != 100*walk {
 				t.Errorf("%d walks described %d tables", walk, n)
 			}
 		}
-		if names := s.queueNames(); !slices.Equal(names, []string{"z/feed"}) {
+		if names := s.QueueNames(); !slices.Equal(names, []string{"z/feed"}) {
 			t.Errorf("queues: %q", names)
 		}
 	})

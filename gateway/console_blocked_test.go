@@ -17,6 +17,7 @@ import (
 
 	"sqsgate/gateway/admin"
 	"sqsgate/gateway/internal/console"
+	"sqsgate/gateway/internal/teststack"
 	"sqsgate/internal/testcheck"
 	"sqsgate/topicd"
 )
@@ -24,11 +25,11 @@ import (
 var blockedRow = regexp.MustCompile(`<th scope="row"><a [^>]*>([^<]*)</a>`)
 
 // blockedGroups follows the pages of a queue's blocked groups, and returns their names.
-func (v *visitor) blockedGroups(queue string) (groups []string) {
-	v.t.Helper()
+func blockedGroups(v *teststack.Visitor, queue string) (groups []string) {
+	v.T.Helper()
 	path := "/ui/queues/" + queue + "/messages"
 	for range 10 {
-		_, section, _ := strings.Cut(v.see(http.StatusOK, path), `id="blocked"`)
+		_, section, _ := strings.Cut(v.See(http.StatusOK, path), `id="blocked"`)
 		section, _, _ = strings.Cut(section, "</section>")
 		for _, row := range blockedRow.FindAllStringSubmatch(section, -1) {
 			groups = append(groups, row[1])
@@ -47,32 +48,32 @@ func (v *visitor) blockedGroups(queue string) (groups []string) {
 func TestConsoleRanksBlockedGroupsAcrossShards(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		s := newVirtualFleet(t, "a", "b").all[0]
-		url := s.create("q.fifo", object{"FifoQueue": "true", "YdbShards": "4", "DeduplicationScope": "messageGroup", "VisibilityTimeout": "600"})
+		s := teststack.NewVirtualFleet(t, "a", "b").All[0]
+		url := s.Create("q.fifo", object{"FifoQueue": "true", "YdbShards": "4", "DeduplicationScope": "messageGroup", "VisibilityTimeout": "600"})
 		const groups = 25
 		handles := make(map[string]any)
 		for i := range groups {
 			group := fmt.Sprint("g", i)
-			s.call("SendMessage", object{"QueueUrl": url, "MessageBody": "m", "MessageGroupId": group, "MessageDeduplicationId": group})
-			handles[group] = s.messages(url, object{"WaitTimeSeconds": 5})[0]["ReceiptHandle"]
+			s.Call("SendMessage", object{"QueueUrl": url, "MessageBody": "m", "MessageGroupId": group, "MessageDeduplicationId": group})
+			handles[group] = s.Messages(url, object{"WaitTimeSeconds": 5})[0]["ReceiptHandle"]
 		}
 
 		// The poison message is the last one in the order of the admin API.
 		var listed admin.BlockedGroupList
-		s.peek("q.fifo/blocked-groups", http.StatusOK, &listed)
+		s.Peek("q.fifo/blocked-groups", http.StatusOK, &listed)
 		poison := listed.Groups[groups-1].Group
-		s.call("ChangeMessageVisibility", object{"QueueUrl": url, "ReceiptHandle": handles[poison], "VisibilityTimeout": 0})
-		s.messages(url, object{"WaitTimeSeconds": 5})
+		s.Call("ChangeMessageVisibility", object{"QueueUrl": url, "ReceiptHandle": handles[poison], "VisibilityTimeout": 0})
+		s.Messages(url, object{"WaitTimeSeconds": 5})
 
 		want := []string{poison}
 		for _, g := range listed.Groups[:groups-1] {
 			want = append(want, g.Group)
 		}
-		if got := s.visit(console.Options{}).blockedGroups("q.fifo"); !slices.Equal(got, want) {
+		if got := blockedGroups(s.Visit(console.Options{}), "q.fifo"); !slices.Equal(got, want) {
 			t.Errorf("the console lists %v, want %v", got, want)
 		}
 
-		s.peek("q.fifo/blocked-groups", http.StatusOK, &listed)
+		s.Peek("q.fifo/blocked-groups", http.StatusOK, &listed)
 		if last := listed.Groups[groups-1]; last.Group != poison || last.Message.ReceiveCount != 2 {
 			t.Errorf("the admin API ends with %+v, want the group %s", last, poison)
 		}
@@ -80,40 +81,40 @@ func TestConsoleRanksBlockedGroupsAcrossShards(t *testing.T) {
 }
 
 // blockGroups blocks groups of a FIFO queue, each with one message that was received once.
-func (s *stack) blockGroups(url string, groups int) {
-	s.t.Helper()
+func blockGroups(s *teststack.Stack, url string, groups int) {
+	s.T.Helper()
 	for i := range groups {
 		group := fmt.Sprint("g", i)
-		s.call("SendMessage", object{"QueueUrl": url, "MessageBody": group, "MessageGroupId": group, "MessageDeduplicationId": group})
+		s.Call("SendMessage", object{"QueueUrl": url, "MessageBody": group, "MessageGroupId": group, "MessageDeduplicationId": group})
 	}
 	for received := 0; received < groups; {
-		received += max(1, len(s.messages(url, object{"MaxNumberOfMessages": 10, "VisibilityTimeout": 3600, "WaitTimeSeconds": 5})))
+		received += max(1, len(s.Messages(url, object{"MaxNumberOfMessages": 10, "VisibilityTimeout": 3600, "WaitTimeSeconds": 5})))
 	}
 }
 
 // blockWithReceives blocks a group with a message that was received the given number of times.
-func (s *stack) blockWithReceives(url, group string, receives int) {
-	s.t.Helper()
-	s.call("SendMessage", object{"QueueUrl": url, "MessageBody": group, "MessageGroupId": group, "MessageDeduplicationId": group})
+func blockWithReceives(s *teststack.Stack, url, group string, receives int) {
+	s.T.Helper()
+	s.Call("SendMessage", object{"QueueUrl": url, "MessageBody": group, "MessageGroupId": group, "MessageDeduplicationId": group})
 	for range receives - 1 {
-		s.messages(url, object{"VisibilityTimeout": 0, "WaitTimeSeconds": 5})
+		s.Messages(url, object{"VisibilityTimeout": 0, "WaitTimeSeconds": 5})
 	}
-	s.messages(url, object{"VisibilityTimeout": 3600, "WaitTimeSeconds": 5})
+	s.Messages(url, object{"VisibilityTimeout": 3600, "WaitTimeSeconds": 5})
 }
 
 func TestConsoleMarksAPoisonMessage(t *testing.T) {
 	t.Parallel()
-	inBubble(t, parts{}, func(t *testing.T, s *stack) {
-		url := s.create("q.fifo", object{"FifoQueue": "true"})
-		v := s.visit(console.Options{})
+	teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
+		url := s.Create("q.fifo", object{"FifoQueue": "true"})
+		v := s.Visit(console.Options{})
 
-		s.blockWithReceives(url, "retried", 7)
-		if page := v.see(http.StatusOK, "/ui/queues/q.fifo/messages", "retried"); strings.Contains(page, "poison") {
-			t.Errorf("a healthy queue has a mark: %s", pageText(page))
+		blockWithReceives(s, url, "retried", 7)
+		if page := v.See(http.StatusOK, "/ui/queues/q.fifo/messages", "retried"); strings.Contains(page, "poison") {
+			t.Errorf("a healthy queue has a mark: %s", teststack.PageText(page))
 		}
 
-		s.blockWithReceives(url, "stuck", 8)
-		page := v.see(http.StatusOK, "/ui/queues/q.fifo/messages", "stuck Possible poison message", "handler probably fails", "redrive it to a dead-letter queue")
+		blockWithReceives(s, url, "stuck", 8)
+		page := v.See(http.StatusOK, "/ui/queues/q.fifo/messages", "stuck Possible poison message", "handler probably fails", "redrive it to a dead-letter queue")
 		if marks := strings.Count(page, "Possible poison message"); marks != 1 {
 			t.Errorf("the page has %d marks, want 1", marks)
 		}
@@ -124,14 +125,14 @@ func TestRankingOfManyDistantPartitionsIsCompleteInTime(t *testing.T) {
 	t.Parallel()
 	for _, shards := range []int{1, 4} {
 		synctest.Test(t, func(t *testing.T) {
-			f := &fleet{t: t, net: newNetwork(), before: func() {}, latency: 150 * time.Millisecond}
-			s := f.open([]string{"a", "b"}).all[0].stack
-			url := s.create("q.fifo", sharded("q.fifo", shards, "YdbMinActivePartitions", "16", "YdbMaxActivePartitions", "16"))
-			s.blockGroups(url, 40)
-			s.blockWithReceives(url, "stuck", 3)
+			f := &teststack.Fleet{T: t, Net: teststack.NewNetwork(), Before: func() {}, Latency: 150 * time.Millisecond}
+			s := f.Open([]string{"a", "b"}).All[0].Stack
+			url := s.Create("q.fifo", teststack.Sharded("q.fifo", shards, "YdbMinActivePartitions", "16", "YdbMaxActivePartitions", "16"))
+			blockGroups(s, url, 40)
+			blockWithReceives(s, url, "stuck", 3)
 
-			v := s.visit(console.Options{})
-			page := v.see(http.StatusOK, "/ui/queues/q.fifo/messages", "This page has those with the most receives.")
+			v := s.Visit(console.Options{})
+			page := v.See(http.StatusOK, "/ui/queues/q.fifo/messages", "This page has those with the most receives.")
 			if rows := blockedRow.FindAllStringSubmatch(page, -1); len(rows) != 10 || rows[0][1] != "stuck" {
 				t.Errorf("%d shards: the page has the groups %q", shards, rows)
 			}
@@ -141,12 +142,12 @@ func TestRankingOfManyDistantPartitionsIsCompleteInTime(t *testing.T) {
 
 func TestRankingWithoutAFailedShardIsIncomplete(t *testing.T) {
 	t.Parallel()
-	inBubble(t, parts{log: new(testcheck.Log)}, func(t *testing.T, s *stack) {
-		url := s.create("q.fifo", sharded("q.fifo", 2))
-		s.blockWithReceives(url, groupIn(0, 2), 1)
-		s.blockWithReceives(url, groupIn(1, 2), 3)
+	teststack.InBubble(t, teststack.Parts{Log: new(testcheck.Log)}, func(t *testing.T, s *teststack.Stack) {
+		url := s.Create("q.fifo", teststack.Sharded("q.fifo", 2))
+		blockWithReceives(s, url, teststack.GroupIn(0, 2), 1)
+		blockWithReceives(s, url, teststack.GroupIn(1, 2), 3)
 
-		defer s.control.Intercept(func(p topicd.Passing) (f topicd.Fault) {
+		defer s.Control.Intercept(func(p topicd.Passing) (f topicd.Fault) {
 			m, _ := p.Message.(*Ydb_Topic.StreamReadMessage_FromClient)
 			for _, read := range m.GetInitRequest().GetTopicsReadSettings() {
 				if p.Path == "/local/q.fifo" && slices.Contains(read.GetPartitionIds(), 1) {
@@ -157,8 +158,8 @@ func TestRankingWithoutAFailedShardIsIncomplete(t *testing.T) {
 		})()
 
 		var listed admin.BlockedGroupList
-		body := s.peek("q.fifo/blocked-groups?ranked=true", http.StatusOK, &listed)
-		if len(listed.Groups) != 1 || listed.Groups[0].Group != groupIn(0, 2) || !listed.RankingIncomplete {
+		body := s.Peek("q.fifo/blocked-groups?ranked=true", http.StatusOK, &listed)
+		if len(listed.Groups) != 1 || listed.Groups[0].Group != teststack.GroupIn(0, 2) || !listed.RankingIncomplete {
 			t.Errorf("got %s, want an incomplete ranking with the group of the first shard", body)
 		}
 	})
@@ -182,20 +183,20 @@ func (g stalledGroups) BlockedGroups(ctx context.Context, queue string, query ad
 func TestConsoleKeepsItsMessagesIfTheBlockedGroupsStall(t *testing.T) {
 	t.Parallel()
 	for onlyRanking, want := range map[bool]string{true: "so they are listed by partition. The cause: context deadline exceeded. Group Blocked by", false: "Not all blocked groups could be listed."} {
-		inBubble(t, parts{}, func(t *testing.T, s *stack) {
-			url := s.create("q.fifo", object{"FifoQueue": "true"})
-			s.blockGroups(url, 1)
-			s.call("SendMessage", object{"QueueUrl": url, "MessageBody": "a later body", "MessageGroupId": "g0", "MessageDeduplicationId": "later"})
+		teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
+			url := s.Create("q.fifo", object{"FifoQueue": "true"})
+			blockGroups(s, url, 1)
+			s.Call("SendMessage", object{"QueueUrl": url, "MessageBody": "a later body", "MessageGroupId": "g0", "MessageDeduplicationId": "later"})
 
-			extension, _ := s.server.Console().(console.Extension) // New needs it, and the page calls it.
-			c, err := console.New(console.Options{Gateway: stalledGroups{s.server.Console(), onlyRanking}, Catalog: s.catalog}, extension)
+			extension, _ := s.Server.Console().(console.Extension) // New needs it, and the page calls it.
+			c, err := console.New(console.Options{Gateway: stalledGroups{s.Server.Console(), onlyRanking}, Catalog: s.Catalog}, extension)
 			testcheck.Must(t, err)
 			t.Cleanup(c.Close)
 			handler, err := admin.New(admin.Options{Console: c, Local: true})
 			testcheck.Must(t, err)
 
 			began := time.Now()
-			(&visitor{t, handler, http.Header{}}).see(http.StatusOK, "/ui/queues/q.fifo/messages", want, "a later body")
+			(&teststack.Visitor{t, handler, http.Header{}}).See(http.StatusOK, "/ui/queues/q.fifo/messages", want, "a later body")
 			if took := time.Since(began); took > 5100*time.Millisecond {
 				t.Errorf("the page took %s", took)
 			}

@@ -13,6 +13,7 @@ import (
 
 	"sqsgate/codec"
 	"sqsgate/gateway/internal/console"
+	"sqsgate/gateway/internal/teststack"
 	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testsize"
 )
@@ -28,11 +29,11 @@ func valuesOf(page, name string) (values []string) {
 var nextStep = regexp.MustCompile(`id="more" hx-get="\./([^"]*)"`)
 
 // steps gets a page and the further steps of its search, and returns their HTML.
-func (v *visitor) steps(path string) string {
-	v.t.Helper()
+func steps(v *teststack.Visitor, path string) string {
+	v.T.Helper()
 	var all strings.Builder
 	for range 100 {
-		page := v.see(http.StatusOK, path)
+		page := v.See(http.StatusOK, path)
 		all.WriteString(page)
 		more := nextStep.FindStringSubmatch(page)
 		if more == nil {
@@ -44,48 +45,35 @@ func (v *visitor) steps(path string) string {
 }
 
 // confirm counts a selection and confirms its change. It returns the path that this leads to.
-func (v *visitor) confirm(path string) string {
-	v.t.Helper()
-	return v.confirmCounted(path, v.steps(path))
+func confirm(v *teststack.Visitor, path string) string {
+	v.T.Helper()
+	return confirmCounted(v, path, steps(v, path))
 }
 
-func (v *visitor) confirmCounted(path, counted string) string {
-	v.t.Helper()
-	return v.post(path, "do", "change", "positions", strings.Join(valuesOf(counted, "positions"), " "))
-}
-
-// pinned returns the path of a confirmation with fixed times.
-func (v *visitor) pinned(path string) string {
-	v.t.Helper()
-	return v.location(path, v.request(http.StatusFound, path, nil))
-}
-
-func (s *stack) sendBodies(url string, bodies ...string) {
-	s.t.Helper()
-	for _, body := range bodies {
-		s.call("SendMessage", object{"QueueUrl": url, "MessageBody": body})
-	}
+func confirmCounted(v *teststack.Visitor, path, counted string) string {
+	v.T.Helper()
+	return v.Post(path, "do", "change", "positions", strings.Join(valuesOf(counted, "positions"), " "))
 }
 
 func TestConsoleChangesOnlyWhatItHasCounted(t *testing.T) {
 	t.Parallel()
-	inBubble(t, parts{}, func(t *testing.T, s *stack) {
-		u := s.create("q", nil)
-		s.sendBodies(u, "1", "2", "3", "4")
-		s.messages(u, object{"MaxNumberOfMessages": 3, "VisibilityTimeout": 5})
-		v := s.visit(console.Options{})
-		path := v.pinned("/ui/queues/q/messages/delete?state=visible")
-		counted := v.steps(path)
-		if text := pageText(counted); !strings.Contains(text, "Delete 1 message") || !strings.Contains(text, "can be replayed until") {
+	teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
+		u := s.Create("q", nil)
+		s.SendBodies(u, "1", "2", "3", "4")
+		s.Messages(u, object{"MaxNumberOfMessages": 3, "VisibilityTimeout": 5})
+		v := s.Visit(console.Options{})
+		path := v.Pinned("/ui/queues/q/messages/delete?state=visible")
+		counted := steps(v, path)
+		if text := teststack.PageText(counted); !strings.Contains(text, "Delete 1 message") || !strings.Contains(text, "can be replayed until") {
 			t.Errorf("the confirmation is %s", text)
 		}
 		testcheck.Elapse(6 * time.Second)
-		rejected := v.request(http.StatusBadRequest, path, url.Values{"do": {"change"}, "csrf": {v.csrf()}})
-		if text := pageText(rejected.Body.String()); !strings.Contains(text, "No message was confirmed") {
+		rejected := v.Request(http.StatusBadRequest, path, url.Values{"do": {"change"}, "csrf": {v.CSRF()}})
+		if text := teststack.PageText(rejected.Body.String()); !strings.Contains(text, "No message was confirmed") {
 			t.Errorf("a form without positions gets %s", text)
 		}
-		v.see(http.StatusOK, v.confirmCounted(path, counted), "Deleted 1 message.")
-		if left := slices.Sorted(slices.Values(s.drain(u))); !slices.Equal(left, []string{"1", "2", "3"}) {
+		v.See(http.StatusOK, confirmCounted(v, path, counted), "Deleted 1 message.")
+		if left := slices.Sorted(slices.Values(s.Drain(u))); !slices.Equal(left, []string{"1", "2", "3"}) {
 			t.Errorf("the queue has %q left", left)
 		}
 	})
@@ -93,56 +81,56 @@ func TestConsoleChangesOnlyWhatItHasCounted(t *testing.T) {
 
 func TestConsoleChangesTickedRows(t *testing.T) {
 	t.Parallel()
-	inBubble(t, parts{}, func(_ *testing.T, s *stack) {
-		u := s.create("q", nil)
-		s.sendBodies(u, "first", "second", "third", "fourth")
-		v := s.visit(console.Options{})
-		rows := valuesOf(v.see(http.StatusOK, "/ui/queues/q/messages"), "row")
+	teststack.InBubble(t, teststack.Parts{}, func(_ *testing.T, s *teststack.Stack) {
+		u := s.Create("q", nil)
+		s.SendBodies(u, "first", "second", "third", "fourth")
+		v := s.Visit(console.Options{})
+		rows := valuesOf(v.See(http.StatusOK, "/ui/queues/q/messages"), "row")
 		ticked := "/ui/queues/q/messages/delete?" + url.Values{"ticked": {"rows"}, "row": {rows[2], rows[0]}}.Encode()
-		v.see(http.StatusBadRequest, "/ui/queues/q/messages/delete?ticked=rows", "No message is ticked")
-		v.see(http.StatusBadRequest, ticked+"&row=x", "is damaged")
-		v.see(http.StatusOK, ticked, "visible first visible third The selection has 2 messages")
+		v.See(http.StatusBadRequest, "/ui/queues/q/messages/delete?ticked=rows", "No message is ticked")
+		v.See(http.StatusBadRequest, ticked+"&row=x", "is damaged")
+		v.See(http.StatusOK, ticked, "visible first visible third The selection has 2 messages")
 
-		taken := s.messages(u, object{"MaxNumberOfMessages": 1})[0]
-		s.call("DeleteMessage", object{"QueueUrl": u, "ReceiptHandle": taken["ReceiptHandle"]})
-		v.see(http.StatusOK, ticked, "visible third The selection has 1 message. The other ticked messages are no longer in the queue.")
-		v.see(http.StatusOK, v.confirm(ticked), "Deleted 1 message.")
-		s.wantBodies("q", "second", "fourth")
+		taken := s.Messages(u, object{"MaxNumberOfMessages": 1})[0]
+		s.Call("DeleteMessage", object{"QueueUrl": u, "ReceiptHandle": taken["ReceiptHandle"]})
+		v.See(http.StatusOK, ticked, "visible third The selection has 1 message. The other ticked messages are no longer in the queue.")
+		v.See(http.StatusOK, confirm(v, ticked), "Deleted 1 message.")
+		s.WantBodies("q", "second", "fourth")
 
-		s.call("DeleteQueue", object{"QueueUrl": u})
-		s.sendBodies(s.create("q", nil), "first", "second", "third")
-		v.see(http.StatusOK, ticked, "No message matches")
+		s.Call("DeleteQueue", object{"QueueUrl": u})
+		s.SendBodies(s.Create("q", nil), "first", "second", "third")
+		v.See(http.StatusOK, ticked, "No message matches")
 	})
 }
 
 func TestConsoleCountsAndHighlightsMatches(t *testing.T) {
 	testsize.Long(t)
 	t.Parallel()
-	inBubble(t, parts{}, func(t *testing.T, s *stack) {
-		s.create("q", nil)
+	teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
+		s.Create("q", nil)
 		var records []codec.Record
 		for i := range 60 {
 			body := fmt.Sprintf(`{"padding":%q,"kind":"<%d>"}`, strings.Repeat("é", 200), i%2)
 			records = append(records, codec.Record{Codec: codec.Raw, Data: []byte(body)})
 		}
-		s.write("/local/q", 0, "writer", records...)
-		v := s.visit(console.Options{})
-		first := v.see(http.StatusOK, "/ui/queues/q/messages?contains=%3C1%3E", "25 messages matched so far, with about 9 left to search.", `…éé`)
+		s.Write("/local/q", 0, "writer", records...)
+		v := s.Visit(console.Options{})
+		first := v.See(http.StatusOK, "/ui/queues/q/messages?contains=%3C1%3E", "25 messages matched so far, with about 9 left to search.", `…éé`)
 		if got := strings.Count(first, "<mark>&lt;1&gt;</mark>"); got != 3*25 { // the preview, JSON and text
 			t.Errorf("the page has %d highlighted matches", got)
 		}
-		next := v.attribute("/ui/queues/q/messages?contains=%3C1%3E", `rel="next" href`)
-		v.see(http.StatusOK, "/ui/"+strings.TrimPrefix(next, "./"), "30 messages matched.")
-		v.see(http.StatusOK, "/ui/queues/q/messages/0/1", "Times in UTC", "0 s ago (2000-01-01 00:00:00)")
-		v.see(http.StatusOK, "/ui/queues/q/messages?until=2000-01-01+00:00:00", "25 messages matched so far")
+		next := v.Attribute("/ui/queues/q/messages?contains=%3C1%3E", `rel="next" href`)
+		v.See(http.StatusOK, "/ui/"+strings.TrimPrefix(next, "./"), "30 messages matched.")
+		v.See(http.StatusOK, "/ui/queues/q/messages/0/1", "Times in UTC", "0 s ago (2000-01-01 00:00:00)")
+		v.See(http.StatusOK, "/ui/queues/q/messages?until=2000-01-01+00:00:00", "25 messages matched so far")
 	})
 }
 
 func TestConsoleExportEscapesControlCharacters(t *testing.T) {
 	t.Parallel()
-	inBubble(t, parts{}, func(t *testing.T, s *stack) {
-		s.sendBodies(s.create("q", nil), "a\u009b\u202eb")
-		if lines := s.visit(console.Options{}).see(http.StatusOK, "/ui/queues/q/messages.jsonl"); !strings.Contains(lines, `a\u009b\u202eb`) {
+	teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
+		s.SendBodies(s.Create("q", nil), "a\u009b\u202eb")
+		if lines := s.Visit(console.Options{}).See(http.StatusOK, "/ui/queues/q/messages.jsonl"); !strings.Contains(lines, `a\u009b\u202eb`) {
 			t.Errorf("the export is %q", lines)
 		}
 	})
@@ -150,13 +138,13 @@ func TestConsoleExportEscapesControlCharacters(t *testing.T) {
 
 func TestConsoleOffersTheQueuesThatCanTakeTheMessages(t *testing.T) {
 	t.Parallel()
-	inBubble(t, parts{}, func(_ *testing.T, s *stack) {
-		s.sendBodies(s.create("q", nil), "m")
-		s.create("other", nil)
-		s.create("ordered.fifo", object{"FifoQueue": "true"})
-		v := s.visit(console.Options{})
-		v.see(http.StatusOK, v.pinned("/ui/queues/q/messages/redrive?contains=m"), "Destination each message's source queue other Redrive 1 message")
-		v.see(http.StatusOK, "/ui/queues/q/messages/purge", "UTC cannot be replayed afterwards. The others can be replayed until 1 d after their arrival, unless")
+	teststack.InBubble(t, teststack.Parts{}, func(_ *testing.T, s *teststack.Stack) {
+		s.SendBodies(s.Create("q", nil), "m")
+		s.Create("other", nil)
+		s.Create("ordered.fifo", object{"FifoQueue": "true"})
+		v := s.Visit(console.Options{})
+		v.See(http.StatusOK, v.Pinned("/ui/queues/q/messages/redrive?contains=m"), "Destination each message's source queue other Redrive 1 message")
+		v.See(http.StatusOK, "/ui/queues/q/messages/purge", "UTC cannot be replayed afterwards. The others can be replayed until 1 d after their arrival, unless")
 	})
 }
 
@@ -164,15 +152,15 @@ func TestConsoleOffersTheQueuesThatCanTakeTheMessages(t *testing.T) {
 func TestConsoleKeepsTheDestinationAfterAFailure(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()
-	inBubble(t, parts{}, func(t *testing.T, s *stack) {
-		s.create("q", nil)
-		s.write("/local/q", 0, "writer", slices.Repeat([]codec.Record{{Codec: codec.Raw, Data: []byte("m")}}, 1100)...)
-		v := s.visit(console.Options{})
-		path := v.pinned("/ui/queues/q/messages/redrive?contains=m")
-		form := url.Values{"do": {"change"}, "csrf": {v.csrf()}, "to": {"deleted"}, "positions": valuesOf(v.steps(path), "positions")}
-		failed := v.request(http.StatusBadRequest, path, form).Body.String()
+	teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
+		s.Create("q", nil)
+		s.Write("/local/q", 0, "writer", slices.Repeat([]codec.Record{{Codec: codec.Raw, Data: []byte("m")}}, 1100)...)
+		v := s.Visit(console.Options{})
+		path := v.Pinned("/ui/queues/q/messages/redrive?contains=m")
+		form := url.Values{"do": {"change"}, "csrf": {v.CSRF()}, "to": {"deleted"}, "positions": valuesOf(steps(v, path), "positions")}
+		failed := v.Request(http.StatusBadRequest, path, form).Body.String()
 		next := "/ui/" + html.UnescapeString(nextStep.FindStringSubmatch(failed)[1])
-		if !strings.Contains(v.steps(next), `<option value="deleted" selected>`) {
+		if !strings.Contains(steps(v, next), `<option value="deleted" selected>`) {
 			t.Error("the form has lost the destination")
 		}
 	})
@@ -180,17 +168,17 @@ func TestConsoleKeepsTheDestinationAfterAFailure(t *testing.T) {
 
 func TestConsoleNamesTheSourcesBeforeDeletingADeadLetterQueue(t *testing.T) {
 	t.Parallel()
-	inBubble(t, parts{}, func(t *testing.T, s *stack) {
+	teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
 		const target = `"deadLetterTargetArn": "arn:aws:sqs:us-east-1:000000000000:dead"`
-		s.create("dead", nil)
-		s.create("a", object{"RedrivePolicy": `{"maxReceiveCount": 1, ` + target + `}`})
-		s.create("b", object{"RedrivePolicy": `{"maxReceiveCount": 1, ` + target + `}`})
+		s.Create("dead", nil)
+		s.Create("a", object{"RedrivePolicy": `{"maxReceiveCount": 1, ` + target + `}`})
+		s.Create("b", object{"RedrivePolicy": `{"maxReceiveCount": 1, ` + target + `}`})
 
-		v := s.visit(console.Options{})
+		v := s.Visit(console.Options{})
 		for _, tab := range []string{"", "/messages", "/replay"} {
-			v.see(http.StatusOK, "/ui/queues/dead"+tab, "This cannot be undone. This is the dead-letter queue of a , b . Without it")
+			v.See(http.StatusOK, "/ui/queues/dead"+tab, "This cannot be undone. This is the dead-letter queue of a , b . Without it")
 		}
-		if page := v.see(http.StatusOK, "/ui/queues/a"); strings.Contains(page, "Without it") {
+		if page := v.See(http.StatusOK, "/ui/queues/a"); strings.Contains(page, "Without it") {
 			t.Error("the dialog of a source queue warns too")
 		}
 	})

@@ -11,12 +11,13 @@ import (
 	"sqsgate/codec"
 	"sqsgate/gateway/admin"
 	"sqsgate/gateway/internal/console"
+	"sqsgate/gateway/internal/teststack"
 	"sqsgate/internal/testcheck"
 )
 
 func TestConsoleExportFailsForATruncatedMessage(t *testing.T) {
 	t.Parallel()
-	inBubble(t, parts{}, func(t *testing.T, s *stack) {
+	teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
 		var compressed bytes.Buffer
 		w := gzip.NewWriter(&compressed)
 		_, err := w.Write(make([]byte, admin.MaxBodyLimit+1))
@@ -24,20 +25,20 @@ func TestConsoleExportFailsForATruncatedMessage(t *testing.T) {
 		testcheck.Must(t, w.Close())
 		large := codec.Record{Data: compressed.Bytes(), Codec: 2}
 
-		s.create("early", nil)
-		s.write("/local/early", 0, "shop", large)
-		v := s.visit(console.Options{})
-		v.see(http.StatusConflict, "/ui/queues/early/messages.jsonl", "The export would be incomplete", "before you delete it")
+		s.Create("early", nil)
+		s.Write("/local/early", 0, "shop", large)
+		v := s.Visit(console.Options{})
+		v.See(http.StatusConflict, "/ui/queues/early/messages.jsonl", "The export would be incomplete", "before you delete it")
 
 		// After the first page, the download has begun, so only a broken connection can fail it.
-		s.create("late", nil)
+		s.Create("late", nil)
 		records := slices.Repeat([]codec.Record{{Data: []byte("x"), Codec: 1}}, admin.MaxMessageLimit)
-		s.write("/local/late", 0, "shop", append(records, large)...)
+		s.Write("/local/late", 0, "shop", append(records, large)...)
 		defer func() {
 			if err, _ := recover().(error); !errors.Is(err, http.ErrAbortHandler) {
 				t.Errorf("the download has ended with %v, want an abort", err)
 			}
 		}()
-		v.see(http.StatusOK, "/ui/queues/late/messages.jsonl")
+		v.See(http.StatusOK, "/ui/queues/late/messages.jsonl")
 	})
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"sqsgate/gateway/internal/console"
+	"sqsgate/gateway/internal/teststack"
 	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testsize"
 	"sqsgate/partition"
@@ -22,9 +23,9 @@ type sendsChart struct {
 	Splits                                [][2]int64
 }
 
-func (v *visitor) sendsChart(queue string) (c sendsChart) {
-	v.t.Helper()
-	testcheck.Must(v.t, json.Unmarshal([]byte(v.attribute("/ui/queues/"+queue, "data-series")), &c))
+func readSendsChart(v *teststack.Visitor, queue string) (c sendsChart) {
+	v.T.Helper()
+	testcheck.Must(v.T, json.Unmarshal([]byte(v.Attribute("/ui/queues/"+queue, "data-series")), &c))
 	return c
 }
 
@@ -38,8 +39,8 @@ func (c sendsChart) total(rates []float64) int {
 }
 
 // sendTen sends ten groups to a FIFO queue, in batches of four and six. It returns how many messages were rejected.
-func (s *stack) sendTen(queueURL string, round int) (rejected int) {
-	s.t.Helper()
+func sendTen(s *teststack.Stack, queueURL string, round int) (rejected int) {
+	s.T.Helper()
 	var entries []object
 	for i := range 10 {
 		id := fmt.Sprint(round, "-", i)
@@ -47,7 +48,7 @@ func (s *stack) sendTen(queueURL string, round int) (rejected int) {
 	}
 
 	for _, batch := range [][]object{entries[:4], entries[4:]} {
-		if s.offerBatch(queueURL, batch) {
+		if s.OfferBatch(queueURL, batch) {
 			rejected += len(batch)
 		}
 	}
@@ -60,29 +61,29 @@ func TestConsoleChartsAGrowingQueue(t *testing.T) {
 		o.FIFORate = 4
 		o.ThrottleWait = -1
 	}
-	inBubble(t, parts{pool: slow}, func(t *testing.T, s *stack) {
-		v := s.visit(console.Options{})
-		url := s.create("q.fifo", object{"FifoQueue": "true"})
-		v.sendsChart("q.fifo")
+	teststack.InBubble(t, teststack.Parts{Pool: slow}, func(t *testing.T, s *teststack.Stack) {
+		v := s.Visit(console.Options{})
+		url := s.Create("q.fifo", object{"FifoQueue": "true"})
+		readSendsChart(v, "q.fifo")
 
-		rejected := s.sendTen(url, 0)
+		rejected := sendTen(s, url, 0)
 		testcheck.Elapse(12 * time.Second)
-		v.sendsChart("q.fifo")
-		testcheck.Must(t, s.control.Split("/local/q.fifo", 0))
+		readSendsChart(v, "q.fifo")
+		testcheck.Must(t, s.Control.Split("/local/q.fifo", 0))
 		testcheck.Elapse(3 * time.Second)
 
 		split := time.Now()
-		c := v.sendsChart("q.fifo")
+		c := readSendsChart(v, "q.fifo")
 		if rejected != 6 || c.total(c.Rejected) != 6 || c.total(c.In) != 4 {
 			t.Errorf("%d messages were rejected, and the chart is %+v; want 6 rejected and 4 accepted", rejected, c)
 		}
 		if c.Capacity[0] != 4 || c.Capacity[len(c.Capacity)-1] != 8 || len(c.Splits) != 1 || c.Splits[0] != [2]int64{split.Unix(), 2} {
 			t.Errorf("the chart is %+v, want a capacity from 4 to 8 and a split at %d", c, split.Unix())
 		}
-		v.see(http.StatusOK, "/ui/queues/q.fifo/partitions", "0 split at about "+split.UTC().Format(time.TimeOnly))
+		v.See(http.StatusOK, "/ui/queues/q.fifo/partitions", "0 split at about "+split.UTC().Format(time.TimeOnly))
 
 		// Another console has not seen the split happen.
-		if page := s.visit(console.Options{}).see(http.StatusOK, "/ui/queues/q.fifo/partitions", "0 split"); strings.Contains(page, "at about") {
+		if page := s.Visit(console.Options{}).See(http.StatusOK, "/ui/queues/q.fifo/partitions", "0 split"); strings.Contains(page, "at about") {
 			t.Error("a split that nobody has seen has a time")
 		}
 	})
@@ -90,23 +91,23 @@ func TestConsoleChartsAGrowingQueue(t *testing.T) {
 
 func TestConsoleTimesASplitWithoutAVisit(t *testing.T) {
 	t.Parallel()
-	inBubble(t, parts{}, func(t *testing.T, s *stack) {
-		v := s.visit(console.Options{})
+	teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
+		v := s.Visit(console.Options{})
 		began := time.Now()
-		url := s.create("q", object{writeSpeed: "100000"})
+		url := s.Create("q", object{teststack.WriteSpeed: "100000"})
 		for i := range 6 {
 			if i == 4 {
-				testcheck.Must(t, s.control.Split("/local/q", 0))
+				testcheck.Must(t, s.Control.Split("/local/q", 0))
 			}
-			s.sendBodies(url, strings.Repeat("x", 1000))
+			s.SendBodies(url, strings.Repeat("x", 1000))
 			testcheck.Elapse(6 * time.Second)
 		}
 
 		testcheck.Elapse(2 * time.Minute)
-		v.see(http.StatusOK, "/ui/queues/q/partitions", "0 split at about "+began.Add(30*time.Second).UTC().Format(time.TimeOnly))
+		v.See(http.StatusOK, "/ui/queues/q/partitions", "0 split at about "+began.Add(30*time.Second).UTC().Format(time.TimeOnly))
 
 		// Metadata counts against the write speed too.
-		c := v.sendsChart("q")
+		c := readSendsChart(v, "q")
 		if got := c.Capacity[len(c.Capacity)-1]; got < 180 || got >= 200 {
 			t.Errorf("two partitions of 100,000 bytes per second have a capacity of %v messages of 1,000 bytes", got)
 		}
@@ -118,12 +119,12 @@ func TestConsoleChartsTheRejectionsOfAllShards(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		f := newVirtualFleet(t, "a", "b")
-		url := f.all[0].create("q.fifo", object{"FifoQueue": "true", "YdbShards": "4", "DeduplicationScope": "messageGroup"})
-		var visitors []*visitor
-		for _, m := range f.all {
-			v := m.visit(console.Options{})
-			v.sendsChart("q.fifo")
+		f := teststack.NewVirtualFleet(t, "a", "b")
+		url := f.All[0].Create("q.fifo", object{"FifoQueue": "true", "YdbShards": "4", "DeduplicationScope": "messageGroup"})
+		var visitors []*teststack.Visitor
+		for _, m := range f.All {
+			v := m.Visit(console.Options{})
+			readSendsChart(v, "q.fifo")
 			visitors = append(visitors, v)
 		}
 		began := time.Now()
@@ -132,8 +133,8 @@ func TestConsoleChartsTheRejectionsOfAllShards(t *testing.T) {
 		results := make(chan int, batches)
 		for batch := range batches {
 			go func() { // A batch of one group has one shard, so its sender learns of every rejection.
-				entries := entriesIn(fmt.Sprint(batch, "-"), repeated(fmt.Sprint(batch), 10)...)
-				if f.all[batch%2].offerBatch(url, entries) {
+				entries := teststack.EntriesIn(fmt.Sprint(batch, "-"), teststack.Repeated(fmt.Sprint(batch), 10)...)
+				if f.All[batch%2].OfferBatch(url, entries) {
 					results <- len(entries)
 				} else {
 					results <- 0
@@ -147,7 +148,7 @@ func TestConsoleChartsTheRejectionsOfAllShards(t *testing.T) {
 		testcheck.Elapse(5*time.Second - time.Since(began))
 
 		for i, v := range visitors {
-			c := v.sendsChart("q.fifo")
+			c := readSendsChart(v, "q.fifo")
 			if rejected == 0 || c.total(c.Rejected) != rejected || c.total(c.In) != 10*batches-rejected {
 				t.Errorf("%d of %d messages were rejected, and gateway %d charts %+v", rejected, 10*batches, i, c)
 			}
@@ -158,22 +159,22 @@ func TestConsoleChartsTheRejectionsOfAllShards(t *testing.T) {
 // The server counts 64 bytes for each message besides its body and metadata, which matters most for small ones.
 func TestConsoleCapacityCountsTheOverheadOfAMessage(t *testing.T) {
 	t.Parallel()
-	inBubble(t, parts{}, func(t *testing.T, s *stack) {
+	teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
 		const speed, overhead = 100_000, 64
-		v := s.visit(console.Options{})
-		url := s.create("q", object{writeSpeed: fmt.Sprint(speed)})
+		v := s.Visit(console.Options{})
+		url := s.Create("q", object{teststack.WriteSpeed: fmt.Sprint(speed)})
 		for range 4 {
-			s.sendBodies(url, "x")
+			s.SendBodies(url, "x")
 			testcheck.Elapse(6 * time.Second)
 		}
 
-		stored := s.read("/local/q", 0)[0]
+		stored := s.Read("/local/q", 0)[0]
 		size := len(stored.Data) + overhead
 		for _, item := range stored.Metadata {
 			size += len(item.Key) + len(item.Value)
 		}
 
-		c := v.sendsChart("q")
+		c := readSendsChart(v, "q")
 		want := float64(speed) / float64(size)
 		if got := c.Capacity[len(c.Capacity)-1]; math.Abs(got-want) > 1 {
 			t.Errorf("the capacity is %v messages of %d bytes, want %.0f", got, size, want)

@@ -13,6 +13,7 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	"sqsgate/gateway/internal/console"
+	"sqsgate/gateway/internal/teststack"
 	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testsize"
 	"sqsgate/internal/ydb"
@@ -20,11 +21,13 @@ import (
 )
 
 // fivePerSecond limits a FIFO partition to five messages per second. Those of sendBatches then take about 1,400 bytes.
-func fivePerSecond() parts { return parts{pool: func(o *partition.Options) { o.FIFORate = 5 }} }
+func fivePerSecond() teststack.Parts {
+	return teststack.Parts{Pool: func(o *partition.Options) { o.FIFORate = 5 }}
+}
 
 // sendBatches sends batches of ten small messages to a FIFO queue, with a pause after each response.
 // An empty group gives each message its own.
-func (s *stack) sendBatches(t *testing.T, queueURL, group string, span, pause time.Duration) {
+func sendBatches(s *teststack.Stack, t *testing.T, queueURL, group string, span, pause time.Duration) {
 	t.Helper()
 	for began := time.Now(); time.Since(began) < span; {
 		var entries []object
@@ -32,36 +35,36 @@ func (s *stack) sendBatches(t *testing.T, queueURL, group string, span, pause ti
 			id := fmt.Sprint(time.Now().UnixMilli(), "-", i)
 			entries = append(entries, object{"Id": id, "MessageBody": strings.Repeat("x", 100), "MessageGroupId": cmp.Or(group, id), "MessageDeduplicationId": id})
 		}
-		s.offerBatch(queueURL, entries)
+		s.OfferBatch(queueURL, entries)
 		testcheck.Elapse(pause)
 	}
 }
 
-func (s *stack) alterAutopartitioning(path string, settings *Ydb_Topic.AlterAutoPartitioningSettings) {
-	s.t.Helper()
-	resp, err := s.conn.Topics().AlterTopic(s.t.Context(), &Ydb_Topic.AlterTopicRequest{
+func alterAutopartitioning(s *teststack.Stack, path string, settings *Ydb_Topic.AlterAutoPartitioningSettings) {
+	s.T.Helper()
+	resp, err := s.Conn.Topics().AlterTopic(s.T.Context(), &Ydb_Topic.AlterTopicRequest{
 		Path: path, AlterPartitioningSettings: &Ydb_Topic.AlterPartitioningSettings{AlterAutoPartitioningSettings: settings},
 	})
-	testcheck.Must(s.t, ydb.Operation(resp.GetOperation(), err, nil))
+	testcheck.Must(s.T, ydb.Operation(resp.GetOperation(), err, nil))
 }
 
 func TestConsoleRemediesWork(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()
 	const page, topic = "/ui/queues/q.fifo", "/local/q.fifo"
-	set := func(name, value string) func(*stack) {
-		return func(s *stack) {
-			s.call("SetQueueAttributes", object{"QueueUrl": "q.fifo", "Attributes": object{name: value}})
+	set := func(name, value string) func(*teststack.Stack) {
+		return func(s *teststack.Stack) {
+			s.Call("SetQueueAttributes", object{"QueueUrl": "q.fifo", "Attributes": object{name: value}})
 		}
 	}
-	strategy := func(to Ydb_Topic.AutoPartitioningStrategy) func(*stack) {
-		return func(s *stack) {
-			s.alterAutopartitioning(topic, &Ydb_Topic.AlterAutoPartitioningSettings{SetStrategy: &to})
+	strategy := func(to Ydb_Topic.AutoPartitioningStrategy) func(*teststack.Stack) {
+		return func(s *teststack.Stack) {
+			alterAutopartitioning(s, topic, &Ydb_Topic.AlterAutoPartitioningSettings{SetStrategy: &to})
 		}
 	}
-	threshold := func(percent int32) func(*stack) {
-		return func(s *stack) {
-			s.alterAutopartitioning(topic, &Ydb_Topic.AlterAutoPartitioningSettings{
+	threshold := func(percent int32) func(*teststack.Stack) {
+		return func(s *teststack.Stack) {
+			alterAutopartitioning(s, topic, &Ydb_Topic.AlterAutoPartitioningSettings{
 				SetPartitionWriteSpeed: &Ydb_Topic.AlterAutoPartitioningWriteSpeedStrategy{
 					SetStabilizationWindow:    durationpb.New(20 * time.Second),
 					SetUpUtilizationPercent:   &percent,
@@ -70,14 +73,14 @@ func TestConsoleRemediesWork(t *testing.T) {
 			})
 		}
 	}
-	nothing := func(*stack) {}
+	nothing := func(*teststack.Stack) {}
 
 	for name, tt := range map[string]struct {
-		cause, remedy func(*stack)
+		cause, remedy func(*teststack.Stack)
 		group, advice string
 	}{
-		"maximum":     {cause: set(maxPartitions, "1"), remedy: set(maxPartitions, "2"), advice: "Raise YdbMaxActivePartitions. More partitions"},
-		"write speed": {cause: set(writeSpeed, "1048576"), remedy: set(writeSpeed, "14000"), advice: tooSmall},
+		"maximum":     {cause: set(teststack.MaxPartitions, "1"), remedy: set(teststack.MaxPartitions, "2"), advice: "Raise YdbMaxActivePartitions. More partitions"},
+		"write speed": {cause: set(teststack.WriteSpeed, "1048576"), remedy: set(teststack.WriteSpeed, "14000"), advice: tooSmall},
 		"one group":   {cause: nothing, remedy: nothing, group: "hot", advice: "One message group probably causes the load"},
 		"threshold":   {cause: threshold(90), remedy: threshold(5), advice: "the gateway does not manage"},
 		"paused": {
@@ -88,16 +91,16 @@ func TestConsoleRemediesWork(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			inBubble(t, fivePerSecond(), func(t *testing.T, s *stack) {
-				v := s.visit(console.Options{WriteSpeedOff: true})
-				url := s.create("q.fifo", object{"FifoQueue": "true", maxPartitions: "2", writeSpeed: "14000"})
+			teststack.InBubble(t, fivePerSecond(), func(t *testing.T, s *teststack.Stack) {
+				v := s.Visit(console.Options{WriteSpeedOff: true})
+				url := s.Create("q.fifo", object{"FifoQueue": "true", teststack.MaxPartitions: "2", teststack.WriteSpeed: "14000"})
 				tt.cause(s)
-				s.sendBatches(t, url, tt.group, 80*time.Second, time.Second/2)
-				v.see(http.StatusOK, page, tt.advice, "fifo.throttle_wait", "Active partitions 1 of")
+				sendBatches(s, t, url, tt.group, 80*time.Second, time.Second/2)
+				v.See(http.StatusOK, page, tt.advice, "fifo.throttle_wait", "Active partitions 1 of")
 
 				tt.remedy(s)
-				s.sendBatches(t, url, "", 80*time.Second, time.Second/2)
-				v.see(http.StatusOK, page, "Active partitions 2 of")
+				sendBatches(s, t, url, "", 80*time.Second, time.Second/2)
+				v.See(http.StatusOK, page, "Active partitions 2 of")
 			})
 		})
 	}
@@ -105,26 +108,26 @@ func TestConsoleRemediesWork(t *testing.T) {
 
 func TestConsolePromisesNoGrowthAfterABurst(t *testing.T) {
 	t.Parallel()
-	inBubble(t, fivePerSecond(), func(t *testing.T, s *stack) {
-		url := s.create("q.fifo", object{"FifoQueue": "true", writeSpeed: "14000"})
-		s.sendBatches(t, url, "", 3*time.Second, time.Second/2)
+	teststack.InBubble(t, fivePerSecond(), func(t *testing.T, s *teststack.Stack) {
+		url := s.Create("q.fifo", object{"FifoQueue": "true", teststack.WriteSpeed: "14000"})
+		sendBatches(s, t, url, "", 3*time.Second, time.Second/2)
 		testcheck.Elapse(15 * time.Second)
 
-		v := s.visit(console.Options{})
-		v.see(http.StatusOK, "/ui/queues/q.fifo", "Sends were throttled in the last minute. Only a lasting load splits a partition")
-		v.see(http.StatusOK, "/ui/", "Recently throttled")
+		v := s.Visit(console.Options{})
+		v.See(http.StatusOK, "/ui/queues/q.fifo", "Sends were throttled in the last minute. Only a lasting load splits a partition")
+		v.See(http.StatusOK, "/ui/", "Recently throttled")
 	})
 }
 
 func TestConsoleShowsOneProducerAtTheWriteSpeed(t *testing.T) {
 	t.Parallel()
-	inBubble(t, withQuotas(0), func(t *testing.T, s *stack) {
-		url := s.create("q.fifo", object{"FifoQueue": "true", writeSpeed: "4096"})
-		s.sendBatches(t, url, "hot", 75*time.Second, time.Millisecond)
+	teststack.InBubble(t, teststack.WithQuotas(0), func(t *testing.T, s *teststack.Stack) {
+		url := s.Create("q.fifo", object{"FifoQueue": "true", teststack.WriteSpeed: "4096"})
+		sendBatches(s, t, url, "hot", 75*time.Second, time.Millisecond)
 
-		v := s.visit(console.Options{})
-		v.see(http.StatusOK, "/ui/", "Throttled", "1 of 10")
-		v.see(http.StatusOK, "/ui/queues/q.fifo", "Sends are throttled. One message group or one producer causes the load")
+		v := s.Visit(console.Options{})
+		v.See(http.StatusOK, "/ui/", "Throttled", "1 of 10")
+		v.See(http.StatusOK, "/ui/queues/q.fifo", "Sends are throttled. One message group or one producer causes the load")
 	})
 }
 
@@ -132,10 +135,10 @@ func TestConsoleShowsOneProducerAtTheWriteSpeed(t *testing.T) {
 func TestConsoleShowsSendsThatWait(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()
-	inBubble(t, withQuotas(0), func(t *testing.T, s *stack) {
-		url := s.create("q.fifo", object{"FifoQueue": "true"})
-		s.flood(t, url, "", 400, 100, time.Second/80)()
-		s.visit(console.Options{}).see(http.StatusOK, "/ui/queues/q.fifo", atMessageRate)
+	teststack.InBubble(t, teststack.WithQuotas(0), func(t *testing.T, s *teststack.Stack) {
+		url := s.Create("q.fifo", object{"FifoQueue": "true"})
+		flood(s, t, url, "", 400, 100, time.Second/80)()
+		s.Visit(console.Options{}).See(http.StatusOK, "/ui/queues/q.fifo", atMessageRate)
 	})
 }
 
@@ -144,18 +147,18 @@ func TestConsoleListsAQueueThatItsOwnerThrottlesFirst(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		f := newVirtualFleet(t, "a", "b")
-		f.all[0].create("idle", nil)
-		url := f.all[0].create("q.fifo", object{"FifoQueue": "true"})
-		owner, others := f.home("q.fifo")
-		owner.flood(t, url, "", 200, 1, 0)()
+		f := teststack.NewVirtualFleet(t, "a", "b")
+		f.All[0].Create("idle", nil)
+		url := f.All[0].Create("q.fifo", object{"FifoQueue": "true"})
+		owner, others := f.Home("q.fifo")
+		flood(owner.Stack, t, url, "", 200, 1, 0)()
 
-		v := others[0].visit(console.Options{})
-		v.see(http.StatusOK, "/ui/?sort=throughput", "Dead-letter queue q.fifo FIFO Throttled")
-		v.see(http.StatusOK, "/ui/queues/q.fifo", atMessageRate, "fewer concurrent requests", "fifo.throttle_wait")
+		v := others[0].Visit(console.Options{})
+		v.See(http.StatusOK, "/ui/?sort=throughput", "Dead-letter queue q.fifo FIFO Throttled")
+		v.See(http.StatusOK, "/ui/queues/q.fifo", atMessageRate, "fewer concurrent requests", "fifo.throttle_wait")
 
 		testcheck.Elapse(time.Minute)
-		if page := v.see(http.StatusOK, "/ui/"); strings.Contains(page, "Throttled") {
+		if page := v.See(http.StatusOK, "/ui/"); strings.Contains(page, "Throttled") {
 			t.Error("the queue is still throttled after an idle minute")
 		}
 	})
@@ -165,14 +168,14 @@ func TestConsoleListsAQueueThatItsOwnerThrottlesFirst(t *testing.T) {
 func TestConsoleDoesNotBlameGroupsForAWidePartition(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()
-	inBubble(t, parts{}, func(t *testing.T, s *stack) {
-		url := s.create("q.fifo", object{"FifoQueue": "true", maxPartitions: "5"})
-		testcheck.Must(t, s.control.Split("/local/q.fifo", 0))
-		testcheck.Must(t, s.control.Split("/local/q.fifo", 1))
-		testcheck.Must(t, s.control.Split("/local/q.fifo", 3))
-		testcheck.Must(t, s.control.Split("/local/q.fifo", 5))
+	teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
+		url := s.Create("q.fifo", object{"FifoQueue": "true", teststack.MaxPartitions: "5"})
+		testcheck.Must(t, s.Control.Split("/local/q.fifo", 0))
+		testcheck.Must(t, s.Control.Split("/local/q.fifo", 1))
+		testcheck.Must(t, s.Control.Split("/local/q.fifo", 3))
+		testcheck.Must(t, s.Control.Split("/local/q.fifo", 5))
 
-		s.flood(t, url, "", 300, 1, 0)()
-		s.visit(console.Options{}).see(http.StatusOK, "/ui/queues/q.fifo", raiseMaximum)
+		flood(s, t, url, "", 300, 1, 0)()
+		s.Visit(console.Options{}).See(http.StatusOK, "/ui/queues/q.fifo", raiseMaximum)
 	})
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
 	"sqsgate/gateway/internal/console"
+	"sqsgate/gateway/internal/teststack"
 	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testsize"
 	"sqsgate/partition"
@@ -30,26 +31,26 @@ const (
 func TestConsoleShowsAQueueAtItsWriteSpeed(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()
-	inBubble(t, withQuotas(0), func(t *testing.T, s *stack) {
-		v := s.visit(console.Options{})
-		url := s.create("q", object{"YdbMaxActivePartitions": "1", "YdbPartitionWriteSpeedBytes": "10240"})
-		v.see(http.StatusOK, "/ui/", "1 of 1 0 B/s of 10 KiB/s")
-		v.see(http.StatusOK, "/ui/queues/q", "Active partitions 1 of at most 1", "0 B/s of 10 KiB/s")
+	teststack.InBubble(t, teststack.WithQuotas(0), func(t *testing.T, s *teststack.Stack) {
+		v := s.Visit(console.Options{})
+		url := s.Create("q", object{"YdbMaxActivePartitions": "1", "YdbPartitionWriteSpeedBytes": "10240"})
+		v.See(http.StatusOK, "/ui/", "1 of 1 0 B/s of 10 KiB/s")
+		v.See(http.StatusOK, "/ui/queues/q", "Active partitions 1 of at most 1", "0 B/s of 10 KiB/s")
 		for range 130 { // The server paces each send.
-			s.call("SendMessage", object{"QueueUrl": url, "MessageBody": strings.Repeat("x", 10240)})
+			s.Call("SendMessage", object{"QueueUrl": url, "MessageBody": strings.Repeat("x", 10240)})
 		}
-		v.see(http.StatusOK, "/ui/", "q Throttled at its maximum 130 ") // No advice precedes the count.
-		v.see(http.StatusOK, "/ui/queues/q", raiseMaximum)
+		v.See(http.StatusOK, "/ui/", "q Throttled at its maximum 130 ") // No advice precedes the count.
+		v.See(http.StatusOK, "/ui/queues/q", raiseMaximum)
 
-		v.post("/ui/queues/q", "do", "attributes", "YdbMaxActivePartitions", "2")
-		if page := v.see(http.StatusOK, "/ui/queues/q", "Sends are throttled. Wait for a split"); strings.Contains(page, "throttle_wait") {
+		v.Post("/ui/queues/q", "do", "attributes", "YdbMaxActivePartitions", "2")
+		if page := v.See(http.StatusOK, "/ui/queues/q", "Sends are throttled. Wait for a split"); strings.Contains(page, "throttle_wait") {
 			t.Error("the advice names a setting of the message rate")
 		}
 		for range 40 {
-			s.call("SendMessage", object{"QueueUrl": url, "MessageBody": strings.Repeat("x", 10240)})
+			s.Call("SendMessage", object{"QueueUrl": url, "MessageBody": strings.Repeat("x", 10240)})
 		}
 		testcheck.Elapse(time.Minute)
-		if page := v.see(http.StatusOK, "/ui/queues/q", "2 of at most 2", "/s of 20 KiB/s"); strings.Contains(page, "throttled") {
+		if page := v.See(http.StatusOK, "/ui/queues/q", "2 of at most 2", "/s of 20 KiB/s"); strings.Contains(page, "throttled") {
 			t.Error("the queue is still throttled after its partition has split")
 		}
 	})
@@ -57,14 +58,14 @@ func TestConsoleShowsAQueueAtItsWriteSpeed(t *testing.T) {
 
 func TestConsoleIgnoresAWriteSpeedThatIsOff(t *testing.T) {
 	t.Parallel()
-	inBubble(t, parts{}, func(t *testing.T, s *stack) {
-		url := s.create("q", object{maxPartitions: "1", writeSpeed: "10240"})
+	teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
+		url := s.Create("q", object{teststack.MaxPartitions: "1", teststack.WriteSpeed: "10240"})
 		for range 130 {
-			s.sendBodies(url, strings.Repeat("x", 10240))
+			s.SendBodies(url, strings.Repeat("x", 10240))
 			testcheck.Elapse(time.Second / 2)
 		}
 
-		if page := s.visit(console.Options{WriteSpeedOff: true}).see(http.StatusOK, "/ui/queues/q", "This server accepts more"); strings.Contains(page, "throttled") {
+		if page := s.Visit(console.Options{WriteSpeedOff: true}).See(http.StatusOK, "/ui/queues/q", "This server accepts more"); strings.Contains(page, "throttled") {
 			t.Error("a write speed that is not enforced counts as throttling")
 		}
 	})
@@ -74,22 +75,22 @@ func TestConsoleIgnoresAWriteSpeedThatIsOff(t *testing.T) {
 func TestConsoleShowsSmallMessagesAtTheWriteSpeed(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()
-	inBubble(t, withQuotas(0), func(_ *testing.T, s *stack) {
-		url := s.create("q", object{maxPartitions: "1", writeSpeed: "2048"})
+	teststack.InBubble(t, teststack.WithQuotas(0), func(_ *testing.T, s *teststack.Stack) {
+		url := s.Create("q", object{teststack.MaxPartitions: "1", teststack.WriteSpeed: "2048"})
 		for began := time.Now(); time.Since(began) < 130*time.Second; {
-			s.sendBodies(url, strings.Repeat("x", 100))
+			s.SendBodies(url, strings.Repeat("x", 100))
 		}
-		s.visit(console.Options{}).see(http.StatusOK, "/ui/", "q Throttled at its maximum", "2 KiB/s of 2 KiB/s")
+		s.Visit(console.Options{}).See(http.StatusOK, "/ui/", "q Throttled at its maximum", "2 KiB/s of 2 KiB/s")
 	})
 }
 
 // These messages are below the lowest split threshold, so a higher maximum alone would not help.
 func TestConsoleShowsAFIFOQueueAtItsRate(t *testing.T) {
 	t.Parallel()
-	inBubble(t, parts{pool: func(o *partition.Options) { o.FIFORate = 5 }}, func(t *testing.T, s *stack) {
-		v := s.visit(console.Options{})
+	teststack.InBubble(t, teststack.Parts{Pool: func(o *partition.Options) { o.FIFORate = 5 }}, func(t *testing.T, s *teststack.Stack) {
+		v := s.Visit(console.Options{})
 		began := time.Now()
-		url := s.create("q.fifo", object{"FifoQueue": "true", "YdbMaxActivePartitions": "1"})
+		url := s.Create("q.fifo", object{"FifoQueue": "true", "YdbMaxActivePartitions": "1"})
 		sent := 0
 		send := func(seconds, perSecond int) {
 			for range seconds {
@@ -101,34 +102,34 @@ func TestConsoleShowsAFIFOQueueAtItsRate(t *testing.T) {
 				}
 				testcheck.Elapse(time.Second / 2) // Samples and views fall on whole seconds, between the sends.
 				for batch := range slices.Chunk(entries, 7) {
-					s.offerBatch(url, batch)
+					s.OfferBatch(url, batch)
 				}
 				testcheck.Elapse(time.Second - time.Since(began)%time.Second)
 			}
 		}
 		const atMaximum = "Throttled at its maximum"
 		send(1, 10) // Some are rejected.
-		v.see(http.StatusOK, "/ui/", atMaximum)
+		v.See(http.StatusOK, "/ui/", atMaximum)
 		testcheck.Elapse(time.Minute)
-		if page := v.see(http.StatusOK, "/ui/"); strings.Contains(page, "at its maximum") {
+		if page := v.See(http.StatusOK, "/ui/"); strings.Contains(page, "at its maximum") {
 			t.Error("the queue is still throttled after an idle minute")
 		}
 		send(64, 5) // None is rejected, as at a gateway that does not own the queue.
-		v.see(http.StatusOK, "/ui/", atMaximum, "5.0 of 5.0 messages/s")
-		v.see(http.StatusOK, "/ui/queues/q.fifo", raiseMaximum+" "+tooSmall)
+		v.See(http.StatusOK, "/ui/", atMaximum, "5.0 of 5.0 messages/s")
+		v.See(http.StatusOK, "/ui/queues/q.fifo", raiseMaximum+" "+tooSmall)
 
-		v.post("/ui/queues/q.fifo", "do", "attributes", "YdbMaxActivePartitions", "2")
+		v.Post("/ui/queues/q.fifo", "do", "attributes", "YdbMaxActivePartitions", "2")
 		send(40, 5)
-		v.see(http.StatusOK, "/ui/queues/q.fifo", "Sends are throttled. "+tooSmall, "1 of at most 2")
-		v.post("/ui/queues/q.fifo", "do", "attributes", "YdbPartitionWriteSpeedBytes", "5120")
+		v.See(http.StatusOK, "/ui/queues/q.fifo", "Sends are throttled. "+tooSmall, "1 of at most 2")
+		v.Post("/ui/queues/q.fifo", "do", "attributes", "YdbPartitionWriteSpeedBytes", "5120")
 		send(40, 5)
-		v.see(http.StatusOK, "/ui/queues/q.fifo", "2 of at most 2", "5.0 of 10 messages/s")
+		v.See(http.StatusOK, "/ui/queues/q.fifo", "2 of at most 2", "5.0 of 10 messages/s")
 	})
 }
 
 // flood sends batches of ten messages to a FIFO queue, one each pause, without waiting for the responses.
 // An empty group gives each message its own.
-func (s *stack) flood(t *testing.T, queueURL, group string, batches, size int, pause time.Duration) (wait func()) {
+func flood(s *teststack.Stack, t *testing.T, queueURL, group string, batches, size int, pause time.Duration) (wait func()) {
 	t.Helper()
 	var senders sync.WaitGroup
 	for batch := range batches {
@@ -137,9 +138,9 @@ func (s *stack) flood(t *testing.T, queueURL, group string, batches, size int, p
 			id := fmt.Sprint(batch, "-", i)
 			entries = append(entries, object{"Id": id, "MessageBody": strings.Repeat("x", size), "MessageGroupId": cmp.Or(group, id), "MessageDeduplicationId": id})
 		}
-		request := s.request("SendMessageBatch", object{"QueueUrl": queueURL, "Entries": entries})
+		request := s.Request("SendMessageBatch", object{"QueueUrl": queueURL, "Entries": entries})
 		senders.Go(func() {
-			if _, err := s.send(t.Context(), request); err != nil {
+			if _, err := s.Send(t.Context(), request); err != nil {
 				t.Error(err)
 			}
 		})
@@ -151,36 +152,36 @@ func (s *stack) flood(t *testing.T, queueURL, group string, batches, size int, p
 // The average of the last minute is still low when the first sends are rejected.
 func TestConsoleShowsAFIFOQueueAtItsWriteSpeed(t *testing.T) {
 	t.Parallel()
-	inBubble(t, withQuotas(0), func(t *testing.T, s *stack) {
-		url := s.create("q.fifo", object{"FifoQueue": "true", writeSpeed: "10240"})
-		wait := s.flood(t, url, "", 100, 1024, 50*time.Millisecond)
+	teststack.InBubble(t, teststack.WithQuotas(0), func(t *testing.T, s *teststack.Stack) {
+		url := s.Create("q.fifo", object{"FifoQueue": "true", teststack.WriteSpeed: "10240"})
+		wait := flood(s, t, url, "", 100, 1024, 50*time.Millisecond)
 		defer wait()
-		s.visit(console.Options{}).see(http.StatusOK, "/ui/queues/q.fifo", "Sends are throttled. Wait for a split, or raise YdbPartitionWriteSpeedBytes.")
+		s.Visit(console.Options{}).See(http.StatusOK, "/ui/queues/q.fifo", "Sends are throttled. Wait for a split, or raise YdbPartitionWriteSpeedBytes.")
 	})
 }
 
 func TestConsoleShowsAHotGroup(t *testing.T) {
 	t.Parallel()
-	inBubble(t, parts{pool: func(o *partition.Options) { o.FIFORate = 5 }}, func(t *testing.T, s *stack) {
-		url := s.create("q.fifo", object{"FifoQueue": "true", minPartitions: "2", maxPartitions: "2"})
-		s.flood(t, url, "hot", 3, 1024, time.Second)()
-		v := s.visit(console.Options{})
-		v.see(http.StatusOK, "/ui/queues/q.fifo", "Other partitions have room. Use more message groups.")
+	teststack.InBubble(t, teststack.Parts{Pool: func(o *partition.Options) { o.FIFORate = 5 }}, func(t *testing.T, s *teststack.Stack) {
+		url := s.Create("q.fifo", object{"FifoQueue": "true", teststack.MinPartitions: "2", teststack.MaxPartitions: "2"})
+		flood(s, t, url, "hot", 3, 1024, time.Second)()
+		v := s.Visit(console.Options{})
+		v.See(http.StatusOK, "/ui/queues/q.fifo", "Other partitions have room. Use more message groups.")
 
 		// The children of a split have no load yet, which says nothing about the groups.
-		url = s.create("split.fifo", object{"FifoQueue": "true", minPartitions: "2"})
-		s.flood(t, url, "", 10, 1024, 100*time.Millisecond)()
-		testcheck.Must(t, s.control.Split("/local/split.fifo", 0))
-		v.see(http.StatusOK, "/ui/queues/split.fifo", atMessageRate)
+		url = s.Create("split.fifo", object{"FifoQueue": "true", teststack.MinPartitions: "2"})
+		flood(s, t, url, "", 10, 1024, 100*time.Millisecond)()
+		testcheck.Must(t, s.Control.Split("/local/split.fifo", 0))
+		v.See(http.StatusOK, "/ui/queues/split.fifo", atMessageRate)
 	})
 }
 
 func TestConsoleWarnsOfMovingGroups(t *testing.T) {
 	t.Parallel()
-	inBubble(t, parts{pool: func(o *partition.Options) { o.FIFORate = 5 }}, func(t *testing.T, s *stack) {
-		s.createFixedTopic("/local/q.fifo", 1)
-		s.flood(t, s.create("q.fifo", object{"FifoQueue": "true"}), "", 2, 1024, 0)()
-		s.visit(console.Options{}).see(http.StatusOK, "/ui/queues/q.fifo", "Raise YdbMinActivePartitions. Drain the queue first")
+	teststack.InBubble(t, teststack.Parts{Pool: func(o *partition.Options) { o.FIFORate = 5 }}, func(t *testing.T, s *teststack.Stack) {
+		s.CreateFixedTopic("/local/q.fifo", 1)
+		flood(s, t, s.Create("q.fifo", object{"FifoQueue": "true"}), "", 2, 1024, 0)()
+		s.Visit(console.Options{}).See(http.StatusOK, "/ui/queues/q.fifo", "Raise YdbMinActivePartitions. Drain the queue first")
 	})
 }
 
@@ -188,14 +189,14 @@ func TestConsoleShowsForwardedRejections(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		f := newVirtualFleet(t, "a", "b")
-		url := f.all[0].create("q.fifo", object{"FifoQueue": "true"})
-		_, others := f.home("q.fifo")
-		others[0].flood(t, url, "", 200, 1, 0)()
-		v := others[0].visit(console.Options{})
-		v.see(http.StatusOK, "/ui/queues/q.fifo", atMessageRate)
+		f := teststack.NewVirtualFleet(t, "a", "b")
+		url := f.All[0].Create("q.fifo", object{"FifoQueue": "true"})
+		_, others := f.Home("q.fifo")
+		flood(others[0].Stack, t, url, "", 200, 1, 0)()
+		v := others[0].Visit(console.Options{})
+		v.See(http.StatusOK, "/ui/queues/q.fifo", atMessageRate)
 		testcheck.Elapse(time.Minute)
-		if page := v.see(http.StatusOK, "/ui/queues/q.fifo"); strings.Contains(page, "throttled") {
+		if page := v.See(http.StatusOK, "/ui/queues/q.fifo"); strings.Contains(page, "throttled") {
 			t.Error("the queue is still throttled after an idle minute")
 		}
 	})
@@ -204,36 +205,36 @@ func TestConsoleShowsForwardedRejections(t *testing.T) {
 // The list describes the topics of its page once in 15 seconds, and no others.
 func TestConsoleListBoundsItsDescriptions(t *testing.T) {
 	t.Parallel()
-	inBubble(t, parts{}, func(t *testing.T, s *stack) {
-		v := s.visit(console.Options{})
-		s.create("shown", nil)
-		s.create("other", nil)
-		v.see(http.StatusOK, "/ui/?q=shown", "1 of 10")
+	teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
+		v := s.Visit(console.Options{})
+		s.Create("shown", nil)
+		s.Create("other", nil)
+		v.See(http.StatusOK, "/ui/?q=shown", "1 of 10")
 		testcheck.Elapse(time.Second)
 		var described atomic.Int64
-		defer s.control.Intercept(func(p topicd.Passing) topicd.Fault {
+		defer s.Control.Intercept(func(p topicd.Passing) topicd.Fault {
 			if _, ok := p.Message.(*Ydb_Topic.DescribeConsumerRequest); ok {
 				described.Add(1)
 			}
 			return topicd.Fault{}
 		})()
-		testcheck.Must(t, s.control.Split("/local/shown", 0))
+		testcheck.Must(t, s.Control.Split("/local/shown", 0))
 		for range 5 {
-			v.see(http.StatusOK, "/ui/?q=shown", "1 of 10")
+			v.See(http.StatusOK, "/ui/?q=shown", "1 of 10")
 		}
 		if n := described.Load(); n != 0 {
 			t.Errorf("repeated views have caused %d descriptions", n)
 		}
 		testcheck.Elapse(15 * time.Second)
-		v.see(http.StatusOK, "/ui/?q=shown", "2 of 10")
+		v.See(http.StatusOK, "/ui/?q=shown", "2 of 10")
 	})
 }
 
 func TestConsoleCountsDeadLettersOnce(t *testing.T) {
 	t.Parallel()
-	inBubble(t, parts{}, func(_ *testing.T, s *stack) {
-		s.sendBodies(s.create("dead", nil), "a", "b")
-		s.sendBodies(s.create("q", object{"RedrivePolicy": redrivePolicy("dead", 1)}), "c")
-		s.visit(console.Options{}).see(http.StatusOK, "/ui/", "Visible 1 In flight 0 Delayed 0 Dead letters 2")
+	teststack.InBubble(t, teststack.Parts{}, func(_ *testing.T, s *teststack.Stack) {
+		s.SendBodies(s.Create("dead", nil), "a", "b")
+		s.SendBodies(s.Create("q", object{"RedrivePolicy": teststack.RedrivePolicy("dead", 1)}), "c")
+		s.Visit(console.Options{}).See(http.StatusOK, "/ui/", "Visible 1 In flight 0 Delayed 0 Dead letters 2")
 	})
 }

@@ -13,6 +13,7 @@ import (
 	"sqsgate/codec"
 	"sqsgate/gateway/admin"
 	"sqsgate/gateway/internal/console"
+	"sqsgate/gateway/internal/teststack"
 	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testsize"
 )
@@ -22,50 +23,41 @@ const (
 	warnsOfYounger = "That can apply to the queue orders@v2 (created 2000-01-01T"
 )
 
-func (s *neighbors) wantRedriveWarnings(query string, want ...string) {
-	s.t.Helper()
-	var got admin.RedriveWarnings
-	s.peek(s.dead+"/redrive-warnings?"+query, http.StatusOK, &got)
-	if got.Warnings == nil || !slices.EqualFunc(got.Warnings, want, strings.Contains) {
-		s.t.Errorf("the warnings for %q are %q, want %q", query, got.Warnings, want)
-	}
-}
-
 // addReaderAndYoungerQueue adds two consumers that get the copies of the existing messages.
-func (s *neighbors) addReaderAndYoungerQueue() {
-	s.alter(&Ydb_Topic.AlterTopicRequest{Path: ordersTopic, AddConsumers: []*Ydb_Topic.Consumer{{Name: "analytics"}}})
-	s.create("orders@v2", nil)
+func addReaderAndYoungerQueue(s *teststack.Neighbors) {
+	s.Alter(&Ydb_Topic.AlterTopicRequest{Path: teststack.OrdersTopic, AddConsumers: []*Ydb_Topic.Consumer{{Name: "analytics"}}})
+	s.Create("orders@v2", nil)
 }
 
 func TestWarningsNameWhoElseGetsTheCopies(t *testing.T) {
 	t.Parallel()
-	withNeighbors(t, parts{}, "", func(t *testing.T, s *neighbors) {
-		s.create("retry", nil)
-		s.fanOut("events", settings{"YdbTopic": s.orders})
-		s.poison("paid")
-		s.wantRedriveWarnings("")
+	teststack.WithNeighbors(t, teststack.Parts{}, "", func(t *testing.T, s *teststack.Neighbors) {
+		s.Create("retry", nil)
+		s.FanOut("events", teststack.Settings{"YdbTopic": s.Orders})
+		s.Poison("paid")
+		s.WantRedriveWarnings("")
 
-		s.addReaderAndYoungerQueue()
+		addReaderAndYoungerQueue(s)
 		recent := fmt.Sprint("origins=orders@billing:", time.Now().UnixMilli())
-		s.wantRedriveWarnings("", warnsOfReader, warnsOfYounger)
-		s.wantRedriveWarnings("to=orders@billing", warnsOfReader, warnsOfYounger)
-		s.wantRedriveWarnings(recent, warnsOfReader)
-		s.wantRedriveWarnings(recent+",deleted:1&to=orders@billing", warnsOfReader,
+		s.WantRedriveWarnings("", warnsOfReader, warnsOfYounger)
+		s.WantRedriveWarnings("to=orders@billing", warnsOfReader, warnsOfYounger)
+		s.WantRedriveWarnings(recent, warnsOfReader)
+		s.WantRedriveWarnings(recent+",deleted:1&to=orders@billing", warnsOfReader,
 			"not a dead letter of orders@billing also reaches the SNS topic events, the queue orders@v2 and the queue orders.")
-		s.wantRedriveWarnings("to=orders", "consumer analytics, the queue orders@billing, the SNS topic events and the queue orders@v2.")
-		s.wantRedriveWarnings("to=retry")
+		s.WantRedriveWarnings("to=orders", "consumer analytics, the queue orders@billing, the SNS topic events and the queue orders@v2.")
+		s.WantRedriveWarnings("to=retry")
 		for _, query := range []string{"to=missing", "to=dead", "to=", "origins=orders", "origins=orders:-1", "all=true"} {
-			s.peek("dead/redrive-warnings?"+query, http.StatusBadRequest, nil)
+			s.Peek("dead/redrive-warnings?"+query, http.StatusBadRequest, nil)
 		}
 
 		// A lookup makes a queue of the reader's consumer, which does not stop the reader from getting the copies.
-		s.call("GetQueueUrl", object{"QueueName": "orders@analytics"})
-		s.moveOne("")
-		s.wantBodies(s.billing, "paid")
-		wantWarnings(t, s.previewReplay(s.billing, "all=true"), warnsOfReader, warnsOfYounger)
-		wantWarnings(t, s.previewReplay(s.billing, "all=true&to=retry"))
-		s.replay(s.billing, "all=true", 1)
-		if lines := s.taskLog.Lines("move task can reach other consumers", warnsOfReader, warnsOfYounger); len(lines) != 2 {
+		s.Call("GetQueueUrl", object{"QueueName": "orders@analytics"})
+		s.MoveOne("")
+		s.WantBodies(s.Billing, "paid")
+		wantWarnings(t, s.PreviewReplay(s.Billing, "all=true"), warnsOfReader, warnsOfYounger)
+		wantWarnings(t, s.PreviewReplay(s.Billing, "all=true&to=retry"))
+		s.Replay(s.Billing, "all=true", 1)
+		if lines := s.TaskLog.Lines("move task can reach other consumers", warnsOfReader, warnsOfYounger); len(lines) != 2 {
 			t.Errorf("the task and the replay have logged %q", lines)
 		}
 	})
@@ -74,50 +66,50 @@ func TestWarningsNameWhoElseGetsTheCopies(t *testing.T) {
 func TestWarningsOfAQueueThatIsTooLargeToRead(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()
-	withNeighbors(t, parts{}, "", func(_ *testing.T, s *neighbors) {
-		s.create("jobs", object{"RedrivePolicy": redrivePolicy(s.dead, 1)})
-		provenance := codec.Provenance{SourceARN: queuePrefix + s.billing, SentMillis: time.Now().UnixMilli()}
+	teststack.WithNeighbors(t, teststack.Parts{}, "", func(_ *testing.T, s *teststack.Neighbors) {
+		s.Create("jobs", object{"RedrivePolicy": teststack.RedrivePolicy(s.Dead, 1)})
+		provenance := codec.Provenance{SourceARN: teststack.QueuePrefix + s.Billing, SentMillis: time.Now().UnixMilli()}
 		letter := codec.Moved(codec.Record{Codec: codec.Raw, Data: []byte("m")}, provenance)
-		s.write("/local/dead", 0, "mover", slices.Repeat([]codec.Record{letter}, admin.MaxMessageLimit+1)...)
+		s.Write("/local/dead", 0, "mover", slices.Repeat([]codec.Record{letter}, admin.MaxMessageLimit+1)...)
 		testcheck.Elapse(time.Second)
 
-		s.wantRedriveWarnings("")
-		s.wantRedriveWarnings("to=orders@billing", "Any message that is not a dead letter of orders@billing also reaches the queue orders.")
+		s.WantRedriveWarnings("")
+		s.WantRedriveWarnings("to=orders@billing", "Any message that is not a dead letter of orders@billing also reaches the queue orders.")
 	})
 }
 
 func TestConsoleNamesWhoElseGetsTheCopies(t *testing.T) {
 	t.Parallel()
-	withNeighbors(t, parts{}, "", func(_ *testing.T, s *neighbors) {
-		s.poison("paid")
-		s.addReaderAndYoungerQueue()
-		v := s.visit(console.Options{})
+	teststack.WithNeighbors(t, teststack.Parts{}, "", func(_ *testing.T, s *teststack.Neighbors) {
+		s.Poison("paid")
+		addReaderAndYoungerQueue(s)
+		v := s.Visit(console.Options{})
 
-		v.see(http.StatusOK, v.pinned("/ui/queues/dead/messages/redrive"), warnsOfReader, warnsOfYounger)
-		v.see(http.StatusOK, v.pinned("/ui/queues/orders/messages/replay"), "for orders also reach the Topic API consumer analytics.", warnsOfYounger)
+		v.See(http.StatusOK, v.Pinned("/ui/queues/dead/messages/redrive"), warnsOfReader, warnsOfYounger)
+		v.See(http.StatusOK, v.Pinned("/ui/queues/orders/messages/replay"), "for orders also reach the Topic API consumer analytics.", warnsOfYounger)
 
-		link := "/ui/" + strings.TrimPrefix(v.attribute("/ui/queues/dead/dead-letters", `aria-live="polite" hx-get`), "./")
-		v.see(http.StatusOK, link, warnsOfReader, warnsOfYounger)
-		v.see(http.StatusOK, link+"&destination=orders", "the queue orders@billing and the queue orders@v2.")
+		link := "/ui/" + strings.TrimPrefix(v.Attribute("/ui/queues/dead/dead-letters", `aria-live="polite" hx-get`), "./")
+		v.See(http.StatusOK, link, warnsOfReader, warnsOfYounger)
+		v.See(http.StatusOK, link+"&destination=orders", "the queue orders@billing and the queue orders@v2.")
 	})
 }
 
 func TestFailedDescriptionFailsNoRedrive(t *testing.T) {
 	t.Parallel()
-	withNeighbors(t, parts{}, "", func(t *testing.T, s *neighbors) {
+	teststack.WithNeighbors(t, teststack.Parts{}, "", func(t *testing.T, s *teststack.Neighbors) {
 		const unknown = "Its topic could not be described"
-		s.poison("paid")
+		s.Poison("paid")
 
-		resume := s.control.Stall("DescribeTopic", ordersTopic, 100)
-		s.wantRedriveWarnings("", unknown)
-		s.startMove(s.dead, "", 0)
+		resume := s.Control.Stall("DescribeTopic", teststack.OrdersTopic, 100)
+		s.WantRedriveWarnings("", unknown)
+		s.StartMove(s.Dead, "", 0)
 		testcheck.Elapse(5 * time.Second)
 		resume()
 
-		s.wantMove(s.dead, "COMPLETED 1/1", aSecond)
-		s.wantBodies(s.billing, "paid")
-		s.wantBodies(s.orders)
-		if lines := s.taskLog.Lines(unknown); len(lines) != 1 {
+		s.WantMove(s.Dead, "COMPLETED 1/1", teststack.ASecond)
+		s.WantBodies(s.Billing, "paid")
+		s.WantBodies(s.Orders)
+		if lines := s.TaskLog.Lines(unknown); len(lines) != 1 {
 			t.Errorf("the task has logged %q", lines)
 		}
 	})

@@ -12,6 +12,7 @@ import (
 
 	"sqsgate/gateway"
 	"sqsgate/gateway/catalog"
+	"sqsgate/gateway/internal/teststack"
 	"sqsgate/internal/testcheck"
 	"sqsgate/topicd"
 )
@@ -28,19 +29,19 @@ func TestCredentialsThatEnd(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			log := new(testcheck.Log)
-			p := parts{
-				log:     log,
-				gateway: func(o *gateway.Options) { o.RequestTimeout = 200 * time.Millisecond },
-				catalog: func(o *catalog.Options) { o.RefreshInterval = 20 * time.Millisecond },
+			p := teststack.Parts{
+				Log:     log,
+				Gateway: func(o *gateway.Options) { o.RequestTimeout = 200 * time.Millisecond },
+				Catalog: func(o *catalog.Options) { o.RefreshInterval = 20 * time.Millisecond },
 			}
-			inBubble(t, p, func(t *testing.T, s *stack) {
+			teststack.InBubble(t, p, func(t *testing.T, s *teststack.Stack) {
 				var urls []string
 				for _, q := range []string{"orders", "orders.fifo"} {
 					attributes := object{"VisibilityTimeout": "0"}
 					if q == "orders.fifo" {
 						attributes["FifoQueue"], attributes["ContentBasedDeduplication"] = "true", "true"
 					}
-					urls = append(urls, s.create(q, attributes))
+					urls = append(urls, s.Create(q, attributes))
 				}
 				message := func(u, body string) object {
 					m := object{"QueueUrl": u, "MessageBody": body}
@@ -50,15 +51,15 @@ func TestCredentialsThatEnd(t *testing.T) {
 					return m
 				}
 				for _, u := range urls {
-					s.call("SendMessage", message(u, "deleted"))
-					s.call("DeleteMessage", object{"QueueUrl": u, "ReceiptHandle": s.messages(u, object{"VisibilityTimeout": 60})[0]["ReceiptHandle"]})
-					s.call("SendMessage", message(u, "a"))
+					s.Call("SendMessage", message(u, "deleted"))
+					s.Call("DeleteMessage", object{"QueueUrl": u, "ReceiptHandle": s.Messages(u, object{"VisibilityTimeout": 60})[0]["ReceiptHandle"]})
+					s.Call("SendMessage", message(u, "a"))
 				}
 				denial := "Access denied"
 				if fault.Status != 0 {
 					denial = fault.Status.String()
 				}
-				restore := s.control.Intercept(func(p topicd.Passing) topicd.Fault {
+				restore := s.Control.Intercept(func(p topicd.Passing) topicd.Fault {
 					if p.Direction == topicd.FromClient {
 						return fault
 					}
@@ -66,7 +67,7 @@ func TestCredentialsThatEnd(t *testing.T) {
 				})
 				defer restore()
 				for _, topic := range []string{"orders", "orders.fifo", "sqsgate/catalog"} {
-					s.control.KillSessions(topic)
+					s.Control.KillSessions(topic)
 				}
 				for _, r := range []struct {
 					action string
@@ -80,10 +81,10 @@ func TestCredentialsThatEnd(t *testing.T) {
 					{"CreateQueue", object{"QueueName": "new"}},
 					{"DeleteQueue", object{"QueueUrl": urls[0]}},
 				} {
-					got, err := s.send(t.Context(), s.request(r.action, r.params))
+					got, err := s.Send(t.Context(), s.Request(r.action, r.params))
 					testcheck.Must(t, err)
-					if got.status != http.StatusServiceUnavailable {
-						t.Errorf("%s is answered %d %s", r.action, got.status, got.body)
+					if got.Status != http.StatusServiceUnavailable {
+						t.Errorf("%s is answered %d %s", r.action, got.Status, got.Body)
 					}
 				}
 				testcheck.Sleep(500 * time.Millisecond) // every operation is retried meanwhile
@@ -94,26 +95,26 @@ func TestCredentialsThatEnd(t *testing.T) {
 						t.Errorf("%d lines say why %s is not served, want each failure once:\n%s", len(lines), topic, strings.Join(lines, "\n"))
 					}
 				}
-				testcheck.Eventually(t, 10*time.Second, "the catalogue is followed", func() bool { return s.catalog.Ready() == nil })
+				testcheck.Eventually(t, 10*time.Second, "the catalogue is followed", func() bool { return s.Catalog.Ready() == nil })
 				for _, u := range urls {
 					var got []object
 					testcheck.Eventually(t, 10*time.Second, "the messages come back", func() bool {
-						r, err := s.send(t.Context(), s.request("ReceiveMessage", object{"QueueUrl": u}))
+						r, err := s.Send(t.Context(), s.Request("ReceiveMessage", object{"QueueUrl": u}))
 						testcheck.Must(t, err)
-						if r.status == http.StatusOK {
-							got = append(got, s.messages(u, object{"MaxNumberOfMessages": 1})...)
+						if r.Status == http.StatusOK {
+							got = append(got, s.Messages(u, object{"MaxNumberOfMessages": 1})...)
 						}
 						return len(got) > 0
 					})
 					if got[0]["Body"] != "a" {
 						t.Errorf("received %v", got)
 					}
-					s.call("SendMessage", message(u, "c"))
+					s.Call("SendMessage", message(u, "c"))
 				}
 				testcheck.Eventually(t, 10*time.Second, "a queue is made", func() bool {
-					r, err := s.send(t.Context(), s.request("CreateQueue", object{"QueueName": "new"}))
+					r, err := s.Send(t.Context(), s.Request("CreateQueue", object{"QueueName": "new"}))
 					testcheck.Must(t, err)
-					return r.status == http.StatusOK
+					return r.Status == http.StatusOK
 				})
 			})
 		})

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"sqsgate/gateway"
-	"sqsgate/gateway/catalog"
+	"sqsgate/gateway/internal/teststack"
 	"sqsgate/gateway/sns/declared"
 	"sqsgate/internal/audit"
 	"sqsgate/internal/sns/entry"
@@ -19,66 +19,16 @@ import (
 
 const conflictWarning = "conflicts with the stored state"
 
-// declarations is what a configuration file declares.
-type declarations struct {
-	queues []gateway.Declaration
-	topics []declared.Topic
-}
-
-func declaredQueue(name string, attributes settings) declarations {
-	return declarations{queues: []gateway.Declaration{{Name: name, Attributes: attributes}}}
-}
-
-// declaredSubscription subscribes the queue q to a topic.
-func declaredSubscription(topic string, attributes settings) declarations {
-	d := declaredQueue("q", nil)
-	d.topics = []declared.Topic{{Name: topic, Subscriptions: []declared.Subscription{{Queue: "q", Attributes: attributes}}}}
-	return d
-}
-
-func declaredRedrive(target string) string {
-	return `{"deadLetterTargetArn":"` + queuePrefix + target + `","maxReceiveCount":1}`
-}
-
-func (s *stack) tryDeclare(d declarations) error {
-	return s.server.DeclareAll(s.t.Context(), d.queues, d.topics)
-}
-
-func (s *stack) mustDeclare(d declarations) {
-	s.t.Helper()
-	testcheck.Must(s.t, s.tryDeclare(d))
-}
-
-func (s *stack) review(d declarations, policies string) []string {
-	return gateway.ReviewDeclarations(s.t.Context(), gateway.Options{Catalog: s.catalog, Policies: policies}, d.queues, d.topics)
-}
-
-// storedEntry returns the catalog's entry of a queue, SNS topic or subscription.
-func (s *stack) storedEntry(name string) catalog.Queue {
-	if q, _, ok := s.catalog.SNS().Look(name); ok {
-		return q
-	}
-	q, _ := s.catalog.Look(name)
-	return q
-}
-
-func (s *stack) wantAttribute(name, attribute, want string) {
-	s.t.Helper()
-	if got := s.storedEntry(name).Attributes[attribute]; got != want {
-		s.t.Errorf("%s has the %s %q, want %q", name, attribute, got, want)
-	}
-}
-
 // wantSkipped expects the review to predict one conflict, and the start to warn of it.
-func (s *stack) wantSkipped(log *testcheck.Log, d declarations, skipped string) {
-	s.t.Helper()
-	if got := s.review(d, "off"); len(got) != 1 || !strings.Contains(got[0], skipped) {
-		s.t.Errorf("the review warns of %q, want only %s", got, skipped)
+func wantSkipped(s *teststack.Stack, log *testcheck.Log, d teststack.Declarations, skipped string) {
+	s.T.Helper()
+	if got := s.Review(d, "off"); len(got) != 1 || !strings.Contains(got[0], skipped) {
+		s.T.Errorf("the review warns of %q, want only %s", got, skipped)
 	}
 
-	s.mustDeclare(d)
+	s.MustDeclare(d)
 	if got := log.Lines(conflictWarning); len(got) != 1 || !strings.Contains(got[0], skipped) {
-		s.t.Errorf("the start warns of %q, want only %s", got, skipped)
+		s.T.Errorf("the start warns of %q, want only %s", got, skipped)
 	}
 }
 
@@ -90,21 +40,21 @@ func TestDeclaredQueueSkipsOnlyItsConflict(t *testing.T) {
 	}{
 		"YdbMaxActivePartitions": {"2", object{"YdbMinActivePartitions": "4", "YdbMaxActivePartitions": "4"}},
 		"DeduplicationScope":     {"queue", object{"DeduplicationScope": "messageGroup", "FifoThroughputLimit": "perMessageGroupId"}},
-		"YdbShards":              {"1", sharded("q.fifo", 2)},
+		"YdbShards":              {"1", teststack.Sharded("q.fifo", 2)},
 		"YdbDefaultGroup":        {"single", object{}},
-		"RedrivePolicy":          {declaredRedrive("dead.fifo"), object{}},
+		"RedrivePolicy":          {teststack.DeclaredRedrive("dead.fifo"), object{}},
 	} {
 		log := new(testcheck.Log)
-		inBubble(t, parts{log: log}, func(t *testing.T, s *stack) {
-			s.create("dead.fifo", object{"FifoQueue": "true", "RedriveAllowPolicy": `{"redrivePermission":"denyAll"}`})
+		teststack.InBubble(t, teststack.Parts{Log: log}, func(t *testing.T, s *teststack.Stack) {
+			s.Create("dead.fifo", object{"FifoQueue": "true", "RedriveAllowPolicy": `{"redrivePermission":"denyAll"}`})
 			c.stored["FifoQueue"] = "true"
-			s.create("q.fifo", c.stored)
+			s.Create("q.fifo", c.stored)
 
-			d := declaredQueue("q.fifo", settings{attribute: c.declared, "VisibilityTimeout": "7", "Policy": accessPolicy(grantToTopic("t"))})
-			s.wantSkipped(log, d, attribute)
-			s.wantAttribute("q.fifo", attribute, text(c.stored[attribute]))
-			s.wantAttribute("q.fifo", "VisibilityTimeout", "7")
-			if s.storedEntry("q.fifo").Attributes["Policy"] == "" {
+			d := teststack.DeclaredQueue("q.fifo", teststack.Settings{attribute: c.declared, "VisibilityTimeout": "7", "Policy": teststack.AccessPolicy(teststack.GrantToTopic("t"))})
+			wantSkipped(s, log, d, attribute)
+			s.WantAttribute("q.fifo", attribute, teststack.Text(c.stored[attribute]))
+			s.WantAttribute("q.fifo", "VisibilityTimeout", "7")
+			if s.StoredEntry("q.fifo").Attributes["Policy"] == "" {
 				t.Errorf("the Policy was skipped with %s", attribute)
 			}
 		})
@@ -114,24 +64,24 @@ func TestDeclaredQueueSkipsOnlyItsConflict(t *testing.T) {
 func TestDeclaredPartitionsAreSkippedTogether(t *testing.T) {
 	t.Parallel()
 	log := new(testcheck.Log)
-	inBubble(t, parts{log: log}, func(_ *testing.T, s *stack) {
-		s.makeTopic("/local/q", 4)
-		s.create("q", nil)
+	teststack.InBubble(t, teststack.Parts{Log: log}, func(_ *testing.T, s *teststack.Stack) {
+		s.MakeTopic("/local/q", 4)
+		s.Create("q", nil)
 
-		d := declaredQueue("q", settings{"YdbMinActivePartitions": "2", "YdbMaxActivePartitions": "8"})
-		s.wantSkipped(log, d, "YdbMaxActivePartitions,YdbMinActivePartitions")
-		s.wantAttribute("q", "YdbMaxActivePartitions", "")
+		d := teststack.DeclaredQueue("q", teststack.Settings{"YdbMinActivePartitions": "2", "YdbMaxActivePartitions": "8"})
+		wantSkipped(s, log, d, "YdbMaxActivePartitions,YdbMinActivePartitions")
+		s.WantAttribute("q", "YdbMaxActivePartitions", "")
 	})
 }
 
 func TestDeclaredQueueRejoinsATopicWithMorePartitions(t *testing.T) {
 	t.Parallel()
 	log := new(testcheck.Log)
-	inBubble(t, parts{log: log}, func(t *testing.T, s *stack) {
-		s.create("q@other", object{"YdbMinActivePartitions": "4"})
+	teststack.InBubble(t, teststack.Parts{Log: log}, func(t *testing.T, s *teststack.Stack) {
+		s.Create("q@other", object{"YdbMinActivePartitions": "4"})
 
-		s.mustDeclare(declaredQueue("q", settings{"YdbMaxActivePartitions": "2", "DelaySeconds": "1"}))
-		s.wantAttribute("q", "DelaySeconds", "1")
+		s.MustDeclare(teststack.DeclaredQueue("q", teststack.Settings{"YdbMaxActivePartitions": "2", "DelaySeconds": "1"}))
+		s.WantAttribute("q", "DelaySeconds", "1")
 		if len(log.Lines(conflictWarning, "YdbMaxActivePartitions")) != 1 {
 			t.Errorf("log: %q", log.Lines())
 		}
@@ -149,13 +99,13 @@ func fullTags() object {
 func TestDeclaredTagsThatDoNotFitAreSkipped(t *testing.T) {
 	t.Parallel()
 	log := new(testcheck.Log)
-	inBubble(t, parts{log: log}, func(t *testing.T, s *stack) {
-		s.call("TagQueue", object{"QueueUrl": s.create("q", nil), "Tags": fullTags()})
+	teststack.InBubble(t, teststack.Parts{Log: log}, func(t *testing.T, s *teststack.Stack) {
+		s.Call("TagQueue", object{"QueueUrl": s.Create("q", nil), "Tags": fullTags()})
 
-		d := declaredQueue("q", nil)
-		d.queues[0].Tags = settings{"tag0": "declared", "surplus": "declared"}
-		s.wantSkipped(log, d, "surplus")
-		if tags := s.storedEntry("q").Tags; len(tags) != 50 || tags["tag0"] != "declared" {
+		d := teststack.DeclaredQueue("q", nil)
+		d.Queues[0].Tags = teststack.Settings{"tag0": "declared", "surplus": "declared"}
+		wantSkipped(s, log, d, "surplus")
+		if tags := s.StoredEntry("q").Tags; len(tags) != 50 || tags["tag0"] != "declared" {
 			t.Errorf("tags: %v", tags)
 		}
 	})
@@ -163,17 +113,17 @@ func TestDeclaredTagsThatDoNotFitAreSkipped(t *testing.T) {
 
 func TestDeclaredTopicSkipsOnlyItsConflict(t *testing.T) {
 	t.Parallel()
-	for attribute, value := range (settings{"FifoThroughputScope": "Topic", "YdbTopic": "q", "YdbDefaultGroup": "single", "YdbMaxActivePartitions": "2"}) {
+	for attribute, value := range (teststack.Settings{"FifoThroughputScope": "Topic", "YdbTopic": "q", "YdbDefaultGroup": "single", "YdbMaxActivePartitions": "2"}) {
 		log := new(testcheck.Log)
-		inBubble(t, parts{log: log}, func(_ *testing.T, s *stack) {
-			s.sns("CreateTopic", newTopic("t.fifo", "FifoThroughputScope", "MessageGroup", "YdbMinActivePartitions", "4")...)
+		teststack.InBubble(t, teststack.Parts{Log: log}, func(_ *testing.T, s *teststack.Stack) {
+			s.SNS("CreateTopic", teststack.NewTopic("t.fifo", "FifoThroughputScope", "MessageGroup", "YdbMinActivePartitions", "4")...)
 			name := entry.Topic("t.fifo")
-			before := s.storedEntry(name).Attributes[attribute]
+			before := s.StoredEntry(name).Attributes[attribute]
 
-			policy := accessPolicy(statementOf("Deny", anyone, "sns:Publish"))
-			s.wantSkipped(log, declarations{topics: []declared.Topic{{Name: "t.fifo", Attributes: settings{attribute: value, "Policy": policy}}}}, attribute)
-			s.wantAttribute(name, attribute, before)
-			s.wantAttribute(name, "Policy", policy)
+			policy := teststack.AccessPolicy(teststack.StatementOf("Deny", teststack.Anyone, "sns:Publish"))
+			wantSkipped(s, log, teststack.Declarations{Topics: []declared.Topic{{Name: "t.fifo", Attributes: teststack.Settings{attribute: value, "Policy": policy}}}}, attribute)
+			s.WantAttribute(name, attribute, before)
+			s.WantAttribute(name, "Policy", policy)
 		})
 	}
 }
@@ -181,24 +131,24 @@ func TestDeclaredTopicSkipsOnlyItsConflict(t *testing.T) {
 func TestDeclaredSubscriptionSkipsOnlyItsConflict(t *testing.T) {
 	t.Parallel()
 	log := new(testcheck.Log)
-	inBubble(t, parts{log: log}, func(t *testing.T, s *stack) {
-		s.sns("CreateTopic", newTopic("t")...)
-		s.sns("Subscribe", newSubscription("t", "q", "FilterPolicyScope", "MessageBody", "FilterPolicy", `{"a":{"b":[1]}}`)...)
+	teststack.InBubble(t, teststack.Parts{Log: log}, func(t *testing.T, s *teststack.Stack) {
+		s.SNS("CreateTopic", teststack.NewTopic("t")...)
+		s.SNS("Subscribe", teststack.NewSubscription("t", "q", "FilterPolicyScope", "MessageBody", "FilterPolicy", `{"a":{"b":[1]}}`)...)
 		name := entry.Subscription("t", "q")
 
-		d := declaredSubscription("t", settings{"FilterPolicyScope": "MessageAttributes", "RawMessageDelivery": "true"})
-		s.wantSkipped(log, d, "FilterPolicyScope")
-		s.wantAttribute(name, "FilterPolicyScope", "MessageBody")
-		s.wantAttribute(name, "RawMessageDelivery", "true")
+		d := teststack.DeclaredSubscription("t", teststack.Settings{"FilterPolicyScope": "MessageAttributes", "RawMessageDelivery": "true"})
+		wantSkipped(s, log, d, "FilterPolicyScope")
+		s.WantAttribute(name, "FilterPolicyScope", "MessageBody")
+		s.WantAttribute(name, "RawMessageDelivery", "true")
 
 		// Another subscription rules this dead-letter queue out.
-		s.create("dead", nil)
-		s.sns("Subscribe", newSubscription("t", "dead@other")...)
-		s.mustDeclare(declaredSubscription("t", settings{"RedrivePolicy": deadLettersTo("dead")}))
-		s.wantAttribute(name, "RedrivePolicy", "")
+		s.Create("dead", nil)
+		s.SNS("Subscribe", teststack.NewSubscription("t", "dead@other")...)
+		s.MustDeclare(teststack.DeclaredSubscription("t", teststack.Settings{"RedrivePolicy": teststack.DeadLettersTo("dead")}))
+		s.WantAttribute(name, "RedrivePolicy", "")
 
-		s.call("DeleteQueue", object{"QueueUrl": "q"})
-		s.mustDeclare(declarations{topics: d.topics})
+		s.Call("DeleteQueue", object{"QueueUrl": "q"})
+		s.MustDeclare(teststack.Declarations{Topics: d.Topics})
 		if len(log.Lines(conflictWarning, "RedrivePolicy")) != 1 || len(log.Lines("may not deliver", "does not exist")) != 1 {
 			t.Errorf("log: %q", log.Lines())
 		}
@@ -207,24 +157,24 @@ func TestDeclaredSubscriptionSkipsOnlyItsConflict(t *testing.T) {
 
 func TestInvalidDeclarationFailsAlthoughItsQueueExists(t *testing.T) {
 	t.Parallel()
-	for want, d := range map[string]declarations{
-		"Dead letter target does not exist": declaredQueue("q", settings{"RedrivePolicy": declaredRedrive("typo")}),
-		`the queue "typo" does not exist`:   declaredSubscription("t", settings{"RedrivePolicy": deadLettersTo("typo")}),
-		"partitions per queue":              declaredQueue("q", settings{"YdbMaxActivePartitions": "101"}),
-		"exceeds YDB's limit":               declaredQueue("q", settings{"YdbPartitionWriteSpeedBytes": "1000000000"}),
-		"RedriveAllowPolicy": {queues: []gateway.Declaration{
-			{Name: "q", Attributes: settings{"RedrivePolicy": declaredRedrive("dead")}},
-			{Name: "dead", Attributes: settings{"RedriveAllowPolicy": `{"redrivePermission":"denyAll"}`}},
+	for want, d := range map[string]teststack.Declarations{
+		"Dead letter target does not exist": teststack.DeclaredQueue("q", teststack.Settings{"RedrivePolicy": teststack.DeclaredRedrive("typo")}),
+		`the queue "typo" does not exist`:   teststack.DeclaredSubscription("t", teststack.Settings{"RedrivePolicy": teststack.DeadLettersTo("typo")}),
+		"partitions per queue":              teststack.DeclaredQueue("q", teststack.Settings{"YdbMaxActivePartitions": "101"}),
+		"exceeds YDB's limit":               teststack.DeclaredQueue("q", teststack.Settings{"YdbPartitionWriteSpeedBytes": "1000000000"}),
+		"RedriveAllowPolicy": {Queues: []gateway.Declaration{
+			{Name: "q", Attributes: teststack.Settings{"RedrivePolicy": teststack.DeclaredRedrive("dead")}},
+			{Name: "dead", Attributes: teststack.Settings{"RedriveAllowPolicy": `{"redrivePermission":"denyAll"}`}},
 		}},
-		"is below": {queues: []gateway.Declaration{
-			{Name: "q", Attributes: settings{"YdbMinActivePartitions": "4"}},
-			{Name: "q@other", Attributes: settings{"YdbMaxActivePartitions": "2"}},
+		"is below": {Queues: []gateway.Declaration{
+			{Name: "q", Attributes: teststack.Settings{"YdbMinActivePartitions": "4"}},
+			{Name: "q@other", Attributes: teststack.Settings{"YdbMaxActivePartitions": "2"}},
 		}},
 	} {
-		inBubble(t, parts{}, func(t *testing.T, s *stack) {
-			s.mustDeclare(declaredSubscription("t", nil))
+		teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
+			s.MustDeclare(teststack.DeclaredSubscription("t", nil))
 
-			err := s.tryDeclare(d)
+			err := s.TryDeclare(d)
 			_, ofQueue := errors.AsType[*gateway.DeclarationError](err)
 			_, ofTopic := errors.AsType[*declared.Error](err)
 			if (!ofQueue && !ofTopic) || !strings.Contains(err.Error(), want) {
@@ -240,18 +190,18 @@ func TestDeclaredChangesAreLoggedAndAudited(t *testing.T) {
 	records, err := audit.Open(audit.Options{Path: path})
 	testcheck.Must(t, err)
 	log := new(testcheck.Log)
-	s := assemble(t, func(o *gateway.Options) {
+	s := teststack.Assemble(t, func(o *gateway.Options) {
 		o.Audit = records
-		o.Logger = slog.New(slog.NewTextHandler(withoutRequests{log}, nil))
+		o.Logger = slog.New(slog.NewTextHandler(teststack.WithoutRequests{log}, nil))
 	})
-	s.mustDeclare(declaredSubscription("t", settings{"RawMessageDelivery": "false"}))
+	s.MustDeclare(teststack.DeclaredSubscription("t", teststack.Settings{"RawMessageDelivery": "false"}))
 
-	d := declaredSubscription("t", settings{"RawMessageDelivery": "true"})
-	d.queues[0].Attributes = settings{"MessageRetentionPeriod": "60", "DelaySeconds": "0"}
-	d.queues[0].Tags = settings{"team": "private"}
-	d.topics[0].Attributes = settings{"DisplayName": "private"}
-	s.mustDeclare(d)
-	s.mustDeclare(d) // This changes nothing.
+	d := teststack.DeclaredSubscription("t", teststack.Settings{"RawMessageDelivery": "true"})
+	d.Queues[0].Attributes = teststack.Settings{"MessageRetentionPeriod": "60", "DelaySeconds": "0"}
+	d.Queues[0].Tags = teststack.Settings{"team": "private"}
+	d.Topics[0].Attributes = teststack.Settings{"DisplayName": "private"}
+	s.MustDeclare(d)
+	s.MustDeclare(d) // This changes nothing.
 
 	testcheck.Must(t, records.Close())
 	content, err := os.ReadFile(path)
@@ -261,7 +211,7 @@ func TestDeclaredChangesAreLoggedAndAudited(t *testing.T) {
 		"queue=q attribute=MessageRetentionPeriod from=345600 to=60": "SetQueueAttributes" + success + `"resource":"q","detail":"MessageRetentionPeriod from 345600 to 60"`,
 		"queue=q tags=team": "TagQueue" + success + `"resource":"q","detail":"team"`,
 		`sns_topic=t attribute=DisplayName from="" to=private`:                "sns:SetTopicAttributes" + success + `"resource":"t","detail":"DisplayName"`,
-		"sns_topic=t queue=q attribute=RawMessageDelivery from=false to=true": "sns:SetSubscriptionAttributes" + success + `"resource":"t","detail":"` + queuePrefix + `q RawMessageDelivery"`,
+		"sns_topic=t queue=q attribute=RawMessageDelivery from=false to=true": "sns:SetSubscriptionAttributes" + success + `"resource":"t","detail":"` + teststack.QueuePrefix + `q RawMessageDelivery"`,
 	}
 	for line, record := range changes {
 		if len(log.Lines(line)) != 1 || strings.Count(string(content), record) != 1 {
@@ -275,40 +225,40 @@ func TestDeclaredChangesAreLoggedAndAudited(t *testing.T) {
 
 func TestDeclaredSubscriptionIsReportedIfItIsDenied(t *testing.T) {
 	t.Parallel()
-	allow := grantToTopic("t")
-	deny := statementOf("Deny", service, "sqs:SendMessage")
+	allow := teststack.GrantToTopic("t")
+	deny := teststack.StatementOf("Deny", teststack.Service, "sqs:SendMessage")
 	for name, c := range map[string]struct {
 		own, ofPath string
 		warnings    int
 	}{
 		"no policy":          {"", "", 1},
-		"an Allow":           {accessPolicy(allow), "", 0},
-		"another topic":      {accessPolicy(grantToTopic("other")), "", 1},
-		"a Deny":             {accessPolicy(allow, deny), "", 1},
-		"a Deny of the path": {accessPolicy(allow), accessPolicy(deny), 1},
+		"an Allow":           {teststack.AccessPolicy(allow), "", 0},
+		"another topic":      {teststack.AccessPolicy(teststack.GrantToTopic("other")), "", 1},
+		"a Deny":             {teststack.AccessPolicy(allow, deny), "", 1},
+		"a Deny of the path": {teststack.AccessPolicy(allow), teststack.AccessPolicy(deny), 1},
 	} {
 		log := new(testcheck.Log)
-		inBubble(t, parts{log: log, gateway: enforcePolicies}, func(t *testing.T, s *stack) {
-			d := declarations{
-				queues: []gateway.Declaration{{Name: "q", Attributes: settings{"Policy": c.ofPath}}, {Name: "q@a", Attributes: settings{"Policy": c.own}}},
-				topics: []declared.Topic{{Name: "t", Subscriptions: []declared.Subscription{{Queue: "q@a"}}}},
+		teststack.InBubble(t, teststack.Parts{Log: log, Gateway: teststack.EnforcePolicies}, func(t *testing.T, s *teststack.Stack) {
+			d := teststack.Declarations{
+				Queues: []gateway.Declaration{{Name: "q", Attributes: teststack.Settings{"Policy": c.ofPath}}, {Name: "q@a", Attributes: teststack.Settings{"Policy": c.own}}},
+				Topics: []declared.Topic{{Name: "t", Subscriptions: []declared.Subscription{{Queue: "q@a"}}}},
 			}
-			s.mustDeclare(d)
+			s.MustDeclare(d)
 			for source, got := range map[string][]string{
 				"the start":             log.Lines("queue q@a to SNS topic t delivers nothing"),
-				"the declared policies": gateway.ReviewDeclarations(t.Context(), gateway.Options{Policies: "enforce"}, d.queues, d.topics),
-				"the stored policies":   s.review(declarations{queues: []gateway.Declaration{{Name: "q@a"}}, topics: d.topics}, "audit"),
+				"the declared policies": gateway.ReviewDeclarations(t.Context(), gateway.Options{Policies: "enforce"}, d.Queues, d.Topics),
+				"the stored policies":   s.Review(teststack.Declarations{Queues: []gateway.Declaration{{Name: "q@a"}}, Topics: d.Topics}, "audit"),
 			} {
 				if len(got) != c.warnings {
 					t.Errorf("%s, by %s: %q, want %d warnings", name, source, got, c.warnings)
 				}
 			}
-			if got := s.review(d, "off"); len(got) > 0 {
+			if got := s.Review(d, "off"); len(got) > 0 {
 				t.Errorf("%s, with policies off: %q", name, got)
 			}
 
-			s.sns("Publish", "TopicArn", topicPrefix+"t", "Message", "m")
-			if got := s.messages(s.urlOf("q@a"), nil); len(got) != 1-c.warnings {
+			s.SNS("Publish", "TopicArn", teststack.TopicPrefix+"t", "Message", "m")
+			if got := s.Messages(s.URLOf("q@a"), nil); len(got) != 1-c.warnings {
 				t.Errorf("%s: %d deliveries, but %d warnings", name, len(got), c.warnings)
 			}
 		})
@@ -318,11 +268,11 @@ func TestDeclaredSubscriptionIsReportedIfItIsDenied(t *testing.T) {
 func TestDeletedTopicIsDeclaredAgainOnMorePartitions(t *testing.T) {
 	t.Parallel()
 	log := new(testcheck.Log)
-	inBubble(t, parts{log: log}, func(t *testing.T, s *stack) {
-		s.create("q", object{"YdbMinActivePartitions": "4"})
-		s.mustDeclare(declarations{topics: []declared.Topic{{Name: "t", Attributes: settings{"YdbTopic": "q", "YdbMaxActivePartitions": "2"}}}})
+	teststack.InBubble(t, teststack.Parts{Log: log}, func(t *testing.T, s *teststack.Stack) {
+		s.Create("q", object{"YdbMinActivePartitions": "4"})
+		s.MustDeclare(teststack.Declarations{Topics: []declared.Topic{{Name: "t", Attributes: teststack.Settings{"YdbTopic": "q", "YdbMaxActivePartitions": "2"}}}})
 
-		s.wantAttribute(entry.Topic("t"), "YdbTopic", "q")
+		s.WantAttribute(entry.Topic("t"), "YdbTopic", "q")
 		if len(log.Lines(conflictWarning, "YdbMaxActivePartitions")) != 1 {
 			t.Errorf("the log has %q", log.Lines())
 		}

@@ -14,6 +14,7 @@ import (
 
 	"sqsgate/gateway"
 	"sqsgate/gateway/admin"
+	"sqsgate/gateway/internal/teststack"
 	"sqsgate/gateway/sns/declared"
 	"sqsgate/internal/sns/entry"
 	"sqsgate/internal/testcheck"
@@ -23,9 +24,9 @@ import (
 const deniedWarning = "the declared MessageRetentionPeriod is denied"
 
 // denyAltering denies each AlterTopic of a topic until allow is called, and counts those requests.
-func (s *stack) denyAltering(topic string) (denied *atomic.Int64, allow func()) {
+func denyAltering(s *teststack.Stack, topic string) (denied *atomic.Int64, allow func()) {
 	denied = new(atomic.Int64)
-	return denied, s.control.Intercept(func(p topicd.Passing) topicd.Fault {
+	return denied, s.Control.Intercept(func(p topicd.Passing) topicd.Fault {
 		if p.Direction != topicd.FromClient || p.Method != "AlterTopic" || p.Path != topic {
 			return topicd.Fault{}
 		}
@@ -35,43 +36,43 @@ func (s *stack) denyAltering(topic string) (denied *atomic.Int64, allow func()) 
 }
 
 // withPeriodFirst declares a period of a queue, and then one of everything else. The queue is a dead-letter queue.
-func withPeriodFirst(queue, period string) declarations {
-	return declarations{
-		queues: []gateway.Declaration{
-			{Name: queue, Attributes: settings{retentionPeriod: period, "VisibilityTimeout": "77"}},
-			{Name: "jobs", Attributes: settings{"RedrivePolicy": declaredRedrive(queue)}},
+func withPeriodFirst(queue, period string) teststack.Declarations {
+	return teststack.Declarations{
+		Queues: []gateway.Declaration{
+			{Name: queue, Attributes: teststack.Settings{teststack.RetentionPeriod: period, "VisibilityTimeout": "77"}},
+			{Name: "jobs", Attributes: teststack.Settings{"RedrivePolicy": teststack.DeclaredRedrive(queue)}},
 		},
-		topics: []declared.Topic{{Name: "t", Subscriptions: []declared.Subscription{{Queue: "jobs"}}}},
+		Topics: []declared.Topic{{Name: "t", Subscriptions: []declared.Subscription{{Queue: "jobs"}}}},
 	}
 }
 
-func (s *stack) wantRestApplied(queue string) {
-	s.t.Helper()
-	s.wantAttribute(queue, "VisibilityTimeout", "77")
-	if s.storedEntry("jobs").Attributes["RedrivePolicy"] == "" {
-		s.t.Error("the redrive policy is missing")
+func wantRestApplied(s *teststack.Stack, queue string) {
+	s.T.Helper()
+	s.WantAttribute(queue, "VisibilityTimeout", "77")
+	if s.StoredEntry("jobs").Attributes["RedrivePolicy"] == "" {
+		s.T.Error("the redrive policy is missing")
 	}
-	if s.storedEntry(entry.Subscription("t", "jobs")).Name == "" {
-		s.t.Error("the subscription is missing")
+	if s.StoredEntry(entry.Subscription("t", "jobs")).Name == "" {
+		s.T.Error("the subscription is missing")
 	}
 }
 
 // startingWith returns the parts of a gateway that is about to apply d.
-func startingWith(d declarations, log *testcheck.Log) parts {
-	return parts{log: log, gateway: func(o *gateway.Options) { o.Declarations = d.queues }}
+func startingWith(d teststack.Declarations, log *testcheck.Log) teststack.Parts {
+	return teststack.Parts{Log: log, Gateway: func(o *gateway.Options) { o.Declarations = d.Queues }}
 }
 
-func (s *stack) wantDeniedPeriods(want ...string) {
-	s.t.Helper()
-	if got := s.server.DeniedPeriods(); !slices.Equal(got, want) {
-		s.t.Errorf("the denied periods are those of %q, want %q", got, want)
+func wantDeniedPeriods(s *teststack.Stack, want ...string) {
+	s.T.Helper()
+	if got := s.Server.DeniedPeriods(); !slices.Equal(got, want) {
+		s.T.Errorf("the denied periods are those of %q, want %q", got, want)
 	}
 }
 
-func (s *stack) declareDenied(d declarations) {
-	s.t.Helper()
-	if err := s.tryDeclare(d); !errors.Is(err, gateway.ErrPeriodDenied) {
-		s.t.Fatalf("got %v, want ErrPeriodDenied", err)
+func declareDenied(s *teststack.Stack, d teststack.Declarations) {
+	s.T.Helper()
+	if err := s.TryDeclare(d); !errors.Is(err, gateway.ErrPeriodDenied) {
+		s.T.Fatalf("got %v, want ErrPeriodDenied", err)
 	}
 }
 
@@ -83,21 +84,21 @@ func TestDeniedFirstPeriodOnlyWarnsUnlessItIsLonger(t *testing.T) {
 			log := new(testcheck.Log)
 
 			// The topic keeps only a day, which does not matter.
-			inBubble(t, startingWith(d, log), func(t *testing.T, s *stack) {
-				s.denyAltering("/local/q")
-				s.makeTopic("/local/q", 1, defaultConsumer)
-				s.write("/local/q", 0, "shop", rawRecord("m"))
+			teststack.InBubble(t, startingWith(d, log), func(t *testing.T, s *teststack.Stack) {
+				denyAltering(s, "/local/q")
+				s.MakeTopic("/local/q", 1, teststack.DefaultConsumer)
+				s.Write("/local/q", 0, "shop", teststack.RawRecord("m"))
 
 				if receivesFirst {
-					s.wantDrained("q", "m")
-					s.mustDeclare(d)
+					s.WantDrained("q", "m")
+					s.MustDeclare(d)
 				} else {
-					s.mustDeclare(d)
-					s.wantDrained("q", "m")
+					s.MustDeclare(d)
+					s.WantDrained("q", "m")
 				}
 
-				s.wantRestApplied("q")
-				s.wantDeniedPeriods("queue q")
+				wantRestApplied(s, "q")
+				wantDeniedPeriods(s, "queue q")
 				if got := log.Lines(deniedWarning, "declared="+period); len(got) != 1 {
 					t.Errorf("with a period of %s s, the warnings are %q", period, got)
 				}
@@ -108,20 +109,20 @@ func TestDeniedFirstPeriodOnlyWarnsUnlessItIsLonger(t *testing.T) {
 
 func TestDeniedLongerPeriodHoldsBackOnlyWhatOpensTheQueue(t *testing.T) {
 	t.Parallel()
-	d := withPeriodFirst("q", fortnight)
-	withHistory(t, startingWith(d, nil), func(t *testing.T, s *stack) {
-		denied, allow := s.denyAltering("/local/q")
-		s.declareDenied(d)
-		s.wantRestApplied("q")
-		s.wantDeniedPeriods("queue q")
+	d := withPeriodFirst("q", teststack.Fortnight)
+	teststack.WithHistory(t, startingWith(d, nil), func(t *testing.T, s *teststack.Stack) {
+		denied, allow := denyAltering(s, "/local/q")
+		declareDenied(s, d)
+		wantRestApplied(s, "q")
+		wantDeniedPeriods(s, "queue q")
 
-		u := s.urlOf("q")
-		s.sendBodies(u, "sent")
-		if got := s.attributes(u)["ApproximateNumberOfMessages"]; got != "3" {
+		u := s.URLOf("q")
+		s.SendBodies(u, "sent")
+		if got := s.Attributes(u)["ApproximateNumberOfMessages"]; got != "3" {
 			t.Errorf("the queue counts %v messages, want the 3 that it will deliver", got)
 		}
-		s.wantFound("q", "", "old", "new", "sent")
-		if got := s.viewOf("q").Counts.Waiting; got != 3 {
+		s.WantFound("q", "", "old", "new", "sent")
+		if got := s.ViewOf("q").Counts.Waiting; got != 3 {
 			t.Errorf("the view counts %d messages, want 3", got)
 		}
 
@@ -132,15 +133,15 @@ func TestDeniedLongerPeriodHoldsBackOnlyWhatOpensTheQueue(t *testing.T) {
 			"ChangeMessageVisibility": {"QueueUrl": u, "ReceiptHandle": "x", "VisibilityTimeout": 0},
 			"PurgeQueue":              {"QueueUrl": u},
 		} {
-			if s.attempt(action, params, http.StatusServiceUnavailable) {
+			if s.Attempt(action, params, http.StatusServiceUnavailable) {
 				t.Errorf("%s is served", action)
 			}
 		}
-		if _, _, err := s.server.EndOffsets(t.Context(), "q"); !errors.Is(err, gateway.ErrPeriodDenied) {
+		if _, _, err := s.Server.EndOffsets(t.Context(), "q"); !errors.Is(err, gateway.ErrPeriodDenied) {
 			t.Errorf("the start of a move task gets %v", err)
 		}
 		edit := admin.Edit{Action: "delete", All: true, MessageQuery: admin.MessageQuery{Limit: 10}}
-		if _, err := s.server.Overview().EditMessages(t.Context(), "q", edit); !strings.Contains(fmt.Sprint(err), "is denied") {
+		if _, err := s.Server.Overview().EditMessages(t.Context(), "q", edit); !strings.Contains(fmt.Sprint(err), "is denied") {
 			t.Errorf("an operator's deletion gets %v", err)
 		}
 		if n := denied.Load() - before; n != 1 {
@@ -148,117 +149,117 @@ func TestDeniedLongerPeriodHoldsBackOnlyWhatOpensTheQueue(t *testing.T) {
 		}
 
 		testcheck.Elapse(10 * time.Second)
-		s.wantNeverOpened("q")
+		s.WantNeverOpened("q")
 
 		allow()
-		s.wantDrained("q", "old", "new", "sent")
-		s.wantDeniedPeriods()
+		s.WantDrained("q", "old", "new", "sent")
+		wantDeniedPeriods(s)
 	})
 }
 
 // A task that resumes after a restart begins with a move, and not with EndOffsets.
 func TestDeniedLongerPeriodHoldsBackMoves(t *testing.T) {
 	t.Parallel()
-	d := declaredQueue("q", settings{retentionPeriod: fortnight})
-	withHistory(t, startingWith(d, nil), func(t *testing.T, s *stack) {
-		s.create("target", nil)
-		_, allow := s.denyAltering("/local/q")
-		s.declareDenied(d)
+	d := teststack.DeclaredQueue("q", teststack.Settings{teststack.RetentionPeriod: teststack.Fortnight})
+	teststack.WithHistory(t, startingWith(d, nil), func(t *testing.T, s *teststack.Stack) {
+		s.Create("target", nil)
+		_, allow := denyAltering(s, "/local/q")
+		declareDenied(s, d)
 
-		if moved, err := s.server.MoveMessages(t.Context(), "q", "target", 10); !errors.Is(err, gateway.ErrPeriodDenied) {
+		if moved, err := s.Server.MoveMessages(t.Context(), "q", "target", 10); !errors.Is(err, gateway.ErrPeriodDenied) {
 			t.Errorf("moved %d messages with the error %v, want ErrPeriodDenied", moved, err)
 		}
 		testcheck.Elapse(10 * time.Second)
-		s.wantNeverOpened("q")
+		s.WantNeverOpened("q")
 
 		allow()
-		s.wantDrained("q", "old", "new")
+		s.WantDrained("q", "old", "new")
 	})
 }
 
 func TestDeniedLongerPeriodHoldsBackFIFOSends(t *testing.T) {
 	t.Parallel()
-	d := declaredQueue("q.fifo", settings{retentionPeriod: fortnight})
-	inBubble(t, startingWith(d, new(testcheck.Log)), func(t *testing.T, s *stack) {
-		s.denyAltering("/local/q.fifo")
-		s.makeTopic("/local/q.fifo", 1, defaultConsumer)
-		s.declareDenied(d)
+	d := teststack.DeclaredQueue("q.fifo", teststack.Settings{teststack.RetentionPeriod: teststack.Fortnight})
+	teststack.InBubble(t, startingWith(d, new(testcheck.Log)), func(t *testing.T, s *teststack.Stack) {
+		denyAltering(s, "/local/q.fifo")
+		s.MakeTopic("/local/q.fifo", 1, teststack.DefaultConsumer)
+		declareDenied(s, d)
 
 		send := object{"QueueUrl": "q.fifo", "MessageBody": "m", "MessageGroupId": "g", "MessageDeduplicationId": "1"}
-		if s.attempt("SendMessage", send, http.StatusServiceUnavailable) {
+		if s.Attempt("SendMessage", send, http.StatusServiceUnavailable) {
 			t.Error("the send is served")
 		}
-		s.wantNeverOpened("q.fifo")
+		s.WantNeverOpened("q.fifo")
 	})
 }
 
 func TestDeniedPeriodIsRetriedAlone(t *testing.T) {
 	t.Parallel()
-	d := withPeriodFirst("q", fortnight)
-	inBubble(t, startingWith(d, new(testcheck.Log)), func(t *testing.T, s *stack) {
-		s.create("q", nil)
-		s.sendBodies(s.urlOf("q"), "m")
-		_, allow := s.denyAltering("/local/q")
-		s.declareDenied(d)
-		s.wantRestApplied("q")
-		s.wantDrained("q", "m") // A queue in use is not held back.
+	d := withPeriodFirst("q", teststack.Fortnight)
+	teststack.InBubble(t, startingWith(d, new(testcheck.Log)), func(t *testing.T, s *teststack.Stack) {
+		s.Create("q", nil)
+		s.SendBodies(s.URLOf("q"), "m")
+		_, allow := denyAltering(s, "/local/q")
+		declareDenied(s, d)
+		wantRestApplied(s, "q")
+		s.WantDrained("q", "m") // A queue in use is not held back.
 
-		s.call("SetQueueAttributes", object{"QueueUrl": "q", "Attributes": object{"VisibilityTimeout": "5"}})
+		s.Call("SetQueueAttributes", object{"QueueUrl": "q", "Attributes": object{"VisibilityTimeout": "5"}})
 		time.AfterFunc(10*time.Second, allow)
-		s.server.RetryDeniedPeriods(t.Context())
+		s.Server.RetryDeniedPeriods(t.Context())
 
-		s.wantAttribute("q", retentionPeriod, fortnight)
-		s.wantAttribute("q", "VisibilityTimeout", "5")
-		s.wantDeniedPeriods()
+		s.WantAttribute("q", teststack.RetentionPeriod, teststack.Fortnight)
+		s.WantAttribute("q", "VisibilityTimeout", "5")
+		wantDeniedPeriods(s)
 	})
 }
 
 func TestAppliedPeriodDoesNotEndTheRetriesOfAnother(t *testing.T) {
 	t.Parallel()
-	inBubble(t, parts{log: new(testcheck.Log)}, func(t *testing.T, s *stack) {
-		var d declarations
+	teststack.InBubble(t, teststack.Parts{Log: new(testcheck.Log)}, func(t *testing.T, s *teststack.Stack) {
+		var d teststack.Declarations
 		for _, name := range []string{"a", "b"} {
-			s.create(name, nil)
-			d.queues = append(d.queues, gateway.Declaration{Name: name, Attributes: settings{retentionPeriod: fortnight}})
+			s.Create(name, nil)
+			d.Queues = append(d.Queues, gateway.Declaration{Name: name, Attributes: teststack.Settings{teststack.RetentionPeriod: teststack.Fortnight}})
 		}
 
 		// Both declarations are denied, and so is the first retry, whichever queue it is for.
 		var attempts atomic.Int64
-		s.control.Intercept(func(p topicd.Passing) (f topicd.Fault) {
+		s.Control.Intercept(func(p topicd.Passing) (f topicd.Fault) {
 			if p.Direction == topicd.FromClient && p.Method == "AlterTopic" && attempts.Add(1) <= 3 {
 				f.Status = Ydb.StatusIds_UNAUTHORIZED
 			}
 			return f
 		})
-		s.declareDenied(d)
-		s.wantDeniedPeriods("queue a", "queue b")
+		declareDenied(s, d)
+		wantDeniedPeriods(s, "queue a", "queue b")
 
-		s.server.RetryDeniedPeriods(t.Context())
-		s.wantAttribute("a", retentionPeriod, fortnight)
-		s.wantAttribute("b", retentionPeriod, fortnight)
+		s.Server.RetryDeniedPeriods(t.Context())
+		s.WantAttribute("a", teststack.RetentionPeriod, teststack.Fortnight)
+		s.WantAttribute("b", teststack.RetentionPeriod, teststack.Fortnight)
 	})
 }
 
 func TestRetryLeavesThePeriodThatAClientHasSet(t *testing.T) {
 	t.Parallel()
-	withHistory(t, parts{}, func(t *testing.T, s *stack) {
-		_, allow := s.denyAltering("/local/q")
-		s.declareDenied(declaredQueue("q", settings{retentionPeriod: fortnight}))
+	teststack.WithHistory(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
+		_, allow := denyAltering(s, "/local/q")
+		declareDenied(s, teststack.DeclaredQueue("q", teststack.Settings{teststack.RetentionPeriod: teststack.Fortnight}))
 		allow()
 
-		s.call("SetQueueAttributes", object{"QueueUrl": "q", "Attributes": object{retentionPeriod: "604800"}})
-		s.server.RetryDeniedPeriods(t.Context())
-		s.wantAttribute("q", retentionPeriod, "604800")
+		s.Call("SetQueueAttributes", object{"QueueUrl": "q", "Attributes": object{teststack.RetentionPeriod: "604800"}})
+		s.Server.RetryDeniedPeriods(t.Context())
+		s.WantAttribute("q", teststack.RetentionPeriod, "604800")
 	})
 }
 
 func TestHiddenJournalHoldsUpNoOtherDeclaration(t *testing.T) {
 	t.Parallel()
-	withHistory(t, parts{}, func(_ *testing.T, s *stack) {
-		s.messages(s.urlOf("q"), nil)
-		s.rejectJournal("q", Ydb.StatusIds_SCHEME_ERROR)
+	teststack.WithHistory(t, teststack.Parts{}, func(_ *testing.T, s *teststack.Stack) {
+		s.Messages(s.URLOf("q"), nil)
+		s.RejectJournal("q", Ydb.StatusIds_SCHEME_ERROR)
 
-		s.declareDenied(withPeriodFirst("q", fortnight))
-		s.wantRestApplied("q")
+		declareDenied(s, withPeriodFirst("q", teststack.Fortnight))
+		wantRestApplied(s, "q")
 	})
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 
 	"sqsgate/gateway"
+	"sqsgate/gateway/internal/teststack"
 	"sqsgate/internal/testcheck"
 	"sqsgate/topicd"
 )
@@ -18,66 +19,66 @@ import (
 
 func TestBacklogAnywhereInAChainOfSourcesKeepsThePeriod(t *testing.T) {
 	t.Parallel()
-	inBubble(t, parts{log: new(testcheck.Log)}, func(_ *testing.T, s *stack) {
+	teststack.InBubble(t, teststack.Parts{Log: new(testcheck.Log)}, func(_ *testing.T, s *teststack.Stack) {
 		chain := []string{"dead", "first", "second", "third", "fourth"}
-		s.create("dead", object{retentionPeriod: "3600"})
+		s.Create("dead", object{teststack.RetentionPeriod: "3600"})
 		for i, source := range chain[1:] {
-			s.create(source, redriveTo(chain[i]))
+			s.Create(source, teststack.RedriveTo(chain[i]))
 		}
 
-		shorter := declaredQueue("dead", settings{retentionPeriod: "60"})
+		shorter := teststack.DeclaredQueue("dead", teststack.Settings{teststack.RetentionPeriod: "60"})
 		for _, source := range chain[1:] {
-			s.sendBodies(s.urlOf(source), "old")
+			s.SendBodies(s.URLOf(source), "old")
 			testcheck.Elapse(10 * time.Second)
 
-			s.mustDeclare(shorter)
-			s.wantAttribute("dead", retentionPeriod, "3600")
-			s.wantBodies(source, "old")
+			s.MustDeclare(shorter)
+			s.WantAttribute("dead", teststack.RetentionPeriod, "3600")
+			s.WantBodies(source, "old")
 		}
 
-		s.mustDeclare(shorter)
-		s.wantAttribute("dead", retentionPeriod, "60")
+		s.MustDeclare(shorter)
+		s.WantAttribute("dead", teststack.RetentionPeriod, "60")
 	})
 }
 
 // A dead letter reaches every queue on the topic of its target.
 func TestBacklogOfANeighborsSourceKeepsThePeriod(t *testing.T) {
 	t.Parallel()
-	inBubble(t, parts{log: new(testcheck.Log)}, func(_ *testing.T, s *stack) {
-		s.create("dead", nil)
-		s.create("dead@audit", object{retentionPeriod: "3600"})
-		s.sendBodies(s.create("jobs", redriveTo("dead")), "old")
+	teststack.InBubble(t, teststack.Parts{Log: new(testcheck.Log)}, func(_ *testing.T, s *teststack.Stack) {
+		s.Create("dead", nil)
+		s.Create("dead@audit", object{teststack.RetentionPeriod: "3600"})
+		s.SendBodies(s.Create("jobs", teststack.RedriveTo("dead")), "old")
 		testcheck.Elapse(10 * time.Second)
 
-		s.mustDeclare(declaredQueue("dead@audit", settings{retentionPeriod: "60"}))
-		s.wantAttribute("dead@audit", retentionPeriod, "3600")
+		s.MustDeclare(teststack.DeclaredQueue("dead@audit", teststack.Settings{teststack.RetentionPeriod: "60"}))
+		s.WantAttribute("dead@audit", teststack.RetentionPeriod, "3600")
 	})
 }
 
 func TestEarlyReceiveDoesNotShortenThePeriodOfAQueueThatMayBeInUse(t *testing.T) {
 	t.Parallel()
-	d := declaredQueue("q", settings{retentionPeriod: "60"})
-	starting := parts{gateway: func(o *gateway.Options) { o.Declarations = d.queues }}
+	d := teststack.DeclaredQueue("q", teststack.Settings{teststack.RetentionPeriod: "60"})
+	starting := teststack.Parts{Gateway: func(o *gateway.Options) { o.Declarations = d.Queues }}
 
-	for name, use := range map[string]func(s *stack){
-		"target of a redrive policy": func(s *stack) {
-			s.mustDeclare(declaredQueue("jobs", settings{"RedrivePolicy": declaredRedrive("q")}))
+	for name, use := range map[string]func(s *teststack.Stack){
+		"target of a redrive policy": func(s *teststack.Stack) {
+			s.MustDeclare(teststack.DeclaredQueue("jobs", teststack.Settings{"RedrivePolicy": teststack.DeclaredRedrive("q")}))
 		},
-		"target of a subscription": func(s *stack) { s.mustDeclare(declaredSubscription("t", nil)) },
-		"journal in doubt": func(s *stack) {
-			restore := s.rejectJournal("q", Ydb.StatusIds_UNAUTHORIZED)
+		"target of a subscription": func(s *teststack.Stack) { s.MustDeclare(teststack.DeclaredSubscription("t", nil)) },
+		"journal in doubt": func(s *teststack.Stack) {
+			restore := s.RejectJournal("q", Ydb.StatusIds_UNAUTHORIZED)
 			defer restore()
 
 			// The receive decides on the declared period, whether or not it can then open the queue.
-			_, err := s.send(s.t.Context(), s.request("ReceiveMessage", object{"QueueUrl": "q", "VisibilityTimeout": 0}))
-			testcheck.Must(s.t, err)
+			_, err := s.Send(s.T.Context(), s.Request("ReceiveMessage", object{"QueueUrl": "q", "VisibilityTimeout": 0}))
+			testcheck.Must(s.T, err)
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			withHistory(t, starting, func(_ *testing.T, s *stack) {
+			teststack.WithHistory(t, starting, func(_ *testing.T, s *teststack.Stack) {
 				testcheck.Elapse(2 * time.Minute)
 				use(s)
-				s.wantDrained("q", "new")
+				s.WantDrained("q", "new")
 			})
 		})
 	}
@@ -85,28 +86,28 @@ func TestEarlyReceiveDoesNotShortenThePeriodOfAQueueThatMayBeInUse(t *testing.T)
 
 func TestEarlyReceiveGetsThePeriodDeclaredUnderAnotherName(t *testing.T) {
 	t.Parallel()
-	d := declaredQueue("q@"+defaultConsumer, settings{retentionPeriod: fortnight})
-	starting := parts{gateway: func(o *gateway.Options) { o.Declarations = d.queues }}
-	withHistory(t, starting, func(_ *testing.T, s *stack) {
-		s.wantDrained("q", "old", "new")
+	d := teststack.DeclaredQueue("q@"+teststack.DefaultConsumer, teststack.Settings{teststack.RetentionPeriod: teststack.Fortnight})
+	starting := teststack.Parts{Gateway: func(o *gateway.Options) { o.Declarations = d.Queues }}
+	teststack.WithHistory(t, starting, func(_ *testing.T, s *teststack.Stack) {
+		s.WantDrained("q", "old", "new")
 	})
 }
 
 func TestFoundQueueKeepsTheGuardOnceItIsUsed(t *testing.T) {
 	t.Parallel()
-	for name, use := range map[string]func(s *stack){
-		"received from": func(s *stack) { s.messages(s.urlOf("q"), object{"VisibilityTimeout": 1}) },
-		"given a period": func(s *stack) {
-			s.call("SetQueueAttributes", object{"QueueUrl": "q", "Attributes": object{retentionPeriod: "3600"}})
+	for name, use := range map[string]func(s *teststack.Stack){
+		"received from": func(s *teststack.Stack) { s.Messages(s.URLOf("q"), object{"VisibilityTimeout": 1}) },
+		"given a period": func(s *teststack.Stack) {
+			s.Call("SetQueueAttributes", object{"QueueUrl": "q", "Attributes": object{teststack.RetentionPeriod: "3600"}})
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			withHistory(t, parts{}, func(_ *testing.T, s *stack) {
+			teststack.WithHistory(t, teststack.Parts{}, func(_ *testing.T, s *teststack.Stack) {
 				use(s)
 				testcheck.Elapse(2 * time.Minute)
 
-				s.mustDeclare(declaredQueue("q", settings{retentionPeriod: "60"}))
-				s.wantDrained("q", "new")
+				s.MustDeclare(teststack.DeclaredQueue("q", teststack.Settings{teststack.RetentionPeriod: "60"}))
+				s.WantDrained("q", "new")
 			})
 		})
 	}
@@ -115,13 +116,13 @@ func TestFoundQueueKeepsTheGuardOnceItIsUsed(t *testing.T) {
 // The releases without flat journals kept the journal elsewhere, so its absence does not show that a queue is unused.
 func TestQueueOfAnEarlyReleaseIsNeverOnlyFound(t *testing.T) {
 	t.Parallel()
-	withHistory(t, parts{}, func(t *testing.T, s *stack) {
-		q, err := s.catalog.Get(t.Context(), "q")
+	teststack.WithHistory(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
+		q, err := s.Catalog.Get(t.Context(), "q")
 		testcheck.Must(t, err)
 
 		for _, flat := range []bool{true, false} {
 			q.FlatJournal = flat
-			if got, err := s.catalog.CheckOnlyFound(t.Context(), &q); got != flat || err != nil {
+			if got, err := s.Catalog.CheckOnlyFound(t.Context(), &q); got != flat || err != nil {
 				t.Errorf("with FlatJournal %t, got %t, %v", flat, got, err)
 			}
 		}
@@ -131,27 +132,29 @@ func TestQueueOfAnEarlyReleaseIsNeverOnlyFound(t *testing.T) {
 // The check of the source is held open until its old message has become a dead letter.
 func TestDeadLetterThatMovesDuringTheCheckKeepsThePeriod(t *testing.T) {
 	t.Parallel()
-	inBubble(t, parts{log: new(testcheck.Log)}, func(_ *testing.T, s *stack) {
-		s.create("dead", object{retentionPeriod: "3600"})
-		jobs := s.create("jobs", redriveTo("dead"))
-		s.sendBodies(jobs, "old")
-		s.messages(jobs, object{"VisibilityTimeout": 0})
+	teststack.InBubble(t, teststack.Parts{Log: new(testcheck.Log)}, func(_ *testing.T, s *teststack.Stack) {
+		s.Create("dead", object{teststack.RetentionPeriod: "3600"})
+		jobs := s.Create("jobs", teststack.RedriveTo("dead"))
+		s.SendBodies(jobs, "old")
+		s.Messages(jobs, object{"VisibilityTimeout": 0})
 		testcheck.Elapse(10 * time.Second)
 
 		var held atomic.Bool
-		s.control.Intercept(func(p topicd.Passing) topicd.Fault {
+		s.Control.Intercept(func(p topicd.Passing) topicd.Fault {
 			if strings.HasPrefix(p.Method, "Describe") && p.Path == "/local/jobs" && !held.Swap(true) {
 				return topicd.Fault{Delay: 2 * time.Second}
 			}
 			return topicd.Fault{}
 		})
 		var declaring sync.WaitGroup
-		declaring.Go(func() { s.mustDeclare(declaredQueue("dead", settings{retentionPeriod: "60"})) })
+		declaring.Go(func() {
+			s.MustDeclare(teststack.DeclaredQueue("dead", teststack.Settings{teststack.RetentionPeriod: "60"}))
+		})
 		testcheck.Elapse(100 * time.Millisecond)
-		s.failAll(jobs)
+		s.FailAll(jobs)
 		declaring.Wait()
 
-		s.wantAttribute("dead", retentionPeriod, "3600")
-		s.wantBodies("dead", "old")
+		s.WantAttribute("dead", teststack.RetentionPeriod, "3600")
+		s.WantBodies("dead", "old")
 	})
 }

@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 
 	"sqsgate/gateway"
+	"sqsgate/gateway/internal/teststack"
 	"sqsgate/gateway/sns/declared"
 	"sqsgate/internal/sns/entry"
 	"sqsgate/internal/testserver"
@@ -25,7 +26,7 @@ func TestServerStartsAfterAnyRequests(t *testing.T) {
 	for seed := range uint64(seeds) {
 		synctest.Test(t, func(t *testing.T) {
 			server := testserver.Start(t, topicd.Options{})
-			c := &meddlingClient{stack: startOn(t, server), random: rand.New(rand.NewPCG(seed, 0))}
+			c := &meddlingClient{Stack: teststack.StartOn(t, server), random: rand.New(rand.NewPCG(seed, 0))}
 			defer func() {
 				if t.Failed() {
 					t.Logf("seed %d:\n%s", seed, strings.Join(c.history, "\n"))
@@ -33,16 +34,16 @@ func TestServerStartsAfterAnyRequests(t *testing.T) {
 			}()
 
 			d := contestedDeclarations()
-			c.mustDeclare(d)
+			c.MustDeclare(d)
 			for range starts {
 				for range requests {
 					choiceOf(c.random, c.changeQueue, c.changeQueue, c.changeTopic, c.changeSubscription)()
 				}
-				conflicts += len(c.review(d, "off"))
+				conflicts += len(c.Review(d, "off"))
 
 				c.history = append(c.history, "restart")
-				c.stack = c.restartOn(t, server)
-				c.mustDeclare(d)
+				c.Stack = c.RestartOn(t, server)
+				c.MustDeclare(d)
 				c.wantRestored(d)
 			}
 		})
@@ -52,28 +53,28 @@ func TestServerStartsAfterAnyRequests(t *testing.T) {
 	}
 }
 
-func contestedDeclarations() declarations {
-	d := declarations{queues: []gateway.Declaration{
-		{Name: "jobs", Attributes: settings{"YdbMaxActivePartitions": "2", "RedrivePolicy": declaredRedrive("dead"), "SqsManagedSseEnabled": "true"}},
-		{Name: "jobs@audit", Attributes: settings{retentionPeriod: "600"}},
-		{Name: "dead", Attributes: settings{"YdbShards": "2", "YdbMinActivePartitions": "2", "YdbTopicRetentionSeconds": "3600"}},
-		{Name: "jobs.fifo", Attributes: settings{"DeduplicationScope": "queue", "YdbDefaultGroup": "single", "KmsMasterKeyId": "declared"}},
-	}, topics: []declared.Topic{
-		{Name: "t", Attributes: settings{"YdbMaxActivePartitions": "2"}},
-		{Name: "t.fifo", Attributes: settings{"FifoThroughputScope": "Topic", "YdbDefaultGroup": "single"}},
+func contestedDeclarations() teststack.Declarations {
+	d := teststack.Declarations{Queues: []gateway.Declaration{
+		{Name: "jobs", Attributes: teststack.Settings{"YdbMaxActivePartitions": "2", "RedrivePolicy": teststack.DeclaredRedrive("dead"), "SqsManagedSseEnabled": "true"}},
+		{Name: "jobs@audit", Attributes: teststack.Settings{teststack.RetentionPeriod: "600"}},
+		{Name: "dead", Attributes: teststack.Settings{"YdbShards": "2", "YdbMinActivePartitions": "2", "YdbTopicRetentionSeconds": "3600"}},
+		{Name: "jobs.fifo", Attributes: teststack.Settings{"DeduplicationScope": "queue", "YdbDefaultGroup": "single", "KmsMasterKeyId": "declared"}},
+	}, Topics: []declared.Topic{
+		{Name: "t", Attributes: teststack.Settings{"YdbMaxActivePartitions": "2"}},
+		{Name: "t.fifo", Attributes: teststack.Settings{"FifoThroughputScope": "Topic", "YdbDefaultGroup": "single"}},
 	}}
 
-	for i := range d.queues {
-		q := &d.queues[i]
-		q.Attributes["Policy"] = accessPolicy(statementOf("Allow", anyone, "sqs:SendMessage", `"Sid":"declared"`))
+	for i := range d.Queues {
+		q := &d.Queues[i]
+		q.Attributes["Policy"] = teststack.AccessPolicy(teststack.StatementOf("Allow", teststack.Anyone, "sqs:SendMessage", `"Sid":"declared"`))
 		q.Attributes["VisibilityTimeout"] = "7"
-		q.Tags = settings{"team": "a"}
+		q.Tags = teststack.Settings{"team": "a"}
 	}
-	for i := range d.topics {
-		t := &d.topics[i]
-		t.Attributes["Policy"] = accessPolicy(statementOf("Allow", anyone, "sns:Publish"))
-		t.Subscriptions = []declared.Subscription{{Queue: "jobs", Attributes: settings{
-			"RawMessageDelivery": "true", "FilterPolicyScope": "MessageAttributes", "RedrivePolicy": deadLettersTo("dead"), retentionPeriod: "600",
+	for i := range d.Topics {
+		t := &d.Topics[i]
+		t.Attributes["Policy"] = teststack.AccessPolicy(teststack.StatementOf("Allow", teststack.Anyone, "sns:Publish"))
+		t.Subscriptions = []declared.Subscription{{Queue: "jobs", Attributes: teststack.Settings{
+			"RawMessageDelivery": "true", "FilterPolicyScope": "MessageAttributes", "RedrivePolicy": teststack.DeadLettersTo("dead"), teststack.RetentionPeriod: "600",
 		}}}
 	}
 	return d
@@ -81,7 +82,7 @@ func contestedDeclarations() declarations {
 
 // meddlingClient makes random requests, and keeps a history of those that the server accepts.
 type meddlingClient struct {
-	*stack
+	*teststack.Stack
 	random  *rand.Rand
 	history []string
 }
@@ -89,29 +90,29 @@ type meddlingClient struct {
 func choiceOf[T any](random *rand.Rand, choices ...T) T { return choices[random.IntN(len(choices))] }
 
 func (c *meddlingClient) trySQS(action string, params object) {
-	if c.attempt(action, params, http.StatusBadRequest) {
+	if c.Attempt(action, params, http.StatusBadRequest) {
 		c.history = append(c.history, fmt.Sprint(action, " ", params))
 	}
 }
 
 func (c *meddlingClient) trySNS(action string, params ...string) {
-	if c.serveXML(c.snsRequest(action, params...)).status == http.StatusOK {
+	if c.ServeXML(c.SNSRequest(action, params...)).Status == http.StatusOK {
 		c.history = append(c.history, fmt.Sprint(action, " ", params))
 	}
 }
 
 func (c *meddlingClient) changeQueue() {
 	name := choiceOf(c.random, "jobs", "jobs@audit", "dead", "jobs.fifo")
-	u := c.urlOf(name)
+	u := c.URLOf(name)
 	number := fmt.Sprint(1 + c.random.IntN(6))
 	attributes := choiceOf(c.random,
 		object{"YdbMinActivePartitions": number},
 		object{"YdbMaxActivePartitions": number},
 		object{"YdbShards": number},
 		object{"YdbTopicRetentionSeconds": "7200"},
-		object{retentionPeriod: choiceOf(c.random, "60", "1209600")},
+		object{teststack.RetentionPeriod: choiceOf(c.random, "60", "1209600")},
 		object{"VisibilityTimeout": number, "Policy": ""},
-		object{"RedrivePolicy": choiceOf(c.random, "", declaredRedrive("jobs"))},
+		object{"RedrivePolicy": choiceOf(c.random, "", teststack.DeclaredRedrive("jobs"))},
 		object{"RedriveAllowPolicy": `{"redrivePermission":"denyAll"}`},
 		object{"DeduplicationScope": "messageGroup", "FifoThroughputLimit": "perMessageGroupId"},
 		object{"KmsMasterKeyId": "other"},
@@ -142,16 +143,16 @@ func (c *meddlingClient) changeTopic() {
 		[]string{"YdbMinActivePartitions", "4"},
 		[]string{"YdbMaxActivePartitions", "8"},
 		[]string{"FifoThroughputScope", "MessageGroup"},
-		[]string{"Policy", accessPolicy(statementOf("Deny", anyone, "sns:Publish"))},
+		[]string{"Policy", teststack.AccessPolicy(teststack.StatementOf("Deny", teststack.Anyone, "sns:Publish"))},
 	)
 
 	switch c.random.IntN(8) {
 	case 0:
-		c.trySNS("DeleteTopic", "TopicArn", topicPrefix+name)
+		c.trySNS("DeleteTopic", "TopicArn", teststack.TopicPrefix+name)
 	case 1, 2:
-		c.trySNS("CreateTopic", newTopic(name, attribute...)...)
+		c.trySNS("CreateTopic", teststack.NewTopic(name, attribute...)...)
 	default:
-		c.trySNS("SetTopicAttributes", "TopicArn", topicPrefix+name, "AttributeName", attribute[0], "AttributeValue", attribute[1])
+		c.trySNS("SetTopicAttributes", "TopicArn", teststack.TopicPrefix+name, "AttributeName", attribute[0], "AttributeValue", attribute[1])
 	}
 }
 
@@ -162,16 +163,16 @@ func (c *meddlingClient) changeSubscription() {
 		[]string{"FilterPolicy", `{"a":[1]}`},
 		[]string{"RawMessageDelivery", "false"},
 		[]string{"RedrivePolicy", ""},
-		[]string{retentionPeriod, "1209600"},
+		[]string{teststack.RetentionPeriod, "1209600"},
 	)
 
-	stored := c.storedEntry(entry.Subscription(topic, "jobs"))
+	stored := c.StoredEntry(entry.Subscription(topic, "jobs"))
 	if stored.Name == "" {
-		c.trySNS("Subscribe", newSubscription(topic, "jobs", attributes...)...)
+		c.trySNS("Subscribe", teststack.NewSubscription(topic, "jobs", attributes...)...)
 		return
 	}
 
-	arn := topicPrefix + topic + ":" + entry.ID(stored.Consumer)
+	arn := teststack.TopicPrefix + topic + ":" + entry.ID(stored.Consumer)
 	if c.random.IntN(6) == 0 {
 		c.trySNS("Unsubscribe", "SubscriptionArn", arn)
 		return
@@ -181,16 +182,16 @@ func (c *meddlingClient) changeSubscription() {
 	}
 }
 
-func (c *meddlingClient) wantRestored(d declarations) {
-	c.t.Helper()
-	for _, q := range d.queues {
-		c.wantAttribute(q.Name, "VisibilityTimeout", "7")
-		if policy := c.storedEntry(q.Name).Attributes["Policy"]; !strings.Contains(policy, "declared") {
-			c.t.Errorf("%s has the Policy %q", q.Name, policy)
+func (c *meddlingClient) wantRestored(d teststack.Declarations) {
+	c.T.Helper()
+	for _, q := range d.Queues {
+		c.WantAttribute(q.Name, "VisibilityTimeout", "7")
+		if policy := c.StoredEntry(q.Name).Attributes["Policy"]; !strings.Contains(policy, "declared") {
+			c.T.Errorf("%s has the Policy %q", q.Name, policy)
 		}
 	}
-	for _, t := range d.topics {
-		c.wantAttribute(entry.Topic(t.Name), "Policy", t.Attributes["Policy"])
-		c.wantAttribute(entry.Subscription(t.Name, "jobs"), "RawMessageDelivery", "true")
+	for _, t := range d.Topics {
+		c.WantAttribute(entry.Topic(t.Name), "Policy", t.Attributes["Policy"])
+		c.WantAttribute(entry.Subscription(t.Name, "jobs"), "RawMessageDelivery", "true")
 	}
 }

@@ -7,20 +7,16 @@ import (
 	"time"
 
 	"sqsgate/gateway"
+	"sqsgate/gateway/internal/teststack"
 	"sqsgate/internal/testcheck"
 )
 
-func (s *stack) attributes(queueURL string) object {
-	s.t.Helper()
-	return member(s.call("GetQueueAttributes", object{"QueueUrl": queueURL, "AttributeNames": []string{"All"}}), "Attributes")
-}
-
 func TestDeclare(t *testing.T) {
 	t.Parallel()
-	s := newStack(t, nil)
-	kept := s.create("kept", object{"DelaySeconds": "5", "VisibilityTimeout": "7"})
-	s.call("TagQueue", object{"QueueUrl": kept, "Tags": object{"old": "1", "team": "a"}})
-	s.call("SendMessage", object{"QueueUrl": kept, "MessageBody": "still here", "DelaySeconds": 0})
+	s := teststack.NewStack(t, nil)
+	kept := s.Create("kept", object{"DelaySeconds": "5", "VisibilityTimeout": "7"})
+	s.Call("TagQueue", object{"QueueUrl": kept, "Tags": object{"old": "1", "team": "a"}})
+	s.Call("SendMessage", object{"QueueUrl": kept, "MessageBody": "still here", "DelaySeconds": 0})
 	// The dead-letter queue comes after the queue that names it.
 	all := []gateway.Declaration{
 		{Name: "work.fifo", Attributes: map[string]string{
@@ -29,20 +25,20 @@ func TestDeclare(t *testing.T) {
 		{Name: "dead.fifo", Attributes: map[string]string{"MessageRetentionPeriod": "1209600"}},
 		{Name: "kept", Attributes: map[string]string{"VisibilityTimeout": "8"}, Tags: map[string]string{"team": "b"}},
 	}
-	testcheck.Must(t, s.server.Declare(t.Context(), all))
-	testcheck.Must(t, s.server.Declare(t.Context(), all)) // as at the next start
-	work := s.attributes(s.url + "/000000000000/work.fifo")
-	if work["FifoQueue"] != "true" || work["VisibilityTimeout"] != "60" || !strings.Contains(text(work["RedrivePolicy"]), "dead.fifo") {
+	testcheck.Must(t, s.Server.Declare(t.Context(), all))
+	testcheck.Must(t, s.Server.Declare(t.Context(), all)) // as at the next start
+	work := s.Attributes(s.URL + "/000000000000/work.fifo")
+	if work["FifoQueue"] != "true" || work["VisibilityTimeout"] != "60" || !strings.Contains(teststack.Text(work["RedrivePolicy"]), "dead.fifo") {
 		t.Errorf("work.fifo: %v", work)
 	}
-	now := s.attributes(kept)
+	now := s.Attributes(kept)
 	if now["VisibilityTimeout"] != "8" || now["DelaySeconds"] != "5" {
 		t.Errorf("kept: %v", now)
 	}
-	if tags := member(s.call("ListQueueTags", object{"QueueUrl": kept}), "Tags"); tags["team"] != "b" || tags["old"] != "1" {
+	if tags := teststack.Member(s.Call("ListQueueTags", object{"QueueUrl": kept}), "Tags"); tags["team"] != "b" || tags["old"] != "1" {
 		t.Errorf("tags of kept: %v", tags)
 	}
-	if got := s.messages(kept, nil); len(got) != 1 {
+	if got := s.Messages(kept, nil); len(got) != 1 {
 		t.Errorf("messages of kept: %v", got)
 	}
 }
@@ -50,12 +46,12 @@ func TestDeclare(t *testing.T) {
 // An open queue takes memory and sessions, which a file with thousands of queues would multiply.
 func TestDeclaredRedrivePolicyOpensNoQueue(t *testing.T) {
 	t.Parallel()
-	inBubble(t, parts{}, func(t *testing.T, s *stack) {
-		redrive := settings{"RedrivePolicy": `{"deadLetterTargetArn":"` + queuePrefix + `dead","maxReceiveCount":1}`}
-		testcheck.Must(t, s.server.Declare(t.Context(), []gateway.Declaration{{Name: "work", Attributes: redrive}, {Name: "dead"}}))
+	teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
+		redrive := teststack.Settings{"RedrivePolicy": `{"deadLetterTargetArn":"` + teststack.QueuePrefix + `dead","maxReceiveCount":1}`}
+		testcheck.Must(t, s.Server.Declare(t.Context(), []gateway.Declaration{{Name: "work", Attributes: redrive}, {Name: "dead"}}))
 
 		testcheck.Elapse(time.Second)
-		if isOpen(s, "work") || isOpen(s, "dead") {
+		if teststack.IsOpen(s, "work") || teststack.IsOpen(s, "dead") {
 			t.Error("the declarations have opened a queue")
 		}
 	})
@@ -63,8 +59,8 @@ func TestDeclaredRedrivePolicyOpensNoQueue(t *testing.T) {
 
 func TestDeclareRejects(t *testing.T) {
 	t.Parallel()
-	s := newStack(t, nil)
-	s.create("there.fifo", object{"FifoQueue": "true"})
+	s := teststack.NewStack(t, nil)
+	s.Create("there.fifo", object{"FifoQueue": "true"})
 	one := func(name string, attributes map[string]string) []gateway.Declaration {
 		return []gateway.Declaration{{Name: name, Attributes: attributes}}
 	}
@@ -83,7 +79,7 @@ func TestDeclareRejects(t *testing.T) {
 		{"twice", []gateway.Declaration{{Name: "q"}, {Name: "q"}}, "q", "twice"},
 	}
 	for _, tt := range tests {
-		err := s.server.Declare(t.Context(), tt.all)
+		err := s.Server.Declare(t.Context(), tt.all)
 		var bad *gateway.DeclarationError
 		if !errors.As(err, &bad) || bad.Queue != tt.queue || !strings.Contains(err.Error(), tt.says) {
 			t.Errorf("%s: %v", tt.name, err)
@@ -93,33 +89,33 @@ func TestDeclareRejects(t *testing.T) {
 
 func TestAutoCreateQueues(t *testing.T) {
 	t.Parallel()
-	s := newStack(t, func(o *gateway.Options) { o.AutoCreateQueues = true })
-	s.call("SendMessage", object{"QueueUrl": "sent", "MessageBody": "x"})
-	if got := s.messages("sent", nil); len(got) != 1 {
+	s := teststack.NewStack(t, func(o *gateway.Options) { o.AutoCreateQueues = true })
+	s.Call("SendMessage", object{"QueueUrl": "sent", "MessageBody": "x"})
+	if got := s.Messages("sent", nil); len(got) != 1 {
 		t.Errorf("received %v", got)
 	}
-	if got := s.messages("received", object{"WaitTimeSeconds": 0}); len(got) != 0 {
+	if got := s.Messages("received", object{"WaitTimeSeconds": 0}); len(got) != 0 {
 		t.Errorf("received %v", got)
 	}
-	if got := s.call("GetQueueUrl", object{"QueueName": "asked.fifo"})["QueueUrl"]; got != s.url+"/000000000000/asked.fifo" {
+	if got := s.Call("GetQueueUrl", object{"QueueName": "asked.fifo"})["QueueUrl"]; got != s.URL+"/000000000000/asked.fifo" {
 		t.Errorf("got %v", got)
 	}
-	s.call("SendMessageBatch", object{"QueueUrl": s.url + "/000000000000/batch", "Entries": []object{{"Id": "1", "MessageBody": "x"}}})
-	if list, _ := s.call("ListQueues", object{})["QueueUrls"].([]any); len(list) != 4 {
+	s.Call("SendMessageBatch", object{"QueueUrl": s.URL + "/000000000000/batch", "Entries": []object{{"Id": "1", "MessageBody": "x"}}})
+	if list, _ := s.Call("ListQueues", object{})["QueueUrls"].([]any); len(list) != 4 {
 		t.Errorf("queues %v", list)
 	}
-	if fifo := s.attributes("asked.fifo")["FifoQueue"]; fifo != "true" {
+	if fifo := s.Attributes("asked.fifo")["FifoQueue"]; fifo != "true" {
 		t.Errorf("FifoQueue %v", fifo)
 	}
 	const missing = "AWS.SimpleQueueService.NonExistentQueue"
-	if code := s.rejected("DeleteMessage", object{"QueueUrl": "other", "ReceiptHandle": "x"}); code != missing {
+	if code := s.Rejected("DeleteMessage", object{"QueueUrl": "other", "ReceiptHandle": "x"}); code != missing {
 		t.Errorf("another action: %s", code)
 	}
-	if code := s.rejected("SendMessage", object{"QueueUrl": "no.name", "MessageBody": "x"}); code != missing {
+	if code := s.Rejected("SendMessage", object{"QueueUrl": "no.name", "MessageBody": "x"}); code != missing {
 		t.Errorf("no name of a queue to create: %s", code)
 	}
-	off := newStack(t, nil)
-	if code := off.rejected("SendMessage", object{"QueueUrl": "sent", "MessageBody": "x"}); code != missing {
+	off := teststack.NewStack(t, nil)
+	if code := off.Rejected("SendMessage", object{"QueueUrl": "sent", "MessageBody": "x"}); code != missing {
 		t.Errorf("by default: %s", code)
 	}
 }

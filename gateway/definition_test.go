@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"sqsgate/gateway"
+	"sqsgate/gateway/internal/teststack"
 	"sqsgate/gateway/sigv4"
 	"sqsgate/internal/testcheck"
 )
@@ -16,16 +17,16 @@ func TestDefinitionNamesOnlyTheConsumersThatTheKeyMayList(t *testing.T) {
 		{AccessKeyID: "MONITOR", Secret: "hush", Actions: []string{"GetQueueAttributes"}},
 	}})
 	testcheck.Must(t, err)
-	s := newStack(t, func(o *gateway.Options) { o.Auth = verifier })
+	s := teststack.NewStack(t, func(o *gateway.Options) { o.Auth = verifier })
 
-	s.store("orders")
-	s.store("orders@billing")
+	s.Store("orders")
+	s.Store("orders@billing")
 	for _, name := range []string{"books", "found", "shop"} {
-		s.addOrdersConsumer(name)
+		addOrdersConsumer(s, name)
 	}
 	want := func(key, queue, part string) {
 		t.Helper()
-		s.wantAs(key, "GetQueueAttributes", object{"QueueUrl": queue, "AttributeNames": []string{"YdbDefinition"}}, "200 "+part)
+		s.WantAs(key, "GetQueueAttributes", object{"QueueUrl": queue, "AttributeNames": []string{"YdbDefinition"}}, "200 "+part)
 	}
 
 	want("ADMIN", "orders@found", `\"use\":\"looked_up\"`)

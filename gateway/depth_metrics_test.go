@@ -12,76 +12,17 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
-	"github.com/prometheus/client_golang/prometheus"
 
 	"sqsgate/codec"
 	"sqsgate/consumer"
 	"sqsgate/gateway"
 	"sqsgate/gateway/admin"
+	"sqsgate/gateway/internal/teststack"
 	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testserver"
 	"sqsgate/internal/testsize"
 	"sqsgate/topicd"
 )
-
-// scraper reads the depth metrics of one gateway.
-type scraper struct {
-	t        *testing.T
-	registry *prometheus.Registry
-}
-
-func newScraper(t *testing.T, s *stack, opts gateway.DepthOptions) scraper {
-	t.Helper()
-	m := s.server.NewDepthMetrics(opts)
-	t.Cleanup(m.Close)
-	registry := prometheus.NewPedanticRegistry()
-	testcheck.Must(t, registry.Register(m))
-	return scraper{t, registry}
-}
-
-// scrape returns the values of the gauges.
-func (s scraper) scrape() map[string]float64 {
-	s.t.Helper()
-	gauges, _ := s.gather()
-	return gauges
-}
-
-// gather returns the values by the metric's short name and its label values, such as
-// "messages orders visible". It fails if the scrape waits.
-func (s scraper) gather() (gauges, counters map[string]float64) {
-	s.t.Helper()
-	began := time.Now()
-	families, err := s.registry.Gather()
-	testcheck.Must(s.t, err)
-	if waited := time.Since(began); waited > 0 {
-		s.t.Errorf("the scrape waited %s", waited)
-	}
-	gauges = make(map[string]float64)
-	counters = make(map[string]float64)
-	for _, family := range families {
-		for _, m := range family.GetMetric() {
-			key := []string{strings.TrimPrefix(family.GetName(), "sqsgate_queue_")}
-			for _, label := range m.GetLabel() {
-				key = append(key, label.GetValue())
-			}
-			if m.GetCounter() != nil {
-				counters[strings.Join(key, " ")] = m.GetCounter().GetValue()
-			} else {
-				gauges[strings.Join(key, " ")] = m.GetGauge().GetValue()
-			}
-		}
-	}
-	return gauges, counters
-}
-
-// refreshed scrapes twice, so that the values are those of the present moment.
-func (s scraper) refreshed() map[string]float64 {
-	s.t.Helper()
-	synctest.Wait()
-	s.scrape()
-	synctest.Wait()
-	return s.scrape()
-}
 
 func wantDepth(t *testing.T, values map[string]float64, queue string, want admin.QueueDepth) {
 	t.Helper()
@@ -94,12 +35,12 @@ func wantDepth(t *testing.T, values map[string]float64, queue string, want admin
 }
 
 // wantAdminDepth checks the first queue of the list, and its description.
-func wantAdminDepth(t *testing.T, s *stack, want admin.QueueDepth) {
+func wantAdminDepth(t *testing.T, s *teststack.Stack, want admin.QueueDepth) {
 	t.Helper()
-	client := directAdmin(t, s)
+	client := teststack.DirectAdmin(t, s)
 	var list admin.QueueList
-	fetch(t, client, "http://127.0.0.1/api/queues?depth=true", http.StatusOK, &list)
-	q := describeDirectly(t, client, list.Queues[0].Name)
+	teststack.Fetch(t, client, "http://127.0.0.1/api/queues?depth=true", http.StatusOK, &list)
+	q := teststack.DescribeDirectly(t, client, list.Queues[0].Name)
 	if list.Queues[0].Depth == nil || q.OldestAgeSeconds == nil || !q.Counts.Complete {
 		t.Fatalf("not counted: %+v, %+v", list, q)
 	}
@@ -113,31 +54,24 @@ func wantAdminDepth(t *testing.T, s *stack, want admin.QueueDepth) {
 }
 
 // holdOneOfSeven sends seven messages a second apart, holds the first and deletes the second.
-func holdOneOfSeven(t *testing.T, s *stack, name string) {
+func holdOneOfSeven(t *testing.T, s *teststack.Stack, name string) {
 	t.Helper()
 	fifo, attributes := strings.HasSuffix(name, ".fifo"), object{"VisibilityTimeout": "600"}
 	if fifo {
 		attributes["FifoQueue"], attributes["ContentBasedDeduplication"] = "true", "true"
 	}
-	q := s.create(name, attributes)
+	q := s.Create(name, attributes)
 	for i := range 7 {
 		m := object{"QueueUrl": q, "MessageBody": fmt.Sprint(i)}
 		if fifo {
 			m["MessageGroupId"] = fmt.Sprint(i)
 		}
-		s.call("SendMessage", m)
+		s.Call("SendMessage", m)
 		testcheck.Elapse(time.Second)
 	}
-	received := s.messages(q, object{"MaxNumberOfMessages": 2})
-	s.call("DeleteMessage", object{"QueueUrl": q, "ReceiptHandle": received[1]["ReceiptHandle"]})
+	received := s.Messages(q, object{"MaxNumberOfMessages": 2})
+	s.Call("DeleteMessage", object{"QueueUrl": q, "ReceiptHandle": received[1]["ReceiptHandle"]})
 }
-
-func isOpen(s *stack, name string) bool {
-	q, _ := s.catalog.Look(name)
-	return s.consumer.Open(consumer.Spec{Topic: q.Topic, Consumer: q.Consumer, Incarnation: q.Incarnation})
-}
-
-func allDepths() gateway.DepthOptions { return gateway.DepthOptions{MaxQueues: 100} }
 
 func TestDepthOfOpenQueueAndAfterRestart(t *testing.T) {
 	testsize.Long(t)
@@ -145,22 +79,22 @@ func TestDepthOfOpenQueueAndAfterRestart(t *testing.T) {
 	for _, name := range []string{"orders", "orders.fifo"} {
 		synctest.Test(t, func(t *testing.T) {
 			server := testserver.Start(t, topicd.Options{})
-			s := parts{on: server}.assemble(t)
-			s.url, s.client = "http://127.0.0.1:9324", &http.Client{Transport: direct{s.handler}}
+			s := teststack.Parts{On: server}.Assemble(t)
+			s.URL, s.Client = "http://127.0.0.1:9324", &http.Client{Transport: teststack.Direct{s.Handler}}
 			holdOneOfSeven(t, s, name)
 			want := admin.QueueDepth{Waiting: 5, InFlight: 1, OldestAgeSeconds: 7}
-			wantDepth(t, newScraper(t, s, allDepths()).scrape(), name, want)
+			wantDepth(t, teststack.NewScraper(t, s, teststack.AllDepths()).Scrape(), name, want)
 			wantAdminDepth(t, s, want)
 
-			testcheck.Must(t, s.consumer.Close(t.Context()))
-			s = parts{on: server}.assemble(t)
-			testcheck.Must(t, s.catalog.Await(t.Context()))
-			metrics := newScraper(t, s, allDepths())
-			wantDepth(t, metrics.refreshed(), name, want)
+			testcheck.Must(t, s.Consumer.Close(t.Context()))
+			s = teststack.Parts{On: server}.Assemble(t)
+			testcheck.Must(t, s.Catalog.Await(t.Context()))
+			metrics := teststack.NewScraper(t, s, teststack.AllDepths())
+			wantDepth(t, metrics.Refreshed(), name, want)
 			wantAdminDepth(t, s, want)
 			testcheck.Elapse(600 * time.Second)
-			wantDepth(t, metrics.refreshed(), name, admin.QueueDepth{Waiting: 6, OldestAgeSeconds: 607})
-			if isOpen(s, name) {
+			wantDepth(t, metrics.Refreshed(), name, admin.QueueDepth{Waiting: 6, OldestAgeSeconds: 607})
+			if teststack.IsOpen(s, name) {
 				t.Error("monitoring opened the queue")
 			}
 		})
@@ -170,26 +104,26 @@ func TestDepthOfOpenQueueAndAfterRestart(t *testing.T) {
 func TestDepthWithoutConsumer(t *testing.T) {
 	testsize.Long(t)
 	t.Parallel()
-	inBubble(t, parts{}, func(t *testing.T, s *stack) {
-		metrics := newScraper(t, s, allDepths())
-		q := s.create("orders", object{"MessageRetentionPeriod": "120"})
-		wantDepth(t, metrics.refreshed(), "orders", admin.QueueDepth{})
-		s.call("SendMessage", object{"QueueUrl": q, "MessageBody": "later", "DelaySeconds": 60})
+	teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
+		metrics := teststack.NewScraper(t, s, teststack.AllDepths())
+		q := s.Create("orders", object{"MessageRetentionPeriod": "120"})
+		wantDepth(t, metrics.Refreshed(), "orders", admin.QueueDepth{})
+		s.Call("SendMessage", object{"QueueUrl": q, "MessageBody": "later", "DelaySeconds": 60})
 		testcheck.Elapse(10 * time.Second)
-		wantDepth(t, metrics.refreshed(), "orders", admin.QueueDepth{Delayed: 1, OldestAgeSeconds: 10})
+		wantDepth(t, metrics.Refreshed(), "orders", admin.QueueDepth{Delayed: 1, OldestAgeSeconds: 10})
 		records := make([]codec.Record, 2500)
 		for i := range records {
 			records[i] = codec.Record{Codec: codec.Raw, Data: []byte("from the Topic API")}
 		}
-		s.write("/local/orders", 0, "writer", records...)
-		wantDepth(t, metrics.refreshed(), "orders", admin.QueueDepth{Waiting: 2500, Delayed: 1, OldestAgeSeconds: 10})
+		s.Write("/local/orders", 0, "writer", records...)
+		wantDepth(t, metrics.Refreshed(), "orders", admin.QueueDepth{Waiting: 2500, Delayed: 1, OldestAgeSeconds: 10})
 		testcheck.Elapse(55 * time.Second)
-		wantDepth(t, metrics.refreshed(), "orders", admin.QueueDepth{Waiting: 2501, OldestAgeSeconds: 65})
+		wantDepth(t, metrics.Refreshed(), "orders", admin.QueueDepth{Waiting: 2501, OldestAgeSeconds: 65})
 		testcheck.Elapse(60 * time.Second)
-		wantDepth(t, metrics.refreshed(), "orders", admin.QueueDepth{Waiting: 2500, OldestAgeSeconds: 115})
+		wantDepth(t, metrics.Refreshed(), "orders", admin.QueueDepth{Waiting: 2500, OldestAgeSeconds: 115})
 		testcheck.Elapse(10 * time.Second)
-		wantDepth(t, metrics.refreshed(), "orders", admin.QueueDepth{})
-		if isOpen(s, "orders") {
+		wantDepth(t, metrics.Refreshed(), "orders", admin.QueueDepth{})
+		if teststack.IsOpen(s, "orders") {
 			t.Error("monitoring opened the queue")
 		}
 	})
@@ -197,38 +131,38 @@ func TestDepthWithoutConsumer(t *testing.T) {
 
 func TestDepthAfterSplit(t *testing.T) {
 	t.Parallel()
-	inBubble(t, parts{}, func(t *testing.T, s *stack) {
-		q := s.create("a.fifo", object{"FifoQueue": "true", "ContentBasedDeduplication": "true"})
+	teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
+		q := s.Create("a.fifo", object{"FifoQueue": "true", "ContentBasedDeduplication": "true"})
 		for i := range 8 {
 			if i == 3 {
-				testcheck.Must(t, s.control.Split("/local/a.fifo", 0))
+				testcheck.Must(t, s.Control.Split("/local/a.fifo", 0))
 			}
-			s.call("SendMessage", object{"QueueUrl": q, "MessageBody": fmt.Sprint(i), "MessageGroupId": fmt.Sprint(i)})
+			s.Call("SendMessage", object{"QueueUrl": q, "MessageBody": fmt.Sprint(i), "MessageGroupId": fmt.Sprint(i)})
 			testcheck.Elapse(time.Second)
 		}
-		metrics, want := newScraper(t, s, allDepths()), admin.QueueDepth{Waiting: 8, OldestAgeSeconds: 8}
-		wantDepth(t, metrics.refreshed(), "a.fifo", want)
-		testcheck.Must(t, s.consumer.Close(t.Context()))
-		wantDepth(t, metrics.refreshed(), "a.fifo", want)
+		metrics, want := teststack.NewScraper(t, s, teststack.AllDepths()), admin.QueueDepth{Waiting: 8, OldestAgeSeconds: 8}
+		wantDepth(t, metrics.Refreshed(), "a.fifo", want)
+		testcheck.Must(t, s.Consumer.Close(t.Context()))
+		wantDepth(t, metrics.Refreshed(), "a.fifo", want)
 	})
 }
 
 // A dead letter keeps its send time, so the oldest message need not be the first.
 func TestDepthOfDeadLetters(t *testing.T) {
 	t.Parallel()
-	inBubble(t, parts{}, func(t *testing.T, s *stack) {
-		dead := s.create("dead", nil)
-		q := s.create("orders", object{
+	teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
+		dead := s.Create("dead", nil)
+		q := s.Create("orders", object{
 			"VisibilityTimeout": "0",
 			"RedrivePolicy":     `{"deadLetterTargetArn":"arn:aws:sqs:us-east-1:000000000000:dead","maxReceiveCount":1}`,
 		})
-		s.call("SendMessage", object{"QueueUrl": q, "MessageBody": "old"})
+		s.Call("SendMessage", object{"QueueUrl": q, "MessageBody": "old"})
 		testcheck.Elapse(30 * time.Second)
-		s.call("SendMessage", object{"QueueUrl": dead, "MessageBody": "new"})
-		s.messages(q, nil)
-		s.messages(q, object{"WaitTimeSeconds": 0})
+		s.Call("SendMessage", object{"QueueUrl": dead, "MessageBody": "new"})
+		s.Messages(q, nil)
+		s.Messages(q, object{"WaitTimeSeconds": 0})
 		testcheck.Elapse(5 * time.Second)
-		values := newScraper(t, s, allDepths()).refreshed()
+		values := teststack.NewScraper(t, s, teststack.AllDepths()).Refreshed()
 		wantDepth(t, values, "orders", admin.QueueDepth{})
 		wantDepth(t, values, "dead", admin.QueueDepth{Waiting: 2, OldestAgeSeconds: 35})
 	})
@@ -236,12 +170,12 @@ func TestDepthOfDeadLetters(t *testing.T) {
 
 func TestDepthBoundAndFilter(t *testing.T) {
 	t.Parallel()
-	inBubble(t, parts{}, func(t *testing.T, s *stack) {
-		s.create("a", nil)
-		s.create("b.fifo", object{"FifoQueue": "true"})
-		s.create("c", nil)
-		s.create("Filtered", redriveTo("a"))
-		values := newScraper(t, s, gateway.DepthOptions{MaxQueues: 2, Filter: regexp.MustCompile("^[a-z]")}).refreshed()
+	teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
+		s.Create("a", nil)
+		s.Create("b.fifo", object{"FifoQueue": "true"})
+		s.Create("c", nil)
+		s.Create("Filtered", teststack.RedriveTo("a"))
+		values := teststack.NewScraper(t, s, gateway.DepthOptions{MaxQueues: 2, Filter: regexp.MustCompile("^[a-z]")}).Refreshed()
 		want := map[string]float64{"info true false a": 1, "info false true b.fifo": 1, "depth_omitted": 1, "depth_unknown": 0, "traffic_omitted": 0}
 		for _, name := range []string{"a", "b.fifo"} {
 			want["retention_seconds "+name] = 345600
@@ -257,16 +191,16 @@ func TestDepthBoundAndFilter(t *testing.T) {
 
 func TestDepthExportsImportantQueuesFirst(t *testing.T) {
 	t.Parallel()
-	inBubble(t, parts{}, func(t *testing.T, s *stack) {
-		s.create("a-idle", nil)
-		s.messages(s.create("v-open", nil), object{"WaitTimeSeconds": 0})
-		s.create("w-empty-dlq", nil)
-		s.call("SendMessage", object{"QueueUrl": s.create("x-backlog", redriveTo("w-empty-dlq")), "MessageBody": "m"})
-		s.call("SendMessage", object{"QueueUrl": s.create("y-dlq", nil), "MessageBody": "m"})
-		s.create("z-idle", redriveTo("y-dlq"))
+	teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
+		s.Create("a-idle", nil)
+		s.Messages(s.Create("v-open", nil), object{"WaitTimeSeconds": 0})
+		s.Create("w-empty-dlq", nil)
+		s.Call("SendMessage", object{"QueueUrl": s.Create("x-backlog", teststack.RedriveTo("w-empty-dlq")), "MessageBody": "m"})
+		s.Call("SendMessage", object{"QueueUrl": s.Create("y-dlq", nil), "MessageBody": "m"})
+		s.Create("z-idle", teststack.RedriveTo("y-dlq"))
 		order := []string{"y-dlq", "x-backlog", "w-empty-dlq", "v-open", "a-idle"}
 		for maxQueues := 1; maxQueues <= len(order); maxQueues++ {
-			values := newScraper(t, s, gateway.DepthOptions{MaxQueues: maxQueues}).refreshed()
+			values := teststack.NewScraper(t, s, gateway.DepthOptions{MaxQueues: maxQueues}).Refreshed()
 			for i, name := range order {
 				if _, exported := values["messages "+name+" visible"]; exported != (i < maxQueues) {
 					t.Errorf("with room for %d queues, %s is exported: %t", maxQueues, name, exported)
@@ -283,31 +217,31 @@ func TestDepthExportsImportantQueuesFirst(t *testing.T) {
 func TestDepthFindsBacklogAmongOmittedQueues(t *testing.T) {
 	testsize.Long(t)
 	t.Parallel()
-	inBubble(t, parts{}, func(t *testing.T, s *stack) {
+	teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
 		for i := range 260 {
-			s.messages(s.create(fmt.Sprint("q", i), nil), object{"WaitTimeSeconds": 0})
+			s.Messages(s.Create(fmt.Sprint("q", i), nil), object{"WaitTimeSeconds": 0})
 		}
-		s.call("SendMessage", object{"QueueUrl": s.create("z", nil), "MessageBody": "m"})
-		metrics := newScraper(t, s, gateway.DepthOptions{MaxQueues: 1})
-		if _, exported := metrics.refreshed()["messages z visible"]; exported {
+		s.Call("SendMessage", object{"QueueUrl": s.Create("z", nil), "MessageBody": "m"})
+		metrics := teststack.NewScraper(t, s, gateway.DepthOptions{MaxQueues: 1})
+		if _, exported := metrics.Refreshed()["messages z visible"]; exported {
 			t.Error("one refresh counted all omitted queues")
 		}
-		wantDepth(t, metrics.refreshed(), "z", admin.QueueDepth{Waiting: 1})
+		wantDepth(t, metrics.Refreshed(), "z", admin.QueueDepth{Waiting: 1})
 	})
 }
 
 func TestDeadLetterQueueOfSubscription(t *testing.T) {
 	t.Parallel()
-	inBubble(t, parts{}, func(t *testing.T, s *stack) {
-		s.create("undelivered", nil)
-		s.create("orders", nil)
-		s.sns("CreateTopic", newTopic("events")...)
-		s.sns("Subscribe", newSubscription("events", "orders", "RedrivePolicy", deadLettersTo("undelivered"))...)
-		values := newScraper(t, s, allDepths()).refreshed()
+	teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
+		s.Create("undelivered", nil)
+		s.Create("orders", nil)
+		s.SNS("CreateTopic", teststack.NewTopic("events")...)
+		s.SNS("Subscribe", teststack.NewSubscription("events", "orders", "RedrivePolicy", teststack.DeadLettersTo("undelivered"))...)
+		values := teststack.NewScraper(t, s, teststack.AllDepths()).Refreshed()
 		if values["info true false undelivered"] != 1 || values["info false false orders"] != 1 {
 			t.Errorf("metrics: %v", values)
 		}
-		q, err := s.server.Overview().Describe(t.Context(), "undelivered")
+		q, err := s.Server.Overview().Describe(t.Context(), "undelivered")
 		testcheck.Must(t, err)
 		want := admin.DeadLetter{Sources: []string{}, Subscriptions: []admin.Subscription{{Topic: "events", Queue: "orders"}}}
 		if diff := cmp.Diff(want, q.DeadLetter); diff != "" {
@@ -319,26 +253,26 @@ func TestDeadLetterQueueOfSubscription(t *testing.T) {
 // Scrapes keep no queue open. Each costs an idle queue one DescribeConsumer call and nothing else.
 func TestDepthCostWhenIdle(t *testing.T) {
 	t.Parallel()
-	inBubble(t, parts{consumer: func(o *consumer.Options) { o.IdleAfter = time.Minute }}, func(t *testing.T, s *stack) {
-		metrics := newScraper(t, s, allDepths())
+	teststack.InBubble(t, teststack.Parts{Consumer: func(o *consumer.Options) { o.IdleAfter = time.Minute }}, func(t *testing.T, s *teststack.Stack) {
+		metrics := teststack.NewScraper(t, s, teststack.AllDepths())
 		for _, name := range []string{"used", "backlog"} {
-			s.call("SendMessage", object{"QueueUrl": s.create(name, object{"VisibilityTimeout": "1"}), "MessageBody": "a"})
+			s.Call("SendMessage", object{"QueueUrl": s.Create(name, object{"VisibilityTimeout": "1"}), "MessageBody": "a"})
 		}
-		s.messages(s.urlOf("used"), nil)
+		s.Messages(s.URLOf("used"), nil)
 		for range 8 {
-			metrics.scrape()
+			metrics.Scrape()
 			testcheck.Elapse(15 * time.Second)
 		}
-		if isOpen(s, "used") {
+		if teststack.IsOpen(s, "used") {
 			t.Error("scrapes kept the queue open")
 		}
-		values := metrics.refreshed()
+		values := metrics.Refreshed()
 		wantDepth(t, values, "used", admin.QueueDepth{Waiting: 1, OldestAgeSeconds: 120})
 		wantDepth(t, values, "backlog", admin.QueueDepth{Waiting: 1, OldestAgeSeconds: 120})
 		synctest.Wait()
 		var mu sync.Mutex
 		calls := make(map[string]int)
-		defer s.control.Intercept(func(p topicd.Passing) topicd.Fault {
+		defer s.Control.Intercept(func(p topicd.Passing) topicd.Fault {
 			mu.Lock()
 			defer mu.Unlock()
 			if p.Direction == topicd.FromClient && (strings.Contains(p.Path, "used") || strings.Contains(p.Path, "backlog")) && p.Method != "DescribeTopic" {
@@ -346,7 +280,7 @@ func TestDepthCostWhenIdle(t *testing.T) {
 			}
 			return topicd.Fault{}
 		})()
-		metrics.scrape()
+		metrics.Scrape()
 		testcheck.Elapse(10 * time.Minute)
 		mu.Lock()
 		defer mu.Unlock()
@@ -358,39 +292,39 @@ func TestDepthCostWhenIdle(t *testing.T) {
 
 func TestStaleDepthIsNotExported(t *testing.T) {
 	t.Parallel()
-	inBubble(t, parts{}, func(t *testing.T, s *stack) {
-		metrics := newScraper(t, s, allDepths())
+	teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
+		metrics := teststack.NewScraper(t, s, teststack.AllDepths())
 		holdOneOfSeven(t, s, "open")
-		s.call("SendMessage", object{"QueueUrl": s.create("closed", nil), "MessageBody": "a"})
-		metrics.refreshed()
+		s.Call("SendMessage", object{"QueueUrl": s.Create("closed", nil), "MessageBody": "a"})
+		metrics.Refreshed()
 		synctest.Wait()
-		restore := s.control.Intercept(func(p topicd.Passing) topicd.Fault { return topicd.Fault{Drop: p.Method == "DescribeConsumer"} })
+		restore := s.Control.Intercept(func(p topicd.Passing) topicd.Fault { return topicd.Fault{Drop: p.Method == "DescribeConsumer"} })
 		testcheck.Elapse(time.Minute)
-		wantDepth(t, metrics.scrape(), "closed", admin.QueueDepth{Waiting: 1})
+		wantDepth(t, metrics.Scrape(), "closed", admin.QueueDepth{Waiting: 1})
 		testcheck.Elapse(4 * time.Minute)
 		want := map[string]float64{"info false false closed": 1, "info false false open": 1, "depth_omitted": 0, "depth_unknown": 2}
 		maps.Copy(want, map[string]float64{"retention_seconds closed": 345600, "retention_seconds open": 345600, "traffic_omitted": 0})
-		if diff := cmp.Diff(want, metrics.scrape()); diff != "" {
+		if diff := cmp.Diff(want, metrics.Scrape()); diff != "" {
 			t.Errorf("metrics (-want +got):\n%s", diff)
 		}
 		restore()
 		testcheck.Elapse(time.Minute)
-		wantDepth(t, metrics.refreshed(), "closed", admin.QueueDepth{Waiting: 1, OldestAgeSeconds: 360})
+		wantDepth(t, metrics.Refreshed(), "closed", admin.QueueDepth{Waiting: 1, OldestAgeSeconds: 360})
 	})
 }
 
 func TestOnlyTheOwnerExportsDepth(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		f := newVirtualFleet(t, "a", "b")
-		holdOneOfSeven(t, f.all[0].stack, "orders")
-		owner, others := f.home("orders")
+		f := teststack.NewVirtualFleet(t, "a", "b")
+		holdOneOfSeven(t, f.All[0].Stack, "orders")
+		owner, others := f.Home("orders")
 		want := admin.QueueDepth{Waiting: 5, InFlight: 1, OldestAgeSeconds: 7}
-		wantDepth(t, newScraper(t, owner.stack, allDepths()).refreshed(), "orders", want)
-		values := newScraper(t, others[0].stack, allDepths()).refreshed()
+		wantDepth(t, teststack.NewScraper(t, owner.Stack, teststack.AllDepths()).Refreshed(), "orders", want)
+		values := teststack.NewScraper(t, others[0].Stack, teststack.AllDepths()).Refreshed()
 		if want := map[string]float64{"depth_omitted": 0, "depth_unknown": 0, "traffic_omitted": 0}; !maps.Equal(values, want) {
 			t.Errorf("the other gateway exports %v", values)
 		}
-		wantAdminDepth(t, others[0].stack, want)
+		wantAdminDepth(t, others[0].Stack, want)
 	})
 }

@@ -6,6 +6,7 @@ import (
 	"testing/synctest"
 
 	"sqsgate/gateway/admin"
+	"sqsgate/gateway/internal/teststack"
 	"sqsgate/internal/testcheck"
 	"sqsgate/topicd"
 )
@@ -24,9 +25,9 @@ func readsDuring(control *topicd.Control, count func()) int64 {
 	return reads.Load()
 }
 
-func newControlledFleet(t *testing.T, names ...string) *fleet {
+func newControlledFleet(t *testing.T, names ...string) *teststack.Fleet {
 	t.Helper()
-	return (&fleet{t: t, net: newNetwork(), before: func() {}}).open(names)
+	return (&teststack.Fleet{T: t, Net: teststack.NewNetwork(), Before: func() {}}).Open(names)
 }
 
 // Reads use the database's quota, so another gateway reads messages only if the owner cannot count them.
@@ -34,20 +35,20 @@ func TestDepthIsCountedByTheOwner(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		f := newControlledFleet(t, "a", "b")
-		holdOneOfSeven(t, f.all[0].stack, "orders")
-		owner, others := f.home("orders")
+		holdOneOfSeven(t, f.All[0].Stack, "orders")
+		owner, others := f.Home("orders")
 		count := func() {
-			wantAdminDepth(t, others[0].stack, admin.QueueDepth{Waiting: 5, InFlight: 1, OldestAgeSeconds: 7})
-			q, _ := others[0].catalog.Look("orders")
-			if d, err := others[0].server.Console().Depth(t.Context(), &q); err != nil || d.Visible != 5 || d.Written != 7 {
+			wantAdminDepth(t, others[0].Stack, admin.QueueDepth{Waiting: 5, InFlight: 1, OldestAgeSeconds: 7})
+			q, _ := others[0].Catalog.Look("orders")
+			if d, err := others[0].Server.Console().Depth(t.Context(), &q); err != nil || d.Visible != 5 || d.Written != 7 {
 				t.Errorf("the console counts %+v, %v; want 5 visible of 7 written", d, err)
 			}
 		}
-		if reads := readsDuring(f.control, count); reads != 0 {
+		if reads := readsDuring(f.Control, count); reads != 0 {
 			t.Errorf("%d read requests, want none", reads)
 		}
-		owner.outdated.Store(true)
-		if readsDuring(f.control, count) == 0 {
+		owner.Outdated.Store(true)
+		if readsDuring(f.Control, count) == 0 {
 			t.Error("no read requests, although the owner is of an earlier version")
 		}
 	})
@@ -57,23 +58,23 @@ func TestSubscriptionLagIsCountedByTheOwner(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		f := newControlledFleet(t, "a", "b")
-		s := f.all[0]
-		s.create("orders", nil)
-		topic := s.fanOut("events", nil)
-		s.subscribeRaw(topic, "orders")
+		s := f.All[0]
+		s.Create("orders", nil)
+		topic := s.FanOut("events", nil)
+		s.SubscribeRaw(topic, "orders")
 		synctest.Wait()
-		defer f.control.HoldAcks("/local/orders")()
-		s.writeBodies(topic, "one", "two")
-		for _, m := range f.all {
-			reads := readsDuring(f.control, func() {
-				overview, err := m.fanOuts().Overview(t.Context(), "events")
+		defer f.Control.HoldAcks("/local/orders")()
+		s.WriteBodies(topic, "one", "two")
+		for _, m := range f.All {
+			reads := readsDuring(f.Control, func() {
+				overview, err := m.FanOuts().Overview(t.Context(), "events")
 				testcheck.Must(t, err)
 				if status := overview.List[0]; status.Lag == nil || status.Lag.Messages != 2 {
-					t.Errorf("gateway %s shows %+v with lag %+v, want 2 messages", m.name, status, status.Lag)
+					t.Errorf("gateway %s shows %+v with lag %+v, want 2 messages", m.Name, status, status.Lag)
 				}
 			})
 			if reads != 0 {
-				t.Errorf("gateway %s: %d read requests, want none", m.name, reads)
+				t.Errorf("gateway %s: %d read requests, want none", m.Name, reads)
 			}
 		}
 	})

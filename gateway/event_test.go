@@ -10,6 +10,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"sqsgate/gateway"
+	"sqsgate/gateway/internal/teststack"
 	"sqsgate/internal/testcheck"
 )
 
@@ -18,14 +19,14 @@ func TestOneLineARequest(t *testing.T) {
 	t.Parallel()
 	var log testcheck.Log
 	metrics := prometheus.NewRegistry()
-	s := newStack(t, func(o *gateway.Options) {
+	s := teststack.NewStack(t, func(o *gateway.Options) {
 		o.Logger = slog.New(slog.NewJSONHandler(&log, &slog.HandlerOptions{Level: slog.LevelDebug}))
 		o.Registerer = metrics
 	})
-	q := s.create("orders", nil)
-	s.call("SendMessage", object{"QueueUrl": q, "MessageBody": "confidential"})
-	s.messages(q, nil)
-	s.rejected("DeleteMessage", object{"QueueUrl": q, "ReceiptHandle": "confidential"})
+	q := s.Create("orders", nil)
+	s.Call("SendMessage", object{"QueueUrl": q, "MessageBody": "confidential"})
+	s.Messages(q, nil)
+	s.Rejected("DeleteMessage", object{"QueueUrl": q, "ReceiptHandle": "confidential"})
 
 	text := log.String()
 	if strings.Contains(text, "confidential") {
@@ -81,10 +82,10 @@ func TestOneLineARequest(t *testing.T) {
 func TestLineOfLongName(t *testing.T) {
 	t.Parallel()
 	var log testcheck.Log
-	s := newStack(t, func(o *gateway.Options) {
+	s := teststack.NewStack(t, func(o *gateway.Options) {
 		o.Logger = slog.New(slog.NewJSONHandler(&log, &slog.HandlerOptions{Level: slog.LevelDebug}))
 	})
-	s.rejected("CreateQueue", object{"QueueName": strings.Repeat("n", 500_000)})
+	s.Rejected("CreateQueue", object{"QueueName": strings.Repeat("n", 500_000)})
 	if text := log.String(); !strings.Contains(text, `"action":"CreateQueue"`) || len(text) > 4096 {
 		t.Errorf("%d bytes were logged: %.300s", len(text), text)
 	}

@@ -7,6 +7,7 @@ import (
 
 	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/internal/console"
+	"sqsgate/gateway/internal/teststack"
 	"sqsgate/internal/testcheck"
 )
 
@@ -33,24 +34,24 @@ func TestDeleteQueueDropsWhatTheConsoleSays(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			log := new(testcheck.Log)
-			p := parts{log: log, catalog: func(o *catalog.Options) { o.KeepExistingTopics = c.keep }}
-			inBubble(t, p, func(t *testing.T, s *stack) {
+			p := teststack.Parts{Log: log, Catalog: func(o *catalog.Options) { o.KeepExistingTopics = c.keep }}
+			teststack.InBubble(t, p, func(t *testing.T, s *teststack.Stack) {
 				if c.exists {
-					s.makeTopic("/local/t", 1, c.consumers...)
+					s.MakeTopic("/local/t", 1, c.consumers...)
 				}
 				attributes := object{}
-				if isFIFO(c.queue) {
+				if teststack.IsFIFO(c.queue) {
 					attributes["FifoQueue"] = "true"
 				}
-				queue := s.create(c.queue, attributes)
-				s.write("/local/t", 0, "app", textRecord("kept"))
+				queue := s.Create(c.queue, attributes)
+				s.Write("/local/t", 0, "app", teststack.TextRecord("kept"))
 				warnings := log.Lines("created the missing topic of a receive-only queue", "topic=/local/t")
-				if want := isFIFO(c.queue) && !c.exists; (len(warnings) == 1) != want {
+				if want := teststack.IsFIFO(c.queue) && !c.exists; (len(warnings) == 1) != want {
 					t.Errorf("the creation has logged the warnings %q", warnings)
 				}
 
-				s.visit(console.Options{}).see(http.StatusOK, "/ui/queues/"+c.queue, c.want)
-				s.call("DeleteQueue", object{"QueueUrl": queue})
+				s.Visit(console.Options{}).See(http.StatusOK, "/ui/queues/"+c.queue, c.want)
+				s.Call("DeleteQueue", object{"QueueUrl": queue})
 				if warnings = log.Lines("dropped a topic that existed before its queue", "topic=/local/t"); (len(warnings) == 1) != c.warns {
 					t.Errorf("the log has the warnings %q", warnings)
 				}
@@ -58,11 +59,11 @@ func TestDeleteQueueDropsWhatTheConsoleSays(t *testing.T) {
 				var want []string
 				if c.want == onlyConsumer {
 					want = []string{"kept"}
-					if left := s.describe("/local/t").GetConsumers(); len(left) != len(c.consumers) {
+					if left := s.Describe("/local/t").GetConsumers(); len(left) != len(c.consumers) {
 						t.Errorf("the topic has the consumers %v, want %v", left, c.consumers)
 					}
 				}
-				if got := s.drain(s.create(c.queue, attributes)); !slices.Equal(got, want) {
+				if got := s.Drain(s.Create(c.queue, attributes)); !slices.Equal(got, want) {
 					t.Errorf("a new queue of the same name delivers %q, want %q", got, want)
 				}
 			})

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"sqsgate/gateway"
+	"sqsgate/gateway/internal/teststack"
 	"sqsgate/gateway/movetask"
 	"sqsgate/internal/testcheck"
 )
@@ -47,7 +48,7 @@ var everyAction = map[string]string{
 // No request makes a gateway panic, fail, or respond outside the protocol.
 func FuzzServeHTTP(f *testing.F) {
 	ctx := context.Background()
-	s := assemble(f, func(o *gateway.Options) {
+	s := teststack.Assemble(f, func(o *gateway.Options) {
 		tasks, err := movetask.New(movetask.Options{Catalog: o.Catalog})
 		testcheck.Must(f, err)
 		o.MoveTasks = tasks
@@ -55,11 +56,11 @@ func FuzzServeHTTP(f *testing.F) {
 	call := func(action, body string) {
 		r := httptest.NewRequestWithContext(ctx, http.MethodPost, "http://sqs.test/", strings.NewReader(body))
 		r.Header.Set("X-Amz-Target", "AmazonSQS."+action)
-		s.handler.ServeHTTP(httptest.NewRecorder(), r)
+		s.Handler.ServeHTTP(httptest.NewRecorder(), r)
 	}
 	call("CreateQueue", `{"QueueName":"q","Attributes":{"VisibilityTimeout":"0"}}`)
 	call("CreateQueue", `{"QueueName":"q.fifo","Attributes":{"FifoQueue":"true","VisibilityTimeout":"0"}}`)
-	for _, action := range s.server.Actions() {
+	for _, action := range s.Server.Actions() {
 		body, known := everyAction[action]
 		if !known {
 			f.Fatalf("there is no request of %s", action)
@@ -96,13 +97,13 @@ func FuzzServeHTTP(f *testing.F) {
 			r.Header.Set("Accept", accept)
 		}
 		w := httptest.NewRecorder()
-		s.handler.ServeHTTP(w, r)
-		got := reply{w.Code, w.Header(), w.Body.Bytes()}
+		s.Handler.ServeHTTP(w, r)
+		got := teststack.Reply{w.Code, w.Header(), w.Body.Bytes()}
 		if err := wellFormed(got); err != nil {
-			t.Errorf("%d %s: %v", got.status, got.body, err)
+			t.Errorf("%d %s: %v", got.Status, got.Body, err)
 		}
-		if got.status >= http.StatusInternalServerError && ctx.Err() == nil {
-			t.Errorf("%d %s", got.status, got.body)
+		if got.Status >= http.StatusInternalServerError && ctx.Err() == nil {
+			t.Errorf("%d %s", got.Status, got.Body)
 		}
 	})
 }

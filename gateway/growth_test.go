@@ -10,6 +10,7 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 	"google.golang.org/protobuf/types/known/durationpb"
 
+	"sqsgate/gateway/internal/teststack"
 	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testsize"
 	"sqsgate/internal/ydb"
@@ -26,23 +27,23 @@ const (
 	growthTopic = "/local/q.fifo"
 )
 
-func growthParts(profile topicd.Profile) parts {
-	return parts{profile: profile, pool: func(o *partition.Options) { o.FIFORate = growthRate }}
+func growthParts(profile topicd.Profile) teststack.Parts {
+	return teststack.Parts{Profile: profile, Pool: func(o *partition.Options) { o.FIFORate = growthRate }}
 }
 
 // growthLoad sends to q.fifo.
 type growthLoad struct {
-	*stack
+	*teststack.Stack
 	t     *testing.T
 	body  string
 	group func(n int) string
 	sent  int
 }
 
-func newGrowthLoad(t *testing.T, s *stack, shards int, more ...string) *growthLoad {
+func newGrowthLoad(t *testing.T, s *teststack.Stack, shards int, more ...string) *growthLoad {
 	more = append([]string{"YdbPartitionWriteSpeedBytes", fmt.Sprint(growthSpeed)}, more...)
-	s.create("q.fifo", sharded("q.fifo", shards, more...))
-	return &growthLoad{stack: s, t: t, body: strings.Repeat("x", growthBody), group: func(n int) string { return fmt.Sprint(n) }}
+	s.Create("q.fifo", teststack.Sharded("q.fifo", shards, more...))
+	return &growthLoad{Stack: s, t: t, body: strings.Repeat("x", growthBody), group: func(n int) string { return fmt.Sprint(n) }}
 }
 
 // offer sends evenly spaced batches, and returns how many messages were rejected.
@@ -58,7 +59,7 @@ func (l *growthLoad) offer(seconds, perSecond int) (rejected int) {
 			entries = append(entries, object{"Id": id, "MessageBody": l.body, "MessageGroupId": l.group(l.sent), "MessageDeduplicationId": id})
 		}
 
-		if l.offerBatch(l.urlOf("q.fifo"), entries) {
+		if l.OfferBatch(l.URLOf("q.fifo"), entries) {
 			rejected += len(entries)
 		}
 		testcheck.Elapse(time.Until(next))
@@ -67,45 +68,36 @@ func (l *growthLoad) offer(seconds, perSecond int) (rejected int) {
 }
 
 func (l *growthLoad) set(attribute string, value int) {
-	l.call("SetQueueAttributes", object{"QueueUrl": l.urlOf("q.fifo"), "Attributes": object{attribute: fmt.Sprint(value)}})
+	l.Call("SetQueueAttributes", object{"QueueUrl": l.URLOf("q.fifo"), "Attributes": object{attribute: fmt.Sprint(value)}})
 }
 
 func (l *growthLoad) wantActive(minPartitions, maxPartitions int) {
 	l.t.Helper()
-	if n := l.activePartitions(growthTopic); n < minPartitions || n > maxPartitions {
+	if n := countActivePartitions(l.Stack, growthTopic); n < minPartitions || n > maxPartitions {
 		l.t.Errorf("%d partitions are active, want %d to %d", n, minPartitions, maxPartitions)
 	}
 }
 
-func (s *stack) activePartitions(path string) int {
-	d, err := ydb.Describe(s.t.Context(), s.conn.Topics(), ydb.DescribeRequest{Path: path})
-	testcheck.Must(s.t, err)
-	return countActive(d)
-}
-
-func countActive(d *ydb.Description) (n int) {
-	for i := range d.Partitions {
-		if d.Partitions[i].Active {
-			n++
-		}
-	}
-	return n
+func countActivePartitions(s *teststack.Stack, path string) int {
+	d, err := ydb.Describe(s.T.Context(), s.Conn.Topics(), ydb.DescribeRequest{Path: path})
+	testcheck.Must(s.T, err)
+	return teststack.CountActive(d)
 }
 
 func TestFIFOQueueGrowsAtItsMessageRate(t *testing.T) {
 	t.Parallel()
 	for _, profile := range topicd.Profiles() {
 		t.Run(string(profile), func(t *testing.T) {
-			inBubble(t, growthParts(profile), func(t *testing.T, s *stack) {
+			teststack.InBubble(t, growthParts(profile), func(t *testing.T, s *teststack.Stack) {
 				l := newGrowthLoad(t, s, 1)
-				before := s.control.Calls("AlterTopic")
+				before := s.Control.Calls("AlterTopic")
 
 				if l.offer(25, 12) == 0 {
 					t.Error("one partition has accepted the load")
 				}
 
 				l.wantActive(2, 2)
-				if alters := s.control.Calls("AlterTopic") - before; alters != 1 {
+				if alters := s.Control.Calls("AlterTopic") - before; alters != 1 {
 					t.Errorf("the topic was altered %d times, want once", alters)
 				}
 			})
@@ -116,7 +108,7 @@ func TestFIFOQueueGrowsAtItsMessageRate(t *testing.T) {
 func TestShardedFIFOQueueGrowsUntilItAcceptsItsLoad(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()
-	inBubble(t, growthParts(""), func(t *testing.T, s *stack) {
+	teststack.InBubble(t, growthParts(""), func(t *testing.T, s *teststack.Stack) {
 		l := newGrowthLoad(t, s, 2)
 		l.offer(70, 28)
 
@@ -129,16 +121,16 @@ func TestShardedFIFOQueueGrowsUntilItAcceptsItsLoad(t *testing.T) {
 
 func TestFIFOTopicOfSNSGrows(t *testing.T) {
 	t.Parallel()
-	inBubble(t, growthParts(""), func(t *testing.T, s *stack) {
-		topic := s.fanOut("events.fifo", settings{"FifoTopic": "true", "YdbPartitionWriteSpeedBytes": fmt.Sprint(growthSpeed)})
+	teststack.InBubble(t, growthParts(""), func(t *testing.T, s *teststack.Stack) {
+		topic := s.FanOut("events.fifo", teststack.Settings{"FifoTopic": "true", "YdbPartitionWriteSpeedBytes": fmt.Sprint(growthSpeed)})
 
 		for n := range 25 * growthRate { // Each publication waits for its turn, and none is rejected.
 			id := fmt.Sprint(n)
-			s.sns("Publish", "TopicArn", topicPrefix+topic.Name, "Message", strings.Repeat("x", growthBody), "MessageGroupId", id, "MessageDeduplicationId", id)
+			s.SNS("Publish", "TopicArn", teststack.TopicPrefix+topic.Name, "Message", strings.Repeat("x", growthBody), "MessageGroupId", id, "MessageDeduplicationId", id)
 			testcheck.Elapse(time.Second / growthRate / 2)
 		}
 
-		if n := s.activePartitions(topic.Entry.Topic); n < 2 {
+		if n := countActivePartitions(s, topic.Entry.Topic); n < 2 {
 			t.Errorf("%d partition is active", n)
 		}
 	})
@@ -146,7 +138,7 @@ func TestFIFOTopicOfSNSGrows(t *testing.T) {
 
 func TestFIFOQueueGrowsAfterItsMaximumWasRaised(t *testing.T) {
 	t.Parallel()
-	inBubble(t, growthParts(""), func(t *testing.T, s *stack) {
+	teststack.InBubble(t, growthParts(""), func(t *testing.T, s *teststack.Stack) {
 		l := newGrowthLoad(t, s, 1, "YdbMaxActivePartitions", "1")
 		l.offer(20, 20)
 
@@ -160,14 +152,14 @@ func TestFIFOQueueGrowsAfterItsMaximumWasRaised(t *testing.T) {
 func TestSplitIsEvenAfterTheMaximumWasRaised(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()
-	inBubble(t, growthParts(""), func(t *testing.T, s *stack) {
+	teststack.InBubble(t, growthParts(""), func(t *testing.T, s *teststack.Stack) {
 		l := newGrowthLoad(t, s, 1, "YdbMaxActivePartitions", "1", "YdbPartitionWriteSpeedBytes", fmt.Sprint(growthRate*growthBody))
 		l.offer(30, 12)
 
 		l.set("YdbMaxActivePartitions", 2)
 		l.offer(15, 12)
 
-		d, err := ydb.Describe(t.Context(), s.conn.Topics(), ydb.DescribeRequest{Path: growthTopic})
+		d, err := ydb.Describe(t.Context(), s.Conn.Topics(), ydb.DescribeRequest{Path: growthTopic})
 		testcheck.Must(t, err)
 		if left := d.Partition(1); left == nil || left.To[0] < 0x70 || left.To[0] >= 0x90 {
 			t.Errorf("the first child is %+v, want its bound within a sixteenth of the middle", left)
@@ -177,7 +169,7 @@ func TestSplitIsEvenAfterTheMaximumWasRaised(t *testing.T) {
 
 func TestFIFOQueueGrowsUnderRecurringBursts(t *testing.T) {
 	t.Parallel()
-	inBubble(t, growthParts(""), func(t *testing.T, s *stack) {
+	teststack.InBubble(t, growthParts(""), func(t *testing.T, s *teststack.Stack) {
 		l := newGrowthLoad(t, s, 1, "YdbMaxActivePartitions", "2")
 		for range 7 {
 			l.offer(3, 40)
@@ -190,7 +182,7 @@ func TestFIFOQueueGrowsUnderRecurringBursts(t *testing.T) {
 // A higher write speed raises the bytes that the gateway's threshold stands for.
 func TestThresholdIsLoweredAgain(t *testing.T) {
 	t.Parallel()
-	inBubble(t, growthParts(""), func(t *testing.T, s *stack) {
+	teststack.InBubble(t, growthParts(""), func(t *testing.T, s *teststack.Stack) {
 		l := newGrowthLoad(t, s, 1)
 		l.offer(13, 20)
 
@@ -203,13 +195,13 @@ func TestThresholdIsLoweredAgain(t *testing.T) {
 func TestHotGroupLeavesSplitsForOthers(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()
-	inBubble(t, growthParts(""), func(t *testing.T, s *stack) {
+	teststack.InBubble(t, growthParts(""), func(t *testing.T, s *teststack.Stack) {
 		l := newGrowthLoad(t, s, 1, "YdbMaxActivePartitions", "4", "YdbMinActivePartitions", "3")
-		testcheck.Must(t, s.control.Split(growthTopic, 0)) // It leaves two sixths of the keys.
+		testcheck.Must(t, s.Control.Split(growthTopic, 0)) // It leaves two sixths of the keys.
 		l.set("YdbMaxActivePartitions", 5)
 
-		hot := groupIn(0, 16)
-		neighbor := groupIn(1, 16)
+		hot := teststack.GroupIn(0, 16)
+		neighbor := teststack.GroupIn(1, 16)
 		l.group = func(n int) string { return []string{hot, hot, neighbor}[n%3] }
 		l.body = strings.Repeat("x", growthSpeed/growthRate)
 		l.offer(35, 12)
@@ -224,7 +216,7 @@ func TestSplitThresholdIsLeftAlone(t *testing.T) {
 	type thresholds = Ydb_Topic.AlterAutoPartitioningWriteSpeedStrategy
 	operator := func(change *Ydb_Topic.AlterAutoPartitioningSettings) func(*growthLoad) {
 		return func(l *growthLoad) {
-			l.alter(&Ydb_Topic.AlterTopicRequest{
+			l.Alter(&Ydb_Topic.AlterTopicRequest{
 				Path:                      growthTopic,
 				AlterPartitioningSettings: &Ydb_Topic.AlterPartitioningSettings{AlterAutoPartitioningSettings: change},
 			})
@@ -250,14 +242,14 @@ func TestSplitThresholdIsLeftAlone(t *testing.T) {
 		"another application's topic":   (*growthLoad).replaceTopic,
 	} {
 		t.Run(name, func(t *testing.T) {
-			inBubble(t, growthParts(""), func(t *testing.T, s *stack) {
+			teststack.InBubble(t, growthParts(""), func(t *testing.T, s *teststack.Stack) {
 				l := newGrowthLoad(t, s, 1)
 				prepare(l)
-				before := s.control.Calls("AlterTopic")
+				before := s.Control.Calls("AlterTopic")
 
 				l.offer(15, 20)
 
-				if alters := s.control.Calls("AlterTopic") - before; alters > 0 {
+				if alters := s.Control.Calls("AlterTopic") - before; alters > 0 {
 					t.Errorf("the topic was altered %d times", alters)
 				}
 			})
@@ -267,23 +259,23 @@ func TestSplitThresholdIsLeftAlone(t *testing.T) {
 
 // replaceTopic puts the queue on a topic with the same settings that the gateway has not created.
 func (l *growthLoad) replaceTopic() {
-	partitioning := l.describe(growthTopic).GetPartitioningSettings()
-	l.call("DeleteQueue", object{"QueueUrl": l.urlOf("q.fifo")})
+	partitioning := l.Describe(growthTopic).GetPartitioningSettings()
+	l.Call("DeleteQueue", object{"QueueUrl": l.URLOf("q.fifo")})
 	testcheck.Elapse(2 * time.Minute)
 
-	response, err := l.conn.Topics().CreateTopic(l.t.Context(), &Ydb_Topic.CreateTopicRequest{
+	response, err := l.Conn.Topics().CreateTopic(l.t.Context(), &Ydb_Topic.CreateTopicRequest{
 		Path: growthTopic, PartitioningSettings: partitioning, PartitionWriteSpeedBytesPerSecond: growthSpeed,
 	})
 	testcheck.Must(l.t, ydb.Operation(response.GetOperation(), err, nil))
-	l.create("q.fifo", object{"FifoQueue": "true"})
+	l.Create("q.fifo", object{"FifoQueue": "true"})
 }
 
 func TestRejectedThresholdIsRetriedWithBackoff(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()
-	inBubble(t, growthParts(""), func(t *testing.T, s *stack) {
+	teststack.InBubble(t, growthParts(""), func(t *testing.T, s *teststack.Stack) {
 		l := newGrowthLoad(t, s, 1, "YdbMaxActivePartitions", "2")
-		s.control.Fail("AlterTopic", 3, Ydb.StatusIds_BAD_REQUEST)
+		s.Control.Fail("AlterTopic", 3, Ydb.StatusIds_BAD_REQUEST)
 
 		l.offer(75, 12) // The pauses take 10, 20 and 40 s, after the first ten.
 		l.wantActive(1, 1)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 
+	"sqsgate/gateway/internal/teststack"
 	"sqsgate/gateway/sigv4"
 	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testserver"
@@ -23,20 +24,20 @@ func TestNoFailedCallGrantsARightInAPrivateDirectory(t *testing.T) {
 	key := sigv4.Key{AccessKeyID: "TEAM", Queues: []string{queue}}
 
 	testserver.FailEachCall(t, func(t *testing.T, fault *testserver.CallFault) {
-		inBubble(t, withKeys(t, "off", key), func(t *testing.T, s *stack) {
-			s.makeTopic(ordersTopic, 1, "shop")
-			s.store(queue)
-			s.control.Intercept(func(p topicd.Passing) (f topicd.Fault) {
+		teststack.InBubble(t, teststack.WithKeys(t, "off", key), func(t *testing.T, s *teststack.Stack) {
+			s.MakeTopic(teststack.OrdersTopic, 1, "shop")
+			s.Store(queue)
+			s.Control.Intercept(func(p topicd.Passing) (f topicd.Fault) {
 				if p.Method == "ListDirectory" && p.Direction == topicd.FromClient {
 					f.Status = Ydb.StatusIds_UNAUTHORIZED
 				}
 				return f
 			})
 
-			got := s.sendDuring(fault, s.signedFor("sqs", "TEAM", s.request("SendMessage", sendTo(queue))))
-			unavailable := fault.Hit() && got.status == http.StatusServiceUnavailable
-			if got.status != http.StatusForbidden && !unavailable {
-				t.Errorf("the response is %d %s", got.status, got.body)
+			got := sendDuring(s, fault, s.SignedFor("sqs", "TEAM", s.Request("SendMessage", teststack.SendTo(queue))))
+			unavailable := fault.Hit() && got.Status == http.StatusServiceUnavailable
+			if got.Status != http.StatusForbidden && !unavailable {
+				t.Errorf("the response is %d %s", got.Status, got.Body)
 			}
 		})
 	})
@@ -47,26 +48,26 @@ func TestNoFailedCallMovesACheckpointPastAnUnknownSubscription(t *testing.T) {
 	t.Parallel()
 	testserver.FailEachCall(t, func(t *testing.T, fault *testserver.CallFault) {
 		synctest.Test(t, func(t *testing.T) {
-			f := controlledFleet(t)
-			f.all[0].create("early", nil)
-			f.all[0].create("late", nil)
-			topic := f.all[0].fanOut("t", nil)
-			f.all[0].subscribeRaw(topic, "early")
+			f := teststack.ControlledFleet(t)
+			f.All[0].Create("early", nil)
+			f.All[0].Create("late", nil)
+			topic := f.All[0].FanOut("t", nil)
+			f.All[0].SubscribeRaw(topic, "early")
 			testcheck.Elapse(time.Second)
 
-			owner, other := f.topicOwner("t", "early")
-			owner.blindToTheCatalog()
-			other.subscribeRaw(topic, "late")
-			other.writeBodies(topic, "m")
+			owner, other := f.TopicOwner("t", "early")
+			owner.BlindToTheCatalog()
+			other.SubscribeRaw(topic, "late")
+			other.WriteBodies(topic, "m")
 			testcheck.Elapse(time.Second)
-			f.wantStored("early", "m")
+			f.WantStored("early", "m")
 
-			fault.During(t, f.control, func() {
-				_ = owner.consumer.Close(t.Context()) // The next owner must deliver after a failure too.
+			fault.During(t, f.Control, func() {
+				_ = owner.Consumer.Close(t.Context()) // The next owner must deliver after a failure too.
 			})
-			f.lose(owner)
+			f.Lose(owner)
 			testcheck.Elapse(10 * time.Second)
-			other.wantBodies("late", "m")
+			other.WantBodies("late", "m")
 		})
 	})
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 
 	"sqsgate/gateway"
+	"sqsgate/gateway/internal/teststack"
 	"sqsgate/gateway/sigv4"
 	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testserver"
@@ -18,29 +19,29 @@ import (
 )
 
 // sendDuring sends a request with a fault, once the gateway is idle.
-func (s *stack) sendDuring(fault *testserver.CallFault, r *http.Request) (got reply) {
-	s.t.Helper()
+func sendDuring(s *teststack.Stack, fault *testserver.CallFault, r *http.Request) (got teststack.Reply) {
+	s.T.Helper()
 	testcheck.Sleep(time.Second)
 
-	fault.During(s.t, s.control, func() {
+	fault.During(s.T, s.Control, func() {
 		var err error
-		got, err = s.send(s.t.Context(), r)
-		testcheck.Must(s.t, err)
+		got, err = s.Send(s.T.Context(), r)
+		testcheck.Must(s.T, err)
 	})
 	return got
 }
 
 // declareDuring applies declarations with a fault, once the gateway is idle.
-func (s *stack) declareDuring(fault *testserver.CallFault, d declarations) {
-	s.t.Helper()
+func declareDuring(s *teststack.Stack, fault *testserver.CallFault, d teststack.Declarations) {
+	s.T.Helper()
 	testcheck.Sleep(time.Second)
 
-	ctx, cancel := context.WithTimeout(s.t.Context(), 20*time.Second)
+	ctx, cancel := context.WithTimeout(s.T.Context(), 20*time.Second)
 	defer cancel()
-	fault.During(s.t, s.control, func() {
-		err := s.server.DeclareAll(ctx, d.queues, d.topics)
+	fault.During(s.T, s.Control, func() {
+		err := s.Server.DeclareAll(ctx, d.Queues, d.Topics)
 		if !fault.Hit() {
-			testcheck.Must(s.t, err)
+			testcheck.Must(s.T, err)
 		}
 	})
 }
@@ -53,14 +54,14 @@ func TestNoFailedCallGrantsARight(t *testing.T) {
 		t.Run(action, func(t *testing.T) {
 			testserver.FailEachCall(t, func(t *testing.T, fault *testserver.CallFault) {
 				key := sigv4.Key{AccessKeyID: "TEAM", Queues: []string{queue}, Actions: []string{action}}
-				inBubble(t, withKeys(t, "off", key), func(t *testing.T, s *stack) {
-					s.makeTopic(ordersTopic, 1, "shop")
-					s.store(queue, statementOf("Deny", guest, "sqs:ReceiveMessage"))
+				teststack.InBubble(t, teststack.WithKeys(t, "off", key), func(t *testing.T, s *teststack.Stack) {
+					s.MakeTopic(teststack.OrdersTopic, 1, "shop")
+					s.Store(queue, teststack.StatementOf("Deny", teststack.Guest, "sqs:ReceiveMessage"))
 
-					got := s.sendDuring(fault, s.signedFor("sqs", "TEAM", s.request(action, sendTo(queue))))
-					unavailable := fault.Hit() && got.status == http.StatusServiceUnavailable
-					if got.status != http.StatusForbidden && !unavailable {
-						t.Errorf("the response is %d %s", got.status, got.body)
+					got := sendDuring(s, fault, s.SignedFor("sqs", "TEAM", s.Request(action, teststack.SendTo(queue))))
+					unavailable := fault.Hit() && got.Status == http.StatusServiceUnavailable
+					if got.Status != http.StatusForbidden && !unavailable {
+						t.Errorf("the response is %d %s", got.Status, got.Body)
 					}
 				})
 			})
@@ -70,34 +71,34 @@ func TestNoFailedCallGrantsARight(t *testing.T) {
 
 func TestAdministratorDeletesAQueueWhoseTopicIsNotFoundAtFirst(t *testing.T) {
 	t.Parallel()
-	inBubble(t, withPolicies(t, "enforce"), func(_ *testing.T, s *stack) {
-		s.store("orders", statementOf("Deny", guest, "sqs:ReceiveMessage"))
+	teststack.InBubble(t, teststack.WithPolicies(t, "enforce"), func(_ *testing.T, s *teststack.Stack) {
+		s.Store("orders", teststack.StatementOf("Deny", teststack.Guest, "sqs:ReceiveMessage"))
 		testcheck.Elapse(time.Second)
 
-		s.control.Fail("DescribeTopic", 1, Ydb.StatusIds_SCHEME_ERROR)
-		s.wantAs("ADMIN", "DeleteQueue", object{"QueueUrl": "orders"}, "200")
+		s.Control.Fail("DescribeTopic", 1, Ydb.StatusIds_SCHEME_ERROR)
+		s.WantAs("ADMIN", "DeleteQueue", object{"QueueUrl": "orders"}, "200")
 	})
 }
 
 func TestNoFailedCallTakesAnotherApplicationsConsumer(t *testing.T) {
 	t.Parallel()
 	testserver.FailEachCall(t, func(t *testing.T, fault *testserver.CallFault) {
-		withHistory(t, parts{}, func(t *testing.T, s *stack) {
-			s.makeTopic(s.journalOf("q@shop")+"-other", 1) // The directory of the journals exists.
-			s.control.OnCommit(func(e topicd.CommitEvent) {
+		teststack.WithHistory(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
+			s.MakeTopic(s.JournalOf("q@shop")+"-other", 1) // The directory of the journals exists.
+			s.Control.OnCommit(func(e topicd.CommitEvent) {
 				if e.Path == "/local/q" {
 					t.Errorf("the gateway has committed: %+v", e)
 				}
 			})
 
 			look := object{"QueueUrl": "q@shop", "AttributeNames": []string{"ApproximateNumberOfMessages", "YdbDefinition"}}
-			got := s.sendDuring(fault, s.request("GetQueueAttributes", look))
-			if strings.Contains(string(got.body), `\"use\":\"used\"`) {
-				t.Errorf("the definition lets an import receive from the queue: %s", got.body)
+			got := sendDuring(s, fault, s.Request("GetQueueAttributes", look))
+			if strings.Contains(string(got.Body), `\"use\":\"used\"`) {
+				t.Errorf("the definition lets an import receive from the queue: %s", got.Body)
 			}
 
 			testcheck.Elapse(10 * time.Second)
-			s.wantNeverOpened("q@shop")
+			s.WantNeverOpened("q@shop")
 		})
 	})
 }
@@ -107,14 +108,14 @@ func TestNoFailedCallShortensThePeriodOfABacklog(t *testing.T) {
 	for _, holder := range []string{"dead", "jobs"} {
 		t.Run(holder, func(t *testing.T) {
 			testserver.FailEachCall(t, func(t *testing.T, fault *testserver.CallFault) {
-				inBubble(t, parts{log: new(testcheck.Log)}, func(_ *testing.T, s *stack) {
-					s.create("dead", object{retentionPeriod: "3600"})
-					s.create("jobs", redriveTo("dead"))
-					s.write("/local/"+holder, 0, "shop", rawRecord("old"))
+				teststack.InBubble(t, teststack.Parts{Log: new(testcheck.Log)}, func(_ *testing.T, s *teststack.Stack) {
+					s.Create("dead", object{teststack.RetentionPeriod: "3600"})
+					s.Create("jobs", teststack.RedriveTo("dead"))
+					s.Write("/local/"+holder, 0, "shop", teststack.RawRecord("old"))
 					testcheck.Elapse(10 * time.Second)
 
-					s.declareDuring(fault, declaredQueue("dead", settings{retentionPeriod: "60"}))
-					s.wantAttribute("dead", retentionPeriod, "3600")
+					declareDuring(s, fault, teststack.DeclaredQueue("dead", teststack.Settings{teststack.RetentionPeriod: "60"}))
+					s.WantAttribute("dead", teststack.RetentionPeriod, "3600")
 				})
 			})
 		})
@@ -123,15 +124,15 @@ func TestNoFailedCallShortensThePeriodOfABacklog(t *testing.T) {
 
 func TestNoFailedCallExpiresTheHistoryOfAFoundQueue(t *testing.T) {
 	t.Parallel()
-	d := declaredQueue("q", settings{retentionPeriod: fortnight})
-	starting := parts{gateway: func(o *gateway.Options) { o.Declarations = d.queues }}
+	d := teststack.DeclaredQueue("q", teststack.Settings{teststack.RetentionPeriod: teststack.Fortnight})
+	starting := teststack.Parts{Gateway: func(o *gateway.Options) { o.Declarations = d.Queues }}
 
 	testserver.FailEachCall(t, func(t *testing.T, fault *testserver.CallFault) {
-		withHistory(t, starting, func(_ *testing.T, s *stack) {
+		teststack.WithHistory(t, starting, func(_ *testing.T, s *teststack.Stack) {
 			// The delete applies the declared period as a receive does, and is then rejected for its handle.
-			s.sendDuring(fault, s.request("DeleteMessage", object{"QueueUrl": "q", "ReceiptHandle": "x"}))
+			sendDuring(s, fault, s.Request("DeleteMessage", object{"QueueUrl": "q", "ReceiptHandle": "x"}))
 			testcheck.Elapse(5 * time.Second)
-			s.wantDrained("q", "old", "new")
+			s.WantDrained("q", "old", "new")
 		})
 	})
 }
@@ -142,10 +143,10 @@ func TestNoFailedCallMovesACheckpointPastAPublication(t *testing.T) {
 	testserver.FailEachCall(t, func(t *testing.T, fault *testserver.CallFault) {
 		synctest.Test(t, func(t *testing.T) {
 			server := testserver.Start(t, topicd.Options{})
-			s := startOn(t, server)
-			s.create("q", nil)
-			topic := s.fanOut("t", nil)
-			s.subscribeRaw(topic, "q")
+			s := teststack.StartOn(t, server)
+			s.Create("q", nil)
+			topic := s.FanOut("t", nil)
+			s.SubscribeRaw(topic, "q")
 			testcheck.Elapse(time.Second)
 
 			// The publication is stored before the fault begins, and reaches the gateway afterwards.
@@ -155,14 +156,14 @@ func TestNoFailedCallMovesACheckpointPastAPublication(t *testing.T) {
 				}
 				return f
 			})
-			s.writeBodies(topic, "m")
+			s.WriteBodies(topic, "m")
 			synctest.Wait()
 			stopDelaying()
 			fault.During(t, server.Control, func() { testcheck.Elapse(3 * time.Second) })
 
-			s = s.restartOn(t, server)
+			s = s.RestartOn(t, server)
 			testcheck.Elapse(5 * time.Second)
-			s.wantBodies("q", "m")
+			s.WantBodies("q", "m")
 		})
 	})
 }

@@ -6,10 +6,12 @@ import (
 	"encoding/json"
 	"net/http"
 	"regexp"
+	"strings"
 	"sync/atomic"
 	"testing"
 
 	"sqsgate/gateway"
+	"sqsgate/gateway/internal/teststack"
 	"sqsgate/internal/testcheck"
 )
 
@@ -34,7 +36,7 @@ func TestWaitLoopsEndOnlyWhenReady(t *testing.T) {
 		"/_localstack/init/ready": {"completed", `false`, `true`},
 	}
 	var healthy atomic.Bool
-	s := authStack(t, func(o *gateway.Options) { o.Healthy = func(context.Context) bool { return healthy.Load() } })
+	s := serveWithHealth(t, &healthy)
 	for _, ready := range []bool{false, true} {
 		healthy.Store(ready)
 		for path, field := range fields {
@@ -42,26 +44,58 @@ func TestWaitLoopsEndOnlyWhenReady(t *testing.T) {
 			if ready {
 				wantStatus, wantValue = http.StatusOK, field.ready
 			}
-			r, err := http.NewRequestWithContext(t.Context(), http.MethodGet, s.url+path, nil)
+			r, err := http.NewRequestWithContext(t.Context(), http.MethodGet, s.URL+path, nil)
 			testcheck.Must(t, err)
-			got, err := s.send(t.Context(), r)
+			got, err := s.Send(t.Context(), r)
 			testcheck.Must(t, err)
 			var body map[string]any
-			testcheck.Must(t, json.Unmarshal(got.body, &body))
+			testcheck.Must(t, json.Unmarshal(got.Body, &body))
 			value, err := json.Marshal(body[field.key])
 			testcheck.Must(t, err)
-			if got.status != wantStatus || string(value) != wantValue {
-				t.Errorf("%s: status %d and %s, want %d and %s", path, got.status, value, wantStatus, wantValue)
+			if got.Status != wantStatus || string(value) != wantValue {
+				t.Errorf("%s: status %d and %s, want %d and %s", path, got.Status, value, wantStatus, wantValue)
 			}
 			// Other scripts wait while they find this text.
-			if path == "/_localstack/init/ready" && !ready && !bytes.Contains(got.body, []byte(`"completed": false`)) {
-				t.Errorf("%s: the body is %s", path, got.body)
+			if path == "/_localstack/init/ready" && !ready && !bytes.Contains(got.Body, []byte(`"completed": false`)) {
+				t.Errorf("%s: the body is %s", path, got.Body)
 			}
 			for _, pattern := range patterns[path] {
-				if found := regexp.MustCompile(pattern).Match(got.body); found != ready {
-					t.Errorf("%s: ready is %t, but a search for %s in %s gives %t", path, ready, pattern, got.body, found)
+				if found := regexp.MustCompile(pattern).Match(got.Body); found != ready {
+					t.Errorf("%s: ready is %t, but a search for %s in %s gives %t", path, ready, pattern, got.Body, found)
 				}
 			}
 		}
 	}
+}
+
+func TestHealthPaths(t *testing.T) {
+	t.Parallel()
+	var healthy atomic.Bool
+	s := serveWithHealth(t, &healthy)
+	want := func(method, path string, status int, body string) {
+		t.Helper()
+		r, err := http.NewRequestWithContext(t.Context(), method, s.URL+path, nil)
+		testcheck.Must(t, err)
+		got, err := s.Send(t.Context(), r)
+		if err != nil || got.Status != status || !strings.Contains(string(got.Body), body) {
+			t.Errorf("%s %s: %d %s, %v; want %d %s", method, path, got.Status, got.Body, err, status, body)
+		}
+	}
+	want(http.MethodGet, "/health", http.StatusServiceUnavailable, `"down"`)
+	healthy.Store(true)
+	want(http.MethodGet, "/health", http.StatusOK, "")
+	want(http.MethodHead, "/health", http.StatusOK, "")
+	want(http.MethodGet, "/_localstack/health?reload", http.StatusOK, `"sqs": "running"`)
+	want(http.MethodGet, "/_localstack/init/ready", http.StatusOK, `"completed": true`)
+	want(http.MethodGet, "/health?Action=ReceiveMessage", http.StatusForbidden, "MissingAuthenticationToken")
+	s.Server.Drain()
+	want(http.MethodHead, "/health", http.StatusServiceUnavailable, "")
+}
+
+// serveWithHealth starts a gateway that requires signatures, and whose health the test controls.
+func serveWithHealth(t *testing.T, healthy *atomic.Bool) *teststack.Stack {
+	t.Helper()
+	return teststack.WithPolicies(t, "", func(o *gateway.Options) {
+		o.Healthy = func(context.Context) bool { return healthy.Load() }
+	}).Serve(t)
 }

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"sqsgate/gateway"
+	"sqsgate/gateway/internal/teststack"
 	"sqsgate/gateway/sigv4"
 	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testsize"
@@ -25,9 +26,9 @@ const secret = "the body of a message in another queue"
 // raw sends bytes over a new connection and returns what it reads until the server closes
 // the connection. With cut it half-closes the connection, which the server treats as a
 // disconnect.
-func (s *stack) raw(t *testing.T, data string, cut bool) []byte {
+func raw(s *teststack.Stack, t *testing.T, data string, cut bool) []byte {
 	t.Helper()
-	conn, err := new(net.Dialer).DialContext(t.Context(), "tcp", strings.TrimPrefix(s.url, "http://"))
+	conn, err := new(net.Dialer).DialContext(t.Context(), "tcp", strings.TrimPrefix(s.URL, "http://"))
 	testcheck.Must(t, err)
 	defer func() { _ = conn.Close() }() // the test is done with the connection
 	testcheck.Must(t, conn.SetDeadline(time.Now().Add(20*time.Second)))
@@ -50,7 +51,7 @@ func (s *stack) raw(t *testing.T, data string, cut bool) []byte {
 }
 
 // replies parses the responses in raw bytes.
-func replies(t *testing.T, raw []byte, method string) (all []reply) {
+func replies(t *testing.T, raw []byte, method string) (all []teststack.Reply) {
 	t.Helper()
 	in := bufio.NewReader(bytes.NewReader(raw))
 	for {
@@ -66,7 +67,7 @@ func replies(t *testing.T, raw []byte, method string) (all []reply) {
 			t.Fatalf("%q ends too early: %v", abridged(raw), err)
 		}
 		_ = res.Body.Close() // an in-memory body
-		all = append(all, reply{res.StatusCode, res.Header, body})
+		all = append(all, teststack.Reply{res.StatusCode, res.Header, body})
 	}
 }
 
@@ -219,47 +220,47 @@ func hostileRequests() []hostile {
 func TestHostileRequests(t *testing.T) {
 	testsize.Long(t)
 	t.Parallel()
-	s := newStack(t, nil)
-	q, other := s.create("q", nil), s.create("other", nil)
-	s.call("SendMessage", object{"QueueUrl": other, "MessageBody": secret})
-	s.play(t, func(tt *hostile, i int, r reply) error {
+	s := teststack.NewStack(t, nil)
+	q, other := s.Create("q", nil), s.Create("other", nil)
+	s.Call("SendMessage", object{"QueueUrl": other, "MessageBody": secret})
+	play(s, t, func(tt *hostile, i int, r teststack.Reply) error {
 		switch {
-		case tt.want[i] == 0 && (r.status == 400 || r.status == 413 || r.status == 431 || r.status == 501 || r.status == 505):
+		case tt.want[i] == 0 && (r.Status == 400 || r.Status == 413 || r.Status == 431 || r.Status == 501 || r.Status == 505):
 			return nil
-		case r.status != tt.want[i]:
-			return fmt.Errorf("the status is %d, want %d", r.status, tt.want[i])
-		case r.status == 417 || strings.HasPrefix(tt.data, "HEAD"):
+		case r.Status != tt.want[i]:
+			return fmt.Errorf("the status is %d, want %d", r.Status, tt.want[i])
+		case r.Status == 417 || strings.HasPrefix(tt.data, "HEAD"):
 			return nil // the first is net/http's, the second has no body
 		}
 		return wellFormed(r)
 	})
 	// The requests had no effect on other clients.
-	if got := s.messages(other, nil); len(got) != 1 || text(got[0]["Body"]) != secret {
+	if got := s.Messages(other, nil); len(got) != 1 || teststack.Text(got[0]["Body"]) != secret {
 		t.Errorf("the other queue has %v", got)
 	}
-	for _, m := range s.messages(q, object{"MessageSystemAttributeNames": []string{"All"}}) {
-		if body := text(m["Body"]); body != "traced" {
+	for _, m := range s.Messages(q, object{"MessageSystemAttributeNames": []string{"All"}}) {
+		if body := teststack.Text(m["Body"]); body != "traced" {
 			t.Errorf("a message %q was stored", body)
 		}
 	}
 }
 
 // play sends each hostile request over its own connection, and checks every response.
-func (s *stack) play(t *testing.T, judge func(tt *hostile, i int, r reply) error) {
+func play(s *teststack.Stack, t *testing.T, judge func(tt *hostile, i int, r teststack.Reply) error) {
 	t.Helper()
 	t.Run("requests", func(t *testing.T) {
 		for _, tt := range hostileRequests() {
 			t.Run(strings.ReplaceAll(tt.name, " ", "_"), func(t *testing.T) {
 				t.Parallel()
 				method, _, _ := strings.Cut(tt.data, " ")
-				raw := s.raw(t, tt.data, tt.cut)
+				raw := raw(s, t, tt.data, tt.cut)
 				got := replies(t, raw, method)
 				if len(got) != len(tt.want) {
 					t.Fatalf("%d answers, want %d: %q", len(got), len(tt.want), abridged(raw))
 				}
 				for i, r := range got {
 					if err := judge(&tt, i, r); err != nil {
-						t.Errorf("answer %d: %v\n%s", i, err, abridged(r.body))
+						t.Errorf("answer %d: %v\n%s", i, err, abridged(r.Body))
 					}
 				}
 				if bytes.Contains(raw, []byte(secret)) {
@@ -276,13 +277,13 @@ func TestHostileRequestsUnsigned(t *testing.T) {
 	t.Parallel()
 	verifier, err := sigv4.New(sigv4.Options{Keys: []sigv4.Key{{AccessKeyID: "id", Secret: "secret"}}})
 	testcheck.Must(t, err)
-	s := newStack(t, func(o *gateway.Options) { o.Auth = verifier })
-	s.play(t, func(tt *hostile, i int, r reply) error {
+	s := teststack.NewStack(t, func(o *gateway.Options) { o.Auth = verifier })
+	play(s, t, func(tt *hostile, i int, r teststack.Reply) error {
 		switch {
-		case tt.want[i] == 0 && r.status >= 400 || r.status == 417:
+		case tt.want[i] == 0 && r.Status >= 400 || r.Status == 417:
 			return nil
-		case r.status < 400 || r.status >= 500:
-			return fmt.Errorf("the status is %d", r.status)
+		case r.Status < 400 || r.Status >= 500:
+			return fmt.Errorf("the status is %d", r.Status)
 		case strings.HasPrefix(tt.data, "HEAD"):
 			return nil
 		}
@@ -302,24 +303,24 @@ func many(n int, format string) string {
 // response's syntax.
 func TestEchoesAreEscaped(t *testing.T) {
 	t.Parallel()
-	s := newStack(t, nil)
+	s := teststack.NewStack(t, nil)
 	const nasty = `"'<script>&]]>\` + "\x00\x1b\r\n\u2028\ufffe"
 	for action, field := range map[string]string{
 		"ReceiveMessage": "QueueUrl", "CreateQueue": "QueueName", "GetQueueUrl": "QueueName", "ListMessageMoveTasks": "SourceArn", nasty: "QueueUrl",
 		"CancelMessageMoveTask": "TaskHandle",
 	} {
 		for _, accept := range []string{"", "application/json"} {
-			r, err := http.NewRequestWithContext(t.Context(), http.MethodPost, s.url, strings.NewReader(url.Values{"Action": {action}, field: {nasty}}.Encode()))
+			r, err := http.NewRequestWithContext(t.Context(), http.MethodPost, s.URL, strings.NewReader(url.Values{"Action": {action}, field: {nasty}}.Encode()))
 			testcheck.Must(t, err)
 			r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 			r.Header.Set("Accept", accept)
-			got, err := s.send(t.Context(), r)
+			got, err := s.Send(t.Context(), r)
 			testcheck.Must(t, err)
-			if err := wellFormed(got); err != nil || got.status < 400 || got.status >= 500 {
-				t.Errorf("%q with Accept %q: %d %s: %v", action, accept, got.status, got.body, err)
+			if err := wellFormed(got); err != nil || got.Status < 400 || got.Status >= 500 {
+				t.Errorf("%q with Accept %q: %d %s: %v", action, accept, got.Status, got.Body, err)
 			}
-			if bytes.Contains(got.body, []byte("<script>")) && accept == "" {
-				t.Errorf("%q: %s", action, got.body)
+			if bytes.Contains(got.Body, []byte("<script>")) && accept == "" {
+				t.Errorf("%q: %s", action, got.Body)
 			}
 		}
 	}

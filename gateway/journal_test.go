@@ -8,6 +8,7 @@ import (
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 
+	"sqsgate/gateway/internal/teststack"
 	"sqsgate/internal/testcheck"
 	"sqsgate/topicd"
 )
@@ -15,18 +16,18 @@ import (
 // The journal of a deleted queue is removed even if the deleting process stopped before it
 // could do so. The catalog record is enough.
 func TestJournalOfADeletedQueueIsRemoved(t *testing.T) {
-	inBubble(t, parts{}, func(t *testing.T, s *stack) {
-		u := s.create("q", nil)
-		journal := s.journalOf("q")
-		s.call("SendMessage", object{"QueueUrl": u, "MessageBody": "x"})
-		s.messages(u, nil)
-		if s.describe(journal) == nil {
+	teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
+		u := s.Create("q", nil)
+		journal := s.JournalOf("q")
+		s.Call("SendMessage", object{"QueueUrl": u, "MessageBody": "x"})
+		s.Messages(u, nil)
+		if s.Describe(journal) == nil {
 			t.Fatal("there is no journal")
 		}
-		_, err := s.catalog.Delete(t.Context(), "q") // the first thing that DeleteQueue does
+		_, err := s.Catalog.Delete(t.Context(), "q") // the first thing that DeleteQueue does
 		testcheck.Must(t, err)
 		testcheck.Elapse(5 * time.Minute)
-		if s.describe(journal) != nil {
+		if s.Describe(journal) != nil {
 			t.Error("the journal is there five minutes after the queue was deleted")
 		}
 	})
@@ -36,9 +37,9 @@ func TestJournalOfADeletedQueueIsRemoved(t *testing.T) {
 // call fails, and no retry spends the schema quota on another create.
 func TestNewJournalIsCreatedOnce(t *testing.T) {
 	for _, status := range []Ydb.StatusIds_StatusCode{Ydb.StatusIds_UNAVAILABLE, Ydb.StatusIds_UNAUTHORIZED} {
-		inBubble(t, parts{}, func(t *testing.T, s *stack) {
+		teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
 			var creates, describes atomic.Int32
-			s.control.Intercept(func(p topicd.Passing) topicd.Fault {
+			s.Control.Intercept(func(p topicd.Passing) topicd.Fault {
 				switch {
 				case p.Direction != topicd.FromClient || !strings.Contains(p.Path, "/journal/"):
 				case p.Method == "CreateTopic":
@@ -48,9 +49,9 @@ func TestNewJournalIsCreatedOnce(t *testing.T) {
 				}
 				return topicd.Fault{}
 			})
-			u := s.create("q", nil)
-			s.call("SendMessage", object{"QueueUrl": u, "MessageBody": "x"})
-			if got := s.messages(u, nil); len(got) != 1 || creates.Load() != 1 {
+			u := s.Create("q", nil)
+			s.Call("SendMessage", object{"QueueUrl": u, "MessageBody": "x"})
+			if got := s.Messages(u, nil); len(got) != 1 || creates.Load() != 1 {
 				t.Errorf("%v: received %v after %d creates of the journal", status, got, creates.Load())
 			}
 		})

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"sqsgate/gateway"
+	"sqsgate/gateway/internal/teststack"
 )
 
 // An access key cannot exceed its limits, and other keys are unaffected.
@@ -25,15 +26,15 @@ func TestKeyLimits(t *testing.T) {
 	})
 	code := func(id, action string, params object) string {
 		t.Helper()
-		got, err := s.send(t.Context(), s.as(id, s.request(action, params), time.Now()))
+		got, err := s.Send(t.Context(), as(s, id, s.Request(action, params), time.Now()))
 		if err != nil {
 			return err.Error()
 		}
-		if got.status == http.StatusOK {
+		if got.Status == http.StatusOK {
 			return ""
 		}
-		code, _, _ := strings.Cut(got.header.Get("X-Amzn-Query-Error"), ";")
-		return fmt.Sprint(got.status, " ", code)
+		code, _, _ := strings.Cut(got.Header.Get("X-Amzn-Query-Error"), ";")
+		return fmt.Sprint(got.Status, " ", code)
 	}
 	// Queue limit: concurrent requests create at most three queues. Requests for existing queues
 	// succeed, and other keys can create more.
@@ -59,12 +60,12 @@ func TestKeyLimits(t *testing.T) {
 	if created.Load() != 3 {
 		t.Errorf("%d queues were made", created.Load())
 	}
-	_, list := s.signedCall("ORDERS", "ListQueues", object{})
+	_, list := signedCall(s, "ORDERS", "ListQueues", object{})
 	urls, _ := list["QueueUrls"].([]any)
 	if len(urls) != 3 {
 		t.Fatalf("there are %v", urls)
 	}
-	known := text(urls[0])
+	known := teststack.Text(urls[0])
 	if got := code("ORDERS", "CreateQueue", object{"QueueName": known[strings.LastIndex(known, "/")+1:]}); got != "" {
 		t.Errorf("CreateQueue of one that is there: %s", got)
 	}
@@ -78,7 +79,7 @@ func TestKeyLimits(t *testing.T) {
 		t.Errorf("CreateQueue with room again: %s", got)
 	}
 	// Request rate limit.
-	send := object{"QueueUrl": text(urls[1]), "MessageBody": "x"}
+	send := object{"QueueUrl": teststack.Text(urls[1]), "MessageBody": "x"}
 	for i, want := range []string{"", "", "403 RequestThrottled"} {
 		if got := code("SENDER", "SendMessage", send); got != want {
 			t.Errorf("request %d: %q, want %q", i, got, want)
@@ -97,12 +98,12 @@ func TestKeyLimits(t *testing.T) {
 
 func TestKeyGetsItsBytesBackAfterEachRequest(t *testing.T) {
 	t.Parallel()
-	p := withPolicies(t, "off", func(o *gateway.Options) { o.KeyLimits = map[string]gateway.KeyLimits{"SHOP": {RequestBytes: 100_000}} })
-	inBubble(t, p, func(_ *testing.T, s *stack) {
-		s.store("shop")
-		s.wantAs("SHOP", "SendMessage", object{"QueueUrl": "shop", "MessageBody": strings.Repeat("x", 100_000)}, "403 RequestThrottled")
+	p := teststack.WithPolicies(t, "off", func(o *gateway.Options) { o.KeyLimits = map[string]gateway.KeyLimits{"SHOP": {RequestBytes: 100_000}} })
+	teststack.InBubble(t, p, func(_ *testing.T, s *teststack.Stack) {
+		s.Store("shop")
+		s.WantAs("SHOP", "SendMessage", object{"QueueUrl": "shop", "MessageBody": strings.Repeat("x", 100_000)}, "403 RequestThrottled")
 		for range 4 {
-			s.wantAs("SHOP", "SendMessage", object{"QueueUrl": "shop", "MessageBody": strings.Repeat("x", 30_000)}, "200")
+			s.WantAs("SHOP", "SendMessage", object{"QueueUrl": "shop", "MessageBody": strings.Repeat("x", 30_000)}, "200")
 		}
 	})
 }

@@ -15,6 +15,7 @@ import (
 	"sqsgate/gateway"
 	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/homes"
+	"sqsgate/gateway/internal/teststack"
 	"sqsgate/internal/format"
 	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testserver"
@@ -27,7 +28,7 @@ import (
 // lateLink connects two gateways, and can hold requests back. The gateway named in home owns every queue.
 type lateLink struct {
 	t             *testing.T
-	sender, owner *stack
+	sender, owner *teststack.Stack
 	queue         string
 	control       *topicd.Control
 	onLevel       atomic.Pointer[context.CancelFunc] // is called when a gateway checks the format level
@@ -73,15 +74,20 @@ func (m lateMember) Changed() <-chan struct{} {
 }
 
 func (m lateMember) Others() []members.Member { return []members.Member{memberNamed(m.other)} }
-func (lateMember) Next() int64                { return 0 }
-func (lateMember) Suspect(members.ID)         {}
-func (lateMember) Ready() error               { return nil }
-func (lateMember) Trouble(string) error       { return nil }
-func (lateMember) Keep([]string)              {}
+
+func (lateMember) Next() int64 { return 0 }
+
+func (lateMember) Suspect(members.ID) {}
+
+func (lateMember) Ready() error { return nil }
+
+func (lateMember) Trouble(string) error { return nil }
+
+func (lateMember) Keep([]string) {}
 
 func (m lateMember) Do(ctx context.Context, to string, request []byte, onLate func([]byte)) ([]byte, error) {
 	if to == "sender" {
-		return m.sender.server.PeerHandler(ctx, m.name, request)
+		return m.sender.Server.PeerHandler(ctx, m.name, request)
 	}
 	m.mu.Lock()
 	lost := m.holding > 0
@@ -93,7 +99,7 @@ func (m lateMember) Do(ctx context.Context, to string, request []byte, onLate fu
 	onHold := m.onHold
 	m.mu.Unlock()
 	if !lost {
-		return m.owner.server.PeerHandler(ctx, m.name, request)
+		return m.owner.Server.PeerHandler(ctx, m.name, request)
 	}
 	if onHold != nil {
 		onHold()
@@ -106,19 +112,19 @@ func newLateLink(t *testing.T) *lateLink {
 	l := &lateLink{t: t, home: "owner", changed: make(chan struct{})}
 	server := testserver.Start(t, topicd.Options{})
 	l.control = server.Control
-	start := func(m lateMember) *stack {
-		s := parts{on: server, catalog: func(o *catalog.Options) { o.Level = l.level }, join: func(*ydb.Conn) *homes.Homes {
+	start := func(m lateMember) *teststack.Stack {
+		s := teststack.Parts{On: server, Catalog: func(o *catalog.Options) { o.Level = l.level }, Join: func(*ydb.Conn) *homes.Homes {
 			h := homes.New(m, m, func(string) []byte { return nil }, slog.New(slog.DiscardHandler), nil)
 			t.Cleanup(h.Close)
 			return h
-		}, gateway: func(o *gateway.Options) { o.PurgeCooldown = time.Minute }}.assemble(t)
-		s.url = "http://127.0.0.1:9324"
-		s.client = &http.Client{Transport: direct{s.handler}}
+		}, Gateway: func(o *gateway.Options) { o.PurgeCooldown = time.Minute }}.Assemble(t)
+		s.URL = "http://127.0.0.1:9324"
+		s.Client = &http.Client{Transport: teststack.Direct{s.Handler}}
 		return s
 	}
 	l.owner = start(lateMember{l, "owner", "sender"})
 	l.sender = start(lateMember{l, "sender", "owner"})
-	l.queue = l.sender.create("q.fifo", object{"FifoQueue": "true", "ContentBasedDeduplication": "true", "VisibilityTimeout": "600"})
+	l.queue = l.sender.Create("q.fifo", object{"FifoQueue": "true", "ContentBasedDeduplication": "true", "VisibilityTimeout": "600"})
 	l.want() // The sender learns the owner's term.
 	return l
 }
@@ -141,7 +147,7 @@ func (l *lateLink) hold(n int, onHold func()) {
 func (l *lateLink) deliver() {
 	l.t.Helper()
 	l.hold(0, nil)
-	_, err := l.owner.server.PeerHandler(l.t.Context(), "sender", l.held)
+	_, err := l.owner.Server.PeerHandler(l.t.Context(), "sender", l.held)
 	testcheck.Must(l.t, err)
 }
 
@@ -154,15 +160,15 @@ func (l *lateLink) moveHome(to string) {
 	testcheck.Sleep(time.Second) // The former owner closes the queue.
 }
 
-func (l *lateLink) send(at *stack, body string) { at.sendTo(l.queue, 0, 1, body) }
+func (l *lateLink) send(at *teststack.Stack, body string) { at.SendTo(l.queue, 0, 1, body) }
 
 // want receives at the sender, and returns the first receipt handle.
 func (l *lateLink) want(bodies ...string) (handle string) {
 	l.t.Helper()
 	var got []string
-	for _, m := range slices.Backward(l.sender.messages(l.queue, object{"WaitTimeSeconds": 0})) {
-		got = append(got, text(m["Body"]))
-		handle = text(m["ReceiptHandle"])
+	for _, m := range slices.Backward(l.sender.Messages(l.queue, object{"WaitTimeSeconds": 0})) {
+		got = append(got, teststack.Text(m["Body"]))
+		handle = teststack.Text(m["ReceiptHandle"])
 	}
 	if !slices.Equal(got, bodies) {
 		l.t.Errorf("received %q, want %q", got, bodies)
@@ -170,8 +176,8 @@ func (l *lateLink) want(bodies ...string) (handle string) {
 	return handle
 }
 
-func (l *lateLink) hide(at *stack, handle string, seconds int) {
-	at.call("ChangeMessageVisibility", object{"QueueUrl": l.queue, "ReceiptHandle": handle, "VisibilityTimeout": seconds})
+func (l *lateLink) hide(at *teststack.Stack, handle string, seconds int) {
+	at.Call("ChangeMessageVisibility", object{"QueueUrl": l.queue, "ReceiptHandle": handle, "VisibilityTimeout": seconds})
 }
 
 // An attempt that arrives after its client has gone on has no effect.
@@ -206,45 +212,45 @@ func TestLateAttempt(t *testing.T) {
 			l.want("x")
 		},
 		"response to a receive": func(l *lateLink) {
-			l.queue = l.sender.create("q", nil)
+			l.queue = l.sender.Create("q", nil)
 			l.send(l.owner, "x")
 			var response []byte
 			l.hold(1, func() {
 				var err error
-				response, err = l.owner.server.PeerHandler(l.t.Context(), "sender", l.held)
+				response, err = l.owner.Server.PeerHandler(l.t.Context(), "sender", l.held)
 				testcheck.Must(l.t, err)
 			})
 			l.want()
 			l.onLate(response)
-			l.sender.wantFirstReceive(l.queue)
+			l.sender.WantFirstReceive(l.queue)
 		},
 		"send to a queue that was created again": func(l *lateLink) {
 			l.hold(1, func() {
-				l.owner.call("DeleteQueue", object{"QueueUrl": l.queue})
-				l.owner.create("q.fifo", object{"FifoQueue": "true"})
+				l.owner.Call("DeleteQueue", object{"QueueUrl": l.queue})
+				l.owner.Create("q.fifo", object{"FifoQueue": "true"})
 				l.deliver()
 			})
-			l.sender.rejected("SendMessage", object{"QueueUrl": l.queue, "MessageBody": "x", "MessageGroupId": "g"})
+			l.sender.Rejected("SendMessage", object{"QueueUrl": l.queue, "MessageBody": "x", "MessageGroupId": "g"})
 			l.want()
 		},
 		"send": func(l *lateLink) {
 			l.hold(1, nil)
 			l.send(l.sender, "x")
-			l.owner.call("PurgeQueue", object{"QueueUrl": l.queue})
+			l.owner.Call("PurgeQueue", object{"QueueUrl": l.queue})
 			l.deliver()
 			l.want()
 		},
 		"purge": func(l *lateLink) {
 			l.hold(1, nil)
-			l.sender.call("PurgeQueue", object{"QueueUrl": l.queue})
+			l.sender.Call("PurgeQueue", object{"QueueUrl": l.queue})
 			l.send(l.owner, "x")
 			testcheck.Elapse(time.Minute)
 			l.deliver()
 			l.want("x")
-			l.owner.call("PurgeQueue", object{"QueueUrl": l.queue}) // It is in no cooldown.
+			l.owner.Call("PurgeQueue", object{"QueueUrl": l.queue}) // It is in no cooldown.
 		},
 		"visibility whose response was lost": func(l *lateLink) {
-			l.queue = l.sender.create("q", nil)
+			l.queue = l.sender.Create("q", nil)
 			l.send(l.sender, "x")
 			handle := l.want("x")
 			l.hold(1, func() {
@@ -259,21 +265,21 @@ func TestLateAttempt(t *testing.T) {
 				l.deliver()
 				l.send(l.owner, "after")
 			})
-			l.sender.call("PurgeQueue", object{"QueueUrl": l.queue})
+			l.sender.Call("PurgeQueue", object{"QueueUrl": l.queue})
 			l.want("after")
 		},
 		"receive whose response was lost": func(l *lateLink) {
 			l.send(l.sender, "x")
 			l.hold(1, l.deliver)
-			l.sender.wantFirstReceive(l.queue)
+			l.sender.WantFirstReceive(l.queue)
 		},
 		"receive from two partitions whose response was lost": func(l *lateLink) {
-			l.queue = l.sender.create("two.fifo", sharded("two.fifo", 1, "YdbMinActivePartitions", "2"))
-			l.owner.sendTo(l.queue, 0, 2, "x")
-			l.owner.sendTo(l.queue, 1, 2, "y")
+			l.queue = l.sender.Create("two.fifo", teststack.Sharded("two.fifo", 1, "YdbMinActivePartitions", "2"))
+			l.owner.SendTo(l.queue, 0, 2, "x")
+			l.owner.SendTo(l.queue, 1, 2, "y")
 			l.hold(1, l.deliver)
-			l.sender.messages(l.queue, object{"MaxNumberOfMessages": 1})
-			l.sender.wantFirstReceive(l.queue)
+			l.sender.Messages(l.queue, object{"MaxNumberOfMessages": 1})
+			l.sender.WantFirstReceive(l.queue)
 		},
 		"receive that is canceled as it completes": func(l *lateLink) {
 			l.send(l.owner, "x")
@@ -283,21 +289,21 @@ func TestLateAttempt(t *testing.T) {
 				defer cancel()
 
 				// The owner checks the format level between the receive and its response.
-				acknowledge := l.control.HoldAcks(l.owner.journalOf("q.fifo"))
+				acknowledge := l.control.HoldAcks(l.owner.JournalOf("q.fifo"))
 				time.AfterFunc(time.Millisecond, func() {
 					l.onLevel.Store(&cancel)
 					acknowledge()
 				})
-				_, err := l.owner.server.PeerHandler(ctx, "sender", l.held)
+				_, err := l.owner.Server.PeerHandler(ctx, "sender", l.held)
 				testcheck.Must(l.t, err)
-				l.owner.wantFirstReceive(l.queue)
+				l.owner.WantFirstReceive(l.queue)
 			})
 			l.want()
 		},
 		"purge that was given up": func(l *lateLink) {
 			l.send(l.owner, "before")
 			l.hold(1<<20, nil)
-			if code := l.sender.rejected("PurgeQueue", object{"QueueUrl": l.queue}); !strings.Contains(code, "ServiceUnavailable") {
+			if code := l.sender.Rejected("PurgeQueue", object{"QueueUrl": l.queue}); !strings.Contains(code, "ServiceUnavailable") {
 				l.t.Fatalf("the purge ends with %s", code)
 			}
 			l.send(l.owner, "after")
@@ -305,12 +311,12 @@ func TestLateAttempt(t *testing.T) {
 			l.want("after")
 		},
 		"move of a task that was canceled": func(l *lateLink) {
-			l.sender.create("to.fifo", object{"FifoQueue": "true"})
+			l.sender.Create("to.fifo", object{"FifoQueue": "true"})
 			l.send(l.owner, "x")
 			ctx, cancel := context.WithCancel(l.t.Context())
 			defer cancel()
 			l.hold(1, cancel)
-			if moved, err := l.sender.server.MoveMessages(ctx, "q.fifo", "to.fifo", 10); moved > 0 || err == nil {
+			if moved, err := l.sender.Server.MoveMessages(ctx, "q.fifo", "to.fifo", 10); moved > 0 || err == nil {
 				l.t.Fatalf("moved %d messages: %v", moved, err)
 			}
 			l.deliver()

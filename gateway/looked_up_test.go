@@ -12,22 +12,23 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	"sqsgate/gateway/internal/console"
+	"sqsgate/gateway/internal/teststack"
 	"sqsgate/internal/testcheck"
 	"sqsgate/internal/ydb"
 )
 
 const topicRetention = "YdbTopicRetentionSeconds"
 
-func (s *stack) setOne(queue, attribute, value string) {
-	s.t.Helper()
-	s.call("SetQueueAttributes", object{"QueueUrl": queue, "Attributes": object{attribute: value}})
+func setOne(s *teststack.Stack, queue, attribute, value string) {
+	s.T.Helper()
+	s.Call("SetQueueAttributes", object{"QueueUrl": queue, "Attributes": object{attribute: value}})
 }
 
 // lookUpShop adds a consumer to the gateway's own topic q as another application would, and looks it up.
-func (s *stack) lookUpShop(shop *Ydb_Topic.Consumer) {
-	s.t.Helper()
-	s.alter(&Ydb_Topic.AlterTopicRequest{Path: "/local/q", AddConsumers: []*Ydb_Topic.Consumer{shop}})
-	s.call("GetQueueUrl", object{"QueueName": "q@shop"})
+func lookUpShop(s *teststack.Stack, shop *Ydb_Topic.Consumer) {
+	s.T.Helper()
+	s.Alter(&Ydb_Topic.AlterTopicRequest{Path: "/local/q", AddConsumers: []*Ydb_Topic.Consumer{shop}})
+	s.Call("GetQueueUrl", object{"QueueName": "q@shop"})
 }
 
 func TestTopicPeriodFallsOnlyForConsumersInUse(t *testing.T) {
@@ -35,7 +36,7 @@ func TestTopicPeriodFallsOnlyForConsumersInUse(t *testing.T) {
 	const day, kept = 24 * time.Hour, 14 * 24 * time.Hour
 	for name, c := range map[string]struct {
 		shop   *Ydb_Topic.Consumer
-		then   func(s *stack)
+		then   func(s *teststack.Stack)
 		setter string
 		want   time.Duration
 	}{
@@ -43,26 +44,26 @@ func TestTopicPeriodFallsOnlyForConsumersInUse(t *testing.T) {
 		"set through its name": {setter: "q@shop", want: kept},
 		"important":            {shop: &Ydb_Topic.Consumer{Name: "shop", Important: true}, want: day},
 		"own availability":     {shop: &Ydb_Topic.Consumer{Name: "shop", AvailabilityPeriod: durationpb.New(kept)}, want: day},
-		"received from":        {then: func(s *stack) { s.messages("q@shop", nil) }, want: day},
-		"period set":           {then: func(s *stack) { s.setOne("q@shop", retentionPeriod, "345600") }, want: day},
-		"check fails": {want: kept, then: func(s *stack) {
-			s.messages("q@shop", nil)
-			s.rejectJournal("q@shop", Ydb.StatusIds_UNAUTHORIZED)
+		"received from":        {then: func(s *teststack.Stack) { s.Messages("q@shop", nil) }, want: day},
+		"period set":           {then: func(s *teststack.Stack) { setOne(s, "q@shop", teststack.RetentionPeriod, "345600") }, want: day},
+		"check fails": {want: kept, then: func(s *teststack.Stack) {
+			s.Messages("q@shop", nil)
+			s.RejectJournal("q@shop", Ydb.StatusIds_UNAUTHORIZED)
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			log := new(testcheck.Log)
-			inBubble(t, parts{log: log}, func(t *testing.T, s *stack) {
-				s.create("q", nil)
-				s.create("q@billing", nil)
-				s.lookUpShop(cmp.Or(c.shop, &Ydb_Topic.Consumer{Name: "shop"})) // The lookup can add an availability period.
-				s.alter(&Ydb_Topic.AlterTopicRequest{Path: "/local/q", SetRetentionPeriod: durationpb.New(kept)})
+			teststack.InBubble(t, teststack.Parts{Log: log}, func(t *testing.T, s *teststack.Stack) {
+				s.Create("q", nil)
+				s.Create("q@billing", nil)
+				lookUpShop(s, cmp.Or(c.shop, &Ydb_Topic.Consumer{Name: "shop"})) // The lookup can add an availability period.
+				s.Alter(&Ydb_Topic.AlterTopicRequest{Path: "/local/q", SetRetentionPeriod: durationpb.New(kept)})
 				if c.then != nil {
 					c.then(s)
 				}
 
-				s.setOne(cmp.Or(c.setter, "q"), topicRetention, "86400")
-				if got := s.describe("/local/q").GetRetentionPeriod().AsDuration(); got != c.want {
+				setOne(s, cmp.Or(c.setter, "q"), topicRetention, "86400")
+				if got := s.Describe("/local/q").GetRetentionPeriod().AsDuration(); got != c.want {
 					t.Errorf("the topic keeps messages for %v, want %v", got, c.want)
 				}
 				if got := log.Lines("keeping the retention of a topic", "queue=q@shop"); (len(got) == 1) != (c.want == kept) {
@@ -75,10 +76,10 @@ func TestTopicPeriodFallsOnlyForConsumersInUse(t *testing.T) {
 
 func TestNewQueueKeepsThePeriodForALookedUpConsumer(t *testing.T) {
 	t.Parallel()
-	withHistory(t, parts{}, func(t *testing.T, s *stack) {
-		s.call("GetQueueUrl", object{"QueueName": "q@shop"})
-		s.create("q@billing", object{topicRetention: "86400"})
-		if got := s.describe("/local/q").GetRetentionPeriod().AsDuration(); got != 14*24*time.Hour {
+	teststack.WithHistory(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
+		s.Call("GetQueueUrl", object{"QueueName": "q@shop"})
+		s.Create("q@billing", object{topicRetention: "86400"})
+		if got := s.Describe("/local/q").GetRetentionPeriod().AsDuration(); got != 14*24*time.Hour {
 			t.Errorf("the topic keeps messages for %v, want 14 days", got)
 		}
 	})
@@ -87,12 +88,12 @@ func TestNewQueueKeepsThePeriodForALookedUpConsumer(t *testing.T) {
 func TestLookedUpConsumerKeepsItsAvailabilityPeriod(t *testing.T) {
 	t.Parallel()
 	const kept = 14 * 24 * time.Hour
-	inBubble(t, parts{log: new(testcheck.Log)}, func(t *testing.T, s *stack) {
-		s.create("q", nil)
-		s.lookUpShop(&Ydb_Topic.Consumer{Name: "shop", AvailabilityPeriod: durationpb.New(kept)})
+	teststack.InBubble(t, teststack.Parts{Log: new(testcheck.Log)}, func(t *testing.T, s *teststack.Stack) {
+		s.Create("q", nil)
+		lookUpShop(s, &Ydb_Topic.Consumer{Name: "shop", AvailabilityPeriod: durationpb.New(kept)})
 
-		s.setOne("q@shop", topicRetention, "3600")
-		if got := ydb.KeptFor(s.describe("/local/q"), "shop"); got != kept {
+		setOne(s, "q@shop", topicRetention, "3600")
+		if got := ydb.KeptFor(s.Describe("/local/q"), "shop"); got != kept {
 			t.Errorf("its unread messages are kept for %v, want %v", got, kept)
 		}
 	})
@@ -100,15 +101,15 @@ func TestLookedUpConsumerKeepsItsAvailabilityPeriod(t *testing.T) {
 
 func TestDialogsWarnOfALookedUpConsumer(t *testing.T) {
 	t.Parallel()
-	inBubble(t, parts{log: new(testcheck.Log)}, func(t *testing.T, s *stack) {
-		s.create("q", nil)
-		s.create("q@billing", nil)
-		s.lookUpShop(&Ydb_Topic.Consumer{Name: "shop"})
+	teststack.InBubble(t, teststack.Parts{Log: new(testcheck.Log)}, func(t *testing.T, s *teststack.Stack) {
+		s.Create("q", nil)
+		s.Create("q@billing", nil)
+		lookUpShop(s, &Ydb_Topic.Consumer{Name: "shop"})
 
-		v := s.visit(console.Options{})
+		v := s.Visit(console.Options{})
 		wantWarnings := func(queue string, want int, texts ...string) {
 			t.Helper()
-			page := v.see(http.StatusOK, "/ui/queues/"+queue, texts...)
+			page := v.See(http.StatusOK, "/ui/queues/"+queue, texts...)
 			if got := strings.Count(page, "may be another application's.</strong>"); got != want {
 				t.Errorf("the page of %s has %d warnings, want %d", queue, got, want)
 			}
@@ -117,11 +118,11 @@ func TestDialogsWarnOfALookedUpConsumer(t *testing.T) {
 		wantWarnings("q@billing", 0)
 		wantWarnings("q@shop", 2, "It was only looked up", "A purge makes", "Deleting the queue removes")
 
-		restore := s.rejectJournal("q@shop", Ydb.StatusIds_UNAUTHORIZED)
+		restore := s.RejectJournal("q@shop", Ydb.StatusIds_UNAUTHORIZED)
 		wantWarnings("q@shop", 2, "could not check")
 		restore()
 
-		s.messages("q@shop", nil)
+		s.Messages("q@shop", nil)
 		wantWarnings("q@shop", 0)
 	})
 }

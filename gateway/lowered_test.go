@@ -2,7 +2,6 @@ package gateway_test
 
 import (
 	"fmt"
-	"net/http"
 	"strings"
 	"testing"
 	"time"
@@ -13,28 +12,12 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	"sqsgate/codec"
+	"sqsgate/gateway/internal/teststack"
 	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testsize"
 	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
 )
-
-// attempt calls an action and returns the outcome. A status other than 200 or the allowed one fails the test.
-func (s *stack) attempt(action string, params object, allowed ...int) bool {
-	s.t.Helper()
-	got, err := s.send(s.t.Context(), s.request(action, params))
-	testcheck.Must(s.t, err)
-	if got.status == http.StatusOK {
-		return true
-	}
-	for _, status := range allowed {
-		if got.status == status {
-			return false
-		}
-	}
-	s.t.Errorf("%s is answered %d %s", action, got.status, got.body)
-	return false
-}
 
 // Another application lowers the limits of topics, including the gateway's own, while it serves.
 // Requests that exceed them wait or are rejected, the log names the topic, and everything
@@ -65,16 +48,16 @@ func TestLoweredLimits(t *testing.T) {
 			t.Run(fmt.Sprint(name, " of the ", of), func(t *testing.T) {
 				t.Parallel()
 				log := new(testcheck.Log)
-				inBubble(t, parts{log: log, server: func(o *topicd.Options) { o.EnforceQuota, o.BlobBytes = true, 1 }}, func(t *testing.T, s *stack) {
-					u := s.create("orders", object{"VisibilityTimeout": "0"})
-					s.call("SendMessage", object{"QueueUrl": u, "MessageBody": "deleted"})
-					s.call("DeleteMessage", object{"QueueUrl": u, "ReceiptHandle": s.messages(u, nil)[0]["ReceiptHandle"]})
-					s.call("SendMessage", object{"QueueUrl": u, "MessageBody": "kept"})
-					s.messages(u, nil)
-					topic := map[string]string{"queue": "/local/orders", "journal": s.journalOf("orders"), "catalogue": "/local/sqsgate/catalog"}[of]
+				teststack.InBubble(t, teststack.Parts{Log: log, Server: func(o *topicd.Options) { o.EnforceQuota, o.BlobBytes = true, 1 }}, func(t *testing.T, s *teststack.Stack) {
+					u := s.Create("orders", object{"VisibilityTimeout": "0"})
+					s.Call("SendMessage", object{"QueueUrl": u, "MessageBody": "deleted"})
+					s.Call("DeleteMessage", object{"QueueUrl": u, "ReceiptHandle": s.Messages(u, nil)[0]["ReceiptHandle"]})
+					s.Call("SendMessage", object{"QueueUrl": u, "MessageBody": "kept"})
+					s.Messages(u, nil)
+					topic := map[string]string{"queue": "/local/orders", "journal": s.JournalOf("orders"), "catalogue": "/local/sqsgate/catalog"}[of]
 					down, up := proto.CloneOf(change.down), proto.CloneOf(change.up)
 					down.Path, up.Path = topic, topic
-					resp, err := s.conn.Topics().AlterTopic(t.Context(), down)
+					resp, err := s.Conn.Topics().AlterTopic(t.Context(), down)
 					if err := ydb.Operation(resp.GetOperation(), err, nil); ydb.Is(err, Ydb.StatusIds_BAD_REQUEST) {
 						t.Logf("the server does not take it: %v", err)
 						return
@@ -83,13 +66,13 @@ func TestLoweredLimits(t *testing.T) {
 					}
 					sent, troubled := 1, false
 					for n := range 5 {
-						if s.attempt("SendMessage", object{"QueueUrl": u, "MessageBody": fmt.Sprint(n)}, 503, 400) {
+						if s.Attempt("SendMessage", object{"QueueUrl": u, "MessageBody": fmt.Sprint(n)}, 503, 400) {
 							sent++
 						} else {
 							troubled = true
 						}
-						troubled = !s.attempt("ReceiveMessage", object{"QueueUrl": u}, 503) || troubled
-						troubled = !s.attempt("SetQueueAttributes", object{"QueueUrl": u, "Attributes": object{"DelaySeconds": "0"}}, 503) || troubled
+						troubled = !s.Attempt("ReceiveMessage", object{"QueueUrl": u}, 503) || troubled
+						troubled = !s.Attempt("SetQueueAttributes", object{"QueueUrl": u, "Attributes": object{"DelaySeconds": "0"}}, 503) || troubled
 						testcheck.Elapse(20 * time.Second)
 					}
 					lines := log.Lines(topic)
@@ -99,12 +82,12 @@ func TestLoweredLimits(t *testing.T) {
 					if len(log.Lines()) > 6 {
 						t.Errorf("%d lines:\n%s", len(log.Lines()), strings.Join(log.Lines(), "\n"))
 					}
-					s.alter(up)
+					s.Alter(up)
 					testcheck.Elapse(20 * time.Minute) // writes delayed by the write speed complete
 					var got []string
-					for _, m := range s.messages(u, object{"MaxNumberOfMessages": 10, "AttributeNames": []string{"All"}}) {
-						got = append(got, text(m["Body"]))
-						if m["Body"] == "kept" && member(m, "Attributes")["ApproximateReceiveCount"] == "1" {
+					for _, m := range s.Messages(u, object{"MaxNumberOfMessages": 10, "AttributeNames": []string{"All"}}) {
+						got = append(got, teststack.Text(m["Body"]))
+						if m["Body"] == "kept" && teststack.Member(m, "Attributes")["ApproximateReceiveCount"] == "1" {
 							t.Error("receives were forgotten")
 						}
 					}
@@ -112,10 +95,10 @@ func TestLoweredLimits(t *testing.T) {
 					if len(got) < sent || got[0] != "kept" {
 						t.Errorf("%d messages sent, received %q", sent, got)
 					}
-					if a := member(s.call("GetQueueAttributes", object{"QueueUrl": u, "AttributeNames": []string{"All"}}), "Attributes"); a["VisibilityTimeout"] != "0" {
+					if a := teststack.Member(s.Call("GetQueueAttributes", object{"QueueUrl": u, "AttributeNames": []string{"All"}}), "Attributes"); a["VisibilityTimeout"] != "0" {
 						t.Errorf("attributes %v", a)
 					}
-					s.create("next", nil)
+					s.Create("next", nil)
 				})
 			})
 		}

@@ -1,11 +1,15 @@
 package gateway_test
 
-import "time"
+import (
+	"time"
+
+	"sqsgate/gateway/internal/teststack"
+)
 
 // membershipFaults affect the coordination node: a session expires, the tablet restarts, or all session
 // streams go silent.
 func (w *simulation) membershipFaults() []simFault {
-	const node = simStateRoot + "/members"
+	const node = teststack.SimStateRoot + "/members"
 	return []simFault{
 		{"expire a coordination session", func(hit func(int)) {
 			sessions, err := w.control.CoordinationSessions(node)
@@ -25,7 +29,7 @@ func (w *simulation) membershipFaults() []simFault {
 			if w.control.RestartCoordinationNode(node, away) == nil {
 				hit(len(sessions))
 			}
-			rest(w.t.Context(), away) // no gateway can join meanwhile
+			teststack.Rest(w.T.Context(), away) // no gateway can join meanwhile
 		}},
 		{"Silence Session", func(hit func(int)) { hit(w.control.Silence("Session", node)) }},
 	}

@@ -8,26 +8,27 @@ import (
 
 	"sqsgate/codec"
 	"sqsgate/gateway"
+	"sqsgate/gateway/internal/teststack"
 	"sqsgate/internal/testcheck"
 )
 
 // receiveRecord writes a record with attributes and further items to a new queue, and returns the attributes that
 // a receive of one name presents.
-func (s *stack) receiveRecord(queue, name string, own []codec.Attribute, items []codec.Item) string {
-	s.t.Helper()
+func receiveRecord(s *teststack.Stack, queue, name string, own []codec.Attribute, items []codec.Item) string {
+	s.T.Helper()
 	record, err := codec.Encode(&codec.Message{Body: []byte("m"), Attributes: own})
-	testcheck.Must(s.t, err)
+	testcheck.Must(s.T, err)
 	record.Metadata = append(record.Metadata, items...)
-	queueURL := s.create(queue, nil)
-	s.write("/local/"+queue, 0, "writer", record)
+	queueURL := s.Create(queue, nil)
+	s.Write("/local/"+queue, 0, "writer", record)
 
 	var shown []string
-	attributes := member(s.messages(queueURL, object{"MessageAttributeNames": []string{name}})[0], "MessageAttributes")
+	attributes := teststack.Member(s.Messages(queueURL, object{"MessageAttributeNames": []string{name}})[0], "MessageAttributes")
 	for key := range attributes {
-		a := member(attributes, key)
-		value := text(a["StringValue"])
+		a := teststack.Member(attributes, key)
+		value := teststack.Text(a["StringValue"])
 		if a["DataType"] == "Binary" {
-			value = "base64:" + text(a["BinaryValue"])
+			value = "base64:" + teststack.Text(a["BinaryValue"])
 		}
 		shown = append(shown, key+"="+value)
 	}
@@ -45,7 +46,7 @@ func TestMetadataAttributes(t *testing.T) {
 	enveloped := []codec.Attribute{{Name: "a", DataType: "String", Value: []byte(long)}}
 	two := []codec.Item{item("b", "2"), item("a", "1")}
 
-	inBubble(t, parts{gateway: func(o *gateway.Options) { o.MetadataAttributes = true }}, func(t *testing.T, s *stack) {
+	teststack.InBubble(t, teststack.Parts{Gateway: func(o *gateway.Options) { o.MetadataAttributes = true }}, func(t *testing.T, s *teststack.Stack) {
 		for _, c := range []struct {
 			name, asked string
 			own         []codec.Attribute
@@ -62,7 +63,7 @@ func TestMetadataAttributes(t *testing.T) {
 			{"eleventh", "b", eleven[:9], two, ""},
 			{"full", "All", eleven, two, "m=0 n=0 o=0 p=0 q=0 r=0 s=0 t=0 u=0 v=0 w=0"},
 		} {
-			if got := s.receiveRecord(c.name, c.asked, c.own, c.items); got != c.want {
+			if got := receiveRecord(s, c.name, c.asked, c.own, c.items); got != c.want {
 				t.Errorf("%s: the attributes are %q, want %q", c.name, got, c.want)
 			}
 		}
@@ -71,8 +72,8 @@ func TestMetadataAttributes(t *testing.T) {
 
 func TestMetadataAttributesAreOffByDefault(t *testing.T) {
 	t.Parallel()
-	inBubble(t, parts{}, func(t *testing.T, s *stack) {
-		if got := s.receiveRecord("orders", "All", nil, []codec.Item{item("a", "1")}); got != "" {
+	teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
+		if got := receiveRecord(s, "orders", "All", nil, []codec.Item{item("a", "1")}); got != "" {
 			t.Errorf("the attributes are %q, want none", got)
 		}
 	})
@@ -81,12 +82,12 @@ func TestMetadataAttributesAreOffByDefault(t *testing.T) {
 func TestUndecodableAttributesAreLogged(t *testing.T) {
 	t.Parallel()
 	log := new(testcheck.Log)
-	inBubble(t, parts{log: log}, func(t *testing.T, s *stack) {
-		queue := s.create("orders", nil)
+	teststack.InBubble(t, teststack.Parts{Log: log}, func(t *testing.T, s *teststack.Stack) {
+		queue := s.Create("orders", nil)
 		deliver := func(key string, wantLines int) {
 			t.Helper()
-			s.write("/local/orders", 0, "", codec.Record{Codec: codec.Raw, Data: []byte("m"), Metadata: []codec.Item{item(key, `{"a":1}`)}})
-			if got := s.drain(queue); len(got) != 1 {
+			s.Write("/local/orders", 0, "", codec.Record{Codec: codec.Raw, Data: []byte("m"), Metadata: []codec.Item{item(key, `{"a":1}`)}})
+			if got := s.Drain(queue); len(got) != 1 {
 				t.Fatalf("received %q, want one message", got)
 			}
 			if lines := log.Lines("__message_attributes", "queue=orders"); len(lines) != wantLines {

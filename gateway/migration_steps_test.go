@@ -1,7 +1,5 @@
 package gateway_test
 
-// These tests follow the procedures of docs/migrating.md, with Topic API calls in place of YQL and `ydb` commands.
-
 import (
 	"net/http"
 	"slices"
@@ -13,6 +11,7 @@ import (
 	"github.com/ydb-platform/ydb-go-sdk/v3/topic/topictypes"
 
 	"sqsgate/gateway/admin"
+	"sqsgate/gateway/internal/teststack"
 	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testfault"
 	"sqsgate/internal/testserver"
@@ -26,21 +25,21 @@ func TestMigratedReaderCommitsAfterSplits(t *testing.T) {
 		t.Run(string(profile), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				server := testserver.Start(t, topicd.Options{Profile: profile})
-				s := startOn(t, server)
-				db := openSDK(t, server)
-				defer closeSDK(t, db)
+				s := teststack.StartOn(t, server)
+				db := teststack.OpenSDK(t, server)
+				defer teststack.CloseSDK(t, db)
 
 				// The migrated backlog splits the topic twice. The last two partitions stay empty.
-				queue := s.create("events", nil)
+				queue := s.Create("events", nil)
 				for partition := range int64(2) {
-					s.sendToOwnGroups(queue, "a", "b", "c", "d")
+					sendToOwnGroups(s, queue, "a", "b", "c", "d")
 					testcheck.Must(t, server.Control.Split("events", partition))
 					testcheck.Elapse(time.Minute)
 				}
 
-				addConsumerWithSDK(t, db, "events", topictypes.Consumer{Name: "analytics", ReadFrom: time.Now()})
+				teststack.AddConsumerWithSDK(t, db, "events", topictypes.Consumer{Name: "analytics", ReadFrom: time.Now()})
 				var described admin.Queue // as `sqsgate queues events` prints it
-				s.adminChange(http.MethodGet, "events", &described)
+				s.AdminChange(http.MethodGet, "events", &described)
 				for _, p := range described.Partitions {
 					if p.Active {
 						testcheck.Must(t, db.Topic().CommitOffset(t.Context(), "events", p.ID, "analytics", p.EndOffset))
@@ -48,11 +47,11 @@ func TestMigratedReaderCommitsAfterSplits(t *testing.T) {
 				}
 
 				want := []string{"e", "f", "g", "h"}
-				s.sendToOwnGroups(queue, want...)
-				if got := readAndCommit(t, db, "events", "analytics"); !slices.Equal(got, want) {
+				sendToOwnGroups(s, queue, want...)
+				if got := teststack.ReadAndCommit(t, db, "events", "analytics"); !slices.Equal(got, want) {
 					t.Errorf("the reader got %v, want %v", got, want)
 				}
-				if got := readAndCommit(t, db, "events", "analytics"); len(got) > 0 {
+				if got := teststack.ReadAndCommit(t, db, "events", "analytics"); len(got) > 0 {
 					t.Errorf("after a restart, the reader got %v again", got)
 				}
 			})
@@ -67,8 +66,8 @@ func TestMigrationFromNativeSQSKeepsDeadLetters(t *testing.T) {
 		var clock testfault.Clock
 		clock.Set(-10 * day)
 		server := testserver.Start(t, topicd.Options{Clock: &clock})
-		db := openSDK(t, server)
-		defer closeSDK(t, db)
+		db := teststack.OpenSDK(t, server)
+		defer teststack.CloseSDK(t, db)
 
 		// topicd has no shared consumers, so an ordinary one stands in for that of YDB's own SQS.
 		topics := []string{"jobs", "dead"}
@@ -78,39 +77,39 @@ func TestMigrationFromNativeSQSKeepsDeadLetters(t *testing.T) {
 				topicoptions.CreateWithSupportedCodecs(topictypes.CodecRaw),
 				topicoptions.CreateWithConsumer(topictypes.Consumer{Name: "native"})))
 		}
-		writeWithSDK(t, db, "dead", topictypes.CodecRaw, "deleted dead letter", "old dead letter")
+		teststack.WriteWithSDK(t, db, "dead", topictypes.CodecRaw, "deleted dead letter", "old dead letter")
 		testcheck.Must(t, db.Topic().CommitOffset(t.Context(), "dead", 0, "native", 1))
 		clock.Set(0)
-		writeWithSDK(t, db, "jobs", topictypes.CodecRaw, "finished job")
-		s := startOn(t, server)
-		jobs, dead := s.urlOf("jobs"), s.urlOf("dead")
+		teststack.WriteWithSDK(t, db, "jobs", topictypes.CodecRaw, "finished job")
+		s := teststack.StartOn(t, server)
+		jobs, dead := s.URLOf("jobs"), s.URLOf("dead")
 
 		// These are the manual's steps, in its order.
 		testcheck.Elapse(5 * time.Second)
-		addConsumerWithSDK(t, db, "jobs", topictypes.Consumer{Name: defaultConsumer, ReadFrom: time.Now()})
-		addConsumerWithSDK(t, db, "dead", topictypes.Consumer{Name: defaultConsumer})
+		teststack.AddConsumerWithSDK(t, db, "jobs", topictypes.Consumer{Name: teststack.DefaultConsumer, ReadFrom: time.Now()})
+		teststack.AddConsumerWithSDK(t, db, "dead", topictypes.Consumer{Name: teststack.DefaultConsumer})
 		testcheck.Elapse(time.Minute) // The gateway discovers the queues while the operator types.
-		s.call("SetQueueAttributes", object{"QueueUrl": dead, "Attributes": object{"MessageRetentionPeriod": "1209600"}})
+		s.Call("SetQueueAttributes", object{"QueueUrl": dead, "Attributes": object{"MessageRetentionPeriod": "1209600"}})
 		for _, topic := range topics {
 			testcheck.Must(t, db.Topic().Alter(t.Context(), topic, topicoptions.AlterWithSupportedCodecs()))
 		}
 		const policy = `{"deadLetterTargetArn":"arn:aws:sqs:us-east-1:000000000000:dead","maxReceiveCount":1}`
-		s.call("SetQueueAttributes", object{"QueueUrl": jobs, "Attributes": object{"RedrivePolicy": policy}})
+		s.Call("SetQueueAttributes", object{"QueueUrl": jobs, "Attributes": object{"RedrivePolicy": policy}})
 		for _, topic := range topics {
 			testcheck.Must(t, db.Topic().Alter(t.Context(), topic, topicoptions.AlterWithDropConsumers("native")))
 		}
 
-		writeWithSDK(t, db, "jobs", topictypes.CodecGzip, "poison")
-		received := s.messages(jobs, object{"VisibilityTimeout": 0})
+		teststack.WriteWithSDK(t, db, "jobs", topictypes.CodecGzip, "poison")
+		received := s.Messages(jobs, object{"VisibilityTimeout": 0})
 		if len(received) != 1 {
 			t.Fatalf("received %v, want only the new message", received)
 		}
-		if again := s.messages(jobs, nil); len(again) > 0 {
+		if again := s.Messages(jobs, nil); len(again) > 0 {
 			t.Errorf("received %v beyond maxReceiveCount", again)
 		}
 
-		got := s.drain(dead)
-		want := []string{text(received[0]["Body"]), "deleted dead letter", "old dead letter"}
+		got := s.Drain(dead)
+		want := []string{teststack.Text(received[0]["Body"]), "deleted dead letter", "old dead letter"}
 		slices.Sort(got)
 		if !slices.Equal(got, want) {
 			t.Errorf("the dead letters are %q, want %q", got, want)
@@ -119,9 +118,9 @@ func TestMigrationFromNativeSQSKeepsDeadLetters(t *testing.T) {
 }
 
 // sendToOwnGroups sends each body to the message group of that name.
-func (s *stack) sendToOwnGroups(queueURL string, bodies ...string) {
-	s.t.Helper()
+func sendToOwnGroups(s *teststack.Stack, queueURL string, bodies ...string) {
+	s.T.Helper()
 	for _, body := range bodies {
-		s.call("SendMessage", object{"QueueUrl": queueURL, "MessageBody": body, "MessageGroupId": body})
+		s.Call("SendMessage", object{"QueueUrl": queueURL, "MessageBody": body, "MessageGroupId": body})
 	}
 }

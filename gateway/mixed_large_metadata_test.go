@@ -10,14 +10,15 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"sqsgate/gateway/admin"
+	"sqsgate/gateway/internal/teststack"
 	"sqsgate/internal/testcheck"
 	"sqsgate/topicd"
 )
 
 // addKafkaHeader shows the records of a topic with a header of 6 kB, which only YDB's Kafka API can store.
-func (s *stack) addKafkaHeader(topic string) {
+func addKafkaHeader(s *teststack.Stack, topic string) {
 	header := &Ydb_Topic.MetadataItem{Key: "stacktrace", Value: []byte(strings.Repeat("x", 6000))}
-	s.control.Intercept(func(p topicd.Passing) topicd.Fault {
+	s.Control.Intercept(func(p topicd.Passing) topicd.Fault {
 		m, _ := p.Message.(*Ydb_Topic.StreamReadMessage_FromServer)
 		if p.Path != topic || m.GetReadResponse() == nil {
 			return topicd.Fault{}
@@ -35,35 +36,35 @@ func (s *stack) addKafkaHeader(topic string) {
 
 func TestRecordsWithLargeHeadersAreCopied(t *testing.T) {
 	const source, target = "q.fifo", "target.fifo"
-	for name, makeCopies := range map[string]func(s *stack, q string){
-		"dead letters": func(s *stack, q string) {
-			s.call("SetQueueAttributes", object{"QueueUrl": q, "Attributes": redriveTo(target)})
+	for name, makeCopies := range map[string]func(s *teststack.Stack, q string){
+		"dead letters": func(s *teststack.Stack, q string) {
+			s.Call("SetQueueAttributes", object{"QueueUrl": q, "Attributes": teststack.RedriveTo(target)})
 			for range 3 {
-				s.receiveAll(q)
+				receiveAll(s, q)
 				testcheck.Sleep(time.Minute)
 			}
 		},
-		"a move task": func(s *stack, _ string) {
-			s.create("other.fifo", sharded("other.fifo", 1, "RedrivePolicy", redrivePolicy(source, 1)))
-			s.startMove(source, target, 0)
-			s.wantMove(source, "COMPLETED 2/2", aSecond)
+		"a move task": func(s *teststack.Stack, _ string) {
+			s.Create("other.fifo", teststack.Sharded("other.fifo", 1, "RedrivePolicy", teststack.RedrivePolicy(source, 1)))
+			s.StartMove(source, target, 0)
+			s.WantMove(source, "COMPLETED 2/2", teststack.ASecond)
 		},
-		"a replay": func(s *stack, q string) {
-			s.drain(q)
-			s.adminChange(http.MethodPost, source+"/replays?all=true&to="+target, new(admin.Replay))
-			s.awaitReplay(source)
+		"a replay": func(s *teststack.Stack, q string) {
+			s.Drain(q)
+			s.AdminChange(http.MethodPost, source+"/replays?all=true&to="+target, new(admin.Replay))
+			s.AwaitReplay(source)
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			log := new(testcheck.Log)
-			runningTasks(t, parts{log: log}, log, func(t *testing.T, s *stack) {
-				q := s.create(source, object{"FifoQueue": "true"})
-				copies := s.create(target, object{"FifoQueue": "true"})
-				s.addKafkaHeader("/local/" + source)
-				s.write("/local/"+source, 0, "kafka", textRecord("created", "__key", "order"), textRecord("paid", "__key", "order"))
+			teststack.RunningTasks(t, teststack.Parts{Log: log}, log, func(t *testing.T, s *teststack.Stack) {
+				q := s.Create(source, object{"FifoQueue": "true"})
+				copies := s.Create(target, object{"FifoQueue": "true"})
+				addKafkaHeader(s, "/local/"+source)
+				s.Write("/local/"+source, 0, "kafka", teststack.TextRecord("created", "__key", "order"), teststack.TextRecord("paid", "__key", "order"))
 
 				makeCopies(s, q)
-				s.wantInOrder(copies, "created", "paid")
+				wantInOrder(s, copies, "created", "paid")
 				if lines := log.Lines("level=WARN", "omitted=stacktrace"); len(lines) != 1 {
 					t.Errorf("the warnings are %q, want one", lines)
 				}
@@ -73,13 +74,13 @@ func TestRecordsWithLargeHeadersAreCopied(t *testing.T) {
 }
 
 func TestRecordWithLargeHeadersReachesASubscription(t *testing.T) {
-	inBubble(t, parts{}, func(_ *testing.T, s *stack) {
-		q := s.create("q", nil)
-		s.makeTopic("/local/events", 1)
-		s.subscribeRaw(s.fanOut("t", settings{"YdbTopic": "events"}), "q")
-		s.addKafkaHeader("/local/events")
+	teststack.InBubble(t, teststack.Parts{}, func(_ *testing.T, s *teststack.Stack) {
+		q := s.Create("q", nil)
+		s.MakeTopic("/local/events", 1)
+		s.SubscribeRaw(s.FanOut("t", teststack.Settings{"YdbTopic": "events"}), "q")
+		addKafkaHeader(s, "/local/events")
 
-		s.write("/local/events", 0, "kafka", textRecord("created"))
-		s.wantInOrder(q, "created")
+		s.Write("/local/events", 0, "kafka", teststack.TextRecord("created"))
+		wantInOrder(s, q, "created")
 	})
 }

@@ -12,33 +12,9 @@ import (
 
 	"sqsgate/codec"
 	"sqsgate/gateway"
+	"sqsgate/gateway/internal/teststack"
 	"sqsgate/internal/testcheck"
-	"sqsgate/internal/testserver"
-	"sqsgate/internal/ydb"
 )
-
-// write stores records as a Topic API writer with or without a producer id.
-func (s *stack) write(path string, partition int64, producer string, records ...codec.Record) {
-	s.t.Helper()
-	testserver.Write(s.t, s.conn, path, partition, producer, records...)
-}
-
-// read is what a Topic API reader gets of a partition.
-func (s *stack) read(path string, partition int64) []ydb.Message {
-	s.t.Helper()
-	r, err := ydb.OpenReader(s.t.Context(), s.conn.Topics(), ydb.ReadRequest{Path: path, Partition: partition, Credit: 1 << 20})
-	testcheck.Must(s.t, err)
-	defer r.Close()
-	_, end := r.Bounds()
-	var all []ydb.Message
-	for int64(len(all)) < end {
-		messages, cost, err := r.Read()
-		testcheck.Must(s.t, err)
-		all = append(all, messages...)
-		r.Grant(cost)
-	}
-	return all
-}
 
 func item(key, value string) codec.Item { return codec.Item{Key: key, Value: []byte(value)} }
 
@@ -71,15 +47,15 @@ func TestWhatTopicAPIWritersWrite(t *testing.T) {
 		"numbers of a moved one":    {codec.Record{Codec: codec.Raw, Data: []byte("t"), Metadata: []codec.Item{item("__sqs_sent_ms", "-1"), item("__sqs_receive_count", "x")}}, "w", plain, "", 2},
 		"an envelope in the middle": {codec.Record{Codec: codec.Envelope, Data: []byte("\x00the body")}, "w", plain, "", 0},
 	} {
-		inBubble(t, parts{gateway: func(o *gateway.Options) {
+		teststack.InBubble(t, teststack.Parts{Gateway: func(o *gateway.Options) {
 			encodings, err := codec.NewEncodings(map[int32]string{10001: "lz4"})
 			testcheck.Must(t, err)
 			o.Encodings, o.Registerer = encodings, prometheus.NewRegistry()
-		}}, func(t *testing.T, s *stack) {
-			s.makeTopic("/local/dir/orders", 1, defaultConsumer)
-			s.write("/local/dir/orders", 0, test.producer, test.record)
-			u := s.urlOf("dir/orders")
-			got := s.messages(u, object{"MessageSystemAttributeNames": []string{"MessageGroupId"}, "MessageAttributeNames": []string{"All"}})
+		}}, func(t *testing.T, s *teststack.Stack) {
+			s.MakeTopic("/local/dir/orders", 1, teststack.DefaultConsumer)
+			s.Write("/local/dir/orders", 0, test.producer, test.record)
+			u := s.URLOf("dir/orders")
+			got := s.Messages(u, object{"MessageSystemAttributeNames": []string{"MessageGroupId"}, "MessageAttributeNames": []string{"All"}})
 			if len(got) != 1 {
 				t.Fatalf("%s: received %v", name, got)
 			}
@@ -90,18 +66,18 @@ func TestWhatTopicAPIWritersWrite(t *testing.T) {
 			case test.record.Codec == codec.Envelope:
 				want = want[1:]
 			}
-			attributes := member(got[0], "Attributes")
-			if got[0]["Body"] != want || text(attributes["BodyEncoding"]) != test.encoding ||
-				got[0]["MD5OfBody"] != codec.BodyMD5([]byte(want)) || text(attributes["MessageGroupId"]) != test.group {
+			attributes := teststack.Member(got[0], "Attributes")
+			if got[0]["Body"] != want || teststack.Text(attributes["BodyEncoding"]) != test.encoding ||
+				got[0]["MD5OfBody"] != codec.BodyMD5([]byte(want)) || teststack.Text(attributes["MessageGroupId"]) != test.group {
 				t.Errorf("%s: received %v, want body %q as %q of group %q", name, got[0], want, test.encoding, test.group)
 			}
 			if got[0]["MessageId"] != codec.MessageID("/local", "/local/dir/orders", 0, 0) {
 				t.Errorf("%s: message id %v", name, got[0]["MessageId"])
 			}
-			if n := s.counted("sqsgate_gateway_undecodable_items_total"); n != test.problems {
+			if n := s.Counted("sqsgate_gateway_undecodable_items_total"); n != test.problems {
 				t.Errorf("%s: %d problems counted, want %d", name, n, test.problems)
 			}
-			s.call("DeleteMessage", object{"QueueUrl": u, "ReceiptHandle": got[0]["ReceiptHandle"]})
+			s.Call("DeleteMessage", object{"QueueUrl": u, "ReceiptHandle": got[0]["ReceiptHandle"]})
 		})
 	}
 }
@@ -114,32 +90,32 @@ const (
 )
 
 func TestWhatNativeYDBWrites(t *testing.T) {
-	inBubble(t, parts{}, func(t *testing.T, s *stack) {
-		s.makeTopic("/local/orders.fifo", 1, defaultConsumer)
+	teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
+		s.MakeTopic("/local/orders.fifo", 1, teststack.DefaultConsumer)
 		native := codec.Record{Codec: codec.Raw, Data: []byte("hello"), Metadata: []codec.Item{
 			item("__key", "g"), item("message_deduplication_id", nativeID), item("__message_attributes", nativeAttributes),
 		}}
-		s.write("/local/orders.fifo", 0, "", native)
-		got := s.messages(s.urlOf("orders.fifo"), object{"MessageSystemAttributeNames": []string{"All"}, "MessageAttributeNames": []string{"All"}})
+		s.Write("/local/orders.fifo", 0, "", native)
+		got := s.Messages(s.URLOf("orders.fifo"), object{"MessageSystemAttributeNames": []string{"All"}, "MessageAttributeNames": []string{"All"}})
 		if len(got) != 1 || got[0]["Body"] != "hello" {
 			t.Fatalf("received %v", got)
 		}
-		system, attributes := member(got[0], "Attributes"), member(got[0], "MessageAttributes")
+		system, attributes := teststack.Member(got[0], "Attributes"), teststack.Member(got[0], "MessageAttributes")
 		if system["MessageGroupId"] != "g" || system["MessageDeduplicationId"] != nativeID {
 			t.Errorf("system attributes %v", system)
 		}
 		digest := codec.AttributesMD5([]codec.Attribute{
 			{Name: "blob", DataType: "Binary", Value: []byte{0}}, {Name: "color", DataType: "String", Value: []byte("red")},
 		})
-		if member(attributes, "color")["StringValue"] != "red" || member(attributes, "blob")["BinaryValue"] != "AA==" ||
+		if teststack.Member(attributes, "color")["StringValue"] != "red" || teststack.Member(attributes, "blob")["BinaryValue"] != "AA==" ||
 			got[0]["MD5OfMessageAttributes"] != digest {
 			t.Errorf("attributes %v, digest %v", attributes, got[0]["MD5OfMessageAttributes"])
 		}
 
-		s.makeTopic("/local/later", 1, defaultConsumer)
-		s.write("/local/later", 0, "", codec.Record{Codec: codec.Raw, Data: []byte("hello"), Metadata: []codec.Item{item("__delay_seconds", "60")}})
+		s.MakeTopic("/local/later", 1, teststack.DefaultConsumer)
+		s.Write("/local/later", 0, "", codec.Record{Codec: codec.Raw, Data: []byte("hello"), Metadata: []codec.Item{item("__delay_seconds", "60")}})
 		begun := time.Now()
-		for len(s.messages(s.urlOf("later"), nil)) == 0 {
+		for len(s.Messages(s.URLOf("later"), nil)) == 0 {
 			if time.Since(begun) > 2*time.Minute {
 				t.Fatal("the delayed message does not come")
 			}
@@ -152,17 +128,17 @@ func TestWhatNativeYDBWrites(t *testing.T) {
 
 // Messages from SQS clients are stored as YDB's own SQS would store them.
 func TestWhatNativeYDBReads(t *testing.T) {
-	inBubble(t, parts{}, func(t *testing.T, s *stack) {
+	teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
 		attributes := object{
 			"color": object{"DataType": "String", "StringValue": "red"}, "blob": object{"DataType": "Binary", "BinaryValue": "AA=="},
 		}
-		fifo := s.create("orders.fifo", object{"FifoQueue": "true"})
-		sent := s.call("SendMessage", object{
+		fifo := s.Create("orders.fifo", object{"FifoQueue": "true"})
+		sent := s.Call("SendMessage", object{
 			"QueueUrl": fifo, "MessageBody": "héllo\r\n", "MessageGroupId": "g", "MessageDeduplicationId": "id", "MessageAttributes": attributes,
 		})
-		std := s.create("orders", nil)
-		s.call("SendMessage", object{"QueueUrl": std, "MessageBody": "later", "DelaySeconds": 60})
-		got := s.read("/local/orders.fifo", 0)
+		std := s.Create("orders", nil)
+		s.Call("SendMessage", object{"QueueUrl": std, "MessageBody": "later", "DelaySeconds": 60})
+		got := s.Read("/local/orders.fifo", 0)
 		if len(got) != 1 || got[0].Codec != codec.Raw || string(got[0].Data) != "héllo\r\n" {
 			t.Fatalf("read %+v", got)
 		}
@@ -180,11 +156,11 @@ func TestWhatNativeYDBReads(t *testing.T) {
 		if len(want) > 0 {
 			t.Errorf("%v is not in the metadata", want)
 		}
-		q, _ := s.catalog.Look("orders.fifo")
+		q, _ := s.Catalog.Look("orders.fifo")
 		if sent["MessageId"] != codec.SaltedMessageID("/local", "/local/orders.fifo", q.IDSalt, 0, got[0].Offset) {
 			t.Errorf("message id %v is not that of the place in the topic", sent["MessageId"])
 		}
-		later := s.read("/local/orders", 0)
+		later := s.Read("/local/orders", 0)
 		if len(later) != 1 || !slices.ContainsFunc(later[0].Metadata, func(it *Ydb_Topic.MetadataItem) bool {
 			return it.GetKey() == "__delay_seconds" && string(it.GetValue()) == "60"
 		}) {
@@ -196,19 +172,19 @@ func TestWhatNativeYDBReads(t *testing.T) {
 // A topic with a fixed number of partitions has no key ranges: groups go to
 // partitions by YDB's arithmetic rule, and keep their order.
 func TestFixedPartitions(t *testing.T) {
-	inBubble(t, parts{}, func(t *testing.T, s *stack) {
-		s.makeTopic("/local/orders.fifo", 2, defaultConsumer)
-		u := s.urlOf("orders.fifo")
+	teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
+		s.MakeTopic("/local/orders.fifo", 2, teststack.DefaultConsumer)
+		u := s.URLOf("orders.fifo")
 		want := map[string][]string{}
 		for i := range 12 {
 			group := []string{"message_group_id_1", "message_group_id_2", "c"}[i%3]
 			body := string(rune('a' + i))
-			s.call("SendMessage", object{"QueueUrl": u, "MessageBody": body, "MessageGroupId": group, "MessageDeduplicationId": body})
+			s.Call("SendMessage", object{"QueueUrl": u, "MessageBody": body, "MessageGroupId": group, "MessageDeduplicationId": body})
 			want[group] = append(want[group], body)
 		}
 		for partition, group := range []string{"message_group_id_1", "message_group_id_2"} {
 			n := 0
-			for _, m := range s.read("/local/orders.fifo", int64(partition)) {
+			for _, m := range s.Read("/local/orders.fifo", int64(partition)) {
 				for _, it := range m.Metadata {
 					if it.GetKey() == "__key" && string(it.GetValue()) == group {
 						n++
@@ -221,10 +197,10 @@ func TestFixedPartitions(t *testing.T) {
 		}
 		got := map[string][]string{}
 		for range 12 {
-			for _, m := range s.messages(u, object{"MaxNumberOfMessages": 1, "MessageSystemAttributeNames": []string{"MessageGroupId"}}) {
-				group := text(member(m, "Attributes")["MessageGroupId"])
-				got[group] = append(got[group], text(m["Body"]))
-				s.call("DeleteMessage", object{"QueueUrl": u, "ReceiptHandle": m["ReceiptHandle"]})
+			for _, m := range s.Messages(u, object{"MaxNumberOfMessages": 1, "MessageSystemAttributeNames": []string{"MessageGroupId"}}) {
+				group := teststack.Text(teststack.Member(m, "Attributes")["MessageGroupId"])
+				got[group] = append(got[group], teststack.Text(m["Body"]))
+				s.Call("DeleteMessage", object{"QueueUrl": u, "ReceiptHandle": m["ReceiptHandle"]})
 			}
 		}
 		for group, bodies := range want {

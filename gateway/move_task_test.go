@@ -13,97 +13,27 @@ import (
 	"sqsgate/codec"
 	"sqsgate/gateway/admin"
 	"sqsgate/gateway/catalog"
+	"sqsgate/gateway/internal/teststack"
 	"sqsgate/internal/format"
 	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testsize"
 	"sqsgate/members"
 )
 
-// createWithDeadLetters creates the queues "jobs" and "dead" with a suffix, and returns their names.
-func (s *stack) createWithDeadLetters(suffix string, shards int, more ...string) (jobs, dead string) {
-	jobs, dead = "jobs"+suffix, "dead"+suffix
-	s.create(dead, sharded(dead, shards, more...))
-	s.create(jobs, sharded(jobs, 1, "RedrivePolicy", redrivePolicy(dead, 1)))
-	return jobs, dead
-}
-
-// sendGrouped sends each body in the group that its first letter names.
-func (s *stack) sendGrouped(queue string, bodies ...string) {
-	s.t.Helper()
-	for _, body := range bodies {
-		in := object{"QueueUrl": queue, "MessageBody": body, "MessageGroupId": body[:1]}
-		if strings.HasSuffix(body, "!") { // These attributes need the envelope codec.
-			in["MessageAttributes"] = object{"a": object{"DataType": "String", "StringValue": strings.Repeat("x", 5000)}}
-		}
-		s.call("SendMessage", in)
-	}
-}
-
-// failAll receives the messages of a queue without deleting them, until a poll of a second is empty.
-func (s *stack) failAll(queue string) {
-	s.t.Helper()
-	for range 100 {
-		if len(s.messages(queue, object{"VisibilityTimeout": 0, "WaitTimeSeconds": 1})) == 0 {
-			return
-		}
-	}
-}
-
-func (s *stack) startMove(source, destination string, rate int) (handle string) {
-	s.t.Helper()
-	in := object{"SourceArn": queuePrefix + source}
-	if destination != "" {
-		in["DestinationArn"] = queuePrefix + destination
-	}
-	if rate > 0 {
-		in["MaxNumberOfMessagesPerSecond"] = rate
-	}
-	return text(s.call("StartMessageMoveTask", in)["TaskHandle"])
-}
-
-// moveState describes the latest task of a queue, such as "RUNNING 2/5".
-func (s *stack) moveState(source string) string {
-	t := s.catalog.Tasks(source)[0]
-	return fmt.Sprintf("%s %d/%d", t.Status, t.Moved, t.ToMove)
-}
-
-// wantMove calls meanwhile until the latest task of a queue has ended, and compares its moveState.
-func (s *stack) wantMove(source, want string, meanwhile func()) {
-	s.t.Helper()
-	for began := time.Now(); s.catalog.Tasks(source)[0].Status.Active() && time.Since(began) < 2*time.Minute; {
-		meanwhile()
-	}
-	if got := s.moveState(source); got != want {
-		s.t.Fatalf("the task is %s, want %s: %s", got, want, s.catalog.Tasks(source)[0].Reason)
-	}
-}
-
-func aSecond() { testcheck.Sleep(time.Second) }
-
-// wantStored compares the bodies in the topic of a queue. Only those with the same first letter must be in order.
-func (f *fleet) wantStored(queue string, want ...string) {
-	f.t.Helper()
-	got := f.storedBodies("/local/" + queue)
-	slices.SortStableFunc(got, func(a, b string) int { return strings.Compare(a[:1], b[:1]) })
-	if !slices.Equal(got, want) {
-		f.t.Errorf("%s has %q, want %q", queue, got, want)
-	}
-}
-
 func TestMoveTaskLeavesItsOwnReturns(t *testing.T) {
 	t.Parallel()
 	for _, suffix := range []string{"", ".fifo"} {
 		synctest.Test(t, func(t *testing.T) {
-			f := newTaskFleet(t, "a")
-			s := f.all[0]
-			jobs, dead := s.createWithDeadLetters(suffix, 1)
-			s.sendGrouped(dead, "a1", "a2", "a3", "b1")
+			f := teststack.NewTaskFleet(t, "a")
+			s := f.All[0]
+			jobs, dead := s.CreateWithDeadLetters(suffix, 1)
+			s.SendGrouped(dead, "a1", "a2", "a3", "b1")
 
-			s.startMove(dead, jobs, 1)
-			s.wantMove(dead, "COMPLETED 4/4", func() { s.failAll(jobs) })
+			s.StartMove(dead, jobs, 1)
+			s.WantMove(dead, "COMPLETED 4/4", func() { s.FailAll(jobs) })
 
-			f.wantStored(jobs, "a1", "a2", "a3", "b1")
-			s.wantVisible(dead, 4)
+			f.WantStored(jobs, "a1", "a2", "a3", "b1")
+			s.WantVisible(dead, 4)
 		})
 	}
 }
@@ -113,32 +43,32 @@ func TestMoveTaskKeepsItsEndsThroughSplitsAndAFailover(t *testing.T) {
 	t.Parallel()
 	for _, suffix := range []string{"", ".fifo"} {
 		synctest.Test(t, func(t *testing.T) {
-			f := newTaskFleet(t, "a", "b")
-			doomed, s := f.all[0], f.all[1]
-			jobs, dead := s.createWithDeadLetters(suffix, 2)
-			s.sendGrouped(dead, "a1", "b1", "c1", "d1")
-			testcheck.Must(t, f.control.Split("/local/"+dead, 0))
-			s.sendGrouped(dead, "a2", "b2", "c2", "d2")
+			f := teststack.NewTaskFleet(t, "a", "b")
+			doomed, s := f.All[0], f.All[1]
+			jobs, dead := s.CreateWithDeadLetters(suffix, 2)
+			s.SendGrouped(dead, "a1", "b1", "c1", "d1")
+			testcheck.Must(t, f.Control.Split("/local/"+dead, 0))
+			s.SendGrouped(dead, "a2", "b2", "c2", "d2")
 
-			doomed.startMove(dead, jobs, 1)
-			aSecond()
-			testcheck.Must(t, f.control.Split("/local/"+dead, 1))
-			s.sendGrouped(dead, "a3", "b3", "c3", "d3")
-			aSecond()
-			doomed.topics.cut()
-			defer doomed.topics.mend()
-			f.lose(doomed)
-			s.wantMove(dead, "COMPLETED 8/8", aSecond)
+			doomed.StartMove(dead, jobs, 1)
+			teststack.ASecond()
+			testcheck.Must(t, f.Control.Split("/local/"+dead, 1))
+			s.SendGrouped(dead, "a3", "b3", "c3", "d3")
+			teststack.ASecond()
+			doomed.Topics.Cut()
+			defer doomed.Topics.Mend()
+			f.Lose(doomed)
+			s.WantMove(dead, "COMPLETED 8/8", teststack.ASecond)
 
 			if suffix != "" {
-				f.wantStored(jobs, "a1", "a2", "b1", "b2", "c1", "c2", "d1", "d2")
+				f.WantStored(jobs, "a1", "a2", "b1", "b2", "c1", "c2", "d1", "d2")
 			}
-			got := f.storedBodies("/local/" + jobs)
+			got := f.StoredBodies("/local/" + jobs)
 			slices.Sort(got)
 			if fmt.Sprint(got) != "[a1 a2 b1 b2 c1 c2 d1 d2]" {
 				t.Errorf("moved %q", got)
 			}
-			s.wantVisible(dead, 4)
+			s.WantVisible(dead, 4)
 		})
 	}
 }
@@ -147,20 +77,20 @@ func TestMoveTaskKeepsItsEndsThroughSplitsAndAFailover(t *testing.T) {
 func TestMoveTaskOfAnEarlierReleaseEnds(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		f := (&fleet{t: t, net: newNetwork(), before: func() {}}).open(nil)
-		f.protocols = members.Protocols{Min: uint32(format.DefaultGroups), Max: uint32(format.DefaultGroups)}
-		s := f.withTasks("a")
-		jobs, dead := s.createWithDeadLetters("", 1)
-		s.sendGrouped(dead, "a1", "a2", "a3")
-		task, err := s.catalog.StartTask(t.Context(), catalog.Task{
+		f := (&teststack.Fleet{T: t, Net: teststack.NewNetwork(), Before: func() {}}).Open(nil)
+		f.Protocols = members.Protocols{Min: uint32(format.DefaultGroups), Max: uint32(format.DefaultGroups)}
+		s := f.WithTasks("a")
+		jobs, dead := s.CreateWithDeadLetters("", 1)
+		s.SendGrouped(dead, "a1", "a2", "a3")
+		task, err := s.Catalog.StartTask(t.Context(), catalog.Task{
 			ID: "old", Source: dead, Destination: jobs, Rate: 1, ToMove: 3, Owner: "gone", Started: time.Now().UnixMilli(),
 		})
 		testcheck.Must(t, err)
-		_, err = s.catalog.ReportTask(t.Context(), task, catalog.Progress{Status: catalog.TaskRunning, Moved: 20, Owner: "gone"})
+		_, err = s.Catalog.ReportTask(t.Context(), task, catalog.Progress{Status: catalog.TaskRunning, Moved: 20, Owner: "gone"})
 		testcheck.Must(t, err)
 
-		s.wantMove(dead, "COMPLETED 23/23", func() { s.failAll(jobs) })
-		f.wantStored(jobs, "a1", "a2", "a3")
+		s.WantMove(dead, "COMPLETED 23/23", func() { s.FailAll(jobs) })
+		f.WantStored(jobs, "a1", "a2", "a3")
 	})
 }
 
@@ -178,21 +108,21 @@ func TestMoveTaskWaitsForBlockedAndDelayedMessages(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				s := newTaskFleet(t, "a").all[0]
-				jobs, dead := s.createWithDeadLetters(tt.suffix, 1, "DelaySeconds", tt.delay)
-				s.sendGrouped(dead, "a1")
-				s.messages(dead, object{"VisibilityTimeout": 15, "WaitTimeSeconds": 1})
-				s.sendGrouped(dead, "a2", "b1")
+				s := teststack.NewTaskFleet(t, "a").All[0]
+				jobs, dead := s.CreateWithDeadLetters(tt.suffix, 1, "DelaySeconds", tt.delay)
+				s.SendGrouped(dead, "a1")
+				s.Messages(dead, object{"VisibilityTimeout": 15, "WaitTimeSeconds": 1})
+				s.SendGrouped(dead, "a2", "b1")
 
-				handle := s.startMove(dead, jobs, 0)
+				handle := s.StartMove(dead, jobs, 0)
 				testcheck.Sleep(10 * time.Second)
-				if got := s.moveState(dead); got != tt.after10s {
+				if got := s.MoveState(dead); got != tt.after10s {
 					t.Errorf("after 10 s the task is %s, want %s", got, tt.after10s)
 				}
 				if tt.cancel {
-					s.call("CancelMessageMoveTask", object{"TaskHandle": handle})
+					s.Call("CancelMessageMoveTask", object{"TaskHandle": handle})
 				}
-				s.wantMove(dead, tt.end, aSecond)
+				s.WantMove(dead, tt.end, teststack.ASecond)
 			})
 		})
 	}
@@ -202,17 +132,17 @@ func TestMoveTaskKeepsAGroupBehindARejectedMessage(t *testing.T) {
 	t.Parallel()
 	for _, rate := range []int{0, 1} {
 		synctest.Test(t, func(t *testing.T) {
-			f := newTaskFleet(t, "a")
-			s := f.all[0]
-			jobs, dead := s.createWithDeadLetters(".fifo", 1)
-			s.limitCodecs("/local/"+jobs, codec.Raw)
-			s.sendGrouped(dead, "a1", "a2!", "b1", "a3", "b2")
+			f := teststack.NewTaskFleet(t, "a")
+			s := f.All[0]
+			jobs, dead := s.CreateWithDeadLetters(".fifo", 1)
+			s.LimitCodecs("/local/"+jobs, codec.Raw)
+			s.SendGrouped(dead, "a1", "a2!", "b1", "a3", "b2")
 
-			s.startMove(dead, jobs, rate)
-			s.wantMove(dead, "FAILED 3/5", aSecond)
+			s.StartMove(dead, jobs, rate)
+			s.WantMove(dead, "FAILED 3/5", teststack.ASecond)
 
-			f.wantStored(jobs, "a1", "b1", "b2")
-			if left := s.takeAll(dead); fmt.Sprint(left) != "[a2! a3]" {
+			f.WantStored(jobs, "a1", "b1", "b2")
+			if left := s.TakeAll(dead); fmt.Sprint(left) != "[a2! a3]" {
 				t.Errorf("the source has %q", left)
 			}
 		})
@@ -222,32 +152,32 @@ func TestMoveTaskKeepsAGroupBehindARejectedMessage(t *testing.T) {
 func TestMoveTaskAwaitsDelayedMessagesAfterARejection(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		f := newTaskFleet(t, "a")
-		s := f.all[0]
-		jobs, dead := s.createWithDeadLetters("", 1)
-		s.limitCodecs("/local/"+jobs, codec.Raw)
-		s.sendGrouped(dead, "a1", "a2!")
-		s.call("SendMessage", object{"QueueUrl": dead, "MessageBody": "late", "DelaySeconds": 45})
+		f := teststack.NewTaskFleet(t, "a")
+		s := f.All[0]
+		jobs, dead := s.CreateWithDeadLetters("", 1)
+		s.LimitCodecs("/local/"+jobs, codec.Raw)
+		s.SendGrouped(dead, "a1", "a2!")
+		s.Call("SendMessage", object{"QueueUrl": dead, "MessageBody": "late", "DelaySeconds": 45})
 
-		s.startMove(dead, jobs, 0)
-		s.wantMove(dead, "FAILED 2/3", aSecond)
-		f.wantStored(jobs, "a1", "late")
+		s.StartMove(dead, jobs, 0)
+		s.WantMove(dead, "FAILED 2/3", teststack.ASecond)
+		f.WantStored(jobs, "a1", "late")
 	})
 }
 
 func TestMoveTaskKeepsAGroupBehindAMessageWithoutASource(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		s := newTaskFleet(t, "a").all[0]
-		jobs, dead := s.createWithDeadLetters(".fifo", 1)
-		s.sendGrouped(dead, "a1")
-		s.sendGrouped(jobs, "a2", "b1", "a3", "b2")
-		s.failAll(jobs)
+		s := teststack.NewTaskFleet(t, "a").All[0]
+		jobs, dead := s.CreateWithDeadLetters(".fifo", 1)
+		s.SendGrouped(dead, "a1")
+		s.SendGrouped(jobs, "a2", "b1", "a3", "b2")
+		s.FailAll(jobs)
 
-		s.startMove(dead, "", 0)
-		s.wantMove(dead, "FAILED 2/5", aSecond)
+		s.StartMove(dead, "", 0)
+		s.WantMove(dead, "FAILED 2/5", teststack.ASecond)
 
-		if moved, left := s.takeAll(jobs), s.takeAll(dead); fmt.Sprint(moved, left) != "[b1 b2] [a1 a2 a3]" {
+		if moved, left := s.TakeAll(jobs), s.TakeAll(dead); fmt.Sprint(moved, left) != "[b1 b2] [a1 a2 a3]" {
 			t.Errorf("moved %q and left %q", moved, left)
 		}
 	})
@@ -256,15 +186,15 @@ func TestMoveTaskKeepsAGroupBehindAMessageWithoutASource(t *testing.T) {
 func TestRedriveKeepsAGroupBehindARejectedMessage(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		f := newTaskFleet(t, "a")
-		s := f.all[0]
-		jobs, dead := s.createWithDeadLetters(".fifo", 1)
-		s.limitCodecs("/local/"+jobs, codec.Raw)
-		s.sendGrouped(dead, "a1", "a2!", "b1", "a3")
-		testcheck.Must(t, f.control.Split("/local/"+dead, 0))
-		s.sendGrouped(dead, "a4", "b2")
+		f := teststack.NewTaskFleet(t, "a")
+		s := f.All[0]
+		jobs, dead := s.CreateWithDeadLetters(".fifo", 1)
+		s.LimitCodecs("/local/"+jobs, codec.Raw)
+		s.SendGrouped(dead, "a1", "a2!", "b1", "a3")
+		testcheck.Must(t, f.Control.Split("/local/"+dead, 0))
+		s.SendGrouped(dead, "a4", "b2")
 
-		w := s.adminCall(admin.Options{}, http.MethodPost, dead+"/messages/redrive?all=true&to="+jobs)
+		w := s.AdminCall(admin.Options{}, http.MethodPost, dead+"/messages/redrive?all=true&to="+jobs)
 		var failure admin.Failure
 		testcheck.Must(t, json.Unmarshal(w.Body.Bytes(), &failure))
 		if w.Code != http.StatusConflict || failure.Changed != 3 || failure.Result == nil {
@@ -273,39 +203,39 @@ func TestRedriveKeepsAGroupBehindARejectedMessage(t *testing.T) {
 		if r := failure.Result; r.Changed != 3 || r.Rejected != 1 || r.InFlight+r.Blocked != 3 || r.SkippedGroups == "" {
 			t.Errorf("the result is %+v", r)
 		}
-		f.wantStored(jobs, "a1", "b1", "b2")
+		f.WantStored(jobs, "a1", "b1", "b2")
 	})
 }
 
 func TestRedriveLeavesItsOwnReturns(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		f := newTaskFleet(t, "a")
-		s := f.all[0]
-		jobs, dead := s.createWithDeadLetters("", 1)
-		s.sendGrouped(dead, "a1", "a2", "a3")
+		f := teststack.NewTaskFleet(t, "a")
+		s := f.All[0]
+		jobs, dead := s.CreateWithDeadLetters("", 1)
+		s.SendGrouped(dead, "a1", "a2", "a3")
 
 		// The limit only ends a change that would not end by itself.
 		change := admin.Change{Walk: admin.Walk{Limit: 10}, Action: admin.ActionRedrive, To: jobs, All: true, Unconfirmed: true}
-		s.wantChange(dead, change, func() { s.failAll(jobs) }, admin.Tally{Changed: 3})
-		f.wantStored(jobs, "a1", "a2", "a3")
+		s.WantChange(dead, change, func() { s.FailAll(jobs) }, admin.Tally{Changed: 3})
+		f.WantStored(jobs, "a1", "a2", "a3")
 	})
 }
 
 func TestFailedReplayCountsWhatItHasSent(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		f := newTaskFleet(t, "a")
-		s := f.all[0]
-		jobs, dead := s.createWithDeadLetters(".fifo", 1)
-		s.limitCodecs("/local/"+jobs, codec.Raw)
-		s.sendGrouped(dead, "a1", "a2!", "a3", "b1", "c1", "d1")
-		s.takeAll(dead)
+		f := teststack.NewTaskFleet(t, "a")
+		s := f.All[0]
+		jobs, dead := s.CreateWithDeadLetters(".fifo", 1)
+		s.LimitCodecs("/local/"+jobs, codec.Raw)
+		s.SendGrouped(dead, "a1", "a2!", "a3", "b1", "c1", "d1")
+		s.TakeAll(dead)
 
-		s.adminChange(http.MethodPost, dead+"/replays?all=true&to="+jobs, new(admin.Replay))
-		r := s.awaitReplay(dead)
+		s.AdminChange(http.MethodPost, dead+"/replays?all=true&to="+jobs, new(admin.Replay))
+		r := s.AwaitReplay(dead)
 
-		stored := f.storedBodies("/local/" + jobs)
+		stored := f.StoredBodies("/local/" + jobs)
 		if r.Status != "FAILED" || r.Sent != int64(len(stored)) || !slices.Contains(stored, "a1") {
 			t.Errorf("the replay is %+v, and has sent %q", r, stored)
 		}
@@ -316,52 +246,52 @@ func TestFailedReplayCountsWhatItHasSent(t *testing.T) {
 func TestConcurrentMoveTasksKeepToTheirQueues(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		f := newTaskFleet(t, "a")
-		s := f.all[0]
-		slowJobs, slow := s.createWithDeadLetters("-slow", 2)
-		fastJobs, fast := s.createWithDeadLetters("-fast.fifo", 2)
-		s.sendGrouped(slow, "a1", "a2", "a3", "a4", "a5", "a6", "b1", "b2")
-		s.sendGrouped(fast, "c1", "e1", "e2")
+		f := teststack.NewTaskFleet(t, "a")
+		s := f.All[0]
+		slowJobs, slow := s.CreateWithDeadLetters("-slow", 2)
+		fastJobs, fast := s.CreateWithDeadLetters("-fast.fifo", 2)
+		s.SendGrouped(slow, "a1", "a2", "a3", "a4", "a5", "a6", "b1", "b2")
+		s.SendGrouped(fast, "c1", "e1", "e2")
 
-		s.startMove(slow, slowJobs, 1)
-		s.startMove(fast, fastJobs, 0)
-		s.wantMove(fast, "COMPLETED 3/3", aSecond)
-		if got := s.moveState(slow); !strings.HasPrefix(got, "RUNNING") {
+		s.StartMove(slow, slowJobs, 1)
+		s.StartMove(fast, fastJobs, 0)
+		s.WantMove(fast, "COMPLETED 3/3", teststack.ASecond)
+		if got := s.MoveState(slow); !strings.HasPrefix(got, "RUNNING") {
 			t.Errorf("the slow task is %s, want it to be running", got)
 		}
-		s.wantMove(slow, "COMPLETED 8/8", aSecond)
+		s.WantMove(slow, "COMPLETED 8/8", teststack.ASecond)
 
-		f.wantStored(slowJobs, "a1", "a2", "a3", "a4", "a5", "a6", "b1", "b2")
-		f.wantStored(fastJobs, "c1", "e1", "e2")
+		f.WantStored(slowJobs, "a1", "a2", "a3", "a4", "a5", "a6", "b1", "b2")
+		f.WantStored(fastJobs, "c1", "e1", "e2")
 	})
 }
 
 func TestEachDeadLetterReturnsToItsOwnSource(t *testing.T) {
 	t.Parallel()
-	for name, redrive := range map[string]func(s *fleetMember){
-		"move task": func(s *fleetMember) {
-			s.startMove("dead", "", 0)
-			s.wantMove("dead", "COMPLETED 5/5", aSecond)
+	for name, redrive := range map[string]func(s *teststack.FleetMember){
+		"move task": func(s *teststack.FleetMember) {
+			s.StartMove("dead", "", 0)
+			s.WantMove("dead", "COMPLETED 5/5", teststack.ASecond)
 		},
-		"admin API": func(s *fleetMember) {
-			s.adminChange(http.MethodPost, "dead/messages/redrive?all=true", new(admin.EditResult))
+		"admin API": func(s *teststack.FleetMember) {
+			s.AdminChange(http.MethodPost, "dead/messages/redrive?all=true", new(admin.EditResult))
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				f := newTaskFleet(t, "a")
-				s := f.all[0]
-				jobs, dead := s.createWithDeadLetters("", 2)
-				s.create("mails", object{"RedrivePolicy": redrivePolicy(dead, 1)})
+				f := teststack.NewTaskFleet(t, "a")
+				s := f.All[0]
+				jobs, dead := s.CreateWithDeadLetters("", 2)
+				s.Create("mails", object{"RedrivePolicy": teststack.RedrivePolicy(dead, 1)})
 				for _, m := range []struct{ queue, body string }{{jobs, "a1"}, {"mails", "a2"}, {"mails", "b1"}, {jobs, "b2"}, {jobs, "a3"}} {
-					s.sendGrouped(m.queue, m.body)
-					s.failAll(m.queue)
+					s.SendGrouped(m.queue, m.body)
+					s.FailAll(m.queue)
 				}
 
 				redrive(s)
 
 				for queue, want := range map[string][]string{jobs: {"a1", "a3", "b2"}, "mails": {"a2", "b1"}} {
-					if got := slices.Sorted(slices.Values(s.takeAll(queue))); !slices.Equal(got, want) {
+					if got := slices.Sorted(slices.Values(s.TakeAll(queue))); !slices.Equal(got, want) {
 						t.Errorf("%s has %v, want %v", queue, got, want)
 					}
 				}

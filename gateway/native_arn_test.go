@@ -6,6 +6,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"sqsgate/gateway"
+	"sqsgate/gateway/internal/teststack"
 	"sqsgate/gateway/movetask"
 	"sqsgate/internal/testcheck"
 )
@@ -18,24 +19,24 @@ func TestARNsOfASelfHostedYDB(t *testing.T) {
 		deadARN = "yrn:ya:sqs:ru-central1::/v1/6//local/4/dead/16/ydb-sqs-consumer"
 		stored  = "yrn:yc:ymq:ru-central1::/v1/6//local/4/dead/16/ydb-sqs-consumer"
 	)
-	s := newStack(t, func(o *gateway.Options) {
+	s := teststack.NewStack(t, func(o *gateway.Options) {
 		tasks, err := movetask.New(movetask.Options{Catalog: o.Catalog})
 		testcheck.Must(t, err)
 		o.MoveTasks = tasks
 	})
 
-	dead := s.create("dead", object{"RedriveAllowPolicy": `{"redrivePermission":"byQueue","sourceQueueArns":["` + workARN + `"]}`})
+	dead := s.Create("dead", object{"RedriveAllowPolicy": `{"redrivePermission":"byQueue","sourceQueueArns":["` + workARN + `"]}`})
 	redrive := object{"RedrivePolicy": `{"deadLetterTargetArn":"` + deadARN + `","maxReceiveCount":1}`}
-	s.create("work", redrive)
-	work := s.create("work", redrive) // a repeated request matches what is stored
+	s.Create("work", redrive)
+	work := s.Create("work", redrive) // a repeated request matches what is stored
 
-	got := member(s.call("GetQueueAttributes", object{"QueueUrl": workARN, "AttributeNames": []string{"RedrivePolicy"}}), "Attributes")
+	got := teststack.Member(s.Call("GetQueueAttributes", object{"QueueUrl": workARN, "AttributeNames": []string{"RedrivePolicy"}}), "Attributes")
 	if want := `{"deadLetterTargetArn":"` + stored + `","maxReceiveCount":1}`; got["RedrivePolicy"] != want {
 		t.Errorf("the policy is %v, want %s", got["RedrivePolicy"], want)
 	}
-	if diff := cmp.Diff([]any{work}, s.call("ListDeadLetterSourceQueues", object{"QueueUrl": dead})["queueUrls"]); diff != "" {
+	if diff := cmp.Diff([]any{work}, s.Call("ListDeadLetterSourceQueues", object{"QueueUrl": dead})["queueUrls"]); diff != "" {
 		t.Errorf("sources (-want +got):\n%s", diff)
 	}
 
-	s.call("StartMessageMoveTask", object{"SourceArn": deadARN, "DestinationArn": workARN})
+	s.Call("StartMessageMoveTask", object{"SourceArn": deadARN, "DestinationArn": workARN})
 }

@@ -14,6 +14,7 @@ import (
 	"google.golang.org/protobuf/types/known/anypb"
 
 	"sqsgate/gateway/catalog"
+	"sqsgate/gateway/internal/teststack"
 	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testsize"
 	"sqsgate/internal/ydb"
@@ -21,26 +22,26 @@ import (
 )
 
 // used creates a queue with an attribute, one deleted message and one received message.
-func (s *stack) used(name string) (url string) {
-	s.t.Helper()
-	u := s.create(name, object{"VisibilityTimeout": "0"})
-	s.call("SendMessage", object{"QueueUrl": u, "MessageBody": "deleted"})
-	s.call("DeleteMessage", object{"QueueUrl": u, "ReceiptHandle": s.messages(u, nil)[0]["ReceiptHandle"]})
-	s.call("SendMessage", object{"QueueUrl": u, "MessageBody": "kept"})
-	s.messages(u, nil)
+func used(s *teststack.Stack, name string) (url string) {
+	s.T.Helper()
+	u := s.Create(name, object{"VisibilityTimeout": "0"})
+	s.Call("SendMessage", object{"QueueUrl": u, "MessageBody": "deleted"})
+	s.Call("DeleteMessage", object{"QueueUrl": u, "ReceiptHandle": s.Messages(u, nil)[0]["ReceiptHandle"]})
+	s.Call("SendMessage", object{"QueueUrl": u, "MessageBody": "kept"})
+	s.Messages(u, nil)
 	return u
 }
 
 // asUsed reports whether the queue has the state that used left. Any other state fails the test.
-func (s *stack) asUsed(u string) {
-	s.t.Helper()
-	list := s.messages(u, object{"MaxNumberOfMessages": 10, "AttributeNames": []string{"All"}})
-	if len(list) != 1 || list[0]["Body"] != "kept" || member(list[0], "Attributes")["ApproximateReceiveCount"] == "1" {
-		s.t.Errorf("received %v", list)
+func asUsed(s *teststack.Stack, u string) {
+	s.T.Helper()
+	list := s.Messages(u, object{"MaxNumberOfMessages": 10, "AttributeNames": []string{"All"}})
+	if len(list) != 1 || list[0]["Body"] != "kept" || teststack.Member(list[0], "Attributes")["ApproximateReceiveCount"] == "1" {
+		s.T.Errorf("received %v", list)
 	}
-	a := member(s.call("GetQueueAttributes", object{"QueueUrl": u, "AttributeNames": []string{"All"}}), "Attributes")
+	a := teststack.Member(s.Call("GetQueueAttributes", object{"QueueUrl": u, "AttributeNames": []string{"All"}}), "Attributes")
 	if a["VisibilityTimeout"] != "0" {
-		s.t.Errorf("attributes %v", a)
+		s.T.Errorf("attributes %v", a)
 	}
 }
 
@@ -72,26 +73,26 @@ func TestTopicOutOfSight(t *testing.T) {
 	}{"a moment": {time.Second, false}, "minutes": {10 * time.Minute, true}} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			inBubble(t, parts{}, func(t *testing.T, s *stack) {
-				u := s.used("orders")
-				journal := s.journalOf("orders")
-				show := s.control.Intercept(unseen("/local/orders"))
-				s.control.KillSessions("/local/orders")
+			teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
+				u := used(s, "orders")
+				journal := s.JournalOf("orders")
+				show := s.Control.Intercept(unseen("/local/orders"))
+				s.Control.KillSessions("/local/orders")
 				for range 5 {
-					s.attempt("ReceiveMessage", object{"QueueUrl": u}, 400, 503)
+					s.Attempt("ReceiveMessage", object{"QueueUrl": u}, 400, 503)
 				}
 				testcheck.Elapse(c.away)
-				if s.catalog.Has("orders") == c.orphaned {
+				if s.Catalog.Has("orders") == c.orphaned {
 					t.Errorf("orphaned: %v", !c.orphaned)
 				}
 				show()
 				testcheck.Elapse(time.Minute)
-				s.asUsed(u)
+				asUsed(s, u)
 				testcheck.Elapse(2 * time.Hour)
-				if s.describe(journal) == nil {
+				if s.Describe(journal) == nil {
 					t.Error("the journal was removed")
 				}
-				s.asUsed(u)
+				asUsed(s, u)
 			})
 		})
 	}
@@ -101,47 +102,47 @@ func TestTopicOutOfSight(t *testing.T) {
 func TestConsumerReturns(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()
-	add := func(consumer string) func(*stack) {
-		return func(s *stack) {
-			s.alter(&Ydb_Topic.AlterTopicRequest{Path: "/local/orders", AddConsumers: []*Ydb_Topic.Consumer{{Name: consumer}}})
+	add := func(consumer string) func(*teststack.Stack) {
+		return func(s *teststack.Stack) {
+			s.Alter(&Ydb_Topic.AlterTopicRequest{Path: "/local/orders", AddConsumers: []*Ydb_Topic.Consumer{{Name: consumer}}})
 		}
 	}
 	for name, c := range map[string]struct {
 		consumer string
-		restore  func(*stack)
+		restore  func(*teststack.Stack)
 	}{
-		"by the topic's owner": {defaultConsumer, add(defaultConsumer)},
-		"by CreateQueue":       {defaultConsumer, func(s *stack) { s.create("orders", nil) }},
+		"by the topic's owner": {teststack.DefaultConsumer, add(teststack.DefaultConsumer)},
+		"by CreateQueue":       {teststack.DefaultConsumer, func(s *teststack.Stack) { s.Create("orders", nil) }},
 		"not the default one":  {"audit", add("audit")},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			inBubble(t, parts{}, func(t *testing.T, s *stack) {
-				u := s.used("orders@" + c.consumer)
-				s.call("TagQueue", object{"QueueUrl": u, "Tags": object{"team": "a"}})
-				leased := s.messages(u, object{"VisibilityTimeout": 3 * 3600})
-				before, _ := s.catalog.Look("orders@" + c.consumer)
-				s.alter(&Ydb_Topic.AlterTopicRequest{Path: "/local/orders", DropConsumers: []string{c.consumer}})
+			teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
+				u := used(s, "orders@"+c.consumer)
+				s.Call("TagQueue", object{"QueueUrl": u, "Tags": object{"team": "a"}})
+				leased := s.Messages(u, object{"VisibilityTimeout": 3 * 3600})
+				before, _ := s.Catalog.Look("orders@" + c.consumer)
+				s.Alter(&Ydb_Topic.AlterTopicRequest{Path: "/local/orders", DropConsumers: []string{c.consumer}})
 				for range 3 {
 					testcheck.Elapse(time.Minute)
-					s.attempt("ReceiveMessage", object{"QueueUrl": u}, 400, 503)
+					s.Attempt("ReceiveMessage", object{"QueueUrl": u}, 400, 503)
 				}
-				if s.catalog.Has(before.Name) {
+				if s.Catalog.Has(before.Name) {
 					t.Fatal("the queue is not orphaned")
 				}
 				c.restore(s)
 				testcheck.Elapse(70 * time.Minute) // past the removal of orphaned journals, without a request
-				if after, _ := s.catalog.Look(before.Name); !cmp.Equal(before, after) {
+				if after, _ := s.Catalog.Look(before.Name); !cmp.Equal(before, after) {
 					t.Error(cmp.Diff(before, after))
 				}
-				if got := s.messages(u, nil); len(got) != 0 {
+				if got := s.Messages(u, nil); len(got) != 0 {
 					t.Errorf("received %v, which is leased or deleted", got)
 				}
-				if kept := ydb.KeptFor(s.describe("/local/orders"), c.consumer); kept < 4*24*time.Hour {
+				if kept := ydb.KeptFor(s.Describe("/local/orders"), c.consumer); kept < 4*24*time.Hour {
 					t.Errorf("the topic keeps messages for %v, less than the retention period", kept)
 				}
-				s.call("ChangeMessageVisibility", object{"QueueUrl": u, "ReceiptHandle": leased[0]["ReceiptHandle"], "VisibilityTimeout": 0})
-				s.asUsed(u)
+				s.Call("ChangeMessageVisibility", object{"QueueUrl": u, "ReceiptHandle": leased[0]["ReceiptHandle"], "VisibilityTimeout": 0})
+				asUsed(s, u)
 			})
 		})
 	}
@@ -151,18 +152,18 @@ func TestConsumerReturns(t *testing.T) {
 func TestDirectoryInPlaceOfATopic(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()
-	inBubble(t, parts{}, func(t *testing.T, s *stack) {
-		s.used("orders")
-		journal := s.journalOf("orders")
-		s.dropTopic("/local/orders")
-		resp, err := s.conn.Scheme().MakeDirectory(t.Context(), &Ydb_Scheme.MakeDirectoryRequest{Path: "/local/orders"})
+	teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
+		used(s, "orders")
+		journal := s.JournalOf("orders")
+		s.DropTopic("/local/orders")
+		resp, err := s.Conn.Scheme().MakeDirectory(t.Context(), &Ydb_Scheme.MakeDirectoryRequest{Path: "/local/orders"})
 		testcheck.Must(t, ydb.Operation(resp.GetOperation(), err, nil))
 		testcheck.Elapse(5 * time.Minute)
-		if s.catalog.Has("orders") || s.catalog.Troubles() != nil {
-			t.Errorf("the queue is there; troubles: %v", s.catalog.Troubles())
+		if s.Catalog.Has("orders") || s.Catalog.Troubles() != nil {
+			t.Errorf("the queue is there; troubles: %v", s.Catalog.Troubles())
 		}
 		testcheck.Elapse(65 * time.Minute)
-		if s.describe(journal) != nil {
+		if s.Describe(journal) != nil {
 			t.Error("the journal stays")
 		}
 	})
@@ -176,24 +177,24 @@ func TestJournalIsDroppedAfterARestart(t *testing.T) {
 	for name, after := range map[string]int{"from records": 1000, "from a snapshot": 1} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			inBubble(t, parts{catalog: func(o *catalog.Options) { o.SnapshotAfter = after }}, func(t *testing.T, s *stack) {
-				s.used("orders")
-				journal := s.journalOf("orders")
-				s.dropTopic("/local/orders")
+			teststack.InBubble(t, teststack.Parts{Catalog: func(o *catalog.Options) { o.SnapshotAfter = after }}, func(t *testing.T, s *teststack.Stack) {
+				used(s, "orders")
+				journal := s.JournalOf("orders")
+				s.DropTopic("/local/orders")
 				testcheck.Elapse(5 * time.Minute)
 				var removed atomic.Int64
 				other, err := catalog.New(catalog.Options{
-					Topics: s.conn.Topics(), Scheme: s.conn.Scheme(),
+					Topics: s.Conn.Topics(), Scheme: s.Conn.Scheme(),
 					RemoveState: func(ctx context.Context, _ catalog.Queue) error {
 						removed.Add(1)
-						resp, err := s.conn.Topics().DropTopic(ctx, &Ydb_Topic.DropTopicRequest{Path: journal})
+						resp, err := s.Conn.Topics().DropTopic(ctx, &Ydb_Topic.DropTopicRequest{Path: journal})
 						return ydb.Operation(resp.GetOperation(), err, nil)
 					},
 				})
 				testcheck.Must(t, err)
 				ctx, cancel := context.WithCancel(t.Context())
 				done := make(chan error, 1)
-				s.stopCatalog() // the one that noticed
+				s.StopCatalog() // the one that noticed
 				go func() { done <- other.Run(ctx) }()
 				testcheck.Elapse(30 * time.Minute)
 				if removed.Load() > 0 {

@@ -11,6 +11,7 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 
 	"sqsgate/gateway"
+	"sqsgate/gateway/internal/teststack"
 	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testsize"
 	"sqsgate/topicd"
@@ -29,20 +30,20 @@ func TestLongPollReportsOutage(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				f := newVirtualFleet(t, "a", "b")
-				q := f.all[0].create("q", nil)
-				at, others := f.home("q")
+				f := teststack.NewVirtualFleet(t, "a", "b")
+				q := f.All[0].Create("q", nil)
+				at, others := f.Home("q")
 				if tc.forwarded {
 					at = others[0]
 				}
 				poll := object{"QueueUrl": q, "WaitTimeSeconds": 2}
-				at.call("ReceiveMessage", poll)
+				at.Call("ReceiveMessage", poll)
 				if tc.message {
-					at.call("SendMessage", object{"QueueUrl": q, "MessageBody": "x"})
+					at.Call("SendMessage", object{"QueueUrl": q, "MessageBody": "x"})
 				}
 				cut := func() {
-					for _, m := range f.all {
-						m.topics.cut()
+					for _, m := range f.All {
+						m.Topics.Cut()
 					}
 				}
 				if tc.early {
@@ -50,20 +51,20 @@ func TestLongPollReportsOutage(t *testing.T) {
 				} else {
 					cut()
 				}
-				if code := at.rejected("ReceiveMessage", poll); code != "ServiceUnavailable" {
+				if code := at.Rejected("ReceiveMessage", poll); code != "ServiceUnavailable" {
 					t.Errorf("a long poll during the outage failed with %s", code)
 				}
-				if err := at.server.Unserved(); err == nil || !strings.Contains(err.Error(), "queue q: ReceiveMessage failed") {
+				if err := at.Server.Unserved(); err == nil || !strings.Contains(err.Error(), "queue q: ReceiveMessage failed") {
 					t.Errorf("unserved during the outage: %v", err)
 				}
-				for _, m := range f.all {
-					m.topics.mend()
+				for _, m := range f.All {
+					m.Topics.Mend()
 				}
 				testcheck.Sleep(10 * time.Second)
-				if err := at.server.Unserved(); err != nil {
+				if err := at.Server.Unserved(); err != nil {
 					t.Errorf("unserved after the outage: %v", err)
 				}
-				at.call("ReceiveMessage", poll)
+				at.Call("ReceiveMessage", poll)
 			})
 		})
 	}
@@ -71,27 +72,27 @@ func TestLongPollReportsOutage(t *testing.T) {
 
 // A queue whose sends fail is listed, counted and logged once, although its other requests succeed.
 func TestUnservedQueueIsReported(t *testing.T) {
-	for name, end := range map[string]func(s *stack, q string, resume func()){
-		"until it is deleted": func(s *stack, q string, resume func()) {
+	for name, end := range map[string]func(s *teststack.Stack, q string, resume func()){
+		"until it is deleted": func(s *teststack.Stack, q string, resume func()) {
 			resume()
 			testcheck.Sleep(10 * time.Second) // The catalog's log was blocked too.
-			if s.catalog.Writable() != nil || s.server.Unserved() == nil {
-				s.t.Fatalf("before the deletion: catalog %v, unserved %v", s.catalog.Writable(), s.server.Unserved())
+			if s.Catalog.Writable() != nil || s.Server.Unserved() == nil {
+				s.T.Fatalf("before the deletion: catalog %v, unserved %v", s.Catalog.Writable(), s.Server.Unserved())
 			}
-			s.call("DeleteQueue", object{"QueueUrl": q})
+			s.Call("DeleteQueue", object{"QueueUrl": q})
 		},
-		"until requests cease": func(*stack, string, func()) { testcheck.Sleep(2 * time.Minute) },
-		"until sends work again": func(s *stack, q string, resume func()) {
+		"until requests cease": func(*teststack.Stack, string, func()) { testcheck.Sleep(2 * time.Minute) },
+		"until sends work again": func(s *teststack.Stack, q string, resume func()) {
 			resume()
 			testcheck.Sleep(10 * time.Second)
-			s.call("SendMessageBatch", object{"QueueUrl": q, "Entries": []object{{"Id": "a", "MessageBody": "x"}}})
+			s.Call("SendMessageBatch", object{"QueueUrl": q, "Entries": []object{{"Id": "a", "MessageBody": "x"}}})
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				log, reg := new(testcheck.Log), prometheus.NewRegistry()
-				s := parts{log: log, gateway: func(o *gateway.Options) { o.Registerer = reg }}.assemble(t)
-				s.url, s.client = "http://127.0.0.1:9324", &http.Client{Transport: direct{s.handler}}
+				s := teststack.Parts{Log: log, Gateway: func(o *gateway.Options) { o.Registerer = reg }}.Assemble(t)
+				s.URL, s.Client = "http://127.0.0.1:9324", &http.Client{Transport: teststack.Direct{s.Handler}}
 				wantGauge := func(want float64) {
 					t.Helper()
 					families, err := reg.Gather()
@@ -106,19 +107,19 @@ func TestUnservedQueueIsReported(t *testing.T) {
 						t.Errorf("the gauge is %v, want %v", got, want)
 					}
 				}
-				q := s.create("q", nil)
-				s.call("ReceiveMessage", object{"QueueUrl": q})
-				resume := s.control.Intercept(func(p topicd.Passing) topicd.Fault {
+				q := s.Create("q", nil)
+				s.Call("ReceiveMessage", object{"QueueUrl": q})
+				resume := s.Control.Intercept(func(p topicd.Passing) topicd.Fault {
 					if p.Method == "StreamWrite" {
 						return topicd.Fault{Status: Ydb.StatusIds_UNAVAILABLE}
 					}
 					return topicd.Fault{}
 				})
 				for range 3 {
-					s.rejected("SendMessage", object{"QueueUrl": q, "MessageBody": "x"})
-					s.call("ReceiveMessage", object{"QueueUrl": q})
+					s.Rejected("SendMessage", object{"QueueUrl": q, "MessageBody": "x"})
+					s.Call("ReceiveMessage", object{"QueueUrl": q})
 				}
-				if err := s.server.Unserved(); err == nil || !strings.Contains(err.Error(), "queue q: SendMessage failed") || !strings.Contains(err.Error(), "injected fault") {
+				if err := s.Server.Unserved(); err == nil || !strings.Contains(err.Error(), "queue q: SendMessage failed") || !strings.Contains(err.Error(), "injected fault") {
 					t.Errorf("unserved: %v", err)
 				}
 				wantGauge(1)
@@ -130,25 +131,4 @@ func TestUnservedQueueIsReported(t *testing.T) {
 			})
 		})
 	}
-}
-
-// A move that is forwarded, and whose response is lost, is reported as in doubt and not repeated.
-func TestLostMoveIsInDoubt(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		l := newLostResponse(t)
-		target := l.home.create("target", nil)
-		for range 3 {
-			l.home.call("SendMessage", object{"QueueUrl": l.queue, "MessageBody": "x"})
-		}
-		synctest.Wait() // A move takes only messages that are loaded.
-		l.lose(func() {
-			if moved, err := l.other.server.MoveMessages(t.Context(), "q", "target", 2); err == nil {
-				t.Errorf("moved %d without an error", moved)
-			}
-		}, func() {})
-		left, err := l.other.server.VisibleMessages(t.Context(), "q")
-		if arrived := l.home.count(target, "ApproximateNumberOfMessages"); err != nil || left != 1 || arrived != 2 {
-			t.Errorf("%d messages are left and %d have arrived, want 1 and 2; %v", left, arrived, err)
-		}
-	})
 }

@@ -12,9 +12,9 @@ import (
 // describe returns the numbers of the topic's active partitions and of its messages.
 func (r *overloadRun) describe() (active, stored int) {
 	request := ydb.DescribeRequest{Path: "/local/" + r.queue, Stats: true}
-	topic, err := ydb.Describe(r.stack.t.Context(), r.stack.conn.Topics(), request)
+	topic, err := ydb.Describe(r.stack.T.Context(), r.stack.Conn.Topics(), request)
 	if err != nil {
-		r.stack.t.Fatal(err)
+		r.stack.T.Fatal(err)
 	}
 
 	for _, p := range topic.Partitions {
@@ -50,7 +50,7 @@ func (r *overloadRun) figures() map[string]float64 {
 	steady := r.sum(func(c overloadCall) bool { return c.ended >= warmUp && c.ended <= end })
 	_, stored := r.describe()
 	if stored < all.confirmed {
-		r.stack.t.Errorf("%d messages were confirmed, but only %d are stored", all.confirmed, stored)
+		r.stack.T.Errorf("%d messages were confirmed, but only %d are stored", all.confirmed, stored)
 	}
 
 	figures := map[string]float64{

@@ -19,6 +19,7 @@ import (
 	"github.com/aws/smithy-go"
 
 	"sqsgate/gateway"
+	"sqsgate/gateway/internal/teststack"
 	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testserver"
 	"sqsgate/partition"
@@ -76,8 +77,8 @@ type overloadCall struct {
 // overloadRun is one run of a workload.
 type overloadRun struct {
 	overload
-	stack    *stack // the first gateway
-	all      []*stack
+	stack    *teststack.Stack // the first gateway
+	all      []*teststack.Stack
 	queue    string
 	queueURL string
 	start    time.Time
@@ -90,7 +91,7 @@ type overloadRun struct {
 // measure runs the workload, and returns its figures by name. The seed fixes the groups, the times of the calls, and
 // the pauses before their retries.
 func (o overload) measure(t *testing.T, seed uint64) (figures map[string]float64) {
-	o.withGateways(t, func(all []*stack) {
+	o.withGateways(t, func(all []*teststack.Stack) {
 		r := &overloadRun{overload: o, stack: all[0], all: all}
 		r.createQueue()
 		r.start = time.Now()
@@ -109,11 +110,11 @@ func (o overload) measure(t *testing.T, seed uint64) (figures map[string]float64
 }
 
 // withGateways calls run in virtual time, with gateways that have the workload's limits and share one topic server.
-func (o overload) withGateways(t *testing.T, run func([]*stack)) {
-	limits := parts{
-		gateway: func(opts *gateway.Options) { opts.RequestTimeout = cmp.Or(o.timeout, 10*time.Second) },
-		server:  func(opts *topicd.Options) { opts.EnforceQuota = o.speed },
-		pool: func(opts *partition.Options) {
+func (o overload) withGateways(t *testing.T, run func([]*teststack.Stack)) {
+	limits := teststack.Parts{
+		Gateway: func(opts *gateway.Options) { opts.RequestTimeout = cmp.Or(o.timeout, 10*time.Second) },
+		Server:  func(opts *topicd.Options) { opts.EnforceQuota = o.speed },
+		Pool: func(opts *partition.Options) {
 			opts.FIFORate = o.rate
 			opts.ThrottleWait = o.wait
 			opts.MaxQueuedBytes = o.queuedBytes
@@ -122,24 +123,24 @@ func (o overload) withGateways(t *testing.T, run func([]*stack)) {
 	if o.partitions == 0 {
 		// This version of YDB halves a key range. In later ones, the split point depends on the order of simultaneous
 		// writes, and so does the time of the next split.
-		limits.profile = topicd.Profile251
+		limits.Profile = topicd.Profile251
 	}
 
 	if o.gateways == 0 {
-		inBubble(t, limits, func(_ *testing.T, s *stack) { run([]*stack{s}) })
+		teststack.InBubble(t, limits, func(_ *testing.T, s *teststack.Stack) { run([]*teststack.Stack{s}) })
 		return
 	}
 
 	synctest.Test(t, func(t *testing.T) {
-		f := &fleet{t: t, net: newNetwork(), before: func() {}, configure: limits.gateway, configurePool: limits.pool}
-		f.server = testserver.Start(t, topicd.Options{EnforceQuota: o.speed, Profile: limits.profile})
+		f := &teststack.Fleet{T: t, Net: teststack.NewNetwork(), Before: func() {}, Configure: limits.Gateway, ConfigurePool: limits.Pool}
+		f.Server = testserver.Start(t, topicd.Options{EnforceQuota: o.speed, Profile: limits.Profile})
 
-		var all []*stack
+		var all []*teststack.Stack
 		for i := range o.gateways {
-			f.add(fmt.Sprint("gateway-", i))
-			all = append(all, f.all[i].stack)
+			f.Add(fmt.Sprint("gateway-", i))
+			all = append(all, f.All[i].Stack)
 		}
-		f.agree()
+		f.Agree()
 
 		run(all)
 	})
@@ -175,7 +176,7 @@ func (r *overloadRun) createQueue() {
 		attributes["YdbPartitionWriteSpeedBytes"] = fmt.Sprint(overloadSpeed)
 	}
 
-	r.queueURL = r.stack.create(r.queue, attributes)
+	r.queueURL = r.stack.Create(r.queue, attributes)
 }
 
 // limitedConnections is an HTTP client with a fixed number of requests in flight.
@@ -192,12 +193,12 @@ func (l limitedConnections) Do(request *http.Request) (*http.Response, error) {
 
 func (r *overloadRun) newClient(sender overloadSender) *sqs.Client {
 	s := r.all[sender.gateway]
-	opts := sqs.Options{Region: "us-east-1", BaseEndpoint: &s.url, HTTPClient: s.client, Credentials: aws.AnonymousCredentials{}}
+	opts := sqs.Options{Region: "us-east-1", BaseEndpoint: &s.URL, HTTPClient: s.Client, Credentials: aws.AnonymousCredentials{}}
 	if sender.noRetries {
 		opts.RetryMaxAttempts = 1
 	}
 	if sender.connections > 0 {
-		opts.HTTPClient = limitedConnections{s.client, make(chan struct{}, sender.connections)}
+		opts.HTTPClient = limitedConnections{s.Client, make(chan struct{}, sender.connections)}
 	}
 	return sqs.New(opts)
 }
@@ -300,7 +301,7 @@ func (r *overloadRun) call(client *sqs.Client, sender overloadSender, entries []
 	// The SDK's own error for an exhausted retry quota is no APIError.
 	response, responded := errors.AsType[smithy.APIError](err)
 	if responded && !strings.Contains(strings.ToLower(response.Error()), "throttled") {
-		r.stack.t.Errorf("the sender %q got %v, want only throttling", sender.name, err)
+		r.stack.T.Errorf("the sender %q got %v, want only throttling", sender.name, err)
 	}
 
 	r.mu.Lock()
@@ -310,7 +311,7 @@ func (r *overloadRun) call(client *sqs.Client, sender overloadSender, entries []
 
 // send returns the number of entries in Failed.
 func (r *overloadRun) send(client *sqs.Client, entries []types.SendMessageBatchRequestEntry, pauses func(*sqs.Options)) (int, error) {
-	ctx := r.stack.t.Context()
+	ctx := r.stack.T.Context()
 	if len(entries) == 1 {
 		_, err := client.SendMessage(ctx, &sqs.SendMessageInput{
 			QueueUrl:               &r.queueURL,

@@ -2,10 +2,8 @@ package gateway_test
 
 import (
 	"bytes"
-	"compress/gzip"
 	"encoding/json"
 	"net/http"
-	"net/http/httptest"
 	"slices"
 	"strings"
 	"testing"
@@ -16,75 +14,54 @@ import (
 
 	"sqsgate/codec"
 	"sqsgate/gateway/admin"
+	"sqsgate/gateway/internal/teststack"
 	"sqsgate/internal/testcheck"
 )
-
-// peek gets a path below /api/queues/ from a loopback admin port; into may be nil.
-func (s *stack) peek(path string, status int, into any) string {
-	s.t.Helper()
-	h, err := admin.New(admin.Options{API: s.server.Overview(), Local: true})
-	testcheck.Must(s.t, err)
-	w := httptest.NewRecorder()
-	h.ServeHTTP(w, httptest.NewRequest(http.MethodGet, "http://localhost/api/queues/"+path, nil))
-	if w.Code != status {
-		s.t.Fatalf("%s: status %d, want %d: %.500s", path, w.Code, status, w.Body)
-	}
-	if into != nil {
-		testcheck.Must(s.t, json.Unmarshal(w.Body.Bytes(), into))
-	}
-	return w.Body.String()
-}
-
-func (s *stack) peekMessages(path string) (page admin.MessageList) {
-	s.t.Helper()
-	s.peek(path, http.StatusOK, &page)
-	return page
-}
 
 func TestPeekAtAnyGateway(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		f := newVirtualFleet(t, "a", "b")
-		u := f.all[0].create("q.fifo", object{"FifoQueue": "true", "ContentBasedDeduplication": "true"})
-		home, others := f.home("q.fifo")
-		sent := home.call("SendMessage", object{
+		f := teststack.NewVirtualFleet(t, "a", "b")
+		u := f.All[0].Create("q.fifo", object{"FifoQueue": "true", "ContentBasedDeduplication": "true"})
+		home, others := f.Home("q.fifo")
+		sent := home.Call("SendMessage", object{
 			"QueueUrl": u, "MessageBody": "one", "MessageGroupId": "g", "MessageDeduplicationId": "1",
 			"MessageAttributes": object{"key": object{"DataType": "Binary", "BinaryValue": "AP8="}},
 		})
-		attributes := member(home.messages(u, object{"VisibilityTimeout": 60, "AttributeNames": []string{"All"}})[0], "Attributes")
-		home.call("SendMessage", object{"QueueUrl": u, "MessageBody": "two", "MessageGroupId": "g"})
+		attributes := teststack.Member(home.Messages(u, object{"VisibilityTimeout": 60, "AttributeNames": []string{"All"}})[0], "Attributes")
+		home.Call("SendMessage", object{"QueueUrl": u, "MessageBody": "two", "MessageGroupId": "g"})
 		millis := func(name string) (ms int64) {
-			testcheck.Must(t, json.Unmarshal([]byte(text(attributes[name])), &ms))
+			testcheck.Must(t, json.Unmarshal([]byte(teststack.Text(attributes[name])), &ms))
 			return ms
 		}
 		first := admin.Message{
-			ID: text(sent["MessageId"]), State: "in_flight", ReceiveCount: 1, Group: "g", DeduplicationID: "1", SenderID: text(attributes["SenderId"]),
+			ID: teststack.Text(sent["MessageId"]), State: "in_flight", ReceiveCount: 1, Group: "g", DeduplicationID: "1", SenderID: teststack.Text(attributes["SenderId"]),
 			Sent: millis("SentTimestamp"), FirstReceived: millis("ApproximateFirstReceiveTimestamp"),
 			Arrived:    millis("SentTimestamp"),
 			VisibleAt:  millis("ApproximateFirstReceiveTimestamp") + time.Minute.Milliseconds(),
 			Attributes: []admin.MessageAttribute{{Name: "key", Type: "Binary", Value: "AP8="}},
-			Producer:   home.read("/local/q.fifo", 0)[0].ProducerID,
+			Producer:   home.Read("/local/q.fifo", 0)[0].ProducerID,
 			Body:       admin.Body{Text: "one", Size: 3, StoredSize: 3},
 		}
-		for _, at := range []*fleetMember{home, others[0]} {
-			page := at.peekMessages("q.fifo/messages?limit=1")
+		for _, at := range []*teststack.FleetMember{home, others[0]} {
+			page := at.PeekMessages("q.fifo/messages?limit=1")
 			if diff := cmp.Diff([]admin.Message{first}, page.Messages); diff != "" {
-				t.Errorf("the first page at %s (-want +got):\n%s", at.name, diff)
+				t.Errorf("the first page at %s (-want +got):\n%s", at.Name, diff)
 			}
-			page = at.peekMessages("q.fifo/messages?limit=1&page_token=" + page.NextPageToken)
+			page = at.PeekMessages("q.fifo/messages?limit=1&page_token=" + page.NextPageToken)
 			if len(page.Messages) != 1 || page.Messages[0].Body.Text != "two" || page.Messages[0].State != "visible" || page.NextPageToken != "" {
-				t.Errorf("the second page at %s: %+v", at.name, page)
+				t.Errorf("the second page at %s: %+v", at.Name, page)
 			}
 			var blocked admin.BlockedGroupList
-			at.peek("q.fifo/blocked-groups", http.StatusOK, &blocked)
+			at.Peek("q.fifo/blocked-groups", http.StatusOK, &blocked)
 			if diff := cmp.Diff([]admin.BlockedGroup{{Group: "g", Reason: "in_flight", Waiting: 1, Message: first}}, blocked.Groups); diff != "" {
-				t.Errorf("the blocked groups at %s (-want +got):\n%s", at.name, diff)
+				t.Errorf("the blocked groups at %s (-want +got):\n%s", at.Name, diff)
 			}
-			if body := at.peek("q.fifo/messages?group=other", http.StatusOK, nil); !strings.Contains(body, `"messages": []`) {
-				t.Errorf("an empty page at %s: %s", at.name, body)
+			if body := at.Peek("q.fifo/messages?group=other", http.StatusOK, nil); !strings.Contains(body, `"messages": []`) {
+				t.Errorf("an empty page at %s: %s", at.Name, body)
 			}
-			if body := at.peek("q.fifo/messages?partition=9", http.StatusBadRequest, nil); !strings.Contains(body, "no partition 9") {
-				t.Errorf("an unknown partition at %s: %s", at.name, body)
+			if body := at.Peek("q.fifo/messages?partition=9", http.StatusBadRequest, nil); !strings.Contains(body, "no partition 9") {
+				t.Errorf("an unknown partition at %s: %s", at.Name, body)
 			}
 		}
 	})
@@ -92,42 +69,31 @@ func TestPeekAtAnyGateway(t *testing.T) {
 
 func TestPeekShowsTheSourceOfADeadLetter(t *testing.T) {
 	t.Parallel()
-	s := newStack(t, nil)
-	dead := s.create("dead", nil)
-	arn := member(s.call("GetQueueAttributes", object{"QueueUrl": dead, "AttributeNames": []string{"QueueArn"}}), "Attributes")["QueueArn"]
-	u := s.create("source", object{"RedrivePolicy": `{"maxReceiveCount": 1, "deadLetterTargetArn": "` + text(arn) + `"}`})
-	id := s.call("SendMessage", object{"QueueUrl": u, "MessageBody": "poison"})["MessageId"]
-	s.messages(u, object{"VisibilityTimeout": 0})
-	s.messages(u, object{"WaitTimeSeconds": 0})
-	s.messages(dead, nil)
-	if got := s.peekMessages("dead/messages").Messages; len(got) != 1 || got[0].ID != id || got[0].DeadLetterSource != "source" || got[0].ReceiveCount != 2 {
+	s := teststack.NewStack(t, nil)
+	dead := s.Create("dead", nil)
+	arn := teststack.Member(s.Call("GetQueueAttributes", object{"QueueUrl": dead, "AttributeNames": []string{"QueueArn"}}), "Attributes")["QueueArn"]
+	u := s.Create("source", object{"RedrivePolicy": `{"maxReceiveCount": 1, "deadLetterTargetArn": "` + teststack.Text(arn) + `"}`})
+	id := s.Call("SendMessage", object{"QueueUrl": u, "MessageBody": "poison"})["MessageId"]
+	s.Messages(u, object{"VisibilityTimeout": 0})
+	s.Messages(u, object{"WaitTimeSeconds": 0})
+	s.Messages(dead, nil)
+	if got := s.PeekMessages("dead/messages").Messages; len(got) != 1 || got[0].ID != id || got[0].DeadLetterSource != "source" || got[0].ReceiveCount != 2 {
 		t.Errorf("got %+v, want message %s from source, with one receive in each queue", got, id)
 	}
 }
 
-func gzipRecord(t *testing.T, data []byte) codec.Record {
-	t.Helper()
-	var out bytes.Buffer
-	w, err := gzip.NewWriterLevel(&out, gzip.BestSpeed)
-	testcheck.Must(t, err)
-	_, err = w.Write(data)
-	testcheck.Must(t, err)
-	testcheck.Must(t, w.Close())
-	return codec.Record{Codec: codec.Gzip, Data: out.Bytes()}
-}
-
 func TestPeekDecodesBodiesWithinLimits(t *testing.T) {
 	t.Parallel()
-	s := newStack(t, nil)
-	s.create("q", nil)
-	small, bomb := gzipRecord(t, []byte("a\x1b\u009b")), gzipRecord(t, make([]byte, 9<<20))
-	s.write("/local/q", 0, "writer", small, bomb,
+	s := teststack.NewStack(t, nil)
+	s.Create("q", nil)
+	small, bomb := teststack.GzipRecord(t, []byte("a\x1b\u009b")), teststack.GzipRecord(t, make([]byte, 9<<20))
+	s.Write("/local/q", 0, "writer", small, bomb,
 		codec.Record{Codec: codec.Raw, Data: []byte("abcdé")},
 		codec.Record{Codec: codec.Raw, Data: []byte("\xff\x00")},
 		codec.Record{Codec: 10001, Data: []byte("abc")},
 	)
 	var page admin.MessageList
-	if raw := s.peek("q/messages?body_limit=5", http.StatusOK, &page); !strings.Contains(raw, `"a\u001b\u009b"`) {
+	if raw := s.Peek("q/messages?body_limit=5", http.StatusOK, &page); !strings.Contains(raw, `"a\u001b\u009b"`) {
 		t.Errorf("the control characters are not escaped: %q", raw)
 	}
 	var got []admin.Body
@@ -150,19 +116,19 @@ func TestPeekDecodesBodiesWithinLimits(t *testing.T) {
 
 func TestPeekEndsAPageAtItsSizeAndDecodingLimits(t *testing.T) {
 	t.Parallel()
-	s := newStack(t, nil)
+	s := teststack.NewStack(t, nil)
 	for name, c := range map[string]struct {
 		record codec.Record
 		first  int
 	}{
-		"large":   {gzipRecord(t, bytes.Repeat([]byte("x"), 1<<20)), 3},
+		"large":   {teststack.GzipRecord(t, bytes.Repeat([]byte("x"), 1<<20)), 3},
 		"corrupt": {codec.Record{Codec: codec.Gzip, Data: []byte("not gzip")}, 8},
 	} {
-		s.create(name, nil)
-		s.write("/local/"+name, 0, "writer", slices.Repeat([]codec.Record{c.record}, c.first+1)...)
-		page, err := s.server.Overview().Messages(t.Context(), name, admin.MessageQuery{BodyLimit: admin.MaxBodyLimit})
+		s.Create(name, nil)
+		s.Write("/local/"+name, 0, "writer", slices.Repeat([]codec.Record{c.record}, c.first+1)...)
+		page, err := s.Server.Overview().Messages(t.Context(), name, admin.MessageQuery{BodyLimit: admin.MaxBodyLimit})
 		testcheck.Must(t, err)
-		rest := s.peekMessages(name + "/messages?page_token=" + page.NextPageToken)
+		rest := s.PeekMessages(name + "/messages?page_token=" + page.NextPageToken)
 		if len(page.Messages) != c.first || len(rest.Messages) != 1 || rest.Messages[0].Offset != int64(c.first) {
 			t.Errorf("%s: pages of %d and %d messages, want %d and 1", name, len(page.Messages), len(rest.Messages), c.first)
 		}
@@ -171,11 +137,11 @@ func TestPeekEndsAPageAtItsSizeAndDecodingLimits(t *testing.T) {
 
 func TestPeekRejectsInvalidQueries(t *testing.T) {
 	t.Parallel()
-	s := newStack(t, nil)
-	s.create("q.fifo", object{"FifoQueue": "true"})
-	s.create("dir/q", nil)
-	s.write("/local/dir/q", 0, "writer", slices.Repeat([]codec.Record{{Codec: codec.Raw, Data: []byte("x")}}, 2)...)
-	token := s.peekMessages("dir/q/messages?limit=1").NextPageToken
+	s := teststack.NewStack(t, nil)
+	s.Create("q.fifo", object{"FifoQueue": "true"})
+	s.Create("dir/q", nil)
+	s.Write("/local/dir/q", 0, "writer", slices.Repeat([]codec.Record{{Codec: codec.Raw, Data: []byte("x")}}, 2)...)
+	token := s.PeekMessages("dir/q/messages?limit=1").NextPageToken
 	for path, want := range map[string]string{
 		"q.fifo/messages?state=gone":                       "must be visible, in_flight, delayed or deleted",
 		"q.fifo/messages?limit=1001":                       "from 1 to 1000",
@@ -188,21 +154,21 @@ func TestPeekRejectsInvalidQueries(t *testing.T) {
 		"q.fifo/blocked-groups?state=visible":              "cannot be filtered by state",
 		"dir/q/blocked-groups":                             "only FIFO queues",
 	} {
-		if got := s.peek(path, http.StatusBadRequest, nil); !strings.Contains(got, want) {
+		if got := s.Peek(path, http.StatusBadRequest, nil); !strings.Contains(got, want) {
 			t.Errorf("%s: %s, want %q", path, got, want)
 		}
 	}
-	s.peek("missing/messages", http.StatusNotFound, nil)
+	s.Peek("missing/messages", http.StatusNotFound, nil)
 }
 
 func TestAQueueMayBeNamedMessages(t *testing.T) {
 	t.Parallel()
-	s := newStack(t, nil)
-	s.call("SendMessage", object{"QueueUrl": s.create("dir/messages", nil), "MessageBody": "x"})
-	if q := describeQueue(t, adminPort(t, s), "dir/messages"); q.Name != "dir/messages" {
+	s := teststack.NewStack(t, nil)
+	s.Call("SendMessage", object{"QueueUrl": s.Create("dir/messages", nil), "MessageBody": "x"})
+	if q := teststack.DescribeQueue(t, teststack.AdminPort(t, s), "dir/messages"); q.Name != "dir/messages" {
 		t.Errorf("described %+v", q)
 	}
-	if page := s.peekMessages("dir/messages/messages"); len(page.Messages) != 1 {
+	if page := s.PeekMessages("dir/messages/messages"); len(page.Messages) != 1 {
 		t.Errorf("peeked %+v", page)
 	}
 }

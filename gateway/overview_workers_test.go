@@ -8,13 +8,14 @@ import (
 	"time"
 
 	"sqsgate/gateway/internal/console"
+	"sqsgate/gateway/internal/teststack"
 	"sqsgate/internal/testcheck"
 )
 
 // wantWarning checks that a queue has one warning with all the given parts, or no warning if there are no parts.
-func wantWarning(t *testing.T, s *stack, name string, parts ...string) (warning string) {
+func wantWarning(t *testing.T, s *teststack.Stack, name string, parts ...string) (warning string) {
 	t.Helper()
-	warnings := describeDirectly(t, directAdmin(t, s), name).Warnings
+	warnings := teststack.DescribeDirectly(t, teststack.DirectAdmin(t, s), name).Warnings
 	if len(warnings) != min(len(parts), 1) {
 		t.Fatalf("%s has the warnings %q, want %q", name, warnings, parts)
 	}
@@ -30,13 +31,13 @@ func wantWarning(t *testing.T, s *stack, name string, parts ...string) (warning 
 
 func TestExpiryIsAnnounced(t *testing.T) {
 	t.Parallel()
-	inBubble(t, parts{}, func(t *testing.T, s *stack) {
+	teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
 		for _, name := range []string{"closed", "dead", "held"} {
-			url := s.create(name, object{"MessageRetentionPeriod": "100"})
-			s.call("SendMessage", object{"QueueUrl": url, "MessageBody": "a"})
+			url := s.Create(name, object{"MessageRetentionPeriod": "100"})
+			s.Call("SendMessage", object{"QueueUrl": url, "MessageBody": "a"})
 		}
-		s.create("idle", redriveTo("dead"))
-		s.messages(s.urlOf("held"), object{"VisibilityTimeout": 600})
+		s.Create("idle", teststack.RedriveTo("dead"))
+		s.Messages(s.URLOf("held"), object{"VisibilityTimeout": 600})
 
 		testcheck.Elapse(79 * time.Second)
 		for _, name := range []string{"closed", "dead", "held"} {
@@ -50,48 +51,48 @@ func TestExpiryIsAnnounced(t *testing.T) {
 		wantWarning(t, s, "held", "about to expire", "Add workers")
 		wantWarning(t, s, "idle")
 
-		v := s.visit(console.Options{})
-		v.see(http.StatusOK, "/ui/queues/closed", "about to expire", "retention is 1 min 40 s", "1 min 40 s, and then they expire", "includes expired")
-		v.see(http.StatusOK, "/ui/", "closed Expiring", "dead DLQ Expiring", "idle 0")
-		if got := newScraper(t, s, allDepths()).refreshed()["retention_seconds closed"]; got != 100 {
+		v := s.Visit(console.Options{})
+		v.See(http.StatusOK, "/ui/queues/closed", "about to expire", "retention is 1 min 40 s", "1 min 40 s, and then they expire", "includes expired")
+		v.See(http.StatusOK, "/ui/", "closed Expiring", "dead DLQ Expiring", "idle 0")
+		if got := teststack.NewScraper(t, s, teststack.AllDepths()).Refreshed()["retention_seconds closed"]; got != 100 {
 			t.Errorf("the exported period is %.0f, want 100", got)
 		}
-		if isOpen(s, "closed") || isOpen(s, "dead") {
+		if teststack.IsOpen(s, "closed") || teststack.IsOpen(s, "dead") {
 			t.Error("a view or a scrape has opened a queue")
 		}
 
-		s.call("SetQueueAttributes", object{"QueueUrl": s.urlOf("closed"), "Attributes": object{"MessageRetentionPeriod": "600"}})
+		s.Call("SetQueueAttributes", object{"QueueUrl": s.URLOf("closed"), "Attributes": object{"MessageRetentionPeriod": "600"}})
 		wantWarning(t, s, "closed")
 	})
 }
 
 // work sends and deletes some messages, of which the first ones are delivered twice.
-func work(s *stack, url string, messages, retried int) {
-	s.t.Helper()
+func work(s *teststack.Stack, url string, messages, retried int) {
+	s.T.Helper()
 	for i := range messages {
-		s.call("SendMessage", object{"QueueUrl": url, "MessageBody": fmt.Sprint(i)})
+		s.Call("SendMessage", object{"QueueUrl": url, "MessageBody": fmt.Sprint(i)})
 		if i < retried {
-			s.messages(url, object{"VisibilityTimeout": 0})
+			s.Messages(url, object{"VisibilityTimeout": 0})
 		}
-		s.call("DeleteMessage", object{"QueueUrl": url, "ReceiptHandle": s.messages(url, nil)[0]["ReceiptHandle"]})
+		s.Call("DeleteMessage", object{"QueueUrl": url, "ReceiptHandle": s.Messages(url, nil)[0]["ReceiptHandle"]})
 	}
 }
 
 func TestRedeliveriesAreNamed(t *testing.T) {
 	t.Parallel()
-	inBubble(t, parts{}, func(t *testing.T, s *stack) {
-		work(s, s.create("few", nil), 4, 4)
+	teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
+		work(s, s.Create("few", nil), 4, 4)
 		wantWarning(t, s, "few")
 
-		work(s, s.create("rare", nil), 10, 6)
+		work(s, s.Create("rare", nil), 10, 6)
 		wantWarning(t, s, "rare")
 
-		work(s, s.create("slow", nil), 9, 6)
+		work(s, s.Create("slow", nil), 9, 6)
 		warning := wantWarning(t, s, "slow", "6 of the 15 messages", "VisibilityTimeout of 30s", "handlers are probably failing")
 		if strings.Contains(warning, "share") || strings.Contains(warning, "handles") {
 			t.Errorf("the only gateway of a standard queue warns: %s", warning)
 		}
-		s.visit(console.Options{}).see(http.StatusOK, "/ui/queues/slow", warning)
+		s.Visit(console.Options{}).See(http.StatusOK, "/ui/queues/slow", warning)
 
 		testcheck.Elapse(5 * time.Minute)
 		wantWarning(t, s, "slow")
@@ -101,18 +102,18 @@ func TestRedeliveriesAreNamed(t *testing.T) {
 // The first message of every other batch fails, so all ten are delivered again.
 func TestRetryOfOneMessageInTwentyOfAGroupRaisesNoWarning(t *testing.T) {
 	t.Parallel()
-	inBubble(t, parts{}, func(t *testing.T, s *stack) {
-		url := s.create("q.fifo", object{"FifoQueue": "true"})
+	teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
+		url := s.Create("q.fifo", object{"FifoQueue": "true"})
 		for i := range 20 {
-			s.call("SendMessage", object{"QueueUrl": url, "MessageBody": "m", "MessageGroupId": "g", "MessageDeduplicationId": fmt.Sprint(i)})
+			s.Call("SendMessage", object{"QueueUrl": url, "MessageBody": "m", "MessageGroupId": "g", "MessageDeduplicationId": fmt.Sprint(i)})
 		}
 
-		if failed := s.messages(url, object{"MaxNumberOfMessages": 10, "VisibilityTimeout": 0}); len(failed) != 10 {
+		if failed := s.Messages(url, object{"MaxNumberOfMessages": 10, "VisibilityTimeout": 0}); len(failed) != 10 {
 			t.Fatalf("the first batch has %d messages", len(failed))
 		}
 		for range 2 {
-			for _, m := range s.messages(url, object{"MaxNumberOfMessages": 10}) {
-				s.call("DeleteMessage", object{"QueueUrl": url, "ReceiptHandle": m["ReceiptHandle"]})
+			for _, m := range s.Messages(url, object{"MaxNumberOfMessages": 10}) {
+				s.Call("DeleteMessage", object{"QueueUrl": url, "ReceiptHandle": m["ReceiptHandle"]})
 			}
 		}
 
@@ -122,14 +123,14 @@ func TestRetryOfOneMessageInTwentyOfAGroupRaisesNoWarning(t *testing.T) {
 
 func TestRedeliveryWarningOfOneOfSeveralGateways(t *testing.T) {
 	t.Parallel()
-	inShardFleet(t, func(t *testing.T, f *fleet) {
-		s := f.all[0].stack
-		url := s.create("slow.fifo", sharded("slow.fifo", 1, "VisibilityTimeout", "1"))
-		s.sendTo(url, 0, 1, "a")
+	teststack.InShardFleet(t, func(t *testing.T, f *teststack.Fleet) {
+		s := f.All[0].Stack
+		url := s.Create("slow.fifo", teststack.Sharded("slow.fifo", 1, "VisibilityTimeout", "1"))
+		s.SendTo(url, 0, 1, "a")
 		for range 6 {
-			handle := s.messages(url, nil)[0]["ReceiptHandle"]
+			handle := s.Messages(url, nil)[0]["ReceiptHandle"]
 			testcheck.Elapse(2 * time.Second)
-			s.rejected("DeleteMessage", object{"QueueUrl": url, "ReceiptHandle": handle})
+			s.Rejected("DeleteMessage", object{"QueueUrl": url, "ReceiptHandle": handle})
 		}
 
 		wantWarning(t, s, "slow.fifo", "5 of the 6 messages", "failed for 6 expired receipt handles", "only this gateway's share")

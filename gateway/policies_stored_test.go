@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"sqsgate/gateway/internal/teststack"
 	"sqsgate/internal/testcheck"
 )
 
@@ -15,14 +16,14 @@ func TestStartWarnsOfStoredPoliciesOfAnotherAccount(t *testing.T) {
 		otherARN  = `"arn:aws:sqs:us-east-1:111122223333:resource"`
 	)
 	deny := func(principal string, members ...string) string {
-		return statementOf("Deny", principal, "*", members...)
+		return teststack.StatementOf("Deny", principal, "*", members...)
 	}
 	when := func(operator, key, value string) string {
-		return deny(anyone, `"Condition":{"`+operator+`":{"`+key+`":`+value+`}}`)
+		return deny(teststack.Anyone, `"Condition":{"`+operator+`":{"`+key+`":`+value+`}}`)
 	}
 	warned := map[string]string{
-		"resource":      deny(anyone, `"Resource":`+otherARN),
-		"not-resource":  deny(anyone, `"NotResource":`+otherARN),
+		"resource":      deny(teststack.Anyone, `"Resource":`+otherARN),
+		"not-resource":  deny(teststack.Anyone, `"NotResource":`+otherARN),
 		"principal":     deny(`{"AWS":` + otherUser + `}`),
 		"account":       deny(`{"AWS":"111122223333"}`, `"Resource":"*"`),
 		"not-principal": `{"Effect":"Allow","Action":"*","NotPrincipal":{"AWS":` + otherUser + `}}`,
@@ -30,44 +31,44 @@ func TestStartWarnsOfStoredPoliciesOfAnotherAccount(t *testing.T) {
 		"source-owner":  when("StringEquals", "AWS:SourceOwner", `"111122223333"`),
 	}
 	quiet := map[string]string{
-		"own":           deny(shopUser, `"Resource":"`+queuePrefix+`own"`),
+		"own":           deny(shopUser, `"Resource":"`+teststack.QueuePrefix+`own"`),
 		"other-region":  deny(shopUser, `"Resource":"arn:aws:sqs:eu-west-2:000000000000:other-region"`),
 		"both-accounts": deny(`{"AWS":[` + otherUser + `,"000000000000"]}`),
 		"also-anyone":   deny(`{"AWS":[` + otherUser + `,"*"]}`),
 		"any-account":   when("ArnLike", "aws:PrincipalArn", `[`+otherUser+`,"arn:aws:iam::*:user/shop"]`),
-		"cross-account": statementOf("Allow", `{"AWS":"111122223333"}`, "*"),
+		"cross-account": teststack.StatementOf("Allow", `{"AWS":"111122223333"}`, "*"),
 		"tag":           when("StringEquals", "aws:ResourceTag/order", `"111122223333"`),
 	}
 
-	p := withPolicies(t, "enforce", withoutKeys)
-	inBubble(t, p, func(t *testing.T, s *stack) {
+	p := teststack.WithPolicies(t, "enforce", teststack.WithoutKeys)
+	teststack.InBubble(t, p, func(t *testing.T, s *teststack.Stack) {
 		for _, statements := range []map[string]string{warned, quiet} {
 			for name, statement := range statements {
-				s.create(name, object{"Policy": accessPolicy(statement)})
+				s.Create(name, object{"Policy": teststack.AccessPolicy(statement)})
 			}
 		}
-		s.sns("CreateTopic", newTopic("events", "Policy", accessPolicy(warned["principal"]))...)
-		s.server.LogWarnings(t.Context())
+		s.SNS("CreateTopic", teststack.NewTopic("events", "Policy", teststack.AccessPolicy(warned["principal"]))...)
+		s.Server.LogWarnings(t.Context())
 
-		lines := p.log.Lines("level=WARN", warning)
-		if len(lines) != len(warned)+1 || len(p.log.Lines(warning, topicPrefix+"events ")) != 1 {
+		lines := p.Log.Lines("level=WARN", warning)
+		if len(lines) != len(warned)+1 || len(p.Log.Lines(warning, teststack.TopicPrefix+"events ")) != 1 {
 			t.Errorf("want a line for the topic and for %d queues, got:\n%s", len(warned), strings.Join(lines, "\n"))
 		}
 		for name := range warned {
-			if len(p.log.Lines(warning, queuePrefix+name+" ")) != 1 {
+			if len(p.Log.Lines(warning, teststack.QueuePrefix+name+" ")) != 1 {
 				t.Errorf("the log does not name the queue %s", name)
 			}
 		}
 	})
 
-	off := withPolicies(t, "off", withoutKeys)
-	inBubble(t, off, func(t *testing.T, s *stack) {
-		s.create("resource", nil)
-		_, err := s.catalog.SetAttributes(t.Context(), "resource", settings{"Policy": accessPolicy(warned["resource"])})
+	off := teststack.WithPolicies(t, "off", teststack.WithoutKeys)
+	teststack.InBubble(t, off, func(t *testing.T, s *teststack.Stack) {
+		s.Create("resource", nil)
+		_, err := s.Catalog.SetAttributes(t.Context(), "resource", teststack.Settings{"Policy": teststack.AccessPolicy(warned["resource"])})
 		testcheck.Must(t, err)
 
-		s.server.LogWarnings(t.Context())
-		if got := off.log.Lines("level=WARN", warning); len(got) > 0 {
+		s.Server.LogWarnings(t.Context())
+		if got := off.Log.Lines("level=WARN", warning); len(got) > 0 {
 			t.Errorf("without policies, the log has %q", got)
 		}
 	})

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"testing"
 
+	"sqsgate/gateway/internal/teststack"
 	"sqsgate/internal/testcheck"
 )
 
@@ -17,11 +18,11 @@ import (
 // response headers.
 func TestFormsOfRequests(t *testing.T) {
 	t.Parallel()
-	s := newStack(t, nil)
-	s.create("q", object{"DelaySeconds": "7"})
-	s.create("other", nil)
+	s := teststack.NewStack(t, nil)
+	s.Create("q", object{"DelaySeconds": "7"})
+	s.Create("other", nil)
 	get := func(path string, headers ...string) *http.Request {
-		r, err := http.NewRequestWithContext(t.Context(), http.MethodGet, s.url+path, nil)
+		r, err := http.NewRequestWithContext(t.Context(), http.MethodGet, s.URL+path, nil)
 		testcheck.Must(t, err)
 		for i := 0; i < len(headers); i += 2 {
 			r.Header.Set(headers[i], headers[i+1])
@@ -29,7 +30,7 @@ func TestFormsOfRequests(t *testing.T) {
 		return r
 	}
 	post := func(path, contentType, body string, headers ...string) *http.Request {
-		r, err := http.NewRequestWithContext(t.Context(), http.MethodPost, s.url+path, strings.NewReader(body))
+		r, err := http.NewRequestWithContext(t.Context(), http.MethodPost, s.URL+path, strings.NewReader(body))
 		testcheck.Must(t, err)
 		r.Header.Set("Content-Type", contentType)
 		for i := 0; i < len(headers); i += 2 {
@@ -54,7 +55,7 @@ func TestFormsOfRequests(t *testing.T) {
 		{"GET with a version", get(queue + "?Action=GetQueueAttributes&AttributeName=DelaySeconds&Version=2012-11-05"), 200, "text/xml", `<Value>7</Value>`},
 		{"POST at the queue", post(queue, form, "Action=GetQueueAttributes&AttributeName.1=DelaySeconds"), 200, "text/xml", `<Value>7</Value>`},
 		{"the member's own name of a list", post(queue, form, "Action=GetQueueAttributes&AttributeNames.1=DelaySeconds"), 200, "text/xml", `<Value>7</Value>`},
-		{"QueueUrl counts before the path", post("/000000000000/other", form, "Action=GetQueueAttributes&AttributeName.1=DelaySeconds&QueueUrl="+url.QueryEscape(s.url+queue)), 200, "text/xml", `<Value>7</Value>`},
+		{"QueueUrl counts before the path", post("/000000000000/other", form, "Action=GetQueueAttributes&AttributeName.1=DelaySeconds&QueueUrl="+url.QueryEscape(s.URL+queue)), 200, "text/xml", `<Value>7</Value>`},
 		{"GetQueueUrl at another queue", get("/000000000000/other?Action=GetQueueUrl&QueueName=q"), 200, "text/xml", queue + `</QueueUrl>`},
 		{"an empty receive", get(queue + "?Action=ReceiveMessage"), 200, "text/xml", `<ReceiveMessageResult/><ResponseMetadata>`},
 		{"an empty list from a careless client", post(queue, form, "Action=ReceiveMessage&MessageAttributeNames="), 200, "text/xml", `<ReceiveMessageResult/>`},
@@ -70,13 +71,13 @@ func TestFormsOfRequests(t *testing.T) {
 		{"a broken escape", post("/", form, "Action=%zz"), 400, "text/xml", `<Code>MalformedQueryString</Code>`},
 	}
 	for _, tt := range tests {
-		got, err := s.send(t.Context(), tt.request)
+		got, err := s.Send(t.Context(), tt.request)
 		testcheck.Must(t, err)
-		if got.status != tt.status || got.header.Get("Content-Type") != tt.kind || !regexp.MustCompile(tt.body).Match(got.body) {
-			t.Errorf("%s: %d %s %s", tt.name, got.status, got.header.Get("Content-Type"), got.body)
+		if got.Status != tt.status || got.Header.Get("Content-Type") != tt.kind || !regexp.MustCompile(tt.body).Match(got.Body) {
+			t.Errorf("%s: %d %s %s", tt.name, got.Status, got.Header.Get("Content-Type"), got.Body)
 		}
-		if !regexp.MustCompile(`^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$`).MatchString(got.header.Get("X-Amzn-Requestid")) {
-			t.Errorf("%s: request id %q", tt.name, got.header.Get("X-Amzn-Requestid"))
+		if !regexp.MustCompile(`^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$`).MatchString(got.Header.Get("X-Amzn-Requestid")) {
+			t.Errorf("%s: request id %q", tt.name, got.Header.Get("X-Amzn-Requestid"))
 		}
 	}
 }
@@ -84,22 +85,22 @@ func TestFormsOfRequests(t *testing.T) {
 // Concurrently added statements are all kept.
 func TestConcurrentPermissions(t *testing.T) {
 	t.Parallel()
-	s := newStack(t, nil)
-	q := s.create("q", nil)
+	s := teststack.NewStack(t, nil)
+	q := s.Create("q", nil)
 	var calls sync.WaitGroup
 	for i := range 16 {
 		calls.Go(func() {
-			got, err := s.send(t.Context(), s.request("AddPermission", object{
+			got, err := s.Send(t.Context(), s.Request("AddPermission", object{
 				"QueueUrl": q, "Label": fmt.Sprint("l", i), "AWSAccountIds": []string{"111111111111"}, "Actions": []string{"SendMessage"},
 			}))
-			if err != nil || got.status != http.StatusOK {
-				t.Errorf("statement %d: %d %s, %v", i, got.status, got.body, err)
+			if err != nil || got.Status != http.StatusOK {
+				t.Errorf("statement %d: %d %s, %v", i, got.Status, got.Body, err)
 			}
 		})
 	}
 	calls.Wait()
 	var policy struct{ Statement []object }
-	testcheck.Must(t, json.Unmarshal([]byte(text(s.attributes(q)["Policy"])), &policy))
+	testcheck.Must(t, json.Unmarshal([]byte(teststack.Text(s.Attributes(q)["Policy"])), &policy))
 	if len(policy.Statement) != 16 {
 		t.Errorf("%d statements of 16", len(policy.Statement))
 	}

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"sqsgate/gateway"
+	"sqsgate/gateway/internal/teststack"
 	"sqsgate/gateway/movetask"
 	"sqsgate/internal/testcheck"
 )
@@ -14,7 +15,7 @@ import (
 // The expected texts are AWS's verbatim responses, recorded in October 2026.
 func TestResponsesAsRecorded(t *testing.T) {
 	t.Parallel()
-	s := newStack(t, func(o *gateway.Options) {
+	s := teststack.NewStack(t, func(o *gateway.Options) {
 		tasks, err := movetask.New(movetask.Options{Catalog: o.Catalog}) // no runner executes the tasks
 		testcheck.Must(t, err)
 		o.MoveTasks = tasks
@@ -23,25 +24,25 @@ func TestResponsesAsRecorded(t *testing.T) {
 	policy := func(name string) string {
 		return fmt.Sprintf(`{"deadLetterTargetArn":"%s","maxReceiveCount":"2"}`, arn(name))
 	}
-	q, other := s.create("orders", nil), s.create("other", nil)
-	s.create("dead", object{"RedriveAllowPolicy": `{"redrivePermission":"denyAll"}`})
-	fifo := s.create("orders.fifo", object{"FifoQueue": "true"})
-	letters := s.create("letters.fifo", object{"FifoQueue": "true"})
-	s.call("SetQueueAttributes", object{"QueueUrl": fifo, "Attributes": object{"RedrivePolicy": policy("letters.fifo")}})
+	q, other := s.Create("orders", nil), s.Create("other", nil)
+	s.Create("dead", object{"RedriveAllowPolicy": `{"redrivePermission":"denyAll"}`})
+	fifo := s.Create("orders.fifo", object{"FifoQueue": "true"})
+	letters := s.Create("letters.fifo", object{"FifoQueue": "true"})
+	s.Call("SetQueueAttributes", object{"QueueUrl": fifo, "Attributes": object{"RedrivePolicy": policy("letters.fifo")}})
 
 	receive := func(queue string, visibility int) object {
 		t.Helper()
-		list := s.messages(queue, object{"VisibilityTimeout": visibility, "WaitTimeSeconds": 20, "AttributeNames": []string{"All"}})
+		list := s.Messages(queue, object{"VisibilityTimeout": visibility, "WaitTimeSeconds": 20, "AttributeNames": []string{"All"}})
 		if len(list) != 1 {
 			t.Fatalf("%d messages in %s, want one", len(list), queue)
 		}
 		return list[0]
 	}
 	for _, queue := range []string{q, other} {
-		s.call("SendMessage", object{"QueueUrl": queue, "MessageBody": "m"})
+		s.Call("SendMessage", object{"QueueUrl": queue, "MessageBody": "m"})
 	}
-	older, foreign := text(receive(q, 0)["ReceiptHandle"]), text(receive(other, 0)["ReceiptHandle"])
-	newer := text(receive(q, 30)["ReceiptHandle"])
+	older, foreign := teststack.Text(receive(q, 0)["ReceiptHandle"]), teststack.Text(receive(other, 0)["ReceiptHandle"])
+	newer := teststack.Text(receive(q, 30)["ReceiptHandle"])
 	for _, action := range []string{"ChangeMessageVisibilityBatch", "DeleteMessageBatch"} {
 		var entries []object
 		for id, handle := range map[string]string{"older": older, "newer": newer, "garbage": "garbage", "foreign": foreign} {
@@ -51,7 +52,7 @@ func TestResponsesAsRecorded(t *testing.T) {
 			}
 			entries = append(entries, entry)
 		}
-		got := fmt.Sprint(s.call(action, object{"QueueUrl": q, "Entries": entries}))
+		got := fmt.Sprint(s.Call(action, object{"QueueUrl": q, "Entries": entries}))
 		for _, want := range []string{
 			"Id:older]", "Id:newer]",
 			`map[Code:ReceiptHandleIsInvalid Id:garbage Message:The input receipt handle "garbage" is not a valid receipt handle. SenderFault:true]`,
@@ -63,19 +64,19 @@ func TestResponsesAsRecorded(t *testing.T) {
 		}
 	}
 
-	s.call("SendMessage", object{"QueueUrl": fifo, "MessageBody": "m", "MessageGroupId": "g", "MessageDeduplicationId": "d"})
+	s.Call("SendMessage", object{"QueueUrl": fifo, "MessageBody": "m", "MessageGroupId": "g", "MessageDeduplicationId": "d"})
 	times := func(queue string) (sent, first any) {
-		attributes := member(receive(queue, 0), "Attributes")
+		attributes := teststack.Member(receive(queue, 0), "Attributes")
 		return attributes["SentTimestamp"], attributes["ApproximateFirstReceiveTimestamp"]
 	}
 	sent, first := times(fifo)
 	times(fifo)
-	s.messages(fifo, object{"WaitTimeSeconds": 0}) // the third time: it moves
+	s.Messages(fifo, object{"WaitTimeSeconds": 0}) // the third time: it moves
 	if deadSent, deadFirst := times(letters); deadSent != sent || deadFirst != first {
 		t.Errorf("a dead letter was sent at %v and received first at %v, want %v and %v", deadSent, deadFirst, sent, first)
 	}
-	task := s.call("StartMessageMoveTask", object{"SourceArn": arn("letters.fifo")})
-	s.call("CancelMessageMoveTask", object{"TaskHandle": task["TaskHandle"]})
+	task := s.Call("StartMessageMoveTask", object{"SourceArn": arn("letters.fifo")})
+	s.Call("CancelMessageMoveTask", object{"TaskHandle": task["TaskHandle"]})
 
 	invalid := func(value, parameter, reason string) string {
 		return fmt.Sprintf("Value %s for parameter %s is invalid. Reason: %s", value, parameter, reason)
@@ -94,12 +95,12 @@ func TestResponsesAsRecorded(t *testing.T) {
 		{"SendMessage", object{"QueueUrl": q, "MessageBody": "m", "MessageAttributes": object{"a": object{"DataType": "String." + long, "StringValue": "v"}}}, "Message (user) attribute type must be shorter than 256 bytes."},
 		{"ReceiveMessage", object{"QueueUrl": q, "MaxNumberOfMessages": "1"}, "STRING_VALUE cannot be converted to Integer"},
 	} {
-		r, err := s.send(t.Context(), s.request(c.action, c.params))
+		r, err := s.Send(t.Context(), s.Request(c.action, c.params))
 		testcheck.Must(t, err)
 		var got object
-		testcheck.Must(t, json.Unmarshal(r.body, &got))
-		if r.status != 400 || got["message"] != c.want {
-			t.Errorf("%s: %d %v\nwant %s", c.action, r.status, got, c.want)
+		testcheck.Must(t, json.Unmarshal(r.Body, &got))
+		if r.Status != 400 || got["message"] != c.want {
+			t.Errorf("%s: %d %v\nwant %s", c.action, r.Status, got, c.want)
 		}
 	}
 }

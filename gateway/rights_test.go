@@ -12,6 +12,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"sqsgate/gateway/catalog"
+	"sqsgate/gateway/internal/teststack"
 	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testsize"
 	"sqsgate/topicd"
@@ -32,14 +33,14 @@ func deny(methods ...string) func(topicd.Passing) topicd.Fault {
 func TestNothingMayBeCreated(t *testing.T) {
 	t.Parallel()
 	log, allow := new(testcheck.Log), func() {}
-	inBubble(t, parts{log: log, control: func(c *topicd.Control) {
+	teststack.InBubble(t, teststack.Parts{Log: log, Control: func(c *topicd.Control) {
 		allow = c.Intercept(deny("MakeDirectory", "CreateTopic", "AlterTopic"))
-	}}, func(t *testing.T, s *stack) {
+	}}, func(t *testing.T, s *teststack.Stack) {
 		for range 3 {
-			s.attempt("CreateQueue", object{"QueueName": "orders"}, http.StatusServiceUnavailable)
+			s.Attempt("CreateQueue", object{"QueueName": "orders"}, http.StatusServiceUnavailable)
 			testcheck.Elapse(20 * time.Second)
 		}
-		if err := s.catalog.Ready(); err == nil || !strings.Contains(err.Error(), "creating topic /local/sqsgate/catalog: ") {
+		if err := s.Catalog.Ready(); err == nil || !strings.Contains(err.Error(), "creating topic /local/sqsgate/catalog: ") {
 			t.Errorf("ready: %v", err)
 		}
 		if lines := log.Lines("creating topic /local/sqsgate/catalog: ", "UNAUTHORIZED"); len(lines) != 1 || len(log.Lines()) != 1 {
@@ -47,7 +48,7 @@ func TestNothingMayBeCreated(t *testing.T) {
 		}
 		allow()
 		testcheck.Elapse(5 * time.Second)
-		s.create("orders", nil)
+		s.Create("orders", nil)
 	})
 }
 
@@ -55,12 +56,12 @@ func TestNothingMayBeCreated(t *testing.T) {
 func TestNoQueueMayBeCreated(t *testing.T) {
 	t.Parallel()
 	log := new(testcheck.Log)
-	inBubble(t, parts{log: log}, func(t *testing.T, s *stack) {
-		s.create("first", nil)
-		allow := s.control.Intercept(deny("MakeDirectory", "CreateTopic"))
+	teststack.InBubble(t, teststack.Parts{Log: log}, func(t *testing.T, s *teststack.Stack) {
+		s.Create("first", nil)
+		allow := s.Control.Intercept(deny("MakeDirectory", "CreateTopic"))
 		for range 3 {
 			for _, name := range []string{"a", "below/b"} {
-				if s.attempt("CreateQueue", object{"QueueName": name}, http.StatusServiceUnavailable) {
+				if s.Attempt("CreateQueue", object{"QueueName": name}, http.StatusServiceUnavailable) {
 					t.Errorf("%s was made", name)
 				}
 			}
@@ -75,9 +76,9 @@ func TestNoQueueMayBeCreated(t *testing.T) {
 			t.Errorf("%d lines:\n%s", n, strings.Join(log.Lines(), "\n"))
 		}
 		allow()
-		s.create("a", nil)
+		s.Create("a", nil)
 		testcheck.Elapse(5 * time.Minute)
-		s.call("SendMessage", object{"QueueUrl": s.urlOf("below/b"), "MessageBody": "x"})
+		s.Call("SendMessage", object{"QueueUrl": s.URLOf("below/b"), "MessageBody": "x"})
 	})
 }
 
@@ -99,18 +100,18 @@ func TestStateIsHidden(t *testing.T) {
 		t.Run(of, func(t *testing.T) {
 			t.Parallel()
 			log := new(testcheck.Log)
-			inBubble(t, parts{log: log, catalog: func(o *catalog.Options) { o.RefreshInterval = time.Second }}, func(t *testing.T, s *stack) {
-				u := s.create("orders", object{"VisibilityTimeout": "0"})
-				s.call("SendMessage", object{"QueueUrl": u, "MessageBody": "deleted"})
-				s.call("DeleteMessage", object{"QueueUrl": u, "ReceiptHandle": s.messages(u, nil)[0]["ReceiptHandle"]})
-				s.call("SendMessage", object{"QueueUrl": u, "MessageBody": "kept"})
-				s.messages(u, nil)
-				topic := map[string]string{"journal": s.journalOf("orders"), "catalogue": "/local/sqsgate/catalog"}[of]
-				show := s.control.Intercept(hide(topic))
-				s.control.KillSessions(topic)
+			teststack.InBubble(t, teststack.Parts{Log: log, Catalog: func(o *catalog.Options) { o.RefreshInterval = time.Second }}, func(t *testing.T, s *teststack.Stack) {
+				u := s.Create("orders", object{"VisibilityTimeout": "0"})
+				s.Call("SendMessage", object{"QueueUrl": u, "MessageBody": "deleted"})
+				s.Call("DeleteMessage", object{"QueueUrl": u, "ReceiptHandle": s.Messages(u, nil)[0]["ReceiptHandle"]})
+				s.Call("SendMessage", object{"QueueUrl": u, "MessageBody": "kept"})
+				s.Messages(u, nil)
+				topic := map[string]string{"journal": s.JournalOf("orders"), "catalogue": "/local/sqsgate/catalog"}[of]
+				show := s.Control.Intercept(hide(topic))
+				s.Control.KillSessions(topic)
 				for range 10 {
-					s.attempt("ReceiveMessage", object{"QueueUrl": u}, http.StatusServiceUnavailable)
-					s.attempt("SetQueueAttributes", object{"QueueUrl": u, "Attributes": object{"DelaySeconds": "0"}}, http.StatusServiceUnavailable)
+					s.Attempt("ReceiveMessage", object{"QueueUrl": u}, http.StatusServiceUnavailable)
+					s.Attempt("SetQueueAttributes", object{"QueueUrl": u, "Attributes": object{"DelaySeconds": "0"}}, http.StatusServiceUnavailable)
 					testcheck.Elapse(time.Minute)
 				}
 				if lines := log.Lines(topic); len(lines) == 0 || len(log.Lines()) > 12 {
@@ -118,9 +119,9 @@ func TestStateIsHidden(t *testing.T) {
 				}
 				show()
 				testcheck.Elapse(time.Minute)
-				s.attempt("SetQueueAttributes", object{"QueueUrl": u, "Attributes": object{"DelaySeconds": "0"}})
-				list := s.messages(u, object{"MaxNumberOfMessages": 10, "AttributeNames": []string{"All"}})
-				if len(list) != 1 || list[0]["Body"] != "kept" || member(list[0], "Attributes")["ApproximateReceiveCount"] == "1" {
+				s.Attempt("SetQueueAttributes", object{"QueueUrl": u, "Attributes": object{"DelaySeconds": "0"}})
+				list := s.Messages(u, object{"MaxNumberOfMessages": 10, "AttributeNames": []string{"All"}})
+				if len(list) != 1 || list[0]["Body"] != "kept" || teststack.Member(list[0], "Attributes")["ApproximateReceiveCount"] == "1" {
 					t.Errorf("received %v", list)
 				}
 				t.Logf("log:\n%s", strings.Join(log.Lines(), "\n"))

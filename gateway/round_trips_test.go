@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"sqsgate/consumer"
+	"sqsgate/gateway/internal/teststack"
 	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testserver"
 	"sqsgate/topicd"
@@ -54,36 +55,36 @@ type coldQueue string
 
 func (q coldQueue) fifo() bool { return strings.HasSuffix(string(q), ".fifo") }
 
-func (q coldQueue) create(s *stack) {
+func (q coldQueue) create(s *teststack.Stack) {
 	attributes := object{"VisibilityTimeout": "3600"}
 	if q.fifo() {
 		attributes["FifoQueue"] = "true"
 	}
-	s.create(string(q), attributes)
+	s.Create(string(q), attributes)
 }
 
-func (q coldQueue) send(s *stack, body string) {
-	request := object{"QueueUrl": s.urlOf(string(q)), "MessageBody": body}
+func (q coldQueue) send(s *teststack.Stack, body string) {
+	request := object{"QueueUrl": s.URLOf(string(q)), "MessageBody": body}
 	if q.fifo() {
 		request["MessageGroupId"], request["MessageDeduplicationId"] = body, body
 	}
-	s.call("SendMessage", request)
+	s.Call("SendMessage", request)
 }
 
-func (q coldQueue) receive(s *stack, body string) (receipt any) {
-	s.t.Helper()
-	got := s.messages(s.urlOf(string(q)), object{"MaxNumberOfMessages": 1})
+func (q coldQueue) receive(s *teststack.Stack, body string) (receipt any) {
+	s.T.Helper()
+	got := s.Messages(s.URLOf(string(q)), object{"MaxNumberOfMessages": 1})
 	if len(got) != 1 || got[0]["Body"] != body {
-		s.t.Fatalf("received %v, want %q", got, body)
+		s.T.Fatalf("received %v, want %q", got, body)
 	}
 	return got[0]["ReceiptHandle"]
 }
 
 // use creates the queue, finishes one message and leaves a backlog that begins with "waiting".
-func (q coldQueue) use(s *stack) {
+func (q coldQueue) use(s *teststack.Stack) {
 	q.create(s)
 	q.send(s, "finished")
-	s.call("DeleteMessage", object{"QueueUrl": s.urlOf(string(q)), "ReceiptHandle": q.receive(s, "finished")})
+	s.Call("DeleteMessage", object{"QueueUrl": s.URLOf(string(q)), "ReceiptHandle": q.receive(s, "finished")})
 	q.send(s, "waiting")
 	for i := range 12 {
 		q.send(s, strconv.Itoa(i))
@@ -92,14 +93,14 @@ func (q coldQueue) use(s *stack) {
 
 // checkFirstUses measures the first use of new queues, and then that of queues that were in use before
 // unload. unload returns the gateway to call. fifoSend is one more if the journal lacks deduplication IDs.
-func checkFirstUses(t *testing.T, control *topicd.Control, owner func(coldQueue) *stack, unload func() *stack, used [3]coldQueue, fifoSend int) {
+func checkFirstUses(t *testing.T, control *topicd.Control, owner func(coldQueue) *teststack.Stack, unload func() *teststack.Stack, used [3]coldQueue, fifoSend int) {
 	t.Helper()
 	for _, q := range used {
 		q.use(owner(q))
 	}
 	for i, q := range []coldQueue{"new", "new.fifo"} { // A FIFO partition reads the catalog after its fence.
 		s := owner(q)
-		s.call("TagQueue", object{"QueueUrl": s.urlOf(string(used[0])), "Tags": object{"opens": "the catalog write session"}})
+		s.Call("TagQueue", object{"QueueUrl": s.URLOf(string(used[0])), "Tags": object{"opens": "the catalog write session"}})
 		roundTrips(t, control, "CreateQueue, send and receive on "+string(q), 14+i, func() {
 			q.create(s)
 			q.send(s, "first")
@@ -117,19 +118,19 @@ func TestRoundTripsStandalone(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				server := testserver.Start(t, topicd.Options{Latency: roundTrip})
-				start := func() *stack {
-					s := parts{on: server, consumer: func(o *consumer.Options) { o.IdleAfter = 10 * time.Minute }}.assemble(t)
-					s.url, s.client = "http://127.0.0.1:9324", &http.Client{Transport: direct{s.handler}}
-					testcheck.Must(t, s.catalog.Await(t.Context()))
+				start := func() *teststack.Stack {
+					s := teststack.Parts{On: server, Consumer: func(o *consumer.Options) { o.IdleAfter = 10 * time.Minute }}.Assemble(t)
+					s.URL, s.Client = "http://127.0.0.1:9324", &http.Client{Transport: teststack.Direct{s.Handler}}
+					testcheck.Must(t, s.Catalog.Await(t.Context()))
 					return s
 				}
 				s := start()
-				checkFirstUses(t, server.Control, func(coldQueue) *stack { return s }, func() *stack {
+				checkFirstUses(t, server.Control, func(coldQueue) *teststack.Stack { return s }, func() *teststack.Stack {
 					if pause > 0 {
 						testcheck.Elapse(pause)
 						return s
 					}
-					testcheck.Must(t, s.consumer.Close(t.Context()))
+					testcheck.Must(t, s.Consumer.Close(t.Context()))
 					return start()
 				}, [3]coldQueue{"a", "b.fifo", "c.fifo"}, 8)
 			})
@@ -139,47 +140,47 @@ func TestRoundTripsStandalone(t *testing.T) {
 
 // All partitions share one read of the journal, and short backlogs are read meanwhile.
 func TestRoundTripsOfTenPartitions(t *testing.T) {
-	p := parts{
-		server:   func(o *topicd.Options) { o.Latency = roundTrip },
-		consumer: func(o *consumer.Options) { o.IdleAfter = time.Minute },
+	p := teststack.Parts{
+		Server:   func(o *topicd.Options) { o.Latency = roundTrip },
+		Consumer: func(o *consumer.Options) { o.IdleAfter = time.Minute },
 	}
-	inBubble(t, p, func(t *testing.T, s *stack) {
+	teststack.InBubble(t, p, func(t *testing.T, s *teststack.Stack) {
 		const q = coldQueue("wide")
-		u := s.create(string(q), object{"YdbMinActivePartitions": "10"})
-		s.messages(u, nil)
+		u := s.Create(string(q), object{"YdbMinActivePartitions": "10"})
+		s.Messages(u, nil)
 		testcheck.Elapse(2 * time.Minute)
 		q.send(s, "waiting")
-		roundTrips(t, s.control, "the first receive", 5, func() { q.receive(s, "waiting") })
+		roundTrips(t, s.Control, "the first receive", 5, func() { q.receive(s, "waiting") })
 	})
 }
 
 func TestRoundTripsOfATakeover(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := (&fleet{t: t, net: newNetwork(), before: func() {}, latency: roundTrip, log: new(testcheck.Log)}).open([]string{"a", "b"})
-		lost := f.all[0]
-		owner := func(q coldQueue) *stack {
-			home, _ := f.home(string(q))
-			return home.stack
+		f := (&teststack.Fleet{T: t, Net: teststack.NewNetwork(), Before: func() {}, Latency: roundTrip, Log: new(testcheck.Log)}).Open([]string{"a", "b"})
+		lost := f.All[0]
+		owner := func(q coldQueue) *teststack.Stack {
+			home, _ := f.Home(string(q))
+			return home.Stack
 		}
 		used := [3]coldQueue{"a", "b.fifo", "c.fifo"}
 		for i := range used {
-			for n := 0; n < 60 && owner(used[i]) != lost.stack; n++ {
+			for n := 0; n < 60 && owner(used[i]) != lost.Stack; n++ {
 				used[i] = "x" + used[i]
 			}
 		}
-		checkFirstUses(t, f.control, owner, func() *stack {
-			lost.topics.cut()
-			f.lose(lost)
-			f.agree()
+		checkFirstUses(t, f.Control, owner, func() *teststack.Stack {
+			lost.Topics.Cut()
+			f.Lose(lost)
+			f.Agree()
 			testcheck.Elapse(time.Second)
-			return f.all[0].stack
+			return f.All[0].Stack
 		}, used, 9)
 	})
 }
 
 // A duplicate waits for a journal append and a read of the catalog instead of the write. A batch writes only after that.
 func TestRoundTripsOfFIFOSends(t *testing.T) {
-	inBubble(t, parts{server: func(o *topicd.Options) { o.Latency = roundTrip }}, func(t *testing.T, s *stack) {
+	teststack.InBubble(t, teststack.Parts{Server: func(o *topicd.Options) { o.Latency = roundTrip }}, func(t *testing.T, s *teststack.Stack) {
 		const q = coldQueue("q.fifo")
 		q.create(s)
 		send := func(ids ...string) {
@@ -187,12 +188,12 @@ func TestRoundTripsOfFIFOSends(t *testing.T) {
 			for _, id := range ids {
 				entries = append(entries, object{"Id": id, "MessageBody": id, "MessageGroupId": "g", "MessageDeduplicationId": id})
 			}
-			s.call("SendMessageBatch", object{"QueueUrl": s.urlOf(string(q)), "Entries": entries})
+			s.Call("SendMessageBatch", object{"QueueUrl": s.URLOf(string(q)), "Entries": entries})
 		}
 		send("first")
-		roundTrips(t, s.control, "a new message", 1, func() { send("second") })
-		roundTrips(t, s.control, "a duplicate", 1, func() { send("second") })
-		roundTrips(t, s.control, "a new message and a duplicate", 2, func() { send("third", "first") })
-		roundTrips(t, s.control, "a duplicate and a new message of its group", 2, func() { send("first", "fourth") })
+		roundTrips(t, s.Control, "a new message", 1, func() { send("second") })
+		roundTrips(t, s.Control, "a duplicate", 1, func() { send("second") })
+		roundTrips(t, s.Control, "a new message and a duplicate", 2, func() { send("third", "first") })
+		roundTrips(t, s.Control, "a duplicate and a new message of its group", 2, func() { send("first", "fourth") })
 	})
 }

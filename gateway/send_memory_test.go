@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"sqsgate/gateway/internal/teststack"
 	"sqsgate/internal/testsize"
 )
 
@@ -23,26 +24,26 @@ func TestLargeRequestsAreNotKept(t *testing.T) {
 	testsize.Slow(t)
 	const rounds, size = 16, 500_000
 	large := strings.Repeat("x", size)
-	for name, request := range map[string]func(s *stack, i int){
-		"a small message in a padded request": func(s *stack, _ int) {
-			s.call("SendMessage", object{"QueueUrl": "q", "MessageBody": "small", "Padding": large})
+	for name, request := range map[string]func(s *teststack.Stack, i int){
+		"a small message in a padded request": func(s *teststack.Stack, _ int) {
+			s.Call("SendMessage", object{"QueueUrl": "q", "MessageBody": "small", "Padding": large})
 		},
-		"a small message next to a duplicate": func(s *stack, i int) {
-			s.call("SendMessageBatch", object{"QueueUrl": "q.fifo", "Entries": []object{
+		"a small message next to a duplicate": func(s *teststack.Stack, i int) {
+			s.Call("SendMessageBatch", object{"QueueUrl": "q.fifo", "Entries": []object{
 				{"Id": "a", "MessageBody": "small", "MessageGroupId": "g", "MessageDeduplicationId": fmt.Sprint(i)},
 				{"Id": "b", "MessageBody": large, "MessageGroupId": "g", "MessageDeduplicationId": fmt.Sprint(i)},
 			}})
 		},
-		"a queue name in a long URL": func(s *stack, i int) {
+		"a queue name in a long URL": func(s *teststack.Stack, i int) {
 			name := fmt.Sprint("q", i)
-			s.create(name, nil)
-			s.call("ListQueueTags", object{"QueueUrl": "http://" + large + "/000000000000/" + name})
+			s.Create(name, nil)
+			s.Call("ListQueueTags", object{"QueueUrl": "http://" + large + "/000000000000/" + name})
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := newStack(t, nil)
-			s.create("q", nil)
-			s.create("q.fifo", object{"FifoQueue": "true"})
+			s := teststack.NewStack(t, nil)
+			s.Create("q", nil)
+			s.Create("q.fifo", object{"FifoQueue": "true"})
 			request(s, rounds)
 			before := liveHeap()
 			for i := range rounds {

@@ -1,13 +1,17 @@
 package gateway_test
 
-import "testing"
+import (
+	"testing"
+
+	"sqsgate/gateway/internal/teststack"
+)
 
 func TestSendToChangefeedIsUnsupported(t *testing.T) {
 	t.Parallel()
-	s := newStack(t, nil)
-	s.addChangefeed("orders/feed")
-	q := s.call("GetQueueUrl", object{"QueueName": "orders/feed"})["QueueUrl"]
-	if code := s.rejected("SendMessage", object{"QueueUrl": q, "MessageBody": "x"}); code != "AWS.SimpleQueueService.UnsupportedOperation" {
+	s := teststack.NewStack(t, nil)
+	s.AddChangefeed("orders/feed")
+	q := s.Call("GetQueueUrl", object{"QueueName": "orders/feed"})["QueueUrl"]
+	if code := s.Rejected("SendMessage", object{"QueueUrl": q, "MessageBody": "x"}); code != "AWS.SimpleQueueService.UnsupportedOperation" {
 		t.Errorf("got %s", code)
 	}
 }

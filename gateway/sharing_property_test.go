@@ -14,6 +14,7 @@ import (
 
 	"sqsgate/gateway"
 	"sqsgate/gateway/catalog"
+	"sqsgate/gateway/internal/teststack"
 	"sqsgate/gateway/movetask"
 	"sqsgate/gateway/sigv4"
 	"sqsgate/internal/testcheck"
@@ -70,7 +71,7 @@ var sharingCases = []string{
 type sharingRun struct {
 	sharingModel
 	t       *testing.T
-	stack   *stack
+	stack   *teststack.Stack
 	random  *rand.Rand
 	hits    *testfault.Hits
 	keys    []*actor // the first has all rights
@@ -102,7 +103,7 @@ func runSharing(t *testing.T, seed uint64, hits *testfault.Hits) {
 	mode := []string{"enforce", "off", "enforce", "enforce", "audit", "enforce"}[seed%6]
 	w := &sharingRun{
 		sharingModel: sharingModel{enforced: mode == "enforce", queues: map[string]*resource{}, topics: map[string]*resource{}, routes: map[string]route{}},
-		random:       source(seed, 0), hits: hits,
+		random:       teststack.Source(seed, 0), hits: hits,
 		contents: map[string][]string{}, written: map[string]string{},
 	}
 	t.Cleanup(func() {
@@ -114,18 +115,18 @@ func runSharing(t *testing.T, seed uint64, hits *testfault.Hits) {
 	verifier, err := sigv4.New(sigv4.Options{OtherServices: []string{"sns"}, Keys: w.generateKeys()})
 	testcheck.Must(t, err)
 	var runner *movetask.Runner
-	p := withPolicies(t, mode, func(o *gateway.Options) {
+	p := teststack.WithPolicies(t, mode, func(o *gateway.Options) {
 		o.Auth = verifier
 		runner = o.MoveTasks
 	})
 	w.addsConsumers = seed%4 < 2
-	p.catalog = func(o *catalog.Options) { o.AutoCreateConsumer = w.addsConsumers }
-	inBubble(t, p, func(t *testing.T, s *stack) {
+	p.Catalog = func(o *catalog.Options) { o.AutoCreateConsumer = w.addsConsumers }
+	teststack.InBubble(t, p, func(t *testing.T, s *teststack.Stack) {
 		w.t = t
 		w.stack = s
 		ctx, stop := context.WithCancel(t.Context())
 		var running sync.WaitGroup
-		running.Go(func() { testcheck.Must(t, runner.Run(ctx, s.server)) })
+		running.Go(func() { testcheck.Must(t, runner.Run(ctx, s.Server)) })
 		defer running.Wait()
 		defer stop()
 		w.note("policies: %s; lookups add consumers: %t", mode, w.addsConsumers)
@@ -233,12 +234,12 @@ func (w *sharingRun) observe() {
 	w.require(len(unknown) == 0, "the queues %q have appeared without a call", unknown)
 	before := maps.Clone(w.contents)
 	for _, path := range []string{"a", "b", "c", snsDirectory + "t", snsDirectory + "u"} {
-		if w.stack.describe("/local/"+path) == nil {
+		if w.stack.Describe("/local/"+path) == nil {
 			delete(w.contents, path)
 			continue
 		}
 		w.contents[path] = nil
-		for _, m := range w.stack.read("/local/"+path, 0) {
+		for _, m := range w.stack.Read("/local/"+path, 0) {
 			w.contents[path] = append(w.contents[path], string(m.Data))
 		}
 	}
@@ -251,7 +252,7 @@ func (w *sharingRun) observe() {
 
 // unknownQueues returns the queues that the server has and the oracle lacks.
 func (w *sharingRun) unknownQueues() []string {
-	return slices.DeleteFunc(slices.Clone(sharingQueues), func(name string) bool { return w.queues[name] != nil || !w.stack.catalog.Has(name) })
+	return slices.DeleteFunc(slices.Clone(sharingQueues), func(name string) bool { return w.queues[name] != nil || !w.stack.Catalog.Has(name) })
 }
 
 // explainQueues requires that the queues that a call has added by a lookup are permitted, and tells the oracle of them.

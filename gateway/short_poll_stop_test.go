@@ -5,17 +5,18 @@ import (
 	"testing/synctest"
 	"time"
 
+	"sqsgate/gateway/internal/teststack"
 	"sqsgate/internal/testsize"
 )
 
 func TestStoppingGatewayDoesNotReportABacklogAsEmpty(t *testing.T) {
 	testsize.Slow(t)
-	endLocal := func(m *fleetMember) { m.consumer.EndWaits() }
-	endForwarded := func(m *fleetMember) { m.server.EndWaits() }
+	endLocal := func(m *teststack.FleetMember) { m.Consumer.EndWaits() }
+	endForwarded := func(m *teststack.FleetMember) { m.Server.EndWaits() }
 
 	for name, c := range map[string]struct {
 		shards   int
-		endWaits func(*fleetMember)
+		endWaits func(*teststack.FleetMember)
 	}{
 		"owner of a queue":   {1, endLocal},
 		"owner of a shard":   {throttledShards, endLocal},
@@ -24,10 +25,10 @@ func TestStoppingGatewayDoesNotReportABacklogAsEmpty(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				m, q := openThrottledQueue(t, c.shards, "a")
-				m.sendBacklog(q, 0, 120, 900) // Reading it takes longer than the request may.
+				sendBacklog(m.Stack, q, 0, 120, 900) // Reading it takes longer than the request may.
 
 				time.AfterFunc(time.Second, func() { c.endWaits(m) })
-				if code := m.rejected("ReceiveMessage", object{"QueueUrl": q}); code != "ServiceUnavailable" {
+				if code := m.Rejected("ReceiveMessage", object{"QueueUrl": q}); code != "ServiceUnavailable" {
 					t.Errorf("got %s, want ServiceUnavailable", code)
 				}
 			})

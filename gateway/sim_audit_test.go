@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"sqsgate/codec"
+	"sqsgate/gateway/internal/teststack"
 	"sqsgate/internal/ydb"
 )
 
@@ -33,7 +34,7 @@ func (w *simulation) audit() {
 			wrong := func(p *publication, format string, args ...any) {
 				violations++
 				if violations <= maxReported {
-					w.t.Errorf("%s for %s: %s%s", p.body, s.queue, fmt.Sprintf(format, args...), w.h.story(&p.message))
+					w.T.Errorf("%s for %s: %s%s", p.body, s.queue, fmt.Sprintf(format, args...), w.h.story(&p.message))
 				}
 			}
 			copies := make(map[*publication][]simCopy)
@@ -77,7 +78,7 @@ func (w *simulation) readTopic(path string) (all []ydb.Message) {
 		var part []ydb.Message
 		w.persist(func(ctx context.Context) error {
 			part = nil
-			return ydb.SourceOf(w.all[0].conn.Topics(), path, p.ID).Tail(ctx, 0, time.UnixMilli(0), func(m *ydb.Message) { part = append(part, *m) })
+			return ydb.SourceOf(w.All[0].Conn.Topics(), path, p.ID).Tail(ctx, 0, time.UnixMilli(0), func(m *ydb.Message) { part = append(part, *m) })
 		})
 		all = append(all, part...)
 	}
@@ -90,7 +91,7 @@ func (w *simulation) checkCopies(t *simTopic, s *audited, copies map[*publicatio
 	for _, p := range t.published {
 		list := copies[p]
 		mayHave, mustHave := s.wants(p)
-		mayExpire := s.blockedUntil.Add(simOverdue).Sub(p.send.from.at) >= simExpiry
+		mayExpire := s.blockedUntil.Add(teststack.SimOverdue).Sub(p.send.from.at) >= simExpiry
 		if mayHave && len(list) == 0 {
 			possible++
 		}
@@ -114,10 +115,10 @@ func (w *simulation) checkCopies(t *simTopic, s *audited, copies map[*publicatio
 	}
 	n := w.counted(t.Topic, s, s.uncopied)
 	if n < uncopied {
-		w.t.Errorf("%d publications did not reach %s, but only %d are counted as %s", uncopied, s.queue, n, s.uncopied)
+		w.T.Errorf("%d publications did not reach %s, but only %d are counted as %s", uncopied, s.queue, n, s.uncopied)
 	}
 	if n > possible && !recountedOutcomes.covers(!w.graceful) {
-		w.t.Errorf("%d publications did not reach %s, but %d are counted as %s", possible, s.queue, n, s.uncopied)
+		w.T.Errorf("%d publications did not reach %s, but %d are counted as %s", possible, s.queue, n, s.uncopied)
 	}
 	w.hit("leave a publication "+s.uncopied, int(uncopied))
 }
@@ -149,7 +150,7 @@ func (w *simulation) checkCopy(t *simTopic, s *audited, p *publication, c simCop
 func (w *simulation) due(t *simTopic, s *audited, p *publication) time.Time {
 	from := p.send.to.at
 	if s == t.blocked || s == t.expiring {
-		from = t.expiring.blockedUntil.Add(simOverdue) // a write may have begun to wait just before
+		from = t.expiring.blockedUntil.Add(teststack.SimOverdue) // a write may have begun to wait just before
 	}
 	return w.h.calmFrom(from).Add(simPromptly)
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
+	"sqsgate/gateway/internal/teststack"
 	"sqsgate/topicd"
 )
 
@@ -33,19 +34,19 @@ func (w *simulation) watchBudgets(ctx context.Context) {
 			lanes["/local/"+s.queue] = simLanes
 		}
 	}
-	for rest(ctx, 250*time.Millisecond) {
+	for teststack.Rest(ctx, 250*time.Millisecond) {
 		w.mu.Lock()
-		all := w.all
+		all := w.All
 		w.mu.Unlock()
 		for _, m := range all {
-			if used := m.fanOuts().DeliveryBytes(); used > simDeliveryBytes {
-				w.t.Errorf("the deliveries of %s hold %d bytes%s", m.name, used, w.h.story())
+			if used := m.FanOuts().DeliveryBytes(); used > simDeliveryBytes {
+				w.T.Errorf("the deliveries of %s hold %d bytes%s", m.Name, used, w.h.story())
 				return
 			}
 			for method, limits := range map[string]map[string]int{"StreamRead": readers, "StreamWrite": lanes} {
-				for path, n := range m.topics.sessions(method) {
+				for path, n := range m.Topics.Sessions(method) {
 					if limit, ok := limits[path]; ok && n > limit {
-						w.t.Errorf("%s has %d %s sessions of %s%s", m.name, n, method, path, w.h.story())
+						w.T.Errorf("%s has %d %s sessions of %s%s", m.Name, n, method, path, w.h.story())
 						return
 					}
 				}
@@ -56,9 +57,9 @@ func (w *simulation) watchBudgets(ctx context.Context) {
 
 // checkMemoryFreed checks that finished deliveries hold no memory, also in gateways that have lost their topics.
 func (w *simulation) checkMemoryFreed() {
-	for _, m := range w.all {
-		if used := m.fanOuts().DeliveryBytes(); used > 0 {
-			w.t.Errorf("the deliveries of %s hold %d bytes in the end", m.name, used)
+	for _, m := range w.All {
+		if used := m.FanOuts().DeliveryBytes(); used > 0 {
+			w.T.Errorf("the deliveries of %s hold %d bytes in the end", m.Name, used)
 		}
 	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
+	"sqsgate/gateway/internal/teststack"
 	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testfault"
 	"sqsgate/internal/ydb"
@@ -45,20 +46,20 @@ func newBystanderRun(t *testing.T, seed uint64, hits *testfault.Hits, keep testf
 	w := newEmptySimulation(t, seed, hits)
 	keep(w.h.complete)
 	w.graceful = false
-	w.noCooldown = true
+	w.NoCooldown = true
 	for range 2 {
 		w.join()
 	}
-	w.agree()
+	w.Agree()
 
 	r := &bystanderRun{simulation: w, exists: make(chan struct{}, simWatchedGroups)}
 	r.createQueues()
 	path := r.queues[0].path()
-	response, err := w.server.Conn.Topics().AlterTopic(t.Context(), &Ydb_Topic.AlterTopicRequest{
+	response, err := w.Server.Conn.Topics().AlterTopic(t.Context(), &Ydb_Topic.AlterTopicRequest{
 		Path: path, AddConsumers: []*Ydb_Topic.Consumer{{Name: bystanderConsumer}},
 	})
 	testcheck.Must(t, ydb.Operation(response.GetOperation(), err, nil))
-	r.reader = newBystander(w, path, source(90, w.faults.Uint64()))
+	r.reader = newBystander(w, path, teststack.Source(90, w.faults.Uint64()))
 	return r
 }
 
@@ -75,7 +76,7 @@ func (r *bystanderRun) run() {
 	sending, stopSending := context.WithCancel(context.Background())
 	var senders sync.WaitGroup
 	for group := range simWatchedGroups {
-		rnd := source(91, r.faults.Uint64())
+		rnd := teststack.Source(91, r.faults.Uint64())
 		url := r.queues[0].url
 		senders.Go(func() { r.produce(sending, rnd, url, group) })
 	}
@@ -85,7 +86,7 @@ func (r *bystanderRun) run() {
 	}
 	r.faults.Shuffle(len(changes), func(i, j int) { changes[i], changes[j] = changes[j], changes[i] })
 	for _, change := range append(changes, func() { r.raiseMinimum(16) }, r.purge) {
-		rest(sending, 2*time.Second)
+		teststack.Rest(sending, 2*time.Second)
 		r.pause(4 * time.Second)
 		change()
 	}
@@ -101,13 +102,13 @@ func (r *bystanderRun) run() {
 
 	r.background.Wait()
 	for _, m := range r.lost { // They are closed in the end.
-		m.topics.mend()
+		m.Topics.Mend()
 	}
 }
 
 // produce sends to one group, one message at a time.
 func (r *bystanderRun) produce(ctx context.Context, rnd *rand.Rand, url string, group int) {
-	for n := 0; rest(ctx, time.Duration(rnd.IntN(800))*time.Millisecond); n++ {
+	for n := 0; teststack.Rest(ctx, time.Duration(rnd.IntN(800))*time.Millisecond); n++ {
 		body := fmt.Sprint(group, "-", n)
 		var a ask
 		r.exists <- struct{}{}
@@ -135,10 +136,10 @@ func (r *bystanderRun) hitIfBehind(kind string) {
 
 // raiseMinimum splits the partitions at once, unless the version of YDB only stores the value.
 func (r *bystanderRun) raiseMinimum(least int) {
-	before := countActive(r.describe(r.reader.path))
+	before := teststack.CountActive(r.describe(r.reader.path))
 	m, _ := r.pair()
-	r.mustDo(r.setAttribute(m, r.queues[0], minPartitions, least), nil)
-	if countActive(r.describe(r.reader.path)) > before {
+	r.mustDo(r.setAttribute(m, r.queues[0], teststack.MinPartitions, least), nil)
+	if teststack.CountActive(r.describe(r.reader.path)) > before {
 		r.hitIfBehind(hitBehindRaise)
 	}
 }
@@ -159,7 +160,7 @@ func (r *bystanderRun) splitTwice() {
 	r.hitIfBehind(hitBehindSplit)
 	for _, id := range []int64{parent, child} {
 		if err := r.control.Split(r.reader.path, id); err != nil {
-			r.t.Errorf("splitting partition %d: %v", id, err)
+			r.T.Errorf("splitting partition %d: %v", id, err)
 		}
 	}
 }
@@ -191,8 +192,8 @@ func (r *bystanderRun) replaceGateway() {
 	m, _ := r.pair()
 	r.kill(m)
 	r.pause(3 * time.Second)
-	r.start(m.name)
-	r.agree()
+	r.start(m.Name)
+	r.Agree()
 }
 
 // awaitReader waits until the bystander has seen all acknowledged messages, or for simCatchUp.
@@ -201,7 +202,7 @@ func (r *bystanderRun) awaitReader() {
 	for _, bodies := range r.acknowledged {
 		for _, body := range bodies {
 			for r.reader.position(body) == 0 && time.Now().Before(deadline) {
-				rest(context.Background(), time.Second)
+				teststack.Rest(context.Background(), time.Second)
 			}
 		}
 	}
@@ -211,17 +212,17 @@ func (r *bystanderRun) awaitReader() {
 func (r *bystanderRun) check() {
 	for group, bodies := range r.acknowledged {
 		if len(bodies) == 0 {
-			r.t.Errorf("no send of group %d was acknowledged%s", group, r.h.lockedStory())
+			r.T.Errorf("no send of group %d was acknowledged%s", group, r.h.lockedStory())
 		}
 
 		for i, body := range bodies {
 			position := r.reader.position(body)
 			if position == 0 {
-				r.t.Errorf("the bystander has not seen %s%s", body, r.h.lockedStory())
+				r.T.Errorf("the bystander has not seen %s%s", body, r.h.lockedStory())
 				break
 			}
 			if i > 0 && position < r.reader.position(bodies[i-1]) {
-				r.t.Errorf("the bystander has seen %s ahead of %s%s", body, bodies[i-1], r.h.lockedStory())
+				r.T.Errorf("the bystander has seen %s ahead of %s%s", body, bodies[i-1], r.h.lockedStory())
 				break
 			}
 		}

@@ -6,6 +6,8 @@ import (
 	"math/rand/v2"
 	"strconv"
 	"time"
+
+	"sqsgate/gateway/internal/teststack"
 )
 
 // simClient is a client of one queue.
@@ -18,7 +20,7 @@ type simClient struct {
 }
 
 func (c *simClient) pause(ctx context.Context) bool {
-	return rest(ctx, time.Duration(c.rnd.IntN(600))*time.Millisecond)
+	return teststack.Rest(ctx, time.Duration(c.rnd.IntN(600))*time.Millisecond)
 }
 
 // produce sends messages one after another. It retries FIFO messages until it gets a response.
@@ -38,7 +40,7 @@ func (c *simClient) produce(ctx context.Context) {
 		for tries := 0; c.q.fifo && (response == nil && tries < 20 || response != nil && tries == 0 && c.rnd.IntN(4) == 0); tries++ {
 			var again ask
 			repeated := c.w.call(context.Background(), c.rnd, &again, "SendMessage", in)
-			c.w.h.repeated(m, again, text(response["MessageId"]), text(repeated["MessageId"]))
+			c.w.h.repeated(m, again, teststack.Text(response["MessageId"]), teststack.Text(repeated["MessageId"]))
 			if response == nil && repeated != nil {
 				response, m.send.to, m.send.verdict = repeated, again.to, done
 			}
@@ -102,25 +104,25 @@ func (c *simClient) receive(ctx context.Context, hidden, wait time.Duration) []*
 }
 
 // receiveAt sends one ReceiveMessage request, and records it in the history.
-func (c *simClient) receiveAt(ctx context.Context, at *fleetMember, hidden time.Duration, in object) (*receive, []*delivery) {
+func (c *simClient) receiveAt(ctx context.Context, at *teststack.FleetMember, hidden time.Duration, in object) (*receive, []*delivery) {
 	in["QueueUrl"] = c.q.url
 	in["VisibilityTimeout"] = int(hidden.Seconds())
 	in["AttributeNames"] = []string{"ApproximateReceiveCount"}
 	r := &receive{hidden: hidden}
-	all := messagesOf(c.w.callAt(ctx, at, &r.ask, "ReceiveMessage", in))
+	all := teststack.MessagesOf(c.w.callAt(ctx, at, &r.ask, "ReceiveMessage", in))
 	r.empty = r.verdict == done && len(all) == 0
 	list := make([]*delivery, 0, len(all))
 	c.w.h.mu.Lock()
 	defer c.w.h.mu.Unlock()
 	c.w.h.receives[c.q.name] = append(c.w.h.receives[c.q.name], r)
 	for i, got := range all {
-		m := c.w.h.by[c.q.name+" "+text(got["Body"])]
+		m := c.w.h.by[c.q.name+" "+teststack.Text(got["Body"])]
 		if m == nil {
-			c.w.t.Errorf("%v was received from %s", got["Body"], c.q.name)
+			c.w.T.Errorf("%v was received from %s", got["Body"], c.q.name)
 			continue
 		}
-		count, _ := strconv.Atoi(text(member(got, "Attributes")["ApproximateReceiveCount"]))
-		d := &delivery{ask: &r.ask, place: i, hidden: hidden, count: count, handle: text(got["ReceiptHandle"])}
+		count, _ := strconv.Atoi(teststack.Text(teststack.Member(got, "Attributes")["ApproximateReceiveCount"]))
+		d := &delivery{ask: &r.ask, place: i, hidden: hidden, count: count, handle: teststack.Text(got["ReceiptHandle"])}
 		m.got = append(m.got, d)
 		list = append(list, d)
 	}
@@ -151,7 +153,7 @@ func (c *simClient) remake(ctx context.Context) {
 	deleted := make(map[any]bool) // by body
 	for life := 0; c.pause(ctx); life++ {
 		var a ask
-		created := c.w.call(context.Background(), c.rnd, &a, "CreateQueue", object{"QueueName": "again", "Attributes": sharded("again", c.q.shards)})
+		created := c.w.call(context.Background(), c.rnd, &a, "CreateQueue", object{"QueueName": "again", "Attributes": teststack.Sharded("again", c.q.shards)})
 		if created == nil {
 			continue
 		}
@@ -163,16 +165,16 @@ func (c *simClient) remake(ctx context.Context) {
 			for _, one := range all {
 				got, _ := one.(object)
 				if deleted[got["Body"]] {
-					c.w.t.Errorf("%v was received from the queue of %s%s", got["Body"], body, c.w.h.story())
+					c.w.T.Errorf("%v was received from the queue of %s%s", got["Body"], body, c.w.h.story())
 				}
 				stored = stored && got["Body"] != body
 			}
 		}
 		if stored {
-			c.w.t.Errorf("the message of %s is lost%s", body, c.w.h.story())
+			c.w.T.Errorf("the message of %s is lost%s", body, c.w.h.story())
 		}
 		for tries := 0; tries < 20 && c.w.call(context.Background(), c.rnd, &a, "DeleteQueue", object{"QueueUrl": url}) == nil && a.verdict != rejected; tries++ {
-			rest(context.Background(), 15*time.Second) // longer than a request lasts: it must not delete the next one
+			teststack.Rest(context.Background(), 15*time.Second) // longer than a request lasts: it must not delete the next one
 		}
 		deleted[body] = a.verdict == done
 	}

@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"sqsgate/gateway/internal/teststack"
 	"sqsgate/internal/clock"
 	"sqsgate/internal/testfault"
 )
@@ -17,13 +18,13 @@ const hitClockSet = "set a gateway's clock"
 
 // simServerOffset returns the offset of the server's clock.
 func simServerOffset(seed uint64) time.Duration {
-	return []time.Duration{900 * time.Millisecond, -fiveDays, fiveDays}[seed%3]
+	return []time.Duration{900 * time.Millisecond, -teststack.FiveDays, teststack.FiveDays}[seed%3]
 }
 
 // misadjust gives a gateway's clock a random error.
 func (w *simulation) misadjust(name string, wall *testfault.Clock, rnd *rand.Rand) {
 	const ms = time.Millisecond
-	errors := []time.Duration{0, 10 * ms, -10 * ms, 900 * ms, -900 * ms, time.Hour, fiveDays}
+	errors := []time.Duration{0, 10 * ms, -10 * ms, 900 * ms, -900 * ms, time.Hour, teststack.FiveDays}
 	ahead := errors[rnd.IntN(len(errors))]
 
 	w.h.note("the clock of %s is %v ahead", name, ahead)
@@ -31,30 +32,30 @@ func (w *simulation) misadjust(name string, wall *testfault.Clock, rnd *rand.Ran
 }
 
 // startWithClock starts a gateway with a wrong clock, and records its error while the gateway lives.
-func (w *simulation) startWithClock(name string) *fleetMember {
+func (w *simulation) startWithClock(name string) *teststack.FleetMember {
 	wall := new(testfault.Clock)
 	w.misadjust(name, wall, w.clocks)
 	c := &clock.Clock{Wall: wall.Now, Remote: true}
 
-	w.clock = c
-	m := w.withTasks(name)
-	m.wall = wall
+	w.Clock = c
+	m := w.WithTasks(name)
+	m.Wall = wall
 
-	go w.h.clockErrors.Watch(w.t.Context(), func() (time.Duration, bool) {
-		return c.Now().Sub(w.h.serverClock.Now()), !c.Unverified() && !m.dead.Load()
+	go w.h.clockErrors.Watch(w.T.Context(), func() (time.Duration, bool) {
+		return c.Now().Sub(w.h.serverClock.Now()), !c.Unverified() && !m.Dead.Load()
 	})
 	return m
 }
 
 // setClocks sets the clock of a gateway every few seconds while there are faults.
 func (w *simulation) setClocks(ctx context.Context, rnd *rand.Rand) {
-	for rest(ctx, time.Duration(rnd.Int64N(int64(10*time.Second)))) {
+	for teststack.Rest(ctx, time.Duration(rnd.Int64N(int64(10*time.Second)))) {
 		if !w.faulty.Load() {
 			continue
 		}
 
 		m, over := w.pick(rnd)
-		w.misadjust(m.name, m.wall, rnd)
+		w.misadjust(m.Name, m.Wall, rnd)
 		w.hit(hitClockSet, 1)
 		over()
 	}
@@ -73,6 +74,6 @@ func (h *history) mayEndEarly(from, to time.Time) time.Duration {
 // prove an error that is smaller than the duration of its write.
 func (w *simulation) checkClocks() {
 	if _, ahead := w.h.clockErrors.Range(w.h.began, time.Now()); ahead > time.Second {
-		w.t.Errorf("a gateway was %v ahead of the server%s", ahead, w.h.story())
+		w.T.Errorf("a gateway was %v ahead of the server%s", ahead, w.h.story())
 	}
 }

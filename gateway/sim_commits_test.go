@@ -11,6 +11,7 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
 	"sqsgate/codec"
+	"sqsgate/gateway/internal/teststack"
 	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
 )
@@ -58,7 +59,7 @@ func (c *commitChecker) follow(path string) {
 }
 
 func (c *commitChecker) committed(e topicd.CommitEvent) {
-	if strings.HasPrefix(e.Path, simStateRoot) {
+	if strings.HasPrefix(e.Path, teststack.SimStateRoot) {
 		return
 	}
 	at := c.w.h.instant()
@@ -120,7 +121,7 @@ func (c *commitChecker) check(calm time.Time) {
 func (c *commitChecker) checkAdvance() {
 	for _, commit := range c.commits {
 		if commit.New < commit.Old || commit.Partition != commit.Requested {
-			c.w.t.Errorf("a commit on partition %d of %s moved partition %d from %d to %d%s",
+			c.w.T.Errorf("a commit on partition %d of %s moved partition %d from %d to %d%s",
 				commit.Requested, commit.Path, commit.Partition, commit.Old, commit.New, c.w.h.story())
 			return
 		}
@@ -133,7 +134,7 @@ func (c *commitChecker) checkFrontier() {
 	early := func(p topicd.NamedPartition) bool { return p.AncestorUnfinished }
 	for _, s := range c.sessions {
 		if len(s.Partitions) == 0 || slices.ContainsFunc(s.Partitions, early) {
-			c.w.t.Errorf("a session of %s on %s is not limited to the frontier: %+v%s", s.Reader, s.Path, s.Partitions, c.w.h.story())
+			c.w.T.Errorf("a session of %s on %s is not limited to the frontier: %+v%s", s.Reader, s.Path, s.Partitions, c.w.h.story())
 			return
 		}
 	}
@@ -149,11 +150,11 @@ func (c *commitChecker) checkFinished(q simulated) {
 		for offset := commit.Old; offset < commit.New; offset++ {
 			m := c.messageAt(q, position{commit.Partition, offset})
 			if m == nil {
-				c.w.t.Errorf("offset %d in partition %d of %s is committed, but was never read%s", offset, commit.Partition, q.name, c.w.h.story())
+				c.w.T.Errorf("offset %d in partition %d of %s is committed, but was never read%s", offset, commit.Partition, q.name, c.w.h.story())
 				return
 			}
 			if !m.hasDelete(func(a *ask) bool { return a.verdict != rejected && a.from.n < commit.n }) {
-				c.w.t.Errorf("%s in %s was committed at %.3f, before it was deleted%s", m.body, q.name, commit.at.Sub(c.w.h.began).Seconds(), c.w.h.story(m))
+				c.w.T.Errorf("%s in %s was committed at %.3f, before it was deleted%s", m.body, q.name, commit.at.Sub(c.w.h.began).Seconds(), c.w.h.story(m))
 				return
 			}
 		}
@@ -178,11 +179,11 @@ func (c *commitChecker) checkProgress(q simulated, partitions []ydb.Partition, c
 			return waiting[id] || c.firstUndeleted(q, id, acknowledged) < partitions[id].End
 		})
 		if durable := c.firstUndeleted(q, p.ID, acknowledged); !waiting[p.ID] && committed[p.ID] < durable {
-			c.w.t.Errorf("%v after the faults, partition %d of %s was committed to %d, but deleted to %d%s",
+			c.w.T.Errorf("%v after the faults, partition %d of %s was committed to %d, but deleted to %d%s",
 				simCommitWithin, p.ID, q.name, committed[p.ID], durable, c.w.h.story())
 		}
 		if p.Committed < p.End {
-			c.w.t.Errorf("in the end, partition %d of %s is committed to %d of %d%s", p.ID, q.name, p.Committed, p.End, c.w.h.story())
+			c.w.T.Errorf("in the end, partition %d of %s is committed to %d of %d%s", p.ID, q.name, p.Committed, p.End, c.w.h.story())
 		}
 	}
 }
@@ -190,13 +191,13 @@ func (c *commitChecker) checkProgress(q simulated, partitions []ydb.Partition, c
 // wantCommitted checks that a queue without messages is committed to its end.
 func (w *simulation) wantCommitted(q simulated) {
 	behind := func(p ydb.Partition) bool { return p.Committed < p.End }
-	for deadline := time.Now().Add(simCommitWithin); ; rest(context.Background(), time.Second) {
+	for deadline := time.Now().Add(simCommitWithin); ; teststack.Rest(context.Background(), time.Second) {
 		partitions := w.describeWith(ydb.DescribeRequest{Path: q.path(), Consumer: simConsumer}).Partitions
 		if !slices.ContainsFunc(partitions, behind) {
 			return
 		}
 		if time.Now().After(deadline) {
-			w.t.Errorf("in the end, %s is not committed to its end: %+v%s", q.name, partitions, w.h.story())
+			w.T.Errorf("in the end, %s is not committed to its end: %+v%s", q.name, partitions, w.h.story())
 			return
 		}
 	}
@@ -239,15 +240,15 @@ func (m *message) hasDelete(matches func(*ask) bool) bool {
 // awaitCalm waits until no fault has taken effect for simCommitWithin, and returns the start of that period.
 // It is not before from.
 func (w *simulation) awaitCalm(from time.Time) time.Time {
-	for range simRounds {
+	for range teststack.SimRounds {
 		if last := time.Unix(0, w.lastServerHit.Load()); last.After(from) {
 			from = last
 		}
 		if time.Since(from) >= simCommitWithin {
 			return from
 		}
-		rest(context.Background(), time.Until(from.Add(simCommitWithin)))
+		teststack.Rest(context.Background(), time.Until(from.Add(simCommitWithin)))
 	}
-	w.t.Fatalf("faults keep taking effect%s", w.h.story())
+	w.T.Fatalf("faults keep taking effect%s", w.h.story())
 	return from
 }

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strconv"
 	"time"
+
+	"sqsgate/gateway/internal/teststack"
 )
 
 // counts is a response of GetQueueAttributes.
@@ -18,19 +20,19 @@ type counts struct {
 func (c *counts) total() int { return c.visible + c.inFlight + c.delayed }
 
 // readCounts asks a gateway for the counts of a queue.
-func (w *simulation) readCounts(m *fleetMember, q simulated) *counts {
+func (w *simulation) readCounts(m *teststack.FleetMember, q simulated) *counts {
 	c := &counts{queue: q.name}
 	names := []string{"ApproximateNumberOfMessages", "ApproximateNumberOfMessagesNotVisible", "ApproximateNumberOfMessagesDelayed"}
-	attributes := member(w.callAt(context.Background(), m, &c.ask, "GetQueueAttributes", object{"QueueUrl": q.url, "AttributeNames": names}), "Attributes")
+	attributes := teststack.Member(w.callAt(context.Background(), m, &c.ask, "GetQueueAttributes", object{"QueueUrl": q.url, "AttributeNames": names}), "Attributes")
 	for i, n := range []*int{&c.visible, &c.inFlight, &c.delayed} {
-		*n, _ = strconv.Atoi(text(attributes[names[i]])) // 0 if the request has failed
+		*n, _ = strconv.Atoi(teststack.Text(attributes[names[i]])) // 0 if the request has failed
 	}
 	return c
 }
 
 // sampleCounts records the counts of the queues that have consumers, at random gateways.
 func (w *simulation) sampleCounts(ctx context.Context, rnd *rand.Rand) {
-	for rest(ctx, time.Duration(rnd.IntN(4000))*time.Millisecond) {
+	for teststack.Rest(ctx, time.Duration(rnd.IntN(4000))*time.Millisecond) {
 		m, over := w.pick(rnd)
 		c := w.readCounts(m, w.queues[rnd.IntN(len(w.queues))])
 		over()
@@ -70,7 +72,7 @@ func (h *history) checkCounts(wrong func(*message, string, ...any)) {
 
 // mustCount reports whether the message had certainly been stored in its queue, and the count may not miss it.
 func (h *history) mustCount(c *counts, m *message) bool {
-	recent := func(a *ask) bool { return c.total() > 0 && c.from.at.Sub(a.to.at) < countsLag }
+	recent := func(a *ask) bool { return c.total() > 0 && c.from.at.Sub(a.to.at) < teststack.CountsLag }
 	acknowledged := !m.published && m.send.verdict == done && m.send.over(c.from)
 	if acknowledged && !laggingCounts.covers(m.send.process != c.process && recent(&m.send)) {
 		return true
@@ -84,11 +86,11 @@ func (h *history) mustCount(c *counts, m *message) bool {
 
 // wantCounts checks the counts of a queue at every gateway.
 func (w *simulation) wantCounts(q simulated, visible, inFlight, delayed int) {
-	for _, m := range w.all {
+	for _, m := range w.All {
 		c := w.readCounts(m, q)
 		if c.verdict != done || c.visible != visible || c.inFlight != inFlight || c.delayed != delayed {
-			w.t.Errorf("%s at %s has %d visible, %d not visible and %d delayed messages (%s), want %d, %d and %d%s",
-				q.name, m.name, c.visible, c.inFlight, c.delayed, c.verdict, visible, inFlight, delayed, w.h.story())
+			w.T.Errorf("%s at %s has %d visible, %d not visible and %d delayed messages (%s), want %d, %d and %d%s",
+				q.name, m.Name, c.visible, c.inFlight, c.delayed, c.verdict, visible, inFlight, delayed, w.h.story())
 			return
 		}
 	}

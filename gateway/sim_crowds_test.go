@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"sqsgate/gateway/internal/teststack"
 )
 
 const (
@@ -29,12 +31,12 @@ func (w *simulation) takeOverCrowds() bool {
 		} else {
 			w.kill(owner)
 		}
-		w.agree()
+		w.Agree()
 		w.mustSend(m, q, letter{body: "healthy"})
 		w.readCounts(m, q) // A count waits until the message is loaded, which a receive of a standard queue does not.
 		first := w.drainBatch(m, q)
 		if !slices.Contains(first, "healthy") {
-			w.t.Errorf("%s has delivered %q ahead of another group%s", q.name, first, w.h.story())
+			w.T.Errorf("%s has delivered %q ahead of another group%s", q.name, first, w.h.story())
 		}
 		got := slices.DeleteFunc(first, func(body string) bool { return body == "healthy" })
 		for began := time.Now(); len(got) < len(want) && time.Since(began) < 2*crowdBackoff*time.Second; {
@@ -44,16 +46,16 @@ func (w *simulation) takeOverCrowds() bool {
 			slices.Sort(got)
 		}
 		if !slices.Equal(got, want) {
-			w.t.Errorf("%s has delivered %q, want %q%s", q.name, got, want, w.h.story())
+			w.T.Errorf("%s has delivered %q, want %q%s", q.name, got, want, w.h.story())
 		}
 		w.deleteQueues(q)
-		w.start(owner.name)
+		w.start(owner.Name)
 	}
 	return true
 }
 
 // sendCrowd sends the messages of the large group, and returns their bodies in ascending order.
-func (w *simulation) sendCrowd(m *fleetMember, q simulated) (bodies []string) {
+func (w *simulation) sendCrowd(m *teststack.FleetMember, q simulated) (bodies []string) {
 	for len(bodies) < crowdMessages {
 		var entries []object
 		for i := range 10 {
@@ -71,17 +73,17 @@ func (w *simulation) sendCrowd(m *fleetMember, q simulated) (bodies []string) {
 }
 
 // receiveBatch returns the messages of one long poll.
-func (w *simulation) receiveBatch(m *fleetMember, q simulated, wait time.Duration) []object {
+func (w *simulation) receiveBatch(m *teststack.FleetMember, q simulated, wait time.Duration) []object {
 	var a ask
 	response := w.callAt(context.Background(), m, &a, "ReceiveMessage", object{
 		"QueueUrl": q.url, "MaxNumberOfMessages": 10, "WaitTimeSeconds": int(wait.Seconds()), "VisibilityTimeout": 600,
 	})
 	w.mustDo(a.verdict, nil)
-	return messagesOf(response)
+	return teststack.MessagesOf(response)
 }
 
 // putOff receives a batch, and hides each of its messages for a random time.
-func (w *simulation) putOff(m *fleetMember, q simulated) {
+func (w *simulation) putOff(m *teststack.FleetMember, q simulated) {
 	for _, got := range w.receiveBatch(m, q, time.Second) {
 		timeout := crowdBackoff - w.faults.IntN(5)
 		w.mustDo(w.sqsAt(m, "ChangeMessageVisibility", object{"QueueUrl": q.url, "ReceiptHandle": got["ReceiptHandle"], "VisibilityTimeout": timeout}), nil)
@@ -89,9 +91,9 @@ func (w *simulation) putOff(m *fleetMember, q simulated) {
 }
 
 // drainBatch receives and deletes a batch, and returns its bodies.
-func (w *simulation) drainBatch(m *fleetMember, q simulated) (bodies []string) {
+func (w *simulation) drainBatch(m *teststack.FleetMember, q simulated) (bodies []string) {
 	for _, got := range w.receiveBatch(m, q, simPromptly) {
-		bodies = append(bodies, text(got["Body"]))
+		bodies = append(bodies, teststack.Text(got["Body"]))
 		w.mustDo(w.sqsAt(m, "DeleteMessage", object{"QueueUrl": q.url, "ReceiptHandle": got["ReceiptHandle"]}), nil)
 	}
 	return bodies

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"sqsgate/codec"
+	"sqsgate/gateway/internal/teststack"
 	"sqsgate/internal/ydb"
 )
 
@@ -92,7 +93,7 @@ func (c *dedupCheck) readCopies() {
 		var messages []ydb.Message
 		c.w.persist(func(ctx context.Context) error {
 			messages = nil
-			return ydb.SourceOf(c.w.server.Conn.Topics(), c.path(), p.ID).Tail(ctx, 0, time.UnixMilli(0), func(m *ydb.Message) { messages = append(messages, *m) })
+			return ydb.SourceOf(c.w.Server.Conn.Topics(), c.path(), p.ID).Tail(ctx, 0, time.UnixMilli(0), func(m *ydb.Message) { messages = append(messages, *m) })
 		})
 		for _, m := range messages {
 			id := codec.SaltedMessageID("/local", c.path(), c.salt, p.ID, m.Offset)
@@ -315,7 +316,7 @@ func (c *dedupCheck) wrong(write *dedupWrite, format string, args ...any) {
 	const maxReported = 3
 	c.violations++
 	if c.violations <= maxReported {
-		c.w.t.Errorf("%s with the ID %s in %s: %s%s", write.body, write.id, c.name, fmt.Sprintf(format, args...), c.story(write.id))
+		c.w.T.Errorf("%s with the ID %s in %s: %s%s", write.body, write.id, c.name, fmt.Sprintf(format, args...), c.story(write.id))
 	}
 }
 
@@ -346,7 +347,7 @@ func (c *dedupCheck) story(id string) string {
 		add(d, "drop the journal", "")
 	}
 	for _, n := range c.w.h.notes {
-		if slices.ContainsFunc(events, func(e note) bool { return e.at.Sub(n.at).Abs() < simOverdue }) {
+		if slices.ContainsFunc(events, func(e note) bool { return e.at.Sub(n.at).Abs() < teststack.SimOverdue }) {
 			lines = append(lines, n)
 		}
 	}

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
+
+	"sqsgate/gateway/internal/teststack"
 )
 
 // simLongestFault is how long a fault of a dedupRun can last after its injection.
@@ -36,7 +38,7 @@ func (r *dedupRun) disturbIDs(ctx context.Context) {
 		if !r.graceful {
 			r.h.noteFaults(began, time.Now().Add(simLongestFault))
 		}
-		rest(ctx, time.Duration(r.faults.IntN(60_000))*time.Millisecond)
+		teststack.Rest(ctx, time.Duration(r.faults.IntN(60_000))*time.Millisecond)
 	}
 	for _, mend := range r.mends {
 		mend()
@@ -74,10 +76,10 @@ func (r *dedupRun) generalFaults() []simFault {
 }
 
 // replace stops a gateway, and starts another with its name.
-func (r *dedupRun) replace(m *fleetMember, stop func(*fleetMember)) {
+func (r *dedupRun) replace(m *teststack.FleetMember, stop func(*teststack.FleetMember)) {
 	stop(m)
 	r.pause(time.Second)
-	r.start(m.name)
+	r.start(m.Name)
 }
 
 // aimedFaults returns the faults that aim at deduplication. Each must take effect.
@@ -92,7 +94,7 @@ func (r *dedupRun) aimedFaults() (list []simFault) {
 				}
 			}})
 		}
-		split := func(*fleetMember) bool { return q.split(r.faults.IntN(100)) }
+		split := func(*teststack.FleetMember) bool { return q.split(r.faults.IntN(100)) }
 		if q.purged {
 			add("purge during a split", func() bool { return r.interruptPurge(q, split) })
 		} else {
@@ -109,25 +111,25 @@ func (r *dedupRun) aimedFaults() (list []simFault) {
 			add("drop a journal after a purge", func() bool { return r.dropAfterPurge(q) })
 		default:
 			add("stall an owner between a send and its retry", func() bool { return r.between(q, r.stall) })
-			add("drop a journal", func() bool { return r.between(q, func(*fleetMember) bool { return q.dropJournal() }) })
+			add("drop a journal", func() bool { return r.between(q, func(*teststack.FleetMember) bool { return q.dropJournal() }) })
 		}
 	}
 	return list
 }
 
-func (r *dedupRun) stopBy(stop func(*fleetMember)) func(*fleetMember) bool {
-	return func(m *fleetMember) bool {
+func (r *dedupRun) stopBy(stop func(*teststack.FleetMember)) func(*teststack.FleetMember) bool {
+	return func(m *teststack.FleetMember) bool {
 		r.replace(m, stop)
 		return true
 	}
 }
 
 // stall holds all links of a gateway, long enough for a failover.
-func (r *dedupRun) stall(m *fleetMember) bool {
-	opens := []func(){m.topics.hold()}
-	r.eachWay(m.name, func(g *gate) { opens = append(opens, g.hold()) })
+func (r *dedupRun) stall(m *teststack.FleetMember) bool {
+	opens := []func(){m.Topics.Hold()}
+	r.eachWay(m.Name, func(g *teststack.Gate) { opens = append(opens, g.Hold()) })
 	d := time.Duration(2000+r.faults.IntN(7000)) * time.Millisecond
-	r.h.note("%s is stalled for %v", m.name, d)
+	r.h.note("%s is stalled for %v", m.Name, d)
 	for _, open := range opens {
 		time.AfterFunc(d, open)
 	}
@@ -135,22 +137,22 @@ func (r *dedupRun) stall(m *fleetMember) bool {
 }
 
 // ownerOf returns the gateway that probably owns the shard of a random group.
-func (r *dedupRun) ownerOf(q *dedupQueue) *fleetMember {
+func (r *dedupRun) ownerOf(q *dedupQueue) *teststack.FleetMember {
 	m, _ := r.pair()
-	name := m.homeOf(q.simulated, r.faults.IntN(q.shards))
-	if i := slices.IndexFunc(r.all, func(o *fleetMember) bool { return o.name == name }); i >= 0 {
-		return r.all[i]
+	name := homeOf(m, q.simulated, r.faults.IntN(q.shards))
+	if i := slices.IndexFunc(r.All, func(o *teststack.FleetMember) bool { return o.Name == name }); i >= 0 {
+		return r.All[i]
 	}
 	return m
 }
 
-func (r *dedupRun) newSource() *rand.Rand { return source(72, r.faults.Uint64()) }
+func (r *dedupRun) newSource() *rand.Rand { return teststack.Source(72, r.faults.Uint64()) }
 
 // sendEverywhere sends a new ID and two recent ones at every gateway at once, so that a former owner gets them too.
 func (r *dedupRun) sendEverywhere(q *dedupQueue) {
 	names := []dedupName{q.freshName(r.faults), q.usedName(r.faults, simRecent), q.usedName(r.faults, simRecent)}
 	var requests sync.WaitGroup
-	for _, m := range r.all {
+	for _, m := range r.All {
 		for _, name := range names {
 			requests.Go(func() { q.sendAt(m, name) })
 		}
@@ -159,7 +161,7 @@ func (r *dedupRun) sendEverywhere(q *dedupQueue) {
 }
 
 // between injects a fault between sends and their retries.
-func (r *dedupRun) between(q *dedupQueue, inject func(owner *fleetMember) bool) bool {
+func (r *dedupRun) between(q *dedupQueue, inject func(owner *teststack.FleetMember) bool) bool {
 	q.send(r.faults, q.freshName(r.faults))
 	hit := inject(r.ownerOf(q))
 	r.sendEverywhere(q)
@@ -167,7 +169,7 @@ func (r *dedupRun) between(q *dedupQueue, inject func(owner *fleetMember) bool) 
 }
 
 // interruptPurge delays a random call that an owner makes for a purge, and injects a fault meanwhile.
-func (r *dedupRun) interruptPurge(q *dedupQueue, inject func(owner *fleetMember) bool) bool {
+func (r *dedupRun) interruptPurge(q *dedupQueue, inject func(owner *teststack.FleetMember) bool) bool {
 	const delay = 300 * time.Millisecond
 	owner := r.ownerOf(q)
 	q.send(r.faults, q.freshName(r.faults))
@@ -175,12 +177,12 @@ func (r *dedupRun) interruptPurge(q *dedupQueue, inject func(owner *fleetMember)
 	defer reach()
 	var left atomic.Int64
 	left.Store(1 + r.faults.Int64N(8))
-	remove := owner.topics.intercept(func(ctx context.Context, path string, msg any) error {
+	remove := owner.Topics.Intercept(func(ctx context.Context, path string, msg any) error {
 		description, _ := msg.(*Ydb_Topic.DescribeConsumerRequest)
-		concerned := path == simCatalog || path == q.journal || description.GetPath() == q.path()
+		concerned := path == teststack.SimCatalog || path == q.journal || description.GetPath() == q.path()
 		if concerned && left.Add(-1) == 0 {
 			reach()
-			rest(ctx, delay)
+			teststack.Rest(ctx, delay)
 		}
 		return nil
 	})
@@ -204,7 +206,7 @@ func (r *dedupRun) interruptPurge(q *dedupQueue, inject func(owner *fleetMember)
 // purgeBehind splits and purges a queue while an owner is stalled. That owner then gets IDs that it still remembers.
 func (r *dedupRun) purgeBehind(q *dedupQueue) bool {
 	r.sendEverywhere(q)
-	rest(context.Background(), simDedupPoll) // A purge does not fence a parent whose messages are finished.
+	teststack.Rest(context.Background(), simDedupPoll) // A purge does not fence a parent whose messages are finished.
 	owner := r.ownerOf(q)
 	r.stall(owner)
 	split := q.split(r.faults.IntN(100))
@@ -217,7 +219,7 @@ func (r *dedupRun) purgeBehind(q *dedupQueue) bool {
 func (r *dedupRun) dropAfterPurge(q *dedupQueue) bool {
 	q.pausedUntil.Store(time.Now().Add(time.Hour).UnixNano())
 	defer q.pausedUntil.Store(0)
-	rest(context.Background(), simDedupPoll)
+	teststack.Rest(context.Background(), simDedupPoll)
 	name := q.freshName(r.faults)
 	q.send(r.faults, name)
 	purged := q.purge(r.faults) == done

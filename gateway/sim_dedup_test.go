@@ -13,6 +13,7 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
 	"sqsgate/codec"
+	"sqsgate/gateway/internal/teststack"
 	"sqsgate/internal/format"
 	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testfault"
@@ -78,13 +79,13 @@ type dedupWrite struct {
 
 func newDedupRun(t *testing.T, seed uint64, hits *testfault.Hits, keep testfault.Keep) *dedupRun {
 	w := newEmptySimulation(t, seed, hits)
-	w.noCooldown = true
-	w.protocols = members.Protocols{Min: uint32(format.Oldest), Max: uint32(format.Latest)}
+	w.NoCooldown = true
+	w.Protocols = members.Protocols{Min: uint32(format.Oldest), Max: uint32(format.Latest)}
 	for range 2 + w.faults.IntN(2) {
 		w.join()
 	}
-	w.agree()
-	w.awaitLevel(format.Latest, w.all...)
+	w.Agree()
+	w.awaitLevel(format.Latest, w.All...)
 	r := &dedupRun{simulation: w}
 	keep(r.completeHistory)
 	scopes := []string{"queue", "messageGroup"}
@@ -104,15 +105,15 @@ func (r *dedupRun) addQueue(name string, shards int, scope string, purged bool) 
 		partitions: int64(shards),
 		received:   make(map[string]*ask),
 	}
-	q.journal = r.all[0].journalOf(name)
+	q.journal = r.All[0].JournalOf(name)
 	q.salt = r.entry(name).IDSalt
 	q.incarnation = r.entry(name).Incarnation
 	for s := range shards {
 		q.active = append(q.active, int64(s))
-		q.groups = append(q.groups, groupIn(s, shards))
+		q.groups = append(q.groups, teststack.GroupIn(s, shards))
 	}
 	if shards == 1 {
-		q.groups = []string{groupIn(0, 4), groupIn(1, 4), groupIn(3, 4)} // Splits separate them.
+		q.groups = []string{teststack.GroupIn(0, 4), teststack.GroupIn(1, 4), teststack.GroupIn(3, 4)} // Splits separate them.
 	}
 	r.aimAt(name, "queue", "queue journal")
 	r.fifos = append(r.fifos, q)
@@ -128,15 +129,15 @@ func (r *dedupRun) run() {
 			work[len(work)-1] = q.purgeOften
 		}
 		for _, client := range work {
-			rnd := source(70, r.faults.Uint64())
+			rnd := teststack.Source(70, r.faults.Uint64())
 			clients.Go(func() { client(ctx, rnd) })
 		}
 	}
 	r.disturbIDs(ctx)
 	clients.Wait()
-	rest(context.Background(), simOverdue)
+	teststack.Rest(context.Background(), teststack.SimOverdue)
 	for _, q := range r.fifos {
-		rnd := source(71, r.faults.Uint64())
+		rnd := teststack.Source(71, r.faults.Uint64())
 		clients.Go(func() { q.drain(rnd) })
 	}
 	clients.Wait()
@@ -145,7 +146,7 @@ func (r *dedupRun) run() {
 	}
 	r.background.Wait()
 	for _, m := range r.lost { // they are closed in the end
-		m.topics.mend()
+		m.Topics.Mend()
 	}
 }
 
@@ -196,10 +197,10 @@ func (q *dedupQueue) newWrite(name dedupName, foreign bool) *dedupWrite {
 }
 
 // sendAt reports whether a send was acknowledged.
-func (q *dedupQueue) sendAt(m *fleetMember, name dedupName) bool {
+func (q *dedupQueue) sendAt(m *teststack.FleetMember, name dedupName) bool {
 	s := q.newWrite(name, false)
 	in := object{"QueueUrl": q.url, "MessageBody": s.body, "MessageGroupId": s.group, "MessageDeduplicationId": s.id}
-	s.messageID = text(q.w.callAt(context.Background(), m, &s.ask, "SendMessage", in)["MessageId"])
+	s.messageID = teststack.Text(q.w.callAt(context.Background(), m, &s.ask, "SendMessage", in)["MessageId"])
 	return s.messageID != ""
 }
 
@@ -216,14 +217,14 @@ func (q *dedupQueue) send(rnd *rand.Rand, name dedupName) {
 }
 
 func (q *dedupQueue) produce(ctx context.Context, rnd *rand.Rand) {
-	for rest(ctx, time.Duration(rnd.IntN(4000))*time.Millisecond) {
+	for teststack.Rest(ctx, time.Duration(rnd.IntN(4000))*time.Millisecond) {
 		q.send(rnd, q.anyName(rnd))
 	}
 }
 
 // reuseAtExpiry repeats sends shortly before or after their IDs expire.
 func (q *dedupQueue) reuseAtExpiry(ctx context.Context, rnd *rand.Rand) {
-	if !rest(ctx, simWindow-time.Minute) {
+	if !teststack.Rest(ctx, simWindow-time.Minute) {
 		return
 	}
 	q.mu.Lock()
@@ -238,7 +239,7 @@ func (q *dedupQueue) reuseAtExpiry(ctx context.Context, rnd *rand.Rand) {
 		if wait < 0 {
 			continue
 		}
-		if !rest(ctx, wait) {
+		if !teststack.Rest(ctx, wait) {
 			return
 		}
 		q.send(rnd, s.dedupName)
@@ -247,13 +248,13 @@ func (q *dedupQueue) reuseAtExpiry(ctx context.Context, rnd *rand.Rand) {
 
 // writeThroughTopic writes messages as another application does. Sends use the same IDs, before and afterwards.
 func (q *dedupQueue) writeThroughTopic(ctx context.Context, rnd *rand.Rand) {
-	pool, err := partition.New(partition.Options{Topics: q.w.server.Conn.Topics()})
+	pool, err := partition.New(partition.Options{Topics: q.w.Server.Conn.Topics()})
 	if err != nil {
-		q.w.t.Error(err)
+		q.w.T.Error(err)
 		return
 	}
-	defer func() { testcheck.Must(q.w.t, pool.Close(context.Background())) }()
-	for rest(ctx, time.Duration(rnd.IntN(12_000))*time.Millisecond) {
+	defer func() { testcheck.Must(q.w.T, pool.Close(context.Background())) }()
+	for teststack.Rest(ctx, time.Duration(rnd.IntN(12_000))*time.Millisecond) {
 		write := q.newWrite(q.anyName(rnd), true)
 		q.w.h.begin(&write.ask, "the Topic API")
 		v := done
@@ -278,7 +279,7 @@ func (q *dedupQueue) store(pool *partition.Pool, write *dedupWrite, private bool
 		return err
 	}
 	target, _ := partitions.ForGroup(write.group)
-	stream, last, err := ydb.OpenWriter(ctx, q.w.server.Conn.Topics(), q.path(), target, record.ProducerID)
+	stream, last, err := ydb.OpenWriter(ctx, q.w.Server.Conn.Topics(), q.path(), target, record.ProducerID)
 	if err != nil {
 		return err
 	}
@@ -319,10 +320,10 @@ const simDedupPoll = 3 * time.Second
 func (q *dedupQueue) take(rnd *rand.Rand) (empty bool) {
 	a := new(ask)
 	in := object{"QueueUrl": q.url, "MaxNumberOfMessages": 10, "WaitTimeSeconds": int(simDedupPoll.Seconds()), "VisibilityTimeout": 5}
-	all := messagesOf(q.w.call(context.Background(), rnd, a, "ReceiveMessage", in))
+	all := teststack.MessagesOf(q.w.call(context.Background(), rnd, a, "ReceiveMessage", in))
 	for _, got := range all {
 		q.mu.Lock()
-		if id := text(got["MessageId"]); q.received[id] == nil {
+		if id := teststack.Text(got["MessageId"]); q.received[id] == nil {
 			q.received[id] = a
 		}
 		q.mu.Unlock()
@@ -332,7 +333,7 @@ func (q *dedupQueue) take(rnd *rand.Rand) (empty bool) {
 }
 
 func (q *dedupQueue) consume(ctx context.Context, rnd *rand.Rand) {
-	for rest(ctx, time.Duration(rnd.IntN(4000))*time.Millisecond) {
+	for teststack.Rest(ctx, time.Duration(rnd.IntN(4000))*time.Millisecond) {
 		if time.Now().UnixNano() >= q.pausedUntil.Load() {
 			q.take(rnd)
 		}
@@ -346,13 +347,13 @@ func (q *dedupQueue) drain(rnd *rand.Rand) {
 		quiet++
 		if !q.take(rnd) {
 			quiet = 0
-			rest(context.Background(), 200*time.Millisecond)
+			teststack.Rest(context.Background(), 200*time.Millisecond)
 		}
 		if quiet == 4 {
 			return
 		}
 	}
-	q.w.t.Errorf("%s does not become empty%s", q.name, q.w.h.lockedStory())
+	q.w.T.Errorf("%s does not become empty%s", q.name, q.w.h.lockedStory())
 }
 
 func (q *dedupQueue) purge(rnd *rand.Rand) verdict {
@@ -365,7 +366,7 @@ func (q *dedupQueue) purge(rnd *rand.Rand) verdict {
 }
 
 func (q *dedupQueue) purgeOften(ctx context.Context, rnd *rand.Rand) {
-	for rest(ctx, time.Duration(rnd.IntN(90_000))*time.Millisecond) {
+	for teststack.Rest(ctx, time.Duration(rnd.IntN(90_000))*time.Millisecond) {
 		name := q.usedName(rnd, simRecent)
 		q.purge(rnd)
 		q.send(rnd, name)
@@ -400,7 +401,7 @@ func (q *dedupQueue) dropJournal() bool {
 	q.mu.Unlock()
 	q.w.lastDrop.Store(time.Now().UnixMilli())
 	q.w.h.begin(a, "the Topic API")
-	response, err := q.w.server.Conn.Topics().DropTopic(ctx, &Ydb_Topic.DropTopicRequest{Path: q.journal})
+	response, err := q.w.Server.Conn.Topics().DropTopic(ctx, &Ydb_Topic.DropTopicRequest{Path: q.journal})
 	v := done
 	if ydb.Operation(response.GetOperation(), err, nil) != nil {
 		v = unknown

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"sqsgate/gateway/internal/teststack"
 	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
 )
@@ -66,7 +67,7 @@ func (w *simulation) splitDuringDescription(hit func(int)) {
 	case <-time.After(5 * time.Second):
 		return
 	}
-	rest(context.Background(), simDescribeGap-time.Millisecond)
+	teststack.Rest(context.Background(), simDescribeGap-time.Millisecond)
 	const maxPartitions = 20 // more partitions than the queue can have
 	for partition := range int64(maxPartitions) {
 		if w.control.Split(q.path(), partition) == nil {
@@ -86,7 +87,7 @@ func (w *simulation) describe(path string) *ydb.Description {
 // description.
 func (w *simulation) describeWith(req ydb.DescribeRequest) (d *ydb.Description) {
 	w.persist(func(ctx context.Context) (err error) {
-		d, err = ydb.Describe(ctx, w.all[0].conn.Topics(), req)
+		d, err = ydb.Describe(ctx, w.All[0].Conn.Topics(), req)
 		return err
 	})
 	return d

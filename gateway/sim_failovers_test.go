@@ -11,6 +11,7 @@ import (
 
 	"sqsgate/consumer"
 	"sqsgate/gateway/forward"
+	"sqsgate/gateway/internal/teststack"
 )
 
 // The steps of this file and of sim_shards_test.go set up moments that random faults rarely hit. They run one
@@ -54,7 +55,7 @@ func (w *simulation) runSteps() {
 		steps = append(steps, step{"exceed the write quota of a subscribed queue", w.exceedQuota})
 	}
 	for _, s := range steps {
-		w.agree()
+		w.Agree()
 		w.h.note("step: %s", s.kind)
 		w.hit(s.kind, 0)
 		if s.run() {
@@ -64,18 +65,18 @@ func (w *simulation) runSteps() {
 }
 
 // homeOf returns the name of the gateway that m takes for the owner of a shard.
-func (m *fleetMember) homeOf(q simulated, shard int) string {
+func homeOf(m *teststack.FleetMember, q simulated, shard int) string {
 	spec := consumer.Spec{Topic: q.path(), Consumer: simConsumer, Shard: shard, Shards: q.shards}
-	home, _, _ := m.cluster.Home(spec.Key())
+	home, _, _ := m.Cluster.Home(spec.Key())
 	return home.Name
 }
 
 // shardOwner waits until the membership is stable, and returns the owner of a shard and another gateway.
-func (w *simulation) shardOwner(q simulated, shard int) (owner, other *fleetMember) {
-	w.agree()
-	rest(context.Background(), time.Second)
+func (w *simulation) shardOwner(q simulated, shard int) (owner, other *teststack.FleetMember) {
+	w.Agree()
+	teststack.Rest(context.Background(), time.Second)
 	m, second := w.pair()
-	owner = w.all[slices.IndexFunc(w.all, func(o *fleetMember) bool { return o.name == m.homeOf(q, shard) })]
+	owner = w.All[slices.IndexFunc(w.All, func(o *teststack.FleetMember) bool { return o.Name == homeOf(m, q, shard) })]
 	if owner == m {
 		return owner, second
 	}
@@ -89,8 +90,8 @@ type letter struct {
 }
 
 // trySend returns the message ID, or "" if the send fails.
-func (w *simulation) trySend(m *fleetMember, q simulated, l letter) string {
-	in := object{"QueueUrl": q.url, "MessageBody": l.body, "MessageGroupId": groupIn(l.shard, q.shards)}
+func (w *simulation) trySend(m *teststack.FleetMember, q simulated, l letter) string {
+	in := object{"QueueUrl": q.url, "MessageBody": l.body, "MessageGroupId": teststack.GroupIn(l.shard, q.shards)}
 	if q.fifo {
 		in["MessageDeduplicationId"] = l.body
 	}
@@ -98,35 +99,35 @@ func (w *simulation) trySend(m *fleetMember, q simulated, l letter) string {
 		in["MessageDeduplicationId"] = l.id
 	}
 	var a ask
-	id := text(w.callAt(context.Background(), m, &a, "SendMessage", in)["MessageId"])
-	w.h.note("%s is sent to %s at %s: %s %s", l.body, q.name, m.name, a.verdict, id)
+	id := teststack.Text(w.callAt(context.Background(), m, &a, "SendMessage", in)["MessageId"])
+	w.h.note("%s is sent to %s at %s: %s %s", l.body, q.name, m.Name, a.verdict, id)
 	return id
 }
 
-func (w *simulation) mustSend(m *fleetMember, q simulated, l letter) string {
+func (w *simulation) mustSend(m *teststack.FleetMember, q simulated, l letter) string {
 	id := w.trySend(m, q, l)
 	if id == "" {
-		w.t.Errorf("%s cannot be sent to %s%s", l.body, q.name, w.h.story())
+		w.T.Errorf("%s cannot be sent to %s%s", l.body, q.name, w.h.story())
 	}
 	return id
 }
 
-func (w *simulation) mustPurge(m *fleetMember, q simulated) {
+func (w *simulation) mustPurge(m *teststack.FleetMember, q simulated) {
 	w.mustDo(w.sqsAt(m, "PurgeQueue", object{"QueueUrl": q.url}), nil)
 }
 
 // take receives and deletes messages, and returns their bodies. Each must be received for the first time.
-func (w *simulation) take(m *fleetMember, q simulated, wait time.Duration) (bodies []string) {
+func (w *simulation) take(m *teststack.FleetMember, q simulated, wait time.Duration) (bodies []string) {
 	var a ask
 	response := w.callAt(context.Background(), m, &a, "ReceiveMessage", object{
 		"QueueUrl": q.url, "MaxNumberOfMessages": 10, "WaitTimeSeconds": int(wait.Seconds()), "VisibilityTimeout": 600, "AttributeNames": []string{"ApproximateReceiveCount"},
 	})
 	w.mustDo(a.verdict, nil)
-	for _, got := range messagesOf(response) {
-		if count := member(got, "Attributes")["ApproximateReceiveCount"]; count != "1" {
-			w.t.Errorf("the first receive of %v from %s has the count %v%s", got["Body"], q.name, count, w.h.story())
+	for _, got := range teststack.MessagesOf(response) {
+		if count := teststack.Member(got, "Attributes")["ApproximateReceiveCount"]; count != "1" {
+			w.T.Errorf("the first receive of %v from %s has the count %v%s", got["Body"], q.name, count, w.h.story())
 		}
-		bodies = append(bodies, text(got["Body"]))
+		bodies = append(bodies, teststack.Text(got["Body"]))
 		w.callAt(context.Background(), m, &a, "DeleteMessage", object{"QueueUrl": q.url, "ReceiptHandle": got["ReceiptHandle"]})
 		w.mustDo(a.verdict, nil)
 	}
@@ -134,7 +135,7 @@ func (w *simulation) take(m *fleetMember, q simulated, wait time.Duration) (bodi
 }
 
 // takeRest takes messages until none comes for simPromptly.
-func (w *simulation) takeRest(m *fleetMember, q simulated) (bodies []string) {
+func (w *simulation) takeRest(m *teststack.FleetMember, q simulated) (bodies []string) {
 	for range 20 {
 		more := w.take(m, q, simPromptly)
 		if len(more) == 0 {
@@ -146,10 +147,10 @@ func (w *simulation) takeRest(m *fleetMember, q simulated) (bodies []string) {
 }
 
 // wantRest takes the remaining messages, and deletes the queue. Together with those in got, they must be the wanted ones.
-func (w *simulation) wantRest(m *fleetMember, q simulated, got []string, want ...string) {
+func (w *simulation) wantRest(m *teststack.FleetMember, q simulated, got []string, want ...string) {
 	got = append(got, w.takeRest(m, q)...)
 	if !slices.Equal(slices.Sorted(slices.Values(got)), slices.Sorted(slices.Values(want))) {
-		w.t.Errorf("%s has delivered %q, want %q%s", q.name, got, want, w.h.story())
+		w.T.Errorf("%s has delivered %q, want %q%s", q.name, got, want, w.h.story())
 	}
 	w.deleteQueues(q)
 }
@@ -161,10 +162,10 @@ func (w *simulation) killAfterLease() bool {
 	owner, m := w.shardOwner(q, 0)
 	w.mustSend(m, q, letter{body: "first"})
 	w.wantCounts(q, 1, 0, 0)
-	journal := m.journalOf(q.name)
+	journal := m.JournalOf(q.name)
 	leased, notice := context.WithCancel(context.Background())
 	defer notice()
-	defer owner.topics.intercept(func(ctx context.Context, path string, msg any) error {
+	defer owner.Topics.Intercept(func(ctx context.Context, path string, msg any) error {
 		response, _ := msg.(*Ydb_Topic.StreamWriteMessage_FromServer)
 		if path == journal && response.GetWriteResponse() != nil {
 			notice()
@@ -175,22 +176,22 @@ func (w *simulation) killAfterLease() bool {
 	var got []string
 	var requests sync.WaitGroup
 	requests.Go(func() { got = w.take(m, q, 10*time.Second) })
-	hit := !rest(leased, time.Second)
-	rest(context.Background(), 300*time.Millisecond)
+	hit := !teststack.Rest(leased, time.Second)
+	teststack.Rest(context.Background(), 300*time.Millisecond)
 	want := []string{"first", "second"}
 	for s := 1; s < q.shards; s++ {
-		if m.homeOf(q, s) != owner.name {
+		if homeOf(m, q, s) != owner.Name {
 			w.mustSend(m, q, letter{shard: s, body: "other"})
 			want = append(want, "other")
 			break
 		}
 	}
-	rest(context.Background(), 300*time.Millisecond)
+	teststack.Rest(context.Background(), 300*time.Millisecond)
 	w.kill(owner)
 	requests.Wait()
 	w.mustSend(m, q, letter{body: "second"})
 	w.wantRest(m, q, got, want...)
-	w.start(owner.name)
+	w.start(owner.Name)
 	return hit
 }
 
@@ -205,7 +206,7 @@ func (w *simulation) purgeLate(shards int) bool {
 	var mu sync.Mutex
 	attempts := make(map[string]int) // by kind and shard
 	var withheld []func()
-	w.onPeer.Store(new(peerFilter(func(to *fleetMember, from string, request []byte) error {
+	w.OnPeer.Store(new(teststack.PeerFilter(func(to *teststack.FleetMember, from string, request []byte) error {
 		var op forward.Operation
 		_, err := op.UnmarshalMsg(request)
 		if err != nil || op.Queue != q.name {
@@ -218,11 +219,11 @@ func (w *simulation) purgeLate(shards int) bool {
 		if attempts[key] > 2 {
 			return nil
 		}
-		withheld = append(withheld, to.lateRequest(from, request))
+		withheld = append(withheld, lateRequest(to, from, request))
 		return errWithheld
 	})))
 	w.mustPurge(m, q)
-	w.onPeer.Store(nil)
+	w.OnPeer.Store(nil)
 	var want []string
 	for s := range q.shards {
 		want = append(want, fmt.Sprint("after", s))
@@ -249,34 +250,34 @@ func (w *simulation) createFIFO(name string, shards int) simulated {
 func (w *simulation) sendToFormerOwner(q simulated) bool {
 	owner, m := w.shardOwner(q, 0)
 	w.mustSend(owner, q, letter{body: "before", id: "job"})
-	open := owner.topics.hold()
+	open := owner.Topics.Hold()
 	w.mustPurge(m, q)
-	replaced := m.homeOf(q, 0) != owner.name
+	replaced := homeOf(m, q, 0) != owner.Name
 	time.AfterFunc(time.Second, open)
 	again := letter{body: "after", id: "job"}
 	if w.trySend(owner, q, again) == "" {
 		w.mustSend(m, q, again)
 	}
-	rest(context.Background(), time.Second)
-	w.agree()
+	teststack.Rest(context.Background(), time.Second)
+	w.Agree()
 	w.wantRest(m, q, nil, "after")
 	return replaced
 }
 
 // stallWrite holds an owner's write of X until resume is called. Meanwhile its successor m stores X, and a client
 // receives the messages in got.
-func (w *simulation) stallWrite(q simulated) (m *fleetMember, got []string, resume func() (replaced bool)) {
+func (w *simulation) stallWrite(q simulated) (m *teststack.FleetMember, got []string, resume func() (replaced bool)) {
 	owner, m := w.shardOwner(q, 0)
 	w.mustSend(m, q, letter{body: "opening"})
 	got = w.take(m, q, simPromptly)
-	open := owner.topics.hold()
+	open := owner.Topics.Hold()
 	w.mustSend(m, q, letter{body: "X"})
-	replaced := m.homeOf(q, 0) != owner.name
+	replaced := homeOf(m, q, 0) != owner.Name
 	got = append(got, w.take(m, q, simPromptly)...)
 	return m, got, func() bool {
 		open()
-		w.agree()
-		rest(context.Background(), time.Second)
+		w.Agree()
+		teststack.Rest(context.Background(), time.Second)
 		return replaced
 	}
 }
@@ -313,19 +314,19 @@ func (w *simulation) writeAfterPurge(q simulated) bool {
 func (w *simulation) sendToBothOwners(q simulated) bool {
 	owner, m := w.shardOwner(q, 0)
 	w.mustSend(m, q, letter{body: "opening"})
-	open := owner.topics.hold()
+	open := owner.Topics.Hold()
 	var late string
 	var first sync.WaitGroup
 	first.Go(func() { late = w.trySend(owner, q, letter{body: "X"}) })
-	rest(context.Background(), 10*time.Millisecond)
+	teststack.Rest(context.Background(), 10*time.Millisecond)
 	id := w.mustSend(m, q, letter{body: "X"})
-	replaced := m.homeOf(q, 0) != owner.name
+	replaced := homeOf(m, q, 0) != owner.Name
 	open()
 	first.Wait()
 	if late != "" && late != id && !ownMessageID.covers(replaced) {
-		w.t.Errorf("X was sent twice to %s, as %s and %s%s", q.name, id, late, w.h.story())
+		w.T.Errorf("X was sent twice to %s, as %s and %s%s", q.name, id, late, w.h.story())
 	}
-	w.agree()
+	w.Agree()
 	w.wantRest(m, q, nil, "opening", "X")
 	return late != ""
 }

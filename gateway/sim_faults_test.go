@@ -13,19 +13,10 @@ import (
 
 	"sqsgate/consumer/journal"
 	"sqsgate/gateway/catalog"
+	"sqsgate/gateway/internal/teststack"
 	"sqsgate/internal/sns/entry"
 	"sqsgate/internal/testserver"
 	"sqsgate/topicd"
-)
-
-const (
-	// simOverdue is how long a gateway may keep a call open that gets no response, unless a quota can explain that.
-	simOverdue = 15 * time.Second
-	// simRounds is how often a seed injects a fault that does not hit.
-	simRounds = 8
-
-	simStateRoot = "/local/sqsgate"
-	simCatalog   = simStateRoot + "/catalog"
 )
 
 // simFault is a kind of fault. inject calls hit, at once or later, with the number of calls or sessions
@@ -37,10 +28,10 @@ type simFault struct {
 
 // disturb injects every kind of fault in random order, repeats those that did not hit, and repairs all of them.
 func (w *simulation) disturb() {
-	w.control.OnOverdueBy(testserver.OverdueLimits(simOverdue), func(what string) { w.t.Error(what) })
+	w.control.OnOverdueBy(testserver.OverdueLimits(teststack.SimOverdue), func(what string) { w.T.Error(what) })
 	deck := slices.Concat(w.processFaults(), w.processFaults(), w.networkFaults(), w.topicFaults(), w.callFaults(), w.membershipFaults(), w.staleFaults(), w.descriptionFaults())
 	pace := time.Duration(1+w.faults.IntN(4)) * time.Second
-	for round := range simRounds {
+	for round := range teststack.SimRounds {
 		w.faults.Shuffle(len(deck), func(i, j int) { deck[i], deck[j] = deck[j], deck[i] })
 		for _, f := range deck {
 			w.pause(pace)
@@ -49,7 +40,7 @@ func (w *simulation) disturb() {
 			f.inject(func(n int) { w.hit(f.kind, n) })
 			// A repeated fault gets time to hit, because the calls that it needs may be rare.
 			for waited := 0; round > 0 && waited < 6 && w.hits.Count(f.kind) == 0; waited++ {
-				rest(context.Background(), time.Second)
+				teststack.Rest(context.Background(), time.Second)
 			}
 		}
 		deck = slices.DeleteFunc(deck, func(f simFault) bool { return w.hits.Count(f.kind) > 0 })
@@ -81,7 +72,7 @@ func (w *simulation) serverHit(h topicd.Hit) {
 
 // pause waits for a random time.
 func (w *simulation) pause(maxDelay time.Duration) {
-	rest(context.Background(), time.Duration(w.faults.Int64N(int64(maxDelay))))
+	teststack.Rest(context.Background(), time.Duration(w.faults.Int64N(int64(maxDelay))))
 }
 
 // later repairs a fault after a random time.
@@ -93,30 +84,30 @@ func (w *simulation) later(maxDelay time.Duration, what string, mend func()) {
 }
 
 // pair returns two different gateways.
-func (w *simulation) pair() (m, other *fleetMember) {
-	order := w.faults.Perm(len(w.all))
-	return w.all[order[0]], w.all[order[1]]
+func (w *simulation) pair() (m, other *teststack.FleetMember) {
+	order := w.faults.Perm(len(w.All))
+	return w.All[order[0]], w.All[order[1]]
 }
 
 // processFaults stop or pause a gateway.
 func (w *simulation) processFaults() []simFault {
-	stop := func(how func(*fleetMember)) func(func(int)) {
+	stop := func(how func(*teststack.FleetMember)) func(func(int)) {
 		return func(hit func(int)) {
-			if len(w.all) < 3 {
+			if len(w.All) < 3 {
 				w.join()
 				w.pause(3 * time.Second)
 			}
 			m, _ := w.pair()
 			how(m)
-			hit(int(m.topics.broken.Load()))
+			hit(int(m.Topics.Broken.Load()))
 			w.restart(m)
 		}
 	}
 	stall := simFault{"stall a gateway", func(hit func(int)) {
 		m, _ := w.pair()
-		opens := []func(){m.topics.holdCounting(func() { hit(1) })}
-		w.eachWay(m.name, func(g *gate) { opens = append(opens, g.hold()) })
-		w.later(6*time.Second, m.name+" is stalled", func() {
+		opens := []func(){m.Topics.HoldCounting(func() { hit(1) })}
+		w.eachWay(m.Name, func(g *teststack.Gate) { opens = append(opens, g.Hold()) })
+		w.later(6*time.Second, m.Name+" is stalled", func() {
 			for _, open := range opens {
 				open()
 			}
@@ -130,42 +121,42 @@ func (w *simulation) networkFaults() []simFault {
 	return []simFault{
 		{"cut the link to the topic server", func(hit func(int)) {
 			m, _ := w.pair()
-			before := m.topics.broken.Load()
-			m.topics.cut()
-			w.later(6*time.Second, m.name+" is cut off from the topic server", sync.OnceFunc(func() {
-				hit(int(m.topics.broken.Load() - before))
-				if !m.dead.Load() {
-					m.topics.mend()
+			before := m.Topics.Broken.Load()
+			m.Topics.Cut()
+			w.later(6*time.Second, m.Name+" is cut off from the topic server", sync.OnceFunc(func() {
+				hit(int(m.Topics.Broken.Load() - before))
+				if !m.Dead.Load() {
+					m.Topics.Mend()
 				}
 			}))
 		}},
 		{"hold the link to the topic server", func(hit func(int)) {
 			m, _ := w.pair()
-			w.later(6*time.Second, "nothing passes from "+m.name+" to the topic server", m.topics.holdCounting(func() { hit(1) }))
+			w.later(6*time.Second, "nothing passes from "+m.Name+" to the topic server", m.Topics.HoldCounting(func() { hit(1) }))
 		}},
 		{"hold a peer link in one direction", func(hit func(int)) {
 			m, other := w.pair()
-			w.later(6*time.Second, "nothing passes from "+m.name+" to "+other.name, w.net.way(m.name, other.name).holdCounting(func() { hit(1) }))
+			w.later(6*time.Second, "nothing passes from "+m.Name+" to "+other.Name, w.Net.Way(m.Name, other.Name).HoldCounting(func() { hit(1) }))
 		}},
 		{"hold a peer link in both directions", func(hit func(int)) {
 			m, other := w.pair()
-			there := w.net.way(m.name, other.name).holdCounting(func() { hit(1) })
-			back := w.net.way(other.name, m.name).holdCounting(func() { hit(1) })
-			w.later(6*time.Second, "nothing passes between "+m.name+" and "+other.name, func() { there(); back() })
+			there := w.Net.Way(m.Name, other.Name).HoldCounting(func() { hit(1) })
+			back := w.Net.Way(other.Name, m.Name).HoldCounting(func() { hit(1) })
+			w.later(6*time.Second, "nothing passes between "+m.Name+" and "+other.Name, func() { there(); back() })
 		}},
 		{"deliver peer requests late", w.delayPeerRequests},
 		{"deliver peer requests late", w.delayPeerRequests},
 		{"refuse peer connections", func(hit func(int)) {
 			m, other := w.pair()
-			before := w.net.rejected.Load()
-			w.net.reject(m.name, other.name, true)
-			for _, g := range []*gate{w.net.way(m.name, other.name), w.net.way(other.name, m.name)} {
-				g.cut()
-				g.mend()
+			before := w.Net.Rejected.Load()
+			w.Net.Reject(m.Name, other.Name, true)
+			for _, g := range []*teststack.Gate{w.Net.Way(m.Name, other.Name), w.Net.Way(other.Name, m.Name)} {
+				g.Cut()
+				g.Mend()
 			}
-			w.later(6*time.Second, m.name+" and "+other.name+" refuse each other", sync.OnceFunc(func() {
-				w.net.reject(m.name, other.name, false)
-				hit(int(w.net.rejected.Load() - before))
+			w.later(6*time.Second, m.Name+" and "+other.Name+" refuse each other", sync.OnceFunc(func() {
+				w.Net.Reject(m.Name, other.Name, false)
+				hit(int(w.Net.Rejected.Load() - before))
 			}))
 		}},
 	}
@@ -175,20 +166,20 @@ var errWithheld = errors.New("the connection has stalled")
 
 // lateRequest returns a function that delivers a request whose sender has given up. The end of its connection
 // follows a second later.
-func (m *fleetMember) lateRequest(from string, request []byte) (arrive func()) {
+func lateRequest(m *teststack.FleetMember, from string, request []byte) (arrive func()) {
 	request = slices.Clone(request)
 	return func() {
 		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 		defer cancel()
-		if !m.dead.Load() {
-			_, _ = m.server.PeerHandler(ctx, from, request) // nobody waits for the response
+		if !m.Dead.Load() {
+			_, _ = m.Server.PeerHandler(ctx, from, request) // nobody waits for the response
 		}
 	}
 }
 
 // delayPeerRequests fails every third request between gateways, of any kind, and delivers it after its retry.
 func (w *simulation) delayPeerRequests(hit func(int)) {
-	filter := new(peerFilter(func(to *fleetMember, from string, request []byte) error {
+	filter := new(teststack.PeerFilter(func(to *teststack.FleetMember, from string, request []byte) error {
 		w.mu.Lock()
 		withheld := w.rnd.IntN(3) == 0
 		delay := time.Duration(w.rnd.IntN(5000)) * time.Millisecond
@@ -197,15 +188,15 @@ func (w *simulation) delayPeerRequests(hit func(int)) {
 			return nil
 		}
 		hit(1)
-		arrive := to.lateRequest(from, request)
+		arrive := lateRequest(to, from, request)
 		w.background.Go(func() {
-			rest(context.Background(), delay)
+			teststack.Rest(context.Background(), delay)
 			arrive()
 		})
 		return errWithheld
 	}))
-	w.onPeer.Store(filter)
-	w.later(6*time.Second, "peer requests arrive late", func() { w.onPeer.CompareAndSwap(filter, nil) })
+	w.OnPeer.Store(filter)
+	w.later(6*time.Second, "peer requests arrive late", func() { w.OnPeer.CompareAndSwap(filter, nil) })
 }
 
 // simTargets are the kinds of topics that faults aim at.
@@ -215,18 +206,18 @@ var simTargets = []string{"queue", "queue journal", "SNS topic", "SNS topic jour
 func (w *simulation) aimAt(name, topicTarget, journalTarget string) {
 	q := w.entry(name)
 	w.paths[topicTarget] = append(w.paths[topicTarget], q.Topic)
-	w.paths[journalTarget] = append(w.paths[journalTarget], journal.FlatPath(simStateRoot, strings.TrimPrefix(q.Topic, "/local"), q.Consumer, q.Incarnation))
+	w.paths[journalTarget] = append(w.paths[journalTarget], journal.FlatPath(teststack.SimStateRoot, strings.TrimPrefix(q.Topic, "/local"), q.Consumer, q.Incarnation))
 }
 
 // entry returns a queue or a subscription from the catalog.
 func (w *simulation) entry(name string) catalog.Queue {
-	get := w.all[0].catalog.Get
+	get := w.All[0].Catalog.Get
 	if entry.Is(name) {
-		get = w.all[0].catalog.SNS().Get
+		get = w.All[0].Catalog.SNS().Get
 	}
-	q, err := get(w.t.Context(), name)
+	q, err := get(w.T.Context(), name)
 	if err != nil {
-		w.t.Fatalf("%s: %v%s", name, err, w.h.story())
+		w.T.Fatalf("%s: %v%s", name, err, w.h.story())
 	}
 	return q
 }
@@ -263,7 +254,7 @@ func (w *simulation) topicFaults() (list []simFault) {
 		}
 	}
 	return append(list, simFault{"Silence a directory", func(hit func(int)) {
-		stream, scope := []string{"StreamRead", "StreamWrite"}[w.faults.IntN(2)], []string{simStateRoot, ""}[w.faults.IntN(2)]
+		stream, scope := []string{"StreamRead", "StreamWrite"}[w.faults.IntN(2)], []string{teststack.SimStateRoot, ""}[w.faults.IntN(2)]
 		w.h.note("every %s in %q goes silent", stream, scope)
 		hit(w.control.Silence(stream, scope))
 	}})
@@ -299,14 +290,14 @@ func (w *simulation) callFaults() (list []simFault) {
 func (w *simulation) silenceAll() {
 	w.h.note("every session goes silent")
 	w.hit("Silence everything", w.control.Silence("StreamRead", "")+w.control.Silence("StreamWrite", ""))
-	rest(context.Background(), simOverdue)
+	teststack.Rest(context.Background(), teststack.SimOverdue)
 }
 
 // comeAndGo lets gateways join and leave for up to 90 s. At least two remain.
 func (w *simulation) comeAndGo() {
 	for until := time.Now().Add(time.Duration(30+w.faults.IntN(60)) * time.Second); time.Now().Before(until); {
 		w.pause(6 * time.Second)
-		if n := len(w.all); n < 3 || n < 4 && w.faults.IntN(3) == 0 {
+		if n := len(w.All); n < 3 || n < 4 && w.faults.IntN(3) == 0 {
 			w.join()
 			continue
 		}
@@ -317,10 +308,10 @@ func (w *simulation) comeAndGo() {
 }
 
 // restart usually replaces a stopped gateway under the same name.
-func (w *simulation) restart(m *fleetMember) {
+func (w *simulation) restart(m *teststack.FleetMember) {
 	if w.faults.IntN(3) > 0 {
 		w.pause(3 * time.Second)
-		w.start(m.name)
+		w.start(m.Name)
 	}
-	w.h.note("%d gateways", len(w.all))
+	w.h.note("%d gateways", len(w.All))
 }

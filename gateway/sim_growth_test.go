@@ -11,6 +11,7 @@ import (
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 
+	"sqsgate/gateway/internal/teststack"
 	"sqsgate/internal/testfault"
 	"sqsgate/partition"
 )
@@ -36,15 +37,15 @@ func newGrowthRun(t *testing.T, seed uint64, keep testfault.Keep) growthRun {
 	keep(w.h.complete)
 	w.graceful = false
 	w.overloaded = true
-	w.configurePool = func(o *partition.Options) { o.FIFORate = simGrowthRate }
+	w.ConfigurePool = func(o *partition.Options) { o.FIFORate = simGrowthRate }
 
 	for range 3 {
 		w.join()
 	}
-	w.agree()
+	w.Agree()
 
 	for _, shards := range []int{1, 2} {
-		q := w.createQueue(fmt.Sprint("growing", shards, ".fifo"), shards, writeSpeed, fmt.Sprint(simGrowthSpeed), maxPartitions, "3")
+		q := w.createQueue(fmt.Sprint("growing", shards, ".fifo"), shards, teststack.WriteSpeed, fmt.Sprint(simGrowthSpeed), teststack.MaxPartitions, "3")
 		w.queues = append(w.queues, q)
 		w.aimAt(q.name, "queue", "queue journal")
 	}
@@ -57,10 +58,10 @@ func (r growthRun) run() {
 	var clients sync.WaitGroup
 	for _, q := range r.queues {
 		for n := range simGrowthSenders {
-			rnd := source(80, r.faults.Uint64())
+			rnd := teststack.Source(80, r.faults.Uint64())
 			clients.Go(func() { r.produce(ctx, rnd, q, n) })
 		}
-		c := &simClient{w: r.simulation, q: q, rnd: source(81, r.faults.Uint64())}
+		c := &simClient{w: r.simulation, q: q, rnd: teststack.Source(81, r.faults.Uint64())}
 		clients.Go(func() { c.consume(ctx) })
 	}
 
@@ -78,14 +79,14 @@ func (r growthRun) run() {
 
 	stopClients()
 	clients.Wait()
-	rest(context.Background(), simOverdue)
+	teststack.Rest(context.Background(), teststack.SimOverdue)
 	r.h.noteFaults(began, time.Now())
 	r.drain()
-	r.h.check(r.t)
+	r.h.check(r.T)
 
 	r.background.Wait()
 	for _, m := range r.lost { // They are closed in the end.
-		m.topics.mend()
+		m.Topics.Mend()
 	}
 }
 
@@ -94,7 +95,7 @@ func (r growthRun) run() {
 func (r growthRun) produce(ctx context.Context, rnd *rand.Rand, q simulated, sender int) {
 	padding := object{"padding": object{"DataType": "String", "StringValue": strings.Repeat("x", simGrowthBytes)}}
 
-	for n := 0; rest(ctx, time.Duration(rnd.IntN(400))*time.Millisecond); n++ {
+	for n := 0; teststack.Rest(ctx, time.Duration(rnd.IntN(400))*time.Millisecond); n++ {
 		m := &message{queue: q.name, fifo: true, group: fmt.Sprint(sender, "/", rnd.IntN(16)), body: fmt.Sprint(sender, "-", n)}
 		r.h.expect(m)
 		r.call(context.Background(), rnd, &m.send, "SendMessage", object{
@@ -106,7 +107,7 @@ func (r growthRun) produce(ctx context.Context, rnd *rand.Rand, q simulated, sen
 func (r growthRun) setMaximum(maximum int) {
 	for _, q := range r.queues {
 		m, _ := r.pair()
-		r.mustDo(r.setAttribute(m, q, maxPartitions, maximum), nil)
+		r.mustDo(r.setAttribute(m, q, teststack.MaxPartitions, maximum), nil)
 	}
 }
 
@@ -118,12 +119,12 @@ func (r growthRun) growTo(partitions int) {
 	owner, _ := r.shardOwner(r.queues[r.faults.IntN(len(r.queues))], 0)
 	r.kill(owner)
 	r.pause(3 * time.Second)
-	r.start(owner.name)
+	r.start(owner.Name)
 
 	for _, q := range r.queues {
-		for countActive(r.describe(q.path())) < partitions {
+		for teststack.CountActive(r.describe(q.path())) < partitions {
 			if time.Now().After(deadline) {
-				r.t.Errorf("%s has not grown to %d partitions%s", q.name, partitions, r.h.lockedStory())
+				r.T.Errorf("%s has not grown to %d partitions%s", q.name, partitions, r.h.lockedStory())
 				return
 			}
 			r.later(time.Second, "no acknowledgements from "+q.name, r.control.HoldAcks(q.path()))
@@ -132,5 +133,5 @@ func (r growthRun) growTo(partitions int) {
 			r.pause(10 * time.Second)
 		}
 	}
-	r.agree()
+	r.Agree()
 }

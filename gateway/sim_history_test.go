@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"sqsgate/gateway/internal/teststack"
 	"sqsgate/internal/testfault"
 )
 
@@ -55,8 +56,8 @@ const (
 
 // ask is a request.
 type ask struct {
-	at       string       // the gateway
-	process  *fleetMember // the gateway's process, if known
+	at       string                 // the gateway
+	process  *teststack.FleetMember // the gateway's process, if known
 	from, to instant
 	verdict  verdict
 }

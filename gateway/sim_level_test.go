@@ -14,6 +14,7 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
 	"sqsgate/gateway/admin"
+	"sqsgate/gateway/internal/teststack"
 	"sqsgate/internal/format"
 	"sqsgate/members"
 	"sqsgate/topicd"
@@ -39,43 +40,43 @@ func simFirstLevel(seed uint64) format.Level {
 }
 
 // joinOldest starts a gateway that supports no level above the seed's first. Later ones support all levels.
-func (w *simulation) joinOldest() *fleetMember {
-	w.protocols = members.Protocols{Min: uint32(format.Oldest), Max: uint32(simFirstLevel(w.seed))}
+func (w *simulation) joinOldest() *teststack.FleetMember {
+	w.Protocols = members.Protocols{Min: uint32(format.Oldest), Max: uint32(simFirstLevel(w.seed))}
 	old := w.join()
-	w.protocols.Max = uint32(format.Latest)
+	w.Protocols.Max = uint32(format.Latest)
 	return old
 }
 
 // raiseLevel is the first step of a seed. Clients send, publish and dead-letter messages while the oldest
 // gateway stops and the others raise the level. No format of the new level may be written before that.
 // The step deletes its queues and topics in the end.
-func (w *simulation) raiseLevel(old *fleetMember, rnd *rand.Rand) {
+func (w *simulation) raiseLevel(old *teststack.FleetMember, rnd *rand.Rand) {
 	first := simFirstLevel(w.seed)
-	w.awaitLevel(first, w.all...)
+	w.awaitLevel(first, w.All...)
 	watch := &levelWatch{w: w, old: old, level: first}
 	defer w.control.Intercept(watch.observe)()
 	queues, topics := w.createEarly()
-	poison := w.newPoisoner(source(50, rnd.Uint64()))
+	poison := w.newPoisoner(teststack.Source(50, rnd.Uint64()))
 
 	ctx, stopClients := context.WithCancel(context.Background())
 	var clients sync.WaitGroup
 	for i, q := range queues {
-		producer := &simClient{w: w, q: q, name: q.name, rnd: source(51, rnd.Uint64())}
-		consumer := &simClient{w: w, q: q, rnd: source(52, rnd.Uint64())}
-		publisher := &simClient{w: w, rnd: source(53, rnd.Uint64())}
+		producer := &simClient{w: w, q: q, name: q.name, rnd: teststack.Source(51, rnd.Uint64())}
+		consumer := &simClient{w: w, q: q, rnd: teststack.Source(52, rnd.Uint64())}
+		publisher := &simClient{w: w, rnd: teststack.Source(53, rnd.Uint64())}
 		clients.Go(func() { producer.produce(ctx) })
 		clients.Go(func() { consumer.consume(ctx) })
 		clients.Go(func() { publisher.publish(ctx, topics[i]) })
 	}
 	clients.Go(func() { poison.work(ctx) })
-	purged := simulated{name: "early-purged", url: old.create("early-purged", nil), shards: 1}
+	purged := simulated{name: "early-purged", url: old.Create("early-purged", nil), shards: 1}
 	w.mustSend(old, purged, letter{body: "before"})
-	w.mustPurge(w.all[1], purged)
+	w.mustPurge(w.All[1], purged)
 	w.mustSend(old, purged, letter{body: "after"})
-	cleared := simulated{name: "early-purged.fifo", url: old.create("early-purged.fifo", object{"FifoQueue": "true"}), fifo: true, shards: 1}
+	cleared := simulated{name: "early-purged.fifo", url: old.Create("early-purged.fifo", object{"FifoQueue": "true"}), fifo: true, shards: 1}
 	w.mustSend(old, cleared, letter{body: "early", id: "job"})
 
-	rest(ctx, time.Duration(2000+rnd.IntN(3000))*time.Millisecond)
+	teststack.Rest(ctx, time.Duration(2000+rnd.IntN(3000))*time.Millisecond)
 	if first < format.Cursors {
 		w.askTooEarly(queues[0])
 	}
@@ -84,31 +85,31 @@ func (w *simulation) raiseLevel(old *fleetMember, rnd *rand.Rand) {
 	} else {
 		w.raiseWithFaults(old, rnd)
 	}
-	w.awaitLevel(format.Latest, w.all...)
+	w.awaitLevel(format.Latest, w.All...)
 	w.hit(hitRaise, 1)
-	rest(ctx, 5*time.Second) // the subscriptions are converted meanwhile
+	teststack.Rest(ctx, 5*time.Second) // the subscriptions are converted meanwhile
 	stopClients()
 	clients.Wait()
 
 	w.drainQueues(queues)
 	poison.check()
-	w.wantRest(w.all[0], purged, nil, "after")
+	w.wantRest(w.All[0], purged, nil, "after")
 	w.purgeAtLatestLevel(cleared)
 	for _, t := range topics {
-		w.mustDo(w.snsAt(w.all[0], "DeleteTopic", "TopicArn", topicPrefix+t.Name))
+		w.mustDo(w.snsAt(w.All[0], "DeleteTopic", "TopicArn", teststack.TopicPrefix+t.Name))
 	}
 	for _, url := range []string{queues[0].url, queues[1].url, poison.url, poison.deadURL} {
-		w.mustDo(w.sqsAt(w.all[0], "DeleteQueue", object{"QueueUrl": url}), nil)
+		w.mustDo(w.sqsAt(w.All[0], "DeleteQueue", object{"QueueUrl": url}), nil)
 	}
 }
 
 // purgeAtLatestLevel checks that an ID from before the level rose lasts until the next purge.
 func (w *simulation) purgeAtLatestLevel(q simulated) {
-	m := w.all[0]
+	m := w.All[0]
 	w.mustSend(m, q, letter{body: "repeated", id: "job"})
 	got := w.takeRest(m, q)
-	if !w.noCooldown {
-		rest(context.Background(), time.Minute)
+	if !w.NoCooldown {
+		teststack.Rest(context.Background(), time.Minute)
 	}
 	w.mustPurge(m, q)
 	w.mustSend(m, q, letter{body: "anew", id: "job"})
@@ -116,20 +117,20 @@ func (w *simulation) purgeAtLatestLevel(q simulated) {
 }
 
 func (w *simulation) mustDo(v verdict, body []byte) {
-	w.t.Helper()
+	w.T.Helper()
 	if v != done {
-		w.t.Errorf("a request was %s: %s%s", v, body, w.h.story())
+		w.T.Errorf("a request was %s: %s%s", v, body, w.h.story())
 	}
 }
 
 // createEarly creates a standard and a FIFO queue, each subscribed to a topic of its type.
 func (w *simulation) createEarly() (queues []simulated, topics []*simTopic) {
-	m := w.all[0]
+	m := w.All[0]
 	for _, suffix := range []string{"", ".fifo"} {
-		t := &simTopic{Topic: m.fanOut("early-fan"+suffix, nil)}
+		t := &simTopic{Topic: m.FanOut("early-fan"+suffix, nil)}
 		q := simulated{name: "early" + suffix, fifo: t.FIFO}
-		q.url = m.create(q.name, t.queueAttributes())
-		m.subscribeRaw(t.Topic, q.name)
+		q.url = m.Create(q.name, t.queueAttributes())
+		m.SubscribeRaw(t.Topic, q.name)
 		t.queues = []simulated{q}
 		queues = append(queues, q)
 		topics = append(topics, t)
@@ -140,12 +141,12 @@ func (w *simulation) createEarly() (queues []simulated, topics []*simTopic) {
 // askTooEarly asks every gateway for the features of level 4, which each of them must reject.
 func (w *simulation) askTooEarly(q simulated) {
 	selection := admin.MessageQuery{Selection: admin.Selection{Contains: q.name}}
-	for _, m := range w.all {
-		created := w.sqsAt(m, "CreateQueue", object{"QueueName": "too-early", "Attributes": sharded("too-early", 2)})
-		_, editErr := m.server.Overview().EditMessages(w.t.Context(), q.name, admin.Edit{Action: admin.ActionRelease, MessageQuery: selection})
-		_, replayErr := m.server.Overview().StartReplay(w.t.Context(), q.name, admin.ReplayRequest{MessageQuery: selection})
+	for _, m := range w.All {
+		created := w.sqsAt(m, "CreateQueue", object{"QueueName": "too-early", "Attributes": teststack.Sharded("too-early", 2)})
+		_, editErr := m.Server.Overview().EditMessages(w.T.Context(), q.name, admin.Edit{Action: admin.ActionRelease, MessageQuery: selection})
+		_, replayErr := m.Server.Overview().StartReplay(w.T.Context(), q.name, admin.ReplayRequest{MessageQuery: selection})
 		if created != rejected || editErr == nil || replayErr == nil {
-			w.t.Errorf("%s at level %d: shards are %s; edit: %v; replay: %v", m.name, m.catalog.Level(), created, editErr, replayErr)
+			w.T.Errorf("%s at level %d: shards are %s; edit: %v; replay: %v", m.Name, m.Catalog.Level(), created, editErr, replayErr)
 		}
 		w.hit(hitRejected, 1)
 	}
@@ -153,30 +154,30 @@ func (w *simulation) askTooEarly(q simulated) {
 
 // raiseWithFaults kills the oldest gateway. One of the others learns late that the level has risen, and
 // meanwhile takes over journals that have its formats.
-func (w *simulation) raiseWithFaults(old *fleetMember, rnd *rand.Rand) {
+func (w *simulation) raiseWithFaults(old *teststack.FleetMember, rnd *rand.Rand) {
 	defer func(began time.Time) { w.h.noteFaults(began, time.Now()) }(time.Now())
 	w.kill(old)
-	order := rnd.Perm(len(w.all))
-	lagging, informed := w.all[order[0]], w.all[order[1]]
-	rest(context.Background(), 6*time.Second) // the level rises a few seconds later
-	defer lagging.freezeCatalog(func() {})()
+	order := rnd.Perm(len(w.All))
+	lagging, informed := w.All[order[0]], w.All[order[1]]
+	teststack.Rest(context.Background(), 6*time.Second) // the level rises a few seconds later
+	defer lagging.FreezeCatalog(func() {})()
 	w.awaitLevel(format.Latest, informed)
-	rest(context.Background(), 2*time.Second)
+	teststack.Rest(context.Background(), 2*time.Second)
 	w.leave(informed)
-	rest(context.Background(), 2*time.Second)
-	if lagging.catalog.Level() < format.Latest {
+	teststack.Rest(context.Background(), 2*time.Second)
+	if lagging.Catalog.Level() < format.Latest {
 		w.hit(hitLagging, 1)
 	}
-	w.start(informed.name)
+	w.start(informed.Name)
 }
 
 // awaitLevel waits until the gateways have reached a level.
-func (w *simulation) awaitLevel(level format.Level, gateways ...*fleetMember) {
+func (w *simulation) awaitLevel(level format.Level, gateways ...*teststack.FleetMember) {
 	for _, m := range gateways {
 		select {
-		case <-m.catalog.LevelRecorded(level):
+		case <-m.Catalog.LevelRecorded(level):
 		case <-time.After(30 * time.Second):
-			w.t.Errorf("%s stays at level %d%s", m.name, m.catalog.Level(), w.h.story())
+			w.T.Errorf("%s stays at level %d%s", m.Name, m.Catalog.Level(), w.h.story())
 		}
 	}
 }
@@ -190,8 +191,8 @@ type poisoner struct {
 }
 
 func (w *simulation) newPoisoner(rnd *rand.Rand) *poisoner {
-	p := &poisoner{w: w, rnd: rnd, deadURL: w.all[0].create("early-dead", nil)}
-	p.url = w.all[0].create("early-poison", object{"RedrivePolicy": redrivePolicy("early-dead", 1), "VisibilityTimeout": "0"})
+	p := &poisoner{w: w, rnd: rnd, deadURL: w.All[0].Create("early-dead", nil)}
+	p.url = w.All[0].Create("early-poison", object{"RedrivePolicy": teststack.RedrivePolicy("early-dead", 1), "VisibilityTimeout": "0"})
 	return p
 }
 
@@ -200,7 +201,7 @@ func (p *poisoner) receive() {
 }
 
 func (p *poisoner) work(ctx context.Context) {
-	for n := 0; rest(ctx, time.Duration(p.rnd.IntN(800))*time.Millisecond); n++ {
+	for n := 0; teststack.Rest(ctx, time.Duration(p.rnd.IntN(800))*time.Millisecond); n++ {
 		body := fmt.Sprint("poison ", n)
 		if p.w.call(context.Background(), p.rnd, new(ask), "SendMessage", object{"QueueUrl": p.url, "MessageBody": body}) != nil {
 			p.sent = append(p.sent, body)
@@ -213,12 +214,12 @@ func (p *poisoner) work(ctx context.Context) {
 func (p *poisoner) check() {
 	for range 10 {
 		p.receive()
-		rest(context.Background(), 200*time.Millisecond)
+		teststack.Rest(context.Background(), 200*time.Millisecond)
 	}
 	copies := p.w.countBodies(simulated{name: "early-dead"})
 	for _, body := range p.sent {
 		if copies[body] != 1 {
-			p.w.t.Errorf("%s was dead-lettered %d times%s", body, copies[body], p.w.h.story())
+			p.w.T.Errorf("%s was dead-lettered %d times%s", body, copies[body], p.w.h.story())
 		}
 	}
 }
@@ -227,7 +228,7 @@ func (p *poisoner) check() {
 // shares no code with the checks in the gateway.
 type levelWatch struct {
 	w   *simulation
-	old *fleetMember
+	old *teststack.FleetMember
 
 	mu    sync.Mutex
 	level format.Level // the highest whose catalog record was sent
@@ -246,16 +247,16 @@ func (l *levelWatch) observe(p topicd.Passing) topicd.Fault {
 	for _, m := range request.GetWriteRequest().GetMessages() {
 		data := m.GetData()
 		switch {
-		case p.Path == simCatalog && bytes.Contains(data, fmt.Appendf(nil, `"protocol":%d`, format.Latest)):
+		case p.Path == teststack.SimCatalog && bytes.Contains(data, fmt.Appendf(nil, `"protocol":%d`, format.Latest)):
 			l.level = format.Latest
-			if !l.old.dead.Load() {
-				l.w.t.Errorf("the level was raised while %s was running", l.old.name)
+			if !l.old.Dead.Load() {
+				l.w.T.Errorf("the level was raised while %s was running", l.old.Name)
 			}
-		case p.Path == simCatalog:
+		case p.Path == teststack.SimCatalog:
 			l.found(catalogLevel(data), hitNewCatalog, p.Path, data)
 		case hasItem(m, "__sqs_stamp"):
 			l.found(format.Generations, hitNewMetadata, p.Path, data)
-		case strings.HasPrefix(p.Path, simStateRoot):
+		case strings.HasPrefix(p.Path, teststack.SimStateRoot):
 			l.found(journalLevel(data), hitNewJournal, p.Path, data)
 		}
 	}
@@ -265,7 +266,7 @@ func (l *levelWatch) observe(p topicd.Passing) topicd.Fault {
 // found notes a write that needs a level. l.mu is held.
 func (l *levelWatch) found(needs format.Level, kind, path string, data []byte) {
 	if l.level < needs {
-		l.w.t.Errorf("at level %d: %s: %.200q in %s", l.level, ofLevel(kind, needs), data, path)
+		l.w.T.Errorf("at level %d: %s: %.200q in %s", l.level, ofLevel(kind, needs), data, path)
 	}
 	if needs > format.Oldest {
 		l.w.hit(ofLevel(kind, needs), 1)

@@ -28,7 +28,7 @@ func (r *neighborsRun) check() {
 		r.checkOrder(n, records)
 		r.wantCounts(n.queue, 0, 0, 0)
 		r.wantCounts(n.dead, 0, 0, 0)
-		for _, task := range r.all[0].catalog.Tasks(n.queue.name) {
+		for _, task := range r.All[0].Catalog.Tasks(n.queue.name) {
 			if task.Status != catalog.TaskCompleted {
 				r.fail("the replay of %s is %s: %s", n.queue.name, task.Status, task.Reason)
 			}
@@ -55,7 +55,7 @@ func (r *neighborsRun) readShared() (records []sharedRecord) {
 		var messages []ydb.Message
 		r.persist(func(ctx context.Context) error {
 			messages = nil
-			log := ydb.SourceOf(r.all[0].conn.Topics(), q.Topic, p.ID)
+			log := ydb.SourceOf(r.All[0].Conn.Topics(), q.Topic, p.ID)
 			return log.Tail(ctx, 0, time.UnixMilli(0), func(m *ydb.Message) { messages = append(messages, *m) })
 		})
 
@@ -78,7 +78,7 @@ func (r *neighborsRun) copierOf(producer string) *simNeighbor {
 			r.hit(hitRedrivenCopy, 1)
 			return n
 		}
-		for _, task := range r.all[0].catalog.Tasks(n.queue.name) {
+		for _, task := range r.All[0].Catalog.Tasks(n.queue.name) {
 			if strings.HasPrefix(producer, "replay/"+task.ID) {
 				r.hit(hitReplayedCopy, 1)
 				return n

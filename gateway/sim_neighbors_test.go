@@ -11,6 +11,7 @@ import (
 
 	"sqsgate/gateway/admin"
 	"sqsgate/gateway/catalog"
+	"sqsgate/gateway/internal/teststack"
 	"sqsgate/internal/testfault"
 )
 
@@ -47,7 +48,7 @@ func newNeighborsRun(t *testing.T, seed uint64, hits *testfault.Hits, keep testf
 	for range 3 {
 		w.join()
 	}
-	w.agree()
+	w.Agree()
 
 	suffix := []string{"", ".fifo"}[seed%2]
 	shards := []int{simShards(seed, 0), 1}[seed/2%2]
@@ -55,20 +56,20 @@ func newNeighborsRun(t *testing.T, seed uint64, hits *testfault.Hits, keep testf
 	r := &neighborsRun{simulation: w, subscribed: w.createQueue("subscribed"+suffix, 1)}
 	for i, name := range []string{path, path + "@second" + suffix, path + "@third" + suffix} {
 		dead := w.createQueue(fmt.Sprint("dead", i, suffix), 1+i%2)
-		queue := w.createQueue(name, shards, "RedrivePolicy", redrivePolicy(dead.name, simMaxReceives))
+		queue := w.createQueue(name, shards, "RedrivePolicy", teststack.RedrivePolicy(dead.name, simMaxReceives))
 		r.neighbors = append(r.neighbors, &simNeighbor{queue: queue, dead: dead})
 	}
 
-	first := w.all[0]
-	first.subscribeRaw(first.fanOut("events"+suffix, settings{"YdbTopic": path}), r.subscribed.name)
-	rest(context.Background(), time.Second) // A gateway's estimate of the server's time can be ahead by that much.
+	first := w.All[0]
+	first.SubscribeRaw(first.FanOut("events"+suffix, teststack.Settings{"YdbTopic": path}), r.subscribed.name)
+	teststack.Rest(context.Background(), time.Second) // A gateway's estimate of the server's time can be ahead by that much.
 	return r
 }
 
 // together starts a goroutine for each neighbor.
 func (r *neighborsRun) together(group *sync.WaitGroup, do func(*simNeighbor, *rand.Rand)) {
 	for _, n := range r.neighbors {
-		rnd := source(95, r.faults.Uint64())
+		rnd := teststack.Source(95, r.faults.Uint64())
 		group.Go(func() { do(n, rnd) })
 	}
 }
@@ -76,15 +77,15 @@ func (r *neighborsRun) together(group *sync.WaitGroup, do func(*simNeighbor, *ra
 func (r *neighborsRun) run() {
 	ctx, stop := context.WithCancel(context.Background())
 	var clients sync.WaitGroup
-	clients.Go(func() { r.produce(ctx, source(r.seed, 96)) })
-	clients.Go(func() { r.splitShards(ctx, source(r.seed, 97), r.neighbors[0].queue, r.neighbors[1].dead) })
+	clients.Go(func() { r.produce(ctx, teststack.Source(r.seed, 96)) })
+	clients.Go(func() { r.splitShards(ctx, teststack.Source(r.seed, 97), r.neighbors[0].queue, r.neighbors[1].dead) })
 	r.together(&clients, func(n *simNeighbor, rnd *rand.Rand) {
-		for rest(ctx, 200*time.Millisecond) {
+		for teststack.Rest(ctx, 200*time.Millisecond) {
 			r.consume(n, rnd, 2, func(id string) bool { return id[0] < '4' }) // A quarter fails, in all queues.
 		}
 	})
 	r.together(&clients, func(n *simNeighbor, rnd *rand.Rand) {
-		for rest(ctx, time.Duration(rnd.IntN(10_000))*time.Millisecond) {
+		for teststack.Rest(ctx, time.Duration(rnd.IntN(10_000))*time.Millisecond) {
 			r.redrive(n, rnd)
 		}
 	})
@@ -99,13 +100,13 @@ func (r *neighborsRun) run() {
 
 	r.background.Wait()
 	for _, m := range r.lost { // They are closed in the end.
-		m.topics.mend()
+		m.Topics.Mend()
 	}
 }
 
 func (r *neighborsRun) produce(ctx context.Context, rnd *rand.Rand) {
 	q := r.neighbors[0].queue
-	for i := 0; rest(ctx, time.Duration(rnd.IntN(1000))*time.Millisecond); i++ {
+	for i := 0; teststack.Rest(ctx, time.Duration(rnd.IntN(1000))*time.Millisecond); i++ {
 		group := fmt.Sprint("g", rnd.IntN(12))
 		body := fmt.Sprint(group, "-", i)
 		in := object{"QueueUrl": q.url, "MessageBody": body, "MessageGroupId": group}
@@ -119,9 +120,9 @@ func (r *neighborsRun) produce(ctx context.Context, rnd *rand.Rand) {
 func (r *neighborsRun) consume(n *simNeighbor, rnd *rand.Rand, waitSeconds int, fails func(id string) bool) bool {
 	in := object{"QueueUrl": n.queue.url, "MaxNumberOfMessages": 10, "VisibilityTimeout": 1, "WaitTimeSeconds": waitSeconds}
 	response := r.call(context.Background(), rnd, new(ask), "ReceiveMessage", in)
-	messages := messagesOf(response)
+	messages := teststack.MessagesOf(response)
 	for _, m := range messages {
-		id := text(m["MessageId"])
+		id := teststack.Text(m["MessageId"])
 		r.h.note("%s delivers %s as %s", n.queue.name, m["Body"], id)
 		if !slices.Contains(n.received, id) {
 			n.received = append(n.received, id)
@@ -139,14 +140,14 @@ func (r *neighborsRun) redrive(n *simNeighbor, rnd *rand.Rand) {
 	case 0:
 		r.startTask(rnd, n.dead, n.queue)
 	case 1:
-		r.call(context.Background(), rnd, new(ask), "StartMessageMoveTask", object{"SourceArn": simQueuePrefix + n.dead.name, "MaxNumberOfMessagesPerSecond": 2})
+		r.call(context.Background(), rnd, new(ask), "StartMessageMoveTask", object{"SourceArn": teststack.SimQueuePrefix + n.dead.name, "MaxNumberOfMessagesPerSecond": 2})
 	default:
 		m, over := r.pick(rnd)
 		defer over()
 		ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 		defer cancel()
-		_, err := m.server.Overview().EditMessages(ctx, n.dead.name, admin.Edit{Action: admin.ActionRedrive, All: true})
-		r.h.note("redrive of %s at %s: %v", n.dead.name, m.name, err)
+		_, err := m.Server.Overview().EditMessages(ctx, n.dead.name, admin.Edit{Action: admin.ActionRedrive, All: true})
+		r.h.note("redrive of %s at %s: %v", n.dead.name, m.Name, err)
 	}
 }
 
@@ -154,19 +155,19 @@ func (r *neighborsRun) redrive(n *simNeighbor, rnd *rand.Rand) {
 func (r *neighborsRun) replayThroughFaults() {
 	deck := slices.Concat(r.processFaults(), r.networkFaults())
 	for _, n := range r.neighbors {
-		rest(context.Background(), 8*time.Second)
+		teststack.Rest(context.Background(), 8*time.Second)
 		m, _ := r.pair()
 		ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
-		_, err := m.server.Overview().StartReplay(ctx, n.queue.name, admin.ReplayRequest{All: true, Rate: 4})
+		_, err := m.Server.Overview().StartReplay(ctx, n.queue.name, admin.ReplayRequest{All: true, Rate: 4})
 		cancel()
-		r.h.note("replay of %s at %s: %v", n.queue.name, m.name, err)
+		r.h.note("replay of %s at %s: %v", n.queue.name, m.Name, err)
 
 		r.pause(3 * time.Second)
 		if isCopying(m, n.queue) {
 			r.hit(hitCopierChanged, 1)
 		}
 		r.kill(m)
-		r.start(m.name)
+		r.start(m.Name)
 
 		for range 2 {
 			r.pause(3 * time.Second)
@@ -179,19 +180,19 @@ func (r *neighborsRun) replayThroughFaults() {
 	for _, mend := range r.mends {
 		mend()
 	}
-	rest(context.Background(), 5*time.Second)
+	teststack.Rest(context.Background(), 5*time.Second)
 }
 
-func isCopying(m *fleetMember, q simulated) bool {
-	return slices.ContainsFunc(m.catalog.Tasks(q.name), func(t catalog.Task) bool { return t.Status.Active() })
+func isCopying(m *teststack.FleetMember, q simulated) bool {
+	return slices.ContainsFunc(m.Catalog.Tasks(q.name), func(t catalog.Task) bool { return t.Status.Active() })
 }
 
 // finish lets the tasks of a queue end, and then processes its messages and its dead letters.
 func (r *neighborsRun) finish(n *simNeighbor, rnd *rand.Rand) {
 	deadline := time.Now().Add(simNeighborTasks)
 	drain := func() {
-		for done := false; !done && time.Now().Before(deadline); rest(context.Background(), 200*time.Millisecond) {
-			copying := isCopying(r.all[0], n.queue) || isCopying(r.all[0], n.dead)
+		for done := false; !done && time.Now().Before(deadline); teststack.Rest(context.Background(), 200*time.Millisecond) {
+			copying := isCopying(r.All[0], n.queue) || isCopying(r.All[0], n.dead)
 			done = r.consume(n, rnd, 5, func(string) bool { return false }) && !copying
 		}
 	}

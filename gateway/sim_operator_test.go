@@ -11,6 +11,7 @@ import (
 
 	"sqsgate/gateway"
 	"sqsgate/gateway/admin"
+	"sqsgate/gateway/internal/teststack"
 )
 
 // simBatch is how many messages an operator sends between two replays.
@@ -31,12 +32,12 @@ type simOperator struct {
 func (w *simulation) newOperators() (list []*simOperator) {
 	for i, suffix := range []string{"", ".fifo"} {
 		o := &simOperator{
-			w: w, rnd: source(uint64(40+i), w.faults.Uint64()), fifo: suffix != "", actions: make(map[string]string),
+			w: w, rnd: teststack.Source(uint64(40+i), w.faults.Uint64()), fifo: suffix != "", actions: make(map[string]string),
 			queue: "desk" + suffix, moved: "desk-moved" + suffix, replays: "desk-replays" + suffix,
 		}
-		o.url = w.all[0].create(o.queue, sharded(o.queue, 1+i, "DelaySeconds", "900"))
-		w.all[0].create(o.moved, sharded(o.moved, 1))
-		w.all[0].create(o.replays, sharded(o.replays, 1))
+		o.url = w.All[0].Create(o.queue, teststack.Sharded(o.queue, 1+i, "DelaySeconds", "900"))
+		w.All[0].Create(o.moved, teststack.Sharded(o.moved, 1))
+		w.All[0].Create(o.replays, teststack.Sharded(o.replays, 1))
 		list = append(list, o)
 	}
 	return list
@@ -48,26 +49,26 @@ func (o *simOperator) retry(what string, request func(context.Context, *gateway.
 	for range 100 {
 		m, over := o.w.pick(o.rnd)
 		ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
-		err = request(ctx, m.server.Overview())
+		err = request(ctx, m.Server.Overview())
 		cancel()
 		over()
-		o.w.h.note("%s in %s at %s: %v", what, o.queue, m.name, err)
+		o.w.h.note("%s in %s at %s: %v", what, o.queue, m.Name, err)
 		if err == nil {
 			return
 		}
 		if o.w.graceful && !errors.Is(err, admin.ErrConflict) {
 			break
 		}
-		rest(context.Background(), time.Second)
+		teststack.Rest(context.Background(), time.Second)
 	}
-	o.w.t.Errorf("%s in %s: %v%s", what, o.queue, err, o.w.h.story())
+	o.w.T.Errorf("%s in %s: %v%s", what, o.queue, err, o.w.h.story())
 }
 
 func (o *simOperator) work(ctx context.Context) {
-	for n := 0; rest(ctx, time.Duration(o.rnd.IntN(1500))*time.Millisecond); n++ {
+	for n := 0; teststack.Rest(ctx, time.Duration(o.rnd.IntN(1500))*time.Millisecond); n++ {
 		batch := fmt.Sprintf("<%d>", n/simBatch)
 		body := fmt.Sprintf("%s %d.", batch, n)
-		in := object{"QueueUrl": o.url, "MessageBody": body, "MessageGroupId": groupIn(n%2, 2)}
+		in := object{"QueueUrl": o.url, "MessageBody": body, "MessageGroupId": teststack.GroupIn(n%2, 2)}
 		if o.w.call(context.Background(), o.rnd, new(ask), "SendMessage", in) != nil { // Otherwise it may arrive at any time.
 			o.sent = append(o.sent, body)
 			o.edit(body, []string{"", admin.ActionDelete, admin.ActionDelete, admin.ActionRedrive, admin.ActionRelease}[o.rnd.IntN(5)])
@@ -111,9 +112,9 @@ func (o *simOperator) edit(body, action string) {
 // check compares the three queues with what the operator has done.
 func (o *simOperator) check() {
 	w := o.w
-	w.all[0].awaitReplay(o.queue)
+	w.All[0].AwaitReplay(o.queue)
 	left := make(map[string]admin.Message)
-	for _, m := range w.all[0].peekMessages(o.queue + "/messages?limit=1000").Messages {
+	for _, m := range w.All[0].PeekMessages(o.queue + "/messages?limit=1000").Messages {
 		left[m.Body.Text] = m
 	}
 	moved := make(map[string]int)
@@ -128,7 +129,7 @@ func (o *simOperator) check() {
 			j := slices.Index(o.sent, earlier)
 			return j == i || o.fifo && j > i && (earlier[len(earlier)-2]-m.Data[len(m.Data)-2])%2 == 0
 		}) {
-			w.t.Errorf("%s in %s follows %q", m.Data, o.replays, replays[id])
+			w.T.Errorf("%s in %s follows %q", m.Data, o.replays, replays[id])
 		}
 		replays[id], copied[string(m.Data)] = append(replays[id], string(m.Data)), true
 	}
@@ -139,11 +140,11 @@ func (o *simOperator) check() {
 		visible := action == admin.ActionRelease || time.Since(o.w.h.serverClock.RightTime(m.Arrived)) >= 900*time.Second
 		switch {
 		case present != (action == "" || action == admin.ActionRelease), m.ReceiveCount > 0, present && visible != (m.State == admin.MessageVisible):
-			w.t.Errorf("%s in %s is %+v after %q%s", body, o.queue, m, action, w.h.story())
+			w.T.Errorf("%s in %s is %+v after %q%s", body, o.queue, m, action, w.h.story())
 		case moved[body] > 1 || (moved[body] == 1) != (action == admin.ActionRedrive):
-			w.t.Errorf("%s was moved %d times after %q%s", body, moved[body], action, w.h.story())
+			w.T.Errorf("%s was moved %d times after %q%s", body, moved[body], action, w.h.story())
 		case copied[body] != (action == admin.ActionDelete && o.actions[batch] != ""):
-			w.t.Errorf("%s of %s: replayed is %v after %q%s", body, o.queue, copied[body], action, w.h.story())
+			w.T.Errorf("%s of %s: replayed is %v after %q%s", body, o.queue, copied[body], action, w.h.story())
 		}
 	}
 }

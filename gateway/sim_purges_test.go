@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"time"
+
+	"sqsgate/gateway/internal/teststack"
 )
 
 // purger fills every shard of a queue and purges it. A purge that succeeds removes every message that was
@@ -33,14 +35,14 @@ func (p *purger) call(action string, params object) (object, verdict) {
 
 // send reports whether a message was acknowledged. On a FIFO queue, id is its deduplication ID.
 func (p *purger) send(shard int, body, id string) bool {
-	in := object{"QueueUrl": p.q.url, "MessageBody": body, "MessageGroupId": groupIn(shard, p.q.shards)}
+	in := object{"QueueUrl": p.q.url, "MessageBody": body, "MessageGroupId": teststack.GroupIn(shard, p.q.shards)}
 	if p.q.fifo {
 		in["MessageDeduplicationId"] = id
 	}
 	var a ask
 	response := p.w.call(context.Background(), p.rnd, &a, "SendMessage", in)
 	if p.q.fifo && !p.w.graceful && a.verdict == done && !a.prompt() {
-		p.retried[body] = text(response["MessageId"])
+		p.retried[body] = teststack.Text(response["MessageId"])
 	}
 	return a.verdict == done
 }
@@ -52,7 +54,7 @@ func (p *purger) isLateCopy(body, messageID string) bool {
 }
 
 func (p *purger) work(ctx context.Context) {
-	for round := 0; rest(ctx, time.Duration(p.rnd.IntN(15_000))*time.Millisecond); round++ {
+	for round := 0; teststack.Rest(ctx, time.Duration(p.rnd.IntN(15_000))*time.Millisecond); round++ {
 		name := func(stage string, shard int) string { return fmt.Sprint(stage, round, "-", shard) }
 		acknowledged := make([]bool, p.q.shards)
 		for s := range p.q.shards {
@@ -77,7 +79,7 @@ func (p *purger) work(ctx context.Context) {
 			}
 		}
 		if len(missing) > 0 {
-			p.w.t.Errorf("%v, which followed a purge of %s, are lost%s", missing, p.q.name, p.w.h.story())
+			p.w.T.Errorf("%v, which followed a purge of %s, are lost%s", missing, p.q.name, p.w.h.story())
 		}
 	}
 }
@@ -89,9 +91,9 @@ func (p *purger) purge() bool {
 	p.w.h.note("the purge of %s: %s", p.q.name, v)
 	switch {
 	case v != rejected:
-		p.cooling = time.Now().Add(time.Minute + simOverdue)
-	case p.w.noCooldown || began.After(p.cooling):
-		p.w.t.Errorf("a purge of %s was rejected outside of a cooldown%s", p.q.name, p.w.h.story())
+		p.cooling = time.Now().Add(time.Minute + teststack.SimOverdue)
+	case p.w.NoCooldown || began.After(p.cooling):
+		p.w.T.Errorf("a purge of %s was rejected outside of a cooldown%s", p.q.name, p.w.h.story())
 	}
 	if v == done {
 		p.w.hit(p.q.describe("purge"), 1)
@@ -102,10 +104,10 @@ func (p *purger) purge() bool {
 // take receives and deletes messages.
 func (p *purger) take() (bodies []string) {
 	response, _ := p.call("ReceiveMessage", object{"MaxNumberOfMessages": 10, "WaitTimeSeconds": 2, "VisibilityTimeout": 10})
-	for _, got := range messagesOf(response) {
-		body := text(got["Body"])
-		if p.purged[body] && !stalledAcrossPurge.covers(p.isLateCopy(body, text(got["MessageId"]))) {
-			p.w.t.Errorf("%s was received after the purge of %s%s", body, p.q.name, p.w.h.story())
+	for _, got := range teststack.MessagesOf(response) {
+		body := teststack.Text(got["Body"])
+		if p.purged[body] && !stalledAcrossPurge.covers(p.isLateCopy(body, teststack.Text(got["MessageId"]))) {
+			p.w.T.Errorf("%s was received after the purge of %s%s", body, p.q.name, p.w.h.story())
 		}
 		p.call("DeleteMessage", object{"ReceiptHandle": got["ReceiptHandle"]})
 		bodies = append(bodies, body)

@@ -2,7 +2,8 @@ package gateway_test
 
 import (
 	"fmt"
-	"strings"
+
+	"sqsgate/gateway/internal/teststack"
 )
 
 // simulated is a queue.
@@ -14,8 +15,6 @@ type simulated struct {
 
 func (q simulated) path() string { return "/local/" + q.name }
 
-func isFIFO(name string) bool { return strings.HasSuffix(name, ".fifo") }
-
 // describe returns the kind of hit of an action on this type of queue.
 func (q simulated) describe(action string) string {
 	if q.fifo {
@@ -26,12 +25,12 @@ func (q simulated) describe(action string) string {
 
 // createQueue creates a queue while there are no faults. more holds names and values of further attributes.
 func (w *simulation) createQueue(name string, shards int, more ...string) simulated {
-	return simulated{name: name, url: w.all[0].create(name, sharded(name, shards, more...)), fifo: isFIFO(name), shards: shards}
+	return simulated{name: name, url: w.All[0].Create(name, teststack.Sharded(name, shards, more...)), fifo: teststack.IsFIFO(name), shards: shards}
 }
 
 func (w *simulation) deleteQueues(queues ...simulated) {
 	for _, q := range queues {
-		w.mustDo(w.sqsAt(w.all[0], "DeleteQueue", object{"QueueUrl": q.url}), nil)
+		w.mustDo(w.sqsAt(w.All[0], "DeleteQueue", object{"QueueUrl": q.url}), nil)
 	}
 }
 
@@ -40,14 +39,4 @@ func (w *simulation) eitherType(name string) []simulated {
 	queues := []simulated{{name: name, shards: 1}, {name: fmt.Sprint(name, ".fifo"), fifo: true, shards: 1}}
 	queues[w.seed/2%2].shards = simShards(w.seed, 2)
 	return queues
-}
-
-// messagesOf returns the messages of a ReceiveMessage response.
-func messagesOf(response object) []object {
-	all, _ := response["Messages"].([]any)
-	list := make([]object, len(all))
-	for i := range all {
-		list[i], _ = all[i].(object)
-	}
-	return list
 }

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"strings"
 	"time"
+
+	"sqsgate/gateway/internal/teststack"
 )
 
 // simEnforcesQuotas reports whether the topic server of a seed delays writes above a partition's speed. That is
@@ -19,22 +21,22 @@ func (w *simulation) exceedQuota() bool {
 	m, _ := w.pair()
 	slow := w.createQueue("narrow", 1, "YdbPartitionWriteSpeedBytes", fmt.Sprint(speed))
 	healthy := w.createQueue("wide", simShards(w.seed, 0))
-	topic := m.fanOut("burst", nil)
-	m.subscribeRaw(topic, slow.name)
-	m.subscribeRaw(topic, healthy.name)
+	topic := m.FanOut("burst", nil)
+	m.SubscribeRaw(topic, slow.name)
+	m.SubscribeRaw(topic, healthy.name)
 	began := time.Now()
 	for n := range publications {
 		var a ask
 		body := fmt.Sprint(n, strings.Repeat("x", bytes))
-		w.exchangeAt(context.Background(), m, &a, "Publish", m.clientSNS("Publish", "TopicArn", topicPrefix+topic.Name, "Message", body))
+		w.exchangeAt(context.Background(), m, &a, "Publish", m.ClientSNS("Publish", "TopicArn", teststack.TopicPrefix+topic.Name, "Message", body))
 		w.mustDo(a.verdict, nil)
 	}
-	rest(context.Background(), simPromptly)
+	teststack.Rest(context.Background(), simPromptly)
 	w.wantCounts(healthy, publications, 0, 0)
 	lagged := w.readCounts(m, slow).total() < publications
-	rest(context.Background(), time.Until(began.Add(2*needed)))
+	teststack.Rest(context.Background(), time.Until(began.Add(2*needed)))
 	w.wantCounts(slow, publications, 0, 0)
-	w.mustDo(w.snsAt(m, "DeleteTopic", "TopicArn", topicPrefix+topic.Name))
+	w.mustDo(w.snsAt(m, "DeleteTopic", "TopicArn", teststack.TopicPrefix+topic.Name))
 	w.deleteQueues(slow, healthy)
 	return lagged
 }

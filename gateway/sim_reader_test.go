@@ -12,6 +12,7 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 	"golang.org/x/sync/errgroup"
 
+	"sqsgate/gateway/internal/teststack"
 	"sqsgate/internal/ydb"
 )
 
@@ -65,7 +66,7 @@ func (b *bystander) see(body string) {
 
 // work reads in sessions of a few seconds, until ctx ends.
 func (b *bystander) work(ctx context.Context) {
-	for rest(ctx, time.Duration(b.rnd.IntN(2000))*time.Millisecond) {
+	for teststack.Rest(ctx, time.Duration(b.rnd.IntN(2000))*time.Millisecond) {
 		limited, cancel := context.WithTimeout(ctx, time.Duration(1000+b.rnd.IntN(12_000))*time.Millisecond)
 		s := &bystanderSession{bystander: b, unaryCommits: b.rnd.IntN(2) == 0, held: make(map[int64]*heldPartition)}
 		err := s.read(limited)
@@ -93,7 +94,7 @@ type heldPartition struct{ id, committed int64 }
 func (s *bystanderSession) read(ctx context.Context) (err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	if s.stream, err = s.w.server.Conn.Topics().StreamRead(ctx); err != nil {
+	if s.stream, err = s.w.Server.Conn.Topics().StreamRead(ctx); err != nil {
 		return err
 	}
 
@@ -181,7 +182,7 @@ func (s *bystanderSession) process(ctx context.Context, response *Ydb_Topic.Stre
 	for _, data := range response.GetPartitionData() {
 		for _, batch := range data.GetBatches() {
 			for _, m := range batch.GetMessageData() {
-				if !rest(ctx, bystanderPace) {
+				if !teststack.Rest(ctx, bystanderPace) {
 					return ctx.Err()
 				}
 
@@ -201,7 +202,7 @@ func (s *bystanderSession) commit(ctx context.Context, partitionSession, end int
 	p.committed = end
 
 	if s.unaryCommits {
-		response, err := s.w.server.Conn.Topics().CommitOffset(ctx, &Ydb_Topic.CommitOffsetRequest{
+		response, err := s.w.Server.Conn.Topics().CommitOffset(ctx, &Ydb_Topic.CommitOffsetRequest{
 			Path: s.path, Consumer: bystanderConsumer, PartitionId: p.id, Offset: end, ReadSessionId: s.id,
 		})
 		return ydb.Operation(response.GetOperation(), err, nil)

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"time"
+
+	"sqsgate/gateway/internal/teststack"
 )
 
 // simMaxReceives is the maxReceiveCount of a redriver's queue.
@@ -25,20 +27,16 @@ func (w *simulation) newRedriver(q simulated, rnd *rand.Rand) *redriver {
 	r := &redriver{w: w, rnd: rnd}
 	r.dead = w.createQueue("dead-"+q.name, q.shards)
 	r.target = w.createQueue("redriven-"+q.name, q.shards)
-	r.source = w.createQueue(q.name, q.shards, "RedrivePolicy", redrivePolicy(r.dead.name, simMaxReceives))
+	r.source = w.createQueue(q.name, q.shards, "RedrivePolicy", teststack.RedrivePolicy(r.dead.name, simMaxReceives))
 	r.receiver = &simClient{w: w, q: r.source, rnd: rnd}
 	return r
-}
-
-func redrivePolicy(deadLetters string, maxReceives int) string {
-	return fmt.Sprintf(`{"deadLetterTargetArn":%q,"maxReceiveCount":%d}`, simQueuePrefix+deadLetters, maxReceives)
 }
 
 func (r *redriver) send(shard int) {
 	m := &message{queue: r.source.name, body: fmt.Sprint("poison ", len(r.sent)), deadLetters: true}
 	r.w.h.expect(m)
 	r.sent = append(r.sent, m)
-	r.w.call(context.Background(), r.rnd, &m.send, "SendMessage", object{"QueueUrl": r.source.url, "MessageBody": m.body, "MessageGroupId": groupIn(shard, r.source.shards)})
+	r.w.call(context.Background(), r.rnd, &m.send, "SendMessage", object{"QueueUrl": r.source.url, "MessageBody": m.body, "MessageGroupId": teststack.GroupIn(shard, r.source.shards)})
 }
 
 // poison receives until a number of consecutive responses are empty.
@@ -47,12 +45,12 @@ func (r *redriver) poison(empty int) {
 		if len(r.receiver.receive(context.Background(), 0, 0)) > 0 {
 			quiet = 0
 		}
-		rest(context.Background(), 100*time.Millisecond)
+		teststack.Rest(context.Background(), 100*time.Millisecond)
 	}
 }
 
 func (r *redriver) work(ctx context.Context) {
-	for n := 1; rest(ctx, time.Duration(r.rnd.IntN(8000))*time.Millisecond); n++ {
+	for n := 1; teststack.Rest(ctx, time.Duration(r.rnd.IntN(8000))*time.Millisecond); n++ {
 		for range 2 {
 			r.send(r.rnd.IntN(r.source.shards))
 		}
@@ -74,9 +72,9 @@ func (r *redriver) useEveryShard() {
 		if response.empty {
 			return
 		}
-		rest(context.Background(), 200*time.Millisecond)
+		teststack.Rest(context.Background(), 200*time.Millisecond)
 	}
-	r.w.t.Errorf("no receive from %s is empty%s", r.source.name, r.w.h.story())
+	r.w.T.Errorf("no receive from %s is empty%s", r.source.name, r.w.h.story())
 }
 
 // startTask reports whether a move task has started.
@@ -84,13 +82,13 @@ func (w *simulation) startTask(rnd *rand.Rand, from, to simulated) bool {
 	if status := w.taskStatus(rnd, from); status == "RUNNING" || status == string(unknown) {
 		return false
 	}
-	in := object{"SourceArn": simQueuePrefix + from.name, "DestinationArn": simQueuePrefix + to.name}
+	in := object{"SourceArn": teststack.SimQueuePrefix + from.name, "DestinationArn": teststack.SimQueuePrefix + to.name}
 	return w.call(context.Background(), rnd, new(ask), "StartMessageMoveTask", in) != nil
 }
 
 // taskStatus returns the status of a queue's latest move task, or "" if it has none.
 func (w *simulation) taskStatus(rnd *rand.Rand, q simulated) string {
-	response := w.call(context.Background(), rnd, new(ask), "ListMessageMoveTasks", object{"SourceArn": simQueuePrefix + q.name})
+	response := w.call(context.Background(), rnd, new(ask), "ListMessageMoveTasks", object{"SourceArn": teststack.SimQueuePrefix + q.name})
 	if response == nil {
 		return string(unknown)
 	}
@@ -100,9 +98,9 @@ func (w *simulation) taskStatus(rnd *rand.Rand, q simulated) string {
 	}
 	task, _ := tasks[0].(object)
 	if task["Status"] == "FAILED" {
-		w.t.Errorf("a move task of %s has failed: %v%s", q.name, task, w.h.story())
+		w.T.Errorf("a move task of %s has failed: %v%s", q.name, task, w.h.story())
 	}
-	return text(task["Status"])
+	return teststack.Text(task["Status"])
 }
 
 // simTaskTime is how long a move task of a few messages may take without faults, whatever the number of shards.
@@ -111,12 +109,12 @@ const simTaskTime = 10 * time.Second
 // moveAll runs a move task to its end.
 func (w *simulation) moveAll(rnd *rand.Rand, from, to simulated, limit time.Duration) {
 	if !w.startTask(rnd, from, to) {
-		w.t.Errorf("no move task of %s can start; the latest is %s%s", from.name, w.taskStatus(rnd, from), w.h.story())
+		w.T.Errorf("no move task of %s can start; the latest is %s%s", from.name, w.taskStatus(rnd, from), w.h.story())
 		return
 	}
-	for began := time.Now(); w.taskStatus(rnd, from) != "COMPLETED"; rest(context.Background(), time.Second) {
+	for began := time.Now(); w.taskStatus(rnd, from) != "COMPLETED"; teststack.Rest(context.Background(), time.Second) {
 		if time.Since(began) > limit {
-			w.t.Errorf("the move task of %s has not ended after %v%s", from.name, limit, w.h.story())
+			w.T.Errorf("the move task of %s has not ended after %v%s", from.name, limit, w.h.story())
 			return
 		}
 	}
@@ -127,11 +125,11 @@ func (w *simulation) moveAll(rnd *rand.Rand, from, to simulated, limit time.Dura
 func (r *redriver) finish() {
 	limit := simTaskTime
 	if !r.w.graceful { // Each shard may find silent write sessions of its journal and its target.
-		limit += time.Duration(2*r.source.shards) * simOverdue
+		limit += time.Duration(2*r.source.shards) * teststack.SimOverdue
 		defer func(began time.Time) { r.w.h.noteFaults(began, time.Now()) }(time.Now())
 	}
 	r.poison(5)
-	for began := time.Now(); r.w.readCounts(r.w.all[0], r.source).total() > 0 && time.Since(began) < limit; {
+	for began := time.Now(); r.w.readCounts(r.w.All[0], r.source).total() > 0 && time.Since(began) < limit; {
 		r.poison(5)
 	}
 	r.w.moveAll(r.rnd, r.dead, r.target, limit)
@@ -141,7 +139,7 @@ func (r *redriver) finish() {
 	for _, m := range r.sent {
 		unsent := mayTakeEffect.covers(m.send.verdict == unknown && dead[m.body] == 0)
 		if redriven[m.body] != dead[m.body] || dead[m.body] != 1 && !unsent {
-			r.w.t.Errorf("%s of %s was dead-lettered %d times and redriven %d times%s", m.body, m.queue, dead[m.body], redriven[m.body], r.w.h.story(m))
+			r.w.T.Errorf("%s of %s was dead-lettered %d times and redriven %d times%s", m.body, m.queue, dead[m.body], redriven[m.body], r.w.h.story(m))
 			return
 		}
 	}

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"sqsgate/gateway/internal/teststack"
 )
 
 const (
@@ -29,7 +31,7 @@ type relapser struct {
 func (w *simulation) newRelapser(q simulated, rnd *rand.Rand) *relapser {
 	r := &relapser{w: w, rnd: rnd}
 	r.dead = w.createQueue("dead-"+q.name, q.shards)
-	r.source = w.createQueue(q.name, 1, "RedrivePolicy", redrivePolicy(r.dead.name, 1))
+	r.source = w.createQueue(q.name, 1, "RedrivePolicy", teststack.RedrivePolicy(r.dead.name, 1))
 	for i := range simRelapses {
 		r.sendDead(fmt.Sprint("failing ", i), 0)
 	}
@@ -37,20 +39,20 @@ func (w *simulation) newRelapser(q simulated, rnd *rand.Rand) *relapser {
 }
 
 func (r *relapser) sendDead(body string, shard int) {
-	in := object{"QueueUrl": r.dead.url, "MessageBody": body, "MessageGroupId": groupIn(shard, r.dead.shards)}
+	in := object{"QueueUrl": r.dead.url, "MessageBody": body, "MessageGroupId": teststack.GroupIn(shard, r.dead.shards)}
 	r.w.call(context.Background(), r.rnd, new(ask), "SendMessage", in)
 }
 
 // consume runs a consumer until the returned function is called.
 func (r *relapser) consume() (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
-	rnd := source(27, r.rnd.Uint64())
+	rnd := teststack.Source(27, r.rnd.Uint64())
 	var consumer sync.WaitGroup
 	consumer.Go(func() {
-		for rest(ctx, 200*time.Millisecond) {
+		for teststack.Rest(ctx, 200*time.Millisecond) {
 			in := object{"QueueUrl": r.source.url, "MaxNumberOfMessages": 10, "VisibilityTimeout": 1, "WaitTimeSeconds": 2}
-			for _, m := range messagesOf(r.w.call(context.Background(), rnd, new(ask), "ReceiveMessage", in)) {
-				if strings.HasPrefix(text(m["Body"]), "failing") {
+			for _, m := range teststack.MessagesOf(r.w.call(context.Background(), rnd, new(ask), "ReceiveMessage", in)) {
+				if strings.HasPrefix(teststack.Text(m["Body"]), "failing") {
 					r.w.hit(hitRelapse, 1)
 					continue
 				}
@@ -73,13 +75,13 @@ func (r *relapser) start() {
 	r.sendDead(fmt.Sprint("healthy ", r.healthy), r.rnd.IntN(r.dead.shards))
 	r.healthy++
 	r.tasks++
-	in := object{"SourceArn": simQueuePrefix + r.dead.name, "DestinationArn": simQueuePrefix + r.source.name, "MaxNumberOfMessagesPerSecond": 1}
+	in := object{"SourceArn": teststack.SimQueuePrefix + r.dead.name, "DestinationArn": teststack.SimQueuePrefix + r.source.name, "MaxNumberOfMessagesPerSecond": 1}
 	r.w.call(context.Background(), r.rnd, new(ask), "StartMessageMoveTask", in)
 }
 
 func (r *relapser) work(ctx context.Context) {
 	defer r.consume()()
-	for rest(ctx, time.Duration(5000+r.rnd.IntN(10_000))*time.Millisecond) {
+	for teststack.Rest(ctx, time.Duration(5000+r.rnd.IntN(10_000))*time.Millisecond) {
 		r.start()
 	}
 }
@@ -89,17 +91,17 @@ func (r *relapser) work(ctx context.Context) {
 func (r *relapser) settle() bool {
 	limit := 2*simTaskTime + time.Duration(simRelapses+r.healthy)*time.Second
 	if !r.w.graceful { // Each shard may find silent sessions.
-		limit += time.Duration(2*r.dead.shards) * simOverdue
+		limit += time.Duration(2*r.dead.shards) * teststack.SimOverdue
 	}
 
-	for began := time.Now(); ; rest(context.Background(), time.Second) {
+	for began := time.Now(); ; teststack.Rest(context.Background(), time.Second) {
 		status := r.w.taskStatus(r.rnd, r.dead)
-		left := r.w.readCounts(r.w.all[0], r.source).total()
+		left := r.w.readCounts(r.w.All[0], r.source).total()
 		if status != "RUNNING" && left == 0 {
 			return true
 		}
 		if time.Since(began) > limit {
-			r.w.t.Errorf("after %v, the move task of %s is %s, and %s has %d messages%s", limit, r.dead.name, status, r.source.name, left, r.w.h.story())
+			r.w.T.Errorf("after %v, the move task of %s is %s, and %s has %d messages%s", limit, r.dead.name, status, r.source.name, left, r.w.h.story())
 			return false
 		}
 	}
@@ -119,7 +121,7 @@ func (r *relapser) finish() {
 	before := r.w.countBodies(r.source)
 	for body, moves := range before {
 		if moves > r.tasks {
-			r.w.t.Errorf("%d tasks have moved %s of %s %d times%s", r.tasks, body, r.dead.name, moves, r.w.h.story())
+			r.w.T.Errorf("%d tasks have moved %s of %s %d times%s", r.tasks, body, r.dead.name, moves, r.w.h.story())
 		}
 	}
 
@@ -133,7 +135,7 @@ func (r *relapser) finish() {
 		moves := after[body] - before[body]
 		waited := strings.HasPrefix(body, "failing") || before[body] == 0
 		if moves > 1 || (waited && moves == 0) {
-			r.w.t.Errorf("the last task has moved %s of %s %d times%s", body, r.dead.name, moves, r.w.h.story())
+			r.w.T.Errorf("the last task has moved %s of %s %d times%s", body, r.dead.name, moves, r.w.h.story())
 		}
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"sqsgate/gateway/api"
+	"sqsgate/gateway/internal/teststack"
 	"sqsgate/internal/testcheck"
 )
 
@@ -21,46 +22,39 @@ func (w *simulation) call(ctx context.Context, rnd *rand.Rand, a *ask, action st
 }
 
 // callAt sends an SQS request to the gateway m, and returns the decoded response, or nil after a failure.
-func (w *simulation) callAt(ctx context.Context, m *fleetMember, a *ask, action string, params object) object {
-	body := w.exchangeAt(ctx, m, a, action, m.request(action, params))
+func (w *simulation) callAt(ctx context.Context, m *teststack.FleetMember, a *ask, action string, params object) object {
+	body := w.exchangeAt(ctx, m, a, action, m.Request(action, params))
 	if a.verdict != done {
 		return nil
 	}
 	response := object{}
 	if len(body) > 0 {
-		testcheck.Must(w.t, json.Unmarshal(body, &response))
+		testcheck.Must(w.T, json.Unmarshal(body, &response))
 	}
 	return response
 }
 
 // sqsAt sends a request that only the notes of the history record.
-func (w *simulation) sqsAt(m *fleetMember, action string, params object) verdict {
+func (w *simulation) sqsAt(m *teststack.FleetMember, action string, params object) verdict {
 	var a ask
-	body := w.exchangeAt(context.Background(), m, &a, action, m.request(action, params))
-	w.h.note("%s %v at %s: %s %.200s", action, params, m.name, a.verdict, body)
+	body := w.exchangeAt(context.Background(), m, &a, action, m.Request(action, params))
+	w.h.note("%s %v at %s: %s %.200s", action, params, m.Name, a.verdict, body)
 	return a.verdict
 }
 
 // snsAt sends an SNS request that only the notes of the history record. It also returns the response's body.
-func (w *simulation) snsAt(m *fleetMember, action string, params ...string) (verdict, []byte) {
+func (w *simulation) snsAt(m *teststack.FleetMember, action string, params ...string) (verdict, []byte) {
 	var a ask
-	body := w.exchangeAt(context.Background(), m, &a, action, m.clientSNS(action, params...))
-	w.h.note("%s %v at %s: %s", action, params, m.name, a.verdict)
+	body := w.exchangeAt(context.Background(), m, &a, action, m.ClientSNS(action, params...))
+	w.h.note("%s %v at %s: %s", action, params, m.Name, a.verdict)
 	return a.verdict, body
 }
 
-// clientSNS returns an SNS request that an http.Client can send.
-func (m *fleetMember) clientSNS(action string, params ...string) *http.Request {
-	r := m.snsRequest(action, params...)
-	r.RequestURI = ""
-	return r
-}
-
 // sendOnce sends a message to a standard queue, and reports whether it was acknowledged.
-func (w *simulation) sendOnce(at *fleetMember, q simulated, body string) bool {
+func (w *simulation) sendOnce(at *teststack.FleetMember, q simulated, body string) bool {
 	m := &message{queue: q.name, body: body}
 	w.h.expect(m)
-	w.exchangeAt(context.Background(), at, &m.send, "SendMessage", at.request("SendMessage", object{"QueueUrl": q.url, "MessageBody": body}))
+	w.exchangeAt(context.Background(), at, &m.send, "SendMessage", at.Request("SendMessage", object{"QueueUrl": q.url, "MessageBody": body}))
 	return m.send.verdict == done
 }
 
@@ -68,42 +62,42 @@ func (w *simulation) sendOnce(at *fleetMember, q simulated, body string) bool {
 const simHang = 36 * time.Second
 
 // exchangeAt sends a request to a gateway, records its verdict in a, and returns the response's body.
-func (w *simulation) exchangeAt(ctx context.Context, m *fleetMember, a *ask, action string, request *http.Request) []byte {
-	w.h.begin(a, m.name)
+func (w *simulation) exchangeAt(ctx context.Context, m *teststack.FleetMember, a *ask, action string, request *http.Request) []byte {
+	w.h.begin(a, m.Name)
 	w.h.mu.Lock()
 	a.process = m
 	w.h.mu.Unlock()
 	limited, cancel := context.WithTimeout(ctx, simHang)
 	defer cancel()
-	got, err := m.send(limited, request)
+	got, err := m.Send(limited, request)
 	v := unknown
 	switch {
-	case err == nil && got.status == http.StatusOK:
+	case err == nil && got.Status == http.StatusOK:
 		v = done
-	case err == nil && got.status < 500:
+	case err == nil && got.Status < 500:
 		v = rejected
 	}
 	w.h.end(a, v)
 	clientLeft := v == unknown && ctx.Err() != nil
-	code, _, _ := strings.Cut(got.header.Get("X-Amzn-Query-Error"), ";")
-	repeatsTask := action == "StartMessageMoveTask" && strings.Contains(string(got.body), api.ErrTaskActive.Message)
+	code, _, _ := strings.Cut(got.Header.Get("X-Amzn-Query-Error"), ";")
+	repeatsTask := action == "StartMessageMoveTask" && strings.Contains(string(got.Body), api.ErrTaskActive.Message)
 	missing := code == "AWS.SimpleQueueService.NonExistentQueue"
 	repeatsDeletion := missing && action == "DeleteQueue"
 	followsDrop := time.Since(time.UnixMilli(w.lastDrop.Load())) < simHang
 	switch {
 	case a.to.at.Sub(a.from.at) >= simHang:
-		w.fail("%s at %s hangs", action, m.name)
-	case v == done, mayTakeEffect.covers(clientLeft), v == rejected && isExpected(action, code, got.body):
+		w.fail("%s at %s hangs", action, m.Name)
+	case v == done, mayTakeEffect.covers(clientLeft), v == rejected && isExpected(action, code, got.Body):
 	case w.overloaded && code == "RequestThrottled":
 	case forgottenHandles.covers(followsDrop && code == "ReceiptHandleIsInvalid"):
 	case w.graceful:
-		w.fail("%s at %s has failed, though gateways only left and came: %d %.300s, %v", action, m.name, got.status, got.body, err)
+		w.fail("%s at %s has failed, though gateways only left and came: %d %.300s, %v", action, m.Name, got.Status, got.Body, err)
 	case mayTakeEffect.covers(v == unknown || repeatsTask || repeatsDeletion):
-		w.h.note("%s at %s: %d %.300s, %v", action, m.name, got.status, got.body, err)
+		w.h.note("%s at %s: %d %.300s, %v", action, m.Name, got.Status, got.Body, err)
 	default:
-		w.fail("%s at %s was rejected: %d %.300s", action, m.name, got.status, got.body)
+		w.fail("%s at %s was rejected: %d %.300s", action, m.Name, got.Status, got.Body)
 	}
-	return got.body
+	return got.Body
 }
 
 // isExpected reports whether a rejection is one that the clients provoke. Their own checks decide if it was right.
@@ -123,6 +117,6 @@ func isExpected(action, code string, body []byte) bool {
 func (w *simulation) fail(format string, args ...any) {
 	const maxReported = 5
 	if w.failed.Add(1) <= maxReported {
-		w.t.Errorf(format+"%s", append(args, w.h.lockedStory())...)
+		w.T.Errorf(format+"%s", append(args, w.h.lockedStory())...)
 	}
 }

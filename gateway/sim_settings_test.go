@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"sqsgate/gateway/internal/teststack"
 	"sqsgate/internal/sns/entry"
 	"sqsgate/internal/testcheck"
 )
@@ -46,10 +47,10 @@ func (w *simulation) promised(name string, seconds int, v verdict) {
 // keepUnread creates a queue whose messages nobody receives before the final drain, so that no gateway
 // holds their bodies, and a second queue on the same topic.
 func (w *simulation) keepUnread() {
-	q := simulated{name: "unread", url: w.all[0].create("unread", nil)}
-	w.tuned = append(w.tuned, q, simulated{name: "unread@second", url: w.all[0].create("unread@second", nil)})
+	q := simulated{name: "unread", url: w.All[0].Create("unread", nil)}
+	w.tuned = append(w.tuned, q, simulated{name: "unread@second", url: w.All[0].Create("unread@second", nil)})
 	for n := range 5 {
-		w.sendOnce(w.all[0], q, fmt.Sprint("unread-", n))
+		w.sendOnce(w.All[0], q, fmt.Sprint("unread-", n))
 	}
 	w.unread = append(w.unread, q)
 }
@@ -58,7 +59,7 @@ func (w *simulation) keepUnread() {
 // message expire within the simulation.
 func (c *simClient) tune(ctx context.Context) {
 	w := c.w
-	for rest(ctx, time.Duration(c.rnd.IntN(1500))*time.Millisecond) {
+	for teststack.Rest(ctx, time.Duration(c.rnd.IntN(1500))*time.Millisecond) {
 		name, value := randomSetting(c.rnd)
 		q, topic := w.tuned[c.rnd.IntN(len(w.tuned))], w.topics[c.rnd.IntN(len(w.topics))]
 		m, over := w.pick(c.rnd)
@@ -74,15 +75,15 @@ func (c *simClient) tune(ctx context.Context) {
 			w.promised(target, value, v)
 		default:
 			target = entry.Topic(topic.Name)
-			v, _ = w.snsAt(m, "SetTopicAttributes", "TopicArn", topicPrefix+topic.Name, "AttributeName", name, "AttributeValue", fmt.Sprint(value))
+			v, _ = w.snsAt(m, "SetTopicAttributes", "TopicArn", teststack.TopicPrefix+topic.Name, "AttributeName", name, "AttributeValue", fmt.Sprint(value))
 		}
 		over()
-		w.h.note("%s of %s is set to %d at %s: %s", name, target, value, m.name, v)
+		w.h.note("%s of %s is set to %d at %s: %s", name, target, value, m.Name, v)
 		switch v {
 		case done:
 			w.hit("set "+name+" under load", 1)
 		case rejected:
-			w.t.Errorf("setting %s of %s to %d was rejected%s", name, target, value, w.h.story())
+			w.T.Errorf("setting %s of %s to %d was rejected%s", name, target, value, w.h.story())
 		case unknown:
 		}
 	}
@@ -101,7 +102,7 @@ func randomSetting(rnd *rand.Rand) (name string, value int) {
 	}
 }
 
-func (w *simulation) setAttribute(m *fleetMember, q simulated, name string, value int) verdict {
+func (w *simulation) setAttribute(m *teststack.FleetMember, q simulated, name string, value int) verdict {
 	v := w.sqsAt(m, "SetQueueAttributes", object{"QueueUrl": q.url, "Attributes": object{name: fmt.Sprint(value)}})
 	if name == attrPeriod {
 		w.promised(q.name, value, v)
@@ -126,16 +127,16 @@ func (w *simulation) checkRetention() {
 			}
 		}
 		if want := time.Duration(min(p.acknowledged, p.least)) * time.Second; kept < want {
-			w.t.Errorf("%s keeps unread messages for %v, but %s promises %v%s", q.Topic, kept, name, want, w.h.story())
+			w.T.Errorf("%s keeps unread messages for %v, but %s promises %v%s", q.Topic, kept, name, want, w.h.story())
 		}
 	}
 }
 
 // persist retries a call to the topic server, because an injected failure may still be pending.
 func (w *simulation) persist(call func(context.Context) error) {
-	err := call(w.t.Context())
-	for tries := 0; err != nil && tries < 2*simRounds; tries++ {
-		err = call(w.t.Context())
+	err := call(w.T.Context())
+	for tries := 0; err != nil && tries < 2*teststack.SimRounds; tries++ {
+		err = call(w.T.Context())
 	}
-	testcheck.Must(w.t, err)
+	testcheck.Must(w.T, err)
 }

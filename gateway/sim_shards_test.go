@@ -9,6 +9,7 @@ import (
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
+	"sqsgate/gateway/internal/teststack"
 	"sqsgate/internal/testcheck"
 	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
@@ -19,7 +20,7 @@ func simShards(seed uint64, n int) int { return []int{2, 3, 5}[(int(seed%3)+n)%3
 
 // splitShards splits a partition of each queue in turn, in random shards.
 func (w *simulation) splitShards(ctx context.Context, rnd *rand.Rand, queues ...simulated) {
-	for round := 0; round < 3*len(queues) && rest(ctx, time.Duration(rnd.IntN(10_000))*time.Millisecond); round++ {
+	for round := 0; round < 3*len(queues) && teststack.Rest(ctx, time.Duration(rnd.IntN(10_000))*time.Millisecond); round++ {
 		q := queues[round%len(queues)]
 		partition := rnd.IntN(max(1, q.shards) + round/len(queues))
 		err := w.control.Split("/local/"+q.name, int64(partition))
@@ -42,11 +43,11 @@ func (w *simulation) shardSteps() []step {
 
 // poisonSlowly dead-letters messages while each journal append takes longer than a lease lasts.
 func (w *simulation) poisonSlowly() bool {
-	r := w.newRedriver(simulated{name: "distant", shards: simShards(w.seed, 0)}, source(60, w.faults.Uint64()))
+	r := w.newRedriver(simulated{name: "distant", shards: simShards(w.seed, 0)}, teststack.Source(60, w.faults.Uint64()))
 	for s := range 2 * r.source.shards {
 		r.send(s % r.source.shards)
 	}
-	journal := w.all[0].journalOf(r.source.name)
+	journal := w.All[0].JournalOf(r.source.name)
 	latency := time.Duration(120+w.faults.IntN(200)) * time.Millisecond
 	var delayed atomic.Bool
 	remove := w.control.Intercept(func(p topicd.Passing) (fault topicd.Fault) {
@@ -71,15 +72,15 @@ func (w *simulation) breakPartition() bool {
 		partitions := max(2, shards)
 		q := w.createQueue(fmt.Sprint("broken", shards, ".fifo"), shards, "YdbMinActivePartitions", fmt.Sprint(partitions))
 		m, _ := w.pair()
-		w.writeRaw(m.journalOf(q.name), fmt.Sprintf("sc/%016x/0", w.entry(q.name).Incarnation), 1<<40, "invalid")
+		w.writeRaw(m.JournalOf(q.name), fmt.Sprintf("sc/%016x/0", w.entry(q.name).Incarnation), 1<<40, "invalid")
 		began := time.Now()
-		w.mustDo(w.sqsAt(m, "SendMessage", object{"QueueUrl": q.url, "MessageBody": "healthy", "MessageGroupId": groupIn(partitions-1, partitions)}), nil)
+		w.mustDo(w.sqsAt(m, "SendMessage", object{"QueueUrl": q.url, "MessageBody": "healthy", "MessageGroupId": teststack.GroupIn(partitions-1, partitions)}), nil)
 		var receive, empty ask
-		got := messagesOf(w.callAt(context.Background(), m, &receive, "ReceiveMessage", object{"QueueUrl": q.url, "ReceiveRequestAttemptId": "1", "WaitTimeSeconds": 2}))
+		got := teststack.MessagesOf(w.callAt(context.Background(), m, &receive, "ReceiveMessage", object{"QueueUrl": q.url, "ReceiveRequestAttemptId": "1", "WaitTimeSeconds": 2}))
 		w.callAt(context.Background(), m, &empty, "ReceiveMessage", object{"QueueUrl": q.url})
 		c := w.readCounts(m, q)
 		if len(got) != 1 || empty.verdict != done || c.inFlight != 1 || time.Since(began) > simPromptly {
-			w.t.Errorf("%s has one broken partition: a receive with an attempt ID got %d messages (%s), an empty poll is %s, and %d are counted in flight (%s), after %v%s",
+			w.T.Errorf("%s has one broken partition: a receive with an attempt ID got %d messages (%s), an empty poll is %s, and %d are counted in flight (%s), after %v%s",
 				q.name, len(got), receive.verdict, empty.verdict, c.inFlight, c.verdict, time.Since(began), w.h.story())
 		}
 		w.deleteQueues(q)
@@ -89,41 +90,41 @@ func (w *simulation) breakPartition() bool {
 
 // writeRaw writes a record to the first partition of a topic.
 func (w *simulation) writeRaw(path, producer string, sequence int64, data string) {
-	ctx, cancel := context.WithCancel(w.t.Context())
+	ctx, cancel := context.WithCancel(w.T.Context())
 	defer cancel()
-	stream, _, err := ydb.OpenWriter(ctx, w.server.Conn.Topics(), path, 0, producer)
-	testcheck.Must(w.t, err)
+	stream, _, err := ydb.OpenWriter(ctx, w.Server.Conn.Topics(), path, 0, producer)
+	testcheck.Must(w.T, err)
 	request := &Ydb_Topic.StreamWriteMessage_WriteRequest{
 		Codec:    int32(Ydb_Topic.Codec_CODEC_RAW),
 		Messages: []*Ydb_Topic.StreamWriteMessage_WriteRequest_MessageData{{SeqNo: sequence, Data: []byte(data), UncompressedSize: int64(len(data))}},
 	}
-	testcheck.Must(w.t, ydb.SendWrite(stream, &Ydb_Topic.StreamWriteMessage_FromClient{ClientMessage: &Ydb_Topic.StreamWriteMessage_FromClient_WriteRequest{WriteRequest: request}}))
+	testcheck.Must(w.T, ydb.SendWrite(stream, &Ydb_Topic.StreamWriteMessage_FromClient{ClientMessage: &Ydb_Topic.StreamWriteMessage_FromClient_WriteRequest{WriteRequest: request}}))
 	_, err = ydb.ReceiveWrite(stream)
-	testcheck.Must(w.t, err)
+	testcheck.Must(w.T, err)
 }
 
 // moveBlocked runs a move task on a FIFO dead-letter queue that has a blocked group in each shard, and one
 // message that can be moved. The task must move that one, and wait for the others until it is cancelled.
 func (w *simulation) moveBlocked() bool {
 	dead := w.createQueue("stuck.fifo", 3+w.faults.IntN(3))
-	to := w.createQueue("unstuck.fifo", 1, "RedrivePolicy", redrivePolicy(dead.name, 1))
+	to := w.createQueue("unstuck.fifo", 1, "RedrivePolicy", teststack.RedrivePolicy(dead.name, 1))
 	m, _ := w.pair()
 	blocked := 0
 	for s := range dead.shards {
 		w.mustSend(m, dead, letter{shard: s, body: fmt.Sprint("held", s)})
-		blocked += len(m.messages(dead.url, object{"VisibilityTimeout": 600}))
+		blocked += len(m.Messages(dead.url, object{"VisibilityTimeout": 600}))
 		w.mustSend(m, dead, letter{shard: s, body: fmt.Sprint("behind", s)})
 	}
 	w.mustDo(w.sqsAt(m, "SendMessage", object{"QueueUrl": dead.url, "MessageBody": "free", "MessageGroupId": "free"}), nil)
 
-	rnd := source(61, w.faults.Uint64())
-	handle := m.startMove(dead.name, to.name, 0)
-	rest(context.Background(), simTaskTime)
+	rnd := teststack.Source(61, w.faults.Uint64())
+	handle := m.StartMove(dead.name, to.name, 0)
+	teststack.Rest(context.Background(), simTaskTime)
 	waiting := w.taskStatus(rnd, dead)
 	w.mustDo(w.sqsAt(m, "CancelMessageMoveTask", object{"TaskHandle": handle}), nil)
-	rest(context.Background(), 3*time.Second)
+	teststack.Rest(context.Background(), 3*time.Second)
 	if end := w.taskStatus(rnd, dead); waiting != "RUNNING" || end != "CANCELLED" {
-		w.t.Errorf("the move task of %s was %s, and is %s after its cancellation%s", dead.name, waiting, end, w.h.story())
+		w.T.Errorf("the move task of %s was %s, and is %s after its cancellation%s", dead.name, waiting, end, w.h.story())
 	}
 
 	w.wantCounts(dead, dead.shards, dead.shards, 0)
@@ -139,15 +140,15 @@ func (w *simulation) countStates() bool {
 	for s := range q.shards {
 		w.mustSend(m, q, letter{shard: s, body: "first"})
 		w.mustSend(m, q, letter{shard: s, body: "second"})
-		w.mustDo(w.sqsAt(m, "SendMessage", object{"QueueUrl": q.url, "MessageBody": "delayed", "MessageGroupId": groupIn(s, q.shards), "DelaySeconds": 600}), nil)
+		w.mustDo(w.sqsAt(m, "SendMessage", object{"QueueUrl": q.url, "MessageBody": "delayed", "MessageGroupId": teststack.GroupIn(s, q.shards), "DelaySeconds": 600}), nil)
 	}
-	held := len(m.messages(q.url, object{"MaxNumberOfMessages": 1, "VisibilityTimeout": 600}))
-	rest(context.Background(), time.Second) // until the owners have read the delays
+	held := len(m.Messages(q.url, object{"MaxNumberOfMessages": 1, "VisibilityTimeout": 600}))
+	teststack.Rest(context.Background(), time.Second) // until the owners have read the delays
 	w.wantCounts(q, 2*q.shards-held, held, q.shards)
 	w.leave(owner)
 	w.wantCounts(q, 2*q.shards-held, held, q.shards)
-	w.start(owner.name)
-	w.agree()
+	w.start(owner.Name)
+	w.Agree()
 	w.mustPurge(m, q)
 	w.wantCounts(q, 0, 0, 0)
 	w.deleteQueues(q)

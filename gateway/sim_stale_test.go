@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
+
+	"sqsgate/gateway/internal/teststack"
 )
 
 // staleFaults keep one gateway's catalog behind the others'. All but the first also direct requests at
@@ -21,7 +23,7 @@ func (w *simulation) staleFaults() []simFault {
 	return []simFault{
 		{"stale catalog", func(hit func(int)) {
 			m, _ := w.pair()
-			w.later(12*time.Second, "the catalog of "+m.name+" is stale", m.freezeCatalog(func() { hit(1) }))
+			w.later(12*time.Second, "the catalog of "+m.Name+" is stale", m.FreezeCatalog(func() { hit(1) }))
 		}},
 		{"stale catalog: recreate a queue", w.recreateBehind},
 		{"stale catalog: change the retention", w.retainBehind},
@@ -32,36 +34,17 @@ func (w *simulation) staleFaults() []simFault {
 	}
 }
 
-// freezeCatalog withholds the catalog's records from the gateway until thaw is called, also in new
-// sessions. All its other calls pass. hit is called for each response that is withheld.
-func (m *fleetMember) freezeCatalog(hit func()) (thaw func()) {
-	thawed := make(chan struct{})
-	remove := m.topics.intercept(func(ctx context.Context, path string, msg any) error {
-		if read, ok := msg.(*Ydb_Topic.StreamReadMessage_FromServer); !ok || path != simCatalog || read.GetReadResponse() == nil {
-			return nil
-		}
-		hit()
-		select {
-		case <-thawed:
-			return nil
-		case <-ctx.Done():
-			return ctx.Err()
-		}
-	})
-	return sync.OnceFunc(func() { remove(); close(thawed) })
-}
-
 // behind runs change while the catalog of stale is frozen, and then runs request, during which it thaws.
 // It counts a hit if change succeeded and stale missed a record.
-func (w *simulation) behind(stale *fleetMember, hit func(int), change func() bool, request func()) {
+func (w *simulation) behind(stale *teststack.FleetMember, hit func(int), change func() bool, request func()) {
 	var missed atomic.Int64
-	thaw := stale.freezeCatalog(func() { missed.Add(1) })
+	thaw := stale.FreezeCatalog(func() { missed.Add(1) })
 	if !change() {
 		thaw()
 		return
 	}
 	hit(min(int(missed.Load()), 1))
-	w.later(2*time.Second, "the catalog of "+stale.name+" stays stale", thaw)
+	w.later(2*time.Second, "the catalog of "+stale.Name+" stays stale", thaw)
 	request()
 }
 
@@ -72,7 +55,7 @@ func (w *simulation) fresh(prefix string) string {
 }
 
 // sharedQueue creates a queue that both gateways know, with a message that the history does not expect.
-func (w *simulation) sharedQueue(prefix string, m, other *fleetMember) (q simulated, ok bool) {
+func (w *simulation) sharedQueue(prefix string, m, other *teststack.FleetMember) (q simulated, ok bool) {
 	q.name = w.fresh(prefix)
 	q.url = strings.TrimSuffix(w.queues[0].url, w.queues[0].name) + q.name
 	return q, w.sqsAt(m, "CreateQueue", object{"QueueName": q.name}) == done &&
@@ -80,7 +63,7 @@ func (w *simulation) sharedQueue(prefix string, m, other *fleetMember) (q simula
 }
 
 // recreate deletes and creates a queue, and sends a message that must survive.
-func (w *simulation) recreate(m *fleetMember, q simulated) bool {
+func (w *simulation) recreate(m *teststack.FleetMember, q simulated) bool {
 	if w.sqsAt(m, "DeleteQueue", object{"QueueUrl": q.url}) != done || w.sqsAt(m, "CreateQueue", object{"QueueName": q.name}) != done {
 		return false
 	}
@@ -110,10 +93,10 @@ func (w *simulation) recreateDuringDrop() bool {
 	m, stale := w.pair()
 	q := w.createQueue("reborn", 1)
 	frozen := make(chan func(), 1)
-	remove := m.topics.intercept(func(ctx context.Context, _ string, msg any) error {
+	remove := m.Topics.Intercept(func(ctx context.Context, _ string, msg any) error {
 		if drop, _ := msg.(*Ydb_Topic.DropTopicRequest); drop.GetPath() == q.path() && len(frozen) == 0 {
-			rest(ctx, 100*time.Millisecond) // until all gateways have read the announcement
-			frozen <- stale.freezeCatalog(func() {})
+			teststack.Rest(ctx, 100*time.Millisecond) // until all gateways have read the announcement
+			frozen <- stale.FreezeCatalog(func() {})
 		}
 		return nil
 	})
@@ -122,10 +105,10 @@ func (w *simulation) recreateDuringDrop() bool {
 	if len(frozen) == 0 {
 		return false
 	}
-	m.create(q.name, nil)
+	m.Create(q.name, nil)
 	time.AfterFunc(time.Second, <-frozen)
 	w.mustSend(stale, q, letter{body: "new"})
-	rest(context.Background(), time.Second)
+	teststack.Rest(context.Background(), time.Second)
 	w.wantRest(m, q, nil, "new")
 	return true
 }
@@ -146,12 +129,12 @@ var subscriptionARN = regexp.MustCompile(`<SubscriptionArn>(.+?)<`)
 func (w *simulation) unsubscribeBehind(hit func(int)) {
 	m, stale := w.pair()
 	q, name := w.queues[0], w.fresh("resubscribed")
-	succeeds := func(at *fleetMember, action string, params ...string) bool {
+	succeeds := func(at *teststack.FleetMember, action string, params ...string) bool {
 		v, _ := w.snsAt(at, action, params...)
 		return v == done
 	}
 	subscribe := func() (arn string) {
-		_, body := w.snsAt(m, "Subscribe", withAttributes([]string{"TopicArn", topicPrefix + name, "Protocol", "sqs", "Endpoint", simQueuePrefix + q.name}, "RawMessageDelivery", "true")...)
+		_, body := w.snsAt(m, "Subscribe", teststack.WithAttributes([]string{"TopicArn", teststack.TopicPrefix + name, "Protocol", "sqs", "Endpoint", teststack.SimQueuePrefix + q.name}, "RawMessageDelivery", "true")...)
 		if match := subscriptionARN.FindSubmatch(body); match != nil {
 			return string(match[1])
 		}
@@ -168,7 +151,7 @@ func (w *simulation) unsubscribeBehind(hit func(int)) {
 		succeeds(stale, "Unsubscribe", "SubscriptionArn", old)
 		published := &message{queue: q.name, body: name}
 		w.h.expect(published)
-		w.exchangeAt(context.Background(), m, &published.send, "Publish", m.clientSNS("Publish", "TopicArn", topicPrefix+name, "Message", name))
+		w.exchangeAt(context.Background(), m, &published.send, "Publish", m.ClientSNS("Publish", "TopicArn", teststack.TopicPrefix+name, "Message", name))
 	})
 }
 
@@ -183,21 +166,21 @@ func (w *simulation) deleteBlocked(hit func(int)) {
 	}
 	var chosen atomic.Bool
 	dropping, dropped := context.WithCancel(context.Background())
-	defer blocked.topics.intercept(func(ctx context.Context, path string, msg any) error {
+	defer blocked.Topics.Intercept(func(ctx context.Context, path string, msg any) error {
 		switch msg := msg.(type) {
 		case *Ydb_Topic.StreamWriteMessage_FromClient:
-			if write := msg.GetWriteRequest(); write != nil && path == simCatalog {
+			if write := msg.GetWriteRequest(); write != nil && path == teststack.SimCatalog {
 				if slices.ContainsFunc(write.GetMessages(), func(d *Ydb_Topic.StreamWriteMessage_WriteRequest_MessageData) bool {
 					return bytes.Contains(d.GetData(), []byte(`"`+q.name+`"`))
 				}) {
 					chosen.Store(true)
 				}
-				return errOverloaded
+				return teststack.ErrOverloaded
 			}
 		case *Ydb_Topic.DropTopicRequest:
 			if msg.GetPath() == "/local/"+q.name {
 				dropped()
-				rest(ctx, 1500*time.Millisecond)
+				teststack.Rest(ctx, 1500*time.Millisecond)
 				return ctx.Err()
 			}
 		}
@@ -209,7 +192,7 @@ func (w *simulation) deleteBlocked(hit func(int)) {
 		defer dropped()
 		w.sqsAt(blocked, "DeleteQueue", object{"QueueUrl": q.url})
 	})
-	rest(dropping, 5*time.Second)
+	teststack.Rest(dropping, 5*time.Second)
 	if chosen.Load() && w.recreate(m, q) {
 		hit(1)
 	}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"sqsgate/gateway/internal/sns/topics"
+	"sqsgate/gateway/internal/teststack"
 	"sqsgate/topicd"
 )
 
@@ -76,9 +77,9 @@ func (t *simTopic) queueAttributes() object {
 
 // subscribeAudited creates the audited subscriptions of a topic.
 func (w *simulation) subscribeAudited(t *simTopic) {
-	m := w.all[0]
+	m := w.All[0]
 	create := func(role string) string {
-		m.create(t.nameFor(role), t.queueAttributes())
+		m.Create(t.nameFor(role), t.queueAttributes())
 		return t.nameFor(role)
 	}
 	subscribe := func(s *audited, kinds []string, attributes ...string) *audited {
@@ -87,10 +88,10 @@ func (w *simulation) subscribeAudited(t *simTopic) {
 			attributes = append(attributes, "FilterPolicy", policyOf(kinds))
 		}
 		if s.deadLetters != "" {
-			attributes = append(attributes, "RedrivePolicy", deadLettersTo(s.deadLetters))
+			attributes = append(attributes, "RedrivePolicy", teststack.DeadLettersTo(s.deadLetters))
 		}
-		w.h.begin(&s.subscribe, m.name)
-		s.arn = topicPrefix + t.Name + ":" + m.subscribeRaw(t.Topic, s.queue, attributes...).ID
+		w.h.begin(&s.subscribe, m.Name)
+		s.arn = teststack.TopicPrefix + t.Name + ":" + m.SubscribeRaw(t.Topic, s.queue, attributes...).ID
 		w.h.end(&s.subscribe, done)
 		t.all = append(t.all, s)
 		return s
@@ -112,30 +113,30 @@ func (w *simulation) subscribeAudited(t *simTopic) {
 }
 
 // subscribeAt sends a Subscribe request, which may repeat an earlier one.
-func (w *simulation) subscribeAt(m *fleetMember, t *simTopic, s *audited) bool {
+func (w *simulation) subscribeAt(m *teststack.FleetMember, t *simTopic, s *audited) bool {
 	if s.subscribe.at == "" {
-		w.h.begin(&s.subscribe, m.name)
+		w.h.begin(&s.subscribe, m.Name)
 	}
-	v, _ := w.snsAt(m, "Subscribe", withAttributes([]string{"TopicArn", topicPrefix + t.Name, "Protocol", "sqs", "Endpoint", simQueuePrefix + s.queue}, "RawMessageDelivery", "true")...)
+	v, _ := w.snsAt(m, "Subscribe", teststack.WithAttributes([]string{"TopicArn", teststack.TopicPrefix + t.Name, "Protocol", "sqs", "Endpoint", teststack.SimQueuePrefix + s.queue}, "RawMessageDelivery", "true")...)
 	if v == done {
 		w.h.end(&s.subscribe, done)
 	}
 	return v == done
 }
 
-func (w *simulation) setFilter(m *fleetMember, s *audited, kinds []string) bool {
+func (w *simulation) setFilter(m *teststack.FleetMember, s *audited, kinds []string) bool {
 	f := &simFilter{kinds: kinds}
 	s.filters = append(s.filters, f)
 	w.exchangeAt(context.Background(), m, &f.ask, "SetSubscriptionAttributes",
-		m.clientSNS("SetSubscriptionAttributes", "SubscriptionArn", s.arn, "AttributeName", "FilterPolicy", "AttributeValue", policyOf(kinds)))
-	w.h.note("the filter of %s is set to %v at %s: %s", s.queue, kinds, m.name, f.verdict)
+		m.ClientSNS("SetSubscriptionAttributes", "SubscriptionArn", s.arn, "AttributeName", "FilterPolicy", "AttributeValue", policyOf(kinds)))
+	w.h.note("the filter of %s is set to %v at %s: %s", s.queue, kinds, m.Name, f.verdict)
 	return f.verdict == done
 }
 
 // changeSubscriptions subscribes one more queue, and changes a filter again and again. Every filter
 // matches the first kind, and none matches the last.
 func (w *simulation) changeSubscriptions(ctx context.Context, rnd *rand.Rand, t *simTopic) {
-	for n := 0; rest(ctx, time.Duration(rnd.IntN(8000))*time.Millisecond); n++ {
+	for n := 0; teststack.Rest(ctx, time.Duration(rnd.IntN(8000))*time.Millisecond); n++ {
 		m, over := w.pick(rnd)
 		if n >= 2 && t.late.subscribe.verdict != done && w.subscribeAt(m, t, t.late) {
 			w.hit("subscribe under load", 1)
@@ -151,16 +152,16 @@ func (w *simulation) changeSubscriptions(ctx context.Context, rnd *rand.Rand, t 
 // lag through splits and failovers. One of the two accepts writes for a moment now and then.
 func (w *simulation) blockQueues(t *simTopic) (release func()) {
 	ctx, cancel := context.WithCancel(context.Background())
-	rnd, stopped := source(23, w.faults.Uint64()), make(chan struct{})
+	rnd, stopped := teststack.Source(23, w.faults.Uint64()), make(chan struct{})
 	go func() {
 		defer close(stopped)
 		defer w.control.ThrottleWrites("/local/"+t.expiring.queue, time.Minute)()
 		for ctx.Err() == nil {
 			open := w.control.ThrottleWrites("/local/"+t.blocked.queue, time.Minute)
-			rest(ctx, time.Duration(35+rnd.IntN(40))*time.Second)
+			teststack.Rest(ctx, time.Duration(35+rnd.IntN(40))*time.Second)
 			open()
 			w.h.note("%s accepts writes", t.blocked.queue)
-			rest(ctx, time.Duration(rnd.IntN(3000))*time.Millisecond)
+			teststack.Rest(ctx, time.Duration(rnd.IntN(3000))*time.Millisecond)
 		}
 	}()
 	return func() {
@@ -171,22 +172,22 @@ func (w *simulation) blockQueues(t *simTopic) (release func()) {
 }
 
 // ownerOf returns the gateway that delivers a topic and another one. owner is nil if it is not running.
-func (w *simulation) ownerOf(t *simTopic) (owner, other *fleetMember) {
+func (w *simulation) ownerOf(t *simTopic) (owner, other *teststack.FleetMember) {
 	m, second := w.pair()
-	home, _, _ := m.cluster.Home(new(m.fanOuts().Spec(&t.Topic)).Key())
-	switch i := slices.IndexFunc(w.all, func(m *fleetMember) bool { return m.name == home.Name }); {
+	home, _, _ := m.Cluster.Home(new(m.FanOuts().Spec(&t.Topic)).Key())
+	switch i := slices.IndexFunc(w.All, func(m *teststack.FleetMember) bool { return m.Name == home.Name }); {
 	case i < 0:
 		return nil, m
-	case w.all[i] == m:
+	case w.All[i] == m:
 		return m, second
 	default:
-		return w.all[i], m
+		return w.All[i], m
 	}
 }
 
 // behindOwner makes a change that a topic's owner misses, and publishes a message that depends on it.
 // The owner's catalog stays stale for longer than the interval of its checkpoints.
-func (w *simulation) behindOwner(hit func(int), change func(m *fleetMember, t *simTopic, kind string) bool) {
+func (w *simulation) behindOwner(hit func(int), change func(m *teststack.FleetMember, t *simTopic, kind string) bool) {
 	t, kind := w.topics[w.faults.IntN(len(w.topics))], w.fresh("stale")
 	owner, m := w.ownerOf(t)
 	if owner == nil {
@@ -196,17 +197,17 @@ func (w *simulation) behindOwner(hit func(int), change func(m *fleetMember, t *s
 		if !change(m, t, kind) || !w.publishOnce(m, t, kind, shape{kind: kind}) {
 			return false
 		}
-		return rest(context.Background(), 1500*time.Millisecond)
+		return teststack.Rest(context.Background(), 1500*time.Millisecond)
 	}, func() {})
 }
 
 // widen adds a kind to the filter of the topic's rare subscription.
-func (w *simulation) widen(m *fleetMember, t *simTopic, kind string) bool {
+func (w *simulation) widen(m *teststack.FleetMember, t *simTopic, kind string) bool {
 	return w.setFilter(m, t.rare, append(slices.Clone(t.rare.filters[len(t.rare.filters)-1].kinds), kind))
 }
 
 // subscribeNew subscribes a new queue.
-func (w *simulation) subscribeNew(m *fleetMember, t *simTopic, name string) bool {
+func (w *simulation) subscribeNew(m *teststack.FleetMember, t *simTopic, name string) bool {
 	s := &audited{queue: t.nameFor(name)}
 	if w.sqsAt(m, "CreateQueue", object{"QueueName": s.queue, "Attributes": t.queueAttributes()}) != done {
 		return false
@@ -221,15 +222,15 @@ func (w *simulation) subscribeNew(m *fleetMember, t *simTopic, name string) bool
 func (w *simulation) interruptDelivery() {
 	t := w.topics[w.faults.IntN(len(w.topics))]
 	w.join()
-	w.agree()
-	rest(context.Background(), 2*time.Second)
+	w.Agree()
+	teststack.Rest(context.Background(), 2*time.Second)
 	w.hit("interrupt a delivery", 0)
 	owner, m := w.ownerOf(t)
 	if owner == nil {
 		return
 	}
 	defer func() {
-		rest(context.Background(), 3*time.Second) // for the retry
+		teststack.Rest(context.Background(), 3*time.Second) // for the retry
 		w.setRaw(m, t.picky, true)
 	}()
 	var held atomic.Int64
@@ -244,14 +245,14 @@ func (w *simulation) interruptDelivery() {
 	}
 	w.publishOnce(m, t, w.fresh("interrupted"), shape{kind: simKinds[0], crowded: true})
 	w.publishOnce(m, t, w.fresh("interrupted"), shape{kind: simKinds[0], padding: 2 << 10})
-	rest(context.Background(), 2*time.Second)
+	teststack.Rest(context.Background(), 2*time.Second)
 	w.splitTopic("/local/" + t.filtered.queue)
 	w.setRaw(m, t.picky, false)
 	w.kill(owner)
 	w.hit("interrupt a delivery", int(held.Load()))
 }
 
-func (w *simulation) setRaw(m *fleetMember, s *audited, raw bool) {
+func (w *simulation) setRaw(m *teststack.FleetMember, s *audited, raw bool) {
 	w.mustDo(w.snsAt(m, "SetSubscriptionAttributes", "SubscriptionArn", s.arn, "AttributeName", "RawMessageDelivery", "AttributeValue", fmt.Sprint(raw)))
 }
 
@@ -259,9 +260,9 @@ func (w *simulation) setRaw(m *fleetMember, s *audited, raw bool) {
 func (w *simulation) counted(t topics.Topic, s *audited, outcome string) (n int64) {
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel() // the lag is not needed
-	id, _ := w.all[0].fanOuts().CursorOf(t.Name, s.queue)
-	for _, m := range slices.Concat(w.all, w.lost) {
-		if status := m.fanOuts().Report(ctx, t.Entry.Name, 0, nil).Statuses[id]; status != nil {
+	id, _ := w.All[0].FanOuts().CursorOf(t.Name, s.queue)
+	for _, m := range slices.Concat(w.All, w.lost) {
+		if status := m.FanOuts().Report(ctx, t.Entry.Name, 0, nil).Statuses[id]; status != nil {
 			n += status.Outcomes[outcome]
 		}
 	}

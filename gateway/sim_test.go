@@ -12,6 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"sqsgate/gateway/internal/teststack"
 	"sqsgate/internal/format"
 	"sqsgate/internal/testfault"
 	"sqsgate/internal/testserver"
@@ -100,7 +101,7 @@ func TestSimulation(t *testing.T) {
 }
 
 type simulation struct {
-	*fleet
+	*teststack.Fleet
 	seed       uint64
 	h          *history
 	control    *topicd.Control
@@ -133,12 +134,10 @@ type simulation struct {
 
 	mu       sync.Mutex
 	rnd      *rand.Rand // used for calls to the topic server
-	busy     map[*fleetMember]int
-	lost     []*fleetMember
+	busy     map[*teststack.FleetMember]int
+	lost     []*teststack.FleetMember
 	promises map[string]promise // by catalog entry
 }
-
-func source(seed, n uint64) *rand.Rand { return rand.New(rand.NewPCG(seed, n)) } //nolint:gosec // not for security
 
 // simProfile returns the version of YDB that a seed runs against. The first five seeds cover all versions. Each
 // later five start two versions further, so that the version is independent of other remainders of the seed.
@@ -164,13 +163,13 @@ func newEmptySimulation(t *testing.T, seed uint64, hits *testfault.Hits) *simula
 	})
 	control := server.Control
 	w := &simulation{
-		fleet: &fleet{t: t, server: server, net: newNetwork(), readQuota: true}, h: h, clocks: source(seed, 40), control: control, profile: profile,
-		faults: source(seed, 1), rnd: source(seed, 2), busy: make(map[*fleetMember]int), graceful: seed%2 == 0, lopsided: seed%5 == 0,
-		paths: map[string][]string{"catalog": {simCatalog}}, seed: seed, allHits: hits, promises: make(map[string]promise),
+		Fleet: &teststack.Fleet{T: t, Server: server, Net: teststack.NewNetwork(), ReadQuota: true}, h: h, clocks: teststack.Source(seed, 40), control: control, profile: profile,
+		faults: teststack.Source(seed, 1), rnd: teststack.Source(seed, 2), busy: make(map[*teststack.FleetMember]int), graceful: seed%2 == 0, lopsided: seed%5 == 0,
+		paths: map[string][]string{"catalog": {teststack.SimCatalog}}, seed: seed, allHits: hits, promises: make(map[string]promise),
 	}
-	w.noCooldown = !w.graceful // a cooldown would hide a purge that runs twice
+	w.NoCooldown = !w.graceful // a cooldown would hide a purge that runs twice
 	w.h.note("profile %s", profile)
-	w.before, w.deliveryBytes = w.hesitate, simDeliveryBytes
+	w.Before, w.DeliveryBytes = w.hesitate, simDeliveryBytes
 	control.OnHit(w.serverHit)
 	return w
 }
@@ -185,19 +184,19 @@ func newSimulation(t *testing.T, seed uint64, hits *testfault.Hits, keep testfau
 	for range 2 + w.faults.IntN(3) {
 		w.join()
 	}
-	w.agree()
-	w.raiseLevel(old, source(seed, 3))
+	w.Agree()
+	w.raiseLevel(old, teststack.Source(seed, 3))
 	w.runSteps()
-	w.agree()
+	w.Agree()
 	for _, q := range []simulated{{name: "std"}, {name: "std2", shards: simShards(seed, 0)}, {name: "one.fifo", fifo: true}, {name: "two.fifo", fifo: true, shards: simShards(seed, 1)}} {
 		attributes := object{}
 		if q.shards > 1 {
-			attributes = sharded(q.name, q.shards)
+			attributes = teststack.Sharded(q.name, q.shards)
 		} else if q.fifo {
 			attributes["FifoQueue"] = "true"
 			attributes["YdbMaxActivePartitions"] = []string{"10", "40", "40"}[seed%3] // 40 gives it several journal partitions.
 		}
-		q.url = w.all[0].create(q.name, attributes)
+		q.url = w.All[0].Create(q.name, attributes)
 		w.queues, w.tuned = append(w.queues, q), append(w.tuned, q)
 		w.offsets.follow(q.path())
 		w.aimAt(q.name, "queue", "queue journal")
@@ -223,31 +222,31 @@ func (w *simulation) hesitate() {
 	w.mu.Unlock()
 	if d > 0 {
 		w.hit("delay a call", 1)
-		rest(context.Background(), d)
+		teststack.Rest(context.Background(), d)
 	}
 }
 
-func (w *simulation) join() *fleetMember {
+func (w *simulation) join() *teststack.FleetMember {
 	w.names++
 	return w.start(fmt.Sprint("gw", w.names))
 }
 
-func (w *simulation) start(name string) *fleetMember {
+func (w *simulation) start(name string) *teststack.FleetMember {
 	w.h.note("%s starts", name)
 	m := w.startWithClock(name)
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.all = append(slices.Clone(w.all), m)
+	w.All = append(slices.Clone(w.All), m)
 	return m
 }
 
 // pick selects a gateway for a request. The caller must call over afterwards.
-func (w *simulation) pick(rnd *rand.Rand) (m *fleetMember, over func()) {
+func (w *simulation) pick(rnd *rand.Rand) (m *teststack.FleetMember, over func()) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	m = w.all[rnd.IntN(len(w.all))]
+	m = w.All[rnd.IntN(len(w.All))]
 	if w.lopsided {
-		m = w.all[0]
+		m = w.All[0]
 	}
 	w.busy[m]++
 	return m, func() {
@@ -258,69 +257,69 @@ func (w *simulation) pick(rnd *rand.Rand) (m *fleetMember, over func()) {
 }
 
 // out takes a gateway away from the clients.
-func (w *simulation) out(m *fleetMember) {
+func (w *simulation) out(m *teststack.FleetMember) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if i := slices.Index(w.all, m); i >= 0 {
-		w.all = slices.Delete(slices.Clone(w.all), i, i+1)
+	if i := slices.Index(w.All, m); i >= 0 {
+		w.All = slices.Delete(slices.Clone(w.All), i, i+1)
 		w.lost = append(w.lost, m)
 	}
 }
 
 // idle reports whether a gateway has no client requests in flight.
-func (w *simulation) idle(m *fleetMember) bool {
+func (w *simulation) idle(m *teststack.FleetMember) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.busy[m] == 0
 }
 
 // kill stops a gateway as kill -9 does: none of its further output is delivered.
-func (w *simulation) kill(m *fleetMember) {
-	w.h.note("%s dies", m.name)
+func (w *simulation) kill(m *teststack.FleetMember) {
+	w.h.note("%s dies", m.Name)
 	w.out(m)
-	m.dead.Store(true)
-	m.topics.cut()
-	w.net.unplug(m.name)
-	w.eachWay(m.name, func(g *gate) { g.cut(); g.mend() })
-	m.cluster.Close()
-	m.stop()
+	m.Dead.Store(true)
+	m.Topics.Cut()
+	w.Net.Unplug(m.Name)
+	w.eachWay(m.Name, func(g *teststack.Gate) { g.Cut(); g.Mend() })
+	m.Cluster.Close()
+	m.Stop()
 	w.background.Go(func() { w.closeDead(m) })
 }
 
 // closeDead stops the retries of a dead gateway, which would use much CPU time, once its clients have given up.
-func (w *simulation) closeDead(m *fleetMember) {
+func (w *simulation) closeDead(m *teststack.FleetMember) {
 	for !w.idle(m) {
-		rest(context.Background(), time.Second)
+		teststack.Rest(context.Background(), time.Second)
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 	defer cancel()
-	_ = m.consumer.Close(ctx) // it cannot reach the topic server
-	m.stopCatalog()
+	_ = m.Consumer.Close(ctx) // it cannot reach the topic server
+	m.StopCatalog()
 }
 
 // leave stops a gateway as SIGTERM does, after a load balancer has stopped sending it clients.
-func (w *simulation) leave(m *fleetMember) {
-	w.h.note("%s leaves", m.name)
+func (w *simulation) leave(m *teststack.FleetMember) {
+	w.h.note("%s leaves", m.Name)
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
 	defer cancel()
-	_ = m.cluster.Leave(ctx) // if this fails, the others detect the loss
+	_ = m.Cluster.Leave(ctx) // if this fails, the others detect the loss
 	w.out(m)
-	m.server.EndWaits()
+	m.Server.EndWaits()
 	for !w.idle(m) {
-		rest(context.Background(), 50*time.Millisecond)
+		teststack.Rest(context.Background(), 50*time.Millisecond)
 	}
 	closing, cancelClosing := context.WithTimeout(context.Background(), 2*time.Second)
 	defer cancelClosing()
-	m.consumer.MoveAll(closing)
-	_ = m.consumer.Close(closing) // a fault can keep it from saving its last checkpoints
+	m.Consumer.MoveAll(closing)
+	_ = m.Consumer.Close(closing) // a fault can keep it from saving its last checkpoints
 	w.kill(m)
 }
 
-func (w *simulation) eachWay(name string, f func(*gate)) {
+func (w *simulation) eachWay(name string, f func(*teststack.Gate)) {
 	for n := range w.names {
 		if other := fmt.Sprint("gw", n+1); other != name {
-			f(w.net.way(name, other))
-			f(w.net.way(other, name))
+			f(w.Net.Way(name, other))
+			f(w.Net.Way(other, name))
 		}
 	}
 }
@@ -330,53 +329,53 @@ func (w *simulation) run() {
 	var clients sync.WaitGroup
 	for i, q := range w.queues {
 		for n := range uint64(2) {
-			c := &simClient{w: w, q: q, name: fmt.Sprintf("%s-%d", q.name, n), rnd: source(uint64(i)+1, uint64(w.names)*100+n)}
+			c := &simClient{w: w, q: q, name: fmt.Sprintf("%s-%d", q.name, n), rnd: teststack.Source(uint64(i)+1, uint64(w.names)*100+n)}
 			clients.Go(func() { c.produce(ctx) })
-			r := &simClient{w: w, q: q, rnd: source(uint64(i)+1, uint64(w.names)*100+50+n)}
+			r := &simClient{w: w, q: q, rnd: teststack.Source(uint64(i)+1, uint64(w.names)*100+50+n)}
 			clients.Go(func() { r.consume(ctx) })
 		}
 	}
-	remaker := &simClient{w: w, q: simulated{shards: []int{1, simShards(w.seed, 2)}[w.seed/2%2]}, rnd: source(9, uint64(w.names))}
+	remaker := &simClient{w: w, q: simulated{shards: []int{1, simShards(w.seed, 2)}[w.seed/2%2]}, rnd: teststack.Source(9, uint64(w.names))}
 	clients.Go(func() { remaker.remake(ctx) })
 	watching, stopWatching := context.WithCancel(context.Background())
 	var watcher sync.WaitGroup
 	watcher.Go(func() { w.watchBudgets(watching) })
 	var releases []func()
-	expired := time.Now().Add(simExpiry + simOverdue) // by then, the first blocked publications have expired
+	expired := time.Now().Add(simExpiry + teststack.SimOverdue) // by then, the first blocked publications have expired
 	for i, topic := range w.topics {
 		releases = append(releases, w.blockQueues(topic))
-		changes := source(uint64(30+i), w.faults.Uint64())
+		changes := teststack.Source(uint64(30+i), w.faults.Uint64())
 		clients.Go(func() { w.changeSubscriptions(ctx, changes, topic) })
-		c := &simClient{w: w, rnd: source(uint64(10+i), uint64(w.names))}
+		c := &simClient{w: w, rnd: teststack.Source(uint64(10+i), uint64(w.names))}
 		clients.Go(func() { c.publish(ctx, topic) })
 	}
 	operators := w.newOperators()
 	for _, o := range operators {
 		clients.Go(func() { o.work(ctx) })
 	}
-	splits := source(20, w.faults.Uint64())
+	splits := teststack.Source(20, w.faults.Uint64())
 	clients.Go(func() { w.split(ctx, splits) })
 	var purgers []*purger
 	for _, q := range w.eitherType("purged") {
-		p := w.newPurger(w.createQueue(q.name, q.shards), source(24, w.faults.Uint64()))
+		p := w.newPurger(w.createQueue(q.name, q.shards), teststack.Source(24, w.faults.Uint64()))
 		purgers = append(purgers, p)
 		clients.Go(func() { p.work(ctx) })
 	}
 	var redrivers []*redriver
 	for _, q := range w.eitherType("poisoned") {
-		r := w.newRedriver(q, source(25, w.faults.Uint64()))
+		r := w.newRedriver(q, teststack.Source(25, w.faults.Uint64()))
 		redrivers = append(redrivers, r)
 		clients.Go(func() { r.work(ctx) })
 	}
-	relapser := w.newRelapser(w.eitherType("relapsing")[w.seed/4%2], source(28, w.seed))
+	relapser := w.newRelapser(w.eitherType("relapsing")[w.seed/4%2], teststack.Source(28, w.seed))
 	clients.Go(func() { relapser.work(ctx) })
-	shardSplits := source(23, w.faults.Uint64())
+	shardSplits := teststack.Source(23, w.faults.Uint64())
 	clients.Go(func() { w.splitShards(ctx, shardSplits, w.queues[3], purgers[w.seed/2%2].q, w.queues[1], w.queues[0]) })
-	samples := source(26, w.faults.Uint64())
+	samples := teststack.Source(26, w.faults.Uint64())
 	clients.Go(func() { w.sampleCounts(ctx, samples) })
-	clients.Go(func() { w.setClocks(ctx, source(w.seed, 41)) })
+	clients.Go(func() { w.setClocks(ctx, teststack.Source(w.seed, 41)) })
 	began := time.Now()
-	tuner := &simClient{w: w, rnd: source(21, w.faults.Uint64())}
+	tuner := &simClient{w: w, rnd: teststack.Source(21, w.faults.Uint64())}
 	clients.Go(func() { tuner.tune(ctx) })
 	if w.graceful {
 		w.comeAndGo()
@@ -391,11 +390,11 @@ func (w *simulation) run() {
 	clients.Wait()
 	w.h.note("all is well again")
 	healed := time.Now()
-	rest(context.Background(), 5*time.Second)
+	teststack.Rest(context.Background(), 5*time.Second)
 	w.served()
 	probed := time.Now()
 	w.probeDelivery()
-	rest(context.Background(), time.Until(expired))
+	teststack.Rest(context.Background(), time.Until(expired))
 	for _, release := range releases {
 		release()
 	}
@@ -403,7 +402,7 @@ func (w *simulation) run() {
 	w.drain()
 	if !w.graceful {
 		w.h.noteFaults(began, latest(probed, time.Unix(0, w.lastServerHit.Load())))
-		w.h.mayWait = simOverdue // a silent write session is found only when it is used
+		w.h.mayWait = teststack.SimOverdue // a silent write session is found only when it is used
 	}
 	for _, p := range purgers {
 		p.drain()
@@ -418,7 +417,7 @@ func (w *simulation) run() {
 	relapser.finish()
 	stopWatching()
 	watcher.Wait()
-	w.h.check(w.t)
+	w.h.check(w.T)
 	w.checkClocks()
 	w.offsets.check(calm)
 	w.audit()
@@ -430,27 +429,27 @@ func (w *simulation) run() {
 	w.agreed()
 	w.background.Wait()
 	for _, m := range w.lost { // they are closed in the end
-		m.topics.mend()
+		m.Topics.Mend()
 	}
 }
 
 // served checks that every gateway serves every queue five seconds after the last fault.
 func (w *simulation) served() {
 	for _, q := range w.queues {
-		for _, m := range w.all {
+		for _, m := range w.All {
 			began := time.Now()
 			r, _ := (&simClient{w: w, q: q}).receiveAt(context.Background(), m, 0, object{})
 			counted := w.readCounts(m, q)
-			got, err := m.send(context.Background(), m.request("DeleteMessage", object{"QueueUrl": q.url, "ReceiptHandle": "nonsense"}))
-			if r.verdict != done || counted.verdict != done || err != nil || got.status >= 500 {
-				w.t.Errorf("%s at %s: a receive is %s, a count is %s, and a delete gets %d, %v%s", q.name, m.name, r.verdict, counted.verdict, got.status, err, w.h.story())
+			got, err := m.Send(context.Background(), m.Request("DeleteMessage", object{"QueueUrl": q.url, "ReceiptHandle": "nonsense"}))
+			if r.verdict != done || counted.verdict != done || err != nil || got.Status >= 500 {
+				w.T.Errorf("%s at %s: a receive is %s, a count is %s, and a delete gets %d, %v%s", q.name, m.Name, r.verdict, counted.verdict, got.Status, err, w.h.story())
 			}
 			limit := 2 * time.Second
-			if !w.graceful && m == w.all[0] { // The first use of an idle journal finds that its session is silent.
+			if !w.graceful && m == w.All[0] { // The first use of an idle journal finds that its session is silent.
 				limit += ydb.ResponseTimeout
 			}
 			if took := time.Since(began); took > limit {
-				w.t.Errorf("%s is served at %s after %v", q.name, m.name, took)
+				w.T.Errorf("%s is served at %s after %v", q.name, m.Name, took)
 			}
 		}
 	}
@@ -460,7 +459,7 @@ func (w *simulation) served() {
 func (w *simulation) drainQueues(queues []simulated) {
 	var clients sync.WaitGroup
 	for _, q := range queues {
-		c := &simClient{w: w, q: q, rnd: source(22, w.faults.Uint64())}
+		c := &simClient{w: w, q: q, rnd: teststack.Source(22, w.faults.Uint64())}
 		clients.Go(func() {
 			for quiet := 0; quiet < 4; quiet++ {
 				for _, d := range c.receive(context.Background(), 30*time.Second, 20*time.Second) {
@@ -483,12 +482,12 @@ func (w *simulation) drain() {
 
 // agreed checks that gateways with the same membership version agree on the owner of every shard.
 func (w *simulation) agreed() {
-	w.agree()
+	w.Agree()
 	for _, q := range w.queues {
 		for shard := range max(1, q.shards) {
-			for _, m := range w.all {
-				if home, other := w.all[0].homeOf(q, shard), m.homeOf(q, shard); other != home {
-					w.t.Errorf("the home of shard %d of %s is %s for %s, and %s for %s", shard, q.name, home, w.all[0].name, other, m.name)
+			for _, m := range w.All {
+				if home, other := homeOf(w.All[0], q, shard), homeOf(m, q, shard); other != home {
+					w.T.Errorf("the home of shard %d of %s is %s for %s, and %s for %s", shard, q.name, home, w.All[0].Name, other, m.Name)
 				}
 			}
 		}

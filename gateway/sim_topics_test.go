@@ -10,6 +10,7 @@ import (
 
 	"sqsgate/codec"
 	"sqsgate/gateway/internal/sns/topics"
+	"sqsgate/gateway/internal/teststack"
 	"sqsgate/internal/sns/entry"
 	"sqsgate/internal/testcheck"
 	"sqsgate/partition"
@@ -24,8 +25,6 @@ type simTopic struct {
 	published     []*publication // guarded by simulation.mu
 }
 
-const simQueuePrefix = "arn:aws:sqs:us-east-1:000000000000:"
-
 // subscribeQueues subscribes the standard queues to a standard topic, and all but one queue to a FIFO
 // topic.
 func (w *simulation) subscribeQueues() {
@@ -33,9 +32,9 @@ func (w *simulation) subscribeQueues() {
 		name   string
 		queues []simulated
 	}{{"fan", w.queues[:2]}, {"fan.fifo", w.queues[1:]}} {
-		created := &simTopic{Topic: w.all[0].fanOut(topic.name, nil), queues: topic.queues}
+		created := &simTopic{Topic: w.All[0].FanOut(topic.name, nil), queues: topic.queues}
 		for _, q := range topic.queues {
-			created.subscriptions = append(created.subscriptions, topicPrefix+topic.name+":"+w.all[0].subscribeRaw(created.Topic, q.name).ID)
+			created.subscriptions = append(created.subscriptions, teststack.TopicPrefix+topic.name+":"+w.All[0].SubscribeRaw(created.Topic, q.name).ID)
 			w.promised(entry.Subscription(topic.name, q.name), defaultPeriod, done)
 		}
 		w.offsets.follow(created.Entry.Topic)
@@ -67,7 +66,7 @@ func (w *simulation) expectPublication(t *simTopic, body, group string, s shape)
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	t.published = append(t.published, p)
-	in := slices.Concat([]string{"TopicArn", topicPrefix + t.Name, "Message", body}, s.attributes())
+	in := slices.Concat([]string{"TopicArn", teststack.TopicPrefix + t.Name, "Message", body}, s.attributes())
 	if t.FIFO {
 		in = append(in, "MessageGroupId", group, "MessageDeduplicationId", body)
 	}
@@ -84,9 +83,9 @@ func (w *simulation) sent(p *publication) {
 }
 
 // publishOnce publishes a message in a group of its own, and reports whether it was acknowledged.
-func (w *simulation) publishOnce(m *fleetMember, t *simTopic, body string, s shape) bool {
+func (w *simulation) publishOnce(m *teststack.FleetMember, t *simTopic, body string, s shape) bool {
 	p, in := w.expectPublication(t, body, body, s)
-	w.exchangeAt(context.Background(), m, &p.send, "Publish", m.clientSNS("Publish", in...))
+	w.exchangeAt(context.Background(), m, &p.send, "Publish", m.ClientSNS("Publish", in...))
 	w.sent(p)
 	return p.send.verdict == done
 }
@@ -96,7 +95,7 @@ func (w *simulation) publishOnce(m *fleetMember, t *simTopic, body string, s sha
 func (c *simClient) publish(ctx context.Context, t *simTopic) {
 	// The last size is too large for the dispatcher to filter.
 	pads := []int{0, 0, 0, 2 << 10, 9 << 10}
-	for n := 0; rest(ctx, time.Duration(c.rnd.IntN(1200))*time.Millisecond); n++ {
+	for n := 0; teststack.Rest(ctx, time.Duration(c.rnd.IntN(1200))*time.Millisecond); n++ {
 		s := shape{kind: simKinds[c.rnd.IntN(len(simKinds))], padding: pads[c.rnd.IntN(len(pads))]}
 		s.crowded = t.picky != nil && c.rnd.IntN(4) == 0
 		p, in := c.w.expectPublication(t, fmt.Sprintf("%s-%d", t.Name, n), fmt.Sprint(t.Name, n%3), s)
@@ -120,12 +119,12 @@ func (c *simClient) publish(ctx context.Context, t *simTopic) {
 // topic's consumer can detect it. It has a gateway's producer ID, like a late copy. No queue expects its body.
 func (w *simulation) writeDuplicate(rnd *rand.Rand, t *simTopic, p *publication) {
 	record, err := codec.Encode(&codec.Message{Body: []byte(p.body + " again"), GroupID: p.group, DeduplicationID: p.body, PrivateDeduplication: true})
-	testcheck.Must(w.t, err)
+	testcheck.Must(w.T, err)
 	m, over := w.pick(rnd)
 	defer over()
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
 	defer cancel()
-	if m.pool.Write(ctx, partition.Topic{Path: t.Entry.Topic, FIFO: true}, []partition.Message{{Group: p.group, Record: record}})[0].Err == nil {
+	if m.Pool.Write(ctx, partition.Topic{Path: t.Entry.Topic, FIFO: true}, []partition.Message{{Group: p.group, Record: record}})[0].Err == nil {
 		w.hit("write a duplicate through the Topic API", 1)
 	}
 }
@@ -136,9 +135,9 @@ var publishedID = regexp.MustCompile(`<MessageId>(.+?)</MessageId>`)
 func (w *simulation) publish(rnd *rand.Rand, a *ask, in []string) (id string) {
 	m, over := w.pick(rnd)
 	defer over()
-	got := w.exchangeAt(context.Background(), m, a, "Publish", m.clientSNS("Publish", in...))
+	got := w.exchangeAt(context.Background(), m, a, "Publish", m.ClientSNS("Publish", in...))
 	if a.verdict == rejected {
-		w.t.Errorf("Publish was rejected: %s", got)
+		w.T.Errorf("Publish was rejected: %s", got)
 	}
 	if match := publishedID.FindSubmatch(got); match != nil {
 		return string(match[1])
@@ -155,17 +154,17 @@ func (w *simulation) split(ctx context.Context, rnd *rand.Rand) {
 		"/local/" + w.queues[1].name, "/local/" + w.queues[2].name, "/local/" + t.picky.queue, "/local/" + t.blocked.queue,
 	}
 	for _, i := range rnd.Perm(len(paths)) {
-		if !rest(ctx, time.Duration(rnd.IntN(14_000))*time.Millisecond) {
+		if !teststack.Rest(ctx, time.Duration(rnd.IntN(14_000))*time.Millisecond) {
 			return
 		}
 		release := func() {}
 		if !w.graceful {
 			var err error
 			release, err = w.control.LagWriters(paths[i])
-			testcheck.Must(w.t, err)
+			testcheck.Must(w.T, err)
 		}
 		w.splitTopic(paths[i])
-		rest(ctx, time.Duration(rnd.IntN(3000))*time.Millisecond)
+		teststack.Rest(ctx, time.Duration(rnd.IntN(3000))*time.Millisecond)
 		release()
 	}
 }
@@ -181,7 +180,7 @@ func (w *simulation) splitTopic(path string) {
 // probeDelivery publishes messages after the faults, while some subscribed queues are still blocked.
 func (w *simulation) probeDelivery() {
 	for _, t := range w.topics {
-		w.publishOnce(w.all[0], t, w.fresh("probe"), shape{kind: simKinds[0]})
+		w.publishOnce(w.All[0], t, w.fresh("probe"), shape{kind: simKinds[0]})
 	}
-	rest(context.Background(), simOverdue+simPromptly)
+	teststack.Rest(context.Background(), teststack.SimOverdue+simPromptly)
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/cockroachdb/datadriven"
 
 	"sqsgate/gateway"
+	"sqsgate/gateway/internal/teststack"
 	"sqsgate/gateway/movetask"
 	"sqsgate/internal/testcheck"
 )
@@ -60,7 +61,7 @@ func TestSurface(t *testing.T) {
 type protocol interface {
 	name() string
 	request(action string, params object) *http.Request
-	read(action string, r reply) (object, *failure, error)
+	read(action string, r teststack.Reply) (object, *failure, error)
 }
 
 // failure is an error as a script shows it.
@@ -90,7 +91,7 @@ type player struct {
 func (p *player) open(t *testing.T, option string) {
 	t.Helper()
 	var moves *movetask.Runner
-	s := assemble(t, func(o *gateway.Options) {
+	s := teststack.Assemble(t, func(o *gateway.Options) {
 		switch option {
 		case "", "default":
 		case "cooldowns":
@@ -105,10 +106,10 @@ func (p *player) open(t *testing.T, option string) {
 		testcheck.Must(t, err)
 		o.MoveTasks = moves
 	})
-	p.handler = s.handler
+	p.handler = s.Handler
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan error, 1)
-	go func() { done <- moves.Run(ctx, s.server) }()
+	go func() { done <- moves.Run(ctx, s.Server) }()
 	t.Cleanup(func() {
 		cancel()
 		testcheck.Must(t, <-done)
@@ -161,7 +162,7 @@ func (p *player) call(action string, params object) response {
 	w := httptest.NewRecorder()
 	p.handler.ServeHTTP(w, p.protocol.request(action, params))
 	took := time.Since(began)
-	tree, failed, err := p.protocol.read(action, reply{w.Code, w.Header(), w.Body.Bytes()})
+	tree, failed, err := p.protocol.read(action, teststack.Reply{w.Code, w.Header(), w.Body.Bytes()})
 	switch {
 	case err != nil:
 		return response{fmt.Sprintf("broken answer: %v\n%s\n", err, w.Body), took}

@@ -14,6 +14,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"sqsgate/gateway/internal/teststack"
 )
 
 // isNumber reports whether a member is a number in JSON. Queue attributes never are.
@@ -116,21 +118,21 @@ var shapes = map[string]string{
 	"InvalidAction":             "com.amazon.coral.service#UnknownOperationException",
 }
 
-func (jsonProtocol) read(_ string, r reply) (object, *failure, error) {
-	if got := r.header.Get("Content-Type"); got != "application/x-amz-json-1.0" {
+func (jsonProtocol) read(_ string, r teststack.Reply) (object, *failure, error) {
+	if got := r.Header.Get("Content-Type"); got != "application/x-amz-json-1.0" {
 		return nil, nil, fmt.Errorf("content type %q", got)
 	}
 	var tree object
-	if len(r.body) == 0 && r.status == http.StatusOK { // the action has no result
+	if len(r.Body) == 0 && r.Status == http.StatusOK { // the action has no result
 		return tree, nil, nil
 	}
-	decoder := json.NewDecoder(bytes.NewReader(r.body))
+	decoder := json.NewDecoder(bytes.NewReader(r.Body))
 	decoder.UseNumber()
 	if err := decoder.Decode(&tree); err != nil {
 		return nil, nil, err
 	}
-	query := r.header.Get("X-Amzn-Query-Error")
-	if r.status == http.StatusOK {
+	query := r.Header.Get("X-Amzn-Query-Error")
+	if r.Status == http.StatusOK {
 		if query != "" {
 			return nil, nil, fmt.Errorf("a success with x-amzn-query-error %q", query)
 		}
@@ -140,7 +142,7 @@ func (jsonProtocol) read(_ string, r reply) (object, *failure, error) {
 	if want := shapes[code]; !sender || tree["__type"] != want || len(tree) != 2 {
 		return nil, nil, fmt.Errorf("x-amzn-query-error %q does not go with %v", query, tree)
 	}
-	return nil, &failure{code, text(tree["message"]), r.status}, nil
+	return nil, &failure{code, teststack.Text(tree["message"]), r.Status}, nil
 }
 
 type queryProtocol struct{}
@@ -160,7 +162,7 @@ func addForm(form url.Values, action, front string, members object) {
 	for name, v := range members {
 		sub, ok := v.(object)
 		if !ok {
-			form.Set(front+name, text(v))
+			form.Set(front+name, teststack.Text(v))
 			continue
 		}
 		element, key, list := queryName(action, name)
@@ -171,7 +173,7 @@ func addForm(form url.Values, action, front string, members object) {
 				if entry, ok := value.(object); ok {
 					addForm(form, action, numbered+".", entry)
 				} else {
-					form.Set(numbered, text(value))
+					form.Set(numbered, teststack.Text(value))
 				}
 			}
 			continue
@@ -182,7 +184,7 @@ func addForm(form url.Values, action, front string, members object) {
 			if value, ok := sub[of].(object); ok {
 				addForm(form, action, numbered+"Value.", value)
 			} else {
-				form.Set(numbered+"Value", text(sub[of]))
+				form.Set(numbered+"Value", teststack.Text(sub[of]))
 			}
 		}
 	}
@@ -224,20 +226,20 @@ func (n *node) child(name string) *node {
 	return &node{}
 }
 
-func (queryProtocol) read(action string, r reply) (object, *failure, error) {
-	if got := r.header.Get("Content-Type"); got != "text/xml" {
+func (queryProtocol) read(action string, r teststack.Reply) (object, *failure, error) {
+	if got := r.Header.Get("Content-Type"); got != "text/xml" {
 		return nil, nil, fmt.Errorf("content type %q", got)
 	}
 	var root node
-	decoder := xml.NewDecoder(bytes.NewReader(r.body))
+	decoder := xml.NewDecoder(bytes.NewReader(r.Body))
 	if err := decoder.Decode(&root); err != nil {
 		return nil, nil, err
 	}
 	if _, err := decoder.Token(); !errors.Is(err, io.EOF) {
 		return nil, nil, fmt.Errorf("something follows the answer: %w", err)
 	}
-	if r.status != http.StatusOK {
-		return nil, queryFailure(&root, r.status), nil
+	if r.Status != http.StatusOK {
+		return nil, queryFailure(&root, r.Status), nil
 	}
 	if got := root.XMLName.Local; got != action+"Response" || root.child("ResponseMetadata").child("RequestId").Text == "" {
 		return nil, nil, fmt.Errorf("answer %s", got)

@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"sqsgate/gateway/admin"
+	"sqsgate/gateway/internal/teststack"
 	"sqsgate/internal/format"
 	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testsize"
-	"sqsgate/internal/ydb"
 	"sqsgate/members"
 )
 
@@ -28,7 +28,7 @@ type transfer struct {
 	name  string
 	level format.Level
 	// begin starts to transfer the messages of transferBodies. It returns a function that keeps the transfer going.
-	begin func(s *stack) (proceed func(*stack))
+	begin func(s *teststack.Stack) (proceed func(*teststack.Stack))
 }
 
 var transfers = []transfer{
@@ -53,43 +53,43 @@ func groupOfBody(body string) string {
 }
 
 // fillSource creates the source queue with its messages. more holds names and values of further attributes.
-func (s *stack) fillSource(more ...string) (queueURL string) {
-	queueURL = s.create(transferSource, sharded(transferSource, 1, more...))
+func fillSource(s *teststack.Stack, more ...string) (queueURL string) {
+	queueURL = s.Create(transferSource, teststack.Sharded(transferSource, 1, more...))
 	for _, body := range transferBodies() {
-		s.call("SendMessage", object{"QueueUrl": queueURL, "MessageBody": body, "MessageGroupId": groupOfBody(body)})
+		s.Call("SendMessage", object{"QueueUrl": queueURL, "MessageBody": body, "MessageGroupId": groupOfBody(body)})
 	}
 	return queueURL
 }
 
-func beginDeadLetters(s *stack) func(*stack) {
-	source := s.fillSource("RedrivePolicy", redrivePolicy(transferTarget, 1))
-	return func(s *stack) { s.messages(source, object{"VisibilityTimeout": 0, "WaitTimeSeconds": 0}) }
+func beginDeadLetters(s *teststack.Stack) func(*teststack.Stack) {
+	source := fillSource(s, "RedrivePolicy", teststack.RedrivePolicy(transferTarget, 1))
+	return func(s *teststack.Stack) { s.Messages(source, object{"VisibilityTimeout": 0, "WaitTimeSeconds": 0}) }
 }
 
-func beginMoveTask(s *stack) func(*stack) {
-	s.fillSource()
-	s.create("origin.fifo", sharded("origin.fifo", 1, "RedrivePolicy", redrivePolicy(transferSource, 1)))
-	s.call("StartMessageMoveTask", object{
-		"SourceArn": simQueuePrefix + transferSource, "DestinationArn": simQueuePrefix + transferTarget, "MaxNumberOfMessagesPerSecond": 10,
+func beginMoveTask(s *teststack.Stack) func(*teststack.Stack) {
+	fillSource(s)
+	s.Create("origin.fifo", teststack.Sharded("origin.fifo", 1, "RedrivePolicy", teststack.RedrivePolicy(transferSource, 1)))
+	s.Call("StartMessageMoveTask", object{
+		"SourceArn": teststack.SimQueuePrefix + transferSource, "DestinationArn": teststack.SimQueuePrefix + transferTarget, "MaxNumberOfMessagesPerSecond": 10,
 	})
-	return func(*stack) {}
+	return func(*teststack.Stack) {}
 }
 
-func beginReplay(s *stack) func(*stack) {
-	s.takeAll(s.fillSource())
-	s.adminChange(http.MethodPost, transferSource+"/replays?all=true&rate=10&to="+transferTarget, new(admin.Replay))
-	return func(*stack) {}
+func beginReplay(s *teststack.Stack) func(*teststack.Stack) {
+	s.TakeAll(fillSource(s))
+	s.AdminChange(http.MethodPost, transferSource+"/replays?all=true&rate=10&to="+transferTarget, new(admin.Replay))
+	return func(*teststack.Stack) {}
 }
 
-func beginDeliveries(s *stack) func(*stack) {
-	topic := s.fanOut("t.fifo", nil)
-	s.subscribeRaw(topic, transferTarget)
+func beginDeliveries(s *teststack.Stack) func(*teststack.Stack) {
+	topic := s.FanOut("t.fifo", nil)
+	s.SubscribeRaw(topic, transferTarget)
 	unpublished := transferBodies()
-	return func(s *stack) {
+	return func(s *teststack.Stack) {
 		batch := unpublished[:min(len(unpublished), transferGroups)]
 		unpublished = unpublished[len(batch):]
 		for _, body := range batch {
-			s.sns("Publish", "TopicArn", topicPrefix+topic.Name, "Message", body, "MessageGroupId", groupOfBody(body), "MessageDeduplicationId", body)
+			s.SNS("Publish", "TopicArn", teststack.TopicPrefix+topic.Name, "Message", body, "MessageGroupId", groupOfBody(body), "MessageDeduplicationId", body)
 		}
 	}
 }
@@ -126,74 +126,62 @@ type splitFailover struct {
 
 func (c splitFailover) run(t *testing.T, tr transfer) {
 	const path = "/local/" + transferTarget
-	f := (&fleet{t: t, net: newNetwork(), before: func() {}, log: new(testcheck.Log)}).open(nil)
-	f.protocols = members.Protocols{Min: uint32(tr.level), Max: uint32(tr.level)}
-	f.all = []*fleetMember{f.withTasks("a"), f.withTasks("b")}
-	f.agree()
-	first := f.all[0].stack
-	target := first.create(transferTarget, sharded(transferTarget, c.shards))
+	f := (&teststack.Fleet{T: t, Net: teststack.NewNetwork(), Before: func() {}, Log: new(testcheck.Log)}).Open(nil)
+	f.Protocols = members.Protocols{Min: uint32(tr.level), Max: uint32(tr.level)}
+	f.All = []*teststack.FleetMember{f.WithTasks("a"), f.WithTasks("b")}
+	f.Agree()
+	first := f.All[0].Stack
+	target := first.Create(transferTarget, teststack.Sharded(transferTarget, c.shards))
 
-	acknowledge := f.control.Intercept(dropAcks(path))
+	acknowledge := f.Control.Intercept(teststack.DropAcks(path))
 	proceed := tr.begin(first)
-	for tries := 0; len(f.storedBodies(path)) == 0; tries++ {
+	for tries := 0; len(f.StoredBodies(path)) == 0; tries++ {
 		if tries == 100 {
 			t.Fatal("the target has stored nothing")
 		}
 		proceed(first)
 		testcheck.Elapse(100 * time.Millisecond)
 	}
-	writer, successor := f.all[0], f.all[1]
-	if writer.topics.sessions("StreamWrite")[path] == 0 {
+	writer, successor := f.All[0], f.All[1]
+	if writer.Topics.Sessions("StreamWrite")[path] == 0 {
 		writer, successor = successor, writer
 	}
 	if c.forgets {
-		f.control.ForgetProducers(path, 0)
+		f.Control.ForgetProducers(path, 0)
 	}
-	resume := f.suspend(writer, successor)
+	resume := suspend(f, writer, successor)
 	defer resume()
 	if !c.resumes {
-		writer.topics.cut()
-		defer writer.topics.mend()
-		f.lose(writer)
+		writer.Topics.Cut()
+		defer writer.Topics.Mend()
+		f.Lose(writer)
 	}
 	testcheck.Elapse(time.Millisecond)
-	inParents := len(f.storedBodies(path))
+	inParents := len(f.StoredBodies(path))
 	for partition := range c.shards * (1<<c.splits - 1) {
-		testcheck.Must(t, f.control.Split(path, int64(partition)))
+		testcheck.Must(t, f.Control.Split(path, int64(partition)))
 	}
 	acknowledge()
 
 	want := transferBodies()
-	for tries := 0; tries < 120 && len(f.storedBodies(path)) < len(want); tries++ {
-		proceed(successor.stack)
+	for tries := 0; tries < 120 && len(f.StoredBodies(path)) < len(want); tries++ {
+		proceed(successor.Stack)
 		testcheck.Elapse(time.Second)
 	}
 	resume()
 	testcheck.Elapse(time.Minute)
-	if stored := len(f.storedBodies(path)); stored != len(want) || inParents == len(want) {
+	if stored := len(f.StoredBodies(path)); stored != len(want) || inParents == len(want) {
 		t.Errorf("the target has stored %d of %d messages, and %d of them before its split", stored, len(want), inParents)
 	}
-	wantSameGroups(t, successor.takeAll(target), want)
+	wantSameGroups(t, successor.TakeAll(target), want)
 }
 
 // suspend holds the links of a gateway to the topic server and to another gateway.
-func (f *fleet) suspend(m, other *fleetMember) (resume func()) {
-	opens := []func(){m.topics.hold(), f.net.way(m.name, other.name).hold(), f.net.way(other.name, m.name).hold()}
+func suspend(f *teststack.Fleet, m, other *teststack.FleetMember) (resume func()) {
+	opens := []func(){m.Topics.Hold(), f.Net.Way(m.Name, other.Name).Hold(), f.Net.Way(other.Name, m.Name).Hold()}
 	return func() {
 		for _, open := range opens {
 			open()
 		}
 	}
-}
-
-// storedBodies reads a topic through a connection that belongs to no gateway.
-func (f *fleet) storedBodies(path string) (bodies []string) {
-	topics := f.server.Conn.Topics()
-	d, err := ydb.Describe(f.t.Context(), topics, ydb.DescribeRequest{Path: path})
-	testcheck.Must(f.t, err)
-	for _, p := range d.Partitions {
-		err := ydb.SourceOf(topics, path, p.ID).Tail(f.t.Context(), 0, time.UnixMilli(0), func(m *ydb.Message) { bodies = append(bodies, string(m.Data)) })
-		testcheck.Must(f.t, err)
-	}
-	return bodies
 }

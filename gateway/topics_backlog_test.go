@@ -6,30 +6,31 @@ import (
 	"time"
 
 	"sqsgate/gateway/internal/console"
+	"sqsgate/gateway/internal/teststack"
 	"sqsgate/internal/testcheck"
 )
 
 // The publications are more than five minutes apart, or in different topics, but they reach the queue together.
 func TestFIFOQueueKeepsDistinctPublicationsWithOneID(t *testing.T) {
 	t.Parallel()
-	inBubble(t, parts{log: new(testcheck.Log)}, func(t *testing.T, s *stack) {
-		q := s.create("q.fifo", object{"FifoQueue": "true", "ContentBasedDeduplication": "true"})
-		s.subscribeRaw(s.fanOut("a.fifo", nil), "q.fifo")
-		s.subscribeRaw(s.fanOut("b.fifo", nil), "q.fifo")
+	teststack.InBubble(t, teststack.Parts{Log: new(testcheck.Log)}, func(t *testing.T, s *teststack.Stack) {
+		q := s.Create("q.fifo", object{"FifoQueue": "true", "ContentBasedDeduplication": "true"})
+		s.SubscribeRaw(s.FanOut("a.fifo", nil), "q.fifo")
+		s.SubscribeRaw(s.FanOut("b.fifo", nil), "q.fifo")
 		publish := func(topic, body string) {
-			s.sns("Publish", "TopicArn", topicPrefix+topic, "Message", body, "MessageGroupId", "g", "MessageDeduplicationId", "id")
+			s.SNS("Publish", "TopicArn", teststack.TopicPrefix+topic, "Message", body, "MessageGroupId", "g", "MessageDeduplicationId", "id")
 		}
-		release := s.control.ThrottleWrites("/local/q.fifo", time.Minute)
+		release := s.Control.ThrottleWrites("/local/q.fifo", time.Minute)
 		publish("a.fifo", "1")
 		publish("a.fifo", "duplicate")
 		testcheck.Elapse(6 * time.Minute)
 		publish("a.fifo", "2")
 		release()
 		testcheck.Elapse(2 * time.Minute)
-		s.wantBodies("q.fifo", "1", "2")
+		s.WantBodies("q.fifo", "1", "2")
 
 		publish("b.fifo", "3")
-		got := s.messages(q, object{"AttributeNames": []string{"All"}, "WaitTimeSeconds": 1})
+		got := s.Messages(q, object{"AttributeNames": []string{"All"}, "WaitTimeSeconds": 1})
 		if len(got) != 1 {
 			t.Fatalf("received %v from the second topic", got)
 		}
@@ -41,17 +42,17 @@ func TestFIFOQueueKeepsDistinctPublicationsWithOneID(t *testing.T) {
 
 func TestConsoleShowsTheLagOfASubscription(t *testing.T) {
 	t.Parallel()
-	inBubble(t, parts{log: new(testcheck.Log)}, func(_ *testing.T, s *stack) {
-		s.create("q", nil)
-		topic := s.fanOut("t", nil)
-		s.subscribeRaw(topic, "q")
-		release := s.control.ThrottleWrites("/local/q", time.Hour)
-		s.writeBodies(topic, numbers(0, 7)...)
+	teststack.InBubble(t, teststack.Parts{Log: new(testcheck.Log)}, func(_ *testing.T, s *teststack.Stack) {
+		s.Create("q", nil)
+		topic := s.FanOut("t", nil)
+		s.SubscribeRaw(topic, "q")
+		release := s.Control.ThrottleWrites("/local/q", time.Hour)
+		s.WriteBodies(topic, teststack.Numbers(0, 7)...)
 		testcheck.Elapse(40 * time.Second)
-		v := s.visit(console.Options{})
-		v.see(http.StatusOK, "/ui/topics/t", "delivering from SNS topic t to queue q", " 7 40 s 0 0 0 0 0 ")
+		v := s.Visit(console.Options{})
+		v.See(http.StatusOK, "/ui/topics/t", "delivering from SNS topic t to queue q", " 7 40 s 0 0 0 0 0 ")
 		release()
 		testcheck.Elapse(time.Minute)
-		v.see(http.StatusOK, "/ui/topics/t", " 7 0 0 0 0 ")
+		v.See(http.StatusOK, "/ui/topics/t", " 7 0 0 0 0 ")
 	})
 }

@@ -19,6 +19,7 @@ import (
 	"sqsgate/codec"
 	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/internal/sns/topics"
+	"sqsgate/gateway/internal/teststack"
 	"sqsgate/internal/sns/entry"
 	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testserver"
@@ -35,7 +36,7 @@ type conversion struct {
 	control  *topicd.Control
 	upgraded atomic.Bool
 
-	publisher      *stack // has only a pool, so that it outlasts the gateways
+	publisher      *teststack.Stack // has only a pool, so that it outlasts the gateways
 	fifo, standard topics.Topic
 	published      []string // "GROUP/NUMBER"
 }
@@ -46,7 +47,7 @@ func newConversion(t *testing.T) *conversion {
 	c := &conversion{t: t, server: server, control: server.Control}
 	pool, err := partition.New(partition.Options{Topics: server.Conn.Topics()})
 	testcheck.Must(t, err)
-	c.publisher = &stack{t: t, pool: pool}
+	c.publisher = &teststack.Stack{T: t, Pool: pool}
 	t.Cleanup(func() {
 		testcheck.Must(t, pool.Close(context.WithoutCancel(t.Context())))
 	})
@@ -54,13 +55,13 @@ func newConversion(t *testing.T) *conversion {
 }
 
 // start starts a gateway behind a gate.
-func (c *conversion) start() (*stack, *gate) {
-	g := newGate()
-	s := parts{
-		on: c.server, catalog: func(o *catalog.Options) { o.Upgraded = c.upgraded.Load },
-		between: func(r grpc.ServiceRegistrar) grpc.ServiceRegistrar { return behindGate{r, g, func() {}} },
-	}.assemble(c.t)
-	s.url, s.client = "http://127.0.0.1:9324", &http.Client{Transport: direct{s.handler}}
+func (c *conversion) start() (*teststack.Stack, *teststack.Gate) {
+	g := teststack.NewGate()
+	s := teststack.Parts{
+		On: c.server, Catalog: func(o *catalog.Options) { o.Upgraded = c.upgraded.Load },
+		Between: func(r grpc.ServiceRegistrar) grpc.ServiceRegistrar { return teststack.BehindGate{r, g, func() {}} },
+	}.Assemble(c.t)
+	s.URL, s.Client = "http://127.0.0.1:9324", &http.Client{Transport: teststack.Direct{s.Handler}}
 	return s, g
 }
 
@@ -73,16 +74,16 @@ func (c *conversion) publish(n int) {
 	for range n {
 		i := len(c.published)
 		c.published = append(c.published, fmt.Sprintf("%d/%03d", i%5, i))
-		c.publisher.writeTo(c.fifo, message(i), message(i), message(i/2))
-		c.publisher.writeBodies(c.standard, c.published[i])
+		c.publisher.WriteTo(c.fifo, message(i), message(i), message(i/2))
+		c.publisher.WriteBodies(c.standard, c.published[i])
 		testcheck.Elapse(50 * time.Millisecond)
 	}
 }
 
 // wantPublished checks that a queue has each publication once, and in the order of its group if ordered is set.
-func (c *conversion) wantPublished(s *stack, queue string, ordered bool) {
+func (c *conversion) wantPublished(s *teststack.Stack, queue string, ordered bool) {
 	c.t.Helper()
-	got := s.drain(s.urlOf(queue))
+	got := s.Drain(s.URLOf(queue))
 	slices.SortStableFunc(got, func(a, b string) int { return strings.Compare(a[:1], b[:1]) })
 	if !ordered {
 		slices.Sort(got)
@@ -129,16 +130,16 @@ func TestConversionSurvivesAKill(t *testing.T) {
 func convertWithKill(t *testing.T, begins func(any) bool) {
 	c := newConversion(t)
 	s, link := c.start()
-	s.create("ordered.fifo", object{"FifoQueue": "true"})
+	s.Create("ordered.fifo", object{"FifoQueue": "true"})
 	for _, queue := range []string{"plain", "events", "undeliverable", "leaving"} {
-		s.create(queue, nil)
+		s.Create(queue, nil)
 	}
-	c.fifo, c.standard = s.fanOut("ledger.fifo", nil), s.fanOut("events", nil)
-	s.subscribeRaw(c.fifo, "ordered.fifo")
-	s.subscribeRaw(c.fifo, "plain") // a standard queue would show a repeated delivery
-	s.subscribeRaw(c.standard, "events")
-	s.subscribeRaw(c.standard, "missing", "RedrivePolicy", deadLettersTo("undeliverable"))
-	leaving := s.subscribeRaw(c.standard, "leaving")
+	c.fifo, c.standard = s.FanOut("ledger.fifo", nil), s.FanOut("events", nil)
+	s.SubscribeRaw(c.fifo, "ordered.fifo")
+	s.SubscribeRaw(c.fifo, "plain") // a standard queue would show a repeated delivery
+	s.SubscribeRaw(c.standard, "events")
+	s.SubscribeRaw(c.standard, "missing", "RedrivePolicy", teststack.DeadLettersTo("undeliverable"))
+	leaving := s.SubscribeRaw(c.standard, "leaving")
 	c.publish(10)
 	defer c.control.ThrottleWrites("/local/leaving", time.Second)()
 	var unblock []func()
@@ -151,13 +152,13 @@ func convertWithKill(t *testing.T, begins func(any) bool) {
 
 	var killed atomic.Bool
 	var slowCut sync.Once
-	link.intercept(func(ctx context.Context, _ string, m any) error {
+	link.Intercept(func(ctx context.Context, _ string, m any) error {
 		if writesRecord(`"stage":2`)(m) { // batches arrive while the ends have been read and are not recorded
-			slowCut.Do(func() { rest(ctx, 1500*time.Millisecond) })
+			slowCut.Do(func() { teststack.Rest(ctx, 1500*time.Millisecond) })
 		}
 		if begins != nil && begins(m) {
 			killed.Store(true)
-			link.cut()
+			link.Cut()
 		}
 		return nil
 	})
@@ -173,10 +174,10 @@ func convertWithKill(t *testing.T, begins func(any) bool) {
 		}
 	}
 	if killed.Load() {
-		s.stopCatalog()
+		s.StopCatalog()
 		s, _ = c.start()
 	}
-	testcheck.Must(t, s.fanOuts().Unsubscribe(t.Context(), leaving.Topic, leaving.ID))
+	testcheck.Must(t, s.FanOuts().Unsubscribe(t.Context(), leaving.Topic, leaving.ID))
 	c.publish(40)
 	for _, release := range unblock {
 		release()
@@ -189,14 +190,14 @@ func convertWithKill(t *testing.T, begins func(any) bool) {
 	for _, queue := range []string{"plain", "events", "undeliverable"} {
 		c.wantPublished(s, queue, false)
 	}
-	subscriptions := s.catalog.SNS().List(entry.Subscriptions, "", 10)
+	subscriptions := s.Catalog.SNS().List(entry.Subscriptions, "", 10)
 	for _, q := range subscriptions {
-		if _, d, _ := s.catalog.SNS().Delivery(q.Name); d.Stage != entry.Cursor {
+		if _, d, _ := s.Catalog.SNS().Delivery(q.Name); d.Stage != entry.Cursor {
 			t.Errorf("%s has the stage %v", q.Name, d.Stage)
 		}
 	}
-	consumers := len(s.describe(c.fifo.Entry.Topic).GetConsumers()) + len(s.describe(c.standard.Entry.Topic).GetConsumers())
-	if journals := s.journalCount(); len(subscriptions) != 4 || consumers != 2 || journals != 5+2 {
+	consumers := len(s.Describe(c.fifo.Entry.Topic).GetConsumers()) + len(s.Describe(c.standard.Entry.Topic).GetConsumers())
+	if journals := s.JournalCount(); len(subscriptions) != 4 || consumers != 2 || journals != 5+2 {
 		t.Errorf("%d subscriptions, %d consumers on two topics, %d journals for five queues and two topics", len(subscriptions), consumers, journals)
 	}
 }
@@ -208,26 +209,26 @@ func TestConversionSkipsWhatWasDelivered(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newConversion(t)
 		s, link := c.start()
-		link.intercept(func(ctx context.Context, _ string, m any) error {
+		link.Intercept(func(ctx context.Context, _ string, m any) error {
 			if writesRecord(`"stage":2`)(m) { // the topic's consumer opens before the cut is known
-				rest(ctx, time.Second)
+				teststack.Rest(ctx, time.Second)
 			}
 			return nil
 		})
-		s.create("q", nil)
-		topic := s.fanOut("t", nil)
-		s.subscribeRaw(topic, "q", "FilterPolicyScope", "MessageBody", "FilterPolicy", `{"new":[true]}`)
+		s.Create("q", nil)
+		topic := s.FanOut("t", nil)
+		s.SubscribeRaw(topic, "q", "FilterPolicyScope", "MessageBody", "FilterPolicy", `{"new":[true]}`)
 		for range 15 {
-			s.writeBodies(topic, slices.Repeat([]string{"old" + strings.Repeat(" ", 500)}, 1000)...)
+			s.WriteBodies(topic, slices.Repeat([]string{"old" + strings.Repeat(" ", 500)}, 1000)...)
 		}
 		testcheck.Elapse(time.Minute)
-		s.control = c.control
-		read := s.countPublicationReads("old")
+		s.Control = c.control
+		read := countPublicationReads(s, "old")
 		c.upgraded.Store(true)
 		testcheck.Elapse(time.Minute)
-		s.writeBodies(topic, `{"new":true}`)
-		s.wantBodies("q", `{"new":true}`)
-		if _, isCursor := s.fanOuts().CursorOf("t", "q"); !isCursor || read.Load() > 5000 {
+		s.WriteBodies(topic, `{"new":true}`)
+		s.WantBodies("q", `{"new":true}`)
+		if _, isCursor := s.FanOuts().CursorOf("t", "q"); !isCursor || read.Load() > 5000 {
 			t.Errorf("converted: %v; %d old publications were read again", isCursor, read.Load())
 		}
 	})

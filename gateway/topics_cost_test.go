@@ -12,15 +12,16 @@ import (
 
 	"sqsgate/consumer"
 	"sqsgate/gateway"
+	"sqsgate/gateway/internal/teststack"
 	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testsize"
 	"sqsgate/topicd"
 )
 
 // countPublicationReads counts the messages with this prefix that the server sends to readers.
-func (s *stack) countPublicationReads(prefix string) *atomic.Int64 {
+func countPublicationReads(s *teststack.Stack, prefix string) *atomic.Int64 {
 	read := new(atomic.Int64)
-	s.control.Intercept(func(p topicd.Passing) topicd.Fault {
+	s.Control.Intercept(func(p topicd.Passing) topicd.Fault {
 		m, _ := p.Message.(*Ydb_Topic.StreamReadMessage_FromServer)
 		for _, d := range m.GetReadResponse().GetPartitionData() {
 			for _, b := range d.GetBatches() {
@@ -43,23 +44,23 @@ func TestCostOfAPublicationIgnoresSubscriptionsThatFilterIt(t *testing.T) {
 	costs := map[int]cost{}
 	for _, subscriptions := range []int{2, 200} {
 		registry := prometheus.NewRegistry()
-		inBubble(t, parts{consumer: func(o *consumer.Options) { o.Registerer = registry }}, func(_ *testing.T, s *stack) {
-			s.metrics = registry
-			s.create("0", nil)
-			topic, read := s.fanOut("t", nil), s.countPublicationReads(`{"k"`)
-			for _, n := range numbers(0, subscriptions) {
-				s.subscribeRaw(topic, n, "FilterPolicyScope", "MessageBody", "FilterPolicy", `{"k":[`+n+`]}`)
+		teststack.InBubble(t, teststack.Parts{Consumer: func(o *consumer.Options) { o.Registerer = registry }}, func(_ *testing.T, s *teststack.Stack) {
+			s.Metrics = registry
+			s.Create("0", nil)
+			topic, read := s.FanOut("t", nil), countPublicationReads(s, `{"k"`)
+			for _, n := range teststack.Numbers(0, subscriptions) {
+				s.SubscribeRaw(topic, n, "FilterPolicyScope", "MessageBody", "FilterPolicy", `{"k":[`+n+`]}`)
 			}
 			for range 20 {
-				s.writeBodies(topic, `{"k":0}`)
+				s.WriteBodies(topic, `{"k":0}`)
 				testcheck.Elapse(210 * time.Millisecond)
 			}
 			testcheck.Elapse(2 * time.Second)
 			costs[subscriptions] = cost{
-				int(read.Load()), s.counted("sqsgate_journal_appends_total"), s.control.Calls("StreamRead") + s.control.Calls("StreamWrite"),
+				int(read.Load()), s.Counted("sqsgate_journal_appends_total"), s.Control.Calls("StreamRead") + s.Control.Calls("StreamWrite"),
 			}
-			s.wantOutcomes("t", "0", 20, 0, 0, 0)
-			s.wantOutcomes("t", "1", 0, 20, 0, 0)
+			s.WantOutcomes("t", "0", 20, 0, 0, 0)
+			s.WantOutcomes("t", "1", 0, 20, 0, 0)
 		})
 	}
 	if few, many := costs[2], costs[200]; many.reads != 20 || many.appends > few.appends+1 || many.streams > few.streams+2 {
@@ -72,39 +73,39 @@ func TestStalledQueuesStayWithinTheDeliveryBudget(t *testing.T) {
 	testsize.Large(t)
 	const budget, queues, publications = 16 << 20, 30, 48
 	registry := prometheus.NewRegistry()
-	p := parts{log: new(testcheck.Log), gateway: func(o *gateway.Options) { o.Registerer, o.DeliveryBytes = registry, budget }}
-	inBubble(t, p, func(t *testing.T, s *stack) {
-		topic := s.fanOut("t", nil)
-		for _, n := range append(numbers(0, queues), "fast") {
+	p := teststack.Parts{Log: new(testcheck.Log), Gateway: func(o *gateway.Options) { o.Registerer, o.DeliveryBytes = registry, budget }}
+	teststack.InBubble(t, p, func(t *testing.T, s *teststack.Stack) {
+		topic := s.FanOut("t", nil)
+		for _, n := range append(teststack.Numbers(0, queues), "fast") {
 			name := strings.Replace("slow/"+n, "slow/fast", "fast", 1)
-			s.create(name, nil)
-			s.subscribeRaw(topic, name)
+			s.Create(name, nil)
+			s.SubscribeRaw(topic, name)
 		}
-		release := s.control.ThrottleWrites("/local/slow", time.Hour)
+		release := s.Control.ThrottleWrites("/local/slow", time.Hour)
 		watch := func(d time.Duration) {
 			for range d / (250 * time.Millisecond) {
 				testcheck.Elapse(250 * time.Millisecond)
-				if used := s.counted("sqsgate_subscription_delivery_bytes"); used > budget {
+				if used := s.Counted("sqsgate_subscription_delivery_bytes"); used > budget {
 					t.Fatalf("deliveries use %d bytes", used)
 				}
 			}
 		}
-		publish := func(n int) { s.writeBodies(topic, fmt.Sprintf("%0250000d", n)) }
+		publish := func(n int) { s.WriteBodies(topic, fmt.Sprintf("%0250000d", n)) }
 		publish(0)
 		watch(2 * time.Minute) // each queue fails once, and is then known to be slow
 		for n := 1; n < publications; n++ {
 			publish(n)
 			watch(250 * time.Millisecond)
-			if got := s.subscriptionStatus("t", "fast").Outcomes["delivered"]; got != int64(n)+1 {
+			if got := s.SubscriptionStatus("t", "fast").Outcomes["delivered"]; got != int64(n)+1 {
 				t.Fatalf("the fast queue has %d of %d publications", got, n+1)
 			}
 		}
 		release()
 		watch(2 * time.Minute)
-		for _, n := range numbers(0, queues) {
-			s.wantOutcomes("t", "slow/"+n, publications, 0, 0, 0)
+		for _, n := range teststack.Numbers(0, queues) {
+			s.WantOutcomes("t", "slow/"+n, publications, 0, 0, 0)
 		}
-		if used := s.counted("sqsgate_subscription_delivery_bytes"); used > 0 {
+		if used := s.Counted("sqsgate_subscription_delivery_bytes"); used > 0 {
 			t.Errorf("%d bytes are in use after all deliveries", used)
 		}
 	})
@@ -113,19 +114,19 @@ func TestStalledQueuesStayWithinTheDeliveryBudget(t *testing.T) {
 // A cloud allows all readers without a consumer 2 MiB/s of a partition together.
 func TestSubscriptionsShareOneRead(t *testing.T) {
 	testsize.Large(t)
-	p := parts{profile: topicd.ProfileCloud, server: func(o *topicd.Options) { o.EnforceQuota = true }}
-	inBubble(t, p, func(_ *testing.T, s *stack) {
-		topic := s.fanOut("t", nil)
-		for _, n := range numbers(0, 10) {
-			s.create(n, nil)
-			s.subscribeRaw(topic, n)
+	p := teststack.Parts{Profile: topicd.ProfileCloud, Server: func(o *topicd.Options) { o.EnforceQuota = true }}
+	teststack.InBubble(t, p, func(_ *testing.T, s *teststack.Stack) {
+		topic := s.FanOut("t", nil)
+		for _, n := range teststack.Numbers(0, 10) {
+			s.Create(n, nil)
+			s.SubscribeRaw(topic, n)
 		}
 		for range 100 { // 0.5 MiB/s
-			s.writeBodies(topic, strings.Repeat("x", 100<<10))
+			s.WriteBodies(topic, strings.Repeat("x", 100<<10))
 			testcheck.Elapse(200 * time.Millisecond)
 		}
-		for _, n := range numbers(0, 10) {
-			s.wantOutcomes("t", n, 100, 0, 0, 0)
+		for _, n := range teststack.Numbers(0, 10) {
+			s.WantOutcomes("t", n, 100, 0, 0, 0)
 		}
 	})
 }
@@ -133,19 +134,19 @@ func TestSubscriptionsShareOneRead(t *testing.T) {
 // The envelopes exceed the queue's write speed, although the topic is far from busy.
 func TestQueueOfASubscriptionSplits(t *testing.T) {
 	testsize.Large(t)
-	inBubble(t, parts{log: new(testcheck.Log), server: func(o *topicd.Options) { o.EnforceQuota = true }}, func(t *testing.T, s *stack) {
-		s.create("q", object{"YdbPartitionWriteSpeedBytes": "131072"})
-		topic := s.fanOut("t", nil)
-		_, _, err := s.fanOuts().Subscribe(t.Context(), "t", "q", nil)
+	teststack.InBubble(t, teststack.Parts{Log: new(testcheck.Log), Server: func(o *topicd.Options) { o.EnforceQuota = true }}, func(t *testing.T, s *teststack.Stack) {
+		s.Create("q", object{"YdbPartitionWriteSpeedBytes": "131072"})
+		topic := s.FanOut("t", nil)
+		_, _, err := s.FanOuts().Subscribe(t.Context(), "t", "q", nil)
 		testcheck.Must(t, err)
 		// The queue splits about every 25 s. It has caught up after 80 to 130 s, depending on which partitions split.
 		for range 2000 {
-			s.writeBodies(topic, numbers(0, 40)...)
+			s.WriteBodies(topic, teststack.Numbers(0, 40)...)
 			testcheck.Elapse(100 * time.Millisecond)
 		}
-		m, err := s.pool.Map(t.Context(), "/local/q")
+		m, err := s.Pool.Map(t.Context(), "/local/q")
 		testcheck.Must(t, err)
-		if lag := s.subscriptionStatus("t", "q").Lag; len(m.Active()) < 2 || lag.Messages > 400 {
+		if lag := s.SubscriptionStatus("t", "q").Lag; len(m.Active()) < 2 || lag.Messages > 400 {
 			t.Errorf("the queue has the partitions %v, and the lag is %+v", m.Active(), lag)
 		}
 	})

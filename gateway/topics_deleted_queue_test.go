@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"sqsgate/gateway/internal/teststack"
 	"sqsgate/internal/testcheck"
 	"sqsgate/topicd"
 )
@@ -13,27 +14,27 @@ import (
 // Each drop needs a check of the queue that follows the publication. Many subscriptions share a bounded rate of those.
 func TestDeliveriesToDeletedQueuesDescribeThemAtABoundedRate(t *testing.T) {
 	t.Parallel()
-	inBubble(t, parts{log: new(testcheck.Log)}, func(t *testing.T, s *stack) {
+	teststack.InBubble(t, teststack.Parts{Log: new(testcheck.Log)}, func(t *testing.T, s *teststack.Stack) {
 		const (
 			subscriptions = 10
 			publications  = 40
 			interval      = 25 * time.Millisecond
 			checkRate     = 50 // per second, and as many at once
 		)
-		topic := s.fanOut("t", nil)
-		for _, n := range numbers(0, subscriptions) {
-			s.subscribeRaw(topic, "q"+n)
+		topic := s.FanOut("t", nil)
+		for _, n := range teststack.Numbers(0, subscriptions) {
+			s.SubscribeRaw(topic, "q"+n)
 		}
 		var described atomic.Int64
-		s.control.Intercept(func(p topicd.Passing) topicd.Fault {
+		s.Control.Intercept(func(p topicd.Passing) topicd.Fault {
 			if p.Method == "DescribeTopic" && p.Direction == topicd.FromClient && strings.HasPrefix(p.Path, "/local/q") {
 				described.Add(1)
 			}
 			return topicd.Fault{}
 		})
 
-		for _, body := range numbers(0, publications) {
-			s.writeBodies(topic, body)
+		for _, body := range teststack.Numbers(0, publications) {
+			s.WriteBodies(topic, body)
 			testcheck.Elapse(interval)
 		}
 		if got := described.Load(); got > subscriptions+2*checkRate {
@@ -41,60 +42,60 @@ func TestDeliveriesToDeletedQueuesDescribeThemAtABoundedRate(t *testing.T) {
 		}
 
 		testcheck.Elapse(time.Second)
-		s.wantOutcomes("t", "q0", 0, 0, 0, publications)
-		s.create("q0", nil)
-		s.writeBodies(topic, "created")
-		s.wantBodies("q0", "created")
+		s.WantOutcomes("t", "q0", 0, 0, 0, publications)
+		s.Create("q0", nil)
+		s.WriteBodies(topic, "created")
+		s.WantBodies("q0", "created")
 	})
 }
 
 func TestPublicationsReachAQueueThatAnotherApplicationHasJustCreated(t *testing.T) {
 	t.Parallel()
 	for _, created := range []string{"q", "dead"} {
-		inBubble(t, parts{log: new(testcheck.Log)}, func(_ *testing.T, s *stack) {
-			topic := s.fanOut("t", nil)
-			s.subscribeRaw(topic, "q", "RedrivePolicy", `{"deadLetterTargetArn":"arn:aws:sqs:us-east-1:000000000000:dead"}`)
-			s.writeBodies(topic, "before")
+		teststack.InBubble(t, teststack.Parts{Log: new(testcheck.Log)}, func(_ *testing.T, s *teststack.Stack) {
+			topic := s.FanOut("t", nil)
+			s.SubscribeRaw(topic, "q", "RedrivePolicy", `{"deadLetterTargetArn":"arn:aws:sqs:us-east-1:000000000000:dead"}`)
+			s.WriteBodies(topic, "before")
 			testcheck.Elapse(100 * time.Millisecond)
-			s.wantOutcomes("t", "q", 0, 0, 0, 1)
+			s.WantOutcomes("t", "q", 0, 0, 0, 1)
 
-			s.makeTopic("/local/"+created, 1, "ydb-sqs-consumer")
-			s.writeBodies(topic, "after")
+			s.MakeTopic("/local/"+created, 1, "ydb-sqs-consumer")
+			s.WriteBodies(topic, "after")
 			testcheck.Elapse(100 * time.Millisecond)
-			s.wantBodies(created, "after")
+			s.WantBodies(created, "after")
 		})
 	}
 }
 
 func TestDeadLettersOfAMissingQueueNeedFewChecksAndDoNotWaitBehindDrops(t *testing.T) {
 	t.Parallel()
-	inBubble(t, parts{log: new(testcheck.Log)}, func(t *testing.T, s *stack) {
+	teststack.InBubble(t, teststack.Parts{Log: new(testcheck.Log)}, func(t *testing.T, s *teststack.Stack) {
 		const (
 			others       = 20 // Together they want more turns than there are.
 			publications = 60
 			interval     = 50 * time.Millisecond
 			checks       = 4 + 4*3 + 2 // the burst, three seconds, the first lookup and the last check
 		)
-		topic := s.fanOut("t", nil)
-		s.create("dead", nil)
-		s.subscribeRaw(topic, "gone", "RedrivePolicy", `{"deadLetterTargetArn":"arn:aws:sqs:us-east-1:000000000000:dead"}`)
-		for _, n := range numbers(0, others) {
-			s.subscribeRaw(topic, "q"+n)
+		topic := s.FanOut("t", nil)
+		s.Create("dead", nil)
+		s.SubscribeRaw(topic, "gone", "RedrivePolicy", `{"deadLetterTargetArn":"arn:aws:sqs:us-east-1:000000000000:dead"}`)
+		for _, n := range teststack.Numbers(0, others) {
+			s.SubscribeRaw(topic, "q"+n)
 		}
 		var described atomic.Int64
-		s.control.Intercept(func(p topicd.Passing) topicd.Fault {
+		s.Control.Intercept(func(p topicd.Passing) topicd.Fault {
 			if p.Method == "DescribeTopic" && p.Direction == topicd.FromClient && p.Path == "/local/gone" {
 				described.Add(1)
 			}
 			return topicd.Fault{}
 		})
 
-		for _, body := range numbers(0, publications) {
-			s.writeBodies(topic, body)
+		for _, body := range teststack.Numbers(0, publications) {
+			s.WriteBodies(topic, body)
 			testcheck.Elapse(interval)
 		}
 		testcheck.Elapse(250 * time.Millisecond)
-		if got := len(s.read("/local/dead", 0)); got != publications {
+		if got := len(s.Read("/local/dead", 0)); got != publications {
 			t.Errorf("%d dead letters have arrived, want %d", got, publications)
 		}
 		if got := described.Load(); got > checks {
@@ -102,8 +103,8 @@ func TestDeadLettersOfAMissingQueueNeedFewChecksAndDoNotWaitBehindDrops(t *testi
 		}
 
 		testcheck.Elapse(400 * time.Millisecond) // one turn for each of the others
-		for _, n := range numbers(0, others) {
-			s.wantOutcomes("t", "q"+n, 0, 0, 0, publications)
+		for _, n := range teststack.Numbers(0, others) {
+			s.WantOutcomes("t", "q"+n, 0, 0, 0, publications)
 		}
 	})
 }

@@ -1,7 +1,6 @@
 package gateway_test
 
 import (
-	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -11,63 +10,40 @@ import (
 
 	"sqsgate/codec"
 	"sqsgate/gateway/internal/sns/topics"
+	"sqsgate/gateway/internal/teststack"
 	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testsize"
 )
 
-// topicOwner returns the gateway that delivers the subscription of a queue, and another one.
-func (f *fleet) topicOwner(topic, queue string) (owner, other *fleetMember) {
-	if f.all[0].subscriptionStatus(topic, queue).Home == f.all[0].name {
-		return f.all[0], f.all[1]
-	}
-	return f.all[1], f.all[0]
-}
-
-// controlledFleet is two gateways in virtual time whose server can inject faults.
-func controlledFleet(t *testing.T) *fleet {
-	t.Helper()
-	return (&fleet{t: t, net: newNetwork(), before: func() {}, log: new(testcheck.Log)}).open([]string{"a", "b"})
-}
-
-// blindToTheCatalog keeps a gateway from reading the catalog.
-func (m *fleetMember) blindToTheCatalog() (mend func()) {
-	return m.topics.intercept(func(_ context.Context, path string, _ any) error {
-		if path == "/local/sqsgate/catalog" {
-			return errGateCut
-		}
-		return nil
-	})
-}
-
-func (s *stack) changeSubscription(sub topics.Subscription, attributes settings) {
-	s.t.Helper()
-	_, err := s.fanOuts().UpdateSubscription(s.t.Context(), sub.Topic, sub.ID, func(topics.Subscription) (settings, error) { return attributes, nil })
-	testcheck.Must(s.t, err)
+func changeSubscription(s *teststack.Stack, sub topics.Subscription, attributes teststack.Settings) {
+	s.T.Helper()
+	_, err := s.FanOuts().UpdateSubscription(s.T.Context(), sub.Topic, sub.ID, func(topics.Subscription) (teststack.Settings, error) { return attributes, nil })
+	testcheck.Must(s.T, err)
 }
 
 func TestExpiredPublicationsHaveAnOutcome(t *testing.T) {
 	t.Parallel()
 	log := new(testcheck.Log)
-	inBubble(t, parts{log: log}, func(t *testing.T, s *stack) {
+	teststack.InBubble(t, teststack.Parts{Log: log}, func(t *testing.T, s *teststack.Stack) {
 		for _, name := range []string{"kept", "lost", "dead"} {
-			s.create(name, nil)
+			s.Create(name, nil)
 		}
-		topic := s.fanOut("t", nil)
-		s.subscribeRaw(topic, "kept", "MessageRetentionPeriod", "60", "RedrivePolicy", deadLettersTo("dead"))
-		s.subscribeRaw(topic, "lost", "MessageRetentionPeriod", "60")
-		restoreKept, restoreLost := s.rejectSessions("kept"), s.rejectSessions("lost")
-		s.writeBodies(topic, "1", "2")
+		topic := s.FanOut("t", nil)
+		s.SubscribeRaw(topic, "kept", "MessageRetentionPeriod", "60", "RedrivePolicy", teststack.DeadLettersTo("dead"))
+		s.SubscribeRaw(topic, "lost", "MessageRetentionPeriod", "60")
+		restoreKept, restoreLost := s.RejectSessions("kept"), s.RejectSessions("lost")
+		s.WriteBodies(topic, "1", "2")
 		testcheck.Elapse(4 * time.Minute)
-		s.writeBodies(topic, "3")
+		s.WriteBodies(topic, "3")
 		testcheck.Elapse(20 * time.Second)
 		restoreLost()
 		restoreKept()
 		testcheck.Elapse(30 * time.Second)
-		s.wantBodies("dead", "1", "2")
-		s.wantBodies("kept", "3")
-		s.wantBodies("lost", "3")
-		s.wantOutcomes("t", "kept", 1, 0, 2, 0)
-		if got := s.subscriptionStatus("t", "lost"); got.Outcomes["expired"] != 2 || !strings.Contains(got.LastRejection, "expired") {
+		s.WantBodies("dead", "1", "2")
+		s.WantBodies("kept", "3")
+		s.WantBodies("lost", "3")
+		s.WantOutcomes("t", "kept", 1, 0, 2, 0)
+		if got := s.SubscriptionStatus("t", "lost"); got.Outcomes["expired"] != 2 || !strings.Contains(got.LastRejection, "expired") {
 			t.Errorf("outcomes %v, last rejection %q; want 2 expired", got.Outcomes, got.LastRejection)
 		}
 	})
@@ -81,30 +57,30 @@ func TestStaleOwnerDiscardsNoPublication(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		f := controlledFleet(t)
+		f := teststack.ControlledFleet(t)
 		for _, name := range []string{"all", "filtered", "late"} {
-			f.all[0].create(name, nil)
+			f.All[0].Create(name, nil)
 		}
-		topic := f.all[0].fanOut("t", nil)
-		f.all[0].subscribeRaw(topic, "all")
-		sub := f.all[0].subscribeRaw(topic, "filtered", "FilterPolicyScope", "MessageBody", "FilterPolicy", `{"n":[1]}`)
+		topic := f.All[0].FanOut("t", nil)
+		f.All[0].SubscribeRaw(topic, "all")
+		sub := f.All[0].SubscribeRaw(topic, "filtered", "FilterPolicyScope", "MessageBody", "FilterPolicy", `{"n":[1]}`)
 		testcheck.Elapse(5 * time.Second)
-		owner, other := f.topicOwner("t", "all")
-		mend := owner.blindToTheCatalog()
-		other.changeSubscription(sub, settings{"FilterPolicy": `{"n":[1,2]}`})
-		other.subscribeRaw(topic, "late")
-		other.writeBodies(topic, `{"n":2}`)
+		owner, other := f.TopicOwner("t", "all")
+		mend := owner.BlindToTheCatalog()
+		changeSubscription(other.Stack, sub, teststack.Settings{"FilterPolicy": `{"n":[1,2]}`})
+		other.SubscribeRaw(topic, "late")
+		other.WriteBodies(topic, `{"n":2}`)
 		testcheck.Elapse(10 * time.Second)
-		other.writeBodies(topic, `{"n":3}`, `{"n":1}`)
+		other.WriteBodies(topic, `{"n":3}`, `{"n":1}`)
 		testcheck.Elapse(time.Minute)
-		if stored := other.read("/local/all", 0); len(stored) != 3 {
+		if stored := other.Read("/local/all", 0); len(stored) != 3 {
 			t.Errorf("the subscription without a filter has %d of 3 publications", len(stored))
 		}
 		mend()
 		testcheck.Elapse(time.Minute)
-		other.wantBodies("filtered", `{"n":2}`, `{"n":1}`)
-		other.wantBodies("late", `{"n":2}`, `{"n":3}`, `{"n":1}`)
-		other.wantOutcomes("t", "filtered", 2, 1, 0, 0)
+		other.WantBodies("filtered", `{"n":2}`, `{"n":1}`)
+		other.WantBodies("late", `{"n":2}`, `{"n":3}`, `{"n":1}`)
+		other.WantOutcomes("t", "filtered", 2, 1, 0, 0)
 	})
 }
 
@@ -114,29 +90,29 @@ func TestLaggingSubscriptionGetsNoDuplicates(t *testing.T) {
 	testsize.Long(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		f := controlledFleet(t)
-		topic := f.all[0].fanOut("t.fifo", nil)
+		f := teststack.ControlledFleet(t)
+		topic := f.All[0].FanOut("t.fifo", nil)
 		for _, name := range []string{"fast.fifo", "slow.fifo"} {
-			f.all[0].create(name, object{"FifoQueue": "true"})
-			f.all[0].subscribeRaw(topic, name)
+			f.All[0].Create(name, object{"FifoQueue": "true"})
+			f.All[0].SubscribeRaw(topic, name)
 		}
-		owner, other := f.topicOwner("t.fifo", "slow.fifo")
+		owner, other := f.TopicOwner("t.fifo", "slow.fifo")
 		write := func(ids ...string) {
 			for _, id := range ids {
-				other.writeTo(topic, codec.Message{Body: []byte(id), GroupID: "g", DeduplicationID: id, PrivateDeduplication: true})
+				other.WriteTo(topic, codec.Message{Body: []byte(id), GroupID: "g", DeduplicationID: id, PrivateDeduplication: true})
 			}
 		}
-		release := f.control.ThrottleWrites("/local/slow.fifo", time.Minute)
+		release := f.Control.ThrottleWrites("/local/slow.fifo", time.Minute)
 		write("1", "2", "1", "3", "2")
 		testcheck.Elapse(time.Hour)
 		write("1", "4")
 		testcheck.Elapse(10 * time.Second)
-		f.lose(owner)
+		f.Lose(owner)
 		testcheck.Elapse(time.Minute)
 		release()
 		testcheck.Elapse(2 * time.Minute)
-		other.wantBodies("slow.fifo", "1", "2", "3", "1", "4")
-		other.wantBodies("fast.fifo", "1", "2", "3", "1", "4")
+		other.WantBodies("slow.fifo", "1", "2", "3", "1", "4")
+		other.WantBodies("fast.fifo", "1", "2", "3", "1", "4")
 	})
 }
 
@@ -144,41 +120,41 @@ func TestLaggingSubscriptionGetsNoDuplicates(t *testing.T) {
 func TestRetryDoesNotDeliverADeadLetter(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		f := controlledFleet(t)
-		f.all[0].create("dead", nil)
-		topic := f.all[0].fanOut("t", nil)
-		f.all[0].subscribeRaw(topic, "q", "RedrivePolicy", deadLettersTo("dead"))
-		owner, other := f.topicOwner("t", "q")
-		release := f.control.HoldAcks("/local/dead")
-		other.writeBodies(topic, "1")
+		f := teststack.ControlledFleet(t)
+		f.All[0].Create("dead", nil)
+		topic := f.All[0].FanOut("t", nil)
+		f.All[0].SubscribeRaw(topic, "q", "RedrivePolicy", teststack.DeadLettersTo("dead"))
+		owner, other := f.TopicOwner("t", "q")
+		release := f.Control.HoldAcks("/local/dead")
+		other.WriteBodies(topic, "1")
 		testcheck.Elapse(2 * time.Second)
-		owner.topics.cut()
+		owner.Topics.Cut()
 		release()
-		other.create("q", nil)
-		f.lose(owner)
-		other.writeBodies(topic, "2")
+		other.Create("q", nil)
+		f.Lose(owner)
+		other.WriteBodies(topic, "2")
 		testcheck.Elapse(time.Minute)
-		other.wantBodies("dead", "1")
-		other.wantBodies("q", "2")
+		other.WantBodies("dead", "1")
+		other.WantBodies("q", "2")
 	})
 }
 
 func TestShortPollFindsAPublication(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		f := (&fleet{t: t, net: newNetwork(), before: func() {}, latency: 2 * time.Millisecond}).open([]string{"a", "b", "c"})
+		f := (&teststack.Fleet{T: t, Net: teststack.NewNetwork(), Before: func() {}, Latency: 2 * time.Millisecond}).Open([]string{"a", "b", "c"})
 		for name, attributes := range map[string]object{"standard": nil, "ordered.fifo": {"FifoQueue": "true"}} {
-			fifo, u := attributes != nil, f.all[0].create(name, attributes)
-			f.all[0].subscribeRaw(f.all[0].fanOut(name, nil), name)
-			for n, m := range slices.Repeat(f.all, 3) {
-				params := []string{"TopicArn", topicPrefix + name, "Message", fmt.Sprint(n)}
+			fifo, u := attributes != nil, f.All[0].Create(name, attributes)
+			f.All[0].SubscribeRaw(f.All[0].FanOut(name, nil), name)
+			for n, m := range slices.Repeat(f.All, 3) {
+				params := []string{"TopicArn", teststack.TopicPrefix + name, "Message", fmt.Sprint(n)}
 				if fifo {
 					params = append(params, "MessageGroupId", fmt.Sprint(n), "MessageDeduplicationId", fmt.Sprint(n))
 				}
-				m.sns("Publish", params...)
-				got, _ := m.call("ReceiveMessage", object{"QueueUrl": u})["Messages"].([]any)
+				m.SNS("Publish", params...)
+				got, _ := m.Call("ReceiveMessage", object{"QueueUrl": u})["Messages"].([]any)
 				if len(got) != 1 {
-					t.Fatalf("%s through %s: a short poll after publication %d returned %v", name, m.name, n, got)
+					t.Fatalf("%s through %s: a short poll after publication %d returned %v", name, m.Name, n, got)
 				}
 			}
 		}

@@ -1,9 +1,7 @@
 package gateway_test
 
 import (
-	"errors"
 	"maps"
-	"net/http"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -12,47 +10,30 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 	"google.golang.org/protobuf/types/known/durationpb"
 
+	"sqsgate/gateway/internal/teststack"
 	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testserver"
 	"sqsgate/internal/testsize"
 	"sqsgate/topicd"
 )
 
-// startOn starts a single gateway on a topic server that outlives it, in virtual time.
-func startOn(t *testing.T, server *testserver.Server) *stack {
-	t.Helper()
-	s := parts{on: server, log: new(testcheck.Log)}.assemble(t)
-	s.control = server.Control
-	s.url = "http://127.0.0.1:9324"
-	s.client = &http.Client{Transport: direct{s.handler}}
-	return s
-}
-
-// restartOn stops a gateway gracefully and starts another one.
-func (s *stack) restartOn(t *testing.T, server *testserver.Server) *stack {
-	t.Helper()
-	testcheck.Must(t, errors.Join(s.pool.Close(t.Context()), s.consumer.Close(t.Context())))
-	s.stopCatalog()
-	return startOn(t, server)
-}
-
 // publishWithADeadLetter leaves nine deliveries and then a dead letter that no checkpoint has passed yet.
-func (s *stack) publishWithADeadLetter(t *testing.T) {
+func publishWithADeadLetter(s *teststack.Stack, t *testing.T) {
 	t.Helper()
-	topic := s.fanOut("t", nil)
-	s.writeBodies(topic, "first")
+	topic := s.FanOut("t", nil)
+	s.WriteBodies(topic, "first")
 	testcheck.Elapse(200 * time.Millisecond) // a checkpoint is saved, and the next one is due in a second
-	s.writeBodies(topic, numbers(0, 9)...)
-	s.writeTo(topic, attributed("unacceptable", 11)) // A raw delivery allows ten attributes.
+	s.WriteBodies(topic, teststack.Numbers(0, 9)...)
+	s.WriteTo(topic, attributed("unacceptable", 11)) // A raw delivery allows ten attributes.
 	testcheck.Elapse(100 * time.Millisecond)
-	s.wantOutcomes("t", "q", 10, 0, 1, 0)
+	s.WantOutcomes("t", "q", 10, 0, 1, 0)
 }
 
-func (s *stack) subscribeWithDeadLetters(t *testing.T) {
+func subscribeWithDeadLetters(s *teststack.Stack, t *testing.T) {
 	t.Helper()
-	s.create("q", nil)
-	s.create("dead", nil)
-	s.subscribeRaw(s.fanOut("t", nil), "q", "RedrivePolicy", deadLettersTo("dead"))
+	s.Create("q", nil)
+	s.Create("dead", nil)
+	s.SubscribeRaw(s.FanOut("t", nil), "q", "RedrivePolicy", teststack.DeadLettersTo("dead"))
 	testcheck.Elapse(5 * time.Second)
 }
 
@@ -60,25 +41,25 @@ func TestGracefulRestartCountsNothingAgain(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		server := testserver.Start(t, topicd.Options{})
-		s := startOn(t, server)
-		s.subscribeWithDeadLetters(t)
-		s.publishWithADeadLetter(t)
-		s = s.restartOn(t, server)
+		s := teststack.StartOn(t, server)
+		subscribeWithDeadLetters(s, t)
+		publishWithADeadLetter(s, t)
+		s = s.RestartOn(t, server)
 		testcheck.Elapse(5 * time.Second)
-		s.wantOutcomes("t", "q", 0, 0, 0, 0)
+		s.WantOutcomes("t", "q", 0, 0, 0, 0)
 	})
 }
 
 func TestReopenedPartitionCountsNothingAgain(t *testing.T) {
 	t.Parallel()
-	inBubble(t, parts{log: new(testcheck.Log)}, func(t *testing.T, s *stack) {
-		s.subscribeWithDeadLetters(t)
-		s.publishWithADeadLetter(t)
-		release := s.control.ThrottleWrites("/local/sqsgate/journal", time.Hour)
+	teststack.InBubble(t, teststack.Parts{Log: new(testcheck.Log)}, func(t *testing.T, s *teststack.Stack) {
+		subscribeWithDeadLetters(s, t)
+		publishWithADeadLetter(s, t)
+		release := s.Control.ThrottleWrites("/local/sqsgate/journal", time.Hour)
 		testcheck.Elapse(time.Minute)
 		release()
 		testcheck.Elapse(time.Minute)
-		s.wantOutcomes("t", "q", 10, 0, 1, 0)
+		s.WantOutcomes("t", "q", 10, 0, 1, 0)
 	})
 }
 
@@ -86,64 +67,64 @@ func TestReopenedPartitionCountsNothingAgain(t *testing.T) {
 func TestCrashCountsNoDeliveryAsADeadLetter(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		f := controlledFleet(t)
-		f.all[0].subscribeWithDeadLetters(t)
-		owner, other := f.topicOwner("t", "q")
-		owner.publishWithADeadLetter(t)
-		owner.topics.cut()
-		f.lose(owner)
+		f := teststack.ControlledFleet(t)
+		subscribeWithDeadLetters(f.All[0].Stack, t)
+		owner, other := f.TopicOwner("t", "q")
+		publishWithADeadLetter(owner.Stack, t)
+		owner.Topics.Cut()
+		f.Lose(owner)
 		testcheck.Elapse(time.Minute)
-		other.wantOutcomes("t", "q", 0, 0, 1, 0) // the dead letter is counted again
-		other.wantBodies("dead", "unacceptable")
+		other.WantOutcomes("t", "q", 0, 0, 1, 0) // the dead letter is counted again
+		other.WantBodies("dead", "unacceptable")
 	})
 }
 
 func TestStoredPublicationDoesNotCountAsExpired(t *testing.T) {
 	t.Parallel()
-	inBubble(t, parts{log: new(testcheck.Log)}, func(t *testing.T, s *stack) {
-		s.create("q", nil)
-		topic := s.fanOut("t", nil)
-		s.subscribeRaw(topic, "q", "MessageRetentionPeriod", "60")
-		acknowledge := s.control.HoldAcks("/local/q")
-		s.writeBodies(topic, "1", "2", "3")
+	teststack.InBubble(t, teststack.Parts{Log: new(testcheck.Log)}, func(t *testing.T, s *teststack.Stack) {
+		s.Create("q", nil)
+		topic := s.FanOut("t", nil)
+		s.SubscribeRaw(topic, "q", "MessageRetentionPeriod", "60")
+		acknowledge := s.Control.HoldAcks("/local/q")
+		s.WriteBodies(topic, "1", "2", "3")
 		testcheck.Elapse(time.Second)
-		restore := s.rejectSessions("q")
-		s.writeBodies(topic, "4")
+		restore := s.RejectSessions("q")
+		s.WriteBodies(topic, "4")
 		testcheck.Elapse(90 * time.Second)
 		restore()
 		acknowledge()
 		testcheck.Elapse(30 * time.Second)
 		want := map[string]int64{"delivered": 3, "filtered": 0, "dead_lettered": 0, "dropped": 0, "expired": 1}
-		if got := s.subscriptionStatus("t", "q").Outcomes; !maps.Equal(got, want) {
+		if got := s.SubscriptionStatus("t", "q").Outcomes; !maps.Equal(got, want) {
 			t.Errorf("the outcomes are %v, want %v", got, want)
 		}
-		s.wantBodies("q", "1", "2", "3")
+		s.WantBodies("q", "1", "2", "3")
 	})
 }
 
 // The server keeps no availability period, so the topic's retention of eight minutes is the limit.
 func TestPublicationIsDeadLetteredBeforeItsTopicRemovesIt(t *testing.T) {
 	t.Parallel()
-	inBubble(t, parts{log: new(testcheck.Log), profile: topicd.ProfileStrict}, func(_ *testing.T, s *stack) {
-		s.create("q", nil)
-		s.create("dead", nil)
-		s.makeTopic("/local/events", 1)
-		s.alter(&Ydb_Topic.AlterTopicRequest{Path: "/local/events", SetRetentionPeriod: durationpb.New(8 * time.Minute)})
-		topic := s.fanOut("t", settings{"YdbTopic": "events"})
-		s.subscribeRaw(topic, "q", "RedrivePolicy", deadLettersTo("dead"))
-		defer s.rejectSessions("q")()
-		s.writeBodies(topic, "1")
+	teststack.InBubble(t, teststack.Parts{Log: new(testcheck.Log), Profile: topicd.ProfileStrict}, func(_ *testing.T, s *teststack.Stack) {
+		s.Create("q", nil)
+		s.Create("dead", nil)
+		s.MakeTopic("/local/events", 1)
+		s.Alter(&Ydb_Topic.AlterTopicRequest{Path: "/local/events", SetRetentionPeriod: durationpb.New(8 * time.Minute)})
+		topic := s.FanOut("t", teststack.Settings{"YdbTopic": "events"})
+		s.SubscribeRaw(topic, "q", "RedrivePolicy", teststack.DeadLettersTo("dead"))
+		defer s.RejectSessions("q")()
+		s.WriteBodies(topic, "1")
 		testcheck.Elapse(5 * time.Minute)
-		s.wantBodies("dead")
+		s.WantBodies("dead")
 		testcheck.Elapse(150 * time.Second)
-		s.wantBodies("dead", "1")
+		s.WantBodies("dead", "1")
 	})
 }
 
 // earliestReadOf returns the earliest write time, in Unix milliseconds, from which a topic is read.
-func (s *stack) earliestReadOf(path string) *atomic.Int64 {
+func earliestReadOf(s *teststack.Stack, path string) *atomic.Int64 {
 	earliest := new(atomic.Int64)
-	s.control.Intercept(func(p topicd.Passing) topicd.Fault {
+	s.Control.Intercept(func(p topicd.Passing) topicd.Fault {
 		m, _ := p.Message.(*Ydb_Topic.StreamReadMessage_FromClient)
 		for _, asked := range m.GetInitRequest().GetTopicsReadSettings() {
 			from := asked.GetReadFrom().AsTime().UnixMilli()
@@ -159,21 +140,21 @@ func (s *stack) earliestReadOf(path string) *atomic.Int64 {
 
 // deliverUntilSplit waits until the deliveries from a topic have split a queue. It returns a time just before the end
 // of their last complete run.
-func (s *stack) deliverUntilSplit(t *testing.T, limit time.Duration, topic, queue string) (lastRun time.Time) {
+func deliverUntilSplit(s *teststack.Stack, t *testing.T, limit time.Duration, topic, queue string) (lastRun time.Time) {
 	t.Helper()
 	polled := time.Now()
-	delivered := s.delivered(topic, queue)
+	delivered := deliveredBy(s, topic, queue)
 
 	testcheck.Eventually(t, limit, "the queue splits", func() bool {
 		testcheck.Elapse(250 * time.Millisecond)
 
-		if now := s.delivered(topic, queue); now > delivered {
+		if now := deliveredBy(s, topic, queue); now > delivered {
 			delivered = now
 			lastRun = polled
 		}
 		polled = time.Now()
 
-		return len(s.describe("/local/"+queue).GetPartitions()) > 1
+		return len(s.Describe("/local/"+queue).GetPartitions()) > 1
 	})
 	return lastRun
 }
@@ -189,20 +170,20 @@ func TestRestartSearchesOnlyWhatWasInDoubt(t *testing.T) {
 	)
 	synctest.Test(t, func(t *testing.T) {
 		server := testserver.Start(t, topicd.Options{EnforceQuota: true})
-		s := startOn(t, server)
-		s.create("q", object{"YdbPartitionWriteSpeedBytes": "32768"})
-		topic := s.fanOut("t", nil)
-		s.subscribeRaw(topic, "q")
-		s.writeBodies(topic, bodiesOf(count-1, 2000)...)
-		s = s.restartOn(t, server) // the next owner inherits the doubt about the whole backlog
-		s.writeBodies(topic, "last")
+		s := teststack.StartOn(t, server)
+		s.Create("q", object{"YdbPartitionWriteSpeedBytes": "32768"})
+		topic := s.FanOut("t", nil)
+		s.SubscribeRaw(topic, "q")
+		s.WriteBodies(topic, bodiesOf(count-1, 2000)...)
+		s = s.RestartOn(t, server) // the next owner inherits the doubt about the whole backlog
+		s.WriteBodies(topic, "last")
 		published := time.Now()
-		lastRun := s.deliverUntilSplit(t, splitLimit, "t", "q")
+		lastRun := deliverUntilSplit(s, t, splitLimit, "t", "q")
 
-		earliest := s.earliestReadOf("/local/q")
-		s = s.restartOn(t, server)
+		earliest := earliestReadOf(s, "/local/q")
+		s = s.RestartOn(t, server)
 		testcheck.Elapse(3 * time.Second)
-		if s.delivered("t", "q") == 0 {
+		if deliveredBy(s, "t", "q") == 0 {
 			t.Error("nothing was delivered within 3 s")
 		}
 
@@ -220,7 +201,7 @@ func TestRestartSearchesOnlyWhatWasInDoubt(t *testing.T) {
 		}
 
 		testcheck.Elapse(30 * time.Second)
-		if got := len(s.drain(s.urlOf("q"))); got != count {
+		if got := len(s.Drain(s.URLOf("q"))); got != count {
 			t.Errorf("the queue has %d of %d publications", got, count)
 		}
 	})

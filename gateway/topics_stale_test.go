@@ -7,26 +7,27 @@ import (
 	"time"
 
 	"sqsgate/gateway/catalog"
+	"sqsgate/gateway/internal/teststack"
 	"sqsgate/internal/testcheck"
 )
 
 func TestOldSubscriptionIDDeletesNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := newVirtualFleet(t, "a", "b")
-		a, behind := f.all[0], f.all[1]
-		a.create("q", nil)
-		topic := a.fanOut("t", nil)
-		old := a.subscribeRaw(topic, "q")
+		f := teststack.NewVirtualFleet(t, "a", "b")
+		a, behind := f.All[0], f.All[1]
+		a.Create("q", nil)
+		topic := a.FanOut("t", nil)
+		old := a.SubscribeRaw(topic, "q")
 		testcheck.Elapse(time.Second)
-		behind.topics.lag.Store(int64(700 * time.Millisecond))
-		testcheck.Must(t, a.fanOuts().Unsubscribe(t.Context(), "t", old.ID))
-		a.subscribeRaw(topic, "q")
-		if err := behind.fanOuts().Unsubscribe(t.Context(), "t", old.ID); !errors.Is(err, catalog.ErrNotFound) {
+		behind.Topics.Lag.Store(int64(700 * time.Millisecond))
+		testcheck.Must(t, a.FanOuts().Unsubscribe(t.Context(), "t", old.ID))
+		a.SubscribeRaw(topic, "q")
+		if err := behind.FanOuts().Unsubscribe(t.Context(), "t", old.ID); !errors.Is(err, catalog.ErrNotFound) {
 			t.Errorf("Unsubscribe with the old ID: %v", err)
 		}
-		behind.topics.lag.Store(0)
-		a.writeBodies(topic, "delivered")
+		behind.Topics.Lag.Store(0)
+		a.WriteBodies(topic, "delivered")
 		testcheck.Elapse(5 * time.Second)
-		a.wantBodies("q", "delivered")
+		a.WantBodies("q", "delivered")
 	})
 }

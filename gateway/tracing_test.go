@@ -1,16 +1,9 @@
 package gateway_test
 
 import (
-	"encoding/hex"
-	"fmt"
-	"io"
-	"net/http"
-	"net/http/httptest"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
-	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/credentials"
@@ -18,114 +11,11 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
 	smithyhttp "github.com/aws/smithy-go/transport/http"
 	"github.com/google/go-cmp/cmp"
-	commonpb "go.opentelemetry.io/proto/otlp/common/v1"
-	tracepb "go.opentelemetry.io/proto/otlp/trace/v1"
-	"google.golang.org/protobuf/proto"
 
 	"sqsgate/gateway"
+	"sqsgate/gateway/internal/teststack"
 	"sqsgate/internal/testcheck"
-	"sqsgate/internal/tracing"
 )
-
-// collector is a fake OTLP/HTTP collector, and a tracer that exports to it.
-type collector struct {
-	t      *testing.T
-	tracer *tracing.Tracer
-
-	mu    sync.Mutex
-	raw   []byte
-	spans []*tracepb.Span
-}
-
-func newCollector(t *testing.T, ratio float64) *collector {
-	t.Helper()
-	c := &collector{t: t}
-	web := httptest.NewServer(c)
-	t.Cleanup(web.Close)
-	var err error
-	c.tracer, err = tracing.New(t.Context(), tracing.Options{Endpoint: web.URL, SampleRatio: ratio})
-	testcheck.Must(t, err)
-	t.Cleanup(c.tracer.Close)
-	return c
-}
-
-func (c *collector) ServeHTTP(_ http.ResponseWriter, r *http.Request) {
-	body, err := io.ReadAll(r.Body)
-	if err != nil {
-		return // The tracer was closed.
-	}
-	var data tracepb.TracesData // It has the wire format of an export request.
-	if err := proto.Unmarshal(body, &data); err != nil || r.URL.Path != "/v1/traces" {
-		c.t.Errorf("export to %s: %v", r.URL.Path, err)
-	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.raw = append(c.raw, body...)
-	for _, resource := range data.GetResourceSpans() {
-		for _, scope := range resource.GetScopeSpans() {
-			c.spans = append(c.spans, scope.GetSpans()...)
-		}
-	}
-}
-
-// tracedRequest summarizes the spans of one request.
-type tracedRequest struct {
-	Parent     string // trace ID and span ID; empty for a root span
-	Attributes map[string]string
-	Links      []string // trace ID, span ID and message ID
-	Children   []string // name and attribute values
-}
-
-// await returns the first request span with the given name. Its children are exported before it.
-func (c *collector) await(name string) (got tracedRequest) {
-	c.t.Helper()
-	var spans []*tracepb.Span
-	at := -1
-	testcheck.EventuallySucceeds(c.t, 20*time.Second, "the export", func() error {
-		c.mu.Lock()
-		spans = c.spans
-		c.mu.Unlock()
-		at = slices.IndexFunc(spans, func(s *tracepb.Span) bool { return s.GetName() == name })
-		if at < 0 {
-			return fmt.Errorf("no span %q among %v", name, spans)
-		}
-		return nil
-	})
-	span := spans[at]
-	if len(span.GetParentSpanId()) > 0 {
-		got.Parent = hex.EncodeToString(span.GetTraceId()) + "-" + hex.EncodeToString(span.GetParentSpanId())
-	}
-	got.Attributes = spanAttributes(span.GetAttributes())
-	for _, l := range span.GetLinks() {
-		got.Links = append(got.Links, hex.EncodeToString(l.GetTraceId())+"-"+hex.EncodeToString(l.GetSpanId())+" "+spanAttributes(l.GetAttributes())["messaging.message.id"])
-	}
-	for _, s := range spans {
-		if !slices.Equal(s.GetParentSpanId(), span.GetSpanId()) || s.GetName() == "catalog lookup" { // That span depends on timing.
-			continue
-		}
-		if s.GetStartTimeUnixNano() < span.GetStartTimeUnixNano() || s.GetEndTimeUnixNano() > span.GetEndTimeUnixNano() {
-			c.t.Errorf("%s is not within %s", s.GetName(), name)
-		}
-		a := spanAttributes(s.GetAttributes())
-		got.Children = append(got.Children, strings.TrimSpace(s.GetName()+" "+a["sqsgate.peer"]+a["error.type"]))
-	}
-	return got
-}
-
-// spanAttributes returns the attributes that are strings or lists of strings, except the random request ID.
-func spanAttributes(list []*commonpb.KeyValue) map[string]string {
-	all := map[string]string{}
-	for _, a := range list {
-		value := a.GetValue().GetStringValue()
-		for _, item := range a.GetValue().GetArrayValue().GetValues() {
-			value = strings.TrimSpace(value + " " + item.GetStringValue())
-		}
-		if value != "" && a.GetKey() != "aws.request_id" {
-			all[a.GetKey()] = value
-		}
-	}
-	return all
-}
 
 func withHeader(name, value string) func(*sqs.Options) {
 	return sqs.WithAPIOptions(smithyhttp.SetHeaderValue(name, value))
@@ -140,19 +30,19 @@ func TestTracesLinkReceivesToSends(t *testing.T) {
 		header   = "Root=1-33333333-333333333333333333333333;Parent=3333333333333333;Sampled=1"
 		body     = "a confidential body"
 	)
-	c := newCollector(t, 0) // Only the contexts below cause traces.
-	p := parts{gateway: func(o *gateway.Options) { o.Tracer = c.tracer }}
+	c := teststack.NewCollector(t, 0) // Only the contexts below cause traces.
+	p := teststack.Parts{Gateway: func(o *gateway.Options) { o.Tracer = c.Tracer }}
 
 	// The requests run in virtual time, because a FIFO receive waits only briefly for the rest of a group.
 	var ids []string
 	var handle string
-	inBubble(t, p, func(t *testing.T, s *stack) {
+	teststack.InBubble(t, p, func(t *testing.T, s *teststack.Stack) {
 		client := sqs.New(sqs.Options{
-			BaseEndpoint: &s.url, Region: "us-east-1", HTTPClient: s.client,
+			BaseEndpoint: &s.URL, Region: "us-east-1", HTTPClient: s.Client,
 			Credentials: credentials.NewStaticCredentialsProvider("AKID", "secret", "a session token"),
 		})
 		ctx := t.Context()
-		orders := s.create("orders.fifo", object{"FifoQueue": "true"}) // FIFO fixes the order of the links.
+		orders := s.Create("orders.fifo", object{"FifoQueue": "true"}) // FIFO fixes the order of the links.
 		attribute := map[string]types.MessageAttributeValue{"traceparent": {DataType: aws.String("String"), StringValue: aws.String("00-" + producer + "-01")}}
 		entry := func(id string) types.SendMessageBatchRequestEntry {
 			return types.SendMessageBatchRequestEntry{Id: &id, MessageBody: aws.String(body), MessageGroupId: aws.String("g"), MessageDeduplicationId: &id}
@@ -197,7 +87,7 @@ func TestTracesLinkReceivesToSends(t *testing.T) {
 		return all
 	}
 	sending := []string{"consumer deduplicate", "topic write"}
-	for _, want := range []tracedRequest{
+	for _, want := range []teststack.TracedRequest{
 		{producer, attributes("SendMessage", "send", "messaging.message.id", ids[0]), []string{producer + " " + ids[0]}, sending},
 		{caller, attributes("SendMessageBatch", "send", "sqsgate.message.ids", ids[1]+" "+ids[2]), []string{xray + " " + ids[1]}, sending},
 		{"", attributes("ReceiveMessage", "receive", "sqsgate.message.ids", strings.Join(ids, " ")), []string{producer + " " + ids[0], xray + " " + ids[1]}, []string{"consumer receive"}},
@@ -205,14 +95,14 @@ func TestTracesLinkReceivesToSends(t *testing.T) {
 		{xray, attributes("ChangeMessageVisibility", "settle", "error.type", "ReceiptHandleIsInvalid"), nil, []string{"consumer visibility ReceiptHandleIsInvalid"}},
 	} {
 		name := want.Attributes["messaging.operation.name"] + " orders.fifo"
-		if diff := cmp.Diff(want, c.await(name)); diff != "" {
+		if diff := cmp.Diff(want, c.Await(name)); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", name, diff)
 		}
 	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
+	c.Mu.Lock()
+	defer c.Mu.Unlock()
 	for _, unwanted := range []string{body, "a session token", handle, "CreateQueue"} {
-		if strings.Contains(string(c.raw), unwanted) {
+		if strings.Contains(string(c.Raw), unwanted) {
 			t.Errorf("the export contains %q", unwanted)
 		}
 	}
@@ -220,20 +110,20 @@ func TestTracesLinkReceivesToSends(t *testing.T) {
 
 func TestTracesShowWaitsForPeers(t *testing.T) {
 	t.Parallel()
-	c := newCollector(t, 1)
-	f := (&fleet{t: t, tracer: c.tracer}).open([]string{"a", "b"})
-	orders := f.all[0].create("orders", nil)
-	home, others := f.home("orders")
-	others[0].call("SendMessage", object{"QueueUrl": orders, "MessageBody": "m"})
-	if got := others[0].messages(orders, nil); len(got) != 1 {
+	c := teststack.NewCollector(t, 1)
+	f := (&teststack.Fleet{T: t, Tracer: c.Tracer}).Open([]string{"a", "b"})
+	orders := f.All[0].Create("orders", nil)
+	home, others := f.Home("orders")
+	others[0].Call("SendMessage", object{"QueueUrl": orders, "MessageBody": "m"})
+	if got := others[0].Messages(orders, nil); len(got) != 1 {
 		t.Fatalf("received %v", got)
 	}
 	for name, want := range map[string][]string{
 		"CreateQueue orders":    {"catalog change", "peer catalog"},
 		"SendMessage orders":    {"topic write"},
-		"ReceiveMessage orders": {"peer receive " + home.name},
+		"ReceiveMessage orders": {"peer receive " + home.Name},
 	} {
-		if got := c.await(name).Children; !slices.Equal(got, want) {
+		if got := c.Await(name).Children; !slices.Equal(got, want) {
 			t.Errorf("%s has children %q, want %q", name, got, want)
 		}
 	}

@@ -8,12 +8,13 @@ import (
 	"time"
 
 	"sqsgate/gateway/internal/console"
+	"sqsgate/gateway/internal/teststack"
 	"sqsgate/internal/testcheck"
 )
 
-func wantDuplicates(t *testing.T, s *stack, want float64) {
+func wantDuplicates(t *testing.T, s *teststack.Stack, want float64) {
 	t.Helper()
-	_, counters := newScraper(t, s, allDepths()).gather()
+	_, counters := teststack.NewScraper(t, s, teststack.AllDepths()).Gather()
 	if got := counters["deduplicated_messages_total q.fifo"]; got != want {
 		t.Errorf("the gateway counts %.0f duplicates, want %.0f", got, want)
 	}
@@ -21,20 +22,20 @@ func wantDuplicates(t *testing.T, s *stack, want float64) {
 
 func TestOwnerCountsDuplicatesSentThroughAnotherGateway(t *testing.T) {
 	t.Parallel()
-	inShardFleet(t, func(t *testing.T, f *fleet) {
-		url := f.all[0].create("q.fifo", object{"FifoQueue": "true"})
-		owner := f.shardOwner("q.fifo", 0, 1).stack
-		other := f.all[0].stack
+	teststack.InShardFleet(t, func(t *testing.T, f *teststack.Fleet) {
+		url := f.All[0].Create("q.fifo", object{"FifoQueue": "true"})
+		owner := f.ShardOwner("q.fifo", 0, 1).Stack
+		other := f.All[0].Stack
 		if other == owner {
-			other = f.all[1].stack
+			other = f.All[1].Stack
 		}
 		send := func(prefix string, n int) {
 			t.Helper()
-			wantReply(t, other.tryBatch(t.Context(), url, entriesIn(prefix, repeated("g", n)...)), fmt.Sprint(n, " []"))
+			teststack.WantReply(t, other.TryBatch(t.Context(), url, teststack.EntriesIn(prefix, teststack.Repeated("g", n)...)), fmt.Sprint(n, " []"))
 		}
 
 		send("a", 10)
-		if _, counters := newScraper(t, owner, allDepths()).gather(); len(counters) > 0 {
+		if _, counters := teststack.NewScraper(t, owner, teststack.AllDepths()).Gather(); len(counters) > 0 {
 			t.Errorf("forwarded sends without duplicates have added series at the owner: %v", counters)
 		}
 
@@ -44,7 +45,7 @@ func TestOwnerCountsDuplicatesSentThroughAnotherGateway(t *testing.T) {
 
 		send("a", 1)
 		warning := wantWarning(t, owner, "q.fifo", "20 of the 30 messages", "its own MessageDeduplicationId")
-		owner.visit(console.Options{}).see(http.StatusOK, "/ui/queues/q.fifo", warning)
+		owner.Visit(console.Options{}).See(http.StatusOK, "/ui/queues/q.fifo", warning)
 		wantWarning(t, other, "q.fifo")
 
 		send("b", 10) // The duplicates no longer outnumber the stored messages.
@@ -56,19 +57,19 @@ func TestOwnerCountsDuplicatesSentThroughAnotherGateway(t *testing.T) {
 
 func TestDuplicatesWithinABatchCountOnlyIfItSucceeds(t *testing.T) {
 	t.Parallel()
-	inBubble(t, parts{pool: atRate(1)}, func(t *testing.T, s *stack) {
-		url := s.create("q.fifo", object{"FifoQueue": "true"})
-		wantReply(t, s.tryBatch(t.Context(), url, entriesIn("fill", "g", "g")), "2 []")
+	teststack.InBubble(t, teststack.Parts{Pool: teststack.AtRate(1)}, func(t *testing.T, s *teststack.Stack) {
+		url := s.Create("q.fifo", object{"FifoQueue": "true"})
+		teststack.WantReply(t, s.TryBatch(t.Context(), url, teststack.EntriesIn("fill", "g", "g")), "2 []")
 
-		entries := entriesIn("m", "g", "g", "g")
+		entries := teststack.EntriesIn("m", "g", "g", "g")
 		for _, e := range entries {
 			e["MessageDeduplicationId"] = "constant"
 		}
-		wantReply(t, s.tryBatch(t.Context(), url, entries), "RequestThrottled")
+		teststack.WantReply(t, s.TryBatch(t.Context(), url, entries), "RequestThrottled")
 		wantDuplicates(t, s, 0)
 
 		testcheck.Elapse(3 * time.Second)
-		wantReply(t, s.tryBatch(t.Context(), url, entries), "3 []")
+		teststack.WantReply(t, s.TryBatch(t.Context(), url, entries), "3 []")
 		wantDuplicates(t, s, 2)
 	})
 }
@@ -76,17 +77,17 @@ func TestDuplicatesWithinABatchCountOnlyIfItSucceeds(t *testing.T) {
 func TestResentEntriesAreNotDuplicates(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		f := new(fleet)
-		url, mixed := twoShards(t, f, time.Second)
+		f := new(teststack.Fleet)
+		url, mixed := teststack.TwoShards(t, f, time.Second)
 
 		began := time.Now()
-		wantReply(t, f.all[0].tryBatch(t.Context(), url, mixed), "3 []")
+		teststack.WantReply(t, f.All[0].TryBatch(t.Context(), url, mixed), "3 []")
 		if time.Since(began) == 0 {
 			t.Fatal("the gateway has not resent any entry")
 		}
 
-		for _, member := range f.all {
-			wantDuplicates(t, member.stack, 0)
+		for _, member := range f.All {
+			wantDuplicates(t, member.Stack, 0)
 		}
 	})
 }
@@ -95,14 +96,14 @@ func TestResentEntriesAreNotDuplicates(t *testing.T) {
 func TestDuplicateWarningExplainsPartlyThrottledBatches(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		f := new(fleet)
-		url, _ := twoShards(t, f, 9*time.Second)
-		groups := append(repeated(groupIn(1, 2), 9), groupIn(0, 2))
+		f := new(teststack.Fleet)
+		url, _ := teststack.TwoShards(t, f, 9*time.Second)
+		groups := append(teststack.Repeated(teststack.GroupIn(1, 2), 9), teststack.GroupIn(0, 2))
 
 		for range 4 {
-			wantReply(t, f.all[0].tryBatch(t.Context(), url, entriesIn("m", groups...)), "ServiceUnavailable")
+			teststack.WantReply(t, f.All[0].TryBatch(t.Context(), url, teststack.EntriesIn("m", groups...)), "ServiceUnavailable")
 		}
 
-		wantWarning(t, f.shardOwner("q.fifo", 1, 2).stack, "q.fifo", "27 of the", "partly throttled", "keep that ID in retries")
+		wantWarning(t, f.ShardOwner("q.fifo", 1, 2).Stack, "q.fifo", "27 of the", "partly throttled", "keep that ID in retries")
 	})
 }

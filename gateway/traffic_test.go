@@ -15,15 +15,16 @@ import (
 
 	"sqsgate/gateway"
 	"sqsgate/gateway/internal/console"
+	"sqsgate/gateway/internal/teststack"
 	"sqsgate/internal/testcheck"
 )
 
 // wantTraffic checks the sums of the gateways' counters that are not 0.
-func wantTraffic(t *testing.T, want map[string]float64, gateways ...scraper) {
+func wantTraffic(t *testing.T, want map[string]float64, gateways ...teststack.Scraper) {
 	t.Helper()
 	got := make(map[string]float64)
 	for _, g := range gateways {
-		_, counters := g.gather()
+		_, counters := g.Gather()
 		for key, value := range counters {
 			got[key] += value
 		}
@@ -37,17 +38,17 @@ func wantTraffic(t *testing.T, want map[string]float64, gateways ...scraper) {
 
 // countingClient calls the gateways in turn, and counts what their responses say.
 type countingClient struct {
-	fleet   *fleet
+	fleet   *teststack.Fleet
 	queue   string
 	calls   int
 	seen    map[string]bool // message IDs
 	counted map[string]float64
 }
 
-func (c *countingClient) next() (*stack, string) {
+func (c *countingClient) next() (*teststack.Stack, string) {
 	c.calls++
-	s := c.fleet.all[c.calls%len(c.fleet.all)].stack
-	return s, s.urlOf(c.queue)
+	s := c.fleet.All[c.calls%len(c.fleet.All)].Stack
+	return s, s.URLOf(c.queue)
 }
 
 func (c *countingClient) count(metric string, n int) {
@@ -61,7 +62,7 @@ func (c *countingClient) send(round, shards int) {
 	s, url := c.next()
 	body := fmt.Sprint("alone ", round)
 	attributes := object{"key": object{"DataType": "String", "StringValue": "value"}}
-	s.call("SendMessage", object{"QueueUrl": url, "MessageBody": body, "MessageGroupId": body[6:], "MessageAttributes": attributes})
+	s.Call("SendMessage", object{"QueueUrl": url, "MessageBody": body, "MessageGroupId": body[6:], "MessageAttributes": attributes})
 	c.count("sent_messages", 1)
 	c.count("sent_bytes", len(body+"key"+"String"+"value"))
 
@@ -70,32 +71,32 @@ func (c *countingClient) send(round, shards int) {
 	for shard := range shards {
 		id := fmt.Sprint(shard)
 		bodies[id] = fmt.Sprint(round, strings.Repeat("x", shard+1))
-		entries = append(entries, object{"Id": id, "MessageBody": bodies[id], "MessageGroupId": groupIn(shard, shards)})
+		entries = append(entries, object{"Id": id, "MessageBody": bodies[id], "MessageGroupId": teststack.GroupIn(shard, shards)})
 	}
 
 	s, url = c.next()
-	successful, _ := s.call("SendMessageBatch", object{"QueueUrl": url, "Entries": entries})["Successful"].([]any)
+	successful, _ := s.Call("SendMessageBatch", object{"QueueUrl": url, "Entries": entries})["Successful"].([]any)
 	for _, entry := range successful {
 		result, _ := entry.(object)
 		c.count("sent_messages", 1)
-		c.count("sent_bytes", len(bodies[text(result["Id"])]))
+		c.count("sent_bytes", len(bodies[teststack.Text(result["Id"])]))
 	}
 }
 
 // receive returns the entries of a batch for the received messages.
 func (c *countingClient) receive() (entries []object) {
 	s, url := c.next()
-	messages := s.messages(url, object{"WaitTimeSeconds": 1})
+	messages := s.Messages(url, object{"WaitTimeSeconds": 1})
 	if len(messages) == 0 {
 		c.count("empty_receives", 1)
 	}
 
 	for i, m := range messages {
 		c.count("received_messages", 1)
-		if c.seen[text(m["MessageId"])] {
+		if c.seen[teststack.Text(m["MessageId"])] {
 			c.count("redelivered_messages", 1)
 		}
-		c.seen[text(m["MessageId"])] = true
+		c.seen[teststack.Text(m["MessageId"])] = true
 		entries = append(entries, object{"Id": fmt.Sprint(i), "ReceiptHandle": m["ReceiptHandle"], "VisibilityTimeout": 0})
 	}
 	return entries
@@ -105,17 +106,17 @@ func (c *countingClient) receive() (entries []object) {
 func (c *countingClient) apply(action string, entries []object) {
 	s, url := c.next()
 	single := object{"QueueUrl": url, "ReceiptHandle": entries[0]["ReceiptHandle"], "VisibilityTimeout": 0}
-	got, err := s.send(s.t.Context(), s.request(action, single))
-	testcheck.Must(s.t, err)
-	expired := strings.Count(string(got.body), "has expired")
+	got, err := s.Send(s.T.Context(), s.Request(action, single))
+	testcheck.Must(s.T, err)
+	expired := strings.Count(string(got.Body), "has expired")
 	succeeded := 0
-	if got.status == http.StatusOK {
+	if got.Status == http.StatusOK {
 		succeeded++
 	}
 
 	if len(entries) > 1 {
 		s, url = c.next()
-		result := s.call(action+"Batch", object{"QueueUrl": url, "Entries": entries[1:]})
+		result := s.Call(action+"Batch", object{"QueueUrl": url, "Entries": entries[1:]})
 		successful, _ := result["Successful"].([]any)
 		succeeded += len(successful)
 		expired += strings.Count(fmt.Sprint(result["Failed"]), "has expired")
@@ -132,9 +133,9 @@ func TestSummedTrafficEqualsWhatClientCounted(t *testing.T) {
 	for name, kinds := range map[string]int{"orders": 6, "orders.fifo": 7} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			inShardFleet(t, func(t *testing.T, f *fleet) {
+			teststack.InShardFleet(t, func(t *testing.T, f *teststack.Fleet) {
 				const shards, rounds = 4, 3
-				f.all[0].create(name, sharded(name, shards))
+				f.All[0].Create(name, teststack.Sharded(name, shards))
 				c := &countingClient{fleet: f, queue: name, seen: map[string]bool{}, counted: map[string]float64{}}
 				for round := range rounds {
 					c.send(round, shards)
@@ -160,9 +161,9 @@ func TestSummedTrafficEqualsWhatClientCounted(t *testing.T) {
 					t.Fatalf("the client has missed a kind of traffic or a message: %v", c.counted)
 				}
 
-				var gateways []scraper
-				for _, m := range f.all {
-					gateways = append(gateways, newScraper(t, m.stack, allDepths()))
+				var gateways []teststack.Scraper
+				for _, m := range f.All {
+					gateways = append(gateways, teststack.NewScraper(t, m.Stack, teststack.AllDepths()))
 				}
 				wantTraffic(t, c.counted, gateways...)
 			})
@@ -172,55 +173,55 @@ func TestSummedTrafficEqualsWhatClientCounted(t *testing.T) {
 
 func TestTrafficHasItsOwnPlaces(t *testing.T) {
 	t.Parallel()
-	inBubble(t, parts{}, func(t *testing.T, s *stack) {
-		metrics := newScraper(t, s, gateway.DepthOptions{MaxQueues: 1, Filter: regexp.MustCompile("^[a-z]")})
-		poll := func(url string) { s.messages(url, object{"WaitTimeSeconds": 0}) }
+	teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
+		metrics := teststack.NewScraper(t, s, gateway.DepthOptions{MaxQueues: 1, Filter: regexp.MustCompile("^[a-z]")})
+		poll := func(url string) { s.Messages(url, object{"WaitTimeSeconds": 0}) }
 		want := func(exported string, polls, omitted float64) {
 			t.Helper()
 			wantTraffic(t, map[string]float64{"empty_receives_total " + exported: polls}, metrics)
-			if got := metrics.scrape()["traffic_omitted"]; got != omitted {
+			if got := metrics.Scrape()["traffic_omitted"]; got != omitted {
 				t.Errorf("%.0f queues are omitted, want %.0f", got, omitted)
 			}
 		}
 
-		s.rejected("SendMessage", object{"QueueUrl": s.urlOf("absent"), "MessageBody": "a"})
-		poll(s.create("Filtered", nil))
-		first := s.create("z", nil)
+		s.Rejected("SendMessage", object{"QueueUrl": s.URLOf("absent"), "MessageBody": "a"})
+		poll(s.Create("Filtered", nil))
+		first := s.Create("z", nil)
 		poll(first)
 		poll(first)
 		want("z", 2, 0)
 
-		second := s.create("b", nil)
+		second := s.Create("b", nil)
 		poll(second)
 		want("z", 2, 1)
 
-		s.call("DeleteQueue", object{"QueueUrl": first})
+		s.Call("DeleteQueue", object{"QueueUrl": first})
 		want("b", 1, 0)
 
-		s.call("DeleteQueue", object{"QueueUrl": second})
-		poll(s.create("b", nil))
+		s.Call("DeleteQueue", object{"QueueUrl": second})
+		poll(s.Create("b", nil))
 		want("b", 1, 0)
 	})
 }
 
 func TestOnlyConfirmedTrafficCounts(t *testing.T) {
 	t.Parallel()
-	inBubble(t, parts{}, func(t *testing.T, s *stack) {
-		metrics := newScraper(t, s, allDepths())
-		q := s.create("orders", nil)
-		s.call("SendMessage", object{"QueueUrl": q, "MessageBody": "a"})
-		s.visit(console.Options{}).post("/ui/queues/orders", "do", "send", "body", "bb")
+	teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
+		metrics := teststack.NewScraper(t, s, teststack.AllDepths())
+		q := s.Create("orders", nil)
+		s.Call("SendMessage", object{"QueueUrl": q, "MessageBody": "a"})
+		s.Visit(console.Options{}).Post("/ui/queues/orders", "do", "send", "body", "bb")
 
 		gone, disconnect := context.WithCancel(t.Context())
 		disconnect()
-		s.handler.ServeHTTP(unwritable{http.Header{}}, s.request("SendMessage", object{"QueueUrl": q, "MessageBody": "unwritten"}))
-		s.handler.ServeHTTP(unwritable{http.Header{}}, s.request("ReceiveMessage", object{"QueueUrl": q}))
-		_, err := direct{s.handler}.RoundTrip(s.request("SendMessage", object{"QueueUrl": q, "MessageBody": "abandoned"}).WithContext(gone)) //nolint:bodyclose // It is in memory.
+		s.Handler.ServeHTTP(unwritable{http.Header{}}, s.Request("SendMessage", object{"QueueUrl": q, "MessageBody": "unwritten"}))
+		s.Handler.ServeHTTP(unwritable{http.Header{}}, s.Request("ReceiveMessage", object{"QueueUrl": q}))
+		_, err := teststack.Direct{s.Handler}.RoundTrip(s.Request("SendMessage", object{"QueueUrl": q, "MessageBody": "abandoned"}).WithContext(gone)) //nolint:bodyclose // It is in memory.
 		testcheck.Must(t, err)
-		s.rejected("DeleteMessage", object{"QueueUrl": q, "ReceiptHandle": "invalid"})
+		s.Rejected("DeleteMessage", object{"QueueUrl": q, "ReceiptHandle": "invalid"})
 		synctest.Wait()
 
-		if got := s.takeAll(q); len(got) != 4 {
+		if got := s.TakeAll(q); len(got) != 4 {
 			t.Fatalf("the queue has %q, want all four messages", got)
 		}
 		wantTraffic(t, map[string]float64{
@@ -233,6 +234,8 @@ func TestOnlyConfirmedTrafficCounts(t *testing.T) {
 // unwritable is the connection of a client that has left unnoticed.
 type unwritable struct{ header http.Header }
 
-func (u unwritable) Header() http.Header       { return u.header }
-func (u unwritable) WriteHeader(int)           {}
+func (u unwritable) Header() http.Header { return u.header }
+
+func (u unwritable) WriteHeader(int) {}
+
 func (u unwritable) Write([]byte) (int, error) { return 0, http.ErrAbortHandler }

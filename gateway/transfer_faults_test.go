@@ -6,30 +6,19 @@ import (
 	"net/url"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
 
-	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
-	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
-
 	"sqsgate/gateway/admin"
 	"sqsgate/gateway/catalog"
+	"sqsgate/gateway/internal/teststack"
 	"sqsgate/gateway/movetask"
 	"sqsgate/internal/format"
 	"sqsgate/internal/testcheck"
 	"sqsgate/members"
 	"sqsgate/topicd"
 )
-
-// dropAcks loses the acknowledgements of the writes to a topic.
-func dropAcks(path string) func(topicd.Passing) topicd.Fault {
-	return func(p topicd.Passing) topicd.Fault {
-		response, _ := p.Message.(*Ydb_Topic.StreamWriteMessage_FromServer)
-		return topicd.Fault{Drop: p.Path == path && response.GetWriteResponse() != nil}
-	}
-}
 
 // The writer cannot learn what its target has stored before a split, because one kind of call after the other fails.
 func TestTransferInDoubtOutlastsOutages(t *testing.T) {
@@ -38,28 +27,28 @@ func TestTransferInDoubtOutlastsOutages(t *testing.T) {
 	for _, tr := range transfers {
 		t.Run(tr.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				f := (&fleet{t: t, net: newNetwork(), before: func() {}, log: new(testcheck.Log)}).open(nil)
-				f.protocols = members.Protocols{Min: uint32(tr.level), Max: uint32(tr.level)}
-				s := f.withTasks("a").stack
-				s.create(transferTarget, sharded(transferTarget, 1))
+				f := (&teststack.Fleet{T: t, Net: teststack.NewNetwork(), Before: func() {}, Log: new(testcheck.Log)}).Open(nil)
+				f.Protocols = members.Protocols{Min: uint32(tr.level), Max: uint32(tr.level)}
+				s := f.WithTasks("a").Stack
+				s.Create(transferTarget, teststack.Sharded(transferTarget, 1))
 
-				mend := f.control.Intercept(dropAcks(path))
+				mend := f.Control.Intercept(teststack.DropAcks(path))
 				proceed := tr.begin(s)
 				awaitStored := func(count int) {
 					testcheck.Eventually(t, 2*time.Minute, "the target stores the messages", func() bool {
 						proceed(s)
-						aSecond()
-						return len(f.storedBodies(path)) >= count
+						teststack.ASecond()
+						return len(f.StoredBodies(path)) >= count
 					})
 				}
 				awaitStored(1)
 
 				for i, method := range []string{"", "StreamRead"} {
-					next := f.control.Intercept(failing(method, path))
+					next := f.Control.Intercept(teststack.Failing(method, path))
 					mend()
 					mend = next
 					if i == 0 {
-						testcheck.Must(t, f.control.Split(path, 0))
+						testcheck.Must(t, f.Control.Split(path, 0))
 					}
 					testcheck.Elapse(35 * time.Second) // longer than an attempt
 				}
@@ -68,9 +57,9 @@ func TestTransferInDoubtOutlastsOutages(t *testing.T) {
 				want := transferBodies()
 				awaitStored(len(want))
 				testcheck.Elapse(5 * time.Second)
-				wantSameGroups(t, f.storedBodies(path), want)
-				s.wantGroupsInTheirPartition(path, 1)
-				s.wantGroupsInTheirPartition(path, 2)
+				wantSameGroups(t, f.StoredBodies(path), want)
+				wantGroupsInTheirPartition(s, path, 1)
+				wantGroupsInTheirPartition(s, path, 2)
 			})
 		})
 	}
@@ -87,58 +76,35 @@ func wantSameGroups(t *testing.T, got, want []string) {
 	}
 }
 
-// failEachReadInTurn fails the first read session of a topic, lets one pass and fails the next, lets two pass, and so on.
-// Each attempt of a task therefore gets one step further than the one before.
-func failEachReadInTurn(path string) func(topicd.Passing) topicd.Fault {
-	var mu sync.Mutex
-	passed, failed := 0, 0
-	return func(p topicd.Passing) (f topicd.Fault) {
-		request, _ := p.Message.(*Ydb_Topic.StreamReadMessage_FromClient)
-		if p.Path != path || request.GetInitRequest() == nil {
-			return f
-		}
-
-		mu.Lock()
-		defer mu.Unlock()
-		if passed < failed {
-			passed++
-			return f
-		}
-		passed = 0
-		failed++
-		return topicd.Fault{Status: Ydb.StatusIds_UNAVAILABLE}
-	}
-}
-
 func TestReplaySendsItsPreviewDespiteFailedReads(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		f := newTaskFleet(t, "a")
-		s := f.all[0]
-		jobs, dead := s.createWithDeadLetters("", 1)
-		s.sendGrouped(dead, "a1")
-		s.takeAll(dead)
-		s.sendGrouped(dead, "a2")
-		later := s.messages(dead, nil)[0]
-		s.sendGrouped(dead, "a3")
-		s.takeAll(dead)
+		f := teststack.NewTaskFleet(t, "a")
+		s := f.All[0]
+		jobs, dead := s.CreateWithDeadLetters("", 1)
+		s.SendGrouped(dead, "a1")
+		s.TakeAll(dead)
+		s.SendGrouped(dead, "a2")
+		later := s.Messages(dead, nil)[0]
+		s.SendGrouped(dead, "a3")
+		s.TakeAll(dead)
 
 		query := "all=true&to=" + jobs
-		preview := s.previewReplay(dead, query)
-		s.call("DeleteMessage", object{"QueueUrl": dead, "ReceiptHandle": later["ReceiptHandle"]})
+		preview := s.PreviewReplay(dead, query)
+		s.Call("DeleteMessage", object{"QueueUrl": dead, "ReceiptHandle": later["ReceiptHandle"]})
 		testcheck.Elapse(30 * time.Second)
-		defer f.control.Intercept(failEachReadInTurn("/local/" + dead))()
-		s.adminChange(http.MethodPost, dead+"/replays?"+query+"&plan="+url.QueryEscape(preview.Plan), new(admin.Replay))
+		defer f.Control.Intercept(teststack.FailEachReadInTurn("/local/" + dead))()
+		s.AdminChange(http.MethodPost, dead+"/replays?"+query+"&plan="+url.QueryEscape(preview.Plan), new(admin.Replay))
 
-		s.wantMove(dead, "COMPLETED 2/2", aSecond)
-		f.wantStored(jobs, "a1", "a3")
+		s.WantMove(dead, "COMPLETED 2/2", teststack.ASecond)
+		f.WantStored(jobs, "a1", "a3")
 	})
 }
 
 // The gateway that takes a transfer over must find what its target has stored, even without the sequence numbers.
 func TestTransferInDoubtSurvivesAFailover(t *testing.T) {
 	t.Parallel()
-	for _, begin := range []func(*stack) func(*stack){beginReplay, beginDeliveries} {
+	for _, begin := range []func(*teststack.Stack) func(*teststack.Stack){beginReplay, beginDeliveries} {
 		synctest.Test(t, func(t *testing.T) {
 			splitFailover{shards: 1, forgets: true}.run(t, transfer{level: format.Latest, begin: begin})
 		})
@@ -148,56 +114,56 @@ func TestTransferInDoubtSurvivesAFailover(t *testing.T) {
 func TestDeduplicationDropsNoReplay(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		f := newTaskFleet(t, "a")
-		s := f.all[0]
-		jobs, dead := s.createWithDeadLetters(".fifo", 1)
-		s.sendGrouped(dead, "a1", "a2", "a3")
-		s.takeAll(dead)
-		defer f.control.Intercept(failEachReadInTurn("/local/" + dead))()
+		f := teststack.NewTaskFleet(t, "a")
+		s := f.All[0]
+		jobs, dead := s.CreateWithDeadLetters(".fifo", 1)
+		s.SendGrouped(dead, "a1", "a2", "a3")
+		s.TakeAll(dead)
+		defer f.Control.Intercept(teststack.FailEachReadInTurn("/local/" + dead))()
 
 		for range 2 {
-			s.adminChange(http.MethodPost, dead+"/replays?all=true&rate=1&to="+jobs, new(admin.Replay))
-			s.wantMove(dead, "COMPLETED 3/3", func() {
-				if task := s.catalog.Tasks(dead)[0]; task.Moved == 1 && task.Cursor == "" {
+			s.AdminChange(http.MethodPost, dead+"/replays?all=true&rate=1&to="+jobs, new(admin.Replay))
+			s.WantMove(dead, "COMPLETED 3/3", func() {
+				if task := s.Catalog.Tasks(dead)[0]; task.Moved == 1 && task.Cursor == "" {
 					t.Error("the next owner would begin the replay again")
 				}
-				aSecond()
+				teststack.ASecond()
 			})
-			s.wantBodies(jobs, "a1", "a2", "a3")
+			s.WantBodies(jobs, "a1", "a2", "a3")
 		}
 	})
 }
 
 // wantGroupsInTheirPartition checks the messages that a transfer has written to a partition.
-func (s *stack) wantGroupsInTheirPartition(path string, id int64) {
-	s.t.Helper()
-	layout, err := s.pool.MapWith(s.t.Context(), path, id)
-	testcheck.Must(s.t, err)
-	for _, m := range s.read(path, id) {
+func wantGroupsInTheirPartition(s *teststack.Stack, path string, id int64) {
+	s.T.Helper()
+	layout, err := s.Pool.MapWith(s.T.Context(), path, id)
+	testcheck.Must(s.T, err)
+	for _, m := range s.Read(path, id) {
 		if want, _ := layout.ForGroup(groupOfBody(string(m.Data))); want != id {
-			s.t.Errorf("%s is in partition %d, want %d", m.Data, id, want)
+			s.T.Errorf("%s is in partition %d, want %d", m.Data, id, want)
 		}
 	}
 }
 
 // openReplay deletes the message a1 from a new queue q, and returns the rounds that replay it.
-func (s *stack) openReplay(to string) movetask.Rounds {
-	s.sendGrouped(s.create("q", nil), "a1")
-	s.takeAll("q")
-	s.create(to, nil)
-	return s.server.OpenReplay(catalog.Task{ID: "r", Source: "q", Destination: to, Replay: "state=deleted"}, false)
+func openReplay(s *teststack.Stack, to string) movetask.Rounds {
+	s.SendGrouped(s.Create("q", nil), "a1")
+	s.TakeAll("q")
+	s.Create(to, nil)
+	return s.Server.OpenReplay(catalog.Task{ID: "r", Source: "q", Destination: to, Replay: "state=deleted"}, false)
 }
 
 func TestReplayRepeatsEachRoundThatFails(t *testing.T) {
 	t.Parallel()
-	inBubble(t, parts{log: new(testcheck.Log)}, func(t *testing.T, s *stack) {
-		rounds := s.openReplay("to")
+	teststack.InBubble(t, teststack.Parts{Log: new(testcheck.Log)}, func(t *testing.T, s *teststack.Stack) {
+		rounds := openReplay(s, "to")
 		defer rounds.Close()
 
 		// The first round makes the plan, and the second one writes the copy.
-		for _, fault := range []func(topicd.Passing) topicd.Fault{failing("Describe", "/local/q"), dropAcks("/local/to")} {
-			mend := s.control.Intercept(fault)
-			time.AfterFunc(time.Second/2, func() { s.control.ForgetProducers("/local/to", 0) })
+		for _, fault := range []func(topicd.Passing) topicd.Fault{teststack.Failing("Describe", "/local/q"), teststack.DropAcks("/local/to")} {
+			mend := s.Control.Intercept(fault)
+			time.AfterFunc(time.Second/2, func() { s.Control.ForgetProducers("/local/to", 0) })
 			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 			_, _, err := rounds.Next(ctx, 10)
 			cancel()
@@ -210,7 +176,7 @@ func TestReplayRepeatsEachRoundThatFails(t *testing.T) {
 			_, _, err = rounds.Next(t.Context(), 10)
 			testcheck.Must(t, err)
 		}
-		s.wantBodies("to", "a1")
+		s.WantBodies("to", "a1")
 	})
 }
 
@@ -218,27 +184,27 @@ func TestReplayRepeatsEachRoundThatFails(t *testing.T) {
 func TestReplayDoesNotCopyItsOwnCopies(t *testing.T) {
 	t.Parallel()
 	upgrading := func(o *catalog.Options) { o.Level = func() format.Level { return format.Cursors } }
-	inBubble(t, parts{catalog: upgrading}, func(t *testing.T, s *stack) {
-		rounds := s.openReplay("q")
+	teststack.InBubble(t, teststack.Parts{Catalog: upgrading}, func(t *testing.T, s *teststack.Stack) {
+		rounds := openReplay(s, "q")
 		defer rounds.Close()
 
 		for _, want := range [][]string{{"a1"}, nil} {
 			_, _, err := rounds.Next(t.Context(), 10)
 			testcheck.Must(t, err)
-			s.wantBodies("q", want...)
+			s.WantBodies("q", want...)
 		}
 	})
 }
 
 func TestMoveTaskCountsAMessageThatWasRejected(t *testing.T) {
 	t.Parallel()
-	inBubble(t, parts{log: new(testcheck.Log)}, func(t *testing.T, s *stack) {
-		s.sendGrouped(s.create("q", nil), "a1")
-		if moved, err := s.server.MoveMessages(t.Context(), "q", "", 1); moved != 0 || err == nil {
+	teststack.InBubble(t, teststack.Parts{Log: new(testcheck.Log)}, func(t *testing.T, s *teststack.Stack) {
+		s.SendGrouped(s.Create("q", nil), "a1")
+		if moved, err := s.Server.MoveMessages(t.Context(), "q", "", 1); moved != 0 || err == nil {
 			t.Fatalf("moved %d messages without a source, %v", moved, err)
 		}
 
-		if _, toMove, err := s.server.EndOffsets(t.Context(), "q"); err != nil || toMove != 1 {
+		if _, toMove, err := s.Server.EndOffsets(t.Context(), "q"); err != nil || toMove != 1 {
 			t.Errorf("%d messages are to be moved, %v; want 1", toMove, err)
 		}
 	})

@@ -3,16 +3,9 @@ package gateway_test
 import (
 	"testing"
 
+	"sqsgate/gateway/internal/teststack"
 	"sqsgate/internal/testcheck"
-	"sqsgate/internal/ydb"
 )
-
-func (s *stack) wantNoTopic(path string) {
-	s.t.Helper()
-	if _, err := ydb.DescribeSettings(s.t.Context(), s.conn.Topics(), path); !ydb.Missing(err) {
-		s.t.Errorf("describing %s returns %v, want that it is missing", path, err)
-	}
-}
 
 func TestWarningOfATopicThatStaysWithoutAQueue(t *testing.T) {
 	t.Parallel()
@@ -31,32 +24,32 @@ func TestWarningOfATopicThatStaysWithoutAQueue(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			log := new(testcheck.Log)
-			inBubble(t, parts{log: log}, func(t *testing.T, s *stack) {
+			teststack.InBubble(t, teststack.Parts{Log: log}, func(t *testing.T, s *teststack.Stack) {
 				if c.foreign {
-					s.makeTopic("/local/t", 1)
+					s.MakeTopic("/local/t", 1)
 				}
 				for _, name := range c.queues {
 					attributes := object{}
-					if isFIFO(name) {
+					if teststack.IsFIFO(name) {
 						attributes["FifoQueue"] = "true"
 					}
-					s.create(name, attributes)
+					s.Create(name, attributes)
 				}
 				if c.sns {
-					s.fanOut("feed", settings{"YdbTopic": "t"})
+					s.FanOut("feed", teststack.Settings{"YdbTopic": "t"})
 				}
 
 				for _, name := range c.queues {
-					s.call("DeleteQueue", object{"QueueUrl": name})
+					s.Call("DeleteQueue", object{"QueueUrl": name})
 				}
-				s.sns("DeleteTopic", "TopicArn", topicPrefix+"feed")
+				s.SNS("DeleteTopic", "TopicArn", teststack.TopicPrefix+"feed")
 				got := log.Lines("stays without a queue", "'ydb topic drop /local/t', or create and delete the queue t")
 				if len(got) != c.warnings {
 					t.Errorf("the log has the warnings %q, want %d", got, c.warnings)
 				}
 
-				s.call("DeleteQueue", object{"QueueUrl": s.create("t", nil)})
-				s.wantNoTopic("/local/t")
+				s.Call("DeleteQueue", object{"QueueUrl": s.Create("t", nil)})
+				s.WantNoTopic("/local/t")
 			})
 		})
 	}

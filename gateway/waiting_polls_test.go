@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 
 	"sqsgate/gateway"
+	"sqsgate/gateway/internal/teststack"
 	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testsize"
 )
@@ -15,13 +16,13 @@ import (
 // whether or not their length was announced.
 func TestWaitingPollsHoldNothing(t *testing.T) {
 	testsize.Long(t)
-	p := parts{gateway: func(o *gateway.Options) { o.MaxInFlightBytes = 32 << 20 }}
-	inBubble(t, p, func(t *testing.T, s *stack) {
-		url := s.create("orders", nil)
+	p := teststack.Parts{Gateway: func(o *gateway.Options) { o.MaxInFlightBytes = 32 << 20 }}
+	teststack.InBubble(t, p, func(t *testing.T, s *teststack.Stack) {
+		url := s.Create("orders", nil)
 		ended := make(chan int)
 		const polls = 64
 		for i := range polls {
-			r := s.request("ReceiveMessage", object{"QueueUrl": url, "WaitTimeSeconds": 20})
+			r := s.Request("ReceiveMessage", object{"QueueUrl": url, "WaitTimeSeconds": 20})
 			body, err := io.ReadAll(r.Body)
 			testcheck.Must(t, err)
 			padded := string(body) + strings.Repeat(" ", 4<<20-len(body))
@@ -31,16 +32,16 @@ func TestWaitingPollsHoldNothing(t *testing.T) {
 				r.Body, r.ContentLength = io.NopCloser(strings.NewReader(padded)), int64(len(padded))
 			}
 			go func() {
-				got, err := s.send(t.Context(), r)
+				got, err := s.Send(t.Context(), r)
 				if err != nil {
 					t.Error(err)
 				}
-				ended <- got.status
+				ended <- got.Status
 			}()
 			synctest.Wait()
 		}
-		s.call("SendMessage", object{"QueueUrl": url, "MessageBody": strings.Repeat("x", 1<<20)})
-		s.call("PurgeQueue", object{"QueueUrl": url})
+		s.Call("SendMessage", object{"QueueUrl": url, "MessageBody": strings.Repeat("x", 1<<20)})
+		s.Call("PurgeQueue", object{"QueueUrl": url})
 		for range polls {
 			if status := <-ended; status != 200 {
 				t.Errorf("a long poll ended with %d", status)

@@ -39,7 +39,8 @@ func TestYDBContract(t *testing.T) {
 	loader := newLoader(t, root, "./...")
 	var checked []*checkedPackage
 	for _, p := range loader.packages {
-		if folder, ours := strings.CutPrefix(p.ImportPath, module+"/"); ours && !within(folder, "topicd") && p.usesProtocol() {
+		folder, ours := strings.CutPrefix(p.ImportPath, module+"/")
+		if ours && !within(folder, "topicd") && folder != gatewayHarness && p.usesProtocol() {
 			checked = append(checked, loader.check(t, p))
 		}
 	}

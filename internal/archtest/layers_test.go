@@ -202,8 +202,9 @@ func TestLibrariesInOnePlace(t *testing.T) {
 		{"go.opentelemetry.io", []string{"internal/tracing"}},
 		{"github.com/gorilla/mux", []string{"gateway"}},
 		{"testing", []string{"topicd/topictest", "e2e", "internal/testcheck", "internal/testfault", "internal/testport", "internal/testserver", "internal/testsize"}},
-		{"log", nil}, // use log/slog
-		{"C", nil},   // builds without a C compiler
+		{module + "/" + gatewayHarness, nil}, // only for tests
+		{"log", nil},                         // use log/slog
+		{"C", nil},                           // builds without a C compiler
 	}
 	for _, s := range tree(t) {
 		if s.test {

@@ -24,6 +24,12 @@ func TestTopicServersHaveAProfile(t *testing.T) {
 	}
 }
 
+func TestRulesForTestsCoverTheGatewayHarness(t *testing.T) {
+	if !slices.ContainsFunc(testFiles(t), func(f testFile) bool { return f.path == gatewayHarness+"/stack.go" }) {
+		t.Errorf("the test files do not include %s/stack.go", gatewayHarness)
+	}
+}
+
 func TestProfileRuleBites(t *testing.T) {
 	for _, tc := range []struct {
 		path, alias, call string

@@ -18,11 +18,14 @@ import (
 // module is the path of this module, which may change.
 var module = strings.TrimSuffix(reflect.TypeFor[source]().PkgPath(), "/internal/archtest")
 
+// gatewayHarness is the package that starts whole gateways for tests. The rules treat its files as test files.
+const gatewayHarness = "gateway/internal/teststack"
+
 // source is one Go file of the module.
 type source struct {
 	path      string // relative to the module, slashes
 	pkg       string // folder, the import path without the module
-	test      bool
+	test      bool   // a test file, or a file of gatewayHarness
 	generated bool
 	lines     int
 	imports   []string
@@ -106,7 +109,7 @@ func read(name string, raw []byte) (source, error) {
 	s := source{
 		path:      name,
 		pkg:       path.Dir(name),
-		test:      strings.HasSuffix(name, "_test.go"),
+		test:      strings.HasSuffix(name, "_test.go") || within(name, gatewayHarness),
 		generated: ast.IsGenerated(parsed),
 		lines:     bytes.Count(raw, []byte{'\n'}),
 		doc:       parsed.Doc.Text(),

@@ -25,7 +25,8 @@ flags() {
 	done
 }
 
-in_source() { grep -rhoE --include='*.go' --exclude='*_test.go' "$@"; }
+# A name in a test or in the gateway's test harness must not hide its removal from the product.
+in_source() { grep -rhoE --include='*.go' --exclude='*_test.go' --exclude-dir=teststack "$@"; }
 
 metrics() { in_source '"sqsgate_[a-z_]+"' . | tr -d '"'; }
 

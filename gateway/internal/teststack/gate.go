@@ -1,4 +1,4 @@
-package gateway_test
+package teststack
 
 import (
 	"cmp"
@@ -16,12 +16,12 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// gate is a simulated network link. Shutting it delays messages, and cutting it aborts the calls
+// Gate is a simulated network link. Shutting it delays messages, and cutting it aborts the calls
 // that use it.
-type gate struct {
-	lag atomic.Int64 // delay of the topic server's stream messages, in ns
-	// broken counts the calls and connections that cuts have ended.
-	broken atomic.Int64
+type Gate struct {
+	Lag atomic.Int64 // delay of the topic server's stream messages, in ns
+	// Broken counts the calls and connections that cuts have ended.
+	Broken atomic.Int64
 	// filter sees every request to the topic server and every stream message; see intercept.
 	filter atomic.Pointer[filter]
 
@@ -33,17 +33,17 @@ type gate struct {
 	open map[*gatedStream]string // the method of each stream to the topic server
 }
 
-func newGate() *gate {
-	g := &gate{open: make(map[*gatedStream]string)}
+func NewGate() *Gate {
+	g := &Gate{open: make(map[*gatedStream]string)}
 	g.life, g.kill = context.WithCancel(context.Background())
 	return g
 }
 
-// hold shuts the gate until the returned function is called.
-func (g *gate) hold() (open func()) { return g.holdCounting(func() {}) }
+// Hold shuts the gate until the returned function is called.
+func (g *Gate) Hold() (open func()) { return g.HoldCounting(func() {}) }
 
-// holdCounting shuts the gate until open is called, and calls hit for each message that it delays.
-func (g *gate) holdCounting(hit func()) (open func()) {
+// HoldCounting shuts the gate until open is called, and calls hit for each message that it delays.
+func (g *Gate) HoldCounting(hit func()) (open func()) {
 	shut := make(chan struct{})
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -59,13 +59,13 @@ func (g *gate) holdCounting(hit func()) (open func()) {
 	})
 }
 
-func (g *gate) cut() {
+func (g *Gate) Cut() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.kill()
 }
 
-func (g *gate) mend() {
+func (g *Gate) Mend() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.life.Err() != nil {
@@ -73,14 +73,14 @@ func (g *gate) mend() {
 	}
 }
 
-func (g *gate) now() context.Context {
+func (g *Gate) now() context.Context {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return g.life
 }
 
 // track lists a stream as open until the returned function is called.
-func (g *gate) track(s *gatedStream, method string) (remove func()) {
+func (g *Gate) track(s *gatedStream, method string) (remove func()) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.open[s] = method
@@ -91,8 +91,8 @@ func (g *gate) track(s *gatedStream, method string) (remove func()) {
 	}
 }
 
-// sessions counts the streams of a method that the gateway keeps open, by topic.
-func (g *gate) sessions(method string) map[string]int {
+// Sessions counts the streams of a method that the gateway keeps open, by topic.
+func (g *Gate) Sessions(method string) map[string]int {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	counts := make(map[string]int)
@@ -105,24 +105,24 @@ func (g *gate) sessions(method string) map[string]int {
 }
 
 // isClear reports whether the gate has no fault, so that a message may take the direct path around it.
-func (g *gate) isClear(life context.Context) bool {
+func (g *Gate) isClear(life context.Context) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	return life.Err() == nil && g.shut == nil && g.lag.Load() == 0 && g.filter.Load() == nil
+	return life.Err() == nil && g.shut == nil && g.Lag.Load() == 0 && g.filter.Load() == nil
 }
 
-var errGateCut = status.Error(codes.Unavailable, "the wire is cut")
+var ErrGateCut = status.Error(codes.Unavailable, "the wire is cut")
 
 // pass waits until the gate lets through a message that was sent in the given life of the gate.
-func (g *gate) pass(ctx, life context.Context) error {
+func (g *Gate) pass(ctx, life context.Context) error {
 	for {
 		g.mu.Lock()
 		shut, hit := g.shut, g.hit
 		g.mu.Unlock()
 		switch {
 		case life.Err() != nil:
-			g.broken.Add(1)
-			return errGateCut
+			g.Broken.Add(1)
+			return ErrGateCut
 		case shut == nil:
 			return ctx.Err()
 		}
@@ -136,27 +136,27 @@ func (g *gate) pass(ctx, life context.Context) error {
 	}
 }
 
-// behindGate registers services whose calls go through a gate. before is called ahead of each.
-type behindGate struct {
+// BehindGate registers services whose calls go through a gate. before is called ahead of each.
+type BehindGate struct {
 	grpc.ServiceRegistrar
-	g      *gate
-	before func()
+	G      *Gate
+	Before func()
 }
 
 // RegisterService implements grpc.ServiceRegistrar.
-func (b behindGate) RegisterService(of *grpc.ServiceDesc, impl any) {
+func (b BehindGate) RegisterService(of *grpc.ServiceDesc, impl any) {
 	desc := *of
 	desc.Methods, desc.Streams = slices.Clone(of.Methods), slices.Clone(of.Streams)
 	for i := range desc.Methods {
 		serve := of.Methods[i].Handler
 		desc.Methods[i].Handler = func(srv any, ctx context.Context, dec func(any) error, by grpc.UnaryServerInterceptor) (any, error) {
-			life := b.g.now()
-			b.before()
-			if err := b.g.pass(ctx, life); err != nil {
+			life := b.G.now()
+			b.Before()
+			if err := b.G.pass(ctx, life); err != nil {
 				return nil, err
 			}
-			response, err := serve(srv, ctx, func(m any) error { return cmp.Or(dec(m), b.g.inspect(ctx, "", m)) }, by)
-			if lost := b.g.pass(ctx, life); lost != nil {
+			response, err := serve(srv, ctx, func(m any) error { return cmp.Or(dec(m), b.G.inspect(ctx, "", m)) }, by)
+			if lost := b.G.pass(ctx, life); lost != nil {
 				return nil, lost
 			}
 			return response, err
@@ -165,23 +165,23 @@ func (b behindGate) RegisterService(of *grpc.ServiceDesc, impl any) {
 	for i := range desc.Streams {
 		serve := of.Streams[i].Handler
 		desc.Streams[i].Handler = func(srv any, stream grpc.ServerStream) error {
-			life := b.g.now()
-			b.before()
-			if err := b.g.pass(stream.Context(), life); err != nil {
+			life := b.G.now()
+			b.Before()
+			if err := b.G.pass(stream.Context(), life); err != nil {
 				return err
 			}
 			served := make(chan error, 1)
 			ctx, cancel := context.WithCancel(stream.Context())
 			defer cancel()
-			gated := &gatedStream{ServerStream: stream, g: b.g, ctx: ctx, life: life, sending: make(chan struct{}, 1)}
-			defer b.g.track(gated, of.Streams[i].StreamName)()
+			gated := &gatedStream{ServerStream: stream, g: b.G, ctx: ctx, life: life, sending: make(chan struct{}, 1)}
+			defer b.G.track(gated, of.Streams[i].StreamName)()
 			if direct, ok := grpc.ServerTransportStreamFromContext(ctx).(interface{ Filter(func(any) bool) }); ok {
-				direct.Filter(func(any) bool { return b.g.isClear(life) })
+				direct.Filter(func(any) bool { return b.G.isClear(life) })
 			}
 			go func() { served <- serve(srv, gated) }()
 			select {
 			case err := <-served:
-				if lost := b.g.pass(ctx, life); lost != nil {
+				if lost := b.G.pass(ctx, life); lost != nil {
 					return lost
 				}
 				if gated.overloaded.Load() {
@@ -189,11 +189,11 @@ func (b behindGate) RegisterService(of *grpc.ServiceDesc, impl any) {
 				}
 				return err
 			case <-life.Done():
-				b.g.broken.Add(1)
+				b.G.Broken.Add(1)
 				// Ending a stream waits for a send in progress on a mutex, which would stop virtual time.
 				gated.sending <- struct{}{}
 				<-gated.sending
-				return errGateCut
+				return ErrGateCut
 			}
 		}
 	}
@@ -202,7 +202,7 @@ func (b behindGate) RegisterService(of *grpc.ServiceDesc, impl any) {
 
 type gatedStream struct {
 	grpc.ServerStream
-	g          *gate
+	g          *Gate
 	ctx, life  context.Context
 	path       atomic.Pointer[string] // of the init request
 	overloaded atomic.Bool
@@ -218,8 +218,8 @@ func (s *gatedStream) inspect(m any) error {
 
 // SendMsg implements grpc.ServerStream.
 func (s *gatedStream) SendMsg(m any) error {
-	if lag := s.g.lag.Load(); lag > 0 {
-		rest(s.ctx, time.Duration(lag))
+	if lag := s.g.Lag.Load(); lag > 0 {
+		Rest(s.ctx, time.Duration(lag))
 	}
 	if err := cmp.Or(s.inspect(m), s.g.pass(s.ctx, s.life)); err != nil {
 		return err
@@ -238,7 +238,7 @@ func (s *gatedStream) RecvMsg(m any) error {
 		s.path.Store(&path)
 	}
 	if err := s.inspect(m); err != nil {
-		s.overloaded.Store(errors.Is(err, errOverloaded))
+		s.overloaded.Store(errors.Is(err, ErrOverloaded))
 		return err
 	}
 	return s.g.pass(s.ctx, s.life)
@@ -248,16 +248,16 @@ func (s *gatedStream) RecvMsg(m any) error {
 // path is the topic of a stream, and "" in a unary call.
 type filter func(ctx context.Context, path string, m any) error
 
-// errOverloaded is the error with which a filter makes the server reject a write request.
-var errOverloaded = errors.New("the write is rejected")
+// ErrOverloaded is the error with which a filter makes the server reject a write request.
+var ErrOverloaded = errors.New("the write is rejected")
 
-// intercept replaces the gate's filter until the returned function is called.
-func (g *gate) intercept(f filter) (remove func()) {
+// Intercept replaces the gate's filter until the returned function is called.
+func (g *Gate) Intercept(f filter) (remove func()) {
 	g.filter.Store(&f)
 	return func() { g.filter.CompareAndSwap(&f, nil) }
 }
 
-func (g *gate) inspect(ctx context.Context, path string, m any) error {
+func (g *Gate) inspect(ctx context.Context, path string, m any) error {
 	if f := g.filter.Load(); f != nil {
 		return (*f)(ctx, path, m)
 	}
@@ -277,8 +277,8 @@ func initPath(m any) string {
 	return ""
 }
 
-// rest sleeps in virtual time. It returns false if ctx ended first.
-func rest(ctx context.Context, d time.Duration) bool {
+// Rest sleeps in virtual time. It returns false if ctx ended first.
+func Rest(ctx context.Context, d time.Duration) bool {
 	timer := time.NewTimer(d)
 	defer timer.Stop()
 	select {

@@ -1,4 +1,4 @@
-package gateway_test
+package teststack
 
 import (
 	"context"
@@ -14,28 +14,28 @@ import (
 type network struct {
 	mu    sync.Mutex
 	ports map[string]*bufconn.Listener
-	ways  map[[2]string]*gate
+	ways  map[[2]string]*Gate
 	// rejects: a firewall refuses connections between two gateways.
 	rejects  map[[2]string]bool
-	rejected atomic.Int64 // connections that it has refused
+	Rejected atomic.Int64 // connections that it has refused
 }
 
-func newNetwork() *network {
-	return &network{ports: make(map[string]*bufconn.Listener), ways: make(map[[2]string]*gate), rejects: make(map[[2]string]bool)}
+func NewNetwork() *network {
+	return &network{ports: make(map[string]*bufconn.Listener), ways: make(map[[2]string]*Gate), rejects: make(map[[2]string]bool)}
 }
 
-func (n *network) way(from, to string) *gate {
+func (n *network) Way(from, to string) *Gate {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	w := n.ways[[2]string{from, to}]
 	if w == nil {
-		w = newGate()
+		w = NewGate()
 		n.ways[[2]string{from, to}] = w
 	}
 	return w
 }
 
-func (n *network) reject(a, b string, rejects bool) {
+func (n *network) Reject(a, b string, rejects bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.rejects[[2]string{a, b}], n.rejects[[2]string{b, a}] = rejects, rejects
@@ -49,15 +49,15 @@ func (n *network) listen(name string) net.Listener {
 	return lis
 }
 
-func (n *network) unplug(name string) {
+func (n *network) Unplug(name string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	delete(n.ports, name)
 }
 
 func (n *network) dial(ctx context.Context, from, to string) (net.Conn, error) {
-	there, back := n.way(from, to), n.way(to, from)
-	for _, w := range []*gate{there, back} {
+	there, back := n.Way(from, to), n.Way(to, from)
+	for _, w := range []*Gate{there, back} {
 		if err := w.pass(ctx, w.now()); err != nil {
 			return nil, err
 		}
@@ -66,7 +66,7 @@ func (n *network) dial(ctx context.Context, from, to string) (net.Conn, error) {
 	lis, rejects := n.ports[to], n.rejects[[2]string{from, to}]
 	n.mu.Unlock()
 	if rejects {
-		n.rejected.Add(1)
+		n.Rejected.Add(1)
 	}
 	if lis == nil || rejects {
 		return nil, &net.OpError{Op: "dial", Net: "tcp", Err: syscall.ECONNREFUSED}
@@ -86,7 +86,7 @@ func (n *network) dial(ctx context.Context, from, to string) (net.Conn, error) {
 // would retransmit it.
 type wiredConn struct {
 	net.Conn
-	there, back *gate
+	there, back *Gate
 	open        context.Context
 	end         context.CancelFunc
 }
