@@ -1,0 +1,408 @@
+package topics_test
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
+
+	"sqsgate/codec"
+	"sqsgate/consumer"
+	"sqsgate/gateway"
+	"sqsgate/gateway/internal/sns/topics"
+	"sqsgate/gateway/internal/teststack"
+	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testsize"
+	"sqsgate/partition"
+	"sqsgate/topicd"
+)
+
+func TestDeliveryFollowsTheQueuesRules(t *testing.T) {
+	t.Parallel()
+	teststack.InBubble(t, teststack.Parts{Log: new(testcheck.Log)}, func(t *testing.T, s *teststack.Stack) {
+		s.Create("raw", nil)
+		s.Create("raw2", nil)
+		s.Create("delayed", object{"DelaySeconds": "30"})
+		s.Create("dead", nil)
+		topic := s.FanOut("t", nil)
+		s.SubscribeRaw(topic, "raw", "RedrivePolicy", teststack.DeadLettersTo("dead"))
+		s.SubscribeRaw(topic, "raw2")
+		s.SubscribeRaw(topic, "delayed")
+		s.WriteTo(topic, attributed("1", 0), attributed("a", 11), attributed("2", 10), attributed("b", 12), attributed("3", 0))
+		s.WantBodies("raw", "1", "2", "3")
+		s.WantBodies("raw2", "1", "2", "3")
+		s.WantBodies("dead", "a", "b")
+		s.WantBodies("delayed")
+		testcheck.Elapse(30 * time.Second)
+		s.WantBodies("delayed", "1", "2", "3")
+		s.WantOutcomes("t", "raw", 3, 0, 2, 0)
+		s.WantOutcomes("t", "raw2", 3, 0, 0, 2)
+		if reason := s.SubscriptionStatus("t", "raw2").LastRejection; !strings.Contains(reason, "allows 10 message attributes") {
+			t.Errorf("the last rejection is %q", reason)
+		}
+	})
+}
+
+func attributed(body string, n int) codec.Message {
+	m := codec.Message{Body: []byte(body)}
+	for _, name := range teststack.Numbers(10, 10+n) {
+		m.Attributes = append(m.Attributes, codec.Attribute{Name: "a" + name, DataType: "String", Value: []byte("v")})
+	}
+	return m
+}
+
+// The envelope of the publication exceeds even the limit of SQS. It is also moved by the queue's redrive policy.
+func TestQueueSizeLimitDoesNotApplyToDeliveries(t *testing.T) {
+	testsize.Slow(t)
+	t.Parallel()
+	teststack.InBubble(t, teststack.Parts{Log: new(testcheck.Log)}, func(t *testing.T, s *teststack.Stack) {
+		s.Create("dead", object{"MaximumMessageSize": "1024"})
+		s.Create("undeliverable", object{"MaximumMessageSize": "1024"})
+		redrive := teststack.RedrivePolicy("dead", 1)
+		url := s.Create("q", object{"MaximumMessageSize": "1024", "RedrivePolicy": redrive, "VisibilityTimeout": "1"})
+		topic := s.FanOut("t", nil)
+		s.SubscribeRaw(topic, "q", "RawMessageDelivery", "false")
+		s.SubscribeRaw(topic, "deleted", "RawMessageDelivery", "false", "RedrivePolicy", teststack.DeadLettersTo("undeliverable"))
+		const quotes = 600_000
+		s.WriteBodies(topic, strings.Repeat(`"`, quotes))
+		received, _ := s.Call("ReceiveMessage", object{"QueueUrl": url, "WaitTimeSeconds": 5})["Messages"].([]any)
+		if len(received) != 1 {
+			t.Fatalf("the queue returned %d messages", len(received))
+		}
+		testcheck.Elapse(2 * time.Second)
+		s.WantBodies("q")
+		for _, name := range []string{"dead", "undeliverable"} {
+			got := s.Drain(s.URLOf(name))
+			if len(got) != 1 || strings.Count(got[0], `\"`) != quotes {
+				t.Errorf("%s received %.80q", name, got)
+			}
+		}
+	})
+}
+
+func TestChangedFilterAppliesToTheNextPublication(t *testing.T) {
+	t.Parallel()
+	teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
+		s.Create("q", nil)
+		topic := s.FanOut("t", nil)
+		sub := s.SubscribeRaw(topic, "q", "FilterPolicyScope", "MessageBody", "FilterPolicy", `{"n":[1]}`)
+		s.WriteBodies(topic, `{"n":1}`, `{"n":2}`)
+		s.WantBodies("q", `{"n":1}`)
+		_, err := s.FanOuts().UpdateSubscription(t.Context(), "t", sub.ID, func(topics.Subscription) (teststack.Settings, error) {
+			return teststack.Settings{"FilterPolicy": `{"n":[2]}`}, nil
+		})
+		testcheck.Must(t, err)
+		s.WriteBodies(topic, `{"n":1}`, `{"n":2}`)
+		s.WantBodies("q", `{"n":2}`)
+		s.WantOutcomes("t", "q", 2, 2, 0, 0)
+		if stored := s.Read("/local/q", 0); len(stored) != 2 {
+			t.Errorf("%d records were written to the queue", len(stored))
+		}
+	})
+}
+
+func TestDeliveryWhileTheQueueIsGone(t *testing.T) {
+	t.Parallel()
+	teststack.InBubble(t, teststack.Parts{Log: new(testcheck.Log)}, func(_ *testing.T, s *teststack.Stack) {
+		q := s.Create("q", nil)
+		s.Create("dead", nil)
+		topic := s.FanOut("t", nil)
+		s.SubscribeRaw(topic, "q", "RedrivePolicy", teststack.DeadLettersTo("dead"))
+		s.WriteBodies(topic, "1")
+		s.WantBodies("q", "1")
+
+		s.Call("DeleteQueue", object{"QueueUrl": q})
+		s.WriteBodies(topic, "2")
+		s.WantBodies("dead", "2")
+		s.Create("q", nil)
+		s.WriteBodies(topic, "3")
+		s.WantBodies("q", "3")
+
+		s.DropTopic("/local/q") // by another application
+		s.WriteBodies(topic, "4")
+		testcheck.Elapse(15 * time.Second)
+		s.WantBodies("dead", "4")
+		s.Call("DeleteQueue", object{"QueueUrl": s.URLOf("dead")})
+		s.WriteBodies(topic, "5")
+		testcheck.Elapse(time.Second)
+		s.WantOutcomes("t", "q", 2, 0, 2, 1)
+	})
+}
+
+func TestRecordThatTheQueuesTopicRejects(t *testing.T) {
+	t.Parallel()
+	teststack.InBubble(t, teststack.Parts{Log: new(testcheck.Log)}, func(_ *testing.T, s *teststack.Stack) {
+		topic := s.FanOut("t", nil)
+		for _, name := range []string{"q", "q2", "dead"} {
+			s.Create(name, nil)
+		}
+		s.LimitCodecs("/local/q", codec.Raw)
+		s.LimitCodecs("/local/q2", codec.Raw)
+		s.SubscribeRaw(topic, "q", "RedrivePolicy", teststack.DeadLettersTo("dead"))
+		s.SubscribeRaw(topic, "q2", "RedrivePolicy", teststack.DeadLettersTo("q"))
+		// Attributes that do not fit into the metadata need the envelope codec.
+		large := []codec.Attribute{{Name: "a", DataType: "String", Value: []byte(strings.Repeat("x", 5000))}}
+		s.WriteTo(topic, codec.Message{Body: []byte("1")}, codec.Message{Body: []byte("2"), Attributes: large}, codec.Message{Body: []byte("3")})
+		s.WantBodies("q", "1", "3")
+		s.WantBodies("q2", "1", "3")
+		s.WantBodies("dead", "2")
+		s.WantOutcomes("t", "q", 2, 0, 1, 0)
+		s.WantOutcomes("t", "q2", 2, 0, 0, 1)
+	})
+}
+
+func TestDeniedWriteIsRetried(t *testing.T) {
+	t.Parallel()
+	teststack.InBubble(t, teststack.Parts{Log: new(testcheck.Log)}, func(_ *testing.T, s *teststack.Stack) {
+		s.Create("q", nil)
+		topic := s.FanOut("t", nil)
+		s.SubscribeRaw(topic, "q")
+		testcheck.Elapse(time.Second)
+		restore := s.Control.Intercept(func(p topicd.Passing) topicd.Fault {
+			if p.Direction == topicd.FromClient && p.Method == "StreamWrite" && p.Path == "/local/q" {
+				return topicd.Fault{Status: Ydb.StatusIds_UNAUTHORIZED}
+			}
+			return topicd.Fault{}
+		})
+		s.WriteBodies(topic, "1", "2")
+		testcheck.Elapse(10 * time.Second)
+		restore()
+		testcheck.Elapse(5 * time.Second)
+		s.WantBodies("q", "1", "2")
+	})
+}
+
+func TestFullQueueDelaysNoOtherSubscription(t *testing.T) {
+	testsize.Slow(t)
+	t.Parallel()
+	registry := prometheus.NewPedanticRegistry()
+	p := teststack.Parts{
+		Log: new(testcheck.Log), Gateway: func(o *gateway.Options) { o.Registerer = registry },
+		Consumer: func(o *consumer.Options) { o.IdleAfter = time.Minute },
+	}
+	teststack.InBubble(t, p, func(t *testing.T, s *teststack.Stack) {
+		const n = 5000 // more than a partition loads and moves at once
+		topic := s.FanOut("t", nil)
+		for _, name := range []string{"full", "fast"} {
+			s.Create(name, nil)
+			s.SubscribeRaw(topic, name)
+		}
+		testcheck.Elapse(2 * time.Minute) // an idle queue would be closed
+		release := s.Control.ThrottleWrites("/local/full", time.Minute)
+		s.WriteBodies(topic, teststack.Numbers(0, n)...)
+		testcheck.Elapse(20 * time.Second)
+		s.WantOutcomes("t", "fast", n, 0, 0, 0)
+
+		families, err := registry.Gather()
+		testcheck.Must(t, err)
+		values := map[string]float64{}
+		for _, f := range families {
+			for _, m := range f.GetMetric() {
+				key := strings.TrimPrefix(f.GetName(), "sqsgate_subscription_")
+				for _, label := range m.GetLabel() {
+					key += " " + label.GetValue()
+				}
+				values[key] = m.GetGauge().GetValue() + m.GetCounter().GetValue()
+			}
+		}
+		for key, want := range map[string]float64{
+			"lag_messages full t": n, "lag_seconds full t": 20, "trouble full t": 1,
+			"lag_messages fast t": 0, "trouble fast t": 0, "messages_total delivered fast t": n,
+		} {
+			if got, ok := values[key]; !ok || got < want || got >= want+1 {
+				t.Errorf("%s is %v (exported: %v), want %v", key, got, ok, want)
+			}
+		}
+
+		release()
+		testcheck.Elapse(20 * time.Second)
+		s.WantOutcomes("t", "full", n, 0, 0, 0)
+		if stored := s.Read("/local/full", 0); len(stored) != n {
+			t.Errorf("the queue has %d records", len(stored))
+		}
+	})
+}
+
+func TestStalledSubscriptionFreesTheBodyCache(t *testing.T) {
+	t.Parallel()
+	registry := prometheus.NewRegistry()
+	p := teststack.Parts{Log: new(testcheck.Log), Consumer: func(o *consumer.Options) { o.BodyCacheBytes, o.Registerer = 64<<10, registry }}
+	teststack.InBubble(t, p, func(t *testing.T, s *teststack.Stack) {
+		s.Metrics = registry
+		s.Create("full", nil)
+		q, topic := s.Create("q", nil), s.FanOut("t", nil)
+		s.SubscribeRaw(topic, "full")
+		defer s.Control.ThrottleWrites("/local/full", time.Minute)()
+		s.WriteBodies(topic, teststack.Numbers(0, 2048)...) // as many as a partition moves at once
+		testcheck.Elapse(time.Second)
+		s.WriteBodies(topic, teststack.Numbers(0, 500)...)
+		testcheck.Elapse(30 * time.Second)
+		s.Call("SendMessage", object{"QueueUrl": q, "MessageBody": strings.Repeat("x", 4096)})
+		if got, rereads := s.Messages(q, nil), s.Counted("sqsgate_consumer_rereads_total"); len(got) != 1 || rereads > 0 {
+			t.Errorf("received %d messages with %d cache misses", len(got), rereads)
+		}
+	})
+}
+
+func TestFIFOSubscriptionBeginsAfterASplit(t *testing.T) {
+	t.Parallel()
+	teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
+		s.Create("q", nil)
+		topic := s.FanOut("t.fifo", nil)
+		publish := func(bodies ...string) {
+			for _, body := range bodies {
+				s.SNS("Publish", "TopicArn", teststack.TopicPrefix+topic.Name, "Message", body, "MessageGroupId", "g", "MessageDeduplicationId", body)
+			}
+		}
+		publish("1")
+		testcheck.Must(t, s.Control.Split(topic.Entry.Topic, 0))
+		publish("2")
+		testcheck.Elapse(2 * time.Minute) // the topic's own consumer lets the messages expire, but not their IDs
+		s.SubscribeRaw(topic, "q")
+		publish("1", "3", "2", "4")
+		s.WantBodies("q", "3", "4")
+		testcheck.Elapse(4 * time.Minute)
+		publish("1", "4")
+		s.WantBodies("q", "1")
+	})
+}
+
+func TestFIFODeliveryThroughSplits(t *testing.T) {
+	t.Parallel()
+	teststack.InBubble(t, teststack.Parts{Log: new(testcheck.Log)}, func(t *testing.T, s *teststack.Stack) {
+		s.Create("q.fifo", object{"FifoQueue": "true"})
+		s.Create("std", nil)
+		topic := s.FanOut("t.fifo", nil)
+		s.SubscribeRaw(topic, "q.fifo")
+		_, _, err := s.FanOuts().Subscribe(t.Context(), topic.Name, "std", nil)
+		testcheck.Must(t, err)
+		write := func(from, to int) (last partition.Result) {
+			for _, n := range teststack.Numbers(from, to) {
+				last = s.WriteTo(topic, codec.Message{Body: []byte(n), GroupID: "g", DeduplicationID: n, PrivateDeduplication: true})[0]
+			}
+			return last
+		}
+		release := s.Control.HoldAcks("/local/q.fifo")
+		write(0, 10)
+		testcheck.Elapse(time.Second)
+		testcheck.Must(t, s.Control.Split("/local/q.fifo", 0))
+		testcheck.Must(t, s.Control.Split(topic.Entry.Topic, 0))
+		last := write(5, 20) // the first five are duplicates, as from a stalled gateway
+		testcheck.Elapse(30 * time.Second)
+		release()
+		testcheck.Elapse(30 * time.Second)
+		s.WantBodies("q.fifo", teststack.Numbers(0, 20)...)
+
+		bodies := s.Drain(s.URLOf("std"))
+		if len(bodies) != 20 {
+			t.Fatalf("%d messages were delivered", len(bodies))
+		}
+		var envelope struct{ Message, SequenceNumber string }
+		testcheck.Must(t, json.Unmarshal([]byte(bodies[19]), &envelope))
+		if envelope.Message != "19" || envelope.SequenceNumber != codec.UniqueSequenceNumber(last.Partition, last.Offset) {
+			t.Errorf("the last message is %s", bodies[19])
+		}
+	})
+}
+
+// After the publication is acknowledged, a delivery takes one write, and the receive takes one journal
+// append. No session is opened.
+func TestDeliveryTakesTwoRoundTrips(t *testing.T) {
+	t.Parallel()
+	const roundTrip = 10 * time.Millisecond
+	teststack.InBubble(t, teststack.Parts{Server: func(o *topicd.Options) { o.Latency = roundTrip }}, func(t *testing.T, s *teststack.Stack) {
+		topic := s.FanOut("t", nil)
+		for _, name := range teststack.Numbers(0, 10) {
+			s.Create(name, nil)
+			s.SubscribeRaw(topic, name)
+		}
+		s.WriteBodies(topic, "first")
+		s.WantBodies("9", "first")
+		testcheck.Elapse(5 * time.Second)
+		calls := func() int {
+			return s.Control.Calls("StreamRead") + s.Control.Calls("DescribeConsumer") + s.Control.Calls("StreamWrite")
+		}
+		before := calls()
+		s.WriteBodies(topic, "second")
+		published := time.Now()
+		got := s.Messages(s.URLOf("9"), nil)
+		if took := time.Since(published); len(got) != 1 || took > 2*roundTrip {
+			t.Errorf("received %v after %v", got, took)
+		}
+		if n := calls() - before; n > 0 {
+			t.Errorf("%d sessions were opened or descriptions requested", n)
+		}
+	})
+}
+
+func TestDeliveryResumesAtAnotherGateway(t *testing.T) {
+	testsize.Slow(t)
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		f := (&teststack.Fleet{T: t, Net: teststack.NewNetwork(), Before: func() {}, Log: new(testcheck.Log)}).Open([]string{"a", "b"})
+		f.All[0].Create("q", nil)
+		f.All[0].MakeTopic("/local/events", 1)
+		topic := f.All[0].FanOut("t", teststack.Settings{"YdbTopic": "events"})
+		f.All[0].SubscribeRaw(topic, "q")
+		owner, other := f.All[0], f.All[1]
+		if owner.SubscriptionStatus("t", "q").Home != owner.Name {
+			owner, other = other, owner
+		}
+		release := f.Control.HoldAcks("/local/q") // the messages are stored, but their owner never learns it
+		other.WriteBodies(topic, "1", "2")
+		testcheck.Elapse(time.Second)
+		owner.Topics.Cut()
+		f.Lose(owner)
+		release()
+		other.WriteBodies(topic, "3")
+		testcheck.Elapse(10 * time.Minute)
+
+		// A new partition is found without a request.
+		two := int64(2)
+		other.Alter(&Ydb_Topic.AlterTopicRequest{
+			Path: "/local/events", AlterPartitioningSettings: &Ydb_Topic.AlterPartitioningSettings{SetMinActivePartitions: &two},
+		})
+		other.Write("/local/events", 1, "writer", codec.Record{Codec: codec.Raw, Data: []byte("4")})
+		testcheck.Elapse(time.Second)
+		if stored := other.Read("/local/q", 0); len(stored) != 4 {
+			t.Errorf("the queue has %d records before any receive", len(stored))
+		}
+		other.WantBodies("q", "1", "2", "3", "4")
+	})
+}
+
+func TestAdminAPIShowsSNSTopics(t *testing.T) {
+	t.Parallel()
+	teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
+		s.Create("q", nil)
+		sub := s.SubscribeRaw(s.FanOut("000", nil), "q", "RedrivePolicy", teststack.DeadLettersTo("dead"))
+		for n := 1; n <= 100; n++ {
+			s.FanOut(fmt.Sprintf("%03d", n), nil)
+		}
+		client := teststack.DirectAdmin(t, s)
+		get := func(path string, status int) (out object) {
+			teststack.Fetch(t, client, "http://127.0.0.1"+path, status, &out)
+			return out
+		}
+		first := get("/api/topics", http.StatusOK)
+		second := get("/api/topics?page_token="+teststack.Text(first["next_page_token"]), http.StatusOK)
+		if got := fmt.Sprint(second); !strings.Contains(got, "arn:aws:sns:us-east-1:000000000000:100") || strings.Count(got, "arn:aws") != 1 || second["next_page_token"] != "" {
+			t.Errorf("the second page is %s", got)
+		}
+		got := fmt.Sprint(get("/api/topics/000", http.StatusOK))
+		for _, want := range []string{"000:" + sub.ID, "dead_letter_queue:dead", "lag:map[messages:0 seconds:0]", "queue_exists:true", "subscription_count:1"} {
+			if !strings.Contains(got, want) {
+				t.Errorf("%s is missing from %s", want, got)
+			}
+		}
+		get("/api/topics/missing", http.StatusNotFound)
+		get("/api/topics?page_token=!", http.StatusBadRequest)
+	})
+}

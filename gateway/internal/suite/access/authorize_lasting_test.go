@@ -1,0 +1,164 @@
+package access_test
+
+import (
+	"errors"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"sqsgate/consumer"
+	"sqsgate/gateway"
+	"sqsgate/gateway/admin"
+	"sqsgate/gateway/internal/teststack"
+	"sqsgate/gateway/sigv4"
+	"sqsgate/gateway/sns/declared"
+	"sqsgate/internal/testcheck"
+)
+
+func TestLastingWriteNeedsThePathWhateverQueuesExist(t *testing.T) {
+	t.Parallel()
+	for _, mode := range []string{"off", "audit", "enforce"} {
+		p := teststack.WithKeys(t, mode,
+			sigv4.Key{AccessKeyID: "TEAM", Queues: []string{"team", "orders@"}, Topics: []string{"team"}},
+			sigv4.Key{AccessKeyID: "OWNER", Queues: []string{"team", "orders"}, Topics: []string{"team"}})
+		teststack.InBubble(t, p, func(_ *testing.T, s *teststack.Stack) {
+			s.Store("orders@team")
+			s.Store("team-dead")
+			s.WantAs("TEAM", "CreateQueue", queueWith("team-in", teststack.RedriveTo("team-dead")), "200")
+			s.WantOutcome(s.SNSAs("TEAM", "CreateTopic", teststack.NewTopic("team")...), "200")
+			order := func(key, sqsWant, snsWant string) {
+				s.WantAs(key, "CreateQueue", queueWith("team-new", teststack.RedriveTo("orders@team")), sqsWant)
+				s.WantAs(key, "SetQueueAttributes", teststack.ChangeOf("team-dead", teststack.RedriveTo("orders@team")), sqsWant)
+				s.WantAs(key, "StartMessageMoveTask", object{"SourceArn": teststack.QueuePrefix + "team-dead", "DestinationArn": teststack.QueuePrefix + "orders@team"}, sqsWant)
+				s.WantOutcome(s.SNSAs(key, "Subscribe", teststack.NewSubscription("team", "orders@team")...), snsWant)
+			}
+			const denied = "403 sqs:SendMessage on resource: " + teststack.QueuePrefix + "orders, which is needed because the messages reach every present and future queue"
+			for _, joining := range []string{"orders@team", "orders@other"} {
+				s.Store(joining)
+				s.WantAs("TEAM", "SendMessage", teststack.SendTo("orders@team"), "200")
+				order("TEAM", denied, "403 AuthorizationError")
+				s.WantOutcome(s.SNSAs("TEAM", "Subscribe", teststack.NewSubscription("team", "team-in", "RedrivePolicy", teststack.DeadLettersTo("orders@team"))...), "403 AuthorizationError")
+			}
+			order("OWNER", "200", "200")
+
+			// A task without a destination writes to the sources.
+			s.Store("team-back")
+			s.WantAs("OWNER", "SetQueueAttributes", teststack.ChangeOf("orders@team", teststack.RedriveTo("team-back")), "200")
+			s.WantAs("TEAM", "StartMessageMoveTask", object{"SourceArn": teststack.QueuePrefix + "team-back"}, denied)
+		})
+	}
+}
+
+// The source would get every copy as a new message.
+func TestLastingWriteToItsOwnTopicIsRejected(t *testing.T) {
+	t.Parallel()
+	teststack.InBubble(t, teststack.WithPolicies(t, "off", teststack.WithoutKeys), func(t *testing.T, s *teststack.Stack) {
+		s.Create("jobs", nil)
+		s.Create("jobs@dead", nil)
+		const shares = "shares the queue's YDB topic"
+		s.WantError("SetQueueAttributes", teststack.ChangeOf("jobs", teststack.RedriveTo("jobs@dead")), 400, shares)
+		s.WantError("SetQueueAttributes", teststack.ChangeOf("jobs@dead", teststack.RedriveTo("jobs")), 400, shares)
+		s.WantError("CreateQueue", queueWith("jobs@new", teststack.RedriveTo("jobs@dead")), 400, shares)
+		s.WantError("SetQueueAttributes", teststack.ChangeOf("jobs", teststack.RedriveTo("jobs@"+teststack.DefaultConsumer)), 400, "its own dead-letter queue")
+
+		s.Call("SendMessage", teststack.SendTo("jobs"))
+		w := s.AdminCall(admin.Options{}, http.MethodPost, "jobs/messages/redrive?all=true&to=jobs@dead")
+		if w.Code != http.StatusBadRequest || !strings.Contains(w.Body.String(), "the target is on the YDB topic of the source") {
+			t.Errorf("the operator's redrive has status %d with %s", w.Code, w.Body)
+		}
+
+		_, err := s.Catalog.SetAttributes(t.Context(), "jobs", teststack.Settings{"RedrivePolicy": teststack.LoopingPolicy})
+		testcheck.Must(t, err)
+		for _, task := range []object{
+			{"SourceArn": teststack.QueuePrefix + "jobs@dead", "DestinationArn": teststack.QueuePrefix + "jobs"},
+			{"SourceArn": teststack.QueuePrefix + "jobs@dead"},
+		} {
+			s.WantError("StartMessageMoveTask", task, 400, "cannot move to jobs, because it shares the YDB topic of jobs@dead.")
+		}
+		_, err = s.Server.MoveMessages(t.Context(), "jobs@dead", "jobs", 1)
+		if !errors.As(err, new(*consumer.UnmovableError)) {
+			t.Errorf("a round of a stored task returns %v", err)
+		}
+		if stored := s.Read("/local/jobs", 0); len(stored) != 1 {
+			t.Errorf("the topic has %d messages, want 1", len(stored))
+		}
+	})
+}
+
+func TestDeclaredRedrivePolicyOnItsOwnTopicHasNoEffect(t *testing.T) {
+	t.Parallel()
+	teststack.InBubble(t, teststack.WithPolicies(t, "off", teststack.WithoutKeys), func(t *testing.T, s *teststack.Stack) {
+		testcheck.Must(t, s.Server.Declare(t.Context(), []gateway.Declaration{
+			{Name: "jobs", Attributes: teststack.Settings{"RedrivePolicy": teststack.LoopingPolicy}}, {Name: "jobs@dead"},
+		}))
+		s.Create("jobs", object{"RedrivePolicy": teststack.LoopingPolicy}) // A client repeats its CreateQueue.
+		s.Call("SendMessage", teststack.SendTo("jobs"))
+		for receive := range 4 {
+			if got := s.Messages("jobs", object{"VisibilityTimeout": 0}); len(got) != 1 {
+				t.Fatalf("receive %d returns %v", receive, got)
+			}
+			testcheck.Elapse(time.Second)
+		}
+		if stored := s.Read("/local/jobs", 0); len(stored) != 1 {
+			t.Errorf("the topic has %d messages, want 1", len(stored))
+		}
+	})
+}
+
+func TestLastingWriteBackThroughSNSIsRejected(t *testing.T) {
+	t.Parallel()
+	teststack.InBubble(t, teststack.WithPolicies(t, "off", teststack.WithoutKeys), func(t *testing.T, s *teststack.Stack) {
+		for _, name := range []string{"source", "middle", "subscribed"} {
+			s.Create(name, nil)
+		}
+		s.Create("jobs", object{"RedrivePolicy": teststack.RedrivePolicy("subscribed", 1)})
+		s.SubscribeRaw(s.FanOut("first", teststack.Settings{"YdbTopic": "source"}), "middle")
+		s.SubscribeRaw(s.FanOut("second", teststack.Settings{"YdbTopic": "middle"}), "subscribed")
+
+		for _, target := range []string{"source", "middle"} {
+			s.WantError("SetQueueAttributes", teststack.ChangeOf("subscribed", teststack.RedriveTo(target)), 400, "An SNS topic delivers")
+			task := object{"SourceArn": teststack.QueuePrefix + "subscribed", "DestinationArn": teststack.QueuePrefix + target}
+			s.WantError("StartMessageMoveTask", task, 400, "an SNS topic would deliver them to subscribed again")
+			if w := s.AdminCall(admin.Options{}, http.MethodPost, "subscribed/messages/redrive?all=true&to="+target); w.Code != http.StatusBadRequest {
+				t.Errorf("the operator's redrive has status %d with %s", w.Code, w.Body)
+			}
+			if _, err := s.Server.MoveMessages(t.Context(), "subscribed", target, 1); !errors.As(err, new(*consumer.UnmovableError)) {
+				t.Errorf("a round of a stored task returns %v", err)
+			}
+		}
+		s.Call("SetQueueAttributes", teststack.ChangeOf("middle", teststack.RedriveTo("jobs")))
+	})
+}
+
+func TestRedrivePolicyHasNoEffectOnceSNSLeadsBack(t *testing.T) {
+	t.Parallel()
+	teststack.InBubble(t, teststack.WithPolicies(t, "off", teststack.WithoutKeys), func(t *testing.T, s *teststack.Stack) {
+		s.Create("source", nil)
+		s.Create("jobs", object{"RedrivePolicy": teststack.RedrivePolicy("source", 1)})
+		s.Call("SendMessage", teststack.SendTo("jobs"))
+		s.SubscribeRaw(s.FanOut("events", teststack.Settings{"YdbTopic": "source"}), "jobs")
+
+		for range 4 {
+			s.Messages("jobs", object{"VisibilityTimeout": 0})
+			testcheck.Elapse(time.Second)
+		}
+		if stored := s.Read("/local/jobs", 0); len(stored) != 1 {
+			t.Errorf("the topic has %d messages, want 1", len(stored))
+		}
+		if w := s.AdminCall(admin.Options{}, http.MethodGet, "jobs"); !strings.Contains(w.Body.String(), "has no effect, because an SNS topic") {
+			t.Errorf("the description has no warning: %s", w.Body)
+		}
+	})
+}
+
+func TestDeclaredLoopThroughSNSIsReported(t *testing.T) {
+	t.Parallel()
+	queues := []gateway.Declaration{{Name: "jobs", Attributes: teststack.Settings{"RedrivePolicy": teststack.RedrivePolicy("source", 1)}}, {Name: "source"}}
+	topic := declared.Topic{Name: "events", Attributes: teststack.Settings{"YdbTopic": "source"}, Subscriptions: []declared.Subscription{{Queue: "jobs"}}}
+
+	warnings := gateway.DeclarationWarnings(gateway.Options{}, queues, []declared.Topic{topic})
+	if len(warnings) != 1 || !strings.Contains(warnings[0], "queue jobs has no effect, because an SNS topic") {
+		t.Errorf("the warnings are %q", warnings)
+	}
+}

@@ -1,0 +1,36 @@
+package access_test
+
+import (
+	"testing"
+
+	"sqsgate/gateway"
+	"sqsgate/gateway/internal/teststack"
+	"sqsgate/gateway/sigv4"
+	"sqsgate/internal/testcheck"
+)
+
+func TestDefinitionNamesOnlyTheConsumersThatTheKeyMayList(t *testing.T) {
+	t.Parallel()
+	verifier, err := sigv4.New(sigv4.Options{Keys: []sigv4.Key{
+		{AccessKeyID: "ADMIN", Secret: "hush"},
+		{AccessKeyID: "TEAM", Secret: "hush", Queues: []string{"orders@b"}},
+		{AccessKeyID: "MONITOR", Secret: "hush", Actions: []string{"GetQueueAttributes"}},
+	}})
+	testcheck.Must(t, err)
+	s := teststack.NewStack(t, func(o *gateway.Options) { o.Auth = verifier })
+
+	s.Store("orders")
+	s.Store("orders@billing")
+	for _, name := range []string{"books", "found", "shop"} {
+		addOrdersConsumer(s, name)
+	}
+	want := func(key, queue, part string) {
+		t.Helper()
+		s.WantAs(key, "GetQueueAttributes", object{"QueueUrl": queue, "AttributeNames": []string{"YdbDefinition"}}, "200 "+part)
+	}
+
+	want("ADMIN", "orders@found", `\"use\":\"looked_up\"`)
+	want("ADMIN", "orders@billing", `\"use\":\"used\",\"other_consumers\":{\"names\":[\"books\",\"found\",\"shop\"]}`)
+	want("TEAM", "orders@billing", `{\"names\":[\"books\"],\"hidden\":2}`)
+	want("MONITOR", "orders@billing", `{\"hidden\":3}`)
+}

@@ -1,0 +1,121 @@
+package access_test
+
+import (
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"sqsgate/gateway/internal/teststack"
+	"sqsgate/gateway/sigv4"
+	"sqsgate/gateway/sns"
+	"sqsgate/internal/testcheck"
+)
+
+func TestEachActionNeedsEachPartOfItsSignature(t *testing.T) {
+	t.Parallel()
+	teststack.InBubble(t, teststack.WithPolicies(t, "off"), func(t *testing.T, s *teststack.Stack) {
+		check := func(action, own, other string, request func() *http.Request) {
+			for reason, r := range map[string]*http.Request{
+				"missing Authentication Token": request(),
+				"security token":               s.SignedFor(own, "UNKNOWN", request()),
+				"does not match":               as(s, "ADMIN", request(), time.Now()), // It signs with another secret.
+				"scoped to correct service":    s.SignedFor(other, "ADMIN", request()),
+			} {
+				r.RequestURI = "" // A client rejects it.
+				got, err := s.Send(t.Context(), r)
+				testcheck.Must(t, err)
+				if got.Status != http.StatusForbidden || !strings.Contains(string(got.Body), reason) {
+					t.Errorf("%s: %d %s, want 403 with %q", action, got.Status, got.Body, reason)
+				}
+			}
+		}
+
+		for _, action := range s.Server.Actions() {
+			check(action, "sqs", "sns", func() *http.Request { return s.Request(action, object{}) })
+			check(action, "sqs", "sns", func() *http.Request { return s.SNSRequest(action, "Version", "2012-11-05") })
+		}
+		for _, action := range append(sns.Actions(), "sns:PublishBatch") {
+			check(action, "sns", "sqs", func() *http.Request { return s.SNSRequest(strings.TrimPrefix(action, sns.ActionPrefix)) })
+		}
+	})
+}
+
+func TestRequestNeedsItsRightOnEachQueue(t *testing.T) {
+	t.Parallel()
+	sources := []string{"a", "b", "c"}
+	sharing := []string{"orders@a", "orders@b", "orders@c"}
+
+	for name, tt := range map[string]struct {
+		action string
+		params object
+		queues []string
+	}{
+		"move to the sources":    {"StartMessageMoveTask", object{"SourceArn": teststack.QueuePrefix + "dead"}, append([]string{"dead"}, sources...)},
+		"move to a destination":  {"StartMessageMoveTask", object{"SourceArn": teststack.QueuePrefix + "dead", "DestinationArn": teststack.QueuePrefix + "b"}, []string{"dead", "b"}},
+		"redrive policy":         {"SetQueueAttributes", teststack.ChangeOf("a", teststack.RedriveTo("b")), []string{"a", "b"}},
+		"send to a shared topic": {"SendMessage", teststack.SendTo("orders@b"), sharing},
+	} {
+		t.Run(name, func(t *testing.T) {
+			keys := []sigv4.Key{{AccessKeyID: "ALL", Queues: tt.queues}}
+			keyWithout := func(queue string) string { return "no-" + strings.ReplaceAll(queue, "@", "-") }
+			for i, queue := range tt.queues {
+				keys = append(keys, sigv4.Key{AccessKeyID: keyWithout(queue), Queues: slices.Concat(tt.queues[:i], tt.queues[i+1:])})
+			}
+
+			teststack.InBubble(t, teststack.WithKeys(t, "enforce", keys...), func(_ *testing.T, s *teststack.Stack) {
+				s.MakeTopic(teststack.OrdersTopic, 1, "a", "b", "c")
+				s.Store("dead")
+				for _, source := range sources {
+					s.WantAs("ADMIN", "CreateQueue", queueWith(source, teststack.RedriveTo("dead")), "200")
+				}
+
+				for _, queue := range tt.queues {
+					s.WantAs(keyWithout(queue), tt.action, tt.params, "403 AccessDenied")
+				}
+
+				// The consumers of orders become queues here.
+				for _, queue := range tt.queues {
+					s.Store(queue, teststack.StatementOf("Deny", teststack.Anyone, "sqs:*"))
+					s.WantAs("ADMIN", tt.action, tt.params, "403 explicit deny")
+
+					s.Store(queue, teststack.StatementOf("Deny", teststack.Guest, "sqs:*"))
+					s.WantAs(keyWithout(queue), tt.action, tt.params, "403 AccessDenied")
+				}
+				s.WantAs("ALL", tt.action, tt.params, "200")
+			})
+		})
+	}
+}
+
+func TestBacklogInEachPartitionOfEachSourceKeepsThePeriod(t *testing.T) {
+	t.Parallel()
+	teststack.InBubble(t, teststack.Parts{Log: new(testcheck.Log)}, func(_ *testing.T, s *teststack.Stack) {
+		const partitions = 2
+		queues := []string{"dead", "a", "b"}
+		for _, name := range queues {
+			s.MakeTopic("/local/"+name, partitions, teststack.DefaultConsumer)
+		}
+		s.MustDeclare(teststack.DeclaredQueue("dead", teststack.Settings{teststack.RetentionPeriod: "3600"}))
+		for _, source := range queues[1:] {
+			s.MustDeclare(teststack.DeclaredQueue(source, teststack.Settings{"RedrivePolicy": teststack.DeclaredRedrive("dead")}))
+		}
+
+		shorter := teststack.DeclaredQueue("dead", teststack.Settings{teststack.RetentionPeriod: "60"})
+		for _, name := range queues {
+			for partition := range int64(partitions) {
+				s.Write("/local/"+name, partition, fmt.Sprint("shop-", partition), teststack.RawRecord("old"))
+				testcheck.Elapse(10 * time.Second)
+
+				s.MustDeclare(shorter)
+				s.WantAttribute("dead", teststack.RetentionPeriod, "3600")
+				s.WantBodies(name, "old")
+			}
+		}
+
+		s.MustDeclare(shorter)
+		s.WantAttribute("dead", teststack.RetentionPeriod, "60")
+	})
+}

@@ -1,0 +1,75 @@
+package access_test
+
+import (
+	"strings"
+	"testing"
+
+	"sqsgate/gateway/internal/teststack"
+	"sqsgate/internal/testcheck"
+)
+
+func TestStartWarnsOfStoredPoliciesOfAnotherAccount(t *testing.T) {
+	t.Parallel()
+	const (
+		warning   = "stored policy names another account"
+		otherUser = `"arn:aws:iam::111122223333:user/shop"`
+		otherARN  = `"arn:aws:sqs:us-east-1:111122223333:resource"`
+	)
+	deny := func(principal string, members ...string) string {
+		return teststack.StatementOf("Deny", principal, "*", members...)
+	}
+	when := func(operator, key, value string) string {
+		return deny(teststack.Anyone, `"Condition":{"`+operator+`":{"`+key+`":`+value+`}}`)
+	}
+	warned := map[string]string{
+		"resource":      deny(teststack.Anyone, `"Resource":`+otherARN),
+		"not-resource":  deny(teststack.Anyone, `"NotResource":`+otherARN),
+		"principal":     deny(`{"AWS":` + otherUser + `}`),
+		"account":       deny(`{"AWS":"111122223333"}`, `"Resource":"*"`),
+		"not-principal": `{"Effect":"Allow","Action":"*","NotPrincipal":{"AWS":` + otherUser + `}}`,
+		"principal-arn": when("ArnLike", "aws:PrincipalArn", otherUser),
+		"source-owner":  when("StringEquals", "AWS:SourceOwner", `"111122223333"`),
+	}
+	quiet := map[string]string{
+		"own":           deny(shopUser, `"Resource":"`+teststack.QueuePrefix+`own"`),
+		"other-region":  deny(shopUser, `"Resource":"arn:aws:sqs:eu-west-2:000000000000:other-region"`),
+		"both-accounts": deny(`{"AWS":[` + otherUser + `,"000000000000"]}`),
+		"also-anyone":   deny(`{"AWS":[` + otherUser + `,"*"]}`),
+		"any-account":   when("ArnLike", "aws:PrincipalArn", `[`+otherUser+`,"arn:aws:iam::*:user/shop"]`),
+		"cross-account": teststack.StatementOf("Allow", `{"AWS":"111122223333"}`, "*"),
+		"tag":           when("StringEquals", "aws:ResourceTag/order", `"111122223333"`),
+	}
+
+	p := teststack.WithPolicies(t, "enforce", teststack.WithoutKeys)
+	teststack.InBubble(t, p, func(t *testing.T, s *teststack.Stack) {
+		for _, statements := range []map[string]string{warned, quiet} {
+			for name, statement := range statements {
+				s.Create(name, object{"Policy": teststack.AccessPolicy(statement)})
+			}
+		}
+		s.SNS("CreateTopic", teststack.NewTopic("events", "Policy", teststack.AccessPolicy(warned["principal"]))...)
+		s.Server.LogWarnings(t.Context())
+
+		lines := p.Log.Lines("level=WARN", warning)
+		if len(lines) != len(warned)+1 || len(p.Log.Lines(warning, teststack.TopicPrefix+"events ")) != 1 {
+			t.Errorf("want a line for the topic and for %d queues, got:\n%s", len(warned), strings.Join(lines, "\n"))
+		}
+		for name := range warned {
+			if len(p.Log.Lines(warning, teststack.QueuePrefix+name+" ")) != 1 {
+				t.Errorf("the log does not name the queue %s", name)
+			}
+		}
+	})
+
+	off := teststack.WithPolicies(t, "off", teststack.WithoutKeys)
+	teststack.InBubble(t, off, func(t *testing.T, s *teststack.Stack) {
+		s.Create("resource", nil)
+		_, err := s.Catalog.SetAttributes(t.Context(), "resource", teststack.Settings{"Policy": teststack.AccessPolicy(warned["resource"])})
+		testcheck.Must(t, err)
+
+		s.Server.LogWarnings(t.Context())
+		if got := off.Log.Lines("level=WARN", warning); len(got) > 0 {
+			t.Errorf("without policies, the log has %q", got)
+		}
+	})
+}

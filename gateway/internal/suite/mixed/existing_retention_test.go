@@ -1,0 +1,88 @@
+package mixed_test
+
+import (
+	"errors"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/sqs"
+	"github.com/ydb-platform/ydb-go-sdk/v3/topic/topicoptions"
+	"github.com/ydb-platform/ydb-go-sdk/v3/topic/topictypes"
+
+	"sqsgate/gateway/admin"
+	"sqsgate/gateway/api"
+	"sqsgate/gateway/internal/teststack"
+	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testserver"
+	"sqsgate/internal/testsize"
+	"sqsgate/internal/ydb"
+	"sqsgate/topicd"
+)
+
+// createAndWriteWithSDK acts as an application that creates a topic with the gateway's consumer, and writes to it.
+func createAndWriteWithSDK(t *testing.T, server *testserver.Server, topic string, bodies []string) {
+	t.Helper()
+	db := teststack.OpenSDK(t, server)
+	defer teststack.CloseSDK(t, db)
+
+	testcheck.Must(t, db.Topic().Create(t.Context(), topic, topicoptions.CreateWithConsumer(topictypes.Consumer{Name: api.DefaultConsumer})))
+	teststack.WriteWithSDK(t, db, topic, topictypes.CodecRaw, bodies...)
+}
+
+func TestExistingTopicKeepsItsMessagesForDays(t *testing.T) {
+	testsize.Slow(t)
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		server := testserver.Start(t, topicd.Options{RetentionEvery: time.Hour, EmptyPartitions: true})
+		s := teststack.StartOn(t, server)
+		want := teststack.Numbers(0, 10)
+		createAndWriteWithSDK(t, server, "orders", want)
+		testcheck.Elapse(time.Minute) // A scan finds the topic.
+
+		testcheck.Must(t, errors.Join(s.Pool.Close(t.Context()), s.Consumer.Close(t.Context())))
+		s.StopCatalog()
+		testcheck.Elapse(72 * time.Hour)
+		s = teststack.StartOn(t, server)
+
+		client := sqs.New(sqs.Options{Region: "us-east-1", BaseEndpoint: &s.URL, HTTPClient: s.Client, Credentials: aws.AnonymousCredentials{}})
+		out, err := client.ReceiveMessage(t.Context(), &sqs.ReceiveMessageInput{QueueUrl: new(s.URLOf("orders")), MaxNumberOfMessages: 10, WaitTimeSeconds: 5})
+		testcheck.Must(t, err)
+		var got []string
+		for _, m := range out.Messages {
+			got = append(got, aws.ToString(m.Body))
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("received %v, want %v", got, want)
+		}
+	})
+}
+
+func TestNamedConsumerIsReportedUntilAReceiveRepairsIt(t *testing.T) {
+	t.Parallel()
+	const warning = "MessageRetentionPeriod is 345600 s, but the topic keeps unread messages for only 86400 s"
+	log := new(testcheck.Log)
+	teststack.InBubble(t, teststack.Parts{Log: log}, func(t *testing.T, s *teststack.Stack) {
+		s.MakeTopic("/local/orders", 1, "billing")
+		s.Attributes(s.URLOf("orders@billing"))
+		testcheck.Elapse(time.Minute)
+
+		var q admin.Queue
+		s.AdminChange(http.MethodGet, "orders@billing", &q)
+		if len(q.Warnings) != 1 || !strings.Contains(q.Warnings[0], warning) {
+			t.Errorf("the warnings are %q", q.Warnings)
+		}
+		if n := len(log.Lines(warning)); n != 1 {
+			t.Errorf("the log has %d warnings, want 1", n)
+		}
+
+		s.Messages(s.URLOf("orders@billing"), nil)
+		if kept := ydb.KeptFor(s.Describe("/local/orders"), "billing"); kept != 97*time.Hour {
+			t.Errorf("unread messages are kept for %v after a receive", kept)
+		}
+	})
+}

@@ -1,0 +1,72 @@
+package mixed_test
+
+import (
+	"net/http"
+	"slices"
+	"testing"
+
+	"sqsgate/gateway/catalog"
+	"sqsgate/gateway/internal/console"
+	"sqsgate/gateway/internal/teststack"
+	"sqsgate/internal/testcheck"
+)
+
+func TestDeleteQueueDropsWhatTheConsoleSays(t *testing.T) {
+	const (
+		onlyConsumer = "Only the consumer"
+		wholeTopic   = "The topic /local/t is dropped too."
+	)
+	for _, c := range []struct {
+		name, queue string
+		exists      bool     // another application has created the topic
+		consumers   []string // of that application
+		keep        bool     // keep_existing_topics
+		want        string
+		warns       bool
+	}{
+		{name: "own topic", queue: "t", want: wholeTopic},
+		{name: "own topic with the setting", queue: "t", keep: true, want: wholeTopic},
+		{name: "existing topic", queue: "t", exists: true, want: wholeTopic, warns: true},
+		{name: "existing topic with the setting", queue: "t", exists: true, keep: true, want: onlyConsumer},
+		{name: "another consumer", queue: "t", exists: true, consumers: []string{"app"}, want: onlyConsumer},
+		{name: "receive-only", queue: "t@c.fifo", exists: true, want: onlyConsumer},
+		{name: "receive-only on its own topic", queue: "t@c.fifo", want: onlyConsumer},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			log := new(testcheck.Log)
+			p := teststack.Parts{Log: log, Catalog: func(o *catalog.Options) { o.KeepExistingTopics = c.keep }}
+			teststack.InBubble(t, p, func(t *testing.T, s *teststack.Stack) {
+				if c.exists {
+					s.MakeTopic("/local/t", 1, c.consumers...)
+				}
+				attributes := object{}
+				if teststack.IsFIFO(c.queue) {
+					attributes["FifoQueue"] = "true"
+				}
+				queue := s.Create(c.queue, attributes)
+				s.Write("/local/t", 0, "app", teststack.TextRecord("kept"))
+				warnings := log.Lines("created the missing topic of a receive-only queue", "topic=/local/t")
+				if want := teststack.IsFIFO(c.queue) && !c.exists; (len(warnings) == 1) != want {
+					t.Errorf("the creation has logged the warnings %q", warnings)
+				}
+
+				s.Visit(console.Options{}).See(http.StatusOK, "/ui/queues/"+c.queue, c.want)
+				s.Call("DeleteQueue", object{"QueueUrl": queue})
+				if warnings = log.Lines("dropped a topic that existed before its queue", "topic=/local/t"); (len(warnings) == 1) != c.warns {
+					t.Errorf("the log has the warnings %q", warnings)
+				}
+
+				var want []string
+				if c.want == onlyConsumer {
+					want = []string{"kept"}
+					if left := s.Describe("/local/t").GetConsumers(); len(left) != len(c.consumers) {
+						t.Errorf("the topic has the consumers %v, want %v", left, c.consumers)
+					}
+				}
+				if got := s.Drain(s.Create(c.queue, attributes)); !slices.Equal(got, want) {
+					t.Errorf("a new queue of the same name delivers %q, want %q", got, want)
+				}
+			})
+		})
+	}
+}

@@ -1,0 +1,86 @@
+package mixed_test
+
+import (
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
+	"google.golang.org/protobuf/proto"
+
+	"sqsgate/gateway/admin"
+	"sqsgate/gateway/internal/teststack"
+	"sqsgate/internal/testcheck"
+	"sqsgate/topicd"
+)
+
+// addKafkaHeader shows the records of a topic with a header of 6 kB, which only YDB's Kafka API can store.
+func addKafkaHeader(s *teststack.Stack, topic string) {
+	header := &Ydb_Topic.MetadataItem{Key: "stacktrace", Value: []byte(strings.Repeat("x", 6000))}
+	s.Control.Intercept(func(p topicd.Passing) topicd.Fault {
+		m, _ := p.Message.(*Ydb_Topic.StreamReadMessage_FromServer)
+		if p.Path != topic || m.GetReadResponse() == nil {
+			return topicd.Fault{}
+		}
+
+		m = proto.CloneOf(m)
+		for _, batch := range m.GetReadResponse().GetPartitionData()[0].GetBatches() {
+			for _, record := range batch.GetMessageData() {
+				record.MetadataItems = append(record.MetadataItems, header)
+			}
+		}
+		return topicd.Fault{Answer: m}
+	})
+}
+
+func TestRecordsWithLargeHeadersAreCopied(t *testing.T) {
+	const source, target = "q.fifo", "target.fifo"
+	for name, makeCopies := range map[string]func(s *teststack.Stack, q string){
+		"dead letters": func(s *teststack.Stack, q string) {
+			s.Call("SetQueueAttributes", object{"QueueUrl": q, "Attributes": teststack.RedriveTo(target)})
+			for range 3 {
+				receiveAll(s, q)
+				testcheck.Sleep(time.Minute)
+			}
+		},
+		"a move task": func(s *teststack.Stack, _ string) {
+			s.Create("other.fifo", teststack.Sharded("other.fifo", 1, "RedrivePolicy", teststack.RedrivePolicy(source, 1)))
+			s.StartMove(source, target, 0)
+			s.WantMove(source, "COMPLETED 2/2", teststack.ASecond)
+		},
+		"a replay": func(s *teststack.Stack, q string) {
+			s.Drain(q)
+			s.AdminChange(http.MethodPost, source+"/replays?all=true&to="+target, new(admin.Replay))
+			s.AwaitReplay(source)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			log := new(testcheck.Log)
+			teststack.RunningTasks(t, teststack.Parts{Log: log}, log, func(t *testing.T, s *teststack.Stack) {
+				q := s.Create(source, object{"FifoQueue": "true"})
+				copies := s.Create(target, object{"FifoQueue": "true"})
+				addKafkaHeader(s, "/local/"+source)
+				s.Write("/local/"+source, 0, "kafka", teststack.TextRecord("created", "__key", "order"), teststack.TextRecord("paid", "__key", "order"))
+
+				makeCopies(s, q)
+				wantInOrder(s, copies, "created", "paid")
+				if lines := log.Lines("level=WARN", "omitted=stacktrace"); len(lines) != 1 {
+					t.Errorf("the warnings are %q, want one", lines)
+				}
+			})
+		})
+	}
+}
+
+func TestRecordWithLargeHeadersReachesASubscription(t *testing.T) {
+	teststack.InBubble(t, teststack.Parts{}, func(_ *testing.T, s *teststack.Stack) {
+		q := s.Create("q", nil)
+		s.MakeTopic("/local/events", 1)
+		s.SubscribeRaw(s.FanOut("t", teststack.Settings{"YdbTopic": "events"}), "q")
+		addKafkaHeader(s, "/local/events")
+
+		s.Write("/local/events", 0, "kafka", teststack.TextRecord("created"))
+		wantInOrder(s, q, "created")
+	})
+}

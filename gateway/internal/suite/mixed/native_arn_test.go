@@ -1,0 +1,42 @@
+package mixed_test
+
+import (
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"sqsgate/gateway"
+	"sqsgate/gateway/internal/teststack"
+	"sqsgate/gateway/movetask"
+	"sqsgate/internal/testcheck"
+)
+
+// Release 0.6 ignores a redrive policy with the self-hosted spelling, so that one must not be stored.
+func TestARNsOfASelfHostedYDB(t *testing.T) {
+	t.Parallel()
+	const (
+		workARN = "yrn:ya:sqs:ru-central1::/v1/6//local/4/work/16/ydb-sqs-consumer"
+		deadARN = "yrn:ya:sqs:ru-central1::/v1/6//local/4/dead/16/ydb-sqs-consumer"
+		stored  = "yrn:yc:ymq:ru-central1::/v1/6//local/4/dead/16/ydb-sqs-consumer"
+	)
+	s := teststack.NewStack(t, func(o *gateway.Options) {
+		tasks, err := movetask.New(movetask.Options{Catalog: o.Catalog})
+		testcheck.Must(t, err)
+		o.MoveTasks = tasks
+	})
+
+	dead := s.Create("dead", object{"RedriveAllowPolicy": `{"redrivePermission":"byQueue","sourceQueueArns":["` + workARN + `"]}`})
+	redrive := object{"RedrivePolicy": `{"deadLetterTargetArn":"` + deadARN + `","maxReceiveCount":1}`}
+	s.Create("work", redrive)
+	work := s.Create("work", redrive) // a repeated request matches what is stored
+
+	got := teststack.Member(s.Call("GetQueueAttributes", object{"QueueUrl": workARN, "AttributeNames": []string{"RedrivePolicy"}}), "Attributes")
+	if want := `{"deadLetterTargetArn":"` + stored + `","maxReceiveCount":1}`; got["RedrivePolicy"] != want {
+		t.Errorf("the policy is %v, want %s", got["RedrivePolicy"], want)
+	}
+	if diff := cmp.Diff([]any{work}, s.Call("ListDeadLetterSourceQueues", object{"QueueUrl": dead})["queueUrls"]); diff != "" {
+		t.Errorf("sources (-want +got):\n%s", diff)
+	}
+
+	s.Call("StartMessageMoveTask", object{"SourceArn": deadARN, "DestinationArn": workARN})
+}

@@ -1,0 +1,17 @@
+package mixed_test
+
+import (
+	"testing"
+
+	"sqsgate/gateway/internal/teststack"
+)
+
+func TestSendToChangefeedIsUnsupported(t *testing.T) {
+	t.Parallel()
+	s := teststack.NewStack(t, nil)
+	s.AddChangefeed("orders/feed")
+	q := s.Call("GetQueueUrl", object{"QueueName": "orders/feed"})["QueueUrl"]
+	if code := s.Rejected("SendMessage", object{"QueueUrl": q, "MessageBody": "x"}); code != "AWS.SimpleQueueService.UnsupportedOperation" {
+		t.Errorf("got %s", code)
+	}
+}

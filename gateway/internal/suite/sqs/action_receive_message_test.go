@@ -1,0 +1,128 @@
+package sqs_test
+
+import (
+	"context"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"sqsgate/gateway"
+	"sqsgate/gateway/catalog"
+	"sqsgate/gateway/internal/teststack"
+	"sqsgate/internal/format"
+	"sqsgate/internal/testcheck"
+)
+
+// Until an upgrade is complete, the sequence numbers need a description, which fails for longer than the visibility timeout.
+func TestReceiveWithoutSequenceNumbersDoesNotCount(t *testing.T) {
+	upgrading := func(o *catalog.Options) { o.Level = func() format.Level { return format.DefaultGroups } }
+	teststack.InBubble(t, teststack.Parts{Catalog: upgrading}, func(t *testing.T, s *teststack.Stack) {
+		const topic = "/local/q.fifo"
+		queue := s.Create("q.fifo", object{"FifoQueue": "true", "VisibilityTimeout": "1"})
+		s.Call("SendMessage", object{"QueueUrl": queue, "MessageBody": "x", "MessageGroupId": "g", "MessageDeduplicationId": "d"})
+		s.Attributes(queue) // opens the queue
+		s.Pool.Forget(topic)
+		release := s.Control.FailLookups(topic, 1000)
+		if code := s.Rejected("ReceiveMessage", object{"QueueUrl": queue, "AttributeNames": []string{"All"}}); code != "ServiceUnavailable" {
+			t.Errorf("the receive failed with %s", code)
+		}
+		release()
+		s.WantFirstReceive(queue)
+	})
+}
+
+func TestDiscardedResponseDoesNotCount(t *testing.T) {
+	little := func(o *gateway.Options) { o.MaxAnswerBytes = 1 << 20 }
+	teststack.InBubble(t, teststack.Parts{Gateway: little}, func(_ *testing.T, s *teststack.Stack) {
+		queue := s.Create("q.fifo", object{"FifoQueue": "true"})
+		body := strings.Repeat("x", 1<<20)
+		s.Call("SendMessage", object{"QueueUrl": queue, "MessageBody": body, "MessageGroupId": "g", "MessageDeduplicationId": "d"})
+		s.Rejected("ReceiveMessage", object{"QueueUrl": queue, "WaitTimeSeconds": 5, "ReceiveRequestAttemptId": "a"})
+		s.Server.SetLimits(100, 64<<20, 64<<20)
+		s.WantFirstReceive(queue)
+	})
+}
+
+func TestReceiveOfAClientThatLeavesDuringTheAppendDoesNotCount(t *testing.T) {
+	teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
+		queue := s.Create("q", nil)
+		s.SendGrouped(queue, "a1")
+		s.WantVisible(queue, 1)
+
+		time.AfterFunc(2*time.Second, s.Control.HoldAcks(s.JournalOf("q")))
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		r := s.Request("ReceiveMessage", object{"QueueUrl": queue}).WithContext(ctx)
+		r.URL.Path = "/"
+		s.Handler.ServeHTTP(httptest.NewRecorder(), r)
+		if ctx.Err() == nil {
+			t.Fatal("the receive has not waited for its append")
+		}
+
+		s.WantFirstReceive(queue)
+	})
+}
+
+func TestReceiveThatLosesItsPartitionMapDoesNotCount(t *testing.T) {
+	upgrading := func(o *catalog.Options) { o.Level = func() format.Level { return format.DefaultGroups } }
+	teststack.InBubble(t, teststack.Parts{Catalog: upgrading, Gateway: teststack.Impatient}, func(_ *testing.T, s *teststack.Stack) {
+		const topic = "/local/q.fifo"
+		queue := s.Create("q.fifo", teststack.Sharded("q.fifo", 1))
+		s.SendGrouped(queue, "a1")
+		s.WantVisible(queue, 1)
+
+		acknowledge := s.Control.HoldAcks(s.JournalOf("q.fifo"))
+		time.AfterFunc(100*time.Millisecond, func() {
+			s.Pool.Forget(topic)
+			acknowledge()
+		})
+		mend := s.Control.Intercept(teststack.Failing("DescribeTopic", topic))
+		s.WantError("ReceiveMessage", object{"QueueUrl": queue, "AttributeNames": []string{"All"}}, 503, "")
+		mend()
+
+		s.WantFirstReceive(queue)
+	})
+}
+
+// timingOutWriter is a connection that accepts no byte, and fails after a second.
+type timingOutWriter struct{ http.ResponseWriter }
+
+func (timingOutWriter) Write([]byte) (int, error) {
+	testcheck.Sleep(time.Second)
+	return 0, os.ErrDeadlineExceeded
+}
+
+// Two polls with one attempt ID lease a message each, and neither response arrives. A retry delivers only one of them.
+func TestRetryKeepsNoLeaseInASecondShard(t *testing.T) {
+	teststack.InBubble(t, teststack.Parts{Log: new(testcheck.Log)}, func(t *testing.T, s *teststack.Stack) {
+		queue := s.Create("q.fifo", teststack.Sharded("q.fifo", 2))
+		attempt := object{"QueueUrl": queue, "ReceiveRequestAttemptId": "a", "WaitTimeSeconds": 5}
+
+		var polls sync.WaitGroup
+		for range 2 {
+			r := s.Request("ReceiveMessage", attempt)
+			r.URL.Path = "/"
+			polls.Go(func() { s.Handler.ServeHTTP(timingOutWriter{httptest.NewRecorder()}, r) })
+		}
+		testcheck.Elapse(time.Second)
+
+		acknowledge := s.Control.HoldAcks(s.JournalOf("q.fifo"))
+		for shard, body := range []string{"x", "y"} {
+			s.SendTo(queue, shard, 2, body)
+			testcheck.Elapse(200 * time.Millisecond)
+		}
+		acknowledge()
+		synctest.Wait()
+
+		if got := s.Messages(queue, attempt); len(got) != 1 {
+			t.Errorf("the retry received %v, want one message", got)
+		}
+		polls.Wait()
+		s.WantFirstReceive(queue)
+	})
+}
