@@ -30,6 +30,7 @@ func TestDowngradeIsRejected(t *testing.T) {
 		release09:        "format level",
 		release010:       "format level",
 		release011:       "format level",
+		release012:       "format level",
 		latestRelease:    "format level",
 	} {
 		if r.isTested() && r.level < format.Latest {

@@ -22,7 +22,8 @@ type release struct {
 
 // This version must replace the gateways of these releases one at a time.
 var (
-	latestRelease    = release{"cac85294", format.Bounds}
+	latestRelease    = release{"8dba1fa1", format.Bounds}
+	release012       = release{"cac85294", format.Bounds} // the fifth with protocol 8
 	release011       = release{"b7d56747", format.Bounds} // the fourth with protocol 8
 	release010       = release{"8f7ee287", format.Bounds} // the third with protocol 8
 	release09        = release{"04349f1a", format.Bounds} // the second with protocol 8

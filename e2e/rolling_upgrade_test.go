@@ -31,6 +31,11 @@ func TestRollingUpgrade(t *testing.T) {
 	testRollingUpgrade(t, latestRelease, "format level")
 }
 
+// TestRollingUpgradeFromRelease012 tests a rolling upgrade from release 0.12.
+func TestRollingUpgradeFromRelease012(t *testing.T) {
+	testRollingUpgrade(t, release012, "format level")
+}
+
 // TestRollingUpgradeFromRelease011 tests a rolling upgrade from release 0.11.
 func TestRollingUpgradeFromRelease011(t *testing.T) {
 	testRollingUpgrade(t, release011, "format level")
