@@ -20,6 +20,7 @@ type entry struct {
 	handle    string
 	seconds   int32 // new visibility timeout; unused by deletes
 	result    chan error
+	sent      atomic.Bool // the entry has left the queue
 	abandoned atomic.Bool // the caller no longer waits for the result
 }
 
@@ -61,6 +62,7 @@ func (b *batcher) gather(first *entry) []*entry {
 	batch := make([]*entry, 0, maxBatch)
 	for e := first; ; {
 		if !e.abandoned.Load() {
+			e.sent.Store(true)
 			batch = append(batch, e)
 		}
 		if len(batch) == maxBatch {
@@ -87,18 +89,60 @@ func (b *batcher) send(ctx context.Context, batch []*entry) {
 	}
 }
 
-// do queues one change and waits for its result.
-func (b *batcher) do(ctx context.Context, handle string, seconds int32) error {
+// do queues one change and waits for its result. leaseEnd is when the message's lease expires.
+//
+// A call can stay silent for longer than the lease lasts. So if half of the remaining lease
+// passes without a response, do sends the change again, and succeeds if either call does. It
+// waits for both, because the first may only be slow, and could undo the caller's next change.
+func (b *batcher) do(ctx context.Context, handle string, seconds int32, leaseEnd time.Time) error {
+	var overdue <-chan time.Time
+	if left := time.Until(leaseEnd); left > 0 {
+		timer := time.NewTimer(left / 2)
+		defer timer.Stop()
+		overdue = timer.C
+	}
+
+	first := b.enqueue(ctx, handle, seconds)
+	select {
+	case err := <-first.result:
+		return err
+	case <-ctx.Done():
+		return first.wait(ctx)
+	case <-overdue:
+	}
+	if !first.sent.Load() { // A second entry would only queue up behind it.
+		return first.wait(ctx)
+	}
+
+	secondErr := b.enqueue(ctx, handle, seconds).wait(ctx)
+	if first.wait(ctx) == nil {
+		return nil
+	}
+	return secondErr
+}
+
+// enqueue queues one change. If ctx ends first, the entry never gets a result.
+func (b *batcher) enqueue(ctx context.Context, handle string, seconds int32) *entry {
 	e := &entry{handle: handle, seconds: seconds, result: make(chan error, 1)}
 	select {
 	case b.queued <- e:
 	case <-ctx.Done():
-		return ctx.Err()
 	}
+	return e
+}
+
+// wait returns the result of e. If there is none when ctx ends, it abandons e.
+func (e *entry) wait(ctx context.Context) error {
 	select {
 	case err := <-e.result:
 		return err
 	case <-ctx.Done():
+	}
+
+	select {
+	case err := <-e.result:
+		return err
+	default:
 		e.abandoned.Store(true)
 		return ctx.Err()
 	}

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"testing"
 	"testing/synctest"
+	"time"
 )
 
 // Entries queue up while a call hangs. Those that a caller still waits for are sent in full
@@ -31,7 +32,7 @@ func TestBatcherLeavesOut(t *testing.T) {
 		all.Go(func() { b.run(ctx) })
 		do := func(ctx context.Context, handle string, want error) {
 			waiting.Go(func() {
-				err := b.do(ctx, handle, 0)
+				err := b.do(ctx, handle, 0, time.Time{})
 				var failed *entryError
 				if !errors.Is(err, want) && (handle != "kept 4" || !errors.As(err, &failed)) {
 					t.Errorf("%s: %v", handle, err)
