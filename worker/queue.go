@@ -30,6 +30,10 @@ type queueState struct {
 	maxReceives int // 0 = no redrive policy
 }
 
+// receivesSingly reports whether a receive must fetch only one message. In a larger batch, each
+// failure of a group's first message would use up a receive of its successors too.
+func (q queueState) receivesSingly() bool { return q.fifo && q.maxReceives > 0 }
+
 // lastReceive reports whether the next receive moves a message with this receive count
 // to the dead-letter queue. before is the queue's state when the message was requested.
 // If the count was already above maxReceiveCount then, the queue does not move the
