@@ -20,6 +20,9 @@ var (
 	// ErrAbandoned is returned by Run when handlers did not return after their contexts
 	// were cancelled.
 	ErrAbandoned = errors.New("handlers did not return after cancellation")
+	// ErrIncompleteRedrive is returned by New if only one of Options.MaxAttempts and
+	// Options.DeadLetterQueue is set.
+	ErrIncompleteRedrive = errors.New("a redrive policy needs both MaxAttempts and DeadLetterQueue")
 	// ErrClosed is returned by Run after Close, and by a second call of Run.
 	ErrClosed = errors.New("the worker is closed or already running")
 )

@@ -2,7 +2,6 @@ package worker
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -24,10 +23,15 @@ var errAttributes = errors.New("invalid queue attribute")
 
 // queueState holds the queue attributes that the Worker uses.
 type queueState struct {
-	fifo        bool
-	sharded     bool // FIFO queues only
-	visibility  time.Duration
-	maxReceives int // 0 = no redrive policy
+	arn        string
+	fifo       bool
+	sharded    bool // FIFO queues only
+	visibility time.Duration
+
+	maxReceives   int // 0 = no redrive policy
+	deadLetterARN string
+	// policyPending is set in a delivery's copy if SQS may not have applied the declared policy yet.
+	policyPending bool
 }
 
 // receivesSingly reports whether a receive must fetch only one message. In a larger batch, each
@@ -45,7 +49,9 @@ func (q queueState) lastReceive(count int, before queueState) bool {
 
 // beyond reports whether a message with this receive count should have been moved
 // instead of received.
-func (q queueState) beyond(count int) bool { return q.maxReceives > 0 && count > q.maxReceives }
+func (q queueState) beyond(count int) bool {
+	return q.maxReceives > 0 && count > q.maxReceives && !q.policyPending
+}
 
 // attributes fetches the queue's attributes.
 func (w *Worker) attributes(ctx context.Context) (queueState, error) {
@@ -81,6 +87,7 @@ func (w *Worker) isSharded(ctx context.Context) (bool, error) {
 
 func readAttributes(o Options, values map[string]string) (queueState, error) {
 	q := queueState{
+		arn:        values[string(types.QueueAttributeNameQueueArn)],
 		fifo:       values[string(types.QueueAttributeNameFifoQueue)] == "true" || strings.HasSuffix(o.QueueURL, ".fifo"),
 		visibility: o.Visibility,
 	}
@@ -94,50 +101,14 @@ func readAttributes(o Options, values map[string]string) (queueState, error) {
 	if q.visibility == 0 {
 		q.visibility = fallbackVisibility
 	}
-	if text := values[string(types.QueueAttributeNameRedrivePolicy)]; text != "" {
-		// json.Number accepts a number with or without quotes, as AWS does.
-		var policy *struct { // YDB returns null if there is no policy
-			MaxReceiveCount json.Number `json:"maxReceiveCount"`
-		}
-		err := json.Unmarshal([]byte(text), &policy)
-		if err == nil && policy == nil {
-			return q, nil
-		}
-		if err != nil {
-			return queueState{}, fmt.Errorf("%w: RedrivePolicy %q", errAttributes, text)
-		}
-		n, bad := strconv.Atoi(policy.MaxReceiveCount.String())
-		if bad != nil || n < 1 {
-			return queueState{}, fmt.Errorf("%w: RedrivePolicy %q", errAttributes, text)
-		}
-		q.maxReceives = n
-	}
-	return q, nil
-}
 
-// loadAttributes fetches the attributes at startup. It retries while the queue is unreachable and
-// returns permanent errors.
-func (w *Worker) loadAttributes(ctx context.Context) error {
-	var pause backoff
-	for {
-		q, err := w.attributes(ctx)
-		if err == nil && q.fifo {
-			q.sharded, err = w.isSharded(ctx)
-		}
-		switch {
-		case err == nil:
-			w.state.Store(&q)
-			return nil
-		case ctx.Err() != nil:
-			return ctx.Err()
-		case permanent(err) || errors.Is(err, errAttributes):
-			return err
-		}
-		w.log.LogAttrs(ctx, slog.LevelWarn, "queue is unreachable; retrying", slog.Any("error", err))
-		if err := pause.wait(ctx); err != nil {
-			return err
-		}
+	policy, err := parseRedrive(values[string(types.QueueAttributeNameRedrivePolicy)])
+	if err != nil {
+		return queueState{}, err
 	}
+	q.maxReceives = policy.maxReceives
+	q.deadLetterARN = policy.targetARN
+	return q, nil
 }
 
 // refresh fetches the attributes periodically. It fails only if the queue no longer
@@ -156,6 +127,9 @@ func (w *Worker) refresh(ctx context.Context) error {
 		case err == nil:
 			q.fifo = w.state.Load().fifo // never changes
 			q.sharded = w.state.Load().sharded
+			if w.policyPending(time.Now()) {
+				q.maxReceives = w.opts.MaxAttempts
+			}
 			w.state.Store(&q)
 		case ctx.Err() != nil:
 			return nil

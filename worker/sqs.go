@@ -18,3 +18,13 @@ type SQS interface {
 	// GetQueueAttributes returns the visibility timeout and the redrive policy.
 	GetQueueAttributes(context.Context, *sqs.GetQueueAttributesInput, ...func(*sqs.Options)) (*sqs.GetQueueAttributesOutput, error)
 }
+
+// urlGetter is what Options.QueueName needs in addition to SQS.
+type urlGetter interface {
+	GetQueueUrl(context.Context, *sqs.GetQueueUrlInput, ...func(*sqs.Options)) (*sqs.GetQueueUrlOutput, error)
+}
+
+// attributeSetter is what Options.MaxAttempts needs in addition to SQS.
+type attributeSetter interface {
+	SetQueueAttributes(context.Context, *sqs.SetQueueAttributesInput, ...func(*sqs.Options)) (*sqs.SetQueueAttributesOutput, error)
+}
