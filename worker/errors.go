@@ -17,6 +17,9 @@ var (
 	// ErrStopping is the cancellation cause of a handler's context when the Worker is
 	// stopping and Options.StopTimeout has passed.
 	ErrStopping = errors.New("the worker is stopping")
+	// ErrHandlerTimeout is the cancellation cause of a handler's context when
+	// Options.HandlerTimeout has passed.
+	ErrHandlerTimeout = errors.New("the handler has timed out")
 	// ErrAbandoned is returned by Run when handlers did not return after their contexts
 	// were cancelled.
 	ErrAbandoned = errors.New("handlers did not return after cancellation")
