@@ -50,6 +50,13 @@ func Retry() Outcome { return Outcome{kind: kindRetry} }
 // RetryAfter makes the message visible after d, rounded up to whole seconds. SQS keeps a
 // message in flight for at most 12 hours after the receive, so a longer delay is
 // shortened and a warning is logged. If d is zero or negative, it is the same as [Retry].
+//
+// The message stays in flight during the delay, and a standard queue cannot tell it from a
+// running job. With fair queuing, a few long delays can therefore hold back the other
+// messages of the same group, for as long as other groups keep the workers busy. To back
+// off without that effect, send the message again with DelaySeconds, at most 15 minutes,
+// and then return [Ack]. The copy has a new receive count, so limit the attempts with a
+// message attribute.
 func RetryAfter(d time.Duration) Outcome {
 	if d <= 0 {
 		return Retry()
