@@ -74,6 +74,7 @@ func (s *stack) empty(url string, messages, concurrency int) {
 	var handled atomic.Int64
 	w, err := worker.New(worker.Options{
 		Client: s.client, QueueURL: url, Concurrency: concurrency, Receivers: 4,
+		StopTimeout: -1, // Do not measure the wait for the last receives.
 		Handler: func(context.Context, worker.Message) worker.Outcome {
 			if handled.Add(1) == int64(messages) {
 				stop()

@@ -34,6 +34,7 @@ func Example() {
 			return worker.Ack()
 		},
 		Concurrency: 4,
+		Logger:      slog.Default(), // without it, errors and panics are not logged
 	})
 	if err != nil {
 		fmt.Println(err)
@@ -121,6 +122,69 @@ func Example_fifo() {
 	// group deposit
 	// group deposit
 	// group close
+}
+
+// This Worker finds its queue by name, and declares a redrive policy. A message that fails
+// three times moves to the dead-letter queue, which must already exist.
+func Example_deadLetterQueue() {
+	client, _, done := exampleQueue("orders", "book")
+	defer done()
+	ctx := context.Background()
+	dead, err := client.CreateQueue(ctx, &sqs.CreateQueueInput{QueueName: aws.String("failed-orders")})
+	check(err)
+
+	w, err := worker.New(worker.Options{
+		Client:          client,
+		QueueName:       "orders",
+		MaxAttempts:     3,
+		DeadLetterQueue: "failed-orders",
+		Handler: func(_ context.Context, m worker.Message) worker.Outcome {
+			fmt.Println("attempt", m.ReceiveCount)
+			return worker.Retry()
+		},
+	})
+	check(err)
+	go func() { check(w.Run(ctx)) }()
+
+	out, err := client.ReceiveMessage(ctx, &sqs.ReceiveMessageInput{QueueUrl: dead.QueueUrl, WaitTimeSeconds: 20})
+	check(err)
+	check(w.Close())
+	for _, m := range out.Messages {
+		fmt.Println("dead letter:", *m.Body)
+	}
+	// Output:
+	// attempt 1
+	// attempt 2
+	// attempt 3
+	// dead letter: book
+}
+
+// HandlerTimeout cancels a handler that takes too long. Its outcome is applied as usual.
+func Example_handlerTimeout() {
+	client, url, done := exampleQueue("reports", "annual")
+	defer done()
+	ctx, stop := context.WithCancel(context.Background())
+	defer stop()
+
+	w, err := worker.New(worker.Options{
+		Client:         client,
+		QueueURL:       url,
+		Concurrency:    1,
+		HandlerTimeout: 10 * time.Millisecond,
+		Handler: func(ctx context.Context, _ worker.Message) worker.Outcome {
+			defer stop()
+			select {
+			case <-time.After(time.Hour): // the job
+				return worker.Ack()
+			case <-ctx.Done():
+				fmt.Println(context.Cause(ctx))
+				return worker.RetryAfter(time.Minute)
+			}
+		},
+	})
+	check(err)
+	check(w.Run(ctx))
+	// Output: the handler has timed out
 }
 
 // gzipped is what a Topic API writer with codec gzip sends.

@@ -41,6 +41,7 @@ func TestOptions(t *testing.T) {
 		"Visibility -":     func(o *Options) { o.Visibility = -time.Second },
 		"Wait 21s":         func(o *Options) { o.Wait = 21 * time.Second },
 		"Wait -":           func(o *Options) { o.Wait = -time.Second },
+		"HandlerTimeout":   func(o *Options) { o.HandlerTimeout = -time.Second },
 		"Refresh":          func(o *Options) { o.Refresh = -time.Second },
 	} {
 		o := good
