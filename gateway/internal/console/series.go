@@ -16,6 +16,7 @@ func (c *Console) limitsOf(q *catalog.Queue) limits {
 }
 
 // capacity returns how many messages per second the queue could accept at the time of a sample, or nil if that is unknown.
+// The write speed is divided by the average stored size of recent messages, so it counts only once the queue has had sends.
 func (l limits) capacity(s sample) any {
 	perPartition := float32(l.messageRate)
 	if l.writeSpeed && s.atWriteSpeed > 0 && (perPartition == 0 || s.atWriteSpeed < perPartition) {
