@@ -15,6 +15,7 @@ const (
 )
 
 // Upto returns the processing time as of now. inFlight is the number of messages that have been in flight since e.At.
+// now must not be before e.At, because the halving cannot be undone.
 func (e Effort) Upto(now int64, inFlight int) int64 {
 	periods := now/effortPeriod - e.At/effortPeriod
 	if inFlight == 0 {
