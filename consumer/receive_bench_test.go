@@ -2,6 +2,7 @@ package consumer_test
 
 import (
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -28,17 +29,77 @@ func BenchmarkReceive(b *testing.B) {
 				q := s.standard()
 				testcheck.Must(b, q.Watch(b.Context(), time.Minute))
 
-				b.ReportAllocs()
-				b.ResetTimer()
-				began := processorTime()
-				receives := s.drainInParallel(q, int64(10*b.N))
-				b.StopTimer()
-
-				b.ReportMetric(float64((processorTime()-began).Microseconds())/float64(10*b.N), "cpu-us/msg")
-				b.ReportMetric(float64(10*b.N)/float64(receives), "msg/receive")
+				s.measureDrain(b, q, 10*b.N)
 			})
 		}
+
+		b.Run(fmt.Sprintf("partitions=%d/noisy=%d", partitions, 2*noisyPerCondition), func(b *testing.B) {
+			benchmarkNoisyGroups(b, partitions)
+		})
 	}
+}
+
+// noisyPerCondition is how many groups can each have over a tenth of the messages in flight, or of the processing time.
+const noisyPerCondition = 9
+
+// benchmarkNoisyGroups begins the drain with as many noisy groups in each partition as there can be. The backlog belongs
+// to groups with much past processing time. The other groups keep many messages in flight, and each has one waiting.
+func benchmarkNoisyGroups(b *testing.B, partitions int) {
+	s := openAs(b, vfs.NewMem(), testserver.NoProfile)
+	defer s.close()
+	s.createTopic(topic, int64(partitions))
+	q := s.standard()
+
+	past := s.holdInFlight(q, s.writeGroups("past", partitions, 10_000/partitions))
+	s.receive(q, 10*time.Second) // Processing time accrues during this empty poll.
+	s.holdInFlight(q, s.writeGroups("current", partitions, max(30, 1000/partitions)))
+
+	waiting := s.writeGroups("current", partitions, 1)
+	waiting += s.writeGroups("past", partitions, 1+10*b.N/(noisyPerCondition*partitions))
+	testcheck.Must(b, q.Watch(b.Context(), time.Minute))
+	for batch := range slices.Chunk(past, 1000) {
+		s.delete(q, batch...)
+	}
+
+	s.measureDrain(b, q, waiting)
+}
+
+// writeGroups writes the messages of noisyPerCondition groups to each partition, and returns their total.
+func (s *stack) writeGroups(prefix string, partitions, perGroup int) int {
+	list := make([]message, noisyPerCondition*perGroup)
+	for id := range partitions {
+		for i := range list {
+			list[i] = message{body: "body", group: fmt.Sprint(prefix, id, "/", i%noisyPerCondition)}
+		}
+		s.write(int64(id), list...)
+	}
+	return partitions * len(list)
+}
+
+// holdInFlight receives count messages for an hour. Only their receipt handles remain valid.
+func (s *stack) holdInFlight(q *consumer.Queue, count int) (held []consumer.Received) {
+	for len(held) < count {
+		got := s.receiveFor(q, 20*time.Second, time.Hour)
+		if len(got) == 0 {
+			s.t.Fatalf("received %d messages, want %d", len(held), count)
+		}
+
+		held = append(held, got...)
+		s.c.Free(got)
+	}
+	return held
+}
+
+// measureDrain receives and deletes count messages, and reports the cost.
+func (s *stack) measureDrain(b *testing.B, q *consumer.Queue, count int) {
+	b.ReportAllocs()
+	b.ResetTimer()
+	began := processorTime()
+	receives := s.drainInParallel(q, int64(count))
+	b.StopTimer()
+
+	b.ReportMetric(float64((processorTime()-began).Microseconds())/float64(count), "cpu-us/msg")
+	b.ReportMetric(float64(count)/float64(receives), "msg/receive")
 }
 
 // spread writes messages evenly to the partitions.
