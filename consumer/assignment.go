@@ -83,9 +83,22 @@ func (a *assignment) ownerChanged() {
 
 // notify wakes the callers that wait for a change of state. a.mu is held.
 func (a *assignment) notify() {
+	sole := a.soleOwner()
 	a.cached = false
 	a.settled.Store(nil)
 	a.changes.notify()
+
+	if sole != nil {
+		sole.mailbox.poke() // After a split, receives need its offer even if it is idle.
+	}
+}
+
+// soleOwner implements partitionView.
+func (a *assignment) soleOwner() *owner {
+	if s := a.settled.Load(); s != nil && len(s.served) == 1 {
+		return s.served[0]
+	}
+	return nil
 }
 
 // missing reports whether the last attempt to serve the queue found that it does not exist.

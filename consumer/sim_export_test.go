@@ -42,6 +42,14 @@ func (q *Queue) DurableOffsets(ctx context.Context) map[int64]int64 {
 	return offsets
 }
 
+// OfferedInFlight adds up the messages in flight that the partitions have published for fair queuing.
+func (q *Queue) OfferedInFlight() (count int) {
+	for _, p := range q.planners.get(q.assignment.serving()).Partitions {
+		count += p.Total.InFlight
+	}
+	return count
+}
+
 // IDs counts the deduplication IDs in memory: in the deduplication window and in the machines.
 func (q *Queue) IDs() int {
 	n := q.window.Len()
