@@ -35,7 +35,8 @@ func newProxiedFleet(t *testing.T) *proxiedFleet {
 
 	pair := front.ca.Issue("proxy")
 	testcheck.Must(t, pair.Write(front.file("proxy.crt"), front.file("proxy.key")))
-	testcheck.Must(t, front.ca.Issue("gateway").Write(front.file("crt"), front.file("key")))
+	issuer := front.ca.Intermediate().Intermediate() // as in a company whose CA has three tiers
+	testcheck.Must(t, issuer.Issue("gateway").Write(front.file("crt"), front.file("key")))
 	front.write("proxy.pem", slices.Concat(pair.Cert, pair.Key))
 	front.write("ca.crt", front.ca.PEM)
 
@@ -123,6 +124,9 @@ func (f *proxiedFleet) haproxyArguments(t *testing.T) []string {
 		"/etc/haproxy/tls":         f.front.dir,
 		"user haproxy":             "",
 		"group haproxy":            "",
+
+		// Give every version the default of HAProxy 3.3. The clients' host is not a DNS name of the gateways.
+		"backend gateways\n    balance": "backend gateways\n    default-server sni req.hdr(host),field(1,:)\n    balance",
 	})
 	return []string{"-f", path, "-db"}
 }

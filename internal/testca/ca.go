@@ -11,6 +11,7 @@ import (
 	"errors"
 	"net"
 	"os"
+	"slices"
 	"time"
 )
 
@@ -19,22 +20,37 @@ const lifetime = 30 * 24 * time.Hour
 // CA issues ECDSA P-256 certificates.
 type CA struct {
 	// PEM is the certificate of the CA.
-	PEM  []byte
-	cert *x509.Certificate
-	key  *ecdsa.PrivateKey
+	PEM   []byte
+	cert  *x509.Certificate
+	key   *ecdsa.PrivateKey
+	chain []byte // the certificates of this CA and those above it, except for the root, in PEM form
 }
 
 // Pair is a certificate and its private key in PEM form.
 type Pair struct{ Cert, Key []byte }
 
-// New creates a CA.
-func New() *CA {
+// New creates a root CA.
+func New() *CA { return newCA(nil) }
+
+// Intermediate creates a CA below ca. The certificates that it issues include their chain.
+func (ca *CA) Intermediate() *CA {
+	child := newCA(ca)
+	child.chain = slices.Concat(child.PEM, ca.chain)
+	return child
+}
+
+// newCA creates a CA that parent signs, or a self-signed one if parent is nil.
+func newCA(parent *CA) *CA {
 	key := must(ecdsa.GenerateKey(elliptic.P256(), rand.Reader))
 	template := &x509.Certificate{
 		Subject: pkix.Name{CommonName: "test CA " + rand.Text()}, NotBefore: time.Now().Add(-lifetime), NotAfter: time.Now().Add(lifetime),
 		IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign,
 	}
-	der := must(x509.CreateCertificate(rand.Reader, template, template, &key.PublicKey, key))
+	if parent == nil {
+		parent = &CA{cert: template, key: key}
+	}
+
+	der := must(x509.CreateCertificate(rand.Reader, template, parent.cert, &key.PublicKey, parent.key))
 	return &CA{PEM: encode("CERTIFICATE", der), cert: must(x509.ParseCertificate(der)), key: key}
 }
 
@@ -51,7 +67,7 @@ func (ca *CA) IssueBetween(name string, notBefore, notAfter time.Time) Pair {
 		DNSNames: []string{"localhost"}, IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)},
 		KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
 	}, ca.cert, &key.PublicKey, ca.key))
-	return Pair{Cert: encode("CERTIFICATE", der), Key: encode("PRIVATE KEY", must(x509.MarshalPKCS8PrivateKey(key)))}
+	return Pair{Cert: slices.Concat(encode("CERTIFICATE", der), ca.chain), Key: encode("PRIVATE KEY", must(x509.MarshalPKCS8PrivateKey(key)))}
 }
 
 // Client returns the configuration of a client that trusts only this CA and presents the first of
