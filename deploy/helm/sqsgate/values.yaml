@@ -32,6 +32,8 @@ embedded:
 
 # Contents of the configuration file (docs/configuration.md). A change restarts the pods.
 # It is stored in a ConfigMap, so pass secrets through env or volumes.
+# Quote text that looks like a number or a boolean, such as the account "000000000000" or the tags "1.10" and "no".
+# Otherwise Helm changes these to 0, 1.1 and false.
 config:
   log_format: json
 
