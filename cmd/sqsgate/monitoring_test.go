@@ -50,6 +50,17 @@ func TestMonitoringNamesExistingMetrics(t *testing.T) {
 	}
 }
 
+// Grafana computes a rate over at least four times the query's minimum interval, which is 15 s by default.
+// Prometheus scrapes once a minute by default, so that window would hold one sample and yield no rate.
+func TestDashboardRatesSpanSeveralScrapes(t *testing.T) {
+	t.Parallel()
+	for _, target := range dashboardTargets(t) {
+		if strings.Contains(target.Expr, "$__rate_interval") && target.Interval != "1m" {
+			t.Errorf("the minimum interval is %q, want 1m: %s", target.Interval, target.Expr)
+		}
+	}
+}
+
 // The tests of the manual check that these sections exist.
 func TestEveryAlertNamesItsRunbook(t *testing.T) {
 	t.Parallel()
@@ -101,21 +112,29 @@ func allMetrics(t *testing.T, flags ...string) map[string]metricDesc {
 
 func dashboardQueries(t *testing.T) (queries []string) {
 	t.Helper()
-	var dashboard struct {
-		Panels []struct {
-			Targets []struct{ Expr string }
-		}
-	}
-	readMonitoringFile(t, "dashboard.json", json.Unmarshal, &dashboard)
-	for _, panel := range dashboard.Panels {
-		for _, target := range panel.Targets {
-			queries = append(queries, target.Expr)
-		}
-	}
-	if len(queries) == 0 {
-		t.Fatal("the dashboard has no queries")
+	for _, target := range dashboardTargets(t) {
+		queries = append(queries, target.Expr)
 	}
 	return queries
+}
+
+// dashboardTarget is a query of a panel, with its minimum interval.
+type dashboardTarget struct{ Expr, Interval string }
+
+func dashboardTargets(t *testing.T) (targets []dashboardTarget) {
+	t.Helper()
+	var dashboard struct {
+		Panels []struct{ Targets []dashboardTarget }
+	}
+	readMonitoringFile(t, "dashboard.json", json.Unmarshal, &dashboard)
+
+	for _, panel := range dashboard.Panels {
+		targets = append(targets, panel.Targets...)
+	}
+	if len(targets) == 0 {
+		t.Fatal("the dashboard has no queries")
+	}
+	return targets
 }
 
 func alertQueries(t *testing.T) (queries []string) {
