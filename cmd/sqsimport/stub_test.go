@@ -2,6 +2,7 @@ package main
 
 import (
 	"encoding/json"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -20,6 +21,8 @@ type stubQueue struct {
 	staleCounts int
 	// failedDeletes is how often the delete of a receipt handle fails.
 	failedDeletes map[string]int
+	// set handles SetQueueAttributes, and reports whether it succeeds. If it is nil, the request has no effect.
+	set func(attributes map[string]string) bool
 }
 
 // stub is a source with responses that SQS requests cannot make a gateway give. Like YDB's own SQS, it has
@@ -34,6 +37,7 @@ type stub struct {
 // stubRequest has the members of all requests that a stub reads.
 type stubRequest struct {
 	QueueURL, ReceiptHandle string
+	Attributes              map[string]string
 	Entries                 []struct{ ID, ReceiptHandle string }
 }
 
@@ -86,7 +90,7 @@ func (s *stub) respond(action string, request stubRequest) object {
 			queue.staleCounts--
 			return object{"Attributes": object{"ApproximateNumberOfMessagesNotVisible": "1"}}
 		}
-		return object{"Attributes": queue.attributes}
+		return object{"Attributes": maps.Clone(queue.attributes)}
 	case "ReceiveMessage":
 		messages := queue.messages
 		queue.messages = nil
@@ -103,7 +107,11 @@ func (s *stub) respond(action string, request stubRequest) object {
 		if s.delete(queue, request.ReceiptHandle) {
 			return object{}
 		}
-	case "ChangeMessageVisibility", "SetQueueAttributes":
+	case "SetQueueAttributes":
+		if queue.set == nil || queue.set(request.Attributes) {
+			return object{}
+		}
+	case "ChangeMessageVisibility":
 		return object{}
 	}
 	return nil
