@@ -93,6 +93,8 @@ func (g Gateway) credentials() error {
 		return invalid("ydb-password", "", "cannot be combined with --ydb-password-file")
 	case (g.YDBPassword != "" || g.YDBPasswordFile != "") && g.YDBUser == "":
 		return invalid("ydb-password", "", "needs --ydb-user")
+	case g.YDBUserInDatabase && g.YDBUser == "":
+		return invalid("ydb-user-in-database", "", "needs --ydb-user")
 	case g.YDBIAMEndpoint != "" && !serviceAccount:
 		return invalid("ydb-iam-endpoint", g.YDBIAMEndpoint, "needs --ydb-sa-key-file")
 	case g.YDBIAMEndpoint != "" && !dialable(g.YDBIAMEndpoint):

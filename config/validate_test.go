@@ -92,6 +92,7 @@ func TestResolvedRejects(t *testing.T) {
 		"codec name a number":          {func(c *Config) { c.Codecs = map[int32]string{10001: "10002"} }, "codecs"},
 		"signatures":                   {func(c *Config) { c.Auth.Mode = "sigv4" }, "auth-mode"},
 		"unknown auth":                 {func(c *Config) { c.Auth.Mode = "basic" }, "auth-mode"},
+		"database user without name":   {func(c *Config) { c.YDB, c.YDBUserInDatabase = "grpc://h:1/d", true }, "ydb-user-in-database"},
 		"user without cluster":         {func(c *Config) { c.YDBUser = "u" }, "ydb-user"},
 		"cluster scheme":               {func(c *Config) { c.YDB = "http://h:1/local" }, "ydb"},
 		"cluster port":                 {func(c *Config) { c.YDB = "grpc://h/local" }, "ydb"},

@@ -36,3 +36,19 @@ func TestProfileLocksUser(t *testing.T) {
 		})
 	}
 }
+
+func TestProfileHidesLoginReasons(t *testing.T) {
+	for profile, hidden := range map[Profile]bool{"": false, Profile253: false, ProfileNewest: true, ProfileMain: true, ProfileStrict: true} {
+		virtual(t, Options{Profile: profile, User: "root", Password: "right"}, func(t *testing.T, ts *testServer) {
+			// With a profile, the last login finds the user locked.
+			for i, user := range []string{"other", "root", "root", "root", "root", "root"} {
+				response, err := ts.Login(t.Context(), &Ydb_Auth.LoginRequest{User: user, Password: "wrong"})
+				wantStatus(t, Ydb.StatusIds_UNAUTHORIZED)(response, err)
+
+				if reasons := response.GetOperation().GetIssues(); (len(reasons) == 0) != hidden {
+					t.Errorf("profile %q, login %d: the reasons are %v", profile, i, reasons)
+				}
+			}
+		})
+	}
+}

@@ -21,14 +21,15 @@ const (
 	// ProfileNewest imitates 26.1, the newest release with a profile, without limits set by an administrator.
 	// DescribeConsumer marks every partition as active, and the first description after a split is incomplete. A
 	// session's commits on a child wait until it has read and committed the ancestors that it holds.
+	// A rejected login gives no reason.
 	ProfileNewest Profile = "26.1"
 	// ProfileMain imitates YDB's main branch. When a limit, a quota or a concurrent change fails a topic call, the
 	// error text is only the name of a status. Descriptions are complete after a split. The first commit on a child
 	// also commits the ancestors whose readers reached their ends without receiving a message. Raising the
-	// minimum partition count splits partitions.
+	// minimum partition count splits partitions. A rejected login gives no reason.
 	ProfileMain Profile = "main"
 	// Profile253 is ProfileNewest, but silently ignores availability_period and message_deduplication_id, and does
-	// not describe consumer types.
+	// not describe consumer types. It says why a login was rejected.
 	Profile253 Profile = "25.3"
 	// Profile251 also ends a session that commits on a partition before its parents are finished, and splits
 	// each key range in the middle.
@@ -79,6 +80,7 @@ type rules struct {
 	noContentID      bool // message_deduplication_id is only metadata
 	noConsumerTypes  bool // consumers are described without their type
 	noReasons        bool // rejections by the scheme tablet give only the name of its status
+	noLoginReasons   bool // a rejected login has no text
 	serverless       bool // few partitions and schema operations
 	readQuotaOfWrite bool // each consumer of a partition reads at twice the write speed; those without one count as one
 }
@@ -103,17 +105,20 @@ func profiles() map[Profile]rules {
 	main := rules{cluster: true, minimumSplits: true, childCommits: childCommitsSkipping, relatives: relativesReset, noReasons: true}
 	main.unnamedSplits = true
 	main.zeroMaximumIsMinimum = true // alter_topic.cpp
+	main.noLoginReasons = true
 
 	// YDB's pull request 49481 ends the incomplete descriptions in 26.3.
 	v261 := rules{
 		cluster: true, stableDescriptions: true, syncedDescriptions: true, splitHides: true, fixedChangefeeds: true,
 		childCommits: childCommitsHeld, relatives: relativesReset, unnamedSplits: true,
 	}
+	v261.noLoginReasons = true // hide_authentication_failure_reasons, since YDB's pull request 38049
 
 	v253 := v261
 	v253.noAvailability = true // YDB's changelog lists them under 25.4
 	v253.noContentID = true
 	v253.noConsumerTypes = true
+	v253.noLoginReasons = false
 
 	v251 := v253
 	v251.childCommits = childCommitsChecked
@@ -140,6 +145,7 @@ func profiles() map[Profile]rules {
 	strict.noImportant = true
 	strict.noAvailability = true
 	strict.noReasons = true
+	strict.noLoginReasons = true
 	strict.createsOnce = true // as some builds of YDB's main branch do
 	strict.syncedDescriptions = false
 	strict.childCommits = childCommitsSkipping

@@ -40,7 +40,7 @@ func TestWrongPasswordEndsTheCommandAndLocksNobodyOut(t *testing.T) {
 	cluster, _ := startCluster(t, topicd.Options{Profile: topicd.ProfileNewest, User: "root", Password: "right"})
 	for command, want := range map[string]int{"serve": exitLogin, "check": exitUsage} {
 		status, output := runOn(t, cluster, command, "--ydb-user=root", "--ydb-password=wrong-"+command)
-		if status != want || !regexp.MustCompile(`(?m)^sqsgate: .*login rejected: .*Invalid password`).MatchString(output) {
+		if status != want || !regexp.MustCompile(`(?m)^sqsgate: .*login rejected: .*password may be wrong.* set --ydb-user-in-database`).MatchString(output) {
 			t.Errorf("%s: exit status %d, want %d\n%s", command, status, want, output)
 		}
 	}

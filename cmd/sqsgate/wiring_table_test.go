@@ -364,6 +364,7 @@ func clusterWirings() []wiring {
 			"conn.link.opts.Password": "secret",
 		}},
 		{flags: "--ydb-user=reader --ydb-password-file=$DIR/secret", base: withCluster, want: fields{"conn.link.opts.PasswordFile": "$DIR/secret"}},
+		{flags: "--ydb-user=reader --ydb-user-in-database", base: withCluster, want: fields{"conn.link.opts.UserInDatabase": true}},
 		{flags: "--ydb-token=token", base: withCluster, want: fields{"conn.link.opts.Token": "token"}},
 		{flags: "--ydb-token-file=$DIR/secret", base: withCluster, want: fields{"conn.link.opts.TokenFile": "$DIR/secret"}},
 		{flags: "--ydb-balancer=single", base: withCluster, want: fields{"conn.link.opts.Balancer": "single"}},

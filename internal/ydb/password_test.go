@@ -31,6 +31,7 @@ func TestRejectedPasswordIsHeldBack(t *testing.T) {
 		want     []int // the minutes in which the password is sent
 	}{
 		"wrong":       {&Error{Ydb.StatusIds_UNAUTHORIZED, "Invalid password"}, []int{0, 65, 195, 455}},
+		"no reason":   {&Error{Ydb.StatusIds_UNAUTHORIZED, ""}, []int{0, 65, 195, 455}},
 		"no key yet":  {&Error{Ydb.StatusIds_UNAUTHORIZED, "No key to generate token"}, []int{0, 5, 10, 15}},
 		"unavailable": {&Error{Ydb.StatusIds_UNAVAILABLE, ""}, []int{0, 5, 10, 15}},
 	} {
@@ -42,7 +43,7 @@ func TestRejectedPasswordIsHeldBack(t *testing.T) {
 					sent = append(sent, minute)
 					return c.response
 				})
-				if err == nil || errors.Is(err, ErrLoginRejected) != (name == "wrong") {
+				if err == nil || errors.Is(err, ErrLoginRejected) != (name == "wrong" || name == "no reason") {
 					t.Fatalf("%s: %v", name, err)
 				}
 				if err := a.login(t.Context(), "new", func() error { return nil }); err != nil {
@@ -132,6 +133,33 @@ func (d *directory) Login(ctx context.Context, r *Ydb_Auth.LoginRequest) (*Ydb_A
 	return &Ydb_Auth.LoginResponse{Operation: &Ydb_Operations.Operation{Ready: true, Status: Ydb.StatusIds_UNAUTHORIZED, Issues: issues}}, nil
 }
 
+// logIn serves the directory in memory, and requests a token. After a failure it requests one again, which must not
+// reach the directory.
+func (d *directory) logIn(t *testing.T, login *passwordLogin) error {
+	t.Helper()
+	listener := bufconn.Listen(1 << 16)
+	service := grpc.NewServer()
+	Ydb_Auth_V1.RegisterAuthServiceServer(service, d)
+	go func() { _ = service.Serve(listener) }() // until GracefulStop
+	defer service.GracefulStop()
+
+	login.user = "u"
+	login.host = "127.0.0.1:0"
+	login.dial = []grpc.DialOption{
+		grpc.WithTransportCredentials(insecure.NewCredentials()),
+		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) { return listener.DialContext(ctx) }),
+	}
+	defer accounts.Delete([2]string{login.host, login.user})
+	source, err := login.open()
+	testcheck.Must(t, err)
+
+	_, err = source.Token(t.Context())
+	if err != nil {
+		_, _ = source.Token(t.Context()) // The caller checks d.asked.
+	}
+	return err
+}
+
 func TestLoginNamesTheDatabaseOnlyForAnUnknownUser(t *testing.T) {
 	const database, unknown, wrong = "/root/tenant", "Cannot find user: u", "Invalid password"
 	once, twice := []string{""}, []string{"", database}
@@ -152,28 +180,60 @@ func TestLoginNamesTheDatabaseOnlyForAnUnknownUser(t *testing.T) {
 		"unknown everywhere":          {&directory{home: "/root/other", unknown: unknown}, "right", false, twice},
 	} {
 		t.Run(name, func(t *testing.T) {
-			listener := bufconn.Listen(1 << 16)
-			service := grpc.NewServer()
-			Ydb_Auth_V1.RegisterAuthServiceServer(service, c.users)
-			go func() { _ = service.Serve(listener) }() // until Stop
-			defer service.Stop()
-
-			login := &passwordLogin{user: "u", password: c.password, host: "127.0.0.1:0", database: database, dial: []grpc.DialOption{
-				grpc.WithTransportCredentials(insecure.NewCredentials()),
-				grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) { return listener.DialContext(ctx) }),
-			}}
-			defer accounts.Delete([2]string{login.host, login.user})
-			source, err := login.open()
-			testcheck.Must(t, err)
-
-			_, err = source.Token(t.Context())
+			err := c.users.logIn(t, &passwordLogin{password: c.password, database: database})
 			if (err == nil) != c.accepted || errors.Is(err, ErrLoginRejected) == c.accepted {
 				t.Errorf("got %v", err)
 			}
-			service.GracefulStop()
 			if !slices.Equal(c.users.asked, c.asked) {
 				t.Errorf("the logins named the databases %q, want %q", c.users.asked, c.asked)
 			}
 		})
 	}
+}
+
+func TestLoginWithHiddenReasons(t *testing.T) {
+	const database, set, remove = "/root/tenant", "set --ydb-user-in-database", "remove --ydb-user-in-database"
+	for name, c := range map[string]struct {
+		home, password string
+		inDatabase     bool
+		named, advice  string // advice is empty if the login succeeds
+	}{
+		"user of the cluster":   {password: "right"},
+		"user of the database":  {home: database, password: "right", inDatabase: true, named: database},
+		"missing setting":       {home: database, password: "right", advice: set},
+		"needless setting":      {password: "right", inDatabase: true, named: database, advice: remove},
+		"wrong in the cluster":  {password: "other", advice: set},
+		"wrong in the database": {home: database, password: "other", inDatabase: true, named: database, advice: remove},
+	} {
+		for _, text := range []string{"", "Authentication failed", "Invalid user or password"} {
+			users := &directory{home: c.home, unknown: text, wrong: text}
+			err := users.logIn(t, &passwordLogin{password: c.password, database: database, inDatabase: c.inDatabase})
+
+			if c.advice == "" {
+				testcheck.Must(t, err)
+			} else if !errors.Is(err, ErrLoginRejected) || !strings.Contains(err.Error(), c.advice) {
+				t.Errorf("%s, text %q: got %v, want the advice to %s", name, text, err, c.advice)
+			}
+			if !slices.Equal(users.asked, []string{c.named}) {
+				t.Errorf("%s, text %q: the logins named the databases %q, want only %q", name, text, users.asked, c.named)
+			}
+		}
+	}
+}
+
+func TestRejectionWithAReasonGetsNoAdvice(t *testing.T) {
+	for _, reason := range []string{"Invalid password", "Cannot find user 'u'", "User u login denied: too many failed password attempts", noSigningKey} {
+		users := &directory{unknown: reason, wrong: reason}
+		err := users.logIn(t, &passwordLogin{password: "other", database: "/root/tenant"})
+
+		if err == nil || !strings.Contains(err.Error(), reason) || strings.Contains(err.Error(), "--ydb-user-in-database") {
+			t.Errorf("%s: got %v", reason, err)
+		}
+	}
+}
+
+func TestUserInDatabaseReachesTheLogin(t *testing.T) {
+	address := new(issuer).serveGRPC(t, &server{}, nil)
+	c := dial(t, Options{DSN: "grpc://" + address + "/local", User: t.Name(), Password: "hush", UserInDatabase: true})
+	wantNotReady(t, c, "remove --ydb-user-in-database")
 }

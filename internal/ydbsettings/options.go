@@ -18,6 +18,7 @@ func Options(cfg config.Config, log *slog.Logger) ydb.Options {
 		CAFile:    cfg.YDBCAFile,
 		Logger:    log,
 
+		UserInDatabase:        cfg.YDBUserInDatabase,
 		PasswordFile:          cfg.YDBPasswordFile,
 		ServiceAccountKey:     string(cfg.YDBSAKey),
 		ServiceAccountKeyFile: cfg.YDBSAKeyFile,
