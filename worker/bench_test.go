@@ -3,7 +3,6 @@ package worker_test
 import (
 	"context"
 	"fmt"
-	"log/slog"
 	"strconv"
 	"sync/atomic"
 	"testing"
@@ -23,11 +22,7 @@ func BenchmarkWorker(b *testing.B) {
 	for _, suffix := range []string{"", ".fifo"} {
 		for _, concurrency := range []int{10, 100} {
 			b.Run(fmt.Sprintf("q%s/concurrency=%d", suffix, concurrency), func(b *testing.B) {
-				s, closeAll, err := open(slog.New(slog.DiscardHandler))
-				testcheck.Must(b, err)
-				s.t = b
-				var idle func()
-				s.client, idle, _ = s.dial()
+				s := newStack(b)
 				url := s.create("q"+suffix, nil)
 				round := 0
 				for b.Loop() {
@@ -38,8 +33,6 @@ func BenchmarkWorker(b *testing.B) {
 					s.empty(url, each, concurrency)
 				}
 				b.ReportMetric(float64(b.N*each)/b.Elapsed().Seconds(), "messages/s")
-				idle()
-				testcheck.Must(b, closeAll())
 			})
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 
 	"sqsgate/codec"
+	"sqsgate/internal/testgateway"
 	"sqsgate/worker"
 )
 
@@ -201,9 +202,9 @@ func (g gzipped) record() (codec.Record, error) {
 // exampleQueue starts a gateway in memory with a queue that holds messages: texts
 // sent through SQS, and what a Topic API writer has compressed.
 func exampleQueue(name string, messages ...any) (client *sqs.Client, url string, done func()) {
-	s, closeAll, err := open(slog.New(slog.DiscardHandler))
+	g, err := testgateway.Open(testgateway.Options{})
 	check(err)
-	client, idle, _ := s.dial()
+	client = g.Client
 	ctx := context.Background()
 	in := &sqs.CreateQueueInput{QueueName: &name}
 	fifo := name == "account.fifo"
@@ -216,7 +217,7 @@ func exampleQueue(name string, messages ...any) (client *sqs.Client, url string,
 		switch m := one.(type) {
 		case gzipped:
 			r, err := m.record()
-			check(errors.Join(err, s.write(ctx, name, r)))
+			check(errors.Join(err, g.Write(ctx, name, r)))
 		case string:
 			send := &sqs.SendMessageInput{QueueUrl: out.QueueUrl, MessageBody: &m}
 			if fifo {
@@ -226,10 +227,7 @@ func exampleQueue(name string, messages ...any) (client *sqs.Client, url string,
 			check(err)
 		}
 	}
-	return client, *out.QueueUrl, func() {
-		idle()
-		check(closeAll())
-	}
+	return client, *out.QueueUrl, func() { check(g.Close()) }
 }
 
 func check(err error) {

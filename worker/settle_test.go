@@ -206,7 +206,7 @@ func TestOutage(t *testing.T) {
 	bubble(t, func(t *testing.T, s *stack) {
 		url := s.create("q", nil)
 		s.send(url, "x")
-		client, cut := s.connect()
+		client, cut := s.gateway.Connect()
 		cut()
 		f := &switching{SQS: client}
 		seen := newJournal()

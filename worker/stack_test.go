@@ -2,45 +2,32 @@ package worker_test
 
 import (
 	"context"
-	"errors"
 	"io"
 	"log/slog"
-	"net"
-	"net/http"
 	"strconv"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
-	"github.com/aws/aws-sdk-go-v2/credentials"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
 	"go.uber.org/goleak"
 
-	"sqsgate/codec"
-	"sqsgate/gateway"
-	"sqsgate/gateway/catalog"
 	"sqsgate/internal/testcheck"
-	"sqsgate/internal/testserver"
-	"sqsgate/internal/testsize"
-	"sqsgate/partition"
-	"sqsgate/topicd"
+	"sqsgate/internal/testgateway"
 	"sqsgate/worker"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// stack is a gateway over an in-memory topic server, served by a real HTTP server on pipes. It runs in
-// a synctest bubble, where time passes when all goroutines are blocked.
+// stack is a gateway in memory. It runs in a synctest bubble, where time passes when all goroutines are blocked.
 type stack struct {
-	t      testing.TB
-	listen *pipes
-	pool   *partition.Pool
-	client *sqs.Client
+	t       testing.TB
+	gateway *testgateway.Gateway
+	client  *sqs.Client
 }
 
 // bubble runs test in virtual time with a stack.
@@ -52,131 +39,16 @@ func bubble(t *testing.T, test func(t *testing.T, s *stack)) {
 
 func newStack(t testing.TB) *stack {
 	t.Helper()
-	testsize.LimitVirtualTime(t)
-
-	s, closeAll, err := open(slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn})))
-	testcheck.Must(t, err)
-	s.t = t
-	t.Cleanup(func() {
-		if err := closeAll(); err != nil {
-			t.Error(err)
-		}
-	})
-	s.client, _ = s.connect()
-	return s
-}
-
-// seldom is the server's housekeeping interval. The default of seconds would mean thousands of
-// runs in hours of virtual time.
-const seldom = time.Hour
-
-// open starts the stack and returns a function that stops it.
-func open(log *slog.Logger) (*stack, func() error, error) {
-	server, err := testserver.Open(topicd.Options{RetentionEvery: seldom})
-	if err != nil {
-		return nil, nil, err
-	}
-	o := gateway.Options{Logger: log}
-	if err := o.Connect(gateway.BackendOptions{Conn: server.Conn, Catalog: catalog.Options{RefreshInterval: seldom}}); err != nil {
-		return nil, nil, err
-	}
-	front, err := gateway.New(o)
-	if err != nil {
-		return nil, nil, err
-	}
-
-	var connections sync.WaitGroup
-	web := &http.Server{Handler: front.Handler(), ReadHeaderTimeout: time.Minute}
-	web.ConnState = func(_ net.Conn, state http.ConnState) {
-		if state == http.StateNew {
-			connections.Add(1)
-		}
-		if state == http.StateClosed {
-			connections.Done()
-		}
-	}
-
-	s := &stack{listen: newPipes(), pool: o.Pool}
-	running, stop := context.WithCancel(context.Background())
-	ended := make(chan error, 2)
-	go func() { ended <- o.Catalog.Run(running) }()
-	go func() {
-		err := web.Serve(s.listen)
-		if errors.Is(err, http.ErrServerClosed) {
-			err = nil
-		}
-		ended <- err
-	}()
-	return s, func() error {
-		ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
-		defer cancel()
-		err := errors.Join(web.Close(), o.Pool.Close(ctx), o.Consumer.Close(ctx))
-		connections.Wait() // A request outlives its client, for at most the gateway's request timeout.
-		stop()
-		return errors.Join(err, <-ended, <-ended, server.Close())
-	}, nil
-}
-
-// write puts a record into the topic of a standard queue, as a Topic API writer
-// does.
-func (s *stack) write(ctx context.Context, queue string, r codec.Record) error {
-	return s.pool.Write(ctx, partition.Topic{Path: "/local/" + queue}, []partition.Message{{Record: r}})[0].Err
-}
-
-// connect returns a new client, and a function that breaks its connections and prevents new ones.
-func (s *stack) connect() (*sqs.Client, func()) {
-	s.t.Helper()
-	client, idle, cut := s.dial()
-	s.t.Cleanup(idle)
-	return client, cut
-}
-
-// dial returns a new client and two functions. idle closes its idle connections, and cut breaks its connections and
-// prevents new ones.
-func (s *stack) dial() (client *sqs.Client, idle, cut func()) {
-	var dead atomic.Bool
-	var mu sync.Mutex
-	var open []net.Conn
-	transport := &http.Transport{DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
-		if dead.Load() {
-			return nil, errors.New("cut off")
-		}
-		c, err := s.listen.dial(ctx)
-		mu.Lock()
-		defer mu.Unlock()
-		open = append(open, c)
-		return c, err
-	}}
-	client = sqs.New(sqs.Options{
-		Region: "us-east-1", BaseEndpoint: aws.String("http://gateway"),
-		Credentials: credentials.NewStaticCredentialsProvider("test", "test", ""),
-		HTTPClient:  &http.Client{Transport: transport},
-	})
-	return client, transport.CloseIdleConnections, func() {
-		dead.Store(true)
-		mu.Lock()
-		defer mu.Unlock()
-		for _, c := range open {
-			if c != nil {
-				_ = c.Close() // breaks the connection on purpose
-			}
-		}
-	}
+	g := testgateway.Start(t, testgateway.Options{})
+	return &stack{t: t, gateway: g, client: g.Client}
 }
 
 // create creates a queue and returns its URL.
 func (s *stack) create(name string, attributes map[string]string) string {
 	s.t.Helper()
-	if strings.HasSuffix(name, ".fifo") {
-		all := map[string]string{"FifoQueue": "true"}
-		for k, v := range attributes {
-			all[k] = v
-		}
-		attributes = all
-	}
-	out, err := s.client.CreateQueue(s.t.Context(), &sqs.CreateQueueInput{QueueName: &name, Attributes: attributes})
+	url, err := s.gateway.CreateQueue(s.t.Context(), name, attributes)
 	testcheck.Must(s.t, err)
-	return *out.QueueUrl
+	return url
 }
 
 // redrive returns the attributes of a queue with the named dead-letter queue.
@@ -330,40 +202,3 @@ func pass(ctx context.Context, d time.Duration) error {
 		return context.Cause(ctx)
 	}
 }
-
-// pipes is a listener in memory.
-type pipes struct {
-	accept chan net.Conn
-	closed chan struct{}
-	once   sync.Once
-}
-
-func newPipes() *pipes { return &pipes{accept: make(chan net.Conn), closed: make(chan struct{})} }
-
-func (p *pipes) dial(ctx context.Context) (net.Conn, error) {
-	near, far := net.Pipe()
-	select {
-	case p.accept <- far:
-		return near, nil
-	case <-p.closed:
-		return nil, net.ErrClosed
-	case <-ctx.Done():
-		return nil, ctx.Err()
-	}
-}
-
-func (p *pipes) Accept() (net.Conn, error) {
-	select {
-	case c := <-p.accept:
-		return c, nil
-	case <-p.closed:
-		return nil, net.ErrClosed
-	}
-}
-
-func (p *pipes) Close() error {
-	p.once.Do(func() { close(p.closed) })
-	return nil
-}
-
-func (p *pipes) Addr() net.Addr { return &net.UnixAddr{Name: "memory", Net: "pipe"} }

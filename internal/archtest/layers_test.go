@@ -76,6 +76,7 @@ var layers = []layer{
 	{"internal/testcluster", []string{"config", "internal/ydb", "internal/ydbsettings"}, "only for the cluster test"},
 	{"internal/testcheck", nil, "a leaf"},
 	{"internal/testenv", nil, "a leaf"},
+	{"internal/testgateway", []string{"codec", "gateway", "partition", "topicd", "internal/testcheck", "internal/testpipe", "internal/testserver", "internal/testsize"}, "only for the tests of the client libraries"},
 	{"internal/testpipe", nil, "a leaf"},
 	{"internal/testport", []string{"internal/testcheck"}, "only for tests"},
 	{"internal/testfault", nil, "a leaf"},
@@ -104,6 +105,8 @@ var layers = []layer{
 	{"topicd/internal/ingress", nil, "the limits on the bytes of requests in flight; it knows no topic"},
 	{"config", []string{"codec", "gateway/api", "internal/human", "gateway/sns"}, "settings are plain data; names and numbers come from where they are used"},
 	{"worker", []string{"codec"}, "for programs that consume queues; no server package imports it"},
+	{"publisher", nil, "for programs that send to queues; no server package imports it"},
+	{"tests/libraries", nil, "only tests"},
 	{"tests/compat/statuses", nil, "a tool for CI; it knows only the built binaries"},
 	{"tests/compat/names", nil, "a tool for CI"},
 	{"gateway/internal/suite", nil, "only tests"},
@@ -119,10 +122,11 @@ func TestLayers(t *testing.T) {
 }
 
 // The root internal folder holds only what the layers share. A package that is built on a layer
-// belongs in the internal folder of that layer.
+// belongs in the internal folder of that layer. The exception is the test gateway of the client
+// libraries, whose tests cannot import from gateway/internal.
 func TestSharedPackagesImportNoLayer(t *testing.T) {
 	for _, s := range tree(t) {
-		if s.test || !within(s.pkg, "internal") {
+		if s.test || !within(s.pkg, "internal") || s.pkg == "internal/testgateway" {
 			continue
 		}
 		for _, imported := range s.imports {
@@ -197,12 +201,12 @@ func TestLibrariesInOnePlace(t *testing.T) {
 		{"github.com/ydb-platform/ydb-go-sdk", []string{"internal/ydb", "topicd/topictest", "cmd/sqsload/topic", "e2e"}}, // the load test's clients are users of the SDK
 		{"github.com/ydb-platform/ydb-go-yc", []string{"internal/ydb"}},
 		{"github.com/fullstorydev/grpchan", []string{"internal/ydb"}},
-		{"github.com/cockroachdb/pebble", []string{"topicd", "e2e", "internal/testserver"}},
-		{"github.com/aws", []string{"cmd/sqsload", "cmd/sqsimport", "e2e", "worker"}},
+		{"github.com/cockroachdb/pebble", []string{"topicd", "e2e", "internal/testgateway", "internal/testserver"}},
+		{"github.com/aws", []string{"cmd/sqsload", "cmd/sqsimport", "e2e", "internal/testgateway", "publisher", "worker"}},
 		{"github.com/alecthomas/kong", []string{"config", "cmd", "internal/testcluster"}},
 		{"go.opentelemetry.io", []string{"internal/tracing"}},
 		{"github.com/gorilla/mux", []string{"gateway"}},
-		{"testing", []string{"topicd/topictest", "e2e", "internal/testcheck", "internal/testfault", "internal/testport", "internal/testserver", "internal/testsize"}},
+		{"testing", []string{"topicd/topictest", "e2e", "internal/testcheck", "internal/testfault", "internal/testgateway", "internal/testport", "internal/testserver", "internal/testsize"}},
 		{module + "/" + gatewayHarness, nil}, // only for tests
 		{"log", nil},                         // use log/slog
 		{"C", nil},                           // builds without a C compiler
