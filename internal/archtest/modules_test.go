@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"golang.org/x/mod/modfile"
@@ -37,6 +38,18 @@ func requirements(t *testing.T, dir string) map[string]string {
 		versions[r.Mod.Path] = r.Mod.Version
 	}
 	return versions
+}
+
+// A program that only sends should not have to link the server's dependencies.
+func TestPublisherLinksOnlyTheAWSSDK(t *testing.T) {
+	for _, p := range newLoader(t, moduleRoot(t), "./publisher").packages {
+		host, _, _ := strings.Cut(p.ImportPath, "/")
+		standard := !strings.Contains(host, ".") && !within(p.ImportPath, module)
+		sdk := within(p.ImportPath, "github.com/aws/aws-sdk-go-v2") || within(p.ImportPath, "github.com/aws/smithy-go")
+		if !standard && !sdk && p.ImportPath != module+"/publisher" {
+			t.Errorf("publisher links %s, want only the standard library and the AWS SDK", p.ImportPath)
+		}
+	}
 }
 
 // The old SDK is large, so the first `make test` should not have to download and compile it.

@@ -26,7 +26,7 @@ func check(names, released []string, file, allowed string) error {
 		case slices.Contains(released, name):
 			reject("is already released; remove the line")
 		case !slices.Contains(names, name):
-			reject("is not an exported name outside worker and codec; correct or remove the line")
+			reject("is not an exported name outside publisher, worker and codec; correct or remove the line")
 		case len(words) == 1:
 			reject("has no reason; write after the name why it must be exported")
 		}

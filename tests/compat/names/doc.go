@@ -1,5 +1,5 @@
 // Command names lists the exported names of the module in the current directory, and rejects those that are
-// neither released nor allowed. It leaves out the packages worker and codec. See ../README.md.
+// neither released nor allowed. It leaves out the packages publisher, worker and codec. See ../README.md.
 //
 // Usage:
 //

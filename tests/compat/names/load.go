@@ -30,7 +30,7 @@ func (p listedPackage) isRestricted() bool {
 	}
 
 	path := p.pathInModule()
-	return !isInternal(path) && path != "worker" && path != "codec"
+	return !isInternal(path) && path != "publisher" && path != "worker" && path != "codec"
 }
 
 // pathInModule omits the module's path, so that the lists stay valid after make rename-module.

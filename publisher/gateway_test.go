@@ -1,0 +1,99 @@
+package publisher_test
+
+import (
+	"errors"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/sqs"
+	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
+
+	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testgateway"
+	"sqsgate/publisher"
+)
+
+// openOnGateway creates a queue, and opens a Publisher by the queue's name.
+func openOnGateway(t testing.TB, name string, attributes map[string]string) (p *publisher.Publisher, client *sqs.Client, url string) {
+	t.Helper()
+	g := testgateway.Start(t, testgateway.Options{FIFORate: 1_000_000}) // so that benchmarks do not wait for the rate
+	url, err := g.CreateQueue(t.Context(), name, attributes)
+	testcheck.Must(t, err)
+
+	p, err = publisher.Open(t.Context(), publisher.Options{Client: g.Client, QueueName: name})
+	testcheck.Must(t, err)
+	return p, g.Client, url
+}
+
+func TestMessageArrivesAsSent(t *testing.T) {
+	for queue, delay := range map[string]time.Duration{"q": 5 * time.Second, "q.fifo": 0} {
+		synctest.Test(t, func(t *testing.T) {
+			p, client, url := openOnGateway(t, queue, nil)
+			begin := time.Now()
+			attributes := map[string]types.MessageAttributeValue{"key": {DataType: aws.String("Binary"), BinaryValue: []byte{0xff}}}
+			receipt, err := p.Publish(t.Context(), publisher.Message{Body: "<größe>", GroupID: "g", Delay: delay, Attributes: attributes})
+			testcheck.Must(t, err)
+
+			out, err := client.ReceiveMessage(t.Context(), &sqs.ReceiveMessageInput{
+				QueueUrl: &url, WaitTimeSeconds: 20,
+				MessageAttributeNames: []string{"All"}, MessageSystemAttributeNames: []types.MessageSystemAttributeName{"All"},
+			})
+			testcheck.Must(t, err)
+			if len(out.Messages) != 1 {
+				t.Fatalf("received %d messages, want 1", len(out.Messages))
+			}
+
+			m := out.Messages[0]
+			expectEqual(t, "the body", *m.Body, "<größe>")
+			expectEqual(t, "the group", m.Attributes["MessageGroupId"], "g")
+			expectEqual(t, "the attribute", string(m.MessageAttributes["key"].BinaryValue), "\xff")
+			expectEqual(t, "the delay", time.Since(begin).Round(time.Second), delay)
+			expectEqual(t, "the receipt", receipt, publisher.Receipt{MessageID: *m.MessageId, SequenceNumber: m.Attributes["SequenceNumber"]})
+		})
+	}
+}
+
+func TestInvalidMessagesFailNoOthers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p, _, _ := openOnGateway(t, "q.fifo", map[string]string{"MaximumMessageSize": "1024"})
+		var callers sync.WaitGroup
+		for want, m := range map[string]publisher.Message{
+			"MessageBody":            {},
+			"InvalidMessageContents": {Body: "\x00"},
+			"1024 bytes":             {Body: strings.Repeat("x", 1025)},
+			"MessageGroupId":         {Body: "x", GroupID: "two words"},
+			"MessageDeduplicationId": {Body: "x", DeduplicationID: strings.Repeat("x", 129)},
+			"DataType":               {Body: "x", Attributes: map[string]types.MessageAttributeValue{"untyped": {}}},
+		} {
+			callers.Go(func() {
+				_, err := p.Publish(t.Context(), m)
+				expectText(t, err, want)
+			})
+			callers.Go(func() {
+				_, err := p.Publish(t.Context(), publisher.Message{Body: "valid"})
+				expectIs(t, err, nil)
+			})
+		}
+		callers.Wait()
+	})
+}
+
+func TestMissingQueue(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p, client, url := openOnGateway(t, "q", nil)
+		_, err := client.DeleteQueue(t.Context(), &sqs.DeleteQueueInput{QueueUrl: &url})
+		testcheck.Must(t, err)
+
+		_, openErr := publisher.Open(t.Context(), publisher.Options{Client: client, QueueName: "q"})
+		_, sendErr := p.PublishAll(t.Context(), generate(100, inOwnGroup))
+		for _, err := range []error{openErr, sendErr} {
+			if !errors.As(err, new(*types.QueueDoesNotExist)) {
+				t.Errorf("got the error %v, want QueueDoesNotExist", err)
+			}
+		}
+	})
+}

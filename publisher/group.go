@@ -1,0 +1,101 @@
+package publisher
+
+import (
+	"container/list"
+	"math/rand/v2"
+	"time"
+)
+
+const (
+	minPause = 100 * time.Millisecond
+	maxPause = 5 * time.Second
+)
+
+// group is the state of one message group. The messages without a group ID form one group too.
+type group struct {
+	id       string
+	waiting  deque[*item]
+	inFlight int           // requests; at most one in a FIFO queue
+	turn     *list.Element // in Publisher.turns, or nil
+
+	// These two are set by a temporary failure, and reset when a message is stored.
+	lastFailure error
+	backoff     time.Duration
+
+	pause *time.Timer // nil unless the group is paused
+}
+
+// needsOwnBatch reports whether g may be throttled, which would fail the other groups of its batch too.
+func (g *group) needsOwnBatch() bool {
+	if g.lastFailure != nil || g.waiting.len() >= maxBatchMessages {
+		return true
+	}
+
+	bytes := 0
+	for it := range g.waiting.all {
+		bytes += it.size
+	}
+	return bytes >= maxBatchBytes
+}
+
+func (p *Publisher) groupLocked(id string) *group {
+	if p.groups[id] == nil {
+		p.groups[id] = &group{id: id}
+	}
+	return p.groups[id]
+}
+
+// scheduleLocked must follow every change of g. It keeps g in p.turns exactly while g may send,
+// and forgets g when it has no messages.
+func (p *Publisher) scheduleLocked(g *group) {
+	blocked := g.pause != nil || (p.fifo && g.inFlight > 0)
+	switch {
+	case blocked || g.waiting.len() == 0:
+		p.endTurnLocked(g)
+	case g.turn == nil:
+		g.turn = p.turns.pushBack(g)
+	}
+
+	if g.waiting.len() == 0 && g.inFlight == 0 {
+		p.forgetLocked(g)
+	}
+}
+
+func (p *Publisher) endTurnLocked(g *group) {
+	if g.turn != nil {
+		p.turns.remove(g.turn)
+		g.turn = nil
+	}
+}
+
+func (p *Publisher) forgetLocked(g *group) {
+	delete(p.groups, g.id)
+	if g.pause != nil {
+		g.pause.Stop()
+	}
+}
+
+// pauseLocked delays the next attempt of g, with jitter so that groups do not retry at the same time.
+func (p *Publisher) pauseLocked(g *group, failure error) {
+	g.lastFailure = failure
+	if g.pause != nil {
+		return
+	}
+
+	g.backoff = min(max(2*g.backoff, minPause), maxPause)
+	delay := g.backoff/2 + rand.N(g.backoff/2)
+	g.pause = time.AfterFunc(delay, func() { p.resume(g) })
+}
+
+func (p *Publisher) resume(g *group) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+
+	if p.groups[g.id] != g {
+		return // g was forgotten just as its timer fired
+	}
+
+	g.pause = nil
+	p.scheduleLocked(g)
+	p.dispatchLocked()
+}
