@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"sqsgate/cmd/sqsload/internal/cli"
 	"sqsgate/cmd/sqsload/internal/course"
 	"sqsgate/cmd/sqsload/report"
 )
@@ -63,7 +64,7 @@ func (b bounds) missed(r *report.Run) (names []string) {
 	case unmeasured(r) || r.Verdict().Missed:
 		names = append(names, "rate")
 	}
-	if p99 := r.Operation().P99MS; b.p99 > 0 && (p99 == 0 || p99 > milliseconds(b.p99)) {
+	if p99 := r.Operation().P99MS; b.p99 > 0 && (p99 == 0 || p99 > cli.Milliseconds(b.p99)) {
 		names = append(names, "p99")
 	}
 	return names
@@ -99,8 +100,8 @@ func unmeasured(r *report.Run) bool { return r.Operations != nil && r.Operations
 
 // judge stores the verdict in the report of a run.
 func (b bounds) judge(r *report.Run) {
-	failure := verdict(r)
-	result := &report.Result{Missed: b.missed(r), P99BoundMS: milliseconds(b.p99)}
+	failure := cli.Verdict(r)
+	result := &report.Result{Missed: b.missed(r), P99BoundMS: cli.Milliseconds(b.p99)}
 	result.Passed = len(result.Missed) == 0 && failure == nil && r.Cut == ""
 	if o := r.Operations; o != nil && o.Target > 0 {
 		result.Held = course.Held(r.Series, r.Seconds, o.Target)
@@ -139,7 +140,7 @@ func (b bounds) overall(runs, misses []*report.Run, conclusions ...string) {
 	result.Missed = slices.Compact(result.Missed)
 
 	for _, r := range runs {
-		if r.Cut != "" || verdict(r) != nil {
+		if r.Cut != "" || cli.Verdict(r) != nil {
 			result.Passed = false
 		}
 	}

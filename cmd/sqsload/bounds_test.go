@@ -15,6 +15,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"sqsgate/cmd/sqsload/internal/cli"
 	"sqsgate/cmd/sqsload/report"
 )
 
@@ -108,8 +109,8 @@ func TestFailOnMiss(t *testing.T) {
 }
 
 func TestFailureOutranksAMiss(t *testing.T) {
-	err := gateFlag{FailOnMiss: true}.gate(&report.Result{}, errBroken)
-	if !errors.Is(err, errBroken) || errors.As(err, new(missError)) {
+	err := gateFlag{FailOnMiss: true}.gate(&report.Result{}, cli.ErrBroken)
+	if !errors.Is(err, cli.ErrBroken) || errors.As(err, new(missError)) {
 		t.Errorf("got %v", err)
 	}
 }

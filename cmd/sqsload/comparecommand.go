@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"sqsgate/cmd/sqsload/internal/cli"
 	"sqsgate/cmd/sqsload/load"
 	"sqsgate/cmd/sqsload/process"
 	"sqsgate/cmd/sqsload/report"
@@ -27,10 +28,10 @@ type compareCommand struct {
 }
 
 // Run measures and prints the ratios.
-func (c *compareCommand) Run(ctx context.Context, console *streams) (err error) {
+func (c *compareCommand) Run(ctx context.Context, console *cli.Streams) (err error) {
 	sides, err := c.sides()
 	if err != nil {
-		return usageError{err}
+		return cli.Usage(err)
 	}
 	if err := report.Writable(c.Report); err != nil {
 		return err
@@ -51,7 +52,7 @@ func (c *compareCommand) Run(ctx context.Context, console *streams) (err error) 
 	for i, side := range sides {
 		url := side.at
 		pid := func() int { return c.PID }
-		flags := []string{quotaOff}
+		flags := []string{cli.QuotaOff}
 		secure := side.name == c.TLS
 		if secure {
 			flags = append(flags, tlsServerFlags...)
@@ -69,7 +70,7 @@ func (c *compareCommand) Run(ctx context.Context, console *streams) (err error) 
 			url = strings.Replace(url, "http://", "https://", 1)
 		}
 		if options[i], err = c.options(url); err != nil {
-			return usageError{err}
+			return cli.Usage(err)
 		}
 		options[i].ServerPID = pid
 		if secure {
@@ -81,7 +82,7 @@ func (c *compareCommand) Run(ctx context.Context, console *streams) (err error) 
 	if len(out.Rounds) == 0 {
 		return err
 	}
-	return errors.Join(err, out.Text(console.out), report.Write(c.Report, out))
+	return errors.Join(err, out.Text(console.Out), report.Write(c.Report, out))
 }
 
 // side is one of the two compared targets: the URL of an endpoint or the path of a binary.
@@ -115,18 +116,18 @@ func (c *compareCommand) sides() (out []side, err error) {
 }
 
 // measure runs the rounds. It stops at the first aborted round and discards that round.
-func (c *compareCommand) measure(ctx context.Context, s *streams, options [2]load.Options, out *report.Comparison) error {
+func (c *compareCommand) measure(ctx context.Context, s *cli.Streams, options [2]load.Options, out *report.Comparison) error {
 	var broken error
 	for n := range c.Rounds {
 		var round [2]*report.Run
 		for i, o := range options {
-			_, _ = fmt.Fprintf(s.live, "round %d of %d, %s, %s\n", n+1, c.Rounds, out.Names[i], (o.Warmup + o.Duration).Round(time.Second)) // Progress output is best effort.
-			r, err := c.load(ctx, s, o)
+			_, _ = fmt.Fprintf(s.Live, "round %d of %d, %s, %s\n", n+1, c.Rounds, out.Names[i], (o.Warmup + o.Duration).Round(time.Second)) // Progress output is best effort.
+			r, err := c.Load(ctx, s, o)
 			if r == nil || r.Cut != "" {
 				out.Cut = true
 				return errors.Join(broken, fmt.Errorf("load on %s: %w", out.Names[i], err))
 			}
-			broken = errors.Join(broken, err, verdict(r))
+			broken = errors.Join(broken, err, cli.Verdict(r))
 			round[i] = r
 		}
 		out.Add(round)

@@ -5,6 +5,7 @@ import (
 	"io"
 	"os"
 
+	"sqsgate/cmd/sqsload/internal/cli"
 	"sqsgate/cmd/sqsload/limits"
 )
 
@@ -13,21 +14,12 @@ import (
 type echoCommand struct{}
 
 // Run serves.
-func (*echoCommand) Run(ctx context.Context, s *streams) error {
+func (*echoCommand) Run(ctx context.Context, s *cli.Streams) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	go func() {
 		_, _ = io.Copy(io.Discard, os.Stdin) // A read error also stops the server.
 		cancel()
 	}()
-	return limits.Serve(ctx, s.out)
-}
-
-// echo returns the command line of the bare server, or nil if this executable cannot be found.
-func echo() []string {
-	self, err := os.Executable()
-	if err != nil {
-		return nil
-	}
-	return []string{self, "echo"}
+	return limits.Serve(ctx, s.Out)
 }

@@ -74,20 +74,6 @@ Examples:
 }
 
 // Help returns the details and examples for --help.
-func (*benchCommand) Help() string {
-	return `The quota benchmark drains backlogs of 100 MiB under the quotas of a public cloud, and measures how long other messages wait beside a backlog. It runs once, for three to five minutes, and the load flags do not apply to it.
-
-Examples:
-
-	sqsload bench --server bin/sqsgate
-	sqsload bench --server bin/sqsgate --only send --messages 0
-	sqsload bench --server bin/sqsgate --only ydb
-	sqsload bench --server bin/sqsgate --only round-trips,distance
-	sqsload bench --server bin/sqsgate --only quota
-	sqsload bench --server bin/sqsgate --only quota/backoff-small`
-}
-
-// Help returns the details and examples for --help.
 func (*rampCommand) Help() string {
 	return `A ramp ends at the first step that exceeds --p99 or --errors, or achieves less than 95% of its target rate. A step that may have missed only because of a pause is repeated once. With --fail-on-miss, the command misses if any ramp does not sustain --from.
 

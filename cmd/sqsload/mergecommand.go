@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"sqsgate/cmd/sqsload/internal/cli"
 	"sqsgate/cmd/sqsload/load"
 	"sqsgate/cmd/sqsload/report"
 )
@@ -17,7 +18,7 @@ type mergeCommand struct {
 }
 
 // Run reads and merges the reports, and prints the result.
-func (c *mergeCommand) Run(_ context.Context, s *streams) error {
+func (c *mergeCommand) Run(_ context.Context, s *cli.Streams) error {
 	runs, err := report.ReadAll(c.Reports)
 	if err != nil {
 		return err
@@ -31,5 +32,5 @@ func (c *mergeCommand) Run(_ context.Context, s *streams) error {
 	if r.Cut != "" {
 		err = fmt.Errorf("%w: %s", load.ErrCut, r.Cut)
 	}
-	return errors.Join(err, r.Text(s.out), verdict(r), keep(r, c.Report, c.HTML))
+	return errors.Join(err, r.Text(s.Out), cli.Verdict(r), keep(r, c.Report, c.HTML))
 }

@@ -7,6 +7,7 @@ import (
 	"math"
 	"time"
 
+	"sqsgate/cmd/sqsload/internal/cli"
 	"sqsgate/cmd/sqsload/internal/course"
 	"sqsgate/cmd/sqsload/internal/payload"
 	"sqsgate/cmd/sqsload/load"
@@ -35,14 +36,14 @@ const (
 // probe stores the message rate of a FIFO partition in the runs of a load with a rate. The limit must be
 // measured, because both the gateway and the cluster have one, and no attribute states either.
 // A failed probe only leaves a note, unless the command was interrupted.
-func (c *scaleCommand) probe(ctx context.Context, s *streams, o load.Options, runs []*report.Run) error {
+func (c *scaleCommand) probe(ctx context.Context, s *cli.Streams, o load.Options, runs []*report.Run) error {
 	last := runs[len(runs)-1]
 	if !last.FIFO || offered(last) == 0 || last.WriteSpeed == 0 || last.Cut != "" {
 		return nil
 	}
 
 	if !c.Quiet {
-		_, _ = fmt.Fprintf(s.live, "Measuring the message rate of one partition for up to %s.\n", maxProbeDuration) // Progress output is best effort.
+		_, _ = fmt.Fprintf(s.Live, "Measuring the message rate of one partition for up to %s.\n", maxProbeDuration) // Progress output is best effort.
 	}
 	rate, err := measureMessageRate(ctx, probeOptions(o, last))
 	for _, r := range runs {

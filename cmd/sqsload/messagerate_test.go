@@ -14,6 +14,7 @@ import (
 
 	"golang.org/x/time/rate"
 
+	"sqsgate/cmd/sqsload/internal/cli"
 	"sqsgate/cmd/sqsload/load"
 	"sqsgate/cmd/sqsload/sqs"
 )
@@ -55,7 +56,7 @@ func TestProbeMeasuresTheMessageRate(t *testing.T) {
 			runs := skewed(0, 200, 0, 1)
 			runs[0].Rate = 10.7
 			c := &scaleCommand{Target: 107, P99: time.Second}
-			err := c.probe(t.Context(), &streams{live: io.Discard}, load.Options{Endpoint: endpoint}, runs)
+			err := c.probe(t.Context(), &cli.Streams{Live: io.Discard}, load.Options{Endpoint: endpoint}, runs)
 			if err != nil || runs[0].MessageRate != want {
 				t.Errorf("%s: %g messages/s, %v; want %g", code, runs[0].MessageRate, err, want)
 			}

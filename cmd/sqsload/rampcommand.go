@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"sqsgate/cmd/sqsload/internal/cli"
 	"sqsgate/cmd/sqsload/load"
 	"sqsgate/cmd/sqsload/report"
 )
@@ -26,13 +27,13 @@ type rampCommand struct {
 }
 
 // Run ramps and prints a table.
-func (c *rampCommand) Run(ctx context.Context, s *streams) error {
+func (c *rampCommand) Run(ctx context.Context, s *cli.Streams) error {
 	o, err := c.options(c.Endpoint)
 	if err != nil {
 		return err
 	}
 	if err := c.check(); err != nil {
-		return usageError{err}
+		return cli.Usage(err)
 	}
 	if err := errors.Join(report.Writable(c.Report), report.Writable(c.HTML)); err != nil {
 		return err
@@ -52,7 +53,7 @@ func (c *rampCommand) Run(ctx context.Context, s *streams) error {
 		o.Partitions = n
 		one, err := c.climb(s, func(rate float64) (*report.Run, error) {
 			o.Rate = rate
-			return c.loadOnPartitions(ctx, s, o)
+			return c.LoadOnPartitions(ctx, s, o)
 		})
 		broken = errors.Join(broken, err)
 		if len(one.steps) > 0 {
@@ -70,7 +71,7 @@ func (c *rampCommand) Run(ctx context.Context, s *streams) error {
 	runs := summary.Runs
 	result := runs[len(runs)-1].Overall
 	result.Passed = result.Passed && broken == nil
-	err = errors.Join(broken, c.print(s.out, ramps, summary), report.Write(c.Report, runs), writeRendered(c.HTML, summary.Render))
+	err = errors.Join(broken, c.print(s.Out, ramps, summary), report.Write(c.Report, runs), writeRendered(c.HTML, summary.Render))
 	return c.gate(result, err)
 }
 
@@ -82,7 +83,7 @@ type ramp struct {
 }
 
 // climb raises the rate until a step misses a bound or is aborted, or no step is left.
-func (c *rampCommand) climb(s *streams, load func(rate float64) (*report.Run, error)) (one ramp, broken error) {
+func (c *rampCommand) climb(s *cli.Streams, load func(rate float64) (*report.Run, error)) (one ramp, broken error) {
 	rate := c.From
 	for range c.Steps {
 		r, err := c.bounds().measure(s, func() (*report.Run, error) { return load(rate) })
@@ -94,7 +95,7 @@ func (c *rampCommand) climb(s *streams, load func(rate float64) (*report.Run, er
 			return one, errors.Join(broken, fmt.Errorf("ramp at %.0f/s: %w", rate, err))
 		}
 
-		broken = errors.Join(broken, err, verdict(r))
+		broken = errors.Join(broken, err, cli.Verdict(r))
 		if len(r.Result.Missed) > 0 {
 			break
 		}

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"sqsgate/cmd/sqsload/internal/cli"
 	"sqsgate/cmd/sqsload/report"
 )
 
@@ -43,7 +44,7 @@ func TestRampConclusion(t *testing.T) {
 		{[]*report.Run{good(), aborted}, "sustained 1000 messages/s (100 operations/s). The ramp was aborted.", false},
 	} {
 		loads := 0
-		one, err := c.climb(&streams{live: io.Discard}, func(rate float64) (*report.Run, error) {
+		one, err := c.climb(&cli.Streams{Live: io.Discard}, func(rate float64) (*report.Run, error) {
 			r := tc.attempts[loads]
 			r.Rate = rate
 			loads++

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"sqsgate/cmd/sqsload/internal/cli"
 	"sqsgate/cmd/sqsload/internal/course"
 	"sqsgate/cmd/sqsload/report"
 )
@@ -14,7 +15,7 @@ const repeatedNote = "This load was repeated, because a pause may have caused it
 // paused reports whether a pause may be the only cause of a run's miss.
 func (b bounds) paused(r *report.Run) bool {
 	missed := b.missed(r)
-	if len(missed) == 0 || r.Cut != "" || verdict(r) != nil {
+	if len(missed) == 0 || r.Cut != "" || cli.Verdict(r) != nil {
 		return false
 	}
 	if course.PausedBeforeErrors(r.Series, r.Seconds) {
@@ -26,14 +27,14 @@ func (b bounds) paused(r *report.Run) bool {
 		call = "life"
 	}
 	onlyLatency := slices.Equal(missed, []string{"p99"})
-	return onlyLatency && course.Spiked(course.Measured(r.Series, r.Seconds), call, milliseconds(b.p99))
+	return onlyLatency && course.Spiked(course.Measured(r.Series, r.Seconds), call, cli.Milliseconds(b.p99))
 }
 
 // measure runs a load and judges it. If a pause may have caused a miss, it runs the load once more, and returns that run.
-func (b bounds) measure(s *streams, load func() (*report.Run, error)) (*report.Run, error) {
+func (b bounds) measure(s *cli.Streams, load func() (*report.Run, error)) (*report.Run, error) {
 	r, err := load()
 	if err == nil && b.paused(r) {
-		_, _ = fmt.Fprintln(s.live, "A pause may have caused a miss, so the load is repeated.") // The report notes it too.
+		_, _ = fmt.Fprintln(s.Live, "A pause may have caused a miss, so the load is repeated.") // The report notes it too.
 		r, err = load()
 		if r != nil {
 			r.Notes = append(r.Notes, repeatedNote)
@@ -52,7 +53,7 @@ func (b bounds) shortfall(r *report.Run) string {
 	switch {
 	case r.Cut != "":
 		return "ABORTED: " + r.Cut
-	case verdict(r) != nil:
+	case cli.Verdict(r) != nil:
 		return "FAILED"
 	case b.paused(r):
 		return "uncertain: " + bound

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"sqsgate/cmd/sqsload/internal/cli"
 	"sqsgate/cmd/sqsload/report"
 	"sqsgate/cmd/sqsload/series"
 )
@@ -33,7 +34,7 @@ func TestPausedLoadIsRepeatedOnce(t *testing.T) {
 		"FAILED":         {lossy},
 	} {
 		loads := 0
-		r, err := b.measure(&streams{live: io.Discard}, func() (*report.Run, error) {
+		r, err := b.measure(&cli.Streams{Live: io.Discard}, func() (*report.Run, error) {
 			loads++
 			return attempts[loads-1], nil
 		})

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"sqsgate/cmd/sqsload/internal/cli"
 	"sqsgate/cmd/sqsload/page"
 	"sqsgate/cmd/sqsload/report"
 )
@@ -15,9 +16,9 @@ type reportCommand struct {
 }
 
 // Run reads the reports and writes the page.
-func (c *reportCommand) Run(context.Context, *streams) error {
+func (c *reportCommand) Run(context.Context, *cli.Streams) error {
 	if len(c.Reports) > 2 {
-		return usageError{fmt.Errorf("want one report or two, not %d", len(c.Reports))}
+		return cli.Usage(fmt.Errorf("want one report or two, not %d", len(c.Reports)))
 	}
 	if len(c.Reports) == 1 {
 		return c.render(c.Reports[0])

@@ -4,20 +4,16 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"os"
-	"slices"
 	"strings"
 	"time"
 
+	"sqsgate/cmd/sqsload/internal/cli"
 	"sqsgate/cmd/sqsload/load"
 	"sqsgate/cmd/sqsload/report"
 	"sqsgate/cmd/sqsload/sqs"
 	"sqsgate/internal/human"
 )
-
-// errBroken means that the report contains violations of the delivery guarantees.
-var errBroken = errors.New("delivery guarantees were violated; see the check above")
 
 // endpointFlag is the target of a load.
 type endpointFlag struct {
@@ -31,7 +27,7 @@ type skewFlag struct {
 
 // loadFlags describe a load, independently of its target.
 type loadFlags struct {
-	viewFlags
+	cli.ViewFlags
 	AllowRemote bool          `group:"connection" help:"Allow addresses other than loopback."`
 	Sign        bool          `group:"connection" help:"Sign requests with AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_SESSION_TOKEN and AWS_REGION."`
 	Timeout     time.Duration `group:"connection" default:"15s" help:"Timeout of each request."`
@@ -77,7 +73,7 @@ func (f *loadFlags) options(at string) (load.Options, error) {
 	o := load.Options{
 		Endpoint:    endpoints[0],
 		Others:      endpoints[1:],
-		Scenario:    canonicalScenario(string(f.Scenario)),
+		Scenario:    cli.CanonicalScenario(string(f.Scenario)),
 		Connections: f.Connections,
 		BodyBytes:   f.Body.maxBytes,
 		BodyLeast:   f.Body.minBytes,
@@ -127,13 +123,13 @@ type runCommand struct {
 }
 
 // Run measures and reports.
-func (c *runCommand) Run(ctx context.Context, s *streams) error {
+func (c *runCommand) Run(ctx context.Context, s *cli.Streams) error {
 	o, err := c.options(c.Endpoint)
 	if err != nil {
 		return err
 	}
 	if c.P99 < 0 {
-		return usageError{fmt.Errorf("--p99: want at least 0s, not %s", c.P99)}
+		return cli.Usage(fmt.Errorf("--p99: want at least 0s, not %s", c.P99))
 	}
 
 	o.Queue = c.Queue
@@ -142,7 +138,7 @@ func (c *runCommand) Run(ctx context.Context, s *streams) error {
 	o.MaxPartitions = c.Most
 	o.MaxReceives = c.MaxReceives
 	if o.Instance, o.Instances, err = instance(c.Instance); err != nil {
-		return usageError{err}
+		return cli.Usage(err)
 	}
 	partitions, err := c.connect(ctx, c.AllowRemote, c.tlsFlags)
 	if err != nil {
@@ -156,7 +152,7 @@ func (c *runCommand) Run(ctx context.Context, s *streams) error {
 	if err := errors.Join(report.Writable(c.Report), report.Writable(c.HTML)); err != nil {
 		return err
 	}
-	r, err := c.load(ctx, s, o)
+	r, err := c.Load(ctx, s, o)
 	if err != nil {
 		err = fmt.Errorf("load %s: %w", c.Scenario, err)
 	}
@@ -166,7 +162,7 @@ func (c *runCommand) Run(ctx context.Context, s *streams) error {
 
 	bounds{p99: c.P99}.judge(r)
 	err = errors.Join(err, keep(r, c.Report, c.HTML))
-	return c.gate(r.Result, errors.Join(r.Text(s.out), verdict(r), err))
+	return c.gate(r.Result, errors.Join(r.Text(s.Out), cli.Verdict(r), err))
 }
 
 // keep writes a report as JSON and as HTML. It skips a format whose path is empty.
@@ -176,21 +172,4 @@ func keep(r *report.Run, json, html string) error {
 		err = errors.Join(err, writePage(html, r))
 	}
 	return err
-}
-
-// verdict returns why a completed run failed, or nil. Individual request errors do not fail a run.
-func verdict(r *report.Run) error {
-	if r.Broken() > 0 {
-		return errBroken
-	}
-	codes := slices.Sorted(maps.Keys(r.Errors))
-	for _, code := range codes {
-		if strings.HasSuffix(code, sqs.WrongMD5) {
-			return fmt.Errorf("the server returned MD5 digests that do not match the bodies: %s, %d times", code, r.Errors[code])
-		}
-	}
-	if r.Calls["send"].Messages == 0 && slices.ContainsFunc(codes, func(code string) bool { return strings.HasPrefix(code, "send: ") }) {
-		return fmt.Errorf("no message was sent: %s", strings.Join(codes, ", "))
-	}
-	return nil
 }

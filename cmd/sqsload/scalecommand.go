@@ -7,6 +7,7 @@ import (
 	"math"
 	"time"
 
+	"sqsgate/cmd/sqsload/internal/cli"
 	"sqsgate/cmd/sqsload/load"
 	"sqsgate/cmd/sqsload/report"
 )
@@ -24,16 +25,16 @@ type scaleCommand struct {
 }
 
 // Run measures and reports a table.
-func (c *scaleCommand) Run(ctx context.Context, s *streams) error {
+func (c *scaleCommand) Run(ctx context.Context, s *cli.Streams) error {
 	o, err := c.options(c.Endpoint)
 	if err != nil {
 		return err
 	}
 	if o.Rate, err = c.rate(); err != nil {
-		return usageError{err}
+		return cli.Usage(err)
 	}
 	if c.FailOnMiss && o.Rate == 0 {
-		return usageError{errors.New("--fail-on-miss: give the load to sustain with --target or --rate")}
+		return cli.Usage(errors.New("--fail-on-miss: give the load to sustain with --target or --rate"))
 	}
 	if err := errors.Join(report.Writable(c.Report), report.Writable(c.HTML)); err != nil {
 		return err
@@ -46,13 +47,13 @@ func (c *scaleCommand) Run(ctx context.Context, s *streams) error {
 			return fmt.Errorf("partitions: want at least 1, not %d", n)
 		}
 		o.Partitions = n
-		r, err := c.bounds().measure(s, func() (*report.Run, error) { return c.loadOnPartitions(ctx, s, o) })
+		r, err := c.bounds().measure(s, func() (*report.Run, error) { return c.LoadOnPartitions(ctx, s, o) })
 		if err != nil {
 			broken = errors.Join(broken, fmt.Errorf("load %s on %d partitions: %w", c.Scenario, n, err))
 		}
 		if r != nil {
 			runs = append(runs, r)
-			broken = errors.Join(broken, verdict(r))
+			broken = errors.Join(broken, cli.Verdict(r))
 		}
 		if r == nil || r.Cut != "" {
 			break // The remaining counts would fail too.
@@ -64,7 +65,7 @@ func (c *scaleCommand) Run(ctx context.Context, s *streams) error {
 
 	broken = errors.Join(broken, c.probe(ctx, s, o, runs))
 	summary := c.summarize(runs)
-	err = errors.Join(broken, printScale(s.out, summary), report.Write(c.Report, runs), writeRendered(c.HTML, summary.Render))
+	err = errors.Join(broken, printScale(s.Out, summary), report.Write(c.Report, runs), writeRendered(c.HTML, summary.Render))
 	return c.gate(runs[len(runs)-1].Overall, err)
 }
 
@@ -90,7 +91,7 @@ func (c *scaleCommand) rate() (float64, error) {
 		return 0, errors.New("give either --target, in messages per second, or --rate, in operations per second")
 	}
 
-	switch canonicalScenario(string(c.Scenario)) {
+	switch cli.CanonicalScenario(string(c.Scenario)) {
 	case load.Send, load.Life, load.Soak, load.HotKey:
 		return c.Target, nil
 	case load.SendBatch, load.LifeBatch:

@@ -20,11 +20,5 @@ func TestScenarioNames(t *testing.T) {
 		if o, err := line.Run.options(line.Run.Endpoint); err != nil || o.Scenario != want {
 			t.Errorf("--scenario=%s: got %q, %v; want %q", name, o.Scenario, err, want)
 		}
-		bench := benchCommand{Only: []string{name}}
-		for _, aim := range aims() {
-			if got := bench.wants(aim.Scenario); got != (aim.Scenario == string(want)) {
-				t.Errorf("bench --only=%s: selects %s is %t", name, aim.Scenario, got)
-			}
-		}
 	}
 }

@@ -3,13 +3,11 @@ package main
 import (
 	"errors"
 	"fmt"
-	"math"
 	"strconv"
 	"strings"
-)
 
-// size is a number of bytes on the command line: 1024, 1KiB, 256k, 1M.
-type size int
+	"sqsgate/cmd/sqsload/internal/cli"
+)
 
 // sizes is one size or a range: 1KiB, 100B..64KiB.
 type sizes struct{ minBytes, maxBytes int }
@@ -20,7 +18,7 @@ func (s *sizes) UnmarshalText(text []byte) error {
 	if !two {
 		last = first
 	}
-	var minBytes, maxBytes size
+	var minBytes, maxBytes cli.Size
 	if err := errors.Join(minBytes.UnmarshalText([]byte(first)), maxBytes.UnmarshalText([]byte(last))); err != nil {
 		return err
 	}
@@ -46,22 +44,4 @@ func instance(text string) (i, n int, err error) {
 		return 0, 0, fmt.Errorf("--instance %q: want I/N, like 1/3", text)
 	}
 	return i, n, nil
-}
-
-// UnmarshalText reads a size.
-func (s *size) UnmarshalText(text []byte) error {
-	number := strings.ToLower(string(text))
-	number = strings.TrimSuffix(strings.TrimSuffix(number, "ib"), "b")
-	unit := 1
-	if rest, ok := strings.CutSuffix(number, "k"); ok {
-		number, unit = rest, 1<<10
-	} else if rest, ok := strings.CutSuffix(number, "m"); ok {
-		number, unit = rest, 1<<20
-	}
-	n, err := strconv.Atoi(number)
-	if err != nil || n < 0 || n > math.MaxInt32/unit {
-		return fmt.Errorf("%q is not a size such as 1024, 1KiB or 256k", text)
-	}
-	*s = size(n * unit)
-	return nil
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"text/tabwriter"
 
+	"sqsgate/cmd/sqsload/internal/cli"
 	"sqsgate/cmd/sqsload/page"
 	"sqsgate/cmd/sqsload/report"
 )
@@ -84,7 +85,7 @@ func sentences(all ...string) []string {
 
 // conclude adds the answer to --target. smallest is nil if no count sustains it, which may be so although a run passed.
 func (c *scaleCommand) conclude(s *page.Scale, d *demand, smallest *report.Run, anyPassed bool) {
-	s.P99MS = milliseconds(c.P99)
+	s.P99MS = cli.Milliseconds(c.P99)
 
 	goal := fmt.Sprintf("%.10g %s %s", c.Target, goalPhrase, c.P99)
 	switch {

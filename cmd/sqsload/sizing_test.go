@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"sqsgate/cmd/sqsload/internal/cli"
 	"sqsgate/cmd/sqsload/report"
 )
 
@@ -61,7 +62,7 @@ func TestUndeletedMessagesMissNoBound(t *testing.T) {
 func TestTargetCountsMessages(t *testing.T) {
 	for scenario, want := range map[string]float64{"cycle": 3000, "cycle-batch": 300, "send-batch": 300, "drain": 0} {
 		c := &scaleCommand{Target: 3000, P99: time.Second}
-		c.Scenario = canonicalScenario(scenario)
+		c.Scenario = cli.CanonicalScenario(scenario)
 		if got, err := c.rate(); got != want || (err != nil) != (want == 0) {
 			t.Errorf("%s: %g operations/s, %v; want %g", scenario, got, err, want)
 		}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"sqsgate/cmd/sqsload/internal/cli"
 	"sqsgate/cmd/sqsload/load"
 	"sqsgate/cmd/sqsload/process"
 	"sqsgate/cmd/sqsload/report"
@@ -14,7 +15,7 @@ import (
 
 // soakCommand holds a load for a long time, across crashes of the server.
 type soakCommand struct {
-	serverFlags
+	cli.ServerFlags
 	Duration time.Duration `group:"load" default:"1h" help:"Duration of the load."`
 	Rate     float64       `group:"load" default:"100" help:"Messages per second. Each is sent, received and deleted."`
 	Kill     time.Duration `group:"server" name:"kill-every" default:"0s" help:"Kill and restart the server at this interval; 0s means never."`
@@ -29,18 +30,18 @@ type soakCommand struct {
 const minKillInterval = 2 * time.Second
 
 // Run starts the server and holds the load.
-func (c *soakCommand) Run(ctx context.Context, s *streams) error {
+func (c *soakCommand) Run(ctx context.Context, s *cli.Streams) error {
 	if !(c.Rate > 0) {
-		return usageError{fmt.Errorf("--rate: want above 0, not %g", c.Rate)}
+		return cli.Usage(fmt.Errorf("--rate: want above 0, not %g", c.Rate))
 	}
 	if c.Kill != 0 && c.Kill < minKillInterval {
-		return usageError{fmt.Errorf("--kill-every: want at least %s, not %s", minKillInterval, c.Kill)}
+		return cli.Usage(fmt.Errorf("--kill-every: want at least %s, not %s", minKillInterval, c.Kill))
 	}
 	if err := errors.Join(report.Writable(c.Report), report.Writable(c.HTML)); err != nil {
 		return err
 	}
-	return c.observe(ctx, func(server *process.Server, topics *topic.Connection) error {
-		o, err := c.options(server)
+	return c.Observe(ctx, func(server *process.Server, topics *topic.Connection) error {
+		o, err := c.Options(server)
 		if err != nil {
 			return err
 		}
@@ -55,11 +56,11 @@ func (c *soakCommand) Run(ctx context.Context, s *streams) error {
 		if c.Kill > 0 {
 			o.Beside = func(ctx context.Context, note func(string)) error { return c.kill(ctx, server.Restart, note) }
 		}
-		r, err := c.load(ctx, s, o)
+		r, err := c.Load(ctx, s, o)
 		if r == nil {
 			return err
 		}
-		return errors.Join(err, r.Text(s.out), verdict(r), keep(r, c.Report, c.HTML))
+		return errors.Join(err, r.Text(s.Out), cli.Verdict(r), keep(r, c.Report, c.HTML))
 	})
 }
 

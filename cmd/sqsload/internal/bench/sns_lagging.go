@@ -1,4 +1,4 @@
-package main
+package bench
 
 import (
 	"context"
@@ -25,7 +25,7 @@ const (
 
 // lagging measures subscriptions whose queues limit the deliveries. The workloads wait for quotas and
 // not for cores, so each runs once.
-func (c *benchCommand) lagging(ctx context.Context, b *report.Bench) error {
+func (c *Command) lagging(ctx context.Context, b *report.Bench) error {
 	for _, workload := range []func(context.Context, *report.Bench) error{c.laggingSpeeds, c.laggingSplits, c.laggingPauses, c.laggingStart} {
 		if err := workload(ctx, b); err != nil {
 			return err
@@ -34,7 +34,7 @@ func (c *benchCommand) lagging(ctx context.Context, b *report.Bench) error {
 	return nil
 }
 
-func (c *benchCommand) laggingSpeeds(ctx context.Context, b *report.Bench) error {
+func (c *Command) laggingSpeeds(ctx context.Context, b *report.Bench) error {
 	// With the smallest budget, the cache cannot hold the backlog.
 	return c.withQuota(ctx, func(server *process.Server) error {
 		share, err := lagging.SlowestShare(ctx, server)
@@ -47,7 +47,7 @@ func (c *benchCommand) laggingSpeeds(ctx context.Context, b *report.Bench) error
 }
 
 // laggingSplits runs the three workloads that wait for a split side by side.
-func (c *benchCommand) laggingSplits(ctx context.Context, b *report.Bench) error {
+func (c *Command) laggingSplits(ctx context.Context, b *report.Bench) error {
 	var bySends, firstDelivery time.Duration
 	var byDeliveries lagging.Split
 	group, ctx := errgroup.WithContext(ctx)
@@ -82,7 +82,7 @@ func (c *benchCommand) laggingSplits(ctx context.Context, b *report.Bench) error
 	return nil
 }
 
-func (c *benchCommand) laggingPauses(ctx context.Context, b *report.Bench) error {
+func (c *Command) laggingPauses(ctx context.Context, b *report.Bench) error {
 	return c.withSeparateTopicd(ctx, func(topics, gateway *process.Server) error {
 		behind, err := lagging.BehindAfterPauses(ctx, topics, gateway)
 		if err != nil {
@@ -95,7 +95,7 @@ func (c *benchCommand) laggingPauses(ctx context.Context, b *report.Bench) error
 }
 
 // laggingStart needs a separate topic server, because a gateway does not limit new producer IDs on the embedded one.
-func (c *benchCommand) laggingStart(ctx context.Context, b *report.Bench) error {
+func (c *Command) laggingStart(ctx context.Context, b *report.Bench) error {
 	return c.withSeparateTopicd(ctx, func(_, gateway *process.Server) error {
 		took, err := lagging.FirstDeliveries(ctx, gateway)
 		if err != nil {
@@ -108,8 +108,8 @@ func (c *benchCommand) laggingStart(ctx context.Context, b *report.Bench) error 
 }
 
 // withSeparateTopicd runs a gateway in front of a separate topic server, which enforces write quotas and gets the flags.
-func (c *benchCommand) withSeparateTopicd(ctx context.Context, use func(topics, gateway *process.Server) error, flags ...string) (err error) {
-	topics, err := process.StartTopicd(ctx, c.Server, c.dataRoot(), append(flags, quotaEnforced)...)
+func (c *Command) withSeparateTopicd(ctx context.Context, use func(topics, gateway *process.Server) error, flags ...string) (err error) {
+	topics, err := process.StartTopicd(ctx, c.Server, c.DataParent(), append(flags, quotaEnforced)...)
 	if err != nil {
 		return err
 	}

@@ -1,4 +1,4 @@
-package main
+package bench
 
 import (
 	"context"
@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"sqsgate/cmd/sqsload/internal/cli"
 	"sqsgate/cmd/sqsload/internal/median"
 	"sqsgate/cmd/sqsload/load"
 	"sqsgate/cmd/sqsload/process"
@@ -27,12 +28,10 @@ const (
 
 func latencyFlag(latency time.Duration) string { return "--topicd-latency=" + latency.String() }
 
-func milliseconds(d time.Duration) float64 { return float64(d) / float64(time.Millisecond) }
-
 // shortOptions returns the options of a load whose rate is set by the latency. Such a rate varies
 // little, so the run is shorter than others and is not repeated.
-func (c *benchCommand) shortOptions(server *process.Server, scenario load.Scenario, connections int) (load.Options, error) {
-	o, err := c.options(server)
+func (c *Command) shortOptions(server *process.Server, scenario load.Scenario, connections int) (load.Options, error) {
+	o, err := c.Options(server)
 	o.Scenario = scenario
 	o.Connections = connections
 	o.Warmup = c.Warmup / 2
@@ -41,7 +40,7 @@ func (c *benchCommand) shortOptions(server *process.Server, scenario load.Scenar
 }
 
 // distance measures the throughput of one queue at several latencies.
-func (c *benchCommand) distance(ctx context.Context, s *streams, b *report.Bench) error {
+func (c *Command) distance(ctx context.Context, s *cli.Streams, b *report.Bench) error {
 	for _, latency := range []time.Duration{2 * time.Millisecond, 10 * time.Millisecond, 40 * time.Millisecond} {
 		err := c.withServer(ctx, func(server *process.Server) error {
 			for _, connections := range []int{64, 512} {
@@ -60,14 +59,14 @@ func (c *benchCommand) distance(ctx context.Context, s *streams, b *report.Bench
 	return nil
 }
 
-func (c *benchCommand) distantRun(ctx context.Context, s *streams, server *process.Server, latency time.Duration,
+func (c *Command) distantRun(ctx context.Context, s *cli.Streams, server *process.Server, latency time.Duration,
 	scenario load.Scenario, connections int, b *report.Bench,
 ) error {
 	o, err := c.shortOptions(server, scenario, connections)
 	if err != nil {
 		return err
 	}
-	r, err := c.load(ctx, s, o)
+	r, err := c.Load(ctx, s, o)
 	if err != nil {
 		return err
 	}
@@ -75,14 +74,14 @@ func (c *benchCommand) distantRun(ctx context.Context, s *streams, server *proce
 	if scenario == load.Life {
 		ceiling /= 3 // calls per message
 	}
-	b.Distant = append(b.Distant, report.Distant{LatencyMS: milliseconds(latency), Ceiling: ceiling, Run: r})
+	b.Distant = append(b.Distant, report.Distant{LatencyMS: cli.Milliseconds(latency), Ceiling: ceiling, Run: r})
 	return c.profile(ctx, s, server, o, fmt.Sprintf("%s-%s-%d", scenario, latency, connections))
 }
 
 // roundTrips measures how many round trips to the topic server each operation takes.
-func (c *benchCommand) roundTrips(ctx context.Context, s *streams, b *report.Bench) error {
+func (c *Command) roundTrips(ctx context.Context, s *cli.Streams, b *report.Bench) error {
 	add := func(operation string, ms, target float64) {
-		latency := milliseconds(roundTripLatency)
+		latency := cli.Milliseconds(roundTripLatency)
 		b.RoundTrips = append(b.RoundTrips, report.RoundTrips{Operation: operation, LatencyMS: latency, Measured: ms / latency, Target: target})
 	}
 	return c.withServer(ctx, func(server *process.Server) error {
@@ -90,11 +89,11 @@ func (c *benchCommand) roundTrips(ctx context.Context, s *streams, b *report.Ben
 		if err != nil {
 			return err
 		}
-		r, err := c.load(ctx, s, o)
+		r, err := c.Load(ctx, s, o)
 		if err != nil {
 			return err
 		}
-		if err := verdict(r); err != nil {
+		if err := cli.Verdict(r); err != nil {
 			return err
 		}
 		for _, call := range []string{"send", "receive", "delete"} {
@@ -159,7 +158,7 @@ func medianLatency(ctx context.Context, endpoint sqs.Endpoint, use func(conn *sq
 		}
 		took[i] = time.Since(began)
 	}
-	return milliseconds(median.High(took[:])), nil
+	return cli.Milliseconds(median.High(took[:])), nil
 }
 
 // createAndUse creates a queue, sends a message and receives it. The message stays in flight.

@@ -1,4 +1,4 @@
-package main
+package bench
 
 import (
 	"context"
@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"sqsgate/cmd/sqsload/internal/cli"
 	"sqsgate/cmd/sqsload/load"
 	"sqsgate/cmd/sqsload/process"
 	"sqsgate/cmd/sqsload/report"
@@ -14,7 +15,7 @@ import (
 
 // shards measures each gateway's CPU time on one busy queue. The rows take turns, so that a change in
 // the machine's speed affects all of them.
-func (c *benchCommand) shards(ctx context.Context, s *streams, b *report.Bench) error {
+func (c *Command) shards(ctx context.Context, s *cli.Streams, b *report.Bench) error {
 	for _, fifo := range []bool{false, true} {
 		rows := []report.Sharded{{Gateways: 1, Shards: 1}, {Gateways: 4, Shards: 1}, {Gateways: 4, Shards: 4}}
 		runs := make([][]report.Sharded, len(rows))
@@ -35,8 +36,8 @@ func (c *benchCommand) shards(ctx context.Context, s *streams, b *report.Bench) 
 }
 
 // measureGateways runs the load of a row on new gateways, which share a separate topic server.
-func (c *benchCommand) measureGateways(ctx context.Context, s *streams, row *report.Sharded) (err error) {
-	topics, err := process.StartTopicd(ctx, c.Server, c.dataRoot(), quotaOff)
+func (c *Command) measureGateways(ctx context.Context, s *cli.Streams, row *report.Sharded) (err error) {
+	topics, err := process.StartTopicd(ctx, c.Server, c.DataParent(), cli.QuotaOff)
 	if err != nil {
 		return err
 	}
@@ -54,7 +55,7 @@ func (c *benchCommand) measureGateways(ctx context.Context, s *streams, row *rep
 		if i > 0 {
 			others = append(others, o.Endpoint)
 		}
-		if o, err = c.options(g); err != nil {
+		if o, err = c.Options(g); err != nil {
 			return err
 		}
 		gateways[i] = g
@@ -70,7 +71,7 @@ func (c *benchCommand) measureGateways(ctx context.Context, s *streams, row *rep
 	for i, g := range gateways {
 		used[i], _ = process.CPU(g.PID()) // 0 without /proc, which the table shows
 	}
-	if row.Run, err = c.load(ctx, s, o); err != nil {
+	if row.Run, err = c.Load(ctx, s, o); err != nil {
 		return err
 	}
 	row.Micros = nil

@@ -1,4 +1,4 @@
-package main
+package bench
 
 import (
 	"context"
@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"sqsgate/cmd/sqsload/internal/backlog"
+	"sqsgate/cmd/sqsload/internal/cli"
 	"sqsgate/cmd/sqsload/process"
 	"sqsgate/cmd/sqsload/report"
 	"sqsgate/cmd/sqsload/sqs"
@@ -66,11 +67,11 @@ func checkQuotaPrefix(prefix string) error {
 	if slices.ContainsFunc(names, func(name string) bool { return strings.HasPrefix(name, prefix) }) {
 		return nil
 	}
-	return usageError{fmt.Errorf("--only: no workload of quota begins with %q; want %s", prefix, strings.Join(names, ", "))}
+	return cli.Usage(fmt.Errorf("--only: no workload of quota begins with %q; want %s", prefix, strings.Join(names, ", ")))
 }
 
 // wantsWorkload reports whether --only selects a workload of the quota benchmark.
-func (c *benchCommand) wantsWorkload(name string) bool {
+func (c *Command) wantsWorkload(name string) bool {
 	selects := func(only string) bool {
 		prefix, found := strings.CutPrefix(only, quotaPrefix)
 		return only == "quota" || found && strings.HasPrefix(name, prefix)
@@ -81,7 +82,7 @@ func (c *benchCommand) wantsWorkload(name string) bool {
 // quota measures how much of a partition's quota reaches the clients, and whether a backlog stalls other
 // messages. The workloads wait for quotas and not for cores, so they run side by side and once. Each has its
 // own server, so that they do not share caches.
-func (c *benchCommand) quota(ctx context.Context, _ *streams, b *report.Bench) error {
+func (c *Command) quota(ctx context.Context, _ *cli.Streams, b *report.Bench) error {
 	drains := slices.DeleteFunc(quotaWorkloads(), func(w quotaWorkload) bool { return !c.wantsWorkload(w.name) })
 	stalls := slices.DeleteFunc(stallWorkloads(), func(w stallWorkload) bool { return !c.wantsWorkload(w.name) })
 	b.Quota = make([]report.Quota, len(drains))
@@ -142,7 +143,7 @@ func (w quotaWorkload) measure(ctx context.Context, server *process.Server, fill
 	}
 	filled()
 	// The restart also empties the gateway's caches and resets the metrics.
-	server.ReplaceFlag(quotaOff, quotaEnforced)
+	server.ReplaceFlag(cli.QuotaOff, quotaEnforced)
 	if err := server.Restart(ctx); err != nil {
 		return report.Quota{}, err
 	}

@@ -1,4 +1,4 @@
-package main
+package bench
 
 import (
 	"cmp"
@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"sqsgate/cmd/sqsload/internal/cli"
 	"sqsgate/cmd/sqsload/internal/outage"
 	"sqsgate/cmd/sqsload/ledger"
 	"sqsgate/cmd/sqsload/report"
@@ -95,11 +96,11 @@ func checkBacklogsSelection(only string) error {
 		}
 		names = append(names, w.name())
 	}
-	return usageError{fmt.Errorf("--only: %q selects no workload; want %s", only, strings.Join(names, ", "))}
+	return cli.Usage(fmt.Errorf("--only: %q selects no workload; want %s", only, strings.Join(names, ", ")))
 }
 
 // backlogs measures the memory of a gateway that starts in front of many backlogs. Each workload runs once and alone.
-func (c *benchCommand) backlogs(ctx context.Context, _ *streams, b *report.Bench) error {
+func (c *Command) backlogs(ctx context.Context, _ *cli.Streams, b *report.Bench) error {
 	for _, w := range backlogsWorkloads() {
 		if len(c.Only) > 0 && !slices.ContainsFunc(c.Only, w.selectedBy) {
 			continue

@@ -1,8 +1,9 @@
-package main
+package cli
 
 import (
 	"context"
 	"errors"
+	"os"
 	"path/filepath"
 
 	"sqsgate/cmd/sqsload/load"
@@ -12,30 +13,35 @@ import (
 	"sqsgate/internal/ydb"
 )
 
-// serverFlags are shared by the commands that start and stop their own servers.
-type serverFlags struct {
+// QuotaOff disables the per-partition write quota, so that the server itself is measured.
+const QuotaOff = "--topicd-write-quota=off"
+
+// ServerFlags are shared by the commands that start and stop their own servers.
+type ServerFlags struct {
 	Server      string `group:"server" required:"" type:"existingfile" placeholder:"BINARY" help:"Path of the sqsgate binary."`
 	DataRoot    string `group:"server" type:"path" placeholder:"DIR" help:"Directory for the server's data. Default: the binary's directory. An in-memory file system makes syncs free and the results meaningless."`
 	Connections int    `group:"load" default:"0" help:"Number of connections. Each has one request in flight. 0 means 64, and a load with a rate adds what it needs, up to 1024."`
-	Body        size   `group:"load" default:"1KiB" help:"Message body size."`
+	Body        Size   `group:"load" default:"1KiB" help:"Message body size."`
 	Report      string `group:"output" type:"path" placeholder:"FILE" help:"Write the JSON report to this file."`
-	viewFlags
+	ViewFlags
 }
 
-func (f *serverFlags) dataRoot() string {
+// DataParent returns the directory in which servers get their data directories.
+func (f *ServerFlags) DataParent() string {
 	if f.DataRoot != "" {
 		return f.DataRoot
 	}
 	return filepath.Dir(f.Server)
 }
 
-func (f *serverFlags) start(ctx context.Context, args ...string) (*process.Server, error) {
-	return process.Start(ctx, f.Server, f.dataRoot(), args...)
+// Start starts a server with these additional flags.
+func (f *ServerFlags) Start(ctx context.Context, args ...string) (*process.Server, error) {
+	return process.Start(ctx, f.Server, f.DataParent(), args...)
 }
 
-// observe starts a server, connects to its Topic API, calls use, and then closes both.
-func (f *serverFlags) observe(ctx context.Context, use func(*process.Server, *topic.Connection) error, args ...string) (err error) {
-	server, err := f.start(ctx, args...)
+// Observe starts a server, connects to its Topic API, calls use, and then closes both.
+func (f *ServerFlags) Observe(ctx context.Context, use func(*process.Server, *topic.Connection) error, args ...string) (err error) {
+	server, err := f.Start(ctx, args...)
 	if err != nil {
 		return err
 	}
@@ -48,10 +54,19 @@ func (f *serverFlags) observe(ctx context.Context, use func(*process.Server, *to
 	return use(server, topics)
 }
 
-// options returns the options of a load on server.
-func (f *serverFlags) options(server *process.Server) (load.Options, error) {
+// Options returns the options of a load on server.
+func (f *ServerFlags) Options(server *process.Server) (load.Options, error) {
 	endpoint, err := sqs.ParseEndpoint(server.Endpoint(), false)
 	return load.Options{
 		Endpoint: endpoint, Connections: f.Connections, BodyBytes: int(f.Body), ServerPID: server.PID,
 	}, err
+}
+
+// EchoCommand returns the command line of the bare HTTP server, or nil if this executable cannot be found.
+func EchoCommand() []string {
+	self, err := os.Executable()
+	if err != nil {
+		return nil
+	}
+	return []string{self, "echo"}
 }

@@ -1,4 +1,4 @@
-package main
+package bench
 
 import (
 	"cmp"
@@ -13,14 +13,15 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"sqsgate/cmd/sqsload/internal/cli"
 	"sqsgate/cmd/sqsload/load"
 	"sqsgate/cmd/sqsload/process"
 	"sqsgate/cmd/sqsload/report"
 )
 
-// benchCommand runs the project's standard benchmarks.
-type benchCommand struct {
-	serverFlags
+// Command runs the project's standard benchmarks.
+type Command struct {
+	cli.ServerFlags
 	Duration time.Duration `group:"load" default:"8s" help:"Duration of the measurement in each run. Runs with a distant topic server take a quarter of it."`
 	Warmup   time.Duration `group:"load" default:"2s" help:"Duration of the warm-up before each measurement."`
 	Repeat   int           `group:"load" default:"3" help:"Number of runs of each benchmark. The tables show the median run."`
@@ -29,6 +30,20 @@ type benchCommand struct {
 	Profiles string        `group:"output" type:"path" placeholder:"DIR" help:"Write the server's CPU and heap profiles to this directory. They come from an extra run that does not count."`
 
 	BacklogScale float64 `group:"load" default:"1" help:"Factor for the sizes of the backlogs in the backlogs benchmark, from 0.01 to 100."`
+}
+
+// Help returns the details and examples for --help.
+func (*Command) Help() string {
+	return `The quota benchmark drains backlogs of 100 MiB under the quotas of a public cloud, and measures how long other messages wait beside a backlog. It runs once, for three to five minutes, and the load flags do not apply to it.
+
+Examples:
+
+	sqsload bench --server bin/sqsgate
+	sqsload bench --server bin/sqsgate --only send --messages 0
+	sqsload bench --server bin/sqsgate --only ydb
+	sqsload bench --server bin/sqsgate --only round-trips,distance
+	sqsload bench --server bin/sqsgate --only quota
+	sqsload bench --server bin/sqsgate --only quota/backoff-small`
 }
 
 // aims returns the throughput targets for two cores shared with the load generator.
@@ -44,17 +59,17 @@ func aims() []report.Aim {
 // benchmark is a part of the command that --only can select. run adds its results to the report.
 type benchmark struct {
 	name string
-	run  func(context.Context, *streams, *report.Bench) error
+	run  func(context.Context, *cli.Streams, *report.Bench) error
 }
 
 // benchmarks returns all benchmarks, in the order in which they run. Each workload runs with --ydb
 // right after it ran with the embedded server, because the machine's speed varies.
-func (c *benchCommand) benchmarks() (all []benchmark) {
+func (c *Command) benchmarks() (all []benchmark) {
 	for _, aim := range aims() {
-		all = append(all, benchmark{aim.Scenario, func(ctx context.Context, s *streams, b *report.Bench) error {
+		all = append(all, benchmark{aim.Scenario, func(ctx context.Context, s *cli.Streams, b *report.Bench) error {
 			return c.embeddedThroughput(ctx, s, aim, b)
 		}})
-		all = append(all, benchmark{"ydb", func(ctx context.Context, s *streams, b *report.Bench) error {
+		all = append(all, benchmark{"ydb", func(ctx context.Context, s *cli.Streams, b *report.Bench) error {
 			return c.ydbThroughput(ctx, s, aim, b)
 		}})
 	}
@@ -71,7 +86,7 @@ func (c *benchCommand) benchmarks() (all []benchmark) {
 }
 
 // checkOnly rejects a name in --only that selects no benchmark.
-func (c *benchCommand) checkOnly() error {
+func (c *Command) checkOnly() error {
 	var names []string
 	for _, b := range c.benchmarks() {
 		if !slices.Contains(names, b.name) {
@@ -91,25 +106,22 @@ func (c *benchCommand) checkOnly() error {
 			}
 			continue
 		}
-		if !slices.Contains(names, string(canonicalScenario(only))) {
-			return usageError{fmt.Errorf("--only: unknown benchmark %q; want cycle, cycle-batch, %s", only, strings.Join(names, ", "))}
+		if !slices.Contains(names, string(cli.CanonicalScenario(only))) {
+			return cli.Usage(fmt.Errorf("--only: unknown benchmark %q; want cycle, cycle-batch, %s", only, strings.Join(names, ", ")))
 		}
 	}
 	return nil
 }
 
-// quotaOff disables the per-partition write quota, so that the server itself is measured.
-const quotaOff = "--topicd-write-quota=off"
-
 const memoryAim = 1 << 30 // bytes
 
 // Run measures and reports a table.
-func (c *benchCommand) Run(ctx context.Context, s *streams) error {
+func (c *Command) Run(ctx context.Context, s *cli.Streams) error {
 	if c.Repeat < 1 {
 		return fmt.Errorf("repeat: want at least 1, not %d", c.Repeat)
 	}
 	if inRange := c.BacklogScale >= 0.01 && c.BacklogScale <= 100; !inRange {
-		return usageError{fmt.Errorf("--backlog-scale: want 0.01 to 100, not %g", c.BacklogScale)}
+		return cli.Usage(fmt.Errorf("--backlog-scale: want 0.01 to 100, not %g", c.BacklogScale))
 	}
 	if err := errors.Join(c.checkOnly(), report.Writable(c.Report)); err != nil {
 		return err
@@ -135,14 +147,14 @@ func (c *benchCommand) Run(ctx context.Context, s *streams) error {
 			return fmt.Errorf("memory benchmark: %w", err)
 		}
 	}
-	if err := b.Text(s.out); err != nil {
+	if err := b.Text(s.Out); err != nil {
 		return err
 	}
 	if err := report.Write(c.Report, b); err != nil {
 		return err
 	}
 	if b.Broken() > 0 {
-		return errBroken
+		return cli.ErrBroken
 	}
 	if len(c.Only) > 0 && slices.ContainsFunc(b.Backlogs, showsFault) {
 		return errBacklogsMissed
@@ -150,13 +162,13 @@ func (c *benchCommand) Run(ctx context.Context, s *streams) error {
 	return nil
 }
 
-func (c *benchCommand) wants(scenario string) bool {
+func (c *Command) wants(scenario string) bool {
 	if len(c.Only) == 0 {
 		return true
 	}
 	for _, only := range c.Only {
 		name, _, _ := strings.Cut(only, "/")
-		if canonicalScenario(name) == load.Scenario(scenario) {
+		if cli.CanonicalScenario(name) == load.Scenario(scenario) {
 			return true
 		}
 	}
@@ -164,13 +176,13 @@ func (c *benchCommand) wants(scenario string) bool {
 }
 
 // profile takes the server's CPU profile over the measured time of one more run, if --profiles is set.
-func (c *benchCommand) profile(ctx context.Context, s *streams, server *process.Server, o load.Options, name string) error {
+func (c *Command) profile(ctx context.Context, s *cli.Streams, server *process.Server, o load.Options, name string) error {
 	if c.Profiles == "" {
 		return nil
 	}
 	group, both := errgroup.WithContext(ctx)
 	group.Go(func() error {
-		_, err := c.load(both, s, o)
+		_, err := c.Load(both, s, o)
 		return err
 	})
 	group.Go(func() error {
@@ -191,9 +203,9 @@ func (c *benchCommand) profile(ctx context.Context, s *streams, server *process.
 }
 
 // memory fills a queue and reads the server's resident memory.
-func (c *benchCommand) memory(ctx context.Context, s *streams, b *report.Bench) error {
+func (c *Command) memory(ctx context.Context, s *cli.Streams, b *report.Bench) error {
 	return c.withServer(ctx, func(server *process.Server) error {
-		o, err := c.options(server)
+		o, err := c.Options(server)
 		if err != nil {
 			return err
 		}
@@ -201,7 +213,7 @@ func (c *benchCommand) memory(ctx context.Context, s *streams, b *report.Bench) 
 		o.Duration = time.Hour
 		o.Messages = c.Messages
 		o.Keep = true
-		r, err := c.load(ctx, s, o)
+		r, err := c.Load(ctx, s, o)
 		if err != nil {
 			return err
 		}
@@ -215,17 +227,17 @@ func (c *benchCommand) memory(ctx context.Context, s *streams, b *report.Bench) 
 }
 
 // withServer calls use with a new server that has these additional flags.
-func (c *benchCommand) withServer(ctx context.Context, use func(*process.Server) error, flags ...string) error {
-	return c.withFlags(ctx, use, append(flags, quotaOff))
+func (c *Command) withServer(ctx context.Context, use func(*process.Server) error, flags ...string) error {
+	return c.withFlags(ctx, use, append(flags, cli.QuotaOff))
 }
 
 // withQuota calls use with a new server that has these additional flags and enforces write quotas.
-func (c *benchCommand) withQuota(ctx context.Context, use func(*process.Server) error, flags ...string) error {
+func (c *Command) withQuota(ctx context.Context, use func(*process.Server) error, flags ...string) error {
 	return c.withFlags(ctx, use, append(flags, quotaEnforced))
 }
 
-func (c *benchCommand) withFlags(ctx context.Context, use func(*process.Server) error, flags []string) error {
-	server, err := c.start(ctx, flags...)
+func (c *Command) withFlags(ctx context.Context, use func(*process.Server) error, flags []string) error {
+	server, err := c.Start(ctx, flags...)
 	if err != nil {
 		return err
 	}

@@ -1,8 +1,9 @@
-package main
+package bench
 
 import (
 	"context"
 
+	"sqsgate/cmd/sqsload/internal/cli"
 	"sqsgate/cmd/sqsload/limits"
 	"sqsgate/cmd/sqsload/load"
 	"sqsgate/cmd/sqsload/process"
@@ -11,7 +12,7 @@ import (
 
 // single measures one request at a time, as a test suite sends them. Each run directly follows a
 // measurement of the machine with one connection.
-func (c *benchCommand) single(ctx context.Context, s *streams, b *report.Bench) error {
+func (c *Command) single(ctx context.Context, s *cli.Streams, b *report.Bench) error {
 	for _, row := range []report.Single{
 		{Scenario: string(load.Send), InMemory: true},
 		{Scenario: string(load.Life), InMemory: true},
@@ -23,7 +24,7 @@ func (c *benchCommand) single(ctx context.Context, s *streams, b *report.Bench) 
 			flags = []string{process.InMemory}
 		}
 		err := c.withServer(ctx, func(server *process.Server) error {
-			o, err := c.options(server)
+			o, err := c.Options(server)
 			if err != nil {
 				return err
 			}
@@ -32,11 +33,11 @@ func (c *benchCommand) single(ctx context.Context, s *streams, b *report.Bench) 
 			o.Warmup = c.Warmup / 4
 			o.Duration = c.Duration / 4
 			for range c.Repeat {
-				machine, err := limits.Measure(ctx, limits.Options{Dir: c.dataRoot(), Body: int(c.Body), Connections: 1, Duration: o.Duration / 2, Echo: echo()})
+				machine, err := limits.Measure(ctx, limits.Options{Dir: c.DataParent(), Body: int(c.Body), Connections: 1, Duration: o.Duration / 2, Echo: cli.EchoCommand()})
 				if err != nil {
 					return err
 				}
-				run, err := c.load(ctx, s, o)
+				run, err := c.Load(ctx, s, o)
 				if err != nil {
 					return err
 				}

@@ -1,4 +1,4 @@
-package main
+package bench
 
 import (
 	"context"
@@ -10,6 +10,7 @@ import (
 	"syscall"
 	"time"
 
+	"sqsgate/cmd/sqsload/internal/cli"
 	"sqsgate/cmd/sqsload/internal/outage"
 	"sqsgate/cmd/sqsload/process"
 	"sqsgate/cmd/sqsload/sqs"
@@ -44,7 +45,7 @@ type backlogsServers struct {
 }
 
 // measureBacklogs sends the backlogs through one gateway, and measures the one that replaces it.
-func (c *benchCommand) measureBacklogs(ctx context.Context, w backlogsWorkload) (run backlogsRun, err error) {
+func (c *Command) measureBacklogs(ctx context.Context, w backlogsWorkload) (run backlogsRun, err error) {
 	servers, err := c.startBacklogsServers(ctx, w.deployment)
 	if err != nil {
 		return run, err
@@ -83,13 +84,13 @@ func (c *benchCommand) measureBacklogs(ctx context.Context, w backlogsWorkload) 
 
 func measuredMemory() string { return fmt.Sprintf("--available-memory=%dMiB", backlogsMiB) }
 
-func (c *benchCommand) startBacklogsServers(ctx context.Context, d deployment) (*backlogsServers, error) {
+func (c *Command) startBacklogsServers(ctx context.Context, d deployment) (*backlogsServers, error) {
 	if d == embeddedRestart {
-		server, err := c.start(ctx, quotaOff, noStopDelay, fastFIFO, fillingMemory)
+		server, err := c.Start(ctx, cli.QuotaOff, noStopDelay, fastFIFO, fillingMemory)
 		return &backlogsServers{topics: server, gateway: server}, err
 	}
 
-	topics, err := process.StartTopicd(ctx, c.Server, c.dataRoot(), quotaOff, cloudProfile)
+	topics, err := process.StartTopicd(ctx, c.Server, c.DataParent(), cli.QuotaOff, cloudProfile)
 	if err != nil {
 		return nil, err
 	}
@@ -144,7 +145,7 @@ func (s *backlogsServers) close() error {
 	return errors.Join(s.gateway.Close(), s.topics.Close())
 }
 
-func (c *benchCommand) workOnBacklogs(ctx context.Context, s *backlogsServers, backlogs *outage.Backlogs) (run backlogsRun, err error) {
+func (c *Command) workOnBacklogs(ctx context.Context, s *backlogsServers, backlogs *outage.Backlogs) (run backlogsRun, err error) {
 	endpoint, err := sqs.ParseEndpoint(s.gateway.Endpoint(), false)
 	if err != nil {
 		return run, err

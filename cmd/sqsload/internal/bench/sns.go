@@ -1,4 +1,4 @@
-package main
+package bench
 
 import (
 	"bytes"
@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"sqsgate/cmd/sqsload/internal/cli"
 	"sqsgate/cmd/sqsload/internal/traffic"
 	"sqsgate/cmd/sqsload/process"
 	"sqsgate/cmd/sqsload/report"
@@ -26,7 +27,7 @@ const (
 
 // fanOut compares Publish with SendMessage. Each run has a new server, so that it does not pay for
 // the compactions of another, and the rows take turns.
-func (c *benchCommand) fanOut(ctx context.Context, _ *streams, b *report.Bench) error {
+func (c *Command) fanOut(ctx context.Context, _ *cli.Streams, b *report.Bench) error {
 	rows := []report.FanOut{{Action: "SendMessage", Queues: 1}, {Action: "Publish"}, {Action: "Publish", Queues: 1}, {Action: "Publish", Queues: 10}}
 	runs := make([][]report.FanOut, len(rows))
 	for range c.Repeat {
@@ -63,9 +64,9 @@ type fanOutRun struct {
 	sent    atomic.Int64
 }
 
-func (c *benchCommand) withFanOut(ctx context.Context, row *report.FanOut, measure func(context.Context, *fanOutRun) error, flags ...string) error {
+func (c *Command) withFanOut(ctx context.Context, row *report.FanOut, measure func(context.Context, *fanOutRun) error, flags ...string) error {
 	err := c.withServer(ctx, func(server *process.Server) error {
-		o, err := c.options(server)
+		o, err := c.Options(server)
 		if err != nil {
 			return err
 		}
@@ -106,7 +107,7 @@ func (r *fanOutRun) create(conn *sqs.Conn) error {
 func (r *fanOutRun) body() []byte { return r.text.Body(r.size) }
 
 // fanOutCPU measures the server's CPU time per call, including delivery.
-func (c *benchCommand) fanOutCPU(ctx context.Context, r *fanOutRun) error {
+func (c *Command) fanOutCPU(ctx context.Context, r *fanOutRun) error {
 	if err := r.load(ctx, c.Connections, c.Warmup/8); err != nil {
 		return err
 	}
@@ -189,8 +190,8 @@ func deliveryRoundTrips(ctx context.Context, r *fanOutRun) error {
 		took[i] = slices.MaxFunc(received, time.Time.Compare).Sub(sent)
 	}
 	slices.Sort(took[:])
-	r.row.LatencyMS = milliseconds(roundTripLatency)
-	r.row.RoundTrips = milliseconds(took[deliverySamples/2]) / r.row.LatencyMS
+	r.row.LatencyMS = cli.Milliseconds(roundTripLatency)
+	r.row.RoundTrips = cli.Milliseconds(took[deliverySamples/2]) / r.row.LatencyMS
 	return nil
 }
 

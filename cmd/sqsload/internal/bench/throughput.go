@@ -1,10 +1,11 @@
-package main
+package bench
 
 import (
 	"context"
 	"crypto/rand"
 	"errors"
 
+	"sqsgate/cmd/sqsload/internal/cli"
 	"sqsgate/cmd/sqsload/limits"
 	"sqsgate/cmd/sqsload/load"
 	"sqsgate/cmd/sqsload/process"
@@ -12,7 +13,7 @@ import (
 )
 
 // embeddedThroughput measures one scenario on a fresh server with the embedded topic server.
-func (c *benchCommand) embeddedThroughput(ctx context.Context, s *streams, aim report.Aim, b *report.Bench) error {
+func (c *Command) embeddedThroughput(ctx context.Context, s *cli.Streams, aim report.Aim, b *report.Bench) error {
 	return c.withServer(ctx, func(server *process.Server) error {
 		f, err := c.measureThroughput(ctx, s, server, aim, aim.Scenario)
 		if err != nil {
@@ -24,8 +25,8 @@ func (c *benchCommand) embeddedThroughput(ctx context.Context, s *streams, aim r
 }
 
 // ydbThroughput measures one scenario on a fresh gateway that reaches a separate topic server over gRPC.
-func (c *benchCommand) ydbThroughput(ctx context.Context, s *streams, aim report.Aim, b *report.Bench) (err error) {
-	topics, err := process.StartTopicd(ctx, c.Server, c.dataRoot(), quotaOff)
+func (c *Command) ydbThroughput(ctx context.Context, s *cli.Streams, aim report.Aim, b *report.Bench) (err error) {
+	topics, err := process.StartTopicd(ctx, c.Server, c.DataParent(), cli.QuotaOff)
 	if err != nil {
 		return err
 	}
@@ -46,12 +47,12 @@ func (c *benchCommand) ydbThroughput(ctx context.Context, s *streams, aim report
 
 // measureThroughput measures one scenario on server, each run on a new queue. It measures the machine first,
 // because the machine's capacity varies from minute to minute.
-func (c *benchCommand) measureThroughput(ctx context.Context, s *streams, server *process.Server, aim report.Aim, profileName string) (report.Figure, error) {
-	machine, err := limits.Measure(ctx, limits.Options{Dir: c.dataRoot(), Body: int(c.Body), Connections: c.Connections, Echo: echo()})
+func (c *Command) measureThroughput(ctx context.Context, s *cli.Streams, server *process.Server, aim report.Aim, profileName string) (report.Figure, error) {
+	machine, err := limits.Measure(ctx, limits.Options{Dir: c.DataParent(), Body: int(c.Body), Connections: c.Connections, Echo: cli.EchoCommand()})
 	if err != nil {
 		return report.Figure{}, err
 	}
-	o, err := c.options(server)
+	o, err := c.Options(server)
 	if err != nil {
 		return report.Figure{}, err
 	}
@@ -60,7 +61,7 @@ func (c *benchCommand) measureThroughput(ctx context.Context, s *streams, server
 	o.Duration = c.Duration
 	f := report.Figure{Aim: aim, Limits: &machine}
 	for range c.Repeat {
-		r, err := c.load(ctx, s, o)
+		r, err := c.Load(ctx, s, o)
 		if err != nil {
 			return report.Figure{}, err
 		}

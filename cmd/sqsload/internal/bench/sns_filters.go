@@ -1,4 +1,4 @@
-package main
+package bench
 
 import (
 	"context"
@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"time"
 
+	"sqsgate/cmd/sqsload/internal/cli"
 	"sqsgate/cmd/sqsload/process"
 	"sqsgate/cmd/sqsload/report"
 	"sqsgate/cmd/sqsload/sqs"
@@ -22,7 +23,7 @@ const (
 )
 
 // filters measures a topic with many subscriptions, of which only the first matches the publications.
-func (c *benchCommand) filters(ctx context.Context, _ *streams, b *report.Bench) error {
+func (c *Command) filters(ctx context.Context, _ *cli.Streams, b *report.Bench) error {
 	f := &report.Filters{Subscriptions: filteredSubscriptions}
 	b.Filters = f
 	return c.withFanOut(ctx, &report.FanOut{Action: "Publish"}, func(ctx context.Context, r *fanOutRun) error {

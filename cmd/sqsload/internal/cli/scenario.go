@@ -1,10 +1,10 @@
-package main
+package cli
 
 import "sqsgate/cmd/sqsload/load"
 
-// canonicalScenario resolves the command-line names cycle and cycle-batch to life and life-batch.
+// CanonicalScenario resolves the command-line names cycle and cycle-batch to life and life-batch.
 // Reports use the latter, so that they can be merged and compared with older reports.
-func canonicalScenario(name string) load.Scenario {
+func CanonicalScenario(name string) load.Scenario {
 	switch name {
 	case "cycle":
 		return load.Life

@@ -1,4 +1,4 @@
-package main
+package bench
 
 import (
 	"strings"
@@ -19,7 +19,7 @@ func TestSelectingBacklogs(t *testing.T) {
 			}
 		}
 
-		c := benchCommand{Only: []string{only}}
+		c := Command{Only: []string{only}}
 		if err := c.checkOnly(); selected != want || (err == nil) != (want > 0) {
 			t.Errorf("%s selects %d workloads, want %d; error: %v", only, selected, want, err)
 		}

@@ -1,4 +1,4 @@
-package main
+package bench
 
 import (
 	"slices"
@@ -73,7 +73,7 @@ func TestOnlySelectsQuotaWorkloads(t *testing.T) {
 		"quota/backoff":                  {"backoff-small", "backoff-large"},
 		"quota/dead quota/backoff-large": {"dead letters", "backoff-large"},
 	} {
-		c := benchCommand{Only: strings.Fields(only)}
+		c := Command{Only: strings.Fields(only)}
 		got := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !c.wantsWorkload(name) })
 		if err := c.checkOnly(); err != nil || !c.wants("quota") || !slices.Equal(got, want) {
 			t.Errorf("%q selects %q, with the error %v", only, got, err)

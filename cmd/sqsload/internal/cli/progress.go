@@ -1,4 +1,4 @@
-package main
+package cli
 
 import (
 	"context"
@@ -16,19 +16,25 @@ import (
 	"sqsgate/cmd/sqsload/series"
 )
 
-// viewFlags select the progress output.
-type viewFlags struct {
+// Streams are the outputs of a command.
+type Streams struct {
+	Out  io.Writer // reports
+	Live io.Writer // progress and errors
+}
+
+// ViewFlags select the progress output.
+type ViewFlags struct {
 	Plain bool `group:"output" help:"Print one progress line per second instead of the live view. This is the default without a terminal."`
 	Quiet bool `group:"output" help:"Disable progress output."`
 }
 
-// load runs a load and shows its progress.
-func (f viewFlags) load(ctx context.Context, s *streams, o load.Options) (*report.Run, error) {
+// Load runs a load and shows its progress.
+func (f ViewFlags) Load(ctx context.Context, s *Streams, o load.Options) (*report.Run, error) {
 	return f.loadWithPrefix(ctx, s, o, "")
 }
 
-// loadOnPartitions is load for a command that compares partition counts. The progress output names the current count.
-func (f viewFlags) loadOnPartitions(ctx context.Context, s *streams, o load.Options) (*report.Run, error) {
+// LoadOnPartitions is Load for a command that compares partition counts. The progress output names the current count.
+func (f ViewFlags) LoadOnPartitions(ctx context.Context, s *Streams, o load.Options) (*report.Run, error) {
 	prefix := fmt.Sprintf("%d partitions: ", o.Partitions)
 	if o.Partitions == 1 {
 		prefix = "1 partition: "
@@ -36,13 +42,13 @@ func (f viewFlags) loadOnPartitions(ctx context.Context, s *streams, o load.Opti
 	return f.loadWithPrefix(ctx, s, o, prefix)
 }
 
-// loadWithPrefix is load with a prefix for each progress line, or for the title of the live view.
-func (f viewFlags) loadWithPrefix(ctx context.Context, s *streams, o load.Options, prefix string) (*report.Run, error) {
-	switch out := terminal(s.out); {
+// loadWithPrefix is Load with a prefix for each progress line, or for the title of the live view.
+func (f ViewFlags) loadWithPrefix(ctx context.Context, s *Streams, o load.Options, prefix string) (*report.Run, error) {
+	switch out := Terminal(s.Out); {
 	case f.Quiet:
-		o.Watch = printWarnings(s.live)
+		o.Watch = printWarnings(s.Live)
 	case f.Plain || out == nil:
-		o.Watch = live.Plain(prefixWriter{out: s.live, prefix: prefix})
+		o.Watch = live.Plain(prefixWriter{out: s.Live, prefix: prefix})
 	default:
 		screen := live.NewScreen(ctx, out, prefix+report.ShownName(string(o.Scenario))+" on "+o.Endpoint.String(), o.Warmup+o.Duration)
 		o.Watch = screen.Show
@@ -76,8 +82,8 @@ func printWarnings(out io.Writer) func(series.Snapshot) {
 	}
 }
 
-// terminal returns out if it is a terminal that can show the live view, and otherwise nil.
-func terminal(out io.Writer) *os.File {
+// Terminal returns out if it is a terminal that can show the live view, and otherwise nil.
+func Terminal(out io.Writer) *os.File {
 	f, ok := out.(*os.File)
 	if !ok || !term.IsTerminal(f.Fd()) || os.Getenv("TERM") == "dumb" {
 		return nil
