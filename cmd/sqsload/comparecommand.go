@@ -6,14 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
 
 	"sqsgate/cmd/sqsload/internal/cli"
 	"sqsgate/cmd/sqsload/load"
-	"sqsgate/cmd/sqsload/process"
 	"sqsgate/cmd/sqsload/report"
 )
 
@@ -22,7 +20,8 @@ import (
 type compareCommand struct {
 	loadFlags
 	Endpoint []string `group:"sides" placeholder:"NAME=URL" help:"Named endpoint, such as a=http://127.0.0.1:9324."`
-	Server   []string `group:"sides" placeholder:"NAME=BINARY" help:"Named sqsgate binary to start and stop. Its data is stored next to the binary."`
+	Server   []string `group:"sides" placeholder:"NAME=BINARY" help:"Named sqsgate binary to start and stop."`
+	DataRoot string   `group:"sides" type:"path" placeholder:"DIR" help:"Directory for the data of each --server. Default: the binary's directory if it is writable, or else the working directory."`
 	TLS      string   `group:"sides" name:"tls" placeholder:"NAME" help:"Start the --server of this name with TLS and a throwaway certificate, to measure the cost of TLS."`
 	Rounds   int      `group:"sides" default:"5" help:"Number of rounds. Each round loads both sides for --duration each."`
 }
@@ -58,7 +57,8 @@ func (c *compareCommand) Run(ctx context.Context, console *cli.Streams) (err err
 			flags = append(flags, tlsServerFlags...)
 		}
 		if side.binary {
-			server, startErr := process.Start(ctx, side.at, filepath.Dir(side.at), flags...)
+			binary := cli.ServerFlags{Server: side.at, DataRoot: c.DataRoot}
+			server, startErr := binary.Start(ctx, flags...)
 			if startErr != nil {
 				return fmt.Errorf("%s: %w", side.name, startErr)
 			}

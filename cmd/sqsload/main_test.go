@@ -2,8 +2,13 @@ package main
 
 import (
 	"bytes"
+	"io"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
+
+	"sqsgate/internal/testcheck"
 )
 
 func TestUsage(t *testing.T) {
@@ -95,6 +100,24 @@ func TestSizes(t *testing.T) {
 	for _, bad := range []string{"..", "1..", "2k..1k", "1..2..3"} {
 		if err := new(sizes).UnmarshalText([]byte(bad)); err == nil {
 			t.Errorf("%q is taken", bad)
+		}
+	}
+}
+
+func TestCommandsThatStartAServerCheckTheDataRoot(t *testing.T) {
+	server := filepath.Join(t.TempDir(), "sqsgate")
+	testcheck.Must(t, os.WriteFile(server, nil, 0o600))
+
+	for _, args := range [][]string{
+		{"bench", "--server", server, "--only=ydb"},
+		{"scaling", "--server", server},
+		{"soak", "--server", server},
+		{"compare", "--server", "a=" + server, "--server", "b=" + server},
+	} {
+		var stderr bytes.Buffer
+		status := run(t.Context(), append(args, "--data-root", os.DevNull), io.Discard, &stderr)
+		if want := "name a writable directory with --data-root"; status != exitError || !strings.Contains(stderr.String(), want) {
+			t.Errorf("%s: status %d and %q, want %q", args[0], status, &stderr, want)
 		}
 	}
 }

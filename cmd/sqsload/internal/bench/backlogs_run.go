@@ -90,7 +90,7 @@ func (c *Command) startBacklogsServers(ctx context.Context, d deployment) (*back
 		return &backlogsServers{topics: server, gateway: server}, err
 	}
 
-	topics, err := process.StartTopicd(ctx, c.Server, c.DataParent(), cli.QuotaOff, cloudProfile)
+	topics, err := process.StartTopicd(ctx, c.Server, c.DataRoot, cli.QuotaOff, cloudProfile)
 	if err != nil {
 		return nil, err
 	}

@@ -132,6 +132,12 @@ func (c *Command) Run(ctx context.Context, s *cli.Streams) error {
 		}
 	}
 
+	root, err := cli.DataRoot(c.DataRoot, c.Server)
+	if err != nil {
+		return err
+	}
+	c.DataRoot = root
+
 	c.Connections = cmp.Or(c.Connections, 64) // No benchmark has a rate.
 	b := &report.Bench{Body: int(c.Body), Connections: c.Connections, Repeat: c.Repeat, MemoryAim: memoryAim}
 	for _, one := range c.benchmarks() {

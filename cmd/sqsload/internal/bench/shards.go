@@ -37,7 +37,7 @@ func (c *Command) shards(ctx context.Context, s *cli.Streams, b *report.Bench) e
 
 // measureGateways runs the load of a row on new gateways, which share a separate topic server.
 func (c *Command) measureGateways(ctx context.Context, s *cli.Streams, row *report.Sharded) (err error) {
-	topics, err := process.StartTopicd(ctx, c.Server, c.DataParent(), cli.QuotaOff)
+	topics, err := process.StartTopicd(ctx, c.Server, c.DataRoot, cli.QuotaOff)
 	if err != nil {
 		return err
 	}

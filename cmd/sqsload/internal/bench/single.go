@@ -33,7 +33,7 @@ func (c *Command) single(ctx context.Context, s *cli.Streams, b *report.Bench) e
 			o.Warmup = c.Warmup / 4
 			o.Duration = c.Duration / 4
 			for range c.Repeat {
-				machine, err := limits.Measure(ctx, limits.Options{Dir: c.DataParent(), Body: int(c.Body), Connections: 1, Duration: o.Duration / 2, Echo: cli.EchoCommand()})
+				machine, err := limits.Measure(ctx, limits.Options{Dir: c.DataRoot, Body: int(c.Body), Connections: 1, Duration: o.Duration / 2, Echo: cli.EchoCommand()})
 				if err != nil {
 					return err
 				}

@@ -109,7 +109,7 @@ func (c *Command) laggingStart(ctx context.Context, b *report.Bench) error {
 
 // withSeparateTopicd runs a gateway in front of a separate topic server, which enforces write quotas and gets the flags.
 func (c *Command) withSeparateTopicd(ctx context.Context, use func(topics, gateway *process.Server) error, flags ...string) (err error) {
-	topics, err := process.StartTopicd(ctx, c.Server, c.DataParent(), append(flags, quotaEnforced)...)
+	topics, err := process.StartTopicd(ctx, c.Server, c.DataRoot, append(flags, quotaEnforced)...)
 	if err != nil {
 		return err
 	}

@@ -26,7 +26,7 @@ func (c *Command) embeddedThroughput(ctx context.Context, s *cli.Streams, aim re
 
 // ydbThroughput measures one scenario on a fresh gateway that reaches a separate topic server over gRPC.
 func (c *Command) ydbThroughput(ctx context.Context, s *cli.Streams, aim report.Aim, b *report.Bench) (err error) {
-	topics, err := process.StartTopicd(ctx, c.Server, c.DataParent(), cli.QuotaOff)
+	topics, err := process.StartTopicd(ctx, c.Server, c.DataRoot, cli.QuotaOff)
 	if err != nil {
 		return err
 	}
@@ -48,7 +48,7 @@ func (c *Command) ydbThroughput(ctx context.Context, s *cli.Streams, aim report.
 // measureThroughput measures one scenario on server, each run on a new queue. It measures the machine first,
 // because the machine's capacity varies from minute to minute.
 func (c *Command) measureThroughput(ctx context.Context, s *cli.Streams, server *process.Server, aim report.Aim, profileName string) (report.Figure, error) {
-	machine, err := limits.Measure(ctx, limits.Options{Dir: c.DataParent(), Body: int(c.Body), Connections: c.Connections, Echo: cli.EchoCommand()})
+	machine, err := limits.Measure(ctx, limits.Options{Dir: c.DataRoot, Body: int(c.Body), Connections: c.Connections, Echo: cli.EchoCommand()})
 	if err != nil {
 		return report.Figure{}, err
 	}

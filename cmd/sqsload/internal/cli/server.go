@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"os"
-	"path/filepath"
 
 	"sqsgate/cmd/sqsload/load"
 	"sqsgate/cmd/sqsload/process"
@@ -19,24 +18,20 @@ const QuotaOff = "--topicd-write-quota=off"
 // ServerFlags are shared by the commands that start and stop their own servers.
 type ServerFlags struct {
 	Server      string `group:"server" required:"" type:"existingfile" placeholder:"BINARY" help:"Path of the sqsgate binary."`
-	DataRoot    string `group:"server" type:"path" placeholder:"DIR" help:"Directory for the server's data. Default: the binary's directory. An in-memory file system makes syncs free and the results meaningless."`
+	DataRoot    string `group:"server" type:"path" placeholder:"DIR" help:"Directory for the server's data. Default: the binary's directory if it is writable, or else the working directory. An in-memory file system makes syncs free and the results meaningless."`
 	Connections int    `group:"load" default:"0" help:"Number of connections. Each has one request in flight. 0 means 64, and a load with a rate adds what it needs, up to 1024."`
 	Body        Size   `group:"load" default:"1KiB" help:"Message body size."`
 	Report      string `group:"output" type:"path" placeholder:"FILE" help:"Write the JSON report to this file."`
 	ViewFlags
 }
 
-// DataParent returns the directory in which servers get their data directories.
-func (f *ServerFlags) DataParent() string {
-	if f.DataRoot != "" {
-		return f.DataRoot
-	}
-	return filepath.Dir(f.Server)
-}
-
 // Start starts a server with these additional flags.
 func (f *ServerFlags) Start(ctx context.Context, args ...string) (*process.Server, error) {
-	return process.Start(ctx, f.Server, f.DataParent(), args...)
+	root, err := DataRoot(f.DataRoot, f.Server)
+	if err != nil {
+		return nil, err
+	}
+	return process.Start(ctx, f.Server, root, args...)
 }
 
 // Observe starts a server, connects to its Topic API, calls use, and then closes both.
