@@ -108,7 +108,7 @@ func (c *Command) backlogs(ctx context.Context, _ *cli.Streams, b *report.Bench)
 
 		w.TotalBytes = int64(float64(w.TotalBytes) * c.BacklogScale)
 		measured, err := c.measureBacklogs(ctx, w)
-		if err != nil {
+		if err := cmp.Or(err, ctx.Err()); err != nil {
 			return fmt.Errorf("%s: %w", w.name(), err)
 		}
 		b.Backlogs = append(b.Backlogs, w.result(measured))

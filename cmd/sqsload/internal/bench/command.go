@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -34,7 +35,9 @@ type Command struct {
 
 // Help returns the details and examples for --help.
 func (*Command) Help() string {
-	return `The quota benchmark drains backlogs of 100 MiB under the quotas of a public cloud, and measures how long other messages wait beside a backlog. It runs once, for three to five minutes, and the load flags do not apply to it.
+	return `After Ctrl-C or an error, the command prints and saves the results that are finished. The send and send-batch workloads receive nothing, so they do not check for loss.
+
+The quota benchmark drains backlogs of 100 MiB under the quotas of a public cloud, and measures how long other messages wait beside a backlog. It runs once, for three to five minutes, and the load flags do not apply to it.
 
 Examples:
 
@@ -57,6 +60,7 @@ func aims() []report.Aim {
 }
 
 // benchmark is a part of the command that --only can select. run adds its results to the report.
+// It must add only finished results, because the report is also printed after an error.
 type benchmark struct {
 	name string
 	run  func(context.Context, *cli.Streams, *report.Bench) error
@@ -139,8 +143,32 @@ func (c *Command) Run(ctx context.Context, s *cli.Streams) error {
 	c.DataRoot = root
 
 	c.Connections = cmp.Or(c.Connections, 64) // No benchmark has a rate.
+	return c.measureAndReport(ctx, s, c.benchmarks())
+}
+
+// measureAndReport runs the selected benchmarks. It also reports the finished results after an interrupt or an error.
+func (c *Command) measureAndReport(ctx context.Context, s *cli.Streams, all []benchmark) error {
 	b := &report.Bench{Body: int(c.Body), Connections: c.Connections, Repeat: c.Repeat, MemoryAim: memoryAim}
-	for _, one := range c.benchmarks() {
+	failure := c.measure(ctx, s, all, b)
+
+	var tables strings.Builder
+	_ = b.Text(&tables) // A Builder does not fail.
+	if failure != nil {
+		if tables.Len() == 0 {
+			return failure // An empty report must not replace an earlier one.
+		}
+		failure = fmt.Errorf("%w; only the finished results are reported", failure)
+	}
+
+	// Save first. Ctrl-C also ends the reader of a pipe, and writing to that pipe ends this process.
+	saveErr := report.Write(c.Report, b)
+	_, printErr := io.WriteString(s.Out, tables.String())
+	return errors.Join(failure, saveErr, printErr, c.verdict(b))
+}
+
+// measure adds the results of the selected benchmarks to b, until one fails.
+func (c *Command) measure(ctx context.Context, s *cli.Streams, all []benchmark, b *report.Bench) error {
+	for _, one := range all {
 		if !c.wants(one.name) {
 			continue
 		}
@@ -148,17 +176,17 @@ func (c *Command) Run(ctx context.Context, s *cli.Streams) error {
 			return fmt.Errorf("benchmark %s: %w", report.ShownName(one.name), err)
 		}
 	}
+
 	if c.Messages > 0 && len(b.Figures) > 0 {
 		if err := c.memory(ctx, s, b); err != nil {
 			return fmt.Errorf("memory benchmark: %w", err)
 		}
 	}
-	if err := b.Text(s.Out); err != nil {
-		return err
-	}
-	if err := report.Write(c.Report, b); err != nil {
-		return err
-	}
+	return nil
+}
+
+// verdict returns why the results fail the command, or nil.
+func (c *Command) verdict(b *report.Bench) error {
 	if b.Broken() > 0 {
 		return cli.ErrBroken
 	}

@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -85,45 +86,66 @@ func (c *Command) wantsWorkload(name string) bool {
 func (c *Command) quota(ctx context.Context, _ *cli.Streams, b *report.Bench) error {
 	drains := slices.DeleteFunc(quotaWorkloads(), func(w quotaWorkload) bool { return !c.wantsWorkload(w.name) })
 	stalls := slices.DeleteFunc(stallWorkloads(), func(w stallWorkload) bool { return !c.wantsWorkload(w.name) })
-	b.Quota = make([]report.Quota, len(drains))
-	b.Stalls = make([]report.Quota, len(stalls))
+	drained := make([]*report.Quota, len(drains))
+	stalled := make([]*report.Quota, len(stalls))
+	var million *report.Quota
+
 	group, together := errgroup.WithContext(ctx)
 	// Sending a backlog does need the cores, so no wait is measured until all backlogs are sent.
 	var filling sync.WaitGroup
-	start := func(name string, use func(server *process.Server, filled func()) error, flags ...string) {
+	start := func(name string, result **report.Quota, measure func(server *process.Server, filled func()) (report.Quota, error), flags ...string) {
 		group.Go(func() error {
 			filled := sync.OnceFunc(filling.Done)
 			defer filled()
-			err := c.withServer(together, func(server *process.Server) error { return use(server, filled) }, flags...)
+			err := c.withServer(together, func(server *process.Server) error {
+				measured, err := measure(server, filled)
+				if err := cmp.Or(err, together.Err()); err != nil {
+					return err
+				}
+				*result = &measured
+				return nil
+			}, flags...)
 			if err != nil {
 				return fmt.Errorf("%s: %w", name, err)
 			}
 			return nil
 		})
 	}
+
 	if c.wantsWorkload(millionName) {
-		b.Stalls = append(b.Stalls, report.Quota{})
 		filling.Add(1)
-		start(millionName, func(server *process.Server, served func()) (err error) {
-			b.Stalls[len(stalls)], err = measureMillion(together, server, served)
-			return err
+		start(millionName, &million, func(server *process.Server, served func()) (report.Quota, error) {
+			return measureMillion(together, server, served)
 		}, smallCache, shortIdle)
 		filling.Wait() // It needs the cores until its quiet tenant is served.
 	}
+
 	filling.Add(len(drains) + len(stalls))
 	for i, w := range drains {
-		start(w.name, func(server *process.Server, filled func()) (err error) {
-			b.Quota[i], err = w.measure(together, server, filled)
-			return err
+		start(w.name, &drained[i], func(server *process.Server, filled func()) (report.Quota, error) {
+			return w.measure(together, server, filled)
 		}, cloudProfile)
 	}
 	for i, w := range stalls {
-		start(w.name, func(server *process.Server, filled func()) (err error) {
-			b.Stalls[i], err = w.measure(together, server, filled, filling.Wait)
-			return err
+		start(w.name, &stalled[i], func(server *process.Server, filled func()) (report.Quota, error) {
+			return w.measure(together, server, filled, filling.Wait)
 		}, cloudProfile, smallCache, noStopDelay)
 	}
-	return group.Wait()
+
+	err := group.Wait()
+	b.Quota = finished(drained)
+	b.Stalls = finished(append(stalled, million))
+	return err
+}
+
+// finished returns the results that are not nil.
+func finished(results []*report.Quota) (list []report.Quota) {
+	for _, result := range results {
+		if result != nil {
+			list = append(list, *result)
+		}
+	}
+	return list
 }
 
 // measure fills a queue on a server that has no write quota, and drains it under both quotas. It calls

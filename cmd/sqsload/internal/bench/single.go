@@ -43,12 +43,13 @@ func (c *Command) single(ctx context.Context, s *cli.Streams, b *report.Bench) e
 				}
 				row.Add(run, machine)
 			}
+
+			b.Single = append(b.Single, row)
 			return c.profile(ctx, s, server, o, row.Name())
 		}, flags...)
 		if err != nil {
 			return err
 		}
-		b.Single = append(b.Single, row)
 	}
 	return nil
 }

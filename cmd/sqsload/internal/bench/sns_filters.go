@@ -25,7 +25,6 @@ const (
 // filters measures a topic with many subscriptions, of which only the first matches the publications.
 func (c *Command) filters(ctx context.Context, _ *cli.Streams, b *report.Bench) error {
 	f := &report.Filters{Subscriptions: filteredSubscriptions}
-	b.Filters = f
 	return c.withFanOut(ctx, &report.FanOut{Action: "Publish"}, func(ctx context.Context, r *fanOutRun) error {
 		if err := r.addIdleSubscriptions(ctx, f); err != nil {
 			return err
@@ -39,6 +38,8 @@ func (c *Command) filters(ctx context.Context, _ *cli.Streams, b *report.Bench) 
 			after, _ := process.CPU(r.server.PID())
 			f.Loads = append(f.Loads, report.FilteredLoad{PerSecond: rate, ServerMicros: float64((after - before).Microseconds()) / float64(count)})
 		}
+
+		b.Filters = f
 		return nil
 	})
 }

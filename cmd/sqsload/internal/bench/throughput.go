@@ -15,12 +15,7 @@ import (
 // embeddedThroughput measures one scenario on a fresh server with the embedded topic server.
 func (c *Command) embeddedThroughput(ctx context.Context, s *cli.Streams, aim report.Aim, b *report.Bench) error {
 	return c.withServer(ctx, func(server *process.Server) error {
-		f, err := c.measureThroughput(ctx, s, server, aim, aim.Scenario)
-		if err != nil {
-			return err
-		}
-		b.Figures = append(b.Figures, f)
-		return nil
+		return c.measureThroughput(ctx, s, server, aim, aim.Scenario, &b.Figures)
 	})
 }
 
@@ -37,24 +32,19 @@ func (c *Command) ydbThroughput(ctx context.Context, s *cli.Streams, aim report.
 	}
 	defer func() { err = errors.Join(err, gateway.Close()) }()
 	aim.Want = 0 // The targets are for the embedded server.
-	f, err := c.measureThroughput(ctx, s, gateway, aim, "ydb-"+aim.Scenario)
+	return c.measureThroughput(ctx, s, gateway, aim, "ydb-"+aim.Scenario, &b.YDB)
+}
+
+// measureThroughput measures one scenario on server, each run on a new queue, and appends to results.
+// It measures the machine first, because the machine's capacity varies from minute to minute.
+func (c *Command) measureThroughput(ctx context.Context, s *cli.Streams, server *process.Server, aim report.Aim, profileName string, results *[]report.Figure) error {
+	machine, err := limits.Measure(ctx, limits.Options{Dir: c.DataRoot, Body: int(c.Body), Connections: c.Connections, Echo: cli.EchoCommand()})
 	if err != nil {
 		return err
 	}
-	b.YDB = append(b.YDB, f)
-	return nil
-}
-
-// measureThroughput measures one scenario on server, each run on a new queue. It measures the machine first,
-// because the machine's capacity varies from minute to minute.
-func (c *Command) measureThroughput(ctx context.Context, s *cli.Streams, server *process.Server, aim report.Aim, profileName string) (report.Figure, error) {
-	machine, err := limits.Measure(ctx, limits.Options{Dir: c.DataRoot, Body: int(c.Body), Connections: c.Connections, Echo: cli.EchoCommand()})
-	if err != nil {
-		return report.Figure{}, err
-	}
 	o, err := c.Options(server)
 	if err != nil {
-		return report.Figure{}, err
+		return err
 	}
 	o.Scenario = load.Scenario(aim.Scenario)
 	o.Warmup = c.Warmup
@@ -63,9 +53,11 @@ func (c *Command) measureThroughput(ctx context.Context, s *cli.Streams, server 
 	for range c.Repeat {
 		r, err := c.Load(ctx, s, o)
 		if err != nil {
-			return report.Figure{}, err
+			return err
 		}
 		f.Runs = append(f.Runs, r)
 	}
-	return f, c.profile(ctx, s, server, o, profileName)
+
+	*results = append(*results, f)
+	return c.profile(ctx, s, server, o, profileName)
 }
