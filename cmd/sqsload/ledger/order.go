@@ -59,14 +59,8 @@ func (l *Ledger) Sending(ids []ID) {
 }
 
 // Compared counts the received messages whose order was checked against another message of their group.
-func (l *Ledger) Compared() (compared int64) {
-	for i := range l.producers {
-		p := &l.producers[i]
-		p.mu.Lock()
-		compared += p.compared
-		p.mu.Unlock()
-	}
-	return compared
+func (l *Ledger) Compared() int64 {
+	return l.sum(func(p *producer) int64 { return p.compared })
 }
 
 // checkOrder judges the first receive of a message that has a group. leased is false if the response took so long

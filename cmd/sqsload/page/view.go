@@ -57,10 +57,7 @@ func newRunView(run *report.Run, suffix string) runView {
 		view.Class = "open"
 	}
 
-	l := run.Ledger
-	if !run.Checked {
-		l.Lost, l.Missing = 0, 0 // Earlier releases counted every message of such a run.
-	}
+	l := run.Counts()
 	view.Counts = []count{
 		{"sent", l.Sent, false},
 		{"unconfirmed", l.Unsure, false},
