@@ -77,7 +77,7 @@ func (r *run) cut(now time.Time) {
 	g.Client, g.Server = r.processes()
 	snapshot := r.series.Cut(now, g)
 	r.options.Watch(snapshot)
-	if end := r.enough.Load(); end != nil && r.options.Enough(snapshot) {
+	if end := r.endLoad.Load(); end != nil && r.options.Enough(snapshot) {
 		(*end)()
 	}
 }

@@ -324,7 +324,7 @@ func (t *topicSide) ahead() int64 {
 	return highest
 }
 
-func (t *topicSide) report(out *report.Run, whole bool) {
+func (t *topicSide) report(out *report.Run, settled bool) {
 	if t == nil {
 		return
 	}
@@ -332,7 +332,7 @@ func (t *topicSide) report(out *report.Run, whole bool) {
 	written := o.Codecs[:min(len(o.Codecs), o.TopicWriters)]
 	out.Topic = &report.Topic{Writers: o.TopicWriters, Readers: o.TopicReaders, Codecs: written}
 	for _, c := range t.readers {
-		out.Readers = append(out.Readers, report.Reader{Consumer: c.name, Ledger: c.ledger.Result(whole)})
+		out.Readers = append(out.Readers, report.Reader{Consumer: c.name, Ledger: c.ledger.Result(settled)})
 	}
 	if err := t.failure.Load(); err != nil {
 		out.Notes = append(out.Notes, "the Topic API failed at least once: "+(*err).Error())
