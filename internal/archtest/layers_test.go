@@ -48,7 +48,7 @@ var layers = []layer{
 	{"peers", []string{"internal/packed", "internal/repeats"}, "requests from gateway to gateway: bytes"},
 
 	{"codec", []string{"codec"}, "records and bodies: a leaf, also for other programs"},
-	{"internal/ydb", []string{"internal/ondemand", "internal/repeats", "internal/retry", "internal/turns"}, "the one way to the Topic API"},
+	{"internal/ydb", []string{"internal/human", "internal/ondemand", "internal/repeats", "internal/retry", "internal/turns"}, "the one way to the Topic API"},
 	{"internal/ydbsettings", []string{"config", "internal/ydb"}, "translates settings into the options of a connection"},
 	{"cmd/internal/migrate", []string{"gateway/api", "internal/definition", "internal/human", "internal/native", "gateway/sns"}, "translates the configuration of other servers"},
 	{"internal/follow", []string{"codec"}, "what the shared consumer knows of a reader with its own positions"},

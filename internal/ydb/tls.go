@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"sqsgate/internal/human"
 	"sqsgate/internal/repeats"
 )
 
@@ -66,10 +67,7 @@ func (t target) explainScheme(err error) error {
 
 // explainUntrusted adds the remedy to an error about a certificate from an unknown CA.
 func explainUntrusted(err error) error {
-	if err == nil || !strings.Contains(err.Error(), x509.UnknownAuthorityError{}.Error()) {
-		return err
-	}
-	return fmt.Errorf("%w; to trust the cluster's CA, name its certificate file in --ydb-ca-file, which is read at startup", err)
+	return human.ExplainUntrusted(err, "--ydb-ca-file, which is read at startup")
 }
 
 // clientCertificate reads its files at every handshake, so that they can be rotated.
