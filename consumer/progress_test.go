@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"sqsgate/consumer/journal"
+	"sqsgate/internal/testcheck"
 )
 
 func TestSnapshotPolicy(t *testing.T) {
@@ -71,4 +72,19 @@ func TestSnapshotsGrowStale(t *testing.T) {
 	if _, ok := forever.due(); ok || forever.take(1e15, 0, false) {
 		t.Error("a snapshot that is kept for ever grows stale")
 	}
+}
+
+func TestFullCommitBatchDoesNotWait(t *testing.T) {
+	testcheck.AroundBatchSize(t, commitBatch, func(t *testing.T, count int) {
+		const now = 1000
+		c := commitProgress{sent: 7}
+		c.acked(now, c.sent+int64(count))
+
+		if got, want := c.ready(now, false), count >= commitBatch; got != want {
+			t.Errorf("ready at once: %t, want %t", got, want)
+		}
+		if !c.ready(now+commitDelay.Milliseconds(), false) {
+			t.Error("the commit is not ready after its delay")
+		}
+	})
 }
