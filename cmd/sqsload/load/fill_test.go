@@ -6,6 +6,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"sqsgate/internal/testcheck"
 )
 
 // acceptingEvery returns a queue that accepts its first batch, and then one in each period.
@@ -48,5 +50,16 @@ func TestFillAbortsWithoutProgress(t *testing.T) {
 
 		s.expect(t, "the queue accepted only 10 of", true)
 		s.expect(t, "send: RequestThrottled", true)
+	})
+}
+
+func TestMessageLimitIsExactAroundABatch(t *testing.T) {
+	testcheck.AroundBatchSize(t, batchSize, func(t *testing.T, count int) {
+		for _, scenario := range []Scenario{LifeBatch, Drain} {
+			got := runOn(t, &fake{}, Options{Scenario: scenario, Messages: count, Connections: 2, Duration: time.Second}).Ledger
+			if got.Sent != int64(count) || got.Deleted != int64(count) || got.Broken() != 0 {
+				t.Errorf("%s: the ledger is %+v, want %d messages sent and deleted", scenario, got, count)
+			}
+		}
 	})
 }

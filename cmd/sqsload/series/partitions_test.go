@@ -94,3 +94,26 @@ func TestWatcher(t *testing.T) {
 		}
 	})
 }
+
+func TestSeveralGenerationsAppearInOnePoll(t *testing.T) {
+	r, at := newTest(Options{})
+	r.Observe(at(0), []Partition{{ID: 0, Active: true}})
+	r.Observe(at(1), []Partition{
+		{ID: 6, Parents: []int64{3}, Active: true},
+		{ID: 5, Parents: []int64{3}, Active: true},
+		{ID: 4, Parents: []int64{1}, Active: true},
+		{ID: 3, Parents: []int64{1}},
+		{ID: 2, Parents: []int64{0}, Active: true},
+		{ID: 1, Parents: []int64{0}},
+		{ID: 0},
+	})
+
+	want := []Split{
+		{At: 1, Parent: 0, Children: []int64{1, 2}},
+		{At: 1, Parent: 1, Children: []int64{3, 4}},
+		{At: 1, Parent: 3, Children: []int64{5, 6}},
+	}
+	if diff := cmp.Diff(want, r.Cut(at(1), Gauges{}).Splits); diff != "" {
+		t.Error(diff)
+	}
+}
