@@ -29,11 +29,11 @@ func valuesOf(page, name string) (values []string) {
 var nextStep = regexp.MustCompile(`id="more" hx-get="\./([^"]*)"`)
 
 // steps gets a page and the further steps of its search, and returns their HTML.
-func steps(v *teststack.Visitor, path string) string {
+func steps(v *teststack.Browser, path string) string {
 	v.T.Helper()
 	var all strings.Builder
 	for range 100 {
-		page := v.See(http.StatusOK, path)
+		page := v.WantPage(http.StatusOK, path)
 		all.WriteString(page)
 		more := nextStep.FindStringSubmatch(page)
 		if more == nil {
@@ -45,24 +45,24 @@ func steps(v *teststack.Visitor, path string) string {
 }
 
 // confirm counts a selection and confirms its change. It returns the path that this leads to.
-func confirm(v *teststack.Visitor, path string) string {
+func confirm(v *teststack.Browser, path string) string {
 	v.T.Helper()
 	return confirmCounted(v, path, steps(v, path))
 }
 
-func confirmCounted(v *teststack.Visitor, path, counted string) string {
+func confirmCounted(v *teststack.Browser, path, counted string) string {
 	v.T.Helper()
 	return v.Post(path, "do", "change", "positions", strings.Join(valuesOf(counted, "positions"), " "))
 }
 
 func TestConsoleChangesOnlyWhatItHasCounted(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
-		u := s.Create("q", nil)
-		s.SendBodies(u, "1", "2", "3", "4")
-		s.Messages(u, object{"MaxNumberOfMessages": 3, "VisibilityTimeout": 5})
-		v := s.Visit(console.Options{})
-		path := v.Pinned("/ui/queues/q/messages/delete?state=visible")
+	teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
+		u := s.CreateQueue("q", nil)
+		s.Send(u, "1", "2", "3", "4")
+		s.Receive(u, object{"MaxNumberOfMessages": 3, "VisibilityTimeout": 5})
+		v := s.OpenConsole(console.Options{})
+		path := v.RedirectOf("/ui/queues/q/messages/delete?state=visible")
 		counted := steps(v, path)
 		if text := teststack.PageText(counted); !strings.Contains(text, "Delete 1 message") || !strings.Contains(text, "can be replayed until") {
 			t.Errorf("the confirmation is %s", text)
@@ -72,7 +72,7 @@ func TestConsoleChangesOnlyWhatItHasCounted(t *testing.T) {
 		if text := teststack.PageText(rejected.Body.String()); !strings.Contains(text, "No message was confirmed") {
 			t.Errorf("a form without positions gets %s", text)
 		}
-		v.See(http.StatusOK, confirmCounted(v, path, counted), "Deleted 1 message.")
+		v.WantPage(http.StatusOK, confirmCounted(v, path, counted), "Deleted 1 message.")
 		if left := slices.Sorted(slices.Values(s.Drain(u))); !slices.Equal(left, []string{"1", "2", "3"}) {
 			t.Errorf("the queue has %q left", left)
 		}
@@ -81,56 +81,56 @@ func TestConsoleChangesOnlyWhatItHasCounted(t *testing.T) {
 
 func TestConsoleChangesTickedRows(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.Parts{}, func(_ *testing.T, s *teststack.Stack) {
-		u := s.Create("q", nil)
-		s.SendBodies(u, "first", "second", "third", "fourth")
-		v := s.Visit(console.Options{})
-		rows := valuesOf(v.See(http.StatusOK, "/ui/queues/q/messages"), "row")
+	teststack.Run(t, teststack.Options{}, func(_ *testing.T, s *teststack.Stack) {
+		u := s.CreateQueue("q", nil)
+		s.Send(u, "first", "second", "third", "fourth")
+		v := s.OpenConsole(console.Options{})
+		rows := valuesOf(v.WantPage(http.StatusOK, "/ui/queues/q/messages"), "row")
 		ticked := "/ui/queues/q/messages/delete?" + url.Values{"ticked": {"rows"}, "row": {rows[2], rows[0]}}.Encode()
-		v.See(http.StatusBadRequest, "/ui/queues/q/messages/delete?ticked=rows", "No message is ticked")
-		v.See(http.StatusBadRequest, ticked+"&row=x", "is damaged")
-		v.See(http.StatusOK, ticked, "visible first visible third The selection has 2 messages")
+		v.WantPage(http.StatusBadRequest, "/ui/queues/q/messages/delete?ticked=rows", "No message is ticked")
+		v.WantPage(http.StatusBadRequest, ticked+"&row=x", "is damaged")
+		v.WantPage(http.StatusOK, ticked, "visible first visible third The selection has 2 messages")
 
-		taken := s.Messages(u, object{"MaxNumberOfMessages": 1})[0]
+		taken := s.Receive(u, object{"MaxNumberOfMessages": 1})[0]
 		s.Call("DeleteMessage", object{"QueueUrl": u, "ReceiptHandle": taken["ReceiptHandle"]})
-		v.See(http.StatusOK, ticked, "visible third The selection has 1 message. The other ticked messages are no longer in the queue.")
-		v.See(http.StatusOK, confirm(v, ticked), "Deleted 1 message.")
-		s.WantBodies("q", "second", "fourth")
+		v.WantPage(http.StatusOK, ticked, "visible third The selection has 1 message. The other ticked messages are no longer in the queue.")
+		v.WantPage(http.StatusOK, confirm(v, ticked), "Deleted 1 message.")
+		s.WantDrained("q", "second", "fourth")
 
 		s.Call("DeleteQueue", object{"QueueUrl": u})
-		s.SendBodies(s.Create("q", nil), "first", "second", "third")
-		v.See(http.StatusOK, ticked, "No message matches")
+		s.Send(s.CreateQueue("q", nil), "first", "second", "third")
+		v.WantPage(http.StatusOK, ticked, "No message matches")
 	})
 }
 
 func TestConsoleCountsAndHighlightsMatches(t *testing.T) {
 	testsize.Long(t)
 	t.Parallel()
-	teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
-		s.Create("q", nil)
+	teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
+		s.CreateQueue("q", nil)
 		var records []codec.Record
 		for i := range 60 {
 			body := fmt.Sprintf(`{"padding":%q,"kind":"<%d>"}`, strings.Repeat("é", 200), i%2)
 			records = append(records, codec.Record{Codec: codec.Raw, Data: []byte(body)})
 		}
-		s.Write("/local/q", 0, "writer", records...)
-		v := s.Visit(console.Options{})
-		first := v.See(http.StatusOK, "/ui/queues/q/messages?contains=%3C1%3E", "25 messages matched so far, with about 9 left to search.", `…éé`)
+		s.WriteRecords("/local/q", 0, "writer", records...)
+		v := s.OpenConsole(console.Options{})
+		first := v.WantPage(http.StatusOK, "/ui/queues/q/messages?contains=%3C1%3E", "25 messages matched so far, with about 9 left to search.", `…éé`)
 		if got := strings.Count(first, "<mark>&lt;1&gt;</mark>"); got != 3*25 { // the preview, JSON and text
 			t.Errorf("the page has %d highlighted matches", got)
 		}
 		next := v.Attribute("/ui/queues/q/messages?contains=%3C1%3E", `rel="next" href`)
-		v.See(http.StatusOK, "/ui/"+strings.TrimPrefix(next, "./"), "30 messages matched.")
-		v.See(http.StatusOK, "/ui/queues/q/messages/0/1", "Times in UTC", "0 s ago (2000-01-01 00:00:00)")
-		v.See(http.StatusOK, "/ui/queues/q/messages?until=2000-01-01+00:00:00", "25 messages matched so far")
+		v.WantPage(http.StatusOK, "/ui/"+strings.TrimPrefix(next, "./"), "30 messages matched.")
+		v.WantPage(http.StatusOK, "/ui/queues/q/messages/0/1", "Times in UTC", "0 s ago (2000-01-01 00:00:00)")
+		v.WantPage(http.StatusOK, "/ui/queues/q/messages?until=2000-01-01+00:00:00", "25 messages matched so far")
 	})
 }
 
 func TestConsoleExportEscapesControlCharacters(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
-		s.SendBodies(s.Create("q", nil), "a\u009b\u202eb")
-		if lines := s.Visit(console.Options{}).See(http.StatusOK, "/ui/queues/q/messages.jsonl"); !strings.Contains(lines, `a\u009b\u202eb`) {
+	teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
+		s.Send(s.CreateQueue("q", nil), "a\u009b\u202eb")
+		if lines := s.OpenConsole(console.Options{}).WantPage(http.StatusOK, "/ui/queues/q/messages.jsonl"); !strings.Contains(lines, `a\u009b\u202eb`) {
 			t.Errorf("the export is %q", lines)
 		}
 	})
@@ -138,13 +138,13 @@ func TestConsoleExportEscapesControlCharacters(t *testing.T) {
 
 func TestConsoleOffersTheQueuesThatCanTakeTheMessages(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.Parts{}, func(_ *testing.T, s *teststack.Stack) {
-		s.SendBodies(s.Create("q", nil), "m")
-		s.Create("other", nil)
-		s.Create("ordered.fifo", object{"FifoQueue": "true"})
-		v := s.Visit(console.Options{})
-		v.See(http.StatusOK, v.Pinned("/ui/queues/q/messages/redrive?contains=m"), "Destination each message's source queue other Redrive 1 message")
-		v.See(http.StatusOK, "/ui/queues/q/messages/purge", "UTC cannot be replayed afterwards. The others can be replayed until 1 d after their arrival, unless")
+	teststack.Run(t, teststack.Options{}, func(_ *testing.T, s *teststack.Stack) {
+		s.Send(s.CreateQueue("q", nil), "m")
+		s.CreateQueue("other", nil)
+		s.CreateQueue("ordered.fifo", object{"FifoQueue": "true"})
+		v := s.OpenConsole(console.Options{})
+		v.WantPage(http.StatusOK, v.RedirectOf("/ui/queues/q/messages/redrive?contains=m"), "Destination each message's source queue other Redrive 1 message")
+		v.WantPage(http.StatusOK, "/ui/queues/q/messages/purge", "UTC cannot be replayed afterwards. The others can be replayed until 1 d after their arrival, unless")
 	})
 }
 
@@ -152,11 +152,11 @@ func TestConsoleOffersTheQueuesThatCanTakeTheMessages(t *testing.T) {
 func TestConsoleKeepsTheDestinationAfterAFailure(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()
-	teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
-		s.Create("q", nil)
-		s.Write("/local/q", 0, "writer", slices.Repeat([]codec.Record{{Codec: codec.Raw, Data: []byte("m")}}, 1100)...)
-		v := s.Visit(console.Options{})
-		path := v.Pinned("/ui/queues/q/messages/redrive?contains=m")
+	teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
+		s.CreateQueue("q", nil)
+		s.WriteRecords("/local/q", 0, "writer", slices.Repeat([]codec.Record{{Codec: codec.Raw, Data: []byte("m")}}, 1100)...)
+		v := s.OpenConsole(console.Options{})
+		path := v.RedirectOf("/ui/queues/q/messages/redrive?contains=m")
 		form := url.Values{"do": {"change"}, "csrf": {v.CSRF()}, "to": {"deleted"}, "positions": valuesOf(steps(v, path), "positions")}
 		failed := v.Request(http.StatusBadRequest, path, form).Body.String()
 		next := "/ui/" + html.UnescapeString(nextStep.FindStringSubmatch(failed)[1])
@@ -168,17 +168,17 @@ func TestConsoleKeepsTheDestinationAfterAFailure(t *testing.T) {
 
 func TestConsoleNamesTheSourcesBeforeDeletingADeadLetterQueue(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
+	teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
 		const target = `"deadLetterTargetArn": "arn:aws:sqs:us-east-1:000000000000:dead"`
-		s.Create("dead", nil)
-		s.Create("a", object{"RedrivePolicy": `{"maxReceiveCount": 1, ` + target + `}`})
-		s.Create("b", object{"RedrivePolicy": `{"maxReceiveCount": 1, ` + target + `}`})
+		s.CreateQueue("dead", nil)
+		s.CreateQueue("a", object{"RedrivePolicy": `{"maxReceiveCount": 1, ` + target + `}`})
+		s.CreateQueue("b", object{"RedrivePolicy": `{"maxReceiveCount": 1, ` + target + `}`})
 
-		v := s.Visit(console.Options{})
+		v := s.OpenConsole(console.Options{})
 		for _, tab := range []string{"", "/messages", "/replay"} {
-			v.See(http.StatusOK, "/ui/queues/dead"+tab, "This cannot be undone. This is the dead-letter queue of a , b . Without it")
+			v.WantPage(http.StatusOK, "/ui/queues/dead"+tab, "This cannot be undone. This is the dead-letter queue of a , b . Without it")
 		}
-		if page := v.See(http.StatusOK, "/ui/queues/a"); strings.Contains(page, "Without it") {
+		if page := v.WantPage(http.StatusOK, "/ui/queues/a"); strings.Contains(page, "Without it") {
 			t.Error("the dialog of a source queue warns too")
 		}
 	})

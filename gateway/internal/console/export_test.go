@@ -17,7 +17,7 @@ import (
 
 func TestConsoleExportFailsForATruncatedMessage(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
+	teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
 		var compressed bytes.Buffer
 		w := gzip.NewWriter(&compressed)
 		_, err := w.Write(make([]byte, admin.MaxBodyLimit+1))
@@ -25,20 +25,20 @@ func TestConsoleExportFailsForATruncatedMessage(t *testing.T) {
 		testcheck.Must(t, w.Close())
 		large := codec.Record{Data: compressed.Bytes(), Codec: 2}
 
-		s.Create("early", nil)
-		s.Write("/local/early", 0, "shop", large)
-		v := s.Visit(console.Options{})
-		v.See(http.StatusConflict, "/ui/queues/early/messages.jsonl", "The export would be incomplete", "before you delete it")
+		s.CreateQueue("early", nil)
+		s.WriteRecords("/local/early", 0, "shop", large)
+		v := s.OpenConsole(console.Options{})
+		v.WantPage(http.StatusConflict, "/ui/queues/early/messages.jsonl", "The export would be incomplete", "before you delete it")
 
 		// After the first page, the download has begun, so only a broken connection can fail it.
-		s.Create("late", nil)
+		s.CreateQueue("late", nil)
 		records := slices.Repeat([]codec.Record{{Data: []byte("x"), Codec: 1}}, admin.MaxMessageLimit)
-		s.Write("/local/late", 0, "shop", append(records, large)...)
+		s.WriteRecords("/local/late", 0, "shop", append(records, large)...)
 		defer func() {
 			if err, _ := recover().(error); !errors.Is(err, http.ErrAbortHandler) {
 				t.Errorf("the download has ended with %v, want an abort", err)
 			}
 		}()
-		v.See(http.StatusOK, "/ui/queues/late/messages.jsonl")
+		v.WantPage(http.StatusOK, "/ui/queues/late/messages.jsonl")
 	})
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -23,7 +24,7 @@ type sendsChart struct {
 	Splits                                [][2]int64
 }
 
-func readSendsChart(v *teststack.Visitor, queue string) (c sendsChart) {
+func readSendsChart(v *teststack.Browser, queue string) (c sendsChart) {
 	v.T.Helper()
 	testcheck.Must(v.T, json.Unmarshal([]byte(v.Attribute("/ui/queues/"+queue, "data-series")), &c))
 	return c
@@ -61,9 +62,9 @@ func TestConsoleChartsAGrowingQueue(t *testing.T) {
 		o.FIFORate = 4
 		o.ThrottleWait = -1
 	}
-	teststack.InBubble(t, teststack.Parts{Pool: slow}, func(t *testing.T, s *teststack.Stack) {
-		v := s.Visit(console.Options{})
-		url := s.Create("q.fifo", object{"FifoQueue": "true"})
+	teststack.Run(t, teststack.Options{Pool: slow}, func(t *testing.T, s *teststack.Stack) {
+		v := s.OpenConsole(console.Options{})
+		url := s.CreateQueue("q.fifo", object{"FifoQueue": "true"})
 		readSendsChart(v, "q.fifo")
 
 		rejected := sendTen(s, url, 0)
@@ -80,10 +81,10 @@ func TestConsoleChartsAGrowingQueue(t *testing.T) {
 		if c.Capacity[0] != 4 || c.Capacity[len(c.Capacity)-1] != 8 || len(c.Splits) != 1 || c.Splits[0] != [2]int64{split.Unix(), 2} {
 			t.Errorf("the chart is %+v, want a capacity from 4 to 8 and a split at %d", c, split.Unix())
 		}
-		v.See(http.StatusOK, "/ui/queues/q.fifo/partitions", "0 split at about "+split.UTC().Format(time.TimeOnly))
+		v.WantPage(http.StatusOK, "/ui/queues/q.fifo/partitions", "0 split at about "+split.UTC().Format(time.TimeOnly))
 
 		// Another console has not seen the split happen.
-		if page := s.Visit(console.Options{}).See(http.StatusOK, "/ui/queues/q.fifo/partitions", "0 split"); strings.Contains(page, "at about") {
+		if page := s.OpenConsole(console.Options{}).WantPage(http.StatusOK, "/ui/queues/q.fifo/partitions", "0 split"); strings.Contains(page, "at about") {
 			t.Error("a split that nobody has seen has a time")
 		}
 	})
@@ -91,20 +92,20 @@ func TestConsoleChartsAGrowingQueue(t *testing.T) {
 
 func TestConsoleTimesASplitWithoutAVisit(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
-		v := s.Visit(console.Options{})
+	teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
+		v := s.OpenConsole(console.Options{})
 		began := time.Now()
-		url := s.Create("q", object{teststack.WriteSpeed: "100000"})
+		url := s.CreateQueue("q", object{"YdbPartitionWriteSpeedBytes": "100000"})
 		for i := range 6 {
 			if i == 4 {
 				testcheck.Must(t, s.Control.Split("/local/q", 0))
 			}
-			s.SendBodies(url, strings.Repeat("x", 1000))
+			s.Send(url, strings.Repeat("x", 1000))
 			testcheck.Elapse(6 * time.Second)
 		}
 
 		testcheck.Elapse(2 * time.Minute)
-		v.See(http.StatusOK, "/ui/queues/q/partitions", "0 split at about "+began.Add(30*time.Second).UTC().Format(time.TimeOnly))
+		v.WantPage(http.StatusOK, "/ui/queues/q/partitions", "0 split at about "+began.Add(30*time.Second).UTC().Format(time.TimeOnly))
 
 		// Metadata counts against the write speed too.
 		c := readSendsChart(v, "q")
@@ -119,11 +120,11 @@ func TestConsoleChartsTheRejectionsOfAllShards(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		f := teststack.NewVirtualFleet(t, "a", "b")
-		url := f.All[0].Create("q.fifo", object{"FifoQueue": "true", "YdbShards": "4", "DeduplicationScope": "messageGroup"})
-		var visitors []*teststack.Visitor
+		f := teststack.NewFleet(t, teststack.FleetOptions{}, "a", "b")
+		url := f.All[0].CreateQueue("q.fifo", object{"FifoQueue": "true", "YdbShards": "4", "DeduplicationScope": "messageGroup"})
+		var visitors []*teststack.Browser
 		for _, m := range f.All {
-			v := m.Visit(console.Options{})
+			v := m.OpenConsole(console.Options{})
 			readSendsChart(v, "q.fifo")
 			visitors = append(visitors, v)
 		}
@@ -133,7 +134,7 @@ func TestConsoleChartsTheRejectionsOfAllShards(t *testing.T) {
 		results := make(chan int, batches)
 		for batch := range batches {
 			go func() { // A batch of one group has one shard, so its sender learns of every rejection.
-				entries := teststack.EntriesIn(fmt.Sprint(batch, "-"), teststack.Repeated(fmt.Sprint(batch), 10)...)
+				entries := teststack.BatchEntries(fmt.Sprint(batch, "-"), slices.Repeat([]string{fmt.Sprint(batch)}, 10)...)
 				if f.All[batch%2].OfferBatch(url, entries) {
 					results <- len(entries)
 				} else {
@@ -159,16 +160,16 @@ func TestConsoleChartsTheRejectionsOfAllShards(t *testing.T) {
 // The server counts 64 bytes for each message besides its body and metadata, which matters most for small ones.
 func TestConsoleCapacityCountsTheOverheadOfAMessage(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
+	teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
 		const speed, overhead = 100_000, 64
-		v := s.Visit(console.Options{})
-		url := s.Create("q", object{teststack.WriteSpeed: fmt.Sprint(speed)})
+		v := s.OpenConsole(console.Options{})
+		url := s.CreateQueue("q", object{"YdbPartitionWriteSpeedBytes": fmt.Sprint(speed)})
 		for range 4 {
-			s.SendBodies(url, "x")
+			s.Send(url, "x")
 			testcheck.Elapse(6 * time.Second)
 		}
 
-		stored := s.Read("/local/q", 0)[0]
+		stored := s.ReadRecords("/local/q", 0)[0]
 		size := len(stored.Data) + overhead
 		for _, item := range stored.Metadata {
 			size += len(item.Key) + len(item.Value)

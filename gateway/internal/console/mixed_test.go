@@ -15,7 +15,7 @@ import (
 )
 
 // fail submits a form that must be rejected with a text.
-func fail(v *teststack.Visitor, path, want string, pairs ...string) {
+func fail(v *teststack.Browser, path, want string, pairs ...string) {
 	v.T.Helper()
 	form := url.Values{"csrf": {v.CSRF()}}
 	for i := 0; i < len(pairs); i += 2 {
@@ -28,8 +28,8 @@ func fail(v *teststack.Visitor, path, want string, pairs ...string) {
 
 func TestConsoleCreatesAReceiveOnlyQueue(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
-		v := s.Visit(console.Options{})
+	teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
+		v := s.OpenConsole(console.Options{})
 		testcheck.Must(t, s.Catalog.Await(t.Context())) // It creates its own topic.
 		before := s.PathsBelow("/local")
 		fail(v, "/ui/", "There is no topic named orders", "do", "create", "name", "orders@audit", "type", "fifo")
@@ -37,44 +37,44 @@ func TestConsoleCreatesAReceiveOnlyQueue(t *testing.T) {
 			t.Errorf("the rejected form has changed the paths from %q to %q", before, after)
 		}
 
-		s.MakeTopic("/local/orders", 1)
+		s.CreateYDBTopic("/local/orders", 1)
 		created := v.Post("/ui/", "do", "create", "name", "orders@audit", "type", "fifo")
-		v.See(http.StatusOK, created, "The queue was created. ", "orders@audit.fifo FIFO Receive-only")
+		v.WantPage(http.StatusOK, created, "The queue was created. ", "orders@audit.fifo FIFO Receive-only")
 		s.WantConsumers("/local/orders", "audit.fifo")
-		v.See(http.StatusOK, "/ui/", "orders@audit.fifo FIFO Receive-only")
+		v.WantPage(http.StatusOK, "/ui/", "orders@audit.fifo FIFO Receive-only")
 		fail(v, "/ui/queues/orders@audit.fifo", "Messages cannot be sent to this queue", "do", "send", "body", "x")
 
 		s.AddChangefeed("/local/shop/orders/feed")
-		s.Create("shop/orders/feed", nil)
+		s.CreateQueue("shop/orders/feed", nil)
 		for _, path := range []string{created, "/ui/queues/shop~orders~feed"} {
-			if strings.Contains(v.See(http.StatusOK, path, "Receive-only"), `id="send"`) {
+			if strings.Contains(v.WantPage(http.StatusOK, path, "Receive-only"), `id="send"`) {
 				t.Errorf("%s offers a send", path)
 			}
 		}
 
-		v.See(http.StatusOK, v.Post("/ui/", "do", "create", "name", "orders@billing"), "The queue was created. ")
-		v.See(http.StatusOK, v.Post("/ui/", "do", "create", "name", "ordres@billing"), "The queue was created with a new topic")
-		v.See(http.StatusOK, v.Post("/ui/", "do", "create", "name", "ordres@audit"), "The queue was created. ")
+		v.WantPage(http.StatusOK, v.Post("/ui/", "do", "create", "name", "orders@billing"), "The queue was created. ")
+		v.WantPage(http.StatusOK, v.Post("/ui/", "do", "create", "name", "ordres@billing"), "The queue was created with a new topic")
+		v.WantPage(http.StatusOK, v.Post("/ui/", "do", "create", "name", "ordres@audit"), "The queue was created. ")
 	})
 }
 
 func TestConsoleShowsTheProducerAndTheMetadata(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
-		url := s.Create("q", nil)
-		s.Write("/local/q", 0, "<b>writer", codec.Record{Codec: codec.Raw, Data: []byte("x"), Metadata: []codec.Item{
+	teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
+		url := s.CreateQueue("q", nil)
+		s.WriteRecords("/local/q", 0, "<b>writer", codec.Record{Codec: codec.Raw, Data: []byte("x"), Metadata: []codec.Item{
 			{Key: "__key", Value: []byte("group")},
 			{Key: "<i>", Value: []byte("a\x1b")},
 			{Key: "id", Value: []byte{0xff, 0}},
 			{Key: "__delay_seconds", Value: []byte("soon")},
 			{Key: "message_deduplication_id", Value: []byte("d")},
 		}})
-		v := s.Visit(console.Options{})
-		v.See(http.StatusOK, "/ui/queues/q/messages/0/0",
+		v := s.OpenConsole(console.Options{})
+		v.WantPage(http.StatusOK, "/ui/queues/q/messages/0/0",
 			`Producer <b>writer Other metadata <i> a\x1b id base64 /wA= __delay_seconds soon message_deduplication_id d `)
 
-		s.SendBodies(url, "sent")
-		if strings.Contains(v.See(http.StatusOK, "/ui/queues/q/messages/0/1", "Producer"), "Other metadata") {
+		s.Send(url, "sent")
+		if strings.Contains(v.WantPage(http.StatusOK, "/ui/queues/q/messages/0/1", "Producer"), "Other metadata") {
 			t.Error("the gateway's own items are shown")
 		}
 	})
@@ -82,16 +82,16 @@ func TestConsoleShowsTheProducerAndTheMetadata(t *testing.T) {
 
 const droppedNotice = "The message was dropped as a duplicate."
 
-func wantSend(v *teststack.Visitor, path, do, id, want string) {
+func wantSend(v *teststack.Browser, path, do, id, want string) {
 	v.T.Helper()
-	v.See(http.StatusOK, v.Post(path, "do", do, "body", "x", "MessageGroupId", "g", "MessageDeduplicationId", id), want)
+	v.WantPage(http.StatusOK, v.Post(path, "do", do, "body", "x", "MessageGroupId", "g", "MessageDeduplicationId", id), want)
 }
 
 func TestConsoleReportsADroppedDuplicate(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.Parts{}, func(_ *testing.T, s *teststack.Stack) {
-		v := s.Visit(console.Options{})
-		s.Create("q.fifo", object{"FifoQueue": "true"})
+	teststack.Run(t, teststack.Options{}, func(_ *testing.T, s *teststack.Stack) {
+		v := s.OpenConsole(console.Options{})
+		s.CreateQueue("q.fifo", object{"FifoQueue": "true"})
 		wantSend(v, "/ui/queues/q.fifo", "send", "1", "The message was sent.")
 		wantSend(v, "/ui/queues/q.fifo", "send", "1", droppedNotice)
 		wantSend(v, "/ui/queues/q.fifo", "send", "2", "The message was sent.")
@@ -105,9 +105,9 @@ func TestConsoleReportsADroppedDuplicate(t *testing.T) {
 func TestConsoleReportsADuplicateAtEveryGateway(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		f := teststack.NewVirtualFleet(t, "a", "b")
-		f.All[0].Create("q.fifo", object{"FifoQueue": "true", "YdbShards": "2", "DeduplicationScope": "messageGroup"})
-		a, b := f.All[0].Visit(console.Options{}), f.All[1].Visit(console.Options{})
+		f := teststack.NewFleet(t, teststack.FleetOptions{}, "a", "b")
+		f.All[0].CreateQueue("q.fifo", object{"FifoQueue": "true", "YdbShards": "2", "DeduplicationScope": "messageGroup"})
+		a, b := f.All[0].OpenConsole(console.Options{}), f.All[1].OpenConsole(console.Options{})
 		wantSend(a, "/ui/queues/q.fifo", "send", "1", "The message was sent.")
 		wantSend(b, "/ui/queues/q.fifo", "send", "1", droppedNotice)
 		wantSend(b, "/ui/queues/q.fifo", "send", "2", "The message was sent.")
@@ -117,23 +117,23 @@ func TestConsoleReportsADuplicateAtEveryGateway(t *testing.T) {
 
 func TestConsoleFieldsTakeAnARN(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
-		v := s.Visit(console.Options{Endpoint: "http://localhost:9324"})
-		s.Create("dead", nil)
-		s.Create("other", nil)
-		s.Create("other.fifo", object{"FifoQueue": "true"})
+	teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
+		v := s.OpenConsole(console.Options{Endpoint: "http://localhost:9324"})
+		s.CreateQueue("dead", nil)
+		s.CreateQueue("other", nil)
+		s.CreateQueue("other.fifo", object{"FifoQueue": "true"})
 
-		page := v.See(http.StatusOK, v.Post("/ui/", "do", "create", "name", "q", "deadLetterQueue", teststack.ARNPrefix+"dead", "maxReceiveCount", "1"), "Dead letters dead")
+		page := v.WantPage(http.StatusOK, v.Post("/ui/", "do", "create", "name", "q", "deadLetterQueue", teststack.QueueARNPrefix+"dead", "maxReceiveCount", "1"), "Dead letters dead")
 		if want := `<datalist id="queue-names"><option value="dead"><option value="other"></datalist>`; !strings.Contains(page, want) {
 			t.Errorf("the page does not have the suggestions %s", want)
 		}
 
 		saved := v.Post("/ui/queues/q", "do", "attributes", "deadLetterQueue", "http://localhost:9324/000000000000/other", "maxReceiveCount", "1")
-		v.See(http.StatusOK, saved, "Dead letters other")
+		v.WantPage(http.StatusOK, saved, "Dead letters other")
 		fail(v, "/ui/queues/q", "is not a queue of this server", "do", "attributes", "deadLetterQueue", "arn:aws:sqs:eu-west-1:111111111111:dead")
 
 		v.Post("/ui/topics", "do", "create-topic", "name", "t")
-		v.See(http.StatusOK, v.Post("/ui/topics/t", "do", "subscribe", "queue", teststack.ARNPrefix+"q", "deadLetterQueue", teststack.ARNPrefix+"dead"), "q Dead-letter queue: dead")
-		v.See(http.StatusOK, "/ui/?q="+teststack.ARNPrefix+"other.fifo", "other.fifo FIFO")
+		v.WantPage(http.StatusOK, v.Post("/ui/topics/t", "do", "subscribe", "queue", teststack.QueueARNPrefix+"q", "deadLetterQueue", teststack.QueueARNPrefix+"dead"), "q Dead-letter queue: dead")
+		v.WantPage(http.StatusOK, "/ui/?q="+teststack.QueueARNPrefix+"other.fifo", "other.fifo FIFO")
 	})
 }

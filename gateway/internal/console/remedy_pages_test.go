@@ -21,8 +21,8 @@ import (
 )
 
 // fivePerSecond limits a FIFO partition to five messages per second. Those of sendBatches then take about 1,400 bytes.
-func fivePerSecond() teststack.Parts {
-	return teststack.Parts{Pool: func(o *partition.Options) { o.FIFORate = 5 }}
+func fivePerSecond() teststack.Options {
+	return teststack.Options{Pool: func(o *partition.Options) { o.FIFORate = 5 }}
 }
 
 // sendBatches sends batches of ten small messages to a FIFO queue, with a pause after each response.
@@ -79,8 +79,8 @@ func TestConsoleRemediesWork(t *testing.T) {
 		cause, remedy func(*teststack.Stack)
 		group, advice string
 	}{
-		"maximum":     {cause: set(teststack.MaxPartitions, "1"), remedy: set(teststack.MaxPartitions, "2"), advice: "Raise YdbMaxActivePartitions. More partitions"},
-		"write speed": {cause: set(teststack.WriteSpeed, "1048576"), remedy: set(teststack.WriteSpeed, "14000"), advice: tooSmall},
+		"maximum":     {cause: set("YdbMaxActivePartitions", "1"), remedy: set("YdbMaxActivePartitions", "2"), advice: "Raise YdbMaxActivePartitions. More partitions"},
+		"write speed": {cause: set("YdbPartitionWriteSpeedBytes", "1048576"), remedy: set("YdbPartitionWriteSpeedBytes", "14000"), advice: tooSmall},
 		"one group":   {cause: nothing, remedy: nothing, group: "hot", advice: "One message group probably causes the load"},
 		"threshold":   {cause: threshold(90), remedy: threshold(5), advice: "the gateway does not manage"},
 		"paused": {
@@ -91,16 +91,16 @@ func TestConsoleRemediesWork(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			teststack.InBubble(t, fivePerSecond(), func(t *testing.T, s *teststack.Stack) {
-				v := s.Visit(console.Options{WriteSpeedOff: true})
-				url := s.Create("q.fifo", object{"FifoQueue": "true", teststack.MaxPartitions: "2", teststack.WriteSpeed: "14000"})
+			teststack.Run(t, fivePerSecond(), func(t *testing.T, s *teststack.Stack) {
+				v := s.OpenConsole(console.Options{WriteSpeedOff: true})
+				url := s.CreateQueue("q.fifo", object{"FifoQueue": "true", "YdbMaxActivePartitions": "2", "YdbPartitionWriteSpeedBytes": "14000"})
 				tt.cause(s)
 				sendBatches(s, t, url, tt.group, 80*time.Second, time.Second/2)
-				v.See(http.StatusOK, page, tt.advice, "fifo.throttle_wait", "Active partitions 1 of")
+				v.WantPage(http.StatusOK, page, tt.advice, "fifo.throttle_wait", "Active partitions 1 of")
 
 				tt.remedy(s)
 				sendBatches(s, t, url, "", 80*time.Second, time.Second/2)
-				v.See(http.StatusOK, page, "Active partitions 2 of")
+				v.WantPage(http.StatusOK, page, "Active partitions 2 of")
 			})
 		})
 	}
@@ -108,26 +108,26 @@ func TestConsoleRemediesWork(t *testing.T) {
 
 func TestConsolePromisesNoGrowthAfterABurst(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, fivePerSecond(), func(t *testing.T, s *teststack.Stack) {
-		url := s.Create("q.fifo", object{"FifoQueue": "true", teststack.WriteSpeed: "14000"})
+	teststack.Run(t, fivePerSecond(), func(t *testing.T, s *teststack.Stack) {
+		url := s.CreateQueue("q.fifo", object{"FifoQueue": "true", "YdbPartitionWriteSpeedBytes": "14000"})
 		sendBatches(s, t, url, "", 3*time.Second, time.Second/2)
 		testcheck.Elapse(15 * time.Second)
 
-		v := s.Visit(console.Options{})
-		v.See(http.StatusOK, "/ui/queues/q.fifo", "Sends were throttled in the last minute. Only a lasting load splits a partition")
-		v.See(http.StatusOK, "/ui/", "Recently throttled")
+		v := s.OpenConsole(console.Options{})
+		v.WantPage(http.StatusOK, "/ui/queues/q.fifo", "Sends were throttled in the last minute. Only a lasting load splits a partition")
+		v.WantPage(http.StatusOK, "/ui/", "Recently throttled")
 	})
 }
 
 func TestConsoleShowsOneProducerAtTheWriteSpeed(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.WithQuotas(0), func(t *testing.T, s *teststack.Stack) {
-		url := s.Create("q.fifo", object{"FifoQueue": "true", teststack.WriteSpeed: "4096"})
+	teststack.Run(t, teststack.WithQuotas(0), func(t *testing.T, s *teststack.Stack) {
+		url := s.CreateQueue("q.fifo", object{"FifoQueue": "true", "YdbPartitionWriteSpeedBytes": "4096"})
 		sendBatches(s, t, url, "hot", 75*time.Second, time.Millisecond)
 
-		v := s.Visit(console.Options{})
-		v.See(http.StatusOK, "/ui/", "Throttled", "1 of 10")
-		v.See(http.StatusOK, "/ui/queues/q.fifo", "Sends are throttled. One message group or one producer causes the load")
+		v := s.OpenConsole(console.Options{})
+		v.WantPage(http.StatusOK, "/ui/", "Throttled", "1 of 10")
+		v.WantPage(http.StatusOK, "/ui/queues/q.fifo", "Sends are throttled. One message group or one producer causes the load")
 	})
 }
 
@@ -135,10 +135,10 @@ func TestConsoleShowsOneProducerAtTheWriteSpeed(t *testing.T) {
 func TestConsoleShowsSendsThatWait(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()
-	teststack.InBubble(t, teststack.WithQuotas(0), func(t *testing.T, s *teststack.Stack) {
-		url := s.Create("q.fifo", object{"FifoQueue": "true"})
+	teststack.Run(t, teststack.WithQuotas(0), func(t *testing.T, s *teststack.Stack) {
+		url := s.CreateQueue("q.fifo", object{"FifoQueue": "true"})
 		flood(s, t, url, "", 400, 100, time.Second/80)()
-		s.Visit(console.Options{}).See(http.StatusOK, "/ui/queues/q.fifo", atMessageRate)
+		s.OpenConsole(console.Options{}).WantPage(http.StatusOK, "/ui/queues/q.fifo", atMessageRate)
 	})
 }
 
@@ -147,18 +147,18 @@ func TestConsoleListsAQueueThatItsOwnerThrottlesFirst(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		f := teststack.NewVirtualFleet(t, "a", "b")
-		f.All[0].Create("idle", nil)
-		url := f.All[0].Create("q.fifo", object{"FifoQueue": "true"})
-		owner, others := f.Home("q.fifo")
+		f := teststack.NewFleet(t, teststack.FleetOptions{}, "a", "b")
+		f.All[0].CreateQueue("idle", nil)
+		url := f.All[0].CreateQueue("q.fifo", object{"FifoQueue": "true"})
+		owner, others := f.Owner("q.fifo")
 		flood(owner.Stack, t, url, "", 200, 1, 0)()
 
-		v := others[0].Visit(console.Options{})
-		v.See(http.StatusOK, "/ui/?sort=throughput", "Dead-letter queue q.fifo FIFO Throttled")
-		v.See(http.StatusOK, "/ui/queues/q.fifo", atMessageRate, "fewer concurrent requests", "fifo.throttle_wait")
+		v := others[0].OpenConsole(console.Options{})
+		v.WantPage(http.StatusOK, "/ui/?sort=throughput", "Dead-letter queue q.fifo FIFO Throttled")
+		v.WantPage(http.StatusOK, "/ui/queues/q.fifo", atMessageRate, "fewer concurrent requests", "fifo.throttle_wait")
 
 		testcheck.Elapse(time.Minute)
-		if page := v.See(http.StatusOK, "/ui/"); strings.Contains(page, "Throttled") {
+		if page := v.WantPage(http.StatusOK, "/ui/"); strings.Contains(page, "Throttled") {
 			t.Error("the queue is still throttled after an idle minute")
 		}
 	})
@@ -168,14 +168,14 @@ func TestConsoleListsAQueueThatItsOwnerThrottlesFirst(t *testing.T) {
 func TestConsoleDoesNotBlameGroupsForAWidePartition(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()
-	teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
-		url := s.Create("q.fifo", object{"FifoQueue": "true", teststack.MaxPartitions: "5"})
+	teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
+		url := s.CreateQueue("q.fifo", object{"FifoQueue": "true", "YdbMaxActivePartitions": "5"})
 		testcheck.Must(t, s.Control.Split("/local/q.fifo", 0))
 		testcheck.Must(t, s.Control.Split("/local/q.fifo", 1))
 		testcheck.Must(t, s.Control.Split("/local/q.fifo", 3))
 		testcheck.Must(t, s.Control.Split("/local/q.fifo", 5))
 
 		flood(s, t, url, "", 300, 1, 0)()
-		s.Visit(console.Options{}).See(http.StatusOK, "/ui/queues/q.fifo", raiseMaximum)
+		s.OpenConsole(console.Options{}).WantPage(http.StatusOK, "/ui/queues/q.fifo", raiseMaximum)
 	})
 }

@@ -31,26 +31,26 @@ const (
 func TestConsoleShowsAQueueAtItsWriteSpeed(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()
-	teststack.InBubble(t, teststack.WithQuotas(0), func(t *testing.T, s *teststack.Stack) {
-		v := s.Visit(console.Options{})
-		url := s.Create("q", object{"YdbMaxActivePartitions": "1", "YdbPartitionWriteSpeedBytes": "10240"})
-		v.See(http.StatusOK, "/ui/", "1 of 1 0 B/s of 10 KiB/s")
-		v.See(http.StatusOK, "/ui/queues/q", "Active partitions 1 of at most 1", "0 B/s of 10 KiB/s")
+	teststack.Run(t, teststack.WithQuotas(0), func(t *testing.T, s *teststack.Stack) {
+		v := s.OpenConsole(console.Options{})
+		url := s.CreateQueue("q", object{"YdbMaxActivePartitions": "1", "YdbPartitionWriteSpeedBytes": "10240"})
+		v.WantPage(http.StatusOK, "/ui/", "1 of 1 0 B/s of 10 KiB/s")
+		v.WantPage(http.StatusOK, "/ui/queues/q", "Active partitions 1 of at most 1", "0 B/s of 10 KiB/s")
 		for range 130 { // The server paces each send.
 			s.Call("SendMessage", object{"QueueUrl": url, "MessageBody": strings.Repeat("x", 10240)})
 		}
-		v.See(http.StatusOK, "/ui/", "q Throttled at its maximum 130 ") // No advice precedes the count.
-		v.See(http.StatusOK, "/ui/queues/q", raiseMaximum)
+		v.WantPage(http.StatusOK, "/ui/", "q Throttled at its maximum 130 ") // No advice precedes the count.
+		v.WantPage(http.StatusOK, "/ui/queues/q", raiseMaximum)
 
 		v.Post("/ui/queues/q", "do", "attributes", "YdbMaxActivePartitions", "2")
-		if page := v.See(http.StatusOK, "/ui/queues/q", "Sends are throttled. Wait for a split"); strings.Contains(page, "throttle_wait") {
+		if page := v.WantPage(http.StatusOK, "/ui/queues/q", "Sends are throttled. Wait for a split"); strings.Contains(page, "throttle_wait") {
 			t.Error("the advice names a setting of the message rate")
 		}
 		for range 40 {
 			s.Call("SendMessage", object{"QueueUrl": url, "MessageBody": strings.Repeat("x", 10240)})
 		}
 		testcheck.Elapse(time.Minute)
-		if page := v.See(http.StatusOK, "/ui/queues/q", "2 of at most 2", "/s of 20 KiB/s"); strings.Contains(page, "throttled") {
+		if page := v.WantPage(http.StatusOK, "/ui/queues/q", "2 of at most 2", "/s of 20 KiB/s"); strings.Contains(page, "throttled") {
 			t.Error("the queue is still throttled after its partition has split")
 		}
 	})
@@ -58,14 +58,14 @@ func TestConsoleShowsAQueueAtItsWriteSpeed(t *testing.T) {
 
 func TestConsoleIgnoresAWriteSpeedThatIsOff(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
-		url := s.Create("q", object{teststack.MaxPartitions: "1", teststack.WriteSpeed: "10240"})
+	teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
+		url := s.CreateQueue("q", object{"YdbMaxActivePartitions": "1", "YdbPartitionWriteSpeedBytes": "10240"})
 		for range 130 {
-			s.SendBodies(url, strings.Repeat("x", 10240))
+			s.Send(url, strings.Repeat("x", 10240))
 			testcheck.Elapse(time.Second / 2)
 		}
 
-		if page := s.Visit(console.Options{WriteSpeedOff: true}).See(http.StatusOK, "/ui/queues/q", "This server accepts more"); strings.Contains(page, "throttled") {
+		if page := s.OpenConsole(console.Options{WriteSpeedOff: true}).WantPage(http.StatusOK, "/ui/queues/q", "This server accepts more"); strings.Contains(page, "throttled") {
 			t.Error("a write speed that is not enforced counts as throttling")
 		}
 	})
@@ -75,22 +75,22 @@ func TestConsoleIgnoresAWriteSpeedThatIsOff(t *testing.T) {
 func TestConsoleShowsSmallMessagesAtTheWriteSpeed(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()
-	teststack.InBubble(t, teststack.WithQuotas(0), func(_ *testing.T, s *teststack.Stack) {
-		url := s.Create("q", object{teststack.MaxPartitions: "1", teststack.WriteSpeed: "2048"})
+	teststack.Run(t, teststack.WithQuotas(0), func(_ *testing.T, s *teststack.Stack) {
+		url := s.CreateQueue("q", object{"YdbMaxActivePartitions": "1", "YdbPartitionWriteSpeedBytes": "2048"})
 		for began := time.Now(); time.Since(began) < 130*time.Second; {
-			s.SendBodies(url, strings.Repeat("x", 100))
+			s.Send(url, strings.Repeat("x", 100))
 		}
-		s.Visit(console.Options{}).See(http.StatusOK, "/ui/", "q Throttled at its maximum", "2 KiB/s of 2 KiB/s")
+		s.OpenConsole(console.Options{}).WantPage(http.StatusOK, "/ui/", "q Throttled at its maximum", "2 KiB/s of 2 KiB/s")
 	})
 }
 
 // These messages are below the lowest split threshold, so a higher maximum alone would not help.
 func TestConsoleShowsAFIFOQueueAtItsRate(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.Parts{Pool: func(o *partition.Options) { o.FIFORate = 5 }}, func(t *testing.T, s *teststack.Stack) {
-		v := s.Visit(console.Options{})
+	teststack.Run(t, teststack.Options{Pool: func(o *partition.Options) { o.FIFORate = 5 }}, func(t *testing.T, s *teststack.Stack) {
+		v := s.OpenConsole(console.Options{})
 		began := time.Now()
-		url := s.Create("q.fifo", object{"FifoQueue": "true", "YdbMaxActivePartitions": "1"})
+		url := s.CreateQueue("q.fifo", object{"FifoQueue": "true", "YdbMaxActivePartitions": "1"})
 		sent := 0
 		send := func(seconds, perSecond int) {
 			for range seconds {
@@ -109,21 +109,21 @@ func TestConsoleShowsAFIFOQueueAtItsRate(t *testing.T) {
 		}
 		const atMaximum = "Throttled at its maximum"
 		send(1, 10) // Some are rejected.
-		v.See(http.StatusOK, "/ui/", atMaximum)
+		v.WantPage(http.StatusOK, "/ui/", atMaximum)
 		testcheck.Elapse(time.Minute)
-		if page := v.See(http.StatusOK, "/ui/"); strings.Contains(page, "at its maximum") {
+		if page := v.WantPage(http.StatusOK, "/ui/"); strings.Contains(page, "at its maximum") {
 			t.Error("the queue is still throttled after an idle minute")
 		}
 		send(64, 5) // None is rejected, as at a gateway that does not own the queue.
-		v.See(http.StatusOK, "/ui/", atMaximum, "5.0 of 5.0 messages/s")
-		v.See(http.StatusOK, "/ui/queues/q.fifo", raiseMaximum+" "+tooSmall)
+		v.WantPage(http.StatusOK, "/ui/", atMaximum, "5.0 of 5.0 messages/s")
+		v.WantPage(http.StatusOK, "/ui/queues/q.fifo", raiseMaximum+" "+tooSmall)
 
 		v.Post("/ui/queues/q.fifo", "do", "attributes", "YdbMaxActivePartitions", "2")
 		send(40, 5)
-		v.See(http.StatusOK, "/ui/queues/q.fifo", "Sends are throttled. "+tooSmall, "1 of at most 2")
+		v.WantPage(http.StatusOK, "/ui/queues/q.fifo", "Sends are throttled. "+tooSmall, "1 of at most 2")
 		v.Post("/ui/queues/q.fifo", "do", "attributes", "YdbPartitionWriteSpeedBytes", "5120")
 		send(40, 5)
-		v.See(http.StatusOK, "/ui/queues/q.fifo", "2 of at most 2", "5.0 of 10 messages/s")
+		v.WantPage(http.StatusOK, "/ui/queues/q.fifo", "2 of at most 2", "5.0 of 10 messages/s")
 	})
 }
 
@@ -140,7 +140,7 @@ func flood(s *teststack.Stack, t *testing.T, queueURL, group string, batches, si
 		}
 		request := s.Request("SendMessageBatch", object{"QueueUrl": queueURL, "Entries": entries})
 		senders.Go(func() {
-			if _, err := s.Send(t.Context(), request); err != nil {
+			if _, err := s.Do(t.Context(), request); err != nil {
 				t.Error(err)
 			}
 		})
@@ -152,36 +152,36 @@ func flood(s *teststack.Stack, t *testing.T, queueURL, group string, batches, si
 // The average of the last minute is still low when the first sends are rejected.
 func TestConsoleShowsAFIFOQueueAtItsWriteSpeed(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.WithQuotas(0), func(t *testing.T, s *teststack.Stack) {
-		url := s.Create("q.fifo", object{"FifoQueue": "true", teststack.WriteSpeed: "10240"})
+	teststack.Run(t, teststack.WithQuotas(0), func(t *testing.T, s *teststack.Stack) {
+		url := s.CreateQueue("q.fifo", object{"FifoQueue": "true", "YdbPartitionWriteSpeedBytes": "10240"})
 		wait := flood(s, t, url, "", 100, 1024, 50*time.Millisecond)
 		defer wait()
-		s.Visit(console.Options{}).See(http.StatusOK, "/ui/queues/q.fifo", "Sends are throttled. Wait for a split, or raise YdbPartitionWriteSpeedBytes.")
+		s.OpenConsole(console.Options{}).WantPage(http.StatusOK, "/ui/queues/q.fifo", "Sends are throttled. Wait for a split, or raise YdbPartitionWriteSpeedBytes.")
 	})
 }
 
 func TestConsoleShowsAHotGroup(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.Parts{Pool: func(o *partition.Options) { o.FIFORate = 5 }}, func(t *testing.T, s *teststack.Stack) {
-		url := s.Create("q.fifo", object{"FifoQueue": "true", teststack.MinPartitions: "2", teststack.MaxPartitions: "2"})
+	teststack.Run(t, teststack.Options{Pool: func(o *partition.Options) { o.FIFORate = 5 }}, func(t *testing.T, s *teststack.Stack) {
+		url := s.CreateQueue("q.fifo", object{"FifoQueue": "true", "YdbMinActivePartitions": "2", "YdbMaxActivePartitions": "2"})
 		flood(s, t, url, "hot", 3, 1024, time.Second)()
-		v := s.Visit(console.Options{})
-		v.See(http.StatusOK, "/ui/queues/q.fifo", "Other partitions have room. Use more message groups.")
+		v := s.OpenConsole(console.Options{})
+		v.WantPage(http.StatusOK, "/ui/queues/q.fifo", "Other partitions have room. Use more message groups.")
 
 		// The children of a split have no load yet, which says nothing about the groups.
-		url = s.Create("split.fifo", object{"FifoQueue": "true", teststack.MinPartitions: "2"})
+		url = s.CreateQueue("split.fifo", object{"FifoQueue": "true", "YdbMinActivePartitions": "2"})
 		flood(s, t, url, "", 10, 1024, 100*time.Millisecond)()
 		testcheck.Must(t, s.Control.Split("/local/split.fifo", 0))
-		v.See(http.StatusOK, "/ui/queues/split.fifo", atMessageRate)
+		v.WantPage(http.StatusOK, "/ui/queues/split.fifo", atMessageRate)
 	})
 }
 
 func TestConsoleWarnsOfMovingGroups(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.Parts{Pool: func(o *partition.Options) { o.FIFORate = 5 }}, func(t *testing.T, s *teststack.Stack) {
-		s.CreateFixedTopic("/local/q.fifo", 1)
-		flood(s, t, s.Create("q.fifo", object{"FifoQueue": "true"}), "", 2, 1024, 0)()
-		s.Visit(console.Options{}).See(http.StatusOK, "/ui/queues/q.fifo", "Raise YdbMinActivePartitions. Drain the queue first")
+	teststack.Run(t, teststack.Options{Pool: func(o *partition.Options) { o.FIFORate = 5 }}, func(t *testing.T, s *teststack.Stack) {
+		s.CreateYDBTopic("/local/q.fifo", 1)
+		flood(s, t, s.CreateQueue("q.fifo", object{"FifoQueue": "true"}), "", 2, 1024, 0)()
+		s.OpenConsole(console.Options{}).WantPage(http.StatusOK, "/ui/queues/q.fifo", "Raise YdbMinActivePartitions. Drain the queue first")
 	})
 }
 
@@ -189,14 +189,14 @@ func TestConsoleShowsForwardedRejections(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		f := teststack.NewVirtualFleet(t, "a", "b")
-		url := f.All[0].Create("q.fifo", object{"FifoQueue": "true"})
-		_, others := f.Home("q.fifo")
+		f := teststack.NewFleet(t, teststack.FleetOptions{}, "a", "b")
+		url := f.All[0].CreateQueue("q.fifo", object{"FifoQueue": "true"})
+		_, others := f.Owner("q.fifo")
 		flood(others[0].Stack, t, url, "", 200, 1, 0)()
-		v := others[0].Visit(console.Options{})
-		v.See(http.StatusOK, "/ui/queues/q.fifo", atMessageRate)
+		v := others[0].OpenConsole(console.Options{})
+		v.WantPage(http.StatusOK, "/ui/queues/q.fifo", atMessageRate)
 		testcheck.Elapse(time.Minute)
-		if page := v.See(http.StatusOK, "/ui/queues/q.fifo"); strings.Contains(page, "throttled") {
+		if page := v.WantPage(http.StatusOK, "/ui/queues/q.fifo"); strings.Contains(page, "throttled") {
 			t.Error("the queue is still throttled after an idle minute")
 		}
 	})
@@ -205,11 +205,11 @@ func TestConsoleShowsForwardedRejections(t *testing.T) {
 // The list describes the topics of its page once in 15 seconds, and no others.
 func TestConsoleListBoundsItsDescriptions(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
-		v := s.Visit(console.Options{})
-		s.Create("shown", nil)
-		s.Create("other", nil)
-		v.See(http.StatusOK, "/ui/?q=shown", "1 of 10")
+	teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
+		v := s.OpenConsole(console.Options{})
+		s.CreateQueue("shown", nil)
+		s.CreateQueue("other", nil)
+		v.WantPage(http.StatusOK, "/ui/?q=shown", "1 of 10")
 		testcheck.Elapse(time.Second)
 		var described atomic.Int64
 		defer s.Control.Intercept(func(p topicd.Passing) topicd.Fault {
@@ -220,21 +220,21 @@ func TestConsoleListBoundsItsDescriptions(t *testing.T) {
 		})()
 		testcheck.Must(t, s.Control.Split("/local/shown", 0))
 		for range 5 {
-			v.See(http.StatusOK, "/ui/?q=shown", "1 of 10")
+			v.WantPage(http.StatusOK, "/ui/?q=shown", "1 of 10")
 		}
 		if n := described.Load(); n != 0 {
 			t.Errorf("repeated views have caused %d descriptions", n)
 		}
 		testcheck.Elapse(15 * time.Second)
-		v.See(http.StatusOK, "/ui/?q=shown", "2 of 10")
+		v.WantPage(http.StatusOK, "/ui/?q=shown", "2 of 10")
 	})
 }
 
 func TestConsoleCountsDeadLettersOnce(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.Parts{}, func(_ *testing.T, s *teststack.Stack) {
-		s.SendBodies(s.Create("dead", nil), "a", "b")
-		s.SendBodies(s.Create("q", object{"RedrivePolicy": teststack.RedrivePolicy("dead", 1)}), "c")
-		s.Visit(console.Options{}).See(http.StatusOK, "/ui/", "Visible 1 In flight 0 Delayed 0 Dead letters 2")
+	teststack.Run(t, teststack.Options{}, func(_ *testing.T, s *teststack.Stack) {
+		s.Send(s.CreateQueue("dead", nil), "a", "b")
+		s.Send(s.CreateQueue("q", object{"RedrivePolicy": teststack.RedrivePolicy("dead", 1)}), "c")
+		s.OpenConsole(console.Options{}).WantPage(http.StatusOK, "/ui/", "Visible 1 In flight 0 Delayed 0 Dead letters 2")
 	})
 }

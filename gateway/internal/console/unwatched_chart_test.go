@@ -42,9 +42,9 @@ func TestConsoleChartsUnwatchedBursts(t *testing.T) {
 		o.ThrottleWait = -1
 		o.IdleTimeout = 30 * time.Second
 	}
-	teststack.InBubble(t, teststack.Parts{Pool: slow}, func(t *testing.T, s *teststack.Stack) {
-		v := s.Visit(console.Options{})
-		url := s.Create("q.fifo", object{"FifoQueue": "true"})
+	teststack.Run(t, teststack.Options{Pool: slow}, func(t *testing.T, s *teststack.Stack) {
+		v := s.OpenConsole(console.Options{})
+		url := s.CreateQueue("q.fifo", object{"FifoQueue": "true"})
 		testcheck.Elapse(15 * time.Second)
 
 		for burst := range 2 {
@@ -60,17 +60,17 @@ func TestConsoleChartsUnwatchedBursts(t *testing.T) {
 
 func TestConsoleChartsUnwatchedSendsToAClosedQueue(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
-		v := s.Visit(console.Options{})
-		url := s.Create("q", nil)
+	teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
+		v := s.OpenConsole(console.Options{})
+		url := s.CreateQueue("q", nil)
 		sessions := countReadSessions(s, "/local/q")
 		testcheck.Elapse(5 * time.Second)
 
 		for round := range 3 {
-			s.SendBodies(url, slices.Repeat([]string{"x"}, round+1)...)
+			s.Send(url, slices.Repeat([]string{"x"}, round+1)...)
 			testcheck.Elapse(10 * time.Second)
 		}
-		if sessions.Load() != 0 || teststack.IsOpen(s, "q") {
+		if sessions.Load() != 0 || teststack.IsLoaded(s, "q") {
 			t.Errorf("sampling has opened the queue, or started %d read sessions", sessions.Load())
 		}
 
@@ -85,16 +85,16 @@ func TestConsoleChartsUnwatchedSendsToAClosedQueue(t *testing.T) {
 
 func TestConsoleChartsAnUnwatchedBacklog(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
-		v := s.Visit(console.Options{})
-		url := s.Create("q", object{"VisibilityTimeout": "600"})
+	teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
+		v := s.OpenConsole(console.Options{})
+		url := s.CreateQueue("q", object{"VisibilityTimeout": "600"})
 		send := func(batches int) {
 			for range batches {
-				s.SendBodies(url, slices.Repeat([]string{"x"}, 10)...)
+				s.Send(url, slices.Repeat([]string{"x"}, 10)...)
 			}
 		}
 		send(210) // This is more than a partition reads ahead.
-		s.Messages(url, object{"MaxNumberOfMessages": 1})
+		s.Receive(url, object{"MaxNumberOfMessages": 1})
 		testcheck.Elapse(5 * time.Second)
 
 		sessions := countReadSessions(s, "/local/q")
@@ -115,17 +115,17 @@ func TestConsoleChartsAnUnwatchedBacklog(t *testing.T) {
 func TestConsoleNamesTheGatewayThatCountsSends(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		f := teststack.NewVirtualFleet(t, "a", "b")
-		f.All[0].Create("q.fifo", object{"FifoQueue": "true"})
-		f.All[0].Create("sharded.fifo", object{"FifoQueue": "true", "YdbShards": "4", "DeduplicationScope": "messageGroup"})
-		f.All[0].Create("q", nil)
+		f := teststack.NewFleet(t, teststack.FleetOptions{}, "a", "b")
+		f.All[0].CreateQueue("q.fifo", object{"FifoQueue": "true"})
+		f.All[0].CreateQueue("sharded.fifo", object{"FifoQueue": "true", "YdbShards": "4", "DeduplicationScope": "messageGroup"})
+		f.All[0].CreateQueue("q", nil)
 		testcheck.Elapse(5 * time.Second)
 		see := func(m *teststack.FleetMember, queue string, texts ...string) string {
 			t.Helper()
-			return m.Visit(console.Options{}).See(http.StatusOK, "/ui/queues/"+queue, texts...)
+			return m.OpenConsole(console.Options{}).WantPage(http.StatusOK, "/ui/queues/"+queue, texts...)
 		}
 
-		owner, others := f.Home("q.fifo")
+		owner, others := f.Owner("q.fifo")
 		see(others[0], "q.fifo", "The queue's owner counts its sends.", "the console of gateway “"+owner.Name+"”.")
 		if strings.Contains(see(owner, "q.fifo"), "counted-by") {
 			t.Error("the owner refers to another gateway")
@@ -133,7 +133,7 @@ func TestConsoleNamesTheGatewayThatCountsSends(t *testing.T) {
 
 		see(f.All[0], "sharded.fifo", "The owner of each shard", "the console of gateway “b”.")
 
-		owner, others = f.Home("q")
+		owner, others = f.Owner("q")
 		see(owner, "q", "Each gateway counts the sends that it serves.", "consoles too.")
 		see(others[0], "q", "starting with gateway “"+owner.Name+"”.")
 	})

@@ -1,8 +1,11 @@
 package overview_test
 
 import (
+	"encoding/json"
 	"fmt"
+	"io"
 	"net/http"
+	"net/http/httptest"
 	"slices"
 	"strings"
 	"testing"
@@ -19,23 +22,59 @@ import (
 	"sqsgate/topicd"
 )
 
+// adminPort serves the admin port of a stack over real HTTP.
+func adminPort(t *testing.T, s *teststack.Stack) *httptest.Server {
+	t.Helper()
+	h, err := admin.New(admin.Options{API: s.Server.Overview()})
+	testcheck.Must(t, err)
+	web := httptest.NewServer(h)
+	t.Cleanup(web.Close)
+	return web
+}
+
+// fetch gets a path of the admin port; into may be nil.
+func fetch(t *testing.T, client *http.Client, url string, status int, into any) []byte {
+	t.Helper()
+	r, err := http.NewRequestWithContext(t.Context(), http.MethodGet, url, nil)
+	testcheck.Must(t, err)
+	res, err := client.Do(r)
+	testcheck.Must(t, err)
+	body, err := io.ReadAll(res.Body)
+	testcheck.Must(t, err)
+	testcheck.Must(t, res.Body.Close())
+	if res.StatusCode != status || res.Header.Get("Content-Type") != "application/json" {
+		t.Fatalf("%s: status %d, %s, want %d: %s", url, res.StatusCode, res.Header.Get("Content-Type"), status, body)
+	}
+	if into != nil {
+		testcheck.Must(t, json.Unmarshal(body, into))
+	}
+	return body
+}
+
+// describeQueue gets one queue from the admin port.
+func describeQueue(t *testing.T, web *httptest.Server, name string) (q admin.Queue) {
+	t.Helper()
+	fetch(t, web.Client(), web.URL+"/api/queues/"+name, http.StatusOK, &q)
+	return q
+}
+
 func TestAdminListsQueues(t *testing.T) {
 	t.Parallel()
-	s := teststack.NewStack(t, nil)
-	web := teststack.AdminPort(t, s)
+	s := teststack.Serve(t, teststack.Options{})
+	web := adminPort(t, s)
 	var want []string
 	for i := range 7 {
 		name := fmt.Sprintf("dir/q%d", i)
-		s.Create(name, nil)
+		s.CreateQueue(name, nil)
 		want = append(want, name)
 	}
-	s.Create("orders.fifo", object{"FifoQueue": "true"})
-	s.MakeTopic("/local/foreign", 1) // no queue
+	s.CreateQueue("orders.fifo", object{"FifoQueue": "true"})
+	s.CreateYDBTopic("/local/foreign", 1) // no queue
 	var got []string
 	token := ""
 	for range 4 {
 		var page admin.QueueList
-		teststack.Fetch(t, web.Client(), web.URL+"/api/queues?prefix=dir/&limit=2&page_token="+token, http.StatusOK, &page)
+		fetch(t, web.Client(), web.URL+"/api/queues?prefix=dir/&limit=2&page_token="+token, http.StatusOK, &page)
 		if page.Version != 1 || len(page.Queues) > 2 || page.Trouble != "" {
 			t.Errorf("page %+v", page)
 		}
@@ -50,7 +89,7 @@ func TestAdminListsQueues(t *testing.T) {
 		t.Errorf("pages have %v, want %v; token %q", got, want, token)
 	}
 	var all admin.QueueList
-	teststack.Fetch(t, web.Client(), web.URL+"/api/queues", http.StatusOK, &all)
+	fetch(t, web.Client(), web.URL+"/api/queues", http.StatusOK, &all)
 	last := all.Queues[len(all.Queues)-1]
 	last.Created = 0
 	if diff := cmp.Diff(admin.QueueEntry{
@@ -59,19 +98,19 @@ func TestAdminListsQueues(t *testing.T) {
 		t.Errorf("%d queues, the last (-want +got):\n%s", len(all.Queues), diff)
 	}
 	var none admin.QueueList
-	if body := teststack.Fetch(t, web.Client(), web.URL+"/api/queues?prefix=zz", http.StatusOK, &none); !strings.Contains(string(body), `"queues": []`) {
+	if body := fetch(t, web.Client(), web.URL+"/api/queues?prefix=zz", http.StatusOK, &none); !strings.Contains(string(body), `"queues": []`) {
 		t.Errorf("without any queue: %s", body)
 	}
 }
 
 func TestAdminNamesWhatIsWrong(t *testing.T) {
 	t.Parallel()
-	s := teststack.NewStack(t, nil)
-	web := teststack.AdminPort(t, s)
-	s.Create("dir/orders", nil)
+	s := teststack.Serve(t, teststack.Options{})
+	web := adminPort(t, s)
+	s.CreateQueue("dir/orders", nil)
 	var page admin.QueueList
-	s.Create("dir/z", nil)
-	teststack.Fetch(t, web.Client(), web.URL+"/api/queues?limit=1", http.StatusOK, &page)
+	s.CreateQueue("dir/z", nil)
+	fetch(t, web.Client(), web.URL+"/api/queues?limit=1", http.StatusOK, &page)
 	for path, want := range map[string]struct {
 		status int
 		text   string
@@ -100,13 +139,13 @@ func TestAdminNamesWhatIsWrong(t *testing.T) {
 		"/api/":                                                 {404, `unknown path "/api/"`},
 	} {
 		var got admin.Failure
-		teststack.Fetch(t, web.Client(), web.URL+path, want.status, &got)
+		fetch(t, web.Client(), web.URL+path, want.status, &got)
 		if got.Version != 1 || !strings.Contains(got.Error, want.text) {
 			t.Errorf("%.60s: %q, want %q", path, got.Error, want.text)
 		}
 	}
 	for _, path := range []string{"dir/orders", "dir%2Forders", "dir%2forders@ydb-sqs-consumer", "%64ir/orders"} {
-		if got := teststack.DescribeQueue(t, web, path); got.Name != "dir/orders" {
+		if got := describeQueue(t, web, path); got.Name != "dir/orders" {
 			t.Errorf("%s is %s", path, got.Name)
 		}
 	}
@@ -126,18 +165,18 @@ func TestAdminDescribesQueue(t *testing.T) {
 		fifo := strings.HasSuffix(name, ".fifo")
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			s := teststack.NewStack(t, nil)
-			web := teststack.AdminPort(t, s)
+			s := teststack.Serve(t, teststack.Options{})
+			web := adminPort(t, s)
 			attributes := object{"VisibilityTimeout": "300"}
 			dead := strings.Replace("dead"+name, "orders", "", 1)
 			if fifo {
 				attributes["FifoQueue"] = "true"
-				s.Create(dead, object{"FifoQueue": "true"})
+				s.CreateQueue(dead, object{"FifoQueue": "true"})
 			} else {
-				s.Create(dead, nil)
+				s.CreateQueue(dead, nil)
 			}
 			attributes["RedrivePolicy"] = `{"deadLetterTargetArn":"arn:aws:sqs:us-east-1:000000000000:` + dead + `","maxReceiveCount":3}`
-			q := s.Create(name, attributes)
+			q := s.CreateQueue(name, attributes)
 			s.Call("TagQueue", object{"QueueUrl": q, "Tags": object{"team": "a"}})
 			send := func(body, group string) {
 				m := object{"QueueUrl": q, "MessageBody": body}
@@ -149,7 +188,7 @@ func TestAdminDescribesQueue(t *testing.T) {
 			for i := range 8 {
 				send(fmt.Sprint("m", i), fmt.Sprint("g", i))
 			}
-			if len(s.Messages(q, object{"MaxNumberOfMessages": 1})) != 1 {
+			if len(s.Receive(q, object{"MaxNumberOfMessages": 1})) != 1 {
 				t.Fatal("nothing was received")
 			}
 			testcheck.Must(t, s.Control.Split("/local/"+name, 0))
@@ -158,7 +197,7 @@ func TestAdminDescribesQueue(t *testing.T) {
 			}
 			var got admin.Queue
 			testcheck.Eventually(t, 10*time.Second, "the children are served", func() bool {
-				got = teststack.DescribeQueue(t, web, name)
+				got = describeQueue(t, web, name)
 				return got.State == admin.StateOpen && len(got.Partitions) == 3 && got.Counts == admin.QueueCounts{Waiting: 15, InFlight: 1, Complete: true}
 			})
 			if got.Version != 1 || got.FIFO != fifo || len(got.Troubles) != 0 || got.Attributes["VisibilityTimeout"] != "300" ||
@@ -169,7 +208,7 @@ func TestAdminDescribesQueue(t *testing.T) {
 			if want := (admin.DeadLetter{Target: dead, TargetExists: true, MaxReceiveCount: 3, Sources: []string{}, Subscriptions: []admin.Subscription{}}); !cmp.Equal(got.DeadLetter, want) {
 				t.Errorf("dead letters: %+v", got.DeadLetter)
 			}
-			if from := teststack.DescribeQueue(t, web, dead).DeadLetter; !cmp.Equal(from.Sources, []string{name}) || from.Target != "" {
+			if from := describeQueue(t, web, dead).DeadLetter; !cmp.Equal(from.Sources, []string{name}) || from.Target != "" {
 				t.Errorf("the dead-letter queue has %+v", from)
 			}
 			parent := got.Partitions[0]
@@ -197,9 +236,8 @@ func TestAdminDescribesQueue(t *testing.T) {
 // Sends that a FIFO partition throttles are counted for that partition.
 func TestAdminCountsThrottledSends(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
-		client := teststack.DirectAdmin(t, s)
-		q := s.Create("a.fifo", object{"FifoQueue": "true", "ContentBasedDeduplication": "true"})
+	teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
+		q := s.CreateQueue("a.fifo", object{"FifoQueue": "true", "ContentBasedDeduplication": "true"})
 		const batches = 130 // more than one second's quota plus what may wait for 200 ms
 		results := make(chan bool)
 		for i := range batches {
@@ -215,7 +253,7 @@ func TestAdminCountsThrottledSends(t *testing.T) {
 				rejected += 10
 			}
 		}
-		got := teststack.DescribeDirectly(t, client, "a.fifo")
+		got := s.DescribeQueue("a.fifo")
 		if n := got.Partitions[0].Write.ThrottledSends; rejected < 10 || n != int64(rejected) {
 			t.Errorf("%d throttled sends are shown, %d were refused", n, rejected)
 		}
@@ -225,27 +263,26 @@ func TestAdminCountsThrottledSends(t *testing.T) {
 // Describing a closed queue does not open it, and its counts stay correct.
 func TestAdminOpensNothing(t *testing.T) {
 	t.Parallel()
-	p := teststack.Parts{Consumer: func(o *consumer.Options) { o.IdleAfter = time.Minute }}
-	teststack.InBubble(t, p, func(t *testing.T, s *teststack.Stack) {
-		client := teststack.DirectAdmin(t, s)
-		q := s.Create("orders", object{"VisibilityTimeout": "0"})
+	p := teststack.Options{Consumer: func(o *consumer.Options) { o.IdleAfter = time.Minute }}
+	teststack.Run(t, p, func(t *testing.T, s *teststack.Stack) {
+		q := s.CreateQueue("orders", object{"VisibilityTimeout": "0"})
 		s.Call("SendMessage", object{"QueueUrl": q, "MessageBody": "a"})
-		if got := teststack.DescribeDirectly(t, client, "orders"); got.State != admin.StateClosed || got.Counts != (admin.QueueCounts{Waiting: 1, Complete: true}) || got.Partitions[0].Waiting != nil {
+		if got := s.DescribeQueue("orders"); got.State != admin.StateClosed || got.Counts != (admin.QueueCounts{Waiting: 1, Complete: true}) || got.Partitions[0].Waiting != nil {
 			t.Errorf("never opened: %+v", got)
 		}
-		if n := len(s.Messages(q, nil)); n != 1 {
+		if n := len(s.Receive(q, nil)); n != 1 {
 			t.Fatalf("received %d", n)
 		}
 		for range 30 {
 			testcheck.Elapse(5 * time.Second)
-			teststack.DescribeDirectly(t, client, "orders")
+			s.DescribeQueue("orders")
 		}
 		want := admin.QueueCounts{Waiting: 1, Complete: true}
-		if got := teststack.DescribeDirectly(t, client, "orders"); got.State != admin.StateClosed || got.Counts != want || len(got.Troubles) != 0 {
+		if got := s.DescribeQueue("orders"); got.State != admin.StateClosed || got.Counts != want || len(got.Troubles) != 0 {
 			t.Errorf("idle: %+v", got)
 		}
 		var list admin.QueueList
-		teststack.Fetch(t, client, "http://127.0.0.1/api/queues", http.StatusOK, &list)
+		s.AdminGetRemote("/api/queues", http.StatusOK, &list)
 		if list.Queues[0].Open {
 			t.Errorf("%+v", list)
 		}
@@ -255,16 +292,15 @@ func TestAdminOpensNothing(t *testing.T) {
 // The description reports the problem if a queue's topic is inaccessible or the server does not respond.
 func TestAdminDescribesProblems(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.Parts{Catalog: func(o *catalog.Options) { o.RefreshInterval = 20 * time.Millisecond }}, describesProblems)
+	teststack.Run(t, teststack.Options{Catalog: func(o *catalog.Options) { o.RefreshInterval = 20 * time.Millisecond }}, describesProblems)
 }
 
 func describesProblems(t *testing.T, s *teststack.Stack) {
 	t.Helper()
-	client := teststack.DirectAdmin(t, s)
 
-	q := s.Create("orders", object{"VisibilityTimeout": "300"})
+	q := s.CreateQueue("orders", object{"VisibilityTimeout": "300"})
 	s.Call("SendMessage", object{"QueueUrl": q, "MessageBody": "a"})
-	s.Messages(q, nil)
+	s.Receive(q, nil)
 	testcheck.Elapse(time.Second) // The queue would close at once if one of its own descriptions met the fault.
 
 	restore := s.Control.Intercept(func(p topicd.Passing) topicd.Fault {
@@ -275,30 +311,30 @@ func describesProblems(t *testing.T, s *teststack.Stack) {
 		return topicd.Fault{}
 	})
 	defer restore()
-	got := teststack.DescribeDirectly(t, client, "orders")
+	got := s.DescribeQueue("orders")
 	if len(got.Troubles) == 0 || !strings.Contains(got.Troubles[0], "/local/orders") || got.Counts.InFlight != 1 || got.Counts.Complete {
 		t.Errorf("the topic is not described: %+v", got)
 	}
 
 	s.Control.KillSessions("/local/orders")
 	testcheck.Eventually(t, 10*time.Second, "the queue is said to be hidden", func() bool {
-		_, err := s.Send(t.Context(), s.Request("ReceiveMessage", object{"QueueUrl": q}))
+		_, err := s.Do(t.Context(), s.Request("ReceiveMessage", object{"QueueUrl": q}))
 		testcheck.Must(t, err)
-		got = teststack.DescribeDirectly(t, client, "orders")
+		got = s.DescribeQueue("orders")
 		return slices.ContainsFunc(got.Troubles, func(s string) bool { return strings.Contains(s, "lacks permissions") })
 	})
 	if got.Attributes["VisibilityTimeout"] != "300" || got.Counts.Complete || got.Partitions == nil {
 		t.Errorf("%+v", got)
 	}
 	var list admin.QueueList
-	teststack.Fetch(t, client, "http://127.0.0.1/api/queues", http.StatusOK, &list)
+	s.AdminGetRemote("/api/queues", http.StatusOK, &list)
 	if !strings.Contains(list.Queues[0].Trouble, "lacks permissions") {
 		t.Errorf("%+v", list)
 	}
 
 	restore()
 	testcheck.Eventually(t, 10*time.Second, "the trouble is over", func() bool {
-		got = teststack.DescribeDirectly(t, client, "orders")
+		got = s.DescribeQueue("orders")
 		return len(got.Troubles) == 0 && got.Counts == admin.QueueCounts{InFlight: 1, Complete: true}
 	})
 }

@@ -21,14 +21,14 @@ import (
 func TestPeekAtAnyGateway(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		f := teststack.NewVirtualFleet(t, "a", "b")
-		u := f.All[0].Create("q.fifo", object{"FifoQueue": "true", "ContentBasedDeduplication": "true"})
-		home, others := f.Home("q.fifo")
+		f := teststack.NewFleet(t, teststack.FleetOptions{}, "a", "b")
+		u := f.All[0].CreateQueue("q.fifo", object{"FifoQueue": "true", "ContentBasedDeduplication": "true"})
+		home, others := f.Owner("q.fifo")
 		sent := home.Call("SendMessage", object{
 			"QueueUrl": u, "MessageBody": "one", "MessageGroupId": "g", "MessageDeduplicationId": "1",
 			"MessageAttributes": object{"key": object{"DataType": "Binary", "BinaryValue": "AP8="}},
 		})
-		attributes := teststack.Member(home.Messages(u, object{"VisibilityTimeout": 60, "AttributeNames": []string{"All"}})[0], "Attributes")
+		attributes := teststack.Nested(home.Receive(u, object{"VisibilityTimeout": 60, "AttributeNames": []string{"All"}})[0], "Attributes")
 		home.Call("SendMessage", object{"QueueUrl": u, "MessageBody": "two", "MessageGroupId": "g"})
 		millis := func(name string) (ms int64) {
 			testcheck.Must(t, json.Unmarshal([]byte(teststack.Text(attributes[name])), &ms))
@@ -40,7 +40,7 @@ func TestPeekAtAnyGateway(t *testing.T) {
 			Arrived:    millis("SentTimestamp"),
 			VisibleAt:  millis("ApproximateFirstReceiveTimestamp") + time.Minute.Milliseconds(),
 			Attributes: []admin.MessageAttribute{{Name: "key", Type: "Binary", Value: "AP8="}},
-			Producer:   home.Read("/local/q.fifo", 0)[0].ProducerID,
+			Producer:   home.ReadRecords("/local/q.fifo", 0)[0].ProducerID,
 			Body:       admin.Body{Text: "one", Size: 3, StoredSize: 3},
 		}
 		for _, at := range []*teststack.FleetMember{home, others[0]} {
@@ -53,14 +53,14 @@ func TestPeekAtAnyGateway(t *testing.T) {
 				t.Errorf("the second page at %s: %+v", at.Name, page)
 			}
 			var blocked admin.BlockedGroupList
-			at.Peek("q.fifo/blocked-groups", http.StatusOK, &blocked)
+			at.AdminGet("q.fifo/blocked-groups", http.StatusOK, &blocked)
 			if diff := cmp.Diff([]admin.BlockedGroup{{Group: "g", Reason: "in_flight", Waiting: 1, Message: first}}, blocked.Groups); diff != "" {
 				t.Errorf("the blocked groups at %s (-want +got):\n%s", at.Name, diff)
 			}
-			if body := at.Peek("q.fifo/messages?group=other", http.StatusOK, nil); !strings.Contains(body, `"messages": []`) {
+			if body := at.AdminGet("q.fifo/messages?group=other", http.StatusOK, nil); !strings.Contains(body, `"messages": []`) {
 				t.Errorf("an empty page at %s: %s", at.Name, body)
 			}
-			if body := at.Peek("q.fifo/messages?partition=9", http.StatusBadRequest, nil); !strings.Contains(body, "no partition 9") {
+			if body := at.AdminGet("q.fifo/messages?partition=9", http.StatusBadRequest, nil); !strings.Contains(body, "no partition 9") {
 				t.Errorf("an unknown partition at %s: %s", at.Name, body)
 			}
 		}
@@ -69,14 +69,14 @@ func TestPeekAtAnyGateway(t *testing.T) {
 
 func TestPeekShowsTheSourceOfADeadLetter(t *testing.T) {
 	t.Parallel()
-	s := teststack.NewStack(t, nil)
-	dead := s.Create("dead", nil)
-	arn := teststack.Member(s.Call("GetQueueAttributes", object{"QueueUrl": dead, "AttributeNames": []string{"QueueArn"}}), "Attributes")["QueueArn"]
-	u := s.Create("source", object{"RedrivePolicy": `{"maxReceiveCount": 1, "deadLetterTargetArn": "` + teststack.Text(arn) + `"}`})
+	s := teststack.Serve(t, teststack.Options{})
+	dead := s.CreateQueue("dead", nil)
+	arn := teststack.Nested(s.Call("GetQueueAttributes", object{"QueueUrl": dead, "AttributeNames": []string{"QueueArn"}}), "Attributes")["QueueArn"]
+	u := s.CreateQueue("source", object{"RedrivePolicy": `{"maxReceiveCount": 1, "deadLetterTargetArn": "` + teststack.Text(arn) + `"}`})
 	id := s.Call("SendMessage", object{"QueueUrl": u, "MessageBody": "poison"})["MessageId"]
-	s.Messages(u, object{"VisibilityTimeout": 0})
-	s.Messages(u, object{"WaitTimeSeconds": 0})
-	s.Messages(dead, nil)
+	s.Receive(u, object{"VisibilityTimeout": 0})
+	s.Receive(u, object{"WaitTimeSeconds": 0})
+	s.Receive(dead, nil)
 	if got := s.PeekMessages("dead/messages").Messages; len(got) != 1 || got[0].ID != id || got[0].DeadLetterSource != "source" || got[0].ReceiveCount != 2 {
 		t.Errorf("got %+v, want message %s from source, with one receive in each queue", got, id)
 	}
@@ -84,16 +84,16 @@ func TestPeekShowsTheSourceOfADeadLetter(t *testing.T) {
 
 func TestPeekDecodesBodiesWithinLimits(t *testing.T) {
 	t.Parallel()
-	s := teststack.NewStack(t, nil)
-	s.Create("q", nil)
+	s := teststack.Serve(t, teststack.Options{})
+	s.CreateQueue("q", nil)
 	small, bomb := teststack.GzipRecord(t, []byte("a\x1b\u009b")), teststack.GzipRecord(t, make([]byte, 9<<20))
-	s.Write("/local/q", 0, "writer", small, bomb,
+	s.WriteRecords("/local/q", 0, "writer", small, bomb,
 		codec.Record{Codec: codec.Raw, Data: []byte("abcdé")},
 		codec.Record{Codec: codec.Raw, Data: []byte("\xff\x00")},
 		codec.Record{Codec: 10001, Data: []byte("abc")},
 	)
 	var page admin.MessageList
-	if raw := s.Peek("q/messages?body_limit=5", http.StatusOK, &page); !strings.Contains(raw, `"a\u001b\u009b"`) {
+	if raw := s.AdminGet("q/messages?body_limit=5", http.StatusOK, &page); !strings.Contains(raw, `"a\u001b\u009b"`) {
 		t.Errorf("the control characters are not escaped: %q", raw)
 	}
 	var got []admin.Body
@@ -116,7 +116,7 @@ func TestPeekDecodesBodiesWithinLimits(t *testing.T) {
 
 func TestPeekEndsAPageAtItsSizeAndDecodingLimits(t *testing.T) {
 	t.Parallel()
-	s := teststack.NewStack(t, nil)
+	s := teststack.Serve(t, teststack.Options{})
 	for name, c := range map[string]struct {
 		record codec.Record
 		first  int
@@ -124,8 +124,8 @@ func TestPeekEndsAPageAtItsSizeAndDecodingLimits(t *testing.T) {
 		"large":   {teststack.GzipRecord(t, bytes.Repeat([]byte("x"), 1<<20)), 3},
 		"corrupt": {codec.Record{Codec: codec.Gzip, Data: []byte("not gzip")}, 8},
 	} {
-		s.Create(name, nil)
-		s.Write("/local/"+name, 0, "writer", slices.Repeat([]codec.Record{c.record}, c.first+1)...)
+		s.CreateQueue(name, nil)
+		s.WriteRecords("/local/"+name, 0, "writer", slices.Repeat([]codec.Record{c.record}, c.first+1)...)
 		page, err := s.Server.Overview().Messages(t.Context(), name, admin.MessageQuery{BodyLimit: admin.MaxBodyLimit})
 		testcheck.Must(t, err)
 		rest := s.PeekMessages(name + "/messages?page_token=" + page.NextPageToken)
@@ -137,10 +137,10 @@ func TestPeekEndsAPageAtItsSizeAndDecodingLimits(t *testing.T) {
 
 func TestPeekRejectsInvalidQueries(t *testing.T) {
 	t.Parallel()
-	s := teststack.NewStack(t, nil)
-	s.Create("q.fifo", object{"FifoQueue": "true"})
-	s.Create("dir/q", nil)
-	s.Write("/local/dir/q", 0, "writer", slices.Repeat([]codec.Record{{Codec: codec.Raw, Data: []byte("x")}}, 2)...)
+	s := teststack.Serve(t, teststack.Options{})
+	s.CreateQueue("q.fifo", object{"FifoQueue": "true"})
+	s.CreateQueue("dir/q", nil)
+	s.WriteRecords("/local/dir/q", 0, "writer", slices.Repeat([]codec.Record{{Codec: codec.Raw, Data: []byte("x")}}, 2)...)
 	token := s.PeekMessages("dir/q/messages?limit=1").NextPageToken
 	for path, want := range map[string]string{
 		"q.fifo/messages?state=gone":                       "must be visible, in_flight, delayed or deleted",
@@ -154,18 +154,18 @@ func TestPeekRejectsInvalidQueries(t *testing.T) {
 		"q.fifo/blocked-groups?state=visible":              "cannot be filtered by state",
 		"dir/q/blocked-groups":                             "only FIFO queues",
 	} {
-		if got := s.Peek(path, http.StatusBadRequest, nil); !strings.Contains(got, want) {
+		if got := s.AdminGet(path, http.StatusBadRequest, nil); !strings.Contains(got, want) {
 			t.Errorf("%s: %s, want %q", path, got, want)
 		}
 	}
-	s.Peek("missing/messages", http.StatusNotFound, nil)
+	s.AdminGet("missing/messages", http.StatusNotFound, nil)
 }
 
 func TestAQueueMayBeNamedMessages(t *testing.T) {
 	t.Parallel()
-	s := teststack.NewStack(t, nil)
-	s.Call("SendMessage", object{"QueueUrl": s.Create("dir/messages", nil), "MessageBody": "x"})
-	if q := teststack.DescribeQueue(t, teststack.AdminPort(t, s), "dir/messages"); q.Name != "dir/messages" {
+	s := teststack.Serve(t, teststack.Options{})
+	s.Call("SendMessage", object{"QueueUrl": s.CreateQueue("dir/messages", nil), "MessageBody": "x"})
+	if q := describeQueue(t, adminPort(t, s), "dir/messages"); q.Name != "dir/messages" {
 		t.Errorf("described %+v", q)
 	}
 	if page := s.PeekMessages("dir/messages/messages"); len(page.Messages) != 1 {

@@ -29,7 +29,7 @@ func wantWarnings(t *testing.T, preview admin.ReplayPreview, want ...string) {
 // alternate creates a queue in which deleted and unfinished messages alternate.
 func alternate(s *teststack.Stack, queue string, pairs int) (queueURL string, lost []string) {
 	s.T.Helper()
-	u := s.Create(queue, nil)
+	u := s.CreateQueue(queue, nil)
 	for i := range pairs {
 		lost = append(lost, fmt.Sprint("lost", i))
 		s.Call("SendMessage", object{"QueueUrl": u, "MessageBody": lost[i]})
@@ -46,24 +46,24 @@ func TestReplaySendsOnlyWhatWasCounted(t *testing.T) {
 		t.Run(fmt.Sprint("previewed ", previewed), func(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
-				f := teststack.NewTaskFleet(t, "a", "b")
+				f := teststack.NewFleet(t, teststack.FleetOptions{Tasks: true}, "a", "b")
 				doomed, s := f.All[0], f.All[1]
 				u, lost := alternate(s.Stack, "q", 40)
-				s.Create("copies", nil)
+				s.CreateQueue("copies", nil)
 				start := "q/replays?since=10m&rate=20&to=copies"
 				if previewed {
 					preview := s.PreviewReplay("q", "since=10m&limit=3")
 					wantWarnings(t, preview)
 					start += "&plan=" + preview.Plan
-					s.TakeAll(u)
+					s.DrainNow(u)
 					testcheck.Sleep(11 * time.Minute) // The age no longer selects anything.
 				}
-				doomed.AdminChange(http.MethodPost, start, new(admin.Replay))
+				doomed.AdminCall(http.MethodPost, start, new(admin.Replay))
 				testcheck.Sleep(1500 * time.Millisecond)
-				doomed.Topics.Cut()
-				defer doomed.Topics.Mend()
-				f.Lose(doomed)
-				s.TakeAll(u)
+				doomed.YDBLink.Cut()
+				defer doomed.YDBLink.Mend()
+				f.Kill(doomed)
+				s.DrainNow(u)
 				if r := s.AwaitReplay("q"); r.Status != "COMPLETED" || r.Sent != 40 || r.Total != 40 {
 					t.Errorf("the replay is %+v", r)
 				}
@@ -79,14 +79,14 @@ func TestReplaySendsOnlyWhatWasCounted(t *testing.T) {
 func TestReplayWithoutPlansSaysSo(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		f := (&teststack.Fleet{T: t, Net: teststack.NewNetwork(), Before: func() {}}).Open(nil)
+		f := teststack.NewFleet(t, teststack.FleetOptions{})
 		f.Protocols = members.Protocols{Min: uint32(format.Cursors), Max: uint32(format.Cursors)}
-		s := f.WithTasks("a")
-		s.Create("copies", nil)
+		s := f.StartWithTasks("a")
+		s.CreateQueue("copies", nil)
 		_, lost := alternate(s.Stack, "q", 2)
 		preview := s.PreviewReplay("q", "all=true")
 		wantWarnings(t, preview, "Until every gateway is upgraded")
-		s.AdminChange(http.MethodPost, "q/replays?all=true&to=copies", new(admin.Replay))
+		s.AdminCall(http.MethodPost, "q/replays?all=true&to=copies", new(admin.Replay))
 		if r := s.AwaitReplay("q"); r.Status != "COMPLETED" || r.Total != 0 || preview.Plan != "" {
 			t.Errorf("the replay is %+v, after a preview with the plan %q", r, preview.Plan)
 		}
@@ -97,9 +97,9 @@ func TestReplayWithoutPlansSaysSo(t *testing.T) {
 func TestReplayRejectsAnotherPlan(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		s := teststack.NewTaskFleet(t, "a").All[0]
+		s := teststack.NewFleet(t, teststack.FleetOptions{Tasks: true}, "a").All[0]
 		alternate(s.Stack, "q", 1)
-		s.Create("other", nil)
+		s.CreateQueue("other", nil)
 		plan := s.PreviewReplay("q", "contains=lost").Plan
 		for path, want := range map[string]string{
 			"q/replays?all=true&plan=" + plan:          "another selection",
@@ -108,7 +108,7 @@ func TestReplayRejectsAnotherPlan(t *testing.T) {
 			"q/replays?contains=lost&plan=":            "plan is empty",
 			"q/replays?contains=lost&to=":              "to is empty",
 		} {
-			if w := s.AdminCall(admin.Options{}, http.MethodPost, path); w.Code != http.StatusBadRequest || !strings.Contains(w.Body.String(), want) {
+			if w := s.AdminDo(admin.Options{}, http.MethodPost, path); w.Code != http.StatusBadRequest || !strings.Contains(w.Body.String(), want) {
 				t.Errorf("%s: status %d with %s, want %q", path, w.Code, w.Body, want)
 			}
 		}
@@ -118,32 +118,32 @@ func TestReplayRejectsAnotherPlan(t *testing.T) {
 func TestReplayCountsWhatRetentionRemoved(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		s := teststack.NewTaskFleet(t, "a").All[0]
-		u := s.Create("q", object{"MessageRetentionPeriod": "120"})
-		s.Create("copies", nil)
-		s.Write("/local/q", 0, "writer", teststack.Numbered(0, 100, 0)...)
+		s := teststack.NewFleet(t, teststack.FleetOptions{Tasks: true}, "a").All[0]
+		u := s.CreateQueue("q", object{"MessageRetentionPeriod": "120"})
+		s.CreateQueue("copies", nil)
+		s.WriteRecords("/local/q", 0, "writer", teststack.NumberedRecords(0, 100, 0)...)
 		s.Call("PurgeQueue", object{"QueueUrl": u})
 		wantWarnings(t, s.PreviewReplay("q", "rate=2"))
 		wantWarnings(t, s.PreviewReplay("q", "rate=1"), "at least 2 messages per second")
 		testcheck.Sleep(110500 * time.Millisecond)
 		wantWarnings(t, s.PreviewReplay("q", "rate=1"), "ends within a minute, for 100 of the 100 messages")
-		s.AdminChange(http.MethodPost, "q/replays?all=true&rate=1&to=copies", new(admin.Replay))
+		s.AdminCall(http.MethodPost, "q/replays?all=true&rate=1&to=copies", new(admin.Replay))
 		r := s.AwaitReplay("q")
 		if r.Status != "FAILED" || r.Sent != 10 || r.Total != 100 || !strings.Contains(r.Trouble, "could not send 90 of its 100 messages") {
 			t.Errorf("the replay is %+v", r)
 		}
-		s.Visit(console.Options{}).See(http.StatusOK, "/ui/queues/q/replay", "Sent 10 of 100 messages", "could not send 90")
+		s.OpenConsole(console.Options{}).WantPage(http.StatusOK, "/ui/queues/q/replay", "Sent 10 of 100 messages", "could not send 90")
 	})
 }
 
 func TestReplayPreviewWarnsOfCopiesAndForgottenMoves(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		f := teststack.NewTaskFleet(t, "a", "b")
+		f := teststack.NewFleet(t, teststack.FleetOptions{Tasks: true}, "a", "b")
 		u, _ := alternate(f.All[0].Stack, "q", 2)
-		f.All[0].AdminChange(http.MethodPost, "q/replays?all=true", new(admin.Replay))
+		f.All[0].AdminCall(http.MethodPost, "q/replays?all=true", new(admin.Replay))
 		f.All[0].AwaitReplay("q")
-		f.All[0].TakeAll(u)
+		f.All[0].DrainNow(u)
 		for _, s := range f.All {
 			wantWarnings(t, s.PreviewReplay("q", "limit=5"), "An earlier replay wrote 2 of the 6 messages")
 		}
@@ -164,14 +164,14 @@ func TestReplayPreviewWarnsOfCopiesAndForgottenMoves(t *testing.T) {
 func TestConsoleReplaysWhatItHasCounted(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		s := teststack.NewTaskFleet(t, "a").All[0]
+		s := teststack.NewFleet(t, teststack.FleetOptions{Tasks: true}, "a").All[0]
 		u, lost := alternate(s.Stack, "q", 3)
-		v := s.Visit(console.Options{})
+		v := s.OpenConsole(console.Options{})
 		const link = "/ui/queues/q/messages/replay"
 		path := v.Location(link, v.Request(http.StatusFound, link, nil))
-		v.See(http.StatusOK, path, "The selection has 3 messages", "Replay 3 messages")
+		v.WantPage(http.StatusOK, path, "The selection has 3 messages", "Replay 3 messages")
 		plan := v.Attribute(path, `name="plan" value`)
-		s.TakeAll(u)
+		s.DrainNow(u)
 		v.Post(path, "do", "replay", "plan", plan)
 		s.AwaitReplay("q")
 		s.WantFound("q", "", lost...)

@@ -23,21 +23,13 @@ import (
 	"sqsgate/topicd"
 )
 
-// virtual returns a stack that works in virtual time.
-func virtual(p teststack.Parts, t *testing.T) *teststack.Stack {
-	t.Helper()
-	s := p.Assemble(t)
-	s.URL, s.Client = "http://127.0.0.1:9324", &http.Client{Transport: teststack.Direct{s.Handler}}
-	return s
-}
-
 func TestSearchSelects(t *testing.T) {
 	testsize.Long(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		f := teststack.NewVirtualFleet(t, "a", "b")
-		u := f.All[0].Create("q", nil)
-		home, others := f.Home("q")
+		f := teststack.NewFleet(t, teststack.FleetOptions{}, "a", "b")
+		u := f.All[0].CreateQueue("q", nil)
+		home, others := f.Owner("q")
 		const first, second, zipped = `{"order":"ORD-1","total":5}`, `{"order":"ORD-2","total":50}`, `{"order":"ORD-3","total":500}`
 		send := func(body, tenant string) string {
 			defer func() { testcheck.Sleep(10 * time.Minute) }()
@@ -47,7 +39,7 @@ func TestSearchSelects(t *testing.T) {
 		}
 		send(first, "a=b&c")
 		id := send(second, "other")
-		home.Write("/local/q", 0, "writer", teststack.GzipRecord(t, []byte(zipped)))
+		home.WriteRecords("/local/q", 0, "writer", teststack.GzipRecord(t, []byte(zipped)))
 		attribute := "attribute=" + url.QueryEscape("tenant=a=b&c")
 		for query, want := range map[string][]string{
 			"contains=ORD-3": {zipped},
@@ -74,7 +66,7 @@ func TestSearchSelects(t *testing.T) {
 			"contains=" + strings.Repeat("x", 4097):                                           "longer than 4096",
 			"page_token=" + home.PeekMessages("q/messages?newest=true&limit=1").NextPageToken: "another order",
 		} {
-			if got := home.Peek("q/messages?"+query, http.StatusBadRequest, nil); !strings.Contains(got, want) {
+			if got := home.AdminGet("q/messages?"+query, http.StatusBadRequest, nil); !strings.Contains(got, want) {
 				t.Errorf("%.50s: got %s, want %s", query, got, want)
 			}
 		}
@@ -85,10 +77,10 @@ func TestSearchSkipsByTime(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		s := virtual(teststack.Parts{Server: func(o *topicd.Options) { o.BlobBytes = 1 }}, t) // A read by time begins with a whole blob.
-		s.Create("q", nil)
+		s := teststack.New(t, teststack.Options{Server: func(o *topicd.Options) { o.BlobBytes = 1 }}) // A read by time begins with a whole blob.
+		s.CreateQueue("q", nil)
 		for i := range 3 {
-			s.Write("/local/q", 0, fmt.Sprint("writer", i), teststack.Numbered(i*300, (i+1)*300, 0)...)
+			s.WriteRecords("/local/q", 0, fmt.Sprint("writer", i), teststack.NumberedRecords(i*300, (i+1)*300, 0)...)
 			testcheck.Sleep(time.Hour)
 		}
 		for query, want := range map[string]string{"since=90m": "m600", "newest=true&until=150m": "m299", "newest=true": "m899"} {
@@ -108,13 +100,13 @@ func TestSearchMergesShards(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		f := teststack.NewVirtualFleet(t, "a", "b")
+		f := teststack.NewFleet(t, teststack.FleetOptions{}, "a", "b")
 		s := f.All[0]
-		u := s.Create("q.fifo", teststack.Sharded("q.fifo", 3))
+		u := s.CreateQueue("q.fifo", teststack.Sharded("q.fifo", 3))
 		var sent []string
 		for i := range 40 {
 			sent = append(sent, fmt.Sprintf("m%02d", i))
-			s.SendTo(u, i*i%7%3, 3, sent[i])
+			s.SendToShard(u, i*i%7%3, 3, sent[i])
 			testcheck.Sleep(time.Second)
 		}
 		if got, _ := s.Search("q.fifo", "limit=7"); !slices.Equal(slices.Sorted(slices.Values(got)), sent) {
@@ -127,7 +119,7 @@ func TestSearchMergesShards(t *testing.T) {
 		for _, at := range f.All {
 			at.WantFound("q.fifo", "newest=true&limit=7", sent...)
 			at.WantFound("q.fifo", "newest=true&limit=1&contains=3", slices.DeleteFunc(slices.Clone(sent), func(b string) bool { return !strings.Contains(b, "3") })...)
-			at.Peek("q.fifo/messages?partition=99", http.StatusBadRequest, nil)
+			at.AdminGet("q.fifo/messages?partition=99", http.StatusBadRequest, nil)
 		}
 	})
 }
@@ -136,10 +128,10 @@ func TestSearchMergesShards(t *testing.T) {
 func TestNewestFirstPassesLargeMessages(t *testing.T) {
 	testsize.Long(t)
 	t.Parallel()
-	s := teststack.NewStack(t, nil)
-	s.Create("q", nil)
-	s.Write("/local/q", 0, "large", teststack.Numbered(0, 24, 1<<20)...)
-	s.Write("/local/q", 0, "small", teststack.Numbered(24, 90, 3)...)
+	s := teststack.Serve(t, teststack.Options{})
+	s.CreateQueue("q", nil)
+	s.WriteRecords("/local/q", 0, "large", teststack.NumberedRecords(0, 24, 1<<20)...)
+	s.WriteRecords("/local/q", 0, "small", teststack.NumberedRecords(24, 90, 3)...)
 	var want []string
 	for i := 89; i >= 0; i-- {
 		want = append(want, fmt.Sprintf("%-3s", fmt.Sprint("m", i)))
@@ -151,10 +143,10 @@ func TestSearchLeavesHalfOfTheReadQuota(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		s := virtual(teststack.Parts{Profile: topicd.ProfileStrict, Consumer: func(o *consumer.Options) { o.ReadQuota = true }}, t)
-		u := s.Create("q", nil)
-		s.Write("/local/q", 0, "writer", teststack.Numbered(0, 12, 1<<19)...)
-		s.Messages(u, object{"MaxNumberOfMessages": 1})
+		s := teststack.New(t, teststack.Options{Profile: topicd.ProfileStrict, Consumer: func(o *consumer.Options) { o.ReadQuota = true }})
+		u := s.CreateQueue("q", nil)
+		s.WriteRecords("/local/q", 0, "writer", teststack.NumberedRecords(0, 12, 1<<19)...)
+		s.Receive(u, object{"MaxNumberOfMessages": 1})
 		testcheck.Sleep(10 * time.Second)
 		began := time.Now()
 		s.WantFound("q", "contains=x")
@@ -167,15 +159,15 @@ func TestSearchLeavesHalfOfTheReadQuota(t *testing.T) {
 func TestDeadLettersShowTheirOrigin(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		s := virtual(teststack.Parts{}, t)
-		s.Create("dead", nil)
-		u := s.Create("source", object{"RedrivePolicy": `{"maxReceiveCount": 1, "deadLetterTargetArn": "arn:aws:sqs:us-east-1:000000000000:dead"}`})
+		s := teststack.New(t, teststack.Options{})
+		s.CreateQueue("dead", nil)
+		u := s.CreateQueue("source", object{"RedrivePolicy": `{"maxReceiveCount": 1, "deadLetterTargetArn": "arn:aws:sqs:us-east-1:000000000000:dead"}`})
 		s.Call("SendMessage", object{"QueueUrl": u, "MessageBody": "poison"})
-		s.Messages(u, object{"VisibilityTimeout": 60})
+		s.Receive(u, object{"VisibilityTimeout": 60})
 		testcheck.Sleep(time.Minute + time.Second)
 		moved := time.Now().UnixMilli()
-		s.Messages(u, object{"WaitTimeSeconds": 1})
-		s.Write("/local/dead", 0, "writer", codec.Undelivered(teststack.Numbered(0, 1, 0)[0], codec.Origin{Subscription: "arn", Queue: "source", Reason: "why"}))
+		s.Receive(u, object{"WaitTimeSeconds": 1})
+		s.WriteRecords("/local/dead", 0, "writer", codec.Undelivered(teststack.NumberedRecords(0, 1, 0)[0], codec.Origin{Subscription: "arn", Queue: "source", Reason: "why"}))
 		var got [][3]string
 		page := s.PeekMessages("dead/messages")
 		for _, m := range page.Messages {
@@ -187,7 +179,7 @@ func TestDeadLettersShowTheirOrigin(t *testing.T) {
 		if m := page.Messages[0]; m.Arrived < moved || m.Arrived > moved+100 || m.Sent > moved-60_000 {
 			t.Errorf("it was sent at %d and arrived at %d, but was moved at %d", m.Sent, m.Arrived, moved)
 		}
-		s.Write("/local/dead", 0, "stranger", teststack.Numbered(1, 2, 0)...)
+		s.WriteRecords("/local/dead", 0, "stranger", teststack.NumberedRecords(1, 2, 0)...)
 		s.WantEdit("dead", "redrive?all=true", admin.EditResult{Matched: 3, Changed: 2, NoSource: 1})
 		if got, _ := s.Search("source", ""); !slices.Equal(slices.Sorted(slices.Values(got)), []string{"m0", "poison"}) {
 			t.Errorf("the source has %q", got)
@@ -199,8 +191,8 @@ func TestDeadLettersShowTheirOrigin(t *testing.T) {
 // BenchmarkSearch compares searches of 20,000 messages of 1 KiB with only reading them from the topic.
 func BenchmarkSearch(b *testing.B) {
 	const count = 20_000
-	s := teststack.Assemble(b, nil)
-	s.Handle("CreateQueue", `"QueueName": "q"`)
+	s := teststack.New(b, teststack.Options{})
+	s.CallRaw("CreateQueue", `"QueueName": "q"`)
 	messages := make([]partition.Message, 100)
 	for i := range messages {
 		messages[i].Record = codec.Record{Codec: codec.Raw, Data: fmt.Appendf(nil, `{"order":"ORD-%03d","pad":"%0996d"}`, i, 0)}

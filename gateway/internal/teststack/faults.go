@@ -1,7 +1,7 @@
 package teststack
 
 import (
-	"net/http"
+	"context"
 	"strings"
 	"sync"
 	"time"
@@ -9,13 +9,11 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
-	"sqsgate/gateway"
-	"sqsgate/internal/testcheck"
 	"sqsgate/topicd"
 )
 
-// Failing returns an interceptor that fails the calls whose method and path have the given prefixes.
-func Failing(method, path string) func(topicd.Passing) topicd.Fault {
+// FailCalls returns an interceptor that fails the calls whose method and path have the given prefixes.
+func FailCalls(method, path string) func(topicd.Passing) topicd.Fault {
 	return func(p topicd.Passing) (f topicd.Fault) {
 		if strings.HasPrefix(p.Method, method) && strings.HasPrefix(p.Path, path) {
 			f.Status = Ydb.StatusIds_UNAVAILABLE
@@ -24,37 +22,7 @@ func Failing(method, path string) func(topicd.Passing) topicd.Fault {
 	}
 }
 
-// Impatient shortens the retries of requests that are meant to fail.
-func Impatient(o *gateway.Options) { o.RequestTimeout = time.Second }
-
-// Attempt calls an action and returns the outcome. A status other than 200 or the allowed one fails the test.
-func (s *Stack) Attempt(action string, params object, allowed ...int) bool {
-	s.T.Helper()
-	got, err := s.Send(s.T.Context(), s.Request(action, params))
-	testcheck.Must(s.T, err)
-	if got.Status == http.StatusOK {
-		return true
-	}
-	for _, status := range allowed {
-		if got.Status == status {
-			return false
-		}
-	}
-	s.T.Errorf("%s is answered %d %s", action, got.Status, got.Body)
-	return false
-}
-
-const (
-	// SimOverdue is how long a gateway may keep a call open that gets no response, unless a quota can explain that.
-	SimOverdue = 15 * time.Second
-	// SimRounds is how often a seed injects a fault that does not hit.
-	SimRounds = 8
-
-	SimStateRoot = "/local/sqsgate"
-	SimCatalog   = SimStateRoot + "/catalog"
-)
-
-// DropAcks loses the acknowledgements of the writes to a topic.
+// DropAcks returns an interceptor that loses the acknowledgements of the writes to a topic.
 func DropAcks(path string) func(topicd.Passing) topicd.Fault {
 	return func(p topicd.Passing) topicd.Fault {
 		response, _ := p.Message.(*Ydb_Topic.StreamWriteMessage_FromServer)
@@ -85,12 +53,64 @@ func FailEachReadInTurn(path string) func(topicd.Passing) topicd.Fault {
 	}
 }
 
-// RejectSessions makes write sessions to a queue fail while they open.
-func (s *Stack) RejectSessions(queue string) (restore func()) {
+// RejectWriteSessions makes write sessions to a queue fail while they open.
+func (s *Stack) RejectWriteSessions(queue string) (restore func()) {
 	return s.Control.Intercept(func(p topicd.Passing) topicd.Fault {
 		if p.Direction == topicd.FromClient && p.Method == "StreamWrite" && p.Path == "/local/"+queue {
 			return topicd.Fault{Status: Ydb.StatusIds_BAD_REQUEST}
 		}
 		return topicd.Fault{}
 	})
+}
+
+// RejectJournal fails the descriptions of a queue's journal until restore is called.
+func (s *Stack) RejectJournal(name string, status Ydb.StatusIds_StatusCode) (restore func()) {
+	journal := s.JournalPath(name)
+	return s.Control.Intercept(func(p topicd.Passing) topicd.Fault {
+		if p.Direction == topicd.FromClient && p.Method == "DescribeTopic" && p.Path == journal {
+			return topicd.Fault{Status: status}
+		}
+		return topicd.Fault{}
+	})
+}
+
+// FreezeCatalog withholds the catalog's records from the gateway until thaw is called, also in new
+// sessions. All its other calls pass. hit is called for each response that is withheld.
+func (m *FleetMember) FreezeCatalog(hit func()) (thaw func()) {
+	thawed := make(chan struct{})
+	remove := m.YDBLink.Intercept(func(ctx context.Context, path string, msg any) error {
+		if read, ok := msg.(*Ydb_Topic.StreamReadMessage_FromServer); !ok || path != CatalogTopic || read.GetReadResponse() == nil {
+			return nil
+		}
+		hit()
+		select {
+		case <-thawed:
+			return nil
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	})
+	return sync.OnceFunc(func() { remove(); close(thawed) })
+}
+
+// CutCatalog fails the gateway's sessions on the catalog's topic until mend is called.
+func (m *FleetMember) CutCatalog() (mend func()) {
+	return m.YDBLink.Intercept(func(_ context.Context, path string, _ any) error {
+		if path == CatalogTopic {
+			return ErrLinkCut
+		}
+		return nil
+	})
+}
+
+// Sleep sleeps in virtual time. It returns false if ctx ended first.
+func Sleep(ctx context.Context, d time.Duration) bool {
+	timer := time.NewTimer(d)
+	defer timer.Stop()
+	select {
+	case <-timer.C:
+		return true
+	case <-ctx.Done():
+		return false
+	}
 }

@@ -10,38 +10,47 @@ import (
 	"google.golang.org/grpc/test/bufconn"
 )
 
-// network connects the gateways. Each direction between two of them has a gate.
-type network struct {
+// Network connects the gateways. Each direction between two of them has a link.
+type Network struct {
 	mu    sync.Mutex
 	ports map[string]*bufconn.Listener
-	ways  map[[2]string]*Gate
+	ways  map[[2]string]*Link
 	// rejects: a firewall refuses connections between two gateways.
 	rejects  map[[2]string]bool
 	Rejected atomic.Int64 // connections that it has refused
 }
 
-func NewNetwork() *network {
-	return &network{ports: make(map[string]*bufconn.Listener), ways: make(map[[2]string]*Gate), rejects: make(map[[2]string]bool)}
+func newNetwork() *Network {
+	return &Network{ports: make(map[string]*bufconn.Listener), ways: make(map[[2]string]*Link), rejects: make(map[[2]string]bool)}
 }
 
-func (n *network) Way(from, to string) *Gate {
+// Link returns the link that carries the data from one gateway to another.
+func (n *Network) Link(from, to string) *Link {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	w := n.ways[[2]string{from, to}]
 	if w == nil {
-		w = NewGate()
+		w = NewLink()
 		n.ways[[2]string{from, to}] = w
 	}
 	return w
 }
 
-func (n *network) Reject(a, b string, rejects bool) {
+// Reject sets whether new connections between two gateways fail, as they do behind a firewall.
+func (n *Network) Reject(a, b string, rejects bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.rejects[[2]string{a, b}], n.rejects[[2]string{b, a}] = rejects, rejects
 }
 
-func (n *network) listen(name string) net.Listener {
+// Unplug makes all new connections to a gateway fail.
+func (n *Network) Unplug(name string) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	delete(n.ports, name)
+}
+
+func (n *Network) listen(name string) net.Listener {
 	lis := bufconn.Listen(64 << 10)
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -49,15 +58,9 @@ func (n *network) listen(name string) net.Listener {
 	return lis
 }
 
-func (n *network) Unplug(name string) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	delete(n.ports, name)
-}
-
-func (n *network) dial(ctx context.Context, from, to string) (net.Conn, error) {
-	there, back := n.Way(from, to), n.Way(to, from)
-	for _, w := range []*Gate{there, back} {
+func (n *Network) dial(ctx context.Context, from, to string) (net.Conn, error) {
+	there, back := n.Link(from, to), n.Link(to, from)
+	for _, w := range []*Link{there, back} {
 		if err := w.pass(ctx, w.now()); err != nil {
 			return nil, err
 		}
@@ -75,24 +78,24 @@ func (n *network) dial(ctx context.Context, from, to string) (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	w := &wiredConn{Conn: conn, there: there, back: back}
+	w := &linkedConn{Conn: conn, there: there, back: back}
 	w.open, w.end = context.WithCancel(context.Background())
 	detach := context.AfterFunc(there.now(), func() { _ = w.Close() })
 	context.AfterFunc(w.open, func() { detach() }) // frees the buffers of a closed connection
 	return w, nil
 }
 
-// wiredConn is the client's end of a connection. A delayed message is not lost, because TCP
+// linkedConn is the client's end of a connection. A delayed message is not lost, because TCP
 // would retransmit it.
-type wiredConn struct {
+type linkedConn struct {
 	net.Conn
-	there, back *Gate
+	there, back *Link
 	open        context.Context
 	end         context.CancelFunc
 }
 
 // Write implements io.Writer.
-func (w *wiredConn) Write(b []byte) (int, error) {
+func (w *linkedConn) Write(b []byte) (int, error) {
 	if err := w.there.pass(w.open, w.open); err != nil {
 		return 0, err
 	}
@@ -100,7 +103,7 @@ func (w *wiredConn) Write(b []byte) (int, error) {
 }
 
 // Read implements io.Reader.
-func (w *wiredConn) Read(b []byte) (int, error) {
+func (w *linkedConn) Read(b []byte) (int, error) {
 	n, err := w.Conn.Read(b)
 	if held := w.back.pass(w.open, w.open); held != nil {
 		return 0, held
@@ -109,7 +112,7 @@ func (w *wiredConn) Read(b []byte) (int, error) {
 }
 
 // Close implements io.Closer.
-func (w *wiredConn) Close() error {
+func (w *linkedConn) Close() error {
 	w.end()
 	return w.Conn.Close()
 }

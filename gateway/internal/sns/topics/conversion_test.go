@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"fmt"
-	"net/http"
 	"slices"
 	"strings"
 	"sync"
@@ -14,7 +13,6 @@ import (
 	"time"
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
-	"google.golang.org/grpc"
 
 	"sqsgate/codec"
 	"sqsgate/gateway/catalog"
@@ -54,14 +52,13 @@ func newConversion(t *testing.T) *conversion {
 	return c
 }
 
-// start starts a gateway behind a gate.
-func (c *conversion) start() (*teststack.Stack, *teststack.Gate) {
-	g := teststack.NewGate()
-	s := teststack.Parts{
-		On: c.server, Catalog: func(o *catalog.Options) { o.Upgraded = c.upgraded.Load },
-		Between: func(r grpc.ServiceRegistrar) grpc.ServiceRegistrar { return teststack.BehindGate{r, g, func() {}} },
-	}.Assemble(c.t)
-	s.URL, s.Client = "http://127.0.0.1:9324", &http.Client{Transport: teststack.Direct{s.Handler}}
+// start starts a gateway with a simulated link to the topic server.
+func (c *conversion) start() (*teststack.Stack, *teststack.Link) {
+	g := teststack.NewLink()
+	s := teststack.New(c.t, teststack.Options{
+		SharedServer: c.server, Catalog: func(o *catalog.Options) { o.Upgraded = c.upgraded.Load },
+		Link: g,
+	})
 	return s, g
 }
 
@@ -74,8 +71,8 @@ func (c *conversion) publish(n int) {
 	for range n {
 		i := len(c.published)
 		c.published = append(c.published, fmt.Sprintf("%d/%03d", i%5, i))
-		c.publisher.WriteTo(c.fifo, message(i), message(i), message(i/2))
-		c.publisher.WriteBodies(c.standard, c.published[i])
+		c.publisher.PublishMessages(c.fifo, message(i), message(i), message(i/2))
+		c.publisher.Publish(c.standard, c.published[i])
 		testcheck.Elapse(50 * time.Millisecond)
 	}
 }
@@ -83,7 +80,7 @@ func (c *conversion) publish(n int) {
 // wantPublished checks that a queue has each publication once, and in the order of its group if ordered is set.
 func (c *conversion) wantPublished(s *teststack.Stack, queue string, ordered bool) {
 	c.t.Helper()
-	got := s.Drain(s.URLOf(queue))
+	got := s.Drain(s.QueueURL(queue))
 	slices.SortStableFunc(got, func(a, b string) int { return strings.Compare(a[:1], b[:1]) })
 	if !ordered {
 		slices.Sort(got)
@@ -130,15 +127,15 @@ func TestConversionSurvivesAKill(t *testing.T) {
 func convertWithKill(t *testing.T, begins func(any) bool) {
 	c := newConversion(t)
 	s, link := c.start()
-	s.Create("ordered.fifo", object{"FifoQueue": "true"})
+	s.CreateQueue("ordered.fifo", object{"FifoQueue": "true"})
 	for _, queue := range []string{"plain", "events", "undeliverable", "leaving"} {
-		s.Create(queue, nil)
+		s.CreateQueue(queue, nil)
 	}
-	c.fifo, c.standard = s.FanOut("ledger.fifo", nil), s.FanOut("events", nil)
+	c.fifo, c.standard = s.CreateSNSTopic("ledger.fifo", nil), s.CreateSNSTopic("events", nil)
 	s.SubscribeRaw(c.fifo, "ordered.fifo")
 	s.SubscribeRaw(c.fifo, "plain") // a standard queue would show a repeated delivery
 	s.SubscribeRaw(c.standard, "events")
-	s.SubscribeRaw(c.standard, "missing", "RedrivePolicy", teststack.DeadLettersTo("undeliverable"))
+	s.SubscribeRaw(c.standard, "missing", "RedrivePolicy", teststack.SubscriptionRedrivePolicy("undeliverable"))
 	leaving := s.SubscribeRaw(c.standard, "leaving")
 	c.publish(10)
 	defer c.control.ThrottleWrites("/local/leaving", time.Second)()
@@ -154,7 +151,7 @@ func convertWithKill(t *testing.T, begins func(any) bool) {
 	var slowCut sync.Once
 	link.Intercept(func(ctx context.Context, _ string, m any) error {
 		if writesRecord(`"stage":2`)(m) { // batches arrive while the ends have been read and are not recorded
-			slowCut.Do(func() { teststack.Rest(ctx, 1500*time.Millisecond) })
+			slowCut.Do(func() { teststack.Sleep(ctx, 1500*time.Millisecond) })
 		}
 		if begins != nil && begins(m) {
 			killed.Store(true)
@@ -177,7 +174,7 @@ func convertWithKill(t *testing.T, begins func(any) bool) {
 		s.StopCatalog()
 		s, _ = c.start()
 	}
-	testcheck.Must(t, s.FanOuts().Unsubscribe(t.Context(), leaving.Topic, leaving.ID))
+	testcheck.Must(t, s.SNS().Unsubscribe(t.Context(), leaving.Topic, leaving.ID))
 	c.publish(40)
 	for _, release := range unblock {
 		release()
@@ -196,8 +193,8 @@ func convertWithKill(t *testing.T, begins func(any) bool) {
 			t.Errorf("%s has the stage %v", q.Name, d.Stage)
 		}
 	}
-	consumers := len(s.Describe(c.fifo.Entry.Topic).GetConsumers()) + len(s.Describe(c.standard.Entry.Topic).GetConsumers())
-	if journals := s.JournalCount(); len(subscriptions) != 4 || consumers != 2 || journals != 5+2 {
+	consumers := len(s.DescribeYDBTopic(c.fifo.Entry.Topic).GetConsumers()) + len(s.DescribeYDBTopic(c.standard.Entry.Topic).GetConsumers())
+	if journals := len(s.PathsBelow(teststack.StateRoot + "/journal")); len(subscriptions) != 4 || consumers != 2 || journals != 5+2 {
 		t.Errorf("%d subscriptions, %d consumers on two topics, %d journals for five queues and two topics", len(subscriptions), consumers, journals)
 	}
 }
@@ -211,24 +208,24 @@ func TestConversionSkipsWhatWasDelivered(t *testing.T) {
 		s, link := c.start()
 		link.Intercept(func(ctx context.Context, _ string, m any) error {
 			if writesRecord(`"stage":2`)(m) { // the topic's consumer opens before the cut is known
-				teststack.Rest(ctx, time.Second)
+				teststack.Sleep(ctx, time.Second)
 			}
 			return nil
 		})
-		s.Create("q", nil)
-		topic := s.FanOut("t", nil)
+		s.CreateQueue("q", nil)
+		topic := s.CreateSNSTopic("t", nil)
 		s.SubscribeRaw(topic, "q", "FilterPolicyScope", "MessageBody", "FilterPolicy", `{"new":[true]}`)
 		for range 15 {
-			s.WriteBodies(topic, slices.Repeat([]string{"old" + strings.Repeat(" ", 500)}, 1000)...)
+			s.Publish(topic, slices.Repeat([]string{"old" + strings.Repeat(" ", 500)}, 1000)...)
 		}
 		testcheck.Elapse(time.Minute)
 		s.Control = c.control
 		read := countPublicationReads(s, "old")
 		c.upgraded.Store(true)
 		testcheck.Elapse(time.Minute)
-		s.WriteBodies(topic, `{"new":true}`)
-		s.WantBodies("q", `{"new":true}`)
-		if _, isCursor := s.FanOuts().CursorOf("t", "q"); !isCursor || read.Load() > 5000 {
+		s.Publish(topic, `{"new":true}`)
+		s.WantDrained("q", `{"new":true}`)
+		if _, isCursor := s.SNS().CursorOf("t", "q"); !isCursor || read.Load() > 5000 {
 			t.Errorf("converted: %v; %d old publications were read again", isCursor, read.Load())
 		}
 	})

@@ -14,14 +14,14 @@ import (
 // Each drop needs a check of the queue that follows the publication. Many subscriptions share a bounded rate of those.
 func TestDeliveriesToDeletedQueuesDescribeThemAtABoundedRate(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.Parts{Log: new(testcheck.Log)}, func(t *testing.T, s *teststack.Stack) {
+	teststack.Run(t, teststack.Options{Log: new(testcheck.Log)}, func(t *testing.T, s *teststack.Stack) {
 		const (
 			subscriptions = 10
 			publications  = 40
 			interval      = 25 * time.Millisecond
 			checkRate     = 50 // per second, and as many at once
 		)
-		topic := s.FanOut("t", nil)
+		topic := s.CreateSNSTopic("t", nil)
 		for _, n := range teststack.Numbers(0, subscriptions) {
 			s.SubscribeRaw(topic, "q"+n)
 		}
@@ -34,7 +34,7 @@ func TestDeliveriesToDeletedQueuesDescribeThemAtABoundedRate(t *testing.T) {
 		})
 
 		for _, body := range teststack.Numbers(0, publications) {
-			s.WriteBodies(topic, body)
+			s.Publish(topic, body)
 			testcheck.Elapse(interval)
 		}
 		if got := described.Load(); got > subscriptions+2*checkRate {
@@ -42,42 +42,42 @@ func TestDeliveriesToDeletedQueuesDescribeThemAtABoundedRate(t *testing.T) {
 		}
 
 		testcheck.Elapse(time.Second)
-		s.WantOutcomes("t", "q0", 0, 0, 0, publications)
-		s.Create("q0", nil)
-		s.WriteBodies(topic, "created")
-		s.WantBodies("q0", "created")
+		s.WantDeliveries("t", "q0", 0, 0, 0, publications)
+		s.CreateQueue("q0", nil)
+		s.Publish(topic, "created")
+		s.WantDrained("q0", "created")
 	})
 }
 
 func TestPublicationsReachAQueueThatAnotherApplicationHasJustCreated(t *testing.T) {
 	t.Parallel()
 	for _, created := range []string{"q", "dead"} {
-		teststack.InBubble(t, teststack.Parts{Log: new(testcheck.Log)}, func(_ *testing.T, s *teststack.Stack) {
-			topic := s.FanOut("t", nil)
+		teststack.Run(t, teststack.Options{Log: new(testcheck.Log)}, func(_ *testing.T, s *teststack.Stack) {
+			topic := s.CreateSNSTopic("t", nil)
 			s.SubscribeRaw(topic, "q", "RedrivePolicy", `{"deadLetterTargetArn":"arn:aws:sqs:us-east-1:000000000000:dead"}`)
-			s.WriteBodies(topic, "before")
+			s.Publish(topic, "before")
 			testcheck.Elapse(100 * time.Millisecond)
-			s.WantOutcomes("t", "q", 0, 0, 0, 1)
+			s.WantDeliveries("t", "q", 0, 0, 0, 1)
 
-			s.MakeTopic("/local/"+created, 1, "ydb-sqs-consumer")
-			s.WriteBodies(topic, "after")
+			s.CreateYDBTopic("/local/"+created, 1, "ydb-sqs-consumer")
+			s.Publish(topic, "after")
 			testcheck.Elapse(100 * time.Millisecond)
-			s.WantBodies(created, "after")
+			s.WantDrained(created, "after")
 		})
 	}
 }
 
 func TestDeadLettersOfAMissingQueueNeedFewChecksAndDoNotWaitBehindDrops(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.Parts{Log: new(testcheck.Log)}, func(t *testing.T, s *teststack.Stack) {
+	teststack.Run(t, teststack.Options{Log: new(testcheck.Log)}, func(t *testing.T, s *teststack.Stack) {
 		const (
 			others       = 20 // Together they want more turns than there are.
 			publications = 60
 			interval     = 50 * time.Millisecond
 			checks       = 4 + 4*3 + 2 // the burst, three seconds, the first lookup and the last check
 		)
-		topic := s.FanOut("t", nil)
-		s.Create("dead", nil)
+		topic := s.CreateSNSTopic("t", nil)
+		s.CreateQueue("dead", nil)
 		s.SubscribeRaw(topic, "gone", "RedrivePolicy", `{"deadLetterTargetArn":"arn:aws:sqs:us-east-1:000000000000:dead"}`)
 		for _, n := range teststack.Numbers(0, others) {
 			s.SubscribeRaw(topic, "q"+n)
@@ -91,11 +91,11 @@ func TestDeadLettersOfAMissingQueueNeedFewChecksAndDoNotWaitBehindDrops(t *testi
 		})
 
 		for _, body := range teststack.Numbers(0, publications) {
-			s.WriteBodies(topic, body)
+			s.Publish(topic, body)
 			testcheck.Elapse(interval)
 		}
 		testcheck.Elapse(250 * time.Millisecond)
-		if got := len(s.Read("/local/dead", 0)); got != publications {
+		if got := len(s.ReadRecords("/local/dead", 0)); got != publications {
 			t.Errorf("%d dead letters have arrived, want %d", got, publications)
 		}
 		if got := described.Load(); got > checks {
@@ -104,7 +104,7 @@ func TestDeadLettersOfAMissingQueueNeedFewChecksAndDoNotWaitBehindDrops(t *testi
 
 		testcheck.Elapse(400 * time.Millisecond) // one turn for each of the others
 		for _, n := range teststack.Numbers(0, others) {
-			s.WantOutcomes("t", "q"+n, 0, 0, 0, publications)
+			s.WantDeliveries("t", "q"+n, 0, 0, 0, publications)
 		}
 	})
 }

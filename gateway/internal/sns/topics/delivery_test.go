@@ -26,24 +26,24 @@ import (
 
 func TestDeliveryFollowsTheQueuesRules(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.Parts{Log: new(testcheck.Log)}, func(t *testing.T, s *teststack.Stack) {
-		s.Create("raw", nil)
-		s.Create("raw2", nil)
-		s.Create("delayed", object{"DelaySeconds": "30"})
-		s.Create("dead", nil)
-		topic := s.FanOut("t", nil)
-		s.SubscribeRaw(topic, "raw", "RedrivePolicy", teststack.DeadLettersTo("dead"))
+	teststack.Run(t, teststack.Options{Log: new(testcheck.Log)}, func(t *testing.T, s *teststack.Stack) {
+		s.CreateQueue("raw", nil)
+		s.CreateQueue("raw2", nil)
+		s.CreateQueue("delayed", object{"DelaySeconds": "30"})
+		s.CreateQueue("dead", nil)
+		topic := s.CreateSNSTopic("t", nil)
+		s.SubscribeRaw(topic, "raw", "RedrivePolicy", teststack.SubscriptionRedrivePolicy("dead"))
 		s.SubscribeRaw(topic, "raw2")
 		s.SubscribeRaw(topic, "delayed")
-		s.WriteTo(topic, attributed("1", 0), attributed("a", 11), attributed("2", 10), attributed("b", 12), attributed("3", 0))
-		s.WantBodies("raw", "1", "2", "3")
-		s.WantBodies("raw2", "1", "2", "3")
-		s.WantBodies("dead", "a", "b")
-		s.WantBodies("delayed")
+		s.PublishMessages(topic, attributed("1", 0), attributed("a", 11), attributed("2", 10), attributed("b", 12), attributed("3", 0))
+		s.WantDrained("raw", "1", "2", "3")
+		s.WantDrained("raw2", "1", "2", "3")
+		s.WantDrained("dead", "a", "b")
+		s.WantDrained("delayed")
 		testcheck.Elapse(30 * time.Second)
-		s.WantBodies("delayed", "1", "2", "3")
-		s.WantOutcomes("t", "raw", 3, 0, 2, 0)
-		s.WantOutcomes("t", "raw2", 3, 0, 0, 2)
+		s.WantDrained("delayed", "1", "2", "3")
+		s.WantDeliveries("t", "raw", 3, 0, 2, 0)
+		s.WantDeliveries("t", "raw2", 3, 0, 0, 2)
 		if reason := s.SubscriptionStatus("t", "raw2").LastRejection; !strings.Contains(reason, "allows 10 message attributes") {
 			t.Errorf("the last rejection is %q", reason)
 		}
@@ -62,24 +62,24 @@ func attributed(body string, n int) codec.Message {
 func TestQueueSizeLimitDoesNotApplyToDeliveries(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()
-	teststack.InBubble(t, teststack.Parts{Log: new(testcheck.Log)}, func(t *testing.T, s *teststack.Stack) {
-		s.Create("dead", object{"MaximumMessageSize": "1024"})
-		s.Create("undeliverable", object{"MaximumMessageSize": "1024"})
+	teststack.Run(t, teststack.Options{Log: new(testcheck.Log)}, func(t *testing.T, s *teststack.Stack) {
+		s.CreateQueue("dead", object{"MaximumMessageSize": "1024"})
+		s.CreateQueue("undeliverable", object{"MaximumMessageSize": "1024"})
 		redrive := teststack.RedrivePolicy("dead", 1)
-		url := s.Create("q", object{"MaximumMessageSize": "1024", "RedrivePolicy": redrive, "VisibilityTimeout": "1"})
-		topic := s.FanOut("t", nil)
+		url := s.CreateQueue("q", object{"MaximumMessageSize": "1024", "RedrivePolicy": redrive, "VisibilityTimeout": "1"})
+		topic := s.CreateSNSTopic("t", nil)
 		s.SubscribeRaw(topic, "q", "RawMessageDelivery", "false")
-		s.SubscribeRaw(topic, "deleted", "RawMessageDelivery", "false", "RedrivePolicy", teststack.DeadLettersTo("undeliverable"))
+		s.SubscribeRaw(topic, "deleted", "RawMessageDelivery", "false", "RedrivePolicy", teststack.SubscriptionRedrivePolicy("undeliverable"))
 		const quotes = 600_000
-		s.WriteBodies(topic, strings.Repeat(`"`, quotes))
+		s.Publish(topic, strings.Repeat(`"`, quotes))
 		received, _ := s.Call("ReceiveMessage", object{"QueueUrl": url, "WaitTimeSeconds": 5})["Messages"].([]any)
 		if len(received) != 1 {
 			t.Fatalf("the queue returned %d messages", len(received))
 		}
 		testcheck.Elapse(2 * time.Second)
-		s.WantBodies("q")
+		s.WantDrained("q")
 		for _, name := range []string{"dead", "undeliverable"} {
-			got := s.Drain(s.URLOf(name))
+			got := s.Drain(s.QueueURL(name))
 			if len(got) != 1 || strings.Count(got[0], `\"`) != quotes {
 				t.Errorf("%s received %.80q", name, got)
 			}
@@ -89,20 +89,20 @@ func TestQueueSizeLimitDoesNotApplyToDeliveries(t *testing.T) {
 
 func TestChangedFilterAppliesToTheNextPublication(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
-		s.Create("q", nil)
-		topic := s.FanOut("t", nil)
+	teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
+		s.CreateQueue("q", nil)
+		topic := s.CreateSNSTopic("t", nil)
 		sub := s.SubscribeRaw(topic, "q", "FilterPolicyScope", "MessageBody", "FilterPolicy", `{"n":[1]}`)
-		s.WriteBodies(topic, `{"n":1}`, `{"n":2}`)
-		s.WantBodies("q", `{"n":1}`)
-		_, err := s.FanOuts().UpdateSubscription(t.Context(), "t", sub.ID, func(topics.Subscription) (teststack.Settings, error) {
-			return teststack.Settings{"FilterPolicy": `{"n":[2]}`}, nil
+		s.Publish(topic, `{"n":1}`, `{"n":2}`)
+		s.WantDrained("q", `{"n":1}`)
+		_, err := s.SNS().UpdateSubscription(t.Context(), "t", sub.ID, func(topics.Subscription) (teststack.Attributes, error) {
+			return teststack.Attributes{"FilterPolicy": `{"n":[2]}`}, nil
 		})
 		testcheck.Must(t, err)
-		s.WriteBodies(topic, `{"n":1}`, `{"n":2}`)
-		s.WantBodies("q", `{"n":2}`)
-		s.WantOutcomes("t", "q", 2, 2, 0, 0)
-		if stored := s.Read("/local/q", 0); len(stored) != 2 {
+		s.Publish(topic, `{"n":1}`, `{"n":2}`)
+		s.WantDrained("q", `{"n":2}`)
+		s.WantDeliveries("t", "q", 2, 2, 0, 0)
+		if stored := s.ReadRecords("/local/q", 0); len(stored) != 2 {
 			t.Errorf("%d records were written to the queue", len(stored))
 		}
 	})
@@ -110,59 +110,59 @@ func TestChangedFilterAppliesToTheNextPublication(t *testing.T) {
 
 func TestDeliveryWhileTheQueueIsGone(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.Parts{Log: new(testcheck.Log)}, func(_ *testing.T, s *teststack.Stack) {
-		q := s.Create("q", nil)
-		s.Create("dead", nil)
-		topic := s.FanOut("t", nil)
-		s.SubscribeRaw(topic, "q", "RedrivePolicy", teststack.DeadLettersTo("dead"))
-		s.WriteBodies(topic, "1")
-		s.WantBodies("q", "1")
+	teststack.Run(t, teststack.Options{Log: new(testcheck.Log)}, func(_ *testing.T, s *teststack.Stack) {
+		q := s.CreateQueue("q", nil)
+		s.CreateQueue("dead", nil)
+		topic := s.CreateSNSTopic("t", nil)
+		s.SubscribeRaw(topic, "q", "RedrivePolicy", teststack.SubscriptionRedrivePolicy("dead"))
+		s.Publish(topic, "1")
+		s.WantDrained("q", "1")
 
 		s.Call("DeleteQueue", object{"QueueUrl": q})
-		s.WriteBodies(topic, "2")
-		s.WantBodies("dead", "2")
-		s.Create("q", nil)
-		s.WriteBodies(topic, "3")
-		s.WantBodies("q", "3")
+		s.Publish(topic, "2")
+		s.WantDrained("dead", "2")
+		s.CreateQueue("q", nil)
+		s.Publish(topic, "3")
+		s.WantDrained("q", "3")
 
-		s.DropTopic("/local/q") // by another application
-		s.WriteBodies(topic, "4")
+		s.DropYDBTopic("/local/q") // by another application
+		s.Publish(topic, "4")
 		testcheck.Elapse(15 * time.Second)
-		s.WantBodies("dead", "4")
-		s.Call("DeleteQueue", object{"QueueUrl": s.URLOf("dead")})
-		s.WriteBodies(topic, "5")
+		s.WantDrained("dead", "4")
+		s.Call("DeleteQueue", object{"QueueUrl": s.QueueURL("dead")})
+		s.Publish(topic, "5")
 		testcheck.Elapse(time.Second)
-		s.WantOutcomes("t", "q", 2, 0, 2, 1)
+		s.WantDeliveries("t", "q", 2, 0, 2, 1)
 	})
 }
 
 func TestRecordThatTheQueuesTopicRejects(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.Parts{Log: new(testcheck.Log)}, func(_ *testing.T, s *teststack.Stack) {
-		topic := s.FanOut("t", nil)
+	teststack.Run(t, teststack.Options{Log: new(testcheck.Log)}, func(_ *testing.T, s *teststack.Stack) {
+		topic := s.CreateSNSTopic("t", nil)
 		for _, name := range []string{"q", "q2", "dead"} {
-			s.Create(name, nil)
+			s.CreateQueue(name, nil)
 		}
 		s.LimitCodecs("/local/q", codec.Raw)
 		s.LimitCodecs("/local/q2", codec.Raw)
-		s.SubscribeRaw(topic, "q", "RedrivePolicy", teststack.DeadLettersTo("dead"))
-		s.SubscribeRaw(topic, "q2", "RedrivePolicy", teststack.DeadLettersTo("q"))
+		s.SubscribeRaw(topic, "q", "RedrivePolicy", teststack.SubscriptionRedrivePolicy("dead"))
+		s.SubscribeRaw(topic, "q2", "RedrivePolicy", teststack.SubscriptionRedrivePolicy("q"))
 		// Attributes that do not fit into the metadata need the envelope codec.
 		large := []codec.Attribute{{Name: "a", DataType: "String", Value: []byte(strings.Repeat("x", 5000))}}
-		s.WriteTo(topic, codec.Message{Body: []byte("1")}, codec.Message{Body: []byte("2"), Attributes: large}, codec.Message{Body: []byte("3")})
-		s.WantBodies("q", "1", "3")
-		s.WantBodies("q2", "1", "3")
-		s.WantBodies("dead", "2")
-		s.WantOutcomes("t", "q", 2, 0, 1, 0)
-		s.WantOutcomes("t", "q2", 2, 0, 0, 1)
+		s.PublishMessages(topic, codec.Message{Body: []byte("1")}, codec.Message{Body: []byte("2"), Attributes: large}, codec.Message{Body: []byte("3")})
+		s.WantDrained("q", "1", "3")
+		s.WantDrained("q2", "1", "3")
+		s.WantDrained("dead", "2")
+		s.WantDeliveries("t", "q", 2, 0, 1, 0)
+		s.WantDeliveries("t", "q2", 2, 0, 0, 1)
 	})
 }
 
 func TestDeniedWriteIsRetried(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.Parts{Log: new(testcheck.Log)}, func(_ *testing.T, s *teststack.Stack) {
-		s.Create("q", nil)
-		topic := s.FanOut("t", nil)
+	teststack.Run(t, teststack.Options{Log: new(testcheck.Log)}, func(_ *testing.T, s *teststack.Stack) {
+		s.CreateQueue("q", nil)
+		topic := s.CreateSNSTopic("t", nil)
 		s.SubscribeRaw(topic, "q")
 		testcheck.Elapse(time.Second)
 		restore := s.Control.Intercept(func(p topicd.Passing) topicd.Fault {
@@ -171,11 +171,11 @@ func TestDeniedWriteIsRetried(t *testing.T) {
 			}
 			return topicd.Fault{}
 		})
-		s.WriteBodies(topic, "1", "2")
+		s.Publish(topic, "1", "2")
 		testcheck.Elapse(10 * time.Second)
 		restore()
 		testcheck.Elapse(5 * time.Second)
-		s.WantBodies("q", "1", "2")
+		s.WantDrained("q", "1", "2")
 	})
 }
 
@@ -183,22 +183,22 @@ func TestFullQueueDelaysNoOtherSubscription(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()
 	registry := prometheus.NewPedanticRegistry()
-	p := teststack.Parts{
+	p := teststack.Options{
 		Log: new(testcheck.Log), Gateway: func(o *gateway.Options) { o.Registerer = registry },
 		Consumer: func(o *consumer.Options) { o.IdleAfter = time.Minute },
 	}
-	teststack.InBubble(t, p, func(t *testing.T, s *teststack.Stack) {
+	teststack.Run(t, p, func(t *testing.T, s *teststack.Stack) {
 		const n = 5000 // more than a partition loads and moves at once
-		topic := s.FanOut("t", nil)
+		topic := s.CreateSNSTopic("t", nil)
 		for _, name := range []string{"full", "fast"} {
-			s.Create(name, nil)
+			s.CreateQueue(name, nil)
 			s.SubscribeRaw(topic, name)
 		}
 		testcheck.Elapse(2 * time.Minute) // an idle queue would be closed
 		release := s.Control.ThrottleWrites("/local/full", time.Minute)
-		s.WriteBodies(topic, teststack.Numbers(0, n)...)
+		s.Publish(topic, teststack.Numbers(0, n)...)
 		testcheck.Elapse(20 * time.Second)
-		s.WantOutcomes("t", "fast", n, 0, 0, 0)
+		s.WantDeliveries("t", "fast", n, 0, 0, 0)
 
 		families, err := registry.Gather()
 		testcheck.Must(t, err)
@@ -223,8 +223,8 @@ func TestFullQueueDelaysNoOtherSubscription(t *testing.T) {
 
 		release()
 		testcheck.Elapse(20 * time.Second)
-		s.WantOutcomes("t", "full", n, 0, 0, 0)
-		if stored := s.Read("/local/full", 0); len(stored) != n {
+		s.WantDeliveries("t", "full", n, 0, 0, 0)
+		if stored := s.ReadRecords("/local/full", 0); len(stored) != n {
 			t.Errorf("the queue has %d records", len(stored))
 		}
 	})
@@ -233,19 +233,19 @@ func TestFullQueueDelaysNoOtherSubscription(t *testing.T) {
 func TestStalledSubscriptionFreesTheBodyCache(t *testing.T) {
 	t.Parallel()
 	registry := prometheus.NewRegistry()
-	p := teststack.Parts{Log: new(testcheck.Log), Consumer: func(o *consumer.Options) { o.BodyCacheBytes, o.Registerer = 64<<10, registry }}
-	teststack.InBubble(t, p, func(t *testing.T, s *teststack.Stack) {
+	p := teststack.Options{Log: new(testcheck.Log), Consumer: func(o *consumer.Options) { o.BodyCacheBytes, o.Registerer = 64<<10, registry }}
+	teststack.Run(t, p, func(t *testing.T, s *teststack.Stack) {
 		s.Metrics = registry
-		s.Create("full", nil)
-		q, topic := s.Create("q", nil), s.FanOut("t", nil)
+		s.CreateQueue("full", nil)
+		q, topic := s.CreateQueue("q", nil), s.CreateSNSTopic("t", nil)
 		s.SubscribeRaw(topic, "full")
 		defer s.Control.ThrottleWrites("/local/full", time.Minute)()
-		s.WriteBodies(topic, teststack.Numbers(0, 2048)...) // as many as a partition moves at once
+		s.Publish(topic, teststack.Numbers(0, 2048)...) // as many as a partition moves at once
 		testcheck.Elapse(time.Second)
-		s.WriteBodies(topic, teststack.Numbers(0, 500)...)
+		s.Publish(topic, teststack.Numbers(0, 500)...)
 		testcheck.Elapse(30 * time.Second)
 		s.Call("SendMessage", object{"QueueUrl": q, "MessageBody": strings.Repeat("x", 4096)})
-		if got, rereads := s.Messages(q, nil), s.Counted("sqsgate_consumer_rereads_total"); len(got) != 1 || rereads > 0 {
+		if got, rereads := s.Receive(q, nil), s.Metric("sqsgate_consumer_rereads_total"); len(got) != 1 || rereads > 0 {
 			t.Errorf("received %d messages with %d cache misses", len(got), rereads)
 		}
 	})
@@ -253,12 +253,12 @@ func TestStalledSubscriptionFreesTheBodyCache(t *testing.T) {
 
 func TestFIFOSubscriptionBeginsAfterASplit(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
-		s.Create("q", nil)
-		topic := s.FanOut("t.fifo", nil)
+	teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
+		s.CreateQueue("q", nil)
+		topic := s.CreateSNSTopic("t.fifo", nil)
 		publish := func(bodies ...string) {
 			for _, body := range bodies {
-				s.SNS("Publish", "TopicArn", teststack.TopicPrefix+topic.Name, "Message", body, "MessageGroupId", "g", "MessageDeduplicationId", body)
+				s.CallSNS("Publish", "TopicArn", teststack.TopicARNPrefix+topic.Name, "Message", body, "MessageGroupId", "g", "MessageDeduplicationId", body)
 			}
 		}
 		publish("1")
@@ -267,25 +267,25 @@ func TestFIFOSubscriptionBeginsAfterASplit(t *testing.T) {
 		testcheck.Elapse(2 * time.Minute) // the topic's own consumer lets the messages expire, but not their IDs
 		s.SubscribeRaw(topic, "q")
 		publish("1", "3", "2", "4")
-		s.WantBodies("q", "3", "4")
+		s.WantDrained("q", "3", "4")
 		testcheck.Elapse(4 * time.Minute)
 		publish("1", "4")
-		s.WantBodies("q", "1")
+		s.WantDrained("q", "1")
 	})
 }
 
 func TestFIFODeliveryThroughSplits(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.Parts{Log: new(testcheck.Log)}, func(t *testing.T, s *teststack.Stack) {
-		s.Create("q.fifo", object{"FifoQueue": "true"})
-		s.Create("std", nil)
-		topic := s.FanOut("t.fifo", nil)
+	teststack.Run(t, teststack.Options{Log: new(testcheck.Log)}, func(t *testing.T, s *teststack.Stack) {
+		s.CreateQueue("q.fifo", object{"FifoQueue": "true"})
+		s.CreateQueue("std", nil)
+		topic := s.CreateSNSTopic("t.fifo", nil)
 		s.SubscribeRaw(topic, "q.fifo")
-		_, _, err := s.FanOuts().Subscribe(t.Context(), topic.Name, "std", nil)
+		_, _, err := s.SNS().Subscribe(t.Context(), topic.Name, "std", nil)
 		testcheck.Must(t, err)
 		write := func(from, to int) (last partition.Result) {
 			for _, n := range teststack.Numbers(from, to) {
-				last = s.WriteTo(topic, codec.Message{Body: []byte(n), GroupID: "g", DeduplicationID: n, PrivateDeduplication: true})[0]
+				last = s.PublishMessages(topic, codec.Message{Body: []byte(n), GroupID: "g", DeduplicationID: n, PrivateDeduplication: true})[0]
 			}
 			return last
 		}
@@ -298,9 +298,9 @@ func TestFIFODeliveryThroughSplits(t *testing.T) {
 		testcheck.Elapse(30 * time.Second)
 		release()
 		testcheck.Elapse(30 * time.Second)
-		s.WantBodies("q.fifo", teststack.Numbers(0, 20)...)
+		s.WantDrained("q.fifo", teststack.Numbers(0, 20)...)
 
-		bodies := s.Drain(s.URLOf("std"))
+		bodies := s.Drain(s.QueueURL("std"))
 		if len(bodies) != 20 {
 			t.Fatalf("%d messages were delivered", len(bodies))
 		}
@@ -317,22 +317,22 @@ func TestFIFODeliveryThroughSplits(t *testing.T) {
 func TestDeliveryTakesTwoRoundTrips(t *testing.T) {
 	t.Parallel()
 	const roundTrip = 10 * time.Millisecond
-	teststack.InBubble(t, teststack.Parts{Server: func(o *topicd.Options) { o.Latency = roundTrip }}, func(t *testing.T, s *teststack.Stack) {
-		topic := s.FanOut("t", nil)
+	teststack.Run(t, teststack.Options{Server: func(o *topicd.Options) { o.Latency = roundTrip }}, func(t *testing.T, s *teststack.Stack) {
+		topic := s.CreateSNSTopic("t", nil)
 		for _, name := range teststack.Numbers(0, 10) {
-			s.Create(name, nil)
+			s.CreateQueue(name, nil)
 			s.SubscribeRaw(topic, name)
 		}
-		s.WriteBodies(topic, "first")
-		s.WantBodies("9", "first")
+		s.Publish(topic, "first")
+		s.WantDrained("9", "first")
 		testcheck.Elapse(5 * time.Second)
 		calls := func() int {
 			return s.Control.Calls("StreamRead") + s.Control.Calls("DescribeConsumer") + s.Control.Calls("StreamWrite")
 		}
 		before := calls()
-		s.WriteBodies(topic, "second")
+		s.Publish(topic, "second")
 		published := time.Now()
-		got := s.Messages(s.URLOf("9"), nil)
+		got := s.Receive(s.QueueURL("9"), nil)
 		if took := time.Since(published); len(got) != 1 || took > 2*roundTrip {
 			t.Errorf("received %v after %v", got, took)
 		}
@@ -346,49 +346,48 @@ func TestDeliveryResumesAtAnotherGateway(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		f := (&teststack.Fleet{T: t, Net: teststack.NewNetwork(), Before: func() {}, Log: new(testcheck.Log)}).Open([]string{"a", "b"})
-		f.All[0].Create("q", nil)
-		f.All[0].MakeTopic("/local/events", 1)
-		topic := f.All[0].FanOut("t", teststack.Settings{"YdbTopic": "events"})
+		f := teststack.NewFleet(t, teststack.FleetOptions{Log: new(testcheck.Log)}, "a", "b")
+		f.All[0].CreateQueue("q", nil)
+		f.All[0].CreateYDBTopic("/local/events", 1)
+		topic := f.All[0].CreateSNSTopic("t", teststack.Attributes{"YdbTopic": "events"})
 		f.All[0].SubscribeRaw(topic, "q")
 		owner, other := f.All[0], f.All[1]
 		if owner.SubscriptionStatus("t", "q").Home != owner.Name {
 			owner, other = other, owner
 		}
 		release := f.Control.HoldAcks("/local/q") // the messages are stored, but their owner never learns it
-		other.WriteBodies(topic, "1", "2")
+		other.Publish(topic, "1", "2")
 		testcheck.Elapse(time.Second)
-		owner.Topics.Cut()
-		f.Lose(owner)
+		owner.YDBLink.Cut()
+		f.Kill(owner)
 		release()
-		other.WriteBodies(topic, "3")
+		other.Publish(topic, "3")
 		testcheck.Elapse(10 * time.Minute)
 
 		// A new partition is found without a request.
 		two := int64(2)
-		other.Alter(&Ydb_Topic.AlterTopicRequest{
+		other.AlterYDBTopic(&Ydb_Topic.AlterTopicRequest{
 			Path: "/local/events", AlterPartitioningSettings: &Ydb_Topic.AlterPartitioningSettings{SetMinActivePartitions: &two},
 		})
-		other.Write("/local/events", 1, "writer", codec.Record{Codec: codec.Raw, Data: []byte("4")})
+		other.WriteRecords("/local/events", 1, "writer", codec.Record{Codec: codec.Raw, Data: []byte("4")})
 		testcheck.Elapse(time.Second)
-		if stored := other.Read("/local/q", 0); len(stored) != 4 {
+		if stored := other.ReadRecords("/local/q", 0); len(stored) != 4 {
 			t.Errorf("the queue has %d records before any receive", len(stored))
 		}
-		other.WantBodies("q", "1", "2", "3", "4")
+		other.WantDrained("q", "1", "2", "3", "4")
 	})
 }
 
 func TestAdminAPIShowsSNSTopics(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
-		s.Create("q", nil)
-		sub := s.SubscribeRaw(s.FanOut("000", nil), "q", "RedrivePolicy", teststack.DeadLettersTo("dead"))
+	teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
+		s.CreateQueue("q", nil)
+		sub := s.SubscribeRaw(s.CreateSNSTopic("000", nil), "q", "RedrivePolicy", teststack.SubscriptionRedrivePolicy("dead"))
 		for n := 1; n <= 100; n++ {
-			s.FanOut(fmt.Sprintf("%03d", n), nil)
+			s.CreateSNSTopic(fmt.Sprintf("%03d", n), nil)
 		}
-		client := teststack.DirectAdmin(t, s)
 		get := func(path string, status int) (out object) {
-			teststack.Fetch(t, client, "http://127.0.0.1"+path, status, &out)
+			s.AdminGetRemote(path, status, &out)
 			return out
 		}
 		first := get("/api/topics", http.StatusOK)

@@ -18,10 +18,10 @@ import (
 // Another gateway may have changed a filter, a policy or a retention period, so none applies until the catalog is readable.
 func TestSettingsOfSubscriptionsWaitForTheCatalog(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.Parts{Gateway: teststack.EnforcePolicies, Log: new(testcheck.Log)}, func(t *testing.T, s *teststack.Stack) {
-		s.Store("granted", teststack.GrantToTopic("t"))
-		s.Store("denied")
-		topic := s.FanOut("t", nil)
+	teststack.Run(t, teststack.Options{Gateway: teststack.EnforcePolicies, Log: new(testcheck.Log)}, func(t *testing.T, s *teststack.Stack) {
+		s.StoreQueue("granted", teststack.GrantToTopic("t"))
+		s.StoreQueue("denied")
+		topic := s.CreateSNSTopic("t", nil)
 		s.SubscribeRaw(topic, "granted")
 		s.SubscribeRaw(topic, "denied")
 		s.SubscribeRaw(topic, "expired", "MessageRetentionPeriod", "60")
@@ -37,8 +37,8 @@ func TestSettingsOfSubscriptionsWaitForTheCatalog(t *testing.T) {
 			}
 		}
 
-		mend := s.Control.Intercept(teststack.Failing("", teststack.CatalogLog))
-		s.WriteBodies(topic, `{"n":2}`)
+		mend := s.Control.Intercept(teststack.FailCalls("", teststack.CatalogTopic))
+		s.Publish(topic, `{"n":2}`)
 		testcheck.Elapse(time.Minute)
 		wantEach(0)
 		mend()
@@ -48,20 +48,20 @@ func TestSettingsOfSubscriptionsWaitForTheCatalog(t *testing.T) {
 
 func TestQueueThatCannotBeLookedUpIsNotMissing(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.Parts{Log: new(testcheck.Log)}, func(_ *testing.T, s *teststack.Stack) {
-		topic := s.FanOut("t", nil)
+	teststack.Run(t, teststack.Options{Log: new(testcheck.Log)}, func(_ *testing.T, s *teststack.Stack) {
+		topic := s.CreateSNSTopic("t", nil)
 		s.SubscribeRaw(topic, "q")
-		s.WriteBodies(topic, "dropped")
+		s.Publish(topic, "dropped")
 		testcheck.Elapse(100 * time.Millisecond)
-		s.WantOutcomes("t", "q", 0, 0, 0, 1)
+		s.WantDeliveries("t", "q", 0, 0, 0, 1)
 
-		mend := s.Control.Intercept(teststack.Failing("Describe", "/local/q"))
-		s.MakeTopic("/local/q", 1, teststack.DefaultConsumer)
-		s.WriteBodies(topic, "kept")
+		mend := s.Control.Intercept(teststack.FailCalls("Describe", "/local/q"))
+		s.CreateYDBTopic("/local/q", 1, teststack.DefaultConsumer)
+		s.Publish(topic, "kept")
 		testcheck.Elapse(30 * time.Second)
 		mend()
 		testcheck.Elapse(15 * time.Second)
-		s.WantBodies("q", "kept")
+		s.WantDrained("q", "kept")
 	})
 }
 
@@ -70,13 +70,13 @@ func TestLaggingSubscriptionCatchesUpInOrderAfterARestart(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		server := testserver.Start(t, topicd.Options{})
-		s := teststack.StartOn(t, server)
-		topic := s.FanOut("t.fifo", nil)
-		s.Create("q.fifo", object{"FifoQueue": "true"})
+		s := teststack.New(t, teststack.Options{SharedServer: server, Log: new(testcheck.Log)})
+		topic := s.CreateSNSTopic("t.fifo", nil)
+		s.CreateQueue("q.fifo", object{"FifoQueue": "true"})
 		s.SubscribeRaw(topic, "q.fifo")
 		publish := func(ids ...string) {
 			for _, id := range ids {
-				s.WriteTo(topic, codec.Message{Body: []byte(id), GroupID: "g", DeduplicationID: id, PrivateDeduplication: true})
+				s.PublishMessages(topic, codec.Message{Body: []byte(id), GroupID: "g", DeduplicationID: id, PrivateDeduplication: true})
 			}
 		}
 
@@ -89,10 +89,10 @@ func TestLaggingSubscriptionCatchesUpInOrderAfterARestart(t *testing.T) {
 		testcheck.Elapse(5 * time.Second)
 
 		defer s.Control.Intercept(teststack.FailEachReadInTurn(topic.Entry.Topic))()
-		s = s.RestartOn(t, server)
+		s = s.Restart(t, server)
 		restore()
 		testcheck.Elapse(time.Minute)
-		s.WantBodies("q.fifo", "1", "2", "3", "4")
+		s.WantDrained("q.fifo", "1", "2", "3", "4")
 	})
 }
 
@@ -103,39 +103,39 @@ func TestFIFODeadLetterInDoubtIsNotDeliveredToo(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			const dead = "/local/dead.fifo"
 			server := testserver.Start(t, topicd.Options{})
-			s := teststack.StartOn(t, server)
-			s.Create("dead.fifo", object{"FifoQueue": "true"})
-			topic := s.FanOut("t.fifo", nil)
-			s.SubscribeRaw(topic, "q.fifo", "RedrivePolicy", teststack.DeadLettersTo("dead.fifo"))
+			s := teststack.New(t, teststack.Options{SharedServer: server, Log: new(testcheck.Log)})
+			s.CreateQueue("dead.fifo", object{"FifoQueue": "true"})
+			topic := s.CreateSNSTopic("t.fifo", nil)
+			s.SubscribeRaw(topic, "q.fifo", "RedrivePolicy", teststack.SubscriptionRedrivePolicy("dead.fifo"))
 			testcheck.Elapse(time.Second) // A publication that precedes the dispatcher would be in doubt anyway.
 			acknowledge := s.Control.Intercept(teststack.DropAcks(dead))
-			s.WriteTo(topic, codec.Message{Body: []byte("1"), GroupID: "g", DeduplicationID: "1"})
+			s.PublishMessages(topic, codec.Message{Body: []byte("1"), GroupID: "g", DeduplicationID: "1"})
 			testcheck.Elapse(time.Second)
 
-			mend := s.Control.Intercept(teststack.Failing("StreamWrite", dead))
+			mend := s.Control.Intercept(teststack.FailCalls("StreamWrite", dead))
 			acknowledge()
-			s.Create("q.fifo", object{"FifoQueue": "true"})
+			s.CreateQueue("q.fifo", object{"FifoQueue": "true"})
 			if restarts {
-				s = s.RestartOn(t, server)
+				s = s.Restart(t, server)
 			}
 			testcheck.Elapse(40 * time.Second)
 			mend()
 			testcheck.Elapse(15 * time.Second)
 
-			s.WantBodies("dead.fifo", "1")
-			s.WantBodies("q.fifo")
+			s.WantDrained("dead.fifo", "1")
+			s.WantDrained("q.fifo")
 		})
 	}
 }
 
 func TestFIFODeliveriesOfAChildWaitForThoseOfItsParent(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.Parts{Log: new(testcheck.Log)}, func(t *testing.T, s *teststack.Stack) {
-		topic := s.FanOut("t.fifo", nil)
-		s.Create("q.fifo", object{"FifoQueue": "true"})
+	teststack.Run(t, teststack.Options{Log: new(testcheck.Log)}, func(t *testing.T, s *teststack.Stack) {
+		topic := s.CreateSNSTopic("t.fifo", nil)
+		s.CreateQueue("q.fifo", object{"FifoQueue": "true"})
 		s.SubscribeRaw(topic, "q.fifo")
-		s.WriteTo(topic, codec.Message{Body: []byte("0"), GroupID: "g", DeduplicationID: "0"})
-		s.WantBodies("q.fifo", "0")
+		s.PublishMessages(topic, codec.Message{Body: []byte("0"), GroupID: "g", DeduplicationID: "0"})
+		s.WantDrained("q.fifo", "0")
 
 		defer s.Control.Intercept(func(p topicd.Passing) (f topicd.Fault) {
 			request, _ := p.Message.(*Ydb_Topic.StreamWriteMessage_FromClient)
@@ -146,12 +146,12 @@ func TestFIFODeliveriesOfAChildWaitForThoseOfItsParent(t *testing.T) {
 			}
 			return f
 		})()
-		s.WriteTo(topic, codec.Message{Body: []byte("1"), GroupID: "g", DeduplicationID: "1"})
+		s.PublishMessages(topic, codec.Message{Body: []byte("1"), GroupID: "g", DeduplicationID: "1"})
 		testcheck.Must(t, s.Control.Split(topic.Entry.Topic, 0))
-		s.WriteTo(topic, codec.Message{Body: []byte("2"), GroupID: "g", DeduplicationID: "2"})
+		s.PublishMessages(topic, codec.Message{Body: []byte("2"), GroupID: "g", DeduplicationID: "2"})
 
 		testcheck.Elapse(10 * time.Second)
-		s.WantBodies("q.fifo", "1", "2")
+		s.WantDrained("q.fifo", "1", "2")
 	})
 }
 
@@ -159,21 +159,21 @@ func TestPublicationsThatTheTopicHasRemovedAreCounted(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		server := testserver.Start(t, topicd.Options{})
-		s := teststack.StartOn(t, server)
-		s.Create("q", nil)
-		topic := s.FanOut("t", nil)
+		s := teststack.New(t, teststack.Options{SharedServer: server, Log: new(testcheck.Log)})
+		s.CreateQueue("q", nil)
+		topic := s.CreateSNSTopic("t", nil)
 		s.SubscribeRaw(topic, "q")
-		restore := s.RejectSessions("q")
-		s.WriteBodies(topic, "1", "2")
+		restore := s.RejectWriteSessions("q")
+		s.Publish(topic, "1", "2")
 		testcheck.Elapse(2 * time.Second)
 
 		testcheck.Must(t, s.Control.Expire(topic.Entry.Topic))
-		s = s.RestartOn(t, server)
+		s = s.Restart(t, server)
 		restore()
-		s.WriteBodies(topic, "3")
+		s.Publish(topic, "3")
 		testcheck.Elapse(10 * time.Second)
 
-		s.WantBodies("q", "3")
+		s.WantDrained("q", "3")
 		if got := s.SubscriptionStatus("t", "q").Outcomes; got["expired"] != 2 {
 			t.Errorf("the outcomes are %v, want 2 expired", got)
 		}
@@ -182,19 +182,19 @@ func TestPublicationsThatTheTopicHasRemovedAreCounted(t *testing.T) {
 
 func TestScopeOfAFIFOTopicAppliesToABatch(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
+	teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
 		for scope, want := range map[string]int{"Topic": 1, "MessageGroup": 2} {
 			name := scope + ".fifo"
-			s.Create(name, object{"FifoQueue": "true"})
-			s.SubscribeRaw(s.FanOut(name, teststack.Settings{"FifoThroughputScope": scope}), name)
+			s.CreateQueue(name, object{"FifoQueue": "true"})
+			s.SubscribeRaw(s.CreateSNSTopic(name, teststack.Attributes{"FifoThroughputScope": scope}), name)
 
-			params := []string{"TopicArn", teststack.TopicPrefix + name}
+			params := []string{"TopicArn", teststack.TopicARNPrefix + name}
 			for _, n := range []string{"1", "2"} {
 				entry := "PublishBatchRequestEntries.member." + n
 				params = append(params, entry+".Id", n, entry+".Message", n, entry+".MessageGroupId", n, entry+".MessageDeduplicationId", "d")
 			}
-			s.SNS("PublishBatch", params...)
-			s.SNS("PublishBatch", params...)
+			s.CallSNS("PublishBatch", params...)
+			s.CallSNS("PublishBatch", params...)
 
 			if got := s.Drain(name); len(got) != want {
 				t.Errorf("with the scope %s, the queue has %q", scope, got)
@@ -210,17 +210,17 @@ func TestDeadLettersStayInDoubtWhileTheirTopicCannotBeRead(t *testing.T) {
 	for lane, deadLettersFail := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
 			server := testserver.Start(t, topicd.Options{})
-			s := teststack.StartOn(t, server)
-			s.Create("dead.fifo", object{"FifoQueue": "true"})
-			topic := s.FanOut("t.fifo", nil)
-			s.SubscribeRaw(topic, "q.fifo", "RedrivePolicy", teststack.DeadLettersTo("dead.fifo"))
+			s := teststack.New(t, teststack.Options{SharedServer: server, Log: new(testcheck.Log)})
+			s.CreateQueue("dead.fifo", object{"FifoQueue": "true"})
+			topic := s.CreateSNSTopic("t.fifo", nil)
+			s.SubscribeRaw(topic, "q.fifo", "RedrivePolicy", teststack.SubscriptionRedrivePolicy("dead.fifo"))
 
 			acknowledge := s.Control.Intercept(teststack.DropAcks(dead))
 			for _, id := range []string{"1", "2"} {
-				s.WriteTo(topic, codec.Message{Body: []byte(id), GroupID: teststack.GroupIn(lane, 2), DeduplicationID: id})
+				s.PublishMessages(topic, codec.Message{Body: []byte(id), GroupID: teststack.GroupInShard(lane, 2), DeduplicationID: id})
 				testcheck.Elapse(2 * time.Second)
 			}
-			s.Create("q.fifo", object{"FifoQueue": "true"})
+			s.CreateQueue("q.fifo", object{"FifoQueue": "true"})
 
 			mend := s.Control.Intercept(func(p topicd.Passing) (f topicd.Fault) {
 				read, _ := p.Message.(*Ydb_Topic.StreamReadMessage_FromServer)
@@ -231,13 +231,13 @@ func TestDeadLettersStayInDoubtWhileTheirTopicCannotBeRead(t *testing.T) {
 				return f
 			})
 			acknowledge()
-			s = s.RestartOn(t, server)
+			s = s.Restart(t, server)
 			testcheck.Elapse(20 * time.Second)
 
 			mend()
 			testcheck.Elapse(15 * time.Second)
-			s.WantBodies("dead.fifo", "1")
-			s.WantBodies("q.fifo", "2")
+			s.WantDrained("dead.fifo", "1")
+			s.WantDrained("q.fifo", "2")
 		})
 	}
 }

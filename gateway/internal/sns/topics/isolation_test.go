@@ -20,7 +20,7 @@ import (
 // limitedQueue creates a queue of one partition with a write speed in bytes per second.
 func limitedQueue(s *teststack.Stack, name string, speed int) {
 	s.T.Helper()
-	s.Create(name, object{"YdbPartitionWriteSpeedBytes": fmt.Sprint(speed), "YdbMaxActivePartitions": "1"})
+	s.CreateQueue(name, object{"YdbPartitionWriteSpeedBytes": fmt.Sprint(speed), "YdbMaxActivePartitions": "1"})
 }
 
 func deliveredBy(s *teststack.Stack, topic, queue string) int64 {
@@ -37,14 +37,14 @@ func TestLaggingQueuesEachGetTheirOwnSpeed(t *testing.T) {
 	testsize.Large(t)
 	const size, seconds = 32 << 10, 10
 	speeds := map[string]int{"a": 1536 << 10, "b": 1024 << 10, "c": 768 << 10, "d": 512 << 10}
-	teststack.InBubble(t, teststack.WithQuotas(16<<20), func(t *testing.T, s *teststack.Stack) {
-		topic := s.FanOut("t", teststack.Settings{"YdbPartitionWriteSpeedBytes": fmt.Sprint(16 << 20), "YdbMaxActivePartitions": "1"})
+	teststack.Run(t, teststack.WithQuotas(16<<20), func(t *testing.T, s *teststack.Stack) {
+		topic := s.CreateSNSTopic("t", teststack.Attributes{"YdbPartitionWriteSpeedBytes": fmt.Sprint(16 << 20), "YdbMaxActivePartitions": "1"})
 		for name, speed := range speeds {
 			limitedQueue(s, name, speed)
 			s.SubscribeRaw(topic, name)
 		}
 		for range 32 {
-			s.WriteBodies(topic, bodiesOf(32, size)...)
+			s.Publish(topic, bodiesOf(32, size)...)
 		}
 		testcheck.Elapse(5 * time.Second)
 		before := map[string]int64{}
@@ -63,19 +63,19 @@ func TestLaggingQueuesEachGetTheirOwnSpeed(t *testing.T) {
 
 func TestHealthySubscriptionIgnoresSlowOnesAfterAPause(t *testing.T) {
 	testsize.Large(t)
-	teststack.InBubble(t, teststack.WithQuotas(64<<20), func(t *testing.T, s *teststack.Stack) {
-		bulk := s.FanOut("bulk", teststack.Settings{"YdbPartitionWriteSpeedBytes": fmt.Sprint(16 << 20)})
+	teststack.Run(t, teststack.WithQuotas(64<<20), func(t *testing.T, s *teststack.Stack) {
+		bulk := s.CreateSNSTopic("bulk", teststack.Attributes{"YdbPartitionWriteSpeedBytes": fmt.Sprint(16 << 20)})
 		for _, n := range teststack.Numbers(0, 150) {
 			limitedQueue(s, n, 16<<10)
 			s.SubscribeRaw(bulk, n)
 		}
-		other := s.FanOut("other", nil)
-		s.Create("healthy", nil)
+		other := s.CreateSNSTopic("other", nil)
+		s.CreateQueue("healthy", nil)
 		s.SubscribeRaw(other, "healthy")
-		s.WriteBodies(bulk, bodiesOf(50, 25_000)...)
+		s.Publish(bulk, bodiesOf(50, 25_000)...)
 		published := int64(0)
 		publish := func(when string) {
-			s.WriteBodies(other, "prompt")
+			s.Publish(other, "prompt")
 			published++
 			testcheck.Elapse(100 * time.Millisecond)
 			if got := deliveredBy(s, "other", "healthy"); got != published {
@@ -85,7 +85,7 @@ func TestHealthySubscriptionIgnoresSlowOnesAfterAPause(t *testing.T) {
 		for range 3 {
 			publish("beside slow queues")
 			acknowledge := s.Control.HoldAcks("/local/healthy")
-			s.WriteBodies(other, "paused")
+			s.Publish(other, "paused")
 			published++
 			testcheck.Elapse(1300 * time.Millisecond)
 			acknowledge()
@@ -100,17 +100,17 @@ func TestNewSubscriptionIgnoresTheBacklogOfAnother(t *testing.T) {
 	for _, suffix := range []string{"", ".fifo"} {
 		p := teststack.WithQuotas(0)
 		p.Profile = topicd.ProfileCloud // reads have a quota too
-		teststack.InBubble(t, p, func(_ *testing.T, s *teststack.Stack) {
+		teststack.Run(t, p, func(_ *testing.T, s *teststack.Stack) {
 			limitedQueue(s, "slow", 128<<10)
-			s.Create("new", nil)
-			topic := s.FanOut("t"+suffix, teststack.Settings{"YdbMaxActivePartitions": "1"})
+			s.CreateQueue("new", nil)
+			topic := s.CreateSNSTopic("t"+suffix, teststack.Attributes{"YdbMaxActivePartitions": "1"})
 			s.SubscribeRaw(topic, "slow")
 			publish := func(id, body string) {
-				params := []string{"TopicArn", teststack.TopicPrefix + topic.Name, "Message", body}
+				params := []string{"TopicArn", teststack.TopicARNPrefix + topic.Name, "Message", body}
 				if topic.FIFO {
 					params = append(params, "MessageGroupId", "g", "MessageDeduplicationId", id)
 				}
-				s.SNS("Publish", params...)
+				s.CallSNS("Publish", params...)
 			}
 			for _, n := range teststack.Numbers(0, 40) {
 				publish(n, strings.Repeat("x", 250_000))
@@ -119,7 +119,7 @@ func TestNewSubscriptionIgnoresTheBacklogOfAnother(t *testing.T) {
 			s.SubscribeRaw(topic, "new")
 			publish("first", "first")
 			testcheck.Elapse(200 * time.Millisecond)
-			s.WantOutcomes(topic.Name, "new", 1, 0, 0, 0)
+			s.WantDeliveries(topic.Name, "new", 1, 0, 0, 0)
 		})
 	}
 }
@@ -127,19 +127,19 @@ func TestNewSubscriptionIgnoresTheBacklogOfAnother(t *testing.T) {
 // Each of the large publications takes its queue 16 s, and together they exceed the memory for writes.
 func TestHealthySubscriptionIgnoresQueuesThatTurnSlow(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.WithQuotas(8<<20), func(t *testing.T, s *teststack.Stack) {
-		bulk := s.FanOut("bulk", teststack.Settings{"YdbPartitionWriteSpeedBytes": fmt.Sprint(16 << 20)})
+	teststack.Run(t, teststack.WithQuotas(8<<20), func(t *testing.T, s *teststack.Stack) {
+		bulk := s.CreateSNSTopic("bulk", teststack.Attributes{"YdbPartitionWriteSpeedBytes": fmt.Sprint(16 << 20)})
 		for _, n := range teststack.Numbers(0, 16) {
 			limitedQueue(s, n, 16<<10)
 			s.SubscribeRaw(bulk, n)
 		}
-		other := s.FanOut("other", nil)
-		s.Create("healthy", nil)
+		other := s.CreateSNSTopic("other", nil)
+		s.CreateQueue("healthy", nil)
 		s.SubscribeRaw(other, "healthy")
-		s.WriteBodies(bulk, bodiesOf(3, 250_000)...)
+		s.Publish(bulk, bodiesOf(3, 250_000)...)
 		for n := range int64(3) {
 			testcheck.Elapse(time.Second)
-			s.WriteBodies(other, "prompt")
+			s.Publish(other, "prompt")
 			testcheck.Elapse(100 * time.Millisecond)
 			if got := deliveredBy(s, "other", "healthy"); got != n+1 {
 				t.Fatalf("the healthy queue has %d of %d publications", got, n+1)
@@ -153,25 +153,25 @@ func TestHealthySubscriptionIgnoresQueuesThatTurnSlow(t *testing.T) {
 func TestBacklogOfAPauseDoesNotWaitForSlowQueues(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()
-	teststack.InBubble(t, teststack.WithQuotas(64<<20), func(_ *testing.T, s *teststack.Stack) {
-		bulk := s.FanOut("bulk", teststack.Settings{"YdbPartitionWriteSpeedBytes": fmt.Sprint(16 << 20)})
+	teststack.Run(t, teststack.WithQuotas(64<<20), func(_ *testing.T, s *teststack.Stack) {
+		bulk := s.CreateSNSTopic("bulk", teststack.Attributes{"YdbPartitionWriteSpeedBytes": fmt.Sprint(16 << 20)})
 		for _, n := range teststack.Numbers(0, 80) {
 			limitedQueue(s, n, 16<<10)
 			s.SubscribeRaw(bulk, n)
 		}
-		other := s.FanOut("other", nil)
-		s.Create("healthy", nil)
+		other := s.CreateSNSTopic("other", nil)
+		s.CreateQueue("healthy", nil)
 		s.SubscribeRaw(other, "healthy")
-		s.WriteBodies(bulk, bodiesOf(2, 250_000)...)
+		s.Publish(bulk, bodiesOf(2, 250_000)...)
 		testcheck.Elapse(time.Second)
 		acknowledge := s.Control.HoldAcks("/local/healthy")
-		s.WriteBodies(other, "paused")
+		s.Publish(other, "paused")
 		testcheck.Elapse(1300 * time.Millisecond)
-		s.WriteBodies(other, bodiesOf(800, 10)...)
+		s.Publish(other, bodiesOf(800, 10)...)
 		testcheck.Elapse(100 * time.Millisecond)
 		acknowledge()
 		testcheck.Elapse(200 * time.Millisecond)
-		s.WantOutcomes("other", "healthy", 801, 0, 0, 0)
+		s.WantDeliveries("other", "healthy", 801, 0, 0, 0)
 	})
 }
 
@@ -183,7 +183,7 @@ func TestSubscriptionsWaitForProducerIDsWithoutMemory(t *testing.T) {
 	for _, small := range []int{0, 4} {
 		p := teststack.WithQuotas(8 << 20)
 		p.Pool = func(o *partition.Options) { o.NewIDs = 1 }
-		teststack.InBubble(t, p, func(t *testing.T, s *teststack.Stack) {
+		teststack.Run(t, p, func(t *testing.T, s *teststack.Stack) {
 			const crowd = 40
 			s.Control.Intercept(func(p topicd.Passing) topicd.Fault {
 				m, _ := p.Message.(*Ydb_Topic.StreamWriteMessage_FromClient)
@@ -192,31 +192,31 @@ func TestSubscriptionsWaitForProducerIDsWithoutMemory(t *testing.T) {
 				}
 				return topicd.Fault{}
 			})
-			other := s.FanOut("other", nil)
-			s.Create("healthy", nil)
+			other := s.CreateSNSTopic("other", nil)
+			s.CreateQueue("healthy", nil)
 			s.SubscribeRaw(other, "healthy")
-			s.WriteBodies(other, "first")
-			bulk := s.FanOut("bulk", nil)
+			s.Publish(other, "first")
+			bulk := s.CreateSNSTopic("bulk", nil)
 			for _, n := range teststack.Numbers(0, crowd) {
-				s.Create(n, nil)
+				s.CreateQueue(n, nil)
 				s.SubscribeRaw(bulk, n)
 			}
 			testcheck.Elapse(5 * time.Second)
 			for range small {
-				s.WriteBodies(bulk, "small")
+				s.Publish(bulk, "small")
 			}
 			testcheck.Elapse(100 * time.Millisecond)
-			s.WriteBodies(bulk, bodiesOf(1, 100_000)...)
+			s.Publish(bulk, bodiesOf(1, 100_000)...)
 			for n := range int64(crowd + 2) {
 				testcheck.Elapse(2 * time.Second)
-				s.WriteBodies(other, "prompt")
+				s.Publish(other, "prompt")
 				testcheck.Elapse(100 * time.Millisecond)
 				if got := deliveredBy(s, "other", "healthy"); got != n+2 {
 					t.Fatalf("after %d small publications, the healthy queue has %d of %d", small, got, n+2)
 				}
 			}
 			for _, n := range teststack.Numbers(0, crowd) {
-				s.WantOutcomes("bulk", n, int64(small+1), 0, 0, 0)
+				s.WantDeliveries("bulk", n, int64(small+1), 0, 0, 0)
 			}
 		})
 	}
@@ -224,14 +224,14 @@ func TestSubscriptionsWaitForProducerIDsWithoutMemory(t *testing.T) {
 
 func TestCountsDoNotWaitForALaggingSubscription(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.WithQuotas(0), func(t *testing.T, s *teststack.Stack) {
+	teststack.Run(t, teststack.WithQuotas(0), func(t *testing.T, s *teststack.Stack) {
 		limitedQueue(s, "slow", 64<<10)
-		topic := s.FanOut("t", nil)
+		topic := s.CreateSNSTopic("t", nil)
 		s.SubscribeRaw(topic, "slow")
-		s.WriteBodies(topic, bodiesOf(40, 20_000)...)
+		s.Publish(topic, bodiesOf(40, 20_000)...)
 		testcheck.Elapse(5 * time.Second)
 		began := time.Now()
-		s.Call("GetQueueAttributes", object{"QueueUrl": s.URLOf("slow"), "AttributeNames": []string{"All"}})
+		s.Call("GetQueueAttributes", object{"QueueUrl": s.QueueURL("slow"), "AttributeNames": []string{"All"}})
 		if took := time.Since(began); took > 100*time.Millisecond {
 			t.Errorf("the count took %s", took)
 		}
@@ -242,27 +242,27 @@ func TestCountsDoNotWaitForALaggingSubscription(t *testing.T) {
 func TestNewSubscriptionSkipsAnUnreadBacklog(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()
-	teststack.InBubble(t, teststack.Parts{}, func(_ *testing.T, s *teststack.Stack) {
-		s.Create("q", nil)
-		topic := s.FanOut("t.fifo", teststack.Settings{"YdbMaxActivePartitions": "1"})
+	teststack.Run(t, teststack.Options{}, func(_ *testing.T, s *teststack.Stack) {
+		s.CreateQueue("q", nil)
+		topic := s.CreateSNSTopic("t.fifo", teststack.Attributes{"YdbMaxActivePartitions": "1"})
 		for range 60 {
-			s.WriteTo(topic, slices.Repeat([]codec.Message{{Body: []byte("old"), GroupID: "g"}}, 500)...)
+			s.PublishMessages(topic, slices.Repeat([]codec.Message{{Body: []byte("old"), GroupID: "g"}}, 500)...)
 			testcheck.Elapse(time.Second)
 		}
 		s.SubscribeRaw(topic, "q")
-		s.SNS("Publish", "TopicArn", teststack.TopicPrefix+topic.Name, "Message", "new", "MessageGroupId", "g", "MessageDeduplicationId", "new")
-		s.WantBodies("q", "new")
+		s.CallSNS("Publish", "TopicArn", teststack.TopicARNPrefix+topic.Name, "Message", "new", "MessageGroupId", "g", "MessageDeduplicationId", "new")
+		s.WantDrained("q", "new")
 	})
 }
 
 // The second message is a duplicate. The third is none, although it follows the second within five minutes.
 func TestNewSubscriptionTakesNoEarlierCopyForAnOriginal(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.Parts{Profile: topicd.Profile253}, func(_ *testing.T, s *teststack.Stack) {
-		s.Create("q", nil)
-		topic := s.FanOut("t.fifo", nil)
+	teststack.Run(t, teststack.Options{Profile: topicd.Profile253}, func(_ *testing.T, s *teststack.Stack) {
+		s.CreateQueue("q", nil)
+		topic := s.CreateSNSTopic("t.fifo", nil)
 		write := func(body, id string) {
-			s.WriteTo(topic, codec.Message{Body: []byte(body), GroupID: "g", DeduplicationID: id})
+			s.PublishMessages(topic, codec.Message{Body: []byte(body), GroupID: "g", DeduplicationID: id})
 		}
 		write("first", "x")
 		testcheck.Elapse(20 * time.Second)
@@ -272,6 +272,6 @@ func TestNewSubscriptionTakesNoEarlierCopyForAnOriginal(t *testing.T) {
 		s.SubscribeRaw(topic, "q")
 		testcheck.Elapse(2 * time.Second)
 		write("third", "x")
-		s.WantBodies("q", "third")
+		s.WantDrained("q", "third")
 	})
 }

@@ -15,34 +15,34 @@ import (
 	"sqsgate/internal/testsize"
 )
 
-func changeSubscription(s *teststack.Stack, sub topics.Subscription, attributes teststack.Settings) {
+func changeSubscription(s *teststack.Stack, sub topics.Subscription, attributes teststack.Attributes) {
 	s.T.Helper()
-	_, err := s.FanOuts().UpdateSubscription(s.T.Context(), sub.Topic, sub.ID, func(topics.Subscription) (teststack.Settings, error) { return attributes, nil })
+	_, err := s.SNS().UpdateSubscription(s.T.Context(), sub.Topic, sub.ID, func(topics.Subscription) (teststack.Attributes, error) { return attributes, nil })
 	testcheck.Must(s.T, err)
 }
 
 func TestExpiredPublicationsHaveAnOutcome(t *testing.T) {
 	t.Parallel()
 	log := new(testcheck.Log)
-	teststack.InBubble(t, teststack.Parts{Log: log}, func(t *testing.T, s *teststack.Stack) {
+	teststack.Run(t, teststack.Options{Log: log}, func(t *testing.T, s *teststack.Stack) {
 		for _, name := range []string{"kept", "lost", "dead"} {
-			s.Create(name, nil)
+			s.CreateQueue(name, nil)
 		}
-		topic := s.FanOut("t", nil)
-		s.SubscribeRaw(topic, "kept", "MessageRetentionPeriod", "60", "RedrivePolicy", teststack.DeadLettersTo("dead"))
+		topic := s.CreateSNSTopic("t", nil)
+		s.SubscribeRaw(topic, "kept", "MessageRetentionPeriod", "60", "RedrivePolicy", teststack.SubscriptionRedrivePolicy("dead"))
 		s.SubscribeRaw(topic, "lost", "MessageRetentionPeriod", "60")
-		restoreKept, restoreLost := s.RejectSessions("kept"), s.RejectSessions("lost")
-		s.WriteBodies(topic, "1", "2")
+		restoreKept, restoreLost := s.RejectWriteSessions("kept"), s.RejectWriteSessions("lost")
+		s.Publish(topic, "1", "2")
 		testcheck.Elapse(4 * time.Minute)
-		s.WriteBodies(topic, "3")
+		s.Publish(topic, "3")
 		testcheck.Elapse(20 * time.Second)
 		restoreLost()
 		restoreKept()
 		testcheck.Elapse(30 * time.Second)
-		s.WantBodies("dead", "1", "2")
-		s.WantBodies("kept", "3")
-		s.WantBodies("lost", "3")
-		s.WantOutcomes("t", "kept", 1, 0, 2, 0)
+		s.WantDrained("dead", "1", "2")
+		s.WantDrained("kept", "3")
+		s.WantDrained("lost", "3")
+		s.WantDeliveries("t", "kept", 1, 0, 2, 0)
 		if got := s.SubscriptionStatus("t", "lost"); got.Outcomes["expired"] != 2 || !strings.Contains(got.LastRejection, "expired") {
 			t.Errorf("outcomes %v, last rejection %q; want 2 expired", got.Outcomes, got.LastRejection)
 		}
@@ -57,30 +57,30 @@ func TestStaleOwnerDiscardsNoPublication(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		f := teststack.ControlledFleet(t)
+		f := teststack.NewFleet(t, teststack.FleetOptions{Log: new(testcheck.Log)}, "a", "b")
 		for _, name := range []string{"all", "filtered", "late"} {
-			f.All[0].Create(name, nil)
+			f.All[0].CreateQueue(name, nil)
 		}
-		topic := f.All[0].FanOut("t", nil)
+		topic := f.All[0].CreateSNSTopic("t", nil)
 		f.All[0].SubscribeRaw(topic, "all")
 		sub := f.All[0].SubscribeRaw(topic, "filtered", "FilterPolicyScope", "MessageBody", "FilterPolicy", `{"n":[1]}`)
 		testcheck.Elapse(5 * time.Second)
-		owner, other := f.TopicOwner("t", "all")
-		mend := owner.BlindToTheCatalog()
-		changeSubscription(other.Stack, sub, teststack.Settings{"FilterPolicy": `{"n":[1,2]}`})
+		owner, other := f.SubscriptionOwner("t", "all")
+		mend := owner.CutCatalog()
+		changeSubscription(other.Stack, sub, teststack.Attributes{"FilterPolicy": `{"n":[1,2]}`})
 		other.SubscribeRaw(topic, "late")
-		other.WriteBodies(topic, `{"n":2}`)
+		other.Publish(topic, `{"n":2}`)
 		testcheck.Elapse(10 * time.Second)
-		other.WriteBodies(topic, `{"n":3}`, `{"n":1}`)
+		other.Publish(topic, `{"n":3}`, `{"n":1}`)
 		testcheck.Elapse(time.Minute)
-		if stored := other.Read("/local/all", 0); len(stored) != 3 {
+		if stored := other.ReadRecords("/local/all", 0); len(stored) != 3 {
 			t.Errorf("the subscription without a filter has %d of 3 publications", len(stored))
 		}
 		mend()
 		testcheck.Elapse(time.Minute)
-		other.WantBodies("filtered", `{"n":2}`, `{"n":1}`)
-		other.WantBodies("late", `{"n":2}`, `{"n":3}`, `{"n":1}`)
-		other.WantOutcomes("t", "filtered", 2, 1, 0, 0)
+		other.WantDrained("filtered", `{"n":2}`, `{"n":1}`)
+		other.WantDrained("late", `{"n":2}`, `{"n":3}`, `{"n":1}`)
+		other.WantDeliveries("t", "filtered", 2, 1, 0, 0)
 	})
 }
 
@@ -90,16 +90,16 @@ func TestLaggingSubscriptionGetsNoDuplicates(t *testing.T) {
 	testsize.Long(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		f := teststack.ControlledFleet(t)
-		topic := f.All[0].FanOut("t.fifo", nil)
+		f := teststack.NewFleet(t, teststack.FleetOptions{Log: new(testcheck.Log)}, "a", "b")
+		topic := f.All[0].CreateSNSTopic("t.fifo", nil)
 		for _, name := range []string{"fast.fifo", "slow.fifo"} {
-			f.All[0].Create(name, object{"FifoQueue": "true"})
+			f.All[0].CreateQueue(name, object{"FifoQueue": "true"})
 			f.All[0].SubscribeRaw(topic, name)
 		}
-		owner, other := f.TopicOwner("t.fifo", "slow.fifo")
+		owner, other := f.SubscriptionOwner("t.fifo", "slow.fifo")
 		write := func(ids ...string) {
 			for _, id := range ids {
-				other.WriteTo(topic, codec.Message{Body: []byte(id), GroupID: "g", DeduplicationID: id, PrivateDeduplication: true})
+				other.PublishMessages(topic, codec.Message{Body: []byte(id), GroupID: "g", DeduplicationID: id, PrivateDeduplication: true})
 			}
 		}
 		release := f.Control.ThrottleWrites("/local/slow.fifo", time.Minute)
@@ -107,12 +107,12 @@ func TestLaggingSubscriptionGetsNoDuplicates(t *testing.T) {
 		testcheck.Elapse(time.Hour)
 		write("1", "4")
 		testcheck.Elapse(10 * time.Second)
-		f.Lose(owner)
+		f.Kill(owner)
 		testcheck.Elapse(time.Minute)
 		release()
 		testcheck.Elapse(2 * time.Minute)
-		other.WantBodies("slow.fifo", "1", "2", "3", "1", "4")
-		other.WantBodies("fast.fifo", "1", "2", "3", "1", "4")
+		other.WantDrained("slow.fifo", "1", "2", "3", "1", "4")
+		other.WantDrained("fast.fifo", "1", "2", "3", "1", "4")
 	})
 }
 
@@ -120,38 +120,38 @@ func TestLaggingSubscriptionGetsNoDuplicates(t *testing.T) {
 func TestRetryDoesNotDeliverADeadLetter(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		f := teststack.ControlledFleet(t)
-		f.All[0].Create("dead", nil)
-		topic := f.All[0].FanOut("t", nil)
-		f.All[0].SubscribeRaw(topic, "q", "RedrivePolicy", teststack.DeadLettersTo("dead"))
-		owner, other := f.TopicOwner("t", "q")
+		f := teststack.NewFleet(t, teststack.FleetOptions{Log: new(testcheck.Log)}, "a", "b")
+		f.All[0].CreateQueue("dead", nil)
+		topic := f.All[0].CreateSNSTopic("t", nil)
+		f.All[0].SubscribeRaw(topic, "q", "RedrivePolicy", teststack.SubscriptionRedrivePolicy("dead"))
+		owner, other := f.SubscriptionOwner("t", "q")
 		release := f.Control.HoldAcks("/local/dead")
-		other.WriteBodies(topic, "1")
+		other.Publish(topic, "1")
 		testcheck.Elapse(2 * time.Second)
-		owner.Topics.Cut()
+		owner.YDBLink.Cut()
 		release()
-		other.Create("q", nil)
-		f.Lose(owner)
-		other.WriteBodies(topic, "2")
+		other.CreateQueue("q", nil)
+		f.Kill(owner)
+		other.Publish(topic, "2")
 		testcheck.Elapse(time.Minute)
-		other.WantBodies("dead", "1")
-		other.WantBodies("q", "2")
+		other.WantDrained("dead", "1")
+		other.WantDrained("q", "2")
 	})
 }
 
 func TestShortPollFindsAPublication(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		f := (&teststack.Fleet{T: t, Net: teststack.NewNetwork(), Before: func() {}, Latency: 2 * time.Millisecond}).Open([]string{"a", "b", "c"})
+		f := teststack.NewFleet(t, teststack.FleetOptions{Latency: 2 * time.Millisecond}, "a", "b", "c")
 		for name, attributes := range map[string]object{"standard": nil, "ordered.fifo": {"FifoQueue": "true"}} {
-			fifo, u := attributes != nil, f.All[0].Create(name, attributes)
-			f.All[0].SubscribeRaw(f.All[0].FanOut(name, nil), name)
+			fifo, u := attributes != nil, f.All[0].CreateQueue(name, attributes)
+			f.All[0].SubscribeRaw(f.All[0].CreateSNSTopic(name, nil), name)
 			for n, m := range slices.Repeat(f.All, 3) {
-				params := []string{"TopicArn", teststack.TopicPrefix + name, "Message", fmt.Sprint(n)}
+				params := []string{"TopicArn", teststack.TopicARNPrefix + name, "Message", fmt.Sprint(n)}
 				if fifo {
 					params = append(params, "MessageGroupId", fmt.Sprint(n), "MessageDeduplicationId", fmt.Sprint(n))
 				}
-				m.SNS("Publish", params...)
+				m.CallSNS("Publish", params...)
 				got, _ := m.Call("ReceiveMessage", object{"QueueUrl": u})["Messages"].([]any)
 				if len(got) != 1 {
 					t.Fatalf("%s through %s: a short poll after publication %d returned %v", name, m.Name, n, got)

@@ -15,8 +15,8 @@ import (
 	"sqsgate/topicd"
 )
 
-func withDeliveryBytes(bytes int64) teststack.Parts {
-	return teststack.Parts{Log: new(testcheck.Log), Gateway: func(o *gateway.Options) { o.DeliveryBytes = bytes }}
+func withDeliveryBytes(bytes int64) teststack.Options {
+	return teststack.Options{Log: new(testcheck.Log), Gateway: func(o *gateway.Options) { o.DeliveryBytes = bytes }}
 }
 
 // megabyte returns the bodies of a backlog of that size.
@@ -25,17 +25,17 @@ func megabyte() []string { return slices.Repeat([]string{strings.Repeat("x", 10_
 func TestCacheCountsTheAttributesOfPublications(t *testing.T) {
 	t.Parallel()
 	const budget = 2 << 20
-	teststack.InBubble(t, withDeliveryBytes(budget), func(t *testing.T, s *teststack.Stack) {
-		s.Create("q", nil)
-		topic := s.FanOut("t", nil)
+	teststack.Run(t, withDeliveryBytes(budget), func(t *testing.T, s *teststack.Stack) {
+		s.CreateQueue("q", nil)
+		topic := s.CreateSNSTopic("t", nil)
 		s.SubscribeRaw(topic, "q")
 		defer s.Control.ThrottleWrites("/local/q", time.Hour)()
 		m := codec.Message{Body: []byte("!"), Attributes: []codec.Attribute{{Name: "a", DataType: "String", Value: []byte(strings.Repeat("x", 3000))}}}
 		for n := 1; n <= 10; n++ {
-			s.WriteTo(topic, slices.Repeat([]codec.Message{m}, 100)...)
+			s.PublishMessages(topic, slices.Repeat([]codec.Message{m}, 100)...)
 			testcheck.Elapse(100 * time.Millisecond)
 			least := min(int64(n)*100*3000, budget/4)
-			if used := s.FanOuts().DeliveryBytes(); used < least || used > budget {
+			if used := s.SNS().DeliveryBytes(); used < least || used > budget {
 				t.Fatalf("%d publications for a blocked queue count as %d bytes", n*100, used)
 			}
 		}
@@ -45,13 +45,13 @@ func TestCacheCountsTheAttributesOfPublications(t *testing.T) {
 func TestExpiryDoesNotHideTheTroubleOfABlockedQueue(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()
-	teststack.InBubble(t, teststack.Parts{Log: new(testcheck.Log)}, func(t *testing.T, s *teststack.Stack) {
-		s.Create("q", nil)
-		topic := s.FanOut("t", nil)
+	teststack.Run(t, teststack.Options{Log: new(testcheck.Log)}, func(t *testing.T, s *teststack.Stack) {
+		s.CreateQueue("q", nil)
+		topic := s.CreateSNSTopic("t", nil)
 		s.SubscribeRaw(topic, "q", "MessageRetentionPeriod", "60")
 		defer s.Control.ThrottleWrites("/local/q", time.Hour)()
 		for n := range 120 {
-			s.WriteBodies(topic, "x")
+			s.Publish(topic, "x")
 			testcheck.Elapse(time.Second)
 			if got := s.SubscriptionStatus("t", "q"); n > 15 && got.Trouble == "" {
 				t.Fatalf("there is no trouble after %d s, with the outcomes %v", n, got.Outcomes)
@@ -66,27 +66,27 @@ func TestExpiryDoesNotHideTheTroubleOfABlockedQueue(t *testing.T) {
 
 // blockSubscribers subscribes n queues that accept no writes, and the queue "fast".
 func blockSubscribers(s *teststack.Stack, n int) (write func(...string), release func()) {
-	topic := s.FanOut("t", nil)
+	topic := s.CreateSNSTopic("t", nil)
 	for i := range n {
-		s.Create(fmt.Sprint("slow/", i), nil)
+		s.CreateQueue(fmt.Sprint("slow/", i), nil)
 		s.SubscribeRaw(topic, fmt.Sprint("slow/", i))
 	}
-	s.Create("fast", nil)
+	s.CreateQueue("fast", nil)
 	s.SubscribeRaw(topic, "fast")
-	return func(bodies ...string) { s.WriteBodies(topic, bodies...) }, s.Control.ThrottleWrites("/local/slow", time.Hour)
+	return func(bodies ...string) { s.Publish(topic, bodies...) }, s.Control.ThrottleWrites("/local/slow", time.Hour)
 }
 
 func TestFewBlockedQueuesLeaveMemoryInASmallBudget(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()
-	teststack.InBubble(t, withDeliveryBytes(32<<20), func(_ *testing.T, s *teststack.Stack) {
+	teststack.Run(t, withDeliveryBytes(32<<20), func(_ *testing.T, s *teststack.Stack) {
 		write, release := blockSubscribers(s, 20)
 		defer release()
 		write(megabyte()...)
 		testcheck.Elapse(time.Second)
 		write(megabyte()...)
 		testcheck.Elapse(2 * time.Second)
-		s.WantOutcomes("t", "fast", 200, 0, 0, 0)
+		s.WantDeliveries("t", "fast", 200, 0, 0, 0)
 	})
 }
 
@@ -94,7 +94,7 @@ func TestFewBlockedQueuesLeaveMemoryInASmallBudget(t *testing.T) {
 func TestFailingQueuesLeaveMemoryForOneThatRecovers(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()
-	teststack.InBubble(t, withDeliveryBytes(32<<20), func(_ *testing.T, s *teststack.Stack) {
+	teststack.Run(t, withDeliveryBytes(32<<20), func(_ *testing.T, s *teststack.Stack) {
 		write, release := blockSubscribers(s, 80)
 		defer release()
 		write(megabyte()...)
@@ -105,7 +105,7 @@ func TestFailingQueuesLeaveMemoryForOneThatRecovers(t *testing.T) {
 		acknowledge()
 		write("prompt")
 		testcheck.Elapse(100 * time.Millisecond)
-		s.WantOutcomes("t", "fast", 102, 0, 0, 0)
+		s.WantDeliveries("t", "fast", 102, 0, 0, 0)
 	})
 }
 
@@ -114,29 +114,29 @@ func TestFailingQueuesLeaveMemoryForOneThatRecovers(t *testing.T) {
 func TestRetryChecksTheDeadLetterQueueAgainAfterAnOutage(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()
-	teststack.InBubble(t, teststack.Parts{Log: new(testcheck.Log)}, func(_ *testing.T, s *teststack.Stack) {
-		s.Create("q", nil)
-		s.Create("dead", nil)
-		topic := s.FanOut("t", nil)
-		s.SubscribeRaw(topic, "q", "RedrivePolicy", teststack.DeadLettersTo("dead"))
+	teststack.Run(t, teststack.Options{Log: new(testcheck.Log)}, func(_ *testing.T, s *teststack.Stack) {
+		s.CreateQueue("q", nil)
+		s.CreateQueue("dead", nil)
+		topic := s.CreateSNSTopic("t", nil)
+		s.SubscribeRaw(topic, "q", "RedrivePolicy", teststack.SubscriptionRedrivePolicy("dead"))
 		retry := func(body string, wait time.Duration) (restore func()) {
-			restore = s.RejectSessions("dead")
+			restore = s.RejectWriteSessions("dead")
 			release := s.Control.ThrottleWrites("/local/q", time.Hour)
-			s.WriteBodies(topic, body)
+			s.Publish(topic, body)
 			testcheck.Elapse(15 * time.Second)
 			release()
 			testcheck.Elapse(wait)
 			return restore
 		}
 		retry("1", 2*time.Minute)()
-		s.WriteBodies(topic, "2")
+		s.Publish(topic, "2")
 		testcheck.Elapse(time.Hour)
-		s.WantBodies("q", "1", "2")
+		s.WantDrained("q", "1", "2")
 		restore := retry("3", 30*time.Second)
-		s.WantBodies("q")
+		s.WantDrained("q")
 		restore()
 		testcheck.Elapse(15 * time.Second)
-		s.WantBodies("q", "3")
+		s.WantDrained("q", "3")
 	})
 }
 
@@ -145,25 +145,25 @@ func TestTopicsCatchUpTogetherWithinTheBudget(t *testing.T) {
 	const budget, count = 8 << 20, 16
 	p := withDeliveryBytes(budget)
 	p.Server = func(o *topicd.Options) { o.Latency = 5 * time.Millisecond }
-	teststack.InBubble(t, p, func(t *testing.T, s *teststack.Stack) {
+	teststack.Run(t, p, func(t *testing.T, s *teststack.Stack) {
 		release := s.Control.ThrottleWrites("/local/slow", time.Hour)
 		for _, n := range teststack.Numbers(0, count) {
-			s.Create("slow/"+n, nil)
-			topic := s.FanOut(n, nil)
+			s.CreateQueue("slow/"+n, nil)
+			topic := s.CreateSNSTopic(n, nil)
 			s.SubscribeRaw(topic, "slow/"+n)
-			s.WriteBodies(topic, megabyte()...)
+			s.Publish(topic, megabyte()...)
 			testcheck.Elapse(time.Second)
 		}
 		testcheck.Elapse(2 * time.Minute)
 		release()
 		for range 4000 {
 			testcheck.Elapse(5 * time.Millisecond)
-			if used := s.FanOuts().DeliveryBytes(); used > budget {
+			if used := s.SNS().DeliveryBytes(); used > budget {
 				t.Fatalf("deliveries use %d bytes", used)
 			}
 		}
 		for _, n := range teststack.Numbers(0, count) {
-			s.WantOutcomes(n, "slow/"+n, 100, 0, 0, 0)
+			s.WantDeliveries(n, "slow/"+n, 100, 0, 0, 0)
 		}
 	})
 }

@@ -20,20 +20,20 @@ import (
 // publishWithADeadLetter leaves nine deliveries and then a dead letter that no checkpoint has passed yet.
 func publishWithADeadLetter(s *teststack.Stack, t *testing.T) {
 	t.Helper()
-	topic := s.FanOut("t", nil)
-	s.WriteBodies(topic, "first")
+	topic := s.CreateSNSTopic("t", nil)
+	s.Publish(topic, "first")
 	testcheck.Elapse(200 * time.Millisecond) // a checkpoint is saved, and the next one is due in a second
-	s.WriteBodies(topic, teststack.Numbers(0, 9)...)
-	s.WriteTo(topic, attributed("unacceptable", 11)) // A raw delivery allows ten attributes.
+	s.Publish(topic, teststack.Numbers(0, 9)...)
+	s.PublishMessages(topic, attributed("unacceptable", 11)) // A raw delivery allows ten attributes.
 	testcheck.Elapse(100 * time.Millisecond)
-	s.WantOutcomes("t", "q", 10, 0, 1, 0)
+	s.WantDeliveries("t", "q", 10, 0, 1, 0)
 }
 
 func subscribeWithDeadLetters(s *teststack.Stack, t *testing.T) {
 	t.Helper()
-	s.Create("q", nil)
-	s.Create("dead", nil)
-	s.SubscribeRaw(s.FanOut("t", nil), "q", "RedrivePolicy", teststack.DeadLettersTo("dead"))
+	s.CreateQueue("q", nil)
+	s.CreateQueue("dead", nil)
+	s.SubscribeRaw(s.CreateSNSTopic("t", nil), "q", "RedrivePolicy", teststack.SubscriptionRedrivePolicy("dead"))
 	testcheck.Elapse(5 * time.Second)
 }
 
@@ -41,25 +41,25 @@ func TestGracefulRestartCountsNothingAgain(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		server := testserver.Start(t, topicd.Options{})
-		s := teststack.StartOn(t, server)
+		s := teststack.New(t, teststack.Options{SharedServer: server, Log: new(testcheck.Log)})
 		subscribeWithDeadLetters(s, t)
 		publishWithADeadLetter(s, t)
-		s = s.RestartOn(t, server)
+		s = s.Restart(t, server)
 		testcheck.Elapse(5 * time.Second)
-		s.WantOutcomes("t", "q", 0, 0, 0, 0)
+		s.WantDeliveries("t", "q", 0, 0, 0, 0)
 	})
 }
 
 func TestReopenedPartitionCountsNothingAgain(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.Parts{Log: new(testcheck.Log)}, func(t *testing.T, s *teststack.Stack) {
+	teststack.Run(t, teststack.Options{Log: new(testcheck.Log)}, func(t *testing.T, s *teststack.Stack) {
 		subscribeWithDeadLetters(s, t)
 		publishWithADeadLetter(s, t)
 		release := s.Control.ThrottleWrites("/local/sqsgate/journal", time.Hour)
 		testcheck.Elapse(time.Minute)
 		release()
 		testcheck.Elapse(time.Minute)
-		s.WantOutcomes("t", "q", 10, 0, 1, 0)
+		s.WantDeliveries("t", "q", 10, 0, 1, 0)
 	})
 }
 
@@ -67,29 +67,29 @@ func TestReopenedPartitionCountsNothingAgain(t *testing.T) {
 func TestCrashCountsNoDeliveryAsADeadLetter(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		f := teststack.ControlledFleet(t)
+		f := teststack.NewFleet(t, teststack.FleetOptions{Log: new(testcheck.Log)}, "a", "b")
 		subscribeWithDeadLetters(f.All[0].Stack, t)
-		owner, other := f.TopicOwner("t", "q")
+		owner, other := f.SubscriptionOwner("t", "q")
 		publishWithADeadLetter(owner.Stack, t)
-		owner.Topics.Cut()
-		f.Lose(owner)
+		owner.YDBLink.Cut()
+		f.Kill(owner)
 		testcheck.Elapse(time.Minute)
-		other.WantOutcomes("t", "q", 0, 0, 1, 0) // the dead letter is counted again
-		other.WantBodies("dead", "unacceptable")
+		other.WantDeliveries("t", "q", 0, 0, 1, 0) // the dead letter is counted again
+		other.WantDrained("dead", "unacceptable")
 	})
 }
 
 func TestStoredPublicationDoesNotCountAsExpired(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.Parts{Log: new(testcheck.Log)}, func(t *testing.T, s *teststack.Stack) {
-		s.Create("q", nil)
-		topic := s.FanOut("t", nil)
+	teststack.Run(t, teststack.Options{Log: new(testcheck.Log)}, func(t *testing.T, s *teststack.Stack) {
+		s.CreateQueue("q", nil)
+		topic := s.CreateSNSTopic("t", nil)
 		s.SubscribeRaw(topic, "q", "MessageRetentionPeriod", "60")
 		acknowledge := s.Control.HoldAcks("/local/q")
-		s.WriteBodies(topic, "1", "2", "3")
+		s.Publish(topic, "1", "2", "3")
 		testcheck.Elapse(time.Second)
-		restore := s.RejectSessions("q")
-		s.WriteBodies(topic, "4")
+		restore := s.RejectWriteSessions("q")
+		s.Publish(topic, "4")
 		testcheck.Elapse(90 * time.Second)
 		restore()
 		acknowledge()
@@ -98,26 +98,26 @@ func TestStoredPublicationDoesNotCountAsExpired(t *testing.T) {
 		if got := s.SubscriptionStatus("t", "q").Outcomes; !maps.Equal(got, want) {
 			t.Errorf("the outcomes are %v, want %v", got, want)
 		}
-		s.WantBodies("q", "1", "2", "3")
+		s.WantDrained("q", "1", "2", "3")
 	})
 }
 
 // The server keeps no availability period, so the topic's retention of eight minutes is the limit.
 func TestPublicationIsDeadLetteredBeforeItsTopicRemovesIt(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.Parts{Log: new(testcheck.Log), Profile: topicd.ProfileStrict}, func(_ *testing.T, s *teststack.Stack) {
-		s.Create("q", nil)
-		s.Create("dead", nil)
-		s.MakeTopic("/local/events", 1)
-		s.Alter(&Ydb_Topic.AlterTopicRequest{Path: "/local/events", SetRetentionPeriod: durationpb.New(8 * time.Minute)})
-		topic := s.FanOut("t", teststack.Settings{"YdbTopic": "events"})
-		s.SubscribeRaw(topic, "q", "RedrivePolicy", teststack.DeadLettersTo("dead"))
-		defer s.RejectSessions("q")()
-		s.WriteBodies(topic, "1")
+	teststack.Run(t, teststack.Options{Log: new(testcheck.Log), Profile: topicd.ProfileStrict}, func(_ *testing.T, s *teststack.Stack) {
+		s.CreateQueue("q", nil)
+		s.CreateQueue("dead", nil)
+		s.CreateYDBTopic("/local/events", 1)
+		s.AlterYDBTopic(&Ydb_Topic.AlterTopicRequest{Path: "/local/events", SetRetentionPeriod: durationpb.New(8 * time.Minute)})
+		topic := s.CreateSNSTopic("t", teststack.Attributes{"YdbTopic": "events"})
+		s.SubscribeRaw(topic, "q", "RedrivePolicy", teststack.SubscriptionRedrivePolicy("dead"))
+		defer s.RejectWriteSessions("q")()
+		s.Publish(topic, "1")
 		testcheck.Elapse(5 * time.Minute)
-		s.WantBodies("dead")
+		s.WantDrained("dead")
 		testcheck.Elapse(150 * time.Second)
-		s.WantBodies("dead", "1")
+		s.WantDrained("dead", "1")
 	})
 }
 
@@ -154,7 +154,7 @@ func deliverUntilSplit(s *teststack.Stack, t *testing.T, limit time.Duration, to
 		}
 		polled = time.Now()
 
-		return len(s.Describe("/local/"+queue).GetPartitions()) > 1
+		return len(s.DescribeYDBTopic("/local/"+queue).GetPartitions()) > 1
 	})
 	return lastRun
 }
@@ -170,18 +170,18 @@ func TestRestartSearchesOnlyWhatWasInDoubt(t *testing.T) {
 	)
 	synctest.Test(t, func(t *testing.T) {
 		server := testserver.Start(t, topicd.Options{EnforceQuota: true})
-		s := teststack.StartOn(t, server)
-		s.Create("q", object{"YdbPartitionWriteSpeedBytes": "32768"})
-		topic := s.FanOut("t", nil)
+		s := teststack.New(t, teststack.Options{SharedServer: server, Log: new(testcheck.Log)})
+		s.CreateQueue("q", object{"YdbPartitionWriteSpeedBytes": "32768"})
+		topic := s.CreateSNSTopic("t", nil)
 		s.SubscribeRaw(topic, "q")
-		s.WriteBodies(topic, bodiesOf(count-1, 2000)...)
-		s = s.RestartOn(t, server) // the next owner inherits the doubt about the whole backlog
-		s.WriteBodies(topic, "last")
+		s.Publish(topic, bodiesOf(count-1, 2000)...)
+		s = s.Restart(t, server) // the next owner inherits the doubt about the whole backlog
+		s.Publish(topic, "last")
 		published := time.Now()
 		lastRun := deliverUntilSplit(s, t, splitLimit, "t", "q")
 
 		earliest := earliestReadOf(s, "/local/q")
-		s = s.RestartOn(t, server)
+		s = s.Restart(t, server)
 		testcheck.Elapse(3 * time.Second)
 		if deliveredBy(s, "t", "q") == 0 {
 			t.Error("nothing was delivered within 3 s")
@@ -201,7 +201,7 @@ func TestRestartSearchesOnlyWhatWasInDoubt(t *testing.T) {
 		}
 
 		testcheck.Elapse(30 * time.Second)
-		if got := len(s.Drain(s.URLOf("q"))); got != count {
+		if got := len(s.Drain(s.QueueURL("q"))); got != count {
 			t.Errorf("the queue has %d of %d publications", got, count)
 		}
 	})

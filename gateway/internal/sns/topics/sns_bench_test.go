@@ -17,14 +17,14 @@ import (
 // subscriptions, with the same 1 KiB message, and reports the ratio of their CPU times. The Query
 // protocol escapes more of a JSON document than of plain text.
 func BenchmarkPublish(b *testing.B) {
-	for name, body := range map[string]string{"letters": strings.Repeat("x", teststack.BenchBody), "json": strings.Repeat(`{"id":"a1 b2c"},`, teststack.BenchBody/16)} {
+	for name, body := range map[string]string{"letters": strings.Repeat("x", 1024), "json": strings.Repeat(`{"id":"a1 b2c"},`, 1024/16)} {
 		b.Run(name, func(b *testing.B) {
-			s := teststack.Assemble(b, nil)
-			s.Handle("CreateQueue", `"QueueName":"orders","Attributes":{"YdbPartitionWriteSpeedBytes":"52428800"}`)
-			topic := s.SNS("CreateTopic", teststack.NewTopic("orders", "YdbPartitionWriteSpeedBytes", "52428800")...).Text("TopicArn")
+			s := teststack.New(b, teststack.Options{})
+			s.CallRaw("CreateQueue", `"QueueName":"orders","Attributes":{"YdbPartitionWriteSpeedBytes":"52428800"}`)
+			topic := s.CallSNS("CreateTopic", teststack.CreateTopicParams("orders", "YdbPartitionWriteSpeedBytes", "52428800")...).Text("TopicArn")
 			quoted, err := json.Marshal(body)
 			testcheck.Must(b, err)
-			send := "{" + teststack.OrdersURL + `,"MessageBody":` + string(quoted) + "}"
+			send := `{"QueueUrl":"http://127.0.0.1:9324/000000000000/orders","MessageBody":` + string(quoted) + "}"
 			publish := url.Values{"Action": {"Publish"}, "Version": {"2010-03-31"}, "TopicArn": {topic}, "Message": {body}}.Encode()
 			post := func(body string, header http.Header) func() {
 				return func() {
@@ -42,7 +42,7 @@ func BenchmarkPublish(b *testing.B) {
 				publishing += teststack.CPUTime(b, post(publish, http.Header{"Content-Type": {"application/x-www-form-urlencoded"}}))
 			}
 			b.ReportMetric(0, "ns/op")
-			b.ReportMetric(float64(sending.Microseconds())/float64(b.N*teststack.BenchCallers*teststack.BenchCalls), "send-us")
+			b.ReportMetric(float64(sending.Microseconds())/float64(b.N*teststack.MeasuredCalls), "send-us")
 			b.ReportMetric(float64(publishing)/float64(sending), "publish/send")
 		})
 	}

@@ -8,7 +8,6 @@ import (
 	"sync"
 	"testing"
 
-	"sqsgate/gateway"
 	"sqsgate/gateway/internal/teststack"
 	"sqsgate/gateway/sns/declared"
 	"sqsgate/internal/sns/entry"
@@ -17,41 +16,41 @@ import (
 
 func TestSubscriptionsCannotFormALoop(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.Parts{}, func(_ *testing.T, s *teststack.Stack) {
+	teststack.Run(t, teststack.Options{}, func(_ *testing.T, s *teststack.Stack) {
 		for _, name := range []string{"a", "b", "c"} {
-			s.Create(name, nil)
-			s.SNS("CreateTopic", teststack.NewTopic(name, "YdbTopic", name)...)
+			s.CreateQueue(name, nil)
+			s.CallSNS("CreateTopic", teststack.CreateTopicParams(name, "YdbTopic", name)...)
 		}
-		first := s.SNS("Subscribe", teststack.NewSubscription("a", "b")...).Text("SubscriptionArn")
-		s.SNS("Subscribe", teststack.NewSubscription("b", "missing", "RedrivePolicy", teststack.DeadLettersTo("c"))...)
-		s.SNS("Subscribe", teststack.NewSubscription("a", "c")...) // two paths to one queue are no loop
+		first := s.CallSNS("Subscribe", teststack.SubscribeParams("a", "b")...).Text("SubscriptionArn")
+		s.CallSNS("Subscribe", teststack.SubscribeParams("b", "missing", "RedrivePolicy", teststack.SubscriptionRedrivePolicy("c"))...)
+		s.CallSNS("Subscribe", teststack.SubscribeParams("a", "c")...) // two paths to one queue are no loop
 		const loop = "400 InvalidParameter Invalid parameter: the messages of queue %s are published to this topic"
 		for _, c := range []struct {
 			request *http.Request
 			queue   string
 		}{
-			{s.SNSRequest("Subscribe", teststack.NewSubscription("a", "a@other")...), "a@other"},
-			{s.SNSRequest("Subscribe", teststack.NewSubscription("b", "a")...), "a"},
-			{s.SNSRequest("Subscribe", teststack.NewSubscription("c", "b")...), "b"},
-			{s.SNSRequest("Subscribe", teststack.NewSubscription("c", "missing", "RedrivePolicy", teststack.DeadLettersTo("c"))...), "c"},
-			{s.SNSRequest("SetSubscriptionAttributes", "SubscriptionArn", first, "AttributeName", "RedrivePolicy", "AttributeValue", teststack.DeadLettersTo("a")), "a"},
+			{s.SNSRequest("Subscribe", teststack.SubscribeParams("a", "a@other")...), "a@other"},
+			{s.SNSRequest("Subscribe", teststack.SubscribeParams("b", "a")...), "a"},
+			{s.SNSRequest("Subscribe", teststack.SubscribeParams("c", "b")...), "b"},
+			{s.SNSRequest("Subscribe", teststack.SubscribeParams("c", "missing", "RedrivePolicy", teststack.SubscriptionRedrivePolicy("c"))...), "c"},
+			{s.SNSRequest("SetSubscriptionAttributes", "SubscriptionArn", first, "AttributeName", "RedrivePolicy", "AttributeValue", teststack.SubscriptionRedrivePolicy("a")), "a"},
 		} {
-			s.WantOutcome(c.request, fmt.Sprintf(loop, c.queue))
+			s.WantSNS(c.request, fmt.Sprintf(loop, c.queue))
 		}
 	})
 }
 
 func TestConcurrentSubscriptionsCannotFormALoop(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
+	teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
 		for _, name := range []string{"a", "b"} {
-			s.Create(name, nil)
-			s.FanOut(name, teststack.Settings{"YdbTopic": name})
+			s.CreateQueue(name, nil)
+			s.CreateSNSTopic(name, teststack.Attributes{"YdbTopic": name})
 		}
 		var ab, ba error
 		var both sync.WaitGroup
-		both.Go(func() { _, _, ab = s.FanOuts().Subscribe(t.Context(), "a", "b", nil) })
-		both.Go(func() { _, _, ba = s.FanOuts().Subscribe(t.Context(), "b", "a", nil) })
+		both.Go(func() { _, _, ab = s.SNS().Subscribe(t.Context(), "a", "b", nil) })
+		both.Go(func() { _, _, ba = s.SNS().Subscribe(t.Context(), "b", "a", nil) })
 		both.Wait()
 		if (ab == nil) == (ba == nil) {
 			t.Errorf("got %v and %v, want one error", ab, ba)
@@ -61,24 +60,24 @@ func TestConcurrentSubscriptionsCannotFormALoop(t *testing.T) {
 
 func TestTargetsOfATopicCannotShareAYdbTopic(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
-		s.SNS("CreateTopic", teststack.NewTopic("t")...)
-		first := s.SNS("Subscribe", teststack.NewSubscription("t", "m", "RedrivePolicy", teststack.DeadLettersTo("dead"))...).Text("SubscriptionArn")
-		s.SNS("Subscribe", teststack.NewSubscription("t", "n", "RedrivePolicy", teststack.DeadLettersTo("dead@ydb-sqs-consumer"))...) // the same queue
+	teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
+		s.CallSNS("CreateTopic", teststack.CreateTopicParams("t")...)
+		first := s.CallSNS("Subscribe", teststack.SubscribeParams("t", "m", "RedrivePolicy", teststack.SubscriptionRedrivePolicy("dead"))...).Text("SubscriptionArn")
+		s.CallSNS("Subscribe", teststack.SubscribeParams("t", "n", "RedrivePolicy", teststack.SubscriptionRedrivePolicy("dead@ydb-sqs-consumer"))...) // the same queue
 		redrive := func(queue string) *http.Request {
-			return s.SNSRequest("SetSubscriptionAttributes", "SubscriptionArn", first, "AttributeName", "RedrivePolicy", "AttributeValue", teststack.DeadLettersTo(queue))
+			return s.SNSRequest("SetSubscriptionAttributes", "SubscriptionArn", first, "AttributeName", "RedrivePolicy", "AttributeValue", teststack.SubscriptionRedrivePolicy(queue))
 		}
 		for queues, request := range map[string]*http.Request{
-			"m@two and m":       s.SNSRequest("Subscribe", teststack.NewSubscription("t", "m@two")...),
-			"dead@two and dead": s.SNSRequest("Subscribe", teststack.NewSubscription("t", "dead@two")...),
-			"x and x@dead":      s.SNSRequest("Subscribe", teststack.NewSubscription("t", "x", "RedrivePolicy", teststack.DeadLettersTo("x@dead"))...),
-			"m@dead and m":      s.SNSRequest("Subscribe", teststack.NewSubscription("t", "x", "RedrivePolicy", teststack.DeadLettersTo("m@dead"))...),
+			"m@two and m":       s.SNSRequest("Subscribe", teststack.SubscribeParams("t", "m@two")...),
+			"dead@two and dead": s.SNSRequest("Subscribe", teststack.SubscribeParams("t", "dead@two")...),
+			"x and x@dead":      s.SNSRequest("Subscribe", teststack.SubscribeParams("t", "x", "RedrivePolicy", teststack.SubscriptionRedrivePolicy("x@dead"))...),
+			"m@dead and m":      s.SNSRequest("Subscribe", teststack.SubscribeParams("t", "x", "RedrivePolicy", teststack.SubscriptionRedrivePolicy("m@dead"))...),
 			"n@dead and n":      redrive("n@dead"),
 		} {
-			s.WantOutcome(request, "400 InvalidParameter Invalid parameter: the queues "+queues+" share a YDB topic")
+			s.WantSNS(request, "400 InvalidParameter Invalid parameter: the queues "+queues+" share a YDB topic")
 		}
-		s.Create("m", nil)
-		s.Create("m@two", nil)
+		s.CreateQueue("m", nil)
+		s.CreateQueue("m@two", nil)
 		declare := func(topic string) error {
 			return s.Server.DeclareTopics(t.Context(), []declared.Topic{{Name: topic, Subscriptions: []declared.Subscription{{Queue: "m@two"}}}})
 		}
@@ -89,10 +88,10 @@ func TestTargetsOfATopicCannotShareAYdbTopic(t *testing.T) {
 
 		var both sync.WaitGroup
 		for _, queue := range []string{"race", "race@two"} {
-			both.Go(func() { s.ServeXML(s.SNSRequest("Subscribe", teststack.NewSubscription("t", queue)...)) })
+			both.Go(func() { s.DoSNS(s.SNSRequest("Subscribe", teststack.SubscribeParams("t", queue)...)) })
 		}
 		both.Wait()
-		if got := s.SNS("ListSubscriptions").Text("Endpoint"); strings.Count(got, "race") > 1 {
+		if got := s.CallSNS("ListSubscriptions").Text("Endpoint"); strings.Count(got, "race") > 1 {
 			t.Errorf("both concurrent calls have subscribed: %s", got)
 		}
 	})
@@ -100,56 +99,37 @@ func TestTargetsOfATopicCannotShareAYdbTopic(t *testing.T) {
 
 func TestDeadLetterQueueNeedsAPossibleName(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.Parts{}, func(_ *testing.T, s *teststack.Stack) {
-		s.SNS("CreateTopic", teststack.NewTopic("t")...)
-		arn := s.SNS("Subscribe", teststack.NewSubscription("t", "q")...).Text("SubscriptionArn")
+	teststack.Run(t, teststack.Options{}, func(_ *testing.T, s *teststack.Stack) {
+		s.CallSNS("CreateTopic", teststack.CreateTopicParams("t")...)
+		arn := s.CallSNS("Subscribe", teststack.SubscribeParams("t", "q")...).Text("SubscriptionArn")
 		for _, name := range []string{"sqsgate/catalog", "sqsgate/sns/t", "q@sqsgate-sns-1"} {
 			want := "400 InvalidParameter Invalid parameter: RedrivePolicy: no queue can have the name " + name
-			s.WantOutcome(s.SNSRequest("Subscribe", teststack.NewSubscription("t", "other", "RedrivePolicy", teststack.DeadLettersTo(name))...), want)
-			s.WantOutcome(s.SNSRequest("SetSubscriptionAttributes", "SubscriptionArn", arn, "AttributeName", "RedrivePolicy", "AttributeValue", teststack.DeadLettersTo(name)), want)
+			s.WantSNS(s.SNSRequest("Subscribe", teststack.SubscribeParams("t", "other", "RedrivePolicy", teststack.SubscriptionRedrivePolicy(name))...), want)
+			s.WantSNS(s.SNSRequest("SetSubscriptionAttributes", "SubscriptionArn", arn, "AttributeName", "RedrivePolicy", "AttributeValue", teststack.SubscriptionRedrivePolicy(name)), want)
 		}
 	})
-}
-
-func TestSettingsOfAQueuesTopicNeedSetQueueAttributes(t *testing.T) {
-	t.Parallel()
-	s := teststack.SNSAuthStack(t, func(*gateway.Options) {})
-	s.MakeTopic("/local/bank", 1)
-	const speed, denied = "YdbPartitionWriteSpeedBytes", "403 AuthorizationError"
-	set := func(key, topic, name, value string) *http.Request {
-		return s.SNSAs(key, "SetTopicAttributes", "TopicArn", teststack.TopicPrefix+topic, "AttributeName", name, "AttributeValue", value)
-	}
-	s.WantOutcome(s.SNSAs("WORKER", "CreateTopic", teststack.NewTopic("shop", "YdbTopic", "bank", speed, "131072")...), denied)
-	s.WantOutcome(s.SNSAs("WORKER", "CreateTopic", teststack.NewTopic("shop", "YdbTopic", "bank")...), "200")
-	s.WantOutcome(set("SHOP", "shop", speed, "131072"), denied)
-	if got := s.Describe("/local/bank").GetPartitionWriteSpeedBytesPerSecond(); got == 131072 {
-		t.Error("the write speed was changed")
-	}
-	s.WantOutcome(set("SHOP", "shop", "DisplayName", "x"), "200")
-	s.WantOutcome(set("ADMIN", "shop", speed, "131072"), "200")
-	s.WantOutcome(s.SNSAs("WORKER", "CreateTopic", teststack.NewTopic("own", speed, "131072")...), "200")
 }
 
 func TestChangefeedCannotBeSubscribedButADeclarationStarts(t *testing.T) {
 	t.Parallel()
 	log := new(testcheck.Log)
-	teststack.InBubble(t, teststack.Parts{Log: log}, func(t *testing.T, s *teststack.Stack) {
+	teststack.Run(t, teststack.Options{Log: log}, func(t *testing.T, s *teststack.Stack) {
 		const feed = "orders/feed"
 		s.AddChangefeed("/local/" + feed)
-		s.Create(feed, nil)
-		s.SNS("CreateTopic", teststack.NewTopic("t")...)
+		s.CreateQueue(feed, nil)
+		s.CallSNS("CreateTopic", teststack.CreateTopicParams("t")...)
 
 		const invalid, reason = "400 InvalidParameter Invalid parameter: ", "Endpoint Reason: orders/feed is a changefeed"
-		s.WantOutcome(s.SNSRequest("Subscribe", teststack.NewSubscription("t", feed)...), invalid+reason)
-		s.WantOutcome(s.SNSRequest("Subscribe", teststack.NewSubscription("t", "q", "RedrivePolicy", teststack.DeadLettersTo(feed))...), invalid+"Attributes Reason: "+reason)
+		s.WantSNS(s.SNSRequest("Subscribe", teststack.SubscribeParams("t", feed)...), invalid+reason)
+		s.WantSNS(s.SNSRequest("Subscribe", teststack.SubscribeParams("t", "q", "RedrivePolicy", teststack.SubscriptionRedrivePolicy(feed))...), invalid+"Attributes Reason: "+reason)
 
-		d := teststack.DeclaredSubscription("t", teststack.Settings{"RedrivePolicy": teststack.DeadLettersTo(feed)})
+		d := teststack.DeclaredSubscription("t", teststack.Attributes{"RedrivePolicy": teststack.SubscriptionRedrivePolicy(feed)})
 		d.Topics[0].Subscriptions = append(d.Topics[0].Subscriptions, declared.Subscription{Queue: feed})
-		if got := s.Review(d, "off"); len(got) != 2 {
+		if got := s.ReviewDeclarations(d, "off"); len(got) != 2 {
 			t.Errorf("the review warns of %q", got)
 		}
 
-		s.MustDeclare(d)
+		s.Declare(d)
 		for _, effect := range []string{"delivers nothing", "cannot use its dead-letter queue"} {
 			if got := log.Lines("cannot be written", effect, "a changefeed"); len(got) != 1 {
 				t.Errorf("the warnings with %q are %q", effect, got)
@@ -161,23 +141,23 @@ func TestChangefeedCannotBeSubscribedButADeclarationStarts(t *testing.T) {
 func TestChangefeedIsRecognizedBeforeItsFirstUse(t *testing.T) {
 	t.Parallel()
 	log := new(testcheck.Log)
-	teststack.InBubble(t, teststack.Parts{Log: log, Catalog: teststack.AddConsumers}, func(t *testing.T, s *teststack.Stack) {
-		s.SNS("CreateTopic", teststack.NewTopic("t")...)
+	teststack.Run(t, teststack.Options{Log: log, Catalog: teststack.AutoCreateConsumers}, func(t *testing.T, s *teststack.Stack) {
+		s.CallSNS("CreateTopic", teststack.CreateTopicParams("t")...)
 		for _, feed := range []string{"orders/feed", "users/feed", "items/feed"} {
 			s.AddChangefeed("/local/" + feed)
 		}
 
-		s.WantOutcome(s.SNSRequest("Subscribe", teststack.NewSubscription("t", "orders/feed@billing")...), "400 InvalidParameter")
-		arn := s.SNS("Subscribe", teststack.NewSubscription("t", "team/later")...).Text("SubscriptionArn")
-		policy := []string{"SubscriptionArn", arn, "AttributeName", "RedrivePolicy", "AttributeValue", teststack.DeadLettersTo("items/feed@billing")}
-		s.WantOutcome(s.SNSRequest("SetSubscriptionAttributes", policy...), "400 InvalidParameter")
-		if stored := s.StoredEntry(entry.Subscription("t", "team/later")).Attributes["RedrivePolicy"]; stored != "" {
+		s.WantSNS(s.SNSRequest("Subscribe", teststack.SubscribeParams("t", "orders/feed@billing")...), "400 InvalidParameter")
+		arn := s.CallSNS("Subscribe", teststack.SubscribeParams("t", "team/later")...).Text("SubscriptionArn")
+		policy := []string{"SubscriptionArn", arn, "AttributeName", "RedrivePolicy", "AttributeValue", teststack.SubscriptionRedrivePolicy("items/feed@billing")}
+		s.WantSNS(s.SNSRequest("SetSubscriptionAttributes", policy...), "400 InvalidParameter")
+		if stored := s.CatalogEntry(entry.Subscription("t", "team/later")).Attributes["RedrivePolicy"]; stored != "" {
 			t.Errorf("the rejected policy is stored: %s", stored)
 		}
 		s.WantConsumers("/local/orders/feed", teststack.DefaultConsumer)
 		s.WantConsumers("/local/items/feed", teststack.DefaultConsumer)
 
-		s.MustDeclare(teststack.Declarations{Topics: []declared.Topic{{Name: "t", Subscriptions: []declared.Subscription{{Queue: "users/feed@billing"}}}}})
+		s.Declare(teststack.Declarations{Topics: []declared.Topic{{Name: "t", Subscriptions: []declared.Subscription{{Queue: "users/feed@billing"}}}}})
 		if got := log.Lines("cannot be written", "users/feed@billing"); len(got) != 1 {
 			t.Errorf("the warnings are %q", got)
 		}

@@ -82,7 +82,7 @@ func TestAuditRecordsEveryAttemptAtAChange(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "audit.log")
 	log, err := audit.Open(audit.Options{Path: path})
 	testcheck.Must(t, err)
-	s := teststack.Assemble(t, func(o *gateway.Options) { o.Audit = log })
+	s := teststack.New(t, teststack.Options{Gateway: func(o *gateway.Options) { o.Audit = log }})
 
 	unrecorded := regexp.MustCompile(`^(sns:)?(Get|List|Publish|Confirm|(Send|Receive|Delete|Change)Message)`)
 	var want []string
@@ -107,8 +107,8 @@ func TestAuditRecordsEveryOperationOnMessages(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "audit.log")
 	log, err := audit.Open(audit.Options{Path: path})
 	testcheck.Must(t, err)
-	s := teststack.WithPolicies(t, "off", teststack.WithoutKeys).Serve(t)
-	s.Create("q.fifo", object{"FifoQueue": "true"})
+	s := teststack.Serve(t, teststack.WithPolicies(t, "off", teststack.WithoutKeys))
+	s.CreateQueue("q.fifo", object{"FifoQueue": "true"})
 
 	var want []string
 	for _, tt := range []struct{ method, path, action string }{
@@ -121,7 +121,7 @@ func TestAuditRecordsEveryOperationOnMessages(t *testing.T) {
 		{http.MethodPost, "replays?all=true", "StartReplay"},
 		{http.MethodDelete, "replays/1", "CancelReplay"},
 	} {
-		s.AdminCall(admin.Options{Audit: log}, tt.method, "q.fifo/"+tt.path)
+		s.AdminDo(admin.Options{Audit: log}, tt.method, "q.fifo/"+tt.path)
 		want = append(want, tt.action)
 	}
 	wantAuditedActions(t, teststack.AuditRecords(t, log, path), want)
@@ -144,12 +144,12 @@ func TestAuditRecordsADeniedDelivery(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		log, err := audit.Open(audit.Options{Path: path})
 		testcheck.Must(t, err)
-		s := teststack.WithPolicies(t, "enforce", func(o *gateway.Options) { o.Audit = log }).Assemble(t)
-		s.Store("q")
-		topic := s.FanOut("t", nil)
+		s := teststack.New(t, teststack.WithPolicies(t, "enforce", func(o *gateway.Options) { o.Audit = log }))
+		s.StoreQueue("q")
+		topic := s.CreateSNSTopic("t", nil)
 		s.SubscribeRaw(topic, "q")
 
-		s.WriteBodies(topic, "m")
+		s.Publish(topic, "m")
 		testcheck.Elapse(2 * time.Second)
 		wantAuditedActions(t, teststack.AuditRecords(t, log, path), []string{"SendMessage"})
 	})

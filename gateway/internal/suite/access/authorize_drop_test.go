@@ -10,24 +10,24 @@ func TestDroppingAForeignTopicNeedsTheRightOnThePath(t *testing.T) {
 	t.Parallel()
 	withOrderKeys(t, func(_ *testing.T, s *teststack.Stack) {
 		queue := object{"QueueUrl": "orders@billing"}
-		s.MakeTopic(teststack.OrdersTopic, 1)
-		s.Write(teststack.OrdersTopic, 0, "app", teststack.TextRecord("kept"))
+		s.CreateYDBTopic("/local/orders", 1)
+		s.WriteRecords("/local/orders", 0, "app", teststack.TextRecord("kept"))
 
-		s.FanOut("feed", teststack.Settings{"YdbTopic": "orders"})
-		s.WantOutcome(s.SNSAs("BILLING", "DeleteTopic", "TopicArn", teststack.TopicPrefix+"feed"), "200")
+		s.CreateSNSTopic("feed", teststack.Attributes{"YdbTopic": "orders"})
+		s.WantSNS(snsAs(s, "BILLING", "DeleteTopic", "TopicArn", teststack.TopicARNPrefix+"feed"), "200")
 
 		for _, key := range []string{"BILLING", "CONSUMERS", "PATH"} {
-			s.WantConsumers(teststack.OrdersTopic)
+			s.WantConsumers("/local/orders")
 			s.WantAs(key, "CreateQueue", queueWith("orders@billing", nil), "200")
 			s.WantAs(key, "ReceiveMessage", object{"QueueUrl": "orders@billing", "WaitTimeSeconds": 1}, `200 "Body":"kept"`)
 			s.WantAs(key, "DeleteQueue", queue, "200")
 			s.WantAs(key, "ReceiveMessage", queue, "400 QueueDoesNotExist")
 		}
-		s.WantNoTopic(teststack.OrdersTopic)
+		s.WantNoYDBTopic("/local/orders")
 
 		// The gateway creates the topic this time.
 		s.WantAs("BILLING", "CreateQueue", queueWith("orders@billing", nil), "200")
 		s.WantAs("BILLING", "DeleteQueue", queue, "200")
-		s.WantNoTopic(teststack.OrdersTopic)
+		s.WantNoYDBTopic("/local/orders")
 	})
 }

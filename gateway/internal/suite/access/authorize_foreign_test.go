@@ -14,6 +14,8 @@ import (
 	"sqsgate/topicd"
 )
 
+const lacksPathRight = "403 the missing right is sqs:SendMessage on " + teststack.QueueARNPrefix + "orders,"
+
 // withOrderKeys runs a test in each policy mode, with keys for one consumer of orders, for all, and for the path.
 func withOrderKeys(t *testing.T, test func(t *testing.T, s *teststack.Stack)) {
 	t.Helper()
@@ -23,84 +25,84 @@ func withOrderKeys(t *testing.T, test func(t *testing.T, s *teststack.Stack)) {
 				sigv4.Key{AccessKeyID: "BILLING", Queues: []string{"orders@billing"}, Topics: []string{"feed"}},
 				sigv4.Key{AccessKeyID: "CONSUMERS", Queues: []string{"orders@"}, Topics: []string{"other"}},
 				sigv4.Key{AccessKeyID: "PATH", Queues: []string{"orders"}})
-			teststack.InBubble(t, p, test)
+			teststack.Run(t, p, test)
 		})
 	}
 }
 
 func addOrdersConsumer(s *teststack.Stack, name string) {
 	s.T.Helper()
-	s.Alter(&Ydb_Topic.AlterTopicRequest{Path: teststack.OrdersTopic, AddConsumers: []*Ydb_Topic.Consumer{{Name: name}}})
+	s.AlterYDBTopic(&Ydb_Topic.AlterTopicRequest{Path: "/local/orders", AddConsumers: []*Ydb_Topic.Consumer{{Name: name}}})
 }
 
 func TestSendNeedsRightsOnForeignConsumers(t *testing.T) {
 	t.Parallel()
 	withOrderKeys(t, func(t *testing.T, s *teststack.Stack) {
-		send := teststack.SendTo("orders@billing")
+		send := teststack.SendParams("orders@billing")
 		s.WantAs("BILLING", "SendMessage", send, "400 QueueDoesNotExist")
 
-		s.MakeTopic(teststack.OrdersTopic, 1, "shop", "billing")
-		s.WantAs("BILLING", "SendMessage", send, teststack.LacksPathRight) // before the queue is adopted
+		s.CreateYDBTopic("/local/orders", 1, "shop", "billing")
+		s.WantAs("BILLING", "SendMessage", send, lacksPathRight) // before the queue is adopted
 		s.WantAs("CONSUMERS", "SendMessage", send, "200")
 		s.WantAs("PATH", "SendMessage", send, "200")
 		batch := object{"QueueUrl": "orders@billing", "Entries": []object{{"Id": "a", "MessageBody": "m"}}}
-		s.WantAs("BILLING", "SendMessageBatch", batch, teststack.LacksPathRight)
+		s.WantAs("BILLING", "SendMessageBatch", batch, lacksPathRight)
 		if s.Catalog.Has("orders@shop") {
 			t.Error("the check has adopted the other application's consumer")
 		}
 
-		s.Alter(&Ydb_Topic.AlterTopicRequest{Path: teststack.OrdersTopic, DropConsumers: []string{"shop"}})
+		s.AlterYDBTopic(&Ydb_Topic.AlterTopicRequest{Path: "/local/orders", DropConsumers: []string{"shop"}})
 		testcheck.Elapse(10 * time.Second)
 		s.WantAs("BILLING", "SendMessage", send, "200")
 
 		addOrdersConsumer(s, "ydb-sqs-consumer")
 		testcheck.Elapse(10 * time.Second)
-		s.WantAs("CONSUMERS", "SendMessage", send, teststack.LacksPathRight)
+		s.WantAs("CONSUMERS", "SendMessage", send, lacksPathRight)
 	})
 }
 
 func TestOnlyQueuesCountOnTheGatewaysTopic(t *testing.T) {
 	t.Parallel()
 	withOrderKeys(t, func(_ *testing.T, s *teststack.Stack) {
-		s.Store("orders@billing")
+		s.StoreQueue("orders@billing")
 		addOrdersConsumer(s, "shop")
-		s.WantAs("BILLING", "SendMessage", teststack.SendTo("orders@billing"), "200")
+		s.WantAs("BILLING", "SendMessage", teststack.SendParams("orders@billing"), "200")
 
 		s.WantAs("ADMIN", "GetQueueUrl", object{"QueueName": "orders@shop"}, "200")
-		s.WantAs("BILLING", "SendMessage", teststack.SendTo("orders@billing"), teststack.LacksPathRight)
+		s.WantAs("BILLING", "SendMessage", teststack.SendParams("orders@billing"), lacksPathRight)
 	})
 }
 
 func TestConsumerOfAnSNSTopicCountsAsThatTopic(t *testing.T) {
 	t.Parallel()
 	withOrderKeys(t, func(_ *testing.T, s *teststack.Stack) {
-		publish := []string{"TopicArn", teststack.TopicPrefix + "feed", "Message", "m"}
-		s.MakeTopic(teststack.OrdersTopic, 1, "billing")
-		s.FanOut("feed", teststack.Settings{"YdbTopic": "orders"})
-		s.WantOutcome(s.SNSAs("BILLING", "Publish", publish...), "200")
-		s.WantAs("BILLING", "SendMessage", teststack.SendTo("orders@billing"), "200")
-		s.WantAs("CONSUMERS", "SendMessage", teststack.SendTo("orders@billing"), teststack.LacksPathRight)
+		publish := []string{"TopicArn", teststack.TopicARNPrefix + "feed", "Message", "m"}
+		s.CreateYDBTopic("/local/orders", 1, "billing")
+		s.CreateSNSTopic("feed", teststack.Attributes{"YdbTopic": "orders"})
+		s.WantSNS(snsAs(s, "BILLING", "Publish", publish...), "200")
+		s.WantAs("BILLING", "SendMessage", teststack.SendParams("orders@billing"), "200")
+		s.WantAs("CONSUMERS", "SendMessage", teststack.SendParams("orders@billing"), lacksPathRight)
 
-		s.WantOutcome(s.SNSAs("BILLING", "DeleteTopic", "TopicArn", teststack.TopicPrefix+"feed"), "200")
-		s.WantAs("BILLING", "SendMessage", teststack.SendTo("orders@billing"), "200")
+		s.WantSNS(snsAs(s, "BILLING", "DeleteTopic", "TopicArn", teststack.TopicARNPrefix+"feed"), "200")
+		s.WantAs("BILLING", "SendMessage", teststack.SendParams("orders@billing"), "200")
 
-		s.FanOut("feed", teststack.Settings{"YdbTopic": "orders"})
+		s.CreateSNSTopic("feed", teststack.Attributes{"YdbTopic": "orders"})
 		addOrdersConsumer(s, "shop")
 		testcheck.Elapse(10 * time.Second)
-		s.WantOutcome(s.SNSAs("BILLING", "Publish", publish...), "403")
+		s.WantSNS(snsAs(s, "BILLING", "Publish", publish...), "403")
 	})
 }
 
 func TestAllowOnOneConsumerDoesNotCoverForeignOnes(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.WithPolicies(t, "enforce"), func(_ *testing.T, s *teststack.Stack) {
-		allow := teststack.StatementOf("Allow", teststack.Guest, "sqs:SendMessage")
-		s.MakeTopic(teststack.OrdersTopic, 1, "shop")
-		s.Store("orders@billing", allow)
-		s.WantAs("GUEST", "SendMessage", teststack.SendTo("orders@billing"), "403")
+	teststack.Run(t, teststack.WithPolicies(t, "enforce"), func(_ *testing.T, s *teststack.Stack) {
+		allow := teststack.Statement("Allow", teststack.GuestPrincipal, "sqs:SendMessage")
+		s.CreateYDBTopic("/local/orders", 1, "shop")
+		s.StoreQueue("orders@billing", allow)
+		s.WantAs("GUEST", "SendMessage", teststack.SendParams("orders@billing"), "403")
 
-		s.Store("orders@shop", allow)
-		s.WantAs("GUEST", "SendMessage", teststack.SendTo("orders@billing"), "200")
+		s.StoreQueue("orders@shop", allow)
+		s.WantAs("GUEST", "SendMessage", teststack.SendParams("orders@billing"), "200")
 	})
 }
 
@@ -109,13 +111,13 @@ func TestSendsWhileDescriptionsFail(t *testing.T) {
 	withOrderKeys(t, func(_ *testing.T, s *teststack.Stack) {
 		var failing atomic.Bool
 		s.Control.Intercept(func(p topicd.Passing) topicd.Fault {
-			if failing.Load() && p.Method == "DescribeTopic" && p.Path == teststack.OrdersTopic {
+			if failing.Load() && p.Method == "DescribeTopic" && p.Path == "/local/orders" {
 				return topicd.Fault{Status: Ydb.StatusIds_SCHEME_ERROR}
 			}
 			return topicd.Fault{}
 		})
-		send := teststack.SendTo("orders@billing")
-		s.MakeTopic(teststack.OrdersTopic, 1, "shop", "billing")
+		send := teststack.SendParams("orders@billing")
+		s.CreateYDBTopic("/local/orders", 1, "shop", "billing")
 		s.WantAs("PATH", "SendMessage", send, "200")
 
 		failing.Store(true)
@@ -127,6 +129,6 @@ func TestSendsWhileDescriptionsFail(t *testing.T) {
 		failing.Store(true)
 		testcheck.Elapse(10 * time.Second)
 		s.WantAs("CONSUMERS", "SendMessage", send, "200")
-		s.WantAs("BILLING", "SendMessage", send, teststack.LacksPathRight)
+		s.WantAs("BILLING", "SendMessage", send, lacksPathRight)
 	})
 }

@@ -22,30 +22,30 @@ func TestLastingWriteNeedsThePathWhateverQueuesExist(t *testing.T) {
 		p := teststack.WithKeys(t, mode,
 			sigv4.Key{AccessKeyID: "TEAM", Queues: []string{"team", "orders@"}, Topics: []string{"team"}},
 			sigv4.Key{AccessKeyID: "OWNER", Queues: []string{"team", "orders"}, Topics: []string{"team"}})
-		teststack.InBubble(t, p, func(_ *testing.T, s *teststack.Stack) {
-			s.Store("orders@team")
-			s.Store("team-dead")
+		teststack.Run(t, p, func(_ *testing.T, s *teststack.Stack) {
+			s.StoreQueue("orders@team")
+			s.StoreQueue("team-dead")
 			s.WantAs("TEAM", "CreateQueue", queueWith("team-in", teststack.RedriveTo("team-dead")), "200")
-			s.WantOutcome(s.SNSAs("TEAM", "CreateTopic", teststack.NewTopic("team")...), "200")
+			s.WantSNS(snsAs(s, "TEAM", "CreateTopic", teststack.CreateTopicParams("team")...), "200")
 			order := func(key, sqsWant, snsWant string) {
 				s.WantAs(key, "CreateQueue", queueWith("team-new", teststack.RedriveTo("orders@team")), sqsWant)
-				s.WantAs(key, "SetQueueAttributes", teststack.ChangeOf("team-dead", teststack.RedriveTo("orders@team")), sqsWant)
-				s.WantAs(key, "StartMessageMoveTask", object{"SourceArn": teststack.QueuePrefix + "team-dead", "DestinationArn": teststack.QueuePrefix + "orders@team"}, sqsWant)
-				s.WantOutcome(s.SNSAs(key, "Subscribe", teststack.NewSubscription("team", "orders@team")...), snsWant)
+				s.WantAs(key, "SetQueueAttributes", teststack.SetAttributesParams("team-dead", teststack.RedriveTo("orders@team")), sqsWant)
+				s.WantAs(key, "StartMessageMoveTask", object{"SourceArn": teststack.QueueARNPrefix + "team-dead", "DestinationArn": teststack.QueueARNPrefix + "orders@team"}, sqsWant)
+				s.WantSNS(snsAs(s, key, "Subscribe", teststack.SubscribeParams("team", "orders@team")...), snsWant)
 			}
-			const denied = "403 sqs:SendMessage on resource: " + teststack.QueuePrefix + "orders, which is needed because the messages reach every present and future queue"
+			const denied = "403 sqs:SendMessage on resource: " + teststack.QueueARNPrefix + "orders, which is needed because the messages reach every present and future queue"
 			for _, joining := range []string{"orders@team", "orders@other"} {
-				s.Store(joining)
-				s.WantAs("TEAM", "SendMessage", teststack.SendTo("orders@team"), "200")
+				s.StoreQueue(joining)
+				s.WantAs("TEAM", "SendMessage", teststack.SendParams("orders@team"), "200")
 				order("TEAM", denied, "403 AuthorizationError")
-				s.WantOutcome(s.SNSAs("TEAM", "Subscribe", teststack.NewSubscription("team", "team-in", "RedrivePolicy", teststack.DeadLettersTo("orders@team"))...), "403 AuthorizationError")
+				s.WantSNS(snsAs(s, "TEAM", "Subscribe", teststack.SubscribeParams("team", "team-in", "RedrivePolicy", teststack.SubscriptionRedrivePolicy("orders@team"))...), "403 AuthorizationError")
 			}
 			order("OWNER", "200", "200")
 
 			// A task without a destination writes to the sources.
-			s.Store("team-back")
-			s.WantAs("OWNER", "SetQueueAttributes", teststack.ChangeOf("orders@team", teststack.RedriveTo("team-back")), "200")
-			s.WantAs("TEAM", "StartMessageMoveTask", object{"SourceArn": teststack.QueuePrefix + "team-back"}, denied)
+			s.StoreQueue("team-back")
+			s.WantAs("OWNER", "SetQueueAttributes", teststack.SetAttributesParams("orders@team", teststack.RedriveTo("team-back")), "200")
+			s.WantAs("TEAM", "StartMessageMoveTask", object{"SourceArn": teststack.QueueARNPrefix + "team-back"}, denied)
 		})
 	}
 }
@@ -53,26 +53,26 @@ func TestLastingWriteNeedsThePathWhateverQueuesExist(t *testing.T) {
 // The source would get every copy as a new message.
 func TestLastingWriteToItsOwnTopicIsRejected(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.WithPolicies(t, "off", teststack.WithoutKeys), func(t *testing.T, s *teststack.Stack) {
-		s.Create("jobs", nil)
-		s.Create("jobs@dead", nil)
+	teststack.Run(t, teststack.WithPolicies(t, "off", teststack.WithoutKeys), func(t *testing.T, s *teststack.Stack) {
+		s.CreateQueue("jobs", nil)
+		s.CreateQueue("jobs@dead", nil)
 		const shares = "shares the queue's YDB topic"
-		s.WantError("SetQueueAttributes", teststack.ChangeOf("jobs", teststack.RedriveTo("jobs@dead")), 400, shares)
-		s.WantError("SetQueueAttributes", teststack.ChangeOf("jobs@dead", teststack.RedriveTo("jobs")), 400, shares)
+		s.WantError("SetQueueAttributes", teststack.SetAttributesParams("jobs", teststack.RedriveTo("jobs@dead")), 400, shares)
+		s.WantError("SetQueueAttributes", teststack.SetAttributesParams("jobs@dead", teststack.RedriveTo("jobs")), 400, shares)
 		s.WantError("CreateQueue", queueWith("jobs@new", teststack.RedriveTo("jobs@dead")), 400, shares)
-		s.WantError("SetQueueAttributes", teststack.ChangeOf("jobs", teststack.RedriveTo("jobs@"+teststack.DefaultConsumer)), 400, "its own dead-letter queue")
+		s.WantError("SetQueueAttributes", teststack.SetAttributesParams("jobs", teststack.RedriveTo("jobs@"+teststack.DefaultConsumer)), 400, "its own dead-letter queue")
 
-		s.Call("SendMessage", teststack.SendTo("jobs"))
-		w := s.AdminCall(admin.Options{}, http.MethodPost, "jobs/messages/redrive?all=true&to=jobs@dead")
+		s.Call("SendMessage", teststack.SendParams("jobs"))
+		w := s.AdminDo(admin.Options{}, http.MethodPost, "jobs/messages/redrive?all=true&to=jobs@dead")
 		if w.Code != http.StatusBadRequest || !strings.Contains(w.Body.String(), "the target is on the YDB topic of the source") {
 			t.Errorf("the operator's redrive has status %d with %s", w.Code, w.Body)
 		}
 
-		_, err := s.Catalog.SetAttributes(t.Context(), "jobs", teststack.Settings{"RedrivePolicy": teststack.LoopingPolicy})
+		_, err := s.Catalog.SetAttributes(t.Context(), "jobs", teststack.Attributes{"RedrivePolicy": teststack.RedrivePolicy("jobs@dead", 1)})
 		testcheck.Must(t, err)
 		for _, task := range []object{
-			{"SourceArn": teststack.QueuePrefix + "jobs@dead", "DestinationArn": teststack.QueuePrefix + "jobs"},
-			{"SourceArn": teststack.QueuePrefix + "jobs@dead"},
+			{"SourceArn": teststack.QueueARNPrefix + "jobs@dead", "DestinationArn": teststack.QueueARNPrefix + "jobs"},
+			{"SourceArn": teststack.QueueARNPrefix + "jobs@dead"},
 		} {
 			s.WantError("StartMessageMoveTask", task, 400, "cannot move to jobs, because it shares the YDB topic of jobs@dead.")
 		}
@@ -80,7 +80,7 @@ func TestLastingWriteToItsOwnTopicIsRejected(t *testing.T) {
 		if !errors.As(err, new(*consumer.UnmovableError)) {
 			t.Errorf("a round of a stored task returns %v", err)
 		}
-		if stored := s.Read("/local/jobs", 0); len(stored) != 1 {
+		if stored := s.ReadRecords("/local/jobs", 0); len(stored) != 1 {
 			t.Errorf("the topic has %d messages, want 1", len(stored))
 		}
 	})
@@ -88,19 +88,19 @@ func TestLastingWriteToItsOwnTopicIsRejected(t *testing.T) {
 
 func TestDeclaredRedrivePolicyOnItsOwnTopicHasNoEffect(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.WithPolicies(t, "off", teststack.WithoutKeys), func(t *testing.T, s *teststack.Stack) {
+	teststack.Run(t, teststack.WithPolicies(t, "off", teststack.WithoutKeys), func(t *testing.T, s *teststack.Stack) {
 		testcheck.Must(t, s.Server.Declare(t.Context(), []gateway.Declaration{
-			{Name: "jobs", Attributes: teststack.Settings{"RedrivePolicy": teststack.LoopingPolicy}}, {Name: "jobs@dead"},
+			{Name: "jobs", Attributes: teststack.Attributes{"RedrivePolicy": teststack.RedrivePolicy("jobs@dead", 1)}}, {Name: "jobs@dead"},
 		}))
-		s.Create("jobs", object{"RedrivePolicy": teststack.LoopingPolicy}) // A client repeats its CreateQueue.
-		s.Call("SendMessage", teststack.SendTo("jobs"))
+		s.CreateQueue("jobs", object{"RedrivePolicy": teststack.RedrivePolicy("jobs@dead", 1)}) // A client repeats its CreateQueue.
+		s.Call("SendMessage", teststack.SendParams("jobs"))
 		for receive := range 4 {
-			if got := s.Messages("jobs", object{"VisibilityTimeout": 0}); len(got) != 1 {
+			if got := s.Receive("jobs", object{"VisibilityTimeout": 0}); len(got) != 1 {
 				t.Fatalf("receive %d returns %v", receive, got)
 			}
 			testcheck.Elapse(time.Second)
 		}
-		if stored := s.Read("/local/jobs", 0); len(stored) != 1 {
+		if stored := s.ReadRecords("/local/jobs", 0); len(stored) != 1 {
 			t.Errorf("the topic has %d messages, want 1", len(stored))
 		}
 	})
@@ -108,45 +108,45 @@ func TestDeclaredRedrivePolicyOnItsOwnTopicHasNoEffect(t *testing.T) {
 
 func TestLastingWriteBackThroughSNSIsRejected(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.WithPolicies(t, "off", teststack.WithoutKeys), func(t *testing.T, s *teststack.Stack) {
+	teststack.Run(t, teststack.WithPolicies(t, "off", teststack.WithoutKeys), func(t *testing.T, s *teststack.Stack) {
 		for _, name := range []string{"source", "middle", "subscribed"} {
-			s.Create(name, nil)
+			s.CreateQueue(name, nil)
 		}
-		s.Create("jobs", object{"RedrivePolicy": teststack.RedrivePolicy("subscribed", 1)})
-		s.SubscribeRaw(s.FanOut("first", teststack.Settings{"YdbTopic": "source"}), "middle")
-		s.SubscribeRaw(s.FanOut("second", teststack.Settings{"YdbTopic": "middle"}), "subscribed")
+		s.CreateQueue("jobs", object{"RedrivePolicy": teststack.RedrivePolicy("subscribed", 1)})
+		s.SubscribeRaw(s.CreateSNSTopic("first", teststack.Attributes{"YdbTopic": "source"}), "middle")
+		s.SubscribeRaw(s.CreateSNSTopic("second", teststack.Attributes{"YdbTopic": "middle"}), "subscribed")
 
 		for _, target := range []string{"source", "middle"} {
-			s.WantError("SetQueueAttributes", teststack.ChangeOf("subscribed", teststack.RedriveTo(target)), 400, "An SNS topic delivers")
-			task := object{"SourceArn": teststack.QueuePrefix + "subscribed", "DestinationArn": teststack.QueuePrefix + target}
+			s.WantError("SetQueueAttributes", teststack.SetAttributesParams("subscribed", teststack.RedriveTo(target)), 400, "An SNS topic delivers")
+			task := object{"SourceArn": teststack.QueueARNPrefix + "subscribed", "DestinationArn": teststack.QueueARNPrefix + target}
 			s.WantError("StartMessageMoveTask", task, 400, "an SNS topic would deliver them to subscribed again")
-			if w := s.AdminCall(admin.Options{}, http.MethodPost, "subscribed/messages/redrive?all=true&to="+target); w.Code != http.StatusBadRequest {
+			if w := s.AdminDo(admin.Options{}, http.MethodPost, "subscribed/messages/redrive?all=true&to="+target); w.Code != http.StatusBadRequest {
 				t.Errorf("the operator's redrive has status %d with %s", w.Code, w.Body)
 			}
 			if _, err := s.Server.MoveMessages(t.Context(), "subscribed", target, 1); !errors.As(err, new(*consumer.UnmovableError)) {
 				t.Errorf("a round of a stored task returns %v", err)
 			}
 		}
-		s.Call("SetQueueAttributes", teststack.ChangeOf("middle", teststack.RedriveTo("jobs")))
+		s.Call("SetQueueAttributes", teststack.SetAttributesParams("middle", teststack.RedriveTo("jobs")))
 	})
 }
 
 func TestRedrivePolicyHasNoEffectOnceSNSLeadsBack(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.WithPolicies(t, "off", teststack.WithoutKeys), func(t *testing.T, s *teststack.Stack) {
-		s.Create("source", nil)
-		s.Create("jobs", object{"RedrivePolicy": teststack.RedrivePolicy("source", 1)})
-		s.Call("SendMessage", teststack.SendTo("jobs"))
-		s.SubscribeRaw(s.FanOut("events", teststack.Settings{"YdbTopic": "source"}), "jobs")
+	teststack.Run(t, teststack.WithPolicies(t, "off", teststack.WithoutKeys), func(t *testing.T, s *teststack.Stack) {
+		s.CreateQueue("source", nil)
+		s.CreateQueue("jobs", object{"RedrivePolicy": teststack.RedrivePolicy("source", 1)})
+		s.Call("SendMessage", teststack.SendParams("jobs"))
+		s.SubscribeRaw(s.CreateSNSTopic("events", teststack.Attributes{"YdbTopic": "source"}), "jobs")
 
 		for range 4 {
-			s.Messages("jobs", object{"VisibilityTimeout": 0})
+			s.Receive("jobs", object{"VisibilityTimeout": 0})
 			testcheck.Elapse(time.Second)
 		}
-		if stored := s.Read("/local/jobs", 0); len(stored) != 1 {
+		if stored := s.ReadRecords("/local/jobs", 0); len(stored) != 1 {
 			t.Errorf("the topic has %d messages, want 1", len(stored))
 		}
-		if w := s.AdminCall(admin.Options{}, http.MethodGet, "jobs"); !strings.Contains(w.Body.String(), "has no effect, because an SNS topic") {
+		if w := s.AdminDo(admin.Options{}, http.MethodGet, "jobs"); !strings.Contains(w.Body.String(), "has no effect, because an SNS topic") {
 			t.Errorf("the description has no warning: %s", w.Body)
 		}
 	})
@@ -154,8 +154,8 @@ func TestRedrivePolicyHasNoEffectOnceSNSLeadsBack(t *testing.T) {
 
 func TestDeclaredLoopThroughSNSIsReported(t *testing.T) {
 	t.Parallel()
-	queues := []gateway.Declaration{{Name: "jobs", Attributes: teststack.Settings{"RedrivePolicy": teststack.RedrivePolicy("source", 1)}}, {Name: "source"}}
-	topic := declared.Topic{Name: "events", Attributes: teststack.Settings{"YdbTopic": "source"}, Subscriptions: []declared.Subscription{{Queue: "jobs"}}}
+	queues := []gateway.Declaration{{Name: "jobs", Attributes: teststack.Attributes{"RedrivePolicy": teststack.RedrivePolicy("source", 1)}}, {Name: "source"}}
+	topic := declared.Topic{Name: "events", Attributes: teststack.Attributes{"YdbTopic": "source"}, Subscriptions: []declared.Subscription{{Queue: "jobs"}}}
 
 	warnings := gateway.DeclarationWarnings(gateway.Options{}, queues, []declared.Topic{topic})
 	if len(warnings) != 1 || !strings.Contains(warnings[0], "queue jobs has no effect, because an SNS topic") {

@@ -28,54 +28,54 @@ func TestRequestsNeedEachOfTheirFurtherRights(t *testing.T) {
 		keys = append(keys, sigv4.Key{AccessKeyID: "no-" + action, Actions: slices.Concat(actions[:i], actions[i+1:])})
 	}
 	p := teststack.WithKeys(t, "off", keys...)
-	p.Catalog = teststack.AddConsumers
+	p.Catalog = teststack.AutoCreateConsumers
 
-	teststack.InBubble(t, p, func(_ *testing.T, s *teststack.Stack) {
-		s.Store("dead")
-		s.Store("jobs")
-		s.Store("orders@billing", teststack.StatementOf("Deny", teststack.Guest, "sqs:PurgeQueue"))
-		s.WantAs("ADMIN", "SetQueueAttributes", teststack.ChangeOf("jobs", teststack.RedriveTo("dead")), "200")
-		s.FanOut("news", nil)
-		topicPolicy := teststack.AccessPolicy(teststack.StatementOf("Deny", teststack.Guest, "sns:Publish"))
-		feed := s.FanOut("feed", teststack.Settings{"YdbTopic": "orders", "Policy": topicPolicy})
-		subscription := teststack.TopicPrefix + "feed:" + s.SubscribeRaw(feed, "jobs").ID
+	teststack.Run(t, p, func(_ *testing.T, s *teststack.Stack) {
+		s.StoreQueue("dead")
+		s.StoreQueue("jobs")
+		s.StoreQueue("orders@billing", teststack.Statement("Deny", teststack.GuestPrincipal, "sqs:PurgeQueue"))
+		s.WantAs("ADMIN", "SetQueueAttributes", teststack.SetAttributesParams("jobs", teststack.RedriveTo("dead")), "200")
+		s.CreateSNSTopic("news", nil)
+		topicPolicy := teststack.Policy(teststack.Statement("Deny", teststack.GuestPrincipal, "sns:Publish"))
+		feed := s.CreateSNSTopic("feed", teststack.Attributes{"YdbTopic": "orders", "Policy": topicPolicy})
+		subscription := teststack.TopicARNPrefix + "feed:" + s.SubscribeRaw(feed, "jobs").ID
 
 		s.WantAs("ADMIN", "CreateQueue", queueWith("orders@own", teststack.RedriveTo("dead")), "200")
-		s.WantAs("BILLING", "ListDeadLetterSourceQueues", object{"QueueUrl": "dead"}, `200 ["`+s.URLOf("orders@own")+`"]`)
+		s.WantAs("BILLING", "ListDeadLetterSourceQueues", object{"QueueUrl": "dead"}, `200 ["`+s.QueueURL("orders@own")+`"]`)
 
 		for _, key := range []string{"no-ReceiveMessage", "no-DeleteMessage", "no-SendMessage"} {
-			s.WantAs(key, "StartMessageMoveTask", object{"SourceArn": teststack.QueuePrefix + "dead"}, "403 AccessDenied")
-			s.WantAs(key, "StartMessageMoveTask", object{"SourceArn": teststack.QueuePrefix + "dead", "DestinationArn": teststack.QueuePrefix + "jobs"}, "403 AccessDenied")
+			s.WantAs(key, "StartMessageMoveTask", object{"SourceArn": teststack.QueueARNPrefix + "dead"}, "403 AccessDenied")
+			s.WantAs(key, "StartMessageMoveTask", object{"SourceArn": teststack.QueueARNPrefix + "dead", "DestinationArn": teststack.QueueARNPrefix + "jobs"}, "403 AccessDenied")
 		}
 		s.WantAs("no-SendMessage", "CreateQueue", queueWith("new", teststack.RedriveTo("dead")), "403 AccessDenied")
-		s.WantAs("no-ReceiveMessage", "SetQueueAttributes", teststack.ChangeOf("orders@billing", teststack.RedriveTo("dead")), "403 sqs:ReceiveMessage")
+		s.WantAs("no-ReceiveMessage", "SetQueueAttributes", teststack.SetAttributesParams("orders@billing", teststack.RedriveTo("dead")), "403 sqs:ReceiveMessage")
 
 		permission := object{"QueueUrl": "orders@billing", "Label": "l", "AWSAccountIds": []string{"111111111111"}, "Actions": []string{"*"}}
 		for _, action := range []string{"AddPermission", "RemovePermission", "DeleteQueue"} {
 			s.WantAs("BILLING", action, permission, "403 sqs:SetQueueAttributes")
 		}
-		s.WantAs("BILLING", "SetQueueAttributes", teststack.ChangeOf("orders@billing", object{"Policy": ""}), "403 sqs:SetQueueAttributes")
+		s.WantAs("BILLING", "SetQueueAttributes", teststack.SetAttributesParams("orders@billing", object{"Policy": ""}), "403 sqs:SetQueueAttributes")
 
-		onFeed := []string{"TopicArn", teststack.TopicPrefix + "feed", "Label", "l", "AWSAccountId.member.1", "111111111111", "ActionName.member.1", "Publish"}
-		redrive := []string{"SubscriptionArn", subscription, "AttributeName", "RedrivePolicy", "AttributeValue", teststack.DeadLettersTo("dead")}
+		onFeed := []string{"TopicArn", teststack.TopicARNPrefix + "feed", "Label", "l", "AWSAccountId.member.1", "111111111111", "ActionName.member.1", "Publish"}
+		redrive := []string{"SubscriptionArn", subscription, "AttributeName", "RedrivePolicy", "AttributeValue", teststack.SubscriptionRedrivePolicy("dead")}
 		for _, tt := range []struct {
 			action, right string
 			params        []string
 		}{
-			{"CreateTopic", "sqs:ReceiveMessage", teststack.NewTopic("tap", "YdbTopic", "orders")},
-			{"CreateTopic", "sqs:SendMessage", teststack.NewTopic("tap", "YdbTopic", "orders")},
-			{"CreateTopic", "sqs:SetQueueAttributes", teststack.NewTopic("tap", "YdbTopic", "orders", "Policy", topicPolicy)},
+			{"CreateTopic", "sqs:ReceiveMessage", teststack.CreateTopicParams("tap", "YdbTopic", "orders")},
+			{"CreateTopic", "sqs:SendMessage", teststack.CreateTopicParams("tap", "YdbTopic", "orders")},
+			{"CreateTopic", "sqs:SetQueueAttributes", teststack.CreateTopicParams("tap", "YdbTopic", "orders", "Policy", topicPolicy)},
 			{"AddPermission", "sqs:SetQueueAttributes", onFeed},
 			{"RemovePermission", "sqs:SetQueueAttributes", onFeed},
 			{"SetTopicAttributes", "sqs:SetQueueAttributes", append(onFeed, "AttributeName", "Policy", "AttributeValue", topicPolicy)},
 			{"Publish", "sqs:SendMessage", append(onFeed, "Message", "m")},
 			{"PublishBatch", "sqs:SendMessage", onFeed},
 			{"SetSubscriptionAttributes", "sns:Subscribe", redrive},
-			{"Subscribe", "sqs:ReceiveMessage", teststack.NewSubscription("news", "orders@new")},
+			{"Subscribe", "sqs:ReceiveMessage", teststack.SubscribeParams("news", "orders@new")},
 			{"DeleteTopic", "sqs:SetQueueAttributes", onFeed},
 		} {
 			key := "no-" + strings.TrimPrefix(tt.right, "sqs:")
-			got := s.ServeXML(s.SNSAs(key, tt.action, tt.params...))
+			got := s.DoSNS(snsAs(s, key, tt.action, tt.params...))
 			if got.Status != http.StatusForbidden || !strings.Contains(got.Text("Message"), " "+tt.right+" ") {
 				s.T.Errorf("%s without %s: %s", tt.action, tt.right, got.Outcome())
 			}
@@ -85,24 +85,24 @@ func TestRequestsNeedEachOfTheirFurtherRights(t *testing.T) {
 
 func TestDenyOfAnyUserOfATopicAppliesToTheOthers(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.WithPolicies(t, "enforce"), func(_ *testing.T, s *teststack.Stack) {
-		s.Store("shop", teststack.StatementOf("Deny", shopUser, "sqs:PurgeQueue"))
-		s.Store("shop@billing", teststack.StatementOf("Deny", shopUser, "sqs:SetQueueAttributes"), teststack.StatementOf("Deny", shopUser, "sqs:ListQueueTags"))
+	teststack.Run(t, teststack.WithPolicies(t, "enforce"), func(_ *testing.T, s *teststack.Stack) {
+		s.StoreQueue("shop", teststack.Statement("Deny", shopUser, "sqs:PurgeQueue"))
+		s.StoreQueue("shop@billing", teststack.Statement("Deny", shopUser, "sqs:SetQueueAttributes"), teststack.Statement("Deny", shopUser, "sqs:ListQueueTags"))
 		s.WantAs("SHOP", "PurgeQueue", object{"QueueUrl": "shop@billing"}, "403 explicit deny")
-		s.WantAs("SHOP", "SetQueueAttributes", teststack.ChangeOf("shop", object{"Policy": ""}), "403 explicit deny")
+		s.WantAs("SHOP", "SetQueueAttributes", teststack.SetAttributesParams("shop", object{"Policy": ""}), "403 explicit deny")
 		s.WantAs("SHOP", "ListQueueTags", object{"QueueUrl": "shop"}, "200")
 
-		s.FanOut("feed", teststack.Settings{"YdbTopic": "shop", "Policy": teststack.AccessPolicy(teststack.StatementOf("Deny", teststack.Anyone, "sns:SetTopicAttributes"))})
-		s.WantAs("ADMIN", "SetQueueAttributes", teststack.ChangeOf("shop", object{teststack.WriteSpeed: "1024"}), "403 explicit deny")
+		s.CreateSNSTopic("feed", teststack.Attributes{"YdbTopic": "shop", "Policy": teststack.Policy(teststack.Statement("Deny", teststack.AnyPrincipal, "sns:SetTopicAttributes"))})
+		s.WantAs("ADMIN", "SetQueueAttributes", teststack.SetAttributesParams("shop", object{"YdbPartitionWriteSpeedBytes": "1024"}), "403 explicit deny")
 	})
 }
 
 func TestPoliciesSeeTheTagsOfEveryRequest(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.WithPolicies(t, "enforce"), func(_ *testing.T, s *teststack.Stack) {
+	teststack.Run(t, teststack.WithPolicies(t, "enforce"), func(_ *testing.T, s *teststack.Stack) {
 		const ifProtected = `"Condition":{"ForAnyValue:StringEquals":{"aws:TagKeys":"protected"}}`
-		s.Store("q", teststack.StatementOf("Deny", teststack.Anyone, "sqs:*", ifProtected))
-		s.FanOut("t", teststack.Settings{"Policy": teststack.AccessPolicy(teststack.StatementOf("Deny", teststack.Anyone, "sns:*", ifProtected))})
+		s.StoreQueue("q", teststack.Statement("Deny", teststack.AnyPrincipal, "sqs:*", ifProtected))
+		s.CreateSNSTopic("t", teststack.Attributes{"Policy": teststack.Policy(teststack.Statement("Deny", teststack.AnyPrincipal, "sns:*", ifProtected))})
 
 		// The grant for the first key must not be reused for the second one.
 		for _, tt := range []struct{ key, want string }{{"free", "200"}, {"protected", "403"}} {
@@ -110,27 +110,27 @@ func TestPoliciesSeeTheTagsOfEveryRequest(t *testing.T) {
 			s.WantAs("ADMIN", "TagQueue", onQueue, tt.want)
 			s.WantAs("ADMIN", "UntagQueue", onQueue, tt.want)
 
-			onTopic := []string{"Name", "t", "ResourceArn", teststack.TopicPrefix + "t", "Tags.member.1.Key", tt.key, "Tags.member.1.Value", "v", "TagKeys.member.1", tt.key}
+			onTopic := []string{"Name", "t", "ResourceArn", teststack.TopicARNPrefix + "t", "Tags.member.1.Key", tt.key, "Tags.member.1.Value", "v", "TagKeys.member.1", tt.key}
 			for _, action := range []string{"TagResource", "CreateTopic", "UntagResource"} {
-				s.WantOutcome(s.SNSAs("ADMIN", action, onTopic...), tt.want)
+				s.WantSNS(snsAs(s, "ADMIN", action, onTopic...), tt.want)
 			}
 		}
 		s.WantAs("ADMIN", "CreateQueue", object{"QueueName": "q", "tags": object{"free": "v"}}, "200")
 		s.WantAs("ADMIN", "CreateQueue", object{"QueueName": "q", "tags": object{"protected": "v"}}, "403")
 
-		s.WantOutcome(s.SNSAs("ADMIN", "CreateTopic", teststack.NewTopic("invalid", "Policy", teststack.AccessPolicy(`{"Sid":"a"}`))...), "400 InvalidParameter")
+		s.WantSNS(snsAs(s, "ADMIN", "CreateTopic", teststack.CreateTopicParams("invalid", "Policy", teststack.Policy(`{"Sid":"a"}`))...), "400 InvalidParameter")
 	})
 }
 
 func TestMoveTaskUnderPolicies(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.WithPolicies(t, "enforce"), func(t *testing.T, s *teststack.Stack) {
-		s.Store("dead")
-		s.Store("jobs", teststack.StatementOf("Deny", teststack.Anyone, "sqs:SendMessage", `"Condition":{"StringNotEquals":{"aws:CalledViaLast":"sqs.amazonaws.com"}}`))
-		s.WantAs("ADMIN", "SetQueueAttributes", teststack.ChangeOf("jobs", teststack.RedriveTo("dead")), "200")
+	teststack.Run(t, teststack.WithPolicies(t, "enforce"), func(t *testing.T, s *teststack.Stack) {
+		s.StoreQueue("dead")
+		s.StoreQueue("jobs", teststack.Statement("Deny", teststack.AnyPrincipal, "sqs:SendMessage", `"Condition":{"StringNotEquals":{"aws:CalledViaLast":"sqs.amazonaws.com"}}`))
+		s.WantAs("ADMIN", "SetQueueAttributes", teststack.SetAttributesParams("jobs", teststack.RedriveTo("dead")), "200")
 
-		s.WantAs("ADMIN", "SendMessage", teststack.SendTo("jobs"), "403")
-		s.WantAs("ADMIN", "StartMessageMoveTask", object{"SourceArn": teststack.QueuePrefix + "dead"}, "200")
+		s.WantAs("ADMIN", "SendMessage", teststack.SendParams("jobs"), "403")
+		s.WantAs("ADMIN", "StartMessageMoveTask", object{"SourceArn": teststack.QueueARNPrefix + "dead"}, "200")
 		if tasks := s.Catalog.Tasks("dead"); len(tasks) != 1 || !tasks[0].Confined {
 			t.Errorf("the tasks are %+v, want one that is confined to the current sources", tasks)
 		}
@@ -139,14 +139,14 @@ func TestMoveTaskUnderPolicies(t *testing.T) {
 
 func TestRightThatCannotBeCheckedIsNotGranted(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.WithPolicies(t, "enforce"), func(t *testing.T, s *teststack.Stack) {
-		s.MakeTopic(teststack.OrdersTopic, 1, "shop")
-		s.Store("orders@billing", teststack.StatementOf("Allow", teststack.Guest, "sqs:SendMessage"))
-		s.WantAs("ADMIN", "SendMessage", teststack.SendTo("orders@billing"), "200")
-		s.MakeTopic("/local/shop", 1, "analytics")
-		s.Store("shop", teststack.StatementOf("Deny", shopUser, "sqs:SetQueueAttributes"))
+	teststack.Run(t, teststack.WithPolicies(t, "enforce"), func(t *testing.T, s *teststack.Stack) {
+		s.CreateYDBTopic("/local/orders", 1, "shop")
+		s.StoreQueue("orders@billing", teststack.Statement("Allow", teststack.GuestPrincipal, "sqs:SendMessage"))
+		s.WantAs("ADMIN", "SendMessage", teststack.SendParams("orders@billing"), "200")
+		s.CreateYDBTopic("/local/shop", 1, "analytics")
+		s.StoreQueue("shop", teststack.Statement("Deny", shopUser, "sqs:SetQueueAttributes"))
 
-		defer s.Control.Intercept(teststack.Failing("DescribeTopic", teststack.OrdersTopic))()
+		defer s.Control.Intercept(teststack.FailCalls("DescribeTopic", "/local/orders"))()
 		defer s.Control.Intercept(func(p topicd.Passing) (f topicd.Fault) {
 			if p.Method == "DescribeTopic" && p.Path == "/local/shop" {
 				f.Status = Ydb.StatusIds_UNAUTHORIZED
@@ -157,59 +157,59 @@ func TestRightThatCannotBeCheckedIsNotGranted(t *testing.T) {
 		if !s.Catalog.Has("shop") {
 			t.Error("the queue was deleted with its Deny")
 		}
-		s.WantAs("GUEST", "SendMessage", teststack.SendTo("orders@billing"), "503")
+		s.WantAs("GUEST", "SendMessage", teststack.SendParams("orders@billing"), "503")
 
 		// Only the catalog knows whether a name has a policy, or shares its topic.
-		defer s.Control.Intercept(teststack.Failing("", teststack.CatalogLog))()
-		s.WantAs("GUEST", "SendMessage", teststack.SendTo("unknown"), "503")
+		defer s.Control.Intercept(teststack.FailCalls("", teststack.CatalogTopic))()
+		s.WantAs("GUEST", "SendMessage", teststack.SendParams("unknown"), "503")
 	})
 }
 
 func TestTLSAndDeliveriesAreSecureTransports(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.WithPolicies(t, "enforce"), func(t *testing.T, s *teststack.Stack) {
-		s.Store("q", teststack.GrantToTopic("t"), teststack.StatementOf("Deny", teststack.Anyone, "sqs:SendMessage", `"Condition":{"Bool":{"aws:SecureTransport":false}}`))
-		s.WantAs("ADMIN", "SendMessage", teststack.SendTo("q"), "403")
-		r := s.SignedFor("sqs", "ADMIN", s.Request("SendMessage", teststack.SendTo("q")))
+	teststack.Run(t, teststack.WithPolicies(t, "enforce"), func(t *testing.T, s *teststack.Stack) {
+		s.StoreQueue("q", teststack.GrantToTopic("t"), teststack.Statement("Deny", teststack.AnyPrincipal, "sqs:SendMessage", `"Condition":{"Bool":{"aws:SecureTransport":false}}`))
+		s.WantAs("ADMIN", "SendMessage", teststack.SendParams("q"), "403")
+		r := s.Sign("sqs", "ADMIN", s.Request("SendMessage", teststack.SendParams("q")))
 		r.TLS = new(tls.ConnectionState)
-		s.WantOutcome(r, "200")
+		s.WantSNS(r, "200")
 
-		r = s.SignedFor("sqs", "ADMIN", s.SNSRequest("ListQueues"))
+		r = s.Sign("sqs", "ADMIN", s.SNSRequest("ListQueues"))
 		r.TLS = new(tls.ConnectionState)
-		if got := s.ServeXML(r).Text("QueueUrl"); !strings.HasPrefix(got, "https://") {
+		if got := s.DoSNS(r).Text("QueueUrl"); !strings.HasPrefix(got, "https://") {
 			t.Errorf("over TLS, the queue's URL is %q", got)
 		}
 
-		topic := s.FanOut("t", nil)
+		topic := s.CreateSNSTopic("t", nil)
 		s.SubscribeRaw(topic, "q")
-		s.WriteBodies(topic, "m")
+		s.Publish(topic, "m")
 		testcheck.Elapse(2 * time.Second)
-		s.WantOutcomes("t", "q", 1, 0, 0, 0)
+		s.WantDeliveries("t", "q", 1, 0, 0, 0)
 	})
 }
 
 func TestSubscriptionNeedsRoomForTheQueueThatItWouldCreate(t *testing.T) {
 	t.Parallel()
 	p := teststack.WithPolicies(t, "off", func(o *gateway.Options) { o.KeyLimits = map[string]gateway.KeyLimits{"SHOP": {Queues: 2}} })
-	p.Catalog = teststack.AddConsumers
-	teststack.InBubble(t, p, func(_ *testing.T, s *teststack.Stack) {
-		s.Store("shop")
-		s.Store("shop@second")
-		s.FanOut("shop-news", nil)
-		s.WantOutcome(s.SNSAs("SHOP", "Subscribe", teststack.NewSubscription("shop-news", "shop@third")...), "403")
-		s.WantOutcome(s.SNSAs("SHOP", "Subscribe", teststack.NewSubscription("shop-news", "shop@second")...), "200")
+	p.Catalog = teststack.AutoCreateConsumers
+	teststack.Run(t, p, func(_ *testing.T, s *teststack.Stack) {
+		s.StoreQueue("shop")
+		s.StoreQueue("shop@second")
+		s.CreateSNSTopic("shop-news", nil)
+		s.WantSNS(snsAs(s, "SHOP", "Subscribe", teststack.SubscribeParams("shop-news", "shop@third")...), "403")
+		s.WantSNS(snsAs(s, "SHOP", "Subscribe", teststack.SubscribeParams("shop-news", "shop@second")...), "200")
 	})
 }
 
 func TestPoliciesSeeEveryKeyOfACaller(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.WithPolicies(t, "enforce"), func(_ *testing.T, s *teststack.Stack) {
+	teststack.Run(t, teststack.WithPolicies(t, "enforce"), func(_ *testing.T, s *teststack.Stack) {
 		for key, value := range map[string]string{
 			"PrincipalArn": "arn:aws:iam::000000000000:user/GUEST", "PrincipalAccount": "000000000000", "PrincipalType": "User",
 			"username": "GUEST", "userid": "GUEST", "PrincipalIsAWSService": "false", "ViaAWSService": "false",
 			"RequestedRegion": "us-east-1", "ResourceAccount": "000000000000",
 		} {
-			s.Store("q", teststack.StatementOf("Allow", teststack.Guest, "sqs:SendMessage", onCondition("StringEquals", "aws:"+key, value)))
+			s.StoreQueue("q", teststack.Statement("Allow", teststack.GuestPrincipal, "sqs:SendMessage", onCondition("StringEquals", "aws:"+key, value)))
 			s.WantAs("GUEST", "SendMessage", object{"QueueUrl": "q", "MessageBody": key}, "200")
 		}
 	})
@@ -217,38 +217,38 @@ func TestPoliciesSeeEveryKeyOfACaller(t *testing.T) {
 
 func TestPoliciesSeeEveryKeyOfADelivery(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.Parts{Gateway: teststack.EnforcePolicies}, func(_ *testing.T, s *teststack.Stack) {
-		s.Store("q", teststack.StatementOf("Allow", teststack.Service, "sqs:SendMessage", `"Condition": {
+	teststack.Run(t, teststack.Options{Gateway: teststack.EnforcePolicies}, func(_ *testing.T, s *teststack.Stack) {
+		s.StoreQueue("q", teststack.Statement("Allow", teststack.SNSPrincipal, "sqs:SendMessage", `"Condition": {
 			"DateGreaterThan": {"aws:CurrentTime": "1999-12-31"},
 			"StringEquals": {
 				"aws:SourceAccount": "000000000000", "aws:SourceOwner": "000000000000", "aws:RequestedRegion": "us-east-1",
 				"aws:PrincipalServiceName": "sns.amazonaws.com", "aws:PrincipalIsAWSService": "true"}}`))
-		topic := s.FanOut("t", nil)
+		topic := s.CreateSNSTopic("t", nil)
 		s.SubscribeRaw(topic, "q")
-		s.WriteBodies(topic, "m")
-		s.WantBodies("q", "m")
+		s.Publish(topic, "m")
+		s.WantDrained("q", "m")
 	})
 }
 
 func TestNoPolicyGrantsCreateTopic(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.WithPolicies(t, "enforce"), func(_ *testing.T, s *teststack.Stack) {
-		s.FanOut("t", teststack.Settings{"Policy": teststack.AccessPolicy(teststack.StatementOf("Allow", shopUser, "sns:*"))})
-		s.WantOutcome(s.SNSAs("SHOP", "GetTopicAttributes", "TopicArn", teststack.TopicPrefix+"t"), "200")
-		s.WantOutcome(s.SNSAs("SHOP", "CreateTopic", teststack.NewTopic("t")...), "403")
+	teststack.Run(t, teststack.WithPolicies(t, "enforce"), func(_ *testing.T, s *teststack.Stack) {
+		s.CreateSNSTopic("t", teststack.Attributes{"Policy": teststack.Policy(teststack.Statement("Allow", shopUser, "sns:*"))})
+		s.WantSNS(snsAs(s, "SHOP", "GetTopicAttributes", "TopicArn", teststack.TopicARNPrefix+"t"), "200")
+		s.WantSNS(snsAs(s, "SHOP", "CreateTopic", teststack.CreateTopicParams("t")...), "403")
 	})
 }
 
 func TestKeyIsNotCheckedAgainstAnOutdatedCatalog(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.WithKeys(t, "off", sigv4.Key{AccessKeyID: "BILLING", Queues: []string{"orders@"}}), func(_ *testing.T, s *teststack.Stack) {
-		s.Store("orders")
-		s.WantAs("BILLING", "SendMessage", teststack.SendTo("orders@new"), "403")
+	teststack.Run(t, teststack.WithKeys(t, "off", sigv4.Key{AccessKeyID: "BILLING", Queues: []string{"orders@"}}), func(_ *testing.T, s *teststack.Stack) {
+		s.StoreQueue("orders")
+		s.WantAs("BILLING", "SendMessage", teststack.SendParams("orders@new"), "403")
 
-		defer s.Control.Intercept(teststack.Failing("", teststack.CatalogLog))()
-		s.WantAs("BILLING", "SendMessage", teststack.SendTo("orders@new"), "503")
+		defer s.Control.Intercept(teststack.FailCalls("", teststack.CatalogTopic))()
+		s.WantAs("BILLING", "SendMessage", teststack.SendParams("orders@new"), "503")
 
 		// The key alone decides on a name that it does not cover.
-		s.WantAs("BILLING", "SendMessage", teststack.SendTo("other"), "403 "+s.URLOf("other"))
+		s.WantAs("BILLING", "SendMessage", teststack.SendParams("other"), "403 "+s.QueueURL("other"))
 	})
 }

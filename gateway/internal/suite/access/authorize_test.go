@@ -36,25 +36,25 @@ func authStack(t *testing.T, change func(*gateway.Options)) *teststack.Stack {
 		{AccessKeyID: "IDLE", Secret: "hush-idle", Actions: []string{}},
 	}})
 	testcheck.Must(t, err)
-	return teststack.NewStack(t, func(o *gateway.Options) {
+	return teststack.Serve(t, teststack.Options{Gateway: func(o *gateway.Options) {
 		o.Auth = v
 		if change != nil {
 			change(o)
 		}
-	})
+	}})
 }
 
 // as signs a request with a key of the stack.
 func as(s *teststack.Stack, id string, r *http.Request, at time.Time) *http.Request {
 	s.T.Helper()
 	c := aws.Credentials{AccessKeyID: id, SecretAccessKey: "hush-" + strings.ToLower(id)}
-	testcheck.Must(s.T, awsv4.NewSigner().SignHTTP(r.Context(), c, r, teststack.DigestOf(r), "sqs", "eu-west-3", at))
+	testcheck.Must(s.T, awsv4.NewSigner().SignHTTP(r.Context(), c, r, teststack.PayloadHash(r), "sqs", "eu-west-3", at))
 	return r
 }
 
-func signedCall(s *teststack.Stack, id, action string, params object) (teststack.Reply, object) {
+func signedCall(s *teststack.Stack, id, action string, params object) (teststack.Response, object) {
 	s.T.Helper()
-	got, err := s.Send(s.T.Context(), as(s, id, s.Request(action, params), time.Now()))
+	got, err := s.Do(s.T.Context(), as(s, id, s.Request(action, params), time.Now()))
 	testcheck.Must(s.T, err)
 	var out object
 	testcheck.Must(s.T, json.Unmarshal(got.Body, &out))
@@ -102,7 +102,7 @@ func TestSignatureErrors(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			got, err := s.Send(t.Context(), test.sign(s.Request("ListQueues", object{})))
+			got, err := s.Do(t.Context(), test.sign(s.Request("ListQueues", object{})))
 			testcheck.Must(t, err)
 			var out object
 			testcheck.Must(t, json.Unmarshal(got.Body, &out))
@@ -115,7 +115,7 @@ func TestSignatureErrors(t *testing.T) {
 			if strings.Contains(teststack.Text(out["message"]), "String-to-Sign") {
 				t.Errorf("JSON shows the canonical strings: %s", got.Body)
 			}
-			got, err = s.Send(t.Context(), test.sign(s.QueryRequest("/", url.Values{"Action": {"ListQueues"}})))
+			got, err = s.Do(t.Context(), test.sign(s.QueryRequest("/", url.Values{"Action": {"ListQueues"}})))
 			testcheck.Must(t, err)
 			if got.Status != test.status || !bytes.Contains(got.Body, []byte("<Code>"+test.code+"</Code>")) {
 				t.Errorf("Query: %d %s", got.Status, got.Body)
@@ -151,7 +151,7 @@ func TestPrincipal(t *testing.T) {
 		list, _ := out["Messages"].([]any)
 		for _, m := range list {
 			m, _ := m.(object)
-			got[teststack.Text(m["Body"])] = teststack.Text(teststack.Member(m, "Attributes")["SenderId"])
+			got[teststack.Text(m["Body"])] = teststack.Text(teststack.Nested(m, "Attributes")["SenderId"])
 		}
 		if len(got) == 3 {
 			break
@@ -284,7 +284,7 @@ func TestPermissionsOfEachOperation(t *testing.T) {
 		{"SENDER", "SendMessage", object{"QueueUrl": "new", "MessageBody": "x"}, 400, "QueueDoesNotExist"},
 		{"ORDERS", "SendMessage", object{"QueueUrl": "orders-new", "MessageBody": "x"}, 200, ""},
 	} {
-		got, err := s.Send(t.Context(), as(s, tt.id, s.Request(tt.action, tt.params), time.Now()))
+		got, err := s.Do(t.Context(), as(s, tt.id, s.Request(tt.action, tt.params), time.Now()))
 		testcheck.Must(t, err)
 		if got.Status != tt.status || !bytes.Contains(got.Body, []byte(tt.says)) {
 			t.Errorf("%s by %s with %v: %d %s, want %d with %q", tt.action, tt.id, tt.params, got.Status, got.Body, tt.status, tt.says)
@@ -300,12 +300,12 @@ func TestPresignedLink(t *testing.T) {
 	r, err := http.NewRequestWithContext(t.Context(), http.MethodGet, s.URL+"/000000000000/q?Action=SendMessage&MessageBody=a+b%21&X-Amz-Expires=60", http.NoBody)
 	testcheck.Must(t, err)
 	c := aws.Credentials{AccessKeyID: "ADMIN", SecretAccessKey: "hush-admin", SessionToken: "a/b+c="}
-	link, _, err := awsv4.NewSigner().PresignHTTP(t.Context(), c, r, teststack.DigestOf(r), "sqs", "eu-west-3", time.Now().Add(-50*time.Second))
+	link, _, err := awsv4.NewSigner().PresignHTTP(t.Context(), c, r, teststack.PayloadHash(r), "sqs", "eu-west-3", time.Now().Add(-50*time.Second))
 	testcheck.Must(t, err)
-	get := func(link string) teststack.Reply {
+	get := func(link string) teststack.Response {
 		r, err := http.NewRequestWithContext(t.Context(), http.MethodGet, link, http.NoBody)
 		testcheck.Must(t, err)
-		got, err := s.Send(t.Context(), r)
+		got, err := s.Do(t.Context(), r)
 		testcheck.Must(t, err)
 		return got
 	}

@@ -17,10 +17,10 @@ func TestDefinitionNamesOnlyTheConsumersThatTheKeyMayList(t *testing.T) {
 		{AccessKeyID: "MONITOR", Secret: "hush", Actions: []string{"GetQueueAttributes"}},
 	}})
 	testcheck.Must(t, err)
-	s := teststack.NewStack(t, func(o *gateway.Options) { o.Auth = verifier })
+	s := teststack.Serve(t, teststack.Options{Gateway: func(o *gateway.Options) { o.Auth = verifier }})
 
-	s.Store("orders")
-	s.Store("orders@billing")
+	s.StoreQueue("orders")
+	s.StoreQueue("orders@billing")
 	for _, name := range []string{"books", "found", "shop"} {
 		addOrdersConsumer(s, name)
 	}

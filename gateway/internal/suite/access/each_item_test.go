@@ -16,16 +16,16 @@ import (
 
 func TestEachActionNeedsEachPartOfItsSignature(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.WithPolicies(t, "off"), func(t *testing.T, s *teststack.Stack) {
+	teststack.Run(t, teststack.WithPolicies(t, "off"), func(t *testing.T, s *teststack.Stack) {
 		check := func(action, own, other string, request func() *http.Request) {
 			for reason, r := range map[string]*http.Request{
 				"missing Authentication Token": request(),
-				"security token":               s.SignedFor(own, "UNKNOWN", request()),
+				"security token":               s.Sign(own, "UNKNOWN", request()),
 				"does not match":               as(s, "ADMIN", request(), time.Now()), // It signs with another secret.
-				"scoped to correct service":    s.SignedFor(other, "ADMIN", request()),
+				"scoped to correct service":    s.Sign(other, "ADMIN", request()),
 			} {
 				r.RequestURI = "" // A client rejects it.
-				got, err := s.Send(t.Context(), r)
+				got, err := s.Do(t.Context(), r)
 				testcheck.Must(t, err)
 				if got.Status != http.StatusForbidden || !strings.Contains(string(got.Body), reason) {
 					t.Errorf("%s: %d %s, want 403 with %q", action, got.Status, got.Body, reason)
@@ -53,10 +53,10 @@ func TestRequestNeedsItsRightOnEachQueue(t *testing.T) {
 		params object
 		queues []string
 	}{
-		"move to the sources":    {"StartMessageMoveTask", object{"SourceArn": teststack.QueuePrefix + "dead"}, append([]string{"dead"}, sources...)},
-		"move to a destination":  {"StartMessageMoveTask", object{"SourceArn": teststack.QueuePrefix + "dead", "DestinationArn": teststack.QueuePrefix + "b"}, []string{"dead", "b"}},
-		"redrive policy":         {"SetQueueAttributes", teststack.ChangeOf("a", teststack.RedriveTo("b")), []string{"a", "b"}},
-		"send to a shared topic": {"SendMessage", teststack.SendTo("orders@b"), sharing},
+		"move to the sources":    {"StartMessageMoveTask", object{"SourceArn": teststack.QueueARNPrefix + "dead"}, append([]string{"dead"}, sources...)},
+		"move to a destination":  {"StartMessageMoveTask", object{"SourceArn": teststack.QueueARNPrefix + "dead", "DestinationArn": teststack.QueueARNPrefix + "b"}, []string{"dead", "b"}},
+		"redrive policy":         {"SetQueueAttributes", teststack.SetAttributesParams("a", teststack.RedriveTo("b")), []string{"a", "b"}},
+		"send to a shared topic": {"SendMessage", teststack.SendParams("orders@b"), sharing},
 	} {
 		t.Run(name, func(t *testing.T) {
 			keys := []sigv4.Key{{AccessKeyID: "ALL", Queues: tt.queues}}
@@ -65,9 +65,9 @@ func TestRequestNeedsItsRightOnEachQueue(t *testing.T) {
 				keys = append(keys, sigv4.Key{AccessKeyID: keyWithout(queue), Queues: slices.Concat(tt.queues[:i], tt.queues[i+1:])})
 			}
 
-			teststack.InBubble(t, teststack.WithKeys(t, "enforce", keys...), func(_ *testing.T, s *teststack.Stack) {
-				s.MakeTopic(teststack.OrdersTopic, 1, "a", "b", "c")
-				s.Store("dead")
+			teststack.Run(t, teststack.WithKeys(t, "enforce", keys...), func(_ *testing.T, s *teststack.Stack) {
+				s.CreateYDBTopic("/local/orders", 1, "a", "b", "c")
+				s.StoreQueue("dead")
 				for _, source := range sources {
 					s.WantAs("ADMIN", "CreateQueue", queueWith(source, teststack.RedriveTo("dead")), "200")
 				}
@@ -78,10 +78,10 @@ func TestRequestNeedsItsRightOnEachQueue(t *testing.T) {
 
 				// The consumers of orders become queues here.
 				for _, queue := range tt.queues {
-					s.Store(queue, teststack.StatementOf("Deny", teststack.Anyone, "sqs:*"))
+					s.StoreQueue(queue, teststack.Statement("Deny", teststack.AnyPrincipal, "sqs:*"))
 					s.WantAs("ADMIN", tt.action, tt.params, "403 explicit deny")
 
-					s.Store(queue, teststack.StatementOf("Deny", teststack.Guest, "sqs:*"))
+					s.StoreQueue(queue, teststack.Statement("Deny", teststack.GuestPrincipal, "sqs:*"))
 					s.WantAs(keyWithout(queue), tt.action, tt.params, "403 AccessDenied")
 				}
 				s.WantAs("ALL", tt.action, tt.params, "200")
@@ -92,30 +92,30 @@ func TestRequestNeedsItsRightOnEachQueue(t *testing.T) {
 
 func TestBacklogInEachPartitionOfEachSourceKeepsThePeriod(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.Parts{Log: new(testcheck.Log)}, func(_ *testing.T, s *teststack.Stack) {
+	teststack.Run(t, teststack.Options{Log: new(testcheck.Log)}, func(_ *testing.T, s *teststack.Stack) {
 		const partitions = 2
 		queues := []string{"dead", "a", "b"}
 		for _, name := range queues {
-			s.MakeTopic("/local/"+name, partitions, teststack.DefaultConsumer)
+			s.CreateYDBTopic("/local/"+name, partitions, teststack.DefaultConsumer)
 		}
-		s.MustDeclare(teststack.DeclaredQueue("dead", teststack.Settings{teststack.RetentionPeriod: "3600"}))
+		s.Declare(teststack.DeclaredQueue("dead", teststack.Attributes{"MessageRetentionPeriod": "3600"}))
 		for _, source := range queues[1:] {
-			s.MustDeclare(teststack.DeclaredQueue(source, teststack.Settings{"RedrivePolicy": teststack.DeclaredRedrive("dead")}))
+			s.Declare(teststack.DeclaredQueue(source, teststack.Attributes{"RedrivePolicy": teststack.RedrivePolicy("dead", 1)}))
 		}
 
-		shorter := teststack.DeclaredQueue("dead", teststack.Settings{teststack.RetentionPeriod: "60"})
+		shorter := teststack.DeclaredQueue("dead", teststack.Attributes{"MessageRetentionPeriod": "60"})
 		for _, name := range queues {
 			for partition := range int64(partitions) {
-				s.Write("/local/"+name, partition, fmt.Sprint("shop-", partition), teststack.RawRecord("old"))
+				s.WriteRecords("/local/"+name, partition, fmt.Sprint("shop-", partition), teststack.TextRecord("old"))
 				testcheck.Elapse(10 * time.Second)
 
-				s.MustDeclare(shorter)
-				s.WantAttribute("dead", teststack.RetentionPeriod, "3600")
-				s.WantBodies(name, "old")
+				s.Declare(shorter)
+				s.WantStoredAttribute("dead", "MessageRetentionPeriod", "3600")
+				s.WantDrained(name, "old")
 			}
 		}
 
-		s.MustDeclare(shorter)
-		s.WantAttribute("dead", teststack.RetentionPeriod, "60")
+		s.Declare(shorter)
+		s.WantStoredAttribute("dead", "MessageRetentionPeriod", "60")
 	})
 }

@@ -26,7 +26,7 @@ func TestKeyLimits(t *testing.T) {
 	})
 	code := func(id, action string, params object) string {
 		t.Helper()
-		got, err := s.Send(t.Context(), as(s, id, s.Request(action, params), time.Now()))
+		got, err := s.Do(t.Context(), as(s, id, s.Request(action, params), time.Now()))
 		if err != nil {
 			return err.Error()
 		}
@@ -99,8 +99,8 @@ func TestKeyLimits(t *testing.T) {
 func TestKeyGetsItsBytesBackAfterEachRequest(t *testing.T) {
 	t.Parallel()
 	p := teststack.WithPolicies(t, "off", func(o *gateway.Options) { o.KeyLimits = map[string]gateway.KeyLimits{"SHOP": {RequestBytes: 100_000}} })
-	teststack.InBubble(t, p, func(_ *testing.T, s *teststack.Stack) {
-		s.Store("shop")
+	teststack.Run(t, p, func(_ *testing.T, s *teststack.Stack) {
+		s.StoreQueue("shop")
 		s.WantAs("SHOP", "SendMessage", object{"QueueUrl": "shop", "MessageBody": strings.Repeat("x", 100_000)}, "403 RequestThrottled")
 		for range 4 {
 			s.WantAs("SHOP", "SendMessage", object{"QueueUrl": "shop", "MessageBody": strings.Repeat("x", 30_000)}, "200")

@@ -49,9 +49,9 @@ func TestDeadLetterARNsOfOtherServers(t *testing.T) {
 	} {
 		t.Run(fmt.Sprint(tc.arn, " ", tc.strict), func(t *testing.T) {
 			t.Parallel()
-			s := teststack.NewStack(t, func(o *gateway.Options) { o.StrictARNs = tc.strict })
+			s := teststack.Serve(t, teststack.Options{Gateway: func(o *gateway.Options) { o.StrictARNs = tc.strict }})
 			source := strings.Replace(tc.arn, "dead", "work", 1)
-			dead := s.Create("dead", object{"RedriveAllowPolicy": `{"redrivePermission":"byQueue","sourceQueueArns":["` + source + `"]}`})
+			dead := s.CreateQueue("dead", object{"RedriveAllowPolicy": `{"redrivePermission":"byQueue","sourceQueueArns":["` + source + `"]}`})
 			policy := `{"deadLetterTargetArn":"` + tc.arn + `","maxReceiveCount":1}`
 			got, out := signedCall(s, "ANY", "CreateQueue", object{"QueueName": "work", "Attributes": object{"RedrivePolicy": policy, "VisibilityTimeout": "0"}})
 			if tc.reason != "" {
@@ -61,7 +61,7 @@ func TestDeadLetterARNsOfOtherServers(t *testing.T) {
 				return
 			}
 			work := teststack.Text(out["QueueUrl"])
-			stored := teststack.Member(s.Call("GetQueueAttributes", object{"QueueUrl": work, "AttributeNames": []string{"RedrivePolicy"}}), "Attributes")
+			stored := teststack.Nested(s.Call("GetQueueAttributes", object{"QueueUrl": work, "AttributeNames": []string{"RedrivePolicy"}}), "Attributes")
 			if stored["RedrivePolicy"] != policy {
 				t.Errorf("the policy is returned as %v", stored["RedrivePolicy"])
 			}
@@ -69,9 +69,9 @@ func TestDeadLetterARNsOfOtherServers(t *testing.T) {
 				t.Errorf("sources (-want +got):\n%s", diff)
 			}
 			s.Call("SendMessage", object{"QueueUrl": work, "MessageBody": "x"})
-			s.Messages(work, nil)
-			s.Messages(work, object{"WaitTimeSeconds": 0})
-			if moved := s.Messages(dead, nil); len(moved) != 1 {
+			s.Receive(work, nil)
+			s.Receive(work, object{"WaitTimeSeconds": 0})
+			if moved := s.Receive(dead, nil); len(moved) != 1 {
 				t.Errorf("the dead-letter queue has %v", moved)
 			}
 		})
@@ -83,8 +83,8 @@ func TestSQSActionSignedForSTS(t *testing.T) {
 	s := authStack(t, nil)
 	r := s.Request("ListQueues", object{})
 	key := aws.Credentials{AccessKeyID: "ADMIN", SecretAccessKey: "hush-admin"}
-	testcheck.Must(t, awsv4.NewSigner().SignHTTP(t.Context(), key, r, teststack.DigestOf(r), "sts", "eu-west-3", time.Now()))
-	got, err := s.Send(t.Context(), r)
+	testcheck.Must(t, awsv4.NewSigner().SignHTTP(t.Context(), key, r, teststack.PayloadHash(r), "sts", "eu-west-3", time.Now()))
+	got, err := s.Do(t.Context(), r)
 	if err != nil || got.Status != http.StatusForbidden || !strings.Contains(string(got.Body), "correct service: 'sqs'") {
 		t.Errorf("an SQS action that is signed for STS: %d %s, %v", got.Status, got.Body, err)
 	}
@@ -92,12 +92,12 @@ func TestSQSActionSignedForSTS(t *testing.T) {
 
 func TestMoveTaskARNOfAnotherAccount(t *testing.T) {
 	t.Parallel()
-	s := teststack.NewStack(t, func(o *gateway.Options) {
+	s := teststack.Serve(t, teststack.Options{Gateway: func(o *gateway.Options) {
 		var err error
 		o.MoveTasks, err = movetask.New(movetask.Options{Catalog: o.Catalog})
 		testcheck.Must(t, err)
-	})
-	s.Create("dead", nil)
+	}})
+	s.CreateQueue("dead", nil)
 	const missing = "The resource that you specified for the SourceArn parameter doesn't exist."
 	for name, want := range map[string]string{
 		"dead":   missing + " The ARN has the account 123456789012, but this server's account is 000000000000.",

@@ -16,14 +16,14 @@ func TestStartWarnsOfStoredPoliciesOfAnotherAccount(t *testing.T) {
 		otherARN  = `"arn:aws:sqs:us-east-1:111122223333:resource"`
 	)
 	deny := func(principal string, members ...string) string {
-		return teststack.StatementOf("Deny", principal, "*", members...)
+		return teststack.Statement("Deny", principal, "*", members...)
 	}
 	when := func(operator, key, value string) string {
-		return deny(teststack.Anyone, `"Condition":{"`+operator+`":{"`+key+`":`+value+`}}`)
+		return deny(teststack.AnyPrincipal, `"Condition":{"`+operator+`":{"`+key+`":`+value+`}}`)
 	}
 	warned := map[string]string{
-		"resource":      deny(teststack.Anyone, `"Resource":`+otherARN),
-		"not-resource":  deny(teststack.Anyone, `"NotResource":`+otherARN),
+		"resource":      deny(teststack.AnyPrincipal, `"Resource":`+otherARN),
+		"not-resource":  deny(teststack.AnyPrincipal, `"NotResource":`+otherARN),
 		"principal":     deny(`{"AWS":` + otherUser + `}`),
 		"account":       deny(`{"AWS":"111122223333"}`, `"Resource":"*"`),
 		"not-principal": `{"Effect":"Allow","Action":"*","NotPrincipal":{"AWS":` + otherUser + `}}`,
@@ -31,40 +31,40 @@ func TestStartWarnsOfStoredPoliciesOfAnotherAccount(t *testing.T) {
 		"source-owner":  when("StringEquals", "AWS:SourceOwner", `"111122223333"`),
 	}
 	quiet := map[string]string{
-		"own":           deny(shopUser, `"Resource":"`+teststack.QueuePrefix+`own"`),
+		"own":           deny(shopUser, `"Resource":"`+teststack.QueueARNPrefix+`own"`),
 		"other-region":  deny(shopUser, `"Resource":"arn:aws:sqs:eu-west-2:000000000000:other-region"`),
 		"both-accounts": deny(`{"AWS":[` + otherUser + `,"000000000000"]}`),
 		"also-anyone":   deny(`{"AWS":[` + otherUser + `,"*"]}`),
 		"any-account":   when("ArnLike", "aws:PrincipalArn", `[`+otherUser+`,"arn:aws:iam::*:user/shop"]`),
-		"cross-account": teststack.StatementOf("Allow", `{"AWS":"111122223333"}`, "*"),
+		"cross-account": teststack.Statement("Allow", `{"AWS":"111122223333"}`, "*"),
 		"tag":           when("StringEquals", "aws:ResourceTag/order", `"111122223333"`),
 	}
 
 	p := teststack.WithPolicies(t, "enforce", teststack.WithoutKeys)
-	teststack.InBubble(t, p, func(t *testing.T, s *teststack.Stack) {
+	teststack.Run(t, p, func(t *testing.T, s *teststack.Stack) {
 		for _, statements := range []map[string]string{warned, quiet} {
 			for name, statement := range statements {
-				s.Create(name, object{"Policy": teststack.AccessPolicy(statement)})
+				s.CreateQueue(name, object{"Policy": teststack.Policy(statement)})
 			}
 		}
-		s.SNS("CreateTopic", teststack.NewTopic("events", "Policy", teststack.AccessPolicy(warned["principal"]))...)
+		s.CallSNS("CreateTopic", teststack.CreateTopicParams("events", "Policy", teststack.Policy(warned["principal"]))...)
 		s.Server.LogWarnings(t.Context())
 
 		lines := p.Log.Lines("level=WARN", warning)
-		if len(lines) != len(warned)+1 || len(p.Log.Lines(warning, teststack.TopicPrefix+"events ")) != 1 {
+		if len(lines) != len(warned)+1 || len(p.Log.Lines(warning, teststack.TopicARNPrefix+"events ")) != 1 {
 			t.Errorf("want a line for the topic and for %d queues, got:\n%s", len(warned), strings.Join(lines, "\n"))
 		}
 		for name := range warned {
-			if len(p.Log.Lines(warning, teststack.QueuePrefix+name+" ")) != 1 {
+			if len(p.Log.Lines(warning, teststack.QueueARNPrefix+name+" ")) != 1 {
 				t.Errorf("the log does not name the queue %s", name)
 			}
 		}
 	})
 
 	off := teststack.WithPolicies(t, "off", teststack.WithoutKeys)
-	teststack.InBubble(t, off, func(t *testing.T, s *teststack.Stack) {
-		s.Create("resource", nil)
-		_, err := s.Catalog.SetAttributes(t.Context(), "resource", teststack.Settings{"Policy": teststack.AccessPolicy(warned["resource"])})
+	teststack.Run(t, off, func(t *testing.T, s *teststack.Stack) {
+		s.CreateQueue("resource", nil)
+		_, err := s.Catalog.SetAttributes(t.Context(), "resource", teststack.Attributes{"Policy": teststack.Policy(warned["resource"])})
 		testcheck.Must(t, err)
 
 		s.Server.LogWarnings(t.Context())

@@ -19,26 +19,26 @@ func onCondition(operator, key, value string) string {
 func TestOnlyEnforceRejectsDefectivePolicies(t *testing.T) {
 	t.Parallel()
 	defective := []string{
-		teststack.StatementOf("Allow", teststack.Anyone, "*", onCondition("DateAfter", "aws:CurrentTime", "2000")),
-		teststack.StatementOf("Allow", teststack.Anyone, "*", onCondition("IpAddress", "aws:SourceIp", "")),
-		teststack.StatementOf("Allow", teststack.Anyone, "*", `"Id":"a"`),
-		teststack.StatementOf("Allow", teststack.Anyone, "*", `"Resource":"a","NotResource":5`),
-		teststack.StatementOf("Allow", `{"*":"*"}`, "*"),
-		teststack.StatementOf("Allow", `{"AWS":null}`, "*"),
-		teststack.StatementOf("Allow", `{"AWS":"arn:aws:iam::000000000000:user/*"}`, "*"),
+		teststack.Statement("Allow", teststack.AnyPrincipal, "*", onCondition("DateAfter", "aws:CurrentTime", "2000")),
+		teststack.Statement("Allow", teststack.AnyPrincipal, "*", onCondition("IpAddress", "aws:SourceIp", "")),
+		teststack.Statement("Allow", teststack.AnyPrincipal, "*", `"Id":"a"`),
+		teststack.Statement("Allow", teststack.AnyPrincipal, "*", `"Resource":"a","NotResource":5`),
+		teststack.Statement("Allow", `{"*":"*"}`, "*"),
+		teststack.Statement("Allow", `{"AWS":null}`, "*"),
+		teststack.Statement("Allow", `{"AWS":"arn:aws:iam::000000000000:user/*"}`, "*"),
 	}
 	for mode, status := range map[string]string{"off": "200", "audit": "200", "enforce": "400"} {
 		p := teststack.WithPolicies(t, mode)
-		teststack.InBubble(t, p, func(t *testing.T, s *teststack.Stack) {
-			s.Store("old")
-			s.FanOut("old-topic", nil)
+		teststack.Run(t, p, func(t *testing.T, s *teststack.Stack) {
+			s.StoreQueue("old")
+			s.CreateSNSTopic("old-topic", nil)
 			for i, statement := range defective {
 				name := string(rune('a' + i))
-				policy := teststack.Settings{"Policy": teststack.AccessPolicy(statement)}
+				policy := teststack.Attributes{"Policy": teststack.Policy(statement)}
 				s.WantAs("ADMIN", "CreateQueue", object{"QueueName": name, "Attributes": policy}, status)
 				s.WantAs("ADMIN", "SetQueueAttributes", object{"QueueUrl": "old", "Attributes": policy}, status)
-				s.WantOutcome(s.SNSAs("ADMIN", "CreateTopic", teststack.NewTopic(name, "Policy", policy["Policy"])...), status)
-				s.WantOutcome(s.SNSAs("ADMIN", "SetTopicAttributes", "TopicArn", teststack.TopicPrefix+"old-topic", "AttributeName", "Policy", "AttributeValue", policy["Policy"]), status)
+				s.WantSNS(snsAs(s, "ADMIN", "CreateTopic", teststack.CreateTopicParams(name, "Policy", policy["Policy"])...), status)
+				s.WantSNS(snsAs(s, "ADMIN", "SetTopicAttributes", "TopicArn", teststack.TopicARNPrefix+"old-topic", "AttributeName", "Policy", "AttributeValue", policy["Policy"]), status)
 
 				queues := []gateway.Declaration{{Name: name, Attributes: policy}}
 				topics := []declared.Topic{{Name: name, Attributes: policy}}
@@ -66,24 +66,24 @@ func TestOnlyEnforceRejectsDefectivePolicies(t *testing.T) {
 
 func TestDeadLetterQueueMayAcceptOnlyQueues(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.WithPolicies(t, "enforce"), func(_ *testing.T, s *teststack.Stack) {
-		s.Store("shop-dead",
-			teststack.StatementOf("Deny", teststack.Anyone, "sqs:SendMessage", onCondition("ArnNotLike", "aws:SourceArn", teststack.QueuePrefix+"shop-j*s")),
-			teststack.StatementOf("Deny", `{"AWS":"arn:aws:iam::000000000000:user/SHOP"}`, "sqs:SendMessage"))
-		redrive := object{"RedrivePolicy": `{"deadLetterTargetArn":"` + teststack.QueuePrefix + `shop-dead","maxReceiveCount":3}`}
+	teststack.Run(t, teststack.WithPolicies(t, "enforce"), func(_ *testing.T, s *teststack.Stack) {
+		s.StoreQueue("shop-dead",
+			teststack.Statement("Deny", teststack.AnyPrincipal, "sqs:SendMessage", onCondition("ArnNotLike", "aws:SourceArn", teststack.QueueARNPrefix+"shop-j*s")),
+			teststack.Statement("Deny", `{"AWS":"arn:aws:iam::000000000000:user/SHOP"}`, "sqs:SendMessage"))
+		redrive := object{"RedrivePolicy": `{"deadLetterTargetArn":"` + teststack.QueueARNPrefix + `shop-dead","maxReceiveCount":3}`}
 		s.WantAs("SHOP", "CreateQueue", object{"QueueName": "shop-jobs", "Attributes": redrive}, "403 explicit deny")
 		s.WantAs("ADMIN", "CreateQueue", object{"QueueName": "shop-other", "Attributes": redrive}, "403 explicit deny")
 		s.WantAs("ADMIN", "CreateQueue", object{"QueueName": "shop-jobs", "Attributes": redrive}, "200")
 		s.WantAs("ADMIN", "SetQueueAttributes", object{"QueueUrl": "shop-jobs", "Attributes": redrive}, "200")
-		s.WantAs("ADMIN", "SendMessage", teststack.SendTo("shop-dead"), "403 explicit deny")
+		s.WantAs("ADMIN", "SendMessage", teststack.SendParams("shop-dead"), "403 explicit deny")
 	})
 }
 
 func TestEverySpellingOfAnARNIsDecidedAlike(t *testing.T) {
 	t.Parallel()
 	spellings := []string{
-		teststack.QueuePrefix + "jobs",
-		teststack.QueuePrefix + "jobs@ydb-sqs-consumer",
+		teststack.QueueARNPrefix + "jobs",
+		teststack.QueueARNPrefix + "jobs@ydb-sqs-consumer",
 		"arn:aws:sqs:eu-west-3:000000000000:jobs",
 		"arn:aws:sqs:elasticmq:000000000000:jobs",
 		"arn:aws-cn:sqs:eu-west-3:000000000000:jobs",
@@ -91,32 +91,32 @@ func TestEverySpellingOfAnARNIsDecidedAlike(t *testing.T) {
 		"yrn:ya:sqs:ru-central1::/v1/6//local/4/jobs/16/ydb-sqs-consumer",
 	}
 	patterns := []string{"arn:aws-us-gov:sqs:us-gov-*:*:j*", "arn:aws:*:eu-west-3:000000000000:jobs"}
-	teststack.InBubble(t, teststack.WithPolicies(t, "enforce"), func(_ *testing.T, s *teststack.Stack) {
+	teststack.Run(t, teststack.WithPolicies(t, "enforce"), func(_ *testing.T, s *teststack.Stack) {
 		for i, listed := range append(patterns, spellings...) {
 			for operator, want := range map[string]string{"ArnLike": "403", "ArnNotLike": "200"} {
 				topic := operator + string(rune('a'+i))
-				policy := teststack.AccessPolicy(teststack.StatementOf("Deny", teststack.Anyone, "sns:Subscribe", onCondition(operator, "sns:Endpoint", listed)))
-				s.WantOutcome(s.SNSAs("ADMIN", "CreateTopic", teststack.NewTopic(topic, "Policy", policy)...), "200")
+				policy := teststack.Policy(teststack.Statement("Deny", teststack.AnyPrincipal, "sns:Subscribe", onCondition(operator, "sns:Endpoint", listed)))
+				s.WantSNS(snsAs(s, "ADMIN", "CreateTopic", teststack.CreateTopicParams(topic, "Policy", policy)...), "200")
 				for _, endpoint := range spellings {
-					s.WantOutcome(s.SNSAs("ADMIN", "Subscribe", "TopicArn", teststack.TopicPrefix+topic, "Protocol", "sqs", "Endpoint", endpoint), want)
+					s.WantSNS(snsAs(s, "ADMIN", "Subscribe", "TopicArn", teststack.TopicARNPrefix+topic, "Protocol", "sqs", "Endpoint", endpoint), want)
 				}
 			}
-			s.Store("jobs", teststack.StatementOf("Deny", `{"AWS":"arn:aws-cn:iam::000000000000:user/ADMIN"}`, "sqs:SendMessage", `"Resource":"`+listed+`"`))
-			s.WantAs("ADMIN", "SendMessage", teststack.SendTo("jobs"), "403 explicit deny")
+			s.StoreQueue("jobs", teststack.Statement("Deny", `{"AWS":"arn:aws-cn:iam::000000000000:user/ADMIN"}`, "sqs:SendMessage", `"Resource":"`+listed+`"`))
+			s.WantAs("ADMIN", "SendMessage", teststack.SendParams("jobs"), "403 explicit deny")
 		}
 
 		// In an incomplete ARN, the fourth field need not be a region.
-		s.Store("jobs", teststack.StatementOf("Deny", teststack.Anyone, "*", `"Resource":"arn:aws:*:000000000000:jobs"`, onCondition("ArnLike", "aws:PrincipalArn", "arn:aws:*:user/ADMIN")))
-		s.WantAs("ADMIN", "SendMessage", teststack.SendTo("jobs"), "403 explicit deny")
+		s.StoreQueue("jobs", teststack.Statement("Deny", teststack.AnyPrincipal, "*", `"Resource":"arn:aws:*:000000000000:jobs"`, onCondition("ArnLike", "aws:PrincipalArn", "arn:aws:*:user/ADMIN")))
+		s.WantAs("ADMIN", "SendMessage", teststack.SendParams("jobs"), "403 explicit deny")
 	})
-	teststack.InBubble(t, teststack.WithPolicies(t, "enforce", func(o *gateway.Options) { o.StrictARNs = true }), func(_ *testing.T, s *teststack.Stack) {
+	teststack.Run(t, teststack.WithPolicies(t, "enforce", func(o *gateway.Options) { o.StrictARNs = true }), func(_ *testing.T, s *teststack.Stack) {
 		for resource, want := range map[string]string{
 			"arn:aws-cn:sqs:us-east-1:000000000000:jobs": "403",
 			"arn:aws:sqs:eu-west-3:000000000000:jobs":    "200",
 			"yrn:yc:ymq:ru-central1:folder:jobs":         "200",
 		} {
-			s.Store("jobs", teststack.StatementOf("Deny", teststack.Anyone, "sqs:SendMessage", `"Resource":"`+resource+`"`))
-			s.WantAs("ADMIN", "SendMessage", teststack.SendTo("jobs"), want)
+			s.StoreQueue("jobs", teststack.Statement("Deny", teststack.AnyPrincipal, "sqs:SendMessage", `"Resource":"`+resource+`"`))
+			s.WantAs("ADMIN", "SendMessage", teststack.SendParams("jobs"), want)
 		}
 	})
 }
@@ -141,11 +141,11 @@ func TestOnlyListedProxiesDescribeTheClient(t *testing.T) {
 			o.Forwarders = []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}
 			o.ImplicitForwarders = tt.implicit
 		})
-		teststack.InBubble(t, p, func(t *testing.T, s *teststack.Stack) {
-			s.Store("q",
-				teststack.StatementOf("Deny", teststack.Anyone, "*", onCondition("IpAddress", "aws:SourceIp", "203.0.113.0/24")),
-				teststack.StatementOf("Deny", teststack.Anyone, "*", onCondition("Bool", "aws:SecureTransport", "false")))
-			r := s.SignedFor("sqs", "ADMIN", s.Request("SendMessage", teststack.SendTo("q")))
+		teststack.Run(t, p, func(t *testing.T, s *teststack.Stack) {
+			s.StoreQueue("q",
+				teststack.Statement("Deny", teststack.AnyPrincipal, "*", onCondition("IpAddress", "aws:SourceIp", "203.0.113.0/24")),
+				teststack.Statement("Deny", teststack.AnyPrincipal, "*", onCondition("Bool", "aws:SecureTransport", "false")))
+			r := s.Sign("sqs", "ADMIN", s.Request("SendMessage", teststack.SendParams("q")))
 			r.RemoteAddr = "127.0.0.1:1000"
 			r.Header.Set("X-Forwarded-For", tt.address)
 			r.Header.Set("X-Forwarded-Proto", "https")
@@ -160,9 +160,9 @@ func TestOnlyListedProxiesDescribeTheClient(t *testing.T) {
 
 func TestConstantKeysAndWarnings(t *testing.T) {
 	t.Parallel()
-	policy := teststack.AccessPolicy(
-		teststack.StatementOf("Deny", teststack.Anyone, "sqs:SendMessage", `"Resource":"arn:aws:sqs:eu-west-3:000000000000:q"`, onCondition("StringNotEquals", "aws:PrincipalOrgID", "o-1")),
-		teststack.StatementOf("Deny", teststack.Anyone, "sqs:PurgeQueue", `"Sid":"foreign"`, `"Resource":"arn:aws:sqs:us-east-1:111122223333:q"`))
+	policy := teststack.Policy(
+		teststack.Statement("Deny", teststack.AnyPrincipal, "sqs:SendMessage", `"Resource":"arn:aws:sqs:eu-west-3:000000000000:q"`, onCondition("StringNotEquals", "aws:PrincipalOrgID", "o-1")),
+		teststack.Statement("Deny", teststack.AnyPrincipal, "sqs:PurgeQueue", `"Sid":"foreign"`, `"Resource":"arn:aws:sqs:us-east-1:111122223333:q"`))
 	for _, tt := range []struct {
 		keys     string
 		want     string
@@ -173,9 +173,9 @@ func TestConstantKeysAndWarnings(t *testing.T) {
 		{"aws:PrincipalOrgID=o-2", "403", 0},
 	} {
 		p := teststack.WithPolicies(t, "enforce", func(o *gateway.Options) { o.ConditionKeys = strings.Fields(tt.keys) })
-		teststack.InBubble(t, p, func(_ *testing.T, s *teststack.Stack) {
+		teststack.Run(t, p, func(_ *testing.T, s *teststack.Stack) {
 			s.WantAs("ADMIN", "CreateQueue", object{"QueueName": "q", "Attributes": object{"Policy": policy}}, "200")
-			s.WantAs("ADMIN", "SendMessage", teststack.SendTo("q"), tt.want)
+			s.WantAs("ADMIN", "SendMessage", teststack.SendParams("q"), tt.want)
 		})
 		if got := p.Log.Lines("aws:PrincipalOrgID"); len(got) != tt.warnings {
 			t.Errorf("with %q, the warnings of the key are %q", tt.keys, got)

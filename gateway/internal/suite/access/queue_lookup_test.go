@@ -22,19 +22,19 @@ func TestLookupAddsAConsumerUnderTheRulesOfCreateQueue(t *testing.T) {
 		keys(o)
 		o.KeyLimits = map[string]gateway.KeyLimits{"LIMITED": {Queues: 1}}
 	}
-	p.Catalog = teststack.AddConsumers
-	teststack.InBubble(t, p, func(t *testing.T, s *teststack.Stack) {
+	p.Catalog = teststack.AutoCreateConsumers
+	teststack.Run(t, p, func(t *testing.T, s *teststack.Stack) {
 		const missing = "400 QueueDoesNotExist"
 		const mayNotCreate = "403 AuthorizationError User: arn:aws:iam::000000000000:user/USER is not authorized to perform: sqs:CreateQueue"
-		s.MakeTopic("/local/orders", 1)
-		s.Store("jobs")
-		topic := s.FanOut("t", nil)
+		s.CreateYDBTopic("/local/orders", 1)
+		s.StoreQueue("jobs")
+		topic := s.CreateSNSTopic("t", nil)
 		s.WantAs("USER", "GetQueueUrl", object{"QueueName": "orders@a"}, missing)
-		s.WantAs("USER", "SendMessage", teststack.SendTo("orders@a"), missing)
-		s.WantAs("USER", "SetQueueAttributes", teststack.ChangeOf("jobs", teststack.RedriveTo("orders@a")), "400 does not exist")
-		s.WantOutcome(s.SNSAs("USER", "Subscribe", teststack.NewSubscription("t", "orders@a")...), mayNotCreate)
-		s.WantOutcome(s.SNSAs("USER", "Subscribe", teststack.NewSubscription("t", "jobs", "RedrivePolicy", teststack.DeadLettersTo("orders@a"))...), mayNotCreate)
-		s.WriteBodies(topic, "for nobody")
+		s.WantAs("USER", "SendMessage", teststack.SendParams("orders@a"), missing)
+		s.WantAs("USER", "SetQueueAttributes", teststack.SetAttributesParams("jobs", teststack.RedriveTo("orders@a")), "400 does not exist")
+		s.WantSNS(snsAs(s, "USER", "Subscribe", teststack.SubscribeParams("t", "orders@a")...), mayNotCreate)
+		s.WantSNS(snsAs(s, "USER", "Subscribe", teststack.SubscribeParams("t", "jobs", "RedrivePolicy", teststack.SubscriptionRedrivePolicy("orders@a"))...), mayNotCreate)
+		s.Publish(topic, "for nobody")
 		testcheck.Elapse(5 * time.Second)
 		s.WantAs("MAKER", "GetQueueUrl", object{"QueueName": "orders@a"}, missing) // It may not receive.
 		s.WantConsumers("/local/orders")
@@ -42,16 +42,16 @@ func TestLookupAddsAConsumerUnderTheRulesOfCreateQueue(t *testing.T) {
 		s.WantAs("LIMITED", "GetQueueUrl", object{"QueueName": "orders@x1"}, "200")
 		s.WantAs("LIMITED", "GetQueueUrl", object{"QueueName": "orders@x2"}, missing)
 		s.WantAs("ADMIN", "GetQueueAttributes", object{"QueueUrl": "orders@read"}, "200")
-		s.WantAs("ADMIN", "SetQueueAttributes", teststack.ChangeOf("jobs", teststack.RedriveTo("orders@dead")), "200")
-		s.FanOut("u", nil)
-		s.WantOutcome(s.SNSAs("ADMIN", "Subscribe", teststack.NewSubscription("u", "orders@subscribed")...), "200")
+		s.WantAs("ADMIN", "SetQueueAttributes", teststack.SetAttributesParams("jobs", teststack.RedriveTo("orders@dead")), "200")
+		s.CreateSNSTopic("u", nil)
+		s.WantSNS(snsAs(s, "ADMIN", "Subscribe", teststack.SubscribeParams("u", "orders@subscribed")...), "200")
 		testcheck.Must(t, s.Server.DeclareTopics(t.Context(), []declared.Topic{{Name: "v", Subscriptions: []declared.Subscription{{Queue: "orders@declared"}}}}))
 		s.WantConsumers("/local/orders", "dead", "declared", "read", "subscribed", "x1")
 
-		s.MakeTopic("/local/order.events", 1) // CreateQueue rejects this name.
+		s.CreateYDBTopic("/local/order.events", 1) // CreateQueue rejects this name.
 		s.WantAs("ADMIN", "GetQueueUrl", object{"QueueName": "order.events"}, "200")
 		s.WantAs("ADMIN", "GetQueueUrl", object{"QueueName": "absent"}, missing)
-		if s.Describe("/local/absent") != nil {
+		if s.DescribeYDBTopic("/local/absent") != nil {
 			t.Error("a lookup has created a topic")
 		}
 	})
@@ -61,15 +61,15 @@ func TestLookupAddsAConsumerUnderTheRulesOfCreateQueue(t *testing.T) {
 func TestDeliveryAddsAConsumer(t *testing.T) {
 	t.Parallel()
 	for _, keys := range []bool{false, true} {
-		teststack.InBubble(t, teststack.Parts{Catalog: teststack.AddConsumers}, func(_ *testing.T, s *teststack.Stack) {
-			topic := s.FanOut("t", nil)
+		teststack.Run(t, teststack.Options{Catalog: teststack.AutoCreateConsumers}, func(_ *testing.T, s *teststack.Stack) {
+			topic := s.CreateSNSTopic("t", nil)
 			s.SubscribeRaw(topic, "orders@late")
 			s.Catalog.RestrictLookups(keys)
-			s.MakeTopic("/local/orders", 1)
-			s.WriteBodies(topic, "published")
+			s.CreateYDBTopic("/local/orders", 1)
+			s.Publish(topic, "published")
 			testcheck.Elapse(5 * time.Second)
 			s.WantConsumers("/local/orders", "late")
-			s.WantBodies("orders@late", "published")
+			s.WantDrained("orders@late", "published")
 		})
 	}
 }

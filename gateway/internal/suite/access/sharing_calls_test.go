@@ -40,7 +40,7 @@ func (w *sharingRun) resultOf(status int, a *actor, action string, params any) r
 
 func (w *sharingRun) callSQS(a *actor, action string, params object) result {
 	s := w.stack
-	got, err := s.Send(w.t.Context(), s.SignedFor("sqs", a.name, s.Request(action, params)))
+	got, err := s.Do(w.t.Context(), s.Sign("sqs", a.name, s.Request(action, params)))
 	testcheck.Must(w.t, err)
 	res := w.resultOf(got.Status, a, action, params)
 	if len(got.Body) > 0 {
@@ -58,7 +58,7 @@ func (w *sharingRun) callSQS(a *actor, action string, params object) result {
 }
 
 func (w *sharingRun) callSNS(a *actor, action string, params ...string) result {
-	got := w.stack.ServeXML(w.stack.SNSAs(a.name, action, params...))
+	got := w.stack.DoSNS(snsAs(w.stack, a.name, action, params...))
 	res := w.resultOf(got.Status, a, action, params)
 	res.arn = got.Text("SubscriptionArn")
 	return res
@@ -95,7 +95,7 @@ func (w *sharingRun) generatePolicy(r *resource) (policy []clause, text string) 
 		principal := `{"AWS":"arn:aws:iam::000000000000:user/` + c.actor.name + `"}`
 		if !r.isTopic && w.chance(40) {
 			c = clause{deny: w.chance(15), actor: deliverer, power: writing}
-			principal = teststack.Service
+			principal = teststack.SNSPrincipal
 		}
 		members := []string{`"Sid":"` + []string{"first", "second", "third"}[i] + `"`}
 		if !r.isTopic && c.actor != deliverer && c.power == writing && w.chance(60) {
@@ -104,7 +104,7 @@ func (w *sharingRun) generatePolicy(r *resource) (policy []clause, text string) 
 			if c.deny {
 				operator = "ArnNotEquals"
 			}
-			members = append(members, `"Condition":{"`+operator+`":{"aws:SourceArn":"`+teststack.QueuePrefix+c.source+`"}}`)
+			members = append(members, `"Condition":{"`+operator+`":{"aws:SourceArn":"`+teststack.QueueARNPrefix+c.source+`"}}`)
 		}
 		action := "sqs:" + queueActions[c.power]
 		if r.isTopic {
@@ -115,9 +115,9 @@ func (w *sharingRun) generatePolicy(r *resource) (policy []clause, text string) 
 			effect = "Deny"
 		}
 		policy = append(policy, c)
-		statements = append(statements, teststack.StatementOf(effect, principal, action, members...))
+		statements = append(statements, teststack.Statement(effect, principal, action, members...))
 	}
-	return policy, teststack.AccessPolicy(statements...)
+	return policy, teststack.Policy(statements...)
 }
 
 // administer makes a call that changes a policy or a setting of r, and reports whether it succeeded.
@@ -141,7 +141,7 @@ func (w *sharingRun) create(a *actor, r *resource, joins bool, call func(attribu
 		r.policy = policy
 		r.labeled = true
 	case w.chance(30):
-		ok = w.administer(a, r, shared, "setting", func() result { return call(teststack.WriteSpeed, "2097152") })
+		ok = w.administer(a, r, shared, "setting", func() result { return call("YdbPartitionWriteSpeedBytes", "2097152") })
 	default:
 		res := call()
 		w.count("join denied", joins && res.denied)
@@ -193,7 +193,7 @@ func (w *sharingRun) createForeignTopic(a *actor) {
 		return
 	}
 	w.note("another application creates the YDB topic %s", path)
-	w.stack.MakeTopic("/local/"+path, 1)
+	w.stack.CreateYDBTopic("/local/"+path, 1)
 	w.contents[path] = nil
 	w.addQueue(a, path)
 }
@@ -219,7 +219,7 @@ func (w *sharingRun) createTopic(a *actor) {
 		if joins {
 			attributes = append(attributes, "YdbTopic", topic.path)
 		}
-		return w.callSNS(a, "CreateTopic", teststack.NewTopic(name, attributes...)...)
+		return w.callSNS(a, "CreateTopic", teststack.CreateTopicParams(name, attributes...)...)
 	})
 	if ok {
 		w.require(may, "%s added the SNS topic %s to a YDB topic that it may not read", a.name, name)
@@ -229,7 +229,7 @@ func (w *sharingRun) createTopic(a *actor) {
 
 func (w *sharingRun) set(a *actor, r *resource, name, value string) result {
 	if r.isTopic {
-		return w.callSNS(a, "SetTopicAttributes", "TopicArn", teststack.TopicPrefix+r.name, "AttributeName", name, "AttributeValue", value)
+		return w.callSNS(a, "SetTopicAttributes", "TopicArn", teststack.TopicARNPrefix+r.name, "AttributeName", name, "AttributeValue", value)
 	}
 	return w.callSQS(a, "SetQueueAttributes", object{"QueueUrl": w.spell(r), "Attributes": object{name: value}})
 }
@@ -274,7 +274,7 @@ func (w *sharingRun) challenge(r *resource) {
 
 func (w *sharingRun) setSpeed(a *actor) {
 	if r := w.anyResource(); r != nil {
-		w.administer(a, r, w.isShared(r), "setting", func() result { return w.set(a, r, teststack.WriteSpeed, "2097152") })
+		w.administer(a, r, w.isShared(r), "setting", func() result { return w.set(a, r, "YdbPartitionWriteSpeedBytes", "2097152") })
 	}
 }
 
@@ -290,7 +290,7 @@ func (w *sharingRun) permit(a *actor) {
 	}
 	ok := w.administer(a, r, w.isShared(r), "policy", func() result {
 		if r.isTopic {
-			return w.callSNS(a, action, "TopicArn", teststack.TopicPrefix+r.name, "Label", label, "AWSAccountId.member.1", "111111111111", "ActionName.member.1", "Publish")
+			return w.callSNS(a, action, "TopicArn", teststack.TopicARNPrefix+r.name, "Label", label, "AWSAccountId.member.1", "111111111111", "ActionName.member.1", "Publish")
 		}
 		return w.callSQS(a, action, object{"QueueUrl": r.name, "Label": label, "AWSAccountIds": []string{"111111111111"}, "Actions": []string{"SendMessage"}})
 	})
@@ -309,7 +309,7 @@ func (w *sharingRun) remove(a *actor) {
 	liftsDeny := w.isShared(r) && slices.ContainsFunc(r.policy, func(c clause) bool { return c.deny })
 	ok := w.administer(a, r, liftsDeny, "policy", func() result {
 		if r.isTopic {
-			return w.callSNS(a, "DeleteTopic", "TopicArn", teststack.TopicPrefix+r.name)
+			return w.callSNS(a, "DeleteTopic", "TopicArn", teststack.TopicARNPrefix+r.name)
 		}
 		return w.callSQS(a, "DeleteQueue", object{"QueueUrl": r.name})
 	})
@@ -340,7 +340,7 @@ func (w *sharingRun) setRedrive(a *actor) {
 }
 
 func (w *sharingRun) redrive(a *actor, q, target *resource) {
-	res := w.set(a, q, "RedrivePolicy", `{"deadLetterTargetArn":"`+teststack.QueuePrefix+target.name+`","maxReceiveCount":1}`)
+	res := w.set(a, q, "RedrivePolicy", `{"deadLetterTargetArn":"`+teststack.QueueARNPrefix+target.name+`","maxReceiveCount":1}`)
 	w.count("diversion denied", res.denied && w.granted(a, configuring, q) && !w.mayDivert(a, q))
 	w.count("route lacks the path", res.denied && w.granted(a, configuring, q) && w.mayDivert(a, q) && w.mayWrite(a, target) && !w.mayRedrive(a, q, target))
 	w.count("route to its own topic rejected", !res.ok && !res.denied && q.path == target.path && q.name != target.name)
@@ -375,11 +375,11 @@ func (w *sharingRun) move(a *actor) {
 	if source == nil {
 		return
 	}
-	params := object{"SourceArn": teststack.QueuePrefix + source.name, "MaxNumberOfMessagesPerSecond": 3}
+	params := object{"SourceArn": teststack.QueueARNPrefix + source.name, "MaxNumberOfMessagesPerSecond": 3}
 	var targets []*resource
 	if w.chance(50) {
 		targets = append(targets, w.queue(oneOf(w, sharingQueues...)))
-		params["DestinationArn"] = teststack.QueuePrefix + targets[0].name
+		params["DestinationArn"] = teststack.QueueARNPrefix + targets[0].name
 	} else {
 		for _, name := range sharingQueues {
 			if q := w.queue(name); q.path != source.path && w.mayKeepWriting(a, q) {
@@ -407,7 +407,7 @@ func (w *sharingRun) subscribe(a *actor) {
 		return
 	}
 	q := w.queue(oneOf(w, sharingQueues...))
-	res := w.callSNS(a, "Subscribe", teststack.NewSubscription(topic.name, q.name, "RawMessageDelivery", "true")...)
+	res := w.callSNS(a, "Subscribe", teststack.SubscribeParams(topic.name, q.name, "RawMessageDelivery", "true")...)
 	if !res.ok {
 		return
 	}
@@ -428,7 +428,7 @@ func (w *sharingRun) setDeadLetters(a *actor) {
 // divert gives a subscription a dead-letter queue.
 func (w *sharingRun) divert(a *actor, sub subscribed) {
 	q := w.queue(oneOf(w, "a@x", "b", "c", "c"))
-	res := w.callSNS(a, "SetSubscriptionAttributes", "SubscriptionArn", sub.arn, "AttributeName", "RedrivePolicy", "AttributeValue", teststack.DeadLettersTo(q.name))
+	res := w.callSNS(a, "SetSubscriptionAttributes", "SubscriptionArn", sub.arn, "AttributeName", "RedrivePolicy", "AttributeValue", teststack.SubscriptionRedrivePolicy(q.name))
 	hasTopic := a.topics == nil || slices.Contains(a.topics, sub.topic.name)
 	w.count("diversion of a subscription denied", res.denied && hasTopic && !w.mayDivert(a, sub.topic) && w.mayAskDelivery(a, q.name))
 	if !res.ok {
@@ -479,9 +479,9 @@ func (w *sharingRun) publishTo(a *actor, topic *resource) {
 	w.write(a, topic, "publish", "published to a shared topic", func(body string) result {
 		if w.chance(30) {
 			const entry = "PublishBatchRequestEntries.member.1."
-			return w.callSNS(a, "PublishBatch", "TopicArn", teststack.TopicPrefix+topic.name, entry+"Id", "a", entry+"Message", body)
+			return w.callSNS(a, "PublishBatch", "TopicArn", teststack.TopicARNPrefix+topic.name, entry+"Id", "a", entry+"Message", body)
 		}
-		return w.callSNS(a, "Publish", "TopicArn", teststack.TopicPrefix+topic.name, "Message", body)
+		return w.callSNS(a, "Publish", "TopicArn", teststack.TopicARNPrefix+topic.name, "Message", body)
 	})
 }
 

@@ -103,7 +103,7 @@ func runSharing(t *testing.T, seed uint64, hits *testfault.Hits) {
 	mode := []string{"enforce", "off", "enforce", "enforce", "audit", "enforce"}[seed%6]
 	w := &sharingRun{
 		sharingModel: sharingModel{enforced: mode == "enforce", queues: map[string]*resource{}, topics: map[string]*resource{}, routes: map[string]route{}},
-		random:       teststack.Source(seed, 0), hits: hits,
+		random:       rand.New(rand.NewPCG(seed, 0)), hits: hits,
 		contents: map[string][]string{}, written: map[string]string{},
 	}
 	t.Cleanup(func() {
@@ -121,7 +121,7 @@ func runSharing(t *testing.T, seed uint64, hits *testfault.Hits) {
 	})
 	w.addsConsumers = seed%4 < 2
 	p.Catalog = func(o *catalog.Options) { o.AutoCreateConsumer = w.addsConsumers }
-	teststack.InBubble(t, p, func(t *testing.T, s *teststack.Stack) {
+	teststack.Run(t, p, func(t *testing.T, s *teststack.Stack) {
 		w.t = t
 		w.stack = s
 		ctx, stop := context.WithCancel(t.Context())
@@ -234,12 +234,12 @@ func (w *sharingRun) observe() {
 	w.require(len(unknown) == 0, "the queues %q have appeared without a call", unknown)
 	before := maps.Clone(w.contents)
 	for _, path := range []string{"a", "b", "c", snsDirectory + "t", snsDirectory + "u"} {
-		if w.stack.Describe("/local/"+path) == nil {
+		if w.stack.DescribeYDBTopic("/local/"+path) == nil {
 			delete(w.contents, path)
 			continue
 		}
 		w.contents[path] = nil
-		for _, m := range w.stack.Read("/local/"+path, 0) {
+		for _, m := range w.stack.ReadRecords("/local/"+path, 0) {
 			w.contents[path] = append(w.contents[path], string(m.Data))
 		}
 	}

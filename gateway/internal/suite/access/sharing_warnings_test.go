@@ -16,33 +16,33 @@ import (
 
 func TestWhichPoliciesGetAWarning(t *testing.T) {
 	t.Parallel()
-	deny := func(principal, action string, members ...string) teststack.Settings {
-		return teststack.Settings{"Policy": teststack.AccessPolicy(teststack.StatementOf("Deny", principal, action, members...))}
+	deny := func(principal, action string, members ...string) teststack.Attributes {
+		return teststack.Attributes{"Policy": teststack.Policy(teststack.Statement("Deny", principal, action, members...))}
 	}
 	for name, c := range map[string]struct {
 		owner      string
-		attributes teststack.Settings
+		attributes teststack.Attributes
 		want       string
 	}{
-		"sending":                {"jobs@a", deny(teststack.Anyone, "sqs:SendMessage"), "of queue jobs@a also applies to queue jobs, SNS topic tap if"},
+		"sending":                {"jobs@a", deny(teststack.AnyPrincipal, "sqs:SendMessage"), "of queue jobs@a also applies to queue jobs, SNS topic tap if"},
 		"receiving":              {"jobs@a", deny(shopUser, "sqs:Receive*"), "of queue jobs@a also applies to queue jobs, SNS topic tap if"},
-		"purging the path":       {"jobs", deny(teststack.Anyone, "sqs:PurgeQueue"), "of queue jobs also applies to queue jobs@a if"},
-		"deliveries to the path": {"jobs", deny(teststack.Service, "sqs:SendMessage"), "of queue jobs also applies to queue jobs@a if"},
-		"publishing":             {"tap", deny(teststack.Anyone, "sns:Publish"), "of SNS topic tap also applies to queue jobs, queue jobs@a if"},
-		"a loop":                 {"jobs", teststack.Settings{"RedrivePolicy": teststack.LoopingPolicy}, "the RedrivePolicy of queue jobs has no effect"},
-		"purging a consumer":     {"jobs@a", deny(teststack.Anyone, "sqs:PurgeQueue"), ""},
-		"a consumer's delivery":  {"jobs@a", deny(teststack.Service, "sqs:SendMessage"), ""},
-		"another resource":       {"jobs@a", deny(teststack.Anyone, "sqs:*", `"Resource":"`+teststack.QueuePrefix+`alone"`), ""},
-		"an Allow":               {"jobs", teststack.Settings{"Policy": teststack.AccessPolicy(teststack.StatementOf("Allow", teststack.Anyone, "sqs:*"))}, ""},
-		"no other queue":         {"alone", deny(teststack.Anyone, "sqs:*"), ""},
-		"another topic":          {"alone", teststack.Settings{"RedrivePolicy": teststack.LoopingPolicy}, ""},
+		"purging the path":       {"jobs", deny(teststack.AnyPrincipal, "sqs:PurgeQueue"), "of queue jobs also applies to queue jobs@a if"},
+		"deliveries to the path": {"jobs", deny(teststack.SNSPrincipal, "sqs:SendMessage"), "of queue jobs also applies to queue jobs@a if"},
+		"publishing":             {"tap", deny(teststack.AnyPrincipal, "sns:Publish"), "of SNS topic tap also applies to queue jobs, queue jobs@a if"},
+		"a loop":                 {"jobs", teststack.Attributes{"RedrivePolicy": teststack.RedrivePolicy("jobs@dead", 1)}, "the RedrivePolicy of queue jobs has no effect"},
+		"purging a consumer":     {"jobs@a", deny(teststack.AnyPrincipal, "sqs:PurgeQueue"), ""},
+		"a consumer's delivery":  {"jobs@a", deny(teststack.SNSPrincipal, "sqs:SendMessage"), ""},
+		"another resource":       {"jobs@a", deny(teststack.AnyPrincipal, "sqs:*", `"Resource":"`+teststack.QueueARNPrefix+`alone"`), ""},
+		"an Allow":               {"jobs", teststack.Attributes{"Policy": teststack.Policy(teststack.Statement("Allow", teststack.AnyPrincipal, "sqs:*"))}, ""},
+		"no other queue":         {"alone", deny(teststack.AnyPrincipal, "sqs:*"), ""},
+		"another topic":          {"alone", teststack.Attributes{"RedrivePolicy": teststack.RedrivePolicy("jobs@dead", 1)}, ""},
 	} {
-		of := map[string]teststack.Settings{c.owner: c.attributes}
+		of := map[string]teststack.Attributes{c.owner: c.attributes}
 		var queues []gateway.Declaration
 		for _, queue := range []string{"jobs", "jobs@a", "alone"} {
 			queues = append(queues, gateway.Declaration{Name: queue, Attributes: of[queue]})
 		}
-		topics := []declared.Topic{{Name: "tap", Attributes: teststack.Settings{"YdbTopic": "jobs", "Policy": of["tap"]["Policy"]}}}
+		topics := []declared.Topic{{Name: "tap", Attributes: teststack.Attributes{"YdbTopic": "jobs", "Policy": of["tap"]["Policy"]}}}
 		got := gateway.DeclarationWarnings(gateway.Options{Policies: "enforce"}, queues, topics)
 		if len(got) != min(len(c.want), 1) || !strings.Contains(strings.Join(got, ""), c.want) {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)
@@ -57,36 +57,36 @@ func TestWhichPoliciesGetAWarning(t *testing.T) {
 func TestWarningsAreLoggedAndShown(t *testing.T) {
 	t.Parallel()
 	p := teststack.WithPolicies(t, "enforce", teststack.WithoutKeys)
-	teststack.InBubble(t, p, func(t *testing.T, s *teststack.Stack) {
+	teststack.Run(t, p, func(t *testing.T, s *teststack.Stack) {
 		wantLines := func(text string, want int) {
 			t.Helper()
 			if got := p.Log.Lines("level=WARN", text); len(got) != want {
 				t.Errorf("the log has %q, want %d lines with %q", got, want, text)
 			}
 		}
-		readOnly := object{"Policy": teststack.AccessPolicy(teststack.StatementOf("Deny", teststack.Anyone, "sqs:SendMessage"))}
+		readOnly := object{"Policy": teststack.Policy(teststack.Statement("Deny", teststack.AnyPrincipal, "sqs:SendMessage"))}
 		const orders = "the Deny in statement 1 of the Policy of queue orders@audit also applies to queue orders if"
-		s.Create("orders@audit", readOnly)
+		s.CreateQueue("orders@audit", readOnly)
 		wantLines("orders@audit", 0)
-		s.Create("orders", nil)
+		s.CreateQueue("orders", nil)
 		wantLines(orders, 1)
 
-		s.Create("jobs", nil)
-		s.Create("jobs@dead", nil)
-		s.SNS("CreateTopic", teststack.NewTopic("tap", "YdbTopic", "jobs")...)
-		s.SNS("SetTopicAttributes", "TopicArn", teststack.TopicPrefix+"tap", "AttributeName", "Policy", "AttributeValue", teststack.AccessPolicy(teststack.StatementOf("Deny", teststack.Anyone, "sns:Publish")))
+		s.CreateQueue("jobs", nil)
+		s.CreateQueue("jobs@dead", nil)
+		s.CallSNS("CreateTopic", teststack.CreateTopicParams("tap", "YdbTopic", "jobs")...)
+		s.CallSNS("SetTopicAttributes", "TopicArn", teststack.TopicARNPrefix+"tap", "AttributeName", "Policy", "AttributeValue", teststack.Policy(teststack.Statement("Deny", teststack.AnyPrincipal, "sns:Publish")))
 		wantLines("of SNS topic tap also applies", 1)
-		s.Call("SetQueueAttributes", teststack.ChangeOf("jobs@dead", readOnly))
+		s.Call("SetQueueAttributes", teststack.SetAttributesParams("jobs@dead", readOnly))
 		wantLines("of queue jobs@dead also applies", 1)
 
-		_, err := s.Catalog.SetAttributes(t.Context(), "jobs", teststack.Settings{"RedrivePolicy": teststack.LoopingPolicy})
+		_, err := s.Catalog.SetAttributes(t.Context(), "jobs", teststack.Attributes{"RedrivePolicy": teststack.RedrivePolicy("jobs@dead", 1)})
 		testcheck.Must(t, err)
 		s.Server.LogWarnings(t.Context())
 		wantLines(orders, 2)
 		wantLines("of SNS topic tap also applies", 2)
 		wantLines("the RedrivePolicy of queue jobs has no effect", 1)
 
-		v := s.Visit(console.Options{})
+		v := s.OpenConsole(console.Options{})
 		if page := teststack.PageText(v.Request(http.StatusOK, "/ui/queues/jobs/dead-letters", nil).Body.String()); !strings.Contains(page, "so messages stay in this queue") {
 			t.Errorf("the page of dead letters is %.900s", page)
 		}
@@ -106,13 +106,13 @@ func TestManyWarningsStaySmall(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()
 	p := teststack.WithPolicies(t, "enforce", teststack.WithoutKeys)
-	teststack.InBubble(t, p, func(t *testing.T, s *teststack.Stack) {
-		readOnly := object{"Policy": teststack.AccessPolicy(teststack.StatementOf("Deny", teststack.Anyone, "sqs:SendMessage"))}
+	teststack.Run(t, p, func(t *testing.T, s *teststack.Stack) {
+		readOnly := object{"Policy": teststack.Policy(teststack.Statement("Deny", teststack.AnyPrincipal, "sqs:SendMessage"))}
 		for _, n := range teststack.Numbers(0, 25) {
-			s.Create("orders@c"+n, readOnly)
+			s.CreateQueue("orders@c"+n, readOnly)
 		}
-		s.Create("pay", nil)
-		s.Create("pay@audit", readOnly)
+		s.CreateQueue("pay", nil)
+		s.CreateQueue("pay@audit", readOnly)
 		if got := p.Log.Lines("level=WARN", "of queue pay@audit also applies"); len(got) != 1 {
 			t.Errorf("the warning about another topic was logged as %q", got)
 		}

@@ -17,13 +17,13 @@ import (
 // Every request is served at every gateway.
 func TestAnyGatewayServes(t *testing.T) {
 	t.Parallel()
-	f := teststack.NewFleet(t, "a", "b", "c")
+	f := teststack.NewFleet(t, teststack.FleetOptions{TCP: true}, "a", "b", "c")
 	for _, fifo := range []bool{false, true} {
 		name, attributes := "std", object{}
 		if fifo {
 			name, attributes = "q.fifo", object{"FifoQueue": "true", "ContentBasedDeduplication": "true"}
 		}
-		q := f.All[0].Create(name, attributes)
+		q := f.All[0].CreateQueue(name, attributes)
 		for i, m := range f.All {
 			next, last := f.All[(i+1)%3], f.All[(i+2)%3]
 			send := object{"QueueUrl": q, "MessageBody": "from " + m.Name}
@@ -36,7 +36,7 @@ func TestAnyGatewayServes(t *testing.T) {
 					t.Errorf("%s: a message sent twice is %v and %v", name, first, again)
 				}
 			}
-			got := next.Messages(q, object{"AttributeNames": []string{"All"}})
+			got := next.Receive(q, object{"AttributeNames": []string{"All"}})
 			if len(got) != 1 || got[0]["Body"] != "from "+m.Name || got[0]["MessageId"] != first["MessageId"] {
 				t.Fatalf("%s: received %v at %s, want what was sent at %s: %v", name, got, next.Name, m.Name, first)
 			}
@@ -46,7 +46,7 @@ func TestAnyGatewayServes(t *testing.T) {
 				}
 			}
 			m.Call("ChangeMessageVisibility", object{"QueueUrl": q, "ReceiptHandle": got[0]["ReceiptHandle"], "VisibilityTimeout": 0})
-			got = last.Messages(q, nil)
+			got = last.Receive(q, nil)
 			if len(got) != 1 {
 				t.Fatalf("%s: %d messages came back", name, len(got))
 			}
@@ -54,11 +54,11 @@ func TestAnyGatewayServes(t *testing.T) {
 			if n := next.Count(q, "ApproximateNumberOfMessages"); n != 0 {
 				t.Errorf("%s: %d messages are left", name, n)
 			}
-			if code := m.Rejected("DeleteMessage", object{"QueueUrl": q, "ReceiptHandle": "nonsense"}); code != "ReceiptHandleIsInvalid" {
+			if code := m.ErrorCode("DeleteMessage", object{"QueueUrl": q, "ReceiptHandle": "nonsense"}); code != "ReceiptHandleIsInvalid" {
 				t.Errorf("%s: a bad handle at %s: %s", name, m.Name, code)
 			}
 		}
-		_, others := f.Home(name)
+		_, others := f.Owner(name)
 		for i := range 3 {
 			send := object{"QueueUrl": q, "MessageBody": fmt.Sprint("purged ", i)}
 			if fifo {
@@ -71,7 +71,7 @@ func TestAnyGatewayServes(t *testing.T) {
 			t.Errorf("%s: %d messages are left by a purge", name, n)
 		}
 		others[0].Call("DeleteQueue", object{"QueueUrl": q})
-		if code := others[1].Rejected("ReceiveMessage", object{"QueueUrl": q}); code != "AWS.SimpleQueueService.NonExistentQueue" {
+		if code := others[1].ErrorCode("ReceiveMessage", object{"QueueUrl": q}); code != "AWS.SimpleQueueService.NonExistentQueue" {
 			t.Errorf("%s: a receive of a deleted queue: %s", name, code)
 		}
 	}
@@ -81,9 +81,9 @@ func TestAnyGatewayServes(t *testing.T) {
 func TestPollsWaitAtTheOwner(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		f := teststack.NewVirtualFleet(t, "a", "b")
-		q := f.All[0].Create("polled", nil)
-		home, others := f.Home("polled")
+		f := teststack.NewFleet(t, teststack.FleetOptions{}, "a", "b")
+		q := f.All[0].CreateQueue("polled", nil)
+		home, others := f.Owner("polled")
 		for _, at := range []*teststack.FleetMember{home, others[0]} {
 			for _, from := range []*teststack.FleetMember{home, others[0]} {
 				sent := make(chan struct{})
@@ -93,7 +93,7 @@ func TestPollsWaitAtTheOwner(t *testing.T) {
 					from.Call("SendMessage", object{"QueueUrl": q, "MessageBody": "x"})
 				}()
 				began := time.Now()
-				got := at.Messages(q, nil)
+				got := at.Receive(q, nil)
 				<-sent
 				if len(got) != 1 || time.Since(began) > time.Second {
 					t.Errorf("polled at %s, sent at %s: %v after %v", at.Name, from.Name, got, time.Since(began))
@@ -108,7 +108,7 @@ func TestPollsWaitAtTheOwner(t *testing.T) {
 		defer cancel()
 		time.AfterFunc(patience, cancel)
 		began := time.Now()
-		_, err := others[0].Send(ctx, others[0].Request("ReceiveMessage", object{"QueueUrl": q, "WaitTimeSeconds": 20}))
+		_, err := others[0].Do(ctx, others[0].Request("ReceiveMessage", object{"QueueUrl": q, "WaitTimeSeconds": 20}))
 		testcheck.Must(t, err)
 		if took := time.Since(began); took != patience {
 			t.Errorf("a poll that was given up after %v ended after %v", patience, took)
@@ -116,7 +116,7 @@ func TestPollsWaitAtTheOwner(t *testing.T) {
 		// Until the cancellation reaches the owner, the poll can still take a message.
 		synctest.Wait()
 		home.Call("SendMessage", object{"QueueUrl": q, "MessageBody": "y"})
-		if got := home.Messages(q, nil); len(got) != 1 {
+		if got := home.Receive(q, nil); len(got) != 1 {
 			t.Errorf("received %v behind a poll that was given up", got)
 		}
 	})
@@ -130,24 +130,24 @@ func TestQueuesOutliveGateways(t *testing.T) {
 		"leaves": func(f *teststack.Fleet, m *teststack.FleetMember) {
 			testcheck.Must(f.T, m.Cluster.Leave(f.T.Context()))
 		},
-		"dies": func(f *teststack.Fleet, m *teststack.FleetMember) { f.Lose(m) },
+		"dies": func(f *teststack.Fleet, m *teststack.FleetMember) { f.Kill(m) },
 	} {
 		t.Run(how, func(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
-				f := teststack.NewVirtualFleet(t, "a", "b", "c")
-				q := f.All[0].Create("moves.fifo", object{"FifoQueue": "true"})
-				home, others := f.Home("moves.fifo")
+				f := teststack.NewFleet(t, teststack.FleetOptions{}, "a", "b", "c")
+				q := f.All[0].CreateQueue("moves.fifo", object{"FifoQueue": "true"})
+				home, others := f.Owner("moves.fifo")
 				send := func(m *teststack.FleetMember, id string) object {
 					return m.Call("SendMessage", object{"QueueUrl": q, "MessageBody": id, "MessageGroupId": id, "MessageDeduplicationId": id})
 				}
 				first := send(others[0], "one")
-				got := others[0].Messages(q, nil)
+				got := others[0].Receive(q, nil)
 				if len(got) != 1 {
 					t.Fatalf("received %v", got)
 				}
 				polled := make(chan []object, 1)
-				go func() { polled <- others[1].Messages(q, object{"WaitTimeSeconds": 15}) }()
+				go func() { polled <- others[1].Receive(q, object{"WaitTimeSeconds": 15}) }()
 				testcheck.Elapse(300 * time.Millisecond)
 				lose(f, home)
 				began := time.Now()
@@ -177,13 +177,13 @@ func TestQueuesOutliveGateways(t *testing.T) {
 // Invalid peer operations are rejected.
 func TestStrangeOperations(t *testing.T) {
 	t.Parallel()
-	f := teststack.NewFleet(t, "a")
+	f := teststack.NewFleet(t, teststack.FleetOptions{TCP: true}, "a")
 	for _, data := range []string{"", "x", "\xc0", "\x81\xa1k\x63", "\x81\xa1k\x01", "\x82\xa1k\x03\xa1h\x91\xa1x", "\xdd\xff\xff\xff\xff"} {
 		if response, err := f.All[0].Server.PeerHandler(t.Context(), "b", []byte(data)); err == nil {
 			t.Errorf("%q is answered: %q", data, response)
 		}
 	}
-	if got, err := f.All[0].Send(t.Context(), f.All[0].Request("ListQueues", object{})); err != nil || got.Status != http.StatusOK {
+	if got, err := f.All[0].Do(t.Context(), f.All[0].Request("ListQueues", object{})); err != nil || got.Status != http.StatusOK {
 		t.Errorf("answer %v, %v", got.Status, err)
 	}
 }
@@ -191,9 +191,9 @@ func TestStrangeOperations(t *testing.T) {
 // The admin API of every gateway reports the same members and queue owners.
 func TestOverviewOfGateways(t *testing.T) {
 	t.Parallel()
-	f := teststack.NewFleet(t, "a", "b")
+	f := teststack.NewFleet(t, teststack.FleetOptions{TCP: true}, "a", "b")
 	for i := range 20 {
-		f.All[0].Create(fmt.Sprint("q", i), nil)
+		f.All[0].CreateQueue(fmt.Sprint("q", i), nil)
 	}
 	for _, m := range f.All {
 		list, err := m.Server.Overview().Gateways(t.Context())
@@ -209,7 +209,7 @@ func TestOverviewOfGateways(t *testing.T) {
 		queues, _, err := m.Server.Overview().List(t.Context(), "", "", 100)
 		testcheck.Must(t, err)
 		for _, q := range queues {
-			if home, _ := f.Home(q.Name); q.Home != home.Name {
+			if home, _ := f.Owner(q.Name); q.Home != home.Name {
 				t.Errorf("%s says that %s is at %q, want %s", m.Name, q.Name, q.Home, home.Name)
 			}
 		}
@@ -221,13 +221,13 @@ func TestDeletionElsewhereIsQuiet(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()
 	var log testcheck.Log
-	f := teststack.NewFleetLogging(t, &log, "a", "b")
+	f := teststack.NewFleet(t, teststack.FleetOptions{TCP: true, Log: &log}, "a", "b")
 	for i := range 10 {
 		name := fmt.Sprint("gone", i)
-		q := f.All[0].Create(name, nil)
-		home, others := f.Home(name)
+		q := f.All[0].CreateQueue(name, nil)
+		home, others := f.Owner(name)
 		home.Call("SendMessage", object{"QueueUrl": q, "MessageBody": "x"})
-		if got := home.Messages(q, nil); len(got) != 1 {
+		if got := home.Receive(q, nil); len(got) != 1 {
 			t.Fatalf("received %v", got)
 		}
 		others[0].Call("DeleteQueue", object{"QueueUrl": q})
@@ -240,16 +240,16 @@ func TestDeletionElsewhereIsQuiet(t *testing.T) {
 // A long poll reports that its queue was deleted even if its gateway's catalog lags behind the owner's.
 func TestOwnerReportsDeletion(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := teststack.NewVirtualFleet(t, "a", "b")
-		q := f.All[0].Create("polled", nil)
-		home, others := f.Home("polled")
+		f := teststack.NewFleet(t, teststack.FleetOptions{}, "a", "b")
+		q := f.All[0].CreateQueue("polled", nil)
+		home, others := f.Owner("polled")
 		response := make(chan string, 1)
 		go func() {
 			defer close(response)
-			response <- others[0].Rejected("ReceiveMessage", object{"QueueUrl": q, "WaitTimeSeconds": 20})
+			response <- others[0].ErrorCode("ReceiveMessage", object{"QueueUrl": q, "WaitTimeSeconds": 20})
 		}()
 		testcheck.Sleep(time.Second)
-		others[0].Topics.Lag.Store(int64(50 * time.Millisecond))
+		others[0].YDBLink.Lag.Store(int64(50 * time.Millisecond))
 		home.Call("DeleteQueue", object{"QueueUrl": q})
 		if got := <-response; !strings.Contains(got, "NonExistentQueue") {
 			t.Errorf("the poll is answered with %s", got)
@@ -261,23 +261,23 @@ func TestOwnerReportsDeletion(t *testing.T) {
 // create or to delete.
 func TestCreateAndDeleteCatchUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := teststack.NewVirtualFleet(t, "a", "b")
+		f := teststack.NewFleet(t, teststack.FleetOptions{}, "a", "b")
 		a, behind := f.All[0], f.All[1]
-		q := a.Create("again", nil)
-		behind.Topics.Lag.Store(int64(700 * time.Millisecond))
+		q := a.CreateQueue("again", nil)
+		behind.YDBLink.Lag.Store(int64(700 * time.Millisecond))
 		deleted := make(chan struct{})
 		go func() {
 			defer close(deleted)
 			a.Call("DeleteQueue", object{"QueueUrl": q})
 		}()
 		testcheck.Sleep(100 * time.Millisecond)
-		a.Rejected("GetQueueUrl", object{"QueueName": "again"}) // its topic still exists
-		behind.Create("again", nil)
+		a.ErrorCode("GetQueueUrl", object{"QueueName": "again"}) // its topic still exists
+		behind.CreateQueue("again", nil)
 		<-deleted
 
 		a.Call("DeleteQueue", object{"QueueUrl": q})
-		a.Create("again", nil)
+		a.CreateQueue("again", nil)
 		behind.Call("DeleteQueue", object{"QueueUrl": q})
-		a.Rejected("GetQueueUrl", object{"QueueName": "again"})
+		a.ErrorCode("GetQueueUrl", object{"QueueName": "again"})
 	})
 }

@@ -14,16 +14,16 @@ func TestPollingCountsAForwardedBatchInEveryPartition(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newLateLink(t)
 		for _, name := range []string{"two", "two.fifo"} {
-			q := l.sender.Create(name, teststack.Sharded(name, 1, "YdbMinActivePartitions", "2"))
-			l.sender.SendTo(q, 0, 2, "first")
+			q := l.sender.CreateQueue(name, teststack.Sharded(name, 1, "YdbMinActivePartitions", "2"))
+			l.sender.SendToShard(q, 0, 2, "first")
 			testcheck.Elapse(teststack.CountsLag)
-			l.sender.Messages(q, object{"VisibilityTimeout": 0})
+			l.sender.Receive(q, object{"VisibilityTimeout": 0})
 			l.sender.WantVisible(q, 1)
 
 			l.control.Silence("StreamRead", "/local/"+name)
 			l.sender.Call("SendMessageBatch", object{"QueueUrl": q, "Entries": []object{
-				{"Id": "a", "MessageBody": "a", "MessageGroupId": teststack.GroupIn(0, 2)},
-				{"Id": "b", "MessageBody": "b", "MessageGroupId": teststack.GroupIn(1, 2)},
+				{"Id": "a", "MessageBody": "a", "MessageGroupId": teststack.GroupInShard(0, 2)},
+				{"Id": "b", "MessageBody": "b", "MessageGroupId": teststack.GroupInShard(1, 2)},
 			}})
 			l.sender.WantVisible(q, 3)
 		}

@@ -25,10 +25,10 @@ func delayCoordination(f *teststack.Fleet, delay time.Duration) {
 func TestFirstEntryOfANewDeploymentHasTheLatestLevel(t *testing.T) {
 	t.Parallel()
 	firstRequests := map[string]func(*teststack.Stack){
-		"sharded queue": func(s *teststack.Stack) { s.Create("q", teststack.Sharded("q", 2)) },
-		"SNS topic":     func(s *teststack.Stack) { s.FanOut("t", nil) },
+		"sharded queue": func(s *teststack.Stack) { s.CreateQueue("q", teststack.Sharded("q", 2)) },
+		"SNS topic":     func(s *teststack.Stack) { s.CreateSNSTopic("t", nil) },
 		"adopted topic": func(s *teststack.Stack) {
-			s.MakeTopic("/local/q", 1, "ydb-sqs-consumer")
+			s.CreateYDBTopic("/local/q", 1, "ydb-sqs-consumer")
 			s.Call("GetQueueUrl", object{"QueueName": "q"})
 		},
 	}
@@ -61,12 +61,12 @@ func TestFirstEntryDoesNotWaitForAnEarlierGatewayToLeave(t *testing.T) {
 		f.Add("b")
 		b := f.All[1]
 
-		code := b.Rejected("CreateQueue", object{"QueueName": "q", "Attributes": teststack.Sharded("q", 2)})
+		code := b.ErrorCode("CreateQueue", object{"QueueName": "q", "Attributes": teststack.Sharded("q", 2)})
 		if code != "InvalidAttributeValue" {
 			t.Errorf("a sharded queue beside an earlier gateway: got %s, want InvalidAttributeValue", code)
 		}
 
-		b.Create("q", nil)
+		b.CreateQueue("q", nil)
 		if level := b.Catalog.Level(); level != format.Oldest {
 			t.Errorf("the level is %d beside an earlier gateway, want %d", level, format.Oldest)
 		}

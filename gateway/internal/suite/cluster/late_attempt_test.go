@@ -3,7 +3,6 @@ package cluster_test
 import (
 	"context"
 	"log/slog"
-	"net/http"
 	"slices"
 	"strings"
 	"sync"
@@ -113,18 +112,16 @@ func newLateLink(t *testing.T) *lateLink {
 	server := testserver.Start(t, topicd.Options{})
 	l.control = server.Control
 	start := func(m lateMember) *teststack.Stack {
-		s := teststack.Parts{On: server, Catalog: func(o *catalog.Options) { o.Level = l.level }, Join: func(*ydb.Conn) *homes.Homes {
+		s := teststack.New(t, teststack.Options{SharedServer: server, Catalog: func(o *catalog.Options) { o.Level = l.level }, Join: func(*ydb.Conn) *homes.Homes {
 			h := homes.New(m, m, func(string) []byte { return nil }, slog.New(slog.DiscardHandler), nil)
 			t.Cleanup(h.Close)
 			return h
-		}, Gateway: func(o *gateway.Options) { o.PurgeCooldown = time.Minute }}.Assemble(t)
-		s.URL = "http://127.0.0.1:9324"
-		s.Client = &http.Client{Transport: teststack.Direct{s.Handler}}
+		}, Gateway: func(o *gateway.Options) { o.PurgeCooldown = time.Minute }})
 		return s
 	}
 	l.owner = start(lateMember{l, "owner", "sender"})
 	l.sender = start(lateMember{l, "sender", "owner"})
-	l.queue = l.sender.Create("q.fifo", object{"FifoQueue": "true", "ContentBasedDeduplication": "true", "VisibilityTimeout": "600"})
+	l.queue = l.sender.CreateQueue("q.fifo", object{"FifoQueue": "true", "ContentBasedDeduplication": "true", "VisibilityTimeout": "600"})
 	l.want() // The sender learns the owner's term.
 	return l
 }
@@ -160,13 +157,13 @@ func (l *lateLink) moveHome(to string) {
 	testcheck.Sleep(time.Second) // The former owner closes the queue.
 }
 
-func (l *lateLink) send(at *teststack.Stack, body string) { at.SendTo(l.queue, 0, 1, body) }
+func (l *lateLink) send(at *teststack.Stack, body string) { at.SendToShard(l.queue, 0, 1, body) }
 
 // want receives at the sender, and returns the first receipt handle.
 func (l *lateLink) want(bodies ...string) (handle string) {
 	l.t.Helper()
 	var got []string
-	for _, m := range slices.Backward(l.sender.Messages(l.queue, object{"WaitTimeSeconds": 0})) {
+	for _, m := range slices.Backward(l.sender.Receive(l.queue, object{"WaitTimeSeconds": 0})) {
 		got = append(got, teststack.Text(m["Body"]))
 		handle = teststack.Text(m["ReceiptHandle"])
 	}
@@ -212,7 +209,7 @@ func TestLateAttempt(t *testing.T) {
 			l.want("x")
 		},
 		"response to a receive": func(l *lateLink) {
-			l.queue = l.sender.Create("q", nil)
+			l.queue = l.sender.CreateQueue("q", nil)
 			l.send(l.owner, "x")
 			var response []byte
 			l.hold(1, func() {
@@ -227,10 +224,10 @@ func TestLateAttempt(t *testing.T) {
 		"send to a queue that was created again": func(l *lateLink) {
 			l.hold(1, func() {
 				l.owner.Call("DeleteQueue", object{"QueueUrl": l.queue})
-				l.owner.Create("q.fifo", object{"FifoQueue": "true"})
+				l.owner.CreateQueue("q.fifo", object{"FifoQueue": "true"})
 				l.deliver()
 			})
-			l.sender.Rejected("SendMessage", object{"QueueUrl": l.queue, "MessageBody": "x", "MessageGroupId": "g"})
+			l.sender.ErrorCode("SendMessage", object{"QueueUrl": l.queue, "MessageBody": "x", "MessageGroupId": "g"})
 			l.want()
 		},
 		"send": func(l *lateLink) {
@@ -250,7 +247,7 @@ func TestLateAttempt(t *testing.T) {
 			l.owner.Call("PurgeQueue", object{"QueueUrl": l.queue}) // It is in no cooldown.
 		},
 		"visibility whose response was lost": func(l *lateLink) {
-			l.queue = l.sender.Create("q", nil)
+			l.queue = l.sender.CreateQueue("q", nil)
 			l.send(l.sender, "x")
 			handle := l.want("x")
 			l.hold(1, func() {
@@ -274,11 +271,11 @@ func TestLateAttempt(t *testing.T) {
 			l.sender.WantFirstReceive(l.queue)
 		},
 		"receive from two partitions whose response was lost": func(l *lateLink) {
-			l.queue = l.sender.Create("two.fifo", teststack.Sharded("two.fifo", 1, "YdbMinActivePartitions", "2"))
-			l.owner.SendTo(l.queue, 0, 2, "x")
-			l.owner.SendTo(l.queue, 1, 2, "y")
+			l.queue = l.sender.CreateQueue("two.fifo", teststack.Sharded("two.fifo", 1, "YdbMinActivePartitions", "2"))
+			l.owner.SendToShard(l.queue, 0, 2, "x")
+			l.owner.SendToShard(l.queue, 1, 2, "y")
 			l.hold(1, l.deliver)
-			l.sender.Messages(l.queue, object{"MaxNumberOfMessages": 1})
+			l.sender.Receive(l.queue, object{"MaxNumberOfMessages": 1})
 			l.sender.WantFirstReceive(l.queue)
 		},
 		"receive that is canceled as it completes": func(l *lateLink) {
@@ -289,7 +286,7 @@ func TestLateAttempt(t *testing.T) {
 				defer cancel()
 
 				// The owner checks the format level between the receive and its response.
-				acknowledge := l.control.HoldAcks(l.owner.JournalOf("q.fifo"))
+				acknowledge := l.control.HoldAcks(l.owner.JournalPath("q.fifo"))
 				time.AfterFunc(time.Millisecond, func() {
 					l.onLevel.Store(&cancel)
 					acknowledge()
@@ -303,7 +300,7 @@ func TestLateAttempt(t *testing.T) {
 		"purge that was given up": func(l *lateLink) {
 			l.send(l.owner, "before")
 			l.hold(1<<20, nil)
-			if code := l.sender.Rejected("PurgeQueue", object{"QueueUrl": l.queue}); !strings.Contains(code, "ServiceUnavailable") {
+			if code := l.sender.ErrorCode("PurgeQueue", object{"QueueUrl": l.queue}); !strings.Contains(code, "ServiceUnavailable") {
 				l.t.Fatalf("the purge ends with %s", code)
 			}
 			l.send(l.owner, "after")
@@ -311,7 +308,7 @@ func TestLateAttempt(t *testing.T) {
 			l.want("after")
 		},
 		"move of a task that was canceled": func(l *lateLink) {
-			l.sender.Create("to.fifo", object{"FifoQueue": "true"})
+			l.sender.CreateQueue("to.fifo", object{"FifoQueue": "true"})
 			l.send(l.owner, "x")
 			ctx, cancel := context.WithCancel(l.t.Context())
 			defer cancel()

@@ -21,17 +21,17 @@ type lostResponse struct {
 
 func newLostResponse(t *testing.T) *lostResponse {
 	t.Helper()
-	f := teststack.NewVirtualFleet(t, "a", "b", "c")
-	q := f.All[0].Create("q", object{"VisibilityTimeout": "60"})
-	home, others := f.Home("q")
+	f := teststack.NewFleet(t, teststack.FleetOptions{}, "a", "b", "c")
+	q := f.All[0].CreateQueue("q", object{"VisibilityTimeout": "60"})
+	home, others := f.Owner("q")
 	home.Call("SendMessage", object{"QueueUrl": q, "MessageBody": "x"})
-	return &lostResponse{f, home, others[0], q, teststack.Text(others[0].Messages(q, nil)[0]["ReceiptHandle"])}
+	return &lostResponse{f, home, others[0], q, teststack.Text(others[0].Receive(q, nil)[0]["ReceiptHandle"])}
 }
 
 // lose runs ask and drops the owner's response to its operation. It runs meanwhile before the
 // operation is retried.
 func (l *lostResponse) lose(ask, meanwhile func()) {
-	defer l.Net.Way(l.home.Name, l.other.Name).Hold()()
+	defer l.Net.Link(l.home.Name, l.other.Name).Hold()()
 	responded := make(chan struct{})
 	go func() {
 		defer close(responded)
@@ -52,7 +52,7 @@ func (l *lostResponse) delete() {
 
 func (l *lostResponse) receives(want int) {
 	l.T.Helper()
-	if got := l.home.Messages(l.queue, nil); len(got) != want {
+	if got := l.home.Receive(l.queue, nil); len(got) != want {
 		l.T.Errorf("received %d messages, want %d", len(got), want)
 	}
 }
@@ -75,14 +75,14 @@ func TestLostResponse(t *testing.T) {
 		},
 		"what may have been extended is deleted": func(l *lostResponse) {
 			l.lose(func() {
-				if got := l.other.Rejected("ChangeMessageVisibility", l.change(120)); !strings.Contains(got, "ServiceUnavailable") {
+				if got := l.other.ErrorCode("ChangeMessageVisibility", l.change(120)); !strings.Contains(got, "ServiceUnavailable") {
 					l.T.Errorf("answered with %s", got)
 				}
 			}, l.delete)
 		},
 		"a purge is not refused for itself": func(l *lostResponse) {
 			l.lose(func() { l.other.Call("PurgeQueue", object{"QueueUrl": l.queue}) }, func() {})
-			if got := l.home.Rejected("PurgeQueue", object{"QueueUrl": l.queue}); !strings.Contains(got, "PurgeQueueInProgress") {
+			if got := l.home.ErrorCode("PurgeQueue", object{"QueueUrl": l.queue}); !strings.Contains(got, "PurgeQueueInProgress") {
 				l.T.Errorf("the next purge is answered with %s", got)
 			}
 		},
@@ -97,7 +97,7 @@ func TestLostResponse(t *testing.T) {
 func TestLostMoveIsInDoubt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newLostResponse(t)
-		target := l.home.Create("target", nil)
+		target := l.home.CreateQueue("target", nil)
 		for range 3 {
 			l.home.Call("SendMessage", object{"QueueUrl": l.queue, "MessageBody": "x"})
 		}

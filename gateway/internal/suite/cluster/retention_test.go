@@ -15,17 +15,17 @@ import (
 // messages stay expired, and younger ones are kept.
 func TestRetentionRaisedElsewhere(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
-		u := s.Create("orders", object{"MessageRetentionPeriod": "60", "VisibilityTimeout": "0"})
+	teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
+		u := s.CreateQueue("orders", object{"MessageRetentionPeriod": "60", "VisibilityTimeout": "0"})
 		s.Call("SendMessage", object{"QueueUrl": u, "MessageBody": "expired"})
 		testcheck.Elapse(40 * time.Second)
 		s.Call("SendMessage", object{"QueueUrl": u, "MessageBody": "kept"})
-		s.Messages(u, nil) // opens the queue
+		s.Receive(u, nil) // opens the queue
 		testcheck.Elapse(30 * time.Second)
 		_, err := s.Catalog.SetAttributes(t.Context(), "orders", map[string]string{"MessageRetentionPeriod": "3600"})
 		testcheck.Must(t, err)
 		testcheck.Elapse(2 * time.Minute)
-		if got := s.Messages(u, object{"MaxNumberOfMessages": 10}); len(got) != 1 || got[0]["Body"] != "kept" {
+		if got := s.Receive(u, object{"MaxNumberOfMessages": 10}); len(got) != 1 || got[0]["Body"] != "kept" {
 			t.Errorf("received %v, want only the younger message", got)
 		}
 	})
@@ -37,34 +37,34 @@ func TestOwnerWithAStaleCatalogExpiresNothing(t *testing.T) {
 	t.Parallel()
 	for _, opened := range []bool{true, false} {
 		synctest.Test(t, func(t *testing.T) {
-			f := teststack.NewVirtualFleet(t, "a", "b")
-			owner, others := f.Home("orders")
-			u := owner.Create("orders", object{"MessageRetentionPeriod": "60", "VisibilityTimeout": "0"})
+			f := teststack.NewFleet(t, teststack.FleetOptions{}, "a", "b")
+			owner, others := f.Owner("orders")
+			u := owner.CreateQueue("orders", object{"MessageRetentionPeriod": "60", "VisibilityTimeout": "0"})
 			owner.Call("SendMessage", object{"QueueUrl": u, "MessageBody": "expired"})
 			testcheck.Elapse(40 * time.Second)
 			owner.Call("SendMessage", object{"QueueUrl": u, "MessageBody": "kept"})
 			testcheck.Elapse(21 * time.Second)
 			if opened {
-				if got := owner.Messages(u, object{"MaxNumberOfMessages": 10}); len(got) != 1 || got[0]["Body"] != "kept" {
+				if got := owner.Receive(u, object{"MaxNumberOfMessages": 10}); len(got) != 1 || got[0]["Body"] != "kept" {
 					t.Errorf("with a readable catalog: received %v, want only the younger message", got)
 				}
 			}
-			mend := owner.Topics.Intercept(func(_ context.Context, path string, _ any) error {
+			mend := owner.YDBLink.Intercept(func(_ context.Context, path string, _ any) error {
 				if path == "/local/sqsgate/catalog" {
-					return teststack.ErrGateCut
+					return teststack.ErrLinkCut
 				}
 				return nil
 			})
 			others[0].Call("SetQueueAttributes", object{"QueueUrl": u, "Attributes": object{"MessageRetentionPeriod": "3600"}})
 			testcheck.Elapse(2 * time.Minute)
-			owner.Messages(u, nil)
+			owner.Receive(u, nil)
 			testcheck.Elapse(time.Minute)
 			if q, err := owner.Catalog.Get(t.Context(), "orders"); err != nil || q.Attributes["MessageRetentionPeriod"] != "60" {
 				t.Fatalf("the owner's catalog is not stale: %v, %v", q.Attributes, err)
 			}
 			mend()
 			testcheck.Elapse(time.Minute)
-			if got := owner.Messages(u, object{"MaxNumberOfMessages": 10}); len(got) != 1 || got[0]["Body"] != "kept" {
+			if got := owner.Receive(u, object{"MaxNumberOfMessages": 10}); len(got) != 1 || got[0]["Body"] != "kept" {
 				t.Errorf("opened early: %v: received %v, want only the younger message", opened, got)
 			}
 		})
@@ -77,9 +77,9 @@ func TestNothingExpiresWhileTheCatalogIsUnreadable(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newLateLink(t)
 		s := l.owner
-		q := s.Create("q", object{"MessageRetentionPeriod": "60"})
+		q := s.CreateQueue("q", object{"MessageRetentionPeriod": "60"})
 		s.SendGrouped(q, "a1")
-		s.Messages(q, object{"VisibilityTimeout": 0})
+		s.Receive(q, object{"VisibilityTimeout": 0})
 		testcheck.Elapse(55 * time.Second)
 		wantKept := func(want int64) {
 			t.Helper()
@@ -89,7 +89,7 @@ func TestNothingExpiresWhileTheCatalogIsUnreadable(t *testing.T) {
 			}
 		}
 
-		mend := l.control.Intercept(teststack.Failing("", teststack.CatalogLog))
+		mend := l.control.Intercept(teststack.FailCalls("", teststack.CatalogTopic))
 		wantKept(1)
 		mend()
 		wantKept(0)
@@ -99,14 +99,14 @@ func TestNothingExpiresWhileTheCatalogIsUnreadable(t *testing.T) {
 // No receive has opened the queue, so only the catalog knows what had expired.
 func TestRaisedRetentionRestoresNothingInAClosedQueue(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.Parts{}, func(_ *testing.T, s *teststack.Stack) {
-		s.Create("q", object{"MessageRetentionPeriod": "60"})
-		s.Write("/local/q", 0, "app", teststack.TextRecord("expired"))
+	teststack.Run(t, teststack.Options{}, func(_ *testing.T, s *teststack.Stack) {
+		s.CreateQueue("q", object{"MessageRetentionPeriod": "60"})
+		s.WriteRecords("/local/q", 0, "app", teststack.TextRecord("expired"))
 		testcheck.Elapse(70 * time.Second)
-		s.Write("/local/q", 0, "other", teststack.TextRecord("kept"))
+		s.WriteRecords("/local/q", 0, "other", teststack.TextRecord("kept"))
 
-		s.Call("SetQueueAttributes", teststack.ChangeOf("q", object{"MessageRetentionPeriod": "3600"}))
+		s.Call("SetQueueAttributes", teststack.SetAttributesParams("q", object{"MessageRetentionPeriod": "3600"}))
 		testcheck.Elapse(70 * time.Second)
-		s.WantBodies("q", "kept")
+		s.WantDrained("q", "kept")
 	})
 }

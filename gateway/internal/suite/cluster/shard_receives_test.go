@@ -17,24 +17,24 @@ import (
 )
 
 // distant puts the topic server further away than a receive waits for a probe.
-func distant() teststack.Parts {
-	return teststack.Parts{Server: func(o *topicd.Options) { o.Latency = 150 * time.Millisecond }}
+func distant() teststack.Options {
+	return teststack.Options{Server: func(o *topicd.Options) { o.Latency = 150 * time.Millisecond }}
 }
 
 // One consumer gets the same share from each shard, and sees every receive that counts.
 func TestSlowShardsCountOnlySeenReceives(t *testing.T) {
 	for _, name := range []string{"q", "q.fifo"} {
-		teststack.InBubble(t, distant(), func(t *testing.T, s *teststack.Stack) {
-			q := s.Create(name, teststack.Sharded(name, 4))
+		teststack.Run(t, distant(), func(t *testing.T, s *teststack.Stack) {
+			q := s.CreateQueue(name, teststack.Sharded(name, 4))
 			for i := range 4 {
-				s.SendTo(q, i, 4, fmt.Sprint(i))
+				s.SendToShard(q, i, 4, fmt.Sprint(i))
 			}
-			s.Attributes(q) // opens the shards
+			s.QueueAttributes(q) // opens the shards
 			testcheck.Elapse(2 * time.Second)
 			counts := map[string]string{}
 			for range 12 {
-				for _, m := range s.Messages(q, object{"VisibilityTimeout": 0, "AttributeNames": []string{"ApproximateReceiveCount"}}) {
-					counts[teststack.Text(m["Body"])] += teststack.Text(teststack.Member(m, "Attributes")["ApproximateReceiveCount"])
+				for _, m := range s.Receive(q, object{"VisibilityTimeout": 0, "AttributeNames": []string{"ApproximateReceiveCount"}}) {
+					counts[teststack.Text(m["Body"])] += teststack.Text(teststack.Nested(m, "Attributes")["ApproximateReceiveCount"])
 				}
 			}
 			if got := fmt.Sprint(counts); got != "map[0:123 1:123 2:123 3:123]" {
@@ -46,30 +46,30 @@ func TestSlowShardsCountOnlySeenReceives(t *testing.T) {
 
 // The owner is lost after it has journaled a lease. Another shard has a message by then.
 func TestReceiveRecoversTheLeaseOfALostShard(t *testing.T) {
-	teststack.InShardFleet(t, func(t *testing.T, f *teststack.Fleet) {
-		q := f.All[0].Create("q.fifo", teststack.Sharded("q.fifo", 3, "VisibilityTimeout", "600"))
+	teststack.RunFleet(t, func(t *testing.T, f *teststack.Fleet) {
+		q := f.All[0].CreateQueue("q.fifo", teststack.Sharded("q.fifo", 3, "VisibilityTimeout", "600"))
 		at, lost := f.ShardOwner("q.fifo", 0, 3), f.ShardOwner("q.fifo", 1, 3)
-		at.SendTo(q, 1, 3, "first")
-		at.Attributes(q)
+		at.SendToShard(q, 1, 3, "first")
+		at.QueueAttributes(q)
 		queue, _ := at.Catalog.Look("q.fifo")
-		release := f.Control.HoldAcks(journal.FlatPath(teststack.SimStateRoot, "q.fifo", queue.Consumer, queue.Incarnation))
+		release := f.Control.HoldAcks(journal.FlatPath(teststack.StateRoot, "q.fifo", queue.Consumer, queue.Incarnation))
 		ask := object{"WaitTimeSeconds": 10, "AttributeNames": []string{"ApproximateReceiveCount"}}
 		var got []object
 		var poll sync.WaitGroup
-		poll.Go(func() { got = at.Messages(q, ask) })
+		poll.Go(func() { got = at.Receive(q, ask) })
 		testcheck.Elapse(200 * time.Millisecond)
-		thaw := f.Net.Way(lost.Name, at.Name).Hold()
+		thaw := f.Net.Link(lost.Name, at.Name).Hold()
 		release()
-		at.SendTo(q, 0, 3, "other")
+		at.SendToShard(q, 0, 3, "other")
 		testcheck.Elapse(200 * time.Millisecond)
 		lost.Cluster.Close()
 		testcheck.Elapse(200 * time.Millisecond)
 		thaw()
-		f.Lose(lost)
+		f.Kill(lost)
 		poll.Wait()
 		var seen []string
-		for _, m := range slices.Concat(got, at.Messages(q, ask)) {
-			seen = append(seen, fmt.Sprint(m["Body"], " ", teststack.Member(m, "Attributes")["ApproximateReceiveCount"]))
+		for _, m := range slices.Concat(got, at.Receive(q, ask)) {
+			seen = append(seen, fmt.Sprint(m["Body"], " ", teststack.Nested(m, "Attributes")["ApproximateReceiveCount"]))
 		}
 		if fmt.Sprint(seen) != "[first 1 other 1]" {
 			t.Errorf("received %v", seen)
@@ -79,18 +79,18 @@ func TestReceiveRecoversTheLeaseOfALostShard(t *testing.T) {
 
 // Every probe of one shard takes too long, and the other shards always have messages.
 func TestDistantShardDoesNotStarve(t *testing.T) {
-	teststack.InShardFleet(t, func(t *testing.T, f *teststack.Fleet) {
-		q := f.All[0].Create("q", teststack.Sharded("q", 3))
+	teststack.RunFleet(t, func(t *testing.T, f *teststack.Fleet) {
+		q := f.All[0].CreateQueue("q", teststack.Sharded("q", 3))
 		at, far := f.ShardOwner("q", 0, 3), f.ShardOwner("q", 1, 3)
 		for i := range 45 {
-			at.SendTo(q, i%3, 3, fmt.Sprint(i%3))
+			at.SendToShard(q, i%3, 3, fmt.Sprint(i%3))
 		}
-		at.Attributes(q)
+		at.QueueAttributes(q)
 		testcheck.Elapse(time.Second)
 		served := 0
 		for range 15 {
-			time.AfterFunc(150*time.Millisecond, f.Net.Way(far.Name, at.Name).Hold())
-			if at.Messages(q, object{"MaxNumberOfMessages": 1})[0]["Body"] == "1" {
+			time.AfterFunc(150*time.Millisecond, f.Net.Link(far.Name, at.Name).Hold())
+			if at.Receive(q, object{"MaxNumberOfMessages": 1})[0]["Body"] == "1" {
 				served++
 			}
 			testcheck.Elapse(200 * time.Millisecond)
@@ -103,11 +103,11 @@ func TestDistantShardDoesNotStarve(t *testing.T) {
 
 func TestBrokenShardCountsAsEmpty(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := teststack.NewVirtualFleet(t, "a", "b")
+		f := teststack.NewFleet(t, teststack.FleetOptions{}, "a", "b")
 		s := f.All[0]
 		// broken creates a queue with two shards, and corrupts the journals of the given ones.
 		broken := func(name string, shards ...int64) string {
-			url := s.Create(name, teststack.Sharded(name, 2))
+			url := s.CreateQueue(name, teststack.Sharded(name, 2))
 			for _, shard := range shards {
 				corruptShard(s.Stack, name, shard)
 			}
@@ -115,18 +115,18 @@ func TestBrokenShardCountsAsEmpty(t *testing.T) {
 		}
 		half, whole := broken("half.fifo", 1), broken("whole.fifo", 0, 1)
 		for i, ask := range []object{{"WaitTimeSeconds": 0}, {"WaitTimeSeconds": 3}, {"ReceiveRequestAttemptId": "r"}} {
-			if got := s.Messages(half, ask); len(got) != 0 {
+			if got := s.Receive(half, ask); len(got) != 0 {
 				t.Errorf("%v: received %v", ask, got)
 			}
-			s.SendTo(half, 0, 2, fmt.Sprint(i))
+			s.SendToShard(half, 0, 2, fmt.Sprint(i))
 			began := time.Now()
-			got := s.Messages(half, ask)
+			got := s.Receive(half, ask)
 			if len(got) != 1 {
 				t.Fatalf("%v: received %v", ask, got)
 			}
 			s.Call("DeleteMessage", object{"QueueUrl": half, "ReceiptHandle": got[0]["ReceiptHandle"]})
 			ask["QueueUrl"] = whole
-			if code := s.Rejected("ReceiveMessage", ask); code != "ServiceUnavailable" {
+			if code := s.ErrorCode("ReceiveMessage", ask); code != "ServiceUnavailable" {
 				t.Errorf("%v: a receive from broken shards failed with %s", ask, code)
 			}
 			if took := time.Since(began); took > time.Second {
@@ -142,17 +142,17 @@ func TestOwnerWithoutDatabaseDelaysOnlyItsShard(t *testing.T) {
 	const consumers = 9
 	for _, latency := range []time.Duration{5 * time.Millisecond, 150 * time.Millisecond} {
 		synctest.Test(t, func(t *testing.T) {
-			f := (&teststack.Fleet{T: t, Net: teststack.NewNetwork(), Before: func() {}, Latency: latency}).Open([]string{"a", "b", "c"})
-			q := f.All[0].Create("q", teststack.Sharded("q", 3))
+			f := teststack.NewFleet(t, teststack.FleetOptions{Latency: latency}, "a", "b", "c")
+			q := f.All[0].CreateQueue("q", teststack.Sharded("q", 3))
 			at, cutOff := f.ShardOwner("q", 0, 3), f.ShardOwner("q", 1, 3)
 			for i := range 60 {
 				var entries []object
 				for id := range 10 {
-					entries = append(entries, object{"Id": fmt.Sprint(id), "MessageBody": "m", "MessageGroupId": teststack.GroupIn(i%3, 3)})
+					entries = append(entries, object{"Id": fmt.Sprint(id), "MessageBody": "m", "MessageGroupId": teststack.GroupInShard(i%3, 3)})
 				}
 				at.Call("SendMessageBatch", object{"QueueUrl": q, "Entries": entries})
 			}
-			at.Attributes(q)
+			at.QueueAttributes(q)
 			testcheck.Elapse(2 * time.Second)
 			var received atomic.Int64
 			var stop atomic.Bool
@@ -160,7 +160,7 @@ func TestOwnerWithoutDatabaseDelaysOnlyItsShard(t *testing.T) {
 			for range consumers {
 				running.Go(func() {
 					for i := 0; i < 100 && !stop.Load(); i++ {
-						got := at.Messages(q, object{"MaxNumberOfMessages": 1, "WaitTimeSeconds": 5})
+						got := at.Receive(q, object{"MaxNumberOfMessages": 1, "WaitTimeSeconds": 5})
 						received.Add(int64(len(got)))
 					}
 				})
@@ -172,7 +172,7 @@ func TestOwnerWithoutDatabaseDelaysOnlyItsShard(t *testing.T) {
 			}
 			count(8)
 			healthy := count(12)
-			reconnect := cutOff.Topics.Hold()
+			reconnect := cutOff.YDBLink.Hold()
 			count(8)
 			degraded := count(12)
 			stop.Store(true)
@@ -188,13 +188,13 @@ func TestOwnerWithoutDatabaseDelaysOnlyItsShard(t *testing.T) {
 // The first poll is busy with shards that are still loading, while the second skips them and begins to wait.
 func TestSlowShardsKeepTheOrderOfLongPolls(t *testing.T) {
 	for _, first := range []object{{"WaitTimeSeconds": 20}, {"WaitTimeSeconds": 20, "ReceiveRequestAttemptId": "r"}} {
-		teststack.InBubble(t, distant(), func(t *testing.T, s *teststack.Stack) {
-			q := s.Create("q.fifo", teststack.Sharded("q.fifo", 3))
+		teststack.Run(t, distant(), func(t *testing.T, s *teststack.Stack) {
+			q := s.CreateQueue("q.fifo", teststack.Sharded("q.fifo", 3))
 
 			var polls sync.WaitGroup
 			for i, request := range []object{first, {"WaitTimeSeconds": 20}} {
 				polls.Go(func() {
-					if got := s.Messages(q, request); len(got) != 1 || got[0]["Body"] != fmt.Sprint(i) {
+					if got := s.Receive(q, request); len(got) != 1 || got[0]["Body"] != fmt.Sprint(i) {
 						t.Errorf("poll %d, %v: received %v, want message %d", i, request, got, i)
 					}
 				})
@@ -203,7 +203,7 @@ func TestSlowShardsKeepTheOrderOfLongPolls(t *testing.T) {
 
 			for i := range 2 {
 				testcheck.Elapse(5 * time.Second)
-				s.SendTo(q, i, 3, fmt.Sprint(i))
+				s.SendToShard(q, i, 3, fmt.Sprint(i))
 			}
 			polls.Wait()
 		})

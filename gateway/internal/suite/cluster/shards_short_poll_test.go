@@ -31,11 +31,11 @@ func withThrottledShards(t *testing.T, test func(t *testing.T, s *teststack.Stac
 // openThrottledQueue starts the named gateways under a read quota, and opens a sharded queue through the first one.
 func openThrottledQueue(t *testing.T, shards int, gateways ...string) (first *teststack.FleetMember, q string) {
 	t.Helper()
-	f := &teststack.Fleet{T: t, Net: teststack.NewNetwork(), Before: func() {}, Profile: topicd.ProfileStrict, ReadQuota: true}
-	first = f.Open(gateways).All[0]
+	f := teststack.NewFleet(t, teststack.FleetOptions{Profile: topicd.ProfileStrict, ReadQuota: true}, gateways...)
+	first = f.All[0]
 
-	q = first.Create("q", teststack.Sharded("q", shards, "YdbMaxActivePartitions", strconv.Itoa(shards), "YdbPartitionWriteSpeedBytes", "131072"))
-	first.Messages(q, object{"WaitTimeSeconds": 1})
+	q = first.CreateQueue("q", teststack.Sharded("q", shards, "YdbMaxActivePartitions", strconv.Itoa(shards), "YdbPartitionWriteSpeedBytes", "131072"))
+	first.Receive(q, object{"WaitTimeSeconds": 1})
 	return first, q
 }
 
@@ -45,7 +45,7 @@ func sendBacklog(s *teststack.Stack, q string, shard, count, delaySeconds int) {
 	for range count {
 		s.Call("SendMessage", object{
 			"QueueUrl": q, "MessageBody": strings.Repeat("x", 64<<10),
-			"MessageGroupId": teststack.GroupIn(shard, throttledShards), "DelaySeconds": delaySeconds,
+			"MessageGroupId": teststack.GroupInShard(shard, throttledShards), "DelaySeconds": delaySeconds,
 		})
 	}
 }
@@ -54,7 +54,7 @@ func sendBacklog(s *teststack.Stack, q string, shard, count, delaySeconds int) {
 func timeShortPoll(s *teststack.Stack, q string) (found int, took time.Duration) {
 	s.T.Helper()
 	began := time.Now()
-	got := s.Messages(q, object{"WaitTimeSeconds": 0})
+	got := s.Receive(q, object{"WaitTimeSeconds": 0})
 	return len(got), time.Since(began)
 }
 
@@ -64,7 +64,7 @@ func TestShortPollsDrainThrottledShards(t *testing.T) {
 		const count = 30
 		for shard := range throttledShards {
 			sendBacklog(s, q, shard, count, 0)
-			if got := len(s.TakeAll(q)); got != count {
+			if got := len(s.DrainNow(q)); got != count {
 				t.Fatalf("a short poll was empty after %d of the %d messages of shard %d", got, count, shard)
 			}
 		}
@@ -98,14 +98,14 @@ func TestOwnersLearnThatAShortPollsClientHasLeft(t *testing.T) {
 	testsize.Slow(t)
 	for _, shards := range []int{1, throttledShards} {
 		synctest.Test(t, func(t *testing.T) {
-			f := &teststack.Fleet{T: t, Net: teststack.NewNetwork(), Before: func() {}, Profile: topicd.ProfileStrict, ReadQuota: true}
-			f = f.Open([]string{"a", "b"})
-			q := f.All[0].Create("q", teststack.Sharded("q", shards, "YdbMaxActivePartitions", strconv.Itoa(shards), "YdbPartitionWriteSpeedBytes", "131072"))
-			f.All[0].Messages(q, object{"WaitTimeSeconds": 1})
+			f := teststack.NewFleet(t, teststack.FleetOptions{Profile: topicd.ProfileStrict, ReadQuota: true}, "a", "b")
+			f = f
+			q := f.All[0].CreateQueue("q", teststack.Sharded("q", shards, "YdbMaxActivePartitions", strconv.Itoa(shards), "YdbPartitionWriteSpeedBytes", "131072"))
+			f.All[0].Receive(q, object{"WaitTimeSeconds": 1})
 
 			s := f.All[0].Stack
 			if shards == 1 {
-				_, others := f.Home("q")
+				_, others := f.Owner("q")
 				s = others[0].Stack
 			}
 			sendBacklog(s, q, 0, 120, 900)
@@ -114,7 +114,7 @@ func TestOwnersLearnThatAShortPollsClientHasLeft(t *testing.T) {
 			defer cancel()
 			var first sync.WaitGroup
 			defer first.Wait()
-			first.Go(func() { _, _ = s.Send(ctx, s.Request("ReceiveMessage", object{"QueueUrl": q})) }) // It times out.
+			first.Go(func() { _, _ = s.Do(ctx, s.Request("ReceiveMessage", object{"QueueUrl": q})) }) // It times out.
 			<-ctx.Done()
 			synctest.Wait()
 
@@ -130,8 +130,8 @@ func TestBacklogOfOneShardDoesNotDelayAnother(t *testing.T) {
 	withThrottledShards(t, func(t *testing.T, s *teststack.Stack, q string) {
 		sendBacklog(s, q, 0, 120, 900)
 		sendBacklog(s, q, 1, 20, 900)
-		s.SendTo(q, 1, throttledShards, "behind 5 s of reading")
-		s.SendTo(q, 2, throttledShards, "visible")
+		s.SendToShard(q, 1, throttledShards, "behind 5 s of reading")
+		s.SendToShard(q, 2, throttledShards, "visible")
 
 		for _, limit := range []time.Duration{throttledShards * 200 * time.Millisecond, 6 * time.Second} {
 			if found, took := timeShortPoll(s, q); found != 1 || took > limit {
@@ -162,7 +162,7 @@ func TestThrottledShardsDelayOnlyOneShortPoll(t *testing.T) {
 		timeShortPoll(s, q)
 
 		for range throttledShards { // Each poll begins at another shard.
-			s.SendTo(q, 2, throttledShards, "visible")
+			s.SendToShard(q, 2, throttledShards, "visible")
 			if found, took := timeShortPoll(s, q); found != 1 || took >= 200*time.Millisecond {
 				t.Errorf("found %d messages after %v, want one at once", found, took)
 			}
@@ -172,7 +172,7 @@ func TestThrottledShardsDelayOnlyOneShortPoll(t *testing.T) {
 
 // failFirstPartition ends the read sessions of a topic, and lets none open for partition 0.
 func failFirstPartition(f *teststack.Fleet, topic string) (undo func()) {
-	defer teststack.ASecond() // A send whose session ends would need a read to find its message.
+	defer teststack.SleepSecond() // A send whose session ends would need a read to find its message.
 	defer f.Control.KillSessions(topic)
 	return f.Control.Intercept(func(p topicd.Passing) topicd.Fault {
 		m, _ := p.Message.(*Ydb_Topic.StreamReadMessage_FromServer)
@@ -188,19 +188,19 @@ func TestShortPollsWaitOnceForAnUnreadableShard(t *testing.T) {
 	t.Parallel()
 	for gateway := range 2 {
 		synctest.Test(t, func(t *testing.T) {
-			f := teststack.NewVirtualFleet(t, "a", "b")
+			f := teststack.NewFleet(t, teststack.FleetOptions{}, "a", "b")
 			s := f.All[gateway]
-			q := s.Create("q.fifo", teststack.Sharded("q.fifo", 2))
-			s.Messages(q, object{"WaitTimeSeconds": 1})
+			q := s.CreateQueue("q.fifo", teststack.Sharded("q.fifo", 2))
+			s.Receive(q, object{"WaitTimeSeconds": 1})
 
 			time.AfterFunc(3*time.Second, failFirstPartition(f, "/local/q.fifo"))
-			s.SendTo(q, 0, 2, "behind a short fault")
-			if got := s.TakeAll(q); len(got) != 1 {
+			s.SendToShard(q, 0, 2, "behind a short fault")
+			if got := s.DrainNow(q); len(got) != 1 {
 				t.Errorf("the drain got %q, want one message", got)
 			}
 
 			defer failFirstPartition(f, "/local/q.fifo")()
-			s.SendTo(q, 0, 2, "behind a lasting fault")
+			s.SendToShard(q, 0, 2, "behind a lasting fault")
 			timeShortPoll(s.Stack, q)
 			if found, took := timeShortPoll(s.Stack, q); found > 0 || took > 500*time.Millisecond {
 				t.Errorf("the second poll found %d messages after %v", found, took)

@@ -2,7 +2,6 @@ package cluster_test
 
 import (
 	"fmt"
-	"net/http"
 	"slices"
 	"strings"
 	"sync"
@@ -33,9 +32,9 @@ func uncommitted(s *teststack.Stack, name string) (n int64, err error) {
 
 func TestShardsAttribute(t *testing.T) {
 	t.Parallel()
-	s := teststack.NewStack(t, nil)
-	s.Create("whole", nil)
-	q := s.Create("q", teststack.Sharded("q", 4))
+	s := teststack.Serve(t, teststack.Options{})
+	s.CreateQueue("whole", nil)
+	q := s.CreateQueue("q", teststack.Sharded("q", 4))
 	for _, c := range []struct {
 		action string
 		params object
@@ -50,25 +49,25 @@ func TestShardsAttribute(t *testing.T) {
 		{"CreateQueue", object{"QueueName": "q", "Attributes": teststack.Sharded("q", 2)}, "different value for attribute YdbShards"},
 		{"SetQueueAttributes", object{"QueueUrl": q, "Attributes": teststack.Sharded("q", 2)}, "fixed at 4"},
 	} {
-		got, err := s.Send(t.Context(), s.Request(c.action, c.params))
+		got, err := s.Do(t.Context(), s.Request(c.action, c.params))
 		if err != nil || got.Status != 400 || !strings.Contains(string(got.Body), c.want) {
 			t.Errorf("%s %v: %d %s, %v; want %q", c.action, c.params, got.Status, got.Body, err, c.want)
 		}
 	}
 	s.Call("SetQueueAttributes", object{"QueueUrl": q, "Attributes": teststack.Sharded("q", 4)})
-	if got := teststack.Member(s.Call("GetQueueAttributes", object{"QueueUrl": q, "AttributeNames": []string{"YdbShards"}}), "Attributes"); got["YdbShards"] != "4" {
+	if got := teststack.Nested(s.Call("GetQueueAttributes", object{"QueueUrl": q, "AttributeNames": []string{"YdbShards"}}), "Attributes"); got["YdbShards"] != "4" {
 		t.Errorf("attributes %v", got)
 	}
 	if names := s.Catalog.List("", "", 10); len(names) != 2 {
 		t.Errorf("the queues are %v", names)
 	}
 	// A second queue on the topic may divide it differently.
-	other := s.Create("q@other", teststack.Sharded("q", 2))
+	other := s.CreateQueue("q@other", teststack.Sharded("q", 2))
 	for i := range 4 {
-		s.SendTo(q, i, 4, fmt.Sprint(i))
+		s.SendToShard(q, i, 4, fmt.Sprint(i))
 	}
 	for _, url := range []string{q, other} {
-		if got := slices.Sorted(slices.Values(s.TakeAll(url))); fmt.Sprint(got) != "[0 1 2 3]" {
+		if got := slices.Sorted(slices.Values(s.DrainNow(url))); fmt.Sprint(got) != "[0 1 2 3]" {
 			t.Errorf("%s has %v", url, got)
 		}
 	}
@@ -76,18 +75,18 @@ func TestShardsAttribute(t *testing.T) {
 
 func TestShardsNeedTheUpgrade(t *testing.T) {
 	t.Parallel()
-	s := teststack.Parts{Catalog: func(o *catalog.Options) { o.Upgraded = func() bool { return false } }}.Serve(t)
-	got, err := s.Send(t.Context(), s.Request("CreateQueue", object{"QueueName": "q", "Attributes": teststack.Sharded("q", 2)}))
+	s := teststack.Serve(t, teststack.Options{Catalog: func(o *catalog.Options) { o.Upgraded = func() bool { return false } }})
+	got, err := s.Do(t.Context(), s.Request("CreateQueue", object{"QueueName": "q", "Attributes": teststack.Sharded("q", 2)}))
 	if err != nil || !strings.Contains(string(got.Body), "Upgrade all gateways") {
 		t.Errorf("%d %s, %v", got.Status, got.Body, err)
 	}
-	s.Create("q", teststack.Sharded("q", 1))
+	s.CreateQueue("q", teststack.Sharded("q", 1))
 }
 
 func TestJournalGrowsWithTheQueue(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()
-	s := teststack.NewStack(t, nil)
+	s := teststack.Serve(t, teststack.Options{})
 	for i, c := range []struct {
 		attributes object
 		want       int
@@ -99,17 +98,17 @@ func TestJournalGrowsWithTheQueue(t *testing.T) {
 		{teststack.Sharded("", 2, "YdbMinActivePartitions", "40"), 4},
 	} {
 		name := fmt.Sprint("q", i)
-		url := s.Create(name, c.attributes)
+		url := s.CreateQueue(name, c.attributes)
 		q, _ := s.Catalog.Look(name)
-		described, err := (&journal.Topics{Topics: s.Conn.Topics()}).Describe(t.Context(), journal.FlatPath(teststack.SimStateRoot, name, q.Consumer, q.Incarnation))
+		described, err := (&journal.Topics{Topics: s.Conn.Topics()}).Describe(t.Context(), journal.FlatPath(teststack.StateRoot, name, q.Consumer, q.Incarnation))
 		testcheck.Must(t, err)
 		if len(described.GetPartitions()) != c.want {
 			t.Errorf("%v: the journal has %d partitions, want %d", c.attributes, len(described.GetPartitions()), c.want)
 		}
 		for g := range 16 {
-			s.SendTo(url, g, 16, "x")
+			s.SendToShard(url, g, 16, "x")
 		}
-		if got := s.TakeAll(url); len(got) != 16 {
+		if got := s.DrainNow(url); len(got) != 16 {
 			t.Errorf("%v: received %d messages", c.attributes, len(got))
 		}
 	}
@@ -118,11 +117,11 @@ func TestJournalGrowsWithTheQueue(t *testing.T) {
 // Batches span owners, and whole-queue operations include every shard, at any gateway.
 func TestShardedOperations(t *testing.T) {
 	for _, name := range []string{"q", "q.fifo"} {
-		teststack.InShardFleet(t, func(t *testing.T, f *teststack.Fleet) {
-			q := f.All[0].Create(name, teststack.Sharded(name, 5))
+		teststack.RunFleet(t, func(t *testing.T, f *teststack.Fleet) {
+			q := f.All[0].CreateQueue(name, teststack.Sharded(name, 5))
 			var entries []object
 			for i := range 10 {
-				entries = append(entries, object{"Id": fmt.Sprint(i), "MessageBody": fmt.Sprint(i), "MessageGroupId": teststack.GroupIn(i%5, 5)})
+				entries = append(entries, object{"Id": fmt.Sprint(i), "MessageBody": fmt.Sprint(i), "MessageGroupId": teststack.GroupInShard(i%5, 5)})
 			}
 			sent, _ := f.All[1].Call("SendMessageBatch", object{"QueueUrl": q, "Entries": entries})["Successful"].([]any)
 			ids := map[any]any{}
@@ -132,7 +131,7 @@ func TestShardedOperations(t *testing.T) {
 			}
 			var handles []object
 			for range 5 {
-				got := f.All[1].Messages(q, object{"WaitTimeSeconds": 0})
+				got := f.All[1].Receive(q, object{"WaitTimeSeconds": 0})
 				if len(got) != 2 || teststack.Text(got[0]["Body"]) >= teststack.Text(got[1]["Body"]) || got[0]["MessageId"] != ids[got[0]["Body"]] {
 					t.Fatalf("%s: received %v, sent %v", name, got, ids)
 				}
@@ -149,7 +148,7 @@ func TestShardedOperations(t *testing.T) {
 				}
 			}
 			for i := range 5 {
-				f.All[0].SendTo(q, i, 5, "purged")
+				f.All[0].SendToShard(q, i, 5, "purged")
 			}
 			for _, m := range f.All {
 				described, err := m.Server.Overview().Describe(t.Context(), name)
@@ -162,7 +161,7 @@ func TestShardedOperations(t *testing.T) {
 				}
 			}
 			f.All[1].Call("PurgeQueue", object{"QueueUrl": q})
-			if code := f.All[2].Rejected("PurgeQueue", object{"QueueUrl": q}); !strings.HasSuffix(code, "PurgeQueueInProgress") {
+			if code := f.All[2].ErrorCode("PurgeQueue", object{"QueueUrl": q}); !strings.HasSuffix(code, "PurgeQueueInProgress") {
 				t.Errorf("%s: a second purge: %s", name, code)
 			}
 			if n := f.All[2].Count(q, "ApproximateNumberOfMessages") + f.All[2].Count(q, "ApproximateNumberOfMessagesNotVisible"); n != 0 {
@@ -170,14 +169,14 @@ func TestShardedOperations(t *testing.T) {
 			}
 			var poll sync.WaitGroup
 			poll.Go(func() {
-				if code := f.All[0].Rejected("ReceiveMessage", object{"QueueUrl": q, "WaitTimeSeconds": 20}); !strings.HasSuffix(code, "NonExistentQueue") {
+				if code := f.All[0].ErrorCode("ReceiveMessage", object{"QueueUrl": q, "WaitTimeSeconds": 20}); !strings.HasSuffix(code, "NonExistentQueue") {
 					t.Errorf("%s: a poll of a deleted queue: %s", name, code)
 				}
 			})
 			synctest.Wait()
 			f.All[1].Call("DeleteQueue", object{"QueueUrl": q})
 			poll.Wait()
-			if n := f.All[0].JournalCount(); n != 0 {
+			if n := len(f.All[0].PathsBelow(teststack.StateRoot + "/journal")); n != 0 {
 				t.Errorf("%s: %d journals are left", name, n)
 			}
 		})
@@ -186,22 +185,22 @@ func TestShardedOperations(t *testing.T) {
 
 func TestAnyShardWakesLongPolls(t *testing.T) {
 	testsize.Slow(t)
-	teststack.InShardFleet(t, func(t *testing.T, f *teststack.Fleet) {
-		q := f.All[0].Create("q", teststack.Sharded("q", 5))
+	teststack.RunFleet(t, func(t *testing.T, f *teststack.Fleet) {
+		q := f.All[0].CreateQueue("q", teststack.Sharded("q", 5))
 		for s := range 5 {
 			const polls = 30
 			var waiting sync.WaitGroup
 			for i := range polls {
 				waiting.Go(func() {
-					if got := f.All[i%2].Messages(q, object{"MaxNumberOfMessages": 1, "WaitTimeSeconds": 20, "VisibilityTimeout": 600}); len(got) != 1 {
+					if got := f.All[i%2].Receive(q, object{"MaxNumberOfMessages": 1, "WaitTimeSeconds": 20, "VisibilityTimeout": 600}); len(got) != 1 {
 						t.Errorf("a poll for shard %d got %v", s, got)
 					}
 				})
 			}
-			teststack.Rest(t.Context(), 15*time.Second) // The next round outlasts the watches of this one.
+			teststack.Sleep(t.Context(), 15*time.Second) // The next round outlasts the watches of this one.
 			began := time.Now()
 			for range polls {
-				f.All[2].SendTo(q, s, 5, "x")
+				f.All[2].SendToShard(q, s, 5, "x")
 			}
 			waiting.Wait()
 			if time.Since(began) > 200*time.Millisecond {
@@ -215,29 +214,29 @@ func TestAnyShardWakesLongPolls(t *testing.T) {
 func TestShortPollFindsASendInAnyShard(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()
-	f := teststack.NewFleet(t, "a", "b", "c")
-	q := f.All[0].Create("q", teststack.Sharded("q", 3))
+	f := teststack.NewFleet(t, teststack.FleetOptions{TCP: true}, "a", "b", "c")
+	q := f.All[0].CreateQueue("q", teststack.Sharded("q", 3))
 	for i := range 60 {
 		m := f.All[i/3%3]
-		m.SendTo(q, i%3, 3, fmt.Sprint(i))
-		if got := m.TakeAll(q); fmt.Sprint(got) != fmt.Sprint([]int{i}) {
+		m.SendToShard(q, i%3, 3, fmt.Sprint(i))
+		if got := m.DrainNow(q); fmt.Sprint(got) != fmt.Sprint([]int{i}) {
 			t.Fatalf("round %d: %v", i, got)
 		}
 	}
 }
 
 func TestAttemptIDAcrossShards(t *testing.T) {
-	teststack.InShardFleet(t, func(t *testing.T, f *teststack.Fleet) {
-		q := f.All[0].Create("q.fifo", teststack.Sharded("q.fifo", 5))
+	teststack.RunFleet(t, func(t *testing.T, f *teststack.Fleet) {
+		q := f.All[0].CreateQueue("q.fifo", teststack.Sharded("q.fifo", 5))
 		for s := range 5 {
-			f.All[0].SendTo(q, s, 5, fmt.Sprint(s))
+			f.All[0].SendToShard(q, s, 5, fmt.Sprint(s))
 		}
 		seen := map[any]bool{}
 		for i := range 5 {
 			attempt := object{"ReceiveRequestAttemptId": fmt.Sprint("attempt", i)}
-			first := f.All[0].Messages(q, attempt)
+			first := f.All[0].Receive(q, attempt)
 			for _, m := range f.All {
-				if again := m.Messages(q, attempt); len(first) != 1 || fmt.Sprint(again) != fmt.Sprint(first) {
+				if again := m.Receive(q, attempt); len(first) != 1 || fmt.Sprint(again) != fmt.Sprint(first) {
 					t.Fatalf("the retry at %s got %v, want %v", m.Name, again, first)
 				}
 			}
@@ -251,24 +250,24 @@ func TestAttemptIDAcrossShards(t *testing.T) {
 
 // All receives arrive at one gateway, whose own shard never runs out of messages.
 func TestNoShardStarves(t *testing.T) {
-	teststack.InShardFleet(t, func(t *testing.T, f *teststack.Fleet) {
+	teststack.RunFleet(t, func(t *testing.T, f *teststack.Fleet) {
 		at := f.All[0]
-		q := at.Create("q", teststack.Sharded("q", 3))
+		q := at.CreateQueue("q", teststack.Sharded("q", 3))
 		for i := range 300 {
-			at.SendTo(q, i%3, 3, fmt.Sprint(i%3))
+			at.SendToShard(q, i%3, 3, fmt.Sprint(i%3))
 		}
 		shares := func(interval time.Duration) []int {
 			served := make([]int, 3)
 			for range 45 {
-				served[teststack.Text(at.Messages(q, object{"MaxNumberOfMessages": 1})[0]["Body"])[0]-'0']++
-				teststack.Rest(t.Context(), interval)
+				served[teststack.Text(at.Receive(q, object{"MaxNumberOfMessages": 1})[0]["Body"])[0]-'0']++
+				teststack.Sleep(t.Context(), interval)
 			}
 			return slices.Sorted(slices.Values(served))
 		}
 		if got := shares(10 * time.Millisecond); got[0] < 4 || got[2] < 30 {
 			t.Errorf("receives of fresh messages by shard: %v; want most at the local one, and one in 100 ms at the others", got)
 		}
-		teststack.Rest(t.Context(), time.Second)
+		teststack.Sleep(t.Context(), time.Second)
 		if got := shares(0); got[0] != 15 {
 			t.Errorf("receives of a backlog by shard: %v", got)
 		}
@@ -277,17 +276,17 @@ func TestNoShardStarves(t *testing.T) {
 
 // While a gateway is frozen, the other shards deliver. What its shard leases late is released.
 func TestSilentOwnerDelaysOnlyItsShard(t *testing.T) {
-	teststack.InShardFleet(t, func(t *testing.T, f *teststack.Fleet) {
-		q := f.All[0].Create("q", teststack.Sharded("q", 3))
+	teststack.RunFleet(t, func(t *testing.T, f *teststack.Fleet) {
+		q := f.All[0].CreateQueue("q", teststack.Sharded("q", 3))
 		at, frozen := f.ShardOwner("q", 0, 3), f.ShardOwner("q", 1, 3)
 		for i := range 30 {
-			at.SendTo(q, i%3, 3, fmt.Sprint(i%3))
+			at.SendToShard(q, i%3, 3, fmt.Sprint(i%3))
 		}
 		at.Count(q, "ApproximateNumberOfMessages")
-		thaw := []func(){f.Net.Way(frozen.Name, at.Name).Hold(), f.Net.Way(frozen.Name, f.ShardOwner("q", 2, 3).Name).Hold()}
+		thaw := []func(){f.Net.Link(frozen.Name, at.Name).Hold(), f.Net.Link(frozen.Name, f.ShardOwner("q", 2, 3).Name).Hold()}
 		began := time.Now()
 		for range 20 {
-			if got := at.Messages(q, object{"MaxNumberOfMessages": 1}); len(got) != 1 || got[0]["Body"] == "1" {
+			if got := at.Receive(q, object{"MaxNumberOfMessages": 1}); len(got) != 1 || got[0]["Body"] == "1" {
 				t.Fatalf("received %v", got)
 			}
 		}
@@ -297,9 +296,9 @@ func TestSilentOwnerDelaysOnlyItsShard(t *testing.T) {
 		for _, open := range thaw {
 			open()
 		}
-		teststack.Rest(t.Context(), time.Second)
-		got := at.Messages(q, object{"AttributeNames": []string{"ApproximateReceiveCount"}})
-		if len(got) != 10 || slices.ContainsFunc(got, func(m object) bool { return teststack.Member(m, "Attributes")["ApproximateReceiveCount"] != "1" }) {
+		teststack.Sleep(t.Context(), time.Second)
+		got := at.Receive(q, object{"AttributeNames": []string{"ApproximateReceiveCount"}})
+		if len(got) != 10 || slices.ContainsFunc(got, func(m object) bool { return teststack.Nested(m, "Attributes")["ApproximateReceiveCount"] != "1" }) {
 			t.Errorf("the shard then delivered %v", got)
 		}
 	})
@@ -310,47 +309,46 @@ func TestSilentOwnerDelaysOnlyItsShard(t *testing.T) {
 func TestShardCommitsAcrossASplit(t *testing.T) {
 	check := func(t *testing.T, s *teststack.Stack, control *topicd.Control) {
 		control.CommitAncestors()
-		q := s.Create("q", teststack.Sharded("q", 2))
-		s.SendTo(q, 0, 2, "committed")
-		s.TakeAll(q)
-		teststack.Rest(t.Context(), 3*time.Second) // The read session is open now.
-		s.SendTo(q, 0, 2, "held")
-		held := s.Messages(q, object{"VisibilityTimeout": 600})
+		q := s.CreateQueue("q", teststack.Sharded("q", 2))
+		s.SendToShard(q, 0, 2, "committed")
+		s.DrainNow(q)
+		teststack.Sleep(t.Context(), 3*time.Second) // The read session is open now.
+		s.SendToShard(q, 0, 2, "held")
+		held := s.Receive(q, object{"VisibilityTimeout": 600})
 		testcheck.Must(t, control.Split("/local/q", 0))
 		for g := range 8 {
-			s.SendTo(q, g, 8, "later")
+			s.SendToShard(q, g, 8, "later")
 		}
-		if got := s.TakeAll(q); len(got) != 8 {
+		if got := s.DrainNow(q); len(got) != 8 {
 			t.Fatalf("received %v", got)
 		}
-		teststack.Rest(t.Context(), 10*time.Second)
+		teststack.Sleep(t.Context(), 10*time.Second)
 		if n, err := uncommitted(s, "q"); n != 5 {
 			t.Errorf("%d messages are uncommitted (%v), want the parent's and the four of its children", n, err)
 		}
 		s.Call("DeleteMessage", object{"QueueUrl": q, "ReceiptHandle": held[0]["ReceiptHandle"]})
-		teststack.Rest(t.Context(), 10*time.Second)
+		teststack.Sleep(t.Context(), 10*time.Second)
 		if n, err := uncommitted(s, "q"); n != 0 || err != nil {
 			t.Errorf("%d messages are uncommitted: %v", n, err)
 		}
 	}
-	teststack.InShardFleet(t, func(t *testing.T, f *teststack.Fleet) { check(t, f.All[0].Stack, f.Control) })
+	teststack.RunFleet(t, func(t *testing.T, f *teststack.Fleet) { check(t, f.All[0].Stack, f.Control) })
 	synctest.Test(t, func(t *testing.T) {
-		s := teststack.Assemble(t, nil)
-		s.URL, s.Client = "http://127.0.0.1:9324", &http.Client{Transport: teststack.Direct{s.Handler}}
+		s := teststack.New(t, teststack.Options{})
 		check(t, s, s.Control)
 	})
 }
 
 func TestShardedDeadLettersAndMoveTask(t *testing.T) {
-	teststack.InShardFleet(t, func(t *testing.T, f *teststack.Fleet) {
+	teststack.RunFleet(t, func(t *testing.T, f *teststack.Fleet) {
 		m := f.All[0]
-		dead := m.Create("dead.fifo", teststack.Sharded("dead.fifo", 3))
-		q := m.Create("q.fifo", teststack.Sharded("q.fifo", 2, "RedrivePolicy", `{"maxReceiveCount":1,"deadLetterTargetArn":"`+teststack.SimQueuePrefix+`dead.fifo"}`))
+		dead := m.CreateQueue("dead.fifo", teststack.Sharded("dead.fifo", 3))
+		q := m.CreateQueue("q.fifo", teststack.Sharded("q.fifo", 2, "RedrivePolicy", `{"maxReceiveCount":1,"deadLetterTargetArn":"`+teststack.QueueARNPrefix+`dead.fifo"}`))
 		for g := range 6 {
-			m.SendTo(q, g, 6, fmt.Sprint(g))
+			m.SendToShard(q, g, 6, fmt.Sprint(g))
 		}
 		for range 6 {
-			m.Messages(q, object{"VisibilityTimeout": 0, "WaitTimeSeconds": 1})
+			m.Receive(q, object{"VisibilityTimeout": 0, "WaitTimeSeconds": 1})
 		}
 		if n := m.Count(dead, "ApproximateNumberOfMessages"); n != 6 {
 			t.Fatalf("%d dead letters", n)
@@ -365,7 +363,7 @@ func TestShardedDeadLettersAndMoveTask(t *testing.T) {
 		if moved != 6 {
 			t.Errorf("moved %d messages", moved)
 		}
-		if got := slices.Sorted(slices.Values(m.TakeAll(q))); fmt.Sprint(got) != "[0 1 2 3 4 5]" {
+		if got := slices.Sorted(slices.Values(m.DrainNow(q))); fmt.Sprint(got) != "[0 1 2 3 4 5]" {
 			t.Errorf("moved back: %v", got)
 		}
 	})
@@ -374,9 +372,9 @@ func TestShardedDeadLettersAndMoveTask(t *testing.T) {
 // The description that reveals the children is slow, but the send to one of them has been acknowledged.
 func TestShortPollFindsASendToANewPartition(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
-		q := s.Create("q", nil)
-		s.TakeAll(q)
+	teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
+		q := s.CreateQueue("q", nil)
+		s.DrainNow(q)
 		s.Control.Intercept(func(p topicd.Passing) topicd.Fault {
 			if p.Method == "DescribeConsumer" && p.Direction == topicd.FromClient {
 				return topicd.Fault{Delay: time.Second}
@@ -385,7 +383,7 @@ func TestShortPollFindsASendToANewPartition(t *testing.T) {
 		})
 		testcheck.Must(t, s.Control.Split("/local/q", 0))
 		s.Call("SendMessage", object{"QueueUrl": q, "MessageBody": "child"})
-		if got := s.TakeAll(q); len(got) != 1 {
+		if got := s.DrainNow(q); len(got) != 1 {
 			t.Errorf("received %v", got)
 		}
 	})

@@ -22,7 +22,7 @@ import (
 func corruptShard(s *teststack.Stack, name string, shard int64) {
 	s.T.Helper()
 	q, _ := s.Catalog.Look(name)
-	path := s.JournalOf(name)
+	path := s.JournalPath(name)
 	producer := journal.Key{Incarnation: q.Incarnation, Partition: shard}.Producer()
 	stream, _, err := ydb.OpenWriterWithin(s.T.Context(), time.Second, s.Conn.Topics(), path, shard, producer)
 	testcheck.Must(s.T, err)
@@ -40,37 +40,37 @@ func corruptShard(s *teststack.Stack, name string, shard int64) {
 
 func TestBrokenShardLeavesTheOthersServed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m := (&teststack.Fleet{T: t, Net: teststack.NewNetwork(), Before: func() {}, Log: new(testcheck.Log)}).Open([]string{"a", "b", "c"}).All[0]
-		q := m.Create("q", teststack.Sharded("q", 3))
-		to := m.Create("to", nil)
+		m := teststack.NewFleet(t, teststack.FleetOptions{Log: new(testcheck.Log)}, "a", "b", "c").All[0]
+		q := m.CreateQueue("q", teststack.Sharded("q", 3))
+		to := m.CreateQueue("to", nil)
 		corruptShard(m.Stack, "q", 0)
-		m.SendTo(q, 1, 3, "purged")
+		m.SendToShard(q, 1, 3, "purged")
 		m.Call("PurgeQueue", object{"QueueUrl": q})
 		for s := range 3 {
-			m.SendTo(q, s, 3, "x")
+			m.SendToShard(q, s, 3, "x")
 		}
-		if n := m.Count(q, teststack.VisibleCount); n != 3 {
+		if n := m.Count(q, "ApproximateNumberOfMessages"); n != 3 {
 			t.Errorf("counted %d messages, want 3", n)
 		}
 		for range 3 {
 			_, err := m.Server.MoveMessages(t.Context(), "q", "to", 10)
 			testcheck.Must(t, err)
 		}
-		if n := m.Count(to, teststack.VisibleCount); n != 2 {
+		if n := m.Count(to, "ApproximateNumberOfMessages"); n != 2 {
 			t.Errorf("moved %d messages, want 2", n)
 		}
 	})
 }
 
 func TestMoveWaitsOnceForAllShards(t *testing.T) {
-	teststack.InShardFleet(t, func(t *testing.T, f *teststack.Fleet) {
+	teststack.RunFleet(t, func(t *testing.T, f *teststack.Fleet) {
 		m := f.All[0]
-		q := m.Create("q.fifo", teststack.Sharded("q.fifo", 3, "VisibilityTimeout", "600"))
-		m.Create("to.fifo", object{"FifoQueue": "true"})
+		q := m.CreateQueue("q.fifo", teststack.Sharded("q.fifo", 3, "VisibilityTimeout", "600"))
+		m.CreateQueue("to.fifo", object{"FifoQueue": "true"})
 		for s := range 3 {
-			m.SendTo(q, s, 3, "in flight")
-			m.Messages(q, nil)
-			m.SendTo(q, s, 3, "blocked")
+			m.SendToShard(q, s, 3, "in flight")
+			m.Receive(q, nil)
+			m.SendToShard(q, s, 3, "blocked")
 		}
 		began := time.Now()
 		moved, err := m.Server.MoveMessages(t.Context(), "q.fifo", "to.fifo", 10)
@@ -82,9 +82,9 @@ func TestMoveWaitsOnceForAllShards(t *testing.T) {
 
 func TestShardsShareDescriptions(t *testing.T) {
 	t.Parallel()
-	slow := teststack.Parts{Server: func(o *topicd.Options) { o.Latency = 10 * time.Millisecond }}
-	teststack.InBubble(t, slow, func(t *testing.T, s *teststack.Stack) {
-		q := s.Create("q", teststack.Sharded("q", 16))
+	slow := teststack.Options{Server: func(o *topicd.Options) { o.Latency = 10 * time.Millisecond }}
+	teststack.Run(t, slow, func(t *testing.T, s *teststack.Stack) {
+		q := s.CreateQueue("q", teststack.Sharded("q", 16))
 		var calls atomic.Int64
 		s.Control.Intercept(func(p topicd.Passing) topicd.Fault {
 			if p.Direction == topicd.FromClient && p.Method == "DescribeConsumer" && p.Path == "/local/q" {
@@ -92,7 +92,7 @@ func TestShardsShareDescriptions(t *testing.T) {
 			}
 			return topicd.Fault{}
 		})
-		counts := object{"QueueUrl": q, "AttributeNames": []string{teststack.VisibleCount}}
+		counts := object{"QueueUrl": q, "AttributeNames": []string{"ApproximateNumberOfMessages"}}
 		s.Call("GetQueueAttributes", counts)
 		if n := calls.Swap(0); n > 4 {
 			t.Errorf("opening and counting took %d calls", n)
@@ -108,26 +108,26 @@ func TestShardsShareDescriptions(t *testing.T) {
 
 func TestShardsFollowAJournalOfAnotherSize(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := (&teststack.Fleet{T: t, Net: teststack.NewNetwork(), Before: func() {}, Log: new(testcheck.Log)}).Open([]string{"a", "b"})
+		f := teststack.NewFleet(t, teststack.FleetOptions{Log: new(testcheck.Log)}, "a", "b")
 		m := f.All[0]
-		q := m.Create("q", teststack.Sharded("q", 2, "YdbMinActivePartitions", "4"))
-		m.Count(q, teststack.VisibleCount)
-		path := m.JournalOf("q")
+		q := m.CreateQueue("q", teststack.Sharded("q", 2, "YdbMinActivePartitions", "4"))
+		m.Count(q, "ApproximateNumberOfMessages")
+		path := m.JournalPath("q")
 		testcheck.Must(t, ydb.DropTopic(t.Context(), m.Conn.Topics(), path, ""))
 		journals := &journal.Topics{Topics: m.Conn.Topics(), Scheme: m.Conn.Scheme(), Logger: slog.New(slog.DiscardHandler)}
 		_, err := journals.EnsureSized(t.Context(), path, 8, nil) // as a shard with other settings does
 		testcheck.Must(t, err)
 		roundTrip := func() {
 			for g := range 4 {
-				m.SendTo(q, g, 4, "x")
+				m.SendToShard(q, g, 4, "x")
 			}
 			testcheck.Elapse(5 * time.Second)
-			if got := m.TakeAll(q); len(got) != 4 {
+			if got := m.DrainNow(q); len(got) != 4 {
 				t.Fatalf("received %d messages, want 4", len(got))
 			}
 		}
 		roundTrip()
-		f.Lose(f.All[1])
+		f.Kill(f.All[1])
 		roundTrip()
 	})
 }
@@ -135,19 +135,19 @@ func TestShardsFollowAJournalOfAnotherSize(t *testing.T) {
 // An operation on a queue sees what was published before it, through whichever gateway.
 func TestOperationsSeeEarlierPublications(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := (&teststack.Fleet{T: t, Net: teststack.NewNetwork(), Before: func() {}, Latency: 20 * time.Millisecond}).Open([]string{"a", "b"})
+		f := teststack.NewFleet(t, teststack.FleetOptions{Latency: 20 * time.Millisecond}, "a", "b")
 		publisher, m := f.All[0], f.All[1]
-		m.Create("to", nil)
+		m.CreateQueue("to", nil)
 		publish := func(name string) string {
-			q := m.Create(name, nil)
-			m.Count(q, teststack.VisibleCount)
-			topic := publisher.FanOut(name+"-topic", nil)
+			q := m.CreateQueue(name, nil)
+			m.Count(q, "ApproximateNumberOfMessages")
+			topic := publisher.CreateSNSTopic(name+"-topic", nil)
 			publisher.SubscribeRaw(topic, name)
 			testcheck.Elapse(teststack.CountsLag)
-			publisher.WriteBodies(topic, "x")
+			publisher.Publish(topic, "x")
 			return q
 		}
-		if n := m.Count(publish("counted"), teststack.VisibleCount); n != 1 {
+		if n := m.Count(publish("counted"), "ApproximateNumberOfMessages"); n != 1 {
 			t.Errorf("counted %d messages", n)
 		}
 		publish("moved")
@@ -157,7 +157,7 @@ func TestOperationsSeeEarlierPublications(t *testing.T) {
 		q := publish("purged")
 		m.Call("PurgeQueue", object{"QueueUrl": q})
 		testcheck.Elapse(time.Second)
-		if got := m.TakeAll(q); len(got) > 0 {
+		if got := m.DrainNow(q); len(got) > 0 {
 			t.Errorf("%q survived the purge", got)
 		}
 	})
@@ -167,10 +167,10 @@ func TestPurgeFailsIfAnyShardKeepsItsMessages(t *testing.T) {
 	t.Parallel()
 	for broken := range 2 {
 		cooldown := func(o *gateway.Options) { o.PurgeCooldown = time.Minute }
-		teststack.InBubble(t, teststack.Parts{Gateway: cooldown, Log: new(testcheck.Log)}, func(_ *testing.T, s *teststack.Stack) {
-			q := s.Create("q", teststack.Sharded("q", 2))
+		teststack.Run(t, teststack.Options{Gateway: cooldown, Log: new(testcheck.Log)}, func(_ *testing.T, s *teststack.Stack) {
+			q := s.CreateQueue("q", teststack.Sharded("q", 2))
 			corruptShard(s, "q", int64(broken))
-			s.SendTo(q, broken, 2, "kept")
+			s.SendToShard(q, broken, 2, "kept")
 			for range 2 { // A failed purge starts no cooldown.
 				s.WantError("PurgeQueue", object{"QueueUrl": q}, 503, "")
 			}

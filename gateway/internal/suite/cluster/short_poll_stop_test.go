@@ -28,7 +28,7 @@ func TestStoppingGatewayDoesNotReportABacklogAsEmpty(t *testing.T) {
 				sendBacklog(m.Stack, q, 0, 120, 900) // Reading it takes longer than the request may.
 
 				time.AfterFunc(time.Second, func() { c.endWaits(m) })
-				if code := m.Rejected("ReceiveMessage", object{"QueueUrl": q}); code != "ServiceUnavailable" {
+				if code := m.ErrorCode("ReceiveMessage", object{"QueueUrl": q}); code != "ServiceUnavailable" {
 					t.Errorf("got %s, want ServiceUnavailable", code)
 				}
 			})

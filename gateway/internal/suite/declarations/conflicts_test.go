@@ -22,11 +22,11 @@ const conflictWarning = "conflicts with the stored state"
 // wantSkipped expects the review to predict one conflict, and the start to warn of it.
 func wantSkipped(s *teststack.Stack, log *testcheck.Log, d teststack.Declarations, skipped string) {
 	s.T.Helper()
-	if got := s.Review(d, "off"); len(got) != 1 || !strings.Contains(got[0], skipped) {
+	if got := s.ReviewDeclarations(d, "off"); len(got) != 1 || !strings.Contains(got[0], skipped) {
 		s.T.Errorf("the review warns of %q, want only %s", got, skipped)
 	}
 
-	s.MustDeclare(d)
+	s.Declare(d)
 	if got := log.Lines(conflictWarning); len(got) != 1 || !strings.Contains(got[0], skipped) {
 		s.T.Errorf("the start warns of %q, want only %s", got, skipped)
 	}
@@ -42,19 +42,19 @@ func TestDeclaredQueueSkipsOnlyItsConflict(t *testing.T) {
 		"DeduplicationScope":     {"queue", object{"DeduplicationScope": "messageGroup", "FifoThroughputLimit": "perMessageGroupId"}},
 		"YdbShards":              {"1", teststack.Sharded("q.fifo", 2)},
 		"YdbDefaultGroup":        {"single", object{}},
-		"RedrivePolicy":          {teststack.DeclaredRedrive("dead.fifo"), object{}},
+		"RedrivePolicy":          {teststack.RedrivePolicy("dead.fifo", 1), object{}},
 	} {
 		log := new(testcheck.Log)
-		teststack.InBubble(t, teststack.Parts{Log: log}, func(t *testing.T, s *teststack.Stack) {
-			s.Create("dead.fifo", object{"FifoQueue": "true", "RedriveAllowPolicy": `{"redrivePermission":"denyAll"}`})
+		teststack.Run(t, teststack.Options{Log: log}, func(t *testing.T, s *teststack.Stack) {
+			s.CreateQueue("dead.fifo", object{"FifoQueue": "true", "RedriveAllowPolicy": `{"redrivePermission":"denyAll"}`})
 			c.stored["FifoQueue"] = "true"
-			s.Create("q.fifo", c.stored)
+			s.CreateQueue("q.fifo", c.stored)
 
-			d := teststack.DeclaredQueue("q.fifo", teststack.Settings{attribute: c.declared, "VisibilityTimeout": "7", "Policy": teststack.AccessPolicy(teststack.GrantToTopic("t"))})
+			d := teststack.DeclaredQueue("q.fifo", teststack.Attributes{attribute: c.declared, "VisibilityTimeout": "7", "Policy": teststack.Policy(teststack.GrantToTopic("t"))})
 			wantSkipped(s, log, d, attribute)
-			s.WantAttribute("q.fifo", attribute, teststack.Text(c.stored[attribute]))
-			s.WantAttribute("q.fifo", "VisibilityTimeout", "7")
-			if s.StoredEntry("q.fifo").Attributes["Policy"] == "" {
+			s.WantStoredAttribute("q.fifo", attribute, teststack.Text(c.stored[attribute]))
+			s.WantStoredAttribute("q.fifo", "VisibilityTimeout", "7")
+			if s.CatalogEntry("q.fifo").Attributes["Policy"] == "" {
 				t.Errorf("the Policy was skipped with %s", attribute)
 			}
 		})
@@ -64,24 +64,24 @@ func TestDeclaredQueueSkipsOnlyItsConflict(t *testing.T) {
 func TestDeclaredPartitionsAreSkippedTogether(t *testing.T) {
 	t.Parallel()
 	log := new(testcheck.Log)
-	teststack.InBubble(t, teststack.Parts{Log: log}, func(_ *testing.T, s *teststack.Stack) {
-		s.MakeTopic("/local/q", 4)
-		s.Create("q", nil)
+	teststack.Run(t, teststack.Options{Log: log}, func(_ *testing.T, s *teststack.Stack) {
+		s.CreateYDBTopic("/local/q", 4)
+		s.CreateQueue("q", nil)
 
-		d := teststack.DeclaredQueue("q", teststack.Settings{"YdbMinActivePartitions": "2", "YdbMaxActivePartitions": "8"})
+		d := teststack.DeclaredQueue("q", teststack.Attributes{"YdbMinActivePartitions": "2", "YdbMaxActivePartitions": "8"})
 		wantSkipped(s, log, d, "YdbMaxActivePartitions,YdbMinActivePartitions")
-		s.WantAttribute("q", "YdbMaxActivePartitions", "")
+		s.WantStoredAttribute("q", "YdbMaxActivePartitions", "")
 	})
 }
 
 func TestDeclaredQueueRejoinsATopicWithMorePartitions(t *testing.T) {
 	t.Parallel()
 	log := new(testcheck.Log)
-	teststack.InBubble(t, teststack.Parts{Log: log}, func(t *testing.T, s *teststack.Stack) {
-		s.Create("q@other", object{"YdbMinActivePartitions": "4"})
+	teststack.Run(t, teststack.Options{Log: log}, func(t *testing.T, s *teststack.Stack) {
+		s.CreateQueue("q@other", object{"YdbMinActivePartitions": "4"})
 
-		s.MustDeclare(teststack.DeclaredQueue("q", teststack.Settings{"YdbMaxActivePartitions": "2", "DelaySeconds": "1"}))
-		s.WantAttribute("q", "DelaySeconds", "1")
+		s.Declare(teststack.DeclaredQueue("q", teststack.Attributes{"YdbMaxActivePartitions": "2", "DelaySeconds": "1"}))
+		s.WantStoredAttribute("q", "DelaySeconds", "1")
 		if len(log.Lines(conflictWarning, "YdbMaxActivePartitions")) != 1 {
 			t.Errorf("log: %q", log.Lines())
 		}
@@ -99,13 +99,13 @@ func fullTags() object {
 func TestDeclaredTagsThatDoNotFitAreSkipped(t *testing.T) {
 	t.Parallel()
 	log := new(testcheck.Log)
-	teststack.InBubble(t, teststack.Parts{Log: log}, func(t *testing.T, s *teststack.Stack) {
-		s.Call("TagQueue", object{"QueueUrl": s.Create("q", nil), "Tags": fullTags()})
+	teststack.Run(t, teststack.Options{Log: log}, func(t *testing.T, s *teststack.Stack) {
+		s.Call("TagQueue", object{"QueueUrl": s.CreateQueue("q", nil), "Tags": fullTags()})
 
 		d := teststack.DeclaredQueue("q", nil)
-		d.Queues[0].Tags = teststack.Settings{"tag0": "declared", "surplus": "declared"}
+		d.Queues[0].Tags = teststack.Attributes{"tag0": "declared", "surplus": "declared"}
 		wantSkipped(s, log, d, "surplus")
-		if tags := s.StoredEntry("q").Tags; len(tags) != 50 || tags["tag0"] != "declared" {
+		if tags := s.CatalogEntry("q").Tags; len(tags) != 50 || tags["tag0"] != "declared" {
 			t.Errorf("tags: %v", tags)
 		}
 	})
@@ -113,17 +113,17 @@ func TestDeclaredTagsThatDoNotFitAreSkipped(t *testing.T) {
 
 func TestDeclaredTopicSkipsOnlyItsConflict(t *testing.T) {
 	t.Parallel()
-	for attribute, value := range (teststack.Settings{"FifoThroughputScope": "Topic", "YdbTopic": "q", "YdbDefaultGroup": "single", "YdbMaxActivePartitions": "2"}) {
+	for attribute, value := range (teststack.Attributes{"FifoThroughputScope": "Topic", "YdbTopic": "q", "YdbDefaultGroup": "single", "YdbMaxActivePartitions": "2"}) {
 		log := new(testcheck.Log)
-		teststack.InBubble(t, teststack.Parts{Log: log}, func(_ *testing.T, s *teststack.Stack) {
-			s.SNS("CreateTopic", teststack.NewTopic("t.fifo", "FifoThroughputScope", "MessageGroup", "YdbMinActivePartitions", "4")...)
+		teststack.Run(t, teststack.Options{Log: log}, func(_ *testing.T, s *teststack.Stack) {
+			s.CallSNS("CreateTopic", teststack.CreateTopicParams("t.fifo", "FifoThroughputScope", "MessageGroup", "YdbMinActivePartitions", "4")...)
 			name := entry.Topic("t.fifo")
-			before := s.StoredEntry(name).Attributes[attribute]
+			before := s.CatalogEntry(name).Attributes[attribute]
 
-			policy := teststack.AccessPolicy(teststack.StatementOf("Deny", teststack.Anyone, "sns:Publish"))
-			wantSkipped(s, log, teststack.Declarations{Topics: []declared.Topic{{Name: "t.fifo", Attributes: teststack.Settings{attribute: value, "Policy": policy}}}}, attribute)
-			s.WantAttribute(name, attribute, before)
-			s.WantAttribute(name, "Policy", policy)
+			policy := teststack.Policy(teststack.Statement("Deny", teststack.AnyPrincipal, "sns:Publish"))
+			wantSkipped(s, log, teststack.Declarations{Topics: []declared.Topic{{Name: "t.fifo", Attributes: teststack.Attributes{attribute: value, "Policy": policy}}}}, attribute)
+			s.WantStoredAttribute(name, attribute, before)
+			s.WantStoredAttribute(name, "Policy", policy)
 		})
 	}
 }
@@ -131,24 +131,24 @@ func TestDeclaredTopicSkipsOnlyItsConflict(t *testing.T) {
 func TestDeclaredSubscriptionSkipsOnlyItsConflict(t *testing.T) {
 	t.Parallel()
 	log := new(testcheck.Log)
-	teststack.InBubble(t, teststack.Parts{Log: log}, func(t *testing.T, s *teststack.Stack) {
-		s.SNS("CreateTopic", teststack.NewTopic("t")...)
-		s.SNS("Subscribe", teststack.NewSubscription("t", "q", "FilterPolicyScope", "MessageBody", "FilterPolicy", `{"a":{"b":[1]}}`)...)
+	teststack.Run(t, teststack.Options{Log: log}, func(t *testing.T, s *teststack.Stack) {
+		s.CallSNS("CreateTopic", teststack.CreateTopicParams("t")...)
+		s.CallSNS("Subscribe", teststack.SubscribeParams("t", "q", "FilterPolicyScope", "MessageBody", "FilterPolicy", `{"a":{"b":[1]}}`)...)
 		name := entry.Subscription("t", "q")
 
-		d := teststack.DeclaredSubscription("t", teststack.Settings{"FilterPolicyScope": "MessageAttributes", "RawMessageDelivery": "true"})
+		d := teststack.DeclaredSubscription("t", teststack.Attributes{"FilterPolicyScope": "MessageAttributes", "RawMessageDelivery": "true"})
 		wantSkipped(s, log, d, "FilterPolicyScope")
-		s.WantAttribute(name, "FilterPolicyScope", "MessageBody")
-		s.WantAttribute(name, "RawMessageDelivery", "true")
+		s.WantStoredAttribute(name, "FilterPolicyScope", "MessageBody")
+		s.WantStoredAttribute(name, "RawMessageDelivery", "true")
 
 		// Another subscription rules this dead-letter queue out.
-		s.Create("dead", nil)
-		s.SNS("Subscribe", teststack.NewSubscription("t", "dead@other")...)
-		s.MustDeclare(teststack.DeclaredSubscription("t", teststack.Settings{"RedrivePolicy": teststack.DeadLettersTo("dead")}))
-		s.WantAttribute(name, "RedrivePolicy", "")
+		s.CreateQueue("dead", nil)
+		s.CallSNS("Subscribe", teststack.SubscribeParams("t", "dead@other")...)
+		s.Declare(teststack.DeclaredSubscription("t", teststack.Attributes{"RedrivePolicy": teststack.SubscriptionRedrivePolicy("dead")}))
+		s.WantStoredAttribute(name, "RedrivePolicy", "")
 
 		s.Call("DeleteQueue", object{"QueueUrl": "q"})
-		s.MustDeclare(teststack.Declarations{Topics: d.Topics})
+		s.Declare(teststack.Declarations{Topics: d.Topics})
 		if len(log.Lines(conflictWarning, "RedrivePolicy")) != 1 || len(log.Lines("may not deliver", "does not exist")) != 1 {
 			t.Errorf("log: %q", log.Lines())
 		}
@@ -158,21 +158,21 @@ func TestDeclaredSubscriptionSkipsOnlyItsConflict(t *testing.T) {
 func TestInvalidDeclarationFailsAlthoughItsQueueExists(t *testing.T) {
 	t.Parallel()
 	for want, d := range map[string]teststack.Declarations{
-		"Dead letter target does not exist": teststack.DeclaredQueue("q", teststack.Settings{"RedrivePolicy": teststack.DeclaredRedrive("typo")}),
-		`the queue "typo" does not exist`:   teststack.DeclaredSubscription("t", teststack.Settings{"RedrivePolicy": teststack.DeadLettersTo("typo")}),
-		"partitions per queue":              teststack.DeclaredQueue("q", teststack.Settings{"YdbMaxActivePartitions": "101"}),
-		"exceeds YDB's limit":               teststack.DeclaredQueue("q", teststack.Settings{"YdbPartitionWriteSpeedBytes": "1000000000"}),
+		"Dead letter target does not exist": teststack.DeclaredQueue("q", teststack.Attributes{"RedrivePolicy": teststack.RedrivePolicy("typo", 1)}),
+		`the queue "typo" does not exist`:   teststack.DeclaredSubscription("t", teststack.Attributes{"RedrivePolicy": teststack.SubscriptionRedrivePolicy("typo")}),
+		"partitions per queue":              teststack.DeclaredQueue("q", teststack.Attributes{"YdbMaxActivePartitions": "101"}),
+		"exceeds YDB's limit":               teststack.DeclaredQueue("q", teststack.Attributes{"YdbPartitionWriteSpeedBytes": "1000000000"}),
 		"RedriveAllowPolicy": {Queues: []gateway.Declaration{
-			{Name: "q", Attributes: teststack.Settings{"RedrivePolicy": teststack.DeclaredRedrive("dead")}},
-			{Name: "dead", Attributes: teststack.Settings{"RedriveAllowPolicy": `{"redrivePermission":"denyAll"}`}},
+			{Name: "q", Attributes: teststack.Attributes{"RedrivePolicy": teststack.RedrivePolicy("dead", 1)}},
+			{Name: "dead", Attributes: teststack.Attributes{"RedriveAllowPolicy": `{"redrivePermission":"denyAll"}`}},
 		}},
 		"is below": {Queues: []gateway.Declaration{
-			{Name: "q", Attributes: teststack.Settings{"YdbMinActivePartitions": "4"}},
-			{Name: "q@other", Attributes: teststack.Settings{"YdbMaxActivePartitions": "2"}},
+			{Name: "q", Attributes: teststack.Attributes{"YdbMinActivePartitions": "4"}},
+			{Name: "q@other", Attributes: teststack.Attributes{"YdbMaxActivePartitions": "2"}},
 		}},
 	} {
-		teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
-			s.MustDeclare(teststack.DeclaredSubscription("t", nil))
+		teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
+			s.Declare(teststack.DeclaredSubscription("t", nil))
 
 			err := s.TryDeclare(d)
 			_, ofQueue := errors.AsType[*gateway.DeclarationError](err)
@@ -190,18 +190,18 @@ func TestDeclaredChangesAreLoggedAndAudited(t *testing.T) {
 	records, err := audit.Open(audit.Options{Path: path})
 	testcheck.Must(t, err)
 	log := new(testcheck.Log)
-	s := teststack.Assemble(t, func(o *gateway.Options) {
+	s := teststack.New(t, teststack.Options{Gateway: func(o *gateway.Options) {
 		o.Audit = records
-		o.Logger = slog.New(slog.NewTextHandler(teststack.WithoutRequests{log}, nil))
-	})
-	s.MustDeclare(teststack.DeclaredSubscription("t", teststack.Settings{"RawMessageDelivery": "false"}))
+		o.Logger = slog.New(slog.NewTextHandler(teststack.WithoutRequests(log), nil))
+	}})
+	s.Declare(teststack.DeclaredSubscription("t", teststack.Attributes{"RawMessageDelivery": "false"}))
 
-	d := teststack.DeclaredSubscription("t", teststack.Settings{"RawMessageDelivery": "true"})
-	d.Queues[0].Attributes = teststack.Settings{"MessageRetentionPeriod": "60", "DelaySeconds": "0"}
-	d.Queues[0].Tags = teststack.Settings{"team": "private"}
-	d.Topics[0].Attributes = teststack.Settings{"DisplayName": "private"}
-	s.MustDeclare(d)
-	s.MustDeclare(d) // This changes nothing.
+	d := teststack.DeclaredSubscription("t", teststack.Attributes{"RawMessageDelivery": "true"})
+	d.Queues[0].Attributes = teststack.Attributes{"MessageRetentionPeriod": "60", "DelaySeconds": "0"}
+	d.Queues[0].Tags = teststack.Attributes{"team": "private"}
+	d.Topics[0].Attributes = teststack.Attributes{"DisplayName": "private"}
+	s.Declare(d)
+	s.Declare(d) // This changes nothing.
 
 	testcheck.Must(t, records.Close())
 	content, err := os.ReadFile(path)
@@ -211,7 +211,7 @@ func TestDeclaredChangesAreLoggedAndAudited(t *testing.T) {
 		"queue=q attribute=MessageRetentionPeriod from=345600 to=60": "SetQueueAttributes" + success + `"resource":"q","detail":"MessageRetentionPeriod from 345600 to 60"`,
 		"queue=q tags=team": "TagQueue" + success + `"resource":"q","detail":"team"`,
 		`sns_topic=t attribute=DisplayName from="" to=private`:                "sns:SetTopicAttributes" + success + `"resource":"t","detail":"DisplayName"`,
-		"sns_topic=t queue=q attribute=RawMessageDelivery from=false to=true": "sns:SetSubscriptionAttributes" + success + `"resource":"t","detail":"` + teststack.QueuePrefix + `q RawMessageDelivery"`,
+		"sns_topic=t queue=q attribute=RawMessageDelivery from=false to=true": "sns:SetSubscriptionAttributes" + success + `"resource":"t","detail":"` + teststack.QueueARNPrefix + `q RawMessageDelivery"`,
 	}
 	for line, record := range changes {
 		if len(log.Lines(line)) != 1 || strings.Count(string(content), record) != 1 {
@@ -226,39 +226,39 @@ func TestDeclaredChangesAreLoggedAndAudited(t *testing.T) {
 func TestDeclaredSubscriptionIsReportedIfItIsDenied(t *testing.T) {
 	t.Parallel()
 	allow := teststack.GrantToTopic("t")
-	deny := teststack.StatementOf("Deny", teststack.Service, "sqs:SendMessage")
+	deny := teststack.Statement("Deny", teststack.SNSPrincipal, "sqs:SendMessage")
 	for name, c := range map[string]struct {
 		own, ofPath string
 		warnings    int
 	}{
 		"no policy":          {"", "", 1},
-		"an Allow":           {teststack.AccessPolicy(allow), "", 0},
-		"another topic":      {teststack.AccessPolicy(teststack.GrantToTopic("other")), "", 1},
-		"a Deny":             {teststack.AccessPolicy(allow, deny), "", 1},
-		"a Deny of the path": {teststack.AccessPolicy(allow), teststack.AccessPolicy(deny), 1},
+		"an Allow":           {teststack.Policy(allow), "", 0},
+		"another topic":      {teststack.Policy(teststack.GrantToTopic("other")), "", 1},
+		"a Deny":             {teststack.Policy(allow, deny), "", 1},
+		"a Deny of the path": {teststack.Policy(allow), teststack.Policy(deny), 1},
 	} {
 		log := new(testcheck.Log)
-		teststack.InBubble(t, teststack.Parts{Log: log, Gateway: teststack.EnforcePolicies}, func(t *testing.T, s *teststack.Stack) {
+		teststack.Run(t, teststack.Options{Log: log, Gateway: teststack.EnforcePolicies}, func(t *testing.T, s *teststack.Stack) {
 			d := teststack.Declarations{
-				Queues: []gateway.Declaration{{Name: "q", Attributes: teststack.Settings{"Policy": c.ofPath}}, {Name: "q@a", Attributes: teststack.Settings{"Policy": c.own}}},
+				Queues: []gateway.Declaration{{Name: "q", Attributes: teststack.Attributes{"Policy": c.ofPath}}, {Name: "q@a", Attributes: teststack.Attributes{"Policy": c.own}}},
 				Topics: []declared.Topic{{Name: "t", Subscriptions: []declared.Subscription{{Queue: "q@a"}}}},
 			}
-			s.MustDeclare(d)
+			s.Declare(d)
 			for source, got := range map[string][]string{
 				"the start":             log.Lines("queue q@a to SNS topic t delivers nothing"),
 				"the declared policies": gateway.ReviewDeclarations(t.Context(), gateway.Options{Policies: "enforce"}, d.Queues, d.Topics),
-				"the stored policies":   s.Review(teststack.Declarations{Queues: []gateway.Declaration{{Name: "q@a"}}, Topics: d.Topics}, "audit"),
+				"the stored policies":   s.ReviewDeclarations(teststack.Declarations{Queues: []gateway.Declaration{{Name: "q@a"}}, Topics: d.Topics}, "audit"),
 			} {
 				if len(got) != c.warnings {
 					t.Errorf("%s, by %s: %q, want %d warnings", name, source, got, c.warnings)
 				}
 			}
-			if got := s.Review(d, "off"); len(got) > 0 {
+			if got := s.ReviewDeclarations(d, "off"); len(got) > 0 {
 				t.Errorf("%s, with policies off: %q", name, got)
 			}
 
-			s.SNS("Publish", "TopicArn", teststack.TopicPrefix+"t", "Message", "m")
-			if got := s.Messages(s.URLOf("q@a"), nil); len(got) != 1-c.warnings {
+			s.CallSNS("Publish", "TopicArn", teststack.TopicARNPrefix+"t", "Message", "m")
+			if got := s.Receive(s.QueueURL("q@a"), nil); len(got) != 1-c.warnings {
 				t.Errorf("%s: %d deliveries, but %d warnings", name, len(got), c.warnings)
 			}
 		})
@@ -268,11 +268,11 @@ func TestDeclaredSubscriptionIsReportedIfItIsDenied(t *testing.T) {
 func TestDeletedTopicIsDeclaredAgainOnMorePartitions(t *testing.T) {
 	t.Parallel()
 	log := new(testcheck.Log)
-	teststack.InBubble(t, teststack.Parts{Log: log}, func(t *testing.T, s *teststack.Stack) {
-		s.Create("q", object{"YdbMinActivePartitions": "4"})
-		s.MustDeclare(teststack.Declarations{Topics: []declared.Topic{{Name: "t", Attributes: teststack.Settings{"YdbTopic": "q", "YdbMaxActivePartitions": "2"}}}})
+	teststack.Run(t, teststack.Options{Log: log}, func(t *testing.T, s *teststack.Stack) {
+		s.CreateQueue("q", object{"YdbMinActivePartitions": "4"})
+		s.Declare(teststack.Declarations{Topics: []declared.Topic{{Name: "t", Attributes: teststack.Attributes{"YdbTopic": "q", "YdbMaxActivePartitions": "2"}}}})
 
-		s.WantAttribute(entry.Topic("t"), "YdbTopic", "q")
+		s.WantStoredAttribute(entry.Topic("t"), "YdbTopic", "q")
 		if len(log.Lines(conflictWarning, "YdbMaxActivePartitions")) != 1 {
 			t.Errorf("the log has %q", log.Lines())
 		}

@@ -13,8 +13,8 @@ import (
 
 func TestDeclare(t *testing.T) {
 	t.Parallel()
-	s := teststack.NewStack(t, nil)
-	kept := s.Create("kept", object{"DelaySeconds": "5", "VisibilityTimeout": "7"})
+	s := teststack.Serve(t, teststack.Options{})
+	kept := s.CreateQueue("kept", object{"DelaySeconds": "5", "VisibilityTimeout": "7"})
 	s.Call("TagQueue", object{"QueueUrl": kept, "Tags": object{"old": "1", "team": "a"}})
 	s.Call("SendMessage", object{"QueueUrl": kept, "MessageBody": "still here", "DelaySeconds": 0})
 	// The dead-letter queue comes after the queue that names it.
@@ -27,18 +27,18 @@ func TestDeclare(t *testing.T) {
 	}
 	testcheck.Must(t, s.Server.Declare(t.Context(), all))
 	testcheck.Must(t, s.Server.Declare(t.Context(), all)) // as at the next start
-	work := s.Attributes(s.URL + "/000000000000/work.fifo")
+	work := s.QueueAttributes(s.URL + "/000000000000/work.fifo")
 	if work["FifoQueue"] != "true" || work["VisibilityTimeout"] != "60" || !strings.Contains(teststack.Text(work["RedrivePolicy"]), "dead.fifo") {
 		t.Errorf("work.fifo: %v", work)
 	}
-	now := s.Attributes(kept)
+	now := s.QueueAttributes(kept)
 	if now["VisibilityTimeout"] != "8" || now["DelaySeconds"] != "5" {
 		t.Errorf("kept: %v", now)
 	}
-	if tags := teststack.Member(s.Call("ListQueueTags", object{"QueueUrl": kept}), "Tags"); tags["team"] != "b" || tags["old"] != "1" {
+	if tags := teststack.Nested(s.Call("ListQueueTags", object{"QueueUrl": kept}), "Tags"); tags["team"] != "b" || tags["old"] != "1" {
 		t.Errorf("tags of kept: %v", tags)
 	}
-	if got := s.Messages(kept, nil); len(got) != 1 {
+	if got := s.Receive(kept, nil); len(got) != 1 {
 		t.Errorf("messages of kept: %v", got)
 	}
 }
@@ -46,12 +46,12 @@ func TestDeclare(t *testing.T) {
 // An open queue takes memory and sessions, which a file with thousands of queues would multiply.
 func TestDeclaredRedrivePolicyOpensNoQueue(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
-		redrive := teststack.Settings{"RedrivePolicy": `{"deadLetterTargetArn":"` + teststack.QueuePrefix + `dead","maxReceiveCount":1}`}
+	teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
+		redrive := teststack.Attributes{"RedrivePolicy": `{"deadLetterTargetArn":"` + teststack.QueueARNPrefix + `dead","maxReceiveCount":1}`}
 		testcheck.Must(t, s.Server.Declare(t.Context(), []gateway.Declaration{{Name: "work", Attributes: redrive}, {Name: "dead"}}))
 
 		testcheck.Elapse(time.Second)
-		if teststack.IsOpen(s, "work") || teststack.IsOpen(s, "dead") {
+		if teststack.IsLoaded(s, "work") || teststack.IsLoaded(s, "dead") {
 			t.Error("the declarations have opened a queue")
 		}
 	})
@@ -59,8 +59,8 @@ func TestDeclaredRedrivePolicyOpensNoQueue(t *testing.T) {
 
 func TestDeclareRejects(t *testing.T) {
 	t.Parallel()
-	s := teststack.NewStack(t, nil)
-	s.Create("there.fifo", object{"FifoQueue": "true"})
+	s := teststack.Serve(t, teststack.Options{})
+	s.CreateQueue("there.fifo", object{"FifoQueue": "true"})
 	one := func(name string, attributes map[string]string) []gateway.Declaration {
 		return []gateway.Declaration{{Name: name, Attributes: attributes}}
 	}
@@ -89,12 +89,12 @@ func TestDeclareRejects(t *testing.T) {
 
 func TestAutoCreateQueues(t *testing.T) {
 	t.Parallel()
-	s := teststack.NewStack(t, func(o *gateway.Options) { o.AutoCreateQueues = true })
+	s := teststack.Serve(t, teststack.Options{Gateway: func(o *gateway.Options) { o.AutoCreateQueues = true }})
 	s.Call("SendMessage", object{"QueueUrl": "sent", "MessageBody": "x"})
-	if got := s.Messages("sent", nil); len(got) != 1 {
+	if got := s.Receive("sent", nil); len(got) != 1 {
 		t.Errorf("received %v", got)
 	}
-	if got := s.Messages("received", object{"WaitTimeSeconds": 0}); len(got) != 0 {
+	if got := s.Receive("received", object{"WaitTimeSeconds": 0}); len(got) != 0 {
 		t.Errorf("received %v", got)
 	}
 	if got := s.Call("GetQueueUrl", object{"QueueName": "asked.fifo"})["QueueUrl"]; got != s.URL+"/000000000000/asked.fifo" {
@@ -104,18 +104,18 @@ func TestAutoCreateQueues(t *testing.T) {
 	if list, _ := s.Call("ListQueues", object{})["QueueUrls"].([]any); len(list) != 4 {
 		t.Errorf("queues %v", list)
 	}
-	if fifo := s.Attributes("asked.fifo")["FifoQueue"]; fifo != "true" {
+	if fifo := s.QueueAttributes("asked.fifo")["FifoQueue"]; fifo != "true" {
 		t.Errorf("FifoQueue %v", fifo)
 	}
 	const missing = "AWS.SimpleQueueService.NonExistentQueue"
-	if code := s.Rejected("DeleteMessage", object{"QueueUrl": "other", "ReceiptHandle": "x"}); code != missing {
+	if code := s.ErrorCode("DeleteMessage", object{"QueueUrl": "other", "ReceiptHandle": "x"}); code != missing {
 		t.Errorf("another action: %s", code)
 	}
-	if code := s.Rejected("SendMessage", object{"QueueUrl": "no.name", "MessageBody": "x"}); code != missing {
+	if code := s.ErrorCode("SendMessage", object{"QueueUrl": "no.name", "MessageBody": "x"}); code != missing {
 		t.Errorf("no name of a queue to create: %s", code)
 	}
-	off := teststack.NewStack(t, nil)
-	if code := off.Rejected("SendMessage", object{"QueueUrl": "sent", "MessageBody": "x"}); code != missing {
+	off := teststack.Serve(t, teststack.Options{})
+	if code := off.ErrorCode("SendMessage", object{"QueueUrl": "sent", "MessageBody": "x"}); code != missing {
 		t.Errorf("by default: %s", code)
 	}
 }

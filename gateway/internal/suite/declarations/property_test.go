@@ -12,6 +12,7 @@ import (
 	"sqsgate/gateway/internal/teststack"
 	"sqsgate/gateway/sns/declared"
 	"sqsgate/internal/sns/entry"
+	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testserver"
 	"sqsgate/internal/testsize"
 	"sqsgate/topicd"
@@ -26,7 +27,7 @@ func TestServerStartsAfterAnyRequests(t *testing.T) {
 	for seed := range uint64(seeds) {
 		synctest.Test(t, func(t *testing.T) {
 			server := testserver.Start(t, topicd.Options{})
-			c := &meddlingClient{Stack: teststack.StartOn(t, server), random: rand.New(rand.NewPCG(seed, 0))}
+			c := &meddlingClient{Stack: teststack.New(t, teststack.Options{SharedServer: server, Log: new(testcheck.Log)}), random: rand.New(rand.NewPCG(seed, 0))}
 			defer func() {
 				if t.Failed() {
 					t.Logf("seed %d:\n%s", seed, strings.Join(c.history, "\n"))
@@ -34,16 +35,16 @@ func TestServerStartsAfterAnyRequests(t *testing.T) {
 			}()
 
 			d := contestedDeclarations()
-			c.MustDeclare(d)
+			c.Declare(d)
 			for range starts {
 				for range requests {
 					choiceOf(c.random, c.changeQueue, c.changeQueue, c.changeTopic, c.changeSubscription)()
 				}
-				conflicts += len(c.Review(d, "off"))
+				conflicts += len(c.ReviewDeclarations(d, "off"))
 
 				c.history = append(c.history, "restart")
-				c.Stack = c.RestartOn(t, server)
-				c.MustDeclare(d)
+				c.Stack = c.Restart(t, server)
+				c.Declare(d)
 				c.wantRestored(d)
 			}
 		})
@@ -55,26 +56,26 @@ func TestServerStartsAfterAnyRequests(t *testing.T) {
 
 func contestedDeclarations() teststack.Declarations {
 	d := teststack.Declarations{Queues: []gateway.Declaration{
-		{Name: "jobs", Attributes: teststack.Settings{"YdbMaxActivePartitions": "2", "RedrivePolicy": teststack.DeclaredRedrive("dead"), "SqsManagedSseEnabled": "true"}},
-		{Name: "jobs@audit", Attributes: teststack.Settings{teststack.RetentionPeriod: "600"}},
-		{Name: "dead", Attributes: teststack.Settings{"YdbShards": "2", "YdbMinActivePartitions": "2", "YdbTopicRetentionSeconds": "3600"}},
-		{Name: "jobs.fifo", Attributes: teststack.Settings{"DeduplicationScope": "queue", "YdbDefaultGroup": "single", "KmsMasterKeyId": "declared"}},
+		{Name: "jobs", Attributes: teststack.Attributes{"YdbMaxActivePartitions": "2", "RedrivePolicy": teststack.RedrivePolicy("dead", 1), "SqsManagedSseEnabled": "true"}},
+		{Name: "jobs@audit", Attributes: teststack.Attributes{"MessageRetentionPeriod": "600"}},
+		{Name: "dead", Attributes: teststack.Attributes{"YdbShards": "2", "YdbMinActivePartitions": "2", "YdbTopicRetentionSeconds": "3600"}},
+		{Name: "jobs.fifo", Attributes: teststack.Attributes{"DeduplicationScope": "queue", "YdbDefaultGroup": "single", "KmsMasterKeyId": "declared"}},
 	}, Topics: []declared.Topic{
-		{Name: "t", Attributes: teststack.Settings{"YdbMaxActivePartitions": "2"}},
-		{Name: "t.fifo", Attributes: teststack.Settings{"FifoThroughputScope": "Topic", "YdbDefaultGroup": "single"}},
+		{Name: "t", Attributes: teststack.Attributes{"YdbMaxActivePartitions": "2"}},
+		{Name: "t.fifo", Attributes: teststack.Attributes{"FifoThroughputScope": "Topic", "YdbDefaultGroup": "single"}},
 	}}
 
 	for i := range d.Queues {
 		q := &d.Queues[i]
-		q.Attributes["Policy"] = teststack.AccessPolicy(teststack.StatementOf("Allow", teststack.Anyone, "sqs:SendMessage", `"Sid":"declared"`))
+		q.Attributes["Policy"] = teststack.Policy(teststack.Statement("Allow", teststack.AnyPrincipal, "sqs:SendMessage", `"Sid":"declared"`))
 		q.Attributes["VisibilityTimeout"] = "7"
-		q.Tags = teststack.Settings{"team": "a"}
+		q.Tags = teststack.Attributes{"team": "a"}
 	}
 	for i := range d.Topics {
 		t := &d.Topics[i]
-		t.Attributes["Policy"] = teststack.AccessPolicy(teststack.StatementOf("Allow", teststack.Anyone, "sns:Publish"))
-		t.Subscriptions = []declared.Subscription{{Queue: "jobs", Attributes: teststack.Settings{
-			"RawMessageDelivery": "true", "FilterPolicyScope": "MessageAttributes", "RedrivePolicy": teststack.DeadLettersTo("dead"), teststack.RetentionPeriod: "600",
+		t.Attributes["Policy"] = teststack.Policy(teststack.Statement("Allow", teststack.AnyPrincipal, "sns:Publish"))
+		t.Subscriptions = []declared.Subscription{{Queue: "jobs", Attributes: teststack.Attributes{
+			"RawMessageDelivery": "true", "FilterPolicyScope": "MessageAttributes", "RedrivePolicy": teststack.SubscriptionRedrivePolicy("dead"), "MessageRetentionPeriod": "600",
 		}}}
 	}
 	return d
@@ -90,29 +91,29 @@ type meddlingClient struct {
 func choiceOf[T any](random *rand.Rand, choices ...T) T { return choices[random.IntN(len(choices))] }
 
 func (c *meddlingClient) trySQS(action string, params object) {
-	if c.Attempt(action, params, http.StatusBadRequest) {
+	if c.Succeeds(action, params, http.StatusBadRequest) {
 		c.history = append(c.history, fmt.Sprint(action, " ", params))
 	}
 }
 
 func (c *meddlingClient) trySNS(action string, params ...string) {
-	if c.ServeXML(c.SNSRequest(action, params...)).Status == http.StatusOK {
+	if c.DoSNS(c.SNSRequest(action, params...)).Status == http.StatusOK {
 		c.history = append(c.history, fmt.Sprint(action, " ", params))
 	}
 }
 
 func (c *meddlingClient) changeQueue() {
 	name := choiceOf(c.random, "jobs", "jobs@audit", "dead", "jobs.fifo")
-	u := c.URLOf(name)
+	u := c.QueueURL(name)
 	number := fmt.Sprint(1 + c.random.IntN(6))
 	attributes := choiceOf(c.random,
 		object{"YdbMinActivePartitions": number},
 		object{"YdbMaxActivePartitions": number},
 		object{"YdbShards": number},
 		object{"YdbTopicRetentionSeconds": "7200"},
-		object{teststack.RetentionPeriod: choiceOf(c.random, "60", "1209600")},
+		object{"MessageRetentionPeriod": choiceOf(c.random, "60", "1209600")},
 		object{"VisibilityTimeout": number, "Policy": ""},
-		object{"RedrivePolicy": choiceOf(c.random, "", teststack.DeclaredRedrive("jobs"))},
+		object{"RedrivePolicy": choiceOf(c.random, "", teststack.RedrivePolicy("jobs", 1))},
 		object{"RedriveAllowPolicy": `{"redrivePermission":"denyAll"}`},
 		object{"DeduplicationScope": "messageGroup", "FifoThroughputLimit": "perMessageGroupId"},
 		object{"KmsMasterKeyId": "other"},
@@ -143,16 +144,16 @@ func (c *meddlingClient) changeTopic() {
 		[]string{"YdbMinActivePartitions", "4"},
 		[]string{"YdbMaxActivePartitions", "8"},
 		[]string{"FifoThroughputScope", "MessageGroup"},
-		[]string{"Policy", teststack.AccessPolicy(teststack.StatementOf("Deny", teststack.Anyone, "sns:Publish"))},
+		[]string{"Policy", teststack.Policy(teststack.Statement("Deny", teststack.AnyPrincipal, "sns:Publish"))},
 	)
 
 	switch c.random.IntN(8) {
 	case 0:
-		c.trySNS("DeleteTopic", "TopicArn", teststack.TopicPrefix+name)
+		c.trySNS("DeleteTopic", "TopicArn", teststack.TopicARNPrefix+name)
 	case 1, 2:
-		c.trySNS("CreateTopic", teststack.NewTopic(name, attribute...)...)
+		c.trySNS("CreateTopic", teststack.CreateTopicParams(name, attribute...)...)
 	default:
-		c.trySNS("SetTopicAttributes", "TopicArn", teststack.TopicPrefix+name, "AttributeName", attribute[0], "AttributeValue", attribute[1])
+		c.trySNS("SetTopicAttributes", "TopicArn", teststack.TopicARNPrefix+name, "AttributeName", attribute[0], "AttributeValue", attribute[1])
 	}
 }
 
@@ -163,16 +164,16 @@ func (c *meddlingClient) changeSubscription() {
 		[]string{"FilterPolicy", `{"a":[1]}`},
 		[]string{"RawMessageDelivery", "false"},
 		[]string{"RedrivePolicy", ""},
-		[]string{teststack.RetentionPeriod, "1209600"},
+		[]string{"MessageRetentionPeriod", "1209600"},
 	)
 
-	stored := c.StoredEntry(entry.Subscription(topic, "jobs"))
+	stored := c.CatalogEntry(entry.Subscription(topic, "jobs"))
 	if stored.Name == "" {
-		c.trySNS("Subscribe", teststack.NewSubscription(topic, "jobs", attributes...)...)
+		c.trySNS("Subscribe", teststack.SubscribeParams(topic, "jobs", attributes...)...)
 		return
 	}
 
-	arn := teststack.TopicPrefix + topic + ":" + entry.ID(stored.Consumer)
+	arn := teststack.TopicARNPrefix + topic + ":" + entry.ID(stored.Consumer)
 	if c.random.IntN(6) == 0 {
 		c.trySNS("Unsubscribe", "SubscriptionArn", arn)
 		return
@@ -185,13 +186,13 @@ func (c *meddlingClient) changeSubscription() {
 func (c *meddlingClient) wantRestored(d teststack.Declarations) {
 	c.T.Helper()
 	for _, q := range d.Queues {
-		c.WantAttribute(q.Name, "VisibilityTimeout", "7")
-		if policy := c.StoredEntry(q.Name).Attributes["Policy"]; !strings.Contains(policy, "declared") {
+		c.WantStoredAttribute(q.Name, "VisibilityTimeout", "7")
+		if policy := c.CatalogEntry(q.Name).Attributes["Policy"]; !strings.Contains(policy, "declared") {
 			c.T.Errorf("%s has the Policy %q", q.Name, policy)
 		}
 	}
 	for _, t := range d.Topics {
-		c.WantAttribute(entry.Topic(t.Name), "Policy", t.Attributes["Policy"])
-		c.WantAttribute(entry.Subscription(t.Name, "jobs"), "RawMessageDelivery", "true")
+		c.WantStoredAttribute(entry.Topic(t.Name), "Policy", t.Attributes["Policy"])
+		c.WantStoredAttribute(entry.Subscription(t.Name, "jobs"), "RawMessageDelivery", "true")
 	}
 }

@@ -19,63 +19,63 @@ import (
 
 func TestBacklogAnywhereInAChainOfSourcesKeepsThePeriod(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.Parts{Log: new(testcheck.Log)}, func(_ *testing.T, s *teststack.Stack) {
+	teststack.Run(t, teststack.Options{Log: new(testcheck.Log)}, func(_ *testing.T, s *teststack.Stack) {
 		chain := []string{"dead", "first", "second", "third", "fourth"}
-		s.Create("dead", object{teststack.RetentionPeriod: "3600"})
+		s.CreateQueue("dead", object{"MessageRetentionPeriod": "3600"})
 		for i, source := range chain[1:] {
-			s.Create(source, teststack.RedriveTo(chain[i]))
+			s.CreateQueue(source, teststack.RedriveTo(chain[i]))
 		}
 
-		shorter := teststack.DeclaredQueue("dead", teststack.Settings{teststack.RetentionPeriod: "60"})
+		shorter := teststack.DeclaredQueue("dead", teststack.Attributes{"MessageRetentionPeriod": "60"})
 		for _, source := range chain[1:] {
-			s.SendBodies(s.URLOf(source), "old")
+			s.Send(s.QueueURL(source), "old")
 			testcheck.Elapse(10 * time.Second)
 
-			s.MustDeclare(shorter)
-			s.WantAttribute("dead", teststack.RetentionPeriod, "3600")
-			s.WantBodies(source, "old")
+			s.Declare(shorter)
+			s.WantStoredAttribute("dead", "MessageRetentionPeriod", "3600")
+			s.WantDrained(source, "old")
 		}
 
-		s.MustDeclare(shorter)
-		s.WantAttribute("dead", teststack.RetentionPeriod, "60")
+		s.Declare(shorter)
+		s.WantStoredAttribute("dead", "MessageRetentionPeriod", "60")
 	})
 }
 
 // A dead letter reaches every queue on the topic of its target.
 func TestBacklogOfANeighborsSourceKeepsThePeriod(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.Parts{Log: new(testcheck.Log)}, func(_ *testing.T, s *teststack.Stack) {
-		s.Create("dead", nil)
-		s.Create("dead@audit", object{teststack.RetentionPeriod: "3600"})
-		s.SendBodies(s.Create("jobs", teststack.RedriveTo("dead")), "old")
+	teststack.Run(t, teststack.Options{Log: new(testcheck.Log)}, func(_ *testing.T, s *teststack.Stack) {
+		s.CreateQueue("dead", nil)
+		s.CreateQueue("dead@audit", object{"MessageRetentionPeriod": "3600"})
+		s.Send(s.CreateQueue("jobs", teststack.RedriveTo("dead")), "old")
 		testcheck.Elapse(10 * time.Second)
 
-		s.MustDeclare(teststack.DeclaredQueue("dead@audit", teststack.Settings{teststack.RetentionPeriod: "60"}))
-		s.WantAttribute("dead@audit", teststack.RetentionPeriod, "3600")
+		s.Declare(teststack.DeclaredQueue("dead@audit", teststack.Attributes{"MessageRetentionPeriod": "60"}))
+		s.WantStoredAttribute("dead@audit", "MessageRetentionPeriod", "3600")
 	})
 }
 
 func TestEarlyReceiveDoesNotShortenThePeriodOfAQueueThatMayBeInUse(t *testing.T) {
 	t.Parallel()
-	d := teststack.DeclaredQueue("q", teststack.Settings{teststack.RetentionPeriod: "60"})
-	starting := teststack.Parts{Gateway: func(o *gateway.Options) { o.Declarations = d.Queues }}
+	d := teststack.DeclaredQueue("q", teststack.Attributes{"MessageRetentionPeriod": "60"})
+	starting := teststack.Options{Gateway: func(o *gateway.Options) { o.Declarations = d.Queues }}
 
 	for name, use := range map[string]func(s *teststack.Stack){
 		"target of a redrive policy": func(s *teststack.Stack) {
-			s.MustDeclare(teststack.DeclaredQueue("jobs", teststack.Settings{"RedrivePolicy": teststack.DeclaredRedrive("q")}))
+			s.Declare(teststack.DeclaredQueue("jobs", teststack.Attributes{"RedrivePolicy": teststack.RedrivePolicy("q", 1)}))
 		},
-		"target of a subscription": func(s *teststack.Stack) { s.MustDeclare(teststack.DeclaredSubscription("t", nil)) },
+		"target of a subscription": func(s *teststack.Stack) { s.Declare(teststack.DeclaredSubscription("t", nil)) },
 		"journal in doubt": func(s *teststack.Stack) {
 			restore := s.RejectJournal("q", Ydb.StatusIds_UNAUTHORIZED)
 			defer restore()
 
 			// The receive decides on the declared period, whether or not it can then open the queue.
-			_, err := s.Send(s.T.Context(), s.Request("ReceiveMessage", object{"QueueUrl": "q", "VisibilityTimeout": 0}))
+			_, err := s.Do(s.T.Context(), s.Request("ReceiveMessage", object{"QueueUrl": "q", "VisibilityTimeout": 0}))
 			testcheck.Must(s.T, err)
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			teststack.WithHistory(t, starting, func(_ *testing.T, s *teststack.Stack) {
+			teststack.RunWithExistingTopic(t, starting, func(_ *testing.T, s *teststack.Stack) {
 				testcheck.Elapse(2 * time.Minute)
 				use(s)
 				s.WantDrained("q", "new")
@@ -86,9 +86,9 @@ func TestEarlyReceiveDoesNotShortenThePeriodOfAQueueThatMayBeInUse(t *testing.T)
 
 func TestEarlyReceiveGetsThePeriodDeclaredUnderAnotherName(t *testing.T) {
 	t.Parallel()
-	d := teststack.DeclaredQueue("q@"+teststack.DefaultConsumer, teststack.Settings{teststack.RetentionPeriod: teststack.Fortnight})
-	starting := teststack.Parts{Gateway: func(o *gateway.Options) { o.Declarations = d.Queues }}
-	teststack.WithHistory(t, starting, func(_ *testing.T, s *teststack.Stack) {
+	d := teststack.DeclaredQueue("q@"+teststack.DefaultConsumer, teststack.Attributes{"MessageRetentionPeriod": fortnight})
+	starting := teststack.Options{Gateway: func(o *gateway.Options) { o.Declarations = d.Queues }}
+	teststack.RunWithExistingTopic(t, starting, func(_ *testing.T, s *teststack.Stack) {
 		s.WantDrained("q", "old", "new")
 	})
 }
@@ -96,17 +96,17 @@ func TestEarlyReceiveGetsThePeriodDeclaredUnderAnotherName(t *testing.T) {
 func TestFoundQueueKeepsTheGuardOnceItIsUsed(t *testing.T) {
 	t.Parallel()
 	for name, use := range map[string]func(s *teststack.Stack){
-		"received from": func(s *teststack.Stack) { s.Messages(s.URLOf("q"), object{"VisibilityTimeout": 1}) },
+		"received from": func(s *teststack.Stack) { s.Receive(s.QueueURL("q"), object{"VisibilityTimeout": 1}) },
 		"given a period": func(s *teststack.Stack) {
-			s.Call("SetQueueAttributes", object{"QueueUrl": "q", "Attributes": object{teststack.RetentionPeriod: "3600"}})
+			s.Call("SetQueueAttributes", object{"QueueUrl": "q", "Attributes": object{"MessageRetentionPeriod": "3600"}})
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			teststack.WithHistory(t, teststack.Parts{}, func(_ *testing.T, s *teststack.Stack) {
+			teststack.RunWithExistingTopic(t, teststack.Options{}, func(_ *testing.T, s *teststack.Stack) {
 				use(s)
 				testcheck.Elapse(2 * time.Minute)
 
-				s.MustDeclare(teststack.DeclaredQueue("q", teststack.Settings{teststack.RetentionPeriod: "60"}))
+				s.Declare(teststack.DeclaredQueue("q", teststack.Attributes{"MessageRetentionPeriod": "60"}))
 				s.WantDrained("q", "new")
 			})
 		})
@@ -116,7 +116,7 @@ func TestFoundQueueKeepsTheGuardOnceItIsUsed(t *testing.T) {
 // The releases without flat journals kept the journal elsewhere, so its absence does not show that a queue is unused.
 func TestQueueOfAnEarlyReleaseIsNeverOnlyFound(t *testing.T) {
 	t.Parallel()
-	teststack.WithHistory(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
+	teststack.RunWithExistingTopic(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
 		q, err := s.Catalog.Get(t.Context(), "q")
 		testcheck.Must(t, err)
 
@@ -132,11 +132,11 @@ func TestQueueOfAnEarlyReleaseIsNeverOnlyFound(t *testing.T) {
 // The check of the source is held open until its old message has become a dead letter.
 func TestDeadLetterThatMovesDuringTheCheckKeepsThePeriod(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.Parts{Log: new(testcheck.Log)}, func(_ *testing.T, s *teststack.Stack) {
-		s.Create("dead", object{teststack.RetentionPeriod: "3600"})
-		jobs := s.Create("jobs", teststack.RedriveTo("dead"))
-		s.SendBodies(jobs, "old")
-		s.Messages(jobs, object{"VisibilityTimeout": 0})
+	teststack.Run(t, teststack.Options{Log: new(testcheck.Log)}, func(_ *testing.T, s *teststack.Stack) {
+		s.CreateQueue("dead", object{"MessageRetentionPeriod": "3600"})
+		jobs := s.CreateQueue("jobs", teststack.RedriveTo("dead"))
+		s.Send(jobs, "old")
+		s.Receive(jobs, object{"VisibilityTimeout": 0})
 		testcheck.Elapse(10 * time.Second)
 
 		var held atomic.Bool
@@ -148,13 +148,13 @@ func TestDeadLetterThatMovesDuringTheCheckKeepsThePeriod(t *testing.T) {
 		})
 		var declaring sync.WaitGroup
 		declaring.Go(func() {
-			s.MustDeclare(teststack.DeclaredQueue("dead", teststack.Settings{teststack.RetentionPeriod: "60"}))
+			s.Declare(teststack.DeclaredQueue("dead", teststack.Attributes{"MessageRetentionPeriod": "60"}))
 		})
 		testcheck.Elapse(100 * time.Millisecond)
 		s.FailAll(jobs)
 		declaring.Wait()
 
-		s.WantAttribute("dead", teststack.RetentionPeriod, "3600")
-		s.WantBodies("dead", "old")
+		s.WantStoredAttribute("dead", "MessageRetentionPeriod", "3600")
+		s.WantDrained("dead", "old")
 	})
 }

@@ -23,6 +23,8 @@ import (
 
 const deniedWarning = "the declared MessageRetentionPeriod is denied"
 
+const fortnight = "1209600"
+
 // denyAltering denies each AlterTopic of a topic until allow is called, and counts those requests.
 func denyAltering(s *teststack.Stack, topic string) (denied *atomic.Int64, allow func()) {
 	denied = new(atomic.Int64)
@@ -39,8 +41,8 @@ func denyAltering(s *teststack.Stack, topic string) (denied *atomic.Int64, allow
 func withPeriodFirst(queue, period string) teststack.Declarations {
 	return teststack.Declarations{
 		Queues: []gateway.Declaration{
-			{Name: queue, Attributes: teststack.Settings{teststack.RetentionPeriod: period, "VisibilityTimeout": "77"}},
-			{Name: "jobs", Attributes: teststack.Settings{"RedrivePolicy": teststack.DeclaredRedrive(queue)}},
+			{Name: queue, Attributes: teststack.Attributes{"MessageRetentionPeriod": period, "VisibilityTimeout": "77"}},
+			{Name: "jobs", Attributes: teststack.Attributes{"RedrivePolicy": teststack.RedrivePolicy(queue, 1)}},
 		},
 		Topics: []declared.Topic{{Name: "t", Subscriptions: []declared.Subscription{{Queue: "jobs"}}}},
 	}
@@ -48,18 +50,18 @@ func withPeriodFirst(queue, period string) teststack.Declarations {
 
 func wantRestApplied(s *teststack.Stack, queue string) {
 	s.T.Helper()
-	s.WantAttribute(queue, "VisibilityTimeout", "77")
-	if s.StoredEntry("jobs").Attributes["RedrivePolicy"] == "" {
+	s.WantStoredAttribute(queue, "VisibilityTimeout", "77")
+	if s.CatalogEntry("jobs").Attributes["RedrivePolicy"] == "" {
 		s.T.Error("the redrive policy is missing")
 	}
-	if s.StoredEntry(entry.Subscription("t", "jobs")).Name == "" {
+	if s.CatalogEntry(entry.Subscription("t", "jobs")).Name == "" {
 		s.T.Error("the subscription is missing")
 	}
 }
 
-// startingWith returns the parts of a gateway that is about to apply d.
-func startingWith(d teststack.Declarations, log *testcheck.Log) teststack.Parts {
-	return teststack.Parts{Log: log, Gateway: func(o *gateway.Options) { o.Declarations = d.Queues }}
+// startingWith returns the options of a gateway that is about to apply d.
+func startingWith(d teststack.Declarations, log *testcheck.Log) teststack.Options {
+	return teststack.Options{Log: log, Gateway: func(o *gateway.Options) { o.Declarations = d.Queues }}
 }
 
 func wantDeniedPeriods(s *teststack.Stack, want ...string) {
@@ -84,16 +86,16 @@ func TestDeniedFirstPeriodOnlyWarnsUnlessItIsLonger(t *testing.T) {
 			log := new(testcheck.Log)
 
 			// The topic keeps only a day, which does not matter.
-			teststack.InBubble(t, startingWith(d, log), func(t *testing.T, s *teststack.Stack) {
+			teststack.Run(t, startingWith(d, log), func(t *testing.T, s *teststack.Stack) {
 				denyAltering(s, "/local/q")
-				s.MakeTopic("/local/q", 1, teststack.DefaultConsumer)
-				s.Write("/local/q", 0, "shop", teststack.RawRecord("m"))
+				s.CreateYDBTopic("/local/q", 1, teststack.DefaultConsumer)
+				s.WriteRecords("/local/q", 0, "shop", teststack.TextRecord("m"))
 
 				if receivesFirst {
 					s.WantDrained("q", "m")
-					s.MustDeclare(d)
+					s.Declare(d)
 				} else {
-					s.MustDeclare(d)
+					s.Declare(d)
 					s.WantDrained("q", "m")
 				}
 
@@ -109,20 +111,20 @@ func TestDeniedFirstPeriodOnlyWarnsUnlessItIsLonger(t *testing.T) {
 
 func TestDeniedLongerPeriodHoldsBackOnlyWhatOpensTheQueue(t *testing.T) {
 	t.Parallel()
-	d := withPeriodFirst("q", teststack.Fortnight)
-	teststack.WithHistory(t, startingWith(d, nil), func(t *testing.T, s *teststack.Stack) {
+	d := withPeriodFirst("q", fortnight)
+	teststack.RunWithExistingTopic(t, startingWith(d, nil), func(t *testing.T, s *teststack.Stack) {
 		denied, allow := denyAltering(s, "/local/q")
 		declareDenied(s, d)
 		wantRestApplied(s, "q")
 		wantDeniedPeriods(s, "queue q")
 
-		u := s.URLOf("q")
-		s.SendBodies(u, "sent")
-		if got := s.Attributes(u)["ApproximateNumberOfMessages"]; got != "3" {
+		u := s.QueueURL("q")
+		s.Send(u, "sent")
+		if got := s.QueueAttributes(u)["ApproximateNumberOfMessages"]; got != "3" {
 			t.Errorf("the queue counts %v messages, want the 3 that it will deliver", got)
 		}
 		s.WantFound("q", "", "old", "new", "sent")
-		if got := s.ViewOf("q").Counts.Waiting; got != 3 {
+		if got := s.DescribeQueue("q").Counts.Waiting; got != 3 {
 			t.Errorf("the view counts %d messages, want 3", got)
 		}
 
@@ -133,7 +135,7 @@ func TestDeniedLongerPeriodHoldsBackOnlyWhatOpensTheQueue(t *testing.T) {
 			"ChangeMessageVisibility": {"QueueUrl": u, "ReceiptHandle": "x", "VisibilityTimeout": 0},
 			"PurgeQueue":              {"QueueUrl": u},
 		} {
-			if s.Attempt(action, params, http.StatusServiceUnavailable) {
+			if s.Succeeds(action, params, http.StatusServiceUnavailable) {
 				t.Errorf("%s is served", action)
 			}
 		}
@@ -149,7 +151,7 @@ func TestDeniedLongerPeriodHoldsBackOnlyWhatOpensTheQueue(t *testing.T) {
 		}
 
 		testcheck.Elapse(10 * time.Second)
-		s.WantNeverOpened("q")
+		s.WantNeverLoaded("q")
 
 		allow()
 		s.WantDrained("q", "old", "new", "sent")
@@ -160,9 +162,9 @@ func TestDeniedLongerPeriodHoldsBackOnlyWhatOpensTheQueue(t *testing.T) {
 // A task that resumes after a restart begins with a move, and not with EndOffsets.
 func TestDeniedLongerPeriodHoldsBackMoves(t *testing.T) {
 	t.Parallel()
-	d := teststack.DeclaredQueue("q", teststack.Settings{teststack.RetentionPeriod: teststack.Fortnight})
-	teststack.WithHistory(t, startingWith(d, nil), func(t *testing.T, s *teststack.Stack) {
-		s.Create("target", nil)
+	d := teststack.DeclaredQueue("q", teststack.Attributes{"MessageRetentionPeriod": fortnight})
+	teststack.RunWithExistingTopic(t, startingWith(d, nil), func(t *testing.T, s *teststack.Stack) {
+		s.CreateQueue("target", nil)
 		_, allow := denyAltering(s, "/local/q")
 		declareDenied(s, d)
 
@@ -170,7 +172,7 @@ func TestDeniedLongerPeriodHoldsBackMoves(t *testing.T) {
 			t.Errorf("moved %d messages with the error %v, want ErrPeriodDenied", moved, err)
 		}
 		testcheck.Elapse(10 * time.Second)
-		s.WantNeverOpened("q")
+		s.WantNeverLoaded("q")
 
 		allow()
 		s.WantDrained("q", "old", "new")
@@ -179,26 +181,26 @@ func TestDeniedLongerPeriodHoldsBackMoves(t *testing.T) {
 
 func TestDeniedLongerPeriodHoldsBackFIFOSends(t *testing.T) {
 	t.Parallel()
-	d := teststack.DeclaredQueue("q.fifo", teststack.Settings{teststack.RetentionPeriod: teststack.Fortnight})
-	teststack.InBubble(t, startingWith(d, new(testcheck.Log)), func(t *testing.T, s *teststack.Stack) {
+	d := teststack.DeclaredQueue("q.fifo", teststack.Attributes{"MessageRetentionPeriod": fortnight})
+	teststack.Run(t, startingWith(d, new(testcheck.Log)), func(t *testing.T, s *teststack.Stack) {
 		denyAltering(s, "/local/q.fifo")
-		s.MakeTopic("/local/q.fifo", 1, teststack.DefaultConsumer)
+		s.CreateYDBTopic("/local/q.fifo", 1, teststack.DefaultConsumer)
 		declareDenied(s, d)
 
 		send := object{"QueueUrl": "q.fifo", "MessageBody": "m", "MessageGroupId": "g", "MessageDeduplicationId": "1"}
-		if s.Attempt("SendMessage", send, http.StatusServiceUnavailable) {
+		if s.Succeeds("SendMessage", send, http.StatusServiceUnavailable) {
 			t.Error("the send is served")
 		}
-		s.WantNeverOpened("q.fifo")
+		s.WantNeverLoaded("q.fifo")
 	})
 }
 
 func TestDeniedPeriodIsRetriedAlone(t *testing.T) {
 	t.Parallel()
-	d := withPeriodFirst("q", teststack.Fortnight)
-	teststack.InBubble(t, startingWith(d, new(testcheck.Log)), func(t *testing.T, s *teststack.Stack) {
-		s.Create("q", nil)
-		s.SendBodies(s.URLOf("q"), "m")
+	d := withPeriodFirst("q", fortnight)
+	teststack.Run(t, startingWith(d, new(testcheck.Log)), func(t *testing.T, s *teststack.Stack) {
+		s.CreateQueue("q", nil)
+		s.Send(s.QueueURL("q"), "m")
 		_, allow := denyAltering(s, "/local/q")
 		declareDenied(s, d)
 		wantRestApplied(s, "q")
@@ -208,19 +210,19 @@ func TestDeniedPeriodIsRetriedAlone(t *testing.T) {
 		time.AfterFunc(10*time.Second, allow)
 		s.Server.RetryDeniedPeriods(t.Context())
 
-		s.WantAttribute("q", teststack.RetentionPeriod, teststack.Fortnight)
-		s.WantAttribute("q", "VisibilityTimeout", "5")
+		s.WantStoredAttribute("q", "MessageRetentionPeriod", fortnight)
+		s.WantStoredAttribute("q", "VisibilityTimeout", "5")
 		wantDeniedPeriods(s)
 	})
 }
 
 func TestAppliedPeriodDoesNotEndTheRetriesOfAnother(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.Parts{Log: new(testcheck.Log)}, func(t *testing.T, s *teststack.Stack) {
+	teststack.Run(t, teststack.Options{Log: new(testcheck.Log)}, func(t *testing.T, s *teststack.Stack) {
 		var d teststack.Declarations
 		for _, name := range []string{"a", "b"} {
-			s.Create(name, nil)
-			d.Queues = append(d.Queues, gateway.Declaration{Name: name, Attributes: teststack.Settings{teststack.RetentionPeriod: teststack.Fortnight}})
+			s.CreateQueue(name, nil)
+			d.Queues = append(d.Queues, gateway.Declaration{Name: name, Attributes: teststack.Attributes{"MessageRetentionPeriod": fortnight}})
 		}
 
 		// Both declarations are denied, and so is the first retry, whichever queue it is for.
@@ -235,31 +237,31 @@ func TestAppliedPeriodDoesNotEndTheRetriesOfAnother(t *testing.T) {
 		wantDeniedPeriods(s, "queue a", "queue b")
 
 		s.Server.RetryDeniedPeriods(t.Context())
-		s.WantAttribute("a", teststack.RetentionPeriod, teststack.Fortnight)
-		s.WantAttribute("b", teststack.RetentionPeriod, teststack.Fortnight)
+		s.WantStoredAttribute("a", "MessageRetentionPeriod", fortnight)
+		s.WantStoredAttribute("b", "MessageRetentionPeriod", fortnight)
 	})
 }
 
 func TestRetryLeavesThePeriodThatAClientHasSet(t *testing.T) {
 	t.Parallel()
-	teststack.WithHistory(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
+	teststack.RunWithExistingTopic(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
 		_, allow := denyAltering(s, "/local/q")
-		declareDenied(s, teststack.DeclaredQueue("q", teststack.Settings{teststack.RetentionPeriod: teststack.Fortnight}))
+		declareDenied(s, teststack.DeclaredQueue("q", teststack.Attributes{"MessageRetentionPeriod": fortnight}))
 		allow()
 
-		s.Call("SetQueueAttributes", object{"QueueUrl": "q", "Attributes": object{teststack.RetentionPeriod: "604800"}})
+		s.Call("SetQueueAttributes", object{"QueueUrl": "q", "Attributes": object{"MessageRetentionPeriod": "604800"}})
 		s.Server.RetryDeniedPeriods(t.Context())
-		s.WantAttribute("q", teststack.RetentionPeriod, "604800")
+		s.WantStoredAttribute("q", "MessageRetentionPeriod", "604800")
 	})
 }
 
 func TestHiddenJournalHoldsUpNoOtherDeclaration(t *testing.T) {
 	t.Parallel()
-	teststack.WithHistory(t, teststack.Parts{}, func(_ *testing.T, s *teststack.Stack) {
-		s.Messages(s.URLOf("q"), nil)
+	teststack.RunWithExistingTopic(t, teststack.Options{}, func(_ *testing.T, s *teststack.Stack) {
+		s.Receive(s.QueueURL("q"), nil)
 		s.RejectJournal("q", Ydb.StatusIds_SCHEME_ERROR)
 
-		declareDenied(s, withPeriodFirst("q", teststack.Fortnight))
+		declareDenied(s, withPeriodFirst("q", fortnight))
 		wantRestApplied(s, "q")
 	})
 }

@@ -16,10 +16,10 @@ import (
 
 func TestDeclareTopics(t *testing.T) {
 	t.Parallel()
-	s := teststack.NewStack(t, nil)
-	const arn = teststack.TopicPrefix + "orders"
-	billing := s.Create("billing", nil)
-	s.Create("kept", nil)
+	s := teststack.Serve(t, teststack.Options{})
+	const arn = teststack.TopicARNPrefix + "orders"
+	billing := s.CreateQueue("billing", nil)
+	s.CreateQueue("kept", nil)
 	testcheck.Must(t, s.Server.DeclareTopics(t.Context(), []declared.Topic{{
 		Name: "orders", Attributes: map[string]string{"DisplayName": "old", "TracingConfig": "Active"}, Tags: map[string]string{"kept": "1", "team": "old"},
 		Subscriptions: []declared.Subscription{
@@ -27,7 +27,7 @@ func TestDeclareTopics(t *testing.T) {
 			{Queue: "kept"},
 		},
 	}}))
-	subscriptions := func() []string { return s.SNS("ListSubscriptions").Texts["SubscriptionArn"] }
+	subscriptions := func() []string { return s.CallSNS("ListSubscriptions").Texts["SubscriptionArn"] }
 	before := subscriptions()
 
 	// The nested policy is valid only together with its scope.
@@ -43,19 +43,19 @@ func TestDeclareTopics(t *testing.T) {
 	if after := subscriptions(); len(after) != 2 || !slices.Equal(after, before) {
 		t.Errorf("the subscriptions changed from %q to %q", before, after)
 	}
-	attributes := s.SNS("GetTopicAttributes", "TopicArn", arn).Texts["value"]
+	attributes := s.CallSNS("GetTopicAttributes", "TopicArn", arn).Texts["value"]
 	if !slices.Contains(attributes, "new") || !slices.Contains(attributes, "Active") {
 		t.Errorf("the attributes have the values %q", attributes)
 	}
-	if tags := s.SNS("ListTagsForResource", "ResourceArn", arn); tags.Text("Key") != "kept,team" || tags.Text("Value") != "1,new" {
+	if tags := s.CallSNS("ListTagsForResource", "ResourceArn", arn); tags.Text("Key") != "kept,team" || tags.Text("Value") != "1,new" {
 		t.Errorf("tags: %v", tags.Texts)
 	}
-	s.SNS("Publish", "TopicArn", teststack.TopicPrefix+"events.fifo", "Message", "m", "MessageGroupId", "g", "MessageDeduplicationId", "d")
+	s.CallSNS("Publish", "TopicArn", teststack.TopicARNPrefix+"events.fifo", "Message", "m", "MessageGroupId", "g", "MessageDeduplicationId", "d")
 	for _, body := range []string{`{"order":{"paid":false}}`, `{"order":{"paid":true}}`} {
-		s.SNS("Publish", "TopicArn", arn, "Message", body)
+		s.CallSNS("Publish", "TopicArn", arn, "Message", body)
 	}
 	var bodies []string
-	for _, m := range s.Messages(billing, nil) {
+	for _, m := range s.Receive(billing, nil) {
 		bodies = append(bodies, teststack.Text(m["Body"]))
 	}
 	if diff := cmp.Diff([]string{`{"order":{"paid":true}}`}, bodies); diff != "" {
@@ -65,7 +65,7 @@ func TestDeclareTopics(t *testing.T) {
 
 func TestDeclareTopicsRejects(t *testing.T) {
 	t.Parallel()
-	s := teststack.NewStack(t, nil)
+	s := teststack.Serve(t, teststack.Options{})
 	testcheck.Must(t, s.Server.Declare(t.Context(), []gateway.Declaration{{Name: "q"}}))
 	testcheck.Must(t, s.Server.DeclareTopics(t.Context(), []declared.Topic{{Name: "t.fifo"}}))
 	deadLetter := func(arn string) declared.Topic {
@@ -77,7 +77,7 @@ func TestDeclareTopicsRejects(t *testing.T) {
 		`the queue "dead" does not exist`:                               deadLetter("arn:aws:sqs:us-east-1:000000000000:dead"),
 		"this server's account is 000000000000":                         deadLetter("arn:aws:sqs:us-east-1:111111111111:dead"),
 		"deadLetterTargetArn is an invalid arn":                         deadLetter("dead"),
-		"is below":                                                      {Name: "t.fifo", Attributes: teststack.Settings{"YdbMinActivePartitions": "4", "YdbMaxActivePartitions": "2"}},
+		"is below":                                                      {Name: "t.fifo", Attributes: teststack.Attributes{"YdbMinActivePartitions": "4", "YdbMaxActivePartitions": "2"}},
 		"absent":                                                        {Name: "feed", Attributes: map[string]string{"YdbTopic": "absent"}},
 	} {
 		err := s.Server.DeclareTopics(t.Context(), []declared.Topic{topic})

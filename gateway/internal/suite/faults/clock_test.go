@@ -13,19 +13,19 @@ import (
 	"sqsgate/topicd"
 )
 
-// aheadOfTheServer returns the parts of a gateway whose clock is the system's, five days ahead of the server's.
-func aheadOfTheServer() teststack.Parts {
+// aheadOfTheServer returns the options of a gateway whose clock is the system's, five days ahead of the server's.
+func aheadOfTheServer() teststack.Options {
 	var wall testfault.Clock
-	wall.Set(-teststack.FiveDays)
-	return teststack.Parts{
+	wall.Set(-5 * 24 * time.Hour)
+	return teststack.Options{
 		Server:   func(o *topicd.Options) { o.Clock = &wall },
 		Consumer: func(o *consumer.Options) { o.CheckClock = true },
 	}
 }
 
-// onOneMachine returns the parts of a gateway that shares a clock with its server.
-func onOneMachine(wall *testfault.Clock) teststack.Parts {
-	return teststack.Parts{
+// onOneMachine returns the options of a gateway that shares a clock with its server.
+func onOneMachine(wall *testfault.Clock) teststack.Options {
+	return teststack.Options{
 		Server:   func(o *topicd.Options) { o.Clock = wall },
 		Consumer: func(o *consumer.Options) { o.Clock = &clock.Clock{Wall: wall.Now} },
 	}
@@ -34,8 +34,8 @@ func onOneMachine(wall *testfault.Clock) teststack.Parts {
 // The queue is never opened, so only the catalog can have measured the server's clock.
 func TestGatewayThatIsAheadShowsAClosedQueue(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, aheadOfTheServer(), func(t *testing.T, s *teststack.Stack) {
-		s.SendBodies(s.Create("q", nil), "m")
+	teststack.Run(t, aheadOfTheServer(), func(t *testing.T, s *teststack.Stack) {
+		s.Send(s.CreateQueue("q", nil), "m")
 		testcheck.Elapse(30 * time.Second)
 
 		s.WantFound("q", "", "m")
@@ -49,13 +49,13 @@ func TestGatewayThatIsAheadShowsAClosedQueue(t *testing.T) {
 
 func TestGatewayThatIsAheadDeliversPublications(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, aheadOfTheServer(), func(t *testing.T, s *teststack.Stack) {
-		s.Create("q", nil)
-		topic := s.FanOut("t", nil)
+	teststack.Run(t, aheadOfTheServer(), func(t *testing.T, s *teststack.Stack) {
+		s.CreateQueue("q", nil)
+		topic := s.CreateSNSTopic("t", nil)
 		s.SubscribeRaw(topic, "q")
 
-		restore := s.RejectSessions("q")
-		s.WriteBodies(topic, "m")
+		restore := s.RejectWriteSessions("q")
+		s.Publish(topic, "m")
 		testcheck.Elapse(30 * time.Second)
 		if lag := s.SubscriptionStatus("t", "q").Lag; lag.Messages != 1 || lag.Seconds != 30 {
 			t.Errorf("the lag is %+v", lag)
@@ -63,44 +63,44 @@ func TestGatewayThatIsAheadDeliversPublications(t *testing.T) {
 
 		restore()
 		testcheck.Elapse(time.Minute)
-		s.WantBodies("q", "m")
+		s.WantDrained("q", "m")
 	})
 }
 
 func TestServerClockThatIsSetBackExpiresNoPublication(t *testing.T) {
 	t.Parallel()
 	var wall testfault.Clock
-	p := teststack.Parts{
+	p := teststack.Options{
 		Server:   func(o *topicd.Options) { o.Clock = &wall },
 		Consumer: func(o *consumer.Options) { o.CheckClock = true },
 	}
-	teststack.InBubble(t, p, func(_ *testing.T, s *teststack.Stack) {
-		s.Create("q", nil)
-		topic := s.FanOut("t", nil)
+	teststack.Run(t, p, func(_ *testing.T, s *teststack.Stack) {
+		s.CreateQueue("q", nil)
+		topic := s.CreateSNSTopic("t", nil)
 		s.SubscribeRaw(topic, "q", "MessageRetentionPeriod", "300")
-		s.WriteBodies(topic, "before")
-		s.WantBodies("q", "before")
+		s.Publish(topic, "before")
+		s.WantDrained("q", "before")
 
 		wall.Set(-time.Hour)
-		s.WriteBodies(topic, "after")
+		s.Publish(topic, "after")
 		testcheck.Elapse(5 * time.Second)
-		s.WantBodies("q", "after")
+		s.WantDrained("q", "after")
 	})
 }
 
 func TestRaisedRetentionAfterTheClockWasAhead(t *testing.T) {
 	t.Parallel()
 	var wall testfault.Clock
-	wall.Set(teststack.FiveDays)
-	teststack.InBubble(t, onOneMachine(&wall), func(_ *testing.T, s *teststack.Stack) {
-		s.Create("other", nil)
+	wall.Set(5 * 24 * time.Hour)
+	teststack.Run(t, onOneMachine(&wall), func(_ *testing.T, s *teststack.Stack) {
+		s.CreateQueue("other", nil)
 		wall.Set(0)
 
-		u := s.Create("q", nil)
-		s.SendBodies(u, "before")
+		u := s.CreateQueue("q", nil)
+		s.Send(u, "before")
 		s.Call("SetQueueAttributes", object{"QueueUrl": u, "Attributes": object{"MessageRetentionPeriod": "1209600"}})
-		s.SendBodies(u, "after")
-		s.WantBodies("q", "before", "after")
+		s.Send(u, "after")
+		s.WantDrained("q", "before", "after")
 	})
 }
 
@@ -108,18 +108,18 @@ func TestRetentionThatWasRaisedWhileTheClockWasAhead(t *testing.T) {
 	t.Parallel()
 	var wall testfault.Clock
 	wall.Set(10 * time.Minute)
-	teststack.InBubble(t, onOneMachine(&wall), func(_ *testing.T, s *teststack.Stack) {
-		u := s.Create("q", object{"MessageRetentionPeriod": "60"})
+	teststack.Run(t, onOneMachine(&wall), func(_ *testing.T, s *teststack.Stack) {
+		u := s.CreateQueue("q", object{"MessageRetentionPeriod": "60"})
 		s.Call("SetQueueAttributes", object{"QueueUrl": u, "Attributes": object{"MessageRetentionPeriod": "3600"}})
-		s.Create("open", object{"MessageRetentionPeriod": "60"})
-		s.Call("SetQueueAttributes", object{"QueueUrl": s.URLOf("open"), "Attributes": object{"MessageRetentionPeriod": "3600"}})
+		s.CreateQueue("open", object{"MessageRetentionPeriod": "60"})
+		s.Call("SetQueueAttributes", object{"QueueUrl": s.QueueURL("open"), "Attributes": object{"MessageRetentionPeriod": "3600"}})
 		wall.Set(0)
 
-		s.SendBodies(s.URLOf("open"), "m")
-		s.WantBodies("open", "m")
+		s.Send(s.QueueURL("open"), "m")
+		s.WantDrained("open", "m")
 
-		s.SendBodies(u, "m")
+		s.Send(u, "m")
 		testcheck.Elapse(11 * time.Minute) // The time of the raise is no longer in the future.
-		s.WantBodies("q", "m")
+		s.WantDrained("q", "m")
 	})
 }

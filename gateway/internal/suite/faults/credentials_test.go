@@ -29,19 +29,19 @@ func TestCredentialsThatEnd(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			log := new(testcheck.Log)
-			p := teststack.Parts{
+			p := teststack.Options{
 				Log:     log,
 				Gateway: func(o *gateway.Options) { o.RequestTimeout = 200 * time.Millisecond },
 				Catalog: func(o *catalog.Options) { o.RefreshInterval = 20 * time.Millisecond },
 			}
-			teststack.InBubble(t, p, func(t *testing.T, s *teststack.Stack) {
+			teststack.Run(t, p, func(t *testing.T, s *teststack.Stack) {
 				var urls []string
 				for _, q := range []string{"orders", "orders.fifo"} {
 					attributes := object{"VisibilityTimeout": "0"}
 					if q == "orders.fifo" {
 						attributes["FifoQueue"], attributes["ContentBasedDeduplication"] = "true", "true"
 					}
-					urls = append(urls, s.Create(q, attributes))
+					urls = append(urls, s.CreateQueue(q, attributes))
 				}
 				message := func(u, body string) object {
 					m := object{"QueueUrl": u, "MessageBody": body}
@@ -52,7 +52,7 @@ func TestCredentialsThatEnd(t *testing.T) {
 				}
 				for _, u := range urls {
 					s.Call("SendMessage", message(u, "deleted"))
-					s.Call("DeleteMessage", object{"QueueUrl": u, "ReceiptHandle": s.Messages(u, object{"VisibilityTimeout": 60})[0]["ReceiptHandle"]})
+					s.Call("DeleteMessage", object{"QueueUrl": u, "ReceiptHandle": s.Receive(u, object{"VisibilityTimeout": 60})[0]["ReceiptHandle"]})
 					s.Call("SendMessage", message(u, "a"))
 				}
 				denial := "Access denied"
@@ -81,7 +81,7 @@ func TestCredentialsThatEnd(t *testing.T) {
 					{"CreateQueue", object{"QueueName": "new"}},
 					{"DeleteQueue", object{"QueueUrl": urls[0]}},
 				} {
-					got, err := s.Send(t.Context(), s.Request(r.action, r.params))
+					got, err := s.Do(t.Context(), s.Request(r.action, r.params))
 					testcheck.Must(t, err)
 					if got.Status != http.StatusServiceUnavailable {
 						t.Errorf("%s is answered %d %s", r.action, got.Status, got.Body)
@@ -99,10 +99,10 @@ func TestCredentialsThatEnd(t *testing.T) {
 				for _, u := range urls {
 					var got []object
 					testcheck.Eventually(t, 10*time.Second, "the messages come back", func() bool {
-						r, err := s.Send(t.Context(), s.Request("ReceiveMessage", object{"QueueUrl": u}))
+						r, err := s.Do(t.Context(), s.Request("ReceiveMessage", object{"QueueUrl": u}))
 						testcheck.Must(t, err)
 						if r.Status == http.StatusOK {
-							got = append(got, s.Messages(u, object{"MaxNumberOfMessages": 1})...)
+							got = append(got, s.Receive(u, object{"MaxNumberOfMessages": 1})...)
 						}
 						return len(got) > 0
 					})
@@ -112,7 +112,7 @@ func TestCredentialsThatEnd(t *testing.T) {
 					s.Call("SendMessage", message(u, "c"))
 				}
 				testcheck.Eventually(t, 10*time.Second, "a queue is made", func() bool {
-					r, err := s.Send(t.Context(), s.Request("CreateQueue", object{"QueueName": "new"}))
+					r, err := s.Do(t.Context(), s.Request("CreateQueue", object{"QueueName": "new"}))
 					testcheck.Must(t, err)
 					return r.Status == http.StatusOK
 				})

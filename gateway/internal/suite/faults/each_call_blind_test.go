@@ -24,9 +24,9 @@ func TestNoFailedCallGrantsARightInAPrivateDirectory(t *testing.T) {
 	key := sigv4.Key{AccessKeyID: "TEAM", Queues: []string{queue}}
 
 	testserver.FailEachCall(t, func(t *testing.T, fault *testserver.CallFault) {
-		teststack.InBubble(t, teststack.WithKeys(t, "off", key), func(t *testing.T, s *teststack.Stack) {
-			s.MakeTopic(teststack.OrdersTopic, 1, "shop")
-			s.Store(queue)
+		teststack.Run(t, teststack.WithKeys(t, "off", key), func(t *testing.T, s *teststack.Stack) {
+			s.CreateYDBTopic("/local/orders", 1, "shop")
+			s.StoreQueue(queue)
 			s.Control.Intercept(func(p topicd.Passing) (f topicd.Fault) {
 				if p.Method == "ListDirectory" && p.Direction == topicd.FromClient {
 					f.Status = Ydb.StatusIds_UNAUTHORIZED
@@ -34,7 +34,7 @@ func TestNoFailedCallGrantsARightInAPrivateDirectory(t *testing.T) {
 				return f
 			})
 
-			got := sendDuring(s, fault, s.SignedFor("sqs", "TEAM", s.Request("SendMessage", teststack.SendTo(queue))))
+			got := sendDuring(s, fault, s.Sign("sqs", "TEAM", s.Request("SendMessage", teststack.SendParams(queue))))
 			unavailable := fault.Hit() && got.Status == http.StatusServiceUnavailable
 			if got.Status != http.StatusForbidden && !unavailable {
 				t.Errorf("the response is %d %s", got.Status, got.Body)
@@ -48,26 +48,26 @@ func TestNoFailedCallMovesACheckpointPastAnUnknownSubscription(t *testing.T) {
 	t.Parallel()
 	testserver.FailEachCall(t, func(t *testing.T, fault *testserver.CallFault) {
 		synctest.Test(t, func(t *testing.T) {
-			f := teststack.ControlledFleet(t)
-			f.All[0].Create("early", nil)
-			f.All[0].Create("late", nil)
-			topic := f.All[0].FanOut("t", nil)
+			f := teststack.NewFleet(t, teststack.FleetOptions{Log: new(testcheck.Log)}, "a", "b")
+			f.All[0].CreateQueue("early", nil)
+			f.All[0].CreateQueue("late", nil)
+			topic := f.All[0].CreateSNSTopic("t", nil)
 			f.All[0].SubscribeRaw(topic, "early")
 			testcheck.Elapse(time.Second)
 
-			owner, other := f.TopicOwner("t", "early")
-			owner.BlindToTheCatalog()
+			owner, other := f.SubscriptionOwner("t", "early")
+			owner.CutCatalog()
 			other.SubscribeRaw(topic, "late")
-			other.WriteBodies(topic, "m")
+			other.Publish(topic, "m")
 			testcheck.Elapse(time.Second)
 			f.WantStored("early", "m")
 
 			fault.During(t, f.Control, func() {
 				_ = owner.Consumer.Close(t.Context()) // The next owner must deliver after a failure too.
 			})
-			f.Lose(owner)
+			f.Kill(owner)
 			testcheck.Elapse(10 * time.Second)
-			other.WantBodies("late", "m")
+			other.WantDrained("late", "m")
 		})
 	})
 }

@@ -19,13 +19,13 @@ import (
 )
 
 // sendDuring sends a request with a fault, once the gateway is idle.
-func sendDuring(s *teststack.Stack, fault *testserver.CallFault, r *http.Request) (got teststack.Reply) {
+func sendDuring(s *teststack.Stack, fault *testserver.CallFault, r *http.Request) (got teststack.Response) {
 	s.T.Helper()
 	testcheck.Sleep(time.Second)
 
 	fault.During(s.T, s.Control, func() {
 		var err error
-		got, err = s.Send(s.T.Context(), r)
+		got, err = s.Do(s.T.Context(), r)
 		testcheck.Must(s.T, err)
 	})
 	return got
@@ -54,11 +54,11 @@ func TestNoFailedCallGrantsARight(t *testing.T) {
 		t.Run(action, func(t *testing.T) {
 			testserver.FailEachCall(t, func(t *testing.T, fault *testserver.CallFault) {
 				key := sigv4.Key{AccessKeyID: "TEAM", Queues: []string{queue}, Actions: []string{action}}
-				teststack.InBubble(t, teststack.WithKeys(t, "off", key), func(t *testing.T, s *teststack.Stack) {
-					s.MakeTopic(teststack.OrdersTopic, 1, "shop")
-					s.Store(queue, teststack.StatementOf("Deny", teststack.Guest, "sqs:ReceiveMessage"))
+				teststack.Run(t, teststack.WithKeys(t, "off", key), func(t *testing.T, s *teststack.Stack) {
+					s.CreateYDBTopic("/local/orders", 1, "shop")
+					s.StoreQueue(queue, teststack.Statement("Deny", teststack.GuestPrincipal, "sqs:ReceiveMessage"))
 
-					got := sendDuring(s, fault, s.SignedFor("sqs", "TEAM", s.Request(action, teststack.SendTo(queue))))
+					got := sendDuring(s, fault, s.Sign("sqs", "TEAM", s.Request(action, teststack.SendParams(queue))))
 					unavailable := fault.Hit() && got.Status == http.StatusServiceUnavailable
 					if got.Status != http.StatusForbidden && !unavailable {
 						t.Errorf("the response is %d %s", got.Status, got.Body)
@@ -71,8 +71,8 @@ func TestNoFailedCallGrantsARight(t *testing.T) {
 
 func TestAdministratorDeletesAQueueWhoseTopicIsNotFoundAtFirst(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.WithPolicies(t, "enforce"), func(_ *testing.T, s *teststack.Stack) {
-		s.Store("orders", teststack.StatementOf("Deny", teststack.Guest, "sqs:ReceiveMessage"))
+	teststack.Run(t, teststack.WithPolicies(t, "enforce"), func(_ *testing.T, s *teststack.Stack) {
+		s.StoreQueue("orders", teststack.Statement("Deny", teststack.GuestPrincipal, "sqs:ReceiveMessage"))
 		testcheck.Elapse(time.Second)
 
 		s.Control.Fail("DescribeTopic", 1, Ydb.StatusIds_SCHEME_ERROR)
@@ -83,8 +83,8 @@ func TestAdministratorDeletesAQueueWhoseTopicIsNotFoundAtFirst(t *testing.T) {
 func TestNoFailedCallTakesAnotherApplicationsConsumer(t *testing.T) {
 	t.Parallel()
 	testserver.FailEachCall(t, func(t *testing.T, fault *testserver.CallFault) {
-		teststack.WithHistory(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
-			s.MakeTopic(s.JournalOf("q@shop")+"-other", 1) // The directory of the journals exists.
+		teststack.RunWithExistingTopic(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
+			s.CreateYDBTopic(s.JournalPath("q@shop")+"-other", 1) // The directory of the journals exists.
 			s.Control.OnCommit(func(e topicd.CommitEvent) {
 				if e.Path == "/local/q" {
 					t.Errorf("the gateway has committed: %+v", e)
@@ -98,7 +98,7 @@ func TestNoFailedCallTakesAnotherApplicationsConsumer(t *testing.T) {
 			}
 
 			testcheck.Elapse(10 * time.Second)
-			s.WantNeverOpened("q@shop")
+			s.WantNeverLoaded("q@shop")
 		})
 	})
 }
@@ -108,14 +108,14 @@ func TestNoFailedCallShortensThePeriodOfABacklog(t *testing.T) {
 	for _, holder := range []string{"dead", "jobs"} {
 		t.Run(holder, func(t *testing.T) {
 			testserver.FailEachCall(t, func(t *testing.T, fault *testserver.CallFault) {
-				teststack.InBubble(t, teststack.Parts{Log: new(testcheck.Log)}, func(_ *testing.T, s *teststack.Stack) {
-					s.Create("dead", object{teststack.RetentionPeriod: "3600"})
-					s.Create("jobs", teststack.RedriveTo("dead"))
-					s.Write("/local/"+holder, 0, "shop", teststack.RawRecord("old"))
+				teststack.Run(t, teststack.Options{Log: new(testcheck.Log)}, func(_ *testing.T, s *teststack.Stack) {
+					s.CreateQueue("dead", object{"MessageRetentionPeriod": "3600"})
+					s.CreateQueue("jobs", teststack.RedriveTo("dead"))
+					s.WriteRecords("/local/"+holder, 0, "shop", teststack.TextRecord("old"))
 					testcheck.Elapse(10 * time.Second)
 
-					declareDuring(s, fault, teststack.DeclaredQueue("dead", teststack.Settings{teststack.RetentionPeriod: "60"}))
-					s.WantAttribute("dead", teststack.RetentionPeriod, "3600")
+					declareDuring(s, fault, teststack.DeclaredQueue("dead", teststack.Attributes{"MessageRetentionPeriod": "60"}))
+					s.WantStoredAttribute("dead", "MessageRetentionPeriod", "3600")
 				})
 			})
 		})
@@ -124,11 +124,11 @@ func TestNoFailedCallShortensThePeriodOfABacklog(t *testing.T) {
 
 func TestNoFailedCallExpiresTheHistoryOfAFoundQueue(t *testing.T) {
 	t.Parallel()
-	d := teststack.DeclaredQueue("q", teststack.Settings{teststack.RetentionPeriod: teststack.Fortnight})
-	starting := teststack.Parts{Gateway: func(o *gateway.Options) { o.Declarations = d.Queues }}
+	d := teststack.DeclaredQueue("q", teststack.Attributes{"MessageRetentionPeriod": "1209600"})
+	starting := teststack.Options{Gateway: func(o *gateway.Options) { o.Declarations = d.Queues }}
 
 	testserver.FailEachCall(t, func(t *testing.T, fault *testserver.CallFault) {
-		teststack.WithHistory(t, starting, func(_ *testing.T, s *teststack.Stack) {
+		teststack.RunWithExistingTopic(t, starting, func(_ *testing.T, s *teststack.Stack) {
 			// The delete applies the declared period as a receive does, and is then rejected for its handle.
 			sendDuring(s, fault, s.Request("DeleteMessage", object{"QueueUrl": "q", "ReceiptHandle": "x"}))
 			testcheck.Elapse(5 * time.Second)
@@ -143,9 +143,9 @@ func TestNoFailedCallMovesACheckpointPastAPublication(t *testing.T) {
 	testserver.FailEachCall(t, func(t *testing.T, fault *testserver.CallFault) {
 		synctest.Test(t, func(t *testing.T) {
 			server := testserver.Start(t, topicd.Options{})
-			s := teststack.StartOn(t, server)
-			s.Create("q", nil)
-			topic := s.FanOut("t", nil)
+			s := teststack.New(t, teststack.Options{SharedServer: server, Log: new(testcheck.Log)})
+			s.CreateQueue("q", nil)
+			topic := s.CreateSNSTopic("t", nil)
 			s.SubscribeRaw(topic, "q")
 			testcheck.Elapse(time.Second)
 
@@ -156,14 +156,14 @@ func TestNoFailedCallMovesACheckpointPastAPublication(t *testing.T) {
 				}
 				return f
 			})
-			s.WriteBodies(topic, "m")
+			s.Publish(topic, "m")
 			synctest.Wait()
 			stopDelaying()
 			fault.During(t, server.Control, func() { testcheck.Elapse(3 * time.Second) })
 
-			s = s.RestartOn(t, server)
+			s = s.Restart(t, server)
 			testcheck.Elapse(5 * time.Second)
-			s.WantBodies("q", "m")
+			s.WantDrained("q", "m")
 		})
 	})
 }

@@ -48,13 +48,13 @@ func TestLoweredLimits(t *testing.T) {
 			t.Run(fmt.Sprint(name, " of the ", of), func(t *testing.T) {
 				t.Parallel()
 				log := new(testcheck.Log)
-				teststack.InBubble(t, teststack.Parts{Log: log, Server: func(o *topicd.Options) { o.EnforceQuota, o.BlobBytes = true, 1 }}, func(t *testing.T, s *teststack.Stack) {
-					u := s.Create("orders", object{"VisibilityTimeout": "0"})
+				teststack.Run(t, teststack.Options{Log: log, Server: func(o *topicd.Options) { o.EnforceQuota, o.BlobBytes = true, 1 }}, func(t *testing.T, s *teststack.Stack) {
+					u := s.CreateQueue("orders", object{"VisibilityTimeout": "0"})
 					s.Call("SendMessage", object{"QueueUrl": u, "MessageBody": "deleted"})
-					s.Call("DeleteMessage", object{"QueueUrl": u, "ReceiptHandle": s.Messages(u, nil)[0]["ReceiptHandle"]})
+					s.Call("DeleteMessage", object{"QueueUrl": u, "ReceiptHandle": s.Receive(u, nil)[0]["ReceiptHandle"]})
 					s.Call("SendMessage", object{"QueueUrl": u, "MessageBody": "kept"})
-					s.Messages(u, nil)
-					topic := map[string]string{"queue": "/local/orders", "journal": s.JournalOf("orders"), "catalogue": "/local/sqsgate/catalog"}[of]
+					s.Receive(u, nil)
+					topic := map[string]string{"queue": "/local/orders", "journal": s.JournalPath("orders"), "catalogue": "/local/sqsgate/catalog"}[of]
 					down, up := proto.CloneOf(change.down), proto.CloneOf(change.up)
 					down.Path, up.Path = topic, topic
 					resp, err := s.Conn.Topics().AlterTopic(t.Context(), down)
@@ -66,13 +66,13 @@ func TestLoweredLimits(t *testing.T) {
 					}
 					sent, troubled := 1, false
 					for n := range 5 {
-						if s.Attempt("SendMessage", object{"QueueUrl": u, "MessageBody": fmt.Sprint(n)}, 503, 400) {
+						if s.Succeeds("SendMessage", object{"QueueUrl": u, "MessageBody": fmt.Sprint(n)}, 503, 400) {
 							sent++
 						} else {
 							troubled = true
 						}
-						troubled = !s.Attempt("ReceiveMessage", object{"QueueUrl": u}, 503) || troubled
-						troubled = !s.Attempt("SetQueueAttributes", object{"QueueUrl": u, "Attributes": object{"DelaySeconds": "0"}}, 503) || troubled
+						troubled = !s.Succeeds("ReceiveMessage", object{"QueueUrl": u}, 503) || troubled
+						troubled = !s.Succeeds("SetQueueAttributes", object{"QueueUrl": u, "Attributes": object{"DelaySeconds": "0"}}, 503) || troubled
 						testcheck.Elapse(20 * time.Second)
 					}
 					lines := log.Lines(topic)
@@ -82,12 +82,12 @@ func TestLoweredLimits(t *testing.T) {
 					if len(log.Lines()) > 6 {
 						t.Errorf("%d lines:\n%s", len(log.Lines()), strings.Join(log.Lines(), "\n"))
 					}
-					s.Alter(up)
+					s.AlterYDBTopic(up)
 					testcheck.Elapse(20 * time.Minute) // writes delayed by the write speed complete
 					var got []string
-					for _, m := range s.Messages(u, object{"MaxNumberOfMessages": 10, "AttributeNames": []string{"All"}}) {
+					for _, m := range s.Receive(u, object{"MaxNumberOfMessages": 10, "AttributeNames": []string{"All"}}) {
 						got = append(got, teststack.Text(m["Body"]))
-						if m["Body"] == "kept" && teststack.Member(m, "Attributes")["ApproximateReceiveCount"] == "1" {
+						if m["Body"] == "kept" && teststack.Nested(m, "Attributes")["ApproximateReceiveCount"] == "1" {
 							t.Error("receives were forgotten")
 						}
 					}
@@ -95,10 +95,10 @@ func TestLoweredLimits(t *testing.T) {
 					if len(got) < sent || got[0] != "kept" {
 						t.Errorf("%d messages sent, received %q", sent, got)
 					}
-					if a := teststack.Member(s.Call("GetQueueAttributes", object{"QueueUrl": u, "AttributeNames": []string{"All"}}), "Attributes"); a["VisibilityTimeout"] != "0" {
+					if a := teststack.Nested(s.Call("GetQueueAttributes", object{"QueueUrl": u, "AttributeNames": []string{"All"}}), "Attributes"); a["VisibilityTimeout"] != "0" {
 						t.Errorf("attributes %v", a)
 					}
-					s.Create("next", nil)
+					s.CreateQueue("next", nil)
 				})
 			})
 		}

@@ -24,22 +24,22 @@ import (
 // used creates a queue with an attribute, one deleted message and one received message.
 func used(s *teststack.Stack, name string) (url string) {
 	s.T.Helper()
-	u := s.Create(name, object{"VisibilityTimeout": "0"})
+	u := s.CreateQueue(name, object{"VisibilityTimeout": "0"})
 	s.Call("SendMessage", object{"QueueUrl": u, "MessageBody": "deleted"})
-	s.Call("DeleteMessage", object{"QueueUrl": u, "ReceiptHandle": s.Messages(u, nil)[0]["ReceiptHandle"]})
+	s.Call("DeleteMessage", object{"QueueUrl": u, "ReceiptHandle": s.Receive(u, nil)[0]["ReceiptHandle"]})
 	s.Call("SendMessage", object{"QueueUrl": u, "MessageBody": "kept"})
-	s.Messages(u, nil)
+	s.Receive(u, nil)
 	return u
 }
 
 // asUsed reports whether the queue has the state that used left. Any other state fails the test.
 func asUsed(s *teststack.Stack, u string) {
 	s.T.Helper()
-	list := s.Messages(u, object{"MaxNumberOfMessages": 10, "AttributeNames": []string{"All"}})
-	if len(list) != 1 || list[0]["Body"] != "kept" || teststack.Member(list[0], "Attributes")["ApproximateReceiveCount"] == "1" {
+	list := s.Receive(u, object{"MaxNumberOfMessages": 10, "AttributeNames": []string{"All"}})
+	if len(list) != 1 || list[0]["Body"] != "kept" || teststack.Nested(list[0], "Attributes")["ApproximateReceiveCount"] == "1" {
 		s.T.Errorf("received %v", list)
 	}
-	a := teststack.Member(s.Call("GetQueueAttributes", object{"QueueUrl": u, "AttributeNames": []string{"All"}}), "Attributes")
+	a := teststack.Nested(s.Call("GetQueueAttributes", object{"QueueUrl": u, "AttributeNames": []string{"All"}}), "Attributes")
 	if a["VisibilityTimeout"] != "0" {
 		s.T.Errorf("attributes %v", a)
 	}
@@ -73,13 +73,13 @@ func TestTopicOutOfSight(t *testing.T) {
 	}{"a moment": {time.Second, false}, "minutes": {10 * time.Minute, true}} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
+			teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
 				u := used(s, "orders")
-				journal := s.JournalOf("orders")
+				journal := s.JournalPath("orders")
 				show := s.Control.Intercept(unseen("/local/orders"))
 				s.Control.KillSessions("/local/orders")
 				for range 5 {
-					s.Attempt("ReceiveMessage", object{"QueueUrl": u}, 400, 503)
+					s.Succeeds("ReceiveMessage", object{"QueueUrl": u}, 400, 503)
 				}
 				testcheck.Elapse(c.away)
 				if s.Catalog.Has("orders") == c.orphaned {
@@ -89,7 +89,7 @@ func TestTopicOutOfSight(t *testing.T) {
 				testcheck.Elapse(time.Minute)
 				asUsed(s, u)
 				testcheck.Elapse(2 * time.Hour)
-				if s.Describe(journal) == nil {
+				if s.DescribeYDBTopic(journal) == nil {
 					t.Error("the journal was removed")
 				}
 				asUsed(s, u)
@@ -104,7 +104,7 @@ func TestConsumerReturns(t *testing.T) {
 	t.Parallel()
 	add := func(consumer string) func(*teststack.Stack) {
 		return func(s *teststack.Stack) {
-			s.Alter(&Ydb_Topic.AlterTopicRequest{Path: "/local/orders", AddConsumers: []*Ydb_Topic.Consumer{{Name: consumer}}})
+			s.AlterYDBTopic(&Ydb_Topic.AlterTopicRequest{Path: "/local/orders", AddConsumers: []*Ydb_Topic.Consumer{{Name: consumer}}})
 		}
 	}
 	for name, c := range map[string]struct {
@@ -112,20 +112,20 @@ func TestConsumerReturns(t *testing.T) {
 		restore  func(*teststack.Stack)
 	}{
 		"by the topic's owner": {teststack.DefaultConsumer, add(teststack.DefaultConsumer)},
-		"by CreateQueue":       {teststack.DefaultConsumer, func(s *teststack.Stack) { s.Create("orders", nil) }},
+		"by CreateQueue":       {teststack.DefaultConsumer, func(s *teststack.Stack) { s.CreateQueue("orders", nil) }},
 		"not the default one":  {"audit", add("audit")},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
+			teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
 				u := used(s, "orders@"+c.consumer)
 				s.Call("TagQueue", object{"QueueUrl": u, "Tags": object{"team": "a"}})
-				leased := s.Messages(u, object{"VisibilityTimeout": 3 * 3600})
+				leased := s.Receive(u, object{"VisibilityTimeout": 3 * 3600})
 				before, _ := s.Catalog.Look("orders@" + c.consumer)
-				s.Alter(&Ydb_Topic.AlterTopicRequest{Path: "/local/orders", DropConsumers: []string{c.consumer}})
+				s.AlterYDBTopic(&Ydb_Topic.AlterTopicRequest{Path: "/local/orders", DropConsumers: []string{c.consumer}})
 				for range 3 {
 					testcheck.Elapse(time.Minute)
-					s.Attempt("ReceiveMessage", object{"QueueUrl": u}, 400, 503)
+					s.Succeeds("ReceiveMessage", object{"QueueUrl": u}, 400, 503)
 				}
 				if s.Catalog.Has(before.Name) {
 					t.Fatal("the queue is not orphaned")
@@ -135,10 +135,10 @@ func TestConsumerReturns(t *testing.T) {
 				if after, _ := s.Catalog.Look(before.Name); !cmp.Equal(before, after) {
 					t.Error(cmp.Diff(before, after))
 				}
-				if got := s.Messages(u, nil); len(got) != 0 {
+				if got := s.Receive(u, nil); len(got) != 0 {
 					t.Errorf("received %v, which is leased or deleted", got)
 				}
-				if kept := ydb.KeptFor(s.Describe("/local/orders"), c.consumer); kept < 4*24*time.Hour {
+				if kept := ydb.KeptFor(s.DescribeYDBTopic("/local/orders"), c.consumer); kept < 4*24*time.Hour {
 					t.Errorf("the topic keeps messages for %v, less than the retention period", kept)
 				}
 				s.Call("ChangeMessageVisibility", object{"QueueUrl": u, "ReceiptHandle": leased[0]["ReceiptHandle"], "VisibilityTimeout": 0})
@@ -152,10 +152,10 @@ func TestConsumerReturns(t *testing.T) {
 func TestDirectoryInPlaceOfATopic(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()
-	teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
+	teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
 		used(s, "orders")
-		journal := s.JournalOf("orders")
-		s.DropTopic("/local/orders")
+		journal := s.JournalPath("orders")
+		s.DropYDBTopic("/local/orders")
 		resp, err := s.Conn.Scheme().MakeDirectory(t.Context(), &Ydb_Scheme.MakeDirectoryRequest{Path: "/local/orders"})
 		testcheck.Must(t, ydb.Operation(resp.GetOperation(), err, nil))
 		testcheck.Elapse(5 * time.Minute)
@@ -163,7 +163,7 @@ func TestDirectoryInPlaceOfATopic(t *testing.T) {
 			t.Errorf("the queue is there; troubles: %v", s.Catalog.Troubles())
 		}
 		testcheck.Elapse(65 * time.Minute)
-		if s.Describe(journal) != nil {
+		if s.DescribeYDBTopic(journal) != nil {
 			t.Error("the journal stays")
 		}
 	})
@@ -177,10 +177,10 @@ func TestJournalIsDroppedAfterARestart(t *testing.T) {
 	for name, after := range map[string]int{"from records": 1000, "from a snapshot": 1} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			teststack.InBubble(t, teststack.Parts{Catalog: func(o *catalog.Options) { o.SnapshotAfter = after }}, func(t *testing.T, s *teststack.Stack) {
+			teststack.Run(t, teststack.Options{Catalog: func(o *catalog.Options) { o.SnapshotAfter = after }}, func(t *testing.T, s *teststack.Stack) {
 				used(s, "orders")
-				journal := s.JournalOf("orders")
-				s.DropTopic("/local/orders")
+				journal := s.JournalPath("orders")
+				s.DropYDBTopic("/local/orders")
 				testcheck.Elapse(5 * time.Minute)
 				var removed atomic.Int64
 				other, err := catalog.New(catalog.Options{

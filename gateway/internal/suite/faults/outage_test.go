@@ -1,7 +1,6 @@
 package faults_test
 
 import (
-	"net/http"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -30,9 +29,9 @@ func TestLongPollReportsOutage(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				f := teststack.NewVirtualFleet(t, "a", "b")
-				q := f.All[0].Create("q", nil)
-				at, others := f.Home("q")
+				f := teststack.NewFleet(t, teststack.FleetOptions{}, "a", "b")
+				q := f.All[0].CreateQueue("q", nil)
+				at, others := f.Owner("q")
 				if tc.forwarded {
 					at = others[0]
 				}
@@ -43,7 +42,7 @@ func TestLongPollReportsOutage(t *testing.T) {
 				}
 				cut := func() {
 					for _, m := range f.All {
-						m.Topics.Cut()
+						m.YDBLink.Cut()
 					}
 				}
 				if tc.early {
@@ -51,14 +50,14 @@ func TestLongPollReportsOutage(t *testing.T) {
 				} else {
 					cut()
 				}
-				if code := at.Rejected("ReceiveMessage", poll); code != "ServiceUnavailable" {
+				if code := at.ErrorCode("ReceiveMessage", poll); code != "ServiceUnavailable" {
 					t.Errorf("a long poll during the outage failed with %s", code)
 				}
 				if err := at.Server.Unserved(); err == nil || !strings.Contains(err.Error(), "queue q: ReceiveMessage failed") {
 					t.Errorf("unserved during the outage: %v", err)
 				}
 				for _, m := range f.All {
-					m.Topics.Mend()
+					m.YDBLink.Mend()
 				}
 				testcheck.Sleep(10 * time.Second)
 				if err := at.Server.Unserved(); err != nil {
@@ -91,8 +90,7 @@ func TestUnservedQueueIsReported(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				log, reg := new(testcheck.Log), prometheus.NewRegistry()
-				s := teststack.Parts{Log: log, Gateway: func(o *gateway.Options) { o.Registerer = reg }}.Assemble(t)
-				s.URL, s.Client = "http://127.0.0.1:9324", &http.Client{Transport: teststack.Direct{s.Handler}}
+				s := teststack.New(t, teststack.Options{Log: log, Gateway: func(o *gateway.Options) { o.Registerer = reg }})
 				wantGauge := func(want float64) {
 					t.Helper()
 					families, err := reg.Gather()
@@ -107,7 +105,7 @@ func TestUnservedQueueIsReported(t *testing.T) {
 						t.Errorf("the gauge is %v, want %v", got, want)
 					}
 				}
-				q := s.Create("q", nil)
+				q := s.CreateQueue("q", nil)
 				s.Call("ReceiveMessage", object{"QueueUrl": q})
 				resume := s.Control.Intercept(func(p topicd.Passing) topicd.Fault {
 					if p.Method == "StreamWrite" {
@@ -116,7 +114,7 @@ func TestUnservedQueueIsReported(t *testing.T) {
 					return topicd.Fault{}
 				})
 				for range 3 {
-					s.Rejected("SendMessage", object{"QueueUrl": q, "MessageBody": "x"})
+					s.ErrorCode("SendMessage", object{"QueueUrl": q, "MessageBody": "x"})
 					s.Call("ReceiveMessage", object{"QueueUrl": q})
 				}
 				if err := s.Server.Unserved(); err == nil || !strings.Contains(err.Error(), "queue q: SendMessage failed") || !strings.Contains(err.Error(), "injected fault") {

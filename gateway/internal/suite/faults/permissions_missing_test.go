@@ -33,11 +33,11 @@ func deny(methods ...string) func(topicd.Passing) topicd.Fault {
 func TestNothingMayBeCreated(t *testing.T) {
 	t.Parallel()
 	log, allow := new(testcheck.Log), func() {}
-	teststack.InBubble(t, teststack.Parts{Log: log, Control: func(c *topicd.Control) {
+	teststack.Run(t, teststack.Options{Log: log, Control: func(c *topicd.Control) {
 		allow = c.Intercept(deny("MakeDirectory", "CreateTopic", "AlterTopic"))
 	}}, func(t *testing.T, s *teststack.Stack) {
 		for range 3 {
-			s.Attempt("CreateQueue", object{"QueueName": "orders"}, http.StatusServiceUnavailable)
+			s.Succeeds("CreateQueue", object{"QueueName": "orders"}, http.StatusServiceUnavailable)
 			testcheck.Elapse(20 * time.Second)
 		}
 		if err := s.Catalog.Ready(); err == nil || !strings.Contains(err.Error(), "creating topic /local/sqsgate/catalog: ") {
@@ -48,7 +48,7 @@ func TestNothingMayBeCreated(t *testing.T) {
 		}
 		allow()
 		testcheck.Elapse(5 * time.Second)
-		s.Create("orders", nil)
+		s.CreateQueue("orders", nil)
 	})
 }
 
@@ -56,12 +56,12 @@ func TestNothingMayBeCreated(t *testing.T) {
 func TestNoQueueMayBeCreated(t *testing.T) {
 	t.Parallel()
 	log := new(testcheck.Log)
-	teststack.InBubble(t, teststack.Parts{Log: log}, func(t *testing.T, s *teststack.Stack) {
-		s.Create("first", nil)
+	teststack.Run(t, teststack.Options{Log: log}, func(t *testing.T, s *teststack.Stack) {
+		s.CreateQueue("first", nil)
 		allow := s.Control.Intercept(deny("MakeDirectory", "CreateTopic"))
 		for range 3 {
 			for _, name := range []string{"a", "below/b"} {
-				if s.Attempt("CreateQueue", object{"QueueName": name}, http.StatusServiceUnavailable) {
+				if s.Succeeds("CreateQueue", object{"QueueName": name}, http.StatusServiceUnavailable) {
 					t.Errorf("%s was made", name)
 				}
 			}
@@ -76,9 +76,9 @@ func TestNoQueueMayBeCreated(t *testing.T) {
 			t.Errorf("%d lines:\n%s", n, strings.Join(log.Lines(), "\n"))
 		}
 		allow()
-		s.Create("a", nil)
+		s.CreateQueue("a", nil)
 		testcheck.Elapse(5 * time.Minute)
-		s.Call("SendMessage", object{"QueueUrl": s.URLOf("below/b"), "MessageBody": "x"})
+		s.Call("SendMessage", object{"QueueUrl": s.QueueURL("below/b"), "MessageBody": "x"})
 	})
 }
 
@@ -100,18 +100,18 @@ func TestStateIsHidden(t *testing.T) {
 		t.Run(of, func(t *testing.T) {
 			t.Parallel()
 			log := new(testcheck.Log)
-			teststack.InBubble(t, teststack.Parts{Log: log, Catalog: func(o *catalog.Options) { o.RefreshInterval = time.Second }}, func(t *testing.T, s *teststack.Stack) {
-				u := s.Create("orders", object{"VisibilityTimeout": "0"})
+			teststack.Run(t, teststack.Options{Log: log, Catalog: func(o *catalog.Options) { o.RefreshInterval = time.Second }}, func(t *testing.T, s *teststack.Stack) {
+				u := s.CreateQueue("orders", object{"VisibilityTimeout": "0"})
 				s.Call("SendMessage", object{"QueueUrl": u, "MessageBody": "deleted"})
-				s.Call("DeleteMessage", object{"QueueUrl": u, "ReceiptHandle": s.Messages(u, nil)[0]["ReceiptHandle"]})
+				s.Call("DeleteMessage", object{"QueueUrl": u, "ReceiptHandle": s.Receive(u, nil)[0]["ReceiptHandle"]})
 				s.Call("SendMessage", object{"QueueUrl": u, "MessageBody": "kept"})
-				s.Messages(u, nil)
-				topic := map[string]string{"journal": s.JournalOf("orders"), "catalogue": "/local/sqsgate/catalog"}[of]
+				s.Receive(u, nil)
+				topic := map[string]string{"journal": s.JournalPath("orders"), "catalogue": "/local/sqsgate/catalog"}[of]
 				show := s.Control.Intercept(hide(topic))
 				s.Control.KillSessions(topic)
 				for range 10 {
-					s.Attempt("ReceiveMessage", object{"QueueUrl": u}, http.StatusServiceUnavailable)
-					s.Attempt("SetQueueAttributes", object{"QueueUrl": u, "Attributes": object{"DelaySeconds": "0"}}, http.StatusServiceUnavailable)
+					s.Succeeds("ReceiveMessage", object{"QueueUrl": u}, http.StatusServiceUnavailable)
+					s.Succeeds("SetQueueAttributes", object{"QueueUrl": u, "Attributes": object{"DelaySeconds": "0"}}, http.StatusServiceUnavailable)
 					testcheck.Elapse(time.Minute)
 				}
 				if lines := log.Lines(topic); len(lines) == 0 || len(log.Lines()) > 12 {
@@ -119,9 +119,9 @@ func TestStateIsHidden(t *testing.T) {
 				}
 				show()
 				testcheck.Elapse(time.Minute)
-				s.Attempt("SetQueueAttributes", object{"QueueUrl": u, "Attributes": object{"DelaySeconds": "0"}})
-				list := s.Messages(u, object{"MaxNumberOfMessages": 10, "AttributeNames": []string{"All"}})
-				if len(list) != 1 || list[0]["Body"] != "kept" || teststack.Member(list[0], "Attributes")["ApproximateReceiveCount"] == "1" {
+				s.Succeeds("SetQueueAttributes", object{"QueueUrl": u, "Attributes": object{"DelaySeconds": "0"}})
+				list := s.Receive(u, object{"MaxNumberOfMessages": 10, "AttributeNames": []string{"All"}})
+				if len(list) != 1 || list[0]["Body"] != "kept" || teststack.Nested(list[0], "Attributes")["ApproximateReceiveCount"] == "1" {
 					t.Errorf("received %v", list)
 				}
 				t.Logf("log:\n%s", strings.Join(log.Lines(), "\n"))

@@ -19,13 +19,13 @@ import (
 // they are restored, it still has its attributes, receive counts and deletes.
 func TestPermissionsRevokedAndRestored(t *testing.T) {
 	t.Parallel()
-	p := teststack.Parts{Catalog: func(o *catalog.Options) { o.RefreshInterval = 20 * time.Millisecond }}
-	teststack.InBubble(t, p, func(t *testing.T, s *teststack.Stack) {
-		q := s.Create("orders", object{"VisibilityTimeout": "0"})
+	p := teststack.Options{Catalog: func(o *catalog.Options) { o.RefreshInterval = 20 * time.Millisecond }}
+	teststack.Run(t, p, func(t *testing.T, s *teststack.Stack) {
+		q := s.CreateQueue("orders", object{"VisibilityTimeout": "0"})
 		s.Call("SendMessage", object{"QueueUrl": q, "MessageBody": "deleted"})
-		s.Call("DeleteMessage", object{"QueueUrl": q, "ReceiptHandle": s.Messages(q, nil)[0]["ReceiptHandle"]})
+		s.Call("DeleteMessage", object{"QueueUrl": q, "ReceiptHandle": s.Receive(q, nil)[0]["ReceiptHandle"]})
 		s.Call("SendMessage", object{"QueueUrl": q, "MessageBody": "a"})
-		if got := s.Messages(q, nil); len(got) != 1 {
+		if got := s.Receive(q, nil); len(got) != 1 {
 			t.Fatalf("received %v", got)
 		}
 		const topic = "/local/orders"
@@ -43,7 +43,7 @@ func TestPermissionsRevokedAndRestored(t *testing.T) {
 		testcheck.Eventually(t, 10*time.Second, "the consumer finds the topic missing", func() bool { return s.Consumer.Ready() != nil })
 		var hidden *catalog.HiddenError
 		testcheck.Eventually(t, 10*time.Second, "the queue is in trouble", func() bool {
-			got, err := s.Send(t.Context(), s.Request("ReceiveMessage", object{"QueueUrl": q}))
+			got, err := s.Do(t.Context(), s.Request("ReceiveMessage", object{"QueueUrl": q}))
 			testcheck.Must(t, err)
 			if got.Status != http.StatusServiceUnavailable {
 				t.Fatalf("a receive is answered %d %s", got.Status, got.Body)
@@ -61,17 +61,17 @@ func TestPermissionsRevokedAndRestored(t *testing.T) {
 		testcheck.Eventually(t, 10*time.Second, "the queue is served", func() bool { return s.Catalog.Troubles() == nil })
 		var got []object
 		testcheck.Eventually(t, 10*time.Second, "the message comes back", func() bool {
-			r, err := s.Send(t.Context(), s.Request("ReceiveMessage", object{"QueueUrl": q, "AttributeNames": []string{"All"}, "MaxNumberOfMessages": 10}))
+			r, err := s.Do(t.Context(), s.Request("ReceiveMessage", object{"QueueUrl": q, "AttributeNames": []string{"All"}, "MaxNumberOfMessages": 10}))
 			testcheck.Must(t, err)
 			if r.Status == http.StatusOK {
-				got = s.Messages(q, object{"AttributeNames": []string{"All"}, "MaxNumberOfMessages": 10})
+				got = s.Receive(q, object{"AttributeNames": []string{"All"}, "MaxNumberOfMessages": 10})
 			}
 			return len(got) > 0
 		})
-		if len(got) != 1 || got[0]["Body"] != "a" || teststack.Member(got[0], "Attributes")["ApproximateReceiveCount"] == "1" {
+		if len(got) != 1 || got[0]["Body"] != "a" || teststack.Nested(got[0], "Attributes")["ApproximateReceiveCount"] == "1" {
 			t.Errorf("received %v", got)
 		}
-		attributes := teststack.Member(s.Call("GetQueueAttributes", object{"QueueUrl": q, "AttributeNames": []string{"All"}}), "Attributes")
+		attributes := teststack.Nested(s.Call("GetQueueAttributes", object{"QueueUrl": q, "AttributeNames": []string{"All"}}), "Attributes")
 		if attributes["VisibilityTimeout"] != "0" {
 			t.Errorf("attributes %v", attributes)
 		}

@@ -16,7 +16,7 @@ func TestProfiles(t *testing.T) {
 		for _, suffix := range []string{"", ".fifo"} {
 			t.Run(fmt.Sprint(profile, suffix), func(t *testing.T) {
 				t.Parallel()
-				s := teststack.Parts{Profile: profile}.Serve(t)
+				s := teststack.Serve(t, teststack.Options{Profile: profile})
 				attributes := func(more object) object {
 					if suffix != "" {
 						more["FifoQueue"], more["ContentBasedDeduplication"] = "true", "true"
@@ -27,8 +27,8 @@ func TestProfiles(t *testing.T) {
 				if profile == topicd.ProfileStrict { // it retains messages of auto-partitioned topics for a day
 					long, longer = "82800", "80000"
 				}
-				s.Create("dead"+suffix, attributes(object{"MessageRetentionPeriod": long}))
-				q := s.Create("orders"+suffix, attributes(object{
+				s.CreateQueue("dead"+suffix, attributes(object{"MessageRetentionPeriod": long}))
+				q := s.CreateQueue("orders"+suffix, attributes(object{
 					"VisibilityTimeout": "0",
 					"RedrivePolicy":     fmt.Sprintf(`{"deadLetterTargetArn":"arn:aws:sqs:us-east-1:000000000000:dead%s","maxReceiveCount":1}`, suffix),
 				}))
@@ -41,7 +41,7 @@ func TestProfiles(t *testing.T) {
 					s.Call("SendMessage", message)
 				}
 				for got := 0; got < 4; {
-					list := s.Messages(q, object{"MaxNumberOfMessages": 10, "WaitTimeSeconds": 10})
+					list := s.Receive(q, object{"MaxNumberOfMessages": 10, "WaitTimeSeconds": 10})
 					if len(list) == 0 {
 						t.Fatalf("received %d messages", got)
 					}
@@ -49,8 +49,8 @@ func TestProfiles(t *testing.T) {
 				}
 				dead := s.URL + "/000000000000/dead" + suffix
 				for got, tries := 0, 0; got < 4; tries++ {
-					_ = s.Messages(q, object{"MaxNumberOfMessages": 10, "WaitTimeSeconds": 0}) // moves them
-					list := s.Messages(dead, object{"MaxNumberOfMessages": 10, "WaitTimeSeconds": 1})
+					_ = s.Receive(q, object{"MaxNumberOfMessages": 10, "WaitTimeSeconds": 0}) // moves them
+					list := s.Receive(dead, object{"MaxNumberOfMessages": 10, "WaitTimeSeconds": 1})
 					got += len(list)
 					if tries > 10 {
 						t.Fatalf("%d messages became dead letters", got)

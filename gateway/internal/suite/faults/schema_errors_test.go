@@ -17,12 +17,12 @@ import (
 
 func TestRequestsSurviveALostAlterRace(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.Parts{}, func(_ *testing.T, s *teststack.Stack) {
-		q := s.Create("q", nil)
-		s.SNS("CreateTopic", teststack.NewTopic("t")...)
+	teststack.Run(t, teststack.Options{}, func(_ *testing.T, s *teststack.Stack) {
+		q := s.CreateQueue("q", nil)
+		s.CallSNS("CreateTopic", teststack.CreateTopicParams("t")...)
 		for _, request := range []func(){
-			func() { s.SNS("Subscribe", teststack.NewSubscription("t", "q")...) },
-			func() { s.Create("q@second", nil) },
+			func() { s.CallSNS("Subscribe", teststack.SubscribeParams("t", "q")...) },
+			func() { s.CreateQueue("q@second", nil) },
 			func() {
 				s.Call("SetQueueAttributes", object{"QueueUrl": q, "Attributes": object{"MessageRetentionPeriod": "600"}})
 			},
@@ -31,7 +31,7 @@ func TestRequestsSurviveALostAlterRace(t *testing.T) {
 			s.Control.Fail("AlterTopic", 2, Ydb.StatusIds_PRECONDITION_FAILED)
 			request()
 		}
-		if consumers := s.Describe("/local/q").GetConsumers(); len(consumers) != 1 {
+		if consumers := s.DescribeYDBTopic("/local/q").GetConsumers(); len(consumers) != 1 {
 			s.T.Errorf("consumers after the deletion: %v", consumers)
 		}
 	})
@@ -39,22 +39,22 @@ func TestRequestsSurviveALostAlterRace(t *testing.T) {
 
 func TestParallelSubscribesWithSlowAlters(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.Parts{Profile: topicd.ProfileMain}, func(t *testing.T, s *teststack.Stack) {
+	teststack.Run(t, teststack.Options{Profile: topicd.ProfileMain}, func(t *testing.T, s *teststack.Stack) {
 		const n = 10 // Terraform's default parallelism
-		s.SNS("CreateTopic", teststack.NewTopic("t")...)
+		s.CallSNS("CreateTopic", teststack.CreateTopicParams("t")...)
 		for i := range n {
-			s.Create(fmt.Sprint("q", i), nil)
+			s.CreateQueue(fmt.Sprint("q", i), nil)
 		}
 		s.Control.SlowAlters(200 * time.Millisecond)
 		var calls sync.WaitGroup
 		for i := range n {
 			calls.Go(func() {
-				s.WantOutcome(s.SNSRequest("Subscribe", teststack.NewSubscription("t", fmt.Sprint("q", i))...), "200")
+				s.WantSNS(s.SNSRequest("Subscribe", teststack.SubscribeParams("t", fmt.Sprint("q", i))...), "200")
 			})
 			testcheck.Sleep(70 * time.Millisecond)
 		}
 		calls.Wait()
-		if got := s.SNS("ListSubscriptions").Texts["SubscriptionArn"]; len(got) != n {
+		if got := s.CallSNS("ListSubscriptions").Texts["SubscriptionArn"]; len(got) != n {
 			t.Errorf("subscriptions: %q", got)
 		}
 	})
@@ -64,8 +64,8 @@ func TestLimitsInOlderAndNewerTexts(t *testing.T) {
 	t.Parallel()
 	spent := map[topicd.Profile]int{}
 	for _, profile := range []topicd.Profile{topicd.ProfileNewest, topicd.ProfileMain} {
-		teststack.InBubble(t, teststack.Parts{Profile: profile}, func(t *testing.T, s *teststack.Stack) {
-			first := s.Create("first", nil)
+		teststack.Run(t, teststack.Options{Profile: profile}, func(t *testing.T, s *teststack.Stack) {
+			first := s.CreateQueue("first", nil)
 			s.Control.SetQuotas(topicd.Quotas{Paths: len(s.PathsBelow("/local"))})
 			s.WantError("CreateQueue", object{"QueueName": "second"}, http.StatusForbidden, "OverLimit")
 			if names := s.QueueNames(); len(names) != 1 {
@@ -86,16 +86,16 @@ func TestLimitsInOlderAndNewerTexts(t *testing.T) {
 
 func TestConsumerLimitIsOverLimit(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
+	teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
 		s.Control.SetQuotas(topicd.Quotas{Consumers: 2})
-		s.Create("q", nil)
-		s.Create("q@second", nil)
+		s.CreateQueue("q", nil)
+		s.CreateQueue("q@second", nil)
 		s.WantError("CreateQueue", object{"QueueName": "q@third"}, http.StatusForbidden, "is limited for 2 for stream.")
-		s.Create("other", nil) // the limit starts no backoff
-		s.SNS("CreateTopic", teststack.NewTopic("t")...)
-		s.SNS("Subscribe", teststack.NewSubscription("t", "q")...)
-		s.SNS("Subscribe", teststack.NewSubscription("t", "other")...) // subscriptions take no consumers
-		if got := s.SNS("ListSubscriptions").Texts["SubscriptionArn"]; len(got) != 2 {
+		s.CreateQueue("other", nil) // the limit starts no backoff
+		s.CallSNS("CreateTopic", teststack.CreateTopicParams("t")...)
+		s.CallSNS("Subscribe", teststack.SubscribeParams("t", "q")...)
+		s.CallSNS("Subscribe", teststack.SubscribeParams("t", "other")...) // subscriptions take no consumers
+		if got := s.CallSNS("ListSubscriptions").Texts["SubscriptionArn"]; len(got) != 2 {
 			t.Errorf("subscriptions: %q", got)
 		}
 	})
@@ -104,7 +104,7 @@ func TestConsumerLimitIsOverLimit(t *testing.T) {
 // YDB rejects reserved storage on a topic with autopartitioning, so trying it would only cost calls.
 func TestQueueNeverAsksForReservedStorage(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.Parts{Profile: topicd.ProfileStrict, Log: new(testcheck.Log)}, func(t *testing.T, s *teststack.Stack) {
+	teststack.Run(t, teststack.Options{Profile: topicd.ProfileStrict, Log: new(testcheck.Log)}, func(t *testing.T, s *teststack.Stack) {
 		s.Control.Intercept(func(p topicd.Passing) topicd.Fault {
 			create, _ := p.Message.(*Ydb_Topic.CreateTopicRequest)
 			alter, _ := p.Message.(*Ydb_Topic.AlterTopicRequest)
@@ -113,6 +113,6 @@ func TestQueueNeverAsksForReservedStorage(t *testing.T) {
 			}
 			return topicd.Fault{}
 		})
-		sendAndReceive(s, s.Create("q", nil))
+		sendAndReceive(s, s.CreateQueue("q", nil))
 	})
 }

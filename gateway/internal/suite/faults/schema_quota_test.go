@@ -20,17 +20,17 @@ import (
 func sendAndReceive(s *teststack.Stack, queueURL string) {
 	s.T.Helper()
 	s.Call("SendMessage", object{"QueueUrl": queueURL, "MessageBody": "x"})
-	if got := s.Messages(queueURL, nil); len(got) != 1 {
+	if got := s.Receive(queueURL, nil); len(got) != 1 {
 		s.T.Errorf("received %v", got)
 	}
 }
 
 func TestQueueTakesTwoPathsAndFiveSchemaOperations(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
-		s.Create("dir/first", nil)
+	teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
+		s.CreateQueue("dir/first", nil)
 		paths, operations := s.PathsBelow("/local"), s.Control.SchemaOperations()
-		q := s.Create("dir/second", nil)
+		q := s.CreateQueue("dir/second", nil)
 		created := len(s.PathsBelow("/local")) - len(paths)
 		sendAndReceive(s, q)
 		if used := len(s.PathsBelow("/local")) - len(paths); created != 2 || used != 2 {
@@ -51,8 +51,8 @@ func TestCreateQueueAtThePathLimit(t *testing.T) {
 	t.Parallel()
 	for free := range 3 { // "dir/second" needs three paths
 		t.Run(fmt.Sprint(free, " paths free"), func(t *testing.T) {
-			teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
-				first := s.Create("a/first", nil)
+			teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
+				first := s.CreateQueue("a/first", nil)
 				paths, operations := s.PathsBelow("/local"), s.Control.SchemaOperations()
 				s.Control.SetQuotas(topicd.Quotas{Paths: len(paths) + free})
 				for range 60 {
@@ -67,7 +67,7 @@ func TestCreateQueueAtThePathLimit(t *testing.T) {
 				}
 				// The backoff neither delays a deletion nor outlasts it.
 				s.Call("DeleteQueue", object{"QueueUrl": first})
-				sendAndReceive(s, s.Create("dir/second", nil))
+				sendAndReceive(s, s.CreateQueue("dir/second", nil))
 			})
 		})
 	}
@@ -75,10 +75,10 @@ func TestCreateQueueAtThePathLimit(t *testing.T) {
 
 func TestOversizedQueueDoesNotBlockSmallOnes(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.Parts{}, func(_ *testing.T, s *teststack.Stack) {
+	teststack.Run(t, teststack.Options{}, func(_ *testing.T, s *teststack.Stack) {
 		s.Control.SetQuotas(topicd.Quotas{Shards: 30})
 		s.WantError("CreateQueue", object{"QueueName": "wide", "Attributes": object{"YdbMinActivePartitions": "50"}}, http.StatusForbidden, "OverLimit")
-		sendAndReceive(s, s.Create("narrow", nil))
+		sendAndReceive(s, s.CreateQueue("narrow", nil))
 	})
 }
 
@@ -104,20 +104,20 @@ func TestFailingJournalSparesTheSchemaQuota(t *testing.T) {
 		}, 15},
 	} {
 		t.Run(name, func(t *testing.T) {
-			teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
-				s.Create("first", nil)
-				s.MakeTopic("/local/adopted", 1, "ydb-sqs-consumer")
+			teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
+				s.CreateQueue("first", nil)
+				s.CreateYDBTopic("/local/adopted", 1, "ydb-sqs-consumer")
 				s.Call("GetQueueUrl", object{"QueueName": "adopted"}) // Its consumer gets an availability period.
 				repair, operations := c.breakJournal(s), s.Control.SchemaOperations()
-				s.WantError("ReceiveMessage", object{"QueueUrl": s.URLOf("adopted")}, http.StatusServiceUnavailable, "ServiceUnavailable")
+				s.WantError("ReceiveMessage", object{"QueueUrl": s.QueueURL("adopted")}, http.StatusServiceUnavailable, "ServiceUnavailable")
 				testcheck.Elapse(8 * time.Minute)
 				if n := s.Control.SchemaOperations() - operations; n == 0 || n > c.limit {
 					t.Errorf("%d schema operations in 8 minutes, want 1 to %d", n, c.limit)
 				}
 				repair()
 				testcheck.Elapse(5 * time.Minute)
-				sendAndReceive(s, s.URLOf("adopted"))
-				if s.Describe(s.JournalOf("adopted")) == nil {
+				sendAndReceive(s, s.QueueURL("adopted"))
+				if s.DescribeYDBTopic(s.JournalPath("adopted")) == nil {
 					t.Error("the journal is not in the shared directory")
 				}
 			})
@@ -127,12 +127,12 @@ func TestFailingJournalSparesTheSchemaQuota(t *testing.T) {
 
 func TestSchemaQuota(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
-		s.Create("first", nil)
+	teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
+		s.CreateQueue("first", nil)
 		// Under a serverless database's quota per minute, requests wait and succeed.
 		s.Control.SetQuotas(topicd.Quotas{SchemaOperations: []topicd.RateLimit{{Count: 30, Per: time.Minute}}})
 		for i := range 20 {
-			s.Create(fmt.Sprint("q", i), nil)
+			s.CreateQueue(fmt.Sprint("q", i), nil)
 		}
 		// With the daily quota spent they fail, and the gateway rarely asks again.
 		s.Control.SetQuotas(topicd.Quotas{SchemaOperations: []topicd.RateLimit{{Count: 1, Per: 24 * time.Hour}}})
@@ -144,14 +144,14 @@ func TestSchemaQuota(t *testing.T) {
 		if n := s.Control.SchemaOperations() - operations; n > 10 {
 			t.Errorf("%d schema operations", n)
 		}
-		sendAndReceive(s, s.URLOf("first"))
+		sendAndReceive(s, s.QueueURL("first"))
 		s.Control.SetQuotas(topicd.Quotas{})
-		s.Call("DeleteQueue", object{"QueueUrl": s.URLOf("first")})
-		if s.Describe("/local/first") != nil {
+		s.Call("DeleteQueue", object{"QueueUrl": s.QueueURL("first")})
+		if s.DescribeYDBTopic("/local/first") != nil {
 			t.Error("the backoff of creates held back a drop")
 		}
 		testcheck.Elapse(90 * time.Second)
-		sendAndReceive(s, s.Create("late", nil))
+		sendAndReceive(s, s.CreateQueue("late", nil))
 	})
 }
 
@@ -159,10 +159,10 @@ func TestDeleteQueueInAFullDatabase(t *testing.T) {
 	t.Parallel()
 	for name, hold := range map[string]time.Duration{"writes are held": time.Minute, "writes are rejected": 0} {
 		t.Run(name, func(t *testing.T) {
-			teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
-				backlog, other := s.Create("backlog", nil), s.Create("other", nil)
+			teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
+				backlog, other := s.CreateQueue("backlog", nil), s.CreateQueue("other", nil)
 				sendAndReceive(s, backlog)
-				journal := s.JournalOf("backlog")
+				journal := s.JournalPath("backlog")
 				position := s.Catalog.Position()
 				testcheck.Elapse(time.Minute)
 				if err := s.Catalog.Writable(); err != nil || s.Catalog.Position() != position {
@@ -170,7 +170,7 @@ func TestDeleteQueueInAFullDatabase(t *testing.T) {
 				}
 
 				release := s.Control.ThrottleWrites("", hold)
-				if s.Attempt("SendMessage", object{"QueueUrl": backlog, "MessageBody": "x"}, http.StatusServiceUnavailable, http.StatusForbidden) {
+				if s.Succeeds("SendMessage", object{"QueueUrl": backlog, "MessageBody": "x"}, http.StatusServiceUnavailable, http.StatusForbidden) {
 					t.Fatal("the full database accepted a message")
 				}
 				testcheck.Elapse(15 * time.Second)
@@ -181,7 +181,7 @@ func TestDeleteQueueInAFullDatabase(t *testing.T) {
 					testcheck.Elapse(7 * time.Second)
 				}
 				s.Call("DeleteQueue", object{"QueueUrl": backlog})
-				if s.Describe("/local/backlog") != nil || s.Describe(journal) != nil {
+				if s.DescribeYDBTopic("/local/backlog") != nil || s.DescribeYDBTopic(journal) != nil {
 					t.Error("the topic or the journal still takes space")
 				}
 
@@ -192,7 +192,7 @@ func TestDeleteQueueInAFullDatabase(t *testing.T) {
 					t.Errorf("queues: %q", names)
 				}
 				sendAndReceive(s, other)
-				sendAndReceive(s, s.Create("backlog", nil))
+				sendAndReceive(s, s.CreateQueue("backlog", nil))
 			})
 		})
 	}
@@ -201,12 +201,12 @@ func TestDeleteQueueInAFullDatabase(t *testing.T) {
 // Without earlier traffic, the first DeleteQueue finds out that writes are held, and its retry succeeds.
 func TestDeleteQueueIsTheFirstRequestInAFullDatabase(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.Parts{Gateway: func(o *gateway.Options) { o.RequestTimeout = 10 * time.Second }}, func(t *testing.T, s *teststack.Stack) {
-		q := object{"QueueUrl": s.Create("backlog", nil)}
+	teststack.Run(t, teststack.Options{Gateway: func(o *gateway.Options) { o.RequestTimeout = 10 * time.Second }}, func(t *testing.T, s *teststack.Stack) {
+		q := object{"QueueUrl": s.CreateQueue("backlog", nil)}
 		defer s.Control.FillDatabase()()
 		s.WantError("DeleteQueue", q, http.StatusServiceUnavailable, "ServiceUnavailable")
 		s.Call("DeleteQueue", q)
-		if s.Describe("/local/backlog") != nil {
+		if s.DescribeYDBTopic("/local/backlog") != nil {
 			t.Error("the topic still takes space")
 		}
 	})
@@ -215,16 +215,16 @@ func TestDeleteQueueIsTheFirstRequestInAFullDatabase(t *testing.T) {
 // A journal that takes longer to drop than the time allowed for the topic does not keep the name taken.
 func TestSlowJournalRemoval(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
-		q := s.Create("q", nil)
+	teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
+		q := s.CreateQueue("q", nil)
 		sendAndReceive(s, q)
-		journal := s.JournalOf("q")
+		journal := s.JournalPath("q")
 		s.Control.Delay("DropTopic", 2, 1500*time.Millisecond)
 		s.Call("DeleteQueue", object{"QueueUrl": q})
-		if s.Describe(journal) != nil {
+		if s.DescribeYDBTopic(journal) != nil {
 			t.Error("the journal was not removed")
 		}
-		q = s.Create("q", nil)
+		q = s.CreateQueue("q", nil)
 
 		defer s.Control.Stall("DropTopic", "sqsgate", -1)()
 		s.Call("DeleteQueue", object{"QueueUrl": q})
@@ -236,12 +236,12 @@ func TestSlowJournalRemoval(t *testing.T) {
 // application's topic gets a longer one only on request.
 func TestRetentionOfOtherApplicationsTopics(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.Parts{Profile: topicd.Profile251}, func(t *testing.T, s *teststack.Stack) {
-		retention := func(topic string) time.Duration { return s.Describe(topic).GetRetentionPeriod().AsDuration() }
-		s.MakeTopic("/local/theirs", 1, "reader")
+	teststack.Run(t, teststack.Options{Profile: topicd.Profile251}, func(t *testing.T, s *teststack.Stack) {
+		retention := func(topic string) time.Duration { return s.DescribeYDBTopic(topic).GetRetentionPeriod().AsDuration() }
+		s.CreateYDBTopic("/local/theirs", 1, "reader")
 		before := retention("/local/theirs")
-		theirs := s.Create("theirs", nil)
-		s.Create("ours", nil)
+		theirs := s.CreateQueue("theirs", nil)
+		s.CreateQueue("ours", nil)
 		if got, ours := retention("/local/theirs"), retention("/local/ours"); got != before || ours != 97*time.Hour {
 			t.Errorf("their topic keeps %v instead of %v; ours keeps %v", got, before, ours)
 		}

@@ -25,12 +25,12 @@ func TestChangefeedTakesFewDescriptions(t *testing.T) {
 		"counting": func(s *teststack.Stack, q string) { s.WantVisible(q, partitions) },
 	} {
 		t.Run(what, func(t *testing.T) {
-			teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
+			teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
 				testcheck.Must(t, s.Control.CreateChangefeed(feed, partitions))
 				for partition := range int64(partitions) {
 					testcheck.Must(t, s.Control.AppendChangefeed(feed, partition, []byte("{}")))
 				}
-				s.Alter(&Ydb_Topic.AlterTopicRequest{Path: feed, AddConsumers: []*Ydb_Topic.Consumer{{Name: "ydb-sqs-consumer"}}})
+				s.AlterYDBTopic(&Ydb_Topic.AlterTopicRequest{Path: feed, AddConsumers: []*Ydb_Topic.Consumer{{Name: "ydb-sqs-consumer"}}})
 				s.Call("GetQueueUrl", object{"QueueName": name})
 
 				var descriptions atomic.Int64
@@ -45,7 +45,7 @@ func TestChangefeedTakesFewDescriptions(t *testing.T) {
 					return topicd.Fault{}
 				})
 
-				use(s, s.URLOf(name))
+				use(s, s.QueueURL(name))
 				if n, rejected := descriptions.Load(), s.Control.Calls("DescribePartition"); n > 6 || rejected < partitions {
 					t.Errorf("%d descriptions of the topic and %d of a partition, want at most 6 and at least %d", n, rejected, partitions)
 				}
@@ -56,7 +56,7 @@ func TestChangefeedTakesFewDescriptions(t *testing.T) {
 
 func TestKeysOfAChangefeedAreNeverMisplaced(t *testing.T) {
 	log := new(testcheck.Log)
-	teststack.InBubble(t, teststack.Parts{Log: log}, func(t *testing.T, s *teststack.Stack) {
+	teststack.Run(t, teststack.Options{Log: log}, func(t *testing.T, s *teststack.Stack) {
 		const feed = "/local/orders/feed"
 		resp, err := s.Conn.Topics().CreateTopic(t.Context(), &Ydb_Topic.CreateTopicRequest{
 			Path:       feed,
@@ -70,16 +70,16 @@ func TestKeysOfAChangefeedAreNeverMisplaced(t *testing.T) {
 		})
 		testcheck.Must(t, ydb.Operation(resp.GetOperation(), err, nil))
 
-		direct := s.Create("orders/feed@billing.fifo", object{"FifoQueue": "true"})
-		subscribed := s.Create("q.fifo", object{"FifoQueue": "true"})
-		s.SNS("CreateTopic", "Name", "t.fifo",
+		direct := s.CreateQueue("orders/feed@billing.fifo", object{"FifoQueue": "true"})
+		subscribed := s.CreateQueue("q.fifo", object{"FifoQueue": "true"})
+		s.CallSNS("CreateTopic", "Name", "t.fifo",
 			"Attributes.entry.1.key", "FifoTopic", "Attributes.entry.1.value", "true",
 			"Attributes.entry.2.key", "YdbTopic", "Attributes.entry.2.value", "orders/feed")
-		topic, err := s.FanOuts().Topic(t.Context(), "t.fifo")
+		topic, err := s.SNS().Topic(t.Context(), "t.fifo")
 		testcheck.Must(t, err)
 		s.SubscribeRaw(topic, "q.fifo")
 
-		s.Write(feed, 0, topicd.ChangefeedProducer, teststack.TextRecord("change", "__key", teststack.GroupIn(1, 2)))
+		s.WriteRecords(feed, 0, topicd.ChangefeedProducer, teststack.TextRecord("change", "__key", teststack.GroupInShard(1, 2)))
 		wantInOrder(s, direct, "change")
 		wantInOrder(s, subscribed, "change")
 		if lines := log.Lines("level=WARN", "__key"); len(lines) > 0 {

@@ -29,12 +29,12 @@ func rejectBelow(prefix string, methods ...string) func(topicd.Passing) topicd.F
 
 func TestChangefeedIsAQueue(t *testing.T) {
 	t.Parallel()
-	withTasks := teststack.Parts{Gateway: func(o *gateway.Options) {
+	withTasks := teststack.Options{Gateway: func(o *gateway.Options) {
 		tasks, err := movetask.New(movetask.Options{Catalog: o.Catalog})
 		testcheck.Must(t, err)
 		o.MoveTasks = tasks
 	}}
-	teststack.InBubble(t, withTasks, func(t *testing.T, s *teststack.Stack) {
+	teststack.Run(t, withTasks, func(t *testing.T, s *teststack.Stack) {
 		const name, topic = "shop/orders/feed", "/local/shop/orders/feed"
 		s.AddChangefeed(topic)
 		testcheck.Must(t, s.Control.AppendChangefeed(topic, 0, []byte(`{"key":[1]}`), []byte(`{"key":[2]}`)))
@@ -42,21 +42,21 @@ func TestChangefeedIsAQueue(t *testing.T) {
 		if names := s.QueueNames(); !slices.Equal(names, []string{name}) {
 			t.Fatalf("queues: %q", names)
 		}
-		feed, dead := s.URLOf(name), s.Create("dead", nil)
+		feed, dead := s.QueueURL(name), s.CreateQueue("dead", nil)
 		attributes := teststack.RedriveTo("dead")
 		attributes["MessageRetentionPeriod"] = "86400"
 		s.Call("SetQueueAttributes", object{"QueueUrl": feed, "Attributes": attributes})
 
-		got := s.Messages(feed, nil)
+		got := s.Receive(feed, nil)
 		if len(got) != 2 || got[0]["Body"] != `{"key":[1]}` {
 			t.Fatalf("received %v", got)
 		}
 		s.Call("DeleteMessage", object{"QueueUrl": feed, "ReceiptHandle": got[0]["ReceiptHandle"]})
 		testcheck.Elapse(time.Minute)
-		if again := s.Messages(feed, nil); len(again) != 0 {
+		if again := s.Receive(feed, nil); len(again) != 0 {
 			t.Errorf("received %v again", again)
 		}
-		if got := s.Messages(dead, nil); len(got) != 1 || got[0]["Body"] != `{"key":[2]}` {
+		if got := s.Receive(dead, nil); len(got) != 1 || got[0]["Body"] != `{"key":[2]}` {
 			t.Errorf("dead letters: %v", got)
 		}
 
@@ -66,13 +66,13 @@ func TestChangefeedIsAQueue(t *testing.T) {
 			t.Errorf("the send was rejected after %v", took)
 		}
 		s.WantError("CreateQueue", object{"QueueName": "q", "Attributes": teststack.RedriveTo(name)}, http.StatusBadRequest, "changefeed")
-		s.WantError("StartMessageMoveTask", object{"SourceArn": teststack.ARNPrefix + "dead"}, http.StatusBadRequest, "changefeed")
-		s.WantError("StartMessageMoveTask", object{"SourceArn": teststack.ARNPrefix + "dead", "DestinationArn": teststack.ARNPrefix + name}, http.StatusBadRequest, "changefeed")
+		s.WantError("StartMessageMoveTask", object{"SourceArn": teststack.QueueARNPrefix + "dead"}, http.StatusBadRequest, "changefeed")
+		s.WantError("StartMessageMoveTask", object{"SourceArn": teststack.QueueARNPrefix + "dead", "DestinationArn": teststack.QueueARNPrefix + name}, http.StatusBadRequest, "changefeed")
 
-		journal := s.JournalOf(name)
+		journal := s.JournalPath(name)
 		s.Call("DeleteQueue", object{"QueueUrl": feed})
-		if left := s.Describe(topic); left == nil || len(left.GetConsumers()) != 0 || s.Describe(journal) != nil {
-			t.Errorf("after DeleteQueue the changefeed is %v, the journal %v", left, s.Describe(journal))
+		if left := s.DescribeYDBTopic(topic); left == nil || len(left.GetConsumers()) != 0 || s.DescribeYDBTopic(journal) != nil {
+			t.Errorf("after DeleteQueue the changefeed is %v, the journal %v", left, s.DescribeYDBTopic(journal))
 		}
 		testcheck.Elapse(time.Minute)
 		s.WantError("GetQueueUrl", object{"QueueName": name}, http.StatusBadRequest, "QueueDoesNotExist")
@@ -83,15 +83,15 @@ func TestCreateQueueOnAChangefeed(t *testing.T) {
 	t.Parallel()
 	for _, profile := range topicd.Profiles() {
 		t.Run(string(profile), func(t *testing.T) {
-			teststack.InBubble(t, teststack.Parts{Profile: profile}, func(t *testing.T, s *teststack.Stack) {
+			teststack.Run(t, teststack.Options{Profile: profile}, func(t *testing.T, s *teststack.Stack) {
 				testcheck.Must(t, s.Control.CreateChangefeed("orders/feed", 2))
-				before := s.Describe("/local/orders/feed").GetRetentionPeriod().AsDuration()
-				feed := s.Create("orders/feed", nil)
+				before := s.DescribeYDBTopic("/local/orders/feed").GetRetentionPeriod().AsDuration()
+				feed := s.CreateQueue("orders/feed", nil)
 				testcheck.Must(t, s.Control.AppendChangefeed("orders/feed", 1, []byte("{}")))
-				if got := s.Messages(feed, nil); len(got) != 1 {
+				if got := s.Receive(feed, nil); len(got) != 1 {
 					t.Errorf("received %v", got)
 				}
-				if after := s.Describe("/local/orders/feed").GetRetentionPeriod().AsDuration(); after != before {
+				if after := s.DescribeYDBTopic("/local/orders/feed").GetRetentionPeriod().AsDuration(); after != before {
 					t.Errorf("the retention changed from %v to %v", before, after)
 				}
 				s.WantError("CreateQueue", object{"QueueName": "q", "Attributes": teststack.RedriveTo("orders/feed")}, http.StatusBadRequest, "changefeed")
@@ -109,14 +109,14 @@ func TestCreateQueueOnAChangefeed(t *testing.T) {
 // Earlier versions did not record that a topic is a changefeed, and neither does a gateway that may not describe the table.
 func TestDeleteQueueOfAnUnrecognizedChangefeed(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
+	teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
 		defer s.Control.Intercept(rejectBelow("/local/orders", "DescribePath"))()
 		s.AddChangefeed("orders/feed")
 		if q, err := s.Catalog.Get(t.Context(), "orders/feed"); err != nil || q.Changefeed {
 			t.Fatalf("got %+v, %v", q, err)
 		}
-		s.Call("DeleteQueue", object{"QueueUrl": s.URLOf("orders/feed")})
-		if left := s.Describe("/local/orders/feed").GetConsumers(); len(left) != 0 {
+		s.Call("DeleteQueue", object{"QueueUrl": s.QueueURL("orders/feed")})
+		if left := s.DescribeYDBTopic("/local/orders/feed").GetConsumers(); len(left) != 0 {
 			t.Errorf("consumers: %v", left)
 		}
 	})
@@ -129,7 +129,7 @@ func TestHiddenChangefeedIsNotOrphaned(t *testing.T) {
 		"feed and table": {"DescribeTopic", "DescribeTable", "ListDirectory"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
+			teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
 				s.AddChangefeed("orders/feed")
 				s.Call("GetQueueUrl", object{"QueueName": "orders/feed"})
 				restore := s.Control.Intercept(rejectBelow("/local/orders", methods...))
@@ -156,7 +156,7 @@ func TestHiddenChangefeedIsNotOrphaned(t *testing.T) {
 
 func TestWalkDescribesABoundedNumberOfTables(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
+	teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
 		testcheck.Elapse(time.Second)
 		for i := range 150 {
 			testcheck.Must(t, s.Control.CreateChangefeed(fmt.Sprintf("t%d/unused", i), 1))

@@ -15,13 +15,13 @@ func sendWithID(s *teststack.Stack, queueURL, body, group, id string) {
 }
 
 func TestWritersOwnIDWinsOverCopiedItems(t *testing.T) {
-	teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
-		q := s.Create("q.fifo", object{"FifoQueue": "true", "DeduplicationScope": "messageGroup"})
+	teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
+		q := s.CreateQueue("q.fifo", object{"FifoQueue": "true", "DeduplicationScope": "messageGroup"})
 		sendWithID(s, q, "order", "g", "hidden")
 		wantInOrder(s, q, "order")
 
-		copied := []string{"__sqs_dlq_source", teststack.ARNPrefix + "other.fifo", "__sqs_message_id", "copied"}
-		for _, item := range s.Read("/local/q.fifo", 0)[0].Metadata {
+		copied := []string{"__sqs_dlq_source", teststack.QueueARNPrefix + "other.fifo", "__sqs_message_id", "copied"}
+		for _, item := range s.ReadRecords("/local/q.fifo", 0)[0].Metadata {
 			copied = append(copied, item.GetKey(), string(item.GetValue()))
 		}
 		var lines []codec.Record
@@ -29,7 +29,7 @@ func TestWritersOwnIDWinsOverCopiedItems(t *testing.T) {
 		for _, id := range want {
 			lines = append(lines, teststack.TextRecord(id, slices.Concat(copied, []string{"message_deduplication_id", id})...))
 		}
-		s.Write("/local/q.fifo", 0, "writer", lines...)
+		s.WriteRecords("/local/q.fifo", 0, "writer", lines...)
 		sendWithID(s, q, "send", "g", "a")
 
 		got := attributeOfEach(receiveAll(s, q), "MessageDeduplicationId")
@@ -40,9 +40,9 @@ func TestWritersOwnIDWinsOverCopiedItems(t *testing.T) {
 }
 
 func TestSecondQueueDeliversWhatTheFirstHasAccepted(t *testing.T) {
-	teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
-		first := s.Create("q.fifo", object{"FifoQueue": "true", "DeduplicationScope": "messageGroup"})
-		second := s.Create("q.fifo@audit", object{"FifoQueue": "true"})
+	teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
+		first := s.CreateQueue("q.fifo", object{"FifoQueue": "true", "DeduplicationScope": "messageGroup"})
+		second := s.CreateQueue("q.fifo@audit", object{"FifoQueue": "true"})
 		for group := range 20 {
 			sendWithID(s, first, "created", fmt.Sprint(group), "version-1")
 		}

@@ -27,7 +27,7 @@ func setOne(s *teststack.Stack, queue, attribute, value string) {
 // lookUpShop adds a consumer to the gateway's own topic q as another application would, and looks it up.
 func lookUpShop(s *teststack.Stack, shop *Ydb_Topic.Consumer) {
 	s.T.Helper()
-	s.Alter(&Ydb_Topic.AlterTopicRequest{Path: "/local/q", AddConsumers: []*Ydb_Topic.Consumer{shop}})
+	s.AlterYDBTopic(&Ydb_Topic.AlterTopicRequest{Path: "/local/q", AddConsumers: []*Ydb_Topic.Consumer{shop}})
 	s.Call("GetQueueUrl", object{"QueueName": "q@shop"})
 }
 
@@ -44,26 +44,26 @@ func TestTopicPeriodFallsOnlyForConsumersInUse(t *testing.T) {
 		"set through its name": {setter: "q@shop", want: kept},
 		"important":            {shop: &Ydb_Topic.Consumer{Name: "shop", Important: true}, want: day},
 		"own availability":     {shop: &Ydb_Topic.Consumer{Name: "shop", AvailabilityPeriod: durationpb.New(kept)}, want: day},
-		"received from":        {then: func(s *teststack.Stack) { s.Messages("q@shop", nil) }, want: day},
-		"period set":           {then: func(s *teststack.Stack) { setOne(s, "q@shop", teststack.RetentionPeriod, "345600") }, want: day},
+		"received from":        {then: func(s *teststack.Stack) { s.Receive("q@shop", nil) }, want: day},
+		"period set":           {then: func(s *teststack.Stack) { setOne(s, "q@shop", "MessageRetentionPeriod", "345600") }, want: day},
 		"check fails": {want: kept, then: func(s *teststack.Stack) {
-			s.Messages("q@shop", nil)
+			s.Receive("q@shop", nil)
 			s.RejectJournal("q@shop", Ydb.StatusIds_UNAUTHORIZED)
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			log := new(testcheck.Log)
-			teststack.InBubble(t, teststack.Parts{Log: log}, func(t *testing.T, s *teststack.Stack) {
-				s.Create("q", nil)
-				s.Create("q@billing", nil)
+			teststack.Run(t, teststack.Options{Log: log}, func(t *testing.T, s *teststack.Stack) {
+				s.CreateQueue("q", nil)
+				s.CreateQueue("q@billing", nil)
 				lookUpShop(s, cmp.Or(c.shop, &Ydb_Topic.Consumer{Name: "shop"})) // The lookup can add an availability period.
-				s.Alter(&Ydb_Topic.AlterTopicRequest{Path: "/local/q", SetRetentionPeriod: durationpb.New(kept)})
+				s.AlterYDBTopic(&Ydb_Topic.AlterTopicRequest{Path: "/local/q", SetRetentionPeriod: durationpb.New(kept)})
 				if c.then != nil {
 					c.then(s)
 				}
 
 				setOne(s, cmp.Or(c.setter, "q"), topicRetention, "86400")
-				if got := s.Describe("/local/q").GetRetentionPeriod().AsDuration(); got != c.want {
+				if got := s.DescribeYDBTopic("/local/q").GetRetentionPeriod().AsDuration(); got != c.want {
 					t.Errorf("the topic keeps messages for %v, want %v", got, c.want)
 				}
 				if got := log.Lines("keeping the retention of a topic", "queue=q@shop"); (len(got) == 1) != (c.want == kept) {
@@ -76,10 +76,10 @@ func TestTopicPeriodFallsOnlyForConsumersInUse(t *testing.T) {
 
 func TestNewQueueKeepsThePeriodForALookedUpConsumer(t *testing.T) {
 	t.Parallel()
-	teststack.WithHistory(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
+	teststack.RunWithExistingTopic(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
 		s.Call("GetQueueUrl", object{"QueueName": "q@shop"})
-		s.Create("q@billing", object{topicRetention: "86400"})
-		if got := s.Describe("/local/q").GetRetentionPeriod().AsDuration(); got != 14*24*time.Hour {
+		s.CreateQueue("q@billing", object{topicRetention: "86400"})
+		if got := s.DescribeYDBTopic("/local/q").GetRetentionPeriod().AsDuration(); got != 14*24*time.Hour {
 			t.Errorf("the topic keeps messages for %v, want 14 days", got)
 		}
 	})
@@ -88,12 +88,12 @@ func TestNewQueueKeepsThePeriodForALookedUpConsumer(t *testing.T) {
 func TestLookedUpConsumerKeepsItsAvailabilityPeriod(t *testing.T) {
 	t.Parallel()
 	const kept = 14 * 24 * time.Hour
-	teststack.InBubble(t, teststack.Parts{Log: new(testcheck.Log)}, func(t *testing.T, s *teststack.Stack) {
-		s.Create("q", nil)
+	teststack.Run(t, teststack.Options{Log: new(testcheck.Log)}, func(t *testing.T, s *teststack.Stack) {
+		s.CreateQueue("q", nil)
 		lookUpShop(s, &Ydb_Topic.Consumer{Name: "shop", AvailabilityPeriod: durationpb.New(kept)})
 
 		setOne(s, "q@shop", topicRetention, "3600")
-		if got := ydb.KeptFor(s.Describe("/local/q"), "shop"); got != kept {
+		if got := ydb.KeptFor(s.DescribeYDBTopic("/local/q"), "shop"); got != kept {
 			t.Errorf("its unread messages are kept for %v, want %v", got, kept)
 		}
 	})
@@ -101,15 +101,15 @@ func TestLookedUpConsumerKeepsItsAvailabilityPeriod(t *testing.T) {
 
 func TestDialogsWarnOfALookedUpConsumer(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.Parts{Log: new(testcheck.Log)}, func(t *testing.T, s *teststack.Stack) {
-		s.Create("q", nil)
-		s.Create("q@billing", nil)
+	teststack.Run(t, teststack.Options{Log: new(testcheck.Log)}, func(t *testing.T, s *teststack.Stack) {
+		s.CreateQueue("q", nil)
+		s.CreateQueue("q@billing", nil)
 		lookUpShop(s, &Ydb_Topic.Consumer{Name: "shop"})
 
-		v := s.Visit(console.Options{})
+		v := s.OpenConsole(console.Options{})
 		wantWarnings := func(queue string, want int, texts ...string) {
 			t.Helper()
-			page := v.See(http.StatusOK, "/ui/queues/"+queue, texts...)
+			page := v.WantPage(http.StatusOK, "/ui/queues/"+queue, texts...)
 			if got := strings.Count(page, "may be another application's.</strong>"); got != want {
 				t.Errorf("the page of %s has %d warnings, want %d", queue, got, want)
 			}
@@ -122,7 +122,7 @@ func TestDialogsWarnOfALookedUpConsumer(t *testing.T) {
 		wantWarnings("q@shop", 2, "could not check")
 		restore()
 
-		s.Messages("q@shop", nil)
+		s.Receive("q@shop", nil)
 		wantWarnings("q@shop", 0)
 	})
 }

@@ -27,11 +27,11 @@ import (
 // createAndWriteWithSDK acts as an application that creates a topic with the gateway's consumer, and writes to it.
 func createAndWriteWithSDK(t *testing.T, server *testserver.Server, topic string, bodies []string) {
 	t.Helper()
-	db := teststack.OpenSDK(t, server)
-	defer teststack.CloseSDK(t, db)
+	db := openSDK(t, server)
+	defer closeSDK(t, db)
 
 	testcheck.Must(t, db.Topic().Create(t.Context(), topic, topicoptions.CreateWithConsumer(topictypes.Consumer{Name: api.DefaultConsumer})))
-	teststack.WriteWithSDK(t, db, topic, topictypes.CodecRaw, bodies...)
+	writeWithSDK(t, db, topic, topictypes.CodecRaw, bodies...)
 }
 
 func TestExistingTopicKeepsItsMessagesForDays(t *testing.T) {
@@ -39,7 +39,7 @@ func TestExistingTopicKeepsItsMessagesForDays(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		server := testserver.Start(t, topicd.Options{RetentionEvery: time.Hour, EmptyPartitions: true})
-		s := teststack.StartOn(t, server)
+		s := teststack.New(t, teststack.Options{SharedServer: server, Log: new(testcheck.Log)})
 		want := teststack.Numbers(0, 10)
 		createAndWriteWithSDK(t, server, "orders", want)
 		testcheck.Elapse(time.Minute) // A scan finds the topic.
@@ -47,10 +47,10 @@ func TestExistingTopicKeepsItsMessagesForDays(t *testing.T) {
 		testcheck.Must(t, errors.Join(s.Pool.Close(t.Context()), s.Consumer.Close(t.Context())))
 		s.StopCatalog()
 		testcheck.Elapse(72 * time.Hour)
-		s = teststack.StartOn(t, server)
+		s = teststack.New(t, teststack.Options{SharedServer: server, Log: new(testcheck.Log)})
 
 		client := sqs.New(sqs.Options{Region: "us-east-1", BaseEndpoint: &s.URL, HTTPClient: s.Client, Credentials: aws.AnonymousCredentials{}})
-		out, err := client.ReceiveMessage(t.Context(), &sqs.ReceiveMessageInput{QueueUrl: new(s.URLOf("orders")), MaxNumberOfMessages: 10, WaitTimeSeconds: 5})
+		out, err := client.ReceiveMessage(t.Context(), &sqs.ReceiveMessageInput{QueueUrl: new(s.QueueURL("orders")), MaxNumberOfMessages: 10, WaitTimeSeconds: 5})
 		testcheck.Must(t, err)
 		var got []string
 		for _, m := range out.Messages {
@@ -66,13 +66,13 @@ func TestNamedConsumerIsReportedUntilAReceiveRepairsIt(t *testing.T) {
 	t.Parallel()
 	const warning = "MessageRetentionPeriod is 345600 s, but the topic keeps unread messages for only 86400 s"
 	log := new(testcheck.Log)
-	teststack.InBubble(t, teststack.Parts{Log: log}, func(t *testing.T, s *teststack.Stack) {
-		s.MakeTopic("/local/orders", 1, "billing")
-		s.Attributes(s.URLOf("orders@billing"))
+	teststack.Run(t, teststack.Options{Log: log}, func(t *testing.T, s *teststack.Stack) {
+		s.CreateYDBTopic("/local/orders", 1, "billing")
+		s.QueueAttributes(s.QueueURL("orders@billing"))
 		testcheck.Elapse(time.Minute)
 
 		var q admin.Queue
-		s.AdminChange(http.MethodGet, "orders@billing", &q)
+		s.AdminCall(http.MethodGet, "orders@billing", &q)
 		if len(q.Warnings) != 1 || !strings.Contains(q.Warnings[0], warning) {
 			t.Errorf("the warnings are %q", q.Warnings)
 		}
@@ -80,8 +80,8 @@ func TestNamedConsumerIsReportedUntilAReceiveRepairsIt(t *testing.T) {
 			t.Errorf("the log has %d warnings, want 1", n)
 		}
 
-		s.Messages(s.URLOf("orders@billing"), nil)
-		if kept := ydb.KeptFor(s.Describe("/local/orders"), "billing"); kept != 97*time.Hour {
+		s.Receive(s.QueueURL("orders@billing"), nil)
+		if kept := ydb.KeptFor(s.DescribeYDBTopic("/local/orders"), "billing"); kept != 97*time.Hour {
 			t.Errorf("unread messages are kept for %v after a receive", kept)
 		}
 	})

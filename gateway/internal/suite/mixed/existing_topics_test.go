@@ -3,6 +3,7 @@ package mixed_test
 import (
 	"net/http"
 	"slices"
+	"strings"
 	"testing"
 
 	"sqsgate/gateway/catalog"
@@ -34,23 +35,23 @@ func TestDeleteQueueDropsWhatTheConsoleSays(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			log := new(testcheck.Log)
-			p := teststack.Parts{Log: log, Catalog: func(o *catalog.Options) { o.KeepExistingTopics = c.keep }}
-			teststack.InBubble(t, p, func(t *testing.T, s *teststack.Stack) {
+			p := teststack.Options{Log: log, Catalog: func(o *catalog.Options) { o.KeepExistingTopics = c.keep }}
+			teststack.Run(t, p, func(t *testing.T, s *teststack.Stack) {
 				if c.exists {
-					s.MakeTopic("/local/t", 1, c.consumers...)
+					s.CreateYDBTopic("/local/t", 1, c.consumers...)
 				}
 				attributes := object{}
-				if teststack.IsFIFO(c.queue) {
+				if strings.HasSuffix(c.queue, ".fifo") {
 					attributes["FifoQueue"] = "true"
 				}
-				queue := s.Create(c.queue, attributes)
-				s.Write("/local/t", 0, "app", teststack.TextRecord("kept"))
+				queue := s.CreateQueue(c.queue, attributes)
+				s.WriteRecords("/local/t", 0, "app", teststack.TextRecord("kept"))
 				warnings := log.Lines("created the missing topic of a receive-only queue", "topic=/local/t")
-				if want := teststack.IsFIFO(c.queue) && !c.exists; (len(warnings) == 1) != want {
+				if want := strings.HasSuffix(c.queue, ".fifo") && !c.exists; (len(warnings) == 1) != want {
 					t.Errorf("the creation has logged the warnings %q", warnings)
 				}
 
-				s.Visit(console.Options{}).See(http.StatusOK, "/ui/queues/"+c.queue, c.want)
+				s.OpenConsole(console.Options{}).WantPage(http.StatusOK, "/ui/queues/"+c.queue, c.want)
 				s.Call("DeleteQueue", object{"QueueUrl": queue})
 				if warnings = log.Lines("dropped a topic that existed before its queue", "topic=/local/t"); (len(warnings) == 1) != c.warns {
 					t.Errorf("the log has the warnings %q", warnings)
@@ -59,11 +60,11 @@ func TestDeleteQueueDropsWhatTheConsoleSays(t *testing.T) {
 				var want []string
 				if c.want == onlyConsumer {
 					want = []string{"kept"}
-					if left := s.Describe("/local/t").GetConsumers(); len(left) != len(c.consumers) {
+					if left := s.DescribeYDBTopic("/local/t").GetConsumers(); len(left) != len(c.consumers) {
 						t.Errorf("the topic has the consumers %v, want %v", left, c.consumers)
 					}
 				}
-				if got := s.Drain(s.Create(c.queue, attributes)); !slices.Equal(got, want) {
+				if got := s.Drain(s.CreateQueue(c.queue, attributes)); !slices.Equal(got, want) {
 					t.Errorf("a new queue of the same name delivers %q, want %q", got, want)
 				}
 			})

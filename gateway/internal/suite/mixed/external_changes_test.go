@@ -10,7 +10,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Operations"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
+	"google.golang.org/protobuf/encoding/protowire"
+	"google.golang.org/protobuf/types/known/anypb"
 	"google.golang.org/protobuf/types/known/durationpb"
 	"google.golang.org/protobuf/types/known/emptypb"
 
@@ -22,10 +26,36 @@ import (
 	"sqsgate/topicd"
 )
 
+// showShared makes the server report the default consumer of a topic as a shared consumer.
+func showShared(s *teststack.Stack, topic string) {
+	s.Control.Intercept(func(p topicd.Passing) topicd.Fault {
+		resp, ok := p.Message.(*Ydb_Topic.DescribeTopicResponse)
+		if !ok || p.Direction != topicd.FromServer {
+			return topicd.Fault{}
+		}
+		var result Ydb_Topic.DescribeTopicResult
+		if resp.GetOperation().GetResult().UnmarshalTo(&result) != nil || result.GetSelf().GetName() != topic {
+			return topicd.Fault{}
+		}
+		for _, c := range result.GetConsumers() {
+			kind := protowire.Number(9) // streaming
+			if c.GetName() == teststack.DefaultConsumer {
+				kind = 10
+			}
+			c.ProtoReflect().SetUnknown(protowire.AppendBytes(protowire.AppendTag(nil, kind, protowire.BytesType), nil))
+		}
+		packed, err := anypb.New(&result)
+		testcheck.Must(s.T, err)
+		return topicd.Fault{Answer: &Ydb_Topic.DescribeTopicResponse{
+			Operation: &Ydb_Operations.Operation{Ready: true, Status: Ydb.StatusIds_SUCCESS, Result: packed},
+		}}
+	})
+}
+
 func TestConsumerIsSupplied(t *testing.T) {
 	for _, on := range []bool{false, true} {
-		teststack.InBubble(t, teststack.Parts{Catalog: func(o *catalog.Options) { o.AutoCreateConsumer = on }}, func(t *testing.T, s *teststack.Stack) {
-			s.MakeTopic("/local/dir/orders", 2, "reader")
+		teststack.Run(t, teststack.Options{Catalog: func(o *catalog.Options) { o.AutoCreateConsumer = on }}, func(t *testing.T, s *teststack.Stack) {
+			s.CreateYDBTopic("/local/dir/orders", 2, "reader")
 			put(s, "/local/dir/orders", codec.Record{Codec: codec.Raw, Data: []byte("early")})
 			var alters atomic.Int32
 			s.Control.Intercept(func(p topicd.Passing) topicd.Fault {
@@ -35,7 +65,7 @@ func TestConsumerIsSupplied(t *testing.T) {
 				return topicd.Fault{}
 			})
 			if !on {
-				if code := s.Rejected("GetQueueUrl", object{"QueueName": "dir/orders"}); code != "AWS.SimpleQueueService.NonExistentQueue" {
+				if code := s.ErrorCode("GetQueueUrl", object{"QueueName": "dir/orders"}); code != "AWS.SimpleQueueService.NonExistentQueue" {
 					t.Errorf("a topic without the consumer: %s", code)
 				}
 				if n := alters.Load(); n != 0 {
@@ -51,17 +81,17 @@ func TestConsumerIsSupplied(t *testing.T) {
 			if n := alters.Load(); n != 1 {
 				t.Errorf("the topic was altered %d times, want once", n)
 			}
-			if got := s.Drain(s.URLOf("dir/orders")); !slices.Equal(got, []string{"early"}) {
+			if got := s.Drain(s.QueueURL("dir/orders")); !slices.Equal(got, []string{"early"}) {
 				t.Errorf("received %q", got)
 			}
 			if got := s.QueueNames(); !slices.Equal(got, []string{"dir/orders"}) {
 				t.Errorf("queues %q", got)
 			}
-			if code := s.Rejected("GetQueueUrl", object{"QueueName": "dir/none"}); code != "AWS.SimpleQueueService.NonExistentQueue" {
+			if code := s.ErrorCode("GetQueueUrl", object{"QueueName": "dir/none"}); code != "AWS.SimpleQueueService.NonExistentQueue" {
 				t.Errorf("no topic at all: %s", code)
 			}
-			s.Call("SendMessage", object{"QueueUrl": s.URLOf("dir/orders@second"), "MessageBody": "both"})
-			if got := s.Drain(s.URLOf("dir/orders@second")); !slices.Contains(got, "both") {
+			s.Call("SendMessage", object{"QueueUrl": s.QueueURL("dir/orders@second"), "MessageBody": "both"})
+			if got := s.Drain(s.QueueURL("dir/orders@second")); !slices.Contains(got, "both") {
 				t.Errorf("received %q with another consumer", got)
 			}
 		})
@@ -72,22 +102,22 @@ func TestConsumerIsSupplied(t *testing.T) {
 // are removed.
 func TestConsumerBecomesShared(t *testing.T) {
 	testsize.Slow(t)
-	teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
-		s.MakeTopic("/local/orders", 1, teststack.DefaultConsumer)
-		journal := s.JournalOf("orders")
-		s.Call("SendMessage", object{"QueueUrl": s.URLOf("orders"), "MessageBody": "x"})
-		s.Call("ReceiveMessage", object{"QueueUrl": s.URLOf("orders")})
-		if s.Describe(journal) == nil {
+	teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
+		s.CreateYDBTopic("/local/orders", 1, teststack.DefaultConsumer)
+		journal := s.JournalPath("orders")
+		s.Call("SendMessage", object{"QueueUrl": s.QueueURL("orders"), "MessageBody": "x"})
+		s.Call("ReceiveMessage", object{"QueueUrl": s.QueueURL("orders")})
+		if s.DescribeYDBTopic(journal) == nil {
 			t.Fatal("there is no journal")
 		}
-		s.ShowShared("orders")
-		s.Rejected("CreateQueue", object{"QueueName": "orders"})
+		showShared(s, "orders")
+		s.ErrorCode("CreateQueue", object{"QueueName": "orders"})
 		testcheck.Elapse(59 * time.Minute)
-		if s.Describe(journal) == nil {
+		if s.DescribeYDBTopic(journal) == nil {
 			t.Error("the journal is gone already")
 		}
 		testcheck.Elapse(5 * time.Minute)
-		if s.Describe(journal) != nil {
+		if s.DescribeYDBTopic(journal) != nil {
 			t.Error("the journal is still there")
 		}
 		if got := s.QueueNames(); len(got) != 0 {
@@ -98,17 +128,17 @@ func TestConsumerBecomesShared(t *testing.T) {
 
 // A consumer that the server reports as shared cannot serve a queue.
 func TestSharedConsumerIsRejected(t *testing.T) {
-	teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
-		s.ShowShared("orders") // before any scan sees the topic
-		s.MakeTopic("/local/orders", 1, teststack.DefaultConsumer, "other")
+	teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
+		showShared(s, "orders") // before any scan sees the topic
+		s.CreateYDBTopic("/local/orders", 1, teststack.DefaultConsumer, "other")
 		for action, params := range map[string]object{
 			"GetQueueUrl":    {"QueueName": "orders"},
 			"CreateQueue":    {"QueueName": "orders"},
-			"SendMessage":    {"QueueUrl": s.URLOf("orders"), "MessageBody": "x"},
-			"ReceiveMessage": {"QueueUrl": s.URLOf("orders")},
+			"SendMessage":    {"QueueUrl": s.QueueURL("orders"), "MessageBody": "x"},
+			"ReceiveMessage": {"QueueUrl": s.QueueURL("orders")},
 			"ListQueueTags":  {"QueueUrl": "http://ydb/v1/6//local/6/orders/16/ydb-sqs-consumer"}, // as sqsimport asks
 		} {
-			got, err := s.Send(t.Context(), s.Request(action, params))
+			got, err := s.Do(t.Context(), s.Request(action, params))
 			testcheck.Must(t, err)
 			if code := got.Header.Get("X-Amzn-Query-Error"); code != "AWS.SimpleQueueService.UnsupportedOperation;Sender" ||
 				!strings.Contains(string(got.Body), teststack.DefaultConsumer) || !strings.Contains(string(got.Body), "--consumer") {
@@ -119,8 +149,8 @@ func TestSharedConsumerIsRejected(t *testing.T) {
 		if got := s.QueueNames(); len(got) != 0 {
 			t.Errorf("queues %q", got)
 		}
-		s.Call("SendMessage", object{"QueueUrl": s.URLOf("orders@other"), "MessageBody": "x"})
-		if got := s.Drain(s.URLOf("orders@other")); !slices.Equal(got, []string{"x"}) {
+		s.Call("SendMessage", object{"QueueUrl": s.QueueURL("orders@other"), "MessageBody": "x"})
+		if got := s.Drain(s.QueueURL("orders@other")); !slices.Equal(got, []string{"x"}) {
 			t.Errorf("received %q with the streaming consumer", got)
 		}
 	})
@@ -128,9 +158,9 @@ func TestSharedConsumerIsRejected(t *testing.T) {
 
 // Each consumer of a topic is a queue of its own.
 func TestConsumersOfOneTopic(t *testing.T) {
-	teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
-		s.MakeTopic("/local/orders", 2, teststack.DefaultConsumer, "b", "c")
-		q, b, c := s.URLOf("orders"), s.URLOf("orders@b"), s.URLOf("orders@c")
+	teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
+		s.CreateYDBTopic("/local/orders", 2, teststack.DefaultConsumer, "b", "c")
+		q, b, c := s.QueueURL("orders"), s.QueueURL("orders@b"), s.QueueURL("orders@c")
 		for i := range 6 {
 			s.Call("SendMessage", object{"QueueUrl": b, "MessageBody": fmt.Sprint(i)})
 		}
@@ -139,7 +169,7 @@ func TestConsumersOfOneTopic(t *testing.T) {
 		if got := s.Drain(b); !slices.Equal(slices.Sorted(slices.Values(got)), want) {
 			t.Errorf("received %q by b", got)
 		}
-		held := s.Messages(q, object{"MaxNumberOfMessages": 1, "VisibilityTimeout": 20})
+		held := s.Receive(q, object{"MaxNumberOfMessages": 1, "VisibilityTimeout": 20})
 		if len(held) != 1 {
 			t.Fatalf("received %v", held)
 		}
@@ -151,10 +181,10 @@ func TestConsumersOfOneTopic(t *testing.T) {
 		if got := s.Drain(q); !slices.Equal(slices.Sorted(slices.Values(got)), want) {
 			t.Errorf("received %q by the default consumer", got)
 		}
-		if topic := s.Describe("/local/orders"); len(topic.GetConsumers()) != 2 {
+		if topic := s.DescribeYDBTopic("/local/orders"); len(topic.GetConsumers()) != 2 {
 			t.Errorf("consumers %v after one was deleted", topic.GetConsumers())
 		}
-		if code := s.Rejected("ReceiveMessage", object{"QueueUrl": b}); code != "AWS.SimpleQueueService.NonExistentQueue" {
+		if code := s.ErrorCode("ReceiveMessage", object{"QueueUrl": b}); code != "AWS.SimpleQueueService.NonExistentQueue" {
 			t.Errorf("the deleted one: %s", code)
 		}
 	})
@@ -163,26 +193,26 @@ func TestConsumersOfOneTopic(t *testing.T) {
 // Dropping a topic externally deletes its queue: long polls fail, no state remains, and a
 // re-created topic starts a new queue.
 func TestDroppedTopic(t *testing.T) {
-	teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
-		u := s.Create("orders.fifo", object{"FifoQueue": "true"})
-		journal := s.JournalOf("orders.fifo")
+	teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
+		u := s.CreateQueue("orders.fifo", object{"FifoQueue": "true"})
+		journal := s.JournalPath("orders.fifo")
 		send := object{"QueueUrl": u, "MessageBody": "first", "MessageGroupId": "g", "MessageDeduplicationId": "1"}
 		s.Call("SendMessage", send)
-		old := s.Messages(u, nil)
+		old := s.Receive(u, nil)
 		if len(old) != 1 {
 			t.Fatalf("received %v", old)
 		}
 		s.Call("DeleteMessage", object{"QueueUrl": u, "ReceiptHandle": old[0]["ReceiptHandle"]})
-		if s.Describe(journal) == nil {
+		if s.DescribeYDBTopic(journal) == nil {
 			t.Fatal("there is no journal")
 		}
 		ended := make(chan string)
 		begun := time.Now()
 		go func() {
-			ended <- s.Rejected("ReceiveMessage", object{"QueueUrl": u, "WaitTimeSeconds": 20})
+			ended <- s.ErrorCode("ReceiveMessage", object{"QueueUrl": u, "WaitTimeSeconds": 20})
 		}()
 		testcheck.Elapse(time.Second)
-		s.DropTopic("/local/orders.fifo")
+		s.DropYDBTopic("/local/orders.fifo")
 		if code := <-ended; code != "AWS.SimpleQueueService.NonExistentQueue" || time.Since(begun) > 5*time.Second {
 			t.Errorf("the long poll ended with %q after %v", code, time.Since(begun))
 		}
@@ -195,7 +225,7 @@ func TestDroppedTopic(t *testing.T) {
 				{"Id": "a", "MessageBody": "x", "MessageGroupId": "g", "MessageDeduplicationId": "2"},
 			}},
 		} {
-			if code := s.Rejected(action, params); code != "AWS.SimpleQueueService.NonExistentQueue" {
+			if code := s.ErrorCode(action, params); code != "AWS.SimpleQueueService.NonExistentQueue" {
 				t.Errorf("%s: %s", action, code)
 			}
 		}
@@ -204,16 +234,16 @@ func TestDroppedTopic(t *testing.T) {
 			t.Errorf("queues %q", got)
 		}
 
-		s.MakeTopic("/local/orders.fifo", 1, teststack.DefaultConsumer)
+		s.CreateYDBTopic("/local/orders.fifo", 1, teststack.DefaultConsumer)
 		s.Call("SendMessage", send) // neither a duplicate nor deleted
-		if got := s.Messages(u, nil); len(got) != 1 || got[0]["Body"] != "first" {
+		if got := s.Receive(u, nil); len(got) != 1 || got[0]["Body"] != "first" {
 			t.Errorf("received %v of the topic that was made again", got)
 		}
-		if code := s.Rejected("DeleteMessage", object{"QueueUrl": u, "ReceiptHandle": old[0]["ReceiptHandle"]}); code != "ReceiptHandleIsInvalid" {
+		if code := s.ErrorCode("DeleteMessage", object{"QueueUrl": u, "ReceiptHandle": old[0]["ReceiptHandle"]}); code != "ReceiptHandleIsInvalid" {
 			t.Errorf("a handle of the dropped topic: %s", code)
 		}
 		testcheck.Elapse(65 * time.Minute)
-		if s.Describe(journal) != nil {
+		if s.DescribeYDBTopic(journal) != nil {
 			t.Error("the journal of the dropped topic is still there")
 		}
 	})
@@ -223,29 +253,29 @@ func TestDroppedTopic(t *testing.T) {
 // if no scan ran in between.
 func TestTopicRecreated(t *testing.T) {
 	for _, fifo := range []string{"", ".fifo"} {
-		teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
+		teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
 			name := "orders" + fifo
 			params := func(i int) object {
-				p := object{"QueueUrl": s.URLOf(name), "MessageBody": fmt.Sprint(i)}
+				p := object{"QueueUrl": s.QueueURL(name), "MessageBody": fmt.Sprint(i)}
 				if fifo != "" {
 					p["MessageGroupId"], p["MessageDeduplicationId"] = "g", fmt.Sprint(i)
 				}
 				return p
 			}
-			s.MakeTopic("/local/"+name, 1, teststack.DefaultConsumer)
+			s.CreateYDBTopic("/local/"+name, 1, teststack.DefaultConsumer)
 			for i := range 5 {
 				s.Call("SendMessage", params(i))
 			}
-			if got := s.Drain(s.URLOf(name)); len(got) != 5 {
+			if got := s.Drain(s.QueueURL(name)); len(got) != 5 {
 				t.Fatalf("received %q", got)
 			}
-			s.DropTopic("/local/" + name)
-			s.MakeTopic("/local/"+name, 1, teststack.DefaultConsumer)
+			s.DropYDBTopic("/local/" + name)
+			s.CreateYDBTopic("/local/"+name, 1, teststack.DefaultConsumer)
 			testcheck.Elapse(time.Second) // until the server has ended the read session
 			for i := range 5 {
-				s.Again("SendMessage", params(i))
+				s.CallWithRetries("SendMessage", params(i))
 			}
-			if got := s.Drain(s.URLOf(name)); !slices.Equal(got, []string{"0", "1", "2", "3", "4"}) {
+			if got := s.Drain(s.QueueURL(name)); !slices.Equal(got, []string{"0", "1", "2", "3", "4"}) {
 				t.Errorf("%s: received %q of the new topic", name, got)
 			}
 		})
@@ -255,17 +285,17 @@ func TestTopicRecreated(t *testing.T) {
 // A queue without its consumer does not exist until the consumer is added again.
 func TestRemovedConsumer(t *testing.T) {
 	for _, supplied := range []bool{false, true} {
-		teststack.InBubble(t, teststack.Parts{Catalog: func(o *catalog.Options) { o.AutoCreateConsumer = supplied }}, func(t *testing.T, s *teststack.Stack) {
-			s.MakeTopic("/local/orders", 1, teststack.DefaultConsumer)
-			u := s.URLOf("orders")
+		teststack.Run(t, teststack.Options{Catalog: func(o *catalog.Options) { o.AutoCreateConsumer = supplied }}, func(t *testing.T, s *teststack.Stack) {
+			s.CreateYDBTopic("/local/orders", 1, teststack.DefaultConsumer)
+			u := s.QueueURL("orders")
 			s.Call("SendMessage", object{"QueueUrl": u, "MessageBody": "first"})
 			if got := s.Drain(u); len(got) != 1 {
 				t.Fatalf("received %q", got)
 			}
-			s.Alter(&Ydb_Topic.AlterTopicRequest{Path: "/local/orders", DropConsumers: []string{teststack.DefaultConsumer}})
+			s.AlterYDBTopic(&Ydb_Topic.AlterTopicRequest{Path: "/local/orders", DropConsumers: []string{teststack.DefaultConsumer}})
 			testcheck.Elapse(time.Second)
 			if !supplied {
-				if code := s.Rejected("ReceiveMessage", object{"QueueUrl": u}); code != "AWS.SimpleQueueService.NonExistentQueue" {
+				if code := s.ErrorCode("ReceiveMessage", object{"QueueUrl": u}); code != "AWS.SimpleQueueService.NonExistentQueue" {
 					t.Errorf("receive: %s", code)
 				}
 				testcheck.Elapse(2 * time.Minute) // several scans
@@ -275,7 +305,7 @@ func TestRemovedConsumer(t *testing.T) {
 				return
 			}
 			// The queue is restored with its journal, so deleted messages stay deleted.
-			if code := s.Rejected("ReceiveMessage", object{"QueueUrl": u}); code != "AWS.SimpleQueueService.NonExistentQueue" {
+			if code := s.ErrorCode("ReceiveMessage", object{"QueueUrl": u}); code != "AWS.SimpleQueueService.NonExistentQueue" {
 				t.Errorf("receive: %s", code)
 			}
 			testcheck.Elapse(2 * time.Minute) // several scans
@@ -295,9 +325,9 @@ func TestAlteredTopic(t *testing.T) {
 		AvailabilityPeriodAction: &Ydb_Topic.AlterConsumer_ResetAvailabilityPeriod{ResetAvailabilityPeriod: new(emptypb.Empty)},
 	}
 
-	teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
-		s.MakeTopic("/local/orders", 1, teststack.DefaultConsumer)
-		u, sent := s.URLOf("orders"), 0
+	teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
+		s.CreateYDBTopic("/local/orders", 1, teststack.DefaultConsumer)
+		u, sent := s.QueueURL("orders"), 0
 		for name, req := range map[string]*Ydb_Topic.AlterTopicRequest{
 			"nothing": nil,
 			"partitions": {AlterPartitioningSettings: &Ydb_Topic.AlterPartitioningSettings{
@@ -315,7 +345,7 @@ func TestAlteredTopic(t *testing.T) {
 		} {
 			if req != nil {
 				req.Path = "/local/orders"
-				s.Alter(req)
+				s.AlterYDBTopic(req)
 			}
 			testcheck.Elapse(2 * time.Second)
 			var want []string
@@ -338,13 +368,13 @@ func TestAlteredTopic(t *testing.T) {
 // Creating and deleting another consumer's queue on the same topic does not affect senders to the
 // first queue.
 func TestSendsBesideADeletedQueue(t *testing.T) {
-	s := teststack.NewStack(t, nil)
-	first := s.Create("shared", nil)
+	s := teststack.Serve(t, teststack.Options{})
+	first := s.CreateQueue("shared", nil)
 	var stop atomic.Bool
 	var sends sync.WaitGroup
 	sends.Go(func() {
 		for n := 0; n == 0 || !stop.Load(); n++ {
-			got, err := s.Send(t.Context(), s.Request("SendMessage", object{"QueueUrl": first, "MessageBody": "x"}))
+			got, err := s.Do(t.Context(), s.Request("SendMessage", object{"QueueUrl": first, "MessageBody": "x"}))
 			if err != nil || got.Status != http.StatusOK {
 				t.Errorf("send %d: %v %d %s", n, err, got.Status, got.Body)
 				return
@@ -352,7 +382,7 @@ func TestSendsBesideADeletedQueue(t *testing.T) {
 		}
 	})
 	for range 30 {
-		s.Call("DeleteQueue", object{"QueueUrl": s.Create("shared@other", nil)})
+		s.Call("DeleteQueue", object{"QueueUrl": s.CreateQueue("shared@other", nil)})
 	}
 	stop.Store(true)
 	sends.Wait()
@@ -361,12 +391,12 @@ func TestSendsBesideADeletedQueue(t *testing.T) {
 // If a topic accepts only some codecs, a message in another codec is rejected with a sender
 // error that names the codec.
 func TestTopicThatTakesSomeCodecs(t *testing.T) {
-	s := teststack.NewStack(t, nil)
-	u := s.Create("some", nil)
+	s := teststack.Serve(t, teststack.Options{})
+	u := s.CreateQueue("some", nil)
 	s.LimitCodecs("/local/some", codec.Raw)
 	large := object{"a": object{"DataType": "String", "StringValue": strings.Repeat("x", 5000)}}
 	s.Call("SendMessage", object{"QueueUrl": u, "MessageBody": "plain"})
-	got, err := s.Send(t.Context(), s.Request("SendMessage", object{"QueueUrl": u, "MessageBody": "x", "MessageAttributes": large}))
+	got, err := s.Do(t.Context(), s.Request("SendMessage", object{"QueueUrl": u, "MessageBody": "x", "MessageAttributes": large}))
 	testcheck.Must(t, err)
 	if got.Status != http.StatusBadRequest || !strings.Contains(string(got.Body), "10077") || !strings.Contains(string(got.Body), "InvalidParameterValue") {
 		t.Errorf("with large attributes: %d %s", got.Status, got.Body)
@@ -383,7 +413,7 @@ func TestTopicThatTakesSomeCodecs(t *testing.T) {
 		t.Errorf("entry %v", entry)
 	}
 	s.LimitCodecs("/local/some", codec.Gzip)
-	if code := s.Rejected("SendMessage", object{"QueueUrl": u, "MessageBody": "plain"}); code != "InvalidParameterValue" {
+	if code := s.ErrorCode("SendMessage", object{"QueueUrl": u, "MessageBody": "plain"}); code != "InvalidParameterValue" {
 		t.Errorf("where raw is not taken: %s", code)
 	}
 }

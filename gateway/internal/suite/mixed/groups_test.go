@@ -19,12 +19,12 @@ import (
 func receiveAll(s *teststack.Stack, queueURL string) []object {
 	s.T.Helper()
 	synctest.Wait()
-	return s.Messages(queueURL, object{"AttributeNames": []string{"All"}})
+	return s.Receive(queueURL, object{"AttributeNames": []string{"All"}})
 }
 
 func attributeOfEach(messages []object, name string) (values []string) {
 	for _, m := range messages {
-		values = append(values, teststack.Text(teststack.Member(m, "Attributes")[name]))
+		values = append(values, teststack.Text(teststack.Nested(m, "Attributes")[name]))
 	}
 	return values
 }
@@ -33,8 +33,8 @@ func attributeOfEach(messages []object, name string) (values []string) {
 func wantInOrder(s *teststack.Stack, queueURL string, want ...string) {
 	s.T.Helper()
 	for _, body := range want {
-		got := s.Messages(queueURL, object{"MaxNumberOfMessages": 1, "WaitTimeSeconds": 20})
-		got = append(got, s.Messages(queueURL, object{"WaitTimeSeconds": 20})...)
+		got := s.Receive(queueURL, object{"MaxNumberOfMessages": 1, "WaitTimeSeconds": 20})
+		got = append(got, s.Receive(queueURL, object{"WaitTimeSeconds": 20})...)
 		if len(got) != 1 || got[0]["Body"] != body {
 			s.T.Fatalf("received %v, want only %s", got, body)
 		}
@@ -46,7 +46,7 @@ func wantInOrder(s *teststack.Stack, queueURL string, want ...string) {
 func wantDefaultGroup(s *teststack.Stack, queueURL, want string) {
 	s.T.Helper()
 	got := s.Call("GetQueueAttributes", object{"QueueUrl": queueURL, "AttributeNames": []string{"YdbDefaultGroup"}})
-	if value := teststack.Text(teststack.Member(got, "Attributes")["YdbDefaultGroup"]); value != want {
+	if value := teststack.Text(teststack.Nested(got, "Attributes")["YdbDefaultGroup"]); value != want {
 		s.T.Errorf("YdbDefaultGroup is %q, want %q", value, want)
 	}
 }
@@ -56,22 +56,22 @@ func fifoWithGroup(defaultGroup string) object {
 }
 
 func TestSingleGroupKeepsTheOrderOfTheLog(t *testing.T) {
-	teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
+	teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
 		const topic = "/local/q.fifo"
-		single := s.Create("q.fifo", fifoWithGroup("single"))
-		byProducer := s.Create("q.fifo@other", object{"FifoQueue": "true"})
-		s.Write(topic, 0, "first", teststack.TextRecord("created"))
-		s.Write(topic, 0, "restarted", teststack.TextRecord("paid", "__key", ""))
+		single := s.CreateQueue("q.fifo", fifoWithGroup("single"))
+		byProducer := s.CreateQueue("q.fifo@other", object{"FifoQueue": "true"})
+		s.WriteRecords(topic, 0, "first", teststack.TextRecord("created"))
+		s.WriteRecords(topic, 0, "restarted", teststack.TextRecord("paid", "__key", ""))
 		if got := attributeOfEach(receiveAll(s, byProducer), "MessageGroupId"); !slices.Equal(got, []string{"first", "restarted"}) {
 			t.Errorf("by default the groups are %q, want the producer IDs", got)
 		}
 
 		testcheck.Must(t, s.Control.Split(topic, 0))
-		s.Write(topic, 2, "", teststack.TextRecord("shipped"))
+		s.WriteRecords(topic, 2, "", teststack.TextRecord("shipped"))
 		s.WantFound("q.fifo", "group=__single", "created", "paid", "shipped")
 		wantInOrder(s, single, "created", "paid", "shipped")
 
-		s.Write(topic, 2, "keyed", teststack.TextRecord("a"), teststack.TextRecord("b", "__key", "own"))
+		s.WriteRecords(topic, 2, "keyed", teststack.TextRecord("a"), teststack.TextRecord("b", "__key", "own"))
 		if got := attributeOfEach(receiveAll(s, single), "MessageGroupId"); !slices.Equal(got, []string{"__single", "own"}) {
 			t.Errorf("the groups are %q", got)
 		}
@@ -79,12 +79,12 @@ func TestSingleGroupKeepsTheOrderOfTheLog(t *testing.T) {
 }
 
 func TestDeadLettersKeepTheSingleGroup(t *testing.T) {
-	teststack.InBubble(t, teststack.Parts{}, func(_ *testing.T, s *teststack.Stack) {
-		dead := s.Create("dead.fifo", object{"FifoQueue": "true", "YdbMinActivePartitions": "4"})
-		q := s.Create("q.fifo", fifoWithGroup("single"))
+	teststack.Run(t, teststack.Options{}, func(_ *testing.T, s *teststack.Stack) {
+		dead := s.CreateQueue("dead.fifo", object{"FifoQueue": "true", "YdbMinActivePartitions": "4"})
+		q := s.CreateQueue("q.fifo", fifoWithGroup("single"))
 		s.Call("SetQueueAttributes", object{"QueueUrl": q, "Attributes": teststack.RedriveTo("dead.fifo")})
-		s.Write("/local/q.fifo", 0, "first", teststack.TextRecord("created"))
-		s.Write("/local/q.fifo", 0, "restarted", teststack.TextRecord("paid"))
+		s.WriteRecords("/local/q.fifo", 0, "first", teststack.TextRecord("created"))
+		s.WriteRecords("/local/q.fifo", 0, "restarted", teststack.TextRecord("paid"))
 
 		for range 3 {
 			receiveAll(s, q)
@@ -95,33 +95,33 @@ func TestDeadLettersKeepTheSingleGroup(t *testing.T) {
 }
 
 func TestSNSTopicWithASingleGroup(t *testing.T) {
-	teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
-		s.MakeTopic("/local/events", 1)
-		q := s.Create("q.fifo", object{"FifoQueue": "true", "YdbMinActivePartitions": "4"})
-		s.SNS("CreateTopic", "Name", "t.fifo",
+	teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
+		s.CreateYDBTopic("/local/events", 1)
+		q := s.CreateQueue("q.fifo", object{"FifoQueue": "true", "YdbMinActivePartitions": "4"})
+		s.CallSNS("CreateTopic", "Name", "t.fifo",
 			"Attributes.entry.1.key", "FifoTopic", "Attributes.entry.1.value", "true",
 			"Attributes.entry.2.key", "YdbTopic", "Attributes.entry.2.value", "events",
 			"Attributes.entry.3.key", "YdbDefaultGroup", "Attributes.entry.3.value", "single")
-		topic, err := s.FanOuts().Topic(t.Context(), "t.fifo")
+		topic, err := s.SNS().Topic(t.Context(), "t.fifo")
 		testcheck.Must(t, err)
 		s.SubscribeRaw(topic, "q.fifo")
 
-		s.Write("/local/events", 0, "first", teststack.TextRecord("created"))
-		s.Write("/local/events", 0, "restarted", teststack.TextRecord("paid"))
+		s.WriteRecords("/local/events", 0, "first", teststack.TextRecord("created"))
+		s.WriteRecords("/local/events", 0, "restarted", teststack.TextRecord("paid"))
 		wantInOrder(s, q, "created", "paid")
 
-		change := s.SNSRequest("SetTopicAttributes", "TopicArn", teststack.TopicPrefix+"t.fifo", "AttributeName", "YdbDefaultGroup", "AttributeValue", "producer")
-		s.WantOutcome(change, "400 InvalidParameter Invalid parameter: YdbDefaultGroup: can be set only when the topic is created.")
+		change := s.SNSRequest("SetTopicAttributes", "TopicArn", teststack.TopicARNPrefix+"t.fifo", "AttributeName", "YdbDefaultGroup", "AttributeValue", "producer")
+		s.WantSNS(change, "400 InvalidParameter Invalid parameter: YdbDefaultGroup: can be set only when the topic is created.")
 	})
 }
 
 func TestDefaultGroupIsFixedAtCreation(t *testing.T) {
-	teststack.InBubble(t, teststack.Parts{}, func(_ *testing.T, s *teststack.Stack) {
+	teststack.Run(t, teststack.Options{}, func(_ *testing.T, s *teststack.Stack) {
 		const rejected = http.StatusBadRequest
-		q := s.Create("q.fifo", object{"FifoQueue": "true"})
+		q := s.CreateQueue("q.fifo", object{"FifoQueue": "true"})
 		wantDefaultGroup(s, q, "producer")
 		s.Call("SetQueueAttributes", object{"QueueUrl": q, "Attributes": fifoWithGroup("producer")})
-		s.Create("q.fifo", fifoWithGroup("producer"))
+		s.CreateQueue("q.fifo", fifoWithGroup("producer"))
 
 		s.WantError("SetQueueAttributes", object{"QueueUrl": q, "Attributes": fifoWithGroup("single")}, rejected, "fixed at producer")
 		s.WantError("CreateQueue", object{"QueueName": "q.fifo", "Attributes": fifoWithGroup("single")}, rejected, "attribute YdbDefaultGroup")
@@ -133,7 +133,7 @@ func TestDefaultGroupIsFixedAtCreation(t *testing.T) {
 func TestDefaultGroupNeedsUpgradedGateways(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := teststack.NewDistantFleet(t, format.Generations).All[0]
-		m.Create("q.fifo", object{"FifoQueue": "true"})
+		m.CreateQueue("q.fifo", object{"FifoQueue": "true"})
 
 		for name, attributes := range map[string]object{"r.fifo": fifoWithGroup("single"), "r@c.fifo": {"FifoQueue": "true"}} {
 			m.WantError("CreateQueue", object{"QueueName": name, "Attributes": attributes}, http.StatusBadRequest, "every gateway is upgraded")
@@ -145,10 +145,10 @@ func TestDefaultGroupNeedsUpgradedGateways(t *testing.T) {
 }
 
 func TestEveryFIFOMessageShowsItsGroup(t *testing.T) {
-	teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
-		q := s.Create("q.fifo", object{"FifoQueue": "true"})
-		s.Write("/local/q.fifo", 0, "", teststack.TextRecord("0"), teststack.TextRecord("1", "__key", "\xff"), teststack.TextRecord("2", "__key", "\x00"), teststack.TextRecord("3", "__key", "заказ"))
-		s.Write("/local/q.fifo", 0, "\x01", teststack.TextRecord("4"))
+	teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
+		q := s.CreateQueue("q.fifo", object{"FifoQueue": "true"})
+		s.WriteRecords("/local/q.fifo", 0, "", teststack.TextRecord("0"), teststack.TextRecord("1", "__key", "\xff"), teststack.TextRecord("2", "__key", "\x00"), teststack.TextRecord("3", "__key", "заказ"))
+		s.WriteRecords("/local/q.fifo", 0, "\x01", teststack.TextRecord("4"))
 
 		got := receiveAll(s, q)
 		want := []string{
@@ -167,22 +167,22 @@ func TestEveryFIFOMessageShowsItsGroup(t *testing.T) {
 func TestMisplacedKeysAreCounted(t *testing.T) {
 	log := new(testcheck.Log)
 	registry := prometheus.NewRegistry()
-	teststack.InBubble(t, teststack.Parts{Log: log, Consumer: func(o *consumer.Options) { o.Registerer = registry }}, func(t *testing.T, s *teststack.Stack) {
+	teststack.Run(t, teststack.Options{Log: log, Consumer: func(o *consumer.Options) { o.Registerer = registry }}, func(t *testing.T, s *teststack.Stack) {
 		s.Metrics = registry
 		for name, attributes := range map[string]object{"q.fifo": {"FifoQueue": "true"}, "q": {}} {
 			attributes["YdbMinActivePartitions"] = "2"
-			q := s.Create(name, attributes)
+			q := s.CreateQueue(name, attributes)
 			for partition := range 2 {
-				right := teststack.TextRecord("right", "__key", teststack.GroupIn(partition, 2))
-				wrong := teststack.TextRecord("wrong", "__key", teststack.GroupIn(1-partition, 2))
-				s.Write("/local/"+name, int64(partition), teststack.GroupIn(1-partition, 2), right, wrong, wrong, teststack.TextRecord("no key"))
+				right := teststack.TextRecord("right", "__key", teststack.GroupInShard(partition, 2))
+				wrong := teststack.TextRecord("wrong", "__key", teststack.GroupInShard(1-partition, 2))
+				s.WriteRecords("/local/"+name, int64(partition), teststack.GroupInShard(1-partition, 2), right, wrong, wrong, teststack.TextRecord("no key"))
 			}
 			if n := len(s.Drain(q)); n != 8 {
 				t.Errorf("%s has delivered %d of 8 messages", name, n)
 			}
 		}
 
-		if n := s.Counted("sqsgate_consumer_misplaced_messages_total"); n != 4 {
+		if n := s.Metric("sqsgate_consumer_misplaced_messages_total"); n != 4 {
 			t.Errorf("%d messages are counted, want the 4 of the FIFO queue", n)
 		}
 		if lines := log.Lines("level=WARN", "__key", "MD5"); len(lines) != 1 {

@@ -45,23 +45,23 @@ func TestRecordsWithLargeHeadersAreCopied(t *testing.T) {
 			}
 		},
 		"a move task": func(s *teststack.Stack, _ string) {
-			s.Create("other.fifo", teststack.Sharded("other.fifo", 1, "RedrivePolicy", teststack.RedrivePolicy(source, 1)))
+			s.CreateQueue("other.fifo", teststack.Sharded("other.fifo", 1, "RedrivePolicy", teststack.RedrivePolicy(source, 1)))
 			s.StartMove(source, target, 0)
-			s.WantMove(source, "COMPLETED 2/2", teststack.ASecond)
+			s.WantMove(source, "COMPLETED 2/2", teststack.SleepSecond)
 		},
 		"a replay": func(s *teststack.Stack, q string) {
 			s.Drain(q)
-			s.AdminChange(http.MethodPost, source+"/replays?all=true&to="+target, new(admin.Replay))
+			s.AdminCall(http.MethodPost, source+"/replays?all=true&to="+target, new(admin.Replay))
 			s.AwaitReplay(source)
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			log := new(testcheck.Log)
-			teststack.RunningTasks(t, teststack.Parts{Log: log}, log, func(t *testing.T, s *teststack.Stack) {
-				q := s.Create(source, object{"FifoQueue": "true"})
-				copies := s.Create(target, object{"FifoQueue": "true"})
+			teststack.RunWithTasks(t, teststack.Options{Log: log}, log, func(t *testing.T, s *teststack.Stack) {
+				q := s.CreateQueue(source, object{"FifoQueue": "true"})
+				copies := s.CreateQueue(target, object{"FifoQueue": "true"})
 				addKafkaHeader(s, "/local/"+source)
-				s.Write("/local/"+source, 0, "kafka", teststack.TextRecord("created", "__key", "order"), teststack.TextRecord("paid", "__key", "order"))
+				s.WriteRecords("/local/"+source, 0, "kafka", teststack.TextRecord("created", "__key", "order"), teststack.TextRecord("paid", "__key", "order"))
 
 				makeCopies(s, q)
 				wantInOrder(s, copies, "created", "paid")
@@ -74,13 +74,13 @@ func TestRecordsWithLargeHeadersAreCopied(t *testing.T) {
 }
 
 func TestRecordWithLargeHeadersReachesASubscription(t *testing.T) {
-	teststack.InBubble(t, teststack.Parts{}, func(_ *testing.T, s *teststack.Stack) {
-		q := s.Create("q", nil)
-		s.MakeTopic("/local/events", 1)
-		s.SubscribeRaw(s.FanOut("t", teststack.Settings{"YdbTopic": "events"}), "q")
+	teststack.Run(t, teststack.Options{}, func(_ *testing.T, s *teststack.Stack) {
+		q := s.CreateQueue("q", nil)
+		s.CreateYDBTopic("/local/events", 1)
+		s.SubscribeRaw(s.CreateSNSTopic("t", teststack.Attributes{"YdbTopic": "events"}), "q")
 		addKafkaHeader(s, "/local/events")
 
-		s.Write("/local/events", 0, "kafka", teststack.TextRecord("created"))
+		s.WriteRecords("/local/events", 0, "kafka", teststack.TextRecord("created"))
 		wantInOrder(s, q, "created")
 	})
 }

@@ -19,13 +19,13 @@ func receiveRecord(s *teststack.Stack, queue, name string, own []codec.Attribute
 	record, err := codec.Encode(&codec.Message{Body: []byte("m"), Attributes: own})
 	testcheck.Must(s.T, err)
 	record.Metadata = append(record.Metadata, items...)
-	queueURL := s.Create(queue, nil)
-	s.Write("/local/"+queue, 0, "writer", record)
+	queueURL := s.CreateQueue(queue, nil)
+	s.WriteRecords("/local/"+queue, 0, "writer", record)
 
 	var shown []string
-	attributes := teststack.Member(s.Messages(queueURL, object{"MessageAttributeNames": []string{name}})[0], "MessageAttributes")
+	attributes := teststack.Nested(s.Receive(queueURL, object{"MessageAttributeNames": []string{name}})[0], "MessageAttributes")
 	for key := range attributes {
-		a := teststack.Member(attributes, key)
+		a := teststack.Nested(attributes, key)
 		value := teststack.Text(a["StringValue"])
 		if a["DataType"] == "Binary" {
 			value = "base64:" + teststack.Text(a["BinaryValue"])
@@ -46,7 +46,7 @@ func TestMetadataAttributes(t *testing.T) {
 	enveloped := []codec.Attribute{{Name: "a", DataType: "String", Value: []byte(long)}}
 	two := []codec.Item{item("b", "2"), item("a", "1")}
 
-	teststack.InBubble(t, teststack.Parts{Gateway: func(o *gateway.Options) { o.MetadataAttributes = true }}, func(t *testing.T, s *teststack.Stack) {
+	teststack.Run(t, teststack.Options{Gateway: func(o *gateway.Options) { o.MetadataAttributes = true }}, func(t *testing.T, s *teststack.Stack) {
 		for _, c := range []struct {
 			name, asked string
 			own         []codec.Attribute
@@ -72,7 +72,7 @@ func TestMetadataAttributes(t *testing.T) {
 
 func TestMetadataAttributesAreOffByDefault(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
+	teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
 		if got := receiveRecord(s, "orders", "All", nil, []codec.Item{item("a", "1")}); got != "" {
 			t.Errorf("the attributes are %q, want none", got)
 		}
@@ -82,11 +82,11 @@ func TestMetadataAttributesAreOffByDefault(t *testing.T) {
 func TestUndecodableAttributesAreLogged(t *testing.T) {
 	t.Parallel()
 	log := new(testcheck.Log)
-	teststack.InBubble(t, teststack.Parts{Log: log}, func(t *testing.T, s *teststack.Stack) {
-		queue := s.Create("orders", nil)
+	teststack.Run(t, teststack.Options{Log: log}, func(t *testing.T, s *teststack.Stack) {
+		queue := s.CreateQueue("orders", nil)
 		deliver := func(key string, wantLines int) {
 			t.Helper()
-			s.Write("/local/orders", 0, "", codec.Record{Codec: codec.Raw, Data: []byte("m"), Metadata: []codec.Item{item(key, `{"a":1}`)}})
+			s.WriteRecords("/local/orders", 0, "", codec.Record{Codec: codec.Raw, Data: []byte("m"), Metadata: []codec.Item{item(key, `{"a":1}`)}})
 			if got := s.Drain(queue); len(got) != 1 {
 				t.Fatalf("received %q, want one message", got)
 			}

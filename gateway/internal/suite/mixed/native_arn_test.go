@@ -19,18 +19,18 @@ func TestARNsOfASelfHostedYDB(t *testing.T) {
 		deadARN = "yrn:ya:sqs:ru-central1::/v1/6//local/4/dead/16/ydb-sqs-consumer"
 		stored  = "yrn:yc:ymq:ru-central1::/v1/6//local/4/dead/16/ydb-sqs-consumer"
 	)
-	s := teststack.NewStack(t, func(o *gateway.Options) {
+	s := teststack.Serve(t, teststack.Options{Gateway: func(o *gateway.Options) {
 		tasks, err := movetask.New(movetask.Options{Catalog: o.Catalog})
 		testcheck.Must(t, err)
 		o.MoveTasks = tasks
-	})
+	}})
 
-	dead := s.Create("dead", object{"RedriveAllowPolicy": `{"redrivePermission":"byQueue","sourceQueueArns":["` + workARN + `"]}`})
+	dead := s.CreateQueue("dead", object{"RedriveAllowPolicy": `{"redrivePermission":"byQueue","sourceQueueArns":["` + workARN + `"]}`})
 	redrive := object{"RedrivePolicy": `{"deadLetterTargetArn":"` + deadARN + `","maxReceiveCount":1}`}
-	s.Create("work", redrive)
-	work := s.Create("work", redrive) // a repeated request matches what is stored
+	s.CreateQueue("work", redrive)
+	work := s.CreateQueue("work", redrive) // a repeated request matches what is stored
 
-	got := teststack.Member(s.Call("GetQueueAttributes", object{"QueueUrl": workARN, "AttributeNames": []string{"RedrivePolicy"}}), "Attributes")
+	got := teststack.Nested(s.Call("GetQueueAttributes", object{"QueueUrl": workARN, "AttributeNames": []string{"RedrivePolicy"}}), "Attributes")
 	if want := `{"deadLetterTargetArn":"` + stored + `","maxReceiveCount":1}`; got["RedrivePolicy"] != want {
 		t.Errorf("the policy is %v, want %s", got["RedrivePolicy"], want)
 	}

@@ -25,21 +25,21 @@ func TestMigratedReaderCommitsAfterSplits(t *testing.T) {
 		t.Run(string(profile), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				server := testserver.Start(t, topicd.Options{Profile: profile})
-				s := teststack.StartOn(t, server)
-				db := teststack.OpenSDK(t, server)
-				defer teststack.CloseSDK(t, db)
+				s := teststack.New(t, teststack.Options{SharedServer: server, Log: new(testcheck.Log)})
+				db := openSDK(t, server)
+				defer closeSDK(t, db)
 
 				// The migrated backlog splits the topic twice. The last two partitions stay empty.
-				queue := s.Create("events", nil)
+				queue := s.CreateQueue("events", nil)
 				for partition := range int64(2) {
 					sendToOwnGroups(s, queue, "a", "b", "c", "d")
 					testcheck.Must(t, server.Control.Split("events", partition))
 					testcheck.Elapse(time.Minute)
 				}
 
-				teststack.AddConsumerWithSDK(t, db, "events", topictypes.Consumer{Name: "analytics", ReadFrom: time.Now()})
+				addConsumerWithSDK(t, db, "events", topictypes.Consumer{Name: "analytics", ReadFrom: time.Now()})
 				var described admin.Queue // as `sqsgate queues events` prints it
-				s.AdminChange(http.MethodGet, "events", &described)
+				s.AdminCall(http.MethodGet, "events", &described)
 				for _, p := range described.Partitions {
 					if p.Active {
 						testcheck.Must(t, db.Topic().CommitOffset(t.Context(), "events", p.ID, "analytics", p.EndOffset))
@@ -48,10 +48,10 @@ func TestMigratedReaderCommitsAfterSplits(t *testing.T) {
 
 				want := []string{"e", "f", "g", "h"}
 				sendToOwnGroups(s, queue, want...)
-				if got := teststack.ReadAndCommit(t, db, "events", "analytics"); !slices.Equal(got, want) {
+				if got := readAndCommit(t, db, "events", "analytics"); !slices.Equal(got, want) {
 					t.Errorf("the reader got %v, want %v", got, want)
 				}
-				if got := teststack.ReadAndCommit(t, db, "events", "analytics"); len(got) > 0 {
+				if got := readAndCommit(t, db, "events", "analytics"); len(got) > 0 {
 					t.Errorf("after a restart, the reader got %v again", got)
 				}
 			})
@@ -66,8 +66,8 @@ func TestMigrationFromNativeSQSKeepsDeadLetters(t *testing.T) {
 		var clock testfault.Clock
 		clock.Set(-10 * day)
 		server := testserver.Start(t, topicd.Options{Clock: &clock})
-		db := teststack.OpenSDK(t, server)
-		defer teststack.CloseSDK(t, db)
+		db := openSDK(t, server)
+		defer closeSDK(t, db)
 
 		// topicd has no shared consumers, so an ordinary one stands in for that of YDB's own SQS.
 		topics := []string{"jobs", "dead"}
@@ -77,17 +77,17 @@ func TestMigrationFromNativeSQSKeepsDeadLetters(t *testing.T) {
 				topicoptions.CreateWithSupportedCodecs(topictypes.CodecRaw),
 				topicoptions.CreateWithConsumer(topictypes.Consumer{Name: "native"})))
 		}
-		teststack.WriteWithSDK(t, db, "dead", topictypes.CodecRaw, "deleted dead letter", "old dead letter")
+		writeWithSDK(t, db, "dead", topictypes.CodecRaw, "deleted dead letter", "old dead letter")
 		testcheck.Must(t, db.Topic().CommitOffset(t.Context(), "dead", 0, "native", 1))
 		clock.Set(0)
-		teststack.WriteWithSDK(t, db, "jobs", topictypes.CodecRaw, "finished job")
-		s := teststack.StartOn(t, server)
-		jobs, dead := s.URLOf("jobs"), s.URLOf("dead")
+		writeWithSDK(t, db, "jobs", topictypes.CodecRaw, "finished job")
+		s := teststack.New(t, teststack.Options{SharedServer: server, Log: new(testcheck.Log)})
+		jobs, dead := s.QueueURL("jobs"), s.QueueURL("dead")
 
 		// These are the manual's steps, in its order.
 		testcheck.Elapse(5 * time.Second)
-		teststack.AddConsumerWithSDK(t, db, "jobs", topictypes.Consumer{Name: teststack.DefaultConsumer, ReadFrom: time.Now()})
-		teststack.AddConsumerWithSDK(t, db, "dead", topictypes.Consumer{Name: teststack.DefaultConsumer})
+		addConsumerWithSDK(t, db, "jobs", topictypes.Consumer{Name: teststack.DefaultConsumer, ReadFrom: time.Now()})
+		addConsumerWithSDK(t, db, "dead", topictypes.Consumer{Name: teststack.DefaultConsumer})
 		testcheck.Elapse(time.Minute) // The gateway discovers the queues while the operator types.
 		s.Call("SetQueueAttributes", object{"QueueUrl": dead, "Attributes": object{"MessageRetentionPeriod": "1209600"}})
 		for _, topic := range topics {
@@ -99,12 +99,12 @@ func TestMigrationFromNativeSQSKeepsDeadLetters(t *testing.T) {
 			testcheck.Must(t, db.Topic().Alter(t.Context(), topic, topicoptions.AlterWithDropConsumers("native")))
 		}
 
-		teststack.WriteWithSDK(t, db, "jobs", topictypes.CodecGzip, "poison")
-		received := s.Messages(jobs, object{"VisibilityTimeout": 0})
+		writeWithSDK(t, db, "jobs", topictypes.CodecGzip, "poison")
+		received := s.Receive(jobs, object{"VisibilityTimeout": 0})
 		if len(received) != 1 {
 			t.Fatalf("received %v, want only the new message", received)
 		}
-		if again := s.Messages(jobs, nil); len(again) > 0 {
+		if again := s.Receive(jobs, nil); len(again) > 0 {
 			t.Errorf("received %v beyond maxReceiveCount", again)
 		}
 

@@ -31,8 +31,8 @@ func TestLargeMessages(t *testing.T) {
 	testsize.Large(t)
 	for name, remote := range map[string]bool{"in the process": false, "over gRPC": true} {
 		t.Run(name, func(t *testing.T) {
-			s := teststack.Parts{Remote: remote}.Serve(t)
-			q := s.Create("orders", object{"YdbMaxActivePartitions": "1"})
+			s := teststack.Serve(t, teststack.Options{Remote: remote})
+			q := s.CreateQueue("orders", object{"YdbMaxActivePartitions": "1"})
 			huge := 20 << 20
 			if remote {
 				huge = 63_900_000
@@ -48,13 +48,13 @@ func TestLargeMessages(t *testing.T) {
 			)
 			var got []string
 			for len(got) < 4 {
-				messages := s.Messages(q, object{"WaitTimeSeconds": 20}) // 140 MB are written and read
+				messages := s.Receive(q, object{"WaitTimeSeconds": 20}) // 140 MB are written and read
 				if len(messages) == 0 {
 					t.Fatalf("%d messages came, want 4", len(got))
 				}
 				for _, m := range messages {
 					body := teststack.Text(m["Body"])
-					if teststack.Member(m, "Attributes")["BodyEncoding"] == "gzip" {
+					if teststack.Nested(m, "Attributes")["BodyEncoding"] == "gzip" {
 						data, err := base64.StdEncoding.DecodeString(body)
 						testcheck.Must(t, err)
 						body = string(data)
@@ -79,9 +79,9 @@ func TestLargeMessages(t *testing.T) {
 func TestResponsesStayWithinTheirLimit(t *testing.T) {
 	t.Parallel()
 	const limit = 256 << 10
-	p := teststack.Parts{Consumer: func(o *consumer.Options) { o.MaxAnswerBytes = limit }}
-	teststack.InBubble(t, p, func(t *testing.T, s *teststack.Stack) {
-		q := s.Create("orders", nil)
+	p := teststack.Options{Consumer: func(o *consumer.Options) { o.MaxAnswerBytes = limit }}
+	teststack.Run(t, p, func(t *testing.T, s *teststack.Stack) {
+		q := s.CreateQueue("orders", nil)
 		fill := func() {
 			for _, unit := range []string{`"`, "&", "\r", "<", "\\", "\n", "é", "x", "\x00"} {
 				for range 3 {
@@ -92,7 +92,7 @@ func TestResponsesStayWithinTheirLimit(t *testing.T) {
 		ask := object{"QueueUrl": q, "MaxNumberOfMessages": 10, "MessageSystemAttributeNames": []string{"All"}, "MessageAttributeNames": []string{"All"}}
 		fill()
 		for total := 0; total < 27; {
-			got, err := s.Send(t.Context(), s.Request("ReceiveMessage", ask))
+			got, err := s.Do(t.Context(), s.Request("ReceiveMessage", ask))
 			testcheck.Must(t, err)
 			var response struct{ Messages []json.RawMessage }
 			testcheck.Must(t, json.Unmarshal(got.Body, &response))
@@ -103,7 +103,7 @@ func TestResponsesStayWithinTheirLimit(t *testing.T) {
 		}
 		fill()
 		for total := 0; total < 27; {
-			got := s.Query("/000000000000/orders", url.Values{
+			got := s.CallQuery("/000000000000/orders", url.Values{
 				"Action": {"ReceiveMessage"}, "MaxNumberOfMessages": {"10"}, "AttributeName": {"All"}, "MessageAttributeName": {"All"},
 			})
 			n := bytes.Count(got.Body, []byte("<Message>"))

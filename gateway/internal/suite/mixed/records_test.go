@@ -47,15 +47,15 @@ func TestWhatTopicAPIWritersWrite(t *testing.T) {
 		"numbers of a moved one":    {codec.Record{Codec: codec.Raw, Data: []byte("t"), Metadata: []codec.Item{item("__sqs_sent_ms", "-1"), item("__sqs_receive_count", "x")}}, "w", plain, "", 2},
 		"an envelope in the middle": {codec.Record{Codec: codec.Envelope, Data: []byte("\x00the body")}, "w", plain, "", 0},
 	} {
-		teststack.InBubble(t, teststack.Parts{Gateway: func(o *gateway.Options) {
+		teststack.Run(t, teststack.Options{Gateway: func(o *gateway.Options) {
 			encodings, err := codec.NewEncodings(map[int32]string{10001: "lz4"})
 			testcheck.Must(t, err)
 			o.Encodings, o.Registerer = encodings, prometheus.NewRegistry()
 		}}, func(t *testing.T, s *teststack.Stack) {
-			s.MakeTopic("/local/dir/orders", 1, teststack.DefaultConsumer)
-			s.Write("/local/dir/orders", 0, test.producer, test.record)
-			u := s.URLOf("dir/orders")
-			got := s.Messages(u, object{"MessageSystemAttributeNames": []string{"MessageGroupId"}, "MessageAttributeNames": []string{"All"}})
+			s.CreateYDBTopic("/local/dir/orders", 1, teststack.DefaultConsumer)
+			s.WriteRecords("/local/dir/orders", 0, test.producer, test.record)
+			u := s.QueueURL("dir/orders")
+			got := s.Receive(u, object{"MessageSystemAttributeNames": []string{"MessageGroupId"}, "MessageAttributeNames": []string{"All"}})
 			if len(got) != 1 {
 				t.Fatalf("%s: received %v", name, got)
 			}
@@ -66,7 +66,7 @@ func TestWhatTopicAPIWritersWrite(t *testing.T) {
 			case test.record.Codec == codec.Envelope:
 				want = want[1:]
 			}
-			attributes := teststack.Member(got[0], "Attributes")
+			attributes := teststack.Nested(got[0], "Attributes")
 			if got[0]["Body"] != want || teststack.Text(attributes["BodyEncoding"]) != test.encoding ||
 				got[0]["MD5OfBody"] != codec.BodyMD5([]byte(want)) || teststack.Text(attributes["MessageGroupId"]) != test.group {
 				t.Errorf("%s: received %v, want body %q as %q of group %q", name, got[0], want, test.encoding, test.group)
@@ -74,7 +74,7 @@ func TestWhatTopicAPIWritersWrite(t *testing.T) {
 			if got[0]["MessageId"] != codec.MessageID("/local", "/local/dir/orders", 0, 0) {
 				t.Errorf("%s: message id %v", name, got[0]["MessageId"])
 			}
-			if n := s.Counted("sqsgate_gateway_undecodable_items_total"); n != test.problems {
+			if n := s.Metric("sqsgate_gateway_undecodable_items_total"); n != test.problems {
 				t.Errorf("%s: %d problems counted, want %d", name, n, test.problems)
 			}
 			s.Call("DeleteMessage", object{"QueueUrl": u, "ReceiptHandle": got[0]["ReceiptHandle"]})
@@ -90,32 +90,32 @@ const (
 )
 
 func TestWhatNativeYDBWrites(t *testing.T) {
-	teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
-		s.MakeTopic("/local/orders.fifo", 1, teststack.DefaultConsumer)
+	teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
+		s.CreateYDBTopic("/local/orders.fifo", 1, teststack.DefaultConsumer)
 		native := codec.Record{Codec: codec.Raw, Data: []byte("hello"), Metadata: []codec.Item{
 			item("__key", "g"), item("message_deduplication_id", nativeID), item("__message_attributes", nativeAttributes),
 		}}
-		s.Write("/local/orders.fifo", 0, "", native)
-		got := s.Messages(s.URLOf("orders.fifo"), object{"MessageSystemAttributeNames": []string{"All"}, "MessageAttributeNames": []string{"All"}})
+		s.WriteRecords("/local/orders.fifo", 0, "", native)
+		got := s.Receive(s.QueueURL("orders.fifo"), object{"MessageSystemAttributeNames": []string{"All"}, "MessageAttributeNames": []string{"All"}})
 		if len(got) != 1 || got[0]["Body"] != "hello" {
 			t.Fatalf("received %v", got)
 		}
-		system, attributes := teststack.Member(got[0], "Attributes"), teststack.Member(got[0], "MessageAttributes")
+		system, attributes := teststack.Nested(got[0], "Attributes"), teststack.Nested(got[0], "MessageAttributes")
 		if system["MessageGroupId"] != "g" || system["MessageDeduplicationId"] != nativeID {
 			t.Errorf("system attributes %v", system)
 		}
 		digest := codec.AttributesMD5([]codec.Attribute{
 			{Name: "blob", DataType: "Binary", Value: []byte{0}}, {Name: "color", DataType: "String", Value: []byte("red")},
 		})
-		if teststack.Member(attributes, "color")["StringValue"] != "red" || teststack.Member(attributes, "blob")["BinaryValue"] != "AA==" ||
+		if teststack.Nested(attributes, "color")["StringValue"] != "red" || teststack.Nested(attributes, "blob")["BinaryValue"] != "AA==" ||
 			got[0]["MD5OfMessageAttributes"] != digest {
 			t.Errorf("attributes %v, digest %v", attributes, got[0]["MD5OfMessageAttributes"])
 		}
 
-		s.MakeTopic("/local/later", 1, teststack.DefaultConsumer)
-		s.Write("/local/later", 0, "", codec.Record{Codec: codec.Raw, Data: []byte("hello"), Metadata: []codec.Item{item("__delay_seconds", "60")}})
+		s.CreateYDBTopic("/local/later", 1, teststack.DefaultConsumer)
+		s.WriteRecords("/local/later", 0, "", codec.Record{Codec: codec.Raw, Data: []byte("hello"), Metadata: []codec.Item{item("__delay_seconds", "60")}})
 		begun := time.Now()
-		for len(s.Messages(s.URLOf("later"), nil)) == 0 {
+		for len(s.Receive(s.QueueURL("later"), nil)) == 0 {
 			if time.Since(begun) > 2*time.Minute {
 				t.Fatal("the delayed message does not come")
 			}
@@ -128,17 +128,17 @@ func TestWhatNativeYDBWrites(t *testing.T) {
 
 // Messages from SQS clients are stored as YDB's own SQS would store them.
 func TestWhatNativeYDBReads(t *testing.T) {
-	teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
+	teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
 		attributes := object{
 			"color": object{"DataType": "String", "StringValue": "red"}, "blob": object{"DataType": "Binary", "BinaryValue": "AA=="},
 		}
-		fifo := s.Create("orders.fifo", object{"FifoQueue": "true"})
+		fifo := s.CreateQueue("orders.fifo", object{"FifoQueue": "true"})
 		sent := s.Call("SendMessage", object{
 			"QueueUrl": fifo, "MessageBody": "héllo\r\n", "MessageGroupId": "g", "MessageDeduplicationId": "id", "MessageAttributes": attributes,
 		})
-		std := s.Create("orders", nil)
+		std := s.CreateQueue("orders", nil)
 		s.Call("SendMessage", object{"QueueUrl": std, "MessageBody": "later", "DelaySeconds": 60})
-		got := s.Read("/local/orders.fifo", 0)
+		got := s.ReadRecords("/local/orders.fifo", 0)
 		if len(got) != 1 || got[0].Codec != codec.Raw || string(got[0].Data) != "héllo\r\n" {
 			t.Fatalf("read %+v", got)
 		}
@@ -160,7 +160,7 @@ func TestWhatNativeYDBReads(t *testing.T) {
 		if sent["MessageId"] != codec.SaltedMessageID("/local", "/local/orders.fifo", q.IDSalt, 0, got[0].Offset) {
 			t.Errorf("message id %v is not that of the place in the topic", sent["MessageId"])
 		}
-		later := s.Read("/local/orders", 0)
+		later := s.ReadRecords("/local/orders", 0)
 		if len(later) != 1 || !slices.ContainsFunc(later[0].Metadata, func(it *Ydb_Topic.MetadataItem) bool {
 			return it.GetKey() == "__delay_seconds" && string(it.GetValue()) == "60"
 		}) {
@@ -172,9 +172,9 @@ func TestWhatNativeYDBReads(t *testing.T) {
 // A topic with a fixed number of partitions has no key ranges: groups go to
 // partitions by YDB's arithmetic rule, and keep their order.
 func TestFixedPartitions(t *testing.T) {
-	teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
-		s.MakeTopic("/local/orders.fifo", 2, teststack.DefaultConsumer)
-		u := s.URLOf("orders.fifo")
+	teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
+		s.CreateYDBTopic("/local/orders.fifo", 2, teststack.DefaultConsumer)
+		u := s.QueueURL("orders.fifo")
 		want := map[string][]string{}
 		for i := range 12 {
 			group := []string{"message_group_id_1", "message_group_id_2", "c"}[i%3]
@@ -184,7 +184,7 @@ func TestFixedPartitions(t *testing.T) {
 		}
 		for partition, group := range []string{"message_group_id_1", "message_group_id_2"} {
 			n := 0
-			for _, m := range s.Read("/local/orders.fifo", int64(partition)) {
+			for _, m := range s.ReadRecords("/local/orders.fifo", int64(partition)) {
 				for _, it := range m.Metadata {
 					if it.GetKey() == "__key" && string(it.GetValue()) == group {
 						n++
@@ -197,8 +197,8 @@ func TestFixedPartitions(t *testing.T) {
 		}
 		got := map[string][]string{}
 		for range 12 {
-			for _, m := range s.Messages(u, object{"MaxNumberOfMessages": 1, "MessageSystemAttributeNames": []string{"MessageGroupId"}}) {
-				group := teststack.Text(teststack.Member(m, "Attributes")["MessageGroupId"])
+			for _, m := range s.Receive(u, object{"MaxNumberOfMessages": 1, "MessageSystemAttributeNames": []string{"MessageGroupId"}}) {
+				group := teststack.Text(teststack.Nested(m, "Attributes")["MessageGroupId"])
 				got[group] = append(got[group], teststack.Text(m["Body"]))
 				s.Call("DeleteMessage", object{"QueueUrl": u, "ReceiptHandle": m["ReceiptHandle"]})
 			}

@@ -8,10 +8,10 @@ import (
 
 func TestSendToChangefeedIsUnsupported(t *testing.T) {
 	t.Parallel()
-	s := teststack.NewStack(t, nil)
+	s := teststack.Serve(t, teststack.Options{})
 	s.AddChangefeed("orders/feed")
 	q := s.Call("GetQueueUrl", object{"QueueName": "orders/feed"})["QueueUrl"]
-	if code := s.Rejected("SendMessage", object{"QueueUrl": q, "MessageBody": "x"}); code != "AWS.SimpleQueueService.UnsupportedOperation" {
+	if code := s.ErrorCode("SendMessage", object{"QueueUrl": q, "MessageBody": "x"}); code != "AWS.SimpleQueueService.UnsupportedOperation" {
 		t.Errorf("got %s", code)
 	}
 }

@@ -1,6 +1,7 @@
 package mixed_test
 
 import (
+	"strings"
 	"testing"
 
 	"sqsgate/gateway/internal/teststack"
@@ -24,32 +25,32 @@ func TestWarningOfATopicThatStaysWithoutAQueue(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			log := new(testcheck.Log)
-			teststack.InBubble(t, teststack.Parts{Log: log}, func(t *testing.T, s *teststack.Stack) {
+			teststack.Run(t, teststack.Options{Log: log}, func(t *testing.T, s *teststack.Stack) {
 				if c.foreign {
-					s.MakeTopic("/local/t", 1)
+					s.CreateYDBTopic("/local/t", 1)
 				}
 				for _, name := range c.queues {
 					attributes := object{}
-					if teststack.IsFIFO(name) {
+					if strings.HasSuffix(name, ".fifo") {
 						attributes["FifoQueue"] = "true"
 					}
-					s.Create(name, attributes)
+					s.CreateQueue(name, attributes)
 				}
 				if c.sns {
-					s.FanOut("feed", teststack.Settings{"YdbTopic": "t"})
+					s.CreateSNSTopic("feed", teststack.Attributes{"YdbTopic": "t"})
 				}
 
 				for _, name := range c.queues {
 					s.Call("DeleteQueue", object{"QueueUrl": name})
 				}
-				s.SNS("DeleteTopic", "TopicArn", teststack.TopicPrefix+"feed")
+				s.CallSNS("DeleteTopic", "TopicArn", teststack.TopicARNPrefix+"feed")
 				got := log.Lines("stays without a queue", "'ydb topic drop /local/t', or create and delete the queue t")
 				if len(got) != c.warnings {
 					t.Errorf("the log has the warnings %q, want %d", got, c.warnings)
 				}
 
-				s.Call("DeleteQueue", object{"QueueUrl": s.Create("t", nil)})
-				s.WantNoTopic("/local/t")
+				s.Call("DeleteQueue", object{"QueueUrl": s.CreateQueue("t", nil)})
+				s.WantNoYDBTopic("/local/t")
 			})
 		})
 	}

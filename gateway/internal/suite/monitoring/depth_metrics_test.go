@@ -37,10 +37,9 @@ func wantDepth(t *testing.T, values map[string]float64, queue string, want admin
 // wantAdminDepth checks the first queue of the list, and its description.
 func wantAdminDepth(t *testing.T, s *teststack.Stack, want admin.QueueDepth) {
 	t.Helper()
-	client := teststack.DirectAdmin(t, s)
 	var list admin.QueueList
-	teststack.Fetch(t, client, "http://127.0.0.1/api/queues?depth=true", http.StatusOK, &list)
-	q := teststack.DescribeDirectly(t, client, list.Queues[0].Name)
+	s.AdminGetRemote("/api/queues?depth=true", http.StatusOK, &list)
+	q := s.DescribeQueue(list.Queues[0].Name)
 	if list.Queues[0].Depth == nil || q.OldestAgeSeconds == nil || !q.Counts.Complete {
 		t.Fatalf("not counted: %+v, %+v", list, q)
 	}
@@ -60,7 +59,7 @@ func holdOneOfSeven(t *testing.T, s *teststack.Stack, name string) {
 	if fifo {
 		attributes["FifoQueue"], attributes["ContentBasedDeduplication"] = "true", "true"
 	}
-	q := s.Create(name, attributes)
+	q := s.CreateQueue(name, attributes)
 	for i := range 7 {
 		m := object{"QueueUrl": q, "MessageBody": fmt.Sprint(i)}
 		if fifo {
@@ -69,7 +68,7 @@ func holdOneOfSeven(t *testing.T, s *teststack.Stack, name string) {
 		s.Call("SendMessage", m)
 		testcheck.Elapse(time.Second)
 	}
-	received := s.Messages(q, object{"MaxNumberOfMessages": 2})
+	received := s.Receive(q, object{"MaxNumberOfMessages": 2})
 	s.Call("DeleteMessage", object{"QueueUrl": q, "ReceiptHandle": received[1]["ReceiptHandle"]})
 }
 
@@ -79,22 +78,21 @@ func TestDepthOfOpenQueueAndAfterRestart(t *testing.T) {
 	for _, name := range []string{"orders", "orders.fifo"} {
 		synctest.Test(t, func(t *testing.T) {
 			server := testserver.Start(t, topicd.Options{})
-			s := teststack.Parts{On: server}.Assemble(t)
-			s.URL, s.Client = "http://127.0.0.1:9324", &http.Client{Transport: teststack.Direct{s.Handler}}
+			s := teststack.New(t, teststack.Options{SharedServer: server})
 			holdOneOfSeven(t, s, name)
 			want := admin.QueueDepth{Waiting: 5, InFlight: 1, OldestAgeSeconds: 7}
-			wantDepth(t, teststack.NewScraper(t, s, teststack.AllDepths()).Scrape(), name, want)
+			wantDepth(t, teststack.NewScraper(t, s, teststack.AllQueues()).Scrape(), name, want)
 			wantAdminDepth(t, s, want)
 
 			testcheck.Must(t, s.Consumer.Close(t.Context()))
-			s = teststack.Parts{On: server}.Assemble(t)
+			s = teststack.New(t, teststack.Options{SharedServer: server})
 			testcheck.Must(t, s.Catalog.Await(t.Context()))
-			metrics := teststack.NewScraper(t, s, teststack.AllDepths())
+			metrics := teststack.NewScraper(t, s, teststack.AllQueues())
 			wantDepth(t, metrics.Refreshed(), name, want)
 			wantAdminDepth(t, s, want)
 			testcheck.Elapse(600 * time.Second)
 			wantDepth(t, metrics.Refreshed(), name, admin.QueueDepth{Waiting: 6, OldestAgeSeconds: 607})
-			if teststack.IsOpen(s, name) {
+			if teststack.IsLoaded(s, name) {
 				t.Error("monitoring opened the queue")
 			}
 		})
@@ -104,9 +102,9 @@ func TestDepthOfOpenQueueAndAfterRestart(t *testing.T) {
 func TestDepthWithoutConsumer(t *testing.T) {
 	testsize.Long(t)
 	t.Parallel()
-	teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
-		metrics := teststack.NewScraper(t, s, teststack.AllDepths())
-		q := s.Create("orders", object{"MessageRetentionPeriod": "120"})
+	teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
+		metrics := teststack.NewScraper(t, s, teststack.AllQueues())
+		q := s.CreateQueue("orders", object{"MessageRetentionPeriod": "120"})
 		wantDepth(t, metrics.Refreshed(), "orders", admin.QueueDepth{})
 		s.Call("SendMessage", object{"QueueUrl": q, "MessageBody": "later", "DelaySeconds": 60})
 		testcheck.Elapse(10 * time.Second)
@@ -115,7 +113,7 @@ func TestDepthWithoutConsumer(t *testing.T) {
 		for i := range records {
 			records[i] = codec.Record{Codec: codec.Raw, Data: []byte("from the Topic API")}
 		}
-		s.Write("/local/orders", 0, "writer", records...)
+		s.WriteRecords("/local/orders", 0, "writer", records...)
 		wantDepth(t, metrics.Refreshed(), "orders", admin.QueueDepth{Waiting: 2500, Delayed: 1, OldestAgeSeconds: 10})
 		testcheck.Elapse(55 * time.Second)
 		wantDepth(t, metrics.Refreshed(), "orders", admin.QueueDepth{Waiting: 2501, OldestAgeSeconds: 65})
@@ -123,7 +121,7 @@ func TestDepthWithoutConsumer(t *testing.T) {
 		wantDepth(t, metrics.Refreshed(), "orders", admin.QueueDepth{Waiting: 2500, OldestAgeSeconds: 115})
 		testcheck.Elapse(10 * time.Second)
 		wantDepth(t, metrics.Refreshed(), "orders", admin.QueueDepth{})
-		if teststack.IsOpen(s, "orders") {
+		if teststack.IsLoaded(s, "orders") {
 			t.Error("monitoring opened the queue")
 		}
 	})
@@ -131,8 +129,8 @@ func TestDepthWithoutConsumer(t *testing.T) {
 
 func TestDepthAfterSplit(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
-		q := s.Create("a.fifo", object{"FifoQueue": "true", "ContentBasedDeduplication": "true"})
+	teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
+		q := s.CreateQueue("a.fifo", object{"FifoQueue": "true", "ContentBasedDeduplication": "true"})
 		for i := range 8 {
 			if i == 3 {
 				testcheck.Must(t, s.Control.Split("/local/a.fifo", 0))
@@ -140,7 +138,7 @@ func TestDepthAfterSplit(t *testing.T) {
 			s.Call("SendMessage", object{"QueueUrl": q, "MessageBody": fmt.Sprint(i), "MessageGroupId": fmt.Sprint(i)})
 			testcheck.Elapse(time.Second)
 		}
-		metrics, want := teststack.NewScraper(t, s, teststack.AllDepths()), admin.QueueDepth{Waiting: 8, OldestAgeSeconds: 8}
+		metrics, want := teststack.NewScraper(t, s, teststack.AllQueues()), admin.QueueDepth{Waiting: 8, OldestAgeSeconds: 8}
 		wantDepth(t, metrics.Refreshed(), "a.fifo", want)
 		testcheck.Must(t, s.Consumer.Close(t.Context()))
 		wantDepth(t, metrics.Refreshed(), "a.fifo", want)
@@ -150,19 +148,19 @@ func TestDepthAfterSplit(t *testing.T) {
 // A dead letter keeps its send time, so the oldest message need not be the first.
 func TestDepthOfDeadLetters(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
-		dead := s.Create("dead", nil)
-		q := s.Create("orders", object{
+	teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
+		dead := s.CreateQueue("dead", nil)
+		q := s.CreateQueue("orders", object{
 			"VisibilityTimeout": "0",
 			"RedrivePolicy":     `{"deadLetterTargetArn":"arn:aws:sqs:us-east-1:000000000000:dead","maxReceiveCount":1}`,
 		})
 		s.Call("SendMessage", object{"QueueUrl": q, "MessageBody": "old"})
 		testcheck.Elapse(30 * time.Second)
 		s.Call("SendMessage", object{"QueueUrl": dead, "MessageBody": "new"})
-		s.Messages(q, nil)
-		s.Messages(q, object{"WaitTimeSeconds": 0})
+		s.Receive(q, nil)
+		s.Receive(q, object{"WaitTimeSeconds": 0})
 		testcheck.Elapse(5 * time.Second)
-		values := teststack.NewScraper(t, s, teststack.AllDepths()).Refreshed()
+		values := teststack.NewScraper(t, s, teststack.AllQueues()).Refreshed()
 		wantDepth(t, values, "orders", admin.QueueDepth{})
 		wantDepth(t, values, "dead", admin.QueueDepth{Waiting: 2, OldestAgeSeconds: 35})
 	})
@@ -170,11 +168,11 @@ func TestDepthOfDeadLetters(t *testing.T) {
 
 func TestDepthBoundAndFilter(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
-		s.Create("a", nil)
-		s.Create("b.fifo", object{"FifoQueue": "true"})
-		s.Create("c", nil)
-		s.Create("Filtered", teststack.RedriveTo("a"))
+	teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
+		s.CreateQueue("a", nil)
+		s.CreateQueue("b.fifo", object{"FifoQueue": "true"})
+		s.CreateQueue("c", nil)
+		s.CreateQueue("Filtered", teststack.RedriveTo("a"))
 		values := teststack.NewScraper(t, s, gateway.DepthOptions{MaxQueues: 2, Filter: regexp.MustCompile("^[a-z]")}).Refreshed()
 		want := map[string]float64{"info true false a": 1, "info false true b.fifo": 1, "depth_omitted": 1, "depth_unknown": 0, "traffic_omitted": 0}
 		for _, name := range []string{"a", "b.fifo"} {
@@ -191,13 +189,13 @@ func TestDepthBoundAndFilter(t *testing.T) {
 
 func TestDepthExportsImportantQueuesFirst(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
-		s.Create("a-idle", nil)
-		s.Messages(s.Create("v-open", nil), object{"WaitTimeSeconds": 0})
-		s.Create("w-empty-dlq", nil)
-		s.Call("SendMessage", object{"QueueUrl": s.Create("x-backlog", teststack.RedriveTo("w-empty-dlq")), "MessageBody": "m"})
-		s.Call("SendMessage", object{"QueueUrl": s.Create("y-dlq", nil), "MessageBody": "m"})
-		s.Create("z-idle", teststack.RedriveTo("y-dlq"))
+	teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
+		s.CreateQueue("a-idle", nil)
+		s.Receive(s.CreateQueue("v-open", nil), object{"WaitTimeSeconds": 0})
+		s.CreateQueue("w-empty-dlq", nil)
+		s.Call("SendMessage", object{"QueueUrl": s.CreateQueue("x-backlog", teststack.RedriveTo("w-empty-dlq")), "MessageBody": "m"})
+		s.Call("SendMessage", object{"QueueUrl": s.CreateQueue("y-dlq", nil), "MessageBody": "m"})
+		s.CreateQueue("z-idle", teststack.RedriveTo("y-dlq"))
 		order := []string{"y-dlq", "x-backlog", "w-empty-dlq", "v-open", "a-idle"}
 		for maxQueues := 1; maxQueues <= len(order); maxQueues++ {
 			values := teststack.NewScraper(t, s, gateway.DepthOptions{MaxQueues: maxQueues}).Refreshed()
@@ -217,11 +215,11 @@ func TestDepthExportsImportantQueuesFirst(t *testing.T) {
 func TestDepthFindsBacklogAmongOmittedQueues(t *testing.T) {
 	testsize.Long(t)
 	t.Parallel()
-	teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
+	teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
 		for i := range 260 {
-			s.Messages(s.Create(fmt.Sprint("q", i), nil), object{"WaitTimeSeconds": 0})
+			s.Receive(s.CreateQueue(fmt.Sprint("q", i), nil), object{"WaitTimeSeconds": 0})
 		}
-		s.Call("SendMessage", object{"QueueUrl": s.Create("z", nil), "MessageBody": "m"})
+		s.Call("SendMessage", object{"QueueUrl": s.CreateQueue("z", nil), "MessageBody": "m"})
 		metrics := teststack.NewScraper(t, s, gateway.DepthOptions{MaxQueues: 1})
 		if _, exported := metrics.Refreshed()["messages z visible"]; exported {
 			t.Error("one refresh counted all omitted queues")
@@ -232,12 +230,12 @@ func TestDepthFindsBacklogAmongOmittedQueues(t *testing.T) {
 
 func TestDeadLetterQueueOfSubscription(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
-		s.Create("undelivered", nil)
-		s.Create("orders", nil)
-		s.SNS("CreateTopic", teststack.NewTopic("events")...)
-		s.SNS("Subscribe", teststack.NewSubscription("events", "orders", "RedrivePolicy", teststack.DeadLettersTo("undelivered"))...)
-		values := teststack.NewScraper(t, s, teststack.AllDepths()).Refreshed()
+	teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
+		s.CreateQueue("undelivered", nil)
+		s.CreateQueue("orders", nil)
+		s.CallSNS("CreateTopic", teststack.CreateTopicParams("events")...)
+		s.CallSNS("Subscribe", teststack.SubscribeParams("events", "orders", "RedrivePolicy", teststack.SubscriptionRedrivePolicy("undelivered"))...)
+		values := teststack.NewScraper(t, s, teststack.AllQueues()).Refreshed()
 		if values["info true false undelivered"] != 1 || values["info false false orders"] != 1 {
 			t.Errorf("metrics: %v", values)
 		}
@@ -253,17 +251,17 @@ func TestDeadLetterQueueOfSubscription(t *testing.T) {
 // Scrapes keep no queue open. Each costs an idle queue one DescribeConsumer call and nothing else.
 func TestDepthCostWhenIdle(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.Parts{Consumer: func(o *consumer.Options) { o.IdleAfter = time.Minute }}, func(t *testing.T, s *teststack.Stack) {
-		metrics := teststack.NewScraper(t, s, teststack.AllDepths())
+	teststack.Run(t, teststack.Options{Consumer: func(o *consumer.Options) { o.IdleAfter = time.Minute }}, func(t *testing.T, s *teststack.Stack) {
+		metrics := teststack.NewScraper(t, s, teststack.AllQueues())
 		for _, name := range []string{"used", "backlog"} {
-			s.Call("SendMessage", object{"QueueUrl": s.Create(name, object{"VisibilityTimeout": "1"}), "MessageBody": "a"})
+			s.Call("SendMessage", object{"QueueUrl": s.CreateQueue(name, object{"VisibilityTimeout": "1"}), "MessageBody": "a"})
 		}
-		s.Messages(s.URLOf("used"), nil)
+		s.Receive(s.QueueURL("used"), nil)
 		for range 8 {
 			metrics.Scrape()
 			testcheck.Elapse(15 * time.Second)
 		}
-		if teststack.IsOpen(s, "used") {
+		if teststack.IsLoaded(s, "used") {
 			t.Error("scrapes kept the queue open")
 		}
 		values := metrics.Refreshed()
@@ -292,10 +290,10 @@ func TestDepthCostWhenIdle(t *testing.T) {
 
 func TestStaleDepthIsNotExported(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
-		metrics := teststack.NewScraper(t, s, teststack.AllDepths())
+	teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
+		metrics := teststack.NewScraper(t, s, teststack.AllQueues())
 		holdOneOfSeven(t, s, "open")
-		s.Call("SendMessage", object{"QueueUrl": s.Create("closed", nil), "MessageBody": "a"})
+		s.Call("SendMessage", object{"QueueUrl": s.CreateQueue("closed", nil), "MessageBody": "a"})
 		metrics.Refreshed()
 		synctest.Wait()
 		restore := s.Control.Intercept(func(p topicd.Passing) topicd.Fault { return topicd.Fault{Drop: p.Method == "DescribeConsumer"} })
@@ -316,12 +314,12 @@ func TestStaleDepthIsNotExported(t *testing.T) {
 func TestOnlyTheOwnerExportsDepth(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		f := teststack.NewVirtualFleet(t, "a", "b")
+		f := teststack.NewFleet(t, teststack.FleetOptions{}, "a", "b")
 		holdOneOfSeven(t, f.All[0].Stack, "orders")
-		owner, others := f.Home("orders")
+		owner, others := f.Owner("orders")
 		want := admin.QueueDepth{Waiting: 5, InFlight: 1, OldestAgeSeconds: 7}
-		wantDepth(t, teststack.NewScraper(t, owner.Stack, teststack.AllDepths()).Refreshed(), "orders", want)
-		values := teststack.NewScraper(t, others[0].Stack, teststack.AllDepths()).Refreshed()
+		wantDepth(t, teststack.NewScraper(t, owner.Stack, teststack.AllQueues()).Refreshed(), "orders", want)
+		values := teststack.NewScraper(t, others[0].Stack, teststack.AllQueues()).Refreshed()
 		if want := map[string]float64{"depth_omitted": 0, "depth_unknown": 0, "traffic_omitted": 0}; !maps.Equal(values, want) {
 			t.Errorf("the other gateway exports %v", values)
 		}

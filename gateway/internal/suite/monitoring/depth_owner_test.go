@@ -25,18 +25,13 @@ func readsDuring(control *topicd.Control, count func()) int64 {
 	return reads.Load()
 }
 
-func newControlledFleet(t *testing.T, names ...string) *teststack.Fleet {
-	t.Helper()
-	return (&teststack.Fleet{T: t, Net: teststack.NewNetwork(), Before: func() {}}).Open(names)
-}
-
 // Reads use the database's quota, so another gateway reads messages only if the owner cannot count them.
 func TestDepthIsCountedByTheOwner(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		f := newControlledFleet(t, "a", "b")
+		f := teststack.NewFleet(t, teststack.FleetOptions{}, "a", "b")
 		holdOneOfSeven(t, f.All[0].Stack, "orders")
-		owner, others := f.Home("orders")
+		owner, others := f.Owner("orders")
 		count := func() {
 			wantAdminDepth(t, others[0].Stack, admin.QueueDepth{Waiting: 5, InFlight: 1, OldestAgeSeconds: 7})
 			q, _ := others[0].Catalog.Look("orders")
@@ -57,17 +52,17 @@ func TestDepthIsCountedByTheOwner(t *testing.T) {
 func TestSubscriptionLagIsCountedByTheOwner(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		f := newControlledFleet(t, "a", "b")
+		f := teststack.NewFleet(t, teststack.FleetOptions{}, "a", "b")
 		s := f.All[0]
-		s.Create("orders", nil)
-		topic := s.FanOut("events", nil)
+		s.CreateQueue("orders", nil)
+		topic := s.CreateSNSTopic("events", nil)
 		s.SubscribeRaw(topic, "orders")
 		synctest.Wait()
 		defer f.Control.HoldAcks("/local/orders")()
-		s.WriteBodies(topic, "one", "two")
+		s.Publish(topic, "one", "two")
 		for _, m := range f.All {
 			reads := readsDuring(f.Control, func() {
-				overview, err := m.FanOuts().Overview(t.Context(), "events")
+				overview, err := m.SNS().Overview(t.Context(), "events")
 				testcheck.Must(t, err)
 				if status := overview.List[0]; status.Lag == nil || status.Lag.Messages != 2 {
 					t.Errorf("gateway %s shows %+v with lag %+v, want 2 messages", m.Name, status, status.Lag)

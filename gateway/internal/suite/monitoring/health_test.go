@@ -46,7 +46,7 @@ func TestWaitLoopsEndOnlyWhenReady(t *testing.T) {
 			}
 			r, err := http.NewRequestWithContext(t.Context(), http.MethodGet, s.URL+path, nil)
 			testcheck.Must(t, err)
-			got, err := s.Send(t.Context(), r)
+			got, err := s.Do(t.Context(), r)
 			testcheck.Must(t, err)
 			var body map[string]any
 			testcheck.Must(t, json.Unmarshal(got.Body, &body))
@@ -76,7 +76,7 @@ func TestHealthPaths(t *testing.T) {
 		t.Helper()
 		r, err := http.NewRequestWithContext(t.Context(), method, s.URL+path, nil)
 		testcheck.Must(t, err)
-		got, err := s.Send(t.Context(), r)
+		got, err := s.Do(t.Context(), r)
 		if err != nil || got.Status != status || !strings.Contains(string(got.Body), body) {
 			t.Errorf("%s %s: %d %s, %v; want %d %s", method, path, got.Status, got.Body, err, status, body)
 		}
@@ -95,7 +95,7 @@ func TestHealthPaths(t *testing.T) {
 // serveWithHealth starts a gateway that requires signatures, and whose health the test controls.
 func serveWithHealth(t *testing.T, healthy *atomic.Bool) *teststack.Stack {
 	t.Helper()
-	return teststack.WithPolicies(t, "", func(o *gateway.Options) {
+	return teststack.Serve(t, teststack.WithPolicies(t, "", func(o *gateway.Options) {
 		o.Healthy = func(context.Context) bool { return healthy.Load() }
-	}).Serve(t)
+	}))
 }

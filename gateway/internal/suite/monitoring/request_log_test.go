@@ -19,14 +19,14 @@ func TestOneLineARequest(t *testing.T) {
 	t.Parallel()
 	var log testcheck.Log
 	metrics := prometheus.NewRegistry()
-	s := teststack.NewStack(t, func(o *gateway.Options) {
+	s := teststack.Serve(t, teststack.Options{Gateway: func(o *gateway.Options) {
 		o.Logger = slog.New(slog.NewJSONHandler(&log, &slog.HandlerOptions{Level: slog.LevelDebug}))
 		o.Registerer = metrics
-	})
-	q := s.Create("orders", nil)
+	}})
+	q := s.CreateQueue("orders", nil)
 	s.Call("SendMessage", object{"QueueUrl": q, "MessageBody": "confidential"})
-	s.Messages(q, nil)
-	s.Rejected("DeleteMessage", object{"QueueUrl": q, "ReceiptHandle": "confidential"})
+	s.Receive(q, nil)
+	s.ErrorCode("DeleteMessage", object{"QueueUrl": q, "ReceiptHandle": "confidential"})
 
 	text := log.String()
 	if strings.Contains(text, "confidential") {
@@ -82,10 +82,10 @@ func TestOneLineARequest(t *testing.T) {
 func TestLineOfLongName(t *testing.T) {
 	t.Parallel()
 	var log testcheck.Log
-	s := teststack.NewStack(t, func(o *gateway.Options) {
+	s := teststack.Serve(t, teststack.Options{Gateway: func(o *gateway.Options) {
 		o.Logger = slog.New(slog.NewJSONHandler(&log, &slog.HandlerOptions{Level: slog.LevelDebug}))
-	})
-	s.Rejected("CreateQueue", object{"QueueName": strings.Repeat("n", 500_000)})
+	}})
+	s.ErrorCode("CreateQueue", object{"QueueName": strings.Repeat("n", 500_000)})
 	if text := log.String(); !strings.Contains(text, `"action":"CreateQueue"`) || len(text) > 4096 {
 		t.Errorf("%d bytes were logged: %.300s", len(text), text)
 	}

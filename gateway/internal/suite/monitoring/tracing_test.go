@@ -30,19 +30,19 @@ func TestTracesLinkReceivesToSends(t *testing.T) {
 		header   = "Root=1-33333333-333333333333333333333333;Parent=3333333333333333;Sampled=1"
 		body     = "a confidential body"
 	)
-	c := teststack.NewCollector(t, 0) // Only the contexts below cause traces.
-	p := teststack.Parts{Gateway: func(o *gateway.Options) { o.Tracer = c.Tracer }}
+	c := newCollector(t, 0) // Only the contexts below cause traces.
+	p := teststack.Options{Gateway: func(o *gateway.Options) { o.Tracer = c.tracer }}
 
 	// The requests run in virtual time, because a FIFO receive waits only briefly for the rest of a group.
 	var ids []string
 	var handle string
-	teststack.InBubble(t, p, func(t *testing.T, s *teststack.Stack) {
+	teststack.Run(t, p, func(t *testing.T, s *teststack.Stack) {
 		client := sqs.New(sqs.Options{
 			BaseEndpoint: &s.URL, Region: "us-east-1", HTTPClient: s.Client,
 			Credentials: credentials.NewStaticCredentialsProvider("AKID", "secret", "a session token"),
 		})
 		ctx := t.Context()
-		orders := s.Create("orders.fifo", object{"FifoQueue": "true"}) // FIFO fixes the order of the links.
+		orders := s.CreateQueue("orders.fifo", object{"FifoQueue": "true"}) // FIFO fixes the order of the links.
 		attribute := map[string]types.MessageAttributeValue{"traceparent": {DataType: aws.String("String"), StringValue: aws.String("00-" + producer + "-01")}}
 		entry := func(id string) types.SendMessageBatchRequestEntry {
 			return types.SendMessageBatchRequestEntry{Id: &id, MessageBody: aws.String(body), MessageGroupId: aws.String("g"), MessageDeduplicationId: &id}
@@ -87,7 +87,7 @@ func TestTracesLinkReceivesToSends(t *testing.T) {
 		return all
 	}
 	sending := []string{"consumer deduplicate", "topic write"}
-	for _, want := range []teststack.TracedRequest{
+	for _, want := range []tracedRequest{
 		{producer, attributes("SendMessage", "send", "messaging.message.id", ids[0]), []string{producer + " " + ids[0]}, sending},
 		{caller, attributes("SendMessageBatch", "send", "sqsgate.message.ids", ids[1]+" "+ids[2]), []string{xray + " " + ids[1]}, sending},
 		{"", attributes("ReceiveMessage", "receive", "sqsgate.message.ids", strings.Join(ids, " ")), []string{producer + " " + ids[0], xray + " " + ids[1]}, []string{"consumer receive"}},
@@ -95,14 +95,14 @@ func TestTracesLinkReceivesToSends(t *testing.T) {
 		{xray, attributes("ChangeMessageVisibility", "settle", "error.type", "ReceiptHandleIsInvalid"), nil, []string{"consumer visibility ReceiptHandleIsInvalid"}},
 	} {
 		name := want.Attributes["messaging.operation.name"] + " orders.fifo"
-		if diff := cmp.Diff(want, c.Await(name)); diff != "" {
+		if diff := cmp.Diff(want, c.await(name)); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", name, diff)
 		}
 	}
-	c.Mu.Lock()
-	defer c.Mu.Unlock()
+	c.mu.Lock()
+	defer c.mu.Unlock()
 	for _, unwanted := range []string{body, "a session token", handle, "CreateQueue"} {
-		if strings.Contains(string(c.Raw), unwanted) {
+		if strings.Contains(string(c.raw), unwanted) {
 			t.Errorf("the export contains %q", unwanted)
 		}
 	}
@@ -110,12 +110,12 @@ func TestTracesLinkReceivesToSends(t *testing.T) {
 
 func TestTracesShowWaitsForPeers(t *testing.T) {
 	t.Parallel()
-	c := teststack.NewCollector(t, 1)
-	f := (&teststack.Fleet{T: t, Tracer: c.Tracer}).Open([]string{"a", "b"})
-	orders := f.All[0].Create("orders", nil)
-	home, others := f.Home("orders")
+	c := newCollector(t, 1)
+	f := teststack.NewFleet(t, teststack.FleetOptions{TCP: true, Gateway: func(o *gateway.Options) { o.Tracer = c.tracer }}, "a", "b")
+	orders := f.All[0].CreateQueue("orders", nil)
+	home, others := f.Owner("orders")
 	others[0].Call("SendMessage", object{"QueueUrl": orders, "MessageBody": "m"})
-	if got := others[0].Messages(orders, nil); len(got) != 1 {
+	if got := others[0].Receive(orders, nil); len(got) != 1 {
 		t.Fatalf("received %v", got)
 	}
 	for name, want := range map[string][]string{
@@ -123,8 +123,21 @@ func TestTracesShowWaitsForPeers(t *testing.T) {
 		"SendMessage orders":    {"topic write"},
 		"ReceiveMessage orders": {"peer receive " + home.Name},
 	} {
-		if got := c.Await(name).Children; !slices.Equal(got, want) {
+		if got := c.await(name).Children; !slices.Equal(got, want) {
 			t.Errorf("%s has children %q, want %q", name, got, want)
 		}
+	}
+}
+
+func TestSNSPublishIsTraced(t *testing.T) {
+	t.Parallel()
+	c := newCollector(t, 1)
+	s := teststack.New(t, teststack.Options{Gateway: func(o *gateway.Options) { o.Tracer = c.tracer }})
+	topic := s.CallSNS("CreateTopic", teststack.CreateTopicParams("t")...).Text("TopicArn")
+	id := s.CallSNS("Publish", "TopicArn", topic, "Message", "m").Text("MessageId")
+	span := c.await("sns:Publish t")
+	got := []string{span.Attributes["messaging.system"], span.Attributes["messaging.operation.type"], span.Attributes["messaging.message.id"]}
+	if want := []string{"aws.sns", "send", id, "topic write"}; !slices.Equal(append(got, span.Children...), want) {
+		t.Errorf("got %+v, want %v", span, want)
 	}
 }

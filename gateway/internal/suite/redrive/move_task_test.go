@@ -24,7 +24,7 @@ func TestMoveTaskLeavesItsOwnReturns(t *testing.T) {
 	t.Parallel()
 	for _, suffix := range []string{"", ".fifo"} {
 		synctest.Test(t, func(t *testing.T) {
-			f := teststack.NewTaskFleet(t, "a")
+			f := teststack.NewFleet(t, teststack.FleetOptions{Tasks: true}, "a")
 			s := f.All[0]
 			jobs, dead := s.CreateWithDeadLetters(suffix, 1)
 			s.SendGrouped(dead, "a1", "a2", "a3", "b1")
@@ -43,7 +43,7 @@ func TestMoveTaskKeepsItsEndsThroughSplitsAndAFailover(t *testing.T) {
 	t.Parallel()
 	for _, suffix := range []string{"", ".fifo"} {
 		synctest.Test(t, func(t *testing.T) {
-			f := teststack.NewTaskFleet(t, "a", "b")
+			f := teststack.NewFleet(t, teststack.FleetOptions{Tasks: true}, "a", "b")
 			doomed, s := f.All[0], f.All[1]
 			jobs, dead := s.CreateWithDeadLetters(suffix, 2)
 			s.SendGrouped(dead, "a1", "b1", "c1", "d1")
@@ -51,14 +51,14 @@ func TestMoveTaskKeepsItsEndsThroughSplitsAndAFailover(t *testing.T) {
 			s.SendGrouped(dead, "a2", "b2", "c2", "d2")
 
 			doomed.StartMove(dead, jobs, 1)
-			teststack.ASecond()
+			teststack.SleepSecond()
 			testcheck.Must(t, f.Control.Split("/local/"+dead, 1))
 			s.SendGrouped(dead, "a3", "b3", "c3", "d3")
-			teststack.ASecond()
-			doomed.Topics.Cut()
-			defer doomed.Topics.Mend()
-			f.Lose(doomed)
-			s.WantMove(dead, "COMPLETED 8/8", teststack.ASecond)
+			teststack.SleepSecond()
+			doomed.YDBLink.Cut()
+			defer doomed.YDBLink.Mend()
+			f.Kill(doomed)
+			s.WantMove(dead, "COMPLETED 8/8", teststack.SleepSecond)
 
 			if suffix != "" {
 				f.WantStored(jobs, "a1", "a2", "b1", "b2", "c1", "c2", "d1", "d2")
@@ -77,9 +77,9 @@ func TestMoveTaskKeepsItsEndsThroughSplitsAndAFailover(t *testing.T) {
 func TestMoveTaskOfAnEarlierReleaseEnds(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		f := (&teststack.Fleet{T: t, Net: teststack.NewNetwork(), Before: func() {}}).Open(nil)
+		f := teststack.NewFleet(t, teststack.FleetOptions{})
 		f.Protocols = members.Protocols{Min: uint32(format.DefaultGroups), Max: uint32(format.DefaultGroups)}
-		s := f.WithTasks("a")
+		s := f.StartWithTasks("a")
 		jobs, dead := s.CreateWithDeadLetters("", 1)
 		s.SendGrouped(dead, "a1", "a2", "a3")
 		task, err := s.Catalog.StartTask(t.Context(), catalog.Task{
@@ -108,10 +108,10 @@ func TestMoveTaskWaitsForBlockedAndDelayedMessages(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				s := teststack.NewTaskFleet(t, "a").All[0]
+				s := teststack.NewFleet(t, teststack.FleetOptions{Tasks: true}, "a").All[0]
 				jobs, dead := s.CreateWithDeadLetters(tt.suffix, 1, "DelaySeconds", tt.delay)
 				s.SendGrouped(dead, "a1")
-				s.Messages(dead, object{"VisibilityTimeout": 15, "WaitTimeSeconds": 1})
+				s.Receive(dead, object{"VisibilityTimeout": 15, "WaitTimeSeconds": 1})
 				s.SendGrouped(dead, "a2", "b1")
 
 				handle := s.StartMove(dead, jobs, 0)
@@ -122,7 +122,7 @@ func TestMoveTaskWaitsForBlockedAndDelayedMessages(t *testing.T) {
 				if tt.cancel {
 					s.Call("CancelMessageMoveTask", object{"TaskHandle": handle})
 				}
-				s.WantMove(dead, tt.end, teststack.ASecond)
+				s.WantMove(dead, tt.end, teststack.SleepSecond)
 			})
 		})
 	}
@@ -132,17 +132,17 @@ func TestMoveTaskKeepsAGroupBehindARejectedMessage(t *testing.T) {
 	t.Parallel()
 	for _, rate := range []int{0, 1} {
 		synctest.Test(t, func(t *testing.T) {
-			f := teststack.NewTaskFleet(t, "a")
+			f := teststack.NewFleet(t, teststack.FleetOptions{Tasks: true}, "a")
 			s := f.All[0]
 			jobs, dead := s.CreateWithDeadLetters(".fifo", 1)
 			s.LimitCodecs("/local/"+jobs, codec.Raw)
 			s.SendGrouped(dead, "a1", "a2!", "b1", "a3", "b2")
 
 			s.StartMove(dead, jobs, rate)
-			s.WantMove(dead, "FAILED 3/5", teststack.ASecond)
+			s.WantMove(dead, "FAILED 3/5", teststack.SleepSecond)
 
 			f.WantStored(jobs, "a1", "b1", "b2")
-			if left := s.TakeAll(dead); fmt.Sprint(left) != "[a2! a3]" {
+			if left := s.DrainNow(dead); fmt.Sprint(left) != "[a2! a3]" {
 				t.Errorf("the source has %q", left)
 			}
 		})
@@ -152,7 +152,7 @@ func TestMoveTaskKeepsAGroupBehindARejectedMessage(t *testing.T) {
 func TestMoveTaskAwaitsDelayedMessagesAfterARejection(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		f := teststack.NewTaskFleet(t, "a")
+		f := teststack.NewFleet(t, teststack.FleetOptions{Tasks: true}, "a")
 		s := f.All[0]
 		jobs, dead := s.CreateWithDeadLetters("", 1)
 		s.LimitCodecs("/local/"+jobs, codec.Raw)
@@ -160,7 +160,7 @@ func TestMoveTaskAwaitsDelayedMessagesAfterARejection(t *testing.T) {
 		s.Call("SendMessage", object{"QueueUrl": dead, "MessageBody": "late", "DelaySeconds": 45})
 
 		s.StartMove(dead, jobs, 0)
-		s.WantMove(dead, "FAILED 2/3", teststack.ASecond)
+		s.WantMove(dead, "FAILED 2/3", teststack.SleepSecond)
 		f.WantStored(jobs, "a1", "late")
 	})
 }
@@ -168,16 +168,16 @@ func TestMoveTaskAwaitsDelayedMessagesAfterARejection(t *testing.T) {
 func TestMoveTaskKeepsAGroupBehindAMessageWithoutASource(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		s := teststack.NewTaskFleet(t, "a").All[0]
+		s := teststack.NewFleet(t, teststack.FleetOptions{Tasks: true}, "a").All[0]
 		jobs, dead := s.CreateWithDeadLetters(".fifo", 1)
 		s.SendGrouped(dead, "a1")
 		s.SendGrouped(jobs, "a2", "b1", "a3", "b2")
 		s.FailAll(jobs)
 
 		s.StartMove(dead, "", 0)
-		s.WantMove(dead, "FAILED 2/5", teststack.ASecond)
+		s.WantMove(dead, "FAILED 2/5", teststack.SleepSecond)
 
-		if moved, left := s.TakeAll(jobs), s.TakeAll(dead); fmt.Sprint(moved, left) != "[b1 b2] [a1 a2 a3]" {
+		if moved, left := s.DrainNow(jobs), s.DrainNow(dead); fmt.Sprint(moved, left) != "[b1 b2] [a1 a2 a3]" {
 			t.Errorf("moved %q and left %q", moved, left)
 		}
 	})
@@ -186,7 +186,7 @@ func TestMoveTaskKeepsAGroupBehindAMessageWithoutASource(t *testing.T) {
 func TestRedriveKeepsAGroupBehindARejectedMessage(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		f := teststack.NewTaskFleet(t, "a")
+		f := teststack.NewFleet(t, teststack.FleetOptions{Tasks: true}, "a")
 		s := f.All[0]
 		jobs, dead := s.CreateWithDeadLetters(".fifo", 1)
 		s.LimitCodecs("/local/"+jobs, codec.Raw)
@@ -194,7 +194,7 @@ func TestRedriveKeepsAGroupBehindARejectedMessage(t *testing.T) {
 		testcheck.Must(t, f.Control.Split("/local/"+dead, 0))
 		s.SendGrouped(dead, "a4", "b2")
 
-		w := s.AdminCall(admin.Options{}, http.MethodPost, dead+"/messages/redrive?all=true&to="+jobs)
+		w := s.AdminDo(admin.Options{}, http.MethodPost, dead+"/messages/redrive?all=true&to="+jobs)
 		var failure admin.Failure
 		testcheck.Must(t, json.Unmarshal(w.Body.Bytes(), &failure))
 		if w.Code != http.StatusConflict || failure.Changed != 3 || failure.Result == nil {
@@ -210,7 +210,7 @@ func TestRedriveKeepsAGroupBehindARejectedMessage(t *testing.T) {
 func TestRedriveLeavesItsOwnReturns(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		f := teststack.NewTaskFleet(t, "a")
+		f := teststack.NewFleet(t, teststack.FleetOptions{Tasks: true}, "a")
 		s := f.All[0]
 		jobs, dead := s.CreateWithDeadLetters("", 1)
 		s.SendGrouped(dead, "a1", "a2", "a3")
@@ -225,14 +225,14 @@ func TestRedriveLeavesItsOwnReturns(t *testing.T) {
 func TestFailedReplayCountsWhatItHasSent(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		f := teststack.NewTaskFleet(t, "a")
+		f := teststack.NewFleet(t, teststack.FleetOptions{Tasks: true}, "a")
 		s := f.All[0]
 		jobs, dead := s.CreateWithDeadLetters(".fifo", 1)
 		s.LimitCodecs("/local/"+jobs, codec.Raw)
 		s.SendGrouped(dead, "a1", "a2!", "a3", "b1", "c1", "d1")
-		s.TakeAll(dead)
+		s.DrainNow(dead)
 
-		s.AdminChange(http.MethodPost, dead+"/replays?all=true&to="+jobs, new(admin.Replay))
+		s.AdminCall(http.MethodPost, dead+"/replays?all=true&to="+jobs, new(admin.Replay))
 		r := s.AwaitReplay(dead)
 
 		stored := f.StoredBodies("/local/" + jobs)
@@ -246,7 +246,7 @@ func TestFailedReplayCountsWhatItHasSent(t *testing.T) {
 func TestConcurrentMoveTasksKeepToTheirQueues(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		f := teststack.NewTaskFleet(t, "a")
+		f := teststack.NewFleet(t, teststack.FleetOptions{Tasks: true}, "a")
 		s := f.All[0]
 		slowJobs, slow := s.CreateWithDeadLetters("-slow", 2)
 		fastJobs, fast := s.CreateWithDeadLetters("-fast.fifo", 2)
@@ -255,11 +255,11 @@ func TestConcurrentMoveTasksKeepToTheirQueues(t *testing.T) {
 
 		s.StartMove(slow, slowJobs, 1)
 		s.StartMove(fast, fastJobs, 0)
-		s.WantMove(fast, "COMPLETED 3/3", teststack.ASecond)
+		s.WantMove(fast, "COMPLETED 3/3", teststack.SleepSecond)
 		if got := s.MoveState(slow); !strings.HasPrefix(got, "RUNNING") {
 			t.Errorf("the slow task is %s, want it to be running", got)
 		}
-		s.WantMove(slow, "COMPLETED 8/8", teststack.ASecond)
+		s.WantMove(slow, "COMPLETED 8/8", teststack.SleepSecond)
 
 		f.WantStored(slowJobs, "a1", "a2", "a3", "a4", "a5", "a6", "b1", "b2")
 		f.WantStored(fastJobs, "c1", "e1", "e2")
@@ -271,18 +271,18 @@ func TestEachDeadLetterReturnsToItsOwnSource(t *testing.T) {
 	for name, redrive := range map[string]func(s *teststack.FleetMember){
 		"move task": func(s *teststack.FleetMember) {
 			s.StartMove("dead", "", 0)
-			s.WantMove("dead", "COMPLETED 5/5", teststack.ASecond)
+			s.WantMove("dead", "COMPLETED 5/5", teststack.SleepSecond)
 		},
 		"admin API": func(s *teststack.FleetMember) {
-			s.AdminChange(http.MethodPost, "dead/messages/redrive?all=true", new(admin.EditResult))
+			s.AdminCall(http.MethodPost, "dead/messages/redrive?all=true", new(admin.EditResult))
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				f := teststack.NewTaskFleet(t, "a")
+				f := teststack.NewFleet(t, teststack.FleetOptions{Tasks: true}, "a")
 				s := f.All[0]
 				jobs, dead := s.CreateWithDeadLetters("", 2)
-				s.Create("mails", object{"RedrivePolicy": teststack.RedrivePolicy(dead, 1)})
+				s.CreateQueue("mails", object{"RedrivePolicy": teststack.RedrivePolicy(dead, 1)})
 				for _, m := range []struct{ queue, body string }{{jobs, "a1"}, {"mails", "a2"}, {"mails", "b1"}, {jobs, "b2"}, {jobs, "a3"}} {
 					s.SendGrouped(m.queue, m.body)
 					s.FailAll(m.queue)
@@ -291,7 +291,7 @@ func TestEachDeadLetterReturnsToItsOwnSource(t *testing.T) {
 				redrive(s)
 
 				for queue, want := range map[string][]string{jobs: {"a1", "a3", "b2"}, "mails": {"a2", "b1"}} {
-					if got := slices.Sorted(slices.Values(s.TakeAll(queue))); !slices.Equal(got, want) {
+					if got := slices.Sorted(slices.Values(s.DrainNow(queue))); !slices.Equal(got, want) {
 						t.Errorf("%s has %v, want %v", queue, got, want)
 					}
 				}

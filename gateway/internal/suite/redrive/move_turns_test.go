@@ -13,11 +13,11 @@ func TestRejectionPassesTheTurnOfAMove(t *testing.T) {
 	t.Parallel()
 	for shards := 1; shards <= 2; shards++ {
 		synctest.Test(t, func(t *testing.T) {
-			s := teststack.NewTaskFleet(t, "a", "b").All[0]
+			s := teststack.NewFleet(t, teststack.FleetOptions{Tasks: true}, "a", "b").All[0]
 			jobs, dead := s.CreateWithDeadLetters(".fifo", shards, "YdbMinActivePartitions", "2")
-			s.SendTo(dead, 0, 2, "without a source")
-			s.SendTo(jobs, 1, 2, "first")
-			s.SendTo(jobs, 1, 2, "second")
+			s.SendToShard(dead, 0, 2, "without a source")
+			s.SendToShard(jobs, 1, 2, "first")
+			s.SendToShard(jobs, 1, 2, "second")
 			s.FailAll(jobs)
 			ends, _, err := s.Server.EndOffsets(t.Context(), dead)
 			testcheck.Must(t, err)

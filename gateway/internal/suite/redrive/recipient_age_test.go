@@ -12,31 +12,31 @@ import (
 // A Topic API writer can claim any send time. A queue that is younger than the message must still get its copy.
 func TestClaimedSendTimeDoesNotHideACopyFromAYoungerQueue(t *testing.T) {
 	t.Parallel()
-	teststack.WithNeighbors(t, teststack.Parts{}, "", func(t *testing.T, s *teststack.Neighbors) {
+	withNeighbors(t, teststack.Options{}, "", func(t *testing.T, s *neighbors) {
 		const younger = "orders@v2"
 		record, err := codec.Encode(&codec.Message{Body: []byte("m"), DelaySeconds: -1, SentMillis: time.Now().Add(time.Hour).UnixMilli()})
 		testcheck.Must(t, err)
-		s.Write(teststack.OrdersTopic, 0, "program", record)
-		s.FailAll(s.Billing)
+		s.WriteRecords("/local/orders", 0, "program", record)
+		s.FailAll(s.billing)
 
 		testcheck.Elapse(2 * time.Second)
-		s.Create(younger, nil)
+		s.CreateQueue(younger, nil)
 		s.Drain(younger)
 
-		s.MoveOne("")
-		s.WantBodies(younger, "m")
+		s.moveOne("")
+		s.WantDrained(younger, "m")
 	})
 }
 
 func TestSNSTopicYoungerThanTheOriginalPublishesItsCopy(t *testing.T) {
 	t.Parallel()
-	teststack.WithNeighbors(t, teststack.Parts{}, "", func(_ *testing.T, s *teststack.Neighbors) {
-		s.Poison("paid")
+	withNeighbors(t, teststack.Options{}, "", func(_ *testing.T, s *neighbors) {
+		s.poison("paid")
 		testcheck.Elapse(2 * time.Second)
-		s.Create("audit", nil)
-		s.SubscribeRaw(s.FanOut("events", teststack.Settings{"YdbTopic": s.Orders}), "audit")
+		s.CreateQueue("audit", nil)
+		s.SubscribeRaw(s.CreateSNSTopic("events", teststack.Attributes{"YdbTopic": s.orders}), "audit")
 
-		s.MoveOne("")
-		s.WantBodies("audit", "paid")
+		s.moveOne("")
+		s.WantDrained("audit", "paid")
 	})
 }

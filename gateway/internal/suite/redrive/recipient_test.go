@@ -13,7 +13,7 @@ import (
 	"sqsgate/internal/testsize"
 )
 
-func depthOf(s *teststack.Neighbors, queue string) consumer.Depth {
+func depthOf(s *neighbors, queue string) consumer.Depth {
 	s.T.Helper()
 	q, _ := s.Catalog.Look(queue)
 	depth, err := s.Server.Console().Depth(s.T.Context(), &q)
@@ -24,25 +24,25 @@ func depthOf(s *teststack.Neighbors, queue string) consumer.Depth {
 func TestCopiesReachOnlyTheirOwnQueue(t *testing.T) {
 	t.Parallel()
 	for _, suffix := range []string{"", ".fifo"} {
-		teststack.WithNeighbors(t, teststack.Parts{}, suffix, func(t *testing.T, s *teststack.Neighbors) {
+		withNeighbors(t, teststack.Options{}, suffix, func(t *testing.T, s *neighbors) {
 			audit := "audit" + suffix
-			s.Create(audit, teststack.Sharded(audit, 1))
-			s.SubscribeRaw(s.FanOut("events"+suffix, teststack.Settings{"YdbTopic": s.Orders}), audit)
-			s.Poison("paid")
+			s.CreateQueue(audit, teststack.Sharded(audit, 1))
+			s.SubscribeRaw(s.CreateSNSTopic("events"+suffix, teststack.Attributes{"YdbTopic": s.orders}), audit)
+			s.poison("paid")
 
-			s.MoveOne("")
-			s.FailAll(s.Billing)
-			s.MoveOne(s.Billing)
-			s.FailAll(s.Billing)
-			s.WantEdit(s.Dead, "redrive?all=true", admin.EditResult{Matched: 1, Changed: 1})
-			s.WantBodies(s.Billing, "paid")
-			s.Replay(s.Billing, "all=true", 1)
-			s.WantBodies(s.Billing, "paid")
+			s.moveOne("")
+			s.FailAll(s.billing)
+			s.moveOne(s.billing)
+			s.FailAll(s.billing)
+			s.WantEdit(s.dead, "redrive?all=true", admin.EditResult{Matched: 1, Changed: 1})
+			s.WantDrained(s.billing, "paid")
+			s.replay(s.billing, "all=true", 1)
+			s.WantDrained(s.billing, "paid")
 
-			s.WantBodies(s.Orders)
-			s.WantBodies(audit, "paid")
-			s.WantFound(s.Orders, "state=deleted", "paid")
-			if lines := s.TaskLog.Lines("other consumers"); len(lines) > 0 {
+			s.WantDrained(s.orders)
+			s.WantDrained(audit, "paid")
+			s.WantFound(s.orders, "state=deleted", "paid")
+			if lines := s.taskLog.Lines("other consumers"); len(lines) > 0 {
 				t.Errorf("the tasks have logged %q", lines)
 			}
 		})
@@ -51,87 +51,87 @@ func TestCopiesReachOnlyTheirOwnQueue(t *testing.T) {
 
 func TestOtherMovesReachEveryQueue(t *testing.T) {
 	t.Parallel()
-	teststack.WithNeighbors(t, teststack.Parts{}, "", func(_ *testing.T, s *teststack.Neighbors) {
-		s.Poison("paid")
-		s.MoveOne(s.Orders)
-		s.SendGrouped(s.Dead, "new")
-		s.MoveOne(s.Billing)
-		s.Replay(s.Orders, "all=true&to="+s.Billing, 1)
+	withNeighbors(t, teststack.Options{}, "", func(_ *testing.T, s *neighbors) {
+		s.poison("paid")
+		s.moveOne(s.orders)
+		s.SendGrouped(s.dead, "new")
+		s.moveOne(s.billing)
+		s.replay(s.orders, "all=true&to="+s.billing, 1)
 
-		s.WantFound(s.Orders, "", "paid", "new", "paid")
-		s.WantFound(s.Billing, "", "paid", "new", "paid")
+		s.WantFound(s.orders, "", "paid", "new", "paid")
+		s.WantFound(s.billing, "", "paid", "new", "paid")
 	})
 }
 
 func TestCopiesToAllQueues(t *testing.T) {
 	t.Parallel()
-	p := teststack.Parts{Consumer: func(o *consumer.Options) { o.CopiesToAllQueues = true }}
-	teststack.WithNeighbors(t, p, "", func(_ *testing.T, s *teststack.Neighbors) {
-		s.Poison("paid")
-		s.WantRedriveWarnings("", "also reach the queue orders.")
-		s.MoveOne("")
-		s.WantBodies(s.Billing, "paid")
-		s.Replay(s.Billing, "all=true", 1)
+	p := teststack.Options{Consumer: func(o *consumer.Options) { o.CopiesToAllQueues = true }}
+	withNeighbors(t, p, "", func(_ *testing.T, s *neighbors) {
+		s.poison("paid")
+		s.wantRedriveWarnings("", "also reach the queue orders.")
+		s.moveOne("")
+		s.WantDrained(s.billing, "paid")
+		s.replay(s.billing, "all=true", 1)
 
-		s.WantBodies(s.Orders, "paid", "paid")
+		s.WantDrained(s.orders, "paid", "paid")
 	})
 }
 
 func TestYoungerAndRecreatedQueuesGetTheCopy(t *testing.T) {
 	t.Parallel()
-	teststack.WithNeighbors(t, teststack.Parts{}, "", func(_ *testing.T, s *teststack.Neighbors) {
+	withNeighbors(t, teststack.Options{}, "", func(_ *testing.T, s *neighbors) {
 		const younger = "orders@v2"
-		s.Poison("old")
-		s.Call("DeleteQueue", object{"QueueUrl": s.Billing})
-		s.CreateBilling()
-		s.Create(younger, nil)
-		s.SendGrouped(s.Orders, "new")
-		for _, queue := range []string{s.Orders, s.Billing, younger} {
+		s.poison("old")
+		s.Call("DeleteQueue", object{"QueueUrl": s.billing})
+		s.createBilling()
+		s.CreateQueue(younger, nil)
+		s.SendGrouped(s.orders, "new")
+		for _, queue := range []string{s.orders, s.billing, younger} {
 			s.Drain(queue)
 		}
 
-		s.MoveOne("")
-		s.WantBodies(s.Billing, "old")
-		s.WantBodies(younger, "old")
-		s.WantBodies(s.Orders)
+		s.moveOne("")
+		s.WantDrained(s.billing, "old")
+		s.WantDrained(younger, "old")
+		s.WantDrained(s.orders)
 
-		s.Replay(s.Orders, "all=true", 2)
-		s.WantBodies(younger, "old")
+		s.replay(s.orders, "all=true", 2)
+		s.WantDrained(younger, "old")
 	})
 }
 
 func TestCopyInDoubtReachesEveryQueue(t *testing.T) {
 	t.Parallel()
-	teststack.WithNeighbors(t, teststack.Parts{}, "", func(_ *testing.T, s *teststack.Neighbors) {
-		s.Poison("paid")
-		s.MoveOne("")
-		s.WantBodies(s.Billing, "paid")
+	withNeighbors(t, teststack.Options{}, "", func(_ *testing.T, s *neighbors) {
+		s.poison("paid")
+		s.moveOne("")
+		s.WantDrained(s.billing, "paid")
 
 		mirrored := codec.Record{Codec: codec.Raw, Data: []byte("mirrored")}
-		for _, stored := range s.Read(teststack.OrdersTopic, 0)[1].Metadata {
+		for _, stored := range s.ReadRecords("/local/orders", 0)[1].Metadata {
 			mirrored.Metadata = append(mirrored.Metadata, codec.Item{Key: stored.GetKey(), Value: stored.GetValue()})
 		}
 		full := teststack.TextRecord("full", "k", strings.Repeat("x", 4090))
-		s.Write(teststack.OrdersTopic, 0, "program", mirrored, full)
-		s.Drain(s.Billing)
-		s.Replay(s.Billing, "contains=full", 1)
+		s.WriteRecords("/local/orders", 0, "program", mirrored, full)
+		s.Drain(s.billing)
+		s.replay(s.billing, "contains=full", 1)
 
-		s.WantBodies(s.Billing, "full")
-		s.WantFound(s.Orders, "", "mirrored", "full", "full")
+		s.WantDrained(s.billing, "full")
+		s.WantFound(s.orders, "", "mirrored", "full", "full")
 	})
 }
 
 func TestClosedQueueNeitherCountsNorListsCopies(t *testing.T) {
 	t.Parallel()
-	teststack.WithNeighbors(t, teststack.Parts{}, "", func(t *testing.T, s *teststack.Neighbors) {
-		s.SendGrouped(s.Orders, "paid")
+	withNeighbors(t, teststack.Options{}, "", func(t *testing.T, s *neighbors) {
+		s.SendGrouped(s.orders, "paid")
 
 		// The first count reads the journal, and the second one only the new records.
 		for i := range 2 {
-			s.FailAll(s.Billing)
-			s.MoveOne("")
-			s.WantFound(s.Orders, "", "paid")
-			if got := depthOf(s, s.Orders).Counts; got != (consumer.Counts{Visible: 1}) {
+			s.FailAll(s.billing)
+			s.moveOne("")
+			s.WantFound(s.orders, "", "paid")
+			if got := depthOf(s, s.orders).Counts; got != (consumer.Counts{Visible: 1}) {
 				t.Errorf("count %d is %+v", i, got)
 			}
 		}
@@ -149,27 +149,27 @@ func TestClosedQueueReadsOnlySomeOfManyCopies(t *testing.T) {
 func countManyCopies(t *testing.T, readQuota bool, bytes int) {
 	const size, unread = 512 << 10, 2
 	count := bytes/size + unread
-	p := teststack.Parts{Consumer: func(o *consumer.Options) {
+	p := teststack.Options{Consumer: func(o *consumer.Options) {
 		o.IdleAfter = time.Minute
 		o.ReadQuota = readQuota
 	}}
 
-	teststack.WithNeighbors(t, p, "", func(t *testing.T, s *teststack.Neighbors) {
-		s.Write(teststack.OrdersTopic, 0, "program", teststack.Numbered(0, count, size)...)
-		s.Drain(s.Orders)
-		s.Drain(s.Billing)
+	withNeighbors(t, p, "", func(t *testing.T, s *neighbors) {
+		s.WriteRecords("/local/orders", 0, "program", teststack.NumberedRecords(0, count, size)...)
+		s.Drain(s.orders)
+		s.Drain(s.billing)
 		testcheck.Elapse(3 * time.Minute)
-		s.Replay(s.Billing, "all=true", int64(count))
+		s.replay(s.billing, "all=true", int64(count))
 
 		// New settings void the summary that the queue has left.
-		_, err := s.Catalog.SetAttributes(t.Context(), s.Orders, teststack.Settings{"DelaySeconds": "1"})
+		_, err := s.Catalog.SetAttributes(t.Context(), s.orders, teststack.Attributes{"DelaySeconds": "1"})
 		testcheck.Must(t, err)
-		if got := depthOf(s, s.Orders); got.Visible != unread || got.Oldest.IsZero() {
+		if got := depthOf(s, s.orders); got.Visible != unread || got.Oldest.IsZero() {
 			t.Errorf("the depth is %+v, want %d unread copies and an age", got, unread)
 		}
 
-		s.WantBodies(s.Orders)
-		if got := depthOf(s, s.Orders).Counts; got != (consumer.Counts{}) {
+		s.WantDrained(s.orders)
+		if got := depthOf(s, s.orders).Counts; got != (consumer.Counts{}) {
 			t.Errorf("the open queue counts %+v", got)
 		}
 	})
@@ -177,20 +177,20 @@ func countManyCopies(t *testing.T, readQuota bool, bytes int) {
 
 func TestConfinedTaskSparesTheOtherQueues(t *testing.T) {
 	t.Parallel()
-	teststack.RunningTasks(t, teststack.WithPolicies(t, "enforce"), new(testcheck.Log), func(t *testing.T, s *teststack.Stack) {
+	teststack.RunWithTasks(t, teststack.WithPolicies(t, "enforce"), new(testcheck.Log), func(t *testing.T, s *teststack.Stack) {
 		const billing = "orders@billing"
-		s.Store("dead", teststack.StatementOf("Allow", teststack.Guest, "sqs:*"))
-		s.Store("orders")
-		s.Store(billing, teststack.StatementOf("Allow", teststack.Guest, "sqs:*"))
-		s.WantAs("ADMIN", "SetQueueAttributes", teststack.ChangeOf(billing, teststack.RedriveTo("dead")), "200")
-		s.WantAs("ADMIN", "SendMessage", teststack.SendTo("orders"), "200")
+		s.StoreQueue("dead", teststack.Statement("Allow", teststack.GuestPrincipal, "sqs:*"))
+		s.StoreQueue("orders")
+		s.StoreQueue(billing, teststack.Statement("Allow", teststack.GuestPrincipal, "sqs:*"))
+		s.WantAs("ADMIN", "SetQueueAttributes", teststack.SetAttributesParams(billing, teststack.RedriveTo("dead")), "200")
+		s.WantAs("ADMIN", "SendMessage", teststack.SendParams("orders"), "200")
 		s.WantEdit(billing, "redrive?all=true&to=dead", admin.EditResult{Matched: 1, Changed: 1})
 
 		// The copy can still reach other consumers, so the rights on its own queue are not enough.
-		task := object{"SourceArn": teststack.QueuePrefix + "dead"}
+		task := object{"SourceArn": teststack.QueueARNPrefix + "dead"}
 		s.WantAs("GUEST", "StartMessageMoveTask", task, "403")
 		s.WantAs("ADMIN", "StartMessageMoveTask", task, "200")
-		s.WantMove("dead", "COMPLETED 1/1", teststack.ASecond)
+		s.WantMove("dead", "COMPLETED 1/1", teststack.SleepSecond)
 
 		if !s.Catalog.Tasks("dead")[0].Confined {
 			t.Error("the task is not confined")

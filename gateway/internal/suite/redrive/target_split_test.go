@@ -54,7 +54,7 @@ func groupOfBody(body string) string {
 
 // fillSource creates the source queue with its messages. more holds names and values of further attributes.
 func fillSource(s *teststack.Stack, more ...string) (queueURL string) {
-	queueURL = s.Create(transferSource, teststack.Sharded(transferSource, 1, more...))
+	queueURL = s.CreateQueue(transferSource, teststack.Sharded(transferSource, 1, more...))
 	for _, body := range transferBodies() {
 		s.Call("SendMessage", object{"QueueUrl": queueURL, "MessageBody": body, "MessageGroupId": groupOfBody(body)})
 	}
@@ -63,33 +63,33 @@ func fillSource(s *teststack.Stack, more ...string) (queueURL string) {
 
 func beginDeadLetters(s *teststack.Stack) func(*teststack.Stack) {
 	source := fillSource(s, "RedrivePolicy", teststack.RedrivePolicy(transferTarget, 1))
-	return func(s *teststack.Stack) { s.Messages(source, object{"VisibilityTimeout": 0, "WaitTimeSeconds": 0}) }
+	return func(s *teststack.Stack) { s.Receive(source, object{"VisibilityTimeout": 0, "WaitTimeSeconds": 0}) }
 }
 
 func beginMoveTask(s *teststack.Stack) func(*teststack.Stack) {
 	fillSource(s)
-	s.Create("origin.fifo", teststack.Sharded("origin.fifo", 1, "RedrivePolicy", teststack.RedrivePolicy(transferSource, 1)))
+	s.CreateQueue("origin.fifo", teststack.Sharded("origin.fifo", 1, "RedrivePolicy", teststack.RedrivePolicy(transferSource, 1)))
 	s.Call("StartMessageMoveTask", object{
-		"SourceArn": teststack.SimQueuePrefix + transferSource, "DestinationArn": teststack.SimQueuePrefix + transferTarget, "MaxNumberOfMessagesPerSecond": 10,
+		"SourceArn": teststack.QueueARNPrefix + transferSource, "DestinationArn": teststack.QueueARNPrefix + transferTarget, "MaxNumberOfMessagesPerSecond": 10,
 	})
 	return func(*teststack.Stack) {}
 }
 
 func beginReplay(s *teststack.Stack) func(*teststack.Stack) {
-	s.TakeAll(fillSource(s))
-	s.AdminChange(http.MethodPost, transferSource+"/replays?all=true&rate=10&to="+transferTarget, new(admin.Replay))
+	s.DrainNow(fillSource(s))
+	s.AdminCall(http.MethodPost, transferSource+"/replays?all=true&rate=10&to="+transferTarget, new(admin.Replay))
 	return func(*teststack.Stack) {}
 }
 
 func beginDeliveries(s *teststack.Stack) func(*teststack.Stack) {
-	topic := s.FanOut("t.fifo", nil)
+	topic := s.CreateSNSTopic("t.fifo", nil)
 	s.SubscribeRaw(topic, transferTarget)
 	unpublished := transferBodies()
 	return func(s *teststack.Stack) {
 		batch := unpublished[:min(len(unpublished), transferGroups)]
 		unpublished = unpublished[len(batch):]
 		for _, body := range batch {
-			s.SNS("Publish", "TopicArn", teststack.TopicPrefix+topic.Name, "Message", body, "MessageGroupId", groupOfBody(body), "MessageDeduplicationId", body)
+			s.CallSNS("Publish", "TopicArn", teststack.TopicARNPrefix+topic.Name, "Message", body, "MessageGroupId", groupOfBody(body), "MessageDeduplicationId", body)
 		}
 	}
 }
@@ -126,12 +126,12 @@ type splitFailover struct {
 
 func (c splitFailover) run(t *testing.T, tr transfer) {
 	const path = "/local/" + transferTarget
-	f := (&teststack.Fleet{T: t, Net: teststack.NewNetwork(), Before: func() {}, Log: new(testcheck.Log)}).Open(nil)
+	f := teststack.NewFleet(t, teststack.FleetOptions{Log: new(testcheck.Log)})
 	f.Protocols = members.Protocols{Min: uint32(tr.level), Max: uint32(tr.level)}
-	f.All = []*teststack.FleetMember{f.WithTasks("a"), f.WithTasks("b")}
-	f.Agree()
+	f.All = []*teststack.FleetMember{f.StartWithTasks("a"), f.StartWithTasks("b")}
+	f.AwaitMembers()
 	first := f.All[0].Stack
-	target := first.Create(transferTarget, teststack.Sharded(transferTarget, c.shards))
+	target := first.CreateQueue(transferTarget, teststack.Sharded(transferTarget, c.shards))
 
 	acknowledge := f.Control.Intercept(teststack.DropAcks(path))
 	proceed := tr.begin(first)
@@ -143,7 +143,7 @@ func (c splitFailover) run(t *testing.T, tr transfer) {
 		testcheck.Elapse(100 * time.Millisecond)
 	}
 	writer, successor := f.All[0], f.All[1]
-	if writer.Topics.Sessions("StreamWrite")[path] == 0 {
+	if writer.YDBLink.Sessions("StreamWrite")[path] == 0 {
 		writer, successor = successor, writer
 	}
 	if c.forgets {
@@ -152,9 +152,9 @@ func (c splitFailover) run(t *testing.T, tr transfer) {
 	resume := suspend(f, writer, successor)
 	defer resume()
 	if !c.resumes {
-		writer.Topics.Cut()
-		defer writer.Topics.Mend()
-		f.Lose(writer)
+		writer.YDBLink.Cut()
+		defer writer.YDBLink.Mend()
+		f.Kill(writer)
 	}
 	testcheck.Elapse(time.Millisecond)
 	inParents := len(f.StoredBodies(path))
@@ -173,12 +173,12 @@ func (c splitFailover) run(t *testing.T, tr transfer) {
 	if stored := len(f.StoredBodies(path)); stored != len(want) || inParents == len(want) {
 		t.Errorf("the target has stored %d of %d messages, and %d of them before its split", stored, len(want), inParents)
 	}
-	wantSameGroups(t, successor.TakeAll(target), want)
+	wantSameGroups(t, successor.DrainNow(target), want)
 }
 
 // suspend holds the links of a gateway to the topic server and to another gateway.
 func suspend(f *teststack.Fleet, m, other *teststack.FleetMember) (resume func()) {
-	opens := []func(){m.Topics.Hold(), f.Net.Way(m.Name, other.Name).Hold(), f.Net.Way(other.Name, m.Name).Hold()}
+	opens := []func(){m.YDBLink.Hold(), f.Net.Link(m.Name, other.Name).Hold(), f.Net.Link(other.Name, m.Name).Hold()}
 	return func() {
 		for _, open := range opens {
 			open()

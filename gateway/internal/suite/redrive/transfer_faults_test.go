@@ -27,24 +27,24 @@ func TestTransferInDoubtOutlastsOutages(t *testing.T) {
 	for _, tr := range transfers {
 		t.Run(tr.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				f := (&teststack.Fleet{T: t, Net: teststack.NewNetwork(), Before: func() {}, Log: new(testcheck.Log)}).Open(nil)
+				f := teststack.NewFleet(t, teststack.FleetOptions{Log: new(testcheck.Log)})
 				f.Protocols = members.Protocols{Min: uint32(tr.level), Max: uint32(tr.level)}
-				s := f.WithTasks("a").Stack
-				s.Create(transferTarget, teststack.Sharded(transferTarget, 1))
+				s := f.StartWithTasks("a").Stack
+				s.CreateQueue(transferTarget, teststack.Sharded(transferTarget, 1))
 
 				mend := f.Control.Intercept(teststack.DropAcks(path))
 				proceed := tr.begin(s)
 				awaitStored := func(count int) {
 					testcheck.Eventually(t, 2*time.Minute, "the target stores the messages", func() bool {
 						proceed(s)
-						teststack.ASecond()
+						teststack.SleepSecond()
 						return len(f.StoredBodies(path)) >= count
 					})
 				}
 				awaitStored(1)
 
 				for i, method := range []string{"", "StreamRead"} {
-					next := f.Control.Intercept(teststack.Failing(method, path))
+					next := f.Control.Intercept(teststack.FailCalls(method, path))
 					mend()
 					mend = next
 					if i == 0 {
@@ -79,24 +79,24 @@ func wantSameGroups(t *testing.T, got, want []string) {
 func TestReplaySendsItsPreviewDespiteFailedReads(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		f := teststack.NewTaskFleet(t, "a")
+		f := teststack.NewFleet(t, teststack.FleetOptions{Tasks: true}, "a")
 		s := f.All[0]
 		jobs, dead := s.CreateWithDeadLetters("", 1)
 		s.SendGrouped(dead, "a1")
-		s.TakeAll(dead)
+		s.DrainNow(dead)
 		s.SendGrouped(dead, "a2")
-		later := s.Messages(dead, nil)[0]
+		later := s.Receive(dead, nil)[0]
 		s.SendGrouped(dead, "a3")
-		s.TakeAll(dead)
+		s.DrainNow(dead)
 
 		query := "all=true&to=" + jobs
 		preview := s.PreviewReplay(dead, query)
 		s.Call("DeleteMessage", object{"QueueUrl": dead, "ReceiptHandle": later["ReceiptHandle"]})
 		testcheck.Elapse(30 * time.Second)
 		defer f.Control.Intercept(teststack.FailEachReadInTurn("/local/" + dead))()
-		s.AdminChange(http.MethodPost, dead+"/replays?"+query+"&plan="+url.QueryEscape(preview.Plan), new(admin.Replay))
+		s.AdminCall(http.MethodPost, dead+"/replays?"+query+"&plan="+url.QueryEscape(preview.Plan), new(admin.Replay))
 
-		s.WantMove(dead, "COMPLETED 2/2", teststack.ASecond)
+		s.WantMove(dead, "COMPLETED 2/2", teststack.SleepSecond)
 		f.WantStored(jobs, "a1", "a3")
 	})
 }
@@ -114,22 +114,22 @@ func TestTransferInDoubtSurvivesAFailover(t *testing.T) {
 func TestDeduplicationDropsNoReplay(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		f := teststack.NewTaskFleet(t, "a")
+		f := teststack.NewFleet(t, teststack.FleetOptions{Tasks: true}, "a")
 		s := f.All[0]
 		jobs, dead := s.CreateWithDeadLetters(".fifo", 1)
 		s.SendGrouped(dead, "a1", "a2", "a3")
-		s.TakeAll(dead)
+		s.DrainNow(dead)
 		defer f.Control.Intercept(teststack.FailEachReadInTurn("/local/" + dead))()
 
 		for range 2 {
-			s.AdminChange(http.MethodPost, dead+"/replays?all=true&rate=1&to="+jobs, new(admin.Replay))
+			s.AdminCall(http.MethodPost, dead+"/replays?all=true&rate=1&to="+jobs, new(admin.Replay))
 			s.WantMove(dead, "COMPLETED 3/3", func() {
 				if task := s.Catalog.Tasks(dead)[0]; task.Moved == 1 && task.Cursor == "" {
 					t.Error("the next owner would begin the replay again")
 				}
-				teststack.ASecond()
+				teststack.SleepSecond()
 			})
-			s.WantBodies(jobs, "a1", "a2", "a3")
+			s.WantDrained(jobs, "a1", "a2", "a3")
 		}
 	})
 }
@@ -139,7 +139,7 @@ func wantGroupsInTheirPartition(s *teststack.Stack, path string, id int64) {
 	s.T.Helper()
 	layout, err := s.Pool.MapWith(s.T.Context(), path, id)
 	testcheck.Must(s.T, err)
-	for _, m := range s.Read(path, id) {
+	for _, m := range s.ReadRecords(path, id) {
 		if want, _ := layout.ForGroup(groupOfBody(string(m.Data))); want != id {
 			s.T.Errorf("%s is in partition %d, want %d", m.Data, id, want)
 		}
@@ -148,20 +148,20 @@ func wantGroupsInTheirPartition(s *teststack.Stack, path string, id int64) {
 
 // openReplay deletes the message a1 from a new queue q, and returns the rounds that replay it.
 func openReplay(s *teststack.Stack, to string) movetask.Rounds {
-	s.SendGrouped(s.Create("q", nil), "a1")
-	s.TakeAll("q")
-	s.Create(to, nil)
+	s.SendGrouped(s.CreateQueue("q", nil), "a1")
+	s.DrainNow("q")
+	s.CreateQueue(to, nil)
 	return s.Server.OpenReplay(catalog.Task{ID: "r", Source: "q", Destination: to, Replay: "state=deleted"}, false)
 }
 
 func TestReplayRepeatsEachRoundThatFails(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.Parts{Log: new(testcheck.Log)}, func(t *testing.T, s *teststack.Stack) {
+	teststack.Run(t, teststack.Options{Log: new(testcheck.Log)}, func(t *testing.T, s *teststack.Stack) {
 		rounds := openReplay(s, "to")
 		defer rounds.Close()
 
 		// The first round makes the plan, and the second one writes the copy.
-		for _, fault := range []func(topicd.Passing) topicd.Fault{teststack.Failing("Describe", "/local/q"), teststack.DropAcks("/local/to")} {
+		for _, fault := range []func(topicd.Passing) topicd.Fault{teststack.FailCalls("Describe", "/local/q"), teststack.DropAcks("/local/to")} {
 			mend := s.Control.Intercept(fault)
 			time.AfterFunc(time.Second/2, func() { s.Control.ForgetProducers("/local/to", 0) })
 			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
@@ -176,7 +176,7 @@ func TestReplayRepeatsEachRoundThatFails(t *testing.T) {
 			_, _, err = rounds.Next(t.Context(), 10)
 			testcheck.Must(t, err)
 		}
-		s.WantBodies("to", "a1")
+		s.WantDrained("to", "a1")
 	})
 }
 
@@ -184,22 +184,22 @@ func TestReplayRepeatsEachRoundThatFails(t *testing.T) {
 func TestReplayDoesNotCopyItsOwnCopies(t *testing.T) {
 	t.Parallel()
 	upgrading := func(o *catalog.Options) { o.Level = func() format.Level { return format.Cursors } }
-	teststack.InBubble(t, teststack.Parts{Catalog: upgrading}, func(t *testing.T, s *teststack.Stack) {
+	teststack.Run(t, teststack.Options{Catalog: upgrading}, func(t *testing.T, s *teststack.Stack) {
 		rounds := openReplay(s, "q")
 		defer rounds.Close()
 
 		for _, want := range [][]string{{"a1"}, nil} {
 			_, _, err := rounds.Next(t.Context(), 10)
 			testcheck.Must(t, err)
-			s.WantBodies("q", want...)
+			s.WantDrained("q", want...)
 		}
 	})
 }
 
 func TestMoveTaskCountsAMessageThatWasRejected(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.Parts{Log: new(testcheck.Log)}, func(t *testing.T, s *teststack.Stack) {
-		s.SendGrouped(s.Create("q", nil), "a1")
+	teststack.Run(t, teststack.Options{Log: new(testcheck.Log)}, func(t *testing.T, s *teststack.Stack) {
+		s.SendGrouped(s.CreateQueue("q", nil), "a1")
 		if moved, err := s.Server.MoveMessages(t.Context(), "q", "", 1); moved != 0 || err == nil {
 			t.Fatalf("moved %d messages without a source, %v", moved, err)
 		}

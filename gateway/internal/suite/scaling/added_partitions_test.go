@@ -28,18 +28,18 @@ func eachWayToAddPartitions(t *testing.T, test func(t *testing.T, s *teststack.S
 	t.Helper()
 	for name, add := range map[string]func(*teststack.Stack){
 		"SetQueueAttributes": func(s *teststack.Stack) {
-			s.Call("SetQueueAttributes", object{"QueueUrl": s.URLOf("q.fifo"), "Attributes": object{teststack.MinPartitions: "4"}})
+			s.Call("SetQueueAttributes", object{"QueueUrl": s.QueueURL("q.fifo"), "Attributes": object{"YdbMinActivePartitions": "4"}})
 		},
 		"AlterTopic": func(s *teststack.Stack) {
 			settings := &Ydb_Topic.AlterPartitioningSettings{SetMinActivePartitions: new(int64(4))}
-			s.Alter(&Ydb_Topic.AlterTopicRequest{Path: "/local/q.fifo", AlterPartitioningSettings: settings})
+			s.AlterYDBTopic(&Ydb_Topic.AlterTopicRequest{Path: "/local/q.fifo", AlterPartitioningSettings: settings})
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			log := new(testcheck.Log)
-			teststack.InBubble(t, teststack.Parts{Log: log}, func(t *testing.T, s *teststack.Stack) {
-				s.MakeTopic("/local/q.fifo", 1)
-				s.Create("q.fifo", object{"FifoQueue": "true"})
+			teststack.Run(t, teststack.Options{Log: log}, func(t *testing.T, s *teststack.Stack) {
+				s.CreateYDBTopic("/local/q.fifo", 1)
+				s.CreateQueue("q.fifo", object{"FifoQueue": "true"})
 				test(t, s, log, func() { add(s) })
 			})
 		})
@@ -49,20 +49,20 @@ func eachWayToAddPartitions(t *testing.T, test func(t *testing.T, s *teststack.S
 // wantInLastPartition checks that the last of four partitions has exactly one message.
 func wantInLastPartition(s *teststack.Stack) {
 	s.T.Helper()
-	if got := s.Read("/local/q.fifo", 3); len(got) != 1 {
+	if got := s.ReadRecords("/local/q.fifo", 3); len(got) != 1 {
 		s.T.Errorf("the group's new partition has %d messages, want 1", len(got))
 	}
 }
 
 func TestDrainedQueueUsesAddedPartitions(t *testing.T) {
 	eachWayToAddPartitions(t, func(t *testing.T, s *teststack.Stack, log *testcheck.Log, add func()) {
-		queue := s.URLOf("q.fifo")
-		sendNumbered(s, queue, teststack.GroupIn(3, 4), "before")
+		queue := s.QueueURL("q.fifo")
+		sendNumbered(s, queue, teststack.GroupInShard(3, 4), "before")
 		takeNumbered(s, queue)
 
 		add()
 		testcheck.Elapse(addedWait)
-		sendNumbered(s, queue, teststack.GroupIn(3, 4), "after")
+		sendNumbered(s, queue, teststack.GroupInShard(3, 4), "after")
 		wantInLastPartition(s)
 		if warnings := log.Lines(notDrained); len(warnings) > 0 {
 			t.Errorf("a drained queue got the warnings %q", warnings)
@@ -72,11 +72,11 @@ func TestDrainedQueueUsesAddedPartitions(t *testing.T) {
 
 func TestDeliveriesUseAddedPartitions(t *testing.T) {
 	eachWayToAddPartitions(t, func(_ *testing.T, s *teststack.Stack, _ *testcheck.Log, add func()) {
-		topic := s.FanOut("t.fifo", nil)
+		topic := s.CreateSNSTopic("t.fifo", nil)
 		s.SubscribeRaw(topic, "q.fifo")
 		publish := func(body string) {
-			s.WriteTo(topic, codec.Message{Body: []byte(body), GroupID: teststack.GroupIn(3, 4), DeduplicationID: body})
-			s.WantBodies("q.fifo", body)
+			s.PublishMessages(topic, codec.Message{Body: []byte(body), GroupID: teststack.GroupInShard(3, 4), DeduplicationID: body})
+			s.WantDrained("q.fifo", body)
 		}
 		publish("before")
 
@@ -90,18 +90,18 @@ func TestDeliveriesUseAddedPartitions(t *testing.T) {
 func TestAddedPartitionsWarnOfAQueueThatIsNotEmpty(t *testing.T) {
 	eachWayToAddPartitions(t, func(t *testing.T, s *teststack.Stack, log *testcheck.Log, add func()) {
 		const warning = "The queue is not empty, and its topic has no autopartitioning"
-		v := s.Visit(console.Options{})
-		if page := v.See(http.StatusOK, "/ui/queues/q.fifo"); strings.Contains(page, warning) {
+		v := s.OpenConsole(console.Options{})
+		if page := v.WantPage(http.StatusOK, "/ui/queues/q.fifo"); strings.Contains(page, warning) {
 			t.Error("the console warns of an empty queue")
 		}
 
-		sendNumbered(s, s.URLOf("q.fifo"), "g", "before")
+		sendNumbered(s, s.QueueURL("q.fifo"), "g", "before")
 		testcheck.Elapse(addedWait)
-		v.See(http.StatusOK, "/ui/queues/q.fifo", warning, "ten seconds")
+		v.WantPage(http.StatusOK, "/ui/queues/q.fifo", warning, "ten seconds")
 
 		add()
 		testcheck.Elapse(addedWait)
-		sendNumbered(s, s.URLOf("q.fifo"), "g", "after")
+		sendNumbered(s, s.QueueURL("q.fifo"), "g", "after")
 		testcheck.Elapse(2 * addedWait)
 		if len(log.Lines(notDrained)) != 1 || len(log.Lines(notDrained, "queue=q.fifo", "messages=1")) != 1 {
 			t.Errorf("want one warning of one message, got the log %q", log.Lines())
@@ -110,29 +110,29 @@ func TestAddedPartitionsWarnOfAQueueThatIsNotEmpty(t *testing.T) {
 }
 
 func TestSendsToAFixedTopicSurviveFailedChecks(t *testing.T) {
-	teststack.InBubble(t, teststack.Parts{Log: new(testcheck.Log)}, func(_ *testing.T, s *teststack.Stack) {
-		s.MakeTopic("/local/q.fifo", 1)
-		queue := s.Create("q.fifo", object{"FifoQueue": "true"})
+	teststack.Run(t, teststack.Options{Log: new(testcheck.Log)}, func(_ *testing.T, s *teststack.Stack) {
+		s.CreateYDBTopic("/local/q.fifo", 1)
+		queue := s.CreateQueue("q.fifo", object{"FifoQueue": "true"})
 		sendNumbered(s, queue, "g", "first")
 
 		testcheck.Elapse(addedWait)
 		time.AfterFunc(3*time.Second, s.Control.FailLookups("/local/q.fifo", 1000))
 		sendNumbered(s, queue, "g", "second")
-		s.WantBodies("q.fifo", "first", "second")
+		s.WantDrained("q.fifo", "first", "second")
 	})
 }
 
 func TestAddedPartitionsWarnOfAReceiveOnlyQueue(t *testing.T) {
 	log := new(testcheck.Log)
-	teststack.InBubble(t, teststack.Parts{Log: log}, func(t *testing.T, s *teststack.Stack) {
-		s.MakeTopic("/local/t", 1)
-		queue := s.Create("t@c.fifo", object{"FifoQueue": "true", "VisibilityTimeout": "600"})
-		s.Write("/local/t", 0, "app", teststack.TextRecord("before"))
+	teststack.Run(t, teststack.Options{Log: log}, func(t *testing.T, s *teststack.Stack) {
+		s.CreateYDBTopic("/local/t", 1)
+		queue := s.CreateQueue("t@c.fifo", object{"FifoQueue": "true", "VisibilityTimeout": "600"})
+		s.WriteRecords("/local/t", 0, "app", teststack.TextRecord("before"))
 		receive := object{"QueueUrl": queue, "WaitTimeSeconds": 20}
 		s.Call("ReceiveMessage", receive)
 
 		settings := &Ydb_Topic.AlterPartitioningSettings{SetMinActivePartitions: new(int64(4))}
-		s.Alter(&Ydb_Topic.AlterTopicRequest{Path: "/local/t", AlterPartitioningSettings: settings})
+		s.AlterYDBTopic(&Ydb_Topic.AlterTopicRequest{Path: "/local/t", AlterPartitioningSettings: settings})
 		s.Call("ReceiveMessage", receive)
 		s.Call("ReceiveMessage", receive)
 		if got := log.Lines(notDrained, "t@c.fifo", "messages=1"); len(got) != 1 {
@@ -142,10 +142,10 @@ func TestAddedPartitionsWarnOfAReceiveOnlyQueue(t *testing.T) {
 }
 
 func TestSteadySendsToAFixedTopicWaitForNoCheck(t *testing.T) {
-	teststack.InBubble(t, teststack.Parts{Log: new(testcheck.Log)}, func(t *testing.T, s *teststack.Stack) {
+	teststack.Run(t, teststack.Options{Log: new(testcheck.Log)}, func(t *testing.T, s *teststack.Stack) {
 		const latency = 500 * time.Millisecond
-		s.MakeTopic("/local/q.fifo", 1)
-		queue := s.Create("q.fifo", object{"FifoQueue": "true"})
+		s.CreateYDBTopic("/local/q.fifo", 1)
+		queue := s.CreateQueue("q.fifo", object{"FifoQueue": "true"})
 		sendNumbered(s, queue, "g", "first")
 		s.Control.Intercept(func(p topicd.Passing) topicd.Fault {
 			if p.Method == "DescribeTopic" && p.Direction == topicd.FromClient {

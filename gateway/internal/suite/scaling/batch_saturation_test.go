@@ -20,8 +20,8 @@ func TestSaturatedShardsConfirmMostOfTheirLimit(t *testing.T) {
 	t.Parallel()
 	const shards, rate, seconds = 8, 25, 15
 	const burst = 5 * time.Second
-	teststack.InBubble(t, teststack.Parts{Pool: func(o *partition.Options) { o.FIFORate = rate }}, func(t *testing.T, s *teststack.Stack) {
-		q := s.Create("q.fifo", teststack.Sharded("q.fifo", shards, "YdbMaxActivePartitions", fmt.Sprint(shards)))
+	teststack.Run(t, teststack.Options{Pool: func(o *partition.Options) { o.FIFORate = rate }}, func(t *testing.T, s *teststack.Stack) {
+		q := s.CreateQueue("q.fifo", teststack.Sharded("q.fifo", shards, "YdbMaxActivePartitions", fmt.Sprint(shards)))
 		from := time.Now().Add(burst)
 		until := from.Add(seconds * time.Second)
 
@@ -40,7 +40,7 @@ func TestSaturatedShardsConfirmMostOfTheirLimit(t *testing.T) {
 				groups = append(groups, fmt.Sprint(prefix, i))
 			}
 			running.Go(func() {
-				if !s.OfferBatch(q, teststack.EntriesIn(prefix, groups...)) {
+				if !s.OfferBatch(q, teststack.BatchEntries(prefix, groups...)) {
 					confirm(&confirmed, 10)
 				}
 			})
@@ -50,7 +50,7 @@ func TestSaturatedShardsConfirmMostOfTheirLimit(t *testing.T) {
 				confirm(&singles, 1)
 				request := s.Request("SendMessage", object{"QueueUrl": q, "MessageBody": prefix, "MessageGroupId": prefix})
 				running.Go(func() {
-					if got, err := s.Send(t.Context(), request); err == nil && got.Status == http.StatusOK {
+					if got, err := s.Do(t.Context(), request); err == nil && got.Status == http.StatusOK {
 						confirm(&confirmedSingles, 1)
 					}
 				})

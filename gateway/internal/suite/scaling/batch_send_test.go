@@ -13,17 +13,19 @@ import (
 	"sqsgate/gateway"
 	"sqsgate/gateway/internal/teststack"
 	"sqsgate/internal/testcheck"
+	"sqsgate/partition"
+	"sqsgate/topicd"
 )
 
 // publishBatch publishes entries of SendMessageBatch.
-func publishBatch(s *teststack.Stack, topic string, entries []object) teststack.SNSReply {
-	params := []string{"TopicArn", teststack.TopicPrefix + topic}
+func publishBatch(s *teststack.Stack, topic string, entries []object) teststack.SNSResponse {
+	params := []string{"TopicArn", teststack.TopicARNPrefix + topic}
 	for i, e := range entries {
 		for name, value := range e {
 			params = append(params, fmt.Sprint("PublishBatchRequestEntries.member.", i+1, ".", strings.TrimSuffix(name, "Body")), teststack.Text(value))
 		}
 	}
-	return s.ServeXML(s.SNSRequest("PublishBatch", params...))
+	return s.DoSNS(s.SNSRequest("PublishBatch", params...))
 }
 
 func wantDrainedInOrder(s *teststack.Stack, queueURL, want string) {
@@ -33,44 +35,59 @@ func wantDrainedInOrder(s *teststack.Stack, queueURL, want string) {
 	}
 }
 
+// oneAtATime makes a partition throttle all messages of a call but the first. A call takes the given time.
+func oneAtATime(latency time.Duration) teststack.Options {
+	return teststack.Options{
+		Pool:   func(o *partition.Options) { o.MaxQueuedBytes = 1 },
+		Server: func(o *topicd.Options) { o.Latency = latency },
+	}
+}
+
+func standardEntries(n int) (entries []object) {
+	for i := range n {
+		entries = append(entries, object{"Id": fmt.Sprint(i), "MessageBody": fmt.Sprint("m", i)})
+	}
+	return entries
+}
+
 func TestFIFOBatchIsAdmittedOrThrottledWhole(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.Parts{Pool: teststack.AtRate(2)}, func(t *testing.T, s *teststack.Stack) {
-		q := s.Create("q.fifo", object{"FifoQueue": "true"})
-		teststack.WantReply(t, s.TryBatch(t.Context(), q, teststack.EntriesIn("a", teststack.Repeated("g", 4)...)), "4 []")
+	teststack.Run(t, teststack.Options{Pool: teststack.FIFORate(2)}, func(t *testing.T, s *teststack.Stack) {
+		q := s.CreateQueue("q.fifo", object{"FifoQueue": "true"})
+		teststack.WantBatch(t, s.TryBatch(t.Context(), q, teststack.BatchEntries("a", slices.Repeat([]string{"g"}, 4)...)), "4 []")
 
-		second := teststack.EntriesIn("b", teststack.Repeated("g", 3)...)
+		second := teststack.BatchEntries("b", slices.Repeat([]string{"g"}, 3)...)
 		second[1]["MessageBody"] = "\x00"
 		began := time.Now()
-		teststack.WantReply(t, s.TryBatch(t.Context(), q, second), "RequestThrottled")
+		teststack.WantBatch(t, s.TryBatch(t.Context(), q, second), "RequestThrottled")
 		if took := time.Since(began); took > 0 {
 			t.Errorf("the rejection took %v", took)
 		}
 		wantDrainedInOrder(s, q, "a0 a1 a2 a3")
 
 		testcheck.Elapse(2 * time.Second)
-		teststack.WantReply(t, s.TryBatch(t.Context(), q, second), "2 [{1 InvalidMessageContents true}]")
+		teststack.WantBatch(t, s.TryBatch(t.Context(), q, second), "2 [{1 InvalidMessageContents true}]")
 		wantDrainedInOrder(s, q, "b0 b2")
 	})
 }
 
 func TestFIFOPublishBatchIsAdmittedOrThrottledWhole(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.Parts{Pool: teststack.AtRate(2)}, func(t *testing.T, s *teststack.Stack) {
-		q := s.Create("q.fifo", object{"FifoQueue": "true"})
-		s.SubscribeRaw(s.FanOut("events.fifo", teststack.Settings{"FifoTopic": "true"}), "q.fifo")
+	teststack.Run(t, teststack.Options{Pool: teststack.FIFORate(2)}, func(t *testing.T, s *teststack.Stack) {
+		q := s.CreateQueue("q.fifo", object{"FifoQueue": "true"})
+		s.SubscribeRaw(s.CreateSNSTopic("events.fifo", teststack.Attributes{"FifoTopic": "true"}), "q.fifo")
 
-		if r := publishBatch(s, "events.fifo", teststack.EntriesIn("a", teststack.Repeated("g", 4)...)); len(r.Texts["MessageId"]) != 4 {
+		if r := publishBatch(s, "events.fifo", teststack.BatchEntries("a", slices.Repeat([]string{"g"}, 4)...)); len(r.Texts["MessageId"]) != 4 {
 			t.Errorf("the first batch got %+v, want four IDs", r)
 		}
-		if got := publishBatch(s, "events.fifo", teststack.EntriesIn("b", "g", "g")).Outcome(); !strings.HasPrefix(got, "400 Throttling") {
+		if got := publishBatch(s, "events.fifo", teststack.BatchEntries("b", "g", "g")).Outcome(); !strings.HasPrefix(got, "400 Throttling") {
 			t.Errorf("the second batch got %s", got)
 		}
 		wantDrainedInOrder(s, q, "a0 a1 a2 a3")
 	})
 }
 
-// drainMixed returns the bodies in a queue of twoShards, without those that have filled it.
+// drainMixed returns the bodies in the queue of NewFleetWithFullShard, without those that have filled it.
 func drainMixed(s *teststack.Stack, queueURL string) []string {
 	return slices.DeleteFunc(s.Drain(queueURL), func(body string) bool { return strings.HasPrefix(body, "fill") })
 }
@@ -79,10 +96,9 @@ func TestThrottledShardOfABatchIsSentAgain(t *testing.T) {
 	t.Parallel()
 	for gateway := range 2 { // One of them forwards to the shard's owner.
 		synctest.Test(t, func(t *testing.T) {
-			f := new(teststack.Fleet)
-			q, mixed := teststack.TwoShards(t, f, time.Second)
+			f, q, mixed := teststack.NewFleetWithFullShard(t, time.Second, nil)
 
-			teststack.WantReply(t, f.All[gateway].TryBatch(t.Context(), q, mixed), "3 []")
+			teststack.WantBatch(t, f.All[gateway].TryBatch(t.Context(), q, mixed), "3 []")
 
 			if totals, _ := f.ShardOwner("q.fifo", 0, 2).Pool.Writes("/local/q.fifo"); totals.Rejected != 3 {
 				t.Errorf("the owner counts %d rejections, want two entries and the loan", totals.Rejected)
@@ -97,8 +113,7 @@ func TestThrottledShardOfABatchIsSentAgain(t *testing.T) {
 func TestPartlyThrottledBatchFailsAndIsNoOutage(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		f := &teststack.Fleet{Configure: func(o *gateway.Options) { o.Registerer = prometheus.NewRegistry() }}
-		q, mixed := teststack.TwoShards(t, f, 9*time.Second)
+		f, q, mixed := teststack.NewFleetWithFullShard(t, 9*time.Second, func(o *gateway.Options) { o.Registerer = prometheus.NewRegistry() })
 		s := f.All[0]
 
 		for range 3 { // The stored entry is a duplicate in the retries.
@@ -116,7 +131,7 @@ func TestPartlyThrottledBatchFailsAndIsNoOutage(t *testing.T) {
 		}
 
 		testcheck.Elapse(3 * time.Second)
-		teststack.WantReply(t, s.TryBatch(t.Context(), q, mixed), "3 []")
+		teststack.WantBatch(t, s.TryBatch(t.Context(), q, mixed), "3 []")
 		got := drainMixed(s.Stack, q)
 		slices.Sort(got)
 		if fmt.Sprint(got) != "[m0 m1 m2]" {
@@ -149,8 +164,7 @@ func requestsByCode(s *teststack.Stack, action string) map[string]float64 {
 func TestResendsEndAtHalfOfTheRequestTimeout(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		f := &teststack.Fleet{Configure: func(o *gateway.Options) { o.RequestTimeout = time.Second }}
-		q, mixed := teststack.TwoShards(t, f, 9*time.Second)
+		f, q, mixed := teststack.NewFleetWithFullShard(t, 9*time.Second, func(o *gateway.Options) { o.RequestTimeout = time.Second })
 
 		began := time.Now()
 		r := f.All[0].TryBatch(t.Context(), q, mixed)
@@ -163,19 +177,19 @@ func TestResendsEndAtHalfOfTheRequestTimeout(t *testing.T) {
 
 func TestResentEntriesKeepTheirOrder(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.OneAtATime(0), func(t *testing.T, s *teststack.Stack) {
-		q := s.Create("q.fifo", object{"FifoQueue": "true"})
-		teststack.WantReply(t, s.TryBatch(t.Context(), q, teststack.EntriesIn("m", teststack.Repeated("g", 4)...)), "4 []")
+	teststack.Run(t, oneAtATime(0), func(t *testing.T, s *teststack.Stack) {
+		q := s.CreateQueue("q.fifo", object{"FifoQueue": "true"})
+		teststack.WantBatch(t, s.TryBatch(t.Context(), q, teststack.BatchEntries("m", slices.Repeat([]string{"g"}, 4)...)), "4 []")
 		wantDrainedInOrder(s, q, "m0 m1 m2 m3")
 	})
 }
 
 func TestUnavailablePartitionFailsAFIFOBatch(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
-		q := s.Create("q.fifo", object{"FifoQueue": "true", "YdbMinActivePartitions": "2"})
-		entries := teststack.EntriesIn("m", teststack.GroupIn(0, 2), teststack.GroupIn(1, 2))
-		undo := s.DropWritesOf("m1")
+	teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
+		q := s.CreateQueue("q.fifo", object{"FifoQueue": "true", "YdbMinActivePartitions": "2"})
+		entries := teststack.BatchEntries("m", teststack.GroupInShard(0, 2), teststack.GroupInShard(1, 2))
+		undo := dropWritesOf(s, "m1")
 
 		r := s.TryBatch(t.Context(), q, entries)
 		if r.Code != "ServiceUnavailable" || strings.Contains(r.Message, "throttled") {
@@ -184,20 +198,20 @@ func TestUnavailablePartitionFailsAFIFOBatch(t *testing.T) {
 		wantDrainedInOrder(s, q, "m0")
 
 		undo()
-		s.Again("SendMessageBatch", object{"QueueUrl": q, "Entries": entries})
+		s.CallWithRetries("SendMessageBatch", object{"QueueUrl": q, "Entries": entries})
 		wantDrainedInOrder(s, q, "m1")
 	})
 }
 
 func TestStandardBatchFailsOnlyIfNothingIsStored(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
-		q := s.Create("q", nil)
-		entries := teststack.StandardEntries(3)
+	teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
+		q := s.CreateQueue("q", nil)
+		entries := standardEntries(3)
 		entries[0]["MessageBody"] = "\x00"
 		undo := s.Control.ThrottleWrites("q", 0)
 
-		teststack.WantReply(t, s.TryBatch(t.Context(), q, entries), "RequestThrottled")
+		teststack.WantBatch(t, s.TryBatch(t.Context(), q, entries), "RequestThrottled")
 
 		undo()
 		wantDrainedInOrder(s, q, "")
@@ -206,9 +220,9 @@ func TestStandardBatchFailsOnlyIfNothingIsStored(t *testing.T) {
 
 func TestThrottledRestOfAStandardBatchIsSentAgain(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.OneAtATime(0), func(t *testing.T, s *teststack.Stack) {
-		q := s.Create("q", nil)
-		teststack.WantReply(t, s.TryBatch(t.Context(), q, teststack.StandardEntries(3)), "3 []")
+	teststack.Run(t, oneAtATime(0), func(t *testing.T, s *teststack.Stack) {
+		q := s.CreateQueue("q", nil)
+		teststack.WantBatch(t, s.TryBatch(t.Context(), q, standardEntries(3)), "3 []")
 		wantDrainedInOrder(s, q, "m0 m1 m2")
 	})
 }
@@ -216,8 +230,8 @@ func TestThrottledRestOfAStandardBatchIsSentAgain(t *testing.T) {
 // The time for resends suffices for only some entries.
 func TestThrottledEntryIsNotTheSendersFault(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.OneAtATime(400*time.Millisecond), func(t *testing.T, s *teststack.Stack) {
-		r := s.TryBatch(t.Context(), s.Create("q", nil), teststack.StandardEntries(10))
+	teststack.Run(t, oneAtATime(400*time.Millisecond), func(t *testing.T, s *teststack.Stack) {
+		r := s.TryBatch(t.Context(), s.CreateQueue("q", nil), standardEntries(10))
 		if len(r.Successful) < 2 || len(r.Failed) == 0 || len(r.Successful)+len(r.Failed) != 10 {
 			t.Errorf("the batch got %v, want some of each result", r)
 		}
@@ -227,8 +241,8 @@ func TestThrottledEntryIsNotTheSendersFault(t *testing.T) {
 			}
 		}
 
-		s.FanOut("events", nil)
-		published := publishBatch(s, "events", teststack.StandardEntries(10))
+		s.CreateSNSTopic("events", nil)
+		published := publishBatch(s, "events", standardEntries(10))
 		if len(published.Texts["MessageId"]) < 2 || !strings.HasPrefix(published.Text("Code"), "Throttling") || strings.Contains(published.Text("SenderFault"), "true") {
 			t.Errorf("PublishBatch got %+v", published)
 		}
@@ -236,8 +250,8 @@ func TestThrottledEntryIsNotTheSendersFault(t *testing.T) {
 			t.Errorf("PublishBatch has results for %s, want one for each of the ten entries", published.Text("Id"))
 		}
 
-		s.FanOut("events.fifo", teststack.Settings{"FifoTopic": "true"})
-		if got := publishBatch(s, "events.fifo", teststack.EntriesIn("m", teststack.Repeated("g", 10)...)).Outcome(); !strings.HasPrefix(got, "503 ServiceUnavailable "+teststack.PartlyThrottled) {
+		s.CreateSNSTopic("events.fifo", teststack.Attributes{"FifoTopic": "true"})
+		if got := publishBatch(s, "events.fifo", teststack.BatchEntries("m", slices.Repeat([]string{"g"}, 10)...)).Outcome(); !strings.HasPrefix(got, "503 ServiceUnavailable "+teststack.PartlyThrottled) {
 			t.Errorf("a FIFO PublishBatch got %s", got)
 		}
 	})
@@ -247,12 +261,12 @@ func TestSendResultsByEntry(t *testing.T) {
 	t.Parallel()
 	byEntry := func(o *gateway.Options) { o.SendResultsByEntry = true }
 	synctest.Test(t, func(t *testing.T) {
-		f := (&teststack.Fleet{T: t, Net: teststack.NewNetwork(), Before: func() {}, Configure: byEntry, ConfigurePool: teststack.AtRate(1)}).Open([]string{"a", "b"})
-		q := f.All[0].Create("q.fifo", object{"FifoQueue": "true"})
+		f := teststack.NewFleet(t, teststack.FleetOptions{Gateway: byEntry, Pool: teststack.FIFORate(1)}, "a", "b")
+		q := f.All[0].CreateQueue("q.fifo", object{"FifoQueue": "true"})
 
 		for _, m := range f.All {
-			teststack.WantReply(t, m.TryBatch(t.Context(), q, teststack.EntriesIn(m.Name, "g", "h")), "1 [{1 RequestThrottled false}]")
-			teststack.WantReply(t, m.TryBatch(t.Context(), q, teststack.EntriesIn("never", "g")), "0 [{0 RequestThrottled false}]")
+			teststack.WantBatch(t, m.TryBatch(t.Context(), q, teststack.BatchEntries(m.Name, "g", "h")), "1 [{1 RequestThrottled false}]")
+			teststack.WantBatch(t, m.TryBatch(t.Context(), q, teststack.BatchEntries("never", "g")), "0 [{0 RequestThrottled false}]")
 			testcheck.Elapse(time.Second)
 		}
 	})

@@ -27,8 +27,8 @@ const (
 	growthTopic = "/local/q.fifo"
 )
 
-func growthParts(profile topicd.Profile) teststack.Parts {
-	return teststack.Parts{Profile: profile, Pool: func(o *partition.Options) { o.FIFORate = growthRate }}
+func growthParts(profile topicd.Profile) teststack.Options {
+	return teststack.Options{Profile: profile, Pool: func(o *partition.Options) { o.FIFORate = growthRate }}
 }
 
 // growthLoad sends to q.fifo.
@@ -42,7 +42,7 @@ type growthLoad struct {
 
 func newGrowthLoad(t *testing.T, s *teststack.Stack, shards int, more ...string) *growthLoad {
 	more = append([]string{"YdbPartitionWriteSpeedBytes", fmt.Sprint(growthSpeed)}, more...)
-	s.Create("q.fifo", teststack.Sharded("q.fifo", shards, more...))
+	s.CreateQueue("q.fifo", teststack.Sharded("q.fifo", shards, more...))
 	return &growthLoad{Stack: s, t: t, body: strings.Repeat("x", growthBody), group: func(n int) string { return fmt.Sprint(n) }}
 }
 
@@ -59,7 +59,7 @@ func (l *growthLoad) offer(seconds, perSecond int) (rejected int) {
 			entries = append(entries, object{"Id": id, "MessageBody": l.body, "MessageGroupId": l.group(l.sent), "MessageDeduplicationId": id})
 		}
 
-		if l.OfferBatch(l.URLOf("q.fifo"), entries) {
+		if l.OfferBatch(l.QueueURL("q.fifo"), entries) {
 			rejected += len(entries)
 		}
 		testcheck.Elapse(time.Until(next))
@@ -68,7 +68,7 @@ func (l *growthLoad) offer(seconds, perSecond int) (rejected int) {
 }
 
 func (l *growthLoad) set(attribute string, value int) {
-	l.Call("SetQueueAttributes", object{"QueueUrl": l.URLOf("q.fifo"), "Attributes": object{attribute: fmt.Sprint(value)}})
+	l.Call("SetQueueAttributes", object{"QueueUrl": l.QueueURL("q.fifo"), "Attributes": object{attribute: fmt.Sprint(value)}})
 }
 
 func (l *growthLoad) wantActive(minPartitions, maxPartitions int) {
@@ -81,14 +81,14 @@ func (l *growthLoad) wantActive(minPartitions, maxPartitions int) {
 func countActivePartitions(s *teststack.Stack, path string) int {
 	d, err := ydb.Describe(s.T.Context(), s.Conn.Topics(), ydb.DescribeRequest{Path: path})
 	testcheck.Must(s.T, err)
-	return teststack.CountActive(d)
+	return teststack.ActivePartitions(d)
 }
 
 func TestFIFOQueueGrowsAtItsMessageRate(t *testing.T) {
 	t.Parallel()
 	for _, profile := range topicd.Profiles() {
 		t.Run(string(profile), func(t *testing.T) {
-			teststack.InBubble(t, growthParts(profile), func(t *testing.T, s *teststack.Stack) {
+			teststack.Run(t, growthParts(profile), func(t *testing.T, s *teststack.Stack) {
 				l := newGrowthLoad(t, s, 1)
 				before := s.Control.Calls("AlterTopic")
 
@@ -108,7 +108,7 @@ func TestFIFOQueueGrowsAtItsMessageRate(t *testing.T) {
 func TestShardedFIFOQueueGrowsUntilItAcceptsItsLoad(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()
-	teststack.InBubble(t, growthParts(""), func(t *testing.T, s *teststack.Stack) {
+	teststack.Run(t, growthParts(""), func(t *testing.T, s *teststack.Stack) {
 		l := newGrowthLoad(t, s, 2)
 		l.offer(70, 28)
 
@@ -121,12 +121,12 @@ func TestShardedFIFOQueueGrowsUntilItAcceptsItsLoad(t *testing.T) {
 
 func TestFIFOTopicOfSNSGrows(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, growthParts(""), func(t *testing.T, s *teststack.Stack) {
-		topic := s.FanOut("events.fifo", teststack.Settings{"FifoTopic": "true", "YdbPartitionWriteSpeedBytes": fmt.Sprint(growthSpeed)})
+	teststack.Run(t, growthParts(""), func(t *testing.T, s *teststack.Stack) {
+		topic := s.CreateSNSTopic("events.fifo", teststack.Attributes{"FifoTopic": "true", "YdbPartitionWriteSpeedBytes": fmt.Sprint(growthSpeed)})
 
 		for n := range 25 * growthRate { // Each publication waits for its turn, and none is rejected.
 			id := fmt.Sprint(n)
-			s.SNS("Publish", "TopicArn", teststack.TopicPrefix+topic.Name, "Message", strings.Repeat("x", growthBody), "MessageGroupId", id, "MessageDeduplicationId", id)
+			s.CallSNS("Publish", "TopicArn", teststack.TopicARNPrefix+topic.Name, "Message", strings.Repeat("x", growthBody), "MessageGroupId", id, "MessageDeduplicationId", id)
 			testcheck.Elapse(time.Second / growthRate / 2)
 		}
 
@@ -138,7 +138,7 @@ func TestFIFOTopicOfSNSGrows(t *testing.T) {
 
 func TestFIFOQueueGrowsAfterItsMaximumWasRaised(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, growthParts(""), func(t *testing.T, s *teststack.Stack) {
+	teststack.Run(t, growthParts(""), func(t *testing.T, s *teststack.Stack) {
 		l := newGrowthLoad(t, s, 1, "YdbMaxActivePartitions", "1")
 		l.offer(20, 20)
 
@@ -152,7 +152,7 @@ func TestFIFOQueueGrowsAfterItsMaximumWasRaised(t *testing.T) {
 func TestSplitIsEvenAfterTheMaximumWasRaised(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()
-	teststack.InBubble(t, growthParts(""), func(t *testing.T, s *teststack.Stack) {
+	teststack.Run(t, growthParts(""), func(t *testing.T, s *teststack.Stack) {
 		l := newGrowthLoad(t, s, 1, "YdbMaxActivePartitions", "1", "YdbPartitionWriteSpeedBytes", fmt.Sprint(growthRate*growthBody))
 		l.offer(30, 12)
 
@@ -169,7 +169,7 @@ func TestSplitIsEvenAfterTheMaximumWasRaised(t *testing.T) {
 
 func TestFIFOQueueGrowsUnderRecurringBursts(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, growthParts(""), func(t *testing.T, s *teststack.Stack) {
+	teststack.Run(t, growthParts(""), func(t *testing.T, s *teststack.Stack) {
 		l := newGrowthLoad(t, s, 1, "YdbMaxActivePartitions", "2")
 		for range 7 {
 			l.offer(3, 40)
@@ -182,7 +182,7 @@ func TestFIFOQueueGrowsUnderRecurringBursts(t *testing.T) {
 // A higher write speed raises the bytes that the gateway's threshold stands for.
 func TestThresholdIsLoweredAgain(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, growthParts(""), func(t *testing.T, s *teststack.Stack) {
+	teststack.Run(t, growthParts(""), func(t *testing.T, s *teststack.Stack) {
 		l := newGrowthLoad(t, s, 1)
 		l.offer(13, 20)
 
@@ -195,13 +195,13 @@ func TestThresholdIsLoweredAgain(t *testing.T) {
 func TestHotGroupLeavesSplitsForOthers(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()
-	teststack.InBubble(t, growthParts(""), func(t *testing.T, s *teststack.Stack) {
+	teststack.Run(t, growthParts(""), func(t *testing.T, s *teststack.Stack) {
 		l := newGrowthLoad(t, s, 1, "YdbMaxActivePartitions", "4", "YdbMinActivePartitions", "3")
 		testcheck.Must(t, s.Control.Split(growthTopic, 0)) // It leaves two sixths of the keys.
 		l.set("YdbMaxActivePartitions", 5)
 
-		hot := teststack.GroupIn(0, 16)
-		neighbor := teststack.GroupIn(1, 16)
+		hot := teststack.GroupInShard(0, 16)
+		neighbor := teststack.GroupInShard(1, 16)
 		l.group = func(n int) string { return []string{hot, hot, neighbor}[n%3] }
 		l.body = strings.Repeat("x", growthSpeed/growthRate)
 		l.offer(35, 12)
@@ -216,7 +216,7 @@ func TestSplitThresholdIsLeftAlone(t *testing.T) {
 	type thresholds = Ydb_Topic.AlterAutoPartitioningWriteSpeedStrategy
 	operator := func(change *Ydb_Topic.AlterAutoPartitioningSettings) func(*growthLoad) {
 		return func(l *growthLoad) {
-			l.Alter(&Ydb_Topic.AlterTopicRequest{
+			l.AlterYDBTopic(&Ydb_Topic.AlterTopicRequest{
 				Path:                      growthTopic,
 				AlterPartitioningSettings: &Ydb_Topic.AlterPartitioningSettings{AlterAutoPartitioningSettings: change},
 			})
@@ -242,7 +242,7 @@ func TestSplitThresholdIsLeftAlone(t *testing.T) {
 		"another application's topic":   (*growthLoad).replaceTopic,
 	} {
 		t.Run(name, func(t *testing.T) {
-			teststack.InBubble(t, growthParts(""), func(t *testing.T, s *teststack.Stack) {
+			teststack.Run(t, growthParts(""), func(t *testing.T, s *teststack.Stack) {
 				l := newGrowthLoad(t, s, 1)
 				prepare(l)
 				before := s.Control.Calls("AlterTopic")
@@ -259,21 +259,21 @@ func TestSplitThresholdIsLeftAlone(t *testing.T) {
 
 // replaceTopic puts the queue on a topic with the same settings that the gateway has not created.
 func (l *growthLoad) replaceTopic() {
-	partitioning := l.Describe(growthTopic).GetPartitioningSettings()
-	l.Call("DeleteQueue", object{"QueueUrl": l.URLOf("q.fifo")})
+	partitioning := l.DescribeYDBTopic(growthTopic).GetPartitioningSettings()
+	l.Call("DeleteQueue", object{"QueueUrl": l.QueueURL("q.fifo")})
 	testcheck.Elapse(2 * time.Minute)
 
 	response, err := l.Conn.Topics().CreateTopic(l.t.Context(), &Ydb_Topic.CreateTopicRequest{
 		Path: growthTopic, PartitioningSettings: partitioning, PartitionWriteSpeedBytesPerSecond: growthSpeed,
 	})
 	testcheck.Must(l.t, ydb.Operation(response.GetOperation(), err, nil))
-	l.Create("q.fifo", object{"FifoQueue": "true"})
+	l.CreateQueue("q.fifo", object{"FifoQueue": "true"})
 }
 
 func TestRejectedThresholdIsRetriedWithBackoff(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()
-	teststack.InBubble(t, growthParts(""), func(t *testing.T, s *teststack.Stack) {
+	teststack.Run(t, growthParts(""), func(t *testing.T, s *teststack.Stack) {
 		l := newGrowthLoad(t, s, 1, "YdbMaxActivePartitions", "2")
 		s.Control.Fail("AlterTopic", 3, Ydb.StatusIds_BAD_REQUEST)
 

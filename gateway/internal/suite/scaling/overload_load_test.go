@@ -111,7 +111,7 @@ func (o overload) measure(t *testing.T, seed uint64) (figures map[string]float64
 
 // withGateways calls run in virtual time, with gateways that have the workload's limits and share one topic server.
 func (o overload) withGateways(t *testing.T, run func([]*teststack.Stack)) {
-	limits := teststack.Parts{
+	limits := teststack.Options{
 		Gateway: func(opts *gateway.Options) { opts.RequestTimeout = cmp.Or(o.timeout, 10*time.Second) },
 		Server:  func(opts *topicd.Options) { opts.EnforceQuota = o.speed },
 		Pool: func(opts *partition.Options) {
@@ -127,20 +127,20 @@ func (o overload) withGateways(t *testing.T, run func([]*teststack.Stack)) {
 	}
 
 	if o.gateways == 0 {
-		teststack.InBubble(t, limits, func(_ *testing.T, s *teststack.Stack) { run([]*teststack.Stack{s}) })
+		teststack.Run(t, limits, func(_ *testing.T, s *teststack.Stack) { run([]*teststack.Stack{s}) })
 		return
 	}
 
 	synctest.Test(t, func(t *testing.T) {
-		f := &teststack.Fleet{T: t, Net: teststack.NewNetwork(), Before: func() {}, Configure: limits.Gateway, ConfigurePool: limits.Pool}
-		f.Server = testserver.Start(t, topicd.Options{EnforceQuota: o.speed, Profile: limits.Profile})
+		server := testserver.Start(t, topicd.Options{EnforceQuota: o.speed, Profile: limits.Profile})
+		f := teststack.NewFleet(t, teststack.FleetOptions{Server: server, Gateway: limits.Gateway, Pool: limits.Pool})
 
 		var all []*teststack.Stack
 		for i := range o.gateways {
 			f.Add(fmt.Sprint("gateway-", i))
 			all = append(all, f.All[i].Stack)
 		}
-		f.Agree()
+		f.AwaitMembers()
 
 		run(all)
 	})
@@ -176,7 +176,7 @@ func (r *overloadRun) createQueue() {
 		attributes["YdbPartitionWriteSpeedBytes"] = fmt.Sprint(overloadSpeed)
 	}
 
-	r.queueURL = r.stack.Create(r.queue, attributes)
+	r.queueURL = r.stack.CreateQueue(r.queue, attributes)
 }
 
 // limitedConnections is an HTTP client with a fixed number of requests in flight.

@@ -31,14 +31,14 @@ func takeNumbered(s *teststack.Stack, queueURL string) (body, number string) {
 	}
 
 	s.Call("DeleteMessage", object{"QueueUrl": queueURL, "ReceiptHandle": got[0]["ReceiptHandle"]})
-	return teststack.Text(got[0]["Body"]), teststack.Text(teststack.Member(got[0], "Attributes")["SequenceNumber"])
+	return teststack.Text(got[0]["Body"]), teststack.Text(teststack.Nested(got[0], "Attributes")["SequenceNumber"])
 }
 
 func TestSequenceNumbersDifferAcrossPartitions(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
+	teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
 		const groups = 12
-		queue := s.Create("q.fifo", object{"FifoQueue": "true", teststack.MinPartitions: "2"})
+		queue := s.CreateQueue("q.fifo", object{"FifoQueue": "true", "YdbMinActivePartitions": "2"})
 		bodies := make(map[string]string) // by number
 		last := make(map[string]string)   // by group
 		for n := range 2 * groups {
@@ -66,18 +66,18 @@ func TestSequenceNumbersDifferAcrossPartitions(t *testing.T) {
 
 func TestPublicationsHaveDifferentSequenceNumbers(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
+	teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
 		const groups = 12
-		queue := s.Create("q", nil)
-		topic := s.FanOut("t.fifo", nil)
-		_, _, err := s.FanOuts().Subscribe(t.Context(), topic.Name, "q", nil)
+		queue := s.CreateQueue("q", nil)
+		topic := s.CreateSNSTopic("t.fifo", nil)
+		_, _, err := s.SNS().Subscribe(t.Context(), topic.Name, "q", nil)
 		testcheck.Must(t, err)
 		testcheck.Must(t, s.Control.Split(topic.Entry.Topic, 0))
 
 		bodies := make(map[string]string) // by number
 		for _, n := range teststack.Numbers(0, groups) {
-			got, err := s.Send(t.Context(), (&teststack.FleetMember{Stack: s}).ClientSNS("Publish",
-				"TopicArn", teststack.TopicPrefix+topic.Name, "Message", n, "MessageGroupId", n, "MessageDeduplicationId", n))
+			got, err := s.Do(t.Context(), s.SNSRequest("Publish",
+				"TopicArn", teststack.TopicARNPrefix+topic.Name, "Message", n, "MessageGroupId", n, "MessageDeduplicationId", n))
 			testcheck.Must(t, err)
 			var response struct {
 				Number string `xml:"PublishResult>SequenceNumber"`
@@ -105,15 +105,15 @@ func TestPublicationsHaveDifferentSequenceNumbers(t *testing.T) {
 // gives the higher numbers.
 func TestSequenceNumbersDoNotFallDuringAnUpgrade(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := &teststack.Fleet{T: t, Net: teststack.NewNetwork(), Before: func() {}}
-		f.Protocols = members.Protocols{Min: uint32(format.Oldest), Max: uint32(format.DefaultGroups)}
-		old := f.Open([]string{"old"}).All[0]
+		levels := members.Protocols{Min: uint32(format.Oldest), Max: uint32(format.DefaultGroups)}
+		f := teststack.NewFleet(t, teststack.FleetOptions{Protocols: levels}, "old")
+		old := f.All[0]
 		f.Protocols.Max = uint32(format.Latest)
 		f.Add("a")
 		f.Add("b")
-		f.Agree()
+		f.AwaitMembers()
 
-		queue := old.Create("q.fifo", object{"FifoQueue": "true"})
+		queue := old.CreateQueue("q.fifo", object{"FifoQueue": "true"})
 		testcheck.Must(t, f.Control.Split("/local/q.fifo", 0))
 		for offset, m := range f.All {
 			want := codec.SequenceNumber(1, int64(offset))
@@ -123,9 +123,9 @@ func TestSequenceNumbersDoNotFallDuringAnUpgrade(t *testing.T) {
 			}
 		}
 
-		f.Lose(old)
-		f.Agree()
-		owner, others := f.Home("q.fifo")
+		f.Kill(old)
+		f.AwaitMembers()
+		owner, others := f.Owner("q.fifo")
 		lagging := others[0]
 		defer lagging.FreezeCatalog(func() {})()
 		testcheck.Eventually(t, time.Minute, "the upgrade", func() bool { return owner.Catalog.Level() == format.Latest })

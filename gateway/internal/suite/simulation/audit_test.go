@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"sqsgate/codec"
-	"sqsgate/gateway/internal/teststack"
 	"sqsgate/internal/ydb"
 )
 
@@ -91,7 +90,7 @@ func (w *simulation) checkCopies(t *simTopic, s *audited, copies map[*publicatio
 	for _, p := range t.published {
 		list := copies[p]
 		mayHave, mustHave := s.wants(p)
-		mayExpire := s.blockedUntil.Add(teststack.SimOverdue).Sub(p.send.from.at) >= simExpiry
+		mayExpire := s.blockedUntil.Add(simOverdue).Sub(p.send.from.at) >= simExpiry
 		if mayHave && len(list) == 0 {
 			possible++
 		}
@@ -150,7 +149,7 @@ func (w *simulation) checkCopy(t *simTopic, s *audited, p *publication, c simCop
 func (w *simulation) due(t *simTopic, s *audited, p *publication) time.Time {
 	from := p.send.to.at
 	if s == t.blocked || s == t.expiring {
-		from = t.expiring.blockedUntil.Add(teststack.SimOverdue) // a write may have begun to wait just before
+		from = t.expiring.blockedUntil.Add(simOverdue) // a write may have begun to wait just before
 	}
 	return w.h.calmFrom(from).Add(simPromptly)
 }

@@ -34,17 +34,17 @@ func (w *simulation) watchBudgets(ctx context.Context) {
 			lanes["/local/"+s.queue] = simLanes
 		}
 	}
-	for teststack.Rest(ctx, 250*time.Millisecond) {
+	for teststack.Sleep(ctx, 250*time.Millisecond) {
 		w.mu.Lock()
 		all := w.All
 		w.mu.Unlock()
 		for _, m := range all {
-			if used := m.FanOuts().DeliveryBytes(); used > simDeliveryBytes {
+			if used := m.SNS().DeliveryBytes(); used > simDeliveryBytes {
 				w.T.Errorf("the deliveries of %s hold %d bytes%s", m.Name, used, w.h.story())
 				return
 			}
 			for method, limits := range map[string]map[string]int{"StreamRead": readers, "StreamWrite": lanes} {
-				for path, n := range m.Topics.Sessions(method) {
+				for path, n := range m.YDBLink.Sessions(method) {
 					if limit, ok := limits[path]; ok && n > limit {
 						w.T.Errorf("%s has %d %s sessions of %s%s", m.Name, n, method, path, w.h.story())
 						return
@@ -58,7 +58,7 @@ func (w *simulation) watchBudgets(ctx context.Context) {
 // checkMemoryFreed checks that finished deliveries hold no memory, also in gateways that have lost their topics.
 func (w *simulation) checkMemoryFreed() {
 	for _, m := range w.All {
-		if used := m.FanOuts().DeliveryBytes(); used > 0 {
+		if used := m.SNS().DeliveryBytes(); used > 0 {
 			w.T.Errorf("the deliveries of %s hold %d bytes in the end", m.Name, used)
 		}
 	}

@@ -50,7 +50,7 @@ func newBystanderRun(t *testing.T, seed uint64, hits *testfault.Hits, keep testf
 	for range 2 {
 		w.join()
 	}
-	w.Agree()
+	w.AwaitMembers()
 
 	r := &bystanderRun{simulation: w, exists: make(chan struct{}, simWatchedGroups)}
 	r.createQueues()
@@ -59,7 +59,7 @@ func newBystanderRun(t *testing.T, seed uint64, hits *testfault.Hits, keep testf
 		Path: path, AddConsumers: []*Ydb_Topic.Consumer{{Name: bystanderConsumer}},
 	})
 	testcheck.Must(t, ydb.Operation(response.GetOperation(), err, nil))
-	r.reader = newBystander(w, path, teststack.Source(90, w.faults.Uint64()))
+	r.reader = newBystander(w, path, source(90, w.faults.Uint64()))
 	return r
 }
 
@@ -76,7 +76,7 @@ func (r *bystanderRun) run() {
 	sending, stopSending := context.WithCancel(context.Background())
 	var senders sync.WaitGroup
 	for group := range simWatchedGroups {
-		rnd := teststack.Source(91, r.faults.Uint64())
+		rnd := source(91, r.faults.Uint64())
 		url := r.queues[0].url
 		senders.Go(func() { r.produce(sending, rnd, url, group) })
 	}
@@ -86,7 +86,7 @@ func (r *bystanderRun) run() {
 	}
 	r.faults.Shuffle(len(changes), func(i, j int) { changes[i], changes[j] = changes[j], changes[i] })
 	for _, change := range append(changes, func() { r.raiseMinimum(16) }, r.purge) {
-		teststack.Rest(sending, 2*time.Second)
+		teststack.Sleep(sending, 2*time.Second)
 		r.pause(4 * time.Second)
 		change()
 	}
@@ -102,13 +102,13 @@ func (r *bystanderRun) run() {
 
 	r.background.Wait()
 	for _, m := range r.lost { // They are closed in the end.
-		m.Topics.Mend()
+		m.YDBLink.Mend()
 	}
 }
 
 // produce sends to one group, one message at a time.
 func (r *bystanderRun) produce(ctx context.Context, rnd *rand.Rand, url string, group int) {
-	for n := 0; teststack.Rest(ctx, time.Duration(rnd.IntN(800))*time.Millisecond); n++ {
+	for n := 0; teststack.Sleep(ctx, time.Duration(rnd.IntN(800))*time.Millisecond); n++ {
 		body := fmt.Sprint(group, "-", n)
 		var a ask
 		r.exists <- struct{}{}
@@ -136,10 +136,10 @@ func (r *bystanderRun) hitIfBehind(kind string) {
 
 // raiseMinimum splits the partitions at once, unless the version of YDB only stores the value.
 func (r *bystanderRun) raiseMinimum(least int) {
-	before := teststack.CountActive(r.describe(r.reader.path))
+	before := teststack.ActivePartitions(r.describe(r.reader.path))
 	m, _ := r.pair()
-	r.mustDo(r.setAttribute(m, r.queues[0], teststack.MinPartitions, least), nil)
-	if teststack.CountActive(r.describe(r.reader.path)) > before {
+	r.mustDo(r.setAttribute(m, r.queues[0], "YdbMinActivePartitions", least), nil)
+	if teststack.ActivePartitions(r.describe(r.reader.path)) > before {
 		r.hitIfBehind(hitBehindRaise)
 	}
 }
@@ -193,7 +193,7 @@ func (r *bystanderRun) replaceGateway() {
 	r.kill(m)
 	r.pause(3 * time.Second)
 	r.start(m.Name)
-	r.Agree()
+	r.AwaitMembers()
 }
 
 // awaitReader waits until the bystander has seen all acknowledged messages, or for simCatchUp.
@@ -202,7 +202,7 @@ func (r *bystanderRun) awaitReader() {
 	for _, bodies := range r.acknowledged {
 		for _, body := range bodies {
 			for r.reader.position(body) == 0 && time.Now().Before(deadline) {
-				teststack.Rest(context.Background(), time.Second)
+				teststack.Sleep(context.Background(), time.Second)
 			}
 		}
 	}

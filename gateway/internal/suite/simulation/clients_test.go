@@ -20,7 +20,7 @@ type simClient struct {
 }
 
 func (c *simClient) pause(ctx context.Context) bool {
-	return teststack.Rest(ctx, time.Duration(c.rnd.IntN(600))*time.Millisecond)
+	return teststack.Sleep(ctx, time.Duration(c.rnd.IntN(600))*time.Millisecond)
 }
 
 // produce sends messages one after another. It retries FIFO messages until it gets a response.
@@ -121,7 +121,7 @@ func (c *simClient) receiveAt(ctx context.Context, at *teststack.FleetMember, hi
 			c.w.T.Errorf("%v was received from %s", got["Body"], c.q.name)
 			continue
 		}
-		count, _ := strconv.Atoi(teststack.Text(teststack.Member(got, "Attributes")["ApproximateReceiveCount"]))
+		count, _ := strconv.Atoi(teststack.Text(teststack.Nested(got, "Attributes")["ApproximateReceiveCount"]))
 		d := &delivery{ask: &r.ask, place: i, hidden: hidden, count: count, handle: teststack.Text(got["ReceiptHandle"])}
 		m.got = append(m.got, d)
 		list = append(list, d)
@@ -174,7 +174,7 @@ func (c *simClient) remake(ctx context.Context) {
 			c.w.T.Errorf("the message of %s is lost%s", body, c.w.h.story())
 		}
 		for tries := 0; tries < 20 && c.w.call(context.Background(), c.rnd, &a, "DeleteQueue", object{"QueueUrl": url}) == nil && a.verdict != rejected; tries++ {
-			teststack.Rest(context.Background(), 15*time.Second) // longer than a request lasts: it must not delete the next one
+			teststack.Sleep(context.Background(), 15*time.Second) // longer than a request lasts: it must not delete the next one
 		}
 		deleted[body] = a.verdict == done
 	}

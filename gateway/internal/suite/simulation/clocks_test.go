@@ -16,15 +16,17 @@ import (
 
 const hitClockSet = "set a gateway's clock"
 
+const fiveDays = 5 * 24 * time.Hour
+
 // simServerOffset returns the offset of the server's clock.
 func simServerOffset(seed uint64) time.Duration {
-	return []time.Duration{900 * time.Millisecond, -teststack.FiveDays, teststack.FiveDays}[seed%3]
+	return []time.Duration{900 * time.Millisecond, -fiveDays, fiveDays}[seed%3]
 }
 
 // misadjust gives a gateway's clock a random error.
 func (w *simulation) misadjust(name string, wall *testfault.Clock, rnd *rand.Rand) {
 	const ms = time.Millisecond
-	errors := []time.Duration{0, 10 * ms, -10 * ms, 900 * ms, -900 * ms, time.Hour, teststack.FiveDays}
+	errors := []time.Duration{0, 10 * ms, -10 * ms, 900 * ms, -900 * ms, time.Hour, fiveDays}
 	ahead := errors[rnd.IntN(len(errors))]
 
 	w.h.note("the clock of %s is %v ahead", name, ahead)
@@ -38,8 +40,8 @@ func (w *simulation) startWithClock(name string) *teststack.FleetMember {
 	c := &clock.Clock{Wall: wall.Now, Remote: true}
 
 	w.Clock = c
-	m := w.WithTasks(name)
-	m.Wall = wall
+	m := w.StartWithTasks(name)
+	m.WallClock = wall
 
 	go w.h.clockErrors.Watch(w.T.Context(), func() (time.Duration, bool) {
 		return c.Now().Sub(w.h.serverClock.Now()), !c.Unverified() && !m.Dead.Load()
@@ -49,13 +51,13 @@ func (w *simulation) startWithClock(name string) *teststack.FleetMember {
 
 // setClocks sets the clock of a gateway every few seconds while there are faults.
 func (w *simulation) setClocks(ctx context.Context, rnd *rand.Rand) {
-	for teststack.Rest(ctx, time.Duration(rnd.Int64N(int64(10*time.Second)))) {
+	for teststack.Sleep(ctx, time.Duration(rnd.Int64N(int64(10*time.Second)))) {
 		if !w.faulty.Load() {
 			continue
 		}
 
 		m, over := w.pick(rnd)
-		w.misadjust(m.Name, m.Wall, rnd)
+		w.misadjust(m.Name, m.WallClock, rnd)
 		w.hit(hitClockSet, 1)
 		over()
 	}

@@ -59,7 +59,7 @@ func (c *commitChecker) follow(path string) {
 }
 
 func (c *commitChecker) committed(e topicd.CommitEvent) {
-	if strings.HasPrefix(e.Path, teststack.SimStateRoot) {
+	if strings.HasPrefix(e.Path, teststack.StateRoot) {
 		return
 	}
 	at := c.w.h.instant()
@@ -191,7 +191,7 @@ func (c *commitChecker) checkProgress(q simulated, partitions []ydb.Partition, c
 // wantCommitted checks that a queue without messages is committed to its end.
 func (w *simulation) wantCommitted(q simulated) {
 	behind := func(p ydb.Partition) bool { return p.Committed < p.End }
-	for deadline := time.Now().Add(simCommitWithin); ; teststack.Rest(context.Background(), time.Second) {
+	for deadline := time.Now().Add(simCommitWithin); ; teststack.Sleep(context.Background(), time.Second) {
 		partitions := w.describeWith(ydb.DescribeRequest{Path: q.path(), Consumer: simConsumer}).Partitions
 		if !slices.ContainsFunc(partitions, behind) {
 			return
@@ -240,14 +240,14 @@ func (m *message) hasDelete(matches func(*ask) bool) bool {
 // awaitCalm waits until no fault has taken effect for simCommitWithin, and returns the start of that period.
 // It is not before from.
 func (w *simulation) awaitCalm(from time.Time) time.Time {
-	for range teststack.SimRounds {
+	for range simRounds {
 		if last := time.Unix(0, w.lastServerHit.Load()); last.After(from) {
 			from = last
 		}
 		if time.Since(from) >= simCommitWithin {
 			return from
 		}
-		teststack.Rest(context.Background(), time.Until(from.Add(simCommitWithin)))
+		teststack.Sleep(context.Background(), time.Until(from.Add(simCommitWithin)))
 	}
 	w.T.Fatalf("faults keep taking effect%s", w.h.story())
 	return from

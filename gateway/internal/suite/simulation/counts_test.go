@@ -23,7 +23,7 @@ func (c *counts) total() int { return c.visible + c.inFlight + c.delayed }
 func (w *simulation) readCounts(m *teststack.FleetMember, q simulated) *counts {
 	c := &counts{queue: q.name}
 	names := []string{"ApproximateNumberOfMessages", "ApproximateNumberOfMessagesNotVisible", "ApproximateNumberOfMessagesDelayed"}
-	attributes := teststack.Member(w.callAt(context.Background(), m, &c.ask, "GetQueueAttributes", object{"QueueUrl": q.url, "AttributeNames": names}), "Attributes")
+	attributes := teststack.Nested(w.callAt(context.Background(), m, &c.ask, "GetQueueAttributes", object{"QueueUrl": q.url, "AttributeNames": names}), "Attributes")
 	for i, n := range []*int{&c.visible, &c.inFlight, &c.delayed} {
 		*n, _ = strconv.Atoi(teststack.Text(attributes[names[i]])) // 0 if the request has failed
 	}
@@ -32,7 +32,7 @@ func (w *simulation) readCounts(m *teststack.FleetMember, q simulated) *counts {
 
 // sampleCounts records the counts of the queues that have consumers, at random gateways.
 func (w *simulation) sampleCounts(ctx context.Context, rnd *rand.Rand) {
-	for teststack.Rest(ctx, time.Duration(rnd.IntN(4000))*time.Millisecond) {
+	for teststack.Sleep(ctx, time.Duration(rnd.IntN(4000))*time.Millisecond) {
 		m, over := w.pick(rnd)
 		c := w.readCounts(m, w.queues[rnd.IntN(len(w.queues))])
 		over()

@@ -31,7 +31,7 @@ func (w *simulation) takeOverCrowds() bool {
 		} else {
 			w.kill(owner)
 		}
-		w.Agree()
+		w.AwaitMembers()
 		w.mustSend(m, q, letter{body: "healthy"})
 		w.readCounts(m, q) // A count waits until the message is loaded, which a receive of a standard queue does not.
 		first := w.drainBatch(m, q)

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"sqsgate/codec"
-	"sqsgate/gateway/internal/teststack"
 	"sqsgate/internal/ydb"
 )
 
@@ -347,7 +346,7 @@ func (c *dedupCheck) story(id string) string {
 		add(d, "drop the journal", "")
 	}
 	for _, n := range c.w.h.notes {
-		if slices.ContainsFunc(events, func(e note) bool { return e.at.Sub(n.at).Abs() < teststack.SimOverdue }) {
+		if slices.ContainsFunc(events, func(e note) bool { return e.at.Sub(n.at).Abs() < simOverdue }) {
 			lines = append(lines, n)
 		}
 	}

@@ -38,7 +38,7 @@ func (r *dedupRun) disturbIDs(ctx context.Context) {
 		if !r.graceful {
 			r.h.noteFaults(began, time.Now().Add(simLongestFault))
 		}
-		teststack.Rest(ctx, time.Duration(r.faults.IntN(60_000))*time.Millisecond)
+		teststack.Sleep(ctx, time.Duration(r.faults.IntN(60_000))*time.Millisecond)
 	}
 	for _, mend := range r.mends {
 		mend()
@@ -126,8 +126,8 @@ func (r *dedupRun) stopBy(stop func(*teststack.FleetMember)) func(*teststack.Fle
 
 // stall holds all links of a gateway, long enough for a failover.
 func (r *dedupRun) stall(m *teststack.FleetMember) bool {
-	opens := []func(){m.Topics.Hold()}
-	r.eachWay(m.Name, func(g *teststack.Gate) { opens = append(opens, g.Hold()) })
+	opens := []func(){m.YDBLink.Hold()}
+	r.eachWay(m.Name, func(g *teststack.Link) { opens = append(opens, g.Hold()) })
 	d := time.Duration(2000+r.faults.IntN(7000)) * time.Millisecond
 	r.h.note("%s is stalled for %v", m.Name, d)
 	for _, open := range opens {
@@ -146,7 +146,7 @@ func (r *dedupRun) ownerOf(q *dedupQueue) *teststack.FleetMember {
 	return m
 }
 
-func (r *dedupRun) newSource() *rand.Rand { return teststack.Source(72, r.faults.Uint64()) }
+func (r *dedupRun) newSource() *rand.Rand { return source(72, r.faults.Uint64()) }
 
 // sendEverywhere sends a new ID and two recent ones at every gateway at once, so that a former owner gets them too.
 func (r *dedupRun) sendEverywhere(q *dedupQueue) {
@@ -177,12 +177,12 @@ func (r *dedupRun) interruptPurge(q *dedupQueue, inject func(owner *teststack.Fl
 	defer reach()
 	var left atomic.Int64
 	left.Store(1 + r.faults.Int64N(8))
-	remove := owner.Topics.Intercept(func(ctx context.Context, path string, msg any) error {
+	remove := owner.YDBLink.Intercept(func(ctx context.Context, path string, msg any) error {
 		description, _ := msg.(*Ydb_Topic.DescribeConsumerRequest)
-		concerned := path == teststack.SimCatalog || path == q.journal || description.GetPath() == q.path()
+		concerned := path == teststack.CatalogTopic || path == q.journal || description.GetPath() == q.path()
 		if concerned && left.Add(-1) == 0 {
 			reach()
-			teststack.Rest(ctx, delay)
+			teststack.Sleep(ctx, delay)
 		}
 		return nil
 	})
@@ -206,7 +206,7 @@ func (r *dedupRun) interruptPurge(q *dedupQueue, inject func(owner *teststack.Fl
 // purgeBehind splits and purges a queue while an owner is stalled. That owner then gets IDs that it still remembers.
 func (r *dedupRun) purgeBehind(q *dedupQueue) bool {
 	r.sendEverywhere(q)
-	teststack.Rest(context.Background(), simDedupPoll) // A purge does not fence a parent whose messages are finished.
+	teststack.Sleep(context.Background(), simDedupPoll) // A purge does not fence a parent whose messages are finished.
 	owner := r.ownerOf(q)
 	r.stall(owner)
 	split := q.split(r.faults.IntN(100))
@@ -219,7 +219,7 @@ func (r *dedupRun) purgeBehind(q *dedupQueue) bool {
 func (r *dedupRun) dropAfterPurge(q *dedupQueue) bool {
 	q.pausedUntil.Store(time.Now().Add(time.Hour).UnixNano())
 	defer q.pausedUntil.Store(0)
-	teststack.Rest(context.Background(), simDedupPoll)
+	teststack.Sleep(context.Background(), simDedupPoll)
 	name := q.freshName(r.faults)
 	q.send(r.faults, name)
 	purged := q.purge(r.faults) == done

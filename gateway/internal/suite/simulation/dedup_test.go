@@ -84,7 +84,7 @@ func newDedupRun(t *testing.T, seed uint64, hits *testfault.Hits, keep testfault
 	for range 2 + w.faults.IntN(2) {
 		w.join()
 	}
-	w.Agree()
+	w.AwaitMembers()
 	w.awaitLevel(format.Latest, w.All...)
 	r := &dedupRun{simulation: w}
 	keep(r.completeHistory)
@@ -105,15 +105,15 @@ func (r *dedupRun) addQueue(name string, shards int, scope string, purged bool) 
 		partitions: int64(shards),
 		received:   make(map[string]*ask),
 	}
-	q.journal = r.All[0].JournalOf(name)
+	q.journal = r.All[0].JournalPath(name)
 	q.salt = r.entry(name).IDSalt
 	q.incarnation = r.entry(name).Incarnation
 	for s := range shards {
 		q.active = append(q.active, int64(s))
-		q.groups = append(q.groups, teststack.GroupIn(s, shards))
+		q.groups = append(q.groups, teststack.GroupInShard(s, shards))
 	}
 	if shards == 1 {
-		q.groups = []string{teststack.GroupIn(0, 4), teststack.GroupIn(1, 4), teststack.GroupIn(3, 4)} // Splits separate them.
+		q.groups = []string{teststack.GroupInShard(0, 4), teststack.GroupInShard(1, 4), teststack.GroupInShard(3, 4)} // Splits separate them.
 	}
 	r.aimAt(name, "queue", "queue journal")
 	r.fifos = append(r.fifos, q)
@@ -129,15 +129,15 @@ func (r *dedupRun) run() {
 			work[len(work)-1] = q.purgeOften
 		}
 		for _, client := range work {
-			rnd := teststack.Source(70, r.faults.Uint64())
+			rnd := source(70, r.faults.Uint64())
 			clients.Go(func() { client(ctx, rnd) })
 		}
 	}
 	r.disturbIDs(ctx)
 	clients.Wait()
-	teststack.Rest(context.Background(), teststack.SimOverdue)
+	teststack.Sleep(context.Background(), simOverdue)
 	for _, q := range r.fifos {
-		rnd := teststack.Source(71, r.faults.Uint64())
+		rnd := source(71, r.faults.Uint64())
 		clients.Go(func() { q.drain(rnd) })
 	}
 	clients.Wait()
@@ -146,7 +146,7 @@ func (r *dedupRun) run() {
 	}
 	r.background.Wait()
 	for _, m := range r.lost { // they are closed in the end
-		m.Topics.Mend()
+		m.YDBLink.Mend()
 	}
 }
 
@@ -217,14 +217,14 @@ func (q *dedupQueue) send(rnd *rand.Rand, name dedupName) {
 }
 
 func (q *dedupQueue) produce(ctx context.Context, rnd *rand.Rand) {
-	for teststack.Rest(ctx, time.Duration(rnd.IntN(4000))*time.Millisecond) {
+	for teststack.Sleep(ctx, time.Duration(rnd.IntN(4000))*time.Millisecond) {
 		q.send(rnd, q.anyName(rnd))
 	}
 }
 
 // reuseAtExpiry repeats sends shortly before or after their IDs expire.
 func (q *dedupQueue) reuseAtExpiry(ctx context.Context, rnd *rand.Rand) {
-	if !teststack.Rest(ctx, simWindow-time.Minute) {
+	if !teststack.Sleep(ctx, simWindow-time.Minute) {
 		return
 	}
 	q.mu.Lock()
@@ -239,7 +239,7 @@ func (q *dedupQueue) reuseAtExpiry(ctx context.Context, rnd *rand.Rand) {
 		if wait < 0 {
 			continue
 		}
-		if !teststack.Rest(ctx, wait) {
+		if !teststack.Sleep(ctx, wait) {
 			return
 		}
 		q.send(rnd, s.dedupName)
@@ -254,7 +254,7 @@ func (q *dedupQueue) writeThroughTopic(ctx context.Context, rnd *rand.Rand) {
 		return
 	}
 	defer func() { testcheck.Must(q.w.T, pool.Close(context.Background())) }()
-	for teststack.Rest(ctx, time.Duration(rnd.IntN(12_000))*time.Millisecond) {
+	for teststack.Sleep(ctx, time.Duration(rnd.IntN(12_000))*time.Millisecond) {
 		write := q.newWrite(q.anyName(rnd), true)
 		q.w.h.begin(&write.ask, "the Topic API")
 		v := done
@@ -333,7 +333,7 @@ func (q *dedupQueue) take(rnd *rand.Rand) (empty bool) {
 }
 
 func (q *dedupQueue) consume(ctx context.Context, rnd *rand.Rand) {
-	for teststack.Rest(ctx, time.Duration(rnd.IntN(4000))*time.Millisecond) {
+	for teststack.Sleep(ctx, time.Duration(rnd.IntN(4000))*time.Millisecond) {
 		if time.Now().UnixNano() >= q.pausedUntil.Load() {
 			q.take(rnd)
 		}
@@ -347,7 +347,7 @@ func (q *dedupQueue) drain(rnd *rand.Rand) {
 		quiet++
 		if !q.take(rnd) {
 			quiet = 0
-			teststack.Rest(context.Background(), 200*time.Millisecond)
+			teststack.Sleep(context.Background(), 200*time.Millisecond)
 		}
 		if quiet == 4 {
 			return
@@ -366,7 +366,7 @@ func (q *dedupQueue) purge(rnd *rand.Rand) verdict {
 }
 
 func (q *dedupQueue) purgeOften(ctx context.Context, rnd *rand.Rand) {
-	for teststack.Rest(ctx, time.Duration(rnd.IntN(90_000))*time.Millisecond) {
+	for teststack.Sleep(ctx, time.Duration(rnd.IntN(90_000))*time.Millisecond) {
 		name := q.usedName(rnd, simRecent)
 		q.purge(rnd)
 		q.send(rnd, name)

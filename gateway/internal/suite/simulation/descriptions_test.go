@@ -67,7 +67,7 @@ func (w *simulation) splitDuringDescription(hit func(int)) {
 	case <-time.After(5 * time.Second):
 		return
 	}
-	teststack.Rest(context.Background(), simDescribeGap-time.Millisecond)
+	teststack.Sleep(context.Background(), simDescribeGap-time.Millisecond)
 	const maxPartitions = 20 // more partitions than the queue can have
 	for partition := range int64(maxPartitions) {
 		if w.control.Split(q.path(), partition) == nil {

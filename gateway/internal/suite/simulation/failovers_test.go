@@ -55,7 +55,7 @@ func (w *simulation) runSteps() {
 		steps = append(steps, step{"exceed the write quota of a subscribed queue", w.exceedQuota})
 	}
 	for _, s := range steps {
-		w.Agree()
+		w.AwaitMembers()
 		w.h.note("step: %s", s.kind)
 		w.hit(s.kind, 0)
 		if s.run() {
@@ -73,8 +73,8 @@ func homeOf(m *teststack.FleetMember, q simulated, shard int) string {
 
 // shardOwner waits until the membership is stable, and returns the owner of a shard and another gateway.
 func (w *simulation) shardOwner(q simulated, shard int) (owner, other *teststack.FleetMember) {
-	w.Agree()
-	teststack.Rest(context.Background(), time.Second)
+	w.AwaitMembers()
+	teststack.Sleep(context.Background(), time.Second)
 	m, second := w.pair()
 	owner = w.All[slices.IndexFunc(w.All, func(o *teststack.FleetMember) bool { return o.Name == homeOf(m, q, shard) })]
 	if owner == m {
@@ -91,7 +91,7 @@ type letter struct {
 
 // trySend returns the message ID, or "" if the send fails.
 func (w *simulation) trySend(m *teststack.FleetMember, q simulated, l letter) string {
-	in := object{"QueueUrl": q.url, "MessageBody": l.body, "MessageGroupId": teststack.GroupIn(l.shard, q.shards)}
+	in := object{"QueueUrl": q.url, "MessageBody": l.body, "MessageGroupId": teststack.GroupInShard(l.shard, q.shards)}
 	if q.fifo {
 		in["MessageDeduplicationId"] = l.body
 	}
@@ -124,7 +124,7 @@ func (w *simulation) take(m *teststack.FleetMember, q simulated, wait time.Durat
 	})
 	w.mustDo(a.verdict, nil)
 	for _, got := range teststack.MessagesOf(response) {
-		if count := teststack.Member(got, "Attributes")["ApproximateReceiveCount"]; count != "1" {
+		if count := teststack.Nested(got, "Attributes")["ApproximateReceiveCount"]; count != "1" {
 			w.T.Errorf("the first receive of %v from %s has the count %v%s", got["Body"], q.name, count, w.h.story())
 		}
 		bodies = append(bodies, teststack.Text(got["Body"]))
@@ -162,10 +162,10 @@ func (w *simulation) killAfterLease() bool {
 	owner, m := w.shardOwner(q, 0)
 	w.mustSend(m, q, letter{body: "first"})
 	w.wantCounts(q, 1, 0, 0)
-	journal := m.JournalOf(q.name)
+	journal := m.JournalPath(q.name)
 	leased, notice := context.WithCancel(context.Background())
 	defer notice()
-	defer owner.Topics.Intercept(func(ctx context.Context, path string, msg any) error {
+	defer owner.YDBLink.Intercept(func(ctx context.Context, path string, msg any) error {
 		response, _ := msg.(*Ydb_Topic.StreamWriteMessage_FromServer)
 		if path == journal && response.GetWriteResponse() != nil {
 			notice()
@@ -176,8 +176,8 @@ func (w *simulation) killAfterLease() bool {
 	var got []string
 	var requests sync.WaitGroup
 	requests.Go(func() { got = w.take(m, q, 10*time.Second) })
-	hit := !teststack.Rest(leased, time.Second)
-	teststack.Rest(context.Background(), 300*time.Millisecond)
+	hit := !teststack.Sleep(leased, time.Second)
+	teststack.Sleep(context.Background(), 300*time.Millisecond)
 	want := []string{"first", "second"}
 	for s := 1; s < q.shards; s++ {
 		if homeOf(m, q, s) != owner.Name {
@@ -186,7 +186,7 @@ func (w *simulation) killAfterLease() bool {
 			break
 		}
 	}
-	teststack.Rest(context.Background(), 300*time.Millisecond)
+	teststack.Sleep(context.Background(), 300*time.Millisecond)
 	w.kill(owner)
 	requests.Wait()
 	w.mustSend(m, q, letter{body: "second"})
@@ -250,7 +250,7 @@ func (w *simulation) createFIFO(name string, shards int) simulated {
 func (w *simulation) sendToFormerOwner(q simulated) bool {
 	owner, m := w.shardOwner(q, 0)
 	w.mustSend(owner, q, letter{body: "before", id: "job"})
-	open := owner.Topics.Hold()
+	open := owner.YDBLink.Hold()
 	w.mustPurge(m, q)
 	replaced := homeOf(m, q, 0) != owner.Name
 	time.AfterFunc(time.Second, open)
@@ -258,8 +258,8 @@ func (w *simulation) sendToFormerOwner(q simulated) bool {
 	if w.trySend(owner, q, again) == "" {
 		w.mustSend(m, q, again)
 	}
-	teststack.Rest(context.Background(), time.Second)
-	w.Agree()
+	teststack.Sleep(context.Background(), time.Second)
+	w.AwaitMembers()
 	w.wantRest(m, q, nil, "after")
 	return replaced
 }
@@ -270,14 +270,14 @@ func (w *simulation) stallWrite(q simulated) (m *teststack.FleetMember, got []st
 	owner, m := w.shardOwner(q, 0)
 	w.mustSend(m, q, letter{body: "opening"})
 	got = w.take(m, q, simPromptly)
-	open := owner.Topics.Hold()
+	open := owner.YDBLink.Hold()
 	w.mustSend(m, q, letter{body: "X"})
 	replaced := homeOf(m, q, 0) != owner.Name
 	got = append(got, w.take(m, q, simPromptly)...)
 	return m, got, func() bool {
 		open()
-		w.Agree()
-		teststack.Rest(context.Background(), time.Second)
+		w.AwaitMembers()
+		teststack.Sleep(context.Background(), time.Second)
 		return replaced
 	}
 }
@@ -314,11 +314,11 @@ func (w *simulation) writeAfterPurge(q simulated) bool {
 func (w *simulation) sendToBothOwners(q simulated) bool {
 	owner, m := w.shardOwner(q, 0)
 	w.mustSend(m, q, letter{body: "opening"})
-	open := owner.Topics.Hold()
+	open := owner.YDBLink.Hold()
 	var late string
 	var first sync.WaitGroup
 	first.Go(func() { late = w.trySend(owner, q, letter{body: "X"}) })
-	teststack.Rest(context.Background(), 10*time.Millisecond)
+	teststack.Sleep(context.Background(), 10*time.Millisecond)
 	id := w.mustSend(m, q, letter{body: "X"})
 	replaced := homeOf(m, q, 0) != owner.Name
 	open()
@@ -326,7 +326,7 @@ func (w *simulation) sendToBothOwners(q simulated) bool {
 	if late != "" && late != id && !ownMessageID.covers(replaced) {
 		w.T.Errorf("X was sent twice to %s, as %s and %s%s", q.name, id, late, w.h.story())
 	}
-	w.Agree()
+	w.AwaitMembers()
 	w.wantRest(m, q, nil, "opening", "X")
 	return late != ""
 }

@@ -26,12 +26,18 @@ type simFault struct {
 	inject func(hit func(n int))
 }
 
+// simOverdue is how long a gateway may keep a call open that gets no response, unless a quota can explain that.
+const simOverdue = 15 * time.Second
+
+// simRounds is how often a seed injects a fault that does not hit.
+const simRounds = 8
+
 // disturb injects every kind of fault in random order, repeats those that did not hit, and repairs all of them.
 func (w *simulation) disturb() {
-	w.control.OnOverdueBy(testserver.OverdueLimits(teststack.SimOverdue), func(what string) { w.T.Error(what) })
+	w.control.OnOverdueBy(testserver.OverdueLimits(simOverdue), func(what string) { w.T.Error(what) })
 	deck := slices.Concat(w.processFaults(), w.processFaults(), w.networkFaults(), w.topicFaults(), w.callFaults(), w.membershipFaults(), w.staleFaults(), w.descriptionFaults())
 	pace := time.Duration(1+w.faults.IntN(4)) * time.Second
-	for round := range teststack.SimRounds {
+	for round := range simRounds {
 		w.faults.Shuffle(len(deck), func(i, j int) { deck[i], deck[j] = deck[j], deck[i] })
 		for _, f := range deck {
 			w.pause(pace)
@@ -40,7 +46,7 @@ func (w *simulation) disturb() {
 			f.inject(func(n int) { w.hit(f.kind, n) })
 			// A repeated fault gets time to hit, because the calls that it needs may be rare.
 			for waited := 0; round > 0 && waited < 6 && w.hits.Count(f.kind) == 0; waited++ {
-				teststack.Rest(context.Background(), time.Second)
+				teststack.Sleep(context.Background(), time.Second)
 			}
 		}
 		deck = slices.DeleteFunc(deck, func(f simFault) bool { return w.hits.Count(f.kind) > 0 })
@@ -72,7 +78,7 @@ func (w *simulation) serverHit(h topicd.Hit) {
 
 // pause waits for a random time.
 func (w *simulation) pause(maxDelay time.Duration) {
-	teststack.Rest(context.Background(), time.Duration(w.faults.Int64N(int64(maxDelay))))
+	teststack.Sleep(context.Background(), time.Duration(w.faults.Int64N(int64(maxDelay))))
 }
 
 // later repairs a fault after a random time.
@@ -99,14 +105,14 @@ func (w *simulation) processFaults() []simFault {
 			}
 			m, _ := w.pair()
 			how(m)
-			hit(int(m.Topics.Broken.Load()))
+			hit(int(m.YDBLink.Broken.Load()))
 			w.restart(m)
 		}
 	}
 	stall := simFault{"stall a gateway", func(hit func(int)) {
 		m, _ := w.pair()
-		opens := []func(){m.Topics.HoldCounting(func() { hit(1) })}
-		w.eachWay(m.Name, func(g *teststack.Gate) { opens = append(opens, g.Hold()) })
+		opens := []func(){m.YDBLink.HoldCounting(func() { hit(1) })}
+		w.eachWay(m.Name, func(g *teststack.Link) { opens = append(opens, g.Hold()) })
 		w.later(6*time.Second, m.Name+" is stalled", func() {
 			for _, open := range opens {
 				open()
@@ -121,27 +127,27 @@ func (w *simulation) networkFaults() []simFault {
 	return []simFault{
 		{"cut the link to the topic server", func(hit func(int)) {
 			m, _ := w.pair()
-			before := m.Topics.Broken.Load()
-			m.Topics.Cut()
+			before := m.YDBLink.Broken.Load()
+			m.YDBLink.Cut()
 			w.later(6*time.Second, m.Name+" is cut off from the topic server", sync.OnceFunc(func() {
-				hit(int(m.Topics.Broken.Load() - before))
+				hit(int(m.YDBLink.Broken.Load() - before))
 				if !m.Dead.Load() {
-					m.Topics.Mend()
+					m.YDBLink.Mend()
 				}
 			}))
 		}},
 		{"hold the link to the topic server", func(hit func(int)) {
 			m, _ := w.pair()
-			w.later(6*time.Second, "nothing passes from "+m.Name+" to the topic server", m.Topics.HoldCounting(func() { hit(1) }))
+			w.later(6*time.Second, "nothing passes from "+m.Name+" to the topic server", m.YDBLink.HoldCounting(func() { hit(1) }))
 		}},
 		{"hold a peer link in one direction", func(hit func(int)) {
 			m, other := w.pair()
-			w.later(6*time.Second, "nothing passes from "+m.Name+" to "+other.Name, w.Net.Way(m.Name, other.Name).HoldCounting(func() { hit(1) }))
+			w.later(6*time.Second, "nothing passes from "+m.Name+" to "+other.Name, w.Net.Link(m.Name, other.Name).HoldCounting(func() { hit(1) }))
 		}},
 		{"hold a peer link in both directions", func(hit func(int)) {
 			m, other := w.pair()
-			there := w.Net.Way(m.Name, other.Name).HoldCounting(func() { hit(1) })
-			back := w.Net.Way(other.Name, m.Name).HoldCounting(func() { hit(1) })
+			there := w.Net.Link(m.Name, other.Name).HoldCounting(func() { hit(1) })
+			back := w.Net.Link(other.Name, m.Name).HoldCounting(func() { hit(1) })
 			w.later(6*time.Second, "nothing passes between "+m.Name+" and "+other.Name, func() { there(); back() })
 		}},
 		{"deliver peer requests late", w.delayPeerRequests},
@@ -150,7 +156,7 @@ func (w *simulation) networkFaults() []simFault {
 			m, other := w.pair()
 			before := w.Net.Rejected.Load()
 			w.Net.Reject(m.Name, other.Name, true)
-			for _, g := range []*teststack.Gate{w.Net.Way(m.Name, other.Name), w.Net.Way(other.Name, m.Name)} {
+			for _, g := range []*teststack.Link{w.Net.Link(m.Name, other.Name), w.Net.Link(other.Name, m.Name)} {
 				g.Cut()
 				g.Mend()
 			}
@@ -190,7 +196,7 @@ func (w *simulation) delayPeerRequests(hit func(int)) {
 		hit(1)
 		arrive := lateRequest(to, from, request)
 		w.background.Go(func() {
-			teststack.Rest(context.Background(), delay)
+			teststack.Sleep(context.Background(), delay)
 			arrive()
 		})
 		return errWithheld
@@ -206,7 +212,7 @@ var simTargets = []string{"queue", "queue journal", "SNS topic", "SNS topic jour
 func (w *simulation) aimAt(name, topicTarget, journalTarget string) {
 	q := w.entry(name)
 	w.paths[topicTarget] = append(w.paths[topicTarget], q.Topic)
-	w.paths[journalTarget] = append(w.paths[journalTarget], journal.FlatPath(teststack.SimStateRoot, strings.TrimPrefix(q.Topic, "/local"), q.Consumer, q.Incarnation))
+	w.paths[journalTarget] = append(w.paths[journalTarget], journal.FlatPath(teststack.StateRoot, strings.TrimPrefix(q.Topic, "/local"), q.Consumer, q.Incarnation))
 }
 
 // entry returns a queue or a subscription from the catalog.
@@ -254,7 +260,7 @@ func (w *simulation) topicFaults() (list []simFault) {
 		}
 	}
 	return append(list, simFault{"Silence a directory", func(hit func(int)) {
-		stream, scope := []string{"StreamRead", "StreamWrite"}[w.faults.IntN(2)], []string{teststack.SimStateRoot, ""}[w.faults.IntN(2)]
+		stream, scope := []string{"StreamRead", "StreamWrite"}[w.faults.IntN(2)], []string{teststack.StateRoot, ""}[w.faults.IntN(2)]
 		w.h.note("every %s in %q goes silent", stream, scope)
 		hit(w.control.Silence(stream, scope))
 	}})
@@ -290,7 +296,7 @@ func (w *simulation) callFaults() (list []simFault) {
 func (w *simulation) silenceAll() {
 	w.h.note("every session goes silent")
 	w.hit("Silence everything", w.control.Silence("StreamRead", "")+w.control.Silence("StreamWrite", ""))
-	teststack.Rest(context.Background(), teststack.SimOverdue)
+	teststack.Sleep(context.Background(), simOverdue)
 }
 
 // comeAndGo lets gateways join and leave for up to 90 s. At least two remain.

@@ -37,15 +37,15 @@ func newGrowthRun(t *testing.T, seed uint64, keep testfault.Keep) growthRun {
 	keep(w.h.complete)
 	w.graceful = false
 	w.overloaded = true
-	w.ConfigurePool = func(o *partition.Options) { o.FIFORate = simGrowthRate }
+	w.Pool = func(o *partition.Options) { o.FIFORate = simGrowthRate }
 
 	for range 3 {
 		w.join()
 	}
-	w.Agree()
+	w.AwaitMembers()
 
 	for _, shards := range []int{1, 2} {
-		q := w.createQueue(fmt.Sprint("growing", shards, ".fifo"), shards, teststack.WriteSpeed, fmt.Sprint(simGrowthSpeed), teststack.MaxPartitions, "3")
+		q := w.createQueue(fmt.Sprint("growing", shards, ".fifo"), shards, "YdbPartitionWriteSpeedBytes", fmt.Sprint(simGrowthSpeed), "YdbMaxActivePartitions", "3")
 		w.queues = append(w.queues, q)
 		w.aimAt(q.name, "queue", "queue journal")
 	}
@@ -58,10 +58,10 @@ func (r growthRun) run() {
 	var clients sync.WaitGroup
 	for _, q := range r.queues {
 		for n := range simGrowthSenders {
-			rnd := teststack.Source(80, r.faults.Uint64())
+			rnd := source(80, r.faults.Uint64())
 			clients.Go(func() { r.produce(ctx, rnd, q, n) })
 		}
-		c := &simClient{w: r.simulation, q: q, rnd: teststack.Source(81, r.faults.Uint64())}
+		c := &simClient{w: r.simulation, q: q, rnd: source(81, r.faults.Uint64())}
 		clients.Go(func() { c.consume(ctx) })
 	}
 
@@ -79,14 +79,14 @@ func (r growthRun) run() {
 
 	stopClients()
 	clients.Wait()
-	teststack.Rest(context.Background(), teststack.SimOverdue)
+	teststack.Sleep(context.Background(), simOverdue)
 	r.h.noteFaults(began, time.Now())
 	r.drain()
 	r.h.check(r.T)
 
 	r.background.Wait()
 	for _, m := range r.lost { // They are closed in the end.
-		m.Topics.Mend()
+		m.YDBLink.Mend()
 	}
 }
 
@@ -95,7 +95,7 @@ func (r growthRun) run() {
 func (r growthRun) produce(ctx context.Context, rnd *rand.Rand, q simulated, sender int) {
 	padding := object{"padding": object{"DataType": "String", "StringValue": strings.Repeat("x", simGrowthBytes)}}
 
-	for n := 0; teststack.Rest(ctx, time.Duration(rnd.IntN(400))*time.Millisecond); n++ {
+	for n := 0; teststack.Sleep(ctx, time.Duration(rnd.IntN(400))*time.Millisecond); n++ {
 		m := &message{queue: q.name, fifo: true, group: fmt.Sprint(sender, "/", rnd.IntN(16)), body: fmt.Sprint(sender, "-", n)}
 		r.h.expect(m)
 		r.call(context.Background(), rnd, &m.send, "SendMessage", object{
@@ -107,7 +107,7 @@ func (r growthRun) produce(ctx context.Context, rnd *rand.Rand, q simulated, sen
 func (r growthRun) setMaximum(maximum int) {
 	for _, q := range r.queues {
 		m, _ := r.pair()
-		r.mustDo(r.setAttribute(m, q, teststack.MaxPartitions, maximum), nil)
+		r.mustDo(r.setAttribute(m, q, "YdbMaxActivePartitions", maximum), nil)
 	}
 }
 
@@ -122,7 +122,7 @@ func (r growthRun) growTo(partitions int) {
 	r.start(owner.Name)
 
 	for _, q := range r.queues {
-		for teststack.CountActive(r.describe(q.path())) < partitions {
+		for teststack.ActivePartitions(r.describe(q.path())) < partitions {
 			if time.Now().After(deadline) {
 				r.T.Errorf("%s has not grown to %d partitions%s", q.name, partitions, r.h.lockedStory())
 				return
@@ -133,5 +133,5 @@ func (r growthRun) growTo(partitions int) {
 			r.pause(10 * time.Second)
 		}
 	}
-	r.Agree()
+	r.AwaitMembers()
 }

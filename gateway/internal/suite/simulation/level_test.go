@@ -56,27 +56,27 @@ func (w *simulation) raiseLevel(old *teststack.FleetMember, rnd *rand.Rand) {
 	watch := &levelWatch{w: w, old: old, level: first}
 	defer w.control.Intercept(watch.observe)()
 	queues, topics := w.createEarly()
-	poison := w.newPoisoner(teststack.Source(50, rnd.Uint64()))
+	poison := w.newPoisoner(source(50, rnd.Uint64()))
 
 	ctx, stopClients := context.WithCancel(context.Background())
 	var clients sync.WaitGroup
 	for i, q := range queues {
-		producer := &simClient{w: w, q: q, name: q.name, rnd: teststack.Source(51, rnd.Uint64())}
-		consumer := &simClient{w: w, q: q, rnd: teststack.Source(52, rnd.Uint64())}
-		publisher := &simClient{w: w, rnd: teststack.Source(53, rnd.Uint64())}
+		producer := &simClient{w: w, q: q, name: q.name, rnd: source(51, rnd.Uint64())}
+		consumer := &simClient{w: w, q: q, rnd: source(52, rnd.Uint64())}
+		publisher := &simClient{w: w, rnd: source(53, rnd.Uint64())}
 		clients.Go(func() { producer.produce(ctx) })
 		clients.Go(func() { consumer.consume(ctx) })
 		clients.Go(func() { publisher.publish(ctx, topics[i]) })
 	}
 	clients.Go(func() { poison.work(ctx) })
-	purged := simulated{name: "early-purged", url: old.Create("early-purged", nil), shards: 1}
+	purged := simulated{name: "early-purged", url: old.CreateQueue("early-purged", nil), shards: 1}
 	w.mustSend(old, purged, letter{body: "before"})
 	w.mustPurge(w.All[1], purged)
 	w.mustSend(old, purged, letter{body: "after"})
-	cleared := simulated{name: "early-purged.fifo", url: old.Create("early-purged.fifo", object{"FifoQueue": "true"}), fifo: true, shards: 1}
+	cleared := simulated{name: "early-purged.fifo", url: old.CreateQueue("early-purged.fifo", object{"FifoQueue": "true"}), fifo: true, shards: 1}
 	w.mustSend(old, cleared, letter{body: "early", id: "job"})
 
-	teststack.Rest(ctx, time.Duration(2000+rnd.IntN(3000))*time.Millisecond)
+	teststack.Sleep(ctx, time.Duration(2000+rnd.IntN(3000))*time.Millisecond)
 	if first < format.Cursors {
 		w.askTooEarly(queues[0])
 	}
@@ -87,7 +87,7 @@ func (w *simulation) raiseLevel(old *teststack.FleetMember, rnd *rand.Rand) {
 	}
 	w.awaitLevel(format.Latest, w.All...)
 	w.hit(hitRaise, 1)
-	teststack.Rest(ctx, 5*time.Second) // the subscriptions are converted meanwhile
+	teststack.Sleep(ctx, 5*time.Second) // the subscriptions are converted meanwhile
 	stopClients()
 	clients.Wait()
 
@@ -96,7 +96,7 @@ func (w *simulation) raiseLevel(old *teststack.FleetMember, rnd *rand.Rand) {
 	w.wantRest(w.All[0], purged, nil, "after")
 	w.purgeAtLatestLevel(cleared)
 	for _, t := range topics {
-		w.mustDo(w.snsAt(w.All[0], "DeleteTopic", "TopicArn", teststack.TopicPrefix+t.Name))
+		w.mustDo(w.snsAt(w.All[0], "DeleteTopic", "TopicArn", teststack.TopicARNPrefix+t.Name))
 	}
 	for _, url := range []string{queues[0].url, queues[1].url, poison.url, poison.deadURL} {
 		w.mustDo(w.sqsAt(w.All[0], "DeleteQueue", object{"QueueUrl": url}), nil)
@@ -109,7 +109,7 @@ func (w *simulation) purgeAtLatestLevel(q simulated) {
 	w.mustSend(m, q, letter{body: "repeated", id: "job"})
 	got := w.takeRest(m, q)
 	if !w.NoCooldown {
-		teststack.Rest(context.Background(), time.Minute)
+		teststack.Sleep(context.Background(), time.Minute)
 	}
 	w.mustPurge(m, q)
 	w.mustSend(m, q, letter{body: "anew", id: "job"})
@@ -127,9 +127,9 @@ func (w *simulation) mustDo(v verdict, body []byte) {
 func (w *simulation) createEarly() (queues []simulated, topics []*simTopic) {
 	m := w.All[0]
 	for _, suffix := range []string{"", ".fifo"} {
-		t := &simTopic{Topic: m.FanOut("early-fan"+suffix, nil)}
+		t := &simTopic{Topic: m.CreateSNSTopic("early-fan"+suffix, nil)}
 		q := simulated{name: "early" + suffix, fifo: t.FIFO}
-		q.url = m.Create(q.name, t.queueAttributes())
+		q.url = m.CreateQueue(q.name, t.queueAttributes())
 		m.SubscribeRaw(t.Topic, q.name)
 		t.queues = []simulated{q}
 		queues = append(queues, q)
@@ -159,12 +159,12 @@ func (w *simulation) raiseWithFaults(old *teststack.FleetMember, rnd *rand.Rand)
 	w.kill(old)
 	order := rnd.Perm(len(w.All))
 	lagging, informed := w.All[order[0]], w.All[order[1]]
-	teststack.Rest(context.Background(), 6*time.Second) // the level rises a few seconds later
+	teststack.Sleep(context.Background(), 6*time.Second) // the level rises a few seconds later
 	defer lagging.FreezeCatalog(func() {})()
 	w.awaitLevel(format.Latest, informed)
-	teststack.Rest(context.Background(), 2*time.Second)
+	teststack.Sleep(context.Background(), 2*time.Second)
 	w.leave(informed)
-	teststack.Rest(context.Background(), 2*time.Second)
+	teststack.Sleep(context.Background(), 2*time.Second)
 	if lagging.Catalog.Level() < format.Latest {
 		w.hit(hitLagging, 1)
 	}
@@ -191,8 +191,8 @@ type poisoner struct {
 }
 
 func (w *simulation) newPoisoner(rnd *rand.Rand) *poisoner {
-	p := &poisoner{w: w, rnd: rnd, deadURL: w.All[0].Create("early-dead", nil)}
-	p.url = w.All[0].Create("early-poison", object{"RedrivePolicy": teststack.RedrivePolicy("early-dead", 1), "VisibilityTimeout": "0"})
+	p := &poisoner{w: w, rnd: rnd, deadURL: w.All[0].CreateQueue("early-dead", nil)}
+	p.url = w.All[0].CreateQueue("early-poison", object{"RedrivePolicy": teststack.RedrivePolicy("early-dead", 1), "VisibilityTimeout": "0"})
 	return p
 }
 
@@ -201,7 +201,7 @@ func (p *poisoner) receive() {
 }
 
 func (p *poisoner) work(ctx context.Context) {
-	for n := 0; teststack.Rest(ctx, time.Duration(p.rnd.IntN(800))*time.Millisecond); n++ {
+	for n := 0; teststack.Sleep(ctx, time.Duration(p.rnd.IntN(800))*time.Millisecond); n++ {
 		body := fmt.Sprint("poison ", n)
 		if p.w.call(context.Background(), p.rnd, new(ask), "SendMessage", object{"QueueUrl": p.url, "MessageBody": body}) != nil {
 			p.sent = append(p.sent, body)
@@ -214,7 +214,7 @@ func (p *poisoner) work(ctx context.Context) {
 func (p *poisoner) check() {
 	for range 10 {
 		p.receive()
-		teststack.Rest(context.Background(), 200*time.Millisecond)
+		teststack.Sleep(context.Background(), 200*time.Millisecond)
 	}
 	copies := p.w.countBodies(simulated{name: "early-dead"})
 	for _, body := range p.sent {
@@ -247,16 +247,16 @@ func (l *levelWatch) observe(p topicd.Passing) topicd.Fault {
 	for _, m := range request.GetWriteRequest().GetMessages() {
 		data := m.GetData()
 		switch {
-		case p.Path == teststack.SimCatalog && bytes.Contains(data, fmt.Appendf(nil, `"protocol":%d`, format.Latest)):
+		case p.Path == teststack.CatalogTopic && bytes.Contains(data, fmt.Appendf(nil, `"protocol":%d`, format.Latest)):
 			l.level = format.Latest
 			if !l.old.Dead.Load() {
 				l.w.T.Errorf("the level was raised while %s was running", l.old.Name)
 			}
-		case p.Path == teststack.SimCatalog:
+		case p.Path == teststack.CatalogTopic:
 			l.found(catalogLevel(data), hitNewCatalog, p.Path, data)
 		case hasItem(m, "__sqs_stamp"):
 			l.found(format.Generations, hitNewMetadata, p.Path, data)
-		case strings.HasPrefix(p.Path, teststack.SimStateRoot):
+		case strings.HasPrefix(p.Path, teststack.StateRoot):
 			l.found(journalLevel(data), hitNewJournal, p.Path, data)
 		}
 	}

@@ -9,7 +9,7 @@ import (
 // membershipFaults affect the coordination node: a session expires, the tablet restarts, or all session
 // streams go silent.
 func (w *simulation) membershipFaults() []simFault {
-	const node = teststack.SimStateRoot + "/members"
+	const node = teststack.StateRoot + "/members"
 	return []simFault{
 		{"expire a coordination session", func(hit func(int)) {
 			sessions, err := w.control.CoordinationSessions(node)
@@ -29,7 +29,7 @@ func (w *simulation) membershipFaults() []simFault {
 			if w.control.RestartCoordinationNode(node, away) == nil {
 				hit(len(sessions))
 			}
-			teststack.Rest(w.T.Context(), away) // no gateway can join meanwhile
+			teststack.Sleep(w.T.Context(), away) // no gateway can join meanwhile
 		}},
 		{"Silence Session", func(hit func(int)) { hit(w.control.Silence("Session", node)) }},
 	}

@@ -48,7 +48,7 @@ func newNeighborsRun(t *testing.T, seed uint64, hits *testfault.Hits, keep testf
 	for range 3 {
 		w.join()
 	}
-	w.Agree()
+	w.AwaitMembers()
 
 	suffix := []string{"", ".fifo"}[seed%2]
 	shards := []int{simShards(seed, 0), 1}[seed/2%2]
@@ -61,15 +61,15 @@ func newNeighborsRun(t *testing.T, seed uint64, hits *testfault.Hits, keep testf
 	}
 
 	first := w.All[0]
-	first.SubscribeRaw(first.FanOut("events"+suffix, teststack.Settings{"YdbTopic": path}), r.subscribed.name)
-	teststack.Rest(context.Background(), time.Second) // A gateway's estimate of the server's time can be ahead by that much.
+	first.SubscribeRaw(first.CreateSNSTopic("events"+suffix, teststack.Attributes{"YdbTopic": path}), r.subscribed.name)
+	teststack.Sleep(context.Background(), time.Second) // A gateway's estimate of the server's time can be ahead by that much.
 	return r
 }
 
 // together starts a goroutine for each neighbor.
 func (r *neighborsRun) together(group *sync.WaitGroup, do func(*simNeighbor, *rand.Rand)) {
 	for _, n := range r.neighbors {
-		rnd := teststack.Source(95, r.faults.Uint64())
+		rnd := source(95, r.faults.Uint64())
 		group.Go(func() { do(n, rnd) })
 	}
 }
@@ -77,15 +77,15 @@ func (r *neighborsRun) together(group *sync.WaitGroup, do func(*simNeighbor, *ra
 func (r *neighborsRun) run() {
 	ctx, stop := context.WithCancel(context.Background())
 	var clients sync.WaitGroup
-	clients.Go(func() { r.produce(ctx, teststack.Source(r.seed, 96)) })
-	clients.Go(func() { r.splitShards(ctx, teststack.Source(r.seed, 97), r.neighbors[0].queue, r.neighbors[1].dead) })
+	clients.Go(func() { r.produce(ctx, source(r.seed, 96)) })
+	clients.Go(func() { r.splitShards(ctx, source(r.seed, 97), r.neighbors[0].queue, r.neighbors[1].dead) })
 	r.together(&clients, func(n *simNeighbor, rnd *rand.Rand) {
-		for teststack.Rest(ctx, 200*time.Millisecond) {
+		for teststack.Sleep(ctx, 200*time.Millisecond) {
 			r.consume(n, rnd, 2, func(id string) bool { return id[0] < '4' }) // A quarter fails, in all queues.
 		}
 	})
 	r.together(&clients, func(n *simNeighbor, rnd *rand.Rand) {
-		for teststack.Rest(ctx, time.Duration(rnd.IntN(10_000))*time.Millisecond) {
+		for teststack.Sleep(ctx, time.Duration(rnd.IntN(10_000))*time.Millisecond) {
 			r.redrive(n, rnd)
 		}
 	})
@@ -100,13 +100,13 @@ func (r *neighborsRun) run() {
 
 	r.background.Wait()
 	for _, m := range r.lost { // They are closed in the end.
-		m.Topics.Mend()
+		m.YDBLink.Mend()
 	}
 }
 
 func (r *neighborsRun) produce(ctx context.Context, rnd *rand.Rand) {
 	q := r.neighbors[0].queue
-	for i := 0; teststack.Rest(ctx, time.Duration(rnd.IntN(1000))*time.Millisecond); i++ {
+	for i := 0; teststack.Sleep(ctx, time.Duration(rnd.IntN(1000))*time.Millisecond); i++ {
 		group := fmt.Sprint("g", rnd.IntN(12))
 		body := fmt.Sprint(group, "-", i)
 		in := object{"QueueUrl": q.url, "MessageBody": body, "MessageGroupId": group}
@@ -140,7 +140,7 @@ func (r *neighborsRun) redrive(n *simNeighbor, rnd *rand.Rand) {
 	case 0:
 		r.startTask(rnd, n.dead, n.queue)
 	case 1:
-		r.call(context.Background(), rnd, new(ask), "StartMessageMoveTask", object{"SourceArn": teststack.SimQueuePrefix + n.dead.name, "MaxNumberOfMessagesPerSecond": 2})
+		r.call(context.Background(), rnd, new(ask), "StartMessageMoveTask", object{"SourceArn": teststack.QueueARNPrefix + n.dead.name, "MaxNumberOfMessagesPerSecond": 2})
 	default:
 		m, over := r.pick(rnd)
 		defer over()
@@ -155,7 +155,7 @@ func (r *neighborsRun) redrive(n *simNeighbor, rnd *rand.Rand) {
 func (r *neighborsRun) replayThroughFaults() {
 	deck := slices.Concat(r.processFaults(), r.networkFaults())
 	for _, n := range r.neighbors {
-		teststack.Rest(context.Background(), 8*time.Second)
+		teststack.Sleep(context.Background(), 8*time.Second)
 		m, _ := r.pair()
 		ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 		_, err := m.Server.Overview().StartReplay(ctx, n.queue.name, admin.ReplayRequest{All: true, Rate: 4})
@@ -180,7 +180,7 @@ func (r *neighborsRun) replayThroughFaults() {
 	for _, mend := range r.mends {
 		mend()
 	}
-	teststack.Rest(context.Background(), 5*time.Second)
+	teststack.Sleep(context.Background(), 5*time.Second)
 }
 
 func isCopying(m *teststack.FleetMember, q simulated) bool {
@@ -191,7 +191,7 @@ func isCopying(m *teststack.FleetMember, q simulated) bool {
 func (r *neighborsRun) finish(n *simNeighbor, rnd *rand.Rand) {
 	deadline := time.Now().Add(simNeighborTasks)
 	drain := func() {
-		for done := false; !done && time.Now().Before(deadline); teststack.Rest(context.Background(), 200*time.Millisecond) {
+		for done := false; !done && time.Now().Before(deadline); teststack.Sleep(context.Background(), 200*time.Millisecond) {
 			copying := isCopying(r.All[0], n.queue) || isCopying(r.All[0], n.dead)
 			done = r.consume(n, rnd, 5, func(string) bool { return false }) && !copying
 		}

@@ -32,12 +32,12 @@ type simOperator struct {
 func (w *simulation) newOperators() (list []*simOperator) {
 	for i, suffix := range []string{"", ".fifo"} {
 		o := &simOperator{
-			w: w, rnd: teststack.Source(uint64(40+i), w.faults.Uint64()), fifo: suffix != "", actions: make(map[string]string),
+			w: w, rnd: source(uint64(40+i), w.faults.Uint64()), fifo: suffix != "", actions: make(map[string]string),
 			queue: "desk" + suffix, moved: "desk-moved" + suffix, replays: "desk-replays" + suffix,
 		}
-		o.url = w.All[0].Create(o.queue, teststack.Sharded(o.queue, 1+i, "DelaySeconds", "900"))
-		w.All[0].Create(o.moved, teststack.Sharded(o.moved, 1))
-		w.All[0].Create(o.replays, teststack.Sharded(o.replays, 1))
+		o.url = w.All[0].CreateQueue(o.queue, teststack.Sharded(o.queue, 1+i, "DelaySeconds", "900"))
+		w.All[0].CreateQueue(o.moved, teststack.Sharded(o.moved, 1))
+		w.All[0].CreateQueue(o.replays, teststack.Sharded(o.replays, 1))
 		list = append(list, o)
 	}
 	return list
@@ -59,16 +59,16 @@ func (o *simOperator) retry(what string, request func(context.Context, *gateway.
 		if o.w.graceful && !errors.Is(err, admin.ErrConflict) {
 			break
 		}
-		teststack.Rest(context.Background(), time.Second)
+		teststack.Sleep(context.Background(), time.Second)
 	}
 	o.w.T.Errorf("%s in %s: %v%s", what, o.queue, err, o.w.h.story())
 }
 
 func (o *simOperator) work(ctx context.Context) {
-	for n := 0; teststack.Rest(ctx, time.Duration(o.rnd.IntN(1500))*time.Millisecond); n++ {
+	for n := 0; teststack.Sleep(ctx, time.Duration(o.rnd.IntN(1500))*time.Millisecond); n++ {
 		batch := fmt.Sprintf("<%d>", n/simBatch)
 		body := fmt.Sprintf("%s %d.", batch, n)
-		in := object{"QueueUrl": o.url, "MessageBody": body, "MessageGroupId": teststack.GroupIn(n%2, 2)}
+		in := object{"QueueUrl": o.url, "MessageBody": body, "MessageGroupId": teststack.GroupInShard(n%2, 2)}
 		if o.w.call(context.Background(), o.rnd, new(ask), "SendMessage", in) != nil { // Otherwise it may arrive at any time.
 			o.sent = append(o.sent, body)
 			o.edit(body, []string{"", admin.ActionDelete, admin.ActionDelete, admin.ActionRedrive, admin.ActionRelease}[o.rnd.IntN(5)])

@@ -35,7 +35,7 @@ func (p *purger) call(action string, params object) (object, verdict) {
 
 // send reports whether a message was acknowledged. On a FIFO queue, id is its deduplication ID.
 func (p *purger) send(shard int, body, id string) bool {
-	in := object{"QueueUrl": p.q.url, "MessageBody": body, "MessageGroupId": teststack.GroupIn(shard, p.q.shards)}
+	in := object{"QueueUrl": p.q.url, "MessageBody": body, "MessageGroupId": teststack.GroupInShard(shard, p.q.shards)}
 	if p.q.fifo {
 		in["MessageDeduplicationId"] = id
 	}
@@ -54,7 +54,7 @@ func (p *purger) isLateCopy(body, messageID string) bool {
 }
 
 func (p *purger) work(ctx context.Context) {
-	for round := 0; teststack.Rest(ctx, time.Duration(p.rnd.IntN(15_000))*time.Millisecond); round++ {
+	for round := 0; teststack.Sleep(ctx, time.Duration(p.rnd.IntN(15_000))*time.Millisecond); round++ {
 		name := func(stage string, shard int) string { return fmt.Sprint(stage, round, "-", shard) }
 		acknowledged := make([]bool, p.q.shards)
 		for s := range p.q.shards {
@@ -91,7 +91,7 @@ func (p *purger) purge() bool {
 	p.w.h.note("the purge of %s: %s", p.q.name, v)
 	switch {
 	case v != rejected:
-		p.cooling = time.Now().Add(time.Minute + teststack.SimOverdue)
+		p.cooling = time.Now().Add(time.Minute + simOverdue)
 	case p.w.NoCooldown || began.After(p.cooling):
 		p.w.T.Errorf("a purge of %s was rejected outside of a cooldown%s", p.q.name, p.w.h.story())
 	}

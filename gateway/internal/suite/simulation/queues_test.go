@@ -2,6 +2,7 @@ package simulation_test
 
 import (
 	"fmt"
+	"strings"
 
 	"sqsgate/gateway/internal/teststack"
 )
@@ -25,7 +26,7 @@ func (q simulated) describe(action string) string {
 
 // createQueue creates a queue while there are no faults. more holds names and values of further attributes.
 func (w *simulation) createQueue(name string, shards int, more ...string) simulated {
-	return simulated{name: name, url: w.All[0].Create(name, teststack.Sharded(name, shards, more...)), fifo: teststack.IsFIFO(name), shards: shards}
+	return simulated{name: name, url: w.All[0].CreateQueue(name, teststack.Sharded(name, shards, more...)), fifo: strings.HasSuffix(name, ".fifo"), shards: shards}
 }
 
 func (w *simulation) deleteQueues(queues ...simulated) {

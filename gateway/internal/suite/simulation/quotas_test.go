@@ -21,22 +21,22 @@ func (w *simulation) exceedQuota() bool {
 	m, _ := w.pair()
 	slow := w.createQueue("narrow", 1, "YdbPartitionWriteSpeedBytes", fmt.Sprint(speed))
 	healthy := w.createQueue("wide", simShards(w.seed, 0))
-	topic := m.FanOut("burst", nil)
+	topic := m.CreateSNSTopic("burst", nil)
 	m.SubscribeRaw(topic, slow.name)
 	m.SubscribeRaw(topic, healthy.name)
 	began := time.Now()
 	for n := range publications {
 		var a ask
 		body := fmt.Sprint(n, strings.Repeat("x", bytes))
-		w.exchangeAt(context.Background(), m, &a, "Publish", m.ClientSNS("Publish", "TopicArn", teststack.TopicPrefix+topic.Name, "Message", body))
+		w.exchangeAt(context.Background(), m, &a, "Publish", m.SNSRequest("Publish", "TopicArn", teststack.TopicARNPrefix+topic.Name, "Message", body))
 		w.mustDo(a.verdict, nil)
 	}
-	teststack.Rest(context.Background(), simPromptly)
+	teststack.Sleep(context.Background(), simPromptly)
 	w.wantCounts(healthy, publications, 0, 0)
 	lagged := w.readCounts(m, slow).total() < publications
-	teststack.Rest(context.Background(), time.Until(began.Add(2*needed)))
+	teststack.Sleep(context.Background(), time.Until(began.Add(2*needed)))
 	w.wantCounts(slow, publications, 0, 0)
-	w.mustDo(w.snsAt(m, "DeleteTopic", "TopicArn", teststack.TopicPrefix+topic.Name))
+	w.mustDo(w.snsAt(m, "DeleteTopic", "TopicArn", teststack.TopicARNPrefix+topic.Name))
 	w.deleteQueues(slow, healthy)
 	return lagged
 }

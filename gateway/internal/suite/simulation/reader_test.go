@@ -66,7 +66,7 @@ func (b *bystander) see(body string) {
 
 // work reads in sessions of a few seconds, until ctx ends.
 func (b *bystander) work(ctx context.Context) {
-	for teststack.Rest(ctx, time.Duration(b.rnd.IntN(2000))*time.Millisecond) {
+	for teststack.Sleep(ctx, time.Duration(b.rnd.IntN(2000))*time.Millisecond) {
 		limited, cancel := context.WithTimeout(ctx, time.Duration(1000+b.rnd.IntN(12_000))*time.Millisecond)
 		s := &bystanderSession{bystander: b, unaryCommits: b.rnd.IntN(2) == 0, held: make(map[int64]*heldPartition)}
 		err := s.read(limited)
@@ -182,7 +182,7 @@ func (s *bystanderSession) process(ctx context.Context, response *Ydb_Topic.Stre
 	for _, data := range response.GetPartitionData() {
 		for _, batch := range data.GetBatches() {
 			for _, m := range batch.GetMessageData() {
-				if !teststack.Rest(ctx, bystanderPace) {
+				if !teststack.Sleep(ctx, bystanderPace) {
 					return ctx.Err()
 				}
 

@@ -2,9 +2,8 @@ package simulation_test
 
 import (
 	"slices"
+	"strings"
 	"time"
-
-	"sqsgate/gateway/internal/teststack"
 )
 
 // simPromptly is how long it may take, without faults, until a message that no client holds can be received. For a
@@ -25,7 +24,7 @@ type period struct{ from, to time.Time }
 func (h *history) noteFaults(from, to time.Time) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.faults = append(h.faults, period{from, to.Add(teststack.SimOverdue)})
+	h.faults = append(h.faults, period{from, to.Add(simOverdue)})
 }
 
 // troubled reports whether faults may have affected something between two times.
@@ -57,7 +56,7 @@ func (h *history) lostLeases(queue string, from, to time.Time) (n int, ended tim
 		last := r.to.at
 		troubled := h.troubled(r.from.at, r.to.at)
 		if troubled {
-			last = last.Add(teststack.SimOverdue) // a forwarded attempt can arrive late
+			last = last.Add(simOverdue) // a forwarded attempt can arrive late
 		}
 		if r.from.at.After(to) || last.Before(from) {
 			continue
@@ -92,7 +91,7 @@ func (h *history) checkReceives(m *message, wrong func(*message, string, ...any)
 			free = latest(free, ended)
 		}
 		// The next message of a FIFO group waits for a move, whose end no client sees.
-		waitsForMove := m.deadLetters && teststack.IsFIFO(m.queue)
+		waitsForMove := m.deadLetters && strings.HasSuffix(m.queue, ".fifo")
 		if known && !waitsForMove && h.missed(m.queue, h.calmFrom(free).Add(simPromptly), d) {
 			wrong(m, "no client held it since %.3f, but it stayed hidden until it was received (count %d)", free.Sub(h.began).Seconds(), d.count)
 			return

@@ -36,7 +36,7 @@ func (r *redriver) send(shard int) {
 	m := &message{queue: r.source.name, body: fmt.Sprint("poison ", len(r.sent)), deadLetters: true}
 	r.w.h.expect(m)
 	r.sent = append(r.sent, m)
-	r.w.call(context.Background(), r.rnd, &m.send, "SendMessage", object{"QueueUrl": r.source.url, "MessageBody": m.body, "MessageGroupId": teststack.GroupIn(shard, r.source.shards)})
+	r.w.call(context.Background(), r.rnd, &m.send, "SendMessage", object{"QueueUrl": r.source.url, "MessageBody": m.body, "MessageGroupId": teststack.GroupInShard(shard, r.source.shards)})
 }
 
 // poison receives until a number of consecutive responses are empty.
@@ -45,12 +45,12 @@ func (r *redriver) poison(empty int) {
 		if len(r.receiver.receive(context.Background(), 0, 0)) > 0 {
 			quiet = 0
 		}
-		teststack.Rest(context.Background(), 100*time.Millisecond)
+		teststack.Sleep(context.Background(), 100*time.Millisecond)
 	}
 }
 
 func (r *redriver) work(ctx context.Context) {
-	for n := 1; teststack.Rest(ctx, time.Duration(r.rnd.IntN(8000))*time.Millisecond); n++ {
+	for n := 1; teststack.Sleep(ctx, time.Duration(r.rnd.IntN(8000))*time.Millisecond); n++ {
 		for range 2 {
 			r.send(r.rnd.IntN(r.source.shards))
 		}
@@ -72,7 +72,7 @@ func (r *redriver) useEveryShard() {
 		if response.empty {
 			return
 		}
-		teststack.Rest(context.Background(), 200*time.Millisecond)
+		teststack.Sleep(context.Background(), 200*time.Millisecond)
 	}
 	r.w.T.Errorf("no receive from %s is empty%s", r.source.name, r.w.h.story())
 }
@@ -82,13 +82,13 @@ func (w *simulation) startTask(rnd *rand.Rand, from, to simulated) bool {
 	if status := w.taskStatus(rnd, from); status == "RUNNING" || status == string(unknown) {
 		return false
 	}
-	in := object{"SourceArn": teststack.SimQueuePrefix + from.name, "DestinationArn": teststack.SimQueuePrefix + to.name}
+	in := object{"SourceArn": teststack.QueueARNPrefix + from.name, "DestinationArn": teststack.QueueARNPrefix + to.name}
 	return w.call(context.Background(), rnd, new(ask), "StartMessageMoveTask", in) != nil
 }
 
 // taskStatus returns the status of a queue's latest move task, or "" if it has none.
 func (w *simulation) taskStatus(rnd *rand.Rand, q simulated) string {
-	response := w.call(context.Background(), rnd, new(ask), "ListMessageMoveTasks", object{"SourceArn": teststack.SimQueuePrefix + q.name})
+	response := w.call(context.Background(), rnd, new(ask), "ListMessageMoveTasks", object{"SourceArn": teststack.QueueARNPrefix + q.name})
 	if response == nil {
 		return string(unknown)
 	}
@@ -112,7 +112,7 @@ func (w *simulation) moveAll(rnd *rand.Rand, from, to simulated, limit time.Dura
 		w.T.Errorf("no move task of %s can start; the latest is %s%s", from.name, w.taskStatus(rnd, from), w.h.story())
 		return
 	}
-	for began := time.Now(); w.taskStatus(rnd, from) != "COMPLETED"; teststack.Rest(context.Background(), time.Second) {
+	for began := time.Now(); w.taskStatus(rnd, from) != "COMPLETED"; teststack.Sleep(context.Background(), time.Second) {
 		if time.Since(began) > limit {
 			w.T.Errorf("the move task of %s has not ended after %v%s", from.name, limit, w.h.story())
 			return
@@ -125,7 +125,7 @@ func (w *simulation) moveAll(rnd *rand.Rand, from, to simulated, limit time.Dura
 func (r *redriver) finish() {
 	limit := simTaskTime
 	if !r.w.graceful { // Each shard may find silent write sessions of its journal and its target.
-		limit += time.Duration(2*r.source.shards) * teststack.SimOverdue
+		limit += time.Duration(2*r.source.shards) * simOverdue
 		defer func(began time.Time) { r.w.h.noteFaults(began, time.Now()) }(time.Now())
 	}
 	r.poison(5)

@@ -39,17 +39,17 @@ func (w *simulation) newRelapser(q simulated, rnd *rand.Rand) *relapser {
 }
 
 func (r *relapser) sendDead(body string, shard int) {
-	in := object{"QueueUrl": r.dead.url, "MessageBody": body, "MessageGroupId": teststack.GroupIn(shard, r.dead.shards)}
+	in := object{"QueueUrl": r.dead.url, "MessageBody": body, "MessageGroupId": teststack.GroupInShard(shard, r.dead.shards)}
 	r.w.call(context.Background(), r.rnd, new(ask), "SendMessage", in)
 }
 
 // consume runs a consumer until the returned function is called.
 func (r *relapser) consume() (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
-	rnd := teststack.Source(27, r.rnd.Uint64())
+	rnd := source(27, r.rnd.Uint64())
 	var consumer sync.WaitGroup
 	consumer.Go(func() {
-		for teststack.Rest(ctx, 200*time.Millisecond) {
+		for teststack.Sleep(ctx, 200*time.Millisecond) {
 			in := object{"QueueUrl": r.source.url, "MaxNumberOfMessages": 10, "VisibilityTimeout": 1, "WaitTimeSeconds": 2}
 			for _, m := range teststack.MessagesOf(r.w.call(context.Background(), rnd, new(ask), "ReceiveMessage", in)) {
 				if strings.HasPrefix(teststack.Text(m["Body"]), "failing") {
@@ -75,13 +75,13 @@ func (r *relapser) start() {
 	r.sendDead(fmt.Sprint("healthy ", r.healthy), r.rnd.IntN(r.dead.shards))
 	r.healthy++
 	r.tasks++
-	in := object{"SourceArn": teststack.SimQueuePrefix + r.dead.name, "DestinationArn": teststack.SimQueuePrefix + r.source.name, "MaxNumberOfMessagesPerSecond": 1}
+	in := object{"SourceArn": teststack.QueueARNPrefix + r.dead.name, "DestinationArn": teststack.QueueARNPrefix + r.source.name, "MaxNumberOfMessagesPerSecond": 1}
 	r.w.call(context.Background(), r.rnd, new(ask), "StartMessageMoveTask", in)
 }
 
 func (r *relapser) work(ctx context.Context) {
 	defer r.consume()()
-	for teststack.Rest(ctx, time.Duration(5000+r.rnd.IntN(10_000))*time.Millisecond) {
+	for teststack.Sleep(ctx, time.Duration(5000+r.rnd.IntN(10_000))*time.Millisecond) {
 		r.start()
 	}
 }
@@ -91,10 +91,10 @@ func (r *relapser) work(ctx context.Context) {
 func (r *relapser) settle() bool {
 	limit := 2*simTaskTime + time.Duration(simRelapses+r.healthy)*time.Second
 	if !r.w.graceful { // Each shard may find silent sessions.
-		limit += time.Duration(2*r.dead.shards) * teststack.SimOverdue
+		limit += time.Duration(2*r.dead.shards) * simOverdue
 	}
 
-	for began := time.Now(); ; teststack.Rest(context.Background(), time.Second) {
+	for began := time.Now(); ; teststack.Sleep(context.Background(), time.Second) {
 		status := r.w.taskStatus(r.rnd, r.dead)
 		left := r.w.readCounts(r.w.All[0], r.source).total()
 		if status != "RUNNING" && left == 0 {

@@ -45,7 +45,7 @@ func (w *simulation) sqsAt(m *teststack.FleetMember, action string, params objec
 // snsAt sends an SNS request that only the notes of the history record. It also returns the response's body.
 func (w *simulation) snsAt(m *teststack.FleetMember, action string, params ...string) (verdict, []byte) {
 	var a ask
-	body := w.exchangeAt(context.Background(), m, &a, action, m.ClientSNS(action, params...))
+	body := w.exchangeAt(context.Background(), m, &a, action, m.SNSRequest(action, params...))
 	w.h.note("%s %v at %s: %s", action, params, m.Name, a.verdict)
 	return a.verdict, body
 }
@@ -69,7 +69,7 @@ func (w *simulation) exchangeAt(ctx context.Context, m *teststack.FleetMember, a
 	w.h.mu.Unlock()
 	limited, cancel := context.WithTimeout(ctx, simHang)
 	defer cancel()
-	got, err := m.Send(limited, request)
+	got, err := m.Do(limited, request)
 	v := unknown
 	switch {
 	case err == nil && got.Status == http.StatusOK:

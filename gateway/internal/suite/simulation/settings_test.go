@@ -47,8 +47,8 @@ func (w *simulation) promised(name string, seconds int, v verdict) {
 // keepUnread creates a queue whose messages nobody receives before the final drain, so that no gateway
 // holds their bodies, and a second queue on the same topic.
 func (w *simulation) keepUnread() {
-	q := simulated{name: "unread", url: w.All[0].Create("unread", nil)}
-	w.tuned = append(w.tuned, q, simulated{name: "unread@second", url: w.All[0].Create("unread@second", nil)})
+	q := simulated{name: "unread", url: w.All[0].CreateQueue("unread", nil)}
+	w.tuned = append(w.tuned, q, simulated{name: "unread@second", url: w.All[0].CreateQueue("unread@second", nil)})
 	for n := range 5 {
 		w.sendOnce(w.All[0], q, fmt.Sprint("unread-", n))
 	}
@@ -59,7 +59,7 @@ func (w *simulation) keepUnread() {
 // message expire within the simulation.
 func (c *simClient) tune(ctx context.Context) {
 	w := c.w
-	for teststack.Rest(ctx, time.Duration(c.rnd.IntN(1500))*time.Millisecond) {
+	for teststack.Sleep(ctx, time.Duration(c.rnd.IntN(1500))*time.Millisecond) {
 		name, value := randomSetting(c.rnd)
 		q, topic := w.tuned[c.rnd.IntN(len(w.tuned))], w.topics[c.rnd.IntN(len(w.topics))]
 		m, over := w.pick(c.rnd)
@@ -75,7 +75,7 @@ func (c *simClient) tune(ctx context.Context) {
 			w.promised(target, value, v)
 		default:
 			target = entry.Topic(topic.Name)
-			v, _ = w.snsAt(m, "SetTopicAttributes", "TopicArn", teststack.TopicPrefix+topic.Name, "AttributeName", name, "AttributeValue", fmt.Sprint(value))
+			v, _ = w.snsAt(m, "SetTopicAttributes", "TopicArn", teststack.TopicARNPrefix+topic.Name, "AttributeName", name, "AttributeValue", fmt.Sprint(value))
 		}
 		over()
 		w.h.note("%s of %s is set to %d at %s: %s", name, target, value, m.Name, v)
@@ -135,7 +135,7 @@ func (w *simulation) checkRetention() {
 // persist retries a call to the topic server, because an injected failure may still be pending.
 func (w *simulation) persist(call func(context.Context) error) {
 	err := call(w.T.Context())
-	for tries := 0; err != nil && tries < 2*teststack.SimRounds; tries++ {
+	for tries := 0; err != nil && tries < 2*simRounds; tries++ {
 		err = call(w.T.Context())
 	}
 	testcheck.Must(w.T, err)

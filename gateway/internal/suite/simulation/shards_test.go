@@ -20,7 +20,7 @@ func simShards(seed uint64, n int) int { return []int{2, 3, 5}[(int(seed%3)+n)%3
 
 // splitShards splits a partition of each queue in turn, in random shards.
 func (w *simulation) splitShards(ctx context.Context, rnd *rand.Rand, queues ...simulated) {
-	for round := 0; round < 3*len(queues) && teststack.Rest(ctx, time.Duration(rnd.IntN(10_000))*time.Millisecond); round++ {
+	for round := 0; round < 3*len(queues) && teststack.Sleep(ctx, time.Duration(rnd.IntN(10_000))*time.Millisecond); round++ {
 		q := queues[round%len(queues)]
 		partition := rnd.IntN(max(1, q.shards) + round/len(queues))
 		err := w.control.Split("/local/"+q.name, int64(partition))
@@ -43,11 +43,11 @@ func (w *simulation) shardSteps() []step {
 
 // poisonSlowly dead-letters messages while each journal append takes longer than a lease lasts.
 func (w *simulation) poisonSlowly() bool {
-	r := w.newRedriver(simulated{name: "distant", shards: simShards(w.seed, 0)}, teststack.Source(60, w.faults.Uint64()))
+	r := w.newRedriver(simulated{name: "distant", shards: simShards(w.seed, 0)}, source(60, w.faults.Uint64()))
 	for s := range 2 * r.source.shards {
 		r.send(s % r.source.shards)
 	}
-	journal := w.All[0].JournalOf(r.source.name)
+	journal := w.All[0].JournalPath(r.source.name)
 	latency := time.Duration(120+w.faults.IntN(200)) * time.Millisecond
 	var delayed atomic.Bool
 	remove := w.control.Intercept(func(p topicd.Passing) (fault topicd.Fault) {
@@ -72,9 +72,9 @@ func (w *simulation) breakPartition() bool {
 		partitions := max(2, shards)
 		q := w.createQueue(fmt.Sprint("broken", shards, ".fifo"), shards, "YdbMinActivePartitions", fmt.Sprint(partitions))
 		m, _ := w.pair()
-		w.writeRaw(m.JournalOf(q.name), fmt.Sprintf("sc/%016x/0", w.entry(q.name).Incarnation), 1<<40, "invalid")
+		w.writeRaw(m.JournalPath(q.name), fmt.Sprintf("sc/%016x/0", w.entry(q.name).Incarnation), 1<<40, "invalid")
 		began := time.Now()
-		w.mustDo(w.sqsAt(m, "SendMessage", object{"QueueUrl": q.url, "MessageBody": "healthy", "MessageGroupId": teststack.GroupIn(partitions-1, partitions)}), nil)
+		w.mustDo(w.sqsAt(m, "SendMessage", object{"QueueUrl": q.url, "MessageBody": "healthy", "MessageGroupId": teststack.GroupInShard(partitions-1, partitions)}), nil)
 		var receive, empty ask
 		got := teststack.MessagesOf(w.callAt(context.Background(), m, &receive, "ReceiveMessage", object{"QueueUrl": q.url, "ReceiveRequestAttemptId": "1", "WaitTimeSeconds": 2}))
 		w.callAt(context.Background(), m, &empty, "ReceiveMessage", object{"QueueUrl": q.url})
@@ -112,17 +112,17 @@ func (w *simulation) moveBlocked() bool {
 	blocked := 0
 	for s := range dead.shards {
 		w.mustSend(m, dead, letter{shard: s, body: fmt.Sprint("held", s)})
-		blocked += len(m.Messages(dead.url, object{"VisibilityTimeout": 600}))
+		blocked += len(m.Receive(dead.url, object{"VisibilityTimeout": 600}))
 		w.mustSend(m, dead, letter{shard: s, body: fmt.Sprint("behind", s)})
 	}
 	w.mustDo(w.sqsAt(m, "SendMessage", object{"QueueUrl": dead.url, "MessageBody": "free", "MessageGroupId": "free"}), nil)
 
-	rnd := teststack.Source(61, w.faults.Uint64())
+	rnd := source(61, w.faults.Uint64())
 	handle := m.StartMove(dead.name, to.name, 0)
-	teststack.Rest(context.Background(), simTaskTime)
+	teststack.Sleep(context.Background(), simTaskTime)
 	waiting := w.taskStatus(rnd, dead)
 	w.mustDo(w.sqsAt(m, "CancelMessageMoveTask", object{"TaskHandle": handle}), nil)
-	teststack.Rest(context.Background(), 3*time.Second)
+	teststack.Sleep(context.Background(), 3*time.Second)
 	if end := w.taskStatus(rnd, dead); waiting != "RUNNING" || end != "CANCELLED" {
 		w.T.Errorf("the move task of %s was %s, and is %s after its cancellation%s", dead.name, waiting, end, w.h.story())
 	}
@@ -140,15 +140,15 @@ func (w *simulation) countStates() bool {
 	for s := range q.shards {
 		w.mustSend(m, q, letter{shard: s, body: "first"})
 		w.mustSend(m, q, letter{shard: s, body: "second"})
-		w.mustDo(w.sqsAt(m, "SendMessage", object{"QueueUrl": q.url, "MessageBody": "delayed", "MessageGroupId": teststack.GroupIn(s, q.shards), "DelaySeconds": 600}), nil)
+		w.mustDo(w.sqsAt(m, "SendMessage", object{"QueueUrl": q.url, "MessageBody": "delayed", "MessageGroupId": teststack.GroupInShard(s, q.shards), "DelaySeconds": 600}), nil)
 	}
-	held := len(m.Messages(q.url, object{"MaxNumberOfMessages": 1, "VisibilityTimeout": 600}))
-	teststack.Rest(context.Background(), time.Second) // until the owners have read the delays
+	held := len(m.Receive(q.url, object{"MaxNumberOfMessages": 1, "VisibilityTimeout": 600}))
+	teststack.Sleep(context.Background(), time.Second) // until the owners have read the delays
 	w.wantCounts(q, 2*q.shards-held, held, q.shards)
 	w.leave(owner)
 	w.wantCounts(q, 2*q.shards-held, held, q.shards)
 	w.start(owner.Name)
-	w.Agree()
+	w.AwaitMembers()
 	w.mustPurge(m, q)
 	w.wantCounts(q, 0, 0, 0)
 	w.deleteQueues(q)

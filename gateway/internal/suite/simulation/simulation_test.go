@@ -12,6 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"sqsgate/gateway"
 	"sqsgate/gateway/internal/teststack"
 	"sqsgate/internal/format"
 	"sqsgate/internal/testfault"
@@ -27,6 +28,8 @@ var (
 	simFirst = flag.Uint64("sim.first", 1, "first seed of the simulation")
 	simSeeds = flag.Int("sim.seeds", simDefaultSeeds, "number of seeds of the simulation")
 )
+
+func source(seed, n uint64) *rand.Rand { return rand.New(rand.NewPCG(seed, n)) } //nolint:gosec // not for security
 
 // TestSimulation runs two to four complete gateways against one topic server in virtual time, with
 // catalog, shared consumers, SNS topics, membership and peer connections. Clients call random gateways
@@ -163,13 +166,15 @@ func newEmptySimulation(t *testing.T, seed uint64, hits *testfault.Hits) *simula
 	})
 	control := server.Control
 	w := &simulation{
-		Fleet: &teststack.Fleet{T: t, Server: server, Net: teststack.NewNetwork(), ReadQuota: true}, h: h, clocks: teststack.Source(seed, 40), control: control, profile: profile,
-		faults: teststack.Source(seed, 1), rnd: teststack.Source(seed, 2), busy: make(map[*teststack.FleetMember]int), graceful: seed%2 == 0, lopsided: seed%5 == 0,
-		paths: map[string][]string{"catalog": {teststack.SimCatalog}}, seed: seed, allHits: hits, promises: make(map[string]promise),
+		Fleet: teststack.NewFleet(t, teststack.FleetOptions{Server: server, ReadQuota: true}),
+		h:     h, clocks: source(seed, 40), control: control, profile: profile,
+		faults: source(seed, 1), rnd: source(seed, 2), busy: make(map[*teststack.FleetMember]int), graceful: seed%2 == 0, lopsided: seed%5 == 0,
+		paths: map[string][]string{"catalog": {teststack.CatalogTopic}}, seed: seed, allHits: hits, promises: make(map[string]promise),
 	}
 	w.NoCooldown = !w.graceful // a cooldown would hide a purge that runs twice
 	w.h.note("profile %s", profile)
-	w.Before, w.DeliveryBytes = w.hesitate, simDeliveryBytes
+	w.BeforeCall = w.hesitate
+	w.Gateway = func(o *gateway.Options) { o.DeliveryBytes = simDeliveryBytes }
 	control.OnHit(w.serverHit)
 	return w
 }
@@ -184,10 +189,10 @@ func newSimulation(t *testing.T, seed uint64, hits *testfault.Hits, keep testfau
 	for range 2 + w.faults.IntN(3) {
 		w.join()
 	}
-	w.Agree()
-	w.raiseLevel(old, teststack.Source(seed, 3))
+	w.AwaitMembers()
+	w.raiseLevel(old, source(seed, 3))
 	w.runSteps()
-	w.Agree()
+	w.AwaitMembers()
 	for _, q := range []simulated{{name: "std"}, {name: "std2", shards: simShards(seed, 0)}, {name: "one.fifo", fifo: true}, {name: "two.fifo", fifo: true, shards: simShards(seed, 1)}} {
 		attributes := object{}
 		if q.shards > 1 {
@@ -196,7 +201,7 @@ func newSimulation(t *testing.T, seed uint64, hits *testfault.Hits, keep testfau
 			attributes["FifoQueue"] = "true"
 			attributes["YdbMaxActivePartitions"] = []string{"10", "40", "40"}[seed%3] // 40 gives it several journal partitions.
 		}
-		q.url = w.All[0].Create(q.name, attributes)
+		q.url = w.All[0].CreateQueue(q.name, attributes)
 		w.queues, w.tuned = append(w.queues, q), append(w.tuned, q)
 		w.offsets.follow(q.path())
 		w.aimAt(q.name, "queue", "queue journal")
@@ -222,7 +227,7 @@ func (w *simulation) hesitate() {
 	w.mu.Unlock()
 	if d > 0 {
 		w.hit("delay a call", 1)
-		teststack.Rest(context.Background(), d)
+		teststack.Sleep(context.Background(), d)
 	}
 }
 
@@ -278,18 +283,18 @@ func (w *simulation) kill(m *teststack.FleetMember) {
 	w.h.note("%s dies", m.Name)
 	w.out(m)
 	m.Dead.Store(true)
-	m.Topics.Cut()
+	m.YDBLink.Cut()
 	w.Net.Unplug(m.Name)
-	w.eachWay(m.Name, func(g *teststack.Gate) { g.Cut(); g.Mend() })
+	w.eachWay(m.Name, func(g *teststack.Link) { g.Cut(); g.Mend() })
 	m.Cluster.Close()
-	m.Stop()
+	m.ClosePeerPort()
 	w.background.Go(func() { w.closeDead(m) })
 }
 
 // closeDead stops the retries of a dead gateway, which would use much CPU time, once its clients have given up.
 func (w *simulation) closeDead(m *teststack.FleetMember) {
 	for !w.idle(m) {
-		teststack.Rest(context.Background(), time.Second)
+		teststack.Sleep(context.Background(), time.Second)
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 	defer cancel()
@@ -306,7 +311,7 @@ func (w *simulation) leave(m *teststack.FleetMember) {
 	w.out(m)
 	m.Server.EndWaits()
 	for !w.idle(m) {
-		teststack.Rest(context.Background(), 50*time.Millisecond)
+		teststack.Sleep(context.Background(), 50*time.Millisecond)
 	}
 	closing, cancelClosing := context.WithTimeout(context.Background(), 2*time.Second)
 	defer cancelClosing()
@@ -315,11 +320,11 @@ func (w *simulation) leave(m *teststack.FleetMember) {
 	w.kill(m)
 }
 
-func (w *simulation) eachWay(name string, f func(*teststack.Gate)) {
+func (w *simulation) eachWay(name string, f func(*teststack.Link)) {
 	for n := range w.names {
 		if other := fmt.Sprint("gw", n+1); other != name {
-			f(w.Net.Way(name, other))
-			f(w.Net.Way(other, name))
+			f(w.Net.Link(name, other))
+			f(w.Net.Link(other, name))
 		}
 	}
 }
@@ -329,53 +334,53 @@ func (w *simulation) run() {
 	var clients sync.WaitGroup
 	for i, q := range w.queues {
 		for n := range uint64(2) {
-			c := &simClient{w: w, q: q, name: fmt.Sprintf("%s-%d", q.name, n), rnd: teststack.Source(uint64(i)+1, uint64(w.names)*100+n)}
+			c := &simClient{w: w, q: q, name: fmt.Sprintf("%s-%d", q.name, n), rnd: source(uint64(i)+1, uint64(w.names)*100+n)}
 			clients.Go(func() { c.produce(ctx) })
-			r := &simClient{w: w, q: q, rnd: teststack.Source(uint64(i)+1, uint64(w.names)*100+50+n)}
+			r := &simClient{w: w, q: q, rnd: source(uint64(i)+1, uint64(w.names)*100+50+n)}
 			clients.Go(func() { r.consume(ctx) })
 		}
 	}
-	remaker := &simClient{w: w, q: simulated{shards: []int{1, simShards(w.seed, 2)}[w.seed/2%2]}, rnd: teststack.Source(9, uint64(w.names))}
+	remaker := &simClient{w: w, q: simulated{shards: []int{1, simShards(w.seed, 2)}[w.seed/2%2]}, rnd: source(9, uint64(w.names))}
 	clients.Go(func() { remaker.remake(ctx) })
 	watching, stopWatching := context.WithCancel(context.Background())
 	var watcher sync.WaitGroup
 	watcher.Go(func() { w.watchBudgets(watching) })
 	var releases []func()
-	expired := time.Now().Add(simExpiry + teststack.SimOverdue) // by then, the first blocked publications have expired
+	expired := time.Now().Add(simExpiry + simOverdue) // by then, the first blocked publications have expired
 	for i, topic := range w.topics {
 		releases = append(releases, w.blockQueues(topic))
-		changes := teststack.Source(uint64(30+i), w.faults.Uint64())
+		changes := source(uint64(30+i), w.faults.Uint64())
 		clients.Go(func() { w.changeSubscriptions(ctx, changes, topic) })
-		c := &simClient{w: w, rnd: teststack.Source(uint64(10+i), uint64(w.names))}
+		c := &simClient{w: w, rnd: source(uint64(10+i), uint64(w.names))}
 		clients.Go(func() { c.publish(ctx, topic) })
 	}
 	operators := w.newOperators()
 	for _, o := range operators {
 		clients.Go(func() { o.work(ctx) })
 	}
-	splits := teststack.Source(20, w.faults.Uint64())
+	splits := source(20, w.faults.Uint64())
 	clients.Go(func() { w.split(ctx, splits) })
 	var purgers []*purger
 	for _, q := range w.eitherType("purged") {
-		p := w.newPurger(w.createQueue(q.name, q.shards), teststack.Source(24, w.faults.Uint64()))
+		p := w.newPurger(w.createQueue(q.name, q.shards), source(24, w.faults.Uint64()))
 		purgers = append(purgers, p)
 		clients.Go(func() { p.work(ctx) })
 	}
 	var redrivers []*redriver
 	for _, q := range w.eitherType("poisoned") {
-		r := w.newRedriver(q, teststack.Source(25, w.faults.Uint64()))
+		r := w.newRedriver(q, source(25, w.faults.Uint64()))
 		redrivers = append(redrivers, r)
 		clients.Go(func() { r.work(ctx) })
 	}
-	relapser := w.newRelapser(w.eitherType("relapsing")[w.seed/4%2], teststack.Source(28, w.seed))
+	relapser := w.newRelapser(w.eitherType("relapsing")[w.seed/4%2], source(28, w.seed))
 	clients.Go(func() { relapser.work(ctx) })
-	shardSplits := teststack.Source(23, w.faults.Uint64())
+	shardSplits := source(23, w.faults.Uint64())
 	clients.Go(func() { w.splitShards(ctx, shardSplits, w.queues[3], purgers[w.seed/2%2].q, w.queues[1], w.queues[0]) })
-	samples := teststack.Source(26, w.faults.Uint64())
+	samples := source(26, w.faults.Uint64())
 	clients.Go(func() { w.sampleCounts(ctx, samples) })
-	clients.Go(func() { w.setClocks(ctx, teststack.Source(w.seed, 41)) })
+	clients.Go(func() { w.setClocks(ctx, source(w.seed, 41)) })
 	began := time.Now()
-	tuner := &simClient{w: w, rnd: teststack.Source(21, w.faults.Uint64())}
+	tuner := &simClient{w: w, rnd: source(21, w.faults.Uint64())}
 	clients.Go(func() { tuner.tune(ctx) })
 	if w.graceful {
 		w.comeAndGo()
@@ -390,11 +395,11 @@ func (w *simulation) run() {
 	clients.Wait()
 	w.h.note("all is well again")
 	healed := time.Now()
-	teststack.Rest(context.Background(), 5*time.Second)
+	teststack.Sleep(context.Background(), 5*time.Second)
 	w.served()
 	probed := time.Now()
 	w.probeDelivery()
-	teststack.Rest(context.Background(), time.Until(expired))
+	teststack.Sleep(context.Background(), time.Until(expired))
 	for _, release := range releases {
 		release()
 	}
@@ -402,7 +407,7 @@ func (w *simulation) run() {
 	w.drain()
 	if !w.graceful {
 		w.h.noteFaults(began, latest(probed, time.Unix(0, w.lastServerHit.Load())))
-		w.h.mayWait = teststack.SimOverdue // a silent write session is found only when it is used
+		w.h.mayWait = simOverdue // a silent write session is found only when it is used
 	}
 	for _, p := range purgers {
 		p.drain()
@@ -429,7 +434,7 @@ func (w *simulation) run() {
 	w.agreed()
 	w.background.Wait()
 	for _, m := range w.lost { // they are closed in the end
-		m.Topics.Mend()
+		m.YDBLink.Mend()
 	}
 }
 
@@ -440,7 +445,7 @@ func (w *simulation) served() {
 			began := time.Now()
 			r, _ := (&simClient{w: w, q: q}).receiveAt(context.Background(), m, 0, object{})
 			counted := w.readCounts(m, q)
-			got, err := m.Send(context.Background(), m.Request("DeleteMessage", object{"QueueUrl": q.url, "ReceiptHandle": "nonsense"}))
+			got, err := m.Do(context.Background(), m.Request("DeleteMessage", object{"QueueUrl": q.url, "ReceiptHandle": "nonsense"}))
 			if r.verdict != done || counted.verdict != done || err != nil || got.Status >= 500 {
 				w.T.Errorf("%s at %s: a receive is %s, a count is %s, and a delete gets %d, %v%s", q.name, m.Name, r.verdict, counted.verdict, got.Status, err, w.h.story())
 			}
@@ -459,7 +464,7 @@ func (w *simulation) served() {
 func (w *simulation) drainQueues(queues []simulated) {
 	var clients sync.WaitGroup
 	for _, q := range queues {
-		c := &simClient{w: w, q: q, rnd: teststack.Source(22, w.faults.Uint64())}
+		c := &simClient{w: w, q: q, rnd: source(22, w.faults.Uint64())}
 		clients.Go(func() {
 			for quiet := 0; quiet < 4; quiet++ {
 				for _, d := range c.receive(context.Background(), 30*time.Second, 20*time.Second) {
@@ -482,7 +487,7 @@ func (w *simulation) drain() {
 
 // agreed checks that gateways with the same membership version agree on the owner of every shard.
 func (w *simulation) agreed() {
-	w.Agree()
+	w.AwaitMembers()
 	for _, q := range w.queues {
 		for shard := range max(1, q.shards) {
 			for _, m := range w.All {

@@ -93,9 +93,9 @@ func (w *simulation) recreateDuringDrop() bool {
 	m, stale := w.pair()
 	q := w.createQueue("reborn", 1)
 	frozen := make(chan func(), 1)
-	remove := m.Topics.Intercept(func(ctx context.Context, _ string, msg any) error {
+	remove := m.YDBLink.Intercept(func(ctx context.Context, _ string, msg any) error {
 		if drop, _ := msg.(*Ydb_Topic.DropTopicRequest); drop.GetPath() == q.path() && len(frozen) == 0 {
-			teststack.Rest(ctx, 100*time.Millisecond) // until all gateways have read the announcement
+			teststack.Sleep(ctx, 100*time.Millisecond) // until all gateways have read the announcement
 			frozen <- stale.FreezeCatalog(func() {})
 		}
 		return nil
@@ -105,10 +105,10 @@ func (w *simulation) recreateDuringDrop() bool {
 	if len(frozen) == 0 {
 		return false
 	}
-	m.Create(q.name, nil)
+	m.CreateQueue(q.name, nil)
 	time.AfterFunc(time.Second, <-frozen)
 	w.mustSend(stale, q, letter{body: "new"})
-	teststack.Rest(context.Background(), time.Second)
+	teststack.Sleep(context.Background(), time.Second)
 	w.wantRest(m, q, nil, "new")
 	return true
 }
@@ -134,7 +134,7 @@ func (w *simulation) unsubscribeBehind(hit func(int)) {
 		return v == done
 	}
 	subscribe := func() (arn string) {
-		_, body := w.snsAt(m, "Subscribe", teststack.WithAttributes([]string{"TopicArn", teststack.TopicPrefix + name, "Protocol", "sqs", "Endpoint", teststack.SimQueuePrefix + q.name}, "RawMessageDelivery", "true")...)
+		_, body := w.snsAt(m, "Subscribe", teststack.AppendAttributes([]string{"TopicArn", teststack.TopicARNPrefix + name, "Protocol", "sqs", "Endpoint", teststack.QueueARNPrefix + q.name}, "RawMessageDelivery", "true")...)
 		if match := subscriptionARN.FindSubmatch(body); match != nil {
 			return string(match[1])
 		}
@@ -151,7 +151,7 @@ func (w *simulation) unsubscribeBehind(hit func(int)) {
 		succeeds(stale, "Unsubscribe", "SubscriptionArn", old)
 		published := &message{queue: q.name, body: name}
 		w.h.expect(published)
-		w.exchangeAt(context.Background(), m, &published.send, "Publish", m.ClientSNS("Publish", "TopicArn", teststack.TopicPrefix+name, "Message", name))
+		w.exchangeAt(context.Background(), m, &published.send, "Publish", m.SNSRequest("Publish", "TopicArn", teststack.TopicARNPrefix+name, "Message", name))
 	})
 }
 
@@ -166,10 +166,10 @@ func (w *simulation) deleteBlocked(hit func(int)) {
 	}
 	var chosen atomic.Bool
 	dropping, dropped := context.WithCancel(context.Background())
-	defer blocked.Topics.Intercept(func(ctx context.Context, path string, msg any) error {
+	defer blocked.YDBLink.Intercept(func(ctx context.Context, path string, msg any) error {
 		switch msg := msg.(type) {
 		case *Ydb_Topic.StreamWriteMessage_FromClient:
-			if write := msg.GetWriteRequest(); write != nil && path == teststack.SimCatalog {
+			if write := msg.GetWriteRequest(); write != nil && path == teststack.CatalogTopic {
 				if slices.ContainsFunc(write.GetMessages(), func(d *Ydb_Topic.StreamWriteMessage_WriteRequest_MessageData) bool {
 					return bytes.Contains(d.GetData(), []byte(`"`+q.name+`"`))
 				}) {
@@ -180,7 +180,7 @@ func (w *simulation) deleteBlocked(hit func(int)) {
 		case *Ydb_Topic.DropTopicRequest:
 			if msg.GetPath() == "/local/"+q.name {
 				dropped()
-				teststack.Rest(ctx, 1500*time.Millisecond)
+				teststack.Sleep(ctx, 1500*time.Millisecond)
 				return ctx.Err()
 			}
 		}
@@ -192,7 +192,7 @@ func (w *simulation) deleteBlocked(hit func(int)) {
 		defer dropped()
 		w.sqsAt(blocked, "DeleteQueue", object{"QueueUrl": q.url})
 	})
-	teststack.Rest(dropping, 5*time.Second)
+	teststack.Sleep(dropping, 5*time.Second)
 	if chosen.Load() && w.recreate(m, q) {
 		hit(1)
 	}

@@ -79,7 +79,7 @@ func (t *simTopic) queueAttributes() object {
 func (w *simulation) subscribeAudited(t *simTopic) {
 	m := w.All[0]
 	create := func(role string) string {
-		m.Create(t.nameFor(role), t.queueAttributes())
+		m.CreateQueue(t.nameFor(role), t.queueAttributes())
 		return t.nameFor(role)
 	}
 	subscribe := func(s *audited, kinds []string, attributes ...string) *audited {
@@ -88,10 +88,10 @@ func (w *simulation) subscribeAudited(t *simTopic) {
 			attributes = append(attributes, "FilterPolicy", policyOf(kinds))
 		}
 		if s.deadLetters != "" {
-			attributes = append(attributes, "RedrivePolicy", teststack.DeadLettersTo(s.deadLetters))
+			attributes = append(attributes, "RedrivePolicy", teststack.SubscriptionRedrivePolicy(s.deadLetters))
 		}
 		w.h.begin(&s.subscribe, m.Name)
-		s.arn = teststack.TopicPrefix + t.Name + ":" + m.SubscribeRaw(t.Topic, s.queue, attributes...).ID
+		s.arn = teststack.TopicARNPrefix + t.Name + ":" + m.SubscribeRaw(t.Topic, s.queue, attributes...).ID
 		w.h.end(&s.subscribe, done)
 		t.all = append(t.all, s)
 		return s
@@ -117,7 +117,7 @@ func (w *simulation) subscribeAt(m *teststack.FleetMember, t *simTopic, s *audit
 	if s.subscribe.at == "" {
 		w.h.begin(&s.subscribe, m.Name)
 	}
-	v, _ := w.snsAt(m, "Subscribe", teststack.WithAttributes([]string{"TopicArn", teststack.TopicPrefix + t.Name, "Protocol", "sqs", "Endpoint", teststack.SimQueuePrefix + s.queue}, "RawMessageDelivery", "true")...)
+	v, _ := w.snsAt(m, "Subscribe", teststack.AppendAttributes([]string{"TopicArn", teststack.TopicARNPrefix + t.Name, "Protocol", "sqs", "Endpoint", teststack.QueueARNPrefix + s.queue}, "RawMessageDelivery", "true")...)
 	if v == done {
 		w.h.end(&s.subscribe, done)
 	}
@@ -128,7 +128,7 @@ func (w *simulation) setFilter(m *teststack.FleetMember, s *audited, kinds []str
 	f := &simFilter{kinds: kinds}
 	s.filters = append(s.filters, f)
 	w.exchangeAt(context.Background(), m, &f.ask, "SetSubscriptionAttributes",
-		m.ClientSNS("SetSubscriptionAttributes", "SubscriptionArn", s.arn, "AttributeName", "FilterPolicy", "AttributeValue", policyOf(kinds)))
+		m.SNSRequest("SetSubscriptionAttributes", "SubscriptionArn", s.arn, "AttributeName", "FilterPolicy", "AttributeValue", policyOf(kinds)))
 	w.h.note("the filter of %s is set to %v at %s: %s", s.queue, kinds, m.Name, f.verdict)
 	return f.verdict == done
 }
@@ -136,7 +136,7 @@ func (w *simulation) setFilter(m *teststack.FleetMember, s *audited, kinds []str
 // changeSubscriptions subscribes one more queue, and changes a filter again and again. Every filter
 // matches the first kind, and none matches the last.
 func (w *simulation) changeSubscriptions(ctx context.Context, rnd *rand.Rand, t *simTopic) {
-	for n := 0; teststack.Rest(ctx, time.Duration(rnd.IntN(8000))*time.Millisecond); n++ {
+	for n := 0; teststack.Sleep(ctx, time.Duration(rnd.IntN(8000))*time.Millisecond); n++ {
 		m, over := w.pick(rnd)
 		if n >= 2 && t.late.subscribe.verdict != done && w.subscribeAt(m, t, t.late) {
 			w.hit("subscribe under load", 1)
@@ -152,16 +152,16 @@ func (w *simulation) changeSubscriptions(ctx context.Context, rnd *rand.Rand, t 
 // lag through splits and failovers. One of the two accepts writes for a moment now and then.
 func (w *simulation) blockQueues(t *simTopic) (release func()) {
 	ctx, cancel := context.WithCancel(context.Background())
-	rnd, stopped := teststack.Source(23, w.faults.Uint64()), make(chan struct{})
+	rnd, stopped := source(23, w.faults.Uint64()), make(chan struct{})
 	go func() {
 		defer close(stopped)
 		defer w.control.ThrottleWrites("/local/"+t.expiring.queue, time.Minute)()
 		for ctx.Err() == nil {
 			open := w.control.ThrottleWrites("/local/"+t.blocked.queue, time.Minute)
-			teststack.Rest(ctx, time.Duration(35+rnd.IntN(40))*time.Second)
+			teststack.Sleep(ctx, time.Duration(35+rnd.IntN(40))*time.Second)
 			open()
 			w.h.note("%s accepts writes", t.blocked.queue)
-			teststack.Rest(ctx, time.Duration(rnd.IntN(3000))*time.Millisecond)
+			teststack.Sleep(ctx, time.Duration(rnd.IntN(3000))*time.Millisecond)
 		}
 	}()
 	return func() {
@@ -174,7 +174,7 @@ func (w *simulation) blockQueues(t *simTopic) (release func()) {
 // ownerOf returns the gateway that delivers a topic and another one. owner is nil if it is not running.
 func (w *simulation) ownerOf(t *simTopic) (owner, other *teststack.FleetMember) {
 	m, second := w.pair()
-	home, _, _ := m.Cluster.Home(new(m.FanOuts().Spec(&t.Topic)).Key())
+	home, _, _ := m.Cluster.Home(new(m.SNS().Spec(&t.Topic)).Key())
 	switch i := slices.IndexFunc(w.All, func(m *teststack.FleetMember) bool { return m.Name == home.Name }); {
 	case i < 0:
 		return nil, m
@@ -197,7 +197,7 @@ func (w *simulation) behindOwner(hit func(int), change func(m *teststack.FleetMe
 		if !change(m, t, kind) || !w.publishOnce(m, t, kind, shape{kind: kind}) {
 			return false
 		}
-		return teststack.Rest(context.Background(), 1500*time.Millisecond)
+		return teststack.Sleep(context.Background(), 1500*time.Millisecond)
 	}, func() {})
 }
 
@@ -222,15 +222,15 @@ func (w *simulation) subscribeNew(m *teststack.FleetMember, t *simTopic, name st
 func (w *simulation) interruptDelivery() {
 	t := w.topics[w.faults.IntN(len(w.topics))]
 	w.join()
-	w.Agree()
-	teststack.Rest(context.Background(), 2*time.Second)
+	w.AwaitMembers()
+	teststack.Sleep(context.Background(), 2*time.Second)
 	w.hit("interrupt a delivery", 0)
 	owner, m := w.ownerOf(t)
 	if owner == nil {
 		return
 	}
 	defer func() {
-		teststack.Rest(context.Background(), 3*time.Second) // for the retry
+		teststack.Sleep(context.Background(), 3*time.Second) // for the retry
 		w.setRaw(m, t.picky, true)
 	}()
 	var held atomic.Int64
@@ -245,7 +245,7 @@ func (w *simulation) interruptDelivery() {
 	}
 	w.publishOnce(m, t, w.fresh("interrupted"), shape{kind: simKinds[0], crowded: true})
 	w.publishOnce(m, t, w.fresh("interrupted"), shape{kind: simKinds[0], padding: 2 << 10})
-	teststack.Rest(context.Background(), 2*time.Second)
+	teststack.Sleep(context.Background(), 2*time.Second)
 	w.splitTopic("/local/" + t.filtered.queue)
 	w.setRaw(m, t.picky, false)
 	w.kill(owner)
@@ -260,9 +260,9 @@ func (w *simulation) setRaw(m *teststack.FleetMember, s *audited, raw bool) {
 func (w *simulation) counted(t topics.Topic, s *audited, outcome string) (n int64) {
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel() // the lag is not needed
-	id, _ := w.All[0].FanOuts().CursorOf(t.Name, s.queue)
+	id, _ := w.All[0].SNS().CursorOf(t.Name, s.queue)
 	for _, m := range slices.Concat(w.All, w.lost) {
-		if status := m.FanOuts().Report(ctx, t.Entry.Name, 0, nil).Statuses[id]; status != nil {
+		if status := m.SNS().Report(ctx, t.Entry.Name, 0, nil).Statuses[id]; status != nil {
 			n += status.Outcomes[outcome]
 		}
 	}

@@ -32,9 +32,9 @@ func (w *simulation) subscribeQueues() {
 		name   string
 		queues []simulated
 	}{{"fan", w.queues[:2]}, {"fan.fifo", w.queues[1:]}} {
-		created := &simTopic{Topic: w.All[0].FanOut(topic.name, nil), queues: topic.queues}
+		created := &simTopic{Topic: w.All[0].CreateSNSTopic(topic.name, nil), queues: topic.queues}
 		for _, q := range topic.queues {
-			created.subscriptions = append(created.subscriptions, teststack.TopicPrefix+topic.name+":"+w.All[0].SubscribeRaw(created.Topic, q.name).ID)
+			created.subscriptions = append(created.subscriptions, teststack.TopicARNPrefix+topic.name+":"+w.All[0].SubscribeRaw(created.Topic, q.name).ID)
 			w.promised(entry.Subscription(topic.name, q.name), defaultPeriod, done)
 		}
 		w.offsets.follow(created.Entry.Topic)
@@ -66,7 +66,7 @@ func (w *simulation) expectPublication(t *simTopic, body, group string, s shape)
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	t.published = append(t.published, p)
-	in := slices.Concat([]string{"TopicArn", teststack.TopicPrefix + t.Name, "Message", body}, s.attributes())
+	in := slices.Concat([]string{"TopicArn", teststack.TopicARNPrefix + t.Name, "Message", body}, s.attributes())
 	if t.FIFO {
 		in = append(in, "MessageGroupId", group, "MessageDeduplicationId", body)
 	}
@@ -85,7 +85,7 @@ func (w *simulation) sent(p *publication) {
 // publishOnce publishes a message in a group of its own, and reports whether it was acknowledged.
 func (w *simulation) publishOnce(m *teststack.FleetMember, t *simTopic, body string, s shape) bool {
 	p, in := w.expectPublication(t, body, body, s)
-	w.exchangeAt(context.Background(), m, &p.send, "Publish", m.ClientSNS("Publish", in...))
+	w.exchangeAt(context.Background(), m, &p.send, "Publish", m.SNSRequest("Publish", in...))
 	w.sent(p)
 	return p.send.verdict == done
 }
@@ -95,7 +95,7 @@ func (w *simulation) publishOnce(m *teststack.FleetMember, t *simTopic, body str
 func (c *simClient) publish(ctx context.Context, t *simTopic) {
 	// The last size is too large for the dispatcher to filter.
 	pads := []int{0, 0, 0, 2 << 10, 9 << 10}
-	for n := 0; teststack.Rest(ctx, time.Duration(c.rnd.IntN(1200))*time.Millisecond); n++ {
+	for n := 0; teststack.Sleep(ctx, time.Duration(c.rnd.IntN(1200))*time.Millisecond); n++ {
 		s := shape{kind: simKinds[c.rnd.IntN(len(simKinds))], padding: pads[c.rnd.IntN(len(pads))]}
 		s.crowded = t.picky != nil && c.rnd.IntN(4) == 0
 		p, in := c.w.expectPublication(t, fmt.Sprintf("%s-%d", t.Name, n), fmt.Sprint(t.Name, n%3), s)
@@ -135,7 +135,7 @@ var publishedID = regexp.MustCompile(`<MessageId>(.+?)</MessageId>`)
 func (w *simulation) publish(rnd *rand.Rand, a *ask, in []string) (id string) {
 	m, over := w.pick(rnd)
 	defer over()
-	got := w.exchangeAt(context.Background(), m, a, "Publish", m.ClientSNS("Publish", in...))
+	got := w.exchangeAt(context.Background(), m, a, "Publish", m.SNSRequest("Publish", in...))
 	if a.verdict == rejected {
 		w.T.Errorf("Publish was rejected: %s", got)
 	}
@@ -154,7 +154,7 @@ func (w *simulation) split(ctx context.Context, rnd *rand.Rand) {
 		"/local/" + w.queues[1].name, "/local/" + w.queues[2].name, "/local/" + t.picky.queue, "/local/" + t.blocked.queue,
 	}
 	for _, i := range rnd.Perm(len(paths)) {
-		if !teststack.Rest(ctx, time.Duration(rnd.IntN(14_000))*time.Millisecond) {
+		if !teststack.Sleep(ctx, time.Duration(rnd.IntN(14_000))*time.Millisecond) {
 			return
 		}
 		release := func() {}
@@ -164,7 +164,7 @@ func (w *simulation) split(ctx context.Context, rnd *rand.Rand) {
 			testcheck.Must(w.T, err)
 		}
 		w.splitTopic(paths[i])
-		teststack.Rest(ctx, time.Duration(rnd.IntN(3000))*time.Millisecond)
+		teststack.Sleep(ctx, time.Duration(rnd.IntN(3000))*time.Millisecond)
 		release()
 	}
 }
@@ -182,5 +182,5 @@ func (w *simulation) probeDelivery() {
 	for _, t := range w.topics {
 		w.publishOnce(w.All[0], t, w.fresh("probe"), shape{kind: simKinds[0]})
 	}
-	teststack.Rest(context.Background(), teststack.SimOverdue+simPromptly)
+	teststack.Sleep(context.Background(), simOverdue+simPromptly)
 }

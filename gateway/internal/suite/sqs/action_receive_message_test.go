@@ -21,14 +21,14 @@ import (
 // Until an upgrade is complete, the sequence numbers need a description, which fails for longer than the visibility timeout.
 func TestReceiveWithoutSequenceNumbersDoesNotCount(t *testing.T) {
 	upgrading := func(o *catalog.Options) { o.Level = func() format.Level { return format.DefaultGroups } }
-	teststack.InBubble(t, teststack.Parts{Catalog: upgrading}, func(t *testing.T, s *teststack.Stack) {
+	teststack.Run(t, teststack.Options{Catalog: upgrading}, func(t *testing.T, s *teststack.Stack) {
 		const topic = "/local/q.fifo"
-		queue := s.Create("q.fifo", object{"FifoQueue": "true", "VisibilityTimeout": "1"})
+		queue := s.CreateQueue("q.fifo", object{"FifoQueue": "true", "VisibilityTimeout": "1"})
 		s.Call("SendMessage", object{"QueueUrl": queue, "MessageBody": "x", "MessageGroupId": "g", "MessageDeduplicationId": "d"})
-		s.Attributes(queue) // opens the queue
+		s.QueueAttributes(queue) // opens the queue
 		s.Pool.Forget(topic)
 		release := s.Control.FailLookups(topic, 1000)
-		if code := s.Rejected("ReceiveMessage", object{"QueueUrl": queue, "AttributeNames": []string{"All"}}); code != "ServiceUnavailable" {
+		if code := s.ErrorCode("ReceiveMessage", object{"QueueUrl": queue, "AttributeNames": []string{"All"}}); code != "ServiceUnavailable" {
 			t.Errorf("the receive failed with %s", code)
 		}
 		release()
@@ -38,23 +38,23 @@ func TestReceiveWithoutSequenceNumbersDoesNotCount(t *testing.T) {
 
 func TestDiscardedResponseDoesNotCount(t *testing.T) {
 	little := func(o *gateway.Options) { o.MaxAnswerBytes = 1 << 20 }
-	teststack.InBubble(t, teststack.Parts{Gateway: little}, func(_ *testing.T, s *teststack.Stack) {
-		queue := s.Create("q.fifo", object{"FifoQueue": "true"})
+	teststack.Run(t, teststack.Options{Gateway: little}, func(_ *testing.T, s *teststack.Stack) {
+		queue := s.CreateQueue("q.fifo", object{"FifoQueue": "true"})
 		body := strings.Repeat("x", 1<<20)
 		s.Call("SendMessage", object{"QueueUrl": queue, "MessageBody": body, "MessageGroupId": "g", "MessageDeduplicationId": "d"})
-		s.Rejected("ReceiveMessage", object{"QueueUrl": queue, "WaitTimeSeconds": 5, "ReceiveRequestAttemptId": "a"})
+		s.ErrorCode("ReceiveMessage", object{"QueueUrl": queue, "WaitTimeSeconds": 5, "ReceiveRequestAttemptId": "a"})
 		s.Server.SetLimits(100, 64<<20, 64<<20)
 		s.WantFirstReceive(queue)
 	})
 }
 
 func TestReceiveOfAClientThatLeavesDuringTheAppendDoesNotCount(t *testing.T) {
-	teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
-		queue := s.Create("q", nil)
+	teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
+		queue := s.CreateQueue("q", nil)
 		s.SendGrouped(queue, "a1")
 		s.WantVisible(queue, 1)
 
-		time.AfterFunc(2*time.Second, s.Control.HoldAcks(s.JournalOf("q")))
+		time.AfterFunc(2*time.Second, s.Control.HoldAcks(s.JournalPath("q")))
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		r := s.Request("ReceiveMessage", object{"QueueUrl": queue}).WithContext(ctx)
@@ -70,18 +70,18 @@ func TestReceiveOfAClientThatLeavesDuringTheAppendDoesNotCount(t *testing.T) {
 
 func TestReceiveThatLosesItsPartitionMapDoesNotCount(t *testing.T) {
 	upgrading := func(o *catalog.Options) { o.Level = func() format.Level { return format.DefaultGroups } }
-	teststack.InBubble(t, teststack.Parts{Catalog: upgrading, Gateway: teststack.Impatient}, func(_ *testing.T, s *teststack.Stack) {
+	teststack.Run(t, teststack.Options{Catalog: upgrading, Gateway: teststack.ShortTimeout}, func(_ *testing.T, s *teststack.Stack) {
 		const topic = "/local/q.fifo"
-		queue := s.Create("q.fifo", teststack.Sharded("q.fifo", 1))
+		queue := s.CreateQueue("q.fifo", teststack.Sharded("q.fifo", 1))
 		s.SendGrouped(queue, "a1")
 		s.WantVisible(queue, 1)
 
-		acknowledge := s.Control.HoldAcks(s.JournalOf("q.fifo"))
+		acknowledge := s.Control.HoldAcks(s.JournalPath("q.fifo"))
 		time.AfterFunc(100*time.Millisecond, func() {
 			s.Pool.Forget(topic)
 			acknowledge()
 		})
-		mend := s.Control.Intercept(teststack.Failing("DescribeTopic", topic))
+		mend := s.Control.Intercept(teststack.FailCalls("DescribeTopic", topic))
 		s.WantError("ReceiveMessage", object{"QueueUrl": queue, "AttributeNames": []string{"All"}}, 503, "")
 		mend()
 
@@ -99,8 +99,8 @@ func (timingOutWriter) Write([]byte) (int, error) {
 
 // Two polls with one attempt ID lease a message each, and neither response arrives. A retry delivers only one of them.
 func TestRetryKeepsNoLeaseInASecondShard(t *testing.T) {
-	teststack.InBubble(t, teststack.Parts{Log: new(testcheck.Log)}, func(t *testing.T, s *teststack.Stack) {
-		queue := s.Create("q.fifo", teststack.Sharded("q.fifo", 2))
+	teststack.Run(t, teststack.Options{Log: new(testcheck.Log)}, func(t *testing.T, s *teststack.Stack) {
+		queue := s.CreateQueue("q.fifo", teststack.Sharded("q.fifo", 2))
 		attempt := object{"QueueUrl": queue, "ReceiveRequestAttemptId": "a", "WaitTimeSeconds": 5}
 
 		var polls sync.WaitGroup
@@ -111,15 +111,15 @@ func TestRetryKeepsNoLeaseInASecondShard(t *testing.T) {
 		}
 		testcheck.Elapse(time.Second)
 
-		acknowledge := s.Control.HoldAcks(s.JournalOf("q.fifo"))
+		acknowledge := s.Control.HoldAcks(s.JournalPath("q.fifo"))
 		for shard, body := range []string{"x", "y"} {
-			s.SendTo(queue, shard, 2, body)
+			s.SendToShard(queue, shard, 2, body)
 			testcheck.Elapse(200 * time.Millisecond)
 		}
 		acknowledge()
 		synctest.Wait()
 
-		if got := s.Messages(queue, attempt); len(got) != 1 {
+		if got := s.Receive(queue, attempt); len(got) != 1 {
 			t.Errorf("the retry received %v, want one message", got)
 		}
 		polls.Wait()

@@ -24,10 +24,12 @@ import (
 	"sqsgate/partition"
 )
 
+var gzipped = codec.Record{Codec: codec.Gzip, Data: []byte{0x1f, 0x8b, 0}, ProducerID: ""}
+
 func TestMessageLifecycleInJSON(t *testing.T) {
 	t.Parallel()
-	s := teststack.NewStack(t, nil)
-	q := s.Create("orders", nil)
+	s := teststack.Serve(t, teststack.Options{})
+	q := s.CreateQueue("orders", nil)
 	if want := s.URL + "/000000000000/orders"; q != want {
 		t.Errorf("queue URL %s, want %s", q, want)
 	}
@@ -35,21 +37,21 @@ func TestMessageLifecycleInJSON(t *testing.T) {
 		"k": object{"DataType": "String", "StringValue": "x"}, "b": object{"DataType": "Binary", "BinaryValue": "AP8="},
 	}})
 	r.Header.Set("X-Amzn-Trace-Id", "Root=1-5759e988-bd862e3fe1be46a994272793")
-	sent, err := s.Send(t.Context(), r)
+	sent, err := s.Do(t.Context(), r)
 	testcheck.Must(t, err)
 	if sent.Status != 200 || !strings.Contains(string(sent.Body), `"MD5OfMessageBody":"`+codec.BodyMD5([]byte("a\r\n\"é"))) ||
 		strings.Contains(string(sent.Body), "MD5OfMessageSystemAttributes") || strings.Contains(string(sent.Body), "SequenceNumber") {
 		t.Errorf("sent: %s", sent.Body)
 	}
-	got := s.Messages(q, object{"MessageAttributeNames": []string{"k"}, "AttributeNames": []string{"All"}})
+	got := s.Receive(q, object{"MessageAttributeNames": []string{"k"}, "AttributeNames": []string{"All"}})
 	if len(got) != 1 {
 		t.Fatalf("received %v", got)
 	}
 	m := got[0]
-	if m["Body"] != "a\r\n\"é" || m["MD5OfMessageAttributes"] != "a45daa70926828a2f0a1db3418e6feb4" || len(teststack.Member(m, "MessageAttributes")) != 1 {
+	if m["Body"] != "a\r\n\"é" || m["MD5OfMessageAttributes"] != "a45daa70926828a2f0a1db3418e6feb4" || len(teststack.Nested(m, "MessageAttributes")) != 1 {
 		t.Errorf("received %v", m)
 	}
-	attributes := teststack.Member(m, "Attributes")
+	attributes := teststack.Nested(m, "Attributes")
 	if attributes["AWSTraceHeader"] != "Root=1-5759e988-bd862e3fe1be46a994272793" || attributes["ApproximateReceiveCount"] != "1" || attributes["SenderId"] != "000000000000" {
 		t.Errorf("attributes %v", attributes)
 	}
@@ -57,33 +59,33 @@ func TestMessageLifecycleInJSON(t *testing.T) {
 		t.Errorf("sent %s, received the id %v", sent.Body, m["MessageId"])
 	}
 	s.Call("DeleteMessage", object{"QueueUrl": q, "ReceiptHandle": m["ReceiptHandle"]})
-	counts := teststack.Member(s.Call("GetQueueAttributes", object{"QueueUrl": q, "AttributeNames": []string{"All"}}), "Attributes")
+	counts := teststack.Nested(s.Call("GetQueueAttributes", object{"QueueUrl": q, "AttributeNames": []string{"All"}}), "Attributes")
 	if counts["ApproximateNumberOfMessages"] != "0" || counts["ApproximateNumberOfMessagesNotVisible"] != "0" {
 		t.Errorf("after the delete %v", counts)
 	}
-	if code := s.Rejected("DeleteMessage", object{"QueueUrl": q, "ReceiptHandle": "garbage"}); code != "ReceiptHandleIsInvalid" {
+	if code := s.ErrorCode("DeleteMessage", object{"QueueUrl": q, "ReceiptHandle": "garbage"}); code != "ReceiptHandleIsInvalid" {
 		t.Errorf("a made-up handle: %s", code)
 	}
 	s.Call("DeleteQueue", object{"QueueUrl": q})
-	if code := s.Rejected("SendMessage", object{"QueueUrl": q, "MessageBody": "x"}); code != "AWS.SimpleQueueService.NonExistentQueue" {
+	if code := s.ErrorCode("SendMessage", object{"QueueUrl": q, "MessageBody": "x"}); code != "AWS.SimpleQueueService.NonExistentQueue" {
 		t.Errorf("after DeleteQueue: %s", code)
 	}
 }
 
 func TestMessageLifecycleInQuery(t *testing.T) {
 	t.Parallel()
-	s := teststack.NewStack(t, nil)
-	s.Create("orders", nil)
+	s := teststack.Serve(t, teststack.Options{})
+	s.CreateQueue("orders", nil)
 	const path = "/000000000000/orders"
-	sent := s.Query(path, url.Values{"Action": {"SendMessage"}, "MessageBody": {"a\rb\n<&>\""}})
+	sent := s.CallQuery(path, url.Values{"Action": {"SendMessage"}, "MessageBody": {"a\rb\n<&>\""}})
 	if sent.Status != 200 || sent.Header.Get("Content-Type") != "text/xml" || !strings.Contains(string(sent.Body), "<SendMessageResponse xmlns=") {
 		t.Fatalf("sent: %d %s", sent.Status, sent.Body)
 	}
-	got := s.Query(path, url.Values{"Action": {"ReceiveMessage"}, "WaitTimeSeconds": {"5"}, "AttributeName.1": {"SentTimestamp"}})
+	got := s.CallQuery(path, url.Values{"Action": {"ReceiveMessage"}, "WaitTimeSeconds": {"5"}, "AttributeName.1": {"SentTimestamp"}})
 	if !strings.Contains(string(got.Body), "<Body>a&#xD;b\n&lt;&amp;&gt;&quot;</Body>") || !strings.Contains(string(got.Body), "<Attribute><Name>SentTimestamp</Name>") {
 		t.Errorf("received: %s", got.Body)
 	}
-	missing := s.Query("/000000000000/missing", url.Values{"Action": {"ReceiveMessage"}})
+	missing := s.CallQuery("/000000000000/missing", url.Values{"Action": {"ReceiveMessage"}})
 	if missing.Status != 400 || !strings.Contains(string(missing.Body), "<Code>AWS.SimpleQueueService.NonExistentQueue</Code><Message>The specified queue does not exist for this wsdl version.</Message>") {
 		t.Errorf("a queue that is not there: %d %s", missing.Status, missing.Body)
 	}
@@ -93,8 +95,8 @@ func TestMessageLifecycleInQuery(t *testing.T) {
 // own body, also within one batch.
 func TestFIFODuplicates(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
-		q := s.Create("a.fifo", object{"FifoQueue": "true"})
+	teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
+		q := s.CreateQueue("a.fifo", object{"FifoQueue": "true"})
 		send := func(body, id string) object {
 			return s.Call("SendMessage", object{"QueueUrl": q, "MessageBody": body, "MessageGroupId": "g", "MessageDeduplicationId": id})
 		}
@@ -124,9 +126,9 @@ func TestFIFODuplicates(t *testing.T) {
 			t.Errorf("batch %v", batch)
 		}
 		var bodies []string
-		for _, m := range s.Messages(q, object{"AttributeNames": []string{"SequenceNumber", "MessageDeduplicationId"}}) {
+		for _, m := range s.Receive(q, object{"AttributeNames": []string{"SequenceNumber", "MessageDeduplicationId"}}) {
 			bodies = append(bodies, teststack.Text(m["Body"]))
-			if len(bodies) == 1 && teststack.Member(m, "Attributes")["SequenceNumber"] != first["SequenceNumber"] {
+			if len(bodies) == 1 && teststack.Nested(m, "Attributes")["SequenceNumber"] != first["SequenceNumber"] {
 				t.Errorf("received %v, sent %v", m, first)
 			}
 		}
@@ -139,14 +141,14 @@ func TestFIFODuplicates(t *testing.T) {
 // A failed send leaves no deduplication ID behind, so its retry is stored.
 func TestFailedSendIsNoDuplicate(t *testing.T) {
 	t.Parallel()
-	p := teststack.Parts{Gateway: func(o *gateway.Options) { o.RequestTimeout = 500 * time.Millisecond }}
-	teststack.InBubble(t, p, func(t *testing.T, s *teststack.Stack) {
-		q := s.Create("a.fifo", object{"FifoQueue": "true"})
+	p := teststack.Options{Gateway: func(o *gateway.Options) { o.RequestTimeout = 500 * time.Millisecond }}
+	teststack.Run(t, p, func(t *testing.T, s *teststack.Stack) {
+		q := s.CreateQueue("a.fifo", object{"FifoQueue": "true"})
 		ask := object{"QueueUrl": q, "MessageBody": "x", "MessageGroupId": "g", "MessageDeduplicationId": "d"}
 		s.Control.Fail("StreamWrite", 4, Ydb.StatusIds_UNAVAILABLE)
 		failures := 0
 		for end := time.Now().Add(20 * time.Second); ; failures++ {
-			got, err := s.Send(t.Context(), s.Request("SendMessage", ask))
+			got, err := s.Do(t.Context(), s.Request("SendMessage", ask))
 			testcheck.Must(t, err)
 			if got.Status == http.StatusOK {
 				break
@@ -160,7 +162,7 @@ func TestFailedSendIsNoDuplicate(t *testing.T) {
 			t.Error("no send has failed")
 		}
 		s.Call("SendMessage", ask)
-		if got := s.Messages(q, nil); len(got) != 1 {
+		if got := s.Receive(q, nil); len(got) != 1 {
 			t.Errorf("received %v, want the message once", got)
 		}
 	})
@@ -170,22 +172,22 @@ func TestFailedSendIsNoDuplicate(t *testing.T) {
 // does not hide messages already sent.
 func TestDelayIsNotRetroactive(t *testing.T) {
 	t.Parallel()
-	s := teststack.NewStack(t, nil)
-	q := s.Create("orders", nil)
+	s := teststack.Serve(t, teststack.Options{})
+	q := s.CreateQueue("orders", nil)
 	s.Call("SendMessage", object{"QueueUrl": q, "MessageBody": "before"})
 	s.Call("SetQueueAttributes", object{"QueueUrl": q, "Attributes": object{"DelaySeconds": "900"}})
 	s.Call("SendMessage", object{"QueueUrl": q, "MessageBody": "after"})
 	s.Call("SendMessage", object{"QueueUrl": q, "MessageBody": "own", "DelaySeconds": 0})
 	var bodies []string
 	for range 2 {
-		for _, m := range s.Messages(q, object{"MaxNumberOfMessages": 1}) {
+		for _, m := range s.Receive(q, object{"MaxNumberOfMessages": 1}) {
 			bodies = append(bodies, teststack.Text(m["Body"]))
 		}
 	}
 	if fmt.Sprint(bodies) != "[before own]" {
 		t.Errorf("received %v", bodies)
 	}
-	counts := teststack.Member(s.Call("GetQueueAttributes", object{"QueueUrl": q, "AttributeNames": []string{"ApproximateNumberOfMessagesDelayed"}}), "Attributes")
+	counts := teststack.Nested(s.Call("GetQueueAttributes", object{"QueueUrl": q, "AttributeNames": []string{"ApproximateNumberOfMessagesDelayed"}}), "Attributes")
 	if counts["ApproximateNumberOfMessagesDelayed"] != "1" {
 		t.Errorf("delayed: %v", counts)
 	}
@@ -194,16 +196,16 @@ func TestDelayIsNotRetroactive(t *testing.T) {
 // A message that a Topic API writer compressed is delivered as it is stored.
 func TestBodyEncodingIsAlwaysReturned(t *testing.T) {
 	t.Parallel()
-	s := teststack.NewStack(t, nil)
-	q := s.Create("orders", nil)
-	res := s.Pool.Write(t.Context(), partition.Topic{Path: "/local/orders"}, []partition.Message{{Record: teststack.Gzipped}})
+	s := teststack.Serve(t, teststack.Options{})
+	q := s.CreateQueue("orders", nil)
+	res := s.Pool.Write(t.Context(), partition.Topic{Path: "/local/orders"}, []partition.Message{{Record: gzipped}})
 	testcheck.Must(t, res[0].Err)
-	got := s.Messages(q, nil)
+	got := s.Receive(q, nil)
 	if len(got) != 1 {
 		t.Fatalf("received %v", got)
 	}
-	body := base64.StdEncoding.EncodeToString(teststack.Gzipped.Data)
-	if got[0]["Body"] != body || teststack.Member(got[0], "Attributes")["BodyEncoding"] != "gzip" || got[0]["MD5OfBody"] != codec.BodyMD5([]byte(body)) {
+	body := base64.StdEncoding.EncodeToString(gzipped.Data)
+	if got[0]["Body"] != body || teststack.Nested(got[0], "Attributes")["BodyEncoding"] != "gzip" || got[0]["MD5OfBody"] != codec.BodyMD5([]byte(body)) {
 		t.Errorf("received %v", got[0])
 	}
 }
@@ -211,8 +213,8 @@ func TestBodyEncodingIsAlwaysReturned(t *testing.T) {
 // A client that disconnects during its long poll must not consume a message.
 func TestMessageOfALostClientIsNotLost(t *testing.T) {
 	t.Parallel()
-	s := teststack.NewStack(t, nil)
-	q := s.Create("orders", nil)
+	s := teststack.Serve(t, teststack.Options{})
+	q := s.CreateQueue("orders", nil)
 	gone, leave := context.WithCancel(t.Context())
 	defer leave()
 	noticed := make(chan struct{})
@@ -224,12 +226,12 @@ func TestMessageOfALostClientIsNotLost(t *testing.T) {
 	defer web.Close()
 	poll := s.Request("ReceiveMessage", object{"QueueUrl": q, "WaitTimeSeconds": 20})
 	poll.URL.Host = web.Listener.Addr().String()
-	if _, err := s.Send(gone, poll); !errors.Is(err, context.Canceled) {
+	if _, err := s.Do(gone, poll); !errors.Is(err, context.Canceled) {
 		t.Fatalf("the poll of an empty queue ended with %v", err)
 	}
 	<-noticed // Until net/http has seen the disconnect, a response to the client seems to succeed.
 	s.Call("SendMessage", object{"QueueUrl": q, "MessageBody": "a"})
-	got := s.Messages(q, object{"AttributeNames": []string{"ApproximateReceiveCount"}})
+	got := s.Receive(q, object{"AttributeNames": []string{"ApproximateReceiveCount"}})
 	if len(got) != 1 || got[0]["Body"] != "a" {
 		t.Errorf("the second client received %v", got)
 	}
@@ -278,12 +280,12 @@ func TestMessagesOfAnUnwrittenResponse(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
+			teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
 				queue, attributes := "orders", object{}
 				if c.fifo {
 					queue, attributes = "orders.fifo", object{"FifoQueue": "true", "ContentBasedDeduplication": "true"}
 				}
-				q := s.Create(queue, attributes)
+				q := s.CreateQueue(queue, attributes)
 				for i := range 6 {
 					message := object{"QueueUrl": q, "MessageBody": fmt.Sprint(i, strings.Repeat(".", 100))}
 					if c.fifo {
@@ -296,13 +298,13 @@ func TestMessagesOfAnUnwrittenResponse(t *testing.T) {
 				seen := len(regexp.MustCompile(`"ReceiptHandle":"[^"]*"`).FindAll(c.w.taken, -1))
 				counts := map[string]int{}
 				for got := 0; got < 6; {
-					list := s.Messages(q, object{"AttributeNames": []string{"ApproximateReceiveCount"}, "MaxNumberOfMessages": 10})
+					list := s.Receive(q, object{"AttributeNames": []string{"ApproximateReceiveCount"}, "MaxNumberOfMessages": 10})
 					if len(list) == 0 {
 						t.Fatalf("%d messages came back", got)
 					}
 					got += len(list)
 					for _, m := range list {
-						counts[fmt.Sprint(teststack.Member(m, "Attributes")["ApproximateReceiveCount"])]++
+						counts[fmt.Sprint(teststack.Nested(m, "Attributes")["ApproximateReceiveCount"])]++
 					}
 				}
 				if counts["2"] != seen || counts["1"] != 6-seen || (c.w.taken != nil) != (seen > 0) {
@@ -315,13 +317,13 @@ func TestMessagesOfAnUnwrittenResponse(t *testing.T) {
 
 func TestConcurrentCreatesGetTheSameQueue(t *testing.T) {
 	t.Parallel()
-	s := teststack.NewStack(t, nil)
+	s := teststack.Serve(t, teststack.Options{})
 	var wg sync.WaitGroup
-	got := make([]teststack.Reply, 32)
+	got := make([]teststack.Response, 32)
 	for i := range got {
 		wg.Go(func() {
 			var err error
-			if got[i], err = s.Send(t.Context(), s.Request("CreateQueue", object{"QueueName": "orders", "Attributes": object{"DelaySeconds": "1"}})); err != nil {
+			if got[i], err = s.Do(t.Context(), s.Request("CreateQueue", object{"QueueName": "orders", "Attributes": object{"DelaySeconds": "1"}})); err != nil {
 				t.Error(err)
 			}
 		})
@@ -332,33 +334,33 @@ func TestConcurrentCreatesGetTheSameQueue(t *testing.T) {
 			t.Errorf("%d %s", r.Status, r.Body)
 		}
 	}
-	if code := s.Rejected("CreateQueue", object{"QueueName": "orders", "Attributes": object{"DelaySeconds": "2"}}); code != "QueueAlreadyExists" {
+	if code := s.ErrorCode("CreateQueue", object{"QueueName": "orders", "Attributes": object{"DelaySeconds": "2"}}); code != "QueueAlreadyExists" {
 		t.Errorf("another delay: %s", code)
 	}
 }
 
 func TestTagsAreReadAsWritten(t *testing.T) {
 	t.Parallel()
-	s := teststack.NewStack(t, nil)
-	q := s.Create("orders", nil)
+	s := teststack.Serve(t, teststack.Options{})
+	q := s.CreateQueue("orders", nil)
 	if got := s.Call("ListQueueTags", object{"QueueUrl": q}); len(got) != 0 {
 		t.Errorf("no tags: %v", got)
 	}
 	s.Call("TagQueue", object{"QueueUrl": q, "Tags": object{"a": "1", "b": ""}})
-	if got := teststack.Member(s.Call("ListQueueTags", object{"QueueUrl": q}), "Tags"); len(got) != 2 || got["a"] != "1" || got["b"] != "" {
+	if got := teststack.Nested(s.Call("ListQueueTags", object{"QueueUrl": q}), "Tags"); len(got) != 2 || got["a"] != "1" || got["b"] != "" {
 		t.Errorf("tags: %v", got)
 	}
 	s.Call("UntagQueue", object{"QueueUrl": q, "TagKeys": []string{"a", "none"}})
-	if got := teststack.Member(s.Call("ListQueueTags", object{"QueueUrl": q}), "Tags"); len(got) != 1 {
+	if got := teststack.Nested(s.Call("ListQueueTags", object{"QueueUrl": q}), "Tags"); len(got) != 1 {
 		t.Errorf("tags: %v", got)
 	}
 }
 
 func TestListQueuesPages(t *testing.T) {
 	t.Parallel()
-	s := teststack.NewStack(t, nil)
+	s := teststack.Serve(t, teststack.Options{})
 	for _, name := range []string{"b-2", "b-1", "a", "b-3"} {
-		s.Create(name, nil)
+		s.CreateQueue(name, nil)
 	}
 	var names []string
 	token := ""
@@ -382,23 +384,23 @@ func TestListQueuesPages(t *testing.T) {
 	if got := s.Call("ListQueues", object{"QueueNamePrefix": "none"}); len(got) != 0 {
 		t.Errorf("no match: %v", got)
 	}
-	if code := s.Rejected("ListQueues", object{"NextToken": "!"}); code != "InvalidParameterValue" {
+	if code := s.ErrorCode("ListQueues", object{"NextToken": "!"}); code != "InvalidParameterValue" {
 		t.Errorf("a bad token: %s", code)
 	}
 }
 
 func TestRedrivePolicyIsChecked(t *testing.T) {
 	t.Parallel()
-	s := teststack.NewStack(t, nil)
-	q := s.Create("orders", nil)
-	s.Create("dlq", object{"RedriveAllowPolicy": `{"redrivePermission":"byQueue","sourceQueueArns":["arn:aws:sqs:us-east-1:000000000000:orders"]}`})
-	s.Create("dlq.fifo", object{"FifoQueue": "true"})
-	other := s.Create("other", nil)
+	s := teststack.Serve(t, teststack.Options{})
+	q := s.CreateQueue("orders", nil)
+	s.CreateQueue("dlq", object{"RedriveAllowPolicy": `{"redrivePermission":"byQueue","sourceQueueArns":["arn:aws:sqs:us-east-1:000000000000:orders"]}`})
+	s.CreateQueue("dlq.fifo", object{"FifoQueue": "true"})
+	other := s.CreateQueue("other", nil)
 	policy := func(name string) object {
 		return object{"RedrivePolicy": `{"deadLetterTargetArn":"arn:aws:sqs:us-east-1:000000000000:` + name + `","maxReceiveCount":"3"}`}
 	}
 	s.Call("SetQueueAttributes", object{"QueueUrl": q, "Attributes": policy("dlq")})
-	got := teststack.Member(s.Call("GetQueueAttributes", object{"QueueUrl": q, "AttributeNames": []string{"RedrivePolicy"}}), "Attributes")
+	got := teststack.Nested(s.Call("GetQueueAttributes", object{"QueueUrl": q, "AttributeNames": []string{"RedrivePolicy"}}), "Attributes")
 	if got["RedrivePolicy"] != `{"deadLetterTargetArn":"arn:aws:sqs:us-east-1:000000000000:dlq","maxReceiveCount":3}` {
 		t.Errorf("stored %v", got)
 	}
@@ -409,7 +411,7 @@ func TestRedrivePolicyIsChecked(t *testing.T) {
 		"not admitted":  {"QueueUrl": other, "Attributes": policy("dlq")},
 		"other account": {"QueueUrl": q, "Attributes": object{"RedrivePolicy": `{"deadLetterTargetArn":"arn:aws:sqs:us-east-1:000000000001:dlq","maxReceiveCount":3}`}},
 	} {
-		if code := s.Rejected("SetQueueAttributes", ask); code != "InvalidParameterValue" {
+		if code := s.ErrorCode("SetQueueAttributes", ask); code != "InvalidParameterValue" {
 			t.Errorf("%s: %s", name, code)
 		}
 	}
@@ -423,43 +425,43 @@ func TestCooldowns(t *testing.T) {
 	t.Parallel()
 	now := time.Now()
 	var mu sync.Mutex
-	s := teststack.NewStack(t, func(o *gateway.Options) {
+	s := teststack.Serve(t, teststack.Options{Gateway: func(o *gateway.Options) {
 		o.PurgeCooldown, o.DeleteCooldown = time.Minute, time.Minute
 		o.Now = func() time.Time {
 			mu.Lock()
 			defer mu.Unlock()
 			return now
 		}
-	})
-	q := s.Create("orders", nil)
+	}})
+	q := s.CreateQueue("orders", nil)
 	s.Call("PurgeQueue", object{"QueueUrl": q})
-	if code := s.Rejected("PurgeQueue", object{"QueueUrl": q}); code != "AWS.SimpleQueueService.PurgeQueueInProgress" {
+	if code := s.ErrorCode("PurgeQueue", object{"QueueUrl": q}); code != "AWS.SimpleQueueService.PurgeQueueInProgress" {
 		t.Errorf("second purge: %s", code)
 	}
 	s.Call("DeleteQueue", object{"QueueUrl": q})
-	if code := s.Rejected("CreateQueue", object{"QueueName": "orders"}); code != "AWS.SimpleQueueService.QueueDeletedRecently" {
+	if code := s.ErrorCode("CreateQueue", object{"QueueName": "orders"}); code != "AWS.SimpleQueueService.QueueDeletedRecently" {
 		t.Errorf("create after delete: %s", code)
 	}
 	mu.Lock()
 	now = now.Add(time.Minute)
 	mu.Unlock()
-	s.Create("orders", nil)
+	s.CreateQueue("orders", nil)
 	s.Call("PurgeQueue", object{"QueueUrl": q})
 }
 
 // Old clients send to the native URL, and to the bare name.
 func TestOtherAddresses(t *testing.T) {
 	t.Parallel()
-	s := teststack.NewStack(t, nil)
-	s.Create("dir/orders", nil)
+	s := teststack.Serve(t, teststack.Options{})
+	s.CreateQueue("dir/orders", nil)
 	for _, address := range []string{"dir/orders", "/v1/6//local/10/dir/orders/16/ydb-sqs-consumer", "https://elsewhere/999999999999/dir/orders"} {
 		s.Call("SendMessage", object{"QueueUrl": address, "MessageBody": address})
 	}
-	sent := s.Query("/v1/6//local/10/dir/orders/16/ydb-sqs-consumer", url.Values{"Action": {"SendMessage"}, "MessageBody": {"x"}})
+	sent := s.CallQuery("/v1/6//local/10/dir/orders/16/ydb-sqs-consumer", url.Values{"Action": {"SendMessage"}, "MessageBody": {"x"}})
 	if sent.Status != http.StatusOK {
 		t.Errorf("by path: %d %s", sent.Status, sent.Body)
 	}
-	counts := teststack.Member(s.Call("GetQueueAttributes", object{"QueueUrl": "dir/orders", "AttributeNames": []string{"All"}}), "Attributes")
+	counts := teststack.Nested(s.Call("GetQueueAttributes", object{"QueueUrl": "dir/orders", "AttributeNames": []string{"All"}}), "Attributes")
 	if counts["ApproximateNumberOfMessages"] != "4" || counts["QueueArn"] != "arn:aws:sqs:us-east-1:000000000000:dir/orders" {
 		t.Errorf("attributes %v", counts)
 	}
@@ -469,28 +471,28 @@ func TestOtherAddresses(t *testing.T) {
 // escaped.
 func TestLargestMessage(t *testing.T) {
 	t.Parallel()
-	s := teststack.NewStack(t, nil)
-	q := s.Create("orders", nil)
+	s := teststack.Serve(t, teststack.Options{})
+	q := s.CreateQueue("orders", nil)
 	body := strings.Repeat("é", 1<<19)
 	r, err := http.NewRequestWithContext(t.Context(), http.MethodPost, s.URL,
 		strings.NewReader(`{"QueueUrl":"orders","MessageBody":"`+strings.Repeat(`\u00e9`, 1<<19)+`"}`))
 	testcheck.Must(t, err)
 	r.Header.Set("X-Amz-Target", "AmazonSQS.SendMessage")
-	for name, got := range map[string]func() (teststack.Reply, error){
-		"JSON": func() (teststack.Reply, error) { return s.Send(t.Context(), r) },
-		"Query": func() (teststack.Reply, error) {
-			return s.Query("/", url.Values{"Action": {"SendMessage"}, "QueueUrl": {"orders"}, "MessageBody": {body}}), nil
+	for name, got := range map[string]func() (teststack.Response, error){
+		"JSON": func() (teststack.Response, error) { return s.Do(t.Context(), r) },
+		"Query": func() (teststack.Response, error) {
+			return s.CallQuery("/", url.Values{"Action": {"SendMessage"}, "QueueUrl": {"orders"}, "MessageBody": {body}}), nil
 		},
 	} {
 		if sent, err := got(); err != nil || sent.Status != http.StatusOK || !strings.Contains(string(sent.Body), codec.BodyMD5([]byte(body))) {
 			t.Errorf("%s: %d %.200s %v", name, sent.Status, sent.Body, err)
 		}
 	}
-	if code := s.Rejected("SendMessage", object{"QueueUrl": q, "MessageBody": body + "a"}); code != "InvalidParameterValue" {
+	if code := s.ErrorCode("SendMessage", object{"QueueUrl": q, "MessageBody": body + "a"}); code != "InvalidParameterValue" {
 		t.Errorf("one byte more: %s", code)
 	}
 	for range 2 {
-		got := s.Messages(q, object{"MaxNumberOfMessages": 1})
+		got := s.Receive(q, object{"MaxNumberOfMessages": 1})
 		if len(got) != 1 || got[0]["Body"] != body {
 			t.Errorf("received %d messages", len(got))
 		}
@@ -499,10 +501,10 @@ func TestLargestMessage(t *testing.T) {
 
 // In a batch an expired handle has a code and a text of its own.
 func TestExpiredHandlesOfABatch(t *testing.T) {
-	s := teststack.NewStack(t, nil)
-	u := s.Create("q.fifo", object{"FifoQueue": "true"})
+	s := teststack.Serve(t, teststack.Options{})
+	u := s.CreateQueue("q.fifo", object{"FifoQueue": "true"})
 	s.Call("SendMessage", object{"QueueUrl": u, "MessageBody": "x", "MessageGroupId": "g", "MessageDeduplicationId": "d"})
-	got := s.Messages(u, object{"VisibilityTimeout": 0})
+	got := s.Receive(u, object{"VisibilityTimeout": 0})
 	if len(got) != 1 {
 		t.Fatalf("received %v", got)
 	}
@@ -519,7 +521,7 @@ func TestExpiredHandlesOfABatch(t *testing.T) {
 			t.Errorf("%s: %v", action, e)
 		}
 	}
-	if code := s.Rejected("DeleteMessage", object{"QueueUrl": u, "ReceiptHandle": handle}); code != "InvalidParameterValue" {
+	if code := s.ErrorCode("DeleteMessage", object{"QueueUrl": u, "ReceiptHandle": handle}); code != "InvalidParameterValue" {
 		t.Errorf("the single action: %s", code)
 	}
 }

@@ -16,10 +16,10 @@ import (
 // bounds have about a sixth of headroom.
 func TestAllocs(t *testing.T) {
 	testsize.Large(t)
-	s := teststack.NewStack(t, nil)
-	s.Create("orders", nil)
+	s := teststack.Serve(t, teststack.Options{})
+	s.CreateQueue("orders", nil)
 	call := func(action, input string) map[string]any {
-		response := s.Handle(action, teststack.OrdersURL+","+input)
+		response := s.CallRaw(action, ordersURL+","+input)
 		if !strings.HasPrefix(action, "Receive") {
 			return nil
 		}

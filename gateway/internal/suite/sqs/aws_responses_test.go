@@ -15,24 +15,24 @@ import (
 // The expected texts are AWS's verbatim responses, recorded in October 2026.
 func TestResponsesAsRecorded(t *testing.T) {
 	t.Parallel()
-	s := teststack.NewStack(t, func(o *gateway.Options) {
+	s := teststack.Serve(t, teststack.Options{Gateway: func(o *gateway.Options) {
 		tasks, err := movetask.New(movetask.Options{Catalog: o.Catalog}) // no runner executes the tasks
 		testcheck.Must(t, err)
 		o.MoveTasks = tasks
-	})
+	}})
 	arn := func(name string) string { return "arn:aws:sqs:us-east-1:000000000000:" + name }
 	policy := func(name string) string {
 		return fmt.Sprintf(`{"deadLetterTargetArn":"%s","maxReceiveCount":"2"}`, arn(name))
 	}
-	q, other := s.Create("orders", nil), s.Create("other", nil)
-	s.Create("dead", object{"RedriveAllowPolicy": `{"redrivePermission":"denyAll"}`})
-	fifo := s.Create("orders.fifo", object{"FifoQueue": "true"})
-	letters := s.Create("letters.fifo", object{"FifoQueue": "true"})
+	q, other := s.CreateQueue("orders", nil), s.CreateQueue("other", nil)
+	s.CreateQueue("dead", object{"RedriveAllowPolicy": `{"redrivePermission":"denyAll"}`})
+	fifo := s.CreateQueue("orders.fifo", object{"FifoQueue": "true"})
+	letters := s.CreateQueue("letters.fifo", object{"FifoQueue": "true"})
 	s.Call("SetQueueAttributes", object{"QueueUrl": fifo, "Attributes": object{"RedrivePolicy": policy("letters.fifo")}})
 
 	receive := func(queue string, visibility int) object {
 		t.Helper()
-		list := s.Messages(queue, object{"VisibilityTimeout": visibility, "WaitTimeSeconds": 20, "AttributeNames": []string{"All"}})
+		list := s.Receive(queue, object{"VisibilityTimeout": visibility, "WaitTimeSeconds": 20, "AttributeNames": []string{"All"}})
 		if len(list) != 1 {
 			t.Fatalf("%d messages in %s, want one", len(list), queue)
 		}
@@ -66,12 +66,12 @@ func TestResponsesAsRecorded(t *testing.T) {
 
 	s.Call("SendMessage", object{"QueueUrl": fifo, "MessageBody": "m", "MessageGroupId": "g", "MessageDeduplicationId": "d"})
 	times := func(queue string) (sent, first any) {
-		attributes := teststack.Member(receive(queue, 0), "Attributes")
+		attributes := teststack.Nested(receive(queue, 0), "Attributes")
 		return attributes["SentTimestamp"], attributes["ApproximateFirstReceiveTimestamp"]
 	}
 	sent, first := times(fifo)
 	times(fifo)
-	s.Messages(fifo, object{"WaitTimeSeconds": 0}) // the third time: it moves
+	s.Receive(fifo, object{"WaitTimeSeconds": 0}) // the third time: it moves
 	if deadSent, deadFirst := times(letters); deadSent != sent || deadFirst != first {
 		t.Errorf("a dead letter was sent at %v and received first at %v, want %v and %v", deadSent, deadFirst, sent, first)
 	}
@@ -95,7 +95,7 @@ func TestResponsesAsRecorded(t *testing.T) {
 		{"SendMessage", object{"QueueUrl": q, "MessageBody": "m", "MessageAttributes": object{"a": object{"DataType": "String." + long, "StringValue": "v"}}}, "Message (user) attribute type must be shorter than 256 bytes."},
 		{"ReceiveMessage", object{"QueueUrl": q, "MaxNumberOfMessages": "1"}, "STRING_VALUE cannot be converted to Integer"},
 	} {
-		r, err := s.Send(t.Context(), s.Request(c.action, c.params))
+		r, err := s.Do(t.Context(), s.Request(c.action, c.params))
 		testcheck.Must(t, err)
 		var got object
 		testcheck.Must(t, json.Unmarshal(r.Body, &got))

@@ -52,7 +52,7 @@ func receiveInTurn(s *teststack.Stack, queueURL string, bodies ...string) map[st
 	received := make(map[string]object)
 	for _, body := range bodies {
 		testcheck.Elapse(10 * time.Second)
-		got := s.Messages(queueURL, object{"WaitTimeSeconds": 0, "VisibilityTimeout": 70})
+		got := s.Receive(queueURL, object{"WaitTimeSeconds": 0, "VisibilityTimeout": 70})
 		if len(got) != 1 || got[0]["Body"] != body {
 			s.T.Fatalf("received %v, want only %s", got, body)
 		}
@@ -67,12 +67,12 @@ func TestEachEntryOfABatchHasItsOwnEffect(t *testing.T) {
 	t.Parallel()
 	entries := []batchEntry{{"c", 0, 29}, {"a", 3, 9}, {"e", 1, 49}, {"b", 0, 19}, {"f", 3, 59}, {"d", 0, 39}}
 	testcheck.InBothOrders(t, entries, func(t *testing.T, entries []batchEntry) {
-		teststack.InShardFleet(t, func(t *testing.T, f *teststack.Fleet) {
-			q := f.All[0].Create("q", teststack.Sharded("q", 2, teststack.MinPartitions, "4"))
+		teststack.RunFleet(t, func(t *testing.T, f *teststack.Fleet) {
+			q := f.All[0].CreateQueue("q", teststack.Sharded("q", 2, "YdbMinActivePartitions", "4"))
 
 			var sends []object
 			for _, e := range entries {
-				sends = append(sends, object{"Id": e.id, "MessageBody": e.id, "MessageGroupId": teststack.GroupIn(e.partition, 4), "DelaySeconds": e.seconds})
+				sends = append(sends, object{"Id": e.id, "MessageBody": e.id, "MessageGroupId": teststack.GroupInShard(e.partition, 4), "DelaySeconds": e.seconds})
 			}
 			sent := wantBatch(f.All[0].Stack, "SendMessageBatch", q, sends)
 			received := receiveInTurn(f.All[1].Stack, q, "a", "b", "c", "d", "e", "f")
@@ -95,7 +95,7 @@ func TestEachEntryOfABatchHasItsOwnEffect(t *testing.T) {
 
 			wantBatch(f.All[2].Stack, "DeleteMessageBatch", q, withHandles("cdef"))
 			testcheck.Elapse(71 * time.Second)
-			if got := slices.Sorted(slices.Values(f.All[0].TakeAll(q))); !slices.Equal(got, []string{"a", "b"}) {
+			if got := slices.Sorted(slices.Values(f.All[0].DrainNow(q))); !slices.Equal(got, []string{"a", "b"}) {
 				t.Errorf("the queue has %v, want a and b", got)
 			}
 		})

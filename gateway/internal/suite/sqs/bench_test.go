@@ -8,25 +8,27 @@ import (
 	"sqsgate/gateway/internal/teststack"
 )
 
+const ordersURL = `"QueueUrl":"http://127.0.0.1:9324/000000000000/orders"`
+
 // BenchmarkSendMessage is one 1 KiB send after another through the whole process
 // without TCP, the topic server's file system in memory.
 func BenchmarkSendMessage(b *testing.B) {
-	s := teststack.NewStack(b, nil)
-	s.Create("orders", nil)
-	send := teststack.OrdersURL + `,"MessageBody":"` + strings.Repeat("x", teststack.BenchBody) + `"`
+	s := teststack.Serve(b, teststack.Options{})
+	s.CreateQueue("orders", nil)
+	send := ordersURL + `,"MessageBody":"` + strings.Repeat("x", 1024) + `"`
 	b.ReportAllocs()
 	for b.Loop() {
-		s.Handle("SendMessage", send)
+		s.CallRaw("SendMessage", send)
 	}
 }
 
 // BenchmarkGetQueueURL measures the HTTP front end alone.
 func BenchmarkGetQueueURL(b *testing.B) {
-	s := teststack.NewStack(b, nil)
-	s.Create("orders", nil)
+	s := teststack.Serve(b, teststack.Options{})
+	s.CreateQueue("orders", nil)
 	b.ReportAllocs()
 	for b.Loop() {
-		s.Handle("GetQueueUrl", `"QueueName":"orders"`)
+		s.CallRaw("GetQueueUrl", `"QueueName":"orders"`)
 	}
 }
 
@@ -34,22 +36,22 @@ func BenchmarkGetQueueURL(b *testing.B) {
 // and at another gateway that reaches it over TCP. The difference in CPU time is the cost of
 // forwarding for both gateways. They share a process, so it excludes switches between processes.
 func BenchmarkForward(b *testing.B) {
-	f := teststack.NewFleet(b, "a", "b")
-	f.All[0].Create("orders", nil)
-	home, others := f.Home("orders")
-	send := teststack.OrdersURL + `,"MessageBody":"` + strings.Repeat("x", teststack.BenchBody) + `"`
+	f := teststack.NewFleet(b, teststack.FleetOptions{TCP: true}, "a", "b")
+	f.All[0].CreateQueue("orders", nil)
+	home, others := f.Owner("orders")
+	send := ordersURL + `,"MessageBody":"` + strings.Repeat("x", 1024) + `"`
 	var took [2]time.Duration
 	for b.Loop() {
 		for i, at := range []*teststack.FleetMember{home, others[0]} {
-			teststack.CPUTime(b, func() { home.Handle("SendMessage", send) })
+			teststack.CPUTime(b, func() { home.CallRaw("SendMessage", send) })
 			took[i] += teststack.CPUTime(b, func() {
-				_, rest, _ := strings.Cut(string(at.Handle("ReceiveMessage", teststack.OrdersURL+`,"WaitTimeSeconds":5`)), `"ReceiptHandle":"`)
+				_, rest, _ := strings.Cut(string(at.CallRaw("ReceiveMessage", ordersURL+`,"WaitTimeSeconds":5`)), `"ReceiptHandle":"`)
 				handle, _, _ := strings.Cut(rest, `"`)
-				at.Handle("DeleteMessage", teststack.OrdersURL+`,"ReceiptHandle":"`+handle+`"`)
+				at.CallRaw("DeleteMessage", ordersURL+`,"ReceiptHandle":"`+handle+`"`)
 			})
 		}
 	}
-	calls := float64(b.N * teststack.BenchCallers * teststack.BenchCalls * 2)
+	calls := float64(b.N * teststack.MeasuredCalls * 2)
 	b.ReportMetric(0, "ns/op")
 	b.ReportMetric(float64(took[0].Microseconds())/calls, "local-us/call")
 	b.ReportMetric(float64((took[1]-took[0]).Microseconds())/calls, "forwarding-us/call")

@@ -35,8 +35,8 @@ func TestPollingDescribesNothing(t *testing.T) {
 	for _, name := range []string{"q", "q.fifo"} {
 		for _, shards := range []int{1, 3} {
 			t.Run(fmt.Sprint(name, "/", shards), func(t *testing.T) {
-				teststack.InShardFleet(t, func(t *testing.T, f *teststack.Fleet) {
-					q := f.All[0].Create(name, teststack.Sharded(name, shards))
+				teststack.RunFleet(t, func(t *testing.T, f *teststack.Fleet) {
+					q := f.All[0].CreateQueue(name, teststack.Sharded(name, shards))
 					f.All[0].WantVisible(q, 0)
 					testcheck.Elapse(time.Second)
 					f.Control.Silence("StreamRead", "/local/"+name) // The owners cannot load the messages.
@@ -45,7 +45,7 @@ func TestPollingDescribesNothing(t *testing.T) {
 						m.WantVisible(q, sent)
 						calls := int64(0)
 						for range 20 {
-							m.SendTo(q, sent%shards, shards, fmt.Sprint(sent))
+							m.SendToShard(q, sent%shards, shards, fmt.Sprint(sent))
 							sent++
 							calls += describesDuring(f.Control, func() { m.WantVisible(q, sent) })
 						}
@@ -61,13 +61,13 @@ func TestPollingDescribesNothing(t *testing.T) {
 }
 
 func TestPollingASubscribedQueueDescribesNothing(t *testing.T) {
-	teststack.InShardFleet(t, func(t *testing.T, f *teststack.Fleet) {
-		q := f.All[0].Create("q", nil)
-		f.All[0].SubscribeRaw(f.All[0].FanOut("t", nil), "q")
+	teststack.RunFleet(t, func(t *testing.T, f *teststack.Fleet) {
+		q := f.All[0].CreateQueue("q", nil)
+		f.All[0].SubscribeRaw(f.All[0].CreateSNSTopic("t", nil), "q")
 		published := 0
 		for _, m := range f.All {
 			publish := func() {
-				m.SNS("Publish", "TopicArn", "arn:aws:sns:us-east-1:000000000000:t", "Message", "x")
+				m.CallSNS("Publish", "TopicArn", "arn:aws:sns:us-east-1:000000000000:t", "Message", "x")
 				published++
 			}
 			publish()
@@ -94,39 +94,39 @@ func TestPollingASubscribedQueueDescribesNothing(t *testing.T) {
 
 func TestPollingCountsOwnSendsToNewPartitions(t *testing.T) {
 	for _, name := range []string{"q", "q.fifo"} {
-		teststack.InShardFleet(t, func(t *testing.T, f *teststack.Fleet) {
-			q := f.All[0].Create(name, teststack.Sharded(name, 1))
-			_, others := f.Home(name)
+		teststack.RunFleet(t, func(t *testing.T, f *teststack.Fleet) {
+			q := f.All[0].CreateQueue(name, teststack.Sharded(name, 1))
+			_, others := f.Owner(name)
 			m := others[0]
-			m.SendTo(q, 0, 1, "parent")
+			m.SendToShard(q, 0, 1, "parent")
 			m.WantVisible(q, 1)
 			f.Control.Silence("StreamRead", "/local/"+name) // The owner does not notice the split.
 			testcheck.Must(t, f.Control.Split("/local/"+name, 0))
-			m.SendTo(q, 0, 1, "child")
+			m.SendToShard(q, 0, 1, "child")
 			m.WantVisible(q, 2)
 		})
 	}
 }
 
 func TestPollingAClosedQueue(t *testing.T) {
-	teststack.InBubble(t, teststack.Parts{Consumer: func(o *consumer.Options) { o.IdleAfter = time.Minute }}, func(_ *testing.T, s *teststack.Stack) {
-		q := s.Create("q", nil)
+	teststack.Run(t, teststack.Options{Consumer: func(o *consumer.Options) { o.IdleAfter = time.Minute }}, func(_ *testing.T, s *teststack.Stack) {
+		q := s.CreateQueue("q", nil)
 		s.WantVisible(q, 0)
 		testcheck.Elapse(2 * time.Minute)
 		s.WantVisible(q, 0)
-		s.SendTo(q, 0, 1, "x")
+		s.SendToShard(q, 0, 1, "x")
 		s.WantVisible(q, 1)
 	})
 }
 
 func TestSendsOfOtherGatewaysAreCounted(t *testing.T) {
-	teststack.InShardFleet(t, func(t *testing.T, f *teststack.Fleet) {
-		q := f.All[0].Create("q", nil)
-		owner, others := f.Home("q")
+	teststack.RunFleet(t, func(t *testing.T, f *teststack.Fleet) {
+		q := f.All[0].CreateQueue("q", nil)
+		owner, others := f.Owner("q")
 		owner.WantVisible(q, 0)
 		testcheck.Elapse(time.Second)
 		f.Control.Silence("StreamRead", "/local/q")
-		others[0].SendTo(q, 0, 1, "x")
+		others[0].SendToShard(q, 0, 1, "x")
 		if n, err := owner.Server.VisibleMessages(t.Context(), "q"); n != 1 || err != nil {
 			t.Errorf("a move task counts %d messages, want 1: %v", n, err)
 		}
@@ -136,20 +136,20 @@ func TestSendsOfOtherGatewaysAreCounted(t *testing.T) {
 }
 
 func TestPollingForgetsRemovedMessages(t *testing.T) {
-	teststack.InShardFleet(t, func(_ *testing.T, f *teststack.Fleet) {
-		q := f.All[0].Create("q", nil)
-		_, others := f.Home("q")
+	teststack.RunFleet(t, func(_ *testing.T, f *teststack.Fleet) {
+		q := f.All[0].CreateQueue("q", nil)
+		_, others := f.Owner("q")
 		m := others[0]
-		m.SendTo(q, 0, 1, "purged")
+		m.SendToShard(q, 0, 1, "purged")
 		m.WantVisible(q, 1)
 		others[1].Call("PurgeQueue", object{"QueueUrl": q})
 		m.WantVisible(q, 0)
 
-		m.SendTo(q, 0, 1, "deleted with its queue")
+		m.SendToShard(q, 0, 1, "deleted with its queue")
 		m.Call("DeleteQueue", object{"QueueUrl": q})
-		m.Create("q", nil)
+		m.CreateQueue("q", nil)
 		m.WantVisible(q, 0)
-		m.SendTo(q, 0, 1, "new")
+		m.SendToShard(q, 0, 1, "new")
 		m.WantVisible(q, 1) // This one reuses the description.
 	})
 }
@@ -157,14 +157,14 @@ func TestPollingForgetsRemovedMessages(t *testing.T) {
 func TestZeroCountsMeanAnEmptyQueue(t *testing.T) {
 	for name, idle := range map[string]time.Duration{"open": time.Second, "closed": 2 * time.Minute} {
 		t.Run(name, func(t *testing.T) {
-			teststack.InBubble(t, teststack.Parts{Consumer: func(o *consumer.Options) { o.IdleAfter = time.Minute }}, func(_ *testing.T, s *teststack.Stack) {
-				q := s.Create("q", nil)
+			teststack.Run(t, teststack.Options{Consumer: func(o *consumer.Options) { o.IdleAfter = time.Minute }}, func(_ *testing.T, s *teststack.Stack) {
+				q := s.CreateQueue("q", nil)
 				s.WantVisible(q, 0)
 				testcheck.Elapse(idle)
 				s.WantVisible(q, 0)
 
 				s.Control.Silence("StreamRead", "/local/q") // The owner cannot load the message.
-				s.Write("/local/q", 0, "writer", codec.Record{Codec: codec.Raw, Data: []byte("x")})
+				s.WriteRecords("/local/q", 0, "writer", codec.Record{Codec: codec.Raw, Data: []byte("x")})
 				s.WantVisible(q, 1)
 			})
 		})
@@ -172,8 +172,8 @@ func TestZeroCountsMeanAnEmptyQueue(t *testing.T) {
 }
 
 func TestConcurrentCountsShareADescription(t *testing.T) {
-	teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
-		q := s.Create("q", nil)
+	teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
+		q := s.CreateQueue("q", nil)
 		s.WantVisible(q, 0)
 		testcheck.Elapse(time.Second)
 		s.Control.Delay("DescribeConsumer", 100, 100*time.Millisecond)

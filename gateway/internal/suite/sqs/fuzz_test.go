@@ -48,11 +48,11 @@ var everyAction = map[string]string{
 // No request makes a gateway panic, fail, or respond outside the protocol.
 func FuzzServeHTTP(f *testing.F) {
 	ctx := context.Background()
-	s := teststack.Assemble(f, func(o *gateway.Options) {
+	s := teststack.New(f, teststack.Options{Gateway: func(o *gateway.Options) {
 		tasks, err := movetask.New(movetask.Options{Catalog: o.Catalog})
 		testcheck.Must(f, err)
 		o.MoveTasks = tasks
-	})
+	}})
 	call := func(action, body string) {
 		r := httptest.NewRequestWithContext(ctx, http.MethodPost, "http://sqs.test/", strings.NewReader(body))
 		r.Header.Set("X-Amz-Target", "AmazonSQS."+action)
@@ -98,7 +98,7 @@ func FuzzServeHTTP(f *testing.F) {
 		}
 		w := httptest.NewRecorder()
 		s.Handler.ServeHTTP(w, r)
-		got := teststack.Reply{w.Code, w.Header(), w.Body.Bytes()}
+		got := teststack.Response{w.Code, w.Header(), w.Body.Bytes()}
 		if err := wellFormed(got); err != nil {
 			t.Errorf("%d %s: %v", got.Status, got.Body, err)
 		}

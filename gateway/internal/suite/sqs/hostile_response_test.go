@@ -17,7 +17,7 @@ import (
 var requestID = regexp.MustCompile(`^[0-9a-f]{8}-[0-9a-f]{4}-4[0-9a-f]{3}-[89ab][0-9a-f]{3}-[0-9a-f]{12}$`)
 
 // wellFormed returns an error if a response violates its protocol, whatever the request was.
-func wellFormed(r teststack.Reply) error {
+func wellFormed(r teststack.Response) error {
 	id := r.Header.Get("X-Amzn-Requestid")
 	if !requestID.MatchString(id) {
 		return fmt.Errorf("the request id is %q", id)
@@ -34,7 +34,7 @@ func wellFormed(r teststack.Reply) error {
 		if err := json.Unmarshal(r.Body, &root); err != nil || fault != "" {
 			return fmt.Errorf("%w, x-amzn-query-error %q", err, fault)
 		}
-		if e := teststack.Member(root, "Error"); r.Status != 200 && (teststack.Text(e["Code"]) == "" || teststack.Text(e["Message"]) == "" || root["RequestId"] != id) {
+		if e := teststack.Nested(root, "Error"); r.Status != 200 && (teststack.Text(e["Code"]) == "" || teststack.Text(e["Message"]) == "" || root["RequestId"] != id) {
 			return fmt.Errorf("%d with %q", r.Status, r.Body)
 		}
 		for name := range root {
@@ -53,7 +53,7 @@ func wellFormed(r teststack.Reply) error {
 	}
 }
 
-func wellFormedJSON(r teststack.Reply, fault string) error {
+func wellFormedJSON(r teststack.Response, fault string) error {
 	if r.Status == 200 && len(r.Body) == 0 && fault == "" {
 		return nil // an action without a result
 	}
@@ -76,7 +76,7 @@ func wellFormedJSON(r teststack.Reply, fault string) error {
 	return nil
 }
 
-func wellFormedXML(r teststack.Reply, id string) error {
+func wellFormedXML(r teststack.Response, id string) error {
 	if r.Status == 404 && string(r.Body) == "<UnknownOperationException/>" {
 		return nil
 	}

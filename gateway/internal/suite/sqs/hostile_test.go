@@ -51,7 +51,7 @@ func raw(s *teststack.Stack, t *testing.T, data string, cut bool) []byte {
 }
 
 // replies parses the responses in raw bytes.
-func replies(t *testing.T, raw []byte, method string) (all []teststack.Reply) {
+func replies(t *testing.T, raw []byte, method string) (all []teststack.Response) {
 	t.Helper()
 	in := bufio.NewReader(bytes.NewReader(raw))
 	for {
@@ -67,7 +67,7 @@ func replies(t *testing.T, raw []byte, method string) (all []teststack.Reply) {
 			t.Fatalf("%q ends too early: %v", abridged(raw), err)
 		}
 		_ = res.Body.Close() // an in-memory body
-		all = append(all, teststack.Reply{res.StatusCode, res.Header, body})
+		all = append(all, teststack.Response{res.StatusCode, res.Header, body})
 	}
 }
 
@@ -220,10 +220,10 @@ func hostileRequests() []hostile {
 func TestHostileRequests(t *testing.T) {
 	testsize.Long(t)
 	t.Parallel()
-	s := teststack.NewStack(t, nil)
-	q, other := s.Create("q", nil), s.Create("other", nil)
+	s := teststack.Serve(t, teststack.Options{})
+	q, other := s.CreateQueue("q", nil), s.CreateQueue("other", nil)
 	s.Call("SendMessage", object{"QueueUrl": other, "MessageBody": secret})
-	play(s, t, func(tt *hostile, i int, r teststack.Reply) error {
+	play(s, t, func(tt *hostile, i int, r teststack.Response) error {
 		switch {
 		case tt.want[i] == 0 && (r.Status == 400 || r.Status == 413 || r.Status == 431 || r.Status == 501 || r.Status == 505):
 			return nil
@@ -235,10 +235,10 @@ func TestHostileRequests(t *testing.T) {
 		return wellFormed(r)
 	})
 	// The requests had no effect on other clients.
-	if got := s.Messages(other, nil); len(got) != 1 || teststack.Text(got[0]["Body"]) != secret {
+	if got := s.Receive(other, nil); len(got) != 1 || teststack.Text(got[0]["Body"]) != secret {
 		t.Errorf("the other queue has %v", got)
 	}
-	for _, m := range s.Messages(q, object{"MessageSystemAttributeNames": []string{"All"}}) {
+	for _, m := range s.Receive(q, object{"MessageSystemAttributeNames": []string{"All"}}) {
 		if body := teststack.Text(m["Body"]); body != "traced" {
 			t.Errorf("a message %q was stored", body)
 		}
@@ -246,7 +246,7 @@ func TestHostileRequests(t *testing.T) {
 }
 
 // play sends each hostile request over its own connection, and checks every response.
-func play(s *teststack.Stack, t *testing.T, judge func(tt *hostile, i int, r teststack.Reply) error) {
+func play(s *teststack.Stack, t *testing.T, judge func(tt *hostile, i int, r teststack.Response) error) {
 	t.Helper()
 	t.Run("requests", func(t *testing.T) {
 		for _, tt := range hostileRequests() {
@@ -277,8 +277,8 @@ func TestHostileRequestsUnsigned(t *testing.T) {
 	t.Parallel()
 	verifier, err := sigv4.New(sigv4.Options{Keys: []sigv4.Key{{AccessKeyID: "id", Secret: "secret"}}})
 	testcheck.Must(t, err)
-	s := teststack.NewStack(t, func(o *gateway.Options) { o.Auth = verifier })
-	play(s, t, func(tt *hostile, i int, r teststack.Reply) error {
+	s := teststack.Serve(t, teststack.Options{Gateway: func(o *gateway.Options) { o.Auth = verifier }})
+	play(s, t, func(tt *hostile, i int, r teststack.Response) error {
 		switch {
 		case tt.want[i] == 0 && r.Status >= 400 || r.Status == 417:
 			return nil
@@ -303,7 +303,7 @@ func many(n int, format string) string {
 // response's syntax.
 func TestEchoesAreEscaped(t *testing.T) {
 	t.Parallel()
-	s := teststack.NewStack(t, nil)
+	s := teststack.Serve(t, teststack.Options{})
 	const nasty = `"'<script>&]]>\` + "\x00\x1b\r\n\u2028\ufffe"
 	for action, field := range map[string]string{
 		"ReceiveMessage": "QueueUrl", "CreateQueue": "QueueName", "GetQueueUrl": "QueueName", "ListMessageMoveTasks": "SourceArn", nasty: "QueueUrl",
@@ -314,7 +314,7 @@ func TestEchoesAreEscaped(t *testing.T) {
 			testcheck.Must(t, err)
 			r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 			r.Header.Set("Accept", accept)
-			got, err := s.Send(t.Context(), r)
+			got, err := s.Do(t.Context(), r)
 			testcheck.Must(t, err)
 			if err := wellFormed(got); err != nil || got.Status < 400 || got.Status >= 500 {
 				t.Errorf("%q with Accept %q: %d %s: %v", action, accept, got.Status, got.Body, err)

@@ -16,18 +16,18 @@ import (
 // The journal of a deleted queue is removed even if the deleting process stopped before it
 // could do so. The catalog record is enough.
 func TestJournalOfADeletedQueueIsRemoved(t *testing.T) {
-	teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
-		u := s.Create("q", nil)
-		journal := s.JournalOf("q")
+	teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
+		u := s.CreateQueue("q", nil)
+		journal := s.JournalPath("q")
 		s.Call("SendMessage", object{"QueueUrl": u, "MessageBody": "x"})
-		s.Messages(u, nil)
-		if s.Describe(journal) == nil {
+		s.Receive(u, nil)
+		if s.DescribeYDBTopic(journal) == nil {
 			t.Fatal("there is no journal")
 		}
 		_, err := s.Catalog.Delete(t.Context(), "q") // the first thing that DeleteQueue does
 		testcheck.Must(t, err)
 		testcheck.Elapse(5 * time.Minute)
-		if s.Describe(journal) != nil {
+		if s.DescribeYDBTopic(journal) != nil {
 			t.Error("the journal is there five minutes after the queue was deleted")
 		}
 	})
@@ -37,7 +37,7 @@ func TestJournalOfADeletedQueueIsRemoved(t *testing.T) {
 // call fails, and no retry spends the schema quota on another create.
 func TestNewJournalIsCreatedOnce(t *testing.T) {
 	for _, status := range []Ydb.StatusIds_StatusCode{Ydb.StatusIds_UNAVAILABLE, Ydb.StatusIds_UNAUTHORIZED} {
-		teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
+		teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
 			var creates, describes atomic.Int32
 			s.Control.Intercept(func(p topicd.Passing) topicd.Fault {
 				switch {
@@ -49,9 +49,9 @@ func TestNewJournalIsCreatedOnce(t *testing.T) {
 				}
 				return topicd.Fault{}
 			})
-			u := s.Create("q", nil)
+			u := s.CreateQueue("q", nil)
 			s.Call("SendMessage", object{"QueueUrl": u, "MessageBody": "x"})
-			if got := s.Messages(u, nil); len(got) != 1 || creates.Load() != 1 {
+			if got := s.Receive(u, nil); len(got) != 1 || creates.Load() != 1 {
 				t.Errorf("%v: received %v after %d creates of the journal", status, got, creates.Load())
 			}
 		})

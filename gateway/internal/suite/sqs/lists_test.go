@@ -32,7 +32,7 @@ func fill(s *teststack.Stack, queues int) {
 			record := fmt.Sprintf(`{"v":1,"op":"create","name":"q%05d","incarnation":"%d","bound":true%s}`, i, i+1, set)
 			messages = append(messages, partition.Message{Record: codec.Record{Codec: codec.Raw, Data: []byte(record)}})
 		}
-		for _, r := range s.Pool.Write(s.T.Context(), partition.Topic{Path: teststack.CatalogLog}, messages) {
+		for _, r := range s.Pool.Write(s.T.Context(), partition.Topic{Path: teststack.CatalogTopic}, messages) {
 			testcheck.Must(s.T, r.Err)
 		}
 	}
@@ -59,7 +59,7 @@ func TestTenThousandQueues(t *testing.T) {
 	t.Parallel()
 	const queues = 10000
 	var known *catalog.Catalog
-	s := teststack.NewStack(t, func(o *gateway.Options) { known = o.Catalog })
+	s := teststack.Serve(t, teststack.Options{Gateway: func(o *gateway.Options) { known = o.Catalog }})
 	s.Call("ListQueues", object{}) // the catalog has been read
 	fill(s, queues)
 	testcheck.Eventually(t, 10*time.Second, "all queues are known", func() bool { return len(known.List("", "", queues+1)) == queues })
@@ -82,7 +82,7 @@ func TestTenThousandQueues(t *testing.T) {
 
 	// A loaded catalog is still listed while its topic is unreachable.
 	s.Control.Fail("StreamRead", 1000, Ydb.StatusIds_UNAVAILABLE)
-	s.Control.KillSessions(teststack.CatalogLog)
+	s.Control.KillSessions(teststack.CatalogTopic)
 	testcheck.Eventually(t, 10*time.Second, "the log is lost", func() bool { return known.Ready() != nil })
 	if names, _ := pages(s, "ListQueues", "QueueUrls", object{"MaxResults": 1000}); len(names) != queues {
 		t.Errorf("%d names while the log is out of reach", len(names))
@@ -91,7 +91,7 @@ func TestTenThousandQueues(t *testing.T) {
 
 func BenchmarkListSources(b *testing.B) {
 	var known *catalog.Catalog
-	s := teststack.NewStack(b, func(o *gateway.Options) { known = o.Catalog })
+	s := teststack.Serve(b, teststack.Options{Gateway: func(o *gateway.Options) { known = o.Catalog }})
 	s.Call("ListQueues", object{})
 	fill(s, 10000)
 	for len(known.List("", "", 10001)) < 10000 {

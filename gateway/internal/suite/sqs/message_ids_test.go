@@ -13,10 +13,10 @@ func TestMessageIDsNeverRepeat(t *testing.T) {
 	t.Parallel()
 	seen := map[any]bool{}
 	for range 2 { // a fresh data directory, at the same virtual time
-		teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
-			dead := s.Create("dead.fifo", object{"FifoQueue": "true"})
+		teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
+			dead := s.CreateQueue("dead.fifo", object{"FifoQueue": "true"})
 			for range 2 {
-				u := s.Create("q.fifo", object{
+				u := s.CreateQueue("q.fifo", object{
 					"FifoQueue": "true", "VisibilityTimeout": "1",
 					"RedrivePolicy": `{"deadLetterTargetArn":"arn:aws:sqs:us-east-1:000000000000:dead.fifo","maxReceiveCount":1}`,
 				})
@@ -30,17 +30,17 @@ func TestMessageIDsNeverRepeat(t *testing.T) {
 					t.Errorf("the duplicate has the ID %v, want %v", again, id)
 				}
 				receive := func(url string) object {
-					got := s.Messages(url, object{"WaitTimeSeconds": 5})
+					got := s.Receive(url, object{"WaitTimeSeconds": 5})
 					if len(got) != 1 || got[0]["MessageId"] != id {
 						t.Fatalf("received %v from %s, want the ID %v", got, url, id)
 					}
 					return got[0]
 				}
-				other := s.Create("q.fifo@other", object{"FifoQueue": "true"})
+				other := s.CreateQueue("q.fifo@other", object{"FifoQueue": "true"})
 				receive(other)
 				receive(u)
 				testcheck.Elapse(2 * time.Second)
-				s.Messages(u, nil)
+				s.Receive(u, nil)
 				s.Call("DeleteMessage", object{"QueueUrl": dead, "ReceiptHandle": receive(dead)["ReceiptHandle"]})
 				s.Call("DeleteQueue", object{"QueueUrl": other})
 				s.Call("DeleteQueue", object{"QueueUrl": u})

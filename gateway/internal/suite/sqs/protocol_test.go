@@ -18,9 +18,9 @@ import (
 // response headers.
 func TestFormsOfRequests(t *testing.T) {
 	t.Parallel()
-	s := teststack.NewStack(t, nil)
-	s.Create("q", object{"DelaySeconds": "7"})
-	s.Create("other", nil)
+	s := teststack.Serve(t, teststack.Options{})
+	s.CreateQueue("q", object{"DelaySeconds": "7"})
+	s.CreateQueue("other", nil)
 	get := func(path string, headers ...string) *http.Request {
 		r, err := http.NewRequestWithContext(t.Context(), http.MethodGet, s.URL+path, nil)
 		testcheck.Must(t, err)
@@ -71,7 +71,7 @@ func TestFormsOfRequests(t *testing.T) {
 		{"a broken escape", post("/", form, "Action=%zz"), 400, "text/xml", `<Code>MalformedQueryString</Code>`},
 	}
 	for _, tt := range tests {
-		got, err := s.Send(t.Context(), tt.request)
+		got, err := s.Do(t.Context(), tt.request)
 		testcheck.Must(t, err)
 		if got.Status != tt.status || got.Header.Get("Content-Type") != tt.kind || !regexp.MustCompile(tt.body).Match(got.Body) {
 			t.Errorf("%s: %d %s %s", tt.name, got.Status, got.Header.Get("Content-Type"), got.Body)
@@ -85,12 +85,12 @@ func TestFormsOfRequests(t *testing.T) {
 // Concurrently added statements are all kept.
 func TestConcurrentPermissions(t *testing.T) {
 	t.Parallel()
-	s := teststack.NewStack(t, nil)
-	q := s.Create("q", nil)
+	s := teststack.Serve(t, teststack.Options{})
+	q := s.CreateQueue("q", nil)
 	var calls sync.WaitGroup
 	for i := range 16 {
 		calls.Go(func() {
-			got, err := s.Send(t.Context(), s.Request("AddPermission", object{
+			got, err := s.Do(t.Context(), s.Request("AddPermission", object{
 				"QueueUrl": q, "Label": fmt.Sprint("l", i), "AWSAccountIds": []string{"111111111111"}, "Actions": []string{"SendMessage"},
 			}))
 			if err != nil || got.Status != http.StatusOK {
@@ -100,7 +100,7 @@ func TestConcurrentPermissions(t *testing.T) {
 	}
 	calls.Wait()
 	var policy struct{ Statement []object }
-	testcheck.Must(t, json.Unmarshal([]byte(teststack.Text(s.Attributes(q)["Policy"])), &policy))
+	testcheck.Must(t, json.Unmarshal([]byte(teststack.Text(s.QueueAttributes(q)["Policy"])), &policy))
 	if len(policy.Statement) != 16 {
 		t.Errorf("%d statements of 16", len(policy.Statement))
 	}

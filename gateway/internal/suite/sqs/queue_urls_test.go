@@ -18,8 +18,8 @@ import (
 func TestPathOfTheProxy(t *testing.T) {
 	t.Parallel()
 	for _, prefix := range []string{"/sqs", "/a/b", ""} {
-		s := teststack.NewStack(t, func(o *gateway.Options) { o.PublicURL = "https://queues.example.org" + prefix })
-		u := s.Create("q", nil)
+		s := teststack.Serve(t, teststack.Options{Gateway: func(o *gateway.Options) { o.PublicURL = "https://queues.example.org" + prefix }})
+		u := s.CreateQueue("q", nil)
 		if u != "https://queues.example.org"+prefix+"/000000000000/q" {
 			t.Fatalf("queue URL %s", u)
 		}
@@ -30,14 +30,14 @@ func TestPathOfTheProxy(t *testing.T) {
 				"Query":          s.QueryRequest("/", url.Values{"Action": {"SendMessage"}, "QueueUrl": {u}, "MessageBody": {"x"}}),
 			} {
 				r.URL.Path = path
-				got, err := s.Send(t.Context(), r)
+				got, err := s.Do(t.Context(), r)
 				testcheck.Must(t, err)
 				if got.Status != http.StatusOK {
 					t.Errorf("%s at %q with %s: %d %s", name, path, u, got.Status, got.Body)
 				}
 			}
 		}
-		got, err := s.Send(t.Context(), s.QueryRequest(prefix+"/000000000000/q", url.Values{"Action": {"SendMessage"}, "MessageBody": {"x"}}))
+		got, err := s.Do(t.Context(), s.QueryRequest(prefix+"/000000000000/q", url.Values{"Action": {"SendMessage"}, "MessageBody": {"x"}}))
 		testcheck.Must(t, err)
 		if got.Status != http.StatusOK {
 			t.Errorf("Query at the path of the queue: %d %s", got.Status, got.Body)
@@ -47,12 +47,12 @@ func TestPathOfTheProxy(t *testing.T) {
 
 func TestURLsOfOtherServers(t *testing.T) {
 	t.Parallel()
-	s := teststack.NewStack(t, func(o *gateway.Options) { o.AutoCreateQueues = true })
+	s := teststack.Serve(t, teststack.Options{Gateway: func(o *gateway.Options) { o.AutoCreateQueues = true }})
 	arnOf := func(queueURL string) string {
 		t.Helper()
 		s.Call("SendMessage", object{"QueueUrl": queueURL, "MessageBody": "x"})
 		got := s.Call("GetQueueAttributes", object{"QueueUrl": queueURL, "AttributeNames": []string{"QueueArn"}})
-		return strings.TrimPrefix(teststack.Text(teststack.Member(got, "Attributes")["QueueArn"]), "arn:aws:sqs:us-east-1:000000000000:")
+		return strings.TrimPrefix(teststack.Text(teststack.Nested(got, "Attributes")["QueueArn"]), "arn:aws:sqs:us-east-1:000000000000:")
 	}
 	for _, queueURL := range []string{
 		"http://localhost:9324/queue/jobs", // creates the queue
@@ -70,21 +70,21 @@ func TestURLsOfOtherServers(t *testing.T) {
 			t.Errorf("%s is the queue %s", queueURL, name)
 		}
 	}
-	if got := s.Query("/queue/jobs", url.Values{"Action": {"SendMessage"}, "MessageBody": {"x"}}); got.Status != http.StatusOK {
+	if got := s.CallQuery("/queue/jobs", url.Values{"Action": {"SendMessage"}, "MessageBody": {"x"}}); got.Status != http.StatusOK {
 		t.Errorf("a send to the path: %s", got.Body)
 	}
 	if diff := cmp.Diff([]any{s.URL + "/000000000000/jobs"}, s.Call("ListQueues", object{})["QueueUrls"]); diff != "" {
 		t.Errorf("queues (-want +got):\n%s", diff)
 	}
 
-	own := s.Create("queue/jobs", nil)
+	own := s.CreateQueue("queue/jobs", nil)
 	if name := arnOf("http://localhost:9324/queue/jobs"); name != "queue/jobs" {
 		t.Errorf("a queue with that path has no precedence over %s", name)
 	}
 	// Its own URL and its bare name never fall through to the other queue.
 	s.Call("DeleteQueue", object{"QueueUrl": own})
 	for _, queueURL := range []string{own, "queue/jobs"} {
-		if code := s.Rejected("PurgeQueue", object{"QueueUrl": queueURL}); code != "AWS.SimpleQueueService.NonExistentQueue" {
+		if code := s.ErrorCode("PurgeQueue", object{"QueueUrl": queueURL}); code != "AWS.SimpleQueueService.NonExistentQueue" {
 			t.Errorf("purging %s: %s", queueURL, code)
 		}
 	}

@@ -2,7 +2,6 @@ package sqs_test
 
 import (
 	"fmt"
-	"net/http"
 	"path"
 	"strconv"
 	"strings"
@@ -60,11 +59,11 @@ func (q coldQueue) create(s *teststack.Stack) {
 	if q.fifo() {
 		attributes["FifoQueue"] = "true"
 	}
-	s.Create(string(q), attributes)
+	s.CreateQueue(string(q), attributes)
 }
 
 func (q coldQueue) send(s *teststack.Stack, body string) {
-	request := object{"QueueUrl": s.URLOf(string(q)), "MessageBody": body}
+	request := object{"QueueUrl": s.QueueURL(string(q)), "MessageBody": body}
 	if q.fifo() {
 		request["MessageGroupId"], request["MessageDeduplicationId"] = body, body
 	}
@@ -73,7 +72,7 @@ func (q coldQueue) send(s *teststack.Stack, body string) {
 
 func (q coldQueue) receive(s *teststack.Stack, body string) (receipt any) {
 	s.T.Helper()
-	got := s.Messages(s.URLOf(string(q)), object{"MaxNumberOfMessages": 1})
+	got := s.Receive(s.QueueURL(string(q)), object{"MaxNumberOfMessages": 1})
 	if len(got) != 1 || got[0]["Body"] != body {
 		s.T.Fatalf("received %v, want %q", got, body)
 	}
@@ -84,7 +83,7 @@ func (q coldQueue) receive(s *teststack.Stack, body string) (receipt any) {
 func (q coldQueue) use(s *teststack.Stack) {
 	q.create(s)
 	q.send(s, "finished")
-	s.Call("DeleteMessage", object{"QueueUrl": s.URLOf(string(q)), "ReceiptHandle": q.receive(s, "finished")})
+	s.Call("DeleteMessage", object{"QueueUrl": s.QueueURL(string(q)), "ReceiptHandle": q.receive(s, "finished")})
 	q.send(s, "waiting")
 	for i := range 12 {
 		q.send(s, strconv.Itoa(i))
@@ -100,7 +99,7 @@ func checkFirstUses(t *testing.T, control *topicd.Control, owner func(coldQueue)
 	}
 	for i, q := range []coldQueue{"new", "new.fifo"} { // A FIFO partition reads the catalog after its fence.
 		s := owner(q)
-		s.Call("TagQueue", object{"QueueUrl": s.URLOf(string(used[0])), "Tags": object{"opens": "the catalog write session"}})
+		s.Call("TagQueue", object{"QueueUrl": s.QueueURL(string(used[0])), "Tags": object{"opens": "the catalog write session"}})
 		roundTrips(t, control, "CreateQueue, send and receive on "+string(q), 14+i, func() {
 			q.create(s)
 			q.send(s, "first")
@@ -119,8 +118,7 @@ func TestRoundTripsStandalone(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				server := testserver.Start(t, topicd.Options{Latency: roundTrip})
 				start := func() *teststack.Stack {
-					s := teststack.Parts{On: server, Consumer: func(o *consumer.Options) { o.IdleAfter = 10 * time.Minute }}.Assemble(t)
-					s.URL, s.Client = "http://127.0.0.1:9324", &http.Client{Transport: teststack.Direct{s.Handler}}
+					s := teststack.New(t, teststack.Options{SharedServer: server, Consumer: func(o *consumer.Options) { o.IdleAfter = 10 * time.Minute }})
 					testcheck.Must(t, s.Catalog.Await(t.Context()))
 					return s
 				}
@@ -140,14 +138,14 @@ func TestRoundTripsStandalone(t *testing.T) {
 
 // All partitions share one read of the journal, and short backlogs are read meanwhile.
 func TestRoundTripsOfTenPartitions(t *testing.T) {
-	p := teststack.Parts{
+	p := teststack.Options{
 		Server:   func(o *topicd.Options) { o.Latency = roundTrip },
 		Consumer: func(o *consumer.Options) { o.IdleAfter = time.Minute },
 	}
-	teststack.InBubble(t, p, func(t *testing.T, s *teststack.Stack) {
+	teststack.Run(t, p, func(t *testing.T, s *teststack.Stack) {
 		const q = coldQueue("wide")
-		u := s.Create(string(q), object{"YdbMinActivePartitions": "10"})
-		s.Messages(u, nil)
+		u := s.CreateQueue(string(q), object{"YdbMinActivePartitions": "10"})
+		s.Receive(u, nil)
 		testcheck.Elapse(2 * time.Minute)
 		q.send(s, "waiting")
 		roundTrips(t, s.Control, "the first receive", 5, func() { q.receive(s, "waiting") })
@@ -156,10 +154,10 @@ func TestRoundTripsOfTenPartitions(t *testing.T) {
 
 func TestRoundTripsOfATakeover(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := (&teststack.Fleet{T: t, Net: teststack.NewNetwork(), Before: func() {}, Latency: roundTrip, Log: new(testcheck.Log)}).Open([]string{"a", "b"})
+		f := teststack.NewFleet(t, teststack.FleetOptions{Latency: roundTrip, Log: new(testcheck.Log)}, "a", "b")
 		lost := f.All[0]
 		owner := func(q coldQueue) *teststack.Stack {
-			home, _ := f.Home(string(q))
+			home, _ := f.Owner(string(q))
 			return home.Stack
 		}
 		used := [3]coldQueue{"a", "b.fifo", "c.fifo"}
@@ -169,9 +167,9 @@ func TestRoundTripsOfATakeover(t *testing.T) {
 			}
 		}
 		checkFirstUses(t, f.Control, owner, func() *teststack.Stack {
-			lost.Topics.Cut()
-			f.Lose(lost)
-			f.Agree()
+			lost.YDBLink.Cut()
+			f.Kill(lost)
+			f.AwaitMembers()
 			testcheck.Elapse(time.Second)
 			return f.All[0].Stack
 		}, used, 9)
@@ -180,7 +178,7 @@ func TestRoundTripsOfATakeover(t *testing.T) {
 
 // A duplicate waits for a journal append and a read of the catalog instead of the write. A batch writes only after that.
 func TestRoundTripsOfFIFOSends(t *testing.T) {
-	teststack.InBubble(t, teststack.Parts{Server: func(o *topicd.Options) { o.Latency = roundTrip }}, func(t *testing.T, s *teststack.Stack) {
+	teststack.Run(t, teststack.Options{Server: func(o *topicd.Options) { o.Latency = roundTrip }}, func(t *testing.T, s *teststack.Stack) {
 		const q = coldQueue("q.fifo")
 		q.create(s)
 		send := func(ids ...string) {
@@ -188,7 +186,7 @@ func TestRoundTripsOfFIFOSends(t *testing.T) {
 			for _, id := range ids {
 				entries = append(entries, object{"Id": id, "MessageBody": id, "MessageGroupId": "g", "MessageDeduplicationId": id})
 			}
-			s.Call("SendMessageBatch", object{"QueueUrl": s.URLOf(string(q)), "Entries": entries})
+			s.Call("SendMessageBatch", object{"QueueUrl": s.QueueURL(string(q)), "Entries": entries})
 		}
 		send("first")
 		roundTrips(t, s.Control, "a new message", 1, func() { send("second") })

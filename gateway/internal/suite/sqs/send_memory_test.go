@@ -36,14 +36,14 @@ func TestLargeRequestsAreNotKept(t *testing.T) {
 		},
 		"a queue name in a long URL": func(s *teststack.Stack, i int) {
 			name := fmt.Sprint("q", i)
-			s.Create(name, nil)
+			s.CreateQueue(name, nil)
 			s.Call("ListQueueTags", object{"QueueUrl": "http://" + large + "/000000000000/" + name})
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := teststack.NewStack(t, nil)
-			s.Create("q", nil)
-			s.Create("q.fifo", object{"FifoQueue": "true"})
+			s := teststack.Serve(t, teststack.Options{})
+			s.CreateQueue("q", nil)
+			s.CreateQueue("q.fifo", object{"FifoQueue": "true"})
 			request(s, rounds)
 			before := liveHeap()
 			for i := range rounds {

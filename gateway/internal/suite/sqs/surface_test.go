@@ -61,7 +61,7 @@ func TestSurface(t *testing.T) {
 type protocol interface {
 	name() string
 	request(action string, params object) *http.Request
-	read(action string, r teststack.Reply) (object, *failure, error)
+	read(action string, r teststack.Response) (object, *failure, error)
 }
 
 // failure is an error as a script shows it.
@@ -91,7 +91,7 @@ type player struct {
 func (p *player) open(t *testing.T, option string) {
 	t.Helper()
 	var moves *movetask.Runner
-	s := teststack.Assemble(t, func(o *gateway.Options) {
+	s := teststack.New(t, teststack.Options{Gateway: func(o *gateway.Options) {
 		switch option {
 		case "", "default":
 		case "cooldowns":
@@ -105,7 +105,7 @@ func (p *player) open(t *testing.T, option string) {
 		moves, err = movetask.New(movetask.Options{Catalog: o.Catalog})
 		testcheck.Must(t, err)
 		o.MoveTasks = moves
-	})
+	}})
 	p.handler = s.Handler
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan error, 1)
@@ -162,7 +162,7 @@ func (p *player) call(action string, params object) response {
 	w := httptest.NewRecorder()
 	p.handler.ServeHTTP(w, p.protocol.request(action, params))
 	took := time.Since(began)
-	tree, failed, err := p.protocol.read(action, teststack.Reply{w.Code, w.Header(), w.Body.Bytes()})
+	tree, failed, err := p.protocol.read(action, teststack.Response{w.Code, w.Header(), w.Body.Bytes()})
 	switch {
 	case err != nil:
 		return response{fmt.Sprintf("broken answer: %v\n%s\n", err, w.Body), took}

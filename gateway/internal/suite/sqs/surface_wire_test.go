@@ -118,7 +118,7 @@ var shapes = map[string]string{
 	"InvalidAction":             "com.amazon.coral.service#UnknownOperationException",
 }
 
-func (jsonProtocol) read(_ string, r teststack.Reply) (object, *failure, error) {
+func (jsonProtocol) read(_ string, r teststack.Response) (object, *failure, error) {
 	if got := r.Header.Get("Content-Type"); got != "application/x-amz-json-1.0" {
 		return nil, nil, fmt.Errorf("content type %q", got)
 	}
@@ -226,7 +226,7 @@ func (n *node) child(name string) *node {
 	return &node{}
 }
 
-func (queryProtocol) read(action string, r teststack.Reply) (object, *failure, error) {
+func (queryProtocol) read(action string, r teststack.Response) (object, *failure, error) {
 	if got := r.Header.Get("Content-Type"); got != "text/xml" {
 		return nil, nil, fmt.Errorf("content type %q", got)
 	}

@@ -16,9 +16,9 @@ import (
 // whether or not their length was announced.
 func TestWaitingPollsHoldNothing(t *testing.T) {
 	testsize.Long(t)
-	p := teststack.Parts{Gateway: func(o *gateway.Options) { o.MaxInFlightBytes = 32 << 20 }}
-	teststack.InBubble(t, p, func(t *testing.T, s *teststack.Stack) {
-		url := s.Create("orders", nil)
+	p := teststack.Options{Gateway: func(o *gateway.Options) { o.MaxInFlightBytes = 32 << 20 }}
+	teststack.Run(t, p, func(t *testing.T, s *teststack.Stack) {
+		url := s.CreateQueue("orders", nil)
 		ended := make(chan int)
 		const polls = 64
 		for i := range polls {
@@ -32,7 +32,7 @@ func TestWaitingPollsHoldNothing(t *testing.T) {
 				r.Body, r.ContentLength = io.NopCloser(strings.NewReader(padded)), int64(len(padded))
 			}
 			go func() {
-				got, err := s.Send(t.Context(), r)
+				got, err := s.Do(t.Context(), r)
 				if err != nil {
 					t.Error(err)
 				}

@@ -1,4 +1,4 @@
-package overview_test
+package monitoring_test
 
 import (
 	"context"
@@ -48,7 +48,7 @@ type countingClient struct {
 func (c *countingClient) next() (*teststack.Stack, string) {
 	c.calls++
 	s := c.fleet.All[c.calls%len(c.fleet.All)].Stack
-	return s, s.URLOf(c.queue)
+	return s, s.QueueURL(c.queue)
 }
 
 func (c *countingClient) count(metric string, n int) {
@@ -71,7 +71,7 @@ func (c *countingClient) send(round, shards int) {
 	for shard := range shards {
 		id := fmt.Sprint(shard)
 		bodies[id] = fmt.Sprint(round, strings.Repeat("x", shard+1))
-		entries = append(entries, object{"Id": id, "MessageBody": bodies[id], "MessageGroupId": teststack.GroupIn(shard, shards)})
+		entries = append(entries, object{"Id": id, "MessageBody": bodies[id], "MessageGroupId": teststack.GroupInShard(shard, shards)})
 	}
 
 	s, url = c.next()
@@ -86,7 +86,7 @@ func (c *countingClient) send(round, shards int) {
 // receive returns the entries of a batch for the received messages.
 func (c *countingClient) receive() (entries []object) {
 	s, url := c.next()
-	messages := s.Messages(url, object{"WaitTimeSeconds": 1})
+	messages := s.Receive(url, object{"WaitTimeSeconds": 1})
 	if len(messages) == 0 {
 		c.count("empty_receives", 1)
 	}
@@ -106,7 +106,7 @@ func (c *countingClient) receive() (entries []object) {
 func (c *countingClient) apply(action string, entries []object) {
 	s, url := c.next()
 	single := object{"QueueUrl": url, "ReceiptHandle": entries[0]["ReceiptHandle"], "VisibilityTimeout": 0}
-	got, err := s.Send(s.T.Context(), s.Request(action, single))
+	got, err := s.Do(s.T.Context(), s.Request(action, single))
 	testcheck.Must(s.T, err)
 	expired := strings.Count(string(got.Body), "has expired")
 	succeeded := 0
@@ -133,9 +133,9 @@ func TestSummedTrafficEqualsWhatClientCounted(t *testing.T) {
 	for name, kinds := range map[string]int{"orders": 6, "orders.fifo": 7} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			teststack.InShardFleet(t, func(t *testing.T, f *teststack.Fleet) {
+			teststack.RunFleet(t, func(t *testing.T, f *teststack.Fleet) {
 				const shards, rounds = 4, 3
-				f.All[0].Create(name, teststack.Sharded(name, shards))
+				f.All[0].CreateQueue(name, teststack.Sharded(name, shards))
 				c := &countingClient{fleet: f, queue: name, seen: map[string]bool{}, counted: map[string]float64{}}
 				for round := range rounds {
 					c.send(round, shards)
@@ -163,7 +163,7 @@ func TestSummedTrafficEqualsWhatClientCounted(t *testing.T) {
 
 				var gateways []teststack.Scraper
 				for _, m := range f.All {
-					gateways = append(gateways, teststack.NewScraper(t, m.Stack, teststack.AllDepths()))
+					gateways = append(gateways, teststack.NewScraper(t, m.Stack, teststack.AllQueues()))
 				}
 				wantTraffic(t, c.counted, gateways...)
 			})
@@ -173,9 +173,9 @@ func TestSummedTrafficEqualsWhatClientCounted(t *testing.T) {
 
 func TestTrafficHasItsOwnPlaces(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
+	teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
 		metrics := teststack.NewScraper(t, s, gateway.DepthOptions{MaxQueues: 1, Filter: regexp.MustCompile("^[a-z]")})
-		poll := func(url string) { s.Messages(url, object{"WaitTimeSeconds": 0}) }
+		poll := func(url string) { s.Receive(url, object{"WaitTimeSeconds": 0}) }
 		want := func(exported string, polls, omitted float64) {
 			t.Helper()
 			wantTraffic(t, map[string]float64{"empty_receives_total " + exported: polls}, metrics)
@@ -184,14 +184,14 @@ func TestTrafficHasItsOwnPlaces(t *testing.T) {
 			}
 		}
 
-		s.Rejected("SendMessage", object{"QueueUrl": s.URLOf("absent"), "MessageBody": "a"})
-		poll(s.Create("Filtered", nil))
-		first := s.Create("z", nil)
+		s.ErrorCode("SendMessage", object{"QueueUrl": s.QueueURL("absent"), "MessageBody": "a"})
+		poll(s.CreateQueue("Filtered", nil))
+		first := s.CreateQueue("z", nil)
 		poll(first)
 		poll(first)
 		want("z", 2, 0)
 
-		second := s.Create("b", nil)
+		second := s.CreateQueue("b", nil)
 		poll(second)
 		want("z", 2, 1)
 
@@ -199,29 +199,29 @@ func TestTrafficHasItsOwnPlaces(t *testing.T) {
 		want("b", 1, 0)
 
 		s.Call("DeleteQueue", object{"QueueUrl": second})
-		poll(s.Create("b", nil))
+		poll(s.CreateQueue("b", nil))
 		want("b", 1, 0)
 	})
 }
 
 func TestOnlyConfirmedTrafficCounts(t *testing.T) {
 	t.Parallel()
-	teststack.InBubble(t, teststack.Parts{}, func(t *testing.T, s *teststack.Stack) {
-		metrics := teststack.NewScraper(t, s, teststack.AllDepths())
-		q := s.Create("orders", nil)
+	teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
+		metrics := teststack.NewScraper(t, s, teststack.AllQueues())
+		q := s.CreateQueue("orders", nil)
 		s.Call("SendMessage", object{"QueueUrl": q, "MessageBody": "a"})
-		s.Visit(console.Options{}).Post("/ui/queues/orders", "do", "send", "body", "bb")
+		s.OpenConsole(console.Options{}).Post("/ui/queues/orders", "do", "send", "body", "bb")
 
 		gone, disconnect := context.WithCancel(t.Context())
 		disconnect()
 		s.Handler.ServeHTTP(unwritable{http.Header{}}, s.Request("SendMessage", object{"QueueUrl": q, "MessageBody": "unwritten"}))
 		s.Handler.ServeHTTP(unwritable{http.Header{}}, s.Request("ReceiveMessage", object{"QueueUrl": q}))
-		_, err := teststack.Direct{s.Handler}.RoundTrip(s.Request("SendMessage", object{"QueueUrl": q, "MessageBody": "abandoned"}).WithContext(gone)) //nolint:bodyclose // It is in memory.
+		_, err := s.Client.Transport.RoundTrip(s.Request("SendMessage", object{"QueueUrl": q, "MessageBody": "abandoned"}).WithContext(gone)) //nolint:bodyclose // It is in memory.
 		testcheck.Must(t, err)
-		s.Rejected("DeleteMessage", object{"QueueUrl": q, "ReceiptHandle": "invalid"})
+		s.ErrorCode("DeleteMessage", object{"QueueUrl": q, "ReceiptHandle": "invalid"})
 		synctest.Wait()
 
-		if got := s.TakeAll(q); len(got) != 4 {
+		if got := s.DrainNow(q); len(got) != 4 {
 			t.Fatalf("the queue has %q, want all four messages", got)
 		}
 		wantTraffic(t, map[string]float64{

@@ -1,4 +1,4 @@
-package teststack
+package monitoring_test
 
 import (
 	"encoding/hex"
@@ -23,22 +23,22 @@ import (
 // collector is a fake OTLP/HTTP collector, and a tracer that exports to it.
 type collector struct {
 	t      *testing.T
-	Tracer *tracing.Tracer
+	tracer *tracing.Tracer
 
-	Mu    sync.Mutex
-	Raw   []byte
+	mu    sync.Mutex
+	raw   []byte
 	spans []*tracepb.Span
 }
 
-func NewCollector(t *testing.T, ratio float64) *collector {
+func newCollector(t *testing.T, ratio float64) *collector {
 	t.Helper()
 	c := &collector{t: t}
 	web := httptest.NewServer(c)
 	t.Cleanup(web.Close)
 	var err error
-	c.Tracer, err = tracing.New(t.Context(), tracing.Options{Endpoint: web.URL, SampleRatio: ratio})
+	c.tracer, err = tracing.New(t.Context(), tracing.Options{Endpoint: web.URL, SampleRatio: ratio})
 	testcheck.Must(t, err)
-	t.Cleanup(c.Tracer.Close)
+	t.Cleanup(c.tracer.Close)
 	return c
 }
 
@@ -51,9 +51,9 @@ func (c *collector) ServeHTTP(_ http.ResponseWriter, r *http.Request) {
 	if err := proto.Unmarshal(body, &data); err != nil || r.URL.Path != "/v1/traces" {
 		c.t.Errorf("export to %s: %v", r.URL.Path, err)
 	}
-	c.Mu.Lock()
-	defer c.Mu.Unlock()
-	c.Raw = append(c.Raw, body...)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.raw = append(c.raw, body...)
 	for _, resource := range data.GetResourceSpans() {
 		for _, scope := range resource.GetScopeSpans() {
 			c.spans = append(c.spans, scope.GetSpans()...)
@@ -61,23 +61,23 @@ func (c *collector) ServeHTTP(_ http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// TracedRequest summarizes the spans of one request.
-type TracedRequest struct {
+// tracedRequest summarizes the spans of one request.
+type tracedRequest struct {
 	Parent     string // trace ID and span ID; empty for a root span
 	Attributes map[string]string
 	Links      []string // trace ID, span ID and message ID
 	Children   []string // name and attribute values
 }
 
-// Await returns the first request span with the given name. Its children are exported before it.
-func (c *collector) Await(name string) (got TracedRequest) {
+// await returns the first request span with the given name. Its children are exported before it.
+func (c *collector) await(name string) (got tracedRequest) {
 	c.t.Helper()
 	var spans []*tracepb.Span
 	at := -1
 	testcheck.EventuallySucceeds(c.t, 20*time.Second, "the export", func() error {
-		c.Mu.Lock()
+		c.mu.Lock()
 		spans = c.spans
-		c.Mu.Unlock()
+		c.mu.Unlock()
 		at = slices.IndexFunc(spans, func(s *tracepb.Span) bool { return s.GetName() == name })
 		if at < 0 {
 			return fmt.Errorf("no span %q among %v", name, spans)
