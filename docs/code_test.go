@@ -35,6 +35,16 @@ func TestPaths(t *testing.T) {
 	}
 }
 
+// The example for contributors is a test that runs.
+func TestExampleTestExists(t *testing.T) {
+	const file = "../gateway/internal/suite/sqs/visibility_test.go"
+	example := regexp.MustCompile(`(?ms)^func Test.*?^}$`).FindString(read(t, "../CONTRIBUTING.md"))
+
+	if example == "" || !strings.Contains(read(t, file), example) {
+		t.Errorf("%s lacks the example of CONTRIBUTING.md: %q", file, example)
+	}
+}
+
 // Every symbol that the code walk names is declared in the file that it links to.
 func TestCodeWalk(t *testing.T) {
 	links := regexp.MustCompile("\\[`([\\w.]+)`\\]\\(([^)]+\\.go)\\)").FindAllStringSubmatch(read(t, "architecture.md"), -1)
