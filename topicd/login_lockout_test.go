@@ -38,6 +38,7 @@ func TestProfileLocksUser(t *testing.T) {
 }
 
 func TestProfileHidesLoginReasons(t *testing.T) {
+	testsize.Slow(t)
 	for profile, hidden := range map[Profile]bool{"": false, Profile253: false, ProfileNewest: true, ProfileMain: true, ProfileStrict: true} {
 		virtual(t, Options{Profile: profile, User: "root", Password: "right"}, func(t *testing.T, ts *testServer) {
 			// With a profile, the last login finds the user locked.
