@@ -15,9 +15,11 @@ import (
 	"sqsgate/internal/sns/entry"
 )
 
-// ReviewDeclarations returns warnings about valid declarations: their conflicts with what o.Catalog has stored, and the
-// subscriptions that cannot deliver. It changes nothing, and is meant for the sqsgate command. It needs the same
-// options as DeclarationWarnings, plus ConditionKeys. o.Catalog is nil if the stored state is unknown.
+// ReviewDeclarations returns warnings about valid declarations: their conflicts with what o.Catalog has stored, the
+// subscriptions that cannot deliver, and the filter policies that inherit a stored scope. It changes nothing, and is
+// meant for the sqsgate command.
+//
+// It needs the same options as DeclarationWarnings, plus ConditionKeys. o.Catalog is nil if the stored state is unknown.
 func ReviewDeclarations(ctx context.Context, o Options, queues []Declaration, topics []declared.Topic) []string {
 	o = o.withDefaults()
 	r := declarationReview{opts: &o, policies: newPolicies(&o), queues: queues, topics: topics}
@@ -27,6 +29,7 @@ func ReviewDeclarations(ctx context.Context, o Options, queues []Declaration, to
 	}
 
 	warnings = append(warnings, r.unwritableTargets(ctx)...)
+	warnings = append(warnings, r.inheritedScopes()...)
 	for _, plan := range r.plans(ctx) {
 		for _, c := range plan.conflicts {
 			warnings = append(warnings, fmt.Sprintf("the declaration of %s conflicts with the stored state, so serve will not apply %s: %v",
@@ -106,6 +109,21 @@ func (r *declarationReview) unwritableTargets(ctx context.Context) (warnings []s
 			deadLetters := r.policies.names.NameOfARN(sns.DeadLetterARN(s.Attributes))
 			if what := r.unwritable(ctx, deadLetters); what != "" {
 				warnings = append(warnings, fmt.Sprintf("%s cannot use its dead-letter queue: %s is %s", subscription, deadLetters, what))
+			}
+		}
+	}
+	return warnings
+}
+
+// inheritedScopes returns a warning for each FilterPolicy that is declared without a scope, but applies to the message
+// body because of the stored one. On a new server, the same declaration would filter on the message attributes.
+func (r *declarationReview) inheritedScopes() (warnings []string) {
+	for _, t := range r.topics {
+		for _, s := range t.Subscriptions {
+			stored, _, _ := r.opts.Catalog.SNS().Look(entry.Subscription(t.Name, s.Queue))
+			if s.InheritsBodyScope(stored.Attributes) {
+				warnings = append(warnings, fmt.Sprintf("the declared FilterPolicy of %s applies to the message body, because that scope is stored: %s",
+					describeEntry(stored.Name), declared.ScopeRemedy))
 			}
 		}
 	}
