@@ -13,6 +13,7 @@ import (
 // A policy of more than 20 statements or 8192 bytes is rejected with OverLimit.
 // Divergence: accounts are not looked up.
 func (s *Server) addPermission(ctx context.Context, c *call, r *api.AddPermissionRequest) (*api.Nothing, error) {
+	c.event.target = s.queueInURL(c, r.QueueURL)
 	if err := api.CheckPermission(r); err != nil {
 		return nil, err
 	}

@@ -9,6 +9,7 @@ import (
 // removePermission serves RemovePermission, which removes the statement with the given label.
 // Removing the last statement removes the Policy.
 func (s *Server) removePermission(ctx context.Context, c *call, r *api.RemovePermissionRequest) (*api.Nothing, error) {
+	c.event.target = s.queueInURL(c, r.QueueURL)
 	if r.Label == "" {
 		return nil, api.Missing("Label")
 	}

@@ -43,7 +43,7 @@ func (s *Server) auditRequest(r *http.Request, e *event) {
 	record := s.auditEvent(r, e)
 	record.Action = e.action
 	record.Resource = cmp.Or(e.topic, e.queue, e.target)
-	record.Detail = detailOf(e.change)
+	record.Detail = e.auditDetail()
 	// Error messages can quote the request, so only the code is recorded.
 	record.Reason = e.code
 	switch {
@@ -98,6 +98,15 @@ func maskUnknownKey(id string) string {
 		return id
 	}
 	return id[:min(4, len(id)/4)] + "..."
+}
+
+// auditDetail returns the field "detail" of a request's audit record.
+func (e *event) auditDetail() string {
+	detail := detailOf(e.change)
+	if e.endpoint == "" {
+		return detail
+	}
+	return strings.TrimSpace(detail + " " + e.endpoint)
 }
 
 // detailOf names what a request changes. Values are left out, because tags and policies are free text.

@@ -120,6 +120,7 @@ func (v consoleView) runSNS(c *call, record audit.Event, params url.Values) erro
 	c.event = e
 	c.input = in
 	if _, err = s.snsRoutes[strings.TrimPrefix(record.Action, sns.ActionPrefix)].run(c); err != nil {
+		s.sns.noteRejected(c, err)
 		return v.finish(record, e, snsFault(err, e.action), err)
 	}
 	return v.finish(record, e, wire.Fault{}, nil)
@@ -130,7 +131,7 @@ func (v consoleView) runSNS(c *call, record audit.Event, params url.Values) erro
 func (v consoleView) finish(record audit.Event, e *event, f wire.Fault, err error) error {
 	record.RequestID = e.requestID
 	record.Resource = cmp.Or(e.topic, e.queue, e.target, record.Resource)
-	record.Detail = detailOf(e.change)
+	record.Detail = e.auditDetail()
 	if err != nil {
 		record.Outcome = audit.Failure
 		record.Reason = f.Code

@@ -3,7 +3,6 @@ package topics
 import (
 	"cmp"
 	"context"
-	"math"
 
 	"sqsgate/gateway/catalog"
 	"sqsgate/internal/sns/entry"
@@ -73,13 +72,26 @@ func (s *Service) subscriptionEntry(ctx context.Context, topic, id string) (cata
 		if err := wait(ctx); err != nil {
 			return catalog.Queue{}, err
 		}
-		for _, q := range s.entries.List(entry.SubscriptionsOf(topic), "", math.MaxInt) {
-			if entry.ID(q.Consumer) == id {
-				return q, nil
-			}
+		if q, known := s.knownEntry(topic, id); known {
+			return q, nil
 		}
 	}
 	return catalog.Queue{}, catalog.ErrNotFound
+}
+
+// KnownSubscription is like [Service.Subscription], but reads only memory.
+func (s *Service) KnownSubscription(topic, id string) (_ Subscription, known bool) {
+	q, known := s.knownEntry(topic, id)
+	return subscriptionOf(q), known
+}
+
+func (s *Service) knownEntry(topic, id string) (_ catalog.Queue, known bool) {
+	for q := range s.entries.Subscriptions(entry.SubscriptionsOf(topic)) {
+		if entry.ID(q.Consumer) == id {
+			return q, true
+		}
+	}
+	return catalog.Queue{}, false
 }
 
 // Subscriptions returns one page of a topic's subscriptions, starting after the given pagination key

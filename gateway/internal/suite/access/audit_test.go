@@ -68,7 +68,7 @@ func TestAuditRecordsChangesAndDenials(t *testing.T) {
 		"DeleteQueue|failure|missing||root|ADMIN||AWS.SimpleQueueService.NonExistentQueue",
 		"CreateQueue|success|new|created automatically by SendMessage|root|ADMIN||",
 		"SendMessage|denied|q||shop|ORDERS||AccessDenied",
-		"DeleteQueue|denied|||SENDER|SENDER||AccessDenied",
+		"DeleteQueue|denied|q||SENDER|SENDER||AccessDenied",
 		"ListQueues|denied||||hush...||InvalidClientTokenId",
 		"ListQueues|denied|||||198.51.100.2|MissingAuthenticationToken",
 		"|denied||||||IncompleteSignature",
