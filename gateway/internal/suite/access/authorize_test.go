@@ -279,7 +279,7 @@ func TestPermissionsOfEachOperation(t *testing.T) {
 		{"ORDERS", "StartMessageMoveTask", object{"SourceArn": arn("orders-dead"), "DestinationArn": arn("bills-1")}, 403, "bills-1"},
 		{"ORDERS", "StartMessageMoveTask", object{"SourceArn": arn("orders-dead")}, 200, ""},
 		{"ADMIN", "SetQueueAttributes", object{"QueueUrl": "bills-1", "Attributes": redrive("orders-dead")}, 200, ""},
-		{"ORDERS", "StartMessageMoveTask", object{"SourceArn": arn("orders-dead")}, 403, arn("bills-1")},
+		{"ORDERS", "StartMessageMoveTask", object{"SourceArn": arn("orders-dead")}, 403, "a queue that uses orders-dead as its dead-letter queue"},
 
 		{"SENDER", "SendMessage", object{"QueueUrl": "new", "MessageBody": "x"}, 400, "QueueDoesNotExist"},
 		{"ORDERS", "SendMessage", object{"QueueUrl": "orders-new", "MessageBody": "x"}, 200, ""},
