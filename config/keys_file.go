@@ -122,7 +122,7 @@ func yamlOfJSON(raw []byte) []byte {
 // withoutSetting turns an error about auth.keys into one that names only the key.
 func withoutSetting(err error) error {
 	if bad, ok := errors.AsType[*Error](err); ok {
-		return fmt.Errorf("key %q: %w", bad.Value, human.ExplainTrailing(bad.Err, bad.Value))
+		return fmt.Errorf("key %q: %w", shownKeyID(bad.Value), human.ExplainTrailing(bad.Err, bad.Value))
 	}
 	return err
 }

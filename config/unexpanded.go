@@ -46,7 +46,7 @@ func (k *Key) unexpandedFields() (all []string) {
 		{"access_key_id", k.AccessKeyID}, {"principal", k.Principal}, {"secret_file", k.SecretFile},
 	} {
 		if mistake := unexpanded(field.value); mistake != "" {
-			all = append(all, fmt.Sprintf("key %q: its %s %s: it is used as written", k.AccessKeyID, field.name, mistake))
+			all = append(all, fmt.Sprintf("key %q: its %s %s: it is used as written", shownKeyID(k.AccessKeyID), field.name, mistake))
 		}
 	}
 	return all

@@ -30,7 +30,12 @@ func (e *Error) Error() string {
 	if e.Value == "" {
 		return fmt.Sprintf("%s: %v", name, e.Err)
 	}
-	return fmt.Sprintf("%s %q: %v", name, e.Value, explainUnexpanded(human.ExplainTrailing(e.Err, e.Value), e.Value))
+
+	shown := e.Value
+	if e.Key == keysPath {
+		shown = shownKeyID(e.Value)
+	}
+	return fmt.Sprintf("%s %q: %v", name, shown, explainUnexpanded(human.ExplainTrailing(e.Err, e.Value), shown))
 }
 
 // shownName returns the flag of a setting, or the YAML path of a file-only setting.

@@ -13,6 +13,7 @@ import (
 	"sqsgate/gateway/sigv4"
 	"sqsgate/gateway/sns"
 	"sqsgate/internal/audit"
+	"sqsgate/internal/human"
 )
 
 // isAdministrative reports whether every call of an action belongs in the audit log.
@@ -97,7 +98,7 @@ func maskUnknownKey(id string) string {
 	if len(id) <= 20 && strings.HasPrefix(id, "AKIA") {
 		return id
 	}
-	return id[:min(4, len(id)/4)] + "..."
+	return human.Redacted(id)
 }
 
 // auditDetail returns the field "detail" of a request's audit record.

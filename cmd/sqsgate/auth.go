@@ -13,6 +13,7 @@ import (
 	"sqsgate/gateway/sigv4"
 	"sqsgate/gateway/sns"
 	"sqsgate/internal/audit"
+	"sqsgate/internal/human"
 )
 
 // accessKeys combines the keys of the settings with those of the keys file, and keeps a gateway up
@@ -125,7 +126,7 @@ func resolveKeysFile(raw []byte, inline map[string]config.Key) (config.Keys, err
 	}
 	for _, key := range keys {
 		if _, twice := inline[key.AccessKeyID]; twice {
-			return nil, fmt.Errorf("key %q is also in auth.keys", key.AccessKeyID)
+			return nil, fmt.Errorf("key %q is also in auth.keys", human.KeyID(key.AccessKeyID))
 		}
 	}
 	return keys, nil
