@@ -134,6 +134,10 @@ type Queue struct {
 	// OldestAgeSeconds is the time since the earliest `SentTimestamp`. It is 0 if the queue is empty, and null if unknown.
 	// The age of a dead letter in a FIFO queue counts from when it was moved there.
 	OldestAgeSeconds *float64 `json:"oldest_message_age_seconds"`
+	// SNSTopics lists up to 100 SNS topics that the queue is subscribed to, ordered by name. It is never null.
+	SNSTopics []string `json:"sns_topics"`
+	// SNSTopicsOmitted counts the further SNS topics.
+	SNSTopicsOmitted int `json:"sns_topics_omitted"`
 }
 
 // The states of a queue in one gateway.

@@ -50,7 +50,7 @@ func showBody(b *admin.Body, match string) shownBody {
 		return shownBody{Preview: preview, Match: human.Lines(match), Forms: []bodyForm{asHex, asText}}
 	}
 	shown := shownBody{
-		Preview:      human.Line(compact(fmt.Sprintf("%.*s", previewRunes, fromMatch(b.Text, match)))),
+		Preview:      human.Line(compact(fmt.Sprintf("%.*s", previewRunes, fromMatch(previewedText(b.Text, match), match)))),
 		PreviewMatch: human.Line(compact(fmt.Sprintf("%.*s", previewRunes-contextBytes-1, match))),
 		Match:        human.Lines(match),
 		MatchIsCut:   b.Truncated && !strings.Contains(b.Text, match),

@@ -75,6 +75,12 @@ func printQueue(out io.Writer, name string, q *admin.Queue) {
 			_, _ = fmt.Fprintf(out, "%s: %s\n", human.Escaped(attribute), human.Escaped(q.Attributes[attribute]))
 		}
 	}
+	for _, topic := range q.SNSTopics {
+		_, _ = fmt.Fprintf(out, "subscribed to the SNS topic %s\n", human.Escaped(topic))
+	}
+	if q.SNSTopicsOmitted > 0 {
+		_, _ = fmt.Fprintf(out, "further SNS topics that are not listed: %d\n", q.SNSTopicsOmitted)
+	}
 	for _, warning := range q.Warnings {
 		_, _ = fmt.Fprintf(out, "warning: %q\n", warning)
 	}

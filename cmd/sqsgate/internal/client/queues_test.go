@@ -63,3 +63,17 @@ func TestClosedQueueIsNotLoadedHere(t *testing.T) {
 		t.Errorf("the output does not begin with %q:\n%s", want, &out)
 	}
 }
+
+func TestQueueNamesItsSNSTopics(t *testing.T) {
+	t.Parallel()
+	var out strings.Builder
+	printQueue(&out, "a", &admin.Queue{SNSTopics: []string{"orders", "odd\x1b"}, SNSTopicsOmitted: 3})
+
+	const want = `subscribed to the SNS topic orders
+subscribed to the SNS topic odd\x1b
+further SNS topics that are not listed: 3
+`
+	if !strings.Contains(out.String(), want) {
+		t.Errorf("got %q, want %q in it", &out, want)
+	}
+}

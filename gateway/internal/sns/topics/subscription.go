@@ -3,6 +3,7 @@ package topics
 import (
 	"cmp"
 	"context"
+	"slices"
 
 	"sqsgate/gateway/catalog"
 	"sqsgate/internal/sns/entry"
@@ -111,6 +112,19 @@ func (s *Service) Subscriptions(ctx context.Context, topic, after string, limit 
 		list = append(list, subscriptionOf(q))
 	}
 	return list, nil
+}
+
+// SubscribedBy returns the sorted names of the topics that a queue is subscribed to. It reads only memory.
+func (s *Service) SubscribedBy(queue string) (topics []string) {
+	for q := range s.entries.Subscriptions(entry.Subscriptions) {
+		topic, target := entry.Split(q.Name)
+		if s.entries.SameQueue(target, queue) { // SameQueue takes no lock.
+			topics = append(topics, topic)
+		}
+	}
+
+	slices.Sort(topics)
+	return slices.Compact(topics)
 }
 
 // UpdateSubscription sets the attributes that the callback returns. An empty value removes an attribute. The new
