@@ -47,7 +47,7 @@ func (c *Catalog) entriesOn(topic string) (list []entry) {
 	base := c.names.name(topic)
 	c.mu.RLock()
 	defer c.mu.RUnlock()
-	for _, names := range [][]string{{base}, c.state.list(base+"@", "", len(c.state.sorted)), c.state.sns} {
+	for _, names := range [][]string{{base}, c.state.list(base+"@", "", len(c.state.sorted)), c.state.snsOn[topic]} {
 		for _, name := range names {
 			if e := c.state.queues[name]; e.Topic == topic && !e.onlyCursor() {
 				list = append(list, e)

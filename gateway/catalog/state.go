@@ -30,7 +30,9 @@ type state struct {
 	queues      map[string]entry
 	sorted, sns []string
 	// guests holds, by the absolute path of a topic, the sorted names of the SNS topics that have it as their YdbTopic.
-	guests map[string][]string
+	guests topicIndex
+	// snsOn holds, by the absolute path of a topic, the sorted names of all SNS topics and subscriptions that use it.
+	snsOn topicIndex
 	// targets maps the numeric ID of a message move's destination (consumer.TargetOf) to the queue name.
 	targets map[uint64]string
 	// partitions is the sum of minPartitions over queues.
@@ -94,7 +96,8 @@ type change struct {
 
 func newState(n names) *state {
 	return &state{
-		names: n, assumed: n, queues: map[string]entry{}, guests: map[string][]string{}, targets: map[uint64]string{},
+		names: n, assumed: n, queues: map[string]entry{}, targets: map[uint64]string{},
+		guests: topicIndex{}, snsOn: topicIndex{},
 		deleting: map[string]entry{}, orphaned: map[uint64]orphaned{}, tasks: map[string][]Task{},
 	}
 }
@@ -221,7 +224,7 @@ func (s *state) create(r *record) (outcome, []change) {
 	index := s.index(r.Name)
 	at, _ := slices.BinarySearch(*index, r.Name)
 	*index = slices.Insert(*index, at, r.Name)
-	s.addGuest(r.Name)
+	s.indexByTopic(r.Name)
 	if e.sns == nil {
 		s.targets[consumer.TargetOf(r.Name)] = r.Name
 	}
@@ -292,7 +295,7 @@ func (s *state) delete(offset int64, e *entry) {
 
 func (s *state) remove(name string) {
 	s.partitions -= minPartitions(s.queues[name].Attributes)
-	s.removeGuest(name)
+	s.unindexByTopic(name)
 	delete(s.queues, name)
 	delete(s.tasks, name)
 	delete(s.targets, consumer.TargetOf(name))
@@ -342,12 +345,13 @@ func (s *state) restore(r *record) []change {
 	s.sns = nil
 	s.partitions = 0
 	clear(s.guests)
+	clear(s.snsOn)
 	clear(s.targets)
 	for _, name := range slices.Sorted(maps.Keys(s.queues)) {
 		s.partitions += minPartitions(s.queues[name].Attributes)
 		if snsentry.Is(name) {
 			s.sns = append(s.sns, name)
-			s.addGuest(name)
+			s.indexByTopic(name)
 			continue
 		}
 		s.sorted = append(s.sorted, name)

@@ -29,10 +29,9 @@ func (s *Service) configureOwnConsumers(topic string) {
 	}
 }
 
-// reviewOwnConsumers starts and configures the dedicated YDB consumers of this gateway's legacy subscriptions. It
-// returns the number of such subscriptions across all gateways. Package consumer stops those that move to another
-// gateway.
-func (s *Service) reviewOwnConsumers() int {
+// reviewOwnConsumers starts and configures the dedicated YDB consumers of this gateway's legacy subscriptions.
+// Package consumer stops those that move to another gateway.
+func (s *Service) reviewOwnConsumers() {
 	all := s.ownConsumers(entry.Subscriptions)
 	before := s.routers()
 	open := make(map[uint64]*router)
@@ -85,7 +84,6 @@ func (s *Service) reviewOwnConsumers() int {
 	}
 
 	s.checkLost(lost)
-	return len(all)
 }
 
 // routers returns the legacy subscriptions that this gateway delivers. The map must not be modified.

@@ -17,7 +17,6 @@ import (
 	"sqsgate/gateway/internal/sns/fanout"
 	"sqsgate/internal/clock"
 	"sqsgate/internal/ondemand"
-	"sqsgate/internal/retry"
 	"sqsgate/partition"
 )
 
@@ -69,6 +68,7 @@ type Service struct {
 	lifetime context.Context // ends when the catalog stops
 	task     *ondemand.Task
 	changes  chan struct{} // signals that an entry has changed
+	due      dueTopics
 
 	targets *semaphore.Weighted // see lockTargets
 
@@ -97,6 +97,7 @@ func New(o Options) *Service {
 	}
 	s.lifetime = s.entries.Watch(s.changed)
 	if o.Catalog.Position() > 0 { // the catalog applied records before s.changed was registered
+		s.due.addAll()
 		s.task.Wake()
 	}
 	return s
@@ -116,34 +117,11 @@ func (s *Service) changed(q catalog.Queue, deleted bool) {
 			s.opts.Pool.Forget(q.Topic)
 		}
 	}
+
+	s.due.note(q.Name, deleted)
 	select {
 	case s.changes <- struct{}{}:
 	default:
 	}
 	s.task.Wake()
-}
-
-// run keeps this gateway's deliveries in line with the catalog. It returns when no subscriptions are left.
-func (s *Service) run() {
-	if s.opts.Catalog.Await(s.lifetime) != nil {
-		return
-	}
-	ticker := time.NewTicker(reviewInterval)
-	defer ticker.Stop()
-	for s.lifetime.Err() == nil {
-		var owners <-chan struct{}
-		if s.opts.Homes != nil {
-			owners = s.opts.Homes.Changed()
-		}
-		if s.reviewTopics()+s.reviewOwnConsumers() == 0 {
-			return
-		}
-		retry.Wait(s.lifetime, reviewPause, nil)
-		select {
-		case <-s.changes:
-		case <-owners:
-		case <-ticker.C:
-		case <-s.lifetime.Done():
-		}
-	}
 }
