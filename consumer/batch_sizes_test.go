@@ -20,34 +20,34 @@ func countingBodies(count int) (list []string) {
 	return list
 }
 
-// The moves gather during an outage of their target, so they are written in full batches.
+// The first move waits for its target. The others gather behind it, and fill the next batch.
 func TestGatheredMovesAreWrittenOnceInOrder(t *testing.T) {
 	testcheck.AroundBatchSize(t, consumer.MoveBatch, func(t *testing.T, count int) {
 		bubbleIn(t, soleMode, 1, func(t *testing.T, s *stack) {
 			s.resolveOnly("x")
 			s.moving(t)
-			want := countingBodies(count)
+			want := countingBodies(1 + count)
 			s.write(0, grouped("g", want...)...)
 			q := s.standard()
-			s.wantCounts(q, int64(count), 0, 0)
+			s.wantCounts(q, int64(len(want)), 0, 0)
 			testcheck.Elapse(time.Second)
 
 			mend := s.failCalls("StreamWrite", dead)
 			var movers sync.WaitGroup
-			for batch := range slices.Chunk(want, 100) {
+			for _, batch := range slices.AppendSeq([][]string{want[:1]}, slices.Chunk(want[1:], 100)) {
 				movers.Go(func() {
 					if moved, err := q.MoveOut(t.Context(), consumer.TargetOf("x"), len(batch)); moved != len(batch) || err != nil {
 						t.Errorf("moved %d, %v; want %d", moved, err, len(batch))
 					}
 				})
+				testcheck.Elapse(50 * time.Millisecond)
 			}
-			testcheck.Elapse(time.Second)
 			mend()
 			movers.Wait()
 
 			s.wantCounts(q, 0, 0, 0)
 			if got := s.stored(t, dead); !slices.Equal(got, want) {
-				t.Errorf("the target has %q, want the numbers below %d in order", got, count)
+				t.Errorf("the target has %q, want the numbers below %d in order", got, len(want))
 			}
 		})
 	})
