@@ -54,9 +54,9 @@ func Retry() Outcome { return Outcome{kind: kindRetry} }
 // The message stays in flight during the delay, and a standard queue cannot tell it from a
 // running job. With fair queuing, a few long delays can therefore hold back the other
 // messages of the same group, for as long as other groups keep the workers busy. To back
-// off without that effect, send the message again with DelaySeconds, at most 15 minutes,
-// and then return [Ack]. The copy has a new receive count, so limit the attempts with a
-// message attribute.
+// off without that effect, send the message again with its MessageGroupId and a
+// DelaySeconds of up to 15 minutes, and then return [Ack]. The copy has a new receive count,
+// so count the attempts in a message attribute, and dead-letter the last copy yourself.
 func RetryAfter(d time.Duration) Outcome {
 	if d <= 0 {
 		return Retry()
