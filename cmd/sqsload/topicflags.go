@@ -23,6 +23,7 @@ type topicFlags struct {
 	User         string `group:"topic" name:"ydb-user" placeholder:"NAME" help:"User for the Topic API. Default: anonymous."`
 	Password     string `group:"topic" name:"ydb-password" env:"SQSGATE_YDB_PASSWORD" placeholder:"PASSWORD" help:"Password of --ydb-user. Flags are visible in the process list, so prefer --ydb-password-file or the environment variable."`
 	PasswordFile string `group:"topic" name:"ydb-password-file" type:"path" placeholder:"FILE" help:"File that contains the password of --ydb-user."`
+	InDatabase   bool   `group:"topic" name:"ydb-user-in-database" help:"Log in as a user that is defined in the database, not for the whole cluster."`
 	Token        string `group:"topic" name:"ydb-token" env:"SQSGATE_YDB_TOKEN" placeholder:"TOKEN" help:"Access token for the Topic API. Flags are visible in the process list, so prefer --ydb-token-file or the environment variable."`
 	TokenFile    string `group:"topic" name:"ydb-token-file" type:"path" placeholder:"FILE" help:"File that contains the access token. It is reloaded when it changes."`
 	CAFile       string `group:"topic" name:"ydb-ca-file" type:"path" placeholder:"FILE" help:"PEM CA certificates to trust for grpcs:// addresses."`
@@ -48,7 +49,7 @@ func (f *topicFlags) connect(ctx context.Context, remote bool, secure tlsFlags) 
 	}
 	o := topic.Options{
 		Connection: ydb.Options{
-			DSN: f.Topic, User: f.User, TokenFile: f.TokenFile, CAFile: f.CAFile,
+			DSN: f.Topic, User: f.User, UserInDatabase: f.InDatabase, TokenFile: f.TokenFile, CAFile: f.CAFile,
 			Password: strings.TrimRight(f.Password, "\r\n"), Token: strings.TrimSpace(f.Token),
 		},
 		AllowRemote: remote, Root: f.Root, Consumer: f.Consumer,
