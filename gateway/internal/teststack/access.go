@@ -146,6 +146,7 @@ func AuditRecords(t *testing.T, log *audit.Log, path string) (records []audit.Ev
 	testcheck.Must(t, log.Close())
 	raw, err := os.ReadFile(path)
 	testcheck.Must(t, err)
+
 	for line := range strings.Lines(string(raw)) {
 		var e audit.Event
 		testcheck.Must(t, json.Unmarshal([]byte(line), &e))

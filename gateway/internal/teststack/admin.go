@@ -109,6 +109,7 @@ func (s *Stack) Search(queue, query string) (bodies []string, scanned int64) {
 			return bodies, scanned
 		}
 	}
+
 	s.T.Fatalf("the search %s does not end", query)
 	return nil, 0
 }
@@ -143,9 +144,12 @@ func (s *Stack) WantEdit(queue, action string, want admin.EditResult) {
 		s.AdminCall(http.MethodPost, queue+"/messages/"+action+"&page_token="+page.NextPageToken+"&skipped_groups="+page.SkippedGroups, &page)
 		got.Blocked += page.Blocked
 		got.Gone += page.Gone
-		got.Matched, got.Changed = got.Matched+page.Matched, got.Changed+page.Changed
-		got.InFlight, got.NoSource = got.InFlight+page.InFlight, got.NoSource+page.NoSource
+		got.Matched += page.Matched
+		got.Changed += page.Changed
+		got.InFlight += page.InFlight
+		got.NoSource += page.NoSource
 	}
+
 	if got != want {
 		s.T.Errorf("%s: got %+v, want %+v", action, got, want)
 	}
@@ -161,6 +165,7 @@ func (s *Stack) WantChange(queue string, c admin.Change, afterPage func(), want 
 		testcheck.Must(s.T, err)
 		afterPage()
 	}
+
 	if c.Tally != want {
 		s.T.Errorf("%s: got %+v, want %+v", c.Action, c.Tally, want)
 	}

@@ -42,9 +42,11 @@ func (b *Browser) Request(status int, path string, form url.Values, header ...st
 		r.Method = http.MethodPost
 		r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 	}
+
 	for i := 0; i < len(header); i += 2 {
 		r.Header.Set(header[i], header[i+1])
 	}
+
 	w := httptest.NewRecorder()
 	b.Handler.ServeHTTP(w, r)
 	if w.Code != status {

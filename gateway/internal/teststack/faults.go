@@ -90,7 +90,10 @@ func (m *FleetMember) FreezeCatalog(hit func()) (thaw func()) {
 			return ctx.Err()
 		}
 	})
-	return sync.OnceFunc(func() { remove(); close(thawed) })
+	return sync.OnceFunc(func() {
+		remove()
+		close(thawed)
+	})
 }
 
 // CutCatalog fails the gateway's sessions on the catalog's topic until mend is called.

@@ -159,6 +159,7 @@ func (f *Fleet) Owner(name string) (home *FleetMember, others []*FleetMember) {
 			others = append(others, m)
 		}
 	}
+
 	if home == nil {
 		f.T.Fatalf("%s has no home", name)
 	}

@@ -161,6 +161,7 @@ func (f *Fleet) stackOptions() Options {
 		o.ReadQuota = f.ReadQuota
 		o.Clock = f.Clock
 	}
+
 	opts.Gateway = func(o *gateway.Options) {
 		o.RequestTimeout = 10 * time.Second
 		if !f.NoCooldown {

@@ -50,6 +50,7 @@ func (l *Link) HoldCounting(hit func()) (open func()) {
 	if l.shut != nil {
 		return func() {} // already held by another fault
 	}
+
 	l.shut, l.hit = shut, hit
 	return sync.OnceFunc(func() {
 		l.mu.Lock()

@@ -39,6 +39,7 @@ func (b linkedServices) RegisterService(of *grpc.ServiceDesc, impl any) {
 			return response, err
 		}
 	}
+
 	for i := range desc.Streams {
 		serve := of.Streams[i].Handler
 		desc.Streams[i].Handler = func(srv any, stream grpc.ServerStream) error {
@@ -74,6 +75,7 @@ func (b linkedServices) RegisterService(of *grpc.ServiceDesc, impl any) {
 			}
 		}
 	}
+
 	b.ServiceRegistrar.RegisterService(&desc, impl)
 }
 
@@ -98,9 +100,11 @@ func (s *linkedStream) SendMsg(m any) error {
 	if lag := s.link.Lag.Load(); lag > 0 {
 		Sleep(s.ctx, time.Duration(lag))
 	}
+
 	if err := cmp.Or(s.inspect(m), s.link.pass(s.ctx, s.life)); err != nil {
 		return err
 	}
+
 	s.sending <- struct{}{}
 	defer func() { <-s.sending }()
 	return s.ServerStream.SendMsg(m)
@@ -111,9 +115,11 @@ func (s *linkedStream) RecvMsg(m any) error {
 	if err := s.ServerStream.RecvMsg(m); err != nil {
 		return err
 	}
+
 	if path := initPath(m); path != "" {
 		s.path.Store(&path)
 	}
+
 	if err := s.inspect(m); err != nil {
 		s.overloaded.Store(errors.Is(err, ErrOverloaded))
 		return err

@@ -43,6 +43,7 @@ func (s *Stack) Receive(queueURL string, params object) []object {
 	for k, v := range params {
 		ask[k] = v
 	}
+
 	list, _ := s.Call("ReceiveMessage", ask)["Messages"].([]any)
 	out := make([]object, len(list))
 	for i := range list {
@@ -68,36 +69,33 @@ func MessagesOf(response object) []object {
 // Drain receives and deletes messages until a poll of a second is empty, and returns their bodies.
 func (s *Stack) Drain(queueURL string) []string {
 	s.T.Helper()
-	var got []string
-	for {
-		messages, _ := s.CallWithRetries("ReceiveMessage", object{
-			"QueueUrl": queueURL, "MaxNumberOfMessages": 10, "WaitTimeSeconds": 1,
-		})["Messages"].([]any)
-		if len(messages) == 0 {
-			return got
-		}
-		for i := range messages {
-			m, _ := messages[i].(object)
-			got = append(got, Text(m["Body"]))
-			s.Call("DeleteMessage", object{"QueueUrl": queueURL, "ReceiptHandle": m["ReceiptHandle"]})
-		}
-	}
+	poll := object{"QueueUrl": queueURL, "MaxNumberOfMessages": 10, "WaitTimeSeconds": 1}
+	return s.drain(queueURL, func() []object { return MessagesOf(s.CallWithRetries("ReceiveMessage", poll)) })
 }
 
 // DrainNow is like [Stack.Drain], but uses short polls and does not retry them.
-func (s *Stack) DrainNow(queueURL string) (bodies []string) {
+func (s *Stack) DrainNow(queueURL string) []string {
 	s.T.Helper()
-	for range 1000 {
-		got := s.Receive(queueURL, object{"WaitTimeSeconds": 0})
-		if len(got) == 0 {
-			break
+	return s.drain(queueURL, func() []object { return s.Receive(queueURL, object{"WaitTimeSeconds": 0}) })
+}
+
+func (s *Stack) drain(queueURL string, receive func() []object) (bodies []string) {
+	s.T.Helper()
+	const maxReceives = 100_000
+	for range maxReceives {
+		messages := receive()
+		if len(messages) == 0 {
+			return bodies
 		}
-		for _, m := range got {
+
+		for _, m := range messages {
 			bodies = append(bodies, Text(m["Body"]))
 			s.Call("DeleteMessage", object{"QueueUrl": queueURL, "ReceiptHandle": m["ReceiptHandle"]})
 		}
 	}
-	return bodies
+
+	s.T.Fatalf("%s is not empty after %d receives", queueURL, maxReceives)
+	return nil
 }
 
 // WantDrained drains the queue with the given name, and checks the bodies and their order.

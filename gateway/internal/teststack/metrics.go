@@ -38,9 +38,11 @@ func (s Scraper) Gather() (gauges, counters map[string]float64) {
 	began := time.Now()
 	families, err := s.registry.Gather()
 	testcheck.Must(s.t, err)
+
 	if waited := time.Since(began); waited > 0 {
 		s.t.Errorf("the scrape waited %s", waited)
 	}
+
 	gauges = make(map[string]float64)
 	counters = make(map[string]float64)
 	for _, family := range families {

@@ -65,19 +65,23 @@ func (n *Network) dial(ctx context.Context, from, to string) (net.Conn, error) {
 			return nil, err
 		}
 	}
+
 	n.mu.Lock()
 	lis, rejects := n.ports[to], n.rejects[[2]string{from, to}]
 	n.mu.Unlock()
 	if rejects {
 		n.Rejected.Add(1)
 	}
+
 	if lis == nil || rejects {
 		return nil, &net.OpError{Op: "dial", Net: "tcp", Err: syscall.ECONNREFUSED}
 	}
+
 	conn, err := lis.DialContext(ctx)
 	if err != nil {
 		return nil, err
 	}
+
 	w := &linkedConn{Conn: conn, there: there, back: back}
 	w.open, w.end = context.WithCancel(context.Background())
 	detach := context.AfterFunc(there.now(), func() { _ = w.Close() })

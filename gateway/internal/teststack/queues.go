@@ -25,7 +25,7 @@ func (s *Stack) CreateQueue(name string, attributes object) string {
 	s.T.Helper()
 	u, ok := s.Call("CreateQueue", object{"QueueName": name, "Attributes": attributes})["QueueUrl"].(string)
 	if !ok {
-		s.T.Fatal("CreateQueue answers no URL")
+		s.T.Fatal("CreateQueue returned no URL")
 	}
 	return u
 }
@@ -82,6 +82,7 @@ func Sharded(name string, n int, more ...string) object {
 		attributes["DeduplicationScope"] = "messageGroup"
 		attributes["ContentBasedDeduplication"] = "true"
 	}
+
 	for pair := range slices.Chunk(more, 2) {
 		attributes[pair[0]] = pair[1]
 	}
@@ -107,7 +108,7 @@ func IsLoaded(s *Stack, name string) bool {
 func (s *Stack) WantNeverLoaded(name string) {
 	s.T.Helper()
 	if s.DescribeYDBTopic(s.JournalPath(name)) != nil {
-		s.T.Errorf("%s was opened", name)
+		s.T.Errorf("%s has a journal, want that it was never loaded", name)
 	}
 }
 

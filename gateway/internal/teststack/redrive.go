@@ -88,6 +88,7 @@ func (s *Stack) StartMove(source, destination string, rate int) (handle string) 
 	if destination != "" {
 		in["DestinationArn"] = QueueARNPrefix + destination
 	}
+
 	if rate > 0 {
 		in["MaxNumberOfMessagesPerSecond"] = rate
 	}

@@ -67,9 +67,11 @@ func (s *Stack) Call(action string, params object) object {
 	s.T.Helper()
 	got, err := s.Do(s.T.Context(), s.Request(action, params))
 	testcheck.Must(s.T, err)
+
 	if got.Status != http.StatusOK {
 		s.T.Fatalf("%s: %d %s", action, got.Status, got.Body)
 	}
+
 	var out object
 	if len(got.Body) > 0 { // else the action has no result
 		testcheck.Must(s.T, json.Unmarshal(got.Body, &out))
@@ -92,6 +94,7 @@ func (s *Stack) CallWithRetries(action string, params object) (out object) {
 		}
 		testcheck.Sleep(100 * time.Millisecond)
 	}
+
 	s.T.Fatal("the queue does not come back")
 	return nil
 }
@@ -123,15 +126,18 @@ func (s *Stack) Succeeds(action string, params object, allowed ...int) bool {
 	s.T.Helper()
 	got, err := s.Do(s.T.Context(), s.Request(action, params))
 	testcheck.Must(s.T, err)
+
 	if got.Status == http.StatusOK {
 		return true
 	}
+
 	for _, status := range allowed {
 		if got.Status == status {
 			return false
 		}
 	}
-	s.T.Errorf("%s is answered %d %s", action, got.Status, got.Body)
+
+	s.T.Errorf("%s: %d %s, want 200 or one of %v", action, got.Status, got.Body, allowed)
 	return false
 }
 

@@ -21,8 +21,10 @@ func (s *Stack) SNSRequest(action string, params ...string) *http.Request {
 	for pair := range slices.Chunk(params, 2) {
 		form.Set(pair[0], pair[1])
 	}
+
 	r, err := http.NewRequestWithContext(s.T.Context(), http.MethodPost, "http://127.0.0.1:9324/", strings.NewReader(form.Encode()))
 	testcheck.Must(s.T, err)
+
 	r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 	r.RequestURI, r.RemoteAddr = "/", "192.0.2.1:1"
 	return r

@@ -43,6 +43,7 @@ func (s *Stack) PublishMessages(topic topics.Topic, messages ...codec.Message) [
 		testcheck.Must(s.T, err)
 		list[i] = partition.Message{Group: messages[i].GroupID, Record: record}
 	}
+
 	results := s.Pool.Write(s.T.Context(), partition.Topic{Path: topic.Entry.Topic, FIFO: topic.FIFO}, list)
 	for _, r := range results {
 		testcheck.Must(s.T, r.Err)
@@ -65,11 +66,13 @@ func (s *Stack) SubscriptionStatus(topic, queue string) topics.Status {
 	s.T.Helper()
 	overview, err := s.SNS().Overview(s.T.Context(), topic)
 	testcheck.Must(s.T, err)
+
 	for _, status := range overview.List {
 		if status.Queue == queue {
 			return status
 		}
 	}
+
 	s.T.Fatalf("%s is not subscribed to %s", queue, topic)
 	return topics.Status{}
 }

@@ -142,12 +142,15 @@ func (o Options) backend(conn *ydb.Conn) gateway.BackendOptions {
 	if o.Join != nil {
 		backend.Join = func(*catalog.Catalog) (*homes.Homes, error) { return o.Join(conn), nil }
 	}
+
 	if o.Catalog != nil {
 		o.Catalog(&backend.Catalog)
 	}
+
 	if o.Consumer != nil {
 		o.Consumer(&backend.Consumer)
 	}
+
 	if o.Pool != nil {
 		o.Pool(&backend.Pool)
 	}
@@ -190,8 +193,10 @@ func (s *Stack) Metric(name string) int {
 	if !ok {
 		s.T.Fatal("the stack has no metrics")
 	}
+
 	families, err := reg.Gather()
 	testcheck.Must(s.T, err)
+
 	for _, f := range families {
 		if f.GetName() == name {
 			return int(f.GetMetric()[0].GetCounter().GetValue() + f.GetMetric()[0].GetGauge().GetValue())

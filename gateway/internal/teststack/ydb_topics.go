@@ -121,6 +121,7 @@ func (s *Stack) WantConsumers(topic string, want ...string) {
 	for _, c := range s.DescribeYDBTopic(topic).GetConsumers() {
 		got = append(got, c.GetName())
 	}
+
 	slices.Sort(got)
 	if !slices.Equal(got, want) {
 		s.T.Errorf("%s has the consumers %q, want %q", topic, got, want)
