@@ -26,6 +26,15 @@ func (k Keys) keyError(index int, err error) error {
 	return &Error{Key: keysPath, Value: id, Err: err}
 }
 
+// keyLabel names the key at an index in a warning. It adds the key's number if the ID is not shown in full.
+func (k Keys) keyLabel(index int) string {
+	id := k[index].AccessKeyID
+	if shown := shownKeyID(id); shown != id {
+		return fmt.Sprintf("key %q (key %d of the list)", shown, index+1)
+	}
+	return fmt.Sprintf("key %q", id)
+}
+
 // shownKeyID returns an access key ID for an error. A stray comma or space at its end does not make it suspect.
 func shownKeyID(id string) string {
 	if len(id) >= shortestSecret && !validKeyID(strings.TrimRight(id, ", \r\n")) {
@@ -44,8 +53,9 @@ func shownVariable(name string) string {
 
 // secretFileError returns the error for a secret_file that cannot be read.
 func secretFileError(err error, path string) error {
-	isBase64 := matches(`^[A-Za-z0-9+/=]{24,}\s*$`, path) && matches(`[A-Z0-9]`, path)
-	if strings.Contains(path, "/") && !isBase64 {
+	isBase64 := matches(`^[A-Za-z0-9+/=_-]{16,}\s*$`, path) && matches(`[A-Z]`, path) && matches(`[0-9+=]|[a-z][A-Z]`, path)
+	hasExtension := matches(`^[a-z0-9_.-]+\.[a-z]{2,8}$`, path)
+	if hasExtension || (strings.Contains(path, "/") && !isBase64) {
 		return fmt.Errorf("secret_file: %w", explainUnexpanded(err, path))
 	}
 
@@ -61,6 +71,14 @@ func shownField(value string) string {
 		return human.Redacted(value)
 	}
 	return value
+}
+
+// shownPrefix returns a prefix of queue or topic names for a warning. URLs and wildcards are the usual mistakes there.
+func shownPrefix(prefix string) string {
+	if strings.ContainsAny(prefix, ":*") {
+		return prefix
+	}
+	return shownField(prefix)
 }
 
 // hasRandomText reports whether a value contains a long run of letters and digits, as generated secrets do.

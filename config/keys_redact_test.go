@@ -10,6 +10,7 @@ func TestMisplacedSecretStaysOutOfErrors(t *testing.T) {
 		"made/Up/secret/of/forty/characters/01234",
 		"/madeUp+secret+of+forty+characters+01234",
 		"MADEUPSECRETOFFORTYCHARACTERS234567ABCDE",
+		"madeUp/secret_of-forty-characters_012345",
 		"made-up_secret-of_forty-characters_01234",
 	}
 	for keys, names := range map[string]string{
@@ -33,6 +34,32 @@ func TestMisplacedSecretStaysOutOfErrors(t *testing.T) {
 					t.Errorf("%s: got %v, want an error with %q and without the secret", list, err, names)
 				}
 			}
+		}
+	}
+}
+
+func TestMissingSecretFileIsNamed(t *testing.T) {
+	for _, path := range []string{"/missing/secrets/sqsgate/worker1", "/Missing/secrets/sqsgate/worker", "billing.secret"} {
+		err := keysFileError("keys: [{access_key_id: A, secret_file: " + path + "}]")
+		if err == nil || !strings.Contains(err.Error(), path) {
+			t.Errorf("got %v, want an error that names %s", err, path)
+		}
+	}
+}
+
+func TestWarningsTellKeysApartAndHideSecrets(t *testing.T) {
+	keys := Keys{
+		{AccessKeyID: "production-billing-worker", Queues: []string{"production-billing-2026-*"}},
+		{AccessKeyID: "production-shipping-worker", Topics: []string{"made/Up/secret/of/forty/characters/01234"}},
+	}
+
+	got := strings.Join(keys.Warnings(), "\n")
+	for _, want := range []string{
+		`(key 1 of the list) has the prefix "production-billing-2026-*"`,
+		`(key 2 of the list) has the prefix "made..."`,
+	} {
+		if !strings.Contains(got, want) {
+			t.Errorf("got %s, want a warning with %s", got, want)
 		}
 	}
 }

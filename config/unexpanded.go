@@ -40,13 +40,13 @@ func (c Config) unexpandedSettings() (all []Warning) {
 	return all
 }
 
-// unexpandedFields describes the fields of a key that await a shell's expansion.
-func (k *Key) unexpandedFields() (all []string) {
+// unexpandedFields describes the fields of a key that await a shell's expansion. label names the key.
+func (k *Key) unexpandedFields(label string) (all []string) {
 	for _, field := range []struct{ name, value string }{
 		{"access_key_id", k.AccessKeyID}, {"principal", k.Principal}, {"secret_file", k.SecretFile},
 	} {
 		if mistake := unexpanded(field.value); mistake != "" {
-			all = append(all, fmt.Sprintf("key %q: its %s %s: it is used as written", shownKeyID(k.AccessKeyID), field.name, mistake))
+			all = append(all, fmt.Sprintf("%s: its %s %s: it is used as written", label, field.name, mistake))
 		}
 	}
 	return all
