@@ -57,6 +57,33 @@ func TestCodeOfAnAbandonedReceive(t *testing.T) {
 	}
 }
 
+// On a busy queue, a client works well with a timeout below its wait, because its receives never have to wait.
+func TestOutageCountsIfWorkersTimeOutBeforeTheirWaitEnds(t *testing.T) {
+	t.Parallel()
+	registry := prometheus.NewRegistry()
+	measured := teststack.Options{Gateway: func(o *gateway.Options) { o.Registerer = registry }}
+
+	teststack.Run(t, measured, func(t *testing.T, s *teststack.Stack) {
+		queue := s.CreateQueue("jobs", nil)
+		s.Send(queue, "loads the queue")
+		s.WantDrained("jobs", "loads the queue")
+		s.Send(queue, "job")
+
+		defer s.Control.Intercept(func(topicd.Passing) topicd.Fault { return topicd.Fault{Drop: true} })()
+		for range 5 {
+			ctx, leave := context.WithCancel(t.Context())
+			leave()
+			_, err := s.Do(ctx, s.Request("ReceiveMessage", object{"QueueUrl": queue, "WaitTimeSeconds": 20}))
+			testcheck.Must(t, err)
+			testcheck.Elapse(5 * time.Second)
+		}
+
+		if got := errorCodes(t, registry); !slices.Contains(got, "ServiceUnavailable") {
+			t.Errorf("the metric has the error codes %q, want ServiceUnavailable", got)
+		}
+	})
+}
+
 // errorCodes returns the codes other than OK under which requests were counted.
 func errorCodes(t *testing.T, registry prometheus.Gatherer) (codes []string) {
 	t.Helper()
