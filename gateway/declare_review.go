@@ -122,12 +122,16 @@ func (r *declarationReview) inheritedScopes() (warnings []string) {
 		for _, s := range t.Subscriptions {
 			stored, _, _ := r.opts.Catalog.SNS().Look(entry.Subscription(t.Name, s.Queue))
 			if s.InheritsBodyScope(stored.Attributes) {
-				warnings = append(warnings, fmt.Sprintf("the declared FilterPolicy of %s applies to the message body, because that scope is stored: %s",
-					describeEntry(stored.Name), declared.ScopeRemedy))
+				warnings = append(warnings, inheritedScopeWarning(stored.Name))
 			}
 		}
 	}
 	return warnings
+}
+
+func inheritedScopeWarning(entryName string) string {
+	return fmt.Sprintf("the declared FilterPolicy of %s applies to the message body, because that scope is stored: %s",
+		describeEntry(entryName), declared.ScopeRemedy)
 }
 
 // unwritable returns why the named queue cannot be written to (see broker.Unwritable), or "" if it

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"sqsgate/gateway/internal/teststack"
+	"sqsgate/gateway/sns/declared"
 	"sqsgate/internal/sns/entry"
 	"sqsgate/internal/testcheck"
 )
@@ -44,4 +45,20 @@ func TestDeclaredFilterWarnsOfItsStoredScope(t *testing.T) {
 			s.WantStoredAttribute(entry.Subscription("t", "q"), "FilterPolicyScope", c.storedScope)
 		})
 	}
+}
+
+func TestScopeWarningDoesNotWaitForLaterTopics(t *testing.T) {
+	t.Parallel()
+	log := new(testcheck.Log)
+	teststack.Run(t, teststack.Options{Log: log}, func(t *testing.T, s *teststack.Stack) {
+		s.Declare(teststack.DeclaredSubscription("t", teststack.Attributes{"FilterPolicy": `{"a":[1]}`, "FilterPolicyScope": "MessageBody"}))
+
+		file := teststack.DeclaredSubscription("t", teststack.Attributes{"FilterPolicy": `{"b":[1]}`})
+		file.Topics = append(file.Topics, declared.Topic{Name: "later", Subscriptions: []declared.Subscription{{Queue: "missing"}}})
+
+		err := s.TryDeclare(file)
+		if err == nil || log.Count("FilterPolicyScope: MessageAttributes") != 1 {
+			t.Errorf("got %v, want an error for the later topic, and one warning in the log: %s", err, log)
+		}
+	})
 }
