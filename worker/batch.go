@@ -17,39 +17,43 @@ const (
 
 // entry is one message of a batch call.
 type entry struct {
-	handle    string
-	seconds   int32 // new visibility timeout; unused by deletes
-	result    chan error
-	sent      atomic.Bool // the entry has left the queue
-	abandoned atomic.Bool // the caller no longer waits for the result
+	handle  string
+	seconds int32 // new visibility timeout; unused by deletes
+	result  chan error
+	claimed atomic.Bool
 }
+
+// claim succeeds only once: either for a sender that takes e, or for a caller that abandons it.
+func (e *entry) claim() bool { return e.claimed.CompareAndSwap(false, true) }
 
 // batcher combines single deletes or visibility changes into batch calls.
 type batcher struct {
 	queued chan *entry
+	// overdue has the second attempts. It has its own senders, because silent calls can occupy all others.
+	overdue chan *entry
 	// call returns the errors of the failed entries, keyed by their index in the batch.
 	call func(ctx context.Context, batch []*entry) (failed map[string]*entryError, err error)
 }
 
 func newBatcher(call func(context.Context, []*entry) (map[string]*entryError, error)) *batcher {
-	return &batcher{queued: make(chan *entry, maxQueued), call: call}
+	return &batcher{queued: make(chan *entry, maxQueued), overdue: make(chan *entry, maxQueued), call: call}
 }
 
-// senders returns how many batch calls of one kind may be in flight. Entries queue up
+// senders returns how many calls may be in flight for each queue of a batcher. Entries queue up
 // while all senders are busy, so batches form without a linger timer. The number is
 // kept low enough that each sender fills two batches when all handlers return at once.
 func senders(concurrency int) int {
 	return min(max(concurrency/(2*maxBatch), minSenders), maxSenders)
 }
 
-// run sends queued entries until ctx ends.
-func (b *batcher) run(ctx context.Context) {
+// run sends the entries of b.queued or b.overdue until ctx ends.
+func (b *batcher) run(ctx context.Context, queue <-chan *entry) {
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case first := <-b.queued:
-			if batch := b.gather(first); len(batch) > 0 {
+		case first := <-queue:
+			if batch := gather(first, queue); len(batch) > 0 {
 				b.send(ctx, batch)
 			}
 		}
@@ -58,18 +62,17 @@ func (b *batcher) run(ctx context.Context) {
 
 // gather builds a batch from the queued entries. It skips abandoned entries, because a
 // late renewal would apply to another receiver's lease, or to none.
-func (b *batcher) gather(first *entry) []*entry {
+func gather(first *entry, queue <-chan *entry) []*entry {
 	batch := make([]*entry, 0, maxBatch)
 	for e := first; ; {
-		if !e.abandoned.Load() {
-			e.sent.Store(true)
+		if e.claim() {
 			batch = append(batch, e)
 		}
 		if len(batch) == maxBatch {
 			return batch
 		}
 		select {
-		case e = <-b.queued:
+		case e = <-queue:
 		default:
 			return batch
 		}
@@ -95,37 +98,36 @@ func (b *batcher) send(ctx context.Context, batch []*entry) {
 // passes without a response, do sends the change again, and succeeds if either call does. It
 // waits for both, because the first may only be slow, and could undo the caller's next change.
 func (b *batcher) do(ctx context.Context, handle string, seconds int32, leaseEnd time.Time) error {
-	var overdue <-chan time.Time
+	patience := ctx
 	if left := time.Until(leaseEnd); left > 0 {
-		timer := time.NewTimer(left / 2)
-		defer timer.Stop()
-		overdue = timer.C
+		var cancel context.CancelFunc
+		patience, cancel = context.WithTimeout(ctx, left/2)
+		defer cancel()
 	}
 
-	first := b.enqueue(ctx, handle, seconds)
+	first := enqueue(patience, b.queued, handle, seconds)
 	select {
 	case err := <-first.result:
 		return err
-	case <-ctx.Done():
-		return first.wait(ctx)
-	case <-overdue:
+	case <-patience.Done():
 	}
-	if !first.sent.Load() { // A second entry would only queue up behind it.
+	if ctx.Err() != nil {
 		return first.wait(ctx)
 	}
 
-	secondErr := b.enqueue(ctx, handle, seconds).wait(ctx)
-	if first.wait(ctx) == nil {
+	firstWasSent := !first.claim()
+	secondErr := enqueue(ctx, b.overdue, handle, seconds).wait(ctx)
+	if firstWasSent && first.wait(ctx) == nil {
 		return nil
 	}
 	return secondErr
 }
 
 // enqueue queues one change. If ctx ends first, the entry never gets a result.
-func (b *batcher) enqueue(ctx context.Context, handle string, seconds int32) *entry {
+func enqueue(ctx context.Context, queue chan<- *entry, handle string, seconds int32) *entry {
 	e := &entry{handle: handle, seconds: seconds, result: make(chan error, 1)}
 	select {
-	case b.queued <- e:
+	case queue <- e:
 	case <-ctx.Done():
 	}
 	return e
@@ -143,7 +145,7 @@ func (e *entry) wait(ctx context.Context) error {
 	case err := <-e.result:
 		return err
 	default:
-		e.abandoned.Store(true)
+		e.claim()
 		return ctx.Err()
 	}
 }

@@ -29,7 +29,7 @@ func TestBatcherLeavesOut(t *testing.T) {
 		})
 		ctx, end := context.WithCancel(t.Context())
 		var all, waiting sync.WaitGroup
-		all.Go(func() { b.run(ctx) })
+		all.Go(func() { b.run(ctx, b.queued) })
 		do := func(ctx context.Context, handle string, want error) {
 			waiting.Go(func() {
 				err := b.do(ctx, handle, 0, time.Time{})

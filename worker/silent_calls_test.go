@@ -33,6 +33,26 @@ func TestJobSurvivesASilentRenewal(t *testing.T) {
 	}
 }
 
+// The first two renewals occupy both senders, and the others wait behind them.
+func TestJobsSurviveSilenceOfAllSenders(t *testing.T) {
+	t.Parallel()
+	for _, visibility := range []time.Duration{4 * time.Second, 30 * time.Second} {
+		bubbleCase(t, visibility.String(), func(t *testing.T, s *stack) {
+			const count = 25
+			url := s.create("q", nil)
+			s.sendJobs(url, count)
+			client := s.recorder(20 * time.Millisecond)
+			client.inject(visibilityAction, silence, silence)
+			var j jobs
+
+			s.run(worker.Options{Client: client, QueueURL: url, Concurrency: count, Visibility: visibility, Handler: j.taking(3 * visibility)})
+			testcheck.Sleep(5 * visibility)
+
+			j.expect(t, count, count)
+		})
+	}
+}
+
 // Each response takes so long that only the first of two calls succeeds before the lease expires.
 func TestJobSurvivesSlowRenewals(t *testing.T) {
 	t.Parallel()
