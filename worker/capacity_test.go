@@ -94,6 +94,18 @@ func TestQuickJobsKeepTheirBatches(t *testing.T) {
 	}
 }
 
+func TestReceiversMayUseThePrefetch(t *testing.T) {
+	for receivers, valid := range map[int]bool{12: true, 13: false} {
+		_, err := worker.New(worker.Options{
+			Client: new(recorder), QueueName: "q.fifo", Handler: new(jobs).taking(0),
+			Concurrency: 2, Prefetch: 10, Receivers: receivers,
+		})
+		if (err == nil) != valid {
+			t.Errorf("%d receivers give the error %v, want at most 12 to be accepted", receivers, err)
+		}
+	}
+}
+
 // One receiver would fetch 50 messages per second.
 func TestPrefetchAddsReceiversForSingleMessages(t *testing.T) {
 	bubble(t, func(t *testing.T, s *stack) {
