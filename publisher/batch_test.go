@@ -86,6 +86,22 @@ func TestGroupsTakeTurns(t *testing.T) {
 	}
 }
 
+func TestBulkJobDelaysOtherCallersOnlyInAFIFOGroup(t *testing.T) {
+	for queue, want := range map[string]time.Duration{"q": 3 * roundTrip, "q.fifo": 11 * roundTrip} {
+		bubble(t, func(t *testing.T, c *scripted) {
+			p := c.open(publisher.Options{QueueURL: queue, MaxInFlight: 1})
+			var bulk sync.WaitGroup
+			defer bulk.Wait()
+			bulk.Go(func() { publishAll(t, p, words(series("a", 0, 99))) })
+			synctest.Wait()
+
+			began := time.Now()
+			testcheck.Must(t, <-start(t.Context(), p, "another"))
+			expectEqual(t, "the wait in "+queue, time.Since(began), want)
+		})
+	}
+}
+
 func TestGroupWithABatchOfBytesSharesNone(t *testing.T) {
 	bubble(t, func(t *testing.T, c *scripted) {
 		publishAll(t, c.open(publisher.Options{QueueURL: "q.fifo", MaxInFlight: 1}), slices.Values([]publisher.Message{

@@ -2,6 +2,7 @@ package publisher_test
 
 import (
 	"errors"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -80,6 +81,30 @@ func TestInvalidMessagesFailNoOthers(t *testing.T) {
 		}
 		callers.Wait()
 	})
+}
+
+func TestInvalidFIFOMessageIsNotOvertaken(t *testing.T) {
+	emptyValue := types.MessageAttributeValue{DataType: aws.String("String"), StringValue: aws.String("")}
+	for name, invalid := range map[string]publisher.Message{
+		"empty body":        {},
+		"control character": {Body: "\x1b"},
+		"empty attribute":   {Body: "x", Attributes: map[string]types.MessageAttributeValue{"note": emptyValue}},
+		"space in the ID":   {Body: "x", DeduplicationID: "two words"},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			p, client, url := openOnGateway(t, "q.fifo", nil)
+			messages := slices.Repeat([]publisher.Message{{Body: "valid"}}, 8)
+			messages[3] = invalid
+
+			n, err := p.PublishAll(t.Context(), slices.Values(messages))
+			expectText(t, err, "index 3")
+			expectEqual(t, name+": the result", n, 3)
+
+			out, err := client.ReceiveMessage(t.Context(), &sqs.ReceiveMessageInput{QueueUrl: &url, MaxNumberOfMessages: 10})
+			testcheck.Must(t, err)
+			expectEqual(t, name+": the stored messages", len(out.Messages), 3)
+		})
+	}
 }
 
 func TestMissingQueue(t *testing.T) {

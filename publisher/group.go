@@ -4,6 +4,8 @@ import (
 	"container/list"
 	"math/rand/v2"
 	"time"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
 )
 
 const (
@@ -11,9 +13,25 @@ const (
 	maxPause = 5 * time.Second
 )
 
+// groupKey identifies the messages that wait in one line.
+type groupKey struct {
+	id   string
+	bulk *call // nil in a FIFO queue, and for Publish
+}
+
+// groupKeyOf gives each bulk job its own groups in a standard queue. That queue keeps no order, so other
+// callers need not wait behind the job's backlog.
+func (p *Publisher) groupKeyOf(it *item) groupKey {
+	key := groupKey{id: aws.ToString(it.entry.MessageGroupId)}
+	if it.call.bulk && !p.fifo {
+		key.bulk = it.call
+	}
+	return key
+}
+
 // group is the state of one message group. The messages without a group ID form one group too.
 type group struct {
-	id       string
+	key      groupKey
 	waiting  deque[*item]
 	inFlight int           // requests; at most one in a FIFO queue
 	turn     *list.Element // in Publisher.turns, or nil
@@ -38,11 +56,11 @@ func (g *group) needsOwnBatch() bool {
 	return bytes >= maxBatchBytes
 }
 
-func (p *Publisher) groupLocked(id string) *group {
-	if p.groups[id] == nil {
-		p.groups[id] = &group{id: id}
+func (p *Publisher) groupLocked(key groupKey) *group {
+	if p.groups[key] == nil {
+		p.groups[key] = &group{key: key}
 	}
-	return p.groups[id]
+	return p.groups[key]
 }
 
 // scheduleLocked must follow every change of g. It keeps g in p.turns exactly while g may send,
@@ -69,7 +87,7 @@ func (p *Publisher) endTurnLocked(g *group) {
 }
 
 func (p *Publisher) forgetLocked(g *group) {
-	delete(p.groups, g.id)
+	delete(p.groups, g.key)
 	if g.pause != nil {
 		g.pause.Stop()
 	}
@@ -91,7 +109,7 @@ func (p *Publisher) resume(g *group) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 
-	if p.groups[g.id] != g {
+	if p.groups[g.key] != g {
 		return // g was forgotten just as its timer fired
 	}
 

@@ -169,6 +169,7 @@ func TestFailedEntry(t *testing.T) {
 				}
 				expectCode(t, err, test.code)
 				expectEqual(t, "the error is ErrOvertaken", errors.Is(err, publisher.ErrOvertaken), test.overtaken)
+				expectText(t, err, "later message")
 				c.expectBatches("x0 | a0 a1 b0")
 			})
 		})
