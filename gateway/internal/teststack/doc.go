@@ -17,7 +17,7 @@
 //   - The admin API, the console and metrics: [Stack.AdminCall], [Stack.OpenConsole] and [NewScraper].
 //   - Another application on the Topic API: [Stack.CreateYDBTopic], [Stack.WriteRecords] and [Stack.ReadRecords].
 //   - Faults: [Stack.Control] fails the topic server's calls, a [Link] delays or cuts one gateway's connection, and
-//     [Fleet.Kill] crashes a gateway.
+//     [Fleet.Kill] crashes a gateway. For a graceful handoff, call Leave on the gateway's field Cluster.
 //
 // # Conventions
 //

@@ -68,6 +68,12 @@ func (s *Stack) Call(action string, params object) object {
 	got, err := s.Do(s.T.Context(), s.Request(action, params))
 	testcheck.Must(s.T, err)
 
+	return s.resultOf(action, got)
+}
+
+// resultOf decodes the response to an SQS action that must have succeeded.
+func (s *Stack) resultOf(action string, got Response) object {
+	s.T.Helper()
 	if got.Status != http.StatusOK {
 		s.T.Fatalf("%s: %d %s", action, got.Status, got.Body)
 	}
@@ -80,17 +86,13 @@ func (s *Stack) Call(action string, params object) object {
 }
 
 // CallWithRetries is like [Stack.Call], but retries while the queue is unavailable, as SDKs do. It needs virtual time.
-func (s *Stack) CallWithRetries(action string, params object) (out object) {
+func (s *Stack) CallWithRetries(action string, params object) object {
 	s.T.Helper()
 	for range 20 {
 		got, err := s.Do(s.T.Context(), s.Request(action, params))
 		testcheck.Must(s.T, err)
-		switch {
-		case got.Status == http.StatusOK:
-			testcheck.Must(s.T, json.Unmarshal(got.Body, &out))
-			return out
-		case got.Status != http.StatusServiceUnavailable:
-			s.T.Fatalf("%s: %d %s", action, got.Status, got.Body)
+		if got.Status != http.StatusServiceUnavailable {
+			return s.resultOf(action, got)
 		}
 		testcheck.Sleep(100 * time.Millisecond)
 	}

@@ -1,7 +1,6 @@
 package access_test
 
 import (
-	"fmt"
 	"net/http"
 	"slices"
 	"strings"
@@ -88,34 +87,4 @@ func TestRequestNeedsItsRightOnEachQueue(t *testing.T) {
 			})
 		})
 	}
-}
-
-func TestBacklogInEachPartitionOfEachSourceKeepsThePeriod(t *testing.T) {
-	t.Parallel()
-	teststack.Run(t, teststack.Options{Log: new(testcheck.Log)}, func(_ *testing.T, s *teststack.Stack) {
-		const partitions = 2
-		queues := []string{"dead", "a", "b"}
-		for _, name := range queues {
-			s.CreateYDBTopic("/local/"+name, partitions, teststack.DefaultConsumer)
-		}
-		s.Declare(teststack.DeclaredQueue("dead", teststack.Attributes{"MessageRetentionPeriod": "3600"}))
-		for _, source := range queues[1:] {
-			s.Declare(teststack.DeclaredQueue(source, teststack.Attributes{"RedrivePolicy": teststack.RedrivePolicy("dead", 1)}))
-		}
-
-		shorter := teststack.DeclaredQueue("dead", teststack.Attributes{"MessageRetentionPeriod": "60"})
-		for _, name := range queues {
-			for partition := range int64(partitions) {
-				s.WriteRecords("/local/"+name, partition, fmt.Sprint("shop-", partition), teststack.TextRecord("old"))
-				testcheck.Elapse(10 * time.Second)
-
-				s.Declare(shorter)
-				s.WantStoredAttribute("dead", "MessageRetentionPeriod", "3600")
-				s.WantDrained(name, "old")
-			}
-		}
-
-		s.Declare(shorter)
-		s.WantStoredAttribute("dead", "MessageRetentionPeriod", "60")
-	})
 }

@@ -100,7 +100,7 @@ func TestOtherFirstPeriodsKeepTheDefaultIfTheJournalCannotBeDescribed(t *testing
 	t.Parallel()
 	for _, period := range []string{"60", "345600"} {
 		teststack.RunWithExistingTopic(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
-			s.QueueURL("q")
+			s.Call("GetQueueUrl", object{"QueueName": "q"})
 			s.RejectJournal("q", Ydb.StatusIds_UNAUTHORIZED)
 			testcheck.Elapse(2 * time.Minute)
 

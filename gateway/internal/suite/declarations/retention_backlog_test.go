@@ -1,6 +1,7 @@
 package declarations_test
 
 import (
+	"fmt"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -156,5 +157,35 @@ func TestDeadLetterThatMovesDuringTheCheckKeepsThePeriod(t *testing.T) {
 
 		s.WantStoredAttribute("dead", "MessageRetentionPeriod", "3600")
 		s.WantDrained("dead", "old")
+	})
+}
+
+func TestBacklogInEachPartitionOfEachSourceKeepsThePeriod(t *testing.T) {
+	t.Parallel()
+	teststack.Run(t, teststack.Options{Log: new(testcheck.Log)}, func(_ *testing.T, s *teststack.Stack) {
+		const partitions = 2
+		queues := []string{"dead", "a", "b"}
+		for _, name := range queues {
+			s.CreateYDBTopic("/local/"+name, partitions, teststack.DefaultConsumer)
+		}
+		s.Declare(teststack.DeclaredQueue("dead", teststack.Attributes{"MessageRetentionPeriod": "3600"}))
+		for _, source := range queues[1:] {
+			s.Declare(teststack.DeclaredQueue(source, teststack.Attributes{"RedrivePolicy": teststack.RedrivePolicy("dead", 1)}))
+		}
+
+		shorter := teststack.DeclaredQueue("dead", teststack.Attributes{"MessageRetentionPeriod": "60"})
+		for _, name := range queues {
+			for partition := range int64(partitions) {
+				s.WriteRecords("/local/"+name, partition, fmt.Sprint("shop-", partition), teststack.TextRecord("old"))
+				testcheck.Elapse(10 * time.Second)
+
+				s.Declare(shorter)
+				s.WantStoredAttribute("dead", "MessageRetentionPeriod", "3600")
+				s.WantDrained(name, "old")
+			}
+		}
+
+		s.Declare(shorter)
+		s.WantStoredAttribute("dead", "MessageRetentionPeriod", "60")
 	})
 }
