@@ -7,11 +7,16 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 
 	"sqsgate/gateway/api"
+	"sqsgate/internal/retry"
 )
+
+// interruptGrace is how long a change of attributes, and then its repair, may each take after an interruption.
+const interruptGrace = 5 * time.Second
 
 // errMaybeReset means that a queue's other attributes could not be checked or restored after a change.
 var errMaybeReset = errors.New("SetQueueAttributes may have reset other attributes of the queue")
@@ -25,8 +30,9 @@ func (e *endpoint) setAttributes(ctx context.Context, queueURL *string, attribut
 	}
 
 	// An interruption must not come between the change and its repair, because the next run cannot know the old values.
-	ctx = context.WithoutCancel(ctx)
-	_, setErr := e.SetQueueAttributes(ctx, &sqs.SetQueueAttributesInput{QueueUrl: queueURL, Attributes: attributes})
+	changing, release := retry.WithGrace(ctx, interruptGrace)
+	defer release()
+	_, setErr := e.SetQueueAttributes(changing, &sqs.SetQueueAttributesInput{QueueUrl: queueURL, Attributes: attributes})
 
 	// A request that has failed may still have been applied.
 	if err := e.undoReset(ctx, queueURL, before); err != nil {
@@ -52,6 +58,9 @@ func (e *endpoint) undoReset(ctx context.Context, queueURL *string, before map[s
 	if len(before) == 0 {
 		return nil
 	}
+
+	ctx, release := retry.WithGrace(ctx, interruptGrace)
+	defer release()
 
 	after, err := e.resettableAttributes(ctx, queueURL)
 	if err != nil || maps.Equal(before, after) {

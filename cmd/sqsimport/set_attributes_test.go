@@ -3,11 +3,16 @@ package main
 import (
 	"context"
 	"errors"
+	"io"
 	"maps"
+	"net/http"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/google/go-cmp/cmp"
 
 	"sqsgate/cmd/internal/migrate"
@@ -107,6 +112,36 @@ func TestInterruptedMoveRestoresAttributes(t *testing.T) {
 			t.Errorf("request %d: %d messages were moved, and the second run printed:\n%s", interruptedAt, moved, stdout)
 		}
 	}
+}
+
+// stallingClient responds to the first request with a queue's attributes, and to no later one.
+type stallingClient struct{ requests int }
+
+func (c *stallingClient) Do(r *http.Request) (*http.Response, error) {
+	c.requests++
+	if c.requests == 1 {
+		body := strings.NewReader(`{"Attributes": {"VisibilityTimeout": "45"}}`)
+		return &http.Response{StatusCode: http.StatusOK, Body: io.NopCloser(body)}, nil
+	}
+
+	<-r.Context().Done()
+	return nil, r.Context().Err()
+}
+
+func TestInterruptionAtAStalledSourceReportsTheAttributes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		source := &endpoint{Client: sqs.New(sqs.Options{Region: api.DefaultRegion, HTTPClient: new(stallingClient)})}
+		ctx, interrupt := context.WithCancel(t.Context())
+		time.AfterFunc(time.Second, interrupt)
+		began := time.Now()
+
+		err := source.setAttributes(ctx, new("jobs"), raisedPolicy)
+
+		wantError(t, withoutInterruption(err), `VisibilityTimeout = "45"`)
+		if took, want := time.Since(began), time.Second+2*interruptGrace; took != want {
+			t.Errorf("the change took %v, want %v", took, want)
+		}
+	})
 }
 
 func TestFailedChangeOfAttributesStopsTheMove(t *testing.T) {
