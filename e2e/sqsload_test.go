@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"bufio"
 	"encoding/json"
 	"fmt"
 	"os"
@@ -13,6 +14,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"sqsgate/internal/testcheck"
 )
 
 // TestLoad runs every scenario of sqsload briefly. sqsload itself fails if a message is
@@ -45,6 +48,33 @@ func TestLoad(t *testing.T) {
 		}
 		shareLoad(t, d, load)
 		compareLoads(t, d, load)
+	})
+}
+
+// Ctrl-C also ends a program such as tee, which reads the output.
+func TestInterruptedLoadSurvivesAClosedPipe(t *testing.T) {
+	load := buildTool(t, "sqsload")
+	eachDeployment(t, func(t *testing.T, d *Deployment) {
+		report := filepath.Join(t.TempDir(), "report.json")
+		cmd := exec.CommandContext(t.Context(), load, "run", "--endpoint="+d.Endpoints(), "--report="+report,
+			"--scenario=send", "--rate=10", "--connections=1", "--warmup=0s", "--duration=1m", "--plain")
+		results := succeed(cmd.StdoutPipe())(t)
+		progress := bufio.NewScanner(succeed(cmd.StderrPipe())(t))
+		testcheck.Must(t, cmd.Start())
+
+		isUnderLoad := regexp.MustCompile(`^ *\d+s `)
+		for progress.Scan() {
+			if isUnderLoad.Match(progress.Bytes()) {
+				break
+			}
+		}
+		testcheck.Must(t, results.Close())
+		testcheck.Must(t, cmd.Process.Signal(os.Interrupt))
+
+		if err := cmd.Wait(); cmd.ProcessState.ExitCode() != 1 {
+			t.Errorf("got %v, want exit status 1", err)
+		}
+		succeed(os.Stat(report))(t)
 	})
 }
 

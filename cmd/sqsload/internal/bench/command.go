@@ -160,7 +160,7 @@ func (c *Command) measureAndReport(ctx context.Context, s *cli.Streams, all []be
 		failure = fmt.Errorf("%w; only the finished results are reported", failure)
 	}
 
-	// Save first. Ctrl-C also ends the reader of a pipe, and writing to that pipe ends this process.
+	// Save first, because writing to a closed pipe can end this process.
 	saveErr := report.Write(c.Report, b)
 	_, printErr := io.WriteString(s.Out, tables.String())
 	return errors.Join(failure, saveErr, printErr, c.verdict(b))
