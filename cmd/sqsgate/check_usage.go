@@ -98,7 +98,7 @@ func (u usage) print(out io.Writer) error {
 	_, err := fmt.Fprintf(out, `#
 # Paths: %s%d in use. YDB's default limit of %d leaves room for about %d more queues, at %d paths each.
 #   Indexes and changefeeds take paths that are not counted here. An administrator may have changed the limit.
-# %s by default 100 shards (about 48 queues), 30 schema operations a minute
+# %s by default 100 partitions (about 48 queues), 30 schema operations a minute
 #   and 1000 a day (2 to create a queue, 2 or 3 to delete it), and 10 request units a second (about 40 KB/s of writes).
 `, atLeast, u.paths, defaultPathLimit, max(0, defaultPathLimit-statePaths-u.paths)/pathsPerQueue, pathsPerQueue, serverless)
 	return err
