@@ -35,7 +35,7 @@ func eachDistantAncestor(t *testing.T, test func(t *testing.T, s *stack, ancesto
 }
 
 func TestGroupsAndCommitsWaitForADistantAncestor(t *testing.T) {
-	eachDistantAncestor(t, func(t *testing.T, s *stack, ancestor int64, splitRest func()) {
+	eachDistantAncestor(t, func(_ *testing.T, s *stack, ancestor int64, splitRest func()) {
 		s.write(ancestor, slices.Concat(grouped("g", "g1"), grouped("h", "h1"))...)
 		q := s.fifo()
 		first := s.want(q, "g1", "h1")

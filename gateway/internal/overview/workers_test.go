@@ -106,7 +106,7 @@ func TestRetryOfOneMessageInTwentyOfAGroupRaisesNoWarning(t *testing.T) {
 
 func TestRedeliveryWarningOfOneOfSeveralGateways(t *testing.T) {
 	t.Parallel()
-	teststack.RunFleet(t, func(t *testing.T, f *teststack.Fleet) {
+	teststack.RunFleet(t, func(_ *testing.T, f *teststack.Fleet) {
 		s := f.All[0].Stack
 		url := s.CreateQueue("slow.fifo", teststack.Sharded("slow.fifo", 1, "VisibilityTimeout", "1"))
 		s.SendToShard(url, 0, 1, "a")

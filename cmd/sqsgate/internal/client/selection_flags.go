@@ -46,7 +46,7 @@ func isEmpty(value any) bool {
 }
 
 // AfterApply is called by the parser. It notes whether --yes has come from its variable.
-func (c *confirmedSelection) AfterApply(line *kong.Context) error { //nolint:unparam // The parser requires the result.
+func (c *confirmedSelection) AfterApply(line *kong.Context) error {
 	c.yesFromVariable = slices.ContainsFunc(line.Path, func(p *kong.Path) bool {
 		return p.Resolved && p.Flag != nil && p.Flag.Name == "yes"
 	})

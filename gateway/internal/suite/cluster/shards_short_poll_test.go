@@ -99,7 +99,6 @@ func TestOwnersLearnThatAShortPollsClientHasLeft(t *testing.T) {
 	for _, shards := range []int{1, throttledShards} {
 		synctest.Test(t, func(t *testing.T) {
 			f := teststack.NewFleet(t, teststack.FleetOptions{Profile: topicd.ProfileStrict, ReadQuota: true}, "a", "b")
-			f = f
 			q := f.All[0].CreateQueue("q", teststack.Sharded("q", shards, "YdbMaxActivePartitions", strconv.Itoa(shards), "YdbPartitionWriteSpeedBytes", "131072"))
 			f.All[0].Receive(q, object{"WaitTimeSeconds": 1})
 

@@ -98,7 +98,7 @@ func FuzzServeHTTP(f *testing.F) {
 		}
 		w := httptest.NewRecorder()
 		s.Handler.ServeHTTP(w, r)
-		got := teststack.Response{w.Code, w.Header(), w.Body.Bytes()}
+		got := teststack.Response{Status: w.Code, Header: w.Header(), Body: w.Body.Bytes()}
 		if err := wellFormed(got); err != nil {
 			t.Errorf("%d %s: %v", got.Status, got.Body, err)
 		}

@@ -67,7 +67,7 @@ func replies(t *testing.T, raw []byte, method string) (all []teststack.Response)
 			t.Fatalf("%q ends too early: %v", abridged(raw), err)
 		}
 		_ = res.Body.Close() // an in-memory body
-		all = append(all, teststack.Response{res.StatusCode, res.Header, body})
+		all = append(all, teststack.Response{Status: res.StatusCode, Header: res.Header, Body: body})
 	}
 }
 

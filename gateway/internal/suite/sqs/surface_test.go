@@ -162,7 +162,7 @@ func (p *player) call(action string, params object) response {
 	w := httptest.NewRecorder()
 	p.handler.ServeHTTP(w, p.protocol.request(action, params))
 	took := time.Since(began)
-	tree, failed, err := p.protocol.read(action, teststack.Response{w.Code, w.Header(), w.Body.Bytes()})
+	tree, failed, err := p.protocol.read(action, teststack.Response{Status: w.Code, Header: w.Header(), Body: w.Body.Bytes()})
 	switch {
 	case err != nil:
 		return response{fmt.Sprintf("broken answer: %v\n%s\n", err, w.Body), took}
