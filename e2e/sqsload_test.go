@@ -71,7 +71,8 @@ func TestInterruptedLoadSurvivesAClosedPipe(t *testing.T) {
 		testcheck.Must(t, results.Close())
 		testcheck.Must(t, cmd.Process.Signal(os.Interrupt))
 
-		if err := cmd.Wait(); cmd.ProcessState.ExitCode() != 1 {
+		err := cmd.Wait()
+		if cmd.ProcessState.ExitCode() != 1 {
 			t.Errorf("got %v, want exit status 1", err)
 		}
 		succeed(os.Stat(report))(t)
