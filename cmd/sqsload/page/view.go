@@ -7,7 +7,7 @@ import (
 	"maps"
 	"slices"
 
-	"sqsgate/cmd/sqsload/internal/counts"
+	"sqsgate/cmd/sqsload/internal/reported"
 	"sqsgate/cmd/sqsload/report"
 	"sqsgate/cmd/sqsload/series"
 )
@@ -58,7 +58,7 @@ func newRunView(run *report.Run, suffix string) runView {
 		view.Class = "open"
 	}
 
-	l := counts.Reported(run.Ledger, run.Checked)
+	l := reported.Counts(run.Ledger, run.Checked)
 	view.Counts = []count{
 		{"sent", l.Sent, false},
 		{"unconfirmed", l.Unsure, false},
