@@ -1,9 +1,7 @@
 package config
 
 import (
-	"encoding/json"
 	"fmt"
-	"reflect"
 
 	"go.yaml.in/yaml/v3"
 
@@ -28,7 +26,7 @@ func inheritedScopes(own, saved *yaml.Node) (all []Warning) {
 	for _, t := range ownTopics {
 		for _, s := range t.Subscriptions {
 			earlier := savedAttributes[subscription{t.Name, s.Queue}]
-			if !s.InheritsBodyScope(earlier) || sameJSON(s.Attributes[sns.AttrFilterPolicy], earlier[sns.AttrFilterPolicy]) {
+			if !s.InheritsBodyScope(earlier) || sameFilterPolicy(s.Attributes, earlier) {
 				continue
 			}
 
@@ -40,11 +38,8 @@ func inheritedScopes(own, saved *yaml.Node) (all []Warning) {
 	return all
 }
 
-// sameJSON reports whether two texts are valid JSON with the same value.
-func sameJSON(a, b string) bool {
-	var first, second any
-	if json.Unmarshal([]byte(a), &first) != nil || json.Unmarshal([]byte(b), &second) != nil {
-		return false
-	}
-	return reflect.DeepEqual(first, second)
+// sameFilterPolicy compares the filter policies in two sets of attributes by content, as a repeated Subscribe does.
+func sameFilterPolicy(own, saved map[string]string) bool {
+	policy := map[string]string{sns.AttrFilterPolicy: own[sns.AttrFilterPolicy]}
+	return sns.CheckRepeatedSubscription(policy, policy, saved) == nil
 }
