@@ -35,7 +35,8 @@ type FleetMember struct {
 	ClosePeerPort func()
 	// Dead keeps the gateway from opening connections over [Fleet.Net].
 	Dead atomic.Bool
-	// Outdated makes the gateway give its peers empty responses, as an earlier version does to a request for a depth.
+	// Outdated makes the gateway send empty responses to its peers. An earlier release responds like that when
+	// it is asked for a queue's message counts.
 	Outdated atomic.Bool
 }
 
