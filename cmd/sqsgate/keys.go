@@ -45,14 +45,24 @@ func (c *keysAddCommand) Run(ctx context.Context, p *process) error {
 		Principal: c.Principal, Queues: c.Queues, Topics: c.Topics, Actions: c.Actions,
 		Limits: config.KeyLimits{RequestsPerSecond: c.RequestsPerSecond, RequestBytes: c.RequestBytes, Queues: c.MaxQueues},
 	}
-	if err := editKeysFile(ctx, c.File, true, func(f *config.KeysFile) error { return f.Add(key) }); err != nil {
+
+	var earlier config.Keys
+	err := editKeysFile(ctx, c.File, true, func(f *config.KeysFile) error {
+		earlier = f.Keys()
+		return f.Add(key)
+	})
+	if err != nil {
 		return err
 	}
+
 	if _, err := fmt.Fprintf(p.stdout, "AWS_ACCESS_KEY_ID=%s\nAWS_SECRET_ACCESS_KEY=%s\n", key.AccessKeyID, string(key.Secret)); err != nil {
 		return fmt.Errorf("key %s was added but could not be printed; revoke it: %w", key.AccessKeyID, err)
 	}
 	_, _ = fmt.Fprintf(p.stderr, "Added %s (%s). The secret is not shown again.\n", key.AccessKeyID, describeKey(key)) // only a hint
-	for _, text := range (config.Keys{key}).Warnings() {
+
+	// A warning can name the key by its position in the file, so check the whole list and skip the earlier keys' warnings.
+	warnings := append(earlier, key).Warnings()
+	for _, text := range warnings[len(earlier.Warnings()):] {
 		p.warn(text)
 	}
 	return nil

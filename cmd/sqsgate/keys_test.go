@@ -117,6 +117,19 @@ func TestKeyCommandsKeepEveryRestrictionAndShowNoSecret(t *testing.T) {
 	}
 }
 
+func TestKeysAddWarnsOnlyOfTheNewKey(t *testing.T) {
+	t.Parallel()
+	path := filepath.Join(t.TempDir(), "keys.yaml")
+	command(t, "keys", "add", "--file", path, "--queue", "orders-*")
+
+	status, out := command(t, "keys", "add", "--file", path, "--id", "production-billing-service-2026", "--queue", "billing-*")
+
+	const want = `(key 2 of the list) has the prefix "billing-*"`
+	if status != 0 || !strings.Contains(out, want) || strings.Contains(out, "orders-") {
+		t.Errorf("status %d and output %q, want only the warning %q", status, out, want)
+	}
+}
+
 func TestKeyEditWaitsForAnother(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "keys.yaml")
