@@ -1,4 +1,4 @@
-package console_test
+package console
 
 import (
 	"testing"
@@ -7,6 +7,3 @@ import (
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
-
-// object is a JSON object of a request or response.
-type object = map[string]any
