@@ -57,6 +57,8 @@ func (pl *partitionLoop) relayVisible(now int64) {
 func (*ownConsumerSink) began(*lease.Effect) {}
 func (*ownConsumerSink) ended(uint64, int)   {}
 
+func (m *ownConsumerSink) suspend() { m.writers.suspend() }
+
 func (m *ownConsumerSink) close() { m.writers.close() }
 
 func (m *ownConsumerSink) write(ctx context.Context, batch []move, records map[int64]ydb.Message, _ int64) (done int, _ []move, err error) {

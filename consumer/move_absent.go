@@ -56,7 +56,7 @@ func (m *queueSink) find(ctx context.Context, topic string, numbers map[int64]bo
 	if err != nil {
 		return nil, err
 	}
-	m.writers.close()
+	m.writers.suspend()
 	if err := m.stopWrites(ctx, topic, d.Partitions, numbers); err != nil {
 		return nil, err
 	}

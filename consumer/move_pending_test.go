@@ -60,3 +60,24 @@ func TestShortPollDoesNotWaitForASlowTarget(t *testing.T) {
 		}
 	})
 }
+
+// The first attempt to open a session gets 5 s. The second outlasts the move's timeout, and continues for its retry.
+func TestClosedQueueLeavesNoSessionToItsTarget(t *testing.T) {
+	bubble(t, 1, func(t *testing.T, s *stack) {
+		s.moving(t)
+		source := s.c.Queue(oneReceive())
+		s.write(0, plain("poison")...)
+		s.receiveFor(source, time.Second, 0)
+		s.control.Intercept(delayWriters(dead, 7*time.Second))
+		began := time.Now()
+		s.wantNone(source, 0)
+
+		testcheck.Elapse(10*time.Second + time.Millisecond - time.Since(began))
+		s.c.Forget(oneReceive().Topic, shared, oneReceive().Incarnation)
+		testcheck.Elapse(5 * time.Second)
+
+		if n := s.control.KillSessions(dead); n != 0 {
+			t.Errorf("%d sessions are still open", n)
+		}
+	})
+}

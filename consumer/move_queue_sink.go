@@ -35,6 +35,8 @@ func (m *queueSink) ended(last uint64, written int) {
 	m.pendingMoves.end(m.mover, last)
 }
 
+func (m *queueSink) suspend() { m.writers.suspend() }
+
 func (m *queueSink) close() { m.writers.close() }
 
 // maxClockLead is how far this gateway's clock may be ahead of the server's without risk of a duplicate move. A higher

@@ -28,7 +28,9 @@ type sink interface {
 	write(ctx context.Context, batch []move, records map[int64]ydb.Message, size int64) (done int, rejected []move, err error)
 	// ended is called once the outcome of the writes with sequence numbers <= last has been reported to the event loop.
 	ended(last uint64, written int)
-	// close ends the write sessions; a later write opens new ones.
+	// suspend ends the write sessions before a retry, except those that the retry can continue to wait for.
+	suspend()
+	// close ends all write sessions; a later write opens new ones.
 	close()
 }
 
@@ -120,8 +122,9 @@ func (m *mover) run(ctx context.Context) {
 			return // the next loop resumes the moves
 		}
 		if err != nil {
-			m.sink.close()
+			m.sink.suspend()
 			if !retries.Failed(ctx, err, nil) {
+				m.sink.close()
 				return
 			}
 			continue

@@ -197,9 +197,14 @@ func (a *audit) dropExpired(now time.Time) {
 
 // slowWriters delays new writers of a topic beyond the timeout of a move.
 func slowWriters(path string) func(topicd.Passing) topicd.Fault {
+	return delayWriters(path, 15*time.Second)
+}
+
+// delayWriters delays the opening of each write session of a topic.
+func delayWriters(path string, delay time.Duration) func(topicd.Passing) topicd.Fault {
 	return func(p topicd.Passing) topicd.Fault {
 		if m, ok := p.Message.(*Ydb_Topic.StreamWriteMessage_FromClient); ok && m.GetInitRequest().GetPath() == path {
-			return topicd.Fault{Delay: 15 * time.Second}
+			return topicd.Fault{Delay: delay}
 		}
 		return topicd.Fault{}
 	}

@@ -46,6 +46,13 @@ func (s *Sequence) Close() {
 	}
 }
 
+// Disconnect ends the sessions, as [Lanes.Disconnect] does.
+func (s *Sequence) Disconnect() {
+	for _, n := range s.lanes {
+		n.disconnect(s.pool)
+	}
+}
+
 // Write returns nil when every message is durable, through this call or an earlier one. It follows
 // partition splits. After an error some of the messages may be durable; a retry is safe if they
 // have Tried set.

@@ -70,7 +70,7 @@ func (w *laneWriter) open(topic string) *partition.Lanes {
 
 func (w *laneWriter) close() {
 	for _, l := range w.lanes {
-		l.Close()
+		l.Disconnect()
 	}
 	w.lanes = nil
 }

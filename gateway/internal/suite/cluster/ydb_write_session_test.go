@@ -4,8 +4,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
+
 	"sqsgate/gateway/internal/teststack"
 	"sqsgate/internal/testcheck"
+	"sqsgate/topicd"
 )
 
 func TestPublicationOutlastsRejectedWriteSessions(t *testing.T) {
@@ -44,6 +47,32 @@ func TestDeadLetterOutlastsRejectedWriteSessions(t *testing.T) {
 		s.WantDrained("dead", "1")
 		if lines := log.Lines("cannot move message"); len(lines) > 0 {
 			t.Errorf("the move was abandoned: %q", lines)
+		}
+	})
+}
+
+// A session that is still being opened when a write times out is kept for the retry, which may never come.
+func TestDeletedSubscriptionLeavesNoWriteSession(t *testing.T) {
+	t.Parallel()
+	teststack.Run(t, teststack.Options{Log: new(testcheck.Log)}, func(t *testing.T, s *teststack.Stack) {
+		s.CreateQueue("q", nil)
+		testcheck.Must(t, s.Control.Split("/local/q", 0))
+		topic := s.CreateSNSTopic("t", nil)
+		subscription := s.SubscribeRaw(topic, "q")
+		s.Control.Intercept(func(p topicd.Passing) (fault topicd.Fault) {
+			if m, _ := p.Message.(*Ydb_Topic.StreamWriteMessage_FromClient); m.GetInitRequest().GetPath() == "/local/q" {
+				fault.Delay = 7 * time.Second
+			}
+			return fault
+		})
+
+		s.Publish(topic, "m")
+		testcheck.Elapse(11*time.Second + time.Millisecond) // The write has just timed out.
+		testcheck.Must(t, s.SNS().Unsubscribe(t.Context(), "t", subscription.ID))
+		testcheck.Elapse(5 * time.Second)
+
+		if n := s.Control.KillSessions("/local/q"); n != 0 {
+			t.Errorf("%d sessions are still open", n)
 		}
 	})
 }
