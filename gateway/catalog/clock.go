@@ -2,11 +2,15 @@ package catalog
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"time"
 
 	"sqsgate/internal/retry"
 )
+
+// clockCheck is how often AwaitClock checks whether the measurement has ended.
+const clockCheck = 10 * time.Millisecond
 
 // ServerTime returns the time on the topic server's clock, as far as this gateway has measured it. The ages of messages
 // and of the catalog's records are measured against this time.
@@ -14,6 +18,18 @@ func (c *Catalog) ServerTime() time.Time { return c.opts.Clock.Server() }
 
 // LatestWriteTime returns an upper bound on the write times of all messages that exist now.
 func (c *Catalog) LatestWriteTime() time.Time { return c.opts.Clock.Latest() }
+
+// AwaitClock waits until Run has measured a remote server's clock. Before that, a gateway whose clock is ahead takes
+// pending messages for expired, and delayed ones for visible. It does not wait while the database accepts no writes,
+// because the measurement needs one. It returns ErrUnavailable if ctx ends first.
+func (c *Catalog) AwaitClock(ctx context.Context) error {
+	for c.opts.Clock.Unverified() && c.Writable() == nil {
+		if !retry.Wait(ctx, clockCheck, nil) {
+			return unavailable(fmt.Errorf("waiting for the write that compares the gateway's clock with the cluster's: %w", ctx.Err()))
+		}
+	}
+	return nil
+}
 
 // measureClock measures a remote server's clock from the write time of a no-op record, at startup and whenever the
 // gateway's clock has been reset. Serving a queue's receives and deletes measures the clock too, but a gateway may own

@@ -70,6 +70,10 @@ func (b *Broker) peek(ctx context.Context, q *Queue, p *forward.Peek) (*Page, er
 		return nil, err
 	}
 
+	if err := b.Catalog.AwaitClock(ctx); err != nil {
+		return nil, fmt.Errorf("%w: %w", consumer.ErrUnavailable, err)
+	}
+
 	spec := b.specForLooking(ctx, &q.Queue, q.spec)
 	request := consumer.PeekRequest{
 		From: consumer.Position{Partition: p.Partition, Offset: p.Offset}, OnePartition: p.OnePartition,

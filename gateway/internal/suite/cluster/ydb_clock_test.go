@@ -2,6 +2,7 @@ package cluster_test
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"sqsgate/consumer"
@@ -10,6 +11,7 @@ import (
 	"sqsgate/internal/clock"
 	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testfault"
+	"sqsgate/internal/testserver"
 	"sqsgate/topicd"
 )
 
@@ -44,6 +46,74 @@ func TestGatewayThatIsAheadShowsAClosedQueue(t *testing.T) {
 		if d := list[0].Depth; d.Waiting != 1 || d.OldestAgeSeconds != 30 {
 			t.Errorf("the queue is shown as %+v", d)
 		}
+	})
+}
+
+// restartAhead replaces a gateway with one whose clock is ahead. The new gateway needs a second to measure that.
+func restartAhead(t *testing.T, ahead time.Duration, before, after func(s *teststack.Stack)) {
+	t.Helper()
+	synctest.Test(t, func(t *testing.T) {
+		server := testserver.Start(t, topicd.Options{})
+		first := teststack.New(t, teststack.Options{SharedServer: server})
+		before(first)
+		testcheck.Must(t, first.Consumer.Close(t.Context()))
+		first.StopCatalog()
+
+		var wall testfault.Clock
+		wall.Set(ahead)
+		server.Control.Intercept(func(p topicd.Passing) (fault topicd.Fault) {
+			if p.Method == "StreamWrite" && p.Direction == topicd.FromClient && p.Path == "/local/sqsgate/catalog" {
+				fault.Delay = 500 * time.Millisecond
+			}
+			return fault
+		})
+
+		after(teststack.New(t, teststack.Options{
+			SharedServer: server,
+			Log:          new(testcheck.Log),
+			Consumer:     func(o *consumer.Options) { o.Clock = &clock.Clock{Wall: wall.Now, Remote: true} },
+		}))
+	})
+}
+
+// By the gateway's own clock, the message is visible in one case and has expired in the other.
+func TestGatewayThatIsAheadReleasesRightAfterItsStart(t *testing.T) {
+	t.Parallel()
+	for _, ahead := range []time.Duration{time.Hour, 5 * 24 * time.Hour} {
+		t.Run(ahead.String(), func(t *testing.T) {
+			restartAhead(t, ahead, func(s *teststack.Stack) {
+				u := s.CreateQueue("q", object{"DelaySeconds": "900"})
+				s.Send(u, "parent")
+				testcheck.Must(s.T, s.Control.Split("/local/q", 0))
+				s.Send(u, "child")
+			}, func(s *teststack.Stack) {
+				s.WantEdit("q", "release?all=true", admin.EditResult{Matched: 2, Changed: 2})
+				s.WantVisible(s.QueueURL("q"), 2)
+			})
+		})
+	}
+}
+
+func TestGatewayThatIsAheadKeepsTheRetentionOfABacklog(t *testing.T) {
+	t.Parallel()
+	restartAhead(t, 5*24*time.Hour, func(s *teststack.Stack) {
+		s.Send(s.CreateQueue("q", nil), "m")
+		testcheck.Elapse(2 * time.Minute)
+	}, func(s *teststack.Stack) {
+		s.Declare(teststack.DeclaredQueue("q", teststack.Attributes{"MessageRetentionPeriod": "60"}))
+		s.WantDrained("q", "m")
+	})
+}
+
+// A full database holds the write that measures its clock. The catalog notices that within 12 s.
+func TestGatewayThatStartsOnAFullDatabaseShowsMessages(t *testing.T) {
+	t.Parallel()
+	restartAhead(t, 0, func(s *teststack.Stack) {
+		s.Send(s.CreateQueue("q", nil), "m")
+		s.T.Cleanup(s.Control.FillDatabase())
+	}, func(s *teststack.Stack) {
+		testcheck.Elapse(12 * time.Second)
+		s.WantFound("q", "", "m")
 	})
 }
 
