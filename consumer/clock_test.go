@@ -302,3 +302,23 @@ func TestCutoffFromTheFutureRemovesNothing(t *testing.T) {
 		s.wantCounts(s.queue(), 0, 0, 1)
 	})
 }
+
+// This is the edge case G11. A lease keeps its remaining time when the clock falls behind, but not at the next takeover.
+func TestEachTakeoverFromAGatewayThatIsBehindShortensALease(t *testing.T) {
+	withClocksOn(t, true, false, func(_ *testing.T, s *clockStack) {
+		s.sendOne("m", "id")
+		s.wantNow("m", 38*time.Second)
+
+		for _, ahead := range []time.Duration{-10 * time.Second, 0, -10 * time.Second, 0} {
+			s.closeConsumer(s.c)
+			s.wall.Set(ahead)
+			s.restartProcess()
+
+			s.sendOne("other", "id") // Its receive stores this gateway's time in the journal.
+			s.delete(s.queue(), s.wantNow("other", time.Minute))
+		}
+
+		s.wantNone(s.queue(), 17900*time.Millisecond)
+		s.wantWithin("m", 100*time.Millisecond)
+	})
+}

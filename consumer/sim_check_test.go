@@ -149,8 +149,8 @@ func (c *check) message(m *simMessage) {
 		}
 		if i > 0 {
 			c.redelivery(m.deliveries[i-1], d)
-		} else if maxReceives := 1 + c.unseen(m.send.from, d); d.count > maxReceives {
-			c.violation("I4 receive count", self, "the first count is %d, at most %d receives may have got it", d.count, maxReceives)
+		} else {
+			c.countRise(0, m.send.from, d)
 		}
 	}
 	if n := len(m.dead); n > 1 && !c.h.droppedBetween(m.queue, m.dead[0].seen, m.dead[n-1].seen) {
@@ -191,12 +191,23 @@ func (c *check) redelivery(first, second *simDelivery) {
 		c.violation("I4 receive count", self, "the count went from %d to %d", first.count, second.count)
 		return
 	}
-	if maxReceives := 1 + c.unseen(first.call.from, second); second.count-first.count > maxReceives {
-		c.violation("I4 receive count", self, "the count went from %d to %d, at most %d receives may have got it", first.count, second.count, maxReceives)
-	}
+	c.countRise(first.count, first.call.from, second)
 	early := c.h.mayEndEarly(first.call.from.at, second.call.to.at)
+	early = max(early, c.h.lostToClocks(first.message, first.call.from.at, second.call.to.at))
 	if until := first.leased(second.call.to, early); second.call.to.at.Before(until) {
 		c.violation("I3 lease", self, "delivered (count %d) %v before the lease with count %d ended", second.count, until.Sub(second.call.to.at), first.count)
+	}
+}
+
+// countRise checks that enough receives since a moment explain the rise of a receive count from before to that of d.
+func (c *check) countRise(before int, since moment, d *simDelivery) {
+	rise := d.count - before
+	if rise <= 1 {
+		return // The delivery itself explains it, and the search for other receives is slow.
+	}
+
+	if maxReceives := 1 + c.unseen(since, d); rise > maxReceives {
+		c.violation("I4 receive count", []*simMessage{d.message}, "the count went from %d to %d, at most %d receives may have got it", before, d.count, maxReceives)
 	}
 }
 

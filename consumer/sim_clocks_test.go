@@ -108,3 +108,44 @@ func (h *history) mayEndEarly(from, to time.Time) time.Duration {
 	}
 	return spread + clockStep
 }
+
+// writerClock says how far the gateway that appended to a journal was ahead of the server, from some time on.
+type writerClock struct {
+	since time.Time
+	ahead time.Duration
+}
+
+// noteWriterClock records the clock of a gateway that appends to a journal, unless the gateway does not use that clock yet.
+func (h *history) noteWriterClock(name string, c *clock.Clock) {
+	if c.Unverified() {
+		return
+	}
+	ahead := c.Now().Sub(h.serverClock.Now())
+
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	of := h.journal(name)
+	if n := len(of.clocks); n == 0 || of.clocks[n-1].ahead != ahead {
+		of.clocks = append(of.clocks, writerClock{time.Now(), ahead})
+	}
+}
+
+// lostToClocks returns how much time a lease of the message may have lost in a period, by the clocks of its partition's
+// owners. Each step forward shortens the lease. A small step back returns that time, but a large one does not, because
+// recovery then moves the lease back too. The exemption is clockBehind.
+func (h *history) lostToClocks(m *simMessage, from, to time.Time) time.Duration {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	clocks := h.journal(m.queue.journalName(m.at.partition)).clocks
+
+	var lost, most time.Duration
+	for i := 1; i < len(clocks); i++ {
+		step := clocks[i].ahead - clocks[i-1].ahead
+		if clocks[i].since.Before(from) || clocks[i].since.After(to) || step < -clock.Tolerance {
+			continue
+		}
+		lost = max(0, lost+step+clockStep) // Each recovery rounds its times.
+		most = max(most, lost)
+	}
+	return most
+}

@@ -11,6 +11,7 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
 	"sqsgate/consumer/journal"
+	"sqsgate/internal/clock"
 	"sqsgate/internal/ydb"
 )
 
@@ -18,6 +19,7 @@ import (
 type tap struct {
 	h       *history
 	gateway string
+	clock   *clock.Clock
 }
 
 // simAppend is one append to a journal. to is when the gateway received its acknowledgement, or zero
@@ -32,7 +34,8 @@ type journalOf struct {
 	last    int64 // the highest sequence number that was sent
 	durable bool  // a record other than an Epoch record is durable
 	appends []*simAppend
-	opened  []moment // when each Epoch record was acknowledged
+	opened  []moment      // when each Epoch record was acknowledged
+	clocks  []writerClock // an entry for each change
 }
 
 // tappedWrite is a write session, to a journal or anything else.
@@ -87,6 +90,7 @@ func (s *tappedWrite) note(m any) {
 	if list := request.GetWriteRequest().GetMessages(); len(list) > 0 {
 		if last := list[len(list)-1].GetSeqNo(); s.sent[last] == nil {
 			s.sent[last] = s.tap.h.appending(s.tap.gateway, s.journal, last)
+			s.tap.h.noteWriterClock(s.journal, s.tap.clock)
 		}
 	}
 	response, _ := m.(*Ydb_Topic.StreamWriteMessage_FromServer)

@@ -348,7 +348,7 @@ func (w *world) addGateway() {
 	g := &gateway{name: fmt.Sprintf("gw%d", w.started), w: w, started: w.h.moment(), stopped: never}
 	g.generations = make(map[*simQueue]*wiredGenerations)
 	g.clock = w.newClock(g.name)
-	g.wire = newWire(w.conn.Load, tap{w.h, g.name})
+	g.wire = newWire(w.conn.Load, tap{w.h, g.name, g.clock.Clock})
 	g.wire.hit, g.wire.uses = func(fault string) { w.hit(fault, "", 1) }, w.used
 	var err error
 	if g.pool, err = partition.New(partition.Options{Topics: g.wire.topics(), Producers: 2, IdleTimeout: time.Hour, NewIDs: w.plan.newIDs}); err != nil {

@@ -27,7 +27,7 @@ func TestPausedOwnerDoesNotRespondFromMemory(t *testing.T) {
 				}
 				b := made("b")
 				defer s.closeConsumer(b)
-				wire := newWire(func() *ydb.Conn { return s.conn }, tap{newHistory(), "a"})
+				wire := newWire(func() *ydb.Conn { return s.conn }, tap{h: newHistory(), gateway: "a"})
 				s.options.Topics, s.options.Scheme = wire.topics(), wire.scheme()
 				a := made("a")
 				defer s.closeConsumer(a)
