@@ -17,8 +17,10 @@ type check struct {
 // clockStep is the resolution of the server's times.
 const clockStep = time.Millisecond
 
+// violation names the invariant after the long timeline, so that the end of a truncated log shows it.
 func (c *check) violation(invariant string, messages []*simMessage, format string, args ...any) {
-	c.w.t.Errorf("seed %d: %s: %s%s", c.w.seed, invariant, fmt.Sprintf(format, args...), c.h.timeline(messages...))
+	c.w.t.Logf("timeline of the following violation:%s", c.h.timeline(messages...))
+	c.w.t.Errorf("seed %d: %s: %s", c.w.seed, invariant, fmt.Sprintf(format, args...))
 }
 
 func (c *check) run() {

@@ -455,7 +455,10 @@ func (w *world) crash(rnd *rand.Rand, gateways bool) {
 	for _, g := range all {
 		g.wire.cut("power failure")
 	}
-	disk := w.fs.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: rnd.IntN(101), RNG: rnd})
+
+	// The disk draws a number for each block, and their count varies between runs. That must not change the later faults.
+	blocks := rand.New(rand.NewPCG(rnd.Uint64(), 0)) //nolint:gosec // not for security
+	disk := w.fs.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: rnd.IntN(101), RNG: blocks})
 	_ = w.server.Close() // its disk is discarded
 	w.fs = disk
 	w.server.Restart(disk)
