@@ -132,7 +132,7 @@ func (h *history) noteWriterClock(name string, c *clock.Clock) {
 
 // lostToClocks returns how much time a lease of the message may have lost in a period, by the clocks of its partition's
 // owners. Each step forward shortens the lease. A small step back returns that time, but a large one does not, because
-// recovery then moves the lease back too. The exemption is clockBehind.
+// recovery then moves the lease back too.
 func (h *history) lostToClocks(m *simMessage, from, to time.Time) time.Duration {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -145,7 +145,9 @@ func (h *history) lostToClocks(m *simMessage, from, to time.Time) time.Duration 
 			continue
 		}
 		lost = max(0, lost+step+clockStep) // Each recovery rounds its times.
-		most = max(most, lost)
+		if clockBehind.covers(lost > most) {
+			most = lost
+		}
 	}
 	return most
 }

@@ -48,7 +48,7 @@ const (
 	deletedTarget exemption = "M1 | The destination queue is deleted while a message is being moved to it. | The message can stay in its source queue although the destination had stored it."
 	// Leases and delays may end early, and expiry may be late, by as much as the gateways' times were apart (mayEndEarly, surelyExpired).
 	// The time that a lease loses adds up if that happens repeatedly (lostToClocks).
-	clockBehind exemption = "G11 | A gateway's clock is behind the cluster's. | The gateway expires messages late by that much. A visibility timeout or a delay in that gateway's queues can lose that much time whenever the clock is corrected or another gateway takes over."
+	clockBehind exemption = "G11 | A gateway's clock is behind the cluster's. | The gateway expires messages late by that much. A visibility timeout or a delay in that gateway's queues can end early by that much, once the clock is corrected or another gateway takes over. If that happens repeatedly during one visibility timeout, the errors add up."
 )
 
 // covers returns the condition. It marks the places that tolerate something.

@@ -44,7 +44,7 @@ const (
 	// A delete may be rejected if a journal was dropped during the request or just before it.
 	forgottenHandles exemption = "G3 | An operator drops a journal. | The receipt handles of the messages that the journal tracked become invalid."
 	// A lease may end early by as much as the gateways' times were apart.
-	clockBehind exemption = "G11 | A gateway's clock is behind the cluster's. | The gateway expires messages late by that much. A visibility timeout or a delay in that gateway's queues can lose that much time whenever the clock is corrected or another gateway takes over."
+	clockBehind exemption = "G11 | A gateway's clock is behind the cluster's. | The gateway expires messages late by that much. A visibility timeout or a delay in that gateway's queues can end early by that much, once the clock is corrected or another gateway takes over. If that happens repeatedly during one visibility timeout, the errors add up."
 )
 
 // covers returns the condition. It marks the places that tolerate something.
