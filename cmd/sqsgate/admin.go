@@ -25,6 +25,7 @@ func (p *gatewayProcess) assembleAdmin() error {
 		Checkpoint:        p.checkpoints(),
 		Reset:             p.resetter(),
 		Now:               p.catalog.ServerTime,
+		AwaitClock:        p.catalog.AwaitClock,
 		Profiles:          p.cfg.AdminProfiles,
 		Token:             string(p.cfg.AdminToken),
 		Local:             onLoopback(p.admin),

@@ -58,8 +58,10 @@ type Options struct {
 	// requests must then have a local Host header.
 	Local bool
 	// Now returns the current time, against which relative times such as since=10m are resolved; default time.Now.
-	Now    func() time.Time
-	Logger *slog.Logger // nil discards
+	Now func() time.Time
+	// AwaitClock, if set, waits until Now is reliable. Requests about messages call it first, and fail if it does.
+	AwaitClock func(context.Context) error
+	Logger     *slog.Logger // nil discards
 }
 
 func (o *Options) withDefaults() {

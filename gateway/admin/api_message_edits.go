@@ -41,6 +41,9 @@ func (a *queueAPI) change(editor Editor, handle changeHandler) func(context.Cont
 		if a.opts.ReadOnly {
 			return nil, &statusError{http.StatusForbidden, "the gateway runs with --console-read-only, which rejects changes to messages"}
 		}
+		if err := a.awaitClock(ctx); err != nil {
+			return nil, err
+		}
 		record := a.opts.queueEvent(r, name)
 		out, err := handle(ctx, editor, r, &record)
 		if record.Action != "" {

@@ -63,6 +63,9 @@ func (a *queueAPI) read(list func(ctx context.Context, r *http.Request, name str
 		if err := a.mayUseMessages(r); err != nil {
 			return nil, err
 		}
+		if err := a.awaitClock(ctx); err != nil {
+			return nil, err
+		}
 		page, err := list(ctx, r, name)
 		return page, withName(err, name)
 	}
@@ -72,6 +75,17 @@ func (a *queueAPI) read(list func(ctx context.Context, r *http.Request, name str
 func (a *queueAPI) mayUseMessages(r *http.Request) error {
 	if err := a.opts.requireTokenBeyondLoopback(r); err != nil {
 		return &statusError{http.StatusForbidden, err.Error()}
+	}
+	return nil
+}
+
+// awaitClock waits until the times in a query can be resolved.
+func (a *queueAPI) awaitClock(ctx context.Context) error {
+	if a.opts.AwaitClock == nil {
+		return nil
+	}
+	if err := a.opts.AwaitClock(ctx); err != nil {
+		return &statusError{http.StatusServiceUnavailable, err.Error()}
 	}
 	return nil
 }

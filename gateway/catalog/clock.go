@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -20,12 +21,13 @@ func (c *Catalog) ServerTime() time.Time { return c.opts.Clock.Server() }
 func (c *Catalog) LatestWriteTime() time.Time { return c.opts.Clock.Latest() }
 
 // AwaitClock waits until Run has measured a remote server's clock. Before that, a gateway whose clock is ahead takes
-// pending messages for expired, and delayed ones for visible. It does not wait while the database accepts no writes,
-// because the measurement needs one. It returns ErrUnavailable if ctx ends first.
+// pending messages for expired, and delayed ones for visible. The measurement needs a write, so AwaitClock also returns
+// nil once Writable fails. It returns ErrUnavailable if ctx ends first.
 func (c *Catalog) AwaitClock(ctx context.Context) error {
 	for c.opts.Clock.Unverified() && c.Writable() == nil {
 		if !retry.Wait(ctx, clockCheck, nil) {
-			return unavailable(fmt.Errorf("waiting for the write that compares the gateway's clock with the cluster's: %w", ctx.Err()))
+			cause := fmt.Errorf("waiting for the write that compares the gateway's clock with the cluster's: %w", ctx.Err())
+			return unavailable(cmp.Or(c.Ready(), cause))
 		}
 	}
 	return nil

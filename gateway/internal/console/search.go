@@ -39,6 +39,12 @@ type search struct {
 
 // parseQuery returns the message filter and the page token from a request's URL.
 func (c *Console) parseQuery(r *http.Request) (admin.MessageQuery, error) {
+	ctx, cancel := context.WithTimeout(r.Context(), viewTimeout)
+	defer cancel()
+	if err := c.opts.Catalog.AwaitClock(ctx); err != nil {
+		return admin.MessageQuery{}, unavailable(err)
+	}
+
 	query, err := admin.ParseMessageQuery(r.URL.Query(), c.opts.Catalog.ServerTime().UTC())
 	query.PageToken = r.URL.Query().Get("after")
 	return query, err

@@ -1,12 +1,16 @@
 package cluster_test
 
 import (
+	"fmt"
+	"net/http"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"sqsgate/consumer"
 	"sqsgate/gateway/admin"
+	"sqsgate/gateway/internal/console"
 	"sqsgate/gateway/internal/teststack"
 	"sqsgate/internal/clock"
 	"sqsgate/internal/testcheck"
@@ -94,25 +98,59 @@ func TestGatewayThatIsAheadReleasesRightAfterItsStart(t *testing.T) {
 	}
 }
 
-func TestGatewayThatIsAheadKeepsTheRetentionOfABacklog(t *testing.T) {
+func TestGatewayThatIsAheadResolvesTimesRightAfterItsStart(t *testing.T) {
 	t.Parallel()
-	restartAhead(t, 5*24*time.Hour, func(s *teststack.Stack) {
-		s.Send(s.CreateQueue("q", nil), "m")
-		testcheck.Elapse(2 * time.Minute)
-	}, func(s *teststack.Stack) {
-		s.Declare(teststack.DeclaredQueue("q", teststack.Attributes{"MessageRetentionPeriod": "60"}))
-		s.WantDrained("q", "m")
-	})
+	wantResponse := func(s *teststack.Stack, method, path, text string) {
+		w := s.AdminDo(admin.Options{Now: s.Catalog.ServerTime, AwaitClock: s.Catalog.AwaitClock}, method, path)
+		if w.Code != http.StatusOK || !strings.Contains(w.Body.String(), text) {
+			s.T.Errorf("got %d %s, want %s", w.Code, w.Body, text)
+		}
+	}
+
+	for name, request := range map[string]func(s *teststack.Stack){
+		"search": func(s *teststack.Stack) {
+			wantResponse(s, http.MethodGet, "q/messages?since=10m", "just sent")
+		},
+		"delete": func(s *teststack.Stack) {
+			wantResponse(s, http.MethodPost, "q/messages/delete?until=30m", `"matched": 0`)
+		},
+		"console": func(s *teststack.Stack) {
+			s.OpenConsole(console.Options{}).WantPage(http.StatusOK, "/ui/queues/q/messages?since=10m", "just sent")
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			restartAhead(t, time.Hour, func(s *teststack.Stack) { s.Send(s.CreateQueue("q", nil), "just sent") }, request)
+		})
+	}
 }
 
-// A full database holds the write that measures its clock. The catalog notices that within 12 s.
+func TestGatewayThatIsAheadKeepsTheRetentionOfABacklog(t *testing.T) {
+	t.Parallel()
+	for _, fullFor := range []time.Duration{0, 14 * time.Second} {
+		t.Run(fmt.Sprint("the database is full for ", fullFor), func(t *testing.T) {
+			restartAhead(t, 5*24*time.Hour, func(s *teststack.Stack) {
+				s.Send(s.CreateQueue("q", nil), "m")
+				testcheck.Elapse(2 * time.Minute)
+				time.AfterFunc(fullFor, s.Control.FillDatabase())
+			}, func(s *teststack.Stack) {
+				s.Declare(teststack.DeclaredQueue("q", teststack.Attributes{"MessageRetentionPeriod": "60"}))
+				testcheck.Elapse(time.Minute)
+				s.WantDrained("q", "m")
+			})
+		})
+	}
+}
+
+// A full database holds the write that measures its clock. The first search times out before the catalog notices that.
 func TestGatewayThatStartsOnAFullDatabaseShowsMessages(t *testing.T) {
 	t.Parallel()
 	restartAhead(t, 0, func(s *teststack.Stack) {
 		s.Send(s.CreateQueue("q", nil), "m")
 		s.T.Cleanup(s.Control.FillDatabase())
 	}, func(s *teststack.Stack) {
-		testcheck.Elapse(12 * time.Second)
+		if body := s.AdminGet("q/messages", http.StatusServiceUnavailable, nil); !strings.Contains(body, "clock") {
+			s.T.Errorf("the error does not name its cause: %s", body)
+		}
 		s.WantFound("q", "", "m")
 	})
 }
