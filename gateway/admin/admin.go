@@ -59,8 +59,9 @@ type Options struct {
 	Local bool
 	// Now returns the current time, against which relative times such as since=10m are resolved; default time.Now.
 	Now func() time.Time
-	// AwaitClock, if set, waits until Now is reliable. Requests about messages call it first, and fail if it does.
-	AwaitClock func(context.Context) error
+	// AwaitClock, if set, waits until Now is reliable, and reports false if it cannot be made so at present. Requests
+	// about messages call it first, and fail if it does. Changes also fail if it reports false.
+	AwaitClock func(context.Context) (measured bool, err error)
 	Logger     *slog.Logger // nil discards
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"sqsgate/gateway/internal/operator"
 	"sqsgate/internal/audit"
+	"sqsgate/internal/clock"
 )
 
 // registerEdits adds the routes that change messages, and the list of replays.
@@ -41,9 +42,16 @@ func (a *queueAPI) change(editor Editor, handle changeHandler) func(context.Cont
 		if a.opts.ReadOnly {
 			return nil, &statusError{http.StatusForbidden, "the gateway runs with --console-read-only, which rejects changes to messages"}
 		}
-		if err := a.awaitClock(ctx); err != nil {
+
+		// A change outlasts a full database, so it would take effect with the times of a wrong clock.
+		measured, err := a.awaitClock(ctx)
+		if err != nil {
 			return nil, err
 		}
+		if !measured {
+			return nil, &statusError{http.StatusServiceUnavailable, clock.ErrUnmeasured.Error()}
+		}
+
 		record := a.opts.queueEvent(r, name)
 		out, err := handle(ctx, editor, r, &record)
 		if record.Action != "" {

@@ -63,7 +63,7 @@ func (a *queueAPI) read(list func(ctx context.Context, r *http.Request, name str
 		if err := a.mayUseMessages(r); err != nil {
 			return nil, err
 		}
-		if err := a.awaitClock(ctx); err != nil {
+		if _, err := a.awaitClock(ctx); err != nil {
 			return nil, err
 		}
 		page, err := list(ctx, r, name)
@@ -79,15 +79,17 @@ func (a *queueAPI) mayUseMessages(r *http.Request) error {
 	return nil
 }
 
-// awaitClock waits until the times in a query can be resolved.
-func (a *queueAPI) awaitClock(ctx context.Context) error {
+// awaitClock waits until the times in a query can be resolved, and reports whether the cluster's clock is known.
+func (a *queueAPI) awaitClock(ctx context.Context) (measured bool, err error) {
 	if a.opts.AwaitClock == nil {
-		return nil
+		return true, nil
 	}
-	if err := a.opts.AwaitClock(ctx); err != nil {
-		return &statusError{http.StatusServiceUnavailable, err.Error()}
+
+	measured, err = a.opts.AwaitClock(ctx)
+	if err != nil {
+		return false, &statusError{http.StatusServiceUnavailable, err.Error()}
 	}
-	return nil
+	return measured, nil
 }
 
 // messageQuery parses a MessageQuery from a request. It also accepts extraParameters. Any error is in p.err.

@@ -21,16 +21,21 @@ func (c *Catalog) ServerTime() time.Time { return c.opts.Clock.Server() }
 func (c *Catalog) LatestWriteTime() time.Time { return c.opts.Clock.Latest() }
 
 // AwaitClock waits until Run has measured a remote server's clock. Before that, a gateway whose clock is ahead takes
-// pending messages for expired, and delayed ones for visible. The measurement needs a write, so AwaitClock also returns
-// nil once Writable fails. It returns ErrUnavailable if ctx ends first.
-func (c *Catalog) AwaitClock(ctx context.Context) error {
-	for c.opts.Clock.Unverified() && c.Writable() == nil {
+// pending messages for expired, and delayed ones for visible. The measurement needs a write, so AwaitClock reports
+// false once Writable fails. The caller may then show messages, but must change nothing. AwaitClock returns
+// ErrUnavailable if ctx ends first.
+func (c *Catalog) AwaitClock(ctx context.Context) (measured bool, err error) {
+	for c.opts.Clock.Unverified() {
+		if c.Writable() != nil {
+			return false, nil //nolint:nilerr // Searches must work on a full database.
+		}
+
 		if !retry.Wait(ctx, clockCheck, nil) {
 			cause := fmt.Errorf("waiting for the write that compares the gateway's clock with the cluster's: %w", ctx.Err())
-			return unavailable(cmp.Or(c.Ready(), cause))
+			return false, unavailable(cmp.Or(c.Ready(), cause))
 		}
 	}
-	return nil
+	return true, nil
 }
 
 // measureClock measures a remote server's clock from the write time of a no-op record, at startup and whenever the

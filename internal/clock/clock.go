@@ -1,6 +1,7 @@
 package clock
 
 import (
+	"errors"
 	"sync/atomic"
 	"time"
 )
@@ -8,6 +9,9 @@ import (
 // Tolerance is the largest difference between two times that needs no correction. Two gateways that are each within a
 // second of the cluster, as the manual asks, can differ by that much.
 const Tolerance = 2 * time.Second
+
+// ErrUnmeasured is the error of an operation that needs the server's time while the write that measures it cannot succeed.
+var ErrUnmeasured = errors.New("the gateway cannot compare its clock with the cluster's, because the database does not accept writes")
 
 // Clock combines a gateway's wall clock with what the gateway has measured of the topic server's clock. It is safe for
 // concurrent use. Like the zero value, a nil Clock is the system's clock, which the server shares.

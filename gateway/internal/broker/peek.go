@@ -70,7 +70,7 @@ func (b *Broker) peek(ctx context.Context, q *Queue, p *forward.Peek) (*Page, er
 		return nil, err
 	}
 
-	if err := b.Catalog.AwaitClock(ctx); err != nil {
+	if _, err := b.Catalog.AwaitClock(ctx); err != nil {
 		return nil, fmt.Errorf("%w: %w", consumer.ErrUnavailable, err)
 	}
 

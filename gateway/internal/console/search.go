@@ -41,7 +41,7 @@ type search struct {
 func (c *Console) parseQuery(r *http.Request) (admin.MessageQuery, error) {
 	ctx, cancel := context.WithTimeout(r.Context(), viewTimeout)
 	defer cancel()
-	if err := c.opts.Catalog.AwaitClock(ctx); err != nil {
+	if _, err := c.opts.Catalog.AwaitClock(ctx); err != nil {
 		return admin.MessageQuery{}, unavailable(err)
 	}
 

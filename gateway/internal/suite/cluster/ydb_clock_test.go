@@ -124,6 +124,55 @@ func TestGatewayThatIsAheadResolvesTimesRightAfterItsStart(t *testing.T) {
 	}
 }
 
+// The database accepts writes again while the client is retrying. By the gateway's own clock, the message is an hour old.
+func TestGatewayThatStartsOnAFullDatabaseChangesNoMessagesByItsOwnClock(t *testing.T) {
+	t.Parallel()
+	restartAhead(t, time.Hour, func(s *teststack.Stack) {
+		s.Send(s.CreateQueue("q", nil), "just sent")
+		time.AfterFunc(16*time.Second, s.Control.FillDatabase())
+	}, func(s *teststack.Stack) {
+		const path = "q/messages/delete?until=30m"
+		options := admin.Options{Now: s.Catalog.ServerTime, AwaitClock: s.Catalog.AwaitClock}
+		testcheck.Elapse(14 * time.Second)
+
+		w := s.AdminDo(options, http.MethodPost, path)
+		if w.Code != http.StatusServiceUnavailable || !strings.Contains(w.Body.String(), "clock") {
+			s.T.Errorf("got %d %s, want status 503 with the clock as its cause", w.Code, w.Body)
+		}
+
+		testcheck.Elapse(10 * time.Second)
+		if w := s.AdminDo(options, http.MethodPost, path); w.Code != http.StatusOK {
+			s.T.Errorf("the retry got %d %s, want status 200", w.Code, w.Body)
+		}
+		s.WantDrained("q", "just sent")
+	})
+}
+
+// declareWithRetries declares a retention period of a minute for a queue, and retries as a starting gateway does.
+func declareWithRetries(s *teststack.Stack, queue string) {
+	s.T.Helper()
+	declarations := teststack.DeclaredQueue(queue, teststack.Attributes{"MessageRetentionPeriod": "60"})
+
+	for range 10 {
+		if s.TryDeclare(declarations) == nil {
+			return
+		}
+		testcheck.Elapse(time.Second)
+	}
+	s.Declare(declarations)
+}
+
+func TestGatewayThatStartsOnAFullDatabaseShortensTheRetentionLater(t *testing.T) {
+	t.Parallel()
+	restartAhead(t, 0, func(s *teststack.Stack) {
+		s.CreateQueue("q", nil)
+		time.AfterFunc(14*time.Second, s.Control.FillDatabase())
+	}, func(s *teststack.Stack) {
+		declareWithRetries(s, "q")
+		s.WantStoredAttribute("q", "MessageRetentionPeriod", "60")
+	})
+}
+
 func TestGatewayThatIsAheadKeepsTheRetentionOfABacklog(t *testing.T) {
 	t.Parallel()
 	for _, fullFor := range []time.Duration{0, 14 * time.Second} {
@@ -133,7 +182,7 @@ func TestGatewayThatIsAheadKeepsTheRetentionOfABacklog(t *testing.T) {
 				testcheck.Elapse(2 * time.Minute)
 				time.AfterFunc(fullFor, s.Control.FillDatabase())
 			}, func(s *teststack.Stack) {
-				s.Declare(teststack.DeclaredQueue("q", teststack.Attributes{"MessageRetentionPeriod": "60"}))
+				declareWithRetries(s, "q")
 				testcheck.Elapse(time.Minute)
 				s.WantDrained("q", "m")
 			})
