@@ -109,10 +109,10 @@ func (h *history) mayEndEarly(from, to time.Time) time.Duration {
 	return spread + clockStep
 }
 
-// writerClock says how far the gateway that appended to a journal was ahead of the server, from some time on.
+// writerClock says how far the gateway that appended to a journal was ahead of the server.
 type writerClock struct {
-	since time.Time
-	ahead time.Duration
+	first, last time.Time // the times of the first and the last append with this clock
+	ahead       time.Duration
 }
 
 // noteWriterClock records the clock of a gateway that appends to a journal, unless the gateway does not use that clock yet.
@@ -126,13 +126,14 @@ func (h *history) noteWriterClock(name string, c *clock.Clock) {
 	defer h.mu.Unlock()
 	of := h.journal(name)
 	if n := len(of.clocks); n == 0 || of.clocks[n-1].ahead != ahead {
-		of.clocks = append(of.clocks, writerClock{time.Now(), ahead})
+		of.clocks = append(of.clocks, writerClock{first: time.Now(), ahead: ahead})
 	}
+	of.clocks[len(of.clocks)-1].last = time.Now()
 }
 
 // lostToClocks returns how much time a lease of the message may have lost in a period, by the clocks of its partition's
 // owners. Each step forward shortens the lease. A small step back returns that time, but a large one does not, because
-// recovery then moves the lease back too.
+// recovery then moves the lease back too. A clock that wrote nothing during the period cannot have affected the lease.
 func (h *history) lostToClocks(m *simMessage, from, to time.Time) time.Duration {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -141,7 +142,7 @@ func (h *history) lostToClocks(m *simMessage, from, to time.Time) time.Duration 
 	var lost, most time.Duration
 	for i := 1; i < len(clocks); i++ {
 		step := clocks[i].ahead - clocks[i-1].ahead
-		if clocks[i].since.Before(from) || clocks[i].since.After(to) || step < -clock.Tolerance {
+		if clocks[i-1].last.Before(from) || clocks[i].first.After(to) || step < -clock.Tolerance {
 			continue
 		}
 		lost = max(0, lost+step+clockStep) // Each recovery rounds its times.
