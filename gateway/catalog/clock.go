@@ -22,8 +22,8 @@ func (c *Catalog) LatestWriteTime() time.Time { return c.opts.Clock.Latest() }
 
 // AwaitClock waits until Run has measured a remote server's clock. Before that, a gateway whose clock is ahead takes
 // pending messages for expired, and delayed ones for visible. The measurement needs a write, so AwaitClock reports
-// false once Writable fails. The caller may then show messages, but must change nothing. AwaitClock returns
-// ErrUnavailable if ctx ends first.
+// false once Writable fails. The caller may then show messages, but change only those that a user has seen and
+// confirmed. AwaitClock returns ErrUnavailable if ctx ends first.
 func (c *Catalog) AwaitClock(ctx context.Context) (measured bool, err error) {
 	for c.opts.Clock.Unverified() {
 		if c.Writable() != nil {
