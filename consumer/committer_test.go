@@ -228,6 +228,42 @@ func TestCloseCommitsWhatIsDue(t *testing.T) {
 	})
 }
 
+// drainThreeGenerations deletes a message from partitions 0, 1 and 3, each of which is the parent of the next. It
+// returns before the first commit is due.
+func (s *stack) drainThreeGenerations() {
+	s.t.Helper()
+	s.write(0, plain("parent")...)
+	testcheck.Must(s.t, s.control.Split(topic, 0))
+	s.write(1, plain("child")...)
+	testcheck.Must(s.t, s.control.Split(topic, 1))
+	s.write(3, plain("grandchild")...)
+
+	q := s.standard()
+	got := s.want(q, "parent", "child", "grandchild")
+	s.delete(q, got["grandchild"], got["child"], got["parent"])
+	s.wantCommitted(0, 0, 0, 0)
+}
+
+func TestCloseCommitsEveryGeneration(t *testing.T) {
+	onEveryVersion(t, func(_ *testing.T, s *stack) {
+		s.drainThreeGenerations()
+		s.closeConsumer(s.c)
+		s.wantCommitted(1, 1, 0, 1)
+	})
+}
+
+func TestNextOwnerFinishesTheCommitsOfEveryGeneration(t *testing.T) {
+	onEveryVersion(t, func(_ *testing.T, s *stack) {
+		s.drainThreeGenerations()
+		s.crash()
+		s.wantCommitted(0, 0, 0, 0)
+
+		s.wantNone(s.standard(), 0)
+		testcheck.Elapse(2 * time.Second)
+		s.wantCommitted(1, 1, 0, 1)
+	})
+}
+
 // The commit session is opened by path, so it may belong to a topic that has replaced the queue's.
 func TestNoCommitReachesARecreatedTopic(t *testing.T) {
 	bubbleIn(t, homeMode, 1, func(t *testing.T, s *stack) {
