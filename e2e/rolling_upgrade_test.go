@@ -214,6 +214,12 @@ func testRollingUpgrade(t *testing.T, from release, reason string) {
 	}
 	wantEvents(t, fast, acknowledged)
 	wantEvents(t, slow, acknowledged)
+
+	// An owner can be replaced before it has committed a drained queue: release 0.4 takes five seconds for each
+	// generation of partitions. The next owner finishes the commits once a request has loaded the queue.
+	for _, q := range drained {
+		q.WantNone(0)
+	}
 	for _, q := range drained {
 		testcheck.Eventually(t, time.Minute, "the commits of all partitions of "+q.topic, q.isCommitted)
 	}
