@@ -80,7 +80,8 @@ func restartAhead(t *testing.T, ahead time.Duration, before, after func(s *tests
 	})
 }
 
-// By the gateway's own clock, the message is visible in one case and has expired in the other.
+// By the gateway's own clock, the message is visible in one case and has expired in the other. The admin port is given no
+// AwaitClock, so the queue's owner must wait for the clock itself, as it must for a forwarded request.
 func TestGatewayThatIsAheadReleasesRightAfterItsStart(t *testing.T) {
 	t.Parallel()
 	for _, ahead := range []time.Duration{time.Hour, 5 * 24 * time.Hour} {
@@ -148,12 +149,12 @@ func TestGatewayThatStartsOnAFullDatabaseChangesNoMessagesByItsOwnClock(t *testi
 	})
 }
 
-// declareWithRetries declares a retention period of a minute for a queue, and retries as a starting gateway does.
-func declareWithRetries(s *teststack.Stack, queue string) {
+// declareShortRetention declares a retention period of a minute for a queue. It may retry, as a starting gateway does.
+func declareShortRetention(s *teststack.Stack, queue string, maxRetries int) {
 	s.T.Helper()
 	declarations := teststack.DeclaredQueue(queue, teststack.Attributes{"MessageRetentionPeriod": "60"})
 
-	for range 10 {
+	for range maxRetries {
 		if s.TryDeclare(declarations) == nil {
 			return
 		}
@@ -168,21 +169,21 @@ func TestGatewayThatStartsOnAFullDatabaseShortensTheRetentionLater(t *testing.T)
 		s.CreateQueue("q", nil)
 		time.AfterFunc(14*time.Second, s.Control.FillDatabase())
 	}, func(s *teststack.Stack) {
-		declareWithRetries(s, "q")
+		declareShortRetention(s, "q", 10)
 		s.WantStoredAttribute("q", "MessageRetentionPeriod", "60")
 	})
 }
 
 func TestGatewayThatIsAheadKeepsTheRetentionOfABacklog(t *testing.T) {
 	t.Parallel()
-	for _, fullFor := range []time.Duration{0, 14 * time.Second} {
+	for fullFor, maxRetries := range map[time.Duration]int{0: 0, 14 * time.Second: 10} {
 		t.Run(fmt.Sprint("the database is full for ", fullFor), func(t *testing.T) {
 			restartAhead(t, 5*24*time.Hour, func(s *teststack.Stack) {
 				s.Send(s.CreateQueue("q", nil), "m")
 				testcheck.Elapse(2 * time.Minute)
 				time.AfterFunc(fullFor, s.Control.FillDatabase())
 			}, func(s *teststack.Stack) {
-				declareWithRetries(s, "q")
+				declareShortRetention(s, "q", maxRetries)
 				testcheck.Elapse(time.Minute)
 				s.WantDrained("q", "m")
 			})
