@@ -63,6 +63,9 @@ func (e *endpoint) undoReset(ctx context.Context, queueURL *string, before map[s
 	defer release()
 
 	after, err := e.resettableAttributes(ctx, queueURL)
+	if isDenial(err) {
+		return nil // The change has set a Policy that denies the read. GoAWS enforces no policies.
+	}
 	if err != nil || maps.Equal(before, after) {
 		return err
 	}

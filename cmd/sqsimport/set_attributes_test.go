@@ -7,6 +7,7 @@ import (
 	"maps"
 	"net/http"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -170,4 +171,31 @@ func TestTargetKeepsItsAttributes(t *testing.T) {
 	testcheck.Must(t, target.setPolicies(t.Context(), plan, plan.Find("jobs")))
 
 	to.wantRequests(t, policy, jobsSettings)
+}
+
+// The Policy applies only once it has the target's ARN.
+func TestPolicyThatDeniesTheCommandStopsOnlyItsQueue(t *testing.T) {
+	from, to := newServer(t, "eu-west-1"), newServer(t, "")
+	from.create("locked", values{api.AttrPolicy: `{"Statement":[{"Effect":"Deny","Principal":"*","Action":"sqs:*",` +
+		`"Resource":"arn:aws:sqs:eu-west-1:000000000000:locked","Condition":{"Bool":{"aws:SecureTransport":"false"}}}]}`})
+	from.create("open", nil)
+	from.sendBody("open", "job")
+
+	var applies atomic.Bool
+	enforcing := to.filtered(func(action, request string) (int, string) {
+		if applies.Load() && strings.Contains(request, "/locked") {
+			return http.StatusForbidden, `{"__type":"com.amazon.coral.service#AccessDeniedException"}`
+		}
+		if action == "SetQueueAttributes" {
+			applies.Store(true)
+		}
+		return 0, ""
+	})
+	_, _, err := moveMessages(t.Context(), from, enforcing)
+
+	wantError(t, err, "AccessDenied")
+	if errors.Is(err, errMaybeReset) {
+		t.Errorf("the denial is reported as a reset: %v", err)
+	}
+	wantSame(t, "the number of moved messages", len(to.drain("open")), 1)
 }
