@@ -47,8 +47,13 @@ func newTextServer(t *testing.T, status int, text string) *server {
 
 func TestServerWithoutTheJSONProtocol(t *testing.T) {
 	modern := newStub(t, &stubQueue{path: "/000000000000/jobs"}).server
-	for _, text := range []string{"Bad Request", "<ErrorResponse><Error><Code>MissingAction</Code></Error></ErrorResponse>"} {
-		old := newTextServer(t, http.StatusBadRequest, text)
+	for text, status := range map[string]int{
+		"Bad Request": http.StatusBadRequest,
+		"<ErrorResponse><Error><Code>MissingAction</Code></Error></ErrorResponse>": http.StatusBadRequest,
+		"404 page not found": http.StatusNotFound, // The text begins like a JSON number.
+		"<html>":             http.StatusOK,
+	} {
+		old := newTextServer(t, status, text)
 		_, _, asSource := moveMessages(t.Context(), old, modern)
 		_, _, asTarget := moveMessages(t.Context(), modern, old)
 
@@ -68,5 +73,21 @@ func TestErrorPageOfAProxyIsNotAProtocolError(t *testing.T) {
 		if err == nil || strings.Contains(explainProtocol(err).Error(), "JSON protocol") {
 			t.Errorf("status %d: got %v", status, explainProtocol(err))
 		}
+	}
+}
+
+func TestTruncatedJSONResponseIsNotAProtocolError(t *testing.T) {
+	web := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", "application/x-amz-json-1.0")
+		w.Header().Set("Content-Length", "100")
+		_, _ = w.Write([]byte(`{"QueueUrls": [`)) // the client reports a failure
+	}))
+	t.Cleanup(web.Close)
+
+	source := newEndpoint(aws.Config{Credentials: placeholderCredentials()}, web.URL)
+	_, err := source.ListQueues(t.Context(), nil, func(o *sqs.Options) { o.RetryMaxAttempts = 1 })
+
+	if err == nil || strings.Contains(explainProtocol(err).Error(), "JSON protocol") {
+		t.Errorf("got %v", explainProtocol(err))
 	}
 }
