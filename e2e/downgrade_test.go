@@ -31,6 +31,7 @@ func TestDowngradeIsRejected(t *testing.T) {
 		release010:       "format level",
 		release011:       "format level",
 		release012:       "format level",
+		release013:       "format level",
 		latestRelease:    "format level",
 	} {
 		if r.isTested() && r.level < format.Latest {

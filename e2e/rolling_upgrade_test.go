@@ -31,6 +31,11 @@ func TestRollingUpgrade(t *testing.T) {
 	testRollingUpgrade(t, latestRelease, "format level")
 }
 
+// TestRollingUpgradeFromRelease013 tests a rolling upgrade from release 0.13.
+func TestRollingUpgradeFromRelease013(t *testing.T) {
+	testRollingUpgrade(t, release013, "format level")
+}
+
 // TestRollingUpgradeFromRelease012 tests a rolling upgrade from release 0.12.
 func TestRollingUpgradeFromRelease012(t *testing.T) {
 	testRollingUpgrade(t, release012, "format level")

@@ -72,6 +72,7 @@ var releases = []struct {
 	{commit: "b7d56747", level: format.Bounds, validHandles: true},
 	{commit: "cac85294", level: format.Bounds, validHandles: true},
 	{commit: "8dba1fa1", level: format.Bounds, validHandles: true},
+	{commit: "99b5e7fd", level: format.Bounds, validHandles: true},
 }
 
 // TestReleasedData serves a data directory that a released binary wrote. Virtual time starts when it
