@@ -78,6 +78,20 @@ func TestAMissingCommandPrintsTheHelp(t *testing.T) {
 	}
 }
 
+func TestHelpCommandPrintsTheHelp(t *testing.T) {
+	t.Parallel()
+	for _, name := range []string{"", "serve", "peek", "keys", "keys add"} {
+		_, want := command(t, strings.Fields(name+" --help")...)
+		if status, got := command(t, strings.Fields("help "+name)...); status != exitOK || got != want {
+			t.Errorf("sqsgate help %s ended with status %d, and printed:\n%s", name, status, got)
+		}
+	}
+
+	if status, got := command(t, "help", "server"); status != exitUsage || !strings.Contains(got, `did you mean "serve"?`) {
+		t.Errorf("the help of an unknown command ended with status %d, and printed:\n%s", status, got)
+	}
+}
+
 func TestMistakesInTheFileNameTheirLine(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()

@@ -44,6 +44,18 @@ func TestUsage(t *testing.T) {
 	}
 }
 
+func TestHelpCommandPrintsTheHelp(t *testing.T) {
+	for _, name := range []string{"", "run", "report"} {
+		var got, want strings.Builder
+		run(t.Context(), strings.Fields(name+" --help"), &want, &want)
+
+		status := run(t.Context(), strings.Fields("help "+name), &got, &got)
+		if status != exitOK || got.String() != want.String() {
+			t.Errorf("sqsload help %s ended with status %d, and printed:\n%s", name, status, &got)
+		}
+	}
+}
+
 func TestErrorsEscapeControlCharacters(t *testing.T) {
 	var out, stderr bytes.Buffer
 	run(t.Context(), []string{"run", "--red\x1b[31m"}, &out, &stderr)
