@@ -30,7 +30,7 @@ func (a *queueAPI) backup(w http.ResponseWriter, r *http.Request) {
 	}
 	if a.opts.Checkpoint == nil {
 		const advice = "this gateway stores its queues in YDB, whose backups hold no messages; " +
-			"save the definitions with `sqsgate import URL`, and see docs/operations.md. " +
+			"save the definitions with `sqsgate export URL`, and see docs/operations.md. " +
 			"If the database is `sqsgate topicd`, stop that server and copy its data directory, which includes the messages"
 		http.Error(w, advice, http.StatusNotImplemented)
 		return

@@ -39,7 +39,7 @@ func TestBackupNeedsTheAccessOfAPeek(t *testing.T) {
 		"missing token":  {Options{Token: token, Local: true, Checkpoint: checkpoint}, "", 401, "Bearer"},
 		"token":          {Options{Token: token, Checkpoint: checkpoint}, "Authorization", 200, "secret"},
 		"busy":           {Options{Local: true, Checkpoint: busy}, "", 503, "another backup"},
-		"YDB":            {Options{Local: true}, "", 501, "hold no messages; save the definitions with `sqsgate import URL`"},
+		"YDB":            {Options{Local: true}, "", 501, "hold no messages; save the definitions with `sqsgate export URL`"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			closed, c.options.API = false, secretQueues{}
