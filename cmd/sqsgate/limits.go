@@ -66,6 +66,9 @@ func bodyCacheBytes(set config.Bytes, memory int64, readQuota bool) int64 {
 	return cmp.Or(int64(set), min(max(memory/8, minBodyCacheBytes), maxBodyCacheBytes))
 }
 
+// hasReadQuota reports whether the topic server may limit reads. Any cluster may.
+func hasReadQuota(cfg config.Config) bool { return !cfg.Embedded() || cfg.Topics.Profile != "" }
+
 // availableMemory returns the lowest of the container's memory limit, the machine's memory, GOMEMLIMIT and the setting.
 func availableMemory(set config.Bytes) int64 {
 	lowest := uint64(math.MaxInt64)
