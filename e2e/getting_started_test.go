@@ -51,7 +51,10 @@ func TestGettingStarted(t *testing.T) {
 			user = newTerminal(t, aws)
 			user.serve("sqsgate serve")
 			for _, block := range codeBlocks(t, "../README.md") {
-				if strings.Contains(block.text, "aws --endpoint-url") {
+				switch {
+				case strings.Contains(block.text, pipelineCommand):
+					user.runPipeline(block.text)
+				case strings.Contains(block.text, "aws --endpoint-url"):
 					user.run(block.text)
 				}
 			}

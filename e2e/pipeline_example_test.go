@@ -17,6 +17,21 @@ import (
 	"sqsgate/internal/testcheck"
 )
 
+const pipelineCommand = "go -C examples run ./pipeline"
+
+// runPipeline runs a block that begins with the pipeline example, against the terminal's server.
+func (u *terminal) runPipeline(block string) {
+	u.t.Helper()
+	if !strings.HasPrefix(block, "CGO_ENABLED=0 "+pipelineCommand+"\n") {
+		u.t.Fatalf("the block does not begin with the pipeline example:\n%s", block)
+	}
+
+	examples, err := filepath.Abs("../examples")
+	testcheck.Must(u.t, err)
+	own := "go -C " + shellQuote(examples) + " run ./pipeline -sqs http://" + manualAddress + " -ydb grpc://" + u.server.addr.Topic + "/local"
+	u.run(strings.Replace(block, pipelineCommand, own, 1))
+}
+
 // TestPipelineExample follows the opening of docs/topic-api.md: it runs examples/pipeline, compares the
 // response of a receive with the one on the page, and decodes a body.
 func TestPipelineExample(t *testing.T) {
@@ -24,19 +39,12 @@ func TestPipelineExample(t *testing.T) {
 	blocks := codeBlocks(t, "../docs/topic-api.md")
 	example, receive := blocks[0].text, blocks[1].text
 	response, decode := blocks[2].text, blocks[3].text
-	examples, err := filepath.Abs("../examples")
-	testcheck.Must(t, err)
 	aws := filepath.Join(t.TempDir(), "aws")
 	buildStandIn(t, aws)
 	user := newTerminal(t, aws)
 	user.serve("sqsgate serve")
 
-	const command = "go -C examples run ./pipeline"
-	if !strings.HasPrefix(example, "CGO_ENABLED=0 "+command+"\n") {
-		t.Fatalf("the page begins with:\n%s", example)
-	}
-	own := "go -C " + shellQuote(examples) + " run ./pipeline -sqs http://" + manualAddress + " -ydb grpc://" + user.server.addr.Topic + "/local"
-	user.run(strings.Replace(example, command, own, 1))
+	user.runPipeline(example)
 	user.run(strings.TrimSpace(receive) + " > response.json")
 	got, err := os.ReadFile(filepath.Join(user.dir, "response.json"))
 	testcheck.Must(t, err)

@@ -116,10 +116,13 @@ func call(endpoint, action string, input map[string]any) ([]byte, error) {
 	return body, err
 }
 
+// null is how --output text prints a missing value.
+const null = "None"
+
 // query evaluates a JMESPath expression such as A.B or A[].B, and formats it like --output text.
 func query(value any, path string) string {
 	if value == nil {
-		return "None"
+		return null
 	}
 	if path == "" {
 		return fmt.Sprint(value)
@@ -131,9 +134,12 @@ func query(value any, path string) string {
 	if !project || !isList {
 		return query(object[name], rest)
 	}
-	texts := make([]string, len(list))
-	for i, element := range list {
-		texts[i] = query(element, rest)
+
+	var texts []string
+	for _, element := range list {
+		if text := query(element, rest); text != null { // A projection omits nulls.
+			texts = append(texts, text)
+		}
 	}
 	return strings.Join(texts, "\t")
 }
