@@ -15,7 +15,7 @@ type Limits struct {
 	PartitionsPerQueue int `name:"partitions-per-queue" default:"100" help:"Maximum value of the attributes YdbMinActivePartitions and YdbMaxActivePartitions (at least 10). 0 is unlimited."`
 	Partitions         int `name:"partitions" default:"40000" help:"Maximum sum of YdbMinActivePartitions over all queues. 0 is unlimited."`
 	NameDepth          int `name:"name-depth" default:"8" help:"Maximum number of slash-separated segments in a new queue's name. 0 is unlimited."`
-	DelayedMessages    int `name:"delayed-messages" default:"5000000" help:"Maximum number of messages that are set aside because they are delayed, wait in a FIFO group or have a noisy tenant, at 24 bytes or more each (at least 200000)."`
+	DelayedMessages    int `name:"delayed-messages" default:"5000000" help:"Maximum number of messages that are deferred because they are delayed, wait in a FIFO group or belong to a noisy group, at about 32 bytes each (at least 200000)."`
 
 	DeduplicationBytes Bytes `name:"deduplication-bytes" placeholder:"SIZE" help:"Memory for the deduplication IDs of all FIFO queues (at least 16MiB). Each 1,000 messages/s need 19MiB. Default: 2GiB, or half of the available memory above 256MiB if that is lower."`
 	DeliveryBytes      Bytes `name:"delivery-bytes" default:"256MiB" help:"Maximum memory for all deliveries to SNS subscriptions (at least 32MiB). A change needs a restart."`

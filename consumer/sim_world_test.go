@@ -253,7 +253,7 @@ func (w *world) resolve(target uint64, _ string) (consumer.Destination, bool) {
 	return consumer.Destination{}, false
 }
 
-// gateway is one process: a shared consumer and a pool of writers.
+// gateway is one process: a consumer and a pool of writers.
 type gateway struct {
 	name     string
 	wire     *wire

@@ -30,7 +30,7 @@ const (
 	stateRoot = "/local/sqsgate"
 )
 
-// stack is an in-process topic server with one shared consumer. It runs in a synctest bubble, where
+// stack is an in-process topic server with one consumer. It runs in a synctest bubble, where
 // time passes when all goroutines are blocked.
 type stack struct {
 	t       testing.TB

@@ -89,7 +89,7 @@ func (c *Catalog) provisionFrom(ctx context.Context, e entry, isNew bool) (entry
 	}
 
 	if journalErr != nil { // the journal exists, and is checked again before anything is written to it
-		c.logger.LogAttrs(ctx, slog.LevelWarn, "cannot check the journal settings of a new queue; they will be checked when it is opened",
+		c.logger.LogAttrs(ctx, slog.LevelWarn, "cannot check the journal settings of a new queue; they will be checked when it is loaded",
 			slog.String("queue", e.Name), slog.Any("error", journalErr))
 	}
 	c.noteLostOrder(ctx, &o.entry, t)

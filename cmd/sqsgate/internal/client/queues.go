@@ -60,13 +60,22 @@ func depthColumns(d *admin.QueueDepth) string {
 
 func formatAge(seconds float64) string { return (time.Duration(seconds) * time.Second).String() }
 
-func printQueue(out io.Writer, name string, q *admin.Queue) {
-	state := q.State
-	if state == admin.StateClosed { // It still accepts requests, and may be busy at another gateway.
-		state = "not loaded here"
+// stateText returns the manual's words for a state of the admin API.
+func stateText(state string) string {
+	switch state {
+	case admin.StateOpen:
+		return "loaded"
+	case admin.StateOpening:
+		return "loading"
+	case admin.StateClosed: // It still accepts requests, and may be busy at another gateway.
+		return "not loaded here"
 	}
+	return human.Escaped(state)
+}
+
+func printQueue(out io.Writer, name string, q *admin.Queue) {
 	_, _ = fmt.Fprintf(out, "%s is %s: %d visible, %d in flight, %d delayed; all partitions counted: %t\n",
-		name, state, q.Counts.Waiting, q.Counts.InFlight, q.Counts.Delayed, q.Counts.Complete)
+		name, stateText(q.State), q.Counts.Waiting, q.Counts.InFlight, q.Counts.Delayed, q.Counts.Complete)
 	if q.OldestAgeSeconds != nil && *q.OldestAgeSeconds > 0 {
 		_, _ = fmt.Fprintf(out, "age of the oldest message: %s\n", formatAge(*q.OldestAgeSeconds))
 	}

@@ -55,12 +55,18 @@ func TestQueueShowsItsWarnings(t *testing.T) {
 	}
 }
 
-func TestClosedQueueIsNotLoadedHere(t *testing.T) {
+func TestQueueSaysWhetherItIsLoaded(t *testing.T) {
 	t.Parallel()
-	var out strings.Builder
-	printQueue(&out, "a", &admin.Queue{State: admin.StateClosed})
-	if want := "a is not loaded here: 0 visible"; !strings.HasPrefix(out.String(), want) {
-		t.Errorf("the output does not begin with %q:\n%s", want, &out)
+	for state, want := range map[string]string{
+		admin.StateOpen:    "a is loaded: 0 visible",
+		admin.StateOpening: "a is loading: 0 visible",
+		admin.StateClosed:  "a is not loaded here: 0 visible",
+	} {
+		var out strings.Builder
+		printQueue(&out, "a", &admin.Queue{State: state})
+		if !strings.HasPrefix(out.String(), want) {
+			t.Errorf("the output does not begin with %q:\n%s", want, &out)
+		}
 	}
 }
 

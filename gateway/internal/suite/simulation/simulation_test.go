@@ -32,7 +32,7 @@ var (
 func source(seed, n uint64) *rand.Rand { return rand.New(rand.NewPCG(seed, n)) } //nolint:gosec // not for security
 
 // TestSimulation runs two to four complete gateways against one topic server in virtual time, with
-// catalog, shared consumers, SNS topics, membership and peer connections. Clients call random gateways
+// catalog, consumers, SNS topics, membership and peer connections. Clients call random gateways
 // while settings change and partitions split. Three queues have 2, 3 and 5 shards. With an odd seed, processes stall and crash, networks fail in
 // one or both directions, catalogs are stale, and the topic server leaves calls without a response.
 // Every response must hold. With an even seed, gateways only leave and join, and no request may fail.
