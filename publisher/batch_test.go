@@ -129,3 +129,13 @@ func TestThrottledGroupFailsOthersOnlyOnce(t *testing.T) {
 		expectEqual(t, "the number of shared batches", len(shared), 1)
 	})
 }
+
+func TestTraceHeadersCountTowardsTheBytesOfABatch(t *testing.T) {
+	bubble(t, func(t *testing.T, c *scripted) {
+		publishAll(t, c.open(publisher.Options{QueueURL: "q.fifo"}), generate(5, func(int) publisher.Message {
+			return publisher.Message{Body: "a", TraceHeader: strings.Repeat("x", 64<<10)}
+		}))
+
+		c.expectBatches("a | a a a | a")
+	})
+}

@@ -36,7 +36,8 @@ func TestMessageArrivesAsSent(t *testing.T) {
 			p, client, url := openOnGateway(t, queue, nil)
 			begin := time.Now()
 			attributes := map[string]types.MessageAttributeValue{"key": {DataType: aws.String("Binary"), BinaryValue: []byte{0xff}}}
-			receipt, err := p.Publish(t.Context(), publisher.Message{Body: "<größe>", GroupID: "g", Delay: delay, Attributes: attributes})
+			const trace = "Root=1-5759e988-bd862e3fe1be46a994272793;Sampled=1"
+			receipt, err := p.Publish(t.Context(), publisher.Message{Body: "<größe>", GroupID: "g", Delay: delay, Attributes: attributes, TraceHeader: trace})
 			testcheck.Must(t, err)
 
 			out, err := client.ReceiveMessage(t.Context(), &sqs.ReceiveMessageInput{
@@ -52,6 +53,7 @@ func TestMessageArrivesAsSent(t *testing.T) {
 			expectEqual(t, "the body", *m.Body, "<größe>")
 			expectEqual(t, "the group", m.Attributes["MessageGroupId"], "g")
 			expectEqual(t, "the attribute", string(m.MessageAttributes["key"].BinaryValue), "\xff")
+			expectEqual(t, "the trace header", m.Attributes["AWSTraceHeader"], trace)
 			expectEqual(t, "the delay", time.Since(begin).Round(time.Second), delay)
 			expectEqual(t, "the receipt", receipt, publisher.Receipt{MessageID: *m.MessageId, SequenceNumber: m.Attributes["SequenceNumber"]})
 		})
@@ -89,6 +91,7 @@ func TestInvalidFIFOMessageIsNotOvertaken(t *testing.T) {
 		"empty body":        {},
 		"control character": {Body: "\x1b"},
 		"empty attribute":   {Body: "x", Attributes: map[string]types.MessageAttributeValue{"note": emptyValue}},
+		"bad trace header":  {Body: "x", TraceHeader: "\x1b"},
 		"space in the ID":   {Body: "x", DeduplicationID: "two words"},
 	} {
 		synctest.Test(t, func(t *testing.T) {

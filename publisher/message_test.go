@@ -67,6 +67,8 @@ func TestInvalidMessageIsNotSent(t *testing.T) {
 		{"q", publisher.Message{Body: "\xff"}, "Body is not valid UTF-8"},
 		{"q", publisher.Message{Body: "x", GroupID: "\xff"}, "GroupID is not valid UTF-8"},
 		{"q.fifo", publisher.Message{Body: "x", DeduplicationID: "\xff"}, "DeduplicationID is not valid UTF-8"},
+		{"q", publisher.Message{Body: "x", TraceHeader: "\xff"}, "TraceHeader is not valid UTF-8"},
+		{"q", publisher.Message{Body: "x", TraceHeader: strings.Repeat("x", 64<<10+1)}, "TraceHeader has 65537 bytes"},
 		{"q", withAttribute("\xff"), `attribute "note" is not valid UTF-8`},
 		{"q", withAttribute(strings.Repeat("x", 1<<20-10)), "has 1048577 bytes"},
 		{"q.fifo", publisher.Message{Body: "x", Delay: time.Second}, "Delay is not supported in a FIFO queue"},
@@ -76,6 +78,7 @@ func TestInvalidMessageIsNotSent(t *testing.T) {
 		bubble(t, func(t *testing.T, c *scripted) {
 			_, err := c.open(publisher.Options{QueueURL: test.queue}).Publish(t.Context(), test.message)
 			expectText(t, err, test.want)
+			expectNotSent(t, err, true)
 			c.expectBatches("")
 		})
 	}

@@ -1,6 +1,7 @@
 package publisher_test
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"iter"
@@ -27,7 +28,10 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 const roundTrip = 20 * time.Millisecond
 
-var errThrottled = &types.RequestThrottled{}
+var (
+	errThrottled = &types.RequestThrottled{}
+	errDenied    = &smithy.GenericAPIError{Code: "AccessDenied", Fault: smithy.FaultClient}
+)
 
 // attempt is a request that a scripted client has received.
 type attempt struct {
@@ -48,6 +52,7 @@ func (a attempt) has(body string) bool { return slices.Contains(a.bodies(), body
 
 // reply is a scripted response. The zero value stores every entry.
 type reply struct {
+	takes  time.Duration // the default is roundTrip
 	silent bool
 	err    error
 	failed map[string]string // error codes by body; all but InternalError have SenderFault
@@ -92,7 +97,7 @@ func (c *scripted) SendMessageBatch(ctx context.Context, in *sqs.SendMessageBatc
 		r = c.script(a)
 	}
 
-	arrived := time.After(roundTrip)
+	arrived := time.After(cmp.Or(r.takes, roundTrip))
 	if r.silent {
 		arrived = nil
 	}
@@ -223,6 +228,13 @@ func expectIs(t *testing.T, err, want error) {
 	t.Helper()
 	if !errors.Is(err, want) {
 		t.Errorf("got the error %v, want %v", err, want)
+	}
+}
+
+func expectNotSent(t *testing.T, err error, want bool) {
+	t.Helper()
+	if errors.Is(err, publisher.ErrNotSent) != want {
+		t.Errorf("got the error %v, want ErrNotSent: %t", err, want)
 	}
 }
 
