@@ -14,6 +14,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
+	"github.com/prometheus/client_golang/prometheus"
 	"go.uber.org/goleak"
 
 	"sqsgate/internal/testcheck"
@@ -119,6 +120,8 @@ type running struct {
 	stop   context.CancelFunc
 	result chan error
 	log    *testcheck.Log
+
+	registry *prometheus.Registry // empty if the options have their own
 }
 
 // run starts a Worker, by default with the stack's client. The Worker is stopped at the end of the
@@ -130,6 +133,11 @@ func (s *stack) run(o worker.Options) *running {
 	}
 	r := &running{t: s.t, result: make(chan error, 1), log: new(testcheck.Log)}
 	o.Logger = slog.New(slog.NewTextHandler(io.MultiWriter(r.log, s.t.Output()), nil))
+	r.registry = prometheus.NewRegistry()
+	if o.Registerer == nil {
+		o.Registerer = r.registry
+	}
+
 	var err error
 	r.worker, err = worker.New(o)
 	testcheck.Must(s.t, err)
@@ -147,6 +155,14 @@ func (s *stack) run(o worker.Options) *running {
 func (r *running) end() error {
 	r.stop()
 	return <-r.result
+}
+
+// expectMetric compares the sum of a metric, whose name lacks the common prefix.
+func (r *running) expectMetric(name string, want int) {
+	r.t.Helper()
+	if got := int(testcheck.MetricSum(r.t, r.registry, "sqsgate_worker_"+name)); got != want {
+		r.t.Errorf("sqsgate_worker_%s is %d, want %d", name, got, want)
+	}
 }
 
 // journal records what handlers see, with the time since its creation.
