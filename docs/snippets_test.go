@@ -31,6 +31,22 @@ func TestWriterSnippetsAreTheExample(t *testing.T) {
 	}
 }
 
+func TestTracingSnippetsAreInTheExample(t *testing.T) {
+	example := strings.ReplaceAll(read(t, "../worker/example_tracing_test.go"), "\t", "")
+	_, section, _ := strings.Cut(read(t, "go-worker.md"), "\n### Tracing")
+	section, _, _ = strings.Cut(section, "\n### ")
+
+	blocks := regexp.MustCompile("(?s)```go\n(.*?)```").FindAllStringSubmatch(section, -1)
+	if len(blocks) != 2 {
+		t.Fatalf("the section has %d snippets, want one for each package", len(blocks))
+	}
+	for _, block := range blocks {
+		if !strings.Contains(example, strings.ReplaceAll(block[1], "\t", "")) {
+			t.Errorf("go-worker.md shows code that the example lacks:\n%s", block[1])
+		}
+	}
+}
+
 // functionsOf returns the functions of a formatted file, without their doc comments.
 func functionsOf(source string) []string {
 	return regexp.MustCompile(`(?ms)^func .*?^}`).FindAllString(source, -1)
