@@ -70,7 +70,7 @@ func (pr *producer) send(w *wire) (sent bool, err error) {
 	if m == nil {
 		return false, nil
 	}
-	return true, w.stream.Send(m)
+	return true, rejectOversized(w.stream.Send(m))
 }
 
 // trySend sends what the server accepts without blocking, and leaves the rest to the run goroutine.
