@@ -40,6 +40,7 @@ type mark struct{ offset, count int64 }
 // queue are written as one batch, called a run. Only one batch is written at a time.
 type delivery struct {
 	*Subscription
+	partition int64 // of the SNS topic
 	settings  *Settings
 	confirmed confirmation
 	tried     int64 // an earlier attempt may have written the publications below this offset
@@ -283,7 +284,7 @@ func (d *delivery) write(ctx context.Context, w writer) (done int, err error) {
 			break
 		}
 		if !s.counted {
-			d.count(ctx, s.outcome, 1, s.reason)
+			d.count(ctx, s.outcome, 1, position{d.partition, s.offset}, s.reason)
 		}
 		if s.report != nil {
 			s.report()

@@ -120,10 +120,14 @@ func (s *Subscription) Status() Status {
 	return status
 }
 
-// count records the outcome of n messages. reason is why they did not reach their queue, or nil.
-func (s *Subscription) count(ctx context.Context, o outcome, n int64, reason error) {
+// count records the outcome of n messages, beginning with first. reason is why they did not reach their queue, or nil.
+func (s *Subscription) count(ctx context.Context, o outcome, n int64, first position, reason error) {
 	if total, due := s.counters.add(o, n, reason); due {
 		s.log.LogAttrs(ctx, slog.LevelWarn, "cannot deliver a publication to its queue",
+			slog.Int64("partition", first.partition), slog.Int64("offset", first.offset),
 			slog.String("outcome", o.String()), slog.Int64("so_far", total), slog.Any("error", reason))
 	}
 }
+
+// position locates a message in its SNS topic.
+type position struct{ partition, offset int64 }

@@ -45,7 +45,7 @@ func (d *dispatcher) wake(c *cursor) {
 	if c.worker == nil {
 		o := &d.topic.opts
 		c.worker = &worker{
-			delivery:   delivery{Subscription: c.Subscription, tried: d.tried, since: d.Saved.Times[c.ID]},
+			delivery:   delivery{Subscription: c.Subscription, partition: d.ID, tried: d.tried, since: d.Saved.Times[c.ID]},
 			dispatcher: d,
 			cursor:     c,
 			entered:    !o.FIFO,
@@ -193,7 +193,7 @@ func (w *worker) planFrom(ctx context.Context, offset int64) (upto int64, err er
 	case !cached:
 		return 0, errNotCached
 	case page.removed:
-		w.count(ctx, expired, page.to-offset, errRemoved)
+		w.count(ctx, expired, page.to-offset, position{w.partition, offset}, errRemoved)
 		return page.to, nil
 	case len(page.publications) > 0:
 		w.oldest.Store(page.publications[0].Millis)

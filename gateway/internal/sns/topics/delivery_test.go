@@ -138,7 +138,8 @@ func TestDeliveryWhileTheQueueIsGone(t *testing.T) {
 
 func TestRecordThatTheQueuesTopicRejects(t *testing.T) {
 	t.Parallel()
-	teststack.Run(t, teststack.Options{Log: new(testcheck.Log)}, func(_ *testing.T, s *teststack.Stack) {
+	log := new(testcheck.Log)
+	teststack.Run(t, teststack.Options{Log: log}, func(_ *testing.T, s *teststack.Stack) {
 		topic := s.CreateSNSTopic("t", nil)
 		for _, name := range []string{"q", "q2", "dead"} {
 			s.CreateQueue(name, nil)
@@ -156,6 +157,9 @@ func TestRecordThatTheQueuesTopicRejects(t *testing.T) {
 		s.WantDeliveries("t", "q", 2, 0, 1, 0)
 		s.WantDeliveries("t", "q2", 2, 0, 0, 1)
 	})
+	if len(log.Lines("sns_topic=t queue=q2 partition=0 offset=1 outcome=dropped")) != 1 {
+		t.Errorf("no warning locates the dropped message: %q", log.Lines("outcome="))
+	}
 }
 
 func TestDeniedWriteIsRetried(t *testing.T) {
