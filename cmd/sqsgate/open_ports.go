@@ -12,9 +12,17 @@ const openPortsWarning = "authentication is disabled on non-loopback listeners"
 
 // warnOfOpenPorts logs the non-loopback listeners that require no authentication.
 func (p *gatewayProcess) warnOfOpenPorts() {
-	open := openPorts(p.cfg, !onLoopback(p.sqs), p.topic != nil && !onLoopback(p.topic), !onLoopback(p.admin))
+	logOpenPorts(p.log, openPorts(p.cfg, !onLoopback(p.sqs), p.topic != nil && !onLoopback(p.topic), !onLoopback(p.admin)))
+}
+
+// warnOfOpenTopicPort is like warnOfOpenPorts for sqsgate topicd, which has only one listener.
+func warnOfOpenTopicPort(log *slog.Logger, cfg config.Config, lis net.Listener) {
+	logOpenPorts(log, openPorts(cfg, false, !onLoopback(lis), false))
+}
+
+func logOpenPorts(log *slog.Logger, open []string) {
 	if len(open) > 0 {
-		p.log.Warn(openPortsWarning, slog.Any("ports", open))
+		log.Warn(openPortsWarning, slog.Any("ports", open))
 	}
 }
 

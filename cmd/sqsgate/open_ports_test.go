@@ -41,6 +41,13 @@ func TestOpenPortsAreNamed(t *testing.T) {
 			t.Errorf("%s: the log says %q, want %q", tt.name, got, tt.want)
 		}
 
+		// sqsgate topicd names only its own port.
+		log.Reset()
+		warnOfOpenTopicPort(p.log, p.cfg, p.topic)
+		if got, want := log.String(), strings.Contains(tt.want, "topic-listen"); strings.Contains(got, "ports=[topic-listen]") != want || (got != "") != want {
+			t.Errorf("%s: the topic server logs %q", tt.name, got)
+		}
+
 		// sqsgate check names the same ports without listening.
 		p.cfg.Listen = p.sqs.Addr().String()
 		p.cfg.AdminListen = p.cfg.Listen

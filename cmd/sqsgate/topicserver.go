@@ -145,6 +145,7 @@ func runTopicd(ctx context.Context, cfg config.Config, log *slog.Logger, reloads
 		<-served // Close has ended it
 	}()
 
+	warnOfOpenTopicPort(log, cfg, lis)
 	listening := addresses{Topic: reachable(lis)}
 	if err := ready.publish(listening); err != nil {
 		return err
