@@ -3,11 +3,13 @@ package main
 import (
 	"crypto/tls"
 	"encoding/json"
+	"io"
 	"log/slog"
 	"net"
 	"net/http"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -125,6 +127,34 @@ func TestPeerPortRequiresItsSecretAndACertificate(t *testing.T) {
 		if err := peers.Probe(t.Context(), o, p.membership.address, id[:]); (err == nil) != tt.accepted {
 			t.Errorf("with %s, the handshake returned %v", name, err)
 		}
+	}
+}
+
+func TestPeerCertificateThatOtherGatewaysReject(t *testing.T) {
+	t.Parallel()
+	f := newTLSFiles(t)
+	database, _ := startCluster(t, topicd.Options{})
+	p := startProcess(t, append(f.flags("--peer-tls"), "--peer-tls-ca", f.ca, "--ydb", database, "--peer-listen=127.0.0.1:0")...)
+	warnings := func(advertise string) string {
+		command := checkCommand{Offline: true}
+		command.Config = p.cfg
+		command.Peer.Advertise = advertise
+
+		var all strings.Builder
+		testcheck.Must(t, command.check(t.Context(), io.Discard, func(text string) { all.WriteString(text) }))
+		return all.String()
+	}
+
+	if got := warnings("127.0.0.1:1"); strings.Contains(got, "--peer-tls-cert") {
+		t.Errorf("the check warns of a valid certificate: %s", got)
+	}
+	if got := warnings("192.0.2.1:1"); !strings.Contains(got, "--peer-tls-cert") || !strings.Contains(got, "not 192.0.2.1") {
+		t.Errorf("with another address, the check warns: %s", got)
+	}
+
+	testcheck.Must(t, testca.New().Issue("renewed").Write(f.cert, f.key))
+	if _, err := p.certs.peer.Reload(); err == nil || p.certs.peer.Leaf().Subject.CommonName != "server" {
+		t.Errorf("a certificate of another CA was loaded: %v", err)
 	}
 }
 
