@@ -92,6 +92,7 @@ func (v consoleView) runSQS(c *call, record audit.Event, params map[string]any) 
 	e := &event{start: s.opts.Now(), requestID: newRequestID(), format: wire.JSON, action: in.Action}
 	c.event = e
 	c.input = in
+	c.position = s.opts.Catalog.Position()
 	out := new(wire.Encoder)
 	out.Reset(wire.JSON, in.Action, e.requestID)
 	err = s.routes[in.Action].run(c.request.Context(), c, in, out)
@@ -119,6 +120,7 @@ func (v consoleView) runSNS(c *call, record audit.Event, params url.Values) erro
 	e := &event{start: s.opts.Now(), requestID: newRequestID(), format: wire.XML, action: record.Action, sns: true}
 	c.event = e
 	c.input = in
+	c.position = s.opts.Catalog.Position()
 	if _, err = s.snsRoutes[strings.TrimPrefix(record.Action, sns.ActionPrefix)].run(c); err != nil {
 		s.sns.noteRejected(c, err)
 		return v.finish(record, e, snsFault(err, e.action), err)

@@ -12,6 +12,7 @@ import (
 
 	"sqsgate/consumer"
 	"sqsgate/gateway/internal/operator"
+	"sqsgate/gateway/internal/pending"
 	"sqsgate/gateway/peer"
 	"sqsgate/gateway/sigv4"
 	"sqsgate/gateway/wire"
@@ -33,8 +34,11 @@ type call struct {
 	// the response is encoded.
 	received []consumer.Received
 	traffic  requestTraffic
-	inFlight bool // counted in Server.inFlight
-	public   bool // the request arrived on the SQS port
+	// position is the catalog's position when the action began.
+	position int64
+	need     pending.Need // what the action needs of a declared queue or SNS topic
+	inFlight bool         // counted in Server.inFlight
+	public   bool         // the request arrived on the SQS port
 
 	newTopic bool // the queue that the call creates had no topic
 

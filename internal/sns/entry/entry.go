@@ -31,6 +31,17 @@ func SubscriptionsOf(topic string) string { return Subscriptions + topic + ":" }
 // Subscription returns the name of a subscription's entry.
 func Subscription(topic, queue string) string { return SubscriptionsOf(topic) + queue }
 
+// SubscriptionNames returns the two names that a queue's subscription can have, because a queue's name may end in
+// "@" and the default consumer, or omit them. The first has the queue's name as given.
+func SubscriptionNames(topic, queue, defaultConsumer string) [2]string {
+	suffix := "@" + defaultConsumer
+	other, hadSuffix := strings.CutSuffix(queue, suffix)
+	if !hadSuffix {
+		other += suffix
+	}
+	return [2]string{Subscription(topic, queue), Subscription(topic, other)}
+}
+
 // Split returns the topic and the queue in the name of an entry. A topic's entry has no queue.
 // Both are empty for any other name.
 func Split(name string) (topic, queue string) {
