@@ -69,6 +69,22 @@ func (e *Entry) MayHaveChanged(start int64) bool {
 	return e.WasPending(start) && e.table.catalog.Position() != start
 }
 
+// DeclaredName returns a queue's name as the declaration of its subscription to this SNS topic spells it. If there is
+// none, it returns the name unchanged.
+func (e *Entry) DeclaredName(queue string) string {
+	if e == nil {
+		return queue
+	}
+
+	for _, names := range e.subscriptions {
+		if _, other := entry.Split(names[1]); other == queue {
+			_, declared := entry.Split(names[0])
+			return declared
+		}
+	}
+	return queue
+}
+
 // IsAwaited reports whether the entry is missing, and only the declarations may create it. It reads only memory.
 func (e *Entry) IsAwaited() bool { return e.lack(Existence) != "" }
 
