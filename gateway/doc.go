@@ -14,7 +14,7 @@
 // The actions and the console call package broker, which runs an operation on the queue owner, the gateway that
 // currently serves the queue. Package overview, which serves the admin API (admin.go), calls the broker too. Message
 // move tasks are catalog records that package movetask runs. A declaration is a configuration file's entry for a queue
-// or SNS topic, which the gateway applies at startup (declare.go).
+// or SNS topic, which the gateway applies at startup (declare.go). Package pending keeps requests from overtaking it.
 //
 // Most work runs on the goroutine of its request. A call that starts goroutines waits for them. The exception is
 // DepthMetrics, which refreshes in the background after a scrape, and waits for the refresh in Close.

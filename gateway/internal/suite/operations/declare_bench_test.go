@@ -39,7 +39,7 @@ func declareRepeatedly(b *testing.B, topics int) time.Duration {
 	var total time.Duration
 	for b.Loop() {
 		round := &benchmarkRound{TB: b}
-		s := teststack.New(round, teststack.Options{})
+		s := teststack.New(round, teststack.Options{Gateway: announce(file)})
 		runtime.GC()
 
 		before := processTime(b)
