@@ -31,7 +31,7 @@ type batcher struct {
 	queued chan *entry
 	// overdue has the second attempts. It has its own senders, because silent calls can occupy all others.
 	overdue chan *entry
-	// call returns the errors of the failed entries, keyed by their index in the batch.
+	// call returns the errors of the failed entries, keyed by their index in the batch, or the error of the whole call.
 	call func(ctx context.Context, batch []*entry) (failed map[string]*entryError, err error)
 }
 
@@ -85,7 +85,7 @@ func (b *batcher) send(ctx context.Context, batch []*entry) {
 	failed, err := b.call(ctx, batch)
 	for i, e := range batch {
 		result := err
-		if f, ok := failed[strconv.Itoa(i)]; ok && err == nil {
+		if f, ok := failed[strconv.Itoa(i)]; ok {
 			result = f
 		}
 		e.result <- result // buffered

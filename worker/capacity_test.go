@@ -37,6 +37,7 @@ func TestPrefetchFollowsTheHandlersSpeed(t *testing.T) {
 		prefetched      int
 	}{
 		"quick":                      {time.Millisecond, time.Second, 9}, // The rest of one batch.
+		"too quick for the clock":    {0, time.Second, 9},
 		"three per second":           {300 * time.Millisecond, time.Second, 3},
 		"long":                       {3 * time.Second, 5 * time.Second, 0},
 		"quick before an empty poll": {time.Millisecond, 30 * time.Second, 0},

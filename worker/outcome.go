@@ -5,7 +5,7 @@ import "time"
 // Outcome tells the Worker how to settle a message. The zero value is [Unfinished].
 type Outcome struct {
 	kind  kind
-	after time.Duration
+	after time.Duration // 0 except for RetryAfter
 }
 
 type kind int

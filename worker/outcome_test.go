@@ -238,3 +238,54 @@ func (s *stack) dropAll(url, suffix string, want int, sendTo ...string) {
 		s.t.Errorf("%d warnings", got)
 	}
 }
+
+func TestOutcomeString(t *testing.T) {
+	for want, o := range map[string]worker.Outcome{"retry": worker.Retry(), "retry_after 1m0s": worker.RetryAfter(time.Minute)} {
+		if got := o.String(); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
+// The message has been received more often than the queue's new policy allows.
+func TestMessageBeyondANewPolicyIsMadeVisible(t *testing.T) {
+	t.Parallel()
+	stubCase(t, "retried under a declared policy", func(_ *testing.T, s *stack, c *stub) {
+		c.onAttributes = fixedAttributes(map[string]string{"QueueArn": "arn:q"})
+		c.deliver(5, "slow")
+		s.run(worker.Options{Client: c, QueueURL: stubURL, MaxAttempts: 3, DeadLetterQueue: "dead", Handler: slowOnce(newJournal(), time.Second, worker.Retry())})
+		testcheck.Sleep(time.Minute)
+
+		c.expectChanges("0 at 1s")
+	})
+
+	stubCase(t, "dropped after a policy was added", func(_ *testing.T, s *stack, c *stub) {
+		c.onAttributes = func(_ context.Context, n int) (map[string]string, error) {
+			if n == 1 {
+				return nil, nil
+			}
+			return redrive("dead", 3), nil
+		}
+		c.deliver(5, "slow")
+		s.run(worker.Options{Client: c, QueueURL: stubURL, Refresh: time.Second, Handler: slowOnce(newJournal(), 2*time.Second, worker.Drop())})
+		testcheck.Sleep(time.Minute)
+
+		c.expectChanges("0 at 2s")
+	})
+}
+
+func TestHandlersContextEndsWhenItReturns(t *testing.T) {
+	stubCase(t, "ack", func(t *testing.T, s *stack, c *stub) {
+		c.deliver(1, "x")
+		contexts := make(chan context.Context, 1)
+		s.run(worker.Options{Client: c, QueueURL: stubURL, Handler: func(ctx context.Context, _ worker.Message) worker.Outcome {
+			contexts <- ctx
+			return worker.Ack()
+		}})
+		testcheck.Sleep(time.Second)
+
+		if (<-contexts).Err() == nil {
+			t.Error("the context is still active, want it cancelled")
+		}
+	})
+}

@@ -28,8 +28,8 @@ type queueState struct {
 	sharded    bool // FIFO queues only
 	visibility time.Duration
 
-	maxReceives   int // 0 = no redrive policy
-	deadLetterARN string
+	maxReceives   int    // 0 = no redrive policy
+	deadLetterARN string // as last read
 	// policyPending is set in a delivery's copy if SQS may not have applied the declared policy yet.
 	policyPending bool
 }
@@ -125,7 +125,6 @@ func (w *Worker) refresh(ctx context.Context) error {
 		q, err := w.attributes(ctx)
 		switch {
 		case err == nil:
-			q.fifo = w.state.Load().fifo // never changes
 			q.sharded = w.state.Load().sharded
 			if w.policyPending(time.Now()) {
 				q.maxReceives = w.opts.MaxAttempts
@@ -170,9 +169,6 @@ func (w *Worker) visibilityCall(ctx context.Context, batch []*entry) (map[string
 }
 
 func failures(list []types.BatchResultErrorEntry) map[string]*entryError {
-	if len(list) == 0 {
-		return nil
-	}
 	failed := make(map[string]*entryError, len(list))
 	for _, f := range list {
 		failed[aws.ToString(f.Id)] = failedEntry(f)

@@ -72,7 +72,6 @@ func (w *Worker) declareRedrive(ctx context.Context, q *queueState) error {
 	}
 
 	q.maxReceives = declared.maxReceives
-	q.deadLetterARN = declared.targetARN
 	w.policyApplied = time.Now().Add(attributeDelay) // Another Worker may just have written an equal policy.
 	return nil
 }

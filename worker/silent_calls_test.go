@@ -140,3 +140,24 @@ func TestOutcomeWaitsForAnOvertakenRenewal(t *testing.T) {
 		}
 	})
 }
+
+// The deletes of a and b occupy both senders, so only the second attempt to delete c1 is sent.
+func TestGroupContinuesWhenItsDeleteWaitedForASender(t *testing.T) {
+	bubble(t, func(t *testing.T, s *stack) {
+		url := s.create("q.fifo", map[string]string{"VisibilityTimeout": "10"})
+		client := s.recorder(0)
+		client.inject(deleteAction, silence, silence)
+		seen := newJournal()
+		s.run(worker.Options{Client: client, QueueURL: url, Handler: slowOnce(seen, 0, worker.Ack())})
+
+		for _, body := range []string{"a", "b", "c1", "c2"} {
+			s.sendGroup(url, body[:1], body)
+			testcheck.Sleep(100 * time.Millisecond)
+		}
+		testcheck.Sleep(6 * time.Second)
+
+		if got, want := seen.bodies(), "a b c1 c2"; got != want {
+			t.Errorf("handled %q, want %q", got, want)
+		}
+	})
+}

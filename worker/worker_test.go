@@ -61,22 +61,23 @@ func TestReadAttributes(t *testing.T) {
 		want   queueState
 		bad    bool
 	}{
-		"nothing":           {want: queueState{visibility: 30 * time.Second}},
-		"visibility":        {values: map[string]string{"VisibilityTimeout": "120"}, want: queueState{visibility: 2 * time.Minute}},
-		"own visibility":    {own: time.Hour, values: map[string]string{"VisibilityTimeout": "120"}, want: queueState{visibility: time.Hour}},
-		"no visibility":     {values: map[string]string{"VisibilityTimeout": "0"}, want: queueState{visibility: 30 * time.Second}},
-		"bad visibility":    {values: map[string]string{"VisibilityTimeout": "1e3"}, bad: true},
-		"visibility 12 h":   {values: map[string]string{"VisibilityTimeout": "43201"}, bad: true},
-		"FIFO":              {values: map[string]string{"FifoQueue": "true"}, want: queueState{visibility: 30 * time.Second, fifo: true}},
-		"FIFO by name":      {url: "http://x/q.fifo", want: queueState{visibility: 30 * time.Second, fifo: true}},
-		"redrive":           {values: map[string]string{"RedrivePolicy": `{"maxReceiveCount":5}`}, want: queueState{visibility: 30 * time.Second, maxReceives: 5}},
-		"redrive in quotes": {values: map[string]string{"RedrivePolicy": `{"maxReceiveCount":"5"}`}, want: queueState{visibility: 30 * time.Second, maxReceives: 5}},
-		"no redrive":        {values: map[string]string{"RedrivePolicy": ""}, want: queueState{visibility: 30 * time.Second}},
-		"redrive null":      {values: map[string]string{"RedrivePolicy": "null"}, want: queueState{visibility: 30 * time.Second}},
-		"redrive 0":         {values: map[string]string{"RedrivePolicy": `{"maxReceiveCount":0}`}, bad: true},
-		"redrive, no count": {values: map[string]string{"RedrivePolicy": `{}`}, bad: true},
-		"redrive 1.5":       {values: map[string]string{"RedrivePolicy": `{"maxReceiveCount":1.5}`}, bad: true},
-		"redrive, no JSON":  {values: map[string]string{"RedrivePolicy": `x`}, bad: true},
+		"nothing":             {want: queueState{visibility: 30 * time.Second}},
+		"visibility":          {values: map[string]string{"VisibilityTimeout": "120"}, want: queueState{visibility: 2 * time.Minute}},
+		"own visibility":      {own: time.Hour, values: map[string]string{"VisibilityTimeout": "120"}, want: queueState{visibility: time.Hour}},
+		"no visibility":       {values: map[string]string{"VisibilityTimeout": "0"}, want: queueState{visibility: 30 * time.Second}},
+		"bad visibility":      {values: map[string]string{"VisibilityTimeout": "1e3"}, bad: true},
+		"negative visibility": {values: map[string]string{"VisibilityTimeout": "-1"}, bad: true},
+		"visibility 12 h":     {values: map[string]string{"VisibilityTimeout": "43201"}, bad: true},
+		"FIFO":                {values: map[string]string{"FifoQueue": "true"}, want: queueState{visibility: 30 * time.Second, fifo: true}},
+		"FIFO by name":        {url: "http://x/q.fifo", want: queueState{visibility: 30 * time.Second, fifo: true}},
+		"redrive":             {values: map[string]string{"RedrivePolicy": `{"maxReceiveCount":5}`}, want: queueState{visibility: 30 * time.Second, maxReceives: 5}},
+		"redrive in quotes":   {values: map[string]string{"RedrivePolicy": `{"maxReceiveCount":"5"}`}, want: queueState{visibility: 30 * time.Second, maxReceives: 5}},
+		"no redrive":          {values: map[string]string{"RedrivePolicy": ""}, want: queueState{visibility: 30 * time.Second}},
+		"redrive null":        {values: map[string]string{"RedrivePolicy": "null"}, want: queueState{visibility: 30 * time.Second}},
+		"redrive 0":           {values: map[string]string{"RedrivePolicy": `{"maxReceiveCount":0}`}, bad: true},
+		"redrive, no count":   {values: map[string]string{"RedrivePolicy": `{}`}, bad: true},
+		"redrive 1.5":         {values: map[string]string{"RedrivePolicy": `{"maxReceiveCount":1.5}`}, bad: true},
+		"redrive, no JSON":    {values: map[string]string{"RedrivePolicy": `x`}, bad: true},
 	} {
 		got, err := readAttributes(Options{QueueURL: test.url, Visibility: test.own}, test.values)
 		if got != test.want || errors.Is(err, errAttributes) != test.bad || (err != nil) != test.bad {
@@ -235,9 +236,12 @@ func TestMetricsAreShared(t *testing.T) {
 	if series != 4 {
 		t.Errorf("counted %d, want 4", series)
 	}
-	bad := prometheus.NewRegistry()
-	bad.MustRegister(prometheus.NewGauge(prometheus.GaugeOpts{Name: "sqsgate_worker_handlers", Help: "of somebody else"}))
-	if _, err := newMetrics(bad, "q"); err == nil {
-		t.Error("a name taken by another metric is no error")
+
+	for _, name := range []string{"sqsgate_worker_handlers", "sqsgate_worker_panics_total"} {
+		bad := prometheus.NewRegistry()
+		bad.MustRegister(prometheus.NewGauge(prometheus.GaugeOpts{Name: name, Help: "of somebody else"}))
+		if _, err := newMetrics(bad, "q"); err == nil {
+			t.Errorf("got no error, although another metric has the name %s", name)
+		}
 	}
 }
