@@ -61,7 +61,7 @@ func TestPrefetchedGroupRestartsAfterALostLease(t *testing.T) {
 		s.sendGroup(url, "a", "slow")
 		seen := newJournal()
 		r := s.run(worker.Options{
-			Client: s.rejectFirstLease("b1"), QueueURL: url, Concurrency: 1, Prefetch: 1, HandlerTimeout: time.Minute,
+			Client: s.rejectFirstLease("b1"), QueueURL: url, Concurrency: 1, Prefetch: 10, HandlerTimeout: time.Minute,
 			Handler: slowOnce(seen, 20*time.Second, worker.Ack()),
 		})
 		testcheck.Sleep(time.Second)
@@ -69,7 +69,10 @@ func TestPrefetchedGroupRestartsAfterALostLease(t *testing.T) {
 		testcheck.Sleep(time.Minute)
 
 		if got, want := seen.bodies(), "slow b1 b2"; got != want {
-			t.Errorf("handled %q, want %q", got, want)
+			t.Fatalf("handled %q, want %q", got, want)
+		}
+		if got := seen.all()[1].count; got != 2 {
+			t.Errorf("b1 was handled on receive %d, want 2", got)
 		}
 		r.expectMetric("leases_lost_total", 1)
 		r.expectMetric("stuck_handlers", 0)
