@@ -139,3 +139,30 @@ func TestTraceHeadersCountTowardsTheBytesOfABatch(t *testing.T) {
 		c.expectBatches("a | a a a | a")
 	})
 }
+
+func TestGroupSharesBatchesAgainAfterASuccess(t *testing.T) {
+	bubble(t, func(t *testing.T, c *scripted) {
+		c.script = replies(map[int]reply{1: {err: errThrottled}, 2: {takes: time.Second}})
+		p := c.open(publisher.Options{QueueURL: "q.fifo", MaxInFlight: 1})
+		start(t.Context(), p, "a0")
+		testcheck.Sleep(time.Second / 2)
+		publishAll(t, p, words("a1 b0"))
+
+		c.expectBatches("a0 | a0 | b0 a1")
+	})
+}
+
+func TestWhichMessagesShareABatch(t *testing.T) {
+	for _, test := range []struct{ queue, body, want string }{
+		{"q.fifo", "a\t\r\n1", "a0 | a\t\r\n1 a2"},
+		{"q.fifo", "a\x00", "a0 | a\x00 | a2"},
+		{"q", "a\x00", "a0 | a\x00 a2"},
+	} {
+		bubble(t, func(t *testing.T, c *scripted) {
+			p := c.open(publisher.Options{QueueURL: test.queue, MaxInFlight: 1})
+			publishAll(t, p, slices.Values([]publisher.Message{message("a0"), message(test.body), message("a2")}))
+
+			c.expectBatches(test.want)
+		})
+	}
+}

@@ -87,11 +87,21 @@ func TestInvalidMessagesFailNoOthers(t *testing.T) {
 
 func TestInvalidFIFOMessageIsNotOvertaken(t *testing.T) {
 	emptyValue := types.MessageAttributeValue{DataType: aws.String("String"), StringValue: aws.String("")}
+	eleven := make(map[string]types.MessageAttributeValue)
+	for _, name := range strings.Fields(series("a", 0, 10)) {
+		eleven[name] = types.MessageAttributeValue{DataType: aws.String("String"), StringValue: &name}
+	}
+
 	for name, invalid := range map[string]publisher.Message{
 		"empty body":        {},
 		"control character": {Body: "\x1b"},
 		"empty attribute":   {Body: "x", Attributes: map[string]types.MessageAttributeValue{"note": emptyValue}},
 		"bad trace header":  {Body: "x", TraceHeader: "\x1b"},
+		"U+FFFE":            {Body: "\uFFFE"},
+		"U+FFFF":            {Body: "\uFFFF"},
+		"eleven attributes": {Body: "x", Attributes: eleven},
+		"long ID":           {Body: "x", DeduplicationID: strings.Repeat("x", 129)},
+		"umlaut in the ID":  {Body: "x", DeduplicationID: "größe"},
 		"space in the ID":   {Body: "x", DeduplicationID: "two words"},
 	} {
 		synctest.Test(t, func(t *testing.T) {

@@ -52,8 +52,11 @@ func (g *group) needsOwnBatch() bool {
 	bytes := 0
 	for it := range g.waiting.all {
 		bytes += it.size
+		if bytes >= maxBatchBytes {
+			return true
+		}
 	}
-	return bytes >= maxBatchBytes
+	return false
 }
 
 func (p *Publisher) groupLocked(key groupKey) *group {

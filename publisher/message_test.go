@@ -32,6 +32,7 @@ func TestGroupOfAMessage(t *testing.T) {
 			got := c.all()[0].entries[0].MessageGroupId
 			expectEqual(t, fmt.Sprintf("the group with %+v", test), aws.ToString(got), test.want)
 			expectEqual(t, "the group is omitted", got == nil, test.want == "")
+			expectEqual(t, "the attributes are omitted", c.all()[0].entries[0].MessageAttributes == nil, true)
 		})
 	}
 }
@@ -98,7 +99,7 @@ func TestIteratorMayReuseAttributes(t *testing.T) {
 	bubble(t, func(t *testing.T, c *scripted) {
 		var text string
 		buffer := make([]byte, 1)
-		attributes := map[string]types.MessageAttributeValue{"text": {StringValue: &text}, "bytes": {BinaryValue: buffer}}
+		attributes := map[string]types.MessageAttributeValue{"text": {DataType: &text, StringValue: &text}, "bytes": {BinaryValue: buffer}}
 		publishAll(t, c.open(publisher.Options{QueueURL: "q.fifo"}), generate(3, func(i int) publisher.Message {
 			text = strconv.Itoa(i)
 			copy(buffer, text)
@@ -108,6 +109,7 @@ func TestIteratorMayReuseAttributes(t *testing.T) {
 		c.expectBatches("0 | 1 2")
 		for _, e := range c.all()[1].entries {
 			expectEqual(t, "the string attribute", *e.MessageAttributes["text"].StringValue, *e.MessageBody)
+			expectEqual(t, "the type", *e.MessageAttributes["text"].DataType, *e.MessageBody)
 			expectEqual(t, "the binary attribute", string(e.MessageAttributes["bytes"].BinaryValue), *e.MessageBody)
 		}
 	})

@@ -36,6 +36,8 @@ func TestFIFOQueueIsRecognizedByItsURL(t *testing.T) {
 		"http://gateway/000000000000/orders.fifo@billing":     true,
 		"http://gateway/000000000000/orders.fifo%40billing":   true,
 		"http://gateway/v1/6//local/11/orders.fifo/7/billing": true,
+		"http://gateway/000000000000/orders@billing.fifo":     true,
+		"http://gateway/000000000000/100%.fifo":               true,
 		"arn:aws:sqs:us-east-1:000000000000:orders.fifo":      true,
 	} {
 		bubble(t, func(t *testing.T, c *scripted) {
@@ -54,4 +56,9 @@ func TestSilentLookupEnds(t *testing.T) {
 		expectText(t, err, `looking up the queue "orders"`)
 		expectEqual(t, "the duration", time.Since(begin), 30*time.Second)
 	})
+}
+
+func TestLookupWithoutAURLFails(t *testing.T) {
+	_, err := publisher.Open(t.Context(), publisher.Options{Client: sdkClient(respond(200, "{}")), QueueName: "orders"})
+	expectText(t, err, "the response has no URL")
 }

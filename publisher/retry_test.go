@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
+	"github.com/aws/smithy-go"
 
 	"sqsgate/internal/testcheck"
 	"sqsgate/publisher"
@@ -19,6 +20,7 @@ func TestRetryKeepsItsIDsAndItsPlace(t *testing.T) {
 		"throttled":      {err: errThrottled},
 		"lost response":  {err: io.ErrUnexpectedEOF},
 		"silent":         {silent: true},
+		"SDK timed out":  {err: &smithy.OperationError{Err: &smithy.CanceledError{Err: context.DeadlineExceeded}}},
 		"failed entries": {failed: map[string]string{"a1": "InternalError", "a2": "RequestThrottled"}},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -133,7 +135,8 @@ func TestRejectedBatchIsResentSingly(t *testing.T) {
 			}
 			return reply{}
 		}
-		p := c.open(publisher.Options{QueueURL: "q.fifo"})
+		p := c.open(publisher.Options{QueueURL: "q.fifo", MaxInFlight: 1})
+		begin := time.Now()
 		start(t.Context(), p, "a0")
 		earlier := start(t.Context(), p, "a1")
 		invalid := start(t.Context(), p, "a2")
@@ -143,18 +146,21 @@ func TestRejectedBatchIsResentSingly(t *testing.T) {
 		expectCode(t, <-invalid, "InvalidMessageContents")
 		expectIs(t, <-later, nil)
 		c.expectBatches("a0 | a1 a2 a3 | a1 | a2 | a3")
+		expectEqual(t, "the duration", time.Since(begin), 5*roundTrip)
 	})
 }
 
 func TestFailedEntry(t *testing.T) {
 	for name, test := range map[string]struct {
-		queue, body, code string
-		resent, overtaken bool
+		queue, body, code         string
+		resent, overtaken, passed bool
 	}{
-		"overtaken":         {queue: "q.fifo", body: "a0", code: "InternalError", overtaken: true},
+		"overtaken":         {queue: "q.fifo", body: "a0", code: "InternalError", overtaken: true, passed: true},
 		"last of its group": {queue: "q.fifo", body: "a1", code: "InternalError", resent: true},
 		"standard queue":    {queue: "q", body: "a0", code: "InternalError", resent: true},
-		"invalid":           {queue: "q.fifo", body: "a0", code: "InvalidMessageContents"},
+		"invalid":           {queue: "q.fifo", body: "a0", code: "InvalidMessageContents", passed: true},
+		"invalid and last":  {queue: "q.fifo", body: "a1", code: "InvalidMessageContents"},
+		"invalid, standard": {queue: "q", body: "a0", code: "InvalidMessageContents"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			bubble(t, func(t *testing.T, c *scripted) {
@@ -169,9 +175,48 @@ func TestFailedEntry(t *testing.T) {
 				}
 				expectCode(t, err, test.code)
 				expectEqual(t, "the error is ErrOvertaken", errors.Is(err, publisher.ErrOvertaken), test.overtaken)
-				expectText(t, err, "later message")
+				expectEqual(t, "the error mentions a later message", strings.Contains(err.Error(), "later message"), test.passed)
 				c.expectBatches("x0 | a0 a1 b0")
 			})
+		})
+	}
+}
+
+// Eight requests of one group fail together. From then on, the messages share one request.
+func TestConcurrentFailuresCauseOnePause(t *testing.T) {
+	bubble(t, func(t *testing.T, c *scripted) {
+		c.script = always(reply{err: errThrottled})
+		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+		defer cancel()
+		_, err := c.open(publisher.Options{QueueURL: "q"}).PublishAll(ctx, words(series("a", 0, 7)))
+		expectIs(t, err, context.DeadlineExceeded)
+
+		attempts := c.all()[7:]
+		for i, limit := range []int64{100, 200, 400, 800, 1600, 3200, 5000, 5000} {
+			pause := attempts[i+1].at.Sub(attempts[i].at) - roundTrip
+			if got := pause.Milliseconds(); got < limit/2 || got > limit {
+				t.Errorf("pause %d is %s, want %d to %d ms", i+1, pause, limit/2, limit)
+			}
+		}
+	})
+}
+
+func TestLastAttemptMayOutlastTheRetries(t *testing.T) {
+	for _, result := range []error{nil, errThrottled} {
+		bubble(t, func(t *testing.T, c *scripted) {
+			const lastTakes = 20 * time.Second
+			begin := time.Now()
+			c.script = func(a attempt) reply {
+				if a.at.Sub(begin) < 4*time.Minute-10*time.Second {
+					return reply{err: errThrottled}
+				}
+				return reply{takes: lastTakes, err: result}
+			}
+			_, err := c.open(publisher.Options{QueueURL: "q"}).Publish(t.Context(), message("a0"))
+
+			expectIs(t, err, result)
+			attempts := c.all()
+			expectEqual(t, "the wait for the last attempt", time.Since(attempts[len(attempts)-1].at), lastTakes)
 		})
 	}
 }
