@@ -3,6 +3,9 @@ package catalog
 import (
 	"slices"
 	"testing"
+
+	snsentry "sqsgate/internal/sns/entry"
+	"sqsgate/internal/testcheck"
 )
 
 func TestSharing(t *testing.T) {
@@ -30,4 +33,47 @@ func TestSharing(t *testing.T) {
 			t.Errorf("%d entries share the topic after a completed deletion, want 4", len(list))
 		}
 	}
+}
+
+// Queues and SNS topics leave their common topic one by one. Access checks and retention depend on the list of the rest.
+func TestSharingListsTheEntriesThatRemain(t *testing.T) {
+	testcheck.InBothOrders(t, []string{"a", "sns:topic:u", "a@x", "sns:topic:v"}, func(t *testing.T, names []string) {
+		var records []record
+		for _, name := range names {
+			r := record{Op: opCreate, Name: name, Incarnation: 1}
+			if snsentry.Is(name) {
+				r.SNS = &snsFacts{Topic: testNames().root + "/a", Consumer: snsentry.NewConsumer()}
+			}
+			records = append(records, r)
+		}
+		s := folded(t, records...)
+		c := &Catalog{names: s.names, state: s}
+
+		// In the second cycle, each entry has been deleted and created again.
+		offset := int64(len(records))
+		apply := func(r record) {
+			s.apply(offset, &r)
+			offset++
+		}
+		for incarnation := uint64(1); incarnation <= 2; incarnation++ {
+			for i, name := range names {
+				apply(record{Op: opDelete, Name: name, Incarnation: incarnation})
+				apply(record{Op: opDeleted, Name: name, Incarnation: incarnation})
+
+				var got []string
+				for _, q := range c.SNS().Sharing("a") {
+					got = append(got, q.Name)
+				}
+				slices.Sort(got)
+				if want := slices.Sorted(slices.Values(names[i+1:])); !slices.Equal(got, want) {
+					t.Errorf("after the deletion of %s, the topic is shared by %q, want %q", name, got, want)
+				}
+			}
+
+			for _, r := range records {
+				r.Incarnation = incarnation + 1
+				apply(r)
+			}
+		}
+	})
 }
