@@ -116,5 +116,8 @@ func TestLanesFence(t *testing.T) {
 		if n := r.control.KillSessions(standard.Path); n != 0 {
 			r.Errorf("%d sessions are still open", n)
 		}
+
+		// The server has no sequence numbers for these producers.
+		testcheck.Must(r, r.pool.Lanes(standard.Path, "unused").Fence(r.Context()))
 	})
 }

@@ -151,10 +151,19 @@ func TestLanesRememberTheirMarksAcrossASplit(t *testing.T) {
 func TestHighestAndOpenLeaveNothingToWrite(t *testing.T) {
 	withLanes(t, topicd.Options{}, Options{}, func(r laneRig) {
 		l := r.pool.Lanes(standard.Path, "p")
-		unwritten := inGroup(lowGroup, 1)
+		unwritten := inGroup(lowGroup, 1, 2)
+		if l.HasIDs(unwritten) {
+			r.Error("a new writer has its producer IDs")
+		}
 		testcheck.Must(r, l.Open(r.Context(), unwritten))
 		if !l.HasIDs(unwritten) {
 			r.Error("Open has not opened the lane")
+		}
+		if l.HasIDs(inGroup(highGroup, 3)) {
+			r.Error("the writer has the producer ID of a lane that it has not opened")
+		}
+		if n := r.control.Calls("StreamWrite"); n != 1 {
+			r.Errorf("Open took %d sessions for one lane, want 1", n)
 		}
 
 		_, err := l.Highest(r.Context(), unwritten[0])
