@@ -4,6 +4,7 @@ package consumer
 const (
 	MoveBatch        = moveBatch
 	MoveRereads      = moveRereads
+	MoveBatchBytes   = moveBatchBytes
 	StrideMessages   = strideMessages
 	HeadMessages     = headMessages
 	FirstRankedBatch = firstRankedBatch

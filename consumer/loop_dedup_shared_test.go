@@ -147,7 +147,6 @@ func TestChildrenCopyTheIDsBesideOldGateways(t *testing.T) {
 }
 
 func TestSharedIDsAreTrimmedOnlyOnceExpired(t *testing.T) {
-	testsize.Slow(t)
 	inFailover(t, testserver.NoProfile, "queue", func(t *testing.T, f *succession) {
 		g := f.finishParent(t)
 		f.raiseMinimum(topic, 4)

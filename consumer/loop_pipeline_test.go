@@ -309,3 +309,16 @@ func TestReadaheadCoversARoundTrip(t *testing.T) {
 		}
 	})
 }
+
+// Some append is always in flight, for longer than the timeout of one.
+func TestEachOverlappingAppendGetsItsOwnTimeout(t *testing.T) {
+	const latency, count = 400 * time.Millisecond, 40
+	distant(t, latency, 1, 1, func(t *testing.T, s *stack, q *consumer.Queue) {
+		m := s.want(q, "m0")["m0"]
+		wait := staggered(2*ydb.ResponseTimeout/count, count, func(i int) error {
+			change := consumer.VisibilityChange{Handle: m.Handle, Timeout: time.Hour + time.Duration(i)*time.Second}
+			return q.ChangeVisibility(t.Context(), []consumer.VisibilityChange{change})[0]
+		})
+		testcheck.Must(t, errors.Join(wait()...))
+	})
+}
