@@ -3,16 +3,17 @@ package journal_test
 import (
 	"context"
 	"errors"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 	"google.golang.org/protobuf/proto"
 
 	"sqsgate/consumer/journal"
-	"sqsgate/consumer/lease"
 	"sqsgate/internal/format"
 	"sqsgate/internal/testcheck"
 	"sqsgate/internal/ydb"
@@ -121,7 +122,7 @@ func appendDelete(t *testing.T, o journal.Options, offset int64) {
 	testcheck.Must(t, err)
 	defer log.Close()
 
-	testcheck.Must(t, log.AppendAt(format.Latest, 0, []lease.Op{{Kind: lease.OpDelete, Offset: offset, Count: 1}}, nil))
+	testcheck.Must(t, log.AppendAt(format.Latest, 0, deletion(offset), nil))
 	synctest.Wait()
 }
 
@@ -168,6 +169,53 @@ func TestUnreadableJournalIsNotEmpty(t *testing.T) {
 			}
 			shared.Scan.Leave(o.Key)
 			mend()
+		}
+	})
+}
+
+// Another gateway has served the new partition before this one has noticed the split.
+func TestNewPartitionRecoversWhatAnotherOwnerHasWritten(t *testing.T) {
+	withJournal(t, func(t *testing.T, o journal.Options, _ *topicd.Control) {
+		neighbor := o
+		neighbor.Key.Partition++
+		appendDelete(t, neighbor, 7)
+
+		o.New = true
+		appendDelete(t, o, 0)
+		if recovery, err := tryOpen(t, o); err != nil || !slices.Equal(recovery.Ops, deletion(0)) {
+			t.Errorf("recovered %+v, %v; want one deletion", recovery.Ops, err)
+		}
+	})
+}
+
+// A negative offset would keep the whole journal partition from being trimmed.
+func TestOwnerWithoutRecordsNeedsOnlyItsOwnEpoch(t *testing.T) {
+	withJournal(t, func(t *testing.T, o journal.Options, _ *topicd.Control) {
+		for want := range int64(2) {
+			if recovery, err := tryOpen(t, o); err != nil || recovery.SnapshotOffset != want {
+				t.Errorf("the journal is needed from offset %d, %v; want %d", recovery.SnapshotOffset, err, want)
+			}
+		}
+	})
+}
+
+// The next owner corrects the recovered deadlines by the two times, and the sizes decide when a snapshot is due.
+func TestRecoveryReportsTheLatestClockAndItsSize(t *testing.T) {
+	withJournal(t, func(t *testing.T, o journal.Options, _ *topicd.Control) {
+		_, log, _ := openRemote(t, o)
+		began := time.Now()
+		for _, wallclock := range []int64{1000, 3000, 2000} {
+			testcheck.Must(t, log.AppendAt(format.Latest, wallclock, nil, nil))
+			testcheck.Elapse(time.Second)
+		}
+
+		got, err := tryOpen(t, o)
+		testcheck.Must(t, err)
+		if written := began.Add(time.Second).UnixMilli(); got.Wallclock != 3000 || got.Written != written {
+			t.Errorf("the latest time is %d, written at %d; want 3000, written at %d", got.Wallclock, got.Written, written)
+		}
+		if got.Records != 3 || got.Bytes == 0 || got.WithoutIDs || got.WithoutDelays {
+			t.Errorf("recovered %+v, want three records in the current format, and their bytes", got)
 		}
 	})
 }
