@@ -4,11 +4,13 @@ import (
 	"context"
 	"errors"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 
 	"sqsgate/gateway/catalog"
+	snsentry "sqsgate/internal/sns/entry"
 	"sqsgate/internal/testcheck"
 	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
@@ -94,4 +96,28 @@ func TestRetryOfASparingDeleteLeavesALaterQueue(t *testing.T) {
 			t.Error("the later queue has lost its consumer")
 		}
 	}, topicd.ProfileMain)
+}
+
+// The SNS topic is in the catalog, but has yet to add its consumer to the queue's topic.
+func TestDeleteSparesATopicThatAnSNSTopicAwaits(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newServer(t)
+		c, _ := s.gateway(nil)
+		q := s.create(c, "events")
+
+		s.control.Delay("AlterTopic", 1, 2*time.Second)
+		created := make(chan error, 1)
+		go func() {
+			_, _, err := c.SNS().Create(t.Context(), catalog.CreateRequest{Name: snsentry.Topic("t")}, q.Name)
+			created <- err
+		}()
+		testcheck.Elapse(time.Second)
+
+		_, err := c.Delete(t.Context(), q.Name)
+		testcheck.Must(t, err)
+		testcheck.Must(t, <-created)
+		if s.describe(q.Topic) == nil {
+			t.Error("the topic was dropped")
+		}
+	})
 }

@@ -13,9 +13,10 @@ func TestSharing(t *testing.T) {
 	guest := func(name, path string) record {
 		return record{Op: opCreate, Name: "sns:topic:" + name, Incarnation: 1, SNS: &snsFacts{Topic: path, Consumer: "sqsgate-sns-" + name}}
 	}
+	remove := func(name string) record { return record{Op: opDelete, Name: name, Incarnation: 1} }
 	s := folded(t, queue("a"), queue("a@x"), queue("ab"), queue("a/b@x"), snsTopicRecord(1))
 	topic := s.queues["a"].Topic
-	for i, r := range []record{guest("v", topic), guest("gone", topic), guest("u", topic), guest("w", topic+"b"), {Op: opDelete, Name: "sns:topic:gone", Incarnation: 1}} {
+	for i, r := range []record{guest("v", topic), guest("gone", topic), guest("u", topic), guest("w", topic+"b"), remove("sns:topic:gone"), remove("ab")} {
 		s.apply(int64(10+i), &r)
 	}
 	restored := folded(t, guest("stale", topic))
