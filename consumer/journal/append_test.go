@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -140,6 +141,45 @@ func TestLargeAppendDoesNotBlockForever(t *testing.T) {
 		err := log.AppendAt(format.Latest, 0, nil, bytes.Repeat([]byte{snapshotVersion}, 5<<20))
 		if took := time.Since(began); !errors.Is(err, ydb.ErrNoResponse) || took != time.Minute {
 			t.Errorf("got %v after %v, want ErrNoResponse after a minute", err, took)
+		}
+	})
+}
+
+// The last append may depend on the lost one, and neither was acknowledged.
+func TestRecoveryEndsAtALostAppend(t *testing.T) {
+	withJournal(t, func(t *testing.T, o journal.Options, control *topicd.Control) {
+		_, log, _ := openRemote(t, o)
+		for offset, lost := range []bool{false, true, false} {
+			mend := control.Intercept(func(p topicd.Passing) topicd.Fault {
+				return topicd.Fault{Drop: lost && p.Direction == topicd.FromClient}
+			})
+			testcheck.Must(t, log.AppendAt(format.Latest, 0, deletion(int64(2*offset)), nil))
+			synctest.Wait()
+			mend()
+		}
+		if end := logEnd(t, o.Topics, o.Path); end != 3 {
+			t.Fatalf("the journal has %d records, want the epoch and two appends", end)
+		}
+
+		if recovery, err := tryOpen(t, o); err != nil || !slices.Equal(recovery.Ops, deletion(0)) {
+			t.Errorf("recovered %+v, %v; want only the first deletion", recovery.Ops, err)
+		}
+	})
+}
+
+// The owner's next event loop must not get an Ack of this Log.
+func TestCloseWaitsForTheLastAck(t *testing.T) {
+	withJournal(t, func(t *testing.T, o journal.Options, _ *topicd.Control) {
+		var reported atomic.Bool
+		o.Acked = func(journal.Ack) {
+			testcheck.Sleep(time.Millisecond)
+			reported.Store(true)
+		}
+
+		_, err := tryOpen(t, o)
+		testcheck.Must(t, err)
+		if !reported.Load() {
+			t.Error("Close returned before the end of the session was reported")
 		}
 	})
 }

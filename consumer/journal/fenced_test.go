@@ -130,6 +130,10 @@ func TestEpochsRiseAfterTheServerForgetsTheProducer(t *testing.T) {
 	withJournal(t, func(t *testing.T, o journal.Options, control *topicd.Control) {
 		appendDelete(t, o, 0)
 		appendDelete(t, o, 2)
+		for range 12 { // The epoch becomes higher than the number of attempts that Open makes.
+			_, err := tryOpen(t, o)
+			testcheck.Must(t, err)
+		}
 		log, _, err := journal.Open(t.Context(), o) // The server forgets only producers with a session.
 		testcheck.Must(t, err)
 		defer log.Close()
@@ -169,6 +173,11 @@ func TestUnreadableJournalIsNotEmpty(t *testing.T) {
 			}
 			shared.Scan.Leave(o.Key)
 			mend()
+
+			synctest.Wait()
+			if n := control.KillSessions(o.Path); n != 0 {
+				t.Errorf("after a failed %s, %d sessions are open, want 0", name, n)
+			}
 		}
 	})
 }

@@ -86,7 +86,10 @@ func TestDecodeOldVersions(t *testing.T) {
 	if err := f.add(&ydb.Message{Offset: 0, Data: old}); err != nil || r.version != withoutIDs || !f.recovery.WithoutIDs || !f.recovery.WithoutDelays {
 		t.Errorf("%v; version %d; without ids: %v", err, r.version, f.recovery.WithoutIDs)
 	}
-	if err := f.add(&ydb.Message{Offset: 1, Data: (&record{typ: typeSnapshot, key: testKey, epoch: 1, lsn: 2, snapshot: 2, chunks: 1, chunkBytes: []byte("s")}).encode()}); err != nil || f.recovery.WithoutIDs || f.recovery.WithoutDelays {
+	if err := f.add(&ydb.Message{Offset: 1, Data: opsRecord(1, 2).encode()}); err != nil || !f.recovery.WithoutIDs || !f.recovery.WithoutDelays {
+		t.Errorf("%v; a current record hides that an earlier one lacks IDs and delays: %+v", err, f.recovery)
+	}
+	if err := f.add(&ydb.Message{Offset: 2, Data: (&record{typ: typeSnapshot, key: testKey, epoch: 1, lsn: 3, snapshot: 3, chunks: 1, chunkBytes: []byte("s")}).encode()}); err != nil || f.recovery.WithoutIDs || f.recovery.WithoutDelays {
 		t.Errorf("%v; behind a snapshot without ids: %v", err, f.recovery.WithoutIDs)
 	}
 }
@@ -191,6 +194,26 @@ func TestFold(t *testing.T) {
 		{
 			name:    "only the end of a snapshot is left",
 			records: []*record{chunk(3, 9, 8, 1, 2, "s"), opsRecord(3, 10, del(2))}, corrupt: true,
+		},
+		{
+			name:    "the records begin again",
+			records: []*record{epoch(1), opsRecord(1, 1, del(1)), epoch(2), opsRecord(2, 1, del(2))}, corrupt: true,
+		},
+		{
+			name:    "an owner wrote behind a successor whose epoch record is trimmed",
+			records: []*record{chunk(3, 9, 9, 0, 1, "s"), opsRecord(2, 10, del(2))}, corrupt: true,
+		},
+		{
+			name:    "a chunk is missing",
+			records: []*record{epoch(1), chunk(1, 1, 1, 0, 3, "a"), chunk(1, 2, 1, 2, 3, "c")}, corrupt: true,
+		},
+		{
+			name:    "a chunk belongs to another snapshot",
+			records: []*record{epoch(1), opsRecord(1, 1, del(1)), chunk(1, 2, 2, 0, 2, "a"), chunk(1, 3, 1, 1, 2, "b")}, corrupt: true,
+		},
+		{
+			name:    "another owner continues a snapshot",
+			records: []*record{epoch(1), chunk(1, 1, 1, 0, 2, "a"), epoch(2), chunk(2, 2, 1, 1, 2, "b")}, corrupt: true,
 		},
 		{
 			name:    "a record of another partition",
