@@ -132,7 +132,7 @@ func TestThrottledGroupFailsOthersOnlyOnce(t *testing.T) {
 
 func TestTraceHeadersCountTowardsTheBytesOfABatch(t *testing.T) {
 	bubble(t, func(t *testing.T, c *scripted) {
-		publishAll(t, c.open(publisher.Options{QueueURL: "q.fifo"}), generate(5, func(int) publisher.Message {
+		publishAll(t, c.open(publisher.Options{QueueURL: "q", MaxInFlight: 1}), generate(5, func(int) publisher.Message {
 			return publisher.Message{Body: "a", TraceHeader: strings.Repeat("x", 64<<10)}
 		}))
 
@@ -153,14 +153,17 @@ func TestGroupSharesBatchesAgainAfterASuccess(t *testing.T) {
 }
 
 func TestWhichMessagesShareABatch(t *testing.T) {
-	for _, test := range []struct{ queue, body, want string }{
-		{"q.fifo", "a\t\r\n1", "a0 | a\t\r\n1 a2"},
-		{"q.fifo", "a\x00", "a0 | a\x00 | a2"},
-		{"q", "a\x00", "a0 | a\x00 a2"},
+	for _, test := range []struct{ queue, body, trace, want string }{
+		{"q.fifo", "a1", strings.Repeat("x", 1024), "a0 | a1 a2"},
+		{"q.fifo", "a\t\r\n1", "", "a0 | a\t\r\n1 a2"},
+		{"q.fifo", "a\x00", "", "a0 | a\x00 | a2"},
+		{"q", "a\x00", "", "a0 | a\x00 a2"},
 	} {
 		bubble(t, func(t *testing.T, c *scripted) {
 			p := c.open(publisher.Options{QueueURL: test.queue, MaxInFlight: 1})
-			publishAll(t, p, slices.Values([]publisher.Message{message("a0"), message(test.body), message("a2")}))
+			second := message(test.body)
+			second.TraceHeader = test.trace
+			publishAll(t, p, slices.Values([]publisher.Message{message("a0"), second, message("a2")}))
 
 			c.expectBatches(test.want)
 		})

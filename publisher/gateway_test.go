@@ -97,6 +97,7 @@ func TestInvalidFIFOMessageIsNotOvertaken(t *testing.T) {
 		"control character": {Body: "\x1b"},
 		"empty attribute":   {Body: "x", Attributes: map[string]types.MessageAttributeValue{"note": emptyValue}},
 		"bad trace header":  {Body: "x", TraceHeader: "\x1b"},
+		"long trace header": {Body: "x", TraceHeader: strings.Repeat("x", 4096)},
 		"U+FFFE":            {Body: "\uFFFE"},
 		"U+FFFF":            {Body: "\uFFFF"},
 		"eleven attributes": {Body: "x", Attributes: eleven},
