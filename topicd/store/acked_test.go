@@ -101,17 +101,32 @@ func whole(t *testing.T, what, log string, files map[string][]byte, acked int64)
 	return false
 }
 
+func newestLog(files map[string][]byte) (log string) {
+	for name := range files {
+		if strings.HasSuffix(name, ".log") && name > log {
+			log = name
+		}
+	}
+	return log
+}
+
+// Pebble alone would take the cut for a torn last write, and open without the acknowledged messages behind it.
+func TestTruncatedLogIsRejected(t *testing.T) {
+	files, acked := killed(t, 4)
+	log := newestLog(files)
+	files[log] = files[log][:len(files[log])/2]
+
+	if !whole(t, "cut", log, files, acked) {
+		t.Error("a store with half of its log opens")
+	}
+}
+
 // If a log is corrupted anywhere, truncated or removed after a kill, the store is rejected or has lost nothing.
 func TestCorruptLogAfterAKill(t *testing.T) {
 	testsize.Long(t)
 	for _, rounds := range []int{1, 40, 400} {
 		files, acked := killed(t, rounds)
-		log := ""
-		for name := range files {
-			if strings.HasSuffix(name, ".log") && name > log {
-				log = name
-			}
-		}
+		log := newestLog(files)
 		if whole(t, "untouched", log, files, acked) {
 			t.Fatal("an untouched store is refused")
 		}
