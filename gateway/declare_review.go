@@ -65,7 +65,7 @@ func (r *declarationReview) plans(ctx context.Context) (plans []*updatePlan) {
 			plans = append(plans, planTopic(ctx, c, &t, stored))
 		}
 		for _, s := range t.Subscriptions {
-			if stored, exists := r.opts.storedSubscription(t.Name, s.Queue); exists {
+			if stored, exists := r.opts.declaredSubscription(&t, s.Queue); exists {
 				plans = append(plans, planSubscription(&s, stored))
 			}
 		}
@@ -120,7 +120,7 @@ func (r *declarationReview) unwritableTargets(ctx context.Context) (warnings []s
 func (r *declarationReview) inheritedScopes() (warnings []string) {
 	for _, t := range r.topics {
 		for _, s := range t.Subscriptions {
-			stored, _ := r.opts.storedSubscription(t.Name, s.Queue)
+			stored, _ := r.opts.declaredSubscription(&t, s.Queue)
 			if s.InheritsBodyScope(stored.Attributes) {
 				warnings = append(warnings, inheritedScopeWarning(stored.Name))
 			}

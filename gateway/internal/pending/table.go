@@ -9,10 +9,11 @@ import (
 	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/sns/declared"
 	"sqsgate/internal/sns/entry"
+	"sqsgate/internal/ydb"
 )
 
 // stuckLimit is how long the declarations may fail without progress before a missing queue or SNS topic is reported as
-// missing. It exceeds the minute after which YDB's quota of schema operations allows the next creation.
+// missing. Outages do not count, and neither does the wait for YDB's quota of schema operations.
 const stuckLimit = 2 * time.Minute
 
 // Queue is a declared queue.
@@ -67,16 +68,31 @@ func New(o Options) *Table {
 		t.entries = append(t.entries, e)
 	}
 	for _, topic := range o.Topics {
-		e := &Entry{table: t, name: entry.Topic(topic.Name)}
-		for _, s := range topic.Subscriptions {
-			e.subscriptions = append(e.subscriptions, entry.SubscriptionNames(topic.Name, s.Queue, o.DefaultConsumer))
-		}
+		e := &Entry{table: t, name: entry.Topic(topic.Name), subscriptions: subscriptionNames(&topic, o.DefaultConsumer)}
 		t.topics[topic.Name] = e
 		t.entries = append(t.entries, e)
 	}
 
 	t.ExpectAll()
 	return t
+}
+
+// subscriptionNames returns the names that each subscription of a topic can have in the catalog. If the topic declares
+// both names of a queue, each stands only for itself.
+func subscriptionNames(topic *declared.Topic, defaultConsumer string) (all [][2]string) {
+	isDeclared := make(map[string]bool, len(topic.Subscriptions))
+	for _, s := range topic.Subscriptions {
+		isDeclared[entry.Subscription(topic.Name, s.Queue)] = true
+	}
+
+	for _, s := range topic.Subscriptions {
+		names := entry.SubscriptionNames(topic.Name, s.Queue, defaultConsumer)
+		if isDeclared[names[1]] {
+			names[1] = names[0]
+		}
+		all = append(all, names)
+	}
+	return all
 }
 
 // Queue returns the entry of a queue, or nil if the queue is not declared.
@@ -119,7 +135,7 @@ func (t *Table) Attempt(apply func() error) error {
 
 	err := apply()
 	if err != nil {
-		t.NoteFailure()
+		t.NoteFailure(err)
 	}
 	return err
 }
@@ -155,11 +171,11 @@ func (t *Table) NoteReached(name string) {
 
 // NoteFailure records that the declarations could not be applied. Complete entries stop being pending, because the
 // attempts may never reach them, and a client that deletes one must see that it is gone.
-func (t *Table) NoteFailure() {
+func (t *Table) NoteFailure(cause error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 
-	outage := t.catalog.Ready() != nil || t.catalog.Writable() != nil
+	outage := t.catalog.Ready() != nil || t.catalog.Writable() != nil || ydb.OverSchemaQuota(cause)
 	if outage || t.stuckSince.IsZero() {
 		t.stuckSince = time.Now()
 	}

@@ -153,3 +153,19 @@ func TestOutageDoesNotCountAsStuck(t *testing.T) {
 		})
 	}
 }
+
+// A queue needs several schema operations, so a spent quota can allow no creation for much longer than the limit.
+func TestSpentSchemaQuotaDoesNotCountAsStuck(t *testing.T) {
+	t.Parallel()
+	file := queuesFile("first", "last")
+	teststack.Run(t, awaiting(file), func(_ *testing.T, s *teststack.Stack) {
+		s.CreateQueue("other", nil)
+		s.Control.SetQuotas(topicd.Quotas{SchemaOperations: []topicd.RateLimit{{Count: 1, Per: 24 * time.Hour}}})
+
+		for end := time.Now().Add(2 * stuckLimit); time.Now().Before(end); {
+			failToDeclare(s, file)
+			testcheck.Elapse(30 * time.Second)
+			getURL(s, "last").want(503, notApplied)
+		}
+	})
+}

@@ -128,3 +128,27 @@ func TestReviewFindsASubscriptionByTheOtherNameOfItsQueue(t *testing.T) {
 		}
 	})
 }
+
+// As one subscription, the second declaration would replace the first one's filter, and its messages would be lost.
+func TestDeclarationsOfBothNamesStayApart(t *testing.T) {
+	t.Parallel()
+	testcheck.InBothOrders(t, []string{"q", longName}, func(t *testing.T, names []string) {
+		filter := func(kind string) teststack.Attributes {
+			return teststack.Attributes{"FilterPolicy": `{"kind":["` + kind + `"]}`, "FilterPolicyScope": "MessageBody", "RawMessageDelivery": "true"}
+		}
+		file := subscribing(names[0], filter("a"))
+		file.Topics[0].Subscriptions = append(file.Topics[0].Subscriptions, declared.Subscription{Queue: names[1], Attributes: filter("b")})
+
+		teststack.Run(t, awaiting(file), func(_ *testing.T, s *teststack.Stack) {
+			s.StoreQueue("q")
+			s.SubscribeRaw(s.CreateSNSTopic("t", nil), names[0])
+			s.WantSNS(s.SNSRequest("Publish", "TopicArn", teststack.TopicARNPrefix+"t", "Message", "early"), "503")
+
+			s.Declare(file)
+			for _, body := range []string{`{"kind":"a"}`, `{"kind":"b"}`} {
+				s.CallSNS("Publish", "TopicArn", teststack.TopicARNPrefix+"t", "Message", body)
+				s.WantDrained("q", body)
+			}
+		})
+	})
+}
