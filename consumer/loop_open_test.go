@@ -18,7 +18,7 @@ import (
 
 // No later append would make the new owner commit, and a child partition would wait for that commit.
 func TestNextOwnerCommitsTheDeletesThatItRecovers(t *testing.T) {
-	bubble(t, 1, func(t *testing.T, s *stack) {
+	bubble(t, 1, func(_ *testing.T, s *stack) {
 		for committed, body := range []string{"a", "b"} {
 			s.write(0, plain(body)...)
 			s.delete(s.standard(), s.want(s.standard(), body)[body])

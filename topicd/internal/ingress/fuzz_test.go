@@ -3,6 +3,7 @@ package ingress
 import (
 	"bytes"
 	"encoding/binary"
+	"errors"
 	"io"
 	"testing"
 
@@ -91,7 +92,7 @@ func FuzzScan(f *testing.F) {
 		for p := make([]byte, 1+int(readSize)); ; {
 			c.clearDebt() // A pause would take real time.
 			n, err := c.Read(p)
-			if err == io.EOF {
+			if errors.Is(err, io.EOF) {
 				break
 			}
 			testcheck.Must(t, err)
