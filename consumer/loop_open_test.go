@@ -44,6 +44,7 @@ func TestEachOwnerRewritesAJournalThatCanExpire(t *testing.T) {
 
 		for range 2 {
 			s.restart()
+			synctest.Wait() // The server may still apply a trim that the previous owner has cancelled.
 			_, end := s.bounds(journalPath(), 0)
 			s.wantCounts(s.standard(), 0, 1, 0)
 
