@@ -77,3 +77,12 @@ func TestPaddedBodyIsNotDecompressed(t *testing.T) {
 		}
 	}
 }
+
+func TestTextWithoutMemoryToKeepItIsStillDelivered(t *testing.T) {
+	p := decodedGzip(gzipOf(t, "text"))
+	p.KeepText(func(int) bool { return false })
+
+	if body, _ := p.decoded.text(); string(body) != "text" {
+		t.Errorf("got the body %q, want the text", body)
+	}
+}

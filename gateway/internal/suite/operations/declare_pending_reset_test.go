@@ -61,6 +61,24 @@ func TestClientsCreateDeclaredEntriesAfterClear(t *testing.T) {
 	})
 }
 
+func TestEntriesArePendingOnceTheirDeclarationFollowsClear(t *testing.T) {
+	t.Parallel()
+	file := queuesFile("first", "refused", "last")
+	teststack.Run(t, awaiting(file), func(t *testing.T, s *teststack.Stack) {
+		s.Declare(file)
+		testcheck.Must(t, s.Server.Clear(t.Context()))
+
+		refuseQueue(s, "refused")
+		failToDeclare(s, file)
+		getURL(s, "last").want(503, notApplied)
+
+		// Only the first attempt after Clear starts afresh.
+		testcheck.Elapse(stuckLimit)
+		failToDeclare(s, file)
+		getURL(s, "last").want(400, missing)
+	})
+}
+
 func TestResetEndsThePollsOfDeclaredQueuesWithoutMessages(t *testing.T) {
 	t.Parallel()
 	teststack.Run(t, awaiting(shopFile()), func(t *testing.T, s *teststack.Stack) {
@@ -136,6 +154,15 @@ func TestNoRequestFindsADeclaredEntryMissingDuringAReset(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestDeletedSNSTopicIsMissingOnceItWasApplied(t *testing.T) {
+	t.Parallel()
+	teststack.Run(t, awaiting(shopFile()), func(_ *testing.T, s *teststack.Stack) {
+		s.Declare(shopFile())
+		s.CallSNS("DeleteTopic", "TopicArn", shopEventsARN)
+		s.WantSNS(publishEvent(s), "404")
+	})
 }
 
 func TestDroppedTopicOfAnAppliedQueueIsMissing(t *testing.T) {
