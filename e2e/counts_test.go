@@ -39,6 +39,7 @@ func countChecks() []countCheck {
 		{row: "SNS message size:", subtest: "publication_size", run: countPublicationBytes},
 		{row: "Message attributes: A message |", subtest: "message_attributes", run: countAttributes},
 		{row: "Message attributes: A message with raw", subtest: "raw_message_attributes", run: countRawAttributes},
+		{row: "Size of a delivery:", reason: "a size that the gRPC library enforces: TestRecordAboveTheRequestLimitIsRejected"},
 		{row: "Subscriptions:", subtest: "subscriptions", run: countSubscriptions, deploy: withoutLimitOnNewIDs},
 		{row: "New producer IDs:", subtest: "new_producer_ids", run: countNewProducerIDs},
 		{row: "limits.delivery_bytes:", reason: budget + "TestStalledQueuesStayWithinTheDeliveryBudget"},
@@ -74,6 +75,8 @@ func countChecks() []countCheck {
 		{row: "Name length:", reason: topicAPI + "TestTopicLimits"},
 		{row: "Path depth:", reason: topicAPI + "TestTopicLimits"},
 		{row: "Headers:", reason: "a size that the gRPC library enforces"},
+		{row: "Size of a request, also after decompression:", reason: topicAPI + "TestRequestSizeLimits"},
+		{row: "Calls without a valid token:", reason: budget + "TestFloodWithoutATokenClosesItsConnection"},
 		{row: "Wrong passwords:", reason: topicAPI + "TestWrongPasswordsAreSlowed"},
 	}
 }
