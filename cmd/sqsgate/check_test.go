@@ -37,9 +37,10 @@ func TestCheckShowsTheMemoryBudgetsInEffect(t *testing.T) {
 	t.Parallel()
 	const budgets = "#   available_memory: %s\n#   body_cache_bytes: %s\n#   limits.deduplication_bytes: %s\n"
 	for flags, want := range map[string]string{
-		"--available-memory=1GiB":                                                             fmt.Sprintf(budgets, "1024MiB", "128MiB", "384MiB"),
-		"--available-memory=1100MiB":                                                          fmt.Sprintf(budgets, "1100MiB", "128MiB", "422MiB"),
-		"--available-memory=1100MiB --ydb=grpc://127.0.0.1:1/local":                           fmt.Sprintf(budgets, "1100MiB", "137MiB", "422MiB"),
+		"--available-memory=1GiB":                                   fmt.Sprintf(budgets, "1024MiB", "128MiB", "384MiB"),
+		"--available-memory=1100MiB":                                fmt.Sprintf(budgets, "1100MiB", "128MiB", "422MiB"),
+		"--available-memory=1100MiB --ydb=grpc://127.0.0.1:1/local": fmt.Sprintf(budgets, "1100MiB", "137MiB", "422MiB"),
+
 		"--available-memory=1GiB --body-cache-bytes=64MiB --limits-deduplication-bytes=20MiB": fmt.Sprintf(budgets, "1024MiB", "64MiB", "20MiB"),
 	} {
 		status, got := command(t, strings.Fields("check --offline "+flags)...)
