@@ -32,6 +32,7 @@ func TestDowngradeIsRejected(t *testing.T) {
 		release011:       "format level",
 		release012:       "format level",
 		release013:       "format level",
+		release014:       "format level",
 		latestRelease:    "format level",
 	} {
 		if r.isTested() && r.level < format.Latest {

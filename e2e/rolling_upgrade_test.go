@@ -31,6 +31,11 @@ func TestRollingUpgrade(t *testing.T) {
 	testRollingUpgrade(t, latestRelease, "format level")
 }
 
+// TestRollingUpgradeFromRelease014 tests a rolling upgrade from release 0.14.
+func TestRollingUpgradeFromRelease014(t *testing.T) {
+	testRollingUpgrade(t, release014, "format level")
+}
+
 // TestRollingUpgradeFromRelease013 tests a rolling upgrade from release 0.13.
 func TestRollingUpgradeFromRelease013(t *testing.T) {
 	testRollingUpgrade(t, release013, "format level")
