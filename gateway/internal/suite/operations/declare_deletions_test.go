@@ -1,0 +1,152 @@
+package operations_test
+
+import (
+	"errors"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
+
+	"sqsgate/gateway"
+	"sqsgate/gateway/internal/teststack"
+	"sqsgate/gateway/sns/declared"
+	"sqsgate/internal/testcheck"
+	"sqsgate/topicd"
+)
+
+// declareAround applies a file, and returns the error. It delays the first call to the topic server that has the method
+// and whose path contains pathPart, and calls meanwhile during that delay.
+func declareAround(s *teststack.Stack, file teststack.Declarations, method, pathPart string, meanwhile func()) error {
+	var delayed atomic.Bool
+	s.Control.Intercept(func(p topicd.Passing) (f topicd.Fault) {
+		if p.Method == method && p.Direction == topicd.FromClient && strings.Contains(p.Path, pathPart) && !delayed.Swap(true) {
+			f.Delay = 4 * time.Second
+		}
+		return f
+	})
+
+	result := make(chan error, 1)
+	go func() { result <- s.TryDeclare(file) }()
+	testcheck.Eventually(s.T, time.Minute, "the call is delayed", delayed.Load)
+	meanwhile()
+	return <-result
+}
+
+// longShopFile adds entries to shopFile whose creation a test can delay: the queue "last" after the other queues, the SNS
+// topic "first" before the other topic, and a subscription before the other one.
+func longShopFile() teststack.Declarations {
+	file := shopFile()
+	file.Queues = append(file.Queues, queuesFile("last").Queues...)
+	file.Topics[0].Subscriptions = append([]declared.Subscription{{Queue: "last"}}, file.Topics[0].Subscriptions...)
+	file.Topics = append([]declared.Topic{{Name: "first"}}, file.Topics...)
+	return file
+}
+
+func TestDeclarationsStartAgainAfterADeletion(t *testing.T) {
+	t.Parallel()
+	deleteQueue := func(name string) func(*teststack.Stack) {
+		return func(s *teststack.Stack) { s.Call("DeleteQueue", object{"QueueUrl": name}) }
+	}
+	deleteTopic := func(s *teststack.Stack) { s.CallSNS("DeleteTopic", "TopicArn", shopEventsARN) }
+
+	for name, tt := range map[string]struct {
+		existing     string // the queue or SNS topic that exists before the declarations
+		method, path string
+		remove       func(*teststack.Stack)
+	}{
+		"new dead-letter queue":      {"other", "CreateTopic", "last", deleteQueue("shop-dead")},
+		"existing dead-letter queue": {"shop-dead", "CreateTopic", "last", deleteQueue("shop-dead")},
+		"source queue":               {"other", "CreateTopic", "last", deleteQueue("shop-jobs")},
+		"subscribed queue":           {"other", "CreateTopic", "first", deleteQueue("shop-jobs")},
+		"new SNS topic":              {"other", "AlterTopic", "shop-events", deleteTopic},
+		"existing SNS topic":         {"shop-events", "AlterTopic", "shop-events", deleteTopic},
+	} {
+		t.Run(name, func(t *testing.T) {
+			file := longShopFile()
+			teststack.Run(t, awaiting(file), func(t *testing.T, s *teststack.Stack) {
+				if tt.existing == "shop-events" {
+					s.Declare(teststack.Declarations{Topics: []declared.Topic{{Name: tt.existing}}})
+				} else {
+					s.StoreQueue(tt.existing)
+				}
+				testcheck.Must(t, declareAround(s, file, tt.method, tt.path, func() { tt.remove(s) }))
+
+				getAttribute(s, "shop-jobs", "All").want(200, "shop-dead")
+				startRequest(s, publishEvent(s)).want(200, "MessageId")
+				startRequest(s, s.SNSRequest("ListSubscriptionsByTopic", "TopicArn", shopEventsARN)).want(200, "shop-jobs")
+			})
+		})
+	}
+}
+
+func TestDeletionDoesNotEndTheDelay(t *testing.T) {
+	t.Parallel()
+	file := longShopFile()
+	teststack.Run(t, awaiting(file), func(t *testing.T, s *teststack.Stack) {
+		create := object{"QueueName": "shop-dead"}
+		testcheck.Must(t, declareAround(s, file, "CreateTopic", "last", func() {
+			s.Call("DeleteQueue", object{"QueueUrl": "shop-dead"})
+			startRequest(s, s.Request("CreateQueue", create)).want(503, notApplied)
+			s.Call("CreateQueue", create)
+		}))
+	})
+}
+
+func TestDeletionHidesNoErrorInTheFile(t *testing.T) {
+	t.Parallel()
+	file := queuesFile("first", "last")
+	file.Queues[1].Attributes = teststack.Attributes{"RedrivePolicy": teststack.RedrivePolicy("misspelled", 1)}
+	teststack.Run(t, awaiting(file), func(t *testing.T, s *teststack.Stack) {
+		err := declareAround(s, file, "CreateTopic", "last", func() { s.Call("DeleteQueue", object{"QueueUrl": "first"}) })
+		if wrong, ok := errors.AsType[*gateway.DeclarationError](err); !ok || wrong.Queue != "last" {
+			t.Errorf("got %v, want an error in the declaration of the last queue", err)
+		}
+	})
+}
+
+func TestRepeatedDeletionsEndTheAttempt(t *testing.T) {
+	t.Parallel()
+	file := queuesFile("first", "last")
+	teststack.Run(t, awaiting(file), func(t *testing.T, s *teststack.Stack) {
+		s.Control.Intercept(func(p topicd.Passing) (f topicd.Fault) {
+			if p.Direction == topicd.FromClient && p.Path == "/local/last" {
+				f.Delay = time.Second
+			}
+			return f
+		})
+
+		result := make(chan error, 1)
+		go func() { result <- s.TryDeclare(file) }()
+		for end := time.Now().Add(30 * time.Second); len(result) == 0 && time.Now().Before(end); {
+			_, _ = s.Catalog.Delete(t.Context(), "first") // It may be missing.
+			testcheck.Sleep(300 * time.Millisecond)
+		}
+
+		err := <-result
+		if _, blamesFile := errors.AsType[*gateway.DeclarationError](err); err == nil || blamesFile {
+			t.Errorf("got %v, want an error that asks for another attempt", err)
+		}
+	})
+}
+
+func TestDeniedPeriodUndoesNoDeletion(t *testing.T) {
+	t.Parallel()
+	file := withPeriodFirst("q", fortnight)
+	file.Topics = []declared.Topic{{Name: "late"}}
+	teststack.Run(t, awaiting(file), func(t *testing.T, s *teststack.Stack) {
+		s.CreateYDBTopic("/local/q", 1, teststack.DefaultConsumer)
+		s.Control.Intercept(func(p topicd.Passing) (f topicd.Fault) {
+			if p.Direction == topicd.FromClient && p.Method == "AlterTopic" && p.Path == "/local/q" {
+				f.Status = Ydb.StatusIds_UNAUTHORIZED
+			}
+			return f
+		})
+
+		err := declareAround(s, file, "CreateTopic", "late", func() { s.Call("DeleteQueue", object{"QueueUrl": "jobs"}) })
+		if _, exists := s.Catalog.Look("jobs"); exists || !errors.Is(err, gateway.ErrPeriodDenied) {
+			t.Errorf("got %v, and the deleted queue exists: %v; want ErrPeriodDenied, and no queue", err, exists)
+		}
+	})
+}
