@@ -9,6 +9,7 @@ import (
 	"sqsgate/gateway/api"
 	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/internal/broker"
+	"sqsgate/gateway/internal/pending"
 	"sqsgate/gateway/internal/policy"
 	"sqsgate/gateway/sns"
 	"sqsgate/gateway/sns/declared"
@@ -64,8 +65,10 @@ func (r *declarationReview) plans(ctx context.Context) (plans []*updatePlan) {
 		if stored, _, exists := c.SNS().Look(entry.Topic(t.Name)); exists {
 			plans = append(plans, planTopic(ctx, c, &t, stored))
 		}
-		for _, s := range t.Subscriptions {
-			if stored, exists := r.opts.declaredSubscription(&t, s.Queue); exists {
+
+		names := pending.SubscriptionNames(&t, r.opts.DefaultConsumer)
+		for i, s := range t.Subscriptions {
+			if stored, exists := r.opts.storedSubscription(names[i]); exists {
 				plans = append(plans, planSubscription(&s, stored))
 			}
 		}
@@ -119,8 +122,9 @@ func (r *declarationReview) unwritableTargets(ctx context.Context) (warnings []s
 // body because of the stored one. On a new server, the same declaration would filter on the message attributes.
 func (r *declarationReview) inheritedScopes() (warnings []string) {
 	for _, t := range r.topics {
-		for _, s := range t.Subscriptions {
-			stored, _ := r.opts.declaredSubscription(&t, s.Queue)
+		names := pending.SubscriptionNames(&t, r.opts.DefaultConsumer)
+		for i, s := range t.Subscriptions {
+			stored, _ := r.opts.storedSubscription(names[i])
 			if s.InheritsBodyScope(stored.Attributes) {
 				warnings = append(warnings, inheritedScopeWarning(stored.Name))
 			}

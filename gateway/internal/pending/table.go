@@ -68,7 +68,7 @@ func New(o Options) *Table {
 		t.entries = append(t.entries, e)
 	}
 	for _, topic := range o.Topics {
-		e := &Entry{table: t, name: entry.Topic(topic.Name), subscriptions: subscriptionNames(&topic, o.DefaultConsumer)}
+		e := &Entry{table: t, name: entry.Topic(topic.Name), subscriptions: SubscriptionNames(&topic, o.DefaultConsumer)}
 		t.topics[topic.Name] = e
 		t.entries = append(t.entries, e)
 	}
@@ -77,9 +77,10 @@ func New(o Options) *Table {
 	return t
 }
 
-// subscriptionNames returns the names that each subscription of a topic can have in the catalog. If the topic declares
-// both names of a queue, each stands only for itself.
-func subscriptionNames(topic *declared.Topic, defaultConsumer string) (all [][2]string) {
+// SubscriptionNames returns the names that each subscription of a topic can have in the catalog, in the order of
+// topic.Subscriptions. If the topic declares both names of a queue, each stands only for itself, so that neither
+// subscription replaces the filter of the other.
+func SubscriptionNames(topic *declared.Topic, defaultConsumer string) (all [][2]string) {
 	isDeclared := make(map[string]bool, len(topic.Subscriptions))
 	for _, s := range topic.Subscriptions {
 		isDeclared[entry.Subscription(topic.Name, s.Queue)] = true
