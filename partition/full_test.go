@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -25,6 +26,7 @@ type crowd struct {
 	running sync.WaitGroup
 	// busy and neighbor are groups of partition 0, and elsewhere is one of partition 1.
 	busy, neighbor, elsewhere string
+	messages                  atomic.Int32 // counts the messages of all calls
 }
 
 // withCrowd runs test on two partitions that enforce their write speed. Afterwards, nothing may count as waiting.
@@ -49,10 +51,22 @@ func withCrowd(t *testing.T, isFIFO bool, opts Options, test func(*crowd)) {
 	})
 }
 
+// newMessage returns a message that is written in a request of its own, because no other message has its codec.
+//
+// The server lets a request overdraw the quota, and delays the next one instead. The rate that the pool measures therefore
+// dips if a small request follows a large one, and the pool then rejects the last waiting calls. How messages are
+// combined into requests depends on the order of goroutines, but requests of equal size always give the same rate.
+func (c *crowd) newMessage(group string) Message {
+	const firstCustomCodec = 11000
+	m := message(group, strings.Repeat("x", sizeUnit-messageOverhead))
+	m.Record.Codec = firstCustomCodec + c.messages.Add(1)
+	return m
+}
+
 func (c *crowd) write(opts WriteOptions, groups ...string) []Result {
 	var batch []Message
 	for _, group := range groups {
-		batch = append(batch, message(group, strings.Repeat("x", sizeUnit-messageOverhead)))
+		batch = append(batch, c.newMessage(group))
 	}
 
 	ctx, cancel := context.WithTimeout(c.t.Context(), requestTimeout)
@@ -241,16 +255,18 @@ func TestFullPartitionInAnOutageIsNotThrottled(t *testing.T) {
 	})
 }
 
-// wantAdmitted starts a call, which must wait instead of being rejected. It ignores the result, because the measured
-// rate depends on the order of the producers' requests, and a dip rejects the last waiting calls.
+// wantAdmitted starts a call, which must wait instead of being rejected, and must succeed later.
 func (c *crowd) wantAdmitted(groups ...string) {
 	c.t.Helper()
-	result := make(chan error, 1)
-	c.running.Go(func() { result <- c.write(WriteOptions{Whole: true}, groups...)[0].Err })
+	var returned atomic.Bool
+	c.running.Go(func() {
+		c.want(nil, groups...)
+		returned.Store(true)
+	})
 	synctest.Wait()
 
-	if len(result) > 0 {
-		c.t.Errorf("%v got %v, want the call to wait", groups, <-result)
+	if returned.Load() {
+		c.t.Errorf("the call of %v has returned, want it to wait", groups)
 	}
 }
 
