@@ -28,41 +28,97 @@ var (
 
 // TestGettingStarted runs the commands of docs/getting-started.md, docs/queues.md and the README's example, and
 // checks the output that their "# prints:" comments promise. It always runs them with the stand-in
-// in testdata/aws, and also with the AWS CLI if that is installed.
+// in testdata/aws, and also with the AWS CLI if that is installed. The stand-in lacks the commands of docs/sns.md.
 func TestGettingStarted(t *testing.T) {
 	t.Parallel()
-	clients := map[string]string{"stand-in": filepath.Join(t.TempDir(), "aws")}
-	buildStandIn(t, clients["stand-in"])
-	if cli, err := exec.LookPath("aws"); err == nil {
-		clients["cli"] = cli
-	}
 	sqsload := buildTool(t, "sqsload")
-	for name, aws := range clients {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			user := newTerminal(t, aws)
-			user.install("sqsload", sqsload, "--duration=1s", "--warmup=0s") // The page's load lasts too long for a test.
-			// The second page continues in the terminal of the first.
-			user.follow(append(codeBlocks(t, "../docs/getting-started.md"), codeBlocks(t, "../docs/queues.md")...))
-			if user.checked == 0 {
-				t.Error("the page promises no output")
-			}
 
-			user = newTerminal(t, aws)
-			user.serve("sqsgate serve")
-			for _, block := range codeBlocks(t, "../README.md") {
-				switch {
-				case strings.Contains(block.text, pipelineCommand):
-					user.runPipeline(block.text)
-				case strings.Contains(block.text, "aws --endpoint-url"):
-					user.run(block.text)
-				}
-			}
-			if user.checked == 0 {
-				t.Error("the README has no example that promises output")
-			}
+	t.Run("stand-in", func(t *testing.T) {
+		t.Parallel()
+		standIn := filepath.Join(t.TempDir(), "aws")
+		buildStandIn(t, standIn)
+
+		followTutorial(t, standIn, sqsload)
+		followReadme(t, standIn)
+	})
+
+	t.Run("cli", func(t *testing.T) {
+		t.Parallel()
+		cli, err := exec.LookPath("aws")
+		if err != nil {
+			t.Skip("the AWS CLI is not installed")
+		}
+
+		t.Run("tutorial", func(t *testing.T) {
+			skipUnlessCLIHas(t, cli, "sqs start-message-move-task")
+			followTutorial(t, cli, sqsload)
 		})
+		t.Run("README", func(t *testing.T) { followReadme(t, cli) })
+		t.Run("SNS", func(t *testing.T) { followSNSPage(t, cli) })
+	})
+}
+
+func followTutorial(t *testing.T, aws, sqsload string) {
+	user := newTerminal(t, aws)
+	user.install("sqsload", sqsload, "--duration=1s", "--warmup=0s") // The page's load lasts too long for a test.
+
+	// The second page continues in the terminal of the first.
+	user.follow(append(codeBlocks(t, "../docs/getting-started.md"), codeBlocks(t, "../docs/queues.md")...))
+	if user.checked == 0 {
+		t.Error("the page promises no output")
 	}
+}
+
+func followReadme(t *testing.T, aws string) {
+	user := newTerminal(t, aws)
+	user.serve("sqsgate serve")
+
+	for _, block := range codeBlocks(t, "../README.md") {
+		switch {
+		case strings.Contains(block.text, pipelineCommand):
+			user.runPipeline(block.text)
+		case strings.Contains(block.text, "aws --endpoint-url"):
+			user.run(block.text)
+		}
+	}
+	if user.checked == 0 {
+		t.Error("the README has no example that promises output")
+	}
+}
+
+// followSNSPage runs the commands of docs/sns.md as one script, because later blocks use the variables of earlier ones.
+func followSNSPage(t *testing.T, aws string) {
+	tutorial := codeBlocks(t, "../docs/getting-started.md")
+	script := tutorial[slices.IndexFunc(tutorial, pageBlock.isSetup)].text
+	script += "sqs create-queue --queue-name orders/updates\n" // The page assumes that this YDB topic exists.
+
+	for _, block := range codeBlocks(t, "../docs/sns.md") {
+		if block.language == "sh" || block.language == "console" {
+			script += strings.TrimPrefix(block.text, "$ ")
+		}
+	}
+
+	user := newTerminal(t, aws)
+	user.serve("sqsgate serve")
+	user.run(script)
+	if user.checked == 0 {
+		t.Error("the page promises no output")
+	}
+}
+
+// skipUnlessCLIHas skips the test if an AWS CLI is too old for a command. It sends no request.
+func skipUnlessCLIHas(t *testing.T, cli, command string) {
+	t.Helper()
+	script := newTerminal(t, cli).prelude + "aws " + command + " --generate-cli-skeleton"
+	out, err := exec.CommandContext(t.Context(), "bash", "-c", script).CombinedOutput()
+	if err == nil {
+		return
+	}
+
+	if !strings.Contains(strings.ToLower(string(out)), "invalid choice") {
+		t.Fatalf("checking for the command %q: %v\n%s", command, err, out)
+	}
+	t.Skipf("%s is too old for the command %q", cli, command)
 }
 
 // buildStandIn builds the stand-in for the AWS CLI as the program at path.
@@ -74,6 +130,9 @@ func buildStandIn(t *testing.T, path string) {
 }
 
 type pageBlock struct{ language, text string }
+
+// isSetup reports whether the block defines variables and functions for the blocks that follow.
+func (b pageBlock) isSetup() bool { return strings.HasPrefix(b.text, "export ") }
 
 func codeBlocks(t *testing.T, page string) []pageBlock {
 	t.Helper()
@@ -149,7 +208,7 @@ func (u *terminal) follow(blocks []pageBlock) {
 			u.t.Fatalf("cannot run a block of %s", block.language)
 		case strings.HasPrefix(block.text, "sqsgate serve"):
 			u.serve(strings.TrimSpace(block.text))
-		case strings.HasPrefix(block.text, "export "):
+		case block.isSetup():
 			setup += block.text
 		default:
 			u.run(setup + block.text)
