@@ -92,6 +92,13 @@ func startDeployment(t testing.TB, d *Deployment) *Deployment {
 	if d.topics == nil {
 		d.topics = profileFlags()
 	}
+	d.attach(t)
+	d.Start()
+	return d
+}
+
+// attach gives the deployment a data directory, and makes it end with the test. It starts no process.
+func (d *Deployment) attach(t testing.TB) {
 	d.t, d.dataDir = t, filepath.Join(t.TempDir(), "data")
 	t.Cleanup(func() {
 		d.Kill()
@@ -103,8 +110,6 @@ func startDeployment(t testing.TB, d *Deployment) *Deployment {
 			}
 		}
 	})
-	d.Start()
-	return d
 }
 
 // Start starts the stopped processes on the same data. A topicd that was killed under a running gateway

@@ -1,0 +1,47 @@
+"""Runs the jobs of one queue. Start it with: python3 worker.py QUEUE"""
+
+import logging
+import sys
+import time
+
+from connection import sqs
+
+
+class JobError(Exception):
+    """The job has failed, and should be tried again."""
+
+
+def run(job: str, attempt: int) -> None:
+    print("started", job, flush=True)
+    time.sleep(0.03)  # stands for the work
+
+    if job.endswith("poison") or (job.endswith("flaky") and attempt == 1):
+        raise JobError(job)
+
+    print("done", job, flush=True)
+
+
+def work(queue_name: str) -> None:
+    queue = sqs.get_queue_by_name(QueueName=queue_name)
+
+    while True:
+        messages = queue.receive_messages(
+            AttributeNames=["ApproximateReceiveCount"],
+            MaxNumberOfMessages=10,
+            WaitTimeSeconds=20,
+        )
+
+        for message in messages:
+            attempt = int(message.attributes["ApproximateReceiveCount"])
+            try:
+                run(message.body, attempt)
+            except JobError:
+                # The queue's redrive policy limits the attempts.
+                logging.exception("attempt %d has failed", attempt)
+                message.change_visibility(VisibilityTimeout=1)
+            else:
+                message.delete()
+
+
+if __name__ == "__main__":
+    work(sys.argv[1])
