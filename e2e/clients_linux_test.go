@@ -36,8 +36,7 @@ var realClients = []realClient{
 		packages: "python3-celery python3-boto3 python3-pycurl",
 		probe:    []string{debianPython, "-c", "import celery, boto3, pycurl"},
 		sender:   []string{debianPython, "send.py"},
-		// Several worker processes could start the jobs of a FIFO group in any order.
-		workers: [][]string{{debianPython, "-m", "celery", "--app", "tasks", "worker", "--queues", "jobs,jobs.fifo", "--concurrency", "1"}},
+		workers:  [][]string{{debianPython, "-m", "celery", "--app", "tasks", "worker", "--queues", "jobs,jobs.fifo", "--concurrency", "1"}},
 	},
 	{
 		name: "symfony",

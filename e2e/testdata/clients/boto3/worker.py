@@ -3,6 +3,7 @@
 import logging
 import sys
 import time
+from typing import Any
 
 from connection import sqs
 
@@ -21,26 +22,38 @@ def run(job: str, attempt: int) -> None:
     print("done", job, flush=True)
 
 
+def handle(message: Any) -> bool:
+    """Runs a message's job, and reports whether it has succeeded."""
+    attempt = int(message.attributes["ApproximateReceiveCount"])
+    try:
+        run(message.body, attempt)
+    except JobError:
+        logging.exception("attempt %d has failed", attempt)
+        return False
+
+    return True
+
+
 def work(queue_name: str) -> None:
     queue = sqs.get_queue_by_name(QueueName=queue_name)
 
     while True:
         messages = queue.receive_messages(
-            AttributeNames=["ApproximateReceiveCount"],
+            AttributeNames=["ApproximateReceiveCount", "MessageGroupId"],
             MaxNumberOfMessages=10,
             WaitTimeSeconds=20,
         )
 
+        # The later messages of a group must not overtake one that has failed.
+        failed_groups = set()
         for message in messages:
-            attempt = int(message.attributes["ApproximateReceiveCount"])
-            try:
-                run(message.body, attempt)
-            except JobError:
-                # The queue's redrive policy limits the attempts.
-                logging.exception("attempt %d has failed", attempt)
-                message.change_visibility(VisibilityTimeout=1)
-            else:
+            group = message.attributes.get("MessageGroupId", message.message_id)
+            if group not in failed_groups and handle(message):
                 message.delete()
+            else:
+                # Retry in a second. The queue's redrive policy limits the attempts.
+                failed_groups.add(group)
+                message.change_visibility(VisibilityTimeout=1)
 
 
 if __name__ == "__main__":

@@ -1,6 +1,9 @@
 """A Celery application for the sqsgate server at SQS_ADDRESS, such as 127.0.0.1:9324.
 
-Start its worker with: python3 -m celery --app tasks worker --queues jobs,jobs.fifo
+Start its worker with one process, because several would run the jobs of a FIFO message
+group at the same time:
+
+    python3 -m celery --app tasks worker --queues jobs,jobs.fifo --concurrency 1
 """
 
 import os
