@@ -2,6 +2,7 @@ package operations_test
 
 import (
 	"errors"
+	"fmt"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -10,6 +11,7 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 
 	"sqsgate/gateway"
+	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/internal/teststack"
 	"sqsgate/gateway/sns/declared"
 	"sqsgate/internal/testcheck"
@@ -106,9 +108,8 @@ func TestDeletionHidesNoErrorInTheFile(t *testing.T) {
 	})
 }
 
-func TestRepeatedDeletionsEndTheAttempt(t *testing.T) {
-	t.Parallel()
-	file := queuesFile("first", "last")
+// declareBesideDeletions applies a file with the queues "first" and "last", while a client keeps deleting "first".
+func declareBesideDeletions(t *testing.T, file teststack.Declarations) (err error) {
 	teststack.Run(t, awaiting(file), func(t *testing.T, s *teststack.Stack) {
 		s.Control.Intercept(func(p topicd.Passing) (f topicd.Fault) {
 			if p.Direction == topicd.FromClient && p.Path == "/local/last" {
@@ -123,10 +124,41 @@ func TestRepeatedDeletionsEndTheAttempt(t *testing.T) {
 			_, _ = s.Catalog.Delete(t.Context(), "first") // It may be missing.
 			testcheck.Sleep(300 * time.Millisecond)
 		}
+		err = <-result
+	})
+	return err
+}
 
-		err := <-result
-		if _, blamesFile := errors.AsType[*gateway.DeclarationError](err); err == nil || blamesFile {
-			t.Errorf("got %v, want an error that asks for another attempt", err)
+func TestRepeatedDeletionsEndTheAttempt(t *testing.T) {
+	t.Parallel()
+	err := declareBesideDeletions(t, queuesFile("first", "last"))
+
+	if _, blamesFile := errors.AsType[*gateway.DeclarationError](err); blamesFile || !errors.Is(err, catalog.ErrNotFound) {
+		t.Errorf("got %v, want a missing queue, which asks for another attempt", err)
+	}
+}
+
+func TestRepeatedDeletionsOfADeadLetterQueueDoNotBlameTheFile(t *testing.T) {
+	t.Parallel()
+	file := queuesFile("source", "first", "last")
+	file.Queues[0].Attributes = teststack.Attributes{"RedrivePolicy": teststack.RedrivePolicy("first", 1)}
+	err := declareBesideDeletions(t, file)
+
+	const want = "queue first keeps being deleted"
+	if _, blamesFile := errors.AsType[*gateway.DeclarationError](err); blamesFile || !strings.Contains(fmt.Sprint(err), want) {
+		t.Errorf("got %v, want %q and no DeclarationError", err, want)
+	}
+}
+
+func TestSuccessUndoesNoDeletion(t *testing.T) {
+	t.Parallel()
+	file := queuesFile("jobs")
+	file.Topics = []declared.Topic{{Name: "late"}}
+	teststack.Run(t, awaiting(file), func(t *testing.T, s *teststack.Stack) {
+		testcheck.Must(t, declareAround(s, file, "CreateTopic", "late", func() { s.Call("DeleteQueue", object{"QueueUrl": "jobs"}) }))
+
+		if _, exists := s.Catalog.Look("jobs"); exists {
+			t.Error("the deleted queue exists, want it to stay deleted")
 		}
 	})
 }
