@@ -173,7 +173,7 @@ func (c *clientCluster) startTogether(app *clientApp) {
 
 // awaitRequests waits until the gateway has opened its ports, and has at least count requests in flight.
 func (c *clientCluster) awaitRequests(app *clientApp, count int) {
-	app.await(fmt.Sprintf("the gateway has %d requests in flight", count), func() bool {
+	app.await(fmt.Sprintf("the gateway has at least %d requests in flight", count), func() bool {
 		inFlight, err := requestsInFlight(c.admin)
 		return err == nil && inFlight >= count
 	})

@@ -12,4 +12,7 @@
 //
 // A mixedLoad writes to one topic through both APIs and checks what each side reads against a ledger. The
 // test binary runs as a worker process when SQSGATE_E2E_WORKER is set to a queue URL.
+//
+// A clientApp runs one of the Python and PHP applications in testdata/clients, and keeps the record of its jobs. These
+// tests exist only on Linux.
 package e2e
