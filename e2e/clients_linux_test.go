@@ -203,7 +203,7 @@ func (c *clientCluster) retryAndDeadLetter(app *clientApp) {
 	app.submit(app.ordinaryJobs(5)...)
 	app.finishJobs("the retries")
 
-	dead := declaredQueue(c.t, c.Deployment, "dead")
+	dead := existingQueue(c.t, c.Deployment, "dead")
 	app.await("the dead-letter queue has "+poison.name, func() bool {
 		letters := dead.Receive(1, 1)
 		return len(letters) > 0 && carriesJob(aws.ToString(letters[0].Body), poison)
@@ -231,7 +231,7 @@ func (c *clientCluster) splitWithBacklog(app *clientApp) {
 	app.submit(app.orderedJobs(15)...)
 	app.awaitConfirmations()
 
-	q := declaredQueue(c.t, c.Deployment, "jobs.fifo")
+	q := existingQueue(c.t, c.Deployment, "jobs.fifo")
 	_, err := q.SetQueueAttributes(c.t.Context(), &sqs.SetQueueAttributesInput{QueueUrl: q.URL, Attributes: attributes{"YdbMinActivePartitions": "4"}})
 	testcheck.Must(c.t, err)
 	db := c.YDB(c.t)
@@ -278,14 +278,9 @@ func resetUnderWorkers(t *testing.T, client realClient) {
 	}
 }
 
-func declaredQueue(t *testing.T, d *Deployment, name string) *Queue {
-	t.Helper()
-	return &Queue{Actions: d.Actions(t, jsonProtocol), t: t, URL: new(d.Endpoint() + "/000000000000/" + name)}
-}
-
 func awaitEmptyQueues(d *Deployment, app *clientApp) {
 	for _, name := range []string{"jobs", "jobs.fifo"} {
-		q := declaredQueue(app.t, d, name)
+		q := existingQueue(app.t, d, name)
 		app.await("the queue "+name+" is empty", func() bool { return isEmpty(q) })
 	}
 }

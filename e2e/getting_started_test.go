@@ -10,7 +10,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 )
@@ -243,10 +242,7 @@ func (u *terminal) run(script string) {
 	admin := "export SQSGATE_ADMIN=http://" + u.server.addr.Admin + "\n"
 	addresses := strings.NewReplacer(manualAddress, u.server.addr.SQS, manualAdminAddress, u.server.addr.Admin)
 	cmd := exec.CommandContext(ctx, "bash", "-c", u.prelude+admin+addresses.Replace(script))
-	// A script can start a server of its own, so a timeout kills its process group.
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
-	cmd.WaitDelay = stopTimeout
+	killGroupOnCancel(cmd) // A script can start a server of its own.
 	cmd.Stderr = &u.log
 	out, err := cmd.Output()
 	if err != nil {

@@ -49,6 +49,17 @@ func tiedCommand(ctx context.Context, name string, args ...string) *exec.Cmd {
 	return cmd
 }
 
+// killGroupOnCancel gives a command a process group, so that the end of its context also kills its children.
+func killGroupOnCancel(cmd *exec.Cmd) {
+	if cmd.SysProcAttr == nil {
+		cmd.SysProcAttr = new(syscall.SysProcAttr)
+	}
+
+	cmd.SysProcAttr.Setpgid = true
+	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
+	cmd.WaitDelay = stopTimeout
+}
+
 // launch starts sqsgate with args and waits until it is ready.
 func launch(t testing.TB, name string, log *tail, args ...string) *proc {
 	t.Helper()

@@ -8,8 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
-
 	"sqsgate/gateway"
 	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/internal/teststack"
@@ -169,12 +167,7 @@ func TestDeniedPeriodUndoesNoDeletion(t *testing.T) {
 	file.Topics = []declared.Topic{{Name: "late"}}
 	teststack.Run(t, awaiting(file), func(t *testing.T, s *teststack.Stack) {
 		s.CreateYDBTopic("/local/q", 1, teststack.DefaultConsumer)
-		s.Control.Intercept(func(p topicd.Passing) (f topicd.Fault) {
-			if p.Direction == topicd.FromClient && p.Method == "AlterTopic" && p.Path == "/local/q" {
-				f.Status = Ydb.StatusIds_UNAUTHORIZED
-			}
-			return f
-		})
+		denyAltering(s, "/local/q")
 
 		err := declareAround(s, file, "CreateTopic", "late", func() { s.Call("DeleteQueue", object{"QueueUrl": "jobs"}) })
 		if _, exists := s.Catalog.Look("jobs"); exists || !errors.Is(err, gateway.ErrPeriodDenied) {
