@@ -33,6 +33,7 @@ func TestDowngradeIsRejected(t *testing.T) {
 		release012:       "format level",
 		release013:       "format level",
 		release014:       "format level",
+		release015:       "format level",
 		latestRelease:    "format level",
 	} {
 		if r.isTested() && r.level < format.Latest {

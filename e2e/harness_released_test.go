@@ -22,7 +22,8 @@ type release struct {
 
 // This version must replace the gateways of these releases one at a time.
 var (
-	latestRelease    = release{"68e0af75", format.Bounds}
+	latestRelease    = release{"ba8237ec", format.Bounds}
+	release015       = release{"68e0af75", format.Bounds} // the eighth with protocol 8
 	release014       = release{"99b5e7fd", format.Bounds} // the seventh with protocol 8
 	release013       = release{"8dba1fa1", format.Bounds} // the sixth with protocol 8
 	release012       = release{"cac85294", format.Bounds} // the fifth with protocol 8

@@ -31,6 +31,11 @@ func TestRollingUpgrade(t *testing.T) {
 	testRollingUpgrade(t, latestRelease, "format level")
 }
 
+// TestRollingUpgradeFromRelease015 tests a rolling upgrade from release 0.15.
+func TestRollingUpgradeFromRelease015(t *testing.T) {
+	testRollingUpgrade(t, release015, "format level")
+}
+
 // TestRollingUpgradeFromRelease014 tests a rolling upgrade from release 0.14.
 func TestRollingUpgradeFromRelease014(t *testing.T) {
 	testRollingUpgrade(t, release014, "format level")
