@@ -16,9 +16,9 @@ import (
 	"sqsgate/topicd"
 )
 
-// declareAround applies a file, and returns the error. It delays the first call to the topic server that has the method
-// and whose path contains pathPart, and calls meanwhile during that delay.
-func declareAround(s *teststack.Stack, file teststack.Declarations, method, pathPart string, meanwhile func()) error {
+// delayNextCall delays the next call to the topic server that has the method and whose path contains pathPart. The
+// function awaitCall returns once that delay has begun.
+func delayNextCall(s *teststack.Stack, method, pathPart string) (awaitCall func()) {
 	var delayed atomic.Bool
 	s.Control.Intercept(func(p topicd.Passing) (f topicd.Fault) {
 		if p.Method == method && p.Direction == topicd.FromClient && strings.Contains(p.Path, pathPart) && !delayed.Swap(true) {
@@ -27,9 +27,17 @@ func declareAround(s *teststack.Stack, file teststack.Declarations, method, path
 		return f
 	})
 
+	return func() { testcheck.Eventually(s.T, time.Minute, "the call for "+pathPart+" is delayed", delayed.Load) }
+}
+
+// declareAround applies a file, and returns the error. It delays one call with delayNextCall, and calls meanwhile during
+// that delay.
+func declareAround(s *teststack.Stack, file teststack.Declarations, method, pathPart string, meanwhile func()) error {
+	awaitCall := delayNextCall(s, method, pathPart)
 	result := make(chan error, 1)
 	go func() { result <- s.TryDeclare(file) }()
-	testcheck.Eventually(s.T, time.Minute, "the call is delayed", delayed.Load)
+
+	awaitCall()
 	meanwhile()
 	return <-result
 }
@@ -79,6 +87,49 @@ func TestDeclarationsStartAgainAfterADeletion(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestDeclarationsStartAgainAfterAQueueIsReplaced(t *testing.T) {
+	t.Parallel()
+	const (
+		allowAll = `{"redrivePermission":"allowAll"}`
+		denyAll  = `{"redrivePermission":"denyAll"}`
+	)
+	file := queuesFile("source", "dead", "last")
+	file.Queues[0].Attributes = teststack.Attributes{"RedrivePolicy": teststack.RedrivePolicy("dead", 1)}
+	file.Queues[1].Attributes = teststack.Attributes{"RedriveAllowPolicy": allowAll}
+
+	withTwoGateways(t, awaiting(file), func(s, other *teststack.Stack) {
+		// The other gateway has no declarations, so it lets a client create a queue that rejects the source queue.
+		err := declareAround(s, file, "CreateTopic", "last", func() {
+			other.Call("DeleteQueue", object{"QueueUrl": "dead"})
+			other.CreateQueue("dead", object{"RedriveAllowPolicy": denyAll})
+		})
+		testcheck.Must(s.T, err)
+
+		getAttribute(s, "dead", "RedriveAllowPolicy").want(200, "allowAll")
+		getAttribute(s, "source", "RedrivePolicy").want(200, teststack.QueueARNPrefix+"dead")
+	})
+}
+
+func TestDeclarationsStartAgainForEachDeletedQueue(t *testing.T) {
+	t.Parallel()
+	file := queuesFile("first", "second", "last")
+	teststack.Run(t, awaiting(file), func(t *testing.T, s *teststack.Stack) {
+		err := declareAround(s, file, "CreateTopic", "last", func() {
+			s.Call("DeleteQueue", object{"QueueUrl": "second"})
+
+			// When the declarations create the second queue again, they have already found the first one again.
+			awaitCall := delayNextCall(s, "CreateTopic", "second")
+			awaitCall()
+			s.Call("DeleteQueue", object{"QueueUrl": "first"})
+		})
+		testcheck.Must(t, err)
+
+		for _, queue := range file.Queues {
+			getURL(s, queue.Name).want(200, queue.Name)
+		}
+	})
 }
 
 func TestDeletionDoesNotEndTheDelay(t *testing.T) {

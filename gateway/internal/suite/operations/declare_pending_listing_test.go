@@ -30,6 +30,19 @@ func TestOnlyAListingOfTheWholeNameWaits(t *testing.T) {
 	})
 }
 
+func TestListingDoesNotWaitForTheRedrivePolicy(t *testing.T) {
+	t.Parallel()
+	teststack.Run(t, awaiting(shopFile()), func(_ *testing.T, s *teststack.Stack) {
+		listing := startRequest(s, listQueuesRequest(s, "shop-jobs"))
+		testcheck.Elapse(time.Second)
+		s.StoreQueue("shop-jobs")
+		listing.want(503, notApplied).after(time.Second)
+
+		startRequest(s, listQueuesRequest(s, "shop-jobs")).want(200, "shop-jobs").after(0)
+		getAttribute(s, "shop-jobs", "RedrivePolicy").want(503, notApplied)
+	})
+}
+
 func TestListingHidesAPendingQueueFromCallersWhoMayNotListIt(t *testing.T) {
 	t.Parallel()
 	teststack.Run(t, teststack.WithPolicies(t, "enforce", announce(queuesFile("shop-jobs", "secret"))), func(_ *testing.T, s *teststack.Stack) {

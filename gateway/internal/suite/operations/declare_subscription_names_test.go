@@ -129,6 +129,41 @@ func TestReviewFindsASubscriptionByTheOtherNameOfItsQueue(t *testing.T) {
 	})
 }
 
+func TestReviewComparesEachSubscriptionWithItsOwnStoredState(t *testing.T) {
+	t.Parallel()
+	const (
+		flatFilter   = `{"status":["paid"]}`
+		nestedFilter = `{"order":{"status":["paid"]}}` // It is valid only for the message body.
+	)
+	subscriptions := []declared.Subscription{
+		{Queue: "unchanged", Attributes: teststack.Attributes{"FilterPolicy": flatFilter}},
+		{Queue: "conflicting", Attributes: teststack.Attributes{"FilterPolicyScope": "MessageAttributes"}},
+		{Queue: "inheriting", Attributes: teststack.Attributes{"FilterPolicy": flatFilter}},
+		{Queue: "new", Attributes: teststack.Attributes{"FilterPolicy": flatFilter}},
+	}
+
+	testcheck.InBothOrders(t, subscriptions, func(t *testing.T, subscriptions []declared.Subscription) {
+		teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
+			topic := s.CreateSNSTopic("t", nil)
+			s.SubscribeRaw(topic, "unchanged", "FilterPolicy", flatFilter)
+			s.SubscribeRaw(topic, "conflicting", "FilterPolicy", nestedFilter, "FilterPolicyScope", "MessageBody")
+			s.SubscribeRaw(topic, "inheriting", "FilterPolicy", flatFilter, "FilterPolicyScope", "MessageBody")
+
+			file := queuesFile("unchanged", "conflicting", "inheriting", "new")
+			file.Topics = []declared.Topic{{Name: "t", Subscriptions: subscriptions}}
+			warnings := s.ReviewDeclarations(file, "off")
+
+			want := []string{
+				"queue inheriting to SNS topic t applies to the message body",
+				"queue conflicting to SNS topic t " + conflictWarning,
+			}
+			if !slices.EqualFunc(warnings, want, strings.Contains) {
+				t.Errorf("got the warnings %q, want %q", warnings, want)
+			}
+		})
+	})
+}
+
 // As one subscription, the second declaration would replace the first one's filter, and its messages would be lost.
 func TestDeclarationsOfBothNamesStayApart(t *testing.T) {
 	t.Parallel()
