@@ -44,9 +44,9 @@ func repeatedSettings(n int) sendFrame {
 // framesPerConnection is a little below the number of ordinary rejected calls that ownDebt allows.
 const framesPerConnection = 800
 
-// closesOn reports whether a server that rejects every call closes a connection that keeps sending one kind of frame.
+// closesOn reports whether a server that rejects every call closes a connection that sends count frames of one kind.
 // Other connections have used up sharedDebt.
-func closesOn(t *testing.T, send sendFrame) bool {
+func closesOn(t *testing.T, count uint32, send sendFrame) bool {
 	t.Helper()
 	l := New(1 << 30)
 	l.debt.Store(sharedDebt)
@@ -67,7 +67,7 @@ func closesOn(t *testing.T, send sendFrame) bool {
 	fr := http2.NewFramer(conn, nil)
 	testcheck.Must(t, fr.WriteSettings())
 
-	for i := range uint32(framesPerConnection) {
+	for i := range count {
 		if send(fr, 2*i+1) != nil {
 			return true
 		}
@@ -91,10 +91,20 @@ func TestFramesThatTakeMuchMemoryCloseTheConnection(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				if got := closesOn(t, c.send); got != c.want {
+				if got := closesOn(t, framesPerConnection, c.send); got != c.want {
 					t.Errorf("closed is %v, want %v", got, c.want)
 				}
 			})
 		})
 	}
+}
+
+// gRPC keeps the context of a rejected call until the connection ends, so the refund must leave a part of the charge.
+func TestManyOrdinaryRejectedCallsCloseTheConnection(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const calls = 2 * framesPerConnection
+		if !closesOn(t, calls, repeatedCall("application/grpc")) {
+			t.Errorf("the connection is open after %d rejected calls, want it closed", calls)
+		}
+	})
 }
