@@ -7,6 +7,6 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	testenv.UnsetYDB()
+	testenv.Isolate()
 	m.Run()
 }

@@ -79,10 +79,10 @@ stop() {
 	engine rm "$name" >/dev/null
 }
 
-# sqs ACTION JSON prints the response.
+# sqs ACTION JSON prints the response. curl must use neither the developer's ~/.curlrc nor a proxy.
 sqs() {
 	local response
-	response=$(curl --silent --show-error --fail-with-body --noproxy '*' --max-time "$request_limit" \
+	response=$(curl --disable --silent --show-error --fail-with-body --noproxy '*' --max-time "$request_limit" \
 		--header 'Content-Type: application/x-amz-json-1.0' --header "X-Amz-Target: AmazonSQS.$1" \
 		--data "$2" "http://$address/") || fail "$1: ${response:-no response}"
 	echo "$response"

@@ -165,12 +165,15 @@ func newTerminal(t *testing.T, aws string) *terminal {
 	u := &terminal{t: t, dir: t.TempDir()}
 	u.install("aws", aws)
 	u.install("sqsgate", sqsgate)
-	// The CLI must not use the developer's profile or proxy, or the EC2 metadata service.
+
+	// The CLI and curl must not use the developer's proxy or ~/.curlrc. The go command may need that proxy for other hosts.
 	u.prelude = "set -eu -o pipefail\ncd " + shellQuote(u.dir) + `
-unset ${!AWS_@} ${!SQSGATE_@}
-export PATH="$PWD:$PATH" TMPDIR="$PWD" no_proxy=127.0.0.1
-export AWS_EC2_METADATA_DISABLED=true AWS_CONFIG_FILE=/dev/null AWS_SHARED_CREDENTIALS_FILE=/dev/null
+unset ${!SQSGATE_@}
+export PATH="$PWD:$PATH" TMPDIR="$PWD" CURL_HOME="$PWD"
+export no_proxy="127.0.0.1,localhost,${no_proxy:-}"
+: >.curlrc
 `
+
 	t.Cleanup(func() {
 		if u.server != nil {
 			u.server.kill()

@@ -25,7 +25,9 @@ func TestMain(m *testing.M) {
 		os.Exit(workerProcess(url))
 	}
 	if cluster() == "" {
-		testenv.UnsetYDB()
+		testenv.Isolate()
+	} else {
+		testenv.IsolateExceptCluster()
 	}
 
 	flag.Parse()

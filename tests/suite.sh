@@ -4,9 +4,9 @@
 # BIN: the binary, default bin/sqsgate. KEEP: a build directory to keep, so that the next run need not
 # rebuild. LOG: a file for the test log.
 set -euo pipefail
-unset "${!YDB_@}" # The credentials of YDB's SDKs are for a real cluster.
 here=$(cd "$(dirname "${BASH_SOURCE[1]}")" && pwd)
 cd "$here/../.."
+. tests/environment.sh
 bin=$(realpath "${BIN:-bin/sqsgate}")
 work=$(mktemp -d)
 build=${KEEP:-$work}

@@ -23,10 +23,14 @@ import (
 	"google.golang.org/grpc/test/bufconn"
 
 	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testenv"
 	"sqsgate/internal/testsize"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	testenv.Isolate()
+	goleak.VerifyTestMain(m)
+}
 
 // testServer is a server on a free port of the loopback, with a raw client.
 type testServer struct {

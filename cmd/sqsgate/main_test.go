@@ -28,11 +28,11 @@ func TestMain(m *testing.M) {
 	testscript.Main(localTests{m}, map[string]func(){"sqsgate": main})
 }
 
-// localTests runs the tests without the developer's credentials. A command of a script keeps its variables.
+// localTests runs the tests without the developer's settings. A command of a script keeps its variables.
 type localTests struct{ *testing.M }
 
 func (l localTests) Run() int {
-	testenv.UnsetYDB()
+	testenv.Isolate()
 	return l.M.Run()
 }
 

@@ -14,7 +14,6 @@ import (
 )
 
 func TestUntrustedServerNamesTheVariable(t *testing.T) {
-	ignoreAWSConfiguration(t)
 	web := httptest.NewTLSServer(http.NotFoundHandler())
 	defer web.Close()
 

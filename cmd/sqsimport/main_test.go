@@ -3,7 +3,14 @@ package main
 import (
 	"strings"
 	"testing"
+
+	"sqsgate/internal/testenv"
 )
+
+func TestMain(m *testing.M) {
+	testenv.Isolate()
+	m.Run()
+}
 
 func TestUsageErrorsEscapeControlCharacters(t *testing.T) {
 	var stderr strings.Builder

@@ -37,14 +37,6 @@ type server struct {
 	before atomic.Pointer[func(action string) bool]
 }
 
-// ignoreAWSConfiguration keeps the developer's AWS configuration out of a test.
-func ignoreAWSConfiguration(t *testing.T) {
-	t.Setenv("AWS_CONFIG_FILE", filepath.Join(t.TempDir(), "none"))
-	t.Setenv("AWS_PROFILE", "")
-	t.Setenv("AWS_ACCESS_KEY_ID", "test")
-	t.Setenv("AWS_SECRET_ACCESS_KEY", "test")
-}
-
 func newServer(t *testing.T, region string) *server {
 	t.Helper()
 	return newServerOn(t, region, gateway.BackendOptions{Conn: testserver.Start(t, topicd.Options{}).Conn})
@@ -52,7 +44,6 @@ func newServer(t *testing.T, region string) *server {
 
 func newServerOn(t *testing.T, region string, backend gateway.BackendOptions) *server {
 	t.Helper()
-	ignoreAWSConfiguration(t)
 	o := gateway.Options{Region: region}
 	testcheck.Must(t, o.Connect(backend))
 	front, err := gateway.New(o)
@@ -300,7 +291,6 @@ func TestFailedMovesCreateNoDeadLetters(t *testing.T) {
 }
 
 func TestTargetTrustsTheCABundle(t *testing.T) {
-	ignoreAWSConfiguration(t)
 	web := httptest.NewTLSServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 	defer web.Close()
 	bundle := filepath.Join(t.TempDir(), "ca.pem")

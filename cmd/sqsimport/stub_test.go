@@ -42,7 +42,6 @@ type stubRequest struct {
 }
 
 func newStub(t *testing.T, queues ...*stubQueue) *stub {
-	ignoreAWSConfiguration(t)
 	s := &stub{queues: queues}
 	web := httptest.NewServer(s)
 	t.Cleanup(web.Close)

@@ -9,7 +9,13 @@ import (
 	"testing"
 
 	"sqsgate/internal/testcheck"
+	"sqsgate/internal/testenv"
 )
+
+func TestMain(m *testing.M) {
+	testenv.Isolate()
+	m.Run()
+}
 
 func TestUsage(t *testing.T) {
 	for args, want := range map[string]string{
@@ -93,7 +99,6 @@ func TestBadLoads(t *testing.T) {
 		"--work=2h":                       "want 0 to 1h",
 		"--sign":                          "AWS_ACCESS_KEY_ID",
 	} {
-		t.Setenv("AWS_ACCESS_KEY_ID", "")
 		var out, stderr bytes.Buffer
 		status := run(t.Context(), append([]string{"run", "--endpoint=" + endpoint}, strings.Fields(args)...), &out, &stderr)
 		if status == exitOK || !strings.Contains(stderr.String(), want) {

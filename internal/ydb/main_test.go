@@ -26,7 +26,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	testenv.UnsetYDB()
+	testenv.Isolate()
 	goleak.VerifyTestMain(m)
 }
 

@@ -24,7 +24,7 @@ scratch=$(mktemp -d)
 trap 'rm -rf "$scratch" "$kept.$$"' EXIT
 source=$scratch/source
 mkdir -p "$source" bin
-git archive "$commit" | tar -x -C "$source"
+git -c core.autocrlf=false archive "$commit" | tar -x -C "$source"
 
 # A report of apidiff would otherwise list every type whose package has another path.
 if [ "$(go list -C "$source" -m)" != "$module" ]; then

@@ -3,6 +3,7 @@
 # Usage: run.sh APIDIFF [record]. With "record", the current commit becomes the release.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
+. tests/environment.sh
 export LC_ALL=C
 apidiff=$1 lists=tests/compat status=0
 scratch=$(mktemp -d)

@@ -1,18 +1,11 @@
 // Starts the gateway in SQSGATE_BIN on free ports, with its own store.
+import "./environment.mjs";
 import { spawn } from "node:child_process";
 import { mkdtemp, readFile, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { SQSClient } from "@aws-sdk/client-sqs";
-
-// The SDK must not read the developer's settings, some of which conflict with a custom endpoint.
-for (const name of Object.keys(process.env)) {
-  if (name.startsWith("AWS_")) delete process.env[name];
-}
-process.env.AWS_CONFIG_FILE = "/dev/null";
-process.env.AWS_SHARED_CREDENTIALS_FILE = "/dev/null";
-process.env.AWS_EC2_METADATA_DISABLED = "true";
 
 export async function startServer() {
   const dir = await mkdtemp(join(tmpdir(), "sqsgate-npm-"));

@@ -4,7 +4,7 @@
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 shopt -s nullglob
-unset "${!YDB_@}" # The credentials of YDB's SDKs are for a real cluster.
+. tests/environment.sh
 
 commit=${1:?usage: run.sh COMMIT [FLAGS OF GO TEST]}
 shift
@@ -20,13 +20,14 @@ fi
 
 source=$(mktemp -d)
 trap 'rm -rf "$source"' EXIT
-git archive "$commit" | tar -x -C "$source"
+# The earlier releases have no .gitattributes, so git must be told to keep their line endings.
+git -c core.autocrlf=false archive "$commit" | tar -x -C "$source"
 cd "$source"
 
 for patch in "$root/tests/releases/$commit"/*.patch; do
 	echo "applying ${patch#"$root/"}"
 	# Inside another repository, git would skip the patch without an error.
-	GIT_CEILING_DIRECTORIES=$(dirname "$source") git apply "$patch"
+	GIT_CEILING_DIRECTORIES=$(dirname "$source") git -c core.autocrlf=false apply "$patch"
 done
 
 # A test that builds the release's own server must fail, instead of testing that server.
@@ -36,12 +37,21 @@ rm cmd/sqsgate/main.go
 mkdir -p "$root/bin"
 ln -s "$root/bin" bin
 
-# In the releases, the tests that drop TCP packets fail if the kernel denies that. Bit 12 is CAP_NET_ADMIN.
-if [ -r /proc/self/status ] && ! ((0x$(awk '/^CapEff/ { print $2 }' /proc/self/status) >> 12 & 1)); then
+# In the releases, some tests fail instead of being skipped: those that need Linux on any other system, and those that
+# drop TCP packets if the kernel denies that. Bit 12 is CAP_NET_ADMIN.
+if [ "$(uname -s)" != Linux ]; then
+	linux_only='TestFewFiles|TestHostile|TestHostilePeers|TestClusterScript.*'
+	echo "skipping $linux_only, which need Linux for its loopback addresses, /proc or GNU coreutils"
+	set -- -skip "^($linux_only)\$" "$@"
+elif [ -r /proc/self/status ] && ! ((0x$(awk '/^CapEff/ { print $2 }' /proc/self/status) >> 12 & 1)); then
 	privileged='TestConnectionsAreDroppedSilently|TestOneBadNodeFailsNoRequest'
 	echo "skipping $privileged, which need CAP_NET_ADMIN; see docs/testing.md#privileges"
 	set -- -skip "^($privileged)\$" "$@"
 fi
+
+# The releases run curl, which would otherwise read the developer's ~/.curlrc.
+touch .curlrc
+export CURL_HOME=$source
 
 echo "testing $version with the end-to-end tests of $commit"
 CGO_ENABLED=0 GIT_DIR=$history SQSGATE_BIN=$bin go test -vet=off -tags e2e -count=1 -timeout 30m ./e2e "$@"

@@ -12,10 +12,16 @@ import (
 
 	"sqsgate/cmd/sqsload/load"
 	"sqsgate/cmd/sqsload/series"
+	"sqsgate/internal/testenv"
 	"sqsgate/internal/testserver"
 	"sqsgate/internal/ydb"
 	"sqsgate/topicd"
 )
+
+func TestMain(m *testing.M) {
+	testenv.Isolate()
+	m.Run()
+}
 
 // serve starts a topic server and returns its address.
 func serve(t *testing.T, o topicd.Options) string {

@@ -1,5 +1,6 @@
 // Tests the topic client of ydb-sdk, which shares no code with the Go SDK, against `sqsgate topicd`. The file
 // has its own dependencies, so it is named to escape discovery by `node --test`.
+import "../environment.mjs";
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { mkdtemp, readFile, rm } from "node:fs/promises";
