@@ -26,6 +26,8 @@ esac
 // runClusterScript runs cluster.sh with imitated programs, and returns its report and exit status.
 func runClusterScript(t *testing.T, faults string, env ...string) (report string, status int) {
 	t.Helper()
+	skipUnlessLinux(t, "cluster.sh uses GNU coreutils")
+
 	dir := t.TempDir()
 	program := filepath.Join(dir, "go")
 	// A file that this process writes may still be open in a concurrently forked child, and then cannot be executed.

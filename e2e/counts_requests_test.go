@@ -11,7 +11,6 @@ import (
 	"net"
 	"net/http"
 	"os"
-	"runtime"
 	"strings"
 	"syscall"
 	"time"
@@ -77,11 +76,13 @@ func (r *countRun) from(host int) *sqs.Conn {
 // connectionLimit returns the stated limit, and skips the test if this system cannot reach it.
 func (r *countRun) connectionLimit() int {
 	r.Helper()
+	skipUnlessLinux(r, moreLoopback)
+
 	limit := statedValues(r, "limits.connections:")[0]
 	var files syscall.Rlimit
 	testcheck.Must(r, syscall.Getrlimit(syscall.RLIMIT_NOFILE, &files))
-	if runtime.GOOS != "linux" || files.Max < uint64(2*limit) {
-		r.Skipf("the test needs Linux's loopback addresses and %d open files", 2*limit)
+	if files.Max < uint64(2*limit) {
+		r.Skipf("the test needs %d open files", 2*limit)
 	}
 	return limit
 }

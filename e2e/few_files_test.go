@@ -16,7 +16,9 @@ import (
 // descriptors. The excess is rejected and the store keeps enough descriptors: all sends succeed, and the log
 // stays short.
 func TestFewFiles(t *testing.T) {
+	skipUnlessLinux(t, moreLoopback)
 	t.Parallel()
+
 	log := &tail{}
 	p, err := launchCommand(t, "few files", log, "/bin/sh", "-c", `ulimit -n 256 && exec "$@"`, "sh", binary,
 		"serve", "--data-dir", filepath.Join(t.TempDir(), "data"), "--listen", "127.0.0.1:0", "--admin-listen", "127.0.0.1:0", "--topic-listen", "127.0.0.1:0")

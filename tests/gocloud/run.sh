@@ -6,7 +6,7 @@ module=gocloud.dev@v0.49.0
 
 test=$build/$module.test
 if [ ! -x "$test" ] || [ "$here/conformance_test.go.txt" -nt "$test" ]; then
-	copy "$(cd "$work" && go mod download -json "$module" | sed -n 's/^\t"Dir": "\(.*\)",$/\1/p')"
+	copy "$(cd "$work" && go mod download -json "$module" | sed -n 's/^[[:space:]]*"Dir": "\(.*\)",$/\1/p')"
 	rm "$work"/module/pubsub/awssnssqs/*_test.go
 	cp "$here/conformance_test.go.txt" "$work/module/pubsub/awssnssqs/conformance_test.go"
 	(cd "$work/module" && CGO_ENABLED=0 go vet ./pubsub/awssnssqs && CGO_ENABLED=0 go test -c -o "$test" ./pubsub/awssnssqs)

@@ -15,7 +15,7 @@ fi
 start topic topicd --topicd-write-quota "${QUOTA:-off}"
 expected=$(grep -v '^#' "$here/tests.txt" | sort)
 YDB_CONNECTION_STRING="grpc://$address/local" YDB_VERSION=25.4 \
-	try "$test" -test.run "^($(paste -sd'|' <<<"$expected"))\$" -test.timeout 8m
+	try "$test" -test.run "^($(paste -sd'|' - <<<"$expected"))\$" -test.timeout 8m
 # Every listed test must exist and pass. None may be skipped.
 passed=$(sed -n 's/^--- PASS: \([^ ]*\).*/\1/p' "$work/log" | sort)
 if [ "$status" != 0 ] || [ "$passed" != "$expected" ]; then

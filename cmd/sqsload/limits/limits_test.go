@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 	"os"
+	"runtime"
 	"testing"
 	"time"
 
@@ -26,21 +27,34 @@ func TestMain(m *testing.M) {
 	}
 }
 
-// The bare server's CPU time is known when it runs in a separate process.
-func TestEchoProcess(t *testing.T) {
+// measureEchoProcess measures a bare server that runs in a separate process.
+func measureEchoProcess(t *testing.T) report.Limit {
+	t.Helper()
 	t.Setenv("SQSLOAD_TEST_ECHO", "1")
+
+	got, err := echo(t.Context(), Options{Connections: 4, Duration: 300 * time.Millisecond, Echo: []string{os.Args[0]}}.withDefaults())
+	testcheck.Must(t, err)
+	return got
+}
+
+// On a busy machine, a short measurement can end before the server has answered, or has used a tick of CPU time.
+func TestEchoProcess(t *testing.T) {
 	var got report.Limit
-	// CPU time is counted in ticks of 10 ms, and on a busy machine the server may not get one at once.
-	for tries := 0; got.ServerMicros <= 0 && tries < 50; tries++ {
-		var err error
-		got, err = echo(t.Context(), Options{Connections: 4, Duration: 300 * time.Millisecond, Echo: []string{os.Args[0]}}.withDefaults())
-		if err != nil {
-			t.Fatal(err)
+	testcheck.Eventually(t, time.Minute, "a rate", func() bool {
+		got = measureEchoProcess(t)
+		return got.PerSecond > 0
+	})
+
+	t.Run("CPU time", func(t *testing.T) {
+		if runtime.GOOS != "linux" {
+			t.Skip("the test needs Linux, because the server's CPU time comes from /proc")
 		}
-	}
-	if got.PerSecond <= 0 || got.ServerMicros <= 0 {
-		t.Errorf("%+v", got)
-	}
+
+		testcheck.Eventually(t, time.Minute, "the server's CPU time", func() bool {
+			return got.ServerMicros > 0 || measureEchoProcess(t).ServerMicros > 0
+		})
+	})
+
 	if _, err := echo(t.Context(), Options{Echo: []string{os.Args[0] + ".none"}}.withDefaults()); err == nil {
 		t.Error("a server that does not start was measured")
 	}

@@ -8,7 +8,7 @@ import (
 
 func TestOwnUsage(t *testing.T) {
 	if runtime.GOOS != "linux" {
-		t.Skip("there is no /proc")
+		t.Skip("the test needs Linux, because it reads /proc")
 	}
 	now, peak := Resident(os.Getpid())
 	if now < 1<<20 || peak < now {
@@ -35,7 +35,7 @@ func TestStartReportsWhyItFailed(t *testing.T) {
 	if _, err := Start(t.Context(), "/nonexistent/binary", dir); err == nil {
 		t.Error("started a binary that is not there")
 	}
-	if _, err := Start(t.Context(), "/bin/false", dir); err == nil {
+	if _, err := Start(t.Context(), "false", dir); err == nil {
 		t.Error("a binary that ends at once passes for ready")
 	}
 	if left, err := os.ReadDir(dir); err != nil || len(left) != 0 {
