@@ -46,25 +46,27 @@ func TestRename(t *testing.T) {
 			}
 		}
 	}
-	// The tests that need types would compile the module again under its new name.
-	test := exec.Command("go", "test", "-skip", "^(TestYDBContract|TestPartitionLoopDoesNotReachUpward)$", "./internal/archtest")
+	// The tests that need types would compile the module again under its new name, and this one would call itself.
+	const skipped = "^(TestYDBContract|TestPartitionLoopDoesNotReachUpward|TestRename)$"
+	test := exec.Command("go", "test", "-skip", skipped, "./internal/archtest", "./internal/rename")
 	test.Dir = root
 	if out, err := test.CombinedOutput(); err != nil {
-		t.Errorf("the rules of imports do not hold any more: %v\n%s", err, out)
+		t.Errorf("the tests that depend on the module's path fail: %v\n%s", err, out)
 	}
 }
 
+// The sample module has a name of its own, or else renaming this project would rewrite the test.
 func TestNamesThatAreNoPackagesStay(t *testing.T) {
 	root := t.TempDir()
-	write(t, root, "go.mod", "module sqsgate\n")
+	write(t, root, "go.mod", "module sample\n")
 	write(t, root, "codec/x.go", `package codec
 
-import "sqsgate/codec/md5"
+import "sample/codec/md5"
 
-const root, log, part = "sqsgate", "sqsgate/catalog", "sqsgate/codec.Decode"
+const root, log, part = "sample", "sample/catalog", "sample/codec.Decode"
 `)
 	write(t, root, "codec/md5/x.go", "package md5\n")
-	if err := rename(root, hosted); err != nil {
+	if err := rename(root, "example.org/team/sample"); err != nil {
 		t.Fatal(err)
 	}
 	got, err := os.ReadFile(filepath.Join(root, "codec", "x.go"))
@@ -73,9 +75,9 @@ const root, log, part = "sqsgate", "sqsgate/catalog", "sqsgate/codec.Decode"
 	}
 	want := `package codec
 
-import "example.org/team/sqsgate/codec/md5"
+import "example.org/team/sample/codec/md5"
 
-const root, log, part = "sqsgate", "sqsgate/catalog", "example.org/team/sqsgate/codec.Decode"
+const root, log, part = "sample", "sample/catalog", "example.org/team/sample/codec.Decode"
 `
 	if string(got) != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
