@@ -39,8 +39,9 @@ const (
 
 const (
 	clientGroups = 5
-	// clientTimeout guards against a hang. The longest regular wait is for the FIFO queue's visibility timeout.
-	clientTimeout = time.Minute
+	// clientTimeout guards against a hang. The longest regular wait is for the three visibility timeouts of a FIFO job
+	// that always fails.
+	clientTimeout = 2 * time.Minute
 )
 
 // command prepares a process that sees none of the developer's AWS settings, Python packages or proxies.
@@ -88,6 +89,10 @@ func (p *clientProcess) stop() {
 
 // clientJob is a job for the standard queue, or for the FIFO queue if it has a group.
 type clientJob struct{ name, group string }
+
+func (job clientJob) is(kind string) bool { return strings.HasSuffix(job.name, kind) }
+
+func groupName(number int) string { return fmt.Sprint("group", number) }
 
 // clientApp runs the processes of a client, and keeps the record of their jobs. It starts and checks the processes
 // only while one of its methods waits.
@@ -198,7 +203,7 @@ func (a *clientApp) newJob(kind, group string) clientJob {
 // orderedJobs returns jobs for the FIFO queue, whose groups take turns.
 func (a *clientApp) orderedJobs(count int) (jobs []clientJob) {
 	for i := range count {
-		jobs = append(jobs, a.newJob(ordinaryJob, fmt.Sprint("group", i%clientGroups)))
+		jobs = append(jobs, a.newJob(ordinaryJob, groupName(i%clientGroups)))
 	}
 	return jobs
 }
@@ -234,16 +239,26 @@ func (a *clientApp) finishJobs(step string) {
 	a.t.Helper()
 	a.awaitConfirmations()
 
-	canSucceed := func(job clientJob) bool { return !strings.HasSuffix(job.name, poisonJob) }
+	canSucceed := func(job clientJob) bool { return !job.is(poisonJob) }
 	a.await("all jobs are done after "+step, func() bool { return !slices.ContainsFunc(a.lacking("done"), canSucceed) })
 
-	output := a.stdout.String()
-	firstRun := func(job clientJob) int { return strings.Index(output, "started "+job.name) }
 	previous := map[string]clientJob{}
 	for _, job := range a.submitted {
-		if earlier, exists := previous[job.group]; exists && job.group != "" && firstRun(job) < firstRun(earlier) {
-			a.t.Fatalf("after %s, %s of %s has started before %s", step, job.name, job.group, earlier.name)
+		if earlier, exists := previous[job.group]; exists && job.group != "" && a.hasOvertaken(job, earlier) {
+			a.t.Fatalf("after %s, %s of %s has started before %s has ended", step, job.name, job.group, earlier.name)
 		}
 		previous[job.group] = job
 	}
+}
+
+// hasOvertaken reports whether a job has started before an earlier one has ended. A job ends when it first succeeds, or
+// with its last attempt if it always fails.
+func (a *clientApp) hasOvertaken(job, earlier clientJob) bool {
+	output := a.stdout.String()
+	end := strings.Index(output, "done "+earlier.name)
+	if earlier.is(poisonJob) {
+		end = strings.LastIndex(output, "started "+earlier.name)
+	}
+
+	return strings.Index(output, "started "+job.name) < end
 }

@@ -3,7 +3,6 @@
 package e2e
 
 import (
-	"encoding/base64"
 	"fmt"
 	"io"
 	"net/http"
@@ -12,7 +11,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 
 	"sqsgate/internal/testcheck"
@@ -36,15 +34,18 @@ var realClients = []realClient{
 		packages: "python3-celery python3-boto3 python3-pycurl",
 		probe:    []string{debianPython, "-c", "import celery, boto3, pycurl"},
 		sender:   []string{debianPython, "send.py"},
-		workers:  [][]string{{debianPython, "-m", "celery", "--app", "tasks", "worker", "--queues", "jobs,jobs.fifo", "--concurrency", "1"}},
+		workers: [][]string{
+			{debianPython, "-m", "celery", "--app", "tasks", "worker", "--concurrency", "1", "--queues", "jobs"},
+			{debianPython, "-m", "celery", "--app", "tasks", "worker", "--concurrency", "1", "--queues", "jobs.fifo"},
+		},
 	},
 	{
 		name: "symfony",
-		packages: "php-cli php-curl php-xml php-symfony-amazon-sqs-messenger php-symfony-console " +
+		packages: "composer php-cli php-curl php-xml php-symfony-amazon-sqs-messenger php-symfony-console " +
 			"php-symfony-framework-bundle php-symfony-http-client php-symfony-yaml",
 		probe:   []string{"php", "autoload.php"},
 		sender:  []string{"php", "console.php", "app:send"},
-		workers: [][]string{{"php", "console.php", "messenger:consume", "standard", "fifo"}},
+		workers: [][]string{{"php", "console.php", "messenger:consume", "standard"}, {"php", "console.php", "messenger:consume", "fifo"}},
 	},
 }
 
@@ -59,16 +60,18 @@ const clientQueues = `
   - name: jobs.fifo
     attributes:
       VisibilityTimeout: 10
+      RedrivePolicy: {deadLetterTargetArn: "arn:aws:sqs:us-east-1:000000000000:dead.fifo", maxReceiveCount: 3}
   - name: dead
+  - name: dead.fifo
 `
 
-// TestRealClients runs the applications in testdata/clients. No confirmed job may be lost, and the jobs of a FIFO group
-// must start in order. These are not faults of the server, so the test allows them:
+// TestRealClients runs the applications in testdata/clients. No confirmed job may be lost, and only a job that always
+// fails may become a dead letter. A FIFO job must wait for the previous one of its group, also if that one fails.
+// These are not faults of the server, so the test allows them:
 //
 //   - A job runs more than once.
 //   - A worker exits while the gateway is down.
 //   - A send fails.
-//   - A FIFO job loses its place when it is retried, because Celery and Symfony send a new message. No FIFO job fails here.
 //
 // .ci/run looks for this test's name among the skipped ones.
 func TestRealClients(t *testing.T) {
@@ -102,6 +105,7 @@ type clientCluster struct {
 	database      *relay
 	config        string
 	listen, admin string
+	deadLetters   []string // the bodies that the test has received from the dead-letter queues
 }
 
 func newClientCluster(t *testing.T) *clientCluster {
@@ -168,7 +172,7 @@ func (c *clientCluster) startTogether(app *clientApp) {
 	resume()
 	<-started
 	testcheck.Must(c.t, serveErr)
-	app.finishJobs("the start")
+	c.finishJobs(app, "the start")
 }
 
 // awaitRequests waits until the gateway has opened its ports, and has at least count requests in flight.
@@ -197,38 +201,22 @@ func requestsInFlight(admin string) (count int, err error) {
 }
 
 func (c *clientCluster) retryAndDeadLetter(app *clientApp) {
-	flaky := app.newJob(flakyJob, "")
-	poison := app.newJob(poisonJob, "")
-	app.submit(poison, flaky)
+	app.submit(app.newJob(poisonJob, ""), app.newJob(flakyJob, ""))
 	app.submit(app.ordinaryJobs(5)...)
-	app.finishJobs("the retries")
-
-	dead := existingQueue(c.t, c.Deployment, "dead")
-	app.await("the dead-letter queue has "+poison.name, func() bool {
-		letters := dead.Receive(1, 1)
-		return len(letters) > 0 && carriesJob(aws.ToString(letters[0].Body), poison)
-	})
-
-	for _, job := range []clientJob{flaky, poison} {
-		if runs := app.count("started", job); runs < 2 {
-			c.t.Errorf("%s has run %d times, want a retry", job.name, runs)
-		}
-	}
+	c.finishJobs(app, "the retries")
 }
 
-// carriesJob reports whether a message body contains a job's name. Celery encodes its bodies as base64.
-func carriesJob(body string, job clientJob) bool {
-	if decoded, err := base64.StdEncoding.DecodeString(body); err == nil {
-		body = string(decoded)
-	}
-	return strings.Contains(body, job.name)
-}
-
-// splitWithBacklog leaves jobs of every FIFO group both in a split partition and in its descendants.
+// splitWithBacklog leaves jobs of every FIFO group both in a split partition and in its descendants. Two groups begin
+// with a job that fails, which a worker could receive together with its successors.
 func (c *clientCluster) splitWithBacklog(app *clientApp) {
-	awaitEmptyQueues(c.Deployment, app)
 	app.stopWorkers()
+	app.submit(app.newJob(poisonJob, groupName(0)), app.newJob(flakyJob, groupName(1)))
 	app.submit(app.orderedJobs(15)...)
+
+	// An idle worker would get a failed job alone, as soon as it is visible again. This group keeps the worker busy.
+	for range 70 {
+		app.submit(app.newJob(ordinaryJob, "busy"))
+	}
 	app.awaitConfirmations()
 
 	q := existingQueue(c.t, c.Deployment, "jobs.fifo")
@@ -242,7 +230,7 @@ func (c *clientCluster) splitWithBacklog(app *clientApp) {
 	app.submit(app.orderedJobs(15)...)
 	app.awaitConfirmations()
 	app.startWorkers()
-	app.finishJobs("the split")
+	c.finishJobs(app, "the split")
 }
 
 // crash kills the gateway while the client sends and runs jobs.
@@ -256,7 +244,7 @@ func (c *clientCluster) crash(app *clientApp) {
 	testcheck.Must(c.t, c.serve())
 
 	app.submit(app.ordinaryJobs(5)...)
-	app.finishJobs("the crash")
+	c.finishJobs(app, "the crash")
 }
 
 // resetUnderWorkers resets a server twice. The workers must keep running.

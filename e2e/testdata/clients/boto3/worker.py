@@ -22,38 +22,32 @@ def run(job: str, attempt: int) -> None:
     print("done", job, flush=True)
 
 
-def handle(message: Any) -> bool:
-    """Runs a message's job, and reports whether it has succeeded."""
+def handle(message: Any) -> None:
     attempt = int(message.attributes["ApproximateReceiveCount"])
     try:
         run(message.body, attempt)
     except JobError:
+        # Retry in a second. The queue's redrive policy limits the attempts.
         logging.exception("attempt %d has failed", attempt)
-        return False
-
-    return True
+        message.change_visibility(VisibilityTimeout=1)
+    else:
+        message.delete()
 
 
 def work(queue_name: str) -> None:
     queue = sqs.get_queue_by_name(QueueName=queue_name)
 
     while True:
+        # Receive one message at a time. The redrive policy counts receives, so jobs
+        # behind a failing one in a batch could become dead letters without running.
         messages = queue.receive_messages(
-            AttributeNames=["ApproximateReceiveCount", "MessageGroupId"],
-            MaxNumberOfMessages=10,
+            AttributeNames=["ApproximateReceiveCount"],
+            MaxNumberOfMessages=1,
             WaitTimeSeconds=20,
         )
 
-        # The later messages of a group must not overtake one that has failed.
-        failed_groups = set()
         for message in messages:
-            group = message.attributes.get("MessageGroupId", message.message_id)
-            if group not in failed_groups and handle(message):
-                message.delete()
-            else:
-                # Retry in a second. The queue's redrive policy limits the attempts.
-                failed_groups.add(group)
-                message.change_visibility(VisibilityTimeout=1)
+            handle(message)
 
 
 if __name__ == "__main__":

@@ -1,15 +1,19 @@
 """A Celery application for the sqsgate server at SQS_ADDRESS, such as 127.0.0.1:9324.
 
-Start its worker with one process, because several would run the jobs of a FIFO message
-group at the same time:
+Start a worker for each queue:
 
-    python3 -m celery --app tasks worker --queues jobs,jobs.fifo --concurrency 1
+    python3 -m celery --app tasks worker --concurrency 1 --queues jobs
+    python3 -m celery --app tasks worker --concurrency 1 --queues jobs.fifo
+
+To run more jobs at once, start more workers. A worker with several processes would run
+the jobs of a FIFO message group at the same time. With Celery 5.5, a worker with
+several processes or queues also delays its deletes until a long poll ends.
 """
 
 import os
 import time
 
-from celery import Celery, Task
+from celery import Celery
 
 app = Celery("tasks", broker=f"sqs://any:any@{os.environ['SQS_ADDRESS']}")
 app.conf.update(
@@ -18,18 +22,30 @@ app.conf.update(
     # then limits the attempts.
     task_acks_late=True,
     task_acks_on_failure_or_timeout=False,
+    # Receive one message at a time. A prefetched job would overtake one that fails.
+    worker_prefetch_multiplier=1,
     worker_redirect_stdouts=False,
 )
 
+# The jobs that this process has tried. They only serve to imitate failures.
+tried: set[str] = set()
 
-@app.task(bind=True)
-def run(self: Task, job: str) -> None:
+
+class JobError(Exception):
+    """The job has failed, and should be tried again."""
+
+
+# Do not use self.retry or autoretry_for in a FIFO job. They send a new message, which
+# later jobs overtake. After an exception, the message blocks its group until its
+# visibility timeout expires, and is then delivered again.
+@app.task
+def run(job: str) -> None:
     print("started", job, flush=True)
     time.sleep(0.03)  # stands for the work
 
-    if job.endswith("poison"):
-        raise ValueError(job)
-    if job.endswith("flaky") and self.request.retries == 0:
-        raise self.retry(countdown=1)
+    is_first_attempt = job not in tried
+    tried.add(job)
+    if job.endswith("poison") or (job.endswith("flaky") and is_first_attempt):
+        raise JobError(job)
 
     print("done", job, flush=True)
