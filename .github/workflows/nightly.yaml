@@ -71,6 +71,24 @@ jobs:
           path: bin/histories/
           if-no-files-found: ignore
 
+  platforms:
+    name: test on ${{ matrix.runner }}
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 45
+    strategy:
+      fail-fast: false
+      matrix:
+        runner: [macos-15, ubuntu-24.04-arm]
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/setup-go@v6
+        with:
+          go-version: 1.26.x
+          check-latest: true
+      - run: make test GOTEST="go run ./internal/slowest"
+
   backlogs:
     name: backlogs at scale ${{ matrix.scale }}
     runs-on: ubuntu-24.04
