@@ -69,7 +69,8 @@ func releasedBinary(t *testing.T, commit string) string {
 	built := fmt.Sprint(kept, ".", os.Getpid()) // Another checkout must not start a partly written file.
 	// With the flags of the tests, the build cache has all dependencies.
 	build := []string{"go", "build", "-buildvcs=false", "-pgo=off", "-o", built, "./cmd/sqsgate"}
-	for _, args := range [][]string{{"git", "-C", root, "archive", "-o", archive, commit}, {"tar", "-xf", archive}, build} {
+	export := []string{"git", "-C", root, "-c", "core.autocrlf=false", "archive", "-o", archive, commit}
+	for _, args := range [][]string{export, {"tar", "-xf", archive}, build} {
 		cmd := exec.CommandContext(t.Context(), args[0], args[1:]...)
 		cmd.Dir = source
 		cmd.Env = append(cmd.Environ(), "CGO_ENABLED=0")

@@ -12,7 +12,7 @@ for commit in "${releases[@]}"; do
 	binary=$PWD/bin/sqsgate-$commit
 	if [ ! -x "$binary" ]; then
 		mkdir "$scratch/$commit"
-		git archive "$commit" | tar -x -C "$scratch/$commit"
+		git -c core.autocrlf=false archive "$commit" | tar -x -C "$scratch/$commit"
 		CGO_ENABLED=0 go build -C "$scratch/$commit" -buildvcs=false -pgo=off -o "$binary" ./cmd/sqsgate
 	fi
 	binaries+=("$binary")
