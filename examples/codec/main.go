@@ -32,7 +32,11 @@ func run(ctx context.Context, args []string) error {
 	if err != nil {
 		return fmt.Errorf("parsing the queue URL: %w", err)
 	}
-	cfg, err := config.LoadDefaultConfig(ctx)
+
+	// The SDK rejects a custom endpoint if the AWS configuration prefers Amazon's dual-stack or FIPS hosts.
+	cfg, err := config.LoadDefaultConfig(ctx,
+		config.WithUseDualStackEndpoint(aws.DualStackEndpointStateDisabled),
+		config.WithUseFIPSEndpoint(aws.FIPSEndpointStateDisabled))
 	if err != nil {
 		return fmt.Errorf("configuring the AWS SDK: %w", err)
 	}

@@ -33,7 +33,10 @@ func main() {
 }
 
 func run(ctx context.Context) error {
-	cfg, err := config.LoadDefaultConfig(ctx)
+	// The SDK rejects a custom endpoint if the AWS configuration prefers Amazon's dual-stack or FIPS hosts.
+	cfg, err := config.LoadDefaultConfig(ctx,
+		config.WithUseDualStackEndpoint(aws.DualStackEndpointStateDisabled),
+		config.WithUseFIPSEndpoint(aws.FIPSEndpointStateDisabled))
 	if err != nil {
 		return fmt.Errorf("configuring the AWS SDK: %w", err)
 	}
