@@ -1,7 +1,13 @@
-"""Runs the jobs of one queue. Start it with: python3 worker.py QUEUE"""
+"""Runs the jobs of one queue. Start it with: python3 worker.py QUEUE
+
+Create the queue first, with a redrive policy, and with a visibility timeout that is
+longer than any job. A job that takes longer runs again, and can become a dead letter.
+"""
 
 import logging
+import signal
 import sys
+import threading
 import time
 from typing import Any
 
@@ -37,7 +43,11 @@ def handle(message: Any) -> None:
 def work(queue_name: str) -> None:
     queue = sqs.get_queue_by_name(QueueName=queue_name)
 
-    while True:
+    # Finish the current job before stopping, so that a restart uses up no attempt.
+    stopping = threading.Event()
+    signal.signal(signal.SIGTERM, lambda *_: stopping.set())
+
+    while not stopping.is_set():
         # Receive one message at a time. The redrive policy counts receives, so jobs
         # behind a failing one in a batch could become dead letters without running.
         messages = queue.receive_messages(

@@ -1,6 +1,8 @@
 """A Celery application for the sqsgate server at SQS_ADDRESS, such as 127.0.0.1:9324.
 
-Start a worker for each queue:
+Create the queues first, with a redrive policy, and with a visibility timeout that is
+longer than any job. A job that takes longer runs again, and can become a dead letter.
+Then start a worker for each queue:
 
     python3 -m celery --app tasks worker --concurrency 1 --queues jobs
     python3 -m celery --app tasks worker --concurrency 1 --queues jobs.fifo
@@ -12,12 +14,19 @@ several processes or queues also delays its deletes until a long poll ends.
 
 import os
 import time
+from typing import Any
 
-from celery import Celery
+from celery import Celery, bootsteps
 
 app = Celery("tasks", broker=f"sqs://any:any@{os.environ['SQS_ADDRESS']}")
 app.conf.update(
-    broker_transport_options={"region": "us-east-1", "is_secure": False},
+    broker_transport_options={
+        "region": "us-east-1",
+        "is_secure": False,
+        # Celery creates a missing queue with this timeout. With its default, a failed
+        # job would block its group for 30 minutes.
+        "visibility_timeout": 30,
+    },
     # Delete a message only after its task has succeeded. The queue's redrive policy
     # then limits the attempts.
     task_acks_late=True,
@@ -26,6 +35,16 @@ app.conf.update(
     worker_prefetch_multiplier=1,
     worker_redirect_stdouts=False,
 )
+
+
+class FrequentWakeUps(bootsteps.StartStopStep):
+    """Wakes the event loop, which otherwise idles for up to a second after a job."""
+
+    def start(self, consumer: Any) -> None:
+        consumer.timer.call_repeatedly(0.02, lambda: None)
+
+
+app.steps["consumer"].add(FrequentWakeUps)
 
 # The jobs that this process has tried. They only serve to imitate failures.
 tried: set[str] = set()

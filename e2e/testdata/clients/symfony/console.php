@@ -1,12 +1,13 @@
 <?php
 
 // A Symfony application for the sqsgate server at SQS_ADDRESS, such as 127.0.0.1:9324.
-// Start a worker for each transport:
+// Create the queues first, with a visibility timeout that is longer than any job. A job that takes longer runs again,
+// and can become a dead letter. Then start a worker for each transport:
 //
 //     php console.php messenger:consume standard
 //     php console.php messenger:consume fifo
 //
-// A worker with both transports receives from one while it is busy with the other. The redrive policy counts those
+// A worker with both transports receives from one while it is busy with the other. A redrive policy counts those
 // receives too, so a job could become a dead letter without running.
 
 declare(strict_types=1);

@@ -5,6 +5,7 @@ declare(strict_types=1);
 namespace App;
 
 use Symfony\Component\Messenger\Attribute\AsMessageHandler;
+use Symfony\Component\Messenger\Exception\UnrecoverableMessageHandlingException;
 use Throwable;
 
 /**
@@ -23,17 +24,19 @@ final class OrderedJobHandler
 
     public function __invoke(OrderedJob $job): void
     {
-        for ($attempt = 1; $attempt < self::MAX_ATTEMPTS; $attempt++) {
+        for ($attempt = 1;; $attempt++) {
             try {
                 $this->runner->run($job->name);
                 return;
             } catch (Throwable $error) {
+                if ($attempt === self::MAX_ATTEMPTS) {
+                    // This sends the job to the failure transport. Some other exceptions override max_retries.
+                    throw new UnrecoverableMessageHandlingException($error->getMessage(), previous: $error);
+                }
+
                 error_log("attempt $attempt has failed: $error");
                 sleep(self::RETRY_DELAY_SECONDS);
             }
         }
-
-        // If the last attempt fails too, Messenger moves the job to the failure transport.
-        $this->runner->run($job->name);
     }
 }
