@@ -16,7 +16,7 @@ import os
 import time
 from typing import Any
 
-from celery import Celery, bootsteps
+from celery import Celery, Task, bootsteps
 
 app = Celery("tasks", broker=f"sqs://any:any@{os.environ['SQS_ADDRESS']}")
 app.conf.update(
@@ -46,25 +46,25 @@ class FrequentWakeUps(bootsteps.StartStopStep):
 
 app.steps["consumer"].add(FrequentWakeUps)
 
-# The jobs that this process has tried. They only serve to imitate failures.
-tried: set[str] = set()
-
 
 class JobError(Exception):
     """The job has failed, and should be tried again."""
 
 
+def receive_count(task: Task) -> int:
+    message = task.request.properties["delivery_info"]["sqs_message"]
+    return int(message["Attributes"]["ApproximateReceiveCount"])
+
+
 # Do not use self.retry or autoretry_for in a FIFO job. They send a new message, which
 # later jobs overtake. After an exception, the message blocks its group until its
 # visibility timeout expires, and is then delivered again.
-@app.task
-def run(job: str) -> None:
+@app.task(bind=True)
+def run(self: Task, job: str) -> None:
     print("started", job, flush=True)
     time.sleep(0.03)  # stands for the work
 
-    is_first_attempt = job not in tried
-    tried.add(job)
-    if job.endswith("poison") or (job.endswith("flaky") and is_first_attempt):
+    if job.endswith("poison") or (job.endswith("flaky") and receive_count(self) == 1):
         raise JobError(job)
 
     print("done", job, flush=True)
