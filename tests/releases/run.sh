@@ -37,16 +37,22 @@ rm cmd/sqsgate/main.go
 mkdir -p "$root/bin"
 ln -s "$root/bin" bin
 
-# In the releases, some tests fail instead of being skipped: those that need Linux on any other system, and those that
-# drop TCP packets if the kernel denies that. Bit 12 is CAP_NET_ADMIN.
+# skip PATTERN REASON omits tests that would fail on this machine, whatever the server does.
+skipped='^$'
+skip() {
+	echo "skipping $1, because $2"
+	skipped+="|$1"
+}
+
+# Bit 12 is CAP_NET_ADMIN.
 if [ "$(uname -s)" != Linux ]; then
-	linux_only='TestFewFiles|TestHostile|TestHostilePeers|TestClusterScript.*'
-	echo "skipping $linux_only, which need Linux for its loopback addresses, /proc or GNU coreutils"
-	set -- -skip "^($linux_only)\$" "$@"
+	skip '^(TestFewFiles|TestHostile|TestHostilePeers|TestClusterScript.*)$' "they need Linux for its loopback addresses, /proc or GNU coreutils"
 elif [ -r /proc/self/status ] && ! ((0x$(awk '/^CapEff/ { print $2 }' /proc/self/status) >> 12 & 1)); then
-	privileged='TestConnectionsAreDroppedSilently|TestOneBadNodeFailsNoRequest'
-	echo "skipping $privileged, which need CAP_NET_ADMIN; see docs/testing.md#privileges"
-	set -- -skip "^($privileged)\$" "$@"
+	skip '^(TestConnectionsAreDroppedSilently|TestOneBadNodeFailsNoRequest)$' "they need CAP_NET_ADMIN; see docs/testing.md#privileges"
+fi
+
+if [[ $commit = ba8237e* ]] && ! grep -qsx 'VERSION_CODENAME=bookworm' /etc/os-release; then
+	skip '^TestRealClients$/^(celery|symfony)$' "these applications of 0.16 work only with the versions in Debian 12"
 fi
 
 # The releases run curl, which would otherwise read the developer's ~/.curlrc.
@@ -54,4 +60,4 @@ touch .curlrc
 export CURL_HOME=$source
 
 echo "testing $version with the end-to-end tests of $commit"
-CGO_ENABLED=0 GIT_DIR=$history SQSGATE_BIN=$bin go test -vet=off -tags e2e -count=1 -timeout 30m ./e2e "$@"
+CGO_ENABLED=0 GIT_DIR=$history SQSGATE_BIN=$bin go test -vet=off -tags e2e -count=1 -timeout 30m ./e2e -skip "$skipped" "$@"
