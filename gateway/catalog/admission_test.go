@@ -16,6 +16,7 @@ import (
 	"sqsgate/consumer/journal"
 	"sqsgate/gateway/catalog"
 	"sqsgate/internal/testcheck"
+	"sqsgate/topicd"
 )
 
 // deployed is a running catalog that records its settings.
@@ -146,18 +147,32 @@ func TestWrongSettingsChangeNothing(t *testing.T) {
 	})
 }
 
+// Two gateways with conflicting settings start at the same time, or one starts at any step of the other's startup.
 func TestFirstSettingsWin(t *testing.T) {
-	for name, second := range map[string]struct{ settings, state string }{
-		"consumers": {"@b", "sqsgate"}, "state roots": {"@a", "other"},
+	// The gateways order their state roots by creation time, in milliseconds. Without latency, both get the same time
+	// even if one gateway has already finished its search for the other. Both could then start (edge case G13).
+	const latency = time.Millisecond
+
+	type gateway struct{ settings, state string }
+	for name, gateways := range map[string][2]gateway{
+		"consumers":                       {{"@a", "sqsgate"}, {"@b", "sqsgate"}},
+		"state roots in ascending order":  {{"@a", "one"}, {"@a", "two"}},
+		"state roots in descending order": {{"@a", "two"}, {"@a", "one"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				s := newServer(t)
-				a, b := s.deploy("@a"), s.deploy(second.settings, stateRoot(second.state))
-				if errA, errB := a.verdict(), b.verdict(); (errA == nil) == (errB == nil) {
-					t.Errorf("want exactly one gateway, got %v and %v", errA, errB)
-				}
-			})
+			for lead := time.Duration(0); lead <= 20*latency; lead += latency {
+				synctest.Test(t, func(t *testing.T) {
+					s := newServerWith(t, func(o *topicd.Options) { o.Latency = latency })
+
+					a := s.deploy(gateways[0].settings, stateRoot(gateways[0].state))
+					testcheck.Sleep(lead)
+					b := s.deploy(gateways[1].settings, stateRoot(gateways[1].state))
+
+					if errA, errB := a.verdict(), b.verdict(); (errA == nil) == (errB == nil) {
+						t.Errorf("started %v apart: want exactly one gateway, got %v and %v", lead, errA, errB)
+					}
+				})
+			}
 		})
 	}
 }
