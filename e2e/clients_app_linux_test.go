@@ -35,6 +35,8 @@ const (
 	ordinaryJob = "ordinary"
 	flakyJob    = "flaky"  // fails once
 	poisonJob   = "poison" // always fails
+	// recoverablePoisonJob is a poisonJob. In Symfony, its exception asks for a retry regardless of max_retries.
+	recoverablePoisonJob = "recoverable-" + poisonJob
 )
 
 const (

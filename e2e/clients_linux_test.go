@@ -210,7 +210,7 @@ func (c *clientCluster) retryAndDeadLetter(app *clientApp) {
 // with a job that fails, which a worker could receive together with its successors.
 func (c *clientCluster) splitWithBacklog(app *clientApp) {
 	app.stopWorkers()
-	app.submit(app.newJob(poisonJob, groupName(0)), app.newJob(flakyJob, groupName(1)))
+	app.submit(app.newJob(recoverablePoisonJob, groupName(0)), app.newJob(flakyJob, groupName(1)))
 	app.submit(app.orderedJobs(15)...)
 
 	// An idle worker would get a failed job alone, as soon as it is visible again. This group keeps the worker busy.

@@ -5,6 +5,7 @@ declare(strict_types=1);
 namespace App;
 
 use RuntimeException;
+use Symfony\Component\Messenger\Exception\RecoverableMessageHandlingException;
 
 /** Stands for the application's work, which can fail. */
 final class JobRunner
@@ -16,6 +17,10 @@ final class JobRunner
     {
         echo "started $name\n";
         usleep(30_000);
+
+        if (str_ends_with($name, 'recoverable-poison')) {
+            throw new RecoverableMessageHandlingException($name);
+        }
 
         $isFirstAttempt = !isset($this->tried[$name]);
         $this->tried[$name] = true;
