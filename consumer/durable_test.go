@@ -111,6 +111,8 @@ func TestEachIdlePartitionRenewsItsSnapshot(t *testing.T) {
 		snapshotRecords = 256  // records between the busy partition's snapshots
 	)
 	withUnequalPartitions(t, func(t *testing.T, s unequal) {
+		defer s.orderTrims()()
+
 		q := s.standard()
 		m := s.want(q, unequalBodies...)
 		s.delete(q, m["b1"], m["b3"], m["c2"])
@@ -135,6 +137,8 @@ func TestJournalIsTrimmedPastIdlePartitions(t *testing.T) {
 	testsize.Slow(t)
 	busy := func(t *testing.T, s *stack, partition int64) {
 		t.Helper()
+		defer s.orderTrims()()
+
 		q := s.standard()
 		batch := numbered("m", 1500)
 		for i := range 15 {

@@ -87,6 +87,8 @@ func (s *stack) copiedIDs(partition int64) (n int) {
 // trimsJournal appends enough records for several snapshots, and reports whether all earlier records are trimmed.
 func (g *fifoGateway) trimsJournal(t *testing.T, leased consumer.Received) bool {
 	t.Helper()
+	defer g.s.orderTrims()()
+
 	end, err := ydb.SourceOf(g.s.conn.Topics(), journalPath(), 0).End(t.Context())
 	testcheck.Must(t, err)
 

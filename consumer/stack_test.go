@@ -421,6 +421,19 @@ func (s *stack) committed(topic, name string, partition int64) int64 {
 
 func journalPath() string { return journal.Path(stateRoot, path.Base(topic), shared, 7) }
 
+// orderTrims makes the server apply the journal's trims in the order of their offsets, once the test lets time pass.
+// The consumer sends them concurrently, so an older one can arrive last, and retain records until the next trim.
+func (s *stack) orderTrims() (undo func()) {
+	return s.control.Intercept(func(p topicd.Passing) topicd.Fault {
+		trim, isCommit := p.Message.(*Ydb_Topic.CommitOffsetRequest)
+		if !isCommit || p.Path != journalPath() {
+			return topicd.Fault{}
+		}
+
+		return topicd.Fault{Delay: time.Duration(trim.GetOffset()) * time.Nanosecond}
+	})
+}
+
 // fence takes the journal of a partition over, as another owner would.
 func (s *stack) fence(partition int64) {
 	s.t.Helper()
