@@ -154,26 +154,27 @@ func TestFirstSettingsWin(t *testing.T) {
 	const latency = time.Millisecond
 
 	type gateway struct{ settings, state string }
-	for name, gateways := range map[string][2]gateway{
-		"consumers":                       {{"@a", "sqsgate"}, {"@b", "sqsgate"}},
-		"state roots in ascending order":  {{"@a", "one"}, {"@a", "two"}},
-		"state roots in descending order": {{"@a", "two"}, {"@a", "one"}},
+	compete := func(t *testing.T, gateways []gateway) {
+		for lead := time.Duration(0); lead <= 20*latency; lead += latency {
+			synctest.Test(t, func(t *testing.T) {
+				s := newServerWith(t, func(o *topicd.Options) { o.Latency = latency })
+
+				a := s.deploy(gateways[0].settings, stateRoot(gateways[0].state))
+				testcheck.Sleep(lead)
+				b := s.deploy(gateways[1].settings, stateRoot(gateways[1].state))
+
+				if errA, errB := a.verdict(), b.verdict(); (errA == nil) == (errB == nil) {
+					t.Errorf("started %v apart: want exactly one gateway, got %v and %v", lead, errA, errB)
+				}
+			})
+		}
+	}
+
+	for name, gateways := range map[string][]gateway{
+		"consumers":   {{"@a", "sqsgate"}, {"@b", "sqsgate"}},
+		"state roots": {{"@a", "one"}, {"@a", "two"}},
 	} {
-		t.Run(name, func(t *testing.T) {
-			for lead := time.Duration(0); lead <= 20*latency; lead += latency {
-				synctest.Test(t, func(t *testing.T) {
-					s := newServerWith(t, func(o *topicd.Options) { o.Latency = latency })
-
-					a := s.deploy(gateways[0].settings, stateRoot(gateways[0].state))
-					testcheck.Sleep(lead)
-					b := s.deploy(gateways[1].settings, stateRoot(gateways[1].state))
-
-					if errA, errB := a.verdict(), b.verdict(); (errA == nil) == (errB == nil) {
-						t.Errorf("started %v apart: want exactly one gateway, got %v and %v", lead, errA, errB)
-					}
-				})
-			}
-		})
+		t.Run(name, func(t *testing.T) { testcheck.InBothOrders(t, gateways, compete) })
 	}
 }
 
