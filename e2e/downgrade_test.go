@@ -34,6 +34,7 @@ func TestDowngradeIsRejected(t *testing.T) {
 		release013:       "format level",
 		release014:       "format level",
 		release015:       "format level",
+		release016:       "format level",
 		latestRelease:    "format level",
 	} {
 		if r.isTested() && r.level < format.Latest {

@@ -31,6 +31,11 @@ func TestRollingUpgrade(t *testing.T) {
 	testRollingUpgrade(t, latestRelease, "format level")
 }
 
+// TestRollingUpgradeFromRelease016 tests a rolling upgrade from release 0.16.
+func TestRollingUpgradeFromRelease016(t *testing.T) {
+	testRollingUpgrade(t, release016, "format level")
+}
+
 // TestRollingUpgradeFromRelease015 tests a rolling upgrade from release 0.15.
 func TestRollingUpgradeFromRelease015(t *testing.T) {
 	testRollingUpgrade(t, release015, "format level")

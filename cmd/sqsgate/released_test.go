@@ -75,6 +75,7 @@ var releases = []struct {
 	{commit: "99b5e7fd", level: format.Bounds, validHandles: true},
 	{commit: "68e0af75", level: format.Bounds, validHandles: true},
 	{commit: "ba8237ec", level: format.Bounds, validHandles: true},
+	{commit: "18ef2049", level: format.Bounds, validHandles: true},
 }
 
 // TestReleasedData serves a data directory that a released binary wrote. Virtual time starts when it
