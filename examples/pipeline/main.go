@@ -19,9 +19,11 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/klauspost/compress/zstd"
 	"github.com/ydb-platform/ydb-go-sdk/v3"
+	"github.com/ydb-platform/ydb-go-sdk/v3/config"
 	"github.com/ydb-platform/ydb-go-sdk/v3/topic/topicoptions"
 	"github.com/ydb-platform/ydb-go-sdk/v3/topic/topictypes"
 	"github.com/ydb-platform/ydb-go-sdk/v3/topic/topicwriter"
+	"google.golang.org/grpc"
 )
 
 const (
@@ -55,7 +57,10 @@ func run(endpoint, database string) error {
 	if err != nil {
 		return fmt.Errorf("creating the queue: %w", err)
 	}
-	db, err := ydb.Open(ctx, database)
+
+	// Without this option, gRPC first waits for a DNS TXT record, and some DNS servers never respond to that query.
+	skipTXTLookup := config.WithGrpcOptions(grpc.WithDisableServiceConfig())
+	db, err := ydb.Open(ctx, database, ydb.With(skipTXTLookup))
 	if err != nil {
 		return fmt.Errorf("connecting to the Topic API: %w", err)
 	}

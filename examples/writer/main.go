@@ -18,7 +18,9 @@ import (
 	"time"
 
 	"github.com/ydb-platform/ydb-go-sdk/v3"
+	"github.com/ydb-platform/ydb-go-sdk/v3/config"
 	"github.com/ydb-platform/ydb-go-sdk/v3/topic/topicwriter"
+	"google.golang.org/grpc"
 )
 
 // timeout bounds each call, because the SDK can wait without end. It leaves room for the SDK's backoff after a split.
@@ -45,7 +47,10 @@ func main() {
 func run(database, topic, group string) error {
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
-	db, err := ydb.Open(ctx, database)
+
+	// Without this option, gRPC first waits for a DNS TXT record, and some DNS servers never respond to that query.
+	skipTXTLookup := config.WithGrpcOptions(grpc.WithDisableServiceConfig())
+	db, err := ydb.Open(ctx, database, ydb.With(skipTXTLookup))
 	if err != nil {
 		return fmt.Errorf("connecting to the Topic API: %w", err)
 	}
