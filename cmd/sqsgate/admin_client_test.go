@@ -44,3 +44,20 @@ func TestCommandsNameAWrongPort(t *testing.T) {
 		}
 	}
 }
+
+func TestCommandsShowThatAPortRequiresTLS(t *testing.T) {
+	t.Parallel()
+	p := startProcess(t, append(newTLSFiles(t).flags("--sqs-tls", "--admin-tls"), "--in-memory")...)
+	admin := p.admin.Addr().String()
+
+	for _, args := range [][]string{
+		{"queues", "--admin", admin},
+		{"backup", "--admin", admin, t.TempDir()},
+		{"health", "--listen", p.sqs.Addr().String()},
+	} {
+		const want = " This port requires TLS: use https://.\n"
+		if status, text := command(t, args...); status != exitError || !strings.HasSuffix(text, want) {
+			t.Errorf("%s: got status %d and %q, want it to end in %q", args[0], status, text, want)
+		}
+	}
+}

@@ -4,11 +4,14 @@ import (
 	"context"
 	"crypto/tls"
 	"fmt"
+	"io"
 	"net/http"
+	"strings"
 	"time"
 
 	"sqsgate/cmd/sqsgate/internal/client"
 	"sqsgate/config"
+	"sqsgate/internal/human"
 )
 
 // healthCommand probes the server that serve starts with the same settings. It is the health
@@ -19,6 +22,9 @@ type healthCommand struct {
 
 // healthTimeout is shorter than the timeout of the Dockerfile's HEALTHCHECK.
 const healthTimeout = 4 * time.Second
+
+// maxHintBytes limits how much of a response is printed.
+const maxHintBytes = 300
 
 // Run fails unless the server is ready.
 func (c *healthCommand) Run(ctx context.Context, p *process) error {
@@ -40,12 +46,25 @@ func (c *healthCommand) Run(ctx context.Context, p *process) error {
 	if err != nil {
 		return fmt.Errorf("not healthy: %w", err)
 	}
-	_ = response.Body.Close() // Only the status matters.
+	defer func() { _ = response.Body.Close() }() // It was only read.
+
 	if response.StatusCode != http.StatusOK {
-		return fmt.Errorf("not healthy: %s returned status %d; /readyz on the admin port and the log have the cause", target, response.StatusCode)
+		return fmt.Errorf("not healthy: %s returned status %d; %s", target, response.StatusCode, unhealthyHint(response))
 	}
 	_, err = fmt.Fprintln(p.stdout, "healthy")
 	return err
+}
+
+// unhealthyHint returns the server's reason for rejecting the probe itself, for example because the port requires TLS.
+// For any other failure, it says where to find the cause.
+func unhealthyHint(response *http.Response) string {
+	isText := strings.HasPrefix(response.Header.Get("Content-Type"), "text/plain")
+	if response.StatusCode != http.StatusBadRequest || !isText {
+		return "/readyz on the admin port and the log have the cause"
+	}
+
+	text, _ := io.ReadAll(io.LimitReader(response.Body, maxHintBytes)) // The status is reported even without the text.
+	return human.Line(strings.TrimSpace(string(text)))
 }
 
 // healthURL prefers the SQS port, whose check also waits for the declared queues. If that port

@@ -1,6 +1,8 @@
 package main
 
 import (
+	"io"
+	"net/http"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -45,4 +47,25 @@ func TestHealthFollowsTheServer(t *testing.T) {
 	}
 	expect(p.sqs.Addr().String(), exitOK, "healthy")
 	expect("127.0.0.1:0", exitUsage, "--listen")
+}
+
+func TestHealthShowsOnlyThePlainTextOfARejection(t *testing.T) {
+	const elsewhere = "/readyz on the admin port and the log have the cause"
+
+	for _, c := range []struct {
+		status                  int
+		contentType, body, want string
+	}{
+		{http.StatusBadRequest, "text/plain", strings.Repeat("x", 301), strings.Repeat("x", 300)},
+		{http.StatusBadRequest, "text/plain", "\x1b[2J\n", `\x1b[2J`},
+		{http.StatusBadRequest, "text/html", "<html>", elsewhere},
+		{http.StatusServiceUnavailable, "text/plain", "unavailable", elsewhere},
+	} {
+		response := &http.Response{
+			StatusCode: c.status, Header: http.Header{"Content-Type": {c.contentType}}, Body: io.NopCloser(strings.NewReader(c.body)),
+		}
+		if got := unhealthyHint(response); got != c.want {
+			t.Errorf("status %d with %s: got %q, want %q", c.status, c.contentType, got, c.want)
+		}
+	}
 }

@@ -163,6 +163,28 @@ func TestTLSDisconnectCancelsTheRequest(t *testing.T) {
 	}
 }
 
+// The commands show the hint only if it is plain text, and sqsload reads only a response that has a length.
+func TestPlainRequestGetsAHint(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := serveTLS(t, Options{}, func(http.ResponseWriter, *http.Request) {})
+		c := s.dial()
+		s.send(c, "/")
+
+		res, err := http.ReadResponse(bufio.NewReader(c), nil)
+		testcheck.Must(t, err)
+		body, err := io.ReadAll(res.Body)
+		testcheck.Must(t, errors.Join(err, res.Body.Close()))
+
+		const want = "This port requires TLS: use https://.\n"
+		if res.StatusCode != http.StatusBadRequest || string(body) != want {
+			t.Errorf("got status %d and %q, want 400 and %q", res.StatusCode, body, want)
+		}
+		if res.Header.Get("Content-Type") != "text/plain" || res.ContentLength != int64(len(want)) {
+			t.Errorf("got the headers %v, want plain text of %d bytes", res.Header, len(want))
+		}
+	})
+}
+
 func TestTLSSlowHandshakeIsCutOff(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := serveTLS(t, Options{}, func(http.ResponseWriter, *http.Request) {})
