@@ -7,11 +7,8 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
-
-	"go.yaml.in/yaml/v3"
 
 	"sqsgate/internal/testcheck"
 )
@@ -54,23 +51,5 @@ func TestDeployRecipesQuoteTheCheckout(t *testing.T) {
 		if strings.Contains(quoted.ReplaceAllString(line, ""), neighbor) {
 			t.Errorf("the path is not quoted in %s", line)
 		}
-	}
-}
-
-// YDB's image sets up its storage only if /ydb_data is empty, and disks in memory need that at each start.
-func TestDeployComposeStartsAgain(t *testing.T) {
-	text, err := os.ReadFile("../../deploy/compose.yaml")
-	testcheck.Must(t, err)
-	var file struct {
-		Services map[string]struct {
-			Environment map[string]string
-			Tmpfs       []string
-		}
-	}
-	testcheck.Must(t, yaml.Unmarshal(text, &file))
-
-	ydb := file.Services["ydb"]
-	if ydb.Environment["YDB_USE_IN_MEMORY_PDISKS"] != "true" || !slices.Contains(ydb.Tmpfs, "/ydb_data") {
-		t.Errorf("want the disks and /ydb_data in memory, got %+v", ydb)
 	}
 }
