@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -51,7 +52,7 @@ var realClients = []realClient{
 
 // clientQueues continues a configuration file's list of queues. Celery creates a queue that it cannot find with a
 // visibility timeout of its own, and exits if the queue has another. The FIFO queue's timeout is the longer one,
-// because a late delete fails there, which ends a worker.
+// because a late delete fails there, which ends Symfony's worker.
 const clientQueues = `
   - name: jobs
     attributes:
@@ -93,6 +94,11 @@ func TestRealClients(t *testing.T) {
 
 			// A gateway in front of a cluster rejects a reset.
 			t.Run("reset", func(t *testing.T) { resetUnderWorkers(t, client) })
+
+			// Symfony's worker needs a supervisor for this case.
+			if client.name == "boto3" {
+				t.Run("late jobs", func(t *testing.T) { outlastVisibilityTimeout(t, client) })
+			}
 		})
 	}
 }
@@ -263,6 +269,37 @@ func resetUnderWorkers(t *testing.T, client realClient) {
 
 		app.submit(app.ordinaryJobs(3)...)
 		app.finishJobs("a reset")
+	}
+}
+
+// outlastVisibilityTimeout makes a successful and a failing FIFO job late. The worker must say which call has failed,
+// and go on to the next job.
+func outlastVisibilityTimeout(t *testing.T, client realClient) {
+	d := inMemory(t, "--config", declareClientQueues(t, 0))
+	q := existingQueue(t, d, "jobs.fifo")
+	setVisibilityTimeout := func(seconds string) {
+		_, err := q.SetQueueAttributes(t.Context(), &sqs.SetQueueAttributesInput{QueueUrl: q.URL, Attributes: attributes{"VisibilityTimeout": seconds}})
+		testcheck.Must(t, err)
+	}
+
+	setVisibilityTimeout("0")
+	app := newClientApp(t, client, d.addresses().SQS)
+	app.submit(app.newJob(ordinaryJob, groupName(0)), app.newJob(poisonJob, groupName(0)))
+	app.awaitConfirmations()
+	app.startWorkers()
+	awaitEmptyQueues(d, app)
+
+	setVisibilityTimeout("10")
+	app.submit(app.newJob(ordinaryJob, groupName(0)))
+	app.finishJobs("the late jobs")
+
+	for _, want := range []string{
+		`the job is done, but was not deleted: .* DeleteMessage .* has expired`,
+		`the retry was not rescheduled: .* ChangeMessageVisibility `,
+	} {
+		if !regexp.MustCompile(want).MatchString(app.stderr.String()) {
+			t.Errorf("the worker's log does not match %q", want)
+		}
 	}
 }
 
