@@ -31,6 +31,8 @@ const scenarioHelp = `Scenarios:
 	mixed        send ten, and receive and delete twenty, while Topic API
 	             clients write and read the topic (requires --topic)
 
+Before YDB 26.3, the Topic API writers of mixed can crash a YDB node during a split; see docs/ydb.md#versions.
+
 The names life and life-batch are aliases of cycle and cycle-batch. JSON reports use the aliases.
 
 `

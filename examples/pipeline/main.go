@@ -115,6 +115,7 @@ func addConsumer(ctx context.Context, db *ydb.Driver) error {
 func write(ctx context.Context, db *ydb.Driver, codec topictypes.Codec, body string) error {
 	writer, err := db.Topic().StartWriter(name,
 		// The producer ID chooses the partition, so this puts the group where SQS senders put it.
+		// Before YDB 26.3, such a writer can crash a YDB node during a split; see docs/ydb.md#versions.
 		topicoptions.WithWriterProducerID(group),
 		topicoptions.WithWriterCodec(codec),
 		// The SDK has only raw and gzip built in.

@@ -9,6 +9,8 @@ import (
 
 // startGroupWriter starts a writer for one group. YDB places a producer ID where sqsgate places the
 // group of that name. Only one writer at a time can have the ID.
+//
+// Before YDB 26.3, such a writer can crash a YDB node during a split; see docs/ydb.md#versions.
 func startGroupWriter(db *ydb.Driver, topic, group string) (*topicwriter.Writer, error) {
 	return db.Topic().StartWriter(topic,
 		topicoptions.WithWriterProducerID(group),
