@@ -2,10 +2,14 @@ package main
 
 import (
 	"crypto/tls"
+	"encoding/json"
 	"net/http"
 	"net/http/httptest"
 	"strings"
 	"testing"
+
+	awshttp "github.com/aws/aws-sdk-go-v2/aws/transport/http"
+	smithyhttp "github.com/aws/smithy-go/transport/http"
 
 	"sqsgate/gateway/peer"
 )
@@ -25,5 +29,15 @@ func TestErrorShowsThatAPortRequiresTLS(t *testing.T) {
 		if want := "\nThis port requires TLS: use https://."; err == nil || !strings.HasSuffix(err.Error(), want) {
 			t.Errorf("got %v, want it to end in %q", err, want)
 		}
+	}
+}
+
+// The SDK keeps the body of a response only in a DeserializationError.
+func TestProtocolErrorWithoutTheResponseBody(t *testing.T) {
+	response := &smithyhttp.Response{Response: &http.Response{StatusCode: http.StatusBadRequest}}
+	err := explainProtocol(&awshttp.ResponseError{ResponseError: &smithyhttp.ResponseError{Response: response, Err: new(json.SyntaxError)}})
+
+	if want := "must support the JSON protocol"; !strings.Contains(err.Error(), want) {
+		t.Errorf("got %v, want %q", err, want)
 	}
 }
