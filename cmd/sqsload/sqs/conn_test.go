@@ -181,6 +181,15 @@ func TestFailures(t *testing.T) {
 	}
 }
 
+func TestFailureShowsPlainTextWithoutItsLineEnd(t *testing.T) {
+	c := serve(t, &exchange{status: 400, response: "This port requires TLS: use https://.\n"})
+	_, err := c.Receive(queue, 1, 0, nil)
+
+	if want := ": This port requires TLS: use https://."; err == nil || !strings.HasSuffix(err.Error(), want) {
+		t.Errorf("got %q, want it to end in %q", err, want)
+	}
+}
+
 func TestConnectionIsReopened(t *testing.T) {
 	x := &exchange{response: `{}`, header: map[string]string{"Connection": "close"}}
 	c := serve(t, x)

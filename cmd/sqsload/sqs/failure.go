@@ -56,7 +56,8 @@ func failure(status int, queryError string, response []byte) *Failure {
 	})
 	if in.failed {
 		f.Code = ""
-		f.Message = string(bytes.ToValidUTF8(response[:min(len(response), 200)], nil))
+		text := bytes.ToValidUTF8(response[:min(len(response), 200)], nil)
+		f.Message = string(bytes.TrimSpace(text))
 	}
 	if at := strings.LastIndexByte(f.Code, '#'); at >= 0 {
 		f.Code = f.Code[at+1:]
