@@ -23,6 +23,7 @@ var releasedLinks = []string{
 	"getting-started.md#use-sqsgate-in-ci",
 	"go-worker.md",
 	"guarantees.md",
+	"high-availability.md#secret",
 	"high-availability.md#spread-a-busy-queue",
 	"limits.md",
 	"limits.md#deduplication-ids",
@@ -72,6 +73,7 @@ var releasedLinks = []string{
 	"ydb.md#clocks",
 	"ydb.md#cluster-test",
 	"ydb.md#producer-ids",
+	"ydb.md#versions",
 }
 
 func TestReleasedLinks(t *testing.T) {

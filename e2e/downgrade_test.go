@@ -35,6 +35,7 @@ func TestDowngradeIsRejected(t *testing.T) {
 		release014:       "format level",
 		release015:       "format level",
 		release016:       "format level",
+		release017:       "format level",
 		latestRelease:    "format level",
 	} {
 		if r.isTested() && r.level < format.Latest {

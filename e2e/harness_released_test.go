@@ -22,7 +22,8 @@ type release struct {
 
 // This version must replace the gateways of these releases one at a time.
 var (
-	latestRelease    = release{"18ef2049", format.Bounds}
+	latestRelease    = release{"fcfbfd46", format.Bounds}
+	release017       = release{"18ef2049", format.Bounds} // the tenth with protocol 8
 	release016       = release{"ba8237ec", format.Bounds} // the ninth with protocol 8
 	release015       = release{"68e0af75", format.Bounds} // the eighth with protocol 8
 	release014       = release{"99b5e7fd", format.Bounds} // the seventh with protocol 8

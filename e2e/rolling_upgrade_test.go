@@ -31,6 +31,11 @@ func TestRollingUpgrade(t *testing.T) {
 	testRollingUpgrade(t, latestRelease, "format level")
 }
 
+// TestRollingUpgradeFromRelease017 tests a rolling upgrade from release 0.17.
+func TestRollingUpgradeFromRelease017(t *testing.T) {
+	testRollingUpgrade(t, release017, "format level")
+}
+
 // TestRollingUpgradeFromRelease016 tests a rolling upgrade from release 0.16.
 func TestRollingUpgradeFromRelease016(t *testing.T) {
 	testRollingUpgrade(t, release016, "format level")

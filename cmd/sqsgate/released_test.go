@@ -76,6 +76,7 @@ var releases = []struct {
 	{commit: "68e0af75", level: format.Bounds, validHandles: true},
 	{commit: "ba8237ec", level: format.Bounds, validHandles: true},
 	{commit: "18ef2049", level: format.Bounds, validHandles: true},
+	{commit: "fcfbfd46", level: format.Bounds, validHandles: true},
 }
 
 // TestReleasedData serves a data directory that a released binary wrote. Virtual time starts when it
