@@ -28,7 +28,6 @@ jobs:
           - sim SIM_SEEDS=0 SIM_FLEETS=5 SIM_COUNT=25
           - workloads SIM_FIRST=${{ github.run_number }}000
           - e2e GATEWAYS=3
-          - e2e-released
           - limits
           - test-race
           - test-modes
@@ -40,7 +39,7 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
-          fetch-depth: 0 # e2e and e2e-released take earlier releases from the history
+          fetch-depth: 0 # e2e takes earlier releases from the history
       - uses: actions/setup-go@v6
         with:
           go-version: 1.26.x

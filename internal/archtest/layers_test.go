@@ -108,8 +108,6 @@ var layers = []layer{
 	{"worker", []string{"codec"}, "for programs that consume queues; no server package imports it"},
 	{"publisher", nil, "for programs that send to queues; no server package imports it"},
 	{"tests/libraries", nil, "only tests"},
-	{"tests/compat/statuses", nil, "a tool for CI; it knows only the built binaries"},
-	{"tests/compat/names", nil, "a tool for CI"},
 	{"gateway/internal/suite", nil, "only tests"},
 	{"e2e", nil, "only tests"},
 	{"docs", nil, "only tests"},
