@@ -37,6 +37,7 @@ func (e *SettingsError) Unwrap() error { return e.Err }
 type admission struct {
 	logRead   chan struct{} // closed when the log has been read to its end once
 	changed   chan struct{} // the recorded settings may have changed
+	older     *olderCheck   // nil if admission did not wait for that check
 	pending   error         // why the settings check has not passed; nil once it has
 	following bool          // the log reader has reached the end of the log
 }
@@ -69,6 +70,11 @@ func (c *Catalog) admit(ctx context.Context) error {
 	var line repeats.Line
 	for failures := 0; ; failures++ {
 		err := c.settle(ctx)
+		// A deployment that has lost the race of two first starts has no queues, and must not serve even briefly. One
+		// with queues does not wait for this check.
+		if err == nil && !c.hasEntries() {
+			c.admission.older, err = c.checkOlderNeighbors(ctx)
+		}
 		if err == nil && c.opts.Admitting != nil {
 			if err := c.opts.Admitting(ctx); err != nil {
 				return err

@@ -12,6 +12,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
 	"sqsgate/consumer/journal"
 	"sqsgate/gateway/catalog"
@@ -296,6 +297,89 @@ func TestTwoStateRootsOnOneConsumer(t *testing.T) {
 		first.stop()
 		s.dropTopic("/local/deep/state/catalog")
 		s.admitted("team@a")
+	})
+}
+
+// delaySettings fails the writes to the catalog log of the default state root for a time.
+func (s *server) delaySettings(delay time.Duration) {
+	end := time.Now().Add(delay)
+	s.control.Intercept(func(p topicd.Passing) topicd.Fault {
+		request, _ := p.Message.(*Ydb_Topic.StreamWriteMessage_FromClient)
+		if p.Path == "/local/sqsgate/catalog" && request.GetWriteRequest() != nil && time.Now().Before(end) {
+			return topicd.Fault{Status: Ydb.StatusIds_UNAVAILABLE}
+		}
+		return topicd.Fault{}
+	})
+}
+
+// yielded checks that a catalog stops within the given time, and names the other state root.
+func (s *server) yielded(d *deployed, within time.Duration, other string) {
+	s.t.Helper()
+	select {
+	case <-d.ended:
+	case <-time.After(within):
+		s.t.Fatalf("the catalog still runs after %v", within)
+	}
+	if _, ok := errors.AsType[*catalog.SettingsError](d.err); !ok || !strings.Contains(d.err.Error(), other) {
+		s.t.Errorf("got %v, want an error that names %s", d.err, other)
+	}
+}
+
+// However late the older deployment records its settings, it goes on and the newer one yields, at each later start too.
+func TestOverlappingFirstStarts(t *testing.T) {
+	for _, delay := range []time.Duration{0, time.Second, 5 * time.Second, 40 * time.Second} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newServer(t)
+			s.delaySettings(delay)
+			older := s.deploy("@a")
+			testcheck.Elapse(100 * time.Millisecond)
+			newer := s.deploy("@a", stateRoot("other"))
+			testcheck.Must(t, older.verdict())
+			s.yielded(newer, time.Second, `"sqsgate"`)
+
+			s.rejected(s.deploy("@a", stateRoot("other")), "state-root", `"sqsgate"`)
+			again := s.admitted("@a")
+			testcheck.Elapse(time.Hour)
+			for _, d := range []*deployed{older, again} {
+				select {
+				case <-d.ended:
+					t.Errorf("delay %v: the older deployment stopped: %v", delay, d.err)
+				default:
+				}
+			}
+		})
+	}
+}
+
+// A deployment with queues does not wait for the search at a later start, but yields once the search succeeds.
+func TestConflictIsFoundAtALaterStart(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newServer(t)
+		s.admitted("@a")
+		testcheck.Elapse(time.Second)
+		forced := s.admitted("@a", stateRoot("other"), from("", "a"))
+		s.create(forced.Catalog, "orders")
+		forced.stop()
+
+		err := catalog.CheckSettings(s.ctx(), catalog.Options{Topics: s.topics, Scheme: s.scheme, Consumer: "a", StateRoot: "other", RecordSettings: true})
+		if _, ok := errors.AsType[*catalog.SettingsError](err); !ok {
+			t.Errorf("CheckSettings: %v, want the conflict", err)
+		}
+
+		mend := s.control.Intercept(func(p topicd.Passing) topicd.Fault {
+			if p.Method == "ListDirectory" && p.Path == "/local" {
+				return topicd.Fault{Status: Ydb.StatusIds_UNAVAILABLE}
+			}
+			return topicd.Fault{}
+		})
+		began := time.Now()
+		newer := s.admitted("@a", stateRoot("other"))
+		if took := time.Since(began); took > time.Second {
+			t.Errorf("the start took %v", took)
+		}
+		testcheck.Elapse(time.Minute)
+		mend()
+		s.yielded(newer, time.Minute, `"sqsgate"`)
 	})
 }
 

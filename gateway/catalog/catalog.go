@@ -118,6 +118,7 @@ func (c *Catalog) Run(ctx context.Context) error {
 	defer c.stopped()
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return c.admit(ctx) })
+	g.Go(func() error { return c.watchOlderNeighbors(ctx) })
 	g.Go(func() error { c.tail(ctx); return nil })
 	g.Go(func() error { c.appender.Run(ctx); return nil })
 	g.Go(func() error { c.refresh(ctx); return nil })

@@ -44,7 +44,11 @@ func Inspect(ctx context.Context, o Options, visit func(*Catalog)) error {
 		}
 	}
 
-	if err := c.settle(ctx); err != nil && !errors.Is(err, errReadOnly) {
+	err = c.settle(ctx)
+	if err == nil && log != nil {
+		_, err = c.checkOlderNeighbors(ctx)
+	}
+	if err != nil && !errors.Is(err, errReadOnly) {
 		return err
 	}
 

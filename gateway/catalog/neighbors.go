@@ -17,14 +17,13 @@ import (
 	"golang.org/x/time/rate"
 
 	"sqsgate/gateway/catalog/internal/scheme"
-	"sqsgate/internal/retry"
 	"sqsgate/internal/ydb"
 )
 
 // Two sqsgate deployments that serve the same YDB consumer do not see each other's receives and deletes, so each
 // delivers messages that the other has in flight or deleted. YDB keeps no custom attributes of topics or consumers that
-// could name an owner. A gateway therefore reads the other catalogs of the database before it records its settings. See
-// docs/adr/0034-record-a-deployments-settings-in-the-catalog.md.
+// could name an owner. A gateway therefore reads the other catalogs of the database before it records its settings, and
+// again afterwards (neighbors_older.go). See docs/adr/0034-record-a-deployments-settings-in-the-catalog.md.
 const (
 	// maxSearched bounds the directories that a search of the database lists.
 	maxSearched = 2000
@@ -34,82 +33,124 @@ const (
 	neighborWait    = 3 * time.Second
 )
 
+// neighbor is the catalog log of another deployment in the database.
+type neighbor struct {
+	log string
+	// lead is how long before this gateway's log it was created. isOlder breaks a tie by the paths.
+	lead    time.Duration
+	isOlder bool
+}
+
 // checkNeighbors returns a *SettingsError if a deployment with another state root already serves this gateway's queues.
 func (c *Catalog) checkNeighbors(ctx context.Context) error {
-	topics, embedded, err := c.search(ctx)
+	neighbors, err := c.findNeighbors(ctx)
 	if err != nil {
 		return err
 	}
-	if embedded != nil && c.overlapsSettings(*embedded) {
-		return c.servedError(*embedded, "it belongs to the gateway that runs this Topic API server; "+
-			"send requests to that gateway, or use another --consumer or --queue-root")
-	}
-	own, err := c.describeWithin(ctx, c.log)
-	if err != nil {
-		return err
-	}
-	for _, topic := range topics {
-		if path.Base(topic) != logTopic || topic == c.log {
-			continue
+	for _, n := range neighbors {
+		// A deployment that was created just before this one may not have recorded its settings yet. Only the later of
+		// the two waits for the other.
+		var wait time.Duration
+		if n.isOlder && n.lead < startedTogether {
+			wait = neighborWait
 		}
-		err := c.checkNeighbor(ctx, topic, own)
-		if wrong := new(SettingsError); errors.As(err, &wrong) {
+		if _, err := c.checkNeighbor(ctx, n.log, wait); err != nil {
 			return err
-		}
-		if err != nil { // another team's state must not keep this deployment from starting
-			c.logger.LogAttrs(ctx, slog.LevelWarn, "cannot check whether another state root serves the same queues",
-				slog.String("topic", topic), slog.Any("error", err))
 		}
 	}
 	return ctx.Err()
 }
 
-// checkNeighbor returns a *SettingsError if topic is the catalog log of another deployment that serves this gateway's
-// queues. The argument own describes this gateway's log.
-func (c *Catalog) checkNeighbor(ctx context.Context, topic string, own *Ydb_Topic.DescribeTopicResult) error {
-	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
+// findNeighbors returns the other catalog logs of the database. It returns a *SettingsError if the server is embedded
+// in a gateway that serves this gateway's queues.
+func (c *Catalog) findNeighbors(ctx context.Context) ([]neighbor, error) {
+	topics, embedded, err := c.search(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if embedded != nil && c.overlapsSettings(*embedded) {
+		return nil, c.servedError(*embedded, "it belongs to the gateway that runs this Topic API server; "+
+			"send requests to that gateway, or use another --consumer or --queue-root")
+	}
+	topics = slices.DeleteFunc(topics, func(topic string) bool {
+		return path.Base(topic) != logTopic || topic == c.log || path.Dir(topic) == c.names.database
+	})
+	if len(topics) == 0 {
+		return nil, nil
+	}
+
+	own, err := c.describeWithin(ctx, c.log)
+	if err != nil {
+		return nil, err
+	}
+	var neighbors []neighbor
+	for _, topic := range topics {
+		describing, cancel := context.WithTimeout(ctx, checkTimeout)
+		d, err := c.server.DescribePartitions(describing, ydb.DescribeRequest{Path: topic})
+		cancel()
+		if err != nil {
+			c.warnOfUnreadable(ctx, topic, err)
+			continue
+		}
+		if ydb.ConsumerOf(d.Topic, logConsumer) == nil || len(d.Partitions) != 1 {
+			continue
+		}
+		lead := createdAt(own).Sub(createdAt(d.Topic))
+		neighbors = append(neighbors, neighbor{log: topic, lead: lead, isOlder: lead > 0 || lead == 0 && topic < c.log})
+	}
+	return neighbors, nil
+}
+
+// warnOfUnreadable only logs the error, because another team's state must not keep this deployment from starting.
+func (c *Catalog) warnOfUnreadable(ctx context.Context, log string, err error) {
+	if ctx.Err() == nil {
+		c.logger.LogAttrs(ctx, slog.LevelWarn, "cannot check whether another state root serves the same queues",
+			slog.String("topic", log), slog.Any("error", err))
+	}
+}
+
+// checkNeighbor returns a *SettingsError if another catalog log belongs to a deployment that serves this gateway's
+// queues. If that log has no records, it waits up to the given time for one, and reports whether there is still none.
+func (c *Catalog) checkNeighbor(ctx context.Context, log string, wait time.Duration) (isEmpty bool, _ error) {
+	// A second, read-only Catalog reads the other log to its end.
+	other, err := New(Options{
+		Topics: c.opts.Topics, Scheme: c.opts.Scheme, Database: c.opts.Database,
+		QueueRoot: c.opts.QueueRoot, Consumer: c.opts.Consumer, StateRoot: c.names.relative(path.Dir(log)),
+	})
+	if err != nil {
+		c.warnOfUnreadable(ctx, log, err)
+		return false, nil
+	}
+	other.readOnly = true
+
+	reading, cancel := context.WithTimeout(ctx, checkTimeout+wait)
 	var tail sync.WaitGroup
 	// The deferred calls run in reverse order, so the catalog log reader is cancelled before it is awaited.
 	defer tail.Wait()
 	defer cancel()
-
-	d, err := c.server.DescribePartitions(ctx, ydb.DescribeRequest{Path: topic})
-	if err != nil {
-		return err
-	}
-	if ydb.ConsumerOf(d.Topic, logConsumer) == nil || len(d.Partitions) != 1 || path.Dir(topic) == c.names.database {
-		return nil
-	}
-
-	// A second, read-only Catalog reads the other log to its end.
-	other, err := New(Options{
-		Topics: c.opts.Topics, Scheme: c.opts.Scheme, Database: c.opts.Database,
-		QueueRoot: c.opts.QueueRoot, Consumer: c.opts.Consumer, StateRoot: c.names.relative(path.Dir(topic)),
-	})
-	if err != nil {
-		return err
-	}
-	other.readOnly = true
-	tail.Go(func() { other.tail(ctx) })
+	tail.Go(func() { other.tail(reading) })
 	select {
 	case <-other.admission.logRead:
-	case <-ctx.Done():
-		return other.Ready()
+	case <-reading.Done():
+		c.warnOfUnreadable(ctx, log, other.Ready())
+		return false, nil
 	}
 
-	// A deployment that was created just before this one may not have recorded its settings yet. Only the later of
-	// the two waits for the other.
-	ahead := createdAt(own).Sub(createdAt(d.Topic))
-	justAhead := ahead > 0 && ahead < startedTogether
-	winsTie := ahead == 0 && topic < c.log
-	if justAhead || winsTie {
-		for end := time.Now().Add(neighborWait); other.at() == 0 && time.Now().Before(end); {
-			if !retry.Wait(ctx, 20*time.Millisecond, nil) {
-				return ctx.Err()
-			}
+	timeout := time.After(wait)
+	for other.at() == 0 {
+		select {
+		case <-other.admission.changed:
+		case <-timeout:
+			return true, nil
+		case <-reading.Done():
+			return true, nil
 		}
 	}
+	return false, c.checkOverlap(reading, other)
+}
 
+// checkOverlap returns a *SettingsError if the other catalog serves this gateway's queues.
+func (c *Catalog) checkOverlap(ctx context.Context, other *Catalog) error {
 	if !c.overlaps(ctx, other) {
 		return nil
 	}
@@ -119,7 +160,7 @@ func (c *Catalog) checkNeighbor(ctx context.Context, topic string, own *Ydb_Topi
 			slog.String("state_root", other.names.state))
 		return nil
 	}
-	return c.servedError(other.names, "use that state root, or another --consumer or --queue-root; if it is no longer in use, drop the topic "+topic)
+	return c.servedError(other.names, "use that state root, or another --consumer or --queue-root; if it is no longer in use, drop the topic "+other.log)
 }
 
 // servedError returns the error for another state root that serves this gateway's queues.
