@@ -22,7 +22,7 @@ func (c *Consumer) SetDeduplicationBytes(n int64) { c.ids.SetLimit(n) }
 // PrivateDeduplication reports whether messages should hide their deduplication ID from YDB's own deduplication, which ignores
 // message groups and purges. That is the case if DeduplicationScope is messageGroup or the queue was purged recently.
 func (q *Queue) PrivateDeduplication() bool {
-	return q.rules.settings.Load().DeduplicationPerGroup || q.rules.generation.recentlyPurged(q.opts.Clock.Server())
+	return q.rules.DeduplicatesPerGroup() || q.rules.generation.recentlyPurged(q.opts.Clock.Server())
 }
 
 // Reserve checks each ID against the deduplication window of a FIFO queue. The IDs of one call must be distinct. It waits

@@ -19,6 +19,8 @@ var (
 	errNoWriters = errors.New("sending to a FIFO queue needs Options.Writers")
 	// errNotWritten is the initial result of a new message. The result of its write replaces it.
 	errNotWritten = fmt.Errorf("%w: the message was not written", ErrUnavailable)
+	// errScopeChanged means that the deduplication IDs were looked up under a former DeduplicationScope.
+	errScopeChanged = fmt.Errorf("%w: DeduplicationScope changed during the send", ErrUnavailable)
 )
 
 // Send writes messages to a FIFO queue, except those with a known deduplication ID. For each message, it returns the
@@ -75,6 +77,7 @@ func (q *Queue) beginSend(ctx context.Context, messages []codec.Message, resent 
 		ids = append(ids, DeduplicationID{ID: messages[i].DeduplicationID, Group: messages[i].GroupID})
 	}
 	for {
+		perGroup := q.rules.DeduplicatesPerGroup()
 		reservations, generation, err := q.reserve(ctx, ids, resent)
 		if err != nil {
 			return nil, err
@@ -87,11 +90,15 @@ func (q *Queue) beginSend(ctx context.Context, messages []codec.Message, resent 
 			results:      slices.Repeat([]partition.Result{{Err: errNotWritten}}, len(messages)),
 		}
 		err = s.confirm(ctx)
+		if err == nil && perGroup != q.rules.DeduplicatesPerGroup() {
+			err = errScopeChanged
+		}
 		if err == nil {
 			return s, nil
 		}
 		s.end()
-		if !errors.Is(err, errPurged) || ctx.Err() != nil {
+		isOutdated := errors.Is(err, errPurged) || errors.Is(err, errScopeChanged)
+		if !isOutdated || ctx.Err() != nil {
 			return nil, err
 		}
 	}

@@ -187,7 +187,7 @@ func TestUnknownSendIsFound(t *testing.T) {
 func TestReservationScope(t *testing.T) {
 	bubble(t, 1, func(t *testing.T, s *stack) {
 		perGroup := spec(true)
-		perGroup.Settings.DeduplicationPerGroup = true
+		perGroup.PerGroup = func() bool { return true }
 		q := s.c.Queue(perGroup)
 		batch := []message{{body: "m", group: "g", deduplication: "d"}, {body: "n", group: "h", deduplication: "d"}}
 		writeOnlyFirst := func(records []partition.Message) []partition.Result {

@@ -23,7 +23,7 @@ func hidden(body, group string) message {
 
 func (s *stack) perGroup() *consumer.Queue {
 	of := s.fifoSpec()
-	of.Settings.DeduplicationPerGroup = true
+	of.PerGroup = func() bool { return true }
 	return s.c.Queue(of)
 }
 

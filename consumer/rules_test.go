@@ -36,7 +36,8 @@ func TestRules(t *testing.T) {
 		t.Error("the policy's queue takes moves that began for another")
 	}
 
-	changed := Settings{Delay: time.Second, DeduplicationPerGroup: true}
+	changed := Settings{Delay: time.Second}
+	r.PerGroup = func() bool { return true }
 	if !r.configure(changed) || r.configure(changed) {
 		t.Error("configure does not tell whether settings differ")
 	}

@@ -174,7 +174,7 @@ func (m *simMessage) id() string { return m.keyIn(m.queue) }
 
 // keyIn returns the deduplication key that the message has in q.
 func (m *simMessage) keyIn(q *simQueue) string {
-	if q.spec.Settings.DeduplicationPerGroup {
+	if q.spec.DeduplicatesPerGroup() {
 		return q.of(m.group + "/" + m.deduplication)
 	}
 	return q.of(m.deduplication)

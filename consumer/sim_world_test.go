@@ -170,7 +170,8 @@ func (w *world) newQueue(name string, fifo bool, rnd *rand.Rand) *simQueue {
 		q.spec.Settings.MaxReceiveCount = 1 + rnd.IntN(4)
 		q.spec.Settings.DeadLetterTopic, q.spec.Settings.DeadLetterConsumer = q.dead, shared
 	}
-	q.spec.Settings.DeduplicationPerGroup = fifo && rnd.IntN(3) == 0
+	perGroup := fifo && rnd.IntN(3) == 0
+	q.spec.PerGroup = func() bool { return perGroup }
 	w.createTopic(q.topic, w.plan.partitions)
 	w.identify(q)
 	w.createTopic(q.dead, 1)

@@ -55,7 +55,7 @@ func inFailover(t *testing.T, profile topicd.Profile, scope string, test func(*t
 	synctest.Test(t, func(t *testing.T) {
 		f := &succession{stack: openAs(t, vfs.NewCrashableMem(), profile), spec: spec(true), routing: newRouting("")}
 		defer f.close()
-		f.spec.Settings.DeduplicationPerGroup = scope == "messageGroup"
+		f.spec.PerGroup = func() bool { return scope == "messageGroup" }
 		f.createSplitting(topic)
 		defer func() {
 			for _, closeGateway := range f.closers {

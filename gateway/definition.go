@@ -28,9 +28,6 @@ func (s *Server) definitionOf(ctx context.Context, c *call, q *catalog.Queue) st
 	if len(q.Attributes)+len(q.Tags) == 0 {
 		d.UnusedConsumer = s.opts.Catalog.AltersOnUse(ctx, q)
 	}
-	if q.FIFO {
-		d.DeduplicationScope = q.DeduplicationScope
-	}
 	d.Others = s.consumersOfOthers(ctx, c, q)
 
 	text, _ := json.Marshal(d) // strings always encode

@@ -240,16 +240,11 @@ func TestChangedQueuesCanBeRecreated(t *testing.T) {
 	from.set("dead", values{"RedriveAllowPolicy": `{"redrivePermission":"denyAll"}`})
 	from.create("log@a", values{"YdbMaxActivePartitions": "2"})
 	from.create("log", values{"YdbMinActivePartitions": "4"})
-	for _, shards := range []string{"1", "2"} {
-		from.create(shards+".fifo", values{"FifoQueue": "true", "DeduplicationScope": "messageGroup", "YdbShards": shards})
-		from.set(shards+".fifo", values{"DeduplicationScope": "queue"})
-	}
 
 	plan, notes := from.save()
 	newServer(t, "").apply(plan)
 	wantNotes(t, notes,
-		`"jobs": YdbMinActivePartitions = 3 is left out`, `"jobs": its redrive policy is left out`, `"log@a": YdbMaxActivePartitions = 2 is left out`,
-		`"1.fifo": it still uses the DeduplicationScope "messageGroup"`, `"2.fifo": its DeduplicationScope is saved as messageGroup`)
+		`"jobs": YdbMinActivePartitions = 3 is left out`, `"jobs": its redrive policy is left out`, `"log@a": YdbMaxActivePartitions = 2 is left out`)
 }
 
 // newNeighbors returns two deployments in one database. Each is another application to the other.

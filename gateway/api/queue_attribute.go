@@ -45,6 +45,8 @@ const (
 	GroupProducer = "producer"
 	GroupSingle   = "single"
 
+	// ScopeQueue is the DeduplicationScope that deduplicates across all message groups.
+	ScopeQueue = "queue"
 	// ScopeMessageGroup is the DeduplicationScope that deduplicates within each message group.
 	ScopeMessageGroup  = "messageGroup"
 	throughputPerGroup = "perMessageGroupId"
@@ -93,7 +95,7 @@ func ruleOf(name string) (attrRule, bool) {
 	case AttrContentBased:
 		return attrRule{kind: attrBool, fifo: true, value: "false"}, true
 	case AttrDeduplicationScope:
-		return attrRule{kind: attrEnum, enum: []string{"queue", ScopeMessageGroup}, fifo: true, value: "queue"}, true
+		return attrRule{kind: attrEnum, enum: []string{ScopeQueue, ScopeMessageGroup}, fifo: true, value: ScopeQueue}, true
 	case AttrThroughputLimit:
 		return attrRule{kind: attrEnum, enum: []string{"perQueue", throughputPerGroup}, fifo: true, value: "perQueue"}, true
 	case AttrKmsKey:

@@ -114,7 +114,7 @@ func (c *Catalog) restoreOrphaned(ctx context.Context, r *record, t *Ydb_Topic.D
 	r.Incarnation = f.Incarnation
 	r.Time = f.Created
 	r.FIFO = f.FIFO
-	r.Scope = f.DeduplicationScope
+	r.Scope = f.ConfirmedScope
 	r.Set = f.Attributes
 	r.Tags = f.Tags
 	r.OwnJournal = f.OwnJournal

@@ -205,7 +205,7 @@ func lacksConsumer(t *Ydb_Topic.DescribeTopicResult, e *entry) bool {
 // joinTopic adds the consumer of e to the existing topic t, and returns a DescribeTopic response that includes the
 // consumer. The topic may belong to another application, so only the settings that the attributes specify are changed.
 func (c *Catalog) joinTopic(ctx context.Context, t *Ydb_Topic.DescribeTopicResult, e *entry, s settings) (*Ydb_Topic.DescribeTopicResult, error) {
-	req, err := s.alter(e.Topic, t, alterable(func(name string) bool { return e.Attributes[name] != "" }))
+	req, err := c.alteration(e, t, s, alterable(func(name string) bool { return e.Attributes[name] != "" }))
 	if err != nil {
 		return nil, err
 	}

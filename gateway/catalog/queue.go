@@ -56,10 +56,9 @@ type Queue struct {
 	Changefeed bool
 	// Incarnation is a random number that changes when the queue or its topic is recreated.
 	Incarnation uint64
-	// DeduplicationScope is the scope that a FIFO queue was created with, "queue" or
-	// "messageGroup". Setting the attribute later changes only the reported value, which
-	// matches the observed behavior of AWS.
-	DeduplicationScope string
+	// ConfirmedScope is the DeduplicationScope that a FIFO queue was created with, or that a set record has confirmed;
+	// see withScope. Attributes has the scope that holds.
+	ConfirmedScope string
 	// Created and Modified are epoch seconds. Modified is the last change of
 	// attributes.
 	Created  int64

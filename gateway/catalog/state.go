@@ -1,11 +1,13 @@
 package catalog
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
 
 	"sqsgate/consumer"
+	"sqsgate/gateway/api"
 	"sqsgate/internal/format"
 	snsentry "sqsgate/internal/sns/entry"
 )
@@ -184,7 +186,8 @@ func (s *state) apply(offset int64, r *record) (outcome, []change) {
 }
 
 func (s *state) set(e *entry, r *record) {
-	attributes := merged(e.Attributes, r.Set, r.Remove)
+	e.ConfirmedScope = cmp.Or(r.Scope, e.ConfirmedScope)
+	attributes := withScope(merged(e.Attributes, r.Set, r.Remove), e.ConfirmedScope)
 	if r.FinalExpiry {
 		keepExpired(&e.Queue, attributes, r)
 	}
@@ -442,14 +445,14 @@ func (s *state) entry(q *storedQueue) (entry, error) {
 	if q.FIFO && scope == "" { // a new queue, or a snapshot that predates this field
 		scope = q.Attributes[attrScope]
 		if scope == "" {
-			scope = "queue"
+			scope = api.ScopeQueue
 		}
 	}
 	return entry{
 		Queue: Queue{
 			Name: name, Topic: topic, Consumer: consumer, FIFO: q.FIFO, Incarnation: q.Incarnation,
-			DeduplicationScope: scope,
-			Created:            q.Created, Modified: q.Modified, Attributes: q.Attributes, Tags: q.Tags,
+			ConfirmedScope: scope,
+			Created:        q.Created, Modified: q.Modified, Attributes: withScope(q.Attributes, scope), Tags: q.Tags,
 			TopicCreated: q.TopicCreated, OwnJournal: q.OwnJournal, FlatJournal: q.FlatJournal,
 			IDSalt: q.IDSalt, ExpiredBefore: fromEpochMillis(q.ExpiredBefore), RetentionRaised: fromEpochMillis(q.RetentionRaised), Changefeed: q.Changefeed,
 		},
@@ -459,7 +462,7 @@ func (s *state) entry(q *storedQueue) (entry, error) {
 
 func stored(e entry) storedQueue {
 	return storedQueue{
-		Name: e.Name, Incarnation: e.Incarnation, FIFO: e.FIFO, Scope: e.DeduplicationScope, Created: e.Created, Modified: e.Modified,
+		Name: e.Name, Incarnation: e.Incarnation, FIFO: e.FIFO, Scope: e.ConfirmedScope, Created: e.Created, Modified: e.Modified,
 		TopicCreated: e.TopicCreated, Bound: e.bound, OwnJournal: e.OwnJournal, Announced: e.announced, Attributes: e.Attributes, Tags: e.Tags,
 		FlatJournal: e.FlatJournal, IDSalt: e.IDSalt, ExpiredBefore: epochMillis(e.ExpiredBefore), RetentionRaised: epochMillis(e.RetentionRaised),
 		Changefeed: e.Changefeed, SNS: e.sns, Generations: e.generations,

@@ -90,8 +90,8 @@ func TestStateFields(t *testing.T) {
 	made := apply(0, record{Op: opCreate, Name: "dir/a.fifo@c", Incarnation: 5, Time: 100, FIFO: true, Set: map[string]string{"DelaySeconds": "1", "VisibilityTimeout": "2"}})
 	want := Queue{
 		Name: "dir/a.fifo@c", Topic: "/local/queues/dir/a.fifo", Consumer: "c", FIFO: true, Incarnation: 5, Created: 100, Modified: 100,
-		DeduplicationScope: "queue",
-		Attributes:         map[string]string{"DelaySeconds": "1", "VisibilityTimeout": "2"},
+		ConfirmedScope: "queue",
+		Attributes:     map[string]string{"DelaySeconds": "1", "VisibilityTimeout": "2"},
 	}
 	if diff := cmp.Diff(want, made.entry.Queue); diff != "" {
 		t.Error(diff)
@@ -120,33 +120,47 @@ func TestStateFields(t *testing.T) {
 	}
 }
 
-// A FIFO queue keeps the deduplication scope that it was created with, after later changes and
-// after a snapshot, including one that lacks the field.
-func TestDeduplicationScopeIsFixed(t *testing.T) {
-	s := newState(testNames())
-	for i, r := range []record{
-		{Op: opCreate, Name: "group.fifo", Incarnation: 1, FIFO: true, Set: map[string]string{attrScope: "messageGroup"}},
-		{Op: opSet, Name: "group.fifo", Incarnation: 1, Set: map[string]string{attrScope: "queue"}},
-		{Op: opCreate, Name: "queue.fifo", Incarnation: 2, FIFO: true},
-		{Op: opSet, Name: "queue.fifo", Incarnation: 2, Set: map[string]string{attrScope: "messageGroup"}},
-		{Op: opCreate, Name: "standard", Incarnation: 3},
+// Only a set record that confirms it can widen the deduplication scope. The result is the same after a snapshot.
+func TestDeduplicationScopeOfRecords(t *testing.T) {
+	group, queue := map[string]string{attrScope: "messageGroup"}, map[string]string{attrScope: "queue"}
+	for name, tt := range map[string]struct {
+		created map[string]string
+		changes []record
+		want    string
+	}{
+		"narrowed":                   {queue, []record{{Set: group, Scope: "messageGroup"}}, "messageGroup"},
+		"widened":                    {group, []record{{Set: queue, Scope: "queue"}}, "queue"},
+		"widened, and then changed":  {group, []record{{Set: queue, Scope: "queue"}, {Set: map[string]string{"DelaySeconds": "1"}}}, "queue"},
+		"narrowed by 0.18":           {nil, []record{{Set: group}}, "messageGroup"},
+		"widened by 0.18":            {group, []record{{Set: queue}}, "messageGroup"},
+		"narrowed and back by 0.18":  {nil, []record{{Set: group}, {Set: queue}}, "queue"},
+		"narrowed, and back by 0.18": {nil, []record{{Set: group, Scope: "messageGroup"}, {Set: queue}}, "messageGroup"},
 	} {
-		s.apply(int64(i), &r)
-	}
-	snapshot := s.snapshot(5)
-	snapshot.Queues = append(snapshot.Queues, storedQueue{
-		Name: "older.fifo", Incarnation: 4, FIFO: true, Attributes: map[string]string{attrScope: "messageGroup"},
-	})
-	s.restore(&snapshot)
-	for name, want := range map[string]string{
-		"group.fifo": "messageGroup", "queue.fifo": "queue", "standard": "", "older.fifo": "messageGroup",
-	} {
-		if got := s.queues[name].DeduplicationScope; got != want {
-			t.Errorf("%s: scope %q, want %q", name, got, want)
+		s := newState(testNames())
+		s.apply(0, &record{Op: opCreate, Name: "q.fifo", Incarnation: 1, FIFO: true, Set: tt.created})
+		for i, r := range tt.changes {
+			s.apply(int64(i+1), &record{Op: opSet, Name: "q.fifo", Incarnation: 1, Set: r.Set, Scope: r.Scope})
+			snapshot := s.snapshot(int64(i + 2))
+			s.restore(&snapshot)
+		}
+		if got := s.queues["q.fifo"].Attributes[attrScope]; got != tt.want {
+			t.Errorf("%s: scope %q, want %q", name, got, tt.want)
 		}
 	}
-	if shown := s.queues["queue.fifo"].Attributes[attrScope]; shown != "messageGroup" {
-		t.Errorf("the attribute shows %q", shown)
+}
+
+func TestDeduplicationScopeOfEarlierSnapshots(t *testing.T) {
+	s := newState(testNames())
+	snapshot := s.snapshot(0)
+	snapshot.Queues = []storedQueue{
+		{Name: "absent.fifo", Incarnation: 1, FIFO: true, Attributes: map[string]string{attrScope: "messageGroup"}},
+		{Name: "ignored.fifo", Incarnation: 2, FIFO: true, Scope: "messageGroup", Attributes: map[string]string{attrScope: "queue"}},
+	}
+	s.restore(&snapshot)
+	for _, q := range snapshot.Queues {
+		if got := s.queues[q.Name]; got.Attributes[attrScope] != "messageGroup" || got.ConfirmedScope != "messageGroup" {
+			t.Errorf("%s: %+v, want the scope messageGroup", q.Name, got.Queue)
+		}
 	}
 }
 

@@ -23,7 +23,7 @@ const (
 	attrTopicRetention = api.AttrTopicRetention
 	attrShards         = api.AttrShards
 
-	attrScope = api.AttrDeduplicationScope // does not affect the topic, but is fixed at creation
+	attrScope = api.AttrDeduplicationScope // does not affect the topic
 )
 
 const (

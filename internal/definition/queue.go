@@ -12,7 +12,7 @@ type Queue struct {
 	// UnusedConsumer means that the queue has no settings, and that its declaration would alter its consumer. No client
 	// has then created it or received from it, unless the gateway may not alter the topic.
 	UnusedConsumer bool `json:"unused_consumer,omitempty"`
-	// DeduplicationScope is the scope that a FIFO queue was created with, and still uses.
+	// DeduplicationScope is set only by release 0.18 and earlier, in which a FIFO queue keeps the scope of its creation.
 	DeduplicationScope string `json:"deduplication_scope,omitempty"`
 	// Use is set for a queue with a named consumer, except by release 0.9.
 	Use Use `json:"use,omitempty"`

@@ -67,19 +67,16 @@ func (p *Plan) inferAttributes(source SavedQueue) map[string]string {
 	return set
 }
 
-// checkScope handles a DeduplicationScope that was set after the queue's creation, and so has had no effect.
+// checkScope saves the DeduplicationScope messageGroup if the source uses it although it reports another one. The
+// reported scope would drop messages that the source accepts.
 func (p *Plan) checkScope(q *Queue, used string) {
 	reported := api.QueueValue(q.Attributes, api.AttrDeduplicationScope)
-	if !q.FIFO || used == "" || used == reported {
+	if used != api.ScopeMessageGroup || used == reported {
 		return
 	}
 
-	if q.shards() > 1 {
-		q.Attributes[api.AttrDeduplicationScope] = api.ScopeMessageGroup
-		p.Notef("queue %q: its DeduplicationScope is saved as %s instead of %s, because its shards use and need that", q.Name, api.ScopeMessageGroup, reported)
-		return
-	}
-	p.Notef("queue %q: it still uses the DeduplicationScope %.64q of its creation, but a recreated queue will use %s", q.Name, used, reported)
+	q.Attributes[api.AttrDeduplicationScope] = used
+	p.Notef("queue %q: its DeduplicationScope is saved as %s instead of %s, because the source uses that", q.Name, used, reported)
 }
 
 // savedARN returns an ARN from a redrive policy of another sqsgate. A declaration accepts any region, and another spelling

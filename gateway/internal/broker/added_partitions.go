@@ -7,33 +7,18 @@ import (
 	"sync"
 	"time"
 
-	"sqsgate/gateway/api"
 	"sqsgate/gateway/catalog"
 )
 
 // Adding partitions to a topic without autopartitioning moves message groups to other partitions. In a FIFO queue, a
-// group's new messages can then overtake its older ones. The code in this file logs a warning when that can happen.
+// group's new messages can then overtake its older ones. The catalog rejects such a change. The code in this file logs
+// a warning if it is made directly in YDB.
 
 // warningTimeout bounds how long a request waits for data that is needed only to log a warning.
 const warningTimeout = time.Second
 
-// movesGroups reports whether setting the attributes would add partitions to a topic without autopartitioning.
-func (b *Broker) movesGroups(ctx context.Context, name string, set map[string]string) bool {
-	q, found := b.Catalog.Look(name)
-	if !found || set[api.AttrMinActivePartitions] == "" {
-		return false
-	}
-
-	ctx, cancel := context.WithTimeout(ctx, warningTimeout)
-	defer cancel()
-	load, err := b.Catalog.TopicLoad(ctx, &q)
-	fixed := err == nil && !load.Splits && !load.Paused
-	return fixed && api.QueueInt(set, api.AttrMinActivePartitions) > load.Active
-}
-
 // additions makes sure that a FIFO queue is checked only once when partitions are added to its topic, although
-// SetAttributes, the producers and the consumer may each report the change. Only the first check sees what the queue
-// held at the time.
+// the producers and the consumer may each report the change. Only the first check sees what the queue held at the time.
 type additions struct {
 	mu         sync.Mutex
 	partitions map[uint64]int // last noticed partition count, by queue incarnation

@@ -65,7 +65,7 @@ func editableAttributes(fifo bool) []attributeGroup {
 	if fifo {
 		groups = append(groups, attributeGroup{Title: "FIFO", Attributes: []attribute{
 			field(api.AttrContentBased, "choice", "Use a hash of the body if a message has no deduplication ID.", "false", "true"),
-			field(api.AttrDeduplicationScope, "choice", "Where deduplication IDs must be unique. The scope that the queue was created with stays in effect.", "queue", api.ScopeMessageGroup),
+			field(api.AttrDeduplicationScope, "choice", "Where deduplication IDs must be unique. Only an empty queue can change from messageGroup to queue.", "queue", api.ScopeMessageGroup),
 			field(api.AttrThroughputLimit, "choice", "Stored for compatibility. The limit of messages per second applies to each partition.", "perQueue", "perMessageGroupId"),
 		}})
 	}

@@ -130,11 +130,10 @@ type queueOverview struct {
 	OtherOwners []string
 }
 
-// MustDrain reports whether adding partitions would let new messages overtake those in the queue.
-func (o queueOverview) MustDrain() bool {
+// HasFixedGroups reports whether adding partitions would reorder FIFO groups, so that the gateway rejects it.
+func (o queueOverview) HasFixedGroups() bool {
 	s := o.Scaling
-	groupsMove := s != nil && s.FIFORate > 0 && !s.Splits && !s.Paused
-	return groupsMove && o.Visible+o.InFlight+o.Delayed > 0
+	return s != nil && s.FIFORate > 0 && !s.Splits && !s.Paused
 }
 
 func (c *Console) queueView(_ context.Context, r *http.Request, p *page) error {

@@ -96,11 +96,10 @@ func (s *Service) routers() map[uint64]*router {
 // subscriptionSpec returns the consumer.Spec of a subscription's dedicated consumer, with Relay unset.
 func (s *Service) subscriptionSpec(q *catalog.Queue) consumer.Spec {
 	name, _ := entry.Split(q.Name)
-	parent, _, _ := s.entries.Look(entry.Topic(name))
-	topic := topicOf(parent)
-	return specOf(q, consumer.Settings{
+	spec := specOf(q, consumer.Settings{
 		Retention:     time.Duration(api.QueueInt(q.Attributes, api.AttrRetention)) * time.Second,
 		ExpiredBefore: q.ExpiredBefore, RetentionRaised: q.RetentionRaised,
-		DeduplicationPerGroup: topic.perGroup(),
 	})
+	spec.PerGroup = s.perGroup(entry.Topic(name))
+	return spec
 }

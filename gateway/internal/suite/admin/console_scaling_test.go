@@ -181,7 +181,7 @@ func TestConsoleWarnsOfMovingGroups(t *testing.T) {
 	teststack.Run(t, teststack.Options{Pool: func(o *partition.Options) { o.FIFORate = 5 }}, func(t *testing.T, s *teststack.Stack) {
 		s.CreateYDBTopic("/local/q.fifo", 1)
 		flood(s, t, s.CreateQueue("q.fifo", object{"FifoQueue": "true"}), "", 2, 1024, 0)()
-		s.OpenConsole(console.Options{}).WantPage(http.StatusOK, "/ui/queues/q.fifo", "Raise YdbMinActivePartitions. Drain the queue first")
+		s.OpenConsole(console.Options{}).WantPage(http.StatusOK, "/ui/queues/q.fifo", "Add partitions in YDB. Drain the queue first")
 	})
 }
 

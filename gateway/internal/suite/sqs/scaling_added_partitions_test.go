@@ -2,7 +2,6 @@ package sqs_test
 
 import (
 	"net/http"
-	"strings"
 	"testing"
 	"time"
 
@@ -22,28 +21,19 @@ const (
 	notDrained = "partitions were added to a FIFO queue that is not empty"
 )
 
-// eachWayToAddPartitions runs a test on the queue q.fifo, whose topic has one partition and no autopartitioning.
-// add raises that to four.
-func eachWayToAddPartitions(t *testing.T, test func(t *testing.T, s *teststack.Stack, log *testcheck.Log, add func())) {
+// withFixedTopic runs a test on the queue q.fifo, whose topic has one partition and no autopartitioning.
+// add raises that to four in YDB.
+func withFixedTopic(t *testing.T, test func(t *testing.T, s *teststack.Stack, log *testcheck.Log, add func())) {
 	t.Helper()
-	for name, add := range map[string]func(*teststack.Stack){
-		"SetQueueAttributes": func(s *teststack.Stack) {
-			s.Call("SetQueueAttributes", object{"QueueUrl": s.QueueURL("q.fifo"), "Attributes": object{"YdbMinActivePartitions": "4"}})
-		},
-		"AlterTopic": func(s *teststack.Stack) {
+	log := new(testcheck.Log)
+	teststack.Run(t, teststack.Options{Log: log}, func(t *testing.T, s *teststack.Stack) {
+		s.CreateYDBTopic("/local/q.fifo", 1)
+		s.CreateQueue("q.fifo", object{"FifoQueue": "true"})
+		test(t, s, log, func() {
 			settings := &Ydb_Topic.AlterPartitioningSettings{SetMinActivePartitions: new(int64(4))}
 			s.AlterYDBTopic(&Ydb_Topic.AlterTopicRequest{Path: "/local/q.fifo", AlterPartitioningSettings: settings})
-		},
-	} {
-		t.Run(name, func(t *testing.T) {
-			log := new(testcheck.Log)
-			teststack.Run(t, teststack.Options{Log: log}, func(t *testing.T, s *teststack.Stack) {
-				s.CreateYDBTopic("/local/q.fifo", 1)
-				s.CreateQueue("q.fifo", object{"FifoQueue": "true"})
-				test(t, s, log, func() { add(s) })
-			})
 		})
-	}
+	})
 }
 
 // wantInLastPartition checks that the last of four partitions has exactly one message.
@@ -55,7 +45,7 @@ func wantInLastPartition(s *teststack.Stack) {
 }
 
 func TestDrainedQueueUsesAddedPartitions(t *testing.T) {
-	eachWayToAddPartitions(t, func(t *testing.T, s *teststack.Stack, log *testcheck.Log, add func()) {
+	withFixedTopic(t, func(t *testing.T, s *teststack.Stack, log *testcheck.Log, add func()) {
 		queue := s.QueueURL("q.fifo")
 		sendNumbered(s, queue, teststack.GroupInShard(3, 4), "before")
 		takeNumbered(s, queue)
@@ -71,7 +61,7 @@ func TestDrainedQueueUsesAddedPartitions(t *testing.T) {
 }
 
 func TestDeliveriesUseAddedPartitions(t *testing.T) {
-	eachWayToAddPartitions(t, func(_ *testing.T, s *teststack.Stack, _ *testcheck.Log, add func()) {
+	withFixedTopic(t, func(_ *testing.T, s *teststack.Stack, _ *testcheck.Log, add func()) {
 		topic := s.CreateSNSTopic("t.fifo", nil)
 		s.SubscribeRaw(topic, "q.fifo")
 		publish := func(body string) {
@@ -88,16 +78,10 @@ func TestDeliveriesUseAddedPartitions(t *testing.T) {
 }
 
 func TestAddedPartitionsWarnOfAQueueThatIsNotEmpty(t *testing.T) {
-	eachWayToAddPartitions(t, func(t *testing.T, s *teststack.Stack, log *testcheck.Log, add func()) {
-		const warning = "The queue is not empty, and its topic has no autopartitioning"
-		v := s.OpenConsole(console.Options{})
-		if page := v.WantPage(http.StatusOK, "/ui/queues/q.fifo"); strings.Contains(page, warning) {
-			t.Error("the console warns of an empty queue")
-		}
-
+	withFixedTopic(t, func(t *testing.T, s *teststack.Stack, log *testcheck.Log, add func()) {
 		sendNumbered(s, s.QueueURL("q.fifo"), "g", "before")
 		testcheck.Elapse(addedWait)
-		v.WantPage(http.StatusOK, "/ui/queues/q.fifo", warning, "ten seconds")
+		s.OpenConsole(console.Options{}).WantPage(http.StatusOK, "/ui/queues/q.fifo", "you cannot raise this value here", "ten seconds")
 
 		add()
 		testcheck.Elapse(addedWait)

@@ -1,0 +1,108 @@
+package sqs_test
+
+import (
+	"net/http"
+	"slices"
+	"testing"
+	"time"
+
+	"sqsgate/gateway/internal/teststack"
+	"sqsgate/internal/testcheck"
+)
+
+func scopeChange(scope string) object {
+	return teststack.SetAttributesParams("q.fifo", object{"DeduplicationScope": scope})
+}
+
+// sendOneID sends a message to each group, all with the same deduplication ID. The body is the group.
+func sendOneID(s *teststack.Stack, id string, groups ...string) {
+	s.T.Helper()
+	for _, group := range groups {
+		s.Call("SendMessage", object{"QueueUrl": "q.fifo", "MessageBody": group, "MessageGroupId": group, "MessageDeduplicationId": id})
+	}
+}
+
+func wantGroups(s *teststack.Stack, want ...string) {
+	s.T.Helper()
+	got := s.Drain("q.fifo")
+	slices.Sort(got)
+	if !slices.Equal(got, want) {
+		s.T.Errorf("received %q, want %q", got, want)
+	}
+}
+
+func TestDeduplicationScopeChangesBothWays(t *testing.T) {
+	t.Parallel()
+	for _, created := range []string{"queue", "messageGroup"} {
+		teststack.Run(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
+			s.CreateQueue("q.fifo", object{"FifoQueue": "true", "DeduplicationScope": created})
+			for _, round := range []string{"1", "2"} {
+				s.Call("SetQueueAttributes", scopeChange("queue"))
+				sendOneID(s, "wide"+round, "ann", "bob")
+				s.Call("SetQueueAttributes", scopeChange("queue")) // The current value needs no empty queue.
+				wantGroups(s, "ann")
+
+				s.Call("SetQueueAttributes", scopeChange("messageGroup"))
+				sendOneID(s, "narrow"+round, "ann", "bob", "eve", "bob")
+				s.Call("SetQueueAttributes", scopeChange("messageGroup"))
+				s.WantError("SetQueueAttributes", scopeChange("queue"), http.StatusBadRequest, "only while the queue is empty")
+				s.WantStoredAttribute("q.fifo", "DeduplicationScope", "messageGroup")
+				wantGroups(s, "ann", "bob", "eve")
+				if round == "1" {
+					testcheck.Must(t, s.Control.Split("/local/q.fifo", 0))
+				}
+			}
+		})
+	}
+}
+
+func TestDeduplicationScopeStaysWhileAnyMessageIsStored(t *testing.T) {
+	t.Parallel()
+	for name, store := range map[string]func(s *teststack.Stack){
+		"in flight": func(s *teststack.Stack) {
+			sendOneID(s, "1", "ann")
+			s.Receive("q.fifo", nil)
+		},
+		"delayed": func(s *teststack.Stack) {
+			s.Call("SetQueueAttributes", teststack.SetAttributesParams("q.fifo", object{"DelaySeconds": "600"}))
+			sendOneID(s, "1", "ann")
+			s.Receive("q.fifo", nil)
+		},
+		"of another writer": func(s *teststack.Stack) {
+			s.Receive("q.fifo", nil)
+			s.WriteRecords("/local/q.fifo", 0, "app", teststack.TextRecord("m"))
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			teststack.Run(t, teststack.Options{}, func(_ *testing.T, s *teststack.Stack) {
+				s.CreateQueue("q.fifo", object{"FifoQueue": "true", "DeduplicationScope": "messageGroup"})
+				store(s)
+				s.WantError("SetQueueAttributes", scopeChange("queue"), http.StatusBadRequest, "only while the queue is empty")
+			})
+		})
+	}
+}
+
+func TestShardsKeepTheirDeduplicationScope(t *testing.T) {
+	t.Parallel()
+	teststack.Run(t, teststack.Options{}, func(_ *testing.T, s *teststack.Stack) {
+		s.CreateQueue("q.fifo", teststack.Sharded("q.fifo", 2))
+		s.WantError("SetQueueAttributes", scopeChange("queue"), http.StatusBadRequest, "several shards")
+	})
+}
+
+// The owner learns of the change only when it confirms what it took for a duplicate.
+func TestLaggingOwnerDropsNoSendByTheFormerScope(t *testing.T) {
+	t.Parallel()
+	teststack.RunFleet(t, func(_ *testing.T, f *teststack.Fleet) {
+		f.All[0].CreateQueue("q.fifo", object{"FifoQueue": "true"})
+		owner, others := f.Owner("q.fifo")
+		sendOneID(owner.Stack, "1", "ann")
+
+		thaw := owner.FreezeCatalog(func() {})
+		others[0].Call("SetQueueAttributes", scopeChange("messageGroup"))
+		time.AfterFunc(time.Second, thaw)
+		sendOneID(owner.Stack, "1", "bob", "eve")
+		wantGroups(owner.Stack, "ann", "bob", "eve")
+	})
+}
