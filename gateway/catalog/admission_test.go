@@ -335,6 +335,7 @@ func TestOverlappingFirstStarts(t *testing.T) {
 			testcheck.Elapse(100 * time.Millisecond)
 			newer := s.deploy("@a", stateRoot("other"))
 			testcheck.Must(t, older.verdict())
+			testcheck.Elapse(delay) // A gateway that cannot write is admitted before its settings are stored.
 			s.yielded(newer, time.Second, `"sqsgate"`)
 
 			s.rejected(s.deploy("@a", stateRoot("other")), "state-root", `"sqsgate"`)
