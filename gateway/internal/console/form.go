@@ -38,6 +38,7 @@ func (c *Console) act(w http.ResponseWriter, r *http.Request, p *page, actions m
 		c.deny(w, r, "missing or wrong CSRF token", "The form's CSRF token is missing or out of date. Reload the page and try again.")
 		return true
 	case name == "sign-out":
+		c.sessions.end(r)
 		setCookie(w, r, "")
 		redirect(w, r, homeLink, http.StatusSeeOther)
 		return true

@@ -25,18 +25,19 @@ const (
 
 var errNotSignedIn = errors.New("the request has no token and no session")
 
-// sessions signs session cookies and CSRF tokens. It stores nothing: the key is derived from the
+// sessions signs session cookies and CSRF tokens. The key is derived from the
 // admin token, so every gateway with that token accepts a session, and a new token ends all of them.
 type sessions struct {
 	required bool
 	key      [sha256.Size]byte
+	ended    endedSessions
 }
 
-func newSessions(token string) sessions {
+func newSessions(token string) *sessions {
 	if token == "" {
-		return sessions{key: keyOf(rand.Text())}
+		return &sessions{key: keyOf(rand.Text())}
 	}
-	return sessions{required: true, key: keyOf(token)}
+	return &sessions{required: true, key: keyOf(token)}
 }
 
 func keyOf(token string) [sha256.Size]byte { return sha256.Sum256([]byte("sqsgate console " + token)) }
@@ -67,7 +68,7 @@ func (s *sessions) check(r *http.Request) (session string, err error) {
 	}
 	scheme, token, _ := strings.Cut(r.Header.Get("Authorization"), " ")
 	bearer := strings.EqualFold(scheme, "Bearer")
-	cookies := r.CookiesNamed(cookieName(r))
+	cookies := sessionCookies(r)
 	if !bearer && len(cookies) == 0 {
 		return "", errNotSignedIn
 	}
@@ -76,8 +77,8 @@ func (s *sessions) check(r *http.Request) (session string, err error) {
 		if bearer && s.isToken(token) {
 			return true
 		}
-		for _, cookie := range cookies[:min(len(cookies), maxCookies)] {
-			if s.isSession(cookie.Value) {
+		for _, cookie := range cookies {
+			if _, ok := s.verify(cookie.Value); ok {
 				session = cookie.Value
 				return true
 			}
@@ -87,14 +88,28 @@ func (s *sessions) check(r *http.Request) (session string, err error) {
 	return session, err
 }
 
-// isSession reports whether a cookie's value is a session that has not expired.
-func (s *sessions) isSession(value string) bool {
+// verify reports whether a cookie's value is a session that has neither expired nor ended. expiry is in Unix seconds.
+func (s *sessions) verify(value string) (expiry int64, ok bool) {
 	parts := strings.SplitN(value, ".", 3)
 	if len(parts) < 3 || !hmac.Equal([]byte(parts[2]), []byte(s.sign("session", parts[0]+"."+parts[1]))) {
-		return false
+		return 0, false
 	}
 	expiry, err := strconv.ParseInt(parts[1], 10, 64)
-	return err == nil && time.Now().Unix() < expiry
+	return expiry, err == nil && time.Now().Unix() < expiry && !s.ended.has(value, expiry)
+}
+
+// end makes this gateway reject the sessions of a request.
+func (s *sessions) end(r *http.Request) {
+	for _, cookie := range sessionCookies(r) {
+		if expiry, ok := s.verify(cookie.Value); ok {
+			s.ended.add(cookie.Value, expiry)
+		}
+	}
+}
+
+func sessionCookies(r *http.Request) []*http.Cookie {
+	cookies := r.CookiesNamed(cookieName(r))
+	return cookies[:min(len(cookies), maxCookies)]
 }
 
 // csrfToken returns the token that the forms of a session carry. Only an authorized request may see it.
