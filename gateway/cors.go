@@ -1,11 +1,12 @@
 package gateway
 
 import (
-	"net"
 	"net/http"
+	"strings"
 
 	"sqsgate/gateway/api"
 	"sqsgate/gateway/browser"
+	"sqsgate/gateway/wire"
 )
 
 const (
@@ -57,19 +58,42 @@ func (s *Server) originError(r *http.Request, origin string) error {
 	if browser.CrossSite(r) {
 		return api.Errorf(api.AccessDenied, "Cross-site browser requests are not allowed.")
 	}
-	// Check the Host header too. A page that points its own host name at this machine (DNS rebinding) sends GET
-	// requests without an Origin header.
-	localGet := r.Method == http.MethodGet && calledLocally(r)
-	if localGet && !browser.LocalHost(r.Host) && r.Host != s.publicHost {
-		return api.Errorf(api.AccessDenied, "The host %.256s is not allowed: use an IP address or localhost, or set public_url to this host.", r.Host)
+	if r.Method != http.MethodGet { // A browser's POST request always has an Origin header.
+		return nil
+	}
+
+	if s.mayBeRebound(r) {
+		return api.Errorf(api.AccessDenied, "The host %.256s is not allowed in a GET request: use POST, an IP address or localhost, or set public_url to this host.", r.Host)
+	}
+	if browser.Sent(r) && !isHarmlessInBrowser(r) {
+		return api.Errorf(api.AccessDenied, "A web page may have caused this GET request of a browser: use a program such as curl, or list the page's origin in cors.origins and use POST.")
 	}
 	return nil
 }
 
-// calledLocally reports whether a request arrived on a loopback address.
-func calledLocally(r *http.Request) bool {
-	local, ok := r.Context().Value(http.LocalAddrContextKey).(*net.TCPAddr)
-	return ok && local.IP.IsLoopback()
+// mayBeRebound reports whether a request may come from a page that points its own host name at this server (DNS
+// rebinding). The GET requests of such a page have no Origin header, and can imitate those of a program.
+func (s *Server) mayBeRebound(r *http.Request) bool {
+	hasCertificate := r.TLS != nil && len(r.TLS.VerifiedChains) > 0
+	return !hasCertificate && !browser.LocalHost(r.Host) && r.Host != s.publicHost
+}
+
+// isHarmlessInBrowser reports whether a browser's GET request cannot let another site read or change anything.
+func isHarmlessInBrowser(r *http.Request) bool {
+	switch r.Header.Get("Sec-Fetch-Site") {
+	case "same-origin":
+		return true
+	case "none": // The user has entered a URL, but its site may have redirected the browser to this one.
+		in, err := wire.NewQuery(r.URL.RawQuery, nil)
+		return err == nil && onlyDescribes(in.Action)
+	}
+	return false
+}
+
+// onlyDescribes reports whether an SQS or SNS action changes nothing. GetQueueUrl can create a queue.
+func onlyDescribes(action string) bool {
+	getsAttributes := strings.HasPrefix(action, "Get") && strings.HasSuffix(action, "Attributes")
+	return getsAttributes || strings.HasPrefix(action, "List")
 }
 
 // preflight responds to a CORS preflight request from an allowed origin.

@@ -1,8 +1,6 @@
 package gateway
 
 import (
-	"context"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -36,7 +34,7 @@ func TestPages(t *testing.T) {
 	}{
 		{"a program", "POST", "sqs.example", nil, false, 400, ""},
 		{"a program by GET", "GET", "localhost:9324", nil, false, 400, ""},
-		{"the address line", "GET", "127.0.0.1:9324", header("Sec-Fetch-Site", "none"), false, 400, ""},
+		{"the address bar, with an action that may change something", "GET", "127.0.0.1:9324", header("Sec-Fetch-Site", "none"), false, 403, ""},
 		{"a page", "POST", "127.0.0.1:9324", header("Origin", "https://evil.example"), false, 403, ""},
 		{"a page without an origin", "POST", "127.0.0.1:9324", header("Origin", "null"), false, 403, ""},
 		{"an image", "GET", "127.0.0.1:9324", header("Sec-Fetch-Site", "cross-site"), false, 403, ""},
@@ -56,8 +54,7 @@ func TestPages(t *testing.T) {
 				o.Auth = verifier
 			}
 		})
-		ctx := context.WithValue(t.Context(), http.LocalAddrContextKey, &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 9324})
-		r := httptest.NewRequestWithContext(ctx, tt.method, query, strings.NewReader(""))
+		r := httptest.NewRequestWithContext(t.Context(), tt.method, query, strings.NewReader(""))
 		r.Host = tt.host
 		for name, values := range tt.header {
 			r.Header[name] = values

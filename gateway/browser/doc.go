@@ -1,4 +1,4 @@
-// Package browser protects HTTP ports from requests that web pages send. Use CrossSite and
+// Package browser protects HTTP ports from requests that web pages send. Use CrossSite, Sent and
 // LocalHost to detect such requests, and Origins to implement a CORS allowlist.
 //
 // A web page can send requests to every port that the browser's machine can reach, including

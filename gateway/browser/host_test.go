@@ -30,6 +30,17 @@ func TestLocalHost(t *testing.T) {
 		"127.0.0.1.evil.example": false,
 		"127.1":                  false,
 		"printer.local":          false,
+
+		"host.testcontainers.internal:9324":        true,
+		"sqsgate.shop.svc:9324":                    true,
+		"sqsgate.shop.svc.cluster.local.":          true,
+		"localhost.localstack.cloud:4566":          true,
+		"sqs.us-east-1.localhost.localstack.cloud": true,
+		"sqsgate.shop":                             false,
+		"sqsgate.svc.example":                      false,
+		"mycluster.local":                          false,
+		"sandbox.localstack.cloud":                 false,
+		"notlocalhost.localstack.cloud":            false,
 	} {
 		if got := LocalHost(host); got != want {
 			t.Errorf("LocalHost(%q) = %v", host, got)
