@@ -12,7 +12,7 @@ type Peer struct {
 	Listen     string `name:"listen" form:"address" placeholder:"HOST:PORT" help:"Listen address for other gateways (gRPC), not for clients. Enables multi-gateway mode. Requires --ydb. Default: standalone."`
 	Advertise  string `name:"advertise" placeholder:"HOST:PORT" help:"Address that other gateways connect to. Default: --peer-listen, with the host name in place of a wildcard address."`
 	Name       string `name:"name" placeholder:"NAME" help:"Unique name of this gateway. Keep it across restarts, so that the gateway gets its queues back. Default: the advertised address."`
-	Secret     Secret `name:"secret" placeholder:"SECRET" help:"Shared secret for peer authentication (at least 16 bytes). Required on a non-loopback address unless --peer-tls-ca is set."`
+	Secret     Secret `name:"secret" placeholder:"SECRET" help:"Shared secret for peer authentication (at least 16 bytes). Unless --peer-tls-ca is set, it is required on a non-loopback address, and if the SQS port requires access keys or client certificates."`
 	SecretFile string `name:"secret-file" placeholder:"FILE" help:"File that contains the shared secret. During rotation, a second line holds another accepted secret."`
 	TLSCert    string `name:"tls-cert" placeholder:"FILE" help:"PEM certificate chain for peer connections, as both server and client. Default: no TLS."`
 	TLSKey     string `name:"tls-key" placeholder:"FILE" help:"PEM private key of --peer-tls-cert."`
@@ -46,7 +46,7 @@ func (p Peer) Secrets() [][]byte {
 }
 
 // resolved validates the settings and reads the secret file.
-func (p Peer) resolved(embedded bool) (_ Peer, err error) {
+func (p Peer) resolved(embedded, needsCredential bool) (_ Peer, err error) {
 	if d := p.SessionTimeout; d != 0 && (d < minSessionTimeout || d > maxSessionTimeout) {
 		return p, invalid("peer-session-timeout", d.String(), "want %v to %v", minSessionTimeout, maxSessionTimeout)
 	}
@@ -76,7 +76,11 @@ func (p Peer) resolved(embedded bool) (_ Peer, err error) {
 	if err := p.secrets(); err != nil {
 		return p, err
 	}
-	if p.Secret == "" && p.TLSCA == "" && !loopback(p.Listen) {
+	anonymous := p.Secret == "" && p.TLSCA == ""
+	if anonymous && needsCredential {
+		return p, invalid("peer-listen", p.Listen, "needs --peer-secret-file or --peer-tls-ca, because the SQS port requires access keys or client certificates")
+	}
+	if anonymous && !loopback(p.Listen) {
 		return p, invalid("peer-listen", p.Listen, "needs --peer-secret-file or --peer-tls-ca, because it is not a loopback address")
 	}
 	return p, p.tls()

@@ -7,7 +7,8 @@ import "strings"
 const autoHost = "auto:"
 
 // TopicAddress returns the listen address of the Topic API. The host auto stands for all
-// interfaces, or for loopback if the port would let clients bypass the access keys.
+// interfaces, or for loopback with access keys and without a login. Topics.Anonymous alone therefore lets no other
+// machine bypass the keys.
 func (c Config) TopicAddress() string {
 	port, auto := strings.CutPrefix(c.TopicListen, autoHost)
 	switch {

@@ -101,7 +101,7 @@ func (c Config) Resolved() (_ Config, err error) {
 	if err := c.validateAdminToken(); err != nil {
 		return c, err
 	}
-	if c.Peer, err = c.Peer.resolved(c.Embedded()); err != nil {
+	if c.Peer, err = c.Peer.resolved(c.Embedded(), c.RequiresCredentials()); err != nil {
 		return c, err
 	}
 	if c.Auth, err = c.Auth.resolved(); err != nil {
@@ -174,6 +174,9 @@ func (t Topics) validate() error {
 	}
 	if t.User != "" && t.Password == "" {
 		return invalid("topicd-user", t.User, "needs --topicd-password")
+	}
+	if t.User != "" && t.Anonymous {
+		return invalid("topicd-anonymous", "", "cannot be combined with --topicd-user")
 	}
 	return nil
 }

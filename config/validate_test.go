@@ -34,11 +34,23 @@ func TestResolvedRejects(t *testing.T) {
 		"several embedded":    {func(c *Config) { c.Peer.Listen = "127.0.0.1:0" }, "peer-listen"},
 		"peer without port":   {func(c *Config) { cluster(c); c.Peer.Listen = "h" }, "peer-listen"},
 		"open peers":          {func(c *Config) { cluster(c); c.Peer.Listen = ":0" }, "peer-listen"},
-		"peers at port 0":     {func(c *Config) { cluster(c); c.Peer.Listen, c.Peer.Advertise = "127.0.0.1:1", "h:0" }, "peer-advertise"},
-		"peer name":           {func(c *Config) { cluster(c); c.Peer.Listen, c.Peer.Name = "127.0.0.1:1", "a b" }, "peer-name"},
-		"short peer secret":   {func(c *Config) { cluster(c); c.Peer.Listen, c.Peer.Secret = "127.0.0.1:1", "short" }, "peer-secret"},
-		"masked peer secret":  {func(c *Config) { cluster(c); c.Peer.Listen, c.Peer.Secret = "127.0.0.1:1", mask }, "peer-secret"},
-		"empty peer secret":   {func(c *Config) { cluster(c); c.Peer.Listen, c.Peer.SecretFile = "127.0.0.1:1", empty }, "peer-secret-file"},
+		"open peers with keys": {func(c *Config) {
+			cluster(c)
+			c.Peer.Listen = "127.0.0.1:1"
+			c.Auth = Auth{Mode: AuthSigV4, Keys: Keys{{AccessKeyID: "id", Secret: "hush"}}}
+		}, "peer-listen"},
+		"open peers with client certificates": {func(c *Config) {
+			cluster(c)
+			c.Peer.Listen = "127.0.0.1:1"
+			c.SQSTLS = SQSTLS{Cert: empty, Key: empty, ClientCA: empty}
+		}, "peer-listen"},
+		"anonymous with a login": {func(c *Config) { c.Topics = Topics{User: "u", Password: "secret", Anonymous: true} }, "topicd-anonymous"},
+
+		"peers at port 0":    {func(c *Config) { cluster(c); c.Peer.Listen, c.Peer.Advertise = "127.0.0.1:1", "h:0" }, "peer-advertise"},
+		"peer name":          {func(c *Config) { cluster(c); c.Peer.Listen, c.Peer.Name = "127.0.0.1:1", "a b" }, "peer-name"},
+		"short peer secret":  {func(c *Config) { cluster(c); c.Peer.Listen, c.Peer.Secret = "127.0.0.1:1", "short" }, "peer-secret"},
+		"masked peer secret": {func(c *Config) { cluster(c); c.Peer.Listen, c.Peer.Secret = "127.0.0.1:1", mask }, "peer-secret"},
+		"empty peer secret":  {func(c *Config) { cluster(c); c.Peer.Listen, c.Peer.SecretFile = "127.0.0.1:1", empty }, "peer-secret-file"},
 		"peer secret twice": {func(c *Config) {
 			cluster(c)
 			c.Peer.Listen, c.Peer.Secret, c.Peer.SecretFile = "127.0.0.1:1", "x", empty

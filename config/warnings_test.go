@@ -37,15 +37,7 @@ func TestWarningsNameWhatHasNoEffect(t *testing.T) {
 			cluster(c)
 			c.Peer.Listen, c.Peer.Secret = "0.0.0.0:1", "a secret of gateways"
 		}, []string{"--peer-listen"}},
-		"signatures, but an open peer port": {func(c *Config) {
-			cluster(c)
-			c.Peer.Listen, c.Auth.Mode, c.Auth.Keys = "127.0.0.1:1", AuthSigV4, []Key{{AccessKeyID: "id", Secret: "secret"}}
-		}, []string{"--admin-listen", "--peer-listen"}},
-		"signatures alone": {signatures, []string{"--topic-listen", "--admin-listen"}},
-		"signatures, and ports on all interfaces": {func(c *Config) {
-			signatures(c)
-			c.TopicListen, c.AdminListen = ":1", ":2"
-		}, []string{"--topic-listen", "--admin-listen"}},
+		"signatures alone": {signatures, nil},
 		"signatures and a login on every port": {func(c *Config) {
 			signatures(c)
 			c.Topics.User, c.Topics.Password, c.AdminToken = "u", "secret", someSecret

@@ -35,6 +35,7 @@ func (p *gatewayProcess) assembleAdmin() error {
 		Audit:             p.audit,
 		Logger:            p.log,
 		ClientCertificate: p.cfg.AdminTLS.ClientCA != "",
+		NeedsCredential:   p.cfg.RequiresCredentials(),
 	}
 	if !p.cfg.Console.Off {
 		p.console, err = p.server.NewConsole(gateway.ConsoleOptions{
@@ -56,6 +57,10 @@ func (p *gatewayProcess) assembleAdmin() error {
 
 // announceConsole logs the address of the console, if it can be used.
 func (p *gatewayProcess) announceConsole() {
+	if p.cfg.AdminLocked() {
+		p.log.Info("the admin port serves only health checks and metrics; set --admin-token-file for the console, backups and the admin API")
+		return
+	}
 	if p.console == nil {
 		return
 	}

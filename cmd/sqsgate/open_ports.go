@@ -37,13 +37,13 @@ func configuredOpenPorts(cfg config.Config) []string {
 
 // openPorts returns the flags of the exposed ports that require no authentication.
 func openPorts(cfg config.Config, sqsExposed, topicExposed, adminExposed bool) (open []string) {
-	if sqsExposed && cfg.Auth.Mode != config.AuthSigV4 && cfg.SQSTLS.ClientCA == "" {
+	if sqsExposed && !cfg.RequiresCredentials() {
 		open = append(open, "listen")
 	}
-	if topicExposed && cfg.Topics.User == "" {
+	if topicExposed && cfg.Topics.User == "" && !cfg.TopicAPILocked() {
 		open = append(open, "topic-listen")
 	}
-	if adminExposed && cfg.AdminToken == "" && cfg.AdminTLS.ClientCA == "" {
+	if adminExposed && cfg.AdminToken == "" && cfg.AdminTLS.ClientCA == "" && !cfg.AdminLocked() {
 		open = append(open, "admin-listen")
 	}
 	return open

@@ -29,8 +29,10 @@ func TestOpenPortsAreNamed(t *testing.T) {
 		{"loopback", "127.0.0.1", func(*config.Config) {}, ""},
 		{"loopback of IPv6", "::1", func(*config.Config) {}, ""},
 		{"everywhere", "::", func(*config.Config) {}, "ports=\"[listen topic-listen admin-listen]\""},
-		{"signatures", "0.0.0.0", func(c *config.Config) { c.Auth.Mode = config.AuthSigV4 }, "ports=\"[topic-listen admin-listen]\""},
-		{"signatures and a user", "10.0.0.1", func(c *config.Config) { c.Auth.Mode, c.Topics.User = config.AuthSigV4, "u" }, "ports=[admin-listen]"},
+		{"signatures", "0.0.0.0", func(c *config.Config) { c.Auth.Mode = config.AuthSigV4 }, ""},
+		{"client certificates", "0.0.0.0", func(c *config.Config) { c.SQSTLS.ClientCA = "ca" }, ""},
+		{"signatures and anonymous clients", "10.0.0.1", func(c *config.Config) { c.Auth.Mode, c.Topics.Anonymous = config.AuthSigV4, true }, "ports=[topic-listen]"},
+		{"a user and a token", "10.0.0.1", func(c *config.Config) { c.Topics.User, c.AdminToken = "u", "t" }, "ports=[listen]"},
 		{"all of it", "10.0.0.1", func(c *config.Config) { c.Auth.Mode, c.Topics.User, c.AdminToken = config.AuthSigV4, "u", "t" }, ""},
 	} {
 		var log bytes.Buffer

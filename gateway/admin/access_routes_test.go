@@ -97,6 +97,7 @@ func TestEachRouteNeedsEachCredential(t *testing.T) {
 	// The sets of routes name their exceptions, so that a new route is covered.
 	all := func(*http.Request) bool { return true }
 	noProbe := func(r *http.Request) bool { return r.URL.Path != healthPath && r.URL.Path != readyPath }
+	notOpen := func(r *http.Request) bool { return noProbe(r) && r.URL.Path != metricsPath }
 	bearer := func(r *http.Request) bool { return noProbe(r) && !isConsolePath(r.URL.Path) }
 	inAPI := func(r *http.Request) bool { return strings.HasPrefix(r.URL.Path, "/api/") }
 	inBrowser := func(r *http.Request) bool { return inAPI(r) || isConsolePath(r.URL.Path) }
@@ -124,6 +125,8 @@ func TestEachRouteNeedsEachCredential(t *testing.T) {
 		"another site":    {both, header("Sec-Fetch-Site", "cross-site"), all, 403, "cross-site"},
 		"another origin":  {both, header("Origin", "https://example.com"), inBrowser, 403, "Origin"},
 		"another host":    {Options{Local: true}, func(r *http.Request) { r.Host = "example.com" }, all, 403, "Host"},
+		"a rebound page":  {Options{}, func(r *http.Request) { r.Host = "example.com" }, notOpen, 403, "use an IP address"},
+		"access keys":     {Options{Local: true, NeedsCredential: true}, unchanged, notOpen, 403, "--admin-token-file"},
 		"beyond loopback": {Options{}, unchanged, messages, 403, "admin token is required"},
 		"through a proxy": {Options{Local: true}, header("Via", "proxy"), messages, 403, "admin token is required"},
 		"read-only":       {Options{Token: token, ReadOnly: true}, unchanged, changes, 403, "--console-read-only"},

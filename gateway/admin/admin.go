@@ -47,6 +47,9 @@ type Options struct {
 	// ClientCertificate requires a verified TLS client certificate wherever Token is required. If
 	// both are set, a request needs both.
 	ClientCertificate bool
+	// NeedsCredential indicates that the SQS port requires credentials, which this port must not bypass. Without Token
+	// or ClientCertificate, it then serves only the health checks and /metrics.
+	NeedsCredential bool
 	// Audit receives denials and requests that can change something; nil discards them.
 	Audit *audit.Log
 	// Forwarders are the networks whose X-Forwarded-For header appears in audit records.
@@ -54,8 +57,7 @@ type Options struct {
 	// Proxies are the networks whose X-Forwarded-For header identifies the client for the rate limit on wrong tokens.
 	// Each proxy must append to that header, or a client could evade the limit.
 	Proxies []netip.Prefix
-	// Local indicates that the port listens only on loopback. If no credentials are required,
-	// requests must then have a local Host header.
+	// Local indicates that the port listens only on loopback, so that direct requests for messages need no token.
 	Local bool
 	// Now returns the current time, against which relative times such as since=10m are resolved; default time.Now.
 	Now func() time.Time
@@ -84,8 +86,9 @@ func (o *Options) validate() error {
 }
 
 const (
-	healthPath = "/healthz"
-	readyPath  = "/readyz"
+	healthPath  = "/healthz"
+	readyPath   = "/readyz"
+	metricsPath = "/metrics"
 )
 
 // New returns the handler.
@@ -96,7 +99,7 @@ func New(o Options) (http.Handler, error) {
 	}
 	// Queue names can contain slashes, which clients may escape.
 	r := mux.NewRouter().SkipClean(true).UseEncodedPath()
-	r.Handle("/metrics", promhttp.HandlerFor(o.Gatherer, promhttp.HandlerOpts{
+	r.Handle(metricsPath, promhttp.HandlerFor(o.Gatherer, promhttp.HandlerOpts{
 		ErrorLog: slog.NewLogLogger(o.Logger.Handler(), slog.LevelWarn),
 		// One broken collector must not hide the rest.
 		ErrorHandling: promhttp.ContinueOnError,
@@ -104,7 +107,7 @@ func New(o Options) (http.Handler, error) {
 	r.HandleFunc(healthPath, healthz).Methods(http.MethodGet, http.MethodHead)
 	ready := &readiness{checks: o.Checks, timeout: o.CheckTimeout, log: o.Logger}
 	guarded := newAccess(&o, r)
-	ready.authenticated = guarded.authenticated
+	ready.withheld = guarded.withheld
 	r.Handle(readyPath, ready).
 		Methods(http.MethodGet, http.MethodHead)
 

@@ -10,7 +10,10 @@ import (
 )
 
 var errTokenNotSet = errors.New("an admin token is required unless the admin port listens on loopback and is " +
-	"called directly; start the gateway with --admin-token-file or SQSGATE_ADMIN_TOKEN")
+	"called directly; " + setToken)
+
+// noTokenReason is the audit log's reason for a request that needs a token while the gateway has none.
+const noTokenReason = "no admin token is configured"
 
 // requireTokenBeyondLoopback protects message bodies and the console when no admin token is configured. It rejects and
 // audits any request that may come from another machine.
@@ -22,7 +25,7 @@ func (o *Options) requireTokenBeyondLoopback(r *http.Request) error {
 	if o.Token != "" || direct {
 		return nil
 	}
-	o.record(r, auditEvent(r, audit.Denied, "no admin token is configured"))
+	o.record(r, auditEvent(r, audit.Denied, noTokenReason))
 	return errTokenNotSet
 }
 

@@ -58,7 +58,7 @@ func (a *access) serveAudited(w http.ResponseWriter, r *http.Request) {
 	if recorder.status == http.StatusUnauthorized || recorder.status == http.StatusForbidden {
 		e.Outcome = audit.Denied
 	}
-	if a.needsToken && r.URL.Path != healthPath && r.URL.Path != readyPath { // The health endpoints check no token.
+	if a.needsToken && !isProbe(r) { // The health endpoints check no token.
 		e.Principal = "admin-token"
 	}
 	a.audit.Record(e)

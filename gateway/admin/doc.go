@@ -25,7 +25,8 @@
 //	/replays/ID       DELETE: cancels a replay
 //
 // These routes, the backup, the reset and the console need the token unless they are called directly
-// on loopback.
+// on loopback. Without a credential, the port serves only the health checks and /metrics if the SQS port requires
+// credentials, or if the Host header is not a local name.
 //
 // The package has no goroutine that outlives a request. Its state is the number of wrong tokens that each client has
 // sent, which a mutex guards, and the slots that bound concurrent requests.

@@ -15,10 +15,10 @@ type Check func(ctx context.Context) error
 
 // readiness serves /readyz.
 type readiness struct {
-	checks        map[string]Check
-	timeout       time.Duration
-	log           *slog.Logger
-	authenticated func(*http.Request) bool // reports whether the caller may see failure details
+	checks   map[string]Check
+	timeout  time.Duration
+	log      *slog.Logger
+	withheld func(*http.Request) string // returns the text that replaces the failure details for a caller, or ""
 }
 
 // report is the response body. NotReady maps the name of a failed check to
@@ -30,9 +30,9 @@ type report struct {
 
 func (h *readiness) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	rep := h.run(r.Context())
-	if !h.authenticated(r) {
+	if text := h.withheld(r); text != "" {
 		for name := range rep.NotReady {
-			rep.NotReady[name] = "authenticate to see the details"
+			rep.NotReady[name] = text
 		}
 	}
 	body, err := json.MarshalIndent(rep, "", "  ")

@@ -84,7 +84,7 @@ func TestConsoleGuardsAndAuditsChanges(t *testing.T) {
 		"admin admin-token SignIn success",
 		"admin POST /ui/ denied missing or wrong CSRF token",
 		"admin POST /ui/ denied foreign origin",
-		"admin POST /ui/ denied cross-site request or foreign host name",
+		"admin POST /ui/ denied cross-site request",
 		"admin POST /ui/ denied the console is read-only",
 		"admin admin-token CreateQueue q success",
 		"admin admin-token SendMessage q success",
