@@ -17,7 +17,7 @@ WORKDIR /data
 VOLUME /data
 
 # Variables instead of flags, so that `sqsgate health` sees them too and users can replace them.
-# auto is all interfaces, or loopback if the Topic API would bypass the access keys.
+# auto is all interfaces, or loopback if the server has access keys and the Topic API has no login.
 ENV SQSGATE_LISTEN=0.0.0.0:9324 \
     SQSGATE_ADMIN_LISTEN=0.0.0.0:9325 \
     SQSGATE_TOPIC_LISTEN=auto:2136

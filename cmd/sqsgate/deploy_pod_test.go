@@ -71,8 +71,8 @@ type kubeProbe struct {
 // localPod is a rendered pod that runs in this process. Its mounts are under a temporary
 // directory, and its ports are reserved ports on the loopback.
 type localPod struct {
-	env   []string
-	admin string // address
+	env          []string
+	admin, topic string // addresses
 }
 
 // startPod runs the rendered workload until the test ends, and waits for its probes. secrets maps
@@ -87,7 +87,7 @@ func startPod(t *testing.T, objects map[string]kubeObject, name string, secrets 
 	mountVolumes(t, root, workload, objects["ConfigMap"], secrets)
 	c := workload.Spec.Template.Spec.Containers[0]
 	env, addresses := podEnvironment(t, root, name, c, secrets)
-	pod := localPod{env: env, admin: addresses["admin"]}
+	pod := localPod{env: env, admin: addresses["admin"], topic: addresses["topic"]}
 
 	ctx, stop := context.WithCancel(context.WithoutCancel(t.Context()))
 	status := make(chan int, 1)

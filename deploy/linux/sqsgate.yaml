@@ -7,6 +7,10 @@ admin_listen: 127.0.0.1:9325
 # auth:
 #   mode: sigv4
 #   keys_file: /etc/sqsgate/keys.yaml
+# With signatures, the console, backups and commands such as `sqsgate queues` need a token.
+# admin_token_file: /etc/sqsgate/admin-token
+# The Topic API then needs a login. Put SQSGATE_TOPICD_PASSWORD into /etc/sqsgate/sqsgate.env.
+# topicd: {user: app}
 
 # To store queues in a YDB cluster, replace data_dir with the settings below it.
 data_dir: /var/lib/sqsgate/data

@@ -21,6 +21,12 @@
 {{- else }}
 - {name: SQSGATE_DATA_DIR, value: /data/sqsgate-data}
 - {name: SQSGATE_TOPIC_LISTEN, value: {{ .Values.embedded.topicAPI | ternary ":2136" "127.0.0.1:2136" | quote }}}
+{{- with .Values.secrets.topicLogin }}
+- name: SQSGATE_TOPICD_USER
+  valueFrom: {secretKeyRef: {name: {{ quote . }}, key: username}}
+- name: SQSGATE_TOPICD_PASSWORD
+  valueFrom: {secretKeyRef: {name: {{ quote . }}, key: password}}
+{{- end }}
 {{- end }}
 {{- if .Values.secrets.authKeys }}
 - {name: SQSGATE_AUTH_MODE, value: sigv4}
