@@ -30,6 +30,7 @@ const (
 
 // securedSettings have the key of the tests' clients, and one with only the actions that the manual lists for saving.
 const securedSettings = `
+admin_token: ` + harnessToken + `
 auth:
   mode: sigv4
   policies: enforce
@@ -219,7 +220,7 @@ func TestManualRecreatesADeployment(t *testing.T) {
 func TestManualMovesFromTheEmbeddedServer(t *testing.T) {
 	t.Parallel()
 	commands := sectionCommands(t, "migrating.md", "From the embedded server to YDB", 4)
-	from := newDeployment(t, embedded, writeSettings(t, t.TempDir(), securedSettings)...)
+	from := newDeployment(t, embedded, writeSettings(t, t.TempDir(), securedSettings+"topicd: {anonymous: true}\n")...)
 	scratch, to := newEmptyDatabase(t), newEmptyDatabase(t)
 	defineShop(t, from)
 

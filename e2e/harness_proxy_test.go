@@ -59,7 +59,7 @@ func newProxiedFleet(t *testing.T) *proxiedFleet {
 func (f *proxiedFleet) startGateway(t *testing.T, at addresses) *proc {
 	file := f.front.file
 	gateway, err := launchCommand(t, "gateway", &f.log, "env", "-u", "SQSGATE_STOP_DELAY", binary, "serve",
-		"--ydb", f.database, "--listen", at.SQS, "--admin-listen", at.Admin, "--peer-listen=127.0.0.1:0",
+		"--ydb", f.database, "--listen", at.SQS, "--admin-listen", at.Admin, "--peer-listen=127.0.0.1:0", "--peer-secret=the-secret-of-the-fleet",
 		"--auth-mode=sigv4", "--auth-keys-file", file("keys"), "--trusted-proxies=127.0.0.1", "--audit-log", file("audit"),
 		"--sqs-tls-cert", file("crt"), "--sqs-tls-key", file("key"), "--admin-tls-cert", file("crt"), "--admin-tls-key", file("key"))
 	testcheck.Must(t, err)

@@ -29,10 +29,16 @@ func (d *Deployment) unserved(t testing.TB) string {
 	return list
 }
 
+// harnessToken is the admin token that admin sends. A server without a token ignores it.
+const harnessToken = "the-token-of-the-harness"
+
 // admin gets a path from the admin port.
 func (d *Deployment) admin(t testing.TB, path string) (status int, body string) {
 	t.Helper()
-	resp, err := http.Get(d.AdminURL() + path)
+	request, err := http.NewRequest(http.MethodGet, d.AdminURL()+path, nil)
+	testcheck.Must(t, err)
+	request.Header.Set("Authorization", "Bearer "+harnessToken)
+	resp, err := http.DefaultClient.Do(request)
 	if err != nil {
 		t.Fatal(err)
 	}

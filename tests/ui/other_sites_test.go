@@ -125,7 +125,7 @@ func TestReboundPageCannotReadAQueue(t *testing.T) {
 			`"/000000000000/orders?Action=ReceiveMessage", {method: "POST"}`,
 			`"/?Action=ListTopics"`,
 		},
-		s.Admin: {`"/api/queues"`, `"/api/queues/orders/messages"`, `"/metrics"`},
+		s.Admin: {`"/api/queues"`, `"/api/queues/orders/messages"`, `"/metrics", {headers: {"Accept-Language": "", "User-Agent": "Prometheus"}}`},
 	} {
 		// Any response makes the tab a page of the site's name and the server's port, as after rebinding.
 		run(b, chromedp.Navigate("http://"+strings.Replace(address, "127.0.0.1", siteName, 1)+"/health"))
