@@ -318,6 +318,7 @@ func securityWirings() []wiring {
 			"server.callers.use.FILE.limits.Queues": 7,
 			"keys.path":                             "$DIR/keys-file.yaml",
 		}},
+		{flags: "--topicd-anonymous", base: withKeys, want: fields{"store.opts.Rejection": ""}},
 		{flags: "--auth-strict-region", base: withKeys, want: fields{"server.callers.verifier.opts.Region": "us-east-1"}},
 		{flags: "--auth-policies=enforce", want: fields{
 			"server.guard.opts.Policies":          "enforce",
