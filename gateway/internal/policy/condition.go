@@ -20,8 +20,9 @@ type test func(value string, r *Request) bool
 
 // condition is one entry of a Condition block: an operator, a key and its values.
 type condition struct {
-	key   string // in lower case
-	tests []test
+	key      string // in lower case
+	spelling string // the key as the policy has it
+	tests    []test
 	// The flag negated is set for operators such as StringNotEquals. With every=true, all of the request's values for the
 	// key must match, not just one.
 	negated, every bool
@@ -41,7 +42,7 @@ func (sc *statementCompiler) newCondition(operator, key string, values []json.Ra
 	if compile == nil || bothQuantifiers || nullIfExists {
 		return condition{invalid: true}, fmt.Errorf("invalid condition: the operator %.100q is not supported", operator)
 	}
-	c := condition{key: strings.ToLower(key), negated: negated, null: name == "Null"}
+	c := condition{key: strings.ToLower(key), spelling: key, negated: negated, null: name == "Null"}
 	c.every = forAll || (negated && !forAny)
 	c.ifAbsent = c.every || (ifExists && !forAny)
 	keys := []string{key}
@@ -83,7 +84,7 @@ func (c *condition) holds(r *Request, ifUnknown bool) bool {
 	if c.invalid || tooManyTags || unknownAddress {
 		return ifUnknown
 	}
-	values := r.values(c.key, make([]string, 0, 1))
+	values := r.values(c.key, c.spelling, make([]string, 0, 1))
 	if c.null {
 		values = []string{strconv.FormatBool(len(values) == 0)}
 	}

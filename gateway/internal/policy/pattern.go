@@ -105,7 +105,8 @@ func (p pattern) expand(r *Request) (string, bool) {
 			return out.String() + rest, true
 		}
 		key, value, hasDefault := strings.Cut(withoutWildcards(variable), ",")
-		switch values := r.values(strings.ToLower(strings.TrimSpace(key)), nil); {
+		spelling := strings.TrimSpace(key)
+		switch values := r.values(strings.ToLower(spelling), spelling, nil); {
 		case key == "*" || key == "?" || key == "$":
 			value = key
 		case len(values) == 1 && len(values[0]) <= maxValueBytes:

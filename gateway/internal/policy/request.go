@@ -32,8 +32,12 @@ type Request struct {
 	Constants Constants
 }
 
-// values appends the values of a condition key, given in lower case, to an empty slice.
-func (r *Request) values(key string, to []string) []string {
+// values appends the values of a condition key to an empty slice. key is in lower case, and spelling is the same key
+// as the policy has it.
+//
+// The case of a tag's name does not matter, unless several tags differ only in case. As at AWS, just one of them then
+// counts: the one that is spelled as in the policy, or else the first in byte order.
+func (r *Request) values(key, spelling string, to []string) []string {
 	if key == "aws:tagkeys" {
 		return r.TagKeys
 	}
@@ -41,7 +45,7 @@ func (r *Request) values(key string, to []string) []string {
 		return values
 	}
 	tags := r.ResourceTags
-	prefix, tag, isTag := strings.Cut(key, "/")
+	prefix, _, isTag := strings.Cut(key, "/")
 	switch {
 	case !isTag:
 		if value := r.value(key); value != "" {
@@ -53,12 +57,21 @@ func (r *Request) values(key string, to []string) []string {
 	case prefix != "aws:resourcetag":
 		return nil
 	}
-	for name, value := range tags {
-		if strings.EqualFold(name, tag) {
-			to = append(to, value)
+
+	_, tag, _ := strings.Cut(spelling, "/")
+	if value, found := tags[tag]; found {
+		return append(to, value)
+	}
+	first := ""
+	for name := range tags {
+		if strings.EqualFold(name, tag) && (first == "" || name < first) {
+			first = name
 		}
 	}
-	return to
+	if first == "" {
+		return nil
+	}
+	return append(to, tags[first])
 }
 
 // value returns the value of a single-valued key, or "".
@@ -119,7 +132,7 @@ func isBuiltIn(key string) bool {
 		Protocol: set, Endpoint: set, ResourceTags: tags, RequestTags: tags, TagKeys: []string{set},
 	}
 	byService := Request{Account: set, Service: set, SourceARN: set}
-	return len(byCaller.values(key, nil)) > 0 || len(byService.values(key, nil)) > 0
+	return len(byCaller.values(key, key, nil)) > 0 || len(byService.values(key, key, nil)) > 0
 }
 
 // holdsARN reports whether a condition key's value is an ARN in canonical spelling. key must be in lower case.
