@@ -82,6 +82,10 @@ func (s *Store) guard(open func() error) error {
 
 // openForWriting opens a store that has passed inspection, or creates one.
 func (s *Store) openForWriting() error {
+	if err := makePrivate(s.opts.FS, s.opts.Dir); err != nil { // Some shared file systems have fixed modes.
+		s.opts.Logger.Warn("other users may be able to read the data directory; change its mode or its mount options",
+			slog.String("dir", s.opts.Dir), slog.Any("error", err))
+	}
 	if err := s.lock.lockForWriting(); err != nil {
 		return err
 	}
