@@ -44,7 +44,7 @@ func TestKeys(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	want := Auth{Mode: "sigv4", Policies: "off", StrictRegion: true, Keys: Keys{
+	want := Auth{Mode: "sigv4", Policies: "deny", StrictRegion: true, Keys: Keys{
 		{AccessKeyID: "AKIAADMIN", Secret: "0123"},
 		{
 			AccessKeyID: "000456", Secret: "from a variable", SecretEnv: "TEST_SECRET", Principal: "shop",
@@ -74,6 +74,7 @@ func TestKeys(t *testing.T) {
 	if err != nil {
 		t.Fatalf("%v in\n%s", err, out.String())
 	}
+	written.Auth.Policies = "deny" // The output includes the default.
 	if diff := cmp.Diff(written.Auth, again.Auth); diff != "" {
 		t.Errorf("%s\nin\n%s", diff, out.String())
 	}

@@ -9,7 +9,7 @@ import (
 	"github.com/alecthomas/kong"
 )
 
-// IgnoredFiles returns a warning for each file of --config, --definitions or their variables that another one replaces.
+// IgnoredFiles returns a warning for each file of --definitions, SQSGATE_DEFINITIONS or SQSGATE_CONFIG that a flag replaces.
 func (r *Resolver) IgnoredFiles() []Warning { return r.ignored }
 
 // chooseFile returns the file of the last flag with a name, or else that of its variable. It records the others as ignored.
@@ -37,6 +37,24 @@ func (r *Resolver) chooseFile(ctx *kong.Context, name string) string {
 		ignore(file, "")
 	}
 	return chosen
+}
+
+// checkSingleConfig rejects a --config that another one replaces, because the ignored file may have the access keys.
+func checkSingleConfig(ctx *kong.Context) error {
+	given := flagArguments(ctx, "config")
+	for _, file := range given {
+		last := given[len(given)-1]
+		if file == "" || file == last || sameFile(file, last) {
+			continue
+		}
+
+		remedy := "give only one file"
+		if hasFlag(ctx, definitionsFlag) {
+			remedy += ", and add saved queues and topics with --definitions"
+		}
+		return invalid("config", last, "is given after --config %q, all of whose settings would be ignored: %s", file, remedy)
+	}
+	return nil
 }
 
 // flagArguments returns all values that the command line gives a flag. The parser keeps only the last.

@@ -40,6 +40,15 @@ func NewKeysFile() *KeysFile {
 // ReadKeysFile returns the contents of a keys file, which must be a regular file of bounded size.
 func ReadKeysFile(path string) ([]byte, error) { return readRegularFile(path) }
 
+// OpenKeysFile reads and parses a keys file.
+func OpenKeysFile(path string) (*KeysFile, error) {
+	raw, err := ReadKeysFile(path)
+	if err != nil {
+		return nil, err
+	}
+	return ParseKeysFile(raw)
+}
+
 // readRegularFile reads a file of bounded size. It rejects a pipe, which can block and be read only once.
 func readRegularFile(path string) ([]byte, error) {
 	info, err := os.Stat(path)

@@ -39,6 +39,11 @@ func TestEverySecretIsCheckedForAPlaceholder(t *testing.T) {
 		if len(got) != 1 || got[0].Key != key || strings.Contains(got[0].Text, "HUSH") {
 			t.Errorf("%s: the warnings are %v", key, got)
 		}
+
+		err := c.rejectPlaceholders()
+		if exempt := strings.HasSuffix(key, "-file"); (err == nil) != exempt || strings.Contains(fmt.Sprint(err), "HUSH") {
+			t.Errorf("%s: got the error %v, want none: %t", key, err, exempt)
+		}
 	}
 
 	var c Config
@@ -64,8 +69,8 @@ func TestWarningsLeaveASecretInItsPipe(t *testing.T) {
 
 	dir := t.TempDir()
 	regular := filepath.Join(dir, "secret")
-	testcheck.Must(t, os.WriteFile(regular, []byte("${HUSH}\n"), 0o600))
-	t.Setenv("HUSH_SECRET", "${HUSH}")
+	testcheck.Must(t, os.WriteFile(regular, []byte("HUSH,\n"), 0o600))
+	t.Setenv("HUSH_SECRET", "HUSH,")
 
 	var c Config
 	c.Auth.KeysFile = filepath.Join(dir, "keys.yaml")
@@ -110,6 +115,10 @@ func TestPrefixesThatNoNameCanHave(t *testing.T) {
 		{queue: "orders@"},
 		{queue: "orders.fifo"},
 		{topic: "news.fi"},
+		{queue: "=orders@billing"},
+		{topic: "=news.fifo"},
+		{queue: "=orders@", want: "names consist of"},
+		{topic: "=news.fi", want: "names consist of"},
 		{queue: "arn:aws:sqs:us-east-1:000000000000:orders", want: "without the rest of the ARN or URL"},
 		{topic: "arn:aws:sns:us-east-1:000000000000:news", want: "without the rest of the ARN or URL"},
 		{queue: "http://localhost:9324/000000000000/orders", want: "without the rest of the ARN or URL"},

@@ -101,7 +101,7 @@ func TestDefaults(t *testing.T) {
 			},
 			Metrics: Metrics{MaxQueues: 1000},
 			OTLP:    OTLP{SampleRatio: 1},
-			Auth:    Auth{Mode: "none", Policies: "off"},
+			Auth:    Auth{Mode: "none"},
 			Peer:    Peer{SessionTimeout: 2500 * time.Millisecond},
 		},
 		Testing: Testing{InMemoryBytes: 1 << 30},

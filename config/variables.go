@@ -28,6 +28,21 @@ func (r *Resolver) UnknownVariables(app *kong.Application, auth Auth) []string {
 	return unknown
 }
 
+// RejectUnknown returns an error if one of the results of UnknownVariables begins with SQSGATE_AUTH_. It was meant
+// to protect the server, which would start without that protection.
+func (a Auth) RejectUnknown(unknown []string) error {
+	i := slices.IndexFunc(unknown, func(variable string) bool { return strings.HasPrefix(variable, "SQSGATE_AUTH_") })
+	if i < 0 {
+		return nil
+	}
+
+	// The variable may be the secret_env of a key in a file that cannot be read.
+	if _, err := OpenKeysFile(a.KeysFile); a.KeysFile != "" && err != nil {
+		return &Error{Key: "auth-keys-file", Value: a.KeysFile, Err: err}
+	}
+	return invalid("auth.*", "", "unknown environment variable %s: correct or unset it", unknown[i])
+}
+
 // settingVariables returns the variables of the server's settings, including their former names.
 func settingVariables() (names []string) {
 	for _, s := range new(Config).settings() {

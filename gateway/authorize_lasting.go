@@ -33,6 +33,14 @@ func (g *guard) checkLastingWrite(c *call, w lastingWrite) error {
 	// Skip the policies for a subscriber whose access key allows sending. A queue that accepts messages only from SNS
 	// has a Deny for every caller, which would block Subscribe. Policies are evaluated for each delivery instead.
 	subscribes := entry.Is(w.from.Name) && g.keyAllows(c, "SendMessage", w.to) && g.keyAllows(c, "SendMessage", path)
+	if subscribes && g.applies(c) && g.opts.Policies == policiesDeny {
+		// Deliveries need no Allow in this mode, so a caller could use a topic of its own to get around its Deny.
+		singledOut, err := g.singlesOut(c, w.to)
+		if err != nil {
+			return err
+		}
+		subscribes = !singledOut
+	}
 	if !subscribes {
 		d := demand{action: "SendMessage", name: w.to}
 		if w.sourceInPolicies {
@@ -55,6 +63,19 @@ func (g *guard) checkLastingWrite(c *call, w lastingWrite) error {
 		return errOwnTopic
 	}
 	return nil
+}
+
+// singlesOut reports whether a Deny keeps the caller from sending to a queue, but not a principal that no policy names.
+func (g *guard) singlesOut(c *call, queue string) (bool, error) {
+	q, err := g.entry(queue, false)
+	if err != nil {
+		return false, err
+	}
+
+	stranger := g.sendBy(c)
+	stranger.User = " " // No access key can have this principal.
+	stranger.PrincipalARN = "arn:aws:iam::" + g.opts.Account + ":user/" + stranger.User
+	return g.deniesSend(g.sendBy(c), &q) && !g.deniesSend(stranger, &q), nil
 }
 
 // checkLoop returns errOwnTopic or errRepublished if a message that moves from a queue to a target would return to

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math"
+	"slices"
 	"strings"
 	"sync"
 
@@ -67,7 +69,31 @@ func newGuard(o *Options, d *deadlines) *guard {
 // the console or the configuration, which can therefore repair any policy.
 func (g *guard) applies(c *call) bool { return c != nil && c.public && g.opts.Policies != policiesOff }
 
-func (g *guard) enforced() bool { return g.opts.Policies == policiesEnforce }
+// evaluatesAllows reports whether policies are evaluated even for a call that the access key does not allow.
+func (g *guard) evaluatesAllows(c *call) bool { return g.applies(c) && g.opts.Policies != policiesDeny }
+
+// mayDenySends reports whether an enforced policy may keep the caller from sending to some queue.
+func (g *guard) mayDenySends(c *call) bool {
+	if !g.applies(c) || g.opts.Policies != policiesDeny {
+		return g.applies(c) && g.opts.enforcesPolicies()
+	}
+
+	queues := g.opts.Catalog.Entries("", "", math.MaxInt)
+	return slices.ContainsFunc(queues, func(q catalog.Queue) bool { return g.deniesSend(g.sendBy(c), &q) })
+}
+
+// sendBy returns the request with which a caller would send a message.
+func (g *guard) sendBy(c *call) *policy.Request {
+	key := decisionKey{action: "SendMessage", user: c.sender()}
+	key.client, key.secure = g.opts.clientOf(c.request)
+	return g.requestOf(c, &key)
+}
+
+// deniesSend reports whether a Deny applies to a request that sends to q.
+func (g *guard) deniesSend(r *policy.Request, q *catalog.Queue) bool {
+	allowed, _ := g.decide(r, q, true, false)
+	return !allowed
+}
 
 // decideCached reports whether the policies and the caller's access key together grant the permission d. It caches
 // positive decisions, so that a busy queue's policy is evaluated once a second.
@@ -172,7 +198,7 @@ func explain(r *policy.Request, subject, verb string) string {
 }
 
 // delivery decides whether an SNS topic may deliver to a queue. SNS has no access key, so the
-// queue's policy must allow it.
+// queue's policy must allow it, except in the mode "deny".
 //
 // The other queues on the same YDB topic need no Allow, because only an administrator of that topic can have set this
 // queue's policy. If each queue needed an Allow, adding a consumer would make SNS drop the messages for all queues of
@@ -181,16 +207,18 @@ func (g *guard) delivery(topicARN string, q *catalog.Queue) fanout.Access {
 	if g.opts.Policies == policiesOff {
 		return fanout.Access{}
 	}
+	needsNoAllow := g.opts.Policies == policiesDeny
 	allowed, reason := g.decide(&policy.Request{
 		Action: "sqs:SendMessage", Service: "sns.amazonaws.com", SourceARN: topicARN,
 		Account: g.opts.Account, Region: g.opts.Region, Time: g.opts.Now(), Secure: true,
-	}, q, false, false)
+	}, q, needsNoAllow, false)
 	if allowed {
-		return fanout.Access{Enforced: g.enforced()}
+		// Enforced makes each batch wait for the catalog, which must not slow down queues that merely could get a Deny.
+		return fanout.Access{Enforced: g.opts.Policies == policiesEnforce}
 	}
 	queue := q.Name
-	return fanout.Access{Enforced: g.enforced(), Denial: errors.New(reason), Report: func() {
-		if g.report("delivery", false, reason) && g.enforced() {
+	return fanout.Access{Enforced: g.opts.enforcesPolicies(), Denial: errors.New(reason), Report: func() {
+		if g.report("delivery", false, reason) && g.opts.enforcesPolicies() {
 			g.opts.Audit.Record(audit.Event{Action: "SendMessage", Outcome: audit.Denied, Resource: queue, Principal: topicARN, Policy: reason})
 		}
 	}}
@@ -204,11 +232,11 @@ func (g *guard) report(kind string, allowed bool, reason string) (logged bool) {
 		effect = "allow"
 	}
 	g.decisions.WithLabelValues(g.opts.Policies, kind, effect).Inc()
-	if (allowed && g.enforced()) || !g.logged.ShouldLog(errors.New(reason)) {
+	if (allowed && g.opts.enforcesPolicies()) || !g.logged.ShouldLog(errors.New(reason)) {
 		return false
 	}
 	log := g.opts.Logger.With(slog.String("kind", kind), slog.String("effect", effect), slog.String("reason", reason))
-	if g.enforced() {
+	if g.opts.enforcesPolicies() {
 		log.Warn("policy denies access")
 	} else {
 		log.Warn("policy would change the decision if it were enforced")

@@ -310,8 +310,16 @@ func (g *guard) mayDropTopic(c *call, q *catalog.Queue) bool {
 	return path == q.Name || g.keyAllows(c, "DeleteQueue", path)
 }
 
+// policyOf returns the whole policy of q, including the statements that the current mode ignores.
 func (g *guard) policyOf(q *catalog.Queue) *policy.Policy {
-	return g.policies.policyFor(new(policy.Request), q)
+	text := q.Attributes[api.AttrPolicy]
+	if text == "" {
+		return new(policy.Policy)
+	}
+
+	service, _ := g.policies.resourceOf(q)
+	compiled, _ := policy.Compile(service, text) // An invalid policy can still be evaluated.
+	return compiled
 }
 
 // mayAdminister rejects a caller who may not configure the whole YDB topic of q.

@@ -167,7 +167,7 @@ func (r *declarationReview) denial(topic, queue string) string {
 	}
 
 	switch {
-	case own.Allows(request) != nil:
+	case r.opts.Policies == policiesDeny, own.Allows(request) != nil:
 		return ""
 	case r.opts.Catalog == nil:
 		return explain(request, "no declared statement", "allows")
@@ -197,7 +197,7 @@ func (r *declarationReview) deliveryTo(topic, queue string) (_ *policy.Policy, _
 
 	compiled := new(policy.Policy)
 	if text != "" {
-		compiled, _ = policy.CompileWith(sqsService, text, r.policies.canonicalARN) // An invalid policy can still be evaluated.
+		compiled, _ = r.policies.compile(sqsService, text) // An invalid policy can still be evaluated.
 	}
 	return compiled, &policy.Request{
 		Action: "sqs:SendMessage", Service: "sns.amazonaws.com", SourceARN: sns.TopicARN(o.Region, o.Account, topic),

@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"cmp"
 	"log/slog"
 	"maps"
 	"sync"
@@ -49,6 +50,25 @@ func (p *policies) resourceOf(q *catalog.Queue) (service, arn string) {
 	return sqsService, p.names.ARN(q.Name)
 }
 
+// compile returns the statements of a policy that the mode evaluates, and their first defect. The Policy is usable
+// even after an error.
+func (p *policies) compile(service, text string) (*policy.Policy, error) {
+	compiled, defect := policy.CompileWith(service, text, p.canonicalARN)
+	if p.opts.Policies == policiesDeny {
+		compiled, defect = compiled.OnlyDenials()
+	}
+	if p.rejectsForeignDenials() {
+		defect = cmp.Or(compiled.CloseForeignDenials(p.opts.Account), defect)
+	}
+	return compiled, defect
+}
+
+// rejectsForeignDenials reports whether a Deny for another account is a defect. Without access keys, it protects nothing
+// in any case.
+func (p *policies) rejectsForeignDenials() bool {
+	return p.opts.Auth != nil && p.opts.enforcesPolicies()
+}
+
 // policyFor returns the compiled policy of the queue or SNS topic q. It also fills in the resource, its tags and the
 // configured condition keys in r.
 func (p *policies) policyFor(r *policy.Request, q *catalog.Queue) *policy.Policy {
@@ -69,7 +89,7 @@ func (p *policies) policyFor(r *policy.Request, q *catalog.Queue) *policy.Policy
 
 	cached.text = text
 	var err error
-	if cached.Policy, err = policy.CompileWith(service, text, p.canonicalARN); err != nil && len(cached.Statements) > 0 {
+	if cached.Policy, err = p.compile(service, text); err != nil && len(cached.Statements) > 0 {
 		p.opts.Logger.Warn("stored policy is invalid; the invalid part can deny access, but never grants it",
 			slog.String("resource", r.Resource), slog.Any("error", err))
 	}

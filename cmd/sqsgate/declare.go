@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"strings"
 	"sync"
@@ -11,6 +12,7 @@ import (
 	"sqsgate/config"
 	"sqsgate/gateway"
 	"sqsgate/gateway/catalog"
+	"sqsgate/gateway/sigv4"
 	"sqsgate/gateway/sns/declared"
 	"sqsgate/internal/retry"
 )
@@ -22,16 +24,16 @@ const declareRetry = 2 * time.Second
 // attempt is slow only if there are thousands of declarations.
 const embeddedDeclareWait = time.Minute
 
-// declarations validates and converts the declared queues. If policies are enforced, it also checks those
-// of the declared topics. The error is a *config.Error.
+// declarations validates and converts the declared queues. It also checks the policies of the declared
+// topics. The error is a *config.Error.
 func declarations(cfg config.Config) ([]gateway.Declaration, error) {
 	all := make([]gateway.Declaration, len(cfg.Queues))
 	for i, q := range cfg.Queues {
 		all[i] = gateway.Declaration{Name: q.Name, Attributes: q.Attributes, Tags: q.Tags}
 	}
 	err := gateway.CheckDeclarations(all)
-	if err == nil && cfg.Auth.Policies == "enforce" {
-		err = gateway.CheckDeclaredPolicies(all, cfg.SNSTopics)
+	if err == nil {
+		err = gateway.CheckDeclaredPolicies(reviewOptions(cfg), all, cfg.SNSTopics)
 	}
 	if err != nil {
 		return nil, declarationError(err)
@@ -56,12 +58,46 @@ func reviewDeclarations(ctx context.Context, cfg config.Config, stored *catalog.
 	}
 }
 
-// reviewOptions returns the options on which the warnings about declarations depend.
+// checkStoredPolicies rejects an account under which a Deny in the loaded catalog would not apply.
+// The declarations must be valid.
+func checkStoredPolicies(cfg config.Config, stored *catalog.Catalog) error {
+	queues, _ := declarations(cfg)
+	options := reviewOptions(cfg)
+	options.Catalog = stored
+	if err := gateway.CheckStoredPolicies(options, queues, cfg.SNSTopics); err != nil {
+		const remedy = "restore --account, or start with --auth-policies audit and correct the policy"
+		return &config.Error{Key: "account", Value: cfg.Account, Err: fmt.Errorf("%w; %s", err, remedy)}
+	}
+	return nil
+}
+
+// checkAccount runs checkStoredPolicies as soon as the catalog is loaded. If that is yet to happen, the check continues
+// in the background until stop is called, and its error ends the process.
+func (p *gatewayProcess) checkAccount() (stop func(), err error) {
+	if p.catalog.Ready() == nil {
+		return func() {}, checkStoredPolicies(p.cfg, p.catalog)
+	}
+
+	return inBackground(func(ctx context.Context) {
+		if p.catalog.Await(ctx) != nil {
+			return
+		}
+		if err := checkStoredPolicies(p.cfg, p.catalog); err != nil {
+			p.failed <- err
+		}
+	}), nil
+}
+
+// reviewOptions returns the options on which the checks of declarations and policies depend.
 func reviewOptions(cfg config.Config) gateway.Options {
-	return gateway.Options{
+	o := gateway.Options{
 		Policies: cfg.Auth.Policies, ConditionKeys: cfg.Auth.ConditionKeys,
 		Region: cfg.Region, Account: cfg.Account, StrictARNs: cfg.StrictARNs, DefaultConsumer: cfg.Consumer,
 	}
+	if cfg.Auth.Mode == config.AuthSigV4 {
+		o.Auth = new(sigv4.Verifier) // The checks only need to know that there are keys.
+	}
+	return o
 }
 
 // declarationError converts an invalid declaration to a *config.Error. It returns nil for other

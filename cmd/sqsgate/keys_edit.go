@@ -17,14 +17,6 @@ import (
 // lockTimeout bounds the wait for other commands that edit a keys file.
 const lockTimeout = 30 * time.Second
 
-func openKeysFile(path string) (*config.KeysFile, error) {
-	raw, err := config.ReadKeysFile(path)
-	if err != nil {
-		return nil, err
-	}
-	return config.ParseKeysFile(raw)
-}
-
 // editKeysFile applies an edit and replaces the file atomically and durably. Concurrent edits take
 // turns. With create, a missing file counts as one without keys.
 func editKeysFile(ctx context.Context, path string, create bool, edit func(*config.KeysFile) error) (err error) {
@@ -45,7 +37,7 @@ func editKeysFile(ctx context.Context, path string, create bool, edit func(*conf
 	if err := lockExclusive(ctx, dir); err != nil {
 		return err
 	}
-	file, err := openKeysFile(path)
+	file, err := config.OpenKeysFile(path)
 	if create && errors.Is(err, fs.ErrNotExist) {
 		file, err = config.NewKeysFile(), nil
 	}

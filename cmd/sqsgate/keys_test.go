@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -35,7 +36,7 @@ func TestConcurrentKeyEdits(t *testing.T) {
 		all.Go(func() { _, outputs[i] = command(t, "keys", "add", "--file", path, "--queue", "orders-") })
 	}
 	all.Wait()
-	file, err := openKeysFile(path)
+	file, err := config.OpenKeysFile(path)
 	if err != nil || len(file.Keys()) != len(outputs) {
 		t.Fatalf("%v; output: %v", err, outputs)
 	}
@@ -79,6 +80,8 @@ func TestRejectedKeyEditsChangeNothing(t *testing.T) {
 	for _, c := range []struct{ file, args, want string }{
 		{valid, "add --id=A", "duplicate"},
 		{valid, "add --queue=", "empty prefix"},
+		{valid, "add --queue=* --action=sns:Publish", "needs topics"},
+		{"keys: [{access_key_id: A, secret: hush, topics: ['=']}]\n...\n", "add", "a name must follow ="},
 		{valid, "add --action=", "is unknown"},
 		{valid, "add --action=Send", "is unknown"},
 		{valid, "revoke B", `no key "B"`},
@@ -100,12 +103,12 @@ func TestKeyCommandsKeepEveryRestrictionAndShowNoSecret(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "keys.yaml")
 	_, added := command(t, append(strings.Fields(`keys add --id=A --principal=shop --queue=orders --topic=news --action=SendMessage
 		--requests-per-second=3 --request-bytes=8MiB --max-queues=5 --file`), path)...)
-	file, err := openKeysFile(path)
+	file, err := config.OpenKeysFile(path)
 	testcheck.Must(t, err)
 	key := file.Keys()[0]
 
 	limits := config.KeyLimits{RequestsPerSecond: 3, RequestBytes: 8 << 20, Queues: 5}
-	if key.Principal != "shop" || key.Limits != limits || fmt.Sprint(key.Queues, key.Topics, key.Actions) != "[orders] [news] [SendMessage]" {
+	if key.Principal != "shop" || key.Limits != limits || fmt.Sprint(key.Queues, key.Topics, key.Actions) != "[=orders] [=news] [SendMessage]" {
 		t.Errorf("the key is %+v", key)
 	}
 
@@ -117,14 +120,104 @@ func TestKeyCommandsKeepEveryRestrictionAndShowNoSecret(t *testing.T) {
 	}
 }
 
+func TestKeysAddGrantsExactNamesAndPrefixes(t *testing.T) {
+	t.Parallel()
+	path := filepath.Join(t.TempDir(), "keys.yaml")
+	const old = "keys: [{access_key_id: OLD, secret: hush, queues: [orders, '*']}, {access_key_id: GONE, secret: hush}]\n...\n"
+	testcheck.Must(t, os.WriteFile(path, []byte(old), 0o600))
+
+	for _, args := range []string{
+		"add --id=QUEUES --queue=orders --queue=orders.fifo --queue=a@b --queue=c* --queue=d- --queue=e_ --queue=f. --queue=g/ --queue=h@ --queue=i-*",
+		"add --id=TOPICS --queue=* --topic=news --topic=news.fifo --topic=a* --topic=b-",
+		"add --id=ALL --queue=*",
+		"revoke GONE",
+	} {
+		if status, out := command(t, append(strings.Fields("keys "+args), "--file", path)...); status != 0 || strings.Contains(out, "warning") {
+			t.Fatalf("%s: status %d and output %q", args, status, out)
+		}
+	}
+
+	file, err := config.OpenKeysFile(path)
+	testcheck.Must(t, err)
+	var got []string
+	for _, key := range file.Keys() {
+		got = append(got, fmt.Sprint(key.Queues, key.Topics, len(key.Actions)))
+	}
+	want := []string{
+		"[orders *] [] 0",
+		"[=orders =orders.fifo =a@b c d- e_ f. g/ h@ i-] [] 0",
+		"[*] [=news =news.fifo a b-] 0",
+		fmt.Sprint("[] [] ", len(config.Actions())),
+	}
+	if !slices.Equal(got, want) {
+		t.Errorf("the file has %q, want %q", got, want)
+	}
+
+	_, listed := command(t, "keys", "list", "--file", path)
+	for _, names := range []string{" orders*,* ", " orders,orders.fifo,a@b,c*,d-*,", " news,news.fifo,a*,b-*\n"} {
+		if !strings.Contains(listed, names) {
+			t.Errorf("the list lacks %q:\n%s", names, listed)
+		}
+	}
+}
+
+func TestNewKeyGetsMoreRightsOnlyOnRequest(t *testing.T) {
+	t.Parallel()
+	const keys = `keys:
+  - {access_key_id: A, secret: hush, principal: shop, queues: [=orders, jobs-], actions: [SendMessage]}
+  - {access_key_id: B, secret: hush, principal: shop, queues: [=orders], actions: [ReceiveMessage]}
+  - {access_key_id: C, secret: hush, principal: news, queues: ["*"], topics: [=news]}
+  - {access_key_id: slow, secret: hush, limits: {requests_per_second: 10, request_bytes: 16MiB, queues: 5}}
+  - {access_key_id: D, secret: hush, principal: admin}
+...
+`
+	for args, wider := range map[string]bool{
+		"shop --queue=orders --queue=jobs- --action=SendMessage":                                    false,
+		"shop --queue=orders --action=sqs:SendMessage --action=ReceiveMessage":                      false,
+		"shop --queue=orders@ --queue=orders@a --queue=jobs-a* --action=SendMessage --max-queues=1": false,
+		"news --queue=a --topic=news":                                                               false,
+		"slow --requests-per-second=10 --request-bytes=8MiB --max-queues=5":                         false,
+		"admin":    false,
+		"stranger": false,
+
+		"shop":                      true,
+		"shop --queue=orders":       true,
+		"shop --action=SendMessage": true,
+		"shop --queue=orders* --action=SendMessage":   true,
+		"shop --queue=orders2 --action=SendMessage":   true,
+		"shop --queue=jobs* --action=SendMessage":     true,
+		"shop --queue=jobs- --action=ReceiveMessage":  true,
+		"shop --queue=orders --action=sqs:PurgeQueue": true,
+		"shop --topic=orders --action=sns:Publish":    true,
+		"news":           true,
+		"news --topic=*": true,
+		"slow --request-bytes=16MiB --max-queues=5":                          true,
+		"slow --requests-per-second=10 --request-bytes=17MiB --max-queues=5": true,
+		"slow --requests-per-second=10 --request-bytes=16MiB --max-queues=6": true,
+	} {
+		path := filepath.Join(t.TempDir(), "keys.yaml")
+		testcheck.Must(t, os.WriteFile(path, []byte(keys), 0o600))
+		line := append(strings.Fields("keys add --principal "+args), "--file", path)
+
+		status, out := command(t, line...)
+		rejected := status != 0 && strings.Contains(out, "--allow-more-rights") && readFile(t, path) == keys
+		if rejected != wider || (status == 0) == wider || strings.Contains(out, "hush") {
+			t.Errorf("%s: status %d and output %q, want a rejection: %t", args, status, out, wider)
+		}
+		if status, out := command(t, append(line, "--allow-more-rights")...); status != 0 {
+			t.Errorf("%s --allow-more-rights: status %d and output %q", args, status, out)
+		}
+	}
+}
+
 func TestKeysAddWarnsOnlyOfTheNewKey(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "keys.yaml")
-	command(t, "keys", "add", "--file", path, "--queue", "orders-*")
+	command(t, "keys", "add", "--file", path, "--queue", "*orders-")
 
-	status, out := command(t, "keys", "add", "--file", path, "--id", "production-billing-service-2026", "--queue", "billing-*")
+	status, out := command(t, "keys", "add", "--file", path, "--id", "production-billing-service-2026", "--queue", "*billing-")
 
-	const want = `(key 2 of the list) has the prefix "billing-*"`
+	const want = `(key 2 of the list) has the prefix "*billing-"`
 	if status != 0 || !strings.Contains(out, want) || strings.Contains(out, "orders-") {
 		t.Errorf("status %d and output %q, want only the warning %q", status, out, want)
 	}

@@ -15,6 +15,9 @@ type serveCommand struct {
 // Run serves until a signal.
 func (c *serveCommand) Run(ctx context.Context, p *process) error {
 	cfg, err := c.Resolved()
+	if err == nil {
+		err = p.rejectUnknownAuth(c.Auth)
+	}
 	if err != nil {
 		p.warnOfIgnored(c.Auth)
 		return err
@@ -23,4 +26,9 @@ func (c *serveCommand) Run(ctx context.Context, p *process) error {
 	return p.supervise(ctx, cfg, reread, func(ctx context.Context, log *slog.Logger, reloads <-chan config.Config) error {
 		return runServe(ctx, cfg, log, reloads)
 	})
+}
+
+// rejectUnknownAuth returns an error if a misspelled variable would leave a gateway open.
+func (p *process) rejectUnknownAuth(auth config.Auth) error {
+	return auth.RejectUnknown(p.unknownVariables(auth))
 }

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"sqsgate/gateway/api"
 )
 
 // Key is an access key with its permissions.
@@ -13,8 +15,8 @@ type Key struct {
 	Secret      string
 	// Principal is the holder's name, as SenderId shows it; default AccessKeyID.
 	Principal string
-	// Queues and Topics list the name prefixes of the queues and SNS topics that the key is authorized
-	// for. If both are nil, the key is authorized for all of them. Otherwise a nil or empty list allows
+	// Queues and Topics list the queues and SNS topics that the key is authorized for, each as an
+	// api.NameRule. If both are nil, the key is authorized for all of them. Otherwise a nil or empty list allows
 	// none. In a key with Topics, the entry "*" of either list matches every name.
 	Queues []string
 	Topics []string
@@ -69,8 +71,8 @@ func newKeyring(keys []Key) (keyring, error) {
 		}
 		switch {
 		case k.Topics != nil:
-			k.Queues = prefixesOf(k.Queues)
-			k.Topics = prefixesOf(k.Topics)
+			k.Queues = rulesOf(k.Queues)
+			k.Topics = rulesOf(k.Topics)
 		case k.Queues != nil:
 			k.Queues = slices.Clone(k.Queues)
 			k.Topics = []string{}
@@ -84,9 +86,9 @@ func newKeyring(keys []Key) (keyring, error) {
 	return ring, nil
 }
 
-// prefixesOf copies an access key's list of name prefixes. A list with "*" becomes nil, which allows all names. It is
+// rulesOf copies an access key's list of names. A list with "*" becomes nil, which allows all names. It is
 // used only for keys that have a Topics list.
-func prefixesOf(list []string) []string {
+func rulesOf(list []string) []string {
 	if slices.Contains(list, "*") {
 		return nil
 	}
@@ -126,19 +128,19 @@ func (i Identity) Unlimited() bool {
 
 // Allows reports whether the holder may call an action on a queue.
 func (i Identity) Allows(action, queueName string) bool {
-	return i.AllowsAction(action) && matchesPrefix(i.key.Queues, queueName)
+	return i.AllowsAction(action) && covers(i.key.Queues, queueName)
 }
 
-// HasQueuePrefix reports whether the key lists exactly this prefix for queues.
-func (i Identity) HasQueuePrefix(prefix string) bool {
-	return i.key != nil && slices.Contains(i.key.Queues, prefix)
+// ListsQueue reports whether the key lists this very name for queues, as an exact name or as a prefix.
+func (i Identity) ListsQueue(name string) bool {
+	return i.key != nil && slices.ContainsFunc(i.key.Queues, func(rule string) bool { return strings.TrimPrefix(rule, api.ExactMark) == name })
 }
 
 // AllowsTopic reports whether the holder may call an SNS action, such as "sns:Publish", on a topic.
 func (i Identity) AllowsTopic(action, topicName string) bool {
-	return i.AllowsAction(action) && matchesPrefix(i.key.Topics, topicName)
+	return i.AllowsAction(action) && covers(i.key.Topics, topicName)
 }
 
-func matchesPrefix(prefixes []string, name string) bool {
-	return prefixes == nil || slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(name, prefix) })
+func covers(rules []string, name string) bool {
+	return rules == nil || slices.ContainsFunc(rules, func(rule string) bool { return api.NameRule(rule).Covers(name) })
 }

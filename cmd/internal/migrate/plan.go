@@ -128,7 +128,7 @@ func (p *Plan) fill(q *Queue, attributes, sources, tags map[string]string) {
 		q.Attributes[key] = value
 	}
 	if q.Attributes[api.AttrPolicy] != "" {
-		p.Notef("queue %q: its Policy is stored, but sqsgate enforces it only with --auth-policies enforce", name)
+		p.Notef("queue %q: its Policy is stored, but sqsgate enforces it in full only with --auth-policies enforce", name)
 	}
 	if q.Attributes[api.AttrKmsKey] != "" {
 		p.Notef("queue %q: its KmsMasterKeyId is stored, but sqsgate does not encrypt messages", name)

@@ -79,7 +79,7 @@ func (p *Plan) topicAttributes(name string, source Topic) map[string]string {
 		p.reconcileYdbTopic(name, path, attributes)
 	}
 	if attributes[sns.AttrPolicy] != "" {
-		p.Notef("topic %q: its Policy is stored, but sqsgate enforces it only with --auth-policies enforce", name)
+		p.Notef("topic %q: its Policy is stored, but sqsgate enforces it in full only with --auth-policies enforce", name)
 	}
 	if attributes["KmsMasterKeyId"] != "" {
 		p.Notef("topic %q: its KmsMasterKeyId is stored, but sqsgate does not encrypt messages", name)

@@ -1,6 +1,8 @@
 package policy
 
 import (
+	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 )
@@ -18,22 +20,55 @@ func (p *Policy) OfOtherAccounts(account string) (names []string) {
 	return names
 }
 
+// CloseForeignDenials makes each Deny that was written for another account deny every caller, because it would
+// otherwise protect nothing. It returns an error that describes the first one. The Policy must not be in use yet.
+func (p *Policy) CloseForeignDenials(account string) (err error) {
+	for i := range p.Statements {
+		s := &p.Statements[i]
+		other := s.writtenFor(account)
+		if !s.Deny || other == account {
+			continue
+		}
+
+		err = cmp.Or(err, fmt.Errorf("the Deny in %s is for the account %s, but the server's account is %s", s.Name, other, account))
+		s.invalidate()
+		s.sparesServices = true
+	}
+	return err
+}
+
+// writtenFor returns the account for which the statement was written. That is own, unless Resource names only other
+// accounts, or names none and the rest of the statement names only others.
+func (s *Statement) writtenFor(own string) string {
+	named := s.resourceAccounts
+	if named == nil {
+		named = slices.Concat(s.accounts...)
+	}
+	if len(named) == 0 || slices.Contains(named, own) {
+		return own
+	}
+	return named[0]
+}
+
 // noteAccounts records the AWS account IDs in a list of principals, resources or condition values, for Policy.OfOtherAccounts.
 func (sc *statementCompiler) noteAccounts(values []string) {
-	var accounts []string
+	if accounts := accountsIn(values); len(accounts) > 0 {
+		sc.accounts = append(sc.accounts, accounts)
+	}
+}
+
+// accountsIn returns the AWS account IDs in a list of values, or nil if one of the values may match every account.
+func accountsIn(values []string) (accounts []string) {
 	for _, value := range values {
 		account := accountOf(value)
-		if hasWildcard(account) { // A wildcard may match every account.
-			return
+		if hasWildcard(account) {
+			return nil
 		}
 		if isAccount(account) {
 			accounts = append(accounts, account)
 		}
 	}
-
-	if len(accounts) > 0 {
-		sc.accounts = append(sc.accounts, accounts)
-	}
+	return accounts
 }
 
 // accountOf returns the account field of an ARN, and any other text unchanged.

@@ -43,6 +43,11 @@ type Statement struct {
 	conditions                           []condition
 	keys                                 []string   // condition keys in its conditions and variables, as written
 	accounts                             [][]string // account IDs, one list for each element or condition that names any
+	resourceAccounts                     []string   // account IDs in Resource; nil if one of its values may match every account
+
+	writtenAsDeny  bool  // unlike Deny, it is not set just because the Effect is invalid
+	defect         error // why the statement cannot be evaluated as written
+	sparesServices bool  // the statement applies only to callers
 }
 
 // Compile compiles the policy of a resource of a service, "sqs" or "sns". The error describes the first defect,
@@ -56,12 +61,14 @@ func Compile(service, text string) (*Policy, error) {
 // or a pattern for ARNs, to the spelling that requests have. It must return any other text unchanged.
 func CompileWith(service, text string, canonical func(string) string) (*Policy, error) {
 	d, err := Decode(text)
-	if err != nil {
+	unreadable := err != nil
+	if unreadable {
 		d.Statements = append(d.Statements[:0], json.RawMessage("{}")) // denies everything
 	}
 	if err != nil || len(d.Statements) == 0 || !slices.Contains([]string{"", Version2008, Version2012}, d.Version) {
 		err = ErrDocument
 	}
+	documentDefect := err
 	p := &Policy{Statements: make([]Statement, len(d.Statements))}
 	var ambiguity error
 	sids := make(map[string]bool)
@@ -69,6 +76,11 @@ func CompileWith(service, text string, canonical func(string) string) (*Policy, 
 		s := &p.Statements[i]
 		c := statementCompiler{Statement: s, service: service, variables: d.Version == Version2012, canonical: canonical}
 		sid, defect := c.compile(raw)
+		s.defect = cmp.Or(documentDefect, defect)
+		if s.defect == nil && c.ambiguity != "" {
+			s.defect = AmbiguityError(c.ambiguity)
+		}
+		s.writtenAsDeny = s.Deny && (c.effect == "Deny" || mentionsDeny(string(raw)))
 		s.Name = fmt.Sprintf("statement %.100q", sid)
 		if sid == "" {
 			s.Name = fmt.Sprint("statement ", i+1)
@@ -90,6 +102,11 @@ func CompileWith(service, text string, canonical func(string) string) (*Policy, 
 		p.Statements[0].Deny = true
 		p.Statements[0].invalidate()
 		ambiguity = AmbiguityError("the policy has more than one " + name)
+		p.Statements[0].defect = ambiguity
+		unreadable = true
+	}
+	if unreadable {
+		p.Statements[0].writtenAsDeny = mentionsDeny(text)
 	}
 	return p, cmp.Or(err, ambiguity)
 }
@@ -104,7 +121,8 @@ func (p *Policy) find(r *Request, deny bool) *Statement {
 	action := strings.TrimSuffix(strings.ToLower(r.Action), "batch")
 	for i := range p.Statements {
 		s := &p.Statements[i]
-		if s.Deny != deny || !s.covers(action, r) {
+		spared := s.sparesServices && r.Service != ""
+		if s.Deny != deny || spared || !s.covers(action, r) {
 			continue
 		}
 		if !slices.ContainsFunc(s.conditions, func(c condition) bool { return !c.holds(r, deny) }) {

@@ -76,12 +76,14 @@ type statementCompiler struct {
 	service   string
 	variables bool // the policy's version supports variables
 	canonical func(string) string
+	effect    string // as written
 	ambiguity string // describes the first ambiguous form
 }
 
 func (sc *statementCompiler) compile(raw json.RawMessage) (sid string, err error) {
 	var src source
 	err = src.decode(raw)
+	sc.effect = src.Effect
 	sc.Deny = src.Effect != "Allow" || repeatedElement(raw, "Effect") != ""
 	if err != nil {
 		sc.invalidate()
@@ -160,6 +162,8 @@ func (sc *statementCompiler) addActions(actions []string) (err error) {
 func (sc *statementCompiler) addResources(resources []string) {
 	if sc.notResource { // Policy.Inapplicable already reports a Resource of another account.
 		sc.noteAccounts(resources)
+	} else {
+		sc.resourceAccounts = accountsIn(resources)
 	}
 	for _, resource := range resources {
 		before, _, hasVariable := strings.Cut(resource, "${")

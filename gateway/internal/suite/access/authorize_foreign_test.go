@@ -19,7 +19,7 @@ const lacksPathRight = "403 the missing right is sqs:SendMessage on " + teststac
 // withOrderKeys runs a test in each policy mode, with keys for one consumer of orders, for all, and for the path.
 func withOrderKeys(t *testing.T, test func(t *testing.T, s *teststack.Stack)) {
 	t.Helper()
-	for _, mode := range []string{"off", "audit", "enforce"} {
+	for _, mode := range []string{"off", "audit", "deny", "enforce"} {
 		t.Run(mode, func(t *testing.T) {
 			p := teststack.WithKeys(t, mode,
 				sigv4.Key{AccessKeyID: "BILLING", Queues: []string{"orders@billing"}, Topics: []string{"feed"}},

@@ -18,7 +18,7 @@ import (
 
 func TestLastingWriteNeedsThePathWhateverQueuesExist(t *testing.T) {
 	t.Parallel()
-	for _, mode := range []string{"off", "audit", "enforce"} {
+	for _, mode := range []string{"off", "audit", "deny", "enforce"} {
 		p := teststack.WithKeys(t, mode,
 			sigv4.Key{AccessKeyID: "TEAM", Queues: []string{"team", "orders@"}, Topics: []string{"team"}},
 			sigv4.Key{AccessKeyID: "OWNER", Queues: []string{"team", "orders"}, Topics: []string{"team"}})

@@ -55,6 +55,7 @@ func TestPolicyModes(t *testing.T) {
 	}{
 		"off":     {"200", "403", "Deny that is not enforced", nil, []string{"1", "2"}},
 		"audit":   {"200", "403", `statement \"no-shop\" in the policy of`, []string{"audit request allow 1", "audit delivery deny 2", "audit request deny 2"}, []string{"1", "2"}},
+		"deny":    {"403 explicit deny", "403", `statement \"no-shop\" in the policy of`, []string{"deny request deny 2"}, []string{"1", "2"}},
 		"enforce": {"403 explicit deny", "200", `statement \"no-shop\" in the policy of`, []string{"enforce request allow 1", "enforce delivery deny 2", "enforce request deny 2"}, nil},
 	} {
 		p := teststack.WithPolicies(t, mode)
@@ -90,7 +91,13 @@ func TestPolicyModes(t *testing.T) {
 // With policies, a key's actions are checked together with the resource. No action may miss that check.
 func TestPoliciesCoverEveryAction(t *testing.T) {
 	t.Parallel()
-	teststack.Run(t, teststack.WithPolicies(t, "enforce"), func(t *testing.T, s *teststack.Stack) {
+	checkEveryAction(t, "deny")
+	checkEveryAction(t, "enforce")
+}
+
+func checkEveryAction(t *testing.T, mode string) {
+	t.Helper()
+	teststack.Run(t, teststack.WithPolicies(t, mode), func(t *testing.T, s *teststack.Stack) {
 		s.StoreQueue("open", teststack.Statement("Allow", `{"AWS":"000000000000"}`, "sqs:*"))
 		s.StoreQueue("closed", teststack.Statement("Allow", teststack.AnyPrincipal, "sqs:*"), teststack.Statement("Deny", `{"AWS":"000000000000"}`, "sqs:*"))
 		on := func(queue string) object {

@@ -23,7 +23,7 @@ func queueWith(name string, attributes object) object {
 
 func TestCreatingGivesNoAccessToAnExistingTopic(t *testing.T) {
 	t.Parallel()
-	for _, mode := range []string{"off", "audit", "enforce"} {
+	for _, mode := range []string{"off", "audit", "deny", "enforce"} {
 		p := teststack.WithKeys(t, mode,
 			sigv4.Key{AccessKeyID: "MAKER", Actions: []string{"CreateQueue"}},
 			sigv4.Key{AccessKeyID: "READER", Actions: []string{"CreateQueue", "ReceiveMessage"}},
@@ -53,7 +53,7 @@ func TestCreatingGivesNoAccessToAnExistingTopic(t *testing.T) {
 
 func TestKeyForOneConsumer(t *testing.T) {
 	t.Parallel()
-	for _, mode := range []string{"off", "audit", "enforce"} {
+	for _, mode := range []string{"off", "audit", "deny", "enforce"} {
 		p := teststack.WithKeys(t, mode,
 			sigv4.Key{AccessKeyID: "BILLING", Queues: []string{"orders@billing"}},
 			sigv4.Key{AccessKeyID: "CONSUMERS", Queues: []string{"orders@"}},

@@ -47,8 +47,8 @@ func TestOnlyEnforceRejectsDefectivePolicies(t *testing.T) {
 						t.Errorf("%s: declaring %s: %v", mode, statement, err)
 					}
 				}
-				_, badQueue := errors.AsType[*gateway.DeclarationError](gateway.CheckDeclaredPolicies(queues, nil))
-				_, badTopic := errors.AsType[*declared.Error](gateway.CheckDeclaredPolicies(nil, topics))
+				_, badQueue := errors.AsType[*gateway.DeclarationError](gateway.CheckDeclaredPolicies(gateway.Options{Policies: "enforce"}, queues, nil))
+				_, badTopic := errors.AsType[*declared.Error](gateway.CheckDeclaredPolicies(gateway.Options{Policies: "enforce"}, nil, topics))
 				if !badQueue || !badTopic {
 					t.Errorf("%s passes the check of declared policies", statement)
 				}
@@ -162,7 +162,7 @@ func TestConstantKeysAndWarnings(t *testing.T) {
 	t.Parallel()
 	policy := teststack.Policy(
 		teststack.Statement("Deny", teststack.AnyPrincipal, "sqs:SendMessage", `"Resource":"arn:aws:sqs:eu-west-3:000000000000:q"`, onCondition("StringNotEquals", "aws:PrincipalOrgID", "o-1")),
-		teststack.Statement("Deny", teststack.AnyPrincipal, "sqs:PurgeQueue", `"Sid":"foreign"`, `"Resource":"arn:aws:sqs:us-east-1:111122223333:q"`))
+		teststack.Statement("Deny", teststack.AnyPrincipal, "sqs:PurgeQueue", `"Sid":"foreign"`, `"Resource":"arn:aws:sqs:us-east-1:000000000000:other"`))
 	for _, tt := range []struct {
 		keys     string
 		want     string

@@ -1,0 +1,219 @@
+package access_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"sqsgate/gateway"
+	"sqsgate/gateway/internal/teststack"
+	"sqsgate/gateway/sns/declared"
+	"sqsgate/internal/testcheck"
+)
+
+// These tests are about the mode "deny", which is the default with access keys.
+
+func setTopicPolicy(s *teststack.Stack, topic, policy, want string) {
+	s.T.Helper()
+	s.WantSNS(snsAs(s, "ADMIN", "SetTopicAttributes", "TopicArn", teststack.TopicARNPrefix+topic, "AttributeName", "Policy", "AttributeValue", policy), want)
+}
+
+func publishAs(s *teststack.Stack, key, topic, want string) {
+	s.T.Helper()
+	s.WantSNS(snsAs(s, key, "Publish", "TopicArn", teststack.TopicARNPrefix+topic, "Message", "m"), want)
+}
+
+func TestDenyDeniesAndAllowGrantsNothing(t *testing.T) {
+	t.Parallel()
+	policy := teststack.Policy(teststack.Statement("Allow", teststack.AnyPrincipal, "*"), teststack.Statement("Deny", shopUser, "*"))
+	teststack.Run(t, teststack.WithPolicies(t, "deny"), func(t *testing.T, s *teststack.Stack) {
+		attributes := teststack.Attributes{"Policy": policy}
+		s.WantAs("ADMIN", "CreateQueue", queueWith("shop-set", object{"Policy": policy}), "200")
+		s.CreateSNSTopic("shop-set", nil)
+		publishAs(s, "SHOP", "shop-set", "200")
+		setTopicPolicy(s, "shop-set", policy, "200")
+		s.Declare(teststack.Declarations{
+			Queues: []gateway.Declaration{{Name: "shop-declared", Attributes: attributes}},
+			Topics: []declared.Topic{{Name: "shop-declared", Attributes: attributes}},
+		})
+
+		for _, name := range []string{"shop-set", "shop-declared"} {
+			s.WantAs("ADMIN", "SendMessage", teststack.SendParams(name), "200")
+			s.WantAs("SHOP", "ReceiveMessage", object{"QueueUrl": name}, "403 explicit deny")
+			s.WantAs("GUEST", "ReceiveMessage", object{"QueueUrl": name}, "403 is denied")
+			publishAs(s, "ADMIN", name, "200")
+			publishAs(s, "SHOP", name, "403")
+			publishAs(s, "GUEST", name, "403")
+		}
+		if got, want := fmt.Sprint(decisions(s)), "[deny request deny 4]"; got != want {
+			t.Errorf("the decisions are %s, want %s", got, want)
+		}
+	})
+}
+
+func TestPolicyWithoutDenyLocksNobodyOut(t *testing.T) {
+	t.Parallel()
+	allow := teststack.Statement("Allow", teststack.AnyPrincipal, "*")
+	teststack.Run(t, teststack.WithPolicies(t, "deny"), func(_ *testing.T, s *teststack.Stack) {
+		s.StoreQueue("shop")
+		s.CreateSNSTopic("shop", nil)
+		for _, policy := range []string{
+			teststack.Policy(teststack.Statement("Allow", teststack.AnyPrincipal, "*", onCondition("DateAfter", "aws:CurrentTime", "2000"))),
+			teststack.Policy(teststack.Statement("Allow", teststack.AnyPrincipal, "*", `"Effect":"Allow"`)),
+			teststack.Policy(teststack.Statement("Allow", `{"AWS":"111122223333"}`, "*", `"Resource":"arn:aws:sqs:us-east-1:111122223333:shop"`)),
+			`{"Statement":` + allow + `,"Statement":` + allow + `}`,
+		} {
+			s.WantAs("ADMIN", "SetQueueAttributes", teststack.SetAttributesParams("shop", object{"Policy": policy}), "200")
+			s.WantAs("SHOP", "SendMessage", teststack.SendParams("shop"), "200")
+		}
+		for _, policy := range []string{`{}`, `{"Statement":[{}]}`, `{"Version":1}`, teststack.Policy(teststack.Statement("allow", teststack.AnyPrincipal, "*"))} {
+			setTopicPolicy(s, "shop", policy, "200")
+			publishAs(s, "SHOP", "shop", "200")
+		}
+	})
+}
+
+func TestInvalidDenyIsRejectedOrFailsClosedForCallers(t *testing.T) {
+	t.Parallel()
+	deny := teststack.Statement("Deny", teststack.GuestPrincipal, "*")
+	for name, policy := range map[string]string{
+		"operator":      teststack.Policy(teststack.Statement("Deny", teststack.AnyPrincipal, "*", onCondition("DateAfter", "aws:CurrentTime", "2000"))),
+		"element":       teststack.Policy(teststack.Statement("Deny", teststack.GuestPrincipal, "*", `"Id":"a"`)),
+		"effect":        teststack.Policy(teststack.Statement("deny", teststack.GuestPrincipal, "*")),
+		"wildcard":      teststack.Policy(teststack.Statement("Deny", teststack.AnyPrincipal, "*", onCondition("ArnNotLike", "aws:SourceArn", "arn:aws:sns:*"))),
+		"repeated":      `{"Statement":` + deny + `,"Statement":` + teststack.Statement("Allow", teststack.AnyPrincipal, "*") + `}`,
+		"unreadable":    `{"Version":1,"Statement":` + deny + `}`,
+		"other account": teststack.Policy(teststack.Statement("Deny", `{"AWS":"arn:aws:iam::111122223333:user/SHOP"}`, "*")),
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			teststack.Run(t, teststack.WithPolicies(t, "deny"), func(t *testing.T, s *teststack.Stack) {
+				s.StoreQueue("shop")
+				topic := s.CreateSNSTopic("shop", nil)
+				s.SubscribeRaw(topic, "shop")
+				s.WantAs("ADMIN", "SetQueueAttributes", teststack.SetAttributesParams("shop", object{"Policy": policy}), "400")
+				setTopicPolicy(s, "shop", policy, "400")
+
+				_, err := s.Catalog.SetAttributes(t.Context(), "shop", teststack.Attributes{"Policy": policy})
+				testcheck.Must(t, err)
+				s.WantAs("SHOP", "SendMessage", teststack.SendParams("shop"), "403 explicit deny")
+				s.Publish(topic, "m")
+				testcheck.Elapse(time.Minute)
+				s.WantDeliveries("shop", "shop", 1, 0, 0, 0)
+			})
+		})
+	}
+}
+
+func TestOnlyAMatchingDenyStopsADelivery(t *testing.T) {
+	t.Parallel()
+	unlessFrom := func(topic string) []string {
+		return []string{teststack.Statement("Deny", teststack.AnyPrincipal, "sqs:SendMessage", onCondition("ArnNotEquals", "aws:SourceArn", teststack.TopicARNPrefix+topic))}
+	}
+	cases := map[string]struct {
+		statements []string
+		delivered  int64
+	}{
+		"no-policy":   {nil, 1},
+		"other-allow": {[]string{teststack.GrantToTopic("other")}, 1},
+		"only-tls":    {[]string{teststack.Statement("Deny", teststack.AnyPrincipal, "sqs:*", onCondition("Bool", "aws:SecureTransport", "false"))}, 1},
+		"no-callers":  {[]string{teststack.Statement("Deny", `{"AWS":"000000000000"}`, "sqs:SendMessage")}, 1},
+		"this-topic":  {unlessFrom("news"), 1},
+		"other-topic": {unlessFrom("other"), 0},
+	}
+	teststack.Run(t, teststack.WithPolicies(t, "deny"), func(t *testing.T, s *teststack.Stack) {
+		topic := s.CreateSNSTopic("news", nil)
+		for queue, c := range cases {
+			s.StoreQueue(queue, c.statements...)
+			s.WantSNS(snsAs(s, "ADMIN", "Subscribe", teststack.SubscribeParams("news", queue)...), "200")
+		}
+		s.Publish(topic, "m")
+		testcheck.Elapse(time.Minute)
+
+		for queue, c := range cases {
+			s.WantDeliveries("news", queue, c.delivered, 0, 0, 1-c.delivered)
+			warnings := s.ReviewDeclarations(teststack.Declarations{Topics: []declared.Topic{{Name: "news", Subscriptions: []declared.Subscription{{Queue: queue}}}}}, "deny")
+			if int64(len(warnings)) != 1-c.delivered {
+				t.Errorf("%s: the review warns %q, but %d messages are delivered", queue, warnings, c.delivered)
+			}
+		}
+	})
+}
+
+func TestDeniedSenderCannotGoThroughItsOwnTopic(t *testing.T) {
+	t.Parallel()
+	teststack.Run(t, teststack.WithPolicies(t, "deny"), func(_ *testing.T, s *teststack.Stack) {
+		s.CreateSNSTopic("shop", nil)
+		for queue, statement := range map[string]string{
+			"shop-principal": teststack.Statement("Deny", shopUser, "sqs:SendMessage"),
+			"shop-name":      teststack.Statement("Deny", teststack.AnyPrincipal, "sqs:*", onCondition("StringEquals", "aws:username", "SHOP")),
+			"shop-arn":       teststack.Statement("Deny", teststack.AnyPrincipal, "sqs:*", onCondition("ArnLike", "aws:PrincipalArn", "arn:aws:iam::*:user/SH*")),
+		} {
+			s.StoreQueue(queue, statement)
+			s.WantSNS(snsAs(s, "SHOP", "Subscribe", teststack.SubscribeParams("shop", queue)...), "403")
+			s.WantSNS(snsAs(s, "ADMIN", "Subscribe", teststack.SubscribeParams("shop", queue)...), "200")
+		}
+	})
+}
+
+// A confined task returns no messages to a queue that has stopped using the dead-letter queue.
+func TestMoveTaskIsConfinedOnlyIfADenyConcernsItsCaller(t *testing.T) {
+	t.Parallel()
+	for principal, want := range map[string]bool{shopUser: false, `{"AWS":"arn:aws:iam::000000000000:user/ADMIN"}`: true} {
+		teststack.Run(t, teststack.WithPolicies(t, "deny"), func(t *testing.T, s *teststack.Stack) {
+			s.StoreQueue("dead")
+			s.StoreQueue("payroll", teststack.Statement("Deny", principal, "sqs:SendMessage"))
+			s.WantAs("ADMIN", "CreateQueue", object{"QueueName": "jobs", "Attributes": teststack.RedriveTo("dead")}, "200")
+			s.WantAs("ADMIN", "StartMessageMoveTask", object{"SourceArn": teststack.QueueARNPrefix + "dead"}, "200")
+			if got := s.Catalog.Tasks("dead")[0].Confined; got != want {
+				t.Errorf("with a Deny for %s, Confined is %t, want %t", principal, got, want)
+			}
+		})
+	}
+}
+
+func TestStoredDenyOfAnotherAccountIsAnError(t *testing.T) {
+	t.Parallel()
+	const (
+		otherUser = `{"AWS":"arn:aws:iam::111122223333:user/SHOP"}`
+		otherARN  = `"Resource":"arn:aws:sqs:us-east-1:111122223333:shop"`
+	)
+	for statement, foreign := range map[string]bool{
+		teststack.Statement("Deny", teststack.AnyPrincipal, "*", otherARN):                                                            true,
+		teststack.Statement("Deny", shopUser, "*", otherARN):                                                                          true,
+		teststack.Statement("Deny", otherUser, "*", `"Resource":"*"`):                                                                 true,
+		teststack.Statement("Deny", teststack.AnyPrincipal, "*", onCondition("StringEquals", "aws:PrincipalAccount", "111122223333")): true,
+		teststack.Statement("Deny", otherUser, "*", `"Resource":"`+teststack.QueueARNPrefix+`shop"`):                                  false,
+		teststack.Statement("Deny", `{"AWS":["111122223333","arn:aws:iam::000000000000:user/GUEST"]}`, "*"):                           false,
+		teststack.Statement("Allow", otherUser, "*", otherARN):                                                                        false,
+	} {
+		for _, mode := range []string{"off", "audit", "deny", "enforce"} {
+			var options gateway.Options
+			teststack.Run(t, teststack.WithPolicies(t, mode, func(o *gateway.Options) { options = *o }), func(t *testing.T, s *teststack.Stack) {
+				wantError := foreign && (mode == "deny" || mode == "enforce")
+				attributes := teststack.Attributes{"Policy": teststack.Policy(statement)}
+				replacing := teststack.Attributes{"Policy": ""}
+				check := func(o gateway.Options, queue, topic teststack.Attributes, want string) {
+					t.Helper()
+					err := gateway.CheckStoredPolicies(o, []gateway.Declaration{{Name: "shop", Attributes: queue}}, []declared.Topic{{Name: "news", Attributes: topic}})
+					if fails := wantError && want != ""; (err != nil) != fails || (fails && !strings.Contains(err.Error(), want)) {
+						t.Errorf("%s, %s: got %v, want the error %q: %t", mode, statement, err, want, fails)
+					}
+				}
+
+				s.StoreQueue("shop", statement)
+				s.CreateSNSTopic("news", attributes)
+				check(options, nil, replacing, "queue shop")
+				check(options, replacing, nil, "SNS topic news")
+				check(options, replacing, replacing, "")
+				options.Auth = nil
+				check(options, nil, nil, "")
+
+				// The server accepts exactly the policies with which it starts again.
+				status := map[bool]string{true: "400 is for the account 111122223333", false: "200"}[wantError]
+				s.WantAs("ADMIN", "CreateQueue", object{"QueueName": "new", "Attributes": attributes}, status)
+			})
+		}
+	}
+}
