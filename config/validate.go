@@ -115,14 +115,14 @@ func (c Config) Resolved() (_ Config, err error) {
 	} else if c.StopDelay == nil {
 		c.StopDelay = new(defaultStopDelay)
 	}
-	return c, c.Topicd.validate()
+	return c, cmp.Or(c.Topicd.validate(), c.rejectPlaceholders())
 }
 
 // ResolvedTopicd fills in the defaults and validates the settings of `topicd`, which uses only Process and Topicd.
 func (c Config) ResolvedTopicd() (Config, error) {
 	c.Database = cmp.Or(c.Database, defaultDatabase)
 	c.Topics.WriteQuota = cmp.Or(c.Topics.WriteQuota, WriteQuotaEnforce)
-	return c, c.Topicd.validate()
+	return c, cmp.Or(c.Topicd.validate(), c.rejectPlaceholders())
 }
 
 func (t Topicd) validate() error {

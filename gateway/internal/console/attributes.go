@@ -71,7 +71,7 @@ func editableAttributes(fifo bool) []attributeGroup {
 	}
 	return append(groups, attributeGroup{Title: "Policies and encryption", Attributes: []attribute{
 		field(api.AttrRedriveAllowPolicy, "json", "Which queues may use this one as their dead-letter queue. Empty allows all."),
-		field(api.AttrPolicy, "json", "Who may use the queue, if the gateway runs with --auth-policies enforce. It never applies to the console."),
+		field(api.AttrPolicy, "json", "Who may use the queue. By default, only a Deny applies, and only with access keys. It never applies to the console."),
 		field(api.AttrManagedSSE, "choice", "Stored for compatibility. The gateway does not encrypt messages.", "false", "true"),
 		field(api.AttrKmsKey, "text", "Stored for compatibility. The gateway does not call KMS."),
 		field(api.AttrKmsReuse, "seconds", "Stored for compatibility, and shown only with a KMS key. 60 to 86,400 seconds."),
