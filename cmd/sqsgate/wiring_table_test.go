@@ -170,7 +170,7 @@ func queueWirings() []wiring {
 		{flags: "--queue-idle=7m", want: fields{"consumer.opts.IdleAfter": 7 * time.Minute}},
 		{flags: "--auto-create-queues", want: fields{"server.opts.AutoCreateQueues": true}},
 		{flags: "--auto-create-consumer", want: fields{"catalog.opts.AutoCreateConsumer": true}},
-		{flags: "--keep-existing-topics", want: fields{"catalog.opts.KeepExistingTopics": true}},
+		{flags: "--keep-existing-topics=false", want: fields{"catalog.opts.DropExistingTopics": true}},
 		{flags: "--copies-to-all-queues", want: fields{
 			"consumer.opts.CopiesToAllQueues": true,
 			"server.broker.CopiesToAllQueues": true,

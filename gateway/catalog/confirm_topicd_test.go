@@ -43,7 +43,7 @@ func (s *server) deleteQueue(c *catalog.Catalog, name string) {
 
 func TestIneffectiveDropIsRepeated(t *testing.T) {
 	withMisreports(t, func(t *testing.T, s *server, fault misreport) {
-		c, _ := s.gateway(nil)
+		c, _ := s.gateway(dropExistingTopics)
 		s.createTopic("/local/dir/adopted", consumer)
 		s.createTopic("/local/shared", consumer, "other")
 		s.createWith(c, "created", nil)

@@ -33,24 +33,66 @@ var errDropping = errors.New("another gateway is dropping the topic of the previ
 // and removes the journal. If that fails, the queue stays deleted, and a scan or the next Create of
 // the name completes the cleanup. While the database does not accept writes, the data is dropped
 // first and the record follows. It returns the same errors as Get.
+//
+// If another application's topic is to stay, the consumer is dropped before the record is written. After an error, the
+// queue may therefore have lost its consumer, and the call can be repeated. A non-default consumer that is discovered
+// and unused is not dropped at all.
 func (c *Catalog) Delete(ctx context.Context, name string) (Queue, error) {
+	return c.deleteNamed(ctx, name, c.keepsTopic)
+}
+
+// DeleteSparingTopic is like Delete, but keeps every topic that another application may have created, even with
+// Options.DropExistingTopics.
+func (c *Catalog) DeleteSparingTopic(ctx context.Context, name string) (Queue, error) {
+	return c.deleteNamed(ctx, name, func(e *entry) bool { return !e.OnOwnTopic() })
+}
+
+func (c *Catalog) deleteNamed(ctx context.Context, name string, sparesTopic func(*entry) bool) (Queue, error) {
 	e, err := c.catchUpAndResolve(ctx, name)
 	if err != nil {
 		return Queue{}, err
 	}
+
+	keepsConsumer, err := c.keepsConsumer(ctx, &e.Queue)
+	if err != nil {
+		return Queue{}, fmt.Errorf("deleting queue %s: %w", e.Name, err)
+	}
+	if keepsConsumer {
+		return c.unlist(ctx, e)
+	}
+
+	e.spareTopic = sparesTopic(&e) && !e.neverDropsTopic()
 	return c.delete(ctx, e)
 }
 
-// DeleteSparingTopic is like Delete, but keeps a topic that another application may have created. If it fails, the
-// queue may have lost its consumer, and the call can be repeated.
-func (c *Catalog) DeleteSparingTopic(ctx context.Context, name string) (Queue, error) {
-	e, err := c.catchUpAndResolve(ctx, name)
+// keepsConsumer reports whether deleting q must leave its consumer in place, because it may belong to another
+// application: it is not the default consumer, and sqsgate has neither added it nor read with it.
+func (c *Catalog) keepsConsumer(ctx context.Context, q *Queue) (bool, error) {
+	if !c.hasNamedConsumer(q) {
+		return false, nil
+	}
+	onlyFound, err := c.CheckOnlyFound(ctx, q)
+	return onlyFound, asUnavailable(err)
+}
+
+// unlist takes e out of the catalog, and leaves its topic and consumer unchanged. It writes no delete record, because
+// any gateway would complete that by dropping the consumer.
+func (c *Catalog) unlist(ctx context.Context, e entry) (Queue, error) {
+	// Left makes a scan remove the journal, in case a concurrent receive is creating one.
+	o, err := c.write(ctx, record{Op: opForget, Name: e.Name, Incarnation: e.Incarnation, Time: c.ServerTime().Unix(), Left: true})
+	if err == nil && o.verdict != applied {
+		err = ErrNotFound
+	}
 	if err != nil {
-		return Queue{}, err
+		return Queue{}, fmt.Errorf("deleting queue %s: %w", e.Name, err)
 	}
 
-	e.spareTopic = !e.OnOwnTopic() && !c.keepsTopic(&e)
-	return c.delete(ctx, e)
+	if c.opts.Deleting != nil {
+		c.opts.Deleting(ctx)
+	}
+	c.logger.LogAttrs(ctx, slog.LevelInfo, "deleted a discovered, unused queue; its consumer stays, because it may belong to another application",
+		slog.String("queue", e.Name), slog.String("topic", e.Topic), slog.String("consumer", e.Consumer))
+	return o.entry.Queue, nil
 }
 
 // dropConsumerFirst protects the topic of a queue that is about to be deleted, by dropping the queue's consumer. Any

@@ -148,7 +148,7 @@ func TestDeleteInAPrivateDirectory(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			onProfiles(t, func(_ *testing.T, s *server) {
-				c, _ := s.gateway(nil)
+				c, _ := s.gateway(dropExistingTopics)
 				s.createTopic(topic, consumer)
 				s.control.DenyDirectory("/local/billing")
 				old, err := c.Get(s.ctx(), "billing/t")

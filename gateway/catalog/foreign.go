@@ -2,8 +2,10 @@ package catalog
 
 import (
 	"context"
+	"time"
 
 	snsentry "sqsgate/internal/sns/entry"
+	"sqsgate/internal/ydb"
 )
 
 // This file decides whether the topic and the consumer of a queue may belong to another application.
@@ -17,9 +19,9 @@ import (
 // because an exact answer can cost a call to the server, and older releases did not record who created a topic:
 //
 //   - OnOwnTopic is true if a gateway is known to have created the topic. It decides whether retention is raised
-//     without a client's request, and whether a failed creation or a deletion keeps the topic.
+//     without a client's request, and whether a failed creation keeps the topic.
 //   - mayHaveCreatedTopic is also true for queues from releases that did not record the topic's creator. It decides
-//     whether the split threshold is lowered, and whether dropping the topic logs a warning.
+//     whether the split threshold is lowered, and whether a deletion drops the topic.
 //   - mayCreateOrDropTopic is true for every queue, even on another application's topic, and for an SNS topic without
 //     YdbTopic. It decides whether a missing topic is created, and whether a deletion can drop the topic.
 //   - MayBeForeign is true for a non-default consumer, and for any consumer of another application's topic. It
@@ -28,18 +30,26 @@ import (
 //   - repairAwaitsUse is true for a non-default consumer of another application's topic. Such a consumer gets an
 //     availability period only after a CreateQueue, a configuration entry or a receive.
 //   - CheckOnlyFound is true if MayBeForeign is, and the queue has neither a stored MessageRetentionPeriod
-//     nor a journal. It decides whether the first MessageRetentionPeriod applies to all messages in the
-//     topic. For a non-default consumer, it also affects lowering retention, migration, and the notes and
-//     warnings shown to operators.
+//     nor a journal. For a non-default consumer, it decides whether a deletion keeps the consumer, and affects
+//     lowering retention, migration, and the notes and warnings shown to operators.
+//   - CheckNeverLoaded is also true for a queue on another application's topic whose journal is still empty. It decides
+//     whether the first MessageRetentionPeriod applies to all messages in the topic.
 //   - OnlyFound is like CheckOnlyFound, but false if the check fails. It affects only what counts, searches and the
 //     admin API show.
 
 // OnOwnTopic reports whether a gateway is known to have created the topic of the queue. Only such a topic has an IDSalt.
 func (q *Queue) OnOwnTopic() bool { return q.IDSalt != 0 }
 
-// mayHaveCreatedTopic reports whether a gateway may have created the topic of q. That includes all queues from old
-// releases (those without FlatJournal), which did not record who created a topic.
-func mayHaveCreatedTopic(q *Queue) bool { return q.OnOwnTopic() || !q.FlatJournal }
+// mayHaveCreatedTopic reports whether a gateway may have created the topic of q. Old releases, whose queues lack
+// FlatJournal, did not record who created a topic. But a gateway creates a topic after its queue, so a topic that is
+// clearly older than the queue is another application's.
+func mayHaveCreatedTopic(q *Queue) bool {
+	if q.OnOwnTopic() || q.FlatJournal {
+		return q.OnOwnTopic()
+	}
+	created, known := ydb.CreationTime(q.TopicCreated)
+	return !known || time.Unix(q.Created, 0).Sub(created) <= maxWriteDelay
+}
 
 // mayCreateOrDropTopic reports whether the entry may create and drop its topic. The result does not tell who actually
 // created the topic.

@@ -64,15 +64,32 @@ func (c *Catalog) resolveOrAddConsumer(ctx context.Context, name string, mayAddC
 			err = ErrNotFound // it was rolled back
 		}
 	} else {
-		if mayAddConsumer {
-			err = c.autoCreateConsumer(ctx, name, topic, consumer)
-		}
-		if err == nil {
-			e, err = c.adopt(ctx, name, topic, consumer)
-		}
+		e, err = c.discover(ctx, name, topic, consumer, mayAddConsumer)
 	}
 	if err != nil {
 		return entry{}, fmt.Errorf("getting queue %s: %w", name, err)
+	}
+	return e, nil
+}
+
+// discover records an existing topic as a queue. With mayAddConsumer, it first calls autoCreateConsumer.
+func (c *Catalog) discover(ctx context.Context, name, topic, consumer string, mayAddConsumer bool) (e entry, err error) {
+	added := false
+	if mayAddConsumer {
+		if added, err = c.autoCreateConsumer(ctx, name, topic, consumer); err != nil {
+			return entry{}, err
+		}
+	}
+
+	e, err = c.adopt(ctx, name, topic, consumer)
+	if err != nil || !added || !c.hasNamedConsumer(&e.Queue) {
+		return e, err
+	}
+
+	// The journal shows that the consumer is sqsgate's own, so that DeleteQueue removes it.
+	if err := c.createJournal(ctx, e); err != nil {
+		c.logger.LogAttrs(ctx, slog.LevelWarn, "cannot create the journal of a new queue; it will be created when the queue is loaded",
+			slog.String("queue", e.Name), slog.Any("error", err))
 	}
 	return e, nil
 }
@@ -125,26 +142,26 @@ func (c *Catalog) DefersConsumers() bool { return c.opts.AutoCreateConsumer && c
 
 // autoCreateConsumer adds the consumer to an existing topic if Options.AutoCreateConsumer is set.
 // It succeeds if the topic does not exist.
-func (c *Catalog) autoCreateConsumer(ctx context.Context, name, topic, consumer string) error {
+func (c *Catalog) autoCreateConsumer(ctx context.Context, name, topic, consumer string) (added bool, err error) {
 	if _, deleting := c.deleting(name); deleting || !c.opts.AutoCreateConsumer {
-		return nil
+		return false, nil
 	}
 	t, err := c.server.Describe(ctx, topic)
 	if err != nil || t == nil || ydb.ConsumerOf(t, consumer) != nil {
-		return err
+		return false, err
 	}
 	n, err := c.needOf(&entry{Queue: Queue{Consumer: consumer}})
 	if err != nil {
-		return err
+		return false, err
 	}
 	_, err = c.addConsumer(ctx, topic, n)
 	switch {
 	case ydb.Missing(err):
-		return nil // the topic was dropped
+		return false, nil // the topic was dropped
 	case rejected(err):
-		return rejection(err)
+		return false, rejection(err)
 	case err == nil:
 		c.logger.LogAttrs(ctx, slog.LevelInfo, "consumer created", slog.String("topic", topic), slog.String("consumer", consumer))
 	}
-	return err
+	return err == nil, err
 }

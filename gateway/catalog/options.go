@@ -106,8 +106,8 @@ type Options struct {
 	// AutoCreateConsumer makes Get add the queue's consumer to an existing topic that lacks it.
 	// A gateway with access keys adds it only for callers who may create the queue.
 	AutoCreateConsumer bool
-	// KeepExistingTopics makes Delete remove only the queue's consumer, unless a gateway is known to have created the topic.
-	KeepExistingTopics bool
+	// DropExistingTopics makes Delete drop a topic with its last consumer even if no gateway has created that topic.
+	DropExistingTopics bool
 
 	// Clock estimates the topic server's time. If the server is remote, Run writes one record to measure its clock. nil
 	// means the system clock.

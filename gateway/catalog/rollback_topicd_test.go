@@ -83,9 +83,9 @@ func TestScanCompletesAnInterruptedRollback(t *testing.T) {
 	}, topicd.Profile251)
 }
 
-func TestRollbackDropsItsOwnTopicDespiteKeepExistingTopics(t *testing.T) {
+func TestRollbackDropsItsOwnTopicAlthoughExistingTopicsStay(t *testing.T) {
 	inBubble(t, func(t *testing.T, s *server) {
-		c, _ := s.gateway(func(o *catalog.Options) { o.KeepExistingTopics = true })
+		c, _ := s.gateway(nil)
 		other, _ := s.gateway(nil)
 		// The other gateway completes and deletes the queue before the first one creates the topic again.
 		s.once("CreateTopic", "/local/q", topicd.Fault{Delay: time.Second})

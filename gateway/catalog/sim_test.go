@@ -114,6 +114,9 @@ func (g *simGateway) start() {
 	c, err := catalog.New(catalog.Options{
 		Topics: Ydb_Topic_V1.NewTopicServiceClient(conn), Scheme: Ydb_Scheme_V1.NewSchemeServiceClient(conn),
 		RefreshInterval: 10 * time.Second, SnapshotAfter: 20,
+		// A stalled Create can create the topic of a queue that has been deleted. A queue that then adopts that topic
+		// cannot tell it from another application's, and would keep it by default.
+		DropExistingTopics: true,
 		RemoveState: func(ctx context.Context, q catalog.Queue) error {
 			return ydb.DropTopic(ctx, Ydb_Topic_V1.NewTopicServiceClient(conn), stateOf(q), "")
 		},

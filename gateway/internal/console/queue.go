@@ -65,8 +65,8 @@ func (c *Console) ofQueue(show view) view {
 		q, _ := c.opts.Catalog.Look(p.Queue.Name)
 		p.ReceiveOnly = receiveOnly(&q)
 		if !c.opts.ReadOnly && !isLiveUpdate(r) { // Only then does the page have the delete dialog.
-			p.Deletes = c.deletionOf(ctx, p.Queue.Name)
 			p.Doubt = c.doubtAbout(ctx, &q)
+			p.Deletes = c.deletionOf(ctx, p.Queue.Name, p.Doubt)
 		}
 		return show(ctx, r, p)
 	}
@@ -85,8 +85,13 @@ func (c *Console) describeQueue(ctx context.Context, r *http.Request) (*admin.Qu
 // receiveOnly reports whether no message can be sent or moved to a queue.
 func receiveOnly(q *catalog.Queue) bool { return q.Changefeed || q.ReceiveOnly() }
 
-// deletionOf returns what DeleteQueue would remove in YDB: "topic", "consumer", or "" if that is not known in time.
-func (c *Console) deletionOf(ctx context.Context, name string) string {
+// deletionOf returns what DeleteQueue would remove with a queue: "topic", "consumer", only the "queue", or "" if that is
+// not known in time. doubt is the result of doubtAbout.
+func (c *Console) deletionOf(ctx context.Context, name, doubt string) string {
+	if doubt == onlyLookedUp {
+		return "queue"
+	}
+
 	ctx, cancel := context.WithTimeout(ctx, queueCountWait)
 	defer cancel()
 
@@ -99,6 +104,8 @@ func (c *Console) deletionOf(ctx context.Context, name string) string {
 	}
 	return "topic"
 }
+
+const onlyLookedUp = "It was only looked up, and no SQS client has received from it."
 
 // doubtAbout returns a sentence that explains why a queue's non-default consumer may belong to another
 // application, or "".
@@ -114,7 +121,7 @@ func (c *Console) doubtAbout(ctx context.Context, q *catalog.Queue) string {
 	case err != nil:
 		return "The gateway could not check whether it was only looked up."
 	case onlyFound:
-		return "It was only looked up, and no SQS client has received from it."
+		return onlyLookedUp
 	}
 	return ""
 }
@@ -152,7 +159,7 @@ func (c *Console) queueView(_ context.Context, r *http.Request, p *page) error {
 	p.Data = queueOverview{
 		queueStats: c.sampler.stats(key), Scaling: c.scalingOf(&q), Series: string(series),
 		Attributes: attributeGroups(p), URL: c.queueURL(r, q.Name), OtherOwners: c.extension.OtherOwners(&q),
-		Retention: float64(api.QueueInt(q.Attributes, api.AttrRetention)),
+		Retention: float64(api.QueueInt(p.Queue.Attributes, api.AttrRetention)),
 	}
 	p.Suggestions = c.suggestions(r, func(other *catalog.Queue) bool { return other.Topic != q.Topic && other.FIFO == q.FIFO })
 	return err

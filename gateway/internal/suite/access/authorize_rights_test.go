@@ -11,6 +11,7 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 
 	"sqsgate/gateway"
+	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/internal/teststack"
 	"sqsgate/gateway/sigv4"
 	"sqsgate/gateway/sns"
@@ -139,7 +140,9 @@ func TestMoveTaskUnderPolicies(t *testing.T) {
 
 func TestRightThatCannotBeCheckedIsNotGranted(t *testing.T) {
 	t.Parallel()
-	teststack.Run(t, teststack.WithPolicies(t, "enforce"), func(t *testing.T, s *teststack.Stack) {
+	opts := teststack.WithPolicies(t, "enforce")
+	opts.Catalog = func(o *catalog.Options) { o.DropExistingTopics = true }
+	teststack.Run(t, opts, func(t *testing.T, s *teststack.Stack) {
 		s.CreateYDBTopic("/local/orders", 1, "shop")
 		s.StoreQueue("orders@billing", teststack.Statement("Allow", teststack.GuestPrincipal, "sqs:SendMessage"))
 		s.WantAs("ADMIN", "SendMessage", teststack.SendParams("orders@billing"), "200")

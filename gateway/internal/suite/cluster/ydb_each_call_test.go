@@ -11,6 +11,7 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 
 	"sqsgate/gateway"
+	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/internal/teststack"
 	"sqsgate/gateway/sigv4"
 	"sqsgate/internal/testcheck"
@@ -54,7 +55,9 @@ func TestNoFailedCallGrantsARight(t *testing.T) {
 		t.Run(action, func(t *testing.T) {
 			testserver.FailEachCall(t, func(t *testing.T, fault *testserver.CallFault) {
 				key := sigv4.Key{AccessKeyID: "TEAM", Queues: []string{queue}, Actions: []string{action}}
-				teststack.Run(t, teststack.WithKeys(t, "off", key), func(t *testing.T, s *teststack.Stack) {
+				opts := teststack.WithKeys(t, "off", key)
+				opts.Catalog = func(o *catalog.Options) { o.DropExistingTopics = true }
+				teststack.Run(t, opts, func(t *testing.T, s *teststack.Stack) {
 					s.CreateYDBTopic("/local/orders", 1, "shop")
 					s.StoreQueue(queue, teststack.Statement("Deny", teststack.GuestPrincipal, "sqs:ReceiveMessage"))
 

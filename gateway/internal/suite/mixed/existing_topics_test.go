@@ -21,21 +21,22 @@ func TestDeleteQueueDropsWhatTheConsoleSays(t *testing.T) {
 		name, queue string
 		exists      bool     // another application has created the topic
 		consumers   []string // of that application
-		keep        bool     // keep_existing_topics
+		drop        bool     // keep_existing_topics is false
 		want        string
 		warns       bool
 	}{
 		{name: "own topic", queue: "t", want: wholeTopic},
-		{name: "own topic with the setting", queue: "t", keep: true, want: wholeTopic},
-		{name: "existing topic", queue: "t", exists: true, want: wholeTopic, warns: true},
-		{name: "existing topic with the setting", queue: "t", exists: true, keep: true, want: onlyConsumer},
-		{name: "another consumer", queue: "t", exists: true, consumers: []string{"app"}, want: onlyConsumer},
-		{name: "receive-only", queue: "t@c.fifo", exists: true, want: onlyConsumer},
+		{name: "own topic with the setting", queue: "t", drop: true, want: wholeTopic},
+		{name: "existing topic", queue: "t", exists: true, want: onlyConsumer},
+		{name: "existing topic with the setting", queue: "t", exists: true, drop: true, want: wholeTopic, warns: true},
+		{name: "named consumer on an existing topic", queue: "t@c", exists: true, want: onlyConsumer},
+		{name: "another consumer", queue: "t", exists: true, drop: true, consumers: []string{"app"}, want: onlyConsumer},
+		{name: "receive-only", queue: "t@c.fifo", exists: true, drop: true, want: onlyConsumer},
 		{name: "receive-only on its own topic", queue: "t@c.fifo", want: onlyConsumer},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			log := new(testcheck.Log)
-			p := teststack.Options{Log: log, Catalog: func(o *catalog.Options) { o.KeepExistingTopics = c.keep }}
+			p := teststack.Options{Log: log, Catalog: func(o *catalog.Options) { o.DropExistingTopics = c.drop }}
 			teststack.Run(t, p, func(t *testing.T, s *teststack.Stack) {
 				if c.exists {
 					s.CreateYDBTopic("/local/t", 1, c.consumers...)

@@ -44,13 +44,13 @@ func TestWarningOfATopicThatStaysWithoutAQueue(t *testing.T) {
 					s.Call("DeleteQueue", object{"QueueUrl": name})
 				}
 				s.CallSNS("DeleteTopic", "TopicArn", teststack.TopicARNPrefix+"feed")
-				got := log.Lines("stays without a queue", "'ydb topic drop /local/t', or create and delete the queue t")
+				got := log.Lines("stays without a queue", "'ydb topic drop /local/t'")
 				if len(got) != c.warnings {
 					t.Errorf("the log has the warnings %q, want %d", got, c.warnings)
 				}
-
-				s.Call("DeleteQueue", object{"QueueUrl": s.CreateQueue("t", nil)})
-				s.WantNoYDBTopic("/local/t")
+				if stays := s.DescribeYDBTopic("/local/t") != nil; stays != (c.foreign || c.warnings > 0) {
+					t.Errorf("the topic stays: %v", stays)
+				}
 			})
 		})
 	}
