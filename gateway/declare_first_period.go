@@ -22,8 +22,9 @@ const deniedPause = time.Second
 
 // pendingPeriod is a MessageRetentionPeriod from Options.Declarations that may not be applied yet.
 type pendingPeriod struct {
-	value   string
-	settled atomic.Bool
+	value          string
+	exceedsDefault bool
+	settled        atomic.Bool
 
 	turn     *semaphore.Weighted // lets one request at a time apply the period, and guards the fields below
 	denial   error
@@ -35,24 +36,27 @@ func (s *Server) pendingPeriods() map[string]*pendingPeriod {
 	periods := map[string]*pendingPeriod{}
 	for _, d := range s.opts.Declarations {
 		if value := d.Attributes[api.AttrRetention]; value != "" {
-			periods[s.guard.policies.canonicalName(d.Name)] = &pendingPeriod{value: value, turn: semaphore.NewWeighted(1)}
+			longer := api.QueueInt(d.Attributes, api.AttrRetention) > api.QueueInt(nil, api.AttrRetention)
+			periods[s.guard.policies.canonicalName(d.Name)] = &pendingPeriod{value: value, exceedsDefault: longer, turn: semaphore.NewWeighted(1)}
 		}
 	}
 	return periods
 }
 
-// applyFirstPeriod runs before a queue is loaded (broker.Options.BeforeOpening). If the queue was discovered on an
-// existing topic and never used, it sets the configured MessageRetentionPeriod, so that no message expires by the
-// default.
-func (s *Server) applyFirstPeriod(ctx context.Context, q *catalog.Queue) (declared bool, err error) {
+// applyFirstPeriod runs before a queue is loaded (broker.Options.BeforeOpening). If the queue is on an
+// existing topic and was never loaded, it sets the configured MessageRetentionPeriod, so that no message expires by the
+// default. chosen means that the configured period is stored, or would expire everything that the default does.
+func (s *Server) applyFirstPeriod(ctx context.Context, q *catalog.Queue) (chosen bool, err error) {
 	period := s.periods[q.Name]
 	if period == nil {
 		return false, nil
 	}
-	if period.settled.Load() {
-		return true, nil
+	if !period.settled.Load() {
+		if err := s.settlePeriod(ctx, q, period); err != nil {
+			return false, err
+		}
 	}
-	return true, s.settlePeriod(ctx, q, period)
+	return !period.exceedsDefault || s.storedEntry(q.Name).Attributes[api.AttrRetention] != "", nil
 }
 
 func (s *Server) settlePeriod(ctx context.Context, q *catalog.Queue, period *pendingPeriod) error {
@@ -70,9 +74,8 @@ func (s *Server) settlePeriod(ctx context.Context, q *catalog.Queue, period *pen
 
 	r := &declarer{Server: s}
 	step := map[string]string{api.AttrRetention: period.value}
-	onlyFound, err := s.opts.Catalog.CheckOnlyFound(ctx, q)
-	mayBeOnlyFound := onlyFound || err != nil
-	if mayBeOnlyFound && !r.needsGuard(step, q, onlyFound) {
+	takes, onlyFound := takesFirstPeriod(ctx, s.opts.Catalog, q)
+	if takes && !r.needsGuard(step, q, onlyFound) {
 		if err := r.applyDeclared(ctx, q.Name, step, r.queueSetter(q.Name)); err != nil {
 			return err
 		}
@@ -83,9 +86,21 @@ func (s *Server) settlePeriod(ctx context.Context, q *catalog.Queue, period *pen
 		period.deniedAt = time.Now()
 		return err
 	}
-	if hasEnded(ctx) { // CheckOnlyFound may have been cut short.
+	if hasEnded(ctx) { // takesFirstPeriod may have been cut short.
 		return catalog.ErrUnavailable
 	}
 	period.settled.Store(true)
 	return nil
+}
+
+// takesFirstPeriod reports whether q may never have been loaded, so that a configured MessageRetentionPeriod must be
+// stored even if it is the default. onlyFound is the result of Catalog.OnlyFound.
+func takesFirstPeriod(ctx context.Context, c *catalog.Catalog, q *catalog.Queue) (takes, onlyFound bool) {
+	onlyFound, err := c.CheckOnlyFound(ctx, q)
+	if onlyFound || err != nil {
+		return true, onlyFound
+	}
+
+	neverLoaded, err := c.CheckNeverLoaded(ctx, q)
+	return neverLoaded || err != nil, false
 }

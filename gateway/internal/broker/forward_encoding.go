@@ -33,8 +33,9 @@ func sentinels() []error {
 
 // The codes of errors that are not sentinels. A gateway that does not know a code treats it as ErrUnavailable.
 const (
-	unmovable = 1000 // *consumer.UnmovableError
-	diskFull  = 1001 // a write that failed because of ydb.DiskFull
+	unmovable      = 1000 // *consumer.UnmovableError
+	diskFull       = 1001 // a write that failed because of ydb.DiskFull
+	periodRequired = 1002 // ErrPeriodRequired
 )
 
 func encodeError(err error) *forward.Error {
@@ -46,6 +47,9 @@ func encodeError(err error) *forward.Error {
 	}
 	if rejection, ok := errors.AsType[*ydb.Error](err); ok && ydb.DiskFull(err) && !retryable(err) {
 		return &forward.Error{Of: diskFull, Text: rejection.Issues}
+	}
+	if errors.Is(err, ErrPeriodRequired) {
+		return &forward.Error{Of: periodRequired, Text: err.Error()}
 	}
 	// Skip the first sentinel, ErrUnavailable. It is the fallback if no other sentinel matches.
 	code := 1 + slices.IndexFunc(sentinels()[1:], func(known error) bool { return errors.Is(err, known) })
@@ -62,6 +66,8 @@ func decodeError(e *forward.Error) error {
 		return &consumer.UnmovableError{Reason: errors.New(e.Text)}
 	case e.Of == diskFull:
 		return fmt.Errorf("at the queue owner: %w", &ydb.Error{Code: Ydb.StatusIds_OVERLOADED, Issues: e.Text})
+	case e.Of == periodRequired:
+		return ErrPeriodRequired
 	case e.Of < 0 || e.Of >= len(list):
 		return fmt.Errorf("%w: %s", list[0], e.Text)
 	case e.Text == list[e.Of].Error():

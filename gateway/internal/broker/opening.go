@@ -21,17 +21,26 @@ func (op *operation) opens() bool {
 	return false
 }
 
-// withFirstPeriod applies the MessageRetentionPeriod from the configuration file before an operation first consumes an
-// existing topic. Otherwise the default retention would expire old messages. It returns the updated queue or shard.
+// withFirstPeriod keeps the default MessageRetentionPeriod from expiring old messages when an operation first consumes
+// an existing topic. It applies the period from the configuration file, and returns the updated queue or shard. If the
+// queue still has no chosen period, it may return ErrPeriodRequired.
+//
+// Both the client's gateway and the queue owner call it, because either may run a release without that error.
 func (b *Broker) withFirstPeriod(ctx context.Context, q *Queue, op *operation) (*Queue, error) {
 	mayBeOnlyFound := q.spec.MayBeForeign && q.Attributes[api.AttrRetention] == ""
-	if !mayBeOnlyFound || !op.opens() || b.opts.BeforeOpening == nil {
+	if !mayBeOnlyFound || !op.opens() {
 		return q, nil
 	}
+	if b.opts.BeforeOpening == nil {
+		return q, b.admitLoad(ctx, q)
+	}
 
-	declared, err := b.opts.BeforeOpening(ctx, &q.Queue)
-	if err != nil || !declared {
-		return q, err
+	chosen, err := b.opts.BeforeOpening(ctx, &q.Queue)
+	if err != nil {
+		return nil, err
+	}
+	if !chosen {
+		return q, b.admitLoad(ctx, q)
 	}
 
 	now, err := b.Lookup(ctx, q.Name)

@@ -78,7 +78,7 @@ func TestLongerFirstPeriodFailsUntilTheJournalCanBeDescribed(t *testing.T) {
 	t.Parallel()
 	for _, status := range []Ydb.StatusIds_StatusCode{Ydb.StatusIds_UNAUTHORIZED, Ydb.StatusIds_SCHEME_ERROR} {
 		teststack.RunWithExistingTopic(t, teststack.Options{}, func(t *testing.T, s *teststack.Stack) {
-			s.Receive(s.QueueURL("q"), nil)
+			receiveByDefaultPeriod(s)
 			restore := s.RejectJournal("q", status)
 
 			d := teststack.DeclaredQueue("q", teststack.Attributes{"MessageRetentionPeriod": fortnight})

@@ -97,7 +97,7 @@ func TestEarlyReceiveGetsThePeriodDeclaredUnderAnotherName(t *testing.T) {
 func TestFoundQueueKeepsTheGuardOnceItIsUsed(t *testing.T) {
 	t.Parallel()
 	for name, use := range map[string]func(s *teststack.Stack){
-		"received from": func(s *teststack.Stack) { s.Receive(s.QueueURL("q"), object{"VisibilityTimeout": 1}) },
+		"received from": receiveByDefaultPeriod,
 		"given a period": func(s *teststack.Stack) {
 			s.Call("SetQueueAttributes", object{"QueueUrl": "q", "Attributes": object{"MessageRetentionPeriod": "3600"}})
 		},
