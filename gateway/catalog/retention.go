@@ -19,7 +19,7 @@ import (
 type need struct {
 	consumer string
 	// n.unread is how long uncommitted messages must be kept. If the server rejects that, n.least is the acceptable
-	// minimum: at most a day, or all of n.unread if a client has set MessageRetentionPeriod.
+	// minimum: at most a day, or all of n.unread if a client has set a MessageRetentionPeriod of more than a day.
 	unread, least time.Duration
 	// binding means that the gateway may alter the topic to get this retention. That is so if a gateway has created the
 	// topic, or a client has set MessageRetentionPeriod.
@@ -42,7 +42,7 @@ func needOf(e *entry, s settings) need {
 		}
 	}
 	n.least = n.unread
-	if !s.retentionAsked {
+	if !s.retentionAsked || retention(e.Attributes) <= leastRetention {
 		n.least = min(n.unread, leastRetention)
 	}
 	if _, ok := e.Attributes[attrTopicRetention]; ok {

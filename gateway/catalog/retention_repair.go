@@ -25,10 +25,7 @@ func (c *Catalog) keepUnread(ctx context.Context, e *entry, wait time.Duration) 
 		return
 	}
 
-	if deadline, ok := ctx.Deadline(); ok {
-		wait = min(wait, time.Until(deadline)/2)
-	}
-	limited, cancel := context.WithTimeout(ctx, wait)
+	limited, cancel := context.WithTimeout(ctx, checkTime(ctx, wait))
 	defer cancel()
 
 	t, err := c.server.Describe(limited, e.Topic)
@@ -59,6 +56,14 @@ func (c *Catalog) keepUnread(ctx context.Context, e *entry, wait time.Duration) 
 	}
 
 	c.reportShortfall(ctx, &e.Queue, t)
+}
+
+// checkTime returns how long a retention check may take: at most wait, and at most half the time left in ctx.
+func checkTime(ctx context.Context, wait time.Duration) time.Duration {
+	if deadline, ok := ctx.Deadline(); ok {
+		return min(wait, time.Until(deadline)/2)
+	}
+	return wait
 }
 
 // AltersOnUse reports whether using q is known to change the retention of a consumer that may belong to another

@@ -63,6 +63,7 @@ type queueRow struct {
 	Scaling         *scaling // nil if unknown
 	DeadLetterQueue string
 	IsDeadLetter    bool
+	retention       int64 // the reported MessageRetentionPeriod in seconds
 }
 
 // RejectsSends reports whether the queue is receive-only.
@@ -70,7 +71,7 @@ func (r queueRow) RejectsSends() bool { return receiveOnly(r.Queue) }
 
 // Expiring reports whether the oldest message nears the queue's retention period.
 func (r queueRow) Expiring() bool {
-	return operator.NearsExpiry(r.Oldest, api.QueueInt(r.Attributes, api.AttrRetention))
+	return operator.NearsExpiry(r.Oldest, r.retention)
 }
 
 // heading is the heading of a column, which links to the list sorted by it.
@@ -122,7 +123,11 @@ func (c *Console) queuesView(ctx context.Context, r *http.Request, p *page) erro
 	c.sampler.describe(c.sampler.describes, found, scalingMaxAge, countWait)
 	for _, q := range found {
 		policy, _ := api.ParseRedrive(q.Attributes[api.AttrRedrivePolicy]) // An invalid policy has no target.
-		row := queueRow{q, c.sampler.stats(keyOfQueue(q)), c.scalingOf(q), c.opts.Gateway.NameOfARN(policy.TargetARN), isTarget[q.Name]}
+		row := queueRow{
+			Queue: q, queueStats: c.sampler.stats(keyOfQueue(q)), Scaling: c.scalingOf(q),
+			DeadLetterQueue: c.opts.Gateway.NameOfARN(policy.TargetARN), IsDeadLetter: isTarget[q.Name],
+			retention: c.opts.Catalog.KnownRetention(q),
+		}
 		if err := c.opts.Catalog.Trouble(q.Name); err != nil {
 			row.Trouble = err.Error()
 		}

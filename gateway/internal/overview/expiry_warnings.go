@@ -19,8 +19,8 @@ func (o *Overview) expiryWarnings(q *catalog.Queue, shown *admin.Queue) (warning
 	}
 
 	target := o.standardDeadLetterQueue(q, shown.DeadLetter.Target)
-	if operator.NearsExpiry(*age, retentionSeconds(q)) {
-		warnings = append(warnings, expiryWarning(q, target, shown))
+	if operator.NearsExpiry(*age, shownRetention(shown)) {
+		warnings = append(warnings, expiryWarning(target, shown))
 	}
 	if target != nil && operator.NearsExpiry(*age, retentionSeconds(target)) {
 		warnings = append(warnings, deadLetterExpiryWarning(target, *age))
@@ -40,11 +40,11 @@ func (o *Overview) standardDeadLetterQueue(q *catalog.Queue, name string) *catal
 
 // expiryWarning returns the warning for a queue whose oldest message is about to expire. deadLetterQueue is nil if the
 // queue has none.
-func expiryWarning(q, deadLetterQueue *catalog.Queue, shown *admin.Queue) string {
+func expiryWarning(deadLetterQueue *catalog.Queue, shown *admin.Queue) string {
 	warning := fmt.Sprintf("messages are about to expire, or are expiring already. The oldest is %s old, and a message is lost at %s. ",
-		time.Duration(*shown.OldestAgeSeconds)*time.Second, time.Duration(retentionSeconds(q))*time.Second)
+		time.Duration(*shown.OldestAgeSeconds)*time.Second, time.Duration(shownRetention(shown))*time.Second)
 
-	if canRetainLonger(q) {
+	if shownRetention(shown) < api.MaxRetentionSeconds {
 		warning += "Raise " + api.AttrRetention + " to keep them, to at most 14 days. "
 		if deadLetterQueue != nil && canRetainLonger(deadLetterQueue) {
 			warning += "The dead-letter queue " + deadLetterQueue.Name + " needs at least the same retention period. "
@@ -71,6 +71,11 @@ func deadLetterExpiryWarning(target *catalog.Queue, age float64) string {
 		return warning + "Raise the " + api.AttrRetention + " of " + target.Name + ", to at most 14 days"
 	}
 	return warning + "That is the longest retention period, so export the messages that you need"
+}
+
+// shownRetention returns the age at which a queue can lose a message, in seconds. Its topic may determine that age.
+func shownRetention(shown *admin.Queue) int64 {
+	return api.QueueInt(shown.Attributes, api.AttrRetention)
 }
 
 func retentionSeconds(q *catalog.Queue) int64 { return api.QueueInt(q.Attributes, api.AttrRetention) }

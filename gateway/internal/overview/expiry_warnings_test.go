@@ -15,7 +15,7 @@ func TestNoAdviceToRaiseTheLongestRetentionPeriod(t *testing.T) {
 
 	for period, wantAdvice := range map[string]bool{"1209599": true, "1209600": false} {
 		q := &catalog.Queue{Name: "q", Attributes: map[string]string{api.AttrRetention: period}}
-		warnings := []string{expiryWarning(q, nil, &admin.Queue{OldestAgeSeconds: &age}), deadLetterExpiryWarning(q, age)}
+		warnings := []string{expiryWarning(nil, &admin.Queue{Attributes: q.Attributes, OldestAgeSeconds: &age}), deadLetterExpiryWarning(q, age)}
 
 		for _, warning := range warnings {
 			if strings.Contains(warning, "Raise") != wantAdvice {
