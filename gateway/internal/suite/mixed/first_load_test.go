@@ -234,6 +234,12 @@ func TestQueueThatWouldExpireNoBacklogNeedsNoPeriod(t *testing.T) {
 			skip := &Ydb_Topic.AlterConsumer{Name: teststack.DefaultConsumer, SetReadFrom: timestamppb.New(time.Now().Add(-5 * day))}
 			app.AlterYDBTopic(&Ydb_Topic.AlterTopicRequest{Path: "/local/q", AlterConsumers: []*Ydb_Topic.AlterConsumer{skip}})
 		},
+		"young topic": func(_ *testing.T, app *pastApplication) {
+			app.clock.Set(-4*day + time.Minute)
+			app.createTopic("q", teststack.DefaultConsumer)
+			app.clock.Set(-6 * day) // The message is as old as a dead letter can be.
+			app.WriteRecords("/local/q", 1, "earlier", teststack.TextRecord("old"))
+		},
 		"own topic": func(t *testing.T, app *pastApplication) {
 			s := app.startGateway(t)
 			s.CreateQueue("q", object{"YdbTopicRetentionSeconds": longestPeriod})

@@ -132,6 +132,9 @@ func TestReportedRetentionFollowsTheTopic(t *testing.T) {
 		setOne(s, "q", "YdbTopicRetentionSeconds", "259200")
 		want("259200")
 		setOne(s, "q", period, defaultPeriod)
+		if q := s.CatalogEntry("q"); s.Catalog.KnownRetention(&q) != 345600 {
+			t.Errorf("the next scrape would report %d, want the new period", s.Catalog.KnownRetention(&q))
+		}
 		want(defaultPeriod)
 
 		setTopicPeriod(s, "q", time.Hour)
