@@ -91,7 +91,7 @@ func TestDefaults(t *testing.T) {
 		Gateway: Gateway{
 			Listen: "127.0.0.1:9324", AdminListen: "127.0.0.1:9325",
 			Region: "us-east-1", Account: "000000000000",
-			StateRoot: "sqsgate", Consumer: "ydb-sqs-consumer",
+			StateRoot: "sqsgate", Consumer: "ydb-sqs-consumer", KeepExistingTopics: true,
 			TopicRetention: time.Hour, RequestTimeout: 10 * time.Second, RefreshInterval: 10 * time.Second, StopDelay: new(time.Second), QueueIdle: 10 * time.Minute,
 			Receive: Receive{MaxAnswerBytes: 16 << 20, Oversize: "dead_letter"},
 			FIFO:    FIFO{MessagesPerSecondPerPartition: 1000, ThrottleWait: 200 * time.Millisecond},

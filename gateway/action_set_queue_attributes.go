@@ -18,7 +18,11 @@ func (s *Server) setQueueAttributes(ctx context.Context, c *call, r *api.SetQueu
 	if len(r.Attributes) == 0 {
 		return nil, api.Missing("Attribute.Name")
 	}
-	err = s.setAttributes(ctx, c, q, r.Attributes)
+	attributes, err := s.withoutReportedRetention(ctx, q, r.Attributes)
+	if err != nil {
+		return nil, err
+	}
+	err = s.setAttributes(ctx, c, q, attributes)
 	if err == nil && r.Attributes[api.AttrPolicy] != "" {
 		s.guard.policies.warnOfTopic(&q.Queue)
 	}

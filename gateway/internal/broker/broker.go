@@ -24,8 +24,8 @@ type Options struct {
 	// DeliveryAccess applies queue policies to SNS deliveries.
 	DeliveryAccess topics.Access
 	// BeforeOpening, if set, applies the MessageRetentionPeriod from the configuration file before a queue on an existing
-	// topic is first read (see catalog.Catalog.OnlyFound). It reports whether the file sets that attribute. If it fails,
-	// the operation that needs the queue fails too.
+	// topic is first read (see catalog.Catalog.OnlyFound). It reports whether the queue may be loaded because of the
+	// file's value. If it fails, the operation that needs the queue fails too.
 	BeforeOpening func(context.Context, *catalog.Queue) (declared bool, err error)
 	// DeniedPeriod, if set, returns a queue's configured MessageRetentionPeriod while YDB denies permission
 	// to apply it, and otherwise 0.

@@ -8,6 +8,7 @@ import (
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
+	"sqsgate/gateway/catalog"
 	"sqsgate/gateway/internal/teststack"
 	"sqsgate/gateway/sigv4"
 	"sqsgate/internal/testcheck"
@@ -25,6 +26,7 @@ func withOrderKeys(t *testing.T, test func(t *testing.T, s *teststack.Stack)) {
 				sigv4.Key{AccessKeyID: "BILLING", Queues: []string{"orders@billing"}, Topics: []string{"feed"}},
 				sigv4.Key{AccessKeyID: "CONSUMERS", Queues: []string{"orders@"}, Topics: []string{"other"}},
 				sigv4.Key{AccessKeyID: "PATH", Queues: []string{"orders"}})
+			p.Catalog = func(o *catalog.Options) { o.DropExistingTopics = true } // Only then can a key drop the topic.
 			teststack.Run(t, p, test)
 		})
 	}
