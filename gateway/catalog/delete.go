@@ -61,8 +61,25 @@ func (c *Catalog) deleteNamed(ctx context.Context, name string, sparesTopic func
 		return c.unlist(ctx, e)
 	}
 
-	e.spareTopic = sparesTopic(&e) && !e.neverDropsTopic()
+	looksForeign, err := c.topicLooksForeign(ctx, &e)
+	if err != nil {
+		return Queue{}, fmt.Errorf("deleting queue %s: %w", e.Name, err)
+	}
+	e.spareTopic = (sparesTopic(&e) || looksForeign) && !e.neverDropsTopic()
 	return c.delete(ctx, e)
+}
+
+// topicLooksForeign reports whether the topic of a queue that release 0.1 or 0.2 stored must stay. Those releases did
+// not record who created a topic, so it stays unless it has the autopartitioning settings that sqsgate gives its own.
+func (c *Catalog) topicLooksForeign(ctx context.Context, e *entry) (bool, error) {
+	if e.FlatJournal || e.OnOwnTopic() || e.sns != nil || c.opts.DropExistingTopics {
+		return false, nil
+	}
+	t, err := c.server.Describe(ctx, e.Topic)
+	if err != nil {
+		return false, asUnavailable(err)
+	}
+	return t != nil && !managesThreshold(&e.Queue, t), nil
 }
 
 // keepsConsumer reports whether deleting q must leave its consumer in place, because it may belong to another
