@@ -11,8 +11,6 @@ import (
 const (
 	// Single is the group of all messages without a key if YdbDefaultGroup is single. Moves and journals store it.
 	Single = "__single"
-	// noProducer stands for the messages that have neither a key nor a producer ID.
-	noProducer = "__no_producer"
 	// hashPrefix and the MD5 of a binary key or producer ID stand for that group.
 	hashPrefix = "__md5_"
 )
@@ -24,7 +22,7 @@ func Shown(r codec.Record, fifo bool) string {
 
 	switch {
 	case group == "" && fifo:
-		return noProducer
+		return codec.NoProducerGroup
 	case group == "" || codec.ValidBody([]byte(group)):
 		return group
 	}
@@ -34,7 +32,7 @@ func Shown(r codec.Record, fifo bool) string {
 
 // Hash returns the MD5 of the group that a result of Shown stands for, or zeros if that group has no name.
 func Hash(shown string) [md5.Size]byte {
-	if shown == noProducer {
+	if shown == codec.NoProducerGroup {
 		return [md5.Size]byte{}
 	}
 
