@@ -197,6 +197,9 @@ func (t *topic) describeOnce(ctx context.Context) (described, error) {
 // install makes m the current partition map and tells the writers of inactive partitions to pass their messages on to
 // the child partitions. The caller holds mu.
 func (t *topic) install(m *Map) {
+	if t.current != nil && !ydb.SameTopic(t.current.topicID, m.topicID) {
+		t.laneWrites.forget()
+	}
 	t.current = m
 	t.fetched = time.Now()
 	for id, w := range t.writers {

@@ -3,7 +3,7 @@
 // Create a [Pool] with [New] and call [Pool.Write], which blocks until each message is durable or has
 // failed. [Lanes] writes exactly once under the caller's own sequence numbers, for messages that move
 // between queues and for SNS deliveries. Each lane is an idempotent producer for half of a partition's
-// key range. A [Sequence] does the same with the producer IDs of earlier releases. A [Map] assigns each
+// key range, or for the default group. A [Sequence] does the same with the producer IDs of earlier releases. A [Map] assigns each
 // MessageGroupId to a partition. The package knows nothing about queues, deduplication or receives.
 // Where its comments say "move", they include replays, which also write through Lanes.
 //
@@ -77,7 +77,8 @@
 // Lanes writes in the caller's goroutine, and starts more goroutines while a call involves several lanes. Each
 // offset lookup, and each attempt to open a lane's session, also has a goroutine. Its caller waits for it, or Close
 // does if the caller has given up. All lanes share one scan of a partition when they search it for earlier writes
-// (mark_scan.go), and Close waits for the scan's reads.
+// (mark_scan.go), and Close waits for the scan's reads. A writer that can confirm its ownership rarely needs such a
+// search (lane_exclusive.go).
 //
 // # Locks
 //
@@ -85,5 +86,5 @@
 // wire.sendMu is held while a request is sent and is taken before producer.mu; no goroutine waits
 // for it while holding another lock. topic.mu is read-locked while messages are placed on producers,
 // and write-locked while the map changes or a producer hands over. This makes the handover atomic
-// for every group. laneSessions.mu and markScan.mu are taken last.
+// for every group. laneSessions.mu, markScan.mu, laneWrites.mu and exclusive.mu are taken last.
 package partition

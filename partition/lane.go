@@ -4,39 +4,74 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
+	"sqsgate/codec"
 	"sqsgate/internal/ydb"
 )
 
-// laneID identifies a lane: the idempotent producer for one half of a partition's key range.
+// A partition has three lanes. Two of them each write one half of its key range.
+const (
+	lowerHalf = iota
+	upperHalf
+	// defaultGroupLane writes the group codec.NoProducerGroup. See Lanes.run for why that group has a lane of its own.
+	defaultGroupLane
+)
+
+// laneID identifies a lane: an idempotent producer for a part of a partition's messages.
 type laneID struct {
 	partition int64
 	keys      span // the partition's whole key range
-	half      int  // 0 is the lower half, 1 the upper
+	index     int  // lowerHalf, upperHalf or defaultGroupLane
 }
 
-// cut returns the first key of the upper half of the partition's key range.
-func (id laneID) cut() position { return id.keys.part(1, 2).first }
+// middle returns the first key of the upper half of a key range.
+func middle(keys span) position { return keys.part(upperHalf, 2).first }
 
-// laneIn returns the lane (the producer for half of a partition) that writes key. keys is the partition's whole key
-// range.
-func laneIn(partition int64, keys span, key position) laneID {
-	id := laneID{partition: partition, keys: keys}
-	if !key.less(id.cut()) {
-		id.half = 1
+// laneIndex returns which lane of a partition writes a message. keys is the partition's key range, and key is msg.key().
+func laneIndex(keys span, msg *Numbered, key position) int {
+	switch {
+	case msg.Group == codec.NoProducerGroup:
+		return defaultGroupLane
+	case key.less(middle(keys)):
+		return lowerHalf
 	}
-	return id
+	return upperHalf
 }
 
-// laneOf returns the lane for a key: the active partition, and the half of its key range, that contain the key.
-func (m *Map) laneOf(key position) laneID {
+// laneOf returns the lane of an active partition that writes a message.
+func (m *Map) laneOf(msg *Numbered) laneID {
+	key := msg.key()
 	k := m.rangeOf(key)
-	return laneIn(m.targets[k], m.rangeAt(k), key)
+	keys := m.rangeAt(k)
+	return laneID{m.targets[k], keys, laneIndex(keys, msg, key)}
+}
+
+// lanesOf returns the lanes that can have messages in a partition.
+func (m *Map) lanesOf(partition int64) []laneID {
+	keys := m.keys(partition)
+	ids := []laneID{{partition, keys, lowerHalf}, {partition, keys, upperHalf}}
+	if keys.contains(positionOf(GroupHash(codec.NoProducerGroup))) {
+		ids = append(ids, laneID{partition, keys, defaultGroupLane})
+	}
+	return ids
+}
+
+// hasLane reports whether a lane's partition is active, and still has the lane's key range.
+func (m *Map) hasLane(id laneID) bool {
+	k := m.rangeOf(id.keys.first)
+	return m.targets[k] == id.partition && m.rangeAt(k) == id.keys
+}
+
+// hashRange returns the range in which the hash of the lane's producer ID must lie.
+func (id laneID) hashRange() span {
+	if id.index == defaultGroupLane {
+		return id.keys
+	}
+	return id.keys.part(id.index, 2)
 }
 
 // keys returns the key range of a partition in the map. An inactive partition keeps the range that it had while
@@ -56,27 +91,21 @@ func (m *Map) keys(id int64) span {
 
 // prefix returns the lane's producer ID without the nonce. This is a stored format:
 //
-//	<producer>/<partition>/<first 32 bits of the cut, in hex>/<half>/<nonce>
+//	<producer>/<partition>/<first 32 bits of the cut, in hex>/<index>/<nonce>
 //
 // The cut, which is the first key of the upper half, is included because the ranges of a topic without
 // autopartitioning change when it gains partitions. A lane that kept its ID would then skip messages
 // that another lane failed to store.
 func (id laneID) prefix(producer string) string {
-	return fmt.Sprintf("%s%08x/%d/", lanePrefix(producer, id.partition), id.cut().hi>>32, id.half)
+	return fmt.Sprintf("%s%08x/%d/", lanePrefix(producer, id.partition), middle(id.keys).hi>>32, id.index)
 }
 
 func lanePrefix(producer string, partition int64) string {
 	return producer + "/" + strconv.FormatInt(partition, 10) + "/"
 }
 
-// halvesOf returns the producer ID prefixes for the lower and the upper half of a partition's key range; see
-// laneName.
-func halvesOf(producer string, partition int64, keys span) []string {
-	return []string{laneID{partition, keys, 0}.prefix(producer), laneID{partition, keys, 1}.prefix(producer)}
-}
-
 // laneSuffix matches the end of a producer ID that Lanes uses: everything after the partition ID. See laneID.prefix.
-var laneSuffix = regexp.MustCompile(`/[0-9a-f]{8}/[01]/[0-9a-z]+$`)
+var laneSuffix = regexp.MustCompile(`/[0-9a-f]{8}/[012]/[0-9a-z]+$`)
 
 // laneName returns the map key under which a partition scan records a producer's highest sequence number. That is the
 // producer ID without its last segment for Lanes ([laneID.prefix]), the whole ID for a Sequence, and "" for any other
@@ -91,29 +120,27 @@ func laneName(producerID, partition string) string {
 	return ""
 }
 
-// lane is the state of one idempotent producer. In Lanes, the producer writes half of a partition's key range. In a
+// lane is the state of one idempotent producer. In Lanes, the producer writes a part of a partition. In a
 // Sequence, it writes a whole partition. Only one goroutine uses it at a time.
 type lane struct {
 	laneID
-	producer string   // producer ID; empty until the first session
-	names    []string // producer ID prefixes to search the partition for (see laneName); set with n.producer
-	counted  bool     // the producer ID has been granted an Options.NewIDs permit at least once
-	named    bool     // a session has been opened, so the server knows the ID
-	openErr  error    // why the last attempt to open a session failed, or nil
+	producer string // producer ID; empty until the first session
+	name     string // what to search the partition for (see laneName); set with n.producer
+	counted  bool   // the producer ID has been granted an Options.NewIDs permit at least once
+	named    bool   // a session has been opened, so the server knows the ID
+	openErr  error  // why the last attempt to open a session failed, or nil
 	// mark is the highest sequence number known to be stored under this producer ID. Another writer with the same ID
 	// may have stored higher numbers.
 	mark int64
 	// floor is where a search of the partition can start. Below this offset, the producer has stored no sequence number
 	// above n.mark.
-	floor int64
-	// beyondAncestors is a sequence number that exceeds all those stored in the partition's ancestors.
-	beyondAncestors int64
-	search          *search // finds the highest sequence number in the partition if the server has forgotten the producer ID
-	evicted         bool    // the server has forgotten the producer's sequence number; cleared by the next stored message
-	unconfirmed     bool    // the last write request failed, but the server may have stored it
-	silences        int
-	slot            sessionSlot
-	opening         *detached[*numberedSession] // a session still being opened after its caller timed out, or nil
+	floor       int64
+	search      *search // finds the highest sequence number in the partition if the server has forgotten the producer ID
+	evicted     bool    // the server has forgotten the producer's sequence number; cleared by the next stored message
+	unconfirmed bool    // the last write request failed, but the server may have stored it
+	silences    int
+	slot        sessionSlot
+	opening     *detached[*numberedSession] // a session still being opened after its caller timed out, or nil
 
 	// These fields belong to the current write attempt.
 	batch  []Numbered
@@ -121,8 +148,6 @@ type lane struct {
 	stored int   // how many messages the attempt stored
 	err    error
 }
-
-func newLane(id laneID) *lane { return &lane{laneID: id, beyondAncestors: math.MaxInt64} }
 
 // run finds out the highest sequence number that the producer has stored. If the write flag is set, it then writes the
 // messages of n.batch that have higher numbers. The tried flag says that an earlier attempt may have stored any of
@@ -146,13 +171,11 @@ func (n *lane) run(ctx context.Context, d *destination, tried, write bool) (err 
 	if n.evicted || (tried && session.last == 0) {
 		// The server forgets sequence numbers when a partition has too many producers, so read the partition to find
 		// the highest one. Meanwhile the open session fences other writers with this producer ID.
-		if n.search == nil {
-			n.search = &search{}
-		}
-		if err := n.search.run(ctx, d, n.partition, n.names, n.batch); err != nil {
+		mark, err := n.findMark(ctx, d)
+		if err != nil {
 			return err
 		}
-		n.mark = max(n.mark, n.search.marks[n.half])
+		n.mark = max(n.mark, mark)
 	}
 
 	// Skip the messages that are already stored. This must follow the search above, which can raise n.mark.
@@ -164,8 +187,10 @@ func (n *lane) run(ctx context.Context, d *destination, tried, write bool) (err 
 		return nil
 	}
 
+	t := d.pool.topic(d.path)
+	floor := t.knownEnd(n.partition)
 	before := session.stored
-	err = session.writeAll(ctx, d.pool.topic(d.path), n.partition, batch, &n.silences)
+	err = session.writeAll(ctx, t, n.partition, batch, &n.silences)
 	n.unconfirmed = errors.As(err, new(requestError)) || (n.unconfirmed && session.stored == before)
 	if session.stored > before {
 		n.stored = session.stored - before
@@ -174,15 +199,30 @@ func (n *lane) run(ctx context.Context, d *destination, tried, write bool) (err 
 		n.end = session.end
 		n.search = nil
 		n.evicted = false
+		floor = session.end
+		t.noteLaneEnd(n.partition, session.end)
 	}
+	d.exclusive.noteWrite(n, batch[len(batch)-1].Number, floor)
 	return err
+}
+
+// findMark reads the lane's own partition for the producer's highest sequence number, as far as n.batch requires.
+func (n *lane) findMark(ctx context.Context, d *destination) (int64, error) {
+	if d.exclusive.applies {
+		return d.exclusive.searchActive(ctx, d, n.laneID, n.batch)
+	}
+	if n.search == nil {
+		n.search = &search{}
+	}
+	err := n.search.run(ctx, d, n.partition, n.name, n.batch)
+	return n.search.mark, err
 }
 
 // open opens the producer's write session, or resumes waiting for a session that an earlier call began to open.
 func (n *lane) open(ctx context.Context, d *destination) (*numberedSession, error) {
 	if n.producer == "" {
-		n.producer = producerID(n.prefix(d.producer), n.keys.part(n.half, 2))
-		n.names = halvesOf(d.producer, n.partition, n.keys)
+		n.producer = producerID(n.prefix(d.producer), n.hashRange())
+		n.name = n.prefix(d.producer)
 	}
 
 	if n.opening == nil {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 )
 
@@ -11,12 +12,12 @@ import (
 const clockSkew = 5 * time.Second
 
 // search finds out which retried messages a partition already has. It reads the partition for the highest sequence
-// number of each of two producers, and may skip records older than the messages' Numbered.Since. The result can
+// number of one producer, and may skip records older than the messages' Numbered.Since. The result can
 // therefore be too low, but never so that a stored message looks new. After an error or a timeout, the search resumes
 // where it stopped.
 type search struct {
-	marks    [2]int64
-	floor    int64 // offset at which reading starts; s.marks already covers the earlier offsets
+	mark     int64
+	floor    int64 // offset at which reading starts; s.mark already covers the earlier offsets
 	inactive bool  // the partition accepts no more writes
 
 	// The search covers every message whose sequence number is at least s.number, or whose earliest possible write time
@@ -32,9 +33,9 @@ type search struct {
 	end         int64 // the partition's end offset, read after this search began; toTheEnd until known
 }
 
-// run reads enough of the partition to tell which of the messages are stored, and leaves the highest sequence numbers
-// in s.marks. The messages are in ascending order. The lanes argument lists the producer ID prefixes to look for.
-func (s *search) run(ctx context.Context, d *destination, partition int64, lanes []string, messages []Numbered) error {
+// run reads enough of the partition to tell which of the messages are stored, and leaves the highest sequence number
+// in s.mark. The messages are in ascending order. name identifies the producer; see laneName.
+func (s *search) run(ctx context.Context, d *destination, partition int64, name string, messages []Numbered) error {
 	s.widen(messages)
 	if s.done {
 		return nil
@@ -45,7 +46,7 @@ func (s *search) run(ctx context.Context, d *destination, partition int64, lanes
 	defer d.pool.running.leave()
 	scan := d.pool.topic(d.path).joinScan(partition)
 	defer scan.leave()
-	err := s.await(ctx, scan, lanes)
+	err := s.await(ctx, scan, name)
 	s.done = err == nil
 	s.waiting = errors.Is(err, errDetached)
 	if staleOffsets(err) {
@@ -58,9 +59,9 @@ func (s *search) run(ctx context.Context, d *destination, partition int64, lanes
 }
 
 // await waits until the partition's shared reader (scan) has read all offsets that this search needs.
-func (s *search) await(ctx context.Context, scan *markScan, lanes []string) error {
+func (s *search) await(ctx context.Context, scan *markScan, name string) error {
 	for {
-		read, err := scan.advance(s, lanes)
+		read, err := scan.advance(s, name)
 		if read == nil {
 			return err
 		}
@@ -103,69 +104,56 @@ func (s *search) widen(messages []Numbered) {
 // start returns the write time from which the partition is read, in Unix milliseconds.
 func (s *search) start() int64 { return max(0, s.since-clockSkew.Milliseconds()) }
 
-// ancestor is an inactive partition. It accepts no more writes, so its highest sequence numbers are final.
-type ancestor struct {
-	keys span
-	search
-}
-
-func (l *Lanes) ancestor(id int64) *ancestor {
-	a := l.ancestors[id]
-	if a == nil {
+// ancestor returns the search for a lane of an inactive partition. That partition accepts no more writes, so the lane's
+// highest sequence number is final.
+func (l *Lanes) ancestor(id laneID) *search {
+	s := l.ancestors[id]
+	if s == nil {
 		if l.ancestors == nil {
-			l.ancestors = make(map[int64]*ancestor)
+			l.ancestors = make(map[laneID]*search)
 		}
-		a = &ancestor{keys: l.current.keys(id), search: search{inactive: true}}
-		l.ancestors[id] = a
+		s = &search{inactive: true}
+		l.ancestors[id] = s
 	}
-	return a
+	return s
 }
 
-// searchAncestor searches an inactive partition for earlier writes of the messages, and returns the highest sequence
-// number that l's producers stored there. It reads nothing if the partition's last write is older than any possible
-// write of the messages.
-func (l *Lanes) searchAncestor(ctx context.Context, id int64, messages []Numbered) (int64, error) {
-	a := l.ancestor(id)
-	a.widen(messages)
-	if at, known := l.current.lastWrites[id]; known && at < a.start() {
-		a.done = true
+// searchAncestor searches a lane of an inactive partition for earlier writes of the messages, and returns its highest
+// sequence number. It reads nothing if the partition's last write is older than any possible write of the messages.
+func (l *Lanes) searchAncestor(ctx context.Context, id laneID, messages []Numbered) (int64, error) {
+	if l.exclusive.applies {
+		return l.exclusive.searchAncestor(ctx, &l.destination, l.current, id, messages)
 	}
-	err := a.run(ctx, &l.destination, id, halvesOf(l.producer, id, a.keys), messages)
-	return max(a.marks[0], a.marks[1]), err
+	s := l.ancestor(id)
+	s.widen(messages)
+	if at, known := l.current.lastWrites[id.partition]; known && at < s.start() {
+		s.done = true
+	}
+	err := s.run(ctx, &l.destination, id.partition, id.prefix(l.producer), messages)
+	return s.mark, err
 }
 
-// skipInAncestors prevents duplicates after a split. It removes a message from n.batch if an ancestor partition has
-// stored the same or a higher sequence number for the message's key range.
+// skipInAncestors prevents duplicates after a split. It removes a message from n.batch if the message's lane in an
+// ancestor partition has stored the same or a higher sequence number.
 func (l *Lanes) skipInAncestors(ctx context.Context, n *lane) error {
-	first := n.batch[0].Number
-	if first >= n.beyondAncestors {
-		return nil
-	}
-	beyond := first
-	ids := l.current.ancestors(n.partition)
-	for _, id := range ids {
-		mark, err := l.searchAncestor(ctx, id, n.batch)
-		if err != nil {
-			return err
-		}
-		beyond = max(beyond, mark+1)
-	}
-	n.beyondAncestors = min(n.beyondAncestors, beyond)
-	left := n.batch[:0]
-	for _, msg := range n.batch {
-		key := msg.key()
-		settled := false
-		for _, id := range ids {
-			a := l.ancestors[id]
-			if !settled && a.keys.contains(key) {
-				settled = msg.Number <= a.marks[laneIn(id, a.keys, key).half]
+	for _, partition := range l.current.ancestors(n.partition) {
+		keys := l.current.keys(partition)
+		stored := make(map[int64]bool)
+		for i := range n.batch {
+			msg := &n.batch[i]
+			key := msg.key()
+			if !keys.contains(key) {
+				continue
+			}
+			mark, err := l.searchAncestor(ctx, laneID{partition, keys, laneIndex(keys, msg, key)}, n.batch[i:])
+			if err != nil {
+				return err
+			}
+			if msg.Number <= mark {
+				stored[msg.Number] = true
 			}
 		}
-		if !settled {
-			left = append(left, msg)
-		}
+		n.batch = slices.DeleteFunc(n.batch, func(msg Numbered) bool { return stored[msg.Number] })
 	}
-	clear(n.batch[len(left):])
-	n.batch = left
 	return nil
 }

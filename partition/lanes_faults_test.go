@@ -14,6 +14,7 @@ import (
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
 
+	"sqsgate/codec"
 	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testfault"
 	"sqsgate/internal/testsize"
@@ -119,5 +120,83 @@ func TestLanesFence(t *testing.T) {
 
 		// The server has no sequence numbers for these producers.
 		testcheck.Must(r, r.pool.Lanes(standard.Path, "unused").Fence(r.Context()))
+	})
+}
+
+// A gateway that routes the default group by Numbered.Key, as release 0.18 does, alternates with this one. The first
+// attempt cannot store message 2, and may store the others. The retry must then store it.
+func TestDefaultGroupSurvivesRetryWithOtherRouting(t *testing.T) {
+	messages := func(defaultGroup, key, otherGroup string) []Numbered {
+		list := slices.Concat(inGroup(otherGroup, 1), inGroup(defaultGroup, 2), inGroup(otherGroup, 3))
+		list[1].Key = key
+		return list
+	}
+	for _, key := range []string{lowGroup, highGroup} {
+		for _, otherGroup := range []string{lowGroup, highGroup} {
+			testcheck.InBothOrders(t, []string{"", codec.NoProducerGroup}, func(t *testing.T, groups []string) {
+				withLanes(t, topicd.Options{}, Options{}, func(r laneRig) {
+					mend := r.control.Intercept(func(p topicd.Passing) topicd.Fault {
+						request, _ := p.Message.(*writeFromClient)
+						return topicd.Fault{Drop: slices.ContainsFunc(request.GetWriteRequest().GetMessages(), func(m *messageData) bool { return m.GetSeqNo() == 2 })}
+					})
+					ctx, cancel := context.WithTimeout(r.Context(), time.Second)
+					defer cancel()
+					if err := r.pool.Lanes(standard.Path, "p").Write(ctx, messages(groups[0], key, otherGroup)); !errors.Is(err, ErrUnavailable) {
+						r.Fatalf("the first attempt returned %v, want a timeout", err)
+					}
+					mend()
+
+					retry := asTried(messages(groups[1], key, otherGroup))
+					testcheck.Must(r, r.newPool(Options{}).Lanes(standard.Path, "p").Write(r.Context(), retry))
+					r.want(1, 2, 3)
+				})
+			})
+		}
+	}
+}
+
+func TestDefaultGroupIsFoundAfterARestart(t *testing.T) {
+	withLanes(t, topicd.Options{}, Options{}, func(r laneRig) {
+		restart := func() *Lanes { return r.newPool(Options{}).Lanes(standard.Path, "p") }
+		for number := 1; number <= 3; number++ {
+			testcheck.Must(r, restart().Write(r.Context(), asTried(undated(codec.NoProducerGroup, 1, 2, 3)[:number])))
+			for range 2 {
+				if highest, err := restart().Highest(r.Context(), Numbered{Number: 1}); highest != int64(number) || err != nil {
+					r.Errorf("the highest number is %d, %v; want %d", highest, err, number)
+				}
+				r.splitAt(codec.NoProducerGroup)
+			}
+		}
+		if got := r.stored(); !slices.Equal(got, []int{1, 2, 3}) {
+			r.Errorf("the topic has %v, want 1, 2 and 3 in order", got)
+		}
+	})
+}
+
+func TestLaneEndsAreIncompleteAfterALostAcknowledgement(t *testing.T) {
+	withLanes(t, topicd.Options{}, Options{}, func(r laneRig) {
+		l := r.pool.Lanes(standard.Path, "p")
+		want := func(since time.Time, wantEnd int64, wantComplete bool) {
+			r.Helper()
+			if ends, complete := r.pool.LaneEnds(standard.Path, since); ends[0] != wantEnd || complete != wantComplete {
+				r.Errorf("the ends are %v and complete is %v, want %d and %v", ends, complete, wantEnd, wantComplete)
+			}
+		}
+		began := time.Now()
+		want(began, 0, true)
+		testcheck.Must(r, l.Write(r.Context(), inGroup(lowGroup, 1, 2)))
+		want(began, 2, true)
+		testcheck.Must(r, r.storeUnacknowledged(func() error { return l.Write(r.Context(), inGroup(lowGroup, 3)) }, func() {}))
+		want(began, 2, false)
+		testcheck.Sleep(time.Second)
+		want(time.Now(), 2, true)
+
+		r.drop()
+		r.create()
+		testcheck.Sleep(time.Minute + time.Second)
+		_, err := r.pool.Map(r.Context(), standard.Path)
+		testcheck.Must(r, err)
+		synctest.Wait()
+		want(time.Now(), 0, true)
 	})
 }

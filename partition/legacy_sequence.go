@@ -8,6 +8,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 )
 
@@ -120,13 +121,38 @@ func (s *Sequence) writePart(ctx context.Context, m *Map, id int64, messages []N
 	}
 	n := s.lanes[id]
 	if n == nil {
-		n = newLane(laneID{partition: id})
+		n = &lane{laneID: laneID{partition: id}}
 		n.producer = ProducerOf(s.producer, id)
-		n.names = s.names(id)
+		n.name = n.producer
 		s.lanes[id] = n
 	}
 	n.batch = messages
 	err = n.run(ctx, &s.destination, false, true)
 	n.batch = nil
 	return err
+}
+
+// skipInAncestors filters out the retried messages (Tried) that were written before a split, by a call that may have
+// missed the acknowledgement. A message counts as written if an ancestor partition that held its key has the same or
+// a higher sequence number. An ancestor accepts no more writes, so the result is final. It modifies messages.
+func (s *Sequence) skipInAncestors(ctx context.Context, m *Map, id int64, messages []Numbered) ([]Numbered, error) {
+	for _, ancestor := range m.ancestors(id) {
+		tried := slices.DeleteFunc(slices.Clone(messages), func(msg Numbered) bool { return !msg.Tried })
+		if len(tried) == 0 {
+			break
+		}
+		found := s.ancestors[ancestor]
+		if found == nil {
+			found = &search{inactive: true}
+			s.ancestors[ancestor] = found
+		}
+		if err := found.run(ctx, &s.destination, ancestor, ProducerOf(s.producer, ancestor), tried); err != nil {
+			return nil, err
+		}
+		keys := m.keys(ancestor)
+		messages = slices.DeleteFunc(messages, func(msg Numbered) bool {
+			return msg.Tried && msg.Number <= found.mark && keys.contains(msg.key())
+		})
+	}
+	return messages, nil
 }

@@ -134,7 +134,7 @@ func (s *markScan) dropLocked() {
 
 // advance fills in the result of the search q and returns nil if all offsets that q needs have been read. Otherwise
 // it returns a read in progress, which the caller must wait for.
-func (s *markScan) advance(q *search, lanes []string) (*markRead, error) {
+func (s *markScan) advance(q *search, name string) (*markRead, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.dropped {
@@ -154,9 +154,7 @@ func (s *markScan) advance(q *search, lanes []string) (*markRead, error) {
 	if q.end != toTheEnd {
 		gap, found := s.covered.gap(stretch{q.floor, q.end, since})
 		if !found {
-			for half, name := range lanes {
-				q.marks[half] = max(q.marks[half], s.marks[name])
-			}
+			q.mark = max(q.mark, s.marks[name])
 			return nil, nil
 		}
 		want = gap

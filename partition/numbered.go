@@ -60,6 +60,7 @@ type destination struct {
 	// failWhenFull ends a call when the disk or database is full, instead of retrying it.
 	failWhenFull bool
 	source       *Source // nil = none
+	exclusive    exclusive
 }
 
 // retry calls attempt with the current map until it succeeds, fails permanently or ctx ends. isRetry is false only for

@@ -3,12 +3,16 @@ package partition
 import (
 	"context"
 	"errors"
+	"slices"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb"
+	"github.com/ydb-platform/ydb-go-genproto/protos/Ydb_Topic"
 
+	"sqsgate/codec"
 	"sqsgate/internal/testcheck"
 	"sqsgate/topicd"
 )
@@ -179,5 +183,221 @@ func TestHighestAndOpenLeaveNothingToWrite(t *testing.T) {
 			r.Errorf("%d sessions are open after Close", n)
 		}
 		r.want(2)
+	})
+}
+
+// historyLength is how many messages addHistory writes.
+const historyLength = 20
+
+// countReads counts the messages that the server sends to readers from now on.
+func (r laneRig) countReads() *atomic.Int64 {
+	count := new(atomic.Int64)
+	r.control.Intercept(func(p topicd.Passing) topicd.Fault {
+		response, _ := p.Message.(*Ydb_Topic.StreamReadMessage_FromServer)
+		for _, partition := range response.GetReadResponse().GetPartitionData() {
+			for _, batch := range partition.GetBatches() {
+				count.Add(int64(len(batch.GetMessageData())))
+			}
+		}
+		return topicd.Fault{}
+	})
+	return count
+}
+
+// addHistory sends messages to the partition of a group. Their bodies are "0".
+func (r laneRig) addHistory(pool *Pool, group string) {
+	for range historyLength {
+		testcheck.Must(r, one(r.Context(), pool, standard, group, "0").Err)
+	}
+}
+
+// splitAt splits the active partition of a group.
+func (r laneRig) splitAt(group string) {
+	id, _ := r.described().ForGroup(group)
+	testcheck.Must(r, r.control.Split(standard.Path, id))
+}
+
+// wantBesidesHistory is like want, but ignores the messages of addHistory.
+func (r laneRig) wantBesidesHistory(numbers ...int) {
+	r.Helper()
+	got := slices.DeleteFunc(r.stored(), func(n int) bool { return n == 0 })
+	slices.Sort(got)
+	if !slices.Equal(got, numbers) {
+		r.Errorf("the topic has %v, want %v", got, numbers)
+	}
+}
+
+// ownedLanes returns a writer that is the owner until the flag is set, and the number of its confirmations.
+func (r laneRig) ownedLanes() (l *Lanes, replaced *atomic.Bool, confirmations *atomic.Int64) {
+	replaced, confirmations = new(atomic.Bool), new(atomic.Int64)
+	l = r.pool.Lanes(standard.Path, "p")
+	l.ConfirmOwnerWith(func(context.Context) error {
+		confirmations.Add(1)
+		if replaced.Load() {
+			return errors.New("replaced")
+		}
+		return nil
+	})
+	return l, replaced, confirmations
+}
+
+// undated returns messages that may have been written at any time.
+func undated(group string, numbers ...int) []Numbered {
+	list := inGroup(group, numbers...)
+	for i := range list {
+		list[i].Since = 0
+	}
+	return list
+}
+
+func asTried(list []Numbered) []Numbered {
+	for i := range list {
+		list[i].Tried = true
+	}
+	return list
+}
+
+func TestNewMessagesReadNoAncestor(t *testing.T) {
+	withLanes(t, topicd.Options{}, Options{}, func(r laneRig) {
+		l, _, confirmations := r.ownedLanes()
+		read := r.countReads()
+		for generation := range 3 {
+			r.addHistory(r.newPool(Options{}), lowGroup)
+			r.splitAt(lowGroup)
+			first := 1 + 3*generation
+			testcheck.Must(r, l.Write(r.Context(), slices.Concat(undated(lowGroup, first), undated(highGroup, first+1))))
+			testcheck.Must(r, l.Write(r.Context(), undated(lowGroup, first+2)))
+			l.Disconnect()
+		}
+		if read.Load() != 0 || confirmations.Load() != 3 {
+			r.Errorf("the writer read %d messages and confirmed %d times, want 0 and once for each of 3 splits", read.Load(), confirmations.Load())
+		}
+		r.wantBesidesHistory(1, 2, 3, 4, 5, 6, 7, 8, 9)
+	})
+}
+
+// The search for a message whose acknowledgement was lost begins where the partition ended before the write.
+func TestLostAcknowledgementOfNewMessageReadsNoHistory(t *testing.T) {
+	faults := map[string]func(laneRig, string){
+		"split": laneRig.splitAt,
+		"eviction": func(r laneRig, group string) {
+			id, _ := r.described().ForGroup(group)
+			r.control.ForgetProducers(standard.Path, id)
+		},
+	}
+	histories := map[string]func(r laneRig, group string){
+		"own sends": func(r laneRig, group string) { r.addHistory(r.pool, group) },
+		"described": func(r laneRig, group string) {
+			r.addHistory(r.newPool(Options{}), group)
+			r.pool.Forget(standard.Path)
+		},
+	}
+	for faultName, fault := range faults {
+		for historyName, addHistory := range histories {
+			for _, group := range []string{lowGroup, codec.NoProducerGroup} {
+				t.Run(faultName+"/"+historyName+"/"+group, func(t *testing.T) {
+					withLanes(t, topicd.Options{}, Options{}, func(r laneRig) {
+						l, _, _ := r.ownedLanes()
+						read := r.countReads()
+						for number := 1; number <= 3; number++ {
+							addHistory(r, group)
+							write := func() error { return l.Write(r.Context(), undated(group, number)) }
+							testcheck.Must(r, r.storeUnacknowledged(write, func() { fault(r, group) }))
+							l.Disconnect()
+						}
+						if read.Load() != 3 {
+							r.Errorf("the writer read %d messages, want only its own 3", read.Load())
+						}
+						r.wantBesidesHistory(1, 2, 3)
+					})
+				})
+			}
+		}
+	}
+}
+
+// A call that has timed out is repeated after two splits. One message was stored, and the other was not.
+func TestRetryOfNewMessagesReadsNoHistory(t *testing.T) {
+	withLanes(t, topicd.Options{}, Options{}, func(r laneRig) {
+		l, _, _ := r.ownedLanes()
+		r.addHistory(r.pool, lowGroup)
+		ctx, cancel := context.WithTimeout(r.Context(), time.Second)
+		defer cancel()
+		release := r.control.HoldAcks(standard.Path)
+		if err := l.Write(ctx, undated(lowGroup, 1)); !errors.Is(err, ErrUnavailable) {
+			r.Fatalf("the write returned %v, want a timeout", err)
+		}
+		release()
+		for range 2 {
+			r.splitAt(lowGroup)
+			r.addHistory(r.pool, lowGroup)
+		}
+
+		read := r.countReads()
+		testcheck.Must(r, l.Write(r.Context(), asTried(undated(lowGroup, 1, 2))))
+		if read.Load() != 1 {
+			r.Errorf("the writer read %d messages, want only its own", read.Load())
+		}
+		r.wantBesidesHistory(1, 2)
+	})
+}
+
+// A writer is frozen before its first attempt. Its successor stores the message, and the topic then hides that.
+func TestReplacedWriterDoesNotRepeatItsSuccessor(t *testing.T) {
+	for name, hide := range map[string]func(laneRig){
+		"split":    func(r laneRig) { r.splitAt(highGroup) },
+		"eviction": func(r laneRig) { r.control.ForgetProducers(standard.Path, 2) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			withLanes(t, topicd.Options{}, Options{}, func(r laneRig) {
+				l, replaced, _ := r.ownedLanes()
+				r.splitAt(highGroup)
+				testcheck.Must(r, l.Write(r.Context(), undated(highGroup, 1)))
+				l.Disconnect()
+				replaced.Store(true)
+				successor := r.newPool(Options{}).Lanes(standard.Path, "p")
+				testcheck.Must(r, successor.Write(r.Context(), asTried(undated(highGroup, 2))))
+				successor.Disconnect()
+				hide(r)
+
+				ctx, cancel := context.WithTimeout(r.Context(), time.Minute)
+				defer cancel()
+				if err := l.Write(ctx, undated(highGroup, 2)); !errors.Is(err, ErrUnavailable) {
+					r.Errorf("the replaced writer got %v, want a timeout", err)
+				}
+				r.want(1, 2)
+			})
+		})
+	}
+}
+
+func TestInheritedMessagesAreSearchedDespiteOwnership(t *testing.T) {
+	withLanes(t, topicd.Options{}, Options{}, func(r laneRig) {
+		inherited := func() []Numbered { return slices.Concat(undated(lowGroup, 1), undated(highGroup, 2)) }
+		testcheck.Must(r, r.newPool(Options{}).Lanes(standard.Path, "p").Write(r.Context(), inherited()))
+		r.splitAt(lowGroup)
+
+		l, _, _ := r.ownedLanes()
+		testcheck.Must(r, l.Write(r.Context(), asTried(inherited()[:1])))
+		testcheck.Must(r, l.Write(r.Context(), append(asTried(inherited()[1:]), undated(highGroup, 3)...)))
+		r.want(1, 2, 3)
+	})
+}
+
+// A writer that cannot rule out other writers, like that of an SNS subscription, reads only what follows its last write.
+func TestSearchBeginsAfterTheLanesLastWrite(t *testing.T) {
+	withLanes(t, topicd.Options{}, Options{}, func(r laneRig) {
+		l, other := r.pool.Lanes(standard.Path, "p"), r.newPool(Options{}).Lanes(standard.Path, "p")
+		r.addHistory(r.pool, lowGroup)
+		testcheck.Must(r, l.Write(r.Context(), undated(lowGroup, 1)))
+		testcheck.Must(r, other.Write(r.Context(), undated(lowGroup, 2)))
+		r.splitAt(lowGroup)
+
+		read := r.countReads()
+		testcheck.Must(r, l.Write(r.Context(), undated(lowGroup, 2, 3)))
+		if read.Load() != 1 {
+			r.Errorf("the writer read %d messages, want only that of the other writer", read.Load())
+		}
+		r.wantBesidesHistory(1, 2, 3)
 	})
 }
