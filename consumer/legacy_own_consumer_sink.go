@@ -100,6 +100,9 @@ func (w *relayWriter) Write(ctx context.Context, topic string, records []relay.O
 	for i, out := range records {
 		v := w.moves[out.Index]
 		list[i] = w.m.numbered(v, out.Record, w.messages[out.Index].Millis)
+		if list[i].Group != "" && lacksGroup(w.messages[out.Index].Record) {
+			list[i].Group = out.MessageID // A partition.Sequence must choose the partition that an earlier attempt has chosen.
+		}
 		list[i].Tried = v.sequence <= w.tried
 		size += int64(len(out.Record.Data))
 	}

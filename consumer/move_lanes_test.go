@@ -15,6 +15,7 @@ import (
 	"sqsgate/internal/testcheck"
 	"sqsgate/internal/testsize"
 	"sqsgate/internal/ydb"
+	"sqsgate/topicd"
 )
 
 // A move that began before the upgrade is retried under its old producer ID, and later moves use lanes.
@@ -48,6 +49,41 @@ func TestMovesSwitchToLanes(t *testing.T) {
 		}))
 		if want := []string{"old lane=false", "new lane=true", "newer lane=true"}; !slices.Equal(got, want) {
 			t.Errorf("the dead-letter queue holds %q, want %q", got, want)
+		}
+	})
+}
+
+// The owner stalls before its first write of a dead letter, and the target splits. A successor may have written the dead
+// letter to the parent meanwhile, and only a journal write can rule that out.
+func TestMoveAfterASplitWaitsForProofOfOwnership(t *testing.T) {
+	bubble(t, 1, func(t *testing.T, s *stack) {
+		s.createSplitting(dead)
+		q := s.c.Queue(oneReceive())
+		s.write(0, plain("poison")...)
+		received := s.want(q, "poison")["poison"]
+		const stall = 3 * time.Second
+		var stalled atomic.Bool
+		s.control.Intercept(func(p topicd.Passing) (f topicd.Fault) {
+			if request, ok := p.Message.(*Ydb_Topic.DescribeTopicRequest); ok && request.GetPath() == dead && !stalled.Swap(true) {
+				f.Delay = stall
+			}
+			return f
+		})
+		s.hide(q, received, 0)
+		s.wantNone(q, time.Second)
+
+		copies := func() int { return len(s.read(dead, 1)) + len(s.read(dead, 2)) }
+		testcheck.Must(t, s.control.Split(dead, 0))
+		mend := s.dropAppends()
+		testcheck.Elapse(stall)
+		if n := copies(); n != 0 {
+			t.Errorf("the target has %d copies while the journal does not respond, want 0", n)
+		}
+
+		mend()
+		testcheck.Elapse(time.Minute)
+		if n := copies(); n != 1 {
+			t.Errorf("the target has %d copies, want 1", n)
 		}
 	})
 }

@@ -7,7 +7,6 @@ import (
 	"log/slog"
 	"slices"
 	"strings"
-	"time"
 
 	"sqsgate/codec"
 	"sqsgate/consumer/lease"
@@ -38,10 +37,6 @@ func (m *queueSink) ended(last uint64, written int) {
 func (m *queueSink) suspend() { m.writers.suspend() }
 
 func (m *queueSink) close() { m.writers.close() }
-
-// maxClockLead is how far this gateway's clock may be ahead of the server's without risk of a duplicate move. A higher
-// value makes partition.Lanes scan more of the target's split partitions for earlier writes.
-const maxClockLead = time.Hour
 
 // write writes a batch of messages to their target queues. It stops early if a target rejects a message, or at sequence
 // number firstLaneMove, where the producer IDs change.
@@ -140,11 +135,11 @@ func (m *queueSink) plan(ctx context.Context, batch []move, records map[int64]yd
 		if p.messages[to.Topic] == nil {
 			p.topics = append(p.topics, to.Topic)
 		}
-		since := stored.WriteTime
-		if v.sequence >= firstLaneMove && v.sequence > m.begun { // this loop began the move, so no gateway wrote the message earlier
-			since = max(since, v.queued-maxClockLead.Milliseconds())
+		n := m.numbered(v, record, stored.WriteTime)
+		if v.sequence < firstLaneMove && lacksGroup(original) {
+			n.Group = "" // A partition.Sequence must choose the partition that an earlier attempt has chosen.
 		}
-		p.messages[to.Topic] = append(p.messages[to.Topic], m.numbered(v, record, since))
+		p.messages[to.Topic] = append(p.messages[to.Topic], n)
 		m.warnOfOmittedItems(stored.Offset, codec.Omitted(original, record))
 	}
 	return p, nil

@@ -31,8 +31,9 @@ type Message struct {
 
 // Outgoing is the record to write for the message at an index of the batch.
 type Outgoing struct {
-	Index  int
-	Record codec.Record
+	Index     int
+	Record    codec.Record
+	MessageID string // of the SNS message
 }
 
 // Writer writes the records of one batch. Each reaches a topic at most once, however often it is

@@ -44,7 +44,8 @@ type relayWriter struct {
 func (w relayWriter) write(ctx context.Context, to *Target, steps []*step) (int, error) {
 	records := make([]relay.Outgoing, len(steps))
 	for i, s := range steps {
-		records[i] = relay.Outgoing{Index: slices.IndexFunc(w.batch, func(p *Publication) bool { return p.Offset == s.offset }), Record: s.record}
+		index := slices.IndexFunc(w.batch, func(p *Publication) bool { return p.Offset == s.offset })
+		records[i] = relay.Outgoing{Index: index, Record: s.record, MessageID: w.batch[index].MessageID}
 	}
 	return w.Write(ctx, to.Topic, records)
 }
