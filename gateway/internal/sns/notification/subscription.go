@@ -41,17 +41,24 @@ type Queue struct {
 	DelaySeconds int // stored with the messages of a standard queue, as on a send
 }
 
-// Matches reports whether the subscription's filter policy accepts a message.
+// Matches reports whether the subscription's filter policy accepts a message. A policy on the body accepts a message
+// whose body cannot be examined, because a rejection would lose it.
 func (s *Subscription) Matches(p *Publication) bool {
 	if s.Filter == nil {
 		return true
 	}
 	c := p.content(s.Encodings)
-	body := c.Body
-	if s.Filter.Scope() == filter.Body {
-		body, _ = c.text()
+	switch {
+	case s.Filter.Scope() != filter.Body || c.BodyEncoding == "":
+		return s.Filter.Match(c.Body, c.Attributes)
+	case p.Record.Codec == codec.Raw:
+		return s.Filter.Match(p.Record.Data, nil)
 	}
-	return s.Filter.Match(body, c.Attributes)
+	plain, err := c.plainText()
+	if err != nil {
+		return !errors.Is(err, errBinary)
+	}
+	return s.Filter.Match(plain, nil)
 }
 
 // Record returns the record that delivers p to q. The record may share memory with p. The error wraps
@@ -112,7 +119,11 @@ func (s *Subscription) header(p *Publication, c *content, q Queue) codec.Message
 	switch {
 	case q.FIFO:
 		h := codec.Peek(p.Record)
-		m.GroupID = shorten(cmp.Or(h.Group(&p.Record, true), p.MessageID))
+		fallback := p.MessageID // a standard topic has no order to keep
+		if s.FIFO {
+			fallback = codec.NoProducerGroup
+		}
+		m.GroupID = shorten(cmp.Or(h.Group(&p.Record, true), fallback))
 		m.DeduplicationID = shorten(cmp.Or(c.DeduplicationID, p.MessageID))
 		m.Deduplicated = true // deduplicating again in the queue could drop backlog messages that were published over five minutes apart
 		m.DelaySeconds = -1   // the queue's current delay applies

@@ -223,6 +223,47 @@ func TestMatches(t *testing.T) {
 	}
 }
 
+func TestBodyFilterAcceptsWhatItCannotExamine(t *testing.T) {
+	large := func(value string) string {
+		return `{"a":"` + value + `","b":"` + strings.Repeat("b", maxDecodedBytes) + `"}`
+	}
+	stored := func(id int32, data string) Publication {
+		return Publication{Record: codec.Record{Codec: id, Data: []byte(data)}}
+	}
+	policy, err := filter.Parse(`{"a":["x"]}`, filter.Body)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name, c := range map[string]struct {
+		p    Publication
+		want bool
+	}{
+		"too large to decompress":        {compressed(t, large("x")), true},
+		"too large as it is stored":      {stored(codec.Gzip, strings.Repeat("\x00", maxEncodedBytes)), true},
+		"unknown codec":                  {stored(10001, "data"), true},
+		"corrupt":                        {stored(codec.Gzip, "data"), true},
+		"JSON that is not valid text":    {compressed(t, "{\"a\":\"x\",\"b\":\"\uffff\"}"), true},
+		"compressed binary data":         {compressed(t, "\x00"), false},
+		"large binary data":              {stored(codec.Raw, strings.Repeat("\x00", maxEncodedBytes)), false},
+		"large plain text":               {stored(codec.Raw, large("y")), false},
+		"plain JSON, but not valid text": {stored(codec.Raw, "{\"a\":\"x\",\"b\":\"\xff\"}"), true},
+	} {
+		for _, cached := range []bool{false, true} {
+			p := c.p
+			if cached {
+				p.Decode(codec.Encodings{})
+				p.KeepText(func(int) bool { return true })
+				if p.Signature()&policy.Signature() == 0 {
+					t.Errorf("%s: the signatures rule the message out", name)
+				}
+			}
+			if got := (&Subscription{Filter: policy}).Matches(&p); got != c.want {
+				t.Errorf("%s, cached %v: Matches = %v, want %v", name, cached, got, c.want)
+			}
+		}
+	}
+}
+
 // Any record becomes an envelope that is valid JSON and valid SQS text.
 func FuzzEnvelope(f *testing.F) {
 	f.Add(codec.Raw, []byte("a\"\n"), "__key", []byte("g"))
